@@ -1,11 +1,8 @@
 package edge
 
 import (
-	"bytes"
 	"context"
-	"encoding/json"
 	"errors"
-	"fmt"
 	"runtime/debug"
 	"strconv"
 	"strings"
@@ -18,8 +15,8 @@ import (
 	"github.com/statuswire/statuswire/status"
 )
 
-// handler answers one verb: with something to marshal, or an error for refusalOf.
-type handler func(ctx context.Context, r request) (any, error)
+// handler answers one verb: with JSON, or an error for refusalOf.
+type handler func(ctx context.Context, r request) ([]byte, error)
 
 // job is a request with the time of its arrival.
 type job struct {
@@ -124,18 +121,7 @@ func answer(ctx context.Context, j job) ([]byte, error) {
 	if err := ctx.Err(); err != nil { // it may have waited too long in the queue
 		return nil, err
 	}
-	v, err := j.handle(ctx, j.request)
-	if err != nil {
-		return nil, err
-	}
-	// Without HTML escapes, which would make a status up to six times as long.
-	var buf bytes.Buffer
-	e := json.NewEncoder(&buf)
-	e.SetEscapeHTML(false)
-	if err := e.Encode(v); err != nil {
-		return nil, fmt.Errorf("marshal the answer: %w", err)
-	}
-	return bytes.TrimSuffix(buf.Bytes(), []byte("\n")), nil
+	return j.handle(ctx, j.request)
 }
 
 // refuse answers with a micro service's error headers and the wire error.

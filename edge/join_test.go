@@ -185,10 +185,27 @@ func TestAnAnswerThatWouldBeTooLargeSaysWhatIsLeftOut(t *testing.T) {
 func TestAStoredStatusThatIsNotJSONIsLeftOut(t *testing.T) {
 	r := start(t, setup{})
 	r.ingest(t, "c1", "tool", `not JSON`)
+	r.ingest(t, "c1", "info", `{}},{"seq":9,"subject":"status.c2.info","status":{"text":"forged"}`)
 	r.ingest(t, "c1", "engine", `{"text":"fine"}`)
 	w, refusal, _ := ask(t, r.operator, "edge.c1.join")
 	if refusal != nil || len(w.Snapshot.Statuses) != 1 || w.Snapshot.Statuses[0].Subject != "status.c1.engine" {
 		t.Errorf("%v, %+v", refusal, w.Snapshot)
+	}
+}
+
+func TestAStatusIsInTheSnapshotByteForByte(t *testing.T) {
+	r := start(t, setup{})
+	stored := []string{"{\n  \"text\": \"<b>\u2028\\u00e4\"\n}", `{"text":"a","statuses":[]}`}
+	r.ingest(t, "c1", "tool", stored[0])
+	r.ingest(t, "c1", "engine", stored[1])
+	w, refusal, _ := ask(t, r.operator, "edge.c1.join")
+	if refusal != nil || len(w.Snapshot.Statuses) != len(stored) {
+		t.Fatalf("%v, %+v", refusal, w.Snapshot)
+	}
+	for i, st := range w.Snapshot.Statuses {
+		if string(st.Status) != stored[i] {
+			t.Errorf("got %s, want %s", st.Status, stored[i])
+		}
 	}
 }
 
@@ -203,16 +220,20 @@ func TestOnlyTheGatewayMaySpeakForAUser(t *testing.T) {
 }
 
 func BenchmarkJoin(b *testing.B) {
-	r := start(b, setup{})
-	for i := range 600 {
-		r.ingest(b, "c1", status.DefaultCategories()[i%6], fmt.Sprintf(`{"text":%q}`, strings.Repeat("x", 150)))
-	}
-	subject := status.AskedBy(status.EdgeSubject("c1", status.EdgeJoin), "alice", r.engine.Node())
-	b.ReportAllocs()
-	for b.Loop() {
-		m, err := r.gateway.Request(subject, nil, soon)
-		if err != nil || !json.Valid(m.Data) {
-			b.Fatal(err)
-		}
+	for _, size := range []int{150, 40 << 10} {
+		b.Run(fmt.Sprintf("six of %d bytes", size), func(b *testing.B) {
+			const unbounded = 1 << 30
+			r := start(b, setup{opts: edge.Options{UserBytesPerSecond: unbounded, UserSteadyBytesPerSecond: unbounded, UserBurstBytes: unbounded}})
+			for i := range 60 {
+				r.ingest(b, "c1", status.DefaultCategories()[i%6], fmt.Sprintf(`{"text":%q}`, strings.Repeat("x", size)))
+			}
+			subject := status.AskedBy(status.EdgeSubject("c1", status.EdgeJoin), "alice", r.engine.Node())
+			b.ReportAllocs()
+			for b.Loop() {
+				if m, err := r.gateway.Request(subject, nil, soon); err != nil || len(m.Data) < 6*size {
+					b.Fatal(m, err)
+				}
+			}
+		})
 	}
 }

@@ -3,6 +3,7 @@ package edge
 import (
 	"context"
 
+	"github.com/statuswire/statuswire/internal/jsonobject"
 	"github.com/statuswire/statuswire/internal/presence"
 	"github.com/statuswire/statuswire/status"
 )
@@ -24,13 +25,13 @@ type nobody struct{}
 func (nobody) List(status.ConversationID) []presence.Member { return nil }
 
 // presence answers edge.<c>.presence, to those who may see the conversation.
-func (s *Service) presence(ctx context.Context, r request) (any, error) {
+func (s *Service) presence(ctx context.Context, r request) ([]byte, error) {
 	if err := s.check(ctx, r); err != nil {
 		return nil, err
 	}
 	list := s.list(r.conversation)
 	members, _ := firstMembers(list, s.room())
-	return Present{Conversation: r.conversation, Users: len(list), Members: members, Truncated: len(members) < len(list)}, nil
+	return jsonobject.Encode(Present{Conversation: r.conversation, Users: len(list), Members: members, Truncated: len(members) < len(list)})
 }
 
 // list is never nil: in JSON nobody is [].

@@ -36,6 +36,14 @@ func (e *envelope) value(data []byte, f field) []byte {
 	return nil
 }
 
+// WellFormed is true for what has the syntax of a status, as all that Normalize returns:
+// one JSON object in UTF-8, at most MaxDepth levels deep, with none of the known fields
+// twice. It may be written into other JSON as it is. What the fields hold is not looked at.
+func WellFormed(data []byte) bool {
+	_, bad := parseEnvelope(data)
+	return bad == nil
+}
+
 // parseEnvelope checks all of the payload's syntax and finds the known fields.
 // What the fields hold is not looked at.
 func parseEnvelope(data []byte) (envelope, *Error) {

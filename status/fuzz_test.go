@@ -38,6 +38,9 @@ func FuzzNormalize(f *testing.F) {
 		if !bytes.Equal(payload, before) {
 			t.Fatal("the payload was changed")
 		}
+		if status.WellFormed(payload) && !json.Valid(payload) || err == nil && !status.WellFormed(n.Data) {
+			t.Fatalf("well-formed: %v, but Normalize says %v", status.WellFormed(payload), err)
+		}
 		want, wantErr := oracle(payload)
 		if (err == nil) != (wantErr == nil) {
 			t.Fatalf("Normalize says %v, encoding/json says %v", err, wantErr)

@@ -175,7 +175,7 @@ func (h *history) Part(header nats.Header, data []byte) {
 	if g := s.Grant(); g.Filters() && !g.CanReceive(subject, "") {
 		return
 	}
-	if !json.Valid(data) { // the broadcaster stores none; somebody wrote past it
+	if !status.WellFormed(data) { // the broadcaster stores none; somebody wrote past it
 		s.endpoint.opts.Logger.Error("a stored status is not JSON", "subject", subject)
 		return
 	}
