@@ -50,6 +50,7 @@ func (c *serveCommand) Run(ctx context.Context, std streams) error {
 	}
 	ctx, stopSignals := signal.NotifyContext(ctx, syscall.SIGINT, syscall.SIGTERM, syscall.SIGHUP)
 	defer stopSignals()
+	go memory.Pace(ctx)     // ends with the context
 	go memory.GiveBack(ctx) // ends with the context
 	switch err := a.Start(ctx); {
 	case errors.Is(err, app.ErrStopped):

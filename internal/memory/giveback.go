@@ -27,6 +27,7 @@ type heap struct {
 	allocated uint64 // since the start
 	resident  uint64 // held of the system
 	live      uint64 // at the last collection
+	roots     uint64 // stacks and globals, which it has read as well
 }
 
 // GiveBack returns memory to the system when the process has become quiet, until the
@@ -79,8 +80,10 @@ func readHeap() heap {
 		{Name: "/memory/classes/heap/objects:bytes"},
 		{Name: "/memory/classes/heap/unused:bytes"},
 		{Name: "/memory/classes/heap/free:bytes"},
+		{Name: "/gc/scan/stack:bytes"},
+		{Name: "/gc/scan/globals:bytes"},
 	}
 	metrics.Read(samples)
 	of := func(i int) uint64 { return samples[i].Value.Uint64() }
-	return heap{allocated: of(0), live: of(1), resident: of(2) + of(3) + of(4)}
+	return heap{allocated: of(0), live: of(1), resident: of(2) + of(3) + of(4), roots: of(5) + of(6)}
 }

@@ -1,5 +1,5 @@
-// Package memory has the process take no more memory than there is, and give back what it
-// needs no more.
+// Package memory has the process take no more memory than there is, have room while it is
+// busy, and give back what it needs no more.
 package memory
 
 import (

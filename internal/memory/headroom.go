@@ -1,0 +1,74 @@
+package memory
+
+import (
+	"context"
+	"os"
+	"runtime/debug"
+	"time"
+)
+
+// The runtime collects whenever as much was allocated as lives. A server with few browsers
+// lives on 15 MiB, which the refusals of one hostile network allocate twice a second; and
+// in each collection, some 8 ms, statuses wait for a processor. So a small heap that is
+// collected all the time gets room, for as long as that lasts.
+
+const (
+	// headroom is how many bytes may be allocated between two collections then. A heap of
+	// more than half of that stays as the runtime has it.
+	headroom = 64 << 20
+	// usualPercent is the runtime's own GOGC. mostPercent bounds what a heap may take that
+	// grows before it is looked at again.
+	usualPercent = 100
+	mostPercent  = 800
+	// paceEvery is how often the heap is looked at. It gets room after busyLooks in a row,
+	// as a burst is over before new memory has paid, and loses it after calmLooks.
+	paceEvery = time.Second
+	busyLooks = 2
+	calmLooks = 5
+)
+
+// Pace has a small heap collected less often while much is allocated, until the context
+// ends. The bound of Limit holds all the same, and GOGC in the environment goes before.
+func Pace(ctx context.Context) {
+	if os.Getenv("GOGC") != "" {
+		return
+	}
+	defer debug.SetGCPercent(usualPercent)
+	tick := time.NewTicker(paceEvery)
+	defer tick.Stop()
+	p, set := &pacer{allocated: readHeap().allocated}, usualPercent
+	for {
+		select {
+		case <-tick.C:
+			if percent := p.percent(readHeap()); percent != set { // setting it stops the world
+				debug.SetGCPercent(percent)
+				set = percent
+			}
+		case <-ctx.Done():
+			return
+		}
+	}
+}
+
+// pacer decides how much room the heap has.
+type pacer struct {
+	allocated  uint64 // at the last look
+	busy, calm int    // looks in a row
+	roomy      bool
+}
+
+// percent is GOGC until the next look. A heap is busy if, without room, it would be collected
+// between every other two looks or more often.
+func (p *pacer) percent(now heap) int {
+	scanned := max(now.live+now.roots, 1) // what GOGC is a percentage of
+	if now.allocated-p.allocated >= scanned/2 {
+		p.busy, p.calm = p.busy+1, 0
+	} else {
+		p.busy, p.calm = 0, p.calm+1
+	}
+	p.allocated = now.allocated
+	if p.roomy = p.busy >= busyLooks || p.roomy && p.calm < calmLooks; !p.roomy {
+		return usualPercent
+	}
+	return int(min(max(headroom/scanned*100, usualPercent), mostPercent))
+}

@@ -1,0 +1,73 @@
+package memory
+
+import (
+	"context"
+	"runtime"
+	"runtime/debug"
+	"runtime/metrics"
+	"testing"
+	"testing/synctest"
+	"time"
+)
+
+// Strangers had a small heap collected twice a second, and good statuses waited each time.
+func TestASmallHeapHasRoomWhileMuchIsAllocated(t *testing.T) {
+	const mib = 1 << 20
+	p, now := &pacer{}, heap{roots: 2 * mib}
+	for _, look := range []struct {
+		name            string
+		times           int
+		allocated, live uint64 // MiB
+		want            int
+	}{
+		{"steady traffic", 9, 7, 14, 100},
+		{"a burst", 1, 200, 14, 100},
+		{"that is over", 1, 1, 14, 100},
+		{"a siege begins", 1, 8, 14, 100},
+		{"and goes on", 9, 8, 14, 400},
+		{"a pause of it", 4, 0, 14, 400},
+		{"more lives", 1, 25, 30, 200},
+		{"a large heap needs no more", 2, 900, 500, 100},
+		{"a tiny one may grow", 1, 25, 1, 800},
+		{"the end of it", 4, 1, 14, 400},
+		{"for good", 9, 1, 14, 100},
+	} {
+		for i := range look.times {
+			now.allocated, now.live = now.allocated+look.allocated*mib, look.live*mib
+			if got := p.percent(now); got != look.want {
+				t.Fatalf("%s, look %d: %d, want %d", look.name, i+1, got, look.want)
+			}
+		}
+	}
+}
+
+func TestTheRuntimeIsPacedUnlessGOGCIsSet(t *testing.T) {
+	defer debug.SetGCPercent(debug.SetGCPercent(usualPercent))
+	for gogc, want := range map[string]uint64{"": mostPercent, "100": usualPercent} {
+		t.Setenv("GOGC", gogc)
+		synctest.Test(t, func(t *testing.T) {
+			ctx, cancel := context.WithCancel(t.Context())
+			defer cancel()
+			go Pace(ctx)
+			synctest.Wait()
+			for range busyLooks {
+				runtime.KeepAlive(make([]byte, 16<<20))
+				runtime.GC()
+				time.Sleep(paceEvery)
+				synctest.Wait()
+			}
+			if got := gcPercent(); got != want {
+				t.Errorf("GOGC=%s: %d, want %d", gogc, got, want)
+			}
+		})
+		if got := gcPercent(); got != usualPercent {
+			t.Errorf("GOGC=%s: %d is left behind", gogc, got)
+		}
+	}
+}
+
+func gcPercent() uint64 {
+	sample := []metrics.Sample{{Name: "/gc/gogc:percent"}}
+	metrics.Read(sample)
+	return sample[0].Value.Uint64()
+}
