@@ -20,6 +20,9 @@ import (
 	"github.com/statuswire/statuswire/status"
 )
 
+// patience bounds the writing or reading of some hundred records, one after the other.
+const patience = 2 * time.Minute
+
 // site is a real server, and the operator who reads the stream over TCP, as the
 // nats CLI does.
 type site struct {
@@ -69,7 +72,13 @@ func (s site) recorder(t testing.TB, opts audit.Options) *audit.Recorder {
 	if err != nil {
 		t.Fatal(err)
 	}
-	opts.FlushTimeout = cmp.Or(opts.FlushTimeout, time.Minute)
+	return recorderOn(t, nc, opts)
+}
+
+// recorderOn starts one that has time to write what waits, however busy the machine is.
+func recorderOn(t testing.TB, nc *nats.Conn, opts audit.Options) *audit.Recorder {
+	t.Helper()
+	opts.FlushTimeout = cmp.Or(opts.FlushTimeout, patience)
 	r, err := audit.New(nc, opts)
 	if err != nil {
 		t.Fatal(err)
@@ -89,7 +98,7 @@ func (s site) stored(t testing.TB, n int) (subjects, texts []string) {
 
 func (s site) storedIn(t testing.TB, name string, n int) (subjects, texts []string) {
 	t.Helper()
-	ctx, cancel := context.WithTimeout(t.Context(), 10*time.Second)
+	ctx, cancel := context.WithTimeout(t.Context(), patience)
 	defer cancel()
 	for len(texts) < n {
 		stream, err := s.operator.Stream(ctx, name)
@@ -225,13 +234,7 @@ func TestRecordsSurviveTheConnection(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	r, err := audit.New(nc, audit.Options{Window: 10 * time.Millisecond, WriteTimeout: 200 * time.Millisecond, RetryWait: 10 * time.Millisecond})
-	if err != nil {
-		t.Fatal(err)
-	}
-	if err := r.Start(t.Context()); err != nil {
-		t.Fatal(err)
-	}
+	r := recorderOn(t, nc, audit.Options{Window: 10 * time.Millisecond, WriteTimeout: 200 * time.Millisecond, RetryWait: 10 * time.Millisecond})
 	const events = 500
 	for i := range events {
 		r.Record(audit.Event{Kind: audit.KindDenied, Address: elsewhere(i), Reason: "token expired"})

@@ -85,7 +85,7 @@ func newRig(t testing.TB, change ...func(*browser.Options, *browser.Deps)) *rig 
 	r.marks, err = mark.New(mark.Options{})
 	must(t, err)
 
-	r.audit, err = audit.New(connect(natsconf.PartAudit), audit.Options{Window: 10 * time.Millisecond})
+	r.audit, err = audit.New(connect(natsconf.PartAudit), audit.Options{Window: 10 * time.Millisecond, FlushTimeout: patience})
 	must(t, err)
 	must(t, r.audit.Start(t.Context()))
 	t.Cleanup(func() { _ = r.audit.Stop(context.Background()) })

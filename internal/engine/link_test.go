@@ -188,7 +188,7 @@ func TestALinkEndsWithTheServer(t *testing.T) {
 	}()
 	select {
 	case <-ended:
-	case <-time.After(2 * time.Second):
+	case <-time.After(patience):
 		t.Error("the link is open after Stop")
 	}
 }

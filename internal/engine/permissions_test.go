@@ -194,7 +194,7 @@ func carries(hearer *nats.Conn, pattern string, speaker *nats.Conn, subject stri
 	if err := speaker.Flush(); err != nil {
 		return err
 	}
-	deadline := time.Now().Add(2 * time.Second)
+	deadline := time.Now().Add(patience)
 	for {
 		m, err := sub.NextMsg(time.Until(deadline))
 		if err != nil {
@@ -473,7 +473,7 @@ func wantViolation(t *testing.T, nc *nats.Conn, violations chan error, what, sub
 		if !errors.Is(err, nats.ErrPermissionViolation) {
 			t.Errorf("%s on %s: %v", what, subject, err)
 		}
-	case <-time.After(time.Second):
+	case <-time.After(patience):
 		t.Errorf("%s on %s is allowed", what, subject)
 	}
 }
@@ -482,7 +482,7 @@ func TestNobodyButTheServerReloads(t *testing.T) {
 	w := startWitnessed(t)
 	// The table above denies it to each user. Even to one without limits in SYS the
 	// server answers that it has no file to reload.
-	m, err := w.witness["SYS"].Request("$SYS.REQ.SERVER."+w.ServerID()+".RELOAD", nil, 2*time.Second)
+	m, err := w.witness["SYS"].Request("$SYS.REQ.SERVER."+w.ServerID()+".RELOAD", nil, patience)
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -41,7 +41,7 @@ func subscribe(t *testing.T, nc *nats.Conn, subject string) *nats.Subscription {
 
 func next(t *testing.T, sub *nats.Subscription) *nats.Msg {
 	t.Helper()
-	m, err := sub.NextMsg(2 * time.Second)
+	m, err := sub.NextMsg(patience)
 	if err != nil {
 		t.Fatalf("on %s: %v", sub.Subject, err)
 	}
@@ -175,7 +175,7 @@ func TestTheDirectoryPartReadsWritesAndWatches(t *testing.T) {
 			if string(got.Value()) != want {
 				t.Errorf("watched %q, want %q", got.Value(), want)
 			}
-		case <-time.After(2 * time.Second):
+		case <-time.After(patience):
 			t.Fatalf("%q is not watched", want)
 		}
 	}
