@@ -26,8 +26,9 @@ type Options struct {
 	// again how much the batches of histories: who asks for more waits for it. Default
 	// 8 MiB: 32 of the largest answers, or one of the largest histories.
 	UserBytesPerSecond int
-	// UserSteadyBytesPerSecond is the same in the long run, beyond UserBurstBytes after a
-	// quiet time. Default 2 MiB, and 8 MiB.
+	// UserSteadyBytesPerSecond is the same for answers in the long run, beyond
+	// UserBurstBytes after a quiet time. A page joins when it opens a conversation: only a
+	// loop asks for two of the largest in every second. Default 512 KiB, and 8 MiB.
 	UserSteadyBytesPerSecond int
 	UserBurstBytes           int
 	// Timeout bounds each request from its arrival. Default 2 s.
@@ -68,6 +69,8 @@ type HistoryOptions struct {
 	// PerUser is how many answers one user may have under way; operators count
 	// as one. One more is refused. Default 4.
 	PerUser int
+	// UserSteadyBytesPerSecond is that of Options for the batches of histories. Default 2 MiB.
+	UserSteadyBytesPerSecond int
 	// AtOnce is how many answers of all users together are being read. One that waits
 	// for a slow browser is not. Default 64.
 	AtOnce int
@@ -89,7 +92,7 @@ func DefaultOptions() Options {
 		MaxAnswerBytes: 256 << 10,
 
 		UserBytesPerSecond:       8 << 20,
-		UserSteadyBytesPerSecond: 2 << 20,
+		UserSteadyBytesPerSecond: 512 << 10,
 		UserBurstBytes:           8 << 20,
 
 		Timeout: 2 * time.Second,
@@ -102,6 +105,8 @@ func DefaultOptions() Options {
 			AtOnce:      64,
 			Waiting:     4096,
 			WaitTimeout: 15 * time.Second,
+
+			UserSteadyBytesPerSecond: 2 << 20,
 		},
 		Limits:  Limits{Categories: 10, ChangesPerMinute: 30, Subscriptions: 64, PayloadBytes: 64 << 10},
 		Version: "0.0.0",
@@ -127,6 +132,7 @@ func (o Options) Validate() error {
 		{"history: most statuses", o.History.MaxStatuses},
 		{"history: most bytes", o.History.MaxBytes},
 		{"history: answers of one user", o.History.PerUser},
+		{"history: bytes of one user in a second in the long run", o.History.UserSteadyBytesPerSecond},
 		{"history: answers at once", o.History.AtOnce},
 		{"history: requests that wait", o.History.Waiting},
 		{"limit of categories", o.Limits.Categories},
@@ -170,6 +176,7 @@ func (o Options) withDefaults() Options {
 	setDefault(&o.History.MaxAge, d.History.MaxAge)
 	setDefault(&o.History.FlowTimeout, d.History.FlowTimeout)
 	setDefault(&o.History.PerUser, d.History.PerUser)
+	setDefault(&o.History.UserSteadyBytesPerSecond, d.History.UserSteadyBytesPerSecond)
 	setDefault(&o.History.AtOnce, d.History.AtOnce)
 	setDefault(&o.History.Waiting, d.History.Waiting)
 	setDefault(&o.History.WaitTimeout, d.History.WaitTimeout)
@@ -184,9 +191,10 @@ func (o Options) withDefaults() Options {
 	return o
 }
 
-// pace is how many bytes of answers, and again of histories, a user may have.
-func (o Options) pace() limit.Pace {
-	return limit.Pace{Peak: o.UserBytesPerSecond, Steady: o.UserSteadyBytesPerSecond, Burst: o.UserBurstBytes}
+// pace is how many bytes of answers, and again of histories, a user may have: steady a
+// second in the long run.
+func (o Options) pace(steady int) limit.Pace {
+	return limit.Pace{Peak: o.UserBytesPerSecond, Steady: steady, Burst: o.UserBurstBytes}
 }
 
 func setDefault[T comparable](value *T, d T) {

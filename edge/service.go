@@ -88,9 +88,9 @@ func New(nc *nats.Conn, node string, deps Deps, opts Options) (*Service, error) 
 			Places: opts.AtOnce, UserPlaces: opts.UserAtOnce,
 			Entered: opts.AtOnce + opts.Waiting, UserEntered: opts.UserAtOnce + opts.UserWaiting,
 		}),
-		bytes:    limit.NewAllowance[status.UserID](opts.pace()),
+		bytes:    limit.NewAllowance[status.UserID](opts.pace(opts.UserSteadyBytesPerSecond)),
 		stopping: make(chan struct{}),
-		replays:  newReplays(opts.History, limit.NewAllowance[status.UserID](opts.pace())),
+		replays:  newReplays(opts.History, limit.NewAllowance[status.UserID](opts.pace(opts.History.UserSteadyBytesPerSecond))),
 		flows:    newFlows(node),
 	}
 	for _, e := range s.endpoints() {

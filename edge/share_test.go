@@ -151,3 +151,12 @@ func errorOf(t *testing.T, m *nats.Msg) *status.Error {
 	}
 	return body.Error
 }
+
+// One user's loop of joins was two thirds of all that a besieged server allocated.
+func TestALoopOfJoinsGetsTwoOfTheLargestAnswersASecond(t *testing.T) {
+	service, largest := start(t, setup{}).service, edge.DefaultOptions().MaxAnswerBytes
+	const atOnce, more = 32, 1200
+	if got := service.RestAfter("u", 0, (atOnce+more)*largest); got.Round(time.Minute) != more/2*time.Second {
+		t.Errorf("%d of them beyond the first %d take %v", more, atOnce, got)
+	}
+}
