@@ -24,12 +24,12 @@ func TestASmallHeapHasRoomWhileMuchIsAllocated(t *testing.T) {
 		{"a burst", 1, 200, 14, 100},
 		{"that is over", 1, 1, 14, 100},
 		{"a siege begins", 1, 8, 14, 100},
-		{"and goes on", 9, 8, 14, 400},
-		{"a pause of it", 4, 0, 14, 400},
-		{"more lives", 1, 25, 30, 200},
+		{"and goes on", 9, 8, 14, 300},
+		{"a pause of it", 4, 0, 14, 300},
+		{"more lives", 1, 25, 22, 200},
 		{"a large heap needs no more", 2, 900, 500, 100},
 		{"a tiny one may grow", 1, 25, 1, 800},
-		{"the end of it", 4, 1, 14, 400},
+		{"the end of it", 4, 1, 14, 300},
 		{"for good", 9, 1, 14, 100},
 	} {
 		for i := range look.times {
