@@ -36,7 +36,7 @@ func Pace(ctx context.Context) {
 	defer debug.SetGCPercent(usualPercent)
 	tick := time.NewTicker(paceEvery)
 	defer tick.Stop()
-	p, set := &pacer{allocated: readHeap().allocated}, usualPercent
+	p, set := &pacer{last: readHeap()}, usualPercent
 	for {
 		select {
 		case <-tick.C:
@@ -52,21 +52,22 @@ func Pace(ctx context.Context) {
 
 // pacer decides how much room the heap has.
 type pacer struct {
-	allocated  uint64 // at the last look
-	busy, calm int    // looks in a row
+	last       heap
+	busy, calm int // looks in a row
 	roomy      bool
 }
 
 // percent is GOGC until the next look. A heap is busy if, without room, it would be collected
-// between every other two looks or more often.
+// at every second look or more often, and does not grow: what lives on of browsers that come
+// would be spread over all the room, and keep it.
 func (p *pacer) percent(now heap) int {
 	scanned := max(now.live+now.roots, 1) // what GOGC is a percentage of
-	if now.allocated-p.allocated >= scanned/2 {
+	if now.allocated-p.last.allocated >= scanned/2 && now.live <= p.last.live+scanned/8 {
 		p.busy, p.calm = p.busy+1, 0
 	} else {
 		p.busy, p.calm = 0, p.calm+1
 	}
-	p.allocated = now.allocated
+	p.last = now
 	if p.roomy = p.busy >= busyLooks || p.roomy && p.calm < calmLooks; !p.roomy {
 		return usualPercent
 	}

@@ -23,9 +23,13 @@ func TestASmallHeapHasRoomWhileMuchIsAllocated(t *testing.T) {
 		{"steady traffic", 9, 7, 14, 100},
 		{"a burst", 1, 200, 14, 100},
 		{"that is over", 1, 1, 14, 100},
+		{"browsers come", 1, 30, 17, 100},
+		{"and more", 1, 30, 21, 100},
+		{"and go", 1, 1, 14, 100},
 		{"a siege begins", 1, 8, 14, 100},
 		{"and goes on", 9, 8, 14, 300},
 		{"a pause of it", 4, 0, 14, 300},
+		{"it goes on", 1, 8, 14, 300},
 		{"more lives", 1, 25, 22, 200},
 		{"a large heap needs no more", 2, 900, 500, 100},
 		{"a tiny one may grow", 1, 25, 1, 800},
@@ -50,7 +54,7 @@ func TestTheRuntimeIsPacedUnlessGOGCIsSet(t *testing.T) {
 			defer cancel()
 			go Pace(ctx)
 			synctest.Wait()
-			for range busyLooks {
+			for range 4 * busyLooks { // the test's own heap grows at first
 				runtime.KeepAlive(make([]byte, 16<<20))
 				runtime.GC()
 				time.Sleep(paceEvery)
