@@ -15,7 +15,7 @@ import (
 const (
 	// headroom is how many bytes may be allocated between two collections then. A heap of
 	// more than half of that stays as the runtime has it.
-	headroom = 48 << 20
+	headroom = 40 << 20
 	// usualPercent is the runtime's own GOGC. mostPercent bounds what a heap may take that
 	// grows before it is looked at again.
 	usualPercent = 100
