@@ -99,6 +99,9 @@ func (r *rig) startEdge(tb testing.TB, s setup) {
 	if s.opts.Timeout == 0 {
 		s.opts.Timeout = soon // two seconds are little on a busy machine
 	}
+	if s.opts.History.MaxAge == 0 {
+		s.opts.History.MaxAge = 10 * time.Minute // and a long answer is cut there
+	}
 	var err error
 	if r.service, err = edge.New(nc, r.engine.Node(), deps, s.opts); err != nil {
 		tb.Fatal(err)

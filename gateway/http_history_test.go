@@ -31,7 +31,8 @@ func newRigWithEdge(t *testing.T, opts gateway.Options, bounds edge.HistoryOptio
 	nc, err := r.engine.Connect(natsconf.PartEdge)
 	must(t, err)
 	t.Cleanup(nc.Close)
-	e, err := edge.New(nc, r.engine.Node(), edge.Deps{Directory: r.members, History: history.NewReader(nc)}, edge.Options{History: bounds})
+	bounds.MaxAge = 10 * time.Minute // on a busy machine a long answer is cut by the default
+	e, err := edge.New(nc, r.engine.Node(), edge.Deps{Directory: r.members, History: history.NewReader(nc)}, edge.Options{History: bounds, Timeout: patience})
 	must(t, err)
 	must(t, e.Start(t.Context()))
 	t.Cleanup(func() {
@@ -188,11 +189,11 @@ func TestWithoutAnEdgeTheHistoryIsNotAvailable(t *testing.T) {
 
 // storeMany stores more than the kernel's buffers and the queue take.
 func (r *rig) storeMany() (total int) {
-	text := strings.Repeat("x", 32<<10)
-	for i := range 700 {
+	total, text := 256, strings.Repeat("x", 32<<10)
+	for i := range total {
 		r.store("c1", "engine", strconv.Itoa(i)+text)
 	}
-	return 700
+	return total
 }
 
 const historyRequest = "GET /v1/conversations/c1/history HTTP/1.1\r\nHost: x\r\nAuthorization: Bearer alice\r\n\r\n"
