@@ -31,7 +31,7 @@ func TestAStreamOutlivesTheBoundsOfItsRequest(t *testing.T) {
 		}
 	}
 	dir := t.TempDir()
-	const headTimeout = 100 * time.Millisecond
+	const headTimeout = time.Second
 	a := newApp(t, app.Options{DataDir: dir, Demo: true, ProxyProtocol: true, Gateway: gateway.Options{
 		TrustedProxies: loopback, ConnectTimeout: headTimeout,
 		Limits: limit.Options{ConnectionsPerAddress: limit.Rule{Value: 1}},

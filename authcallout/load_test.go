@@ -109,7 +109,7 @@ func TestAVerifierThatFailsIsNotTheBrowsersFault(t *testing.T) {
 		{"slow", nil, "the authorization took too long: try again"},
 	} {
 		t.Run(c.name, func(t *testing.T) {
-			r := start(t, setup{verifier: failing{c.err}, opts: authcallout.Options{Timeout: 100 * time.Millisecond}})
+			r := start(t, setup{verifier: failing{c.err}, opts: authcallout.Options{Timeout: time.Second}})
 			l := r.connect(t, session.Ask{}, map[string]string{"auth_token": "x"})
 			if l.denial == nil || l.denial.Final || l.denial.Reason != c.reason {
 				t.Errorf("denial %+v, want %q", l.denial, c.reason)

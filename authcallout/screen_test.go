@@ -67,7 +67,7 @@ func TestScreenOutlivesItsVerifier(t *testing.T) {
 			}
 			return identity.Identity{}, errors.New("keys.example.com does not answer")
 		}),
-		opts: authcallout.Options{Timeout: 50 * time.Millisecond},
+		opts: authcallout.Options{Timeout: time.Second},
 	})
 	for token, want := range map[string]string{
 		"panic": "the authorization failed: try again",

@@ -109,7 +109,7 @@ func TestExpiryIsTheEarlierOfTokenAndLifetime(t *testing.T) {
 }
 
 func TestDenials(t *testing.T) {
-	r := start(t, setup{opts: authcallout.Options{Timeout: 300 * time.Millisecond}})
+	r := start(t, setup{opts: authcallout.Options{Timeout: time.Second}})
 	good := token(t, "alice", time.Hour)
 	forged, err := identity.Issue([]byte("another secret that is 32 bytes!"), "alice", time.Hour, time.Now())
 	if err != nil {

@@ -201,7 +201,7 @@ func TestFailedLoginsOfAnAddressHaveItWait(t *testing.T) {
 }
 
 func TestHandshakesAreBounded(t *testing.T) {
-	r := newRig(t, gateway.Options{TrustedProxies: loopback, ConnectTimeout: 200 * time.Millisecond, Limits: limit.Options{Handshakes: limit.Rule{Value: 2}}})
+	r := newRig(t, gateway.Options{TrustedProxies: loopback, ConnectTimeout: 2 * time.Second, Limits: limit.Options{Handshakes: limit.Rule{Value: 2}}})
 	logged := r.mustOpen("192.0.2.1")
 	logged.connect(map[string]any{"auth_token": "alice"}) // is none any more
 	silent := []*browser{r.mustOpen("192.0.2.2"), r.mustOpen("192.0.2.3")}

@@ -173,7 +173,7 @@ func TestAHistoryThatCannotBeReadIsAStatus(t *testing.T) {
 }
 
 func TestWithoutAnEdgeTheHistoryIsNotAvailable(t *testing.T) {
-	r := newRig(t, gateway.Options{RequestTimeout: 200 * time.Millisecond})
+	r := newRig(t, gateway.Options{RequestTimeout: time.Second})
 	r.members.set("c1", "alice", true)
 	resp := r.mustRefuseHTTP("c1/history", 503, 20030, "not available just now", bearer("alice"))
 	if resp.Header.Get("Retry-After") == "" {

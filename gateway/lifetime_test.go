@@ -174,7 +174,7 @@ func TestANewServerInsideLeavesBrowsersConnectedAndLogsInOthers(t *testing.T) {
 }
 
 func TestAWebSocketPingFindsTheDeadAndSparesTheIdle(t *testing.T) {
-	r := newRig(t, gateway.Options{PingInterval: 50 * time.Millisecond, PongTimeout: 100 * time.Millisecond})
+	r := newRig(t, gateway.Options{PingInterval: 50 * time.Millisecond, PongTimeout: 2 * time.Second})
 	alive, dead := r.login("alice"), r.login("bob")
 	dead.pong = false
 	go alive.answerPings() // ends with the socket

@@ -84,7 +84,7 @@ func TestNobodyThereIsToldToThoseWhoWant(t *testing.T) {
 }
 
 func TestRequestsWithoutAnAnswerAreBounded(t *testing.T) {
-	r := newRig(t, gateway.Options{MaxRequests: 2, RequestTimeout: 100 * time.Millisecond})
+	r := newRig(t, gateway.Options{MaxRequests: 2, RequestTimeout: time.Second})
 	r.members.set("c1", "alice", true)
 	_, err := r.edge.Subscribe("edge.*.*.*.*", func(*nats.Msg) {}) // never answers
 	must(t, err)

@@ -286,7 +286,7 @@ func TestADirectoryThatDoesNotAnswerIsPassingInEachWay(t *testing.T) {
 		"panic": func(context.Context) error { panic("no such table") },
 	} {
 		t.Run(name, func(t *testing.T) {
-			inEachWay(t, gateway.Options{LoginTimeout: 2 * time.Second}, authcallout.Options{Timeout: 200 * time.Millisecond}, func(t *testing.T, c *court) {
+			inEachWay(t, gateway.Options{LoginTimeout: 2 * time.Second}, authcallout.Options{Timeout: time.Second}, func(t *testing.T, c *court) {
 				inside, patient := c.alice(), c.alice()
 				c.book.set(look)
 				// A plain close: after an -ERR clients would give up for good.

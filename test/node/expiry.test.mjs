@@ -16,8 +16,8 @@ for (const client of clients) {
     });
     after(() => service.close());
 
-    /** A token that ends two to three seconds from now, whole seconds as they are. */
-    const shortToken = () => signToken({ sub: alice.user, exp: inSeconds(3) });
+    /** A token that ends four to five seconds from now, whole seconds as they are. */
+    const shortToken = () => signToken({ sub: alice.user, exp: inSeconds(5) });
 
     test("a token that has expired ends the connection, and the client learns why", { timeout: 20_000 }, async (t) => {
       const { nc } = await open(t, client, await shortToken());

@@ -62,6 +62,10 @@ func TestWhatIsNoAnswerIsPassing(t *testing.T) {
 	say := func(text string) http.HandlerFunc {
 		return func(w http.ResponseWriter, _ *http.Request) { _, _ = io.WriteString(w, text) }
 	}
+	stall := func(_ http.ResponseWriter, r *http.Request) {
+		<-r.Context().Done()
+		panic(http.ErrAbortHandler) // else the answer ends in good order
+	}
 	with := func(code int) http.HandlerFunc {
 		return func(w http.ResponseWriter, _ *http.Request) {
 			w.WriteHeader(code)
@@ -72,8 +76,8 @@ func TestWhatIsNoAnswerIsPassing(t *testing.T) {
 		answer http.HandlerFunc
 		want   string
 	}{
-		"a slow one":        {func(_ http.ResponseWriter, r *http.Request) { <-r.Context().Done(); panic(http.ErrAbortHandler) }, "deadline"},
-		"a slow body":       {func(w http.ResponseWriter, r *http.Request) { w.(http.Flusher).Flush(); <-r.Context().Done() }, "the answer"},
+		"a slow one":        {stall, "deadline"},
+		"a slow body":       {func(w http.ResponseWriter, r *http.Request) { w.(http.Flusher).Flush(); stall(w, r) }, "deadline"},
 		"an error":          {with(http.StatusInternalServerError), "the answer is 500"},
 		"no such page":      {with(http.StatusNotFound), "the answer is 404"},
 		"created":           {with(http.StatusCreated), "the answer is 201"},

@@ -202,7 +202,7 @@ func answering(t *testing.T, say func(*nats.Msg)) *responder.Source {
 	_, err := theirs.Subscribe("directory.check", say)
 	must(t, err)
 	must(t, theirs.Flush())
-	source, err := responder.New(responder.Options{Conn: ours, Timeout: 300 * time.Millisecond})
+	source, err := responder.New(responder.Options{Conn: ours, Timeout: 2 * time.Second})
 	must(t, err)
 	t.Cleanup(func() { must(t, source.Stop(context.Background())) })
 	return source

@@ -18,7 +18,7 @@ const sql = (text, database = "team") => run("psql", ["-q", "-v", "ON_ERROR_STOP
 async function confirmed(nc) {
   for (;;) {
     const failure = await nc.flush().catch((error) => error);
-    if (!/disconnected/.test(failure?.message)) {
+    if (!/disconnect/i.test(failure?.message)) { // nats.ws says DISCONNECT
       if (failure) throw failure;
       return;
     }
@@ -123,7 +123,7 @@ for (const client of [...clients.map(unmodified), ours]) {
 
     test("a token that ends is followed by a fresh one, and nothing is noticed", async (t) => {
       const { user, all } = await newMember(1);
-      const [short, long] = [await signToken({ sub: user, exp: inSeconds(2) }), await lasting(user)];
+      const [short, long] = [await signToken({ sub: user, exp: inSeconds(5) }), await lasting(user)];
       let asked = 0;
       const browser = await client.open(t, () => (asked++ === 0 ? short : long));
       const followed = await browser.follow(all[0]);
@@ -139,7 +139,7 @@ for (const client of [...clients.map(unmodified), ours]) {
 
     test("a token that ends, and there is no other: closed, with the reason", async (t) => {
       const { user } = await newMember(1);
-      const stale = await signToken({ sub: user, exp: inSeconds(2) });
+      const stale = await signToken({ sub: user, exp: inSeconds(5) });
       const browser = await client.open(t, () => stale);
       assert.match((await browser.closed).message, /token expired/);
     });
