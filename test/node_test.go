@@ -54,8 +54,9 @@ func runNodeTests(t *testing.T, dir string, env []string, files ...string) {
 	t.Helper()
 	needNodeModules(t, "node", dir)
 	// Node 20 can hang for ever in its own clean-up (Environment::CleanupHandles) when
-	// all tests of a file have ended and nothing is open any more: have it exit.
-	args := append([]string{"--test", "--test-force-exit", "--test-concurrency=1", "--test-timeout=300000", "--test-reporter=spec"}, files...)
+	// all tests of a file have ended and nothing is open any more: have it exit. Its
+	// timeout is for a whole file as well, and the longest takes 5 minutes on busy cores.
+	args := append([]string{"--test", "--test-force-exit", "--test-concurrency=1", "--test-timeout=900000", "--test-reporter=spec"}, files...)
 	cmd := exec.CommandContext(t.Context(), "node", args...)
 	cmd.Dir = dir
 	cmd.Env = append(os.Environ(), env...)
