@@ -22,7 +22,7 @@ E2E_PARALLEL ?= 6
 # Beside the one it is built on; what runs where stands in docs/operate.md.
 SYSTEMS   := linux-arm64 darwin-arm64 windows-amd64 freebsd-amd64
 FUZZTIME  ?= 30s
-RUNS      ?= 10
+LOAD_RUNS ?= 10
 CHAOS_TIME ?= 5m
 # Those with packages of npm.
 EXAMPLES  := go node plain react svelte vue
@@ -85,8 +85,8 @@ test-e2e: build node-deps chromium postgresql $(TOOLS)/nats ## the built binary 
 	STATUSWIRE_BIN=$(CURDIR)/$(BIN) NATS_CLI=$(TOOLS)/nats go test -tags $(E2E_TAG) -count=1 -timeout 25m -run '^Test' -parallel $(E2E_PARALLEL) ./test/...
 
 .PHONY: test-load
-test-load: build node-deps chromium postgresql ## make test RUNS=10 times in a row while all cores are kept busy: some three hours on two
-	test/load.sh $(RUNS) bin/load
+test-load: build node-deps chromium postgresql ## make test LOAD_RUNS=10 times in a row while all cores are kept busy: some three hours on two
+	test/load.sh $(LOAD_RUNS) bin/load
 
 .PHONY: test-chaos
 test-chaos: build node-deps ## cut sockets, killed servers, retried publishes: 5 minutes of them; a short form is in test-e2e

@@ -98,7 +98,7 @@ test("a stream that was made anew and has outgrown the place is no place to go o
       assert.deepEqual(world.faults(), [], world.story());
       assert.equal(world.log.filter((line) => "truncated" in line && line.truncated === "reset").length, lives.length - 1, world.story());
     }),
-    { numRuns: Number(process.env.RUNS ?? 2_000) / 4 },
+    { numRuns: Math.ceil(Number(process.env.RUNS ?? 2_000) / 4) },
   );
 });
 
