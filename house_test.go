@@ -82,6 +82,7 @@ var floors = map[string]int{
 	"internal/tally":                     2,
 	"internal/demo":                      2,
 	"internal/streams":                   1,
+	"internal/replica":                   1,
 	"internal/quorum":                    1,
 	"internal/snapshot":                  1,
 

@@ -11,6 +11,7 @@ import (
 
 	"github.com/nats-io/nats-server/v2/server"
 
+	"github.com/statuswire/statuswire/internal/replica"
 	"github.com/statuswire/statuswire/internal/storage"
 )
 
@@ -18,6 +19,7 @@ import (
 type stream struct {
 	account, name string
 	created       time.Time // tells one life of it from the next
+	last          uint64    // the last sequence that it had then
 }
 
 // is true for the same stream, in whichever life.
@@ -89,25 +91,6 @@ func (e *Engine) Inspect() (faults []storage.Fault) {
 	return faults
 }
 
-// looks is how often a server is asked that has not come to look at the stream.
-const looks = 3
-
-// healthOf is what the server says of the stream, and of its consumers; with details it
-// says all that is wrong and of what, else the first.
-func healthOf(srv *server.Server, s stream, details bool) (health *server.HealthStatus) {
-	for range looks {
-		if health = srv.Healthz(&server.HealthzOptions{Account: s.account, Stream: s.name, Details: details}); !neverLooked(health) {
-			break
-		}
-	}
-	return health
-}
-
-// neverLooked is true when the server says that it takes no connections, without a look
-// at any stream. It gives itself a millisecond to find that out: one that has to wait for
-// a processor meanwhile says it as well (nats-server 2.15.2, readyForConnections).
-func neverLooked(h *server.HealthStatus) bool { return h.StatusCode == http.StatusInternalServerError }
-
 // shutDown is the cause where the server has ended JetStream and does not say why.
 const shutDown = "JetStream has shut down"
 
@@ -117,7 +100,7 @@ func inspect(srv *server.Server, s stream) storage.Fault {
 	if config == nil || !srv.JetStreamEnabled() { // as after a write that the system has not permitted
 		return storage.Fault{Cause: shutDown, Stays: true}
 	}
-	health := healthOf(srv, s, false)
+	health := replica.Health(srv, s.account, s.name, false)
 	if srv.JetStreamIsClustered() {
 		// Others may have the stream, and one that catches up is no fault.
 		if strings.Contains(health.Error, "write error") {
@@ -143,7 +126,7 @@ func faultOf(health *server.HealthStatus, folder string) storage.Fault {
 		return storage.Fault{}
 	case strings.Contains(health.Error, "write error"):
 		return storage.Fault{Cause: storage.Cause(health.Error), Detail: health.Error, Stays: true}
-	case neverLooked(health): // as on a busy machine: the next look tells
+	case replica.NeverLooked(health): // as on a busy machine: the next look tells
 		return storage.Fault{}
 	case health.StatusCode != http.StatusNotFound:
 		return storage.Fault{Cause: "the NATS server does not serve it", Detail: health.Error, Stays: true}

@@ -3,7 +3,6 @@ package engine
 import (
 	"context"
 	"fmt"
-	"net/http"
 	"slices"
 	"strings"
 	"time"
@@ -11,6 +10,7 @@ import (
 	"github.com/nats-io/nats-server/v2/server"
 
 	"github.com/statuswire/statuswire/internal/pause"
+	"github.com/statuswire/statuswire/internal/replica"
 	"github.com/statuswire/statuswire/internal/rollcall"
 )
 
@@ -19,8 +19,6 @@ const (
 	// callEvery.
 	callAfter = 500 * time.Millisecond
 	callEvery = 2 * time.Second
-	// currentEvery is how often a server looks whether it has what the others have.
-	currentEvery = 100 * time.Millisecond
 	// placeTimeout is how long the others may take to give a new server its streams. It
 	// took 5 s.
 	placeTimeout = 20 * time.Second
@@ -118,36 +116,21 @@ func (e *Engine) lookForOthers(ctx context.Context, srv *server.Server, first bo
 	}
 }
 
-// isOfStream is false for what is wrong with a consumer: one of another server counts as
-// missing on this (nats-server 2.15.2), and each view of a bucket has one somewhere.
-func isOfStream(e server.HealthzError) bool { return e.Type != server.HealthzErrorConsumer }
-
 // catchUp returns when this server has its copy of each stream. One that the others have
 // no place for, as there are enough of them, does not wait for it.
 func (e *Engine) catchUp(ctx context.Context, srv *server.Server) error {
-	began := time.Now()
-	for {
-		var behind, without []string
-		for _, s := range e.streams() {
-			switch health := healthOf(srv, s, true); {
-			case !slices.ContainsFunc(health.Errors, isOfStream):
-			case health.StatusCode == http.StatusNotFound:
-				without = append(without, s.name)
-			default:
-				behind = append(behind, s.name)
-			}
-		}
-		if len(behind) == 0 && (len(without) == 0 || time.Since(began) > placeTimeout) {
-			if len(without) > 0 {
-				e.logger.Warn("this server holds no copy of some streams, as the cluster has enough of them or still counts on one that has gone", "streams", strings.Join(without, ", "))
-			}
-			return nil
-		}
-		if time.Since(began) > callEvery {
-			e.waitFor(fmt.Sprintf("what is stored: this server still gets %s", strings.Join(append(behind, without...), ", ")))
-		}
-		if !pause.For(ctx.Done(), currentEvery) {
-			return fmt.Errorf("it has not caught up with the others: %w", ctx.Err())
-		}
+	var all []replica.Stream
+	for _, s := range e.streams() {
+		all = append(all, replica.Stream{Account: s.account, Name: s.name, Last: s.last})
 	}
+	began := time.Now()
+	without, err := replica.CatchUp(ctx, srv, all, placeTimeout, func(names []string) {
+		if time.Since(began) > callEvery {
+			e.waitFor("what is stored: this server still gets " + strings.Join(names, ", "))
+		}
+	})
+	if len(without) > 0 {
+		e.logger.Warn("this server holds no copy of some streams, as the cluster has enough of them or still counts on one that has gone", "streams", strings.Join(without, ", "))
+	}
+	return err
 }

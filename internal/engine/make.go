@@ -79,7 +79,7 @@ func (e *Engine) ensureStreams(ctx context.Context, logger *slog.Logger) (again 
 		return false, err
 	}
 	for i, m := range made {
-		e.note(stream{all[i].account, m.Name, m.Created})
+		e.note(stream{all[i].account, m.Name, m.Created, m.Last})
 		again = again || m.Again
 	}
 	return again, nil

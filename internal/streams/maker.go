@@ -34,6 +34,7 @@ type Maker struct {
 type Made struct {
 	Name    string
 	Created time.Time // tells one life of it from the next
+	Last    uint64    // its last sequence
 	// Again: some of the settings do not hold yet, as when there are not enough servers for
 	// all replicas. Make it again later.
 	Again bool
@@ -64,7 +65,7 @@ func Await(ctx context.Context, js jetstream.JetStream, name string) (Made, erro
 	if err != nil {
 		return Made{}, fmt.Errorf("cannot look at the stream %s: %w", name, err)
 	}
-	return Made{Name: name, Created: info.Created}, nil
+	return Made{Name: name, Created: info.Created, Last: info.State.LastSeq}, nil
 }
 
 // ensure has put make the stream, or update it, with so many replicas.
@@ -75,7 +76,7 @@ func (m *Maker) ensure(ctx context.Context, js jetstream.JetStream, name string,
 			return Made{}, fmt.Errorf("cannot look at the stream %s: %w", name, err)
 		}
 		if there != nil {
-			return Made{Name: name, Created: there.Created, Again: m.update(ctx, there.Config, put)}, nil
+			return Made{Name: name, Created: there.Created, Last: there.State.LastSeq, Again: m.update(ctx, there.Config, put)}, nil
 		}
 	}
 	err := retry(ctx, func(ctx context.Context) error {
