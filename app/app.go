@@ -90,9 +90,9 @@ type App struct {
 	sessions      *session.Registry
 	links         *link.Links
 	fanout        *fanout.Fanout
-	doubts        func() uint64        // of a doubt.Guard; nil without a cluster
-	callout       *authcallout.Service // nil with Options.ExternalCallout
-	witness       *authcallout.Witness // only then
+	known         func(context.Context) (uint64, error) // of a doubt.Guard; nil without a cluster
+	callout       *authcallout.Service                  // nil with Options.ExternalCallout
+	witness       *authcallout.Witness                  // only then
 	broadcaster   *broadcaster.Broadcaster
 	edge          *edge.Service
 	audit         *audit.Recorder

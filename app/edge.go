@@ -36,7 +36,7 @@ func (a *App) startEdge(ctx context.Context) error {
 	reader := history.NewReader(reads...)
 	reader.UseRecent(fromhistory.Recent(a.fanout))
 	reader.UseHeard(a.fanout.Newest)
-	if a.edge, err = edge.New(nc, a.engine.Node(), edge.Deps{Directory: a.directory, History: reader, Presence: a.presence, Doubts: a.doubts}, opts); err != nil {
+	if a.edge, err = edge.New(nc, a.engine.Node(), edge.Deps{Directory: a.directory, History: reader, Presence: a.presence, Known: a.known}, opts); err != nil {
 		return err
 	}
 	if err = a.edge.Start(ctx); err == nil {

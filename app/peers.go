@@ -25,7 +25,7 @@ func (a *App) startPeers(ctx context.Context) (err error) {
 		}
 	}
 	self := peers.Node{Name: a.engine.Node(), Version: serviceVersion(), Stores: a.engine.Stores(), Since: time.Now().UTC(), Settings: a.shared()}
-	if a.peers, err = peers.New(nc, self, peers.Options{Logger: a.log}); err != nil {
+	if a.peers, err = peers.New(nc, self, peers.Options{Linked: a.engine.Linked, Logger: a.log}); err != nil {
 		return err
 	}
 	if err = a.peers.Start(ctx); err == nil {

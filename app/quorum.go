@@ -39,7 +39,7 @@ func (a *App) startQuorum(context.Context) error {
 	return nil
 }
 
-// guard has a fan-out in a cluster wait while this server may have missed who lost access.
+// guard has fan-out and edge wait while this server of a cluster may have missed who lost access.
 func (a *App) guard(opts *fanout.Options) {
 	if !a.engine.Clustered() {
 		return
@@ -48,11 +48,11 @@ func (a *App) guard(opts *fanout.Options) {
 	if a.conversations != nil {
 		views = append(views, a.conversations)
 	}
-	g := doubt.Start(doubt.Deps{Views: views, Others: func() (bool, bool) { return a.peers.Reach(a.engine.Linked()) }, Logger: a.log, LookAgain: func(since time.Time) {
+	g := doubt.Start(doubt.Deps{Views: views, Others: a.peers.Reach, Logger: a.log, LookAgain: func(since time.Time) {
 		if a.gatewayUp.Load() { // before it, nobody has logged in
 			a.gateway.LookAgain(since, a.conversations != nil)
 		}
 	}})
 	a.steps.add("stop doubting who may see what", g.Stop)
-	opts.Await, a.doubts = g.Wait, g.Doubts
+	opts.Await, a.known = g.Wait, g.Known
 }

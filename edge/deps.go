@@ -35,7 +35,7 @@ type Deps struct {
 	History   History
 	// Presence may be nil: then nobody is ever shown as present.
 	Presence Presence
-	// Doubts counts how often this node may have missed who has lost access, as doubt.Guard
-	// does. nil: it never does.
-	Doubts func() uint64
+	// Known returns when this node knows who has lost access, with how often it may have missed
+	// that, as doubt.Guard does. nil: it always knows.
+	Known func(context.Context) (doubts uint64, err error)
 }

@@ -1,10 +1,13 @@
 package edge_test
 
 import (
+	"context"
 	"errors"
 	"sync/atomic"
 	"testing"
+	"time"
 
+	"github.com/statuswire/statuswire/edge"
 	"github.com/statuswire/statuswire/status"
 )
 
@@ -13,14 +16,14 @@ import (
 func TestWhatIsReadInDoubtIsForThoseWhoMayStillHaveIt(t *testing.T) {
 	var r *rig
 	var asked atomic.Uint64
-	r = start(t, setup{doubts: func() uint64 {
+	r = start(t, setup{known: func(context.Context) (uint64, error) {
 		n := asked.Add(1)
 		if n == 2 { // the asker was let in, and what is stored is read
 			if _, err := r.directory.RemoveMember(t.Context(), "c1", "bob"); err != nil {
 				t.Error(err)
 			}
 		}
-		return min(n, 2)
+		return min(n, 2), nil
 	}})
 	r.ingest(t, "c1", "engine", `{"text":"x"}`)
 	for _, c := range []struct {
@@ -44,5 +47,25 @@ func TestWhatIsReadInDoubtIsForThoseWhoMayStillHaveIt(t *testing.T) {
 		again()
 		history := askHistory(t, r.gateway, "edge.c1.history."+c.user+".statuswire", "")
 		check("history", history.refusal, len(history.parts))
+		again()
+		if _, refusal, _ := ask(t, r.gateway, "edge.c1.presence."+c.user+".statuswire"); c.allowed != (refusal == nil) {
+			t.Errorf("presence of %s: %v", c.user, refusal)
+		}
+	}
+}
+
+func TestWhileNobodyKnowsWhoHasLostAccessOnlyOperatorsAreAnswered(t *testing.T) {
+	r := start(t, setup{opts: edge.Options{Timeout: 50 * time.Millisecond}, known: func(ctx context.Context) (uint64, error) {
+		<-ctx.Done()
+		return 0, ctx.Err()
+	}})
+	r.ingest(t, "c1", "engine", `{"text":"x"}`)
+	for _, verb := range []string{"join", "presence", "history"} {
+		if _, refusal, _ := ask(t, r.gateway, "edge.c1."+verb+".alice.statuswire"); refusal == nil || !refusal.Retryable() {
+			t.Errorf("%s: %v, want to be told to ask again", verb, refusal)
+		}
+	}
+	if history := askHistory(t, r.operator, "edge.c1.history", ""); len(history.parts) != 1 {
+		t.Errorf("an operator has %d statuses: %v", len(history.parts), history.refusal)
 	}
 }

@@ -135,13 +135,13 @@ func (a *answering) stream(ctx context.Context, asked historyRequest) error {
 	a.left = asked.limit
 	replay := a.service.deps.History.Replay(asked.query(a.request.conversation))
 	for {
-		doubts := a.service.deps.Doubts()
 		// Access may end while the answer is under way.
-		if err := a.service.check(ctx, a.request); err != nil {
+		doubts, err := a.service.check(ctx, a.request)
+		if err != nil {
 			return err
 		}
 		sent := 0
-		err := a.service.replays.turn(ctx, a.request.user, func() (bytes int, more bool, err error) {
+		err = a.service.replays.turn(ctx, a.request.user, func() (bytes int, more bool, err error) {
 			b, err := a.next(ctx, replay)
 			if err != nil {
 				return 0, false, err

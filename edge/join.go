@@ -10,8 +10,8 @@ import (
 
 // join answers edge.<c>.join.
 func (s *Service) join(ctx context.Context, r request) ([]byte, error) {
-	doubts := s.deps.Doubts()
-	if err := s.check(ctx, r); err != nil {
+	doubts, err := s.check(ctx, r)
+	if err != nil {
 		return nil, err
 	}
 	categories, err := s.categories(ctx, r)
@@ -22,10 +22,10 @@ func (s *Service) join(ctx context.Context, r request) ([]byte, error) {
 	if err != nil {
 		return nil, fmt.Errorf("history: %w", err)
 	}
+	list := s.list(r.conversation)
 	if err := s.recheck(ctx, r, doubts); err != nil {
 		return nil, err
 	}
-	list := s.list(r.conversation)
 	members, size := firstMembers(list[:min(len(list), maxWelcomed)], s.room())
 	return Welcome{
 		Conversation: r.conversation,

@@ -41,7 +41,7 @@ type setup struct {
 	directory edge.Directory
 	history   edge.History
 	presence  edge.Presence
-	doubts    func() uint64
+	known     func(context.Context) (uint64, error)
 	opts      edge.Options
 }
 
@@ -89,7 +89,7 @@ func (r *rig) startDirectory(tb testing.TB) {
 func (r *rig) startEdge(tb testing.TB, s setup) {
 	tb.Helper()
 	nc := connect(tb, r.engine, natsconf.PartEdge)
-	deps := edge.Deps{Directory: s.directory, History: s.history, Presence: s.presence, Doubts: s.doubts}
+	deps := edge.Deps{Directory: s.directory, History: s.history, Presence: s.presence, Known: s.known}
 	if deps.Directory == nil {
 		deps.Directory = r.directory
 	}

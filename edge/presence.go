@@ -26,10 +26,14 @@ func (nobody) List(status.ConversationID) []presence.Member { return nil }
 
 // presence answers edge.<c>.presence, to those who may see the conversation.
 func (s *Service) presence(ctx context.Context, r request) ([]byte, error) {
-	if err := s.check(ctx, r); err != nil {
+	doubts, err := s.check(ctx, r)
+	if err != nil {
 		return nil, err
 	}
 	list := s.list(r.conversation)
+	if err := s.recheck(ctx, r, doubts); err != nil {
+		return nil, err
+	}
 	members, _ := firstMembers(list, s.room())
 	return jsonobject.Encode(Present{Conversation: r.conversation, Users: len(list), Members: members, Truncated: len(members) < len(list)})
 }

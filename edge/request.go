@@ -38,32 +38,46 @@ func parseRequest(subject string) (request, error) {
 }
 
 // check returns an error unless whoever asks may see the conversation. Operators may
-// see each that there is.
-func (s *Service) check(ctx context.Context, r request) error {
+// see each that there is. doubts are for recheck, when something has been read.
+func (s *Service) check(ctx context.Context, r request) (doubts uint64, err error) {
 	if r.user == "" {
 		_, err := s.categories(ctx, r)
-		return err
+		return 0, err
+	}
+	if doubts, err = s.known(ctx); err != nil {
+		return 0, err
 	}
 	admitted, err := s.deps.Directory.Admits(ctx, r.conversation, r.user)
 	if err != nil {
-		return fmt.Errorf("directory: %w", err)
+		return 0, fmt.Errorf("directory: %w", err)
 	}
 	if !admitted {
-		return notTheirs(r)
+		return 0, notTheirs(r)
 	}
-	return nil
+	return doubts, nil
 }
 
 // recheck is check once more if there were more doubts meanwhile: what was read since may
 // have been published when access had ended.
 func (s *Service) recheck(ctx context.Context, r request, doubts uint64) error {
-	for now := s.deps.Doubts(); now != doubts; now = s.deps.Doubts() {
-		if err := s.check(ctx, r); err != nil {
-			return err
-		}
-		doubts = now
+	if r.user == "" {
+		return nil
 	}
-	return nil
+	now, err := s.known(ctx)
+	if err == nil && now != doubts {
+		_, err = s.check(ctx, r)
+	}
+	return err
+}
+
+// known waits for Deps.Known no longer than a join may take: a history has minutes.
+func (s *Service) known(ctx context.Context) (doubts uint64, err error) {
+	ctx, cancel := context.WithTimeout(ctx, s.opts.Timeout)
+	defer cancel()
+	if doubts, err = s.deps.Known(ctx); err != nil {
+		return 0, status.ErrUnavailable.Withf("this server stood still or was cut off, and does not know yet who has lost access meanwhile: ask again")
+	}
+	return doubts, nil
 }
 
 // categories are those of the request's conversation.

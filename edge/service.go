@@ -74,8 +74,8 @@ func New(nc *nats.Conn, node string, deps Deps, opts Options) (*Service, error) 
 	if deps.Presence == nil {
 		deps.Presence = nobody{}
 	}
-	if deps.Doubts == nil {
-		deps.Doubts = func() uint64 { return 0 }
+	if deps.Known == nil {
+		deps.Known = func(context.Context) (uint64, error) { return 0, nil }
 	}
 	if nc == nil || deps.Directory == nil || deps.History == nil {
 		return nil, errors.New("edge: the connection, the directory and the history are required")

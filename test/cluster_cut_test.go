@@ -5,44 +5,50 @@ package test
 import (
 	"fmt"
 	"net/http"
+	"slices"
 	"strings"
 	"testing"
 
 	"github.com/nats-io/nats.go/jetstream"
 
 	"github.com/statuswire/statuswire/internal/keys"
+	"github.com/statuswire/statuswire/status"
 )
 
-// severable is a cluster of three whose routes can be cut one by one.
+// severable is a cluster of three, and perhaps edges, whose routes can be cut one by one.
 type severable struct {
 	*cluster
 	listen []string
 	ways   map[[2]int]*network // from one node to another
 }
 
-func startSeverable(t *testing.T) *severable {
+func startSeverable(t *testing.T, edges int) *severable {
 	t.Helper()
 	c := &severable{cluster: &cluster{keysOf: t.TempDir()}, ways: map[[2]int]*network{}}
 	if _, err := keys.Load(c.keysOf); err != nil {
 		t.Fatal(err)
 	}
 	c.cluster.ways = map[string]string{}
-	for range 3 {
+	for range 3 + edges {
 		at := freeAddress(t)
 		c.listen = append(c.listen, at)
 		c.cluster.ways[at] = "127.0.0.1:1" // the others find it by their own way alone
 	}
 	for from, at := range c.listen {
-		c.routes = []string{at}
-		for to := range c.listen {
+		c.routes = slices.Clone(c.listen[:3])
+		for to := range c.routes {
 			if to != from {
 				way := startNetwork(t)
 				c.ways[[2]int{from, to}] = way
-				c.routes = append(c.routes, way.address())
+				c.routes[to] = way.address()
 			}
 		}
 		c.heal(from)
-		c.join(t, fmt.Sprint("n", from+1), at)
+		if name := fmt.Sprint("n", from+1); from < 3 {
+			c.join(t, name, at)
+		} else {
+			c.joinWith(t, name, at, edgeConfig())
+		}
 	}
 	c.awaitReady(t)
 	return c
@@ -51,8 +57,10 @@ func startSeverable(t *testing.T) *severable {
 // cut ends the routes between two nodes, and has no new one come about.
 func (c *severable) cut(a, b int) {
 	for _, way := range []*network{c.ways[[2]int{a, b}], c.ways[[2]int{b, a}]} {
-		way.setTarget()
-		way.each((*link).cut)
+		if way != nil { // nobody calls an edge
+			way.setTarget()
+			way.each((*link).cut)
+		}
 	}
 }
 
@@ -65,11 +73,23 @@ func (c *severable) heal(node int) {
 	}
 }
 
+// insist gives a command until it is carried out. One whose time has run out in an election may
+// have been all the same, and the next is refused with done.
+func (n *clusterNode) insist(t *testing.T, done *status.Error, args ...string) {
+	t.Helper()
+	tries := 0
+	waitFor(t, strings.Join(args, " "), func() bool {
+		r := n.command(t, "", args...)
+		tries++
+		return r.code == 0 || tries > 1 && strings.Contains(r.err, fmt.Sprint("err_code ", done.ErrCode))
+	})
+}
+
 // What is ordered to be deleted reaches a server that is cut off from the one that orders it
 // neither then nor later.
 func TestWhatWasDeletedWhileANodeWasCutOffIsNotServedFromItsMemory(t *testing.T) {
 	t.Parallel()
-	c := startSeverable(t)
+	c := startSeverable(t, 0)
 	leader := 0
 	for c.Nodes[leader] != c.leader(t, "STATUS") {
 		leader++
@@ -97,9 +117,8 @@ func TestWhatWasDeletedWhileANodeWasCutOffIsNotServedFromItsMemory(t *testing.T)
 		publish(n)
 	}
 	c.cut(away, other)
-	for _, args := range [][]string{{"conversation", "delete", "c1"}, {"conversation", "create", "c1", "--owner", "alice"}} {
-		waitFor(t, strings.Join(args, " "), func() bool { return here.command(t, "", args...).code == 0 })
-	}
+	here.insist(t, status.ErrConversationNotFound, "conversation", "delete", "c1")
+	here.insist(t, status.ErrConversationExists, "conversation", "create", "c1", "--owner", "alice")
 	c.heal(away)
 	tab = hearNumbers(t, []*clusterNode{there}, token)
 	publish(5)
@@ -114,7 +133,7 @@ func TestWhatWasDeletedWhileANodeWasCutOffIsNotServedFromItsMemory(t *testing.T)
 // again, and tell it who has lost access.
 func TestWhoLosesAccessWhileANodeIsCutOffReadsNothingThatIsNewer(t *testing.T) {
 	t.Parallel()
-	c := startSeverable(t)
+	c := startSeverable(t, 0)
 	c.create(t, "c1")
 	here, there := c.Nodes[0], c.Nodes[2]
 	here.run(t, "conversation", "add", "c1", "--member", "bob")
@@ -147,4 +166,47 @@ func TestWhoLosesAccessWhileANodeIsCutOffReadsNothingThatIsNewer(t *testing.T) {
 		}
 		return code == http.StatusForbidden || code == http.StatusNotFound
 	})
+}
+
+// Routes come back one by one, and the first brings all that was published meanwhile.
+func TestAnEdgeThatReachesOneServerAgainHandsOnNothingThatIsNewer(t *testing.T) {
+	t.Parallel()
+	c := startSeverable(t, 1)
+	c.create(t, "c1")
+	here, edge := c.Nodes[0], c.Nodes[3]
+	here.run(t, "conversation", "add", "c1", "--member", "bob")
+	bob, alice := here.run(t, "token", "--user", "bob"), here.run(t, "token", "--user", "alice")
+	js, err := jetstream.New(connectAs(t, here.statuswire, "service"))
+	if err != nil {
+		t.Fatal(err)
+	}
+	reads := func(token, text string) bool {
+		_, body := edge.get(t, "/v1/conversations/c1/history", token)
+		return strings.Contains(body, text)
+	}
+	misses := func(servers int) func() bool {
+		return func() bool { return strings.Count(edge.run(t, "node", "list"), "silent") == servers }
+	}
+	waitFor(t, "the first is stored", func() bool { return here.publish(t, js, "kept before") == nil })
+	waitFor(t, "bob reads it", func() bool { return reads(bob, "kept before") })
+
+	for server := range 3 {
+		c.cut(3, server)
+	}
+	waitFor(t, "it misses the others", misses(3))
+	waitFor(t, "bob is removed", func() bool { return here.command(t, "", "conversation", "remove", "c1", "--member", "bob").code == 0 })
+	waitFor(t, "the second is stored", func() bool { return here.publish(t, js, "kept after") == nil })
+	c.heal(0)
+	waitFor(t, "it hears one of them", misses(2))
+	if code, body := edge.get(t, "/v1/conversations/c1/history", bob); code == http.StatusOK {
+		t.Fatalf("bob, who was removed, reads %s", body)
+	}
+	if code, body := edge.get(t, "/v1/conversations/c1/history", alice); code != http.StatusServiceUnavailable {
+		t.Errorf("it cannot know whether alice may, and answers %d %s", code, body)
+	}
+	c.heal(3)
+	waitFor(t, "alice reads it", func() bool { return reads(alice, "kept after") })
+	if reads(bob, "kept") {
+		t.Error("bob reads it too")
+	}
 }

@@ -86,9 +86,13 @@ func (c *cluster) join(t testing.TB, name, listen string) *clusterNode {
 // joinEdge is join for a node that stores nothing.
 func (c *cluster) joinEdge(t testing.TB, name string) *clusterNode {
 	t.Helper()
+	return c.joinWith(t, name, freeAddress(t), edgeConfig())
+}
+
+func edgeConfig() string {
 	before, rest, _ := strings.Cut(string(root.DefaultNATSConfig()), "\njetstream {")
 	_, after, _ := strings.Cut(rest, "\n}\n")
-	return c.joinWith(t, name, freeAddress(t), before+"\njetstream: disabled\n"+after)
+	return before + "\njetstream: disabled\n" + after
 }
 
 func (c *cluster) joinWith(t testing.TB, name, listen, natsConf string) *clusterNode {

@@ -45,7 +45,7 @@ type View interface {
 type Deps struct {
 	Views []View
 	// Others says whether most of the other servers are heard, or connected anew, and whether
-	// most are connected at all. It must not wait.
+	// what most agree on can come here at all. It must not wait.
 	Others func() (heard, linked bool)
 	// LookAgain returns when nobody who is here is given more than the views allow. All was
 	// known until since.
@@ -101,31 +101,33 @@ func (g *Guard) Stop(context.Context) error {
 // Stop is called.
 func (g *Guard) Wait(ctx context.Context) error {
 	g.look()
-	for g.doubted.Load() {
+	if !g.doubted.Load() {
+		return nil
+	}
+	_, err := g.Known(ctx)
+	return err
+}
+
+// Known is Wait, and counts how often something may have been missed until then. Who finds
+// that as it was before somebody was let in has read nothing that is newer than what was known
+// then.
+func (g *Guard) Known(ctx context.Context) (doubts uint64, err error) {
+	for {
+		g.look()
 		g.mu.Lock()
-		known, alone := g.known, g.alone && !g.clearing
+		known, alone, doubts := g.known, g.alone && !g.clearing, g.doubts
 		g.mu.Unlock()
 		if known == nil || alone {
-			return nil
+			return doubts, nil
 		}
 		select {
 		case <-known:
 		case <-g.ctx.Done():
-			return g.ctx.Err()
+			return 0, g.ctx.Err()
 		case <-ctx.Done():
-			return ctx.Err()
+			return 0, ctx.Err()
 		}
 	}
-	return nil
-}
-
-// Doubts counts how often something may have been missed. Who finds it as it was before
-// somebody was let in has read nothing that is newer than what was known then.
-func (g *Guard) Doubts() uint64 {
-	g.look()
-	g.mu.Lock()
-	defer g.mu.Unlock()
-	return g.doubts
 }
 
 // look finds out whether something may have been missed. What comes after a standstill, or

@@ -62,11 +62,20 @@ func (s *server) wait(t *testing.T) time.Duration {
 	return time.Since(began)
 }
 
+func (s *server) doubts(t *testing.T) uint64 {
+	t.Helper()
+	doubts, err := s.Known(t.Context())
+	if err != nil {
+		t.Fatal(err)
+	}
+	return doubts
+}
+
 func TestWhatComesAfterAStandstillWaitsUntilItIsKnownWhoMayHaveIt(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		s := startServer(t)
 		time.Sleep(time.Minute)
-		if s.wait(t) != 0 || s.view.doubted.Load() || s.Doubts() != 0 {
+		if s.wait(t) != 0 || s.view.doubted.Load() || s.doubts(t) != 0 {
 			t.Fatal("it waits without a reason")
 		}
 		s.frozen.Store(int64(10 * time.Second))
@@ -98,17 +107,16 @@ func TestAServerThatWasCutOffFindsOutBeforeItHandsAnythingOn(t *testing.T) {
 				s := startServer(t)
 				s.apart.Store(true)
 				time.Sleep(time.Minute)
-				before := s.Doubts()
+				before := s.doubts(t)
 				s.apart.Store(false)
-				if s.Doubts() == before {
+				back(s)
+				if s.doubts(t) == before {
 					t.Error("who reads now does not learn that it may be new")
 				}
-				back(s)
-				s.wait(t)
 				if !s.looked.Load() {
 					t.Error("it goes on, and nobody was looked at")
 				}
-				if now := s.Doubts(); s.wait(t) != 0 || s.Doubts() != now {
+				if now := s.doubts(t); s.wait(t) != 0 || s.doubts(t) != now {
 					t.Error("it waits again, although nothing has happened")
 				}
 			})

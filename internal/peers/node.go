@@ -49,6 +49,7 @@ type Known struct {
 type member struct {
 	Node
 	heard  time.Time
+	apart  time.Time // when its last hello came, if that said Apart
 	before time.Time // Since of the process that it is taken for the next one of
 	twins  bool      // there are two of this name
 	clock  clock
@@ -99,34 +100,6 @@ func (p *Peers) Others() []Known {
 	}
 	slices.SortFunc(list, func(a, b Known) int { return strings.Compare(a.Name, b.Name) })
 	return list
-}
-
-// Reach says whether this node hears most of those that store, and whether it is connected to
-// most: without them they may agree on something that it does not know. connected are the
-// nodes that it is connected to, with since when. One that is back counts as heard: it is
-// there before it is, and so may be what was published meanwhile.
-func (p *Peers) Reach(connected map[string]time.Time) (heard, linked bool) {
-	p.mu.Lock()
-	defer p.mu.Unlock()
-	now, store, hears, has := time.Now(), 0, 0, 0
-	count := func(n Node, isHeard, isLinked bool) {
-		if !n.Stores {
-			return
-		}
-		store++
-		if isLinked {
-			has++
-		}
-		if isLinked && isHeard {
-			hears++
-		}
-	}
-	count(p.self, true, true)
-	for _, m := range p.others {
-		since, isLinked := connected[m.Name]
-		count(m.Node, !p.silentLocked(m, now) || since.After(m.heard), isLinked)
-	}
-	return store == 0 || 2*hears > store, store == 0 || 2*has > store
 }
 
 // Stats says which nodes there are, for the metrics.
@@ -186,6 +159,9 @@ func (p *Peers) greeted(g greeting) {
 	isNew := m == nil || !m.Since.Equal(n.Since) || p.silentLocked(m, now)
 	warn := m == nil || !slices.Equal(p.self.differences(m.Node), p.self.differences(n))
 	next := &member{Node: n, heard: now}
+	if g.Apart {
+		next.apart = now
+	}
 	next.follows(m)
 	ahead, clocks := next.clock.hears(now, g.Now)
 	twins := next.twins && !m.twins

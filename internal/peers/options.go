@@ -18,6 +18,9 @@ type Options struct {
 	Remember time.Duration
 	// MaxNodes bounds the other nodes that are known. Default 256.
 	MaxNodes int
+	// Linked returns the nodes that this one is connected to, with since when. It must not
+	// wait. Default: none.
+	Linked func() map[string]time.Time
 	// Logger takes what an operator should know. Default: discard.
 	Logger *slog.Logger
 }
@@ -38,6 +41,9 @@ func (o Options) withDefaults() Options {
 	o.Patience = cmp.Or(o.Patience, 900*time.Millisecond)
 	o.Remember = cmp.Or(o.Remember, time.Hour)
 	o.MaxNodes = cmp.Or(o.MaxNodes, 256)
+	if o.Linked == nil {
+		o.Linked = func() map[string]time.Time { return nil }
+	}
 	if o.Logger == nil {
 		o.Logger = slog.New(slog.DiscardHandler)
 	}

@@ -146,9 +146,14 @@ func (p *Peers) greet() {
 type greeting struct {
 	Node
 	Now time.Time `json:"now"` // by the clock of who says it
+	// Apart: it is not connected to most of those that store.
+	Apart bool `json:"apart,omitempty"`
 }
 
-func (p *Peers) hello() { p.Tell(kindHello, greeting{p.Self(), time.Now()}) }
+func (p *Peers) hello() {
+	c := p.count()
+	p.Tell(kindHello, greeting{Node: p.Self(), Now: time.Now(), Apart: !c.most(c.linked)})
+}
 
 // Tell says something to all other nodes. Who does not hear it just now never will. It does
 // not wait.

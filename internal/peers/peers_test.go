@@ -256,39 +256,3 @@ func TestTwoNodesOfOneNameAreToldAndARestartIsNot(t *testing.T) {
 		t.Errorf("it is told %d times:\n%s", n, log)
 	}
 }
-
-func TestANodeKnowsWhetherItHearsMostOfThoseThatStore(t *testing.T) {
-	e := enginetest.Start(t, enginetest.Options(t))
-	n1 := node(t, e, peers.Node{Name: "n1", Stores: true}, peers.Options{Hello: 100 * time.Millisecond}, nil)
-	node(t, e, peers.Node{Name: "edge"}, peers.Options{Hello: 100 * time.Millisecond}, nil)
-	others := enginetest.Connect(t, e, natsconf.PartPeers)
-	hello := func(node string) {
-		if err := others.Publish("peers.tell.hello."+node, []byte(`{"node":"`+node+`","stores":true,"since":"2024-01-19T12:00:00Z"}`)); err != nil {
-			t.Fatal(err)
-		}
-	}
-	began := time.Now()
-	reach := func(since time.Time, connected ...string) [2]bool {
-		links := map[string]time.Time{}
-		for _, node := range connected {
-			links[node] = since
-		}
-		heard, linked := n1.Reach(links)
-		return [2]bool{heard, linked}
-	}
-	both, neither, linked := [2]bool{true, true}, [2]bool{}, [2]bool{false, true}
-	if got := reach(began); got != both {
-		t.Errorf("a node that knows of no other: %v", got)
-	}
-	hello("n2")
-	hello("n3")
-	eventually(t, "all are known", func() bool { return len(n1.Others()) == 3 })
-	if got := reach(began, "edge"); got != neither {
-		t.Errorf("connected to an edge only: %v", got)
-	}
-	eventually(t, "the others are silent", func() bool { return reach(began, "n2", "n3") == linked })
-	if got := reach(time.Now(), "n2"); got != both {
-		t.Errorf("one of them is back, and not heard yet: %v", got)
-	}
-	eventually(t, "one of them is heard", func() bool { hello("n2"); return reach(began, "n2") == both })
-}
