@@ -15,9 +15,6 @@ type Options struct {
 	// included, beside its context. Default 10s. EditMany takes this long per
 	// 1,000 keys at most.
 	WriteTimeout time.Duration
-	// MaxAttempts is how often a write is tried when others change the same
-	// key. Default 16.
-	MaxAttempts int
 	// Window is how many writes of EditMany are under way at once. Default 512.
 	Window int
 	// Heartbeat is how often an idle watch must show life; after two that are
@@ -46,7 +43,6 @@ func DefaultOptions() Options {
 	return Options{
 		LoadTimeout:  30 * time.Second,
 		WriteTimeout: 10 * time.Second,
-		MaxAttempts:  16,
 		Window:       512,
 		Heartbeat:    time.Second,
 		Storable:     func() error { return nil },
@@ -60,8 +56,8 @@ func (o Options) Validate() error {
 	switch {
 	case o.LoadTimeout < 0 || o.WriteTimeout < 0:
 		return errors.New("load timeout and write timeout must not be negative")
-	case o.MaxAttempts < 0 || o.Window < 0:
-		return errors.New("max attempts and window must not be negative")
+	case o.Window < 0:
+		return errors.New("window must not be negative")
 	case o.Heartbeat < 500*time.Millisecond || o.Heartbeat > 10*time.Second:
 		return fmt.Errorf("heartbeat %v is out of range: use 500ms to 10s", o.Heartbeat)
 	}
@@ -75,9 +71,6 @@ func (o Options) withDefaults() Options {
 	}
 	if o.WriteTimeout == 0 {
 		o.WriteTimeout = d.WriteTimeout
-	}
-	if o.MaxAttempts == 0 {
-		o.MaxAttempts = d.MaxAttempts
 	}
 	if o.Window == 0 {
 		o.Window = d.Window

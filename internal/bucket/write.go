@@ -57,7 +57,9 @@ func (b *Bucket[T]) Edit(ctx context.Context, key string, decide func(*Entry[T])
 		return none, unavailable(err)
 	}
 	defer unlock()
-	for attempt := range b.opts.MaxAttempts {
+	// Time alone bounds the attempts: the server that leads is quicker than this one, for as
+	// many writes as wait there.
+	for attempt := 0; ; attempt++ {
 		e := b.view.get(key)
 		what, err := decide(e)
 		if err != nil || !what.Write {
@@ -86,10 +88,9 @@ func (b *Bucket[T]) Edit(ctx context.Context, key string, decide func(*Entry[T])
 			return none, unavailable(err)
 		}
 		if ctx.Err() != nil {
-			break
+			return none, fmt.Errorf("%w: %q", ErrConflict, key)
 		}
 	}
-	return none, fmt.Errorf("%w: %q", ErrConflict, key)
 }
 
 // store publishes until the bucket acknowledges or refuses, or ctx ends. Sending

@@ -77,3 +77,21 @@ func TestOfManyWritesEachHasItsOwnEnd(t *testing.T) {
 		t.Errorf("the bucket was read anew %d times", n)
 	}
 }
+
+// Of thirty members that three servers added at once, one was refused.
+func TestAWriteIsNotGivenUpWhileAnotherServerIsQuicker(t *testing.T) {
+	e := start(t)
+	here, _ := open(t, e, silent)
+	there, _ := open(t, e, silent)
+	lost := 0
+	got, err := here.Edit(t.Context(), "key", func(found *bucket.Entry[string]) (bucket.Decision[string], error) {
+		if lost < 20 {
+			lost++
+			put(t, there, "key", fmt.Sprint(lost))
+		}
+		return bucket.Decision[string]{Write: true, Next: found.Value + " and mine"}, nil
+	})
+	if err != nil || got != "20 and mine" {
+		t.Errorf("got %q, %v", got, err)
+	}
+}
