@@ -131,8 +131,9 @@ func TestALinkThatComesWhenItsSocketHasGoneIsClosed(t *testing.T) {
 	r.gateway.AccessChanged("c1")
 	eventually(t, "another grant is asked for", func() bool { return r.links.Stats().Opened > opened })
 	_ = a.conn.Close()
-	eventually(t, "its own link is closed", func() bool { return r.links.Stats().Kept == 0 })
+	eventually(t, "the socket has gone", func() bool { return r.gateway.Stats().Sockets == 0 })
 	close(hold)
+	eventually(t, "its links are closed", func() bool { return r.links.Stats().Kept == 0 })
 	ctx, cancel := context.WithTimeout(t.Context(), patience)
 	defer cancel()
 	must(t, r.gateway.Stop(ctx)) // when the grant has come
