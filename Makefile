@@ -21,6 +21,9 @@ E2E_TAG   := e2e
 E2E_PARALLEL ?= 6
 # Beside the one it is built on; what runs where stands in docs/operate.md.
 SYSTEMS   := linux-arm64 darwin-arm64 windows-amd64 freebsd-amd64
+# The race detector, but for the arithmetic of keys and the parser of nats.conf: neither is
+# ours or shares anything, and each test that starts a server spends much of its time there.
+RACE      := -race $(patsubst %,-gcflags=%=-race=false,crypto/internal/fips140/edwards25519/... github.com/nats-io/nats-server/v2/conf)
 FUZZTIME  ?= 30s
 LOAD_RUNS ?= 10
 CHAOS_TIME ?= 5m
@@ -69,7 +72,7 @@ $(STAMP)/systems: $(GO_FILES)
 
 .PHONY: test-go
 test-go: postgresql ## unit tests with the race detector; needs Go and PostgreSQL
-	go test -race -timeout 20m ./...
+	go test $(RACE) -timeout 20m ./...
 	go test -run '^TestNoAnswerChangesWhatIsStored$$' ./app
 
 .PHONY: test-web
