@@ -3,7 +3,6 @@ package fanout
 import (
 	"context"
 	"errors"
-	"slices"
 	"time"
 
 	"github.com/nats-io/nats.go"
@@ -32,24 +31,10 @@ const (
 // watch says when topics are due: by turns, one whose messages the NATS client has
 // dropped, and all of them after a leader change or when the connection was away.
 func (f *Fanout) watch() error {
-	elections := make(chan *nats.Msg, 8)
-	leader, err := f.nc.ChanSubscribe(leaderElected, elections)
-	if err != nil {
-		return err
-	}
-	orders := make(chan *nats.Msg, 64)
-	var deletions []*nats.Subscription
-	for _, subject := range []string{purgeOrder, deleteOrder} {
-		sub, err := f.nc.ChanSubscribe(subject, orders)
-		if err != nil {
-			return err
-		}
-		deletions = append(deletions, sub)
-	}
 	logging := f.nc.ErrorHandler()
-	f.nc.SetErrorHandler(func(nc *nats.Conn, sub *nats.Subscription, err error) {
+	f.nc.SetErrorHandler(func(nc *nats.Conn, sub *nats.Subscription, err error) { // first: a refusal comes once
 		switch {
-		case errors.Is(err, nats.ErrSlowConsumer) && slices.Contains(deletions, sub):
+		case errors.Is(err, nats.ErrSlowConsumer) && (sub.Subject == purgeOrder || sub.Subject == deleteOrder):
 			f.set.ForgetPurged("") // which order it was nobody knows
 		case errors.Is(err, nats.ErrSlowConsumer):
 			f.set.Dropped(sub)
@@ -64,10 +49,20 @@ func (f *Fanout) watch() error {
 			logging(nc, sub, err)
 		}
 	})
+	elections, orders := make(chan *nats.Msg, 8), make(chan *nats.Msg, 64)
+	var subs []*nats.Subscription
+	for subject, to := range map[string]chan *nats.Msg{leaderElected: elections, purgeOrder: orders, deleteOrder: orders} {
+		sub, err := f.nc.ChanSubscribe(subject, to)
+		if err != nil {
+			f.nc.SetErrorHandler(logging)
+			return err
+		}
+		subs = append(subs, sub)
+	}
 	connected := f.nc.StatusChanged(nats.CONNECTED)
 	f.set.Begin(func() {
 		defer func() { // fails when the connection is closed
-			for _, sub := range append(deletions, leader) {
+			for _, sub := range subs {
 				_ = sub.Unsubscribe()
 			}
 		}()
