@@ -286,7 +286,7 @@ func TestASlowReaderIsSparedWhatIsLow(t *testing.T) {
 }
 
 func TestAThousandBrowsersLeaveNothingBehind(t *testing.T) {
-	r := newRig(t, gateway.Options{})
+	r := newRig(t, gateway.Options{PingInterval: time.Hour}) // each answers only while it is read
 	r.members.set("c1", "alice", true)
 	// The first browser makes the server start what it starts once.
 	first := r.login("alice")

@@ -152,7 +152,8 @@ func TestAClusterLosesItsServersAndNothingElse(t *testing.T) {
 		return errors.As(err, &api) && int(api.ErrorCode) == status.ErrUnavailable.ErrCode && strings.Contains(api.Description, "servers of the cluster")
 	}
 	backup := make(chan result, 1)
-	go func() { backup <- left.command(t, "", "backup", filepath.Join(left.DataDir, "alone.backup")) }() // gives up after 20 s
+	take := func() result { return left.command(t, "", "backup", filepath.Join(t.TempDir(), "alone.backup")) }
+	go func() { backup <- take() }() // gives up after 20 s
 	waitFor(t, "a status is refused with the code that says so", refused)
 	waitFor(t, "one more is refused", refused)
 	left.wantHistory(t, kept)
@@ -163,7 +164,14 @@ func TestAClusterLosesItsServersAndNothingElse(t *testing.T) {
 	if !strings.Contains(metricsText(t, left.statuswire), `statuswire_nats_stream_healthy{stream="STATUS"} 0`) {
 		t.Error("the metrics do not say so")
 	}
-	if r := <-backup; r.code != 1 || !strings.Contains(r.err, "too few servers of the cluster are there") {
+	r := <-backup
+	waitFor(t, "there is no backup any more", func() bool {
+		if r.code == 0 { // it led all streams, and goes on for some seconds
+			r = take()
+		}
+		return r.code != 0
+	})
+	if r.code != 1 || !strings.Contains(r.err, "too few servers of the cluster are there") {
 		t.Errorf("a backup: %+v", r)
 	}
 

@@ -25,20 +25,21 @@ func TestAStatusThatNeverCameIsFoundWithinOneCheck(t *testing.T) {
 	literal.waitFor(t, 1)
 	wild.waitFor(t, 1)
 	var before int
-	r.without("status.c1.engine", func() {
-		r.without("status.c1.*", func() {
-			r.store("c1", "engine", "2")
-			r.store("c1", "info", "3") // on a subject that had nothing
-			r.store("c1", "engine", "4")
-			before = r.repair.checked("status.c1.engine")
+	r.repair.unchecked(func() {
+		r.without("status.c1.engine", func() {
+			r.without("status.c1.*", func() {
+				r.store("c1", "engine", "2")
+				r.store("c1", "info", "3") // on a subject that had nothing
+				r.store("c1", "engine", "4")
+				before = r.repair.checked("status.c1.engine")
+			})
 		})
 	})
 	// Nothing more is published.
 	if got := literal.waitFor(t, 3); !slices.Equal(got, []uint64{1, 2, 4}) {
 		t.Fatalf("literal: %v", got)
 	}
-	// The first check finds it. One may have asked before, others come while the
-	// machine is busy.
+	// The first check finds it. Others come while the machine is busy.
 	if n := r.repair.checked("status.c1.engine") - before; n < 1 || n > 4 {
 		t.Errorf("it took %d checks", n)
 	}

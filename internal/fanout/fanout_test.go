@@ -172,10 +172,12 @@ func (r *rig) losesWhileAway(subject string, last int) (*collector, *fanout.Subs
 	r.store("c1", "engine", "1")
 	r.settle(s)
 	r.repair.fail(errors.New("the stream is away"))
-	r.without(subject, func() {
-		for i := 2; i <= last; i++ {
-			r.store("c1", "engine", fmt.Sprint(i))
-		}
+	r.repair.unchecked(func() { // without would wait until what a check has found is mended
+		r.without(subject, func() {
+			for i := 2; i <= last; i++ {
+				r.store("c1", "engine", fmt.Sprint(i))
+			}
+		})
 	})
 	return c, s
 }

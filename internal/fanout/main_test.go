@@ -161,6 +161,7 @@ func (r *rig) flush() {
 // stream is the real history, with a door to make it fail.
 type stream struct {
 	reader  *history.Reader
+	door    sync.RWMutex // held by who asks for positions
 	mu      sync.Mutex
 	err     error
 	calls   int
@@ -184,7 +185,16 @@ type stream struct {
 	asking, mostAsking int            // how many ask at a time
 }
 
+// unchecked has no check see what do does before it is done.
+func (s *stream) unchecked(do func()) {
+	s.door.Lock()
+	defer s.door.Unlock()
+	do()
+}
+
 func (s *stream) LastSequences(ctx context.Context, subjects ...string) (map[string]uint64, uint64, error) {
+	s.door.RLock()
+	defer s.door.RUnlock()
 	s.mu.Lock()
 	for _, subject := range subjects {
 		s.asked[subject]++

@@ -237,7 +237,10 @@ func TestTwoNodesOfOneNameAreToldAndARestartIsNot(t *testing.T) {
 	n1 := node(t, e, peers.Node{Name: "n1"}, peers.Options{Logger: slog.New(slog.NewTextHandler(log, nil))}, nil)
 	first := peers.Node{Name: "edge", Address: "a:1", Since: time.Unix(1, 0)}
 	second := peers.Node{Name: "edge", Address: "b:1", Since: time.Unix(2, 0)}
-	edge := node(t, e, first, peers.Options{Hello: time.Hour}, nil)
+	edge, err := peers.New(enginetest.Connect(t, e, natsconf.PartPeers), first, peers.Options{}) // not started: it would greet back
+	if err != nil {
+		t.Fatal(err)
+	}
 	says := func(n peers.Node) {
 		t.Helper()
 		edge.Tell("hello", n)
