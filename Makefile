@@ -88,7 +88,7 @@ test-e2e: build node-deps chromium postgresql $(TOOLS)/nats ## the built binary 
 	STATUSWIRE_BIN=$(CURDIR)/$(BIN) NATS_CLI=$(TOOLS)/nats go test -tags $(E2E_TAG) -count=1 -timeout 25m -run '^Test' -parallel $(E2E_PARALLEL) ./test/...
 
 .PHONY: test-load
-test-load: build node-deps chromium postgresql ## make test LOAD_RUNS=10 times in a row while all cores are kept busy: some three hours on two
+test-load: build node-deps chromium postgresql ## make test LOAD_RUNS=10 times in a row while all cores are kept busy: some two hours on two
 	test/load.sh $(LOAD_RUNS) bin/load
 
 .PHONY: test-chaos
