@@ -9,8 +9,6 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/nats-io/nats.go/jetstream"
-
 	"github.com/statuswire/statuswire/internal/keys"
 	"github.com/statuswire/statuswire/status"
 )
@@ -100,10 +98,7 @@ func TestWhatWasDeletedWhileANodeWasCutOffIsNotServedFromItsMemory(t *testing.T)
 	c.create(t, "c1")
 	token := here.run(t, "token", "--user", "alice")
 	tab := hearNumbers(t, []*clusterNode{there}, token)
-	js, err := jetstream.New(connectAs(t, here.statuswire, "service"))
-	if err != nil {
-		t.Fatal(err)
-	}
+	js := here.service(t)
 	waitFor(t, "another conversation has something older", func() bool {
 		_, err := js.Publish(t.Context(), "status.c0.engine", []byte(`{"text":"other"}`))
 		return err == nil
@@ -138,10 +133,7 @@ func TestWhoLosesAccessWhileANodeIsCutOffReadsNothingThatIsNewer(t *testing.T) {
 	here, there := c.Nodes[0], c.Nodes[2]
 	here.run(t, "conversation", "add", "c1", "--member", "bob")
 	token := here.run(t, "token", "--user", "bob")
-	js, err := jetstream.New(connectAs(t, here.statuswire, "service"))
-	if err != nil {
-		t.Fatal(err)
-	}
+	js := here.service(t)
 	publish := func(text string) {
 		waitFor(t, text+" is stored", func() bool { return here.publish(t, js, text) == nil })
 	}
@@ -176,10 +168,7 @@ func TestAnEdgeThatReachesOneServerAgainHandsOnNothingThatIsNewer(t *testing.T) 
 	here, edge := c.Nodes[0], c.Nodes[3]
 	here.run(t, "conversation", "add", "c1", "--member", "bob")
 	bob, alice := here.run(t, "token", "--user", "bob"), here.run(t, "token", "--user", "alice")
-	js, err := jetstream.New(connectAs(t, here.statuswire, "service"))
-	if err != nil {
-		t.Fatal(err)
-	}
+	js := here.service(t)
 	reads := func(token, text string) bool {
 		_, body := edge.get(t, "/v1/conversations/c1/history", token)
 		return strings.Contains(body, text)
