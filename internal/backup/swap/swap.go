@@ -33,6 +33,7 @@ const (
 	putAttempts  = 20
 	sendAttempts = 3 // of all that the stream is to have
 	putAgain     = 250 * time.Millisecond
+	lookAgain    = 10 * time.Millisecond
 )
 
 // Swap is one exchange. Not safe for concurrent use.
@@ -208,10 +209,32 @@ func (s *Swap) replace(ctx context.Context, config jetstream.StreamConfig, state
 // until it is updated, and a server that joins with an empty folder panics at that
 // (nats-server 2.15.2, monitorStream).
 func (s *Swap) settle(ctx context.Context, config jetstream.StreamConfig) error {
-	if _, err := s.js.UpdateStream(ctx, config); err != nil {
+	err := s.awaitGroup(ctx, config)
+	if err == nil {
+		_, err = s.js.UpdateStream(ctx, config)
+	}
+	if err != nil {
 		return fmt.Errorf("settle the stream %s: %w", config.Name, err)
 	}
 	return nil
+}
+
+// awaitGroup returns when a stream that has replicas names its RAFT group. A restore is
+// answered before that, while the server has yet to change the stream's assignment, without
+// the lock under which an update reads it (nats-server 2.15.2, monitorStream).
+func (s *Swap) awaitGroup(ctx context.Context, config jetstream.StreamConfig) error {
+	if config.Replicas <= 1 {
+		return nil
+	}
+	for {
+		info, err := snapshot.Look(ctx, s.nc, config.Name)
+		if err != nil || info.Cluster != nil && info.Cluster.RaftGroup != "" {
+			return err
+		}
+		if !pause.For(ctx.Done(), lookAgain) {
+			return ctx.Err()
+		}
+	}
 }
 
 // stream has write write into the server.
