@@ -150,6 +150,11 @@ func (b *blocks) Broken(line int, what string) {
 	b.survey.faults.add(place{b.survey.current().name, line}, "bad syntax: %s; look for a missing quote, comma or brace here or above", what)
 }
 
+// BadSize implements confscan.Visitor.
+func (b *blocks) BadSize(line int, what string) {
+	b.survey.fatal.add(place{b.survey.current().name, line}, "bad value: %s; text goes in quotes", what)
+}
+
 // Key implements confscan.Visitor.
 func (b *blocks) Key(name string, line int) {
 	at := place{b.survey.current().name, line}

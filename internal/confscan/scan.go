@@ -19,6 +19,10 @@ type Visitor interface {
 	// Broken tells what is wrong with the syntax although the parser may take it, and
 	// then drops a key.
 	Broken(line int, what string)
+	// BadSize tells what is wrong with a number that has a unit, and what to do. The parser
+	// takes it: it drops the key, or makes another number of it. The text is without the
+	// value, which may be a secret.
+	BadSize(line int, what string)
 	Include(path string, line int)
 	// Opened and Closed surround what is in a block, whether that is the value of the
 	// last key or stands in a list.
@@ -328,33 +332,5 @@ func (s *scanner) word() {
 		default:
 			s.next()
 		}
-	}
-}
-
-// number scans what begins with a digit: that may be a size, a date, an address or a
-// word in the end.
-func (s *scanner) number() {
-	start := s.pos
-	negative := s.peek() == '-'
-	s.next()
-	s.skip(unicode.IsDigit)
-	switch r := s.peek(); {
-	case r == '-' && !negative && s.pos-start == len("2006"):
-		s.pos = min(len(s.text), s.pos+len("-01-02T15:04:05Z"))
-	case r == '.':
-		s.next()
-		s.skip(unicode.IsDigit)
-		if s.peek() == '.' {
-			s.skip(func(r rune) bool { return unicode.IsDigit(r) || r == '.' || r == ':' || r == '-' })
-		}
-	case strings.ContainsRune("kKmMgGtTpPeE", r) && r != end:
-		s.next()
-		s.skip(func(r rune) bool { return strings.ContainsRune("bBiI", r) && r != end })
-		if !endsValue(s.peek()) {
-			s.word()
-		}
-	case !negative && !endsValue(r):
-		s.next()
-		s.word()
 	}
 }
