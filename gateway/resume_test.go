@@ -95,9 +95,11 @@ func TestANewSocketOfTheSameNameGoesOnFromTheLastReceipt(t *testing.T) {
 	r := newResumeRig(t)
 	b := r.tab("alice", tabName)
 	b.sub("status.c1.engine", "1")
-	r.storeAll("engine", "1", "2")
-	b.expectTexts("1", "1", "2")
-	b.receipt()
+	for _, text := range []string{"1", "2"} { // one by one: a PING may come between two
+		r.storeAll("engine", text)
+		b.expectTexts("1", text)
+		b.receipt()
+	}
 	r.storeAll("engine", "3")
 	b.expectTexts("1", "3")
 	b.expect("PING") // is not answered
