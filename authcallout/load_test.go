@@ -144,9 +144,9 @@ func TestTwoHundredConnectAtOnce(t *testing.T) {
 	}
 }
 
-func TestTwoServicesOfOneServerAgree(t *testing.T) {
-	// While a service is replaced there may be two; the server takes one answer.
+func TestAServiceTakesThePlaceOfOneThatHasStopped(t *testing.T) {
 	r := start(t, setup{})
+	stop(t, r.service.Stop)
 	nc, err := r.engine.Connect(natsconf.PartCallout)
 	if err != nil {
 		t.Fatal(err)

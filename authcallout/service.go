@@ -16,6 +16,9 @@ import (
 
 // Service answers the authorization requests of one server. New makes it, Start
 // and Stop are its one life. Safe for concurrent use.
+//
+// A server has one at a time: it may apply a second answer to a client that the first has
+// let in already (nats-server 2.15.2, processClientOrLeafCallout).
 type Service struct {
 	nc     *nats.Conn
 	deps   Deps

@@ -92,7 +92,7 @@ func (a *authorizer) serve(t *testing.T, s *statuswire) {
 		t.Fatal(err)
 	}
 	t.Cleanup(a.nc.Close)
-	if _, err := a.nc.Subscribe("$SYS.REQ.USER.AUTH", a.answer); err != nil {
+	if _, err := a.nc.QueueSubscribe("$SYS.REQ.USER.AUTH", "callouts", a.answer); err != nil {
 		t.Fatal(err)
 	}
 	if err := a.nc.Flush(); err != nil {

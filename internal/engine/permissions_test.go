@@ -46,7 +46,7 @@ func startWitnessed(t *testing.T) witnessed {
 		t.Cleanup(nc.Close)
 		w.witness[account.Name] = nc
 	}
-	if err := sub.Unsubscribe(); err != nil {
+	if err := errors.Join(sub.Unsubscribe(), callout.Flush()); err != nil { // before another one answers
 		t.Fatal(err)
 	}
 	return w
