@@ -122,6 +122,9 @@ func (s *scanner) block(in surrounds) {
 		case r == '{' && in != inValue:
 			s.next()
 			s.nested(func() { s.block(inBraces) })
+			if in == inBraces {
+				s.separateBraces()
+			}
 		default:
 			s.entry(in)
 			s.separate(in)
@@ -160,6 +163,21 @@ func (s *scanner) separate(in surrounds) {
 			s.next()
 			return
 		case in == inFile && r == '}':
+			s.next()
+			return
+		default:
+			return
+		}
+	}
+}
+
+// separateBraces scans what follows braces that stand in braces.
+func (s *scanner) separateBraces() {
+	for !s.comment() {
+		switch r := s.peek(); {
+		case isBlank(r) || isLineEnd(r) || r == '/':
+			s.next()
+		case r == ';' || r == ',':
 			s.next()
 			return
 		default:

@@ -1,6 +1,7 @@
 package confscan_test
 
 import (
+	"flag"
 	"os"
 	"path/filepath"
 	"reflect"
@@ -108,14 +109,40 @@ func FuzzScan(f *testing.F) {
 		if strings.Contains(strings.ToLower(text), "include") || strings.Contains(text, "\x00") {
 			t.Skip("reads files, or is refused before")
 		}
-		m, err := conf.ParseWithChecks(text)
-		s := &scanned{open: []node{{}}, last: []string{""}}
-		confscan.Scan(text, s)
-		if err != nil || s.bad { // what the parser makes of the latter is nonsense
+		agree(t, text)
+	})
+}
+
+var pieces = flag.Int("pieces", 3, "how many pieces of syntax are put together in every way; each one more takes 17 times as long")
+
+// A fuzzer takes minutes to come upon a comma behind a brace.
+func TestEveryShortTextIsScannedAsItIsParsed(t *testing.T) {
+	var grow func(text, behind string, more int)
+	grow = func(text, behind string, more int) {
+		if agree(t, text+behind); more == 0 {
 			return
 		}
-		if want := parsed(m); !reflect.DeepEqual(s.open[0], want) {
-			t.Errorf("%q\nscanned %+v\nparsed  %+v", text, s.open[0], want)
+		for _, piece := range []string{"{", "}", "[", "]", ",", ";", ":", " ", "\n", "/", "#", "'", `"`, `\`, "k", "1", "b 1"} {
+			grow(text+piece, behind, more-1)
 		}
-	})
+	}
+	for before, behind := range map[string]string{
+		"": "", "a ": "\nz 1", "a 1": "z 1", "{": "z 1}", "{a 1": "z 1}", "{{}": "z 1}",
+		"a {": "z 1}", "a {b 1": "z 1}", "a [": "{z 1}]", "a [1": "]\nz 1",
+	} {
+		grow(before, behind, *pieces)
+	}
+}
+
+// agree holds that the scanner finds in the text what the parser does, if both take it.
+func agree(t *testing.T, text string) {
+	m, err := conf.ParseWithChecks(text)
+	s := &scanned{open: []node{{}}, last: []string{""}}
+	confscan.Scan(text, s)
+	if err != nil || s.bad { // what the parser makes of the latter is nonsense
+		return
+	}
+	if want := parsed(m); !reflect.DeepEqual(s.open[0], want) {
+		t.Errorf("%q\nscanned %+v\nparsed  %+v", text, s.open[0], want)
+	}
 }
