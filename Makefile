@@ -91,6 +91,11 @@ test-e2e: build node-deps chromium postgresql $(TOOLS)/nats ## the built binary 
 test-load: build node-deps chromium postgresql ## make test LOAD_RUNS=10 times in a row while all cores are kept busy: some two hours on two
 	test/load.sh $(LOAD_RUNS) bin/load
 
+# One test stops its own process for seconds, which the end of a stall would cut short.
+.PHONY: test-stalls
+test-stalls: postgresql ## the unit tests in processes that stand still again and again: some eight minutes
+	go test -count=1 -p 8 -timeout 20m -exec $(CURDIR)/test/stall.sh -skip '^TestWhoPublishesNeedNotWaitUntilAServerThatStoodStillIsCurrent$$' ./...
+
 .PHONY: test-chaos
 test-chaos: build node-deps ## cut sockets, killed servers, retried publishes: 5 minutes of them; a short form is in test-e2e
 	STATUSWIRE_BIN=$(CURDIR)/$(BIN) go test -tags $(E2E_TAG) -count=1 -v -timeout 15m -run "^TestChaos|^TestTabsMissNothing" ./test -chaos.full

@@ -124,7 +124,7 @@ func TestEachRefusalHasItsCodeAndSaysWhatToDo(t *testing.T) {
 }
 
 func TestDeleteReachesStatusesThatWereOnTheirWay(t *testing.T) {
-	h := start(t, admin.Options{})
+	h := start(t, admin.Options{Settle: 2 * time.Second, Timeout: time.Minute}) // the way is long on a busy machine
 	_, err := h.client.Create(t.Context(), admin.CreateRequest{ID: "c1", Owner: "alice"})
 	must(t, err)
 	js, err := jetstream.New(h.part(t, natsconf.PartBroadcaster))

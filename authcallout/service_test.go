@@ -101,7 +101,7 @@ func TestExpiryIsTheEarlierOfTokenAndLifetime(t *testing.T) {
 			if err != nil {
 				t.Fatalf("%v, %v", err, l.denial)
 			}
-			if off := g.Expires.Sub(now.Add(c.want)); off > time.Second || off < -2*time.Second {
+			if off := g.Expires.Sub(now.Add(c.want)); off > time.Since(now)+time.Second || off < -2*time.Second {
 				t.Errorf("expires in %v, want %v", g.Expires.Sub(now), c.want)
 			}
 		})

@@ -137,12 +137,17 @@ func TestPublisherGivesUpWithItsContext(t *testing.T) {
 	h := open(t)
 	check(t, h.broadcaster.Stop(soon(t)))
 	p := publisher(t, h, broadcaster.PublisherOptions{RetryWait: 10 * time.Millisecond})
-	ctx, cancel := context.WithTimeout(t.Context(), 100*time.Millisecond)
+	eventually(t, "it tells what happened before", func() bool { // on a busy machine nothing may have
+		ctx, cancel := context.WithTimeout(t.Context(), 100*time.Millisecond)
+		defer cancel()
+		_, err := p.Publish(ctx, "c1", status.Message{Category: "engine", Text: "hi"})
+		if !errors.Is(err, context.DeadlineExceeded) {
+			t.Fatalf("got %v, want the deadline", err)
+		}
+		return errors.Is(err, nats.ErrNoResponders)
+	})
+	ctx, cancel := context.WithTimeout(t.Context(), 0)
 	defer cancel()
-	_, err := p.Publish(ctx, "c1", status.Message{Category: "engine", Text: "hi"})
-	if !errors.Is(err, context.DeadlineExceeded) || !errors.Is(err, nats.ErrNoResponders) {
-		t.Errorf("got %v, want the deadline and what happened before", err)
-	}
 	results, err := p.PublishBatch(ctx, []broadcaster.Outgoing{{Conversation: "c1", Message: status.Message{Category: "engine", Text: "hi"}}})
 	if !errors.Is(err, context.DeadlineExceeded) || len(results) != 1 || results[0].Err == nil {
 		t.Errorf("got %v and %v", results, err)
