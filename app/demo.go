@@ -11,6 +11,7 @@ import (
 	"github.com/statuswire/statuswire/broadcaster"
 	"github.com/statuswire/statuswire/internal/demo"
 	"github.com/statuswire/statuswire/internal/directory"
+	"github.com/statuswire/statuswire/internal/engine"
 	"github.com/statuswire/statuswire/internal/keys"
 	"github.com/statuswire/statuswire/status"
 )
@@ -34,7 +35,7 @@ func (d *demoRun) start(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	nc, err := nats.Connect(d.app.engine.ClientURL(), option, nats.Name("statuswire demo"), nats.MaxReconnects(-1))
+	nc, err := nats.Connect(d.app.engine.ClientURL(), option, nats.Name("statuswire demo"), nats.MaxReconnects(-1), nats.Timeout(engine.HandshakeTimeout))
 	if err != nil {
 		return fmt.Errorf("connect the demo's service: %w", err)
 	}

@@ -11,6 +11,11 @@ import (
 	"github.com/statuswire/statuswire/internal/natsconf"
 )
 
+// HandshakeTimeout bounds the handshake of a connection to the process's own server. That is
+// late only for want of a processor, which after the 2 s of nats.go is no reason to give up
+// a start. The server itself waits 5 s for a CONNECT and 2 s for its login.
+const HandshakeTimeout = 10 * time.Second
+
 // Connect opens a connection inside the process with the permissions of the part.
 // It reconnects for ever, after a kick too, and to the next server when there is
 // another; Stop closes it if the caller has not.
@@ -32,6 +37,7 @@ func (e *Engine) Connect(part natsconf.Part, opts ...nats.Option) (*nats.Conn, e
 		nats.InProcessServer(current{e}),
 		nats.Nkey(public, kp.Sign),
 		nats.CustomInboxPrefix("_INBOX_" + string(part)),
+		nats.Timeout(HandshakeTimeout),
 		nats.MaxReconnects(-1),
 		nats.IgnoreAuthErrorAbort(), // the key is known to each server that there will be
 		nats.ReconnectWait(250 * time.Millisecond),

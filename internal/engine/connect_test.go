@@ -68,3 +68,37 @@ func TestTheEngineAnswersWhileAConnectionComesBack(t *testing.T) {
 		t.Error(err)
 	}
 }
+
+// lateDoor is the way to a server that gets no processor for a while.
+type lateDoor struct {
+	engine *engine.Engine
+	by     time.Duration
+}
+
+// InProcessConn implements nats.InProcessConnProvider.
+func (d lateDoor) InProcessConn() (net.Conn, error) {
+	conn, err := d.engine.Server().InProcessConn()
+	return lateConn{conn, time.Now().Add(d.by)}, err
+}
+
+// lateConn has nothing to read before a time.
+type lateConn struct {
+	net.Conn
+	from time.Time
+}
+
+func (c lateConn) Read(p []byte) (int, error) {
+	time.Sleep(time.Until(c.from))
+	return c.Conn.Read(p)
+}
+
+// On a machine with no processor to spare, serve ended at its start: "cannot connect
+// streams: read pipe: i/o timeout".
+func TestAPartWaitsForAServerThatGreetsLate(t *testing.T) {
+	t.Parallel()
+	e := enginetest.Start(t, enginetest.Options(t))
+	late := lateDoor{engine: e, by: nats.DefaultTimeout + time.Second/2}
+	if _, err := e.Connect(natsconf.PartEdge, nats.InProcessServer(late)); err != nil {
+		t.Fatal(err)
+	}
+}
