@@ -56,6 +56,17 @@ export async function shows(locator, pattern, timeout = 30_000) {
   throw new Error(`waited ${timeout} ms for ${pattern}; it shows ${JSON.stringify(text)}`);
 }
 
+/**
+ * Stops the time of a page that was opened with `page.clock.install()`, so that what it shows
+ * for a moment can be looked at. `page.clock.runFor` and `resume` have it go on.
+ */
+export async function stopClock(page) {
+  const now = await page.evaluate(() => Date.now());
+  await page.clock.setFixedTime(now); // or it is past when the pause arrives, which is refused
+  await page.clock.pauseAt(now);
+  await page.clock.setSystemTime(now);
+}
+
 /** Watches a conversation as one of the demo's users. */
 export async function watchAs(page, user, conversation) {
   await page.selectOption("#user", user);

@@ -164,7 +164,7 @@ test("a hostile status stays text", async (t) => {
 test("many statuses never grow the page beyond its bound", async (t) => {
   const { page, c } = await watchOwn(t);
   await Promise.all(Array.from({ length: 300 }, (_, i) => service.publish(c, "progress", `number ${i}`)));
-  await shows(page.locator("#timeline-foot"), /300 received/, 10_000);
+  await shows(page.locator("#timeline-foot"), /300 received/);
   assert.equal(await entries(page).count(), 200);
 });
 
@@ -198,7 +198,7 @@ test("a lost connection is told, comes back by itself and brings what was missed
   await shows(link(page), /^Reconnecting…$/);
   await service.publish(c, "info", "while away");
   away = false;
-  await shows(link(page), /^Live$/, 15_000);
+  await shows(link(page), /^Live$/);
   await shows(entries(page), /while away/);
   await service.publish(c, "info", "back again");
   await shows(entries(page), /back again/);

@@ -6,7 +6,7 @@ import { connect } from "node:net";
 import { after, before, describe, test } from "node:test";
 import { Proxy } from "../../node/client/proxy.mjs";
 import { Server } from "../../node/client/statuswire.mjs";
-import { entries, launch, link, openPage, shows, takeShot, watchWith } from "../chromium.mjs";
+import { entries, launch, link, openPage, shows, stopClock, takeShot, watchWith } from "../chromium.mjs";
 
 const viewport = { width: 1100, height: 640 };
 
@@ -77,15 +77,18 @@ describe("what is in the way is told, and goes by itself", { concurrency: 3 }, (
     const server = await Server.start(t);
     const { token, c, say } = await team(server);
     const network = await Proxy.start(t, server.port);
-    const page = await openPage(t, browser, { url: http(network), viewport });
+    const page = await openPage(t, browser, { url: http(network), viewport, before: ({ clock }) => clock.install() });
     await watchWith(page, token, c);
     await say("before");
     await shows(entries(page), /before/);
+    await stopClock(page);
     network.silence();
     await say("while it slept");
     await page.evaluate(() => document.dispatchEvent(new Event("resume")));
+    await page.clock.runFor(3_000); // of the 4 s that it waits for an answer
     await shows(linkNotice(page), /Is the connection still there\?.*slept/s);
     await takeShot(page, "asleep");
+    await page.clock.resume();
     await shows(entries(page), /while it slept.*before/s);
     await shows(link(page), /^Live$/);
   });
@@ -110,7 +113,7 @@ describe("what is in the way is told, and goes by itself", { concurrency: 3 }, (
     const { user, token, c, say } = await team(server);
     await say("before");
     const page = await openPage(t, browser, { url: http(server), viewport });
-    await watchWith(page, await server.sign(user, 8), c);
+    await watchWith(page, await server.sign(user, 25), c); // it has to outlast the form and the login
     await shows(entries(page), /before/);
     await shows(linkNotice(page), /Your token has expired.*fresh one/s);
     await takeShot(page, "expired");
