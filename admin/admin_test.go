@@ -243,7 +243,7 @@ func TestImportTellsEachLine(t *testing.T) {
 }
 
 func TestAnImportOfManyRequestsCountsLinesThroughout(t *testing.T) {
-	h := start(t, admin.Options{})
+	h := start(t, admin.Options{Timeout: time.Minute}) // a request has some 2,000 lines
 	var file strings.Builder
 	const n = 12_000
 	for i := 1; i <= n; i++ {

@@ -112,7 +112,7 @@ func (r *keyRig) login(t testing.TB, kp nkeys.KeyPair, opts ...nats.Option) (*na
 	nc, err := nats.Connect(r.engine.ClientURL(), opts...)
 	// Who waits for more than 2 s is pinged (nats-server 2.15.2), which nats.go takes for the
 	// answer. It happens on a machine that is busy with other tests.
-	for again := 0; again < 5 && err != nil && strings.Contains(err.Error(), "got 'PING'"); again++ {
+	for began := time.Now(); err != nil && strings.Contains(err.Error(), "got 'PING'") && time.Since(began) < 4*soon; {
 		nc, err = nats.Connect(r.engine.ClientURL(), opts...)
 	}
 	if err == nil {

@@ -457,7 +457,11 @@ func TestSocketsThatTakeAllDescriptorsCouldEndTheStreams(t *testing.T) {
 	push(strings.TrimPrefix(s.HTTP, "http://"), 70)
 	push(strings.TrimPrefix(s.NATS, "nats://"), 200)
 	for i := range 300 { // 18 MB: more than one block
+		reconnects := service.js.Conn().Stats().Reconnects
 		err := service.publish(fmt.Sprint("meanwhile ", i), 60<<10)
+		if errors.Is(err, context.DeadlineExceeded) && service.js.Conn().Stats().Reconnects > reconnects {
+			continue // silent sockets are closed after 5 s, and this one was on its way as the streams began anew
+		}
 		var api *jetstream.APIError
 		if err != nil && (!errors.As(err, &api) || api.Code != 503) {
 			t.Fatalf("a publisher is told %v", err)

@@ -69,6 +69,7 @@ func TestWhoWasAwayGetsWhatWasMissedAndThenWhatIsLive(t *testing.T) {
 			t.Errorf("%d says that something is missing", m.Sequence)
 		}
 	}
+	eventually(t, "the last one is counted", func() bool { return r.fanout.Stats().Delivered >= 21 })
 	if got := r.fanout.Stats(); got.Replayed != 20 || got.Delivered != 21 {
 		t.Errorf("%+v", got)
 	}

@@ -22,7 +22,7 @@ func TestWhatAnotherServerHasTakenBeforeItKnewOfTheInterestIsFetched(t *testing.
 		c.waitFor(t, 1)
 		return
 	}
-	t.Skip("the machine is too slow to miss anything")
+	t.Fatal("the machine is too slow to miss anything")
 }
 
 func TestWhatWasStoredWhileARouteWasCutIsFetched(t *testing.T) {

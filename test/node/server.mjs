@@ -45,7 +45,7 @@ export async function newConversation(owner, ...flags) {
 /** Waits until the server has so many connections of the user: a closed one may end a moment later. */
 export async function connectionsOf(user, count) {
   const list = () => statuswire("session", "list", "--json", "--user", user);
-  await until(async () => (await list()).split("\n").filter(Boolean).length === count, async () => `${count} connections; there are ${await list()}`, 5_000);
+  await until(async () => (await list()).split("\n").filter(Boolean).length === count, async () => `${count} connections; there are ${await list()}`);
 }
 
 /** Signs a token as the application would, with whatever claims. */

@@ -14,7 +14,7 @@ const quickly = { reconnect: { firstMillis: 200, lastMillis: 1_000 }, pingInterv
 const { url, clients } = await readPlan();
 
 for (const { name, token, quick, conversations, url: own } of clients) {
-  void follow(own ?? url, name, token, quick, conversations).catch((error) => say(name, { wrong: `${error.stack}` }));
+  void follow(own ?? url, name, token, quick, conversations).catch((error) => say(name, { wrong: error.stack || `${error}` }));
 }
 
 async function follow(url, name, token, quick, conversations) {

@@ -8,13 +8,14 @@
 import { randomUUID } from "node:crypto";
 import "./browser.mjs";
 import { clients } from "../clients.mjs";
+import { until } from "../until.mjs";
 import { readPlan, say } from "./say.mjs";
 
 const { url, clients: planned } = await readPlan();
 
 for (const { name, token, library, subjects, covered, url: own } of planned) {
   const nats = clients.find((one) => one.name === library);
-  void follow(nats, own ?? url, name, token, subjects, covered).catch((error) => say(name, { wrong: `${error.stack}` }));
+  void follow(nats, own ?? url, name, token, subjects, covered).catch((error) => say(name, { wrong: error.stack || `${error}` }));
 }
 
 async function follow(nats, url, name, token, subjects, covered) {
@@ -45,6 +46,7 @@ async function follow(nats, url, name, token, subjects, covered) {
     }
     say(name, { wrong: `the connection has ended: ${(await nc.closed()) ?? "no reason"}` });
   })();
-  await nc.flush();
+  // A flush fails with its connection, and the next connection subscribes again.
+  await until(() => nc.flush().then(() => true, () => false), "the subscriptions to begin", 90_000);
   say(name, { ready: true });
 }

@@ -116,7 +116,7 @@ describe("a client that connects by itself", () => {
     assert.deepEqual([client.state, client.reason.kind, (await client.closed).kind], ["refused", "logged_out", "logged_out"]);
     await assert.rejects(client.conversation("c1").subscribe(), { kind: "logged_out" });
     await assert.rejects(connect({ servers: server.ws, WebSocket, token: async () => null }), { kind: "logged_out" });
-    const tokens = [await server.sign(alice.user, 3)];
+    const tokens = [await server.sign(alice.user, 6)];
     const leaving = create(t, { token: () => tokens.shift() ?? null });
     await leaving.connected;
     assert.equal((await leaving.closed).kind, "logged_out"); // when the token was to be renewed

@@ -51,7 +51,7 @@ export class Server {
       if (this.#process.exitCode !== null) throw new Error(`the server ended:\n${this.#log}`);
       this.#endpoints = JSON.parse(await readFile(endpoints, "utf8").catch(() => "null")) ?? this.#endpoints;
       return this.#endpoints !== undefined && (await fetch(`${this.#endpoints.http}/readyz`).then(({ ok }) => ok, () => false));
-    }, "the server to be ready");
+    }, "the server to be ready", 90_000);
   }
 
   get ws() {

@@ -71,7 +71,7 @@ describe("tokens that end", () => {
     const { user } = await server.newUser();
     const c = await server.newConversation(user);
     const events = new Events();
-    const client = await server.connect(t, { onEvent: events.add, token: await server.sign(user, 2) });
+    const client = await server.connect(t, { onEvent: events.add, token: await server.sign(user, 6) });
     const { end } = collect(await client.conversation(c).subscribe());
     const reason = await client.closed;
     assert.equal(reason.kind, "token_expired");

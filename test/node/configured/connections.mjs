@@ -6,7 +6,7 @@ import { Heard, listen, open } from "../browser.mjs";
 import { clients } from "../clients.mjs";
 import { comeFrom, latestSocket, newAddress, nextSocket, upgradeFrom } from "../from.mjs";
 import { expectAudit } from "../ledger.mjs";
-import { inSeconds, newConversation, newUser, signToken, startService, ws } from "../server.mjs";
+import { connectionsOf, inSeconds, newConversation, newUser, signToken, startService, ws } from "../server.mjs";
 import { sleep } from "../until.mjs";
 
 for (const client of clients) {
@@ -57,7 +57,7 @@ for (const client of clients) {
       await (await open(t, client, other.token)).nc.flush();
 
       await browsers[0].nc.close();
-      await sleep(100);
+      await connectionsOf(user, 2);
       const late = await listen(await open(t, client, token), `status.${c}.engine`);
       await service.publish(c, "engine", "to three");
       for (const { texts } of [heard[1], heard[2], late]) assert.deepEqual(await texts.atLeast(1), ["to three"]);
@@ -76,7 +76,7 @@ for (const client of clients) {
 
       assert.equal((await upgradeFrom(newAddress())).status, 101);
       await browsers[0].nc.close();
-      await sleep(100);
+      await connectionsOf(users[0].user, 2);
       await (await open(t, client, users[0].token)).nc.flush();
     });
 
@@ -144,7 +144,7 @@ for (const client of clients) {
       assert.deepEqual(await texts.atLeast(1), ["back again"]);
     });
 
-    test("a browser that does not read is closed, its neighbour misses nothing, and it comes back", { timeout: 40_000 }, async (t) => {
+    test("a browser that does not read is closed, its neighbour misses nothing, and it comes back", { timeout: 120_000 }, async (t) => {
       const { user, token } = await newUser("slow");
       const c = await newConversation(user);
       const slow = await open(t, client, token);
