@@ -74,12 +74,6 @@ func (b *browser) expectTexts(sid string, texts ...string) {
 func (b *browser) receipt() {
 	b.t.Helper()
 	b.expect("PING")
-	b.confirm()
-}
-
-// confirm answers a PING, and waits until that took effect.
-func (b *browser) confirm() {
-	b.t.Helper()
 	b.send("PONG", "PING")
 	b.expect("PONG")
 }
@@ -123,7 +117,8 @@ func TestAReceiptDoesNotConfirmWhatWasWrittenBehindThePing(t *testing.T) {
 	b.expect("PING")
 	r.storeAll("engine", "2")
 	b.expectTexts("1", "2")
-	b.confirm() // of what came before the PING
+	b.send("PONG") // of what came before the PING
+	b.expectNothingButPings()
 	r.cut(b)
 	b = r.tab("alice", tabName)
 	b.send("SUB status.c1.engine 1")
@@ -216,7 +211,7 @@ func TestAPingIsSentOnlyWhenThereIsSomethingToConfirm(t *testing.T) {
 	idle.expectNothing()
 	deaf.expectTexts("1", "2")
 	deaf.expectNothing() // its first PING is unanswered
-	deaf.confirm()
+	deaf.send("PONG")    // the next may come at once
 	deaf.receipt()
 }
 
@@ -302,7 +297,8 @@ func TestTwoSubscriptionsOfOneSubjectBothGoOn(t *testing.T) {
 	b.expectTexts("1", "1")
 	b.expect("PING")
 	b.sub("status.c1.engine", "2") // begins behind the first status
-	b.confirm()
+	b.send("PONG")
+	b.expectNothingButPings()
 	r.cut(b)
 	r.storeAll("engine", "2")
 

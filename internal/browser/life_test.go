@@ -31,9 +31,7 @@ func TestTheFirstReasonToCloseCountsAndIsSaidLast(t *testing.T) {
 	}
 	eventually(t, "it has left", s.hasLeft)
 	s.hears("MSG 1 a", "END first")
-	if n := r.hub.Stats().Browsers; n != 0 {
-		t.Errorf("%d browsers are there", n)
-	}
+	eventually(t, "the hub has let it go", func() bool { return r.hub.Stats().Browsers == 0 })
 	if st := r.access.Stats(); st.Credentials != st.IdleGrants {
 		t.Errorf("its credential is in use: %+v", st)
 	}
@@ -90,7 +88,8 @@ func TestASlowBrowserIsClosed(t *testing.T) {
 		r.store("c1", "engine", text)
 	}
 	eventually(t, "it has left", s.hasLeft)
-	if st := r.hub.Stats(); st.SlowCloses != 1 || st.Browsers != 0 || st.Sheltered != 0 {
+	eventually(t, "the hub has let it go", func() bool { return r.hub.Stats().Browsers == 0 })
+	if st := r.hub.Stats(); st.SlowCloses != 1 || st.Sheltered != 0 {
 		t.Errorf("%+v", st)
 	}
 	if !strings.Contains(r.log.String(), "slow browser closed") {

@@ -397,18 +397,15 @@ func TestManyWhoComeBackAtOnceAllGetEverythingOnce(t *testing.T) {
 			t.Fatalf("the one after %d got %v", i, got)
 		}
 	}
+	eventually(t, "the place is that of the last one", func() bool {
+		p, _ := r.fanout.Place(subs[0])
+		return slices.Contains(slices.Collect(maps.Values(p.Seen)), before+meanwhile+after)
+	})
 	p, ok := r.fanout.Place(subs[0])
 	for _, s := range subs {
 		if q, qok := r.fanout.Place(s); !ok || !qok || q.After != p.After || !maps.Equal(p.Seen, q.Seen) {
 			t.Fatalf("places differ: %v, %v", p, q)
 		}
-	}
-	var newest uint64
-	for _, seq := range p.Seen {
-		newest = max(newest, seq)
-	}
-	if newest != before+meanwhile+after {
-		t.Fatalf("place %v", p)
 	}
 }
 

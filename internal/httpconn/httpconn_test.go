@@ -457,8 +457,20 @@ func TestNothingIsLeftAfterAStorm(t *testing.T) {
 		})
 	}
 	all.Wait()
-	for r.eventually("all sockets have ended", func() bool { conns, _, _ := r.counter.Held(); return conns == 0 }); len(r.taken) > 0; {
-		(<-r.taken)()
-	}
+	go func() { // the server may come to a request long after its client has gone
+		for {
+			select {
+			case end := <-r.taken:
+				end()
+			case <-t.Context().Done():
+				return
+			}
+		}
+	}()
+	r.eventually("all are accepted, as one behind them is", func() bool {
+		resp, err := http.Get("http://" + r.addr + "/ok")
+		return err == nil && resp.Body.Close() == nil
+	})
+	http.DefaultClient.CloseIdleConnections()
 	r.nothingLeft()
 }

@@ -12,6 +12,7 @@ import (
 func TestWhoAsksForTooMuchWaits(t *testing.T) {
 	const turns = 20 // the connection's is one
 	r := newRig(t, options{turns: turns, wrap: linger})
+	began := time.Now() // turns come back from the first one on
 	c := r.dial()
 	for range turns - 1 {
 		c.mustGet("/ok", "ok")
@@ -19,12 +20,11 @@ func TestWhoAsksForTooMuchWaits(t *testing.T) {
 	if n := r.counter.Waits(); n != 0 {
 		t.Errorf("%d have waited", n)
 	}
-	began := time.Now()
 	for range turns {
 		c.mustGet("/ok", "ok")
 	}
 	if took := time.Since(began); took < 900*time.Millisecond || r.counter.Waits() == 0 {
-		t.Errorf("%d requests took %v, and %d have waited", turns, took, r.counter.Waits())
+		t.Errorf("%d requests took %v, and %d have waited", 2*turns-1, took, r.counter.Waits())
 	}
 }
 
