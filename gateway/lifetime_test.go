@@ -234,9 +234,7 @@ func TestASlowReaderThatCatchesUpMissesNothing(t *testing.T) {
 	for i := range 400 {
 		r.store("c1", "engine", fmt.Sprintf("%d %s", i, text))
 	}
-	if r.gateway.Stats().Sheltered == 0 {
-		t.Fatal("nothing waited: the test does not test what it should")
-	}
+	eventually(t, "some of them wait", func() bool { return r.gateway.Stats().Sheltered > 0 })
 	for i := range 400 {
 		if got := slow.expectMsg("status.c1.engine 1 "); !strings.Contains(got, fmt.Sprintf(`"text":"%d `, i)) {
 			t.Fatalf("place %d has %.80q", i, got)
@@ -286,7 +284,7 @@ func TestASlowReaderIsSparedWhatIsLow(t *testing.T) {
 }
 
 func TestAThousandBrowsersLeaveNothingBehind(t *testing.T) {
-	r := newRig(t, gateway.Options{PingInterval: time.Hour}) // each answers only while it is read
+	r := newRig(t, gateway.Options{})
 	r.members.set("c1", "alice", true)
 	// The first browser makes the server start what it starts once.
 	first := r.login("alice")

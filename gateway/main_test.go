@@ -121,6 +121,9 @@ func newRig(t testing.TB, opts gateway.Options, change ...func(*gateway.Deps)) *
 	if opts.VerdictTimeout == 0 {
 		opts.VerdictTimeout = patience // the default is little on a busy machine
 	}
+	if opts.PingInterval == 0 {
+		opts.PingInterval = time.Hour // a test's browser answers only while it is read
+	}
 	if opts.CloseSpread == 0 {
 		opts.CloseSpread = time.Millisecond
 	}
