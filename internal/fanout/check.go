@@ -157,8 +157,10 @@ func (f *Fanout) checkTopics(topics ...*upstream.Feed) error {
 		case <-f.set.Context().Done():
 			return f.set.Context().Err()
 		}
-		if t.WasDropping() {
-			_ = t.Barrier(ctx) // more may be dropped until there is room; if it takes too long, ask now
+		// More may be dropped until there is room, and nats.go tells of the first one only.
+		// If that takes too long, ask now and once more.
+		if t.WasDropping() && t.Barrier(ctx) != nil && ctx.Err() != nil {
+			t.NoteDropping()
 		}
 		subjects = append(subjects, t.Subject())
 	}

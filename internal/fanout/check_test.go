@@ -116,6 +116,30 @@ func TestWhatWasProbablyLostIsLookedForAtOnce(t *testing.T) {
 	}
 }
 
+// They came with the topic's next turn, up to half a minute late.
+func TestWhatIsDroppedAfterACheckHasStoppedWaitingForRoomIsFetched(t *testing.T) {
+	const subject, stored = "status.c1.engine", 60
+	r := newRig(t, fanout.Options{CheckEvery: never, Shards: 1, ShardQueue: 4})
+	slow := newRunner()
+	r.subscribe(subject, "", slow)
+	r.store("c1", "engine", "1")
+	<-slow.began
+	before := r.repair.checked(subject)
+	for n := 2; n <= stored; n++ {
+		r.store("c1", "engine", fmt.Sprint(n))
+		if n == 10 {
+			eventually(t, "the check asks", func() bool { return r.repair.checked(subject) > before })
+		}
+	}
+	if err := r.live.Flush(); err != nil { // the last one is dropped too
+		t.Error(err)
+	}
+	close(slow.goOn)
+	if got := slow.waitFor(t, stored); !slices.Equal(got, numbers(1, stored)) {
+		t.Fatalf("got %v", got)
+	}
+}
+
 func TestWhatTheClientHadNoRoomForIsFetched(t *testing.T) {
 	r := newRig(t, fanout.Options{CheckEvery: never, Shards: 1, ShardQueue: 4})
 	slow := newRunner()

@@ -78,6 +78,12 @@ func (f *Feed) Unroute() { f.set.bySub.Delete(f.upstream) }
 // Interest is the upstream subscription.
 func (f *Feed) Interest() Interest { return Interest{f.key.subject, f.key.queue} }
 
+// NoteDropping has the feed checked soon, as messages of it are dropped.
+func (f *Feed) NoteDropping() {
+	f.dropping.Store(true)
+	f.set.Due.Soon(f)
+}
+
 // WasDropping is true once after messages of the feed were dropped.
 func (f *Feed) WasDropping() bool { return f.dropping.CompareAndSwap(true, false) }
 

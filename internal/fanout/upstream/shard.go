@@ -78,8 +78,6 @@ func (s *Set) pass(ms []*nats.Msg) {
 // Dropped notes that the NATS client had no room for messages of sub.
 func (s *Set) Dropped(sub *nats.Subscription) {
 	if v, ok := s.bySub.Load(sub); ok {
-		f := v.(*Feed)
-		f.dropping.Store(true)
-		s.Due.Soon(f)
+		v.(*Feed).NoteDropping()
 	}
 }
