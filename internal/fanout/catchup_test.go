@@ -399,7 +399,7 @@ func TestManyWhoComeBackAtOnceAllGetEverythingOnce(t *testing.T) {
 	}
 	eventually(t, "the place is that of the last one", func() bool {
 		p, _ := r.fanout.Place(subs[0])
-		return slices.Contains(slices.Collect(maps.Values(p.Seen)), before+meanwhile+after)
+		return len(p.Seen) > 0 && slices.Max(slices.Collect(maps.Values(p.Seen))) == before+meanwhile+after
 	})
 	p, ok := r.fanout.Place(subs[0])
 	for _, s := range subs {
