@@ -81,7 +81,7 @@ func (f *Fanout) watch() error {
 				f.set.StateChanged()
 				f.set.Due.AllSoon()
 			case m := <-orders:
-				f.ordered(m)
+				f.ordered(m, len(orders)+1 >= cap(orders))
 			case <-connected:
 				f.set.ForgetPurged("") // what was ordered meanwhile was not heard
 				f.checkAgain()

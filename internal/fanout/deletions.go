@@ -18,12 +18,13 @@ const (
 	deleteOrder = "$JS.API.STREAM.MSG.DELETE.STATUS"
 )
 
-// ordered is called when something of the stream is ordered to be deleted.
-func (f *Fanout) ordered(m *nats.Msg) {
+// ordered is called when something of the stream is ordered to be deleted. If the order
+// comes from a full queue, any other may have been dropped: nats.go tells of the first one only.
+func (f *Fanout) ordered(m *nats.Msg, full bool) {
 	var order struct {
 		Filter string `json:"filter"`
 	}
-	if m.Subject == purgeOrder {
+	if m.Subject == purgeOrder && !full {
 		_ = json.Unmarshal(m.Data, &order) // what cannot be read may be about everything
 	}
 	f.set.ForgetPurged(order.Filter)

@@ -30,6 +30,9 @@ func Pass(t *Feed, ms ...*nats.Msg) {
 	t.Take(run...)
 }
 
+// Hold has whoever needs the topic wait while do runs.
+func Hold(t *Feed, do func()) { t.RememberAgain(0, func() bool { do(); return false }) }
+
 // CheckAll asks for every topic.
 func (f *Fanout) CheckAll() { f.set.Due.AllSoon() }
 

@@ -398,6 +398,24 @@ func TestAPurgeLeavesOtherConversationsInMemory(t *testing.T) {
 	c.waitFor(t, 1)
 }
 
+func TestAPurgeThatWasDroppedUntoldLeavesNothingInMemory(t *testing.T) {
+	r := newRig(t, fanout.Options{Keep: never, CheckEvery: never})
+	r.leave("status.c1.engine")
+	r.leave("status.c2.engine")
+	r.store("c1", "engine", "1")
+	eventually(t, "it is remembered", func() bool { return r.fanout.Stats().Tail.Statuses == 1 })
+	r.live.SetErrorHandler(nil) // as for each one that is dropped behind the first
+	fanout.Hold(r.fanout.Topic("status.c2.engine"), func() {
+		for _, c := range append(slices.Repeat([]string{"c2"}, 100), "c1") {
+			if _, err := r.admin.Request("$JS.API.STREAM.PURGE.STATUS", fmt.Appendf(nil, `{"filter":"status.%s.*"}`, c), 5*time.Second); err != nil {
+				t.Fatal(err)
+			}
+		}
+		r.flush()
+	})
+	eventually(t, "it is forgotten", func() bool { return r.fanout.Stats().Tail.Statuses == 0 })
+}
+
 func TestNothingIsRememberedOverALostConnection(t *testing.T) {
 	r := newRig(t, fanout.Options{Keep: never, CheckEvery: never})
 	place := r.leave("status.c1.engine")
