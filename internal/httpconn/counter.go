@@ -221,15 +221,15 @@ func (c *Counter) awaitSpare() bool {
 
 // locate counts a connection for its address, and makes room for it there or closes
 // it.
-func (c *Counter) locate(conn net.Conn, from netip.AddrPort) {
+func (c *Counter) locate(conn net.Conn, from netip.AddrPort) (closed bool) {
 	if !from.IsValid() || c.opts.Exempt(from.Addr()) {
-		return
+		return false
 	}
 	c.mu.Lock()
 	held := c.conns[conn]
 	if held == nil {
 		c.mu.Unlock()
-		return
+		return false
 	}
 	held.network = limit.Network(from.Addr())
 	idle, v := held.countLocked()
@@ -243,6 +243,7 @@ func (c *Counter) locate(conn net.Conn, from netip.AddrPort) {
 	if over {
 		hangUp(conn)
 	}
+	return over
 }
 
 // roomLocked says whether there are more than there may be together.

@@ -11,6 +11,7 @@ import (
 	"os"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"testing"
 	"time"
 
@@ -33,7 +34,8 @@ type rig struct {
 	addr      string
 	server    *http.Server
 	release   chan struct{}
-	taken     chan func() // ends one that was taken over
+	waited    atomic.Int64 // requests of /wait that were handled
+	taken     chan func()  // ends one that was taken over
 
 	mu   sync.Mutex // guards hits
 	hits []limit.Verdict
@@ -82,6 +84,7 @@ func newRig(t *testing.T, o options) *rig {
 		_, _ = fmt.Fprint(w, httpconn.From(req.Context()).CountsFor(network))
 	})
 	mux.HandleFunc("/wait", func(w http.ResponseWriter, _ *http.Request) {
+		r.waited.Add(1)
 		<-r.release
 		_, _ = io.WriteString(w, "waited")
 	})
@@ -424,6 +427,34 @@ func TestAnAddressThatIsToldLaterCountsBeforeAnyRequest(t *testing.T) {
 	say("192.0.2.2").mustGet("/ok", "ok")
 	// Which of the silent ones came last is the server's to know.
 	r.eventually("one more is closed", func() bool { return say("192.0.2.1").isClosed(50 * time.Millisecond) })
+}
+
+// What had been read together with the PROXY header was handled although its connection was
+// closed, and without waiting for a turn.
+func TestTheRequestOfWhoIsClosedAtTheLimitIsNotHandled(t *testing.T) {
+	const taken, closed = 1 + httpconn.SparePerAddress, 3
+	r := newRig(t, options{perAddress: 1, wrap: func(l net.Listener, c *httpconn.Counter) net.Listener {
+		return c.Listener(httpconn.BehindProxy(l, patience, netip.Addr.IsLoopback), nil)
+	}})
+	var all []*client
+	for range taken + closed {
+		c := r.dial()
+		_, _ = io.WriteString(c.conn, "PROXY TCP4 192.0.2.1 192.0.2.2 1 80\r\nGET /wait HTTP/1.1\r\nHost: h\r\n\r\n")
+		all = append(all, c)
+	}
+	r.eventually("those above the limit are closed", func() bool {
+		r.mu.Lock()
+		defer r.mu.Unlock()
+		return len(r.hits) == closed
+	})
+	close(r.release)
+	for _, c := range all {
+		_ = c.conn.Close()
+	}
+	r.nothingLeft()
+	if n := r.waited.Load(); n != taken {
+		t.Errorf("%d requests were handled, want %d", n, taken)
+	}
 }
 
 func TestNothingIsLeftAfterAStorm(t *testing.T) {

@@ -26,6 +26,7 @@ type lingering struct {
 	shown   net.Conn    // what the HTTP server knows it by
 	late    bool        // it is not counted for its address before it is read
 	begun   sync.Once   // something was to be read
+	refused bool        // it was closed when it was counted; set by begun
 	said    atomic.Bool // something was written
 	settled atomic.Bool // no answer is on its way: it is idle, or taken over
 }
@@ -47,13 +48,16 @@ func (l *lingering) shownBy(over func(net.Conn) net.Conn) net.Conn {
 
 func (l *lingering) Read(b []byte) (int, error) {
 	l.begun.Do(l.begin)
+	if l.refused { // what was read along with its PROXY header may be a whole request
+		return 0, io.EOF
+	}
 	return l.Conn.Read(b)
 }
 
 // begin comes before the first byte is read.
 func (l *lingering) begin() {
 	if l.late {
-		l.counter.locate(l.shown, addrPort(l.RemoteAddr()))
+		l.refused = l.counter.locate(l.shown, addrPort(l.RemoteAddr()))
 	}
 	l.counter.mu.Lock()
 	held := l.counter.conns[l.shown]
