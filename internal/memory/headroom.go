@@ -13,13 +13,15 @@ import (
 // collected all the time gets room, for as long as that lasts.
 
 const (
-	// headroom is how many bytes may be allocated between two collections then. A heap of
-	// more than half of that stays as the runtime has it.
+	// headroom is how many bytes may be allocated between two collections then. A heap that
+	// has as much by itself stays as the runtime has it.
 	headroom = 40 << 20
 	// usualPercent is the runtime's own GOGC. mostPercent bounds what a heap may take that
 	// grows before it is looked at again.
 	usualPercent = 100
 	mostPercent  = 800
+	// stepPercent is by how much GOGC changes at least, as each change stops the world.
+	stepPercent = 25
 	// paceEvery is how often the heap is looked at. It gets room after busyLooks in a row,
 	// as a burst is over before new memory has paid, and loses it after calmLooks.
 	paceEvery = time.Second
@@ -40,7 +42,7 @@ func Pace(ctx context.Context) {
 	for {
 		select {
 		case <-tick.C:
-			if percent := p.percent(readHeap()); percent != set { // setting it stops the world
+			if percent := p.percent(readHeap()); percent != set {
 				debug.SetGCPercent(percent)
 				set = percent
 			}
@@ -71,5 +73,6 @@ func (p *pacer) percent(now heap) int {
 	if p.roomy = p.busy >= busyLooks || p.roomy && p.calm < calmLooks; !p.roomy {
 		return usualPercent
 	}
-	return int(min(max(headroom/scanned*100, usualPercent), mostPercent))
+	percent := 100 * headroom / scanned
+	return int(min(max(percent-percent%stepPercent, usualPercent), mostPercent))
 }

@@ -27,13 +27,14 @@ func TestASmallHeapHasRoomWhileMuchIsAllocated(t *testing.T) {
 		{"and more", 1, 30, 21, 100},
 		{"and go", 1, 1, 14, 100},
 		{"a siege begins", 1, 8, 14, 100},
-		{"and goes on", 9, 8, 14, 200},
-		{"a pause of it", 4, 0, 14, 200},
-		{"it goes on", 1, 8, 14, 200},
+		{"and goes on", 9, 8, 14, 250},
+		{"a pause of it", 4, 0, 14, 250},
+		{"it goes on", 1, 8, 14, 250},
+		{"more than half of the room lives", 2, 11, 19, 175},
 		{"less lives", 1, 25, 8, 400},
 		{"a large heap needs no more", 2, 900, 500, 100},
 		{"a tiny one may grow", 1, 25, 1, 800},
-		{"the end of it", 4, 1, 14, 200},
+		{"the end of it", 4, 1, 14, 250},
 		{"for good", 9, 1, 14, 100},
 	} {
 		for i := range look.times {
