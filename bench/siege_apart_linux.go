@@ -69,10 +69,17 @@ func strangersHere(ctx context.Context) *besieging {
 	}}
 }
 
-// strangersApart has them take what processor time the others leave: they would have
-// machines of their own.
+// elsewhere is the command line of a program that would have a machine of its own: it takes
+// what processor time the others leave, and gives way when one of them wakes (SCHED_IDLE,
+// sched(7)). At nice 19 it would go on to the end of its slice, which is longer than a delivery.
+func elsewhere(command ...string) (name string, args []string) {
+	return "chrt", append([]string{"--idle", "0"}, command...)
+}
+
+// strangersApart gives them a process of their own.
 func strangersApart(opts SiegeOptions) (*besieging, error) {
-	p, err := start(opts.Log, "nice", "-n", "19", opts.Self, "serve", "strangers")
+	name, args := elsewhere(opts.Self, "serve", "strangers")
+	p, err := start(opts.Log, name, args...)
 	if err != nil {
 		return nil, err
 	}
