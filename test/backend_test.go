@@ -170,6 +170,8 @@ func testBackEnd(t *testing.T, language string) {
 	bob := d.visitor("bob")
 	bob.send(t, "SUB status.c3.tool 0\r\n") // waits until it can be asked
 	d.hears(alice, "status.c2.engine")
+	// One that is back before the server has asked was not away, as far as anybody can tell.
+	soon(t, "it is seen to be away", func() bool { return strings.Contains(metricsText(t, b.s), "\nstatuswire_directory_up 0\n") })
 	b.up("c2/alice c3/bob") // nobody tells that alice is out of c3
 	alice.told(`Subscription to "status.c3.tool"`, `your access to conversation "c3" has ended`)
 	soon(t, "it is asked again", func() bool { return bob.sub("status.c3.tool") == "" })
