@@ -69,17 +69,11 @@ func strangersHere(ctx context.Context) *besieging {
 	}}
 }
 
-// elsewhere is the command line of a program that would have a machine of its own: it takes
-// what processor time the others leave, and gives way when one of them wakes (SCHED_IDLE,
-// sched(7)). At nice 19 it would go on to the end of its slice, which is longer than a delivery.
-func elsewhere(command ...string) (name string, args []string) {
-	return "chrt", append([]string{"--idle", "0"}, command...)
-}
-
-// strangersApart gives them a process of their own.
+// strangersApart has them take what processor time the others leave, and give way when one
+// of those wakes (SCHED_IDLE, sched(7)): they would have machines of their own. At nice 19
+// they may go on to the end of their slice, which is longer than a delivery.
 func strangersApart(opts SiegeOptions) (*besieging, error) {
-	name, args := elsewhere(opts.Self, "serve", "strangers")
-	p, err := start(opts.Log, name, args...)
+	p, err := start(opts.Log, "chrt", "--idle", "0", opts.Self, "serve", "strangers")
 	if err != nil {
 		return nil, err
 	}
