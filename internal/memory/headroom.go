@@ -13,8 +13,8 @@ import (
 // collected all the time gets room, for as long as that lasts.
 
 const (
-	// headroom is how many bytes may be allocated between two collections then. A heap that
-	// has as much by itself stays as the runtime has it.
+	// headroom is how many bytes may be allocated between two collections then. A heap for
+	// which that is less than a step more, one above 32 MiB, stays as the runtime has it.
 	headroom = 40 << 20
 	// usualPercent is the runtime's own GOGC. mostPercent bounds what a heap may take that
 	// grows before it is looked at again.
