@@ -73,7 +73,8 @@ async function openPage(t, url, token) {
 const listen = (page, url, init) =>
   page.evaluate(
     ({ url, init }) =>
-      new Promise((resolve) => {
+      new Promise((resolve, reject) => {
+        setTimeout(reject, 60_000, new Error(`${url} neither opens nor is refused`));
         window.got = [];
         window.opened = 0;
         window.source = new EventSource(url, init);
@@ -95,6 +96,7 @@ async function got(page, n, timeout = 20_000) {
 }
 const texts = (all) => all.map((status) => status.text);
 const state = (page, wanted, timeout = 20_000) => page.waitForFunction((w) => source.readyState === w, wanted, { timeout });
+const OPEN = 1;
 const CLOSED = 2;
 
 test("EventSource with a cookie comes back by itself after a cut, and nothing is lost or twice", async (t) => {
@@ -208,14 +210,18 @@ test("what docs/sse.md shows does what it says", async (t) => {
   const { user, token } = await newUser();
   const c = await newConversation("somebody", "--member", user);
   const page = await openPage(t, proxy.url, token);
-  const script = code.replace("https://status.example.com/v1/conversations/demo/events", `${proxy.url}/v1/conversations/${c}/events`).replaceAll("5000", "500").replace("let source", "var source");
+  // The address comes last: its port and its conversation are random, and can hold "5000".
+  const script = code
+    .replace("5000", "500")
+    .replace("let source", "var source")
+    .replace("https://status.example.com/v1/conversations/demo/events", `${proxy.url}/v1/conversations/${c}/events`);
   assert.notEqual(script, code);
   await page.evaluate(`
     ${script}
     window.drawn = []; window.said = [];
     listen((status) => drawn.push(status.text), (words) => said.push(words));
-    new Promise((resolve) => { source.onopen = resolve; });
   `);
+  await state(page, OPEN);
   const shows = async (what, wanted) => {
     await page.waitForFunction(([what, n]) => window[what].length >= n, [what, wanted.length], { timeout: 20_000 });
     assert.deepEqual(await page.evaluate((what) => window[what], what), wanted);
@@ -230,7 +236,7 @@ test("what docs/sse.md shows does what it says", async (t) => {
   t.after(() => broken.close());
   upstream.port = broken.address().port;
   proxy.cut();
-  await page.waitForFunction(() => source.readyState === EventSource.CLOSED, undefined, { timeout: 20_000 });
+  await state(page, CLOSED);
   await service.publish(c, "engine", "two");
   upstream.port = original;
   await shows("drawn", ["one", "two"]);
