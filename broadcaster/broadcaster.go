@@ -136,7 +136,6 @@ func (b *Broadcaster) Stop(ctx context.Context) error {
 
 func (b *Broadcaster) drain(ctx context.Context) error {
 	stopDirectory := context.AfterFunc(ctx, b.cancel)
-	defer stopDirectory()
 	if err := b.sub.Drain(); err != nil { // the connection is closed
 		_ = b.sub.Unsubscribe()
 	}
@@ -152,6 +151,9 @@ func (b *Broadcaster) drain(ctx context.Context) error {
 		close(queue)
 	}
 	b.working.Wait()
+	if !stopDirectory() { // lookups were broken off, and a flush can succeed all the same
+		err = ctx.Err()
+	}
 	if b.nc.IsClosed() {
 		return errors.Join(err, nats.ErrConnectionClosed)
 	}
