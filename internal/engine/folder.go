@@ -32,3 +32,14 @@ func (e *Engine) readyFolder() (first bool, err error) {
 	}
 	return first, nil
 }
+
+// pinFolder pins what a server of a cluster stores in. A failure, as of a full disk, is no
+// reason not to serve.
+func (e *Engine) pinFolder() {
+	if !e.conf.Clustered() || !e.Stores() {
+		return
+	}
+	if err := e.folder().Pin(); err != nil {
+		e.logger.Warn("cannot write into the folder of the streams: a restore may fail until the next start", "error", err)
+	}
+}

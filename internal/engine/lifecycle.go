@@ -91,6 +91,7 @@ func (e *Engine) boot(ctx context.Context) (*server.Server, error) {
 	if err := log.sealed(); err != nil {
 		return nil, err
 	}
+	e.pinFolder()
 	e.settle(srv)
 	return srv, nil
 }

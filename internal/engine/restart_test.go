@@ -40,15 +40,6 @@ func ingest(t *testing.T, nc *nats.Conn, timeout time.Duration, data string) err
 	return err
 }
 
-func until(t *testing.T, what string, is func() bool) {
-	t.Helper()
-	for deadline := time.Now().Add(20 * time.Second); !is(); time.Sleep(5 * time.Millisecond) {
-		if time.Now().After(deadline) {
-			t.Fatalf("not after 20 s: %s", what)
-		}
-	}
-}
-
 // On a busy machine nats-server's look ends before it has begun, and it says that it
 // takes no connections. That cost a working server, and everybody's connection.
 func TestAServerThatHadNoTimeToLookIsNotTakenForOneThatFails(t *testing.T) {

@@ -1,6 +1,7 @@
 // Package layout looks at the folder in which nats-server keeps its streams, before a server
 // starts on it: what an earlier version has stored under another account is taken along,
 // and a cluster and a server alone are kept off each other's streams (nats-server 2.15.2).
+// Once a server of a cluster has started, the folders of its accounts are pinned.
 package layout
 
 import (
