@@ -57,7 +57,7 @@ func (b *Browser) count(subs []*Subscription) limit.Verdict {
 			b.uncount(subs[:i]...)
 			return v
 		}
-		if sub.changes() {
+		if countsAsChange(sub.subject) {
 			changes = append(changes, sub.subject)
 		}
 	}
@@ -97,13 +97,9 @@ func countsAsChange(subject string) bool {
 	return ok && !access.IsRequest(subject)
 }
 
-func (sub *Subscription) changes() bool {
-	return sub.conversation != "" && !access.IsRequest(sub.subject)
-}
-
 // countUnsub counts an UNSUB of the browser's: as a change, or with one of a moment ago.
 func (b *Browser) countUnsub(sub *Subscription) {
-	if !sub.changes() {
+	if !countsAsChange(sub.subject) {
 		return
 	}
 	if now := time.Now(); b.changes.Unsub(now, sub.subject) {
@@ -137,7 +133,7 @@ func (b *Browser) closeMeters(subs map[string]*Subscription) {
 	}
 	var held []string
 	for _, sub := range subs {
-		if sub.changes() {
+		if countsAsChange(sub.subject) {
 			held = append(held, sub.subject)
 		}
 	}

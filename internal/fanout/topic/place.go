@@ -1,9 +1,6 @@
 package topic
 
-import (
-	"github.com/statuswire/statuswire/internal/fanout/recovery"
-	"github.com/statuswire/statuswire/internal/natsproto"
-)
+import "github.com/statuswire/statuswire/internal/fanout/recovery"
 
 // Place is that of all who receive from the topic itself. It is not ok for one that is
 // not whole.
@@ -35,17 +32,6 @@ func (t *Topic) Begin(b Beginning) {
 	if waiting {
 		t.shared.Begin(t.mend)
 	}
-}
-
-// Own is what is the topic's of the newest sequences of several.
-func (t *Topic) Own(last map[string]uint64) map[string]uint64 {
-	own := map[string]uint64{}
-	for subject, seq := range last {
-		if natsproto.Matches(t.subject, subject) {
-			own[subject] = seq
-		}
-	}
-	return own
 }
 
 // IsOther is true when the topic's positions are not of the epoch of now. One that

@@ -10,6 +10,7 @@ import (
 	"github.com/nats-io/nats.go"
 
 	"github.com/statuswire/statuswire/internal/fanout/topic"
+	"github.com/statuswire/statuswire/internal/natsproto"
 	"github.com/statuswire/statuswire/status"
 )
 
@@ -204,4 +205,15 @@ func (s *Set) release(f *Feed, drain bool) {
 	if err := end(); err != nil && !s.nc.IsClosed() {
 		s.opts.Logger.Warn("cannot end an upstream subscription", "subject", f.key.subject, "error", err)
 	}
+}
+
+// Own is what is the feed's of the newest sequences that were asked for several.
+func (f *Feed) Own(last map[string]uint64) map[string]uint64 {
+	own := map[string]uint64{}
+	for subject, seq := range last {
+		if natsproto.Matches(f.key.subject, subject) {
+			own[subject] = seq
+		}
+	}
+	return own
 }
