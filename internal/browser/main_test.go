@@ -50,13 +50,28 @@ type rig struct {
 	log      *logtest.Log
 	operator nkeys.KeyPair
 
-	mu         sync.Mutex // guards what follows
-	members    map[string]bool
-	categories []status.Category
-	denied     *session.Denial       // what a verdict says instead
-	shape      func(*jwt.UserClaims) // of each verdict
-	verdicts   int                   // that were asked for
-	present    []string              // what presence was told
+	mu          sync.Mutex // guards what follows
+	members     map[string]bool
+	categories  []status.Category
+	denied      *session.Denial       // what a verdict says instead
+	shape       func(*jwt.UserClaims) // of each verdict
+	verdicts    int                   // that were asked for
+	present     []string              // what presence was told
+	replayTakes time.Duration         // before the stream is read for one who comes back
+}
+
+// repair reads the stream as slowly as the rig says.
+type repair struct {
+	fanout.Repair
+	rig *rig
+}
+
+// Replay implements fanout.Repair.
+func (r repair) Replay(subject string, place fanout.Place) fanout.Replay {
+	var takes time.Duration
+	r.rig.set(func() { takes = r.rig.replayTakes })
+	time.Sleep(takes)
+	return r.Repair.Replay(subject, place)
 }
 
 func newRig(t testing.TB, change ...func(*browser.Options, *browser.Deps)) *rig {
@@ -75,7 +90,7 @@ func newRig(t testing.TB, change ...func(*browser.Options, *browser.Deps)) *rig 
 	r.access.Start()
 	t.Cleanup(func() { r.access.Stop(context.Background()) })
 	reader := history.NewReader(connect(natsconf.PartFanout))
-	f := fanout.New(connect(natsconf.PartFanout), fromhistory.Repair{Reader: reader, Replays: reader}, fanout.Options{})
+	f := fanout.New(connect(natsconf.PartFanout), repair{fromhistory.Repair{Reader: reader, Replays: reader}, r}, fanout.Options{})
 	must(t, f.Start(t.Context()))
 	t.Cleanup(func() { must(t, f.Stop(context.Background())) })
 	requests := relay.New(connect(natsconf.PartGateway), r.engine.Node(), patience, logger)

@@ -71,19 +71,19 @@ func (b *Browser) Heard() {
 }
 
 // listen subscribes upstream for one that was admitted: from where an earlier connection
-// was, if that is known, else from now. What comes is for to.
-func (b *Browser) listen(sub *Subscription, to fanout.Receiver) error {
+// was, if that is known (resumed), else from now. What comes is for to.
+func (b *Browser) listen(sub *Subscription, to fanout.Receiver) (resumed bool, err error) {
 	f := b.hub.deps.Fanout
 	if b.resumption == nil || !sub.resumable() {
 		up, err := f.Subscribe(b.ctx, sub.subject, sub.queue, sub.sid, to)
 		sub.upstream = up
-		return err
+		return false, err
 	}
 	from, known := b.resumption.holder.Take(sub.subject)
 	if !known {
 		up, err := f.Subscribe(b.ctx, sub.subject, "", sub.sid, to)
 		if err != nil {
-			return err
+			return false, err
 		}
 		sub.upstream = up
 		// The browser knows of nothing before it subscribed, so no receipt is
@@ -91,18 +91,17 @@ func (b *Browser) listen(sub *Subscription, to fanout.Receiver) error {
 		if p, ok := f.Began(up); ok {
 			b.setPlace(sub, p)
 		}
-		return nil
+		return false, nil
 	}
 	b.setPlace(sub, fanout.Place(from))
 	up, err := f.SubscribeAfter(b.ctx, sub.subject, sub.sid, to, fanout.Place(from))
 	if err != nil {
 		b.resumption.holder.Leave(sub.subject, from)
-		return err
+		return false, err
 	}
 	sub.upstream = up
 	b.hub.resumed.Add(1)
-	b.hub.receipts.Soon(b) // it may move on at once, and have all of that again
-	return nil
+	return true, nil
 }
 
 // resumable is true for a subscription that a later connection may go on with.

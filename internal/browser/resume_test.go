@@ -56,22 +56,27 @@ func TestWhatAPongHasConfirmedDoesNotComeAgain(t *testing.T) {
 
 // A tab that moved from node to node got the same again on each, and more every time.
 func TestWhatATabHasMissedIsConfirmedAtOnce(t *testing.T) {
-	r := newRig(t, func(o *browser.Options, _ *browser.Deps) { o.ReceiptInterval = time.Hour })
-	r.member("alice", "c1")
-	s := r.named("alice", tab)
-	s.hearing("status.c1.*", "1")
-	s.hangUp()
-	r.store("c1", "engine", "a")
-	s = r.named("alice", tab)
-	s.hearing("status.c1.*", "1")
-	s.hears("MSG 1 a")
-	eventually(t, "it is asked for a receipt", func() bool { return s.pings() == 1 })
-	s.Receipted()
-	s.hangUp()
-	r.store("c1", "engine", "b")
-	s = r.named("alice", tab)
-	s.hearing("status.c1.*", "1")
-	s.hears("MSG 1 b")
+	for name, takes := range map[string]time.Duration{"read at once": 0, "read slowly": 300 * time.Millisecond} {
+		t.Run(name, func(t *testing.T) {
+			r := newRig(t, func(o *browser.Options, _ *browser.Deps) { o.ReceiptInterval = time.Hour })
+			r.set(func() { r.replayTakes = takes })
+			r.member("alice", "c1")
+			s := r.named("alice", tab)
+			s.hearing("status.c1.*", "1")
+			s.hangUp()
+			r.store("c1", "engine", "a")
+			s = r.named("alice", tab)
+			s.hearing("status.c1.*", "1")
+			s.hears("MSG 1 a")
+			eventually(t, "it is asked for a receipt", func() bool { return s.pings() == 1 })
+			s.Receipted()
+			s.hangUp()
+			r.store("c1", "engine", "b")
+			s = r.named("alice", tab)
+			s.hearing("status.c1.*", "1")
+			s.hears("MSG 1 b")
+		})
+	}
 }
 
 // The tabs of a user who came from a node that had ended were too many changes for the next

@@ -28,8 +28,10 @@ func (b *Browser) Subscribe(sub *Subscription, to fanout.Receiver) (r refusal.Re
 	case r.Is():
 		return r, false
 	}
+	resumed := false
 	if sub.conversation != "" {
-		if err := b.listen(sub, to); err != nil {
+		var err error
+		if resumed, err = b.listen(sub, to); err != nil {
 			b.uncount(sub)
 			r := b.UpstreamFailed(sub.subject, err)
 			if !fanout.IsRefusal(err) {
@@ -40,6 +42,9 @@ func (b *Browser) Subscribe(sub *Subscription, to fanout.Receiver) (r refusal.Re
 		}
 	}
 	if b.Keep(sub) {
+		if resumed { // it may move on at once, and would have again all that it had missed
+			sub.upstream.WhenCaughtUp(func() { b.hub.receipts.Soon(b) })
+		}
 		return refusal.Refusal{}, true
 	}
 	b.endSub(sub)

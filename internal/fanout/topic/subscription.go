@@ -50,6 +50,16 @@ func (s *Subscription) Began() (p recovery.Place, ok bool) { return s.began, s.p
 // Live is true when the topic delivers to the receiver itself: nothing is caught up.
 func (s *Subscription) Live() bool { return s.catchUp.Load() == nil }
 
+// WhenCaughtUp calls f once, when the receiver has been handed what it had missed, or the
+// subscription has ended: at once if that is so already, else on a goroutine of its own.
+func (s *Subscription) WhenCaughtUp(f func()) {
+	if c := s.catchUp.Load(); c != nil && c.ctx.Err() == nil {
+		context.AfterFunc(c.ctx, f)
+		return
+	}
+	f()
+}
+
 // Settle returns when s has been handed all that had come from the stream for its topic
 // before the call, also what is held while it catches up. An error means that it is not
 // known.
