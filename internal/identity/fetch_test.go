@@ -3,6 +3,7 @@ package identity_test
 import (
 	"bytes"
 	"context"
+	"crypto/x509"
 	"encoding/pem"
 	"errors"
 	"net/http"
@@ -103,6 +104,7 @@ func TestOnlyAKeySetOfTheIssuersOwnIsTaken(t *testing.T) {
 	t.Run("of a server whose certificate nobody knows", func(t *testing.T) {
 		_, is := publisher(t, func(w http.ResponseWriter, _ *http.Request) { _, _ = w.Write(set) })
 		is.JWKS.CAFile = ""
+		_, _ = x509.SystemCertPool() // hundreds of files, read once: a busy disk must not take the fetch's time
 		if _, _, err := identity.Fetch(t.Context(), is); err == nil || !strings.Contains(err.Error(), "certificate") {
 			t.Errorf("got %v", err)
 		}

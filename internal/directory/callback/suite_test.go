@@ -5,7 +5,6 @@ import (
 	"net/http"
 	"slices"
 	"testing"
-	"time"
 
 	"github.com/statuswire/statuswire/internal/directory/callback"
 	"github.com/statuswire/statuswire/internal/directory/directorytest"
@@ -21,7 +20,7 @@ func TestATeamsBackEndIsADirectory(t *testing.T) {
 }
 
 func (b *team) Source(t *testing.T) directorytest.Source {
-	s := b.source(func(o *callback.Options) { o.Timeout = 10 * time.Second }) // a busy machine takes its time
+	s := b.source()
 	b.set(func() { b.tells = s })
 	return s
 }

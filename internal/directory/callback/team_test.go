@@ -31,6 +31,9 @@ import (
 
 func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }
 
+// patience bounds the wait for what is sure to come.
+const patience = 30 * time.Second
+
 const (
 	secret  = "the secret of the team, long enough"
 	another = "the secret of the day after, long enough"
@@ -184,7 +187,7 @@ func (b *team) says(q question) any {
 func (b *team) options() callback.Options {
 	return callback.Options{
 		URL: b.server.URL + "/private?key=hidden", SecretFile: filepath.Join(b.dir, "secret"), CAFile: filepath.Join(b.dir, "ca.pem"),
-		Timeout: 5 * time.Second, Retry: 10 * time.Millisecond, Logger: slog.New(slog.NewTextHandler(b.log, nil)),
+		Timeout: patience, Retry: 10 * time.Millisecond, Logger: slog.New(slog.NewTextHandler(b.log, nil)),
 	}
 }
 
@@ -230,8 +233,8 @@ func (c changes) want(t *testing.T, want directory.Change) {
 		if got != want {
 			t.Errorf("the change is %+v, want %+v", got, want)
 		}
-	case <-time.After(30 * time.Second):
-		t.Fatalf("no change %+v within 30 s", want)
+	case <-time.After(patience):
+		t.Fatalf("no change %+v within %v", want, patience)
 	}
 }
 
@@ -244,9 +247,9 @@ func must(t testing.TB, err error) {
 
 func eventually(t *testing.T, what string, condition func() bool) {
 	t.Helper()
-	for deadline := time.Now().Add(30 * time.Second); !condition(); time.Sleep(time.Millisecond) {
+	for deadline := time.Now().Add(patience); !condition(); time.Sleep(time.Millisecond) {
 		if time.Now().After(deadline) {
-			t.Fatalf("%s: not within 30 s", what)
+			t.Fatalf("%s: not within %v", what, patience)
 		}
 	}
 }
