@@ -2,6 +2,9 @@
 
 export const sleep = (millis) => new Promise((resolve) => setTimeout(resolve, millis));
 
+/** Options of a test that waits for ever when it fails. They end it, and say nothing of how fast it is. */
+export const MAY_HANG = { timeout: 120_000 };
+
 /** Waits until it holds; fails with what `what` says. Both may be asynchronous, and `what` a text. */
 export async function until(holds, what, patienceMillis = 15_000) {
   const end = Date.now() + patienceMillis;

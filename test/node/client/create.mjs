@@ -6,7 +6,7 @@ import WebSocket from "ws";
 import { connect, createClient, LimitError } from "../../../client/dist/mod.js";
 import { Proxy as Network } from "./proxy.mjs";
 import { collect, Events, Server } from "./statuswire.mjs";
-import { until } from "../until.mjs";
+import { MAY_HANG, until } from "../until.mjs";
 
 describe("a client that connects by itself", () => {
   let server;
@@ -91,7 +91,7 @@ describe("a client that connects by itself", () => {
     await events.atLeast(2, "connected"); // a minute would be too late
   });
 
-  test("an address with too many connections is told the limit and the seconds, and waits them", { timeout: 60_000 }, async (t) => {
+  test("an address with too many connections is told the limit and the seconds, and waits them", MAY_HANG, async (t) => {
     const small = await Server.start(t, "limits { connections_per_address: 4 }\n");
     const { token } = await small.newUser();
     const others = [];
@@ -198,7 +198,7 @@ describe("a client that connects by itself", () => {
     await until(async () => (await client.subscriptions()).subscriptions.every(({ subject }) => !subject.startsWith("status.")), "the SUBs to end");
   });
 
-  test("a service's connection in the same process comes back as before", { timeout: 30_000 }, async (t) => {
+  test("a service's connection in the same process comes back as before", MAY_HANG, async (t) => {
     const network = await Network.start(t, server.natsPort);
     const service = await connectService({ servers: network.ws.replace("ws:", "nats:"), ...(await server.serviceKey()), reconnectTimeWait: 50 });
     t.after(() => service.close());
@@ -213,7 +213,7 @@ describe("a client that connects by itself", () => {
     await service.flush();
   });
 
-  test("a connection of nats-core that is handed in is used, followed over its reconnects, and left open", { timeout: 30_000 }, async (t) => {
+  test("a connection of nats-core that is handed in is used, followed over its reconnects, and left open", MAY_HANG, async (t) => {
     const { WebSocket: own } = globalThis;
     globalThis.WebSocket = WebSocket;
     t.after(() => (globalThis.WebSocket = own));

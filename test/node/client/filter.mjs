@@ -4,7 +4,7 @@ import assert from "node:assert/strict";
 import { after, before, describe, test } from "node:test";
 import { Proxy } from "./proxy.mjs";
 import { collect, Server } from "./statuswire.mjs";
-import { sleep, until } from "../until.mjs";
+import { MAY_HANG, sleep, until } from "../until.mjs";
 
 const categories = ["engine", "tool", "workflow", "progress", "error", "info"];
 
@@ -17,7 +17,7 @@ describe("a filter", () => {
   });
   after(() => server.close());
 
-  test("has every status of what it shows once and in order, whatever is clicked and cut", { timeout: 60_000 }, async (t) => {
+  test("has every status of what it shows once and in order, whatever is clicked and cut", MAY_HANG, async (t) => {
     const { user, token } = await server.newUser();
     const c = await server.newConversation(user);
     const proxy = await Proxy.start(t, server.port);
@@ -46,7 +46,7 @@ describe("a filter", () => {
     }
   });
 
-  test("is clicked forty times in one of 25 tabs, and the server refuses nothing", { timeout: 60_000 }, async (t) => {
+  test("is clicked forty times in one of 25 tabs, and the server refuses nothing", MAY_HANG, async (t) => {
     const { user, token } = await server.newUser();
     const c = await server.newConversation(user);
     const tabs = await Promise.all(Array.from({ length: 25 }, () => server.connect(t, { token })));

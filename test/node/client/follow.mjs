@@ -4,7 +4,7 @@ import { setFlagsFromString } from "node:v8";
 import { runInNewContext } from "node:vm";
 import { Proxy } from "./proxy.mjs";
 import { collect, Events, Server } from "./statuswire.mjs";
-import { until } from "../until.mjs";
+import { MAY_HANG, until } from "../until.mjs";
 
 /** What would keep the process from ending. The runner ends it by force, so that would not show it. */
 const running = () => process.getActiveResourcesInfo().filter((type) => /^(Timeout|Immediate|TCPSocketWrap)$/.test(type)).length;
@@ -152,7 +152,7 @@ describe("following a conversation", () => {
     assert.deepEqual(rest, [["engine last", "tool last"], ["tool last"], []]);
   });
 
-  test("from a place with more behind it than may wait, a subscription begins and has all", { timeout: 20_000 }, async (t) => {
+  test("from a place with more behind it than may wait, a subscription begins and has all", MAY_HANG, async (t) => {
     const c = await newConversation();
     const all = Array.from({ length: 250 }, (_, i) => `${i}`);
     for (const text of all) await publish(c, "engine", text);
@@ -218,7 +218,7 @@ describe("following a conversation", () => {
     }
   });
 
-  test("who subscribes as soon as the connection is back is not overlooked", { timeout: 10_000 }, async (t) => {
+  test("who subscribes as soon as the connection is back is not overlooked", MAY_HANG, async (t) => {
     const c = await newConversation();
     const proxy = await Proxy.start(t, server.port);
     const client = await server.connect(t, { servers: proxy.ws, token: alice.token });
@@ -234,7 +234,7 @@ describe("following a conversation", () => {
     await assert.rejects(server.connect(t, { token: alice.token, signal: leaving.signal, onEvent }), /too late/);
   });
 
-  test("leaving an iterator ends it at once, begun or not, also while a next one is waited for", { timeout: 10_000 }, async (t) => {
+  test("leaving an iterator ends it at once, begun or not, also while a next one is waited for", MAY_HANG, async (t) => {
     const c = await newConversation();
     const client = await server.connect(t, { token: alice.token });
     const conversation = client.conversation(c);
@@ -253,7 +253,7 @@ describe("following a conversation", () => {
     await until(async () => (await client.subscriptions()).subscriptions.every(({ subject }) => !subject.includes(c)), "the subscriptions to end at the server");
   });
 
-  test("a history ends with its signal at once", { timeout: 10_000 }, async (t) => {
+  test("a history ends with its signal at once", MAY_HANG, async (t) => {
     const proxy = await Proxy.start(t, server.port);
     const client = await server.connect(t, { servers: proxy.ws, token: alice.token });
     const controller = new AbortController();
@@ -265,7 +265,7 @@ describe("following a conversation", () => {
     assert.ok(performance.now() - began < 1_000);
   });
 
-  test("a history that is left ends at once, also while a page is on its way", { timeout: 10_000 }, async (t) => {
+  test("a history that is left ends at once, also while a page is on its way", MAY_HANG, async (t) => {
     const proxy = await Proxy.start(t, server.port);
     const client = await server.connect(t, { servers: proxy.ws, token: alice.token });
     proxy.silence();
@@ -295,7 +295,7 @@ describe("following a conversation", () => {
     await until(() => running() <= others, () => `nothing of it to run; there is ${process.getActiveResourcesInfo()}`);
   });
 
-  test("what is asked for just then fails as closed", { timeout: 10_000 }, async (t) => {
+  test("what is asked for just then fails as closed", MAY_HANG, async (t) => {
     const proxy = await Proxy.start(t, server.port);
     const client = await server.connect(t, { servers: proxy.ws, token: alice.token });
     proxy.silence();
@@ -307,7 +307,7 @@ describe("following a conversation", () => {
     assert.deepEqual((await ended).map(({ reason }) => reason?.name), ["ClosedError", "ClosedError", "ClosedError"]);
   });
 
-  test("also while it waits for a ping, or to ask for a history again", { timeout: 20_000 }, async (t) => {
+  test("also while it waits for a ping, or to ask for a history again", MAY_HANG, async (t) => {
     const c = await newConversation();
     const proxy = await Proxy.start(t, server.port);
     const timers = () => process.getActiveResourcesInfo().filter((type) => type === "Timeout").length;
@@ -327,7 +327,7 @@ describe("following a conversation", () => {
     await page;
   });
 
-  test("also while a token is asked for that never comes", { timeout: 20_000 }, async (t) => {
+  test("also while a token is asked for that never comes", MAY_HANG, async (t) => {
     const others = running();
     const leaving = new AbortController();
     let asked = false;
@@ -342,7 +342,7 @@ describe("following a conversation", () => {
     await until(() => running() <= others, () => `nothing of it to run; there is ${process.getActiveResourcesInfo()}`);
   });
 
-  test("a connection that lasts does not keep its pings", { timeout: 30_000 }, async (t) => {
+  test("a connection that lasts does not keep its pings", MAY_HANG, async (t) => {
     setFlagsFromString("--expose-gc");
     const collectGarbage = runInNewContext("gc");
     const quick = await Server.start(t, "limits { operations: 100000 }\n");

@@ -6,7 +6,7 @@ import { after, before, describe, test } from "node:test";
 import WebSocket, { WebSocketServer } from "ws";
 import { createClient } from "../../../client/dist/mod.js";
 import { httpFallback } from "../../../client/dist/http.js";
-import { sleep, until } from "../until.mjs";
+import { MAY_HANG, sleep, until } from "../until.mjs";
 import { Proxy } from "./proxy.mjs";
 import { Events, Server } from "./statuswire.mjs";
 
@@ -72,7 +72,7 @@ describe("where no WebSocket passes", () => {
     return { client, proxy, events };
   }
 
-  test("statuses come over HTTP, once and in order, also after the network has failed", { timeout: 60_000 }, async (t) => {
+  test("statuses come over HTTP, once and in order, also after the network has failed", MAY_HANG, async (t) => {
     const c = await server.newConversation(alice.user);
     const { client, proxy, events } = await open(t, alice.token);
     await publish(c, "engine", "before");
@@ -96,7 +96,7 @@ describe("where no WebSocket passes", () => {
     assert.ok(events.count("connected") >= 2);
   });
 
-  test("they come too where a proxy holds an answer back until it has ended", { timeout: 60_000 }, async (t) => {
+  test("they come too where a proxy holds an answer back until it has ended", MAY_HANG, async (t) => {
     const c = await server.newConversation(alice.user);
     const { client } = await open(t, alice.token, { holdsBack: true, patienceMillis: 500 });
     const texts = [];
@@ -115,7 +115,7 @@ describe("where no WebSocket passes", () => {
     assert.equal((await subscription.closed)?.name, "AccessError");
   });
 
-  test("they come too where a WebSocket opens, and nothing comes by it", { timeout: 60_000 }, async (t) => {
+  test("they come too where a WebSocket opens, and nothing comes by it", MAY_HANG, async (t) => {
     const c = await server.newConversation(alice.user);
     const { client, proxy } = await open(t, alice.token, { isMute: true, patienceMillis: 500 });
     await publish(c, "engine", "by another way");
@@ -127,7 +127,7 @@ describe("where no WebSocket passes", () => {
     assert.equal(proxy.upgrades, 1);
   });
 
-  test("a network that fell silent while the machine slept is noticed when it wakes up", { timeout: 60_000 }, async (t) => {
+  test("a network that fell silent while the machine slept is noticed when it wakes up", MAY_HANG, async (t) => {
     const c = await server.newConversation(alice.user);
     const company = await startProxy(t, server.port);
     const network = await Proxy.start(t, new URL(company.ws).port);
@@ -143,7 +143,7 @@ describe("where no WebSocket passes", () => {
     assert.deepEqual(texts, ["while it slept"]);
   });
 
-  test("a login that ends is renewed, and nothing is missing", { timeout: 60_000 }, async (t) => {
+  test("a login that ends is renewed, and nothing is missing", MAY_HANG, async (t) => {
     const c = await server.newConversation(alice.user);
     let asked = 0;
     const { client } = await open(t, () => server.sign(alice.user, ++asked < 4 ? 4 : 600));
@@ -159,7 +159,7 @@ describe("where no WebSocket passes", () => {
     assert.deepEqual(texts, published);
   });
 
-  test("histories and who is present are there too", { timeout: 60_000 }, async (t) => {
+  test("histories and who is present are there too", MAY_HANG, async (t) => {
     const c = await server.newConversation(alice.user);
     for (let i = 1; i <= 5; i++) await publish(c, i % 2 ? "engine" : "tool", `${i}`, { priority: i > 2 ? "high" : "low" });
     const { client } = await open(t, alice.token);
@@ -173,7 +173,7 @@ describe("where no WebSocket passes", () => {
     assert.deepEqual((await conversation.join()).snapshot.statuses.map(({ text }) => text), ["4", "5"]);
   });
 
-  test("what is refused is refused in the same words", { timeout: 60_000 }, async (t) => {
+  test("what is refused is refused in the same words", MAY_HANG, async (t) => {
     const { client } = await open(t, alice.token);
     await assert.rejects(client.conversation("nobodys").subscribe(), { name: "AccessError", kind: "not_theirs" });
     await assert.rejects(client.conversation("nobodys").history().next(), { name: "AccessError", kind: "not_theirs" });

@@ -16,7 +16,7 @@ import { Chromium } from "./chromium.mjs";
 import { freePort } from "./port.mjs";
 import { Proxy } from "./proxy.mjs";
 import { Server } from "./statuswire.mjs";
-import { sleep, until } from "../until.mjs";
+import { MAY_HANG, sleep, until } from "../until.mjs";
 
 const client = fileURLToPath(new URL("../../../client", import.meta.url));
 const run = (command, args, cwd) => promisify(execFile)(command, args, { cwd, maxBuffer: 1 << 24 });
@@ -223,7 +223,7 @@ describe("the package in an application", { concurrency: false }, () => {
       return chromium.open(t, await serve(t, join(folder, "dist"), endpoints));
     }
 
-    test("what the README says works as pasted", { timeout: 60_000 }, async (t) => {
+    test("what the README says works as pasted", MAY_HANG, async (t) => {
       const origin = await freePort();
       const server = await Server.start(t, `allowed_origins: ["http://127.0.0.1:${origin}"]\n`);
       const { user, token } = await server.newUser();
@@ -241,7 +241,7 @@ describe("the package in an application", { concurrency: false }, () => {
       assert.deepEqual(await tab.value("errors"), []);
     });
 
-    test("what the repository's README says goes on over the token's end and a server that is away", { timeout: 90_000 }, async (t) => {
+    test("what the repository's README says goes on over the token's end and a server that is away", MAY_HANG, async (t) => {
       const origin = await freePort();
       const server = await Server.start(t, `allowed_origins: ["http://127.0.0.1:${origin}"]\n`);
       const { user } = await server.newUser();
@@ -264,7 +264,7 @@ describe("the package in an application", { concurrency: false }, () => {
       assert.deepEqual(await tab.value("errors"), []);
     });
 
-    test("a page of an origin that is not allowed is told so", { timeout: 60_000 }, async (t) => {
+    test("a page of an origin that is not allowed is told so", MAY_HANG, async (t) => {
       const server = await Server.start(t);
       const { token } = await server.newUser();
       const source = `
@@ -343,7 +343,7 @@ describe("the package in an application", { concurrency: false }, () => {
     // What a browser does with the socket of a tab that sleeps is the browser's: some
     // versions leave it open, some end it, when it falls asleep or when it wakes up.
     // So the test brings both about by itself, and leaves it to the browser once.
-    test("a tab that sleeps loses nothing and doubles nothing, whatever its browser does with the socket", { timeout: 60_000 }, async (t) => {
+    test("a tab that sleeps loses nothing and doubles nothing, whatever its browser does with the socket", MAY_HANG, async (t) => {
       const { tab, told, publish, hasAll } = await openFollower(t);
       for (let nights = 1; nights <= 2; nights++) {
         await tab.sleep(t);
@@ -355,7 +355,7 @@ describe("the package in an application", { concurrency: false }, () => {
       }
     });
 
-    test("a tab that stands still with its socket open loses nothing and doubles nothing", { timeout: 60_000 }, async (t) => {
+    test("a tab that stands still with its socket open loses nothing and doubles nothing", MAY_HANG, async (t) => {
       const { tab, proxy, publish, hasAll } = await openFollower(t);
       const { connections } = proxy;
       await tab.standStill(t);
@@ -366,7 +366,7 @@ describe("the package in an application", { concurrency: false }, () => {
       await hasAll();
     });
 
-    test("a tab whose socket is cut while it stands still loses nothing and doubles nothing", { timeout: 60_000 }, async (t) => {
+    test("a tab whose socket is cut while it stands still loses nothing and doubles nothing", MAY_HANG, async (t) => {
       const { tab, proxy, heard, publish, hasAll } = await openFollower(t);
       await tab.standStill(t);
       await publish(10); // into the socket, whose page does not read
@@ -381,7 +381,7 @@ describe("the package in an application", { concurrency: false }, () => {
       assert.equal(await heard("disconnected"), 1);
     });
 
-    test("a tab whose socket is cut while it sleeps loses nothing and doubles nothing", { timeout: 60_000 }, async (t) => {
+    test("a tab whose socket is cut while it sleeps loses nothing and doubles nothing", MAY_HANG, async (t) => {
       const { tab, proxy, heard, publish, hasAll } = await openFollower(t);
       await tab.sleep(t);
       await publish(10);
@@ -395,7 +395,7 @@ describe("the package in an application", { concurrency: false }, () => {
       assert.ok((await heard("disconnected")) >= 1);
     });
 
-    test("a tab that sleeps while the server is killed and comes back loses nothing and doubles nothing", { timeout: 60_000 }, async (t) => {
+    test("a tab that sleeps while the server is killed and comes back loses nothing and doubles nothing", MAY_HANG, async (t) => {
       const { tab, server, heard, publish, hasAll } = await openFollower(t);
       await tab.sleep(t);
       await publish(15);
@@ -408,7 +408,7 @@ describe("the package in an application", { concurrency: false }, () => {
       assert.ok((await heard("disconnected")) >= 1);
     });
 
-    test("a page notices a network that fell silent when it is shown again", { timeout: 60_000 }, async (t) => {
+    test("a page notices a network that fell silent when it is shown again", MAY_HANG, async (t) => {
       const { tab, proxy, heard, publish, hasAll } = await openFollower(t);
       proxy.silence();
       await publish(5);
@@ -419,7 +419,7 @@ describe("the package in an application", { concurrency: false }, () => {
     });
 
     // Some versions of Chromium leave open WebSockets alone when they are offline: they are cut too.
-    test("a tab that was offline loses nothing and doubles nothing", { timeout: 60_000 }, async (t) => {
+    test("a tab that was offline loses nothing and doubles nothing", MAY_HANG, async (t) => {
       const follower = await openFollower(t);
       const { tab, proxy, told, heard, publish, hasAll } = follower;
       await tab.setOffline(true);

@@ -2,7 +2,7 @@ import assert from "node:assert/strict";
 import { after, before, describe, test } from "node:test";
 import { Proxy } from "./proxy.mjs";
 import { Events, Server } from "./statuswire.mjs";
-import { until } from "../until.mjs";
+import { MAY_HANG, until } from "../until.mjs";
 
 describe("who is present", () => {
   let server;
@@ -16,7 +16,7 @@ describe("who is present", () => {
 
   const usersOf = (members) => members.map(({ user }) => user.split("-")[0]);
 
-  test("the list at once, then who comes and who leaves", { timeout: 40_000 }, async (t) => {
+  test("the list at once, then who comes and who leaves", MAY_HANG, async (t) => {
     const c = await server.newConversation(alice.user, "--member", bob.user);
     const client = await server.connect(t, { token: alice.token });
     const changes = [];
@@ -38,7 +38,7 @@ describe("who is present", () => {
     assert.deepEqual(told.filter(([joined, left]) => joined.length + left.length > 0).slice(1), [[["bob"], []], [[], ["bob"]]]);
   });
 
-  test("iterating gives the list as it is, whenever it has changed", { timeout: 40_000 }, async (t) => {
+  test("iterating gives the list as it is, whenever it has changed", MAY_HANG, async (t) => {
     const c = await server.newConversation(alice.user, "--member", bob.user);
     const client = await server.connect(t, { token: alice.token });
     const presence = await client.conversation(c).presence();
@@ -53,7 +53,7 @@ describe("who is present", () => {
     assert.equal(await presence.closed, undefined);
   });
 
-  test("the list is right again after the connection was lost", { timeout: 40_000 }, async (t) => {
+  test("the list is right again after the connection was lost", MAY_HANG, async (t) => {
     const c = await server.newConversation(alice.user, "--member", bob.user);
     const proxy = await Proxy.start(t, server.port);
     const events = new Events();

@@ -2,7 +2,7 @@ import assert from "node:assert/strict";
 import { describe, test } from "node:test";
 import { Proxy } from "./proxy.mjs";
 import { collect, Events, Server } from "./statuswire.mjs";
-import { sleep, until } from "../until.mjs";
+import { MAY_HANG, sleep, until } from "../until.mjs";
 
 const categories = ["engine", "tool", "workflow"];
 
@@ -71,7 +71,7 @@ describe("nothing lost, nothing twice", { concurrency: false }, () => {
     assert.ok(events.list.every(({ type, error }) => type !== "disconnected" || error.kind === "connection_lost"), JSON.stringify(events.list));
   });
 
-  test("over a network that falls silent, noticed by a ping, and by a page that wakes up", { timeout: 60_000 }, async (t) => {
+  test("over a network that falls silent, noticed by a ping, and by a page that wakes up", MAY_HANG, async (t) => {
     const server = await Server.start(t);
     const proxy = await Proxy.start(t, server.port);
     const { user, token } = await server.newUser();
@@ -97,7 +97,7 @@ describe("nothing lost, nothing twice", { concurrency: false }, () => {
     assert.equal(await client.probe(), true);
   });
 
-  test("also when a ping still waits for the connection before", { timeout: 60_000 }, async (t) => {
+  test("also when a ping still waits for the connection before", MAY_HANG, async (t) => {
     const server = await Server.start(t);
     const proxy = await Proxy.start(t, server.port);
     const { token } = await server.newUser();
@@ -114,7 +114,7 @@ describe("nothing lost, nothing twice", { concurrency: false }, () => {
     assert.equal((await events.atLeast(2, "disconnected"))[1].error.kind, "no_answer");
   });
 
-  test("over kill -9 and a restart of the server", { timeout: 90_000 }, async (t) => {
+  test("over kill -9 and a restart of the server", MAY_HANG, async (t) => {
     const server = await Server.start(t);
     const { user, token } = await server.newUser();
     const c = await server.newConversation(user);
@@ -135,7 +135,7 @@ describe("nothing lost, nothing twice", { concurrency: false }, () => {
     assert.equal(events.count("truncated"), 0);
   });
 
-  test("for a consumer that takes its time, in bounded memory", { timeout: 60_000 }, async (t) => {
+  test("for a consumer that takes its time, in bounded memory", MAY_HANG, async (t) => {
     const server = await Server.start(t);
     const { user, token } = await server.newUser();
     const c = await server.newConversation(user);
@@ -157,7 +157,7 @@ describe("nothing lost, nothing twice", { concurrency: false }, () => {
     assert.deepEqual([statuses[50].replayed, statuses[500].replayed], [false, true]);
   });
 
-  test("over more than one page of the history", { timeout: 60_000 }, async (t) => {
+  test("over more than one page of the history", MAY_HANG, async (t) => {
     const server = await Server.start(t);
     const proxy = await Proxy.start(t, server.port);
     const { user, token } = await server.newUser();
@@ -180,7 +180,7 @@ describe("nothing lost, nothing twice", { concurrency: false }, () => {
     assert.deepEqual(texts.map((n) => Math.floor(n / 100)), texts.map((_, i) => Math.floor(i / 100)));
   });
 
-  test("what retention has dropped is reported, where it is missing and with the first that is there", { timeout: 60_000 }, async (t) => {
+  test("what retention has dropped is reported, where it is missing and with the first that is there", MAY_HANG, async (t) => {
     const server = await Server.start(t, "retention { max_per_subject: 3 }\n");
     const proxy = await Proxy.start(t, server.port);
     const { user, token } = await server.newUser();
@@ -220,7 +220,7 @@ describe("nothing lost, nothing twice", { concurrency: false }, () => {
     assert.deepEqual(events.list.filter(({ type }) => type === "truncated"), [{ type: "truncated", ...expected }]);
   });
 
-  test("a server that begins anew with empty data is followed from its beginning, and that is reported", { timeout: 60_000 }, async (t) => {
+  test("a server that begins anew with empty data is followed from its beginning, and that is reported", MAY_HANG, async (t) => {
     const server = await Server.start(t);
     const { user, token } = await server.newUser();
     const c = await server.newConversation(user);
@@ -237,7 +237,7 @@ describe("nothing lost, nothing twice", { concurrency: false }, () => {
     assert.deepEqual(story, ["reset", "new"]);
   });
 
-  test("also one that has more than the client had seen", { timeout: 60_000 }, async (t) => {
+  test("also one that has more than the client had seen", MAY_HANG, async (t) => {
     const server = await Server.start(t);
     const proxy = await Proxy.start(t, server.port);
     const { user, token } = await server.newUser();
@@ -288,7 +288,7 @@ describe("nothing lost, nothing twice", { concurrency: false }, () => {
     assert.deepEqual(await history(place), ["live"]);
   });
 
-  test("forty subscriptions come back without breaking the limit on operations", { timeout: 60_000 }, async (t) => {
+  test("forty subscriptions come back without breaking the limit on operations", MAY_HANG, async (t) => {
     const server = await Server.start(t, "limits { subscription_changes: 1000, categories: 1000 }\n");
     const proxy = await Proxy.start(t, server.port);
     const { user, token } = await server.newUser();

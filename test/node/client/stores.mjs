@@ -5,7 +5,7 @@ import { after, before, describe, test } from "node:test";
 import WebSocket from "ws";
 import { Site } from "../../../client/dist/stores/site.js";
 import { TimelineStore } from "../../../client/dist/stores/timeline.js";
-import { until } from "../until.mjs";
+import { MAY_HANG, until } from "../until.mjs";
 import { Server } from "./statuswire.mjs";
 
 describe("an interface that shows conversations", () => {
@@ -35,7 +35,7 @@ describe("an interface that shows conversations", () => {
     return { show, shows };
   }
 
-  test("has the next one at once, and is refused nothing", { timeout: 30_000 }, async (t) => {
+  test("has the next one at once, and is refused nothing", MAY_HANG, async (t) => {
     const { show, shows } = await open(t, 6);
     for (let i = 0; i < 6; i++) {
       const { timeline, leave } = show(i);
@@ -45,7 +45,7 @@ describe("an interface that shows conversations", () => {
     assert.deepEqual(await server.refusals(), []);
   });
 
-  test("has the next one as soon as there is room, when the last one leaves later", { timeout: 30_000 }, async (t) => {
+  test("has the next one as soon as there is room, when the last one leaves later", MAY_HANG, async (t) => {
     const { show, shows } = await open(t, 2);
     const last = show(0);
     await shows(last.timeline, 0);

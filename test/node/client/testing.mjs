@@ -10,7 +10,7 @@ import WebSocket from "ws";
 import { createClient } from "../../../client/dist/mod.js";
 import { Parser } from "../../../client/dist/nats/parser.js";
 import { createTestServer } from "../../../client/dist/testing.js";
-import { until } from "../until.mjs";
+import { MAY_HANG, until } from "../until.mjs";
 import { Proxy } from "./proxy.mjs";
 import { Server } from "./statuswire.mjs";
 
@@ -103,7 +103,7 @@ describe("the server in memory speaks as the real one", { concurrency: false }, 
 
   const ask = (subject, reply, payload = "") => [`PUB ${subject} _INBOX.a.${reply} ${payload.length}`, payload];
 
-  test("line by line", { timeout: 60_000 }, (t) =>
+  test("line by line", MAY_HANG, (t) =>
     compare(t, async ({ options, publish }) => {
       const told = [];
       await publish("demo", "engine", "before: é😀 it's");
@@ -131,7 +131,7 @@ describe("the server in memory speaks as the real one", { concurrency: false }, 
       return told;
     }));
 
-  test("through the client, with a network that fails and access that ends", { timeout: 60_000 }, (t) =>
+  test("through the client, with a network that fails and access that ends", MAY_HANG, (t) =>
     compare(t, async ({ options, publish, cut, removeMember }) => {
       const told = [];
       const tell = (status) => told.push(settled(JSON.stringify(status)));

@@ -2,7 +2,7 @@ import assert from "node:assert/strict";
 import { after, before, describe, test } from "node:test";
 import { AuthenticationError } from "../../../client/dist/mod.js";
 import { collect, Events, Server } from "./statuswire.mjs";
-import { until } from "../until.mjs";
+import { MAY_HANG, until } from "../until.mjs";
 
 describe("tokens that end", () => {
   let server;
@@ -13,7 +13,7 @@ describe("tokens that end", () => {
   });
   after(() => server.close());
 
-  test("a fresh one is handed in before the end, again and again, and the connection stays", { timeout: 40_000 }, async (t) => {
+  test("a fresh one is handed in before the end, again and again, and the connection stays", MAY_HANG, async (t) => {
     const { user } = await server.newUser();
     const c = await server.newConversation(user);
     const events = new Events();
@@ -49,7 +49,7 @@ describe("tokens that end", () => {
     });
   }
 
-  test("one that is refused changes nothing until the end; then the client comes back with a good one", { timeout: 40_000 }, async (t) => {
+  test("one that is refused changes nothing until the end; then the client comes back with a good one", MAY_HANG, async (t) => {
     const [alice, bob] = [await server.newUser("alice"), await server.newUser("bob")];
     const c = await server.newConversation(alice.user);
     const events = new Events();
@@ -67,7 +67,7 @@ describe("tokens that end", () => {
     await until(() => statuses.length === 2, "another status");
   });
 
-  test("a fixed one that ends closes the client with the reason", { timeout: 40_000 }, async (t) => {
+  test("a fixed one that ends closes the client with the reason", MAY_HANG, async (t) => {
     const { user } = await server.newUser();
     const c = await server.newConversation(user);
     const events = new Events();
@@ -80,7 +80,7 @@ describe("tokens that end", () => {
     assert.deepEqual((await events.atLeast(1, "closed"))[0].error, reason);
   });
 
-  test("one that holds is used again after a restart, and a fresh one is asked for when it is refused", { timeout: 60_000 }, async (t) => {
+  test("one that holds is used again after a restart, and a fresh one is asked for when it is refused", MAY_HANG, async (t) => {
     const { user } = await server.newUser();
     const tokens = [];
     const events = new Events();

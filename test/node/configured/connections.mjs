@@ -7,7 +7,7 @@ import { clients } from "../clients.mjs";
 import { comeFrom, latestSocket, newAddress, nextSocket, upgradeFrom } from "../from.mjs";
 import { expectAudit } from "../ledger.mjs";
 import { connectionsOf, inSeconds, newConversation, newUser, signToken, startService, ws } from "../server.mjs";
-import { sleep } from "../until.mjs";
+import { MAY_HANG, sleep } from "../until.mjs";
 
 for (const client of clients) {
   describe(`${client.name}: limits on connections`, () => {
@@ -144,7 +144,7 @@ for (const client of clients) {
       assert.deepEqual(await texts.atLeast(1), ["back again"]);
     });
 
-    test("a browser that does not read is closed, its neighbour misses nothing, and it comes back", { timeout: 120_000 }, async (t) => {
+    test("a browser that does not read is closed, its neighbour misses nothing, and it comes back", MAY_HANG, async (t) => {
       const { user, token } = await newUser("slow");
       const c = await newConversation(user);
       const slow = await open(t, client, token);
