@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"github.com/statuswire/statuswire/app"
+	"github.com/statuswire/statuswire/internal/addresstest"
 	"github.com/statuswire/statuswire/internal/logtest"
 )
 
@@ -79,13 +80,8 @@ func TestTheDefaultMetricsAddressGivesWay(t *testing.T) {
 	if held, err := net.Listen("tcp", app.DefaultMetrics); err == nil {
 		defer func() { _ = held.Close() }()
 	} // else somebody else has it, which is as good
-	free, err := net.Listen("tcp", "127.0.0.1:0")
-	if err != nil {
-		t.Fatal(err)
-	}
-	_ = free.Close()
 	log := &logtest.Log{}
-	a := newApp(t, app.Options{HTTP: free.Addr().String(), Logger: slog.New(slog.NewTextHandler(log, nil))})
+	a := newApp(t, app.Options{HTTP: addresstest.Free(t), Logger: slog.New(slog.NewTextHandler(log, nil))})
 	start(t, a)
 	if _, body := get(t, a.Endpoints().Metrics); !strings.Contains(body, aFigure) {
 		t.Errorf("%s: %q", a.Endpoints().Metrics, body)

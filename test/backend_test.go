@@ -5,7 +5,6 @@ package test
 import (
 	"fmt"
 	"io"
-	"net"
 	"net/http"
 	"os"
 	"os/exec"
@@ -95,12 +94,7 @@ func TestATeamsBackEndIsTheAccess(t *testing.T) {
 }
 
 func testBackEnd(t *testing.T, language string) {
-	free, err := net.Listen("tcp", "127.0.0.1:0")
-	if err != nil {
-		t.Fatal(err)
-	}
-	b := &backEnd{t: t, listen: free.Addr().String()}
-	free.Close()
+	b := &backEnd{t: t, listen: freeAddress(t)}
 	dir := t.TempDir()
 	put := func(name, text string) {
 		t.Helper()

@@ -102,7 +102,7 @@ func TestAKeyKillsANodeOfTheExample(t *testing.T) {
 // freePorts is the first of so many that are free one after the other.
 func freePorts(t *testing.T, count int) int {
 	t.Helper()
-	const from, to = 6000, 9000 // nobody else's in these tests
+	const from, to = 6700, 9000 // nobody else's in these tests, and none that browsers refuse
 next:
 	for range 100 {
 		first := from + rand.IntN(to-from)

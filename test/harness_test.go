@@ -129,7 +129,8 @@ func launchBy(t testing.TB, by []string, dataDir string, flags ...string) *statu
 		t.Fatal(err) // an old file would name the addresses of an earlier server
 	}
 	s := &statuswire{Bin: binary(t), DataDir: dataDir, log: &logtest.Log{}, ended: make(chan struct{})}
-	args := append(slices.Clone(by), s.Bin, "serve", "--data", dataDir, "--http", "127.0.0.1:0", "--nats-listen", "127.0.0.1:0")
+	// A NATS server that is started anew in the process comes back to its address.
+	args := append(slices.Clone(by), s.Bin, "serve", "--data", dataDir, "--http", "127.0.0.1:0", "--nats-listen", freeAddress(t))
 	args = append(args, flags...)
 	s.cmd = exec.Command(args[0], args[1:]...)
 	s.cmd.Dir = t.TempDir() // where no statuswire.conf lies about

@@ -16,7 +16,7 @@ import (
 )
 
 const (
-	firstPort = 10_000
+	firstPort = 10_100 // browsers refuse 10080 (the Fetch standard's bad ports)
 	lastPort  = 32_000 // Linux picks from 32768 on, others from 49152
 	blockSize = 100
 )

@@ -12,6 +12,7 @@ import { connect as connectService, nkeyAuthenticator } from "@nats-io/transport
 import WebSocket from "ws";
 import * as statuswire from "../../../client/dist/mod.js";
 import { until } from "../until.mjs";
+import { freePort } from "./port.mjs";
 
 const bin = process.env.STATUSWIRE_BIN;
 if (!bin) throw new Error("STATUSWIRE_BIN is not set: run these tests by `make test-e2e`");
@@ -24,6 +25,7 @@ export class Server {
   #flags;
   #process;
   #log = "";
+  #ports;
   #endpoints;
   #services = [];
 
@@ -42,8 +44,8 @@ export class Server {
   async launch() {
     const endpoints = join(this.#data, "endpoints.json");
     await rm(endpoints, { force: true });
-    const { http = "http://127.0.0.1:0", nats = "nats://127.0.0.1:0" } = this.#endpoints ?? {};
-    const [listen, natsListen] = [http, nats].map((url) => url.split("//")[1]);
+    this.#ports ??= [await freePort(), await freePort()];
+    const [listen, natsListen] = this.#ports.map((port) => `127.0.0.1:${port}`);
     const args = ["serve", "--data", this.#data, "--http", listen, "--nats-listen", natsListen, "--config", this.#config, ...this.#flags];
     this.#process = spawn(bin, args, { stdio: ["ignore", "ignore", "pipe"] });
     this.#process.stderr.on("data", (piece) => (this.#log += piece));

@@ -4,6 +4,7 @@ import assert from "node:assert/strict";
 import { readFile } from "node:fs/promises";
 import net from "node:net";
 import { after, before, test } from "node:test";
+import { freePort } from "../../node/client/port.mjs";
 import { newConversation, newUser, startService, statuswire } from "../../node/server.mjs";
 import { http, launch } from "../chromium.mjs";
 
@@ -24,9 +25,10 @@ after(async () => {
 /** A proxy in front of the server, of the test alone. */
 async function startProxy(t) {
   const open = new Set();
-  let port = 0;
+  const port = await freePort();
   let server;
   const proxy = {
+    url: `http://127.0.0.1:${port}`,
     streams: [], // when each stream of events was asked for
     async listen() {
       server = net.createServer((near) => {
@@ -42,8 +44,6 @@ async function startProxy(t) {
         far.on("error", () => near.destroy());
       });
       await new Promise((resolve) => server.listen(port, "127.0.0.1", resolve));
-      port = server.address().port;
-      proxy.url = `http://127.0.0.1:${port}`;
     },
     cut() {
       for (const near of open) near.resetAndDestroy();
