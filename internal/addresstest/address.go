@@ -15,6 +15,7 @@ import (
 	"testing"
 )
 
+// The tests in Node take their blocks of the same range: test/node/client/port.mjs.
 const (
 	firstPort = 10_100 // browsers refuse 10080 (the Fetch standard's bad ports)
 	lastPort  = 32_000 // Linux picks from 32768 on, others from 49152

@@ -35,7 +35,7 @@ describe("tokens that end", () => {
   });
 
   for (const [clock, wrongSeconds] of [["fast", 3_600], ["slow", -3_600]]) {
-    test(`the same by a clock that is an hour ${clock}: in time, and not without end`, { timeout: 60_000 }, async (t) => {
+    test(`the same by a clock that is an hour ${clock}: in time, and not without end`, MAY_HANG, async (t) => {
       const { user } = await server.newUser();
       const events = new Events();
       const right = Date.now;
