@@ -102,7 +102,8 @@ type Options struct {
 	SettleTimeout time.Duration
 
 	// ReceiptInterval is how often a resumable browser is asked by a PING whether it
-	// has what was delivered, at most. Default 1 s.
+	// has what was delivered. A subscription that has caught up is asked out of turn.
+	// Default 1 s.
 	ReceiptInterval time.Duration
 
 	// CloseSpread is the time over which a stopping gateway spreads its closes,

@@ -51,7 +51,7 @@ type Options struct {
 	Stall           time.Duration // longest time that one write of these may take
 	MaxRequests     int           // of a browser that wait for an answer
 	SettleTimeout   time.Duration // for one whose access has ended to get what was stored before
-	ReceiptInterval time.Duration // between two questions what a resumable browser has, at least
+	ReceiptInterval time.Duration // between two rounds of asking what a resumable browser has
 	CloseSpread     time.Duration // over which Stop spreads its closes
 	Logger          *slog.Logger
 }
