@@ -132,11 +132,13 @@ bench-latency: build $(TOOLS)/centrifugo ## how long lone messages take, beside 
 bench-cluster: build ## three nodes beside one: deliveries and acknowledgements, about 2 minutes
 	go run ./bench/cmd/cluster -statuswire $(BIN)
 
+# Go shortens each input that finds new code, by default for up to a minute: a slow target
+# would do little else.
 .PHONY: fuzz
 fuzz: ## fuzz every parser of untrusted bytes, FUZZTIME=30s each
 	@set -e; for pkg in $$(go list ./...); do \
 		for f in $$(go test -list '^Fuzz' $$pkg | grep '^Fuzz' || true); do \
-			echo "$$pkg $$f"; go test -run '^$$' -fuzz "^$$f$$" -fuzztime $(FUZZTIME) $$pkg; \
+			echo "$$pkg $$f"; go test -run '^$$' -fuzz "^$$f$$" -fuzztime $(FUZZTIME) -fuzzminimizetime 1s $$pkg; \
 		done; \
 	done
 
