@@ -4,6 +4,7 @@ package test
 
 import (
 	"encoding/json"
+	"errors"
 	"fmt"
 	"io"
 	"os"
@@ -198,10 +199,20 @@ func TestNobodyWhoIsTakenBackComesThroughALoginUnderWay(t *testing.T) {
 		blocked := make(chan struct{})
 		open := make(chan *nats.Conn, 1000)
 		done := make(chan struct{})
+		logIn := func() (*nats.Conn, error) {
+			return nats.Connect(s.WS, nats.Token(token), nats.NoReconnect(), nats.Timeout(startTimeout))
+		}
 		go func() { // ends when the logins are refused
 			defer close(done)
 			for {
-				nc, err := nats.Connect(s.WS, nats.Token(token), nats.NoReconnect(), nats.Timeout(startTimeout))
+				nc, err := logIn()
+				if errors.Is(err, io.EOF) {
+					// The grant was taken back between the verdict and the browser's taking it.
+					// That says "try again later", and the next login says why not.
+					if nc, err = logIn(); err == nil {
+						t.Error("a login was closed without a reason, and the next one passed")
+					}
+				}
 				if err == nil {
 					open <- nc
 					if len(open) > 10 {
