@@ -7,6 +7,15 @@ import { connect } from "../../../client/dist/mod.js";
 import { newConversation, newUser, startService, startStreamOperator, ws } from "../server.mjs";
 import { until } from "../until.mjs";
 
+/** A server that has looked while the stream was gone refuses until it looks again. */
+async function publishAgainIfTold(service, conversation, text) {
+  const stored = () =>
+    service.publish(conversation, "engine", text).catch((error) => {
+      if (!error.message.includes("it is not there any more: publish again")) throw error;
+    });
+  await until(stored, `the stream to take "${text}"`, 20_000);
+}
+
 test("who listens is told, and gets all of the new stream", async (t) => {
   const { user, token } = await newUser();
   const c = await newConversation(user);
@@ -25,11 +34,11 @@ test("who listens is told, and gets all of the new stream", async (t) => {
   await until(() => story.length === 5, () => `the old ones; there is ${story}`, 20_000);
   await operator.makeAnew();
   const all = Array.from({ length: 12 }, (_, i) => `new ${i + 1}`);
-  for (const text of all) await service.publish(c, "engine", text);
+  for (const text of all) await publishAgainIfTold(service, c, text);
   // Those with higher sequences than the old ones may come before the reset is noticed.
   const since = () => story.slice(story.lastIndexOf("reset") + 1);
   await until(() => story.includes("reset") && since().length >= all.length, () => `a reset and the new ones; there is ${story}`, 20_000);
-  await service.publish(c, "engine", "live");
+  await publishAgainIfTold(service, c, "live");
   await until(() => story.includes("live"), () => `what is live; there is ${story}`, 20_000);
   assert.deepEqual(since(), [...all, "live"]);
 });
