@@ -14,9 +14,9 @@ import (
 
 const (
 	// headroom is how many bytes may be allocated between two collections then. A heap for
-	// which that is less than a step more, one above 25 MiB, stays as the runtime has it.
-	// What lives on is spread over the room: with 40 MiB a siege left over a fifth more memory.
-	headroom = 32 << 20
+	// which that is less than a step more, one above 19 MiB, stays as the runtime has it.
+	// What lives on is spread over the room: with 32 MiB a siege left up to 22 % more memory.
+	headroom = 24 << 20
 	// usualPercent is the runtime's own GOGC. mostPercent bounds what a heap may take that
 	// grows before it is looked at again.
 	usualPercent = 100

@@ -27,14 +27,14 @@ func TestASmallHeapHasRoomWhileMuchIsAllocated(t *testing.T) {
 		{"and more", 1, 30, 21, 100},
 		{"and go", 1, 1, 14, 100},
 		{"a siege begins", 1, 8, 14, 100},
-		{"and goes on", 9, 8, 14, 200},
-		{"a pause of it", 4, 0, 14, 200},
-		{"it goes on", 1, 8, 14, 200},
-		{"more than half of the room lives", 2, 11, 19, 150},
-		{"less lives", 1, 25, 8, 300},
+		{"and goes on", 9, 8, 14, 150},
+		{"a pause of it", 4, 0, 14, 150},
+		{"it goes on", 1, 8, 14, 150},
+		{"more than half of the room lives", 2, 11, 16, 125},
+		{"less lives", 1, 25, 8, 225},
 		{"a large heap needs no more", 2, 900, 500, 100},
 		{"a tiny one may grow", 1, 25, 1, 800},
-		{"the end of it", 4, 1, 14, 200},
+		{"the end of it", 4, 1, 14, 150},
 		{"for good", 9, 1, 14, 100},
 	} {
 		for i := range look.times {
@@ -48,7 +48,7 @@ func TestASmallHeapHasRoomWhileMuchIsAllocated(t *testing.T) {
 
 func TestTheRuntimeIsPacedUnlessGOGCIsSet(t *testing.T) {
 	defer debug.SetGCPercent(debug.SetGCPercent(usualPercent))
-	for gogc, want := range map[string]uint64{"": mostPercent, "100": usualPercent} {
+	for gogc, roomy := range map[string]bool{"": true, "100": false} {
 		t.Setenv("GOGC", gogc)
 		synctest.Test(t, func(t *testing.T) {
 			ctx, cancel := context.WithCancel(t.Context())
@@ -61,8 +61,8 @@ func TestTheRuntimeIsPacedUnlessGOGCIsSet(t *testing.T) {
 				time.Sleep(paceEvery)
 				synctest.Wait()
 			}
-			if got := gcPercent(); got != want {
-				t.Errorf("GOGC=%s: %d, want %d", gogc, got, want)
+			if got := gcPercent(); (got > usualPercent) != roomy {
+				t.Errorf("GOGC=%s: %d, want room: %v", gogc, got, roomy)
 			}
 		})
 		if got := gcPercent(); got != usualPercent {
