@@ -77,12 +77,16 @@ func TestMetricsAreWhereTheSettingSays(t *testing.T) {
 // Two servers on one machine, both with what is built in: the second one says where
 // its metrics are.
 func TestTheDefaultMetricsAddressGivesWay(t *testing.T) {
-	if held, err := net.Listen("tcp", app.DefaultMetrics); err == nil {
-		defer func() { _ = held.Close() }()
-	} // else somebody else has it, which is as good
-	log := &logtest.Log{}
-	a := newApp(t, app.Options{HTTP: addresstest.Free(t), Logger: slog.New(slog.NewTextHandler(log, nil))})
-	start(t, a)
+	serve := func() (*app.App, *logtest.Log) {
+		log := &logtest.Log{}
+		a := newApp(t, app.Options{HTTP: addresstest.Free(t), Logger: slog.New(slog.NewTextHandler(log, nil))})
+		start(t, a)
+		return a, log
+	}
+	a, log := serve()
+	if strings.Contains(a.Endpoints().Metrics, app.DefaultMetrics) {
+		a, log = serve()
+	} // else another process had the address, and this one was the second
 	if _, body := get(t, a.Endpoints().Metrics); !strings.Contains(body, aFigure) {
 		t.Errorf("%s: %q", a.Endpoints().Metrics, body)
 	}
