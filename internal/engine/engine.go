@@ -30,15 +30,16 @@ type Engine struct {
 	conf   *natsconf.Config // as New has read it
 	vars   *natsconf.Variables
 
-	mu     sync.Mutex // guards the fields down to conns
-	state  state
-	srv    *server.Server // of now; nil before Start, and while another takes its place
-	log    *serverLog     // of srv
-	booted chan struct{}  // closed when the server's own Start has returned
-	ending chan struct{}  // closed when the server before has ended; nil: there was none
-	ports  ports          // where the server before has listened
-	made   []stream       // what makeStreams has made
-	conns  []*nats.Conn   // given out by Connect, closed by Stop
+	mu          sync.Mutex // guards the fields down to conns
+	state       state
+	srv         *server.Server // of now; nil before Start, and while another takes its place
+	log         *serverLog     // of srv
+	booted      chan struct{}  // closed when the server's own Start has returned
+	stopMending func()         // of replica.MendDiverged for srv
+	ending      chan struct{}  // closed when the server before has ended; nil: there was none
+	ports       ports          // where the server before has listened
+	made        []stream       // what makeStreams has made
+	conns       []*nats.Conn   // given out by Connect, closed by Stop
 
 	waits   atomic.Pointer[string] // for what, as Waits says
 	life    context.Context        // ends when Stop begins

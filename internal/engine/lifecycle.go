@@ -8,6 +8,9 @@ import (
 	"time"
 
 	"github.com/nats-io/nats-server/v2/server"
+
+	"github.com/statuswire/statuswire/internal/natsconf"
+	"github.com/statuswire/statuswire/internal/replica"
 )
 
 // What the methods of an Engine return when it is not in the right part of its life.
@@ -106,7 +109,10 @@ func (e *Engine) launch(srv *server.Server, log *serverLog) (booted chan struct{
 		return nil, false
 	}
 	booted = make(chan struct{})
-	e.srv, e.log, e.booted = srv, log, booted
+	e.srv, e.log, e.booted, e.stopMending = srv, log, booted, func() {}
+	if e.conf.Clustered() && e.Stores() {
+		e.stopMending = replica.MendDiverged(srv, e.logger, natsconf.AccountStatus, natsconf.AccountState)
+	}
 	go func() { // ends when the server has read its streams back; Stop waits for it
 		defer close(booted)
 		srv.Start()
@@ -182,10 +188,11 @@ func (e *Engine) retire() (ending <-chan struct{}) {
 	if e.srv == nil {
 		return e.ending
 	}
-	srv, booted, ended := e.srv, e.booted, make(chan struct{})
-	e.srv, e.log, e.booted, e.ending = nil, nil, nil, ended
+	srv, booted, stopMending, ended := e.srv, e.booted, e.stopMending, make(chan struct{})
+	e.srv, e.log, e.booted, e.stopMending, e.ending = nil, nil, nil, nil, ended
 	go func() { // ends with the server
 		defer close(ended)
+		stopMending()
 		<-booted
 		srv.Shutdown()
 		srv.WaitForShutdown()

@@ -1,5 +1,6 @@
 // Package replica says how this server's own copy of a stream stands: whether it is healthy,
-// and when it has what the others of a cluster have. internal/engine asks.
+// and when it has what the others of a cluster have; where it leads, it helps a copy that has
+// diverged. internal/engine asks.
 package replica
 
 import (
