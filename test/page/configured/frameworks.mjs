@@ -7,6 +7,7 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { after, before, describe, test } from "node:test";
 import { fileURLToPath } from "node:url";
+import { freePort } from "../../node/client/port.mjs";
 import { startService } from "../../node/server.mjs";
 import { http, launch, openPage, shows, takeShot } from "../chromium.mjs";
 import { refusals, useTimeline } from "../timeline.mjs";
@@ -43,7 +44,7 @@ describe("a timeline", () => {
       root: folder,
       cacheDir: join(folder, ".vite"),
       logLevel: "error",
-      server: { host: "127.0.0.1", port: 0, proxy, fs: { strict: false } },
+      server: { host: "127.0.0.1", port: await freePort(), proxy, fs: { strict: false } },
     });
     t.after(() => server.close());
     await server.listen();
