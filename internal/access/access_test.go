@@ -333,6 +333,7 @@ func TestAccessThatChangesWhileTheCalloutDecidesIsReviewedAfterwards(t *testing.
 		r := newRig(t)
 		r.member("c1", "alice", true)
 		b := r.in(1, "alice")
+		r.slow("c1", time.Millisecond) // the review that follows the grant is answered after the loss
 		var once sync.Once
 		r.set(func() {
 			r.deciding = func() { once.Do(func() { r.Changed("c1"); synctest.Wait() }) }
