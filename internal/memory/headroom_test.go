@@ -48,7 +48,7 @@ func TestASmallHeapHasRoomWhileMuchIsAllocated(t *testing.T) {
 
 func TestTheRuntimeIsPacedUnlessGOGCIsSet(t *testing.T) {
 	defer debug.SetGCPercent(debug.SetGCPercent(usualPercent))
-	for gogc, roomy := range map[string]bool{"": true, "100": false} {
+	for gogc, want := range map[string]uint64{"": mostPercent, "100": usualPercent} {
 		t.Setenv("GOGC", gogc)
 		synctest.Test(t, func(t *testing.T) {
 			ctx, cancel := context.WithCancel(t.Context())
@@ -61,8 +61,8 @@ func TestTheRuntimeIsPacedUnlessGOGCIsSet(t *testing.T) {
 				time.Sleep(paceEvery)
 				synctest.Wait()
 			}
-			if got := gcPercent(); (got > usualPercent) != roomy {
-				t.Errorf("GOGC=%s: %d, want room: %v", gogc, got, roomy)
+			if got := gcPercent(); got != want {
+				t.Errorf("GOGC=%s: %d, want %d", gogc, got, want)
 			}
 		})
 		if got := gcPercent(); got != usualPercent {
