@@ -70,7 +70,7 @@ func staysInOrder(t *testing.T, c *cluster) {
 		if n%together == 0 {
 			<-tick.C
 		}
-		ack, err := js.PublishAsync("status.c1.engine", fmt.Appendf(nil, `{"text":"%d"}`, n))
+		ack, err := js.PublishAsync("status.c1.engine", fmt.Appendf(nil, `{"text":"%d"}`, n), jetstream.WithStallWait(time.Minute))
 		if err != nil {
 			t.Fatal(err)
 		}

@@ -46,8 +46,11 @@ func publishUntil(t *testing.T, s *statuswire, total int, enough func()) *acked 
 	for i := range total {
 		text := fmt.Sprintf("status %d", i)
 		// Spread, because the stream keeps 10,000 statuses of a subject.
-		category := categories[i%len(categories)]
-		future, err := js.PublishAsync("status.c1."+category, fmt.Appendf(nil, `{"text":%q}`, text))
+		subject, payload := "status.c1."+categories[i%len(categories)], fmt.Appendf(nil, `{"text":%q}`, text)
+		future, err := js.PublishAsync(subject, payload)
+		for errors.Is(err, jetstream.ErrTooManyStalledMsgs) && !nc.IsClosed() { // 200 ms without an answer
+			future, err = js.PublishAsync(subject, payload)
+		}
 		if err != nil {
 			break // the server is gone
 		}
@@ -113,8 +116,9 @@ func TestAKilledServerHasEveryAcknowledgedStatus(t *testing.T) {
 	dir := t.TempDir()
 	s := startStatuswireIn(t, dir)
 	s.run(t, "conversation", "create", "c1", "--owner", "alice")
-	a := publishUntil(t, s, 2000, s.Kill)
-	if n := len(a.texts); n < 1000 || n >= 2000 {
+	const most = 60_000 // what the stream keeps; it is killed long before
+	a := publishUntil(t, s, most, s.Kill)
+	if n := len(a.texts); n < 1000 || n >= most {
 		t.Fatalf("%d acknowledged: the kill did not come in the middle", n)
 	}
 	checkStored(t, startStatuswireIn(t, dir), a)
