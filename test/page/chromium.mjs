@@ -19,13 +19,23 @@ export const http = process.env.STATUSWIRE_HTTP;
 
 export const launch = () => chromium.launch({ executablePath, headless: true, args: quiet });
 
+/** How long a page may take to load. It ends a test that hangs, and says nothing of how fast the page is. */
+export const LOAD_MILLIS = 120_000;
+
+/** A window with cookies and storage of its own. */
+export async function newContext(browser, options) {
+  const context = await browser.newContext(options);
+  context.setDefaultNavigationTimeout(LOAD_MILLIS);
+  return context;
+}
+
 /**
  * Opens the page, or another address, in a window of its own; it closes with the test. A script error
  * or a breach of the Content-Security-Policy fails the test.
  */
 export async function openPage(t, browser, { before, url = http, ...options } = {}) {
   if (!url) throw new Error("STATUSWIRE_HTTP is not set: run these tests by `make test-e2e`, which starts a server");
-  const context = await browser.newContext({ viewport: { width: 1280, height: 900 }, ...options });
+  const context = await newContext(browser, { viewport: { width: 1280, height: 900 }, ...options });
   const page = await context.newPage();
   const complaints = [];
   page.on("pageerror", (error) => complaints.push(String(error)));

@@ -9,11 +9,12 @@ import { after, before, describe, test } from "node:test";
 import { fileURLToPath } from "node:url";
 import { freePort } from "../../node/client/port.mjs";
 import { startService } from "../../node/server.mjs";
-import { http, launch, openPage, shows, takeShot } from "../chromium.mjs";
+import { http, launch, LOAD_MILLIS, openPage, shows, takeShot } from "../chromium.mjs";
 import { refusals, useTimeline } from "../timeline.mjs";
 
 const root = fileURLToPath(new URL("../../../", import.meta.url));
 const sources = { react: "App.jsx", vue: "App.vue", svelte: "App.svelte", plain: "main.js" };
+const timeout = 3 * LOAD_MILLIS; // Vite compiles an example while its page loads
 
 describe("a timeline", () => {
   let browser;
@@ -49,12 +50,12 @@ describe("a timeline", () => {
     t.after(() => server.close());
     await server.listen();
     const page = await openPage(t, browser, { url: server.resolvedUrls.local[0] });
-    await shows(page.getByRole("status").first(), /^connected\s*$/);
+    await shows(page.getByRole("status").first(), /^connected\s*$/, LOAD_MILLIS);
     return { page, folder, items: page.locator("li") };
   }
 
   for (const [name, source] of Object.entries(sources)) {
-    test(`in ${name} has a filter, progress, who is present, and the connection`, { timeout: 90_000 }, async (t) => {
+    test(`in ${name} has a filter, progress, who is present, and the connection`, { timeout }, async (t) => {
       const { page } = await open(t, name);
       await useTimeline(page, service.publish, name, { persists: name !== "plain" });
       assert.deepEqual(await refused(), []);
@@ -64,7 +65,7 @@ describe("a timeline", () => {
     });
   }
 
-  test("in react has a panel that says what the client does, for who builds it", { timeout: 90_000 }, async (t) => {
+  test("in react has a panel that says what the client does, for who builds it", { timeout }, async (t) => {
     const { page, folder } = await open(t, "react");
     const file = join(folder, sources.react);
     const source = await readFile(file, "utf8");
@@ -80,7 +81,7 @@ describe("a timeline", () => {
     assert.deepEqual(await refused(), []);
   });
 
-  test("in react stays as it is while somebody works on it: six saves, and the server refuses nothing", { timeout: 90_000 }, async (t) => {
+  test("in react stays as it is while somebody works on it: six saves, and the server refuses nothing", { timeout }, async (t) => {
     const { page, folder, items } = await open(t, "react");
     const file = join(folder, sources.react);
     const source = await readFile(file, "utf8");

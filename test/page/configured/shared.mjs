@@ -2,7 +2,7 @@
 import { after, before, test } from "node:test";
 import { newConversation, newUser, startService, statuswire, ws } from "../../node/server.mjs";
 import { until } from "../../node/until.mjs";
-import { launch, shows } from "../chromium.mjs";
+import { launch, newContext, shows } from "../chromium.mjs";
 
 const patienceMillis = 60_000;
 
@@ -38,7 +38,7 @@ const script = (conversation, token, socket) => `
 /** A browser with a user of its own, whose conversations its tabs may follow. */
 async function openBrowser(t, socket = "WebSocket") {
   const { user, token } = await newUser("alice");
-  const context = await browser.newContext();
+  const context = await newContext(browser);
   t.after(() => context.close());
   const sessions = async () => (await statuswire("session", "list", "--json", "--user", user)).split("\n").filter(Boolean);
   return {

@@ -6,7 +6,7 @@ import net from "node:net";
 import { after, before, test } from "node:test";
 import { freePort } from "../../node/client/port.mjs";
 import { newConversation, newUser, startService, statuswire } from "../../node/server.mjs";
-import { http, launch } from "../chromium.mjs";
+import { http, launch, newContext } from "../chromium.mjs";
 
 const { STATUSWIRE_ALLOWED: allowed, STATUSWIRE_FOREIGN: foreign } = process.env;
 const upstream = new URL(http);
@@ -61,7 +61,7 @@ async function startProxy(t) {
 
 /** A page of an origin, with the user's token in the cookie. */
 async function openPage(t, url, token) {
-  const context = await browser.newContext();
+  const context = await newContext(browser);
   t.after(() => context.close());
   await context.addCookies([{ name: "app", value: token, url: http, httpOnly: true, sameSite: "Lax" }]);
   const page = await context.newPage();
