@@ -68,6 +68,31 @@ test("a category switched off stops, and switched on catches up", async (t) => {
   await shows(entries(page), /unheard/);
 });
 
+test("what comes of a category while its switch is on the way to the server is there when it is on again", async (t) => {
+  let way = Promise.resolve();
+  const { page, c } = await watchOwn(t, {
+    before: (opened) => opened.routeWebSocket(/\/ws$/, (socket) => {
+      const server = socket.connectToServer();
+      socket.onMessage((message) => void way.then(() => server.send(message)));
+    }),
+  });
+  await service.publish(c, "info", "subscribed");
+  await shows(entries(page), /subscribed/);
+  let open;
+  way = new Promise((resolve) => (open = resolve));
+  const engine = page.getByRole("switch", { name: "engine" });
+  await engine.uncheck();
+  await service.publish(c, "engine", "under way");
+  await service.publish(c, "info", "marker");
+  await shows(entries(page), /marker/);
+  assert.equal(await entries(page).count(), 2);
+  open();
+  await engine.check();
+  await service.publish(c, "engine", "after it");
+  await shows(entries(page), /after it/);
+  assert.deepEqual((await entries(page).allTextContents()).join().match(/after it|under way/g), ["after it", "under way"]);
+});
+
 test("a stranger's conversation is refused in words, and one's own works after it", async (t) => {
   const page = await openPage(t, browser);
   await entries(page).first().waitFor();

@@ -3,6 +3,7 @@
 
 import { type Client, type Conversation, ConnectionError, type Place, type Status, StatuswireError, type Subscription, UnavailableError } from "@statuswire/client";
 import type { Event } from "./model.ts";
+import { timelineLimit } from "./timeline.ts";
 import { sentence } from "./words.ts";
 
 /** Where to begin: as another watch of the same conversation was left. */
@@ -28,6 +29,11 @@ export class Watch {
   #feed: Feed | undefined;
   /** Where it began, and how far each category has come since. */
   #place: Place | undefined;
+  /**
+   * Category that is off → what has come of it all the same, as a switch takes a while to reach
+   * the server. The subscription brings nothing twice, so it waits here until the category is on.
+   */
+  readonly #held = new Map<string, readonly Status[]>();
 
   constructor(client: Client, conversation: string, emit: (event: Event) => void, { on, place }: Left) {
     this.#client = client;
@@ -49,6 +55,9 @@ export class Watch {
   switch(name: string, on: boolean): void {
     const others = this.#on.filter((other) => other !== name);
     this.#on = on ? [...others, name] : others;
+    const held = this.#held.get(name) ?? [];
+    this.#held.delete(name);
+    for (const status of held) this.#take(status);
     if (this.#place !== undefined) void this.#follow();
   }
 
@@ -66,7 +75,7 @@ export class Watch {
     if (this.#place === undefined) {
       this.#place = { epoch, after: snapshot.upTo, seen: {} };
       if (snapshot.truncated) this.#emit({ type: "truncated", reason: "snapshot" });
-      for (const status of snapshot.statuses) this.#emit({ type: "status", status, at: new Date() });
+      for (const status of snapshot.statuses) this.#take(status);
     }
     await this.#follow();
   }
@@ -111,10 +120,10 @@ export class Watch {
     }
   }
 
-  /** What was heard before goes on; nothing else does. */
+  /** What was heard before and is still on goes on; nothing else does. */
   #refused(heard: readonly string[], { message }: Error): void {
     for (const name of this.#on) if (!heard.includes(name)) this.#emit({ type: "category refused", name, reason: sentence(message) });
-    this.#on = heard;
+    this.#on = this.#on.filter((name) => heard.includes(name));
   }
 
   #subscribe(categories: readonly string[]): Feed {
@@ -123,7 +132,10 @@ export class Watch {
       from: this.#place ?? null,
       onStatus: (status) => this.#take(status),
       onTruncated: ({ reason }) => {
-        if (reason === "reset") this.#place = { after: 0, seen: {} };
+        if (reason === "reset") {
+          this.#place = { after: 0, seen: {} };
+          this.#held.clear();
+        }
         this.#emit({ type: "truncated", reason });
       },
       onState: (state, reason) => {
@@ -138,8 +150,13 @@ export class Watch {
   }
 
   #take(status: Status): void {
+    const { category, sequence } = status;
+    if (!this.#on.includes(category)) {
+      this.#held.set(category, [...(this.#held.get(category) ?? []), status].slice(-timelineLimit));
+      return;
+    }
     const { epoch, after = 0, seen } = this.#place ?? {};
-    this.#place = { epoch, after, seen: { ...seen, [status.category]: status.sequence } };
+    if (sequence > after) this.#place = { epoch, after, seen: { ...seen, [category]: sequence } };
     this.#emit({ type: "status", status, at: new Date() });
   }
 
