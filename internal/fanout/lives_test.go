@@ -14,6 +14,7 @@ import (
 	"github.com/nats-io/nats.go"
 
 	"github.com/statuswire/statuswire/internal/fanout"
+	"github.com/statuswire/statuswire/internal/fanout/topic"
 	"github.com/statuswire/statuswire/internal/natsproto"
 	"github.com/statuswire/statuswire/status"
 )
@@ -292,7 +293,8 @@ type onWire struct {
 	msg   *nats.Msg
 }
 
-func runLives(t *testing.T, nc *nats.Conn, program []byte) {
+// runLives runs the program, and then what a program cannot say.
+func runLives(t *testing.T, nc *nats.Conn, program []byte, then ...func(*lives)) {
 	l := &lives{t: t, stream: &memory{first: 1}, wire: map[string][]onWire{}}
 	opts := fanout.Options{
 		Shards: 1, MaxHeld: 6, MaxWaiting: 6, RepairAttempts: 200, RetryWait: 20 * time.Microsecond, CheckEvery: never,
@@ -320,6 +322,9 @@ func runLives(t *testing.T, nc *nats.Conn, program []byte) {
 	for len(program) >= 2 && !t.Failed() {
 		l.step(program[0], program[1])
 		program = program[2:]
+	}
+	for _, do := range then {
+		do(l)
 	}
 	l.end()
 }
@@ -602,6 +607,28 @@ func TestNothingIsLostDoubledOrReordered(t *testing.T) {
 		}
 		t.Run(fmt.Sprint(seed), func(t *testing.T) { runLives(t, r.live, program) })
 	}
+}
+
+// One who comes back may be ahead of the topic, by its place or its reading. When several runs
+// of what it has then come at once, the topic is past all of them before the first is sent.
+func TestWhoIsAheadOfItsTopicGetsNothingTwiceWhenSeveralRunsComeAtOnce(t *testing.T) {
+	const pattern, statuses = "status.c1.*", 3 * topic.MaxRun
+	runLives(t, newRig(t, fanout.Options{}).live, []byte{0}, func(l *lives) {
+		l.subscribe(pattern)
+		for range statuses {
+			l.publish("status.c1.tool")
+		}
+		l.after(pattern, fanout.Place{Seen: map[string]uint64{"status.c1.tool": statuses - 1}})
+		back := l.here[1]
+		back.turn()
+		caughtUp := make(chan struct{})
+		back.sub.WhenCaughtUp(func() { close(caughtUp) })
+		<-caughtUp
+		l.arrive(pattern, statuses)
+		if !back.sub.Live() {
+			t.Error("the topic has come as far, and does not deliver to it by itself")
+		}
+	})
 }
 
 func FuzzNothingIsLostDoubledOrReordered(f *testing.F) {

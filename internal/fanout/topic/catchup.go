@@ -203,9 +203,10 @@ func (c *catchUp) placeLocked() recovery.Place {
 }
 
 // leaveLocked takes the catchUp out of the way if nothing can come live any more
-// that the receiver has already, and it was told of every gap. topic.order is held.
+// that the receiver has already, and it was told of every gap. What has passed and is
+// unsent is still to come. topic.order is held.
 func (c *catchUp) leaveLocked() (left bool) {
-	if c.truncated != 0 || !c.topic.at.Covers(c.asked, c.seen) {
+	if c.truncated != 0 || c.topic.unsent || !c.topic.at.Covers(c.asked, c.seen) {
 		return false
 	}
 	c.topic.goLive(c.sub)

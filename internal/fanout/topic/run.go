@@ -49,6 +49,7 @@ const (
 func (t *Topic) sendRun(ms []*Message) {
 	for len(ms) > 0 {
 		n := fitting(len(ms), func(i int) int { return len(ms[i].Data) })
+		t.unsent = n < len(ms)
 		if n == 1 {
 			t.send(ms[0])
 		} else {

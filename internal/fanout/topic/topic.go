@@ -27,6 +27,7 @@ type Topic struct {
 	order   sync.Mutex          // guards what follows
 	at      *recovery.Positions // nil for what is not stored, and in a queue group: its messages go elsewhere too
 	tail    *tail.Tail          // what has passed lately; nil when nothing is to be kept
+	unsent  bool                // more has passed than the run that is being sent
 	mending bool
 	waiting []waiter // arrived while mending
 	lost    bool     // something did not come that later messages may not show
