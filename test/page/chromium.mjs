@@ -2,6 +2,7 @@
 import { mkdir } from "node:fs/promises";
 import { join } from "node:path";
 import { chromium } from "playwright-core";
+import { MAY_HANG } from "../node/until.mjs";
 
 const executablePath = process.env.CHROMIUM ?? "/usr/bin/chromium";
 const quiet = [
@@ -19,13 +20,10 @@ export const http = process.env.STATUSWIRE_HTTP;
 
 export const launch = () => chromium.launch({ executablePath, headless: true, args: quiet });
 
-/** How long a page may take to load. It ends a test that hangs, and says nothing of how fast the page is. */
-export const LOAD_MILLIS = 120_000;
-
 /** A window with cookies and storage of its own. */
 export async function newContext(browser, options) {
   const context = await browser.newContext(options);
-  context.setDefaultNavigationTimeout(LOAD_MILLIS);
+  context.setDefaultNavigationTimeout(MAY_HANG.timeout);
   return context;
 }
 

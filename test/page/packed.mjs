@@ -14,7 +14,7 @@ import { gzipSync } from "node:zlib";
 import { inJest } from "../node/client/application.mjs";
 import { freePort } from "../node/client/port.mjs";
 import { Server } from "../node/client/statuswire.mjs";
-import { until } from "../node/until.mjs";
+import { MAY_HANG, until } from "../node/until.mjs";
 import { launch, openPage } from "./chromium.mjs";
 import { refusals, useTimeline } from "./timeline.mjs";
 
@@ -23,7 +23,7 @@ const read = (...path) => readFile(join(root, ...path), "utf8");
 const packages = async (...folder) => JSON.parse(await read(...folder, "package.json"));
 
 const timeout = 900_000; // the registry may be slow
-const patience = 120_000; // and so may the machine
+const patience = MAY_HANG.timeout; // and so may the machine
 
 /** A project of its own, which ends with the test. */
 class Project {

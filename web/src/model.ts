@@ -131,8 +131,8 @@ function opening(model: Model, conversation: string, isOtherUser: boolean): Mode
 
 function draw(model: Model, status: Status, at: Date): Model {
   const { category, sequence } = status;
-  // A category that was just switched off may still say something; one that is
-  // switched on again begins with its last status, which may be here already.
+  // Only what is on is drawn; the watch keeps the rest for later. A category that
+  // is switched on again begins with its last status, which may be here already.
   if (!isOn(model.categories, category) || sequence <= (model.latest.get(category)?.status.sequence ?? 0)) return model;
   const timeline = addEntry(model.timeline, status, at, model.gap);
   return {

@@ -9,12 +9,13 @@ import { after, before, describe, test } from "node:test";
 import { fileURLToPath } from "node:url";
 import { freePort } from "../../node/client/port.mjs";
 import { startService } from "../../node/server.mjs";
-import { http, launch, LOAD_MILLIS, openPage, shows, takeShot } from "../chromium.mjs";
+import { MAY_HANG } from "../../node/until.mjs";
+import { http, launch, openPage, shows, takeShot } from "../chromium.mjs";
 import { refusals, useTimeline } from "../timeline.mjs";
 
 const root = fileURLToPath(new URL("../../../", import.meta.url));
 const sources = { react: "App.jsx", vue: "App.vue", svelte: "App.svelte", plain: "main.js" };
-const timeout = 3 * LOAD_MILLIS; // Vite compiles an example while its page loads
+const timeout = 3 * MAY_HANG.timeout; // Vite compiles an example while its page loads
 
 describe("a timeline", () => {
   let browser;
@@ -50,7 +51,7 @@ describe("a timeline", () => {
     t.after(() => server.close());
     await server.listen();
     const page = await openPage(t, browser, { url: server.resolvedUrls.local[0] });
-    await shows(page.getByRole("status").first(), /^connected\s*$/, LOAD_MILLIS);
+    await shows(page.getByRole("status").first(), /^connected\s*$/, MAY_HANG.timeout);
     return { page, folder, items: page.locator("li") };
   }
 
