@@ -406,6 +406,16 @@ func TestStopWaitsForTheRequestUnderWayAndThenNobodyAnswers(t *testing.T) {
 	}
 }
 
+func TestWhoGetsNoAnswerIsToldThatItMayHaveBeenDone(t *testing.T) {
+	h := start(t, admin.Options{})
+	ctx, cancel := context.WithDeadline(t.Context(), time.Now())
+	defer cancel()
+	_, err := h.client.Show(ctx, "c1")
+	if !errors.Is(err, context.DeadlineExceeded) || !strings.Contains(err.Error(), "it may have been done") {
+		t.Errorf("got %v", err)
+	}
+}
+
 func TestBadOptionsAreRefused(t *testing.T) {
 	for name, opts := range map[string]admin.Options{
 		"a timeout of an hour": {Timeout: time.Hour},

@@ -204,6 +204,9 @@ func (c *Client) send(ctx context.Context, subject string, body []byte, answer a
 	if errors.Is(err, nats.ErrNoResponders) {
 		return ErrNoService
 	}
+	if errors.Is(err, context.DeadlineExceeded) {
+		return fmt.Errorf("admin.%s: no answer came in time, but it may have been done: look before you ask again (%w)", subject, err)
+	}
 	if err != nil {
 		return fmt.Errorf("admin.%s: %w", subject, err)
 	}
