@@ -60,6 +60,16 @@ func (e *Engine) Connect(part natsconf.Part, opts ...nats.Option) (*nats.Conn, e
 	return nc, nil
 }
 
+// as has something done on a connection of the part that ends with it.
+func (e *Engine) as(part natsconf.Part, do func(*nats.Conn) error) error {
+	nc, err := e.Connect(part)
+	if err != nil {
+		return err
+	}
+	defer nc.Close()
+	return do(nc)
+}
+
 // keep remembers the connection for Stop. It is false when Stop was faster.
 func (e *Engine) keep(nc *nats.Conn) bool {
 	e.mu.Lock()

@@ -8,8 +8,10 @@ import (
 	"time"
 
 	"github.com/nats-io/nats-server/v2/server"
+	"github.com/nats-io/nats.go"
 
 	"github.com/statuswire/statuswire/internal/natsconf"
+	"github.com/statuswire/statuswire/internal/prime"
 	"github.com/statuswire/statuswire/internal/replica"
 )
 
@@ -96,7 +98,9 @@ func (e *Engine) boot(ctx context.Context) (*server.Server, error) {
 	}
 	e.pinFolder()
 	e.settle(srv)
-	return srv, nil
+	return srv, e.as(natsconf.PartPrimer, func(nc *nats.Conn) error {
+		return prime.Accounts(nc, natsconf.AccountStatus, natsconf.AccountState, natsconf.AccountSystem)
+	})
 }
 
 // launch starts the server unless Stop was faster. The channel is closed when the

@@ -78,7 +78,7 @@ func (e *Engine) RemoveMember(ctx context.Context, name string) error {
 	case len(m.Running) < m.Quorum:
 		return fmt.Errorf("%w: %d of %d are, %d are needed", ErrNoQuorum, len(m.Running), len(m.Running)+len(m.Gone), m.Quorum)
 	}
-	return e.toMeta(func(nc *nats.Conn) error { return meta.Remove(ctx, nc, name) })
+	return e.as(natsconf.PartMembers, func(nc *nats.Conn) error { return meta.Remove(ctx, nc, name) })
 }
 
 // ForgetPast has a server that joins the cluster take the streams as they are now, in place
@@ -88,14 +88,5 @@ func (e *Engine) ForgetPast(ctx context.Context) error {
 	if !e.conf.Clustered() {
 		return nil
 	}
-	return e.toMeta(func(nc *nats.Conn) error { return meta.Compact(ctx, nc) })
-}
-
-func (e *Engine) toMeta(order func(*nats.Conn) error) error {
-	nc, err := e.Connect(natsconf.PartMembers)
-	if err != nil {
-		return err
-	}
-	defer nc.Close()
-	return order(nc)
+	return e.as(natsconf.PartMembers, func(nc *nats.Conn) error { return meta.Compact(ctx, nc) })
 }

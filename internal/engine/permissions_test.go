@@ -91,8 +91,10 @@ func beyond(account, subject string) (there, seen string) {
 	if rest, ok := strings.CutPrefix(subject, "$JS.API.CONSUMER.CREATE."); ok {
 		subject = "consumer.create." + rest
 	}
-	root, _, _ := strings.Cut(subject, ".")
+	root, rest, _ := strings.Cut(subject, ".")
 	switch {
+	case root == "prime":
+		return rest, subject
 	case strings.HasPrefix(root, "_INBOX_"), subject == "$SYS.REQ.USER.INFO", strings.HasPrefix(subject, "$JS.ACK."):
 		return account, subject
 	case root == "$SYS":
@@ -354,6 +356,10 @@ func TestNATSConfDeniesEachUserWhatIsOthers(t *testing.T) {
 		"STATE_STREAMS_KEY": {
 			publish:   []string{"audit.admin", "marks.node", "$KV.directory.c1", "$JS.API.STREAM.DELETE.AUDIT", "$JS.API.STREAM.PURGE.MARKS", "$JS.API.DIRECT.GET.AUDIT"},
 			subscribe: []string{">", "audit.>", "_INBOX.>"},
+		},
+		"PRIMER_KEY": {
+			publish:   []string{"admin.conversation.delete", "edge.c1.join", "$JS.API.INFO", "$SYS.REQ.SERVER.PING", "_INBOX_operator.abc.1"},
+			subscribe: []string{">", "status.*.*", "audit.>", "$SYS.>", "_INBOX_operator.>"},
 		},
 		"MEMBERS_KEY": {
 			publish:   []string{"$JS.API.ACCOUNT.PURGE.STATUS", "$JS.API.SERVER.EVACUATE", "$SYS.REQ.SERVER.N1.RELOAD", "$SYS.REQ.SERVER.PING", "_INBOX.abc.1"},

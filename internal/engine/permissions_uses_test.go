@@ -321,6 +321,10 @@ var uses = map[string]struct{ publish, subscribe []use }{
 			{"_INBOX_state_backup.>", "_INBOX_state_backup.abc.1"},
 		},
 	},
+	"PRIMER_KEY": {
+		publish:   []use{{"prime.*", "prime.STATUS"}, {"prime.*", "prime.STATE"}, {"prime.*", "prime.SYS"}},
+		subscribe: []use{{"_INBOX_primer.>", "_INBOX_primer.abc.1"}},
+	},
 	"MEMBERS_KEY": {
 		publish: []use{
 			{"$JS.API.SERVER.REMOVE", "$JS.API.SERVER.REMOVE"},

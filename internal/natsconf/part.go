@@ -32,6 +32,9 @@ const (
 	PartStateStreams   Part = "state_streams"
 	PartStateBackup    Part = "state_backup"
 
+	// In OPS.
+	PartPrimer Part = "primer"
+
 	// In AUTH.
 	PartCallout Part = "callout"
 
@@ -44,7 +47,7 @@ func Parts() []Part {
 	return []Part{
 		PartGateway, PartFanout, PartBroadcaster, PartEdge, PartAdmin, PartPresence, PartConsumers, PartStreams, PartAsker, PartBackup,
 		PartDirectory, PartKeys, PartRevocations, PartAudit, PartMarks, PartPeers, PartStateConsumers, PartStateStreams, PartStateBackup,
-		PartCallout, PartMembers,
+		PartPrimer, PartCallout, PartMembers,
 	}
 }
 
@@ -53,6 +56,8 @@ func (p Part) account() string {
 	switch p {
 	case PartDirectory, PartKeys, PartRevocations, PartAudit, PartMarks, PartPeers, PartStateConsumers, PartStateStreams, PartStateBackup:
 		return AccountState
+	case PartPrimer:
+		return AccountOperators
 	case PartCallout:
 		return AccountAuth
 	case PartMembers:
