@@ -332,17 +332,12 @@ func TestASlowStreamIsReset(t *testing.T) {
 	fmt.Fprintf(conn, "GET /v1/conversations/c1/events HTTP/1.1\r\nHost: x\r\nAuthorization: Bearer %s\r\n\r\n", s.run(t, "token", "--user", "alice"))
 	quick := startCurl(t, s, "c1/events", s.run(t, "token", "--user", "alice"))
 	text := strings.Repeat("x", 60<<10)
-	sent := 0
-	for deadline := time.Now().Add(30 * time.Second); figures(t, metricsText(t, s))["statuswire_slow_closes_total"] == 0; sent += 10 {
-		if time.Now().After(deadline) {
+	for sent := 0; figures(t, metricsText(t, s))["statuswire_slow_closes_total"] == 0; sent++ {
+		if sent == 2000 {
 			t.Fatal("it is not closed")
 		}
-		for range 10 {
-			publishTexts(t, s, "status.c1.engine", text)
-		}
-	}
-	for range sent {
-		quick.expect(text)
+		publishTexts(t, s, "status.c1.engine", text)
+		quick.expect(text) // at once: far ahead of it, it would be slow too
 	}
 	if list := s.sessions(t); len(list) != 1 {
 		t.Errorf("listed %+v", list)

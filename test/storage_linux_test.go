@@ -172,12 +172,17 @@ func (p *longService) must(texts ...string) {
 }
 
 // untilRefused publishes until it is refused, which must be by an answer that says
-// that it may be tried again. A time-out is none.
-func (p *longService) untilRefused(bytes int) error {
+// that it may be tried again. A time-out is none. It keeps to the pace of the readers:
+// megabytes ahead of one who gets no processor, the server rightly closes that one.
+func (p *longService) untilRefused(bytes int, readers ...*follower) error {
 	p.t.Helper()
 	for i := range 10_000 {
-		err := p.publish(fmt.Sprintf("on the edge %d, %d refused before", i, len(p.refused)), bytes)
+		text := fmt.Sprintf("on the edge %d, %d refused before", i, len(p.refused))
+		err := p.publish(text, bytes)
 		if err == nil {
+			for _, f := range readers {
+				f.statuses(text)
+			}
 			continue
 		}
 		var api *jetstream.APIError
@@ -303,7 +308,7 @@ func TestAfterAFullDiskNothingCouldBePublishedUntilARestart(t *testing.T) {
 	service.must(numbered("before", 20)...)
 
 	free := s.fillDisk(t)
-	service.untilRefused(32 << 10)
+	service.untilRefused(32<<10, browsers...)
 	s.says(t, "/readyz", "not ready: ")
 	s.says(t, "/readyz", "stream STATUS cannot store: no space left on device")
 	s.says(t, "/healthz", "ok")
@@ -378,7 +383,7 @@ func TestAfterALackOfDescriptorsNothingCouldBePublishedUntilARestart(t *testing.
 
 	free := s.holdDescriptors(t)
 	// A stream opens a file when a block is full, at the latest.
-	service.untilRefused(60 << 10)
+	service.untilRefused(60<<10, browser)
 	if err := service.untilRefused(0); !strings.Contains(err.Error(), "too many open files") {
 		t.Errorf("the publisher is told %v", err)
 	}

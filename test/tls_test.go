@@ -187,11 +187,12 @@ func TestOverTLSASlowReaderIsClosedAndOthersGoOn(t *testing.T) {
 		if _, err := js.Publish("status.tls.engine", []byte(`{"text":"`+text+`"}`)); err != nil {
 			t.Fatal(err)
 		}
+		// At once: far ahead of who reads, that one would be slow too.
+		soon(t, "who reads has everything", func() bool { return got.Load() == sent+1 })
 	}
 	if sent == 2000 {
 		t.Error("who does not read was never closed")
 	}
-	soon(t, "who reads has everything", func() bool { return got.Load() == sent })
 }
 
 // stopReading dials connections that read nothing once they are told so.
