@@ -202,7 +202,8 @@ func (s *scanner) entry(in surrounds) {
 	s.skip(unicode.IsSpace)
 	if isSeparator(s.peek()) {
 		s.next()
-		s.skip(unicode.IsSpace)
+		// Outside of a block other spaces, such as a form feed, begin the value.
+		s.skip(func(r rune) bool { return isBlank(r) || isLineEnd(r) || in == inValue && unicode.IsSpace(r) })
 	}
 	switch {
 	case in == inValue && s.peek() == '}':

@@ -101,7 +101,7 @@ func FuzzScan(f *testing.F) {
 		"a: 1; b: 2, c = 3\nd {e: [1, 2, {f: 3}, [{g: 4}]], h: '}'}", "{\"a\": 1, \"b\": {\"c\": [\"d\"]}}\n", "a 1kb\nb 1.5\nc 1.2.3.4:5\nd 2006-01-02T15:04:05Z\ne -5\nf -5k",
 		"a: \"\\\"}\\x41\"\nb: x\\ty", "a (\n} b: 1 )\n)\nc: 1", "a # b\n", "a: 1 # b: 2\n// c: 3\nd: 4 / e", "a {\n # }\n b: 1 // }\n}\nc: 5", "a: [1 # ]\n, 2 ]", "a\nb", "a = = 5",
 		"a: on'b: off", "a {b: 5]\n}", "a: 5x]\nb: 1", "a: 1 }\nb: 2", "a:1\r\nb:2\r\n", "a { b { c { d: 1 } } }", "0 {0 }", ", 00", "0 ,}", "a: 1\n} \"", "a [ \"", "a: 1, \"", "a: {\nb:\n5 }", "{a: 1 {b: 2}\nc: 3}", "a {/ b: 1}", "a\u00a0b: 1", "'a b': 1\n\"c\nd\": 2",
-		"a: 1\n'}'", "0 0kBB", "a { b: 1mbi }",
+		"a: 1\n'}'", "0 0kBB", "a { b: 1mbi }", "0:\f\n0:", "a:\u00a0\nb: 1", "{a:\v\nb: 1}", "a {b:\f\n1}",
 	} {
 		f.Add(odd)
 	}
@@ -113,7 +113,7 @@ func FuzzScan(f *testing.F) {
 	})
 }
 
-var pieces = flag.Int("pieces", 3, "how many pieces of syntax are put together in every way; each one more takes 17 times as long")
+var pieces = flag.Int("pieces", 3, "how many pieces of syntax are put together in every way; each one more takes 18 times as long")
 
 // A fuzzer takes minutes to come upon a comma behind a brace.
 func TestEveryShortTextIsScannedAsItIsParsed(t *testing.T) {
@@ -122,12 +122,12 @@ func TestEveryShortTextIsScannedAsItIsParsed(t *testing.T) {
 		if agree(t, text+behind); more == 0 {
 			return
 		}
-		for _, piece := range []string{"{", "}", "[", "]", ",", ";", ":", " ", "\n", "/", "#", "'", `"`, `\`, "k", "1", "b 1"} {
+		for _, piece := range []string{"{", "}", "[", "]", ",", ";", ":", " ", "\n", "/", "#", "'", `"`, `\`, "k", "1", "b 1", "\f"} {
 			grow(text+piece, behind, more-1)
 		}
 	}
 	for before, behind := range map[string]string{
-		"": "", "a ": "\nz 1", "a 1": "z 1", "{": "z 1}", "{a 1": "z 1}", "{{}": "z 1}",
+		"": "", "a ": "\nz 1", "a:": "\nz 1", "a 1": "z 1", "{": "z 1}", "{a 1": "z 1}", "{{}": "z 1}",
 		"a {": "z 1}", "a {b 1": "z 1}", "a [": "{z 1}]", "a [1": "]\nz 1",
 	} {
 		grow(before, behind, *pieces)
