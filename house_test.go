@@ -102,7 +102,7 @@ var floors = map[string]int{
 	"internal/jwk/jwktest":         0,
 	"internal/memory":              0,
 	"internal/meta":                1,
-	"internal/prime":               1,
+	"internal/prime":               0,
 	"internal/limit":               0,
 	"internal/turns":               0,
 	"internal/tail":                0,

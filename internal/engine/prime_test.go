@@ -12,7 +12,8 @@ import (
 )
 
 // Of forty commands that were the first to ask a new server, one waited in vain for its
-// answer. That happens to one server in some hundred; that it cannot is seen on each.
+// answer. That happens to one server in some hundred, so the test looks for the cause: once
+// the engine has started, the subscription that was missing is there.
 func TestAnswersHaveTheirWayBackBeforeAnybodyAsks(t *testing.T) {
 	e := enginetest.Start(t, enginetest.Options(t))
 	check := func(when string) {
