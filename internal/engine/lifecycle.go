@@ -99,7 +99,7 @@ func (e *Engine) boot(ctx context.Context) (*server.Server, error) {
 	e.pinFolder()
 	e.settle(srv)
 	return srv, e.as(natsconf.PartPrimer, func(nc *nats.Conn) error {
-		return prime.Accounts(nc, natsconf.AccountStatus, natsconf.AccountState, natsconf.AccountSystem)
+		return prime.Accounts(nc, natsconf.Primed()...)
 	})
 }
 

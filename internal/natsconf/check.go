@@ -94,6 +94,7 @@ func (c *checker) checkAccounts() {
 	}
 	c.checkOperators()
 	c.checkWhoAnswers()
+	c.checkPrimed()
 	c.checkWayIn()
 	c.checkRequests()
 }

@@ -97,6 +97,8 @@ func TestFaultsInNATSConfAreNamedByFileAndLine(t *testing.T) {
 		{"a client among what the server keeps for itself", "      { nkey: $DIRECTORY_KEY", "      { nkey: " + strangerKey(t) + " }\n      { nkey: $DIRECTORY_KEY", "", "must not be in account STATE"},
 		{"a client in the system account", "  SYS {\n    users: [\n", "  SYS {\n    users: [\n { user: ops, password: secret }\n", "", "the user ops must not be in account SYS"},
 		{"an operator who may ask in anybody's name", `"admin.key.*.operator", "admin.why.operator"` + "\n", `"admin.>"` + "\n", "", "in the name of any key"},
+		{"an account that is not asked first", `{ service: { account: STATE, subject: "prime.STATE" } }`, "", "", `account OPS needs the import { service: { account: STATE, subject: "prime.STATE" } }`},
+		{"a first request that is not exported", `{ service: "prime.SYS", accounts: [OPS] }`, "", "", "prime.SYS"},
 		{"another issuer", "issuer: $ISSUER_KEY", "issuer: ADXQUMSUUJZQZ2QXV7WVU7UVTK2WJPHQKYRBOCVKJXCUTVMLHT2YUPIR", "", ""},
 		{"another callout account", "account: AUTH", "account: SYS", "    account: SYS", "must be AUTH"},
 		{"a listener for browsers that nobody asked for", "\nsystem_account: SYS", "\nwebsocket { listen: 127.0.0.1:8443, no_tls: true }\nsystem_account: SYS", "\nwebsocket {", "native_websocket"},

@@ -1,0 +1,58 @@
+package natsconf
+
+// askedOfAdmin is what the account of operators imports of the admin service.
+const askedOfAdmin = "admin.>"
+
+// checkWhoAnswers wants the nodes of a cluster to know whom an operator is connected to:
+// each hears what is asked, and that one answers. Any other may stand still at the time.
+func (c *checker) checkWhoAnswers() {
+	if !clustered(c.server) {
+		return
+	}
+	i := c.imported(AccountStatus, askedOfAdmin)
+	if share, _ := lookUp(i, "share"); i != nil && share != true {
+		c.fault(operatorsImports(), "in a cluster the import of %q needs share: true, which tells the nodes which of them is asked: { service: { account: %s, subject: %q }, share: true }",
+			askedOfAdmin, AccountStatus, askedOfAdmin)
+	}
+}
+
+// Primed are the accounts that answer others, and that PartPrimer is the first to ask.
+func Primed() []string { return []string{AccountStatus, AccountState, AccountSystem} }
+
+// checkPrimed wants the first request to have its way into each account. Without one it
+// goes nowhere, and nothing would tell that answers can be lost.
+func (c *checker) checkPrimed() {
+	if !c.hasAccount(AccountOperators) {
+		return // that is the fault
+	}
+	for _, account := range Primed() {
+		if subject := "prime." + account; c.imported(account, subject) == nil {
+			c.fault(operatorsImports(), "account %s needs the import { service: { account: %s, subject: %q } }: without it the answers to the first who ask can be lost",
+				AccountOperators, account, subject)
+		}
+	}
+}
+
+// imported is the import by which operators ask the subject of an account; nil without one.
+func (c *checker) imported(account, subject string) map[string]any {
+	list, _ := lookUp(c.raw, operatorsImports()...)
+	imports, _ := list.([]any)
+	for _, i := range imports {
+		raw, _ := valueOf(i).(map[string]any)
+		from, _ := lookUp(raw, "service", "account")
+		if s, _ := lookUp(raw, "service", "subject"); s == subject && from == account {
+			return raw
+		}
+	}
+	return nil
+}
+
+func operatorsImports() []string { return at("accounts", AccountOperators, "imports") }
+
+// valueOf is what a parsed value is without its place in the file.
+func valueOf(v any) any {
+	if t, ok := v.(interface{ Value() any }); ok {
+		return t.Value()
+	}
+	return v
+}
