@@ -410,9 +410,13 @@ func TestWhoGetsNoAnswerIsToldThatItMayHaveBeenDone(t *testing.T) {
 	h := start(t, admin.Options{})
 	ctx, cancel := context.WithDeadline(t.Context(), time.Now())
 	defer cancel()
-	_, err := h.client.Show(ctx, "c1")
+	_, err := h.client.Delete(ctx, "c1")
 	if !errors.Is(err, context.DeadlineExceeded) || !strings.Contains(err.Error(), "it may have been done") {
-		t.Errorf("got %v", err)
+		t.Errorf("a change: %v", err)
+	}
+	_, err = h.client.Show(ctx, "c1")
+	if !errors.Is(err, context.DeadlineExceeded) || !strings.Contains(err.Error(), "in time: ask again") {
+		t.Errorf("a look: %v", err)
 	}
 }
 

@@ -205,7 +205,7 @@ func (c *Client) send(ctx context.Context, subject string, body []byte, answer a
 		return ErrNoService
 	}
 	if errors.Is(err, context.DeadlineExceeded) {
-		return fmt.Errorf("admin.%s: no answer came in time, but it may have been done: look before you ask again (%w)", subject, err)
+		return unanswered(subject, err)
 	}
 	if err != nil {
 		return fmt.Errorf("admin.%s: %w", subject, err)
@@ -217,6 +217,16 @@ func (c *Client) send(ctx context.Context, subject string, body []byte, answer a
 		return fmt.Errorf("admin.%s: the answer is not understood: %w", subject, err)
 	}
 	return nil
+}
+
+// unanswered says what to do when the time for an answer is over. A verb that is not known
+// to read only counts as a change.
+func unanswered(subject string, err error) error {
+	switch subject[strings.LastIndex(subject, ".")+1:] {
+	case "list", "show", "why":
+		return fmt.Errorf("admin.%s: no answer came in time: ask again (%w)", subject, err)
+	}
+	return fmt.Errorf("admin.%s: no answer came in time, but it may have been done: look before you ask again (%w)", subject, err)
 }
 
 // ErrNoService is what Client returns when nobody answers.
