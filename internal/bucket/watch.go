@@ -219,10 +219,10 @@ func (b *Bucket[T]) run(ctx context.Context, w *watch) {
 func (b *Bucket[T]) follow(parent context.Context, w *watch) error {
 	ctx, cancel := context.WithCancelCause(parent)
 	defer cancel(nil)
+	defer b.setResync(nil) // however it ends: what comes during the next load is to be kept
 	if reason := b.setResync(cancel); reason != nil {
 		return reason
 	}
-	defer b.setResync(nil)
 	for {
 		key, e, revision, err := b.next(ctx, w)
 		switch {
