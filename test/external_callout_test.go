@@ -278,11 +278,13 @@ func TestWhatAServiceOfOnesOwnRefusesIsRefused(t *testing.T) {
 func TestAGrantOfAServiceOfOnesOwnRenewsAndEnds(t *testing.T) {
 	t.Parallel()
 	s, a := startExternal(t, "")
-	a.set(func() { a.lifetime = 11 * time.Second })
+	// One that arrives with 10 s or less is not renewed, and a JWT's end is cut to the second.
+	const lifetime = 16 * time.Second
+	a.set(func() { a.lifetime = lifetime })
 	b := openBrowser(t, s)
 	b.logIn(t, "session-of-alice", map[string]any{"user": "c1"})
 	before := a.count()
-	for deadline := time.Now().Add(browserTimeout); a.count() == before; time.Sleep(20 * time.Millisecond) {
+	for deadline := time.Now().Add(lifetime); a.count() == before; time.Sleep(20 * time.Millisecond) {
 		if time.Now().After(deadline) {
 			t.Fatal("it is not asked again before the end")
 		}
@@ -290,7 +292,7 @@ func TestAGrantOfAServiceOfOnesOwnRenewsAndEnds(t *testing.T) {
 	if got := b.ask(t, "SUB status.c1.engine 1"); got != "" {
 		t.Errorf("renewed, but %s", got)
 	}
-	a.set(func() { a.lifetime = 2 * time.Second })
+	a.set(func() { a.lifetime = 5 * time.Second })
 	short := openBrowser(t, s)
 	short.logIn(t, "session-of-alice-2", nil)
 	if code, said := short.ended(t); code != 1000 || !strings.Contains(said, "expired") {
