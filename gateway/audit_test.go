@@ -204,7 +204,7 @@ func TestOnlyAKickIsAKick(t *testing.T) {
 		want     []audit.Kind
 	}{
 		{"the server is told to end it", time.Hour, (*rig).kickAll, []audit.Kind{audit.KindKicked}},
-		{"the grant expires", 2 * time.Second, func(*rig) {}, nil},
+		{"the grant expires", shortLife, func(*rig) {}, nil},
 		{"the server is replaced", time.Hour, func(r *rig) {
 			_, err := r.engine.Restart(r.t.Context())
 			must(r.t, err)

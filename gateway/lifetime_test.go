@@ -21,7 +21,7 @@ import (
 
 func TestAnExpiredGrantIsAPlainCloseAfterWhichTheClientComesBack(t *testing.T) {
 	r := newRig(t, gateway.Options{})
-	r.callout.set(func(c *callout) { c.lifetime = 2 * time.Second })
+	r.callout.set(func(c *callout) { c.lifetime = shortLife })
 	b := r.login("alice")
 	if errs := b.expectClosed(1000); len(errs) > 0 {
 		t.Fatalf("got %q", errs)
@@ -41,7 +41,7 @@ func TestAnExpiredGrantIsAPlainCloseAfterWhichTheClientComesBack(t *testing.T) {
 func TestAFreshTokenRenewsInPlace(t *testing.T) {
 	r := newRig(t, gateway.Options{})
 	r.members.set("c1", "alice", true)
-	r.callout.set(func(c *callout) { c.lifetime = 3 * time.Second })
+	r.callout.set(func(c *callout) { c.lifetime = shortLife })
 	b := r.login("alice/old")
 	b.sub("_INBOX.a", "1")
 	b.sub("status.c1.engine", "2")
@@ -68,7 +68,7 @@ func TestAFreshTokenRenewsInPlace(t *testing.T) {
 		t.Fatalf("%d callouts: what the socket uses is asked for at once", got)
 	}
 	// Past the old end the socket and its subscription are there.
-	time.Sleep(3500 * time.Millisecond)
+	time.Sleep(shortLife + 500*time.Millisecond)
 	r.store("c1", "engine", "still here")
 	b.expectMsg("status.c1.engine 2 ")
 }

@@ -48,6 +48,10 @@ func TestMain(m *testing.M) {
 // patience bounds every wait of these tests.
 const patience = 10 * time.Second
 
+// shortLife is that of a token or a grant whose end a test waits for. A JWT's end is cut to
+// the second, and a login on a busy machine takes seconds of the rest.
+const shortLife = 5 * time.Second
+
 // rig is a gateway on the real server, with a callout that the test steers.
 type rig struct {
 	t        testing.TB

@@ -531,7 +531,7 @@ func TestLostAccessEndsTheStreamInWords(t *testing.T) {
 func TestAStreamEndsWithItsGrant(t *testing.T) {
 	r := newRig(t, gateway.Options{})
 	r.members.set("c1", "alice", true)
-	r.callout.set(func(c *callout) { c.lifetime = 2 * time.Second })
+	r.callout.set(func(c *callout) { c.lifetime = shortLife })
 	r.listen("c1/events", bearer("alice")).expectEnd(401, 20202, "grant expired: reconnect with a fresh token")
 }
 

@@ -407,7 +407,7 @@ func TestAGrantRenewsItselfWhileItsTokenHoldsInEachWay(t *testing.T) {
 
 func TestAGrantEndsWithItsTokenInEachWay(t *testing.T) {
 	inEachWay(t, gateway.Options{}, authcallout.Options{}, func(t *testing.T, c *court) {
-		b := c.login(c.token("alice", 2*time.Second))
+		b := c.login(c.token("alice", shortLife))
 		if errs := b.expectClosed(1000); len(errs) > 0 || !strings.Contains(b.why, "expired") {
 			t.Errorf("it is told %q, %q", errs, b.why)
 		}
@@ -416,7 +416,7 @@ func TestAGrantEndsWithItsTokenInEachWay(t *testing.T) {
 
 func TestAFreshTokenGoesOnInEachWay(t *testing.T) {
 	inEachWay(t, gateway.Options{}, authcallout.Options{}, func(t *testing.T, c *court) {
-		b := c.login(c.token("alice", 3*time.Second))
+		b := c.login(c.token("alice", shortLife))
 		b.sub("_INBOX.a", "1")
 		b.sub("status.c1.engine", "2")
 		for _, f := range []struct{ token, want string }{
