@@ -139,6 +139,22 @@ func TestAFilterIsOneChangeAtAClick(t *testing.T) {
 	}
 }
 
+// The first SUB has the grant grow, and the others lie unread for as long as that takes.
+func TestWhatIsSentTogetherIsOneChangeHoweverLongTheServerTakes(t *testing.T) {
+	r := newRig(t, limits(func(o *limit.Options) { o.SubscriptionChanges.Value = 1 }))
+	b := r.login("alice")
+	r.members.set("c1", "alice", true)
+	calls := r.callout.count()
+	r.callout.set(func(c *callout) {
+		c.around = func() func() { return func() { time.Sleep(2 * limit.TogetherPeriod) } }
+	})
+	b.send("SUB status.c1.engine 1", "SUB status.c1.tool 2", "PING")
+	b.expect("PONG")
+	if r.callout.count() == calls {
+		t.Error("nothing was waited for")
+	}
+}
+
 func TestTheSameSetAfterAReconnectIsFree(t *testing.T) {
 	r := newRig(t, limits(func(o *limit.Options) { o.SubscriptionChanges.Value = 2 }))
 	r.many("alice", 4)

@@ -16,11 +16,11 @@ import (
 )
 
 // Subscribe has the receiver get what the subscription is for, from now on: the server
-// has the interest when it returns. Kept is
-// false when it does not: for the reason that is refused, because the fan-out has
-// ended it already, which the dialect was told, or because the browser is closed: what is
-// passing must not end a subscription for good, as nobody sends a SUB a second time.
+// has the interest when it returns. Kept is false when it does not: for the reason that is refused,
+// because the fan-out has ended it already, which the dialect was told, or because the browser is
+// closed: what is passing must not end a subscription for good, as nobody sends a SUB a second time.
 func (b *Browser) Subscribe(sub *Subscription, to fanout.Receiver) (r refusal.Refusal, kept bool) {
+	defer b.changes.Busy(time.Now(), time.Now)
 	switch r := b.admit(b.persist, sub); {
 	case r.Passing():
 		b.Close(refusal.ClosePassing(refusal.ReasonUnavailable))

@@ -212,6 +212,16 @@ func (m *ChangeMeter) Unsub(now time.Time, subject string) (counted bool) {
 	return true
 }
 
+// Busy says that the server has been working on an operation of the connection since then,
+// until now(). What was sent with it lay unread meanwhile, so that time is not part of any
+// TogetherPeriod. MaxTogether holds all the same.
+func (m *ChangeMeter) Busy(since time.Time, now func() time.Time) {
+	u := m.user
+	u.mu.Lock()
+	defer u.mu.Unlock()
+	m.together.standStill(since.Sub(u.start), u.atLocked(now()))
+}
+
 // countLocked counts a change; user.mu is held.
 func (m *ChangeMeter) countLocked(c change) {
 	m.together.add(c)

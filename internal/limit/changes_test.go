@@ -144,6 +144,23 @@ func TestThirtyChangesAMinute(t *testing.T) {
 			b.counted("status.c2.error")
 			b.used(4)
 		}},
+		{"the time that the server takes is not the connection's", func(t *testing.T, c *limit.Changes) {
+			b := open(t, c, thirty)
+			began := time.Now()
+			time.Sleep(time.Second) // before it is counted: that gives no time
+			b.counted("status.c1.engine")
+			time.Sleep(time.Second)
+			b.meter.Busy(began, time.Now)
+			time.Sleep(limit.TogetherPeriod - 1)
+			b.counted("status.c1.tool")
+			b.used(1)
+			time.Sleep(time.Nanosecond)
+			began = time.Now()
+			time.Sleep(time.Second)
+			b.meter.Busy(began, time.Now) // what is over stays so
+			b.counted("status.c1.info")
+			b.used(2)
+		}},
 		{"at the limit the rest of a change passes", func(t *testing.T, c *limit.Changes) {
 			b := open(t, c, thirty)
 			b.counted(set("c1", 29)...)

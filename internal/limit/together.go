@@ -25,9 +25,9 @@ type together []change
 
 type change struct {
 	conversation string
-	counted      time.Duration
-	rest         int  // how many more SUBs and UNSUBs may belong to it
-	over         bool // it was counted above the limit: no SUB belongs to it
+	counted      time.Duration // later by what the server itself has taken since
+	rest         int           // how many more SUBs and UNSUBs may belong to it
+	over         bool          // it was counted above the limit: no SUB belongs to it
 }
 
 // of is the change that something of the conversation may belong to; nil for none.
@@ -46,6 +46,13 @@ func (t *together) add(c change) {
 	*t = append(slices.DeleteFunc(*t, func(old change) bool {
 		return old.conversation == c.conversation || c.counted-old.counted >= TogetherPeriod
 	}), c)
+}
+
+// standStill takes the time between two moments out of what has run for each change.
+func (t together) standStill(from, until time.Duration) {
+	for i := range t {
+		t[i].counted += until - max(from, t[i].counted)
+	}
 }
 
 // takesSubs is true if as many SUBs belong to the change. An UNSUB always passes, so one
