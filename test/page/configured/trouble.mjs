@@ -31,14 +31,18 @@ describe("what is in the way is told, and goes by itself", { concurrency: 3 }, (
     const server = await Server.start(t, "limits { subscription_changes: 1 }\n");
     const { token, c, say } = await team(server);
     await say("known before");
-    const tabs = [];
-    for (let i = 0; i < 2; i++) {
+    const openTab = async () => {
       const page = await openPage(t, browser, { url: http(server), viewport });
       await watchWith(page, token, c);
       await shows(entries(page), /known before/);
-      tabs.push(page);
-    }
-    const [first, second] = tabs;
+      return page;
+    };
+    const first = await openTab();
+    // What was there comes without a subscription. This shows that the one change is the first
+    // tab's, a minute later if its process stood still between two SUBs.
+    await say("for the first");
+    await shows(entries(first), /for the first/, 90_000);
+    const second = await openTab();
     await shows(conversationNotice(second), /Too many changes within a minute.*in \d\d s/s);
     await takeShot(second, "limited");
     const left = async () => Number(/in (\d+) s/.exec(await conversationNotice(second).textContent())[1]);
