@@ -31,18 +31,18 @@ describe("what is in the way is told, and goes by itself", { concurrency: 3 }, (
     const server = await Server.start(t, "limits { subscription_changes: 1 }\n");
     const { token, c, say } = await team(server);
     await say("known before");
-    const openTab = async () => {
+    const openTab = async (last) => {
       const page = await openPage(t, browser, { url: http(server), viewport });
       await watchWith(page, token, c);
-      await shows(entries(page), /known before/);
+      await shows(entries(page), last);
       return page;
     };
-    const first = await openTab();
+    const first = await openTab(/known before/);
     // What was there comes without a subscription. This shows that the one change is the first
     // tab's, a minute later if its process stood still between two SUBs.
     await say("for the first");
     await shows(entries(first), /for the first/, 90_000);
-    const second = await openTab();
+    const second = await openTab(/for the first/);
     await shows(conversationNotice(second), /Too many changes within a minute.*in \d\d s/s);
     await takeShot(second, "limited");
     const left = async () => Number(/in (\d+) s/.exec(await conversationNotice(second).textContent())[1]);
