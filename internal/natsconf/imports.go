@@ -1,5 +1,7 @@
 package natsconf
 
+import "github.com/statuswire/statuswire/internal/prime"
+
 // askedOfAdmin is what the account of operators imports of the admin service.
 const askedOfAdmin = "admin.>"
 
@@ -26,7 +28,7 @@ func (c *checker) checkPrimed() {
 		return // that is the fault
 	}
 	for _, account := range Primed() {
-		if subject := "prime." + account; c.imported(account, subject) == nil {
+		if subject := prime.Subject(account); c.imported(account, subject) == nil {
 			c.fault(operatorsImports(), "account %s needs the import { service: { account: %s, subject: %q } }: without it the answers to the first who ask can be lost",
 				AccountOperators, account, subject)
 		}

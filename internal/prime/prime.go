@@ -13,11 +13,14 @@ import (
 	"github.com/nats-io/nats.go"
 )
 
-// Accounts sends a request on prime.<account> for each account, which nats.conf imports
-// for the connection and nobody answers. It returns when the server has handed on all.
+// Subject is prime.<account>, which nats.conf imports from the account and nobody answers.
+func Subject(account string) string { return "prime." + account }
+
+// Accounts sends a request on the Subject of each account. It returns when the server has
+// handed on all.
 func Accounts(nc *nats.Conn, accounts ...string) error {
 	for _, account := range accounts {
-		if err := nc.PublishRequest("prime."+account, nc.NewInbox(), nil); err != nil {
+		if err := nc.PublishRequest(Subject(account), nc.NewInbox(), nil); err != nil {
 			return fmt.Errorf("the first request into account %s: %w", account, err)
 		}
 	}
