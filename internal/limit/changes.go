@@ -226,7 +226,7 @@ func (m *ChangeMeter) Busy(since time.Time, now func() time.Time) {
 func (m *ChangeMeter) countLocked(c change) {
 	m.together.add(c)
 	m.user.keep = max(m.user.keep, m.rule.Value, 1)
-	m.user.log.add(c.counted, m.user.keep)
+	m.user.log.add(c.began, m.user.keep)
 }
 
 // Close ends the connection and remembers which subjects it held, one for each

@@ -25,7 +25,7 @@ type together []change
 
 type change struct {
 	conversation string
-	counted      time.Duration // later by what the server itself has taken since
+	began        time.Duration // of its period: when it was counted, plus what the server has taken since
 	rest         int           // how many more SUBs and UNSUBs may belong to it
 	over         bool          // it was counted above the limit: no SUB belongs to it
 }
@@ -33,7 +33,7 @@ type change struct {
 // of is the change that something of the conversation may belong to; nil for none.
 func (t together) of(at time.Duration, conversation string) *change {
 	for i := range t {
-		if c := &t[i]; c.conversation == conversation && at-c.counted < TogetherPeriod {
+		if c := &t[i]; c.conversation == conversation && at-c.began < TogetherPeriod {
 			return c
 		}
 	}
@@ -44,14 +44,14 @@ func (t together) of(at time.Duration, conversation string) *change {
 // belongs to it later, so that nobody goes on for ever.
 func (t *together) add(c change) {
 	*t = append(slices.DeleteFunc(*t, func(old change) bool {
-		return old.conversation == c.conversation || c.counted-old.counted >= TogetherPeriod
+		return old.conversation == c.conversation || c.began-old.began >= TogetherPeriod
 	}), c)
 }
 
 // standStill takes the time between two moments out of what has run for each change.
 func (t together) standStill(from, until time.Duration) {
 	for i := range t {
-		t[i].counted += until - max(from, t[i].counted)
+		t[i].began += until - max(from, t[i].began)
 	}
 }
 
