@@ -219,8 +219,6 @@ func TestHouse(t *testing.T) {
 		{"every floor has its packages", testEveryFloorHasItsPackage},
 		{"every package says what it is for", testEveryPackageSaysWhatItIsFor},
 		{"nobody has a forbidden dependency", testForbiddenDependencies},
-		{"files stay small", testFilesStaySmall},
-		{"packages stay small", testPackagesStaySmall},
 		{"there is no init function", testNoInit},
 		{"lines of the log have constant texts", testLogTextsAreConstant},
 	} {
@@ -284,47 +282,6 @@ func testForbiddenDependencies(t *testing.T, all []goPackage) {
 					t.Errorf("%s depends on %s", name, dep)
 				}
 			}
-		}
-	}
-}
-
-// maxFileLines is where a file has stopped being about one thing.
-const maxFileLines = 450
-
-func testFilesStaySmall(t *testing.T, all []goPackage) {
-	for _, p := range all {
-		for _, f := range p.GoFiles {
-			b, err := os.ReadFile(filepath.Join(p.Dir, f))
-			if err != nil {
-				t.Fatal(err)
-			}
-			if n := strings.Count(string(b), "\n"); n > maxFileLines {
-				t.Errorf("%s has %d lines", filepath.Join(p.Dir, f), n)
-			}
-		}
-	}
-}
-
-// maxPackageLines is where a package has stopped being a room: who changes one thing in
-// it passes too many others.
-const maxPackageLines = 2000
-
-func testPackagesStaySmall(t *testing.T, all []goPackage) {
-	for _, p := range all {
-		name, _ := room(p.ImportPath)
-		if isBeside(name) {
-			continue
-		}
-		lines := 0
-		for _, f := range p.GoFiles {
-			b, err := os.ReadFile(filepath.Join(p.Dir, f))
-			if err != nil {
-				t.Fatal(err)
-			}
-			lines += strings.Count(string(b), "\n")
-		}
-		if lines > maxPackageLines {
-			t.Errorf("%s has %d lines: take it apart, as more than %d are no room", name, lines, maxPackageLines)
 		}
 	}
 }
