@@ -1,6 +1,6 @@
-// Package text finds where a text is not UTF-8. Decoders read such bytes as U+FFFD
-// without a word, and then two names are one: what people write, in files, in requests
-// and on the command line, is looked at here before it is decoded.
+// Package text decodes text as people save it, and finds bytes that are not UTF-8.
+// JSON decoders silently read such bytes as U+FFFD, which can make two names equal, so
+// files, requests and command-line arguments are checked here first.
 package text
 
 import (
