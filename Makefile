@@ -52,16 +52,16 @@ web/dist/index.html: $(WEB_FILES) $(STAMP)/web
 	cd web && npm run --silent build
 
 .PHONY: test
-test: lint test-go test-web test-client test-e2e ## everything: lint, unit tests with the race detector, page, client, real clients
+test: lint test-go test-web test-client test-e2e test-compat ## everything: lint, unit tests with the race detector, page, client, real clients, releases
 	@echo "all tests passed"
 
 .PHONY: lint
 lint: $(TOOLS)/staticcheck $(STAMP)/web $(STAMP)/client $(STAMP)/systems ## gofmt, go vet for each system, staticcheck, tsc --strict
 	@out=$$(gofmt -l $$(git ls-files '*.go')); test -z "$$out" || { echo "not formatted, run gofmt -w on:"; echo "$$out"; exit 1; }
 	go vet ./...
-	go vet -tags $(E2E_TAG) ./test/...
+	go vet -tags $(E2E_TAG),compat ./test/...
 	$(TOOLS)/staticcheck ./...
-	$(TOOLS)/staticcheck -tags $(E2E_TAG) ./test/...
+	$(TOOLS)/staticcheck -tags $(E2E_TAG),compat ./test/...
 	cd web && npm run --silent check
 	cd client && npm run --silent check
 
@@ -86,6 +86,10 @@ test-client: $(STAMP)/client ## the npm package's own tests: its rules and its s
 .PHONY: test-e2e
 test-e2e: build node-deps chromium postgresql $(TOOLS)/nats ## the built binary with real clients, Chromium and the nats CLI
 	STATUSWIRE_BIN=$(CURDIR)/$(BIN) NATS_CLI=$(TOOLS)/nats go test -tags $(E2E_TAG) -count=1 -timeout 25m -run '^Test' -parallel $(E2E_PARALLEL) ./test/...
+
+.PHONY: test-compat
+test-compat: build node-deps $(TOOLS)/nats ## the current code against each release: data, configuration, clients, Go API; needs the git history
+	STATUSWIRE_BIN=$(CURDIR)/$(BIN) NATS_CLI=$(TOOLS)/nats go test -tags compat -count=1 -timeout 15m -parallel $(E2E_PARALLEL) ./test/compat
 
 .PHONY: test-load
 test-load: build node-deps chromium postgresql ## make test LOAD_RUNS=10 times in a row while all cores are kept busy: some two hours on two

@@ -1,0 +1,155 @@
+//go:build compat
+
+package compat
+
+import (
+	"bytes"
+	"fmt"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"strings"
+	"sync"
+	"testing"
+)
+
+// releases is the list of released commits, oldest first.
+var releases = []*release{
+	{Name: "eef58af", Commit: "eef58af1228b155b11c6037047414acf439047bc", Format: 1},
+	{Name: "3b1b47a", Commit: "3b1b47a12654c2e2b884fa0d7e237d5e8ec63b2d", Format: 2},
+}
+
+// release is a released commit.
+type release struct {
+	Name   string // as the docs name it
+	Commit string // the full hash
+	Format int    // the data format that it writes
+}
+
+// forEachRelease runs check for each release, as parallel subtests.
+func forEachRelease(t *testing.T, check func(*testing.T, *release)) {
+	for _, r := range releases {
+		t.Run(r.Name, func(t *testing.T) {
+			t.Parallel()
+			check(t, r)
+		})
+	}
+}
+
+// Source returns the directory of the release's source tree. Tests must not change it.
+func (r *release) Source(t testing.TB) string {
+	t.Helper()
+	return r.cached(t, "src", func(dir string) error {
+		if _, err := output(repoRoot(t), "git", "cat-file", "-e", r.Commit+"^{commit}"); err != nil {
+			return fmt.Errorf("commit %s is not in this clone; the compatibility tests need the full git history (after a shallow clone, run `git fetch --unshallow`): %w", r.Name, err)
+		}
+		archive := dir + ".tar"
+		if _, err := output(repoRoot(t), "git", "archive", "--output", archive, r.Commit); err != nil {
+			return err
+		}
+		if err := os.Mkdir(dir, 0o755); err != nil {
+			return err
+		}
+		_, err := output(dir, "tar", "-xf", archive)
+		return err
+	})
+}
+
+// Binary returns the path of the release's program, built without the page.
+func (r *release) Binary(t testing.TB) string {
+	t.Helper()
+	src := r.Source(t)
+	return r.cached(t, "statuswire", func(path string) error {
+		// No flag that affects compilation, so the dependencies come from the build cache.
+		// The version control stamp would describe the enclosing clone.
+		_, err := output(src, "go", "build", "-buildvcs=false", "-o", path, "./cmd/statuswire")
+		return err
+	})
+}
+
+// cacheLocks has a *sync.Mutex for each path in the cache, held while it is built.
+var cacheLocks sync.Map
+
+// cached returns the path of a file or directory in the release's cache. If it is missing,
+// build creates it at a temporary path, so an interrupted run leaves nothing half built.
+// The go command and the linters skip the cache because .tools starts with a dot.
+func (r *release) cached(t testing.TB, name string, build func(path string) error) string {
+	t.Helper()
+	dir := filepath.Join(repoRoot(t), ".tools", "compat", r.Commit)
+	path := filepath.Join(dir, name)
+	lock, _ := cacheLocks.LoadOrStore(path, new(sync.Mutex))
+	lock.(*sync.Mutex).Lock()
+	defer lock.(*sync.Mutex).Unlock()
+	if _, err := os.Stat(path); err == nil {
+		return path
+	}
+	must(t, os.MkdirAll(dir, 0o755))
+	tmp, err := os.MkdirTemp(dir, "tmp-")
+	must(t, err)
+	defer os.RemoveAll(tmp)
+	if err := build(filepath.Join(tmp, name)); err != nil {
+		t.Fatalf("release %s: cannot build %s: %v", r.Name, name, err)
+	}
+	if err := os.Rename(filepath.Join(tmp, name), path); err != nil {
+		if _, missing := os.Stat(path); missing != nil { // otherwise another run was faster
+			t.Fatal(err)
+		}
+	}
+	return path
+}
+
+// repoRoot returns the root of the current source tree.
+func repoRoot(t testing.TB) string {
+	t.Helper()
+	root, err := filepath.Abs(filepath.Join("..", ".."))
+	must(t, err)
+	return root
+}
+
+// currentBinary returns the path of the program under test: STATUSWIRE_BIN, or
+// bin/statuswire.
+func currentBinary(t testing.TB) string {
+	t.Helper()
+	bin := os.Getenv("STATUSWIRE_BIN")
+	if bin == "" {
+		bin = filepath.Join(repoRoot(t), "bin", "statuswire")
+	}
+	bin, err := filepath.Abs(bin)
+	must(t, err)
+	if _, err := os.Stat(bin); err != nil {
+		t.Fatalf("%v: run `make test-compat`, or set STATUSWIRE_BIN", err)
+	}
+	return bin
+}
+
+// output runs a program in dir and returns its standard output. The error of a failed run
+// includes everything that it printed.
+func output(dir, program string, args ...string) (string, error) {
+	var stdout, stderr bytes.Buffer
+	cmd := exec.Command(program, args...)
+	cmd.Dir, cmd.Stdout, cmd.Stderr = dir, &stdout, &stderr
+	if err := cmd.Run(); err != nil {
+		return stdout.String(), fmt.Errorf("%s %s: %w\n%s%s", program, strings.Join(args, " "), err, &stdout, &stderr)
+	}
+	return stdout.String(), nil
+}
+
+func must(t testing.TB, err error) {
+	t.Helper()
+	if err != nil {
+		t.Fatal(err)
+	}
+}
+
+func TestReleasesBuild(t *testing.T) {
+	t.Parallel()
+	forEachRelease(t, func(t *testing.T, r *release) {
+		for _, bin := range []string{r.Binary(t), currentBinary(t)} {
+			help, err := output(t.TempDir(), bin, "--help")
+			must(t, err)
+			if !strings.Contains(help, "serve") {
+				t.Errorf("%s --help does not list the command serve:\n%s", bin, help)
+			}
+		}
+	})
+}
