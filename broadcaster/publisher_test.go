@@ -69,7 +69,7 @@ func TestPublisherRefusalsAreTyped(t *testing.T) {
 		{"no category", "c1", status.Message{Text: "hi"}, status.ErrBadSubject, true},
 		{"no text", "c1", status.Message{Category: "engine"}, status.ErrNoText, true},
 		{"text that is not UTF-8", "c1", status.Message{Category: "engine", Text: "\xff"}, status.ErrNotUTF8, true},
-		{"metadata that is an array", "c1", status.Message{Category: "engine", Text: "hi", Metadata: json.RawMessage(`[]`)}, status.ErrBadMetadata, true},
+		{"metadata that is an array", "c1", status.Message{Category: "engine", Text: "hi", Metadata: json.RawMessage(`[1]`)}, status.ErrBadMetadata, true},
 		{"metadata that is no JSON", "c1", status.Message{Category: "engine", Text: "hi", Metadata: json.RawMessage(`{`)}, status.ErrNotJSON, true},
 		{"a priority that is none", "c1", status.Message{Category: "engine", Text: "hi", Priority: "top"}, status.ErrBadPriority, true},
 		{"an id with a line end", "c1", status.Message{Category: "engine", Text: "hi", ID: "a\nb"}, status.ErrBadID, true},

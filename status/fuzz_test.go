@@ -28,6 +28,7 @@ func FuzzNormalize(f *testing.F) {
 		`{"text":"a","metadata":{"a":{"a":{"a":{}}}}}`,
 		`{"text":"a","timestamp":"2016-12-31t23:59:60.5z"}`, `{"text":"a","timestamp":"2016-12-31T15:59:60-08:00"}`,
 		`{"text":"a","timestamp":"2016-12-30T23:59:60Z"}`, `{"text":"a","timestamp":"9999-12-31T23:59:60Z"}`,
+		`{"id":null,"text":"a","metadata":[ ],"x":null}`, "\ufeff{\"text\":\"a\"}", `{"id":null}`, `{"text":"a","id":null,"id":"b"}`,
 		`[1,2]`, `{"text":""}`, `{"text":1e5}`, "{\"text\":\"\xff\"}", "", `{"text":"a"}x`,
 	} {
 		f.Add([]byte(seed), uint16(len(seed)/2))
@@ -104,6 +105,7 @@ func oracle(payload []byte) (map[string]any, error) {
 	if len(payload) > status.MaxMessageBytes || !utf8.Valid(payload) {
 		return nil, errors.New("size or encoding")
 	}
+	payload = bytes.TrimPrefix(payload, []byte("\ufeff"))
 	var message map[string]any
 	if err := json.Unmarshal(payload, &message); err != nil {
 		return nil, err
@@ -113,6 +115,11 @@ func oracle(payload []byte) (map[string]any, error) {
 	}
 	if err := oracleTokens(payload); err != nil {
 		return nil, err
+	}
+	for _, name := range []string{"category", "metadata", "timestamp", "priority", "id"} {
+		if message[name] == nil || name == "metadata" && reflect.DeepEqual(message[name], []any{}) {
+			delete(message, name)
+		}
 	}
 	if text, ok := message["text"].(string); !ok || text == "" {
 		return nil, errors.New("text")

@@ -26,14 +26,15 @@ type Normalized struct {
 //   - "metadata" is an object, "priority" one of the four, "id" 1 to
 //     MaxIDBytes printable ASCII characters; all three may be missing.
 //
-// null is a value, not a missing field. All other fields pass unseen, and
-// everything but what was filled in stays byte for byte. payload is not changed
-// and must not be while the result is in use. The error is an *Error.
+// Any of these but "text" counts as missing, and is removed, when it is null; so is
+// "metadata" when it is []. A byte order mark is removed too. All other fields pass
+// unchecked, byte for byte. payload is not changed, and must not be while the result is
+// in use. The error is an *Error.
 func Normalize(payload []byte, cat Category, now time.Time) (Normalized, error) {
 	if len(payload) > MaxMessageBytes {
 		return Normalized{}, ErrTooLarge.Withf("status has %d bytes, at most %d are allowed: shorten it", len(payload), MaxMessageBytes)
 	}
-	env, bad := parseEnvelope(payload)
+	payload, env, bad := parsePublished(payload)
 	if bad == nil {
 		bad = env.checkText(payload)
 	}

@@ -1,0 +1,51 @@
+package status
+
+import "bytes"
+
+// byteOrderMark is what some tools, such as PowerShell, put in front of UTF-8.
+const byteOrderMark = "\ufeff"
+
+// isUnset reports whether raw is how a serializer writes that the optional field f has
+// no value: null, or for metadata [], which is PHP's empty map.
+func isUnset(f field, raw []byte) bool {
+	switch {
+	case raw == nil || f == fieldText:
+		return false
+	case f == fieldMetadata && raw[0] == '[':
+		return len(bytes.TrimSpace(raw[1:])) == len("]")
+	}
+	return raw[0] == 'n'
+}
+
+// parsePublished parses a publisher's payload and returns it without a byte order mark
+// and unset fields, so that no subscriber has to expect them. It copies the payload only
+// to remove a field.
+func parsePublished(payload []byte) ([]byte, envelope, *Error) {
+	payload = bytes.TrimPrefix(payload, []byte(byteOrderMark))
+	env, bad := parseEnvelope(payload)
+	for f := fieldCategory; bad == nil && f < numFields; f++ {
+		if isUnset(f, env.value(payload, f)) {
+			payload = withoutUnset(payload, env)
+			env, bad = parseEnvelope(payload)
+			break
+		}
+	}
+	return payload, env, bad
+}
+
+// withoutUnset copies a payload that parseEnvelope has accepted, leaving out its unset fields.
+func withoutUnset(payload []byte, env envelope) []byte {
+	out := append(make([]byte, 0, len(payload)), '{')
+	s := scanner{data: payload, pos: env.body - 1}
+	_ = s.object(1, func(key, value span) *Error { // cannot fail: it was parsed before
+		if f, known := knownField(payload[key.start:key.end]); known && isUnset(f, payload[value.start:value.end]) {
+			return nil
+		}
+		if len(out) > 1 {
+			out = append(out, ',')
+		}
+		out = append(out, payload[key.start:value.end]...)
+		return nil
+	})
+	return append(out, '}')
+}
