@@ -4,25 +4,40 @@ import (
 	"context"
 	"fmt"
 	"io"
+	"os"
 	"os/signal"
 	"syscall"
+
+	"golang.org/x/term"
 
 	"github.com/statuswire/statuswire/internal/backup"
 )
 
 type backupCommand struct {
 	adminFlags
-	File string `arg:"" help:"Where to write it. It holds private data: statuses, the audit, who is in which conversation."`
+	File string `arg:"" help:"The file to write, or - for standard output. It holds private data: statuses, audit records and members."`
 }
 
 // Run takes a backup.
 func (c *backupCommand) Run(ctx context.Context, std streams) error {
 	ctx, stop := signal.NotifyContext(ctx, syscall.SIGINT, syscall.SIGTERM)
 	defer stop()
+	toStdout := c.File == "-" || isSameFile(c.File, std.out)
+	if toStdout && isTerminalFile(std.out) {
+		return &usageError{"a backup is binary: redirect standard output, or name a file"}
+	}
 	return c.call(func(caller *caller) error {
-		m, err := backup.Save(ctx, c.File, func(w io.Writer) error {
+		take := func(w io.Writer) error {
 			return backup.NewClient(caller.nc, c.As).Take(ctx, w, backup.Show(std.err))
-		})
+		}
+		if toStdout {
+			m, err := backup.SaveStream(ctx, std.out, take)
+			if err != nil {
+				return err
+			}
+			return c.report(std.err, "wrote standard output", m)
+		}
+		m, err := backup.Save(ctx, c.File, take)
 		if err != nil {
 			return err
 		}
@@ -30,27 +45,59 @@ func (c *backupCommand) Run(ctx context.Context, std streams) error {
 	})
 }
 
+// isSameFile reports whether path, such as /dev/stdout, is the file behind stream.
+func isSameFile(path string, stream io.Writer) bool {
+	file, ok := stream.(*os.File)
+	if !ok {
+		return false
+	}
+	named, errNamed := os.Stat(path)
+	open, errOpen := file.Stat()
+	return errNamed == nil && errOpen == nil && os.SameFile(named, open)
+}
+
+// isTerminalFile reports whether a standard stream is a terminal.
+func isTerminalFile(stream any) bool {
+	file, ok := stream.(*os.File)
+	return ok && term.IsTerminal(int(file.Fd()))
+}
+
 type restoreCommand struct {
 	adminFlags
-	File    string `arg:"" help:"What statuswire backup has written."`
+	File    string `arg:"" help:"A file written by statuswire backup, or - for standard input."`
 	Replace bool   `help:"Let the backup replace the statuses and conversations that are there."`
 }
 
 // Run restores one.
 func (c *restoreCommand) Run(ctx context.Context, std streams) error {
-	ctx, stop := signal.NotifyContext(ctx, syscall.SIGINT, syscall.SIGTERM)
-	defer stop()
-	saved, err := backup.Load(ctx, c.File)
+	// Before signals are caught, so that one ends the wait for a silent pipe.
+	saved, name, err := c.load(ctx, std.in)
 	if err != nil {
 		return err
 	}
 	defer saved.Close()
+	ctx, stop := signal.NotifyContext(ctx, syscall.SIGINT, syscall.SIGTERM)
+	defer stop()
 	return c.call(func(caller *caller) error {
 		if err := backup.NewClient(caller.nc, c.As).Restore(ctx, saved, saved.Bytes, c.Replace, backup.Show(std.err)); err != nil {
 			return err
 		}
-		return c.report(std.out, "restored "+c.File, saved.Manifest)
+		return c.report(std.out, "restored "+name, saved.Manifest)
 	})
+}
+
+// load opens and verifies the backup, and returns what to call it.
+func (c *restoreCommand) load(ctx context.Context, stdin io.Reader) (saved *backup.Saved, name string, err error) {
+	if c.File != "-" {
+		saved, err = backup.Load(ctx, c.File)
+		return saved, c.File, err
+	}
+	if isTerminalFile(stdin) {
+		return nil, "", &usageError{"standard input is a terminal: pipe a backup into it, or name a file"}
+	}
+	name = "standard input"
+	saved, err = backup.LoadStream(ctx, name, stdin)
+	return saved, name, err
 }
 
 // report says what is in the backup.

@@ -14,10 +14,14 @@ var ErrNotWritten = errors.New("interrupted: no backup is written")
 
 // Save has write write a backup into the file of that path. It is there when it is whole and
 // was read again, and not before; one that was there is replaced then. Only its owner may
-// read it.
+// read it. A pipe is written as SaveStream does.
 func Save(ctx context.Context, path string, write func(io.Writer) error) (m Manifest, err error) {
-	if info, err := os.Stat(path); path == "-" || err == nil && !info.Mode().IsRegular() {
-		return m, fmt.Errorf("%q is no file: a backup is read again when it is written, so name a file to write it to", path)
+	info, err := os.Stat(path)
+	if err == nil && info.Mode()&os.ModeNamedPipe != 0 {
+		return saveToPipe(ctx, path, write)
+	}
+	if path == "-" || err == nil && !info.Mode().IsRegular() {
+		return m, fmt.Errorf("%q is not a file: name a file or a pipe to write the backup to", path)
 	}
 	file, err := os.CreateTemp(filepath.Dir(path), "."+filepath.Base(path)+"-*") // its mode is 0600
 	if err != nil {
@@ -61,9 +65,20 @@ type Saved struct {
 	*os.File
 	Bytes    int64
 	Manifest Manifest
+
+	temporary bool // Close removes the file
 }
 
-// Load opens the file of that path and looks whether it is whole. The caller closes it.
+// Close closes the file, and removes it if it is a temporary copy.
+func (s *Saved) Close() error {
+	err := s.File.Close()
+	if s.temporary {
+		err = errors.Join(err, os.Remove(s.Name()))
+	}
+	return err
+}
+
+// Load opens the backup at path, which may be a pipe, and verifies it. The caller closes it.
 func Load(ctx context.Context, path string) (*Saved, error) {
 	file, err := os.Open(path)
 	if err != nil {
@@ -71,6 +86,10 @@ func Load(ctx context.Context, path string) (*Saved, error) {
 	}
 	s := &Saved{File: file}
 	info, err := file.Stat()
+	if err == nil && !info.Mode().IsRegular() {
+		defer file.Close()
+		return LoadStream(ctx, path, file)
+	}
 	if err == nil {
 		s.Bytes = info.Size()
 		s.Manifest, err = checked(ctx, file)

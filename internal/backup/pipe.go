@@ -1,0 +1,73 @@
+package backup
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"os"
+)
+
+// SaveStream has write produce a backup, verifies it, and only then copies it to out.
+func SaveStream(ctx context.Context, out io.Writer, write func(io.Writer) error) (Manifest, error) {
+	s, err := spool(ctx, write)
+	if err == nil {
+		_, err = io.Copy(out, until{ctx, s})
+		err = errors.Join(err, s.Close())
+	}
+	switch {
+	case err == nil:
+		return s.Manifest, nil
+	case ctx.Err() != nil:
+		return Manifest{}, ErrNotWritten
+	}
+	return Manifest{}, err
+}
+
+func saveToPipe(ctx context.Context, path string, write func(io.Writer) error) (Manifest, error) {
+	pipe, err := os.OpenFile(path, os.O_WRONLY, 0)
+	if err != nil {
+		return Manifest{}, fmt.Errorf("cannot write the backup: %w", err)
+	}
+	m, err := SaveStream(ctx, pipe, write)
+	return m, errors.Join(err, pipe.Close())
+}
+
+// LoadStream is Load for a backup that can be read only once. Errors begin with name.
+func LoadStream(ctx context.Context, name string, in io.Reader) (*Saved, error) {
+	s, err := spool(ctx, func(w io.Writer) error {
+		n, err := io.Copy(w, until{ctx, in})
+		if err == nil && n == 0 {
+			return errors.New("it is empty: check the command that writes to the pipe")
+		}
+		return err
+	})
+	if err != nil {
+		return nil, fmt.Errorf("%s: %w", name, err)
+	}
+	return s, nil
+}
+
+// spool writes a backup to a temporary file, verifies it and rewinds it. A backup is a
+// zip archive, which cannot be verified without seeking.
+func spool(ctx context.Context, write func(io.Writer) error) (*Saved, error) {
+	file, err := os.CreateTemp("", "statuswire-backup-*") // mode 0600
+	if err != nil {
+		return nil, fmt.Errorf("a piped backup needs a temporary file; set TMPDIR to a writable directory: %w", err)
+	}
+	// Where an open file can be removed, not even a killed process leaves private data behind.
+	s := &Saved{File: file, temporary: os.Remove(file.Name()) != nil}
+	if err = write(file); err == nil {
+		s.Manifest, err = checked(ctx, file)
+	}
+	if err == nil {
+		s.Bytes, err = file.Seek(0, io.SeekEnd)
+	}
+	if err == nil {
+		_, err = file.Seek(0, io.SeekStart)
+	}
+	if err != nil {
+		return nil, errors.Join(err, s.Close())
+	}
+	return s, nil
+}
