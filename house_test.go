@@ -113,6 +113,7 @@ var floors = map[string]int{
 	"internal/doubt":               1,
 	"internal/filewatch":           0,
 	"internal/text":                0,
+	"internal/importfile":          1,
 	"internal/storage":             0,
 	"internal/logtest":             0,
 	"internal/addresstest":         0,

@@ -9,6 +9,7 @@ import (
 
 	"github.com/statuswire/statuswire/internal/audit"
 	"github.com/statuswire/statuswire/internal/directory"
+	"github.com/statuswire/statuswire/internal/importfile"
 	"github.com/statuswire/statuswire/status"
 )
 
@@ -22,15 +23,23 @@ const (
 // importLine is a conversation, also as conversation show prints it: who listens
 // is no part of it.
 type importLine struct {
-	directory.Conversation
-	Created     moment          `json:"created"`
-	Subscribers json.RawMessage `json:"subscribers"`
+	ID          importfile.ID     `json:"id"`
+	Owner       importfile.ID     `json:"owner"`
+	Members     []importfile.ID   `json:"members"`
+	Categories  []status.Category `json:"categories"`
+	Created     moment            `json:"created"`
+	Subscribers json.RawMessage   `json:"subscribers"`
 }
 
 // conversation is what the line says.
 func (l importLine) conversation() directory.Conversation {
-	l.Conversation.Created = l.Created.Time
-	return l.Conversation
+	c := directory.Conversation{ID: status.ConversationID(l.ID), Owner: status.UserID(l.Owner), Categories: l.Categories, Created: l.Created.Time}
+	for _, member := range l.Members {
+		if member != "" { // null, as an outer join gives for a conversation without members
+			c.Members = append(c.Members, status.UserID(member))
+		}
+	}
+	return c
 }
 
 // moment is a time as people write it, see status.ParseTime.

@@ -119,6 +119,8 @@ type ImportResponse struct {
 	Unchanged int         `json:"unchanged"`
 	Failed    int         `json:"failed"`
 	Errors    []LineError `json:"errors,omitempty"` // the first maxLineErrors of a request
+	// Warnings are about the file, such as a repeated id. Only the client sets them.
+	Warnings []string `json:"warnings,omitempty"`
 }
 
 // LineError is why one line of an import failed.
@@ -136,6 +138,7 @@ func (e LineError) Unwrap() error { return e.Err }
 // parse reads one JSON object into v. The error is an ErrBadRequest. No data at
 // all is an empty object.
 func parse(data []byte, v any) error {
+	data = bytes.TrimPrefix(data, []byte(text.BOM))
 	if len(bytes.TrimSpace(data)) == 0 {
 		return nil
 	}

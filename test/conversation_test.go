@@ -203,6 +203,14 @@ func TestImport(t *testing.T) {
 			stdin: `{"id":"i4","owner":"alice"}` + "\n" + `{"id":"i 5","owner":"alice"}` + "\n" + `nonsense` + "\n" + `{"id":"i6","ownr":"alice"}` + "\n",
 			out:   "created 1, updated 0, unchanged 0, failed 3\n",
 			err:   []string{"line 2: ", "line 3: ", "line 4: "}},
+		{name: "CSV", stdin: "Conversations\r\nID;Owner;Member\r\n41;7;8\r\nno id;7;8\r\n41;7;9\r\n", args: []string{"-"}, code: 1,
+			out: "created 1, updated 0, unchanged 0, failed 1\n", err: []string{"line 4: "}},
+		{name: "the same as an array with numbers", stdin: `[{"id":41,"owner":7,"members":[8,"9",null]}]`, args: []string{"-"},
+			out: "created 0, updated 0, unchanged 1, failed 0\n"},
+		{name: "the last of two lines wins", stdin: `{"id":41,"owner":"zoe"}` + "\n" + `{"id":"41","owner":9007199254740993}`, args: []string{"-"},
+			out: "created 0, updated 2, unchanged 0, failed 0\n", err: []string{"warning: line 1 and line 2 "}},
+		{name: "a number keeps its digits", stdin: "id,owner\n41,9007199254740993", args: []string{"-"}, out: "created 0, updated 0, unchanged 1, failed 0\n"},
+		{name: "an unknown format", stdin: strings.Repeat("- id: i7\n", 200), args: []string{"-"}, code: 1, err: []string{"unknown file format"}},
 		{name: "no such file", args: []string{file + "x"}, code: 1, err: []string{"no such file"}},
 	} {
 		got := s.command(t, step.stdin, append([]string{"conversation", "import"}, step.args...)...)

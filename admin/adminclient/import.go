@@ -1,14 +1,13 @@
 package adminclient
 
 import (
-	"bufio"
-	"bytes"
 	"context"
 	"errors"
 	"fmt"
 	"io"
 
 	"github.com/statuswire/statuswire/admin"
+	"github.com/statuswire/statuswire/internal/importfile"
 )
 
 // What one request of an import holds at most.
@@ -17,35 +16,27 @@ const (
 	chunkLines = 2000
 )
 
-// Import sends JSON lines {id, owner, members, categories, created}, in as many
-// requests as they need. Conversations that are there already are changed to
-// what the line says. The answer is the sum over all lines, also when an error
-// ends the import before the last; a line that cannot be imported ends nothing.
-// progress, unless nil, is called after each request with the sum so far; its
-// Errors are nil.
+// Import sends conversations {id, owner, members, categories, created} in as many
+// requests as they need. r holds JSON lines, a JSON array or CSV. A conversation that
+// exists is updated; one that cannot be imported does not stop the others. The result is
+// the total so far, also when an error ends the import early. progress, unless nil, is
+// called after each request with that total; its Errors are nil.
 func (c *Client) Import(ctx context.Context, r io.Reader, progress func(admin.ImportResponse)) (admin.ImportResponse, error) {
 	i := importing{client: c, progress: progress}
-	lines := bufio.NewReaderSize(r, 64<<10)
-	for first := true; ; first = false {
-		line, err := readLine(lines, int(c.nc.MaxPayload()))
-		if first {
-			line = bytes.TrimPrefix(line, []byte("\ufeff"))
+	file, err := importfile.Read(r, int(c.nc.MaxPayload()), func(record importfile.Record) error {
+		if record.Err != nil {
+			return i.fail(ctx, record)
 		}
-		switch {
-		case errors.Is(err, io.EOF):
-			err = i.flush(ctx)
-			return i.sum, err
-		case errors.Is(err, errLongLine):
-			err = i.fail(ctx, fmt.Sprintf("the line has more than %d bytes, which is the server's max_payload", c.nc.MaxPayload()))
-		case err == nil:
-			err = i.add(ctx, line)
-		default:
-			err = fmt.Errorf("line %d: %w", i.sum.Lines+i.held+1, err)
-		}
-		if err != nil {
-			return i.sum, err
-		}
+		return i.add(ctx, record)
+	})
+	i.sum.Warnings = file.Warnings
+	if err == nil {
+		err = i.flush(ctx)
 	}
+	if err == nil {
+		i.sum.Lines = file.Lines
+	}
+	return i.sum, err
 }
 
 // importing is an import under way.
@@ -53,48 +44,56 @@ type importing struct {
 	client   *Client
 	progress func(admin.ImportResponse)
 	sum      admin.ImportResponse
-	chunk    []byte // lines that are still to be sent
-	held     int    // how many these are
+	chunk    []byte // JSON lines that are still to be sent
+	lines    []int  // the line in the file of each
 }
 
-// add takes the next line, and sends those before it if it does not fit to them.
-func (i *importing) add(ctx context.Context, line []byte) error {
+// add takes the next conversation, and first sends those before it if it does not fit.
+func (i *importing) add(ctx context.Context, record importfile.Record) error {
 	most := min(int(i.client.nc.MaxPayload()/2), chunkBytes)
-	if i.held > 0 && (len(i.chunk)+len(line) > most || i.held == chunkLines) {
+	if len(i.chunk)+len(record.JSON) > most || len(i.lines) == chunkLines {
 		if err := i.flush(ctx); err != nil {
 			return err
 		}
 	}
-	i.chunk, i.held = append(i.chunk, line...), i.held+1
+	if len(i.lines) > 0 {
+		i.chunk = append(i.chunk, '\n')
+	}
+	i.chunk, i.lines = append(i.chunk, record.JSON...), append(i.lines, record.Line)
 	return nil
 }
 
-// fail takes the next line as one that cannot be sent.
-func (i *importing) fail(ctx context.Context, why string) error {
+// fail counts a conversation that cannot be sent.
+func (i *importing) fail(ctx context.Context, record importfile.Record) error {
 	if err := i.flush(ctx); err != nil { // so that the errors are in the order of the lines
 		return err
 	}
-	i.sum.Lines++
+	why := admin.ErrBadRequest.Withf("%v", record.Err)
+	if errors.Is(record.Err, importfile.ErrTooLong) {
+		why = admin.ErrBadRequest.Withf("the conversation has more than %d bytes, which is the server's max_payload", i.client.nc.MaxPayload())
+	}
+	i.sum.Lines = record.Line
 	i.sum.Failed++
-	i.sum.Errors = append(i.sum.Errors, admin.LineError{Line: i.sum.Lines, Err: admin.ErrBadRequest.Withf("%s", why)})
+	i.sum.Errors = append(i.sum.Errors, admin.LineError{Line: record.Line, Err: why})
 	return nil
 }
 
-// flush sends the lines that are held, and adds up what became of them.
+// flush sends the lines that are held, and adds up the results.
 func (i *importing) flush(ctx context.Context) error {
-	if i.held == 0 {
+	if len(i.lines) == 0 {
 		return nil
 	}
-	chunk, held := i.chunk, i.held
-	i.chunk, i.held = chunk[:0], 0
+	chunk, lines := i.chunk, i.lines
+	i.chunk, i.lines = chunk[:0], lines[:0]
+	last := lines[len(lines)-1]
 	var answer admin.ImportResponse
 	if err := i.client.send(ctx, "conversation.import", chunk, &answer); err != nil {
-		return fmt.Errorf("lines %d to %d: %w", i.sum.Lines+1, i.sum.Lines+held, err)
+		return fmt.Errorf("lines %d to %d: %w", lines[0], last, err)
 	}
 	for _, e := range answer.Errors {
-		i.sum.Errors = append(i.sum.Errors, admin.LineError{Line: i.sum.Lines + e.Line, Err: e.Err})
+		i.sum.Errors = append(i.sum.Errors, admin.LineError{Line: lines[e.Line-1], Err: e.Err})
 	}
-	i.sum.Lines += held
+	i.sum.Lines = last
 	i.sum.Created += answer.Created
 	i.sum.Updated += answer.Updated
 	i.sum.Unchanged += answer.Unchanged
@@ -105,31 +104,4 @@ func (i *importing) flush(ctx context.Context) error {
 		i.progress(soFar)
 	}
 	return nil
-}
-
-var errLongLine = errors.New("the line is too long")
-
-// readLine returns the next line with its end, which the last may lack; io.EOF
-// when there is none. Of a line that is longer than the limit nothing is returned
-// but errLongLine, and the one behind it is next.
-func readLine(r *bufio.Reader, limit int) ([]byte, error) {
-	var line []byte
-	tooLong := false
-	for {
-		part, err := r.ReadSlice('\n')
-		if tooLong = tooLong || len(line)+len(part) > limit; !tooLong {
-			line = append(line, part...)
-		}
-		switch {
-		case errors.Is(err, bufio.ErrBufferFull):
-		case err != nil && !errors.Is(err, io.EOF):
-			return nil, err
-		case tooLong:
-			return nil, errLongLine
-		case err == nil || len(line) > 0:
-			return line, nil
-		default:
-			return nil, err
-		}
-	}
 }

@@ -10,6 +10,7 @@ import (
 	"github.com/statuswire/statuswire/admin"
 	"github.com/statuswire/statuswire/admin/adminclient"
 	"github.com/statuswire/statuswire/internal/directory"
+	"github.com/statuswire/statuswire/internal/importfile"
 	"github.com/statuswire/statuswire/internal/session"
 	"github.com/statuswire/statuswire/status"
 )
@@ -24,7 +25,7 @@ type conversationCommand struct {
 	Add      addCommand      `cmd:"" help:"Let a user see a conversation."`
 	Remove   removeCommand   `cmd:"" help:"Take a member out of a conversation."`
 	Category categoryCommand `cmd:"" help:"Add and retire categories of a conversation."`
-	Import   importCommand   `cmd:"" help:"Create or change conversations from a file of JSON lines: {\"id\", \"owner\", \"members\", \"categories\"}."`
+	Import   importCommand   `cmd:"" help:"Create or update conversations from CSV, JSON lines or a JSON array with the fields id, owner, members and categories."`
 }
 
 // adminFlags are what these commands share.
@@ -207,6 +208,12 @@ func (c *importCommand) Run(ctx context.Context, std streams) error {
 	}
 	return c.ask(func(client *adminclient.Client) error {
 		sum, err := client.Import(ctx, lines, nil)
+		if errors.Is(err, importfile.ErrFormat) {
+			return err
+		}
+		for _, warning := range sum.Warnings {
+			fmt.Fprintf(std.err, "statuswire: warning: %s\n", warning)
+		}
 		errs := []error{c.printSum(std.out, sum)}
 		for _, e := range sum.Errors {
 			errs = append(errs, e)
