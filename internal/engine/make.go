@@ -52,19 +52,50 @@ func (e *Engine) makeAgain() {
 // read statuses.
 type clients struct{ status, state, reads jetstream.JetStream }
 
-// ensureStreams looks after all streams at a time: in a cluster each has a leader of its
-// own. again is true when some of their settings do not hold yet.
+// ensureStreams creates or updates every stream. again is true when some of their settings
+// do not apply yet.
 func (e *Engine) ensureStreams(ctx context.Context, logger *slog.Logger) (again bool, err error) {
 	c, hangUp, err := e.clients()
 	if err != nil {
 		return false, err
 	}
 	defer hangUp()
-	ctx, cancel := context.WithCancel(ctx)
-	defer cancel()
 	all := e.recipes(c, &streams.Maker{
 		Shared: e.conf.Clustered(), Replicas: e.conf.Replicas(), AllowShrink: e.opts.AllowShrink, Refused: e.refused, Logger: logger,
 	})
+	run := inOrder
+	if e.conf.Clustered() {
+		run = together
+	}
+	made, err := run(ctx, all)
+	if err != nil {
+		return false, err
+	}
+	for i, m := range made {
+		e.note(stream{all[i].account, m.Name, m.Created, m.Last})
+		again = again || m.Again
+	}
+	return again, nil
+}
+
+// inOrder runs the recipes one after the other, because a new stream may need what an earlier
+// one gives up. In data format 1, AUDIT has the subjects of AUDIT_ADMIN, and STATUS may have
+// reserved the storage that the new streams need.
+func inOrder(ctx context.Context, all []recipe) (made []streams.Made, err error) {
+	made = make([]streams.Made, len(all))
+	for i, r := range all {
+		if made[i], err = r.make(ctx); err != nil {
+			return nil, err
+		}
+	}
+	return made, nil
+}
+
+// together runs the recipes concurrently: in a cluster each stream waits for a leader of its
+// own. A cluster never starts on data format 1.
+func together(ctx context.Context, all []recipe) ([]streams.Made, error) {
+	ctx, cancel := context.WithCancel(ctx)
+	defer cancel()
 	made, errs := make([]streams.Made, len(all)), make([]error, len(all))
 	var running sync.WaitGroup
 	for i, r := range all {
@@ -75,14 +106,7 @@ func (e *Engine) ensureStreams(ctx context.Context, logger *slog.Logger) (again 
 		})
 	}
 	running.Wait()
-	if err := firstCause(errs); err != nil {
-		return false, err
-	}
-	for i, m := range made {
-		e.note(stream{all[i].account, m.Name, m.Created, m.Last})
-		again = again || m.Again
-	}
-	return again, nil
+	return made, firstCause(errs)
 }
 
 // refused says what keeps a server alone from making its streams, which is its disk.
@@ -108,6 +132,7 @@ type recipe struct {
 	make    func(context.Context) (streams.Made, error)
 }
 
+// recipes are in the order that inOrder needs.
 func (e *Engine) recipes(c clients, m *streams.Maker) (all []recipe) {
 	if !e.conf.Stores() {
 		return awaitAll(c)
