@@ -130,6 +130,8 @@ func New(opts Options) (*App, error) {
 		return nil, errors.New("ProxyProtocol without TrustedProxies: say whose PROXY headers are believed")
 	}
 	asked := opts
+	opts.Token = opts.Token.ApplyDeprecated()
+	opts.Gateway.MaxControlLineBytes = min(opts.Gateway.MaxControlLineBytes, gateway.MaxLineBytes)
 	if err := opts.shareDescriptors(); err != nil {
 		return nil, err
 	}

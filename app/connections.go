@@ -77,5 +77,8 @@ func (o Options) warnings() (all []error) {
 	if m := o.Metrics; m != "" && m != MetricsNone && m != MetricsOnHTTP && !IsLoopback(m) {
 		all = append(all, errors.New("metrics is "+m+", which others can reach: whoever does reads what the server counts"))
 	}
+	if set := o.Gateway.MaxControlLineBytes; set > gateway.MaxLineBytes {
+		all = append(all, fmt.Errorf("limits.control_line is %d bytes, but at most %d apply, because a client can fill that much memory before it logs in: lower it", set, gateway.MaxLineBytes))
+	}
 	return append(all, o.Token.Warnings()...)
 }

@@ -101,6 +101,7 @@ func Parse(name string, data []byte) (app.Options, error) {
 	if err := p.wrong.err(); err != nil {
 		return app.Options{}, err
 	}
+	o.Token = o.Token.FillDeprecated()
 	return o, nil
 }
 

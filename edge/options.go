@@ -19,6 +19,14 @@ type Options struct {
 	// one user; one more is refused. Default 4096, and 128: a browser may have 64.
 	Waiting     int
 	UserWaiting int
+	// Workers applies while AtOnce is zero or its default.
+	//
+	// Deprecated: Use AtOnce.
+	Workers int
+	// QueueLength applies while Waiting is zero or its default.
+	//
+	// Deprecated: Use Waiting.
+	QueueLength int
 	// MaxAnswerBytes bounds the statuses and members of one answer; what is left out is
 	// told. It is a quarter of the queue of a browser's socket. Default 256 KiB.
 	MaxAnswerBytes int
@@ -89,6 +97,8 @@ func DefaultOptions() Options {
 		UserAtOnce:     2,
 		Waiting:        4096,
 		UserWaiting:    128,
+		Workers:        16,
+		QueueLength:    4096,
 		MaxAnswerBytes: 256 << 10,
 
 		UserBytesPerSecond:       8 << 20,
@@ -121,6 +131,8 @@ func (o Options) Validate() error {
 		name  string
 		value int
 	}{
+		{"workers", o.Workers},
+		{"queue length", o.QueueLength},
 		{"requests at once", o.AtOnce},
 		{"requests of one user at once", o.UserAtOnce},
 		{"requests that wait", o.Waiting},
@@ -162,9 +174,15 @@ func (o Options) Validate() error {
 
 func (o Options) withDefaults() Options {
 	d := DefaultOptions()
-	setDefault(&o.AtOnce, d.AtOnce)
+	setDefault(&o.Workers, d.Workers)
+	setDefault(&o.QueueLength, d.QueueLength)
+	if o.AtOnce == 0 || o.AtOnce == d.AtOnce {
+		o.AtOnce = o.Workers
+	}
+	if o.Waiting == 0 || o.Waiting == d.Waiting {
+		o.Waiting = o.QueueLength
+	}
 	setDefault(&o.UserAtOnce, d.UserAtOnce)
-	setDefault(&o.Waiting, d.Waiting)
 	setDefault(&o.UserWaiting, d.UserWaiting)
 	setDefault(&o.MaxAnswerBytes, d.MaxAnswerBytes)
 	setDefault(&o.UserBytesPerSecond, d.UserBytesPerSecond)

@@ -53,7 +53,8 @@ type Options struct {
 	SpareConnections int
 
 	// MaxControlLineBytes bounds an operation's line, CONNECT with its token included,
-	// and a token that comes by another way. Default 4096, at most MaxLineBytes.
+	// and a token that comes by another way. Default 4096. A value above MaxLineBytes
+	// counts as MaxLineBytes.
 	MaxControlLineBytes int
 
 	// MaxPayloadBytes bounds what a browser may publish at once; a grant may
@@ -86,6 +87,11 @@ type Options struct {
 	// logins wait for their turn. A callout that is asked more than it can
 	// answer answers nobody in time. Default 64.
 	MaxVerdicts int
+
+	// MaxLinks applies while MaxVerdicts is zero or its default.
+	//
+	// Deprecated: Use MaxVerdicts.
+	MaxLinks int
 
 	// Idle bounds the grants that are kept without a socket.
 	Idle access.IdleOptions
@@ -128,6 +134,7 @@ func DefaultOptions() Options {
 		VerdictTimeout:      4 * time.Second,
 		LoginTimeout:        15 * time.Second,
 		MaxVerdicts:         64,
+		MaxLinks:            64,
 		Idle:                access.IdleOptions{}.WithDefaults(),
 		PingInterval:        25 * time.Second,
 		PongTimeout:         10 * time.Second,
@@ -142,7 +149,7 @@ func DefaultOptions() Options {
 func (o Options) withDefaults() Options {
 	d := DefaultOptions()
 	o.Limits = o.Limits.WithDefaults()
-	o.MaxControlLineBytes = cmp.Or(o.MaxControlLineBytes, d.MaxControlLineBytes)
+	o.MaxControlLineBytes = min(cmp.Or(o.MaxControlLineBytes, d.MaxControlLineBytes), MaxLineBytes)
 	o.MaxPayloadBytes = cmp.Or(o.MaxPayloadBytes, d.MaxPayloadBytes)
 	o.MaxQueueBytes = cmp.Or(o.MaxQueueBytes, d.MaxQueueBytes)
 	o.MaxRequests = cmp.Or(o.MaxRequests, d.MaxRequests)
@@ -150,7 +157,10 @@ func (o Options) withDefaults() Options {
 	o.ConnectTimeout = cmp.Or(o.ConnectTimeout, d.ConnectTimeout)
 	o.VerdictTimeout = cmp.Or(o.VerdictTimeout, d.VerdictTimeout)
 	o.LoginTimeout = cmp.Or(o.LoginTimeout, d.LoginTimeout)
-	o.MaxVerdicts = cmp.Or(o.MaxVerdicts, d.MaxVerdicts)
+	o.MaxLinks = cmp.Or(o.MaxLinks, d.MaxLinks)
+	if o.MaxVerdicts == 0 || o.MaxVerdicts == d.MaxVerdicts {
+		o.MaxVerdicts = o.MaxLinks
+	}
 	o.Idle = o.Idle.WithDefaults()
 	o.PingInterval = cmp.Or(o.PingInterval, d.PingInterval)
 	o.PongTimeout = cmp.Or(o.PongTimeout, d.PongTimeout)
@@ -224,9 +234,6 @@ func (o Options) Validate() error {
 		}
 	}
 	atLeast("MaxControlLineBytes", o.MaxControlLineBytes, 512)
-	if o.MaxControlLineBytes > MaxLineBytes {
-		errs = append(errs, fmt.Errorf("MaxControlLineBytes is %d: it must be at most %d", o.MaxControlLineBytes, MaxLineBytes))
-	}
 	atLeast("MaxPayloadBytes", o.MaxPayloadBytes, 1)
 	atLeast("MaxQueueBytes", o.MaxQueueBytes, o.MaxPayloadBytes+o.MaxControlLineBytes)
 	atLeast("MaxRequests", o.MaxRequests, 1)
@@ -234,6 +241,7 @@ func (o Options) Validate() error {
 	positive("ConnectTimeout", o.ConnectTimeout)
 	positive("VerdictTimeout", o.VerdictTimeout)
 	positive("LoginTimeout", o.LoginTimeout)
+	atLeast("MaxLinks", o.MaxLinks, 1)
 	atLeast("MaxVerdicts", o.MaxVerdicts, 1)
 	atLeast("Idle.Grants", o.Idle.Grants, 1)
 	atLeast("Idle.Bytes", o.Idle.Bytes, 1)

@@ -75,6 +75,9 @@ func New(opts Options) (*Engine, error) {
 	if err != nil {
 		return nil, err
 	}
+	if opts.Replicas > conf.Replicas() {
+		return nil, fmt.Errorf("replicas %d: %s provides for %d; list a route to every node that stores data, or leave Replicas unset", opts.Replicas, opts.ConfigName, conf.Replicas())
+	}
 	e := &Engine{
 		opts: opts, logger: opts.Logger, conf: conf, vars: vars,
 		troubled: make(chan struct{}, 1), ended: make(chan struct{}),

@@ -46,6 +46,11 @@ type Options struct {
 	// LineBytes is the longest line that a client may send, a link included; a
 	// larger max_control_line in Config holds. Default: what Config says.
 	LineBytes int
+	// Replicas is the least number of nodes that must keep each stream, 1 to 5: New fails
+	// if Config has fewer nodes that store data. Default 1.
+	//
+	// Deprecated: Every node that stores data keeps every stream. Leave it unset.
+	Replicas int
 	// ReadyTimeout bounds Start where Config names no cluster: in one it waits for the
 	// others as long as that takes. Default 30 s.
 	ReadyTimeout time.Duration
@@ -64,6 +69,7 @@ func DefaultOptions() Options {
 		Config:       statuswire.DefaultNATSConfig(),
 		ConfigName:   "nats.conf",
 		Retention:    streams.Retention{MaxAge: 24 * time.Hour, MaxBytes: 1 << 30, MaxPerSubject: 10_000},
+		Replicas:     1,
 		ReadyTimeout: 30 * time.Second,
 		OnBoot:       func() {},
 		Logger:       slog.New(slog.DiscardHandler),
@@ -86,6 +92,9 @@ func (o Options) withDefaults() Options {
 	}
 	if o.Retention.MaxPerSubject == 0 {
 		o.Retention.MaxPerSubject = d.Retention.MaxPerSubject
+	}
+	if o.Replicas == 0 {
+		o.Replicas = d.Replicas
 	}
 	if o.ReadyTimeout == 0 {
 		o.ReadyTimeout = d.ReadyTimeout
@@ -124,6 +133,9 @@ func (o Options) Validate() error {
 	}
 	if r := o.Retention; r.MaxPerSubject < 0 {
 		bad("retention: max per subject %d is negative", r.MaxPerSubject)
+	}
+	if o.Replicas < 0 || o.Replicas > 5 {
+		bad("replicas %d: 1 to 5 are possible", o.Replicas)
 	}
 	if o.ReadyTimeout < 0 {
 		bad("ready timeout %v is negative", o.ReadyTimeout)

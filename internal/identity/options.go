@@ -44,6 +44,21 @@ type Options struct {
 	// Logger takes which keys came and went, by the names of files and hosts. Default:
 	// discard.
 	Logger *slog.Logger
+
+	// Secret is the HS256 secret of the only issuer.
+	//
+	// Deprecated: Use Issuers.
+	Secret []byte
+	// Issuer is what the claim iss must be, if there is only one issuer.
+	//
+	// Deprecated: Use Issuers.
+	Issuer string
+	// Audience must be among the claim aud, if there is only one issuer.
+	//
+	// Deprecated: Use Issuers.
+	Audience string
+
+	filled soleIssuer // what FillDeprecated put into the three fields above
 }
 
 // Issuer is one whose tokens are accepted, and with which keys.
@@ -97,6 +112,7 @@ func SharedSecret(secret []byte) Options {
 }
 
 func (o Options) withDefaults() Options {
+	o = o.ApplyDeprecated()
 	if o.CacheBytes == 0 {
 		o.CacheBytes = 16 << 20
 	}
@@ -111,11 +127,14 @@ func (o Options) withDefaults() Options {
 }
 
 // HasKeys is false when no issuer has a place where its keys are.
-func (o Options) HasKeys() bool { return slices.ContainsFunc(o.Issuers, Issuer.hasKeys) }
+func (o Options) HasKeys() bool {
+	return slices.ContainsFunc(o.ApplyDeprecated().Issuers, Issuer.hasKeys)
+}
 
 // OrSharedSecret are the options, and without keys of their own those of SharedSecret
 // that demand the same claims.
 func (o Options) OrSharedSecret(secret []byte) Options {
+	o = o.ApplyDeprecated()
 	if o.HasKeys() {
 		return o
 	}
@@ -164,7 +183,10 @@ func (j JWKS) withDefaults() JWKS {
 // Validate says what is wrong with the options; it reads no file and never quotes a
 // secret.
 func (o Options) Validate() error {
+	o = o.ApplyDeprecated()
 	switch {
+	case o.deprecated() != o.filled:
+		return errors.New("the options Secret, Issuer and Audience describe a single issuer, but Issuers has several: set them there")
 	case len(o.Issuers) == 0:
 		return errors.New("no issuer: nobody could log in")
 	case len(o.Issuers) > MaxIssuers:
