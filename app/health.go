@@ -101,6 +101,7 @@ func (a *App) makeReadiness() {
 			return errors.New(strings.Join(faults, "; "))
 		},
 		Lost:      func() (time.Duration, error) { return a.quorum.LostFor(), a.quorum.Fault() },
+		Copies:    a.engine.Copies,
 		Views:     a.viewsReady,
 		Clustered: a.engine.Clustered(),
 	})

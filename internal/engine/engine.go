@@ -20,6 +20,7 @@ import (
 	"github.com/nats-io/nats.go"
 
 	"github.com/statuswire/statuswire/internal/natsconf"
+	"github.com/statuswire/statuswire/internal/replica"
 )
 
 // Engine is one embedded NATS server. New makes it, Start and Stop are its one
@@ -41,8 +42,9 @@ type Engine struct {
 	made        []stream       // what makeStreams has made
 	conns       []*nats.Conn   // given out by Connect, closed by Stop
 
-	waits   atomic.Pointer[string] // for what, as Waits says
-	life    context.Context        // ends when Stop begins
+	waits   atomic.Pointer[string]        // for what, as Waits says
+	copies  atomic.Pointer[replica.Watch] // nil unless this server stores for a cluster
+	life    context.Context               // ends when Stop begins
 	endLife context.CancelFunc
 	tasks   sync.WaitGroup // of goroutines that end with life
 
@@ -191,6 +193,15 @@ func (e *Engine) dialable() (*server.Server, error) {
 		return nil, ErrNotRunning
 	}
 	return e.srv, nil
+}
+
+// spawn runs a task that ends with e.life, unless Stop, which waits for the tasks, has begun.
+func (e *Engine) spawn(task func()) {
+	e.mu.Lock()
+	defer e.mu.Unlock()
+	if e.state != stateStopped {
+		e.tasks.Go(task)
+	}
 }
 
 // wait returns when done is closed or the context has ended.

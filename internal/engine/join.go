@@ -116,8 +116,8 @@ func (e *Engine) lookForOthers(ctx context.Context, srv *server.Server, first bo
 	}
 }
 
-// catchUp returns when this server has its copy of each stream. One that the others have
-// no place for, as there are enough of them, does not wait for it.
+// catchUp returns when this server has its copy of each stream, or has given up waiting for one.
+// It then serves from the other nodes, and Copies says what it lacks.
 func (e *Engine) catchUp(ctx context.Context, srv *server.Server) error {
 	var all []replica.Stream
 	for _, s := range e.streams() {
@@ -129,8 +129,11 @@ func (e *Engine) catchUp(ctx context.Context, srv *server.Server) error {
 			e.waitFor("what is stored: this server still gets " + strings.Join(names, ", "))
 		}
 	})
-	if len(without) > 0 {
-		e.logger.Warn("this server holds no copy of some streams, as the cluster has enough of them or still counts on one that has gone", "streams", strings.Join(without, ", "))
+	if err != nil {
+		return err
 	}
-	return err
+	if len(without) > 0 {
+		return e.watchCopies(ctx, all, 0)
+	}
+	return e.watchCopies(ctx, all, placeTimeout)
 }

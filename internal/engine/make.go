@@ -29,11 +29,7 @@ func (e *Engine) makeStreams(ctx context.Context) error {
 	if err != nil || !again {
 		return err
 	}
-	e.mu.Lock()
-	defer e.mu.Unlock()
-	if e.state != stateStopped { // which waits for the tasks that there are
-		e.tasks.Go(e.makeAgain) // ends with Stop
-	}
+	e.spawn(e.makeAgain)
 	return nil
 }
 

@@ -45,6 +45,9 @@ func (e *Engine) Restart(ctx context.Context) (anew []string, err error) {
 	if err := e.awaitEnd(ctx); err != nil {
 		return nil, err
 	}
+	if watch := e.copies.Load(); watch != nil {
+		watch.Reset()
+	}
 	_, err = e.boot(ctx)
 	if err == nil && !e.conf.Clustered() {
 		err = e.makeStreams(ctx)

@@ -11,16 +11,18 @@ import (
 // Routes are the ids of the server's connections to others of its cluster: one that is
 // made again has another id. There are none while it is alone.
 func (e *Engine) Routes() (ids []uint64) {
-	for _, r := range e.routes() {
+	for _, r := range routesOf(e.running()) {
 		ids = append(ids, r.Rid)
 	}
 	return ids
 }
 
 // Linked are the nodes that the server is connected to, with when that came about last.
-func (e *Engine) Linked() map[string]time.Time {
+func (e *Engine) Linked() map[string]time.Time { return linkedTo(e.running()) }
+
+func linkedTo(srv *server.Server) map[string]time.Time {
 	nodes := map[string]time.Time{}
-	for _, r := range e.routes() {
+	for _, r := range routesOf(srv) {
 		if node := status.SafeToken(r.RemoteName); r.Start.After(nodes[node]) {
 			nodes[node] = r.Start
 		}
@@ -28,8 +30,8 @@ func (e *Engine) Linked() map[string]time.Time {
 	return nodes
 }
 
-func (e *Engine) routes() []*server.RouteInfo {
-	if srv := e.running(); srv != nil && e.conf.Clustered() {
+func routesOf(srv *server.Server) []*server.RouteInfo {
+	if srv != nil && srv.NumRoutes() > 0 {
 		if report, err := srv.Routez(nil); err == nil {
 			return report.Routes
 		}

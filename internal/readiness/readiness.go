@@ -25,6 +25,8 @@ type Sources struct {
 	Storage func() error
 	// Lost is since when the cluster has stored nothing, and why; nil while it stores.
 	Lost func() (time.Duration, error)
+	// Copies is why a copy of a stream that this node should hold is missing or behind.
+	Copies func() error
 	// Views is what is not up to date in memory.
 	Views func() error
 	// Clustered: there are others who may lead.
@@ -64,6 +66,9 @@ func (r *Readiness) Err() error {
 	}
 	if lost, why := r.sources.Lost(); why != nil && lost >= ElectionTime {
 		return fmt.Errorf("nothing has been stored for %v: %w", lost.Round(time.Second), why)
+	}
+	if err := r.sources.Copies(); err != nil {
+		return err
 	}
 	return r.outlasts(r.sources.Views())
 }

@@ -14,12 +14,13 @@ func TestAnElectionChangesNothingAndWhatLastsLongerDoes(t *testing.T) {
 	for _, clustered := range []bool{true, false} {
 		synctest.Test(t, func(t *testing.T) {
 			var waits string
-			var storage, why, views error
+			var storage, why, copies, views error
 			var lostAt time.Time
 			r := readiness.New(readiness.Sources{
 				Waits:     func() string { return waits },
 				Storage:   func() error { return storage },
 				Lost:      func() (time.Duration, error) { return time.Since(lostAt), why },
+				Copies:    func() error { return copies },
 				Views:     func() error { return views },
 				Clustered: clustered,
 			})
@@ -42,6 +43,10 @@ func TestAnElectionChangesNothingAndWhatLastsLongerDoes(t *testing.T) {
 			want("nothing has been stored for 16s: b is missing")
 			why = nil
 			want("<nil>")
+
+			copies = errors.New("a copy is missing")
+			want("a copy is missing")
+			copies = nil
 
 			views = errors.New("the directory is not up to date")
 			if clustered {

@@ -25,9 +25,9 @@ type Stream struct {
 // also one that is far behind and getting on (nats-server 2.15.2, isCurrent of raft.go).
 // waits hears of those that it still gets, at each look. It is an error when ctx ends.
 //
-// Two things are waited for no longer than patience: a stream that the others give this
-// server no place for, which is named in without, and a healthy copy that does not get on,
-// as its stream may have been restored to less since Last was said.
+// Two things are waited for no longer than patience, and then named in without: a stream that
+// the cluster does not assign to this server, and a healthy copy that makes no progress, as its
+// stream may have been restored to less since Last was read. A Watch tells how they go on.
 func CatchUp(ctx context.Context, srv *server.Server, all []Stream, patience time.Duration, waits func(names []string)) (without []string, err error) {
 	began := time.Now()
 	had, moved := make([]uint64, len(all)), slices.Repeat([]time.Time{began}, len(all))
@@ -36,11 +36,15 @@ func CatchUp(ctx context.Context, srv *server.Server, all []Stream, patience tim
 		for i, s := range all {
 			switch health := Health(srv, s.Account, s.Name, true); {
 			case !slices.ContainsFunc(health.Errors, isOfStream):
-				if has := lastOf(srv, s); has != had[i] {
-					had[i], moved[i] = has, time.Now()
+				if own, _ := detailOf(srv, s); own.State.LastSeq != had[i] {
+					had[i], moved[i] = own.State.LastSeq, time.Now()
 				}
-				if had[i] < s.Last && time.Since(moved[i]) < patience {
+				switch {
+				case had[i] >= s.Last:
+				case time.Since(moved[i]) < patience:
 					behind = append(behind, s.Name)
+				default:
+					without = append(without, s.Name)
 				}
 			case health.StatusCode == http.StatusNotFound:
 				without = append(without, s.Name)
@@ -61,17 +65,3 @@ func CatchUp(ctx context.Context, srv *server.Server, all []Stream, patience tim
 // isOfStream is false for what is wrong with a consumer: one of another server counts as
 // missing on this (nats-server 2.15.2), and each view of a bucket has one somewhere.
 func isOfStream(e server.HealthzError) bool { return e.Type != server.HealthzErrorConsumer }
-
-// lastOf is the last sequence of the server's own copy; 0 when it has none.
-func lastOf(srv *server.Server, s Stream) uint64 {
-	account, err := srv.JszAccount(&server.JSzOptions{Account: s.Account, Streams: true})
-	if err != nil {
-		return 0
-	}
-	for _, own := range account.Streams {
-		if own.Name == s.Name {
-			return own.State.LastSeq
-		}
-	}
-	return 0
-}

@@ -66,7 +66,7 @@ func TestWhatDoesNotComeIsNotWaitedForWithoutEnd(t *testing.T) {
 	all := []replica.Stream{upTo("S", 3), upTo("elsewhere", 3)}
 	ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
 	defer cancel()
-	if without, err := replica.CatchUp(ctx, srv, all, time.Millisecond, func([]string) {}); err != nil || !slices.Equal(without, []string{"elsewhere"}) {
+	if without, err := replica.CatchUp(ctx, srv, all, time.Millisecond, func([]string) {}); err != nil || !slices.Equal(without, []string{"S", "elsewhere"}) {
 		t.Errorf("without %v: %v", without, err)
 	}
 	if _, err := replica.CatchUp(ctx, srv, all, time.Hour, func([]string) { cancel() }); !errors.Is(err, context.Canceled) {
