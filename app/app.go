@@ -7,7 +7,6 @@ import (
 	"fmt"
 	"log/slog"
 	"net"
-	"path/filepath"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -21,6 +20,7 @@ import (
 	"github.com/statuswire/statuswire/gateway"
 	"github.com/statuswire/statuswire/internal/audit"
 	"github.com/statuswire/statuswire/internal/certificate"
+	"github.com/statuswire/statuswire/internal/datadir"
 	"github.com/statuswire/statuswire/internal/directory/elsewhere"
 	"github.com/statuswire/statuswire/internal/directory/kv"
 	"github.com/statuswire/statuswire/internal/endpoints"
@@ -135,6 +135,9 @@ func New(opts Options) (*App, error) {
 	if err := opts.shareDescriptors(); err != nil {
 		return nil, err
 	}
+	if err := datadir.Check(opts.DataDir); err != nil { // before any key is written
+		return nil, err
+	}
 	set, err := keys.Load(opts.DataDir)
 	if err != nil {
 		return nil, err
@@ -145,12 +148,13 @@ func New(opts Options) (*App, error) {
 
 	engineOpts := opts.Engine
 	engineOpts.Keys = set
+	engineOpts.DataDir = opts.DataDir
 	engineOpts.Logger = a.log
 	engineOpts.ExternalCallout = opts.ExternalCallout
 	engineOpts.OnBoot = a.refuseStatuses
 	engineOpts.LineBytes = link.LineBytes(cmp.Or(opts.Gateway.MaxControlLineBytes, gateway.DefaultOptions().MaxControlLineBytes), opts.ExternalCallout)
 	if engineOpts.StoreDir == "" {
-		engineOpts.StoreDir = filepath.Join(opts.DataDir, "streams")
+		engineOpts.StoreDir = datadir.DefaultStore(opts.DataDir)
 	}
 	if a.engine, err = engine.New(engineOpts); err != nil {
 		return nil, err

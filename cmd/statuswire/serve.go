@@ -12,6 +12,7 @@ import (
 
 	"github.com/statuswire/statuswire/app"
 	"github.com/statuswire/statuswire/config"
+	"github.com/statuswire/statuswire/internal/datadir"
 	"github.com/statuswire/statuswire/internal/datalock"
 	"github.com/statuswire/statuswire/internal/memory"
 	natsstreams "github.com/statuswire/statuswire/internal/streams"
@@ -35,6 +36,9 @@ func (c *serveCommand) Run(ctx context.Context, std streams) error {
 	signal.Ignore(syscall.SIGPIPE)
 	opts, err := c.options()
 	if err != nil {
+		return err
+	}
+	if err := datadir.Check(opts.DataDir); err != nil { // before the lock file is created
 		return err
 	}
 	unlock, err := datalock.Lock(opts.DataDir)

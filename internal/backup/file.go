@@ -12,6 +12,7 @@ import (
 
 	"github.com/nats-io/nkeys"
 
+	"github.com/statuswire/statuswire/internal/datadir"
 	"github.com/statuswire/statuswire/internal/snapshot"
 )
 
@@ -33,7 +34,7 @@ type writer struct {
 }
 
 func newWriter(w io.Writer, m Manifest) *writer {
-	m.Format = format
+	m.Format, m.DataFormat = format, datadir.Format
 	return &writer{zip.NewWriter(w), m}
 }
 

@@ -10,6 +10,7 @@ import (
 	"io"
 	"os"
 	"path/filepath"
+	"regexp"
 	"strings"
 	"testing"
 
@@ -110,6 +111,9 @@ func TestAFileThatIsNoGoodBackupIsRefusedAndNothingTouched(t *testing.T) {
 		}), backup.ErrDamaged},
 		"of a later version": {forge(t, set, file, func(m *backup.Manifest, _ map[string][]byte) {
 			m.Format++
+		}), backup.ErrNewer},
+		"of a later data format": {forge(t, set, file, func(m *backup.Manifest, _ map[string][]byte) {
+			m.DataFormat++
 		}), backup.ErrNewer},
 		"of another installation": {forge(t, other, file, func(m *backup.Manifest, _ map[string][]byte) {
 			m.Installation, _ = other.Issuer.PublicKey()
@@ -221,4 +225,20 @@ func FuzzOpen(f *testing.F) {
 			t.Error("it was believed")
 		}
 	})
+}
+
+func TestBackupNamesItsDataFormatAndOneWithoutIsFormat2(t *testing.T) {
+	set := makeKeys(t)
+	file := install(t, set).take(t)
+	all := parts(t, file)
+	marked := all["manifest.json"]
+	all["manifest.json"] = regexp.MustCompile(`"data_format": \d+,`).ReplaceAll(marked, nil)
+	if bytes.Equal(marked, all["manifest.json"]) {
+		t.Fatalf("no data format in %s", marked)
+	}
+	unmarked := join(t, all)
+	f, err := backup.Open(bytes.NewReader(unmarked), int64(len(unmarked)))
+	if err != nil || f.Manifest.DataFormat != 2 {
+		t.Errorf("%+v: %v", f, err)
+	}
 }

@@ -1,18 +1,24 @@
 package backup
 
 import (
+	"cmp"
 	"encoding/json"
 	"fmt"
 	"time"
 
 	"github.com/nats-io/nkeys"
 
+	"github.com/statuswire/statuswire/internal/datadir"
 	"github.com/statuswire/statuswire/internal/engine"
 )
 
 // format is the version of the file: a later one that this code cannot read has a higher
-// number.
+// number. It must go up with datadir.Format, because the first release with backups reads
+// only this one.
 const format = 1
+
+// unmarkedDataFormat is the data format of a backup that names none. Format 1 had no backups.
+const unmarkedDataFormat = 2
 
 // signed stands before what is signed, so that it can never pass for anything else that
 // the issuer signs.
@@ -21,6 +27,7 @@ const signed = "statuswire backup\n"
 // Manifest says what a backup holds.
 type Manifest struct {
 	Format       int       `json:"format"`
+	DataFormat   int       `json:"data_format"`  // of the streams: see datadir.Format
 	Version      string    `json:"version"`      // of the Statuswire that wrote it
 	Installation string    `json:"installation"` // the public key of its issuer
 	Node         string    `json:"node,omitempty"`
@@ -64,18 +71,20 @@ func (m Manifest) seal(issuer nkeys.KeyPair) (text, signature []byte, err error)
 // still to be verified.
 func readManifest(text []byte) (m Manifest, err error) {
 	var first struct {
-		Format  int    `json:"format"`
-		Version string `json:"version"`
+		Format     int    `json:"format"`
+		DataFormat int    `json:"data_format"`
+		Version    string `json:"version"`
 	}
 	if err := json.Unmarshal(text, &first); err != nil || first.Format < 1 {
 		return m, ErrDamaged
 	}
-	if first.Format > format {
+	if first.Format > format || first.DataFormat > datadir.Format {
 		return m, fmt.Errorf("%w (%.40q)", ErrNewer, first.Version)
 	}
 	if err := json.Unmarshal(text, &m); err != nil {
 		return m, ErrDamaged
 	}
+	m.DataFormat = cmp.Or(m.DataFormat, unmarkedDataFormat)
 	return m, nil
 }
 

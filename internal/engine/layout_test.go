@@ -91,12 +91,12 @@ func TestAnOldDataFolderLosesNothingToTheNewAccounts(t *testing.T) {
 		t.Error(err)
 	}
 	enginetest.Stop(t, e)
-	if !strings.Contains(log.String(), "moved") || !strings.Contains(log.String(), "KV_directory") {
+	if !strings.Contains(log.String(), "migrated") || !strings.Contains(log.String(), "from_format=1") {
 		t.Errorf("the log does not say it:\n%s", &log)
 	}
 	log.Reset()
 	enginetest.Stop(t, enginetest.Start(t, opts)) // and once only
-	if strings.Contains(log.String(), "moved") {
+	if strings.Contains(log.String(), "migrated") {
 		t.Errorf("again:\n%s", &log)
 	}
 }
@@ -125,7 +125,7 @@ func TestAClusterRefusesAnOldDataFolder(t *testing.T) {
 		t.Fatal(err)
 	}
 	opts.Config = clustered()
-	if err := doesNotStart(t, opts); !strings.Contains(err.Error(), "a cluster cannot take it along") {
+	if err := doesNotStart(t, opts); !strings.Contains(err.Error(), "a cluster cannot be migrated in place") {
 		t.Error(err)
 	}
 	if _, err := os.Stat(filepath.Join(status, "AUDIT", "meta.inf")); err != nil {

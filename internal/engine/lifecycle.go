@@ -22,8 +22,8 @@ var (
 )
 
 // Start returns when the server takes connections and the streams and the buckets
-// exist; in a cluster, when this server also has what the others have, and Waits says
-// what is missing meanwhile. When the context ends, or alone after Options.ReadyTimeout,
+// exist; in a cluster, when this server also has its copies or Copies says why not, and Waits
+// says what is missing meanwhile. When the context ends, or alone after Options.ReadyTimeout,
 // it gives up and leaves nothing behind; ending takes until the server has read its
 // streams. An Engine has one life: a second Start, also after Stop, is ErrStarted.
 func (e *Engine) Start(ctx context.Context) error {
@@ -56,7 +56,7 @@ func (e *Engine) begin(ctx context.Context) error {
 	if err := e.conf.CheckPlace(ctx); err != nil {
 		return err
 	}
-	first, err := e.readyFolder()
+	first, err := e.readyFolder(ctx)
 	if err != nil {
 		return err
 	}
@@ -68,7 +68,11 @@ func (e *Engine) begin(ctx context.Context) error {
 		return err
 	}
 	e.opts.OnBoot()
-	return e.join(ctx, srv, first)
+	if err := e.join(ctx, srv, first); err != nil {
+		return err
+	}
+	e.markFolder()
+	return nil
 }
 
 // boot starts a server and returns it when it takes connections.

@@ -26,6 +26,9 @@ type Options struct {
 	MaxClients int
 	// StoreDir is the folder of the streams. Required, unless Config says it.
 	StoreDir string
+	// DataDir is the data directory, which gets a marker of its format and of StoreDir.
+	// Default: none.
+	DataDir string
 	// Keys are the installation's. Required.
 	Keys *keys.Set
 	// Retention bounds what the stream STATUS keeps; the oldest goes first. Default: 24 h,

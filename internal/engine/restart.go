@@ -56,6 +56,7 @@ func (e *Engine) Restart(ctx context.Context) (anew []string, err error) {
 		e.retire()
 		return nil, fmt.Errorf("cannot start the NATS server anew: %w", err)
 	}
+	e.markFolder() // the directory may have been emptied
 	e.bringBack(ctx)
 	if !e.enter(stateRunning) {
 		return nil, ErrNotRunning // stopped meanwhile

@@ -33,16 +33,20 @@ func (f Folder) CheckFiles(ctx context.Context, full func(error)) error {
 
 func (f Folder) checkFiles() error {
 	for _, account := range []string{f.Status, f.State} {
-		err := filepath.WalkDir(f.streams(account), check)
-		switch {
-		case errors.Is(err, fs.ErrPermission):
-			return fmt.Errorf("what is stored is not open to this process: nothing was touched. "+
-				"Give all of %s to the user that the server runs as (chown -R): %w", f.Dir, err)
-		case err != nil:
-			return fmt.Errorf("what is stored cannot be read and written: nothing was touched: %w", err)
+		if err := filepath.WalkDir(f.streams(account), check); err != nil {
+			return unreadable(f.Dir, err)
 		}
 	}
 	return nil
+}
+
+// unreadable explains an error of the file system below dir.
+func unreadable(dir string, err error) error {
+	if errors.Is(err, fs.ErrPermission) {
+		return fmt.Errorf("what is stored is not open to this process: nothing was touched. "+
+			"Give all of %s to the user that the server runs as (chown -R): %w", dir, err)
+	}
+	return fmt.Errorf("what is stored cannot be read and written: nothing was touched: %w", err)
 }
 
 // check is for WalkDir. What vanishes meanwhile is no fault: there are no streams yet, or one

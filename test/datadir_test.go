@@ -1,0 +1,61 @@
+//go:build e2e
+
+package test
+
+import (
+	"encoding/json"
+	"net/http"
+	"os"
+	"path/filepath"
+	"strings"
+	"testing"
+	"time"
+)
+
+func TestDataDirectoryOfANewerFormatIsRefusedUntouched(t *testing.T) {
+	t.Parallel()
+	dir := t.TempDir()
+	if err := os.WriteFile(filepath.Join(dir, "format.json"), []byte(`{"format":1000}`), 0o600); err != nil {
+		t.Fatal(err)
+	}
+	s := launch(t, dir)
+	defer s.Stop()
+	if err := s.ready(); err == nil || !strings.Contains(err.Error(), "exit status 1") || !strings.Contains(err.Error(), "says data format 1000") {
+		t.Errorf("serve: %v", err)
+	}
+	if files, err := os.ReadDir(dir); err != nil || len(files) != 1 {
+		t.Errorf("the directory has %v, want only the marker: %v", files, err)
+	}
+}
+
+// A replacement under another name gets no copy until the old name is removed. It reported ready
+// after 20 s all the same, and a rolling restart went on to the next node.
+func TestNodeIsNotReadyWithoutItsCopy(t *testing.T) {
+	t.Parallel()
+	c := startCluster(t, 3)
+	gone := c.Nodes[2]
+	gone.Kill()
+	fresh := c.join(t, "n4", c.routes[2])
+	var code int
+	var body string
+	for deadline := time.Now().Add(startTimeout); !strings.Contains(body, "is missing"); time.Sleep(100 * time.Millisecond) {
+		if code == http.StatusOK || time.Now().After(deadline) {
+			t.Fatalf("/readyz without a copy: %d %s", code, body)
+		}
+		if text, err := os.ReadFile(filepath.Join(fresh.DataDir, "endpoints.json")); err == nil && json.Unmarshal(text, fresh.statuswire) == nil {
+			code, body = fresh.get(t, "/readyz", "")
+		}
+	}
+	if code != http.StatusServiceUnavailable || !strings.Contains(body, "STATUS") || !strings.Contains(body, "statuswire node remove") {
+		t.Errorf("/readyz: %d %s", code, body)
+	}
+	for _, n := range c.Nodes[:2] {
+		if code, body := n.get(t, "/readyz", ""); code != http.StatusOK {
+			t.Errorf("%s, which has its copies: %d %s", n.Name, code, body)
+		}
+	}
+	fresh.run(t, "node", "remove", gone.Name)
+	if err := fresh.ready(); err != nil {
+		t.Fatal(err)
+	}
+}
