@@ -134,6 +134,11 @@ func (a *answering) stream(ctx context.Context, asked historyRequest) error {
 	}
 	a.left = asked.limit
 	replay := a.service.deps.History.Replay(asked.query(a.request.conversation))
+	if asked.last > 0 {
+		if err := a.seek(ctx, replay); err != nil {
+			return err
+		}
+	}
 	for {
 		// Access may end while the answer is under way.
 		doubts, err := a.service.check(ctx, a.request)
@@ -172,6 +177,25 @@ func (a *answering) stream(ctx context.Context, asked historyRequest) error {
 	}
 }
 
+// seek finds where the last statuses begin, one batch in each turn.
+func (a *answering) seek(ctx context.Context, replay *history.Replay) error {
+	if _, err := a.service.check(ctx, a.request); err != nil {
+		return err
+	}
+	ctx, cancel := context.WithTimeout(ctx, a.service.opts.History.FlowTimeout) // nothing is sent meanwhile
+	defer cancel()
+	for done := false; !done; {
+		err := a.service.replays.turn(ctx, a.request.user, func() (bytes int, more bool, err error) {
+			done, err = replay.Seek(ctx)
+			return 0, !done, readError(err)
+		})
+		if err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
 // keepPlace is how long an answer keeps its place while the browser has no room.
 const keepPlace = 250 * time.Millisecond
 
@@ -195,16 +219,21 @@ func (a *answering) next(ctx context.Context, replay *history.Replay) (history.B
 	ctx, cancel := context.WithTimeout(ctx, batchTimeout)
 	defer cancel()
 	b, err := replay.Next(ctx, min(a.left, history.MaxBatch))
+	return b, readError(err)
+}
+
+// readError translates an error of a replay for the client. It is nil for nil.
+func readError(err error) error {
 	if errors.Is(err, history.ErrOtherEpoch) {
-		return b, status.ErrAheadOfStream.Withf("the position is of another epoch, so the server's data was reset: forget all positions and begin from nothing")
+		return status.ErrAheadOfStream.Withf("the position is of another epoch, so the server's data was reset: forget all positions and begin from nothing")
 	}
 	if errors.Is(err, history.ErrAheadOfStream) {
-		return b, status.ErrAheadOfStream.Withf("the position is above the stream's last sequence, so its data was reset: forget all positions and begin from nothing")
+		return status.ErrAheadOfStream.Withf("the position is above the stream's last sequence, so its data was reset: forget all positions and begin from nothing")
 	}
 	if err != nil {
-		return b, fmt.Errorf("history: %w", err)
+		return fmt.Errorf("history: %w", err)
 	}
-	return b, nil
+	return nil
 }
 
 // goesOn is true while no bound has been reached.

@@ -24,6 +24,9 @@ const (
 	maxEpochBytes = 32
 
 	defaultHistoryLimit = 1000
+
+	// longestMaxAge is longer than any retention, and fits into a time.Duration.
+	longestMaxAge = 100 * 365 * 24 * time.Hour
 )
 
 // historyRequest is the payload of edge.<c>.history:
@@ -37,6 +40,8 @@ type historyRequest struct {
 	after       uint64
 	seen        map[status.Category]uint64
 	since       time.Time
+	maxAge      time.Duration // 0: any age
+	last        int           // 0: all
 	limit       int
 	minPriority status.Priority
 }
@@ -77,6 +82,9 @@ func parseHistoryRequest(body []byte, maxLimit int) (historyRequest, error) {
 	if _, err := d.Token(); !errors.Is(err, io.EOF) {
 		return r, status.ErrBadRequest.Withf("something follows the request's JSON object")
 	}
+	if had["last"] && !had["limit"] {
+		r.limit = maxLimit // last bounds the answer
+	}
 	return r, nil
 }
 
@@ -103,16 +111,21 @@ func (r *historyRequest) set(name string, value json.RawMessage, maxLimit int) e
 			return status.ErrBadRequest.Withf("since is %s: write it as \"2024-01-19T12:00:00Z\"", quoteText(value))
 		}
 	case "limit":
-		var err error
-		if r.limit, err = strconv.Atoi(string(value)); err != nil || r.limit < 1 || r.limit > maxLimit {
-			return status.ErrBadRequest.Withf("limit is %s: it must be a number from 1 to %d", status.Quote(string(value)), maxLimit)
+		return setCount(&r.limit, name, value, maxLimit)
+	case "last":
+		return setCount(&r.last, name, value, maxLimit)
+	case "max_age_ms":
+		millis, err := strconv.ParseInt(string(value), 10, 64)
+		if err != nil || millis < 1 {
+			return status.ErrBadRequest.Withf("max_age_ms is %s: it must be a whole number of milliseconds above 0", status.Quote(string(value)))
 		}
+		r.maxAge = time.Duration(min(millis, longestMaxAge.Milliseconds())) * time.Millisecond
 	case "min_priority":
 		if json.Unmarshal(value, &r.minPriority) != nil || !r.minPriority.Known() {
 			return status.ErrBadRequest.Withf("min_priority is %s: it must be low, normal, high or urgent", quoteText(value))
 		}
 	default:
-		return status.ErrBadRequest.Withf("unknown field %s: there are categories, epoch, after, seen, since, limit, min_priority", status.Quote(name))
+		return status.ErrBadRequest.Withf("unknown field %s: there are categories, epoch, after, seen, since, limit, min_priority, last, max_age_ms", status.Quote(name))
 	}
 	return nil
 }
@@ -158,6 +171,15 @@ func (r *historyRequest) setSeen(value json.RawMessage) error {
 	return nil
 }
 
+func setCount(into *int, name string, value json.RawMessage, most int) error {
+	n, err := strconv.Atoi(string(value))
+	if err != nil || n < 1 || n > most {
+		return status.ErrBadRequest.Withf("%s is %s: it must be a number from 1 to %d", name, status.Quote(string(value)), most)
+	}
+	*into = n
+	return nil
+}
+
 func setSequence(into *uint64, name string, value json.RawMessage) error {
 	n, err := strconv.ParseUint(string(value), 10, 64)
 	if err != nil {
@@ -184,6 +206,10 @@ func (r historyRequest) query(c status.ConversationID) history.Query {
 		Place:        history.Place{Epoch: r.epoch, After: r.after, Seen: make(map[string]uint64, len(r.seen))},
 		Since:        r.since,
 		MinPriority:  r.minPriority,
+		Last:         r.last,
+	}
+	if oldest := time.Now().Add(-r.maxAge); r.maxAge > 0 && oldest.After(q.Since) {
+		q.Since = oldest
 	}
 	for category, seq := range r.seen {
 		q.Place.Seen[status.Subject(c, category)] = seq

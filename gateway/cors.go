@@ -9,7 +9,7 @@ func (p page) allow(h http.Header) {
 		return
 	}
 	h.Set("Access-Control-Allow-Origin", p.origin)
-	h.Set("Access-Control-Expose-Headers", "Retry-After")
+	h.Set("Access-Control-Expose-Headers", "Retry-After, Date") // Date: the browser's clock may be wrong
 	if p.cookies {
 		h.Set("Access-Control-Allow-Credentials", "true")
 	}

@@ -30,9 +30,10 @@ type event struct {
 
 // listener is a client of a stream of events.
 type listener struct {
-	t      testing.TB
-	resp   *http.Response
-	events chan event // closed at the end of the stream
+	t       testing.TB
+	resp    *http.Response
+	events  chan event // closed at the end of the stream
+	opening event      // the first block
 }
 
 // get asks for what stands below /v1/conversations/; fields are of the header.
@@ -78,8 +79,8 @@ func (r *rig) listen(path string, fields ...string) *listener {
 			l.events <- e
 		}
 	}()
-	if first := l.next(); first.retry == "" || first.name != "" {
-		r.t.Fatalf("the first thing is %+v, want how long to wait", first)
+	if l.opening = l.next(); l.opening.retry == "" || l.opening.name != "" {
+		r.t.Fatalf("the first thing is %+v, want how long to wait", l.opening)
 	}
 	return l
 }

@@ -63,7 +63,7 @@ func startCurl(t *testing.T, s *statuswire, path, token string, args ...string) 
 			e = curlEvent{}
 		}
 	}()
-	if e := c.next(); e["retry"] == "" || len(e) != 1 {
+	if e := c.next(); e["retry"] == "" || e["id"] == "" || len(e) != 2 {
 		t.Fatalf("%s begins with %v", path, e)
 	}
 	return c

@@ -31,6 +31,8 @@ type Query struct {
 	Since time.Time
 	// MinPriority leaves out what is less urgent; "" for nothing.
 	MinPriority status.Priority
+	// Last leaves out all but the newest so many of what the other fields select; 0 for nothing.
+	Last int
 }
 
 // Batch is a piece of a replay.
@@ -67,6 +69,8 @@ type Replay struct {
 	after uint64            // everything wanted up to it was returned
 	seen  map[string]uint64 // as Place.Seen
 	floor uint64            // what Since leaves out ends here, as far as known
+
+	search *search // nil: the start is known
 
 	size    int   // of the next batch, at most
 	pass    *pass // nil: ask what is new
@@ -105,6 +109,9 @@ func (r *Reader) Replay(q Query) *Replay {
 	if p.seen == nil {
 		p.seen = map[string]uint64{}
 	}
+	if q.Last > 0 {
+		p.search = &search{missing: q.Last}
+	}
 	return p
 }
 
@@ -112,6 +119,11 @@ func (r *Reader) Replay(q Query) *Replay {
 // MaxBatch. It is ErrAheadOfStream when the place is above the stream's last
 // sequence or of another epoch. After an error the same batch can be asked for again.
 func (p *Replay) Next(ctx context.Context, most int) (Batch, error) {
+	for p.search != nil {
+		if _, err := p.Seek(ctx); err != nil {
+			return Batch{}, err
+		}
+	}
 	for {
 		b, err := p.next(ctx, most)
 		if !errors.Is(err, ErrOtherEpoch) || p.fixed {

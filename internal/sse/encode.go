@@ -66,6 +66,17 @@ func appendRetry(b []byte, wait time.Duration) []byte {
 	return append(b, '\n')
 }
 
+// appendOpening appends the first block of a stream: the reconnect delay, and the id with
+// which a client resumes when it is cut before its first status. Without data the block is no
+// event, but EventSource keeps its id. A page sees the id only in an event, so it can ask for one.
+func appendOpening(b []byte, wait time.Duration, id eventID, asEvent bool) []byte {
+	b = append(id.append(append(appendRetry(b, wait), "id: "...)), '\n')
+	if asEvent {
+		return appendEvent(b, "position", []byte("{}"))
+	}
+	return append(b, '\n')
+}
+
 // oneLine is JSON without line ends, which can only stand between its tokens.
 func oneLine(data []byte) []byte {
 	if bytes.IndexByte(data, '\n') < 0 && bytes.IndexByte(data, '\r') < 0 {

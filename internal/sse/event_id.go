@@ -31,9 +31,11 @@ type eventID struct {
 }
 
 // idOf is the id of a live or replayed message.
-func idOf(m *fanout.Message) eventID {
-	p := m.Place()
-	id := eventID{seq: m.Sequence, epoch: m.Epoch, after: p.After, seen: make(map[status.Category]uint64, len(p.Seen))}
+func idOf(m *fanout.Message) eventID { return idAt(m.Sequence, m.Epoch, m.Place()) }
+
+// idAt is the id with this sequence that resumes after the place.
+func idAt(seq uint64, epoch string, p fanout.Place) eventID {
+	id := eventID{seq: seq, epoch: epoch, after: p.After, seen: make(map[status.Category]uint64, len(p.Seen))}
 	for subject, seq := range p.Seen {
 		if _, category, err := status.ParseSubject(subject); err == nil {
 			id.seen[category] = seq

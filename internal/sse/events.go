@@ -47,11 +47,11 @@ func (e *events) open(s *Stream) error {
 		s.Note(e.wanted(), r)
 		return refusal.End(refusal.CloseRefused(r))
 	}
-	first, place, err := e.begin()
+	start, err := e.begin()
 	if err != nil {
 		return err
 	}
-	if err := e.subscribe(place); err != nil {
+	if err := e.subscribe(start.place); err != nil {
 		return refusal.End(refusal.ClosePassing(s.UpstreamFailed(e.subject(), err).Reason))
 	}
 	for _, sub := range e.subs {
@@ -62,7 +62,8 @@ func (e *events) open(s *Stream) error {
 			return refusal.End(refusal.CloseRefused(r))
 		}
 	}
-	if !s.answer(first) {
+	opening := appendOpening(nil, reconnectAfter(), e.openingID(start), e.query.position)
+	if !s.answer(append(opening, start.events...)) {
 		return refusal.End(refusal.CloseDone())
 	}
 	return nil
@@ -76,23 +77,46 @@ func (e *events) subject() string {
 	return status.ConversationSubjects(e.stream.conversation)
 }
 
-// begin is how the stream begins: with what, and behind which place, nil for now.
-// The error is made by refusal.End.
-func (e *events) begin() (first []byte, place *fanout.Place, err error) {
-	first = append(appendRetry(nil, reconnectAfter()), '\n')
+// start is how a stream begins.
+type start struct {
+	events []byte        // sent first: the snapshot
+	before *fanout.Place // the place before events; nil without them
+	place  *fanout.Place // what follows is after it; nil for now
+}
+
+// begin decides how the stream begins. The error is made by refusal.End.
+func (e *events) begin() (start, error) {
 	switch {
 	case e.query.resumed:
 		from := e.query.after.place(e.stream.conversation)
-		return first, &from, nil
+		return start{place: &from}, nil
 	case e.query.snapshot:
 		shot, err := e.stream.snapshot()
+		before := shot.before(e.stream.conversation)
 		if len(shot.LeftOut) > 0 {
-			from := shot.before(e.stream.conversation)
-			return first, &from, err
+			return start{place: &before}, err
 		}
-		return e.appendSnapshot(first, shot), &fanout.Place{Epoch: shot.Epoch, After: shot.UpTo}, err
+		return start{events: e.appendSnapshot(nil, shot), before: &before, place: &fanout.Place{Epoch: shot.Epoch, After: shot.UpTo}}, err
 	}
-	return first, nil, nil
+	return start{}, nil
+}
+
+// openingID is the id that resumes before the first event of the stream. Call it after subscribe.
+func (e *events) openingID(from start) eventID {
+	if e.query.resumed {
+		return e.query.after
+	}
+	p, _ := e.stream.endpoint.fanout.Began(e.up) // known for the statuses of one conversation
+	if from.before != nil {
+		p = *from.before
+	}
+	seen := make(map[string]uint64, len(p.Seen))
+	for subject, seq := range p.Seen {
+		if sub := e.sub(subject); seq > p.After && sub != nil && sub.MayReceive(subject) {
+			seen[subject] = seq
+		}
+	}
+	return idAt(p.After, p.Epoch, fanout.Place{After: p.After, Seen: seen})
 }
 
 // subscribe subscribes upstream, and returns when the server has the interest.

@@ -52,22 +52,46 @@ func parseCategories(q map[string]string) ([]status.Category, error) {
 	return all, nil
 }
 
+// parseFlag reads a parameter that is true or false, and false when it is missing.
+func parseFlag(q map[string]string, name string) (bool, error) {
+	v, ok := q[name]
+	if ok && v != "true" && v != "false" {
+		return false, fmt.Errorf("parameter %s is %s: it must be true or false", name, status.Quote(v))
+	}
+	return v == "true", nil
+}
+
+// parseNumber reads a parameter that is a whole number, and nil when it is missing.
+func parseNumber(q map[string]string, name string) (*int64, error) {
+	v, ok := q[name]
+	if !ok {
+		return nil, nil
+	}
+	n, err := strconv.ParseInt(v, 10, 64)
+	if err != nil {
+		return nil, fmt.Errorf("parameter %s is %s: it must be a number", name, status.Quote(v))
+	}
+	return &n, nil
+}
+
 // eventsQuery is what a request for events asks for.
 type eventsQuery struct {
 	categories []status.Category // none: all
 	after      eventID           // the last event that the asker has
 	resumed    bool              // there is one
 	snapshot   bool              // else the last status of each category comes first
+	position   bool              // the opening id is an event too
 }
 
 // lastEventID is the header that EventSource sends when it comes back (WHATWG
 // HTML, section 9.2), with the id of the last event that it has got.
 const lastEventID = "Last-Event-ID"
 
-// parseEventsQuery reads it. The header goes before the parameter last_event_id,
-// which is how a page begins that has to make a new EventSource.
+// parseEventsQuery reads it. The header has precedence over the parameter lastEventId, which
+// polyfills add when they reconnect, and that over last_event_id, which a page sets when it
+// makes a new EventSource.
 func parseEventsQuery(r *http.Request) (eventsQuery, error) {
-	q, err := queryValues(r.URL.RawQuery, "categories", "last_event_id", "snapshot")
+	q, err := queryValues(r.URL.RawQuery, "categories", "last_event_id", "snapshot", "lastEventId", "position")
 	if err != nil {
 		return eventsQuery{}, err
 	}
@@ -75,15 +99,17 @@ func parseEventsQuery(r *http.Request) (eventsQuery, error) {
 	if e.categories, err = parseCategories(q); err != nil {
 		return eventsQuery{}, err
 	}
-	switch v, ok := q["snapshot"]; {
-	case v == "true":
-		e.snapshot = true
-	case ok && v != "false":
-		return eventsQuery{}, fmt.Errorf("parameter snapshot is %s: it must be true or false", status.Quote(v))
+	if e.snapshot, err = parseFlag(q, "snapshot"); err != nil {
+		return eventsQuery{}, err
+	}
+	if e.position, err = parseFlag(q, "position"); err != nil {
+		return eventsQuery{}, err
 	}
 	name, id := "header "+lastEventID, r.Header.Get(lastEventID)
-	if id == "" {
-		name, id = "parameter last_event_id", q["last_event_id"]
+	for _, parameter := range []string{"lastEventId", "last_event_id"} {
+		if id == "" {
+			name, id = "parameter "+parameter, q[parameter]
+		}
 	}
 	if id == "" {
 		return e, nil
@@ -99,16 +125,18 @@ func parseEventsQuery(r *http.Request) (eventsQuery, error) {
 // historyQuery is what a request for the history asks for: what the payload of
 // edge.<c>.history has. What the values may be is the edge's to say.
 type historyQuery struct {
-	Categories  []status.Category `json:"categories,omitempty"` // none: all
-	Epoch       string            `json:"epoch,omitempty"`
-	After       uint64            `json:"after,omitempty"`
-	Since       string            `json:"since,omitempty"`
-	Limit       *int              `json:"limit,omitempty"`
-	MinPriority string            `json:"min_priority,omitempty"`
+	Categories   []status.Category `json:"categories,omitempty"` // none: all
+	Epoch        string            `json:"epoch,omitempty"`
+	After        uint64            `json:"after,omitempty"`
+	Since        string            `json:"since,omitempty"`
+	Limit        *int64            `json:"limit,omitempty"`
+	Last         *int64            `json:"last,omitempty"`
+	MaxAgeMillis *int64            `json:"max_age_ms,omitempty"`
+	MinPriority  string            `json:"min_priority,omitempty"`
 }
 
 func parseHistoryQuery(r *http.Request) (historyQuery, error) {
-	q, err := queryValues(r.URL.RawQuery, "categories", "epoch", "after", "since", "limit", "min_priority")
+	q, err := queryValues(r.URL.RawQuery, "categories", "epoch", "after", "since", "limit", "min_priority", "last", "max_age_ms")
 	if err != nil {
 		return historyQuery{}, err
 	}
@@ -126,12 +154,14 @@ func parseHistoryQuery(r *http.Request) (historyQuery, error) {
 			return historyQuery{}, fmt.Errorf("parameter after is %s: it must be the number of a sequence", status.Quote(after))
 		}
 	}
-	if limit, ok := q["limit"]; ok {
-		n, err := strconv.Atoi(limit)
-		if err != nil {
-			return historyQuery{}, fmt.Errorf("parameter limit is %s: it must be a number", status.Quote(limit))
-		}
-		h.Limit = &n
+	if h.Limit, err = parseNumber(q, "limit"); err != nil {
+		return historyQuery{}, err
+	}
+	if h.Last, err = parseNumber(q, "last"); err != nil {
+		return historyQuery{}, err
+	}
+	if h.MaxAgeMillis, err = parseNumber(q, "max_age_ms"); err != nil {
+		return historyQuery{}, err
 	}
 	return h, nil
 }

@@ -1,0 +1,49 @@
+package edge_test
+
+import (
+	"fmt"
+	"testing"
+
+	"github.com/statuswire/statuswire/status"
+)
+
+func TestHistoryOfTheLastStatuses(t *testing.T) {
+	r := start(t, setup{})
+	end := r.fill(t, 1300, `{"text":"x"}`)
+	for _, c := range []struct {
+		body         string
+		first, count uint64
+		more         string
+	}{
+		{`{"last":100}`, end - 99, 100, ""},
+		{`{"last":1200}`, end - 1199, 1200, ""}, // more than the default limit
+		{`{"last":5000,"max_age_ms":9000000000000000000}`, 1, 1300, ""},
+		{`{"last":100,"limit":10}`, end - 99, 10, "true"},
+		{fmt.Sprintf(`{"last":100,"after":%d}`, end-3), end - 2, 3, ""},
+	} {
+		got := askHistory(t, r.gateway, aliceAsks, c.body)
+		if s := got.sequences(); got.refusal != nil || uint64(len(s)) != c.count || s[0] != c.first {
+			t.Fatalf("%s: got %v, %v; want %d from %d", c.body, s, got.refusal, c.count, c.first)
+		}
+		if more, next := got.last.Header.Get(status.HeaderMore), number(got.last, status.HeaderNextAfter); more != c.more || next != c.first+c.count-1 {
+			t.Errorf("%s: ends with %v", c.body, got.last.Header)
+		}
+	}
+	for body, want := range map[string]*status.Error{
+		`{"last":0}`:                   status.ErrBadRequest,
+		`{"last":"5"}`:                 status.ErrBadRequest,
+		`{"max_age_ms":0}`:             status.ErrBadRequest,
+		`{"last":5,"epoch":"another"}`: status.ErrAheadOfStream,
+		`{"last":5,"after":99999}`:     status.ErrAheadOfStream,
+	} {
+		if got := askHistory(t, r.gateway, aliceAsks, body).refusal; got == nil || got.ErrCode != want.ErrCode {
+			t.Errorf("%s: refused with %v, want %v", body, got, want)
+		}
+	}
+	// A tight loop, as the statuses become older than a millisecond at once.
+	for tries := 0; len(askHistory(t, r.gateway, aliceAsks, `{"max_age_ms":1,"limit":1}`).parts) > 0; tries++ {
+		if tries == 1000 {
+			t.Fatal("max_age_ms leaves nothing out")
+		}
+	}
+}

@@ -1,0 +1,102 @@
+package gateway_test
+
+import (
+	"bufio"
+	"encoding/json"
+	"net/http"
+	"slices"
+	"strconv"
+	"strings"
+	"testing"
+
+	"github.com/statuswire/statuswire/edge"
+	"github.com/statuswire/statuswire/gateway"
+	"github.com/statuswire/statuswire/status"
+)
+
+func TestStreamCutBeforeFirstEventLosesNothing(t *testing.T) {
+	r := newRigWithEdge(t, gateway.Options{}, edge.HistoryOptions{})
+	for i, c := range []struct {
+		name, query string
+		stored      []string // categories, before the stream opens
+		want        []string // before what is stored during the cut
+	}{
+		{name: "empty stream"},
+		{name: "all categories", stored: []string{"engine", "tool"}},
+		{name: "one category", query: "categories=tool", stored: []string{"tool", "engine"}},
+		{name: "two categories", query: "categories=tool,info", stored: []string{"tool", "info"}},
+		{name: "empty snapshot", query: "snapshot=true"},
+		{name: "unread snapshot", query: "snapshot=true", stored: []string{"engine", "tool", "tool", "info"}, want: []string{"0", "2", "3"}},
+	} {
+		t.Log(c.name)
+		id := "c" + strconv.Itoa(i)
+		r.members.set(status.ConversationID(id), "alice", true)
+		for n, category := range c.stored {
+			r.store(id, category, strconv.Itoa(n))
+		}
+		path := id + "/events?" + c.query
+		cut := r.listen(path, bearer("alice"))
+		cut.close()
+		if !strings.Contains(cut.opening.id, "-") {
+			t.Fatalf("%s: the stream opens with %+v, want an id with an epoch", c.name, cut.opening)
+		}
+		r.store(id, "tool", "during the cut")
+		for _, l := range []*listener{
+			r.listen(path, bearer("alice"), "Last-Event-ID: "+cut.opening.id),
+			r.listen(path+"&last_event_id=0&lastEventId="+cut.opening.id, bearer("alice")),
+		} {
+			if l.opening.id != cut.opening.id {
+				t.Errorf("%s: resumed after %s, it opens with %s", c.name, cut.opening.id, l.opening.id)
+			}
+			for _, text := range append(c.want, "during the cut") {
+				l.expect(text)
+			}
+			l.close()
+		}
+	}
+}
+
+func TestOpeningIDOfSharedTopicRepeatsNothing(t *testing.T) {
+	r := newRig(t, gateway.Options{})
+	r.members.set("c1", "alice", true)
+	first := r.listen("c1/events?lastEventId=", bearer("alice")) // as polyfills begin
+	r.store("c1", "tool", "before")
+	first.expect("before")
+	opening, err := readEvent(bufio.NewReader(r.get("c1/events?position=true", bearer("alice")).Body))
+	must(t, err)
+	if opening.name != "position" || opening.data != "{}" {
+		t.Fatalf("the stream opens with %+v, want the event position", opening)
+	}
+	r.store("c1", "tool", "after")
+	r.listen("c1/events", bearer("alice"), "Last-Event-ID: "+opening.id).expect("after")
+}
+
+func TestHistoryOverHTTPReturnsTheLastStatuses(t *testing.T) {
+	r := newRigWithEdge(t, gateway.Options{}, edge.HistoryOptions{})
+	r.members.set("c1", "alice", true)
+	for i := range 6 {
+		r.store("c1", []string{"engine", "tool"}[i%2], "x")
+	}
+	for query, want := range map[string][]uint64{
+		"last=2":                   {5, 6},
+		"last=2&categories=engine": {3, 5},
+		"last=3&limit=1":           {4},
+		"last=3&after=5":           {6},
+		"last=1&max_age_ms=600000": {6},
+	} {
+		var got []uint64
+		for lines := json.NewDecoder(r.get("c1/history?"+query, bearer("alice")).Body); lines.More(); {
+			var line struct{ Seq uint64 }
+			must(t, lines.Decode(&line))
+			if line.Seq > 0 {
+				got = append(got, line.Seq)
+			}
+		}
+		if !slices.Equal(got, want) {
+			t.Errorf("%s: got %v, want %v", query, got, want)
+		}
+	}
+	for query, text := range map[string]string{"last=0": "from 1 to 10000", "last=10001": "from 1 to 10000", "last=x": "must be a number", "max_age_ms=-1": "above 0"} {
+		r.mustRefuseHTTP("c1/history?"+query, http.StatusBadRequest, 20101, text, bearer("alice"))
+	}
+}
