@@ -47,8 +47,8 @@ export function chatTransport<M extends UIMessage = UIMessage>(options: ChatTran
       const conversation = client.conversation<Part>(chatId);
       const { epoch, snapshot } = await conversation.join();
       const last = snapshot.statuses.find((status) => status.category === category);
-      if (last === undefined || isLast((last.metadata as Part | undefined)?.chunk)) return null;
-      const begun = await lastRun(conversation, category, snapshot.upTo, new Date(Date.now() - longestRunMillis), abortSignal);
+      if (last === undefined || isLast((last.metadata as Part | undefined)?.chunk) || longestRunMillis <= 0) return null;
+      const begun = await lastRun(conversation, category, snapshot.upTo, Math.min(Math.ceil(longestRunMillis), Number.MAX_SAFE_INTEGER), abortSignal);
       if (begun.length === 0) return null;
       const from = { epoch, after: snapshot.upTo, seen: {} };
       return streamOf(follow(await conversation.subscribe([category], { from, ...signalOf(abortSignal) }), begun));
@@ -62,9 +62,9 @@ const signalOf = (signal: AbortSignal | undefined): { signal?: AbortSignal } => 
 const isLast = (chunk: UIMessageChunk | undefined): boolean => chunk?.type === "finish" || chunk?.type === "abort" || chunk?.type === "error";
 
 /** What the run under way has said up to a sequence. */
-async function lastRun(conversation: Conversation<Part>, category: string, upTo: number, since: Date, signal: AbortSignal | undefined): Promise<UIMessageChunk[]> {
+async function lastRun(conversation: Conversation<Part>, category: string, upTo: number, maxAgeMillis: number, signal: AbortSignal | undefined): Promise<UIMessageChunk[]> {
   let run: UIMessageChunk[] = [];
-  for await (const { sequence, metadata } of conversation.history({ categories: [category], since, ...signalOf(signal) })) {
+  for await (const { sequence, metadata } of conversation.history({ categories: [category], maxAgeMillis, ...signalOf(signal) })) {
     if (sequence > upTo) break;
     const chunk = metadata?.chunk;
     if (chunk?.type === "start") run = [chunk];

@@ -20,6 +20,10 @@ export interface HistoryOptions {
   readonly after?: number | Place;
   /** What was stored at this time or later. */
   readonly since?: Date;
+  /** What was stored within so many milliseconds, by the server's clock: that of the device may be wrong. */
+  readonly maxAgeMillis?: number;
+  /** Only the newest so many of what the other options select, still oldest first. */
+  readonly last?: number;
   /** What has at least this priority; a status without one has `normal`. */
   readonly minPriority?: Priority;
   /** At most so many. Default: all. */
@@ -41,11 +45,12 @@ export function readHistory(context: Context, conversation: string, options: His
 }
 
 async function* readPages(context: Context, conversation: string, options: HistoryOptions, gone: AbortSignal): AsyncGenerator<Status, void, void> {
-  const { categories, after = 0, since, minPriority, limit = Infinity, onTruncated, signal } = options;
+  const { categories, after = 0, since, maxAgeMillis, minPriority, limit = Infinity, onTruncated, signal } = options;
+  let { last } = options;
   checkOptions(options);
   let place: Place = typeof after === "number" ? { after, seen: {} } : after;
-  for (let left = limit; left > 0; ) {
-    const query: PageQuery = { conversation, categories, place, since, minPriority, limit: Math.min(pageSize, left) };
+  for (let left = Math.min(limit, last ?? limit); left > 0; last = undefined) {
+    const query: PageQuery = { conversation, categories, place, since, maxAgeMillis, last, minPriority, limit: Math.min(pageSize, left) };
     const reading = unlessAborted(readPage(context, query, signal, gone), signal);
     const page = await unlessAborted(reading, gone).catch((error: unknown) => {
       if (!gone.aborted) throw error;
@@ -55,7 +60,7 @@ async function* readPages(context: Context, conversation: string, options: Histo
       if (firstSequence !== undefined) callSafely(() => onTruncated?.({ conversation, firstSequence, reason: "retention" }));
     };
     if (page.parts.every(({ truncated }) => truncated === undefined)) report(page.truncated);
-    for (const { status, truncated } of page.parts) {
+    for (const { status, truncated } of page.parts.slice(0, left)) {
       throwIfAborted(signal);
       report(truncated);
       yield status;
@@ -66,12 +71,14 @@ async function* readPages(context: Context, conversation: string, options: Histo
   }
 }
 
-function checkOptions({ categories, after, since, minPriority, limit, onTruncated, signal }: HistoryOptions): void {
+function checkOptions({ categories, after, since, maxAgeMillis, last, minPriority, limit, onTruncated, signal }: HistoryOptions): void {
   checkCategories(categories);
   if (!isSequence(after)) checkPlace("after", after);
   check("since", since, !Number.isNaN(since?.getTime?.() ?? NaN), "a valid Date");
   check("minPriority", minPriority, priorities.includes(minPriority ?? ""), `one of ${priorities.join(", ")}`);
   check("limit", limit, limit === Infinity || isSequence(limit), "how many at most");
+  check("last", last, isSequence(last), "how many at most");
+  check("maxAgeMillis", maxAgeMillis, isSequence(maxAgeMillis) && maxAgeMillis > 0, "a whole number above 0");
   checkCallbacks({ onTruncated });
   checkSignal(signal);
 }
@@ -83,9 +90,23 @@ async function readPage(context: Context, query: PageQuery, signal: AbortSignal 
     } catch (error) {
       throwIfAborted(signal);
       throwIfAborted(gone);
+      if ((error as StatuswireError).kind === "bad_request" && (query.last ?? query.maxAgeMillis) !== undefined) return emulatePage(context, query, signal, gone);
       const again = error instanceof StatuswireError && againOf(error) !== "never";
       if (!again || attempt + 1 >= attempts) throw error;
       await pause(retryMillis(attempt, error.retryAfterMillis), context.link.ending);
     }
+  }
+}
+
+/** For a server that refuses `last` or `max_age_ms`: reads everything and keeps the end, and uses this device's clock. */
+async function emulatePage(context: Context, { last, maxAgeMillis, ...query }: PageQuery, signal: AbortSignal | undefined, gone: AbortSignal): Promise<Page> {
+  if (maxAgeMillis !== undefined) query.since = new Date(Math.max(Date.now() - maxAgeMillis, query.since?.getTime() ?? 0));
+  if (last === undefined) return readPage(context, query, signal, gone);
+  let parts: Page["parts"] = [];
+  for (;;) {
+    const page = await readPage(context, { ...query, limit: pageSize }, signal, gone);
+    parts = [...parts, ...page.parts].slice(-last);
+    if (!page.more) return { ...page, parts, truncated: parts.length < last ? page.truncated : undefined };
+    query.place = { ...query.place, epoch: page.epoch, after: page.nextAfter };
   }
 }

@@ -4,7 +4,7 @@
 import { createContext, createElement, type ReactElement, type ReactNode, useContext, useEffect, useMemo, useState, useSyncExternalStore } from "react";
 import { showPanel } from "./devtools/panel.ts";
 import { type Connection, connectionOf } from "./stores/connection.ts";
-import { type Latest, latestOf, type Progress } from "./stores/latest.ts";
+import { type Latest, latestOf, type Progress, type ProgressState } from "./stores/latest.ts";
 import { type Members, membersOf } from "./stores/members.ts";
 import { keepSince, type Pages, type PagesOptions, pagesOf } from "./stores/pages.ts";
 import { Site, type SiteOptions } from "./stores/site.ts";
@@ -12,17 +12,21 @@ import type { Store } from "./stores/store.ts";
 import { type Timeline, type TimelineOptions, TimelineStore } from "./stores/timeline.ts";
 import type { Metadata } from "./status.ts";
 
-export type { Connection, Latest, Members, Pages, PagesOptions, Progress, SiteOptions, Timeline, TimelineOptions };
+export type { Connection, Latest, Members, Pages, PagesOptions, Progress, ProgressState, SiteOptions, Timeline, TimelineOptions };
 
 const Context = createContext<Site | undefined>(undefined);
 
 /**
  * Gives the hooks below it a client: the one in `client`, or one of its own that is made
- * of these options, when a hook needs it, and closed when the provider has gone. Give it
- * another `key` for another user or another server.
+ * of these options, when a hook needs it, and closed when the provider has gone. With another
+ * `client`, `connection`, `servers` or token string the hooks start over. When a token function
+ * stands for another user, give the provider another `key`.
  */
 export function StatuswireProvider({ children, ...options }: SiteOptions & { readonly children?: ReactNode }): ReactElement {
-  const [site] = useState(() => new Site(options));
+  const [kept, keep] = useState(() => new Site(options));
+  // During the render, so that no child shows the previous user's statuses.
+  const site = kept.fits(options) ? kept : new Site(options);
+  if (site !== kept) keep(site);
   useEffect(() => site.update(options));
   useEffect(() => site.hold(), [site]);
   return createElement(Context.Provider, { value: site }, children);
@@ -43,6 +47,9 @@ export const useLatest = <M = Metadata>(conversation: string | undefined, catego
 /** How far the job in a conversation has come; undefined while nothing says it. */
 export const useProgress = <M = Metadata>(conversation: string | undefined, categories?: readonly string[]): Progress<M> | undefined =>
   useLatest<M>(conversation, categories).progress;
+
+/** As `useProgress`, with `state`, `reason` and `retry`: it shows when access was lost. */
+export const useProgressState: <M = Metadata>(conversation: string | undefined, categories?: readonly string[]) => ProgressState<M> = useLatest;
 
 /** Who is present in a conversation. */
 export const usePresence = (conversation: string | undefined): Members => useStore(membersOf(useSite(), conversation));

@@ -70,7 +70,7 @@ export class Renewal implements Attached {
   async #learn(token: string, tokenEnds: number | undefined): Promise<void> {
     const wire = this.#wire;
     if (wire === undefined) return;
-    let ends = tokenEnds;
+    let ends = tokenEnds !== undefined && tokenEnds > Date.now() ? tokenEnds : undefined; // else the clock is wrong
     try {
       ends = (await this.#handIn(wire, token)).ends ?? ends;
       if (wire === this.#wire) this.#credential.keep(token, ends);

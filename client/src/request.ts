@@ -40,6 +40,8 @@ export interface PageQuery {
   readonly since?: Date | undefined;
   readonly minPriority?: Priority | undefined;
   readonly limit: number;
+  readonly last?: number | undefined;
+  readonly maxAgeMillis?: number | undefined;
 }
 
 export class Requests {
@@ -65,7 +67,7 @@ export class Requests {
 
   /** Asks for one page of the history. */
   page(wire: Wire, query: PageQuery): Promise<Page> {
-    const { conversation, categories, place, since, minPriority, limit } = query;
+    const { conversation, categories, place, since, minPriority, limit, last, maxAgeMillis } = query;
     const payload = {
       ...(categories === undefined ? {} : { categories }),
       ...(place.epoch === undefined ? {} : { epoch: place.epoch }),
@@ -74,6 +76,8 @@ export class Requests {
       ...(since === undefined ? {} : { since: since.toISOString() }),
       ...(minPriority === undefined ? {} : { min_priority: minPriority }),
       limit,
+      last, // JSON leaves out what is undefined
+      max_age_ms: maxAgeMillis,
     };
     return this.#turn(this.#pages, wire, () => this.#readPage(wire, `edge.${conversation}.history`, JSON.stringify(payload)));
   }

@@ -7,12 +7,16 @@
 //
 // When the hub's tab is gone another one takes its place, and the clients come back to
 // it as from any lost connection. A client knows nothing of it all.
+//
+// A frozen tab keeps its lock and may wake up as a hub at any time. So its lock is not
+// stolen: the other tabs move to a new channel, with a lock and a hub of its own.
 
 import type { WebSocketConstructor } from "./options.ts";
 import { Handlers } from "./peer/handlers.ts";
 import { Hub } from "./shared/hub.ts";
 import { hold, type Message, newName, whenFree } from "./shared/messages.ts";
 import type { Unit } from "./shared/units.ts";
+import { Watchdog } from "./shared/watchdog.ts";
 
 export interface SharedOptions {
   /** What opens the connections. Default the browser's. */
@@ -32,7 +36,7 @@ export interface SharedOptions {
 export function sharedWebSocket({ WebSocket = globalThis.WebSocket, patienceMillis = 5_000 }: SharedOptions = {}): WebSocketConstructor {
   if (typeof BroadcastChannel === "undefined" || globalThis.navigator?.locks === undefined) return WebSocket;
   let isAlone = false;
-  const site = { WebSocket, patienceMillis, leave: () => void (isAlone = true) };
+  const site = { WebSocket, patienceMillis, stalled: new Map<string, string>(), leave: () => void (isAlone = true) };
   return class extends SharedSocket {
     constructor(url: string) {
       super(url, site, isAlone);
@@ -41,6 +45,8 @@ export function sharedWebSocket({ WebSocket = globalThis.WebSocket, patienceMill
 }
 
 interface Site extends Required<SharedOptions> {
+  /** By URL, the last hub that has stalled. */
+  readonly stalled: Map<string, string>;
   /** The next connections are not shared. */
   leave(): void;
 }
@@ -55,10 +61,15 @@ class SharedSocket extends Handlers {
   readonly #ending = new AbortController();
   readonly #subjects = new Map<string, string>(); // by sid
   readonly #sids = new Map<string, string>(); // by subject
+  readonly #watchdog = new Watchdog(
+    // A hub of any version welcomes a new name, and forgets it at once, as nobody holds its lock.
+    () => this.#say({ type: "hello", socket: newName() }),
+    () => this.#abandonHub(),
+  );
   #channel: BroadcastChannel | undefined;
   #own: WebSocket | undefined;
   #timer: ReturnType<typeof setTimeout> | undefined;
-  #isWelcome = false;
+  #hub: string | undefined; // that has welcomed it
   #isOpen = false;
   #read = 0;
 
@@ -89,7 +100,8 @@ class SharedSocket extends Handlers {
       return;
     }
     signal.addEventListener("abort", release);
-    const name = `statuswire ${this.#url}`;
+    const stalled = this.#site.stalled.get(this.#url);
+    const name = `statuswire ${this.#url}${stalled === undefined ? "" : ` after ${stalled}`}`;
     this.#channel = new BroadcastChannel(name);
     this.#channel.onmessage = ({ data }: MessageEvent<Message>) => this.#hear(data);
     this.#timer = setTimeout(() => {
@@ -107,6 +119,7 @@ class SharedSocket extends Handlers {
 
   #leave(): void {
     clearTimeout(this.#timer);
+    this.#watchdog.stop();
     this.#channel?.close();
     this.#channel = undefined;
     this.#ending.abort();
@@ -131,7 +144,9 @@ class SharedSocket extends Handlers {
   }
 
   #hear(message: Message): void {
-    if (message.type === "hub" && !this.#isWelcome) this.#say({ type: "hello", socket: this.#name });
+    if (this.#hub !== undefined && (message.type === "welcome" || message.type === "unit")) this.#watchdog.reset();
+    if (message.type === "stalled") this.#moveOn(message.hub);
+    if (message.type === "hub" && this.#hub === undefined) this.#say({ type: "hello", socket: this.#name });
     if (message.type === "welcome" && message.socket === this.#name) this.#welcome(message.hub);
     if (message.type === "unit" && message.sockets.includes(this.#name)) this.#take(message.unit, message.subject);
     if (message.type !== "end" || !message.sockets.includes(this.#name)) return;
@@ -140,11 +155,24 @@ class SharedSocket extends Handlers {
   }
 
   #welcome(hub: string): void {
-    if (this.#isWelcome) return;
-    this.#isWelcome = true;
+    if (this.#hub !== undefined) return;
+    this.#hub = hub;
     clearTimeout(this.#timer);
+    this.#watchdog.reset();
     whenFree(hub, this.#ending.signal, () => this.#end(1006, ""));
     this.#deliver(encoder.encode("INFO {}\r\n")); // the client logs in, and it shows whether there is a server
+  }
+
+  /** Tells the other tabs too: hidden ones have slow timers, and the frozen one follows when it wakes up. */
+  #abandonHub(): void {
+    const hub = this.#hub as string;
+    this.#say({ type: "stalled", hub });
+    this.#moveOn(hub);
+  }
+
+  #moveOn(stalledHub: string): void {
+    this.#site.stalled.set(this.#url, stalledHub);
+    this.#end(1006, "");
   }
 
   #take({ line, body }: Unit, subject: string | undefined): void {

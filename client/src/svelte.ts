@@ -2,8 +2,9 @@
 // on a server, where nothing is connected.
 
 import { getContext, onDestroy, setContext } from "svelte";
+import { get, writable } from "svelte/store";
 import { type Connection, connectionOf } from "./stores/connection.ts";
-import { type Latest, latestOf, type Progress } from "./stores/latest.ts";
+import { type Latest, latestOf, type Progress, type ProgressState } from "./stores/latest.ts";
 import { type Members, membersOf } from "./stores/members.ts";
 import { type Pages, type PagesOptions, pagesOf } from "./stores/pages.ts";
 import { Site, type SiteOptions } from "./stores/site.ts";
@@ -11,7 +12,7 @@ import type { Store } from "./stores/store.ts";
 import { type Timeline, type TimelineOptions, TimelineStore } from "./stores/timeline.ts";
 import type { Metadata } from "./status.ts";
 
-export type { Connection, Latest, Members, Pages, PagesOptions, Progress, SiteOptions, Timeline, TimelineOptions };
+export type { Connection, Latest, Members, Pages, PagesOptions, Progress, ProgressState, SiteOptions, Timeline, TimelineOptions };
 
 /** As `svelte/store` has it. */
 export interface Readable<T> {
@@ -22,12 +23,25 @@ const key = Symbol("statuswire");
 
 /**
  * Gives this component and those below it a client: the one in `client`, or one of its own
- * that is made of these options, when a store needs it, and closed with the component.
+ * that is made of these options, when a store needs it, and closed with the component. Options that
+ * change are a store: with another `client`, `connection`, `servers` or token string the stores start over.
  */
-export function setStatuswire(options: SiteOptions): void {
-  const site = new Site(options);
-  setContext(key, site);
-  onDestroy(site.hold());
+export function setStatuswire(options: SiteOptions | Readable<SiteOptions>): void {
+  let site = new Site("subscribe" in options ? get(options) : options);
+  let release = site.hold();
+  const sites = writable(site);
+  setContext(key, sites);
+  onDestroy(() => release());
+  if (!("subscribe" in options)) return;
+  onDestroy(
+    options.subscribe((now) => {
+      const next = site.next(now);
+      if (next === site) return;
+      release();
+      [site, release] = [next, next.hold()];
+      sites.set(next);
+    }),
+  );
 }
 
 /**
@@ -35,15 +49,17 @@ export function setStatuswire(options: SiteOptions): void {
  * change are a store: `writable({ … })`, or `toStore(() => ({ … }))` with runes.
  */
 export function useStatuses<M = Metadata>(conversation: string | undefined, options: TimelineOptions | Readable<TimelineOptions> = {}): Readable<Timeline<M>> {
-  const timeline = new TimelineStore<M>(useSite(), conversation);
-  const { subscribe } = readable(timeline);
-  if (!("subscribe" in options)) {
-    timeline.set(options);
-    return { subscribe };
-  }
+  let current = "subscribe" in options ? {} : options;
+  let timeline: TimelineStore<M> | undefined;
+  const { subscribe } = useStore((site) => (timeline = new TimelineStore<M>(site, conversation, current)));
+  if (!("subscribe" in options)) return { subscribe };
+  const set = (now: TimelineOptions): void => {
+    current = now;
+    timeline?.set(now);
+  };
   return {
     subscribe(run) {
-      const stops = [options.subscribe((now) => timeline.set(now)), subscribe(run)];
+      const stops = [options.subscribe(set), subscribe(run)];
       return () => stops.forEach((stop) => stop());
     },
   };
@@ -51,7 +67,7 @@ export function useStatuses<M = Metadata>(conversation: string | undefined, opti
 
 /** The last status of each category, of those named or of all. */
 export const useLatest = <M = Metadata>(conversation: string | undefined, categories?: readonly string[]): Readable<Latest<M>> =>
-  readable(latestOf<M>(useSite(), conversation, categories));
+  useStore((site) => latestOf<M>(site, conversation, categories));
 
 /** How far the job in a conversation has come; undefined while nothing says it. */
 export function useProgress<M = Metadata>(conversation: string | undefined, categories?: readonly string[]): Readable<Progress<M> | undefined> {
@@ -59,15 +75,38 @@ export function useProgress<M = Metadata>(conversation: string | undefined, cate
   return { subscribe: (run) => latest.subscribe(({ progress }) => run(progress)) };
 }
 
+/** As `useProgress`, with `state`, `reason` and `retry`: it shows when access was lost. */
+export const useProgressState: <M = Metadata>(conversation: string | undefined, categories?: readonly string[]) => Readable<ProgressState<M>> = useLatest;
+
 /** Who is present in a conversation. */
-export const usePresence = (conversation: string | undefined): Readable<Members> => readable(membersOf(useSite(), conversation));
+export const usePresence = (conversation: string | undefined): Readable<Members> => useStore((site) => membersOf(site, conversation));
 
 /** Whether there is a connection, and why not. */
-export const useConnection = (): Readable<Connection> => readable(connectionOf(useSite()));
+export const useConnection = (): Readable<Connection> => useStore(connectionOf);
 
 /** What was published, page by page. */
 export const useHistory = <M = Metadata>(conversation: string | undefined, options?: PagesOptions): Readable<Pages<M>> =>
-  readable(pagesOf<M>(useSite(), conversation, options));
+  useStore((site) => pagesOf<M>(site, conversation, options));
+
+/** The store of the current site, and of the next one when the client changes. */
+function useStore<T>(storeOf: (site: Site) => Store<T>): Readable<T> {
+  const sites = useSites();
+  let made: { readonly site: Site; readonly store: Readable<T> } | undefined;
+  return {
+    subscribe(run) {
+      let stop: (() => void) | undefined;
+      const stopSites = sites.subscribe((site) => {
+        stop?.();
+        if (made?.site !== site) made = { site, store: readable(storeOf(site)) };
+        stop = made.store.subscribe(run);
+      });
+      return () => {
+        stopSites();
+        stop?.();
+      };
+    },
+  };
+}
 
 const readable = <T>(store: Store<T>): Readable<T> => ({
   subscribe(run) {
@@ -81,8 +120,8 @@ const readable = <T>(store: Store<T>): Readable<T> => ({
   },
 });
 
-function useSite(): Site {
-  const site = getContext<Site | undefined>(key);
-  if (site === undefined) throw new Error("no component above this one has called setStatuswire({ servers, token })");
-  return site;
+function useSites(): Readable<Site> {
+  const sites = getContext<Readable<Site> | undefined>(key);
+  if (sites === undefined) throw new Error("no component above this one has called setStatuswire({ servers, token })");
+  return sites;
 }

@@ -10,7 +10,7 @@ export function expiryOf(token: string): number | undefined {
 }
 
 /** What a JWT says; undefined for what is none. */
-export function claimsOf(token: string): { readonly exp?: unknown; readonly sub?: unknown; readonly iss?: unknown } | undefined {
+export function claimsOf(token: string): { readonly exp?: unknown; readonly iat?: unknown; readonly sub?: unknown; readonly iss?: unknown } | undefined {
   try {
     return JSON.parse(atob((token.split(".")[1] ?? "").replaceAll("-", "+").replaceAll("_", "/"))) as object;
   } catch {

@@ -2,7 +2,7 @@
 
 import { type App, computed, inject, type InjectionKey, type MaybeRefOrGetter, type Plugin, type ShallowRef, shallowRef, toValue, watch, watchEffect } from "vue";
 import { type Connection, connectionOf } from "./stores/connection.ts";
-import { type Latest, latestOf, type Progress } from "./stores/latest.ts";
+import { type Latest, latestOf, type Progress, type ProgressState } from "./stores/latest.ts";
 import { type Members, membersOf } from "./stores/members.ts";
 import { type Pages, type PagesOptions, pagesOf } from "./stores/pages.ts";
 import { Site, type SiteOptions } from "./stores/site.ts";
@@ -10,26 +10,28 @@ import type { Store } from "./stores/store.ts";
 import { type Timeline, type TimelineOptions, TimelineStore } from "./stores/timeline.ts";
 import type { Metadata } from "./status.ts";
 
-export type { Connection, Latest, Members, Pages, PagesOptions, Progress, SiteOptions, Timeline, TimelineOptions };
+export type { Connection, Latest, Members, Pages, PagesOptions, Progress, ProgressState, SiteOptions, Timeline, TimelineOptions };
 
-const key: InjectionKey<Site> = Symbol("statuswire");
+const key: InjectionKey<ShallowRef<Site>> = Symbol("statuswire");
 
 /**
  * Gives an application a client: the one in `client`, or one of its own that is made of
- * these options, when a composable needs it, and closed with the application.
+ * these options, when a composable needs it, and closed with the application. The options
+ * may be reactive: with another `client`, `connection`, `servers` or token string the composables start over.
  */
-export const createStatuswire = (options: SiteOptions): Plugin => ({
+export const createStatuswire = (options: MaybeRefOrGetter<SiteOptions>): Plugin => ({
   install(app: App) {
-    const site = new Site(options);
+    const site = shallowRef(new Site({ ...toValue(options) }));
     app.provide(key, site);
-    app.onUnmount(site.hold());
+    app.onUnmount(watch(() => ({ ...toValue(options) }), (now) => (site.value = site.value.next(now))));
+    app.onUnmount(watch(site, (now, _, onCleanup) => onCleanup(now.hold()), { immediate: true }));
   },
 });
 
 /** The newest statuses of a conversation: bounded, filtered, held still. */
 export function useStatuses<M = Metadata>(conversation: MaybeRefOrGetter<string | undefined>, options: MaybeRefOrGetter<TimelineOptions> = {}): Readonly<ShallowRef<Timeline<M>>> {
   const site = useSite();
-  const timeline = computed(() => new TimelineStore<M>(site, toValue(conversation)));
+  const timeline = computed(() => new TimelineStore<M>(site.value, toValue(conversation)));
   watchEffect(() => {
     const { categories, ...others } = toValue(options);
     timeline.value.set({ ...others, categories: categories && [...categories] });
@@ -40,7 +42,7 @@ export function useStatuses<M = Metadata>(conversation: MaybeRefOrGetter<string 
 /** The last status of each category, of those named or of all. */
 export function useLatest<M = Metadata>(conversation: MaybeRefOrGetter<string | undefined>, categories?: MaybeRefOrGetter<readonly string[] | undefined>): Readonly<ShallowRef<Latest<M>>> {
   const site = useSite();
-  return useStore(() => latestOf<M>(site, toValue(conversation), toValue(categories)));
+  return useStore(() => latestOf<M>(site.value, toValue(conversation), toValue(categories)));
 }
 
 /** How far the job in a conversation has come; undefined while nothing says it. */
@@ -49,22 +51,25 @@ export function useProgress<M = Metadata>(conversation: MaybeRefOrGetter<string 
   return computed(() => latest.value.progress);
 }
 
+/** As `useProgress`, with `state`, `reason` and `retry`: it shows when access was lost. */
+export const useProgressState: <M = Metadata>(conversation: MaybeRefOrGetter<string | undefined>, categories?: MaybeRefOrGetter<readonly string[] | undefined>) => Readonly<ShallowRef<ProgressState<M>>> = useLatest;
+
 /** Who is present in a conversation. */
 export function usePresence(conversation: MaybeRefOrGetter<string | undefined>): Readonly<ShallowRef<Members>> {
   const site = useSite();
-  return useStore(() => membersOf(site, toValue(conversation)));
+  return useStore(() => membersOf(site.value, toValue(conversation)));
 }
 
 /** Whether there is a connection, and why not. */
 export function useConnection(): Readonly<ShallowRef<Connection>> {
   const site = useSite();
-  return useStore(() => connectionOf(site));
+  return useStore(() => connectionOf(site.value));
 }
 
 /** What was published, page by page. */
 export function useHistory<M = Metadata>(conversation: MaybeRefOrGetter<string | undefined>, options?: MaybeRefOrGetter<PagesOptions>): Readonly<ShallowRef<Pages<M>>> {
   const site = useSite();
-  return useStore(() => pagesOf<M>(site, toValue(conversation), toValue(options)));
+  return useStore(() => pagesOf<M>(site.value, toValue(conversation), toValue(options)));
 }
 
 /** The value of a store, which may be another one later; until the component or scope ends. */
@@ -85,7 +90,7 @@ function useStore<T>(current: () => Store<T>): Readonly<ShallowRef<T>> {
   return value;
 }
 
-function useSite(): Site {
+function useSite(): ShallowRef<Site> {
   const site = inject(key, undefined);
   if (site === undefined) throw new Error("this application has no Statuswire: app.use(createStatuswire({ servers, token }))");
   return site;

@@ -20,7 +20,7 @@ export interface ServerEvent {
   readonly data: string;
 }
 
-/** The events of a stream. Comments and waits are passed over; of each line it is told that it has come. */
+/** The events of a stream. An id without an event has the name "". Comments and waits are passed over; of each line it is told that it has come. */
 export async function* eventsOf(body: ReadableStream<Uint8Array> | null, heard: () => void): AsyncGenerator<ServerEvent, void, void> {
   let fields: Record<string, string> = {};
   for await (const line of linesOf(body)) {
@@ -28,8 +28,8 @@ export async function* eventsOf(body: ReadableStream<Uint8Array> | null, heard: 
     const colon = line.indexOf(": ");
     if (colon > 0) fields[line.slice(0, colon)] = line.slice(colon + 2);
     if (line !== "") continue;
-    const { event: name, id = "", data = "" } = fields;
-    if (name !== undefined) yield { name, id, data };
+    const { event: name = "", id = "", data = "" } = fields;
+    if (name !== "" || id !== "") yield { name, id, data };
     fields = {};
   }
 }

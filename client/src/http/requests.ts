@@ -1,6 +1,7 @@
 // Requests over HTTP, with the token of the login: docs/sse.md.
 
 import { isObject, parseJson } from "../status.ts";
+import { ServerClock } from "./clock.ts";
 
 /** Why a request is refused, as every refusal of the server says it. */
 export interface Refused {
@@ -14,6 +15,7 @@ export interface Refused {
 export class HttpRequests {
   readonly #address: string;
   readonly #ending: AbortSignal;
+  readonly #clock = new ServerClock();
   /** None if a cookie holds it. */
   token: string | undefined;
 
@@ -27,7 +29,15 @@ export class HttpRequests {
     const headers = { ...(this.token === undefined ? {} : { Authorization: `Bearer ${this.token}` }), ...(lastEventId && { "Last-Event-ID": lastEventId }) };
     const credentials = this.token === undefined ? "include" : "omit";
     const response = await fetch(`${this.#address}/v1/conversations/${path}`, { cache: "no-store", credentials, headers, signal });
+    this.#clock.read(response);
     return response.ok ? response : refusedBy(await response.text(), response.status);
+  }
+
+  /** Milliseconds until a token expires at `ends`, by the server's clock; undefined if that cannot be known. */
+  async leftOf(token: string, ends: number): Promise<number | undefined> {
+    // No conversation has this name: the server responds without a login.
+    if (!this.#clock.isFresh) await this.get("~/events").catch(() => {});
+    return this.#clock.leftOf(token, ends);
   }
 }
 

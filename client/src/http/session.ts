@@ -32,6 +32,7 @@ const presenceMillis = 20_000;
 /** A stream that is well says something every 25 s at least. */
 const silenceMillis = 40_000;
 
+const badRequest = 20101;
 const grantExpired = 20202;
 
 export class HttpSession {
@@ -209,7 +210,7 @@ export class HttpSession {
   async #answer(subject: string, reply: string, payload: string): Promise<void> {
     const say = (text: string): void => this.#send({ subject: reply, payload: text });
     const [, conversation = "", what] = /^edge\.([^.]+)\.(join|presence|history)$/.exec(subject) ?? [];
-    if (subject === "gateway.token") say(JSON.stringify(this.#renew(payload)));
+    if (subject === "gateway.token") say(JSON.stringify(await this.#renew(payload)));
     else if (subject === "gateway.subscriptions") say(JSON.stringify({ subscriptions: [...this.#subjects].map(([sid, of]) => ({ subject: of, sid })), limits: {} }));
     else if (what === "history") await this.#history(conversation, reply, parseJson(payload));
     else if (what !== undefined) {
@@ -222,14 +223,22 @@ export class HttpSession {
   }
 
   /** The next requests have this token, and so have the streams that are opened by then. */
-  #renew(token: string): object {
+  async #renew(token: string): Promise<object> {
     this.#requests.token = token;
     const ends = expiryOf(token);
-    return ends === undefined ? {} : { expires: new Date(ends).toISOString(), expires_in: Math.floor((ends - Date.now()) / 1_000) };
+    if (ends === undefined) return {};
+    const left = await this.#requests.leftOf(token, ends);
+    return { expires: new Date(ends).toISOString(), expires_in: left === undefined ? undefined : Math.floor(left / 1_000) };
   }
 
   async #history(conversation: string, reply: string, query: unknown): Promise<void> {
     const { seen = {}, categories, ...others } = (isObject(query) ? query : {}) as { seen?: Record<string, number>; categories?: string[] };
+    if ("last" in others && Object.keys(seen).length > 0) {
+      // HTTP has no `seen`, so the server would count what is left out here. The client counts by itself.
+      const error = { code: 400, err_code: badRequest, description: "last and seen cannot be combined over HTTP" };
+      this.#send({ subject: reply, headers: { "Nats-Service-Error": "refused" }, payload: JSON.stringify({ error }) });
+      return;
+    }
     const parameters = new URLSearchParams(Object.entries(others).map(([name, value]) => [name, `${value}`]));
     if (categories !== undefined && categories.length > 0) parameters.set("categories", categories.join());
     const answer = await this.#ask(`${conversation}/history?${parameters}`);

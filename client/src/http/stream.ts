@@ -89,6 +89,7 @@ export class EventStream implements Following {
       }
       for await (const event of eventsOf(answer.body, heard)) {
         if (current !== this.#current) return;
+        if (event.name === "") this.#lastId = event.id; // where the stream begins
         if (event.name === "truncated") truncated = firstOf(event);
         if (event.name === "status") {
           this.#take(current, event, truncated);
@@ -97,8 +98,9 @@ export class EventStream implements Following {
         if (event.name !== "error") continue;
         const why = refusedBy(event.data);
         // The login of a stream is that of its request. There may be a fresh token since.
-        if (why.errCode === grantExpired && token !== this.#requests.token) await this.#open();
-        else this.#refused(current, why);
+        if (why.errCode !== grantExpired || token === this.#requests.token) this.#refused(current, why);
+        else if (this.#lastId === "") this.#lost(current); // an older server sent no position: the client recovers by the history
+        else await this.#open();
         return;
       }
     } catch {

@@ -13,6 +13,8 @@ export type Message =
   | { readonly type: "hello"; readonly socket: string }
   /** The hub has it. */
   | { readonly type: "welcome"; readonly hub: string; readonly socket: string }
+  /** This hub does not respond: its sockets move to a channel that is named after it, and elect another one. */
+  | { readonly type: "stalled"; readonly hub: string }
   /** What the client sends; `UNSUB` with the subject in place of the number. */
   | { readonly type: "send"; readonly socket: string; readonly text: string }
   /** The socket has read all but its newest messages. */

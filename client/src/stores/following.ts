@@ -7,6 +7,7 @@ import type { Truncation } from "../events.ts";
 import type { Place } from "../recovery.ts";
 import type { Status } from "../status.ts";
 import type { Subscription, SubscriptionState } from "../subscription.ts";
+import { accessRetryMillis } from "./access.ts";
 import type { Site } from "./site.ts";
 
 /** How a subscription stands. */
@@ -14,11 +15,15 @@ export interface Standing {
   readonly state: SubscriptionState;
   /** Why it waits or has ended, or why the last filter was refused: `reason.message` says it to a person. */
   readonly reason: StatuswireError | undefined;
+  /** Subscribes again when it has `ended`, and goes on where it was. Does nothing otherwise. */
+  retry(): void;
 }
 
 export interface Followed<M> {
   onStatus(status: Status<M>): void;
   onTruncated(truncation: Truncation): void;
+  /** The subscription has begun, or begun again, or has other categories now. */
+  onReady?(): void;
   /** Something has changed. */
   changed(): void;
 }
@@ -27,8 +32,8 @@ export class Following<M> implements Standing {
   readonly #site: Site;
   readonly #conversation: string;
   readonly #leaving = new AbortController();
-  readonly #changed: () => void;
-  readonly #from: Place | undefined;
+  readonly #followed: Followed<M>;
+  #from: Place | undefined;
   #categories: readonly string[] | undefined;
   #subscription: Subscription<M> | undefined;
   state: SubscriptionState = "offline";
@@ -40,14 +45,22 @@ export class Following<M> implements Standing {
     this.#conversation = conversation;
     this.#categories = categories;
     this.#from = from;
-    this.#changed = () => followed.changed();
-    void this.#begin(followed);
+    this.#followed = followed;
+    void this.#begin();
   }
 
-  /** The stream that the sequences are of, once it has begun. */
-  get epoch(): string | undefined {
-    return this.#subscription?.place.epoch;
+  /** How far everything was handed over; undefined while that is not known. */
+  get place(): Place | undefined {
+    return this.#subscription?.place ?? this.#from;
   }
+
+  readonly retry = (): void => {
+    if (this.state !== "ended" || this.#leaving.signal.aborted) return;
+    this.#from = this.place;
+    this.#subscription = undefined;
+    this.#stands("offline", undefined);
+    void this.#begin();
+  };
 
   /** Has it follow others. */
   show(categories: readonly string[] | undefined): void {
@@ -59,20 +72,24 @@ export class Following<M> implements Standing {
     this.#leaving.abort();
   }
 
-  async #begin(followed: Followed<M>): Promise<void> {
+  async #begin(): Promise<void> {
     let categories: readonly string[] | undefined;
     try {
-      this.#subscription = await this.#whenThereIsRoom(() => {
+      const subscription = await this.#whenThereIsRoom(() => {
         categories = this.#categories;
-        return this.#subscribe(categories, followed);
+        return this.#subscribe(categories);
       });
-      if (categories !== this.#categories) await this.#filter(this.#subscription);
+      this.#subscription = subscription;
+      if (subscription.state === "ended") this.#stands("ended", await subscription.closed);
+      else if (categories !== this.#categories) await this.#filter(subscription);
+      else this.#ready();
     } catch (error) {
-      if (this.state !== "ended") this.#stands("ended", error as StatuswireError); // it was not even asked for
+      this.#stands("ended", error as StatuswireError);
     }
   }
 
-  async #subscribe(categories: readonly string[] | undefined, followed: Followed<M>): Promise<Subscription<M>> {
+  async #subscribe(categories: readonly string[] | undefined): Promise<Subscription<M>> {
+    const followed = this.#followed;
     const isAgain = this.state === "waiting"; // and stays so until it has begun
     return this.#site.client.conversation<M>(this.#conversation).subscribe(categories, {
       snapshot: true,
@@ -81,9 +98,11 @@ export class Following<M> implements Standing {
       onStatus: (status) => followed.onStatus(status),
       onTruncated: (truncation) => followed.onTruncated(truncation),
       onState: (state, reason) => {
-        if (!isAgain || state !== "catching up") this.#stands(state, reason ?? (state === "ended" ? this.reason : undefined));
+        if (state !== "ended" && (!isAgain || state !== "catching up" || this.#subscription !== undefined)) this.#stands(state, reason);
       },
-      onEnd: (error) => this.#stands("ended", error),
+      onEnd: (error) => {
+        if (this.#subscription !== undefined) this.#stands("ended", error); // before that, it may be retried
+      },
     });
   }
 
@@ -93,7 +112,9 @@ export class Following<M> implements Standing {
       await this.#whenThereIsRoom(async () => {
         if (categories === this.#categories) await subscription.setCategories(categories); // else another one is on its way
       });
+      if (subscription.state === "ended") return;
       this.#stands(subscription.state, subscription.reason);
+      if (categories === this.#categories) this.#ready();
     } catch (error) {
       if (subscription.state !== "ended") this.#stands(subscription.state, error as StatuswireError);
     }
@@ -101,27 +122,33 @@ export class Following<M> implements Standing {
 
   /**
    * Does it, and once more as long as the connection has no room for it: people go from one
-   * conversation to the next, and for a while both are there.
+   * conversation to the next, and for a while both are there. A conversation that is not there
+   * yet is retried too.
    */
   async #whenThereIsRoom<T>(act: () => Promise<T>): Promise<T> {
     const { signal } = this.#leaving;
-    for (let attempt = 0; ; attempt++) {
+    for (let attempt = 0, refusals = 0; ; attempt++) {
       for (const [end, conversation] of [...this.#site.lingering]) if (conversation !== this.#conversation) end();
       try {
         return await act();
       } catch (error) {
-        if (!(error instanceof LimitError)) throw error;
-        this.#stands(this.#subscription?.state ?? "waiting", error);
-        await pause(retryMillis(attempt, error.retryAfterMillis), signal);
+        const millis = error instanceof LimitError ? retryMillis(attempt, error.retryAfterMillis) : accessRetryMillis(error, refusals++);
+        if (millis === undefined || this.state === "ended") throw error;
+        this.#stands(this.#subscription?.state ?? "waiting", error as StatuswireError);
+        await pause(millis, signal);
         throwIfAborted(signal);
       }
     }
+  }
+
+  #ready(): void {
+    if (!this.#leaving.signal.aborted) this.#followed.onReady?.();
   }
 
   #stands(state: SubscriptionState, reason: StatuswireError | undefined): void {
     if (this.#leaving.signal.aborted) return;
     this.state = state;
     this.reason = reason;
-    this.#changed();
+    this.#followed.changed();
   }
 }

@@ -1,6 +1,7 @@
 // What is so just now: the last status of each category, and how far a job has come.
 
 import type { Status } from "../status.ts";
+import { readNewest } from "./backfill.ts";
 import { Following, type Standing } from "./following.ts";
 import type { Site } from "./site.ts";
 import { idle, live, type Store } from "./store.ts";
@@ -20,26 +21,55 @@ export interface Progress<M> {
   readonly status: Status<M>;
 }
 
-const nothing: Latest<never> = { latest: {}, progress: undefined, state: "offline", reason: undefined };
+/** The progress, with the state of its subscription: `ended` when access was lost. */
+export type ProgressState<M> = Omit<Latest<M>, "latest">;
+
+const nothing: Latest<never> = { latest: {}, progress: undefined, state: "offline", reason: undefined, retry: () => {} };
+
+/** How many stored statuses are searched for the progress, when the newest one does not have it. */
+const searchedStatuses = 100;
 
 export const latestOf = <M>(site: Site, conversation: string | undefined, categories?: readonly string[]): Store<Latest<M>> =>
   conversation === undefined ? idle<Latest<M>>(nothing) : site.shared(["latest", conversation, categories], () =>
     live<Latest<M>>(nothing, (changed) => {
       let latest: Record<string, Status<M>> = {};
       let progress: Progress<M> | undefined;
+      let searching = new AbortController();
+      const note = (status: Status<M>): void => {
+        if (status.sequence >= (progress?.status.sequence ?? 0)) progress = readProgress(status) ?? progress;
+      };
+      const search = async ({ signal }: AbortController): Promise<void> => {
+        // An error that matters ends the subscription too, which reports it.
+        const stored = await readNewest<M>(site, conversation, { categories, last: searchedStatuses }, signal).catch(() => []);
+        if (signal.aborted) return;
+        stored.forEach(note);
+        changed();
+      };
       const following = new Following<M>(site, conversation, categories, {
         onStatus(status) {
           latest = { ...latest, [status.category]: status };
-          progress = readProgress(status) ?? progress;
+          note(status);
           changed();
         },
         onTruncated({ reason }) {
-          if (reason === "reset") [latest, progress] = [{}, undefined];
+          if (reason === "reset") {
+            searching.abort();
+            [latest, progress, searching] = [{}, undefined, new AbortController()];
+          }
           changed();
+        },
+        onReady() {
+          if (Object.values(latest).some(({ sequence }) => sequence > (progress?.status.sequence ?? 0))) void search(searching);
         },
         changed,
       });
-      return { value: () => ({ latest, progress, state: following.state, reason: following.reason }), stop: () => following.stop() };
+      return {
+        value: () => ({ latest, progress, state: following.state, reason: following.reason, retry: following.retry }),
+        stop() {
+          following.stop();
+          searching.abort();
+        },
+      };
     }, site.lingering, conversation),
   );
 

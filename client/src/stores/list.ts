@@ -6,14 +6,24 @@ import type { Status } from "../status.ts";
 
 export class StatusList<M> {
   #all: Status<M>[] = []; // in the order of the stream
-  #held: readonly Status<M>[] | undefined; // what was there when it was held
+  #held: Status<M>[] | undefined; // what was there when it was held
   #unseen: Status<M>[] = [];
 
   /** Takes one more, and keeps so many of each category. A category that was left out for a while brings older ones. */
   add(status: Status<M>, limit: number): void {
-    insert(this.#all, status);
-    if (this.#held !== undefined) this.#unseen.push(status);
+    if (!insert(this.#all, status)) return;
+    if (this.#held !== undefined) insert(status.snapshot ? this.#held : this.#unseen, status);
     for (const list of [this.#all, this.#unseen]) drop(list, status.category, limit);
+  }
+
+  /** Takes statuses from the history. While it is held, those from before that are shown, and are not unseen. */
+  addStored(statuses: readonly Status<M>[], limit: number): void {
+    const held = this.#held;
+    const heldUpTo = held?.at(-1)?.sequence ?? 0;
+    for (const status of statuses) {
+      if (held === undefined || status.sequence > heldUpTo) this.add(status, limit);
+      else for (const list of [held, this.#all]) if (insert(list, status)) drop(list, status.category, limit);
+    }
   }
 
   /** What was there is of another stream. */
@@ -51,10 +61,13 @@ export class StatusList<M> {
 const only = <M>(list: readonly Status<M>[], categories: readonly string[] | undefined): readonly Status<M>[] =>
   categories === undefined ? list : list.filter(({ category }) => categories.includes(category));
 
-function insert<M>(list: Status<M>[], status: Status<M>): void {
+/** False if the list has it already: the history and the subscription overlap. */
+function insert<M>(list: Status<M>[], status: Status<M>): boolean {
   let at = list.length;
   while (at > 0 && (list[at - 1] as Status<M>).sequence > status.sequence) at--;
+  if (list[at - 1]?.sequence === status.sequence) return false;
   list.splice(at, 0, status);
+  return true;
 }
 
 /** The oldest of a category, when there are more than so many. */

@@ -1,7 +1,9 @@
 // Who is present in a conversation.
 
+import { pause } from "../deferred.ts";
 import type { StatuswireError } from "../errors.ts";
 import type { Member } from "../presence.ts";
+import { accessRetryMillis } from "./access.ts";
 import type { Site } from "./site.ts";
 import { idle, live, type Store } from "./store.ts";
 
@@ -10,31 +12,47 @@ export interface Members {
   readonly members: readonly Member[];
   /** Why the list has ended, if it has: the conversation is not the user's, for instance. */
   readonly reason: StatuswireError | undefined;
+  /** Starts again when the list has ended. Does nothing otherwise. */
+  retry(): void;
 }
 
-const nobody: Members = { members: [], reason: undefined };
+const nobody: Members = { members: [], reason: undefined, retry: () => {} };
 
 export const membersOf = (site: Site, conversation: string | undefined): Store<Members> =>
   conversation === undefined ? idle(nobody) : site.shared(["presence", conversation], () =>
     live(nobody, (changed) => {
-      let value = nobody;
       const leaving = new AbortController();
       const { signal } = leaving;
-      const set = (next: Members): void => {
-        value = next;
+      let isEnded = false;
+      const retry = (): void => {
+        if (!isEnded || signal.aborted) return;
+        isEnded = false;
+        set([], undefined);
+        void watch(0);
+      };
+      let value: Members = { ...nobody, retry };
+      const set = (members: readonly Member[], reason: StatuswireError | undefined): void => {
+        value = { members, reason, retry };
         if (!signal.aborted) changed();
       };
-      void (async () => {
+      const watch = async (retries: number): Promise<void> => {
+        let reason: StatuswireError | undefined;
         try {
-          await site.client.conversation(conversation).presence({
-            signal,
-            onChange: ({ members }) => set({ members, reason: undefined }),
-            onEnd: (reason) => set({ members: [], reason }),
-          });
+          const presence = await site.client.conversation(conversation).presence({ signal, onChange: ({ members }) => set(members, undefined) });
+          reason = await presence.closed;
         } catch (error) {
-          set({ members: [], reason: error as StatuswireError });
+          reason = error as StatuswireError;
+          const millis = accessRetryMillis(error, retries);
+          if (millis !== undefined) {
+            set([], reason);
+            await pause(millis, signal);
+            return signal.aborted ? undefined : watch(retries + 1);
+          }
         }
-      })();
+        isEnded = true;
+        set([], reason);
+      };
+      void watch(0);
       return { value: () => value, stop: () => leaving.abort() };
     }, site.lingering, conversation),
   );

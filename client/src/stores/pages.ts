@@ -1,13 +1,15 @@
 // What was published, a page at a time.
 
 import type { Client } from "../client.ts";
+import { pause } from "../deferred.ts";
 import type { StatuswireError } from "../errors.ts";
 import type { HistoryOptions } from "../history.ts";
 import type { Status } from "../status.ts";
+import { accessRetryMillis } from "./access.ts";
 import type { Site } from "./site.ts";
 import { idle, live, type Store } from "./store.ts";
 
-export interface PagesOptions extends Pick<HistoryOptions, "categories" | "after" | "since" | "minPriority"> {
+export interface PagesOptions extends Pick<HistoryOptions, "categories" | "after" | "since" | "maxAgeMillis" | "last" | "minPriority"> {
   /** How many statuses are one page. Default 50. */
   readonly pageSize?: number;
 }
@@ -85,16 +87,18 @@ class Reader<M> {
     this.#leaving.abort();
   }
 
-  async #read(): Promise<void> {
-    const { pageSize = 50, ...options } = this.#options;
+  async #read(retries = 0): Promise<void> {
+    const { pageSize = 50, last, ...options } = this.#options;
     const page = this.#ahead.splice(0);
     this.#reason = undefined;
     try {
       // After an error it goes on behind what has come.
       const after = (page[0] ?? this.#statuses.at(-1))?.sequence ?? options.after;
+      const count = this.#statuses.length + page.length;
+      const end = last === undefined ? {} : count === 0 ? { last } : { limit: last - count };
       this.#rest ??= this.#client()
         .conversation<M>(this.#conversation)
-        .history({ ...options, ...(after === undefined ? {} : { after }), signal: this.#leaving.signal });
+        .history({ ...options, ...end, ...(after === undefined ? {} : { after }), signal: this.#leaving.signal });
       while (page.length <= pageSize && this.#hasMore) {
         const { done, value } = await this.#rest.next();
         if (done === true) this.#hasMore = false;
@@ -104,6 +108,12 @@ class Reader<M> {
     } catch (error) {
       this.#rest = undefined;
       this.#reason = error as StatuswireError;
+      const millis = this.#statuses.length + page.length === 0 ? accessRetryMillis(error, retries) : undefined;
+      if (millis !== undefined) {
+        this.#changed();
+        await pause(millis, this.#leaving.signal);
+        return this.#leaving.signal.aborted ? undefined : this.#read(retries + 1);
+      }
     }
     if (this.#leaving.signal.aborted) return;
     this.#statuses = [...this.#statuses, ...page];

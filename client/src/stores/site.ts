@@ -12,11 +12,18 @@ export type SiteOptions = ClientOptions | { readonly client: Client };
 /** How long the client is kept when the interface has gone: in development it comes back at once. */
 const lingerMillis = 1_000;
 
+/** What decides whose statuses arrive. A token function is a new one with each render, so it does not count. */
+function identityOf(options: SiteOptions): readonly unknown[] {
+  const { client, connection, servers, token } = options as ClientOptions & { readonly client?: Client };
+  return client === undefined ? [connection, `${servers}`, typeof token === "function" || token] : [client, undefined, undefined];
+}
+
 export class Site {
   /** What goes over the connections of a client that is made here. */
   readonly frames = new Frames();
   /** Subscriptions that nobody looks at any more. */
   readonly lingering: Lingering = new Map();
+  readonly #identity: readonly unknown[];
   #options: SiteOptions;
   #client: Client | undefined;
   #holders = 0;
@@ -25,6 +32,19 @@ export class Site {
 
   constructor(options: SiteOptions) {
     this.#options = options;
+    this.#identity = identityOf(options);
+  }
+
+  /** Whether these options mean the same client. If not, the interface needs another site: nothing of this one may be shown. */
+  fits(options: SiteOptions): boolean {
+    return identityOf(options).every((part, i) => part === this.#identity[i]);
+  }
+
+  /** This site with the options, or a new one if they mean another client. */
+  next(options: SiteOptions): Site {
+    if (!this.fits(options)) return new Site(options);
+    this.update(options);
+    return this;
   }
 
   /** Made when it is needed for the first time: never by an interface that is only drawn, on a server for instance. */

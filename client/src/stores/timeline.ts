@@ -2,7 +2,9 @@
 
 import type { Truncation } from "../events.ts";
 import { keepPlace, keptPlace, keyOf, type Persist } from "../kept.ts";
+import type { Place } from "../recovery.ts";
 import type { Status } from "../status.ts";
+import { Backfill } from "./backfill.ts";
 import { Following, type Standing } from "./following.ts";
 import { StatusList } from "./list.ts";
 import type { Site } from "./site.ts";
@@ -31,7 +33,7 @@ export interface Timeline<M> extends Standing {
   readonly truncated: Truncation | undefined;
 }
 
-const nothing: Timeline<never> = { statuses: [], unseen: 0, truncated: undefined, state: "offline", reason: undefined };
+const nothing: Timeline<never> = { statuses: [], unseen: 0, truncated: undefined, state: "offline", reason: undefined, retry: () => {} };
 
 export class TimelineStore<M> implements Store<Timeline<M>> {
   readonly initial: Timeline<M> = nothing;
@@ -39,6 +41,10 @@ export class TimelineStore<M> implements Store<Timeline<M>> {
   readonly subscribe: (listener: () => void) => () => void;
   #options: TimelineOptions;
   #redraw: (() => void) | undefined; // while it runs
+  // These outlive a stop: a hidden component unsubscribes, and goes on where it was when it is shown again.
+  readonly #list = new StatusList<M>();
+  #truncated: Truncation | undefined;
+  #place: Place | undefined;
 
   constructor(site: Site, conversation: string | undefined, options: TimelineOptions = {}) {
     this.#options = options;
@@ -55,38 +61,69 @@ export class TimelineStore<M> implements Store<Timeline<M>> {
   }
 
   #start(site: Site, conversation: string, changed: () => void): Running<Timeline<M>> {
-    const list = new StatusList<M>();
-    let truncated: Truncation | undefined;
+    const list = this.#list;
     const limit = (): number => this.#options.limit ?? 100;
     let { categories } = this.#options;
+    let isReady = false; // the subscription has these categories
     const key = keyOf("list", conversation, this.#options.persist);
+    const backfill = new Backfill<M>(site, conversation, (statuses) => list.addStored(statuses, limit()), changed);
+    const fill = (): void => {
+      if (isReady) backfill.load(categories, limit());
+    };
+    list.hold(this.#options.paused === true);
     const following = new Following<M>(site, conversation, categories, {
       onStatus(status) {
         list.add(status, limit());
         changed();
       },
-      onTruncated(truncation) {
-        truncated = truncation;
-        if (truncation.reason === "reset") list.clear();
+      onTruncated: (truncation) => {
+        this.#truncated = truncation;
+        if (truncation.reason === "reset") {
+          list.clear();
+          backfill.stop(); // the subscription delivers all of the new data
+        }
         changed();
       },
+      onReady() {
+        isReady = true;
+        fill();
+      },
       changed,
-    }, keptPlace(key));
-    const redraw = (): void => {
+    }, this.#place ?? keptPlace(key));
+    this.#redraw = () => {
       list.hold(this.#options.paused === true);
-      if (categories?.join() !== this.#options.categories?.join()) following.show(this.#options.categories);
+      const isOther = categories?.join() !== this.#options.categories?.join();
       categories = this.#options.categories;
+      if (isOther) {
+        isReady = false;
+        following.show(categories);
+      }
+      fill();
       changed();
     };
-    list.hold(this.#options.paused === true);
-    this.#redraw = redraw;
+    if (this.#place !== undefined) changed();
+    const keep = (): void => {
+      const { place } = following;
+      if (key) keepPlace(key, list.place(place?.epoch) ?? place);
+    };
     return {
       value: () => {
-        if (key) keepPlace(key, list.place(following.epoch));
-        return { statuses: list.shown(categories, limit()), unseen: list.unseen(categories), truncated, state: following.state, reason: following.reason };
+        keep();
+        // It is not live before the stored statuses are there.
+        const isFilling = following.state === "live" && (backfill.isLoading || (!isReady && following.reason === undefined));
+        return {
+          statuses: list.shown(categories, limit()),
+          unseen: list.unseen(categories),
+          truncated: this.#truncated,
+          state: isFilling ? "catching up" : following.state,
+          reason: following.reason ?? backfill.reason,
+          retry: following.retry,
+        };
       },
       stop: () => {
+        this.#place = following.place;
         following.stop();
+        backfill.stop();
         this.#redraw = undefined;
       },
     };
