@@ -38,6 +38,14 @@ func TestTabsShareAConnection(t *testing.T) {
 	runNodeTests(t, "page", append(nodeEnv(t, s), "STATUSWIRE_ALLOWED="+modules.URL), "configured/shared.mjs")
 }
 
+// TestHooks runs page/configured/hooks.mjs: React, Vue and Svelte in Chromium, with the
+// client's in-memory server.
+func TestHooks(t *testing.T) {
+	t.Parallel() // it mostly waits
+	needClient(t)
+	runNodeTests(t, "page", nil, "configured/hooks.mjs")
+}
+
 func needClient(t *testing.T) {
 	t.Helper()
 	for _, needed := range []string{"../client/node_modules", "../client/dist/mod.js"} {

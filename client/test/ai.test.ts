@@ -74,3 +74,21 @@ test("what the back end refuses is the chat's error, and a run can be stopped", 
   await answered;
   assert.deepEqual([chat.status, text()], ["ready", "Well"]);
 });
+
+test("a run is resumed by the server's clock, not by the device's", { timeout: 20_000 }, async (t) => {
+  const server = createTestServer();
+  server.createConversation("chat-1", ["alice"]);
+  publish(server, { type: "start" });
+  const settings = server.optionsFor("alice");
+  let sent = "";
+  const WebSocket = class extends (settings.WebSocket as new (url: string) => { send(text: string): void }) {
+    override send(text: string): void {
+      sent += text;
+      super.send(text);
+    }
+  };
+  const client = createClient({ ...settings, WebSocket });
+  t.after(() => client.close());
+  assert.ok(await chatTransport({ client, send: async () => {} }).reconnectToStream({ chatId: "chat-1" }));
+  assert.deepEqual([sent.includes('"max_age_ms":3600000'), sent.includes('"since"')], [true, false]);
+});

@@ -21,6 +21,8 @@ export interface Query {
   readonly since?: string;
   readonly limit?: number;
   readonly min_priority?: string;
+  readonly last?: number;
+  readonly max_age_ms?: number;
 }
 
 export interface Found {
@@ -67,21 +69,22 @@ export class Stream {
     return epoch === this.epoch && Math.max(after, ...Object.values(seen)) <= this.last;
   }
 
-  find(conversation: string, { categories = [], after = 0, seen = {}, since, limit = 1_000, min_priority = "low" }: Query): Found {
+  find(conversation: string, { categories = [], after = 0, seen = {}, since, last, max_age_ms = Infinity, limit = last ?? 1_000, min_priority = "low" }: Query): Found {
     const isWanted = (one: Stored): boolean =>
       one.conversation === conversation &&
       (categories.length === 0 || categories.includes(one.category)) &&
       one.sequence > Math.max(after, seen[one.category] ?? 0) &&
       (since === undefined || one.storedAt >= new Date(since)) &&
+      Date.now() - one.storedAt.getTime() <= max_age_ms &&
       priorities.indexOf(`${one.body.priority ?? "normal"}`) >= priorities.indexOf(min_priority);
-    const all = this.#stored.filter(isWanted);
+    const all = this.#stored.filter(isWanted).slice(-(last ?? Infinity));
     const statuses = all.slice(0, limit);
     const more = all.length > statuses.length;
     return {
       statuses,
       nextAfter: more ? (statuses.at(-1)?.sequence ?? after) : this.last,
       more,
-      truncated: this.#dropped.some(isWanted) ? (this.#stored[0]?.sequence ?? this.last + 1) : undefined,
+      truncated: all.length !== last && this.#dropped.some(isWanted) ? (this.#stored[0]?.sequence ?? this.last + 1) : undefined,
     };
   }
 }

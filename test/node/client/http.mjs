@@ -159,6 +159,43 @@ describe("where no WebSocket passes", () => {
     assert.deepEqual(texts, published);
   });
 
+  for (const [name, offMillis] of [["ahead", 3_600_000], ["behind", -3_600_000]]) {
+    test(`a clock that is an hour ${name} takes the token's remaining time from the server`, MAY_HANG, async (t) => {
+      const token = await server.sign(alice.user, 600);
+      const { now } = Date;
+      t.mock.method(Date, "now", () => now() + offMillis);
+      const proxy = await startProxy(t, server.port);
+      const socket = new (httpFallback({ WebSocket }))(proxy.ws);
+      t.after(() => socket.close());
+      let received = "";
+      socket.onmessage = ({ data }) => (received += Buffer.from(data));
+      await until(() => received.startsWith("INFO"), "the greeting");
+      socket.send(`CONNECT ${JSON.stringify({ auth_token: token })}\r\nSUB _INBOX.a 1\r\nPUB gateway.token _INBOX.a ${token.length}\r\n${token}\r\n`);
+      await until(() => received.includes("expires"), () => `the reply; there is ${received}`);
+      const seconds = Number(/"expires_in":(-?\d+)/.exec(received)?.[1]);
+      assert.ok(seconds > 500 && seconds <= 600, received);
+    });
+  }
+
+  test("a login that ends before the first status loses nothing", MAY_HANG, async (t) => {
+    const c = await server.newConversation(alice.user);
+    let asked = 0;
+    const { client } = await open(t, () => server.sign(alice.user, ++asked < 2 ? 3 : 600));
+    const texts = [];
+    await client.conversation(c).subscribe({ onStatus: ({ text }) => texts.push(text) });
+    const { fetch } = globalThis;
+    let isPublished = false;
+    t.mock.method(globalThis, "fetch", async (url, init) => {
+      if (url.includes(`${c}/events`) && !isPublished) {
+        isPublished = true;
+        await publish(c, "info", "between two streams");
+      }
+      return fetch(url, init);
+    });
+    await until(() => texts.length > 0, "the status");
+    assert.deepEqual(texts, ["between two streams"]);
+  });
+
   test("histories and who is present are there too", MAY_HANG, async (t) => {
     const c = await server.newConversation(alice.user);
     for (let i = 1; i <= 5; i++) await publish(c, i % 2 ? "engine" : "tool", `${i}`, { priority: i > 2 ? "high" : "low" });
@@ -167,6 +204,10 @@ describe("where no WebSocket passes", () => {
     const texts = [];
     for await (const { text } of conversation.history({ minPriority: "high", categories: ["engine"] })) texts.push(text);
     assert.deepEqual(texts, ["3", "5"]);
+    const last = [];
+    for await (const { text } of conversation.history({ last: 2, maxAgeMillis: 600_000 })) last.push(text);
+    for await (const { text } of conversation.history({ last: 2, after: { after: 0, seen: { engine: (await conversation.join()).snapshot.upTo } } })) last.push(text);
+    assert.deepEqual(last, ["4", "5", "2", "4"]);
     await conversation.subscribe();
     const presence = await conversation.presence();
     assert.deepEqual(presence.members.map(({ user }) => user), [alice.user]);

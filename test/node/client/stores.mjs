@@ -35,6 +35,21 @@ describe("an interface that shows conversations", () => {
     return { show, shows };
   }
 
+  test("shows the newest 100 of 150 stored statuses, and those of a filter", MAY_HANG, async (t) => {
+    const { user, token } = await server.newUser();
+    const c = await server.newConversation(user);
+    const texts = Array.from({ length: 150 }, (_, i) => `${i}`);
+    for (const text of texts) await publish(c, text < 3 ? "error" : "tool", text);
+    const site = new Site({ servers: server.ws, token, WebSocket });
+    t.after(() => site.client.close());
+    const timeline = new TimelineStore(site, c);
+    t.after(timeline.subscribe(() => {}));
+    const shown = () => until(() => timeline.get().state === "live", "the timeline to be live").then(() => timeline.get().statuses.map(({ text }) => text));
+    assert.deepEqual(await shown(), texts.slice(50));
+    timeline.set({ categories: ["error"] });
+    assert.deepEqual(await shown(), texts.slice(0, 3));
+  });
+
   test("has the next one at once, and is refused nothing", MAY_HANG, async (t) => {
     const { show, shows } = await open(t, 6);
     for (let i = 0; i < 6; i++) {
@@ -57,5 +72,17 @@ describe("an interface that shows conversations", () => {
     await until(() => next.timeline.get().state === "live", "the next one to be live");
     assert.equal(next.timeline.get().reason, undefined);
     next.leave();
+  });
+
+  test("shows a conversation that is created after it was opened", MAY_HANG, async (t) => {
+    const { user, token } = await server.newUser();
+    const site = new Site({ servers: server.ws, token, WebSocket });
+    t.after(() => site.client.close());
+    const timeline = new TimelineStore(site, `of-${user}`);
+    t.after(timeline.subscribe(() => {}));
+    await until(() => timeline.get().reason?.kind === "not_theirs", "the refusal");
+    await server.run("conversation", "create", `of-${user}`, "--owner", user);
+    await publish(`of-${user}`, "info", "created");
+    await until(() => timeline.get().statuses[0]?.text === "created", () => `the status; there is ${JSON.stringify(timeline.get())}`);
   });
 });

@@ -156,6 +156,7 @@ describe("the server in memory speaks as the real one", { concurrency: false }, 
       told.push(presence.members.map(({ user }) => user));
       await another.close();
       for await (const status of conversation.history({ after: 2 })) tell(status);
+      for await (const status of conversation.history({ last: 2, maxAgeMillis: 600_000 })) tell(status);
       const wrong = [() => client.conversation("nobodys").subscribe(), () => conversation.subscribe(["enginee"]), () => conversation.history({ after: 99 }).next()];
       for (const act of wrong) told.push(await act().then(() => "no error", failure));
       const count = told.length;

@@ -77,6 +77,28 @@ test("the tabs of a user have one connection, also when the tab that holds it is
   for (const tab of tabs) await shows(tab.locator("ol"), /^for all, and after it, to the end$/, patienceMillis);
 });
 
+test("tabs recover from a frozen leader, which catches up when it resumes", { timeout: 240_000 }, async (t) => {
+  const { newConversation, open, connections } = await openBrowser(t);
+  const c = await newConversation();
+  const [leader, ...others] = [await open(c), await open(c), await open(c)];
+  // Playwright keeps pages visible, and Chromium freezes only hidden ones. The debugger stops a page all the same.
+  const devtools = await leader.context().newCDPSession(leader);
+  await devtools.send("Debugger.enable");
+  const paused = new Promise((resolve) => devtools.once("Debugger.paused", resolve));
+  await devtools.send("Debugger.pause");
+  await paused;
+  const frozenAt = Date.now();
+  await service.publish(c, "engine", "while frozen");
+  for (const tab of others) await shows(tab.locator("ol"), /^while frozen$/, 25_000); // less than a ping takes to notice it
+  t.diagnostic(`recovered after ${Date.now() - frozenAt} ms`);
+  await connections(2);
+
+  await devtools.send("Debugger.resume");
+  await service.publish(c, "engine", ", and after");
+  for (const tab of [leader, ...others]) await shows(tab.locator("ol"), /^while frozen, and after$/, patienceMillis);
+  await connections(1);
+});
+
 test("where no WebSocket opens they share one over HTTP", { timeout: 240_000 }, async (t) => {
   const blocked = `httpFallback({ WebSocket: class { constructor() { setTimeout(() => this.onclose()); } close() {} } })`;
   const { newConversation, open, connections } = await openBrowser(t, blocked);

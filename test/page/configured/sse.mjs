@@ -6,6 +6,7 @@ import net from "node:net";
 import { after, before, test } from "node:test";
 import { freePort } from "../../node/client/port.mjs";
 import { newConversation, newUser, startService, statuswire } from "../../node/server.mjs";
+import { until } from "../../node/until.mjs";
 import { http, launch, newContext } from "../chromium.mjs";
 
 const { STATUSWIRE_ALLOWED: allowed, STATUSWIRE_FOREIGN: foreign } = process.env;
@@ -126,6 +127,18 @@ test("EventSource with a cookie comes back by itself after a cut, and nothing is
   assert.deepEqual(all.map(({ id }) => id), all.map(({ id }) => id).toSorted((a, b) => a - b));
 });
 
+test("EventSource loses nothing when it is cut before its first event", async (t) => {
+  const proxy = await startProxy(t);
+  const { user, token } = await newUser();
+  const c = await newConversation(user);
+  const page = await openPage(t, proxy.url, token);
+  await service.publish(c, "engine", "before it opened");
+  await listen(page, `/v1/conversations/${c}/events`);
+  proxy.cut();
+  await service.publish(c, "engine", "during the cut");
+  assert.deepEqual(texts(await got(page, 1)), ["during the cut"]);
+});
+
 test("it comes back when the server was away for a while", async (t) => {
   const proxy = await startProxy(t);
   const { user, token } = await newUser();
@@ -214,6 +227,7 @@ test("what docs/sse.md shows does what it says", async (t) => {
   const script = code
     .replace("5000", "500")
     .replace("let source", "var source")
+    .replace("const url", "var url")
     .replace("https://status.example.com/v1/conversations/demo/events", `${proxy.url}/v1/conversations/${c}/events`);
   assert.notEqual(script, code);
   await page.evaluate(`
@@ -226,19 +240,25 @@ test("what docs/sse.md shows does what it says", async (t) => {
     await page.waitForFunction(([what, n]) => window[what].length >= n, [what, wanted.length], { timeout: 20_000 });
     assert.deepEqual(await page.evaluate((what) => window[what], what), wanted);
   };
-  await service.publish(c, "engine", "one");
-  await shows("drawn", ["one"]);
+  await page.waitForFunction(() => url.searchParams.has("last_event_id"));
   // EventSource gives up at an HTTP error: here at that of a proxy whose server is away.
   const original = upstream.port;
   t.after(() => (upstream.port = original));
-  const broken = net.createServer((near) => near.end("HTTP/1.1 503 Service Unavailable\r\nContent-Length: 0\r\nConnection: close\r\n\r\n"));
+  let refused = 0;
+  const broken = net.createServer((near) => {
+    near.on("error", () => {});
+    near.once("data", () => near.end(`HTTP/1.1 ${[502, 502, 504, 504][refused++] ?? 503} Proxy\r\nContent-Length: 6\r\nConnection: close\r\n\r\n<html>`));
+  });
   await new Promise((resolve) => broken.listen(0, "127.0.0.1", resolve));
   t.after(() => broken.close());
   upstream.port = broken.address().port;
   proxy.cut();
   await state(page, CLOSED);
-  await service.publish(c, "engine", "two");
+  await service.publish(c, "engine", "one"); // before the page has had any status
+  await until(() => refused >= 5, "the page to retry after 502 and 504");
   upstream.port = original;
+  await shows("drawn", ["one"]);
+  await service.publish(c, "engine", "two");
   await shows("drawn", ["one", "two"]);
   await statuswire("conversation", "remove", c, "--member", user);
   await shows("said", [`your access to conversation "${c}" has ended`, `conversation "${c}" is not found or not yours`]);

@@ -1,0 +1,127 @@
+// The hooks in real React, Vue and Svelte applications in Chromium, with the in-memory server.
+import assert from "node:assert/strict";
+import { after, before, test } from "node:test";
+import { fileURLToPath } from "node:url";
+import { compile } from "../../../client/node_modules/svelte/src/compiler/index.js";
+import { build } from "../../../client/node_modules/vite/dist/node/index.js";
+import { launch, openPage, shows } from "../chromium.mjs";
+
+const root = fileURLToPath(new URL("../../../client/", import.meta.url));
+
+// Each application shows `describe` of its hooks, and has `use(client)` to change the client.
+const sources = {
+  "entry.js": `
+    import { createClient } from "./dist/mod.js";
+    import { createTestServer } from "./dist/testing.js";
+    import react from "./app-react.js";
+    import vue from "./app-vue.js";
+    import svelte from "./app-svelte.js";
+    window.server = createTestServer();
+    server.createConversation("demo", ["alice"]);
+    window.clientOf = (user) => createClient(server.optionsFor(user));
+    window.describe = (timeline, progress) =>
+      timeline.state + " [" + timeline.statuses.map(({ text }) => text) + "] progress " + progress.state + " " + progress.reason?.kind;
+    window.start = (name) => ({ react, vue, svelte })[name](document.body.appendChild(document.createElement("main")), clientOf("alice"));`,
+  "app-react.js": `
+    import { Activity, createElement as h, StrictMode } from "react";
+    import { createRoot } from "react-dom/client";
+    import { StatuswireProvider, useProgressState, useStatuses } from "./dist/react.js";
+    function View() {
+      const [timeline, progress] = [useStatuses("demo"), useProgressState("demo")];
+      window.retry = timeline.retry;
+      return h("p", null, describe(timeline, progress));
+    }
+    export default (target, first) => {
+      const root = createRoot(target);
+      window.use = (client = first, mode = "visible") => root.render(h(StrictMode, null, h(StatuswireProvider, { client }, h(Activity, { mode }, h(View)))));
+      window.subscriptions = async () => (await first.subscriptions()).subscriptions.filter(({ subject }) => subject.startsWith("status")).length;
+      use();
+    };`,
+  "app-vue.js": `
+    import { createApp, h, reactive } from "vue";
+    import { createStatuswire, useProgressState, useStatuses } from "./dist/vue.js";
+    export default (target, client) => {
+      const options = reactive({ client });
+      window.use = (next) => void (options.client = next);
+      const setup = () => {
+        const [timeline, progress] = [useStatuses("demo"), useProgressState("demo")];
+        window.retry = () => timeline.value.retry();
+        return () => h("p", describe(timeline.value, progress.value));
+      };
+      createApp({ setup }).use(createStatuswire(options)).mount(target);
+    };`,
+  "app-svelte.js": `
+    import { mount } from "svelte";
+    import View from "./view.js";
+    export default (target, client) => void mount(View, { target, props: { client } });`,
+  "view.js": compile(`
+    <script>
+      import { writable } from "svelte/store";
+      import { setStatuswire, useProgressState, useStatuses } from "./dist/svelte.js";
+      export let client;
+      const options = writable({ client });
+      window.use = (next) => options.set({ client: next });
+      setStatuswire(options);
+      const timeline = useStatuses("demo");
+      const progress = useProgressState("demo");
+      window.retry = () => $timeline.retry();
+    </script>
+    <p>{describe($timeline, $progress)}</p>`, {}).js.code,
+};
+
+let browser;
+let bundle;
+before(async () => {
+  const nameOf = (id) => id.split("/").at(-1);
+  const plugin = {
+    name: "sources",
+    enforce: "pre",
+    resolveId: (id) => (Object.hasOwn(sources, nameOf(id)) && [`./${nameOf(id)}`, root + nameOf(id)].includes(id) ? root + nameOf(id) : undefined),
+    load: (id) => (id === root + nameOf(id) ? sources[nameOf(id)] : undefined),
+  };
+  const { output } = await build({ root, configFile: false, logLevel: "error", plugins: [plugin], build: { write: false, minify: false, rollupOptions: { input: `${root}entry.js` } } });
+  bundle = output[0].code;
+  browser = await launch();
+});
+after(() => browser?.close());
+
+async function open(t, framework) {
+  const page = await openPage(t, browser, { url: "about:blank" });
+  await page.addScriptTag({ type: "module", content: bundle });
+  await page.waitForFunction(() => window.start !== undefined);
+  const publish = (...texts) => page.evaluate((all) => all.forEach((text) => server.publish("demo", "tool", text)), texts);
+  await publish("a", "b");
+  await page.evaluate((name) => start(name), framework);
+  const line = page.locator("p");
+  await shows(line, /^live \[a,b\] progress live/);
+  return { page, publish, line };
+}
+
+for (const framework of ["react", "vue", "svelte"]) {
+  test(`${framework} shows lost access, retries, and drops the previous user's statuses with the client`, async (t) => {
+    const { page, publish, line } = await open(t, framework);
+    await page.evaluate(() => server.removeMember("demo", "alice"));
+    await shows(line, /^ended \[a,b\] progress ended access_ended/);
+    await publish("c");
+    await page.evaluate(() => (server.addMember("demo", "alice"), retry()));
+    await shows(line, /^live \[a,b,c\]/);
+
+    await page.evaluate(() => use(clientOf("bob")));
+    await shows(line, /^waiting \[\] progress waiting not_theirs/);
+    await publish("d");
+    assert.match(await line.textContent(), /\[\]/);
+    await page.evaluate(() => server.addMember("demo", "bob"));
+    await shows(line, /^live \[a,b,c,d\] progress live/);
+  });
+}
+
+test("react shows what was published while an Activity was hidden", async (t) => {
+  const { page, publish, line } = await open(t, "react");
+  await page.evaluate(async () => {
+    use(undefined, "hidden");
+    while ((await subscriptions()) > 0) await new Promise((resolve) => setTimeout(resolve, 100));
+  });
+  await publish("c", "d", "e");
+  await page.evaluate(() => use());
+  await shows(line, /^live \[a,b,c,d,e\]/);
+});
