@@ -1,6 +1,6 @@
 // Composables for Vue. They may run on a server, where nothing is connected.
 
-import { type App, computed, inject, type InjectionKey, type MaybeRefOrGetter, type Plugin, type ShallowRef, shallowRef, toValue, watch, watchEffect } from "vue";
+import { type App, computed, inject, type InjectionKey, isReactive, isRef, type MaybeRefOrGetter, type Plugin, type ShallowRef, shallowRef, toValue, watch, watchEffect } from "vue";
 import { type Connection, connectionOf } from "./stores/connection.ts";
 import { type Latest, latestOf, type Progress, type ProgressState } from "./stores/latest.ts";
 import { type Members, membersOf } from "./stores/members.ts";
@@ -21,9 +21,10 @@ const key: InjectionKey<ShallowRef<Site>> = Symbol("statuswire");
  */
 export const createStatuswire = (options: MaybeRefOrGetter<SiteOptions>): Plugin => ({
   install(app: App) {
-    const site = shallowRef(new Site({ ...toValue(options) }));
+    const site = shallowRef(new Site(toValue(options)));
     app.provide(key, site);
-    app.onUnmount(watch(() => ({ ...toValue(options) }), (now) => (site.value = site.value.next(now))));
+    const mayChange = isRef(options) || isReactive(options) || typeof options === "function";
+    if (mayChange) app.onUnmount(watch(() => ({ ...toValue(options) }), (now) => (site.value = site.value.next(now))));
     app.onUnmount(watch(site, (now, _, onCleanup) => onCleanup(now.hold()), { immediate: true }));
   },
 });

@@ -23,7 +23,7 @@ export class Site {
   readonly frames = new Frames();
   /** Subscriptions that nobody looks at any more. */
   readonly lingering: Lingering = new Map();
-  readonly #identity: readonly unknown[];
+  #identity: readonly unknown[] | undefined; // read late: `client` may be a getter that makes one
   #options: SiteOptions;
   #client: Client | undefined;
   #holders = 0;
@@ -32,12 +32,12 @@ export class Site {
 
   constructor(options: SiteOptions) {
     this.#options = options;
-    this.#identity = identityOf(options);
   }
 
   /** Whether these options mean the same client. If not, the interface needs another site: nothing of this one may be shown. */
   fits(options: SiteOptions): boolean {
-    return identityOf(options).every((part, i) => part === this.#identity[i]);
+    const identity = (this.#identity ??= identityOf(this.#options));
+    return identityOf(options).every((part, i) => part === identity[i]);
   }
 
   /** This site with the options, or a new one if they mean another client. */
@@ -50,6 +50,7 @@ export class Site {
   /** Made when it is needed for the first time: never by an interface that is only drawn, on a server for instance. */
   get client(): Client {
     const options = this.#options;
+    this.#identity ??= identityOf(options);
     if ("client" in options) return options.client;
     const { WebSocket = globalThis.WebSocket as WebSocketConstructor | undefined } = options;
     this.#client ??= createClient({
