@@ -102,7 +102,7 @@ func (c *deleteCommand) Run(ctx context.Context, std streams) error {
 
 type listCommand struct {
 	adminFlags
-	Owner userID `placeholder:"USER" help:"Only those that belong to this user."`
+	Owner storedUserID `placeholder:"USER" help:"Only those that belong to this user."`
 }
 
 // Run lists the conversations.
@@ -145,43 +145,38 @@ func (c *showCommand) Run(ctx context.Context, std streams) error {
 	})
 }
 
-// memberFlag is whom add and remove are about.
-type memberFlag struct {
-	Member []userID `required:"" sep:"none" placeholder:"USER" help:"The user. May be repeated."`
-}
-
 type addCommand struct {
 	adminFlags
 	idArg
-	memberFlag
+	Member []userID `required:"" sep:"none" placeholder:"USER" help:"The user. May be repeated."`
 }
 
 // Run adds the members.
 func (c *addCommand) Run(ctx context.Context, std streams) error {
 	return c.ask(func(client *adminclient.Client) error {
-		return c.each(ctx, std.out, c.idArg, c.memberFlag, client.Add)
+		return c.each(ctx, std.out, c.idArg, users(c.Member), client.Add)
 	})
 }
 
 type removeCommand struct {
 	adminFlags
 	idArg
-	memberFlag
+	Member []storedUserID `required:"" sep:"none" placeholder:"USER" help:"The user. May be repeated."`
 }
 
 // Run removes the members.
 func (c *removeCommand) Run(ctx context.Context, std streams) error {
 	return c.ask(func(client *adminclient.Client) error {
-		return c.each(ctx, std.out, c.idArg, c.memberFlag, client.Remove)
+		return c.each(ctx, std.out, c.idArg, users(c.Member), client.Remove)
 	})
 }
 
 // each changes the conversation for one member after the other, and prints what
 // it is then.
-func (a adminFlags) each(ctx context.Context, out io.Writer, id idArg, m memberFlag,
+func (a adminFlags) each(ctx context.Context, out io.Writer, id idArg, members []status.UserID,
 	change func(context.Context, status.ConversationID, status.UserID) (directory.Conversation, error)) error {
 	var now directory.Conversation
-	for _, user := range users(m.Member) {
+	for _, user := range members {
 		var err error
 		if now, err = change(ctx, status.ConversationID(id.ID), user); err != nil {
 			return err

@@ -3,7 +3,9 @@ package main
 import (
 	"encoding"
 	"fmt"
+	"strings"
 	"time"
+	"unicode/utf8"
 
 	"github.com/statuswire/statuswire/internal/keyring"
 	"github.com/statuswire/statuswire/status"
@@ -14,6 +16,7 @@ import (
 type (
 	conversationID status.ConversationID
 	userID         status.UserID
+	storedUserID   status.UserID
 	category       status.Category
 	keyName        keyring.Name
 	moment         time.Time
@@ -23,6 +26,7 @@ type (
 var (
 	_ encoding.TextUnmarshaler = (*conversationID)(nil)
 	_ encoding.TextUnmarshaler = (*userID)(nil)
+	_ encoding.TextUnmarshaler = (*storedUserID)(nil)
 	_ encoding.TextUnmarshaler = (*category)(nil)
 	_ encoding.TextUnmarshaler = (*keyName)(nil)
 	_ encoding.TextUnmarshaler = (*moment)(nil)
@@ -40,6 +44,18 @@ func (c *conversationID) UnmarshalText(text []byte) error {
 func (u *userID) UnmarshalText(text []byte) error {
 	id, err := status.ParseUserID(string(text))
 	*u = userID(id)
+	return err
+}
+
+// UnmarshalText implements encoding.TextUnmarshaler. The id names a user in a stored
+// conversation, so it may have U+FFFD, which eef58af stored for each byte that was not UTF-8.
+func (u *storedUserID) UnmarshalText(text []byte) error {
+	id := string([]rune(string(text)))
+	*u = storedUserID(id)
+	if strings.ContainsRune(id, utf8.RuneError) {
+		return nil // the server knows whether there is such a user
+	}
+	_, err := status.ParseUserID(id)
 	return err
 }
 
@@ -74,7 +90,7 @@ func (p *idPrefix) UnmarshalText(text []byte) error {
 	return err
 }
 
-func users(list []userID) []status.UserID {
+func users[ID userID | storedUserID](list []ID) []status.UserID {
 	var out []status.UserID
 	for _, u := range list {
 		out = append(out, status.UserID(u))

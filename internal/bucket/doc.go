@@ -10,7 +10,9 @@
 //	  ▲                                            │ └──▶ OnChange
 //	  └────────── waits for its revision ──────────┘
 //
-// What cannot be read is logged by key, never by value, and counts as Broken.
+// What cannot be read is logged by key, never by value, and counts as Broken. JSON
+// fields that the value type does not have are kept when the value is rewritten, so nodes
+// of neighbouring versions can share a bucket.
 //
 // A watch that breaks (the connection, the consumer, the bucket made anew) is
 // not resumed: the bucket is loaded again as a whole beside the old view, which

@@ -1,8 +1,12 @@
 package bucket
 
 import (
+	"encoding/json"
+
 	"github.com/nats-io/nats.go"
 	"github.com/nats-io/nats.go/jetstream"
+
+	"github.com/statuswire/statuswire/internal/jsonobject"
 )
 
 // Headers and values of the key-value convention (NATS ADR-8).
@@ -27,6 +31,9 @@ type Entry[T any] struct {
 	State    State
 	Revision uint64 // of the key; of its deletion when absent
 	Value    T
+
+	// unknown are the stored JSON fields that T does not have. A rewrite keeps them.
+	unknown map[string]json.RawMessage
 }
 
 // Values says what the values of a bucket are. All are required.
@@ -54,7 +61,7 @@ func (v Values[T]) entry(key string, header nats.Header, data []byte, revision u
 	if err != nil {
 		return &Entry[T]{State: Broken, Revision: revision}, err
 	}
-	return &Entry[T]{State: Live, Revision: revision, Value: value}, nil
+	return &Entry[T]{State: Live, Revision: revision, Value: value, unknown: jsonobject.Unknown[T](data)}, nil
 }
 
 func (v Values[T]) same(e, f *Entry[T]) bool {

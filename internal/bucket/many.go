@@ -83,7 +83,7 @@ func (b *Bucket[T]) editWave(ctx context.Context, keys []string, wave []int, dec
 			}
 			continue
 		}
-		ack, err := b.send(keys[i], what, e.Revision)
+		ack, err := b.send(keys[i], e, what)
 		if err != nil {
 			errs[i] = unavailable(err)
 			continue
@@ -107,11 +107,11 @@ func (b *Bucket[T]) editWave(ctx context.Context, keys []string, wave []int, dec
 	}
 }
 
-func (b *Bucket[T]) send(key string, what Decision[T], revision uint64) (jetstream.PubAckFuture, error) {
+func (b *Bucket[T]) send(key string, e *Entry[T], what Decision[T]) (jetstream.PubAckFuture, error) {
 	if err := b.values.Key(key); err != nil {
 		return nil, err
 	}
-	msg, err := b.message(key, what, revision)
+	msg, err := b.message(key, e, what, e.Revision)
 	if err != nil {
 		return nil, err
 	}

@@ -41,8 +41,8 @@ func (b *Bucket[T]) isNew(w *watch) bool {
 func (b *Bucket[T]) rescue(ctx context.Context) error {
 	ctx, cancel := context.WithTimeout(ctx, b.opts.LoadTimeout)
 	defer cancel()
-	values := b.view.all()
-	b.opts.Logger.Error("bucket: it was made anew, empty: writing to it what is in memory", "bucket", b.name, "entries", len(values))
+	entries := b.view.all()
+	b.opts.Logger.Error("bucket: it was made anew, empty: writing to it what is in memory", "bucket", b.name, "entries", len(entries))
 	var flying []flight
 	land := func(f flight) error {
 		_, err := landed(ctx, f.ack)
@@ -51,14 +51,14 @@ func (b *Bucket[T]) rescue(ctx context.Context) error {
 		}
 		return nil
 	}
-	for key, value := range values {
+	for key, e := range entries {
 		if len(flying) >= b.opts.Window {
 			if err := land(flying[0]); err != nil {
 				return err
 			}
 			flying = flying[1:]
 		}
-		ack, err := b.send(key, Decision[T]{Write: true, Next: value}, 0)
+		ack, err := b.send(key, &Entry[T]{unknown: e.unknown}, Decision[T]{Write: true, Next: e.Value})
 		if err != nil {
 			return err
 		}
@@ -73,13 +73,13 @@ func (b *Bucket[T]) rescue(ctx context.Context) error {
 }
 
 // all are the live entries of the view.
-func (v *view[T]) all() map[string]T {
+func (v *view[T]) all() map[string]*Entry[T] {
 	v.mu.RLock()
 	defer v.mu.RUnlock()
-	values := make(map[string]T, v.table.live)
+	values := make(map[string]*Entry[T], v.table.live)
 	for key, e := range v.table.entries {
 		if e.State == Live {
-			values[key] = e.Value
+			values[key] = e
 		}
 	}
 	return values

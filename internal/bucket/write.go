@@ -13,6 +13,7 @@ import (
 	"github.com/nats-io/nuid"
 
 	"github.com/statuswire/statuswire/internal/election"
+	"github.com/statuswire/statuswire/internal/jsonobject"
 	"github.com/statuswire/statuswire/status"
 )
 
@@ -74,7 +75,7 @@ func (b *Bucket[T]) Edit(ctx context.Context, key string, decide func(*Entry[T])
 		if !what.Write {
 			return what.Next, nil
 		}
-		msg, err := b.message(key, what, expected(e, attempt))
+		msg, err := b.message(key, e, what, expected(e, attempt))
 		if err != nil {
 			return none, err
 		}
@@ -137,15 +138,19 @@ func expected[T any](e *Entry[T], attempt int) uint64 {
 	return e.Revision
 }
 
-func (b *Bucket[T]) message(key string, what Decision[T], revision uint64) (*nats.Msg, error) {
+// message returns the write that replaces the entry e.
+func (b *Bucket[T]) message(key string, e *Entry[T], what Decision[T], revision uint64) (*nats.Msg, error) {
 	msg := &nats.Msg{Subject: b.prefix + key, Header: nats.Header{}}
 	msg.Header.Set(jetstream.ExpectedLastSubjSeqHeader, strconv.FormatUint(revision, 10))
 	if what.Delete {
 		msg.Header.Set(operationHeader, deleteOperation)
 		return msg, nil
 	}
-	var err error
-	msg.Data, err = b.values.Encode(what.Next)
+	data, err := b.values.Encode(what.Next)
+	if err != nil {
+		return nil, err
+	}
+	msg.Data, err = jsonobject.WithFields(data, e.unknown)
 	return msg, err
 }
 

@@ -87,37 +87,36 @@ func (c Conversation) WithoutCategory(name status.Category) Conversation {
 	return c
 }
 
-// Validate says which rule the conversation breaks. The error wraps ErrInvalid
-// and, where an identifier is at fault, the error of package status.
-func (c Conversation) Validate() error {
-	if _, err := status.ParseConversationID(string(c.ID)); err != nil {
-		return fmt.Errorf("%w: %w", ErrInvalid, err)
+// Validate checks a new conversation. The error wraps ErrInvalid and, where an
+// identifier is at fault, the error of package status.
+func (c Conversation) Validate() error { return c.ValidateChange(Conversation{}) }
+
+// ValidateChange is Validate for a conversation that replaces a stored one. The rules
+// apply only to what is new: users that stored has already may stay, and a list that is
+// over its limit is accepted unless it grows.
+func (c Conversation) ValidateChange(stored Conversation) error {
+	if err := c.ValidateStored(); err != nil {
+		return err
 	}
-	if c.Owner == "" {
-		return fmt.Errorf("%w: %q has no owner", ErrInvalid, c.ID)
-	}
-	if _, err := status.ParseUserID(string(c.Owner)); err != nil {
+	if _, err := status.ParseUserID(string(c.Owner)); err != nil && c.Owner != stored.Owner {
 		return fmt.Errorf("%w: owner of %q: %w", ErrInvalid, c.ID, err)
 	}
-	if year := c.Created.UTC().Year(); year < 1 || year > 9999 {
-		return fmt.Errorf("%w: %q was created in the year %d, which RFC 3339 cannot write", ErrInvalid, c.ID, year)
-	}
-	if err := c.validateMembers(); err != nil {
+	if err := c.validateMembers(stored); err != nil {
 		return fmt.Errorf("%w: members of %q: %w", ErrInvalid, c.ID, err)
 	}
-	if err := c.validateCategories(); err != nil {
+	if err := c.validateCategories(stored); err != nil {
 		return fmt.Errorf("%w: categories of %q: %w", ErrInvalid, c.ID, err)
 	}
 	return nil
 }
 
-func (c Conversation) validateMembers() error {
-	if len(c.Members) > MaxMembers {
+func (c Conversation) validateMembers(stored Conversation) error {
+	if len(c.Members) > max(MaxMembers, len(stored.Members)) {
 		return fmt.Errorf("there are %d, at most %d are allowed", len(c.Members), MaxMembers)
 	}
 	seen := make(map[status.UserID]bool, len(c.Members))
 	for _, m := range c.Members {
-		if _, err := status.ParseUserID(string(m)); err != nil {
+		if _, err := status.ParseUserID(string(m)); err != nil && !stored.Admits(m) {
 			return err
 		}
 		if seen[m] {
@@ -128,15 +127,12 @@ func (c Conversation) validateMembers() error {
 	return nil
 }
 
-func (c Conversation) validateCategories() error {
-	if len(c.Categories) > MaxOwnCategories {
+func (c Conversation) validateCategories(stored Conversation) error {
+	if len(c.Categories) > max(MaxOwnCategories, len(stored.Categories)) {
 		return fmt.Errorf("there are %d, at most %d are allowed beside the default ones", len(c.Categories), MaxOwnCategories)
 	}
 	defaults := status.DefaultCategories()
 	for i, category := range c.Categories {
-		if _, err := status.ParseCategory(string(category)); err != nil {
-			return err
-		}
 		if slices.Contains(defaults, category) {
 			return fmt.Errorf("%q is a default category that every conversation has: leave it out", category)
 		}

@@ -1,7 +1,6 @@
 package keyring
 
 import (
-	"bytes"
 	"encoding/json"
 	"errors"
 	"fmt"
@@ -12,6 +11,7 @@ import (
 
 	"github.com/nats-io/nkeys"
 
+	"github.com/statuswire/statuswire/internal/jsonobject"
 	"github.com/statuswire/statuswire/status"
 )
 
@@ -44,7 +44,7 @@ type Name string
 var namePattern = regexp.MustCompile(`^[a-z][a-z0-9_-]{0,31}$`)
 
 // reserved are names that mean somebody else: the keys of DIR/keys, and who stands
-// in records beside a key.
+// in records beside a key. Adding a name here would hide a stored key of that name.
 var reserved = []Name{"operator", "service", "system", "viewer", "responder", "issuer", "xkey", "token", "server", "statuswire", "unknown"}
 
 // ParseName reads a name.
@@ -133,8 +133,20 @@ const (
 	MaxPairs         = 512 // of a category and a prefix
 )
 
-// Validate says which rule the key breaks. The error wraps ErrInvalid.
+// Validate checks a new key. The error wraps ErrInvalid.
 func (k Key) Validate() error {
+	if err := k.validateStored(); err != nil {
+		return err
+	}
+	if err := k.validateCategories(); err != nil {
+		return err
+	}
+	return k.validateConversations()
+}
+
+// validateStored checks what is needed to derive permissions from a key. Limits, and the
+// rules against redundant entries, apply to new keys only.
+func (k Key) validateStored() error {
 	if _, err := ParseName(string(k.Name)); err != nil {
 		return err
 	}
@@ -151,10 +163,17 @@ func (k Key) Validate() error {
 	if len(k.Categories)+len(k.Conversations) > 0 && k.Role != RoleService {
 		return fmt.Errorf("%w: %q is of the role %s, and categories and conversations are for services", ErrInvalid, k.Name, k.Role)
 	}
-	if err := k.validateCategories(); err != nil {
-		return err
+	for _, c := range k.Categories {
+		if _, err := status.ParseCategory(string(c)); err != nil {
+			return fmt.Errorf("%w: categories of %q: %w", ErrInvalid, k.Name, err)
+		}
 	}
-	return k.validateConversations()
+	for _, p := range k.Conversations {
+		if _, err := ParsePrefix(string(p)); err != nil {
+			return err
+		}
+	}
+	return nil
 }
 
 func (k Key) validateCategories() error {
@@ -162,9 +181,6 @@ func (k Key) validateCategories() error {
 		return fmt.Errorf("%w: %q has %d categories, at most %d are allowed", ErrInvalid, k.Name, len(k.Categories), MaxCategories)
 	}
 	for i, c := range k.Categories {
-		if _, err := status.ParseCategory(string(c)); err != nil {
-			return fmt.Errorf("%w: categories of %q: %w", ErrInvalid, k.Name, err)
-		}
 		if slices.Contains(k.Categories[:i], c) {
 			return fmt.Errorf("%w: categories of %q: %q is there twice", ErrInvalid, k.Name, c)
 		}
@@ -188,25 +204,24 @@ func (k Key) normalized() Key {
 	return k
 }
 
-// decode reads the value under a name. Only what encode writes is a key: who gets
-// something else into the bucket gets no key out of it. The error never quotes the
-// value.
+// decode reads the value under a name, which any release may have written. The error never
+// quotes the value.
 func decode(name string, data []byte) (Key, error) {
-	var k Key
-	if err := json.Unmarshal(data, &k); err != nil {
+	k, err := jsonobject.DecodeRecord[Key](data)
+	if err != nil {
 		return Key{}, fmt.Errorf("value of %d bytes is not a key in JSON", len(data))
 	}
 	if string(k.Name) != name {
 		return Key{}, errors.New("value is of another key than its name")
 	}
-	if k.Validate() != nil {
+	if k.validateStored() != nil {
 		return Key{}, errors.New("value breaks a rule of keys")
 	}
-	again, err := encode(k.normalized())
-	if err != nil || !bytes.Equal(again, data) {
-		return Key{}, errors.New("value is not as it is written here: a field more, twice, or in another order")
+	// No restriction is stored as no field. An empty list could mean all or none.
+	if k.Categories != nil && len(k.Categories) == 0 || k.Conversations != nil && len(k.Conversations) == 0 {
+		return Key{}, errors.New("value has an empty list of categories or conversations")
 	}
-	return k, nil
+	return k.normalized(), nil
 }
 
 func encode(k Key) ([]byte, error) { return json.Marshal(k) }

@@ -1,8 +1,6 @@
 package keyring_test
 
 import (
-	"bytes"
-	"encoding/json"
 	"errors"
 	"fmt"
 	"strings"
@@ -103,7 +101,7 @@ func TestAPrefixWithWhichNoConversationBeginsIsTold(t *testing.T) {
 
 // What a key may do must not hang on how a reader takes a field that is there
 // twice, or in capitals.
-func TestOnlyWhatIsWrittenHereIsRead(t *testing.T) {
+func TestDecodeRejectsAmbiguousKeys(t *testing.T) {
 	p := public(t)
 	const created = `"created":"2024-01-19T12:00:00Z"`
 	good := `{"name":"ci","role":"service","categories":["engine"],"public":"` + p + `",` + created + `}`
@@ -115,22 +113,19 @@ func TestOnlyWhatIsWrittenHereIsRead(t *testing.T) {
 		t.Fatal(k, err)
 	}
 	for what, value := range map[string]string{
-		"another name":                        strings.Replace(good, `"ci"`, `"cd"`, 1),
-		"a role twice":                        strings.Replace(good, `"role":"service"`, `"role":"operator","role":"service"`, 1),
-		"a role in capitals":                  strings.Replace(good, `"role"`, `"Role"`, 1),
-		"a field that is none":                strings.Replace(good, `{`, `{"admin":true,`, 1),
-		"categories unsorted":                 strings.Replace(good, `["engine"]`, `["tool","engine"]`, 1),
-		"categories that is []":               strings.Replace(good, `["engine"]`, `[]`, 1),
-		"no conversations, said":              strings.Replace(good, `["engine"]`, `["engine"],"conversations":[]`, 1),
-		"conversations unsorted":              strings.Replace(limited, `["acme-","b"]`, `["b","acme-"]`, 1),
-		"conversations twice":                 strings.Replace(limited, `"conversations"`, `"conversations":["c"],"conversations"`, 1),
-		"conversations in capitals":           strings.Replace(limited, `"conversations"`, `"Conversations"`, 1),
-		"conversations before the categories": strings.Replace(good, `"categories"`, `"conversations":["b"],"categories"`, 1),
-		"something after it":                  good + ` {}`,
-		"white space":                         " " + good,
-		"a time of another zone":              strings.Replace(good, `12:00:00Z`, `13:00:00+01:00`, 1),
-		"nothing":                             "",
-		"a list":                              "[" + good + "]",
+		"another name":              strings.Replace(good, `"ci"`, `"cd"`, 1),
+		"a role twice":              strings.Replace(good, `"role":"service"`, `"role":"operator","role":"service"`, 1),
+		"a role in capitals":        strings.Replace(good, `"role"`, `"Role"`, 1),
+		"categories that is []":     strings.Replace(good, `["engine"]`, `[]`, 1),
+		"no conversations, said":    strings.Replace(good, `["engine"]`, `["engine"],"conversations":[]`, 1),
+		"conversations twice":       strings.Replace(limited, `"conversations"`, `"conversations":["c"],"conversations"`, 1),
+		"conversations in capitals": strings.Replace(limited, `"conversations"`, `"Conversations"`, 1),
+		"a wildcard category":       strings.Replace(good, `"engine"`, `"*"`, 1),
+		"a wildcard prefix":         strings.Replace(limited, `"b"`, `">"`, 1),
+		"an unknown role":           strings.Replace(good, `"service"`, `"root"`, 1),
+		"something after it":        good + ` {}`,
+		"nothing":                   "",
+		"a list":                    "[" + good + "]",
 	} {
 		if k, err := keyring.Decode("ci", []byte(value)); err == nil {
 			t.Errorf("%s: it is read as %+v", what, k)
@@ -140,8 +135,15 @@ func TestOnlyWhatIsWrittenHereIsRead(t *testing.T) {
 	}
 }
 
-// Whatever lies in the bucket: what counts as a key keeps every rule, has its name,
-// and is written again as it was.
+func TestDecodeAcceptsKeysOfOtherVersions(t *testing.T) {
+	value := `{"expires":1, "role":"service","name":"ci","categories":["tool","engine"],"conversations":["acme-","acme"],"public":"` + public(t) + `","created":"2024-01-19T13:00:00+01:00"}`
+	k, err := keyring.Decode("ci", []byte(value))
+	if want := "service of engine, tool, for conversations that begin with acme, acme-"; err != nil || k.Rights() != want {
+		t.Errorf("got %q, %v, want %q", k.Rights(), err, want)
+	}
+}
+
+// A decoded key has the name that it is stored under, and survives a rewrite.
 func FuzzDecode(f *testing.F) {
 	const p = "UAJXYLQZK4KMPRGZMEOY6S3FRBOOKTXTXOTQLZ4D3IBA4IEJCPFQZS4L"
 	f.Add("ci", []byte(`{"name":"ci","role":"viewer","public":"`+p+`","created":"2024-01-19T12:00:00Z"}`))
@@ -153,11 +155,14 @@ func FuzzDecode(f *testing.F) {
 		if err != nil {
 			return
 		}
-		if string(k.Name) != name || k.Validate() != nil {
+		if string(k.Name) != name {
 			t.Fatalf("%q holds %+v", name, k)
 		}
 		again, err := keyring.Encode(k)
-		if err != nil || !bytes.Equal(again, data) || !json.Valid(data) {
+		if err != nil {
+			t.Fatal(err)
+		}
+		if l, err := keyring.Decode(name, again); err != nil || !l.Equal(k) {
 			t.Fatalf("%q is written as %q, %v", data, again, err)
 		}
 	})

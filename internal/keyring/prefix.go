@@ -31,9 +31,6 @@ func (k Key) validateConversations() error {
 			ErrInvalid, k.Name, len(k.Categories), len(k.Conversations), pairs, MaxPairs)
 	}
 	for i, p := range k.Conversations {
-		if _, err := ParsePrefix(string(p)); err != nil {
-			return err
-		}
 		for _, q := range k.Conversations[:i] {
 			if strings.HasPrefix(string(p), string(q)) || strings.HasPrefix(string(q), string(p)) {
 				return fmt.Errorf("%w: conversations of %q: of %q and %q the shorter covers the longer: leave one out", ErrInvalid, k.Name, q, p)

@@ -8,6 +8,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/statuswire/statuswire/internal/jsonobject"
 	"github.com/statuswire/statuswire/status"
 )
 
@@ -119,12 +120,13 @@ func readRecords(data []byte) ([]record, error) {
 }
 
 func readRecord(line []byte) (record, error) {
-	var w wireRecord
-	if err := json.Unmarshal(line, &w); err != nil {
+	w, err := jsonobject.DecodeRecord[wireRecord](line)
+	if err != nil {
 		return record{}, fmt.Errorf("a mark that is no JSON: %w", err)
 	}
-	if _, err := status.ParseUserID(string(w.User)); err != nil || !Resumable(w.Name) {
-		return record{}, fmt.Errorf("a mark without a user and a name that can be: %w", errors.Join(err))
+	// The rules for user ids apply at login, not to what another version has stored.
+	if w.User == "" || !Resumable(w.Name) || w.Connections < 0 {
+		return record{}, errors.New("a mark without a valid user, name or number of connections")
 	}
 	r := record{key: Key{w.User, w.Name}, version: w.Version, connections: max(1, w.Connections), ids: w.IDs, over: w.Over, marks: map[string]spot{}}
 	for c, marks := range w.Marks {
@@ -145,11 +147,6 @@ func readRecord(line []byte) (record, error) {
 			}
 			r.marks[subject] = sp
 		}
-	}
-	// Only what appendRecord writes is one: what else came into the stream is nobody's.
-	again, err := appendRecord(nil, r)
-	if err != nil || !bytes.Equal(bytes.TrimSuffix(again, []byte("\n")), bytes.TrimSuffix(line, []byte("\n"))) {
-		return record{}, errors.New("a mark that is not as it is written here: a field more, twice, or in another order")
 	}
 	return r, nil
 }

@@ -10,7 +10,7 @@ const goodRecord = `{"u":"alice","n":"6f9619ff-8b86-4a5b-b42d-00cf4fc964ff","m":
 
 // An acknowledgement of JetStream or a status that was aimed at the stream sets nobody
 // back, and neither does a record by another hand.
-func TestOnlyWhatIsWrittenHereIsAMark(t *testing.T) {
+func TestReadRecordsSkipsOnlyInvalidLines(t *testing.T) {
 	for name, c := range map[string]struct {
 		data string
 		want int
@@ -18,9 +18,9 @@ func TestOnlyWhatIsWrittenHereIsAMark(t *testing.T) {
 		"one":                     {goodRecord + "\n", 1},
 		"two":                     {goodRecord + "\n" + goodRecord, 2},
 		"an acknowledgement":      {`{"stream":"STATUS","seq":7}`, 0},
-		"a status":                {`{"category":"engine","text":"hi","u":"alice","n":"6f9619ff-8b86-4a5b-b42d-00cf4fc964ff"}`, 0},
-		"a field more":            {`{"u":"alice","n":"6f9619ff-8b86-4a5b-b42d-00cf4fc964ff","m":{"c1":{"engine":{"a":120}}},"x":1}`, 0},
-		"a field more inside":     {`{"u":"alice","n":"6f9619ff-8b86-4a5b-b42d-00cf4fc964ff","m":{"c1":{"engine":{"a":120,"x":1}}}}`, 0},
+		"a user id of eef58af":    {`{"u":"Jos\ufffd","n":"6f9619ff-8b86-4a5b-b42d-00cf4fc964ff"}`, 1},
+		"a field more":            {`{"u":"alice","n":"6f9619ff-8b86-4a5b-b42d-00cf4fc964ff","m":{"c1":{"engine":{"a":120}}},"x":1}`, 1},
+		"a field more inside":     {`{"u":"alice","n":"6f9619ff-8b86-4a5b-b42d-00cf4fc964ff","m":{"c1":{"engine":{"a":120,"x":1}}}}`, 1},
 		"a user twice":            {`{"u":"bob","u":"alice","n":"6f9619ff-8b86-4a5b-b42d-00cf4fc964ff"}`, 0},
 		"another spelling":        {`{"U":"alice","N":"6f9619ff-8b86-4a5b-b42d-00cf4fc964ff"}`, 0},
 		"one among nonsense":      {"nonsense\n" + goodRecord + "\n{}\n", 1},

@@ -3,13 +3,13 @@ package presence
 import (
 	"bytes"
 	"encoding/json"
-	"errors"
 	"fmt"
 	"strings"
 	"time"
 	"unicode"
 	"unicode/utf8"
 
+	"github.com/statuswire/statuswire/internal/jsonobject"
 	"github.com/statuswire/statuswire/status"
 )
 
@@ -117,23 +117,20 @@ func encode(v any) []byte {
 	return bytes.TrimSuffix(b.Bytes(), []byte("\n"))
 }
 
-// decode reads a message of the node protocol and checks all of it.
+// decode reads a message of the node protocol and checks it. It ignores unknown fields:
+// the node may run a later version.
 func decode(subject string, data []byte) (message, error) {
-	m := message{verb: strings.TrimPrefix(subject, nodePrefix)}
-	if m.verb != verbDiff && m.verb != verbSnapshot && m.verb != verbBye {
-		return message{}, fmt.Errorf("presence: verb %s is not known", status.Quote(m.verb))
+	verb := strings.TrimPrefix(subject, nodePrefix)
+	if verb != verbDiff && verb != verbSnapshot && verb != verbBye {
+		return message{}, fmt.Errorf("presence: verb %s is not known", status.Quote(verb))
 	}
-	if !utf8.Valid(data) { // json would take it, changed
-		return message{}, errors.New("presence: message is not valid UTF-8")
-	}
-	if err := json.Unmarshal(data, &m); err != nil {
+	m, err := jsonobject.DecodeRecord[message](data)
+	if err != nil {
 		return message{}, fmt.Errorf("presence: message of a node: %w", err)
 	}
+	m.verb = verb
 	if err := m.check(); err != nil {
 		return message{}, err
-	}
-	if !bytes.Equal(encode(m), data) {
-		return message{}, errors.New("presence: message is not as a node writes it: a field more, twice, or in another order")
 	}
 	return m, nil
 }

@@ -33,10 +33,8 @@ func TestMessagesThatMakeNoSenseAreRefused(t *testing.T) {
 		{"an entry of another bucket", "snapshot", `{"node":"n1","incarnation":1,"members":[{"c":"c1","u":"a","n":1}]}`},
 		{"a snapshot of nobody", "snapshot", `{"node":"n1","incarnation":1,"to":256,"members":[{"c":"c1","u":"a","n":0}]}`},
 		{"a diff with buckets", "diff", `{"node":"n1","incarnation":1,"to":256}`},
-		{"a field more", "diff", `{"node":"n1","incarnation":1,"owner":"mallory"}`},
 		{"a node twice", "diff", `{"node":"n2","node":"n1","incarnation":1}`},
 		{"another spelling", "diff", `{"Node":"n1","incarnation":1}`},
-		{"room", "diff", `{"node":"n1", "incarnation":1}`},
 		{"a bye with members", "bye", `{"node":"n1","incarnation":1,"members":[{"c":"c1","u":"a","n":1}]}`},
 	} {
 		t.Run(c.name, func(t *testing.T) {
@@ -49,6 +47,13 @@ func TestMessagesThatMakeNoSenseAreRefused(t *testing.T) {
 				t.Errorf("taken as %+v", m)
 			}
 		})
+	}
+}
+
+func TestDecodeIgnoresUnknownFields(t *testing.T) {
+	got, err := presence.Decode("presence.node.diff", []byte(`{"zone":"a", "node":"n1","incarnation":1,"members":[{"c":"c1","u":"alice","n":1,"meta":{}}]}`))
+	if err != nil || got.Node != "n1" || len(got.Entries) != 1 || got.Entries[0].User != "alice" {
+		t.Errorf("got %+v, %v", got, err)
 	}
 }
 

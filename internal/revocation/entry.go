@@ -1,7 +1,6 @@
 package revocation
 
 import (
-	"bytes"
 	"encoding/json"
 	"errors"
 	"fmt"
@@ -9,6 +8,7 @@ import (
 	"time"
 	"unicode"
 
+	"github.com/statuswire/statuswire/internal/jsonobject"
 	"github.com/statuswire/statuswire/status"
 )
 
@@ -64,30 +64,41 @@ const clocks = 24 * time.Hour
 // over is true when it is of no effect any more.
 func (e Entry) over(now time.Time) bool { return !e.Until.IsZero() && !now.Before(e.Until.Add(clocks)) }
 
-// Validate says which rule the entry breaks. The error wraps ErrInvalid.
+// Validate checks a new entry. The error wraps ErrInvalid.
 func (e Entry) Validate() error {
+	if err := e.validateStored(); err != nil {
+		return err
+	}
 	switch {
-	case (e.User == "") == (e.TokenID == ""):
-		return fmt.Errorf("%w: it must be of a user or of a token's id, and of one of them", ErrInvalid)
 	case len(e.TokenID) > MaxTokenIDBytes:
 		return fmt.Errorf("%w: the token's id has %d bytes, at most %d are allowed: revoke the tokens of its user", ErrInvalid, len(e.TokenID), MaxTokenIDBytes)
-	case e.TokenID != "" && !e.Before.IsZero():
-		return fmt.Errorf("%w: before is for the tokens of a user", ErrInvalid)
-	case e.Blocks() != e.Until.IsZero():
-		return fmt.Errorf("%w: tokens are revoked until they will have ended, and users are blocked until they are unblocked", ErrInvalid)
 	case len(e.Reason) > MaxReasonBytes || strings.ContainsFunc(e.Reason, unicode.IsControl):
 		return fmt.Errorf("%w: the reason has %d bytes: use one line of at most %d", ErrInvalid, len(e.Reason), MaxReasonBytes)
 	case e.Reason != "" && !e.Blocks():
 		return fmt.Errorf("%w: a reason is for users who are blocked", ErrInvalid)
 	}
-	for _, t := range []time.Time{e.Before, e.Created, e.Until} {
-		if year := t.UTC().Year(); year < 1 || year > 9999 {
-			return fmt.Errorf("%w: it has a time in the year %d, which RFC 3339 cannot write", ErrInvalid, year)
-		}
-	}
 	if e.User != "" {
 		if _, err := status.ParseUserID(string(e.User)); err != nil {
 			return fmt.Errorf("%w: %w", ErrInvalid, err)
+		}
+	}
+	return nil
+}
+
+// validateStored checks that it is clear what the entry revokes, and for how long. The
+// rules for ids and texts apply to new entries only.
+func (e Entry) validateStored() error {
+	switch {
+	case (e.User == "") == (e.TokenID == ""):
+		return fmt.Errorf("%w: it must be of a user or of a token's id, and of one of them", ErrInvalid)
+	case e.TokenID != "" && !e.Before.IsZero():
+		return fmt.Errorf("%w: before is for the tokens of a user", ErrInvalid)
+	case e.Blocks() != e.Until.IsZero():
+		return fmt.Errorf("%w: tokens are revoked until they will have ended, and users are blocked until they are unblocked", ErrInvalid)
+	}
+	for _, t := range []time.Time{e.Before, e.Created, e.Until} {
+		if year := t.UTC().Year(); year < 1 || year > 9999 {
+			return fmt.Errorf("%w: it has a time in the year %d, which RFC 3339 cannot write", ErrInvalid, year)
 		}
 	}
 	return nil
@@ -112,24 +123,24 @@ func (e Entry) normalized() Entry {
 	return e
 }
 
-// decode reads the value under a key. Only what encode writes is an entry. The error
-// never quotes the value.
+// decode reads the value under a key, which any release may have written. The error never
+// quotes the value.
 func decode(key string, data []byte) (Entry, error) {
-	var e Entry
-	if err := json.Unmarshal(data, &e); err != nil {
+	e, err := jsonobject.DecodeRecord[Entry](data)
+	if err != nil {
 		return Entry{}, fmt.Errorf("value of %d bytes is not a revocation in JSON", len(data))
 	}
-	if e.Validate() != nil {
+	if e.validateStored() != nil {
 		return Entry{}, errors.New("value breaks a rule of revocations")
 	}
 	if e.key() != key {
 		return Entry{}, errors.New("value is of another than its key")
 	}
-	again, err := encode(e.normalized())
-	if err != nil || !bytes.Equal(again, data) {
-		return Entry{}, errors.New("value is not as it is written here: a field more, twice, or in another order")
+	// The reason goes into a protocol line and a close frame.
+	if len(e.Reason) > MaxReasonBytes || strings.ContainsFunc(e.Reason, unicode.IsControl) {
+		e.Reason = ""
 	}
-	return e, nil
+	return e.normalized(), nil
 }
 
 func encode(e Entry) ([]byte, error) { return json.Marshal(e) }

@@ -195,6 +195,30 @@ func TestWhatCannotBeReadIsInForceUntilItIsGivenBack(t *testing.T) {
 	}
 }
 
+func TestEntriesOfOtherVersionsLoad(t *testing.T) {
+	e := startEngine(t, t.TempDir())
+	js, err := jetstream.New(connect(t, e))
+	if err != nil {
+		t.Fatal(err)
+	}
+	for key, value := range map[string]string{
+		"block.ann":  `{"ticket":7, "reason":"spam","user":"ann","by":"operator","created":"2024-01-19T12:00:00Z"}`,
+		"block.dan":  `{"user":"dan","reason":"two\nlines","by":"operator","created":"2024-01-19T12:00:00Z"}`,
+		"tokens.bob": `{"user":"bob","before":"2024-01-19T12:00:00Z","by":"operator","created":"2024-01-19T12:00:00Z","until":"9000-01-01T00:00:00Z","ticket":7}`,
+	} {
+		if _, err := js.Publish(t.Context(), "$KV.revocations."+key, []byte(value)); err != nil {
+			t.Fatal(err)
+		}
+	}
+	l := startList(t, e, nil)
+	if users := l.Users(revocation.Entry{}, 10); len(users) != 2 || users[0].Reason != "spam" || users[1].Reason != "" {
+		t.Errorf("blocked users: %+v", users)
+	}
+	if l.Revoked("bob", "", time.Now()) || !l.Revoked("bob", "", time.Unix(1, 0)) {
+		t.Error("only the tokens issued before the stored time must be revoked")
+	}
+}
+
 func TestPagesHoldOneKindEach(t *testing.T) {
 	l := startList(t, startEngine(t, t.TempDir()), nil)
 	until := time.Now().Add(time.Hour)

@@ -31,7 +31,7 @@ func (d *Directory) Import(ctx context.Context, list []directory.Conversation) [
 
 // importDecision says what an import makes of what is there.
 func importDecision(c directory.Conversation, e *entry) (decision, directory.Result, error) {
-	if err := c.Validate(); err != nil {
+	if err := c.ValidateChange(e.Value); err != nil {
 		return decision{}, directory.Failed, err
 	}
 	if err := unbroken(c.ID, e); err != nil {

@@ -43,13 +43,13 @@ func (d *Directory) AddMember(ctx context.Context, id status.ConversationID, use
 }
 
 // RemoveMember ends that user sees the conversation. Removing who is no member
-// changes nothing; the owner cannot be removed (directory.ErrOwner). Errors
-// otherwise as AddMember.
+// changes nothing; the owner cannot be removed (directory.ErrOwner). A stored member can
+// be removed even if its id is invalid as new input. Errors otherwise as AddMember.
 func (d *Directory) RemoveMember(ctx context.Context, id status.ConversationID, user status.UserID) (directory.Conversation, error) {
-	if _, err := status.ParseUserID(string(user)); err != nil {
-		return directory.Conversation{}, fmt.Errorf("%w: %w", directory.ErrInvalid, err)
-	}
 	return d.amend(ctx, id, func(c directory.Conversation) (directory.Conversation, error) {
+		if _, err := status.ParseUserID(string(user)); err != nil && !c.Admits(user) {
+			return c, fmt.Errorf("%w: %w", directory.ErrInvalid, err)
+		}
 		if user == c.Owner {
 			return c, fmt.Errorf("%w: %q owns %q", directory.ErrOwner, user, id)
 		}
@@ -114,7 +114,7 @@ func (d *Directory) amend(ctx context.Context, id status.ConversationID, change 
 		if err != nil || next.Equal(e.Value) {
 			return decision{Next: next}, err
 		}
-		return decision{Write: true, Next: next}, next.Validate()
+		return decision{Write: true, Next: next}, next.ValidateChange(e.Value)
 	})
 }
 

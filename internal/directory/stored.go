@@ -1,0 +1,44 @@
+package directory
+
+import (
+	"fmt"
+	"slices"
+
+	"github.com/statuswire/statuswire/status"
+)
+
+// ValidateStored checks a conversation that was read from storage. Another version may
+// have stored it under other rules, so the rules for user ids and the limits of Validate
+// do not apply. Only what is needed to use it safely is checked: it has an owner, and its
+// id and categories are subject tokens. The error wraps ErrInvalid.
+func (c Conversation) ValidateStored() error {
+	if _, err := status.ParseConversationID(string(c.ID)); err != nil {
+		return fmt.Errorf("%w: %w", ErrInvalid, err)
+	}
+	if c.Owner == "" {
+		return fmt.Errorf("%w: %q has no owner", ErrInvalid, c.ID)
+	}
+	if year := c.Created.UTC().Year(); year < 1 || year > 9999 {
+		return fmt.Errorf("%w: %q was created in the year %d, which RFC 3339 cannot write", ErrInvalid, c.ID, year)
+	}
+	for _, category := range c.Categories {
+		if _, err := status.ParseCategory(string(category)); err != nil {
+			return fmt.Errorf("%w: categories of %q: %w", ErrInvalid, c.ID, err)
+		}
+	}
+	return nil
+}
+
+// Deduplicated returns a normalized copy in which no member or category occurs twice, and
+// no own category is a default one.
+func (c Conversation) Deduplicated() Conversation {
+	c = c.Normalized()
+	c.Members = slices.Clip(slices.Compact(c.Members))
+	own := c.Categories
+	c.Categories = nil
+	for _, category := range own {
+		c = c.WithCategory(category)
+	}
+	c.Categories = slices.Clip(c.Categories)
+	return c
+}
