@@ -5,6 +5,8 @@ import (
 	"errors"
 	"fmt"
 	"slices"
+
+	"github.com/statuswire/statuswire/internal/redact"
 )
 
 // Error is one thing that is wrong in a configuration file.
@@ -16,17 +18,18 @@ type Error struct {
 
 // Error implements error: "statuswire.conf:12: limits.subscriptions is 0: …".
 func (e *Error) Error() string {
+	file, text := redact.Value(e.File), redact.Message(e.Text)
 	if e.Line < 1 {
-		return fmt.Sprintf("%s: %s", e.File, e.Text)
+		return fmt.Sprintf("%s: %s", file, text)
 	}
-	return fmt.Sprintf("%s:%d: %s", e.File, e.Line, e.Text)
+	return fmt.Sprintf("%s:%d: %s", file, e.Line, text)
 }
 
 // problems collects what is wrong, to report it all at once.
 type problems []*Error
 
 func (p *problems) add(at place, format string, args ...any) {
-	*p = append(*p, &Error{File: at.file, Line: at.line, Text: fmt.Sprintf(format, args...)})
+	*p = append(*p, &Error{File: at.file, Line: at.line, Text: redact.Message(fmt.Sprintf(format, args...))})
 }
 
 // err joins the problems, by file, line and text: they are found in no order. It

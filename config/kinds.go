@@ -12,6 +12,7 @@ import (
 	"unicode/utf8"
 
 	"github.com/statuswire/statuswire/app"
+	"github.com/statuswire/statuswire/internal/redact"
 )
 
 // kind reads one sort of value into its place in the options.
@@ -215,11 +216,11 @@ func address(to ...field[string]) kind {
 // host:port; the host may be empty (every interface), the port 0 (a free one).
 func CheckAddress(s string) error {
 	host, port, err := net.SplitHostPort(s)
-	if err != nil || strings.ContainsAny(host, " /") {
-		return fmt.Errorf("address %q: it must be host:port, such as 127.0.0.1:8080", s)
+	if err != nil || strings.ContainsAny(host, " /@") {
+		return fmt.Errorf("address %q: it must be host:port, such as 127.0.0.1:8080", redact.Value(s))
 	}
 	if n, err := strconv.ParseUint(port, 10, 16); err != nil || strconv.FormatUint(n, 10) != port {
-		return fmt.Errorf("address %q: the port must be a number from 0 to 65535", s)
+		return fmt.Errorf("address %q: the port must be a number from 0 to 65535", redact.Value(s))
 	}
 	return nil
 }

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"errors"
 	"fmt"
+	"path/filepath"
 	"slices"
 	"strconv"
 	"strings"
@@ -12,6 +13,7 @@ import (
 	"github.com/statuswire/statuswire/gateway"
 	"github.com/statuswire/statuswire/internal/certificate"
 	"github.com/statuswire/statuswire/internal/keys"
+	"github.com/statuswire/statuswire/internal/redact"
 )
 
 // place is where something stands in a configuration file.
@@ -28,11 +30,11 @@ type value struct {
 	data any
 }
 
-// String writes the value as one would write it in the file, shortened.
+// String writes the value as one would write it in the file, shortened and without secrets.
 func (v value) String() string {
 	switch d := v.data.(type) {
 	case string:
-		if len(d) > 80 {
+		if d = redact.Value(d); len(d) > 80 {
 			return strconv.Quote(d[:80]) + "…"
 		}
 		return strconv.Quote(d)
@@ -114,6 +116,10 @@ func isVariable(raw any) bool {
 
 func (p *parser) set(s setting, v value) {
 	p.seen[s.key] = v
+	if namesNoFile(s.key, v) {
+		p.wrong.add(v.place, "%s names no file that can be read: it takes the path of a file, not the content (the value is not shown, because it may be a secret)", s.key)
+		return
+	}
 	err := s.kind.set(p.options, v)
 	shown := v.String()
 	if s.kind.show != nil {
@@ -128,6 +134,23 @@ func (p *parser) set(s setting, v value) {
 	default:
 		p.wrong.add(v.place, "%s is %s: %v", s.key, shown, err)
 	}
+}
+
+// namesNoFile reports whether a setting that takes file names has a value that may be a
+// secret instead.
+func namesNoFile(key string, v value) bool {
+	if !strings.HasSuffix(key, "_file") && !strings.HasSuffix(key, "_files") {
+		return false
+	}
+	switch d := v.data.(type) {
+	case string:
+		return d != "" && redact.File(filepath.Dir(v.file), d) != d
+	case int64, float64:
+		return true
+	case []any:
+		return slices.ContainsFunc(d, func(item any) bool { return namesNoFile(key, unwrap(item, v.place)) })
+	}
+	return false
 }
 
 // asProblems is true for an error that problems.err made.
@@ -194,6 +217,7 @@ func (p *parser) certificate() {
 	switch {
 	case isSet(cert) != isSet(key):
 		p.wrong.add(cmp.Or(cert.place, key.place), "tls has one of cert_file and key_file: it must have both")
+	case namesNoFile("tls.cert_file", cert) || namesNoFile("tls.key_file", key): // already reported
 	case !p.options.TLS.Enabled():
 		if p.options.TLS.HSTS > 0 {
 			p.wrong.add(hsts.place, "tls.hsts is %v without cert_file and key_file: browsers would stay with an HTTPS that is not here", hsts)

@@ -9,6 +9,7 @@ import (
 	"github.com/statuswire/statuswire/internal/identity"
 	"github.com/statuswire/statuswire/internal/jwk"
 	"github.com/statuswire/statuswire/internal/keys"
+	utf "github.com/statuswire/statuswire/internal/text"
 )
 
 // sole is the one issuer that the block token itself describes, by its secret.
@@ -53,6 +54,9 @@ func secret() kind {
 // the secret.
 func hidden(file, secret string) error {
 	text, err := os.ReadFile(file)
+	if err == nil {
+		text, err = utf.Decode(text)
+	}
 	if err != nil || !strings.Contains(string(text), secret) {
 		return nil // the text is not of a file, or the secret is of the environment
 	}

@@ -9,6 +9,7 @@ import (
 
 	"github.com/alecthomas/kong"
 
+	"github.com/statuswire/statuswire/internal/redact"
 	"github.com/statuswire/statuswire/internal/text"
 )
 
@@ -73,7 +74,7 @@ func run(ctx context.Context, args []string, std streams) int {
 		return exitOK
 	}
 	if err != nil {
-		return fail(std, exitUsage, fmt.Errorf("%w (`statuswire --help` shows the commands)", err))
+		return fail(std, exitUsage, fmt.Errorf("%s (`statuswire --help` shows the commands)", withoutSecrets(err.Error(), args)))
 	}
 	err = command.Run()
 	var usage *usageError
@@ -86,12 +87,23 @@ func run(ctx context.Context, args []string, std streams) int {
 	return fail(std, exitFailed, err)
 }
 
+// withoutSecrets hides the arguments that may be secrets in a message of the parser.
+func withoutSecrets(message string, args []string) string {
+	for _, arg := range args {
+		if strings.HasPrefix(arg, "--") && strings.Contains(arg, "=") {
+			_, arg, _ = strings.Cut(arg, "=")
+		}
+		message = strings.ReplaceAll(message, arg, redact.Value(arg))
+	}
+	return redact.Message(message)
+}
+
 // checkUTF8 finds the argument that is none: what is sent to the server, or written
 // into a file, would have U+FFFD in its place.
 func checkUTF8(args []string) error {
 	for i, arg := range args {
 		if fault := text.Check([]byte(arg)); fault != nil {
-			return fmt.Errorf("argument %d, %q: %w: write it as UTF-8", i+1, arg, fault)
+			return fmt.Errorf("argument %d, %q: %w: write it as UTF-8", i+1, redact.Value(arg), fault)
 		}
 	}
 	return nil
@@ -99,7 +111,7 @@ func checkUTF8(args []string) error {
 
 // fail prints the error, each line of it as one of its own.
 func fail(std streams, code int, err error) int {
-	for line := range strings.Lines(err.Error()) {
+	for line := range strings.Lines(redact.Credentials(err.Error())) {
 		fmt.Fprintf(std.err, "statuswire: %s\n", strings.TrimRight(line, "\n"))
 	}
 	return code

@@ -57,7 +57,13 @@ func readChain(path string) ([]byte, error) {
 	if err == nil && len(text) > maxChainBytes {
 		err = fmt.Errorf("%s is longer than %d bytes: it is another file than one with a certificate", path, maxChainBytes)
 	}
-	return text, err
+	if err != nil {
+		return nil, err
+	}
+	if text, err = keys.Decode(text); err != nil {
+		return nil, fmt.Errorf("%s: %w", path, err)
+	}
+	return text, nil
 }
 
 // Names are whom the certificate is for: DNS names, then addresses.

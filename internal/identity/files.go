@@ -1,11 +1,12 @@
 package identity
 
 import (
+	"bytes"
 	"context"
 	"errors"
 	"fmt"
 	"log/slog"
-	"strings"
+	"unicode/utf8"
 
 	"github.com/statuswire/statuswire/internal/filewatch"
 	"github.com/statuswire/statuswire/internal/jwk"
@@ -16,18 +17,34 @@ import (
 // readKeys reads the keys of a file that are for one of the algorithms.
 type readKeys func(path string, algorithms []jwk.Algorithm) ([]*jwk.Key, error)
 
-// ReadSecret reads a file with a shared secret, which must do for each of the algorithms
-// that take one. White space at its end is no part of it.
+// ReadSecret reads a file with a shared secret, which must be long enough for each of
+// the algorithms that take one. The secret is the file's text without the white space
+// around it. If the file's bytes differ from that (a byte order mark, UTF-16, a blank
+// first line), they are a second key: an application that reads the same file may sign
+// with either.
 func ReadSecret(path string, algorithms []jwk.Algorithm) ([]*jwk.Key, error) {
-	text, err := keys.ReadSharedSecret(path, "write the secret there or remove the setting")
+	const space = " \t\r\n"
+	raw, err := keys.ReadSharedSecretBytes(path, "write the secret there or remove the setting")
 	if err != nil {
 		return nil, err
 	}
-	k, err := jwk.Secret([]byte(strings.TrimRight(string(text), " \t\r\n")), algorithms...)
+	secret, err := keys.Decode(raw)
+	if err != nil {
+		return nil, err
+	}
+	raw, secret = bytes.TrimRight(raw, space), bytes.TrimRight(secret, space)
+	if utf8.Valid(secret) {
+		secret = bytes.TrimLeft(secret, space)
+	}
+	k, err := jwk.Secret(secret, algorithms...)
 	if err != nil {
 		return nil, fmt.Errorf("the file's %w", err)
 	}
-	return []*jwk.Key{k}, nil
+	all := []*jwk.Key{k}
+	if asBytes, err := jwk.Secret(raw, algorithms...); err == nil && !asBytes.Equal(k) {
+		all = append(all, asBytes)
+	}
+	return all, nil
 }
 
 // ReadPublicKeys reads a file with public keys in PEM. Those that fit none of the

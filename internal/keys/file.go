@@ -27,14 +27,24 @@ const MaxSecretFileBytes = 64 << 10
 // included. One that every user of the machine may read or write is an *OpenError; what
 // is no regular file, or longer than MaxSecretFileBytes, is refused as well. What
 // is checked is what is read, whatever becomes of the path meanwhile. Errors never
-// hold what is in the file.
-func ReadSecretFile(path string) ([]byte, error) { return readFile(path, worldBits) }
+// hold what is in the file. Text is returned as UTF-8 without a byte order mark, and
+// binary content unchanged.
+func ReadSecretFile(path string) ([]byte, error) { return readDecoded(path, worldBits) }
 
 // ReadSharedSecret is ReadSecretFile for a secret that others have as well, in a file that
 // the settings name. The error says what to do; advice is that for a file that cannot be
 // read.
 func ReadSharedSecret(path, advice string) ([]byte, error) {
-	text, err := ReadSecretFile(path)
+	content, err := ReadSharedSecretBytes(path, advice)
+	if err != nil {
+		return nil, err
+	}
+	return Decode(content)
+}
+
+// ReadSharedSecretBytes is ReadSharedSecret without Decode.
+func ReadSharedSecretBytes(path, advice string) ([]byte, error) {
+	text, err := readFile(path, worldBits)
 	var open *OpenError
 	switch {
 	case errors.As(err, &open):
@@ -47,7 +57,7 @@ func ReadSharedSecret(path, advice string) ([]byte, error) {
 
 // ReadTrustedFile is ReadSecretFile for what is no secret, and believed: a public key, a
 // certificate. Every user may read it, none but its owner and group may write it.
-func ReadTrustedFile(path string) ([]byte, error) { return readFile(path, othersWrite) }
+func ReadTrustedFile(path string) ([]byte, error) { return readDecoded(path, othersWrite) }
 
 // readFile reads a small file of which the mode has none of the bits.
 func readFile(path string, forbidden fs.FileMode) ([]byte, error) {
