@@ -117,7 +117,7 @@ func isVariable(raw any) bool {
 func (p *parser) set(s setting, v value) {
 	p.seen[s.key] = v
 	if namesNoFile(s.key, v) {
-		p.wrong.add(v.place, "%s names no file that can be read: it takes the path of a file, not the content (the value is not shown, because it may be a secret)", s.key)
+		p.wrong.add(v.place, "%s cannot be read (no such file or directory): it takes the path of a file, not the content; the value is not shown, because it may be a secret", s.key)
 		return
 	}
 	err := s.kind.set(p.options, v)

@@ -18,7 +18,7 @@ const placeholder = "://user:password@"
 
 var (
 	// A password may hold any character unescaped, so the match ends at the last @.
-	userInfo = regexp.MustCompile(`://\S*@|://[^\s/@:]*:[^@"\n]*@`)
+	userInfo = regexp.MustCompile(`://(?:[^"\n]|"[^\s:,])*@`)
 	query    = regexp.MustCompile(`(://[^\s"'?]*\?)[^\s"']+`)
 	assigned = regexp.MustCompile(`(?i)((?:password|pwd|secret|token)=)('[^']*'|[^\s"]+)`)
 	// JWTs, nkey seeds, webhook secrets and private keys in PEM.
@@ -63,7 +63,7 @@ func Message(message string) string {
 const minSecretBytes = 32
 
 var (
-	schemeless   = regexp.MustCompile(`:.*@`) // user:password@host
+	schemeless   = regexp.MustCompile(`.@`) // user:password@host, or its end
 	longWord     = regexp.MustCompile(`[A-Za-z0-9+]{16,}`)
 	variableName = regexp.MustCompile(`^\$?[A-Z][A-Z0-9]*(_[A-Z0-9]+)+$`)
 	dottedName   = regexp.MustCompile(`^[\w*$>/:@\[\]-]+(\.[\w*$>/:@\[\]-]+)+$`) // a host, subject or setting
