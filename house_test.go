@@ -78,6 +78,7 @@ var floors = map[string]int{
 	"internal/link":                      1,
 	"internal/certificate":               1,
 	"internal/consumers":                 1,
+	"internal/adminrpc":                  2,
 	"internal/fleet":                     2,
 	"internal/tally":                     2,
 	"internal/demo":                      2,

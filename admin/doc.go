@@ -35,7 +35,9 @@
 //	admin.category.retire      {"id","category"}                      {"conversation"}: an own
 //	                           category; the default ones stay
 //	admin.session.list         {"user","after":{"n1":5},"limit"}, all optional; after has for
-//	                           each node the last number of the page before
+//	                           each node the last number of the page before. A number or a
+//	                           session id instead applies that number to every node,
+//	                           which pages completely on a single node only
 //	                           {"sessions":[{"id","user","address","connected_at","name",
 //	                           "lang","version","expires","conversations","subscriptions":
 //	                           [{"subject","queue","delivered"}],"delivered","queue_bytes",

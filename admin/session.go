@@ -43,7 +43,11 @@ type rawSessions struct {
 }
 
 func (s *Service) listSessions(ctx context.Context, data []byte) (any, error) {
-	var r SessionsRequest
+	var r struct { // a SessionsRequest with more forms of After
+		User  status.UserID `json:"user"`
+		After sessionCursor `json:"after"`
+		Limit int           `json:"limit"`
+	}
 	if err := parse(data, &r); err != nil {
 		return nil, err
 	}
@@ -51,7 +55,7 @@ func (s *Service) listSessions(ctx context.Context, data []byte) (any, error) {
 	if err != nil {
 		return nil, err
 	}
-	page, silent, err := s.opts.Fleet.Sessions(ctx, fleet.Page{User: r.User, After: r.After, Limit: limit, Bytes: s.room()})
+	page, silent, err := s.opts.Fleet.Sessions(ctx, fleet.Page{User: r.User, After: r.After.perNode(s.opts.Fleet), Limit: limit, Bytes: s.room()})
 	return rawSessions{page, silent}, err
 }
 

@@ -1,0 +1,112 @@
+// Package adminrpc sends requests to the admin service: single calls, paged lists and
+// imports. It is shared by adminclient.Client and the deprecated admin.Client, which cannot
+// wrap the former because adminclient imports admin.
+package adminrpc
+
+import (
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"strconv"
+	"strings"
+	"time"
+
+	"github.com/nats-io/nats.go"
+	"github.com/nats-io/nats.go/micro"
+	"github.com/nats-io/nuid"
+
+	"github.com/statuswire/statuswire/status"
+)
+
+// clientTimeout bounds a request whose context has no deadline. It is above the
+// longest time that the service allows itself.
+const clientTimeout = 90 * time.Second
+
+// Caller sends requests on one connection. Safe for concurrent use.
+type Caller struct {
+	Conn *nats.Conn
+	// Name is the name of the connection's key, which is the last token of each subject.
+	Name string
+	// InboxPrefix begins the reply subjects. Default: the connection's prefix.
+	InboxPrefix string
+}
+
+// Call sends request as JSON to admin.<subject> and decodes the reply into answer. An error
+// reply is returned as a *status.Error.
+func (c Caller) Call(ctx context.Context, subject string, request, answer any) error {
+	body, err := json.Marshal(request)
+	if err != nil {
+		return err
+	}
+	return c.send(ctx, subject, body, answer)
+}
+
+// send asks admin.<subject>.<name>.
+func (c Caller) send(ctx context.Context, subject string, body []byte, answer any) error {
+	if _, limited := ctx.Deadline(); !limited {
+		var cancel context.CancelFunc
+		ctx, cancel = context.WithTimeout(ctx, clientTimeout)
+		defer cancel()
+	}
+	m, err := c.request(ctx, "admin."+subject+"."+c.Name, body)
+	if errors.Is(err, nats.ErrNoResponders) {
+		return ErrNoService
+	}
+	if errors.Is(err, context.DeadlineExceeded) {
+		return unanswered(subject, err)
+	}
+	if err != nil {
+		return fmt.Errorf("admin.%s: %w", subject, err)
+	}
+	if code := m.Header.Get(micro.ErrorCodeHeader); code != "" {
+		return refusal(code, m)
+	}
+	if err := json.Unmarshal(m.Data, answer); err != nil {
+		return fmt.Errorf("admin.%s: the answer is not understood: %w", subject, err)
+	}
+	return nil
+}
+
+func (c Caller) request(ctx context.Context, subject string, body []byte) (*nats.Msg, error) {
+	if c.InboxPrefix == "" {
+		return c.Conn.RequestWithContext(ctx, subject, body)
+	}
+	inbox, err := c.Conn.SubscribeSync(c.InboxPrefix + "." + nuid.Next())
+	if err != nil {
+		return nil, err
+	}
+	defer func() { _ = inbox.Unsubscribe() }() // fails only on a closed connection
+	if err := c.Conn.PublishRequest(subject, inbox.Subject, body); err != nil {
+		return nil, err
+	}
+	return inbox.NextMsgWithContext(ctx)
+}
+
+// unanswered says what to do when the time for an answer is over. A verb that is not known
+// to read only counts as a change.
+func unanswered(subject string, err error) error {
+	switch subject[strings.LastIndex(subject, ".")+1:] {
+	case "list", "show", "why":
+		return fmt.Errorf("admin.%s: no answer came in time: ask again (%w)", subject, err)
+	}
+	return fmt.Errorf("admin.%s: no answer came in time, but it may have been done: look before you ask again (%w)", subject, err)
+}
+
+// ErrNoService is what a Caller returns when nobody answers.
+var ErrNoService = errors.New("the admin service does not answer: is the server running, and is this its operator's key?")
+
+// refusal is the error of an answer; the headers must do when there is no body.
+func refusal(code string, m *nats.Msg) *status.Error {
+	var body struct {
+		Error *status.Error `json:"error"`
+	}
+	if json.Unmarshal(m.Data, &body) == nil && body.Error != nil {
+		return body.Error
+	}
+	n, err := strconv.Atoi(code)
+	if err != nil {
+		n = status.ErrInternal.Code
+	}
+	return &status.Error{Code: n, ErrCode: status.ErrInternal.ErrCode, Description: m.Header.Get(micro.ErrorHeader)}
+}
