@@ -43,7 +43,7 @@ func ParseSecrets(text []byte) (Secrets, error) {
 			continue
 		}
 		if in64, ok := bytes.CutPrefix(secret, []byte(encoded)); ok {
-			decoded, err := base64.StdEncoding.DecodeString(string(in64))
+			decoded, err := base64.RawStdEncoding.DecodeString(strings.TrimRight(string(in64), "="))
 			if err != nil {
 				return nil, fmt.Errorf("what follows %s in a secret is not base64", encoded)
 			}
