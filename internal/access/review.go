@@ -27,6 +27,8 @@ type reviews struct {
 	once    sync.Once
 	changes atomic.Uint64 // counts what Access.Changes counts
 
+	spellings spellings
+
 	mu      sync.Mutex // guards what follows
 	pending map[status.ConversationID]struct{}
 	busy    map[status.ConversationID]struct{} // that are looked at now
@@ -50,11 +52,16 @@ func newReviews(a *Access) *reviews {
 // Changed tells that the owner or the members of a conversation have changed, or that it
 // is gone. It does not wait: within a second, the grants of those who lost access are
 // replaced.
-func (a *Access) Changed(c status.ConversationID) { a.reviews.add(c) }
+func (a *Access) Changed(c status.ConversationID) {
+	a.reviews.spellings.note(&a.reviews.spellings.conversations, string(c))
+	a.reviews.add(c)
+}
 
 // ChangedOf is Changed for all conversations of one user, as far as that user goes.
 func (a *Access) ChangedOf(u status.UserID) {
 	a.reviews.changes.Add(1)
+	a.reviews.spellings.note(&a.reviews.spellings.users, string(u))
+	a.reviews.awake()
 	for _, c := range a.holders() {
 		if g := c.Grant(); g != nil && g.User == u {
 			c.reviewSoon(g.Conversations)
@@ -188,6 +195,7 @@ func (r *reviews) run() {
 				r.look(id)
 			})
 		}
+		r.reviewSpellings()
 	}
 }
 

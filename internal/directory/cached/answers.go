@@ -4,7 +4,6 @@ import (
 	"time"
 
 	"github.com/statuswire/statuswire/internal/directory"
-	"github.com/statuswire/statuswire/status"
 )
 
 // answers are what the source has said, bounded in number. They are not safe for
@@ -54,63 +53,78 @@ func (a answers) forget(c directory.Change) {
 		}
 		return
 	}
+	changed := keysOf(directory.Question(c))
 	for _, s := range []set{a.yes, a.no} {
-		for user := range s.users[c.Conversation] {
-			s.drop(directory.Question{Conversation: c.Conversation, User: user})
+		if c.Conversation != "" {
+			for q := range s.byConversation[changed.conversation] {
+				s.drop(q)
+			}
 		}
 		if c.User != "" {
-			for id := range s.conversations[c.User] {
-				s.drop(directory.Question{Conversation: id, User: c.User})
+			for q := range s.byUser[changed.user] {
+				s.drop(q)
 			}
 		}
 	}
 }
 
+// keys match a question with the changes that concern it, however either spells the ids.
+type keys struct{ conversation, user string }
+
+func keysOf(q directory.Question) keys {
+	return keys{directory.SpellingKey(string(q.Conversation)), directory.SpellingKey(string(q.User))}
+}
+
 // set holds answers, to be found by conversation and by user as well.
 type set struct {
-	most          int
-	all           map[directory.Question]remembered
-	users         map[status.ConversationID]map[status.UserID]struct{}
-	conversations map[status.UserID]map[status.ConversationID]struct{}
+	most                   int
+	all                    map[directory.Question]remembered
+	byConversation, byUser index
 }
 
 func newSet(most int) set {
-	return set{
-		most:          most,
-		all:           map[directory.Question]remembered{},
-		users:         map[status.ConversationID]map[status.UserID]struct{}{},
-		conversations: map[status.UserID]map[status.ConversationID]struct{}{},
-	}
+	return set{most: most, all: map[directory.Question]remembered{}, byConversation: index{}, byUser: index{}}
 }
 
 func (s set) put(q directory.Question, m remembered) {
-	if _, there := s.all[q]; !there && len(s.all) >= s.most {
+	_, there := s.all[q]
+	if !there && len(s.all) >= s.most {
 		for any := range s.all {
 			s.drop(any)
 			break
 		}
 	}
 	s.all[q] = m
-	link(s.users, q.Conversation, q.User)
-	link(s.conversations, q.User, q.Conversation)
+	if !there {
+		k := keysOf(q)
+		s.byConversation.add(k.conversation, q)
+		s.byUser.add(k.user, q)
+	}
 }
 
 func (s set) drop(q directory.Question) {
-	delete(s.all, q)
-	unlink(s.users, q.Conversation, q.User)
-	unlink(s.conversations, q.User, q.Conversation)
-}
-
-func link[A, B comparable](to map[A]map[B]struct{}, a A, b B) {
-	if to[a] == nil {
-		to[a] = map[B]struct{}{}
+	if _, there := s.all[q]; !there {
+		return
 	}
-	to[a][b] = struct{}{}
+	delete(s.all, q)
+	k := keysOf(q)
+	s.byConversation.remove(k.conversation, q)
+	s.byUser.remove(k.user, q)
 }
 
-func unlink[A, B comparable](from map[A]map[B]struct{}, a A, b B) {
-	delete(from[a], b)
-	if len(from[a]) == 0 {
-		delete(from, a)
+// index finds questions by a directory.SpellingKey.
+type index map[string]map[directory.Question]struct{}
+
+func (i index) add(key string, q directory.Question) {
+	if i[key] == nil {
+		i[key] = map[directory.Question]struct{}{}
+	}
+	i[key][q] = struct{}{}
+}
+
+func (i index) remove(key string, q directory.Question) {
+	delete(i[key], q)
+	if len(i[key]) == 0 {
+		delete(i, key)
 	}
 }

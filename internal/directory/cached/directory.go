@@ -41,6 +41,7 @@ type Directory struct {
 
 // flight is a question under way. answer and err are there when done is closed.
 type flight struct {
+	keys   keys
 	done   chan struct{}
 	answer directory.Answer
 	err    error
@@ -74,10 +75,11 @@ func (d *Directory) OnChange(f func(directory.Change)) { d.changed = append(d.ch
 
 // Changed forgets what the change is about, and tells the listeners.
 func (d *Directory) Changed(c directory.Change) {
+	changed := keysOf(directory.Question(c))
 	d.mu.Lock()
 	d.answers.forget(c)
-	for q := range d.flights {
-		if concerns(c, q) {
+	for q, f := range d.flights {
+		if c.Everything() || c.Conversation != "" && changed.conversation == f.keys.conversation || c.User != "" && changed.user == f.keys.user {
 			delete(d.flights, q) // it may have been answered before the change
 		}
 	}
@@ -92,10 +94,6 @@ func (d *Directory) Hearing(yes bool) {
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	d.hearing = yes
-}
-
-func concerns(c directory.Change, q directory.Question) bool {
-	return c.Everything() || c.Conversation != "" && c.Conversation == q.Conversation || c.User != "" && c.User == q.User
 }
 
 // Admits tells whether the user may see the conversation. The error wraps
@@ -224,7 +222,7 @@ func (d *Directory) flight(q directory.Question) *flight {
 	if d.stopped {
 		return nil
 	}
-	f := &flight{done: make(chan struct{})}
+	f := &flight{keys: keysOf(q), done: make(chan struct{})}
 	d.flights[q] = f
 	d.asking.Go(func() { d.fly(q, f) }) // ends with the answer, or with Stop
 	return f
