@@ -71,7 +71,7 @@ $(STAMP)/systems: $(GO_FILES)
 	@mkdir -p $(STAMP) && touch $@
 
 .PHONY: test-go
-test-go: postgresql ## unit tests with the race detector; needs Go and PostgreSQL
+test-go: postgresql ## unit tests with the race detector; needs Go, PostgreSQL and PgBouncer
 	go test $(RACE) -timeout 20m ./...
 	go test -run '^TestNoAnswerChangesWhatIsStored$$' ./app
 
@@ -84,7 +84,7 @@ test-client: $(STAMP)/client ## the npm package's own tests: its rules and its s
 	cd client && npm test --silent
 
 .PHONY: test-e2e
-test-e2e: build node-deps chromium postgresql $(TOOLS)/nats ## the built binary with real clients, Chromium and the nats CLI
+test-e2e: build node-deps chromium postgresql python $(TOOLS)/nats ## the built binary with real clients, Chromium and the nats CLI
 	STATUSWIRE_BIN=$(CURDIR)/$(BIN) NATS_CLI=$(TOOLS)/nats go test -tags $(E2E_TAG) -count=1 -timeout 25m -run '^Test' -parallel $(E2E_PARALLEL) ./test/...
 
 .PHONY: test-compat
@@ -184,10 +184,25 @@ chromium: ## Debian's Chromium, if there is none
 		$$as apt-get update -qq && DEBIAN_FRONTEND=noninteractive $$as apt-get install -y -qq --no-install-recommends chromium >/dev/null; }
 
 .PHONY: postgresql
-postgresql: ## Debian's PostgreSQL, if there is none: the tests start one of their own
+postgresql: pgbouncer ## Debian's PostgreSQL and PgBouncer, if they are missing: the tests start their own
 	@ls /usr/lib/postgresql/*/bin/initdb >/dev/null 2>&1 || command -v initdb >/dev/null || { \
 		as=; test "$$(id -u)" = 0 || as=sudo; \
 		$$as apt-get update -qq && DEBIAN_FRONTEND=noninteractive $$as apt-get install -y -qq --no-install-recommends postgresql >/dev/null; }
+
+# The package starts a service, which the tests do not use.
+.PHONY: pgbouncer
+pgbouncer:
+	@test -x /usr/sbin/pgbouncer || command -v pgbouncer >/dev/null || { \
+		as=; test "$$(id -u)" = 0 || as=sudo; \
+		$$as apt-get update -qq && DEBIAN_FRONTEND=noninteractive $$as apt-get install -y -qq --no-install-recommends pgbouncer >/dev/null && \
+		{ $$as systemctl disable --now pgbouncer >/dev/null 2>&1 || true; }; }
+
+# For the Python snippets in the docs.
+.PHONY: python
+python:
+	@command -v python3 >/dev/null || { \
+		as=; test "$$(id -u)" = 0 || as=sudo; \
+		$$as apt-get update -qq && DEBIAN_FRONTEND=noninteractive $$as apt-get install -y -qq --no-install-recommends python3 >/dev/null; }
 
 $(TOOLS)/nats:
 	GOBIN=$(TOOLS) go install github.com/nats-io/natscli/nats@$(NATS_CLI_VERSION)

@@ -71,6 +71,7 @@ func (a *App) makeMetrics() *metrics.Metrics {
 			CertificateEnd: a.certificateEnd,
 			Nodes:          func() metrics.NodeStats { return metrics.NodeStats(a.peers.Stats()) },
 			Directory:      a.directoryStats,
+			Polling:        func() (polling, ok bool) { return a.elsewhere.Polling() },
 			Server:         func() (metrics.ServerStats, error) { return figures.Server(a.engine) },
 		},
 	})

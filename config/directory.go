@@ -25,7 +25,7 @@ type directoryKind struct {
 func directoryKinds() []directoryKind {
 	return []directoryKind{
 		{kind: elsewhere.KV},
-		{elsewhere.Postgres, []string{"url_file", "access"}, []string{"conversation", "categories", "conversations_of", "listen"}},
+		{elsewhere.Postgres, []string{"access"}, []string{"url", "url_file", "conversation", "categories", "conversations_of", "listen", "listen_url_file"}},
 		{elsewhere.HTTP, []string{"url", "secret_file"}, []string{"ca_file", "plain_http"}},
 		{elsewhere.NATS, nil, []string{"subject"}},
 	}
@@ -40,16 +40,14 @@ func directorySettings() []setting {
 	type o = app.Options
 	return []setting{
 		{"directory.kind", kindOfDirectory(func(o *o) *elsewhere.Kind { return &o.Directory.Kind })},
-		{"directory.url_file", followed(func(path string) error {
-			_, err := postgres.ReadURL(path)
-			return err
-		}, func(o *o) *string { return &o.Directory.Postgres.URLFile })},
+		{"directory.url_file", followed(postgres.CheckURLFile, func(o *o) *string { return &o.Directory.Postgres.URLFile })},
 		{"directory.access", text(func(o *o) *string { return &o.Directory.Postgres.Access })},
 		{"directory.conversation", text(func(o *o) *string { return &o.Directory.Postgres.Conversation })},
 		{"directory.categories", text(func(o *o) *string { return &o.Directory.Postgres.Categories })},
 		{"directory.conversations_of", text(func(o *o) *string { return &o.Directory.Postgres.ConversationsOf })},
 		{"directory.listen", text(func(o *o) *string { return &o.Directory.Postgres.Listen })},
-		{"directory.url", text(func(o *o) *string { return &o.Directory.HTTP.URL })},
+		{"directory.listen_url_file", followed(postgres.CheckListenURLFile, func(o *o) *string { return &o.Directory.Postgres.ListenURLFile })},
+		{"directory.url", directoryURL()},
 		{"directory.secret_file", followed(func(path string) error {
 			_, err := callback.ReadSecrets(path)
 			return err
@@ -75,6 +73,34 @@ func directorySettings() []setting {
 			func(o *o) *int { return &o.Directory.HTTP.Connections })},
 		{"directory.last_good", duration(0, day, func(o *o) *time.Duration { return &o.Directory.Cache.LastGood })},
 		{"directory.accept_unknown", yesNo(func(o *o) *bool { return &o.Directory.Cache.AcceptUnknown })},
+	}
+}
+
+// directoryURL is that of a back end or, after databaseTogether, of a database. It is never
+// shown, because it may hold a password.
+func directoryURL() kind {
+	k := text(func(o *app.Options) *string { return &o.Directory.HTTP.URL })
+	k.show = func(value) string { return "set" }
+	return k
+}
+
+// databaseTogether checks the URL settings of the kind postgres.
+func (p *parser) databaseTogether() {
+	d := &p.options.Directory
+	d.Postgres.URL, d.HTTP.URL = d.HTTP.URL, ""
+	url, file := p.seen["directory.url"], p.seen["directory.url_file"]
+	switch {
+	case !isSet(url) && !isSet(file):
+		p.wrong.add(p.seen["directory.kind"].place, "directory.kind is postgres: directory.url_file must be set, or directory.url")
+	case isSet(url) && isSet(file):
+		p.wrong.add(url.place, "directory.url is set beside directory.url_file: remove one of them")
+	case d.Postgres.URL != "":
+		if err := postgres.CheckURL(d.Postgres.URL); err != nil {
+			p.wrong.add(url.place, "directory.url: %v", err)
+		}
+	}
+	if listen := p.seen["directory.listen_url_file"]; isSet(listen) && d.Postgres.Listen == "" {
+		p.wrong.add(listen.place, "directory.listen_url_file is set: directory.listen must name the channel")
 	}
 }
 
@@ -120,6 +146,9 @@ func (p *parser) directoryTogether() {
 		if !isSet(p.seen["directory."+name]) {
 			p.wrong.add(given.place, "directory.kind is %s: directory.%s must be set", chosen.kind, name)
 		}
+	}
+	if chosen.kind == elsewhere.Postgres {
+		p.databaseTogether()
 	}
 	if chosen.kind == elsewhere.HTTP && isSet(p.seen["directory.url"]) && isSet(p.seen["directory.secret_file"]) {
 		if err := p.options.Directory.HTTP.Validate(); err != nil {

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"log/slog"
 	"strings"
 
 	"github.com/statuswire/statuswire/app"
@@ -19,10 +20,10 @@ type outside struct {
 }
 
 // reach tries what the settings name outside of this machine's files, without a server.
-// What was found goes to say, a line each; the error has all that was not reached.
-func reach(ctx context.Context, o app.Options, say func(line string)) error {
+// What was found goes to say, a line each, and warnings to log; the error has all that was not reached.
+func reach(ctx context.Context, o app.Options, log *slog.Logger, say func(line string)) error {
 	var wrong []error
-	for _, r := range append(keySets(o.Token), teams(o.Directory)...) {
+	for _, r := range append(keySets(o.Token), teams(o.Directory, log)...) {
 		found, err := r.try(ctx)
 		if err != nil {
 			wrong = append(wrong, fmt.Errorf("%s: %w", r.name, err))
@@ -34,7 +35,7 @@ func reach(ctx context.Context, o app.Options, say func(line string)) error {
 }
 
 // teams is a directory that is a team's own, if there is one.
-func teams(o elsewhere.Options) []outside {
+func teams(o elsewhere.Options, log *slog.Logger) []outside {
 	if !o.Elsewhere() {
 		return nil
 	}
@@ -42,7 +43,7 @@ func teams(o elsewhere.Options) []outside {
 		if o.Kind == elsewhere.NATS {
 			return "the service that answers connects to this server: when both run, `statuswire why` asks it", nil
 		}
-		d, err := elsewhere.New(o, nil)
+		d, err := elsewhere.New(o, log)
 		if err != nil {
 			return "", err
 		}

@@ -14,7 +14,7 @@ type Change struct {
 // Everything is true when the change does not say what it is about.
 func (c Change) Everything() bool { return c.Conversation == "" && c.User == "" }
 
-// Heard is told of changes by who hears of them, from one goroutine.
+// Heard receives the changes that a source detects. It is safe for concurrent use.
 type Heard interface {
 	// Hearing says whether changes are told from now on. When they begin to be, a change
 	// of everything follows: some may have been missed.

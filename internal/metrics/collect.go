@@ -85,6 +85,11 @@ func (c *collector) Collect(ch chan<- prometheus.Metric) {
 			f.directory(to, directory)
 		}
 	}
+	if s.Polling != nil {
+		if polling, ok := s.Polling(); ok {
+			to.figure(f.directoryPolling, one(polling))
+		}
+	}
 	if s.Server == nil {
 		return
 	}

@@ -26,7 +26,7 @@ type figures struct {
 
 	nodeUp figure
 
-	directoryUp, directoryQuestions figure
+	directoryUp, directoryQuestions, directoryPolling figure
 
 	natsUp, natsConnections, natsConnected, natsSubscriptions, natsMessages, natsBytes figure
 	natsSlowConsumers, natsMemory, storeBytes, storeMemory, apiRequests, apiErrors     figure
@@ -48,7 +48,7 @@ func (f *figures) all() []figure {
 		f.marksKept, f.markBytes, f.marksForgotten, f.marksRefused, f.marksWritten, f.markBytesWritten, f.markFailures,
 		f.logOmitted,
 		f.certificateEnd, f.nodeUp,
-		f.directoryUp, f.directoryQuestions,
+		f.directoryUp, f.directoryQuestions, f.directoryPolling,
 		f.natsUp, f.natsConnections, f.natsConnected, f.natsSubscriptions, f.natsMessages, f.natsBytes,
 		f.natsSlowConsumers, f.natsMemory, f.storeBytes, f.storeMemory, f.apiRequests, f.apiErrors,
 		f.streamMessages, f.streamBytes, f.streamSubjects, f.streamStored,
@@ -121,6 +121,7 @@ func newFigures() figures {
 		logOmitted: counter("statuswire_log_lines_omitted_total", "Log lines that were left out because others like them came too fast; the log sums them up."),
 
 		directoryUp:        gauge("statuswire_directory_up", "1 while the back end that is the directory answers, else 0; missing unless directory.kind is http."),
+		directoryPolling:   gauge("statuswire_directory_polling", "1 while access is checked by polling, because notifications from PostgreSQL do not arrive or queries go to a replica, else 0; missing unless directory.listen is set."),
 		directoryQuestions: counter("statuswire_directory_questions_total", "Questions to the back end that is the directory, by result: answered or failed.", "result"),
 
 		nodeUp:         gauge("statuswire_node_up", "1 if the node of the cluster was heard in the last seconds, else 0. `self` is true for the node that is asked. Missing without a cluster.", "node", "self"),

@@ -125,7 +125,7 @@ func TestEverySourceIsAskedAtEachScrape(t *testing.T) {
 		`statuswire_node_up{node="n1",self="true"} 1`,
 		`statuswire_node_up{node="n2",self="false"} 1`,
 		`statuswire_node_up{node="n3",self="false"} 0`,
-		`statuswire_directory_up 1`, `statuswire_directory_questions_total{result="answered"} 64`, `statuswire_directory_questions_total{result="failed"} 65`,
+		`statuswire_directory_up 1`, `statuswire_directory_polling 1`, `statuswire_directory_questions_total{result="answered"} 64`, `statuswire_directory_questions_total{result="failed"} 65`,
 		`statuswire_audit_admin_acts_total 58`, `statuswire_audit_admin_records_total 59`, `statuswire_audit_admin_lost_total 60`,
 		`statuswire_audit_admin_retries_total 61`, `statuswire_audit_admin_waiting 62`,
 		`statuswire_fanout_topics 6`, `statuswire_fanout_subscriptions 51`, `statuswire_fanout_subscriptions_limit 52`, `statuswire_fanout_doubles_total 7`, `statuswire_fanout_mended_total 8`,

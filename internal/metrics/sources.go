@@ -21,6 +21,9 @@ type Sources struct {
 	Nodes          func() NodeStats
 	// Directory is false unless a team's back end is asked over HTTP.
 	Directory func() (DirectoryStats, bool)
+	// Polling reports whether a PostgreSQL directory is polled; ok is false unless one
+	// should send notifications.
+	Polling func() (polling, ok bool)
 	// Server is the embedded NATS server. With an error the figure nats_up is 0
 	// and the server's others are left out.
 	Server func() (ServerStats, error)

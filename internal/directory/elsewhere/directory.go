@@ -13,6 +13,7 @@ import (
 	"github.com/statuswire/statuswire/internal/directory"
 	"github.com/statuswire/statuswire/internal/directory/cached"
 	"github.com/statuswire/statuswire/internal/directory/callback"
+	"github.com/statuswire/statuswire/internal/directory/postgres"
 )
 
 // Source is a team's own directory, of any kind.
@@ -67,6 +68,16 @@ func (d *Directory) Stats() (callback.Stats, bool) {
 		return s.Stats(), true
 	}
 	return callback.Stats{}, false
+}
+
+// Polling is that of postgres.Source; ok is false for other kinds and for a nil Directory.
+func (d *Directory) Polling() (polling, ok bool) {
+	if d != nil {
+		if s, isDatabase := d.source.(*postgres.Source); isDatabase {
+			return s.Polling()
+		}
+	}
+	return false, false
 }
 
 func (d *Directory) backEnd() *callback.Source {

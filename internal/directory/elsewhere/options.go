@@ -43,6 +43,14 @@ type Options struct {
 // Elsewhere is true when the directory is not in the server.
 func (o Options) Elsewhere() bool { return o.Kind != "" && o.Kind != KV }
 
+// Warnings returns what is allowed but unsafe in the settings. It does not connect.
+func (o Options) Warnings() []error {
+	if o.Kind != Postgres {
+		return nil
+	}
+	return o.Postgres.Warnings()
+}
+
 // Answers is what decides about them: it should be the same on all servers.
 func (o Options) Answers() string {
 	return fmt.Sprintf("%s %+v", cmp.Or(o.Kind, KV), o.Cache)

@@ -1,8 +1,14 @@
-// Package postgres asks a team's own PostgreSQL who may see which conversation.
+// Package postgres reads who may see which conversation from a team's own PostgreSQL.
 //
-// The queries are the team's, with the user and the conversation as parameters; a row
-// that comes back is a yes. Changes come by LISTEN, on a connection of its own: when it
-// breaks, changes count as not heard until it stands again, and then as a change of
-// everything. A database that is away at the start is waited for; a query that it
-// refuses to prepare is an error of the start.
+// The queries are the team's, with the user and the conversation as parameters. Each runs
+// in a read-only transaction that is rolled back, and leaves no session state, so the
+// database may be behind a pooler in transaction mode (transaction.go). A row means yes,
+// unless the query also returns one for unknown ids (decide.go).
+//
+// Changes arrive by LISTEN on a separate connection, which is tested with a notification
+// (listen.go). While notifications do not arrive, or queries go to a replica, open
+// subscriptions are polled instead (poll.go).
+//
+// A database that is down at the start is waited for. A query that it cannot prepare fails
+// the start.
 package postgres

@@ -17,10 +17,14 @@ type Options struct {
 	// URLFile is a file that holds it, in place of URL. When it changes, new connections
 	// are made as it says then. One of both is required.
 	URLFile string
-	// Access returns a row when user $1 may see conversation $2. Required.
+	// ListenURLFile is a file with the URL for LISTEN, if the other one leads to a pooler in
+	// transaction mode or to a replica. It needs Listen.
+	ListenURLFile string
+	// Access returns a row when user $1 may see conversation $2. If it also returns one for
+	// an unknown user, false, 0 and NULL mean no. Required.
 	Access string
-	// Conversation returns a row when there is a conversation $1. Empty: every
-	// conversation exists.
+	// Conversation returns a row when there is a conversation $1, and is judged like
+	// Access. Empty: every conversation exists.
 	Conversation string
 	// Categories returns the own categories of conversation $1, one a row. Empty: they
 	// have none.
@@ -30,7 +34,7 @@ type Options struct {
 	ConversationsOf string
 	// Listen is the channel of the notifications of changes. Empty: there are none.
 	Listen string
-	// Timeout bounds each query, and is the session's statement_timeout. Default 1 s.
+	// Timeout bounds each query, and is its transaction's statement_timeout. Default 1 s.
 	Timeout time.Duration
 	// Connections bounds the connections beside the one that listens. Default 8.
 	Connections int
@@ -48,6 +52,8 @@ func (o Options) Validate() error {
 		return errors.New("the URL of the database is missing")
 	case o.URL != "" && o.URLFile != "":
 		return errors.New("the URL of the database is there twice, by itself and in a file")
+	case o.ListenURLFile != "" && o.Listen == "":
+		return errors.New("listen_url_file is set without listen, the channel of the notifications")
 	case o.Access == "":
 		return errors.New("the query access is missing: it returns a row when user $1 may see conversation $2")
 	case o.Timeout < 0 || o.Retry < 0:

@@ -1,0 +1,107 @@
+package postgres
+
+import (
+	"context"
+	"slices"
+	"strconv"
+	"strings"
+
+	"github.com/jackc/pgx/v5/pgconn"
+)
+
+// Types of PostgreSQL, by OID.
+const (
+	boolType = 16
+	voidType = 2278
+)
+
+// outcome is what a yes-or-no query returned: the first column of its first row that does not
+// say no, or else of its last row.
+type outcome struct {
+	row     bool // there was one
+	no      bool // all rows hold false, 0, NULL or empty text
+	value   string
+	boolean bool // the column's type
+	failed  bool // of a probe: the query cannot take NULL
+}
+
+func (s *Source) evaluate(ctx context.Context, sql string, args [][]byte) (o outcome, err error) {
+	err = s.run(ctx, statement{sql, args, func(row [][]byte, fields []pgconn.FieldDescription) bool {
+		o = outcome{row: true}
+		if len(row) > 0 {
+			o.value = strings.ToLower(strings.TrimSpace(string(row[0])))
+			o.boolean = fields[0].DataTypeOID == boolType
+			o.no = fields[0].DataTypeOID != voidType && saysNo(o.value)
+		}
+		return o.no
+	}})
+	return o, err
+}
+
+func saysNo(value string) bool {
+	n, err := strconv.ParseFloat(value, 64)
+	return err == nil && n == 0 || slices.Contains([]string{"", "f", "false", "n", "no", "off", "null"}, value)
+}
+
+func saysYes(value string) bool {
+	return slices.Contains([]string{"1", "t", "true", "y", "yes", "on"}, value)
+}
+
+// probe evaluates the query with NULL in place of some ids.
+func (s *Source) probe(ctx context.Context, sql string, args [][]byte) (outcome, error) {
+	o, err := s.evaluate(ctx, sql, args)
+	if isPermanent(err) {
+		return outcome{failed: true}, nil
+	}
+	return o, err
+}
+
+// baseline is the probe with NULL for all ids. It runs once for each database.
+func (s *Source) baseline(ctx context.Context, sql string, parameters int) (outcome, error) {
+	at := s.queries.Load()
+	if o, ok := at.baselines.Load(sql); ok {
+		return o.(outcome), nil
+	}
+	o, err := s.probe(ctx, sql, make([][]byte, parameters))
+	if err == nil {
+		at.baselines.Store(sql, o)
+	}
+	return o, err
+}
+
+// decide runs a yes-or-no query. A row means yes, whatever it holds, if the query returns none
+// for an unknown id: "select is_admin from members where …". Otherwise the value decides:
+// "select exists(…)", or "select owner_id = $1 from conversations where id = $2". A query that
+// cannot be probed is judged by its value too.
+func (s *Source) decide(ctx context.Context, sql string, ids ...string) (bool, error) {
+	args := arguments(ids...)
+	got, err := s.evaluate(ctx, sql, args)
+	switch {
+	case isForeign(err):
+		return false, nil
+	case err != nil || !got.row:
+		return false, err
+	case saysYes(got.value):
+		return true, nil
+	}
+	unknown, err := s.baseline(ctx, sql, len(args))
+	switch {
+	case err != nil:
+		return false, err
+	case !got.no: // but "none" or "{}" is no yes if an unknown user gets the same
+		return !unknown.row || unknown.value != got.value, nil
+	case unknown.row || unknown.failed:
+		return false, nil
+	}
+	for i := 0; len(args) > 1 && i < len(args); i++ {
+		partly := slices.Clone(args)
+		partly[i] = nil
+		if unknown, err = s.probe(ctx, sql, partly); err != nil || unknown.row || unknown.failed {
+			return false, err
+		}
+	}
+	if got.boolean && !s.warnedOfFalse.Swap(true) {
+		s.opts.Logger.Warn("a directory query returned a row with false, which counts as yes because it returns no row for unknown ids: if false should deny, move the condition into the where clause", "query", sql)
+	}
+	return true, nil
+}
