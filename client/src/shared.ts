@@ -62,8 +62,7 @@ class SharedSocket extends Handlers {
   readonly #subjects = new Map<string, string>(); // by sid
   readonly #sids = new Map<string, string>(); // by subject
   readonly #watchdog = new Watchdog(
-    // A hub of any version welcomes a new name, and forgets it at once, as nobody holds its lock.
-    () => this.#say({ type: "hello", socket: newName() }),
+    () => this.#say({ type: "probe" }),
     () => this.#abandonHub(),
   );
   #channel: BroadcastChannel | undefined;
@@ -144,7 +143,7 @@ class SharedSocket extends Handlers {
   }
 
   #hear(message: Message): void {
-    if (this.#hub !== undefined && (message.type === "welcome" || message.type === "unit")) this.#watchdog.reset();
+    if (this.#hub !== undefined && (message.type === "alive" || (message.type === "unit" && message.subject !== undefined))) this.#watchdog.reset();
     if (message.type === "stalled") this.#moveOn(message.hub);
     if (message.type === "hub" && this.#hub === undefined) this.#say({ type: "hello", socket: this.#name });
     if (message.type === "welcome" && message.socket === this.#name) this.#welcome(message.hub);

@@ -1,8 +1,11 @@
 // Debian's Chromium with the page open in it.
-import { mkdir } from "node:fs/promises";
+import { spawn } from "node:child_process";
+import { once } from "node:events";
+import { mkdir, mkdtemp, rm } from "node:fs/promises";
+import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { chromium } from "playwright-core";
-import { MAY_HANG } from "../node/until.mjs";
+import { MAY_HANG, until } from "../node/until.mjs";
 
 const executablePath = process.env.CHROMIUM ?? "/usr/bin/chromium";
 const quiet = [
@@ -19,6 +22,23 @@ const quiet = [
 export const http = process.env.STATUSWIRE_HTTP;
 
 export const launch = () => chromium.launch({ executablePath, headless: true, args: quiet });
+
+/** A browser window whose tabs can be frozen, which Playwright's focus emulation prevents. It closes with the test. */
+export async function launchFreezable(t) {
+  const profile = await mkdtemp(join(tmpdir(), "statuswire-chromium-"));
+  const child = spawn(executablePath, [...quiet, "--headless", "--remote-debugging-port=0", `--user-data-dir=${profile}`, "about:blank"], { stdio: ["ignore", "ignore", "pipe"] });
+  const exited = once(child, "exit");
+  t.after(async () => {
+    child.kill();
+    await exited;
+    await rm(profile, { recursive: true, maxRetries: 20, retryDelay: 100 });
+  });
+  let log = "";
+  child.stderr.on("data", (text) => (log += text));
+  const endpoint = () => /DevTools listening on (\S+)\n/.exec(log)?.[1];
+  await until(endpoint, () => `Chromium to start; it printed ${log}`, MAY_HANG.timeout);
+  return (await chromium.connectOverCDP(endpoint(), { noDefaults: true })).contexts()[0];
+}
 
 /** A window with cookies and storage of its own. */
 export async function newContext(browser, options) {

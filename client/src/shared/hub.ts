@@ -21,6 +21,7 @@ export class Hub implements Outlet {
   readonly #ports = new Map<string, Port>(); // by socket
   readonly #trunks = new Map<string, Trunk>(); // by user
   readonly #ending = new AbortController();
+  #aliveTimer: ReturnType<typeof setTimeout> | undefined;
   #release = (): void => {};
   #resolve = (): void => {};
   /** Nobody needs it any more. */
@@ -57,11 +58,20 @@ export class Hub implements Outlet {
 
   #hear(message: Message): void {
     if (message.type === "hello") this.#welcome(message.socket);
+    if (message.type === "probe") this.#showAlive();
     if (message.type !== "send" && message.type !== "read") return;
     const port = this.#ports.get(message.socket);
     if (port === undefined) return;
     if (message.type === "read") port.unread -= message.count;
     else this.#take(message.socket, port, message.text.split("\r\n").filter((line, i, all) => line !== "" || i < all.length - 1));
+  }
+
+  /** From a timer: a frozen tab in Chromium still handles channel messages, but runs no timers and reads no socket. */
+  #showAlive(): void {
+    this.#aliveTimer ??= setTimeout(() => {
+      this.#aliveTimer = undefined;
+      this.#say({ type: "alive" });
+    });
   }
 
   #welcome(socket: string): void {
@@ -103,6 +113,7 @@ export class Hub implements Outlet {
     this.#ports.get(socket)?.trunk?.leave(socket);
     this.#ports.delete(socket);
     if (this.#ports.size > 0) return;
+    clearTimeout(this.#aliveTimer);
     this.#ending.abort();
     this.#channel.close();
     this.#release();

@@ -13,6 +13,10 @@ export type Message =
   | { readonly type: "hello"; readonly socket: string }
   /** The hub has it. */
   | { readonly type: "welcome"; readonly hub: string; readonly socket: string }
+  /** A socket asks whether the hub still runs. A hub of an older version does not respond, and is replaced. */
+  | { readonly type: "probe" }
+  /** It does. */
+  | { readonly type: "alive" }
   /** This hub does not respond: its sockets move to a channel that is named after it, and elect another one. */
   | { readonly type: "stalled"; readonly hub: string }
   /** What the client sends; `UNSUB` with the subject in place of the number. */

@@ -1,9 +1,10 @@
 // Notices a hub whose tab is frozen. Such a tab keeps its locks, so only its silence shows it.
 
-const tickMillis = 1_000;
+/** Below a second: the timers of a hidden tab run once a second. */
+const tickMillis = 900;
 /** After so many silent ticks the hub is probed, and after so many it counts as stalled. */
 const probeTicks = 2;
-const stallTicks = 5;
+const stallTicks = 6;
 
 /** Counts ticks and not time: when this tab was frozen itself, the hub still gets time to respond. */
 export class Watchdog {
@@ -16,7 +17,7 @@ export class Watchdog {
     this.#stalled = stalled;
   }
 
-  /** The hub has sent something. The first call starts the watchdog. */
+  /** The hub has shown that it runs. The first call starts the watchdog. */
   reset(): void {
     this.stop();
     this.#wait(1);

@@ -1,8 +1,9 @@
 // `@statuswire/client/shared` in the tabs of a browser: one connection for all of a user.
+import assert from "node:assert/strict";
 import { after, before, test } from "node:test";
 import { newConversation, newUser, startService, statuswire, ws } from "../../node/server.mjs";
 import { until } from "../../node/until.mjs";
-import { launch, newContext, shows } from "../chromium.mjs";
+import { launch, launchFreezable, newContext, shows } from "../chromium.mjs";
 
 const patienceMillis = 60_000;
 
@@ -36,10 +37,10 @@ const script = (conversation, token, socket) => `
 `;
 
 /** A browser with a user of its own, whose conversations its tabs may follow. */
-async function openBrowser(t, socket = "WebSocket") {
+async function openBrowser(t, socket = "WebSocket", given) {
   const { user, token } = await newUser("alice");
-  const context = await newContext(browser);
-  t.after(() => context.close());
+  const context = given ?? (await newContext(browser));
+  if (given === undefined) t.after(() => context.close());
   const sessions = async () => (await statuswire("session", "list", "--json", "--user", user)).split("\n").filter(Boolean);
   return {
     newConversation: () => newConversation(user),
@@ -78,22 +79,20 @@ test("the tabs of a user have one connection, also when the tab that holds it is
 });
 
 test("tabs recover from a frozen leader, which catches up when it resumes", { timeout: 240_000 }, async (t) => {
-  const { newConversation, open, connections } = await openBrowser(t);
+  const { newConversation, open, connections } = await openBrowser(t, "WebSocket", await launchFreezable(t));
   const c = await newConversation();
   const [leader, ...others] = [await open(c), await open(c), await open(c)];
-  // Playwright keeps pages visible, and Chromium freezes only hidden ones. The debugger stops a page all the same.
+  await leader.evaluate(() => document.addEventListener("freeze", () => (window.wasFrozen = true)));
   const devtools = await leader.context().newCDPSession(leader);
-  await devtools.send("Debugger.enable");
-  const paused = new Promise((resolve) => devtools.once("Debugger.paused", resolve));
-  await devtools.send("Debugger.pause");
-  await paused;
+  await devtools.send("Page.setWebLifecycleState", { state: "frozen" });
   const frozenAt = Date.now();
   await service.publish(c, "engine", "while frozen");
   for (const tab of others) await shows(tab.locator("ol"), /^while frozen$/, 25_000); // less than a ping takes to notice it
   t.diagnostic(`recovered after ${Date.now() - frozenAt} ms`);
   await connections(2);
 
-  await devtools.send("Debugger.resume");
+  await devtools.send("Page.setWebLifecycleState", { state: "active" });
+  assert.ok(await leader.evaluate(() => window.wasFrozen));
   await service.publish(c, "engine", ", and after");
   for (const tab of [leader, ...others]) await shows(tab.locator("ol"), /^while frozen, and after$/, patienceMillis);
   await connections(1);
