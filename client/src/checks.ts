@@ -27,21 +27,21 @@ export function shown(value: unknown): string {
 export const isSequence = (value: unknown): value is number => Number.isSafeInteger(value) && (value as number) >= 0;
 
 export function checkCallbacks(callbacks: Readonly<Record<string, unknown>>): void {
-  for (const [name, callback] of Object.entries(callbacks)) check(name, callback, typeof callback === "function", "a function");
+  for (const [name, callback] of Object.entries(callbacks)) check(name, callback, typeof callback === "function" || (callback === null && name !== "onStatus"), "a function");
 }
 
 export function checkSignal(signal: AbortSignal | undefined): void {
-  check("signal", signal, typeof signal?.aborted === "boolean", "the signal of an AbortController");
+  check("signal", signal ?? undefined, typeof signal?.aborted === "boolean", "the signal of an AbortController");
 }
 
-/** Names that can be a category's; undefined, and not an empty list, for all of them. */
-export function checkCategories(names: readonly string[] | undefined): void {
-  check("categories", names, Array.isArray(names), "a list of names");
-  if (names?.length === 0) bad("categories is an empty list: name some, or leave it out for all", "bad_category");
+/** Returns the names without duplicates, or undefined for all categories, which an empty list means too. */
+export function checkCategories(names: readonly string[] | undefined): readonly string[] | undefined {
+  check("categories", names ?? undefined, Array.isArray(names), "a list of names");
   for (const name of names ?? []) {
     const isOne = typeof name === "string" && /^[a-z][a-z0-9_]{0,31}$/.test(name);
     if (!isOne) bad(`${shown(name)} is no category: 1 to 32 of a-z, 0-9 and _, a letter first`, "bad_category");
   }
+  return names?.length ? [...new Set(names)] : undefined;
 }
 
 /** The `place` of a subscription, as it was or as JSON has kept it. */

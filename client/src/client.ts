@@ -60,7 +60,7 @@ export interface Client extends AsyncDisposable {
 export interface Conversation<M = Metadata> {
   readonly id: string;
   /**
-   * Subscribes to statuses, of the categories named or of all. Resolves when it
+   * Subscribes to statuses, of the categories named, or of all if none are. Resolves when it
    * has begun: what is published from then on comes. Rejects when the server
    * refuses it, and waits while there is no connection.
    */
@@ -81,7 +81,7 @@ export interface Conversation<M = Metadata> {
 export function createClient(options: ClientOptions): Client {
   const settings = settingsOf(options);
   const events = new Listeners<ClientEvent>();
-  if (options.onEvent !== undefined) events.add(options.onEvent);
+  if (options.onEvent) events.add(options.onEvent);
   const pacer = new Pacer();
   const link = new Link(events);
   const feeds = new Feeds(pacer);
@@ -90,7 +90,7 @@ export function createClient(options: ClientOptions): Client {
   link.attach(crowd(feeds, participants));
   const context = { settings, link, feeds, requests, events, participants };
   if (options.connection !== undefined) return begin(context, new Adopted(options.connection, link));
-  const credential = new Credential(options.token, link.ending);
+  const credential = new Credential(options.token ?? undefined, link.ending);
   link.attach(new Renewal(credential, requests, events, link));
   return begin(context, new Dialer(settings, credential, link));
 }
@@ -143,7 +143,7 @@ function begin(context: Context, source: Source): Client {
       check("the listener", listener, typeof listener === "function", "a function");
       return events.add(listener);
     },
-    conversation: <M>(id: string) => conversationOf(context, id) as Conversation<M>,
+    conversation: <M>(id: string) => conversationOf(context, Number.isInteger(id) ? `${id}` : id) as Conversation<M>,
     subscriptions: () => usage(context),
     probe: () => source.probe(),
     close,
@@ -154,7 +154,7 @@ function begin(context: Context, source: Source): Client {
 function conversationOf(context: Context, id: string): Conversation {
   if (!isConversationId(id)) bad(`${shown(id)} is no conversation: 1 to 128 of A-Z, a-z, 0-9, _ and -`, "bad_conversation");
   const subscribe = (first?: readonly string[] | SubscribeOptions, second?: SubscribeOptions): Promise<Subscription> => {
-    const [categories, options] = isOptions(first) ? [undefined, first ?? {}] : [first, second ?? {}];
+    const [categories, options] = isOptions(first) ? [undefined, first ?? second ?? {}] : [first, second ?? {}];
     return begun(() => new StatusSubscription(context, id, categories, options), options);
   };
   return {

@@ -39,7 +39,7 @@ export function throwIfAborted(signal: AbortSignal | undefined): void {
 
 /** The promise's outcome, or a rejection with the signal's reason when that comes first. */
 export async function unlessAborted<T>(promise: Promise<T>, signal: AbortSignal | undefined): Promise<T> {
-  if (signal === undefined) return promise;
+  if (!signal) return promise;
   const aborted = deferred<never>();
   const abort = (): void => aborted.reject(reasonOf(signal));
   if (signal.aborted) abort();

@@ -11,7 +11,7 @@ import type { Page, PageQuery } from "./request.ts";
 import { priorities, type Priority, type Status } from "./status.ts";
 
 export interface HistoryOptions {
-  /** Of these categories; default all. */
+  /** Of these categories; all if it is left out or empty. */
   readonly categories?: readonly string[];
   /**
    * What is newer than this sequence, or than the `place` of a subscription, which is an error of kind
@@ -45,7 +45,8 @@ export function readHistory(context: Context, conversation: string, options: His
 }
 
 async function* readPages(context: Context, conversation: string, options: HistoryOptions, gone: AbortSignal): AsyncGenerator<Status, void, void> {
-  const { categories, after = 0, since, maxAgeMillis, minPriority, limit = Infinity, onTruncated, signal } = options;
+  const categories = checkCategories(options.categories);
+  const { after = 0, since, maxAgeMillis, minPriority, limit = Infinity, onTruncated, signal } = options;
   let { last } = options;
   checkOptions(options);
   let place: Place = typeof after === "number" ? { after, seen: {} } : after;
@@ -71,8 +72,7 @@ async function* readPages(context: Context, conversation: string, options: Histo
   }
 }
 
-function checkOptions({ categories, after, since, maxAgeMillis, last, minPriority, limit, onTruncated, signal }: HistoryOptions): void {
-  checkCategories(categories);
+function checkOptions({ after, since, maxAgeMillis, last, minPriority, limit, onTruncated, signal }: HistoryOptions): void {
   if (!isSequence(after)) checkPlace("after", after);
   check("since", since, !Number.isNaN(since?.getTime?.() ?? NaN), "a valid Date");
   check("minPriority", minPriority, priorities.includes(minPriority ?? ""), `one of ${priorities.join(", ")}`);

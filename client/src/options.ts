@@ -66,8 +66,9 @@ const resumableName = 20;
 /** Fills in what was left out; throws a RequestError for what makes no sense. */
 export function settingsOf(options: ClientOptions): Settings {
   if (typeof options !== "object" || options === null) bad("there are no options: give at least servers");
-  const { token, name = "statuswire-client", reconnect, onEvent, connection, waitOnFirstConnect = true } = options;
-  check("token", token, typeof token === "string" || typeof token === "function", "a string, or a function that is asked for one");
+  const { token, reconnect, onEvent, connection } = options;
+  const name = options.name ?? "statuswire-client";
+  check("token", token ?? undefined, typeof token === "string" || typeof token === "function", "a string, or a function that is asked for one");
   check("name", name, typeof name === "string" && name.length < resumableName, `at most ${resumableName - 1} characters`);
   check("connection", connection, typeof connection?.subscribe === "function", "a connection of @nats-io/nats-core");
   checkCallbacks({ onEvent });
@@ -75,7 +76,7 @@ export function settingsOf(options: ClientOptions): Settings {
   if (Constructor === undefined && connection === undefined) bad("there is no WebSocket here: give the class of the package ws as the option WebSocket");
   return {
     urls: connection === undefined ? urlsOf(options.servers) : [],
-    waitOnFirstConnect,
+    waitOnFirstConnect: options.waitOnFirstConnect ?? true,
     name,
     reconnect: {
       firstMillis: positive("reconnect.firstMillis", reconnect?.firstMillis, 1_000),
@@ -95,13 +96,14 @@ function urlsOf(servers: ClientOptions["servers"]): readonly string[] {
 }
 
 /**
- * By the text alone as far as it goes: React Native's URLs cannot be changed. Of this page's
- * own server is what begins with a slash: `undefined`, of a setting that is missing, is not.
+ * By the text alone as far as it goes: React Native's URLs cannot be changed. A path is
+ * relative to the page: `/ws`, `./ws`, `ws`, `live/ws`. A host without a scheme, or the
+ * `undefined` of a missing setting, is not a path.
  */
 function urlOf(server: unknown): string {
   let text = "";
   try {
-    text = new URL(String(server), String(server).startsWith("/") ? globalThis.location?.href : undefined).href.replace(/^http/, "ws").replace(/#.*$/, "");
+    text = new URL(String(server), /^([./]|[\w-]+\/|ws\b(?![:.]))/.test(String(server)) ? globalThis.location?.href : undefined).href.replace(/^http/, "ws").replace(/#.*$/, "");
   } catch {
     // It is none.
   }

@@ -103,7 +103,7 @@ export class StatusSubscription implements Participant, Listener, Changing {
 
   constructor(context: Context, conversation: string, categories: readonly string[] | undefined, options: SubscribeOptions) {
     const { snapshot = false, onStatus, onTruncated, onState, onEnd, queue = defaultQueue, signal } = options;
-    checkCategories(categories);
+    this.#categories = checkCategories(categories);
     checkPlace("from", options.from ?? undefined);
     this.#key = keyOf("place", conversation, options.persist);
     const from = keptPlace(this.#key) ?? options.from ?? undefined;
@@ -113,7 +113,6 @@ export class StatusSubscription implements Participant, Listener, Changing {
     this.#context = context;
     this.#options = options;
     this.conversation = conversation;
-    this.#categories = categories && [...new Set(categories)];
     this.#subjects = subjectsOf(conversation, this.#categories);
     this.#handover = new Handover({ onStatus, onTruncated: (truncation) => this.#truncated(truncation) }, from);
     this.#recovery = new Recovery({
@@ -197,9 +196,8 @@ export class StatusSubscription implements Participant, Listener, Changing {
   // Of a change.
 
   async #setCategories(categories: readonly string[] | undefined): Promise<void> {
-    checkCategories(categories);
+    const wanted = checkCategories(categories);
     if (this.#ended) throw new ClosedError("the subscription has ended: make another one");
-    const wanted = categories && [...new Set(categories)];
     const isUnchecked = wanted?.some((name) => !this.#existing.includes(name)) === true;
     const before = this.#change;
     this.#change = new Change(this.#context, this.conversation, wanted, isUnchecked, this);

@@ -14,7 +14,6 @@ const context = {} as Context;
 
 test("a subscription that makes no sense is refused with what to do, before anything is sent", () => {
   const cases: [unknown, unknown, RegExp][] = [
-    [[], {}, /an empty list: name some, or leave it out for all/],
     ["engine", {}, /categories is "engine": give a list of names/],
     [["Engine"], {}, /"Engine" is no category/],
     [[5], {}, /5 is no category/],
@@ -37,7 +36,6 @@ test("a history that makes no sense as well", async () => {
   const cases: [unknown, RegExp][] = [
     [{ since: new Date(NaN) }, /since is null: give a valid Date/],
     [{ since: "yesterday" }, /since is "yesterday"/],
-    [{ categories: [] }, /an empty list/],
     [{ after: NaN }, /after is NaN: give/],
     [{ after: { foo: 1 } }, /after is {"foo":1}/],
     [{ minPriority: "loud" }, /minPriority is "loud": give one of low, normal, high, urgent/],
@@ -55,7 +53,6 @@ test("a client that makes no sense as well", () => {
     [undefined, /no options/],
     [{ ...options, servers: undefined }, /server undefined is no URL/],
     [{ ...options, token: 5 }, /token is 5: give a string, or a function/],
-    [{ ...options, token: null }, /token is null/],
     [{ ...options, onEvent: {} }, /onEvent is {}/],
     [{ ...options, timeoutMillis: "10" }, /timeoutMillis is "10"/],
     [{ connection: {} }, /connection is {}: give a connection of @nats-io\/nats-core/],

@@ -58,7 +58,8 @@ test("a page's own server is named by a slash, and not by a setting that is miss
   t.after(() => Reflect.deleteProperty(globalThis, "location"));
   const urlsOf = (servers: unknown): readonly string[] => settingsOf({ servers: servers as string, WebSocket: class {} }).urls;
   assert.deepEqual(urlsOf("/ws"), ["wss://app.example/ws"]);
-  for (const missing of [undefined, null, "", "status.example.com"]) {
+  assert.deepEqual(urlsOf(["ws", "./ws", "../ws", "live/ws"]), ["chats/ws", "chats/ws", "ws", "chats/live/ws"].map((path) => `wss://app.example/${path}`));
+  for (const missing of [undefined, null, "", "status.example.com", "ws.example.com/ws"]) {
     assert.throws(() => urlsOf(missing), { kind: "bad_request", message: /is no URL: write it as wss:/ });
   }
 });

@@ -59,7 +59,7 @@ export class StatusList<M> {
 }
 
 const only = <M>(list: readonly Status<M>[], categories: readonly string[] | undefined): readonly Status<M>[] =>
-  categories === undefined ? list : list.filter(({ category }) => categories.includes(category));
+  categories?.length ? list.filter(({ category }) => categories.includes(category)) : list;
 
 /** False if the list has it already: the history and the subscription overlap. */
 function insert<M>(list: Status<M>[], status: Status<M>): boolean {
