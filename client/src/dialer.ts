@@ -22,6 +22,8 @@ const steadyMillis = 10_000;
 const hurryMillis = 1_000;
 /** How long a page that wakes up waits for an answer. */
 const wakeTimeoutMillis = 4_000;
+/** How long a token that is not valid yet is retried before the application is asked for another. */
+const earlyTokenMillis = 300_000;
 
 export class Dialer implements Source {
   readonly #settings: Settings;
@@ -74,9 +76,10 @@ export class Dialer implements Source {
     for (let turn = 0; !link.isClosed; turn++) {
       const began = performance.now();
       const kept = this.#credential.current;
+      let token: string | undefined;
       let failure: StatuswireError;
       try {
-        const token = kept ?? (await this.#credential.fresh());
+        token = kept ?? (await this.#credential.fresh());
         if (link.isClosed) return;
         const open = await this.#dial(urls[turn % urls.length] as string, token);
         refusals = 0;
@@ -86,7 +89,10 @@ export class Dialer implements Source {
       } catch (error) {
         failure = error as StatuswireError;
       }
-      if (failure instanceof AuthenticationError || failure.kind === "grant_expired") this.#credential.drop();
+      if (failure.kind === "token_not_yet_valid") {
+        // This token will become valid; a fresh one would be just as early.
+        if (kept === undefined) this.#credential.keep(token, Date.now() + earlyTokenMillis);
+      } else if (failure instanceof AuthenticationError || failure.kind === "grant_expired") this.#credential.drop();
       if (isRefused(failure) && kept !== undefined) continue; // at once, with a fresh token
       // The application may have handed out a token that had just ended: once more.
       if (isRefused(failure)) refusals += this.#credential.isFixed ? 2 : 1;

@@ -83,6 +83,8 @@ export interface ErrorDetails {
   readonly retryAfterMillis?: number | undefined;
   /** `err_code` of the server's list of errors. */
   readonly errCode?: number | undefined;
+  /** The server's code, such as `token_expired`. */
+  readonly code?: string | undefined;
   readonly cause?: unknown;
 }
 
@@ -93,6 +95,8 @@ export class StatuswireError extends Error {
   readonly retryable: boolean;
   readonly retryAfterMillis: number | undefined;
   readonly errCode: number | undefined;
+  /** The server's code (docs/errors.md). Undefined for an error of the client, a reply with only `errCode`, or an older server. */
+  readonly code: string | undefined;
 
   constructor(kind: ErrorKind, message: string, details: ErrorDetails = {}) {
     super(message, details.cause === undefined ? undefined : { cause: details.cause });
@@ -100,6 +104,7 @@ export class StatuswireError extends Error {
     this.retryable = details.retryable ?? false;
     this.retryAfterMillis = details.retryAfterMillis;
     this.errCode = details.errCode;
+    this.code = details.code;
   }
 }
 

@@ -1,6 +1,5 @@
-// Reads the server's refusals: values in, typed errors out. All texts of
-// docs/errors.md that a browser can be told stand here, by their first words as far as
-// they differ; a test compares.
+// Turns the server's refusals into typed errors, by their codes (docs/errors.md). The
+// text patterns are only for servers that send no code, or one that is unknown here.
 
 import {
   AccessError,
@@ -16,115 +15,133 @@ import {
 } from "./errors.ts";
 
 type Make = (message: string, details: ErrorDetails) => StatuswireError;
-type Rule = readonly [text: RegExp, make: Make];
+/** The server's code, the text that older servers send for it, and the error. */
+type Rule = readonly [code: string, text: RegExp, make: Make];
 
-const access = (kind: ErrorKind): Make => (message, details) => new AccessError(kind, message, details);
-const token = (kind: ErrorKind): Make => (message, details) => new AuthenticationError(kind, message, details);
-const limit = (name: LimitName): Make => (message, details) => new LimitError(name, message, details);
-const request = (kind: ErrorKind): Make => (message, details) => new RequestError(kind, message, details);
-const unavailable = (kind: ErrorKind): Make => (message, details) => new UnavailableError(kind, message, details);
-const connection = (kind: ErrorKind): Make => (message, details) => new ConnectionError(kind, message, details);
+type ErrorClass = new (kind: ErrorKind, message: string, details: ErrorDetails) => StatuswireError;
 
-const notTheirs: Rule = [/is not found or not yours$/, access("not_theirs")];
-const notAvailable: Rule = [/^the (service is not available|server is starting)/, unavailable("unavailable")];
-const grantChanges: Rule = [/^more than \d+ grant changes/, limit("grant_changes")];
-const failedLogins: Rule = [/failed logins/, limit("failed_logins")];
+const maker = (Class: ErrorClass, kind: ErrorKind, fixed?: ErrorDetails): Make => (message, details) => new Class(kind, message, { ...details, ...fixed });
+const limited = (name: LimitName): Make => (message, details) => new LimitError(name, message, details);
+
+/** Rules for one class of error. The code is the same as the kind, unless it is given. */
+const rulesOf = (Class: ErrorClass) => (kind: ErrorKind, text: RegExp, code: string = kind, fixed?: ErrorDetails): Rule => [code, text, maker(Class, kind, fixed)];
+
+const access = rulesOf(AccessError);
+const token = rulesOf(AuthenticationError);
+const request = rulesOf(RequestError);
+const unavailable = rulesOf(UnavailableError);
+const connection = rulesOf(ConnectionError);
+const limit = (name: LimitName, text: RegExp): Rule => [`too_many_${name}`, text, limited(name)];
+
+const notAvailable = unavailable("unavailable", /^the (service is not available|server is starting|server follows)|^statuses cannot be/);
+const serverStopping = connection("server_stopping", /^(the )?server is stopping/);
+const grantChanges = limit("grant_changes", /^more than \d+ grant changes/);
+const failedLogins = limit("failed_logins", /failed logins/);
 
 /** Reasons of a login. */
 const loginRules: readonly Rule[] = [
-  [/^no token(:| given)/, token("no_token")],
-  [/^token too long/, token("token_too_long")],
-  [/^maximum control line exceeded/i, token("token_too_long")],
-  [/^token malformed/, token("token_malformed")],
-  [/^token has the wrong signature algorithm/, token("token_algorithm")],
-  [/^token has a wrong signature/, token("token_signature")],
-  [/^token has the wrong type/, token("token_type")],
-  [/^token has a bad claim/, token("token_bad_claim")],
-  [/^token expired/, token("token_expired")],
-  [/^token revoked/, token("token_revoked")],
-  [/^user blocked/, token("user_blocked")],
-  [/^token not yet valid/, token("token_not_yet_valid")],
-  [/^token has no expiry/, token("token_no_expiry")],
-  [/^token names no user/, token("token_no_user")],
-  [/^token names an unusable user/, token("token_bad_user")],
-  [/^token has the wrong issuer/, token("token_issuer")],
-  [/^token has the wrong audience/, token("token_audience")],
-  [/^the fresh token is another user/, token("token_other_user")],
-  [/^CONNECT (is not valid JSON|must come first)/, connection("protocol")],
-  [/^a connection is/, connection("protocol")],
-  [/^bad conversation id/, request("bad_conversation")],
-  notTheirs,
+  token("no_token", /^no token(:| given)/),
+  token("token_too_long", /^(token too long|maximum control line exceeded)/i),
+  token("token_malformed", /^token malformed/),
+  token("token_algorithm", /^token has the wrong signature algorithm/),
+  token("token_signature", /^token has a wrong signature/),
+  token("token_type", /^token has the wrong type/),
+  token("token_bad_claim", /^token has a bad claim/),
+  token("token_expired", /^token expired/),
+  token("token_revoked", /^token revoked/),
+  token("user_blocked", /^user blocked/),
+  token("token_not_yet_valid", /^token not yet valid/, undefined, { retryable: true }),
+  token("token_no_expiry", /^token has no expiry/),
+  token("token_no_user", /^token names no user/),
+  token("token_bad_user", /^token names an unusable user/),
+  token("token_issuer", /^token has the wrong issuer/),
+  token("token_audience", /^token has the wrong audience/),
+  token("token_other_user", /^the fresh token is another user/),
+  connection("protocol", /^CONNECT (is not valid JSON|must come first)|^a connection is/),
+  request("bad_conversation", /^bad conversation id/),
+  access("not_theirs", /is not found or not yours$/),
   grantChanges,
   failedLogins,
 ];
 
 /** Reasons after `Permissions Violation for … to "…": `. */
 const permissionRules: readonly Rule[] = [
-  notTheirs,
-  [/^your access to conversation .* has ended$/, access("access_ended")],
-  [/^this connection has \d+ categories|^it covers/, limit("categories")],
-  [/^more than \d+ subscription changes/, limit("subscription_changes")],
-  [/^this connection has \d+ subscriptions|^you(r connections)? have/, limit("subscriptions")],
-  grantChanges,
-  [/^this login has subscriptions/, limit("conversations")],
-  [/^\d+ requests wait for an answer/, limit("requests")],
-  [/^only status, presence/, request("not_served")],
-  [/^this is no category/, request("bad_category")],
-  [/^the name of the queue/, request("bad_queue")],
-  [/^the server follows/, unavailable("unavailable")],
-  [/^statuses cannot be/, unavailable("unavailable")],
-  [/^statuses of .* data was reset/, unavailable("ahead_of_stream")],
-  [/^statuses of .* are missing/, unavailable("statuses_missing")],
-  [/^what was stored on/, unavailable("statuses_missing")],
+  access("access_ended", /^your access to conversation .* has ended$/),
+  limit("categories", /^this connection has \d+ categories|^it covers/),
+  limit("subscription_changes", /^more than \d+ subscription changes/),
+  limit("subscriptions", /^this connection has \d+ subscriptions|^you(r connections)? have/),
+  limit("conversations", /^this login has subscriptions/),
+  limit("requests", /^\d+ requests wait for an answer/),
+  request("not_served", /^only status, presence/),
+  request("bad_category", /^this is no category/),
+  request("bad_queue", /^the name of the queue/),
+  unavailable("ahead_of_stream", /^statuses of .* data was reset/, "stream_reset"),
+  unavailable("statuses_missing", /^statuses of .* are missing|^what was stored on/),
   notAvailable,
   ...loginRules,
 ];
 
 /** Reasons of a close frame, or the -ERR before it. */
 const closeRules: readonly Rule[] = [
-  [/^grant expired/, connection("grant_expired")],
-  [/^server is stopping/, connection("server_stopping")],
-  [/^no answer to a ping/, connection("no_answer")],
-  [/^connection ended/, connection("ended_by_operator")],
-  [/^access changed/, connection("access_unreadable")],
-  [/^no CONNECT in time/, connection("too_slow_connect")],
-  [/^the service is not available/, connection("not_ready")],
-  [/^this user has \d+ connections/, limit("connections_per_user")],
+  connection("grant_expired", /^grant expired/, "expired"),
+  serverStopping,
+  connection("no_answer", /^no answer to a ping/),
+  connection("ended_by_operator", /^connection ended/, "kicked"),
+  connection("access_unreadable", /^access changed/),
+  connection("too_slow_connect", /^no CONNECT in time/, "connect_timeout"),
+  connection("not_ready", /^the service is not available/, "unavailable"),
+  limit("connections_per_user", /^this user has \d+ connections/),
   grantChanges,
   failedLogins,
-  [/^too many operations/, limit("operations")],
-  [/^too many frames/, limit("frames")],
-  [/^(too large|maximum control line exceeded|Maximum Payload Violation)/i, connection("too_large")],
+  limit("operations", /^too many operations/),
+  limit("frames", /^too many frames/),
+  connection("too_large", /^(too large|maximum control line exceeded|Maximum Payload Violation)/i),
 ];
 
 /** Reasons why there is no socket at all, as the server says them over HTTP. */
 const upgradeRules: readonly Rule[] = [
-  [/^this origin is not allowed/, (message, details) => new ConnectionError("origin_not_allowed", message, { ...details, retryable: false })],
-  [/^this address has \d+ connections/, limit("connections_per_address")],
-  [/^this address opens/, limit("upgrades_per_address")],
-  [/^the server is stopping/, connection("server_stopping")],
-  [/^this server has all|^too many (logins|connections)/, unavailable("overloaded")],
+  connection("origin_not_allowed", /^this origin is not allowed/, undefined, { retryable: false }),
+  limit("connections_per_address", /^this address has \d+ connections/),
+  limit("upgrades_per_address", /^this address opens/),
+  serverStopping,
+  unavailable("overloaded", /^this server has all|^too many (logins|connections)/),
   notAvailable,
 ];
 
 /** `err_code` → error, for the answers to requests. */
 const answerCodes: Readonly<Record<number, Make>> = {
-  20030: unavailable("unavailable"),
-  20031: unavailable("overloaded"),
-  20101: request("bad_request"),
-  20102: access("not_theirs"),
-  20121: request("ahead_of_stream"),
-  20122: limit("histories"),
-  20123: limit("requests"),
+  20030: maker(UnavailableError, "unavailable"),
+  20031: maker(UnavailableError, "overloaded"),
+  20101: maker(RequestError, "bad_request"),
+  20102: maker(AccessError, "not_theirs"),
+  20121: maker(RequestError, "ahead_of_stream"),
+  20122: limited("histories"),
+  20123: limited("requests"),
 };
 
 const permission = /^permissions violation for (subscription|publish) to "([^"]*)"(?: using queue "[^"]*")?(?::\s*(.*))?$/is;
 const authorization = /^authorization violation(?::\s*(.*))?$/is;
 
-function read(rules: readonly Rule[], reason: string, details: ErrorDetails): StatuswireError | undefined {
-  const rule = rules.find(([text]) => text.test(reason));
-  const wait = /try again in (\d+) s/.exec(reason)?.[1];
-  return rule?.[1](reason, wait === undefined ? details : { ...details, retryAfterMillis: Number(wait) * 1_000 });
+/** `[code]` or `[code retry_after=12]`: after the message, or before it for `not_theirs`. */
+const tag = /^(?:(.*) )?\[(\w+)(?: retry_after=(\d+))?\](?: (conversation .*)|: [a-z ]*)?$/s;
+
+/** A refusal, with its code taken out of the message. */
+interface Refusal extends ErrorDetails {
+  readonly message: string;
+}
+
+/** Splits a text into the message and what its tag says. */
+export function untag(text: string): Refusal {
+  const [, before, code, seconds, after = text] = tag.exec(text) ?? [];
+  return { message: before ?? after, code, retryAfterMillis: millis(seconds) };
+}
+
+const millis = (seconds: unknown): number | undefined => Number(seconds) * 1_000 || undefined;
+
+function read(rules: readonly Rule[], refusal: Refusal): StatuswireError | undefined {
+  const { message, code } = refusal;
+  const rule = rules.find(([known]) => known === code) ?? rules.find(([, text]) => text.test(message));
+  return rule?.[2](message, { ...refusal, retryAfterMillis: refusal.retryAfterMillis ?? millis(/try again in (\d+) s/.exec(message)?.[1]) });
 }
 
 /** What an -ERR refuses when the socket stays: a subscription, or a request. Undefined for any other. */
@@ -139,52 +156,58 @@ export const isLoginRefusal = (text: string): boolean => authorization.test(text
 /** The text of an -ERR that ends a subscription or a request, the socket stays. */
 export function permissionError(text: string): StatuswireError {
   const match = permission.exec(text);
-  const reason = match?.[3] ?? "";
-  if (match !== null && reason === "") {
-    return new RequestError("not_served", `the server does not serve this: ${text}`);
+  const refusal = untag(match?.[3] ?? "");
+  if (match !== null && (refusal.message === "" || refusal.code === "not_granted")) {
+    return new RequestError("not_served", `the server does not serve this: ${untag(text).message}`, refusal);
   }
-  return read(permissionRules, reason, {}) ?? new RequestError("refused", reason || text);
+  return read(permissionRules, refusal) ?? new RequestError("refused", refusal.message || text, refusal);
 }
 
 /** The text of an -ERR that refuses a login, or a reason without the first words. */
-export function loginError(text: string): StatuswireError {
-  const reason = authorization.exec(text)?.[1] ?? text;
-  return read(loginRules, reason, {}) ?? new AuthenticationError("token_refused", reason || "the login was refused");
-}
+export const loginError = (text: string): StatuswireError => readLogin(untag(authorization.exec(text)?.[1] ?? text));
+
+const readLogin = (refusal: Refusal): StatuswireError =>
+  read(loginRules, refusal) ?? new AuthenticationError("token_refused", refusal.message || "the login was refused", refusal);
 
 /** Why a socket has closed. `line` is the last -ERR before that, if there was one. */
-export function closeError(code: number, reason: string, line = ""): StatuswireError {
+export function closeError(closeCode: number, reason: string, line = ""): StatuswireError {
   if (isLoginRefusal(line)) return loginError(line);
-  const known = read(closeRules, reason, {}) ?? read(closeRules, line, {});
+  const [frame, last] = [untag(reason), untag(line)];
+  const known = read(closeRules, frame) ?? read(closeRules, last);
   if (known instanceof LimitError) return known;
-  const kind = known?.kind ?? (code === 1002 || code === 1007 || code === 1008 ? "protocol" : "connection_lost");
-  return new ConnectionError(kind, line || reason || `the connection was lost (close code ${code})`, { closeCode: code });
+  const kind = known?.kind ?? (closeCode === 1002 || closeCode === 1007 || closeCode === 1008 ? "protocol" : "connection_lost");
+  return new ConnectionError(kind, last.message || frame.message || `the connection was lost (close code ${closeCode})`, { closeCode, code: frame.code ?? last.code });
 }
 
 /** Why a WebSocket was not opened, by what the same server answers to a request over HTTP. */
-export function upgradeError(url: string, code: number, answer: unknown, retryAfterMillis: number | undefined): StatuswireError {
+export function upgradeError(url: string, status: number, answer: unknown, retryAfterMillis: number | undefined): StatuswireError {
   const error = field(answer, "error");
-  const text = field(error, "description");
-  const known = typeof text === "string" ? read(upgradeRules, text, { retryAfterMillis }) : undefined;
-  if (known !== undefined) return known;
-  if (error === undefined) return new ConnectionError("connect_failed", `cannot connect to ${url}: what answers there is not Statuswire (HTTP ${code})`);
-  return new ConnectionError("websocket_blocked", `the server answers, but its WebSocket ${url} did not open: a proxy in between may not pass it on`);
+  if (error === undefined) return new ConnectionError("connect_failed", `cannot connect to ${url}: what answers there is not Statuswire (HTTP ${status})`);
+  return (
+    read(upgradeRules, { ...refusalOf(error), retryAfterMillis }) ??
+    new ConnectionError("websocket_blocked", `the server answers, but its WebSocket ${url} did not open: a proxy in between may not pass it on`)
+  );
 }
 
-/** The error of an answer, `{"error":{"code","err_code","description"}}`; undefined if it has none. */
+/** The error of an answer, `{"error":{"code","err_code","description","reason"}}`; undefined if it has none. */
 export function answerError(answer: unknown): StatuswireError | undefined {
   const error = field(answer, "error");
   if (typeof error !== "object" || error === null) return undefined;
-  const [code, errCode, description] = [field(error, "code"), field(error, "err_code"), field(error, "description")];
-  const message = typeof description === "string" ? description : "the server refused and gave no reason";
-  const details = { errCode: typeof errCode === "number" ? errCode : undefined };
-  const make = answerCodes[details.errCode ?? 0];
-  if (make !== undefined) return make(message, details);
-  if (code === 401) return loginError(message);
-  return (
-    read(permissionRules, message, details) ??
-    (code === 503 ? new UnavailableError("unavailable", message, details) : new RequestError("refused", message, details))
-  );
+  const [status, refusal] = [field(error, "code"), refusalOf(error)];
+  const make = answerCodes[refusal.errCode ?? 0];
+  if (make !== undefined) return make(refusal.message, refusal);
+  if (status === 401) return readLogin(refusal);
+  return read(permissionRules, refusal) ?? (status === 503 ? maker(UnavailableError, "unavailable") : maker(RequestError, "refused"))(refusal.message, refusal);
+}
+
+function refusalOf(error: unknown): Refusal {
+  const [errCode, description, reason] = [field(error, "err_code"), field(error, "description"), field(error, "reason")];
+  return {
+    message: typeof description === "string" ? description : "the server refused and gave no reason",
+    code: typeof reason === "string" ? reason : undefined,
+    errCode: typeof errCode === "number" ? errCode : undefined,
+    retryAfterMillis: millis(field(error, "retry_after")),
+  };
 }
 
 function field(value: unknown, name: string): unknown {

@@ -134,7 +134,7 @@ class MemoryServer implements House {
 
   removeMember(conversation: string, user: string): void {
     this.roomOf(conversation).users.delete(user);
-    const reason = (): string => `your access to conversation ${JSON.stringify(conversation)} has ended`;
+    const reason = (): string => `your access to conversation ${JSON.stringify(conversation)} has ended [access_ended]: the subscription has ended`;
     for (const session of this.#sessions) if (session.user === user) session.revoke(conversation, reason);
   }
 
@@ -168,7 +168,7 @@ class MemoryServer implements House {
 
   stop(): void {
     this.#isRunning = false;
-    this.endAll(1001, "server is stopping: reconnect");
+    this.endAll(1001, "server is stopping: reconnect [server_stopping]");
   }
 
   start(): void {

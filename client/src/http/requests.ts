@@ -8,6 +8,10 @@ export interface Refused {
   readonly code: number;
   readonly errCode: number;
   readonly description: string;
+  /** The server's code; undefined from an older server. */
+  readonly reason: string | undefined;
+  /** The description with the code, as a socket would carry it. */
+  readonly tagged: string;
   /** The answer as it was. */
   readonly text: string;
 }
@@ -44,11 +48,15 @@ export class HttpRequests {
 /** Reads `{"error":{…}}`. */
 export function refusedBy(text: string, status = 503): Refused {
   const body = parseJson(text);
-  const { code, err_code, description } = isObject(body) && isObject(body.error) ? body.error : {};
+  const { code, err_code, description, reason, retry_after } = isObject(body) && isObject(body.error) ? body.error : {};
+  const message = typeof description === "string" ? description : "the service is not available just now: try again";
+  const wait = typeof retry_after === "number" ? ` retry_after=${retry_after}` : "";
   return {
     code: typeof code === "number" ? code : status,
     errCode: typeof err_code === "number" ? err_code : 0,
-    description: typeof description === "string" ? description : "the service is not available just now: try again",
+    description: message,
+    reason: typeof reason === "string" ? reason : undefined,
+    tagged: typeof reason === "string" ? `${message} [${reason}${wait}]` : message,
     text,
   };
 }

@@ -35,6 +35,8 @@ const silenceMillis = 40_000;
 const badRequest = 20101;
 const grantExpired = 20202;
 
+const connectionLimits = ["too_many_connections_per_user", "too_many_connections_per_address", "too_many_upgrades_per_address"];
+
 export class HttpSession {
   readonly #client: Client;
   readonly #memory: Memory;
@@ -111,18 +113,18 @@ export class HttpSession {
   }
 
   /** Ends the session for what is refused to the login, or for the number of connections. */
-  #isEnd({ code, errCode, description }: Refused, path: string): boolean {
-    if (code === 429 && /^this (address|user) /.test(description)) {
-      this.#end(1013, description);
+  #isEnd({ code, errCode, description, reason, tagged }: Refused, path: string): boolean {
+    if (code === 429 && (reason === undefined ? /^this (address|user) /.test(description) : connectionLimits.includes(reason))) {
+      this.#end(1013, tagged);
       return true;
     }
     if (code !== 401) return false;
     if (errCode === grantExpired) {
-      this.#end(1000, "grant expired: reconnect with a fresh token");
+      this.#end(1000, "grant expired: reconnect with a fresh token [expired]");
       return true;
     }
     this.#memory.suspect = path;
-    this.#deliver(refusal(`Authorization Violation: ${description}`));
+    this.#deliver(refusal(`Authorization Violation: ${tagged}`));
     this.#end(1008, "authorization violation");
     return true;
   }
@@ -182,13 +184,13 @@ export class HttpSession {
     this.#streams.delete(conversation);
     if (this.#isEnd(why, `${conversation}/history?limit=1`)) return;
     if (why.code === 503) {
-      this.#end(1013, why.description);
+      this.#end(1013, why.tagged);
       return;
     }
     for (const [sid, subject] of [...this.#subjects]) {
       if (!subject.startsWith(`status.${conversation}.`)) continue;
       this.#subjects.delete(sid);
-      this.#deliver(refusal(`Permissions Violation for Subscription to "${subject}": ${why.description}`));
+      this.#deliver(refusal(`Permissions Violation for Subscription to "${subject}": ${why.tagged}`));
     }
   }
 

@@ -1,6 +1,7 @@
 // One connection at its server's end: what the client sends, and what it gets for it.
 
 import { claimsOf, expiryOf } from "../token.ts";
+import { untag } from "../refusal.ts";
 import { isObject, parseJson } from "../status.ts";
 import { version } from "../nats/operations.ts";
 import { operationsOf } from "../peer/operations.ts";
@@ -33,7 +34,10 @@ interface Subscription {
 }
 
 const hourMillis = 3_600_000;
-const notTheirs = (conversation: string): string => `conversation ${JSON.stringify(conversation)} is not found or not yours`;
+const notGranted = "only status, presence and inbox subjects that the login grants are allowed [not_granted]";
+const tooManyChanges = (seconds: number): string =>
+  `more than 30 subscription changes within a minute: try again in ${seconds} s [too_many_subscription_changes retry_after=${seconds}]`;
+const notTheirs = (conversation: string): string => `[not_theirs] conversation ${JSON.stringify(conversation)} is not found or not yours`;
 
 export class Session implements Peer {
   readonly #house: House;
@@ -73,7 +77,7 @@ export class Session implements Peer {
 
   refuseLogin(reason: string): void {
     this.#socket.deliver(refusal(`Authorization Violation: ${reason}`));
-    this.end(1008, "authorization violation");
+    this.end(1008, `authorization violation [${untag(reason).code}]`);
   }
 
   listensTo(conversation: string): boolean {
@@ -113,8 +117,8 @@ export class Session implements Peer {
   }
 
   #refusalOf(token: unknown): string | undefined {
-    if (typeof token !== "string" || token === "") return "no token: put your application's token into the connection's token option";
-    if ((expiryOf(token) ?? Infinity) <= Date.now()) return "token expired: get a fresh one";
+    if (typeof token !== "string" || token === "") return "no token: put your application's token into the connection's token option [no_token]";
+    if ((expiryOf(token) ?? Infinity) <= Date.now()) return "token expired: get a fresh one [token_expired]";
     return this.#house.blocked.has(userOf(token)) ? blockedReason : undefined;
   }
 
@@ -126,12 +130,12 @@ export class Session implements Peer {
       return;
     }
     if ((kind === "status") !== (category !== undefined) || kind === undefined) {
-      this.#refuse("Subscription", subject, "");
+      this.#refuse("Subscription", subject, notGranted);
       return;
     }
     const waitMillis = this.#house.limitedUntil - Date.now();
     if (!this.#mayEnter(conversation)) this.#refuse("Subscription", subject, notTheirs(conversation));
-    else if (waitMillis > 0) this.#refuse("Subscription", subject, `more than 30 subscription changes within a minute: try again in ${Math.ceil(waitMillis / 1_000)} s`);
+    else if (waitMillis > 0) this.#refuse("Subscription", subject, tooManyChanges(Math.ceil(waitMillis / 1_000)));
     else this.#subscriptions.set(sid, { subject, delivered: 0 });
     this.#house.moved(conversation);
   }
@@ -151,7 +155,7 @@ export class Session implements Peer {
     const room = this.#house.rooms.get(conversation);
     if (subject === "gateway.subscriptions") this.#say(reply, this.#usage());
     else if (subject === "gateway.token") this.#say(reply, this.#renew(payload));
-    else if (what === undefined) this.#refuse("Publish", subject, "");
+    else if (what === undefined) this.#refuse("Publish", subject, notGranted);
     else if (room === undefined || !this.#mayEnter(conversation)) this.#refuse("Publish", subject, notTheirs(conversation));
     else if (what === "join") this.#say(reply, this.#join(conversation, room));
     else if (what === "presence") this.#say(reply, { conversation, users: room.crowd.members.length, members: room.crowd.members });
@@ -186,8 +190,11 @@ export class Session implements Peer {
   }
 
   #renew(token: string): object {
-    const refused = this.#refusalOf(token) ?? (userOf(token) === this.user ? undefined : "the fresh token is another user's: open another connection for that user");
-    if (refused !== undefined) return { error: { code: 401, description: refused } };
+    const refused = this.#refusalOf(token) ?? (userOf(token) === this.user ? undefined : "the fresh token is another user's: open another connection for that user [token_other_user]");
+    if (refused !== undefined) {
+      const { message, code } = untag(refused);
+      return { error: { code: 401, err_code: 20201, description: message, reason: code } };
+    }
     const ends = expiryOf(token) ?? Date.now() + hourMillis;
     return { expires: new Date(ends).toISOString(), expires_in: Math.floor((ends - Date.now()) / 1_000) };
   }
@@ -216,7 +223,7 @@ export class Session implements Peer {
   }
 
   #refuse(what: "Subscription" | "Publish", subject: string, reason: string): void {
-    this.#socket.deliver(refusal(`Permissions Violation for ${what} to "${subject}"${reason && `: ${reason}`}`));
+    this.#socket.deliver(refusal(`Permissions Violation for ${what} to "${subject}": ${reason}`));
   }
 
   #mayEnter(conversation: string): boolean {
@@ -228,7 +235,7 @@ export class Session implements Peer {
   }
 }
 
-export const blockedReason = "user blocked: ask those who run this service";
+export const blockedReason = "user blocked: contact the operator of this service [user_blocked]";
 
 /** Of a JWT its subject; any other token is the user's name. */
 function userOf(token: string): string {
