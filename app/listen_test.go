@@ -101,7 +101,7 @@ func TestProxyHeadersFromTrustedProxies(t *testing.T) {
 			want string
 		}{
 			{[4]byte{192, 0, 2, 7}, "101"},
-			{[4]byte{192, 0, 2, 7}, "429 this address has 1 connections, which is its limit: close one first"},
+			{[4]byte{192, 0, 2, 7}, "429 this address has 1 connections, which is its limit: close one first [too_many_connections_per_address]"},
 			{[4]byte{192, 0, 2, 8}, "101"},
 		} {
 			if got := answered(t, call(t, a, headerV2(tt.from)+upgrade)); got != tt.want {
@@ -143,7 +143,7 @@ func TestALimitOnConnectionsShowsInMetricsAndAudit(t *testing.T) {
 		t.Fatal(err)
 	}
 	from := strings.Replace(upgrade, "Host: x", "Host: x\r\nX-Forwarded-For: 192.0.2.9", 1)
-	for _, want := range []string{"101", "429 this address has 1 connections, which is its limit: close one first"} {
+	for _, want := range []string{"101", "429 this address has 1 connections, which is its limit: close one first [too_many_connections_per_address]"} {
 		if got := answered(t, call(t, a, from)); got != want {
 			t.Fatalf("got %q, want %q", got, want)
 		}
@@ -169,7 +169,7 @@ func TestAnAddressHasSoManyConnectionsWhateverTheyDo(t *testing.T) {
 		ConnectTimeout: time.Minute, Limits: limit.Options{ConnectionsPerAddress: limit.Rule{Value: 3}},
 	}})
 	start(t, a)
-	refused := "429 this address has 3 connections, which is its limit: close one first"
+	refused := "429 this address has 3 connections, which is its limit: close one first [too_many_connections_per_address]"
 	sockets := []net.Conn{call(t, a, upgrade), call(t, a, upgrade)}
 	for _, s := range sockets {
 		if got := answered(t, s); got != "101" {
@@ -216,7 +216,7 @@ func TestConnectionsOfAllTogetherAreBoundedByTheDescriptors(t *testing.T) {
 			t.Fatalf("socket %d: %q", i, got)
 		}
 	}
-	const full = "503 this server has all the connections that it can have: try again"
+	const full = "503 this server has all its connection slots in use: try again [overloaded]"
 	if got := answered(t, call(t, a, upgrade)); got != full {
 		t.Errorf("one more: %q", got)
 	}

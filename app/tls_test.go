@@ -151,7 +151,7 @@ func TestAPROXYHeaderComesBeforeTLS(t *testing.T) {
 		want string
 	}{
 		{[4]byte{192, 0, 2, 7}, "101"},
-		{[4]byte{192, 0, 2, 7}, "429 this address has 1 connections, which is its limit: close one first"},
+		{[4]byte{192, 0, 2, 7}, "429 this address has 1 connections, which is its limit: close one first [too_many_connections_per_address]"},
 		{[4]byte{192, 0, 2, 8}, "101"},
 	} {
 		if got := answered(t, securely(t, a, ca.Client(), headerV2(tt.from), upgrade)); got != tt.want {

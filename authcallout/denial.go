@@ -64,7 +64,7 @@ func denialOf(err error) (session.Denial, Cause) {
 	case errors.Is(err, errUnknownKey), errors.Is(err, errBadSignature), errors.Is(err, errKeyElsewhere):
 		// Only for the audit: the server tells a NATS client nothing. Does not tell
 		// which of them it was.
-		return session.Denial{Reason: "this key is not known, has ended, or did not sign the server's nonce", Final: true}, CauseKey
+		return session.Denial{Reason: "this key is unknown, was revoked, or did not sign the server's nonce", Final: true}, CauseKey
 
 	case errors.Is(err, context.DeadlineExceeded), errors.Is(err, context.Canceled):
 		// Hides which of the services behind is slow, or that we are stopping.
@@ -80,7 +80,7 @@ func denialOf(err error) (session.Denial, Cause) {
 
 	case errors.Is(err, errQueueFull):
 		// Hides how many there are.
-		return session.Denial{Reason: "too many connect at the moment: try again"}, CauseQueueFull
+		return session.Denial{Reason: "too many logins at the moment: try again"}, CauseQueueFull
 
 	case errors.Is(err, errGivenUp):
 		// Nobody is left to read it.

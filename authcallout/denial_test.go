@@ -31,7 +31,7 @@ func TestDenialOf(t *testing.T) {
 		{"a directory that is slow", fmt.Errorf("%w: %w: %w", authcallout.ErrDirectory, hidden, context.DeadlineExceeded), "the authorization took too long: try again", authcallout.CauseTimeout, false},
 		{"a verifier that is slow", fmt.Errorf("%w: %w", authcallout.ErrVerifier, context.DeadlineExceeded), "the authorization took too long: try again", authcallout.CauseTimeout, false},
 		{"stopping", context.Canceled, "the authorization took too long: try again", authcallout.CauseTimeout, false},
-		{"a full queue", authcallout.ErrQueueFull, "too many connect at the moment: try again", authcallout.CauseQueueFull, false},
+		{"a full queue", authcallout.ErrQueueFull, "too many logins at the moment: try again", authcallout.CauseQueueFull, false},
 		{"a link given up", authcallout.ErrGivenUp, "the connection was given up", authcallout.CauseGivenUp, false},
 		{"anything else", hidden, "the authorization failed: try again", authcallout.CauseInternal, false},
 	} {

@@ -52,7 +52,7 @@ func TestAFullQueueDeniesAtOnceAndNotFinally(t *testing.T) {
 	waitFor(t, "one in the queue", func() bool { return r.service.Stats().Queued == 1 })
 
 	l := r.connect(t, session.Ask{Join: "c1"}, fields)
-	if l.said != violation || l.denial == nil || l.denial.Final || l.denial.Reason != "too many connect at the moment: try again" {
+	if l.said != violation || l.denial == nil || l.denial.Final || l.denial.Reason != "too many logins at the moment: try again" {
 		t.Errorf("server says %q, %+v", l.said, l.denial)
 	}
 	if l.took > soon {

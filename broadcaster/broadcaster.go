@@ -180,7 +180,7 @@ func (b *Broadcaster) flush(ctx context.Context) error {
 func (b *Broadcaster) dispatch(m *nats.Msg) {
 	b.counts.received.Add(1)
 	if _, pending, err := m.Sub.Pending(); err == nil && pending > b.opts.MaxPendingBytes {
-		b.refuse(m, status.ErrOverloaded.Withf("more statuses than can be taken at the moment: publish again with the same id"))
+		b.refuse(m, status.ErrOverloaded.Withf("too many statuses at the moment: publish again with the same id"))
 		return
 	}
 	b.workers[shard(m.Subject, len(b.workers))] <- m

@@ -1,66 +1,32 @@
 package docs_test
 
 import (
-	"go/ast"
-	"go/parser"
-	"go/token"
 	"os"
 	"regexp"
-	"strconv"
-	"strings"
 	"testing"
+
+	"github.com/statuswire/statuswire/internal/refusal"
 )
 
-// verb is a place in a text that varies.
-var verb = regexp.MustCompile(`%[a-z]`)
+// codeRow matches the first two cells of a row of errors.md: the code and whether to retry.
+var codeRow = regexp.MustCompile("(?m)^\\| `(\\w+)` \\| ([a-z ]+) \\|")
 
-// TestErrorsPageHasEveryTextOfTheGateway looks for the texts that a browser can be
-// told, those of three or more words, in the files that hold them all.
-func TestErrorsPageHasEveryTextOfTheGateway(t *testing.T) {
+func TestErrorsPageHasARowForEveryCode(t *testing.T) {
 	page, err := os.ReadFile("errors.md")
 	if err != nil {
 		t.Fatal(err)
 	}
-	for _, file := range []string{"../internal/refusal/closing.go", "../internal/refusal/upgrade.go", "../internal/refusal/reasons.go", "../internal/identity/errors.go"} {
-		texts := literals(t, file)
-		if len(texts) < 10 {
-			t.Errorf("%s has only %d texts: is it still the place?", file, len(texts))
-		}
-		for _, text := range texts {
-			if !has(string(page), text) {
-				t.Errorf("errors.md does not have %q of %s", text, file)
-			}
+	documented := map[refusal.Code]bool{}
+	for _, row := range codeRow.FindAllStringSubmatch(string(page), -1) {
+		code, retry := refusal.Code(row[1]), refusal.Retry(row[2])
+		documented[code] = true
+		if retry != code.Retry() {
+			t.Errorf("errors.md says retry %q for %s, the server says %q", retry, code, code.Retry())
 		}
 	}
-}
-
-// has looks for the pieces of the text around its verbs.
-func has(page, text string) bool {
-	var pieces []string
-	for _, piece := range verb.Split(text, -1) {
-		pieces = append(pieces, regexp.QuoteMeta(strings.TrimSpace(piece)))
-	}
-	return regexp.MustCompile(strings.Join(pieces, `[^|\n]*`)).MatchString(page)
-}
-
-func literals(t *testing.T, file string) []string {
-	t.Helper()
-	tree, err := parser.ParseFile(token.NewFileSet(), file, nil, parser.SkipObjectResolution)
-	if err != nil {
-		t.Fatal(err)
-	}
-	var texts []string
-	ast.Inspect(tree, func(n ast.Node) bool {
-		switch n := n.(type) {
-		case *ast.ImportSpec:
-			return false
-		case *ast.BasicLit:
-			text, err := strconv.Unquote(n.Value)
-			if err == nil && n.Kind == token.STRING && strings.Count(strings.TrimSpace(text), " ") > 1 {
-				texts = append(texts, strings.TrimSpace(text))
-			}
+	for _, c := range refusal.Codes() {
+		if !documented[c.Code] {
+			t.Errorf("errors.md has no row for %s", c.Code)
 		}
-		return true
-	})
-	return texts
+	}
 }

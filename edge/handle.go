@@ -68,7 +68,7 @@ func (s *Service) enqueue(j job) error {
 	case turns.OfUser:
 		return status.ErrTooManyRequests.Withf("%d of your requests wait for their answers, which is the limit: wait for them, then ask again", s.answers.Bounds().UserEntered)
 	case turns.OfAll:
-		return status.ErrOverloaded.Withf("more requests than can be answered at the moment: ask again")
+		return status.ErrOverloaded.Withf("too many requests at the moment: try again")
 	}
 	s.answering.Add(1) // until answered
 	s.answers.Await(j.request.user, func() { go s.answerInTurn(j) })

@@ -51,7 +51,7 @@ func (r *replays) enter(u status.UserID) *status.Error {
 }
 
 func errNoPlace() *status.Error {
-	return status.ErrOverloaded.Withf("more histories are being read than can be at once: ask again in a moment")
+	return status.ErrOverloaded.Withf("too many histories are being read at once: try again")
 }
 
 // begin waits for a place to read. Give it back with end.

@@ -75,7 +75,7 @@ func (s *Service) known(ctx context.Context) (doubts uint64, err error) {
 	ctx, cancel := context.WithTimeout(ctx, s.opts.Timeout)
 	defer cancel()
 	if doubts, err = s.deps.Known(ctx); err != nil {
-		return 0, status.ErrUnavailable.Withf("this server stood still or was cut off, and does not know yet who has lost access meanwhile: ask again")
+		return 0, status.ErrUnavailable.Withf("this server was stalled or partitioned and is reloading access data: try again")
 	}
 	return doubts, nil
 }

@@ -187,7 +187,7 @@ func TestFailedLoginsOfAnAddressHaveItWait(t *testing.T) {
 		b.send(`CONNECT {"auth_token":"mallory"}`)
 		b.expectClosed(1008)
 	}
-	const text = "3 failed logins from this address within a minute, which is the limit: try again in "
+	const text = "3 failed logins from this address within a minute: try again in "
 	late := r.mustOpen("192.0.2.1")
 	late.send(`CONNECT {"auth_token":"alice"}`)
 	if errs := late.expectClosed(1013); len(errs) > 0 || !strings.HasPrefix(late.why, text) {

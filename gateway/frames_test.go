@@ -70,7 +70,7 @@ func TestFramesThatBringNoOperationAreBounded(t *testing.T) {
 			}
 			_, _ = b.conn.Write(flood.Bytes()) // it may be closed meanwhile
 			errs := b.expectFlooded(1008)
-			if len(errs) != 1 || errs[0] != "-ERR 'too many frames: at most 5 a second may bring no operation'" {
+			if len(errs) != 1 || errs[0] != "-ERR 'too many frames: at most 5 a second without an operation'" {
 				t.Fatalf("got %q", errs)
 			}
 		})

@@ -507,6 +507,9 @@ func (b *browser) line() string {
 		switch h.OpCode {
 		case ws.OpClose:
 			b.code, b.why = ws.ParseCloseFrameData(body)
+			if b.why != "" {
+				b.why = withoutCode(b.t, b.why)
+			}
 			return ""
 		case ws.OpPing:
 			if b.pong {
@@ -558,6 +561,9 @@ func (b *browser) take() (string, bool) {
 		size += n + 2
 	}
 	b.buf.Next(size)
+	if strings.HasPrefix(line, "-ERR") && line != "-ERR 'Unknown Protocol Operation'" {
+		line = withoutCode(b.t, line)
+	}
 	return line, true
 }
 

@@ -166,7 +166,7 @@ func TestOnlyBadTokensCountAndGoodOnesPassAllTheSame(t *testing.T) {
 		refuse(`{"auth_token":"forged"}`, 1008)
 	}
 	// Now it is over its limit.
-	const text = "3 failed logins from this address within a minute, which is the limit: try again in "
+	const text = "3 failed logins from this address within a minute: try again in "
 	for range 3 {
 		if why := refuse(`{"auth_token":"forged"}`, 1013); !strings.HasPrefix(why, text) {
 			t.Fatalf("another bad one: %q", why)

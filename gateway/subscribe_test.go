@@ -59,10 +59,10 @@ func TestRefusedSubsNameTheSubscriptionAndLeaveTheRest(t *testing.T) {
 		{"a stranger's conversation", "status.c2.engine 2", `-ERR 'Permissions Violation for Subscription to "status.c2.engine": conversation "c2" is not found or not yours'`},
 		{"one that does not exist", "status.c3.engine 2", `-ERR 'Permissions Violation for Subscription to "status.c3.engine": conversation "c3" is not found or not yours'`},
 		{"in a queue group", "status.c2.engine q 2", `-ERR 'Permissions Violation for Subscription to "status.c2.engine" using queue "q": conversation "c2" is not found or not yours'`},
-		{"all conversations", "status.*.engine 2", `-ERR 'Permissions Violation for Subscription to "status.*.engine"'`},
-		{"everything", "> 2", `-ERR 'Permissions Violation for Subscription to ">"'`},
-		{"system events", "$SYS.> 2", `-ERR 'Permissions Violation for Subscription to "$SYS.>"'`},
-		{"the server's own queue group", "status.c1.engine _sys_ 2", `-ERR 'Permissions Violation for Subscription to "status.c1.engine" using queue "_sys_"'`},
+		{"all conversations", "status.*.engine 2", `-ERR 'Permissions Violation for Subscription to "status.*.engine": only status, presence and inbox subjects that the login grants are allowed'`},
+		{"everything", "> 2", `-ERR 'Permissions Violation for Subscription to ">": only status, presence and inbox subjects that the login grants are allowed'`},
+		{"system events", "$SYS.> 2", `-ERR 'Permissions Violation for Subscription to "$SYS.>": only status, presence and inbox subjects that the login grants are allowed'`},
+		{"the server's own queue group", "status.c1.engine _sys_ 2", `-ERR 'Permissions Violation for Subscription to "status.c1.engine" using queue "_sys_": only status, presence and inbox subjects that the login grants are allowed'`},
 	}
 	for _, tt := range tests {
 		t.Run(tt.name, func(t *testing.T) {

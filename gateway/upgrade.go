@@ -91,5 +91,5 @@ func refuseUpgrade(w http.ResponseWriter, why *refusal.Upgrade) {
 		h.Set("Upgrade", "websocket")
 		h.Set("Sec-WebSocket-Version", natsocket.Version)
 	}
-	http.Error(w, why.Text, why.Code)
+	http.Error(w, why.Tagged(), why.Code)
 }

@@ -14,6 +14,6 @@ var (
 	ErrKeyNotFound          = &Error{404, 20112, "there is no key of that name"}
 	ErrKeyExists            = &Error{409, 20113, "the key exists already"}
 	ErrKeyInvalid           = &Error{400, 20114, "key is invalid"}
-	ErrKeyBuiltIn           = &Error{409, 20115, "the key is one of DIR/keys"}
+	ErrKeyBuiltIn           = &Error{409, 20115, "the key is a built-in key from DIR/keys"}
 	ErrTooManyKeys          = &Error{409, 20116, "there are too many keys"}
 )

@@ -70,9 +70,9 @@ const (
 // Why a request to the edge was refused. What is passing is ErrUnavailable and
 // ErrOverloaded here too.
 var (
-	ErrBadRequest     = &Error{400, 20101, "request makes no sense"}
+	ErrBadRequest     = &Error{400, 20101, "request is invalid"}
 	ErrNotTheirs      = &Error{404, 20102, "conversation is not found or not yours"}
-	ErrAheadOfStream  = &Error{409, 20121, "position is not of the stream's data of now"}
+	ErrAheadOfStream  = &Error{409, 20121, "position does not belong to the current stream"}
 	ErrTooManyReplays = &Error{429, 20122, "too many histories are being read"}
 	// ErrTooManyRequests: of the same user.
 	ErrTooManyRequests = &Error{429, 20123, "too many requests wait for their answers"}

@@ -19,8 +19,7 @@ var (
 // nats-server's own codes end below 20000, ours begin there, so that a client
 // tells them apart by ErrCode alone.
 //
-// The sentinels below are the table of them all (docs/errors.md is the same
-// table for readers). errors.Is compares ErrCode only, so an Error that came
+// Errors lists the sentinels, and so does docs/errors.md. errors.Is compares ErrCode only, so an Error that came
 // over the wire, with its own description, is its sentinel:
 //
 //	if errors.Is(err, status.ErrUnknownCategory) { … }
@@ -87,12 +86,12 @@ var (
 	ErrBadMetadata         = &Error{400, 20014, "metadata is not an object"}
 	ErrBadPriority         = &Error{400, 20015, "priority is not known"}
 	ErrBadID               = &Error{400, 20016, "id is not usable"}
-	ErrBadReply            = &Error{400, 20017, "reply subject is no inbox"}
+	ErrBadReply            = &Error{400, 20017, "reply subject is not an inbox"}
 	ErrHeaderNotAllowed    = &Error{400, 20020, "header is not allowed"}
 	ErrBadHeader           = &Error{400, 20021, "header is malformed"}
 	ErrTooManyHeaders      = &Error{400, 20022, "headers are too many or too large"}
 	ErrUnavailable         = &Error{503, 20030, "not available at the moment"}
-	ErrOverloaded          = &Error{503, 20031, "more statuses than can be taken at the moment"}
+	ErrOverloaded          = &Error{503, 20031, "too many statuses at the moment"}
 )
 
 // ErrorInfo is one row of the table of wire errors.
@@ -107,51 +106,51 @@ func Errors() []ErrorInfo {
 	return []ErrorInfo{
 		{"bad_subject", ErrBadSubject, "publish to `status.<conversation>.<category>`"},
 		{"unknown_conversation", ErrUnknownConversation, "create it first: `statuswire conversation create`"},
-		{"unknown_category", ErrUnknownCategory, "use one of those that the description lists"},
-		{"category_mismatch", ErrCategoryMismatch, "leave `category` out of the body, or make it equal"},
-		{"too_large", ErrTooLarge, "stay within 65536 bytes; send a link to what is larger"},
+		{"unknown_category", ErrUnknownCategory, "use a category that the description lists"},
+		{"category_mismatch", ErrCategoryMismatch, "omit `category` from the body, or use the subject's"},
+		{"too_large", ErrTooLarge, "stay within 65536 bytes; send a link to larger data"},
 		{"not_utf8", ErrNotUTF8, "encode the payload as UTF-8"},
-		{"not_json", ErrNotJSON, "send one JSON object; the description says where it breaks"},
+		{"not_json", ErrNotJSON, "send one JSON object; the description gives the position of the error"},
 		{"not_object", ErrNotObject, "send one JSON object"},
-		{"too_deep", ErrTooDeep, "nest at most 64 deep"},
+		{"too_deep", ErrTooDeep, "nest at most 64 levels"},
 		{"duplicate_field", ErrDuplicateField, "write each field once"},
-		{"no_text", ErrNoText, "put what happened into `text`"},
+		{"no_text", ErrNoText, "set `text`"},
 		{"bad_text", ErrBadText, "make `text` a string"},
-		{"bad_timestamp", ErrBadTimestamp, "write it as `2024-01-19T12:00:00Z`, or leave it out"},
-		{"bad_metadata", ErrBadMetadata, "make `metadata` an object, or leave it out"},
-		{"bad_priority", ErrBadPriority, "use low, normal, high or urgent, or leave it out"},
+		{"bad_timestamp", ErrBadTimestamp, "write it as `2024-01-19T12:00:00Z`, or omit it"},
+		{"bad_metadata", ErrBadMetadata, "make `metadata` an object, or omit it"},
+		{"bad_priority", ErrBadPriority, "use low, normal, high or urgent, or omit it"},
 		{"bad_id", ErrBadID, "use 1 to 128 printable ASCII characters"},
-		{"bad_reply", ErrBadReply, "publish with JetStream's `publish`, or with an inbox of your own; this one is only logged"},
-		{"header_not_allowed", ErrHeaderNotAllowed, "rename it: of `Nats-*` only `Nats-Msg-Id` may be set, `Status` and `Status-*` are reserved"},
+		{"bad_reply", ErrBadReply, "use JetStream's `publish`, or your own inbox as the reply subject; this error is only logged"},
+		{"header_not_allowed", ErrHeaderNotAllowed, "rename it: `Status`, `Status-*` and `Nats-*` are reserved, except `Nats-Msg-Id`"},
 		{"bad_header", ErrBadHeader, "send each name as one word, each value as one line, `Nats-Msg-Id` once"},
 		{"too_many_headers", ErrTooManyHeaders, "stay within 32 headers and 4096 bytes"},
-		{"unavailable", ErrUnavailable, "publish again with the same id"},
-		{"overloaded", ErrOverloaded, "publish again with the same id, more slowly"},
-		{"bad_request", ErrBadRequest, "the description says what is wrong with it"},
+		{"unavailable", ErrUnavailable, "retry; publish with the same id"},
+		{"overloaded", ErrOverloaded, "retry more slowly; publish with the same id"},
+		{"bad_request", ErrBadRequest, "fix what the description names"},
 		{"not_theirs", ErrNotTheirs, "create the conversation, or add the user: `statuswire conversation add`"},
-		{"conversation_not_found", ErrConversationNotFound, "look at the id: `statuswire conversation list`"},
-		{"conversation_exists", ErrConversationExists, "use another id, or change the one that is there"},
-		{"conversation_owner", ErrConversationOwner, "delete the conversation instead, or leave the owner in it"},
-		{"conversation_broken", ErrConversationBroken, "delete it and create it again"},
-		{"conversation_changing", ErrConversationChanging, "try again"},
-		{"not_purged", ErrNotPurged, "delete it again"},
+		{"conversation_not_found", ErrConversationNotFound, "check the id: `statuswire conversation list`"},
+		{"conversation_exists", ErrConversationExists, "use another id, or change the existing conversation"},
+		{"conversation_owner", ErrConversationOwner, "the owner cannot be removed: delete the conversation instead"},
+		{"conversation_broken", ErrConversationBroken, "its stored entry is unreadable: delete it and create it again"},
+		{"conversation_changing", ErrConversationChanging, "another change was in progress: retry"},
+		{"not_purged", ErrNotPurged, "its statuses are still stored: delete the conversation again"},
 		{"internal", ErrInternal, "see the server's log"},
-		{"conversation_invalid", ErrConversationInvalid, "the description says what is wrong with it"},
-		{"key_not_found", ErrKeyNotFound, "look at the name: `statuswire key list`"},
-		{"key_exists", ErrKeyExists, "use another name, or end the key that has it: `statuswire key end`"},
-		{"key_invalid", ErrKeyInvalid, "the description says what is wrong with it"},
+		{"conversation_invalid", ErrConversationInvalid, "fix what the description names"},
+		{"key_not_found", ErrKeyNotFound, "check the name: `statuswire key list`"},
+		{"key_exists", ErrKeyExists, "use another name, or revoke the existing key: `statuswire key end`"},
+		{"key_invalid", ErrKeyInvalid, "fix what the description names"},
 		{"key_built_in", ErrKeyBuiltIn, "replace its file while the server is stopped; the description says how"},
-		{"too_many_keys", ErrTooManyKeys, "end keys that nobody uses"},
-		{"ahead_of_stream", ErrAheadOfStream, "the server's data was reset: forget all positions and begin from nothing"},
-		{"too_many_replays", ErrTooManyReplays, "wait until one that you asked for has ended"},
-		{"too_many_requests", ErrTooManyRequests, "wait for the answers to those before, then ask again"},
-		{"unauthorized", ErrUnauthorized, "get a good token; the description says what is wrong with this one"},
-		{"expired", ErrExpired, "come back with a fresh token"},
+		{"too_many_keys", ErrTooManyKeys, "revoke unused keys"},
+		{"ahead_of_stream", ErrAheadOfStream, "the server's data was reset: discard all positions and start over"},
+		{"too_many_replays", ErrTooManyReplays, "wait until one of your history requests has finished"},
+		{"too_many_requests", ErrTooManyRequests, "wait for the replies to earlier requests"},
+		{"unauthorized", ErrUnauthorized, "get a valid token; the description says what is wrong"},
+		{"expired", ErrExpired, "reconnect with a fresh token"},
 		{"origin_not_allowed", ErrOriginNotAllowed, "add the page's origin to `allowed_origins`"},
-		{"not_granted", ErrNotGranted, "ask for what the user may see"},
+		{"not_granted", ErrNotGranted, "request only what the login grants"},
 		{"too_many_categories", ErrTooManyCategories, "name fewer in `categories`, or raise `limits.categories`"},
-		{"limited", ErrLimited, "wait as `Retry-After` says, or give something up; the description names the limit"},
-		{"kicked", ErrKicked, "come back, unless the reason says otherwise"},
+		{"limited", ErrLimited, "wait for `Retry-After`, or release something; the description names the limit"},
+		{"kicked", ErrKicked, "reconnect, unless the operator's reason says otherwise"},
 	}
 }
 

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"os"
+	"slices"
 	"strings"
 	"testing"
 
@@ -18,13 +19,14 @@ func TestDocsListEveryWireError(t *testing.T) {
 	}
 	var documented []string
 	for line := range strings.Lines(string(page)) {
-		if strings.HasPrefix(line, "| 2") {
-			documented = append(documented, strings.TrimSpace(line))
+		// Without the column "retry", which docs/errors_test.go checks.
+		if cells := strings.Split(strings.TrimSpace(line), " | "); len(cells) == 5 && strings.HasPrefix(cells[2], "2") {
+			documented = append(documented, strings.Join(slices.Delete(cells, 1, 2), " | "))
 		}
 	}
 	var table []string
 	for _, e := range status.Errors() {
-		table = append(table, fmt.Sprintf("| %d | %d | %s | %s | %s |", e.Error.ErrCode, e.Error.Code, e.Name, e.Error.Description, e.Do))
+		table = append(table, fmt.Sprintf("| `%s` | %d | %d | %s |", e.Name, e.Error.ErrCode, e.Error.Code, e.Do))
 	}
 	if got, want := strings.Join(documented, "\n"), strings.Join(table, "\n"); got != want {
 		t.Errorf("docs/errors.md differs from status.Errors().\ndocs:\n%s\n\ntable:\n%s", got, want)

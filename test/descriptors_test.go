@@ -81,7 +81,7 @@ func (c *crowd) one(t *testing.T, s *statuswire, token string) {
 		c.in = append(c.in, b)
 		b.send(t, fmt.Sprintf("CONNECT {\"auth_token\":%q,\"protocol\":1}\r\nPING\r\n", token))
 	case errors.As(err, &refused) && refused == http.StatusServiceUnavailable && retryAfter == "5" &&
-		strings.Contains(string(body), "this server has all the connections that it can have"):
+		strings.Contains(string(body), "this server has all its connection slots in use"):
 		c.refused++
 	default:
 		c.other = append(c.other, fmt.Sprint(err, " Retry-After ", retryAfter, " ", string(body)))

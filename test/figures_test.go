@@ -82,7 +82,7 @@ func TestTheFiguresAgreeWithAScriptedSession(t *testing.T) {
 		b.send(t, line)
 		want, kind, limit, code := "-ERR 'Unknown Protocol Operation'", "closed", "", 1008
 		if user == "loader" {
-			want, kind, limit, code = "-ERR 'Maximum Payload Violation: at most 65536 bytes'", "limited", "payload", 1009
+			want, kind, limit, code = "-ERR 'Maximum Payload Violation: at most 65536 bytes [too_large]'", "limited", "payload", 1009
 		}
 		if got := b.line(t); got != want {
 			t.Errorf("%s: got %q, want %q", user, got, want)

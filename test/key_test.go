@@ -261,7 +261,7 @@ func TestAKeyEndsWhileItsClientIsConnected(t *testing.T) {
 		t.Errorf("the seed logs in: %v, %v", again, err)
 	}
 	s.wantAct(t, `"reason":"key ended: ci"`)
-	s.wantAudit(t, `"reason":"this key is not known, has ended, or did not sign the server's nonce"`)
+	s.wantAudit(t, `"reason":"this key is unknown, was revoked, or did not sign the server's nonce"`)
 	if strings.Contains(s.Log(), strings.TrimSpace(string(seed))) {
 		t.Error("the log shows the seed")
 	}

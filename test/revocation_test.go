@@ -48,7 +48,7 @@ func come(t *testing.T, s *statuswire, token string) comer {
 
 func (c comer) isGone(t *testing.T, who, want string) {
 	t.Helper()
-	if line := c.line(t); line != "-ERR 'Authorization Violation: "+want+"'" {
+	if line := c.line(t); !strings.HasPrefix(line, "-ERR 'Authorization Violation: "+want+" [") {
 		t.Errorf("%s was told %q, want %q", who, line, want)
 	}
 	if rest, err := io.ReadAll(c.lines); len(rest) > 0 || err == nil {
@@ -94,7 +94,7 @@ func TestABlockedUserIsOutUntilUnblocked(t *testing.T) {
 	first, second, other := come(t, s, alice), come(t, s, signedToken(t, s, jwt.MapClaims{"sub": "alice"})), come(t, s, bob)
 
 	wantIn(t, "block", s.run(t, "user", "block", "alice", "--reason", "the invoice isn't paid"), "blocked alice")
-	const said = "user blocked: ask those who run this service (the invoice isn`t paid)"
+	const said = "user blocked: contact the operator of this service (the invoice isn`t paid)"
 	first.isGone(t, "alice", said)
 	second.isGone(t, "alice's other connection", said)
 	isRefused(t, s, alice, said)

@@ -176,7 +176,7 @@ func (s *Socket) readFrameHeader() (ws.Header, error) {
 	case h.OpCode.IsReserved():
 		return h, refusal.End(refusal.CloseFrame(fmt.Sprintf("unknown opcode %d", h.OpCode)))
 	case h.OpCode.IsControl() && (size > 2 || !h.Fin):
-		return h, refusal.End(refusal.CloseFrame("a control frame that is too long or in pieces"))
+		return h, refusal.End(refusal.CloseFrame("a control frame that is too long or fragmented"))
 	}
 	if b, err = s.await(size + 4); err != nil {
 		return h, err

@@ -128,9 +128,9 @@ func (s *Socket) Rest(scrap []byte) (int, error) { return s.in.Read(scrap) }
 func (s *Socket) Last(why refusal.Closing) []byte {
 	var b []byte
 	if why.Err != "" {
-		b = linesFrame(natsproto.AppendErr(nil, why.Err))
+		b = linesFrame(natsproto.AppendErr(nil, why.TaggedErr()))
 	}
-	return appendFrame(b, ws.OpClose, ws.NewCloseFrameBody(why.Code, why.Reason))
+	return appendFrame(b, ws.OpClose, ws.NewCloseFrameBody(why.Code, why.TaggedReason()))
 }
 
 // LastWait implements browser.Dialect: the browser answers with a close frame.
@@ -143,7 +143,7 @@ func (*Socket) Told(why refusal.Closing) (reason string, code int) {
 
 // SubEnded implements browser.Dialect: the rest goes on.
 func (s *Socket) SubEnded(sub *browser.Subscription, r refusal.Refusal) {
-	s.sendErr(refusal.SubText(sub.Subject(), sub.Queue(), r.Reason))
+	s.sendErr(refusal.SubText(sub.Subject(), sub.Queue(), r.Tagged()))
 }
 
 // send writes protocol lines.
@@ -153,12 +153,12 @@ func (s *Socket) sendErr(text string) { s.send(natsproto.AppendErr(nil, text)) }
 
 // refuseSub tells the browser that the SUB is refused, and notes it.
 func (s *Socket) refuseSub(subject, queue string, r refusal.Refusal) {
-	s.sendErr(refusal.SubText(subject, queue, r.Reason))
+	s.sendErr(refusal.SubText(subject, queue, r.Tagged()))
 	s.Note(subject, r)
 }
 
 // refusePub tells the browser that the PUB is refused, and notes it.
 func (s *Socket) refusePub(subject string, r refusal.Refusal) {
-	s.sendErr(refusal.PubText(subject, r.Reason))
+	s.sendErr(refusal.PubText(subject, r.Tagged()))
 	s.Note(subject, r)
 }

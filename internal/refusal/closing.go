@@ -1,6 +1,7 @@
 package refusal
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"strings"
@@ -20,6 +21,8 @@ type Closing struct {
 	Err    string // text of a last -ERR; "" for none
 	Code   ws.StatusCode
 	Reason string // at most 123 bytes (RFC 6455, section 5.5)
+
+	ErrorCode Code // "" only for a connection that ends normally
 
 	// What a stream over HTTP says in its place; nil for nothing. RetryAfter is in
 	// seconds, 0 for as long as you like.
@@ -45,7 +48,7 @@ func End(c Closing) error { return &EndError{c} }
 // comesBack ends a socket whose client should come back, as nats-core and nats.ws do by
 // themselves; wire may be nil.
 func comesBack(code ws.StatusCode, reason string, wire *status.Error) Closing {
-	c := Closing{Code: code, Reason: reason}
+	c := Closing{Code: code, Reason: reason, ErrorCode: CodeOf(reason)}
 	if wire != nil {
 		c.Wire = wire.Withf("%s", reason)
 	}
@@ -67,7 +70,7 @@ func CloseDead() Closing { return comesBack(ws.StatusGoingAway, "no answer to a 
 
 // CloseSlow ends a socket whose browser reads too slowly.
 func CloseSlow() Closing {
-	return comesBack(ws.StatusPolicyViolation, "slow consumer: statuses waited longer than allowed; reconnect and read the history", nil)
+	return comesBack(ws.StatusPolicyViolation, "slow consumer: statuses were queued for too long; reconnect and read the history", nil)
 }
 
 // CloseAccessLost ends a socket whose access has changed, nobody can say to what.
@@ -83,8 +86,8 @@ func CloseByOperator() Closing { return CloseKicked("connection ended by an oper
 
 // CloseKicked ends a socket that an operator wants gone.
 func CloseKicked(reason string) Closing {
-	reason = fitting(reason)
-	return Closing{Code: ws.StatusGoingAway, Reason: reason, Kind: audit.KindKicked, Wire: status.ErrKicked.Withf("%s", reason)}
+	reason = fitting(reason, maxReasonBytes)
+	return Closing{Code: ws.StatusGoingAway, Reason: reason, ErrorCode: codeKicked, Kind: audit.KindKicked, Wire: status.ErrKicked.Withf("%s", reason)}
 }
 
 // CloseLinkEnded ends a socket whose kept link the server has closed: by a kick, of
@@ -106,22 +109,25 @@ func CloseLinkEnded(last string, serverRuns bool) Closing {
 // ClosePassing ends a socket that could not be let in just now. It is a plain
 // close: an -ERR would make clients give up.
 func ClosePassing(reason string) Closing {
-	return Closing{Code: TryAgainLater, Reason: reason, Why: metrics.RefusalUnavailable,
+	return Closing{Code: TryAgainLater, Reason: reason, ErrorCode: cmp.Or(CodeOf(reason), codeUnavailable), Why: metrics.RefusalUnavailable,
 		Wire: status.ErrUnavailable.Withf("%s", reason), RetryAfter: RetryAfterOthers}
 }
 
 // CloseConnectTimeout ends a socket that did not log in in time.
 func CloseConnectTimeout() Closing {
-	return Closing{Code: TryAgainLater, Reason: "no CONNECT in time", Why: metrics.RefusalConnectTimeout, Kind: audit.KindClosed}
+	return Closing{Code: TryAgainLater, Reason: "no CONNECT in time", ErrorCode: codeConnectTimeout, Why: metrics.RefusalConnectTimeout, Kind: audit.KindClosed}
 }
 
 // TryAgainLater is 1013 of the IANA WebSocket close code registry.
 const TryAgainLater ws.StatusCode = 1013
 
+// deniedPrefix starts the -ERR of a refused login, as it does in nats-server.
+const deniedPrefix = "Authorization Violation: "
+
 // CloseDenied is a final refusal: two in a row make clients give up for good.
 func CloseDenied(reason string) Closing {
-	return Closing{Err: "Authorization Violation: " + reason, Code: ws.StatusPolicyViolation, Reason: "authorization violation",
-		Why: metrics.RefusalToken, Kind: audit.KindDenied, Wire: status.ErrUnauthorized.Withf("%s", reason)}
+	return Closing{Err: deniedPrefix + reason, Code: ws.StatusPolicyViolation, Reason: "authorization violation",
+		ErrorCode: cmp.Or(CodeOf(reason), codeUnauthorized), Why: metrics.RefusalToken, Kind: audit.KindDenied, Wire: status.ErrUnauthorized.Withf("%s", reason)}
 }
 
 // CloseLongConnect ends a login whose CONNECT is too long. During a login clients
@@ -133,7 +139,7 @@ func CloseLongConnect(limit int) Closing {
 // CloseProtocol ends a socket that broke the NATS protocol.
 func CloseProtocol(err error) Closing {
 	return Closing{Err: err.Error(), Code: ws.StatusPolicyViolation, Reason: "NATS protocol violation",
-		Why: metrics.RefusalProtocol, Kind: audit.KindClosed}
+		ErrorCode: codeProtocol, Why: metrics.RefusalProtocol, Kind: audit.KindClosed}
 }
 
 // CloseTooLarge ends a socket that sent more at once than is allowed.
@@ -143,23 +149,24 @@ func CloseTooLarge(what error, limit int) Closing {
 		why = metrics.RefusalControlLine
 	}
 	return Closing{
-		Why:    why,
-		Kind:   audit.KindLimited,
-		Err:    fmt.Sprintf("%v: at most %d bytes", what, limit),
-		Code:   ws.StatusMessageTooBig,
-		Reason: "too large",
+		Why:       why,
+		Kind:      audit.KindLimited,
+		Err:       fmt.Sprintf("%v: at most %d bytes", what, limit),
+		Code:      ws.StatusMessageTooBig,
+		Reason:    "too large",
+		ErrorCode: codeTooLarge,
 	}
 }
 
 // CloseFrame ends a socket that broke RFC 6455.
 func CloseFrame(reason string) Closing {
-	return Closing{Code: ws.StatusProtocolError, Reason: reason, Why: metrics.RefusalProtocol, Kind: audit.KindClosed}
+	return Closing{Code: ws.StatusProtocolError, Reason: reason, ErrorCode: codeProtocol, Why: metrics.RefusalProtocol, Kind: audit.KindClosed}
 }
 
 // CloseNotUTF8 ends a socket whose text, or whose reason to close, is none.
 func CloseNotUTF8() Closing {
 	return Closing{Code: ws.StatusInvalidFramePayloadData, Reason: "a text that is not UTF-8",
-		Why: metrics.RefusalProtocol, Kind: audit.KindClosed}
+		ErrorCode: codeProtocol, Why: metrics.RefusalProtocol, Kind: audit.KindClosed}
 }
 
 // CloseLongFrame ends a socket that announces a frame longer than can be meant.
@@ -172,11 +179,12 @@ func CloseLongFrame(limit int64) Closing {
 // CloseTooFast ends a socket that sends more operations than are allowed.
 func CloseTooFast(limited int) Closing {
 	return Closing{
-		Err:    fmt.Sprintf("too many operations: at most %d a second", limited),
-		Code:   ws.StatusPolicyViolation,
-		Reason: "too many operations",
-		Why:    metrics.Refusal(limit.Operations),
-		Kind:   audit.KindLimited,
+		Err:       fmt.Sprintf("too many operations: at most %d a second", limited),
+		Code:      ws.StatusPolicyViolation,
+		Reason:    "too many operations",
+		ErrorCode: codeTooManyOperations,
+		Why:       metrics.Refusal(limit.Operations),
+		Kind:      audit.KindLimited,
 	}
 }
 
@@ -184,24 +192,26 @@ func CloseTooFast(limited int) Closing {
 // than are allowed.
 func CloseTooManyFrames(limited int) Closing {
 	return Closing{
-		Err:    fmt.Sprintf("too many frames: at most %d a second may bring no operation", limited),
-		Code:   ws.StatusPolicyViolation,
-		Reason: "too many frames",
-		Why:    metrics.Refusal(limit.Frames),
-		Kind:   audit.KindLimited,
+		Err:       fmt.Sprintf("too many frames: at most %d a second without an operation", limited),
+		Code:      ws.StatusPolicyViolation,
+		Reason:    "too many frames",
+		ErrorCode: codeTooManyFrames,
+		Why:       metrics.Refusal(limit.Frames),
+		Kind:      audit.KindLimited,
 	}
 }
 
 // CloseLimited ends a login that a limit refuses, plainly: who is told an
 // Authorization Violation twice does not come back. The hit is reported already.
 func CloseLimited(reason string, retryAfter int) Closing {
-	return Closing{Code: TryAgainLater, Reason: reason, Wire: status.ErrLimited.Withf("%s", reason), RetryAfter: retryAfter}
+	return Closing{Code: TryAgainLater, Reason: reason, ErrorCode: cmp.Or(CodeOf(reason), codeLimited),
+		Wire: status.ErrLimited.Withf("%s", reason), RetryAfter: retryAfter}
 }
 
 // CloseInput ends a stream whose browser sends something after its request.
 func CloseInput() Closing {
 	return Closing{
-		Reason: "a stream takes no input", Why: metrics.RefusalProtocol, Kind: audit.KindClosed,
+		Reason: "a stream takes no input", ErrorCode: codeBadRequest, Why: metrics.RefusalProtocol, Kind: audit.KindClosed,
 		Wire: status.ErrBadRequest.Withf("a stream takes no input: send one request on a connection"),
 	}
 }
@@ -213,7 +223,8 @@ func CloseRefused(r Refusal) Closing {
 	if wait == 0 && wire.Retryable() {
 		wait = RetryAfterOthers
 	}
-	return Closing{Reason: r.Reason, Wire: wire.Withf("%s", r.Reason), RetryAfter: wait}
+	wire = wire.Withf("%s", r.Reason)
+	return Closing{Reason: r.Reason, ErrorCode: codeOfError(wire), Wire: wire, RetryAfter: wait}
 }
 
 // CloseAnswered ends a stream whose answer is complete with the last bytes of it.
@@ -221,7 +232,7 @@ func CloseAnswered(tail []byte) Closing { return Closing{Tail: tail} }
 
 // CloseError ends a stream with an error that is noted already, if it has to be.
 func CloseError(e *status.Error) Closing {
-	c := Closing{Reason: e.Description, Wire: e}
+	c := Closing{Reason: e.Description, ErrorCode: codeOfError(e), Wire: e}
 	if e.Retryable() {
 		c.RetryAfter = RetryAfterOthers
 	}
@@ -243,13 +254,4 @@ func refusedStream(r Refusal) *status.Error {
 		return status.ErrTooManyCategories
 	}
 	return status.ErrLimited
-}
-
-// fitting makes a text fit for a close frame (RFC 6455, section 5.5).
-func fitting(text string) string {
-	text = strings.ToValidUTF8(text, "")
-	if len(text) > ws.MaxControlFramePayloadSize-2 {
-		text = strings.ToValidUTF8(text[:ws.MaxControlFramePayloadSize-2], "")
-	}
-	return text
 }

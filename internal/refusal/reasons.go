@@ -38,7 +38,7 @@ func LoginLimited(v limit.Verdict) string {
 const ReasonRevoked = "token revoked: get a fresh one"
 
 // reasonBlocked is of every token of a user who is blocked.
-const reasonBlocked = "user blocked: ask those who run this service"
+const reasonBlocked = "user blocked: contact the operator of this service"
 
 // ReasonBlocked is reasonBlocked with what its operator has to say, if anything.
 func ReasonBlocked(said string) string {
@@ -55,7 +55,7 @@ func ReasonTokenTooLong(most int) string {
 
 // ReasonFailedLogins is of an address that has tried too many bad tokens.
 func ReasonFailedLogins(v limit.Verdict) string {
-	return fmt.Sprintf("%d failed logins from this address within a minute, which is the limit: try again in %d s", v.Limit, v.RetryAfterSeconds())
+	return fmt.Sprintf("%d failed logins from this address within a minute: try again in %d s", v.Limit, v.RetryAfterSeconds())
 }
 
 // ReasonUserConnections is of a user with as many connections as one may have.
@@ -95,7 +95,7 @@ func ReasonLostAccess(c status.ConversationID) string {
 
 func reasonTooManySubs(v limit.Verdict) string {
 	if v.Copies {
-		return fmt.Sprintf("your connections have %d subscriptions of what the same connection follows already, which is the limit: share what one of them gets", v.Limit)
+		return fmt.Sprintf("your connections have %d duplicate subscriptions, which is the limit: reuse an existing subscription", v.Limit)
 	}
 	return fmt.Sprintf("this connection has %d subscriptions, which is its limit: unsubscribe from one first", v.Limit)
 }
@@ -134,19 +134,23 @@ func ReasonTooManyRequests(limit int) string {
 	return fmt.Sprintf("%d requests wait for an answer, which is the limit: wait for one first", limit)
 }
 
+// reasonSubjectNotGranted stands in for an empty reason on a socket. Released clients
+// treat its first words like an empty reason.
+const reasonSubjectNotGranted = "only status, presence and inbox subjects that the login grants are allowed"
+
 // Reasons that need no figures.
 const (
 	ReasonConnectFirst  = "CONNECT must come first"
-	ReasonConnectTwice  = "a connection is authenticated once: open another one, or hand in a fresh token with a request to gateway.token"
+	ReasonConnectTwice  = "a connection is authenticated once: open another one, or send a fresh token in a request to gateway.token"
 	ReasonNoToken       = "no token: put your application's token into the connection's token option"
 	ReasonTokenBytes    = "token malformed: it has control characters, or bytes that are not UTF-8"
 	ReasonNoCategory    = "this is no category: 1 to 32 of a-z, 0-9 and _, a letter first"
-	ReasonNoBearer      = "no token: send your application's token in the header Authorization: Bearer, or in the cookie that the settings name"
+	ReasonNoBearer      = "no token: send your application's token in the header Authorization: Bearer, or in the configured cookie"
 	reasonNotGranted    = "the login does not cover it"
 	ReasonLongQueue     = "the name of the queue group is too long: at most 128 bytes"
 	ReasonNotServed     = "only status, presence and inbox subjects are served here"
 	ReasonUnavailable   = "the service is not available just now: try again"
 	ReasonOtherUser     = "the fresh token is another user's: open another connection for that user"
-	ReasonUpstreamFull  = "the server follows as many subjects as it may: try again later"
+	ReasonUpstreamFull  = "the server follows its maximum number of subjects: try again later"
 	ReasonUpstreamFails = "statuses cannot be delivered just now: subscribe again"
 )

@@ -46,10 +46,14 @@ func TestEachCloseFitsIntoItsFrame(t *testing.T) {
 		"failed logins":   refusal.CloseLimited(refusal.ReasonFailedLogins(verdict(limit.FailedLogins)), 60),
 		"connections":     refusal.CloseLimited(refusal.ReasonUserConnections(verdict(limit.ConnectionsPerUser)), 60),
 	} {
-		if len(c.Reason) > maxReasonBytes || !utf8.ValidString(c.Reason) {
-			t.Errorf("%s: %q has %d bytes, at most %d and UTF-8 fit into a close frame", name, c.Reason, len(c.Reason), maxReasonBytes)
+		sent := c.TaggedReason()
+		if len(sent) > maxReasonBytes || !utf8.ValidString(sent) {
+			t.Errorf("%s: %q has %d bytes, at most %d and UTF-8 fit into a close frame", name, sent, len(sent), maxReasonBytes)
 		}
-		if name != "done" && c.Reason == "" {
+		if !strings.HasPrefix(sent, c.Reason) && c.ErrorCode != "kicked" {
+			t.Errorf("%s: %q was shortened", name, sent)
+		}
+		if name != "done" && (c.Reason == "" || c.ErrorCode.Retry() == "") {
 			t.Errorf("%s: the browser is not told why", name)
 		}
 	}

@@ -46,7 +46,7 @@ func UpgradeMethod() *Upgrade {
 
 // UpgradeProto refuses an HTTP version by which there are no WebSockets here.
 func UpgradeProto() *Upgrade {
-	return stands(http.StatusHTTPVersionNotSupported, "a WebSocket begins with HTTP/1.1: have the proxy in front ask by that")
+	return stands(http.StatusHTTPVersionNotSupported, "a WebSocket begins with HTTP/1.1: configure the proxy to use it")
 }
 
 // UpgradeWanted refuses a request that asks for no WebSocket.
@@ -56,7 +56,7 @@ func UpgradeWanted() *Upgrade {
 
 // UpgradeConnection refuses one whose Upgrade a proxy has not passed on.
 func UpgradeConnection() *Upgrade {
-	return stands(http.StatusBadRequest, "the header Connection must list Upgrade: have the proxy in front pass it on")
+	return stands(http.StatusBadRequest, "the header Connection must list Upgrade: configure the proxy to forward it")
 }
 
 // UpgradeNoVersion refuses one that names no version of the protocol.
@@ -71,7 +71,7 @@ func UpgradeVersion() *Upgrade {
 
 // UpgradeKey refuses one without a key, or with one that is none.
 func UpgradeKey() *Upgrade {
-	return stands(http.StatusBadRequest, "the header Sec-WebSocket-Key must be one, of 16 bytes in base64")
+	return stands(http.StatusBadRequest, "the header Sec-WebSocket-Key must appear once, with 16 bytes in base64")
 }
 
 // UpgradeBody refuses one with a body.
@@ -93,7 +93,7 @@ func UpgradeLimited(v limit.Verdict) *Upgrade {
 		return &Upgrade{http.StatusTooManyRequests, RetryAfterOthers,
 			fmt.Sprintf("this address has %d connections, which is its limit: close one first", v.Limit)}
 	case limit.Connections:
-		return &Upgrade{http.StatusServiceUnavailable, RetryAfterOthers, "this server has all the connections that it can have: try again"}
+		return &Upgrade{http.StatusServiceUnavailable, RetryAfterOthers, "this server has all its connection slots in use: try again"}
 	case limit.Handshakes:
 		return &Upgrade{http.StatusServiceUnavailable, RetryAfterOthers, "too many logins are under way: try again"}
 	}

@@ -7,6 +7,7 @@ import (
 	"strconv"
 	"time"
 
+	"github.com/statuswire/statuswire/internal/refusal"
 	"github.com/statuswire/statuswire/status"
 )
 
@@ -17,7 +18,7 @@ func Refuse(w http.ResponseWriter, code, retryAfter int, e *status.Error) {
 	setRefusal(h, retryAfter, e)
 	h.Set("Connection", "close")
 	w.WriteHeader(code)
-	_, _ = w.Write(refusalBody(e))
+	_, _ = w.Write(refusalBody(e, retryAfter))
 }
 
 // setRefusal sets the header of an answer that is the error.
@@ -33,7 +34,9 @@ func setRefusal(h http.Header, retryAfter int, e *status.Error) {
 	}
 }
 
-func refusalBody(e *status.Error) []byte { return append(e.Response(), '\n') }
+func refusalBody(e *status.Error, retryAfter int) []byte {
+	return append(refusal.JSON(e, retryAfter), '\n')
+}
 
 // rawAnswer is the head of an HTTP/1.1 answer that ends with its connection, and
 // its body or the beginning of it.

@@ -214,7 +214,7 @@ func (*events) farewell(why refusal.Closing) []byte {
 		return nil
 	}
 	wait := reconnectAfter() + time.Duration(why.RetryAfter)*time.Second
-	return appendEvent(appendRetry(nil, wait), "error", why.Wire.Response())
+	return appendEvent(appendRetry(nil, wait), "error", refusal.JSON(why.Wire, why.RetryAfter))
 }
 
 // reconnectAfter is how long a browser is to wait before it comes back: not all

@@ -202,7 +202,7 @@ func (h *history) NoAnswer() { h.end(refusal.ClosePassing(refusal.ReasonUnavaila
 // farewell implements Body: the last line says how it went.
 func (*history) farewell(why refusal.Closing) []byte {
 	if why.Wire != nil {
-		return refusalBody(why.Wire)
+		return refusalBody(why.Wire, why.RetryAfter)
 	}
 	return why.Tail
 }

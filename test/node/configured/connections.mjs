@@ -45,7 +45,7 @@ for (const client of clients) {
       const heard = await Promise.all(browsers.map((browser) => listen(browser, `status.${c}.engine`)));
 
       const { code, reason, error } = await closedWith(token);
-      assert.deepEqual([code, reason], [1013, "this user has 3 connections, which is the limit: close one first"]);
+      assert.deepEqual([code, reason], [1013, "this user has 3 connections, which is the limit: close one first [too_many_connections_per_user]"]);
       assert.equal(client.isAuthorization(error), false, "it would give up for good");
       expectAudit({ kind: "limited", user, limit: "connections_per_user" });
 
@@ -68,7 +68,7 @@ for (const client of clients) {
       const browsers = [];
       for (let i = 0; i < 5; i++) browsers.push(await open(t, client, users[i % 2].token));
       const { status, retryAfter, text } = await upgradeFrom(address);
-      assert.deepEqual([status, text], [429, "this address has 5 connections, which is its limit: close one first"]);
+      assert.deepEqual([status, text], [429, "this address has 5 connections, which is its limit: close one first [too_many_connections_per_address]"]);
       assert.ok(retryAfter > 0, `${retryAfter}`);
       await assert.rejects(once(users[0].token));
       expectAudit({ kind: "limited", address, limit: "connections_per_address", count: 2 });
@@ -107,7 +107,7 @@ for (const client of clients) {
       expectAudit({ kind: "denied", address, count: tries.length });
 
       const { code, reason, error } = await closedWith(forged);
-      const [, seconds] = reason.match(/^4 failed logins from this address within a minute, which is the limit: try again in (\d+) s$/) ?? assert.fail(reason);
+      const [, seconds] = reason.match(/^4 failed logins from this address within a minute: try again in (\d+) s \[too_many_failed_logins retry_after=\1\]$/) ?? assert.fail(reason);
       assert.equal(code, 1013);
       assert.ok(seconds > 30 && seconds <= 60, seconds);
       assert.equal(client.isAuthorization(error), false, "it would give up for good");

@@ -26,7 +26,7 @@ for (const client of clients) {
         if (failures.list.length > 0) refused = { subject, error: client.causeOf(failures.list[0]) };
       }
       assert.equal(client.isPermission(refused.error), true, String(refused.error));
-      assert.match(refused.error.message, new RegExp(`subscription to "${refused.subject}": the server follows as many subjects as it may: try again later`, "i"));
+      assert.match(refused.error.message, new RegExp(`subscription to "${refused.subject}": the server follows its maximum number of subjects: try again later`, "i"));
       expectAudit({ kind: "refused", user, subject: refused.subject });
       const tool = await listen(browser, `status.${c}.engine`); // it is followed already
       await service.publish(c, "engine", "live");

@@ -1,0 +1,118 @@
+//go:build compat
+
+package compat
+
+import (
+	"bufio"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"io"
+	"maps"
+	"net"
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/nats-io/nats.go"
+)
+
+// messagePair is a message as 3b1b47a sent it and as it is sent now.
+type messagePair struct {
+	Name   string      `json:"name"`
+	Before wireMessage `json:"before"`
+	Now    wireMessage `json:"now"`
+}
+
+// messagePairs pairs each sample with its recording. A message that 3b1b47a did not have
+// is paired with itself without the code.
+func messagePairs(t *testing.T) []messagePair {
+	data, err := os.ReadFile("testdata/messages-3b1b47a.json")
+	must(t, err)
+	var recorded map[string]wireMessage
+	must(t, json.Unmarshal(data, &recorded))
+	samples := messageSamples(t)
+	var pairs []messagePair
+	for _, name := range slices.Sorted(maps.Keys(samples)) {
+		before, ok := recorded[name]
+		if !ok {
+			before = samples[name].plain
+		}
+		pairs = append(pairs, messagePair{name, before, samples[name].sent})
+	}
+	return pairs
+}
+
+func TestReleasedClientsClassifyEveryMessageAsBefore(t *testing.T) {
+	t.Parallel()
+	data, err := json.Marshal(messagePairs(t))
+	must(t, err)
+	file := filepath.Join(t.TempDir(), "messages.json")
+	must(t, os.WriteFile(file, data, 0o600))
+	args := []string{"messages.mjs", file}
+	for _, r := range releases {
+		args = append(args, r.Source(t))
+	}
+	_, err = output(".", "node", args...)
+	must(t, err)
+}
+
+func TestNATSGoReactsToEveryErrLineAsBefore(t *testing.T) {
+	t.Parallel()
+	for _, p := range messagePairs(t) {
+		if p.Now.Line == "" {
+			continue
+		}
+		if before, now := natsGoReaction(t, p.Before.Line), natsGoReaction(t, p.Now.Line); before != now {
+			t.Errorf("%q: %s, was %s", p.Now.Line, now, before)
+		}
+	}
+}
+
+// pipeDialer gives nats.go one end of a pipe as its connection.
+type pipeDialer chan net.Conn
+
+func (d pipeDialer) Dial(string, string) (net.Conn, error) {
+	if conn, ok := <-d; ok {
+		return conn, nil
+	}
+	return nil, net.ErrClosed
+}
+
+// natsGoReaction sends an -ERR to a subscribed nats.go client and describes its state afterwards.
+func natsGoReaction(t *testing.T, line string) string {
+	client, server := net.Pipe()
+	defer server.Close()
+	dialer := make(pipeDialer, 1)
+	dialer <- client
+	close(dialer)
+	handled := make(chan struct{})
+	go func() {
+		defer close(handled)
+		fmt.Fprint(server, "INFO {\"max_payload\":1024}\r\n")
+		for in := bufio.NewScanner(server); in.Scan(); {
+			switch op, _, _ := strings.Cut(in.Text(), " "); op {
+			case "PING":
+				fmt.Fprint(server, "PONG\r\n")
+			case "SUB":
+				fmt.Fprintf(server, "-ERR '%s'\r\nPING\r\n", line)
+			case "PONG":
+				go func() { _, _ = io.Copy(io.Discard, server) }()
+				return
+			}
+		}
+	}()
+	nc, err := nats.Connect("nats://127.0.0.1:1", nats.SetCustomDialer(dialer), nats.ReconnectWait(time.Hour), nats.Timeout(time.Minute),
+		nats.PermissionErrOnSubscribe(true), nats.ErrorHandler(func(*nats.Conn, *nats.Subscription, error) {}))
+	must(t, err)
+	defer nc.Close()
+	sub, err := nc.QueueSubscribeSync("status.c1.*", "q")
+	must(t, err)
+	<-handled
+	_, err = sub.NextMsg(time.Nanosecond)
+	return fmt.Sprintf("%v, subscription refused: %v, login refused: %v", nc.Status(),
+		errors.Is(err, nats.ErrPermissionViolation), errors.Is(nc.LastError(), nats.ErrAuthorization))
+}
