@@ -83,17 +83,38 @@ func (s *Service) remove(ctx context.Context, data []byte) (any, error) {
 	return s.member(ctx, data, audit.KindMemberRemoved, "member removed", s.dir.RemoveMember)
 }
 
-func (s *Service) member(ctx context.Context, data []byte, kind audit.Kind, what string, change func(context.Context, status.ConversationID, status.UserID) (directory.Conversation, error)) (any, error) {
-	var r MemberRequest
+func (s *Service) member(ctx context.Context, data []byte, kind audit.Kind, what string, change func(context.Context, status.ConversationID, ...status.UserID) (directory.Conversation, error)) (any, error) {
+	var r struct {
+		MemberRequest
+		Members []status.UserID `json:"members"`
+	}
 	if err := parse(data, &r); err != nil {
 		return nil, err
 	}
-	c, err := change(ctx, r.ID, r.Member)
+	members, err := oneOrMany(r.Member, r.Members)
 	if err != nil {
 		return nil, err
 	}
-	s.changed(ctx, kind, r.ID, r.Member, what)
+	c, err := change(ctx, r.ID, members...)
+	if err != nil {
+		return nil, err
+	}
+	for _, member := range members {
+		s.changed(ctx, kind, r.ID, member, what)
+	}
 	return ConversationResponse{Conversation: c}, nil
+}
+
+// oneOrMany joins the singular and the plural field of a request. With neither, the result
+// is one empty value, which the directory refuses.
+func oneOrMany[T ~string](one T, many []T) ([]T, error) {
+	if len(many) > directory.MaxMembers {
+		return nil, ErrBadRequest.Withf("the request lists %d values: send at most %d", len(many), directory.MaxMembers)
+	}
+	if one != "" || len(many) == 0 {
+		many = append(many, one)
+	}
+	return many, nil
 }
 
 func (s *Service) addCategory(ctx context.Context, data []byte) (any, error) {
@@ -104,16 +125,25 @@ func (s *Service) retireCategory(ctx context.Context, data []byte) (any, error) 
 	return s.category(ctx, data, audit.KindCategoryRetired, "category retired", s.dir.RetireCategory)
 }
 
-func (s *Service) category(ctx context.Context, data []byte, kind audit.Kind, what string, change func(context.Context, status.ConversationID, status.Category) (directory.Conversation, error)) (any, error) {
-	var r CategoryRequest
+func (s *Service) category(ctx context.Context, data []byte, kind audit.Kind, what string, change func(context.Context, status.ConversationID, ...status.Category) (directory.Conversation, error)) (any, error) {
+	var r struct {
+		CategoryRequest
+		Categories []status.Category `json:"categories"`
+	}
 	if err := parse(data, &r); err != nil {
 		return nil, err
 	}
-	c, err := change(ctx, r.ID, r.Category)
+	names, err := oneOrMany(r.Category, r.Categories)
 	if err != nil {
 		return nil, err
 	}
-	s.changed(ctx, kind, r.ID, "", fmt.Sprintf("%s: %s", what, r.Category))
+	c, err := change(ctx, r.ID, names...)
+	if err != nil {
+		return nil, err
+	}
+	for _, name := range names {
+		s.changed(ctx, kind, r.ID, "", fmt.Sprintf("%s: %s", what, name))
+	}
 	return ConversationResponse{Conversation: c}, nil
 }
 

@@ -95,4 +95,7 @@
 // node stores that is further behind than that, nobody can read: and when the id
 // is used again, create and import purge first.
 // A delete whose purge failed can be sent again: it then goes on with the purge.
+//
+// In place of "member" or "category" a request may list "members" or "categories". The
+// change is then applied whole or not at all.
 package admin

@@ -29,10 +29,10 @@ type Directory interface {
 	Conversation(context.Context, status.ConversationID) (directory.Conversation, error)
 	Page(ctx context.Context, owner status.UserID, after status.ConversationID, limit int) ([]directory.Conversation, error)
 	Create(context.Context, directory.Conversation) error
-	AddMember(context.Context, status.ConversationID, status.UserID) (directory.Conversation, error)
-	RemoveMember(context.Context, status.ConversationID, status.UserID) (directory.Conversation, error)
-	AddCategory(context.Context, status.ConversationID, status.Category) (directory.Conversation, error)
-	RetireCategory(context.Context, status.ConversationID, status.Category) (directory.Conversation, error)
+	AddMember(context.Context, status.ConversationID, ...status.UserID) (directory.Conversation, error)
+	RemoveMember(context.Context, status.ConversationID, ...status.UserID) (directory.Conversation, error)
+	AddCategory(context.Context, status.ConversationID, ...status.Category) (directory.Conversation, error)
+	RetireCategory(context.Context, status.ConversationID, ...status.Category) (directory.Conversation, error)
 	Delete(context.Context, status.ConversationID) error
 	WasDeleted(context.Context, status.ConversationID) (bool, error)
 	Import(context.Context, []directory.Conversation) []directory.Outcome

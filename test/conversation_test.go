@@ -9,6 +9,7 @@ import (
 	"os/exec"
 	"path/filepath"
 	"slices"
+	"strconv"
 	"strings"
 	"testing"
 	"time"
@@ -275,5 +276,33 @@ func TestCommandsThatReachNoServer(t *testing.T) {
 		if got.code != 1 || got.out != "" || !strings.HasPrefix(got.err, "statuswire: ") || !strings.Contains(got.err, c.want) {
 			t.Errorf("%s: got %+v, want %q", name, got, c.want)
 		}
+	}
+}
+
+func TestAChangeOfSeveralValuesAppliesWholeOrNotAtAll(t *testing.T) {
+	t.Parallel()
+	s := startStatuswire(t)
+	s.run(t, "conversation", "create", "c", "--owner", "alice")
+	s.run(t, "conversation", "add", "c", "--member", "bob", "--member", "carol")
+	before := s.run(t, "conversation", "category", "add", "c", "--category", "build", "--category", "deploy", "--json")
+	if !strings.Contains(before, `"members":["bob","carol"],"categories":["build","deploy"]`) {
+		t.Fatalf("the conversation is %s", before)
+	}
+	tooMany := []string{"category", "add", "c"}
+	for i := range 100 {
+		tooMany = append(tooMany, "--category", "k"+strconv.Itoa(i))
+	}
+	for _, args := range [][]string{
+		{"remove", "c", "--member", "bob", "--member", "alice"},
+		{"category", "retire", "c", "--category", "build", "--category", "engine"},
+		tooMany,
+	} {
+		got := s.command(t, "", append([]string{"conversation"}, args...)...)
+		if after := s.run(t, "conversation", "list", "--owner", "alice", "--json"); got.code != 1 || !strings.Contains(after, before) {
+			t.Errorf("%v: %+v, and then the conversation is %s", args[:3], got, after)
+		}
+	}
+	if after := s.run(t, "conversation", "remove", "c", "--member", "bob", "--member", "carol", "--json"); strings.Contains(after, "members") {
+		t.Errorf("the conversation is %s", after)
 	}
 }

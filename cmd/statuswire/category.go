@@ -30,7 +30,7 @@ type addCategoryCommand struct {
 // Run adds the categories.
 func (c *addCategoryCommand) Run(ctx context.Context, std streams) error {
 	return c.ask(func(client *adminclient.Client) error {
-		return c.eachCategory(ctx, std.out, c.idArg, c.categoryFlag, client.AddCategory)
+		return c.changeCategories(ctx, std.out, c.idArg, c.categoryFlag, client.AddCategories)
 	})
 }
 
@@ -43,24 +43,20 @@ type retireCategoryCommand struct {
 // Run retires the categories.
 func (c *retireCategoryCommand) Run(ctx context.Context, std streams) error {
 	return c.ask(func(client *adminclient.Client) error {
-		return c.eachCategory(ctx, std.out, c.idArg, c.categoryFlag, client.RetireCategory)
+		return c.changeCategories(ctx, std.out, c.idArg, c.categoryFlag, client.RetireCategories)
 	})
 }
 
-// eachCategory changes the conversation for one category after the other, and
-// prints what it is then.
-func (a adminFlags) eachCategory(ctx context.Context, out io.Writer, id idArg, f categoryFlag,
-	change func(context.Context, status.ConversationID, status.Category) (directory.Conversation, error)) error {
-	var now directory.Conversation
-	for _, name := range categories(f.Category) {
-		var err error
-		if now, err = change(ctx, status.ConversationID(id.ID), name); err != nil {
-			return err
-		}
+// changeCategories applies the change, whole or not at all, and prints the result.
+func (a adminFlags) changeCategories(ctx context.Context, out io.Writer, id idArg, f categoryFlag,
+	change func(context.Context, status.ConversationID, ...status.Category) (directory.Conversation, error)) error {
+	now, err := change(ctx, status.ConversationID(id.ID), categories(f.Category)...)
+	if err != nil {
+		return err
 	}
 	if a.JSON {
 		return printJSON(out, now)
 	}
-	_, err := fmt.Fprintf(out, "changed %s: categories %s\n", now.ID, listed(now.AllCategories()))
+	_, err = fmt.Fprintf(out, "changed %s: categories %s\n", now.ID, listed(now.AllCategories()))
 	return err
 }

@@ -154,7 +154,7 @@ type addCommand struct {
 // Run adds the members.
 func (c *addCommand) Run(ctx context.Context, std streams) error {
 	return c.ask(func(client *adminclient.Client) error {
-		return c.each(ctx, std.out, c.idArg, users(c.Member), client.Add)
+		return c.changeMembers(ctx, std.out, c.idArg, users(c.Member), client.AddMembers)
 	})
 }
 
@@ -167,20 +167,16 @@ type removeCommand struct {
 // Run removes the members.
 func (c *removeCommand) Run(ctx context.Context, std streams) error {
 	return c.ask(func(client *adminclient.Client) error {
-		return c.each(ctx, std.out, c.idArg, users(c.Member), client.Remove)
+		return c.changeMembers(ctx, std.out, c.idArg, users(c.Member), client.RemoveMembers)
 	})
 }
 
-// each changes the conversation for one member after the other, and prints what
-// it is then.
-func (a adminFlags) each(ctx context.Context, out io.Writer, id idArg, members []status.UserID,
-	change func(context.Context, status.ConversationID, status.UserID) (directory.Conversation, error)) error {
-	var now directory.Conversation
-	for _, user := range members {
-		var err error
-		if now, err = change(ctx, status.ConversationID(id.ID), user); err != nil {
-			return err
-		}
+// changeMembers applies the change, whole or not at all, and prints the result.
+func (a adminFlags) changeMembers(ctx context.Context, out io.Writer, id idArg, members []status.UserID,
+	change func(context.Context, status.ConversationID, ...status.UserID) (directory.Conversation, error)) error {
+	now, err := change(ctx, status.ConversationID(id.ID), members...)
+	if err != nil {
+		return err
 	}
 	return a.changed(out, "changed", now)
 }

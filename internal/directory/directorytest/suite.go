@@ -26,10 +26,10 @@ type Directory interface {
 	List(context.Context, status.UserID) ([]directory.Conversation, error)
 	Page(ctx context.Context, owner status.UserID, after status.ConversationID, limit int) ([]directory.Conversation, error)
 	Create(context.Context, directory.Conversation) error
-	AddMember(context.Context, status.ConversationID, status.UserID) (directory.Conversation, error)
-	RemoveMember(context.Context, status.ConversationID, status.UserID) (directory.Conversation, error)
-	AddCategory(context.Context, status.ConversationID, status.Category) (directory.Conversation, error)
-	RetireCategory(context.Context, status.ConversationID, status.Category) (directory.Conversation, error)
+	AddMember(context.Context, status.ConversationID, ...status.UserID) (directory.Conversation, error)
+	RemoveMember(context.Context, status.ConversationID, ...status.UserID) (directory.Conversation, error)
+	AddCategory(context.Context, status.ConversationID, ...status.Category) (directory.Conversation, error)
+	RetireCategory(context.Context, status.ConversationID, ...status.Category) (directory.Conversation, error)
 	Delete(context.Context, status.ConversationID) error
 	WasDeleted(context.Context, status.ConversationID) (bool, error)
 	Import(context.Context, []directory.Conversation) []directory.Outcome
@@ -128,7 +128,7 @@ func Run(t *testing.T, open func(t *testing.T) Directory) {
 		}
 		_, err = d.RetireCategory(t.Context(), "c1", "engine")
 		wantErr(t, err, directory.ErrInvalid)
-		for _, change := range []func(context.Context, status.ConversationID, status.Category) (directory.Conversation, error){d.AddCategory, d.RetireCategory} {
+		for _, change := range []func(context.Context, status.ConversationID, ...status.Category) (directory.Conversation, error){d.AddCategory, d.RetireCategory} {
 			_, err := change(t.Context(), "c1", "Deploy")
 			wantErr(t, err, directory.ErrInvalid)
 			_, err = change(t.Context(), "nope", "deploy")

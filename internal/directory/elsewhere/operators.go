@@ -68,22 +68,22 @@ func (d *Directory) Delete(ctx context.Context, id status.ConversationID) error 
 }
 
 // AddMember implements admin.Directory.
-func (d *Directory) AddMember(context.Context, status.ConversationID, status.UserID) (directory.Conversation, error) {
+func (d *Directory) AddMember(context.Context, status.ConversationID, ...status.UserID) (directory.Conversation, error) {
 	return directory.Conversation{}, d.refused()
 }
 
 // RemoveMember implements admin.Directory.
-func (d *Directory) RemoveMember(context.Context, status.ConversationID, status.UserID) (directory.Conversation, error) {
+func (d *Directory) RemoveMember(context.Context, status.ConversationID, ...status.UserID) (directory.Conversation, error) {
 	return directory.Conversation{}, d.refused()
 }
 
 // AddCategory implements admin.Directory.
-func (d *Directory) AddCategory(context.Context, status.ConversationID, status.Category) (directory.Conversation, error) {
+func (d *Directory) AddCategory(context.Context, status.ConversationID, ...status.Category) (directory.Conversation, error) {
 	return directory.Conversation{}, d.refused()
 }
 
 // RetireCategory implements admin.Directory.
-func (d *Directory) RetireCategory(context.Context, status.ConversationID, status.Category) (directory.Conversation, error) {
+func (d *Directory) RetireCategory(context.Context, status.ConversationID, ...status.Category) (directory.Conversation, error) {
 	return directory.Conversation{}, d.refused()
 }
 

@@ -30,23 +30,23 @@ func (d *Directory) Create(ctx context.Context, c directory.Conversation) error 
 	return err
 }
 
-// AddMember lets user see the conversation. Adding who is the owner or a member
-// already changes nothing. Errors: directory.ErrNotFound, ErrInvalid,
+// AddMember adds members in one write: all of them, or none after an error. Adding the
+// owner or an existing member changes nothing. Errors: directory.ErrNotFound, ErrInvalid,
 // ErrBroken, ErrConflict, ErrUnavailable.
-func (d *Directory) AddMember(ctx context.Context, id status.ConversationID, user status.UserID) (directory.Conversation, error) {
-	if _, err := status.ParseUserID(string(user)); err != nil {
-		return directory.Conversation{}, fmt.Errorf("%w: %w", directory.ErrInvalid, err)
+func (d *Directory) AddMember(ctx context.Context, id status.ConversationID, users ...status.UserID) (directory.Conversation, error) {
+	if err := validate(users, status.ParseUserID); err != nil {
+		return directory.Conversation{}, err
 	}
-	return d.amend(ctx, id, func(c directory.Conversation) (directory.Conversation, error) {
+	return d.amend(ctx, id, forEach(users, func(c directory.Conversation, user status.UserID) (directory.Conversation, error) {
 		return c.WithMember(user), nil
-	})
+	}))
 }
 
-// RemoveMember ends that user sees the conversation. Removing who is no member
+// RemoveMember removes members in one write. Removing a user who is not a member
 // changes nothing; the owner cannot be removed (directory.ErrOwner). A stored member can
 // be removed even if its id is invalid as new input. Errors otherwise as AddMember.
-func (d *Directory) RemoveMember(ctx context.Context, id status.ConversationID, user status.UserID) (directory.Conversation, error) {
-	return d.amend(ctx, id, func(c directory.Conversation) (directory.Conversation, error) {
+func (d *Directory) RemoveMember(ctx context.Context, id status.ConversationID, users ...status.UserID) (directory.Conversation, error) {
+	return d.amend(ctx, id, forEach(users, func(c directory.Conversation, user status.UserID) (directory.Conversation, error) {
 		if _, err := status.ParseUserID(string(user)); err != nil && !c.Admits(user) {
 			return c, fmt.Errorf("%w: %w", directory.ErrInvalid, err)
 		}
@@ -54,33 +54,55 @@ func (d *Directory) RemoveMember(ctx context.Context, id status.ConversationID, 
 			return c, fmt.Errorf("%w: %q owns %q", directory.ErrOwner, user, id)
 		}
 		return c.WithoutMember(user), nil
-	})
+	}))
 }
 
-// AddCategory gives the conversation a category of its own. One that it has
-// already, a default one too, changes nothing. Errors as AddMember.
-func (d *Directory) AddCategory(ctx context.Context, id status.ConversationID, name status.Category) (directory.Conversation, error) {
-	if _, err := status.ParseCategory(string(name)); err != nil {
-		return directory.Conversation{}, fmt.Errorf("%w: %w", directory.ErrInvalid, err)
+// AddCategory adds custom categories in one write. One that the conversation already has,
+// a default one too, changes nothing. Errors as AddMember.
+func (d *Directory) AddCategory(ctx context.Context, id status.ConversationID, names ...status.Category) (directory.Conversation, error) {
+	if err := validate(names, status.ParseCategory); err != nil {
+		return directory.Conversation{}, err
 	}
-	return d.amend(ctx, id, func(c directory.Conversation) (directory.Conversation, error) {
+	return d.amend(ctx, id, forEach(names, func(c directory.Conversation, name status.Category) (directory.Conversation, error) {
 		return c.WithCategory(name), nil
-	})
+	}))
 }
 
-// RetireCategory takes a category of its own from the conversation: nothing more
-// can be published to it. One that it does not have changes nothing; a default
-// one stays (directory.ErrInvalid). Errors otherwise as AddMember.
-func (d *Directory) RetireCategory(ctx context.Context, id status.ConversationID, name status.Category) (directory.Conversation, error) {
-	if _, err := status.ParseCategory(string(name)); err != nil {
-		return directory.Conversation{}, fmt.Errorf("%w: %w", directory.ErrInvalid, err)
+// RetireCategory removes custom categories in one write: nothing more can be published to
+// them. One that the conversation does not have changes nothing; a default one cannot be
+// removed (directory.ErrInvalid). Errors otherwise as AddMember.
+func (d *Directory) RetireCategory(ctx context.Context, id status.ConversationID, names ...status.Category) (directory.Conversation, error) {
+	if err := validate(names, status.ParseCategory); err != nil {
+		return directory.Conversation{}, err
 	}
-	if slices.Contains(status.DefaultCategories(), name) {
-		return directory.Conversation{}, fmt.Errorf("%w: %q is a default category that every conversation has: it cannot be retired", directory.ErrInvalid, name)
-	}
-	return d.amend(ctx, id, func(c directory.Conversation) (directory.Conversation, error) {
+	return d.amend(ctx, id, forEach(names, func(c directory.Conversation, name status.Category) (directory.Conversation, error) {
+		if slices.Contains(status.DefaultCategories(), name) {
+			return c, fmt.Errorf("%w: %q is a default category that every conversation has: it cannot be retired", directory.ErrInvalid, name)
+		}
 		return c.WithoutCategory(name), nil
-	})
+	}))
+}
+
+// validate returns directory.ErrInvalid for the first item that parse refuses.
+func validate[T ~string](items []T, parse func(string) (T, error)) error {
+	for _, item := range items {
+		if _, err := parse(string(item)); err != nil {
+			return fmt.Errorf("%w: %w", directory.ErrInvalid, err)
+		}
+	}
+	return nil
+}
+
+// forEach returns a change for amend that applies step for each item, up to the first error.
+func forEach[T any](items []T, step func(directory.Conversation, T) (directory.Conversation, error)) func(directory.Conversation) (directory.Conversation, error) {
+	return func(c directory.Conversation) (_ directory.Conversation, err error) {
+		for _, item := range items {
+			if c, err = step(c, item); err != nil {
+				break
+			}
+		}
+		return c, err
+	}
 }
 
 // Delete removes the conversation, one that cannot be read too. Errors:
