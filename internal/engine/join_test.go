@@ -11,6 +11,7 @@ import (
 
 	"github.com/nats-io/nats.go/jetstream"
 
+	"github.com/statuswire/statuswire/internal/datadir"
 	"github.com/statuswire/statuswire/internal/engine"
 	"github.com/statuswire/statuswire/internal/engine/enginetest"
 	"github.com/statuswire/statuswire/internal/keys"
@@ -217,6 +218,7 @@ func TestAServerWaitsWhileAnotherHasItsName(t *testing.T) {
 	engines, options := enginetest.StartCluster(t)
 	enginetest.Stop(t, engines[2])
 	twin := options[2]
+	must(t, os.Remove(filepath.Join(twin.StoreDir, datadir.StoreFile))) // with the marker it is refused at once
 	twin.Config = bytes.Replace(twin.Config, []byte("server_name: n2"), []byte("server_name: n1"), 1)
 	e, started := begin(t, twin)
 	wantWaits(t, e, `it is called "n1" as well`)
