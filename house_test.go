@@ -127,6 +127,7 @@ var floors = map[string]int{
 	"internal/webhook":             0,
 	"internal/localonly":           0,
 	"internal/datalock":            0,
+	"internal/datadir":             0,
 
 	// Issues certificates for tests.
 	"internal/certificate/certificatetest": 0,
