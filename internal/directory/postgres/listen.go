@@ -171,7 +171,7 @@ func (s *Source) checkSession(ctx context.Context, at *place, conn *pgconn.PgCon
 	}
 	defer s.disconnect(other)
 	for range poolerRounds {
-		for _, c := range []*pgconn.PgConn{other, conn} {
+		for _, c := range []*pgconn.PgConn{conn, other, conn} { // uneven, or a round robin could keep step
 			now, err := serverProcess(ctx, c)
 			if err != nil {
 				return err

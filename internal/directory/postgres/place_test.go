@@ -71,3 +71,10 @@ func eventually(t *testing.T, what string, condition func() bool) {
 		}
 	}
 }
+
+func urlFile(t *testing.T, text string) string {
+	t.Helper()
+	path := filepath.Join(t.TempDir(), "pg.url")
+	put(t, path, text)
+	return path
+}

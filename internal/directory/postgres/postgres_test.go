@@ -86,8 +86,17 @@ func (l *lines) String() string {
 
 func start(t *testing.T, change ...func(*postgres.Options, *cached.Options)) *rig {
 	t.Helper()
-	server := pgtest.Start(t)
-	r := &rig{t: t, server: server, name: "team", log: &lines{}, changes: make(chan directory.Change, 1000)}
+	r := startOn(t, pgtest.Start(t), "team", change...)
+	if _, listens := r.source.Polling(); listens {
+		r.wantChange(directory.Change{})
+	}
+	return r
+}
+
+// startOn makes a database on the server, and does not wait until it is listened to.
+func startOn(t *testing.T, server *pgtest.Server, name string, change ...func(*postgres.Options, *cached.Options)) *rig {
+	t.Helper()
+	r := &rig{t: t, server: server, name: name, log: &lines{}, changes: make(chan directory.Change, 1000)}
 	opts, cache := options(server.Database(t, r.name)), cached.Options{Negative: time.Hour}
 	opts.Logger = slog.New(slog.NewTextHandler(r.log, nil))
 	server.Exec(t, r.name, schema)
@@ -108,9 +117,6 @@ func start(t *testing.T, change ...func(*postgres.Options, *cached.Options)) *ri
 	t.Cleanup(func() { must(t, r.Directory.Stop(context.Background())) })
 	r.OnChange(func(c directory.Change) { r.changes <- c })
 	must(t, r.source.Start(t.Context(), r.Directory))
-	if opts.Listen != "" {
-		r.wantChange(directory.Change{}) // it listens
-	}
 	return r
 }
 
@@ -149,6 +155,7 @@ func (r *rig) wantAdmits(c status.ConversationID, u status.UserID, want bool) {
 
 // 200 rows come and go; the times are told.
 func TestAChangeOfARowIsFelt(t *testing.T) {
+	t.Parallel()
 	r := start(t)
 	r.wantAdmits("c1", "carol", false)
 	var felt []time.Duration
@@ -181,6 +188,7 @@ func TestAChangeOfARowIsFelt(t *testing.T) {
 }
 
 func TestANotificationThatCannotBeReadIsAboutEverything(t *testing.T) {
+	t.Parallel()
 	r := start(t)
 	r.exec("insert into members values ('c2', 'bob')")
 	r.wantChange(directory.Change{Conversation: "c2"})
@@ -196,6 +204,7 @@ func TestANotificationThatCannotBeReadIsAboutEverything(t *testing.T) {
 }
 
 func TestMoreSlowQueriesThanConnectionsArePassing(t *testing.T) {
+	t.Parallel()
 	r := start(t, func(o *postgres.Options, _ *cached.Options) { o.Connections, o.Timeout = 2, time.Second })
 	answers := make(chan error, 3)
 	for i := range 3 { // one more than there are connections
@@ -214,6 +223,7 @@ func TestMoreSlowQueriesThanConnectionsArePassing(t *testing.T) {
 }
 
 func TestQueriesAreCheckedAtTheStart(t *testing.T) {
+	t.Parallel()
 	server := pgtest.Start(t)
 	url := server.Database(t, "team")
 	server.Exec(t, "team", schema)
@@ -244,6 +254,7 @@ func TestQueriesAreCheckedAtTheStart(t *testing.T) {
 
 // What a query compares with an id of another type is no error: such a user is nobody.
 func TestIdsOfOtherTypesAreNobody(t *testing.T) {
+	t.Parallel()
 	r := start(t, func(o *postgres.Options, _ *cached.Options) {
 		o.Listen = ""
 		o.Access = "select 1 from (values (42::bigint, '5b2fd4a6-9f8c-4d0e-8a1b-3c6d7e8f9a0b'::uuid)) v(u, c) where u = $1 and c = $2"
@@ -257,6 +268,7 @@ func TestIdsOfOtherTypesAreNobody(t *testing.T) {
 }
 
 func TestAQueryCannotWrite(t *testing.T) {
+	t.Parallel()
 	r := start(t, func(o *postgres.Options, _ *cached.Options) {
 		o.Access = "with gone as (delete from members where user_id = $1 and conversation = $2 returning 1) select * from gone"
 	})
@@ -266,6 +278,7 @@ func TestAQueryCannotWrite(t *testing.T) {
 }
 
 func TestBadOptionsAreRefusedWithoutThePassword(t *testing.T) {
+	t.Parallel()
 	for name, c := range map[string]struct {
 		change func(*postgres.Options)
 		want   string
