@@ -1,66 +1,119 @@
 package docs_test
 
 import (
+	"fmt"
 	"os"
 	"regexp"
+	"slices"
 	"strings"
 	"testing"
+
+	"github.com/jackc/pgx/v5"
+	"github.com/jackc/pgx/v5/pgconn"
 
 	"github.com/statuswire/statuswire/internal/directory/postgres/pgtest"
 )
 
 var (
-	applicationRow = regexp.MustCompile("(?m)^\\| (.+) \\| `(select .+)` \\| `(create trigger .+)` \\|$")
-	functionBlock  = regexp.MustCompile(`(?s)create function statuswire_changed.*?end \$\$;`)
-	triggerTable   = regexp.MustCompile(` on ([a-z_.]+) for each row `)
+	applicationRow = regexp.MustCompile("(?m)^\\| (.+) \\| `(select 1 from ([a-z_.]+) .+)` \\|$")
+	functionBlock  = regexp.MustCompile(`(?s)create or replace function statuswire_changed.*?end \$\$;`)
 )
 
-// TestTheQueriesAndTriggersOfEachApplicationWork has PostgreSQL run what one is to copy, on
-// tables as the frameworks make them.
-func TestTheQueriesAndTriggersOfEachApplicationWork(t *testing.T) {
-	page, err := os.ReadFile("directory.md")
+// recipeDatabase runs SQL, and collects the notifications that it causes.
+type recipeDatabase struct {
+	t        *testing.T
+	conn     *pgx.Conn
+	payloads []string
+}
+
+func newRecipeDatabase(t *testing.T, server *pgtest.Server, name string) *recipeDatabase {
+	config, err := pgx.ParseConfig(server.Database(t, name))
 	if err != nil {
 		t.Fatal(err)
 	}
-	rows := applicationRow.FindAllStringSubmatch(string(page), -1)
+	db := &recipeDatabase{t: t}
+	config.OnNotification = func(_ *pgconn.PgConn, n *pgconn.Notification) {
+		db.payloads = append(db.payloads, strings.ReplaceAll(n.Payload, " ", ""))
+	}
+	if db.conn, err = pgx.ConnectConfig(t.Context(), config); err != nil {
+		t.Fatal(err)
+	}
+	t.Cleanup(func() { _ = db.conn.Close(t.Context()) })
+	db.run("listen statuswire")
+	return db
+}
+
+func (db *recipeDatabase) run(sql string) {
+	db.t.Helper()
+	if _, err := db.conn.Exec(db.t.Context(), sql); err != nil {
+		db.t.Fatalf("%s: %v", sql, err)
+	}
+}
+
+// notifies runs the SQL. A session gets its own notifications before the statement returns.
+func (db *recipeDatabase) notifies(sql, want string) {
+	db.t.Helper()
+	db.payloads = nil
+	db.run(sql)
+	if !slices.ContainsFunc(db.payloads, func(p string) bool { return strings.HasPrefix(p, want) }) {
+		db.t.Errorf("%s: notifications %q, want %s", sql, db.payloads, want)
+	}
+}
+
+func TestTheQueriesAndTriggersOfEachApplicationWork(t *testing.T) {
+	text := func(path string) string {
+		content, err := os.ReadFile(path)
+		if err != nil {
+			t.Fatal(err)
+		}
+		return string(content)
+	}
+	page := text("directory.md")
+	triggersOn := func(table string) string {
+		return strings.Join(regexp.MustCompile(`create trigger \w+ after [a-z ]+ on `+table+`\s[^;]+;`).FindAllString(page, -1), "\n")
+	}
+	rows := applicationRow.FindAllStringSubmatch(page, -1)
 	if len(rows) < 7 {
 		t.Fatalf("only %d applications were found: is the pattern still right?", len(rows))
 	}
-	const alice = "5b2fd4a6-9f8c-4d0e-8a1b-3c6d7e8f9a0b"
 	server := pgtest.Start(t)
-	server.Database(t, "team")
-	db := server.Connect(t, "team")
-	run := func(sql string) {
-		t.Helper()
-		if _, err := db.Exec(t.Context(), sql); err != nil {
-			t.Fatalf("%s: %v", sql, err)
-		}
-	}
-	run("listen statuswire")
-	run(functionBlock.FindString(string(page)))
+	db := newRecipeDatabase(t, server, "team")
+	db.run(functionBlock.FindString(page))
 	for _, row := range rows {
-		name, access, trigger := row[1], row[2], row[3]
+		name, access, table := row[1], row[2], row[3]
 		user, kind := "42", "bigint"
-		if strings.Contains(name, "Supabase") || strings.Contains(name, "NextAuth") || strings.Contains(name, "Auth0") {
-			user, kind = alice, "uuid"
+		if strings.Contains(name, "Supabase") || strings.Contains(name, "Auth0") {
+			user, kind = "5b2fd4a6-9f8c-4d0e-8a1b-3c6d7e8f9a0b", "uuid"
 		}
-		table := triggerTable.FindStringSubmatch(trigger)[1]
-		run("drop table if exists users, " + table)
-		run("create table " + table + " (user_id " + kind + ", conversation_id bigint)")
-		run("create table users (id " + kind + ", sub text)")
-		run("insert into users values ('" + user + "', 'auth0|5f7c')")
-		run(trigger)
-		run("insert into " + table + " values ('" + user + "', 7)")
-		if told, err := db.WaitForNotification(t.Context()); err != nil || strings.ReplaceAll(told.Payload, " ", "") != `{"conversation":7}` {
-			t.Errorf("%s: told %+v, %v", name, told, err)
+		userColumn, idColumn := "user_id", "conversation_id"
+		triggers := strings.NewReplacer("members", table, "'conversation')", "'conversation_id')").Replace(triggersOn("members"))
+		if table == "conversations" {
+			userColumn, idColumn, triggers = "owner_id", "id", triggersOn(table)
 		}
+		db.run("drop table if exists users, " + table)
+		db.run(fmt.Sprintf("create table %s (%s %s, %s bigint)", table, userColumn, kind, idColumn))
+		db.run(fmt.Sprintf("create table users as select '%s'::%s as id, 'auth0|5f7c' as sub", user, kind))
+		db.run(triggers)
+		db.notifies("insert into "+table+" values ('"+user+"', 7)", `{"conversation":7}`)
 		if strings.Contains(access, "users.sub") {
 			user = "auth0|5f7c"
 		}
 		for conversation, want := range map[string]int64{"7": 1, "8": 0} {
-			if found, err := db.Exec(t.Context(), access, user, conversation); err != nil || found.RowsAffected() != want {
+			if found, err := db.conn.Exec(t.Context(), access, user, conversation); err != nil || found.RowsAffected() != want {
 				t.Errorf("%s: in conversation %s: %v, %v", name, conversation, found, err)
 			}
 		}
+		db.run(strings.NewReplacer("members", "users", "'conversation', 'conversation'", "'user', 'sub'").Replace(triggersOn("members")))
+		db.notifies("update users set sub = 'other'", `{"user":"auth0|5f7c"}`)
+		db.notifies("update "+table+" set "+userColumn+" = null", `{"conversation":7}`)
+		db.notifies("delete from "+table, `{"conversation":7}`)
+		db.notifies("truncate "+table, `{}`)
+	}
+	for _, example := range []string{"go", "node"} {
+		db := newRecipeDatabase(t, server, example)
+		db.run(text("../examples/" + example + "/schema.sql"))
+		db.notifies("update conversations set title = 'x'", `{"conversation":`)
+		db.notifies("delete from members where user_id = 'bob'", `{"conversation":`)
+		db.notifies("truncate members", `{}`)
 	}
 }

@@ -3,9 +3,11 @@
 package test
 
 import (
+	"encoding/base64"
 	"fmt"
 	"io"
 	"net/http"
+	"net/http/httptest"
 	"os"
 	"os/exec"
 	"path/filepath"
@@ -13,10 +15,12 @@ import (
 	"testing"
 	"time"
 
+	standardwebhooks "github.com/standard-webhooks/standard-webhooks/libraries/go"
+
 	"github.com/statuswire/statuswire/internal/logtest"
 )
 
-const backEndSecret = "a secret of the team's, long enough"
+const backEndSecret = "whsec_+/8Aa/v/AGv7/wBr+/8Aa/v/AGv7/wBr+/8Aa/v/AGs="
 
 // goImports are those of the Go that docs/directory.md shows.
 const goImports = `package main
@@ -41,6 +45,7 @@ import (
 type backEnd struct {
 	t       *testing.T
 	s       *statuswire
+	secret  string
 	command []string
 	listen  string
 	process *exec.Cmd
@@ -51,7 +56,7 @@ func (b *backEnd) up(members string) {
 	b.t.Helper()
 	log := &logtest.Log{}
 	b.process = exec.Command(b.command[0], b.command[1:]...)
-	b.process.Env = append(os.Environ(), "STATUSWIRE_SECRET="+backEndSecret, "STATUSWIRE_URL="+b.s.HTTP, "LISTEN="+b.listen, "MEMBERS="+members)
+	b.process.Env = append(os.Environ(), "STATUSWIRE_SECRET="+b.secret, "STATUSWIRE_URL="+b.s.HTTP, "LISTEN="+b.listen, "MEMBERS="+members)
 	b.process.Stdout, b.process.Stderr = log, log
 	if err := b.process.Start(); err != nil {
 		b.t.Fatal(err)
@@ -93,33 +98,81 @@ func TestATeamsBackEndIsTheAccess(t *testing.T) {
 	}
 }
 
-func testBackEnd(t *testing.T, language string) {
-	b := &backEnd{t: t, listen: freeAddress(t)}
+// newBackEnd builds one from the page's snippet in that language. It is not started.
+func newBackEnd(t *testing.T, language string) *backEnd {
+	b := &backEnd{t: t, listen: freeAddress(t), secret: backEndSecret}
 	dir := t.TempDir()
-	put := func(name, text string) {
-		t.Helper()
-		if err := os.WriteFile(filepath.Join(dir, name), []byte(text), 0o600); err != nil {
-			t.Fatal(err)
-		}
+	if err := os.CopyFS(dir, os.DirFS(filepath.Join("testdata", "backend"))); err != nil {
+		t.Fatal(err)
 	}
-	for _, name := range []string{"main.go", "main.mjs"} {
-		text, err := os.ReadFile(filepath.Join("testdata", "backend", name))
-		if err != nil {
-			t.Fatal(err)
-		}
-		put(name, string(text))
-	}
-	b.command = []string{"node", filepath.Join(dir, "main.mjs")}
-	put("signature.mjs", shown(t, "directory.md", "createHmac"))
-	if language == "go" {
+	writePrivate(t, dir, map[string]string{
+		"signature.mjs": shown(t, "directory.md", "createHmac"),
+		"signature.py":  shown(t, "directory.md", "def is_signed"),
+		"signature.go":  goImports + shown(t, "directory.md", "hmac.New(sha256.New"),
+	})
+	switch language {
+	case "js":
+		b.command = []string{"node", filepath.Join(dir, "main.mjs")}
+	case "python":
+		b.command = []string{"python3", filepath.Join(dir, "main.py")}
+	default:
 		b.command = []string{filepath.Join(dir, "backend")}
-		put("signature.go", goImports+shown(t, "directory.md", "hmac.New(sha256.New"))
 		build := exec.Command("go", "build", "-o", b.command[0], "main.go", "signature.go")
 		build.Dir = dir
 		if out, err := build.CombinedOutput(); err != nil {
 			t.Fatalf("%v\n%s", err, out)
 		}
 	}
+	return b
+}
+
+func TestSignatureSnippetsMatchTheStandardWebhooksLibrary(t *testing.T) {
+	t.Parallel()
+	const raw = "a secret of the team's, long enough"
+	for _, language := range []string{"go", "js", "python"} {
+		b := newBackEnd(t, language)
+		for secret, encoded := range map[string]string{backEndSecret: backEndSecret, raw: base64.StdEncoding.EncodeToString([]byte(raw))} {
+			library, err := standardwebhooks.NewWebhook(encoded)
+			if err != nil {
+				t.Fatal(err)
+			}
+			receiver := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+				body, _ := io.ReadAll(r.Body)
+				if err := library.Verify(body, r.Header); err != nil {
+					t.Errorf("%s, %s: the library rejects a change: %v", language, secret, err)
+				}
+				w.WriteHeader(http.StatusNoContent)
+			}))
+			t.Cleanup(receiver.Close)
+			b.secret, b.listen, b.s = secret, freeAddress(t), &statuswire{}
+			b.s.HTTP = receiver.URL
+			b.up("c1/alice")
+			const body = `{"conversation":"c1","user":"zoë"}`
+			ask := func(signed string) int {
+				now := time.Now()
+				signature, _ := library.Sign("msg_1", now, []byte(signed))
+				req, _ := http.NewRequest("POST", "http://"+b.listen+"/statuswire", strings.NewReader(body))
+				req.Header = http.Header{"Webhook-Id": {"msg_1"}, "Webhook-Timestamp": {fmt.Sprint(now.Unix())}, "Webhook-Signature": {signature}}
+				resp, err := http.DefaultClient.Do(req)
+				if err != nil {
+					return 0
+				}
+				resp.Body.Close()
+				return resp.StatusCode
+			}
+			soon(t, "the back end rejects a wrong signature", func() bool { return ask("{}") == http.StatusUnauthorized })
+			if got := ask(body); got != http.StatusOK {
+				t.Errorf("%s, %s: the library's signature gets %d", language, secret, got)
+			}
+			b.member("PUT", "c1/bob")
+			b.down()
+		}
+	}
+}
+
+func testBackEnd(t *testing.T, language string) {
+	b, dir := newBackEnd(t, language), t.TempDir()
+	put := func(name, text string) { writePrivate(t, dir, map[string]string{name: text}) }
 	put("directory.secret", backEndSecret+"\n")
 	put("statuswire.conf", strings.NewReplacer("https://app.example.com", "http://"+b.listen,
 		"kind: http", "kind: http\n  timeout: 10s").Replace(shown(t, "directory.md", "kind: http"))) // a busy machine takes its time

@@ -37,6 +37,16 @@ func shown(t *testing.T, page, text string) string {
 	return ""
 }
 
+// writePrivate writes files that only their owner may read.
+func writePrivate(t *testing.T, dir string, files map[string]string) {
+	t.Helper()
+	for name, text := range files {
+		if err := os.WriteFile(filepath.Join(dir, name), []byte(text), 0o600); err != nil {
+			t.Fatal(err)
+		}
+	}
+}
+
 // team is a database with the page's trigger, and a server that asks there.
 type team struct {
 	t   *testing.T
@@ -53,11 +63,7 @@ func newTeam(t *testing.T, changes ...string) team {
 	d.exec(teamTables)
 	d.exec(shown(t, "directory.md", "create trigger"))
 	settings := t.TempDir()
-	for name, text := range map[string]string{"pg.url": d.url + "\n", "statuswire.conf": strings.NewReplacer(changes...).Replace(shown(t, "directory.md", "kind: postgres"))} {
-		if err := os.WriteFile(filepath.Join(settings, name), []byte(text), 0o600); err != nil {
-			t.Fatal(err)
-		}
-	}
+	writePrivate(t, settings, map[string]string{"pg.url": d.url + "\n", "statuswire.conf": strings.NewReplacer(changes...).Replace(shown(t, "directory.md", "kind: postgres"))})
 	d.s = startStatuswire(t, "--config", filepath.Join(settings, "statuswire.conf"))
 	t.Cleanup(func() {
 		if strings.Contains(d.s.Log(), pgtest.Password) {

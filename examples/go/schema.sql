@@ -8,17 +8,20 @@ create table members (
   primary key (conversation, user_id)
 );
 
--- Statuswire hears who may see what from now on.
-create function statuswire_changed() returns trigger language plpgsql as $$
+-- Notify Statuswire when access changes.
+create or replace function statuswire_changed() returns trigger language plpgsql as $$
 begin
-  if tg_op <> 'INSERT' then perform pg_notify('statuswire', json_build_object(tg_argv[0], to_jsonb(old) -> tg_argv[1])::text); end if;
-  if tg_op <> 'DELETE' then perform pg_notify('statuswire', json_build_object(tg_argv[0], to_jsonb(new) -> tg_argv[1])::text); end if;
+  if tg_op = 'TRUNCATE' then perform pg_notify('statuswire', '{}'); end if;
+  if tg_op in ('UPDATE', 'DELETE') then perform pg_notify('statuswire', json_build_object(tg_argv[0], to_jsonb(old) -> tg_argv[1])::text); end if;
+  if tg_op in ('UPDATE', 'INSERT') then perform pg_notify('statuswire', json_build_object(tg_argv[0], to_jsonb(new) -> tg_argv[1])::text); end if;
   return null;
 end $$;
 create trigger statuswire after insert or update or delete on members
   for each row execute function statuswire_changed('conversation', 'conversation');
-create trigger statuswire after insert or delete on conversations
+create trigger statuswire_truncate after truncate on members execute function statuswire_changed();
+create trigger statuswire after insert or update or delete on conversations
   for each row execute function statuswire_changed('conversation', 'id');
+create trigger statuswire_truncate after truncate on conversations execute function statuswire_changed();
 
 insert into users values ('alice', crypt('wonderland', gen_salt('bf'))), ('bob', crypt('builder', gen_salt('bf')));
 insert into conversations (title) values ('Orders of March'), ('Orders of April');
