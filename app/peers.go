@@ -42,6 +42,9 @@ func (a *App) shared() map[string]string {
 	var issuers []string
 	for _, is := range o.Token.Issuers {
 		issuers = append(issuers, is.Name, is.Audience, fmt.Sprint(is.Algorithms), is.UserClaim)
+		if len(is.Audiences) > 0 || is.AudienceClaim != "" { // otherwise the digest is that of older versions
+			issuers = append(append(issuers, is.AudienceClaim), is.Audiences...)
+		}
 	}
 	return peers.Digests(map[string]any{
 		"limits":         limits,

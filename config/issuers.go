@@ -18,7 +18,8 @@ func issuerSettings() []setting {
 	jwks := func(o *o) *identity.JWKS { return &o.Token.Issuers[0].JWKS }
 	return []setting{
 		{block + "issuer", text(func(o *o) *string { return &o.Token.Issuers[0].Name })},
-		{block + "audience", text(func(o *o) *string { return &o.Token.Issuers[0].Audience })},
+		{block + "audience", audience(block+"audience", func(o *o) *identity.Issuer { return &o.Token.Issuers[0] })},
+		{block + "audience_claim", text(func(o *o) *string { return &o.Token.Issuers[0].AudienceClaim })},
 		{block + "algorithms", list(block+"algorithms", string(jwk.RS256),
 			func(s string) (jwk.Algorithm, error) { return jwk.Algorithm(s), nil },
 			func(o *o, all []jwk.Algorithm) { o.Token.Issuers[0].Algorithms = all })},
@@ -27,6 +28,8 @@ func issuerSettings() []setting {
 			func(o *o, all []string) { o.Token.Issuers[0].SecretFiles = all })},
 		{block + "public_key_file", text(func(o *o) *string { return &o.Token.Issuers[0].PublicKeyFile })},
 		{block + "jwks_url", text(func(o *o) *string { return &jwks(o).URL })},
+		{block + "discovery", yesNo(func(o *o) *bool { return &jwks(o).Discovery })},
+		{block + "plain_http", yesNo(func(o *o) *bool { return &jwks(o).PlainHTTP })},
 		{block + "ca_file", text(func(o *o) *string { return &jwks(o).CAFile })},
 		{block + "jwks_refresh", duration(identity.MinRefresh, identity.MaxRefresh, func(o *o) *time.Duration { return &jwks(o).Refresh })},
 		{block + "jwks_cooldown", duration(identity.MinCooldown, identity.MaxCooldown, func(o *o) *time.Duration { return &jwks(o).Cooldown })},
@@ -34,6 +37,29 @@ func issuerSettings() []setting {
 		{block + "user_claim", text(func(o *o) *string { return &o.Token.Issuers[0].UserClaim })},
 		{block + "user_claim_numbers", yesNo(func(o *o) *bool { return &o.Token.Issuers[0].UserClaimNumbers })},
 	}
+}
+
+// audience is one text or a list. An empty text is not checked; an empty list is an
+// error, because it reads as if no audience were accepted.
+func audience(key string, of func(*app.Options) *identity.Issuer) kind {
+	several := list(key, "statuswire", func(s string) (string, error) {
+		if s == "" {
+			return "", errors.New(key + " holds an empty text")
+		}
+		return s, nil
+	}, func(o *app.Options, all []string) { of(o).Audiences = all })
+	one := text(func(o *app.Options) *string { return &of(o).Audience })
+	return kind{want: `text, or a list like ["web", "mobile"]`, set: func(o *app.Options, v value) error {
+		switch items, isList := v.data.([]any); {
+		case v.data == "":
+			return nil
+		case !isList:
+			return one.set(o, v)
+		case len(items) == 0:
+			return errWant
+		}
+		return several.set(o, v)
+	}}
 }
 
 func readPath(s string) (string, error) {

@@ -110,3 +110,28 @@ func TestWhatIsWrongWithAnIssuerIsSaidWithItsLine(t *testing.T) {
 		}
 	}
 }
+
+func TestSettingsForCommonProviders(t *testing.T) {
+	for block, want := range map[string]string{
+		`issuer: "https://id.example.com", discovery: true, audience: [web, mobile], audience_claim: client_id`: "",
+		`issuer: "http://keycloak:8080/realms/a", discovery: true, plain_http: true`:                            "",
+		`issuer: a, algorithms: [PS512, ES512], jwks_url: "http://keycloak/certs", plain_http: true`:            "",
+		`issuer: "http://keycloak:8080/realms/a", discovery: true`:                                              "plain_http: true",
+		`issuer: a, discovery: true`: "the issuer is no address",
+		`issuer: "https://id.example.com/.well-known/openid-configuration", discovery: true`:  "must be the claim iss",
+		`issuer: "https://id.example.com", discovery: true, jwks_url: "https://example.com"`:  "remove one",
+		`issuer: "https://id.example.com", discovery: true, audience: []`:                     "it must be text, or a list",
+		`issuer: "https://id.example.com", discovery: true, audience: [""]`:                   "empty",
+		`issuer: "https://id.example.com", discovery: true, audience_claim: client_id`:        "no audience",
+		`issuer: "https://id.example.com", discovery: true, audience: a, audience_claim: iss`: "something else",
+	} {
+		_, err := config.Parse("a.conf", []byte("token { issuers: [{ "+block+" }] }"))
+		if (err == nil) != (want == "") || err != nil && !strings.Contains(err.Error(), want) {
+			t.Errorf("%s: got %v, want %q", block, err, want)
+		}
+	}
+	o, err := config.Parse("a.conf", []byte("token { audience: [web, mobile] }"))
+	if err != nil || strings.Join(o.Token.OrSharedSecret([]byte("s")).Issuers[0].Audiences, " ") != "web mobile" {
+		t.Errorf("token.audience: %+v, %v", o.Token, err)
+	}
+}

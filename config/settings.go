@@ -41,7 +41,7 @@ func settings() []setting {
 		{"token.secret", secret()},
 		{"token.secret_file", secretFile()},
 		{"token.issuer", soleText(func(is *identity.Issuer) *string { return &is.Name })},
-		{"token.audience", soleText(func(is *identity.Issuer) *string { return &is.Audience })},
+		{"token.audience", audience("token.audience", sole)},
 		{"token.issuers", issuers()},
 		{"token.leeway", duration(0, identity.MaxLeeway, func(o *o) *time.Duration { return &o.Token.Leeway })},
 	}, limitSettings(), []setting{

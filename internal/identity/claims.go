@@ -6,7 +6,6 @@ import (
 	"math"
 	"regexp"
 	"slices"
-	"strconv"
 	"strings"
 	"time"
 	"unicode/utf8"
@@ -26,10 +25,17 @@ type claims struct {
 
 // claimRules are what a token must say, whoever signed it and however.
 type claimRules struct {
-	audience string // "" is not checked
-	leeway   time.Duration
-	user     string // the claim that holds the user id
-	numbers  bool   // which may be a whole number
+	audiences     []string      // of which the token must name one; none is not checked
+	audienceClaim string        // the claim that names it
+	leeway        time.Duration // after exp
+	ahead         time.Duration // before nbf and iat
+	user          string        // the claim that holds the user id
+	numbers       bool          // which may be a whole number
+}
+
+// names are the claims that the rules read.
+func (r claimRules) names() []string {
+	return []string{"iss", "exp", "nbf", "iat", "jti", r.audienceClaim, r.user}
 }
 
 // identify reads the claims of a token whose signature is good and says for whom
@@ -46,9 +52,9 @@ func (r claimRules) identify(fields map[string]json.RawMessage, now time.Time) (
 		return Identity{}, ErrMissingExpiry
 	case !now.Before(c.expires.Add(r.leeway)):
 		return Identity{}, ErrExpired
-	case now.Before(c.notBefore.Add(-r.leeway)), now.Before(c.issued.Add(-r.leeway)):
+	case now.Before(c.notBefore.Add(-r.ahead)), now.Before(c.issued.Add(-r.ahead)):
 		return Identity{}, ErrNotYetValid
-	case r.audience != "" && !slices.Contains(c.audience, r.audience):
+	case len(r.audiences) > 0 && !slices.ContainsFunc(c.audience, func(a string) bool { return slices.Contains(r.audiences, a) }):
 		return Identity{}, ErrWrongAudience
 	case c.user == "":
 		return Identity{}, ErrMissingUser
@@ -56,9 +62,14 @@ func (r claimRules) identify(fields map[string]json.RawMessage, now time.Time) (
 	return Identity{User: c.user, Expires: c.expires.Add(r.leeway), TokenID: c.id, Issued: c.issued}, nil
 }
 
-// readObject reads the claims.
-func readObject(payload []byte) (map[string]json.RawMessage, *TokenError) {
-	fields, err := jsonobject.Read(payload)
+// readObject reads the named claims of a payload in base64url. A claim that is null is
+// absent.
+func readObject(segment string, names []string) (map[string]json.RawMessage, *TokenError) {
+	payload, err := decodeSegment(segment)
+	if err != nil {
+		return nil, ErrBadClaims
+	}
+	fields, err := jsonobject.Select(payload, names...)
 	switch {
 	case errors.Is(err, jsonobject.ErrTwice):
 		return nil, ErrTwice
@@ -74,7 +85,7 @@ func (r claimRules) readClaims(fields map[string]json.RawMessage) (c claims, wro
 		return c, wrong
 	}
 	for _, read := range []func(*claims, map[string]json.RawMessage) *TokenError{
-		(*claims).readTimes, (*claims).readIssuer, (*claims).readAudience, (*claims).readID,
+		(*claims).readTimes, (*claims).readIssuer, r.readAudience, (*claims).readID,
 	} {
 		if wrong := read(&c, fields); wrong != nil {
 			return c, wrong
@@ -141,8 +152,8 @@ func (*claims) readIssuer(fields map[string]json.RawMessage) *TokenError {
 	return nil
 }
 
-func (c *claims) readAudience(fields map[string]json.RawMessage) *TokenError {
-	raw, there := fields["aud"]
+func (r claimRules) readAudience(c *claims, fields map[string]json.RawMessage) *TokenError {
+	raw, there := fields[r.audienceClaim]
 	if !there {
 		return nil
 	}
@@ -178,17 +189,19 @@ const maxTokenIDBytes = 256
 // lastSecond is the end of the year 9999, the last that RFC 3339 can write.
 const lastSecond = 253402300799
 
-// numericDate reads a NumericDate (RFC 7519 section 2): seconds since 1970, with
-// a fraction if one likes. What is no number, or of no year from 1970 to 9999, is
-// none: a clock in milliseconds, say.
+// numericDate reads a NumericDate (RFC 7519 section 2): seconds since 1970, as a number
+// or as a string that holds one. A time after the year 9999 is rejected: an exp in
+// milliseconds would never end. A time before 1970, such as the zero time of Go or .NET,
+// counts as 1970.
 func numericDate(raw json.RawMessage) (time.Time, bool) {
-	if len(raw) == 0 || raw[0] != '-' && (raw[0] < '0' || raw[0] > '9') {
+	var number json.Number
+	if json.Unmarshal(raw, &number) != nil {
 		return time.Time{}, false
 	}
-	f, err := strconv.ParseFloat(string(raw), 64)
-	if err != nil || f < 0 || f > lastSecond {
+	f, err := number.Float64()
+	if err != nil || f > lastSecond {
 		return time.Time{}, false
 	}
-	seconds, fraction := math.Modf(f)
+	seconds, fraction := math.Modf(max(f, 0))
 	return time.Unix(int64(seconds), int64(fraction*float64(time.Second))), true
 }

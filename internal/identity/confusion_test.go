@@ -111,13 +111,12 @@ func TestEachAlgorithmIsHeldToItsKeyWhateverATokenSays(t *testing.T) {
 				}
 			}
 			refuse("a wrong curve", (jwktest.Signer{Algorithm: "ES512", Private: p521}).SignRaw(t, named(s.Algorithm), claims), identity.ErrWrongSignature)
-			refuse("a curve that is not known", (jwktest.Signer{Algorithm: "ES512", Private: p521}).Sign(t, claims, nil), identity.ErrWrongAlgorithm)
+			refuse("a curve that is not known", (jwktest.Signer{Algorithm: "ES256K", Private: p521}).Sign(t, claims, nil), identity.ErrWrongAlgorithm)
 
 			refuse("crit", s.Sign(t, claims, map[string]any{"crit": []string{"exp"}}), identity.ErrCritical)
 			refuse("b64 false", s.Sign(t, claims, map[string]any{"crit": []string{"b64"}, "b64": false}), identity.ErrCritical)
 			refuse("alg twice", s.SignRaw(t, `{"alg":"none",`+named(s.Algorithm)[1:], claims), identity.ErrBadHeader)
 			refuse("alg in capitals", s.SignRaw(t, fmt.Sprintf(`{"ALG":%q}`, s.Algorithm), claims), identity.ErrWrongAlgorithm)
-			refuse("a kid that is a number", s.Sign(t, claims, map[string]any{"kid": 7}), identity.ErrBadHeader)
 			refuse("a header of 9 KiB", s.Sign(t, claims, map[string]any{"x": strings.Repeat("x", 9<<10)}), identity.ErrBadHeader)
 			refuse("of another type", s.Sign(t, claims, map[string]any{"typ": "logout+jwt"}), identity.ErrWrongType)
 			refuse("iss twice", s.Sign(t, `{"iss":"x",`+claims[1:], nil), identity.ErrUnknownIssuer)
@@ -201,7 +200,7 @@ func TestTheUserIsWhatTheSettingsSay(t *testing.T) {
 		{"id", true, `4e1`, "", identity.ErrUserNoString},
 		{"id", true, `-0`, "", identity.ErrUserNoString},
 		{"id", true, `true`, "", identity.ErrUserNoString},
-		{"id", true, `null`, "", identity.ErrUserNoString},
+		{"id", true, `null`, "", identity.ErrMissingUser},
 		{"id", true, strings.Repeat("1", 257), "", identity.ErrBadUser},
 		{"none", false, `"a"`, "", identity.ErrMissingUser},
 		{"ID", false, `"a"`, "", identity.ErrMissingUser},

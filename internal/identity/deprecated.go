@@ -55,7 +55,7 @@ func (o Options) ApplyDeprecated() Options {
 		is.Name = set.name
 	}
 	if set.audience != o.filled.audience {
-		is.Audience = set.audience
+		is.Audience, is.Audiences = set.audience, nil
 	}
 	o.Issuers, o.filled = []Issuer{is}, set
 	return o

@@ -64,7 +64,7 @@ func TestOnlyAKeySetOfTheIssuersOwnIsTaken(t *testing.T) {
 		}, "headers"},
 		{"keys of other algorithms", func(w http.ResponseWriter, _ *http.Request) {
 			_, _ = w.Write(jwktest.Set(t, jwktest.New(t, jwk.EdDSA, "b").JWK(t)))
-		}, "none of its 1 keys is for"},
+		}, "none of its keys is for"},
 		{"a redirect elsewhere", func(w http.ResponseWriter, r *http.Request) { http.Redirect(w, r, evil.URL, http.StatusFound) }, "answer is 302"},
 		{"a redirect for good", func(w http.ResponseWriter, r *http.Request) {
 			http.Redirect(w, r, "/keys", http.StatusPermanentRedirect)

@@ -6,6 +6,7 @@ import (
 	"strings"
 
 	"github.com/statuswire/statuswire/internal/jsonobject"
+	"github.com/statuswire/statuswire/internal/jwk"
 )
 
 // maxHeaderBytes bounds a token's header, which is read before its signature is
@@ -51,7 +52,7 @@ func (t *jws) readHeader(segment string) *TokenError {
 	if err != nil {
 		return ErrMalformed
 	}
-	fields, err := jsonobject.Read(data)
+	fields, err := jsonobject.Select(data, "alg", "crit", "kid", "typ")
 	if err != nil {
 		return ErrBadHeader
 	}
@@ -61,11 +62,9 @@ func (t *jws) readHeader(segment string) *TokenError {
 	}
 	// Where a key is to be had (jku, x5u) or what it is (jwk, x5c) is passed over: that
 	// would be the word of whoever made the token.
-	if kid, there := fields["kid"]; there {
-		var ok bool
-		if t.kid, ok = jsonobject.Text(kid); !ok {
-			return ErrBadHeader
-		}
+	var isText bool
+	if t.kid, isText = jsonobject.Text(fields["kid"]); !isText {
+		t.kid = string(fields["kid"]) // some libraries write a number
 	}
 	t.algorithm, _ = jsonobject.Text(fields["alg"])
 	t.typ = fields["typ"]
@@ -78,11 +77,15 @@ func (t *jws) checkType() *TokenError {
 	if t.typ == nil {
 		return nil
 	}
-	typ, _ := jsonobject.Text(t.typ)
+	typ, isText := jsonobject.Text(t.typ)
 	// A media type, whose "application/" may be left out (RFC 7515 section 4.1.9).
-	switch strings.TrimPrefix(strings.ToLower(typ), "application/") {
-	case "jwt", "at+jwt":
+	typ = strings.TrimPrefix(strings.ToLower(typ), "application/")
+	switch {
+	case !isText:
+	case typ == "jwt", typ == "at+jwt":
 		return nil
+	case jwk.Algorithm(t.algorithm).Symmetric() && !strings.Contains(typ, "+jwt"):
+		return nil // an application's own label, such as JWS, which names no other purpose
 	}
 	return ErrWrongType
 }

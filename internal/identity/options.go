@@ -10,6 +10,7 @@ import (
 
 	"github.com/statuswire/statuswire/internal/jwk"
 	"github.com/statuswire/statuswire/internal/outbound"
+	"github.com/statuswire/statuswire/internal/redact"
 )
 
 // Bounds.
@@ -19,6 +20,8 @@ const (
 	MaxTokenBytes = 64 << 10
 	// MaxLeeway bounds Options.Leeway: a clock that is further off is to be mended.
 	MaxLeeway = 5 * time.Minute
+	// DefaultAhead is how far nbf and iat may be in the future without Options.Leeway.
+	DefaultAhead = 30 * time.Second
 	// MaxIssuers and MaxSecretFiles bound what one token may be tried with.
 	MaxIssuers     = 32
 	MaxSecretFiles = 8
@@ -36,7 +39,7 @@ type Options struct {
 	// Issuers are those whose tokens are accepted, at least one.
 	Issuers []Issuer
 	// Leeway is by how much an issuer's clock may differ from ours, in both
-	// directions; at most MaxLeeway. Default 0.
+	// directions; at most MaxLeeway. Default: DefaultAhead for nbf and iat, none for exp.
 	Leeway time.Duration
 	// CacheBytes bounds the memory of the tokens that were found good and are not
 	// verified again. Default 16 MiB.
@@ -67,8 +70,13 @@ type Issuer struct {
 	Name string
 	// Audience must be among the claim aud. Default "": not checked.
 	Audience string
+	// Audiences are further ones: a token must name Audience or one of these.
+	Audiences []string
+	// AudienceClaim is the claim that names the audience. Default "aud".
+	AudienceClaim string
 	// Algorithms are those that its tokens may be signed with, at least one. What a
-	// token's header says only chooses among them.
+	// token's header says only chooses among them. Default with JWKS.Discovery: all that
+	// take a public key.
 	Algorithms []jwk.Algorithm
 
 	// Where its keys are, at least one of these for each algorithm.
@@ -94,6 +102,10 @@ type Issuer struct {
 type JWKS struct {
 	// URL is of https, or of http on a loopback address. "" is none.
 	URL string
+	// Discovery takes the URL from the issuer's OpenID Connect discovery document instead.
+	Discovery bool
+	// PlainHTTP allows http on any host, for a provider on a private network.
+	PlainHTTP bool
 	// CAFile has the certificates, in PEM, of which one must have signed the server's.
 	// Default: those that the system trusts.
 	CAFile string
@@ -104,6 +116,9 @@ type JWKS struct {
 	// MaxStale is how long the last set holds while none can be fetched. Default 24 h.
 	MaxStale time.Duration
 }
+
+// IsSet reports whether there is a key set to fetch.
+func (j JWKS) IsSet() bool { return j.URL != "" || j.Discovery }
 
 // SharedSecret are the options for tokens of any issuer, or of none, that are signed with
 // HS256 and the secret.
@@ -141,6 +156,7 @@ func (o Options) OrSharedSecret(secret []byte) Options {
 	shared := SharedSecret(secret).Issuers[0]
 	if len(o.Issuers) > 0 {
 		shared.Name, shared.Audience = o.Issuers[0].Name, o.Issuers[0].Audience
+		shared.Audiences, shared.AudienceClaim = o.Issuers[0].Audiences, o.Issuers[0].AudienceClaim
 	}
 	o.Issuers = []Issuer{shared}
 	return o
@@ -149,20 +165,34 @@ func (o Options) OrSharedSecret(secret []byte) Options {
 // Warnings are about settings that let in more than is meant.
 func (o Options) Warnings() (all []error) {
 	for _, is := range o.Issuers {
-		if is.JWKS.URL != "" && is.Audience == "" {
-			all = append(all, fmt.Errorf("token issuer %q has a jwks_url and no audience: a token that it made for any other application is accepted too", is.Name))
+		if is.JWKS.IsSet() && len(is.audiences()) == 0 {
+			setting := "a jwks_url"
+			if is.JWKS.Discovery {
+				setting = "discovery"
+			}
+			all = append(all, fmt.Errorf("token issuer %q has %s and no audience: a token that it made for any other application is accepted too", redact.Credentials(is.Name), setting))
 		}
 	}
 	return all
 }
 
 func (is Issuer) hasKeys() bool {
-	return len(is.Secret) > 0 || len(is.SecretFiles) > 0 || is.PublicKeyFile != "" || is.JWKS.URL != ""
+	return len(is.Secret) > 0 || len(is.SecretFiles) > 0 || is.PublicKeyFile != "" || is.JWKS.IsSet()
+}
+
+func (is Issuer) audiences() []string {
+	return slices.DeleteFunc(append([]string{is.Audience}, is.Audiences...), func(a string) bool { return a == "" })
 }
 
 func (is Issuer) withDefaults() Issuer {
 	if is.UserClaim == "" {
 		is.UserClaim = "sub"
+	}
+	if is.AudienceClaim == "" {
+		is.AudienceClaim = "aud"
+	}
+	if is.JWKS.Discovery && len(is.Algorithms) == 0 {
+		is.Algorithms = slices.DeleteFunc(jwk.Algorithms(), jwk.Algorithm.Symmetric)
 	}
 	is.JWKS = is.JWKS.withDefaults()
 	return is
@@ -215,8 +245,12 @@ func (o Options) Validate() error {
 // Validate says what is wrong with the issuer; it reads no file and never quotes a
 // secret.
 func (is Issuer) Validate() error {
+	if is.AudienceClaim != "" && len(is.audiences()) == 0 {
+		return fmt.Errorf("issuer %q has an audience_claim and no audience: set the audience that the claim must name", is.Name)
+	}
+	is = is.withDefaults()
 	symmetric := len(is.Secret) > 0 || len(is.SecretFiles) > 0
-	public := is.PublicKeyFile != "" || is.JWKS.URL != ""
+	public := is.PublicKeyFile != "" || is.JWKS.IsSet()
 	if len(is.Algorithms) == 0 {
 		return fmt.Errorf("issuer %q has no algorithms: name those that it signs with, of %v", is.Name, jwk.Algorithms())
 	}
@@ -230,7 +264,7 @@ func (is Issuer) Validate() error {
 		case a.Symmetric() && !symmetric:
 			return fmt.Errorf("issuer %q has the algorithm %s and no secret: set secret_files", is.Name, a)
 		case !a.Symmetric() && !public:
-			return fmt.Errorf("issuer %q has the algorithm %s and no public key: set jwks_url or public_key_file", is.Name, a)
+			return fmt.Errorf("issuer %q has the algorithm %s and no public key: set jwks_url or public_key_file, or discovery: true", is.Name, a)
 		}
 		secrets, keys = secrets || a.Symmetric(), keys || !a.Symmetric()
 	}
@@ -243,29 +277,51 @@ func (is Issuer) Validate() error {
 		return fmt.Errorf("issuer %q has %d secret_files: at most %d are possible", is.Name, len(is.SecretFiles), MaxSecretFiles)
 	case slices.Contains([]string{"iss", "aud", "exp", "nbf", "iat", "jti"}, is.UserClaim):
 		return fmt.Errorf("issuer %q has the user_claim %q, which says something else in every token", is.Name, is.UserClaim)
-	}
-	if is.JWKS.URL == "" {
-		if is.JWKS.CAFile != "" {
-			return fmt.Errorf("issuer %q has a ca_file and no jwks_url that it is for", is.Name)
-		}
+	case slices.Contains([]string{"iss", "exp", "nbf", "iat", "jti"}, is.AudienceClaim):
+		return fmt.Errorf("issuer %q has the audience_claim %q, which says something else in every token", is.Name, is.AudienceClaim)
+	case slices.Contains(is.Audiences, ""):
+		return fmt.Errorf("issuer %q has an empty audience in its list", is.Name)
+	case is.JWKS.IsSet():
+	case is.JWKS.CAFile != "":
+		return fmt.Errorf("issuer %q has a ca_file and no jwks_url that it is for", is.Name)
+	case is.JWKS.PlainHTTP:
+		return fmt.Errorf("issuer %q has plain_http, which applies only to jwks_url or discovery", is.Name)
+	default:
 		return nil
 	}
-	if err := is.JWKS.Validate(); err != nil {
+	err := is.JWKS.Validate()
+	if err == nil && is.JWKS.Discovery {
+		err = is.checkDiscovery()
+	}
+	if err != nil {
 		return fmt.Errorf("issuer %q: %w", is.Name, err)
 	}
 	return nil
 }
 
-// Validate says what is wrong with a JWKS that is set.
-func (j JWKS) Validate() error {
-	u, err := url.Parse(j.URL)
+// checkURL says why keys cannot be fetched from an address; name is what errors call it.
+func (j JWKS) checkURL(name, address, example string) (*url.URL, error) {
+	u, err := url.Parse(address)
 	switch {
 	case err != nil || u.Host == "" || u.Scheme != "https" && u.Scheme != "http":
-		return errors.New(`jwks_url is no address like "https://id.example.com/.well-known/jwks.json"`) // err quotes it
+		return nil, fmt.Errorf("%s is no address like %q", name, example) // err quotes it
 	case u.User != nil:
-		return errors.New("jwks_url has a user or a password: a key set is public")
-	case u.Scheme == "http" && !outbound.IsLocal(u):
-		return errors.New("jwks_url is of http, by which anybody on the way could put their own keys there: use https")
+		return nil, fmt.Errorf("%s has a user or a password: a key set is public", name)
+	case u.Scheme == "http" && !outbound.IsLocal(u) && !j.PlainHTTP:
+		return nil, fmt.Errorf("%s is of http, by which anybody on the way could put their own keys there: use https, or set plain_http: true on a private network", name)
+	}
+	return u, nil
+}
+
+const exampleSetURL = "https://id.example.com/.well-known/jwks.json"
+
+// Validate says what is wrong with a JWKS that is set.
+func (j JWKS) Validate() error {
+	if j.Discovery && j.URL != "" {
+		return errors.New("jwks_url is set beside discovery: remove one of them")
+	}
+	if _, err := j.checkURL("jwks_url", j.URL, exampleSetURL); err != nil && !j.Discovery {
+		return err
 	}
 	j = j.withDefaults()
 	for _, d := range []struct {

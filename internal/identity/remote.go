@@ -1,6 +1,7 @@
 package identity
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"log/slog"
@@ -34,6 +35,7 @@ func isHurried(ctx context.Context) bool { return ctx.Value(hurried{}) != nil }
 type remote struct {
 	source
 	name       string // of the issuer
+	host       string // for the log
 	at         JWKS
 	algorithms []jwk.Algorithm
 	read       func(context.Context) ([]byte, error) // the set as it is published
@@ -62,7 +64,7 @@ func newRound() *round { return &round{done: make(chan struct{})} }
 func newRemote(o Issuer, log *slog.Logger) *remote {
 	return &remote{
 		name: o.Name, at: o.JWKS, algorithms: o.Algorithms, log: log, kick: make(chan struct{}, 1), round: newRound(),
-		read: o.JWKS.read,
+		read: o.setReader(), host: outbound.Host(cmp.Or(o.JWKS.URL, o.Name)),
 	}
 }
 
@@ -119,23 +121,26 @@ func (r *remote) take(all []*jwk.Key, left []error, err error) {
 	if err != nil {
 		if !r.failed {
 			r.failed = true
-			r.log.Warn("an issuer's key set cannot be fetched: the last one holds on", "issuer", r.name, "host", outbound.Host(r.at.URL), "keys", len(r.keys()), "for", r.at.MaxStale, "error", err)
+			r.log.Warn("an issuer's key set cannot be fetched: the last one holds on", "issuer", r.name, "host", r.host, "keys", len(r.keys()), "for", r.at.MaxStale, "error", err)
 		}
 		if len(r.keys()) > 0 && now.Sub(r.good) >= r.at.MaxStale {
 			r.replace(nil)
-			r.log.Error("an issuer's key set could not be fetched for too long: nobody logs in by it until it can", "issuer", r.name, "host", outbound.Host(r.at.URL), "error", err)
+			r.log.Error("an issuer's key set could not be fetched for too long: nobody logs in by it until it can", "issuer", r.name, "host", r.host, "error", err)
 		}
 		return
 	}
-	again := r.failed
+	again := r.failed || r.good.IsZero()
 	r.good, r.failed = now, false
 	added, removed := r.replace(all)
 	if added == 0 && removed == 0 && !again {
 		return
 	}
-	r.log.Info("an issuer's key set was fetched", "issuer", r.name, "host", outbound.Host(r.at.URL), "keys", len(all), "new keys", added, "ended keys", removed)
-	if len(left) > 0 && added+removed > 0 {
-		r.log.Info("keys of an issuer's set are not used", "issuer", r.name, "host", outbound.Host(r.at.URL), "keys", len(left), "first", left[0])
+	r.log.Info("an issuer's key set was fetched", "issuer", r.name, "host", r.host, "keys", len(all), "new keys", added, "ended keys", removed)
+	if len(all) == 0 {
+		r.log.Warn("an issuer's key set has no usable key: its tokens are rejected", "issuer", r.name, "host", r.host, "algorithms", r.algorithms)
+	}
+	if len(left) > 0 && (added+removed > 0 || len(all) == 0) {
+		r.log.Info("keys of an issuer's set are not used", "issuer", r.name, "host", r.host, "keys", len(left), "first", left[0])
 	}
 }
 

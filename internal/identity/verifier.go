@@ -1,6 +1,7 @@
 package identity
 
 import (
+	"cmp"
 	"context"
 	"crypto/sha256"
 	"encoding/json"
@@ -27,7 +28,8 @@ type Identity struct {
 // Verifier verifies JSON Web Tokens (RFC 7519). Safe for concurrent use.
 type Verifier struct {
 	issuers  []*issuer
-	any      *issuer // the only one, if it has no name
+	any      *issuer  // the only one, if it has no name
+	claims   []string // the names that any issuer reads
 	verified *verified
 
 	cancel  context.CancelFunc
@@ -48,6 +50,7 @@ func New(opts Options) (*Verifier, error) {
 			return nil, err
 		}
 		v.issuers = append(v.issuers, is)
+		v.claims = slices.Compact(slices.Sorted(slices.Values(append(v.claims, is.rules.names()...))))
 		if o.Name == "" {
 			v.any = is
 		}
@@ -118,12 +121,8 @@ func (v *Verifier) Verify(ctx context.Context, token string) (Identity, error) {
 // issuerOf is whose token it says to be, nil for none that is known. The claims are not
 // believed yet.
 func (v *Verifier) issuerOf(t jws) (*issuer, map[string]json.RawMessage) {
-	payload, err := decodeSegment(t.payload)
-	if err != nil {
-		return nil, nil
-	}
-	claims, err := jsonobject.Read(payload)
-	if err != nil {
+	claims, wrong := readObject(t.payload, v.claims)
+	if wrong != nil {
 		return nil, nil
 	}
 	name, _ := jsonobject.Text(claims["iss"])
@@ -148,7 +147,10 @@ type issuer struct {
 func newIssuer(o Issuer, opts Options) (*issuer, error) {
 	is := &issuer{
 		name: o.Name, algorithms: slices.Clone(o.Algorithms), fixed: &source{},
-		rules: claimRules{audience: o.Audience, leeway: opts.Leeway, user: o.UserClaim, numbers: o.UserClaimNumbers},
+		rules: claimRules{
+			audiences: o.audiences(), audienceClaim: o.AudienceClaim, user: o.UserClaim, numbers: o.UserClaimNumbers,
+			leeway: opts.Leeway, ahead: cmp.Or(opts.Leeway, DefaultAhead),
+		},
 	}
 	is.sources = []*source{is.fixed}
 	if len(o.Secret) > 0 {
@@ -168,7 +170,7 @@ func newIssuer(o Issuer, opts Options) (*issuer, error) {
 			return nil, err
 		}
 	}
-	if o.JWKS.URL != "" {
+	if o.JWKS.IsSet() {
 		is.remote = newRemote(o, opts.Logger)
 		is.sources = append(is.sources, &is.remote.source)
 	}
@@ -235,12 +237,8 @@ func (is *issuer) identify(t jws, claims map[string]json.RawMessage, now time.Ti
 		return Identity{}, wrong
 	}
 	if claims == nil {
-		payload, err := decodeSegment(t.payload)
-		if err != nil {
-			return Identity{}, ErrBadClaims
-		}
 		var wrong *TokenError
-		if claims, wrong = readObject(payload); wrong != nil {
+		if claims, wrong = readObject(t.payload, is.rules.names()); wrong != nil {
 			return Identity{}, wrong
 		}
 	}

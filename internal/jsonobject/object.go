@@ -7,6 +7,7 @@ import (
 	"bytes"
 	"encoding/json"
 	"errors"
+	"slices"
 	"unicode/utf8"
 )
 
@@ -20,7 +21,29 @@ var (
 // data. Objects inside are not looked into.
 func Read(data []byte) (map[string]json.RawMessage, error) {
 	// encoding/json would read bytes that are no UTF-8 as U+FFFD.
-	if !utf8.Valid(data) || !json.Valid(data) {
+	if !utf8.Valid(data) {
+		return nil, ErrNoObject
+	}
+	return read(data, func(string) bool { return true })
+}
+
+// Select is Read for the named fields only. A field that is null is left out. The other
+// fields may be repeated, and need not be UTF-8.
+func Select(data []byte, names ...string) (map[string]json.RawMessage, error) {
+	fields, err := read(data, func(name string) bool { return slices.Contains(names, name) })
+	for name, value := range fields {
+		if !utf8.Valid(value) {
+			return nil, ErrNoObject
+		}
+		if string(value) == "null" {
+			delete(fields, name)
+		}
+	}
+	return fields, err
+}
+
+func read(data []byte, wanted func(name string) bool) (map[string]json.RawMessage, error) {
+	if !json.Valid(data) {
 		return nil, ErrNoObject
 	}
 	rest := skipSpace(data)
@@ -39,7 +62,9 @@ func Read(data []byte) (map[string]json.RawMessage, error) {
 			return nil, ErrTwice
 		}
 		n = valueBytes(rest)
-		fields[name] = json.RawMessage(rest[:n:n])
+		if wanted(name) {
+			fields[name] = json.RawMessage(rest[:n:n])
+		}
 		if rest = skipSpace(rest[n:]); rest[0] == ',' {
 			rest = skipSpace(rest[1:])
 		}

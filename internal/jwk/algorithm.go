@@ -16,15 +16,20 @@ const (
 	HS384 Algorithm = "HS384"
 	HS512 Algorithm = "HS512"
 	RS256 Algorithm = "RS256"
+	RS384 Algorithm = "RS384"
+	RS512 Algorithm = "RS512"
 	PS256 Algorithm = "PS256"
+	PS384 Algorithm = "PS384"
+	PS512 Algorithm = "PS512"
 	ES256 Algorithm = "ES256"
 	ES384 Algorithm = "ES384"
+	ES512 Algorithm = "ES512"
 	EdDSA Algorithm = "EdDSA"
 )
 
 // Algorithms are all.
 func Algorithms() []Algorithm {
-	return []Algorithm{HS256, HS384, HS512, RS256, PS256, ES256, ES384, EdDSA}
+	return []Algorithm{HS256, HS384, HS512, RS256, RS384, RS512, PS256, PS384, PS512, ES256, ES384, ES512, EdDSA}
 }
 
 // Known says whether a is one of them.
@@ -55,24 +60,4 @@ func (a Algorithm) hash() crypto.Hash {
 	return 0
 }
 
-func (a Algorithm) method() jwt.SigningMethod {
-	switch a {
-	case HS256:
-		return jwt.SigningMethodHS256
-	case HS384:
-		return jwt.SigningMethodHS384
-	case HS512:
-		return jwt.SigningMethodHS512
-	case RS256:
-		return jwt.SigningMethodRS256
-	case PS256:
-		return jwt.SigningMethodPS256
-	case ES256:
-		return jwt.SigningMethodES256
-	case ES384:
-		return jwt.SigningMethodES384
-	case EdDSA:
-		return jwt.SigningMethodEdDSA
-	}
-	return nil
-}
+func (a Algorithm) method() jwt.SigningMethod { return jwt.GetSigningMethod(string(a)) }

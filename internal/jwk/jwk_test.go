@@ -8,6 +8,7 @@ import (
 	"crypto/rsa"
 	"crypto/x509"
 	"encoding/base64"
+	"encoding/json"
 	"encoding/pem"
 	"maps"
 	"slices"
@@ -126,12 +127,13 @@ func TestAKeySetGivesItsKeysAndSaysWhatItLeavesOut(t *testing.T) {
 		why  string          // then
 	}{
 		{"RSA", with(rs, nil), []jwk.Algorithm{jwk.RS256}, ""},
-		{"RSA without alg", with(rs, map[string]any{"alg": nil}), []jwk.Algorithm{jwk.RS256, jwk.PS256}, ""},
+		{"RSA without alg", with(rs, map[string]any{"alg": nil}), []jwk.Algorithm{jwk.RS256, jwk.RS384, jwk.RS512, jwk.PS256, jwk.PS384, jwk.PS512}, ""},
 		{"RSA without use and kid", with(rs, map[string]any{"use": nil, "kid": nil}), []jwk.Algorithm{jwk.RS256}, ""},
 		{"EC", with(es, nil), []jwk.Algorithm{jwk.ES256}, ""},
 		{"Ed25519 by its new name", with(jwktest.New(t, jwk.EdDSA, "ed"), map[string]any{"alg": "Ed25519"}), []jwk.Algorithm{jwk.EdDSA}, ""},
 		{"to verify, as key_ops say", with(es, map[string]any{"key_ops": []string{"verify"}}), []jwk.Algorithm{jwk.ES256}, ""},
 		{"of a kid as long as may be", with(es, map[string]any{"kid": strings.Repeat("k", 256)}), []jwk.Algorithm{jwk.ES256}, ""},
+		{"with members that are null", with(es, map[string]any{"d": json.RawMessage("null"), "use": json.RawMessage("null")}), []jwk.Algorithm{jwk.ES256}, ""},
 		{"of an unknown member", with(es, map[string]any{"x5t": "x"}), []jwk.Algorithm{jwk.ES256}, ""},
 
 		{"to encrypt", with(rs, map[string]any{"use": "enc"}), nil, "use is not sig"},
@@ -140,22 +142,22 @@ func TestAKeySetGivesItsKeysAndSaysWhatItLeavesOut(t *testing.T) {
 		{"of key_ops that are no list", with(es, map[string]any{"key_ops": "verify"}), nil, "key_ops"},
 		{"of an algorithm of another kind", with(rs, map[string]any{"alg": "ES256"}), nil, "alg"},
 		{"of HMAC", with(rs, map[string]any{"alg": "HS256"}), nil, "alg"},
-		{"of RS512", with(rs, map[string]any{"alg": "RS512"}), nil, "alg"},
+		{"of RSA-OAEP", with(rs, map[string]any{"alg": "RSA-OAEP"}), nil, "alg"},
 		{"of an alg that is no text", with(rs, map[string]any{"alg": 256}), nil, "alg is no text"},
 		{"a secret", jwktest.New(t, jwk.HS256, "hs").JWK(t), nil, "secret"},
 		{"a private key", with(es, map[string]any{"d": "AAAA"}), nil, "private"},
 		{"RSA of 1024 bits", (jwktest.Signer{Algorithm: jwk.RS256, Private: small}).JWK(t), nil, "1024 bits"},
-		{"RSA of too many bits", with(rs, map[string]any{"n": large}), nil, "8200 bits"},
+		{"RSA of too many bits", with(rs, map[string]any{"n": large}), nil, "modulus size"},
 		{"RSA with an even exponent", with(rs, map[string]any{"e": "Ag"}), nil, "exponent"},
-		{"RSA with the exponent 1", with(rs, map[string]any{"e": "AQ"}), nil, "exponent"},
-		{"RSA with an exponent beyond all", with(rs, map[string]any{"e": large}), nil, "e is too large"},
-		{"RSA without n", with(rs, map[string]any{"n": nil}), nil, "no n"},
-		{"RSA in another base64", with(rs, map[string]any{"n": "+/=="}), nil, "base64url"},
-		{"EC of another curve than it says", with(es, map[string]any{"crv": "P-384"}), nil, "does not fit"},
-		{"EC of P-521", with(es, map[string]any{"crv": "P-521"}), nil, "crv"},
-		{"EC off its curve", with(es, map[string]any{"x": es.JWK(t)["y"]}), nil, "no point"},
-		{"Ed25519 of a wrong length", map[string]any{"kty": "OKP", "crv": "Ed25519", "x": "AAAA"}, nil, "3 bytes"},
-		{"X25519", map[string]any{"kty": "OKP", "crv": "X25519", "x": "AAAA"}, nil, "crv"},
+		{"RSA with the exponent 1", with(rs, map[string]any{"e": "AQ"}), nil, "bad e"},
+		{"RSA with an exponent beyond all", with(rs, map[string]any{"e": large}), nil, "bad e"},
+		{"RSA without n", with(rs, map[string]any{"n": nil}), nil, "missing n"},
+		{"RSA in another base64", with(rs, map[string]any{"n": "+/=="}), nil, "base64"},
+		{"EC of another curve than it says", with(es, map[string]any{"crv": "P-384"}), nil, "wrong length"},
+		{"EC of secp256k1", with(es, map[string]any{"crv": "secp256k1"}), nil, "curve"},
+		{"EC off its curve", with(es, map[string]any{"x": es.JWK(t)["y"]}), nil, "not on declared curve"},
+		{"Ed25519 of a wrong length", map[string]any{"kty": "OKP", "crv": "Ed25519", "x": "AAAA"}, nil, "wrong length"},
+		{"X25519", map[string]any{"kty": "OKP", "crv": "X25519", "x": "AAAA"}, nil, "curve"},
 		{"of no kind", map[string]any{"n": "AQAB"}, nil, "kty"},
 		{"a kid that is a number", with(es, map[string]any{"kid": 7}), nil, "kid"},
 		{"a kid without end", with(es, map[string]any{"kid": strings.Repeat("k", 257)}), nil, "kid"},
@@ -187,17 +189,15 @@ func mustJSON(t testing.TB, v any) []byte {
 func TestWhatIsNoKeySetIsRefused(t *testing.T) {
 	many := slices.Repeat([]map[string]any{{"kty": "x"}}, jwk.MaxSetKeys+1)
 	for name, text := range map[string]string{
-		"nothing":          "",
-		"a page":           "<html>",
-		"a list":           "[]",
-		"no keys":          "{}",
-		"Keys":             `{"Keys":[]}`,
-		"keys twice":       `{"keys":[],"keys":[]}`,
-		"keys, an object":  `{"keys":{}}`,
-		"an empty list":    `{"keys":[]}`,
-		"none that is for": `{"keys":[{"kty":"oct","k":"AAAA"}]}`,
-		"too many keys":    string(jwktest.Set(t, many...)),
-		"too many bytes":   `{"keys":[]}` + strings.Repeat(" ", jwk.MaxSetBytes),
+		"nothing":         "",
+		"a page":          "<html>",
+		"a list":          "[]",
+		"no keys":         "{}",
+		"Keys":            `{"Keys":[]}`,
+		"keys twice":      `{"keys":[],"keys":[]}`,
+		"keys, an object": `{"keys":{}}`,
+		"too many keys":   string(jwktest.Set(t, many...)),
+		"too many bytes":  `{"keys":[]}` + strings.Repeat(" ", jwk.MaxSetBytes),
 	} {
 		if keys, _, err := jwk.ParseSet([]byte(text)); err == nil || keys != nil {
 			t.Errorf("%s: %v, %v", name, keys, err)
@@ -219,7 +219,7 @@ func TestPEM(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	p521, err := ecdsa.GenerateKey(elliptic.P521(), rand.Reader)
+	p224, err := ecdsa.GenerateKey(elliptic.P224(), rand.Reader)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -239,7 +239,7 @@ func TestPEM(t *testing.T) {
 		"an old one":         {block("EC PRIVATE KEY", private), nil, "private key"},
 		"something else":     {block("MESSAGE", private), nil, "no public key"},
 		"bytes of no key":    {block("PUBLIC KEY", []byte("x")), nil, "is it whole"},
-		"another curve":      {(jwktest.Signer{Private: p521}).PEM(t), nil, "P-521"},
+		"another curve":      {(jwktest.Signer{Private: p224}).PEM(t), nil, "P-224"},
 		"more than are read": {bytes.Repeat(ed.PEM(t), jwk.MaxPEMKeys+1), nil, "more than 16"},
 	} {
 		got, err := jwk.ParsePEM(c.text)
@@ -308,7 +308,7 @@ func FuzzParseSet(f *testing.F) {
 	f.Add([]byte(`{"keys":[{"kty":"RSA","n":"AA","e":"AQAB"},{"kty":"EC","crv":"P-256","x":"AA","y":"AA"}]}`))
 	f.Fuzz(func(t *testing.T, text []byte) {
 		keys, _, err := jwk.ParseSet(text)
-		if (err == nil) != (len(keys) > 0) {
+		if err != nil && len(keys) > 0 {
 			t.Fatalf("%d keys, %v", len(keys), err)
 		}
 		usable(t, keys)
@@ -334,7 +334,7 @@ func TestAnAlgorithmIsKnownByItsName(t *testing.T) {
 			t.Errorf("%s is none", a)
 		}
 	}
-	for _, a := range []jwk.Algorithm{"", "none", "hs256", "RS512"} {
+	for _, a := range []jwk.Algorithm{"", "none", "hs256", "RS1"} {
 		if a.Known() {
 			t.Errorf("%q is known", a)
 		}

@@ -7,6 +7,7 @@ import (
 	"crypto/elliptic"
 	"crypto/rsa"
 	"fmt"
+	"math"
 	"slices"
 )
 
@@ -84,18 +85,20 @@ func public(id string, material any) (*Key, error) {
 		if bits := m.N.BitLen(); bits < MinRSABits || bits > MaxRSABits {
 			return nil, fmt.Errorf("RSA key has %d bits: use %d to %d", bits, MinRSABits, MaxRSABits)
 		}
-		if m.E < 3 || m.E%2 == 0 {
+		if m.E < 3 || m.E%2 == 0 || m.E > math.MaxInt32 {
 			return nil, fmt.Errorf("RSA key has the exponent %d: 65537 is usual", m.E)
 		}
-		k.algorithms = []Algorithm{RS256, PS256}
+		k.algorithms = []Algorithm{RS256, RS384, RS512, PS256, PS384, PS512}
 	case *ecdsa.PublicKey:
 		switch m.Curve {
 		case elliptic.P256():
 			k.algorithms = []Algorithm{ES256}
 		case elliptic.P384():
 			k.algorithms = []Algorithm{ES384}
+		case elliptic.P521():
+			k.algorithms = []Algorithm{ES512}
 		default:
-			return nil, fmt.Errorf("EC key is of the curve %s: use P-256 or P-384", m.Curve.Params().Name)
+			return nil, fmt.Errorf("EC key is of the curve %s: use P-256, P-384 or P-521", m.Curve.Params().Name)
 		}
 	case ed25519.PublicKey:
 		k.algorithms = []Algorithm{EdDSA}

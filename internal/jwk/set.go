@@ -1,17 +1,13 @@
 package jwk
 
 import (
-	"crypto/ecdsa"
-	"crypto/ed25519"
-	"crypto/elliptic"
-	"crypto/rsa"
-	"encoding/base64"
 	"encoding/json"
 	"errors"
 	"fmt"
-	"math"
-	"math/big"
+	"maps"
 	"slices"
+
+	"github.com/go-jose/go-jose/v4"
 
 	"github.com/statuswire/statuswire/internal/jsonobject"
 )
@@ -25,7 +21,8 @@ const (
 
 // ParseSet reads a JSON Web Key Set (RFC 7517 section 5): the keys that verify
 // signatures here, and why each other one does not, which is no error: a set may serve
-// other purposes and other algorithms too. A set without a usable key is an error.
+// other purposes and other algorithms too. A set may have no usable key:
+// that is how an issuer withdraws its last one.
 //
 // Of what a key says of itself are honoured: use, key_ops, alg, kid. Symmetric and
 // private keys are left out, since whoever can read the set could sign with them.
@@ -39,7 +36,7 @@ func ParseSet(data []byte) (keys []*Key, left []error, err error) {
 	}
 	list, ok := jsonobject.List(fields["keys"])
 	switch {
-	case !ok:
+	case !ok && string(fields["keys"]) != "null": // how Go writes an empty list
 		return nil, nil, errors.New(`key set: it has no list "keys" (RFC 7517 section 5)`)
 	case len(list) > MaxSetKeys:
 		return nil, nil, fmt.Errorf("key set has %d keys: at most %d are read", len(list), MaxSetKeys)
@@ -52,9 +49,6 @@ func ParseSet(data []byte) (keys []*Key, left []error, err error) {
 		}
 		keys = append(keys, k)
 	}
-	if len(keys) == 0 {
-		return nil, left, errors.Join(append([]error{errors.New("key set: none of its keys can be used")}, left...)...)
-	}
 	return keys, left, nil
 }
 
@@ -66,6 +60,7 @@ func parseKey(raw json.RawMessage) (*Key, error) {
 	if err != nil {
 		return nil, err
 	}
+	maps.DeleteFunc(f, func(_ string, value json.RawMessage) bool { return string(value) == "null" })
 	k, err := fields(f).key()
 	if err != nil {
 		return nil, err
@@ -81,24 +76,38 @@ func (f fields) key() (*Key, error) {
 	if err != nil || len(id) > maxIDBytes {
 		return nil, fmt.Errorf("its kid is no text of at most %d bytes", maxIDBytes)
 	}
-	kty, _ := jsonobject.Text(f["kty"])
-	var material any
-	switch kty {
-	case "RSA":
-		material, err = f.rsa()
-	case "EC":
-		material, err = f.ec()
-	case "OKP":
-		material, err = f.okp()
+	switch kty, _ := jsonobject.Text(f["kty"]); kty {
+	case "RSA", "EC", "OKP":
 	case "oct":
-		err = errors.New("it is a secret, and published: use secret_files")
+		return nil, errors.New("it is a secret, and published: use secret_files")
 	default:
-		err = errors.New("its kty is none of RSA, EC and OKP")
+		return nil, errors.New("its kty is none of RSA, EC and OKP")
 	}
+	material, err := f.material()
 	if err != nil {
 		return nil, err
 	}
 	return public(id, material)
+}
+
+// material decodes the public key. go-jose gets only the members that make it up: it
+// would reject a good key for a malformed certificate or thumbprint, which are not used.
+func (f fields) material() (any, error) {
+	members := fields{}
+	for _, name := range []string{"kty", "crv", "n", "e", "x", "y"} {
+		if value, ok := f[name]; ok {
+			members[name] = value
+		}
+	}
+	text, err := json.Marshal(members)
+	if err != nil {
+		return nil, err
+	}
+	var k jose.JSONWebKey
+	if err := k.UnmarshalJSON(text); err != nil {
+		return nil, fmt.Errorf("it is not a valid public key: %w", err)
+	}
+	return k.Key, nil
 }
 
 // restrict holds the key to what it says it is for.
@@ -140,73 +149,4 @@ func (f fields) optional(name string) (string, error) {
 		return "", fmt.Errorf("its %s is no text", name)
 	}
 	return s, nil
-}
-
-// bytes are those of a base64url text.
-func (f fields) bytes(name string) ([]byte, error) {
-	s, ok := jsonobject.Text(f[name])
-	if !ok {
-		return nil, fmt.Errorf("it has no %s", name)
-	}
-	b, err := base64.RawURLEncoding.Strict().DecodeString(s)
-	if err != nil || len(b) == 0 {
-		return nil, fmt.Errorf("its %s is not in base64url", name)
-	}
-	return b, nil
-}
-
-func (f fields) rsa() (*rsa.PublicKey, error) {
-	n, err := f.bytes("n")
-	if err != nil {
-		return nil, err
-	}
-	e, err := f.bytes("e")
-	if err != nil {
-		return nil, err
-	}
-	exponent := new(big.Int).SetBytes(e)
-	if !exponent.IsInt64() || exponent.Int64() > math.MaxInt32 {
-		return nil, errors.New("its e is too large: 65537 is usual")
-	}
-	return &rsa.PublicKey{N: new(big.Int).SetBytes(n), E: int(exponent.Int64())}, nil
-}
-
-func (f fields) ec() (*ecdsa.PublicKey, error) {
-	name, _ := jsonobject.Text(f["crv"])
-	var curve elliptic.Curve
-	switch name {
-	case "P-256":
-		curve = elliptic.P256()
-	case "P-384":
-		curve = elliptic.P384()
-	default:
-		return nil, errors.New("its crv is none of P-256 and P-384")
-	}
-	point := []byte{4} // SEC 1 section 2.3.3: not compressed
-	for _, name := range []string{"x", "y"} {
-		b, err := f.bytes(name)
-		if err != nil {
-			return nil, err
-		}
-		if len(b) != (curve.Params().BitSize+7)/8 { // RFC 7518 section 6.2.1.2
-			return nil, fmt.Errorf("its %s has %d bytes, which does not fit its curve", name, len(b))
-		}
-		point = append(point, b...)
-	}
-	k, err := ecdsa.ParseUncompressedPublicKey(curve, point)
-	if err != nil {
-		return nil, errors.New("its x and y are no point of its curve")
-	}
-	return k, nil
-}
-
-func (f fields) okp() (ed25519.PublicKey, error) {
-	if name, _ := jsonobject.Text(f["crv"]); name != "Ed25519" {
-		return nil, errors.New("its crv is not Ed25519")
-	}
-	x, err := f.bytes("x")
-	if err == nil && len(x) != ed25519.PublicKeySize {
-		err = fmt.Errorf("its x has %d bytes: an Ed25519 key has %d", len(x), ed25519.PublicKeySize)
-	}
-	return x, err
 }

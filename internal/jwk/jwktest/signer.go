@@ -33,12 +33,14 @@ func New(t testing.TB, a jwk.Algorithm, id string) Signer {
 	s := Signer{Algorithm: a, ID: id}
 	var err error
 	switch a {
-	case jwk.RS256, jwk.PS256:
+	case jwk.RS256, jwk.RS384, jwk.RS512, jwk.PS256, jwk.PS384, jwk.PS512:
 		s.Private, err = rsa.GenerateKey(rand.Reader, jwk.MinRSABits)
 	case jwk.ES256:
 		s.Private, err = ecdsa.GenerateKey(elliptic.P256(), rand.Reader)
 	case jwk.ES384:
 		s.Private, err = ecdsa.GenerateKey(elliptic.P384(), rand.Reader)
+	case jwk.ES512:
+		s.Private, err = ecdsa.GenerateKey(elliptic.P521(), rand.Reader)
 	case jwk.EdDSA:
 		_, s.Private, err = ed25519.GenerateKey(rand.Reader)
 	default:
