@@ -111,7 +111,9 @@ func TestEachAlgorithmIsHeldToItsKeyWhateverATokenSays(t *testing.T) {
 				}
 			}
 			refuse("a wrong curve", (jwktest.Signer{Algorithm: "ES512", Private: p521}).SignRaw(t, named(s.Algorithm), claims), identity.ErrWrongSignature)
-			refuse("a curve that is not known", (jwktest.Signer{Algorithm: "ES256K", Private: p521}).Sign(t, claims, nil), identity.ErrWrongAlgorithm)
+			if s.Algorithm != jwk.ES512 {
+				refuse("another curve", (jwktest.Signer{Algorithm: jwk.ES512, Private: p521}).Sign(t, claims, nil), identity.ErrWrongAlgorithm)
+			}
 
 			refuse("crit", s.Sign(t, claims, map[string]any{"crit": []string{"exp"}}), identity.ErrCritical)
 			refuse("b64 false", s.Sign(t, claims, map[string]any{"crit": []string{"b64"}, "b64": false}), identity.ErrCritical)

@@ -6,6 +6,7 @@ import (
 	"crypto/sha256"
 	"encoding/json"
 	"slices"
+	"strings"
 	"sync"
 	"time"
 
@@ -86,6 +87,7 @@ func (v *Verifier) Stop(context.Context) error {
 // The signature comes before all that it is over. Of what nobody signed only the header
 // is read, and the claim iss where there are several issuers.
 func (v *Verifier) Verify(ctx context.Context, token string) (Identity, error) {
+	token = strings.TrimRight(token, "\r\n") // as a file or an HTTP response ends
 	switch {
 	case token == "":
 		return Identity{}, ErrEmpty
