@@ -33,6 +33,8 @@ type Options struct {
 	// TokensAreOurs is true when tokens are verified here, so that they can be revoked.
 	// Users can be blocked in any case.
 	TokensAreOurs bool
+	// Tokens explains tokens for why. Default: such a request is rejected.
+	Tokens TokenExplainer
 	// BuiltInKeys are those of DIR/keys, for key.list.
 	BuiltInKeys []BuiltInKey
 	// KeyAvailable is an error when nats.conf does not say what such a key may do.

@@ -90,10 +90,14 @@ func (s *Service) kick(ctx context.Context, data []byte) (any, error) {
 }
 
 func (s *Service) why(ctx context.Context, data []byte) (any, error) {
-	var q session.Question
-	if err := parse(data, &q); err != nil {
+	var r whyRequest
+	if err := parse(data, &r); err != nil {
 		return nil, err
 	}
+	if r.Token != "" {
+		return s.whyToken(ctx, r)
+	}
+	q := r.Question
 	if _, err := status.ParseUserID(string(q.User)); err != nil {
 		return nil, ErrBadRequest.Withf("%s", err)
 	}

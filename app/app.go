@@ -29,6 +29,7 @@ import (
 	"github.com/statuswire/statuswire/internal/fanout/fromhistory"
 	"github.com/statuswire/statuswire/internal/fleet"
 	"github.com/statuswire/statuswire/internal/history"
+	"github.com/statuswire/statuswire/internal/identity"
 	"github.com/statuswire/statuswire/internal/keyring"
 	"github.com/statuswire/statuswire/internal/keys"
 	"github.com/statuswire/statuswire/internal/limit"
@@ -91,6 +92,7 @@ type App struct {
 	links         *link.Links
 	fanout        *fanout.Fanout
 	known         func(context.Context) (uint64, error) // of a doubt.Guard; nil without a cluster
+	verifier      *identity.Verifier                    // nil with Options.ExternalCallout
 	callout       *authcallout.Service                  // nil with Options.ExternalCallout
 	witness       *authcallout.Witness                  // only then
 	broadcaster   *broadcaster.Broadcaster
@@ -325,7 +327,7 @@ func (a *App) startAdmin(ctx context.Context) error {
 		return err
 	}
 	service, err := admin.New(nc, a.directory, admin.Options{
-		Revocations: a.revocations, TokensAreOurs: !a.opts.ExternalCallout,
+		Revocations: a.revocations, TokensAreOurs: !a.opts.ExternalCallout, Tokens: tokenExplainer{a},
 		Keyring: a.keyring, BuiltInKeys: builtIn, KeyAvailable: a.keyAvailable,
 		Fleet:   fleet.New(a.peers, node{a.gateway, a, a.evidence()}),
 		Members: a.engine,

@@ -18,6 +18,7 @@ func (a *App) startCallout(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
+	a.verifier = verifier
 	verifier.Start()
 	a.steps.add("stop looking for keys", verifier.Stop)
 	nc, err := a.connect(natsconf.PartCallout)

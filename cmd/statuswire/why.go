@@ -2,8 +2,10 @@ package main
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"io"
+	"slices"
 	"text/tabwriter"
 
 	"github.com/statuswire/statuswire/admin/adminclient"
@@ -13,16 +15,58 @@ import (
 
 type whyCommand struct {
 	adminFlags
-	User    userID `required:"" placeholder:"ID" help:"The user."`
-	Subject string `required:"" placeholder:"SUBJECT" help:"What the user's browser subscribes to or asks: status.c1.engine."`
-	Queue   string `placeholder:"NAME" help:"Queue group of the subscription."`
-	Action  string `placeholder:"subscribe|publish" enum:",subscribe,publish" default:"" help:"What the browser does. Default: publish for edge.… and gateway.…, which are requests, else subscribe."`
+	User      userID `placeholder:"ID" help:"The user. Required without a token."`
+	Subject   string `placeholder:"SUBJECT" help:"What the user's browser subscribes to or asks: status.c1.engine. Required without a token."`
+	Token     string `placeholder:"TOKEN" help:"Explain why this token is accepted or refused; - reads it from standard input. With --subject, go on with the token's user."`
+	TokenFile string `placeholder:"FILE" help:"Like --token, read from a file."`
+	Queue     string `placeholder:"NAME" help:"Queue group of the subscription."`
+	Action    string `placeholder:"subscribe|publish" enum:",subscribe,publish" default:"" help:"What the browser does. Default: publish for edge.… and gateway.…, which are requests, else subscribe."`
+}
+
+func (c *whyCommand) checkFlags() error {
+	switch hasToken := c.Token != "" || c.TokenFile != ""; {
+	case hasToken && (c.User != "" || c.Token != "" && c.TokenFile != ""):
+		return errors.New("use only one of --user, --token and --token-file")
+	case hasToken:
+	case c.User == "" && c.Subject == "":
+		return errors.New("missing flags: --user=ID and --subject=SUBJECT, or --token=TOKEN")
+	case c.User == "":
+		return errors.New("missing flags: --user=ID")
+	case c.Subject == "":
+		return errors.New("missing flags: --subject=SUBJECT")
+	}
+	return nil
+}
+
+// explain asks about the token if there is one, then about the subject.
+func (c *whyCommand) explain(ctx context.Context, client *adminclient.Client, token string) (session.Explanation, error) {
+	q := session.Question{User: status.UserID(c.User), Subject: c.Subject, Queue: c.Queue, Action: c.Action}
+	if token == "" {
+		return client.Why(ctx, q)
+	}
+	login, err := client.WhyToken(ctx, token)
+	if err != nil || !login.Allowed || c.Subject == "" {
+		return login, err
+	}
+	q.User = login.User
+	x, err := client.Why(ctx, q)
+	x.Steps = append(slices.DeleteFunc(login.Steps, func(s session.Step) bool { return s.Name == "verdict" }), x.Steps...)
+	return x, err
 }
 
 // Run explains what the server would decide now.
-func (c *whyCommand) Run(ctx context.Context, std streams) error {
+func (c *whyCommand) Run(ctx context.Context, std streams) (err error) {
+	if err := c.checkFlags(); err != nil {
+		return &usageError{err.Error() + " (`statuswire --help` shows the commands)"}
+	}
+	var token string
+	if c.User == "" {
+		if token, err = c.readToken(std.in); err != nil {
+			return err
+		}
+	}
 	return c.ask(func(client *adminclient.Client) error {
-		x, err := client.Why(ctx, session.Question{User: status.UserID(c.User), Subject: c.Subject, Queue: c.Queue, Action: c.Action})
+		x, err := c.explain(ctx, client, token)
 		if err != nil {
 			return err
 		}

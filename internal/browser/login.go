@@ -3,6 +3,7 @@ package browser
 import (
 	"cmp"
 	"errors"
+	"strings"
 
 	"github.com/statuswire/statuswire/internal/access"
 	"github.com/statuswire/statuswire/internal/limit"
@@ -73,7 +74,7 @@ func (b *Browser) Login() session.Login {
 // as of access.Login; what a limit refuses is noted.
 func (b *Browser) Switch(token string) (*session.Grant, error) {
 	login, old := b.Login(), b.credentialOf()
-	login.Token, login.User = token, ""
+	login.Token, login.User = strings.TrimRight(token, "\r\n"), ""
 	fresh, err := b.hub.deps.Access.Switch(b.ctx, b, b.id, b.place, old, b.Grant().User, login)
 	if err != nil {
 		b.noteLimited(status.GatewayToken, access.Refusal(err))

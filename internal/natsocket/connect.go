@@ -2,6 +2,7 @@ package natsocket
 
 import (
 	"encoding/json"
+	"strings"
 
 	"github.com/statuswire/statuswire/internal/natsproto"
 	"github.com/statuswire/statuswire/internal/refusal"
@@ -57,7 +58,7 @@ func (s *Socket) doConnect(raw []byte) error {
 	if opts.Headers {
 		s.variant, s.noResponders = variantHeaders, opts.NoResponders
 	}
-	login := session.Login{Token: opts.AuthToken, User: opts.User, Name: opts.Name, Lang: opts.Lang, Version: opts.Version}
+	login := session.Login{Token: strings.TrimRight(opts.AuthToken, "\r\n"), User: opts.User, Name: opts.Name, Lang: opts.Lang, Version: opts.Version}
 	if err := s.LogIn(login, join); err != nil {
 		return err
 	}

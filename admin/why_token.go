@@ -1,0 +1,29 @@
+package admin
+
+import (
+	"context"
+
+	"github.com/statuswire/statuswire/internal/session"
+)
+
+// TokenExplainer says why a login with a token would be accepted or refused.
+type TokenExplainer interface {
+	ExplainToken(ctx context.Context, token string) (session.Explanation, error)
+}
+
+// whyRequest asks about a user and a subject, or about a token.
+type whyRequest struct {
+	session.Question
+	Token string `json:"token"`
+}
+
+// whyToken neither logs nor audits the token, and leaves it out of the reply.
+func (s *Service) whyToken(ctx context.Context, r whyRequest) (any, error) {
+	switch {
+	case r.Question != session.Question{}:
+		return nil, ErrBadRequest.Withf("token cannot be combined with user, subject, queue or action")
+	case s.opts.Tokens == nil:
+		return nil, ErrBadRequest.Withf("this service does not verify tokens")
+	}
+	return s.opts.Tokens.ExplainToken(ctx, r.Token)
+}

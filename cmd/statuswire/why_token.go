@@ -1,0 +1,45 @@
+package main
+
+import (
+	"fmt"
+	"io"
+	"os"
+	"regexp"
+	"strings"
+
+	"github.com/statuswire/statuswire/internal/identity"
+	"github.com/statuswire/statuswire/internal/keys"
+	"github.com/statuswire/statuswire/internal/text"
+)
+
+// headerPrefix is what a token has in front when it is copied from a request.
+var headerPrefix = regexp.MustCompile(`(?i)^(authorization:\s*)?bearer\s+`)
+
+// readToken returns the token of --token or --token-file. No error quotes either value.
+func (c *whyCommand) readToken(stdin io.Reader) (string, error) {
+	var in io.Reader = strings.NewReader(c.Token)
+	switch {
+	case c.Token == "-", c.TokenFile == "-":
+		in = stdin
+	case c.TokenFile != "":
+		f, err := os.Open(c.TokenFile)
+		if err != nil {
+			return "", fmt.Errorf("--token-file cannot be read: %w", keys.PathCause(err))
+		}
+		defer f.Close()
+		in = f
+	}
+	const most = 2 * identity.MaxTokenBytes
+	data, err := io.ReadAll(io.LimitReader(text.NewReader(in), most+1))
+	switch {
+	case err != nil:
+		return "", fmt.Errorf("the token cannot be read: %w", keys.PathCause(err))
+	case len(data) > most:
+		return "", identity.ErrTooLong
+	}
+	token := headerPrefix.ReplaceAllString(strings.Trim(string(data), " \t\r\n\"'"), "")
+	if token == "" {
+		return "", &usageError{"the token is empty"}
+	}
+	return token, nil
+}
