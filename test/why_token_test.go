@@ -37,7 +37,7 @@ func TestTokensWithDefaultSettings(t *testing.T) {
 	})
 
 	t.Run("why", func(t *testing.T) {
-		s.run(t, "token", "revoke", "--user", "alice", "--jti", "stolen")
+		s.run(t, "token", "revoke", "--jti", "stolen")
 		for token, wants := range map[string][]string{
 			good: {"allowed", `sub is "alice"`},
 			good[:len(good)-43] + strings.Repeat("A", 43): {"wrong signature"},
