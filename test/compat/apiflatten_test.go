@@ -1,0 +1,177 @@
+//go:build compat
+
+package compat
+
+import (
+	"go/token"
+	"go/types"
+	"strings"
+	"testing"
+
+	"golang.org/x/tools/go/packages"
+)
+
+const (
+	modulePath = "github.com/statuswire/statuswire"
+	// exportedMark begins the flattened name of a public object, so that it counts as exported.
+	exportedMark = "PUBLIC:"
+)
+
+// flatAPI is the Go API of a source tree, copied into a single package.
+//
+// apidiff compares the types of other packages by import path and name alone. It would
+// miss a field removed from an internal type, and report an internal type that moved. Within
+// one package it does what we need: it follows exported names to the unexported types behind
+// them, and compares those by their fields and methods, whatever they are called. So public
+// objects become exported names here, and internal types unexported ones.
+type flatAPI struct {
+	pkg    *types.Package
+	copies map[string]*types.Named
+}
+
+// loadAPI returns the flattened API of the module in dir.
+func loadAPI(t *testing.T, dir string) *types.Package {
+	t.Helper()
+	all, err := packages.Load(&packages.Config{Dir: dir, Mode: packages.NeedName}, "./...")
+	if err != nil {
+		t.Fatal(err)
+	}
+	var paths []string
+	for _, p := range all {
+		if isPublic(p.PkgPath) && p.Name != "main" {
+			paths = append(paths, p.PkgPath)
+		}
+	}
+	public, err := packages.Load(&packages.Config{Dir: dir, Mode: packages.NeedName | packages.NeedTypes}, paths...)
+	if err != nil {
+		t.Fatal(err)
+	}
+	var loaded []*types.Package
+	for _, p := range public {
+		if len(p.Errors) > 0 {
+			t.Fatalf("load %s: %v", p.PkgPath, p.Errors)
+		}
+		loaded = append(loaded, p.Types)
+	}
+	return flatten(loaded)
+}
+
+// isPublic reports whether another module can import the package.
+func isPublic(importPath string) bool { return !strings.Contains(importPath+"/", "/internal/") }
+
+func inModule(p *types.Package) bool {
+	return p != nil && strings.HasPrefix(p.Path()+"/", modulePath+"/")
+}
+
+func flatten(public []*types.Package) *types.Package {
+	f := flatAPI{pkg: types.NewPackage("api", "api"), copies: map[string]*types.Named{}}
+	for _, p := range public {
+		for _, name := range p.Scope().Names() {
+			if obj := p.Scope().Lookup(name); obj.Exported() {
+				f.pkg.Scope().Insert(f.object(obj))
+			}
+		}
+	}
+	return f.pkg
+}
+
+func shortPath(p *types.Package) string {
+	if p.Path() == modulePath {
+		return p.Name()
+	}
+	return strings.TrimPrefix(p.Path(), modulePath+"/")
+}
+
+func (f flatAPI) object(obj types.Object) types.Object {
+	name, typ := exportedMark+shortPath(obj.Pkg())+"."+obj.Name(), f.copy(obj.Type())
+	switch obj := obj.(type) {
+	case *types.Const:
+		return types.NewConst(token.NoPos, f.pkg, name, typ, obj.Val())
+	case *types.Func:
+		return types.NewFunc(token.NoPos, f.pkg, name, typ.(*types.Signature))
+	case *types.TypeName:
+		if named, ok := typ.(*types.Named); ok && !obj.IsAlias() {
+			return named.Obj()
+		}
+		return types.NewTypeName(token.NoPos, f.pkg, name, typ)
+	}
+	return types.NewVar(token.NoPos, f.pkg, name, typ)
+}
+
+// copy returns t with every type of the module replaced by its copy.
+func (f flatAPI) copy(t types.Type) types.Type {
+	switch t := types.Unalias(t).(type) {
+	case *types.Named:
+		return f.named(t)
+	case *types.Pointer:
+		return types.NewPointer(f.copy(t.Elem()))
+	case *types.Slice:
+		return types.NewSlice(f.copy(t.Elem()))
+	case *types.Array:
+		return types.NewArray(f.copy(t.Elem()), t.Len())
+	case *types.Map:
+		return types.NewMap(f.copy(t.Key()), f.copy(t.Elem()))
+	case *types.Chan:
+		return types.NewChan(t.Dir(), f.copy(t.Elem()))
+	case *types.Signature:
+		return f.signature(nil, t)
+	case *types.Struct:
+		var fields []*types.Var
+		for v := range t.Fields() {
+			fields = append(fields, types.NewField(token.NoPos, f.pkg, v.Name(), f.copy(v.Type()), v.Embedded()))
+		}
+		return types.NewStruct(fields, nil)
+	case *types.Interface:
+		return f.iface(nil, t)
+	default:
+		return t
+	}
+}
+
+func (f flatAPI) named(t *types.Named) types.Type {
+	if !inModule(t.Obj().Pkg()) {
+		return t
+	}
+	name := types.TypeString(t, shortPath)
+	if isPublic(t.Obj().Pkg().Path()) && t.Obj().Exported() {
+		name = exportedMark + name
+	}
+	if c, ok := f.copies[name]; ok {
+		return c
+	}
+	c := types.NewNamed(types.NewTypeName(token.NoPos, f.pkg, name, nil), nil, nil)
+	f.copies[name] = c
+	if i, ok := t.Underlying().(*types.Interface); ok {
+		c.SetUnderlying(f.iface(types.NewParam(token.NoPos, f.pkg, "", c), i))
+		return c
+	}
+	c.SetUnderlying(f.copy(t.Underlying()))
+	for m := range t.Methods() {
+		var receiver types.Type = c
+		if _, ok := m.Signature().Recv().Type().(*types.Pointer); ok {
+			receiver = types.NewPointer(c)
+		}
+		c.AddMethod(types.NewFunc(token.NoPos, f.pkg, m.Name(), f.signature(types.NewParam(token.NoPos, f.pkg, "", receiver), m.Signature())))
+	}
+	return c
+}
+
+func (f flatAPI) iface(receiver *types.Var, i *types.Interface) *types.Interface {
+	var methods []*types.Func
+	for m := range i.Methods() {
+		methods = append(methods, types.NewFunc(token.NoPos, f.pkg, m.Name(), f.signature(receiver, m.Signature())))
+	}
+	return types.NewInterfaceType(methods, nil)
+}
+
+func (f flatAPI) signature(receiver *types.Var, s *types.Signature) *types.Signature {
+	return types.NewSignatureType(receiver, nil, nil, f.tuple(s.Params()), f.tuple(s.Results()), s.Variadic())
+}
+
+func (f flatAPI) tuple(t *types.Tuple) *types.Tuple {
+	var vars []*types.Var
+	for v := range t.Variables() {
+		vars = append(vars, types.NewParam(token.NoPos, f.pkg, "", f.copy(v.Type())))
+	}
+	return types.NewTuple(vars...)
+}

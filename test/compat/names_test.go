@@ -1,0 +1,123 @@
+//go:build compat
+
+package compat
+
+import (
+	"os"
+	"path/filepath"
+	"regexp"
+	"slices"
+	"strings"
+	"testing"
+)
+
+// A release's statuswire.conf has every setting, as a test of package config ensures;
+// testdata/settings adds what that file does not show.
+func TestSettingsOfEachReleaseAreAccepted(t *testing.T) {
+	t.Parallel()
+	forEachRelease(t, func(t *testing.T, r *release) {
+		extra, err := filepath.Abs(filepath.Join("testdata", "settings", r.Name+".conf"))
+		must(t, err)
+		for _, file := range []string{filepath.Join(r.Source(t), "statuswire.conf"), extra} {
+			for _, bin := range []string{r.Binary(t), currentBinary(t)} {
+				if _, err := output(t.TempDir(), bin, "check", "--config", file); err != nil {
+					t.Error(err)
+				}
+			}
+		}
+	})
+}
+
+var (
+	helpCommand = regexp.MustCompile(`(?m)^  ([a-z]+(?: [a-z]+)*)  +[A-Z]`)
+	helpFlag    = regexp.MustCompile(`(?m)^  (?:(-\w), |    )(--[a-z-]+)`)
+)
+
+func TestCommandsAndFlagsOfEachReleaseExist(t *testing.T) {
+	t.Parallel()
+	forEachRelease(t, func(t *testing.T, r *release) {
+		dir := t.TempDir()
+		help := func(bin, command string) (string, error) {
+			return output(dir, bin, append(strings.Fields(command), "--help")...)
+		}
+		overview, err := help(r.Binary(t), "")
+		must(t, err)
+		commands := matches(helpCommand, overview)
+		if !slices.Contains(commands, "conversation category add") {
+			t.Fatalf("found only the commands %q in:\n%s", commands, overview)
+		}
+		for _, command := range commands {
+			before, err := help(r.Binary(t), command)
+			must(t, err)
+			now, err := help(currentBinary(t), command)
+			if err != nil {
+				t.Errorf("the command %q is gone: %v", command, err)
+				continue
+			}
+			flags := matches(helpFlag, before)
+			if !slices.Contains(flags, "--help") {
+				t.Fatalf("found only the flags %q in:\n%s", flags, before)
+			}
+			for _, flag := range flags {
+				if slices.Contains(matches(helpFlag, now), flag) {
+					continue
+				}
+				// It may be hidden, or belong to a default subcommand.
+				if _, err := help(currentBinary(t), command+" "+flag); err != nil && strings.Contains(err.Error(), "unknown flag") {
+					t.Errorf("the flag %s of %q is gone", flag, command)
+				}
+			}
+		}
+	})
+}
+
+// matches returns every group that matched.
+func matches(pattern *regexp.Regexp, text string) []string {
+	var all []string
+	for _, groups := range pattern.FindAllStringSubmatch(text, -1) {
+		all = append(all, groups[1:]...)
+	}
+	return slices.DeleteFunc(all, func(s string) bool { return s == "" })
+}
+
+// The tables of docs/metrics.md are generated from the registry, and a test of the metrics
+// package fails when they differ. A running server would show only the metrics in use.
+func TestMetricsOfEachReleaseExist(t *testing.T) {
+	t.Parallel()
+	forEachRelease(t, func(t *testing.T, r *release) {
+		before, now := metricFacts(t, r.Source(t)), metricFacts(t, repoRoot(t))
+		if !slices.Contains(before, "gauge statuswire_connections") {
+			t.Fatalf("found only %q", before)
+		}
+		for _, fact := range before {
+			if !slices.Contains(now, fact) {
+				t.Errorf("%s is gone", fact)
+			}
+		}
+	})
+}
+
+var (
+	metricRow  = regexp.MustCompile("(?m)^\\| `(statuswire_\\w+)` \\| (\\w+) \\|([^|]*)\\|")
+	reasonRow  = regexp.MustCompile("(?m)^\\| `(\\w+)` \\|[^|]*\\|$")
+	quotedName = regexp.MustCompile("`(\\w+)`")
+)
+
+// metricFacts lists each metric with its type, each of its labels, and the documented label
+// values.
+func metricFacts(t *testing.T, source string) []string {
+	t.Helper()
+	page, err := os.ReadFile(filepath.Join(source, "docs", "metrics.md"))
+	must(t, err)
+	var facts []string
+	for _, row := range metricRow.FindAllStringSubmatch(string(page), -1) {
+		facts = append(facts, row[2]+" "+row[1])
+		for _, label := range matches(quotedName, row[3]) {
+			facts = append(facts, "label "+label+" of "+row[1])
+		}
+	}
+	for _, value := range matches(reasonRow, string(page)) {
+		facts = append(facts, "label value "+value)
+	}
+	return facts
+}
