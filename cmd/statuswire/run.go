@@ -102,11 +102,18 @@ func withoutSecrets(message string, args []string) string {
 // into a file, would have U+FFFD in its place.
 func checkUTF8(args []string) error {
 	for i, arg := range args {
-		if fault := text.Check([]byte(arg)); fault != nil {
+		if fault := text.Check([]byte(arg)); fault != nil && !isRemovedMember(args, i) {
 			return fmt.Errorf("argument %d, %q: %w: write it as UTF-8", i+1, redact.Value(arg), fault)
 		}
 	}
 	return nil
+}
+
+// isRemovedMember reports whether args[i] is the --member of `conversation remove`. It names
+// a stored user, whose id need not be UTF-8: see storedUserID.
+func isRemovedMember(args []string, i int) bool {
+	return i >= 2 && args[0] == "conversation" && args[1] == "remove" &&
+		(args[i-1] == "--member" || strings.HasPrefix(args[i], "--member="))
 }
 
 // fail prints the error, each line of it as one of its own.
