@@ -65,12 +65,12 @@ func TestACheckReportsBothFiles(t *testing.T) {
 	dir := t.TempDir()
 	ours, nats := filepath.Join(dir, "statuswire.conf"), filepath.Join(dir, "nats.conf")
 	write(t, ours, "links: open\n")
-	write(t, nats, strings.Replace(string(statuswire.DefaultNATSConfig()), "proxy_protocol: true", "", 1))
+	write(t, nats, strings.Replace(string(statuswire.DefaultNATSConfig()), "proxy_protocol: true", "proxy_protocol: false", 1))
 	_, err := config.Load(config.Files{Statuswire: ours, NATS: nats}, nil)
 	if err == nil {
 		t.Fatal("no error")
 	}
-	for _, want := range []string{ours + ":1: links", nats + ": proxy_protocol"} {
+	for _, want := range []string{ours + ":1: links", "proxy_protocol must be true"} {
 		if !strings.Contains(err.Error(), want) {
 			t.Errorf("the error does not have %q:\n%v", want, err)
 		}

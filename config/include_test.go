@@ -96,8 +96,7 @@ func TestFilesThatAreIncludedTooOftenAreAnError(t *testing.T) {
 
 func TestAnIncludedFileThatIsWrittenOtherwiseIsAnError(t *testing.T) {
 	bothFiles(t, "include a.conf", map[string]string{"a.conf": "# fine\n# caf\xe9\n"}, says("a.conf:2: column 6: byte 0xe9 is not UTF-8"))
-	bothFiles(t, "include a.conf", map[string]string{"a.conf": "\ufeff# Notepad"}, says("a.conf:1: the file begins with a byte order mark"))
-	bothFiles(t, "include a.conf", map[string]string{"a.conf": "\xff\xfe#\x00"}, says("a.conf:1: column 1: byte 0xff is not UTF-8"))
+	bothFiles(t, "include a.conf", map[string]string{"a.conf": "\xff\xfe#"}, says("a.conf: ", "not valid UTF-16"))
 	bothFiles(t, "include a.conf", map[string]string{"a.conf": "# fine\n#\x00 \x00U\x00T\x00F\x00"}, says("a.conf:2: a byte that is 0: save the file as UTF-8"))
 }
 

@@ -8,11 +8,11 @@ import (
 	"log/slog"
 	"os"
 	"path/filepath"
-
-	"github.com/nats-io/nats-server/v2/conf"
+	"strings"
 
 	"github.com/statuswire/statuswire"
 	"github.com/statuswire/statuswire/app"
+	"github.com/statuswire/statuswire/internal/conffile"
 	"github.com/statuswire/statuswire/internal/keys"
 )
 
@@ -31,10 +31,10 @@ type Files struct {
 }
 
 // Load reads and checks both files. The error holds every problem of either,
-// each an *Error. It needs no data folder and writes nothing. What is legal in
-// nats.conf but hardly meant goes to warnings; nil discards it.
+// each an *Error. It needs no data folder and writes nothing. What is legal
+// but probably unintended goes to warnings; nil discards it.
 func Load(f Files, warnings *slog.Logger) (app.Options, error) {
-	o, err := LoadStatuswire(f.Statuswire)
+	o, err := loadStatuswire(f.Statuswire, warnings)
 	nats := o.Engine
 	nats.NativeWebSocket = o.Engine.NativeWebSocket || err != nil // not known behind an error
 	nats.ExternalCallout = o.ExternalCallout
@@ -52,12 +52,14 @@ func Load(f Files, warnings *slog.Logger) (app.Options, error) {
 
 // LoadStatuswire reads and checks statuswire.conf alone. An empty name is the file in the
 // working directory if it exists, else what is built in.
-func LoadStatuswire(name string) (app.Options, error) {
+func LoadStatuswire(name string) (app.Options, error) { return loadStatuswire(name, nil) }
+
+func loadStatuswire(name string, warnings *slog.Logger) (app.Options, error) {
 	name, data, err := read(name, DefaultFile, statuswire.DefaultConfig)
 	if err != nil {
 		return app.Options{}, err
 	}
-	return Parse(name, data)
+	return parse(name, data, warnings)
 }
 
 // read returns the text of a configuration file and the name to call it by.
@@ -79,24 +81,16 @@ func read(name, fallback string, builtIn func() []byte) (string, []byte, error) 
 // Parse reads the text of a statuswire.conf; name is what errors call it and
 // what the files that it includes or names are relative to. The fields that the
 // text does not set stay zero, which every part takes for its default.
-func Parse(name string, data []byte) (app.Options, error) {
+func Parse(name string, data []byte) (app.Options, error) { return parse(name, data, nil) }
+
+func parse(name string, data []byte, warnings *slog.Logger) (app.Options, error) {
 	var o app.Options
-	isOnDisk := isText(name, data)
-	folder := "."
-	if isOnDisk {
-		folder = filepath.Dir(name)
-	}
-	found := look(name, folder, data, dialect{folds: func(string, int) bool { return true }})
-	if len(found.fatal) > 0 {
-		return o, found.fatal.err()
-	}
-	m, err := parseFile(name, data, isOnDisk)
+	root, err := parseTree(name, data, warnings)
 	if err != nil {
-		return o, syntaxProblem(name, data, err)
+		return o, err
 	}
 	p := newParser(&o)
-	p.wrong = found.faults
-	p.block("", m, place{file: name})
+	p.block("", entriesOf(root.Block()), place{file: name})
 	p.together()
 	if err := p.wrong.err(); err != nil {
 		return app.Options{}, err
@@ -111,11 +105,15 @@ func isText(name string, data []byte) bool {
 	return err == nil && bytes.Equal(onDisk, data)
 }
 
-// parseFile has the parser read the file itself when it is there, since only
-// then are included files relative to it.
-func parseFile(name string, data []byte, isOnDisk bool) (map[string]any, error) {
-	if isOnDisk {
-		return conf.ParseFileWithChecks(name)
+// parseTree reads the text of a statuswire.conf, with its keys in lower case.
+func parseTree(name string, data []byte, warnings *slog.Logger) (*conffile.Node, error) {
+	dir := "."
+	if isText(name, data) {
+		dir = filepath.Dir(name)
 	}
-	return conf.ParseWithChecks(string(data))
+	root, err := conffile.Parse(data, conffile.Options{Name: name, Dir: dir, Logger: warnings})
+	if err != nil {
+		return nil, fileErrors(err, func(text string) string { return text })
+	}
+	return root.Map(func(n *conffile.Node) { n.Rename(strings.ToLower) }), nil
 }

@@ -6,15 +6,14 @@ import (
 	"fmt"
 	"log/slog"
 	"regexp"
-	"slices"
 	"strings"
 
 	"github.com/nats-io/nkeys"
 
 	"github.com/statuswire/statuswire"
+	"github.com/statuswire/statuswire/internal/conffile"
 	"github.com/statuswire/statuswire/internal/engine"
 	"github.com/statuswire/statuswire/internal/keys"
-	"github.com/statuswire/statuswire/internal/natsconf"
 )
 
 // checkNATS has the engine read nats.conf, with keys of the moment. Its errors
@@ -23,11 +22,6 @@ func checkNATS(o engine.Options, warnings *slog.Logger) error {
 	var err error
 	if o.Keys, err = passingKeys(); err != nil {
 		return err
-	}
-	// The server looks for included files where it is started.
-	found := look(o.ConfigName, ".", o.Config, dialect{folds: foldsNATS, marks: true})
-	if len(found.fatal) > 0 {
-		return found.fatal.err()
 	}
 	o.StoreDir = "." // only named here, never opened
 	o.Logger = warnings
@@ -40,34 +34,20 @@ func checkNATS(o engine.Options, warnings *slog.Logger) error {
 	if err == nil {
 		err = e.CheckServer()
 	}
-	wrong := found.faults
+	return fileErrors(err, adviseNATS)
+}
+
+// fileErrors turns the faults that conffile or natsconf report into values of type *Error.
+func fileErrors(err error, reword func(string) string) error {
+	var wrong problems
 	for _, e := range flatten(err) {
-		var fault *natsconf.Error
+		var fault *conffile.Error
 		if !errors.As(e, &fault) {
 			return err
 		}
-		if isBadSyntax(fault.Text) {
-			wrong = nil // what stands where is not known
-		}
-		at := place{fault.File, fault.Line}
-		if at.line == 0 {
-			at.line = lineIn(o.Config, fault.Text)
-		}
-		wrong.add(at, "%s", adviseNATS(fault.Text))
+		wrong.add(place{fault.File, fault.Line}, "%s", reword(fault.Text))
 	}
 	return wrong.err()
-}
-
-// foldsNATS is true for the names that are the server's and no variable, account,
-// user or subject.
-func foldsNATS(name string, depth int) bool {
-	return depth == 0 && slices.Contains(strings.Fields(natsKeys), strings.ToLower(name))
-}
-
-// isBadSyntax is true for what the parser says that could not read all.
-func isBadSyntax(text string) bool {
-	return natsAdvice[0].text.MatchString(text) || strings.HasPrefix(text, "config is invalid") ||
-		strings.HasPrefix(text, "error parsing include file ")
 }
 
 // passingKeys stand in for those of DIR/keys, which a check does not touch.
@@ -102,29 +82,11 @@ func flatten(err error) []error {
 	return []error{err}
 }
 
-var quotedWord = regexp.MustCompile(`'([^']+)'`)
-
-// lineIn finds the line of the value that the parser quotes without a line.
-func lineIn(source []byte, text string) int {
-	if !strings.HasPrefix(text, "error parsing include file ") && !badNumber.MatchString(text) {
-		return 0
-	}
-	m := quotedWord.FindStringSubmatch(text)
-	if m == nil {
-		return 0
-	}
-	return lineOf(source, m[1])
-}
-
 // natsAdvice is what to write instead, by the text of nats-server 2.15.2.
 var natsAdvice = []struct {
 	text   *regexp.Regexp
 	advice string
 }{
-	{regexp.MustCompile(`^'(Expected|Unexpected|Floats|Invalid)(.*)'$`), "" /* see adviseNATS */},
-	{regexp.MustCompile(`^error parsing include file '([^']*)', (?:error opening config file: )?open .*: no such file or directory$`),
-		`included file "$1" is not there: it is looked for in the folder where the server is started`},
-	{regexp.MustCompile(`^(integer|float) '[^']*'`), "the $1 here"},
 	{regexp.MustCompile(`invalid duration "[^"]*"$`), `$0: write one like "90s", "5m" or "24h"`},
 	{regexp.MustCompile(`^could not parse port .*$`), `$0: write host:port, such as 127.0.0.1:4222`},
 	{regexp.MustCompile(`is not a valid subject$`), "$0: it has tokens between single dots; * is any one token, > at the end is all that follow"},
@@ -145,10 +107,7 @@ func adviseNATS(text string) string {
 	if m := unknownField.FindStringSubmatch(text); m != nil {
 		return text + ": " + adviseNATSKey(m[1])
 	}
-	if natsAdvice[0].text.MatchString(text) {
-		return badSyntax(strings.Trim(text, "'"))
-	}
-	for _, a := range natsAdvice[1:] {
+	for _, a := range natsAdvice {
 		if a.text.MatchString(text) {
 			return a.text.ReplaceAllString(text, a.advice)
 		}

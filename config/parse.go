@@ -12,6 +12,7 @@ import (
 	"github.com/statuswire/statuswire/app"
 	"github.com/statuswire/statuswire/gateway"
 	"github.com/statuswire/statuswire/internal/certificate"
+	"github.com/statuswire/statuswire/internal/conffile"
 	"github.com/statuswire/statuswire/internal/keys"
 	"github.com/statuswire/statuswire/internal/redact"
 )
@@ -28,6 +29,7 @@ type place struct {
 type value struct {
 	place
 	data any
+	env  string // the environment variable that it came from, if any
 }
 
 // String writes the value as one would write it in the file, shortened and without secrets.
@@ -46,23 +48,34 @@ func (v value) String() string {
 	return fmt.Sprint(v.data)
 }
 
-// unwrap takes a token of the parser apart. What is no token stands at outer.
+// unwrap takes a parsed node apart. Anything else stands at outer.
 func unwrap(v any, outer place) value {
 	switch t := v.(type) {
 	case value:
 		return t
-	case interface {
-		Value() any
-		Line() int
-		SourceFile() string
-	}:
-		at := place{file: t.SourceFile(), line: t.Line()}
-		if at.file == "" {
-			at.file = outer.file
+	case *conffile.Node:
+		unwrapped := value{place: place{t.File, t.Line}, data: t.Data, env: t.Env}
+		switch data := t.Data.(type) {
+		case conffile.Block:
+			unwrapped.data = entriesOf(data)
+		case conffile.List:
+			items := make([]any, len(data))
+			for i, item := range data {
+				items[i] = item
+			}
+			unwrapped.data = items
 		}
-		return value{place: at, data: t.Value()}
+		return unwrapped
 	}
 	return value{place: outer, data: v}
+}
+
+func entriesOf(block conffile.Block) map[string]any {
+	entries := make(map[string]any, len(block))
+	for key, n := range block {
+		entries[key] = n
+	}
+	return entries
 }
 
 // parser reads statuswire.conf by the table of settings.
@@ -110,8 +123,8 @@ func (p *parser) isBlock(key string) bool {
 }
 
 func isVariable(raw any) bool {
-	t, ok := raw.(interface{ IsUsedVariable() bool })
-	return ok && t.IsUsedVariable()
+	n, ok := raw.(*conffile.Node)
+	return ok && n.Referenced
 }
 
 func (p *parser) set(s setting, v value) {

@@ -23,7 +23,10 @@ type Visitor interface {
 	// takes it: it drops the key, or makes another number of it. The text is without the
 	// value, which may be a secret.
 	BadSize(line int, what string)
-	Include(path string, line int)
+	// Include reports an include directive, which spans the bytes from start to end.
+	Include(path string, line, start, end int)
+	// OuterBrace reports the offset of a brace around the whole file, as in JSON.
+	OuterBrace(offset int)
 	// Opened and Closed surround what is in a block, whether that is the value of the
 	// last key or stands in a list.
 	Opened()
@@ -115,11 +118,16 @@ func (s *scanner) block(in surrounds) {
 			s.next()
 		case s.comment():
 		case r == '}' && in != inFile:
+			if in == inBraces {
+				s.visitor.OuterBrace(s.pos)
+			}
 			s.next()
 			return
 		case r == '}' && strings.TrimSpace(s.text[s.pos+1:]) == "":
+			s.visitor.OuterBrace(s.pos)
 			s.pos = len(s.text) // one brace too many at the end is forgiven
 		case r == '{' && in != inValue:
+			s.visitor.OuterBrace(s.pos)
 			s.next()
 			s.nested(func() { s.block(inBraces) })
 			if in == inBraces {
@@ -163,6 +171,7 @@ func (s *scanner) separate(in surrounds) {
 			s.next()
 			return
 		case in == inFile && r == '}':
+			s.visitor.OuterBrace(s.pos)
 			s.next()
 			return
 		default:
@@ -225,7 +234,7 @@ func (s *scanner) bareKey(in surrounds) (include bool) {
 	s.until(func(r rune) bool { return unicode.IsSpace(r) || isSeparator(r) })
 	name := s.text[start:s.pos]
 	if unicode.IsSpace(s.peek()) && strings.EqualFold(name, "include") {
-		s.path()
+		s.path(start)
 		return true
 	}
 	s.visitor.Key(name, s.line)
@@ -233,18 +242,18 @@ func (s *scanner) bareKey(in surrounds) (include bool) {
 }
 
 // path scans what is included.
-func (s *scanner) path() {
+func (s *scanner) path(start int) {
 	s.skip(isBlank)
 	line, quote := s.line, s.peek()
 	if quote == '"' || quote == '\'' {
 		s.next()
 		path := s.until(func(r rune) bool { return r == quote })
 		s.next()
-		s.visitor.Include(path, line)
+		s.visitor.Include(path, line, start, s.pos)
 		return
 	}
 	path := s.until(func(r rune) bool { return isLineEnd(r) || isBlank(r) || r == ';' || r == '}' || r == '\'' })
-	s.visitor.Include(path, line)
+	s.visitor.Include(path, line, start, s.pos)
 }
 
 // value scans what follows a key, or is in a list.

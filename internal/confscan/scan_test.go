@@ -36,7 +36,9 @@ func (s *scanned) Key(name string, line int) {
 	s.open[top][name] = entry{line: line}
 }
 
-func (s *scanned) Include(string, int) {}
+func (s *scanned) Include(string, int, int, int) {}
+
+func (s *scanned) OuterBrace(int) {}
 
 func (s *scanned) Broken(int, string) { s.bad = true }
 

@@ -1,13 +1,14 @@
 package natsconf
 
 import (
-	"fmt"
 	"net"
 	"slices"
 	"strconv"
 	"strings"
 
 	"github.com/nats-io/nats-server/v2/server"
+
+	"github.com/statuswire/statuswire/internal/conffile"
 )
 
 // maxMaxPending is the server's own default of max_pending, which is the most that
@@ -18,7 +19,7 @@ const maxMaxPending = server.MAX_PENDING_SIZE
 type checker struct {
 	opts   Options
 	server *server.Options
-	raw    map[string]any
+	raw    *conffile.Node
 	vars   map[string]string
 	faults []*Error
 }
@@ -26,7 +27,7 @@ type checker struct {
 // checkConfig verifies that nats.conf says what our parts rely on. A file that
 // starts a server may still leave a door open: a user without an allow list may do
 // everything.
-func checkConfig(o *server.Options, raw map[string]any, opts Options, vars map[string]string) error {
+func checkConfig(o *server.Options, raw *conffile.Node, opts Options, vars map[string]string) error {
 	c := &checker{opts: opts, server: o, raw: raw, vars: vars}
 	c.checkServer()
 	c.checkCertificates()
@@ -46,13 +47,13 @@ func checkConfig(o *server.Options, raw map[string]any, opts Options, vars map[s
 	c.warnOfOpenKeyFiles()
 	c.warnOfOpenPort()
 	c.warnOfLogs()
-	return joinByLine(c.faults)
+	return conffile.Join(c.faults)
 }
 
 // fault records one, at the line of the deepest key of the path that is there.
 func (c *checker) fault(path []string, format string, args ...any) {
-	_, line := lookUp(c.raw, path...)
-	c.faults = append(c.faults, &Error{File: c.opts.Name, Line: line, Text: fmt.Sprintf(format, args...)})
+	_, place := lookUp(c.raw, path...)
+	c.faults = append(c.faults, place.Errorf(format, args...))
 }
 
 func at(path ...string) []string { return path }
@@ -84,7 +85,7 @@ func (c *checker) checkWebSocket() {
 func (c *checker) checkAccounts() {
 	for _, name := range []string{AccountStatus, AccountState, AccountOperators, AccountAuth, AccountSystem} {
 		if !c.hasAccount(name) {
-			c.fault(at("accounts"), "account %s is missing: take it over from the nats.conf that Statuswire ships", name)
+			c.fault(at("accounts"), "account %s is missing: restore it, or keep only your own lines in this file", name)
 		}
 	}
 	for _, name := range []string{AccountStatus, AccountState} {
@@ -202,7 +203,7 @@ func (c *checker) checkPart(p Part) {
 	users := at("accounts", account, "users")
 	u := c.user(p.Variable())
 	if u == nil {
-		c.fault(users, "the user { nkey: $%s } is missing", p.Variable())
+		c.fault(users, "the user { nkey: $%s } is missing: restore it, or keep only your own lines in this file", p.Variable())
 		return
 	}
 	if u.Account == nil || u.Account.Name != account {
@@ -282,25 +283,16 @@ func (c *checker) warnOfSharedGroups() {
 	}
 }
 
-// lookUp follows keys through the parsed file. It returns the value, nil when it is
-// not there, and the line of the deepest key found, 0 when there is none.
-func lookUp(raw map[string]any, path ...string) (value any, line int) {
-	value = raw
+// lookUp follows keys through the configuration. It returns the value, nil if there is
+// none, and the place of the deepest key on the path that is not built in.
+func lookUp(n *conffile.Node, path ...string) (any, conffile.Place) {
+	place := n.Place
 	for _, key := range path {
-		m, ok := value.(map[string]any)
-		if !ok {
-			return nil, line
+		if n = n.Get(key); n != nil && n.File != "" {
+			place = n.Place
 		}
-		next, ok := m[key]
-		if !ok {
-			return nil, line
-		}
-		if t, ok := next.(interface{ Line() int }); ok {
-			line = t.Line()
-		}
-		value = valueOf(next)
 	}
-	return value, line
+	return n.Value(), place
 }
 
 // warnOfOpenPort: over the NATS port go the statuses of all, in the clear.

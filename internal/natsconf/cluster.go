@@ -76,13 +76,9 @@ func (c *checker) checkCluster() {
 		if said, _ := lookUp(c.raw, "cluster"); said != nil {
 			c.fault(at("cluster"), `the other servers of the cluster need an address of this one: add listen: "0.0.0.0:6222"`)
 		} else if !o.JetStream {
-			c.fault(at("jetstream"), "jetstream is not enabled: add jetstream { sync_interval: 1s }; "+
-				"without it only a server of a cluster can be, which has others store")
+			c.fault(at("jetstream"), "jetstream is not enabled: only a node of a cluster can run without it")
 		}
 		return
-	}
-	if said, _ := lookUp(c.raw, "jetstream"); said == nil {
-		c.fault(at("cluster"), "say whether this server stores: add jetstream { sync_interval: 1s }, or jetstream: disabled for one that only serves")
 	}
 	if o.Cluster.Name == "" {
 		c.fault(at("cluster"), "a cluster needs a name, the same on each of its servers: add name: status")

@@ -1,84 +1,40 @@
 package natsconf
 
 import (
-	"cmp"
-	"errors"
-	"fmt"
-	"maps"
 	"regexp"
-	"slices"
 	"strconv"
-	"strings"
+
+	"github.com/statuswire/statuswire/internal/conffile"
 )
 
-// Forms in which the parser says where it was (nats-server 2.15.2, conf/parse.go).
-var (
-	onLine     = regexp.MustCompile(`\bon line (\d+)(?:: )?`)
-	lineAndPos = regexp.MustCompile(`\(?([^\s(:]*):(\d+):(-?\d+)\)?`)
-	unknownVar = regexp.MustCompile(`variable reference for '([^']*)' on line (\d+) can not be found`)
-)
+// position is how nats-server 2.15.2 starts an error about a value: "file:line:column: ".
+var position = regexp.MustCompile(`^:(\d+):-?\d+: `)
 
-// syntaxError turns what the parser says into an Error.
-func syntaxError(file string, err error, vars map[string]string) error {
-	text := err.Error()
-	if m := unknownVar.FindStringSubmatch(text); m != nil {
-		line, _ := strconv.Atoi(m[2])
-		known := "$" + strings.Join(slices.Sorted(maps.Keys(vars)), ", $")
-		return &Error{File: file, Line: line, Text: fmt.Sprintf("variable $%s is neither in the environment nor one of %s", m[1], known)}
+// fieldErrors turns what nats-server says about the merged text into Errors at the places
+// that its lines came from. Warnings are logged.
+func fieldErrors(opts Options, places []conffile.Place, err error) error {
+	locate := func(err error) *Error {
+		text, at := err.Error(), conffile.Place{File: opts.Name}
+		if m := position.FindStringSubmatch(text); m != nil {
+			text = text[len(m[0]):]
+			if line, err := strconv.Atoi(m[1]); err == nil && line >= 1 && line <= len(places) {
+				at = places[line-1]
+			}
+		}
+		return at.Errorf("%s", text)
 	}
-	if m := lineAndPos.FindStringSubmatch(text); m != nil {
-		line, _ := strconv.Atoi(m[2])
-		return &Error{File: cmp.Or(m[1], file), Line: line, Text: strings.TrimSpace(strings.Replace(text, m[0], "", 1))}
-	}
-	if m := onLine.FindStringSubmatch(text); m != nil {
-		line, _ := strconv.Atoi(m[1])
-		return &Error{File: file, Line: line, Text: strings.TrimPrefix(strings.Replace(text, m[0], "", 1), "Parse error ")}
-	}
-	return &Error{File: file, Text: text}
-}
-
-// fieldErrors turns what the server says about single fields into Errors, in
-// the order of their lines. Warnings are logged.
-func fieldErrors(opts Options, err error) error {
 	all, ok := err.(interface{ Errors() []error })
 	if !ok {
-		return syntaxError(opts.Name, err, nil)
+		return locate(err)
 	}
 	if w, ok := err.(interface{ Warnings() []error }); ok {
 		for _, warning := range w.Warnings() {
-			opts.Logger.Warn(fieldError(opts.Name, warning).Error())
+			opts.Logger.Warn(locate(warning).Error())
 		}
 	}
 	var faults []*Error
 	for _, fault := range all.Errors() {
-		faults = append(faults, fieldError(opts.Name, fault))
+		faults = append(faults, locate(fault))
 	}
-	return joinByLine(faults)
-}
-
-// fieldError takes the place ("file:line:column: ", the file empty for our text)
-// off the text.
-func fieldError(file string, err error) *Error {
-	text := err.Error()
-	m := lineAndPos.FindStringSubmatchIndex(text)
-	if m == nil || m[0] != 0 {
-		return &Error{File: file, Text: text}
-	}
-	line, _ := strconv.Atoi(text[m[4]:m[5]])
-	return &Error{
-		File: cmp.Or(text[m[2]:m[3]], file),
-		Line: line,
-		Text: strings.TrimPrefix(text[m[1]:], ": "),
-	}
-}
-
-func joinByLine(faults []*Error) error {
-	slices.SortStableFunc(faults, func(a, b *Error) int {
-		return cmp.Or(cmp.Compare(a.File, b.File), cmp.Compare(a.Line, b.Line))
-	})
-	var errs []error
-	for _, f := range faults {
-		errs = append(errs, f)
-	}
-	return errors.Join(errs...)
+	return conffile.Join(faults)
 }

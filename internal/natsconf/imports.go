@@ -1,6 +1,9 @@
 package natsconf
 
-import "github.com/statuswire/statuswire/internal/prime"
+import (
+	"github.com/statuswire/statuswire/internal/conffile"
+	"github.com/statuswire/statuswire/internal/prime"
+)
 
 // askedOfAdmin is what the account of operators imports of the admin service.
 const askedOfAdmin = "admin.>"
@@ -12,7 +15,7 @@ func (c *checker) checkWhoAnswers() {
 		return
 	}
 	i := c.imported(AccountStatus, askedOfAdmin)
-	if share, _ := lookUp(i, "share"); i != nil && share != true {
+	if i != nil && i.Get("share").Value() != true {
 		c.fault(operatorsImports(), "in a cluster the import of %q needs share: true, which tells the nodes which of them is asked: { service: { account: %s, subject: %q }, share: true }",
 			askedOfAdmin, AccountStatus, askedOfAdmin)
 	}
@@ -36,25 +39,13 @@ func (c *checker) checkPrimed() {
 }
 
 // imported is the import by which operators ask the subject of an account; nil without one.
-func (c *checker) imported(account, subject string) map[string]any {
-	list, _ := lookUp(c.raw, operatorsImports()...)
-	imports, _ := list.([]any)
-	for _, i := range imports {
-		raw, _ := valueOf(i).(map[string]any)
-		from, _ := lookUp(raw, "service", "account")
-		if s, _ := lookUp(raw, "service", "subject"); s == subject && from == account {
-			return raw
+func (c *checker) imported(account, subject string) *conffile.Node {
+	for _, i := range c.raw.Get(operatorsImports()...).List() {
+		if i.Get("service", "subject").Text() == subject && i.Get("service", "account").Text() == account {
+			return i
 		}
 	}
 	return nil
 }
 
 func operatorsImports() []string { return at("accounts", AccountOperators, "imports") }
-
-// valueOf is what a parsed value is without its place in the file.
-func valueOf(v any) any {
-	if t, ok := v.(interface{ Value() any }); ok {
-		return t.Value()
-	}
-	return v
-}

@@ -5,6 +5,7 @@ import (
 
 	"github.com/nats-io/nats-server/v2/server"
 
+	"github.com/statuswire/statuswire/internal/conffile"
 	"github.com/statuswire/statuswire/status"
 )
 
@@ -23,14 +24,18 @@ func node(serverName string) string {
 	return status.SafeToken(serverName)
 }
 
-// serverName is what a parsed nats.conf says; its keys may be in capitals.
-func serverName(raw map[string]any) string {
-	for key, value := range raw {
-		if name, ok := valueOf(value).(string); ok && strings.EqualFold(key, "server_name") {
-			return name
+// serverName returns the value of server_name, before variables are resolved.
+func serverName(root *conffile.Node) (string, error) {
+	for key, name := range root.Block() {
+		if !strings.EqualFold(key, "server_name") { // a key that is used as a variable keeps its case
+			continue
 		}
+		if name.Data == conffile.Variable(hostVariable) {
+			return hostName()
+		}
+		return name.Text(), nil
 	}
-	return ""
+	return "", nil
 }
 
 // Clustered reports whether there may be other nodes.

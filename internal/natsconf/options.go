@@ -10,7 +10,7 @@ import (
 
 // Options say what is read, and what the program and not the file has to say.
 type Options struct {
-	// Text is that of nats.conf. Required.
+	// Text is that of nats.conf, which is applied on top of the built-in file. It may be empty.
 	Text []byte
 	// Name is the name of the file in errors. Required.
 	Name string
@@ -41,7 +41,7 @@ type Options struct {
 func (o Options) Validate() error {
 	var errs []error
 	if o.Listen != "" {
-		_, _, err := splitListen(o.Listen)
+		_, _, err := splitAddress(o.Listen)
 		errs = append(errs, err)
 	}
 	if o.LineBytes < 0 || o.LineBytes > 1<<20 {
@@ -50,8 +50,8 @@ func (o Options) Validate() error {
 	return errors.Join(errs...)
 }
 
-// splitListen takes host:port apart; the host may be empty, the port may be 0.
-func splitListen(listen string) (host string, port int, err error) {
+// splitAddress takes host:port apart; the host may be empty, the port may be 0.
+func splitAddress(listen string) (host string, port int, err error) {
 	host, text, err := net.SplitHostPort(listen)
 	if err != nil {
 		return "", 0, fmt.Errorf("NATS address %q is not host:port", listen)

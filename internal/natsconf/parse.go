@@ -1,12 +1,11 @@
 package natsconf
 
 import (
-	"bytes"
 	"errors"
-	"maps"
 
-	"github.com/nats-io/nats-server/v2/conf"
 	"github.com/nats-io/nats-server/v2/server"
+
+	"github.com/statuswire/statuswire/internal/conffile"
 )
 
 // Config is nats.conf, read and checked.
@@ -21,30 +20,25 @@ type Config struct {
 	// Node is the server's name as a subject token. It is the same at each start.
 	Node string
 
-	name   string            // of the file
-	raw    map[string]any    // the file as it is written
+	raw    *conffile.Node    // the merged configuration
 	public map[string]string // what variables stand for
 }
 
-// Parse reads nats.conf. What is wrong in it is an *Error; several are joined, in the
+// Parse applies nats.conf to the built-in file. What is wrong in it is an *Error; several are joined, in the
 // order of their lines.
 func Parse(opts Options, vars *Variables) (*Config, error) {
-	text := string(bytes.TrimPrefix(opts.Text, []byte("\ufeff")))
-	public, err := vars.on(text)
+	merged, err := Effective(opts)
 	if err != nil {
-		return nil, syntaxError(opts.Name, err, public)
+		return nil, err
 	}
-	raw, err := conf.ParseWithChecks(prelude(public) + text)
+	raw, public, err := vars.resolve(merged)
 	if err != nil {
-		return nil, syntaxError(opts.Name, err, public)
+		return nil, err
 	}
-	// To the server an unused variable is an unknown field.
-	used := maps.Clone(public)
-	maps.DeleteFunc(used, func(name, _ string) bool { return !isUsed(raw[name]) })
-
+	text, places := conffile.FormatForParser(raw)
 	o := &server.Options{}
-	if err := o.ProcessConfigString(prelude(used) + text); err != nil {
-		if err := fieldErrors(opts, err); err != nil {
+	if err := o.ProcessConfigString(text); err != nil {
+		if err := fieldErrors(opts, places, err); err != nil {
 			return nil, err
 		}
 	}
@@ -58,18 +52,13 @@ func Parse(opts Options, vars *Variables) (*Config, error) {
 	if err := checkConfig(o, raw, opts, public); err != nil {
 		return nil, err
 	}
-	return &Config{Server: o, MaxSubscriptions: maxSubscriptions(o, raw), Node: node(o.ServerName), name: opts.Name, raw: raw, public: public}, nil
-}
-
-func isUsed(token any) bool {
-	t, ok := token.(interface{ IsUsedVariable() bool })
-	return ok && t.IsUsedVariable()
+	return &Config{Server: o, MaxSubscriptions: maxSubscriptions(o, raw), Node: node(o.ServerName), raw: raw, public: public}, nil
 }
 
 // applyOptions sets what is the program's to say, not the file's.
 func applyOptions(o *server.Options, opts Options, vars map[string]string) error {
 	if opts.Listen != "" {
-		host, port, err := splitListen(opts.Listen)
+		host, port, err := splitAddress(opts.Listen)
 		if err != nil {
 			return err
 		}

@@ -67,7 +67,7 @@ func TestFaultsInNATSConfAreNamedByFileAndLine(t *testing.T) {
 
 		{"no JetStream", "sync_interval: 1s", "enabled: false", "jetstream {", "jetstream is not enabled"},
 		{"no PROXY protocol", "proxy_protocol: true", "proxy_protocol: false", "proxy_protocol: false", "proxy_protocol must be true"},
-		{"producers that stall", "no_fast_producer_stall: true", "", "", "no_fast_producer_stall must be true"},
+		{"producers that stall", "no_fast_producer_stall: true", "no_fast_producer_stall: false", "no_fast_producer_stall: false", "no_fast_producer_stall must be true"},
 		{"no bound of slow readers", "max_pending: 8MB", "max_pending: 1GB", "max_pending: 1GB", "max_pending must be between"},
 		{"another system account", "system_account: SYS", "system_account: AUTH", "system_account: AUTH", "system_account must be SYS"},
 		{"a server of a cluster without a name", "\nsystem_account: SYS", "\ncluster { name: c, listen: 127.0.0.1:-1 }\nsystem_account: SYS", "\ncluster {", "add server_name"},

@@ -23,10 +23,10 @@ func (c *Config) CheckServer() error {
 	if err == nil {
 		return nil
 	}
-	fault := &Error{File: c.name, Text: err.Error()}
+	fault := c.raw.Errorf("%v", err)
 	for _, key := range keyInText.FindAllString(fault.Text, -1) {
-		if value, line := lookUp(c.raw, key); value != nil {
-			fault.Line = line
+		if n := c.raw.Get(key); n != nil && n.File != "" {
+			fault.File, fault.Line = n.File, n.Line
 			break
 		}
 	}

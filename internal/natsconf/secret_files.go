@@ -2,9 +2,8 @@ package natsconf
 
 import (
 	"errors"
-	"maps"
-	"slices"
 
+	"github.com/statuswire/statuswire/internal/conffile"
 	"github.com/statuswire/statuswire/internal/keys"
 )
 
@@ -21,27 +20,16 @@ func (c *checker) warnOfOpenKeyFiles() {
 }
 
 // keyFiles finds key_file in every block.
-func keyFiles(value any) []string {
-	if t, ok := value.(interface{ Value() any }); ok {
-		value = t.Value()
-	}
+func keyFiles(n *conffile.Node) []string {
 	var found []string
-	switch v := value.(type) {
-	case map[string]any:
-		for _, name := range slices.Sorted(maps.Keys(v)) {
-			inner := v[name]
-			if t, ok := inner.(interface{ Value() any }); ok {
-				inner = t.Value()
-			}
-			if path, ok := inner.(string); ok && name == "key_file" {
-				found = append(found, path)
-			}
-			found = append(found, keyFiles(inner)...)
-		}
-	case []any:
-		for _, inner := range v {
-			found = append(found, keyFiles(inner)...)
-		}
+	if path := n.Get("key_file").Text(); path != "" {
+		found = append(found, path)
+	}
+	for _, key := range n.Block().Keys() {
+		found = append(found, keyFiles(n.Get(key))...)
+	}
+	for _, inner := range n.List() {
+		found = append(found, keyFiles(inner)...)
 	}
 	return found
 }

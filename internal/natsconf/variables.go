@@ -6,11 +6,10 @@ import (
 	"maps"
 	"os"
 	"slices"
-	"strings"
 
-	"github.com/nats-io/nats-server/v2/conf"
 	"github.com/nats-io/nkeys"
 
+	"github.com/statuswire/statuswire/internal/conffile"
 	"github.com/statuswire/statuswire/internal/keys"
 )
 
@@ -35,11 +34,7 @@ func MakeVariables(set *keys.Set) (*Variables, error) {
 		"ISSUER_KEY":   set.Issuer,
 		"SEAL_KEY":     set.XKey,
 	}, public: map[string]string{}}
-	made := []string{viewerVariable, limitedVariable, responderVariable}
-	for _, p := range Parts() {
-		made = append(made, p.Variable())
-	}
-	for _, name := range made {
+	for _, name := range temporaryKeys() {
 		kp, err := nkeys.CreateUser()
 		if err != nil {
 			return nil, fmt.Errorf("cannot make the key %s: %w", name, err)
@@ -53,35 +48,49 @@ func MakeVariables(set *keys.Set) (*Variables, error) {
 		}
 		v.public[name] = public
 	}
+	var err error
+	v.public[hostVariable], err = hostName()
+	return v, err
+}
+
+// temporaryKeys names the keys that are new at each start.
+func temporaryKeys() []string {
+	names := []string{viewerVariable, limitedVariable, responderVariable}
+	for _, p := range Parts() {
+		names = append(names, p.Variable())
+	}
+	return names
+}
+
+// variableNames lists every variable that the program defines.
+func variableNames() []string {
+	return slices.Concat(temporaryKeys(),
+		[]string{"SERVICE_KEY", "OPERATOR_KEY", "SYSTEM_KEY", "ISSUER_KEY", "SEAL_KEY", hostVariable, submitVariable, submitLettersVariable})
+}
+
+// hostName is the value of $HOSTNAME, which shells set but do not export.
+func hostName() (string, error) {
 	host, err := os.Hostname()
 	if err != nil {
-		return nil, fmt.Errorf("this machine has no name: %w", err)
+		return "", fmt.Errorf("this machine has no name: %w", err)
 	}
-	// Shells know it and do not pass it on.
-	v.public[hostVariable] = cmp.Or(os.Getenv(hostVariable), host)
-	return v, nil
+	return cmp.Or(os.Getenv(hostVariable), host), nil
 }
 
 // Key is the key pair of a variable, such as SERVICE_KEY; nil when there is none.
 func (v *Variables) Key(name string) nkeys.KeyPair { return v.pairs[name] }
 
-// on are all variables for the text, whose server_name some of them have in them.
-func (v *Variables) on(text string) (map[string]string, error) {
+// resolve returns the configuration with the program's variables filled in, and their values.
+func (v *Variables) resolve(root *conffile.Node) (*conffile.Node, map[string]string, error) {
+	name, err := serverName(root)
+	if err != nil {
+		return nil, nil, err
+	}
 	all := maps.Clone(v.public)
-	maps.Copy(all, waysIn(""))                            // so that the text can be read
-	raw, err := conf.ParseWithChecks(prelude(all) + text) // as Parse does: its errors have other words
-	if err == nil {
-		maps.Copy(all, waysIn(node(serverName(raw))))
-	}
-	return all, err
-}
-
-// prelude defines variables without a line break, so that the numbers of the lines
-// after it are those of the file.
-func prelude(public map[string]string) string {
-	var b strings.Builder
-	for _, name := range slices.Sorted(maps.Keys(public)) {
-		fmt.Fprintf(&b, "%s: %q; ", name, public[name])
-	}
-	return b.String()
+	maps.Copy(all, waysIn(node(name)))
+	return root.Map(func(n *conffile.Node) {
+		if variable, ok := n.Data.(conffile.Variable); ok {
+			n.Data = all[string(variable)]
+		}
+	}), all, nil
 }

@@ -1,0 +1,126 @@
+package conffile
+
+import (
+	"fmt"
+	"regexp"
+	"strconv"
+	"strings"
+	"time"
+)
+
+// Format writes a block in configuration syntax, one value per line. It also returns
+// each line's place; a built-in value has that of the nearest enclosing value of a file.
+// A Variable is written as $NAME.
+func Format(root *Node) (string, []Place) {
+	var w writer
+	w.entries(root.Block(), "", root.Place)
+	return w.text.String(), w.places
+}
+
+// FormatForParser is Format for nats-server's parser, which accepts an unknown key only if
+// the text uses it as a variable. The result has a reference to each Referenced key.
+func FormatForParser(root *Node) (string, []Place) {
+	w := writer{references: true}
+	w.entries(root.Block(), "", root.Place)
+	return w.text.String(), w.places
+}
+
+type writer struct {
+	references bool
+	text       strings.Builder
+	places     []Place
+}
+
+func (w *writer) line(text string, at Place) {
+	w.text.WriteString(text + "\n")
+	for range 1 + strings.Count(text, "\n") {
+		w.places = append(w.places, at)
+	}
+}
+
+func (w *writer) entries(block Block, indent string, outer Place) {
+	var plain, references []string
+	for _, key := range block.Keys() {
+		if w.references && block[key].Referenced {
+			w.value(quoteKey(key)+": ", block[key], indent, outer)
+			references = append(references, "$"+key)
+		} else {
+			plain = append(plain, key)
+		}
+	}
+	if len(references) > 0 && len(plain) > 0 { // the next line overwrites this value
+		w.line(fmt.Sprintf("%s%s: [%s]", indent, quoteKey(plain[0]), strings.Join(references, ", ")), outer)
+	}
+	for _, key := range plain {
+		w.value(quoteKey(key)+": ", block[key], indent, outer)
+	}
+}
+
+func (w *writer) value(label string, n *Node, indent string, at Place) {
+	if n.File != "" {
+		at = n.Place
+	}
+	switch data := n.Data.(type) {
+	case Block:
+		w.line(indent+label+"{", at)
+		w.entries(data, indent+"  ", at)
+		w.line(indent+"}", at)
+	case List:
+		if len(data) == 0 {
+			w.line(indent+label+"[]", at)
+			return
+		}
+		w.line(indent+label+"[", at)
+		for _, inner := range data {
+			w.value("", inner, indent+"  ", at)
+		}
+		w.line(indent+"]", at)
+	default:
+		w.line(indent+label+scalar(data), at)
+	}
+}
+
+func scalar(data any) string {
+	switch v := data.(type) {
+	case string:
+		return quote(v)
+	case Variable:
+		return "$" + string(v)
+	case float64:
+		if s := strconv.FormatFloat(v, 'f', -1, 64); strings.Contains(s, ".") {
+			return s
+		}
+		return strconv.FormatFloat(v, 'f', 1, 64)
+	case time.Time:
+		return v.Format("2006-01-02T15:04:05Z")
+	}
+	return fmt.Sprint(data)
+}
+
+var (
+	bareKey     = regexp.MustCompile(`^[A-Za-z_][A-Za-z0-9_]*$`)
+	needsEscape = regexp.MustCompile(`[\x00-\x1f\x7f"\\]`)
+)
+
+// quote writes a string with the escapes that the parser knows.
+func quote(s string) string {
+	return `"` + needsEscape.ReplaceAllStringFunc(s, func(c string) string {
+		if c == `"` || c == `\` {
+			return `\` + c
+		}
+		return fmt.Sprintf(`\x%02x`, c)
+	}) + `"`
+}
+
+// quoteKey writes a key. Keys have no escapes.
+func quoteKey(key string) string {
+	switch {
+	case bareKey.MatchString(key):
+		return key
+	case !strings.Contains(key, `"`):
+		return `"` + key + `"`
+	case !strings.Contains(key, "'"):
+		return "'" + key + "'"
+	}
+	return key // it can only have been written without quotes
+}

@@ -1,0 +1,133 @@
+package conffile
+
+import (
+	"fmt"
+	"log/slog"
+	"os"
+	"regexp"
+	"slices"
+	"strings"
+
+	"github.com/nats-io/nats-server/v2/conf"
+)
+
+// Options say how a file is read.
+type Options struct {
+	// Name is the file's name in errors.
+	Name string
+	// Dir is where the file's includes are looked up. Default: the working directory.
+	// An included file's own includes are looked up in its directory.
+	Dir string
+	// Variables are the names that the program defines. References to them stay
+	// unresolved, as values of type Variable.
+	Variables []string
+	// Logger gets a warning for each repeated key that probably drops a value by
+	// accident. Default: discard.
+	Logger *slog.Logger
+}
+
+// Parse reads the text of a file and returns its top-level block. Of a repeated key the
+// last value counts. The error is one *Error or several, joined.
+func Parse(data []byte, opts Options) (*Node, error) {
+	if opts.Logger == nil {
+		opts.Logger = slog.New(slog.DiscardHandler)
+	}
+	r := read(data, opts)
+	if len(r.fatal) > 0 {
+		return nil, Join(r.fatal)
+	}
+	parsed, err := conf.ParseWithChecks(r.prelude() + r.flat.String())
+	if err != nil {
+		// What an included file leaves open, the parser notices only in a later file.
+		if i := slices.IndexFunc(r.broken, func(e *Error) bool { return e.File != opts.Name }); i >= 0 {
+			return nil, r.broken[i]
+		}
+		return nil, r.explain(err)
+	}
+	if len(r.broken) > 0 {
+		return nil, Join(r.broken)
+	}
+	for key, value := range parsed {
+		if t, ok := value.(token); ok && t.Line() <= preludeLines {
+			delete(parsed, key)
+		}
+	}
+	return r.node(parsed, Node{Place: Place{File: opts.Name}}), nil
+}
+
+// token is a value as the parser returns it.
+type token interface {
+	Value() any
+	Line() int
+	Position() int
+	IsUsedVariable() bool
+}
+
+// The prelude defines each variable of the program and of the environment as a marker
+// and its name. The parser applies its scope rules, and node replaces the markers.
+const (
+	preludeLines  = 1
+	programMarker = "\x00program "
+	envMarker     = "\x00environment "
+)
+
+var reference = regexp.MustCompile(`\$([^\s;,}\]'"\\]+)`)
+
+func (r *reader) prelude() string {
+	markers := map[string]string{}
+	for _, m := range reference.FindAllStringSubmatch(r.flat.String(), -1) {
+		if strings.TrimSpace(os.Getenv(m[1])) != "" {
+			markers[m[1]] = envMarker
+		}
+	}
+	for _, name := range r.opts.Variables {
+		markers[name] = programMarker
+	}
+	var b strings.Builder
+	for name, marker := range markers {
+		fmt.Fprintf(&b, "%s: %s; ", quoteKey(name), quote(marker+name))
+	}
+	return b.String() + "\n"
+}
+
+// node converts a parsed value. A value that is no token has the origin of outer.
+func (r *reader) node(value any, outer Node) *Node {
+	n := Node{Place: outer.Place, Env: outer.Env, order: outer.order}
+	if t, ok := value.(token); ok {
+		value = t.Value()
+		n.Place, n.Referenced = r.place(t.Line()-preludeLines), t.IsUsedVariable()
+		n.order = int64(t.Line())<<32 + int64(t.Position())
+	}
+	if s, ok := value.(string); ok {
+		if name, ok := strings.CutPrefix(s, programMarker); ok {
+			value = Variable(name)
+		} else if name, ok := strings.CutPrefix(s, envMarker); ok {
+			value, n.Env = fromEnvironment(name), name
+		}
+	}
+	switch v := value.(type) {
+	case map[string]any:
+		block := Block{}
+		for key, inner := range v {
+			block[key] = r.node(inner, n)
+		}
+		value = block
+	case []any:
+		list := List{}
+		for _, inner := range v {
+			list = append(list, r.node(inner, n))
+		}
+		value = list
+	}
+	n.Data = value
+	return &n
+}
+
+// fromEnvironment reads a variable as nats-server does, in configuration syntax. A value
+// that is not valid in that syntax is a string: the parser's error would quote it.
+func fromEnvironment(name string) any {
+	if parsed, err := conf.Parse("value: $" + name); err == nil {
+		return parsed["value"]
+	}
+	return os.Getenv(name)
+}
