@@ -96,6 +96,7 @@ var floors = map[string]int{
 	"internal/readiness":           0,
 	"internal/endpoints":           0,
 	"internal/rounds":              0,
+	"internal/conffile":            1,
 	"internal/confscan":            0,
 	"internal/keys":                0,
 	"internal/redact":              0,
@@ -138,6 +139,7 @@ var floors = map[string]int{
 var adapters = map[string][]string{
 	"app":                              {"app/figures"},
 	"internal/directory/kv":            {"internal/directory", "internal/bucket"},
+	"internal/natsconf":                {"internal/conffile"},
 	"internal/keyring":                 {"internal/bucket"},
 	"internal/revocation":              {"internal/bucket"},
 	"internal/link":                    {"internal/session"},

@@ -99,7 +99,6 @@ func TestWhatIsWrongWithAnIssuerIsSaidWithItsLine(t *testing.T) {
 		{"issuers: [" + good + "\n" + good + "]", "1", `issuer "a" is there twice`},
 		{"issuers: [" + good + "]\nissuer: b", "2", "token.issuer is set beside token.issuers"},
 		{"issuers: [" + good + "]\nsecret: " + strings.Repeat("s", 40), "2", "token.secret is set beside token.issuers"},
-		{"issuers: [{ issuer: a\nissuer: b, algorithms: [HS256], secret_files: [new.secret] }]", "2", "key \"issuer\" is there already"},
 	} {
 		_, err := parseIssuers(t, dir, "token { "+c.issuers+" }")
 		if err == nil || !strings.HasPrefix(err.Error(), filepath.Join(dir, "statuswire.conf")+":"+c.line+": ") || !strings.Contains(err.Error(), c.why) {

@@ -11,7 +11,7 @@ import (
 // fileFlags name the configuration files.
 type fileFlags struct {
 	Config string `placeholder:"FILE" help:"Settings of Statuswire. Default: statuswire.conf in this folder if there is one, else what is built in."`
-	NATS   string `name:"nats" placeholder:"FILE" help:"Settings of the NATS server. Default: nats.conf in this folder if there is one, else what is built in."`
+	NATS   string `name:"nats" placeholder:"FILE" help:"Settings of the NATS server, added to the built-in ones. Default: nats.conf in this folder if there is one."`
 }
 
 func (f fileFlags) files() config.Files {
@@ -20,6 +20,7 @@ func (f fileFlags) files() config.Files {
 
 type checkCommand struct {
 	fileFlags
+	Print   bool `help:"Print the effective configuration, both files with their defaults, instead of ok. Secrets are masked."`
 	Connect bool `help:"Reach what the settings name as well: the key sets of the issuers of tokens, and the directory's database, which checks the queries."`
 }
 
@@ -36,6 +37,9 @@ func (c *checkCommand) Run(ctx context.Context, std streams) error {
 		if err := reach(ctx, opts, log, func(line string) { fmt.Fprintln(std.out, line) }); err != nil {
 			return err
 		}
+	}
+	if c.Print {
+		return config.Print(std.out, c.files())
 	}
 	_, err = fmt.Fprintln(std.out, "ok")
 	return err
