@@ -54,10 +54,14 @@ func teams(o elsewhere.Options, log *slog.Logger) []outside {
 // keySets are those of the issuers of tokens.
 func keySets(o identity.Options) (all []outside) {
 	for _, is := range o.Issuers {
-		if is.JWKS.URL == "" {
+		if !is.JWKS.IsSet() {
 			continue
 		}
-		all = append(all, outside{fmt.Sprintf("token issuer %q, jwks_url", is.Name), func(ctx context.Context) (string, error) {
+		setting := "jwks_url"
+		if is.JWKS.Discovery {
+			setting = "discovery"
+		}
+		all = append(all, outside{fmt.Sprintf("token issuer %q, %s", is.Name, setting), func(ctx context.Context) (string, error) {
 			keys, left, err := identity.Fetch(ctx, is)
 			if err != nil {
 				return "", err
