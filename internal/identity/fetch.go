@@ -25,7 +25,7 @@ func Fetch(ctx context.Context, is Issuer) ([]*jwk.Key, []error, error) {
 	is = is.withDefaults()
 	keys, left, err := fetch(ctx, is.setReader(), is.Algorithms)
 	if err == nil && len(keys) == 0 {
-		err = errors.Join(append([]error{fmt.Errorf("key set: none of its keys is for one of the algorithms %v", is.Algorithms)}, left...)...)
+		return nil, left, errors.Join(append([]error{fmt.Errorf("key set: none of its keys is for one of the algorithms %v", is.Algorithms)}, left...)...)
 	}
 	return keys, left, err
 }
