@@ -224,7 +224,7 @@ func TestUpgradesOfTheNodeAreBounded(t *testing.T) {
 		if _, resp := r.open(""); resp != nil {
 			refused++
 			body, _ := io.ReadAll(resp.Body)
-			if resp.StatusCode != 503 || resp.Header.Get("Retry-After") != "1" || string(body) != "too many connections are being opened: try again\n" {
+			if resp.StatusCode != 503 || resp.Header.Get("Retry-After") != "1" || string(body) != "too many connections are being opened: try again [overloaded]\n" {
 				t.Errorf("%s %v %q", resp.Status, resp.Header, body)
 			}
 		}
@@ -248,7 +248,7 @@ func TestUpgradesOfAnAddressAreItsOwn(t *testing.T) {
 		}
 		refused++
 		body, _ := io.ReadAll(resp.Body)
-		if resp.StatusCode != 429 || resp.Header.Get("Retry-After") != "1" || string(body) != "this address opens more than 1 connections a second, which is its limit: try again\n" {
+		if resp.StatusCode != 429 || resp.Header.Get("Retry-After") != "1" || string(body) != "this address opens more than 1 connections a second, which is its limit: try again [too_many_upgrades_per_address]\n" {
 			t.Fatalf("%s %v %q", resp.Status, resp.Header, body)
 		}
 	}

@@ -109,7 +109,7 @@ func TestAKickClosesPlainlyAndTheNextLoginIsDecidedAnew(t *testing.T) {
 		t.Errorf("kicked %d", n)
 	}
 	again.expectClosed(ws.StatusGoingAway)
-	if again.why != strings.Repeat("ü", 61) {
+	if again.why != strings.Repeat("ü", 57) {
 		t.Errorf("a reason that is too long came as %q", again.why)
 	}
 	if n := r.gateway.Kick("bob", "", "operator"); n != 1 {

@@ -182,7 +182,7 @@ func TestOnlyBadTokensCountAndGoodOnesPassAllTheSame(t *testing.T) {
 			t.Fatalf("got %s, want %s", got, want)
 		}
 	}
-	fresh("forged", `"code":429,"description":"3 failed logins`)
+	fresh("forged", `"code":429,"err_code":20206,"description":"3 failed logins`)
 	fresh("expired", `"code":401`)
 	fresh("alice/fresh", `"expires"`)
 	if why := refuse(`{"auth_token":"expired"}`, 1008); !strings.Contains(why, expired) {
@@ -202,7 +202,7 @@ func TestAFreshTokenThatIsRefusedIsAFailedLogin(t *testing.T) {
 	r, _ := newScreened(t, gateway.Options{Limits: limit.Options{FailedLogins: limit.Rule{Value: 2}}})
 	b := r.login("alice")
 	b.sub("_INBOX.>", "1")
-	for i, want := range []string{`"code":401`, `"code":401`, `"code":429,"description":"2 failed logins from this address within a minute`} {
+	for i, want := range []string{`"code":401`, `"code":401`, `"code":429,"err_code":20206,"description":"2 failed logins from this address within a minute`} {
 		token := fmt.Sprintf("forged/%d", i)
 		b.send(fmt.Sprintf("PUB gateway.token _INBOX.1 %d", len(token)), token)
 		if got := b.expectMsg("_INBOX.1 1 "); !strings.Contains(got, want) {

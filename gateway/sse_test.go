@@ -328,7 +328,7 @@ func TestAStrangersConversationLooksLikeOneThatIsNotThere(t *testing.T) {
 		return strings.ReplaceAll(fmt.Sprintf("%s %v %s", resp.Status, resp.Header, body), c, "X")
 	}
 	if a, b := answer("bobs"), answer("none"); a != b || !strings.Contains(a, `404 Not Found`) ||
-		!strings.Contains(a, `{"error":{"code":404,"err_code":20102,"description":"conversation \"X\" is not found or not yours"}}`) {
+		!strings.Contains(a, `{"error":{"code":404,"err_code":20102,"description":"conversation \"X\" is not found or not yours","reason":"not_theirs"}}`) {
 		t.Fatalf("a stranger's: %s\nnone: %s", a, b)
 	}
 }

@@ -147,7 +147,7 @@ func TestOneUsersCopiesOfASubscriptionAreBoundedOnAllConnections(t *testing.T) {
 		}
 		return line
 	}
-	if got, want := copies(), `-ERR 'Permissions Violation for Subscription to "status.c1.engine": your connections have 6 subscriptions of what the same connection follows already`; !strings.HasPrefix(got, want) {
+	if got, want := copies(), `-ERR 'Permissions Violation for Subscription to "status.c1.engine": your connections have 6 duplicate subscriptions`; !strings.HasPrefix(got, want) {
 		t.Errorf("one more: %q, want %q", got, want)
 	}
 	other.sub("status.c1.*", "1")

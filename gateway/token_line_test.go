@@ -102,9 +102,9 @@ func TestAFreshTokenThatIsTooLongIsRefusedForGood(t *testing.T) {
 	b := r.login("alice")
 	b.sub("_INBOX.>", "1")
 	for token, want := range map[string]string{
-		strings.Repeat("x", 4097): `{"error":{"code":401,"description":"token too long: at most 4096 bytes are allowed"}}`,
-		"alice/\x00":              `{"error":{"code":401,"description":"token malformed: it has control characters, or bytes that are not UTF-8"}}`,
-		"alice/\xff":              `{"error":{"code":401,"description":"token malformed: it has control characters, or bytes that are not UTF-8"}}`,
+		strings.Repeat("x", 4097): `{"error":{"code":401,"err_code":20201,"description":"token too long: at most 4096 bytes are allowed","reason":"token_too_long"}}`,
+		"alice/\x00":              `{"error":{"code":401,"err_code":20201,"description":"token malformed: it has control characters, or bytes that are not UTF-8","reason":"token_malformed"}}`,
+		"alice/\xff":              `{"error":{"code":401,"err_code":20201,"description":"token malformed: it has control characters, or bytes that are not UTF-8","reason":"token_malformed"}}`,
 	} {
 		b.send(fmt.Sprintf("PUB gateway.token _INBOX.1 %d", len(token)), token)
 		if got := b.expectMsg("_INBOX.1 1 "); !strings.HasSuffix(got, want) {

@@ -18,7 +18,7 @@ import (
 func (s *Socket) doPub(op *natsproto.Operation) error {
 	subject, reply := string(op.Subject), string(op.Reply)
 	if s.pedantic && !natsproto.IsLiteral(subject) {
-		s.sendErr("Invalid Publish Subject")
+		s.sendErr(refusal.InvalidSubjectText())
 	}
 	if r := s.MayPublish(subject); r.Is() {
 		s.refusePub(subject, r)

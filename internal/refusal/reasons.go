@@ -1,6 +1,7 @@
 package refusal
 
 import (
+	"cmp"
 	"fmt"
 
 	"github.com/statuswire/statuswire/internal/limit"
@@ -82,10 +83,7 @@ func PubText(subject, reason string) string {
 }
 
 func withReason(text, reason string) string {
-	if reason == "" {
-		return text
-	}
-	return text + ": " + reason
+	return text + ": " + cmp.Or(reason, reasonSubjectNotGranted)
 }
 
 // ReasonLostAccess is of a subscription in a conversation that the user may not see any more.

@@ -57,6 +57,9 @@ func (r Refusal) Tagged() string {
 	return tagged(reason, code, r.RetryAfter)
 }
 
+// InvalidSubjectText is the -ERR for a pedantic client that publishes to a wildcard.
+func InvalidSubjectText() string { return tagged("Invalid Publish Subject", codeProtocol, 0) }
+
 // TaggedErr returns the text of the last -ERR with its code, or "" if there is none.
 func (c Closing) TaggedErr() string {
 	// nats.go compares this one as a whole, and reconnects only if it is equal. The

@@ -206,7 +206,7 @@ test("a kick is told and survived, lost access is told and final", async (t) => 
   await listen(page, `/v1/conversations/${c}/events`);
   await statuswire("session", "kick", "--user", user, "--reason", "please log in again");
   const [kicked] = await got(page, 1);
-  assert.deepEqual(kicked.error, { code: 503, err_code: 20207, description: "please log in again" });
+  assert.deepEqual(kicked.error, { code: 503, err_code: 20207, description: "please log in again", reason: "kicked" });
   await page.waitForFunction(() => opened === 2);
   await service.publish(c, "engine", "back");
   assert.equal((await got(page, 2))[1].text, "back");
