@@ -34,6 +34,9 @@ type value struct {
 
 // String writes the value as one would write it in the file, shortened and without secrets.
 func (v value) String() string {
+	if _, isText := v.data.(string); isText && v.env != "" {
+		return "$" + v.env
+	}
 	switch d := v.data.(type) {
 	case string:
 		if d = redact.Value(d); len(d) > 80 {

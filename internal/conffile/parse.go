@@ -52,7 +52,7 @@ func Parse(data []byte, opts Options) (*Node, error) {
 			delete(parsed, key)
 		}
 	}
-	return r.node(parsed, Node{Place: Place{File: opts.Name}}), nil
+	return r.node(parsed, "", Node{Place: Place{File: opts.Name}}), nil
 }
 
 // token is a value as the parser returns it.
@@ -90,8 +90,8 @@ func (r *reader) prelude() string {
 	return b.String() + "\n"
 }
 
-// node converts a parsed value. A value that is no token has the origin of outer.
-func (r *reader) node(value any, outer Node) *Node {
+// node converts the parsed value of a key. A value that is no token has the origin of outer.
+func (r *reader) node(value any, key string, outer Node) *Node {
 	n := Node{Place: outer.Place, Env: outer.Env, order: outer.order}
 	if t, ok := value.(token); ok {
 		value = t.Value()
@@ -102,32 +102,23 @@ func (r *reader) node(value any, outer Node) *Node {
 		if name, ok := strings.CutPrefix(s, programMarker); ok {
 			value = Variable(name)
 		} else if name, ok := strings.CutPrefix(s, envMarker); ok {
-			value, n.Env = fromEnvironment(name), name
+			value, n.Env = fromEnvironment(name, key), name
 		}
 	}
 	switch v := value.(type) {
 	case map[string]any:
 		block := Block{}
 		for key, inner := range v {
-			block[key] = r.node(inner, n)
+			block[key] = r.node(inner, key, n)
 		}
 		value = block
 	case []any:
 		list := List{}
 		for _, inner := range v {
-			list = append(list, r.node(inner, n))
+			list = append(list, r.node(inner, key, n))
 		}
 		value = list
 	}
 	n.Data = value
 	return &n
-}
-
-// fromEnvironment reads a variable as nats-server does, in configuration syntax. A value
-// that is not valid in that syntax is a string: the parser's error would quote it.
-func fromEnvironment(name string) any {
-	if parsed, err := conf.Parse("value: $" + name); err == nil {
-		return parsed["value"]
-	}
-	return os.Getenv(name)
 }
