@@ -213,8 +213,7 @@ func (p *parser) together() {
 	}
 	g := gateway.DefaultOptions()
 	queue := cmp.Or(p.options.Gateway.MaxQueueBytes, g.MaxQueueBytes)
-	least := cmp.Or(p.options.Gateway.MaxPayloadBytes, g.MaxPayloadBytes) +
-		cmp.Or(p.options.Gateway.MaxControlLineBytes, g.MaxControlLineBytes)
+	least := p.options.Gateway.MinQueueBytes()
 	if queue < least {
 		at := cmp.Or(p.seen["limits.queue"].place, p.seen["limits.payload"].place, p.seen["limits.control_line"].place)
 		p.wrong.add(at, "limits.queue is %s: it must be at least limits.payload and limits.control_line together, %s",

@@ -83,7 +83,7 @@ func TestEachDenialLeavesOneRecord(t *testing.T) {
 		`CONNECT {`:  "CONNECT is not valid JSON",
 		`CONNECT {"auth_token":"alice` + tokens + `","user":"c9"}`:                                 `conversation "c9" is not found or not yours`,
 		`CONNECT {"auth_token":"alice` + tokens + `"}` + "\r\n" + `CONNECT {"auth_token":"alice"}`: "a connection is authenticated once: open another one, or send a fresh token in a request to gateway.token",
-		`CONNECT {"auth_token":"` + strings.Repeat("x", 5000) + `"}`:                               "token too long: CONNECT may have at most 4096 bytes with it",
+		`CONNECT {"auth_token":"` + strings.Repeat("x", 21000) + `"}`:                              "token too long: CONNECT may have at most 20480 bytes with it",
 	} {
 		b := r.dial()
 		b.send(line)

@@ -93,7 +93,7 @@ func TestSocketsThatComeAtOnceWithOneTokenCostOneCallout(t *testing.T) {
 func TestDenials(t *testing.T) {
 	final := &session.Denial{Reason: "token expired: get a fresh one", Final: true}
 	passing := &session.Denial{Reason: "directory down"}
-	long := strings.Repeat("x", 5000)
+	long := strings.Repeat("x", 21000)
 	tests := []struct {
 		name  string
 		deny  *session.Denial
@@ -109,7 +109,7 @@ func TestDenials(t *testing.T) {
 		{"a second CONNECT", nil, []string{`CONNECT {"auth_token":"alice"}`, `CONNECT {"auth_token":"bob"}`}, 1008, "-ERR 'Authorization Violation: a connection is authenticated once"},
 		{"a bad conversation in user", nil, []string{`CONNECT {"auth_token":"alice","user":"a.b"}`}, 1008, "-ERR 'Authorization Violation: bad conversation id"},
 		{"a stranger's conversation in user", nil, []string{`CONNECT {"auth_token":"alice","user":"c9"}`}, 1008, "-ERR 'Authorization Violation: conversation \"c9\" is not found or not yours'"},
-		{"a control line that is too long", nil, []string{`CONNECT {"auth_token":"` + long + `"}`}, 1008, "-ERR 'Authorization Violation: token too long: CONNECT may have at most 4096 bytes with it'"},
+		{"a control line that is too long", nil, []string{`CONNECT {"auth_token":"` + long + `"}`}, 1008, "-ERR 'Authorization Violation: token too long: CONNECT may have at most 20480 bytes with it'"},
 		{"garbage", nil, []string{"GET / HTTP/1.1"}, 1008, "-ERR 'Unknown Protocol Operation"},
 	}
 	r := newRig(t, gateway.Options{})
@@ -131,9 +131,9 @@ func TestDenials(t *testing.T) {
 func TestAControlLineThatIsTooLongLaterClosesWithTheReason(t *testing.T) {
 	r := newRig(t, gateway.Options{})
 	b := r.login("alice")
-	b.send("SUB status." + strings.Repeat("x", 5000) + " 1")
+	b.send("SUB status." + strings.Repeat("x", 21000) + " 1")
 	errs := b.expectClosed(1009)
-	if len(errs) != 1 || errs[0] != "-ERR 'maximum control line exceeded: at most 4096 bytes'" {
+	if len(errs) != 1 || errs[0] != "-ERR 'maximum control line exceeded: at most 20480 bytes'" {
 		t.Fatalf("got %q", errs)
 	}
 }

@@ -13,7 +13,7 @@ func TestALongSubscriptionDoesNotEndTheFanOutForAll(t *testing.T) {
 	r := newRig(t, gateway.Options{})
 	r.members.set("c1", "alice", true)
 	b := r.login("alice")
-	long := strings.Repeat("x", 4060)
+	long := strings.Repeat("x", gateway.DefaultOptions().MaxControlLineBytes-36)
 	for subject, why := range map[string]string{
 		"status.c1." + long:        "this is no category",
 		"status.c1.a." + long:      "this is no category",

@@ -19,6 +19,11 @@ import (
 // logged in, each socket may have the server hold so much.
 const MaxLineBytes = 64 << 10
 
+// defaultLineBytes has room for a token of 16 KiB and the rest of CONNECT.
+const defaultLineBytes = maxDefaultTokenBytes + plainLineBytes
+
+const maxDefaultTokenBytes, plainLineBytes = 16 << 10, 4 << 10
+
 // Options are the gateway's settings. The zero value of a field means its default.
 type Options struct {
 	// Node names this node in the ids of sessions. Default: they are numbers.
@@ -53,7 +58,7 @@ type Options struct {
 	SpareConnections int
 
 	// MaxControlLineBytes bounds an operation's line, CONNECT with its token included,
-	// and a token that comes by another way. Default 4096. A value above MaxLineBytes
+	// and a token that comes by another way. Default 20 KiB. A value above MaxLineBytes
 	// counts as MaxLineBytes.
 	MaxControlLineBytes int
 
@@ -125,7 +130,7 @@ type Options struct {
 func DefaultOptions() Options {
 	return Options{
 		Limits:              limit.DefaultOptions(),
-		MaxControlLineBytes: 4096,
+		MaxControlLineBytes: defaultLineBytes,
 		MaxPayloadBytes:     64 << 10,
 		MaxQueueBytes:       1 << 20,
 		MaxRequests:         64,
@@ -143,6 +148,16 @@ func DefaultOptions() Options {
 		CloseSpread:         2 * time.Second,
 		Logger:              slog.New(slog.DiscardHandler),
 	}
+}
+
+// MinQueueBytes is the least MaxQueueBytes for the other options: one payload and its
+// line. The default line's room for a token is not counted, because no token is sent back.
+func (o Options) MinQueueBytes() int {
+	o = o.withDefaults()
+	if o.MaxControlLineBytes == defaultLineBytes {
+		return o.MaxPayloadBytes + plainLineBytes
+	}
+	return o.MaxPayloadBytes + o.MaxControlLineBytes
 }
 
 // withDefaults fills the zero fields.
@@ -235,7 +250,7 @@ func (o Options) Validate() error {
 	}
 	atLeast("MaxControlLineBytes", o.MaxControlLineBytes, 512)
 	atLeast("MaxPayloadBytes", o.MaxPayloadBytes, 1)
-	atLeast("MaxQueueBytes", o.MaxQueueBytes, o.MaxPayloadBytes+o.MaxControlLineBytes)
+	atLeast("MaxQueueBytes", o.MaxQueueBytes, o.MinQueueBytes())
 	atLeast("MaxRequests", o.MaxRequests, 1)
 	positive("RequestTimeout", o.RequestTimeout)
 	positive("ConnectTimeout", o.ConnectTimeout)

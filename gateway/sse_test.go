@@ -309,7 +309,7 @@ func TestTheTokenComesByHeaderOrCookieAndNeverByTheURL(t *testing.T) {
 			t.Errorf("%s: %s %s", name, resp.Status, body)
 		}
 	}
-	r.mustRefuseHTTP("c1/events", 401, 20201, "token too long: at most 4096 bytes are allowed", bearer(strings.Repeat("x", 5000)))
+	r.mustRefuseHTTP("c1/events", 401, 20201, "token too long: at most 20480 bytes are allowed", bearer(strings.Repeat("x", 21000)))
 	if strings.Contains(r.log.String(), "secret") {
 		t.Errorf("the log has the token: %s", r.log)
 	}

@@ -98,7 +98,7 @@ func TestAFreshTokenMayBeLargerThanARequest(t *testing.T) {
 }
 
 func TestAFreshTokenThatIsTooLongIsRefusedForGood(t *testing.T) {
-	r := newRig(t, gateway.Options{})
+	r := newRig(t, gateway.Options{MaxControlLineBytes: 4096})
 	b := r.login("alice")
 	b.sub("_INBOX.>", "1")
 	for token, want := range map[string]string{

@@ -85,6 +85,18 @@ func TestATokenMayBeAsLongAsTheControlLineByEveryWay(t *testing.T) {
 	}
 }
 
+func TestTokenOf16KBFitsByDefault(t *testing.T) {
+	t.Parallel()
+	secret := []byte(strings.Repeat("s", 40))
+	s := startStatuswire(t, "--config", writeConfig(t, fmt.Sprintf("cookie: sw\nlinks: keep\ntoken { secret: %s }\n", secret)))
+	s.run(t, "conversation", "create", "c1", "--owner", "alice")
+	token := tokenOf(t, secret, 16<<10)
+	wantLogin(t, "CONNECT", connects(t, s, nats.Token(token)), "")
+	wantLogin(t, "cookie", connects(t, s, nats.WebSocketConnectionHeaders(http.Header{"Cookie": {"sw=" + token}})), "")
+	wantLogin(t, "header", asksHistory(t, s, token), "")
+	wantLogin(t, "gateway.token", renews(t, s, tokenOf(t, secret, 300), token), "")
+}
+
 // wantLogin holds that a login went well, or failed for good with the reason.
 func wantLogin(t *testing.T, what string, err error, reason string) {
 	t.Helper()

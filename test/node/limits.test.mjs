@@ -198,13 +198,13 @@ for (const client of clients) {
       assert.deepEqual(await texts.atLeast(1), ["back again"]);
     });
 
-    test("a control line of 4 KiB passes and hurts nobody, one byte more closes the connection", async (t) => {
+    test("a control line of 20 KiB passes and hurts nobody, one byte more closes the connection", async (t) => {
       const { user, token } = await newUser("control-line");
       const c = await newConversation(user);
       const neighbour = await open(t, client, token);
       const disconnects = new Heard();
       const { texts, failures } = await listen(neighbour, `status.${c}.engine`);
-      for (const bytes of [4096, 4097]) {
+      for (const bytes of [20480, 20481]) {
         const browser = await open(t, client, token);
         void (async () => {
           for await (const { type } of browser.nc.status()) if (type === "disconnect") disconnects.add(bytes);
@@ -212,10 +212,10 @@ for (const client of clients) {
         const subject = `status.${c}.`;
         const heard = new Heard();
         browser.nc.subscribe(subject + "x".repeat(bytes - subject.length - " 1".length), { callback: (error) => error && heard.add(error) });
-        if (bytes > 4096) {
+        if (bytes > 20480) {
           await browser.errors.atLeast(1);
           // nats.ws gives only the kind of error; nats-core gives the text.
-          assert.match(browser.errors.list[0], /maximum control line exceeded: at most 4096 bytes|PROTOCOL/i);
+          assert.match(browser.errors.list[0], /maximum control line exceeded: at most 20480 bytes|PROTOCOL/i);
           await browser.nc.close(); // or it would send the same line again
           expectAudit({ kind: "limited", user, limit: "control_line" });
         } else {
@@ -229,7 +229,7 @@ for (const client of clients) {
         await service.publish(c, "engine", `beside ${bytes}`);
         await texts.until((list) => list.includes(`beside ${bytes}`), `the status beside ${bytes}`);
       }
-      assert.deepEqual([texts.list, failures.list], [["beside 4096", "beside 4097"], []]);
+      assert.deepEqual([texts.list, failures.list], [["beside 20480", "beside 20481"], []]);
     });
 
     test("a payload of 64 KiB passes; the client itself refuses one byte more", async (t) => {

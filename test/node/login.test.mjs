@@ -53,7 +53,7 @@ for (const client of clients) {
     });
 
     test("a CONNECT beyond the control line is refused with the reason", async () => {
-      await assert.rejects(client.connect({ servers: ws, token: "x".repeat(5_000) }), /token too long: CONNECT may have at most 4096 bytes with it/i);
+      await assert.rejects(client.connect({ servers: ws, token: "x".repeat(21_000) }), /token too long: CONNECT may have at most 20480 bytes with it/i);
     });
 
     test("a SUB beyond the control line closes the connection with the reason", async (t) => {
