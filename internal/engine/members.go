@@ -10,6 +10,7 @@ import (
 	"github.com/nats-io/nats-server/v2/server"
 	"github.com/nats-io/nats.go"
 
+	"github.com/statuswire/statuswire/internal/layout"
 	"github.com/statuswire/statuswire/internal/meta"
 	"github.com/statuswire/statuswire/internal/natsconf"
 	"github.com/statuswire/statuswire/status"
@@ -35,7 +36,11 @@ type Members struct {
 }
 
 // Members returns those of now, as this server sees them.
-func (e *Engine) Members() (m Members, err error) {
+func (e *Engine) Members() (Members, error) { return e.members("") }
+
+// members is Members with one more name to recognise: of a node that has been gone since this
+// server started, nats-server knows only the peer id.
+func (e *Engine) members(known string) (m Members, err error) {
 	srv := e.running()
 	if srv == nil {
 		return m, ErrNotRunning
@@ -50,6 +55,9 @@ func (e *Engine) Members() (m Members, err error) {
 	linked := e.Linked()
 	m = Members{Running: []string{srv.Name()}, Quorum: info.Meta.Size/2 + 1}
 	for _, other := range info.Meta.Replicas {
+		if other.Peer == layout.PeerID(known) {
+			other.Name = known
+		}
 		switch {
 		case other.Name == srv.Name(): // it is among them when a member was removed (2.15.2)
 		case other.Offline, linked[status.SafeToken(other.Name)].IsZero(): // Offline comes minutes late when one was killed
@@ -67,7 +75,7 @@ func (e *Engine) Members() (m Members, err error) {
 // another replica as soon as there is a server of another name; one of the same is not
 // taken for five minutes (nats-server 2.15.2).
 func (e *Engine) RemoveMember(ctx context.Context, name string) error {
-	m, err := e.Members()
+	m, err := e.members(name)
 	switch {
 	case err != nil:
 		return err
@@ -78,7 +86,7 @@ func (e *Engine) RemoveMember(ctx context.Context, name string) error {
 	case len(m.Running) < m.Quorum:
 		return fmt.Errorf("%w: %d of %d are, %d are needed", ErrNoQuorum, len(m.Running), len(m.Running)+len(m.Gone), m.Quorum)
 	}
-	return e.as(natsconf.PartMembers, func(nc *nats.Conn) error { return meta.Remove(ctx, nc, name) })
+	return e.as(natsconf.PartMembers, func(nc *nats.Conn) error { return meta.Remove(ctx, nc, name, layout.PeerID(name)) })
 }
 
 // ForgetPast has a server that joins the cluster take the streams as they are now, in place

@@ -78,7 +78,7 @@ func (f Folder) checkIdentity(was datadir.Identity) error {
 	}
 	now, peers := f.Identity, f.peers()
 	// A version that writes no marker may have refilled the directory under another name.
-	outdated := len(peers) > 0 && !slices.Contains(peers, peerID(was.ServerName))
+	outdated := len(peers) > 0 && !slices.Contains(peers, PeerID(was.ServerName))
 	if was.ServerName == "" || outdated && was.ServerName != now.ServerName {
 		return f.checkUnmarked(peers)
 	}
@@ -98,13 +98,13 @@ func (f Folder) checkIdentity(was datadir.Identity) error {
 // which of them this is.
 func (f Folder) checkUnmarked(peers []string) error {
 	assignments := f.assignments()
-	if len(peers) > 0 && !slices.Contains(peers, peerID(f.Identity.ServerName)) {
+	if len(peers) > 0 && !slices.Contains(peers, PeerID(f.Identity.ServerName)) {
 		members := slices.Clone(peers)
 		for i := range members {
 			members[i] = "peer id " + strconv.Quote(members[i])
 		}
 		for _, name := range valuesOf(serverField, assignments) {
-			if i := slices.Index(peers, peerID(name)); i >= 0 {
+			if i := slices.Index(peers, PeerID(name)); i >= 0 {
 				members[i] = strconv.Quote(name)
 			}
 		}

@@ -35,8 +35,8 @@ func (f Folder) groups() string {
 	return filepath.Join(f.Dir, server.JetStreamStoreDir, f.System, raftGroups)
 }
 
-// peerID is the id that nats-server derives from a server_name.
-func peerID(name string) string {
+// PeerID is the id that nats-server derives from a server_name.
+func PeerID(name string) string {
 	const digits = "0123456789ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz"
 	sum := sha256.Sum256([]byte(name))
 	id := make([]byte, peerIDBytes)

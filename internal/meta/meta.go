@@ -22,9 +22,10 @@ const (
 	answerTimeout = time.Second
 )
 
-// Remove has the cluster forget a server.
-func Remove(ctx context.Context, nc *nats.Conn, name string) error {
-	request, err := json.Marshal(server.JSApiMetaServerRemoveRequest{Server: name})
+// Remove has the cluster forget a server. It goes by the peer id, because a leader that has
+// started since the server left does not know its name.
+func Remove(ctx context.Context, nc *nats.Conn, name, peerID string) error {
+	request, err := json.Marshal(server.JSApiMetaServerRemoveRequest{Server: name, Peer: peerID})
 	if err != nil {
 		return err
 	}
