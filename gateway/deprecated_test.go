@@ -1,0 +1,20 @@
+package gateway
+
+import "testing"
+
+func TestMaxLinksBoundsVerdicts(t *testing.T) {
+	old, current := DefaultOptions(), DefaultOptions()
+	old.MaxLinks, current.MaxVerdicts = 3, 3
+	for i, o := range []Options{{MaxLinks: 3}, old, current, {MaxVerdicts: 3, MaxLinks: 7}} {
+		if got := o.withDefaults().access().MaxVerdicts; got != 3 {
+			t.Errorf("case %d: MaxVerdicts is %d, want 3", i, got)
+		}
+	}
+}
+
+func TestControlLineAboveTheMaximumIsCapped(t *testing.T) {
+	o := Options{MaxControlLineBytes: 1 << 20}
+	if got, err := o.withDefaults().sockets().MaxControlLineBytes, o.Validate(); err != nil || got != MaxLineBytes {
+		t.Errorf("got %d and error %v, want %d", got, err, MaxLineBytes)
+	}
+}
