@@ -12,7 +12,9 @@ type apiException struct {
 // no outside program could use what changed, or two releases conflict and the later one
 // wins, which docs/upgrade.md then says. An exception that matches no change fails the test.
 var apiExceptions = map[string][]apiException{
+	"3b1b47a": {adminDirectoryMethods},
 	"eef58af": {
+		adminDirectoryMethods,
 		{"conflict: 3b1b47a pages sessions by node", []string{
 			"admin.SessionsRequest.After: changed",
 			"admin.SessionsRequest: old is comparable, new is not",
@@ -74,3 +76,10 @@ var apiExceptions = map[string][]apiException{
 		}},
 	},
 }
+
+var adminDirectoryMethods = apiException{"unusable: implementing admin.Directory needs internal/directory.Conversation", []string{
+	"admin.Directory.AddCategory: changed",
+	"admin.Directory.AddMember: changed",
+	"admin.Directory.RemoveMember: changed",
+	"admin.Directory.RetireCategory: changed",
+}}
