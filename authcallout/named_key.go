@@ -6,6 +6,7 @@ import (
 	"encoding/base64"
 	"errors"
 	"fmt"
+	"slices"
 	"strings"
 
 	"github.com/nats-io/jwt/v2"
@@ -171,9 +172,14 @@ func inTheNameOf(key keyring.Key, subject string) (string, bool) {
 // conversations.
 func permissionsOf(key keyring.Key, role jwt.Permissions) jwt.Permissions {
 	p := jwt.Permissions{
-		Pub:  jwt.Permission{Deny: role.Pub.Deny},
+		Pub:  jwt.Permission{Deny: slices.Clone(role.Pub.Deny)},
 		Sub:  jwt.Permission{Deny: role.Sub.Deny},
 		Resp: role.Resp,
+	}
+	for _, subject := range role.Pub.Deny {
+		if subject, ok := inTheNameOf(key, subject); ok {
+			p.Pub.Deny.Add(subject)
+		}
 	}
 	for _, subject := range role.Pub.Allow {
 		if subject, ok := inTheNameOf(key, subject); ok {

@@ -26,7 +26,7 @@ func TestAKeyKillsANodeOfTheExample(t *testing.T) {
 		t.Fatalf("%v\n%s", err, out)
 	}
 	port := freePorts(t, 25)
-	cmd := exec.Command(program, "-statuswire", binary(t), "-nats", "../nats.conf", "-data", t.TempDir(), "-port", fmt.Sprint(port))
+	cmd := exec.Command(program, "-statuswire", binary(t), "-data", t.TempDir(), "-port", fmt.Sprint(port))
 	keys, err := cmd.StdinPipe()
 	if err != nil {
 		t.Fatal(err)

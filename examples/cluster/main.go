@@ -20,29 +20,24 @@ import (
 
 func main() {
 	binary := flag.String("statuswire", "bin/statuswire", "the program")
-	conf := flag.String("nats", "nats.conf", "the shipped nats.conf, to which each node's own lines are added")
 	dir := flag.String("data", "data/cluster", "a folder for the nodes' folders")
 	port := flag.Int("port", 8081, "of the first node's page; the others have the next ones")
 	flag.Parse()
 	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM)
-	err := run(ctx, *binary, *conf, *dir, *port)
+	err := run(ctx, *binary, *dir, *port)
 	stop()
 	if err != nil {
 		log.Fatal(err)
 	}
 }
 
-func run(ctx context.Context, binary, conf, dir string, port int) error {
-	shipped, err := os.ReadFile(conf)
-	if err != nil {
-		return err
-	}
+func run(ctx context.Context, binary, dir string, port int) error {
 	var nodes []*node
 	for i := range storing + serving {
 		nodes = append(nodes, newNode(i, port, binary, filepath.Join(dir, nameOf(i))))
 	}
 	for _, n := range nodes {
-		if err := n.configure(shipped); err != nil {
+		if err := n.configure(); err != nil {
 			return err
 		}
 	}

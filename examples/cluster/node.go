@@ -47,30 +47,26 @@ func (n *node) role() string {
 	return "only serves"
 }
 
-// configure writes the node's nats.conf: the shipped one, and what makes it one of a
-// cluster. On machines of their own all would have the same file, with $HOSTNAME.
-func (n *node) configure(shipped []byte) error {
+// configure writes the node's nats.conf, which adds the cluster to the built-in
+// settings. On machines of their own all would have the same file, with $HOSTNAME.
+func (n *node) configure() error {
 	if err := os.MkdirAll(n.dir, 0o700); err != nil {
 		return err
-	}
-	text := string(shipped)
-	if !n.stores() { // in place of the block that says where to store
-		before, rest, _ := strings.Cut(text, "\njetstream {")
-		_, after, _ := strings.Cut(rest, "\n}\n")
-		text = before + "\njetstream: disabled\n" + after
 	}
 	var routes []string
 	for i := range storing {
 		routes = append(routes, fmt.Sprintf(`"nats://127.0.0.1:%d"`, n.port-n.number+1+i+routePort))
 	}
-	text += fmt.Sprintf(`
-server_name: %s
+	text := fmt.Sprintf(`server_name: %s
 cluster {
   name: status
   listen: "127.0.0.1:%d"
   routes: [%s]
 }
 `, n.name, n.port+routePort, strings.Join(routes, ", "))
+	if !n.stores() {
+		text += "jetstream: disabled\n"
+	}
 	return os.WriteFile(filepath.Join(n.dir, "nats.conf"), []byte(text), 0o600)
 }
 

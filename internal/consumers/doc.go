@@ -4,8 +4,8 @@
 //	nats sub --stream ─▶ $JS.API.CONSUMER.CREATE.AUDIT.… (account OPS)
 //	                          │ import of nats.conf
 //	                          ▼
-//	                     consumer.create.AUDIT.…          Service: only what pulls,
-//	                          │                           and is forgotten soon
+//	                     consumer.create.AUDIT.…          Service: only pull consumers
+//	                          │
 //	                          ▼
 //	                     $JS.API.CONSUMER.CREATE.AUDIT.…  JetStream, whose answer is
 //	                                                      handed on as it is
@@ -13,8 +13,10 @@
 // JetStream itself takes any: one whose deliver_subject belongs to another stream as
 // well (marks.x, audit.admin.x, $KV.directory.x: seen on nats-server 2.15.2), and what
 // it sends there has nobody's permissions to pass. That a record came to stand in
-// another stream that way was not seen; it is not left to chance. A durable one stays
-// for ever. All of that stands in the payload, which nats.conf cannot look into.
+// another stream that way was not seen; it is not left to chance. The subject is in the
+// payload, which permissions cannot look into.
 //
-// Pulling, CONSUMER.INFO and CONSUMER.DELETE go straight to JetStream.
+// An operator's other requests, acknowledgements included, go straight to JetStream. A
+// viewer's requests to create, delete and acknowledge arrive on consumer.viewer.<stream>.>,
+// and are passed on only for consumers that viewers created.
 package consumers

@@ -3,6 +3,7 @@ package consumers
 import (
 	"bytes"
 	"encoding/json"
+	"errors"
 	"fmt"
 	"io"
 	"strings"
@@ -13,18 +14,14 @@ import (
 
 const (
 	subjectRoot = "consumer.create."
-	apiRoot     = "$JS.API.CONSUMER.CREATE."
+	viewerRoot  = "consumer.viewer."
+	apiRoot     = "$JS.API.CONSUMER."
 )
 
-// maxRequestBytes is far above what a client asks with.
+// maxRequestBytes is far above what a client sends.
 const maxRequestBytes = 64 << 10
 
-// maxIdle is how long a consumer is kept at most that nobody pulls from: while a
-// person looks at one page of `nats stream view`.
-const maxIdle = time.Hour
-
-// request is a JetStream consumer_create_request (nats-server 2.15.2). What it may
-// not hold has no field here, and is refused.
+// request is a JetStream consumer_create_request (nats-server 2.15.2).
 type request struct {
 	Stream   string `json:"stream_name"`
 	Config   config `json:"config"`
@@ -32,75 +29,58 @@ type request struct {
 	Pedantic bool   `json:"pedantic,omitempty"`
 }
 
-// config is what of a consumer's configuration an operator decides.
+// config has the settings of a pull consumer. A request with any other field is refused,
+// and JetStream gets this struct encoded again, never the client's bytes.
 type config struct {
-	Name           string   `json:"name,omitempty"`
-	Description    string   `json:"description,omitempty"`
-	DeliverPolicy  string   `json:"deliver_policy"`
-	OptStartSeq    uint64   `json:"opt_start_seq,omitempty"`
-	OptStartTime   string   `json:"opt_start_time,omitempty"`
-	FilterSubject  string   `json:"filter_subject,omitempty"`
-	FilterSubjects []string `json:"filter_subjects,omitempty"`
-	ReplayPolicy   string   `json:"replay_policy"`
-	HeadersOnly    bool     `json:"headers_only,omitempty"`
-	MaxWaiting     int      `json:"max_waiting,omitempty"`
-
-	InactiveThreshold time.Duration `json:"inactive_threshold,omitempty"`
-
-	// Clients name these, and get them as they are here: nothing is acknowledged,
-	// nothing is kept on disk.
-	AckPolicy     string `json:"ack_policy"`
-	Replicas      int    `json:"num_replicas"`
-	MemoryStorage bool   `json:"mem_storage"`
+	Name              string            `json:"name,omitempty"`
+	Durable           string            `json:"durable_name,omitempty"`
+	Description       string            `json:"description,omitempty"`
+	DeliverPolicy     string            `json:"deliver_policy,omitempty"`
+	OptStartSeq       uint64            `json:"opt_start_seq,omitempty"`
+	OptStartTime      string            `json:"opt_start_time,omitempty"`
+	FilterSubject     string            `json:"filter_subject,omitempty"`
+	FilterSubjects    []string          `json:"filter_subjects,omitempty"`
+	ReplayPolicy      string            `json:"replay_policy,omitempty"`
+	HeadersOnly       bool              `json:"headers_only,omitempty"`
+	AckPolicy         string            `json:"ack_policy,omitempty"`
+	AckWait           time.Duration     `json:"ack_wait,omitempty"`
+	BackOff           []time.Duration   `json:"backoff,omitempty"`
+	MaxDeliver        int               `json:"max_deliver,omitempty"`
+	MaxAckPending     int               `json:"max_ack_pending,omitempty"`
+	MaxWaiting        int               `json:"max_waiting,omitempty"`
+	MaxBatch          int               `json:"max_batch,omitempty"`
+	MaxExpires        time.Duration     `json:"max_expires,omitempty"`
+	MaxBytes          int               `json:"max_bytes,omitempty"`
+	SampleFrequency   string            `json:"sample_freq,omitempty"`
+	InactiveThreshold time.Duration     `json:"inactive_threshold,omitempty"`
+	Replicas          int               `json:"num_replicas"`
+	MemoryStorage     bool              `json:"mem_storage,omitempty"`
+	Metadata          map[string]string `json:"metadata,omitempty"`
+	PauseUntil        time.Time         `json:"pause_until,omitzero"`
+	PriorityGroups    []string          `json:"priority_groups,omitempty"`
+	PriorityPolicy    string            `json:"priority_policy,omitempty"`
+	PriorityTimeout   time.Duration     `json:"priority_timeout,omitempty"`
 }
 
-// asked is config with what clients send besides and do not get.
-type asked struct {
-	config
-	Durable       string            `json:"durable_name"`
-	AckWait       time.Duration     `json:"ack_wait"`
-	MaxDeliver    int               `json:"max_deliver"`
-	MaxAckPending int               `json:"max_ack_pending"`
-	Metadata      map[string]string `json:"metadata"`
-	PauseUntil    time.Time         `json:"pause_until"` // the zero time, by jsm.go
-}
-
-// parse reads a request for the stream and returns what JetStream is to be asked
-// instead. Everything that has no field in asked is refused by its name.
-func parse(stream, subject string, data []byte) (api string, body []byte, err error) {
-	tail, ok := strings.CutPrefix(subject, subjectRoot)
-	if !ok || !strings.HasPrefix(tail, stream+".") {
-		return "", nil, fmt.Errorf("subject %s is not %s%s.<name>", status.Quote(subject), subjectRoot, stream)
-	}
+// parse reads a request to create a consumer of the stream.
+func parse(stream string, data []byte) (request, error) {
+	var r request
 	if len(data) > maxRequestBytes {
-		return "", nil, fmt.Errorf("request has %d bytes, at most %d are allowed", len(data), maxRequestBytes)
-	}
-	var r struct {
-		Stream   string `json:"stream_name"`
-		Config   asked  `json:"config"`
-		Action   string `json:"action"`
-		Pedantic bool   `json:"pedantic"`
+		return r, fmt.Errorf("request has %d bytes, at most %d are allowed", len(data), maxRequestBytes)
 	}
 	d := json.NewDecoder(bytes.NewReader(data))
 	d.DisallowUnknownFields()
 	if err := d.Decode(&r); err != nil {
-		return "", nil, fmt.Errorf("only consumers that pull can be made here: %w", err)
+		if strings.HasPrefix(err.Error(), "json: unknown field") {
+			return r, fmt.Errorf("only pull consumers are supported, push consumers are refused (use --pull): %w", err)
+		}
+		return r, fmt.Errorf("invalid request: %w", err)
 	}
 	if _, err := d.Token(); err != io.EOF {
-		return "", nil, fmt.Errorf("request is more than one JSON value")
+		return r, errors.New("request is more than one JSON value")
 	}
 	if r.Stream != stream {
-		return "", nil, fmt.Errorf("stream %s is not the subject's: %q", status.Quote(r.Stream), stream)
+		return r, fmt.Errorf("stream %s is not the subject's: %q", status.Quote(r.Stream), stream)
 	}
-	if !r.Config.PauseUntil.IsZero() {
-		return "", nil, fmt.Errorf("a consumer cannot be made paused: leave pause_until out")
-	}
-	c := r.Config.config
-	if c.Name == "" {
-		c.Name = r.Config.Durable
-	}
-	c.InactiveThreshold = min(max(c.InactiveThreshold, 0), maxIdle)
-	c.AckPolicy, c.Replicas, c.MemoryStorage = "none", 1, true
-	body, err = json.Marshal(request{Stream: r.Stream, Config: c, Action: r.Action})
-	return apiRoot + tail, body, err
+	return r, nil
 }

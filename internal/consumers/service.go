@@ -5,6 +5,7 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
+	"strings"
 	"sync"
 
 	"github.com/nats-io/nats.go"
@@ -17,11 +18,11 @@ const queueGroup = "consumers"
 
 // What may wait; more is dropped and who asks times out.
 const (
-	pendingRequests = 64
+	pendingRequests = 4096
 	pendingBytes    = 4 << 20
 )
 
-// Service answers consumer.create.<stream>.> for one stream, one request after the
+// Service answers consumer.*.<stream>.> for one stream, one request after the
 // other. New makes it, Start and Stop are its one life. Safe for concurrent use.
 type Service struct {
 	nc     *nats.Conn
@@ -56,7 +57,7 @@ func (s *Service) Start(ctx context.Context) error {
 		return ErrStarted
 	}
 	s.used = true
-	sub, err := s.nc.QueueSubscribe(subjectRoot+s.stream+".>", queueGroup, s.answer)
+	sub, err := s.nc.QueueSubscribe("consumer.*."+s.stream+".>", queueGroup, s.answer)
 	if err != nil {
 		return fmt.Errorf("consumers: %w", err)
 	}
@@ -104,19 +105,36 @@ func (s *Service) Stop(ctx context.Context) error {
 }
 
 func (s *Service) answer(m *nats.Msg) {
-	// Who asks is in another account, so the server has made the reply subject.
-	if !status.CanReply(m.Reply, status.ReplyImport) {
+	// The requester is in another account, so the server has made the reply subject. Only
+	// an acknowledgement needs none.
+	isAck := strings.HasPrefix(m.Subject, viewerRoot+s.stream+".ack.")
+	if !status.CanReply(m.Reply, status.ReplyImport) && (m.Reply != "" || !isAck) {
 		return
 	}
 	ctx, cancel := context.WithTimeout(s.ctx, s.opts.Timeout)
 	defer cancel()
-	answer, err := s.create(ctx, m.Subject, m.Data)
+	answer, err := s.handle(ctx, m)
 	if err != nil {
 		answer = s.refusal(err).Response()
+	}
+	if m.Reply == "" {
+		return
 	}
 	if err := s.nc.Publish(m.Reply, answer); err != nil {
 		s.opts.Logger.Warn("consumers: cannot answer", "stream", s.stream, "error", err)
 	}
+}
+
+func (s *Service) handle(ctx context.Context, m *nats.Msg) ([]byte, error) {
+	if request, ok := strings.CutPrefix(m.Subject, viewerRoot+s.stream+"."); ok {
+		return s.forViewer(ctx, request, m)
+	}
+	r, err := parse(s.stream, m.Data)
+	if err != nil {
+		return nil, status.ErrBadRequest.Withf("%v", err)
+	}
+	tail := strings.TrimPrefix(m.Subject, subjectRoot+s.stream+".")
+	return s.create(ctx, tail, r, r.Action == "update")
 }
 
 // refusal is what the other side is told; what it cannot mend goes into the log.
@@ -129,20 +147,60 @@ func (s *Service) refusal(err error) *status.Error {
 	return status.ErrUnavailable.Withf("a consumer of %s cannot be made at the moment: try again", s.stream)
 }
 
-// create asks JetStream and returns its answer, whatever that is.
-func (s *Service) create(ctx context.Context, subject string, data []byte) ([]byte, error) {
-	api, body, err := parse(s.stream, subject, data)
-	if err != nil {
-		return nil, status.ErrBadRequest.Withf("%v", err)
+// create asks JetStream and returns its answer, whatever that is. The tail of the subject
+// is <consumer>[.<filter>].
+func (s *Service) create(ctx context.Context, tail string, r request, exists bool) ([]byte, error) {
+	if !exists {
+		if err := s.checkRoom(ctx, tail); err != nil {
+			return nil, err
+		}
 	}
-	n, err := s.count(ctx)
+	body, err := json.Marshal(r)
 	if err != nil {
 		return nil, err
 	}
-	if n >= s.opts.MaxConsumers {
-		return nil, status.ErrOverloaded.Withf("%s has %d consumers, at most %d are allowed: they are forgotten some time after they were last pulled from", s.stream, n, s.opts.MaxConsumers)
+	return s.ask(ctx, apiRoot+"CREATE."+s.stream+"."+tail, body)
+}
+
+// checkRoom refuses a new consumer if the stream has MaxConsumers.
+func (s *Service) checkRoom(ctx context.Context, tail string) error {
+	n, err := s.count(ctx)
+	if err != nil || n < s.opts.MaxConsumers {
+		return err
 	}
-	m, err := s.nc.RequestWithContext(ctx, api, body)
+	if existing, err := s.lookUp(ctx, tail); err != nil || existing != nil {
+		return err
+	}
+	return status.ErrOverloaded.Withf("%s has %d consumers, at most %d are allowed: remove one, or wait for a temporary one to expire", s.stream, n, s.opts.MaxConsumers)
+}
+
+// consumerNotFound is JetStream's error code.
+const consumerNotFound = 10014
+
+// lookUp returns the configuration of the consumer that the tail starts with; nil if there is none.
+func (s *Service) lookUp(ctx context.Context, tail string) (*config, error) {
+	name, _, _ := strings.Cut(tail, ".")
+	data, err := s.ask(ctx, apiRoot+"INFO."+s.stream+"."+name, nil)
+	if err != nil {
+		return nil, err
+	}
+	var info struct {
+		Error  *status.Error `json:"error"`
+		Config config        `json:"config"`
+	}
+	switch err := json.Unmarshal(data, &info); {
+	case err != nil:
+		return nil, err
+	case info.Error == nil:
+		return &info.Config, nil
+	case info.Error.ErrCode == consumerNotFound:
+		return nil, nil
+	}
+	return nil, fmt.Errorf("info of the consumer: %s", info.Error.Error())
+}
+
+func (s *Service) ask(ctx context.Context, subject string, body []byte) ([]byte, error) {
+	m, err := s.nc.RequestWithContext(ctx, subject, body)
 	if err != nil {
 		return nil, err
 	}

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/nats-io/nats.go"
+	"github.com/nats-io/nats.go/jetstream"
 	"go.uber.org/goleak"
 
 	"github.com/statuswire/statuswire/internal/consumers"
@@ -66,17 +67,20 @@ func create(t *testing.T, nc *nats.Conn, tail, body string) made {
 	return a
 }
 
-func TestAnOperatorsConsumerPullsAndIsForgotten(t *testing.T) {
-	operator := serve(t, consumers.Options{})
-	a := create(t, operator, "view", `{"stream_name":"AUDIT","action":"create","config":{"name":"view","durable_name":"view","deliver_policy":"all",`+
-		`"ack_policy":"explicit","ack_wait":30000000000,"max_deliver":-1,"max_ack_pending":1000,"replay_policy":"instant","num_replicas":3,"inactive_threshold":864000000000000}}`)
-	if a.Error != nil || a.Name != "view" {
-		t.Fatalf("%+v", a)
+func TestADurableConsumerIsCreatedAsAsked(t *testing.T) {
+	js, err := jetstream.New(serve(t, consumers.Options{}))
+	must(t, err)
+	c, err := js.CreateConsumer(t.Context(), "AUDIT", jetstream.ConsumerConfig{Durable: "d", AckPolicy: jetstream.AckExplicitPolicy, MaxDeliver: 7})
+	must(t, err)
+	if got := c.CachedInfo().Config; got.Durable != "d" || got.AckPolicy != jetstream.AckExplicitPolicy || got.MaxDeliver != 7 || got.MemoryStorage || got.InactiveThreshold != 0 {
+		t.Errorf("%+v", got)
 	}
-	for key, want := range map[string]any{"durable_name": nil, "ack_policy": "none", "mem_storage": true, "num_replicas": 1.0, "inactive_threshold": float64(time.Hour), "deliver_subject": nil} {
-		if a.Config[key] != want {
-			t.Errorf("%s is %v, want %v", key, a.Config[key], want)
-		}
+}
+
+func must(t *testing.T, err error) {
+	t.Helper()
+	if err != nil {
+		t.Fatal(err)
 	}
 }
 
@@ -89,9 +93,6 @@ func TestAConsumerThatPushesIsRefused(t *testing.T) {
 		"to nobody":         `"name":"x","deliver_subject":""`,
 		"in a group":        `"name":"x","deliver_group":"g"`,
 		"with flow control": `"name":"x","flow_control":true`,
-		"samples":           `"name":"x","sample_freq":"100%"`,
-		"pinned":            `"name":"x","priority_groups":["a"]`,
-		"paused":            `"name":"x","pause_until":"2099-01-01T00:00:00Z"`,
 		"what is to come":   `"name":"x","anything_new":1`,
 	} {
 		a := create(t, operator, "x", `{"stream_name":"AUDIT","config":{`+config+`,"deliver_policy":"all","ack_policy":"none","replay_policy":"instant"}}`)
@@ -146,17 +147,14 @@ func TestAServiceHasOneLife(t *testing.T) {
 }
 
 func FuzzARequestThatIsTakenMakesAConsumerThatPulls(f *testing.F) {
-	f.Add("consumer.create.AUDIT.x", []byte(`{"stream_name":"AUDIT","config":{"name":"x","deliver_subject":"y"}}`))
-	f.Add("consumer.create.AUDIT.x.audit.>", []byte(`{"stream_name":"AUDIT","config":{"name":"x","filter_subject":"audit.>"}}`))
-	f.Fuzz(func(t *testing.T, subject string, data []byte) {
-		api, body, err := consumers.Parse("AUDIT", subject, data)
+	f.Add([]byte(`{"stream_name":"AUDIT","config":{"name":"x","deliver_subject":"y"}}`))
+	f.Add([]byte(`{"stream_name":"AUDIT","config":{"name":"x","filter_subject":"audit.>"}}`))
+	f.Fuzz(func(t *testing.T, data []byte) {
+		body, err := consumers.Parse("AUDIT", data)
 		if err != nil {
 			return
 		}
-		if !strings.HasPrefix(api, "$JS.API.CONSUMER.CREATE.AUDIT.") {
-			t.Errorf("JetStream is asked on %q", api)
-		}
-		for _, no := range []string{"deliver_subject", "durable_name", "deliver_group"} {
+		for _, no := range []string{"deliver_subject", "deliver_group"} {
 			var asked struct {
 				Config map[string]any `json:"config"`
 			}

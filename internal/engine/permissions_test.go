@@ -88,14 +88,14 @@ func beyond(account, subject string) (there, seen string) {
 	if account != natsconf.AccountOperators {
 		return account, subject
 	}
-	if rest, ok := strings.CutPrefix(subject, "$JS.API.CONSUMER.CREATE."); ok {
+	if rest, ok := strings.CutPrefix(strings.Replace(subject, ".DURABLE.", ".", 1), "$JS.API.CONSUMER.CREATE."); ok {
 		subject = "consumer.create." + rest
 	}
 	root, rest, _ := strings.Cut(subject, ".")
 	switch {
 	case root == "prime":
 		return rest, subject
-	case strings.HasPrefix(root, "_INBOX_"), subject == "$SYS.REQ.USER.INFO", strings.HasPrefix(subject, "$JS.ACK."):
+	case strings.HasPrefix(root, "_INBOX_"), subject == "$SYS.REQ.USER.INFO":
 		return account, subject
 	case root == "$SYS":
 		return natsconf.AccountSystem, subject
@@ -285,7 +285,7 @@ func TestNATSConfDeniesEachUserWhatIsOthers(t *testing.T) {
 		"OPERATOR_KEY": {
 			publish: []string{
 				"status.c1.engine", "submit.statuswire.c1.engine", "ingest.c1.engine", "edge.c1.join.alice.statuswire", "presence.c1", "audit.denied", "$KV.directory.c1",
-				"consumer.create.STATUS.view", "$JS.API.CONSUMER.DURABLE.CREATE.STATUS.view", "$JS.API.CONSUMER.CREATE",
+				"consumer.create.STATUS.view", "$JS.API.CONSUMER.CREATE",
 				"$JS.API.STREAM.SNAPSHOT.AUDIT", "$JS.API.STREAM.CREATE.X", "$JS.API.ACCOUNT.PURGE.STATUS", "$SYS.REQ.SERVER.PING",
 				"$JS.API.STREAM.PURGE.STATUS", "$JS.API.STREAM.DELETE.STATUS", "$JS.API.STREAM.DELETE.AUDIT",
 				"$JS.API.STREAM.UPDATE.STATUS", "$JS.API.STREAM.MSG.DELETE.STATUS", "$SYS.REQ.SERVER.N1.RELOAD",
@@ -380,7 +380,7 @@ func TestNATSConfDeniesEachUserWhatIsOthers(t *testing.T) {
 			subscribe: []string{">", "audit.>", "$KV.>", "_INBOX.>", "$JS.SNAPSHOT.>"},
 		},
 		"CONSUMERS_KEY": {
-			publish:   []string{"status.c1.engine", "ingest.c1.engine", "_INBOX.abc.1", "$JS.API.CONSUMER.CREATE.X.view", "$JS.API.CONSUMER.CREATE.STATUS", "$JS.API.CONSUMER.DELETE.STATUS.view"},
+			publish:   []string{"status.c1.engine", "ingest.c1.engine", "_INBOX.abc.1", "$JS.API.CONSUMER.CREATE.X.view", "$JS.API.CONSUMER.CREATE.STATUS", "$JS.API.CONSUMER.MSG.NEXT.STATUS.view"},
 			subscribe: []string{">", "status.*.*", "submit.*.*.*", "_INBOX.>"},
 		},
 		"STATE_CONSUMERS_KEY": {

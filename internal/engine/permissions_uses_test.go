@@ -38,6 +38,8 @@ func readsInside() []use {
 		{"$JS.API.CONSUMER.MSG.NEXT.*.*", "$JS.API.CONSUMER.MSG.NEXT.STATUS.view"},
 		{"$JS.API.CONSUMER.MSG.NEXT.*.*", "$JS.API.CONSUMER.MSG.NEXT.AUDIT.view"},
 		{"$JS.API.CONSUMER.MSG.NEXT.*.*", "$JS.API.CONSUMER.MSG.NEXT.AUDIT_ADMIN.view"},
+		{"$JS.API.CONSUMER.LIST.*", "$JS.API.CONSUMER.LIST.STATUS"},
+		{"$JS.API.CONSUMER.NAMES.*", "$JS.API.CONSUMER.NAMES.AUDIT"},
 		{"$JS.ACK.>", "$JS.ACK.STATUS.view.1.1.1.1.0"},
 	}
 }
@@ -69,6 +71,8 @@ var uses = map[string]struct{ publish, subscribe []use }{
 			{"admin.backup.*.operator", "admin.backup.begin"},
 			{"admin.node.*.operator", "admin.node.remove"},
 			{"admin.why.operator", "admin.why"},
+			{"$JS.API.CONSUMER.DURABLE.CREATE.*.*", "$JS.API.CONSUMER.DURABLE.CREATE.STATUS.d"},
+			{"$JS.API.CONSUMER.PAUSE.*.*", "$JS.API.CONSUMER.PAUSE.STATUS.d"},
 			{"edge.*.*", "edge.c1.join"},
 			{"$SRV.>", "$SRV.PING.edge"},
 		}, readsInside()...),
@@ -224,25 +228,34 @@ var uses = map[string]struct{ publish, subscribe []use }{
 	"CONSUMERS_KEY": {
 		publish: []use{
 			{"$JS.API.STREAM.INFO.STATUS", "$JS.API.STREAM.INFO.STATUS"},
+			{"$JS.API.CONSUMER.INFO.STATUS.*", "$JS.API.CONSUMER.INFO.STATUS.view"},
+			{"$JS.API.CONSUMER.DELETE.STATUS.*", "$JS.API.CONSUMER.DELETE.STATUS.view"},
+			{"$JS.ACK.STATUS.>", "$JS.ACK.STATUS.view.1.1.1.1.0"},
 			{"$JS.API.CONSUMER.CREATE.STATUS.>", "$JS.API.CONSUMER.CREATE.STATUS.view"},
 			{"_R_.>", "_R_.abc.1"},
 		},
 		subscribe: []use{
-			{"consumer.create.STATUS.>", "consumer.create.STATUS.view"},
+			{"consumer.*.STATUS.>", "consumer.create.STATUS.view"},
 			{"_INBOX_consumers.>", "_INBOX_consumers.abc.1"},
 		},
 	},
 	"STATE_CONSUMERS_KEY": {
 		publish: []use{
 			{"$JS.API.STREAM.INFO.AUDIT", "$JS.API.STREAM.INFO.AUDIT"},
+			{"$JS.API.CONSUMER.INFO.AUDIT.*", "$JS.API.CONSUMER.INFO.AUDIT.view"},
+			{"$JS.API.CONSUMER.DELETE.AUDIT.*", "$JS.API.CONSUMER.DELETE.AUDIT.view"},
+			{"$JS.ACK.AUDIT.>", "$JS.ACK.AUDIT.view.1.1.1.1.0"},
 			{"$JS.API.CONSUMER.CREATE.AUDIT.>", "$JS.API.CONSUMER.CREATE.AUDIT.view.audit.>"},
 			{"$JS.API.STREAM.INFO.AUDIT_ADMIN", "$JS.API.STREAM.INFO.AUDIT_ADMIN"},
+			{"$JS.API.CONSUMER.INFO.AUDIT_ADMIN.*", "$JS.API.CONSUMER.INFO.AUDIT_ADMIN.view"},
+			{"$JS.API.CONSUMER.DELETE.AUDIT_ADMIN.*", "$JS.API.CONSUMER.DELETE.AUDIT_ADMIN.view"},
+			{"$JS.ACK.AUDIT_ADMIN.>", "$JS.ACK.AUDIT_ADMIN.view.1.1.1.1.0"},
 			{"$JS.API.CONSUMER.CREATE.AUDIT_ADMIN.>", "$JS.API.CONSUMER.CREATE.AUDIT_ADMIN.view"},
 			{"_R_.>", "_R_.abc.1"},
 		},
 		subscribe: []use{
-			{"consumer.create.AUDIT.>", "consumer.create.AUDIT.view"},
-			{"consumer.create.AUDIT_ADMIN.>", "consumer.create.AUDIT_ADMIN.view"},
+			{"consumer.*.AUDIT.>", "consumer.create.AUDIT.view"},
+			{"consumer.*.AUDIT_ADMIN.>", "consumer.create.AUDIT_ADMIN.view"},
 			{"_INBOX_state_consumers.>", "_INBOX_state_consumers.abc.1"},
 		},
 	},

@@ -52,6 +52,14 @@ func parseOnce(text []byte) func() *conffile.Node {
 // Effective returns the built-in configuration with the file of opts applied to it. The
 // program's variables are unresolved, and nothing but the syntax is checked.
 func Effective(opts Options) (*conffile.Node, error) {
+	merged, err := apply(opts)
+	if err != nil {
+		return nil, err
+	}
+	return merged, addViewers(merged)
+}
+
+func apply(opts Options) (*conffile.Node, error) {
 	file, err := conffile.Parse(opts.Text, conffile.Options{Name: opts.Name, Variables: variableNames(), Logger: opts.Logger})
 	if err != nil {
 		return nil, err

@@ -29,6 +29,9 @@ func (c *Config) Pattern(name string) (account string, p jwt.Permissions, err er
 		if u.Nkey != c.public[patterns()[name]] || u.Account == nil {
 			continue
 		}
+		if name == "viewer" {
+			return AccountViewers, permissionsOf(u.Permissions), nil
+		}
 		return u.Account.Name, permissionsOf(u.Permissions), nil
 	}
 	return "", p, fmt.Errorf("nats.conf has no user $%s_KEY, which says what such keys may do: take it over from the one that Statuswire ships", strings.ToUpper(name))

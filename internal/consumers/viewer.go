@@ -1,0 +1,63 @@
+package consumers
+
+import (
+	"context"
+	"strings"
+	"time"
+
+	"github.com/nats-io/nats.go"
+
+	"github.com/statuswire/statuswire/status"
+)
+
+// viewerMark is the metadata key of the consumers that viewers created.
+const viewerMark = "statuswire.viewer"
+
+// maxViewerIdle is how long a viewer's consumer may stay unused: the value that
+// `nats stream view` asks for.
+const maxViewerIdle = time.Hour
+
+// forViewer handles consumer.viewer.<stream>.<operation>.<consumer>[.…]. Viewers may change
+// only the consumers that viewers created. A nil answer means that none is due.
+func (s *Service) forViewer(ctx context.Context, request string, m *nats.Msg) ([]byte, error) {
+	operation, tail, _ := strings.Cut(request, ".")
+	existing, err := s.lookUp(ctx, tail)
+	if err != nil {
+		return nil, err
+	}
+	if existing != nil && existing.Metadata[viewerMark] == "" {
+		return nil, status.ErrBadRequest.Withf("consumer %s belongs to an operator: a viewer cannot change it", status.Quote(existing.Name))
+	}
+	switch {
+	case operation == "create":
+		return s.createForViewer(ctx, tail, m.Data, existing != nil)
+	case operation == "delete":
+		return s.ask(ctx, apiRoot+"DELETE."+s.stream+"."+tail, nil)
+	case operation != "ack" || existing == nil:
+		return nil, status.ErrBadRequest.Withf("no such consumer or operation")
+	case strings.HasPrefix(string(m.Data), "+NXT"): // messages cannot be relayed
+		return nil, status.ErrBadRequest.Withf("a viewer cannot use +NXT: acknowledge, then pull")
+	case m.Reply == "":
+		return nil, s.nc.Publish("$JS.ACK."+s.stream+"."+tail, m.Data)
+	}
+	_, err = s.ask(ctx, "$JS.ACK."+s.stream+"."+tail, m.Data)
+	return []byte{}, err
+}
+
+func (s *Service) createForViewer(ctx context.Context, tail string, data []byte, exists bool) ([]byte, error) {
+	r, err := parse(s.stream, data)
+	if err != nil {
+		return nil, status.ErrBadRequest.Withf("%v", err)
+	}
+	if idle := r.Config.InactiveThreshold; idle > maxViewerIdle || idle <= 0 && r.Config.Durable != "" {
+		return nil, status.ErrBadRequest.Withf("a viewer's consumer must be temporary: set an inactive threshold of at most %v, or use an operator key", maxViewerIdle)
+	}
+	if r.Config.Metadata == nil {
+		r.Config.Metadata = map[string]string{}
+	}
+	r.Config.Metadata[viewerMark] = "true"
+	if !exists && r.Action != "update" {
+		r.Action = "create" // never an update of one that an operator creates meanwhile
+	}
+	return s.create(ctx, tail, r, exists)
+}
