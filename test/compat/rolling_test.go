@@ -80,7 +80,7 @@ func TestClusterOfFormat1IsMovedByBackup(t *testing.T) {
 	acked := p.stop()
 	epoch := epochOf(t, nodes[0], token)
 	for _, n := range nodes {
-		n.stop(t)
+		n.terminate(t) // exits with 1 if the node that held the audit has stopped first
 	}
 
 	nodes[0].launch(t, currentBinary(t), flags[0]...)

@@ -93,17 +93,23 @@ func (n *node) awaitReady(t *testing.T) {
 	})
 }
 
-// stop shuts the process down as a service manager does.
+// stop is terminate for a shutdown that must be clean.
 func (n *node) stop(t *testing.T) {
+	t.Helper()
+	n.terminate(t)
+	if !n.cmd.ProcessState.Success() {
+		t.Fatalf("%s: %s", n.cmd, n.cmd.ProcessState)
+	}
+}
+
+// terminate shuts the process down as a service manager does.
+func (n *node) terminate(t *testing.T) {
 	t.Helper()
 	must(t, n.cmd.Process.Signal(syscall.SIGTERM))
 	select {
 	case <-n.exited:
 	case <-time.After(patience):
 		t.Fatalf("%s ignores SIGTERM", n.cmd)
-	}
-	if !n.cmd.ProcessState.Success() {
-		t.Fatalf("%s: %s", n.cmd, n.cmd.ProcessState)
 	}
 }
 
