@@ -85,8 +85,8 @@ func apply(opts Options) (*conffile.Node, error) {
 		}
 	}
 	if from.release != "" {
-		opts.Logger.Warn("nats.conf is a full copy from an earlier release: your changes apply, and the built-in configuration supersedes the rest. "+
-			"Keep only your own lines; `statuswire check --print` shows the result", "file", opts.Name, "release", from.release)
+		opts.Logger.Warn("nats.conf is a full copy from an earlier release: your changes apply, and the built-in configuration supersedes the rest",
+			"file", opts.Name, "release", from.release, "advice", "keep only your own lines; statuswire check --print shows the result")
 	}
 	keepDefaults(copied, file)
 	return merge("", base, copied, file), nil
