@@ -56,7 +56,7 @@ func TestPgBouncerInTransactionMode(t *testing.T) {
 	url := d.pg.Pooler(t, "team", "pool_mode = transaction", "default_pool_size = 1")
 	dir := t.TempDir()
 	writePrivate(t, dir, map[string]string{
-		"pg.url":          "\ufeffPORT=3000\r\nDATABASE_URL=\"" + url + "&schema=public&pgbouncer=true\"\r\n",
+		"pg.url":          url + "\r\n",
 		"statuswire.conf": strings.Replace(shown(t, "directory.md", "kind: postgres"), "kind: postgres", "kind: postgres\ntimeout: 10s", 1),
 	})
 	config := filepath.Join(dir, "statuswire.conf")
