@@ -15,7 +15,8 @@ func TestATeamsDatabaseIsFeltSoonAndItsSlowQueriesAreNot(t *testing.T) {
 	d := newTeam(t,
 		"directory {", "directory {\n  timeout: \"5s\"",
 		"conversation = $2", fmt.Sprintf("conversation = $2 and (user_id <> 'slow' or pg_sleep(%g) is not null)", slowQuery.Seconds()),
-		"select 1 from conversations where", "select pg_notify('asked', $1) from conversations where")
+		// Each query about "busy" takes a new advisory lock, which outlives the rollback.
+		"select 1 from conversations where", "select id <> 'busy' or pg_try_advisory_lock((random() * 1e18)::bigint) from conversations where")
 
 	t.Run("a row that is deleted or updated ends its subscription within a second", func(t *testing.T) {
 		d := d.in(t)
@@ -81,25 +82,13 @@ func TestATeamsDatabaseIsFeltSoonAndItsSlowQueriesAreNot(t *testing.T) {
 	t.Run("a status that is published costs no query", func(t *testing.T) {
 		d := d.in(t)
 		d.exec("insert into conversations values ('busy')")
-		conn := d.pg.Connect(t, "team")
-		if _, err := conn.Exec(t.Context(), "listen asked"); err != nil {
-			t.Fatal(err)
-		}
 		publishTexts(t, d.s, "status.busy.engine", numbered("status", 200)...)
-		if _, err := conn.Exec(t.Context(), "notify asked, 'that is all'"); err != nil {
+		var asked int
+		if err := d.pg.Connect(t, "team").QueryRow(t.Context(), "select count(*) from pg_locks where locktype = 'advisory'").Scan(&asked); err != nil {
 			t.Fatal(err)
 		}
-		for asked := 0; ; asked++ {
-			n, err := conn.WaitForNotification(t.Context())
-			if err != nil {
-				t.Fatal(err)
-			}
-			if n.Payload == "that is all" {
-				if asked != 1 {
-					t.Errorf("for 200 statuses of one conversation the database was asked %d times about it, want once", asked)
-				}
-				return
-			}
+		if asked != 1 {
+			t.Errorf("for 200 statuses of one conversation the database was asked %d times about it, want once", asked)
 		}
 	})
 }
