@@ -22,7 +22,9 @@ func (a *App) startAudit(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	opts := audit.Options{Logger: a.log}
+	opts := audit.Options{Logger: a.log, LegacySubscribed: func() bool {
+		return a.engine.OperatorsSubscribe(audit.LegacySubject, "audit.any.other")
+	}}
 	if a.engine.Clustered() {
 		opts.Node = a.engine.Node()
 	}

@@ -40,6 +40,8 @@ type Options struct {
 	FlushTimeout time.Duration
 	// Node names this process in each record. Default: it is left out.
 	Node string
+	// LegacySubscribed reports whether a client subscribes to LegacySubject. Default: never.
+	LegacySubscribed func() bool
 	// Logger hears of what cannot be written. Default: discard.
 	Logger *slog.Logger
 }

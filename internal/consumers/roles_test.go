@@ -45,16 +45,10 @@ func TestOperatorsAcknowledgeAndViewersChangeOnlyTheirOwnConsumers(t *testing.T)
 	must(t, s.Start(ctx))
 	t.Cleanup(func() { stop(t, s.Stop) })
 	operator := enginetest.Dial(t, e, opts.Keys.Operator, nats.CustomInboxPrefix(status.InboxOperator))
-	legacy, err := operator.SubscribeSync("audit.admin")
-	must(t, err)
-	must(t, operator.Flush())
 	audit := enginetest.Connect(t, e, natsconf.PartAudit)
 	for i := range 3 {
 		_, err := audit.Request("audit.admin.member_added", fmt.Append(nil, i), 20*time.Second)
 		must(t, err)
-	}
-	if m, err := legacy.NextMsg(20 * time.Second); err != nil || string(m.Data) != "0" {
-		t.Errorf("a subscription to audit.admin gets %v, %v", m, err)
 	}
 	next := func(c jetstream.Consumer, want string) jetstream.Msg {
 		t.Helper()

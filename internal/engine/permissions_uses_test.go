@@ -209,7 +209,7 @@ var uses = map[string]struct{ publish, subscribe []use }{
 		subscribe: []use{{"presence.node.*", "presence.node.snapshot"}},
 	},
 	"AUDIT_KEY": {
-		publish:   []use{{"audit.*", "audit.denied"}, {"audit.admin.*", "audit.admin.kicked"}},
+		publish:   []use{{"audit.*", "audit.denied"}, {"audit.admin.*", "audit.admin.kicked"}, {"deprecated.audit.admin", "deprecated.audit.admin"}},
 		subscribe: []use{{"_INBOX_audit.>", "_INBOX_audit.abc.1"}},
 	},
 	"MARKS_KEY": {

@@ -4,6 +4,8 @@ import (
 	"fmt"
 
 	"github.com/nats-io/nats-server/v2/server"
+
+	"github.com/statuswire/statuswire/internal/natsconf"
 )
 
 // Subscription is one that a connection has.
@@ -31,4 +33,19 @@ func (e *Engine) SubscriptionsOf(clientID uint64) ([]Subscription, error) {
 		all = append(all, Subscription{s.Subject, s.Queue})
 	}
 	return all, nil
+}
+
+// OperatorsSubscribe reports whether an operator or viewer, on any node, subscribes to
+// subject. Wildcard subscriptions that also match the subject except do not count.
+func (e *Engine) OperatorsSubscribe(subject, except string) bool {
+	srv, err := e.dialable()
+	if err != nil {
+		return false
+	}
+	for _, name := range []string{natsconf.AccountOperators, natsconf.AccountViewers} {
+		if account, err := srv.LookupAccount(name); err == nil && account.Interest(subject) > account.Interest(except) {
+			return true
+		}
+	}
+	return false
 }
