@@ -19,7 +19,7 @@ CLIENT_FILES := $(shell git ls-files client/src client/scripts 2>/dev/null) clie
 E2E_TAG   := e2e
 # Tests with the built binary mostly wait: so many run side by side.
 E2E_PARALLEL ?= 6
-# Beside the one it is built on; what runs where stands in docs/operate.md.
+# Beside the one it is built on; what runs where stands in docs/reference/platforms.md.
 SYSTEMS   := linux-arm64 darwin-arm64 windows-amd64 freebsd-amd64
 # The race detector, but for the arithmetic of keys and the parser of nats.conf: neither is
 # ours or shares anything, and each test that starts a server spends much of its time there.

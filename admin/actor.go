@@ -4,7 +4,7 @@ import (
 	"context"
 	"strings"
 
-	"github.com/statuswire/statuswire/internal/keyring"
+	"github.com/statuswire/statuswire/internal/auth/keyring"
 )
 
 // OperatorName is who asks with the operator's key of DIR/keys.

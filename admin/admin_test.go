@@ -17,8 +17,8 @@ import (
 	"github.com/nats-io/nats.go/micro"
 	"github.com/statuswire/statuswire/admin"
 	"github.com/statuswire/statuswire/admin/adminclient"
-	"github.com/statuswire/statuswire/internal/directory"
-	"github.com/statuswire/statuswire/internal/natsconf"
+	"github.com/statuswire/statuswire/internal/auth/directory"
+	"github.com/statuswire/statuswire/internal/store/natsconf"
 	"github.com/statuswire/statuswire/status"
 )
 

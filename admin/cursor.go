@@ -4,8 +4,8 @@ import (
 	"encoding/json"
 	"errors"
 
-	"github.com/statuswire/statuswire/internal/fleet"
-	"github.com/statuswire/statuswire/internal/session"
+	"github.com/statuswire/statuswire/internal/auth/session"
+	"github.com/statuswire/statuswire/internal/ops/clusteradmin"
 )
 
 // sessionCursor is the field "after" of a request to admin.session.list. Besides the object
@@ -30,7 +30,7 @@ func (c *sessionCursor) UnmarshalJSON(data []byte) error {
 }
 
 // perNode returns the number of the last listed session of each node.
-func (c sessionCursor) perNode(f *fleet.Fleet) map[string]uint64 {
+func (c sessionCursor) perNode(f *clusteradmin.Fleet) map[string]uint64 {
 	if c.number == 0 {
 		return c.byNode
 	}

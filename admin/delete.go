@@ -7,9 +7,9 @@ import (
 	"fmt"
 	"time"
 
-	"github.com/statuswire/statuswire/internal/audit"
-	"github.com/statuswire/statuswire/internal/directory"
-	"github.com/statuswire/statuswire/internal/election"
+	"github.com/statuswire/statuswire/internal/auth/directory"
+	"github.com/statuswire/statuswire/internal/cluster/leader"
+	"github.com/statuswire/statuswire/internal/observability/audit"
 	"github.com/statuswire/statuswire/status"
 )
 
@@ -90,7 +90,7 @@ func (s *Service) purge(ctx context.Context, id status.ConversationID) (uint64, 
 	if err != nil {
 		return 0, err
 	}
-	answer, err := election.Order(ctx, s.nc, "$JS.API.STREAM.PURGE."+s.opts.Stream, request)
+	answer, err := leader.Order(ctx, s.nc, "$JS.API.STREAM.PURGE."+s.opts.Stream, request)
 	if err != nil {
 		return 0, fmt.Errorf("purge %s: %w", s.opts.Stream, err)
 	}

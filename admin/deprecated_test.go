@@ -11,7 +11,7 @@ import (
 
 	"github.com/statuswire/statuswire/admin"
 	"github.com/statuswire/statuswire/admin/adminclient"
-	"github.com/statuswire/statuswire/internal/session"
+	"github.com/statuswire/statuswire/internal/auth/session"
 )
 
 func threeSessions() *sessions {

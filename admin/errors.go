@@ -4,9 +4,9 @@ import (
 	"errors"
 	"strings"
 
-	"github.com/statuswire/statuswire/internal/directory"
-	"github.com/statuswire/statuswire/internal/keyring"
-	"github.com/statuswire/statuswire/internal/revocation"
+	"github.com/statuswire/statuswire/internal/auth/directory"
+	"github.com/statuswire/statuswire/internal/auth/keyring"
+	"github.com/statuswire/statuswire/internal/auth/revocation"
 	"github.com/statuswire/statuswire/status"
 )
 

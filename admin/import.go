@@ -7,9 +7,9 @@ import (
 	"fmt"
 	"time"
 
-	"github.com/statuswire/statuswire/internal/audit"
-	"github.com/statuswire/statuswire/internal/directory"
-	"github.com/statuswire/statuswire/internal/importfile"
+	"github.com/statuswire/statuswire/internal/auth/directory"
+	"github.com/statuswire/statuswire/internal/observability/audit"
+	"github.com/statuswire/statuswire/internal/ops/importfile"
 	"github.com/statuswire/statuswire/status"
 )
 

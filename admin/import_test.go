@@ -9,7 +9,7 @@ import (
 	"time"
 
 	"github.com/statuswire/statuswire/admin"
-	"github.com/statuswire/statuswire/internal/directory"
+	"github.com/statuswire/statuswire/internal/auth/directory"
 )
 
 func TestALineBeyondTheGreatestPayloadIsNamedAndTheOthersAreImported(t *testing.T) {

@@ -11,8 +11,8 @@ import (
 	"github.com/nats-io/nkeys"
 
 	"github.com/statuswire/statuswire/admin"
-	"github.com/statuswire/statuswire/internal/keyring"
-	"github.com/statuswire/statuswire/internal/natsconf"
+	"github.com/statuswire/statuswire/internal/auth/keyring"
+	"github.com/statuswire/statuswire/internal/store/natsconf"
 	"github.com/statuswire/statuswire/status"
 )
 

@@ -13,10 +13,10 @@ import (
 	"github.com/nats-io/nkeys"
 	"github.com/statuswire/statuswire/admin"
 	"github.com/statuswire/statuswire/admin/adminclient"
-	"github.com/statuswire/statuswire/internal/directory/kv"
-	"github.com/statuswire/statuswire/internal/engine"
-	"github.com/statuswire/statuswire/internal/keys"
-	"github.com/statuswire/statuswire/internal/natsconf"
+	"github.com/statuswire/statuswire/internal/auth/directory/kv"
+	"github.com/statuswire/statuswire/internal/platform/keys"
+	"github.com/statuswire/statuswire/internal/store/engine"
+	"github.com/statuswire/statuswire/internal/store/natsconf"
 	"github.com/statuswire/statuswire/status"
 )
 

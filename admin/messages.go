@@ -8,10 +8,10 @@ import (
 	"io"
 	"strings"
 
-	"github.com/statuswire/statuswire/internal/directory"
-	"github.com/statuswire/statuswire/internal/fleet"
-	"github.com/statuswire/statuswire/internal/session"
-	"github.com/statuswire/statuswire/internal/text"
+	"github.com/statuswire/statuswire/internal/auth/directory"
+	"github.com/statuswire/statuswire/internal/auth/session"
+	"github.com/statuswire/statuswire/internal/ops/clusteradmin"
+	"github.com/statuswire/statuswire/internal/platform/textenc"
 	"github.com/statuswire/statuswire/status"
 )
 
@@ -67,7 +67,7 @@ type SessionsResponse struct {
 
 // NodesResponse lists all nodes that are known.
 type NodesResponse struct {
-	Nodes []fleet.Member `json:"nodes"`
+	Nodes []clusteradmin.Member `json:"nodes"`
 }
 
 // KickRequest ends the sessions of a user.
@@ -138,11 +138,11 @@ func (e LineError) Unwrap() error { return e.Err }
 // parse reads one JSON object into v. The error is an ErrBadRequest. No data at
 // all is an empty object.
 func parse(data []byte, v any) error {
-	data = bytes.TrimPrefix(data, []byte(text.BOM))
+	data = bytes.TrimPrefix(data, []byte(textenc.BOM))
 	if len(bytes.TrimSpace(data)) == 0 {
 		return nil
 	}
-	if fault := text.Check(data); fault != nil {
+	if fault := textenc.Check(data); fault != nil {
 		// encoding/json would read it as U+FFFD.
 		at := ""
 		if fault.Line > 1 {

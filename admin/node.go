@@ -4,8 +4,8 @@ import (
 	"context"
 	"errors"
 
-	"github.com/statuswire/statuswire/internal/audit"
-	"github.com/statuswire/statuswire/internal/engine"
+	"github.com/statuswire/statuswire/internal/observability/audit"
+	"github.com/statuswire/statuswire/internal/store/engine"
 )
 
 // Members are the nodes that store for the cluster.

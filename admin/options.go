@@ -6,9 +6,9 @@ import (
 	"log/slog"
 	"time"
 
-	"github.com/statuswire/statuswire/internal/audit"
-	"github.com/statuswire/statuswire/internal/fleet"
-	"github.com/statuswire/statuswire/internal/keyring"
+	"github.com/statuswire/statuswire/internal/auth/keyring"
+	"github.com/statuswire/statuswire/internal/observability/audit"
+	"github.com/statuswire/statuswire/internal/ops/clusteradmin"
 )
 
 // Options are the settings of a Service. Zero means the default.
@@ -24,7 +24,7 @@ type Options struct {
 	Version string
 	// Fleet is all nodes and their browsers: what session, node, why and the subscribers
 	// of conversation.show are about. Default: there are no such endpoints.
-	Fleet *fleet.Fleet
+	Fleet *clusteradmin.Fleet
 	// Keyring are the named keys. Default: there are no such endpoints.
 	Keyring Keyring
 	// Revocations are the users who are blocked and the tokens that count no more.

@@ -7,9 +7,9 @@ import (
 	"strings"
 	"unicode"
 
-	"github.com/statuswire/statuswire/internal/audit"
-	"github.com/statuswire/statuswire/internal/fleet"
-	"github.com/statuswire/statuswire/internal/session"
+	"github.com/statuswire/statuswire/internal/auth/session"
+	"github.com/statuswire/statuswire/internal/observability/audit"
+	"github.com/statuswire/statuswire/internal/ops/clusteradmin"
 	"github.com/statuswire/statuswire/status"
 )
 
@@ -38,7 +38,7 @@ func (s *Service) changed(ctx context.Context, kind audit.Kind, id status.Conver
 
 // rawSessions is a SessionsResponse whose sessions are JSON already.
 type rawSessions struct {
-	fleet.Sessions
+	clusteradmin.Sessions
 	Silent []string `json:"silent,omitempty"`
 }
 
@@ -55,7 +55,7 @@ func (s *Service) listSessions(ctx context.Context, data []byte) (any, error) {
 	if err != nil {
 		return nil, err
 	}
-	page, silent, err := s.opts.Fleet.Sessions(ctx, fleet.Page{User: r.User, After: r.After.perNode(s.opts.Fleet), Limit: limit, Bytes: s.room()})
+	page, silent, err := s.opts.Fleet.Sessions(ctx, clusteradmin.Page{User: r.User, After: r.After.perNode(s.opts.Fleet), Limit: limit, Bytes: s.room()})
 	return rawSessions{page, silent}, err
 }
 

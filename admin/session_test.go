@@ -12,10 +12,10 @@ import (
 
 	"github.com/statuswire/statuswire/admin"
 	"github.com/statuswire/statuswire/admin/adminclient"
-	"github.com/statuswire/statuswire/internal/audit"
-	"github.com/statuswire/statuswire/internal/fleet"
-	"github.com/statuswire/statuswire/internal/peers"
-	"github.com/statuswire/statuswire/internal/session"
+	"github.com/statuswire/statuswire/internal/auth/session"
+	"github.com/statuswire/statuswire/internal/cluster/peers"
+	"github.com/statuswire/statuswire/internal/observability/audit"
+	"github.com/statuswire/statuswire/internal/ops/clusteradmin"
 	"github.com/statuswire/statuswire/status"
 )
 
@@ -45,8 +45,8 @@ func (s *sessions) ConversationUse(c status.ConversationID) session.Use {
 	return session.Use{Connections: 2, Users: 1, Categories: map[status.Category]int{"engine": len(c)}}
 }
 
-func (s *sessions) State() fleet.State {
-	return fleet.State{Role: fleet.RoleStream, Browsers: len(s.list)}
+func (s *sessions) State() clusteradmin.State {
+	return clusteradmin.State{Role: clusteradmin.RoleStream, Browsers: len(s.list)}
 }
 
 func (s *sessions) Explain(_ context.Context, q session.Question) (session.Explanation, error) {
@@ -57,11 +57,11 @@ func (s *sessions) Explain(_ context.Context, q session.Question) (session.Expla
 }
 
 // alone is the fleet of one node.
-func alone(t *testing.T, n fleet.Node) *fleet.Fleet {
+func alone(t *testing.T, n clusteradmin.Node) *clusteradmin.Fleet {
 	t.Helper()
 	p, err := peers.New(nil, peers.Node{Name: "n1"}, peers.Options{})
 	must(t, err)
-	return fleet.New(p, n)
+	return clusteradmin.New(p, n)
 }
 
 // events takes what is recorded.

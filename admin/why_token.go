@@ -3,7 +3,7 @@ package admin
 import (
 	"context"
 
-	"github.com/statuswire/statuswire/internal/session"
+	"github.com/statuswire/statuswire/internal/auth/session"
 )
 
 // TokenExplainer says why a login with a token would be accepted or refused.

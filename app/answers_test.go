@@ -22,11 +22,11 @@ import (
 	"github.com/statuswire/statuswire/admin"
 	"github.com/statuswire/statuswire/admin/adminclient"
 	"github.com/statuswire/statuswire/app"
-	"github.com/statuswire/statuswire/internal/engine"
-	"github.com/statuswire/statuswire/internal/identity"
-	"github.com/statuswire/statuswire/internal/keyring"
-	"github.com/statuswire/statuswire/internal/keys"
-	"github.com/statuswire/statuswire/internal/mark"
+	"github.com/statuswire/statuswire/internal/auth/identity"
+	"github.com/statuswire/statuswire/internal/auth/keyring"
+	"github.com/statuswire/statuswire/internal/delivery/checkpoint"
+	"github.com/statuswire/statuswire/internal/platform/keys"
+	"github.com/statuswire/statuswire/internal/store/engine"
 	"github.com/statuswire/statuswire/status"
 )
 
@@ -59,7 +59,7 @@ func startSite(t *testing.T) *site {
 	t.Helper()
 	s := &site{dir: t.TempDir()}
 	// The first mark of a subject is written at once; not again while this runs.
-	s.app = newApp(t, app.Options{DataDir: s.dir, Marks: mark.Options{WriteEvery: time.Hour}})
+	s.app = newApp(t, app.Options{DataDir: s.dir, Marks: checkpoint.Options{WriteEvery: time.Hour}})
 	start(t, s.app)
 	set, err := keys.Load(s.dir)
 	if err != nil {

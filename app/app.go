@@ -18,34 +18,34 @@ import (
 	"github.com/statuswire/statuswire/broadcaster"
 	"github.com/statuswire/statuswire/edge"
 	"github.com/statuswire/statuswire/gateway"
-	"github.com/statuswire/statuswire/internal/audit"
-	"github.com/statuswire/statuswire/internal/certificate"
-	"github.com/statuswire/statuswire/internal/datadir"
-	"github.com/statuswire/statuswire/internal/directory/elsewhere"
-	"github.com/statuswire/statuswire/internal/directory/kv"
-	"github.com/statuswire/statuswire/internal/endpoints"
-	"github.com/statuswire/statuswire/internal/engine"
-	"github.com/statuswire/statuswire/internal/fanout"
-	"github.com/statuswire/statuswire/internal/fanout/fromhistory"
-	"github.com/statuswire/statuswire/internal/fleet"
-	"github.com/statuswire/statuswire/internal/history"
-	"github.com/statuswire/statuswire/internal/identity"
-	"github.com/statuswire/statuswire/internal/keyring"
-	"github.com/statuswire/statuswire/internal/keys"
-	"github.com/statuswire/statuswire/internal/limit"
-	"github.com/statuswire/statuswire/internal/link"
-	"github.com/statuswire/statuswire/internal/mark"
-	"github.com/statuswire/statuswire/internal/metrics"
-	"github.com/statuswire/statuswire/internal/natscli"
-	"github.com/statuswire/statuswire/internal/natsconf"
-	"github.com/statuswire/statuswire/internal/noise"
-	"github.com/statuswire/statuswire/internal/peers"
-	"github.com/statuswire/statuswire/internal/presence"
-	"github.com/statuswire/statuswire/internal/quorum"
-	"github.com/statuswire/statuswire/internal/readiness"
-	"github.com/statuswire/statuswire/internal/revocation"
-	"github.com/statuswire/statuswire/internal/session"
-	"github.com/statuswire/statuswire/internal/storage"
+	"github.com/statuswire/statuswire/internal/auth/calloutconn"
+	"github.com/statuswire/statuswire/internal/auth/directory/external"
+	"github.com/statuswire/statuswire/internal/auth/directory/kv"
+	"github.com/statuswire/statuswire/internal/auth/identity"
+	"github.com/statuswire/statuswire/internal/auth/keyring"
+	"github.com/statuswire/statuswire/internal/auth/revocation"
+	"github.com/statuswire/statuswire/internal/auth/session"
+	"github.com/statuswire/statuswire/internal/cluster/peers"
+	"github.com/statuswire/statuswire/internal/cluster/quorum"
+	"github.com/statuswire/statuswire/internal/delivery/checkpoint"
+	"github.com/statuswire/statuswire/internal/delivery/fanout"
+	"github.com/statuswire/statuswire/internal/delivery/fanout/historyadapter"
+	"github.com/statuswire/statuswire/internal/delivery/presence"
+	"github.com/statuswire/statuswire/internal/observability/audit"
+	"github.com/statuswire/statuswire/internal/observability/loglimit"
+	"github.com/statuswire/statuswire/internal/observability/metrics"
+	"github.com/statuswire/statuswire/internal/ops/clusteradmin"
+	"github.com/statuswire/statuswire/internal/ops/natscli"
+	"github.com/statuswire/statuswire/internal/ops/readiness"
+	"github.com/statuswire/statuswire/internal/platform/certificate"
+	"github.com/statuswire/statuswire/internal/platform/endpoints"
+	"github.com/statuswire/statuswire/internal/platform/keys"
+	"github.com/statuswire/statuswire/internal/platform/limit"
+	"github.com/statuswire/statuswire/internal/store/datadir"
+	"github.com/statuswire/statuswire/internal/store/engine"
+	"github.com/statuswire/statuswire/internal/store/history"
+	"github.com/statuswire/statuswire/internal/store/natsconf"
+	"github.com/statuswire/statuswire/internal/store/watchdog"
 )
 
 // Defaults of Options.
@@ -69,8 +69,8 @@ var (
 // App is one Statuswire process. It has one life: Start once, then Stop.
 type App struct {
 	opts  Options
-	log   *slog.Logger   // of all parts; it goes through noise
-	noise *noise.Handler // bounds what strangers can have written
+	log   *slog.Logger      // of all parts; it goes through noise
+	noise *loglimit.Handler // bounds what strangers can have written
 	keys  *keys.Set
 
 	// gatewayUp is true from when the gateway can be told of changes.
@@ -80,16 +80,16 @@ type App struct {
 
 	engine        *engine.Engine
 	readiness     *readiness.Readiness
-	storage       *storage.Watch
+	storage       *watchdog.Watch
 	peers         *peers.Peers
 	quorum        *quorum.Watch // nil without a cluster
 	directory     keeper
-	conversations *kv.Directory        // the directory, when it is in the server; else nil
-	elsewhere     *elsewhere.Directory // the directory, when it is a team's own; else nil
+	conversations *kv.Directory       // the directory, when it is in the server; else nil
+	elsewhere     *external.Directory // the directory, when it is a team's own; else nil
 	keyring       *keyring.Ring
 	revocations   *revocation.List
 	sessions      *session.Registry
-	links         *link.Links
+	links         *calloutconn.Links
 	fanout        *fanout.Fanout
 	known         func(context.Context) (uint64, error) // of a doubt.Guard; nil without a cluster
 	verifier      *identity.Verifier                    // nil with Options.ExternalCallout
@@ -100,8 +100,8 @@ type App struct {
 	audit         *audit.Recorder
 	presence      *presence.Tracker
 	metrics       *metrics.Metrics
-	marks         *mark.Store
-	markKeeper    *mark.Keeper
+	marks         *checkpoint.Store
+	markKeeper    *checkpoint.Keeper
 	gateway       *gateway.Gateway
 	demo          *demoRun
 	early         early
@@ -144,7 +144,7 @@ func New(opts Options) (*App, error) {
 	if err != nil {
 		return nil, err
 	}
-	a := &App{opts: opts, noise: noise.New(opts.Logger.Handler(), noise.Options{Network: limit.Network}), keys: set, sessions: session.NewRegistry()}
+	a := &App{opts: opts, noise: loglimit.New(opts.Logger.Handler(), loglimit.Options{Network: limit.Network}), keys: set, sessions: session.NewRegistry()}
 	a.log = slog.New(a.noise)
 	asked.Report(a.log)
 
@@ -154,14 +154,14 @@ func New(opts Options) (*App, error) {
 	engineOpts.Logger = a.log
 	engineOpts.ExternalCallout = opts.ExternalCallout
 	engineOpts.OnBoot = a.refuseStatuses
-	engineOpts.LineBytes = link.LineBytes(cmp.Or(opts.Gateway.MaxControlLineBytes, gateway.DefaultOptions().MaxControlLineBytes), opts.ExternalCallout)
+	engineOpts.LineBytes = calloutconn.LineBytes(cmp.Or(opts.Gateway.MaxControlLineBytes, gateway.DefaultOptions().MaxControlLineBytes), opts.ExternalCallout)
 	if engineOpts.StoreDir == "" {
 		engineOpts.StoreDir = datadir.DefaultStore(opts.DataDir)
 	}
 	if a.engine, err = engine.New(engineOpts); err != nil {
 		return nil, err
 	}
-	a.links = link.New(a.engine, a.sessions, link.Options{
+	a.links = calloutconn.New(a.engine, a.sessions, calloutconn.Options{
 		From:     session.Authority{Issuer: a.engine.CalloutIssuer(), Account: natsconf.AccountStatus},
 		External: opts.ExternalCallout,
 	})
@@ -243,7 +243,7 @@ func (a *App) Stop(ctx context.Context) error {
 
 func (a *App) undo(ctx context.Context) error {
 	defer a.noise.Close()
-	return a.steps.run(ctx, a.opts.DrainTimeout, noise.Always(a.log))
+	return a.steps.run(ctx, a.opts.DrainTimeout, loglimit.Always(a.log))
 }
 
 func (a *App) startEngine(ctx context.Context) error {
@@ -284,12 +284,12 @@ func (a *App) startFanout(ctx context.Context) error {
 			return err
 		}
 	}
-	read := fromhistory.Repair{Reader: history.NewReader(reads), Replays: history.NewReader(replays[:]...)}
+	read := historyadapter.Repair{Reader: history.NewReader(reads), Replays: history.NewReader(replays[:]...)}
 	opts := a.opts.Fanout
 	opts.Logger = a.log
 	opts.OnDelivered = a.onDelivered
 	opts.MaxSubscriptions, opts.Interest, opts.Routes = a.engine.MaxSubscriptions(), a.interest, a.engine.Routes
-	opts.Keep = cmp.Or(a.opts.Marks.Keep, mark.DefaultOptions().Keep) // as long as a browser may come back
+	opts.Keep = cmp.Or(a.opts.Marks.Keep, checkpoint.DefaultOptions().Keep) // as long as a browser may come back
 	a.guard(&opts)
 	a.fanout = fanout.New(live, read, opts)
 	if err = a.fanout.Start(ctx); err == nil {
@@ -329,11 +329,11 @@ func (a *App) startAdmin(ctx context.Context) error {
 	service, err := admin.New(nc, a.directory, admin.Options{
 		Revocations: a.revocations, TokensAreOurs: !a.opts.ExternalCallout, Tokens: tokenExplainer{a},
 		Keyring: a.keyring, BuiltInKeys: builtIn, KeyAvailable: a.keyAvailable,
-		Fleet:   fleet.New(a.peers, node{a.gateway, a, a.evidence()}),
+		Fleet:   clusteradmin.New(a.peers, node{a.gateway, a, a.evidence()}),
 		Members: a.engine,
 		Audit:   a.audit,
 		Version: serviceVersion(),
-		Logger:  noise.Always(a.log), // only operators reach it
+		Logger:  loglimit.Always(a.log), // only operators reach it
 	})
 	if err != nil {
 		return err

@@ -4,14 +4,14 @@ import (
 	"context"
 	"path/filepath"
 
-	"github.com/statuswire/statuswire/internal/backup"
-	"github.com/statuswire/statuswire/internal/natsconf"
-	"github.com/statuswire/statuswire/internal/noise"
+	"github.com/statuswire/statuswire/internal/observability/loglimit"
+	"github.com/statuswire/statuswire/internal/ops/backup"
+	"github.com/statuswire/statuswire/internal/store/natsconf"
 )
 
 // resumeRestore puts back what a restore was replacing when the process before ended.
 func (a *App) resumeRestore(ctx context.Context) error {
-	resumed, err := backup.Resume(ctx, a.restoreDir(), a.engine.Connect, noise.Always(a.log))
+	resumed, err := backup.Resume(ctx, a.restoreDir(), a.engine.Connect, loglimit.Always(a.log))
 	if resumed {
 		a.forgetPast(ctx)
 	}
@@ -33,7 +33,7 @@ func (a *App) startBackup(ctx context.Context) error {
 	service, err := backup.New(deps, backup.Options{
 		Dir:     a.restoreDir(),
 		Version: serviceVersion(),
-		Logger:  noise.Always(a.log), // only operators reach it
+		Logger:  loglimit.Always(a.log), // only operators reach it
 	})
 	if err != nil {
 		return err

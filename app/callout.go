@@ -4,8 +4,8 @@ import (
 	"context"
 
 	"github.com/statuswire/statuswire/authcallout"
-	"github.com/statuswire/statuswire/internal/identity"
-	"github.com/statuswire/statuswire/internal/natsconf"
+	"github.com/statuswire/statuswire/internal/auth/identity"
+	"github.com/statuswire/statuswire/internal/store/natsconf"
 )
 
 func (a *App) startCallout(ctx context.Context) error {

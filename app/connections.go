@@ -8,8 +8,8 @@ import (
 	"time"
 
 	"github.com/statuswire/statuswire/gateway"
-	"github.com/statuswire/statuswire/internal/certificate"
-	"github.com/statuswire/statuswire/internal/descriptors"
+	"github.com/statuswire/statuswire/internal/platform/certificate"
+	"github.com/statuswire/statuswire/internal/platform/descriptors"
 )
 
 // partConns is how many connections the parts may have inside the process, which

@@ -3,9 +3,9 @@ package app
 import (
 	"context"
 
-	"github.com/statuswire/statuswire/internal/consumers"
-	"github.com/statuswire/statuswire/internal/engine"
-	"github.com/statuswire/statuswire/internal/natsconf"
+	"github.com/statuswire/statuswire/internal/ops/consumers"
+	"github.com/statuswire/statuswire/internal/store/engine"
+	"github.com/statuswire/statuswire/internal/store/natsconf"
 )
 
 // startConsumers lets operators read the streams, each with a connection in the

@@ -1,6 +1,6 @@
 package app
 
-import "github.com/statuswire/statuswire/internal/demo"
+import "github.com/statuswire/statuswire/internal/ops/demo"
 
 // The conversation and the users of Options.Demo.
 //

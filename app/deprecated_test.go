@@ -5,7 +5,7 @@ import (
 	"testing"
 
 	"github.com/statuswire/statuswire/app"
-	"github.com/statuswire/statuswire/internal/identity"
+	"github.com/statuswire/statuswire/internal/auth/identity"
 )
 
 // The outside programs in test/compat show that these options take effect.

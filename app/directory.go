@@ -11,12 +11,12 @@ import (
 	"github.com/statuswire/statuswire/broadcaster"
 	"github.com/statuswire/statuswire/edge"
 	"github.com/statuswire/statuswire/gateway"
-	"github.com/statuswire/statuswire/internal/directory"
-	"github.com/statuswire/statuswire/internal/directory/elsewhere"
-	"github.com/statuswire/statuswire/internal/directory/kv"
-	"github.com/statuswire/statuswire/internal/engine"
-	"github.com/statuswire/statuswire/internal/fleet"
-	"github.com/statuswire/statuswire/internal/natsconf"
+	"github.com/statuswire/statuswire/internal/auth/directory"
+	"github.com/statuswire/statuswire/internal/auth/directory/external"
+	"github.com/statuswire/statuswire/internal/auth/directory/kv"
+	"github.com/statuswire/statuswire/internal/ops/clusteradmin"
+	"github.com/statuswire/statuswire/internal/store/engine"
+	"github.com/statuswire/statuswire/internal/store/natsconf"
 )
 
 // keeper is a directory of any kind.
@@ -34,7 +34,7 @@ func (a *App) startDirectory(ctx context.Context) error {
 	if a.opts.Directory.Elsewhere() {
 		a.opts.Directory.Connect = func() (*nats.Conn, error) { return a.connect(natsconf.PartAsker) }
 		var err error
-		if a.elsewhere, err = elsewhere.New(a.opts.Directory, a.log); err != nil {
+		if a.elsewhere, err = external.New(a.opts.Directory, a.log); err != nil {
 			return err
 		}
 		return a.keep(ctx, a.elsewhere)
@@ -45,7 +45,7 @@ func (a *App) startDirectory(ctx context.Context) error {
 	}
 	a.conversations = kv.New(nc, kv.Options{
 		Storable: a.storable(engine.BucketStream(engine.BucketDirectory)),
-		Others:   fleet.Writers(a.peers, engine.BucketDirectory),
+		Others:   clusteradmin.Writers(a.peers, engine.BucketDirectory),
 		Logger:   a.log,
 	})
 	return a.keep(ctx, a.conversations)
@@ -65,7 +65,7 @@ func (a *App) hearChanges() func(http.Header, []byte) error {
 	if hear == nil {
 		return nil
 	}
-	others := fleet.NewChanges(a.peers, a.elsewhere.Changed)
+	others := clusteradmin.NewChanges(a.peers, a.elsewhere.Changed)
 	a.steps.add("stop telling other nodes of changes", others.Stop)
 	return others.Posted(hear)
 }

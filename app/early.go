@@ -12,9 +12,9 @@ import (
 
 	"github.com/statuswire/statuswire/broadcaster"
 	"github.com/statuswire/statuswire/gateway"
-	"github.com/statuswire/statuswire/internal/httpconn"
-	"github.com/statuswire/statuswire/internal/limit"
-	"github.com/statuswire/statuswire/internal/natsconf"
+	"github.com/statuswire/statuswire/internal/platform/limit"
+	"github.com/statuswire/statuswire/internal/store/natsconf"
+	"github.com/statuswire/statuswire/internal/transport/httpconn"
 )
 
 const (

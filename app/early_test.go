@@ -13,9 +13,9 @@ import (
 
 	"github.com/statuswire/statuswire"
 	"github.com/statuswire/statuswire/app"
-	"github.com/statuswire/statuswire/internal/addresstest"
-	"github.com/statuswire/statuswire/internal/engine"
-	"github.com/statuswire/statuswire/internal/keys"
+	"github.com/statuswire/statuswire/internal/platform/keys"
+	"github.com/statuswire/statuswire/internal/store/engine"
+	"github.com/statuswire/statuswire/internal/testutil/addresstest"
 	"github.com/statuswire/statuswire/status"
 )
 

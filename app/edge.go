@@ -6,9 +6,9 @@ import (
 	"github.com/nats-io/nats.go"
 
 	"github.com/statuswire/statuswire/edge"
-	"github.com/statuswire/statuswire/internal/fanout/fromhistory"
-	"github.com/statuswire/statuswire/internal/history"
-	"github.com/statuswire/statuswire/internal/natsconf"
+	"github.com/statuswire/statuswire/internal/delivery/fanout/historyadapter"
+	"github.com/statuswire/statuswire/internal/store/history"
+	"github.com/statuswire/statuswire/internal/store/natsconf"
 )
 
 func (a *App) startEdge(ctx context.Context) error {
@@ -34,7 +34,7 @@ func (a *App) startEdge(ctx context.Context) error {
 		PayloadBytes:     a.opts.Callout.MaxPayloadBytes,
 	}
 	reader := history.NewReader(reads...)
-	reader.UseRecent(fromhistory.Recent(a.fanout))
+	reader.UseRecent(historyadapter.Recent(a.fanout))
 	reader.UseHeard(a.fanout.Newest)
 	if a.edge, err = edge.New(nc, a.engine.Node(), edge.Deps{Directory: a.directory, History: reader, Presence: a.presence, Known: a.known}, opts); err != nil {
 		return err

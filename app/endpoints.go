@@ -1,6 +1,6 @@
 package app
 
-import "github.com/statuswire/statuswire/internal/endpoints"
+import "github.com/statuswire/statuswire/internal/platform/endpoints"
 
 // EndpointsFile is the name of the file in DataDir that says where a running
 // server listens.

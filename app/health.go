@@ -9,12 +9,12 @@ import (
 	"strings"
 	"time"
 
-	"github.com/statuswire/statuswire/internal/audit"
-	"github.com/statuswire/statuswire/internal/engine"
-	"github.com/statuswire/statuswire/internal/history"
-	"github.com/statuswire/statuswire/internal/metrics"
-	"github.com/statuswire/statuswire/internal/readiness"
-	"github.com/statuswire/statuswire/internal/storage"
+	"github.com/statuswire/statuswire/internal/observability/audit"
+	"github.com/statuswire/statuswire/internal/observability/metrics"
+	"github.com/statuswire/statuswire/internal/ops/readiness"
+	"github.com/statuswire/statuswire/internal/store/engine"
+	"github.com/statuswire/statuswire/internal/store/history"
+	"github.com/statuswire/statuswire/internal/store/watchdog"
 )
 
 // makeStorage makes the watch over the streams. What asks it before it is started
@@ -23,7 +23,7 @@ func (a *App) makeStorage() (err error) {
 	opts := a.opts.Storage
 	opts.Logger = a.log
 	opts.OnChange = a.storageChanged
-	a.storage, err = storage.New(a.engine, opts)
+	a.storage, err = watchdog.New(a.engine, opts)
 	return err
 }
 
@@ -40,7 +40,7 @@ func (a *App) storable(stream string) func() error {
 
 // storageChanged tells who waits for a stream that has failed, and the audit, which
 // writes when it can.
-func (a *App) storageChanged(c storage.Change) {
+func (a *App) storageChanged(c watchdog.Change) {
 	for _, f := range c.Failed {
 		if f.Stream == engine.StreamStatus {
 			// At the last look it did store, but that took a moment.

@@ -14,9 +14,9 @@ import (
 
 	"github.com/statuswire/statuswire/app"
 	"github.com/statuswire/statuswire/broadcaster"
-	"github.com/statuswire/statuswire/internal/demo"
-	"github.com/statuswire/statuswire/internal/identity"
-	"github.com/statuswire/statuswire/internal/keys"
+	"github.com/statuswire/statuswire/internal/auth/identity"
+	"github.com/statuswire/statuswire/internal/ops/demo"
+	"github.com/statuswire/statuswire/internal/platform/keys"
 	"github.com/statuswire/statuswire/status"
 )
 

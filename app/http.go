@@ -10,10 +10,10 @@ import (
 	"time"
 
 	"github.com/statuswire/statuswire/gateway"
-	"github.com/statuswire/statuswire/internal/demo"
-	"github.com/statuswire/statuswire/internal/httpconn"
-	"github.com/statuswire/statuswire/internal/localonly"
-	"github.com/statuswire/statuswire/internal/noise"
+	"github.com/statuswire/statuswire/internal/observability/loglimit"
+	"github.com/statuswire/statuswire/internal/ops/demo"
+	"github.com/statuswire/statuswire/internal/platform/localonly"
+	"github.com/statuswire/statuswire/internal/transport/httpconn"
 	"github.com/statuswire/statuswire/web"
 )
 
@@ -56,7 +56,7 @@ func (a *App) serveHTTP(l net.Listener, connections *httpconn.Counter, routes ht
 		WriteTimeout:      answerTimeout,
 		MaxHeaderBytes:    maxHeadBytes + cmp.Or(a.opts.Gateway.MaxControlLineBytes, gateway.DefaultOptions().MaxControlLineBytes),
 		IdleTimeout:       idleTimeout,
-		ErrorLog:          noise.Lines(a.log, slog.LevelWarn),
+		ErrorLog:          loglimit.Lines(a.log, slog.LevelWarn),
 	}, connections, func(err error) { a.log.Error("the HTTP listener failed", "error", err) })
 }
 

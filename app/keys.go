@@ -8,10 +8,10 @@ import (
 
 	"github.com/statuswire/statuswire/admin"
 	"github.com/statuswire/statuswire/authcallout"
-	"github.com/statuswire/statuswire/internal/engine"
-	"github.com/statuswire/statuswire/internal/fleet"
-	"github.com/statuswire/statuswire/internal/keyring"
-	"github.com/statuswire/statuswire/internal/natsconf"
+	"github.com/statuswire/statuswire/internal/auth/keyring"
+	"github.com/statuswire/statuswire/internal/ops/clusteradmin"
+	"github.com/statuswire/statuswire/internal/store/engine"
+	"github.com/statuswire/statuswire/internal/store/natsconf"
 )
 
 // startKeyring loads the named keys.
@@ -21,7 +21,7 @@ func (a *App) startKeyring(ctx context.Context) error {
 		return err
 	}
 	a.keyring = keyring.New(nc, keyring.Options{
-		Storable: a.storable(engine.BucketStream(engine.BucketKeys)), Others: fleet.Writers(a.peers, engine.BucketKeys), Logger: a.log,
+		Storable: a.storable(engine.BucketStream(engine.BucketKeys)), Others: clusteradmin.Writers(a.peers, engine.BucketKeys), Logger: a.log,
 	})
 	a.keyring.OnChange(func() {
 		if a.calloutUp.Load() { // before it, or with somebody else's callout, nobody has logged in with one

@@ -3,10 +3,10 @@ package app
 import (
 	"context"
 
-	"github.com/statuswire/statuswire/internal/engine"
-	"github.com/statuswire/statuswire/internal/fanout"
-	"github.com/statuswire/statuswire/internal/mark"
-	"github.com/statuswire/statuswire/internal/natsconf"
+	"github.com/statuswire/statuswire/internal/delivery/checkpoint"
+	"github.com/statuswire/statuswire/internal/delivery/fanout"
+	"github.com/statuswire/statuswire/internal/store/engine"
+	"github.com/statuswire/statuswire/internal/store/natsconf"
 )
 
 // startMarks reads back how far the browsers of an earlier process were. The last
@@ -18,10 +18,10 @@ func (a *App) startMarks(ctx context.Context) error {
 	}
 	opts := a.opts.Marks
 	opts.Logger = a.log
-	if a.marks, err = mark.New(opts); err != nil {
+	if a.marks, err = checkpoint.New(opts); err != nil {
 		return err
 	}
-	if a.markKeeper, err = mark.NewKeeper(nc, engine.StreamMarks, a.engine.Node(), a.marks); err != nil {
+	if a.markKeeper, err = checkpoint.NewKeeper(nc, engine.StreamMarks, a.engine.Node(), a.marks); err != nil {
 		return err
 	}
 	if err := a.markKeeper.Start(ctx); err != nil {

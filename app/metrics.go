@@ -7,10 +7,10 @@ import (
 	"net"
 	"net/http"
 
-	"github.com/statuswire/statuswire/internal/httpconn"
-	"github.com/statuswire/statuswire/internal/limit"
-	"github.com/statuswire/statuswire/internal/localonly"
-	"github.com/statuswire/statuswire/internal/noise"
+	"github.com/statuswire/statuswire/internal/observability/loglimit"
+	"github.com/statuswire/statuswire/internal/platform/limit"
+	"github.com/statuswire/statuswire/internal/platform/localonly"
+	"github.com/statuswire/statuswire/internal/transport/httpconn"
 )
 
 // What Options.Metrics may be beside an address.
@@ -51,7 +51,7 @@ func (a *App) startMetrics(context.Context) error {
 		WriteTimeout:      answerTimeout,
 		MaxHeaderBytes:    maxHeadBytes,
 		IdleTimeout:       idleTimeout,
-		ErrorLog:          noise.Lines(a.log, slog.LevelWarn),
+		ErrorLog:          loglimit.Lines(a.log, slog.LevelWarn),
 	}, connections, func(err error) { a.log.Error("the metrics listener failed", "error", err) })
 	a.steps.add("close the metrics listener", soon(stop))
 	return nil

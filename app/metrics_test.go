@@ -12,8 +12,8 @@ import (
 	"time"
 
 	"github.com/statuswire/statuswire/app"
-	"github.com/statuswire/statuswire/internal/addresstest"
-	"github.com/statuswire/statuswire/internal/logtest"
+	"github.com/statuswire/statuswire/internal/testutil/addresstest"
+	"github.com/statuswire/statuswire/internal/testutil/logtest"
 )
 
 const aFigure = "\nstatuswire_connections 0\n"

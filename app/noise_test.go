@@ -10,7 +10,7 @@ import (
 
 	"github.com/statuswire/statuswire/app"
 	"github.com/statuswire/statuswire/gateway"
-	"github.com/statuswire/statuswire/internal/logtest"
+	"github.com/statuswire/statuswire/internal/testutil/logtest"
 )
 
 // whole sends the text and waits until the server has closed the connection.

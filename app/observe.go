@@ -9,11 +9,11 @@ import (
 
 	"github.com/statuswire/statuswire/app/figures"
 	"github.com/statuswire/statuswire/authcallout"
-	"github.com/statuswire/statuswire/internal/audit"
-	"github.com/statuswire/statuswire/internal/fanout"
-	"github.com/statuswire/statuswire/internal/metrics"
-	"github.com/statuswire/statuswire/internal/natsconf"
-	"github.com/statuswire/statuswire/internal/presence"
+	"github.com/statuswire/statuswire/internal/delivery/fanout"
+	"github.com/statuswire/statuswire/internal/delivery/presence"
+	"github.com/statuswire/statuswire/internal/observability/audit"
+	"github.com/statuswire/statuswire/internal/observability/metrics"
+	"github.com/statuswire/statuswire/internal/store/natsconf"
 )
 
 // startAudit makes the recorder. It stops behind all that have something to record.

@@ -8,13 +8,13 @@ import (
 	"github.com/statuswire/statuswire/broadcaster"
 	"github.com/statuswire/statuswire/edge"
 	"github.com/statuswire/statuswire/gateway"
-	"github.com/statuswire/statuswire/internal/directory/elsewhere"
-	"github.com/statuswire/statuswire/internal/engine"
-	"github.com/statuswire/statuswire/internal/fanout"
-	"github.com/statuswire/statuswire/internal/identity"
-	"github.com/statuswire/statuswire/internal/mark"
-	"github.com/statuswire/statuswire/internal/presence"
-	"github.com/statuswire/statuswire/internal/storage"
+	"github.com/statuswire/statuswire/internal/auth/directory/external"
+	"github.com/statuswire/statuswire/internal/auth/identity"
+	"github.com/statuswire/statuswire/internal/delivery/checkpoint"
+	"github.com/statuswire/statuswire/internal/delivery/fanout"
+	"github.com/statuswire/statuswire/internal/delivery/presence"
+	"github.com/statuswire/statuswire/internal/store/engine"
+	"github.com/statuswire/statuswire/internal/store/watchdog"
 )
 
 // Options are the settings of the whole process: its own, and those of each
@@ -57,7 +57,7 @@ type Options struct {
 	Token identity.Options
 
 	// Directory says where it is kept who may see which conversation.
-	Directory elsewhere.Options
+	Directory external.Options
 
 	// DrainTimeout bounds each step of Stop. Default 10 s.
 	DrainTimeout time.Duration
@@ -71,8 +71,8 @@ type Options struct {
 	Fanout      fanout.Options
 	Gateway     gateway.Options
 	Presence    presence.Options
-	Marks       mark.Options
-	Storage     storage.Options
+	Marks       checkpoint.Options
+	Storage     watchdog.Options
 
 	// Logger takes what an operator should know. Default: discard.
 	Logger *slog.Logger

@@ -8,11 +8,11 @@ import (
 	"github.com/nats-io/nats.go"
 
 	"github.com/statuswire/statuswire/gateway"
-	"github.com/statuswire/statuswire/internal/fleet"
-	"github.com/statuswire/statuswire/internal/limit"
-	"github.com/statuswire/statuswire/internal/natsconf"
-	"github.com/statuswire/statuswire/internal/peers"
-	"github.com/statuswire/statuswire/internal/session"
+	"github.com/statuswire/statuswire/internal/auth/session"
+	"github.com/statuswire/statuswire/internal/cluster/peers"
+	"github.com/statuswire/statuswire/internal/ops/clusteradmin"
+	"github.com/statuswire/statuswire/internal/platform/limit"
+	"github.com/statuswire/statuswire/internal/store/natsconf"
 )
 
 // startPeers comes before the parts that ask and tell other nodes. A node alone has no
@@ -68,11 +68,11 @@ func (n node) Explain(ctx context.Context, q session.Question) (session.Explanat
 	return n.Gateway.Explain(ctx, q, n.evidence)
 }
 
-// State implements fleet.Node.
-func (n node) State() fleet.State {
-	s := fleet.State{Role: fleet.RoleStream, Browsers: n.Stats().Sockets}
+// State implements clusteradmin.Node.
+func (n node) State() clusteradmin.State {
+	s := clusteradmin.State{Role: clusteradmin.RoleStream, Browsers: n.Stats().Sockets}
 	if !n.app.engine.Stores() {
-		s.Role = fleet.RoleEdge
+		s.Role = clusteradmin.RoleEdge
 	}
 	if err := n.app.readiness.Err(); err != nil {
 		s.NotReady = err.Error()

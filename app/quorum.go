@@ -4,11 +4,11 @@ import (
 	"context"
 	"time"
 
-	"github.com/statuswire/statuswire/internal/doubt"
-	"github.com/statuswire/statuswire/internal/engine"
-	"github.com/statuswire/statuswire/internal/fanout"
-	"github.com/statuswire/statuswire/internal/natsconf"
-	"github.com/statuswire/statuswire/internal/quorum"
+	"github.com/statuswire/statuswire/internal/cluster/fence"
+	"github.com/statuswire/statuswire/internal/cluster/quorum"
+	"github.com/statuswire/statuswire/internal/delivery/fanout"
+	"github.com/statuswire/statuswire/internal/store/engine"
+	"github.com/statuswire/statuswire/internal/store/natsconf"
 )
 
 // makeQuorum makes the watch over the cluster, if there is one.
@@ -44,11 +44,11 @@ func (a *App) guard(opts *fanout.Options) {
 	if !a.engine.Clustered() {
 		return
 	}
-	views := []doubt.View{a.revocations, a.keyring}
+	views := []fence.View{a.revocations, a.keyring}
 	if a.conversations != nil {
 		views = append(views, a.conversations)
 	}
-	g := doubt.Start(doubt.Deps{Views: views, Others: a.peers.Reach, Logger: a.log, LookAgain: func(since time.Time) {
+	g := fence.Start(fence.Deps{Views: views, Others: a.peers.Reach, Logger: a.log, LookAgain: func(since time.Time) {
 		if a.gatewayUp.Load() { // before it, nobody has logged in
 			a.gateway.LookAgain(since, a.conversations != nil)
 		}

@@ -8,7 +8,7 @@ import (
 
 	"github.com/statuswire/statuswire/app"
 	"github.com/statuswire/statuswire/gateway"
-	"github.com/statuswire/statuswire/internal/limit"
+	"github.com/statuswire/statuswire/internal/platform/limit"
 )
 
 // Who is refused may have more to say than the server reads. A connection that is closed

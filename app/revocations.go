@@ -3,12 +3,12 @@ package app
 import (
 	"context"
 
-	"github.com/statuswire/statuswire/internal/engine"
-	"github.com/statuswire/statuswire/internal/fleet"
-	"github.com/statuswire/statuswire/internal/natsconf"
-	"github.com/statuswire/statuswire/internal/refusal"
-	"github.com/statuswire/statuswire/internal/revocation"
-	"github.com/statuswire/statuswire/internal/session"
+	"github.com/statuswire/statuswire/internal/auth/revocation"
+	"github.com/statuswire/statuswire/internal/auth/session"
+	"github.com/statuswire/statuswire/internal/ops/clusteradmin"
+	"github.com/statuswire/statuswire/internal/protocol/clienterr"
+	"github.com/statuswire/statuswire/internal/store/engine"
+	"github.com/statuswire/statuswire/internal/store/natsconf"
 	"github.com/statuswire/statuswire/status"
 )
 
@@ -19,7 +19,7 @@ func (a *App) startRevocations(ctx context.Context) error {
 		return err
 	}
 	a.revocations = revocation.New(nc, revocation.Options{
-		Storable: a.storable(engine.BucketStream(engine.BucketRevoked)), Others: fleet.Writers(a.peers, engine.BucketRevoked), Logger: a.log,
+		Storable: a.storable(engine.BucketStream(engine.BucketRevoked)), Others: clusteradmin.Writers(a.peers, engine.BucketRevoked), Logger: a.log,
 	})
 	a.revocations.OnChange(func(user status.UserID) {
 		if a.gatewayUp.Load() { // before it, nobody has logged in
@@ -39,5 +39,5 @@ func (a *App) blocked(user status.UserID) *session.Denial {
 	if !blocked {
 		return nil
 	}
-	return &session.Denial{Reason: refusal.ReasonBlocked(e.Reason), Final: true, User: user}
+	return &session.Denial{Reason: clienterr.ReasonBlocked(e.Reason), Final: true, User: user}
 }

@@ -19,10 +19,10 @@ import (
 	"github.com/statuswire/statuswire/app"
 	"github.com/statuswire/statuswire/broadcaster"
 	"github.com/statuswire/statuswire/gateway"
-	"github.com/statuswire/statuswire/internal/demo"
-	"github.com/statuswire/statuswire/internal/identity"
-	"github.com/statuswire/statuswire/internal/keys"
-	"github.com/statuswire/statuswire/internal/limit"
+	"github.com/statuswire/statuswire/internal/auth/identity"
+	"github.com/statuswire/statuswire/internal/ops/demo"
+	"github.com/statuswire/statuswire/internal/platform/keys"
+	"github.com/statuswire/statuswire/internal/platform/limit"
 	"github.com/statuswire/statuswire/status"
 )
 

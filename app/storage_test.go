@@ -23,11 +23,11 @@ import (
 	"github.com/statuswire/statuswire/admin/adminclient"
 	"github.com/statuswire/statuswire/app"
 	"github.com/statuswire/statuswire/broadcaster"
-	"github.com/statuswire/statuswire/internal/engine"
-	"github.com/statuswire/statuswire/internal/identity"
-	"github.com/statuswire/statuswire/internal/keys"
-	"github.com/statuswire/statuswire/internal/storage"
-	"github.com/statuswire/statuswire/internal/storage/storagetest"
+	"github.com/statuswire/statuswire/internal/auth/identity"
+	"github.com/statuswire/statuswire/internal/platform/keys"
+	"github.com/statuswire/statuswire/internal/store/engine"
+	"github.com/statuswire/statuswire/internal/store/watchdog"
+	"github.com/statuswire/statuswire/internal/testutil/storagetest"
 	"github.com/statuswire/statuswire/status"
 )
 
@@ -248,7 +248,7 @@ func TestAServerThatCannotBeStartedAnewEndsTheProcessAndItsLiveness(t *testing.T
 	if err := os.WriteFile(included, []byte("max_traced_msg_len: 100\n"), 0o600); err != nil {
 		t.Fatal(err)
 	}
-	opts := app.Options{DataDir: dir, Storage: storage.Options{GiveUpAfter: time.Millisecond, FirstWait: 10 * time.Millisecond}}
+	opts := app.Options{DataDir: dir, Storage: watchdog.Options{GiveUpAfter: time.Millisecond, FirstWait: 10 * time.Millisecond}}
 	opts.Engine.Config = append(engine.DefaultOptions().Config, "\ninclude '"+included+"'\n"...)
 	opts.HTTP, opts.Engine.Listen = "127.0.0.1:0", "127.0.0.1:0"
 	a, err := app.New(opts)

@@ -8,8 +8,8 @@ import (
 	"net/http"
 	"time"
 
-	"github.com/statuswire/statuswire/internal/certificate"
-	"github.com/statuswire/statuswire/internal/tlsconn"
+	"github.com/statuswire/statuswire/internal/platform/certificate"
+	"github.com/statuswire/statuswire/internal/transport/tlsconn"
 )
 
 // TLS is that of the HTTP listener; the zero value has none.

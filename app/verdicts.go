@@ -3,8 +3,8 @@ package app
 import (
 	"context"
 
-	"github.com/statuswire/statuswire/internal/access"
-	"github.com/statuswire/statuswire/internal/session"
+	"github.com/statuswire/statuswire/internal/auth/access"
+	"github.com/statuswire/statuswire/internal/auth/session"
 	"github.com/statuswire/statuswire/status"
 )
 

@@ -6,8 +6,8 @@ import (
 	"time"
 
 	"github.com/statuswire/statuswire/gateway"
-	"github.com/statuswire/statuswire/internal/refusal"
-	"github.com/statuswire/statuswire/internal/session"
+	"github.com/statuswire/statuswire/internal/auth/session"
+	"github.com/statuswire/statuswire/internal/protocol/clienterr"
 	"github.com/statuswire/statuswire/status"
 )
 
@@ -21,7 +21,7 @@ func (a tokenExplainer) ExplainToken(ctx context.Context, token string) (session
 	}
 	var denial *session.Denial
 	if most := cmp.Or(a.opts.Gateway.MaxControlLineBytes, gateway.DefaultOptions().MaxControlLineBytes); len(token) > most {
-		denial = &session.Denial{Reason: refusal.ReasonTokenTooLong(most), Final: true}
+		denial = &session.Denial{Reason: clienterr.ReasonTokenTooLong(most), Final: true}
 	} else {
 		x.User, denial = a.callout.CheckToken(ctx, token) // first, because it may fetch keys
 		for _, f := range a.verifier.Describe(token, time.Now()) {

@@ -6,7 +6,7 @@ import (
 
 	"github.com/nats-io/jwt/v2"
 
-	"github.com/statuswire/statuswire/internal/identity"
+	"github.com/statuswire/statuswire/internal/auth/identity"
 	"github.com/statuswire/statuswire/status"
 )
 
@@ -23,7 +23,7 @@ func (g grant) privateInbox() string {
 }
 
 // browsersQueues limits the queue groups of an entry to those that are browsers' alone.
-// The gateway names them so by itself (internal/fanout/group.go); on the server's own
+// The gateway names them so by itself (internal/delivery/fanout/group.go); on the server's own
 // listener a browser has to, or it would take part in a group of services.
 const browsersQueues = " browsers.>"
 

@@ -9,8 +9,8 @@ import (
 
 	"github.com/nats-io/jwt/v2"
 
-	"github.com/statuswire/statuswire/internal/identity"
-	"github.com/statuswire/statuswire/internal/session"
+	"github.com/statuswire/statuswire/internal/auth/identity"
+	"github.com/statuswire/statuswire/internal/auth/session"
 	"github.com/statuswire/statuswire/status"
 )
 

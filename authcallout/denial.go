@@ -5,9 +5,9 @@ import (
 	"errors"
 	"fmt"
 
-	"github.com/statuswire/statuswire/internal/identity"
-	"github.com/statuswire/statuswire/internal/refusal"
-	"github.com/statuswire/statuswire/internal/session"
+	"github.com/statuswire/statuswire/internal/auth/identity"
+	"github.com/statuswire/statuswire/internal/auth/session"
+	"github.com/statuswire/statuswire/internal/protocol/clienterr"
 	"github.com/statuswire/statuswire/status"
 )
 
@@ -46,11 +46,11 @@ func denialOf(err error) (session.Denial, Cause) {
 
 	case errors.As(err, &blocked):
 		// Hides nothing: the operator has written it for the user. Final.
-		return session.Denial{Reason: refusal.ReasonBlocked(blocked.said), Final: true, User: blocked.user}, CauseRevoked
+		return session.Denial{Reason: clienterr.ReasonBlocked(blocked.said), Final: true, User: blocked.user}, CauseRevoked
 
 	case errors.As(err, &revoked):
 		// Hides why, and by what. Final: this token counts no more.
-		return session.Denial{Reason: refusal.ReasonRevoked, Final: true, User: revoked.user}, CauseRevoked
+		return session.Denial{Reason: clienterr.ReasonRevoked, Final: true, User: revoked.user}, CauseRevoked
 
 	case errors.As(err, &notTheirs):
 		// Hides whether the conversation exists. Final, also for one that is

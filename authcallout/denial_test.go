@@ -9,8 +9,8 @@ import (
 	"time"
 
 	"github.com/statuswire/statuswire/authcallout"
-	"github.com/statuswire/statuswire/internal/directory"
-	"github.com/statuswire/statuswire/internal/identity"
+	"github.com/statuswire/statuswire/internal/auth/directory"
+	"github.com/statuswire/statuswire/internal/auth/identity"
 )
 
 func TestDenialOf(t *testing.T) {

@@ -7,8 +7,8 @@ import (
 
 	"github.com/nats-io/jwt/v2"
 
-	"github.com/statuswire/statuswire/internal/identity"
-	"github.com/statuswire/statuswire/internal/session"
+	"github.com/statuswire/statuswire/internal/auth/identity"
+	"github.com/statuswire/statuswire/internal/auth/session"
 )
 
 // question is a request of the gateway's in the same process. It waits in the same

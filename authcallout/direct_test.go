@@ -8,7 +8,7 @@ import (
 	"time"
 
 	"github.com/statuswire/statuswire/authcallout"
-	"github.com/statuswire/statuswire/internal/session"
+	"github.com/statuswire/statuswire/internal/auth/session"
 	"github.com/statuswire/statuswire/status"
 )
 

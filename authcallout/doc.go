@@ -3,11 +3,11 @@
 // nats-server does on $SYS.REQ.USER.AUTH (ADR-26) before it lets a connection in:
 //
 //	gateway ───── login, ask ────▶ queue ──▶ worker:
-//	nats-server ── request JWT ──▶ queue ──▶ worker: which link?     internal/session
+//	nats-server ── request JWT ──▶ queue ──▶ worker: which link?     internal/auth/session
 //	                                                 who is it?      Verifier
 //	                                                 what is theirs? Directory
 //	gateway     ◀── user JWT ──────────────── sign ◀─┘
-//	nats-server ◀── response JWT ──┘           └──▶ verdict, for the link: internal/session
+//	nats-server ◀── response JWT ──┘           └──▶ verdict, for the link: internal/auth/session
 //
 // A link to the server is registered under (server id, client id), which is how the
 // callout finds out what the gateway wants, and where it leaves the verdict before the

@@ -10,11 +10,11 @@ import (
 	"time"
 
 	"github.com/statuswire/statuswire/authcallout"
-	"github.com/statuswire/statuswire/internal/identity"
-	"github.com/statuswire/statuswire/internal/jwk"
-	"github.com/statuswire/statuswire/internal/jwk/jwktest"
-	"github.com/statuswire/statuswire/internal/logtest"
-	"github.com/statuswire/statuswire/internal/session"
+	"github.com/statuswire/statuswire/internal/auth/identity"
+	"github.com/statuswire/statuswire/internal/auth/jwk"
+	"github.com/statuswire/statuswire/internal/auth/session"
+	"github.com/statuswire/statuswire/internal/testutil/jwktest"
+	"github.com/statuswire/statuswire/internal/testutil/logtest"
 )
 
 // Strangers' tokens could have held every worker, each waiting for an issuer that does

@@ -3,8 +3,8 @@ package authcallout
 import (
 	"sync"
 
-	"github.com/statuswire/statuswire/internal/keyring"
-	"github.com/statuswire/statuswire/internal/session"
+	"github.com/statuswire/statuswire/internal/auth/keyring"
+	"github.com/statuswire/statuswire/internal/auth/session"
 )
 
 // live is which clients hold permissions of which named key. nats-server tells

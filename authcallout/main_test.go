@@ -19,12 +19,12 @@ import (
 
 	"github.com/statuswire/statuswire"
 	"github.com/statuswire/statuswire/authcallout"
-	"github.com/statuswire/statuswire/internal/directory"
-	"github.com/statuswire/statuswire/internal/engine"
-	"github.com/statuswire/statuswire/internal/identity"
-	"github.com/statuswire/statuswire/internal/keys"
-	"github.com/statuswire/statuswire/internal/natsconf"
-	"github.com/statuswire/statuswire/internal/session"
+	"github.com/statuswire/statuswire/internal/auth/directory"
+	"github.com/statuswire/statuswire/internal/auth/identity"
+	"github.com/statuswire/statuswire/internal/auth/session"
+	"github.com/statuswire/statuswire/internal/platform/keys"
+	"github.com/statuswire/statuswire/internal/store/engine"
+	"github.com/statuswire/statuswire/internal/store/natsconf"
 	"github.com/statuswire/statuswire/status"
 )
 

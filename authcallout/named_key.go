@@ -12,8 +12,8 @@ import (
 	"github.com/nats-io/jwt/v2"
 	"github.com/nats-io/nkeys"
 
-	"github.com/statuswire/statuswire/internal/keyring"
-	"github.com/statuswire/statuswire/internal/session"
+	"github.com/statuswire/statuswire/internal/auth/keyring"
+	"github.com/statuswire/statuswire/internal/auth/session"
 	"github.com/statuswire/statuswire/status"
 )
 

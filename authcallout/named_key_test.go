@@ -15,10 +15,10 @@ import (
 	"github.com/nats-io/nkeys"
 
 	"github.com/statuswire/statuswire/authcallout"
-	"github.com/statuswire/statuswire/internal/addresstest"
-	"github.com/statuswire/statuswire/internal/keyring"
-	"github.com/statuswire/statuswire/internal/natsconf"
-	"github.com/statuswire/statuswire/internal/session"
+	"github.com/statuswire/statuswire/internal/auth/keyring"
+	"github.com/statuswire/statuswire/internal/auth/session"
+	"github.com/statuswire/statuswire/internal/store/natsconf"
+	"github.com/statuswire/statuswire/internal/testutil/addresstest"
 	"github.com/statuswire/statuswire/status"
 )
 

@@ -8,7 +8,7 @@ import (
 	"github.com/nats-io/nkeys"
 
 	"github.com/statuswire/statuswire/authcallout"
-	"github.com/statuswire/statuswire/internal/session"
+	"github.com/statuswire/statuswire/internal/auth/session"
 )
 
 func TestOptionsThatCannotBeUsed(t *testing.T) {

@@ -8,8 +8,8 @@ import (
 	"time"
 
 	"github.com/statuswire/statuswire/authcallout"
-	"github.com/statuswire/statuswire/internal/identity"
-	"github.com/statuswire/statuswire/internal/session"
+	"github.com/statuswire/statuswire/internal/auth/identity"
+	"github.com/statuswire/statuswire/internal/auth/session"
 )
 
 // What the gateway is told before a link is what it would be told by one.

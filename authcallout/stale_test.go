@@ -6,8 +6,8 @@ import (
 	"testing"
 	"time"
 
-	"github.com/statuswire/statuswire/internal/revocation"
-	"github.com/statuswire/statuswire/internal/session"
+	"github.com/statuswire/statuswire/internal/auth/revocation"
+	"github.com/statuswire/statuswire/internal/auth/session"
 	"github.com/statuswire/statuswire/status"
 )
 

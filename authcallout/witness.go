@@ -10,7 +10,7 @@ import (
 	"github.com/nats-io/jwt/v2"
 	"github.com/nats-io/nats.go"
 
-	"github.com/statuswire/statuswire/internal/session"
+	"github.com/statuswire/statuswire/internal/auth/session"
 )
 
 // Witness hears what a callout service of somebody else's answers to our server, and
@@ -20,7 +20,7 @@ import (
 //	nats-server ── request JWT ──▶ the service
 //	     │              └────────▶ Witness: which link?
 //	     ◀── response JWT ──────── the service
-//	                └────────────▶ Witness: the user JWT, or a refusal: internal/session
+//	                └────────────▶ Witness: the user JWT, or a refusal: internal/auth/session
 //
 // What it leaves is a user JWT that the service has signed, which is verified by whoever
 // takes it for a grant.

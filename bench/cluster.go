@@ -22,7 +22,7 @@ type ClusterOptions struct {
 	Log         io.Writer     // what the servers log; default: nowhere
 }
 
-// DefaultCluster is what docs/benchmarks.md shows.
+// DefaultCluster is what docs/reference/benchmarks.md shows.
 func DefaultCluster() ClusterOptions {
 	return ClusterOptions{Statuswire: "bin/statuswire", Nodes: 3, Rounds: 3, Rate: 200, Duration: 4 * time.Second, Outstanding: []int{1, 64, 512}}
 }

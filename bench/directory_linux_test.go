@@ -5,7 +5,7 @@ import (
 	"testing"
 
 	"github.com/statuswire/statuswire/bench"
-	"github.com/statuswire/statuswire/internal/directory/postgres/pgtest"
+	"github.com/statuswire/statuswire/internal/testutil/pgtest"
 )
 
 func TestADatabaseIsMeasuredBesideTheServersOwnDirectory(t *testing.T) {

@@ -37,7 +37,7 @@ type IdleRow struct {
 	Hold, After time.Duration
 }
 
-// IdleRows are the crowds that docs/benchmarks.md shows.
+// IdleRows are the crowds that docs/reference/benchmarks.md shows.
 func IdleRows() []IdleRow {
 	return []IdleRow{
 		{Name: "one", Sockets: 2000, Subjects: 1, Hold: 30 * time.Second, After: 10 * time.Second},
@@ -46,7 +46,7 @@ func IdleRows() []IdleRow {
 	}
 }
 
-// DefaultIdle is what docs/benchmarks.md shows.
+// DefaultIdle is what docs/reference/benchmarks.md shows.
 func DefaultIdle() IdleOptions {
 	return IdleOptions{Rows: IdleRows(), Rounds: 3, Servers: []string{Centrifugo, Statuswire}}
 }

@@ -7,7 +7,7 @@ import (
 	"time"
 )
 
-// DefaultLatency is what docs/benchmarks.md shows of messages that nobody shares:
+// DefaultLatency is what docs/reference/benchmarks.md shows of messages that nobody shares:
 // each is of a subject of its own, which one socket has, and is alone on its way.
 func DefaultLatency() Options {
 	return Options{

@@ -10,7 +10,7 @@ import (
 	"strings"
 
 	root "github.com/statuswire/statuswire"
-	"github.com/statuswire/statuswire/internal/keys"
+	"github.com/statuswire/statuswire/internal/platform/keys"
 )
 
 // nodes are the servers of a cluster, or one alone.

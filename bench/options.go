@@ -25,7 +25,7 @@ type Row struct {
 	Rate     int // messages a second, all subjects together
 }
 
-// Rows are the kinds of traffic that docs/benchmarks.md shows.
+// Rows are the kinds of traffic that docs/reference/benchmarks.md shows.
 func Rows() []Row {
 	return []Row{
 		{Name: "fanout", Sockets: 1000, Subjects: 1, Rate: 50},

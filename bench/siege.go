@@ -48,7 +48,7 @@ type Hostile struct {
 	Joiners      int // sockets of a member that join again and again, each answer some hundred KiB
 }
 
-// DefaultSiege is what docs/benchmarks.md shows.
+// DefaultSiege is what docs/reference/benchmarks.md shows.
 func DefaultSiege() SiegeOptions {
 	return SiegeOptions{
 		Browsers: 100, Rate: 50, Logins: 2, Changes: 20,

@@ -33,7 +33,7 @@ type StormOptions struct {
 	Log io.Writer
 }
 
-// DefaultStorm is what docs/benchmarks.md shows.
+// DefaultStorm is what docs/reference/benchmarks.md shows.
 func DefaultStorm() StormOptions {
 	return StormOptions{Clients: 2000, Subjects: 1000, Missed: 10, Live: 100, Rest: 8 * time.Second, Rounds: 3, Contenders: Contenders()}
 }

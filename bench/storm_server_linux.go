@@ -8,7 +8,7 @@ import (
 	"net/http"
 	"os"
 
-	"github.com/statuswire/statuswire/internal/directory"
+	"github.com/statuswire/statuswire/internal/auth/directory"
 	"github.com/statuswire/statuswire/status"
 )
 

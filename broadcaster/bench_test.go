@@ -9,7 +9,7 @@ import (
 	"github.com/nats-io/nats.go/jetstream"
 
 	"github.com/statuswire/statuswire/broadcaster"
-	"github.com/statuswire/statuswire/internal/natsconf"
+	"github.com/statuswire/statuswire/internal/store/natsconf"
 	"github.com/statuswire/statuswire/status"
 )
 

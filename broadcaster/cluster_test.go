@@ -9,9 +9,9 @@ import (
 	"github.com/nats-io/nats.go/jetstream"
 
 	"github.com/statuswire/statuswire/broadcaster"
-	"github.com/statuswire/statuswire/internal/directory"
-	"github.com/statuswire/statuswire/internal/engine/enginetest"
-	"github.com/statuswire/statuswire/internal/natsconf"
+	"github.com/statuswire/statuswire/internal/auth/directory"
+	"github.com/statuswire/statuswire/internal/store/natsconf"
+	"github.com/statuswire/statuswire/internal/testutil/enginetest"
 	"github.com/statuswire/statuswire/status"
 )
 

@@ -12,11 +12,11 @@ import (
 	"go.uber.org/goleak"
 
 	"github.com/statuswire/statuswire/broadcaster"
-	"github.com/statuswire/statuswire/internal/directory"
-	"github.com/statuswire/statuswire/internal/engine"
-	"github.com/statuswire/statuswire/internal/keys"
-	"github.com/statuswire/statuswire/internal/natsconf"
-	"github.com/statuswire/statuswire/internal/noise"
+	"github.com/statuswire/statuswire/internal/auth/directory"
+	"github.com/statuswire/statuswire/internal/observability/loglimit"
+	"github.com/statuswire/statuswire/internal/platform/keys"
+	"github.com/statuswire/statuswire/internal/store/engine"
+	"github.com/statuswire/statuswire/internal/store/natsconf"
 	"github.com/statuswire/statuswire/status"
 )
 
@@ -109,7 +109,7 @@ func openConfigured(t testing.TB, opts broadcaster.Options, config []byte) *hous
 	t.Cleanup(nc.Close)
 	h.nc = nc
 	// As in the process: what a publisher that has run wild writes is bounded there.
-	opts.Logger = slog.New(noise.New(slog.NewTextHandler(h.log, nil), noise.Options{}))
+	opts.Logger = slog.New(loglimit.New(slog.NewTextHandler(h.log, nil), loglimit.Options{}))
 	h.broadcaster, err = broadcaster.New(nc, h.engine.Node(), h.dir, opts)
 	check(t, err)
 	check(t, h.broadcaster.Start(t.Context()))

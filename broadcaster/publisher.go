@@ -12,7 +12,7 @@ import (
 	"github.com/nats-io/nats.go"
 	"github.com/nats-io/nuid"
 
-	"github.com/statuswire/statuswire/internal/pause"
+	"github.com/statuswire/statuswire/internal/platform/pause"
 	"github.com/statuswire/statuswire/status"
 )
 

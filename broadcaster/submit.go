@@ -8,7 +8,7 @@ import (
 
 	"github.com/nats-io/nats.go"
 
-	"github.com/statuswire/statuswire/internal/directory"
+	"github.com/statuswire/statuswire/internal/auth/directory"
 	"github.com/statuswire/statuswire/status"
 )
 

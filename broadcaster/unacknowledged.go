@@ -3,7 +3,7 @@ package broadcaster
 import (
 	"time"
 
-	"github.com/statuswire/statuswire/internal/pause"
+	"github.com/statuswire/statuswire/internal/platform/pause"
 	"github.com/statuswire/statuswire/status"
 )
 

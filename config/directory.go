@@ -7,27 +7,27 @@ import (
 	"time"
 
 	"github.com/statuswire/statuswire/app"
-	"github.com/statuswire/statuswire/internal/directory/callback"
-	"github.com/statuswire/statuswire/internal/directory/elsewhere"
-	"github.com/statuswire/statuswire/internal/directory/postgres"
-	"github.com/statuswire/statuswire/internal/directory/responder"
-	"github.com/statuswire/statuswire/internal/outbound"
+	"github.com/statuswire/statuswire/internal/auth/directory/external"
+	"github.com/statuswire/statuswire/internal/auth/directory/httpsource"
+	"github.com/statuswire/statuswire/internal/auth/directory/natssource"
+	"github.com/statuswire/statuswire/internal/auth/directory/postgres"
+	"github.com/statuswire/statuswire/internal/platform/httpclient"
 )
 
 // directoryKind is a kind of directory and the settings that are for it. Those that no
 // kind names are for all.
 type directoryKind struct {
-	kind elsewhere.Kind
+	kind external.Kind
 	// required must be set, optional may be. Names are without "directory.".
 	required, optional []string
 }
 
 func directoryKinds() []directoryKind {
 	return []directoryKind{
-		{kind: elsewhere.KV},
-		{elsewhere.Postgres, []string{"access"}, []string{"url", "url_file", "conversation", "categories", "conversations_of", "listen", "listen_url_file"}},
-		{elsewhere.HTTP, []string{"url", "secret_file"}, []string{"ca_file", "plain_http"}},
-		{elsewhere.NATS, nil, []string{"subject"}},
+		{kind: external.KV},
+		{external.Postgres, []string{"access"}, []string{"url", "url_file", "conversation", "categories", "conversations_of", "listen", "listen_url_file"}},
+		{external.HTTP, []string{"url", "secret_file"}, []string{"ca_file", "plain_http"}},
+		{external.NATS, nil, []string{"subject"}},
 	}
 }
 
@@ -39,7 +39,7 @@ func (k directoryKind) takes(name string) bool {
 func directorySettings() []setting {
 	type o = app.Options
 	return []setting{
-		{"directory.kind", kindOfDirectory(func(o *o) *elsewhere.Kind { return &o.Directory.Kind })},
+		{"directory.kind", kindOfDirectory(func(o *o) *external.Kind { return &o.Directory.Kind })},
 		{"directory.url_file", followed(postgres.CheckURLFile, func(o *o) *string { return &o.Directory.Postgres.URLFile })},
 		{"directory.access", text(func(o *o) *string { return &o.Directory.Postgres.Access })},
 		{"directory.conversation", text(func(o *o) *string { return &o.Directory.Postgres.Conversation })},
@@ -49,17 +49,17 @@ func directorySettings() []setting {
 		{"directory.listen_url_file", followed(postgres.CheckListenURLFile, func(o *o) *string { return &o.Directory.Postgres.ListenURLFile })},
 		{"directory.url", directoryURL()},
 		{"directory.secret_file", followed(func(path string) error {
-			_, err := callback.ReadSecrets(path)
+			_, err := httpsource.ReadSecrets(path)
 			return err
 		}, func(o *o) *string { return &o.Directory.HTTP.SecretFile })},
 		{"directory.ca_file", followed(func(path string) error {
-			_, err := outbound.ReadCA(path)
+			_, err := httpclient.ReadCA(path)
 			return err
 		}, func(o *o) *string { return &o.Directory.HTTP.CAFile })},
 		{"directory.plain_http", yesNo(func(o *o) *bool { return &o.Directory.HTTP.PlainHTTP })},
 		{"directory.subject", scalar("a subject without wildcards", func(v any) (string, error) {
 			subject, _ := v.(string)
-			if subject != "" && !responder.IsSubject(subject) {
+			if subject != "" && !natssource.IsSubject(subject) {
 				return "", errWant
 			}
 			return subject, nil
@@ -117,18 +117,18 @@ func followed(read func(path string) error, to field[string]) kind {
 	}}
 }
 
-func kindOfDirectory(to field[elsewhere.Kind]) kind {
+func kindOfDirectory(to field[external.Kind]) kind {
 	var known []string
 	for _, k := range directoryKinds() {
 		known = append(known, string(k.kind))
 	}
 	last := len(known) - 1
-	return scalar(strings.Join(known[:last], ", ")+" or "+known[last], func(v any) (elsewhere.Kind, error) {
+	return scalar(strings.Join(known[:last], ", ")+" or "+known[last], func(v any) (external.Kind, error) {
 		k, _ := v.(string)
 		if !slices.Contains(known, k) {
 			return "", errWant
 		}
-		return elsewhere.Kind(k), nil
+		return external.Kind(k), nil
 	}, to)
 }
 
@@ -140,17 +140,17 @@ func (p *parser) directoryTogether() {
 	}
 	kinds := directoryKinds()
 	chosen := kinds[slices.IndexFunc(kinds, func(k directoryKind) bool {
-		return k.kind == cmp.Or(p.options.Directory.Kind, elsewhere.KV)
+		return k.kind == cmp.Or(p.options.Directory.Kind, external.KV)
 	})]
 	for _, name := range chosen.required {
 		if !isSet(p.seen["directory."+name]) {
 			p.wrong.add(given.place, "directory.kind is %s: directory.%s must be set", chosen.kind, name)
 		}
 	}
-	if chosen.kind == elsewhere.Postgres {
+	if chosen.kind == external.Postgres {
 		p.databaseTogether()
 	}
-	if chosen.kind == elsewhere.HTTP && isSet(p.seen["directory.url"]) && isSet(p.seen["directory.secret_file"]) {
+	if chosen.kind == external.HTTP && isSet(p.seen["directory.url"]) && isSet(p.seen["directory.secret_file"]) {
 		if err := p.options.Directory.HTTP.Validate(); err != nil {
 			p.wrong.add(p.seen["directory.url"].place, "directory: %v", err)
 		}

@@ -2,7 +2,7 @@
 // only package that reads them.
 //
 //	statuswire.conf  what is Statuswire's own: settings.go is its table
-//	nats.conf        what is NATS: handed to internal/engine, which checks it
+//	nats.conf        what is NATS: handed to internal/store/engine, which checks it
 //
 // Both use NATS configuration syntax: comments, units (64KB), include, variables
 // from the file or the environment ($NAME). Both are optional; the files shipped

@@ -7,7 +7,7 @@ import (
 	"time"
 
 	"github.com/statuswire/statuswire/config"
-	"github.com/statuswire/statuswire/internal/conffile"
+	"github.com/statuswire/statuswire/internal/platform/conffile"
 )
 
 func TestSecretFromTheEnvironmentIsLiteral(t *testing.T) {

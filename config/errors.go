@@ -6,7 +6,7 @@ import (
 	"fmt"
 	"slices"
 
-	"github.com/statuswire/statuswire/internal/redact"
+	"github.com/statuswire/statuswire/internal/platform/redact"
 )
 
 // Error is one thing that is wrong in a configuration file.

@@ -5,9 +5,9 @@ import (
 	"time"
 
 	"github.com/statuswire/statuswire/app"
-	"github.com/statuswire/statuswire/internal/identity"
-	"github.com/statuswire/statuswire/internal/jwk"
-	"github.com/statuswire/statuswire/internal/outbound"
+	"github.com/statuswire/statuswire/internal/auth/identity"
+	"github.com/statuswire/statuswire/internal/auth/jwk"
+	"github.com/statuswire/statuswire/internal/platform/httpclient"
 )
 
 // issuerSettings are the keys of one block of token.issuers. They set the first of the
@@ -140,7 +140,7 @@ func (p *parser) issuerFiles(is *identity.Issuer) {
 		return err
 	})
 	try("ca_file", &is.JWKS.CAFile, func(path string) error {
-		_, err := outbound.ReadCA(path)
+		_, err := httpclient.ReadCA(path)
 		return err
 	})
 }

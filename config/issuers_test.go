@@ -9,9 +9,9 @@ import (
 	"time"
 
 	"github.com/statuswire/statuswire/config"
-	"github.com/statuswire/statuswire/internal/identity"
-	"github.com/statuswire/statuswire/internal/jwk"
-	"github.com/statuswire/statuswire/internal/jwk/jwktest"
+	"github.com/statuswire/statuswire/internal/auth/identity"
+	"github.com/statuswire/statuswire/internal/auth/jwk"
+	"github.com/statuswire/statuswire/internal/testutil/jwktest"
 )
 
 // keyFiles is a folder with the files that the issuers below name.

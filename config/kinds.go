@@ -12,7 +12,7 @@ import (
 	"unicode/utf8"
 
 	"github.com/statuswire/statuswire/app"
-	"github.com/statuswire/statuswire/internal/redact"
+	"github.com/statuswire/statuswire/internal/platform/redact"
 )
 
 // kind reads one sort of value into its place in the options.

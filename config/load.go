@@ -12,8 +12,8 @@ import (
 
 	"github.com/statuswire/statuswire"
 	"github.com/statuswire/statuswire/app"
-	"github.com/statuswire/statuswire/internal/conffile"
-	"github.com/statuswire/statuswire/internal/keys"
+	"github.com/statuswire/statuswire/internal/platform/conffile"
+	"github.com/statuswire/statuswire/internal/platform/keys"
 )
 
 // Names of the configuration files that are read from the working directory

@@ -11,9 +11,9 @@ import (
 	"github.com/nats-io/nkeys"
 
 	"github.com/statuswire/statuswire"
-	"github.com/statuswire/statuswire/internal/conffile"
-	"github.com/statuswire/statuswire/internal/engine"
-	"github.com/statuswire/statuswire/internal/keys"
+	"github.com/statuswire/statuswire/internal/platform/conffile"
+	"github.com/statuswire/statuswire/internal/platform/keys"
+	"github.com/statuswire/statuswire/internal/store/engine"
 )
 
 // checkNATS has the engine read nats.conf, with keys of the moment. Its errors

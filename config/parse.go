@@ -11,10 +11,10 @@ import (
 
 	"github.com/statuswire/statuswire/app"
 	"github.com/statuswire/statuswire/gateway"
-	"github.com/statuswire/statuswire/internal/certificate"
-	"github.com/statuswire/statuswire/internal/conffile"
-	"github.com/statuswire/statuswire/internal/keys"
-	"github.com/statuswire/statuswire/internal/redact"
+	"github.com/statuswire/statuswire/internal/platform/certificate"
+	"github.com/statuswire/statuswire/internal/platform/conffile"
+	"github.com/statuswire/statuswire/internal/platform/keys"
+	"github.com/statuswire/statuswire/internal/platform/redact"
 )
 
 // place is where something stands in a configuration file.

@@ -12,9 +12,9 @@ import (
 
 	"github.com/statuswire/statuswire"
 	"github.com/statuswire/statuswire/config"
-	"github.com/statuswire/statuswire/internal/identity"
-	"github.com/statuswire/statuswire/internal/jwk"
-	"github.com/statuswire/statuswire/internal/limit"
+	"github.com/statuswire/statuswire/internal/auth/identity"
+	"github.com/statuswire/statuswire/internal/auth/jwk"
+	"github.com/statuswire/statuswire/internal/platform/limit"
 )
 
 var update = flag.Bool("update", false, "rewrite the golden files")

@@ -6,8 +6,8 @@ import (
 	"log/slog"
 
 	"github.com/statuswire/statuswire"
-	"github.com/statuswire/statuswire/internal/conffile"
-	"github.com/statuswire/statuswire/internal/natsconf"
+	"github.com/statuswire/statuswire/internal/platform/conffile"
+	"github.com/statuswire/statuswire/internal/store/natsconf"
 )
 
 // Print writes the effective configuration: each file on top of its built-in defaults, with

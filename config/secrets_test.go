@@ -12,9 +12,9 @@ import (
 
 	"github.com/statuswire/statuswire"
 	"github.com/statuswire/statuswire/config"
-	"github.com/statuswire/statuswire/internal/identity"
-	"github.com/statuswire/statuswire/internal/jwk"
-	"github.com/statuswire/statuswire/internal/jwk/jwktest"
+	"github.com/statuswire/statuswire/internal/auth/identity"
+	"github.com/statuswire/statuswire/internal/auth/jwk"
+	"github.com/statuswire/statuswire/internal/testutil/jwktest"
 )
 
 // Each of these holds "hunter", which no message may.

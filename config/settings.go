@@ -6,8 +6,8 @@ import (
 	"time"
 
 	"github.com/statuswire/statuswire/app"
-	"github.com/statuswire/statuswire/internal/identity"
-	"github.com/statuswire/statuswire/internal/limit"
+	"github.com/statuswire/statuswire/internal/auth/identity"
+	"github.com/statuswire/statuswire/internal/platform/limit"
 )
 
 // setting is one key of statuswire.conf.
@@ -73,7 +73,7 @@ func settings() []setting {
 	}, directorySettings())
 }
 
-// limitSettings are the limits that internal/limit decides, by their names. Those
+// limitSettings are the limits that internal/platform/limit decides, by their names. Those
 // that a grant carries go to the service that writes the grants as well.
 func limitSettings() []setting {
 	type o = app.Options

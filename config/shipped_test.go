@@ -12,13 +12,13 @@ import (
 	"github.com/statuswire/statuswire/authcallout"
 	"github.com/statuswire/statuswire/config"
 	"github.com/statuswire/statuswire/gateway"
-	"github.com/statuswire/statuswire/internal/directory/callback"
-	"github.com/statuswire/statuswire/internal/directory/elsewhere"
-	"github.com/statuswire/statuswire/internal/directory/postgres"
-	"github.com/statuswire/statuswire/internal/directory/responder"
-	"github.com/statuswire/statuswire/internal/engine"
-	"github.com/statuswire/statuswire/internal/fanout"
-	"github.com/statuswire/statuswire/internal/mark"
+	"github.com/statuswire/statuswire/internal/auth/directory/external"
+	"github.com/statuswire/statuswire/internal/auth/directory/httpsource"
+	"github.com/statuswire/statuswire/internal/auth/directory/natssource"
+	"github.com/statuswire/statuswire/internal/auth/directory/postgres"
+	"github.com/statuswire/statuswire/internal/delivery/checkpoint"
+	"github.com/statuswire/statuswire/internal/delivery/fanout"
+	"github.com/statuswire/statuswire/internal/store/engine"
 )
 
 func TestTheShippedFileSaysWhatIsSoWithoutIt(t *testing.T) {
@@ -30,11 +30,11 @@ func TestTheShippedFileSaysWhatIsSoWithoutIt(t *testing.T) {
 		HTTP:         app.DefaultHTTP,
 		Metrics:      app.DefaultMetrics,
 		DrainTimeout: app.DefaultDrainTimeout,
-		Directory:    elsewhere.Options{Kind: elsewhere.KV, Postgres: postgres.DefaultOptions(), HTTP: callback.DefaultOptions(), NATS: responder.DefaultOptions()},
+		Directory:    external.Options{Kind: external.KV, Postgres: postgres.DefaultOptions(), HTTP: httpsource.DefaultOptions(), NATS: natssource.DefaultOptions()},
 		Engine:       engine.DefaultOptions(),
 		Callout:      authcallout.DefaultOptions(),
 		Gateway:      gateway.DefaultOptions(),
-		Marks:        mark.DefaultOptions(),
+		Marks:        checkpoint.DefaultOptions(),
 		Fanout:       fanout.DefaultOptions(),
 	}
 	sameWhereSet(t, "Options", reflect.ValueOf(o), reflect.ValueOf(defaults))

@@ -10,7 +10,7 @@ import (
 
 	"github.com/statuswire/statuswire/app"
 	"github.com/statuswire/statuswire/gateway"
-	"github.com/statuswire/statuswire/internal/limit"
+	"github.com/statuswire/statuswire/internal/platform/limit"
 )
 
 // list is a list of texts, or a single one without brackets; key is what errors

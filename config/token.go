@@ -6,10 +6,10 @@ import (
 	"strings"
 
 	"github.com/statuswire/statuswire/app"
-	"github.com/statuswire/statuswire/internal/identity"
-	"github.com/statuswire/statuswire/internal/jwk"
-	"github.com/statuswire/statuswire/internal/keys"
-	utf "github.com/statuswire/statuswire/internal/text"
+	"github.com/statuswire/statuswire/internal/auth/identity"
+	"github.com/statuswire/statuswire/internal/auth/jwk"
+	"github.com/statuswire/statuswire/internal/platform/keys"
+	utf "github.com/statuswire/statuswire/internal/platform/textenc"
 )
 
 // sole is the one issuer that the block token itself describes, by its secret.

@@ -11,7 +11,7 @@ import (
 	"github.com/jackc/pgx/v5"
 	"github.com/jackc/pgx/v5/pgconn"
 
-	"github.com/statuswire/statuswire/internal/directory/postgres/pgtest"
+	"github.com/statuswire/statuswire/internal/testutil/pgtest"
 )
 
 var (
@@ -68,7 +68,7 @@ func TestTheQueriesAndTriggersOfEachApplicationWork(t *testing.T) {
 		}
 		return string(content)
 	}
-	page := text("directory.md")
+	page := text("how-to/external-directory.md")
 	triggersOn := func(table string) string {
 		return strings.Join(regexp.MustCompile(`create trigger \w+ after [a-z ]+ on `+table+`\s[^;]+;`).FindAllString(page, -1), "\n")
 	}

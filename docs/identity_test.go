@@ -8,15 +8,15 @@ import (
 	"testing"
 
 	"github.com/statuswire/statuswire/config"
-	"github.com/statuswire/statuswire/internal/jwk"
-	"github.com/statuswire/statuswire/internal/jwk/jwktest"
+	"github.com/statuswire/statuswire/internal/auth/jwk"
+	"github.com/statuswire/statuswire/internal/testutil/jwktest"
 )
 
 var settingsBlock = regexp.MustCompile("(?s)\n```\n(token \\{.*?)```")
 
 // TestTheSettingsOnTheIdentityPageAreGood has the program read what one is to copy.
 func TestTheSettingsOnTheIdentityPageAreGood(t *testing.T) {
-	page, err := os.ReadFile("identity.md")
+	page, err := os.ReadFile("how-to/configure-tokens.md")
 	if err != nil {
 		t.Fatal(err)
 	}

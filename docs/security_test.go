@@ -62,8 +62,8 @@ func TestEachClaimHasItsTest(t *testing.T) {
 		page, from, to string
 		rows           int
 	}{
-		{"security.md", "## Threat by threat", "## What does not hold", 30},
-		{"audit.md", "## What shows it", "", 10},
+		{"explanation/security-model.md", "## Threat by threat", "## What does not hold", 30},
+		{"reference/audit.md", "## What shows it", "", 10},
 	} {
 		text, err := os.ReadFile(table.page)
 		if err != nil {

@@ -23,7 +23,7 @@ var row = regexp.MustCompile("(?m)^\\| `([a-z_.]+)` \\| `([^`]*)` \\| ([^|]+) \\
 // config holds against what the program reads: the same keys in the same order,
 // the same defaults, and the range that the program itself tells.
 func TestOperatePageHasEverySetting(t *testing.T) {
-	page, err := os.ReadFile("operate.md")
+	page, err := os.ReadFile("reference/configuration.md")
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -3,8 +3,8 @@ package edge
 import (
 	"context"
 
-	"github.com/statuswire/statuswire/internal/history"
-	"github.com/statuswire/statuswire/internal/presence"
+	"github.com/statuswire/statuswire/internal/delivery/presence"
+	"github.com/statuswire/statuswire/internal/store/history"
 	"github.com/statuswire/statuswire/status"
 )
 

@@ -4,8 +4,8 @@ import (
 	"context"
 	"time"
 
-	"github.com/statuswire/statuswire/internal/history"
-	"github.com/statuswire/statuswire/internal/limit"
+	"github.com/statuswire/statuswire/internal/platform/limit"
+	"github.com/statuswire/statuswire/internal/store/history"
 	"github.com/statuswire/statuswire/status"
 )
 

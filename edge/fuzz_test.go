@@ -9,7 +9,7 @@ import (
 	"unicode/utf8"
 
 	"github.com/statuswire/statuswire/edge"
-	"github.com/statuswire/statuswire/internal/history"
+	"github.com/statuswire/statuswire/internal/store/history"
 	"github.com/statuswire/statuswire/status"
 )
 

@@ -11,7 +11,7 @@ import (
 	"github.com/nats-io/nats.go"
 	"github.com/nats-io/nats.go/micro"
 
-	"github.com/statuswire/statuswire/internal/turns"
+	"github.com/statuswire/statuswire/internal/platform/fairqueue"
 	"github.com/statuswire/statuswire/status"
 )
 
@@ -65,9 +65,9 @@ func (s *Service) enqueue(j job) error {
 		return status.ErrUnavailable.Withf("the edge is stopping: ask again")
 	}
 	switch s.answers.Enter(j.request.user) {
-	case turns.OfUser:
+	case fairqueue.OfUser:
 		return status.ErrTooManyRequests.Withf("%d of your requests wait for their answers, which is the limit: wait for them, then ask again", s.answers.Bounds().UserEntered)
-	case turns.OfAll:
+	case fairqueue.OfAll:
 		return status.ErrOverloaded.Withf("too many requests at the moment: try again")
 	}
 	s.answering.Add(1) // until answered

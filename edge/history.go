@@ -11,7 +11,7 @@ import (
 	"github.com/nats-io/nats.go"
 	"github.com/nats-io/nats.go/micro"
 
-	"github.com/statuswire/statuswire/internal/history"
+	"github.com/statuswire/statuswire/internal/store/history"
 	"github.com/statuswire/statuswire/status"
 )
 

@@ -8,7 +8,7 @@ import (
 	"strconv"
 	"time"
 
-	"github.com/statuswire/statuswire/internal/history"
+	"github.com/statuswire/statuswire/internal/store/history"
 	"github.com/statuswire/statuswire/status"
 )
 

@@ -4,7 +4,7 @@ import (
 	"context"
 	"fmt"
 
-	"github.com/statuswire/statuswire/internal/history"
+	"github.com/statuswire/statuswire/internal/store/history"
 	"github.com/statuswire/statuswire/status"
 )
 

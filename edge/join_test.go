@@ -157,7 +157,7 @@ func TestAnAnswerThatWouldBeTooLargeSaysWhatIsLeftOut(t *testing.T) {
 	if shot.Statuses[n-1].Sequence != last {
 		t.Errorf("the newest is %d, want %d: the oldest are to be left out", shot.Statuses[n-1].Sequence, last)
 	}
-	// What docs/protocol.md says brings the rest, and nothing else.
+	// What docs/reference/protocol.md says brings the rest, and nothing else.
 	query := map[string]any{"epoch": w.Epoch, "after": shot.LeftOut[0].Sequence - 1, "limit": len(shot.LeftOut)}
 	seen := map[status.Category]uint64{}
 	var categories []status.Category

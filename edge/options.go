@@ -6,7 +6,7 @@ import (
 	"log/slog"
 	"time"
 
-	"github.com/statuswire/statuswire/internal/limit"
+	"github.com/statuswire/statuswire/internal/platform/limit"
 )
 
 // Options of a Service. Zero means the default everywhere.

@@ -3,8 +3,8 @@ package edge
 import (
 	"context"
 
-	"github.com/statuswire/statuswire/internal/jsonobject"
-	"github.com/statuswire/statuswire/internal/presence"
+	"github.com/statuswire/statuswire/internal/delivery/presence"
+	"github.com/statuswire/statuswire/internal/protocol/strictjson"
 	"github.com/statuswire/statuswire/status"
 )
 
@@ -35,7 +35,7 @@ func (s *Service) presence(ctx context.Context, r request) ([]byte, error) {
 		return nil, err
 	}
 	members, _ := firstMembers(list, s.room())
-	return jsonobject.Encode(Present{Conversation: r.conversation, Users: len(list), Members: members, Truncated: len(members) < len(list)})
+	return strictjson.Encode(Present{Conversation: r.conversation, Users: len(list), Members: members, Truncated: len(members) < len(list)})
 }
 
 // list is never nil: in JSON nobody is [].

@@ -7,9 +7,9 @@ import (
 	"sync"
 	"time"
 
-	"github.com/statuswire/statuswire/internal/limit"
-	"github.com/statuswire/statuswire/internal/pause"
-	"github.com/statuswire/statuswire/internal/turns"
+	"github.com/statuswire/statuswire/internal/platform/fairqueue"
+	"github.com/statuswire/statuswire/internal/platform/limit"
+	"github.com/statuswire/statuswire/internal/platform/pause"
 	"github.com/statuswire/statuswire/status"
 )
 
@@ -24,16 +24,16 @@ const longestRest = 20 * time.Millisecond
 type replays struct {
 	patience time.Duration // of those that wait
 	running  sync.WaitGroup
-	reading  *turns.Turns[status.UserID]
-	batches  *turns.Turns[status.UserID]
+	reading  *fairqueue.Turns[status.UserID]
+	batches  *fairqueue.Turns[status.UserID]
 	bytes    *limit.Allowance[status.UserID]
 }
 
 func newReplays(o HistoryOptions, bytes *limit.Allowance[status.UserID]) *replays {
 	return &replays{
 		patience: o.WaitTimeout,
-		reading:  turns.New[status.UserID](turns.Bounds{Places: o.AtOnce, UserPlaces: o.AtOnce, Entered: o.AtOnce + o.Waiting, UserEntered: o.PerUser}),
-		batches:  turns.New[status.UserID](turns.Bounds{Places: lanes, UserPlaces: lanes, Entered: math.MaxInt, UserEntered: math.MaxInt}),
+		reading:  fairqueue.New[status.UserID](fairqueue.Bounds{Places: o.AtOnce, UserPlaces: o.AtOnce, Entered: o.AtOnce + o.Waiting, UserEntered: o.PerUser}),
+		batches:  fairqueue.New[status.UserID](fairqueue.Bounds{Places: lanes, UserPlaces: lanes, Entered: math.MaxInt, UserEntered: math.MaxInt}),
 		bytes:    bytes,
 	}
 }
@@ -41,9 +41,9 @@ func newReplays(o HistoryOptions, bytes *limit.Allowance[status.UserID]) *replay
 // enter counts a request in, or says why it is one too many.
 func (r *replays) enter(u status.UserID) *status.Error {
 	switch r.reading.Enter(u) {
-	case turns.OfUser:
+	case fairqueue.OfUser:
 		return status.ErrTooManyReplays.Withf("you are reading %d histories, which is the limit: wait until one has ended", r.reading.Bounds().UserEntered)
-	case turns.OfAll:
+	case fairqueue.OfAll:
 		return errNoPlace()
 	}
 	r.batches.Enter(u)
@@ -64,7 +64,7 @@ func (r *replays) begin(ctx context.Context, u status.UserID, stopping <-chan st
 		return nil
 	case ctx.Err() != nil:
 		return ctx.Err()
-	case errors.Is(err, turns.ErrNotNow):
+	case errors.Is(err, fairqueue.ErrNotNow):
 		return status.ErrUnavailable.Withf("the edge is stopping: ask again")
 	}
 	return errNoPlace()

@@ -6,7 +6,7 @@ import (
 	"fmt"
 	"strings"
 
-	"github.com/statuswire/statuswire/internal/directory"
+	"github.com/statuswire/statuswire/internal/auth/directory"
 	"github.com/statuswire/statuswire/status"
 )
 

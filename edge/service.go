@@ -10,8 +10,8 @@ import (
 	"github.com/nats-io/nats.go"
 	"github.com/nats-io/nats.go/micro"
 
-	"github.com/statuswire/statuswire/internal/limit"
-	"github.com/statuswire/statuswire/internal/turns"
+	"github.com/statuswire/statuswire/internal/platform/fairqueue"
+	"github.com/statuswire/statuswire/internal/platform/limit"
 	"github.com/statuswire/statuswire/status"
 )
 
@@ -27,8 +27,8 @@ type Service struct {
 	stopping  chan struct{} // closed when nothing more is taken
 	gate      sync.RWMutex  // guards closed; held while a request enters
 	closed    bool
-	answers   *turns.Turns[status.UserID] // operators count as one
-	answering sync.WaitGroup              // requests without an answer yet, those that wait included
+	answers   *fairqueue.Turns[status.UserID] // operators count as one
+	answering sync.WaitGroup                  // requests without an answer yet, those that wait included
 	replays   *replays
 	flows     *flows
 	bytes     *limit.Allowance[status.UserID] // of the answers; histories have one of their own
@@ -84,7 +84,7 @@ func New(nc *nats.Conn, node string, deps Deps, opts Options) (*Service, error) 
 	s := &Service{
 		nc: nc, node: node, deps: deps, opts: opts,
 		stats: map[string]*endpointStats{},
-		answers: turns.New[status.UserID](turns.Bounds{
+		answers: fairqueue.New[status.UserID](fairqueue.Bounds{
 			Places: opts.AtOnce, UserPlaces: opts.UserAtOnce,
 			Entered: opts.AtOnce + opts.Waiting, UserEntered: opts.UserAtOnce + opts.UserWaiting,
 		}),

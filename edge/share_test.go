@@ -14,7 +14,7 @@ import (
 	"github.com/nats-io/nats.go"
 
 	"github.com/statuswire/statuswire/edge"
-	"github.com/statuswire/statuswire/internal/history"
+	"github.com/statuswire/statuswire/internal/store/history"
 	"github.com/statuswire/statuswire/status"
 )
 

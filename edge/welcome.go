@@ -5,8 +5,8 @@ import (
 	"encoding/json"
 	"strconv"
 
-	"github.com/statuswire/statuswire/internal/jsonobject"
-	"github.com/statuswire/statuswire/internal/presence"
+	"github.com/statuswire/statuswire/internal/delivery/presence"
+	"github.com/statuswire/statuswire/internal/protocol/strictjson"
 	"github.com/statuswire/statuswire/status"
 )
 
@@ -64,7 +64,7 @@ const storedBytes = len(`{"seq":18446744073709551615,"subject":"","status":},`)
 func (w Welcome) encode() ([]byte, error) {
 	statuses := w.Snapshot.Statuses
 	w.Snapshot.Statuses = []StoredStatus{}
-	rest, err := jsonobject.Encode(w)
+	rest, err := strictjson.Encode(w)
 	if err != nil {
 		return nil, err
 	}

@@ -5,12 +5,12 @@ import (
 	"net/netip"
 	"time"
 
-	"github.com/statuswire/statuswire/internal/audit"
-	"github.com/statuswire/statuswire/internal/httpconn"
-	"github.com/statuswire/statuswire/internal/limit"
-	"github.com/statuswire/statuswire/internal/metrics"
-	"github.com/statuswire/statuswire/internal/refusal"
-	"github.com/statuswire/statuswire/internal/tally"
+	"github.com/statuswire/statuswire/internal/cluster/limitsync"
+	"github.com/statuswire/statuswire/internal/observability/audit"
+	"github.com/statuswire/statuswire/internal/observability/metrics"
+	"github.com/statuswire/statuswire/internal/platform/limit"
+	"github.com/statuswire/statuswire/internal/protocol/clienterr"
+	"github.com/statuswire/statuswire/internal/transport/httpconn"
 	"github.com/statuswire/statuswire/status"
 )
 
@@ -31,7 +31,7 @@ type admission struct {
 	upgrades   *limit.Rate
 	users      *limit.Counters[status.UserID]
 
-	tally *tally.Tally // tells the other nodes of failures and users
+	tally *limitsync.Tally // tells the other nodes of failures and users
 
 	// onHit hears of each limit that is hit, in dry-run or not. It must not block.
 	onHit func(v limit.Verdict, p *place, user status.UserID)
@@ -93,9 +93,9 @@ func (a *admission) enter(now time.Time, from netip.AddrPort, conn *httpconn.Con
 // limitedConnection notes a hit of one of the limits here.
 func (g *Gateway) limitedConnection(v limit.Verdict, p *place, user status.UserID) {
 	g.deps.Metrics.Refused(metrics.Refusal(v.Name), v.Dry)
-	why := refusal.UpgradeLimited(v)
-	if text := refusal.LoginLimited(v); text != "" {
-		why = &refusal.Upgrade{Code: int(refusal.TryAgainLater), Text: text}
+	why := clienterr.UpgradeLimited(v)
+	if text := clienterr.LoginLimited(v); text != "" {
+		why = &clienterr.Upgrade{Code: int(clienterr.TryAgainLater), Text: text}
 		if p.stream {
 			why.Code = http.StatusTooManyRequests
 		}

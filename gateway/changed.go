@@ -7,10 +7,10 @@ import (
 	"net/netip"
 	"strconv"
 
-	"github.com/statuswire/statuswire/internal/audit"
-	"github.com/statuswire/statuswire/internal/limit"
-	"github.com/statuswire/statuswire/internal/metrics"
-	"github.com/statuswire/statuswire/internal/webhook"
+	"github.com/statuswire/statuswire/internal/observability/audit"
+	"github.com/statuswire/statuswire/internal/observability/metrics"
+	"github.com/statuswire/statuswire/internal/platform/limit"
+	"github.com/statuswire/statuswire/internal/protocol/webhook"
 )
 
 // maxChangeBytes bounds what somebody may post who has shown nothing yet. Two ids of

@@ -4,7 +4,7 @@ import (
 	"regexp"
 	"testing"
 
-	"github.com/statuswire/statuswire/internal/refusal"
+	"github.com/statuswire/statuswire/internal/protocol/clienterr"
 )
 
 var codeTag = regexp.MustCompile(`(?s)^(.*) \[(\w+)(?: retry_after=\d+)?\](?:: the subscription has ended)?(.*)$`)
@@ -14,7 +14,7 @@ var codeTag = regexp.MustCompile(`(?s)^(.*) \[(\w+)(?: retry_after=\d+)?\](?:: t
 func withoutCode(t testing.TB, text string) string {
 	t.Helper()
 	parts := codeTag.FindStringSubmatch(text)
-	if parts == nil || refusal.Code(parts[2]).Retry() == "" {
+	if parts == nil || clienterr.Code(parts[2]).Retry() == "" {
 		t.Errorf("%q has no known error code", text)
 		return text
 	}

@@ -7,11 +7,11 @@ import (
 	"strings"
 	"time"
 
-	"github.com/statuswire/statuswire/internal/access"
-	"github.com/statuswire/statuswire/internal/browser"
-	"github.com/statuswire/statuswire/internal/directory"
-	"github.com/statuswire/statuswire/internal/refusal"
-	"github.com/statuswire/statuswire/internal/session"
+	"github.com/statuswire/statuswire/internal/auth/access"
+	"github.com/statuswire/statuswire/internal/auth/directory"
+	"github.com/statuswire/statuswire/internal/auth/session"
+	"github.com/statuswire/statuswire/internal/protocol/clienterr"
+	"github.com/statuswire/statuswire/internal/transport/clientconn"
 	"github.com/statuswire/statuswire/status"
 )
 
@@ -23,7 +23,7 @@ type Evidence struct {
 	Conversation func(context.Context, status.ConversationID) (directory.Conversation, error)
 	// Grant is what the callout would grant the user now. A denial is a
 	// *session.Denial.
-	Grant browser.Sign
+	Grant clientconn.Sign
 	// Blocked is the denial of a user who is blocked, nil for any other. TokensSince is
 	// when a token of the user must have been issued to count, zero for any time.
 	Blocked     func(status.UserID) *session.Denial
@@ -59,8 +59,8 @@ type explanation struct {
 	session.Explanation
 	gateway  *Gateway
 	ev       Evidence
-	browsers []*browser.Browser
-	next     browser.Outcome // of a connection that is not there yet
+	browsers []*clientconn.Browser
+	next     clientconn.Outcome // of a connection that is not there yet
 }
 
 func (x *explanation) add(name, from, format string, args ...any) {
@@ -85,7 +85,7 @@ func (x *explanation) user(context.Context) error {
 func (x *explanation) isBlocked() bool {
 	const from = "what administrators have taken back"
 	if blocked := x.ev.Blocked(x.User); blocked != nil {
-		x.Answer = refusal.CloseDenied(blocked.Reason).Err
+		x.Answer = clienterr.CloseDenied(blocked.Reason).Err
 		x.add("revocation", from, "%q is blocked: every login is refused, and what was open is closed", x.User)
 		x.add("verdict", "the steps above", "refused: %s", x.Answer)
 		return true
@@ -191,7 +191,7 @@ func (x *explanation) grant(ctx context.Context) error {
 	return nil
 }
 
-func (x *explanation) tellGrant(from, whose string, o browser.Outcome) {
+func (x *explanation) tellGrant(from, whose string, o clientconn.Outcome) {
 	covers := "covers " + listConversations(o.Grant.Conversations)
 	allows := "does not allow"
 	if x.Action == session.Publish && o.Grant.CanPublish(x.Subject) || x.Action == session.Subscribe && o.Grant.CanSubscribe(x.Subject, x.Queue) {
@@ -231,7 +231,7 @@ func (x *explanation) limits(context.Context) error {
 	return nil
 }
 
-func (x *explanation) tellLimits(whose string, o browser.Outcome) {
+func (x *explanation) tellLimits(whose string, o clientconn.Outcome) {
 	var each []string
 	for _, u := range o.Usage {
 		if u.Limit < 0 {
@@ -277,17 +277,17 @@ func (x *explanation) verdict() {
 }
 
 // answer is the text of the -ERR that the browser gets.
-func (x *explanation) answer(o browser.Outcome) string {
+func (x *explanation) answer(o clientconn.Outcome) string {
 	switch {
 	case !o.Refused.Is():
 		return ""
 	case x.Action == session.Publish:
-		return refusal.PubText(x.Subject, o.Refused.Reason)
+		return clienterr.PubText(x.Subject, o.Refused.Reason)
 	}
-	return refusal.SubText(x.Subject, x.Queue, o.Refused.Reason)
+	return clienterr.SubText(x.Subject, x.Queue, o.Refused.Reason)
 }
 
 // decide is what the browser would be told, nil for the next connection.
-func (x *explanation) decide(ctx context.Context, held *session.Grant, b *browser.Browser) (browser.Outcome, error) {
+func (x *explanation) decide(ctx context.Context, held *session.Grant, b *clientconn.Browser) (clientconn.Outcome, error) {
 	return x.gateway.browsers.Would(ctx, x.Question, held, b, x.ev.Grant)
 }

@@ -8,7 +8,7 @@ import (
 	"github.com/gobwas/ws"
 
 	"github.com/statuswire/statuswire/gateway"
-	"github.com/statuswire/statuswire/internal/limit"
+	"github.com/statuswire/statuswire/internal/platform/limit"
 )
 
 // A payload of 64 KiB was collected from whoever had opened a socket.

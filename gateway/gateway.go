@@ -11,21 +11,21 @@ import (
 
 	"github.com/nats-io/nats.go"
 
-	"github.com/statuswire/statuswire/internal/access"
-	"github.com/statuswire/statuswire/internal/audit"
-	"github.com/statuswire/statuswire/internal/browser"
-	"github.com/statuswire/statuswire/internal/directory"
-	"github.com/statuswire/statuswire/internal/fanout"
-	"github.com/statuswire/statuswire/internal/httpconn"
-	"github.com/statuswire/statuswire/internal/limit"
-	"github.com/statuswire/statuswire/internal/mark"
-	"github.com/statuswire/statuswire/internal/metrics"
-	"github.com/statuswire/statuswire/internal/natsocket"
-	"github.com/statuswire/statuswire/internal/peers"
-	"github.com/statuswire/statuswire/internal/relay"
-	"github.com/statuswire/statuswire/internal/session"
-	"github.com/statuswire/statuswire/internal/sse"
-	"github.com/statuswire/statuswire/internal/tally"
+	"github.com/statuswire/statuswire/internal/auth/access"
+	"github.com/statuswire/statuswire/internal/auth/directory"
+	"github.com/statuswire/statuswire/internal/auth/session"
+	"github.com/statuswire/statuswire/internal/cluster/limitsync"
+	"github.com/statuswire/statuswire/internal/cluster/peers"
+	"github.com/statuswire/statuswire/internal/delivery/checkpoint"
+	"github.com/statuswire/statuswire/internal/delivery/fanout"
+	"github.com/statuswire/statuswire/internal/observability/audit"
+	"github.com/statuswire/statuswire/internal/observability/metrics"
+	"github.com/statuswire/statuswire/internal/platform/limit"
+	"github.com/statuswire/statuswire/internal/transport/clientconn"
+	"github.com/statuswire/statuswire/internal/transport/httpconn"
+	"github.com/statuswire/statuswire/internal/transport/natsws"
+	"github.com/statuswire/statuswire/internal/transport/relay"
+	"github.com/statuswire/statuswire/internal/transport/sse"
 	"github.com/statuswire/statuswire/status"
 )
 
@@ -50,9 +50,9 @@ type Deps struct {
 	// wraps webhook.ErrForged is not for its sender. Nil: nothing is posted here.
 	Hear func(http.Header, []byte) error
 	// Marks may be nil: then no connection is resumable.
-	Marks *mark.Store
+	Marks *checkpoint.Store
 	// Presence, Audit and Metrics may be nil: then nobody hears.
-	Presence browser.Presence
+	Presence clientconn.Presence
 	Audit    *audit.Recorder
 	Metrics  *metrics.Metrics
 	// Peers are the other nodes, for which limits hold as well. Nil: there are none.
@@ -80,8 +80,8 @@ type Gateway struct {
 
 	access   *access.Access
 	relay    *relay.Relay
-	browsers *browser.Hub
-	sockets  *natsocket.Endpoint
+	browsers *clientconn.Hub
+	sockets  *natsws.Endpoint
 	streams  *sse.Endpoint
 
 	forwardedOnce sync.Once // guards a warning
@@ -116,17 +116,17 @@ func New(deps Deps, opts Options) (*Gateway, error) {
 		Verdicts: deps.Verdicts, Links: deps.Links, Directory: deps.Directory, Screen: deps.Screen, Blocked: deps.Blocked,
 	}, g.opts.access())
 	g.relay = relay.New(deps.Requests, deps.Node, g.opts.RequestTimeout, g.opts.Logger)
-	g.browsers = browser.NewHub(browser.Deps{
+	g.browsers = clientconn.NewHub(clientconn.Deps{
 		Access: g.access, Fanout: deps.Fanout, Relay: g.relay, Marks: deps.Marks,
 		Presence: deps.Presence, Audit: deps.Audit, Metrics: deps.Metrics,
 		Changed: func(u status.UserID) { g.admission.tally.Changed(u) },
 	}, g.opts.browsers())
-	g.admission.tally = tally.New(deps.Peers, tally.Limits{
+	g.admission.tally = limitsync.New(deps.Peers, limitsync.Limits{
 		Connections: g.admission.users, Failures: g.admission.failures, Changed: g.browsers.ChangedElsewhere,
 	})
 	g.streams = sse.New(g.browsers, deps.Fanout, g.opts.streams())
 	var err error
-	g.sockets, err = natsocket.New(g.browsers, g.opts.sockets())
+	g.sockets, err = natsws.New(g.browsers, g.opts.sockets())
 	return g, err
 }
 

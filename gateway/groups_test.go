@@ -5,7 +5,7 @@ import (
 	"testing"
 
 	"github.com/statuswire/statuswire/gateway"
-	"github.com/statuswire/statuswire/internal/fanout"
+	"github.com/statuswire/statuswire/internal/delivery/fanout"
 	"github.com/statuswire/statuswire/status"
 )
 

@@ -6,7 +6,7 @@ import (
 	"testing"
 
 	"github.com/statuswire/statuswire/gateway"
-	"github.com/statuswire/statuswire/internal/history"
+	"github.com/statuswire/statuswire/internal/store/history"
 )
 
 // expectText reads a status with the text.

@@ -5,10 +5,10 @@ import (
 	"net/netip"
 	"time"
 
-	"github.com/statuswire/statuswire/internal/httpconn"
-	"github.com/statuswire/statuswire/internal/metrics"
-	"github.com/statuswire/statuswire/internal/refusal"
-	"github.com/statuswire/statuswire/internal/sse"
+	"github.com/statuswire/statuswire/internal/observability/metrics"
+	"github.com/statuswire/statuswire/internal/protocol/clienterr"
+	"github.com/statuswire/statuswire/internal/transport/httpconn"
+	"github.com/statuswire/statuswire/internal/transport/sse"
 	"github.com/statuswire/statuswire/status"
 )
 
@@ -51,7 +51,7 @@ func (g *Gateway) answer(w http.ResponseWriter, r *http.Request, parse parseQuer
 		if r.Method == http.MethodGet {
 			w.Header().Set("Access-Control-Allow-Origin", "*") // the page may learn why, and nothing else is said
 		}
-		sse.Refuse(w, http.StatusForbidden, 0, status.ErrOriginNotAllowed.Withf("%s", refusal.UpgradeOrigin().Text))
+		sse.Refuse(w, http.StatusForbidden, 0, status.ErrOriginNotAllowed.Withf("%s", clienterr.UpgradeOrigin().Text))
 		return
 	}
 	page.allow(w.Header())
@@ -65,12 +65,12 @@ func (g *Gateway) answer(w http.ResponseWriter, r *http.Request, parse parseQuer
 		return
 	case g.browsers.IsStopping():
 		g.deps.Metrics.Refused(metrics.RefusalStopping, false)
-		sse.Refuse(w, refusal.UpgradeStopping().Code, refusal.UpgradeStopping().RetryAfter, status.ErrUnavailable.Withf("%s", refusal.UpgradeStopping().Text))
+		sse.Refuse(w, clienterr.UpgradeStopping().Code, clienterr.UpgradeStopping().RetryAfter, status.ErrUnavailable.Withf("%s", clienterr.UpgradeStopping().Text))
 		return
 	}
 	place, v := g.admission.enter(time.Now(), remote, httpconn.From(r.Context()))
 	if v.Refused() {
-		why := refusal.UpgradeLimited(v)
+		why := clienterr.UpgradeLimited(v)
 		wire := status.ErrUnavailable
 		if why.Code == http.StatusTooManyRequests {
 			wire = status.ErrLimited
@@ -123,7 +123,7 @@ func (g *Gateway) newStream(w http.ResponseWriter, r *http.Request, remote netip
 	}
 	conn, _, err := hijacker.Hijack()
 	if err != nil {
-		return nil, &refusedRequest{http.StatusServiceUnavailable, status.ErrUnavailable.Withf("%s", refusal.ReasonUnavailable)}
+		return nil, &refusedRequest{http.StatusServiceUnavailable, status.ErrUnavailable.Withf("%s", clienterr.ReasonUnavailable)}
 	}
 	conn = httpconn.Unwrapped(conn)
 	_ = conn.SetDeadline(time.Time{})

@@ -5,7 +5,7 @@ import (
 	"testing"
 
 	"github.com/statuswire/statuswire/gateway"
-	"github.com/statuswire/statuswire/internal/access"
+	"github.com/statuswire/statuswire/internal/auth/access"
 )
 
 // comeAndGo logs in with the token and leaves again.

@@ -7,7 +7,7 @@ import (
 	"time"
 
 	"github.com/statuswire/statuswire/gateway"
-	"github.com/statuswire/statuswire/internal/fanout"
+	"github.com/statuswire/statuswire/internal/delivery/fanout"
 )
 
 // slowReader is a member of a topic that holds up the delivery to those behind it.

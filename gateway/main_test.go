@@ -26,18 +26,18 @@ import (
 
 	"github.com/statuswire/statuswire"
 	"github.com/statuswire/statuswire/gateway"
-	"github.com/statuswire/statuswire/internal/audit"
-	"github.com/statuswire/statuswire/internal/engine"
-	"github.com/statuswire/statuswire/internal/fanout"
-	"github.com/statuswire/statuswire/internal/fanout/fromhistory"
-	"github.com/statuswire/statuswire/internal/history"
-	"github.com/statuswire/statuswire/internal/keys"
-	"github.com/statuswire/statuswire/internal/limit"
-	"github.com/statuswire/statuswire/internal/link"
-	"github.com/statuswire/statuswire/internal/logtest"
-	"github.com/statuswire/statuswire/internal/mark"
-	"github.com/statuswire/statuswire/internal/natsconf"
-	"github.com/statuswire/statuswire/internal/session"
+	"github.com/statuswire/statuswire/internal/auth/calloutconn"
+	"github.com/statuswire/statuswire/internal/auth/session"
+	"github.com/statuswire/statuswire/internal/delivery/checkpoint"
+	"github.com/statuswire/statuswire/internal/delivery/fanout"
+	"github.com/statuswire/statuswire/internal/delivery/fanout/historyadapter"
+	"github.com/statuswire/statuswire/internal/observability/audit"
+	"github.com/statuswire/statuswire/internal/platform/keys"
+	"github.com/statuswire/statuswire/internal/platform/limit"
+	"github.com/statuswire/statuswire/internal/store/engine"
+	"github.com/statuswire/statuswire/internal/store/history"
+	"github.com/statuswire/statuswire/internal/store/natsconf"
+	"github.com/statuswire/statuswire/internal/testutil/logtest"
 	"github.com/statuswire/statuswire/status"
 )
 
@@ -57,7 +57,7 @@ type rig struct {
 	t        testing.TB
 	engine   *engine.Engine
 	gateway  *gateway.Gateway
-	links    *link.Links
+	links    *calloutconn.Links
 	sessions *session.Registry
 	fanout   *fanout.Fanout
 	callout  *callout
@@ -69,7 +69,7 @@ type rig struct {
 	upstream *nats.Conn
 
 	attendance *attendance
-	marks      *mark.Store
+	marks      *checkpoint.Store
 	reads      *repair
 	audit      *audit.Recorder
 	keys       *keys.Set
@@ -92,7 +92,7 @@ func newRig(t testing.TB, opts gateway.Options, change ...func(*gateway.Deps)) *
 	dir := t.TempDir()
 	set, err := keys.Load(dir)
 	must(t, err)
-	e, err := engine.New(engine.Options{Config: patientConfig(t), LineBytes: link.LineBytes(cmp.Or(opts.MaxControlLineBytes, gateway.DefaultOptions().MaxControlLineBytes), false), StoreDir: dir, Listen: "127.0.0.1:0", Keys: set})
+	e, err := engine.New(engine.Options{Config: patientConfig(t), LineBytes: calloutconn.LineBytes(cmp.Or(opts.MaxControlLineBytes, gateway.DefaultOptions().MaxControlLineBytes), false), StoreDir: dir, Listen: "127.0.0.1:0", Keys: set})
 	must(t, err)
 	must(t, e.Start(t.Context()))
 	t.Cleanup(func() { _ = e.Stop(context.Background()) })
@@ -113,11 +113,11 @@ func newRig(t testing.TB, opts gateway.Options, change ...func(*gateway.Deps)) *
 	r.sessions = registry
 	issuer, err := set.Issuer.PublicKey()
 	must(t, err)
-	r.links = link.New(e, registry, link.Options{From: session.Authority{Issuer: issuer, Account: natsconf.AccountStatus}})
+	r.links = calloutconn.New(e, registry, calloutconn.Options{From: session.Authority{Issuer: issuer, Account: natsconf.AccountStatus}})
 	r.callout = newCallout(t, connect(natsconf.PartCallout), set, registry, r.members)
 	r.upstream = connect(natsconf.PartFanout)
 	reader := history.NewReader(connect(natsconf.PartFanout))
-	r.reads = &repair{Repair: fromhistory.Repair{Reader: reader, Replays: reader}}
+	r.reads = &repair{Repair: historyadapter.Repair{Reader: reader, Replays: reader}}
 	r.fanout = fanout.New(r.upstream, r.reads, fanout.Options{Patience: time.Second}) // the default would take long
 	must(t, r.fanout.Start(t.Context()))
 	t.Cleanup(func() { must(t, r.fanout.Stop(context.Background())) })
@@ -132,7 +132,7 @@ func newRig(t testing.TB, opts gateway.Options, change ...func(*gateway.Deps)) *
 		opts.CloseSpread = time.Millisecond
 	}
 	opts.Logger = slog.New(slog.NewTextHandler(r.log, &slog.HandlerOptions{Level: slog.LevelDebug}))
-	r.marks, err = mark.New(mark.Options{})
+	r.marks, err = checkpoint.New(checkpoint.Options{})
 	must(t, err)
 	deps := gateway.Deps{
 		Verdicts: r.callout, Links: r.links, Directory: r.members, Fanout: r.fanout, Requests: connect(natsconf.PartGateway), Node: r.engine.Node(),
@@ -209,7 +209,7 @@ func (r *rig) answerJoin() {
 
 // repair reads the stream, unless the test has it fail.
 type repair struct {
-	fromhistory.Repair
+	historyadapter.Repair
 	mu    sync.Mutex
 	err   error // of replays
 	blind error // of positions

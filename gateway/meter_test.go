@@ -11,7 +11,7 @@ import (
 	"github.com/nats-io/jwt/v2"
 
 	"github.com/statuswire/statuswire/gateway"
-	"github.com/statuswire/statuswire/internal/limit"
+	"github.com/statuswire/statuswire/internal/platform/limit"
 	"github.com/statuswire/statuswire/status"
 )
 

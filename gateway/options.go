@@ -8,11 +8,11 @@ import (
 	"net/netip"
 	"time"
 
-	"github.com/statuswire/statuswire/internal/access"
-	"github.com/statuswire/statuswire/internal/browser"
-	"github.com/statuswire/statuswire/internal/limit"
-	"github.com/statuswire/statuswire/internal/natsocket"
-	"github.com/statuswire/statuswire/internal/sse"
+	"github.com/statuswire/statuswire/internal/auth/access"
+	"github.com/statuswire/statuswire/internal/platform/limit"
+	"github.com/statuswire/statuswire/internal/transport/clientconn"
+	"github.com/statuswire/statuswire/internal/transport/natsws"
+	"github.com/statuswire/statuswire/internal/transport/sse"
 )
 
 // MaxLineBytes is the most that Options.MaxControlLineBytes may be: before it has
@@ -201,8 +201,8 @@ func (o Options) access() access.Options {
 }
 
 // browsers are those of package browser.
-func (o Options) browsers() browser.Options {
-	return browser.Options{
+func (o Options) browsers() clientconn.Options {
+	return clientconn.Options{
 		Node:            o.Node,
 		Limits:          o.Limits,
 		MaxQueueBytes:   o.MaxQueueBytes,
@@ -216,8 +216,8 @@ func (o Options) browsers() browser.Options {
 }
 
 // sockets are those of package natsocket.
-func (o Options) sockets() natsocket.Options {
-	return natsocket.Options{
+func (o Options) sockets() natsws.Options {
+	return natsws.Options{
 		MaxControlLineBytes: o.MaxControlLineBytes,
 		MaxPayloadBytes:     o.MaxPayloadBytes,
 		Operations:          o.Limits.Operations,

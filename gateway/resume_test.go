@@ -15,9 +15,9 @@ import (
 	"github.com/nats-io/jwt/v2"
 
 	"github.com/statuswire/statuswire/gateway"
-	"github.com/statuswire/statuswire/internal/limit"
-	"github.com/statuswire/statuswire/internal/mark"
-	"github.com/statuswire/statuswire/internal/session"
+	"github.com/statuswire/statuswire/internal/auth/session"
+	"github.com/statuswire/statuswire/internal/delivery/checkpoint"
+	"github.com/statuswire/statuswire/internal/platform/limit"
 )
 
 // tabName is a unique id, as a page makes one for each tab.
@@ -538,10 +538,10 @@ func TestAResumedBrowserIsDecidedOnce(t *testing.T) {
 func TestMoreMarksThanAGrantHoldsAreNoHindrance(t *testing.T) {
 	r, _ := newScreened(t, gateway.Options{})
 	r.many("alice", 120)
-	k := mark.Key{User: "alice", Name: tabName}
+	k := checkpoint.Key{User: "alice", Name: tabName}
 	h := r.marks.Open(k)
 	for i := range 120 {
-		h.Set(map[string]mark.Mark{fmt.Sprintf("status.c%d.engine", i): {Place: mark.Place{After: 1}, Subscriptions: 1}})
+		h.Set(map[string]checkpoint.Mark{fmt.Sprintf("status.c%d.engine", i): {Place: checkpoint.Place{After: 1}, Subscriptions: 1}})
 	}
 	h.Close()
 	if got := len(r.marks.Subjects(k)); got != 120 {

@@ -14,7 +14,7 @@ import (
 
 	"github.com/statuswire/statuswire/edge"
 	"github.com/statuswire/statuswire/gateway"
-	"github.com/statuswire/statuswire/internal/natsconf"
+	"github.com/statuswire/statuswire/internal/store/natsconf"
 )
 
 func TestAStreamGoesOnBehindTheLastEvent(t *testing.T) {

@@ -18,8 +18,8 @@ import (
 	"github.com/nats-io/nats.go"
 
 	"github.com/statuswire/statuswire/gateway"
-	"github.com/statuswire/statuswire/internal/limit"
-	"github.com/statuswire/statuswire/internal/session"
+	"github.com/statuswire/statuswire/internal/auth/session"
+	"github.com/statuswire/statuswire/internal/platform/limit"
 	"github.com/statuswire/statuswire/status"
 )
 

@@ -9,7 +9,7 @@ import (
 	"github.com/nats-io/jwt/v2"
 
 	"github.com/statuswire/statuswire/gateway"
-	"github.com/statuswire/statuswire/internal/session"
+	"github.com/statuswire/statuswire/internal/auth/session"
 )
 
 func TestSubIsTheJoin(t *testing.T) {

@@ -6,11 +6,11 @@ import (
 	"strconv"
 	"time"
 
-	"github.com/statuswire/statuswire/internal/audit"
-	"github.com/statuswire/statuswire/internal/httpconn"
-	"github.com/statuswire/statuswire/internal/metrics"
-	"github.com/statuswire/statuswire/internal/natsocket"
-	"github.com/statuswire/statuswire/internal/refusal"
+	"github.com/statuswire/statuswire/internal/observability/audit"
+	"github.com/statuswire/statuswire/internal/observability/metrics"
+	"github.com/statuswire/statuswire/internal/protocol/clienterr"
+	"github.com/statuswire/statuswire/internal/transport/httpconn"
+	"github.com/statuswire/statuswire/internal/transport/natsws"
 )
 
 // ServeHTTP upgrades the request to a WebSocket and serves it. It returns at
@@ -19,17 +19,17 @@ import (
 func (g *Gateway) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	if g.browsers.IsStopping() {
 		g.deps.Metrics.Refused(metrics.RefusalStopping, false)
-		refuseUpgrade(w, refusal.UpgradeStopping())
+		refuseUpgrade(w, clienterr.UpgradeStopping())
 		return
 	}
 	remote := g.clientAddress(r)
 	page, ok := g.pageOf(r)
 	if !ok {
 		g.refuseOrigin(r, remote)
-		refuseUpgrade(w, refusal.UpgradeOrigin())
+		refuseUpgrade(w, clienterr.UpgradeOrigin())
 		return
 	}
-	key, wrong := natsocket.Check(r)
+	key, wrong := natsws.Check(r)
 	if wrong != nil {
 		g.deps.Metrics.Refused(metrics.RefusalProtocol, false)
 		refuseUpgrade(w, wrong)
@@ -37,14 +37,14 @@ func (g *Gateway) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	}
 	place, v := g.admission.enter(time.Now(), remote, httpconn.From(r.Context()))
 	if v.Refused() {
-		refuseUpgrade(w, refusal.UpgradeLimited(v))
+		refuseUpgrade(w, clienterr.UpgradeLimited(v))
 		return
 	}
 	token := ""
 	if page.cookies {
 		token = g.cookieToken(r)
 	}
-	conn, in, wrong := natsocket.TakeOver(w)
+	conn, in, wrong := natsws.TakeOver(w)
 	if wrong != nil {
 		place.Leave()
 		refuseUpgrade(w, wrong)
@@ -60,7 +60,7 @@ func (g *Gateway) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 
 // IsUpgrade is true for a request that wants a WebSocket, as far as it says so in
 // Upgrade. What else it lacks it is told by ServeHTTP.
-func IsUpgrade(r *http.Request) bool { return natsocket.IsUpgrade(r) }
+func IsUpgrade(r *http.Request) bool { return natsws.IsUpgrade(r) }
 
 // refuseOrigin notes that a page of another origin was refused.
 func (g *Gateway) refuseOrigin(r *http.Request, remote netip.AddrPort) {
@@ -72,12 +72,12 @@ func (g *Gateway) refuseOrigin(r *http.Request, remote netip.AddrPort) {
 	g.opts.Logger.Warn("request refused: origin not allowed", attrs...)
 	g.deps.Metrics.Refused(metrics.RefusalOrigin, false)
 	g.deps.Audit.Record(audit.Event{
-		Kind: audit.KindDenied, Address: audit.AddressOf(remote), Origin: origin, Reason: refusal.UpgradeOrigin().Text, Code: refusal.UpgradeOrigin().Code,
+		Kind: audit.KindDenied, Address: audit.AddressOf(remote), Origin: origin, Reason: clienterr.UpgradeOrigin().Text, Code: clienterr.UpgradeOrigin().Code,
 	})
 }
 
 // refuseUpgrade answers, and closes the connection: who is refused keeps nothing.
-func refuseUpgrade(w http.ResponseWriter, why *refusal.Upgrade) {
+func refuseUpgrade(w http.ResponseWriter, why *clienterr.Upgrade) {
 	if why.RetryAfter > 0 {
 		w.Header().Set("Retry-After", strconv.Itoa(why.RetryAfter))
 	}
@@ -89,7 +89,7 @@ func refuseUpgrade(w http.ResponseWriter, why *refusal.Upgrade) {
 	case http.StatusUpgradeRequired: // RFC 9110, section 15.5.22; RFC 6455, section 4.4
 		h.Add("Connection", "Upgrade")
 		h.Set("Upgrade", "websocket")
-		h.Set("Sec-WebSocket-Version", natsocket.Version)
+		h.Set("Sec-WebSocket-Version", natsws.Version)
 	}
 	http.Error(w, why.Tagged(), why.Code)
 }

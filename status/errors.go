@@ -19,7 +19,7 @@ var (
 // nats-server's own codes end below 20000, ours begin there, so that a client
 // tells them apart by ErrCode alone.
 //
-// Errors lists the sentinels, and so does docs/errors.md. errors.Is compares ErrCode only, so an Error that came
+// Errors lists the sentinels, and so does docs/reference/errors.md. errors.Is compares ErrCode only, so an Error that came
 // over the wire, with its own description, is its sentinel:
 //
 //	if errors.Is(err, status.ErrUnknownCategory) { … }

@@ -13,7 +13,7 @@ import (
 )
 
 func TestDocsListEveryWireError(t *testing.T) {
-	page, err := os.ReadFile("../docs/errors.md")
+	page, err := os.ReadFile("../docs/reference/errors.md")
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -29,7 +29,7 @@ func TestDocsListEveryWireError(t *testing.T) {
 		table = append(table, fmt.Sprintf("| `%s` | %d | %d | %s |", e.Name, e.Error.ErrCode, e.Error.Code, e.Do))
 	}
 	if got, want := strings.Join(documented, "\n"), strings.Join(table, "\n"); got != want {
-		t.Errorf("docs/errors.md differs from status.Errors().\ndocs:\n%s\n\ntable:\n%s", got, want)
+		t.Errorf("docs/reference/errors.md differs from status.Errors().\ndocs:\n%s\n\ntable:\n%s", got, want)
 	}
 }
 

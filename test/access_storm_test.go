@@ -20,7 +20,7 @@ import (
 
 	"github.com/statuswire/statuswire/admin"
 	"github.com/statuswire/statuswire/admin/adminclient"
-	"github.com/statuswire/statuswire/internal/directory"
+	"github.com/statuswire/statuswire/internal/auth/directory"
 	"github.com/statuswire/statuswire/status"
 )
 
@@ -45,7 +45,7 @@ const (
 	// next one: something is delivered meanwhile.
 	accessRest = time.Second
 	// accessHang is how long an end waits for what was acknowledged before it, when the
-	// delivery hangs: docs/protocol.md.
+	// delivery hangs: docs/reference/protocol.md.
 	accessHang = 250 * time.Millisecond
 )
 

@@ -28,7 +28,7 @@ func refuseOrigin(t *testing.T, s *statuswire, origin string) {
 	}
 }
 
-// rawRecords reads a stream by the command that docs/audit.md names.
+// rawRecords reads a stream by the command that docs/reference/audit.md names.
 func rawRecords(t *testing.T, cli natsCLI, stream, subjects string) (records []auditRecord) {
 	t.Helper()
 	for line := range strings.Lines(cli.run(t, "sub", "--stream", stream, subjects, "--all", "--terminate-at-end", "--raw")) {

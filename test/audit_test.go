@@ -21,7 +21,7 @@ import (
 	"github.com/nats-io/nats.go/jetstream"
 )
 
-// auditRecord is one record of the streams AUDIT and AUDIT_ADMIN, as docs/audit.md
+// auditRecord is one record of the streams AUDIT and AUDIT_ADMIN, as docs/reference/audit.md
 // describes it.
 type auditRecord struct {
 	Kind    string `json:"kind"`

@@ -17,12 +17,12 @@ import (
 
 	standardwebhooks "github.com/standard-webhooks/standard-webhooks/libraries/go"
 
-	"github.com/statuswire/statuswire/internal/logtest"
+	"github.com/statuswire/statuswire/internal/testutil/logtest"
 )
 
 const backEndSecret = "whsec_+/8Aa/v/AGv7/wBr+/8Aa/v/AGv7/wBr+/8Aa/v/AGs="
 
-// goImports are those of the Go that docs/directory.md shows.
+// goImports are those of the Go that docs/how-to/external-directory.md shows.
 const goImports = `package main
 
 import (
@@ -41,7 +41,7 @@ import (
 
 `
 
-// backEnd is a team's, in one of the languages of docs/directory.md.
+// backEnd is a team's, in one of the languages of docs/how-to/external-directory.md.
 type backEnd struct {
 	t       *testing.T
 	s       *statuswire
@@ -91,7 +91,7 @@ func (b *backEnd) member(method, who string) {
 	}
 }
 
-// What docs/directory.md shows in Go and in Node is what answers here, and tells.
+// What docs/how-to/external-directory.md shows in Go and in Node is what answers here, and tells.
 func TestATeamsBackEndIsTheAccess(t *testing.T) {
 	for _, language := range []string{"go", "js"} {
 		t.Run(language, func(t *testing.T) { testBackEnd(t, language) })
@@ -106,9 +106,9 @@ func newBackEnd(t *testing.T, language string) *backEnd {
 		t.Fatal(err)
 	}
 	writePrivate(t, dir, map[string]string{
-		"signature.mjs": shown(t, "directory.md", "createHmac"),
-		"signature.py":  shown(t, "directory.md", "def is_signed"),
-		"signature.go":  goImports + shown(t, "directory.md", "hmac.New(sha256.New"),
+		"signature.mjs": shown(t, "how-to/external-directory.md", "createHmac"),
+		"signature.py":  shown(t, "how-to/external-directory.md", "def is_signed"),
+		"signature.go":  goImports + shown(t, "how-to/external-directory.md", "hmac.New(sha256.New"),
 	})
 	switch language {
 	case "js":
@@ -175,7 +175,7 @@ func testBackEnd(t *testing.T, language string) {
 	put := func(name, text string) { writePrivate(t, dir, map[string]string{name: text}) }
 	put("directory.secret", backEndSecret+"\n")
 	put("statuswire.conf", strings.NewReplacer("https://app.example.com", "http://"+b.listen,
-		"kind: http", "kind: http\n  timeout: 10s").Replace(shown(t, "directory.md", "kind: http"))) // a busy machine takes its time
+		"kind: http", "kind: http\n  timeout: 10s").Replace(shown(t, "how-to/external-directory.md", "kind: http"))) // a busy machine takes its time
 	config := filepath.Join(dir, "statuswire.conf")
 	b.s = startStatuswire(t, "--config", config) // nobody is there yet
 	b.up("c1/alice c2/alice c3/bob")

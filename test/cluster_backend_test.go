@@ -11,7 +11,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/statuswire/statuswire/internal/webhook"
+	"github.com/statuswire/statuswire/internal/protocol/webhook"
 )
 
 // TestAChangePostedToOneNodeHoldsOnAll has a team's back end say for how long its answers

@@ -10,7 +10,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/statuswire/statuswire/internal/keys"
+	"github.com/statuswire/statuswire/internal/platform/keys"
 )
 
 var (

@@ -9,7 +9,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/statuswire/statuswire/internal/keys"
+	"github.com/statuswire/statuswire/internal/platform/keys"
 	"github.com/statuswire/statuswire/status"
 )
 

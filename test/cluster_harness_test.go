@@ -13,7 +13,7 @@ import (
 	"testing"
 
 	root "github.com/statuswire/statuswire"
-	"github.com/statuswire/statuswire/internal/keys"
+	"github.com/statuswire/statuswire/internal/platform/keys"
 )
 
 // cluster is some nodes on loopback that share the keys, as an operator copies them.

@@ -38,7 +38,7 @@ func (c *cluster) roundTheNodes(t *testing.T, most int, try func(n *clusterNode,
 
 // testLimitsHoldForAllNodes is of nodes that allow a user 20 connections, and an address 20
 // failed logins. A node hears late of the others when the machine is busy: what is exact
-// stands in the tests of internal/tally.
+// stands in the tests of internal/cluster/limitsync.
 func testLimitsHoldForAllNodes(t *testing.T, c *cluster) {
 	token := c.Nodes[0].run(t, "token", "--user", "mallory")
 	connections := c.roundTheNodes(t, 30, func(n *clusterNode, _ int) bool { return n.comes(t, token) == nil })

@@ -318,7 +318,7 @@ func (r *roaming) goOn(after string) {
 }
 
 // doubledSeconds is what may come again to a client that does not know of resuming, when a
-// node is killed (docs/protocol.md).
+// node is killed (docs/reference/protocol.md).
 const doubledSeconds = 5
 
 // doubles are those that each tab has had.

@@ -5,6 +5,7 @@ package test
 import (
 	"fmt"
 	"io"
+	"io/fs"
 	"net/http"
 	"net/http/httptest"
 	"os"
@@ -18,7 +19,7 @@ import (
 
 	"github.com/golang-jwt/jwt/v5"
 
-	"github.com/statuswire/statuswire/internal/logtest"
+	"github.com/statuswire/statuswire/internal/testutil/logtest"
 )
 
 // docsTimeout bounds one script of a page.
@@ -29,7 +30,13 @@ const docsTimeout = 60 * time.Second
 // `make run`: bin/statuswire, data/, and the npm packages that the page names.
 func TestPagesDoWhatTheySay(t *testing.T) {
 	t.Parallel()
-	pages, err := filepath.Glob("../docs/*.md")
+	var pages []string
+	err := filepath.WalkDir("../docs", func(path string, _ fs.DirEntry, err error) error {
+		if filepath.Ext(path) == ".md" {
+			pages = append(pages, path)
+		}
+		return err
+	})
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -53,7 +60,7 @@ func TestPagesDoWhatTheySay(t *testing.T) {
 // The page that follows with nats-core alone goes on when the server's data was reset.
 func TestTheFollowPageGoesOnOverAReset(t *testing.T) {
 	t.Parallel()
-	const page = "../docs/connect.md"
+	const page = "../docs/how-to/connect.md"
 	dir := t.TempDir()
 	s := startStatuswireIn(t, dir)
 	s.run(t, "conversation", "create", "c1", "--owner", "alice")
@@ -91,7 +98,7 @@ func TestTheFollowPageGoesOnOverAReset(t *testing.T) {
 // Nor does it end with the token that it has: a laptop may sleep for longer than that lives.
 func TestTheFollowPageGoesOnWithAFreshToken(t *testing.T) {
 	t.Parallel()
-	const page = "../docs/connect.md"
+	const page = "../docs/how-to/connect.md"
 	s := startStatuswire(t)
 	s.run(t, "conversation", "create", "c1", "--owner", "alice")
 	tokens := make(chan string, 2)
@@ -277,10 +284,10 @@ var (
 	helpFlag    = regexp.MustCompile(`--[a-z][a-z-]*`)
 )
 
-// TestOperatePageHasEveryCommandAndFlag compares docs/operate.md with --help.
+// TestOperatePageHasEveryCommandAndFlag compares docs/reference/cli.md with --help.
 func TestOperatePageHasEveryCommandAndFlag(t *testing.T) {
 	t.Parallel()
-	page, err := os.ReadFile("../docs/operate.md")
+	page, err := os.ReadFile("../docs/reference/cli.md")
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -298,13 +305,13 @@ func TestOperatePageHasEveryCommandAndFlag(t *testing.T) {
 	for _, m := range commands {
 		command := m[1]
 		if !strings.Contains(string(page), "statuswire "+command) {
-			t.Errorf("docs/operate.md does not have the command %q", command)
+			t.Errorf("docs/reference/cli.md does not have the command %q", command)
 		}
 		flags := helpFlag.FindAllString(help(strings.Fields(command)...), -1)
 		slices.Sort(flags)
 		for _, flag := range slices.Compact(flags) {
 			if !strings.Contains(string(page), flag) {
-				t.Errorf("docs/operate.md does not have %s of %q", flag, command)
+				t.Errorf("docs/reference/cli.md does not have %s of %q", flag, command)
 			}
 		}
 	}

@@ -11,9 +11,9 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/statuswire/statuswire/internal/addresstest"
-	"github.com/statuswire/statuswire/internal/directory/postgres/pgtest"
-	"github.com/statuswire/statuswire/internal/logtest"
+	"github.com/statuswire/statuswire/internal/testutil/addresstest"
+	"github.com/statuswire/statuswire/internal/testutil/logtest"
+	"github.com/statuswire/statuswire/internal/testutil/pgtest"
 )
 
 // TestExamplesDoWhatTheySay sets up each back end of examples/ by the commands of its

@@ -22,7 +22,7 @@ import (
 	shipped "github.com/statuswire/statuswire"
 )
 
-// authorizer is an authorization service of a team's own, as docs/authorization.md
+// authorizer is an authorization service of a team's own, as docs/how-to/external-auth-callout.md
 // tells: it knows nothing of Statuswire but nats-server's auth callout. Its tokens are
 // names of sessions, its rule is its own.
 type authorizer struct {

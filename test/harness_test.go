@@ -21,7 +21,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/statuswire/statuswire/internal/logtest"
+	"github.com/statuswire/statuswire/internal/testutil/logtest"
 )
 
 const (

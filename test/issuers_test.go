@@ -20,8 +20,8 @@ import (
 	"testing"
 	"time"
 
-	"github.com/statuswire/statuswire/internal/jwk"
-	"github.com/statuswire/statuswire/internal/jwk/jwktest"
+	"github.com/statuswire/statuswire/internal/auth/jwk"
+	"github.com/statuswire/statuswire/internal/testutil/jwktest"
 )
 
 // application signs tokens for the browsers of logins.mjs, and keeps the settings and

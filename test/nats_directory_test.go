@@ -49,12 +49,12 @@ func (p *people) change(conversation string, users ...string) {
 	}
 }
 
-// startResponder runs the program that docs/directory.md shows.
+// startResponder runs the program that docs/how-to/external-directory.md shows.
 func startResponder(t *testing.T, s *statuswire, key string) (stop func()) {
 	t.Helper()
 	dir := t.TempDir()
 	source, program := filepath.Join(dir, "main.go"), filepath.Join(dir, "responder.exe")
-	if err := os.WriteFile(source, []byte(shown(t, "directory.md", "package main")), 0o600); err != nil {
+	if err := os.WriteFile(source, []byte(shown(t, "how-to/external-directory.md", "package main")), 0o600); err != nil {
 		t.Fatal(err)
 	}
 	if out, err := exec.Command("go", "build", "-o", program, source).CombinedOutput(); err != nil {
@@ -73,11 +73,11 @@ func startResponder(t *testing.T, s *statuswire, key string) (stop func()) {
 	return stop
 }
 
-// A service of a team's own decides for browsers: what docs/directory.md shows is what is
+// A service of a team's own decides for browsers: what docs/how-to/external-directory.md shows is what is
 // tried here.
 func TestAServiceOverNATSIsTheAccess(t *testing.T) {
 	settings := filepath.Join(t.TempDir(), "statuswire.conf")
-	if err := os.WriteFile(settings, []byte(shown(t, "directory.md", "kind: nats")), 0o600); err != nil {
+	if err := os.WriteFile(settings, []byte(shown(t, "how-to/external-directory.md", "kind: nats")), 0o600); err != nil {
 		t.Fatal(err)
 	}
 	d := team{t: t, s: startStatuswire(t, "--config", settings)}

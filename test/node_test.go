@@ -10,7 +10,7 @@ import (
 	"path/filepath"
 	"testing"
 
-	"github.com/statuswire/statuswire/internal/logtest"
+	"github.com/statuswire/statuswire/internal/testutil/logtest"
 )
 
 // TestUnmodifiedBrowserClients runs node/: nats-core and nats.ws as they are

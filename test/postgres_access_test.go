@@ -10,7 +10,7 @@ import (
 
 	"github.com/jackc/pgx/v5"
 
-	"github.com/statuswire/statuswire/internal/directory/postgres/pgtest"
+	"github.com/statuswire/statuswire/internal/testutil/pgtest"
 )
 
 func (v *visitor) mustSub(subject string) {
@@ -31,7 +31,7 @@ func TestRemovalReachesEverySpellingOfAnID(t *testing.T) {
 			writePrivate(t, dir, map[string]string{"statuswire.conf": `directory { kind: postgres, listen: statuswire, timeout: 10s
 				url: "` + pg.Database(t, c.name) + `"
 				access: "select exists(select 1 from members where user_id = $1 and conversation = $2)" }`})
-			function, _, _ := strings.Cut(shown(t, "directory.md", "create trigger"), "create trigger")
+			function, _, _ := strings.Cut(shown(t, "how-to/external-directory.md", "create trigger"), "create trigger")
 			pg.Exec(t, c.name, "create extension citext; create table members ("+c.columns+"); insert into members values ("+c.row+");"+function+
 				"create trigger statuswire after update or delete on members for each row execute function statuswire_changed("+c.notify+")")
 			d := team{t: t, s: startStatuswire(t, "--config", filepath.Join(dir, "statuswire.conf"))}
@@ -51,13 +51,13 @@ func TestPgBouncerInTransactionMode(t *testing.T) {
 	t.Parallel()
 	d := team{t: t, pg: pgtest.Start(t)}
 	d.pg.Database(t, "team")
-	d.exec(teamTables + shown(t, "directory.md", "create trigger"))
+	d.exec(teamTables + shown(t, "how-to/external-directory.md", "create trigger"))
 	d.exec("insert into conversations values ('c1'); insert into members values ('c1', 'alice')")
 	url := d.pg.Pooler(t, "team", "pool_mode = transaction", "default_pool_size = 1")
 	dir := t.TempDir()
 	writePrivate(t, dir, map[string]string{
 		"pg.url":          url + "\r\n",
-		"statuswire.conf": strings.Replace(shown(t, "directory.md", "kind: postgres"), "kind: postgres", "kind: postgres\ntimeout: 10s", 1),
+		"statuswire.conf": strings.Replace(shown(t, "how-to/external-directory.md", "kind: postgres"), "kind: postgres", "kind: postgres\ntimeout: 10s", 1),
 	})
 	config := filepath.Join(dir, "statuswire.conf")
 	d.s = startStatuswire(t, "--config", config)

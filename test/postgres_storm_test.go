@@ -12,8 +12,8 @@ import (
 
 	"github.com/statuswire/statuswire/admin"
 	"github.com/statuswire/statuswire/admin/adminclient"
-	"github.com/statuswire/statuswire/internal/directory"
-	"github.com/statuswire/statuswire/internal/session"
+	"github.com/statuswire/statuswire/internal/auth/directory"
+	"github.com/statuswire/statuswire/internal/auth/session"
 	"github.com/statuswire/statuswire/status"
 )
 

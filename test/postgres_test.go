@@ -11,10 +11,10 @@ import (
 
 	"github.com/golang-jwt/jwt/v5"
 
-	"github.com/statuswire/statuswire/internal/directory/postgres/pgtest"
+	"github.com/statuswire/statuswire/internal/testutil/pgtest"
 )
 
-// teamTables are those that the settings and the trigger of docs/directory.md are for.
+// teamTables are those that the settings and the trigger of docs/how-to/external-directory.md are for.
 const teamTables = `
 create table conversations (id text primary key);
 create table members (conversation text not null references conversations on delete cascade, user_id text not null, primary key (conversation, user_id));
@@ -61,9 +61,9 @@ func newTeam(t *testing.T, changes ...string) team {
 	d := team{t: t, pg: pgtest.Start(t)}
 	d.url = d.pg.Database(t, "team")
 	d.exec(teamTables)
-	d.exec(shown(t, "directory.md", "create trigger"))
+	d.exec(shown(t, "how-to/external-directory.md", "create trigger"))
 	settings := t.TempDir()
-	writePrivate(t, settings, map[string]string{"pg.url": d.url + "\n", "statuswire.conf": strings.NewReplacer(changes...).Replace(shown(t, "directory.md", "kind: postgres"))})
+	writePrivate(t, settings, map[string]string{"pg.url": d.url + "\n", "statuswire.conf": strings.NewReplacer(changes...).Replace(shown(t, "how-to/external-directory.md", "kind: postgres"))})
 	d.s = startStatuswire(t, "--config", filepath.Join(settings, "statuswire.conf"))
 	t.Cleanup(func() {
 		if strings.Contains(d.s.Log(), pgtest.Password) {
@@ -127,7 +127,7 @@ func (d team) hears(v *visitor, subject string) {
 	}
 }
 
-// A team's rows are the access, while browsers are connected: what docs/directory.md shows
+// A team's rows are the access, while browsers are connected: what docs/how-to/external-directory.md shows
 // is what is tried here.
 func TestRowsOfATeamsDatabaseAreTheAccess(t *testing.T) {
 	t.Parallel()

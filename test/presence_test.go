@@ -74,7 +74,7 @@ func (a *attendant) read() {
 	}
 }
 
-// apply takes an announcement, as docs/protocol.md says.
+// apply takes an announcement, as docs/reference/protocol.md says.
 func (a *attendant) apply(body string) {
 	a.mu.Lock()
 	defer a.mu.Unlock()

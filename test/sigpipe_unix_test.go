@@ -13,7 +13,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/statuswire/statuswire/internal/logtest"
+	"github.com/statuswire/statuswire/internal/testutil/logtest"
 )
 
 // TestServeOutlivesTheReadersOfItsOutput closes the far end of stdout, of stderr and

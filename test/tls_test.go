@@ -16,7 +16,7 @@ import (
 
 	"github.com/nats-io/nats.go"
 
-	"github.com/statuswire/statuswire/internal/certificate/certificatetest"
+	"github.com/statuswire/statuswire/internal/testutil/certificatetest"
 )
 
 // startWithTLS starts a server with a certificate, whose files are in dir.

@@ -3,7 +3,7 @@ package adminclient
 import (
 	"context"
 
-	"github.com/statuswire/statuswire/internal/directory"
+	"github.com/statuswire/statuswire/internal/auth/directory"
 	"github.com/statuswire/statuswire/status"
 )
 

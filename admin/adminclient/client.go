@@ -6,10 +6,10 @@ import (
 
 	"github.com/nats-io/nats.go"
 	"github.com/statuswire/statuswire/admin"
-	"github.com/statuswire/statuswire/internal/adminrpc"
-	"github.com/statuswire/statuswire/internal/directory"
-	"github.com/statuswire/statuswire/internal/fleet"
-	"github.com/statuswire/statuswire/internal/session"
+	"github.com/statuswire/statuswire/internal/auth/directory"
+	"github.com/statuswire/statuswire/internal/auth/session"
+	"github.com/statuswire/statuswire/internal/ops/adminrpc"
+	"github.com/statuswire/statuswire/internal/ops/clusteradmin"
 	"github.com/statuswire/statuswire/status"
 )
 
@@ -43,7 +43,7 @@ func (c *Client) Subscribers(ctx context.Context, id status.ConversationID) (adm
 }
 
 // Nodes returns all nodes that are known, the silent ones too, by name.
-func (c *Client) Nodes(ctx context.Context) ([]fleet.Member, error) {
+func (c *Client) Nodes(ctx context.Context) ([]clusteradmin.Member, error) {
 	var answer admin.NodesResponse
 	err := c.ask(ctx, "node.list", struct{}{}, &answer)
 	return answer.Nodes, err

@@ -5,7 +5,7 @@ import (
 	"io"
 
 	"github.com/statuswire/statuswire/admin"
-	"github.com/statuswire/statuswire/internal/adminrpc"
+	"github.com/statuswire/statuswire/internal/ops/adminrpc"
 )
 
 // Import sends conversations {id, owner, members, categories, created} in as many

@@ -4,7 +4,7 @@ import (
 	"context"
 
 	"github.com/statuswire/statuswire/admin"
-	"github.com/statuswire/statuswire/internal/revocation"
+	"github.com/statuswire/statuswire/internal/auth/revocation"
 	"github.com/statuswire/statuswire/status"
 )
 

@@ -3,7 +3,7 @@ package adminclient
 import (
 	"context"
 
-	"github.com/statuswire/statuswire/internal/session"
+	"github.com/statuswire/statuswire/internal/auth/session"
 )
 
 // WhyToken explains why a login with the token would be accepted or refused now.

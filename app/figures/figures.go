@@ -6,16 +6,16 @@ import (
 	"github.com/statuswire/statuswire/authcallout"
 	"github.com/statuswire/statuswire/edge"
 	"github.com/statuswire/statuswire/gateway"
-	"github.com/statuswire/statuswire/internal/audit"
-	"github.com/statuswire/statuswire/internal/engine"
-	"github.com/statuswire/statuswire/internal/fanout"
-	"github.com/statuswire/statuswire/internal/link"
-	"github.com/statuswire/statuswire/internal/mark"
-	"github.com/statuswire/statuswire/internal/metrics"
+	"github.com/statuswire/statuswire/internal/auth/calloutconn"
+	"github.com/statuswire/statuswire/internal/delivery/checkpoint"
+	"github.com/statuswire/statuswire/internal/delivery/fanout"
+	"github.com/statuswire/statuswire/internal/observability/audit"
+	"github.com/statuswire/statuswire/internal/observability/metrics"
+	"github.com/statuswire/statuswire/internal/store/engine"
 )
 
 // Gateway has the browsers and the links for their verdicts.
-func Gateway(g *gateway.Gateway, l *link.Links) metrics.GatewayStats {
+func Gateway(g *gateway.Gateway, l *calloutconn.Links) metrics.GatewayStats {
 	s, http, links := g.Stats(), g.Connections().Usage(), l.Stats()
 	return metrics.GatewayStats{
 		Credentials: s.Credentials, IdleGrants: s.IdleGrants, IdleBytes: s.IdleBytes, Links: links.Opened, LinksKept: links.Kept,
@@ -62,7 +62,7 @@ func Edge(e *edge.Service) map[string]metrics.EndpointStats {
 }
 
 // Marks has the places of resumable browsers, and who writes them.
-func Marks(m *mark.Store, w *mark.Keeper) metrics.MarkStats {
+func Marks(m *checkpoint.Store, w *checkpoint.Keeper) metrics.MarkStats {
 	s, k := m.Stats(), w.Stats()
 	return metrics.MarkStats{
 		Keys: s.Keys, Away: s.Away, Bytes: s.Bytes, Forgotten: s.Forgotten, Refused: s.Refused,

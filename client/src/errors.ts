@@ -95,7 +95,7 @@ export class StatuswireError extends Error {
   readonly retryable: boolean;
   readonly retryAfterMillis: number | undefined;
   readonly errCode: number | undefined;
-  /** The server's code (docs/errors.md). Undefined for an error of the client, a reply with only `errCode`, or an older server. */
+  /** The server's code (docs/reference/errors.md). Undefined for an error of the client, a reply with only `errCode`, or an older server. */
   readonly code: string | undefined;
 
   constructor(kind: ErrorKind, message: string, details: ErrorDetails = {}) {

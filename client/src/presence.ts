@@ -1,4 +1,4 @@
-// The list of who is present, kept by the rule of docs/protocol.md. Pure.
+// The list of who is present, kept by the rule of docs/reference/protocol.md. Pure.
 
 import { isObject } from "./status.ts";
 

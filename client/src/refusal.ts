@@ -1,4 +1,4 @@
-// Turns the server's refusals into typed errors, by their codes (docs/errors.md). The
+// Turns the server's refusals into typed errors, by their codes (docs/reference/errors.md). The
 // text patterns are only for servers that send no code, or one that is unknown here.
 
 import {

@@ -1,6 +1,6 @@
 // Why a WebSocket did not open. A browser tells its page nothing of it, so the same
 // server is asked over HTTP, where the same limits and the same origins hold: see
-// docs/protocol.md, Upgrade.
+// docs/reference/protocol.md, Upgrade.
 
 import { throwIfAborted, unlessAborted, within } from "./deferred.ts";
 import { ConnectionError, type StatuswireError } from "./errors.ts";

@@ -6,7 +6,7 @@ import (
 	"text/template"
 
 	"github.com/statuswire/statuswire/app"
-	"github.com/statuswire/statuswire/internal/demo"
+	"github.com/statuswire/statuswire/internal/ops/demo"
 	"github.com/statuswire/statuswire/status"
 )
 

@@ -10,7 +10,7 @@ import (
 
 	"golang.org/x/term"
 
-	"github.com/statuswire/statuswire/internal/backup"
+	"github.com/statuswire/statuswire/internal/ops/backup"
 )
 
 type backupCommand struct {

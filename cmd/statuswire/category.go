@@ -6,7 +6,7 @@ import (
 	"io"
 
 	"github.com/statuswire/statuswire/admin/adminclient"
-	"github.com/statuswire/statuswire/internal/directory"
+	"github.com/statuswire/statuswire/internal/auth/directory"
 	"github.com/statuswire/statuswire/status"
 )
 

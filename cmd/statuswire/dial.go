@@ -16,8 +16,8 @@ import (
 	"github.com/statuswire/statuswire/admin"
 	"github.com/statuswire/statuswire/admin/adminclient"
 	"github.com/statuswire/statuswire/app"
-	"github.com/statuswire/statuswire/internal/keyring"
-	"github.com/statuswire/statuswire/internal/keys"
+	"github.com/statuswire/statuswire/internal/auth/keyring"
+	"github.com/statuswire/statuswire/internal/platform/keys"
 	"github.com/statuswire/statuswire/status"
 )
 

@@ -15,9 +15,9 @@ import (
 
 	"github.com/statuswire/statuswire/admin"
 	"github.com/statuswire/statuswire/admin/adminclient"
-	"github.com/statuswire/statuswire/internal/keyring"
-	"github.com/statuswire/statuswire/internal/keys"
-	"github.com/statuswire/statuswire/internal/natscli"
+	"github.com/statuswire/statuswire/internal/auth/keyring"
+	"github.com/statuswire/statuswire/internal/ops/natscli"
+	"github.com/statuswire/statuswire/internal/platform/keys"
 )
 
 // keyCommand holds the commands about who may connect to the NATS server.

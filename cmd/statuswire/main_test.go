@@ -15,7 +15,7 @@ import (
 	"github.com/rogpeppe/go-internal/testscript"
 	"go.uber.org/goleak"
 
-	"github.com/statuswire/statuswire/internal/keys"
+	"github.com/statuswire/statuswire/internal/platform/keys"
 )
 
 var update = flag.Bool("update", false, "rewrite the expected output in the scripts")

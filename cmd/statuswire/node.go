@@ -8,7 +8,7 @@ import (
 
 	"github.com/statuswire/statuswire/admin"
 	"github.com/statuswire/statuswire/admin/adminclient"
-	"github.com/statuswire/statuswire/internal/fleet"
+	"github.com/statuswire/statuswire/internal/ops/clusteradmin"
 )
 
 // nodeCommand holds the commands about the nodes of a cluster.
@@ -35,9 +35,9 @@ func (c *nodeListCommand) Run(ctx context.Context, std streams) error {
 	})
 }
 
-func printNodes(w io.Writer, list []fleet.Member, now time.Time) error {
+func printNodes(w io.Writer, list []clusteradmin.Member, now time.Time) error {
 	const header = "NODE\tSTATE\tROLE\tBROWSERS\tADDRESS\tSINCE\tVERSION"
-	return printRows(w, list, "no nodes", header, func(m fleet.Member) string {
+	return printRows(w, list, "no nodes", header, func(m clusteradmin.Member) string {
 		state, role, browsers := "ready", m.Role, fmt.Sprint(m.Browsers)
 		switch {
 		case !m.Heard.IsZero():

@@ -12,9 +12,9 @@ import (
 	"unicode"
 	"unicode/utf16"
 
-	"github.com/statuswire/statuswire/internal/directory"
-	"github.com/statuswire/statuswire/internal/jsonobject"
-	"github.com/statuswire/statuswire/internal/session"
+	"github.com/statuswire/statuswire/internal/auth/directory"
+	"github.com/statuswire/statuswire/internal/auth/session"
+	"github.com/statuswire/statuswire/internal/protocol/strictjson"
 )
 
 // changed prints a conversation that a command has just made or changed.
@@ -29,7 +29,7 @@ func (a adminFlags) changed(w io.Writer, what string, c directory.Conversation) 
 // printJSON prints each value on a line of its own: what list prints, import reads.
 func printJSON[T any](w io.Writer, values ...T) error {
 	for _, v := range values {
-		line, err := jsonobject.Encode(v)
+		line, err := strictjson.Encode(v)
 		if err != nil {
 			return err
 		}

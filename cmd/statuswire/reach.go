@@ -8,9 +8,9 @@ import (
 	"strings"
 
 	"github.com/statuswire/statuswire/app"
-	"github.com/statuswire/statuswire/internal/directory/elsewhere"
-	"github.com/statuswire/statuswire/internal/identity"
-	"github.com/statuswire/statuswire/internal/jwk"
+	"github.com/statuswire/statuswire/internal/auth/directory/external"
+	"github.com/statuswire/statuswire/internal/auth/identity"
+	"github.com/statuswire/statuswire/internal/auth/jwk"
 )
 
 // outside is something elsewhere that the settings name.
@@ -35,15 +35,15 @@ func reach(ctx context.Context, o app.Options, log *slog.Logger, say func(line s
 }
 
 // teams is a directory that is a team's own, if there is one.
-func teams(o elsewhere.Options, log *slog.Logger) []outside {
+func teams(o external.Options, log *slog.Logger) []outside {
 	if !o.Elsewhere() {
 		return nil
 	}
 	return []outside{{"directory", func(ctx context.Context) (string, error) {
-		if o.Kind == elsewhere.NATS {
+		if o.Kind == external.NATS {
 			return "the service that answers connects to this server: when both run, `statuswire why` asks it", nil
 		}
-		d, err := elsewhere.New(o, log)
+		d, err := external.New(o, log)
 		if err != nil {
 			return "", err
 		}

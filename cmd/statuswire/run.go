@@ -9,8 +9,8 @@ import (
 
 	"github.com/alecthomas/kong"
 
-	"github.com/statuswire/statuswire/internal/redact"
-	"github.com/statuswire/statuswire/internal/text"
+	"github.com/statuswire/statuswire/internal/platform/redact"
+	"github.com/statuswire/statuswire/internal/platform/textenc"
 )
 
 // Exit codes: scripts rely on them.
@@ -102,7 +102,7 @@ func withoutSecrets(message string, args []string) string {
 // into a file, would have U+FFFD in its place.
 func checkUTF8(args []string) error {
 	for i, arg := range args {
-		if fault := text.Check([]byte(arg)); fault != nil && !isRemovedMember(args, i) {
+		if fault := textenc.Check([]byte(arg)); fault != nil && !isRemovedMember(args, i) {
 			return fmt.Errorf("argument %d, %q: %w: write it as UTF-8", i+1, redact.Value(arg), fault)
 		}
 	}

@@ -12,10 +12,10 @@ import (
 
 	"github.com/statuswire/statuswire/app"
 	"github.com/statuswire/statuswire/config"
-	"github.com/statuswire/statuswire/internal/datadir"
-	"github.com/statuswire/statuswire/internal/datalock"
-	"github.com/statuswire/statuswire/internal/memory"
-	natsstreams "github.com/statuswire/statuswire/internal/streams"
+	"github.com/statuswire/statuswire/internal/platform/datalock"
+	"github.com/statuswire/statuswire/internal/platform/memory"
+	"github.com/statuswire/statuswire/internal/store/datadir"
+	natsstreams "github.com/statuswire/statuswire/internal/store/streams"
 )
 
 type serveCommand struct {

@@ -6,7 +6,7 @@ import (
 	"time"
 
 	"github.com/statuswire/statuswire/admin/adminclient"
-	"github.com/statuswire/statuswire/internal/revocation"
+	"github.com/statuswire/statuswire/internal/auth/revocation"
 	"github.com/statuswire/statuswire/status"
 )
 

@@ -8,7 +8,7 @@ import (
 
 	"github.com/statuswire/statuswire/admin"
 	"github.com/statuswire/statuswire/admin/adminclient"
-	"github.com/statuswire/statuswire/internal/revocation"
+	"github.com/statuswire/statuswire/internal/auth/revocation"
 	"github.com/statuswire/statuswire/status"
 )
 

@@ -9,7 +9,7 @@ import (
 	"text/tabwriter"
 
 	"github.com/statuswire/statuswire/admin/adminclient"
-	"github.com/statuswire/statuswire/internal/session"
+	"github.com/statuswire/statuswire/internal/auth/session"
 	"github.com/statuswire/statuswire/status"
 )
 

@@ -7,9 +7,9 @@ import (
 	"regexp"
 	"strings"
 
-	"github.com/statuswire/statuswire/internal/identity"
-	"github.com/statuswire/statuswire/internal/keys"
-	"github.com/statuswire/statuswire/internal/text"
+	"github.com/statuswire/statuswire/internal/auth/identity"
+	"github.com/statuswire/statuswire/internal/platform/keys"
+	"github.com/statuswire/statuswire/internal/platform/textenc"
 )
 
 // headerPrefix is what a token has in front when it is copied from a request.
@@ -30,7 +30,7 @@ func (c *whyCommand) readToken(stdin io.Reader) (string, error) {
 		in = f
 	}
 	const most = 2 * identity.MaxTokenBytes
-	data, err := io.ReadAll(io.LimitReader(text.NewReader(in), most+1))
+	data, err := io.ReadAll(io.LimitReader(textenc.NewReader(in), most+1))
 	switch {
 	case err != nil:
 		return "", fmt.Errorf("the token cannot be read: %w", keys.PathCause(err))

@@ -7,7 +7,7 @@ import (
 	"time"
 	"unicode/utf8"
 
-	"github.com/statuswire/statuswire/internal/keyring"
+	"github.com/statuswire/statuswire/internal/auth/keyring"
 	"github.com/statuswire/statuswire/status"
 )
 

@@ -8,7 +8,7 @@ import (
 
 	"github.com/nats-io/nats.go/jetstream"
 
-	"github.com/statuswire/statuswire/internal/addresstest"
+	"github.com/statuswire/statuswire/internal/testutil/addresstest"
 )
 
 // An operator keeps edited copies of the release's two files. They must load, and the

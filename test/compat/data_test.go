@@ -16,7 +16,7 @@ import (
 	"github.com/nats-io/nats.go"
 	"github.com/nats-io/nats.go/jetstream"
 
-	"github.com/statuswire/statuswire/internal/datadir"
+	"github.com/statuswire/statuswire/internal/store/datadir"
 )
 
 const (

@@ -14,10 +14,10 @@ import (
 	"testing"
 	"time"
 
-	"github.com/statuswire/statuswire/internal/limit"
-	"github.com/statuswire/statuswire/internal/metrics"
-	"github.com/statuswire/statuswire/internal/natsproto"
-	"github.com/statuswire/statuswire/internal/refusal"
+	"github.com/statuswire/statuswire/internal/observability/metrics"
+	"github.com/statuswire/statuswire/internal/platform/limit"
+	"github.com/statuswire/statuswire/internal/protocol/clienterr"
+	"github.com/statuswire/statuswire/internal/protocol/natsproto"
 	"github.com/statuswire/statuswire/status"
 )
 
@@ -39,16 +39,16 @@ func messageSamples(t *testing.T) map[string]messageSample {
 	addJSON := func(name string, e *status.Error, retryAfter int, upgrade bool) {
 		all["json: "+name] = messageSample{
 			wireMessage{JSON: string(e.Response()), Upgrade: upgrade},
-			wireMessage{JSON: string(refusal.JSON(e, retryAfter)), Upgrade: upgrade},
+			wireMessage{JSON: string(clienterr.JSON(e, retryAfter)), Upgrade: upgrade},
 		}
 	}
 	tokens := tokenReasons(t)
 	for name, r := range refusalSamples(t, tokens) {
 		all["sub: "+name] = messageSample{
-			wireMessage{Line: errText(refusal.SubText("status.c1.*", "q", r.Reason))},
-			wireMessage{Line: errText(refusal.SubText("status.c1.*", "q", r.Tagged()))},
+			wireMessage{Line: errText(clienterr.SubText("status.c1.*", "q", r.Reason))},
+			wireMessage{Line: errText(clienterr.SubText("status.c1.*", "q", r.Tagged()))},
 		}
-		if c := refusal.CloseRefused(r.InWords()); r.Why != metrics.RefusalToken {
+		if c := clienterr.CloseRefused(r.InWords()); r.Why != metrics.RefusalToken {
 			addJSON(name, c.Wire, c.RetryAfter, false)
 		}
 	}
@@ -61,12 +61,12 @@ func messageSamples(t *testing.T) map[string]messageSample {
 			addJSON("close "+name, c.Wire, c.RetryAfter, false)
 		}
 	}
-	upgrades := map[string]*refusal.Upgrade{
-		"origin": refusal.UpgradeOrigin(), "starting": refusal.UpgradeStarting(),
-		"stopping": refusal.UpgradeStopping(), "unavailable": refusal.UpgradeUnavailable(),
+	upgrades := map[string]*clienterr.Upgrade{
+		"origin": clienterr.UpgradeOrigin(), "starting": clienterr.UpgradeStarting(),
+		"stopping": clienterr.UpgradeStopping(), "unavailable": clienterr.UpgradeUnavailable(),
 	}
 	for _, name := range []limit.Name{limit.UpgradesPerAddress, limit.ConnectionsPerAddress, limit.Connections, limit.Handshakes, limit.Upgrades} {
-		upgrades[string(name)] = refusal.UpgradeLimited(sampleVerdict(name))
+		upgrades[string(name)] = clienterr.UpgradeLimited(sampleVerdict(name))
 	}
 	classes := map[int]*status.Error{403: status.ErrOriginNotAllowed, 429: status.ErrLimited, 503: status.ErrUnavailable}
 	for name, u := range upgrades {
@@ -83,68 +83,68 @@ func sampleVerdict(name limit.Name) limit.Verdict {
 	return v
 }
 
-func refusalSamples(t *testing.T, tokens map[string]string) map[string]refusal.Refusal {
+func refusalSamples(t *testing.T, tokens map[string]string) map[string]clienterr.Refusal {
 	wildcard, copies := sampleVerdict(limit.Categories), sampleVerdict(limit.Subscriptions)
 	wildcard.Wanted, copies.Copies = 2, true
-	all := map[string]refusal.Refusal{
+	all := map[string]clienterr.Refusal{
 		"not granted":      {Why: metrics.RefusalPermission},
-		"not served":       {Why: metrics.RefusalPermission, Reason: refusal.ReasonNotServed},
-		"no category":      {Why: metrics.RefusalPermission, Reason: refusal.ReasonNoCategory},
-		"long queue":       {Why: metrics.RefusalPermission, Reason: refusal.ReasonLongQueue},
+		"not served":       {Why: metrics.RefusalPermission, Reason: clienterr.ReasonNotServed},
+		"no category":      {Why: metrics.RefusalPermission, Reason: clienterr.ReasonNoCategory},
+		"long queue":       {Why: metrics.RefusalPermission, Reason: clienterr.ReasonLongQueue},
 		"not theirs":       {Why: metrics.RefusalConversation, Reason: status.NotTheirs("c1")},
-		"lost access":      refusal.LostAccess("c1"),
-		"wildcard":         refusal.By(wildcard),
-		"copies":           refusal.By(copies),
-		"grant full":       refusal.GrantFull(100),
-		"groups":           refusal.ManyGroups(10),
-		"requests":         {Why: metrics.RefusalRequests, Reason: refusal.ReasonTooManyRequests(64)},
-		"unavailable":      {Why: metrics.RefusalUnavailable, Reason: refusal.ReasonUnavailable},
-		"upstream full":    {Why: metrics.RefusalUnavailable, Reason: refusal.ReasonUpstreamFull},
-		"upstream failure": {Why: metrics.RefusalUnavailable, Reason: refusal.ReasonUpstreamFails},
+		"lost access":      clienterr.LostAccess("c1"),
+		"wildcard":         clienterr.By(wildcard),
+		"copies":           clienterr.By(copies),
+		"grant full":       clienterr.GrantFull(100),
+		"groups":           clienterr.ManyGroups(10),
+		"requests":         {Why: metrics.RefusalRequests, Reason: clienterr.ReasonTooManyRequests(64)},
+		"unavailable":      {Why: metrics.RefusalUnavailable, Reason: clienterr.ReasonUnavailable},
+		"upstream full":    {Why: metrics.RefusalUnavailable, Reason: clienterr.ReasonUpstreamFull},
+		"upstream failure": {Why: metrics.RefusalUnavailable, Reason: clienterr.ReasonUpstreamFails},
 		"gap":              {Why: metrics.RefusalUnavailable, Reason: fanoutReason(t, "topic/mend.go")},
 		"reset":            {Why: metrics.RefusalUnavailable, Reason: fanoutReason(t, "epoch.go")},
 		"replay":           {Why: metrics.RefusalUnavailable, Reason: fanoutReason(t, "topic/replay.go")},
 	}
 	for _, name := range []limit.Name{limit.Categories, limit.Subscriptions, limit.SubscriptionChanges, limit.GrantChanges} {
-		all[string(name)] = refusal.By(sampleVerdict(name))
+		all[string(name)] = clienterr.By(sampleVerdict(name))
 	}
 	for name, reason := range tokens {
-		all[name] = refusal.Refusal{Why: metrics.RefusalToken, Reason: reason}
+		all[name] = clienterr.Refusal{Why: metrics.RefusalToken, Reason: reason}
 	}
 	return all
 }
 
-func closingSamples(tokens map[string]string) map[string]refusal.Closing {
+func closingSamples(tokens map[string]string) map[string]clienterr.Closing {
 	_, badID := status.ParseConversationID("a [expired] b")
-	all := map[string]refusal.Closing{
-		"stopping":        refusal.CloseStopping(),
-		"expired":         refusal.CloseExpired(),
-		"dead":            refusal.CloseDead(),
-		"slow":            refusal.CloseSlow(),
-		"access lost":     refusal.CloseAccessLost(),
-		"kicked":          refusal.CloseByOperator(),
-		"unavailable":     refusal.ClosePassing(refusal.ReasonUnavailable),
-		"connect timeout": refusal.CloseConnectTimeout(),
-		"long CONNECT":    refusal.CloseLongConnect(4096),
-		"operation":       refusal.CloseProtocol(natsproto.ErrUnknownOperation),
-		"arguments":       refusal.CloseProtocol(fmt.Errorf("%w: PUB with a bad size", natsproto.ErrUnknownOperation)),
-		"payload":         refusal.CloseTooLarge(natsproto.ErrPayloadTooLarge, 65536),
-		"control line":    refusal.CloseTooLarge(natsproto.ErrControlLineTooLong, 4096),
-		"long frame":      refusal.CloseLongFrame(1 << 20),
-		"frame":           refusal.CloseFrame("unknown opcode 3"),
-		"not UTF-8":       refusal.CloseNotUTF8(),
-		"operations":      refusal.CloseTooFast(100),
-		"frames":          refusal.CloseTooManyFrames(50),
-		"failed logins":   refusal.CloseLimited(refusal.ReasonFailedLogins(sampleVerdict(limit.FailedLogins)), 12),
-		"grant changes":   refusal.CloseLimited(refusal.By(sampleVerdict(limit.GrantChanges)).Reason, 12),
-		"connections":     refusal.CloseLimited(refusal.ReasonUserConnections(sampleVerdict(limit.ConnectionsPerUser)), 5),
-		"CONNECT first":   refusal.CloseDenied(refusal.ReasonConnectFirst),
-		"CONNECT twice":   refusal.CloseDenied(refusal.ReasonConnectTwice),
-		"not theirs":      refusal.CloseDenied(status.NotTheirs("c1")),
-		"bad id":          refusal.CloseDenied(badID.Error()),
+	all := map[string]clienterr.Closing{
+		"stopping":        clienterr.CloseStopping(),
+		"expired":         clienterr.CloseExpired(),
+		"dead":            clienterr.CloseDead(),
+		"slow":            clienterr.CloseSlow(),
+		"access lost":     clienterr.CloseAccessLost(),
+		"kicked":          clienterr.CloseByOperator(),
+		"unavailable":     clienterr.ClosePassing(clienterr.ReasonUnavailable),
+		"connect timeout": clienterr.CloseConnectTimeout(),
+		"long CONNECT":    clienterr.CloseLongConnect(4096),
+		"operation":       clienterr.CloseProtocol(natsproto.ErrUnknownOperation),
+		"arguments":       clienterr.CloseProtocol(fmt.Errorf("%w: PUB with a bad size", natsproto.ErrUnknownOperation)),
+		"payload":         clienterr.CloseTooLarge(natsproto.ErrPayloadTooLarge, 65536),
+		"control line":    clienterr.CloseTooLarge(natsproto.ErrControlLineTooLong, 4096),
+		"long frame":      clienterr.CloseLongFrame(1 << 20),
+		"frame":           clienterr.CloseFrame("unknown opcode 3"),
+		"not UTF-8":       clienterr.CloseNotUTF8(),
+		"operations":      clienterr.CloseTooFast(100),
+		"frames":          clienterr.CloseTooManyFrames(50),
+		"failed logins":   clienterr.CloseLimited(clienterr.ReasonFailedLogins(sampleVerdict(limit.FailedLogins)), 12),
+		"grant changes":   clienterr.CloseLimited(clienterr.By(sampleVerdict(limit.GrantChanges)).Reason, 12),
+		"connections":     clienterr.CloseLimited(clienterr.ReasonUserConnections(sampleVerdict(limit.ConnectionsPerUser)), 5),
+		"CONNECT first":   clienterr.CloseDenied(clienterr.ReasonConnectFirst),
+		"CONNECT twice":   clienterr.CloseDenied(clienterr.ReasonConnectTwice),
+		"not theirs":      clienterr.CloseDenied(status.NotTheirs("c1")),
+		"bad id":          clienterr.CloseDenied(badID.Error()),
 	}
 	for name, reason := range tokens {
-		all[name] = refusal.CloseDenied(reason)
+		all[name] = clienterr.CloseDenied(reason)
 	}
 	return all
 }
@@ -153,11 +153,11 @@ func closingSamples(tokens map[string]string) map[string]refusal.Closing {
 // its source, so that a new one is covered at once.
 func tokenReasons(t *testing.T) map[string]string {
 	reasons := map[string]string{
-		"no token": refusal.ReasonNoToken, "no bearer": refusal.ReasonNoBearer, "token bytes": refusal.ReasonTokenBytes,
-		"long token": refusal.ReasonTokenTooLong(4096), "revoked": refusal.ReasonRevoked, "other user": refusal.ReasonOtherUser,
-		"blocked": refusal.ReasonBlocked("see [no_token]"), "external": "the authorization service refused this login",
+		"no token": clienterr.ReasonNoToken, "no bearer": clienterr.ReasonNoBearer, "token bytes": clienterr.ReasonTokenBytes,
+		"long token": clienterr.ReasonTokenTooLong(4096), "revoked": clienterr.ReasonRevoked, "other user": clienterr.ReasonOtherUser,
+		"blocked": clienterr.ReasonBlocked("see [no_token]"), "external": "the authorization service refused this login",
 	}
-	tree, err := parser.ParseFile(token.NewFileSet(), "../../internal/identity/errors.go", nil, parser.SkipObjectResolution)
+	tree, err := parser.ParseFile(token.NewFileSet(), "../../internal/auth/identity/errors.go", nil, parser.SkipObjectResolution)
 	must(t, err)
 	name := ""
 	for node := range ast.Preorder(tree) {
@@ -175,7 +175,7 @@ func tokenReasons(t *testing.T) map[string]string {
 
 // fanoutReason reads from a file of the fan-out why it ends a subscription.
 func fanoutReason(t *testing.T, file string) string {
-	source, err := os.ReadFile("../../internal/fanout/" + file)
+	source, err := os.ReadFile("../../internal/delivery/fanout/" + file)
 	must(t, err)
 	found := regexp.MustCompile(`Sprintf\("([^"]*%q[^"]*: subscribe again[^"]*)"`).FindSubmatch(source)
 	if found == nil {

@@ -80,7 +80,7 @@ func matches(pattern *regexp.Regexp, text string) []string {
 	return slices.DeleteFunc(all, func(s string) bool { return s == "" })
 }
 
-// The tables of docs/metrics.md are generated from the registry, and a test of the metrics
+// The tables of docs/reference/metrics.md are generated from the registry, and a test of the metrics
 // package fails when they differ. A running server would show only the metrics in use.
 func TestMetricsOfEachReleaseExist(t *testing.T) {
 	t.Parallel()
@@ -107,7 +107,10 @@ var (
 // values.
 func metricFacts(t *testing.T, source string) []string {
 	t.Helper()
-	page, err := os.ReadFile(filepath.Join(source, "docs", "metrics.md"))
+	page, err := os.ReadFile(filepath.Join(source, "docs", "reference", "metrics.md"))
+	if os.IsNotExist(err) { // where eef58af and 3b1b47a have it
+		page, err = os.ReadFile(filepath.Join(source, "docs", "metrics.md"))
+	}
 	must(t, err)
 	var facts []string
 	for _, row := range metricRow.FindAllStringSubmatch(string(page), -1) {

@@ -19,8 +19,8 @@ import (
 	"github.com/nats-io/nats.go/jetstream"
 	"github.com/nats-io/nuid"
 
-	"github.com/statuswire/statuswire/internal/addresstest"
-	"github.com/statuswire/statuswire/internal/keys"
+	"github.com/statuswire/statuswire/internal/platform/keys"
+	"github.com/statuswire/statuswire/internal/testutil/addresstest"
 )
 
 const rollingSubject = "status.c1.engine"
@@ -69,7 +69,7 @@ func TestRollingUpgradeLosesNothing(t *testing.T) {
 }
 
 // A cluster of data format 1 cannot be upgraded in place. This follows the steps in
-// docs/upgrade.md, up to the backup.
+// docs/how-to/upgrade.md, up to the backup.
 func TestClusterOfFormat1IsMovedByBackup(t *testing.T) {
 	t.Parallel()
 	nodes, flags := startCluster(t, releases[0])

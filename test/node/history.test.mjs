@@ -6,7 +6,7 @@ import { newConversation, newUser, startService } from "./server.mjs";
 
 const stored = 450; // three batches
 
-/** Asks as docs/protocol.md shows it; answers the statuses and the last message. */
+/** Asks as docs/reference/protocol.md shows it; answers the statuses and the last message. */
 async function history({ nc, client }, c, wanted, options = {}) {
   const began = Date.now();
   const statuses = [];

@@ -1,6 +1,6 @@
 // Command cluster measures nodes of a cluster beside one node, on one machine: how long
 // a lone status takes to browsers of the same and of other nodes, and how many statuses
-// are acknowledged. See docs/benchmarks.md.
+// are acknowledged. See docs/reference/benchmarks.md.
 package main
 
 import (

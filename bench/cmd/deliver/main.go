@@ -1,6 +1,6 @@
 // Command deliver measures the CPU time that one delivery costs Statuswire, beside
 // the floor and beside nats-server's own WebSocket, and prints a table. See
-// docs/benchmarks.md.
+// docs/reference/benchmarks.md.
 package main
 
 import (

@@ -1,5 +1,5 @@
 // Command directory measures a server whose conversations are in PostgreSQL beside one
-// that has them in itself, and prints a table. See docs/benchmarks.md.
+// that has them in itself, and prints a table. See docs/reference/benchmarks.md.
 package main
 
 import (

@@ -1,5 +1,5 @@
 // Command idle measures the memory that sockets take on which nothing happens, beside
-// Centrifugo, and prints a table. See docs/benchmarks.md.
+// Centrifugo, and prints a table. See docs/reference/benchmarks.md.
 package main
 
 import (

@@ -1,5 +1,5 @@
 // Command junk measures what a login with a token that nobody has signed costs the
-// server, beside a valid one, and prints a table. See docs/benchmarks.md.
+// server, beside a valid one, and prints a table. See docs/reference/benchmarks.md.
 package main
 
 import (

@@ -1,6 +1,6 @@
 // Command latency measures how long a status takes that is alone on its way, from the
 // publisher's call to the browser's socket, beside Centrifugo, and prints a table.
-// See docs/benchmarks.md.
+// See docs/reference/benchmarks.md.
 package main
 
 import (

@@ -1,6 +1,6 @@
 // Command reconnect measures how long it takes until many browsers that came back at
 // once have all that they had missed, beside Centrifugo, and prints a table. See
-// docs/benchmarks.md.
+// docs/reference/benchmarks.md.
 package main
 
 import (

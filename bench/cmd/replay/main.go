@@ -1,5 +1,5 @@
 // Command replay measures what reading a long history does to the server's memory
-// and to the delivery of what is published meanwhile. See docs/benchmarks.md.
+// and to the delivery of what is published meanwhile. See docs/reference/benchmarks.md.
 package main
 
 import (

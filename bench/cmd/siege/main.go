@@ -1,5 +1,5 @@
 // Command siege measures what good browsers notice of a network of strangers that do
-// all they can to take the server from them, and prints tables. See docs/benchmarks.md.
+// all they can to take the server from them, and prints tables. See docs/reference/benchmarks.md.
 package main
 
 import (

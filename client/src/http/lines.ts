@@ -13,7 +13,7 @@ export async function* linesOf(body: ReadableStream<Uint8Array> | null): AsyncGe
   }
 }
 
-/** An event of docs/sse.md. */
+/** An event of docs/reference/http-api.md. */
 export interface ServerEvent {
   readonly name: string;
   readonly id: string;

@@ -1,4 +1,4 @@
-// Requests over HTTP, with the token of the login: docs/sse.md.
+// Requests over HTTP, with the token of the login: docs/reference/http-api.md.
 
 import { isObject, parseJson } from "../status.ts";
 import { ServerClock } from "./clock.ts";

@@ -265,7 +265,7 @@ export class HttpSession {
   }
 }
 
-/** A line of docs/sse.md, The history. */
+/** A line of docs/reference/http-api.md, The history. */
 interface HistoryLine {
   readonly seq: number;
   readonly subject: string;

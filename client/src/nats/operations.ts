@@ -10,7 +10,7 @@ export const unsubscribe = (sid: number): string => `UNSUB ${sid}${end}`;
 export const publish = (subject: string, reply: string, payload: string): string =>
   `PUB ${subject} ${reply} ${sizeOf(payload)}${end}${payload}${end}`;
 
-/** How the client introduces itself: docs/protocol.md, CONNECT. */
+/** How the client introduces itself: docs/reference/protocol.md, CONNECT. */
 export interface Login {
   readonly name: string;
   readonly token: string | undefined;

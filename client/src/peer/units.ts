@@ -1,4 +1,4 @@
-// What the server sends, as the bytes of docs/protocol.md.
+// What the server sends, as the bytes of docs/reference/protocol.md.
 
 const end = "\r\n";
 

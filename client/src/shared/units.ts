@@ -1,5 +1,5 @@
 // A frame of the server's, cut into what it is made of. The server sends whole units:
-// docs/protocol.md, Upgrade.
+// docs/reference/protocol.md, Upgrade.
 
 import { textOf } from "../nats/message.ts";
 

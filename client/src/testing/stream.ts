@@ -12,7 +12,7 @@ export interface Stored {
   readonly storedAt: Date;
 }
 
-/** Which ones a history is asked for: docs/protocol.md, history. */
+/** Which ones a history is asked for: docs/reference/protocol.md, history. */
 export interface Query {
   readonly categories?: readonly string[];
   readonly epoch?: string;

@@ -1,5 +1,5 @@
 // Ports at which nobody else listens, also while a server that is to come back is away: the
-// same blocks as those of internal/addresstest, which says why. Who listens at the first port
+// same blocks as those of internal/testutil/addresstest, which says why. Who listens at the first port
 // of a block has it.
 import { randomInt } from "node:crypto";
 import { createServer } from "node:net";

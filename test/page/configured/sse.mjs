@@ -216,8 +216,8 @@ test("a kick is told and survived, lost access is told and final", async (t) => 
   await state(page, CLOSED); // the 404 of its next attempt
 });
 
-test("what docs/sse.md shows does what it says", async (t) => {
-  const text = await readFile(new URL("../../../docs/sse.md", import.meta.url), "utf8");
+test("what docs/reference/http-api.md shows does what it says", async (t) => {
+  const text = await readFile(new URL("../../../docs/reference/http-api.md", import.meta.url), "utf8");
   const code = text.match(/```js\n(const url = [^]*?)```/)[1];
   const proxy = await startProxy(t);
   const { user, token } = await newUser();

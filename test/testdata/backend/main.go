@@ -1,4 +1,4 @@
-// The rest of a team's back end in Go, around what docs/directory.md shows: its members
+// The rest of a team's back end in Go, around what docs/how-to/external-directory.md shows: its members
 // are those of MEMBERS, "c1/alice c2/bob", and come and go by PUT and DELETE.
 package main
 

@@ -1,0 +1,105 @@
+package access_test
+
+import (
+	"strings"
+	"testing"
+
+	"github.com/nats-io/jwt/v2"
+
+	"github.com/statuswire/statuswire/internal/auth/access"
+	"github.com/statuswire/statuswire/internal/auth/session"
+	"github.com/statuswire/statuswire/internal/observability/metrics"
+	"github.com/statuswire/statuswire/internal/protocol/clienterr"
+)
+
+// grant is one of these permissions; none for publish means none.
+func grant(t *testing.T, sub, pub []string) *session.Grant {
+	t.Helper()
+	claims := jwt.NewUserClaims("U")
+	claims.Name = "alice"
+	claims.Sub.Allow.Add(sub...)
+	claims.Pub.Allow.Add(append(pub, "nothing.else")...)
+	g, err := session.GrantOf(claims)
+	must(t, err)
+	return g
+}
+
+// stays is a grant that does not grow, and why.
+func stays(why clienterr.Refusal) access.Grow {
+	return func(g *session.Grant) (*session.Grant, clienterr.Refusal) { return g, why }
+}
+
+func TestASUBIsOfASubjectThatIsServed(t *testing.T) {
+	g := grant(t, []string{">"}, nil) // a callout of a team's own may allow too much
+	longest := strings.Repeat("q", 128)
+	for _, c := range []struct{ subject, queue, reason string }{
+		{"status.c1.engine", "", ""},
+		{"status.c1.*", "", ""},
+		{"status.c1.>", "", ""},
+		{"status.c1.engine", longest, ""},
+		{"presence.c1", "", ""},
+		{"_INBOX.x", "", ""},
+		{"_INBOX.>", "", ""},
+		{"status.c1.engine", longest + "q", clienterr.ReasonLongQueue},
+		{"status.c1.Engine", "", clienterr.ReasonNoCategory},
+		{"status.c1.engine.more", "", clienterr.ReasonNoCategory},
+		{"presence.c1.more", "", clienterr.ReasonNotServed},
+		{"edge.c1.join", "", clienterr.ReasonNotServed},
+		{"other.x", "", clienterr.ReasonNotServed},
+		{"ingest.c1.engine", "", clienterr.ReasonNotServed},
+	} {
+		r := access.Subscribe(g, c.subject, c.queue, stays(clienterr.Refusal{}))
+		if r.Is() != (c.reason != "") || r.Reason != c.reason {
+			t.Errorf("SUB %s %s: %+v, want %q", c.subject, c.queue, r, c.reason)
+		}
+	}
+	if r := access.Subscribe(g, "status.c1.engine", "_sys_", stays(clienterr.Refusal{})); r.Why != metrics.RefusalPermission {
+		t.Errorf("the server's own queue group: %+v", r)
+	}
+}
+
+func TestAPUBIsARequest(t *testing.T) {
+	g := grant(t, nil, []string{">"})
+	for subject, served := range map[string]bool{
+		"edge.c1.join": true, "gateway.token": true, "gateway.subscriptions": true,
+		"gateway.other": false, "status.c1.engine": false, "other.x": false,
+	} {
+		if r := access.Publish(g, subject, stays(clienterr.Refusal{})); r.Is() == served || !served && r.Reason != clienterr.ReasonNotServed {
+			t.Errorf("PUB %s: %+v", subject, r)
+		}
+	}
+}
+
+func TestOnlyWhatTheGrantDoesNotCoverHasItGrow(t *testing.T) {
+	small, large := grant(t, []string{"status.c1.*"}, []string{"edge.c1.*"}), grant(t, []string{"status.*.*"}, []string{"edge.>"})
+	asked := 0
+	grows := func(*session.Grant) (*session.Grant, clienterr.Refusal) { asked++; return large, clienterr.Refusal{} }
+	for i, c := range []struct {
+		name string
+		r    clienterr.Refusal
+		more int
+	}{
+		{"a SUB that is covered", access.Subscribe(small, "status.c1.engine", "", grows), 0},
+		{"a PUB that is covered", access.Publish(small, "edge.c1.join", grows), 0},
+	} {
+		if c.r.Is() || asked != c.more {
+			t.Errorf("%d, %s: %+v, asked %d times", i, c.name, c.r, asked)
+		}
+	}
+	if r := access.Subscribe(small, "status.c2.engine", "", grows); r.Is() || asked != 1 {
+		t.Errorf("a SUB that it grows by: %+v, asked %d times", r, asked)
+	}
+	if r := access.Publish(small, "edge.c2.join", grows); r.Is() || asked != 2 {
+		t.Errorf("a PUB that it grows by: %+v, asked %d times", r, asked)
+	}
+	if r := access.Publish(small, "status.c2.engine", grows); r.Why != metrics.RefusalPermission || asked != 2 {
+		t.Errorf("a PUB that is no request: %+v, asked %d times", r, asked)
+	}
+	why := clienterr.Refusal{Why: metrics.RefusalConversation, Reason: "not theirs"}
+	if r := access.Subscribe(small, "status.c2.engine", "", stays(why)); r != why {
+		t.Errorf("a SUB that it does not grow by: %+v", r)
+	}
+	if r := access.Publish(small, "edge.c2.join", stays(clienterr.Refusal{})); r.Why != metrics.RefusalPermission {
+		t.Errorf("a PUB that it does not grow by: %+v", r)
+	}
+}

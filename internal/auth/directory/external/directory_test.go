@@ -1,0 +1,95 @@
+package external_test
+
+import (
+	"errors"
+	"log/slog"
+	"slices"
+	"strings"
+	"testing"
+
+	"github.com/statuswire/statuswire/internal/auth/directory"
+	"github.com/statuswire/statuswire/internal/auth/directory/external"
+	"github.com/statuswire/statuswire/internal/auth/directory/postgres"
+	"github.com/statuswire/statuswire/internal/testutil/pgtest"
+	"github.com/statuswire/statuswire/status"
+)
+
+func must(t *testing.T, err error) {
+	t.Helper()
+	if err != nil {
+		t.Fatal(err)
+	}
+}
+
+func TestOperatorsLookAndDoNotChange(t *testing.T) {
+	server := pgtest.Start(t)
+	url := server.Database(t, "team")
+	server.Exec(t, "team", "create table members (c text, u text)")
+	server.Exec(t, "team", "insert into members select 'c' || i, 'alice' from generate_series(1, 5) i")
+	opts := external.Options{Kind: external.Postgres, Postgres: postgres.Options{
+		URL: url, Access: "select 1 from members where u = $1 and c = $2",
+		Conversation: "select 1 from members where c = $1", Categories: "select 'render' from members where c = $1",
+		ConversationsOf: "select c from members where u = $1 order by c desc",
+	}}
+	d, err := external.New(opts, slog.New(slog.DiscardHandler))
+	must(t, err)
+	must(t, d.Check(t.Context()))
+	must(t, d.Start(t.Context()))
+	defer func() { must(t, d.Stop(t.Context())) }()
+
+	c, err := d.Conversation(t.Context(), "c1")
+	if err != nil || c.ID != "c1" || c.Owner != "" || !slices.Equal(c.Categories, []status.Category{"render"}) {
+		t.Errorf("c1 is %+v, %v", c, err)
+	}
+	if _, err := d.Conversation(t.Context(), "nope"); !errors.Is(err, directory.ErrNotFound) {
+		t.Errorf("got %v", err)
+	}
+	for after, want := range map[status.ConversationID][]status.ConversationID{"": {"c5", "c4"}, "c4": {"c3", "c2"}, "c2": {"c1"}, "c1": nil} {
+		list, err := d.Page(t.Context(), "alice", after, 2)
+		must(t, err)
+		var ids []status.ConversationID
+		for _, c := range list {
+			ids = append(ids, c.ID)
+		}
+		if !slices.Equal(ids, want) {
+			t.Errorf("after %q: %v, want %v", after, ids, want)
+		}
+	}
+	_, all := d.Page(t.Context(), "", "", 2)
+	_, added := d.AddMember(t.Context(), "c1", "bob")
+	_, removed := d.RemoveMember(t.Context(), "c1", "alice")
+	_, more := d.AddCategory(t.Context(), "c1", "audio")
+	_, less := d.RetireCategory(t.Context(), "c1", "render")
+	created, deleted := d.Create(t.Context(), directory.Conversation{ID: "c9", Owner: "alice"}), d.Delete(t.Context(), "c1")
+	for what, err := range map[string]error{"a list of all": all, "a member more": added, "a member less": removed, "a category more": more,
+		"a category less": less, "a conversation more": created, "a conversation less": deleted, "an import": d.Import(t.Context(), make([]directory.Conversation, 1))[0].Err} {
+		if !errors.Is(err, status.ErrBadRequest) || !strings.Contains(err.Error(), "directory { kind: postgres }") {
+			t.Errorf("%s: %v", what, err)
+		}
+	}
+	server.Exec(t, "team", "delete from members where c = 'c1'")
+	must(t, d.Delete(t.Context(), "c1")) // what the team has deleted may go here
+	server.Down()
+	if err := d.Delete(t.Context(), "c2"); !errors.Is(err, directory.ErrUnavailable) {
+		t.Errorf("nobody can say whether c2 is there: %v", err)
+	}
+	if gone, err := d.WasDeleted(t.Context(), "c1"); gone || err != nil {
+		t.Errorf("got %v, %v", gone, err)
+	}
+}
+
+func TestWithoutItsQueryAListSaysWhatIsMissing(t *testing.T) {
+	d, err := external.New(external.Options{Kind: external.Postgres, Postgres: postgres.Options{URL: "postgres://x@127.0.0.1:1/x", Access: "select 1"}}, nil)
+	must(t, err)
+	defer func() { must(t, d.Stop(t.Context())) }()
+	if _, err := d.Page(t.Context(), "alice", "", 2); !errors.Is(err, status.ErrBadRequest) || !strings.Contains(err.Error(), "conversations_of is not set") {
+		t.Errorf("got %v", err)
+	}
+}
+
+func TestAnUnknownKindIsRefused(t *testing.T) {
+	opts := external.Options{Kind: "mongo"}
+	if _, err := external.New(opts, nil); !opts.Elsewhere() || err == nil || !strings.Contains(err.Error(), `"mongo"`) {
+		t.Errorf("got %v", err)
+	}
+}

@@ -1,0 +1,97 @@
+package external
+
+import (
+	"context"
+	"errors"
+	"slices"
+
+	"github.com/statuswire/statuswire/internal/auth/directory"
+	"github.com/statuswire/statuswire/status"
+)
+
+// maxOfUser bounds what is read of a user's conversations for a list.
+const maxOfUser = 10_000
+
+// refused says where to do what cannot be done from here.
+func (d *Directory) refused() error {
+	return status.ErrBadRequest.Withf("the conversations are not kept in this server, as the settings say directory { kind: %s }: change them there", d.kind)
+}
+
+// Conversation returns what is known: the categories. Who may see it only the team's own
+// place knows.
+func (d *Directory) Conversation(ctx context.Context, id status.ConversationID) (directory.Conversation, error) {
+	all, err := d.Categories(ctx, id)
+	defaults := status.DefaultCategories()
+	own := slices.DeleteFunc(all, func(c status.Category) bool { return slices.Contains(defaults, c) })
+	return directory.Conversation{ID: id, Categories: own}, err
+}
+
+// Page returns the conversations of a user, in the order of the team's query.
+func (d *Directory) Page(ctx context.Context, user status.UserID, after status.ConversationID, limit int) ([]directory.Conversation, error) {
+	if user == "" {
+		return nil, status.ErrBadRequest.Withf("the conversations are not kept in this server, as the settings say directory { kind: %s }: ask for those of one user", d.kind)
+	}
+	ids, err := d.OfUser(ctx, user, maxOfUser)
+	if errors.Is(err, directory.ErrElsewhere) {
+		return nil, status.ErrBadRequest.Withf("%v", err)
+	}
+	if err != nil {
+		return nil, err
+	}
+	if after != "" {
+		ids = ids[slices.Index(ids, after)+1:]
+	}
+	list := []directory.Conversation{}
+	for _, id := range ids[:min(limit, len(ids))] {
+		list = append(list, directory.Conversation{ID: id})
+	}
+	return list, nil
+}
+
+// WasDeleted implements admin.Directory: nothing is known to have been deleted.
+func (d *Directory) WasDeleted(context.Context, status.ConversationID) (bool, error) {
+	return false, nil
+}
+
+// Create implements admin.Directory.
+func (d *Directory) Create(context.Context, directory.Conversation) error { return d.refused() }
+
+// Delete implements admin.Directory, for the statuses of a conversation that the team has
+// deleted. As long as the team's own place says that there is one, it is refused. That is
+// asked anew, and what was remembered is forgotten.
+func (d *Directory) Delete(ctx context.Context, id status.ConversationID) error {
+	there, err := d.Exists(ctx, id)
+	if err == nil && there {
+		err = status.ErrBadRequest.Withf("conversation %q is still there, where the settings say directory { kind: %s }: delete it there first, then its statuses here", id, d.kind)
+	}
+	return err
+}
+
+// AddMember implements admin.Directory.
+func (d *Directory) AddMember(context.Context, status.ConversationID, ...status.UserID) (directory.Conversation, error) {
+	return directory.Conversation{}, d.refused()
+}
+
+// RemoveMember implements admin.Directory.
+func (d *Directory) RemoveMember(context.Context, status.ConversationID, ...status.UserID) (directory.Conversation, error) {
+	return directory.Conversation{}, d.refused()
+}
+
+// AddCategory implements admin.Directory.
+func (d *Directory) AddCategory(context.Context, status.ConversationID, ...status.Category) (directory.Conversation, error) {
+	return directory.Conversation{}, d.refused()
+}
+
+// RetireCategory implements admin.Directory.
+func (d *Directory) RetireCategory(context.Context, status.ConversationID, ...status.Category) (directory.Conversation, error) {
+	return directory.Conversation{}, d.refused()
+}
+
+// Import implements admin.Directory.
+func (d *Directory) Import(_ context.Context, list []directory.Conversation) []directory.Outcome {
+	outcomes := make([]directory.Outcome, len(list))
+	for i := range outcomes {
+		outcomes[i].Err = d.refused()
+	}
+	return outcomes
+}

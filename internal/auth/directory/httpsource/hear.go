@@ -1,0 +1,39 @@
+package httpsource
+
+import (
+	"fmt"
+	"net/http"
+	"strings"
+	"time"
+
+	"github.com/statuswire/statuswire/internal/auth/directory"
+	"github.com/statuswire/statuswire/internal/auth/directory/wire"
+	"github.com/statuswire/statuswire/internal/protocol/webhook"
+)
+
+// Hear takes in a change that somebody has posted, signed as questions are. An error that
+// wraps webhook.ErrForged is not for the sender to read; any other says to the back end
+// what is wrong with the change.
+func (s *Source) Hear(h http.Header, body []byte) error {
+	if strings.HasPrefix(h.Get(webhook.HeaderID), questionID) {
+		return webhook.ErrReplayed
+	}
+	if err := s.inbox.Take(time.Now(), s.trust.Load().secrets, h, body); err != nil {
+		return err
+	}
+	c, err := wire.ParseChange(body)
+	if err != nil {
+		return fmt.Errorf("nothing is taken from it: %w", err)
+	}
+	s.tell(c)
+	return nil
+}
+
+// tell is what every change passes, whoever has told of it.
+func (s *Source) tell(c directory.Change) {
+	s.telling.Lock()
+	defer s.telling.Unlock()
+	if s.to != nil {
+		s.to.Changed(c)
+	}
+}

@@ -1,0 +1,69 @@
+package httpsource
+
+import (
+	"bytes"
+	"context"
+	"crypto/rand"
+	"errors"
+	"fmt"
+	"io"
+	"net/http"
+	"time"
+
+	"github.com/statuswire/statuswire/internal/auth/directory/wire"
+	"github.com/statuswire/statuswire/internal/platform/httpclient"
+	"github.com/statuswire/statuswire/internal/protocol/webhook"
+)
+
+// questionID is how the ids of questions begin. One that comes back as a change, from
+// whoever has seen it, is known by that: the bodies are alike.
+const questionID = "ask_"
+
+// maxDiscarded is how much of an answer that is none is read, for the connection to serve
+// the next question.
+const maxDiscarded = 16 << 10
+
+// statusError says that an answer had another status than 200.
+type statusError struct{ code int }
+
+// Error implements error.
+func (e *statusError) Error() string {
+	text := fmt.Sprintf("the answer is %d, and only 200 is one", e.code)
+	switch {
+	case e.code == http.StatusUnauthorized:
+		text += ": does the back end have the secret, and the right time?"
+	case e.code/100 == 3:
+		text += ": a redirect is not followed, the url must be where the answer is"
+	}
+	return text
+}
+
+// post sends a signed question and returns the body of the answer.
+func (s *Source) post(ctx context.Context, body []byte, secrets webhook.Secrets) ([]byte, error) {
+	ctx, cancel := context.WithTimeout(ctx, s.opts.Timeout)
+	defer cancel()
+	req, err := http.NewRequestWithContext(ctx, http.MethodPost, s.opts.URL, bytes.NewReader(body))
+	if err != nil {
+		return nil, errors.New("the url cannot be used") // err quotes it
+	}
+	req.Header.Set("Content-Type", "application/json")
+	req.Header.Set("User-Agent", "statuswire")
+	// A question may come twice. Go sends it again when a connection that was kept proves
+	// to be closed; without a value the header itself is not sent.
+	req.Header["Idempotency-Key"] = nil
+	secrets.Sign(req.Header, questionID+rand.Text(), time.Now(), body)
+	resp, err := s.trust.Load().client.Do(req)
+	if err != nil {
+		return nil, httpclient.Cause(err)
+	}
+	defer resp.Body.Close()
+	if resp.StatusCode != http.StatusOK {
+		_, _ = io.CopyN(io.Discard, resp.Body, maxDiscarded)
+		return nil, &statusError{resp.StatusCode}
+	}
+	data, err := io.ReadAll(io.LimitReader(resp.Body, wire.MaxAnswerBytes+1))
+	if err != nil {
+		return nil, fmt.Errorf("the answer breaks off: %w", err)
+	}
+	return data, nil
+}

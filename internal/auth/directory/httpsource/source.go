@@ -1,0 +1,152 @@
+package httpsource
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"net/http"
+	"sync"
+	"sync/atomic"
+
+	"github.com/statuswire/statuswire/internal/auth/directory"
+	"github.com/statuswire/statuswire/internal/auth/directory/wire"
+	"github.com/statuswire/statuswire/internal/platform/filewatch"
+	"github.com/statuswire/statuswire/internal/protocol/webhook"
+	"github.com/statuswire/statuswire/status"
+)
+
+// Source asks the back end. Safe for concurrent use.
+type Source struct {
+	opts  Options
+	trust atomic.Pointer[trust]
+	slots chan struct{}    // holds a value for each question under way
+	files *filewatch.Files // of the goroutine that follows them
+	back  backEnd
+	inbox webhook.Inbox
+
+	ctx    context.Context // ends with Stop
+	cancel context.CancelFunc
+	work   sync.WaitGroup
+
+	telling sync.Mutex // held while a change is told; guards to
+	to      directory.Heard
+}
+
+// New checks the options, reads the files and connects to nothing.
+func New(opts Options) (*Source, error) {
+	if err := opts.Validate(); err != nil {
+		return nil, fmt.Errorf("directory by HTTP: %w", err)
+	}
+	opts = opts.withDefaults()
+	files := opts.watched()
+	held, err := opts.readTrust()
+	if err != nil {
+		return nil, fmt.Errorf("directory by HTTP: %w", err)
+	}
+	s := &Source{opts: opts, files: files, slots: make(chan struct{}, opts.Connections)}
+	s.ctx, s.cancel = context.WithCancel(context.Background())
+	s.take(held)
+	return s, nil
+}
+
+// checked is the conversation that a question is about when nobody has asked one yet.
+// There need not be any of this name.
+const checked status.ConversationID = "statuswire_check"
+
+// Check asks the back end a question, and another one that nobody has signed, which it
+// must not answer. The error wraps directory.ErrUnavailable when there is no answer.
+func (s *Source) Check(ctx context.Context) error {
+	body := wire.Question(directory.Question{Conversation: checked})
+	data, err := s.post(ctx, body, s.trust.Load().secrets)
+	if err == nil {
+		_, err = wire.ParseAnswer(data)
+	}
+	if err != nil {
+		return fmt.Errorf("directory by HTTP: %w: %w", directory.ErrUnavailable, err)
+	}
+	if _, err := s.post(ctx, body, webhook.Secrets{[]byte("a secret that nobody has")}); err == nil {
+		return errors.New("directory by HTTP: the back end answers a question that has a wrong signature: have it verify webhook-signature, or anybody who reaches it can ask who sees what")
+	}
+	return nil
+}
+
+// Start begins to follow the files, and to tell to of changes. The first answer of the back
+// end brings one of everything. A back end that does not answer is no error: it is tried
+// again.
+func (s *Source) Start(_ context.Context, to directory.Heard) error {
+	s.telling.Lock()
+	s.to = to
+	s.telling.Unlock()
+	s.work.Go(s.follow) // ends with Stop
+	s.back.begin()
+	s.work.Go(s.watch) // likewise
+	return nil
+}
+
+// Stop ends what is under way and closes the connections. Stopping twice, or without
+// Start, is fine.
+func (s *Source) Stop(context.Context) error {
+	s.back.mu.Lock()
+	s.cancel() // from now on nothing begins
+	s.back.mu.Unlock()
+	s.work.Wait()
+	s.trust.Load().client.CloseIdleConnections()
+	return nil
+}
+
+// Ask implements cached.Source.
+func (s *Source) Ask(ctx context.Context, q directory.Question) (directory.Answer, error) {
+	if s.back.isDown(q) {
+		return directory.Answer{}, errDown
+	}
+	leave, err := s.enter(ctx)
+	if err != nil {
+		return directory.Answer{}, err
+	}
+	defer leave()
+	a, err := s.ask(ctx, q)
+	if err == nil {
+		s.back.answered(q)
+	} else {
+		s.back.failed()
+		s.doubt(q)
+	}
+	return a, err
+}
+
+// OfUser implements cached.Source. What becomes of it says nothing about other questions:
+// a back end need not have lists.
+func (s *Source) OfUser(ctx context.Context, user status.UserID, limit int) ([]status.ConversationID, error) {
+	leave, err := s.enter(ctx)
+	if err != nil {
+		return nil, err
+	}
+	defer leave()
+	data, err := s.post(ctx, wire.QuestionOfUser(user, limit), s.trust.Load().secrets)
+	var refused *statusError
+	if errors.As(err, &refused) && refused.code == http.StatusNotImplemented {
+		return nil, fmt.Errorf("%w: the back end does not list the conversations of a user", directory.ErrElsewhere)
+	}
+	if err != nil {
+		return nil, err
+	}
+	return wire.ParseConversations(data, limit)
+}
+
+// enter waits for a slot, which leave gives back.
+func (s *Source) enter(ctx context.Context) (leave func(), err error) {
+	select {
+	case s.slots <- struct{}{}:
+		return func() { <-s.slots }, nil
+	case <-ctx.Done():
+		return nil, fmt.Errorf("%d questions are under way already: %w", s.opts.Connections, ctx.Err())
+	}
+}
+
+func (s *Source) ask(ctx context.Context, q directory.Question) (directory.Answer, error) {
+	data, err := s.post(ctx, wire.Question(q), s.trust.Load().secrets)
+	if err != nil {
+		return directory.Answer{}, err
+	}
+	return wire.ParseAnswer(data)
+}

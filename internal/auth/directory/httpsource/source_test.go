@@ -1,0 +1,223 @@
+package httpsource_test
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"net/http"
+	"os"
+	"reflect"
+	"strings"
+	"sync"
+	"testing"
+	"time"
+
+	"github.com/statuswire/statuswire/internal/auth/directory"
+	"github.com/statuswire/statuswire/internal/auth/directory/httpsource"
+	"github.com/statuswire/statuswire/internal/auth/directory/wire"
+	"github.com/statuswire/statuswire/status"
+)
+
+var (
+	aliceC1 = directory.Question{Conversation: "c1", User: "alice"}
+	bobC1   = directory.Question{Conversation: "c1", User: "bob"}
+)
+
+func TestTheBackEndDecides(t *testing.T) {
+	b := newTeam(t)
+	s := b.source()
+	for q, want := range map[directory.Question]directory.Answer{
+		aliceC1:              {Yes: true, TTL: 10 * time.Minute},
+		bobC1:                {},
+		{Conversation: "c1"}: {Yes: true, Categories: []status.Category{"render"}},
+		{Conversation: "c2"}: {},
+	} {
+		if got, err := s.Ask(t.Context(), q); err != nil || !reflect.DeepEqual(got, want) {
+			t.Errorf("%+v is %+v, %v, want %+v", q, got, err, want)
+		}
+	}
+	if ids, err := s.OfUser(t.Context(), "alice", 10); err != nil || !reflect.DeepEqual(ids, []status.ConversationID{"c1"}) {
+		t.Errorf("alice has %v, %v", ids, err)
+	}
+	must(t, s.Check(t.Context()))
+	if b.opened != 1 {
+		t.Errorf("it took %d connections", b.opened)
+	}
+}
+
+func TestABackEndNeedNotHaveLists(t *testing.T) {
+	b := newTeam(t)
+	b.answers(func(w http.ResponseWriter, _ *http.Request) { w.WriteHeader(http.StatusNotImplemented) })
+	if _, err := b.source().OfUser(t.Context(), "alice", 10); !errors.Is(err, directory.ErrElsewhere) {
+		t.Errorf("got %v", err)
+	}
+}
+
+// Whatever goes wrong is an error, which is passing: nobody is let in, or out, for it.
+func TestWhatIsNoAnswerIsPassing(t *testing.T) {
+	b := newTeam(t)
+	patient := b.source(func(o *httpsource.Options) { o.Retry = time.Hour }) // one trial, and it never counts as down
+	hasty := b.source(func(o *httpsource.Options) { o.Retry, o.Timeout = time.Hour, 100*time.Millisecond })
+	say := func(text string) http.HandlerFunc {
+		return func(w http.ResponseWriter, _ *http.Request) { _, _ = io.WriteString(w, text) }
+	}
+	stall := func(_ http.ResponseWriter, r *http.Request) {
+		<-r.Context().Done()
+		panic(http.ErrAbortHandler) // else the answer ends in good order
+	}
+	with := func(code int) http.HandlerFunc {
+		return func(w http.ResponseWriter, _ *http.Request) {
+			w.WriteHeader(code)
+			_, _ = io.WriteString(w, `{"allowed":true}`)
+		}
+	}
+	for name, tt := range map[string]struct {
+		answer http.HandlerFunc
+		want   string
+	}{
+		"a slow one":        {stall, "deadline"},
+		"a slow body":       {func(w http.ResponseWriter, r *http.Request) { w.(http.Flusher).Flush(); stall(w, r) }, "deadline"},
+		"an error":          {with(http.StatusInternalServerError), "the answer is 500"},
+		"no such page":      {with(http.StatusNotFound), "the answer is 404"},
+		"created":           {with(http.StatusCreated), "the answer is 201"},
+		"a wrong signature": {with(http.StatusUnauthorized), "does the back end have the secret"},
+		"a redirect":        {func(w http.ResponseWriter, r *http.Request) { http.Redirect(w, r, "/login", http.StatusFound) }, "a redirect is not followed"},
+		"a page":            {say("<!doctype html><title>Log in</title>"), "not like"},
+		"nothing":           {say(""), "not like"},
+		"a slip":            {say(`{"allowed":"true"}`), "allowed cannot be read"},
+		"too much":          {say(`{"allowed":true}` + strings.Repeat(" ", wire.MaxAnswerBytes)), "longer than"},
+		"a cut connection":  {func(http.ResponseWriter, *http.Request) { panic(http.ErrAbortHandler) }, "EOF"},
+		"half a body": {func(w http.ResponseWriter, _ *http.Request) {
+			w.Header().Set("Content-Length", "100")
+			_, _ = io.WriteString(w, `{"allowed":true}`)
+		}, "breaks off"},
+		"a head without end": {func(w http.ResponseWriter, _ *http.Request) { w.Header().Set("X", strings.Repeat("x", 1<<20)) }, "exceeded"},
+	} {
+		t.Run(name, func(t *testing.T) {
+			s := patient
+			if strings.HasPrefix(name, "a slow") {
+				s = hasty
+			}
+			b.answers(tt.answer)
+			got, err := s.Ask(t.Context(), aliceC1)
+			if err == nil || got.Yes || !strings.Contains(err.Error(), tt.want) || strings.Contains(err.Error(), "hidden") {
+				t.Errorf("got %+v, %v, want %q", got, err, tt.want)
+			}
+			if err := s.Check(t.Context()); !errors.Is(err, directory.ErrUnavailable) {
+				t.Errorf("the check says %v", err)
+			}
+			b.answers(nil)
+			if got, err := patient.Ask(t.Context(), aliceC1); err != nil || !got.Yes {
+				t.Errorf("after it: %+v, %v", got, err)
+			}
+		})
+	}
+}
+
+func TestACertificateOfNobodyKnownIsNotBelieved(t *testing.T) {
+	b := newTeam(t)
+	s := b.source(func(o *httpsource.Options) { o.CAFile = "" })
+	if got, err := s.Ask(t.Context(), aliceC1); err == nil || got.Yes || !strings.Contains(err.Error(), "certificate") {
+		t.Errorf("got %+v, %v", got, err)
+	}
+	if b.questions() != 0 {
+		t.Error("it was asked all the same")
+	}
+}
+
+func TestABackEndThatAnswersEverybodyIsToldByTheCheck(t *testing.T) {
+	b := newTeam(t)
+	b.answers(func(w http.ResponseWriter, _ *http.Request) { _, _ = io.WriteString(w, `{"allowed":false}`) })
+	if err := b.source().Check(t.Context()); err == nil || errors.Is(err, directory.ErrUnavailable) || !strings.Contains(err.Error(), "verify webhook-signature") {
+		t.Errorf("got %v", err)
+	}
+}
+
+func TestNoMoreQuestionsAreUnderWayThanIsSaid(t *testing.T) {
+	b := newTeam(t)
+	s := b.source(func(o *httpsource.Options) { o.Connections = 3 })
+	var mu sync.Mutex
+	now, most := 0, 0
+	b.answers(func(w http.ResponseWriter, _ *http.Request) {
+		mu.Lock()
+		now++
+		most = max(most, now)
+		mu.Unlock()
+		time.Sleep(5 * time.Millisecond)
+		mu.Lock()
+		now--
+		mu.Unlock()
+		_, _ = io.WriteString(w, `{"allowed":true}`)
+	})
+	var asks sync.WaitGroup
+	for i := range 50 {
+		asks.Go(func() {
+			if _, err := s.Ask(t.Context(), directory.Question{Conversation: "c1", User: status.UserID(fmt.Sprint("u", i))}); err != nil {
+				t.Error(err)
+			}
+		})
+	}
+	asks.Wait()
+	if most != 3 {
+		t.Errorf("%d at the same time", most)
+	}
+	block := make(chan struct{})
+	b.answers(func(http.ResponseWriter, *http.Request) { <-block })
+	for range 3 {
+		asks.Go(func() { _, _ = s.Ask(t.Context(), aliceC1) })
+	}
+	eventually(t, "three wait", func() bool { return b.questions() == 53 })
+	ctx, cancel := context.WithTimeout(t.Context(), 10*time.Millisecond)
+	defer cancel()
+	if _, err := s.Ask(ctx, bobC1); !errors.Is(err, context.DeadlineExceeded) || !strings.Contains(err.Error(), "3 questions are under way") {
+		t.Errorf("got %v", err)
+	}
+	close(block)
+	asks.Wait()
+}
+
+// A back end closes what is idle when it likes, and so at the very moment of a question.
+func TestAConnectionThatWasClosedMeanwhileCostsNoQuestion(t *testing.T) {
+	b := newTeam(t)
+	s := b.source()
+	for range 20 {
+		if _, err := s.Ask(t.Context(), aliceC1); err != nil {
+			t.Fatal(err)
+		}
+		b.server.CloseClientConnections()
+	}
+}
+
+func TestBadOptionsAreRefused(t *testing.T) {
+	b := newTeam(t)
+	for want, change := range map[string]func(*httpsource.Options){
+		"the url of the back end is missing":   func(o *httpsource.Options) { o.URL = "" },
+		"the url is no address":                func(o *httpsource.Options) { o.URL = "app.example.com/hidden" },
+		"no address like":                      func(o *httpsource.Options) { o.URL = "ftp://app.example.com/hidden" },
+		"has a user or a password":             func(o *httpsource.Options) { o.URL = "https://me:hidden@app.example.com" },
+		"use https, or set plain_http":         func(o *httpsource.Options) { o.URL = "http://app.example.com/hidden" },
+		"the secret_file is missing":           func(o *httpsource.Options) { o.SecretFile = "" },
+		"none: it cannot be read (no such":     func(o *httpsource.Options) { o.SecretFile = "none" },
+		"open to every user of this machine":   func(o *httpsource.Options) { must(t, os.Chmod(o.SecretFile, 0o644)) },
+		"ca_file: none cannot be read":         func(o *httpsource.Options) { o.CAFile = "none" },
+		"timeouts are -1ns":                    func(o *httpsource.Options) { o.Timeout = -1 },
+		"connections are -1: it must not be n": func(o *httpsource.Options) { o.Connections = -1 },
+	} {
+		b.write("secret", secret)
+		must(t, os.Chmod(b.options().SecretFile, 0o600))
+		opts := b.options()
+		change(&opts)
+		if _, err := httpsource.New(opts); err == nil || !strings.Contains(err.Error(), want) || strings.Contains(err.Error(), "hidden") {
+			t.Errorf("got %v, want %q", err, want)
+		}
+	}
+	for _, url := range []string{"http://localhost:1", "http://[::1]:1", "https://app.example.com"} {
+		if err := (httpsource.Options{URL: url, SecretFile: "s"}).Validate(); err != nil {
+			t.Errorf("%s: %v", url, err)
+		}
+	}
+	if err := (httpsource.Options{URL: "http://backend:8080", SecretFile: "s", PlainHTTP: true}).Validate(); err != nil {
+		t.Error(err)
+	}
+}

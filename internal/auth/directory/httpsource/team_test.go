@@ -1,0 +1,255 @@
+package httpsource_test
+
+import (
+	"bytes"
+	"context"
+	"crypto/tls"
+	"encoding/json"
+	"io"
+	"log/slog"
+	"net"
+	"net/http"
+	"net/http/httptest"
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+	"sync"
+	"testing"
+	"time"
+
+	"go.uber.org/goleak"
+
+	"github.com/statuswire/statuswire/internal/auth/directory"
+	"github.com/statuswire/statuswire/internal/auth/directory/httpsource"
+	"github.com/statuswire/statuswire/internal/protocol/webhook"
+	"github.com/statuswire/statuswire/internal/testutil/certificatetest"
+	"github.com/statuswire/statuswire/internal/testutil/directorytest"
+	"github.com/statuswire/statuswire/internal/testutil/logtest"
+	"github.com/statuswire/statuswire/status"
+)
+
+func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }
+
+// patience bounds the wait for what is sure to come.
+const patience = 30 * time.Second
+
+const (
+	secret  = "the secret of the team, long enough"
+	another = "the secret of the day after, long enough"
+)
+
+// team is a back end with TLS that believes signed questions alone. Alice may see c1, until
+// that is changed.
+type team struct {
+	t      *testing.T
+	server *httptest.Server
+	dir    string
+	log    *logtest.Log
+
+	mu      sync.Mutex // guards what follows
+	rows    map[status.ConversationID]*row
+	tells   *httpsource.Source // of changes; nil while nobody hears them
+	secrets webhook.Secrets
+	inbox   *webhook.Inbox
+	answer  http.HandlerFunc // in the place of the usual one
+	asked   []string         // the bodies
+	opened  int              // connections
+	pair    tls.Certificate
+}
+
+// row is a conversation of the team's.
+type row struct {
+	categories []string
+	members    []status.UserID
+}
+
+func newTeam(t *testing.T) *team {
+	t.Helper()
+	b := &team{t: t, dir: t.TempDir(), log: &logtest.Log{}, inbox: &webhook.Inbox{}}
+	b.rows = map[status.ConversationID]*row{"c1": {[]string{"render"}, []status.UserID{"alice"}}}
+	b.knows(secret)
+	b.write("secret", secret)
+	b.server = httptest.NewUnstartedServer(http.HandlerFunc(b.serve))
+	b.server.Config.ErrorLog = slog.NewLogLogger(slog.DiscardHandler, 0)
+	b.server.Config.ConnState = func(_ net.Conn, s http.ConnState) {
+		if s == http.StateNew {
+			b.set(func() { b.opened++ })
+		}
+	}
+	b.certified()
+	b.server.TLS = &tls.Config{GetConfigForClient: func(*tls.ClientHelloInfo) (c *tls.Config, _ error) {
+		b.set(func() { c = &tls.Config{Certificates: []tls.Certificate{b.pair}} })
+		return c, nil
+	}}
+	b.server.StartTLS()
+	t.Cleanup(b.server.Close)
+	return b
+}
+
+// certified gives the server a certificate of a new authority, whose root is in ca.pem.
+func (b *team) certified() {
+	b.t.Helper()
+	pair, err := tls.LoadX509KeyPair(certificatetest.New(b.t, b.dir).Write(b.t, b.t.TempDir(), "127.0.0.1"))
+	must(b.t, err)
+	b.set(func() { b.pair = pair })
+}
+
+func (b *team) write(name, text string) string {
+	b.t.Helper()
+	path := filepath.Join(b.dir, name)
+	must(b.t, os.WriteFile(path, []byte(text), 0o600))
+	return path
+}
+
+func (b *team) set(change func()) {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	change()
+}
+
+// knows has the team believe these secrets.
+func (b *team) knows(text string) {
+	s, err := webhook.ParseSecrets([]byte(text))
+	must(b.t, err)
+	b.set(func() { b.secrets = s })
+}
+
+// answers has each question answered by this; nil is the usual.
+func (b *team) answers(f http.HandlerFunc) { b.set(func() { b.answer = f }) }
+
+// questions are how many have come that are no trial.
+func (b *team) questions() (n int) {
+	b.set(func() {
+		for _, body := range b.asked {
+			if !strings.Contains(body, "statuswire_check") {
+				n++
+			}
+		}
+	})
+	return n
+}
+
+func (b *team) serve(w http.ResponseWriter, r *http.Request) {
+	body, err := io.ReadAll(r.Body)
+	if err != nil {
+		return
+	}
+	var answer http.HandlerFunc
+	var secrets webhook.Secrets
+	b.set(func() { b.asked, answer, secrets = append(b.asked, string(body)), b.answer, b.secrets })
+	if answer != nil {
+		r.Body = io.NopCloser(bytes.NewReader(body))
+		answer(w, r)
+		return
+	}
+	if err := b.inbox.Take(time.Now(), secrets, r.Header, body); err != nil || r.Method != http.MethodPost {
+		http.Error(w, "who are you", http.StatusUnauthorized)
+		return
+	}
+	var q question
+	must(b.t, json.Unmarshal(body, &q))
+	if q.Conversation == directorytest.Slow {
+		time.Sleep(directorytest.SlowFor)
+	}
+	var said any
+	b.set(func() { said = b.says(q) })
+	_ = json.NewEncoder(w).Encode(said) // or who asked has gone
+}
+
+type question struct {
+	Conversation status.ConversationID
+	User         status.UserID
+	Limit        int
+}
+
+// says is the answer by the rows. Called with b.mu held.
+func (b *team) says(q question) any {
+	if q.Conversation == "" {
+		ids := []status.ConversationID{}
+		for id, r := range b.rows {
+			if slices.Contains(r.members, q.User) && len(ids) < q.Limit {
+				ids = append(ids, id)
+			}
+		}
+		return map[string]any{"conversations": ids}
+	}
+	r := b.rows[q.Conversation]
+	switch {
+	case r == nil || q.User != "" && !slices.Contains(r.members, q.User):
+		return map[string]any{"allowed": false}
+	case q.User == "":
+		return map[string]any{"allowed": true, "categories": append([]string{}, r.categories...)}
+	}
+	return map[string]any{"allowed": true, "ttl": "10m"}
+}
+
+func (b *team) options() httpsource.Options {
+	return httpsource.Options{
+		URL: b.server.URL + "/private?key=hidden", SecretFile: filepath.Join(b.dir, "secret"), CAFile: filepath.Join(b.dir, "ca.pem"),
+		Timeout: patience, Retry: 10 * time.Millisecond, Logger: slog.New(slog.NewTextHandler(b.log, nil)),
+	}
+}
+
+// changes are those that a Source tells.
+type changes chan directory.Change
+
+func (c changes) Hearing(bool)               {}
+func (c changes) Changed(d directory.Change) { c <- d }
+
+// source returns one that has not been started. In the end the log has nothing private.
+func (b *team) source(change ...func(*httpsource.Options)) *httpsource.Source {
+	b.t.Helper()
+	opts := b.options()
+	for _, f := range change {
+		f(&opts)
+	}
+	s, err := httpsource.New(opts)
+	must(b.t, err)
+	b.t.Cleanup(func() {
+		must(b.t, s.Stop(context.Background()))
+		must(b.t, s.Stop(context.Background()))
+		for _, private := range []string{secret, another, "private", "hidden"} {
+			if strings.Contains(b.log.String(), private) {
+				b.t.Errorf("the log has %q: %s", private, b.log)
+			}
+		}
+	})
+	return s
+}
+
+func (b *team) started(change ...func(*httpsource.Options)) (*httpsource.Source, changes) {
+	b.t.Helper()
+	s, heard := b.source(change...), make(changes, 100)
+	must(b.t, s.Start(b.t.Context(), heard))
+	heard.want(b.t, directory.Change{}) // of the first answer
+	return s, heard
+}
+
+func (c changes) want(t *testing.T, want directory.Change) {
+	t.Helper()
+	select {
+	case got := <-c:
+		if got != want {
+			t.Errorf("the change is %+v, want %+v", got, want)
+		}
+	case <-time.After(patience):
+		t.Fatalf("no change %+v within %v", want, patience)
+	}
+}
+
+func must(t testing.TB, err error) {
+	t.Helper()
+	if err != nil {
+		t.Fatal(err)
+	}
+}
+
+func eventually(t *testing.T, what string, condition func() bool) {
+	t.Helper()
+	for deadline := time.Now().Add(patience); !condition(); time.Sleep(time.Millisecond) {
+		if time.Now().After(deadline) {
+			t.Fatalf("%s: not within %v", what, patience)
+		}
+	}
+}

@@ -1,0 +1,62 @@
+package kv_test
+
+import (
+	"testing"
+
+	"github.com/statuswire/statuswire/internal/auth/directory"
+	"github.com/statuswire/statuswire/internal/auth/directory/kv"
+	"github.com/statuswire/statuswire/internal/store/engine"
+	"github.com/statuswire/statuswire/internal/store/natsconf"
+	"github.com/statuswire/statuswire/internal/testutil/directorytest"
+	"github.com/statuswire/statuswire/status"
+)
+
+func TestSuite(t *testing.T) {
+	engines := map[*testing.T]*engine.Engine{}
+	directorytest.Run(t, func(t *testing.T) directorytest.Directory {
+		if engines[t] == nil {
+			engines[t] = startEngine(t)
+		}
+		return kv.New(connect(t, engines[t], natsconf.PartDirectory), kv.Options{})
+	})
+}
+
+func TestTheServersOwnAnswersAsATeamsDoes(t *testing.T) {
+	directorytest.RunAnswers(t, func(t *testing.T) (directorytest.Answers, directorytest.Content) {
+		d := startDirectory(t, startEngine(t), kv.Options{})
+		return d, content{d, t}
+	})
+}
+
+// content is changed as the command line does it.
+type content struct {
+	*kv.Directory
+	t *testing.T
+}
+
+func (c content) Put(id status.ConversationID, categories ...string) {
+	c.must(c.Create(c.t.Context(), directory.Conversation{ID: id, Owner: "nobody"}))
+	for _, name := range categories {
+		_, err := c.AddCategory(c.t.Context(), id, status.Category(name))
+		c.must(err)
+	}
+}
+
+func (c content) Delete(id status.ConversationID) { c.must(c.Directory.Delete(c.t.Context(), id)) }
+
+func (c content) Admit(id status.ConversationID, user status.UserID) {
+	_, err := c.AddMember(c.t.Context(), id, user)
+	c.must(err)
+}
+
+func (c content) Expel(id status.ConversationID, user status.UserID) {
+	_, err := c.RemoveMember(c.t.Context(), id, user)
+	c.must(err)
+}
+
+func (c content) must(err error) {
+	c.t.Helper()
+	if err != nil {
+		c.t.Fatal(err)
+	}
+}

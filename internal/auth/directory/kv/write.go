@@ -1,0 +1,161 @@
+package kv
+
+import (
+	"context"
+	"fmt"
+	"slices"
+	"time"
+
+	"github.com/statuswire/statuswire/internal/auth/directory"
+	"github.com/statuswire/statuswire/internal/store/kvcache"
+	"github.com/statuswire/statuswire/status"
+)
+
+// decision is what a write makes of what it found.
+type decision = kvcache.Decision[directory.Conversation]
+
+// Create adds a conversation. Created is set when it is zero. Errors:
+// directory.ErrInvalid, ErrExists, ErrBroken, ErrConflict, ErrUnavailable.
+func (d *Directory) Create(ctx context.Context, c directory.Conversation) error {
+	if err := c.Validate(); err != nil {
+		return err
+	}
+	c = stamped(c)
+	_, err := d.edit(ctx, c.ID, func(e *entry) (decision, error) {
+		if e.State == kvcache.Live {
+			return decision{}, fmt.Errorf("%w: %q", directory.ErrExists, c.ID)
+		}
+		return decision{Write: true, Next: c}, unbroken(c.ID, e)
+	})
+	return err
+}
+
+// AddMember adds members in one write: all of them, or none after an error. Adding the
+// owner or an existing member changes nothing. Errors: directory.ErrNotFound, ErrInvalid,
+// ErrBroken, ErrConflict, ErrUnavailable.
+func (d *Directory) AddMember(ctx context.Context, id status.ConversationID, users ...status.UserID) (directory.Conversation, error) {
+	if err := validate(users, status.ParseUserID); err != nil {
+		return directory.Conversation{}, err
+	}
+	return d.amend(ctx, id, forEach(users, func(c directory.Conversation, user status.UserID) (directory.Conversation, error) {
+		return c.WithMember(user), nil
+	}))
+}
+
+// RemoveMember removes members in one write. Removing a user who is not a member
+// changes nothing; the owner cannot be removed (directory.ErrOwner). A stored member can
+// be removed even if its id is invalid as new input. Errors otherwise as AddMember.
+func (d *Directory) RemoveMember(ctx context.Context, id status.ConversationID, users ...status.UserID) (directory.Conversation, error) {
+	return d.amend(ctx, id, forEach(users, func(c directory.Conversation, user status.UserID) (directory.Conversation, error) {
+		if _, err := status.ParseUserID(string(user)); err != nil && !c.Admits(user) {
+			return c, fmt.Errorf("%w: %w", directory.ErrInvalid, err)
+		}
+		if user == c.Owner {
+			return c, fmt.Errorf("%w: %q owns %q", directory.ErrOwner, user, id)
+		}
+		return c.WithoutMember(user), nil
+	}))
+}
+
+// AddCategory adds custom categories in one write. One that the conversation already has,
+// a default one too, changes nothing. Errors as AddMember.
+func (d *Directory) AddCategory(ctx context.Context, id status.ConversationID, names ...status.Category) (directory.Conversation, error) {
+	if err := validate(names, status.ParseCategory); err != nil {
+		return directory.Conversation{}, err
+	}
+	return d.amend(ctx, id, forEach(names, func(c directory.Conversation, name status.Category) (directory.Conversation, error) {
+		return c.WithCategory(name), nil
+	}))
+}
+
+// RetireCategory removes custom categories in one write: nothing more can be published to
+// them. One that the conversation does not have changes nothing; a default one cannot be
+// removed (directory.ErrInvalid). Errors otherwise as AddMember.
+func (d *Directory) RetireCategory(ctx context.Context, id status.ConversationID, names ...status.Category) (directory.Conversation, error) {
+	if err := validate(names, status.ParseCategory); err != nil {
+		return directory.Conversation{}, err
+	}
+	return d.amend(ctx, id, forEach(names, func(c directory.Conversation, name status.Category) (directory.Conversation, error) {
+		if slices.Contains(status.DefaultCategories(), name) {
+			return c, fmt.Errorf("%w: %q is a default category that every conversation has: it cannot be retired", directory.ErrInvalid, name)
+		}
+		return c.WithoutCategory(name), nil
+	}))
+}
+
+// validate returns directory.ErrInvalid for the first item that parse refuses.
+func validate[T ~string](items []T, parse func(string) (T, error)) error {
+	for _, item := range items {
+		if _, err := parse(string(item)); err != nil {
+			return fmt.Errorf("%w: %w", directory.ErrInvalid, err)
+		}
+	}
+	return nil
+}
+
+// forEach returns a change for amend that applies step for each item, up to the first error.
+func forEach[T any](items []T, step func(directory.Conversation, T) (directory.Conversation, error)) func(directory.Conversation) (directory.Conversation, error) {
+	return func(c directory.Conversation) (_ directory.Conversation, err error) {
+		for _, item := range items {
+			if c, err = step(c, item); err != nil {
+				break
+			}
+		}
+		return c, err
+	}
+}
+
+// Delete removes the conversation, one that cannot be read too. Errors:
+// directory.ErrNotFound, ErrConflict, ErrUnavailable.
+func (d *Directory) Delete(ctx context.Context, id status.ConversationID) error {
+	if _, err := status.ParseConversationID(string(id)); err != nil {
+		return fmt.Errorf("%w: %w", directory.ErrInvalid, err)
+	}
+	_, err := d.edit(ctx, id, func(e *entry) (decision, error) {
+		if e.State == kvcache.Absent {
+			return decision{}, notFound(id)
+		}
+		return decision{Write: true, Delete: true}, nil
+	})
+	return err
+}
+
+// amend changes a conversation that is there.
+func (d *Directory) amend(ctx context.Context, id status.ConversationID, change func(directory.Conversation) (directory.Conversation, error)) (directory.Conversation, error) {
+	if _, err := status.ParseConversationID(string(id)); err != nil {
+		return directory.Conversation{}, fmt.Errorf("%w: %w", directory.ErrInvalid, err)
+	}
+	return d.edit(ctx, id, func(e *entry) (decision, error) {
+		if err := unbroken(id, e); err != nil {
+			return decision{}, err
+		}
+		if e.State != kvcache.Live {
+			return decision{}, notFound(id)
+		}
+		next, err := change(e.Value)
+		if err != nil || next.Equal(e.Value) {
+			return decision{Next: next}, err
+		}
+		return decision{Write: true, Next: next}, next.ValidateChange(e.Value)
+	})
+}
+
+// edit writes what decide makes of what is there, and returns when the view shows it.
+func (d *Directory) edit(ctx context.Context, id status.ConversationID, decide func(*entry) (decision, error)) (directory.Conversation, error) {
+	c, err := d.bucket.Edit(ctx, string(id), decide)
+	return c, translated(id, err)
+}
+
+func stamped(c directory.Conversation) directory.Conversation {
+	if c.Created.IsZero() {
+		c.Created = time.Now()
+	}
+	return c.Normalized()
+}
+
+func unbroken(id status.ConversationID, e *entry) error {
+	if e.State == kvcache.Broken {
+		return fmt.Errorf("%w: %q", directory.ErrBroken, id)
+	}
+	return nil
+}

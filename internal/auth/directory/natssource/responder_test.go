@@ -1,0 +1,371 @@
+package natssource_test
+
+import (
+	"bytes"
+	"context"
+	"encoding/json"
+	"errors"
+	"log/slog"
+	"slices"
+	"strings"
+	"sync"
+	"testing"
+	"time"
+
+	"github.com/nats-io/nats-server/v2/server"
+	"github.com/nats-io/nats.go"
+	"go.uber.org/goleak"
+
+	"github.com/statuswire/statuswire/internal/auth/directory"
+	"github.com/statuswire/statuswire/internal/auth/directory/natssource"
+	"github.com/statuswire/statuswire/internal/testutil/directorytest"
+	"github.com/statuswire/statuswire/status"
+)
+
+func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }
+
+func must(t *testing.T, err error) {
+	t.Helper()
+	if err != nil {
+		t.Fatal(err)
+	}
+}
+
+// connections returns two to a server of their own: that of the source and the team's.
+func connections(t *testing.T) (ours, theirs *nats.Conn) {
+	t.Helper()
+	s, err := server.NewServer(&server.Options{DontListen: true, NoSigs: true, NoLog: true})
+	must(t, err)
+	s.Start()
+	t.Cleanup(func() { s.Shutdown(); s.WaitForShutdown() })
+	connect := func() *nats.Conn {
+		nc, err := nats.Connect("", nats.InProcessServer(s))
+		must(t, err)
+		t.Cleanup(nc.Close)
+		return nc
+	}
+	return connect(), connect()
+}
+
+// service is a team's, with its rows in memory. It says every few milliseconds that it
+// tells of changes.
+type service struct {
+	t            *testing.T
+	ours, theirs *nats.Conn
+
+	mu      sync.Mutex // guards what follows
+	rows    map[status.ConversationID]*row
+	answers []*nats.Subscription // nil while it is down
+	stop    func()               // ends the empty messages
+}
+
+type row struct {
+	categories []string
+	members    []status.UserID
+}
+
+func newService(t *testing.T) *service {
+	s := &service{t: t, rows: map[status.ConversationID]*row{}}
+	s.ours, s.theirs = connections(t)
+	s.Up(func() {})
+	t.Cleanup(s.Down)
+	return s
+}
+
+func (s *service) Source(t *testing.T) directorytest.Source {
+	source, err := natssource.New(natssource.Options{Conn: s.ours, Timeout: 3 * time.Second, Silence: 100 * time.Millisecond})
+	must(t, err)
+	return source
+}
+
+func (s *service) Up(meanwhile func()) {
+	meanwhile()
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	for subject, answer := range map[string]func([]byte) any{"directory.check": s.check, "directory.conversations": s.conversations} {
+		sub, err := s.theirs.Subscribe(subject, func(m *nats.Msg) {
+			go func() { // a slow one holds up nobody
+				data, _ := json.Marshal(answer(m.Data))
+				_ = m.Respond(data) // or the test has ended
+			}()
+		})
+		must(s.t, err)
+		s.answers = append(s.answers, sub)
+	}
+	must(s.t, s.theirs.Flush())
+	ctx, cancel := context.WithCancel(context.Background())
+	var beating sync.WaitGroup
+	beating.Go(func() {
+		for ctx.Err() == nil {
+			_ = s.theirs.Publish("directory.changed", nil)
+			time.Sleep(10 * time.Millisecond)
+		}
+	})
+	s.stop = func() { cancel(); beating.Wait() }
+}
+
+func (s *service) Down() {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if s.answers == nil {
+		return
+	}
+	s.stop()
+	for _, sub := range s.answers {
+		must(s.t, sub.Unsubscribe())
+	}
+	must(s.t, s.theirs.Flush())
+	s.answers = nil
+}
+
+type question struct {
+	Conversation status.ConversationID
+	User         status.UserID
+	Limit        int
+}
+
+func (s *service) check(data []byte) any {
+	var q question
+	if err := json.Unmarshal(data, &q); err != nil {
+		return err.Error()
+	}
+	if q.Conversation == directorytest.Slow {
+		time.Sleep(directorytest.SlowFor)
+	}
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	r := s.rows[q.Conversation]
+	switch {
+	case r == nil:
+		return map[string]any{"allowed": false}
+	case q.User == "":
+		return map[string]any{"allowed": true, "categories": append([]string{}, r.categories...)}
+	}
+	return map[string]any{"allowed": slices.Contains(r.members, q.User)}
+}
+
+func (s *service) conversations(data []byte) any {
+	var q question
+	if err := json.Unmarshal(data, &q); err != nil {
+		return err.Error()
+	}
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	ids := []status.ConversationID{}
+	for id, r := range s.rows {
+		if slices.Contains(r.members, q.User) && len(ids) < q.Limit {
+			ids = append(ids, id)
+		}
+	}
+	return map[string]any{"conversations": ids}
+}
+
+// change changes the rows, and tells of it unless the service is down.
+func (s *service) change(id status.ConversationID, change func()) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	change()
+	if s.answers != nil {
+		must(s.t, s.theirs.Publish("directory.changed", []byte(`{"conversation":"`+string(id)+`"}`)))
+	}
+}
+
+func (s *service) Put(id status.ConversationID, categories ...string) {
+	s.change(id, func() { s.rows[id] = &row{categories: categories} })
+}
+
+func (s *service) Delete(id status.ConversationID) { s.change(id, func() { delete(s.rows, id) }) }
+
+func (s *service) Admit(id status.ConversationID, user status.UserID) {
+	s.change(id, func() { s.rows[id].members = append(s.rows[id].members, user) })
+}
+
+func (s *service) Expel(id status.ConversationID, user status.UserID) {
+	s.change(id, func() {
+		s.rows[id].members = slices.DeleteFunc(s.rows[id].members, func(u status.UserID) bool { return u == user })
+	})
+}
+
+func (s *service) Tell(text string) error {
+	must(s.t, s.theirs.Publish("directory.changed", []byte(text)))
+	return nil
+}
+
+func TestATeamsServiceIsADirectory(t *testing.T) {
+	directorytest.RunTeam(t, directorytest.Unanswered, func(t *testing.T) directorytest.Team { return newService(t) })
+}
+
+// answering has the service say the same to every question.
+func answering(t *testing.T, say func(*nats.Msg)) *natssource.Source {
+	t.Helper()
+	ours, theirs := connections(t)
+	_, err := theirs.Subscribe("directory.check", say)
+	must(t, err)
+	must(t, theirs.Flush())
+	source, err := natssource.New(natssource.Options{Conn: ours, Timeout: 2 * time.Second})
+	must(t, err)
+	t.Cleanup(func() { must(t, source.Stop(context.Background())) })
+	return source
+}
+
+func TestWhatIsNoAnswerLetsNobodyIn(t *testing.T) {
+	for name, c := range map[string]struct {
+		say  func(*nats.Msg)
+		want string
+	}{
+		"garbage":    {func(m *nats.Msg) { _ = m.Respond([]byte("yes")) }, "not like"},
+		"nothing":    {func(m *nats.Msg) { _ = m.Respond(nil) }, "not like"},
+		"no allowed": {func(m *nats.Msg) { _ = m.Respond([]byte("{}")) }, "does not have allowed"},
+		"an error as NATS services write one": {func(m *nats.Msg) {
+			_ = m.RespondMsg(&nats.Msg{Header: nats.Header{"Nats-Service-Error-Code": {"500"}, "Nats-Service-Error": {"no database"}}, Data: []byte(`{"allowed":true}`)})
+		}, `the service says "500": "no database"`},
+		"silence": {func(*nats.Msg) {}, "deadline exceeded"},
+	} {
+		t.Run(name, func(t *testing.T) {
+			source := answering(t, c.say)
+			a, err := source.Ask(t.Context(), directory.Question{Conversation: "c1", User: "alice"})
+			if a.Yes || err == nil || !strings.Contains(err.Error(), c.want) {
+				t.Errorf("got %+v, %v, want %q", a, err, c.want)
+			}
+			if err := source.Check(t.Context()); !errors.Is(err, directory.ErrUnavailable) {
+				t.Errorf("the check says %v", err)
+			}
+		})
+	}
+}
+
+func TestAServiceThatStartsAnewIsWaitedForAMoment(t *testing.T) {
+	s := newService(t)
+	s.Put("c1")
+	s.Admit("c1", "alice")
+	source := s.Source(t)
+	defer func() { must(t, source.Stop(t.Context())) }()
+	s.Down()
+	answered := make(chan error, 1)
+	go func() {
+		a, err := source.Ask(context.Background(), directory.Question{Conversation: "c1", User: "alice"})
+		if err == nil && !a.Yes {
+			err = errors.New("it is a no")
+		}
+		answered <- err
+	}()
+	for s.ours.Stats().OutMsgs == 0 {
+		time.Sleep(time.Millisecond) // nobody is there yet when it is asked
+	}
+	s.Up(func() {})
+	must(t, <-answered)
+}
+
+func TestWithoutThatSubjectNobodyKnowsTheConversationsOfAUser(t *testing.T) {
+	source := answering(t, func(*nats.Msg) {})
+	if ids, err := source.OfUser(t.Context(), "alice", 10); !errors.Is(err, directory.ErrElsewhere) || !strings.Contains(err.Error(), "nobody answers directory.conversations") {
+		t.Errorf("got %v, %v", ids, err)
+	}
+}
+
+func TestASubjectOfOnesOwnIsAsked(t *testing.T) {
+	if _, err := natssource.New(natssource.Options{Conn: new(nats.Conn), Subject: "a.*"}); err == nil || !strings.Contains(err.Error(), `"a.*"`) {
+		t.Errorf("got %v", err)
+	}
+	ours, theirs := connections(t)
+	_, err := theirs.Subscribe("acl.check", func(m *nats.Msg) { _ = m.Respond([]byte(`{"allowed":true}`)) })
+	must(t, err)
+	must(t, theirs.Flush())
+	source, err := natssource.New(natssource.Options{Conn: ours, Subject: "acl"})
+	must(t, err)
+	if a, err := source.Ask(t.Context(), directory.Question{Conversation: "c1", User: "alice"}); err != nil || !a.Yes {
+		t.Errorf("got %+v, %v", a, err)
+	}
+	told := make(heard, 10)
+	must(t, source.Start(t.Context(), told))
+	must(t, ours.Flush())
+	must(t, theirs.Publish("acl.changed", []byte(`{"conversation":"c1"}`)))
+	if got := <-told; got != "changed c1" {
+		t.Errorf("told %q", got)
+	}
+	must(t, source.Stop(t.Context()))
+}
+
+// heard is what a source tells.
+type heard chan string
+
+func (h heard) Hearing(yes bool) {
+	if yes {
+		h <- "hearing"
+	} else {
+		h <- "not hearing"
+	}
+}
+
+func (h heard) Changed(c directory.Change) { h <- "changed " + string(c.Conversation) + string(c.User) }
+
+func (h heard) want(t *testing.T, want ...string) {
+	t.Helper()
+	for _, w := range want {
+		select {
+		case got := <-h:
+			if got != w {
+				t.Fatalf("told %q, want %q", got, w)
+			}
+		case <-time.After(30 * time.Second):
+			t.Fatalf("not told %q", w)
+		}
+	}
+}
+
+// Changes that are told by somebody who does not say that he goes on telling are taken,
+// and count for nothing more than that.
+func TestChangesCountAsHeardWhileSomebodySaysThatTheyAreTold(t *testing.T) {
+	ours, theirs := connections(t)
+	var log bytes.Buffer
+	source, err := natssource.New(natssource.Options{Conn: ours, Silence: 200 * time.Millisecond, Logger: slog.New(slog.NewTextHandler(&log, nil))})
+	must(t, err)
+	h := make(heard, 100)
+	must(t, source.Start(t.Context(), h))
+	must(t, ours.Flush())
+	tell := func(text string) { t.Helper(); must(t, theirs.Publish("directory.changed", []byte(text))) }
+
+	tell(`{"conversation":"c1"}`)
+	h.want(t, "changed c1", "not hearing")
+	for range 2 {
+		tell("")
+		h.want(t, "hearing", "changed ")
+		tell(`{"user":"bob"}`)
+		tell("")
+		tell(`{"user":"carol"}`)
+		h.want(t, "changed bob", "changed carol", "not hearing")
+	}
+	must(t, source.Stop(t.Context()))
+	if n := strings.Count(log.String(), "nobody says that changes"); n != 3 {
+		t.Errorf("the silence is told %d times:\n%s", n, log.String())
+	}
+}
+
+// A connection that was cut for a moment has missed what was said then, though nobody was
+// silent for long.
+func TestACutConnectionHasEverythingLookedAtAgain(t *testing.T) {
+	ours, theirs := connections(t)
+	source, err := natssource.New(natssource.Options{Conn: ours, Silence: time.Hour})
+	must(t, err)
+	h := make(heard, 100)
+	must(t, source.Start(t.Context(), h))
+	defer func() { must(t, source.Stop(context.Background())) }()
+	must(t, ours.Flush())
+	must(t, theirs.Publish("directory.changed", nil))
+	h.want(t, "hearing", "changed ")
+	must(t, ours.ForceReconnect())
+	for !ours.IsConnected() || ours.Stats().Reconnects == 0 {
+		time.Sleep(time.Millisecond)
+	}
+	must(t, ours.Flush())
+	must(t, theirs.Publish("directory.changed", nil))
+	h.want(t, "changed ")
+}
+
+func TestOptionsAreChecked(t *testing.T) {
+	for _, o := range []natssource.Options{{}, {Conn: &nats.Conn{}, Timeout: -1}, {Conn: &nats.Conn{}, Silence: -1}} {
+		if _, err := natssource.New(o); err == nil {
+			t.Errorf("%+v was taken", o)
+		}
+	}
+}

@@ -1,0 +1,120 @@
+package natssource
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"sync"
+	"time"
+
+	"github.com/nats-io/nats.go"
+	"github.com/nats-io/nats.go/micro"
+
+	"github.com/statuswire/statuswire/internal/auth/directory"
+	"github.com/statuswire/statuswire/internal/auth/directory/wire"
+	"github.com/statuswire/statuswire/internal/platform/pause"
+	"github.com/statuswire/statuswire/status"
+)
+
+// What follows Options.Subject, in account STATUS.
+const (
+	check         = ".check"
+	conversations = ".conversations"
+	changed       = ".changed"
+)
+
+// askAgain is how long after nobody was there to answer the question is put again. A
+// service that starts anew is away for a moment, and browsers need not notice.
+const askAgain = 100 * time.Millisecond
+
+// Source asks the service. Safe for concurrent use.
+type Source struct {
+	opts Options
+
+	ctx       context.Context // ends with Stop
+	cancel    context.CancelFunc
+	listening sync.WaitGroup
+}
+
+// New checks the options and asks nothing.
+func New(opts Options) (*Source, error) {
+	if err := opts.Validate(); err != nil {
+		return nil, fmt.Errorf("directory over NATS: %w", err)
+	}
+	s := &Source{opts: opts.withDefaults()}
+	s.ctx, s.cancel = context.WithCancel(context.Background())
+	return s, nil
+}
+
+// Check has the service answer a question. The error wraps directory.ErrUnavailable.
+func (s *Source) Check(ctx context.Context) error {
+	if _, err := s.Ask(ctx, directory.Question{Conversation: "check"}); err != nil {
+		return fmt.Errorf("directory over NATS: %w: %w", directory.ErrUnavailable, err)
+	}
+	return nil
+}
+
+// Start begins to tell to of changes. The service need not be there: it connects to this
+// server, and so comes after it.
+func (s *Source) Start(_ context.Context, to directory.Heard) error {
+	sub, err := s.opts.Conn.SubscribeSync(s.opts.Subject + changed)
+	if err != nil {
+		return fmt.Errorf("directory over NATS: %w", err)
+	}
+	s.listening.Go(func() { s.listen(sub, to) }) // ends with Stop
+	return nil
+}
+
+// Stop ends what is under way. Stopping twice, or without Start, is fine.
+func (s *Source) Stop(context.Context) error {
+	s.cancel()
+	s.listening.Wait()
+	return nil
+}
+
+// Ask implements cached.Source.
+func (s *Source) Ask(ctx context.Context, q directory.Question) (directory.Answer, error) {
+	ctx, cancel := context.WithTimeout(ctx, s.opts.Timeout)
+	defer cancel()
+	for {
+		data, err := s.request(ctx, s.opts.Subject+check, wire.Question(q))
+		if errors.Is(err, nats.ErrNoResponders) && pause.For(ctx.Done(), askAgain) {
+			continue
+		}
+		if err != nil {
+			return directory.Answer{}, err
+		}
+		a, err := wire.ParseAnswer(data)
+		if err != nil {
+			return directory.Answer{}, fmt.Errorf("%s%s: %w", s.opts.Subject, check, err)
+		}
+		return a, nil
+	}
+}
+
+// OfUser implements cached.Source.
+func (s *Source) OfUser(ctx context.Context, user status.UserID, limit int) ([]status.ConversationID, error) {
+	ctx, cancel := context.WithTimeout(ctx, s.opts.Timeout)
+	defer cancel()
+	data, err := s.request(ctx, s.opts.Subject+conversations, wire.QuestionOfUser(user, limit))
+	if errors.Is(err, nats.ErrNoResponders) {
+		return nil, fmt.Errorf("%w: nobody answers %s%s", directory.ErrElsewhere, s.opts.Subject, conversations)
+	}
+	if err != nil {
+		return nil, err
+	}
+	return wire.ParseConversations(data, limit)
+}
+
+// request returns the service's answer, unless that is an error as NATS services write
+// one (ADR-32).
+func (s *Source) request(ctx context.Context, subject string, data []byte) ([]byte, error) {
+	m, err := s.opts.Conn.RequestWithContext(ctx, subject, data)
+	if err != nil {
+		return nil, fmt.Errorf("%s: %w", subject, err)
+	}
+	if code := m.Header.Get(micro.ErrorCodeHeader); code != "" {
+		return nil, fmt.Errorf("%s: the service says %s: %s", subject, status.Quote(code), status.Quote(m.Header.Get(micro.ErrorHeader)))
+	}
+	return m.Data, nil
+}

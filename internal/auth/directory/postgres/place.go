@@ -1,0 +1,110 @@
+package postgres
+
+import (
+	"context"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"github.com/jackc/pgx/v5"
+	"github.com/jackc/pgx/v5/pgconn"
+
+	"github.com/statuswire/statuswire/internal/platform/filewatch"
+	"github.com/statuswire/statuswire/internal/platform/pause"
+)
+
+// place is where a database is, until its URL file changes.
+type place struct {
+	target
+	ctx       context.Context // ends when there is another place, or with Stop
+	leave     context.CancelFunc
+	baselines sync.Map // of decide: from the text of a query to its baseline
+}
+
+// connect opens a connection outside of the pool.
+func (p *place) connect(ctx context.Context, notified pgconn.NotificationHandler) (*pgconn.PgConn, error) {
+	config := p.ConnConfig.Config.Copy()
+	config.OnNotification = notified
+	return pgconn.ConnectConfig(ctx, config)
+}
+
+// address is the current place of a URL setting.
+type address struct {
+	atomic.Pointer[place]
+	setting   string // its name in errors
+	path      string // of the URL file; "" for a URL in the settings
+	variables []string
+	file      *filewatch.Files
+}
+
+// addresses returns that of the queries and, if it is another one, that of LISTEN.
+func (o Options) addresses() []*address {
+	all := []*address{{setting: "url", variables: queryVariables}}
+	if o.URLFile != "" {
+		all[0].setting, all[0].path = "url_file", o.URLFile
+	}
+	if o.ListenURLFile != "" {
+		all = append(all, &address{setting: "listen_url_file", path: o.ListenURLFile, variables: listenVariables})
+	}
+	return all
+}
+
+// Warnings returns what is allowed but unsafe in the URLs. It does not connect.
+func (o Options) Warnings() (all []error) {
+	for _, a := range o.addresses() {
+		if t, err := a.read(o.URL); err == nil && t.tlsWarning() != nil {
+			all = append(all, t.tlsWarning())
+		}
+	}
+	return all
+}
+
+// set makes the target the current place, and returns the place before it, if any.
+func (a *address) set(ctx context.Context, t target, timeout time.Duration) *place {
+	t.ConnConfig.ConnectTimeout = timeout
+	next := &place{target: t}
+	next.ctx, next.leave = context.WithCancel(ctx)
+	return a.Swap(next)
+}
+
+// read parses the file, or the URL if there is no file.
+func (a *address) read(url string) (target, error) {
+	if a.path == "" {
+		return parseURL(url, a.variables)
+	}
+	return readURL(a.path, a.variables)
+}
+
+// beforeConnect sends a new connection of the pool to the current place.
+func (a *address) beforeConnect(_ context.Context, c *pgx.ConnConfig) error {
+	*c = *a.Load().ConnConfig.Copy()
+	return nil
+}
+
+// follow reads the URL file again when it has changed, until Stop. Idle connections are
+// closed then, and busy ones when their query has ended.
+func (s *Source) follow(a *address) {
+	for pause.For(s.ctx.Done(), filewatch.Every) {
+		var t target
+		var err error
+		found := a.file.Look(func() { t, err = a.read("") })
+		switch {
+		case found == filewatch.None:
+		case found == filewatch.Gone:
+			s.opts.Logger.Error("the file with the URL of the directory's database is gone: the last URL stays in use until the next start", "file", a.path)
+		case err != nil:
+			s.opts.Logger.Error("the file with the URL of the directory's database was changed and cannot be used: the last URL stays in use", "file", a.path, "error", err)
+		default:
+			before := a.set(s.ctx, t, s.opts.Timeout)
+			if a == s.queries {
+				s.pool.Reset()
+				s.moved.Store(a != s.notifications)
+			}
+			before.leave()
+			s.opts.Logger.Info("the URL of the directory's database was read again", "file", a.path)
+			if err := t.tlsWarning(); err != nil {
+				s.opts.Logger.Warn("the new URL of the directory's database is unsafe", "error", err)
+			}
+		}
+	}
+}

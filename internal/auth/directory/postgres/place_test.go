@@ -1,0 +1,80 @@
+package postgres_test
+
+import (
+	"os"
+	"path/filepath"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/jackc/pgx/v5"
+
+	"github.com/statuswire/statuswire/internal/auth/directory"
+	"github.com/statuswire/statuswire/internal/auth/directory/cache"
+	"github.com/statuswire/statuswire/internal/auth/directory/postgres"
+	"github.com/statuswire/statuswire/internal/testutil/pgtest"
+)
+
+// put replaces the file in one step.
+func put(t *testing.T, path, text string) {
+	t.Helper()
+	must(t, os.WriteFile(path+".new", []byte(text), 0o600))
+	must(t, os.Rename(path+".new", path))
+}
+
+func TestAChangedPasswordNeedsNoRestart(t *testing.T) {
+	file := filepath.Join(t.TempDir(), "pg.url")
+	var url string
+	r := start(t, func(o *postgres.Options, c *cache.Options) {
+		c.Timeout = o.Timeout
+		url, o.URL, o.URLFile = o.URL, "", file
+		put(t, file, url+"\n")
+	})
+	r.exec("create role app login password 'next-" + pgtest.Password + "'")
+	r.exec("grant select on all tables in schema public to app")
+	monitor, err := pgx.Connect(t.Context(), url)
+	must(t, err)
+	defer monitor.Close(t.Context())
+	connections := func(role, state string) (n int) {
+		must(t, monitor.QueryRow(t.Context(), `select count(*) from pg_stat_activity
+			where application_name = 'statuswire' and usename = $1 and state = $2`, role, state).Scan(&n))
+		return n
+	}
+
+	slow := make(chan bool)
+	go func() {
+		admitted, err := r.Admits(t.Context(), "slow", "alice")
+		slow <- admitted && err == nil
+	}()
+	eventually(t, "the slow query runs", func() bool { return connections("statuswire", "active") > 0 })
+	put(t, file, "postgres://app:"+pgtest.Password+"@host:port/x")
+	eventually(t, "what cannot be used is told", func() bool { return strings.Contains(r.log.String(), "cannot be used") })
+	r.wantAdmits("c1", "alice", true)
+
+	put(t, file, strings.Replace(url, "statuswire:"+pgtest.Password, "app:next-"+pgtest.Password, 1))
+	r.wantChange(directory.Change{}) // it listens again
+	r.wantAdmits("c1", "bob", true)
+	if !<-slow {
+		t.Error("the query that ran was cut off")
+	}
+	eventually(t, "nobody is there by the old password", func() bool { return connections("statuswire", "idle") == 0 })
+	r.exec("delete from members where user_id = 'bob'")
+	r.wantChange(directory.Change{Conversation: "c1"})
+	r.wantAdmits("c1", "bob", false)
+}
+
+func eventually(t *testing.T, what string, condition func() bool) {
+	t.Helper()
+	for deadline := time.Now().Add(30 * time.Second); !condition(); time.Sleep(time.Millisecond) {
+		if time.Now().After(deadline) {
+			t.Fatalf("%s: not within 30 s", what)
+		}
+	}
+}
+
+func urlFile(t *testing.T, text string) string {
+	t.Helper()
+	path := filepath.Join(t.TempDir(), "pg.url")
+	put(t, path, text)
+	return path
+}

@@ -1,0 +1,41 @@
+package postgres
+
+import (
+	"time"
+
+	"github.com/statuswire/statuswire/internal/auth/directory"
+	"github.com/statuswire/statuswire/internal/platform/pause"
+)
+
+const (
+	// pollEvery is how often open subscriptions are checked without notifications.
+	pollEvery = 4 * time.Second
+	// replicaMemory is how long after a query on a replica polling goes on. One address may
+	// lead to the primary and to replicas in turn.
+	replicaMemory = time.Minute
+)
+
+// Polling reports whether access is checked by polling: notifications do not arrive, or the
+// queries go to a replica, which may not show a change yet when its notification does.
+// ok is false if Options.Listen is empty.
+func (s *Source) Polling() (polling, ok bool) {
+	return !s.listening.Load() || s.onReplica(), s.opts.Listen != ""
+}
+
+func (s *Source) onReplica() bool {
+	seen := s.replicaSeen.Load()
+	return seen != nil && time.Since(*seen) < replicaMemory
+}
+
+// poll reports a change of everything at intervals while that is needed, until Stop.
+func (s *Source) poll(to directory.Heard) {
+	for pause.For(s.ctx.Done(), pollEvery) {
+		if polling, _ := s.Polling(); !polling && !s.moved.Load() {
+			continue
+		}
+		if s.run(s.ctx) == nil { // a database that is down cannot answer the checks
+			s.moved.Store(false)
+			to.Changed(directory.Change{})
+		}
+	}
+}

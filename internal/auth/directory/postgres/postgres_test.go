@@ -1,0 +1,301 @@
+package postgres_test
+
+import (
+	"bytes"
+	"context"
+	"errors"
+	"fmt"
+	"log/slog"
+	"slices"
+	"strings"
+	"sync"
+	"testing"
+	"time"
+
+	"github.com/statuswire/statuswire/internal/auth/directory"
+	"github.com/statuswire/statuswire/internal/auth/directory/cache"
+	"github.com/statuswire/statuswire/internal/auth/directory/postgres"
+	"github.com/statuswire/statuswire/internal/testutil/pgtest"
+	"github.com/statuswire/statuswire/status"
+)
+
+// schema is a team's, with the trigger that docs/how-to/external-directory.md shows. A conversation
+// called slow takes three seconds.
+const schema = `
+create table conversations (id text primary key, owner text not null, created timestamptz not null default now());
+create table members (conversation text not null references conversations on delete cascade, user_id text not null, primary key (conversation, user_id));
+create table categories (conversation text not null references conversations on delete cascade, name text not null);
+create function statuswire_members() returns trigger language plpgsql as $$
+begin
+  if tg_op <> 'INSERT' then perform pg_notify('statuswire', json_build_object('conversation', old.conversation)::text); end if;
+  if tg_op <> 'DELETE' then perform pg_notify('statuswire', json_build_object('conversation', new.conversation)::text); end if;
+  return null;
+end $$;
+create trigger statuswire after insert or update or delete on members for each row execute function statuswire_members();
+create trigger statuswire after insert or update or delete on categories for each row execute function statuswire_members();
+create function statuswire_conversations() returns trigger language plpgsql as $$
+begin
+  perform pg_notify('statuswire', json_build_object('conversation', coalesce(new.id, old.id))::text);
+  return null;
+end $$;
+create trigger statuswire after insert or update or delete on conversations for each row execute function statuswire_conversations();
+insert into conversations (id, owner) values ('c1', 'alice'), ('c2', 'alice'), ('slow', 'alice');
+insert into members values ('c1', 'alice'), ('c1', 'bob'), ('c2', 'alice'), ('slow', 'alice');
+insert into categories values ('c1', 'render'), ('c1', 'engine');
+`
+
+// options are those of a team with this schema.
+func options(url string) postgres.Options {
+	return postgres.Options{
+		URL: url, Listen: "statuswire", Timeout: 10 * time.Second,
+		Access: `select c.id from members m join conversations c on c.id = m.conversation
+			where m.user_id = $1 and c.id = $2 and (c.id <> 'slow' or pg_sleep(3) is not null)`,
+		Conversation:    "select 1 from conversations where id = $1",
+		Categories:      "select name from categories where conversation = $1 order by name",
+		ConversationsOf: "select m.conversation from members m where m.user_id = $1 order by m.conversation desc",
+	}
+}
+
+// rig is a directory in a database of the test's.
+type rig struct {
+	*cache.Directory
+	t       *testing.T
+	server  *pgtest.Server
+	name    string
+	source  *postgres.Source
+	log     *lines
+	changes chan directory.Change
+}
+
+type lines struct {
+	mu  sync.Mutex
+	all bytes.Buffer
+}
+
+func (l *lines) Write(p []byte) (int, error) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	return l.all.Write(p)
+}
+
+func (l *lines) String() string {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	return l.all.String()
+}
+
+func start(t *testing.T, change ...func(*postgres.Options, *cache.Options)) *rig {
+	t.Helper()
+	r := startOn(t, pgtest.Start(t), "team", change...)
+	if _, listens := r.source.Polling(); listens {
+		r.wantChange(directory.Change{})
+	}
+	return r
+}
+
+// startOn makes a database on the server, and does not wait until it is listened to.
+func startOn(t *testing.T, server *pgtest.Server, name string, change ...func(*postgres.Options, *cache.Options)) *rig {
+	t.Helper()
+	r := &rig{t: t, server: server, name: name, log: &lines{}, changes: make(chan directory.Change, 1000)}
+	opts, cacheOpts := options(server.Database(t, r.name)), cache.Options{Negative: time.Hour}
+	opts.Logger = slog.New(slog.NewTextHandler(r.log, nil))
+	server.Exec(t, r.name, schema)
+	for _, f := range change {
+		f(&opts, &cacheOpts)
+	}
+	var err error
+	r.source, err = postgres.New(opts)
+	must(t, err)
+	t.Cleanup(func() {
+		must(t, r.source.Stop(context.Background()))
+		if strings.Contains(r.log.String(), pgtest.Password) {
+			t.Error("the password is in the log")
+		}
+	})
+	r.Directory, err = cache.New(r.source, cacheOpts)
+	must(t, err)
+	t.Cleanup(func() { must(t, r.Directory.Stop(context.Background())) })
+	r.OnChange(func(c directory.Change) { r.changes <- c })
+	must(t, r.source.Start(t.Context(), r.Directory))
+	return r
+}
+
+func must(t *testing.T, err error) {
+	t.Helper()
+	if err != nil {
+		t.Fatal(err)
+	}
+}
+
+func (r *rig) exec(sql string, args ...any) {
+	r.t.Helper()
+	r.server.Exec(r.t, r.name, sql, args...)
+}
+
+func (r *rig) wantChange(want directory.Change) {
+	r.t.Helper()
+	for deadline := time.After(30 * time.Second); ; {
+		select {
+		case got := <-r.changes:
+			if got == want {
+				return
+			}
+		case <-deadline:
+			r.t.Fatalf("no change %+v within 30 s\n%s", want, r.log)
+		}
+	}
+}
+
+func (r *rig) wantAdmits(c status.ConversationID, u status.UserID, want bool) {
+	r.t.Helper()
+	if got, err := r.Admits(r.t.Context(), c, u); err != nil || got != want {
+		r.t.Errorf("Admits(%s, %s) is %v, %v, want %v", c, u, got, err, want)
+	}
+}
+
+// 200 rows come and go; the times are told.
+func TestAChangeOfARowIsFelt(t *testing.T) {
+	t.Parallel()
+	r := start(t)
+	r.wantAdmits("c1", "carol", false)
+	var felt []time.Duration
+	change := func(sql string, want bool) {
+		r.exec(sql)
+		committed := time.Now()
+		r.wantChange(directory.Change{Conversation: "c1"})
+		r.wantAdmits("c1", "carol", want)
+		felt = append(felt, time.Since(committed))
+	}
+	for range 100 {
+		change("insert into members values ('c1', 'carol')", true)
+		change("delete from members where user_id = 'carol'", false)
+	}
+	slices.Sort(felt)
+	t.Logf("a change was felt %v (p50), %v (p99) after the commit was told", felt[len(felt)/2], felt[len(felt)*99/100])
+
+	r.exec("update members set user_id = 'dave' where user_id = 'bob'")
+	r.wantChange(directory.Change{Conversation: "c1"})
+	r.wantAdmits("c1", "bob", false)
+	r.wantAdmits("c1", "dave", true)
+	if _, err := r.Categories(t.Context(), "c2"); err != nil {
+		t.Fatal(err)
+	}
+	r.exec("delete from conversations where id = 'c2'")
+	r.wantChange(directory.Change{Conversation: "c2"})
+	if _, err := r.Categories(t.Context(), "c2"); !errors.Is(err, directory.ErrNotFound) {
+		t.Errorf("got %v", err)
+	}
+}
+
+func TestANotificationThatCannotBeReadIsAboutEverything(t *testing.T) {
+	t.Parallel()
+	r := start(t)
+	r.exec("insert into members values ('c2', 'bob')")
+	r.wantChange(directory.Change{Conversation: "c2"})
+	const said = "a notification of the directory's database cannot be read"
+	if strings.Contains(r.log.String(), said) {
+		t.Errorf("a good one is told as a bad one: %s", r.log)
+	}
+	r.exec("notify statuswire, 'c2'")
+	r.wantChange(directory.Change{})
+	if !strings.Contains(r.log.String(), said) {
+		t.Errorf("nobody is told: %s", r.log)
+	}
+}
+
+func TestMoreSlowQueriesThanConnectionsArePassing(t *testing.T) {
+	t.Parallel()
+	r := start(t, func(o *postgres.Options, _ *cache.Options) { o.Connections, o.Timeout = 2, time.Second })
+	answers := make(chan error, 3)
+	for i := range 3 { // one more than there are connections
+		r.exec("insert into members values ('slow', $1)", fmt.Sprint("s", i))
+		go func() {
+			_, err := r.Admits(context.Background(), "slow", status.UserID(fmt.Sprint("s", i)))
+			answers <- err
+		}()
+	}
+	for range 3 {
+		if err := <-answers; !errors.Is(err, directory.ErrUnavailable) {
+			t.Errorf("got %v", err)
+		}
+	}
+	r.wantAdmits("c1", "bob", true) // and goes on
+}
+
+func TestQueriesAreCheckedAtTheStart(t *testing.T) {
+	t.Parallel()
+	server := pgtest.Start(t)
+	url := server.Database(t, "team")
+	server.Exec(t, "team", schema)
+	for name, c := range map[string]struct {
+		change func(*postgres.Options)
+		want   string
+	}{
+		"a table that is not there": {func(o *postgres.Options) { o.Access = "select 1 from nope where a = $1 and b = $2" }, `directory.access: the database says: relation "nope" does not exist (SQLSTATE 42P01)`},
+		"too few parameters":        {func(o *postgres.Options) { o.Access = "select 1 from members where user_id = $1" }, "directory.access has 1 parameters: it must have $1 (the user) and $2 (the conversation)"},
+		"too many parameters": {func(o *postgres.Options) {
+			o.Conversation = "select 1 from members where user_id = $1 and conversation = $2"
+		}, "directory.conversation has 2 parameters: it must have $1 (the conversation)"},
+		"no select":   {func(o *postgres.Options) { o.Categories = "delete from members where user_id = $1" }, "directory.categories returns no rows: it must be a select"},
+		"two queries": {func(o *postgres.Options) { o.ConversationsOf = "select 1; select $1" }, "directory.conversations_of: the database says: cannot insert multiple commands"},
+	} {
+		t.Run(name, func(t *testing.T) {
+			opts := options(url)
+			c.change(&opts)
+			source, err := postgres.New(opts)
+			must(t, err)
+			defer func() { must(t, source.Stop(t.Context())) }()
+			if err := source.Check(t.Context()); err == nil || !strings.Contains(err.Error(), c.want) {
+				t.Errorf("got %v, want %q", err, c.want)
+			}
+		})
+	}
+}
+
+// What a query compares with an id of another type is no error: such a user is nobody.
+func TestIdsOfOtherTypesAreNobody(t *testing.T) {
+	t.Parallel()
+	r := start(t, func(o *postgres.Options, _ *cache.Options) {
+		o.Listen = ""
+		o.Access = "select 1 from (values (42::bigint, '5b2fd4a6-9f8c-4d0e-8a1b-3c6d7e8f9a0b'::uuid)) v(u, c) where u = $1 and c = $2"
+	})
+	const id = "5b2fd4a6-9f8c-4d0e-8a1b-3c6d7e8f9a0b"
+	r.wantAdmits(id, "42", true)
+	for _, u := range []status.UserID{"alice", "43", "99999999999999999999999", "4 2"} {
+		r.wantAdmits(id, u, false)
+	}
+	r.wantAdmits("c1", "42", false)
+}
+
+func TestAQueryCannotWrite(t *testing.T) {
+	t.Parallel()
+	r := start(t, func(o *postgres.Options, _ *cache.Options) {
+		o.Access = "with gone as (delete from members where user_id = $1 and conversation = $2 returning 1) select * from gone"
+	})
+	if admits, err := r.Admits(t.Context(), "c1", "bob"); admits || !errors.Is(err, directory.ErrUnavailable) {
+		t.Errorf("got %v, %v", admits, err)
+	}
+}
+
+func TestBadOptionsAreRefusedWithoutThePassword(t *testing.T) {
+	t.Parallel()
+	for name, c := range map[string]struct {
+		change func(*postgres.Options)
+		want   string
+	}{
+		"no URL":         {func(o *postgres.Options) { o.URL = "" }, "URL of the database is missing"},
+		"no access":      {func(o *postgres.Options) { o.Access = "" }, "access is missing"},
+		"a bad URL":      {func(o *postgres.Options) { o.URL = "postgres://u:" + pgtest.Password + "@host:port/x" }, "the URL cannot be read"},
+		"negative":       {func(o *postgres.Options) { o.Timeout = -1 }, "must not be negative"},
+		"no connections": {func(o *postgres.Options) { o.Connections = -1 }, "must not be negative"},
+	} {
+		t.Run(name, func(t *testing.T) {
+			opts := options("postgres://u:" + pgtest.Password + "@127.0.0.1:1/x")
+			c.change(&opts)
+			_, err := postgres.New(opts)
+			if err == nil || !strings.Contains(err.Error(), c.want) || strings.Contains(err.Error(), pgtest.Password) {
+				t.Errorf("got %v", err)
+			}
+		})
+	}
+}

@@ -1,0 +1,157 @@
+package postgres
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"github.com/jackc/pgx/v5/pgconn"
+	"github.com/jackc/pgx/v5/pgxpool"
+
+	"github.com/statuswire/statuswire/internal/auth/directory"
+	"github.com/statuswire/statuswire/internal/platform/filewatch"
+	"github.com/statuswire/statuswire/status"
+)
+
+// Source queries the database. Safe for concurrent use.
+type Source struct {
+	opts Options
+	pool *pgxpool.Pool
+	// The two are the same without Options.ListenURLFile.
+	queries, notifications *address
+
+	listening     atomic.Bool               // notifications arrive
+	replicaSeen   atomic.Pointer[time.Time] // when a query last ran on a replica
+	moved         atomic.Bool               // the URL of the queries alone has changed since the last poll
+	warnedOfFalse atomic.Bool
+
+	ctx     context.Context // ends with Stop
+	cancel  context.CancelFunc
+	running sync.WaitGroup
+}
+
+// New checks the options and reads the URL files. It does not connect.
+func New(opts Options) (_ *Source, err error) {
+	s := &Source{opts: opts.withDefaults()}
+	s.ctx, s.cancel = context.WithCancel(context.Background())
+	defer func() {
+		if err != nil {
+			s.cancel()
+			err = fmt.Errorf("directory in PostgreSQL: %w", err)
+		}
+	}()
+	if err := opts.Validate(); err != nil {
+		return nil, err
+	}
+	all := opts.addresses()
+	for _, a := range all {
+		if a.path != "" {
+			a.file = filewatch.New(a.path)
+		}
+		t, err := a.read(opts.URL)
+		if err != nil {
+			return nil, fmt.Errorf("%s: %w", a.setting, err)
+		}
+		a.set(s.ctx, t, s.opts.Timeout)
+	}
+	s.queries, s.notifications = all[0], all[len(all)-1]
+	config := s.queries.Load().Copy()
+	config.MaxConns = int32(s.opts.Connections)
+	config.BeforeConnect = s.queries.beforeConnect
+	if s.pool, err = pgxpool.NewWithConfig(s.ctx, config); err != nil {
+		return nil, err
+	}
+	return s, nil
+}
+
+// Start checks the queries and begins to report changes. A database that cannot be reached
+// is no error: it is retried. What else Check would find is logged.
+func (s *Source) Start(ctx context.Context, to directory.Heard) error {
+	switch err := s.prepare(ctx); {
+	case errors.Is(err, directory.ErrUnavailable), errors.Is(err, errRejected):
+		s.opts.Logger.Warn("the directory's database cannot be reached: no new access is granted until it can", "error", err)
+	case err != nil:
+		return err
+	default:
+		if err := s.inspect(ctx); err != nil {
+			s.opts.Logger.Error("the directory's queries do not work as configured", "error", err)
+		}
+	}
+	// The goroutines end with Stop.
+	if s.queries.file != nil {
+		s.running.Go(func() { s.follow(s.queries) })
+	}
+	if s.notifications != s.queries {
+		s.running.Go(func() { s.follow(s.notifications) })
+	}
+	if s.opts.Listen != "" {
+		s.running.Go(func() { s.listen(to) })
+		s.running.Go(func() { s.poll(to) })
+	}
+	return nil
+}
+
+// Stop ends what is under way and closes the connections. Stopping twice, or without
+// Start, is fine.
+func (s *Source) Stop(context.Context) error {
+	s.cancel()
+	s.running.Wait()
+	s.pool.Close()
+	return nil
+}
+
+// Ask implements cached.Source.
+func (s *Source) Ask(ctx context.Context, q directory.Question) (directory.Answer, error) {
+	if q.User != "" {
+		yes, err := s.decide(ctx, s.opts.Access, string(q.User), string(q.Conversation))
+		return directory.Answer{Yes: yes}, err
+	}
+	answer := directory.Answer{Yes: true}
+	if s.opts.Conversation != "" {
+		yes, err := s.decide(ctx, s.opts.Conversation, string(q.Conversation))
+		if err != nil || !yes {
+			return directory.Answer{}, err
+		}
+	}
+	if s.opts.Categories == "" {
+		return answer, nil
+	}
+	names, err := s.texts(ctx, s.opts.Categories, 4*directory.MaxOwnCategories, string(q.Conversation))
+	for _, name := range names {
+		answer.Categories = append(answer.Categories, status.Category(name))
+	}
+	return answer, err
+}
+
+// OfUser implements cached.Source. Ids that no conversation can have are left out.
+func (s *Source) OfUser(ctx context.Context, user status.UserID, limit int) ([]status.ConversationID, error) {
+	if s.opts.ConversationsOf == "" {
+		return nil, fmt.Errorf("%w: directory.conversations_of is not set", directory.ErrElsewhere)
+	}
+	names, err := s.texts(ctx, s.opts.ConversationsOf, limit, string(user))
+	var ids []status.ConversationID
+	for _, name := range names {
+		if id, err := status.ParseConversationID(name); err == nil {
+			ids = append(ids, id)
+		}
+	}
+	return ids, err
+}
+
+// texts returns the first column of the first limit rows, without NULLs.
+func (s *Source) texts(ctx context.Context, sql string, limit int, id string) ([]string, error) {
+	var all []string
+	err := s.run(ctx, statement{sql, arguments(id), func(row [][]byte, _ []pgconn.FieldDescription) bool {
+		if len(all) < limit && len(row) > 0 && row[0] != nil {
+			all = append(all, string(row[0]))
+		}
+		return len(all) < limit
+	}})
+	if isForeign(err) {
+		return nil, nil
+	}
+	return all, err
+}

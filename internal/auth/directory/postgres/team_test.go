@@ -1,0 +1,74 @@
+package postgres_test
+
+import (
+	"fmt"
+	"testing"
+
+	"github.com/statuswire/statuswire/internal/auth/directory/postgres"
+	"github.com/statuswire/statuswire/internal/testutil/directorytest"
+	"github.com/statuswire/statuswire/internal/testutil/pgtest"
+	"github.com/statuswire/statuswire/status"
+)
+
+// tables are a team's rows, with the trigger that tells of them.
+type tables struct {
+	t      *testing.T
+	server *pgtest.Server
+	name   string
+	url    string
+}
+
+func TestATeamsDatabaseIsADirectory(t *testing.T) {
+	server := pgtest.Start(t)
+	n := 0
+	directorytest.RunTeam(t, directorytest.Unanswered, func(t *testing.T) directorytest.Team {
+		n++
+		team := tables{t: t, server: server, name: fmt.Sprint("team", n)}
+		team.url = server.Database(t, team.name)
+		team.exec(schema)
+		team.exec("delete from conversations")
+		return team
+	})
+}
+
+func (d tables) exec(sql string, args ...any) {
+	d.t.Helper()
+	d.server.Exec(d.t, d.name, sql, args...)
+}
+
+func (d tables) Source(t *testing.T) directorytest.Source {
+	source, err := postgres.New(options(d.url))
+	must(t, err)
+	return source
+}
+
+func (d tables) Put(id status.ConversationID, categories ...string) {
+	d.exec("insert into conversations (id, owner) values ($1, 'nobody')", string(id))
+	for _, name := range categories {
+		d.exec("insert into categories values ($1, $2)", string(id), name)
+	}
+}
+
+func (d tables) Delete(id status.ConversationID) {
+	d.exec("delete from conversations where id = $1", string(id))
+}
+
+func (d tables) Admit(id status.ConversationID, user status.UserID) {
+	d.exec("insert into members values ($1, $2)", string(id), string(user))
+}
+
+func (d tables) Expel(id status.ConversationID, user status.UserID) {
+	d.exec("delete from members where conversation = $1 and user_id = $2", string(id), string(user))
+}
+
+func (d tables) Tell(text string) error {
+	d.exec("select pg_notify('statuswire', $1)", text)
+	return nil
+}
+
+func (d tables) Down() { d.server.Down() }
+
+func (d tables) Up(meanwhile func()) {
+	d.server.Up()
+	meanwhile()
+}

@@ -1,0 +1,189 @@
+package postgres
+
+import (
+	"cmp"
+	"errors"
+	"fmt"
+	"net/url"
+	"slices"
+	"strings"
+
+	"github.com/jackc/pgx/v5"
+	"github.com/jackc/pgx/v5/pgconn"
+	"github.com/jackc/pgx/v5/pgxpool"
+
+	"github.com/statuswire/statuswire/internal/platform/httpclient"
+	"github.com/statuswire/statuswire/internal/platform/keys"
+	"github.com/statuswire/statuswire/internal/platform/textenc"
+)
+
+// target is a parsed connection string.
+type target struct {
+	*pgxpool.Config
+	searchPath string // set in each transaction, because poolers reject it at connect
+}
+
+// CheckURL says what is wrong with the value of Options.URL. The error quotes nothing of it.
+func CheckURL(text string) error {
+	_, err := parseURL(text, queryVariables)
+	return err
+}
+
+// CheckURLFile is CheckURL for Options.URLFile.
+func CheckURLFile(path string) error {
+	_, err := readURL(path, queryVariables)
+	return err
+}
+
+// CheckListenURLFile is CheckURL for Options.ListenURLFile.
+func CheckListenURLFile(path string) error {
+	_, err := readURL(path, listenVariables)
+	return err
+}
+
+func readURL(path string, variables []string) (target, error) {
+	content, err := keys.ReadSecretFile(path)
+	if err == nil {
+		content, err = textenc.Decode(content)
+	}
+	if err != nil {
+		return target{}, fmt.Errorf(`it cannot be read (%w): write the URL there, like "postgres://user:password@host:5432/name"`, keys.PathCause(err))
+	}
+	return parseURL(string(content), variables)
+}
+
+func parseURL(text string, variables []string) (target, error) {
+	s, err := findURL(text, variables)
+	if err != nil {
+		return target{}, err
+	}
+	if scheme := postgresScheme.FindString(s); scheme != "" {
+		if s, err = libpqURL(s[len(scheme):]); err != nil {
+			return target{}, err
+		}
+	}
+	config, err := pgxpool.ParseConfig(s)
+	if err != nil {
+		return target{}, fmt.Errorf("the URL cannot be read: %s", parseCause(err))
+	}
+	params := config.ConnConfig.RuntimeParams
+	t := target{Config: config, searchPath: params["search_path"]}
+	delete(params, "search_path")
+	params["application_name"] = cmp.Or(params["application_name"], "statuswire")
+	return t, nil
+}
+
+const encodePassword = "percent-encode special characters in the password, such as # (%23), / (%2F), ? (%3F) and % (%25)"
+
+// parseCause names the cause without the text of pgx's error, which may hold the password.
+func parseCause(err error) string {
+	var parse *pgconn.ParseConfigError
+	if errors.As(err, &parse) {
+		parse.ConnString = ""
+	}
+	for _, c := range [][2]string{
+		{"sslmode is invalid", "sslmode must be disable, allow, prefer, require, verify-ca or verify-full"},
+		{"failed to configure TLS", "the files that sslrootcert, sslcert and sslkey name must exist and hold PEM"},
+		{"invalid port", "the port is not a number from 1 to 65535; if it looks right, " + encodePassword},
+		{"failed to parse as URL", encodePassword},
+		{"connect_timeout", "connect_timeout must be a number of seconds"},
+		{"failed to read service", "the service that it names is not in the service file"},
+	} {
+		if strings.Contains(err.Error(), c[0]) {
+			return c[1]
+		}
+	}
+	return writeURL
+}
+
+// driverParameters configure other drivers and their pools. PostgreSQL would reject them.
+var driverParameters = strings.Fields(`
+	pgbouncer connection_limit pool_timeout socket_timeout statement_cache_size max_connection_lifetime max_idle_connection_lifetime
+	pool pool_size timeout idle_interval queue_target queue_interval prepare pool_mode supa uselibpqcompat
+	encoding reaping_frequency checkout_timeout idle_timeout prepared_statements advisory_locks statement_limit
+	charset serverversion conn_max_age conn_health_checks prepared_statement_cache_size async_fallback
+	preparethreshold rewritebatchedinserts stringtype connecttimeout sockettimeout logintimeout tcpkeepalive
+	applicationname defaultrowfetchsize autosave preferquerymode
+	keepalives keepalives_idle keepalives_interval keepalives_count fallback_application_name sslcompression`)
+
+// libpqURL rewrites what follows the scheme of a framework's URL for pgx.
+func libpqURL(rest string) (string, error) {
+	address, query, _ := strings.Cut(rest, "?")
+	host, path, _ := strings.Cut(address, "/")
+	given, err := url.ParseQuery(query)
+	// An unescaped / ? or # ends the password early. The rest of it would be taken for the name
+	// of a database or a parameter, which errors quote.
+	cut := !strings.Contains(host, "@") && strings.Contains(host, ":") && strings.Contains(query, "@") && path == ""
+	for name := range given {
+		cut = cut || strings.Contains(name, "@")
+	}
+	switch {
+	case cut || strings.Contains(path, "@") || strings.Contains(rest, "#"):
+		return "", errors.New("the URL cannot be read: " + encodePassword)
+	case err != nil:
+		return "", errors.New("the URL cannot be read: separate its parameters with &, and " + encodePassword)
+	}
+	kept, implied := url.Values{}, url.Values{}
+	for name, values := range given {
+		switch lower, value := strings.ToLower(name), values[0]; {
+		case lower == "schema":
+			implied.Set("search_path", pgx.Identifier{value}.Sanitize()+", public")
+		case lower == "currentschema", lower == "schema_search_path":
+			implied.Set("search_path", value)
+		case lower == "ssl":
+			implied.Set("sslmode", sslMode(value))
+		case lower == "sslmode":
+			kept.Set(lower, sslMode(value))
+		case lower == "sslcert" && !given.Has("sslkey") && !given.Has("sslrootcert") && given.Has("sslaccept"):
+			kept.Set("sslrootcert", value) // Prisma's name for it
+		case lower == "sslaccept", lower == "gssencmode" && value != "require", slices.Contains(driverParameters, lower):
+		default:
+			kept.Set(name, value)
+		}
+	}
+	for name, values := range implied {
+		if !kept.Has(name) {
+			kept[name] = values
+		}
+	}
+	if given.Get("sslaccept") == "strict" && kept.Get("sslmode") != "disable" {
+		kept.Set("sslmode", "verify-full")
+	}
+	return "postgres://" + address + "?" + kept.Encode(), nil
+}
+
+// sslMode translates the TLS modes of other drivers.
+func sslMode(value string) string {
+	switch value = strings.ToLower(value); value {
+	case "true", "1", "":
+		return "verify-full"
+	case "false", "0":
+		return "disable"
+	case "no-verify":
+		return "require"
+	}
+	return value
+}
+
+// unverifiedHost returns a host on another machine that may be used without TLS or without
+// a check of its certificate, or "".
+func (t target) unverifiedHost() string {
+	c := t.ConnConfig
+	for _, f := range append([]*pgconn.FallbackConfig{{Host: c.Host, TLSConfig: c.TLSConfig}}, c.Fallbacks...) {
+		network, address := pgconn.NetworkAddress(f.Host, c.Port)
+		local := network == "unix" || httpclient.IsLocal(&url.URL{Host: address})
+		if verified := f.TLSConfig != nil && (!f.TLSConfig.InsecureSkipVerify || f.TLSConfig.VerifyPeerCertificate != nil); !local && !verified {
+			return f.Host
+		}
+	}
+	return ""
+}
+
+// tlsWarning is nil unless the target has an unverifiedHost.
+func (t target) tlsWarning() error {
+	host := t.unverifiedHost()
+	if host == "" {
+		return nil
+	}
+	return fmt.Errorf("the directory's database at %s is used without verified TLS, so anyone on the network path can change who has access: add sslmode=verify-full to the URL, and sslrootcert=FILE for a private CA", host)
+}

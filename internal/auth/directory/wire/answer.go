@@ -1,0 +1,111 @@
+package wire
+
+import (
+	"encoding/json"
+	"errors"
+	"fmt"
+	"time"
+
+	"github.com/statuswire/statuswire/internal/auth/directory"
+	"github.com/statuswire/statuswire/internal/protocol/strictjson"
+	"github.com/statuswire/statuswire/status"
+)
+
+// MaxAnswerBytes bounds an answer. A longer one need not be read to its end: it is refused.
+const MaxAnswerBytes = 1 << 20
+
+// ParseAnswer reads the answer to a Question: {"allowed":true}, with "ttl", how long it
+// may be believed ("30s", or a number of seconds; "0s" is not at all), and "categories",
+// the conversation's own, where they are asked for.
+func ParseAnswer(data []byte) (directory.Answer, error) {
+	fields, err := readAnswer(data, `{"allowed":true}`)
+	if err != nil {
+		return directory.Answer{}, err
+	}
+	var a directory.Answer
+	allowed := false
+	for name, raw := range fields {
+		ok := false
+		switch name {
+		case "allowed":
+			a.Yes, ok = string(raw) == "true", string(raw) == "true" || string(raw) == "false"
+			allowed = true
+		case "ttl":
+			a.TTL, ok = readTTL(raw)
+		case "categories":
+			a.Categories, ok = readCategories(raw)
+		default:
+			return directory.Answer{}, fmt.Errorf("the answer has %s: known are allowed, ttl and categories", status.Quote(name))
+		}
+		if !ok {
+			return directory.Answer{}, fmt.Errorf(`%s cannot be read: write {"allowed":true,"ttl":"30s","categories":["render"]}`, name)
+		}
+	}
+	if !allowed {
+		return directory.Answer{}, errors.New("the answer does not have allowed, which is true or false")
+	}
+	return a, nil
+}
+
+// ParseConversations reads the answer to a QuestionOfUser, {"conversations":["c1"]}: the
+// first limit of them. Ids may be numbers; those that no conversation can have are left out.
+func ParseConversations(data []byte, limit int) ([]status.ConversationID, error) {
+	fields, err := readAnswer(data, `{"conversations":["c1"]}`)
+	if err != nil {
+		return nil, err
+	}
+	list, ok := strictjson.List(fields["conversations"])
+	if !ok || len(fields) != 1 {
+		return nil, errors.New(`the answer must have conversations, a list, and nothing else: {"conversations":["c1"]}`)
+	}
+	var ids []status.ConversationID
+	for _, raw := range list[:min(limit, len(list))] {
+		name, err := readID(raw)
+		if err != nil {
+			return nil, fmt.Errorf("conversations cannot be read: %w", err)
+		}
+		if id, err := status.ParseConversationID(name); err == nil {
+			ids = append(ids, id)
+		}
+	}
+	return ids, nil
+}
+
+func readAnswer(data []byte, like string) (map[string]json.RawMessage, error) {
+	if len(data) > MaxAnswerBytes {
+		return nil, fmt.Errorf("the answer is longer than %d bytes", MaxAnswerBytes)
+	}
+	fields, err := strictjson.Read(data)
+	if err != nil {
+		return nil, fmt.Errorf("the answer of %d bytes is not like %s: %w", len(data), like, err)
+	}
+	return fields, nil
+}
+
+// readTTL reads "30s" or 30. No time at all is told from a time that is not said: it is
+// the shortest there is.
+func readTTL(raw json.RawMessage) (time.Duration, bool) {
+	text, ok := strictjson.Text(raw)
+	if !ok {
+		var seconds json.Number
+		if json.Unmarshal(raw, &seconds) != nil || seconds == "" {
+			return 0, false
+		}
+		text = seconds.String() + "s"
+	}
+	ttl, err := time.ParseDuration(text)
+	return max(ttl, 1), err == nil && ttl >= 0
+}
+
+// readCategories reads a list of names. Who takes them checks what they are.
+func readCategories(raw json.RawMessage) ([]status.Category, bool) {
+	names, ok := strictjson.Texts(raw)
+	if !ok {
+		return nil, false
+	}
+	all := make([]status.Category, len(names))
+	for i, name := range names {
+		all[i] = status.Category(name)
+	}
+	return all, true
+}

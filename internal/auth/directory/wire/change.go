@@ -1,0 +1,50 @@
+package wire
+
+import (
+	"encoding/json"
+	"errors"
+	"fmt"
+
+	"github.com/statuswire/statuswire/internal/auth/directory"
+	"github.com/statuswire/statuswire/internal/protocol/strictjson"
+	"github.com/statuswire/statuswire/status"
+)
+
+// ParseChange reads what has changed: {"conversation":"c1"}, {"user":"alice"}, both, or
+// {} for everything. Ids may be numbers. Beside an error the change is one of everything:
+// who cannot read what has changed looks at all of it again.
+func ParseChange(data []byte) (directory.Change, error) {
+	fields, err := strictjson.Read(data)
+	if err != nil {
+		return directory.Change{}, fmt.Errorf(`the change of %d bytes is not like {"conversation":"c1"}: %w`, len(data), err)
+	}
+	var c directory.Change
+	for name, raw := range fields {
+		id, err := readID(raw)
+		switch {
+		case err != nil:
+		case name == "conversation":
+			c.Conversation, err = status.ParseConversationID(id)
+		case name == "user":
+			c.User, err = status.ParseUserID(id)
+		default:
+			err = errors.New("known are conversation and user")
+		}
+		if err != nil {
+			return directory.Change{}, fmt.Errorf("the change has a bad field: %w", err)
+		}
+	}
+	return c, nil
+}
+
+// readID reads an id that is text, or a number as it is written.
+func readID(raw json.RawMessage) (string, error) {
+	if s, ok := strictjson.Text(raw); ok {
+		return s, nil
+	}
+	var n json.Number
+	if json.Unmarshal(raw, &n) != nil || n == "" {
+		return "", errors.New("an id is text or a number")
+	}
+	return n.String(), nil
+}

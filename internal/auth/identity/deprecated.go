@@ -1,0 +1,62 @@
+package identity
+
+import (
+	"slices"
+	"strings"
+
+	"github.com/statuswire/statuswire/internal/auth/jwk"
+	"github.com/statuswire/statuswire/internal/platform/keys"
+)
+
+// soleIssuer holds the deprecated fields of Options, which programs reach as
+// app.Options.Token.
+type soleIssuer struct{ secret, name, audience string }
+
+func (o Options) deprecated() soleIssuer {
+	return soleIssuer{string(o.Secret), o.Issuer, o.Audience}
+}
+
+// FillDeprecated copies the only issuer into the deprecated fields, for programs that read
+// them from a loaded configuration. The copies have no effect unless they are changed.
+func (o Options) FillDeprecated() Options {
+	if len(o.Issuers) != 1 {
+		return o
+	}
+	is := o.Issuers[0]
+	o.Secret, o.Issuer, o.Audience = slices.Clone(is.Secret), is.Name, is.Audience
+	if len(is.Secret) == 0 && len(is.SecretFiles) > 0 {
+		// New reports a file that cannot be read.
+		if text, err := keys.ReadSharedSecret(is.SecretFiles[0], ""); err == nil {
+			o.Secret = []byte(strings.TrimRight(string(text), " \t\r\n"))
+		}
+	}
+	o.filled = o.deprecated()
+	return o
+}
+
+// ApplyDeprecated returns the options with Issuers changed as the deprecated fields ask.
+// With several issuers it changes nothing, and Validate reports the conflict.
+func (o Options) ApplyDeprecated() Options {
+	set := o.deprecated()
+	if set == o.filled || len(o.Issuers) > 1 {
+		return o
+	}
+	is := SharedSecret(nil).Issuers[0]
+	if len(o.Issuers) == 1 {
+		is = o.Issuers[0]
+	}
+	if set.secret != o.filled.secret {
+		is.Secret, is.SecretFiles = o.Secret, nil
+		if len(is.Secret) > 0 && !slices.ContainsFunc(is.Algorithms, jwk.Algorithm.Symmetric) {
+			is.Algorithms = append(slices.Clone(is.Algorithms), jwk.HS256)
+		}
+	}
+	if set.name != o.filled.name {
+		is.Name = set.name
+	}
+	if set.audience != o.filled.audience {
+		is.Audience, is.Audiences = set.audience, nil
+	}
+	o.Issuers, o.filled = []Issuer{is}, set
+	return o
+}

@@ -1,0 +1,191 @@
+package identity_test
+
+import (
+	"bytes"
+	"context"
+	"crypto/x509"
+	"encoding/pem"
+	"errors"
+	"net/http"
+	"net/http/httptest"
+	"strings"
+	"sync"
+	"sync/atomic"
+	"testing"
+	"time"
+
+	"github.com/statuswire/statuswire/internal/auth/identity"
+	"github.com/statuswire/statuswire/internal/auth/jwk"
+	"github.com/statuswire/statuswire/internal/testutil/jwktest"
+)
+
+// publisher is an issuer's HTTPS server, and the issuer as settings have it.
+func publisher(t testing.TB, answer http.HandlerFunc) (*httptest.Server, identity.Issuer) {
+	t.Helper()
+	server := httptest.NewTLSServer(answer)
+	t.Cleanup(server.Close)
+	ca := pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE", Bytes: server.Certificate().Raw})
+	return server, identity.Issuer{
+		Name: "id", Algorithms: []jwk.Algorithm{jwk.ES256},
+		JWKS: identity.JWKS{URL: server.URL + "/private-path", CAFile: file(t, "ca.pem", ca)},
+	}
+}
+
+func TestOnlyAKeySetOfTheIssuersOwnIsTaken(t *testing.T) {
+	s := jwktest.New(t, jwk.ES256, "a")
+	set := jwktest.Set(t, s.JWK(t))
+	evil := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) { _, _ = w.Write(set) }))
+	defer evil.Close()
+	gone := make(chan struct{})
+	defer close(gone)
+	for _, c := range []struct {
+		name   string
+		answer http.HandlerFunc
+		why    string // "": it is taken
+	}{
+		{"a set", func(w http.ResponseWriter, _ *http.Request) { _, _ = w.Write(set) }, ""},
+		{"a page", func(w http.ResponseWriter, _ *http.Request) { _, _ = w.Write([]byte("<html>log in first")) }, "not one JSON object"},
+		{"nothing", func(http.ResponseWriter, *http.Request) {}, "not one JSON object"},
+		{"half of a set", func(w http.ResponseWriter, _ *http.Request) { _, _ = w.Write(set[:len(set)/2]) }, "not one JSON object"},
+		{"a set that breaks off", func(w http.ResponseWriter, _ *http.Request) {
+			w.Header().Set("Content-Length", "100000")
+			_, _ = w.Write(set)
+		}, "breaks off"},
+		{"a set without end", func(w http.ResponseWriter, r *http.Request) {
+			for r.Context().Err() == nil {
+				if _, err := w.Write(bytes.Repeat([]byte(" "), 64<<10)); err != nil {
+					return
+				}
+			}
+		}, "more than 262144 bytes"},
+		{"headers without end", func(w http.ResponseWriter, _ *http.Request) {
+			w.Header().Set("X", strings.Repeat("x", 1<<20))
+			_, _ = w.Write(set)
+		}, "headers"},
+		{"keys of other algorithms", func(w http.ResponseWriter, _ *http.Request) {
+			_, _ = w.Write(jwktest.Set(t, jwktest.New(t, jwk.EdDSA, "b").JWK(t)))
+		}, "none of its keys is for"},
+		{"a redirect elsewhere", func(w http.ResponseWriter, r *http.Request) { http.Redirect(w, r, evil.URL, http.StatusFound) }, "answer is 302"},
+		{"a redirect for good", func(w http.ResponseWriter, r *http.Request) {
+			http.Redirect(w, r, "/keys", http.StatusPermanentRedirect)
+		}, "answer is 308"},
+		{"a fault", func(w http.ResponseWriter, _ *http.Request) {
+			http.Error(w, string(set), http.StatusInternalServerError)
+		}, "answer is 500"},
+		{"something else that went well", func(w http.ResponseWriter, _ *http.Request) { w.WriteHeader(http.StatusAccepted) }, "answer is 202"},
+		{"a byte now and then", func(w http.ResponseWriter, r *http.Request) {
+			_, _ = w.Write(set[:1])
+			_ = http.NewResponseController(w).Flush()
+			select {
+			case <-r.Context().Done():
+			case <-gone:
+			}
+			panic(http.ErrAbortHandler) // else the answer ends in good order, and may be there before the deadline is noticed
+		}, "deadline exceeded"},
+	} {
+		t.Run(c.name, func(t *testing.T) {
+			_, is := publisher(t, c.answer)
+			ctx, cancel := context.WithCancel(t.Context())
+			if c.why == "deadline exceeded" {
+				ctx, cancel = context.WithTimeout(t.Context(), 100*time.Millisecond)
+			}
+			defer cancel()
+			keys, _, err := identity.Fetch(ctx, is)
+			switch {
+			case c.why == "" && (err != nil || len(keys) != 1):
+				t.Errorf("got %d keys, %v", len(keys), err)
+			case c.why != "" && (err == nil || !strings.Contains(err.Error(), c.why) || keys != nil):
+				t.Errorf("got %d keys, %v, want %q", len(keys), err, c.why)
+			case err != nil && strings.Contains(err.Error(), "private-path"):
+				t.Errorf("the error shows the path: %v", err)
+			}
+		})
+	}
+	t.Run("of a server whose certificate nobody knows", func(t *testing.T) {
+		_, is := publisher(t, func(w http.ResponseWriter, _ *http.Request) { _, _ = w.Write(set) })
+		is.JWKS.CAFile = ""
+		_, _ = x509.SystemCertPool() // hundreds of files, read once: a busy disk must not take the fetch's time
+		if _, _, err := identity.Fetch(t.Context(), is); err == nil || !strings.Contains(err.Error(), "certificate") {
+			t.Errorf("got %v", err)
+		}
+		is.JWKS.CAFile = file(t, "none.pem", []byte("none"))
+		if _, _, err := identity.Fetch(t.Context(), is); err == nil || !strings.Contains(err.Error(), "no certificate") {
+			t.Errorf("got %v", err)
+		}
+	})
+}
+
+// Logins that come while an issuer goes over to another key, and signs with it at once.
+func TestARotationUnderLoadLosesNoLogin(t *testing.T) {
+	type state struct {
+		signer jwktest.Signer
+		set    []byte // with the key before beside the signer's
+	}
+	var now atomic.Pointer[state]
+	var fetched atomic.Int64 // when, in ns
+	_, is := publisher(t, func(w http.ResponseWriter, _ *http.Request) {
+		fetched.Store(time.Now().UnixNano())
+		_, _ = w.Write(now.Load().set)
+	})
+	is.JWKS.Cooldown = identity.MinCooldown
+	s := jwktest.New(t, jwk.ES256, "first")
+	now.Store(&state{s, jwktest.Set(t, s.JWK(t))})
+	v := newVerifier(t, identity.Options{Issuers: []identity.Issuer{is}})
+	v.Start()
+	defer func() { _ = v.Stop(context.Background()) }()
+
+	ctx, stop := context.WithCancel(t.Context())
+	var logins sync.WaitGroup
+	var good atomic.Int64
+	for range 4 {
+		logins.Go(func() {
+			for ctx.Err() == nil {
+				s := now.Load().signer
+				if _, err := v.Verify(t.Context(), s.Sign(t, forever, nil)); err != nil {
+					t.Errorf("a token of the %s: %v", s.ID, err)
+					return
+				}
+				good.Add(1)
+			}
+		})
+	}
+	until := func(done func() bool) {
+		for !done() && !t.Failed() {
+			time.Sleep(time.Millisecond)
+		}
+	}
+	for _, id := range []string{"second", "third", "fourth"} {
+		until(func() bool { return time.Since(time.Unix(0, fetched.Load())) > identity.MinCooldown && good.Load() > 0 })
+		fresh := jwktest.New(t, jwk.ES256, id)
+		begin, before := time.Now().UnixNano(), good.Load()
+		now.Store(&state{fresh, jwktest.Set(t, fresh.JWK(t), now.Load().signer.JWK(t))})
+		until(func() bool { return fetched.Load() > begin && good.Load() > before+100 })
+	}
+	stop()
+	logins.Wait()
+	t.Logf("%d logins over three rotations", good.Load())
+}
+
+func TestNothingIsLeftOfAVerifierThatHasStopped(t *testing.T) {
+	begun, ended := make(chan struct{}, 1), make(chan struct{})
+	_, is := publisher(t, func(_ http.ResponseWriter, r *http.Request) {
+		begun <- struct{}{}
+		<-r.Context().Done()
+		close(ended)
+	})
+	v := newVerifier(t, identity.Options{Issuers: []identity.Issuer{is}})
+	if err := v.Stop(t.Context()); err != nil { // without Start
+		t.Error(err)
+	}
+	v.Start()
+	<-begun
+	for range 2 {
+		if err := v.Stop(t.Context()); err != nil {
+			t.Error(err)
+		}
+	}
+	<-ended
+	if _, err := v.Verify(t.Context(), jwktest.New(t, jwk.ES256, "a").Sign(t, forever, nil)); err == nil || errors.As(err, new(*identity.TokenError)) {
+		t.Errorf("then: %v", err)
+	}
+}

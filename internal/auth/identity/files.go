@@ -1,0 +1,132 @@
+package identity
+
+import (
+	"bytes"
+	"context"
+	"errors"
+	"fmt"
+	"log/slog"
+	"unicode/utf8"
+
+	"github.com/statuswire/statuswire/internal/auth/jwk"
+	"github.com/statuswire/statuswire/internal/platform/filewatch"
+	"github.com/statuswire/statuswire/internal/platform/keys"
+	"github.com/statuswire/statuswire/internal/platform/pause"
+)
+
+// readKeys reads the keys of a file that are for one of the algorithms.
+type readKeys func(path string, algorithms []jwk.Algorithm) ([]*jwk.Key, error)
+
+// ReadSecret reads a file with a shared secret, which must be long enough for each of
+// the algorithms that take one. The secret is the file's text without the white space
+// around it. If the file's bytes differ from that (a byte order mark, UTF-16, a blank
+// first line), they are a second key: an application that reads the same file may sign
+// with either.
+func ReadSecret(path string, algorithms []jwk.Algorithm) ([]*jwk.Key, error) {
+	const space = " \t\r\n"
+	raw, err := keys.ReadSharedSecretBytes(path, "write the secret there or remove the setting")
+	if err != nil {
+		return nil, err
+	}
+	secret, err := keys.Decode(raw)
+	if err != nil {
+		return nil, err
+	}
+	raw, secret = bytes.TrimRight(raw, space), bytes.TrimRight(secret, space)
+	if utf8.Valid(secret) {
+		secret = bytes.TrimLeft(secret, space)
+	}
+	k, err := jwk.Secret(secret, algorithms...)
+	if err != nil {
+		return nil, fmt.Errorf("the file's %w", err)
+	}
+	all := []*jwk.Key{k}
+	if asBytes, err := jwk.Secret(raw, algorithms...); err == nil && !asBytes.Equal(k) {
+		all = append(all, asBytes)
+	}
+	return all, nil
+}
+
+// ReadPublicKeys reads a file with public keys in PEM. Those that fit none of the
+// algorithms are left out; it is an error when none is left.
+func ReadPublicKeys(path string, algorithms []jwk.Algorithm) ([]*jwk.Key, error) {
+	text, err := keys.ReadTrustedFile(path)
+	var open *keys.OpenError
+	switch {
+	case errors.As(err, &open):
+		return nil, err
+	case err != nil:
+		return nil, fmt.Errorf("it cannot be read (%w): write the public key there or remove the setting", keys.PathCause(err))
+	}
+	all, err := jwk.ParsePEM(text)
+	if err != nil {
+		return nil, fmt.Errorf("the file's %w", err)
+	}
+	fitting := jwk.Fitting(all, algorithms)
+	if len(fitting) == 0 {
+		return nil, fmt.Errorf("the file's key is for %v, and none of them is among the algorithms", all[0].Algorithms())
+	}
+	return fitting, nil
+}
+
+// fileSource are the keys of one file.
+type fileSource struct {
+	source
+	path string
+	file *filewatch.Files
+	read func() ([]*jwk.Key, error)
+	log  *slog.Logger
+}
+
+func (is *issuer) addFile(path string, read readKeys, opts Options) error {
+	f := &fileSource{path: path, file: filewatch.New(path), read: func() ([]*jwk.Key, error) { return read(path, is.algorithms) }, log: opts.Logger}
+	all, err := f.read()
+	if err != nil {
+		return fmt.Errorf("%s: %w", path, err)
+	}
+	f.replace(all)
+	is.files = append(is.files, f)
+	is.sources = append(is.sources, &f.source)
+	return nil
+}
+
+// watch looks at the files until ctx ends.
+func (is *issuer) watch(ctx context.Context) {
+	for pause.For(ctx.Done(), filewatch.Every) {
+		for _, f := range is.files {
+			f.look(is)
+		}
+	}
+}
+
+// look takes the keys of a file that has changed.
+func (f *fileSource) look(is *issuer) {
+	var all []*jwk.Key
+	var err error
+	switch f.file.Look(func() { all, err = f.read() }) {
+	case filewatch.None:
+		return
+	case filewatch.Gone:
+		f.gone(is)
+		return
+	}
+	if err != nil {
+		f.log.Error("a file of keys was changed and cannot be used: the keys that it had before hold on", "file", f.path, "error", err)
+		return
+	}
+	added, removed := f.replace(all)
+	f.log.Info("a file of keys was changed", "file", f.path, "new keys", added, "ended keys", removed)
+}
+
+// gone ends the keys of a file that is not there any more, unless nobody could log in
+// then.
+func (f *fileSource) gone(is *issuer) {
+	for _, other := range is.sources {
+		if other != &f.source && len(other.keys()) > 0 {
+			_, removed := f.replace(nil)
+			f.log.Warn("a file of keys is gone, and what it had is refused: take it out of the settings before the next start", "file", f.path, "ended keys", removed)
+			return
+		}
+	}
+	f.log.Error("a file of keys is gone, and the issuer has no other: the keys that it had hold on until the next start", "file", f.path)
+}

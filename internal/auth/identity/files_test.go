@@ -1,0 +1,248 @@
+package identity_test
+
+import (
+	"bytes"
+	"context"
+	"errors"
+	"log/slog"
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/statuswire/statuswire/internal/auth/identity"
+	"github.com/statuswire/statuswire/internal/auth/jwk"
+	"github.com/statuswire/statuswire/internal/testutil/jwktest"
+	"github.com/statuswire/statuswire/internal/testutil/logtest"
+)
+
+// files is a folder with the keys of a verifier that runs.
+type files struct {
+	t   *testing.T
+	dir string
+	log logtest.Log
+	v   *identity.Verifier
+}
+
+// watching starts a verifier of the files, which are written first.
+func watching(t *testing.T, is identity.Issuer, texts map[string][]byte) *files {
+	t.Helper()
+	f := &files{t: t, dir: t.TempDir()}
+	for name, text := range texts {
+		f.write(name, text)
+	}
+	is.Name = "app"
+	is.SecretFiles = slices.Clone(is.SecretFiles)
+	for i, name := range is.SecretFiles {
+		is.SecretFiles[i] = f.path(name)
+	}
+	if is.PublicKeyFile != "" {
+		is.PublicKeyFile = f.path(is.PublicKeyFile)
+	}
+	f.v = newVerifier(t, identity.Options{Issuers: []identity.Issuer{is}, Logger: slog.New(slog.NewTextHandler(&f.log, nil))})
+	f.v.Start()
+	t.Cleanup(func() { _ = f.v.Stop(context.Background()) })
+	return f
+}
+
+func (f *files) path(name string) string { return filepath.Join(f.dir, name) }
+
+// write replaces a file in one step.
+func (f *files) write(name string, text []byte) {
+	f.t.Helper()
+	must(f.t, os.WriteFile(f.path(".new"), text, 0o600))
+	must(f.t, os.Rename(f.path(".new"), f.path(name)))
+}
+
+func must(t testing.TB, err error) {
+	t.Helper()
+	if err != nil {
+		t.Fatal(err)
+	}
+}
+
+// accepted says of whose signers a fresh token is good.
+func (f *files) accepted(signers ...jwktest.Signer) (good []string) {
+	f.t.Helper()
+	for _, s := range signers {
+		switch _, err := f.v.Verify(f.t.Context(), s.Sign(f.t, strings.Replace(forever, "id", "app", 1), map[string]any{"name": s.ID})); {
+		case err == nil:
+			good = append(good, s.ID)
+		case !errors.Is(err, identity.ErrWrongSignature):
+			f.t.Errorf("%s: %v", s.ID, err)
+		}
+	}
+	return good
+}
+
+func (f *files) expect(when string, want []string, signers ...jwktest.Signer) {
+	f.t.Helper()
+	time.Sleep(2 * time.Second)
+	synctest.Wait()
+	if got := f.accepted(signers...); !slices.Equal(got, want) {
+		f.t.Errorf("%s: accepted are %q, want %q", when, got, want)
+	}
+}
+
+func (f *files) logged(text string, want int) {
+	f.t.Helper()
+	if got := f.log.Count(text); got != want {
+		f.t.Errorf("%d times %q, want %d, in\n%s", got, text, want, f.log.String())
+	}
+}
+
+func secretOf(s jwktest.Signer) []byte { return append(slices.Clone(s.Private.([]byte)), '\n') }
+
+var hs256 = []jwk.Algorithm{jwk.HS256}
+
+func TestASecretIsRotatedWhileItIsInUse(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		a, b := jwktest.New(t, jwk.HS256, "a"), jwktest.New(t, jwk.HS256, "b")
+		f := watching(t, identity.Issuer{Algorithms: hs256, SecretFiles: []string{"new", "old"}}, map[string][]byte{"new": secretOf(a), "old": secretOf(a)})
+		f.expect("at first", []string{"a"}, a, b)
+		f.write("new", secretOf(b))
+		f.expect("with both", []string{"a", "b"}, a, b)
+		f.write("old", secretOf(b))
+		f.expect("when the old one has gone", []string{"b"}, a, b)
+		f.logged("a file of keys was changed", 2)
+		if text := f.log.String(); strings.Contains(text, string(a.Private.([]byte))) || strings.Contains(text, string(b.Private.([]byte))) {
+			t.Errorf("the log shows a secret:\n%s", text)
+		}
+	})
+}
+
+func TestAFileThatCannotBeUsedLeavesTheKeysAsTheyWere(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		a, b := jwktest.New(t, jwk.HS256, "a"), jwktest.New(t, jwk.HS256, "b")
+		f := watching(t, identity.Issuer{Algorithms: hs256, SecretFiles: []string{"s"}}, map[string][]byte{"s": secretOf(a)})
+		times := 0
+		for name, text := range map[string][]byte{"empty": nil, "short": []byte("short"), "too long": bytes.Repeat([]byte("s"), 65<<10)} {
+			f.write("s", text)
+			f.expect(name, []string{"a"}, a)
+			f.expect(name+", a while later", []string{"a"}, a)
+			times++
+			f.logged("cannot be used", times)
+		}
+		f.write("s", secretOf(b))
+		must(t, os.Chmod(f.path("s"), 0o644))
+		f.expect("open to all", []string{"a"}, a, b)
+		must(t, os.Chmod(f.path("s"), 0o600))
+		f.expect("open to its owner alone", []string{"b"}, a, b)
+	})
+}
+
+// A program that writes in place is read when it is done.
+func TestAFileIsTakenWhenItHasComeToRest(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		a, b := jwktest.New(t, jwk.HS256, "a"), jwktest.New(t, jwk.HS256, "b")
+		f := watching(t, identity.Issuer{Algorithms: hs256, SecretFiles: []string{"s"}}, map[string][]byte{"s": secretOf(a)})
+		whole := secretOf(b)
+		for n := 33; n < len(whole); n++ { // each of them long enough for a secret
+			must(t, os.WriteFile(f.path("s"), whole[:n], 0o600))
+			time.Sleep(300 * time.Millisecond)
+			synctest.Wait()
+			if got := f.accepted(a); len(got) != 1 {
+				t.Fatalf("with %d bytes of the new one the old one is refused", n)
+			}
+		}
+		must(t, os.WriteFile(f.path("s"), whole, 0o600))
+		f.expect("whole", []string{"b"}, a, b)
+	})
+}
+
+func TestAFileThatIsTakenAwayTakesItsKeysAlongUnlessTheyAreTheLast(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		a, b := jwktest.New(t, jwk.HS256, "a"), jwktest.New(t, jwk.HS256, "b")
+		f := watching(t, identity.Issuer{Algorithms: hs256, SecretFiles: []string{"new", "old"}}, map[string][]byte{"new": secretOf(b), "old": secretOf(a)})
+		must(t, os.Remove(f.path("old")))
+		f.expect("just after", []string{"a", "b"}, a, b)
+		time.Sleep(5 * time.Second)
+		f.expect("a while later", []string{"b"}, a, b)
+		f.logged("is gone, and what it had is refused", 1)
+		must(t, os.Remove(f.path("new")))
+		time.Sleep(time.Minute)
+		f.expect("without any file", []string{"b"}, a, b)
+		f.logged("the issuer has no other", 1)
+		f.write("old", secretOf(a))
+		f.expect("when one is back", []string{"a", "b"}, a, b)
+	})
+}
+
+// Kubernetes mounts a secret as links to links, and turns over the one in between.
+func TestALinkThatIsTurnedOverIsAChange(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		a, b := jwktest.New(t, jwk.HS256, "a"), jwktest.New(t, jwk.HS256, "b")
+		dir := t.TempDir()
+		for name, s := range map[string]jwktest.Signer{"..v1": a, "..v2": b} {
+			must(t, os.Mkdir(filepath.Join(dir, name), 0o700))
+			must(t, os.WriteFile(filepath.Join(dir, name, "s"), secretOf(s), 0o600))
+		}
+		must(t, os.Symlink("..v1", filepath.Join(dir, "..data")))
+		must(t, os.Symlink(filepath.Join("..data", "s"), filepath.Join(dir, "s")))
+		f := watching(t, identity.Issuer{Algorithms: hs256, SecretFiles: []string{filepath.Join("..", filepath.Base(dir), "s")}}, nil)
+		f.expect("at first", []string{"a"}, a, b)
+		must(t, os.Symlink("..v2", filepath.Join(dir, "..tmp")))
+		must(t, os.Rename(filepath.Join(dir, "..tmp"), filepath.Join(dir, "..data")))
+		must(t, os.RemoveAll(filepath.Join(dir, "..v1")))
+		f.expect("then", []string{"b"}, a, b)
+	})
+}
+
+func TestAPublicKeyIsRotatedInItsFile(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		a, b := jwktest.New(t, jwk.ES256, "a"), jwktest.New(t, jwk.ES256, "b")
+		f := watching(t, identity.Issuer{Algorithms: []jwk.Algorithm{jwk.ES256}, PublicKeyFile: "pem"}, map[string][]byte{"pem": a.PEM(t)})
+		remembered := a.Sign(t, strings.Replace(forever, "id", "app", 1), nil)
+		if _, err := f.v.Verify(t.Context(), remembered); err != nil {
+			t.Fatal(err)
+		}
+		f.write("pem", slices.Concat(a.PEM(t), b.PEM(t)))
+		f.expect("with both", []string{"a", "b"}, a, b)
+		f.write("pem", b.PEM(t)[:60])
+		f.expect("cut off", []string{"a", "b"}, a, b)
+		f.write("pem", b.PEM(t))
+		f.expect("when the old one has gone", []string{"b"}, a, b)
+		if _, err := f.v.Verify(t.Context(), remembered); !errors.Is(err, identity.ErrWrongSignature) {
+			t.Errorf("a token that was verified with the old one: %v", err)
+		}
+		f.logged("ended keys\"=1", 1)
+	})
+}
+
+func TestTheLastFileBesideAKeySetMayGo(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		p, a, b := &provider{}, jwktest.New(t, jwk.ES256, "a"), jwktest.New(t, jwk.ES256, "b")
+		p.publish(t, b)
+		path := file(t, "pem", a.PEM(t))
+		v := newVerifier(t, identity.Options{Issuers: []identity.Issuer{{Name: "id", Algorithms: []jwk.Algorithm{jwk.ES256}, PublicKeyFile: path, JWKS: remoteTimes}}})
+		v.SetFetch(p.read)
+		v.Start()
+		defer func() { _ = v.Stop(context.Background()) }()
+		synctest.Wait()
+		for _, s := range []jwktest.Signer{a, b} {
+			if _, err := v.Verify(t.Context(), s.Sign(t, forever, nil)); err != nil {
+				t.Errorf("%s: %v", s.ID, err)
+			}
+		}
+		must(t, os.Remove(path))
+		time.Sleep(10 * time.Second)
+		synctest.Wait()
+		if _, err := v.Verify(t.Context(), a.Sign(t, forever, nil)); err == nil {
+			t.Error("the key whose file is gone is believed")
+		}
+	})
+}
+
+func TestAFileThatIsMissingOrWrongAtTheStartIsNamed(t *testing.T) {
+	for _, is := range []identity.Issuer{
+		{Name: "a", Algorithms: hs256, SecretFiles: []string{"nowhere"}},
+		{Name: "a", Algorithms: []jwk.Algorithm{jwk.ES256}, PublicKeyFile: "nowhere"},
+	} {
+		if _, err := identity.New(identity.Options{Issuers: []identity.Issuer{is}}); err == nil || !strings.Contains(err.Error(), "nowhere: it cannot be read (no such file or directory)") {
+			t.Errorf("got %v", err)
+		}
+	}
+}

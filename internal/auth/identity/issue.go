@@ -1,0 +1,40 @@
+package identity
+
+import (
+	"fmt"
+	"time"
+
+	"github.com/golang-jwt/jwt/v5"
+
+	"github.com/statuswire/statuswire/internal/auth/jwk"
+	"github.com/statuswire/statuswire/status"
+)
+
+// Issue signs a token for user that lives from now on for ttl, which is cut to
+// whole seconds. It is the issuer of development and of tests; in production
+// the application issues its own. It sets no issuer and no audience, and signs with
+// HS256.
+func Issue(secret []byte, user status.UserID, ttl time.Duration, now time.Time) (string, error) {
+	if least := jwk.HS256.MinSecretBytes(); len(secret) < least {
+		return "", fmt.Errorf("token secret has %d bytes: use at least %d, drawn at random", len(secret), least)
+	}
+	if _, err := status.ParseUserID(string(user)); err != nil {
+		return "", err
+	}
+	if ttl < time.Second {
+		return "", fmt.Errorf("time to live %v is too short: use at least 1s", ttl)
+	}
+	claims := jwt.RegisteredClaims{
+		Subject:   string(user),
+		IssuedAt:  jwt.NewNumericDate(now),
+		ExpiresAt: jwt.NewNumericDate(now.Truncate(time.Second).Add(ttl)),
+	}
+	token, err := jwt.NewWithClaims(jwt.SigningMethodHS256, claims).SignedString(secret)
+	if err != nil {
+		return "", fmt.Errorf("sign token: %w", err)
+	}
+	if len(token) > MaxTokenBytes {
+		return "", ErrTooLong
+	}
+	return token, nil
+}

@@ -1,0 +1,340 @@
+package identity
+
+import (
+	"errors"
+	"fmt"
+	"log/slog"
+	"net/url"
+	"slices"
+	"time"
+
+	"github.com/statuswire/statuswire/internal/auth/jwk"
+	"github.com/statuswire/statuswire/internal/platform/httpclient"
+	"github.com/statuswire/statuswire/internal/platform/redact"
+)
+
+// Bounds.
+const (
+	// MaxTokenBytes keeps what an unknown sender can make us look at small; the
+	// gateway's own bound may be lower.
+	MaxTokenBytes = 64 << 10
+	// MaxLeeway bounds Options.Leeway: a clock that is further off is to be mended.
+	MaxLeeway = 5 * time.Minute
+	// DefaultAhead is how far nbf and iat may be in the future without Options.Leeway.
+	DefaultAhead = 30 * time.Second
+	// MaxIssuers and MaxSecretFiles bound what one token may be tried with.
+	MaxIssuers     = 32
+	MaxSecretFiles = 8
+)
+
+// Bounds of the times of a JWKS.
+const (
+	MinRefresh, MaxRefresh   = 10 * time.Second, 24 * time.Hour
+	MinCooldown, MaxCooldown = time.Second, time.Hour
+	MinMaxStale, MaxMaxStale = time.Minute, 30 * 24 * time.Hour
+)
+
+// Options are the settings of a Verifier.
+type Options struct {
+	// Issuers are those whose tokens are accepted, at least one.
+	Issuers []Issuer
+	// Leeway is by how much an issuer's clock may differ from ours, in both
+	// directions; at most MaxLeeway. Default: DefaultAhead for nbf and iat, none for exp.
+	Leeway time.Duration
+	// CacheBytes bounds the memory of the tokens that were found good and are not
+	// verified again. Default 16 MiB.
+	CacheBytes int
+	// Logger takes which keys came and went, by the names of files and hosts. Default:
+	// discard.
+	Logger *slog.Logger
+
+	// Secret is the HS256 secret of the only issuer.
+	//
+	// Deprecated: Use Issuers.
+	Secret []byte
+	// Issuer is what the claim iss must be, if there is only one issuer.
+	//
+	// Deprecated: Use Issuers.
+	Issuer string
+	// Audience must be among the claim aud, if there is only one issuer.
+	//
+	// Deprecated: Use Issuers.
+	Audience string
+
+	filled soleIssuer // what FillDeprecated put into the three fields above
+}
+
+// Issuer is one whose tokens are accepted, and with which keys.
+type Issuer struct {
+	// Name is what the claim iss must be. "" is any or none, for a sole issuer only.
+	Name string
+	// Audience must be among the claim aud. Default "": not checked.
+	Audience string
+	// Audiences are further ones: a token must name Audience or one of these.
+	Audiences []string
+	// AudienceClaim is the claim that names the audience. Default "aud".
+	AudienceClaim string
+	// Algorithms are those that its tokens may be signed with, at least one. What a
+	// token's header says only chooses among them. Default with JWKS.Discovery: all that
+	// take a public key.
+	Algorithms []jwk.Algorithm
+
+	// Where its keys are, at least one of these for each algorithm.
+
+	// Secret is a shared secret, at least as long as the hash of each HS algorithm.
+	Secret []byte
+	// SecretFiles have a shared secret each, of which any may have signed. White space
+	// at the end of a file is no part of it.
+	SecretFiles []string
+	// PublicKeyFile has public keys in PEM, of which any may have signed.
+	PublicKeyFile string
+	// JWKS is where the issuer publishes its keys.
+	JWKS JWKS
+
+	// UserClaim is the claim that holds the user id. Default "sub".
+	UserClaim string
+	// UserClaimNumbers takes a whole number for the text of its digits. Default: a
+	// number is refused.
+	UserClaimNumbers bool
+}
+
+// JWKS says where a JSON Web Key Set is, and how long one holds.
+type JWKS struct {
+	// URL is of https, or of http on a loopback address. "" is none.
+	URL string
+	// Discovery takes the URL from the issuer's OpenID Connect discovery document instead.
+	Discovery bool
+	// PlainHTTP allows http on any host, for a provider on a private network.
+	PlainHTTP bool
+	// CAFile has the certificates, in PEM, of which one must have signed the server's.
+	// Default: those that the system trusts.
+	CAFile string
+	// Refresh is how often the set is fetched. Default 15 min.
+	Refresh time.Duration
+	// Cooldown is the least time between two fetches, whatever tokens come. Default 10 s.
+	Cooldown time.Duration
+	// MaxStale is how long the last set holds while none can be fetched. Default 24 h.
+	MaxStale time.Duration
+}
+
+// IsSet reports whether there is a key set to fetch.
+func (j JWKS) IsSet() bool { return j.URL != "" || j.Discovery }
+
+// SharedSecret are the options for tokens of any issuer, or of none, that are signed with
+// HS256 and the secret.
+func SharedSecret(secret []byte) Options {
+	return Options{Issuers: []Issuer{{Algorithms: []jwk.Algorithm{jwk.HS256}, Secret: secret}}}
+}
+
+func (o Options) withDefaults() Options {
+	o = o.ApplyDeprecated()
+	if o.CacheBytes == 0 {
+		o.CacheBytes = 16 << 20
+	}
+	if o.Logger == nil {
+		o.Logger = slog.New(slog.DiscardHandler)
+	}
+	o.Issuers = slices.Clone(o.Issuers)
+	for i, is := range o.Issuers {
+		o.Issuers[i] = is.withDefaults()
+	}
+	return o
+}
+
+// HasKeys is false when no issuer has a place where its keys are.
+func (o Options) HasKeys() bool {
+	return slices.ContainsFunc(o.ApplyDeprecated().Issuers, Issuer.hasKeys)
+}
+
+// OrSharedSecret are the options, and without keys of their own those of SharedSecret
+// that demand the same claims.
+func (o Options) OrSharedSecret(secret []byte) Options {
+	o = o.ApplyDeprecated()
+	if o.HasKeys() {
+		return o
+	}
+	shared := SharedSecret(secret).Issuers[0]
+	if len(o.Issuers) > 0 {
+		shared.Name, shared.Audience = o.Issuers[0].Name, o.Issuers[0].Audience
+		shared.Audiences, shared.AudienceClaim = o.Issuers[0].Audiences, o.Issuers[0].AudienceClaim
+	}
+	o.Issuers = []Issuer{shared}
+	return o
+}
+
+// Warnings are about settings that let in more than is meant.
+func (o Options) Warnings() (all []error) {
+	for _, is := range o.Issuers {
+		if is.JWKS.IsSet() && len(is.audiences()) == 0 {
+			setting := "a jwks_url"
+			if is.JWKS.Discovery {
+				setting = "discovery"
+			}
+			all = append(all, fmt.Errorf("token issuer %q has %s and no audience: a token that it made for any other application is accepted too", redact.Credentials(is.Name), setting))
+		}
+	}
+	return all
+}
+
+func (is Issuer) hasKeys() bool {
+	return len(is.Secret) > 0 || len(is.SecretFiles) > 0 || is.PublicKeyFile != "" || is.JWKS.IsSet()
+}
+
+func (is Issuer) audiences() []string {
+	return slices.DeleteFunc(append([]string{is.Audience}, is.Audiences...), func(a string) bool { return a == "" })
+}
+
+func (is Issuer) withDefaults() Issuer {
+	if is.UserClaim == "" {
+		is.UserClaim = "sub"
+	}
+	if is.AudienceClaim == "" {
+		is.AudienceClaim = "aud"
+	}
+	if is.JWKS.Discovery && len(is.Algorithms) == 0 {
+		is.Algorithms = slices.DeleteFunc(jwk.Algorithms(), jwk.Algorithm.Symmetric)
+	}
+	is.JWKS = is.JWKS.withDefaults()
+	return is
+}
+
+func (j JWKS) withDefaults() JWKS {
+	for _, d := range []struct {
+		set  *time.Duration
+		when time.Duration
+	}{{&j.Refresh, 15 * time.Minute}, {&j.Cooldown, 10 * time.Second}, {&j.MaxStale, 24 * time.Hour}} {
+		if *d.set == 0 {
+			*d.set = d.when
+		}
+	}
+	return j
+}
+
+// Validate says what is wrong with the options; it reads no file and never quotes a
+// secret.
+func (o Options) Validate() error {
+	o = o.ApplyDeprecated()
+	switch {
+	case o.deprecated() != o.filled:
+		return errors.New("the options Secret, Issuer and Audience describe a single issuer, but Issuers has several: set them there")
+	case len(o.Issuers) == 0:
+		return errors.New("no issuer: nobody could log in")
+	case len(o.Issuers) > MaxIssuers:
+		return fmt.Errorf("%d issuers: at most %d are possible", len(o.Issuers), MaxIssuers)
+	case o.Leeway < 0 || o.Leeway > MaxLeeway:
+		return fmt.Errorf("leeway %v is out of range: use 0s to %v", o.Leeway, MaxLeeway)
+	case o.CacheBytes < 0:
+		return fmt.Errorf("a cache of %d bytes: use more, or 0 for the default", o.CacheBytes)
+	}
+	names := map[string]bool{}
+	for _, is := range o.Issuers {
+		switch {
+		case is.Name == "" && len(o.Issuers) > 1:
+			return errors.New("an issuer has no name, by which it could be told from the others")
+		case names[is.Name]:
+			return fmt.Errorf("issuer %q is there twice: put its keys and algorithms together", is.Name)
+		}
+		names[is.Name] = true
+		if err := is.Validate(); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// Validate says what is wrong with the issuer; it reads no file and never quotes a
+// secret.
+func (is Issuer) Validate() error {
+	if is.AudienceClaim != "" && len(is.audiences()) == 0 {
+		return fmt.Errorf("issuer %q has an audience_claim and no audience: set the audience that the claim must name", is.Name)
+	}
+	is = is.withDefaults()
+	symmetric := len(is.Secret) > 0 || len(is.SecretFiles) > 0
+	public := is.PublicKeyFile != "" || is.JWKS.IsSet()
+	if len(is.Algorithms) == 0 {
+		return fmt.Errorf("issuer %q has no algorithms: name those that it signs with, of %v", is.Name, jwk.Algorithms())
+	}
+	var secrets, keys bool
+	for i, a := range is.Algorithms {
+		switch {
+		case !a.Known():
+			return fmt.Errorf("issuer %q has the algorithm %q: known here are %v", is.Name, string(a), jwk.Algorithms())
+		case slices.Contains(is.Algorithms[:i], a):
+			return fmt.Errorf("issuer %q has the algorithm %s twice", is.Name, a)
+		case a.Symmetric() && !symmetric:
+			return fmt.Errorf("issuer %q has the algorithm %s and no secret: set secret_files", is.Name, a)
+		case !a.Symmetric() && !public:
+			return fmt.Errorf("issuer %q has the algorithm %s and no public key: set jwks_url or public_key_file, or discovery: true", is.Name, a)
+		}
+		secrets, keys = secrets || a.Symmetric(), keys || !a.Symmetric()
+	}
+	switch {
+	case symmetric && !secrets:
+		return fmt.Errorf("issuer %q has a secret and no algorithm that takes one: name HS256, or leave it out", is.Name)
+	case public && !keys:
+		return fmt.Errorf("issuer %q has a public key and no algorithm that takes one: name that of the key, or leave it out", is.Name)
+	case len(is.SecretFiles) > MaxSecretFiles:
+		return fmt.Errorf("issuer %q has %d secret_files: at most %d are possible", is.Name, len(is.SecretFiles), MaxSecretFiles)
+	case slices.Contains([]string{"iss", "aud", "exp", "nbf", "iat", "jti"}, is.UserClaim):
+		return fmt.Errorf("issuer %q has the user_claim %q, which says something else in every token", is.Name, is.UserClaim)
+	case slices.Contains([]string{"iss", "exp", "nbf", "iat", "jti"}, is.AudienceClaim):
+		return fmt.Errorf("issuer %q has the audience_claim %q, which says something else in every token", is.Name, is.AudienceClaim)
+	case slices.Contains(is.Audiences, ""):
+		return fmt.Errorf("issuer %q has an empty audience in its list", is.Name)
+	case is.JWKS.IsSet():
+	case is.JWKS.CAFile != "":
+		return fmt.Errorf("issuer %q has a ca_file and no jwks_url that it is for", is.Name)
+	case is.JWKS.PlainHTTP:
+		return fmt.Errorf("issuer %q has plain_http, which applies only to jwks_url or discovery", is.Name)
+	default:
+		return nil
+	}
+	err := is.JWKS.Validate()
+	if err == nil && is.JWKS.Discovery {
+		err = is.checkDiscovery()
+	}
+	if err != nil {
+		return fmt.Errorf("issuer %q: %w", is.Name, err)
+	}
+	return nil
+}
+
+// checkURL says why keys cannot be fetched from an address; name is what errors call it.
+func (j JWKS) checkURL(name, address, example string) (*url.URL, error) {
+	u, err := url.Parse(address)
+	switch {
+	case err != nil || u.Host == "" || u.Scheme != "https" && u.Scheme != "http":
+		return nil, fmt.Errorf("%s is no address like %q", name, example) // err quotes it
+	case u.User != nil:
+		return nil, fmt.Errorf("%s has a user or a password: a key set is public", name)
+	case u.Scheme == "http" && !httpclient.IsLocal(u) && !j.PlainHTTP:
+		return nil, fmt.Errorf("%s is of http, by which anybody on the way could put their own keys there: use https, or set plain_http: true on a private network", name)
+	}
+	return u, nil
+}
+
+const exampleSetURL = "https://id.example.com/.well-known/jwks.json"
+
+// Validate says what is wrong with a JWKS that is set.
+func (j JWKS) Validate() error {
+	if j.Discovery && j.URL != "" {
+		return errors.New("jwks_url is set beside discovery: remove one of them")
+	}
+	if _, err := j.checkURL("jwks_url", j.URL, exampleSetURL); err != nil && !j.Discovery {
+		return err
+	}
+	j = j.withDefaults()
+	for _, d := range []struct {
+		name             string
+		set, least, most time.Duration
+	}{
+		{"jwks_refresh", j.Refresh, MinRefresh, MaxRefresh},
+		{"jwks_cooldown", j.Cooldown, MinCooldown, MaxCooldown},
+		{"jwks_max_stale", j.MaxStale, MinMaxStale, MaxMaxStale},
+	} {
+		if d.set < d.least || d.set > d.most {
+			return fmt.Errorf("%s %v is out of range: use %v to %v", d.name, d.set, d.least, d.most)
+		}
+	}
+	return nil
+}

@@ -1,0 +1,195 @@
+package identity
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"log/slog"
+	"sync"
+	"time"
+
+	"github.com/statuswire/statuswire/internal/auth/jwk"
+	"github.com/statuswire/statuswire/internal/platform/httpclient"
+)
+
+// Why a token cannot be judged just now.
+var (
+	errNoKeys      = errors.New("the issuer's key set could not be fetched")
+	errNotYetKnown = errors.New("the token's key is not in the issuer's key set as it is known here, and the set is not fetched again at once")
+)
+
+// hurried is the key of the value by which a context says to wait for no fetch.
+type hurried struct{}
+
+// Hurried is a context with which Verify waits for no fetch: where those who do would
+// stand in the way of others.
+func Hurried(ctx context.Context) context.Context { return context.WithValue(ctx, hurried{}, true) }
+
+func isHurried(ctx context.Context) bool { return ctx.Value(hurried{}) != nil }
+
+// remote are the keys that an issuer publishes. One goroutine fetches them: at the
+// start, regularly, and when a token names a key that is not there, but never sooner
+// than the cooldown after the fetch before. Who has a key that is there waits for
+// nothing; who does not waits for the fetch that its token may cause, or is told to try
+// again.
+type remote struct {
+	source
+	name       string // of the issuer
+	host       string // for the log
+	at         JWKS
+	algorithms []jwk.Algorithm
+	read       func(context.Context) ([]byte, error) // the set as it is published
+	log        *slog.Logger
+	kick       chan struct{} // due was moved
+
+	// Of the fetching goroutine alone.
+	good   time.Time // when a set was last fetched
+	failed bool      // since then
+
+	mu      sync.Mutex // guards what follows
+	began   time.Time  // the last fetch
+	due     time.Time  // the next
+	running bool
+	round   *round // the one that is running, else the next
+}
+
+// round is one fetch.
+type round struct {
+	done chan struct{} // closed at its end
+	err  error         // then
+}
+
+func newRound() *round { return &round{done: make(chan struct{})} }
+
+func newRemote(o Issuer, log *slog.Logger) *remote {
+	return &remote{
+		name: o.Name, at: o.JWKS, algorithms: o.Algorithms, log: log, kick: make(chan struct{}, 1), round: newRound(),
+		read: o.setReader(), host: httpclient.Host(cmp.Or(o.JWKS.URL, o.Name)),
+	}
+}
+
+// run fetches until ctx ends.
+func (r *remote) run(ctx context.Context) {
+	for {
+		timer := time.NewTimer(time.Until(r.next()))
+		select {
+		case <-timer.C:
+			r.once(ctx)
+		case <-r.kick:
+		case <-ctx.Done():
+			timer.Stop()
+			return
+		}
+		timer.Stop()
+	}
+}
+
+func (r *remote) next() time.Time {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	return r.due
+}
+
+// once fetches the set, and takes it.
+func (r *remote) once(ctx context.Context) {
+	r.mu.Lock()
+	r.began, r.running = time.Now(), true
+	r.mu.Unlock()
+
+	all, left, err := fetch(ctx, r.read, r.algorithms)
+	if ctx.Err() != nil {
+		err = ctx.Err()
+	} else {
+		r.take(all, left, err)
+	}
+
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	r.running = false
+	r.due = r.began.Add(r.at.Refresh)
+	if soon := r.began.Add(r.at.Cooldown); err != nil && soon.Before(r.due) {
+		r.due = soon
+	}
+	r.round.err = err
+	close(r.round.done)
+	r.round = newRound()
+}
+
+// take replaces the keys by those of a fetch, and says what is new.
+func (r *remote) take(all []*jwk.Key, left []error, err error) {
+	now := time.Now()
+	if err != nil {
+		if !r.failed {
+			r.failed = true
+			r.log.Warn("an issuer's key set cannot be fetched: the last one holds on", "issuer", r.name, "host", r.host, "keys", len(r.keys()), "for", r.at.MaxStale, "error", err)
+		}
+		if len(r.keys()) > 0 && now.Sub(r.good) >= r.at.MaxStale {
+			r.replace(nil)
+			r.log.Error("an issuer's key set could not be fetched for too long: nobody logs in by it until it can", "issuer", r.name, "host", r.host, "error", err)
+		}
+		return
+	}
+	again := r.failed || r.good.IsZero()
+	r.good, r.failed = now, false
+	added, removed := r.replace(all)
+	if added == 0 && removed == 0 && !again {
+		return
+	}
+	r.log.Info("an issuer's key set was fetched", "issuer", r.name, "host", r.host, "keys", len(all), "new keys", added, "ended keys", removed)
+	if len(all) == 0 {
+		r.log.Warn("an issuer's key set has no usable key: its tokens are rejected", "issuer", r.name, "host", r.host, "algorithms", r.algorithms)
+	}
+	if len(left) > 0 && (added+removed > 0 || len(all) == 0) {
+		r.log.Info("keys of an issuer's set are not used", "issuer", r.name, "host", r.host, "keys", len(left), "first", left[0])
+	}
+}
+
+// await returns when a set was fetched that a missing key might be in. It is conclusive
+// when the fetch began after the call: then the key is unknown to the issuer too. The
+// error is passing.
+func (r *remote) await(ctx context.Context) (conclusive bool, err error) {
+	round, conclusive := r.ask(isHurried(ctx))
+	if round == nil || isHurried(ctx) {
+		return false, errNotYetKnown
+	}
+	select {
+	case <-round.done:
+	case <-ctx.Done():
+		return false, ctx.Err()
+	}
+	if round.err != nil {
+		return false, errNoKeys
+	}
+	return conclusive, nil
+}
+
+// ask has the set be fetched as soon as that may be, and returns nil when that is not now.
+// Who can wait for a fetch causes none that is later: only a token that came before it
+// learns from it that its key is none of the issuer's, and one that comes again and again
+// would always find itself behind.
+func (r *remote) ask(hurried bool) (*round, bool) {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	if r.running {
+		return r.round, false
+	}
+	now := time.Now()
+	soon := now
+	if !r.began.IsZero() {
+		soon = r.began.Add(r.at.Cooldown)
+	}
+	if soon.After(now) && !hurried {
+		return nil, false
+	}
+	if soon.Before(r.due) {
+		r.due = soon
+		select {
+		case r.kick <- struct{}{}:
+		default:
+		}
+	}
+	if soon.After(now) {
+		return nil, false
+	}
+	return r.round, true
+}

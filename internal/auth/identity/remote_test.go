@@ -1,0 +1,349 @@
+package identity_test
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"log/slog"
+	"strings"
+	"sync"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/statuswire/statuswire/internal/auth/identity"
+	"github.com/statuswire/statuswire/internal/auth/jwk"
+	"github.com/statuswire/statuswire/internal/testutil/jwktest"
+	"github.com/statuswire/statuswire/internal/testutil/logtest"
+)
+
+// provider publishes keys, without a network: the clock of synctest stands still while
+// somebody reads from one.
+type provider struct {
+	mu      sync.Mutex
+	set     []byte
+	err     error
+	hang    bool // until the fetch is given up
+	fetches []time.Time
+}
+
+func (p *provider) read(ctx context.Context) ([]byte, error) {
+	p.mu.Lock()
+	p.fetches = append(p.fetches, time.Now())
+	set, err, hang := p.set, p.err, p.hang
+	p.mu.Unlock()
+	if hang {
+		<-ctx.Done()
+		return nil, ctx.Err()
+	}
+	return set, err
+}
+
+func (p *provider) publish(t testing.TB, keys ...jwktest.Signer) {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	var all []map[string]any
+	for _, k := range keys {
+		all = append(all, k.JWK(t))
+	}
+	p.set, p.err, p.hang = jwktest.Set(t, all...), nil, false
+}
+
+func (p *provider) fail(err error, hang bool) {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	p.err, p.hang = err, hang
+}
+
+func (p *provider) count() int {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	return len(p.fetches)
+}
+
+var remoteTimes = identity.JWKS{URL: "https://id.example.com/keys", Refresh: 15 * time.Minute, Cooldown: 10 * time.Second, MaxStale: time.Hour}
+
+// following starts a verifier of the provider's tokens.
+func following(t testing.TB, p *provider) *identity.Verifier {
+	t.Helper()
+	v := newVerifier(t, identity.Options{Issuers: []identity.Issuer{{Name: "id", Algorithms: []jwk.Algorithm{jwk.ES256, jwk.RS256}, JWKS: remoteTimes}}})
+	v.SetFetch(p.read)
+	v.Start()
+	t.Cleanup(func() { _ = v.Stop(context.Background()) })
+	return v
+}
+
+// passing says whether the error leaves the token as good as it was.
+func passing(err error) bool { return err != nil && !errors.As(err, new(*identity.TokenError)) }
+
+// forever are claims that outlive each test.
+const forever = `{"iss":"id","sub":"alice","exp":253402300799}`
+
+// A stranger needs no key to name one.
+func TestAThousandUnknownKeysAreOneFetchInEachCooldown(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		p, s := &provider{}, jwktest.New(t, jwk.ES256, "a")
+		p.publish(t, s)
+		v := following(t, p)
+		synctest.Wait()
+		if p.count() != 1 {
+			t.Fatalf("%d fetches at the start", p.count())
+		}
+		var tokens []string
+		for i := range 1000 {
+			tokens = append(tokens, jwktest.New(t, jwk.ES256, fmt.Sprint("unknown ", i)).Sign(t, forever, nil))
+		}
+		const minute = 6 // cooldowns
+		begin := time.Now()
+		for range minute {
+			time.Sleep(remoteTimes.Cooldown)
+			var logins sync.WaitGroup
+			for _, token := range tokens {
+				logins.Go(func() {
+					if _, err := v.Verify(t.Context(), token); !errors.Is(err, identity.ErrWrongSignature) && !passing(err) {
+						t.Errorf("got %v", err)
+					}
+				})
+			}
+			logins.Wait()
+			if _, err := v.Verify(t.Context(), s.Sign(t, forever, nil)); err != nil {
+				t.Errorf("a good token beside them: %v", err)
+			}
+		}
+		if got, most := p.count()-1, int(time.Since(begin)/remoteTimes.Cooldown)+1; got < minute || got > most {
+			t.Errorf("%d fetches in %v", got, time.Since(begin))
+		}
+		for i := range p.fetches[1:] {
+			if between := p.fetches[i+1].Sub(p.fetches[i]); between < remoteTimes.Cooldown {
+				t.Errorf("%v between two fetches", between)
+			}
+		}
+	})
+}
+
+func TestANewKeyIsFetchedWhenItIsFirstSeen(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		p, old, fresh := &provider{}, jwktest.New(t, jwk.ES256, "old"), jwktest.New(t, jwk.RS256, "fresh")
+		p.publish(t, old)
+		v := following(t, p)
+		time.Sleep(remoteTimes.Cooldown)
+		p.publish(t, old, fresh)
+		if who, err := v.Verify(t.Context(), fresh.Sign(t, forever, nil)); err != nil || who.User != "alice" {
+			t.Fatalf("its first token: %+v, %v", who, err)
+		}
+		third := jwktest.New(t, jwk.ES256, "third")
+		p.publish(t, fresh, third)
+		token := third.Sign(t, forever, nil)
+		if _, err := v.Verify(t.Context(), token); !errors.Is(err, identity.ErrNotYetKnown) {
+			t.Errorf("within the cooldown: %v", err)
+		}
+		if _, err := v.Verify(identity.Hurried(t.Context()), token); !errors.Is(err, identity.ErrNotYetKnown) {
+			t.Errorf("within the cooldown, of one who does not wait: %v", err)
+		}
+		time.Sleep(remoteTimes.Cooldown)
+		synctest.Wait() // nobody asks: it is fetched since one who does not wait has asked
+		if _, err := v.Verify(identity.Hurried(t.Context()), token); err != nil {
+			t.Errorf("after the cooldown: %v", err)
+		}
+		if _, err := v.Verify(t.Context(), old.Sign(t, forever, nil)); err == nil {
+			t.Error("the key that is not published any more is believed")
+		}
+	})
+}
+
+// One that came every tenth of the cooldown was told to try again for ever.
+func TestWhoComesAgainAndAgainWithAnUnknownKeyIsToldSo(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		p := &provider{}
+		p.publish(t, jwktest.New(t, jwk.ES256, "a"))
+		v := following(t, p)
+		synctest.Wait()
+		token := jwktest.New(t, jwk.ES256, "ended").Sign(t, forever, nil)
+		time.Sleep(time.Millisecond) // never at the moment when a fetch may be
+		for range 30 {
+			if _, err := v.Verify(t.Context(), token); errors.Is(err, identity.ErrWrongSignature) {
+				return
+			}
+			time.Sleep(remoteTimes.Cooldown / 10)
+		}
+		t.Error("it was told to try again for three cooldowns")
+	})
+}
+
+// A token that was verified is remembered, and must not outlive its key.
+func TestWhatAKeyHasVerifiedEndsWithIt(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		p, old, fresh := &provider{}, jwktest.New(t, jwk.ES256, "old"), jwktest.New(t, jwk.ES256, "fresh")
+		p.publish(t, old, fresh)
+		v := following(t, p)
+		tokens := []string{old.Sign(t, forever, nil), fresh.Sign(t, forever, nil)}
+		for _, token := range tokens {
+			if _, err := v.Verify(t.Context(), token); err != nil {
+				t.Fatal(err)
+			}
+		}
+		p.publish(t, fresh)
+		time.Sleep(remoteTimes.Refresh)
+		synctest.Wait()
+		if _, err := v.Verify(identity.Hurried(t.Context()), tokens[0]); !passing(err) {
+			t.Errorf("of the key that went, before it is asked for: %v", err)
+		}
+		if _, err := v.Verify(t.Context(), tokens[1]); err != nil {
+			t.Errorf("of the key that stayed: %v", err)
+		}
+		time.Sleep(remoteTimes.Cooldown)
+		synctest.Wait()
+		time.Sleep(remoteTimes.Cooldown)
+		if _, err := v.Verify(t.Context(), tokens[0]); !errors.Is(err, identity.ErrWrongSignature) {
+			t.Errorf("of the key that went: %v", err)
+		}
+		p.publish(t, old, fresh)
+		time.Sleep(remoteTimes.Refresh)
+		synctest.Wait()
+		if _, err := v.Verify(t.Context(), tokens[0]); err != nil {
+			t.Errorf("of the key that came back: %v", err)
+		}
+	})
+}
+
+func TestTheLastKeysHoldWhileTheIssuerIsDownButNotForEver(t *testing.T) {
+	for name, hang := range map[string]bool{"it refuses": false, "it does not answer": true} {
+		t.Run(name, func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) {
+				p, s := &provider{}, jwktest.New(t, jwk.ES256, "a")
+				p.publish(t, s)
+				v := following(t, p)
+				synctest.Wait()
+				p.fail(errors.New("no"), hang)
+				begin, token := time.Now(), s.Sign(t, forever, nil)
+				for time.Since(begin) < remoteTimes.MaxStale {
+					if _, err := v.Verify(t.Context(), token); err != nil {
+						t.Fatalf("after %v: %v", time.Since(begin), err)
+					}
+					time.Sleep(time.Minute)
+				}
+				time.Sleep(remoteTimes.Cooldown + identity.FetchTimeout)
+				if _, err := v.Verify(identity.Hurried(t.Context()), token); !passing(err) {
+					t.Errorf("after %v: %v", time.Since(begin), err)
+				}
+				p.publish(t, s)
+				time.Sleep(remoteTimes.Cooldown + identity.FetchTimeout)
+				if _, err := v.Verify(t.Context(), token); err != nil {
+					t.Errorf("once it is back: %v", err)
+				}
+			})
+		})
+	}
+}
+
+func TestAnIssuerThatIsDownAtTheStartIsPassing(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		p, s := &provider{}, jwktest.New(t, jwk.ES256, "a")
+		p.fail(errors.New("no"), false)
+		v := following(t, p)
+		for range 3 {
+			if _, err := v.Verify(t.Context(), s.Sign(t, forever, nil)); !passing(err) {
+				t.Errorf("got %v", err)
+			}
+			time.Sleep(remoteTimes.Cooldown)
+		}
+		p.publish(t, s)
+		time.Sleep(remoteTimes.Cooldown)
+		synctest.Wait()
+		if _, err := v.Verify(identity.Hurried(t.Context()), s.Sign(t, forever, nil)); err != nil {
+			t.Errorf("once it is up: %v", err)
+		}
+	})
+}
+
+func TestNobodyWaitsForAFetchWhoNeedsNone(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		p, s := &provider{}, jwktest.New(t, jwk.ES256, "a")
+		p.publish(t, s)
+		v := following(t, p)
+		time.Sleep(remoteTimes.Cooldown)
+		p.fail(nil, true)
+		unknown, late := jwktest.New(t, jwk.ES256, "b").Sign(t, forever, nil), make(chan error)
+		go func() {
+			_, err := v.Verify(t.Context(), unknown)
+			late <- err
+		}()
+		synctest.Wait()
+		begin := time.Now()
+		if _, err := v.Verify(t.Context(), s.Sign(t, forever, nil)); err != nil {
+			t.Error(err)
+		}
+		if _, err := v.Verify(identity.Hurried(t.Context()), unknown); !errors.Is(err, identity.ErrNotYetKnown) {
+			t.Errorf("who must not wait: %v", err)
+		}
+		if waited := time.Since(begin); waited != 0 {
+			t.Errorf("%v passed", waited)
+		}
+		brief, cancel := context.WithTimeout(t.Context(), time.Second)
+		defer cancel()
+		if _, err := v.Verify(brief, unknown); !errors.Is(err, context.DeadlineExceeded) || time.Since(begin) != time.Second {
+			t.Errorf("who waits for a second: %v after %v", err, time.Since(begin))
+		}
+		if err := <-late; !errors.Is(err, identity.ErrNoKeys) || time.Since(begin) != identity.FetchTimeout {
+			t.Errorf("who waits for it: %v after %v", err, time.Since(begin))
+		}
+	})
+}
+
+func TestATokenWithoutAKidIsTriedWithWhatIsThere(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		p, a, b := &provider{}, jwktest.New(t, jwk.ES256, "a"), jwktest.New(t, jwk.ES256, "b")
+		p.publish(t, a, b)
+		v := following(t, p)
+		synctest.Wait()
+		b.ID = ""
+		if _, err := v.Verify(t.Context(), b.Sign(t, forever, nil)); err != nil {
+			t.Error(err)
+		}
+		before := p.count()
+		time.Sleep(remoteTimes.Cooldown)
+		if _, err := v.Verify(t.Context(), jwktest.New(t, jwk.ES256, "").Sign(t, forever, nil)); !errors.Is(err, identity.ErrWrongSignature) {
+			t.Errorf("of nobody: %v", err)
+		}
+		if _, err := v.Verify(t.Context(), jwktest.New(t, jwk.RS256, "a").Sign(t, forever, nil)); !errors.Is(err, identity.ErrWrongAlgorithm) {
+			t.Errorf("of another kind than its kid: %v", err)
+		}
+		if p.count() != before {
+			t.Error("neither is worth a fetch")
+		}
+	})
+}
+
+func TestTheLogSaysWhatBecomesOfAKeySetOnce(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		p, s := &provider{}, jwktest.New(t, jwk.ES256, "a")
+		p.publish(t, s)
+		var log logtest.Log
+		o := identity.Options{Logger: slog.New(slog.NewTextHandler(&log, nil)), Issuers: []identity.Issuer{{Name: "id", Algorithms: []jwk.Algorithm{jwk.ES256}, JWKS: remoteTimes}}}
+		o.Issuers[0].JWKS.URL = "https://id.example.com/private-path?key=private-query"
+		v := newVerifier(t, o)
+		v.SetFetch(p.read)
+		v.Start()
+		defer func() { _ = v.Stop(context.Background()) }()
+		time.Sleep(3 * remoteTimes.Refresh)
+		p.fail(errors.New("no route"), false)
+		time.Sleep(2*remoteTimes.Refresh + 2*remoteTimes.MaxStale)
+		p.publish(t, s)
+		time.Sleep(time.Minute)
+		synctest.Wait()
+		var lines []string
+		for line := range strings.Lines(log.String()) {
+			_, line, _ = strings.Cut(line, "msg=")
+			lines = append(lines, line)
+		}
+		want := []string{"was fetched", "cannot be fetched", "for too long", "was fetched"}
+		if len(lines) != len(want) {
+			t.Fatalf("got %q", lines)
+		}
+		for i, line := range lines {
+			if !strings.Contains(line, want[i]) || !strings.Contains(line, "host=id.example.com") || strings.Contains(line, "private") {
+				t.Errorf("line %d is %q, want %q", i, line, want[i])
+			}
+		}
+	})
+}

@@ -1,0 +1,152 @@
+package jwk
+
+import (
+	"encoding/json"
+	"errors"
+	"fmt"
+	"maps"
+	"slices"
+
+	"github.com/go-jose/go-jose/v4"
+
+	"github.com/statuswire/statuswire/internal/protocol/strictjson"
+)
+
+// Bounds of a key set.
+const (
+	MaxSetBytes = 256 << 10
+	MaxSetKeys  = 100
+	maxIDBytes  = 256
+)
+
+// ParseSet reads a JSON Web Key Set (RFC 7517 section 5): the keys that verify
+// signatures here, and why each other one does not, which is no error: a set may serve
+// other purposes and other algorithms too. A set may have no usable key:
+// that is how an issuer withdraws its last one.
+//
+// Of what a key says of itself are honoured: use, key_ops, alg, kid. Symmetric and
+// private keys are left out, since whoever can read the set could sign with them.
+func ParseSet(data []byte) (keys []*Key, left []error, err error) {
+	if len(data) > MaxSetBytes {
+		return nil, nil, fmt.Errorf("key set has more than %d bytes", MaxSetBytes)
+	}
+	fields, err := strictjson.Read(data)
+	if err != nil {
+		return nil, nil, fmt.Errorf("key set: %w", err)
+	}
+	list, ok := strictjson.List(fields["keys"])
+	switch {
+	case !ok && string(fields["keys"]) != "null": // how Go writes an empty list
+		return nil, nil, errors.New(`key set: it has no list "keys" (RFC 7517 section 5)`)
+	case len(list) > MaxSetKeys:
+		return nil, nil, fmt.Errorf("key set has %d keys: at most %d are read", len(list), MaxSetKeys)
+	}
+	for i, raw := range list {
+		k, err := parseKey(raw)
+		if err != nil {
+			left = append(left, fmt.Errorf("key %d of the set: %w", i+1, err))
+			continue
+		}
+		keys = append(keys, k)
+	}
+	return keys, left, nil
+}
+
+// fields are those of one key.
+type fields map[string]json.RawMessage
+
+func parseKey(raw json.RawMessage) (*Key, error) {
+	f, err := strictjson.Read(raw)
+	if err != nil {
+		return nil, err
+	}
+	maps.DeleteFunc(f, func(_ string, value json.RawMessage) bool { return string(value) == "null" })
+	k, err := fields(f).key()
+	if err != nil {
+		return nil, err
+	}
+	return k, fields(f).restrict(k)
+}
+
+func (f fields) key() (*Key, error) {
+	if _, private := f["d"]; private {
+		return nil, errors.New("it is a private key, and published: replace it")
+	}
+	id, err := f.optional("kid")
+	if err != nil || len(id) > maxIDBytes {
+		return nil, fmt.Errorf("its kid is no text of at most %d bytes", maxIDBytes)
+	}
+	switch kty, _ := strictjson.Text(f["kty"]); kty {
+	case "RSA", "EC", "OKP":
+	case "oct":
+		return nil, errors.New("it is a secret, and published: use secret_files")
+	default:
+		return nil, errors.New("its kty is none of RSA, EC and OKP")
+	}
+	material, err := f.material()
+	if err != nil {
+		return nil, err
+	}
+	return public(id, material)
+}
+
+// material decodes the public key. go-jose gets only the members that make it up: it
+// would reject a good key for a malformed certificate or thumbprint, which are not used.
+func (f fields) material() (any, error) {
+	members := fields{}
+	for _, name := range []string{"kty", "crv", "n", "e", "x", "y"} {
+		if value, ok := f[name]; ok {
+			members[name] = value
+		}
+	}
+	text, err := json.Marshal(members)
+	if err != nil {
+		return nil, err
+	}
+	var k jose.JSONWebKey
+	if err := k.UnmarshalJSON(text); err != nil {
+		return nil, fmt.Errorf("it is not a valid public key: %w", err)
+	}
+	return k.Key, nil
+}
+
+// restrict holds the key to what it says it is for.
+func (f fields) restrict(k *Key) error {
+	use, err := f.optional("use")
+	if err != nil || use != "" && use != "sig" {
+		return errors.New("its use is not sig")
+	}
+	if raw, there := f["key_ops"]; there {
+		ops, ok := strictjson.Texts(raw)
+		if !ok || !slices.Contains(ops, "verify") {
+			return errors.New("its key_ops do not have verify")
+		}
+	}
+	alg, err := f.optional("alg")
+	switch {
+	case err != nil:
+		return err
+	case alg == "":
+		return nil
+	case alg == "Ed25519": // the name of RFC 9864 for what tokens call EdDSA
+		alg = string(EdDSA)
+	}
+	if !k.Fits(Algorithm(alg)) {
+		return errors.New("its alg is none that is verified here with a key of its kind")
+	}
+	k.algorithms = []Algorithm{Algorithm(alg)}
+	return nil
+}
+
+// optional is a text, "" when it is not there.
+func (f fields) optional(name string) (string, error) {
+	raw, there := f[name]
+	if !there {
+		return "", nil
+	}
+	s, ok := strictjson.Text(raw)
+	if !ok {
+		return "", fmt.Errorf("its %s is no text", name)
+	}
+	return s, nil
+}

@@ -1,0 +1,296 @@
+package revocation
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"strings"
+	"sync"
+	"time"
+
+	"github.com/nats-io/nats.go"
+
+	"github.com/statuswire/statuswire/internal/store/kvcache"
+	"github.com/statuswire/statuswire/status"
+)
+
+const (
+	// MaxEntries bounds how many there are.
+	MaxEntries = 100_000
+	// bucketName is the name of the bucket, which must exist.
+	bucketName = "revocations"
+	// sweepEvery is how often what is over is looked for.
+	sweepEvery = 10 * time.Minute
+	// sweepPage is how many are looked at at once.
+	sweepPage = 1000
+)
+
+// Options are the settings of a List. Zero means the default.
+type Options = kvcache.Options
+
+// List is what is taken back. Safe for concurrent use.
+type List struct {
+	bucket *kvcache.Bucket[Entry]
+	cancel context.CancelFunc // nil before Start
+	swept  sync.WaitGroup
+}
+
+type (
+	entry    = kvcache.Entry[Entry]
+	decision = kvcache.Decision[Entry]
+)
+
+// count is how many there are.
+type count struct{ n int }
+
+// Put implements kvcache.Index.
+func (c *count) Put(string, Entry) { c.n++ }
+
+// Drop implements kvcache.Index.
+func (c *count) Drop(string, Entry) { c.n-- }
+
+// New returns the entries in the bucket "revocations", which nc may read and write. It
+// starts nothing. The connection stays the caller's.
+func New(nc *nats.Conn, opts Options) *List {
+	values := kvcache.Values[Entry]{Key: checkKey, Decode: decode, Encode: encode, Equal: Entry.equal}
+	return &List{bucket: kvcache.New(nc, bucketName, values, func() kvcache.Index[Entry] { return &count{} }, opts)}
+}
+
+func checkKey(key string) error {
+	for _, kind := range []string{blockKey, tokensKey, tokenKey} {
+		if rest, ok := strings.CutPrefix(key, kind); ok && rest != "" && !strings.Contains(rest, ".") {
+			return nil
+		}
+	}
+	return errors.New("it is none of block, tokens and token")
+}
+
+// Start loads the bucket and returns when the view is whole. A list is started once.
+func (l *List) Start(ctx context.Context) error {
+	if err := l.bucket.Start(ctx); err != nil {
+		return fmt.Errorf("revocations: %w", err)
+	}
+	var running context.Context
+	running, l.cancel = context.WithCancel(context.WithoutCancel(ctx))
+	l.swept.Go(func() { l.sweepUntil(running) }) // ends with Stop
+	return nil
+}
+
+// Stop ends the watch, the notices and the sweeps. Stopping twice or without Start is
+// fine. Look-ups go on to answer from what was last known.
+func (l *List) Stop(ctx context.Context) error {
+	if l.cancel != nil {
+		l.cancel()
+	}
+	l.swept.Wait()
+	if err := l.bucket.Stop(ctx); err != nil {
+		return fmt.Errorf("revocations: %w", err)
+	}
+	return nil
+}
+
+// Ready is nil while the view follows the bucket.
+func (l *List) Ready() error {
+	if err := l.bucket.Ready(); err != nil {
+		return fmt.Errorf("revocations: %w", err)
+	}
+	return nil
+}
+
+// Doubt says that something may have been missed: Current waits until all is loaded anew.
+func (l *List) Doubt() { l.bucket.Doubt() }
+
+// Trust takes Doubt back.
+func (l *List) Trust() { l.bucket.Trust() }
+
+// Current returns when the look-ups are not older than a moment: at once, unless the
+// process stood still. The error wraps ErrUnavailable.
+func (l *List) Current(ctx context.Context) error {
+	if err := l.bucket.Current(ctx); err != nil {
+		return fmt.Errorf("revocations: %w", err)
+	}
+	return nil
+}
+
+// OnChange has f called when something was taken back or given back, on whatever node:
+// in order, from one goroutine. user is whose it is, "" for one token: nobody knows
+// whose that is. The list shows the change already. Call it before Start.
+func (l *List) OnChange(f func(user status.UserID)) {
+	l.bucket.OnChange(func(key string) {
+		var user status.UserID
+		for _, kind := range []string{blockKey, tokensKey} {
+			if token, ok := strings.CutPrefix(key, kind); ok {
+				user, _ = status.UserIDFromToken(token) // checkKey has let it pass
+			}
+		}
+		f(user)
+	})
+}
+
+// Blocked returns why the user is blocked, if that is so.
+func (l *List) Blocked(user status.UserID) (Entry, bool) { return l.live(Entry{User: user}) }
+
+// Revoked is true for a token of the user that counts no more, whether the user is
+// blocked or not. id is its claim jti, issued its iat; both may be missing.
+func (l *List) Revoked(user status.UserID, id string, issued time.Time) bool {
+	if id != "" && len(id) <= MaxTokenIDBytes {
+		if _, ok := l.live(Entry{TokenID: id}); ok {
+			return true
+		}
+	}
+	e, ok := l.live(tokensOf(user))
+	// A token that does not say when it was issued counts as issued before.
+	return ok && (e.Before.IsZero() || issued.Before(e.Before))
+}
+
+// TokensSince is when a token of the user must have been issued to count; zero for any
+// time, and for an entry that cannot be read.
+func (l *List) TokensSince(user status.UserID) time.Time {
+	e, _ := l.live(tokensOf(user))
+	return e.Before
+}
+
+// tokensOf is an entry that has the key of the user's tokens.
+func tokensOf(user status.UserID) Entry { return Entry{User: user, Before: time.Unix(1, 0)} }
+
+// live is what is in force under the key of the entry. What cannot be read is: nobody
+// comes back because of it.
+func (l *List) live(of Entry) (Entry, bool) {
+	switch e := l.bucket.Get(of.key()); {
+	case e.State == kvcache.Absent, e.State == kvcache.Live && e.Value.over(time.Now()):
+		return Entry{}, false
+	default:
+		return e.Value, true
+	}
+}
+
+// Users returns up to limit users who are blocked, those after the given entry; the zero
+// Entry is before the first.
+func (l *List) Users(after Entry, limit int) []Entry {
+	return l.page(after, blockKey, limit, func(e Entry) bool { return e.Blocks() })
+}
+
+// Revocations returns likewise what is revoked of tokens.
+func (l *List) Revocations(after Entry, limit int) []Entry {
+	return l.page(after, tokenKey, limit, func(e Entry) bool { return !e.Blocks() })
+}
+
+// page goes on until the page is full or another kind begins: block, token and tokens
+// come in this order.
+func (l *List) page(after Entry, kind string, limit int, is func(Entry) bool) (page []Entry) {
+	from := kind
+	if after != (Entry{}) {
+		from = after.key()
+	}
+	for len(page) < limit {
+		all := l.bucket.Page(from, limit)
+		for _, e := range all {
+			if from = e.key(); !is(e) {
+				return page
+			}
+			if !e.over(time.Now()) && len(page) < limit {
+				page = append(page, e)
+			}
+		}
+		if len(all) < limit {
+			break
+		}
+	}
+	return page
+}
+
+// Take takes it back, in place of an earlier entry of the same user or token, and
+// returns it as it is kept; Created is now. Of the tokens of a user the later time counts,
+// of both times. Errors: ErrInvalid, ErrTooMany, ErrUnavailable.
+func (l *List) Take(ctx context.Context, e Entry) (Entry, error) {
+	e.Created = time.Now()
+	e = e.normalized()
+	if err := e.Validate(); err != nil {
+		return Entry{}, err
+	}
+	return l.edit(ctx, e.key(), func(had *entry) (decision, error) {
+		next := e
+		if had.State == kvcache.Live && !e.Blocks() {
+			next.Before = later(e.Before, had.Value.Before)
+			next.Until = later(e.Until, had.Value.Until)
+		}
+		switch {
+		case had.State == kvcache.Live && had.Value.equal(next):
+			return decision{Next: had.Value}, nil
+		case had.State == kvcache.Absent && l.count() >= MaxEntries:
+			return decision{}, ErrTooMany
+		}
+		return decision{Write: true, Next: next}, nil
+	})
+}
+
+func later(a, b time.Time) time.Time {
+	if a.Before(b) {
+		return b
+	}
+	return a
+}
+
+func (l *List) count() (n int) {
+	l.bucket.Read(func(_ func(string) *entry, index kvcache.Index[Entry]) { n = index.(*count).n })
+	return n
+}
+
+// Block is the entry of a user who is blocked, for GiveBack.
+func Block(user status.UserID) Entry { return Entry{User: user} }
+
+// GiveBack ends an entry, one that cannot be read too. It is false when there was none.
+// Errors: ErrUnavailable.
+func (l *List) GiveBack(ctx context.Context, of Entry) (bool, error) {
+	was := false
+	_, err := l.edit(ctx, of.key(), func(had *entry) (decision, error) {
+		was = had.State != kvcache.Absent
+		return decision{Write: was, Delete: was, Next: had.Value}, nil
+	})
+	return was, err
+}
+
+func (l *List) edit(ctx context.Context, key string, decide func(*entry) (decision, error)) (Entry, error) {
+	e, err := l.bucket.Edit(ctx, key, decide)
+	if errors.Is(err, kvcache.ErrConflict) || errors.Is(err, kvcache.ErrUnavailable) {
+		return Entry{}, fmt.Errorf("%w: %w", ErrUnavailable, err)
+	}
+	return e, err
+}
+
+// sweepUntil takes out what is over, until ctx ends. Each node does; what another has
+// taken out is not there any more.
+func (l *List) sweepUntil(ctx context.Context) {
+	tick := time.NewTicker(sweepEvery)
+	defer tick.Stop()
+	for {
+		l.sweep(ctx)
+		select {
+		case <-ctx.Done():
+			return
+		case <-tick.C:
+		}
+	}
+}
+
+func (l *List) sweep(ctx context.Context) {
+	for after := ""; ; {
+		page := l.bucket.Page(after, sweepPage)
+		for _, e := range page {
+			after = e.key()
+			if !e.over(time.Now()) {
+				continue
+			}
+			_, err := l.edit(ctx, e.key(), func(had *entry) (decision, error) {
+				over := had.State == kvcache.Live && had.Value.over(time.Now())
+				return decision{Write: over, Delete: over, Next: had.Value}, nil
+			})
+			if err != nil {
+				return // the next sweep takes it
+			}
+		}
+		if len(page) < sweepPage {
+			return
+		}
+	}
+}

@@ -1,0 +1,301 @@
+package revocation_test
+
+import (
+	"errors"
+	"fmt"
+	"strings"
+	"sync"
+	"testing"
+	"time"
+
+	"github.com/nats-io/nats.go/jetstream"
+
+	"github.com/statuswire/statuswire/internal/auth/revocation"
+	"github.com/statuswire/statuswire/status"
+)
+
+func TestEveryNodeKnowsWhatIsTakenBackUntilItIsGivenBack(t *testing.T) {
+	e := startEngine(t, t.TempDir())
+	var mu sync.Mutex
+	var told []string
+	here := startList(t, e, nil)
+	there := startList(t, e, func(u status.UserID) {
+		mu.Lock()
+		defer mu.Unlock()
+		told = append(told, string(u))
+	})
+	now := time.Now()
+	later := now.Add(time.Hour)
+	const ann = status.UserID("ann@example.com") // whose id is none of NATS's tokens
+	take(t, here, revocation.Entry{User: ann, Reason: "left us"})
+	take(t, here, revocation.Entry{User: "bob", Before: now, Until: later})
+	take(t, here, revocation.Entry{TokenID: "a.b*c", Until: later})
+	for name, l := range map[string]*revocation.List{"here": here, "there": there} {
+		eventually(t, name+" has all", func() bool { return len(l.Revocations(revocation.Entry{}, 10)) == 2 })
+		if b, blocked := l.Blocked(ann); !blocked || b.Reason != "left us" || b.By != "operator" {
+			t.Errorf("%s: ann: %+v, %v", name, b, blocked)
+		}
+		if _, blocked := l.Blocked("bob"); blocked {
+			t.Errorf("%s: bob is blocked", name)
+		}
+		if since := l.TokensSince("bob"); since.Before(now) || since.After(now.Add(time.Millisecond)) || !l.TokensSince("carol").IsZero() {
+			t.Errorf("%s: bob's tokens count since %v, carol's since %v", name, since, l.TokensSince("carol"))
+		}
+		for _, tt := range []struct {
+			name   string
+			user   status.UserID
+			id     string
+			issued time.Time
+			want   bool
+		}{
+			{"bob's token of before", "bob", "", now.Add(-time.Second), true},
+			{"bob's token of no time", "bob", "", time.Time{}, true},
+			{"bob's fresh token", "bob", "", now.Add(time.Second), false},
+			{"carol's token", "carol", "", time.Time{}, false},
+			{"the token with the id", "carol", "a.b*c", now.Add(time.Second), true},
+			{"a token with another id", "carol", "a.b", now, false},
+			{"a token with a longer id", "carol", strings.Repeat("i", 1000), now, false},
+		} {
+			if got := l.Revoked(tt.user, tt.id, tt.issued); got != tt.want {
+				t.Errorf("%s: %s: revoked %v", name, tt.name, got)
+			}
+		}
+	}
+	for _, of := range []revocation.Entry{revocation.Block(ann), which(t, revocation.Tokens{User: "bob"}), which(t, revocation.Tokens{TokenID: "a.b*c"})} {
+		if was, err := there.GiveBack(t.Context(), of); err != nil || !was {
+			t.Errorf("given back %+v: %v, %v", of, was, err)
+		}
+		if was, err := there.GiveBack(t.Context(), of); err != nil || was {
+			t.Errorf("given back again %+v: %v, %v", of, was, err)
+		}
+	}
+	eventually(t, "it is given back here too", func() bool {
+		_, blocked := here.Blocked(ann)
+		return !blocked && !here.Revoked("bob", "a.b*c", time.Time{})
+	})
+	eventually(t, "all was told there", func() bool { mu.Lock(); defer mu.Unlock(); return len(told) == 6 })
+	if got, want := strings.Join(told, " "), "ann@example.com bob  ann@example.com bob "; got != want {
+		t.Errorf("told %q, want %q", got, want)
+	}
+}
+
+func which(t *testing.T, w revocation.Tokens) revocation.Entry {
+	t.Helper()
+	e, err := w.Entry()
+	if err != nil {
+		t.Fatal(err)
+	}
+	return e
+}
+
+func TestARequestSaysWhichTokensAndUntilWhen(t *testing.T) {
+	now := time.Date(2024, 1, 19, 12, 0, 0, 0, time.UTC)
+	year := now.Add(revocation.DefaultKept)
+	ann, one := revocation.Tokens{User: "ann"}, revocation.Tokens{TokenID: "t"}
+	for _, tt := range []struct {
+		r             revocation.Request
+		before, until time.Time // zero until: refused
+	}{
+		{revocation.Request{Tokens: ann}, now, year},
+		{revocation.Request{Tokens: one}, time.Time{}, year},
+		{revocation.Request{Tokens: ann, Before: now.Add(-time.Hour)}, now.Add(-time.Hour), year},
+		{revocation.Request{Tokens: ann, Before: now.Add(time.Hour)}, now.Add(time.Hour), year.Add(time.Hour)},
+		{revocation.Request{Tokens: one, Until: now.Add(time.Hour)}, time.Time{}, now.Add(time.Hour)},
+		{revocation.Request{Tokens: one, Until: now}, time.Time{}, time.Time{}},
+		{revocation.Request{Tokens: one, Until: now.Add(revocation.MaxKept + 1)}, time.Time{}, time.Time{}},
+		{revocation.Request{Tokens: ann, Before: now.Add(time.Hour), Until: now.Add(time.Minute)}, time.Time{}, time.Time{}},
+		{revocation.Request{Tokens: one, Before: now}, time.Time{}, time.Time{}},
+		{revocation.Request{}, time.Time{}, time.Time{}},
+		{revocation.Request{Tokens: revocation.Tokens{User: "ann", TokenID: "t"}}, time.Time{}, time.Time{}},
+	} {
+		e, err := tt.r.Entry(now, "ops")
+		switch {
+		case tt.until.IsZero():
+			if !errors.Is(err, revocation.ErrInvalid) {
+				t.Errorf("%+v: %+v, %v", tt.r, e, err)
+			}
+		case err != nil || !e.Before.Equal(tt.before) || !e.Until.Equal(tt.until) || e.By != "ops":
+			t.Errorf("%+v: %+v, %v", tt.r, e, err)
+		}
+	}
+}
+
+func TestOfTheTokensOfAUserTheLaterTimeCounts(t *testing.T) {
+	l := startList(t, startEngine(t, t.TempDir()), nil)
+	now := time.Now().Truncate(time.Second)
+	first := take(t, l, revocation.Entry{User: "bob", Before: now, Until: now.Add(2 * time.Hour)})
+	second := take(t, l, revocation.Entry{User: "bob", Before: now.Add(-time.Hour), Until: now.Add(time.Hour)})
+	if !second.Before.Equal(first.Before) || !second.Until.Equal(first.Until) {
+		t.Errorf("an earlier time has won: %+v after %+v", second, first)
+	}
+	if !l.Revoked("bob", "", now.Add(-time.Minute)) {
+		t.Error("a token counts again")
+	}
+}
+
+const aDay = 24 * time.Hour
+
+// token.leeway has tokens accepted after their end, and so has a node whose clock is behind.
+func TestARevokedTokenDoesNotCountAgainWhileClocksMayDiffer(t *testing.T) {
+	l := startList(t, startEngine(t, t.TempDir()), nil)
+	ended := time.Now().Add(time.Hour - aDay)
+	take(t, l, revocation.Entry{TokenID: "t", Until: ended})
+	take(t, l, revocation.Entry{User: "bob", Before: ended, Until: ended})
+	if !l.Revoked("ann", "t", ended) || !l.Revoked("bob", "", ended.Add(-time.Minute)) {
+		t.Error("a revoked token counts again")
+	}
+}
+
+func TestWhatIsOverIsOfNoEffectAndIsTakenOut(t *testing.T) {
+	e := startEngine(t, t.TempDir())
+	l := startList(t, e, nil)
+	soon := time.Now().Add(100*time.Millisecond - aDay)
+	take(t, l, revocation.Entry{TokenID: "t", Until: soon})
+	take(t, l, revocation.Entry{User: "bob", Before: soon, Until: soon})
+	take(t, l, revocation.Entry{User: "ann"})
+	eventually(t, "both are over", func() bool { return !l.Revoked("bob", "t", time.Time{}) })
+	if list := l.Revocations(revocation.Entry{}, 10); len(list) != 0 {
+		t.Errorf("what is over is listed: %+v", list)
+	}
+	startList(t, e, nil) // looks when it starts
+	js, err := jetstream.New(connect(t, e))
+	if err != nil {
+		t.Fatal(err)
+	}
+	eventually(t, "two are marked as deleted", func() bool {
+		s, err := js.Stream(t.Context(), "KV_revocations")
+		return err == nil && s.CachedInfo().State.LastSeq == 5 // three, and two markers
+	})
+	if _, blocked := l.Blocked("ann"); !blocked {
+		t.Error("a block has ended by itself")
+	}
+}
+
+func TestWhatCannotBeReadIsInForceUntilItIsGivenBack(t *testing.T) {
+	e := startEngine(t, t.TempDir())
+	js, err := jetstream.New(connect(t, e))
+	if err != nil {
+		t.Fatal(err)
+	}
+	for _, key := range []string{"block.ann", "tokens.bob", "token.t"} {
+		if _, err := js.Publish(t.Context(), "$KV.revocations."+key, []byte(`{"user":"somebody else"}`)); err != nil {
+			t.Fatal(err)
+		}
+	}
+	l := startList(t, e, nil)
+	_, blocked := l.Blocked("ann")
+	if !blocked || !l.Revoked("bob", "", time.Now().Add(time.Hour)) || !l.Revoked("carol", "t", time.Now()) {
+		t.Error("somebody comes back because an entry cannot be read")
+	}
+	if _, err := l.GiveBack(t.Context(), revocation.Block("ann")); err != nil {
+		t.Fatal(err)
+	}
+	if _, blocked := l.Blocked("ann"); blocked {
+		t.Error("it cannot be given back")
+	}
+}
+
+func TestEntriesOfOtherVersionsLoad(t *testing.T) {
+	e := startEngine(t, t.TempDir())
+	js, err := jetstream.New(connect(t, e))
+	if err != nil {
+		t.Fatal(err)
+	}
+	for key, value := range map[string]string{
+		"block.ann":  `{"ticket":7, "reason":"spam","user":"ann","by":"operator","created":"2024-01-19T12:00:00Z"}`,
+		"block.dan":  `{"user":"dan","reason":"two\nlines","by":"operator","created":"2024-01-19T12:00:00Z"}`,
+		"tokens.bob": `{"user":"bob","before":"2024-01-19T12:00:00Z","by":"operator","created":"2024-01-19T12:00:00Z","until":"9000-01-01T00:00:00Z","ticket":7}`,
+	} {
+		if _, err := js.Publish(t.Context(), "$KV.revocations."+key, []byte(value)); err != nil {
+			t.Fatal(err)
+		}
+	}
+	l := startList(t, e, nil)
+	if users := l.Users(revocation.Entry{}, 10); len(users) != 2 || users[0].Reason != "spam" || users[1].Reason != "" {
+		t.Errorf("blocked users: %+v", users)
+	}
+	if l.Revoked("bob", "", time.Now()) || !l.Revoked("bob", "", time.Unix(1, 0)) {
+		t.Error("only the tokens issued before the stored time must be revoked")
+	}
+}
+
+func TestPagesHoldOneKindEach(t *testing.T) {
+	l := startList(t, startEngine(t, t.TempDir()), nil)
+	until := time.Now().Add(time.Hour)
+	for i := range 7 {
+		take(t, l, revocation.Entry{User: status.UserID(fmt.Sprintf("u%d", i))})
+		take(t, l, revocation.Entry{User: status.UserID(fmt.Sprintf("u%d", i)), Before: time.Now(), Until: until})
+		take(t, l, revocation.Entry{TokenID: fmt.Sprintf("t%d", i), Until: until})
+	}
+	for name, list := range map[string]struct {
+		page func(revocation.Entry, int) []revocation.Entry
+		want int
+	}{"users": {l.Users, 7}, "tokens": {l.Revocations, 14}} {
+		var after revocation.Entry
+		seen := map[string]bool{}
+		for {
+			page := list.page(after, 3)
+			for _, e := range page {
+				if e.Blocks() != (name == "users") {
+					t.Errorf("%s: %+v", name, e)
+				}
+				seen[fmt.Sprint(e.User, e.TokenID)] = true
+				after = e
+			}
+			if len(page) < 3 {
+				break
+			}
+		}
+		if len(seen) != list.want {
+			t.Errorf("%s: %d of %d", name, len(seen), list.want)
+		}
+	}
+}
+
+func TestWhatMakesNoSenseIsRefused(t *testing.T) {
+	l := startList(t, startEngine(t, t.TempDir()), nil)
+	now := time.Now()
+	for name, e := range map[string]revocation.Entry{
+		"nothing":                 {},
+		"a user and a token":      {User: "a", TokenID: "t", Until: now},
+		"a token without an end":  {TokenID: "t"},
+		"tokens without an end":   {User: "a", Before: now},
+		"a block that ends":       {User: "a", Until: now},
+		"a token before a time":   {TokenID: "t", Before: now, Until: now},
+		"a long id":               {TokenID: strings.Repeat("t", 257), Until: now},
+		"a long reason":           {User: "a", Reason: strings.Repeat("r", 124)},
+		"a reason of two lines":   {User: "a", Reason: "one\ntwo"},
+		"a reason for a token":    {TokenID: "t", Reason: "stolen", Until: now},
+		"a time that none writes": {TokenID: "t", Until: time.Date(12000, 1, 1, 0, 0, 0, 0, time.UTC)},
+		"a user who is none":      {User: "a\x00"},
+	} {
+		if _, err := l.Take(t.Context(), e); !errors.Is(err, revocation.ErrInvalid) {
+			t.Errorf("%s: %v", name, err)
+		}
+	}
+}
+
+func TestWhatIsTakenBackAgainIsAsItWasSaidLast(t *testing.T) {
+	l := startList(t, startEngine(t, t.TempDir()), nil)
+	now := time.Now().Truncate(time.Millisecond).UTC()
+	for _, e := range []revocation.Entry{
+		{User: "ann", Reason: "spam", By: "ops"},
+		{User: "ann", Reason: "left us", By: "ops"},
+		{User: "ann", Reason: "left us", By: "bea"},
+		{User: "ann", Before: now, Until: now.Add(time.Hour), By: "ops"},
+		{User: "ann", Before: now, Until: now.Add(2 * time.Hour), By: "ops"},
+		{User: "ann", Before: now.Add(time.Minute), Until: now.Add(2 * time.Hour), By: "ops"},
+	} {
+		got, err := l.Take(t.Context(), e)
+		if err != nil {
+			t.Fatal(err)
+		}
+		created := got.Created
+		if got.Created = e.Created; got != e {
+			t.Errorf("kept is %+v, want %+v", got, e)
+		}
+		if again, err := l.Take(t.Context(), e); err != nil || !again.Created.Equal(created) {
+			t.Errorf("the same once more is written anew: %+v, %v", again, err)
+		}
+	}
+}

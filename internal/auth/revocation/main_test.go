@@ -1,0 +1,71 @@
+package revocation_test
+
+import (
+	"context"
+	"testing"
+	"time"
+
+	"github.com/nats-io/nats.go"
+	"go.uber.org/goleak"
+
+	"github.com/statuswire/statuswire/internal/auth/revocation"
+	"github.com/statuswire/statuswire/internal/store/engine"
+	"github.com/statuswire/statuswire/internal/store/natsconf"
+	"github.com/statuswire/statuswire/internal/testutil/enginetest"
+	"github.com/statuswire/statuswire/status"
+)
+
+func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }
+
+// startEngine runs the server in the folder.
+func startEngine(t testing.TB, dir string) *engine.Engine {
+	t.Helper()
+	return enginetest.Start(t, enginetest.In(t, dir))
+}
+
+func stop(t testing.TB, stop func(context.Context) error) {
+	t.Helper()
+	ctx, cancel := context.WithTimeout(context.Background(), 20*time.Second)
+	defer cancel()
+	if err := stop(ctx); err != nil {
+		t.Error(err)
+	}
+}
+
+func connect(t testing.TB, e *engine.Engine) *nats.Conn {
+	t.Helper()
+	return enginetest.Connect(t, e, natsconf.PartRevocations)
+}
+
+// startList starts a list on a connection of its own, as each node has one.
+func startList(t testing.TB, e *engine.Engine, onChange func(status.UserID)) *revocation.List {
+	t.Helper()
+	l := revocation.New(connect(t, e), revocation.Options{})
+	if onChange != nil {
+		l.OnChange(onChange)
+	}
+	if err := l.Start(t.Context()); err != nil {
+		t.Fatal(err)
+	}
+	t.Cleanup(func() { stop(t, l.Stop) })
+	return l
+}
+
+func take(t testing.TB, l *revocation.List, e revocation.Entry) revocation.Entry {
+	t.Helper()
+	e.By = "operator"
+	taken, err := l.Take(t.Context(), e)
+	if err != nil {
+		t.Fatal(err)
+	}
+	return taken
+}
+
+func eventually(t testing.TB, what string, condition func() bool) {
+	t.Helper()
+	for deadline := time.Now().Add(15 * time.Second); !condition(); time.Sleep(time.Millisecond) {
+		if time.Now().After(deadline) {
+			t.Fatalf("%s: not within 15 s", what)
+		}
+	}
+}

@@ -1,4 +1,0 @@
-package browser
-
-// Deps are the parts that the browsers of the hub work with.
-func (h *Hub) Deps() Deps { return h.deps }

@@ -1,0 +1,210 @@
+package limitsync
+
+import (
+	"context"
+	"maps"
+	"net/netip"
+	"sync"
+	"time"
+
+	"github.com/statuswire/statuswire/internal/cluster/peers"
+	"github.com/statuswire/statuswire/internal/platform/limit"
+	"github.com/statuswire/statuswire/status"
+)
+
+const (
+	// period is how often a node says how things stand, if only that nothing has changed.
+	period = time.Second
+	// pause is between two messages at least.
+	pause = time.Millisecond
+	// maxEntries bounds what one message tells: user ids have up to 256 bytes.
+	maxEntries = 500
+	// maxPending bounds the addresses, and the users with changes, that wait to be told of.
+	// Those above it count here only.
+	maxPending = 10_000
+	// maxUsers bounds the users who are known to be on one other node.
+	maxUsers = 1 << 18
+)
+
+// Limits are this node's, as they are when all is counted that there is elsewhere.
+type Limits struct {
+	Connections *limit.Counters[status.UserID]
+	Failures    *limit.Windows[netip.Prefix]
+	// Changed counts subscription changes that a user has made elsewhere.
+	Changed func(status.UserID, int)
+}
+
+// Tally tells the other nodes what counts on this one, and the other way round. A nil
+// Tally, and one of a node alone, does nothing. Safe for concurrent use.
+type Tally struct {
+	peers  *peers.Peers
+	limits Limits
+	began  int64 // tells a process from the one before it
+
+	silence time.Duration // after which the connections of a node do not count any more
+
+	wake   chan struct{}
+	ctx    context.Context // ends with Stop
+	cancel context.CancelFunc
+	done   sync.WaitGroup
+
+	number uint64 // of the last message; the teller's own
+
+	mu       sync.Mutex // guards what follows
+	moved    map[status.UserID]struct{}
+	failures map[netip.Prefix]int
+	changes  map[status.UserID]int
+	missed   bool // somebody has missed something: tell all connections
+	others   map[string]*other
+}
+
+// New returns the Tally of the limits. It is nil without peers.
+func New(p *peers.Peers, limits Limits) *Tally {
+	if p == nil || p.Alone() {
+		return nil
+	}
+	t := &Tally{
+		peers: p, limits: limits, began: time.Now().UnixNano(), silence: 3 * period, wake: make(chan struct{}, 1),
+		moved: map[status.UserID]struct{}{}, failures: map[netip.Prefix]int{}, changes: map[status.UserID]int{},
+		others: map[string]*other{},
+	}
+	t.ctx, t.cancel = context.WithCancel(context.Background())
+	return t
+}
+
+// Start begins to tell and to hear.
+func (t *Tally) Start() {
+	if t == nil {
+		return
+	}
+	peers.Hear(t.peers, kindTally, t.hear)
+	peers.Hear(t.peers, kindMissed, t.again)
+	t.done.Go(t.run) // ends with Stop
+}
+
+// Stop ends it. Stopping twice, or without Start, is fine.
+func (t *Tally) Stop() {
+	if t != nil {
+		t.cancel()
+		t.done.Wait()
+	}
+}
+
+// Connections says that the user has more connections here, or fewer.
+func (t *Tally) Connections(u status.UserID) {
+	if t == nil {
+		return
+	}
+	t.mu.Lock()
+	t.moved[u] = struct{}{} // one for each login at most, until it is told
+	t.mu.Unlock()
+	t.soon()
+}
+
+// Failed says that a login from the address has failed.
+func (t *Tally) Failed(from netip.Prefix) {
+	if t == nil {
+		return
+	}
+	t.mu.Lock()
+	count(t.failures, from)
+	t.mu.Unlock()
+	t.soon()
+}
+
+// Changed says that the user has made a subscription change.
+func (t *Tally) Changed(u status.UserID) {
+	if t == nil {
+		return
+	}
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	count(t.changes, u)
+}
+
+func count[K comparable](counts map[K]int, key K) {
+	if _, known := counts[key]; known || len(counts) < maxPending {
+		counts[key]++
+	}
+}
+
+func (t *Tally) soon() {
+	select {
+	case t.wake <- struct{}{}:
+	default: // it is awake
+	}
+}
+
+// run tells until Stop.
+func (t *Tally) run() {
+	every := time.NewTicker(period)
+	defer every.Stop()
+	rest := time.NewTimer(0)
+	defer rest.Stop()
+	for {
+		select {
+		case <-t.wake:
+			t.tell(false)
+			rest.Reset(pause)
+			select {
+			case <-rest.C:
+			case <-t.ctx.Done():
+				return
+			}
+		case <-every.C:
+			t.tell(true)
+			t.review()
+		case <-t.ctx.Done():
+			return
+		}
+	}
+}
+
+// tell tells what has changed, and in full what is told once a second.
+func (t *Tally) tell(full bool) {
+	t.mu.Lock()
+	moved, failures := t.moved, t.failures
+	t.moved, t.failures = map[status.UserID]struct{}{}, map[netip.Prefix]int{}
+	var changes map[status.UserID]int
+	all := false
+	if full {
+		changes, t.changes = t.changes, map[status.UserID]int{}
+		all, t.missed = t.missed, false
+	}
+	t.mu.Unlock()
+
+	// What the counts are is read after what has moved: whatever moves from now on is told
+	// the next time.
+	connections := map[status.UserID]int{}
+	if all {
+		connections = t.limits.Connections.AllHere()
+	}
+	for u := range moved {
+		connections[u] = t.limits.Connections.Here(u)
+	}
+	for first := true; first || len(connections)+len(failures)+len(changes) > 0; first = false {
+		t.number++
+		t.peers.Tell(kindTally, told{
+			Began: t.began, Number: t.number, All: all && first,
+			Connections: some(connections), Failures: some(failures), Changes: some(changes),
+		})
+	}
+}
+
+// some takes as much out of the counts as one message tells.
+func some[K comparable](counts map[K]int) map[K]int {
+	if len(counts) <= maxEntries {
+		taken := maps.Clone(counts)
+		clear(counts)
+		return taken
+	}
+	taken := make(map[K]int, maxEntries)
+	for key, n := range counts {
+		if len(taken) == maxEntries {
+			break
+		}
+		taken[key] = n
+		delete(counts, key)
+	}
+	return taken
+}

@@ -1,0 +1,261 @@
+package peers_test
+
+import (
+	"context"
+	"errors"
+	"log/slog"
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/nats-io/nats.go"
+	"go.uber.org/goleak"
+
+	"github.com/statuswire/statuswire/internal/cluster/peers"
+	"github.com/statuswire/statuswire/internal/store/engine"
+	"github.com/statuswire/statuswire/internal/store/natsconf"
+	"github.com/statuswire/statuswire/internal/testutil/enginetest"
+	"github.com/statuswire/statuswire/internal/testutil/logtest"
+)
+
+func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }
+
+// soon bounds what a test waits for.
+const soon = 20 * time.Second
+
+// node starts one node's Peers. They share a server, which to them is as a cluster.
+func node(t *testing.T, e *engine.Engine, self peers.Node, opts peers.Options, prepare func(*peers.Peers)) *peers.Peers {
+	t.Helper()
+	p, err := peers.New(enginetest.Connect(t, e, natsconf.PartPeers, nats.NoEcho()), self, opts)
+	if err != nil {
+		t.Fatal(err)
+	}
+	if prepare != nil {
+		prepare(p)
+	}
+	if err := p.Start(t.Context()); err != nil {
+		t.Fatal(err)
+	}
+	t.Cleanup(func() { stop(t, p) })
+	return p
+}
+
+func stop(t *testing.T, p *peers.Peers) {
+	t.Helper()
+	ctx, cancel := context.WithTimeout(context.Background(), soon)
+	defer cancel()
+	if err := p.Stop(ctx); err != nil {
+		t.Error(err)
+	}
+}
+
+func eventually(t *testing.T, what string, holds func() bool) {
+	t.Helper()
+	for deadline := time.Now().Add(soon); !holds(); time.Sleep(5 * time.Millisecond) {
+		if time.Now().After(deadline) {
+			t.Fatalf("not within %v: %s", soon, what)
+		}
+	}
+}
+
+func names(p *peers.Peers) (all []string) {
+	for _, k := range p.Others() {
+		name := k.Name
+		if k.Silent {
+			name += " (silent)"
+		}
+		all = append(all, name)
+	}
+	return all
+}
+
+func knows(t *testing.T, p *peers.Peers, want ...string) {
+	t.Helper()
+	eventually(t, strings.Join(want, ", ")+" are known", func() bool { return slices.Equal(names(p), want) })
+}
+
+type number struct {
+	Value int `json:"value"`
+}
+
+// answerWith has a node answer how long a text is, times something.
+func answerWith(times int) func(*peers.Peers) {
+	return func(p *peers.Peers) {
+		peers.Answer(p, "length", func(_ context.Context, text string) (number, error) {
+			if text == "" {
+				return number{}, errors.New("there is no text")
+			}
+			return number{times * len(text)}, nil
+		})
+	}
+}
+
+func TestNodesKnowEachOtherAndAnswer(t *testing.T) {
+	e := enginetest.Start(t, enginetest.Options(t))
+	n1 := node(t, e, peers.Node{Name: "n1", Address: "a:1"}, peers.Options{Patience: soon}, nil)
+	n2 := node(t, e, peers.Node{Name: "n2"}, peers.Options{}, answerWith(2))
+	n3 := node(t, e, peers.Node{Name: "n3"}, peers.Options{}, answerWith(3))
+	knows(t, n1, "n2", "n3")
+	knows(t, n2, "n1", "n3")
+	knows(t, n3, "n1", "n2")
+	if got := n3.Others()[0].Address; got != "a:1" {
+		t.Errorf("n1 listens at %q", got)
+	}
+
+	replies, silent := peers.Ask[number](t.Context(), n1, "length", "abc")
+	if want := []peers.Reply[number]{{"n2", number{6}}, {"n3", number{9}}}; !slices.Equal(replies, want) || len(silent) != 0 {
+		t.Errorf("answers %v, silent %v", replies, silent)
+	}
+	// Who cannot answer, or does not know the question, does not keep anybody waiting.
+	began := time.Now()
+	if replies, silent := peers.Ask[number](t.Context(), n1, "length", ""); len(replies) != 0 || !slices.Equal(silent, []string{"n2", "n3"}) {
+		t.Errorf("answers %v, silent %v", replies, silent)
+	}
+	if replies, silent := peers.Ask[number](t.Context(), n1, "width", "abc"); len(replies) != 0 || !slices.Equal(silent, []string{"n2", "n3"}) {
+		t.Errorf("answers %v, silent %v", replies, silent)
+	}
+	if took := time.Since(began); took >= soon {
+		t.Errorf("it took %v to hear that there is no answer", took)
+	}
+
+	stop(t, n2)
+	knows(t, n1, "n3")
+}
+
+func TestAFrozenNodeIsNamedAndNobodyWaitsForItAgain(t *testing.T) {
+	e := enginetest.Start(t, enginetest.Options(t))
+	const patience = 3 * time.Second // n2 may be slow as well
+	opts := peers.Options{Patience: patience}
+	n1 := node(t, e, peers.Node{Name: "n1"}, opts, nil)
+	node(t, e, peers.Node{Name: "n2"}, opts, answerWith(1))
+	frozen := enginetest.Connect(t, e, natsconf.PartPeers)
+	if err := frozen.Publish("peers.tell.hello.n3", []byte(`{"node":"n3","since":"2024-01-19T12:00:00Z"}`)); err != nil {
+		t.Fatal(err)
+	}
+	eventually(t, "n3 is known", func() bool { return len(n1.Others()) == 2 })
+
+	replies, silent := peers.Ask[number](t.Context(), n1, "length", "abc")
+	if len(replies) != 1 || !slices.Equal(silent, []string{"n3"}) {
+		t.Errorf("answers %v, silent %v", replies, silent)
+	}
+	knows(t, n1, "n2", "n3 (silent)")
+	began := time.Now()
+	replies, silent = peers.Ask[number](t.Context(), n1, "length", "abc")
+	if len(replies) != 1 || !slices.Equal(silent, []string{"n3"}) {
+		t.Errorf("answers %v, silent %v", replies, silent)
+	}
+	if took := time.Since(began); took >= patience {
+		t.Errorf("it took %v to ask the others", took)
+	}
+}
+
+func TestANodeHearsWhatOthersTell(t *testing.T) {
+	e := enginetest.Start(t, enginetest.Options(t))
+	heard := make(chan string, 10)
+	hear := func(p *peers.Peers) {
+		peers.Hear(p, "news", func(node string, n number) { heard <- node + strings.Repeat("!", n.Value) })
+	}
+	n1 := node(t, e, peers.Node{Name: "n1"}, peers.Options{}, hear)
+	node(t, e, peers.Node{Name: "n2"}, peers.Options{}, hear)
+	// Of a later version: with a field and a kind that this one does not know.
+	n1.Tell("weather", number{9})
+	n1.Tell("news", map[string]any{"value": 2, "colour": "red"})
+	if got := <-heard; got != "n1!!" {
+		t.Errorf("heard %s", got)
+	}
+	n1.Tell("news", number{1})
+	if got := <-heard; got != "n1!" {
+		t.Errorf("heard %s, perhaps from itself", got)
+	}
+}
+
+func TestANodeAloneNeedsNobody(t *testing.T) {
+	p, err := peers.New(nil, peers.Node{Name: "n1"}, peers.Options{})
+	if err != nil {
+		t.Fatal(err)
+	}
+	if err := p.Start(t.Context()); err != nil {
+		t.Fatal(err)
+	}
+	p.Tell("news", 1)
+	if replies, silent := peers.Ask[number](t.Context(), p, "length", "abc"); replies != nil || silent != nil {
+		t.Errorf("answers %v, silent %v", replies, silent)
+	}
+	stop(t, p)
+	stop(t, p)
+}
+
+func TestANodeOfOtherSettingsIsWarnedOfOnce(t *testing.T) {
+	e := enginetest.Start(t, enginetest.Options(t))
+	log := &logtest.Log{}
+	met := make(chan string, 10)
+	node(t, e, peers.Node{Name: "n1", Version: "1.0", Settings: map[string]string{"limits": "a", "token": "b", "old": "x"}},
+		peers.Options{Logger: slog.New(slog.NewTextHandler(log, nil))},
+		func(p *peers.Peers) { p.Met(func(node string) { met <- node }) })
+	second := peers.Node{Name: "n2", Version: "1.1", Settings: map[string]string{"limits": "c", "token": "b", "new": "y"}, Since: time.Unix(1, 0)}
+	old := node(t, e, second, peers.Options{Hello: time.Hour}, nil)
+	if got := <-met; got != "n2" {
+		t.Errorf("met %s", got)
+	}
+	eventually(t, "it is warned of", func() bool { return log.Count(`differ="version, limits"`) > 0 })
+	for range 3 { // as it does once a second
+		old.Tell("hello", second)
+	}
+	second.Since = time.Unix(2, 0)
+	old.Tell("hello", second) // it has begun anew
+	if got := <-met; got != "n2" {
+		t.Errorf("met %s", got)
+	}
+	if n := log.Count("differ="); n != 1 {
+		t.Errorf("warned %d times:\n%s", n, log)
+	}
+}
+
+func TestANodeWhoseClockDiffersIsWarnedOf(t *testing.T) {
+	t.Parallel() // it takes ten seconds to tell it from one that is slow
+	e := enginetest.Start(t, enginetest.Options(t))
+	log := &logtest.Log{}
+	node(t, e, peers.Node{Name: "n1"}, peers.Options{Logger: slog.New(slog.NewTextHandler(log, nil))}, nil)
+	slow, err := peers.New(enginetest.Connect(t, e, natsconf.PartPeers), peers.Node{Name: "n2"}, peers.Options{})
+	if err != nil {
+		t.Fatal(err)
+	}
+	eventually(t, "it is warned of", func() bool {
+		slow.Tell("hello", map[string]any{"node": "n2", "now": time.Now().Add(-time.Minute)})
+		return log.Count("msg=\"the clock of another node differs") > 0
+	})
+	if !strings.Contains(log.String(), "node=n2 ahead=-1m0s") {
+		t.Error(log)
+	}
+}
+
+// Two edges with the same server_name were ready, and each was taken for the other.
+func TestTwoNodesOfOneNameAreToldAndARestartIsNot(t *testing.T) {
+	e := enginetest.Start(t, enginetest.Options(t))
+	log := &logtest.Log{}
+	n1 := node(t, e, peers.Node{Name: "n1"}, peers.Options{Logger: slog.New(slog.NewTextHandler(log, nil))}, nil)
+	first := peers.Node{Name: "edge", Address: "a:1", Since: time.Unix(1, 0)}
+	second := peers.Node{Name: "edge", Address: "b:1", Since: time.Unix(2, 0)}
+	edge, err := peers.New(enginetest.Connect(t, e, natsconf.PartPeers), first, peers.Options{}) // not started: it would greet back
+	if err != nil {
+		t.Fatal(err)
+	}
+	says := func(n peers.Node) {
+		t.Helper()
+		edge.Tell("hello", n)
+		eventually(t, n.Address+" is known", func() bool { all := n1.Others(); return len(all) == 1 && all[0].Address == n.Address })
+	}
+	says(first)
+	says(second)
+	if log.Count("the same name") != 0 {
+		t.Errorf("a restart is taken for two:\n%s", log)
+	}
+	for range 3 {
+		says(first)
+		says(second)
+	}
+	if n := log.Count("the same name"); n != 1 {
+		t.Errorf("it is told %d times:\n%s", n, log)
+	}
+}

@@ -1,0 +1,121 @@
+package quorum_test
+
+import (
+	"fmt"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/nats-io/nats.go/jetstream"
+
+	"github.com/statuswire/statuswire/internal/cluster/quorum"
+	"github.com/statuswire/statuswire/internal/store/engine"
+	"github.com/statuswire/statuswire/internal/store/natsconf"
+	"github.com/statuswire/statuswire/internal/testutil/enginetest"
+)
+
+// patience bounds what takes some seconds.
+const patience = 90 * time.Second
+
+// watched is a Watch, and what it tells.
+type watched struct {
+	*quorum.Watch
+	lost    chan time.Time
+	elected chan struct{}
+}
+
+func watch(t *testing.T, e *engine.Engine) watched {
+	t.Helper()
+	w := watched{lost: make(chan time.Time, 8), elected: make(chan struct{}, 64)}
+	w.Watch = quorum.New(engine.StreamStatus, quorum.Options{
+		OnLost:    func(until time.Time) { w.lost <- until },
+		OnElected: func() { w.elected <- struct{}{} },
+		Missing:   e.Missing,
+	})
+	if err := w.Start(enginetest.Connect(t, e, natsconf.PartFanout)); err != nil {
+		t.Fatal(err)
+	}
+	t.Cleanup(func() { w.Stop(t.Context()) })
+	return w
+}
+
+// wantFault waits until the fault holds the words; "" is for none.
+func (w watched) wantFault(t *testing.T, whose, words string) {
+	t.Helper()
+	for deadline := time.Now().Add(patience); ; time.Sleep(20 * time.Millisecond) {
+		err := w.Fault()
+		if words == "" && err == nil || words != "" && strings.Contains(fmt.Sprint(err), words) {
+			return
+		}
+		if time.Now().After(deadline) {
+			t.Fatalf("%s: %v, want %q", whose, err, words)
+		}
+	}
+}
+
+func leader(t *testing.T, e *engine.Engine) (i int) {
+	t.Helper()
+	js, err := jetstream.New(enginetest.Connect(t, e, natsconf.PartStreams))
+	if err != nil {
+		t.Fatal(err)
+	}
+	s, err := js.Stream(t.Context(), engine.StreamStatus)
+	if err != nil {
+		t.Fatal(err)
+	}
+	if _, err := fmt.Sscanf(s.CachedInfo().Cluster.Leader, "n%d", &i); err != nil {
+		t.Fatal(err)
+	}
+	return i
+}
+
+func TestANodeHearsThatNothingIsStoredAndThatItIsAgain(t *testing.T) {
+	options := enginetest.Cluster(t, 1)
+	engines := enginetest.StartAll(t, options)
+	first := leader(t, engines[3])
+	left, second := (first+1)%3, (first+2)%3
+	watches := map[string]watched{"a server that stores": watch(t, engines[left]), "an edge": watch(t, engines[3])}
+
+	enginetest.Stop(t, engines[first])
+	for name, w := range watches {
+		select {
+		case <-w.elected:
+		case <-time.After(patience):
+			t.Fatalf("%s does not hear of the new leader", name)
+		}
+		if err := w.FaultOf("KV_directory"); err != nil {
+			t.Errorf("%s does not wait for an election: %v", name, err)
+		}
+	}
+
+	enginetest.Stop(t, engines[second])
+	for name, w := range watches {
+		w.wantFault(t, name, "(connection refused); 1 of 3, 2 are needed")
+		if w.LostFor() <= 0 {
+			t.Errorf("%s: lost for %v", name, w.LostFor())
+		}
+		if w.FaultOf("KV_directory") == nil {
+			t.Errorf("%s has somebody wait who changes something", name)
+		}
+		select {
+		case until := <-w.lost:
+			if until.After(time.Now()) {
+				t.Errorf("%s: stored until %v", name, until)
+			}
+		case <-time.After(patience):
+			t.Fatalf("%s: nobody was told", name)
+		}
+	}
+
+	enginetest.Start(t, options[first])
+	for name, w := range watches {
+		w.wantFault(t, name, "")
+	}
+}
+
+func TestNoWatchHasNoFault(t *testing.T) {
+	var w *quorum.Watch
+	if w.Fault() != nil || w.LostFor() != 0 {
+		t.Errorf("fault %v, lost for %v", w.Fault(), w.LostFor())
+	}
+}

@@ -1,0 +1,85 @@
+package routeprobe_test
+
+import (
+	"net"
+	"net/url"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/nats-io/nats-server/v2/server"
+
+	"github.com/statuswire/statuswire/internal/cluster/routeprobe"
+)
+
+// start runs a server whose routes want a password, and returns the address of those.
+func start(t *testing.T) (s *server.Server, routes string) {
+	t.Helper()
+	s, err := server.NewServer(&server.Options{
+		ServerName: "b", Host: "127.0.0.1", Port: server.RANDOM_PORT, NoLog: true, NoSigs: true,
+		Cluster: server.ClusterOpts{Name: "c", Host: "127.0.0.1", Port: server.RANDOM_PORT, Username: "u", Password: "right"},
+	})
+	if err != nil {
+		t.Fatal(err)
+	}
+	s.Start()
+	t.Cleanup(func() { s.Shutdown(); s.WaitForShutdown() })
+	if !s.ReadyForConnections(20 * time.Second) {
+		t.Fatal("the server does not start")
+	}
+	return s, s.ClusterAddr().String()
+}
+
+func TestEachServerSaysWhatItHasAgainstTheCaller(t *testing.T) {
+	b, address := start(t)
+	silent, err := net.Listen("tcp", "127.0.0.1:0") // takes connections and says nothing
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer silent.Close()
+	good := routeprobe.Caller{ID: "A", Name: "a", Cluster: "c"}
+	for _, c := range []struct {
+		name     string
+		caller   routeprobe.Caller
+		route    string
+		password string
+		want     string
+	}{
+		{"nothing", good, address, "right", ""},
+		{"other keys", good, address, "wrong", "does not take the keys"},
+		{"another cluster", routeprobe.Caller{ID: "A", Name: "a", Cluster: "d"}, address, "right", `in a cluster called "c", not "d"`},
+		{"its own name", routeprobe.Caller{ID: "A", Name: "b", Cluster: "c"}, address, "right", `called "b" as well`},
+		{"it is the caller", routeprobe.Caller{ID: b.ID(), Name: "b", Cluster: "c"}, address, "right", ""},
+		{"it is not there", good, "127.0.0.1:1", "right", "connection refused"},
+		{"it does not answer", good, silent.Addr().String(), "right", "no answer"},
+		{"it has no such name", good, "no-such-host.invalid:1", "right", "no "}, // host, or answer of the resolver
+	} {
+		got := c.caller.Call(t.Context(), []*url.URL{{Host: c.route, User: url.UserPassword("u", c.password)}})
+		if len(got) != 1 || c.want == "" && got[0].Trouble != "" || !strings.Contains(got[0].Trouble, c.want) {
+			t.Errorf("%s: %+v, want %q", c.name, got, c.want)
+		}
+		if got[0].Self != (c.caller.ID == b.ID()) {
+			t.Errorf("%s: self is %v", c.name, got[0].Self)
+		}
+	}
+}
+
+func TestWordsSayWhoIsMissingAndHowManyAreNeeded(t *testing.T) {
+	a, b, c := routeprobe.Answer{Host: "a", Self: true}, routeprobe.Answer{Host: "b", Trouble: "connection refused"}, routeprobe.Answer{Host: "c", Trouble: "no answer"}
+	for _, w := range []struct {
+		answers       []routeprobe.Answer
+		stores, first bool
+		want          string
+		enough        bool
+	}{
+		{[]routeprobe.Answer{a, b, c}, true, true, "b (connection refused), c (no answer); 1 of 3, 2 are needed; the first start needs all 3", false},
+		{[]routeprobe.Answer{a, b, c}, true, false, "b (connection refused), c (no answer); 1 of 3, 2 are needed", false},
+		{[]routeprobe.Answer{a, a, c}, true, false, "c (no answer); 2 of 3, 2 are needed", true},
+		{[]routeprobe.Answer{a, c}, false, true, "c (no answer); 1 of 2, 2 are needed", false},
+		{[]routeprobe.Answer{a}, true, true, "", true},
+	} {
+		if got, enough := routeprobe.Words(w.answers, w.stores, w.first); got != w.want || enough != w.enough {
+			t.Errorf("%q, enough %v, want %q", got, enough, w.want)
+		}
+	}
+}

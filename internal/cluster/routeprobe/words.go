@@ -1,0 +1,29 @@
+package routeprobe
+
+import (
+	"fmt"
+	"strings"
+)
+
+// Words says who is missing, and how many are there of how many that are needed: "b
+// (connection refused), c (no answer); 1 of 3, 2 are needed". stores says whether who
+// asks is one of them; first, that the cluster was never there, which takes all of them
+// (nats-server 2.15.2). It is "" when nobody is missing. enough says whether those
+// that are there are a majority.
+func Words(answers []Answer, stores, first bool) (text string, enough bool) {
+	var missing []string
+	for _, a := range answers {
+		if a.Trouble != "" {
+			missing = append(missing, fmt.Sprintf("%s (%s)", a.Host, a.Trouble))
+		}
+	}
+	if len(missing) == 0 {
+		return "", true
+	}
+	all := len(answers)
+	text = fmt.Sprintf("%s; %d of %d, %d are needed", strings.Join(missing, ", "), all-len(missing), all, all/2+1)
+	if stores && first {
+		text += fmt.Sprintf("; the first start needs all %d", all)
+	}
+	return text, all-len(missing) > all/2
+}

@@ -1,0 +1,91 @@
+package checkpoint_test
+
+import (
+	"context"
+	"testing"
+	"time"
+
+	natsserver "github.com/nats-io/nats-server/v2/server"
+	"github.com/nats-io/nats.go"
+	"github.com/nats-io/nats.go/jetstream"
+
+	"github.com/statuswire/statuswire/internal/delivery/checkpoint"
+	"github.com/statuswire/statuswire/internal/store/engine"
+)
+
+// plainServer is a nats-server without users, with JetStream in the folder or without it.
+func plainServer(t *testing.T, dir string, stores bool) (*natsserver.Server, *nats.Conn) {
+	t.Helper()
+	srv, err := natsserver.NewServer(&natsserver.Options{Host: "127.0.0.1", Port: natsserver.RANDOM_PORT, StoreDir: dir, JetStream: stores, NoLog: true, NoSigs: true})
+	if err != nil {
+		t.Fatal(err)
+	}
+	srv.Start()
+	t.Cleanup(srv.Shutdown)
+	if !srv.ReadyForConnections(patience) {
+		t.Fatal("the server does not start")
+	}
+	nc, err := nats.Connect(srv.ClientURL())
+	if err != nil {
+		t.Fatal(err)
+	}
+	t.Cleanup(nc.Close)
+	return srv, nc
+}
+
+func startKeeper(t *testing.T, nc *nats.Conn) (*checkpoint.Store, <-chan error) {
+	t.Helper()
+	store := newStore(t, checkpoint.Options{Timeout: 2 * time.Second})
+	k, err := checkpoint.NewKeeper(nc, engine.StreamMarks, "n1", store)
+	if err != nil {
+		t.Fatal(err)
+	}
+	started := make(chan error, 1)
+	go func() { started <- k.Start(t.Context()) }() // ends when it has read back
+	t.Cleanup(func() { _ = k.Stop(context.Background()) })
+	return store, started
+}
+
+// A stream that has lost its leader does not answer for some seconds. Browsers that came to
+// a node which had started just then began from now.
+func TestMarksAreReadBackAsSoonAsTheStreamAnswers(t *testing.T) {
+	dir := t.TempDir()
+	first, nc := plainServer(t, dir, true)
+	js, err := jetstream.New(nc)
+	if err != nil {
+		t.Fatal(err)
+	}
+	if _, err := js.CreateStream(t.Context(), jetstream.StreamConfig{Name: engine.StreamMarks, Subjects: []string{"marks.*"}, AllowDirect: true}); err != nil {
+		t.Fatal(err)
+	}
+	store, started := startKeeper(t, nc)
+	if err := <-started; err != nil {
+		t.Fatal(err)
+	}
+	h := open(t, store, key("alice", "1"))
+	set(h, engineOf(1), 9)
+	written := func() bool {
+		stream, err := js.Stream(t.Context(), engine.StreamMarks)
+		return err == nil && stream.CachedInfo().State.Msgs > 0
+	}
+	eventually(t, "the mark is written", written)
+	nc.Close()
+	first.Shutdown()
+
+	second, nc := plainServer(t, dir, false)
+	questions, err := nc.SubscribeSync("$JS.API.STREAM.INFO." + engine.StreamMarks)
+	if err != nil {
+		t.Fatal(err)
+	}
+	store, started = startKeeper(t, nc)
+	if _, err := questions.NextMsg(patience); err != nil {
+		t.Fatal(err)
+	}
+	if err := second.EnableJetStream(&natsserver.JetStreamConfig{StoreDir: dir}); err != nil {
+		t.Fatal(err)
+	}
+	if err := <-started; err != nil {
+		t.Fatal(err)
+	}
+	wantTaken(t, open(t, store, key("alice", "1")), engineOf(1), 9)
+}

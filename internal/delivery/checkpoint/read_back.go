@@ -1,0 +1,107 @@
+package checkpoint
+
+import (
+	"context"
+	"errors"
+	"maps"
+	"slices"
+	"time"
+
+	"github.com/nats-io/nats.go/jetstream"
+	"github.com/synadia-io/orbit.go/jetstreamext"
+
+	"github.com/statuswire/statuswire/internal/platform/pause"
+)
+
+const (
+	// readTries is how many Timeouts reading back may take: a stream that has lost its
+	// leader has another one by then.
+	readTries = 3
+	readPause = 100 * time.Millisecond
+
+	// What is asked for at once.
+	readMessages = 500
+	readBytes    = 4 << 20
+)
+
+var errBehind = errors.New("marks: the server that was asked does not have all of the stream yet")
+
+// past is what the stream has, as far as it was read.
+type past struct {
+	next   uint64                    // sequence
+	newest map[string]map[Key]record // by node
+}
+
+// readBack reads the stream, whose last record of a key counts, and goes on where it was
+// while that does not answer. None is too old: what a killed process has left may not have
+// been written again by the next one, if that was killed soon too.
+func (k *Keeper) readBack(ctx context.Context) error {
+	ctx, cancel := context.WithTimeout(ctx, readTries*k.opts.Timeout)
+	defer cancel()
+	p := &past{newest: map[string]map[Key]record{}}
+	defer func() { k.restore(p.newest) }() // what was read before an error, too
+	for {
+		err := k.readOn(ctx, p)
+		if err == nil || errors.Is(err, jetstream.ErrStreamNotFound) || !pause.For(ctx.Done(), readPause) {
+			return err
+		}
+	}
+}
+
+// readOn reads up to the end that the stream has now.
+func (k *Keeper) readOn(ctx context.Context, p *past) error {
+	ctx, cancel := context.WithTimeout(ctx, k.opts.Timeout)
+	defer cancel()
+	stream, err := k.js.Stream(ctx, k.stream)
+	if err != nil {
+		return err
+	}
+	state, now := stream.CachedInfo().State, time.Now()
+	for p.next = max(p.next, state.FirstSeq, 1); p.next <= state.LastSeq; {
+		began := p.next
+		messages, err := jetstreamext.GetBatch(ctx, k.js, k.stream, readMessages, jetstreamext.GetBatchSeq(began), jetstreamext.GetBatchMaxBytes(readBytes))
+		if err != nil {
+			return err
+		}
+		for m, err := range messages {
+			if err != nil && !errors.Is(err, jetstreamext.ErrNoMessages) {
+				return err
+			}
+			if err == nil {
+				k.take(p, m, now.Add(m.Time.Sub(stream.CachedInfo().TimeStamp)))
+			}
+		}
+		if p.next == began {
+			return errBehind
+		}
+	}
+	return nil
+}
+
+// take takes in a message that was made when this node's clock showed made.
+func (k *Keeper) take(p *past, m *jetstream.RawStreamMsg, made time.Time) {
+	records, err := readRecords(m.Data)
+	if err != nil {
+		k.opts.Logger.Warn("marks that make no sense are left out", "error", err)
+	}
+	byThisClock(records, m.Header, made)
+	node := nodeOf(m.Subject)
+	if p.newest[node] == nil {
+		p.newest[node] = map[Key]record{}
+	}
+	for _, r := range records {
+		p.newest[node][r.key] = r
+	}
+	p.next = m.Sequence + 1
+}
+
+func (k *Keeper) restore(newest map[string]map[Key]record) {
+	k.store.restore(slices.Collect(maps.Values(newest[k.node])))
+	delete(newest, k.node)
+	for node, records := range newest {
+		for _, r := range records {
+			k.store.hear(node, r)
+		}
+	}
+	k.restored.Store(uint64(k.store.Stats().Keys))
+}

@@ -1,0 +1,152 @@
+package checkpoint
+
+import (
+	"bytes"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"strings"
+	"time"
+
+	"github.com/statuswire/statuswire/internal/protocol/strictjson"
+	"github.com/statuswire/statuswire/status"
+)
+
+// record is what the stream keeps of one key. Without marks it says that there are
+// none any more.
+type record struct {
+	key         Key
+	version     int64    // of the node's records of the key the highest counts
+	connections int      // how many may come back
+	ids         []string // theirs, as far as known
+	over        []string // those that they have followed
+	marks       map[string]spot
+}
+
+// A message of the stream has one record a line. The last record of a key counts.
+//
+//	{"u":"alice","n":"6f9619ff-…","k":2,"m":{"c1":{"engine":{"e":"d9fdx0sj3k3z","a":120,"t":1768824191500},"*":{"e":"d9fdx0sj3k3z","a":100,"s":{"tool":130},"n":2}}}}
+//
+// u user, n name, k connections (1 when left out), m marks by conversation and the last token
+// of the subject; of a mark, e is Place.Epoch, a is Place.After, s is Place.Seen by category,
+// n subscriptions (1 when left out), t the end in milliseconds of Unix time, left out while
+// the connection is open. In a cluster also v version, i the connections' ids and o those
+// that they have followed: "v":1768824191500000,"i":["mkkqe8lf2k7"],"o":["mkkqc01a9x0"].
+type wireRecord struct {
+	User        status.UserID                                 `json:"u"`
+	Name        string                                        `json:"n"`
+	Version     int64                                         `json:"v,omitempty"`
+	Connections int                                           `json:"k,omitempty"`
+	IDs         []string                                      `json:"i,omitempty"`
+	Over        []string                                      `json:"o,omitempty"`
+	Marks       map[status.ConversationID]map[string]wireMark `json:"m,omitempty"`
+}
+
+type wireMark struct {
+	Epoch         string            `json:"e,omitempty"`
+	After         uint64            `json:"a,omitempty"`
+	Seen          map[string]uint64 `json:"s,omitempty"`
+	Subscriptions int               `json:"n,omitempty"`
+	Until         int64             `json:"t,omitempty"`
+}
+
+// split takes a subject apart at its last dot: status.<c>. and the rest.
+func split(subject string) (c status.ConversationID, last string, err error) {
+	rest, ok := strings.CutPrefix(subject, subjectPrefix)
+	id, last, _ := strings.Cut(rest, ".")
+	if !ok || last == "" || strings.Contains(last, ".") {
+		return "", "", fmt.Errorf("%q is no subject of statuses", subject)
+	}
+	c, err = status.ParseConversationID(id)
+	return c, last, err
+}
+
+const subjectPrefix = "status."
+
+func join(c status.ConversationID, last string) string {
+	return subjectPrefix + string(c) + "." + last
+}
+
+// appendRecord appends the record's line.
+func appendRecord(dst []byte, r record) ([]byte, error) {
+	w := wireRecord{User: r.key.User, Name: r.key.Name, Version: r.version, IDs: r.ids, Over: r.over, Marks: map[status.ConversationID]map[string]wireMark{}}
+	if r.connections > 1 {
+		w.Connections = r.connections
+	}
+	for subject, sp := range r.marks {
+		c, last, err := split(subject)
+		if err != nil {
+			return nil, err
+		}
+		m := wireMark{Epoch: sp.Place.Epoch, After: sp.Place.After}
+		if sp.Subscriptions > 1 {
+			m.Subscriptions = sp.Subscriptions
+		}
+		if !sp.until.IsZero() {
+			m.Until = sp.until.UnixMilli()
+		}
+		for literal, seq := range sp.Place.Seen {
+			if m.Seen == nil {
+				m.Seen = map[string]uint64{}
+			}
+			m.Seen[strings.TrimPrefix(literal, join(c, ""))] = seq
+		}
+		if w.Marks[c] == nil {
+			w.Marks[c] = map[string]wireMark{}
+		}
+		w.Marks[c][last] = m
+	}
+	line, err := json.Marshal(w)
+	if err != nil {
+		return nil, err
+	}
+	return append(append(dst, line...), '\n'), nil
+}
+
+// readRecords reads what appendRecord has written. What cannot be read is left out,
+// and told in the error.
+func readRecords(data []byte) ([]record, error) {
+	var all []record
+	var errs []error
+	for line := range bytes.Lines(data) {
+		r, err := readRecord(line)
+		if err != nil {
+			errs = append(errs, err)
+			continue
+		}
+		all = append(all, r)
+	}
+	return all, errors.Join(errs...)
+}
+
+func readRecord(line []byte) (record, error) {
+	w, err := strictjson.DecodeRecord[wireRecord](line)
+	if err != nil {
+		return record{}, fmt.Errorf("a mark that is no JSON: %w", err)
+	}
+	// The rules for user ids apply at login, not to what another version has stored.
+	if w.User == "" || !Resumable(w.Name) || w.Connections < 0 {
+		return record{}, errors.New("a mark without a valid user, name or number of connections")
+	}
+	r := record{key: Key{w.User, w.Name}, version: w.Version, connections: max(1, w.Connections), ids: w.IDs, over: w.Over, marks: map[string]spot{}}
+	for c, marks := range w.Marks {
+		for last, m := range marks {
+			subject := join(c, last)
+			if _, _, err := split(subject); err != nil {
+				return record{}, err
+			}
+			sp := spot{Mark: Mark{Place{Epoch: m.Epoch, After: m.After}, max(1, m.Subscriptions)}}
+			if m.Until != 0 {
+				sp.until = time.UnixMilli(m.Until)
+			}
+			for category, seq := range m.Seen {
+				if sp.Place.Seen == nil {
+					sp.Place.Seen = map[string]uint64{}
+				}
+				sp.Place.Seen[join(c, category)] = seq
+			}
+			r.marks[subject] = sp
+		}
+	}
+	return r, nil
+}

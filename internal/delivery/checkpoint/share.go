@@ -1,0 +1,94 @@
+package checkpoint
+
+import (
+	"fmt"
+	"strings"
+	"time"
+
+	"github.com/nats-io/nats.go"
+)
+
+// In a cluster each keeper hears what the others write to the stream, whether that has a
+// leader or not. That is a few seconds old, so what a connection has left when it ends goes
+// to the others at once besides, on a subject that is not stored: its browser may be there
+// the next moment.
+const (
+	subjectRoot = "marks."
+	subjectNow  = ".now" // behind the node, of what is not stored
+)
+
+// share begins to hear the other nodes, and to tell them. It ends with Stop.
+func (k *Keeper) share() error {
+	for _, subject := range []string{subjectRoot + "*", subjectRoot + "*" + subjectNow} {
+		sub, err := k.nc.Subscribe(subject, k.hear)
+		if err != nil {
+			return fmt.Errorf("marks: hear other nodes: %w", err)
+		}
+		k.hears = append(k.hears, sub)
+	}
+	k.store.share()
+	k.running.Go(func() { // ends with Stop
+		for {
+			select {
+			case <-k.store.tells:
+				k.tell()
+			case <-k.halt:
+				return
+			}
+		}
+	})
+	return nil
+}
+
+// endSharing tells the last, and hears nobody any more.
+func (k *Keeper) endSharing() {
+	k.tell()
+	for _, sub := range k.hears {
+		_ = sub.Unsubscribe() // fails when the connection is closed
+	}
+}
+
+// nodeOf is whose marks come on the subject.
+func nodeOf(subject string) string {
+	return strings.TrimSuffix(strings.TrimPrefix(subject, subjectRoot), subjectNow)
+}
+
+func (k *Keeper) hear(m *nats.Msg) {
+	node := nodeOf(m.Subject)
+	if node == k.node {
+		return
+	}
+	records, err := readRecords(m.Data)
+	if err != nil {
+		k.opts.Logger.Warn("marks of another node that make no sense are left out", "node", node, "error", err)
+	}
+	byThisClock(records, m.Header, time.Now())
+	for _, r := range records {
+		k.store.hear(node, r)
+	}
+}
+
+// tell has the other nodes hear at once what has changed since the last time. What is lost
+// on the way comes with what is stored.
+func (k *Keeper) tell() {
+	var lines []byte
+	send := func() {
+		if err := k.nc.PublishMsg(message(subjectRoot+k.node+subjectNow, lines)); err != nil {
+			k.opts.Logger.Warn("other nodes hear later how far browsers are", "error", err)
+		}
+		lines = nil
+	}
+	for _, r := range k.store.told() {
+		line, err := appendRecord(nil, r)
+		if err != nil {
+			continue // it is said when it is to be stored
+		}
+		if len(lines) > 0 && len(lines)+len(line) > maxMessageBytes {
+			send()
+		}
+		lines = append(lines, line...)
+	}
+	if len(lines) > 0 {
+		send()
+	}
+}

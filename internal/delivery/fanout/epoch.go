@@ -1,0 +1,52 @@
+package fanout
+
+import (
+	"fmt"
+	"time"
+
+	"github.com/statuswire/statuswire/internal/delivery/fanout/upstream"
+)
+
+// The stream can be made anew while the fan-out runs: deleted, and made by another
+// node or by hand. Its sequences begin anew then, and would be taken for doubles
+// of the old ones. So every topic of the old stream ends: who comes back has a
+// place of the old epoch, and is told.
+
+// watchEpoch looks at the stream's epoch until Stop, as often as checks have a turn.
+func (f *Fanout) watchEpoch() {
+	ticker := time.NewTicker(f.opts.CheckEvery / time.Duration(f.set.Due.Turns()))
+	defer ticker.Stop()
+	for {
+		select {
+		case <-ticker.C:
+			f.CheckEpoch()
+		case <-f.set.Context().Done():
+			return
+		}
+	}
+}
+
+// CheckEpoch ends the topics whose stream is no more. That is done once a second;
+// who knows that the stream was made anew need not wait.
+func (f *Fanout) CheckEpoch() {
+	waited := f.set.PurgedBefore()
+	state, err := f.set.ReadState()
+	if err != nil || state.Epoch == "" {
+		return // the checks ask the stream too, and say so
+	}
+	now := state.Epoch
+	f.set.RememberAgain(waited, state.Last)
+	var old []*upstream.Feed
+	for _, t := range f.set.Stored() {
+		if t.IsOther(now) && f.set.Detach(t) {
+			old = append(old, t)
+		}
+	}
+	if len(old) == 0 {
+		return
+	}
+	f.opts.Logger.Error("the stream of statuses was made anew: ending what is subscribed to", "topics", len(old))
+	for _, t := range old {
+		t.Retire(fmt.Sprintf("statuses of %q are missing, as the server's data was reset: subscribe again and read the history", t.Subject()))
+	}
+}

@@ -1,0 +1,49 @@
+package fanout
+
+import (
+	"context"
+
+	"github.com/nats-io/nats.go"
+
+	"github.com/statuswire/statuswire/internal/delivery/fanout/topic"
+	"github.com/statuswire/statuswire/internal/delivery/fanout/upstream"
+)
+
+// ChecksAtOnce is how many topics may be checked at a time.
+const ChecksAtOnce = checksAtOnce
+
+// Take lets m pass as if it had come from upstream for the topic of the subject.
+func (f *Fanout) Take(subject string, m *nats.Msg) { Pass(f.Topic(subject), m) }
+
+// Topic is who takes the messages of the subject now, nil for nobody.
+func (f *Fanout) Topic(subject string) *Feed { return f.set.Find(subject) }
+
+// Feed is a topic with its upstream subscription.
+type Feed = upstream.Feed
+
+// Pass lets messages pass as if they had come from upstream for the topic.
+func Pass(t *Feed, ms ...*nats.Msg) {
+	var run []*Message
+	for _, m := range ms {
+		run = append(run, topic.NewMessage(m))
+	}
+	t.Take(run...)
+}
+
+// Hold has whoever needs the topic wait while do runs.
+func Hold(t *Feed, do func()) { t.RememberAgain(0, func() bool { do(); return false }) }
+
+// CheckAll asks for every topic.
+func (f *Fanout) CheckAll() { f.set.Due.AllSoon() }
+
+// StateChanged has the stream asked anew how it is.
+func (f *Fanout) StateChanged() { f.set.StateChanged() }
+
+// Deaf loses what is republished for the topic while do runs.
+func (f *Fanout) Deaf(subject string, do func()) error {
+	t := f.Topic(subject)
+	t.Unroute()
+	defer t.Route()
+	do()
+	return t.Barrier(context.Background())
+}

@@ -1,0 +1,70 @@
+package fanout
+
+import (
+	"context"
+	"errors"
+
+	"github.com/statuswire/statuswire/internal/platform/pause"
+)
+
+// reasonRefused is what those are told who follow a topic that the server has refused.
+const reasonRefused = "statuses cannot be delivered just now: subscribe again"
+
+// findRefused ends, until Stop, the topics that the server has refused, each time that it
+// has refused something.
+func (f *Fanout) findRefused() {
+	for {
+		select {
+		case <-f.refused:
+		case <-f.set.Context().Done():
+			return
+		}
+		for attempt := 1; ; attempt++ {
+			err := f.endRefused()
+			if err == nil || f.set.Context().Err() != nil {
+				break
+			}
+			f.opts.Logger.Error("the server has refused a subscription, and cannot be asked which", "error", err)
+			if attempt == f.opts.RepairAttempts {
+				break // the checks find what does not come
+			}
+			pause.For(f.set.Context().Done(), 10*f.opts.RetryWait)
+		}
+	}
+}
+
+// endRefused compares the topics with what the server has.
+func (f *Fanout) endRefused() error {
+	if f.opts.Interest == nil {
+		return errors.New("nobody says what the server has")
+	}
+	ctx, cancel := context.WithTimeout(f.set.Context(), f.opts.ReplayTimeout)
+	defer cancel()
+	topics, err := f.set.AllOpen(ctx)
+	if err != nil {
+		return err
+	}
+	if err := f.Flush(ctx); err != nil {
+		return err
+	}
+	id, err := f.nc.GetClientID()
+	if err != nil {
+		return err
+	}
+	list, err := f.opts.Interest(id)
+	if err != nil {
+		return err
+	}
+	has := make(map[Interest]struct{}, len(list))
+	for _, i := range list {
+		has[i] = struct{}{}
+	}
+	for _, t := range topics {
+		if _, ok := has[t.Interest()]; ok || !f.set.Detach(t) {
+			continue
+		}
+		f.opts.Logger.Error("the server has refused a subscription", "subject", t.Subject())
+		t.Retire(reasonRefused)
+	}
+	return nil
+}

@@ -1,0 +1,49 @@
+package topic_test
+
+import (
+	"fmt"
+	"testing"
+
+	"github.com/statuswire/statuswire/internal/delivery/fanout/topic"
+)
+
+func TestAMessageIsEncodedOnceForAllWhoAskAlike(t *testing.T) {
+	made := 0
+	encode := func(dst []byte, m *topic.Message, sid string, variant uint8) []byte {
+		made++
+		return fmt.Appendf(dst, "%s %d %s", sid, variant, m.Data)
+	}
+	m := &topic.Message{Data: []byte("status")}
+	for range 2 {
+		for _, sid := range []string{"1", "2"} {
+			for variant := range uint8(2) {
+				want := fmt.Sprintf("%s %d status", sid, variant)
+				if got := string(m.Encoded(sid, variant, encode)); got != want {
+					t.Errorf("got %q, want %q", got, want)
+				}
+			}
+		}
+	}
+	if made != 4 {
+		t.Errorf("encoded %d times", made)
+	}
+}
+
+// A stranger chooses its sids: what a message keeps of them is bounded, and what is not
+// kept is encoded again.
+func TestAMessageKeepsAFewFormsOnly(t *testing.T) {
+	made := 0
+	encode := func(dst []byte, _ *topic.Message, sid string, _ uint8) []byte { made++; return append(dst, sid...) }
+	m := &topic.Message{}
+	const sids, kept = 40, 16
+	for range 2 {
+		for i := range sids {
+			if sid := fmt.Sprint(i); string(m.Encoded(sid, 0, encode)) != sid {
+				t.Fatal("the form of another sid")
+			}
+		}
+	}
+	if want := sids + sids - kept; made != want {
+		t.Errorf("encoded %d times, want %d", made, want)
+	}
+}

@@ -1,0 +1,60 @@
+package fanout_test
+
+import (
+	"context"
+	"testing"
+	"time"
+
+	"github.com/statuswire/statuswire/internal/delivery/fanout"
+	"github.com/statuswire/statuswire/status"
+)
+
+// reader is a user's receiver that always has room.
+type reader struct {
+	*collector
+	user status.UserID
+}
+
+func (r reader) User() status.UserID       { return r.user }
+func (reader) HasRoom() bool               { return true }
+func (reader) Ready(context.Context) error { return nil }
+
+// One user who came back with 3,000 subscriptions, each of which had missed 4 MB, had all
+// others who came back wait for 17 seconds.
+func TestReplaysOfOneUserHoldUpNobodyElses(t *testing.T) {
+	r := newRig(t, fanout.Options{TailBytes: -1})
+	r.repair.piece, r.repair.reads = 1, make(chan string)
+	for range 5 {
+		r.store("many", "engine", "missed")
+	}
+	r.store("one", "engine", "missed")
+
+	const many = 40
+	for range many {
+		r.subscribeAfter("status.many.engine", reader{newCollector(), "mallory"}, fanout.Place{})
+	}
+	for r.fanout.Stats().CatchingUp < many { // none goes on before it is let read
+		time.Sleep(time.Millisecond)
+	}
+	bobs := reader{newCollector(), "bob"}
+	r.subscribeAfter("status.one.engine", bobs, fanout.Place{})
+	before := 0
+	for <-r.repair.reads != "status.one.engine" {
+		before++
+	}
+	if before > 5 {
+		t.Errorf("another user waits for %d reads of one who has %d under way", before, many)
+	}
+	done := make(chan struct{})
+	defer close(done)
+	go func() { // ends with the test
+		for {
+			select {
+			case <-r.repair.reads:
+			case <-done:
+				return
+			}
+		}
+	}()
+	bobs.waitFor(t, 1)
+}

@@ -1,0 +1,147 @@
+package upstream
+
+import (
+	"errors"
+	"slices"
+	"strings"
+
+	"github.com/nats-io/nats.go"
+
+	"github.com/statuswire/statuswire/internal/delivery/fanout/topic"
+	"github.com/statuswire/statuswire/internal/protocol/natsproto"
+	"github.com/statuswire/statuswire/status"
+)
+
+// upstreamQueue is the name that a queue group of browsers has at the server, "" for
+// none: one that nobody else may use, by nats.conf. Under its own name it would be one
+// with a group of services of that name, and a browser would take a part of what these
+// are to get. The groups of all nodes are one.
+func upstreamQueue(queue string) string {
+	if queue == "" {
+		return ""
+	}
+	return "browsers." + status.SafeToken(queue)
+}
+
+// group is the topics of one queue group. Each message goes to one member of all
+// of them whose pattern matches. So does nats-server: it chooses among the matching
+// subscriptions of a group, whatever their patterns, and goes on to the next one when
+// that has had its last message (2.15.2, server/client.go:5655 and 3952). It knows
+// one subscription of each pattern here, and which one it chose means nothing.
+//
+// All topics of a group belong to one shard, so that each member gets what it gets
+// in the order of the stream.
+type group struct {
+	topics []*Feed // guarded by Set.mu; replaced as a whole
+	turn   int     // of the shard's goroutine
+	first  member  // for whom it was begun; guarded by Set.mu
+}
+
+// MaxGroups is how many queue groups there may be that one user has begun in a
+// conversation. The server sends each of them a copy of its own, on the connection by which
+// everybody's statuses come: of 3,000 it was closed, with all who follow anything.
+const MaxGroups = 10
+
+// ErrGroups is returned for one more.
+var ErrGroups = errors.New("the user has as many queue groups in the conversation as one may have")
+
+// member is a user in the conversation that the root of a groupKey names.
+type member struct {
+	user status.UserID
+	root string
+}
+
+// groupKey names a queue group among the subjects that begin with the same two
+// tokens: others do not meet, unless a pattern has a wildcard there.
+type groupKey struct{ queue, root string }
+
+func groupOf(queue, subject string) groupKey {
+	first := strings.IndexByte(subject, '.') + 1
+	if second := strings.IndexByte(subject[first:], '.'); second >= 0 {
+		subject = subject[:first+second]
+	}
+	return groupKey{queue, subject}
+}
+
+// mayGroupLocked is ErrGroups when the subscription would be in one queue group too many
+// that the user has begun; Set.mu is held.
+func (s *Set) mayGroupLocked(k key, u status.UserID) error {
+	if k.queue == "" || u == "" {
+		return nil
+	}
+	at := groupOf(k.queue, k.subject)
+	if s.groups[at] == nil && s.begun[member{u, at.root}] >= MaxGroups {
+		return ErrGroups
+	}
+	return nil
+}
+
+// joinGroupLocked enters the topic, which is opened for the user; Set.mu is held.
+func (s *Set) joinGroupLocked(f *Feed, u status.UserID) {
+	key := groupOf(f.key.queue, f.key.subject)
+	g := s.groups[key]
+	if g == nil {
+		g = &group{first: member{u, key.root}}
+		s.groups[key] = g
+		s.begun[g.first]++
+	}
+	g.topics = append(slices.Clip(g.topics), f)
+	f.group = g
+}
+
+// leaveGroupLocked takes the topic out; Set.mu is held.
+func (s *Set) leaveGroupLocked(f *Feed) {
+	g := f.group
+	g.topics = slices.DeleteFunc(slices.Clone(g.topics), func(other *Feed) bool { return other == f })
+	if len(g.topics) > 0 {
+		return
+	}
+	delete(s.groups, groupOf(f.key.queue, f.key.subject))
+	if s.begun[g.first]--; s.begun[g.first] == 0 {
+		delete(s.begun, g.first)
+	}
+}
+
+// passQueued hands a message to one member of the group. The topic that it came for
+// may have ended meanwhile.
+func (s *Set) passQueued(from *nats.Msg) {
+	s.mu.Lock()
+	g := s.groups[groupOf(from.Sub.Queue, from.Sub.Subject)]
+	var topics []*Feed
+	if g != nil {
+		topics = g.topics
+	}
+	s.mu.Unlock()
+	m := topic.NewMessage(from)
+	var few [8][]topic.Recipient
+	lists, n := few[:0], 0
+	for _, f := range topics {
+		if natsproto.Matches(f.key.subject, m.Subject) {
+			members := f.Recipients()
+			lists = append(lists, members)
+			n += len(members)
+		}
+	}
+	if n == 0 {
+		return
+	}
+	g.turn++
+	for i := range n {
+		if nth(lists, (g.turn+i)%n).Offer(m) {
+			s.shared.CountDelivered(m, 1)
+			return
+		}
+	}
+	nth(lists, g.turn%n).Deliver(m)
+	s.shared.CountDelivered(m, 1)
+}
+
+func nth(lists [][]topic.Recipient, i int) topic.Recipient {
+	for _, l := range lists {
+		if i < len(l) {
+			return l[i]
+		}
+		i -= len(l)
+	}
+	panic("fanout: beyond the last member")
+}

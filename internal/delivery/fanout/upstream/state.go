@@ -1,0 +1,145 @@
+package upstream
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"github.com/statuswire/statuswire/internal/delivery/recovery"
+)
+
+// stateFresh is for how long the stream's state is taken for the one of now.
+const stateFresh = time.Second
+
+// ErrSilent says that nothing can be known of any topic at the moment: the server is away,
+// or the stream has no leader, and nobody says how it is.
+var ErrSilent = errors.New("the stream does not say how it is")
+
+// streamState is the stream's state as it was last read. Safe for concurrent use.
+type streamState struct {
+	old atomic.Bool // it is not the one of now, however young
+
+	mu   sync.Mutex           // guards what follows; held while the stream is asked
+	last recovery.StreamState // zero when that failed
+	err  error
+	read time.Time
+	said recovery.StreamState // the last one that was not an error
+}
+
+// state is the stream's of a second ago at most. An error counts as long: who asks does
+// without.
+func (s *Set) state() (recovery.StreamState, error) {
+	s.stream.mu.Lock()
+	defer s.stream.mu.Unlock()
+	if !s.stream.old.Load() && time.Since(s.stream.read) < stateFresh {
+		return s.stream.last, s.stream.err
+	}
+	return s.readStateLocked()
+}
+
+// readState asks the stream now.
+func (s *Set) ReadState() (recovery.StreamState, error) {
+	s.stream.mu.Lock()
+	defer s.stream.mu.Unlock()
+	return s.readStateLocked()
+}
+
+func (s *Set) readStateLocked() (recovery.StreamState, error) {
+	// Whoever asks first asks for others too, and may leave meanwhile.
+	ctx, cancel := context.WithTimeout(s.shared.Context, s.opts.RepairTimeout)
+	defer cancel()
+	s.stream.old.Store(false)
+	last, err := s.shared.Repair.State(ctx)
+	if err == nil {
+		if was := s.stream.said.Epoch; was != "" && was != last.Epoch {
+			s.newest.Store(last.Last) // what was heard is of another stream
+		}
+		s.stream.said = last
+	} else {
+		err = fmt.Errorf("%w: %w", ErrSilent, err)
+	}
+	s.stream.last, s.stream.err, s.stream.read = last, err, time.Now()
+	return last, err
+}
+
+// StateChanged has the stream asked anew how it is, as when it has another leader: that may
+// have what the old one has stored last and told nobody.
+func (s *Set) StateChanged() { s.stream.old.Store(true) }
+
+// Positions returns what Repair.LastSequences does, up to where the stream is now at least.
+func (s *Set) Positions(subjects []string) (last map[string]uint64, upTo uint64, err error) {
+	state, err := s.state()
+	if err != nil {
+		return nil, 0, err
+	}
+	return s.positions(state, subjects)
+}
+
+// positions is Positions for a state that is known. Any replica answers, and one that lags
+// behind does not know of what is missing.
+func (s *Set) positions(state recovery.StreamState, subjects []string) (last map[string]uint64, upTo uint64, err error) {
+	for failures := 1; ; failures++ {
+		ctx, cancel := context.WithTimeout(s.shared.Context, s.opts.RepairTimeout)
+		last, upTo, err = s.shared.Repair.LastSequences(ctx, subjects...)
+		cancel()
+		switch {
+		case err != nil:
+			return nil, 0, err
+		case upTo >= state.Last:
+			s.heard(upTo)
+			return last, upTo, nil
+		case failures >= s.opts.RepairAttempts:
+			return nil, 0, recovery.ErrBehind
+		}
+		s.shared.Rest(s.shared.Context.Done(), failures)
+	}
+}
+
+// lastState is state, or what the stream said last, not fresh, while it says nothing:
+// without a leader it is read all the same, and nothing is stored meanwhile.
+func (s *Set) lastState() (last recovery.StreamState, fresh bool, err error) {
+	if last, err = s.state(); err == nil {
+		return last, true, nil
+	}
+	s.stream.mu.Lock()
+	defer s.stream.mu.Unlock()
+	if s.stream.said.Epoch == "" {
+		return recovery.StreamState{}, false, err
+	}
+	return s.stream.said, false, nil
+}
+
+// unsaid is the state of a stream that says nothing, and is read up to the sequence. What
+// it has dropped is not known, so nothing that it holds is.
+func unsaid(before recovery.StreamState, upTo uint64) recovery.StreamState {
+	return recovery.StreamState{Epoch: before.Epoch, First: upTo + 1, Last: upTo, PerSubject: before.PerSubject}
+}
+
+// errMadeAnew says that what was read is of two streams.
+var errMadeAnew = errors.New("the stream was made anew")
+
+// stateSince reads the stream's state once more, behind what was read since before.
+func (s *Set) stateSince(before recovery.StreamState) (recovery.StreamState, error) {
+	now, err := s.ReadState()
+	if err == nil && now.Epoch != before.Epoch {
+		err = errMadeAnew
+	}
+	return now, err
+}
+
+// Recallable is the stream's state, by which what is remembered is judged; false when that
+// is not known, or not enough.
+func (s *Set) Recallable() (recovery.StreamState, bool) {
+	if s.unheard.Load() {
+		return recovery.StreamState{}, false
+	}
+	state, err := s.state()
+	return state, err == nil
+}
+
+// Distrust has nothing served from memory any more, as what is deleted is not heard of. It
+// is false when that was so before.
+func (s *Set) Distrust() bool { return !s.unheard.Swap(true) }

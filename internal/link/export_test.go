@@ -1,4 +1,0 @@
-package link
-
-// ConnectLine is what goes out on a link.
-var ConnectLine = connectLine

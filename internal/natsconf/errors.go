@@ -1,6 +1,0 @@
-package natsconf
-
-import "github.com/statuswire/statuswire/internal/conffile"
-
-// Error is one fault in nats.conf.
-type Error = conffile.Error

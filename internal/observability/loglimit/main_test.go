@@ -1,0 +1,33 @@
+package loglimit_test
+
+import (
+	"log/slog"
+	"strings"
+	"testing"
+
+	"go.uber.org/goleak"
+
+	"github.com/statuswire/statuswire/internal/observability/loglimit"
+	"github.com/statuswire/statuswire/internal/testutil/logtest"
+)
+
+func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }
+
+// paper is what a process's log is written on.
+type paper struct{ logtest.Log }
+
+// lines returns those with the text in them, all with "".
+func (p *paper) lines(text string) (found []string) {
+	for line := range strings.Lines(p.String()) {
+		if strings.Contains(line, text) {
+			found = append(found, strings.TrimSuffix(line, "\n"))
+		}
+	}
+	return found
+}
+
+func newLog(opts loglimit.Options) (*slog.Logger, *loglimit.Handler, *paper) {
+	p := &paper{}
+	h := loglimit.New(slog.NewTextHandler(p, nil), opts)
+	return slog.New(h), h, p
+}

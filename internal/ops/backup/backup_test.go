@@ -1,0 +1,257 @@
+package backup_test
+
+import (
+	"bytes"
+	"errors"
+	"io"
+	"reflect"
+	"strings"
+	"testing"
+
+	"github.com/nats-io/nats.go"
+	"github.com/nats-io/nats.go/jetstream"
+
+	"github.com/statuswire/statuswire/internal/observability/audit"
+	"github.com/statuswire/statuswire/internal/store/engine"
+	"github.com/statuswire/statuswire/internal/store/natsconf"
+	"github.com/statuswire/statuswire/internal/store/snapshot"
+	"github.com/statuswire/statuswire/internal/testutil/enginetest"
+)
+
+// messages are all that a stream of the installation stores.
+func (i installation) messages(t *testing.T, stream string) []snapshot.Message {
+	t.Helper()
+	part := natsconf.PartStateBackup
+	if stream == engine.StreamStatus {
+		part = natsconf.PartBackup
+	}
+	var taken bytes.Buffer
+	if _, err := snapshot.Take(t.Context(), enginetest.Connect(t, i.Engine, part), stream, &taken); err != nil {
+		t.Fatal(err)
+	}
+	return read(t, &taken)
+}
+
+func read(t *testing.T, r io.Reader) (all []snapshot.Message) {
+	t.Helper()
+	in, err := snapshot.NewReader(r)
+	if err != nil {
+		t.Fatal(err)
+	}
+	for {
+		m, err := in.Next()
+		if errors.Is(err, io.EOF) {
+			return all
+		}
+		if err != nil {
+			t.Fatal(err)
+		}
+		all = append(all, m)
+	}
+}
+
+// texts are the data of messages, in order.
+func texts(all []snapshot.Message) (list []string) {
+	for _, m := range all {
+		list = append(list, string(m.Data))
+	}
+	return list
+}
+
+func (i installation) record(t *testing.T, subject, text string) {
+	t.Helper()
+	i.store(t, natsconf.PartAudit, &nats.Msg{Subject: subject, Data: []byte(text)})
+}
+
+// entry writes to a bucket; "" deletes.
+func (i installation) entry(t *testing.T, part natsconf.Part, key, text string) {
+	t.Helper()
+	m := &nats.Msg{Subject: "$KV." + key, Header: nats.Header{}, Data: []byte(text)}
+	if text == "" {
+		m.Header.Set("KV-Operation", "DEL")
+	}
+	i.store(t, part, m)
+}
+
+// entries are the values of a bucket, by key.
+func (i installation) entries(t *testing.T, bucket string) map[string]string {
+	t.Helper()
+	all := map[string]string{}
+	for _, m := range i.messages(t, engine.BucketStream(bucket)) {
+		if len(m.Header) > 0 && strings.Contains(string(m.Header), "KV-Operation") {
+			continue
+		}
+		all[strings.TrimPrefix(m.Subject, "$KV."+bucket+".")] = string(m.Data)
+	}
+	return all
+}
+
+func TestAnInstallationComesBackElsewhere(t *testing.T) {
+	set := makeKeys(t)
+	old := install(t, set)
+	old.publish(t, 5000)
+	old.entry(t, natsconf.PartDirectory, "directory.c1", "alice's")
+	old.entry(t, natsconf.PartDirectory, "directory.gone", "")
+	old.entry(t, natsconf.PartKeys, "keys.ci", "service")
+	old.entry(t, natsconf.PartKeys, "keys.wall", "viewer")
+	old.entry(t, natsconf.PartRevocations, "revocations.u", "blocked")
+	old.record(t, "audit.denied", "first")
+	old.record(t, "audit.admin.kicked", "act")
+	statuses, epoch := old.messages(t, engine.StreamStatus), old.state(t).Epoch
+	file := old.take(t)
+
+	now := install(t, set)
+	now.record(t, "audit.denied", "second")
+	if err := now.restore(t, file, false); err != nil {
+		t.Fatal(err)
+	}
+	if got := now.messages(t, engine.StreamStatus); !reflect.DeepEqual(got, statuses) {
+		t.Errorf("%d statuses came back, not as the %d were", len(got), len(statuses))
+	}
+	state := now.state(t)
+	if state.Epoch != epoch || state.First != 1 || state.Last <= 5000 {
+		t.Errorf("the epoch was %s, and it goes on behind 5000: %+v", epoch, state)
+	}
+	now.publish(t, 1)
+	if all := now.messages(t, engine.StreamStatus); all[len(all)-1].Sequence != state.Last+1 {
+		t.Errorf("the next status is %d, the last was %d", all[len(all)-1].Sequence, state.Last)
+	}
+	for bucket, want := range map[string]map[string]string{
+		engine.BucketDirectory: {"c1": "alice's"}, engine.BucketKeys: {"ci": "service", "wall": "viewer"}, engine.BucketRevoked: {"u": "blocked"},
+	} {
+		if got := now.entries(t, bucket); !reflect.DeepEqual(got, want) {
+			t.Errorf("the bucket %s has %v, want %v", bucket, got, want)
+		}
+	}
+	if got := texts(now.messages(t, engine.StreamAudit)); !reflect.DeepEqual(got, []string{"first", "second"}) {
+		t.Errorf("the audit has %q", got)
+	}
+	if err := now.Health(); err != nil {
+		t.Error(err)
+	}
+	if e := old.audit.all(); len(e) != 1 || e[0].Kind != audit.KindBackupTaken || e[0].Actor != "operator" {
+		t.Errorf("of the backup the audit has %+v", e)
+	}
+	if e := now.audit.all(); len(e) != 1 || e[0].Kind != audit.KindRestored || e[0].Actor != "operator" {
+		t.Errorf("of the restore the audit has %+v", e)
+	}
+}
+
+func TestWhatIsThereIsReplacedOnlyWhenThatIsSaid(t *testing.T) {
+	i := install(t, makeKeys(t))
+	i.publish(t, 100)
+	i.entry(t, natsconf.PartDirectory, "directory.c1", "alice's")
+	i.entry(t, natsconf.PartDirectory, "directory.c2", "bob's")
+	file := i.take(t)
+	i.publish(t, 50)
+	i.entry(t, natsconf.PartDirectory, "directory.c1", "mallory's")
+	i.entry(t, natsconf.PartDirectory, "directory.c2", "")
+	i.entry(t, natsconf.PartDirectory, "directory.c3", "carol's")
+	before := i.state(t)
+
+	err := i.restore(t, file, false)
+	if err == nil || !strings.Contains(err.Error(), "there are 150 statuses and 2 conversations here") {
+		t.Fatalf("without a word: %v", err)
+	}
+	if now := i.state(t); now != before {
+		t.Errorf("refused, but the stream was %+v and is %+v", before, now)
+	}
+	if err := i.restore(t, file, true); err != nil {
+		t.Fatal(err)
+	}
+	if n := len(i.messages(t, engine.StreamStatus)); n != 100 {
+		t.Errorf("%d statuses, want the 100 of the backup", n)
+	}
+	if now := i.state(t); now.Epoch != before.Epoch || now.Last < before.Last {
+		t.Errorf("browsers have seen up to %+v, and it goes on behind %+v", before, now)
+	}
+	if got := i.entries(t, engine.BucketDirectory); !reflect.DeepEqual(got, map[string]string{"c1": "alice's", "c2": "bob's"}) {
+		t.Errorf("the directory has %v", got)
+	}
+}
+
+func TestTheEpochStaysWhenTheServerStartsAnew(t *testing.T) {
+	set := makeKeys(t)
+	old := install(t, set)
+	old.publish(t, 10)
+	opts := enginetest.Options(t)
+	opts.Keys = set
+	e := enginetest.Start(t, opts)
+	now := serve(t, e, set)
+	if err := now.restore(t, old.take(t), false); err != nil {
+		t.Fatal(err)
+	}
+	before := now.state(t)
+	enginetest.Stop(t, e)
+	if again := serve(t, enginetest.Start(t, opts), set).state(t); again != before || again.Epoch != old.state(t).Epoch {
+		t.Errorf("%+v before, %+v after", before, again)
+	}
+}
+
+// Who may restore must not be able to undo what others, or the audit, know of him.
+func TestABackupBringsBackNoEndedKeyAndWashesOutNoRecord(t *testing.T) {
+	i := install(t, makeKeys(t))
+	i.entry(t, natsconf.PartKeys, "keys.mallory", "operator")
+	i.entry(t, natsconf.PartRevocations, "revocations.old", "blocked")
+	i.record(t, "audit.admin.key_created", "mallory's key")
+	file := i.take(t)
+	i.record(t, "audit.admin.conversation_deleted", "by mallory")
+	i.record(t, "audit.denied", "mallory")
+	i.entry(t, natsconf.PartKeys, "keys.mallory", "")
+	i.entry(t, natsconf.PartRevocations, "revocations.mallory", "blocked")
+	i.entry(t, natsconf.PartRevocations, "revocations.old", "")
+
+	for range 2 {
+		if err := i.restore(t, file, true); err != nil {
+			t.Fatal(err)
+		}
+		if got := texts(i.messages(t, engine.StreamAuditAdmin)); !reflect.DeepEqual(got, []string{"mallory's key", "by mallory"}) {
+			t.Errorf("the acts are %q", got)
+		}
+		if got := texts(i.messages(t, engine.StreamAudit)); !reflect.DeepEqual(got, []string{"mallory"}) {
+			t.Errorf("the audit is %q", got)
+		}
+		if got := i.entries(t, engine.BucketKeys); len(got) > 0 {
+			t.Errorf("the keys are %v", got)
+		}
+		if got := i.entries(t, engine.BucketRevoked); !reflect.DeepEqual(got, map[string]string{"mallory": "blocked"}) {
+			t.Errorf("the revocations are %v", got)
+		}
+	}
+}
+
+// While a stream is replaced, who publishes has no acknowledgement, and so nothing that was
+// acknowledged is lost.
+func TestNothingIsAcknowledgedThatIsNotThereAfterwards(t *testing.T) {
+	i := install(t, makeKeys(t))
+	i.record(t, "audit.denied", "before")
+	file := i.take(t)
+	js, err := jetstream.New(enginetest.Connect(t, i.Engine, natsconf.PartAudit))
+	if err != nil {
+		t.Fatal(err)
+	}
+	stop, acknowledged := make(chan struct{}), make(chan int)
+	go func() { // ends with stop
+		n := 0
+		for {
+			select {
+			case <-stop:
+				acknowledged <- n
+				return
+			default:
+				if _, err := js.Publish(t.Context(), "audit.denied", []byte("during"), jetstream.WithRetryAttempts(0)); err == nil {
+					n++
+				}
+			}
+		}
+	}()
+	for range 3 {
+		if err := i.restore(t, file, true); err != nil {
+			t.Error(err)
+		}
+	}
+	close(stop)
+	if n, got := <-acknowledged, len(i.messages(t, engine.StreamAudit)); got != n+1 {
+		t.Errorf("%d were acknowledged, %d are there", n+1, got)
+	}
+}

@@ -1,0 +1,110 @@
+package backup
+
+import (
+	"bufio"
+	"context"
+	"errors"
+	"io"
+	"slices"
+	"strconv"
+	"sync/atomic"
+	"time"
+
+	"github.com/nats-io/nats.go"
+
+	"github.com/statuswire/statuswire/internal/observability/audit"
+	"github.com/statuswire/statuswire/internal/store/engine"
+	"github.com/statuswire/statuswire/internal/store/history"
+	"github.com/statuswire/statuswire/internal/store/snapshot"
+	"github.com/statuswire/statuswire/status"
+)
+
+// download is the work of a backup. The file exists nowhere here: it is made as it is
+// fetched.
+type download struct {
+	job    *job
+	out    *io.PipeReader
+	stream atomic.Pointer[string] // that is being read
+	wrote  chan struct{}          // closed when nothing is written any more
+
+	// Of the requests, which come one after the other:
+	number int       // of the last piece
+	last   *nats.Msg // it, should its answer have been lost
+}
+
+func newDownload(j *job) *download {
+	out, in := io.Pipe()
+	d := &download{job: j, out: out, wrote: make(chan struct{})}
+	go func() { // ends with the pipe, which end closes
+		defer close(d.wrote)
+		buffered := bufio.NewWriterSize(in, pieceBytes)
+		err := d.write(j.ctx, buffered)
+		if err == nil {
+			err = buffered.Flush()
+		}
+		in.CloseWithError(err)
+	}()
+	return d
+}
+
+func (d *download) answer(m *nats.Msg) (*nats.Msg, bool) {
+	number, err := strconv.Atoi(m.Header.Get(pieceHeader))
+	switch {
+	case err == nil && number == d.number && d.last != nil:
+		return d.last, len(d.last.Data) == 0
+	case err != nil || number != d.number+1:
+		return refusalOf(status.ErrBadRequest.Withf("piece %s does not come next", status.Quote(m.Header.Get(pieceHeader)))), true
+	}
+	piece := make([]byte, pieceBytes)
+	n, err := io.ReadFull(d.out, piece)
+	if err != nil && !errors.Is(err, io.EOF) && !errors.Is(err, io.ErrUnexpectedEOF) {
+		return refusalOf(d.job.service.told(err)), true
+	}
+	d.number++
+	d.last = &nats.Msg{Data: piece[:n], Header: nats.Header{}}
+	if name := d.stream.Load(); name != nil {
+		d.last.Header.Set(streamHeader, *name)
+	}
+	if n == 0 {
+		d.job.service.deps.Audit.Record(audit.Event{Kind: audit.KindBackupTaken, Actor: d.job.who})
+	}
+	return d.last, n == 0
+}
+
+func (d *download) end() {
+	d.out.CloseWithError(context.Cause(d.job.ctx))
+	<-d.wrote
+}
+
+// write writes the whole file.
+func (d *download) write(ctx context.Context, to io.Writer) error {
+	s := d.job.service
+	installation, err := s.deps.Issuer.PublicKey()
+	if err != nil {
+		return err
+	}
+	w := newWriter(to, Manifest{Version: s.opts.Version, Installation: installation, Node: s.opts.Node, Time: time.Now().UTC()})
+	// What is needed to read the others comes last: a status that is in the backup is of a
+	// conversation that is as well.
+	for _, k := range slices.Backward(all()) {
+		d.stream.Store(&k.name)
+		if err := d.add(ctx, w, k.name); err != nil {
+			return err
+		}
+	}
+	return w.close(s.deps.Issuer)
+}
+
+// add reads one stream.
+func (d *download) add(ctx context.Context, w *writer, name string) error {
+	nc := d.job.service.conns().of(name)
+	entry := Stream{Name: name}
+	if name == engine.StreamStatus {
+		info, err := snapshot.Look(ctx, nc, name)
+		if err != nil {
+			return err
+		}
+		entry.Epoch = history.EpochOf(info.Created, info.Config.Metadata)
+	}
+	return w.stream(entry, func(to io.Writer) (snapshot.State, error) { return snapshot.Take(ctx, nc, name, to) })
+}

@@ -1,0 +1,244 @@
+package backup_test
+
+import (
+	"archive/zip"
+	"bytes"
+	"crypto/sha256"
+	"encoding/hex"
+	"encoding/json"
+	"errors"
+	"io"
+	"os"
+	"path/filepath"
+	"regexp"
+	"strings"
+	"testing"
+
+	"github.com/nats-io/nats.go"
+
+	"github.com/statuswire/statuswire/internal/ops/backup"
+	"github.com/statuswire/statuswire/internal/platform/keys"
+	"github.com/statuswire/statuswire/internal/store/engine"
+	"github.com/statuswire/statuswire/internal/store/natsconf"
+	"github.com/statuswire/statuswire/status"
+)
+
+// parts are the entries of a backup, by name.
+func parts(t testing.TB, file []byte) map[string][]byte {
+	t.Helper()
+	z, err := zip.NewReader(bytes.NewReader(file), int64(len(file)))
+	if err != nil {
+		t.Fatal(err)
+	}
+	all := map[string][]byte{}
+	for _, f := range z.File {
+		r, err := f.Open()
+		if err != nil {
+			t.Fatal(err)
+		}
+		if all[f.Name], err = io.ReadAll(r); err != nil {
+			t.Fatal(err)
+		}
+	}
+	return all
+}
+
+func join(t testing.TB, all map[string][]byte) []byte {
+	t.Helper()
+	var file bytes.Buffer
+	z := zip.NewWriter(&file)
+	for name, text := range all {
+		w, err := z.Create(name)
+		if err != nil {
+			t.Fatal(err)
+		}
+		if _, err := w.Write(text); err != nil {
+			t.Fatal(err)
+		}
+	}
+	if err := z.Close(); err != nil {
+		t.Fatal(err)
+	}
+	return file.Bytes()
+}
+
+// forge changes the streams of a backup, and signs it as the installation with the keys would.
+func forge(t testing.TB, set *keys.Set, file []byte, change func(*backup.Manifest, map[string][]byte)) []byte {
+	t.Helper()
+	all := parts(t, file)
+	var m backup.Manifest
+	if err := json.Unmarshal(all["manifest.json"], &m); err != nil {
+		t.Fatal(err)
+	}
+	change(&m, all)
+	for i, s := range m.Streams {
+		sum := sha256.Sum256(all["streams/"+s.Name])
+		m.Streams[i].SHA256, m.Streams[i].Bytes = hex.EncodeToString(sum[:]), int64(len(all["streams/"+s.Name]))
+	}
+	var err error
+	if all["manifest.json"], err = json.Marshal(m); err != nil {
+		t.Fatal(err)
+	}
+	if all["manifest.sig"], err = set.Issuer.Sign(append([]byte("statuswire backup\n"), all["manifest.json"]...)); err != nil {
+		t.Fatal(err)
+	}
+	return join(t, all)
+}
+
+func TestAFileThatIsNoGoodBackupIsRefusedAndNothingTouched(t *testing.T) {
+	set := makeKeys(t)
+	i := install(t, set)
+	i.publish(t, 3000)
+	i.record(t, "audit.denied", "kept")
+	file := i.take(t)
+	other := makeKeys(t)
+	changed := bytes.Clone(file)
+	changed[len(file)/3] ^= 1
+	before := i.state(t)
+	for name, c := range map[string]struct {
+		file []byte
+		want error
+	}{
+		"no backup":          {[]byte("hello"), backup.ErrDamaged},
+		"cut":                {file[:len(file)-10], backup.ErrDamaged},
+		"half":               {file[:len(file)/2], backup.ErrDamaged},
+		"a byte has changed": {changed, backup.ErrDamaged},
+		"a stream is missing": {forge(t, set, file, func(m *backup.Manifest, _ map[string][]byte) {
+			m.Streams = m.Streams[1:]
+		}), backup.ErrDamaged},
+		"a stream is there twice": {forge(t, set, file, func(m *backup.Manifest, _ map[string][]byte) {
+			m.Streams[1] = m.Streams[0]
+		}), backup.ErrDamaged},
+		"of a later version": {forge(t, set, file, func(m *backup.Manifest, _ map[string][]byte) {
+			m.Format++
+		}), backup.ErrNewer},
+		"of a later data format": {forge(t, set, file, func(m *backup.Manifest, _ map[string][]byte) {
+			m.DataFormat++
+		}), backup.ErrNewer},
+		"of another installation": {forge(t, other, file, func(m *backup.Manifest, _ map[string][]byte) {
+			m.Installation, _ = other.Issuer.PublicKey()
+		}), backup.ErrForeign},
+		"signed by another": {forge(t, other, file, func(*backup.Manifest, map[string][]byte) {}), backup.ErrDamaged},
+		"a record is made up": {func() []byte {
+			all := parts(t, file)
+			all["streams/AUDIT"] = all["streams/AUDIT_ADMIN"]
+			return join(t, all)
+		}(), backup.ErrDamaged},
+	} {
+		t.Run(name, func(t *testing.T) {
+			err := i.restore(t, c.file, true)
+			if !errors.Is(err, status.ErrBadRequest) || !strings.Contains(err.Error(), c.want.Error()) {
+				t.Errorf("%v, want %v", err, c.want)
+			}
+			if now := i.state(t); now != before {
+				t.Errorf("the stream was %+v and is %+v", before, now)
+			}
+		})
+	}
+}
+
+// It can only fail by a disk or a server that gives up; a snapshot that ends in the middle
+// stands in for both.
+func TestWhatWasThereIsBackWhenAStreamCannotBeRestored(t *testing.T) {
+	set := makeKeys(t)
+	i := install(t, set)
+	i.publish(t, 20000)
+	i.entry(t, natsconf.PartDirectory, "directory.c1", "alice's")
+	file := forge(t, set, i.take(t), func(_ *backup.Manifest, all map[string][]byte) {
+		all["streams/STATUS"] = all["streams/STATUS"][:len(all["streams/STATUS"])/2]
+	})
+	i.publish(t, 10)
+	before := i.state(t)
+	err := i.restore(t, file, true)
+	if err == nil || !strings.Contains(err.Error(), "AUDIT_ADMIN is as in the backup, STATUS and what comes behind it is as it was") {
+		t.Errorf("%v", err)
+	}
+	if now := i.state(t); now != before {
+		t.Errorf("the stream was %+v and is %+v", before, now)
+	}
+	i.store(t, natsconf.PartBroadcaster, &nats.Msg{Subject: "ingest.c1.engine"})
+	if n := len(i.messages(t, engine.StreamStatus)); n != 20011 {
+		t.Errorf("%d statuses", n)
+	}
+	if err := i.Health(); err != nil {
+		t.Error(err)
+	}
+}
+
+func TestAFileIsThereWhenItIsWholeAndNotBefore(t *testing.T) {
+	i := install(t, makeKeys(t))
+	whole := i.take(t)
+	path := filepath.Join(t.TempDir(), "today.backup")
+	broken := errors.New("broken off")
+	for name, write := range map[string]func(io.Writer) error{
+		"the server ends": func(w io.Writer) error { _, err := w.Write(whole[:100]); return errors.Join(err, broken) },
+		"a part is lost":  func(w io.Writer) error { _, err := w.Write(whole[100:]); return err },
+	} {
+		if _, err := backup.Save(t.Context(), path, write); !errors.Is(err, broken) && !errors.Is(err, backup.ErrDamaged) {
+			t.Errorf("%s: %v", name, err)
+		}
+		if left, err := os.ReadDir(filepath.Dir(path)); err != nil || len(left) > 0 {
+			t.Errorf("%s: left are %v, %v", name, left, err)
+		}
+	}
+	for _, path := range []string{"-", t.TempDir(), os.DevNull} {
+		asked := false
+		if _, err := backup.Save(t.Context(), path, func(io.Writer) error { asked = true; return nil }); err == nil || asked || !strings.Contains(err.Error(), "name a file") {
+			t.Errorf("%s: %v, and the server was asked: %v", path, err, asked)
+		}
+	}
+	if _, err := backup.Save(t.Context(), path, func(w io.Writer) error { _, err := w.Write(whole); return err }); err != nil {
+		t.Fatal(err)
+	}
+	if info, err := os.Stat(path); err != nil || info.Mode().Perm()&0o077 != 0 {
+		t.Errorf("%v, %v: others may read it", info.Mode(), err)
+	}
+	saved, err := backup.Load(t.Context(), path)
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer saved.Close()
+	if saved.Bytes != int64(len(whole)) || saved.Manifest.Version != "1.2.3" {
+		t.Errorf("%+v", saved)
+	}
+}
+
+// FuzzOpen: whatever a file holds, it is read or refused, and takes no more memory than it
+// has.
+func FuzzOpen(f *testing.F) {
+	set, err := keys.Load(f.TempDir())
+	if err != nil {
+		f.Fatal(err)
+	}
+	all := map[string][]byte{"streams/STATUS": []byte("x"), "manifest.json": []byte(`{"format":1,"streams":[{"name":"STATUS","bytes":1}]}`), "manifest.sig": []byte("s")}
+	f.Add(join(f, all))
+	f.Add([]byte("PK\x05\x06"))
+	f.Fuzz(func(t *testing.T, data []byte) {
+		file, err := backup.Open(bytes.NewReader(data), int64(len(data)))
+		if err != nil {
+			if !errors.Is(err, backup.ErrDamaged) && !errors.Is(err, backup.ErrNewer) {
+				t.Errorf("%v", err)
+			}
+			return
+		}
+		if file.Check(t.Context()) == nil && file.Verify(t.Context(), set.Issuer) == nil {
+			t.Error("it was believed")
+		}
+	})
+}
+
+func TestBackupNamesItsDataFormatAndOneWithoutIsFormat2(t *testing.T) {
+	set := makeKeys(t)
+	file := install(t, set).take(t)
+	all := parts(t, file)
+	marked := all["manifest.json"]
+	all["manifest.json"] = regexp.MustCompile(`"data_format": \d+,`).ReplaceAll(marked, nil)
+	if bytes.Equal(marked, all["manifest.json"]) {
+		t.Fatalf("no data format in %s", marked)
+	}
+	unmarked := join(t, all)
+	f, err := backup.Open(bytes.NewReader(unmarked), int64(len(unmarked)))
+	if err != nil || f.Manifest.DataFormat != 2 {
+		t.Errorf("%+v: %v", f, err)
+	}
+}

@@ -1,0 +1,74 @@
+package backup
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"log/slog"
+	"time"
+
+	"github.com/nats-io/nats.go"
+	"github.com/nats-io/nkeys"
+
+	"github.com/statuswire/statuswire/internal/observability/audit"
+)
+
+// Deps are what a Service works with. All are required.
+type Deps struct {
+	// Status and State are connections of the engine's PartBackup and PartStateBackup.
+	Status, State *nats.Conn
+	// Issuer signs what is written and tells whether this installation has written what is
+	// to be restored.
+	Issuer nkeys.KeyPair
+	// Audit hears who has taken a backup, and who has restored one.
+	Audit Recorder
+	// Replacing is told of a stream that nothing can be stored in until it is told "".
+	Replacing func(stream string)
+	// Restored is called when streams were put back, whether all were or not: what is kept
+	// in memory of them may be of before.
+	Restored func(context.Context)
+}
+
+// Recorder takes security events. It does not wait.
+type Recorder interface{ Record(audit.Event) }
+
+// Options of a Service. Zero means the default everywhere.
+type Options struct {
+	// Dir is a folder for what is being restored, and for copies of what is replaced. Only
+	// this service writes there, and Resume removes what is left. Required.
+	Dir string
+	// Version and Node are written into the backup.
+	Version, Node string
+	// Idle is how long the other side may be silent. Default 30 s.
+	Idle time.Duration
+	// Logger hears of failures. Default: discard.
+	Logger *slog.Logger
+}
+
+// DefaultOptions are the options with every default filled in; Dir has none.
+func DefaultOptions() Options {
+	return Options{Idle: 30 * time.Second, Logger: slog.New(slog.DiscardHandler)}
+}
+
+// Validate reports every value that cannot be used.
+func (o Options) Validate() error {
+	var errs []error
+	if o.Dir == "" {
+		errs = append(errs, errors.New("backup: the folder is missing"))
+	}
+	if o.Idle < 0 {
+		errs = append(errs, fmt.Errorf("backup: idle time %v is negative: leave it out for the default", o.Idle))
+	}
+	return errors.Join(errs...)
+}
+
+func (o Options) withDefaults() Options {
+	d := DefaultOptions()
+	if o.Idle == 0 {
+		o.Idle = d.Idle
+	}
+	if o.Logger == nil {
+		o.Logger = d.Logger
+	}
+	return o
+}

@@ -1,0 +1,201 @@
+package backup
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/nats-io/nats.go"
+
+	"github.com/statuswire/statuswire/internal/ops/backup/swap"
+	"github.com/statuswire/statuswire/internal/store/engine"
+	"github.com/statuswire/statuswire/internal/store/snapshot"
+	"github.com/statuswire/statuswire/status"
+)
+
+// kept is a stream that is in every backup.
+type kept struct {
+	name    string
+	restore func(*restorer, context.Context, Stream) error
+}
+
+// all are the streams in the order in which they are put back: who may do what before what
+// they do. MARKS is not among them: a mark counts for two minutes after its browser has
+// gone, which a backup is not in time for.
+func all() []kept {
+	return []kept{
+		{engine.BucketStream(engine.BucketRevoked), (*restorer).added},
+		{engine.BucketStream(engine.BucketKeys), (*restorer).added},
+		{engine.BucketStream(engine.BucketDirectory), (*restorer).rewritten},
+		{engine.StreamAudit, (*restorer).continued},
+		{engine.StreamAuditAdmin, (*restorer).continued},
+		{engine.StreamStatus, (*restorer).replaced},
+	}
+}
+
+// restorer puts back what a file has.
+type restorer struct {
+	conns conns
+	dir   string // for copies of what is replaced
+	file  *File
+	say   func(stream string)
+	// replacing is Deps.Replacing.
+	replacing func(stream string)
+}
+
+// conns are the connections into the accounts that have the streams.
+type conns struct{ status, state *nats.Conn }
+
+func (c conns) of(stream string) *nats.Conn {
+	if stream == engine.StreamStatus {
+		return c.status
+	}
+	return c.state
+}
+
+// known refuses a file that has what this version does not know, or not all that it needs.
+func (f *File) known() error {
+	if len(f.Manifest.Streams) > len(all()) {
+		return ErrNewer
+	}
+	for _, k := range all() {
+		if !slices.ContainsFunc(f.Manifest.Streams, func(s Stream) bool { return s.Name == k.name }) {
+			return damaged(fmt.Errorf("the stream %s is missing", k.name))
+		}
+	}
+	return nil
+}
+
+// run puts back one stream after the other. Each is as in the file or as it was: the error
+// says which is which.
+func (r *restorer) run(ctx context.Context) error {
+	var done []string
+	for _, k := range all() {
+		i := slices.IndexFunc(r.file.Manifest.Streams, func(s Stream) bool { return s.Name == k.name })
+		r.say(k.name)
+		err := k.restore(r, ctx, r.file.Manifest.Streams[i])
+		if err == nil {
+			done = append(done, k.name)
+			continue
+		}
+		state := k.name + " and what comes behind it is as it was"
+		if errors.Is(err, swap.ErrMissing) {
+			state = k.name + " is missing now: when this server starts again it puts back what was there"
+		}
+		if len(done) > 0 {
+			state = strings.Join(done, ", ") + " is as in the backup, " + state
+		}
+		return fmt.Errorf("%w; %s: restore again with --replace", err, state)
+	}
+	return nil
+}
+
+// there says what would be overwritten; "" is nothing.
+func (c conns) there(ctx context.Context) (string, error) {
+	info, err := snapshot.Look(ctx, c.status, engine.StreamStatus)
+	if err != nil {
+		return "", err
+	}
+	b, err := openBucket(ctx, c.state, engine.BucketStream(engine.BucketDirectory))
+	if err != nil {
+		return "", err
+	}
+	statuses, conversations := info.State.Msgs, b.live()
+	if statuses == 0 && conversations == 0 {
+		return "", nil
+	}
+	return fmt.Sprintf("%d statuses and %d conversations", statuses, conversations), nil
+}
+
+// refuseOccupied is an error when something would be overwritten.
+func (c conns) refuseOccupied(ctx context.Context) error {
+	there, err := c.there(ctx)
+	if err == nil && there != "" {
+		err = status.ErrBadRequest.Withf("there are %s here, which the backup would replace: say --replace if they may go", there)
+	}
+	return err
+}
+
+// each calls f with every message that the file has of the stream.
+func (r *restorer) each(stream string, f func(snapshot.Message) error) error {
+	return r.read(stream, func(in *snapshot.Reader) error { return in.Each(f) })
+}
+
+// read calls f with the stream's snapshot in the file, from its beginning.
+func (r *restorer) read(stream string, f func(*snapshot.Reader) error) error {
+	return snapshot.Read(func() (io.ReadCloser, error) { return r.file.Stream(stream) }, f)
+}
+
+// stateOf is the stream's state in the file.
+func (r *restorer) stateOf(stream string) (state snapshot.State, err error) {
+	err = r.read(stream, func(in *snapshot.Reader) error { state = in.State; return nil })
+	return state, err
+}
+
+// rewritten has the bucket become what it was.
+func (r *restorer) rewritten(ctx context.Context, s Stream) error {
+	return r.written(ctx, s, (*bucket).become)
+}
+
+// added has the bucket get what it does not have.
+func (r *restorer) added(ctx context.Context, s Stream) error {
+	return r.written(ctx, s, (*bucket).add)
+}
+
+func (r *restorer) written(ctx context.Context, s Stream, write func(*bucket, context.Context, map[string]entry) error) error {
+	saved := map[string]entry{}
+	if err := r.each(s.Name, intoEntries(saved)); err != nil {
+		return err
+	}
+	b, err := openBucket(ctx, r.conns.state, s.Name)
+	if err != nil {
+		return err
+	}
+	return write(b, ctx, saved)
+}
+
+// swapped has put put another stream in the place of the one that there is; it is given
+// the state of the one in the file.
+func (r *restorer) swapped(ctx context.Context, name string, put func(*swap.Swap, snapshot.State) error) error {
+	state, err := r.stateOf(name)
+	if err != nil {
+		return err
+	}
+	r.replacing(name)
+	defer r.replacing("")
+	sw, err := swap.Begin(ctx, r.conns.of(name), name, r.dir)
+	if err != nil {
+		return err
+	}
+	return errors.Join(put(sw, state), sw.End())
+}
+
+// replaced puts the stream of statuses in the place of the one that there is.
+func (r *restorer) replaced(ctx context.Context, s Stream) error {
+	return r.swapped(ctx, s.Name, func(sw *swap.Swap, state snapshot.State) error {
+		epoch, live := s.Epoch, uint64(0)
+		if epoch == sw.Epoch() {
+			live = sw.State.Last
+		}
+		last, keeps := goOn(state, live, time.Since(r.file.Manifest.Time))
+		if !keeps {
+			epoch = ""
+		}
+		if state.Last = last; state.Messages == 0 {
+			state.First = last + 1
+		}
+		return sw.Put(ctx, epoch, state, func(w *snapshot.Writer) error { return r.each(s.Name, w.Write) })
+	})
+}
+
+// continued puts the records of the file before those that were written since: nobody can
+// wash out the audit with a backup.
+func (r *restorer) continued(ctx context.Context, s Stream) error {
+	return r.swapped(ctx, s.Name, func(sw *swap.Swap, state snapshot.State) error {
+		return sw.PutBefore(ctx, state.LastTime, state, func(w *snapshot.Writer) error { return r.each(s.Name, w.Write) })
+	})
+}

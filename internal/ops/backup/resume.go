@@ -1,0 +1,40 @@
+package backup
+
+import (
+	"context"
+	"fmt"
+	"log/slog"
+
+	"github.com/nats-io/nats.go"
+
+	"github.com/statuswire/statuswire/internal/ops/backup/swap"
+	"github.com/statuswire/statuswire/internal/store/natsconf"
+)
+
+// Resume has each stream be what it was that a restore was replacing when the process before
+// ended, and empties the folder of a Service. It is for the start, before anybody stores or
+// reads. A stream that cannot be put back keeps nobody from serving: its copy stays for the
+// next start. resumed is true when there was one.
+func Resume(ctx context.Context, dir string, connect func(natsconf.Part, ...nats.Option) (*nats.Conn, error), logger *slog.Logger) (resumed bool, err error) {
+	var c conns
+	if c.status, err = connect(natsconf.PartBackup); err != nil {
+		return false, err
+	}
+	defer c.status.Close()
+	if c.state, err = connect(natsconf.PartStateBackup); err != nil {
+		return false, err
+	}
+	defer c.state.Close()
+	err = swap.Resume(ctx, dir, c.of, func(stream string, err error) {
+		resumed = true
+		if err != nil {
+			logger.Error("a restore was broken off by the end of the process, and what was there before cannot be put back: it is tried again at the next start", "stream", stream, "error", err)
+			return
+		}
+		logger.Warn("a restore was broken off by the end of the process: the stream is as it was before, so restore again", "stream", stream)
+	})
+	if err != nil {
+		return resumed, fmt.Errorf("backup: %w", err)
+	}
+	return resumed, nil
+}

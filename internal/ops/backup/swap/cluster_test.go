@@ -1,0 +1,42 @@
+package swap_test
+
+import (
+	"os"
+	"testing"
+
+	"github.com/statuswire/statuswire/internal/ops/backup/swap"
+	"github.com/statuswire/statuswire/internal/store/engine"
+	"github.com/statuswire/statuswire/internal/store/natsconf"
+	"github.com/statuswire/statuswire/internal/store/snapshot"
+	"github.com/statuswire/statuswire/internal/testutil/enginetest"
+)
+
+// A server that replaced one of a cluster after a restore panicked at its first start.
+func TestAServerWithAnEmptyFolderJoinsAfterARestore(t *testing.T) {
+	engines, options := enginetest.StartCluster(t)
+	publish(t, engines[0], "a", "b", "c")
+	s, err := swap.Begin(t.Context(), enginetest.Connect(t, engines[0], natsconf.PartBackup), engine.StreamStatus, t.TempDir())
+	if err != nil {
+		t.Fatal(err)
+	}
+	if err := s.Put(t.Context(), "", snapshot.State{First: 1}, func(*snapshot.Writer) error { return nil }); err != nil {
+		t.Fatal(err)
+	}
+	if err := s.End(); err != nil {
+		t.Error(err)
+	}
+	if err := engines[0].ForgetPast(t.Context()); err != nil {
+		t.Fatal(err)
+	}
+	publish(t, engines[0], "d")
+	for _, i := range []int{1, 2} {
+		enginetest.Stop(t, engines[i])
+		if err := os.RemoveAll(options[i].StoreDir); err != nil {
+			t.Fatal(err)
+		}
+		engines[i] = enginetest.Start(t, options[i])
+	}
+	if now := statuses(t, engines[2]); len(now) != 1 || now[0] != "d" {
+		t.Errorf("there are %q", now)
+	}
+}

@@ -1,0 +1,161 @@
+package swap_test
+
+import (
+	"context"
+	"crypto/rand"
+	"errors"
+	"io"
+	"os"
+	"reflect"
+	"runtime"
+	"testing"
+	"time"
+
+	"github.com/nats-io/nats.go"
+	"github.com/nats-io/nats.go/jetstream"
+
+	"github.com/statuswire/statuswire/internal/ops/backup/swap"
+	"github.com/statuswire/statuswire/internal/store/engine"
+	"github.com/statuswire/statuswire/internal/store/history"
+	"github.com/statuswire/statuswire/internal/store/natsconf"
+	"github.com/statuswire/statuswire/internal/store/snapshot"
+	"github.com/statuswire/statuswire/internal/testutil/enginetest"
+)
+
+func publish(t *testing.T, e *engine.Engine, texts ...string) {
+	t.Helper()
+	js, err := jetstream.New(enginetest.Connect(t, e, natsconf.PartBroadcaster))
+	if err != nil {
+		t.Fatal(err)
+	}
+	for _, text := range texts {
+		if _, err := js.Publish(t.Context(), "ingest.c1.engine", []byte(text)); err != nil {
+			t.Fatal(err)
+		}
+	}
+}
+
+// statuses are the texts of what the server stores.
+func statuses(t *testing.T, e *engine.Engine) (texts []string) {
+	t.Helper()
+	out, in := io.Pipe()
+	go func() { // ends with the pipe
+		_, err := snapshot.Take(t.Context(), enginetest.Connect(t, e, natsconf.PartBackup), engine.StreamStatus, in)
+		in.CloseWithError(err)
+	}()
+	r, err := snapshot.NewReader(out)
+	if err != nil {
+		t.Fatal(err)
+	}
+	err = r.Each(func(m snapshot.Message) error {
+		if m.Subject == "status.c1.engine" {
+			texts = append(texts, string(m.Data))
+		}
+		return nil
+	})
+	if err != nil {
+		t.Fatal(err)
+	}
+	return texts
+}
+
+func epoch(t *testing.T, e *engine.Engine) string {
+	t.Helper()
+	s, err := history.NewReader(enginetest.Connect(t, e, natsconf.PartEdge)).State(t.Context())
+	if err != nil {
+		t.Fatal(err)
+	}
+	return s.Epoch
+}
+
+// putAndDie ends the server while it is given the new stream: the old one is deleted, the new
+// one not there yet. It has taken a part by then: a server that is ended in the moment in
+// which a restore begins never does (nats-server 2.15.2, processStreamRestore).
+func putAndDie(t *testing.T, s *swap.Swap, e *engine.Engine) error {
+	t.Helper()
+	const messageBytes = 64 << 10
+	n := uint64(runtime.GOMAXPROCS(0)+2) * (2 << 20) / messageBytes // more than is pressed at a time
+	return s.Put(t.Context(), "", snapshot.State{Messages: n, First: 1, Last: n}, func(w *snapshot.Writer) error {
+		data, old := make([]byte, messageBytes), time.Now().Add(-time.Hour)
+		for sequence := range n {
+			rand.Read(data) // which cannot be pressed
+			if err := w.Write(snapshot.Message{Subject: "status.c2.engine", Sequence: sequence + 1, Time: old, Data: data}); err != nil {
+				return err
+			}
+		}
+		enginetest.Stop(t, e)
+		return errors.New("killed")
+	})
+}
+
+// A server that was killed during a restore had neither what was there nor what was to be.
+func TestWhatWasThereIsBackAfterACrashInTheMiddleOfARestore(t *testing.T) {
+	for _, c := range []struct {
+		name        string
+		since, want []string
+	}{
+		{"alone", nil, []string{"a", "b", "c"}},
+		{"others have stored since", []string{"d"}, []string{"a", "b", "c", "d"}},
+	} {
+		t.Run(c.name, func(t *testing.T) {
+			opts, dir := enginetest.Options(t), t.TempDir()
+			e := enginetest.Start(t, opts)
+			publish(t, e, "a", "b", "c")
+			before := epoch(t, e)
+			s, err := swap.Begin(t.Context(), enginetest.Connect(t, e, natsconf.PartBackup), engine.StreamStatus, dir)
+			if err != nil {
+				t.Fatal(err)
+			}
+			if err := putAndDie(t, s, e); !errors.Is(err, swap.ErrMissing) {
+				t.Fatal(err)
+			}
+
+			e = enginetest.Start(t, opts)
+			if now := statuses(t, e); len(now) != 0 {
+				t.Fatalf("there are %q", now)
+			}
+			publish(t, e, c.since...)
+			state := enginetest.Connect(t, e, natsconf.PartBackup)
+			err = swap.Resume(t.Context(), dir, func(string) *nats.Conn { return state }, func(stream string, err error) {
+				if stream != engine.StreamStatus || err != nil {
+					t.Errorf("%s: %v", stream, err)
+				}
+			})
+			if err != nil {
+				t.Fatal(err)
+			}
+			if now := statuses(t, e); !reflect.DeepEqual(now, c.want) {
+				t.Errorf("there are %q, want %q", now, c.want)
+			}
+			if now := epoch(t, e); (now == before) != (len(c.since) == 0) {
+				t.Errorf("the epoch was %s and is %s", before, now)
+			}
+			publish(t, e, "next")
+			if left, err := os.ReadDir(dir); err != nil || len(left) > 0 {
+				t.Errorf("left in the folder: %v %v", left, err)
+			}
+		})
+	}
+}
+
+// What cannot be put back now, as on a full disk, is not thrown away.
+func TestACopyStaysUntilItIsBack(t *testing.T) {
+	opts, dir := enginetest.Options(t), t.TempDir()
+	e := enginetest.Start(t, opts)
+	publish(t, e, "a")
+	nc := enginetest.Connect(t, e, natsconf.PartBackup)
+	s, err := swap.Begin(t.Context(), nc, engine.StreamStatus, dir)
+	if err != nil {
+		t.Fatal(err)
+	}
+	_ = putAndDie(t, s, e)
+	ended, end := context.WithCancel(t.Context())
+	end()
+	var failed error
+	if err := swap.Resume(ended, dir, func(string) *nats.Conn { return nc }, func(_ string, err error) { failed = err }); err != nil {
+		t.Fatal(err)
+	}
+	if left, err := os.ReadDir(dir); failed == nil || err != nil || len(left) != 2 {
+		t.Errorf("%v; left are %v %v, want the copy and its note", failed, left, err)
+	}
+}

@@ -1,0 +1,276 @@
+// Package swap puts one stream of JetStream in the place of another of the same name.
+// What was there comes back when that fails, and when the process ends in the middle of it:
+//
+//	Begin      the old stream takes nothing any more, and is copied into a file
+//	Put        a note says so; the old stream is deleted, the new one is made
+//	End        note and copy are removed
+//	Resume     at a start: where there is a note the copy comes back
+package swap
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"maps"
+	"math"
+	"os"
+	"time"
+
+	"github.com/nats-io/nats.go"
+	"github.com/nats-io/nats.go/jetstream"
+
+	"github.com/statuswire/statuswire/internal/platform/pause"
+	"github.com/statuswire/statuswire/internal/store/history"
+	"github.com/statuswire/statuswire/internal/store/snapshot"
+)
+
+// closedSubject is what a stream listens to in place of its subjects while another one is
+// made that takes its place. Only Begin publishes there.
+const closedSubject = "backup.closed."
+
+const (
+	putAttempts  = 20
+	sendAttempts = 3 // of all that the stream is to have
+	putAgain     = 250 * time.Millisecond
+	lookAgain    = 10 * time.Millisecond
+)
+
+// Swap is one exchange. Not safe for concurrent use.
+type Swap struct {
+	State snapshot.State // of what was there
+
+	nc     *nats.Conn
+	js     jetstream.JetStream
+	config jetstream.StreamConfig // as it was, and goes on to be
+	before *os.File               // snapshot of what was there
+	lost   bool                   // it is neither there nor replaced
+}
+
+// Begin takes the stream's copy, into the folder. From then on nothing is stored in it: who publishes gets
+// no acknowledgement, and tries again.
+func Begin(ctx context.Context, nc *nats.Conn, name, dir string) (*Swap, error) {
+	js, err := jetstream.New(nc)
+	if err != nil {
+		return nil, err
+	}
+	info, err := snapshot.Look(ctx, nc, name)
+	if err != nil {
+		return nil, err
+	}
+	s := &Swap{nc: nc, js: js, config: info.Config}
+	s.config.Metadata = withEpoch(info.Config.Metadata, history.EpochOf(info.Created, info.Config.Metadata))
+	closed := s.config
+	closed.Subjects, closed.SubjectTransform = []string{closedSubject + name}, nil
+	if _, err := js.UpdateStream(ctx, closed); err != nil {
+		return nil, fmt.Errorf("close the stream %s: %w", name, err)
+	}
+	// What had come before may still wait to be stored, and be acknowledged then. It has
+	// been when what comes behind it is.
+	_, err = js.Publish(ctx, closedSubject+name, nil)
+	if err == nil {
+		err = s.copy(ctx, dir)
+	}
+	if err != nil {
+		return nil, errors.Join(err, s.reopen(ctx), s.End())
+	}
+	return s, nil
+}
+
+func (s *Swap) copy(ctx context.Context, dir string) (err error) {
+	if s.before, err = os.CreateTemp(dir, s.config.Name+"-*"); err != nil {
+		return err
+	}
+	s.State, err = snapshot.Take(ctx, s.nc, s.config.Name, s.before)
+	return err
+}
+
+// old calls f with every message that was there.
+func (s *Swap) old(f func(snapshot.Message) error) error {
+	r, err := snapshot.NewReader(io.NewSectionReader(s.before, 0, math.MaxInt64))
+	if err != nil {
+		return err
+	}
+	return r.Each(f)
+}
+
+// newer is old for what was stored after that time.
+func (s *Swap) newer(than time.Time, f func(snapshot.Message) error) error {
+	return s.old(func(m snapshot.Message) error {
+		if !m.Time.After(than) || m.Subject == closedSubject+s.config.Name {
+			return nil
+		}
+		return f(m)
+	})
+}
+
+// Epoch is that of the stream that was there.
+func (s *Swap) Epoch() string { return s.config.Metadata[history.EpochKey] }
+
+// withEpoch is the metadata with the epoch, or without one for "".
+func withEpoch(metadata map[string]string, epoch string) map[string]string {
+	metadata = maps.Clone(metadata)
+	delete(metadata, history.EpochKey)
+	if epoch != "" {
+		if metadata == nil {
+			metadata = map[string]string{}
+		}
+		metadata[history.EpochKey] = epoch
+	}
+	return metadata
+}
+
+// Put makes the new stream. When that fails the old one is there again, unless the error
+// is ErrMissing.
+func (s *Swap) Put(ctx context.Context, epoch string, state snapshot.State, write func(*snapshot.Writer) error) error {
+	if err := s.note(); err != nil {
+		return errors.Join(err, s.reopen(ctx))
+	}
+	return s.put(ctx, epoch, state, write)
+}
+
+// PutBefore is Put with what was stored in the old stream after that time behind all else.
+func (s *Swap) PutBefore(ctx context.Context, since time.Time, state snapshot.State, write func(*snapshot.Writer) error) error {
+	state, write, err := s.continued(since, state, write)
+	if err != nil {
+		return errors.Join(err, s.reopen(ctx))
+	}
+	return s.Put(ctx, "", state, write)
+}
+
+// continued adds what was stored in the old stream after that time.
+func (s *Swap) continued(since time.Time, state snapshot.State, write func(*snapshot.Writer) error) (snapshot.State, func(*snapshot.Writer) error, error) {
+	next := state.Last
+	err := s.newer(since, func(m snapshot.Message) error {
+		if state.Messages == 0 {
+			state.First, state.FirstTime = state.Last+1, m.Time
+		}
+		state.Messages, state.Last, state.LastTime = state.Messages+1, state.Last+1, m.Time
+		return nil
+	})
+	return state, func(w *snapshot.Writer) error {
+		if err := write(w); err != nil {
+			return err
+		}
+		to := next
+		return s.newer(since, func(m snapshot.Message) error {
+			to++
+			m.Sequence = to
+			return w.Write(m)
+		})
+	}, err
+}
+
+func (s *Swap) put(ctx context.Context, epoch string, state snapshot.State, write func(*snapshot.Writer) error) error {
+	config := s.config
+	config.Metadata = withEpoch(config.Metadata, epoch)
+	err := s.replace(ctx, config, state, write)
+	if err == nil {
+		return nil
+	}
+	// Whoever has asked may have gone; what was there has to come back all the same.
+	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), undoTimeout)
+	defer cancel()
+	undo := s.replace(ctx, s.config, s.State, func(w *snapshot.Writer) error { return s.old(w.Write) })
+	if undo != nil {
+		s.lost = true
+		return fmt.Errorf("%w; %w: %w", err, ErrMissing, undo)
+	}
+	return err
+}
+
+// undoTimeout bounds how long what was there may take to come back.
+const undoTimeout = 10 * time.Minute
+
+// ErrMissing: the stream is neither what it was nor what it was to be. Resume puts back what
+// it was.
+var ErrMissing = errors.New("what was there before could not be put back either")
+
+// replace deletes the stream, whatever there is of it, and makes the one that write writes.
+// A cluster may not have heard yet that the old one is gone, or a server that starts has made
+// an empty one.
+func (s *Swap) replace(ctx context.Context, config jetstream.StreamConfig, state snapshot.State, write func(*snapshot.Writer) error) error {
+	for attempt := 1; ; attempt++ {
+		if err := s.js.DeleteStream(ctx, config.Name); err != nil && !errors.Is(err, jetstream.ErrStreamNotFound) {
+			return fmt.Errorf("delete the stream %s: %w", config.Name, err)
+		}
+		err := s.stream(ctx, config, state, write)
+		if err == nil {
+			return s.settle(ctx, config)
+		}
+		again := errors.Is(err, snapshot.ErrExists) && attempt < putAttempts || errors.Is(err, snapshot.ErrNotMade) && attempt < sendAttempts
+		if !again || !pause.For(ctx.Done(), putAgain) {
+			return err
+		}
+	}
+}
+
+// settle updates the stream that was made. A cluster keeps of it that it is being restored
+// until it is updated, and a server that joins with an empty folder panics at that
+// (nats-server 2.15.2, monitorStream).
+func (s *Swap) settle(ctx context.Context, config jetstream.StreamConfig) error {
+	err := s.awaitGroup(ctx, config)
+	if err == nil {
+		_, err = s.js.UpdateStream(ctx, config)
+	}
+	if err != nil {
+		return fmt.Errorf("settle the stream %s: %w", config.Name, err)
+	}
+	return nil
+}
+
+// awaitGroup returns when a stream that has replicas names its RAFT group. A restore is
+// answered before that, while the server has yet to change the stream's assignment, without
+// the lock under which an update reads it (nats-server 2.15.2, monitorStream).
+func (s *Swap) awaitGroup(ctx context.Context, config jetstream.StreamConfig) error {
+	if config.Replicas <= 1 {
+		return nil
+	}
+	for {
+		info, err := snapshot.Look(ctx, s.nc, config.Name)
+		if err != nil || info.Cluster != nil && info.Cluster.RaftGroup != "" {
+			return err
+		}
+		if !pause.For(ctx.Done(), lookAgain) {
+			return ctx.Err()
+		}
+	}
+}
+
+// stream has write write into the server.
+func (s *Swap) stream(ctx context.Context, config jetstream.StreamConfig, state snapshot.State, write func(*snapshot.Writer) error) error {
+	out, in := io.Pipe()
+	go func() { // ends with the pipe
+		w, err := snapshot.NewWriter(in, state)
+		if err == nil {
+			err = write(w)
+		}
+		if err == nil {
+			err = w.Close()
+		}
+		in.CloseWithError(err)
+	}()
+	err := snapshot.Put(ctx, s.nc, config, state, out)
+	out.CloseWithError(err)
+	return err
+}
+
+// reopen has the old stream store again.
+func (s *Swap) reopen(ctx context.Context) error {
+	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), undoTimeout)
+	defer cancel()
+	_, err := s.js.UpdateStream(ctx, s.config)
+	return err
+}
+
+// End forgets what was there, unless it is missing.
+func (s *Swap) End() error {
+	if s.before == nil {
+		return nil
+	}
+	err := s.before.Close()
+	if s.lost {
+		return err
+	}
+	return errors.Join(err, forget(s.before.Name()))
+}

@@ -1,0 +1,136 @@
+package backup
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"os"
+	"strconv"
+	"sync/atomic"
+	"time"
+
+	"github.com/nats-io/nats.go"
+
+	"github.com/statuswire/statuswire/internal/observability/audit"
+	"github.com/statuswire/statuswire/status"
+)
+
+// progressEvery is how long a request waits for the end of the restore at most.
+const progressEvery = time.Second
+
+// upload is the work of a restore. The whole file has to be here before anything is
+// touched.
+type upload struct {
+	job     *job
+	replace bool
+	bytes   int64 // of the file, as was said
+	file    *os.File
+
+	// Of the requests, which come one after the other:
+	number int // of the last piece
+	have   int64
+
+	stream atomic.Pointer[string] // that is being put back
+	done   chan struct{}          // closed when all is, or not; nil: it has not begun
+	err    error                  // set before done is closed
+}
+
+func newUpload(j *job, r beginRequest) (*upload, error) {
+	if r.Bytes <= 0 {
+		return nil, status.ErrBadRequest.Withf("a file of %d bytes is no backup", r.Bytes)
+	}
+	if err := roomFor(j.service.opts.Dir, r.Bytes); err != nil {
+		return nil, err
+	}
+	file, err := os.CreateTemp(j.service.opts.Dir, "restore-*")
+	if err != nil {
+		return nil, err
+	}
+	return &upload{job: j, replace: r.Replace, bytes: r.Bytes, file: file}, nil
+}
+
+func (u *upload) answer(m *nats.Msg) (*nats.Msg, bool) {
+	if len(m.Data) == 0 {
+		return u.putBack()
+	}
+	number, err := strconv.Atoi(m.Header.Get(pieceHeader))
+	switch {
+	case err == nil && number == u.number && u.number > 0: // the answer was lost
+		return answerOf(progress{}), false
+	case err != nil || number != u.number+1 || u.done != nil || u.have+int64(len(m.Data)) > u.bytes:
+		return refusalOf(status.ErrBadRequest.Withf("piece %s does not come next", status.Quote(m.Header.Get(pieceHeader)))), true
+	}
+	if _, err := u.file.Write(m.Data); err != nil {
+		return refusalOf(u.job.service.told(err)), true
+	}
+	u.number, u.have = number, u.have+int64(len(m.Data))
+	return answerOf(progress{}), false
+}
+
+// putBack begins, or says how far it is.
+func (u *upload) putBack() (*nats.Msg, bool) {
+	if u.done == nil {
+		u.done = make(chan struct{})
+		go func() { // end waits for it
+			defer close(u.done)
+			u.err = u.run(u.job.service.ctx) // who has asked may go: it is finished all the same
+		}()
+	}
+	late := time.NewTimer(progressEvery)
+	defer late.Stop()
+	select {
+	case <-u.done:
+		if u.err != nil {
+			return refusalOf(u.job.service.told(u.err)), true
+		}
+		return answerOf(progress{Done: true}), true
+	case <-late.C:
+	}
+	p := progress{}
+	if name := u.stream.Load(); name != nil {
+		p.Stream = *name
+	}
+	return answerOf(p), false
+}
+
+// run looks at the file, and puts back what it has.
+func (u *upload) run(ctx context.Context) error {
+	s := u.job.service
+	if u.have != u.bytes {
+		return fmt.Errorf("%w (%d of %d bytes have come)", ErrDamaged, u.have, u.bytes)
+	}
+	f, err := Open(u.file, u.bytes)
+	if err == nil {
+		err = f.Verify(ctx, s.deps.Issuer)
+	}
+	if err == nil {
+		err = roomFor(s.opts.Dir, f.Manifest.stored())
+	}
+	if err == nil && !u.replace { // somebody may have been quicker
+		err = s.conns().refuseOccupied(ctx)
+	}
+	if err != nil {
+		return err
+	}
+	r := &restorer{
+		conns: s.conns(), dir: s.opts.Dir, file: f,
+		say: func(stream string) { u.stream.Store(&stream) }, replacing: s.deps.Replacing,
+	}
+	err = r.run(ctx)
+	s.deps.Restored(ctx)
+	reason := "the backup of " + f.Manifest.Time.Format(time.RFC3339)
+	if err != nil {
+		reason += ", not all of it: " + err.Error()
+	}
+	s.deps.Audit.Record(audit.Event{Kind: audit.KindRestored, Actor: u.job.who, Reason: reason})
+	return err
+}
+
+func (u *upload) end() {
+	if u.done != nil {
+		<-u.done
+	}
+	if err := errors.Join(u.file.Close(), os.Remove(u.file.Name())); err != nil {
+		u.job.service.opts.Logger.Warn("backup: a file is left", "error", err)
+	}
+}

@@ -1,0 +1,55 @@
+package backup_test
+
+import (
+	"encoding/json"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/nats-io/nats.go"
+	"github.com/nats-io/nats.go/micro"
+
+	"github.com/statuswire/statuswire/internal/testutil/enginetest"
+	"github.com/statuswire/statuswire/status"
+)
+
+// What is put back is the file as it was, or nothing.
+func TestAPieceThatDoesNotComeNextEndsARestore(t *testing.T) {
+	set := makeKeys(t)
+	i := install(t, set)
+	nc := enginetest.Dial(t, i.Engine, set.Operator, nats.CustomInboxPrefix(status.InboxOperator))
+	ask := func(to, piece, data string) (answer []byte, refused bool) {
+		t.Helper()
+		m := &nats.Msg{Subject: "admin.backup." + to + ".operator", Header: nats.Header{}, Data: []byte(data)}
+		if piece != "" {
+			m.Header.Set("Backup-Piece", piece)
+		}
+		got, err := nc.RequestMsg(m, 20*time.Second)
+		if err != nil {
+			t.Fatal(err)
+		}
+		return got.Data, got.Header.Get(micro.ErrorHeader) != ""
+	}
+	for name, pieces := range map[string][]string{
+		"one is left out":       {"1 abc", "1 abc", "3 def"}, // the answer to the first one was lost
+		"one without a number":  {"1 abc", "x def"},
+		"more than was said":    {"1 abc", "2 defghijk"},
+		"one of before":         {"1 abc", "2 def", "1 abc"},
+		"the first one is none": {"2 abc"},
+	} {
+		answer, refused := ask("begin", "", `{"restore":true,"bytes":10}`)
+		var job struct{ Job string }
+		if err := json.Unmarshal(answer, &job); err != nil || refused {
+			t.Fatalf("%s: %s", name, answer)
+		}
+		for k, piece := range pieces {
+			number, data, _ := strings.Cut(piece, " ")
+			if answer, refused := ask(job.Job, number, data); refused != (k == len(pieces)-1) {
+				t.Errorf("%s: piece %s is refused: %v, %s", name, number, refused, answer)
+			}
+		}
+	}
+	if answer, refused := ask("begin", "", `{"restore":true}`); !refused {
+		t.Errorf("a file of no bytes: %s", answer)
+	}
+}

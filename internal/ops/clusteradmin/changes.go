@@ -1,0 +1,116 @@
+package clusteradmin
+
+import (
+	"context"
+	"maps"
+	"net/http"
+	"slices"
+	"sync"
+	"time"
+
+	"github.com/statuswire/statuswire/internal/auth/directory"
+	"github.com/statuswire/statuswire/internal/auth/directory/wire"
+	"github.com/statuswire/statuswire/internal/cluster/peers"
+)
+
+const (
+	kindChanged       = "changed"
+	kindChangedMissed = "changed-missed"
+)
+
+// againAfter is the pause before those are told again that have not answered.
+const againAfter = time.Second
+
+// Changes has all nodes hear a change of access that one was told of: a back end posts it
+// once, to whichever node it reaches. Safe for concurrent use.
+type Changes struct {
+	peers *peers.Peers
+
+	ctx    context.Context // ends with Stop
+	cancel context.CancelFunc
+	done   sync.WaitGroup
+
+	mu      sync.Mutex          // guards what follows
+	missed  map[string]struct{} // nodes that were silent when there was a change
+	telling bool                // tellAgain runs
+}
+
+// NewChanges has take called for what other nodes are told. It must not wait.
+func NewChanges(p *peers.Peers, take func(directory.Change)) *Changes {
+	c := &Changes{peers: p, missed: map[string]struct{}{}}
+	c.ctx, c.cancel = context.WithCancel(context.Background())
+	peers.Answer(p, kindChanged, func(_ context.Context, change directory.Change) (struct{}, error) {
+		take(change)
+		return struct{}{}, nil
+	})
+	peers.Answer(p, kindChangedMissed, func(_ context.Context, nodes []string) (struct{}, error) {
+		if slices.Contains(nodes, p.Self().Name) {
+			take(directory.Change{}) // whatever it was
+		}
+		return struct{}{}, nil
+	})
+	return c
+}
+
+// Tell returns when all other nodes have heard the change, or after a second. One that is
+// silent looks at everything again when it is back.
+func (c *Changes) Tell(change directory.Change) {
+	_, silent := peers.Ask[struct{}](c.ctx, c.peers, kindChanged, change)
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	for _, node := range silent {
+		c.missed[node] = struct{}{}
+	}
+	if len(silent) > 0 && !c.telling && c.ctx.Err() == nil {
+		c.telling = true
+		c.done.Go(c.tellAgain) // ends with Stop, or when nobody has missed anything
+	}
+}
+
+// Posted takes in a change that was posted as hear does, and has all nodes hear it.
+func (c *Changes) Posted(hear func(http.Header, []byte) error) func(http.Header, []byte) error {
+	return func(h http.Header, body []byte) error {
+		if err := hear(h, body); err != nil {
+			return err
+		}
+		change, err := wire.ParseChange(body) // as it was believed
+		c.Tell(change)
+		return err
+	}
+}
+
+func (c *Changes) tellAgain() {
+	for {
+		select {
+		case <-time.After(againAfter):
+		case <-c.ctx.Done():
+			return
+		}
+		c.mu.Lock()
+		asked := slices.Collect(maps.Keys(c.missed))
+		clear(c.missed) // who misses a change from now on is told of it once more
+		c.mu.Unlock()
+		_, silent := peers.Ask[struct{}](c.ctx, c.peers, kindChangedMissed, asked)
+		c.mu.Lock()
+		for _, node := range silent { // those that are known still
+			if slices.Contains(asked, node) {
+				c.missed[node] = struct{}{}
+			}
+		}
+		if len(c.missed) == 0 {
+			c.telling = false
+			c.mu.Unlock()
+			return
+		}
+		c.mu.Unlock()
+	}
+}
+
+// Stop ends it. Stopping twice is fine.
+func (c *Changes) Stop(context.Context) error {
+	c.mu.Lock()
+	c.cancel()
+	c.mu.Unlock()
+	c.done.Wait()
+	return nil
+}

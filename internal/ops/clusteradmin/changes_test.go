@@ -1,0 +1,80 @@
+package clusteradmin_test
+
+import (
+	"context"
+	"errors"
+	"net/http"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/statuswire/statuswire/internal/auth/directory"
+	"github.com/statuswire/statuswire/internal/ops/clusteradmin"
+	"github.com/statuswire/statuswire/internal/protocol/webhook"
+	"github.com/statuswire/statuswire/internal/store/natsconf"
+	"github.com/statuswire/statuswire/internal/testutil/enginetest"
+)
+
+func TestAChangeThatOneNodeIsToldReachesAll(t *testing.T) {
+	e := enginetest.Start(t, enginetest.Options(t))
+	changes := make(chan directory.Change, 10)
+	take := func(c directory.Change) { changes <- c }
+	_, p1 := join(t, e, &gateway{node: "n1"})
+	_, p2 := join(t, e, &gateway{node: "n2"})
+	mine := clusteradmin.NewChanges(p1, func(directory.Change) { t.Error("the change comes back") })
+	theirs := clusteradmin.NewChanges(p2, take)
+	defer func() {
+		for _, c := range []*clusteradmin.Changes{mine, theirs} {
+			if err := c.Stop(context.Background()); err != nil {
+				t.Error(err)
+			}
+		}
+	}()
+	eventually(t, "n1 knows n2", func() bool { return len(p1.Others()) == 1 })
+	want := directory.Change{Conversation: "c1", User: "alice"}
+	post := mine.Posted(func(http.Header, []byte) error { return nil })
+	if err := post(nil, []byte(`{"conversation":"c1","user":"alice"}`)); err != nil {
+		t.Fatal(err)
+	}
+	refuse := mine.Posted(func(http.Header, []byte) error { return webhook.ErrForged })
+	if err := refuse(nil, []byte(`{"conversation":"c2"}`)); !errors.Is(err, webhook.ErrForged) {
+		t.Errorf("what is refused: %v", err)
+	}
+	select {
+	case got := <-changes:
+		if got != want {
+			t.Errorf("n2 hears %+v", got)
+		}
+	case <-time.After(soon):
+		t.Fatal("n2 hears nothing")
+	}
+
+	// One that stands still when there is a change looks at everything when it is back.
+	n3 := enginetest.Connect(t, e, natsconf.PartPeers)
+	asked, err := n3.SubscribeSync("peers.ask.*.n1")
+	if err != nil {
+		t.Fatal(err)
+	}
+	hello := func() {
+		t.Helper()
+		if err := n3.Publish("peers.tell.hello.n3", []byte(`{"node":"n3","since":"2024-01-19T12:00:00Z"}`)); err != nil {
+			t.Fatal(err)
+		}
+	}
+	hello()
+	eventually(t, "n1 knows n3, which is silent", func() bool { return len(p1.Others()) == 2 && p1.Others()[1].Silent })
+	mine.Tell(want)
+	hello()
+	for {
+		m, err := asked.NextMsg(soon)
+		if err != nil {
+			t.Fatalf("n3 is not told that it missed something: %v", err)
+		}
+		if strings.HasPrefix(m.Subject, "peers.ask.changed-missed.") {
+			if !strings.Contains(string(m.Data), `"n3"`) {
+				t.Errorf("told are %s", m.Data)
+			}
+			return
+		}
+	}
+}

@@ -1,0 +1,166 @@
+package clusteradmin
+
+import (
+	"context"
+	"encoding/json"
+	"maps"
+	"slices"
+	"strings"
+
+	"github.com/statuswire/statuswire/internal/auth/session"
+	"github.com/statuswire/statuswire/internal/cluster/peers"
+	"github.com/statuswire/statuswire/status"
+)
+
+// Node is what is asked of one node: the gateway's part, and how it is.
+type Node interface {
+	// Sessions returns those connections that the filter lets through, by ID.
+	Sessions(session.Filter) []session.Info
+	// Kick closes the user's connections and has the next login decided anew. It
+	// returns how many it closed. by is who kicks, for the audit.
+	Kick(user status.UserID, reason, by string) int
+	// ConversationUse returns who listens in the conversation.
+	ConversationUse(status.ConversationID) session.Use
+	// Explain says what would be decided, and from what.
+	Explain(context.Context, session.Question) (session.Explanation, error)
+	// State is how the node is.
+	State() State
+}
+
+// Fleet asks this node and all others. Safe for concurrent use.
+type Fleet struct {
+	peers *peers.Peers
+	here  Node
+}
+
+// Kinds of questions.
+const (
+	kindSessions = "sessions"
+	kindKick     = "kick"
+	kindUse      = "use"
+	kindWhy      = "why"
+	kindState    = "state"
+)
+
+// New has the node answer the others, and returns what asks all of them.
+func New(p *peers.Peers, here Node) *Fleet {
+	f := &Fleet{p, here}
+	peers.Answer(p, kindSessions, func(_ context.Context, q Page) (Sessions, error) { return f.sessions(q) })
+	peers.Answer(p, kindKick, func(_ context.Context, k kick) (int, error) { return here.Kick(k.User, k.Reason, k.By), nil })
+	peers.Answer(p, kindUse, func(_ context.Context, id status.ConversationID) (use, error) {
+		return newUse(here.ConversationUse(id)), nil
+	})
+	peers.Answer(p, kindWhy, f.whyIfConnected)
+	peers.Answer(p, kindState, func(context.Context, struct{}) (State, error) { return here.State(), nil })
+	return f
+}
+
+// Page says which sessions are asked for.
+type Page struct {
+	User status.UserID `json:"user,omitempty"` // "": everybody's
+	// After has for each node the number of the last session that was told.
+	After map[string]uint64 `json:"after,omitempty"`
+	Limit int               `json:"limit"` // at least 1
+	Bytes int               `json:"bytes"` // of the answer, unless one session has more
+}
+
+// Sessions are session.Info in JSON, by node and number; More when there are others.
+type Sessions struct {
+	Sessions []json.RawMessage `json:"sessions"`
+	More     bool              `json:"more,omitempty"`
+}
+
+// Sessions returns one page, to which each node contributes its share.
+func (f *Fleet) Sessions(ctx context.Context, q Page) (page Sessions, silent []string, err error) {
+	nodes := len(f.peers.Others()) + 1
+	share := q
+	share.Limit, share.Bytes = max(1, q.Limit/nodes), q.Bytes/nodes
+	replies, silent := peers.Ask[Sessions](ctx, f.peers, kindSessions, share)
+	own, err := f.sessions(share)
+	if err != nil {
+		return page, nil, err
+	}
+	replies = append(replies, peers.Reply[Sessions]{Node: f.peers.Self().Name, Says: own})
+	slices.SortFunc(replies, func(a, b peers.Reply[Sessions]) int { return strings.Compare(a.Node, b.Node) })
+	page.Sessions = []json.RawMessage{} // none is a list as well
+	for _, r := range replies {
+		page.Sessions = append(page.Sessions, r.Says.Sessions...)
+		page.More = page.More || r.Says.More
+	}
+	if len(page.Sessions) > q.Limit { // fewer than there are nodes
+		page.Sessions, page.More = page.Sessions[:q.Limit], true
+	}
+	return page, silent, nil
+}
+
+// sessions is this node's share.
+func (f *Fleet) sessions(q Page) (page Sessions, err error) {
+	page.Sessions = []json.RawMessage{}
+	for _, info := range f.here.Sessions(session.Filter{User: q.User, After: q.After[f.peers.Self().Name], Limit: q.Limit + 1}) {
+		data, err := json.Marshal(info)
+		if err != nil {
+			return page, err
+		}
+		q.Bytes -= len(data) + 1
+		if n := len(page.Sessions); n == q.Limit || n > 0 && q.Bytes < 0 {
+			page.More = true
+			break
+		}
+		page.Sessions = append(page.Sessions, data)
+	}
+	return page, nil
+}
+
+// kick ends a user's sessions.
+type kick struct {
+	User   status.UserID `json:"user"`
+	Reason string        `json:"reason,omitempty"`
+	By     string        `json:"by"`
+}
+
+// Kick closes the connections of the user on all nodes. One that is silent has them still.
+func (f *Fleet) Kick(ctx context.Context, user status.UserID, reason, by string) (closed int, silent []string) {
+	closed = f.here.Kick(user, reason, by)
+	replies, silent := peers.Ask[int](ctx, f.peers, kindKick, kick{user, reason, by})
+	for _, r := range replies {
+		closed += r.Says
+	}
+	return closed, silent
+}
+
+// use is session.Use on its way.
+type use struct {
+	session.Use
+	Who []status.UserID `json:"who,omitempty"`
+}
+
+// maxNamed bounds the users who are named in a use. Beyond it one who is on two nodes
+// counts twice.
+const maxNamed = 10_000
+
+func newUse(u session.Use) use {
+	if len(u.Who) > maxNamed {
+		return use{Use: u}
+	}
+	return use{u, slices.Collect(maps.Keys(u.Who))}
+}
+
+// ConversationUse returns who listens in the conversation on all nodes.
+func (f *Fleet) ConversationUse(ctx context.Context, id status.ConversationID) (sum session.Use, silent []string) {
+	replies, silent := peers.Ask[use](ctx, f.peers, kindUse, id)
+	sum.Categories = map[status.Category]int{}
+	replies = append(replies, peers.Reply[use]{Says: newUse(f.here.ConversationUse(id))})
+	who := map[status.UserID]struct{}{}
+	for _, r := range replies {
+		sum.Connections += r.Says.Connections
+		for name, n := range r.Says.Categories {
+			sum.Categories[name] += n
+		}
+		for _, u := range r.Says.Who {
+			who[u] = struct{}{}
+		}
+		sum.Users += r.Says.Users - len(r.Says.Who)
+	}
+	sum.Users += len(who)
+	return sum, silent
+}

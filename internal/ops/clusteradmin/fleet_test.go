@@ -1,0 +1,190 @@
+package clusteradmin_test
+
+import (
+	"context"
+	"encoding/json"
+	"fmt"
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/nats-io/nats.go"
+	"go.uber.org/goleak"
+
+	"github.com/statuswire/statuswire/internal/auth/session"
+	"github.com/statuswire/statuswire/internal/cluster/peers"
+	"github.com/statuswire/statuswire/internal/ops/clusteradmin"
+	"github.com/statuswire/statuswire/internal/store/engine"
+	"github.com/statuswire/statuswire/internal/store/natsconf"
+	"github.com/statuswire/statuswire/internal/testutil/enginetest"
+	"github.com/statuswire/statuswire/status"
+)
+
+func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }
+
+// soon bounds what a test waits for.
+const soon = 20 * time.Second
+
+// gateway stands for one node's: the users who are connected there, in order.
+type gateway struct {
+	node     string
+	users    []status.UserID
+	kicked   int
+	notReady string
+	refuses  bool
+}
+
+func (g *gateway) Sessions(f session.Filter) (list []session.Info) {
+	for i, u := range g.users {
+		if n := uint64(i + 1); n > f.After && (f.User == "" || f.User == u) && (f.Limit == 0 || len(list) < f.Limit) {
+			list = append(list, session.Info{ID: session.ID{Node: g.node, Number: n}, User: u})
+		}
+	}
+	return list
+}
+
+func (g *gateway) Kick(u status.UserID, _, _ string) int {
+	g.kicked = len(g.Sessions(session.Filter{User: u}))
+	return g.kicked
+}
+
+func (g *gateway) ConversationUse(status.ConversationID) session.Use {
+	use := session.Use{Connections: len(g.users), Categories: map[status.Category]int{"engine": len(g.users)}, Who: map[status.UserID]struct{}{}}
+	for _, u := range g.users {
+		use.Who[u] = struct{}{}
+	}
+	use.Users = len(use.Who)
+	return use
+}
+
+func (g *gateway) Explain(_ context.Context, q session.Question) (session.Explanation, error) {
+	x := session.Explanation{Question: q, Allowed: !g.refuses, Steps: []session.Step{{Name: "user", Found: "on " + g.node}}}
+	if g.refuses {
+		x.Answer = "no"
+	}
+	return x, nil
+}
+
+func (g *gateway) State() clusteradmin.State {
+	return clusteradmin.State{Role: clusteradmin.RoleStream, Browsers: len(g.users), NotReady: g.notReady}
+}
+
+// join makes the gateway's node one of those that share the server.
+func join(t *testing.T, e *engine.Engine, g *gateway) (*clusteradmin.Fleet, *peers.Peers) {
+	t.Helper()
+	p, err := peers.New(enginetest.Connect(t, e, natsconf.PartPeers, nats.NoEcho()), peers.Node{Name: g.node, Version: "1.0"}, peers.Options{Patience: soon})
+	if err != nil {
+		t.Fatal(err)
+	}
+	f := clusteradmin.New(p, g)
+	if err := p.Start(t.Context()); err != nil {
+		t.Fatal(err)
+	}
+	t.Cleanup(func() {
+		ctx, cancel := context.WithTimeout(context.Background(), soon)
+		defer cancel()
+		if err := p.Stop(ctx); err != nil {
+			t.Error(err)
+		}
+	})
+	return f, p
+}
+
+// start is a fleet of three, asked on the first; a fourth node has said hello and is frozen.
+func start(t *testing.T, all ...*gateway) *clusteradmin.Fleet {
+	t.Helper()
+	e := enginetest.Start(t, enginetest.Options(t))
+	f, p := join(t, e, all[0])
+	for _, g := range all[1:] {
+		join(t, e, g)
+	}
+	frozen := enginetest.Connect(t, e, natsconf.PartPeers)
+	if err := frozen.Publish("peers.tell.hello.n4", []byte(`{"node":"n4","address":"d:8080","since":"2024-01-19T12:00:00Z"}`)); err != nil {
+		t.Fatal(err)
+	}
+	eventually(t, "it knows all, and waits for n4 no more", func() bool {
+		others := p.Others()
+		return len(others) == len(all) && others[len(others)-1].Silent
+	})
+	return f
+}
+
+func eventually(t *testing.T, what string, holds func() bool) {
+	t.Helper()
+	for deadline := time.Now().Add(soon); !holds(); time.Sleep(time.Millisecond) {
+		if time.Now().After(deadline) {
+			t.Fatalf("not within %v: %s", soon, what)
+		}
+	}
+}
+
+var silent = []string{"n4"}
+
+func TestAnyNodeSpeaksForAll(t *testing.T) {
+	n1 := &gateway{node: "n1", users: []status.UserID{"alice", "bob"}}
+	n2 := &gateway{node: "n2", users: []status.UserID{"alice"}, refuses: true}
+	n3 := &gateway{node: "n3", users: []status.UserID{"carol"}, notReady: "starting"}
+	f, ctx := start(t, n1, n2, n3), t.Context()
+
+	use, without := f.ConversationUse(ctx, "c1")
+	if use.Connections != 4 || use.Users != 3 || use.Categories["engine"] != 4 || !slices.Equal(without, silent) {
+		t.Errorf("in the conversation are %+v, without %v", use, without)
+	}
+	x, err := f.Explain(ctx, session.Question{User: "alice"})
+	var found []string
+	for _, s := range x.Steps {
+		found = append(found, s.Node+": "+s.Found)
+	}
+	if want := []string{"n1: on n1", "n2: on n2", ": refused on n2: no"}; err != nil || x.Allowed || !slices.Equal(found, want) || !slices.Equal(x.Silent, silent) {
+		t.Errorf("alice: %+v, %v", x, err)
+	}
+	if x, err := f.Explain(ctx, session.Question{User: "carol"}); err != nil || !x.Allowed || len(x.Steps) != 1 || x.Steps[0].Found != "on n3" {
+		t.Errorf("carol, who is elsewhere: %+v, %v", x, err)
+	}
+	if x, err := f.Explain(ctx, session.Question{User: "dave"}); err != nil || len(x.Steps) != 1 || x.Steps[0].Found != "on n1" {
+		t.Errorf("dave, who is nowhere: %+v, %v", x, err)
+	}
+	closed, without := f.Kick(ctx, "alice", "go home", "operator")
+	if closed != 2 || n1.kicked != 1 || n2.kicked != 1 || n3.kicked != 0 || !slices.Equal(without, silent) {
+		t.Errorf("kicked %d, without %v", closed, without)
+	}
+	var rows []string
+	for _, m := range f.Nodes(ctx) {
+		rows = append(rows, fmt.Sprintf("%s %s %d %q %v", m.Name, m.Role, m.Browsers, m.NotReady, m.Heard.IsZero()))
+	}
+	if want := []string{`n1 stream 2 "" true`, `n2 stream 1 "" true`, `n3 stream 1 "starting" true`, `n4  0 "" false`}; !slices.Equal(rows, want) {
+		t.Errorf("nodes are\n%s", strings.Join(rows, "\n"))
+	}
+}
+
+func TestPagesHaveEverySessionOfEveryNodeOnce(t *testing.T) {
+	n1, n2, n3 := &gateway{node: "n1"}, &gateway{node: "n2"}, &gateway{node: "n3"}
+	for range 25 {
+		n1.users = append(n1.users, "alice")
+	}
+	n2.users = n1.users[:7]
+	f := start(t, n1, n2, n3)
+	for _, q := range []clusteradmin.Page{{Limit: 12, Bytes: 1 << 20}, {Limit: 2, Bytes: 1 << 20}, {Limit: 1000, Bytes: 1000}} {
+		seen := map[string]int{}
+		q.After = map[string]uint64{}
+		for more, pages := true, 0; more; pages++ {
+			page, without, err := f.Sessions(t.Context(), q)
+			if err != nil || !slices.Equal(without, silent) || len(page.Sessions) > q.Limit || pages > 40 {
+				t.Fatalf("page %d has %d, without %v, %v", pages, len(page.Sessions), without, err)
+			}
+			for _, raw := range page.Sessions {
+				var info session.Info
+				if err := json.Unmarshal(raw, &info); err != nil {
+					t.Fatal(err)
+				}
+				seen[info.ID.String()]++
+				q.After[info.ID.Node] = info.ID.Number
+			}
+			more = page.More
+		}
+		if len(seen) != 32 || seen["n1/25"] != 1 || seen["n2/7"] != 1 {
+			t.Errorf("in pages of %d there are %v", q.Limit, seen)
+		}
+	}
+}

@@ -1,0 +1,73 @@
+package clusteradmin
+
+import (
+	"context"
+	"slices"
+	"strings"
+
+	"github.com/statuswire/statuswire/internal/auth/session"
+	"github.com/statuswire/statuswire/internal/cluster/peers"
+)
+
+// Explain says what would become of a SUB or a PUB of the user: on each node that has a
+// connection of the user, or else on this one for the next connection. The error is this
+// node's.
+func (f *Fleet) Explain(ctx context.Context, q session.Question) (session.Explanation, error) {
+	replies, silent := peers.Ask[*session.Explanation](ctx, f.peers, kindWhy, q)
+	own, err := f.whyIfConnected(ctx, q)
+	if err != nil {
+		return session.Explanation{}, err
+	}
+	var all []peers.Reply[*session.Explanation]
+	for _, r := range append(replies, peers.Reply[*session.Explanation]{Node: f.peers.Self().Name, Says: own}) {
+		if r.Says != nil {
+			all = append(all, r)
+		}
+	}
+	slices.SortFunc(all, func(a, b peers.Reply[*session.Explanation]) int { return strings.Compare(a.Node, b.Node) })
+	var x session.Explanation
+	switch len(all) {
+	case 0:
+		x, err = f.here.Explain(ctx, q)
+	case 1:
+		x = *all[0].Says
+	default:
+		x = together(all)
+	}
+	x.Silent = silent
+	return x, err
+}
+
+// whyIfConnected explains for the connections of the user on this node; nil when there is
+// none.
+func (f *Fleet) whyIfConnected(ctx context.Context, q session.Question) (*session.Explanation, error) {
+	if len(f.here.Sessions(session.Filter{User: q.User, Limit: 1})) == 0 {
+		return nil, nil
+	}
+	x, err := f.here.Explain(ctx, q)
+	return &x, err
+}
+
+// together has the steps of each node, and allows what all of them allow.
+func together(all []peers.Reply[*session.Explanation]) session.Explanation {
+	x := session.Explanation{Question: all[0].Says.Question, Allowed: true}
+	var refused []string
+	for _, r := range all {
+		for _, step := range r.Says.Steps {
+			step.Node = r.Node
+			x.Steps = append(x.Steps, step)
+		}
+		x.Sessions = append(x.Sessions, r.Says.Sessions...)
+		if !r.Says.Allowed {
+			x.Allowed = false
+			x.Answer = r.Says.Answer
+			refused = append(refused, r.Node)
+		}
+	}
+	verdict := session.Step{Name: "verdict", Found: "allowed on all nodes that have a connection of the user", From: "the steps above"}
+	if !x.Allowed {
+		verdict.Found = "refused on " + strings.Join(refused, ", ") + ": " + x.Answer
+	}
+	x.Steps = append(x.Steps, verdict)
+	return x
+}

@@ -1,0 +1,37 @@
+package clusteradmin_test
+
+import (
+	"testing"
+	"time"
+
+	"github.com/statuswire/statuswire/internal/cluster/peers"
+	"github.com/statuswire/statuswire/internal/ops/clusteradmin"
+	"github.com/statuswire/statuswire/internal/testutil/enginetest"
+)
+
+func TestNodesTellEachOtherWhatTheyWrite(t *testing.T) {
+	e := enginetest.Start(t, enginetest.Options(t))
+	_, p1 := join(t, e, &gateway{node: "n1"})
+	_, p2 := join(t, e, &gateway{node: "n2"})
+	heard := make(chan uint64, 10)
+	clusteradmin.Writers(p2, "keys")(func(string, uint64) { t.Error("of another bucket") })
+	clusteradmin.Writers(p2, "directory")(func(key string, revision uint64) {
+		if key != "c1" {
+			t.Errorf("heard of %q", key)
+		}
+		heard <- revision
+	})
+	clusteradmin.Writers(p1, "directory")(func(string, uint64) { t.Error("it comes back") })("c1", 7)
+	select {
+	case revision := <-heard:
+		if revision != 7 {
+			t.Errorf("revision %d", revision)
+		}
+	case <-time.After(soon):
+		t.Error("nothing is heard")
+	}
+	alone, err := peers.New(nil, peers.Node{Name: "n1"}, peers.Options{})
+	if err != nil || clusteradmin.Writers(alone, "directory") != nil {
+		t.Errorf("a node alone has others, %v", err)
+	}
+}

@@ -1,0 +1,97 @@
+package consumers_test
+
+import (
+	"fmt"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/nats-io/jwt/v2"
+	"github.com/nats-io/nats.go"
+	"github.com/nats-io/nats.go/jetstream"
+
+	"github.com/statuswire/statuswire/internal/ops/consumers"
+	"github.com/statuswire/statuswire/internal/store/engine"
+	"github.com/statuswire/statuswire/internal/store/natsconf"
+	"github.com/statuswire/statuswire/internal/testutil/enginetest"
+	"github.com/statuswire/statuswire/status"
+)
+
+// connectViewer logs in to the viewers' account, answering for the callout.
+func connectViewer(t *testing.T, e *engine.Engine, opts engine.Options) *nats.Conn {
+	t.Helper()
+	callout := enginetest.Connect(t, e, natsconf.PartCallout)
+	_, err := callout.Subscribe("$SYS.REQ.USER.AUTH", func(m *nats.Msg) {
+		request, _ := jwt.DecodeAuthorizationRequestClaims(string(m.Data))
+		user, answer := jwt.NewUserClaims(request.UserNkey), jwt.NewAuthorizationResponseClaims(request.UserNkey)
+		user.Audience, answer.Audience = natsconf.AccountViewers, request.Server.ID
+		answer.Jwt, _ = user.Encode(opts.Keys.Issuer)
+		text, _ := answer.Encode(opts.Keys.Issuer)
+		_ = m.Respond([]byte(text)) // any failure here fails the login
+	})
+	must(t, err)
+	must(t, callout.Flush())
+	nc, err := nats.Connect(e.ClientURL(), nats.UserInfo("viewer", ""))
+	must(t, err)
+	t.Cleanup(nc.Close)
+	return nc
+}
+
+func TestOperatorsAcknowledgeAndViewersChangeOnlyTheirOwnConsumers(t *testing.T) {
+	ctx, opts := t.Context(), enginetest.Options(t)
+	e := enginetest.Start(t, opts)
+	s, err := consumers.New(enginetest.Connect(t, e, natsconf.PartStateConsumers), engine.StreamAuditAdmin, consumers.Options{Timeout: 20 * time.Second})
+	must(t, err)
+	must(t, s.Start(ctx))
+	t.Cleanup(func() { stop(t, s.Stop) })
+	operator := enginetest.Dial(t, e, opts.Keys.Operator, nats.CustomInboxPrefix(status.InboxOperator))
+	audit := enginetest.Connect(t, e, natsconf.PartAudit)
+	for i := range 3 {
+		_, err := audit.Request("audit.admin.member_added", fmt.Append(nil, i), 20*time.Second)
+		must(t, err)
+	}
+	next := func(c jetstream.Consumer, want string) jetstream.Msg {
+		t.Helper()
+		m, err := c.Next()
+		if err != nil || string(m.Data()) != want {
+			t.Fatalf("got %v, %v, want %s", m, err, want)
+		}
+		return m
+	}
+
+	js, err := jetstream.New(operator)
+	must(t, err)
+	durable := jetstream.ConsumerConfig{Durable: "d", AckPolicy: jetstream.AckExplicitPolicy, MaxAckPending: 1, AckWait: time.Hour}
+	d, err := js.CreateConsumer(ctx, "AUDIT_ADMIN", durable)
+	must(t, err)
+	must(t, next(d, "0").Nak())
+	must(t, next(d, "0").DoubleAck(ctx))
+	pending := next(d, "1")
+
+	viewer := connectViewer(t, e, opts)
+	view, err := jetstream.New(viewer)
+	must(t, err)
+	_, permanent := view.CreateConsumer(ctx, "AUDIT_ADMIN", jetstream.ConsumerConfig{Durable: "v"})
+	if permanent == nil || !strings.Contains(permanent.Error(), "must be temporary") {
+		t.Errorf("a viewer's permanent consumer: %v", permanent)
+	}
+	durable.InactiveThreshold = time.Minute
+	for _, subject := range []string{pending.Reply(), "$JS.API.CONSUMER.DELETE.AUDIT_ADMIN.d", "$JS.API.CONSUMER.CREATE.AUDIT_ADMIN.d"} {
+		if m, err := viewer.Request(subject, nil, 20*time.Second); err != nil || !strings.Contains(string(m.Data), "belongs to an operator") {
+			t.Errorf("a viewer's %s: %v, %v", subject, m, err)
+		}
+	}
+	durable.Durable = "v"
+	v, err := view.CreateConsumer(ctx, "AUDIT_ADMIN", durable)
+	must(t, err)
+	must(t, next(v, "0").Ack())
+	must(t, next(v, "1").DoubleAck(ctx))
+	must(t, view.DeleteConsumer(ctx, "AUDIT_ADMIN", "v"))
+
+	if m, err := operator.Request(pending.Reply(), []byte("+NXT"), 20*time.Second); err != nil || string(m.Data) != "2" {
+		t.Errorf("+NXT: %v, %v", m, err)
+	}
+	if m, err := operator.Request("$JS.API.CONSUMER.NAMES.AUDIT_ADMIN", nil, 20*time.Second); err != nil || !strings.Contains(string(m.Data), `["d"]`) {
+		t.Errorf("names: %v, %v", m, err)
+	}
+}

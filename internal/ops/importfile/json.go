@@ -1,0 +1,147 @@
+package importfile
+
+import (
+	"bufio"
+	"bytes"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"io"
+
+	"github.com/statuswire/statuswire/internal/platform/textenc"
+)
+
+// isJSONDocument reports whether a file that starts this way holds an array, or objects
+// that are spread over several lines, as jq prints them.
+func isJSONDocument(start []byte) bool {
+	if rest, isArray := bytes.CutPrefix(start, []byte("[")); isArray {
+		rest = bytes.TrimSpace(rest)
+		return len(rest) == 0 || rest[0] == '{' || rest[0] == ']'
+	}
+	first, _, _ := bytes.Cut(start, []byte("\n"))
+	if !bytes.HasPrefix(first, []byte("{")) || json.Valid(first) {
+		return false
+	}
+	// A broken first line of JSON lines does not continue on the next one.
+	return string(bytes.TrimSpace(first)) == "{" || json.NewDecoder(bytes.NewReader(start)).Decode(new(json.RawMessage)) == nil
+}
+
+// hasObjectLine reports whether some line is a JSON object with fields.
+func hasObjectLine(head []byte) bool {
+	for line := range bytes.Lines(head) {
+		var fields map[string]json.RawMessage
+		if json.Unmarshal(line, &fields) == nil && len(fields) > 0 {
+			return true
+		}
+	}
+	return false
+}
+
+// readLines reads JSON lines as a stream. A bad line does not affect the others.
+func (r *reader) readLines(in *bufio.Reader) error {
+	for {
+		line, err := readLine(in, r.maxBytes)
+		if errors.Is(err, io.EOF) {
+			return nil
+		}
+		if err != nil && !errors.Is(err, ErrTooLong) {
+			return fmt.Errorf("line %d: %w", r.lines+1, err)
+		}
+		r.lines++
+		// Files that were concatenated have a byte order mark on later lines too.
+		line = bytes.TrimRight(bytes.TrimPrefix(line, []byte(textenc.BOM)), " \t\r\n")
+		if err == nil && len(line) == 0 {
+			continue
+		}
+		if err := r.emit(Record{Line: r.lines, JSON: line, Err: err}); err != nil {
+			return err
+		}
+	}
+}
+
+// readLine returns the next line with its end, which the last may lack, or io.EOF. It
+// skips a line that is longer than limit and returns ErrTooLong.
+func readLine(r *bufio.Reader, limit int) ([]byte, error) {
+	var line []byte
+	tooLong := false
+	for {
+		part, err := r.ReadSlice('\n')
+		if tooLong = tooLong || len(line)+len(part) > limit; !tooLong {
+			line = append(line, part...)
+		}
+		switch {
+		case errors.Is(err, bufio.ErrBufferFull):
+		case err != nil && !errors.Is(err, io.EOF):
+			return nil, err
+		case tooLong:
+			return nil, ErrTooLong
+		case err == nil || len(line) > 0:
+			return line, nil
+		default:
+			return nil, err
+		}
+	}
+}
+
+// readDocument reads a sequence of objects and arrays of objects. Nothing after a syntax
+// error can be trusted, so one fails the whole file before anything is imported.
+func (r *reader) readDocument(data []byte) error {
+	var records []Record
+	d := json.NewDecoder(bytes.NewReader(data))
+	line, counted := 1, 0
+	readValue := func() error {
+		var raw json.RawMessage
+		if err := d.Decode(&raw); err != nil {
+			return err
+		}
+		start := int(d.InputOffset()) - len(raw)
+		line, counted = line+bytes.Count(data[counted:start], []byte("\n")), start
+		var compact bytes.Buffer
+		err := json.Compact(&compact, raw)
+		records = append(records, Record{Line: line, JSON: compact.Bytes()})
+		return err
+	}
+	for {
+		rest := bytes.TrimLeft(data[d.InputOffset():], " \t\r\n")
+		if len(rest) == 0 {
+			break
+		}
+		var err error
+		if rest[0] == '[' {
+			err = readArray(d, readValue)
+		} else {
+			err = readValue()
+		}
+		if err != nil {
+			return syntaxError(data, len(data)-len(rest))
+		}
+	}
+	for _, record := range records {
+		if err := r.emit(record); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+func readArray(d *json.Decoder, readValue func() error) error {
+	_, err := d.Token()
+	for err == nil && d.More() {
+		err = readValue()
+	}
+	if err == nil {
+		_, err = d.Token()
+	}
+	return err
+}
+
+// syntaxError locates the error in the value that begins at start. It parses that value
+// again, because the offsets of a Decoder's errors leave out the tokens it has returned.
+func syntaxError(data []byte, start int) error {
+	err := json.Unmarshal(data[start:], new(json.RawMessage))
+	var syntax *json.SyntaxError
+	if errors.As(err, &syntax) {
+		start += max(int(syntax.Offset)-1, 0)
+	}
+	return fmt.Errorf("%w: line %d: invalid JSON: %w", ErrFormat, 1+bytes.Count(data[:start], []byte("\n")), err)
+}

@@ -1,0 +1,151 @@
+// Package importfile reads the files that `statuswire conversation import` accepts (JSON
+// lines, a JSON array, CSV and psql's tables) and turns each conversation into one line of
+// JSON. The admin service validates and stores those; admin/adminclient sends them.
+package importfile
+
+import (
+	"bufio"
+	"bytes"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"io"
+
+	"github.com/statuswire/statuswire/internal/platform/textenc"
+)
+
+const (
+	// headBytes is how much of a file is examined to recognize its format.
+	headBytes = 64 << 10
+	// maxWholeBytes bounds the formats that are read into memory before the first
+	// conversation is known: tables and JSON arrays. JSON lines have no bound.
+	maxWholeBytes = 256 << 20
+)
+
+// ErrFormat is wrapped by the error for a file that cannot be imported at all.
+var ErrFormat = errors.New("nothing was imported")
+
+// ErrTooLong is the Record.Err of a conversation that is longer than the limit.
+var ErrTooLong = errors.New("the conversation is too long")
+
+// Record is one conversation of a file.
+type Record struct {
+	Line int    // where it starts, or where Err is; from 1
+	JSON []byte // one line, without its end; nil with Err
+	Err  error  // why it cannot be imported
+}
+
+// Summary is what is known of a file once it has been read.
+type Summary struct {
+	Lines    int // empty ones included
+	Warnings []string
+}
+
+// Read calls each for every conversation of the file, in order, until that returns an
+// error. A conversation of more than maxBytes of JSON has the error ErrTooLong.
+func Read(file io.Reader, maxBytes int, each func(Record) error) (Summary, error) {
+	r := reader{maxBytes: maxBytes, each: each, lineOf: map[string]int{}}
+	err := r.read(bufio.NewReaderSize(textenc.NewReader(file), headBytes))
+	return Summary{Lines: r.lines, Warnings: r.warnings.list()}, err
+}
+
+type reader struct {
+	maxBytes int
+	each     func(Record) error
+	lines    int
+	lineOf   map[string]int // the last line with each id
+	warnings warnings
+}
+
+func (r *reader) read(in *bufio.Reader) error {
+	head, err := in.Peek(headBytes)
+	if err != nil && !errors.Is(err, io.EOF) {
+		return err
+	}
+	start := bytes.TrimSpace(head)
+	if isJSONDocument(start) {
+		return r.readWhole(in, r.readDocument)
+	}
+	if len(start) == 0 || start[0] == '{' || hasObjectLine(start) {
+		return r.readLines(in)
+	}
+	if h, found := findHeader(withNewlines(head)); found {
+		return r.readWhole(in, func(data []byte) error { return r.readTable(data, h) })
+	}
+	return unknownFormat(head)
+}
+
+// readWhole reads the rest of the file into memory and has parse take it from there.
+func (r *reader) readWhole(in io.Reader, parse func([]byte) error) error {
+	data, err := io.ReadAll(io.LimitReader(in, maxWholeBytes+1))
+	if err != nil {
+		return err
+	}
+	if len(data) > maxWholeBytes {
+		return fmt.Errorf("%w: the file is larger than %d MiB: split it, or use JSON lines, which have no limit", ErrFormat, maxWholeBytes>>20)
+	}
+	data = withNewlines(data)
+	if fault := textenc.Check(data); fault != nil {
+		return fmt.Errorf("%w: line %d, %w: save the file as UTF-8 (in Excel: CSV UTF-8)", ErrFormat, fault.Line, fault)
+	}
+	r.lines = 1 + bytes.Count(bytes.TrimSuffix(data, []byte("\n")), []byte("\n"))
+	return parse(data)
+}
+
+// withNewlines converts a file whose lines end in a lone CR, as "CSV (Macintosh)" does.
+func withNewlines(data []byte) []byte {
+	if bytes.Contains(data, []byte("\n")) {
+		return data
+	}
+	return bytes.ReplaceAll(data, []byte("\r"), []byte("\n"))
+}
+
+// emit hands a record on, and warns when it repeats an id.
+func (r *reader) emit(record Record) error {
+	if len(record.JSON) > r.maxBytes {
+		record = Record{Line: record.Line, Err: ErrTooLong}
+	}
+	var c struct{ ID json.RawMessage }
+	if json.Unmarshal(record.JSON, &c) == nil && c.ID != nil {
+		id := string(c.ID)
+		_ = json.Unmarshal(c.ID, &id) // a number stays as it is written
+		if earlier, repeated := r.lineOf[id]; repeated {
+			r.warnings.addf("line %d and line %d have the same id %.80q: the later one replaces the earlier one", earlier, record.Line, id)
+		}
+		r.lineOf[id] = record.Line
+	}
+	return r.each(record)
+}
+
+func unknownFormat(head []byte) error {
+	switch {
+	case bytes.HasPrefix(head, []byte("PK\x03\x04")), bytes.HasPrefix(head, []byte("\xd0\xcf\x11\xe0")):
+		return fmt.Errorf("%w: the file is a spreadsheet or a zip archive: save it as CSV", ErrFormat)
+	case bytes.HasPrefix(head, []byte("\x1f\x8b")):
+		return fmt.Errorf("%w: the file is compressed with gzip: decompress it first", ErrFormat)
+	}
+	return fmt.Errorf("%w: unknown file format: use JSON lines, a JSON array, or CSV with a header row that has the columns id and owner", ErrFormat)
+}
+
+// maxWarnings bounds the warnings about one file.
+const maxWarnings = 20
+
+type warnings struct {
+	kept    []string
+	omitted int
+}
+
+func (w *warnings) addf(format string, args ...any) {
+	if len(w.kept) == maxWarnings {
+		w.omitted++
+		return
+	}
+	w.kept = append(w.kept, fmt.Sprintf(format, args...))
+}
+
+func (w *warnings) list() []string {
+	if w.omitted == 0 {
+		return w.kept
+	}
+	return append(w.kept, fmt.Sprintf("and %d more warnings", w.omitted))
+}

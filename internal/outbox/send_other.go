@@ -1,9 +1,0 @@
-//go:build !unix
-
-package outbox
-
-import "syscall"
-
-// sendNow takes nothing: there is no write that never waits, so everything goes
-// through the queue.
-func sendNow(uintptr, []byte) (int, error) { return 0, syscall.EAGAIN }

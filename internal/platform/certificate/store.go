@@ -1,0 +1,82 @@
+package certificate
+
+import (
+	"context"
+	"crypto/tls"
+	"log/slog"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"github.com/statuswire/statuswire/internal/platform/filewatch"
+	"github.com/statuswire/statuswire/internal/platform/pause"
+)
+
+// Store has the pair of the files that is in force. Safe for concurrent use.
+type Store struct {
+	files Files
+	watch *filewatch.Files
+	log   *slog.Logger
+	now   atomic.Pointer[Pair]
+
+	cancel context.CancelFunc
+	done   sync.WaitGroup
+}
+
+// Open reads the files, which must hold a pair.
+func Open(f Files, log *slog.Logger) (*Store, error) {
+	watch := filewatch.New(f.Cert, f.Key)
+	pair, err := Read(f)
+	if err != nil {
+		return nil, err
+	}
+	s := &Store{files: f, watch: watch, log: log}
+	s.now.Store(pair)
+	return s, nil
+}
+
+// Start follows the files until Stop.
+func (s *Store) Start(ctx context.Context) {
+	ctx, s.cancel = context.WithCancel(context.WithoutCancel(ctx))
+	s.done.Go(func() {
+		for pause.For(ctx.Done(), filewatch.Every) {
+			s.look()
+		}
+	})
+}
+
+// Stop returns when the files are read no more.
+func (s *Store) Stop() {
+	s.cancel()
+	s.done.Wait()
+}
+
+// look takes the pair of files that have changed. Without one the pair in force stays.
+func (s *Store) look() {
+	var pair *Pair
+	var err error
+	read := func() { pair, err = Read(s.files) }
+	switch s.watch.Look(read) {
+	case filewatch.None:
+		return
+	case filewatch.Gone:
+		read() // says which
+	}
+	if err != nil {
+		s.log.Warn("the certificate in force stays: its files hold no other", "error", err, "ends", s.Pair().Leaf.NotAfter)
+		return
+	}
+	s.now.Store(pair)
+	s.log.Info("the certificate was read again", "file", s.files.Cert, "names", pair.Names(), "ends", pair.Leaf.NotAfter)
+	if problem := pair.Problem(time.Now()); problem != nil {
+		s.log.Warn("browsers do not take the certificate, or soon will not", "file", s.files.Cert, "error", problem)
+	}
+}
+
+// Pair is the one in force.
+func (s *Store) Pair() *Pair { return s.now.Load() }
+
+// Get is tls.Config.GetCertificate.
+func (s *Store) Get(*tls.ClientHelloInfo) (*tls.Certificate, error) {
+	return &s.Pair().Certificate, nil
+}

@@ -1,0 +1,222 @@
+package conffile
+
+import (
+	"cmp"
+	"fmt"
+	"os"
+	"path/filepath"
+	"strings"
+
+	"github.com/statuswire/statuswire/internal/platform/confscan"
+	"github.com/statuswire/statuswire/internal/platform/textenc"
+)
+
+// Limits on what a configuration includes.
+const (
+	maxIncludeDepth = 16
+	maxIncludes     = 500
+)
+
+// reader joins a file and its includes into one text. It is a confscan.Visitor.
+type reader struct {
+	opts   Options
+	flat   strings.Builder
+	places []Place // of each line of flat
+
+	fatal  []*Error // the parser must not get the text
+	broken []*Error // syntax errors that the parser may accept
+
+	files    []*source // being read; the first is the configuration
+	includes int       // followed so far
+
+	blocks     []map[string]Place // the keys of each open block
+	overriding *Error             // the warning to give if the last key's value is a block
+}
+
+// source is a file that is being read.
+type source struct {
+	name, dir string
+	info      os.FileInfo // nil if the text is not on disk
+	text      string
+	copied    int // bytes of text that are in flat
+	line      int // of the byte at copied
+}
+
+var lineEnds = strings.NewReplacer("\r\n", "\n", "\r", "\n")
+
+func read(data []byte, opts Options) *reader {
+	r := &reader{opts: opts, blocks: []map[string]Place{{}}}
+	info, _ := os.Stat(opts.Name) // only to recognize a cycle
+	r.inline(&source{name: opts.Name, dir: cmp.Or(opts.Dir, "."), info: info}, data)
+	return r
+}
+
+// inline appends a file to flat, starting on a new line.
+func (r *reader) inline(f *source, data []byte) {
+	data, err := textenc.Decode(data)
+	if err != nil {
+		r.fatal = append(r.fatal, Place{File: f.name}.Errorf("%v", err))
+		return
+	}
+	f.text, f.line = lineEnds.Replace(string(data)), 1
+	if fault := textenc.Check([]byte(f.text)); fault != nil {
+		r.fatal = append(r.fatal, Place{f.name, fault.Line}.Errorf("%v: save the file as UTF-8", fault))
+		return
+	}
+	if before, _, found := strings.Cut(f.text, "\x00"); found { // the parser takes it for the end of the file
+		r.fatal = append(r.fatal, Place{f.name, 1 + strings.Count(before, "\n")}.Errorf("a byte that is 0: save the file as UTF-8"))
+		return
+	}
+	r.files = append(r.files, f)
+	r.startLine()
+	confscan.Scan(f.text, r)
+	r.copyTo(len(f.text))
+	r.files = r.files[:len(r.files)-1]
+}
+
+func (r *reader) current() *source { return r.files[len(r.files)-1] }
+
+func (r *reader) at(line int) Place { return Place{r.current().name, line} }
+
+// place is the origin of a line of flat.
+func (r *reader) place(line int) Place { return r.places[min(max(line, 1), len(r.places))-1] }
+
+// startLine starts a line of flat at the current position of the current file.
+func (r *reader) startLine() {
+	if len(r.places) > 0 {
+		r.flat.WriteByte('\n')
+	}
+	r.places = append(r.places, r.at(r.current().line))
+}
+
+// copyTo appends the current file to flat, up to the offset.
+func (r *reader) copyTo(offset int) {
+	f := r.current()
+	for line := range strings.Lines(f.text[min(f.copied, offset):offset]) {
+		line, ended := strings.CutSuffix(line, "\n")
+		r.flat.WriteString(line)
+		if ended {
+			f.line++
+			r.startLine()
+		}
+	}
+	f.copied = max(f.copied, offset)
+}
+
+// Include replaces the directive with the file.
+func (r *reader) Include(path string, line, start, end int) {
+	r.copyTo(start)
+	f := r.current()
+	rest := strings.TrimLeft(f.text[end:], " \t")
+	if strings.HasPrefix(rest, ";") || strings.HasPrefix(rest, ",") {
+		rest = rest[1:]
+	}
+	f.copied = len(f.text) - len(rest)
+	if len(r.fatal) > 0 {
+		return
+	}
+	name := filepath.Join(f.dir, path)
+	if _, err := os.Stat(name); err != nil && filepath.IsAbs(path) {
+		name = path // nats-server takes even an absolute path as relative, so that comes first
+	}
+	info, data, err := r.open(name)
+	if err != nil {
+		r.fatal = append(r.fatal, r.at(line).Errorf("included file %q %v", path, err))
+		return
+	}
+	r.inline(&source{name: name, dir: filepath.Dir(name), info: info}, data)
+	r.startLine()
+}
+
+// open reads an included file. Its error completes "included file NAME …".
+func (r *reader) open(name string) (os.FileInfo, []byte, error) {
+	r.includes++
+	info, err := os.Stat(name)
+	switch {
+	case err != nil && r.opts.Dir == "" && len(r.files) == 1:
+		return nil, nil, fmt.Errorf("is not there: it is looked for in the folder where the server is started")
+	case err != nil:
+		return nil, nil, fmt.Errorf("cannot be read: it is looked for in the folder of this file")
+	case r.isOpen(info):
+		return nil, nil, fmt.Errorf("includes itself: %s", r.chain())
+	case len(r.files) > maxIncludeDepth:
+		return nil, nil, fmt.Errorf("is too deep: at most %d files may include one another: %s", maxIncludeDepth, r.chain())
+	case r.includes > maxIncludes:
+		return nil, nil, fmt.Errorf("is one too many: at most %d may be included", maxIncludes)
+	case !info.Mode().IsRegular():
+		return nil, nil, fmt.Errorf("is no regular file")
+	}
+	data, err := os.ReadFile(name)
+	if err != nil {
+		return nil, nil, fmt.Errorf("cannot be read: %w", err)
+	}
+	return info, data, nil
+}
+
+// isOpen is true for a file that is being read, under any name.
+func (r *reader) isOpen(info os.FileInfo) bool {
+	for _, f := range r.files {
+		if f.info != nil && os.SameFile(f.info, info) {
+			return true
+		}
+	}
+	return false
+}
+
+// chain names the includes that lead to the current position.
+func (r *reader) chain() string {
+	var steps []string
+	for _, f := range r.files {
+		steps = append(steps, fmt.Sprintf("%s:%d", f.name, f.line))
+	}
+	return strings.Join(steps, " → ")
+}
+
+// OuterBrace drops the braces around an included file, which may land inside a block.
+func (r *reader) OuterBrace(offset int) {
+	if len(r.files) > 1 {
+		r.copyTo(offset)
+		r.current().copied = offset + 1
+	}
+}
+
+// Broken implements confscan.Visitor.
+func (r *reader) Broken(line int, what string) {
+	r.broken = append(r.broken, r.at(line).Errorf("%s", badSyntax(what)))
+}
+
+// BadSize implements confscan.Visitor.
+func (r *reader) BadSize(line int, what string) {
+	r.fatal = append(r.fatal, r.at(line).Errorf("bad value: %s; text goes in quotes", what))
+}
+
+// Key warns of a key that one file repeats. Overriding a value of another file is what
+// includes are for.
+func (r *reader) Key(name string, line int) {
+	keys, at := r.blocks[len(r.blocks)-1], r.at(line)
+	earlier, found := keys[name]
+	keys[name], r.overriding = at, nil
+	switch {
+	case !found:
+	case earlier.File == at.File:
+		r.warn(at.Errorf("key %q is also in line %d: only the last value counts", name, earlier.Line))
+	default:
+		r.overriding = at.Errorf("block %q replaces the whole block at %s:%d: repeat the keys that you want to keep", name, earlier.File, earlier.Line)
+	}
+}
+
+// Opened warns of a block that replaces one of another file.
+func (r *reader) Opened() {
+	if r.overriding != nil {
+		r.warn(r.overriding)
+		r.overriding = nil
+	}
+	r.blocks = append(r.blocks, map[string]Place{})
+}
+
+// Closed implements confscan.Visitor.
+func (r *reader) Closed() { r.blocks, r.overriding = r.blocks[:len(r.blocks)-1], nil }
+
+func (r *reader) warn(e *Error) {
+	r.opts.Logger.Warn("a key is repeated", "file", e.File, "line", e.Line, "effect", e.Text)
+}

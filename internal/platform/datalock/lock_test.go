@@ -1,0 +1,26 @@
+package datalock_test
+
+import (
+	"path/filepath"
+	"strings"
+	"testing"
+
+	"github.com/statuswire/statuswire/internal/platform/datalock"
+)
+
+func TestOneServerHasTheFolderUntilItLetsGo(t *testing.T) {
+	dir := filepath.Join(t.TempDir(), "data")
+	unlock, err := datalock.Lock(dir)
+	if err != nil {
+		t.Fatal(err)
+	}
+	if _, err := datalock.Lock(dir); err == nil || !strings.Contains(err.Error(), "another server runs with the data folder "+dir) {
+		t.Errorf("a second one: %v", err)
+	}
+	unlock()
+	unlock, err = datalock.Lock(dir)
+	if err != nil {
+		t.Fatal(err)
+	}
+	unlock()
+}

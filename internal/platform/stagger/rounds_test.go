@@ -1,0 +1,85 @@
+package stagger_test
+
+import (
+	"sync"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/statuswire/statuswire/internal/platform/stagger"
+)
+
+func TestEachIsCalledOnceInAnIntervalAndNotAllAtOnce(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		const members = 100
+		start := time.Now()
+		calls, times := map[int]int{}, map[time.Duration]int{}
+		var mu sync.Mutex
+		r := stagger.New(time.Second, func(i int) {
+			mu.Lock()
+			defer mu.Unlock()
+			calls[i]++
+			times[time.Since(start)]++
+		})
+		for i := range members {
+			r.Add(uint64(i), i)
+		}
+		var running sync.WaitGroup
+		running.Go(r.Run)
+		time.Sleep(time.Second)
+		synctest.Wait()
+		r.Remove(7, 7)
+		mu.Lock()
+		for i := range members {
+			if calls[i] != 1 {
+				t.Errorf("%d was called %d times in an interval", i, calls[i])
+			}
+		}
+		for at, n := range times {
+			if n != members/20 {
+				t.Errorf("%d calls after %v", n, at)
+			}
+		}
+		mu.Unlock()
+		time.Sleep(3 * time.Second)
+		synctest.Wait()
+		r.Stop()
+		r.Stop()
+		running.Wait()
+		if calls[7] != 1 || calls[8] != 4 {
+			t.Errorf("one that was removed was called %d times, another %d", calls[7], calls[8])
+		}
+	})
+}
+
+func TestRoundsThatAreStoppedBeforeTheyRunEndAtOnce(t *testing.T) {
+	r := stagger.New(time.Hour, func(int) { t.Error("called") })
+	r.Add(1, 1)
+	r.Stop()
+	r.Run()
+}
+
+func TestWhoIsCalledSoonIsCalledOnceAndNotWhenItHasGone(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		calls := map[int]int{}
+		r := stagger.New(time.Hour, func(i int) { calls[i]++ })
+		for i := range 3 {
+			r.Add(uint64(i), i)
+		}
+		r.Soon(1)
+		r.Soon(1)
+		r.Soon(2)
+		r.Remove(2, 2)
+		time.Sleep(time.Second)
+		synctest.Wait()
+		if calls[0] != 0 || calls[1] != 1 || calls[2] != 0 {
+			t.Errorf("called: %v", calls)
+		}
+		r.Soon(1)
+		time.Sleep(time.Second)
+		synctest.Wait()
+		if calls[1] != 2 {
+			t.Errorf("another time it was called %d times", calls[1])
+		}
+	})
+}

@@ -1,0 +1,125 @@
+package clienterr_test
+
+import (
+	"errors"
+	"regexp"
+	"strings"
+	"testing"
+	"unicode/utf8"
+
+	"github.com/statuswire/statuswire/internal/platform/limit"
+	"github.com/statuswire/statuswire/internal/protocol/clienterr"
+	"github.com/statuswire/statuswire/internal/protocol/natsproto"
+	"github.com/statuswire/statuswire/status"
+)
+
+// maxReasonBytes is the longest reason in a close frame (RFC 6455, section 5.5).
+const maxReasonBytes = 123
+
+// verdict is by a limit, with figures of many digits.
+func verdict(name limit.Name) limit.Verdict {
+	return limit.Verdict{Name: name, Limit: 1_000_000, Used: 1_000_000, Wanted: 1_000_000}
+}
+
+func TestEachCloseFitsIntoItsFrame(t *testing.T) {
+	long := strings.Repeat("ü", 100)
+	for name, c := range map[string]clienterr.Closing{
+		"stopping":        clienterr.CloseStopping(),
+		"expired":         clienterr.CloseExpired(),
+		"dead":            clienterr.CloseDead(),
+		"slow":            clienterr.CloseSlow(),
+		"access lost":     clienterr.CloseAccessLost(),
+		"done":            clienterr.CloseDone(),
+		"operator":        clienterr.CloseByOperator(),
+		"kicked":          clienterr.CloseKicked("a" + long),
+		"kicked by bytes": clienterr.CloseKicked("\xff\xfe" + long),
+		"link ended":      clienterr.CloseLinkEnded("-ERR 'User Authentication Expired'", true),
+		"connect timeout": clienterr.CloseConnectTimeout(),
+		"denied":          clienterr.CloseDenied(long),
+		"long CONNECT":    clienterr.CloseLongConnect(1 << 20),
+		"protocol":        clienterr.CloseProtocol(errors.New(long)),
+		"too large":       clienterr.CloseTooLarge(natsproto.ErrPayloadTooLarge, 1<<20),
+		"not UTF-8":       clienterr.CloseNotUTF8(),
+		"long frame":      clienterr.CloseLongFrame(1 << 40),
+		"too fast":        clienterr.CloseTooFast(1_000_000),
+		"too many frames": clienterr.CloseTooManyFrames(1_000_000),
+		"failed logins":   clienterr.CloseLimited(clienterr.ReasonFailedLogins(verdict(limit.FailedLogins)), 60),
+		"connections":     clienterr.CloseLimited(clienterr.ReasonUserConnections(verdict(limit.ConnectionsPerUser)), 60),
+	} {
+		sent := c.TaggedReason()
+		if len(sent) > maxReasonBytes || !utf8.ValidString(sent) {
+			t.Errorf("%s: %q has %d bytes, at most %d and UTF-8 fit into a close frame", name, sent, len(sent), maxReasonBytes)
+		}
+		if !strings.HasPrefix(sent, c.Reason) && c.ErrorCode != "kicked" {
+			t.Errorf("%s: %q was shortened", name, sent)
+		}
+		if name != "done" && (c.Reason == "" || c.ErrorCode.Retry() == "") {
+			t.Errorf("%s: the browser is not told why", name)
+		}
+	}
+}
+
+// Clients find the subscription by these words; nats.js 3 in its errors.ts.
+var subscriptionOf = regexp.MustCompile(`(?s)^Permissions Violation for Subscription to "(\S+)"(?: using queue "(\S+)")?`)
+
+func TestAClientFindsTheSubscriptionThatIsRefused(t *testing.T) {
+	for _, r := range []clienterr.Refusal{
+		{},
+		clienterr.By(verdict(limit.Categories)),
+		clienterr.By(verdict(limit.Subscriptions)),
+		clienterr.By(verdict(limit.SubscriptionChanges)),
+		clienterr.By(verdict(limit.GrantChanges)),
+		clienterr.GrantFull(100),
+		clienterr.ManyGroups(10),
+		clienterr.LostAccess("c1"),
+		{Reason: status.NotTheirs("c1")},
+		{Reason: clienterr.ReasonUpstreamFull},
+	} {
+		for _, queue := range []string{"", "workers"} {
+			text := clienterr.SubText("status.c1.engine", queue, r.Reason)
+			found := subscriptionOf.FindStringSubmatch(text)
+			if found == nil || found[1] != "status.c1.engine" || found[2] != queue {
+				t.Errorf("%q does not name the subscription", text)
+			}
+			if strings.Count(text, `Subscription to "`) != 1 || strings.Count(text, `using queue "`) != len(found[2])/len("workers") {
+				t.Errorf("%q names two", text)
+			}
+			if r.Reason != "" && !strings.HasSuffix(text, ": "+r.Reason) {
+				t.Errorf("%q does not say why", text)
+			}
+		}
+	}
+}
+
+func TestALimitOfEachKindHasItsWords(t *testing.T) {
+	for _, name := range []limit.Name{limit.Categories, limit.Subscriptions, limit.SubscriptionChanges, limit.GrantChanges} {
+		if r := clienterr.By(verdict(name)); r.Reason == "" || r.Limit != name || !r.Is() {
+			t.Errorf("%s: %+v", name, r)
+		}
+	}
+	for _, name := range []limit.Name{limit.FailedLogins, limit.ConnectionsPerUser} {
+		if clienterr.LoginLimited(verdict(name)) == "" {
+			t.Errorf("%s: a login is not told", name)
+		}
+	}
+}
+
+// What ends by a kept link is a kick only if the server that the link led to is there.
+func TestOnlyAKickIsAnOperatorsAct(t *testing.T) {
+	for _, c := range []struct {
+		name string
+		last string
+		runs bool
+		want clienterr.Closing
+	}{
+		{"the server has ended", "", false, clienterr.ClosePassing(clienterr.ReasonUnavailable)},
+		{"the server says nothing", "", true, clienterr.CloseByOperator()},
+		{"the server says that the grant is over", "-ERR 'User Authentication Expired'", true, clienterr.CloseExpired()},
+		{"the server says something else", "-ERR 'Stale Connection'", true, clienterr.ClosePassing(clienterr.ReasonUnavailable)},
+	} {
+		got := clienterr.CloseLinkEnded(c.last, c.runs)
+		if got.Code != c.want.Code || got.Reason != c.want.Reason || got.Kind != c.want.Kind {
+			t.Errorf("%s: %+v, want %+v", c.name, got, c.want)
+		}
+	}
+}

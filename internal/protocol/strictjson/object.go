@@ -1,0 +1,154 @@
+// Package strictjson reads JSON objects of strangers by the letter: names are compared
+// exactly, none may stand twice, and a value is of the type that is asked for or none.
+// encoding/json alone takes Sub for sub, of two the last, and bytes that are no UTF-8.
+package strictjson
+
+import (
+	"bytes"
+	"encoding/json"
+	"errors"
+	"slices"
+	"unicode/utf8"
+)
+
+// How a JSON object cannot be read.
+var (
+	ErrNoObject = errors.New("not one JSON object in UTF-8")
+	ErrTwice    = errors.New("a name stands twice")
+)
+
+// Read reads one JSON object into its fields, each as it is written: they are parts of
+// data. Objects inside are not looked into.
+func Read(data []byte) (map[string]json.RawMessage, error) {
+	// encoding/json would read bytes that are no UTF-8 as U+FFFD.
+	if !utf8.Valid(data) {
+		return nil, ErrNoObject
+	}
+	return read(data, func(string) bool { return true })
+}
+
+// Select is Read for the named fields only. A field that is null is left out. The other
+// fields may be repeated, and need not be UTF-8.
+func Select(data []byte, names ...string) (map[string]json.RawMessage, error) {
+	fields, err := read(data, func(name string) bool { return slices.Contains(names, name) })
+	for name, value := range fields {
+		if !utf8.Valid(value) {
+			return nil, ErrNoObject
+		}
+		if string(value) == "null" {
+			delete(fields, name)
+		}
+	}
+	return fields, err
+}
+
+func read(data []byte, wanted func(name string) bool) (map[string]json.RawMessage, error) {
+	if !json.Valid(data) {
+		return nil, ErrNoObject
+	}
+	rest := skipSpace(data)
+	if rest[0] != '{' {
+		return nil, ErrNoObject
+	}
+	fields := map[string]json.RawMessage{}
+	for rest = skipSpace(rest[1:]); rest[0] != '}'; {
+		n := valueBytes(rest)
+		name, ok := Text(json.RawMessage(rest[:n]))
+		if !ok {
+			return nil, ErrNoObject
+		}
+		rest = skipSpace(skipSpace(rest[n:])[1:]) // the colon
+		if _, twice := fields[name]; twice {
+			return nil, ErrTwice
+		}
+		n = valueBytes(rest)
+		if wanted(name) {
+			fields[name] = json.RawMessage(rest[:n:n])
+		}
+		if rest = skipSpace(rest[n:]); rest[0] == ',' {
+			rest = skipSpace(rest[1:])
+		}
+	}
+	return fields, nil
+}
+
+// skipSpace leaves out the white space that JSON knows (RFC 8259, section 2).
+func skipSpace(data []byte) []byte { return bytes.TrimLeft(data, " \t\r\n") }
+
+// valueBytes is how long the value is that data begins with, which is valid JSON.
+func valueBytes(data []byte) int {
+	depth := 0
+	for i := 0; i < len(data); i++ {
+		switch data[i] {
+		case '"':
+			for i++; data[i] != '"'; i++ {
+				if data[i] == '\\' {
+					i++
+				}
+			}
+			if depth == 0 {
+				return i + 1
+			}
+		case '{', '[':
+			depth++
+		case '}', ']':
+			if depth == 0 { // of what the value, a number or a word, stands in
+				return i
+			}
+			if depth--; depth == 0 {
+				return i + 1
+			}
+		case ',', ' ', '\t', '\r', '\n':
+			if depth == 0 {
+				return i
+			}
+		}
+	}
+	return len(data)
+}
+
+// Text reads a JSON string; ok is false for any other value.
+func Text(raw json.RawMessage) (s string, ok bool) {
+	if len(raw) == 0 || raw[0] != '"' {
+		return "", false
+	}
+	if isPlain(raw) {
+		return string(raw[1 : len(raw)-1]), true
+	}
+	return s, json.Unmarshal(raw, &s) == nil
+}
+
+// isPlain is true for a string of printable ASCII, which means what it says.
+func isPlain(raw []byte) bool {
+	last := len(raw) - 1
+	for i, c := range raw {
+		if quote := i == 0 || i == last; quote != (c == '"') || c < ' ' || c > '~' || c == '\\' {
+			return false
+		}
+	}
+	return last > 0
+}
+
+// List reads a JSON list into its values; ok is false for any other value.
+func List(raw json.RawMessage) (all []json.RawMessage, ok bool) {
+	if len(raw) == 0 || raw[0] != '[' {
+		return nil, false
+	}
+	return all, json.Unmarshal(raw, &all) == nil
+}
+
+// Texts reads a list of JSON strings; ok is false for any other value.
+func Texts(raw json.RawMessage) (all []string, ok bool) {
+	list, ok := List(raw)
+	if !ok {
+		return nil, false
+	}
+	for _, one := range list {
+		s, ok := Text(one)
+		if !ok {
+			return nil, false
+		}
+		all = append(all, s)
+	}
+	return all, true
+}

@@ -1,0 +1,104 @@
+package strictjson
+
+import (
+	"bytes"
+	"cmp"
+	"encoding/json"
+	"errors"
+	"maps"
+	"reflect"
+	"slices"
+	"strings"
+	"sync"
+)
+
+// ErrLetterCase means that a name differs from a known one only in letter case.
+var ErrLetterCase = errors.New("a name is written in the wrong letter case")
+
+// DecodeRecord decodes a stored record, or a message from another node, into the struct T.
+// Unknown fields are ignored, because a neighbouring version may have written it; order and
+// white space do not matter. What two decoders could read differently is an error: a name
+// that occurs twice, a known name in another letter case, and invalid UTF-8. Names in
+// nested objects are not checked. The error may quote the data.
+func DecodeRecord[T any](data []byte) (T, error) {
+	var record T
+	fields, err := Read(data)
+	if err != nil {
+		return record, err
+	}
+	known := fieldNames(reflect.TypeFor[T]())
+	for name := range fields {
+		if !slices.Contains(known, name) && slices.ContainsFunc(known, func(k string) bool { return strings.EqualFold(k, name) }) {
+			return record, ErrLetterCase
+		}
+	}
+	err = json.Unmarshal(data, &record)
+	return record, err
+}
+
+// Unknown returns the fields of a record that the struct T does not have, for WithFields.
+// It returns nil if there are none, or if data is not a JSON object.
+func Unknown[T any](data []byte) map[string]json.RawMessage {
+	known := fieldNames(reflect.TypeFor[T]())
+	fields, err := Read(data)
+	if err != nil || known == nil {
+		return nil
+	}
+	var unknown map[string]json.RawMessage
+	for name, value := range fields {
+		if slices.Contains(known, name) {
+			continue
+		}
+		if unknown == nil {
+			unknown = map[string]json.RawMessage{}
+		}
+		unknown[name] = bytes.Clone(value)
+	}
+	return unknown
+}
+
+// WithFields returns the encoded object with the fields appended, sorted by name.
+// The object must not have these names already.
+func WithFields(object []byte, fields map[string]json.RawMessage) ([]byte, error) {
+	if len(fields) == 0 {
+		return object, nil
+	}
+	open, ok := bytes.CutSuffix(object, []byte("}"))
+	if !ok {
+		return nil, ErrNoObject
+	}
+	out := bytes.Clone(open)
+	for _, name := range slices.Sorted(maps.Keys(fields)) {
+		quoted, err := Encode(name)
+		if err != nil {
+			return nil, err
+		}
+		if len(out) > len("{") {
+			out = append(out, ',')
+		}
+		out = append(append(append(out, quoted...), ':'), fields[name]...)
+	}
+	return append(out, '}'), nil
+}
+
+// namesByType caches fieldNames: a []string for each reflect.Type.
+var namesByType sync.Map
+
+// fieldNames returns the JSON names of a struct's fields, or nil for any other type.
+func fieldNames(t reflect.Type) []string {
+	if t.Kind() != reflect.Struct {
+		return nil
+	}
+	if names, ok := namesByType.Load(t); ok {
+		return names.([]string)
+	}
+	var names []string
+	for _, f := range reflect.VisibleFields(t) {
+		if tag := f.Tag.Get("json"); f.IsExported() && tag != "-" && (!f.Anonymous || tag != "") {
+			name, _, _ := strings.Cut(tag, ",")
+			names = append(names, cmp.Or(name, f.Name))
+		}
+	}
+	namesByType.Store(t, names)
+	return names
+}

@@ -1,0 +1,187 @@
+package webhook_test
+
+import (
+	"errors"
+	"fmt"
+	"net/http"
+	"strings"
+	"sync"
+	"testing"
+	"time"
+
+	"github.com/statuswire/statuswire/internal/protocol/webhook"
+)
+
+var now = time.Unix(1_700_000_000, 0)
+
+func secrets(t testing.TB, text string) webhook.Secrets {
+	t.Helper()
+	s, err := webhook.ParseSecrets([]byte(text))
+	if err != nil {
+		t.Fatal(err)
+	}
+	return s
+}
+
+const (
+	oldSecret = "the secret of yesterday, long enough"
+	newSecret = "the secret of today, long enough too"
+)
+
+// The message is one that the libraries of Standard Webhooks are tested with.
+func TestASignatureIsThatOfStandardWebhooks(t *testing.T) {
+	h := http.Header{}
+	secrets(t, "whsec_MfKQ9r8GKYqrTwjUPD8ILPZIo2LaLaSw").Sign(h, "msg_p5jXN8AQM9LWM0D4loKWxJek", time.Unix(1614265330, 0), []byte(`{"test": 2432232314}`))
+	for name, want := range map[string]string{
+		"webhook-id": "msg_p5jXN8AQM9LWM0D4loKWxJek", "webhook-timestamp": "1614265330",
+		"webhook-signature": "v1,g0hM9SsE+OTPJTGt/tmIKtSyZlE3uFJELVlNIOLJ1OE=",
+	} {
+		if got := h.Get(name); got != want {
+			t.Errorf("%s is %s, want %s", name, got, want)
+		}
+	}
+}
+
+func TestParseSecrets(t *testing.T) {
+	got := secrets(t, "\n  "+newSecret+" \r\n\nwhsec_MDEyMzQ1Njc4OTAxMjM0NTY3ODkwMTIz\n")
+	if len(got) != 2 || string(got[0]) != newSecret || string(got[1]) != "012345678901234567890123" {
+		t.Errorf("got %q", got)
+	}
+	for text, want := range map[string]string{
+		"":                                    "there is no secret",
+		" \n\n":                               "there is no secret",
+		"short":                               "has 5 bytes",
+		newSecret + "\nhalf":                  "has 4 bytes",
+		"whsec_" + newSecret:                  "not base64",
+		"whsec_c2hvcnQ=":                      "has 5 bytes",
+		strings.Repeat(newSecret+"\n", 9):     "there are 9 secrets",
+		strings.Repeat(" ", 100) + "x\r\ny z": "has 1 bytes",
+	} {
+		if _, err := webhook.ParseSecrets([]byte(text)); err == nil || !strings.Contains(err.Error(), want) || strings.Contains(err.Error(), newSecret) {
+			t.Errorf("%.20q: %v, want %q", text, err, want)
+		}
+	}
+}
+
+func TestAMessageIsBelievedWhenOneOfTheSecretsHasSignedIt(t *testing.T) {
+	body := []byte(`{"conversation":"c1"}`)
+	both := secrets(t, newSecret+"\n"+oldSecret)
+	for name, tt := range map[string]struct {
+		change func(h http.Header)
+		body   string
+		at     time.Duration
+		known  webhook.Secrets
+		want   error
+	}{
+		"as it is":                         {},
+		"when it was signed with more":     {known: secrets(t, oldSecret)},
+		"near the end of the window":       {at: 5 * time.Minute},
+		"from a clock that is ahead":       {at: -5 * time.Minute},
+		"after the window":                 {at: 5*time.Minute + time.Second, want: webhook.ErrTime},
+		"before the window":                {at: -5*time.Minute - time.Second, want: webhook.ErrTime},
+		"another body":                     {body: `{"conversation":"c2"}`, want: webhook.ErrSignature},
+		"no secret in common":              {known: secrets(t, "a secret that nobody has, long enough"), want: webhook.ErrSignature},
+		"another id":                       {change: func(h http.Header) { h.Set("webhook-id", "other") }, want: webhook.ErrSignature},
+		"another time":                     {change: func(h http.Header) { h.Set("webhook-timestamp", "1700000001") }, want: webhook.ErrSignature},
+		"the time written in another way":  {change: func(h http.Header) { h.Set("webhook-timestamp", "+1700000000") }, want: webhook.ErrSignature},
+		"a signature of another version":   {change: func(h http.Header) { h.Set("webhook-signature", "v2"+h.Get("webhook-signature")[2:46]) }, want: webhook.ErrSignature},
+		"half a signature":                 {change: func(h http.Header) { h.Set("webhook-signature", h.Get("webhook-signature")[:20]) }, want: webhook.ErrSignature},
+		"no id":                            {change: func(h http.Header) { h.Del("webhook-id") }, want: webhook.ErrNotSigned},
+		"an id that reaches into the time": {change: func(h http.Header) { h.Set("webhook-id", "m1.1700000000") }, want: webhook.ErrNotSigned},
+		"no time":                          {change: func(h http.Header) { h.Del("webhook-timestamp") }, want: webhook.ErrNotSigned},
+		"a time in ms":                     {change: func(h http.Header) { h.Set("webhook-timestamp", "1700000000000") }, want: webhook.ErrTime},
+		"no signature":                     {change: func(h http.Header) { h.Del("webhook-signature") }, want: webhook.ErrNotSigned},
+	} {
+		t.Run(name, func(t *testing.T) {
+			h, said, known := http.Header{}, body, both
+			both.Sign(h, "m1", now, body)
+			if tt.change != nil {
+				tt.change(h)
+			}
+			if tt.body != "" {
+				said = []byte(tt.body)
+			}
+			if tt.known != nil {
+				known = tt.known
+			}
+			var in webhook.Inbox
+			if err := in.Take(now.Add(tt.at), known, h, said); !errors.Is(err, tt.want) || tt.want != nil && !errors.Is(err, webhook.ErrForged) {
+				t.Errorf("got %v, want %v", err, tt.want)
+			}
+		})
+	}
+}
+
+func TestAMessageIsTakenOnceWhicheverSecretSignsIt(t *testing.T) {
+	var in webhook.Inbox
+	known, body := secrets(t, newSecret+"\n"+oldSecret), []byte(`{}`)
+	take := func(at time.Time, by string, id string) error {
+		h := http.Header{}
+		secrets(t, by).Sign(h, id, at, body)
+		return in.Take(now, known, h, body)
+	}
+	if err := take(now, newSecret, "m1"); err != nil {
+		t.Fatal(err)
+	}
+	for _, by := range []string{newSecret, oldSecret} {
+		if err := take(now, by, "m1"); !errors.Is(err, webhook.ErrReplayed) {
+			t.Errorf("again: %v", err)
+		}
+	}
+	for at, id := range map[time.Time]string{now: "m2", now.Add(-time.Second): "m1"} {
+		if err := take(at, newSecret, id); err != nil {
+			t.Errorf("another one: %v", err)
+		}
+	}
+	var sent sync.WaitGroup
+	taken := make(chan struct{}, 20)
+	for range cap(taken) {
+		sent.Go(func() {
+			if take(now, newSecret, "m3") == nil {
+				taken <- struct{}{}
+			}
+		})
+	}
+	if sent.Wait(); len(taken) != 1 {
+		t.Errorf("%d of the same at once were taken", len(taken))
+	}
+}
+
+// So many within the window that not all can be remembered: the oldest are forgotten, and
+// none of them is taken again for that.
+func TestWhatWasForgottenIsNotTakenAgain(t *testing.T) {
+	var in webhook.Inbox
+	known := secrets(t, newSecret)
+	first, h := http.Header{}, http.Header{}
+	known.Sign(first, "first", now, nil)
+	if err := in.Take(now, known, first, nil); err != nil {
+		t.Fatal(err)
+	}
+	for i := range 70_000 {
+		at := now.Add(time.Duration(i) * time.Millisecond)
+		known.Sign(h, fmt.Sprint("m", i), at, nil)
+		if err := in.Take(at, known, h, nil); err != nil {
+			t.Fatalf("message %d: %v", i, err)
+		}
+	}
+	if err := in.Take(now.Add(time.Minute), known, first, nil); !errors.Is(err, webhook.ErrTime) {
+		t.Errorf("got %v", err)
+	}
+}
+
+// Whatever a stranger sends: without a secret it is not believed.
+func FuzzInbox(f *testing.F) {
+	known := secrets(f, newSecret+"\n"+oldSecret)
+	h := http.Header{}
+	known.Sign(h, "m1", now, []byte(`{}`))
+	f.Add("m1", "1700000000", h.Get("webhook-signature")[:47], `{"user":"alice"}`)
+	f.Add("m1.1700000000", "1", h.Get("webhook-signature"), `{}`)
+	f.Add("", "-1", "v1, v1,", "")
+	f.Fuzz(func(t *testing.T, id, stamp, signature, body string) {
+		var in webhook.Inbox
+		sent := http.Header{"Webhook-Id": {id}, "Webhook-Timestamp": {stamp}, "Webhook-Signature": {signature}}
+		if err := in.Take(now, known, sent, []byte(body)); !errors.Is(err, webhook.ErrForged) && (id != "m1" || stamp != "1700000000" || body != `{}`) {
+			t.Fatalf("taken: %v", err)
+		}
+	})
+}

@@ -1,6 +1,0 @@
-//go:build !unix
-
-package storage
-
-// volumeOf is not told here: a folder that is missing counts as removed.
-func volumeOf(string) (device uint64, ok bool) { return 0, false }

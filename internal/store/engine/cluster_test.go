@@ -1,0 +1,84 @@
+package engine_test
+
+import (
+	"fmt"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/statuswire/statuswire/internal/store/natsconf"
+	"github.com/statuswire/statuswire/internal/testutil/enginetest"
+)
+
+func TestThreeServersShareTheStreamsAndSealTheirCallouts(t *testing.T) {
+	engines, options := enginetest.StartCluster(t)
+	for i, e := range engines {
+		if !e.SealsCallouts() {
+			t.Errorf("server %d sends callout requests in the open", i)
+		}
+	}
+	info, err := statusStream(t, engines[0]).Info(t.Context())
+	if err != nil {
+		t.Fatal(err)
+	}
+	if info.Config.Replicas != 3 || info.Cluster == nil || len(info.Cluster.Replicas) != 2 {
+		t.Errorf("STATUS: replicas %d, cluster %+v", info.Config.Replicas, info.Cluster)
+	}
+	live := subscribe(t, enginetest.Connect(t, engines[2], natsconf.PartFanout), "status.*.*")
+	broadcaster := enginetest.Connect(t, engines[0], natsconf.PartBroadcaster)
+	for { // what is published before the interest is known everywhere is not live
+		sequence := publish(t, broadcaster, "ingest.c1.engine", "{}").Sequence
+		if m, err := live.NextMsg(500 * time.Millisecond); err == nil {
+			if m.Subject != "status.c1.engine" {
+				t.Errorf("live on %s", m.Subject)
+			}
+			break
+		}
+		if sequence > 20 {
+			t.Fatal("nothing is live on another server")
+		}
+	}
+	// Its statuses are safe from one server's lower limit too.
+	fill(t, engines[0], 5, "c2.engine")
+	enginetest.Stop(t, engines[2])
+	lower := options[2]
+	lower.Retention.MaxPerSubject = 4
+	enginetest.Stop(t, enginetest.Start(t, lower)) // with an old file, say
+	if n := stored(t, engines[0]).Subjects["status.c2.engine"]; n != 5 {
+		t.Errorf("a lower limit of one server has left %d", n)
+	}
+	lower.AllowShrink = true
+	enginetest.Start(t, lower)
+	if n := stored(t, engines[0]).Subjects["status.c2.engine"]; n != 4 {
+		t.Errorf("with the flag %d are left", n)
+	}
+}
+
+func TestTheFanOutHearsOfANewLeader(t *testing.T) {
+	engines, _ := enginetest.StartCluster(t)
+	info, err := statusStream(t, engines[0]).Info(t.Context())
+	if err != nil {
+		t.Fatal(err)
+	}
+	var leader int
+	if _, err := fmt.Sscanf(info.Cluster.Leader, "n%d", &leader); err != nil {
+		t.Fatal(err)
+	}
+	elected := subscribe(t, enginetest.Connect(t, engines[(leader+1)%3], natsconf.PartFanout), "$JS.EVENT.ADVISORY.STREAM.LEADER_ELECTED.STATUS")
+	enginetest.Stop(t, engines[leader])
+	m, err := elected.NextMsg(90 * time.Second)
+	if err != nil {
+		t.Fatal(err)
+	}
+	if strings.Contains(string(m.Data), fmt.Sprintf(`"leader":"n%d"`, leader)) {
+		t.Errorf("the one that is gone was elected: %s", m.Data)
+	}
+	// The epoch of every position is made of it, so all leaders must say the same.
+	now, err := statusStream(t, engines[(leader+1)%3]).Info(t.Context())
+	if err != nil {
+		t.Fatal(err)
+	}
+	if !now.Created.Equal(info.Created) || now.Cluster.Leader == info.Cluster.Leader {
+		t.Errorf("by %s the stream was made at %v, by %s at %v", now.Cluster.Leader, now.Created, info.Cluster.Leader, info.Created)
+	}
+}

@@ -1,0 +1,27 @@
+package engine_test
+
+import (
+	"testing"
+
+	"github.com/nats-io/nats.go"
+
+	"github.com/statuswire/statuswire/internal/store/engine"
+	"github.com/statuswire/statuswire/internal/store/natsconf"
+	"github.com/statuswire/statuswire/internal/testutil/enginetest"
+	"github.com/statuswire/statuswire/status"
+)
+
+// dialOperator connects over TCP as an operator does, who has inboxes of a kind.
+func dialOperator(t testing.TB, e *engine.Engine) *nats.Conn {
+	t.Helper()
+	return enginetest.Dial(t, e, e.KeyOf("OPERATOR_KEY"), nats.CustomInboxPrefix(status.InboxOperator))
+}
+
+func TestEveryPartConnectsAlthoughTheCalloutIsOn(t *testing.T) {
+	e := enginetest.Start(t, enginetest.Options(t))
+	for _, part := range natsconf.Parts() {
+		if err := enginetest.Connect(t, e, part).Flush(); err != nil {
+			t.Errorf("%s: %v", part, err)
+		}
+	}
+}

@@ -1,0 +1,58 @@
+package engine
+
+import (
+	"context"
+
+	"github.com/statuswire/statuswire/internal/store/datadir"
+	"github.com/statuswire/statuswire/internal/store/layout"
+	"github.com/statuswire/statuswire/internal/store/natsconf"
+)
+
+func (e *Engine) folder() layout.Folder {
+	o := e.conf.Server
+	f := layout.Folder{
+		Dir: o.StoreDir, DataDir: e.opts.DataDir,
+		Status: natsconf.AccountStatus, State: natsconf.AccountState, System: natsconf.AccountSystem, StateStreams: stateStreams(),
+		Clustered: e.conf.Clustered(), Edge: !e.Stores(), Key: o.JetStreamKey, PreviousKey: o.JetStreamOldKey,
+	}
+	if f.Clustered {
+		f.Identity = datadir.Identity{ServerName: o.ServerName, Cluster: o.Cluster.Name, Domain: o.JetStreamDomain}
+	}
+	return f
+}
+
+// readyFolder makes sure that a server may start on what is stored, and migrates it. first is
+// true when it does not come from a cluster.
+func (e *Engine) readyFolder(ctx context.Context) (first bool, err error) {
+	folder := e.folder()
+	if first, err = folder.Admit(); err != nil {
+		return false, err
+	}
+	from, err := folder.Migrate(ctx, e.refused)
+	if err != nil {
+		return false, err
+	}
+	if from < datadir.Format {
+		e.logger.Warn("migrated the stored data: the version that wrote it cannot use it any more", "from_format", from, "to_format", datadir.Format)
+	}
+	return first, folder.Disown()
+}
+
+// markFolder records the data format and the node's identity. A failure, as on a full disk, is no
+// reason not to serve: a directory without markers is recognised too.
+func (e *Engine) markFolder() {
+	if err := e.folder().Record(); err != nil {
+		e.logger.Warn("cannot record the data format and the identity of this node; retrying at the next start", "error", err)
+	}
+}
+
+// pinFolder pins what a server of a cluster stores in. A failure, as of a full disk, is no
+// reason not to serve.
+func (e *Engine) pinFolder() {
+	if !e.conf.Clustered() || !e.Stores() {
+		return
+	}
+	if err := e.folder().Pin(); err != nil {
+		e.logger.Warn("cannot write into the folder of the streams: a restore may fail until the next start", "error", err)
+	}
+}

@@ -1,0 +1,55 @@
+package engine_test
+
+import (
+	"os"
+	"path/filepath"
+	"testing"
+
+	"github.com/nats-io/nats.go/jetstream"
+
+	"github.com/statuswire/statuswire/internal/store/engine"
+	"github.com/statuswire/statuswire/internal/store/natsconf"
+	"github.com/statuswire/statuswire/internal/testutil/enginetest"
+)
+
+// A restore in a cluster failed now and then with "error creating store for stream": the
+// folder of the account went with the old stream, while the new one was being made in it.
+func TestTheFolderOfAnAccountOutlastsItsLastStream(t *testing.T) {
+	options := enginetest.Cluster(t, 1)
+	engines := enginetest.StartAll(t, options)
+	js, err := jetstream.New(enginetest.Connect(t, engines[0], natsconf.PartBackup))
+	if err != nil {
+		t.Fatal(err)
+	}
+	if err := js.DeleteStream(t.Context(), engine.StreamStatus); err != nil {
+		t.Fatal(err)
+	}
+	for _, o := range options[:3] {
+		streams := filepath.Join(o.StoreDir, "jetstream", natsconf.AccountStatus, "streams")
+		until(t, "one file is all that is left in "+streams, func() bool {
+			left, _ := os.ReadDir(streams)
+			return len(left) == 1 && !left[0].IsDir()
+		})
+	}
+	if left, err := os.ReadDir(options[3].StoreDir); err != nil || len(left) > 0 {
+		t.Errorf("an edge, which stores nothing, has %v: %v", left, err)
+	}
+}
+
+func TestAServerThatStartsAgainKeepsOnePin(t *testing.T) {
+	engines, options := enginetest.StartCluster(t)
+	pins := func() []string {
+		found, _ := filepath.Glob(filepath.Join(options[2].StoreDir, "jetstream", natsconf.AccountStatus, "streams", ".pin-*"))
+		return found
+	}
+	before := pins()
+	if len(before) != 1 {
+		t.Fatalf("there are %q", before)
+	}
+	enginetest.Stop(t, engines[2])
+	enginetest.Start(t, options[2])
+	until(t, "a new pin has taken the place of the old one", func() bool {
+		now := pins()
+		return len(now) == 1 && now[0] != before[0]
+	})
+}

@@ -1,0 +1,249 @@
+package engine_test
+
+import (
+	"errors"
+	"fmt"
+	"io/fs"
+	"maps"
+	"os"
+	"path/filepath"
+	"strings"
+	"testing"
+
+	"github.com/nats-io/nats-server/v2/server"
+	"github.com/nats-io/nats.go"
+	"github.com/nats-io/nats.go/jetstream"
+
+	"github.com/statuswire/statuswire"
+	"github.com/statuswire/statuswire/internal/store/datadir"
+	"github.com/statuswire/statuswire/internal/store/engine"
+	"github.com/statuswire/statuswire/internal/store/natsconf"
+	"github.com/statuswire/statuswire/internal/testutil/enginetest"
+)
+
+func must(t *testing.T, err error) {
+	t.Helper()
+	if err != nil {
+		t.Fatal(err)
+	}
+}
+
+// withJetStream is the shipped nats.conf with more settings in the block jetstream.
+func withJetStream(settings string) []byte {
+	return []byte(strings.Replace(string(statuswire.DefaultNATSConfig()), "sync_interval: 1s", "sync_interval: 1s\n"+settings, 1))
+}
+
+// writeFormat1 stores the streams as eef58af does, with one message each and a consumer on AUDIT.
+func writeFormat1(t *testing.T, o *server.Options, statusBytes int64) (dir string) {
+	t.Helper()
+	account := server.NewAccount(natsconf.AccountStatus)
+	o.DontListen, o.NoSigs, o.JetStream, o.StoreDir, o.JetStreamMaxStore = true, true, true, t.TempDir(), 1<<40
+	o.Accounts, o.Users = []*server.Account{account}, []*server.User{{Username: "u", Password: "p", Account: account}}
+	srv, err := server.NewServer(o)
+	must(t, err)
+	srv.Start()
+	defer srv.WaitForShutdown()
+	defer srv.Shutdown()
+	account, err = srv.LookupAccount(natsconf.AccountStatus)
+	must(t, err)
+	must(t, account.EnableJetStream(nil, nil))
+	nc, err := nats.Connect("", nats.InProcessServer(srv), nats.UserInfo("u", "p"), nats.Timeout(patience))
+	must(t, err)
+	defer nc.Close()
+	js, err := jetstream.New(nc, jetstream.WithDefaultTimeout(patience))
+	must(t, err)
+	const public = "status.{{wildcard(1)}}.{{wildcard(2)}}"
+	for _, config := range []jetstream.StreamConfig{
+		{
+			Name: "STATUS", Subjects: []string{"ingest.*.*"}, MaxBytes: statusBytes, AllowDirect: true,
+			SubjectTransform: &jetstream.SubjectTransformConfig{Source: "ingest.*.*", Destination: public},
+			RePublish:        &jetstream.RePublish{Source: "status.*.*", Destination: public},
+		},
+		{Name: "AUDIT", Subjects: []string{"audit.>"}, DenyDelete: true, DenyPurge: true},
+		{Name: "MARKS", Subjects: []string{"marks.*"}, Compression: jetstream.S2Compression},
+	} {
+		_, err := js.CreateStream(t.Context(), config)
+		must(t, err)
+	}
+	_, err = js.CreateKeyValue(t.Context(), jetstream.KeyValueConfig{Bucket: "directory"})
+	must(t, err)
+	_, err = js.CreateConsumer(t.Context(), "AUDIT", jetstream.ConsumerConfig{Durable: "export"})
+	must(t, err)
+	for _, subject := range []string{"ingest.c1.engine", "audit.admin", "marks.node", "$KV.directory.c1"} {
+		publish(t, nc, subject, `"old"`)
+	}
+	return o.StoreDir
+}
+
+// wantMigrated starts a server, and checks that it has all that writeFormat1 has stored.
+func wantMigrated(t *testing.T, opts engine.Options) {
+	t.Helper()
+	e := enginetest.Start(t, opts)
+	defer enginetest.Stop(t, e)
+	js, err := jetstream.New(enginetest.Connect(t, e, natsconf.PartStateStreams))
+	must(t, err)
+	for name, want := range map[string]uint64{"AUDIT": 1, "MARKS": 1, "KV_directory": 1, "AUDIT_ADMIN": 0} {
+		s, err := js.Stream(t.Context(), name)
+		must(t, err)
+		if state := s.CachedInfo().State; state.Msgs != want || name == "AUDIT" && state.Consumers != 1 {
+			t.Errorf("%s has %d messages and %d consumers", name, state.Msgs, state.Consumers)
+		}
+	}
+	if n := stored(t, e).Msgs; n != 1 {
+		t.Errorf("STATUS has %d messages", n)
+	}
+	if ack := publish(t, enginetest.Connect(t, e, natsconf.PartAudit), "audit.admin.kicked", "{}"); ack.Stream != engine.StreamAuditAdmin {
+		t.Errorf("a new record went to %s", ack.Stream)
+	}
+	if marker, err := datadir.ReadStore(opts.StoreDir); err != nil || marker != (datadir.Store{Format: datadir.Format}) {
+		t.Errorf("marker %+v: %v", marker, err)
+	}
+}
+
+func copyOf(t *testing.T, dir string) string {
+	t.Helper()
+	to := t.TempDir()
+	must(t, os.CopyFS(to, os.DirFS(dir)))
+	return to
+}
+
+// contents are the files below a directory.
+func contents(t *testing.T, dir string) map[string]string {
+	t.Helper()
+	all := map[string]string{}
+	must(t, filepath.WalkDir(dir, func(path string, entry fs.DirEntry, err error) error {
+		var text []byte
+		if err == nil && !entry.IsDir() {
+			text, err = os.ReadFile(path)
+		}
+		all[path] = string(text)
+		return err
+	}))
+	return all
+}
+
+// wantRefused checks that a start fails with all the words, and changes no file.
+func wantRefused(t *testing.T, opts engine.Options, words ...string) {
+	t.Helper()
+	before := contents(t, opts.StoreDir)
+	e, started := begin(t, opts)
+	var err error
+	until(t, "the start is refused", func() bool {
+		select {
+		case err = <-started:
+			return true
+		default:
+			return false
+		}
+	})
+	enginetest.Stop(t, e)
+	for _, word := range words {
+		if !strings.Contains(fmt.Sprint(err), word) {
+			t.Errorf("got %v, want %q in it", err, word)
+		}
+	}
+	if !maps.Equal(before, contents(t, opts.StoreDir)) {
+		t.Error("the refused start has changed files")
+	}
+}
+
+// The streams were created concurrently, so that AUDIT_ADMIN could meet the old subjects of AUDIT,
+// and each new stream the old reservation of STATUS.
+func TestEveryFirstStartOnFormat1Succeeds(t *testing.T) {
+	t.Parallel()
+	old := writeFormat1(t, &server.Options{}, 10<<30-1<<20)
+	opts := enginetest.Options(t)
+	for range 12 {
+		opts.StoreDir = copyOf(t, old)
+		wantMigrated(t, opts)
+	}
+}
+
+func TestMigrationContinuesAfterAKillAtEachStep(t *testing.T) {
+	t.Parallel()
+	const key = "the key of the streams"
+	for settings, o := range map[string]*server.Options{
+		"":                                       {},
+		fmt.Sprintf("key: %q", key):              {JetStreamKey: key},
+		fmt.Sprintf("key: %q, cipher: aes", key): {JetStreamKey: key, JetStreamCipher: server.AES},
+	} {
+		old := writeFormat1(t, o, 1<<30)
+		opts := enginetest.Options(t)
+		opts.Config = withJetStream(settings)
+		streams := func(account string) string { return filepath.Join(opts.StoreDir, "jetstream", account, "streams") }
+		order := []string{"AUDIT", "MARKS", "KV_directory"}
+		for moved := range len(order) + 1 { // all moved is also what a failed start of 3b1b47a leaves
+			opts.StoreDir = copyOf(t, old)
+			must(t, os.MkdirAll(streams("STATE"), 0o700))
+			for _, name := range order[:moved] {
+				must(t, os.Rename(filepath.Join(streams("STATUS"), name), filepath.Join(streams("STATE"), name)))
+			}
+			if moved < len(order) || o.JetStreamKey == "" {
+				wantMigrated(t, opts)
+				continue
+			}
+			// A directory in place of its temporary file stops the migration at the last key file.
+			obstacle := filepath.Join(streams("STATE"), "AUDIT", ".meta.key.new")
+			must(t, os.Mkdir(obstacle, 0o700))
+			if err := doesNotStart(t, opts); !strings.Contains(err.Error(), "cannot migrate") {
+				t.Error(err)
+			}
+			must(t, os.Remove(obstacle))
+			wantMigrated(t, opts)
+		}
+	}
+}
+
+func TestEncryptedFormat1IsMigratedWhileItsKeyIsReplaced(t *testing.T) {
+	t.Parallel()
+	opts := enginetest.Options(t)
+	opts.StoreDir = writeFormat1(t, &server.Options{JetStreamKey: "the old key"}, 1<<30)
+	opts.Config = withJetStream(`key: "a wrong key"`)
+	if err := doesNotStart(t, opts); !strings.Contains(err.Error(), "does not have its key") {
+		t.Error(err)
+	}
+	opts.Config = withJetStream(`key: "the new key", prev_encryption_key: "the old key"`)
+	wantMigrated(t, opts)
+}
+
+func TestStreamsOfANewerFormatAreRefusedUntouched(t *testing.T) {
+	t.Parallel()
+	opts := filled(t)
+	must(t, datadir.WriteStore(opts.StoreDir, datadir.Store{Format: datadir.Format + 1}))
+	wantRefused(t, opts, datadir.ErrNewer.Error())
+}
+
+func TestStandaloneServerMayChangeItsNameAndDomain(t *testing.T) {
+	t.Parallel()
+	opts := filled(t)
+	for i, name := range []string{"a", "b"} {
+		opts.Config = append(withJetStream("domain: "+name), "\nserver_name: "+name...)
+		e := enginetest.Start(t, opts)
+		if ack := publish(t, enginetest.Connect(t, e, natsconf.PartAudit), "audit.denied", "{}"); ack.Sequence != uint64(3+i) {
+			t.Errorf("as %s the next record is %d", name, ack.Sequence)
+		}
+		enginetest.Stop(t, e)
+	}
+}
+
+func TestChangedStoreDirIsRefusedUntilTheStreamsAreMoved(t *testing.T) {
+	t.Parallel()
+	opts := enginetest.Options(t)
+	opts.DataDir = t.TempDir()
+	opts.StoreDir = datadir.DefaultStore(opts.DataDir)
+	e := enginetest.Start(t, opts)
+	fill(t, e, 2, "c1.engine")
+	enginetest.Stop(t, e)
+	must(t, errors.Join(os.Remove(filepath.Join(opts.DataDir, datadir.DirFile)), os.Remove(filepath.Join(opts.StoreDir, datadir.StoreFile))))
+	for range 2 { // first without the markers, then with them
+		last := opts.StoreDir
+		opts.StoreDir = t.TempDir()
+		wantRefused(t, opts, "are in "+last, "store_dir")
+		must(t, os.Rename(filepath.Join(last, "jetstream"), filepath.Join(opts.StoreDir, "jetstream")))
+		e := enginetest.Start(t, opts)
+		if n := stored(t, e).Msgs; n != 2 {
+			t.Errorf("%d statuses are left of 2", n)
+		}
+		enginetest.Stop(t, e)
+	}
+}

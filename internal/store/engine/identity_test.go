@@ -1,0 +1,77 @@
+package engine_test
+
+import (
+	"bytes"
+	"os"
+	"path/filepath"
+	"strings"
+	"testing"
+
+	"github.com/statuswire/statuswire/internal/store/datadir"
+	"github.com/statuswire/statuswire/internal/store/engine"
+	"github.com/statuswire/statuswire/internal/testutil/enginetest"
+)
+
+// edited is opts with one text of nats.conf replaced.
+func edited(t *testing.T, opts engine.Options, old, text string) engine.Options {
+	t.Helper()
+	if !bytes.Contains(opts.Config, []byte(old)) {
+		t.Fatalf("nats.conf has no %q", old)
+	}
+	opts.Config = bytes.Replace(opts.Config, []byte(old), []byte(text), 1)
+	return opts
+}
+
+// Three nodes that started under other names deleted every stream.
+func TestNodeWithAnotherIdentityIsRefusedAndLosesNothing(t *testing.T) {
+	t.Parallel()
+	options := enginetest.Cluster(t, 0)
+	for i := range options {
+		options[i] = edited(t, options[i], "sync_interval: 1s", "sync_interval: 1s, domain: hub")
+	}
+	engines := enginetest.StartAll(t, options)
+	fill(t, engines[0], 3, "c1.engine")
+	for _, e := range engines {
+		enginetest.Stop(t, e)
+	}
+	n0 := options[0]
+	renamed, otherCluster := edited(t, n0, "server_name: n0", "server_name: pod-7"), edited(t, n0, "name: c,", "name: d,")
+	edge := edited(t, n0, "server_name: n0", "jetstream: disabled\nserver_name: n0")
+	swapped := n0
+	swapped.StoreDir = options[1].StoreDir
+
+	wantRefused(t, renamed, `belong to the node "n0"`, `"pod-7"`, "Set server_name back")
+	wantRefused(t, swapped, `belong to the node "n1"`)
+	wantRefused(t, otherCluster, `belong to the cluster "c", not "d"`)
+	wantRefused(t, edited(t, n0, "domain: hub", "domain: spoke"), `domain "hub", not "spoke"`)
+	wantRefused(t, edge, "JetStream is disabled")
+
+	// The releases wrote no marker.
+	marker := filepath.Join(n0.StoreDir, datadir.StoreFile)
+	must(t, os.Remove(marker))
+	wantRefused(t, renamed, "belong to one of the nodes", `"pod-7"`)
+	wantRefused(t, otherCluster, `belong to the cluster "c", not "d"`)
+	wantRefused(t, edge, "JetStream is disabled")
+
+	// Without a marker the name of another member passes, but a failed start does not record it.
+	failing := edited(t, n0, "server_name: n0", "server_name: n1")
+	failing.Listen = strings.TrimPrefix(enginetest.Start(t, enginetest.Options(t)).ClientURL(), "nats://")
+	if err := doesNotStart(t, failing); !strings.Contains(err.Error(), "address already in use") {
+		t.Error(err)
+	}
+	if _, err := os.Stat(marker); !os.IsNotExist(err) {
+		t.Errorf("the failed start has written a marker: %v", err)
+	}
+
+	// A marker that names no member is outdated: a release has refilled the directory since.
+	must(t, datadir.WriteStore(options[1].StoreDir, datadir.Store{Format: datadir.Format, Identity: datadir.Identity{ServerName: "gone", Cluster: "c"}}))
+	if n := stored(t, enginetest.StartAll(t, options)[0]).Msgs; n != 3 {
+		t.Errorf("%d statuses are left of 3", n)
+	}
+	for i, name := range []string{"n0", "n1"} {
+		want := datadir.Identity{ServerName: name, Cluster: "c", Domain: "hub"}
+		if got, err := datadir.ReadStore(options[i].StoreDir); err != nil || got.Identity != want {
+			t.Errorf("marker %+v, want %+v: %v", got, want, err)
+		}
+	}
+}

@@ -1,0 +1,138 @@
+package engine
+
+import (
+	"errors"
+	"io/fs"
+	"net/http"
+	"os"
+	"path/filepath"
+	"strings"
+	"time"
+
+	"github.com/nats-io/nats-server/v2/server"
+
+	"github.com/statuswire/statuswire/internal/store/replica"
+	"github.com/statuswire/statuswire/internal/store/watchdog"
+)
+
+// stream is one that makeStreams has made, or has found.
+type stream struct {
+	account, name string
+	created       time.Time // tells one life of it from the next
+	last          uint64    // the last sequence that it had then
+}
+
+// is true for the same stream, in whichever life.
+func (s stream) is(other stream) bool { return s.account == other.account && s.name == other.name }
+
+// note keeps what was made.
+func (e *Engine) note(s stream) {
+	e.mu.Lock()
+	defer e.mu.Unlock()
+	made := append([]stream(nil), e.made...) // Restart holds the old ones
+	for i := range made {
+		if made[i].is(s) {
+			made[i] = s
+			e.made = made
+			return
+		}
+	}
+	e.made = append(made, s)
+}
+
+func (e *Engine) streams() []stream {
+	e.mu.Lock()
+	defer e.mu.Unlock()
+	return e.made
+}
+
+// Streams are the names of all that the engine has made, in the order of making.
+func (e *Engine) Streams() (names []string) {
+	for _, s := range e.streams() {
+		names = append(names, s.name)
+	}
+	return names
+}
+
+// StoreDir is the folder of the streams.
+func (e *Engine) StoreDir() string { return e.conf.Server.StoreDir }
+
+// Troubled is signalled when the server has logged an error, which may be of a
+// stream.
+func (e *Engine) Troubled() <-chan struct{} { return e.troubled }
+
+// Inspect says of each stream that cannot store why. It reads the folder, which
+// takes some 0.1 ms, or as long as the disk hangs.
+func (e *Engine) Inspect() (faults []watchdog.Fault) {
+	srv, log := e.runningWithLog()
+	for _, s := range e.streams() {
+		fault := watchdog.Fault{Cause: "the NATS server is not running", Stays: true}
+		if srv != nil && !e.conf.Stores() {
+			continue // others do
+		}
+		if srv != nil {
+			fault = inspect(srv, s)
+			if said := log.lastWriteError(); fault.Cause == shutDown && said != "" {
+				fault.Cause, fault.Detail = watchdog.Cause(said), said
+			}
+			if said := log.writeError(s.name); said != "" && !fault.Stays {
+				fault = watchdog.Fault{Cause: watchdog.Cause(said), Detail: said, Stays: true}
+			}
+		}
+		if fault.Cause == "" {
+			continue
+		}
+		fault.Stream = s.name
+		if fault.Detail == "" {
+			fault.Detail = fault.Cause
+		}
+		faults = append(faults, fault)
+	}
+	return faults
+}
+
+// shutDown is the cause where the server has ended JetStream and does not say why.
+const shutDown = "JetStream has shut down"
+
+// inspect finds what is wrong with one stream; no Cause is nothing.
+func inspect(srv *server.Server, s stream) watchdog.Fault {
+	config := srv.JetStreamConfig()
+	if config == nil || !srv.JetStreamEnabled() { // as after a write that the system has not permitted
+		return watchdog.Fault{Cause: shutDown, Stays: true}
+	}
+	health := replica.Health(srv, s.account, s.name, false)
+	if srv.JetStreamIsClustered() {
+		// Others may have the stream, and one that catches up is no fault.
+		if strings.Contains(health.Error, "write error") {
+			return watchdog.Fault{Cause: watchdog.Cause(health.Error), Detail: health.Error, Stays: true}
+		}
+		return watchdog.Fault{}
+	}
+	return faultOf(health, filepath.Join(config.StoreDir, s.account, "streams", s.name))
+}
+
+// faultOf is what health and a look at the stream's folder say together.
+func faultOf(health *server.HealthStatus, folder string) watchdog.Fault {
+	// Health lists the folder, and takes one that it cannot list for one that is not
+	// there (nats-server 2.15.2). This look needs no file descriptor.
+	switch _, err := os.Stat(folder); {
+	case errors.Is(err, fs.ErrNotExist) && health.Status != "ok":
+		return watchdog.Fault{Cause: "it is not there any more", Detail: "missing: " + folder, Stays: true, Gone: true}
+	case errors.Is(err, fs.ErrNotExist):
+		return watchdog.Fault{} // removed between the two looks: the next one tells
+	case err != nil:
+		return watchdog.Fault{Cause: watchdog.Cause(err.Error()), Detail: err.Error()}
+	case health.Status == "ok":
+		return watchdog.Fault{}
+	case strings.Contains(health.Error, "write error"):
+		return watchdog.Fault{Cause: watchdog.Cause(health.Error), Detail: health.Error, Stays: true}
+	case replica.NeverLooked(health): // as on a busy machine: the next look tells
+		return watchdog.Fault{}
+	case health.StatusCode != http.StatusNotFound:
+		return watchdog.Fault{Cause: "the NATS server does not serve it", Detail: health.Error, Stays: true}
+	}
+	if _, err := os.ReadDir(filepath.Dir(folder)); err != nil {
+		return watchdog.Fault{Cause: watchdog.Cause(err.Error()), Detail: err.Error()}
+	}
+	return watchdog.Fault{} // it was listed meanwhile: the next look tells
+}

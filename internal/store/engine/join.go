@@ -1,0 +1,139 @@
+package engine
+
+import (
+	"context"
+	"fmt"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/nats-io/nats-server/v2/server"
+
+	"github.com/statuswire/statuswire/internal/cluster/routeprobe"
+	"github.com/statuswire/statuswire/internal/platform/pause"
+	"github.com/statuswire/statuswire/internal/store/replica"
+)
+
+const (
+	// A server that waits for the others looks for them after callAfter, and then every
+	// callEvery.
+	callAfter = 500 * time.Millisecond
+	callEvery = 2 * time.Second
+	// placeTimeout is how long the others may take to give a new server its streams. It
+	// took 5 s.
+	placeTimeout = 20 * time.Second
+)
+
+// Waits says for what Start waits, most often in a cluster: "servers: b (connection refused); 1 of
+// 3, 2 are needed". It is "" when it does not, or has just begun.
+func (e *Engine) Waits() string {
+	if text := e.waits.Load(); text != nil {
+		return *text
+	}
+	return ""
+}
+
+// waitFor has Waits say it, and the log when it is something new.
+func (e *Engine) waitFor(what string) {
+	if before := e.waits.Swap(&what); what != "" && (before == nil || *before != what) {
+		e.logger.Warn("not ready yet", "waiting_for", what)
+	}
+}
+
+// join makes the streams and, in a cluster, waits until this server has what it is to
+// hold of them: one that has lost its folder is given all anew. first is true when the
+// folder does not come from a cluster.
+func (e *Engine) join(ctx context.Context, srv *server.Server, first bool) error {
+	if !e.conf.Clustered() {
+		return e.makeStreams(ctx)
+	}
+	defer e.waitFor("")
+	looking, found := context.WithCancel(ctx)
+	done := make(chan struct{})
+	go func() { // ends with looking
+		defer close(done)
+		e.lookForOthers(looking, srv, first)
+	}()
+	err := e.makeStreams(ctx)
+	found()
+	<-done
+	if err != nil || !e.conf.Stores() {
+		return err
+	}
+	return e.catchUp(ctx, srv)
+}
+
+// Missing asks the other servers of the cluster whether they are there, which takes up to
+// two seconds, and says who is not: "b (connection refused), c (no answer); 1 of 3, 2 are
+// needed". It is "" when all are, and without a cluster. enough: the others do without.
+func (e *Engine) Missing(ctx context.Context) (words string, enough bool) {
+	srv := e.running()
+	if srv == nil || !e.conf.Clustered() {
+		return "", true
+	}
+	return e.missing(ctx, srv, false)
+}
+
+// awaitName waits while another server of the cluster has the name of this one: to the others
+// both would be one, whose vote and whose copies they count on.
+func (e *Engine) awaitName(ctx context.Context) error {
+	ctx, cancel := context.WithCancel(ctx)
+	defer cancel()
+	defer context.AfterFunc(e.life, cancel)() // Stop does not wait for the other server
+	o := e.conf.Server
+	caller := routeprobe.Caller{Name: o.ServerName, Cluster: o.Cluster.Name, TLS: o.Cluster.TLSConfig}
+	for {
+		answers := caller.Call(ctx, o.Routes)
+		i := slices.IndexFunc(answers, func(a routeprobe.Answer) bool { return a.Namesake })
+		if i < 0 {
+			return ctx.Err()
+		}
+		e.waitFor(fmt.Sprintf("the end of the server at %s: %s", answers[i].Host, answers[i].Trouble))
+		if !pause.For(ctx.Done(), callEvery) {
+			return ctx.Err()
+		}
+	}
+}
+
+// missing is Missing, in the words of the first start if it is that.
+func (e *Engine) missing(ctx context.Context, srv *server.Server, first bool) (string, bool) {
+	caller := routeprobe.Caller{ID: srv.ID(), Name: srv.Name(), Cluster: srv.ClusterName(), TLS: e.conf.Server.Cluster.TLSConfig}
+	return routeprobe.Words(caller.Call(ctx, e.conf.Server.Routes), e.conf.Stores(), first)
+}
+
+// lookForOthers says who is missing.
+func (e *Engine) lookForOthers(ctx context.Context, srv *server.Server, first bool) {
+	for wait := callAfter; pause.For(ctx.Done(), wait); wait = callEvery {
+		words, _ := e.missing(ctx, srv, first)
+		if ctx.Err() != nil {
+			return
+		}
+		if words == "" {
+			e.waitFor("the servers to agree on who leads")
+			continue
+		}
+		e.waitFor("servers: " + words)
+	}
+}
+
+// catchUp returns when this server has its copy of each stream, or has given up waiting for one.
+// It then serves from the other nodes, and Copies says what it lacks.
+func (e *Engine) catchUp(ctx context.Context, srv *server.Server) error {
+	var all []replica.Stream
+	for _, s := range e.streams() {
+		all = append(all, replica.Stream{Account: s.account, Name: s.name, Last: s.last})
+	}
+	began := time.Now()
+	without, err := replica.CatchUp(ctx, srv, all, placeTimeout, func(names []string) {
+		if time.Since(began) > callEvery {
+			e.waitFor("what is stored: this server still gets " + strings.Join(names, ", "))
+		}
+	})
+	if err != nil {
+		return err
+	}
+	if len(without) > 0 {
+		return e.watchCopies(ctx, all, 0)
+	}
+	return e.watchCopies(ctx, all, placeTimeout)
+}

@@ -1,0 +1,229 @@
+package engine_test
+
+import (
+	"bytes"
+	"context"
+	"os"
+	"path/filepath"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/nats-io/nats.go/jetstream"
+
+	"github.com/statuswire/statuswire/internal/platform/keys"
+	"github.com/statuswire/statuswire/internal/store/datadir"
+	"github.com/statuswire/statuswire/internal/store/engine"
+	"github.com/statuswire/statuswire/internal/store/natsconf"
+	"github.com/statuswire/statuswire/internal/testutil/enginetest"
+)
+
+// begin starts a server that will have to wait; the channel has the end of that.
+func begin(t *testing.T, opts engine.Options) (*engine.Engine, <-chan error) {
+	t.Helper()
+	e, err := engine.New(opts)
+	if err != nil {
+		t.Fatal(err)
+	}
+	t.Cleanup(func() { enginetest.Stop(t, e) })
+	started := make(chan error, 1)
+	go func() { started <- e.Start(t.Context()) }() // ends with the answer
+	return e, started
+}
+
+// wantWaits waits until the server says that it waits for what holds all words.
+func wantWaits(t *testing.T, e *engine.Engine, words ...string) {
+	t.Helper()
+	for deadline := time.Now().Add(90 * time.Second); ; time.Sleep(50 * time.Millisecond) {
+		said, missing := e.Waits(), ""
+		for _, w := range words {
+			if !strings.Contains(said, w) {
+				missing = w
+			}
+		}
+		if missing == "" {
+			return
+		}
+		if time.Now().After(deadline) {
+			t.Fatalf("it waits for %q, want %q in that", said, missing)
+		}
+	}
+}
+
+// replicas is on how many servers a stream is, as e sees it.
+func replicas(t *testing.T, e *engine.Engine) int {
+	t.Helper()
+	info, err := statusStream(t, e).Info(t.Context())
+	if err != nil {
+		t.Fatal(err)
+	}
+	return info.Config.Replicas
+}
+
+func TestServersOfAClusterComeAndGo(t *testing.T) {
+	options := enginetest.Cluster(t, 1)
+	var engines []*engine.Engine
+	var started []<-chan error
+	add := func(opts engine.Options) *engine.Engine {
+		e, done := begin(t, opts)
+		engines, started = append(engines, e), append(started, done)
+		return e
+	}
+
+	wantWaits(t, add(options[0]), "(connection refused)", "1 of 3, 2 are needed; the first start needs all 3")
+	edge := add(options[3])
+	wantWaits(t, edge, "(connection refused)", "1 of 3, 2 are needed")
+	add(options[1])
+	add(options[2])
+	for i, done := range started {
+		if err := <-done; err != nil {
+			t.Fatal(err)
+		}
+		if said := engines[i].Waits(); said != "" {
+			t.Errorf("it has started, and waits for %s", said)
+		}
+	}
+	n0, n1, n2 := engines[0], engines[2], engines[3]
+
+	t.Run("an edge has the streams of the others", func(t *testing.T) {
+		publish(t, enginetest.Connect(t, edge, natsconf.PartBroadcaster), "ingest.c1.engine", "{}")
+		if got := stored(t, edge).Msgs; got != 1 {
+			t.Errorf("%d statuses are stored", got)
+		}
+		if err := edge.Health(); err != nil {
+			t.Error(err)
+		}
+		if _, err := edge.Stats(); err != nil {
+			t.Error(err)
+		}
+		if _, err := os.Stat(filepath.Join(options[3].StoreDir, "jetstream")); !os.IsNotExist(err) {
+			t.Errorf("it has a folder for streams: %v", err)
+		}
+	})
+
+	t.Run("a server with other keys does not come in", func(t *testing.T) {
+		stranger := options[3]
+		stranger.Config = []byte(strings.Replace(string(stranger.Config), "server_name: n3", "server_name: n4", 1))
+		var err error
+		if stranger.Keys, err = keys.Load(t.TempDir()); err != nil {
+			t.Fatal(err)
+		}
+		enginetest.Stop(t, edge) // whose address it has
+		e, done := begin(t, stranger)
+		wantWaits(t, e, "does not take the keys of this server")
+		enginetest.Stop(t, e)
+		if err := <-done; err == nil {
+			t.Error("it has started")
+		}
+	})
+
+	t.Run("nor one with the name of another", func(t *testing.T) {
+		twin := options[3]
+		twin.Config = []byte(strings.Replace(string(twin.Config), "server_name: n3", "server_name: n1", 1))
+		e, done := begin(t, twin)
+		wantWaits(t, e, `it is called "n1" as well`)
+		enginetest.Stop(t, e)
+		<-done
+	})
+
+	whole := t // the server goes on behind the part
+	t.Run("one that has lost consumers with its memory has started all the same", func(t *testing.T) {
+		js, err := jetstream.New(enginetest.Connect(t, n0, natsconf.PartConsumers))
+		if err != nil {
+			t.Fatal(err)
+		}
+		for on, tries := "", 0; on != "n2"; tries++ {
+			c, err := js.CreateConsumer(t.Context(), engine.StreamStatus, jetstream.ConsumerConfig{Replicas: 1, MemoryStorage: true, InactiveThreshold: time.Hour})
+			if err != nil || tries == 100 {
+				t.Fatalf("%d consumers, none on n2: %v", tries, err)
+			}
+			on = c.CachedInfo().Cluster.Leader
+		}
+		enginetest.Stop(t, n2)
+		e, done := begin(whole, options[2])
+		select {
+		case err := <-done:
+			if err != nil {
+				t.Fatal(err)
+			}
+		case <-time.After(time.Minute):
+			t.Fatalf("it waits for %s", e.Waits())
+		}
+		n2 = e
+	})
+
+	t.Run("one that has lost its folder has everything when it has started", func(t *testing.T) {
+		fill(t, n0, 500, "c2.engine", "c2.tool")
+		enginetest.Stop(t, n2)
+		if err := os.RemoveAll(options[2].StoreDir); err != nil {
+			t.Fatal(err)
+		}
+		n2 = enginetest.Start(t, options[2])
+		s, err := n2.Stats()
+		if err != nil {
+			t.Fatal(err)
+		}
+		for _, stream := range s.Streams {
+			if stream.Name == engine.StreamStatus && stream.Messages == 1001 {
+				return
+			}
+		}
+		t.Errorf("it has %+v", s.Streams)
+	})
+
+	t.Run("a stream on too few servers is on all once they are there", func(t *testing.T) {
+		js, err := jetstream.New(enginetest.Connect(t, n0, natsconf.PartStreams))
+		if err != nil {
+			t.Fatal(err)
+		}
+		config := statusStream(t, n0).CachedInfo().Config
+		config.Replicas = 1
+		if _, err := js.UpdateStream(t.Context(), config); err != nil {
+			t.Fatal(err)
+		}
+		enginetest.Stop(t, n1)
+		n1 = enginetest.Start(t, options[1])
+		for deadline := time.Now().Add(90 * time.Second); replicas(t, n1) != 3; time.Sleep(50 * time.Millisecond) {
+			if time.Now().After(deadline) {
+				t.Fatalf("it is on %d", replicas(t, n1))
+			}
+		}
+	})
+
+	t.Run("one that is left keeps waiting, and ends when it is told to", func(t *testing.T) {
+		enginetest.Stop(t, n1)
+		enginetest.Stop(t, n2)
+		enginetest.Stop(t, n0)
+		ctx, stop := context.WithCancel(t.Context())
+		e, err := engine.New(options[0])
+		if err != nil {
+			t.Fatal(err)
+		}
+		done := make(chan error, 1)
+		go func() { done <- e.Start(ctx) }() // ends with the context
+		wantWaits(t, e, "1 of 3, 2 are needed")
+		if said := e.Waits(); strings.Contains(said, "first start") {
+			t.Errorf("it was in the cluster, and waits for %s", said)
+		}
+		stop()
+		if err := <-done; err == nil {
+			t.Error("it has started")
+		}
+	})
+}
+
+// With a copied nats.conf two servers were one to the cluster: both were ready, and the third
+// one counted on a majority that was not there.
+func TestAServerWaitsWhileAnotherHasItsName(t *testing.T) {
+	engines, options := enginetest.StartCluster(t)
+	enginetest.Stop(t, engines[2])
+	twin := options[2]
+	must(t, os.Remove(filepath.Join(twin.StoreDir, datadir.StoreFile))) // with the marker it is refused at once
+	twin.Config = bytes.Replace(twin.Config, []byte("server_name: n2"), []byte("server_name: n1"), 1)
+	e, started := begin(t, twin)
+	wantWaits(t, e, `it is called "n1" as well`)
+	enginetest.Stop(t, engines[1])
+	if err := <-started; err != nil {
+		t.Fatal(err)
+	}
+}

@@ -1,0 +1,194 @@
+package engine_test
+
+import (
+	"bytes"
+	"log/slog"
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+	"testing"
+
+	"github.com/nats-io/nats.go/jetstream"
+
+	"github.com/statuswire/statuswire/internal/store/engine"
+	"github.com/statuswire/statuswire/internal/store/natsconf"
+	"github.com/statuswire/statuswire/internal/testutil/enginetest"
+)
+
+// layOutAsBefore moves the streams of a stopped server's account STATE to STATUS,
+// where they were once.
+func layOutAsBefore(t *testing.T, opts engine.Options) (status, state string) {
+	t.Helper()
+	status, state = filepath.Join(opts.StoreDir, "jetstream", "STATUS", "streams"), filepath.Join(opts.StoreDir, "jetstream", "STATE", "streams")
+	streams, err := os.ReadDir(state)
+	if err != nil || len(streams) < 4 {
+		t.Fatalf("%v in %s: %v", streams, state, err)
+	}
+	for _, s := range streams {
+		if err := os.Rename(filepath.Join(state, s.Name()), filepath.Join(status, s.Name())); err != nil {
+			t.Fatal(err)
+		}
+	}
+	if err := os.RemoveAll(filepath.Dir(state)); err != nil {
+		t.Fatal(err)
+	}
+	return status, state
+}
+
+// filled is the options of a server that has stopped, with a conversation and two
+// records of the audit.
+func filled(t *testing.T) engine.Options {
+	t.Helper()
+	opts := enginetest.Options(t)
+	e := enginetest.Start(t, opts)
+	publish(t, enginetest.Connect(t, e, natsconf.PartDirectory), "$KV.directory.c1", `{"id":"c1"}`)
+	for range 2 {
+		publish(t, enginetest.Connect(t, e, natsconf.PartAudit), "audit.denied", "{}")
+	}
+	publish(t, enginetest.Connect(t, e, natsconf.PartAudit), "audit.admin.kicked", "{}")
+	publish(t, enginetest.Connect(t, e, natsconf.PartMarks), "marks.node", "{}")
+	enginetest.Stop(t, e)
+	return opts
+}
+
+func doesNotStart(t *testing.T, opts engine.Options) error {
+	t.Helper()
+	e, err := engine.New(opts)
+	if err != nil {
+		t.Fatal(err)
+	}
+	if err = e.Start(t.Context()); err == nil {
+		enginetest.Stop(t, e)
+		t.Fatal("it has started")
+	}
+	return err
+}
+
+func TestAnOldDataFolderLosesNothingToTheNewAccounts(t *testing.T) {
+	opts := filled(t)
+	layOutAsBefore(t, opts)
+	var log bytes.Buffer
+	opts.Logger = slog.New(slog.NewTextHandler(&log, nil))
+	e := enginetest.Start(t, opts)
+	js, err := jetstream.New(enginetest.Connect(t, e, natsconf.PartStateStreams))
+	if err != nil {
+		t.Fatal(err)
+	}
+	for name, want := range map[string]uint64{"AUDIT": 2, "AUDIT_ADMIN": 1, "MARKS": 1, "KV_directory": 1, "KV_keys": 0, "KV_revocations": 0} {
+		s, err := js.Stream(t.Context(), name)
+		if err != nil {
+			t.Fatalf("%s: %v", name, err)
+		}
+		if n := s.CachedInfo().State.Msgs; n != want {
+			t.Errorf("%s has %d messages, want %d", name, n, want)
+		}
+	}
+	if ack := publish(t, enginetest.Connect(t, e, natsconf.PartAudit), "audit.denied", "{}"); ack.Sequence != 3 {
+		t.Errorf("the next record is %d, want 3", ack.Sequence)
+	}
+	if err := e.Health(); err != nil {
+		t.Error(err)
+	}
+	enginetest.Stop(t, e)
+	if !strings.Contains(log.String(), "migrated") || !strings.Contains(log.String(), "from_format=1") {
+		t.Errorf("the log does not say it:\n%s", &log)
+	}
+	log.Reset()
+	enginetest.Stop(t, enginetest.Start(t, opts)) // and once only
+	if strings.Contains(log.String(), "migrated") {
+		t.Errorf("again:\n%s", &log)
+	}
+}
+
+func TestAStreamInBothAccountsIsRefusedAndNotTouched(t *testing.T) {
+	opts := filled(t)
+	status, state := layOutAsBefore(t, opts)
+	if err := os.MkdirAll(filepath.Join(state, "MARKS"), 0o700); err != nil {
+		t.Fatal(err)
+	}
+	if err := doesNotStart(t, opts); !strings.Contains(err.Error(), "the stream MARKS is there twice") {
+		t.Error(err)
+	}
+	for _, stream := range []string{"MARKS", "AUDIT", "KV_directory"} {
+		if _, err := os.Stat(filepath.Join(status, stream, "meta.inf")); err != nil {
+			t.Error(err)
+		}
+	}
+}
+
+func TestAClusterRefusesAnOldDataFolder(t *testing.T) {
+	opts := filled(t)
+	status, _ := layOutAsBefore(t, opts)
+	meta := filepath.Join(opts.StoreDir, "jetstream", "SYS", "_js_", "_meta_")
+	if err := os.MkdirAll(meta, 0o700); err != nil { // it was in a cluster then
+		t.Fatal(err)
+	}
+	opts.Config = clustered()
+	if err := doesNotStart(t, opts); !strings.Contains(err.Error(), "a cluster cannot be migrated in place") {
+		t.Error(err)
+	}
+	if _, err := os.Stat(filepath.Join(status, "AUDIT", "meta.inf")); err != nil {
+		t.Error(err)
+	}
+}
+
+// cluster is one whose other servers are not there.
+const cluster = `
+server_name: n1
+cluster { name: c, listen: "127.0.0.1:-1", routes: ["nats://127.0.0.1:1", "nats://127.0.0.1:2", "nats://127.0.0.1:3"] }
+`
+
+func clustered() []byte {
+	return append(engine.DefaultOptions().Config, cluster...)
+}
+
+// With a block `cluster` more in nats.conf everything stored was gone, without a word.
+func TestAClusterDoesNotBeginOnWhatAServerHasStoredAlone(t *testing.T) {
+	opts := filled(t)
+	alone := opts.Config
+	opts.Config = clustered()
+	if err := doesNotStart(t, opts); !strings.Contains(err.Error(), "were stored by a server alone") || !strings.Contains(err.Error(), opts.StoreDir) {
+		t.Error(err)
+	}
+	opts.Config = alone
+	e := enginetest.Start(t, opts)
+	if ack := publish(t, enginetest.Connect(t, e, natsconf.PartAudit), "audit.denied", "{}"); ack.Sequence != 3 {
+		t.Errorf("the next record is %d, want 3", ack.Sequence)
+	}
+}
+
+// Started without its nats.conf, from another folder say, a server of a cluster was ready
+// alone, and what it acknowledged was gone when it was back among the others.
+func TestAServerOfAClusterDoesNotStartAloneOnItsStreams(t *testing.T) {
+	engines, options := enginetest.StartCluster(t)
+	fill(t, engines[0], 3, "c1.engine")
+	for behind := true; behind; { // each is to have all
+		info, err := statusStream(t, engines[0]).Info(t.Context())
+		if err != nil {
+			t.Fatal(err)
+		}
+		behind = slices.ContainsFunc(info.Cluster.Replicas, func(p *jetstream.PeerInfo) bool { return !p.Current || p.Lag > 0 })
+	}
+	for _, e := range engines {
+		enginetest.Stop(t, e)
+	}
+	alone := options[0]
+	alone.Config = nil
+	err := doesNotStart(t, alone)
+	groups := filepath.Join(alone.StoreDir, "jetstream", "SYS", "_js_")
+	if !strings.Contains(err.Error(), "are those of a cluster") || !strings.Contains(err.Error(), groups) {
+		t.Error(err)
+	}
+	enginetest.StartAll(t, options[:2]) // nothing was touched
+
+	// What the error names for who has nothing else left: the last server's copy.
+	last := options[2]
+	last.Config = nil
+	if err := os.Rename(filepath.Join(last.StoreDir, "jetstream", "SYS", "_js_"), filepath.Join(t.TempDir(), "away")); err != nil {
+		t.Fatal(err)
+	}
+	if n := stored(t, enginetest.Start(t, last)).Subjects["status.c1.engine"]; n != 3 {
+		t.Errorf("alone it has %d statuses, want 3", n)
+	}
+}

@@ -1,0 +1,219 @@
+package engine
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"net"
+	"time"
+
+	"github.com/nats-io/nats-server/v2/server"
+	"github.com/nats-io/nats.go"
+
+	"github.com/statuswire/statuswire/internal/store/natsconf"
+	"github.com/statuswire/statuswire/internal/store/replica"
+	"github.com/statuswire/statuswire/internal/store/warmup"
+)
+
+// What the methods of an Engine return when it is not in the right part of its life.
+var (
+	ErrNotRunning = errors.New("the NATS server is not running")
+	ErrStarted    = errors.New("the NATS server was started already: make a new engine")
+)
+
+// Start returns when the server takes connections and the streams and the buckets
+// exist; in a cluster, when this server also has its copies or Copies says why not, and Waits
+// says what is missing meanwhile. When the context ends, or alone after Options.ReadyTimeout,
+// it gives up and leaves nothing behind; ending takes until the server has read its
+// streams. An Engine has one life: a second Start, also after Stop, is ErrStarted.
+func (e *Engine) Start(ctx context.Context) error {
+	e.mu.Lock()
+	if e.state != stateNew {
+		e.mu.Unlock()
+		return ErrStarted
+	}
+	e.state = stateStarting
+	e.mu.Unlock()
+
+	err := e.begin(ctx)
+	if err == nil && !e.enter(stateRunning) {
+		err = ErrNotRunning // stopped while starting
+	}
+	if err != nil {
+		stopErr := e.Stop(context.WithoutCancel(ctx))
+		return errors.Join(fmt.Errorf("cannot start the NATS server: %w", err), stopErr)
+	}
+	e.warnOfOpenListener()
+	return nil
+}
+
+func (e *Engine) begin(ctx context.Context) error {
+	if !e.conf.Clustered() {
+		var cancel context.CancelFunc
+		ctx, cancel = context.WithTimeout(ctx, e.opts.ReadyTimeout)
+		defer cancel()
+	}
+	if err := e.conf.CheckPlace(ctx); err != nil {
+		return err
+	}
+	first, err := e.readyFolder(ctx)
+	if err != nil {
+		return err
+	}
+	if err := e.awaitName(ctx); err != nil {
+		return err
+	}
+	srv, err := e.boot(ctx)
+	if err != nil {
+		return err
+	}
+	e.opts.OnBoot()
+	if err := e.join(ctx, srv, first); err != nil {
+		return err
+	}
+	e.markFolder()
+	return nil
+}
+
+// boot starts a server and returns it when it takes connections.
+func (e *Engine) boot(ctx context.Context) (*server.Server, error) {
+	if err := e.folder().CheckFiles(ctx, e.refused); err != nil {
+		return nil, err
+	}
+	log := newServerLog(e.logger, e.troubled)
+	options, err := e.next()
+	if err != nil {
+		return nil, err
+	}
+	srv, err := server.NewServer(options)
+	if err != nil {
+		return nil, err
+	}
+	srv.SetLoggerV2(log, e.conf.Server.Debug, false, false)
+	booted, ok := e.launch(srv, log)
+	if !ok {
+		return nil, ErrNotRunning
+	}
+	if err := ready(ctx, srv, booted, log); err != nil {
+		return nil, err
+	}
+	if err := log.sealed(); err != nil {
+		return nil, err
+	}
+	e.pinFolder()
+	e.settle(srv)
+	return srv, e.as(natsconf.PartPrimer, func(nc *nats.Conn) error {
+		return warmup.Accounts(nc, natsconf.Primed()...)
+	})
+}
+
+// launch starts the server unless Stop was faster. The channel is closed when the
+// server's own Start has returned, which Stop waits for: Shutdown works only once,
+// and not on a server that is still starting.
+func (e *Engine) launch(srv *server.Server, log *serverLog) (booted chan struct{}, ok bool) {
+	e.mu.Lock()
+	defer e.mu.Unlock()
+	if e.state == stateStopped {
+		return nil, false
+	}
+	booted = make(chan struct{})
+	e.srv, e.log, e.booted, e.stopMending = srv, log, booted, func() {}
+	if e.conf.Clustered() && e.Stores() {
+		e.stopMending = replica.MendDiverged(srv, e.logger, natsconf.AccountStatus, natsconf.AccountState)
+	}
+	go func() { // ends when the server has read its streams back; Stop waits for it
+		defer close(booted)
+		srv.Start()
+	}()
+	return booted, true
+}
+
+// ready waits until the server takes connections, has said why it cannot, or the
+// context ends.
+func ready(ctx context.Context, srv *server.Server, booted <-chan struct{}, log *serverLog) error {
+	if err := wait(ctx, booted); err != nil {
+		return fmt.Errorf("it was not ready in time: %w", err)
+	}
+	for {
+		if err := log.fatal(); err != nil {
+			return err
+		}
+		if srv.ReadyForConnections(20 * time.Millisecond) {
+			return nil
+		}
+		if ctx.Err() != nil {
+			return fmt.Errorf("it was not ready in time: %w", ctx.Err())
+		}
+	}
+}
+
+// enter moves on unless Stop was called in between.
+func (e *Engine) enter(next state) bool {
+	e.mu.Lock()
+	defer e.mu.Unlock()
+	if e.state == stateStopped {
+		return false
+	}
+	e.state = next
+	return true
+}
+
+// Stop closes the connections that Connect gave out and ends the server; messages
+// that were acknowledged are on disk. It returns when every goroutine has ended or
+// the context has; a later call waits again. Without Start it does nothing.
+func (e *Engine) Stop(ctx context.Context) error {
+	e.mu.Lock()
+	first := e.state != stateStopped
+	e.state = stateStopped
+	conns := e.conns
+	e.conns = nil
+	e.mu.Unlock()
+
+	if first {
+		e.endLife()
+		go func() { // ends with the server
+			defer close(e.ended)
+			defer e.tasks.Wait()
+			for _, nc := range conns {
+				nc.Close()
+			}
+			if ending := e.retire(); ending != nil {
+				<-ending
+			}
+		}()
+	}
+	if err := wait(ctx, e.ended); err != nil {
+		return fmt.Errorf("the NATS server has not stopped yet: %w", err)
+	}
+	return nil
+}
+
+// retire begins to end the server that there is. The channel is closed when it, or
+// the one before, has ended; nil when there was none.
+func (e *Engine) retire() (ending <-chan struct{}) {
+	e.mu.Lock()
+	defer e.mu.Unlock()
+	if e.srv == nil {
+		return e.ending
+	}
+	srv, booted, stopMending, ended := e.srv, e.booted, e.stopMending, make(chan struct{})
+	e.srv, e.log, e.booted, e.stopMending, e.ending = nil, nil, nil, nil, ended
+	go func() { // ends with the server
+		defer close(ended)
+		stopMending()
+		<-booted
+		srv.Shutdown()
+		srv.WaitForShutdown()
+	}()
+	return ended
+}
+
+// warnOfOpenListener says what an operator may not expect: PROXY headers are
+// believed from everybody who reaches the listener (nats-server 2.15.2 has no list
+// of trusted senders).
+func (e *Engine) warnOfOpenListener() {
+	addr, ok := e.srv.Addr().(*net.TCPAddr)
+	if ok && !addr.IP.IsLoopback() {
+		e.logger.Warn("the NATS listener is not on loopback: keep it private, whoever reaches it can claim any client address", "listen", addr.String())
+	}
+}

@@ -1,0 +1,318 @@
+//go:build unix
+
+package engine_test
+
+import (
+	"bytes"
+	"context"
+	"errors"
+	"fmt"
+	"net/http"
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+	"syscall"
+	"testing"
+	"time"
+
+	"github.com/nats-io/nats-server/v2/server"
+	"github.com/nats-io/nats.go"
+	"github.com/nats-io/nats.go/jetstream"
+
+	"github.com/statuswire/statuswire/internal/store/engine"
+	"github.com/statuswire/statuswire/internal/store/natsconf"
+	"github.com/statuswire/statuswire/internal/store/watchdog"
+	"github.com/statuswire/statuswire/internal/testutil/enginetest"
+	"github.com/statuswire/statuswire/internal/testutil/storagetest"
+)
+
+// ingest publishes as the broadcaster does.
+func ingest(t *testing.T, nc *nats.Conn, timeout time.Duration, data string) error {
+	t.Helper()
+	js, err := jetstream.New(nc)
+	if err != nil {
+		t.Fatal(err)
+	}
+	ctx, cancel := context.WithTimeout(t.Context(), timeout)
+	defer cancel()
+	_, err = js.Publish(ctx, "ingest.c1.engine", []byte(data), jetstream.WithRetryAttempts(0))
+	return err
+}
+
+// On a busy machine nats-server's look ends before it has begun, and it says that it
+// takes no connections. That cost a working server, and everybody's connection.
+func TestAServerThatHadNoTimeToLookIsNotTakenForOneThatFails(t *testing.T) {
+	srv, err := server.NewServer(&server.Options{DontListen: true, NoSigs: true, NoLog: true})
+	if err != nil {
+		t.Fatal(err)
+	}
+	h := srv.Healthz(&server.HealthzOptions{Account: natsconf.AccountStatus, Stream: engine.StreamStatus}) // not ready, truly
+	if h.StatusCode != http.StatusInternalServerError {
+		t.Fatalf("health is %+v", h)
+	}
+	folder := t.TempDir()
+	if fault := engine.FaultOf(h, folder); fault.Cause != "" {
+		t.Errorf("it has the fault %v", fault)
+	}
+	h.StatusCode = http.StatusServiceUnavailable // it has looked
+	if fault := engine.FaultOf(h, folder); !fault.Stays {
+		t.Errorf("a stream that is not served has the fault %v", fault)
+	}
+}
+
+func TestAFailedWriteShowsAndOnlyARestartEndsIt(t *testing.T) {
+	if !storagetest.Alone(t) {
+		return
+	}
+	e := enginetest.Start(t, enginetest.Options(t))
+	nc := enginetest.Connect(t, e, natsconf.PartBroadcaster)
+	for i := range 100 {
+		if err := ingest(t, nc, 5*time.Second, fmt.Sprintf(`{"text":"%d"}`, i)); err != nil {
+			t.Fatal(err)
+		}
+	}
+	if faults := e.Inspect(); len(faults) != 0 || e.Health() != nil {
+		t.Fatalf("all is well, and it says %v", faults)
+	}
+	select { // nothing has been logged so far, or it is known
+	case <-e.Troubled():
+	default:
+	}
+	free := storagetest.FullDisk(t, 4096)
+	if err := ingest(t, nc, 300*time.Millisecond, strings.Repeat("x", 8192)); err == nil {
+		t.Fatal("a write to a full disk was acknowledged")
+	}
+	select {
+	case <-e.Troubled():
+	case <-time.After(10 * time.Second):
+		t.Error("nobody was told that something is wrong")
+	}
+	free()
+	if err := ingest(t, nc, 300*time.Millisecond, `{}`); err == nil {
+		t.Fatal("the stream has recovered by itself: the restart is not needed any more")
+	}
+	faults := e.Inspect()
+	if len(faults) != 1 || faults[0].Stream != engine.StreamStatus || !faults[0].Stays || faults[0].Gone || faults[0].Cause != syscall.EFBIG.Error() {
+		t.Fatalf("got %+v", faults)
+	}
+	if strings.Contains(faults[0].Error(), e.StoreDir()) {
+		t.Errorf("%q names the folder", faults[0].Error())
+	}
+
+	id, url := e.ServerID(), e.ClientURL()
+	anew, err := e.Restart(t.Context())
+	if err != nil || len(anew) != 0 {
+		t.Fatalf("began anew: %v, %v", anew, err)
+	}
+	if faults := e.Inspect(); len(faults) != 0 {
+		t.Errorf("after the restart: %v", faults)
+	}
+	if e.ServerID() == id || e.ClientURL() != url {
+		t.Errorf("server %s at %s, before %s at %s", e.ServerID(), e.ClientURL(), id, url)
+	}
+	if !nc.IsConnected() || nc.ConnectedServerId() != e.ServerID() {
+		t.Error("the connection of a part was not back when the restart was done")
+	}
+	if got := stored(t, e).Msgs; got != 100 {
+		t.Errorf("%d of 100 acknowledged statuses are left", got)
+	}
+	if err := ingest(t, nc, 5*time.Second, `{}`); err != nil {
+		t.Errorf("publishing after the restart: %v", err)
+	}
+}
+
+// A store that fails to write its index fails for good, and nats-server tells its health
+// only when a status is to be stored: the server said that it was ready, and refused it.
+func TestAStoreThatHasFailedBesidesIsNotTakenForAGoodOne(t *testing.T) {
+	e := enginetest.Start(t, enginetest.Options(t))
+	e.Server().Errorf("Filestore [%s] Critical write error: %v", engine.StreamStatus, syscall.EMFILE)
+	faults := e.Inspect()
+	if len(faults) != 1 || faults[0].Stream != engine.StreamStatus || !faults[0].Stays || faults[0].Cause != syscall.EMFILE.Error() {
+		t.Fatalf("got %+v", faults)
+	}
+	if _, err := e.Restart(t.Context()); err != nil {
+		t.Fatal(err)
+	}
+	if faults := e.Inspect(); len(faults) != 0 {
+		t.Errorf("after the restart: %v", faults)
+	}
+}
+
+func TestStreamsWhoseFolderHasGoneBeginAnew(t *testing.T) {
+	opts := enginetest.Options(t)
+	opts.StoreDir = filepath.Join(opts.StoreDir, "streams")
+	e := enginetest.Start(t, opts)
+	nc := enginetest.Connect(t, e, natsconf.PartBroadcaster)
+	if err := ingest(t, nc, 5*time.Second, `{}`); err != nil {
+		t.Fatal(err)
+	}
+	if err := os.RemoveAll(opts.StoreDir); err != nil {
+		t.Fatal(err)
+	}
+	faults := e.Inspect()
+	if len(faults) != len(e.Streams()) || len(faults) < 4 {
+		t.Fatalf("of %v: %v", e.Streams(), faults)
+	}
+	for _, f := range faults {
+		if !f.Stays || !f.Gone {
+			t.Errorf("got %+v", f)
+		}
+	}
+	anew, err := e.Restart(t.Context())
+	if err != nil || len(anew) != len(e.Streams()) {
+		t.Fatalf("began anew: %v, %v", anew, err)
+	}
+	if err := ingest(t, nc, 5*time.Second, `{}`); err != nil || stored(t, e).Msgs != 1 {
+		t.Errorf("publishing after the restart: %v, %d are stored", err, stored(t, e).Msgs)
+	}
+}
+
+func TestAStreamThatWasDeletedIsMissedAndMadeAnew(t *testing.T) {
+	opts := enginetest.Options(t)
+	const may = `"$JS.API.STREAM.UPDATE.*"`
+	opts.Config = bytes.ReplaceAll(engine.DefaultOptions().Config, []byte(may), []byte(may+`, "$JS.API.STREAM.DELETE.*"`))
+	e := enginetest.Start(t, opts)
+	js, err := jetstream.New(enginetest.Connect(t, e, natsconf.PartStateStreams))
+	if err != nil {
+		t.Fatal(err)
+	}
+	if err := js.DeleteStream(t.Context(), engine.StreamMarks); err != nil {
+		t.Fatal(err)
+	}
+	faults := e.Inspect()
+	if len(faults) != 1 || faults[0].Stream != engine.StreamMarks || !faults[0].Stays || !faults[0].Gone {
+		t.Fatalf("got %+v", faults)
+	}
+	if anew, err := e.Restart(t.Context()); err != nil || !slices.Equal(anew, []string{engine.StreamMarks}) {
+		t.Errorf("began anew: %v, %v", anew, err)
+	}
+	if err := e.Health(); err != nil {
+		t.Error(err)
+	}
+}
+
+func TestAJetStreamThatHasShutDownShowsAndComesBack(t *testing.T) {
+	e := enginetest.Start(t, enginetest.Options(t))
+	if err := e.Server().ShutdownJetStream(); err != nil { // as it does when a write is not permitted
+		t.Fatal(err)
+	}
+	until(t, "every stream is missed", func() bool { return len(e.Inspect()) == len(e.Streams()) })
+	if anew, err := e.Restart(t.Context()); err != nil || len(anew) != 0 {
+		t.Fatalf("began anew: %v, %v", anew, err)
+	}
+	if err := e.Health(); err != nil {
+		t.Error(err)
+	}
+}
+
+func TestServicesComeBackToARestartedEngine(t *testing.T) {
+	opts := enginetest.Options(t)
+	e := enginetest.Start(t, opts)
+	service := enginetest.Dial(t, e, opts.Keys.Service, nats.ReconnectWait(10*time.Millisecond), nats.MaxReconnects(-1))
+	sub, err := service.SubscribeSync("status.*.*")
+	if err != nil {
+		t.Fatal(err)
+	}
+	if _, err := e.Restart(t.Context()); err != nil {
+		t.Fatal(err)
+	}
+	until(t, "the service is back", func() bool { return service.ConnectedServerId() == e.ServerID() })
+	if err := service.Flush(); err != nil {
+		t.Fatal(err)
+	}
+	if err := ingest(t, enginetest.Connect(t, e, natsconf.PartBroadcaster), 5*time.Second, `{}`); err != nil {
+		t.Fatal(err)
+	}
+	if _, err := sub.NextMsg(10 * time.Second); err != nil {
+		t.Errorf("what is stored after the restart does not come: %v", err)
+	}
+	// The mapping of the account holds as before, and the permissions behind it.
+	broadcaster := enginetest.Connect(t, e, natsconf.PartBroadcaster)
+	way, err := broadcaster.SubscribeSync("submit.statuswire.c1.engine")
+	if err != nil {
+		t.Fatal(err)
+	}
+	if err := errors.Join(broadcaster.Flush(), service.Publish("status.c1.engine", []byte(`{}`))); err != nil {
+		t.Fatal(err)
+	}
+	if _, err := way.NextMsg(10 * time.Second); err != nil {
+		t.Errorf("what a service publishes after the restart does not come to the broadcaster: %v", err)
+	}
+}
+
+func TestARestartThatCannotBeIsTriedAgain(t *testing.T) {
+	opts := enginetest.Options(t)
+	opts.StoreDir = filepath.Join(opts.StoreDir, "streams")
+	e := enginetest.Start(t, opts)
+	nc := enginetest.Connect(t, e, natsconf.PartBroadcaster)
+	if err := ingest(t, nc, 5*time.Second, `{}`); err != nil {
+		t.Fatal(err)
+	}
+	short, cancel := context.WithCancel(t.Context())
+	cancel()
+	if _, err := e.Restart(short); err == nil {
+		t.Fatal("a restart whose time is over succeeded")
+	}
+	if faults := e.Inspect(); len(faults) != len(e.Streams()) {
+		t.Errorf("without a server: %v", faults)
+	}
+	if anew, err := e.Restart(t.Context()); err != nil || len(anew) != 0 {
+		t.Fatalf("began anew: %v, %v", anew, err)
+	}
+	if got := stored(t, e).Msgs; got != 1 {
+		t.Errorf("%d statuses are left of 1", got)
+	}
+}
+
+func TestARestartOutsideOfItsLifeIsRefused(t *testing.T) {
+	e, err := engine.New(enginetest.Options(t))
+	if err != nil {
+		t.Fatal(err)
+	}
+	if _, err := e.Restart(t.Context()); !errors.Is(err, engine.ErrNotRunning) {
+		t.Errorf("before Start: %v", err)
+	}
+	if err := e.Start(t.Context()); err != nil {
+		t.Fatal(err)
+	}
+	enginetest.Stop(t, e)
+	if _, err := e.Restart(t.Context()); !errors.Is(err, engine.ErrNotRunning) {
+		t.Errorf("after Stop: %v", err)
+	}
+}
+
+func TestStopDuringARestartEndsEverything(t *testing.T) {
+	e := enginetest.Start(t, enginetest.Options(t))
+	done := make(chan error, 1)
+	go func() {
+		_, err := e.Restart(t.Context())
+		done <- err
+	}()
+	enginetest.Stop(t, e)
+	if err := <-done; err != nil && !errors.Is(err, engine.ErrNotRunning) && !errors.Is(err, nats.ErrConnectionClosed) {
+		t.Logf("the restart ended with %v", err)
+	}
+	// goleak holds that nothing runs on.
+}
+
+var _ watchdog.Engine = (*engine.Engine)(nil)
+
+// A start on a full disk said "starting or stopping" for half a minute.
+func TestAStartOnAFullDiskSaysWhatItWaitsFor(t *testing.T) {
+	if !storagetest.Alone(t) {
+		return
+	}
+	opts := enginetest.Options(t)
+	enginetest.Stop(t, enginetest.Start(t, opts))
+	free := storagetest.FullDisk(t, 1)
+	e, started := begin(t, opts)
+	wantWaits(t, e, "to take what is written: file too large")
+	free()
+	if err := <-started; err != nil {
+		t.Fatal(err)
+	}
+	if said := e.Waits(); said != "" {
+		t.Errorf("it has started, and waits for %s", said)
+	}
+}

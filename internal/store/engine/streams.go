@@ -1,0 +1,152 @@
+package engine
+
+import (
+	"time"
+
+	"github.com/nats-io/nats.go/jetstream"
+
+	"github.com/statuswire/statuswire/internal/store/streams"
+)
+
+// Names of what the engine makes: the first in account STATUS, the others in STATE.
+const (
+	StreamStatus     = "STATUS"      // every status, stored and republished on status.<c>.<cat>
+	StreamAudit      = "AUDIT"       // security events, never deleted by hand
+	StreamAuditAdmin = "AUDIT_ADMIN" // what administrators do, which nobody else can wash out
+	StreamMarks      = "MARKS"       // how far resumable connections have everything, for a few minutes
+	BucketDirectory  = "directory"   // the conversations
+	BucketKeys       = "keys"        // the named keys
+	BucketRevoked    = "revocations" // users who are blocked, tokens that count no more
+)
+
+const (
+	// maxStoredBytes bounds one stored status: 64 KiB of message and room for headers.
+	maxStoredBytes = 64<<10 + 8<<10
+
+	duplicateWindow = 2 * time.Minute
+
+	// What the recorder writes into AUDIT in AuditMaxAge is less than AuditMaxBytes,
+	// whatever strangers do: internal/observability/audit reckons with both.
+	AuditMaxAge   = 90 * 24 * time.Hour
+	AuditMaxBytes = 1 << 30
+
+	auditAdminMaxAge   = 365 * 24 * time.Hour
+	auditAdminMaxBytes = 1 << 30
+	// An act is sent again until it is acknowledged, for as long as that takes.
+	auditAdminDuplicates = time.Hour
+
+	directoryMaxBytes = 256 << 20
+	keysMaxBytes      = 32 << 20
+
+	revocationsMaxBytes = 64 << 20
+
+	// A mark counts for two minutes after its connection has ended, and what stays
+	// as it is is written once a minute.
+	marksMaxAge   = 3*time.Minute + 15*time.Second
+	marksMaxBytes = 128 << 20
+)
+
+// statusStream has no limits: those are Options.Retention.
+func statusStream() jetstream.StreamConfig {
+	return jetstream.StreamConfig{
+		Name:        StreamStatus,
+		Description: "validated statuses, by conversation and category",
+		Subjects:    []string{"ingest.*.*"},
+		// Stored under the public subject, and pushed on it as soon as it is stored.
+		SubjectTransform: &jetstream.SubjectTransformConfig{Source: "ingest.*.*", Destination: "status.{{wildcard(1)}}.{{wildcard(2)}}"},
+		RePublish:        &jetstream.RePublish{Source: "status.*.*", Destination: "status.{{wildcard(1)}}.{{wildcard(2)}}"},
+		Storage:          jetstream.FileStorage,
+		Discard:          jetstream.DiscardOld,
+		MaxMsgSize:       maxStoredBytes,
+		Duplicates:       duplicateWindow,
+		AllowDirect:      true,
+	}
+}
+
+func auditStream() jetstream.StreamConfig {
+	return jetstream.StreamConfig{
+		Name:        StreamAudit,
+		Description: "denials and other security events",
+		Subjects:    []string{"audit.*"},
+		Storage:     jetstream.FileStorage,
+		Discard:     jetstream.DiscardOld,
+		MaxAge:      AuditMaxAge,
+		MaxBytes:    AuditMaxBytes,
+		DenyDelete:  true,
+		DenyPurge:   true,
+		AllowDirect: true,
+	}
+}
+
+func auditAdminStream() jetstream.StreamConfig {
+	return jetstream.StreamConfig{
+		Name:        StreamAuditAdmin,
+		Description: "what administrators have done, kicks and revocations",
+		Subjects:    []string{"audit.admin.*"},
+		Storage:     jetstream.FileStorage,
+		Discard:     jetstream.DiscardOld,
+		MaxAge:      auditAdminMaxAge,
+		MaxBytes:    auditAdminMaxBytes,
+		Duplicates:  auditAdminDuplicates,
+		DenyDelete:  true,
+		DenyPurge:   true,
+		AllowDirect: true,
+	}
+}
+
+func marksStream() jetstream.StreamConfig {
+	return jetstream.StreamConfig{
+		Name:        StreamMarks,
+		Description: "how far resumable connections have everything",
+		Subjects:    []string{"marks.*"},
+		Storage:     jetstream.FileStorage,
+		Compression: jetstream.S2Compression,
+		Discard:     jetstream.DiscardOld,
+		MaxAge:      marksMaxAge,
+		MaxBytes:    marksMaxBytes,
+		AllowDirect: true,
+	}
+}
+
+func directoryBucket() jetstream.KeyValueConfig {
+	return jetstream.KeyValueConfig{
+		Bucket:      BucketDirectory,
+		Description: "conversations: owner, members, categories",
+		Storage:     jetstream.FileStorage,
+		History:     1,
+		MaxBytes:    directoryMaxBytes,
+	}
+}
+
+func keysBucket() jetstream.KeyValueConfig {
+	return jetstream.KeyValueConfig{
+		Bucket:      BucketKeys,
+		Description: "named keys of operators, viewers and services",
+		Storage:     jetstream.FileStorage,
+		History:     1,
+		MaxBytes:    keysMaxBytes,
+	}
+}
+
+func revocationsBucket() jetstream.KeyValueConfig {
+	return jetstream.KeyValueConfig{
+		Bucket:      BucketRevoked,
+		Description: "users who are blocked, tokens that count no more",
+		Storage:     jetstream.FileStorage,
+		History:     1,
+		MaxBytes:    revocationsMaxBytes,
+	}
+}
+
+// streamBytes is what all streams may hold at most.
+func streamBytes(r streams.Retention) int64 {
+	return r.MaxBytes + AuditMaxBytes + auditAdminMaxBytes + marksMaxBytes + directoryMaxBytes + keysMaxBytes + revocationsMaxBytes
+}
+
+// BucketStream is the name of the stream that a key-value bucket is.
+func BucketStream(bucket string) string { return "KV_" + bucket }
+
+// stateStreams are the names of the streams in account STATE.
+func stateStreams() []string {
+	return []string{StreamAudit, StreamAuditAdmin, StreamMarks, BucketStream(BucketDirectory), BucketStream(BucketKeys), BucketStream(BucketRevoked)}
+}

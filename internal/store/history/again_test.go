@@ -1,0 +1,104 @@
+package history_test
+
+import (
+	"sync"
+	"sync/atomic"
+	"testing"
+	"time"
+
+	"github.com/nats-io/nats.go"
+
+	"github.com/statuswire/statuswire/internal/store/history"
+)
+
+// servers answer reads in the place of a cluster's, each after as long as wait says of the
+// nth request, from 1; 0: never.
+type servers struct {
+	asked atomic.Int32
+	wait  func(n int32) time.Duration
+}
+
+func (s *servers) serve(t *testing.T, nc *nats.Conn) {
+	t.Helper()
+	for _, subject := range []string{"$JS.API.DIRECT.GET.STATUS", "$JS.API.STREAM.INFO.STATUS"} {
+		sub, err := nc.Subscribe(subject, func(m *nats.Msg) {
+			wait := s.wait(s.asked.Add(1))
+			if wait == 0 {
+				return
+			}
+			time.AfterFunc(wait, func() {
+				if subject == "$JS.API.STREAM.INFO.STATUS" {
+					m.Respond([]byte(`{"config":{},"state":{"messages":1,"first_seq":1,"last_seq":1}}`))
+					return
+				}
+				m.RespondMsg(&nats.Msg{Header: nats.Header{"Status": {"404"}, "Description": {"Message Not Found"}}})
+			})
+		})
+		if err != nil {
+			t.Fatal(err)
+		}
+		t.Cleanup(func() { sub.Unsubscribe() })
+	}
+}
+
+func TestAReadThatADyingServerLeavesUnansweredIsAskedAgain(t *testing.T) {
+	t.Parallel()
+	for name, read := range map[string]func(*history.Reader) error{
+		"a batch":   func(r *history.Reader) error { _, err := r.Range(t.Context(), 1); return err },
+		"the state": func(r *history.Reader) error { _, err := r.State(t.Context()); return err },
+	} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			nc, _ := startServerOf(t, false, "c")
+			s := &servers{wait: func(n int32) time.Duration {
+				if n == 1 {
+					return 0
+				}
+				return time.Millisecond
+			}}
+			s.serve(t, nc)
+			begun := time.Now()
+			if err := read(history.NewReader(nc)); err != nil {
+				t.Fatalf("after %v: %v", time.Since(begun), err)
+			}
+			if took := time.Since(begun); took >= history.DefaultTimeout {
+				t.Errorf("it took %v", took)
+			}
+		})
+	}
+}
+
+func TestAnAnswerThatIsMerelySlowIsNotAskedForTwice(t *testing.T) {
+	t.Parallel()
+	const busy = 16 // answers that took long as well
+	for _, c := range []struct{ name, cluster string }{{"on a busy machine", "c"}, {"of a server alone", ""}} {
+		t.Run(c.name, func(t *testing.T) {
+			t.Parallel()
+			nc, _ := startServerOf(t, false, c.cluster)
+			s := &servers{wait: func(n int32) time.Duration {
+				if n <= busy {
+					return 450 * time.Millisecond
+				}
+				return time.Second
+			}}
+			s.serve(t, nc)
+			r := history.NewReader(nc)
+			var reads sync.WaitGroup
+			for range busy {
+				reads.Go(func() {
+					if _, err := r.State(t.Context()); err != nil {
+						t.Error(err)
+					}
+				})
+			}
+			reads.Wait()
+			before := s.asked.Load() // more than busy if it was slower than that
+			if _, err := r.State(t.Context()); err != nil {
+				t.Error(err)
+			}
+			if n := s.asked.Load() - before; n != 1 {
+				t.Errorf("asked %d times", n)
+			}
+		})
+	}
+}

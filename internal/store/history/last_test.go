@@ -1,0 +1,64 @@
+package history_test
+
+import (
+	"math/rand/v2"
+	"slices"
+	"strings"
+	"testing"
+
+	"github.com/nats-io/nats.go"
+
+	"github.com/statuswire/statuswire/internal/store/history"
+	"github.com/statuswire/statuswire/status"
+)
+
+func TestLastIsTheEndOfTheWholeReplay(t *testing.T) {
+	t.Parallel()
+	nc, _ := startStream(t)
+	random := rand.New(rand.NewPCG(1, 2))
+	for i := range 1500 {
+		conversation := "c1"
+		if i/300%2 == 1 || random.IntN(4) == 0 { // long stretches without it
+			conversation = "c2"
+		}
+		m := nats.NewMsg("status." + conversation + "." + []string{"engine", "engine", "tool", "info"}[random.IntN(4)])
+		m.Data = []byte(`{}`)
+		if random.IntN(40) == 0 { // some batches are cut by their bytes
+			m.Data = []byte(`{"text":"` + strings.Repeat("x", 40<<10) + `"}`)
+		}
+		if random.IntN(10) == 0 {
+			m.Header.Set(status.HeaderPriority, "high")
+		}
+		storeMsg(t, nc, m)
+	}
+	reader := history.NewReader(nc)
+	read := func(q history.Query) (sequences []uint64) {
+		for replay := reader.Replay(q); ; {
+			b, err := replay.Next(t.Context(), history.MaxBatch)
+			if err != nil || b.Truncated != 0 {
+				t.Fatalf("%+v: truncated %d, %v", q, b.Truncated, err)
+			}
+			for _, m := range b.Messages {
+				sequences = append(sequences, m.Sequence)
+			}
+			if b.Done {
+				return sequences
+			}
+		}
+	}
+	for _, q := range []history.Query{
+		{Conversation: "c1"},
+		{Conversation: "empty"},
+		{Conversation: "c1", Categories: []status.Category{"tool"}},
+		{Conversation: "c1", Categories: []status.Category{"tool", "info"}},
+		{Conversation: "c2", MinPriority: "high"},
+		{Conversation: "c1", Place: history.Place{After: 800, Seen: map[string]uint64{"status.c1.engine": 1450}}},
+	} {
+		all := read(q)
+		for _, q.Last = range []int{1, 100, 201, len(all) + 1, 10_000} {
+			if got, want := read(q), all[max(0, len(all)-q.Last):]; !slices.Equal(got, want) {
+				t.Errorf("%+v: got %v, want %v", q, got, want)
+			}
+		}
+	}
+}

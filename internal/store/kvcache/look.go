@@ -1,0 +1,122 @@
+package kvcache
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"time"
+
+	"github.com/nats-io/nats.go"
+)
+
+// A server of a cluster sees what others have written a moment later. What it is asked
+// for and does not have may be there: the leader of the bucket knows.
+
+// late is how long the watch may take to show what another server has written.
+const late = 300 * time.Millisecond
+
+// Look returns what is under the key now, on whatever server it was written. That costs a
+// round trip, so ask Get first. Without Options.Others it is Get. The error wraps
+// ErrUnavailable.
+func (b *Bucket[T]) Look(ctx context.Context, key string) (*Entry[T], error) {
+	if b.leader == nil || b.values.Key(key) != nil {
+		return b.Get(key), nil
+	}
+	ctx, cancel := context.WithTimeout(ctx, seen)
+	defer cancel()
+	return b.learn(ctx, key, b.leader.look)
+}
+
+// latest is Look for who changes something: it waits for no stranger, and until somebody
+// leads.
+func (b *Bucket[T]) latest(ctx context.Context, key string) (*Entry[T], error) {
+	if b.leader == nil {
+		return b.Get(key), nil
+	}
+	return b.learn(ctx, key, b.leader.last)
+}
+
+// learn asks for what is under the key, and has the view show it.
+func (b *Bucket[T]) learn(ctx context.Context, key string, ask func(ctx context.Context, subject string) (stored, error)) (*Entry[T], error) {
+	m, err := ask(ctx, b.prefix+key)
+	if err != nil {
+		return nil, unavailable(fmt.Errorf("ask the leader of the bucket %s: %w", b.name, err))
+	}
+	if m.Sequence > b.Get(key).Revision {
+		var header nats.Header
+		if len(m.Header) > 0 {
+			if header, err = nats.DecodeHeadersMsg(m.Header); err != nil {
+				return nil, unavailable(err)
+			}
+		}
+		e, err := b.values.entry(key, header, m.Data, m.Sequence)
+		if err != nil {
+			b.opts.Logger.Error("bucket: an entry cannot be read and counts as unknown", "bucket", b.name, "revision", m.Sequence, "error", err)
+		}
+		b.view.learn(key, e)
+	}
+	return b.Get(key), nil
+}
+
+// isCurrent is true when the view shows all that was written before, on whatever server.
+func (b *Bucket[T]) isCurrent(ctx context.Context) bool {
+	if b.leader == nil {
+		return true
+	}
+	m, err := b.leader.last(ctx, b.prefix+">")
+	if err != nil {
+		return false
+	}
+	ctx, cancel := context.WithTimeout(ctx, late)
+	defer cancel()
+	return b.view.await(ctx, m.Sequence) == nil
+}
+
+// written tells the others what is stored under the key, and waits until the view shows it.
+func (b *Bucket[T]) written(ctx context.Context, key string, revision uint64) error {
+	if b.leader == nil {
+		return b.shown(ctx, revision)
+	}
+	b.tell(key, revision)
+	if !b.expect(ctx, key, revision) {
+		return b.shown(ctx, revision)
+	}
+	if b.view.revision() < revision {
+		b.heard(key, revision) // the watch may be broken
+	}
+	return nil
+}
+
+// heard hears that another server has written. The watch shows it in a moment, or is broken:
+// the server that it was on has ended, and it may take a while until there is another one.
+// Access that somebody has lost must not wait for that.
+func (b *Bucket[T]) heard(key string, revision uint64) {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	if b.running == nil || errors.Is(b.broken, errStopped) {
+		return
+	}
+	b.ended.Go(func() { // ends with Stop, or soon
+		ctx, cancel := context.WithTimeout(b.running, seen)
+		defer cancel()
+		b.expect(ctx, key, revision)
+		if b.view.await(ctx, revision) != nil && b.running.Err() == nil {
+			b.breakWatch(errBehind)
+		}
+	})
+}
+
+// expect is true when the view shows what was written under the key: by the watch, or else
+// because the leader was asked.
+func (b *Bucket[T]) expect(ctx context.Context, key string, revision uint64) bool {
+	soon, cancel := context.WithTimeout(ctx, late)
+	defer cancel()
+	if b.view.await(soon, revision) == nil {
+		return true
+	}
+	if e, err := b.Look(ctx, key); err != nil || e.Revision < revision {
+		return false
+	}
+	b.notify.announce(key)
+	return true
+}

@@ -1,0 +1,24 @@
+package kvcache_test
+
+import (
+	"testing"
+	"time"
+
+	"github.com/statuswire/statuswire/internal/store/kvcache"
+)
+
+func TestBadOptionsAreRefused(t *testing.T) {
+	for name, opts := range map[string]kvcache.Options{
+		"a negative timeout":        {WriteTimeout: -1},
+		"a heartbeat of a minute":   {Heartbeat: time.Minute},
+		"a negative window":         {Window: -1},
+		"a heartbeat of nanosecond": {Heartbeat: 1},
+	} {
+		if opts.Validate() == nil {
+			t.Errorf("%s: no error", name)
+		}
+	}
+	if err := kvcache.DefaultOptions().Validate(); err != nil {
+		t.Error(err)
+	}
+}

@@ -1,0 +1,135 @@
+package kvcache
+
+import (
+	"context"
+	"errors"
+	"time"
+
+	"github.com/nats-io/nats.go/jetstream"
+)
+
+// A server of a cluster that stood still (the process was stopped, the machine was busy
+// with something else) wakes with an old view, and does not know it. Others may have
+// taken access from somebody meanwhile. So it loads the bucket anew before it answers.
+//
+//	follows ──▶ no beat for standstill ──▶ Current waits ──▶ loaded, as the leader has it ──▶ follows
+
+const (
+	beat       = 500 * time.Millisecond
+	standstill = 3 * time.Second
+	// currentTimeout is how long Current waits, beside its context.
+	currentTimeout = 5 * time.Second
+)
+
+var (
+	errStoodStill = errors.New("this server stood still or was cut off, and does not know yet what has changed meanwhile")
+	errAlone      = errors.New("who leads the bucket has not heard from the other servers lately")
+)
+
+// beatUntil notices that the process stood still, until ctx ends.
+func (b *Bucket[T]) beatUntil(ctx context.Context) {
+	every := time.NewTicker(beat)
+	defer every.Stop()
+	for {
+		select {
+		case <-every.C:
+			b.awake()
+		case <-ctx.Done():
+			return
+		}
+	}
+}
+
+// awake notes that the process runs, and finds out whether it did all the time. Whoever
+// asks for something finds it out as well: it may come before the next beat.
+func (b *Bucket[T]) awake() {
+	now := int64(time.Since(b.born))
+	if before := b.beaten.Load(); now-before < int64(beat) || !b.beaten.CompareAndSwap(before, now) || now-before < int64(standstill) {
+		return
+	}
+	b.stoodStill()
+}
+
+// Doubt says that this server may have missed something in another way: what Current tells
+// then is loaded anew. A server alone misses nothing.
+func (b *Bucket[T]) Doubt() {
+	if b.leader != nil {
+		b.stoodStill()
+	}
+}
+
+// Trust takes Doubt back, when there is nobody who could tell, nor have changed anything:
+// Current then tells what the view has.
+func (b *Bucket[T]) Trust() {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	if b.current != nil {
+		close(b.current)
+		b.current = nil
+	}
+}
+
+func (b *Bucket[T]) stoodStill() {
+	b.mu.Lock()
+	b.standstills++
+	if b.current == nil {
+		b.current = make(chan struct{})
+	}
+	b.mu.Unlock()
+	b.breakWatch(errStoodStill)
+}
+
+// Current returns when the view is not older than a moment: at once, unless the process
+// stood still. The error wraps ErrUnavailable.
+func (b *Bucket[T]) Current(ctx context.Context) error {
+	if b.leader == nil {
+		return nil
+	}
+	b.awake()
+	b.mu.Lock()
+	current := b.current
+	b.mu.Unlock()
+	if current == nil {
+		return nil
+	}
+	ctx, cancel := context.WithTimeout(ctx, currentTimeout)
+	defer cancel()
+	select {
+	case <-current:
+		return nil
+	case <-ctx.Done():
+		return unavailable(errStoodStill)
+	}
+}
+
+// newest returns the revision that a view must show to be whole, as the leader says: the
+// server that a watch is on may be behind. After a standstill it is asked for one whom a
+// majority has heard: who stood still itself believes for a while that it leads.
+func (b *Bucket[T]) newest(ctx context.Context, stream *jetstream.StreamInfo) (revision uint64, standstills int, err error) {
+	if b.leader == nil {
+		return 0, 0, nil
+	}
+	b.mu.Lock()
+	standstills, waits := b.standstills, b.current != nil
+	b.mu.Unlock()
+	if waits && !leads(stream.Cluster) {
+		return 0, standstills, errAlone
+	}
+	m, err := b.leader.last(ctx, b.prefix+">")
+	return m.Sequence, standstills, err
+}
+
+// leads is true when a majority of the servers that hold the stream was heard lately, the
+// leader included (nats-server 2.15.2: Active is the time since, 0 for never).
+func leads(c *jetstream.ClusterInfo) bool {
+	if c == nil {
+		return true // there is one server
+	}
+	heard := 1
+	for _, r := range c.Replicas {
+		if r.Active < standstill-beat && (r.Active > 0 || r.Current) {
+			heard++
+		}
+	}
+	return 2*heard > len(c.Replicas)+1
+}

@@ -1,0 +1,157 @@
+package layout
+
+import (
+	"fmt"
+	"os"
+	"path/filepath"
+	"slices"
+	"strconv"
+	"strings"
+
+	"github.com/statuswire/statuswire/internal/store/datadir"
+)
+
+// Admit returns an error, which says how to proceed, if the configured server must not start on
+// what is stored. It only reads. first is true when the directory does not come from a cluster.
+func (f Folder) Admit() (first bool, err error) {
+	marker, err := datadir.ReadStore(f.Dir)
+	if err != nil {
+		return false, err
+	}
+	stored, err := f.hasStreams()
+	if err != nil {
+		return false, err
+	}
+	if !stored {
+		if err := f.checkLastStore(); err != nil {
+			return false, err
+		}
+	}
+	joined, err := exists(filepath.Join(f.groups(), metaGroup))
+	switch {
+	case err != nil:
+		return false, unreadable(f.Dir, err)
+	case joined && !f.Clustered: // what it acknowledged would be gone once it is back in the cluster
+		return false, fmt.Errorf("the streams in %s are those of a cluster, and this nats.conf names none: nothing was touched. "+
+			"Start with --nats and the file that has the block `cluster`; or begin with an empty folder, and restore a backup. "+
+			"If the other servers are gone for good, and there is no backup: move %s away, and this one goes on alone with what it has", f.Dir, f.groups())
+	case !joined && f.Clustered && stored: // a cluster deletes the streams that were not created in it
+		return false, fmt.Errorf("the streams in %s were stored by a server alone, and a cluster does not take them over: nothing was touched. "+
+			"Start without `cluster` to go on with them, and for a `statuswire backup`; begin the cluster with an empty folder, and `statuswire restore` it there", f.Dir)
+	case joined && stored:
+		return false, f.checkIdentity(marker.Identity)
+	}
+	return f.Clustered && !joined, nil
+}
+
+// checkLastStore refuses to start empty because store_dir has changed.
+func (f Folder) checkLastStore() error {
+	if f.DataDir == "" {
+		return nil
+	}
+	last := f
+	var err error
+	if last.Dir, err = datadir.LastStore(f.DataDir); err != nil {
+		return err
+	}
+	if stored, err := last.hasStreams(); err != nil || !stored {
+		return err
+	}
+	if f.Edge {
+		return last.edgeError()
+	}
+	return fmt.Errorf("the streams of the data directory %s are in %s, but this configuration stores in %s, which has none: nothing was touched. "+
+		"Set store_dir in the block jetstream back, or move the contents of %[2]s to %[3]s. To start without the stored data, rename %[2]s", f.DataDir, last.Dir, f.Dir)
+}
+
+func (f Folder) edgeError() error {
+	return fmt.Errorf("the streams in %s belong to a node that stores, but JetStream is disabled here, so the cluster would lose a copy: nothing was touched. "+
+		"Enable JetStream again. To turn this node into an edge, replace it first (`statuswire node remove`), then rename %[1]s", f.Dir)
+}
+
+// checkIdentity refuses a node that is not the one that stored the streams. nats-server deletes
+// every stream whose peers do not include the hash of its own name, and places new replicas only
+// on nodes with the stream's cluster name and with its own domain.
+func (f Folder) checkIdentity(was datadir.Identity) error {
+	if f.Edge {
+		return f.edgeError()
+	}
+	now, peers := f.Identity, f.peers()
+	// A version that writes no marker may have refilled the directory under another name.
+	outdated := len(peers) > 0 && !slices.Contains(peers, PeerID(was.ServerName))
+	if was.ServerName == "" || outdated && was.ServerName != now.ServerName {
+		return f.checkUnmarked(peers)
+	}
+	switch {
+	case was.ServerName != now.ServerName:
+		return f.nameError(fmt.Sprintf("the node %q", was.ServerName))
+	case was.Cluster != now.Cluster:
+		return f.clusterError([]string{was.Cluster})
+	case was.Domain != now.Domain && was.Domain != "" && now.Domain != "": // nats-server matches no domain with any
+		return fmt.Errorf("the streams in %s belong to the JetStream domain %q, not %q, and nodes of different domains ignore each other: nothing was touched. "+
+			"Set the domain back. To change it, stop all nodes, and delete %s on each", f.Dir, was.Domain, now.Domain, filepath.Join(f.Dir, datadir.StoreFile))
+	}
+	return nil
+}
+
+// checkUnmarked goes by the RAFT state, which lists the members of the cluster but does not say
+// which of them this is.
+func (f Folder) checkUnmarked(peers []string) error {
+	assignments := f.assignments()
+	if len(peers) > 0 && !slices.Contains(peers, PeerID(f.Identity.ServerName)) {
+		members := slices.Clone(peers)
+		for i := range members {
+			members[i] = "peer id " + strconv.Quote(members[i])
+		}
+		for _, name := range valuesOf(serverField, assignments) {
+			if i := slices.Index(peers, PeerID(name)); i >= 0 {
+				members[i] = strconv.Quote(name)
+			}
+		}
+		slices.Sort(members)
+		return f.nameError("one of the nodes " + strings.Join(members, ", "))
+	}
+	if clusters := valuesOf(clusterField, assignments); len(clusters) > 0 && !slices.Contains(clusters, f.Identity.Cluster) {
+		return f.clusterError(clusters)
+	}
+	return nil
+}
+
+func (f Folder) nameError(owner string) error {
+	return fmt.Errorf("the streams in %s belong to %s, but server_name is %q, and nats-server would delete them: nothing was touched. "+
+		"Set server_name back, or give this node its own data directory. To rename a node while the others run, `statuswire node remove` the old name "+
+		"and start the new one with an empty %[1]s, one node at a time", f.Dir, owner, f.Identity.ServerName)
+}
+
+func (f Folder) clusterError(names []string) error {
+	return fmt.Errorf("the streams in %s belong to the cluster %q, not %q: nothing was touched. "+
+		"Set the name in the block cluster back. To rename a cluster, take a `statuswire backup` under the old name, "+
+		"and `statuswire restore` it into a new cluster with empty directories", f.Dir, strings.Join(names, " or "), f.Identity.Cluster)
+}
+
+// Disown removes the marker of a store directory whose streams are gone, before a server fills it
+// again: if that start is killed, the marker must not name the previous node.
+func (f Folder) Disown() error {
+	if stored, err := f.hasStreams(); err != nil || stored {
+		return err
+	}
+	path := filepath.Join(f.Dir, datadir.StoreFile)
+	if marked, err := exists(path); err != nil || !marked {
+		return err
+	}
+	return os.Remove(path)
+}
+
+// Record writes the markers. Call it only after a server has started on the streams, so that a
+// failed start leaves no wrong identity.
+func (f Folder) Record() error {
+	if !f.Edge {
+		if err := datadir.WriteStore(f.Dir, datadir.Store{Format: datadir.Format, Identity: f.Identity}); err != nil {
+			return err
+		}
+	}
+	if f.DataDir == "" {
+		return nil
+	}
+	return datadir.Mark(f.DataDir, f.Dir)
+}

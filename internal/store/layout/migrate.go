@@ -1,0 +1,121 @@
+package layout
+
+import (
+	"context"
+	"fmt"
+	"os"
+	"path/filepath"
+	"regexp"
+	"slices"
+
+	"github.com/statuswire/statuswire/internal/store/datadir"
+)
+
+// migration turns the files of one data format into those of the next. Whether it is needed is
+// read from the files, because earlier releases write no marker and ignore one that is there.
+// run takes only atomic steps, and needed stays true until the last one: after a kill, the next
+// start continues.
+type migration struct {
+	needed func(Folder) (bool, error)
+	run    func(Folder) error
+}
+
+// migrations are in order: the first one reads format 1. The length makes a new format without a
+// migration fail to compile.
+var migrations [datadir.Format - 1]migration = [...]migration{
+	{Folder.hasFormat1, Folder.moveToState},
+}
+
+// Migrate brings the files to the current data format, and returns the format that they had. It
+// must run after Admit and before the server. The settings of the streams are updated later, by
+// the running server. full is as for CheckFiles.
+func (f Folder) Migrate(ctx context.Context, full func(error)) (from int, err error) {
+	from = datadir.Format
+	for i, m := range migrations {
+		format := i + 1
+		needed, err := m.needed(f)
+		if err != nil {
+			return 0, unreadable(f.Dir, err)
+		}
+		if !needed {
+			continue
+		}
+		if err := f.CheckFiles(ctx, full); err != nil {
+			return 0, err
+		}
+		if err := m.run(f); err != nil {
+			return 0, fmt.Errorf("cannot migrate %s from data format %d: %w", f.Dir, format, err)
+		}
+		from = min(from, format)
+	}
+	return from, nil
+}
+
+// hasFormat1 reports whether a stream of account STATE is still in account STATUS, or still
+// encrypted for it.
+func (f Folder) hasFormat1() (bool, error) {
+	for _, stream := range f.StateStreams {
+		if old, err := exists(f.stream(f.Status, stream)); err != nil || old {
+			return old, err
+		}
+		if f.encryptedForStatus(stream) {
+			return true, nil
+		}
+	}
+	return f.Clustered && !f.Edge && f.inFormat1Cluster(), nil
+}
+
+// inFormat1Cluster recognises a node that holds none of those streams itself: in format 1 each
+// stream had one replica by default. Format 2 creates the directory of STATE on every node.
+func (f Folder) inFormat1Cluster() bool {
+	if newer, err := exists(f.streams(f.State)); err != nil || newer {
+		return false
+	}
+	audit := regexp.MustCompile(`"subjects":\["audit\.(>|\\u003e)"\]`)
+	return slices.ContainsFunc(f.assignments(), audit.Match)
+}
+
+// moveToState moves the streams of account STATE out of account STATUS. nats-server stores by
+// account, so it would otherwise create them again, empty.
+func (f Folder) moveToState() error {
+	var move []string
+	for _, stream := range f.StateStreams {
+		from, to := f.stream(f.Status, stream), f.stream(f.State, stream)
+		old, err := exists(from)
+		if err != nil {
+			return err
+		}
+		now, err := exists(to)
+		switch {
+		case err != nil:
+			return err
+		case old && now:
+			return fmt.Errorf("the stream %s is there twice, in %s and in %s, as after going back to an earlier version: nothing was touched. "+
+				"Move the one away that is not to be kept", stream, from, to)
+		case old:
+			move = append(move, stream)
+		}
+	}
+	if f.Clustered { // its RAFT log assigns the streams by account
+		return fmt.Errorf("a cluster cannot be migrated in place: nothing was touched. Stop all nodes and work on a copy of this data directory: "+
+			"add to %s the streams that only other nodes have, remove %s, start it without `cluster`, and take a `statuswire backup`. "+
+			"Then start the cluster with empty directories, and `statuswire restore` it", f.streams(f.Status), f.groups())
+	}
+	for _, stream := range move {
+		to := f.stream(f.State, stream)
+		if err := os.MkdirAll(filepath.Dir(to), 0o700); err != nil {
+			return err
+		}
+		if err := datadir.Rename(f.stream(f.Status, stream), to); err != nil {
+			return err
+		}
+	}
+	for _, stream := range f.StateStreams {
+		if f.encryptedForStatus(stream) {
+			if err := f.rekey(stream); err != nil {
+				return err
+			}
+		}
+	}
+	return nil
+}

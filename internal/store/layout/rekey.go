@@ -1,0 +1,114 @@
+package layout
+
+import (
+	"crypto/aes"
+	"crypto/cipher"
+	"crypto/hmac"
+	"crypto/sha256"
+	"errors"
+	"io/fs"
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+
+	"github.com/nats-io/nats-server/v2/server"
+	"golang.org/x/crypto/chacha20poly1305"
+
+	"github.com/statuswire/statuswire/internal/store/datadir"
+)
+
+// With `key` in the block jetstream, each stream, message block and consumer has a key file: a
+// nonce, and its own key sealed with HMAC-SHA256(key, account + context). A stream that moves to
+// another account needs its key files sealed again; the messages stay as they are. nats-server
+// has no call for that.
+
+// encryptedForStatus reports whether a stream in account STATE still has the key of STATUS.
+func (f Folder) encryptedForStatus(stream string) bool {
+	text, err := os.ReadFile(filepath.Join(f.stream(f.State, stream), server.JetStreamMetaFileKey))
+	return err == nil && f.resealed(text, stream) != nil
+}
+
+// rekey seals the key files of a stream for account STATE. That of the stream itself comes last,
+// as encryptedForStatus goes by it.
+func (f Folder) rekey(stream string) error {
+	dir := f.stream(f.State, stream)
+	for _, kind := range []struct {
+		dir     string
+		keyFile func(entry string) (path, context string) // "" for an entry that has none
+	}{
+		{"msgs", func(entry string) (string, string) {
+			if block, ok := strings.CutSuffix(entry, ".key"); ok {
+				return entry, stream + ":" + block
+			}
+			return "", ""
+		}},
+		{"obs", func(consumer string) (string, string) {
+			return filepath.Join(consumer, server.JetStreamMetaFileKey), stream + "." + consumer
+		}},
+	} {
+		entries, err := os.ReadDir(filepath.Join(dir, kind.dir))
+		if err != nil && !errors.Is(err, fs.ErrNotExist) {
+			return err
+		}
+		for _, entry := range entries {
+			if path, context := kind.keyFile(entry.Name()); path != "" {
+				if err := f.rekeyFile(filepath.Join(dir, kind.dir, path), context); err != nil {
+					return err
+				}
+			}
+		}
+	}
+	return f.rekeyFile(filepath.Join(dir, server.JetStreamMetaFileKey), stream)
+}
+
+// rekeyFile leaves a file alone that an interrupted migration has already done.
+func (f Folder) rekeyFile(path, context string) error {
+	text, err := os.ReadFile(path)
+	if errors.Is(err, fs.ErrNotExist) {
+		return nil
+	}
+	if err != nil {
+		return err
+	}
+	if text = f.resealed(text, context); text == nil {
+		return nil
+	}
+	return datadir.ReplaceFile(path, text)
+}
+
+// resealed is the key file for account STATE, sealed with the current key; nil if it is not one
+// of account STATUS. Cipher and nonce must stay: the messages are encrypted with them too.
+func (f Folder) resealed(text []byte, context string) []byte {
+	if f.Key == "" {
+		return nil
+	}
+	for _, key := range []string{f.Key, f.PreviousKey} {
+		for _, newCipher := range []func([]byte) (cipher.AEAD, error){chacha20poly1305.NewX, newAES} {
+			from, errFrom := newCipher(deriveKey(key, f.Status+context))
+			to, errTo := newCipher(deriveKey(f.Key, f.State+context))
+			if errFrom != nil || errTo != nil || len(text) < from.NonceSize() {
+				continue // a cipher that FIPS mode forbids, or a damaged file
+			}
+			nonce, sealed := text[:from.NonceSize()], text[from.NonceSize():]
+			if own, err := from.Open(nil, nonce, sealed, nil); err == nil {
+				return to.Seal(slices.Clone(nonce), nonce, own, nil)
+			}
+		}
+	}
+	return nil
+}
+
+func deriveKey(key, context string) []byte {
+	mac := hmac.New(sha256.New, []byte(key))
+	mac.Write([]byte(context))
+	return mac.Sum(nil)
+}
+
+func newAES(key []byte) (cipher.AEAD, error) {
+	block, err := aes.NewCipher(key)
+	if err != nil {
+		return nil, err
+	}
+	return cipher.NewGCMWithNonceSize(block, block.BlockSize())
+}

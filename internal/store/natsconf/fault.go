@@ -1,0 +1,40 @@
+package natsconf
+
+import (
+	"regexp"
+	"strconv"
+
+	"github.com/statuswire/statuswire/internal/platform/conffile"
+)
+
+// position is how nats-server 2.15.2 starts an error about a value: "file:line:column: ".
+var position = regexp.MustCompile(`^:(\d+):-?\d+: `)
+
+// fieldErrors turns what nats-server says about the merged text into Errors at the places
+// that its lines came from. Warnings are logged.
+func fieldErrors(opts Options, places []conffile.Place, err error) error {
+	locate := func(err error) *Error {
+		text, at := err.Error(), conffile.Place{File: opts.Name}
+		if m := position.FindStringSubmatch(text); m != nil {
+			text = text[len(m[0]):]
+			if line, err := strconv.Atoi(m[1]); err == nil && line >= 1 && line <= len(places) {
+				at = places[line-1]
+			}
+		}
+		return at.Errorf("%s", text)
+	}
+	all, ok := err.(interface{ Errors() []error })
+	if !ok {
+		return locate(err)
+	}
+	if w, ok := err.(interface{ Warnings() []error }); ok {
+		for _, warning := range w.Warnings() {
+			opts.Logger.Warn(locate(warning).Error())
+		}
+	}
+	var faults []*Error
+	for _, fault := range all.Errors() {
+		faults = append(faults, locate(fault))
+	}
+	return conffile.Join(faults)
+}

@@ -1,0 +1,51 @@
+package natsconf
+
+import (
+	"github.com/statuswire/statuswire/internal/platform/conffile"
+	"github.com/statuswire/statuswire/internal/store/warmup"
+)
+
+// askedOfAdmin is what the account of operators imports of the admin service.
+const askedOfAdmin = "admin.>"
+
+// checkWhoAnswers wants the nodes of a cluster to know whom an operator is connected to:
+// each hears what is asked, and that one answers. Any other may stand still at the time.
+func (c *checker) checkWhoAnswers() {
+	if !clustered(c.server) {
+		return
+	}
+	i := c.imported(AccountStatus, askedOfAdmin)
+	if i != nil && i.Get("share").Value() != true {
+		c.fault(operatorsImports(), "in a cluster the import of %q needs share: true, which tells the nodes which of them is asked: { service: { account: %s, subject: %q }, share: true }",
+			askedOfAdmin, AccountStatus, askedOfAdmin)
+	}
+}
+
+// Primed are the accounts that answer others, and that PartPrimer is the first to ask.
+func Primed() []string { return []string{AccountStatus, AccountState, AccountSystem} }
+
+// checkPrimed wants the first request to have its way into each account. Without one it
+// goes nowhere, and nothing would tell that answers can be lost.
+func (c *checker) checkPrimed() {
+	if !c.hasAccount(AccountOperators) {
+		return // that is the fault
+	}
+	for _, account := range Primed() {
+		if subject := warmup.Subject(account); c.imported(account, subject) == nil {
+			c.fault(operatorsImports(), "account %s needs the import { service: { account: %s, subject: %q } }: without it the answers to the first who ask can be lost",
+				AccountOperators, account, subject)
+		}
+	}
+}
+
+// imported is the import by which operators ask the subject of an account; nil without one.
+func (c *checker) imported(account, subject string) *conffile.Node {
+	for _, i := range c.raw.Get(operatorsImports()...).List() {
+		if i.Get("service", "subject").Text() == subject && i.Get("service", "account").Text() == account {
+			return i
+		}
+	}
+	return nil
+}
+
+func operatorsImports() []string { return at("accounts", AccountOperators, "imports") }

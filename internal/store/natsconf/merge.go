@@ -1,0 +1,118 @@
+package natsconf
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+
+	"github.com/nats-io/nats-server/v2/server"
+
+	"github.com/statuswire/statuswire/internal/platform/conffile"
+)
+
+// merge applies to base the changes that lead from original to file. The original is the
+// released file that the operator copied, or nil for an overlay, where everything is an
+// addition. Any of the three may be nil, and nil is returned for a value that is absent.
+// The key is the one that the values have in their block.
+func merge(key string, base, original, file *conffile.Node) *conffile.Node {
+	switch {
+	case file == nil && original == nil:
+		return base
+	case file == nil:
+		return nil // removed by the operator
+	case file.Equal(original) && !file.Equal(base) && !isNested(base, file):
+		return base // superseded
+	case !isNested(base, file):
+		return file
+	case file.Block() != nil:
+		return mergeBlocks(base, original, file)
+	}
+	return mergeLists(key, base, original, file)
+}
+
+// isNested reports whether both are blocks, or both are lists.
+func isNested(a, b *conffile.Node) bool {
+	return a.Block() != nil && b.Block() != nil || a.List() != nil && b.List() != nil
+}
+
+func mergeBlocks(base, original, file *conffile.Node) *conffile.Node {
+	merged := conffile.Block{}
+	for _, key := range slices.Concat(base.Block().Keys(), file.Block().Keys()) {
+		if n := merge(key, base.Get(key), original.Get(key), file.Get(key)); n != nil {
+			merged[key] = n
+		}
+	}
+	if sourceOf(file) != nil && file.Get("accounts") == nil {
+		delete(merged, "accounts") // an export to all accounts
+	}
+	return file.With(merged)
+}
+
+// mergeLists matches entries by identity.
+func mergeLists(key string, base, original, file *conffile.Node) *conffile.Node {
+	inBase, inOriginal, inFile := index(base), index(original), index(file)
+	merged := conffile.List{}
+	add := func(n *conffile.Node) {
+		if n != nil {
+			merged = append(merged, n)
+		}
+	}
+	for _, entry := range base.List() {
+		id := identity(entry)
+		if key != "allow" || inFile[id] != nil || !wasWithdrawn(entry, inOriginal, inFile) {
+			add(merge("", entry, inOriginal[id], inFile[id]))
+		}
+	}
+	for _, entry := range file.List() {
+		switch id := identity(entry); {
+		case inFile[id] != entry:
+			add(entry) // a duplicate, for nats-server to judge
+		case inBase[id] == nil:
+			add(merge("", nil, inOriginal[id], entry))
+		}
+	}
+	return file.With(merged)
+}
+
+// wasWithdrawn reports whether the operator removed a subject that covers this one from an
+// allow list. A later release must not grant a part of it again.
+func wasWithdrawn(subject *conffile.Node, inOriginal, inFile map[string]*conffile.Node) bool {
+	for id, allowed := range inOriginal {
+		if inFile[id] == nil && covers(allowed.Text(), subject.Text()) {
+			return true
+		}
+	}
+	return false
+}
+
+// covers reports whether filter matches everything that subject matches.
+func covers(filter, subject string) bool { return server.SubjectMatchesFilter(subject, filter) }
+
+// index returns the first entry of each identity in a list.
+func index(list *conffile.Node) map[string]*conffile.Node {
+	entries := map[string]*conffile.Node{}
+	for _, entry := range slices.Backward(list.List()) {
+		entries[identity(entry)] = entry
+	}
+	return entries
+}
+
+// identity tells the entries of a list apart: users, exports, imports and plain values.
+func identity(entry *conffile.Node) string {
+	parts := []*conffile.Node{entry}
+	if name := userName(entry); name != nil {
+		parts = []*conffile.Node{name}
+	} else if source := sourceOf(entry); source.Block() != nil {
+		parts = []*conffile.Node{source.Get("account"), source.Get("subject"), entry.Get("to"), entry.Get("prefix")}
+	} else if source != nil {
+		parts = []*conffile.Node{source}
+	}
+	id := fmt.Sprint(entry.Get("service") != nil)
+	for _, part := range parts {
+		id += fmt.Sprintf(" %T %[1]v", part.Value())
+	}
+	return id
+}
+
+// userName returns a user's public key or name.
+func userName(user *conffile.Node) *conffile.Node { return cmp.Or(user.Get("nkey"), user.Get("user")) }

@@ -1,0 +1,54 @@
+package natsconf
+
+import (
+	"strings"
+
+	"github.com/nats-io/nats-server/v2/server"
+
+	"github.com/statuswire/statuswire/internal/platform/conffile"
+	"github.com/statuswire/statuswire/status"
+)
+
+// nodeAlone names a server that no other one is connected with, when nats.conf does
+// not: nats-server itself would take another name at each start.
+const nodeAlone = "statuswire"
+
+// maxNodeBytes bounds the token of a node.
+const maxNodeBytes = 128
+
+// node is a server's name as a subject token.
+func node(serverName string) string {
+	if serverName == "" {
+		return nodeAlone
+	}
+	return status.SafeToken(serverName)
+}
+
+// serverName returns the value of server_name, before variables are resolved.
+func serverName(root *conffile.Node) (string, error) {
+	for key, name := range root.Block() {
+		if !strings.EqualFold(key, "server_name") { // a key that is used as a variable keeps its case
+			continue
+		}
+		if name.Data == conffile.Variable(hostVariable) {
+			return hostName()
+		}
+		return name.Text(), nil
+	}
+	return "", nil
+}
+
+// Clustered reports whether there may be other nodes.
+func (c *Config) Clustered() bool { return clustered(c.Server) }
+
+func clustered(o *server.Options) bool { return o.Cluster.Port != 0 || o.Gateway.Name != "" }
+
+// checkNode wants a name by which the others know this server, also after a restart.
+func (c *checker) checkNode() {
+	if clustered(c.server) && c.server.ServerName == "" {
+		c.fault(at("cluster"), "a server of a cluster needs a name of its own, which it keeps for as long as its data: add server_name: a")
+	}
+	if n := len(node(c.server.ServerName)); n > maxNodeBytes {
+		c.fault(at("server_name"), "server_name is too long: at most %d bytes, where one that is no letter, digit, _ or - counts as three", maxNodeBytes)
+	}
+}

@@ -1,0 +1,74 @@
+package natsconf_test
+
+import (
+	"log/slog"
+	"os"
+	"slices"
+	"strings"
+	"testing"
+
+	"github.com/nats-io/nats-server/v2/server"
+
+	"github.com/statuswire/statuswire/internal/store/natsconf"
+)
+
+func TestAnOverlayAddsToTheBuiltInFile(t *testing.T) {
+	if o := parse(t, nil).Server; !o.JetStream || o.Port != 4222 {
+		t.Errorf("an empty file: JetStream %v, port %d", o.JetStream, o.Port)
+	}
+	c := parse(t, []byte(`server_name: n1
+cluster { name: c, listen: 127.0.0.1:6222, `+threeRoutes+` }
+Port: 4333
+MINE: { sub: "_INBOX.>" }
+accounts {
+  STATUS { users: [ { user: mine, password: "a\"b", permissions: $MINE } ] }
+  OPS { users: [ { nkey: $VIEWER_KEY, permissions: { pub: { deny: "edge.*.*" } } } ] }
+}`))
+	if o := c.Server; o.Host != "127.0.0.1" || o.Port != 4333 || o.Users[0].Password != `a"b` || !slices.Contains(o.AuthCallout.AuthUsers, "mine") || c.Replicas() != 3 {
+		t.Errorf("listen %s:%d, auth_users %v", o.Host, o.Port, o.AuthCallout.AuthUsers)
+	}
+	if _, p, err := c.Pattern("viewer"); err != nil || !p.Pub.Deny.Contains("edge.*.*") || !p.Pub.Allow.Contains("admin.why.viewer") {
+		t.Errorf("viewer: %+v, %v", p, err)
+	}
+}
+
+func TestACopyOfAReleasedFileKeepsOnlyTheOperatorsChanges(t *testing.T) {
+	for release, edits := range map[string][]string{
+		"eef58af": {`publish: { allow: ["submit.*.*"] }`, `publish: { allow: ["submit.*.engine"] }`, `"admin.>", "edge`, `"admin.why", "$JS.API.STREAM.PURGE.STATUS", "edge`},
+		"3b1b47a": {`allow: ["submit.*.*.*"]`, `allow: ["submit.*.*.engine"]`, `"admin.key.*.operator", "admin.why.operator"`, `"admin.why.operator", "$JS.API.STREAM.PURGE.STATUS"`},
+	} {
+		t.Run(release, func(t *testing.T) {
+			released, err := os.ReadFile("released/" + release + ".conf")
+			if err != nil {
+				t.Fatal(err)
+			}
+			var log strings.Builder
+			opts, vars := defaults(t)
+			opts.Logger = slog.New(slog.NewTextHandler(&log, nil))
+			opts.Text = []byte(strings.NewReplacer(append(edits, "max_pending: 8MB", "max_pending: 4MB")...).Replace(string(released)))
+			c, err := natsconf.Parse(opts, vars)
+			if err != nil {
+				t.Fatal(err)
+			}
+			if strings.Count(log.String(), "\n") != 1 || !strings.Contains(log.String(), "release="+release) || c.Server.MaxPending != 4<<20 {
+				t.Errorf("max_pending %d, warnings:\n%s", c.Server.MaxPending, &log)
+			}
+			if _, p, _ := c.Pattern("service"); !slices.Equal(p.Pub.Allow, []string{"submit.*.*.engine"}) || len(p.Sub.Deny) != 2 {
+				t.Errorf("service: %+v", p)
+			}
+			account, p, _ := c.Pattern("operator")
+			for subject, want := range map[string]bool{"admin.why.operator": true, "$JS.API.STREAM.PURGE.STATUS": true, "$JS.API.CONSUMER.LIST.*": true,
+				"admin.key.*.operator": false, "submit.*.*.*": false, "$JS.API.CONSUMER.>": false} {
+				if p.Pub.Allow.Contains(subject) != want || account != "OPS" {
+					t.Errorf("operator in %s may publish %s: %v", account, subject, !want)
+				}
+			}
+			if slices.ContainsFunc(c.Server.Nkeys, func(u *server.NkeyUser) bool { return u.Permissions.Response != nil && u.Account.Name != "AUTH" }) {
+				t.Error("a component may answer to any subject")
+			}
+			if err := c.CheckServer(); err != nil {
+				t.Error(err)
+			}
+		})
+	}
+}

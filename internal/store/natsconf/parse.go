@@ -1,0 +1,96 @@
+package natsconf
+
+import (
+	"errors"
+
+	"github.com/nats-io/nats-server/v2/server"
+
+	"github.com/statuswire/statuswire/internal/platform/conffile"
+)
+
+// Config is nats.conf, read and checked.
+type Config struct {
+	// Server is what the server is made with. It takes out of it what it has taken over,
+	// the mappings of accounts (nats-server 2.15.2, configureAccounts), also out of a
+	// clone's: another server needs another Config.
+	Server *server.Options
+	// MaxSubscriptions is how many subscriptions one connection of our own parts may
+	// have; 0 for any number.
+	MaxSubscriptions int
+	// Node is the server's name as a subject token. It is the same at each start.
+	Node string
+
+	raw    *conffile.Node    // the merged configuration
+	public map[string]string // what variables stand for
+}
+
+// Parse applies nats.conf to the built-in file. What is wrong in it is an *Error; several are joined, in the
+// order of their lines.
+func Parse(opts Options, vars *Variables) (*Config, error) {
+	merged, err := Effective(opts)
+	if err != nil {
+		return nil, err
+	}
+	raw, public, err := vars.resolve(merged)
+	if err != nil {
+		return nil, err
+	}
+	text, places := conffile.FormatForParser(raw)
+	o := &server.Options{}
+	if err := o.ProcessConfigString(text); err != nil {
+		if err := fieldErrors(opts, places, err); err != nil {
+			return nil, err
+		}
+	}
+	if err := applyOptions(o, opts, public); err != nil {
+		return nil, err
+	}
+	fillRoom(o)
+	if err := fillCluster(o, vars); err != nil {
+		return nil, err
+	}
+	if err := checkConfig(o, raw, opts, public); err != nil {
+		return nil, err
+	}
+	return &Config{Server: o, MaxSubscriptions: maxSubscriptions(o, raw), Node: node(o.ServerName), raw: raw, public: public}, nil
+}
+
+// applyOptions sets what is the program's to say, not the file's.
+func applyOptions(o *server.Options, opts Options, vars map[string]string) error {
+	if opts.Listen != "" {
+		host, port, err := splitAddress(opts.Listen)
+		if err != nil {
+			return err
+		}
+		if port == 0 {
+			port = server.RANDOM_PORT
+		}
+		o.Host, o.Port = host, port
+	}
+	if o.StoreDir == "" {
+		o.StoreDir = opts.StoreDir
+	}
+	if o.StoreDir == "" {
+		return errors.New("the folder of the streams is missing")
+	}
+	if o.AuthCallout != nil && o.AuthCallout.XKey == "" && leavesProcess(o) {
+		o.AuthCallout.XKey = vars["SEAL_KEY"]
+	}
+	if o.MaxControlLine == 0 {
+		o.MaxControlLine = server.MAX_CONTROL_LINE_SIZE
+	}
+	o.MaxControlLine = max(o.MaxControlLine, int32(opts.LineBytes))
+	if n := opts.MaxClients; n > 0 && (o.MaxConn <= 0 || o.MaxConn > n) {
+		o.MaxConn = n
+	}
+	o.NoSigs = true // the program handles signals
+	o.NoLog = true  // the program logs
+	return nil
+}
+
+// LeavesProcess reports whether what one server asks can reach another.
+func (c *Config) LeavesProcess() bool { return leavesProcess(c.Server) }
+
+func leavesProcess(o *server.Options) bool {
+	return o.Cluster.Port != 0 || o.LeafNode.Port != 0 || len(o.LeafNode.Remotes) > 0 || o.Gateway.Name != ""
+}

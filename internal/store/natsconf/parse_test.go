@@ -1,0 +1,292 @@
+package natsconf_test
+
+import (
+	"bytes"
+	"errors"
+	"log/slog"
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+	"testing"
+
+	"github.com/nats-io/nkeys"
+
+	"github.com/statuswire/statuswire"
+	"github.com/statuswire/statuswire/internal/platform/keys"
+	"github.com/statuswire/statuswire/internal/store/natsconf"
+)
+
+// defaults read the shipped file, with the keys of an installation of their own.
+func defaults(t *testing.T) (natsconf.Options, *natsconf.Variables) {
+	t.Helper()
+	dir := t.TempDir()
+	set, err := keys.Load(dir)
+	if err != nil {
+		t.Fatal(err)
+	}
+	vars, err := natsconf.MakeVariables(set)
+	if err != nil {
+		t.Fatal(err)
+	}
+	return natsconf.Options{
+		Text: statuswire.DefaultNATSConfig(), Name: "nats.conf", StoreDir: dir, Logger: slog.New(slog.DiscardHandler),
+	}, vars
+}
+
+// lineOf is the number of the first line that holds the text.
+func lineOf(t *testing.T, config, text string) int {
+	t.Helper()
+	for i, line := range strings.Split(config, "\n") {
+		if strings.Contains(line, text) {
+			return i + 1
+		}
+	}
+	t.Fatalf("nats.conf has no %q", text)
+	return 0
+}
+
+func TestFaultsInNATSConfAreNamedByFileAndLine(t *testing.T) {
+	shipped := string(statuswire.DefaultNATSConfig())
+	for _, c := range []struct {
+		name string
+		old  string // in the shipped file, replaced by
+		new  string
+		at   string // text in the faulty file on whose line the error is; "" = no line
+		want string
+	}{
+		{"an unknown key at the top", "max_pending: 8MB", "max_pending: 8MB\nmax_pendng: 8MB", "max_pendng", `unknown field "max_pendng"`},
+		{"an unknown key in an account", "jetstream: enabled", "jetstream: enabled, jetsteam: x", "jetsteam", `unknown field "jetsteam"`},
+		{"an unknown key of a permission", `subscribe: { allow: ["_INBOX_gateway.>"] }`, `subscrib: { allow: ["_INBOX_gateway.>"] }`, "subscrib:", `"subscrib"`},
+		{"an unknown variable", "$FANOUT_KEY, perm", "$FANUOT_KEY, perm", "$FANUOT_KEY, perm", "variable $FANUOT_KEY is neither in the environment nor one of $ADMIN_KEY"},
+		{"a subject that is none", `"edge.*.*.*.*"] }`, `"edge..x"] }`, `"edge..x"`, "not a valid subject"},
+		{"a wrong type", "proxy_protocol: true", "proxy_protocol: 7", "proxy_protocol: 7", "bool"},
+		{"a bracket that is never closed", "\n  AUTH {", "\n  AUTH [", "", ""},
+		{"a string that is never closed", `["edge.*.*.*.*"] }`, `["edge.*.*.*] }`, "", ""},
+		{"a number out of range", "max_pending: 8MB", "max_pending: 99999999999999999999", "", "out of the range"},
+
+		{"no JetStream", "sync_interval: 1s", "enabled: false", "jetstream {", "jetstream is not enabled"},
+		{"no PROXY protocol", "proxy_protocol: true", "proxy_protocol: false", "proxy_protocol: false", "proxy_protocol must be true"},
+		{"producers that stall", "no_fast_producer_stall: true", "no_fast_producer_stall: false", "no_fast_producer_stall: false", "no_fast_producer_stall must be true"},
+		{"no bound of slow readers", "max_pending: 8MB", "max_pending: 1GB", "max_pending: 1GB", "max_pending must be between"},
+		{"another system account", "system_account: SYS", "system_account: AUTH", "system_account: AUTH", "system_account must be SYS"},
+		{"a server of a cluster without a name", "\nsystem_account: SYS", "\ncluster { name: c, listen: 127.0.0.1:-1 }\nsystem_account: SYS", "\ncluster {", "add server_name"},
+		{"a name that is too long", "\nsystem_account: SYS", "\nserver_name: " + strings.Repeat("a.b", 40) + "\nsystem_account: SYS", "\nserver_name: ", "server_name is too long"},
+		{"no mapping", `"status.*.*": $SUBMIT `, "", "\n    mappings: {", "needs mappings"},
+		{"another mapping", "$SUBMIT }", `"ingest.$1.$2" }`, "ingest.$1.$2", "needs mappings"},
+		{"a mapping that does not name the server", "$SUBMIT }", `"submit.$1.$2" }`, "submit.$1.$2", `needs mappings: { "status.*.*": $SUBMIT }`},
+		{"a mapping that names another server", "$SUBMIT }", `"submit.n7.$1.$2" }`, "submit.n7.$1.$2", "needs mappings"},
+		{"a service that may publish without the server", `"submit.*.*.*"`, `"submit.*.engine"`, "", `the user $SERVICE_KEY may publish "submit.*.engine", which is without the server that takes the status: write "submit.*.*.engine"`},
+		{"limited services that may publish without the server", `publish: { allow: ["submit.*.*.*.>"]`, `publish: { allow: ["submit.*.*.>"]`, "", `the user $LIMITED_KEY may publish "submit.*.*.>", which is without the server that takes the status: write "submit.*.*.*.>"`},
+		{"a broadcaster that hears some of it", `"submit.>"`, `"submit.*.*"`, "", `$BROADCASTER_KEY must be allowed to subscribe to "submit.>"`},
+		{"a gateway that asks no server's edge", `"edge.*.*.*.*"] }`, `"edge.*.*.*"] }`, "", `$GATEWAY_KEY must be allowed to publish "edge.*.*.*.*"`},
+		{"an edge that does not hear its own server's browsers", `"edge.*.*.*.*", "$SRV`, `"edge.*.*.*", "$SRV`, "", `$EDGE_KEY must be allowed to subscribe to "edge.*.*.*.*"`},
+		{"a mapping that does not say how ids begin", "$SUBMIT_LETTERS }", "$SUBMIT }", "", `account LIMITED needs mappings`},
+		{"limited services among the others", "nkey: $SERVICE_KEY", "nkey: $LIMITED_KEY", "", "the user $LIMITED_KEY must be in account LIMITED"},
+		{"an account without JetStream", "jetstream: enabled", "", "\n  STATUS {", "needs jetstream: enabled"},
+		{"a part without a user", "nkey: $FANOUT_KEY", "nkey: " + strangerKey(t), "", "the user { nkey: $FANOUT_KEY } is missing"},
+		{"a part that may publish everything", `publish: { allow: ["edge.*.*.*.*"] }`, "", "", "$GATEWAY_KEY needs an allow list"},
+		{"a part that may hear everything", `subscribe: { allow: ["_INBOX_audit.>"] }`, "", "", "$AUDIT_KEY needs an allow list"},
+		{"a part that the callout would be asked for", "$STATE_BACKUP_KEY, $CALLOUT_KEY", "$STATE_BACKUP_KEY", "auth_users: [", "auth_users must name $CALLOUT_KEY"},
+		{"a service that the callout would be asked for", "$SERVICE_KEY, $OPERATOR_KEY, $VIEWER_KEY", "$OPERATOR_KEY, $VIEWER_KEY", "auth_users: [", "auth_users must name $SERVICE_KEY"},
+		{"the server's own account without JetStream", "  STATE {\n    jetstream: enabled", "  STATE {", "  STATE {", "account STATE needs jetstream: enabled"},
+		{"operators with JetStream", "  OPS {\n", "  OPS {\n    jetstream: enabled\n", "", "account OPS must not have JetStream"},
+		{"operators among the services", "nkey: $SERVICE_KEY", "nkey: $OPERATOR_KEY", "", "the user $OPERATOR_KEY must be in account OPS"},
+		{"the key of reports among the services", "nkey: $SERVICE_KEY", "nkey: $SYSTEM_KEY", "", "the user $SYSTEM_KEY must be in account OPS"},
+		{"a part in another account", "nkey: $PRESENCE_KEY", "nkey: $MARKS_KEY", "", "the user $MARKS_KEY must be in account STATE"},
+		{"a client among what the server keeps for itself", "      { nkey: $DIRECTORY_KEY", "      { nkey: " + strangerKey(t) + " }\n      { nkey: $DIRECTORY_KEY", "", "must not be in account STATE"},
+		{"a client in the system account", "  SYS {\n    users: [\n", "  SYS {\n    users: [\n { user: ops, password: secret }\n", "", "the user ops must not be in account SYS"},
+		{"an operator who may ask in anybody's name", `"admin.key.*.operator", "admin.why.operator"` + "\n", `"admin.>"` + "\n", "", "in the name of any key"},
+		{"an account that is not asked first", `{ service: { account: STATE, subject: "prime.STATE" } }`, "", "", `account OPS needs the import { service: { account: STATE, subject: "prime.STATE" } }`},
+		{"a first request that is not exported", `{ service: "prime.SYS", accounts: [OPS] }`, "", "", "prime.SYS"},
+		{"another issuer", "issuer: $ISSUER_KEY", "issuer: ADXQUMSUUJZQZ2QXV7WVU7UVTK2WJPHQKYRBOCVKJXCUTVMLHT2YUPIR", "", ""},
+		{"another callout account", "account: AUTH", "account: SYS", "    account: SYS", "must be AUTH"},
+		{"a listener for browsers that nobody asked for", "\nsystem_account: SYS", "\nwebsocket { listen: 127.0.0.1:8443, no_tls: true }\nsystem_account: SYS", "\nwebsocket {", "native_websocket"},
+	} {
+		t.Run(c.name, func(t *testing.T) {
+			if !strings.Contains(shipped, c.old) {
+				t.Fatalf("nats.conf has no %q any more", c.old)
+			}
+			faulty := strings.Replace(shipped, c.old, c.new, 1)
+			for _, moved := range []string{"$OPERATOR_KEY", "$SYSTEM_KEY", "$MARKS_KEY", "$LIMITED_KEY"} { // it cannot be there twice
+				if at := strings.LastIndex(faulty, "nkey: "+moved); strings.Count(faulty, "nkey: "+moved) == 2 {
+					faulty = faulty[:at] + "nkey: " + strangerKey(t) + faulty[at+len("nkey: "+moved):]
+				}
+			}
+			opts, vars := defaults(t)
+			opts.Text, opts.Name = []byte(faulty), "etc/my.conf"
+			_, err := natsconf.Parse(opts, vars)
+			var fault *natsconf.Error
+			if !errors.As(err, &fault) {
+				t.Fatalf("error %v is none of the file", err)
+			}
+			if fault.File != "etc/my.conf" || !strings.HasPrefix(err.Error(), "etc/my.conf:") {
+				t.Errorf("error %q does not begin with the file", err)
+			}
+			if !strings.Contains(err.Error(), c.want) {
+				t.Errorf("error %q, want one with %q", err, c.want)
+			}
+			if c.at != "" {
+				text := strings.TrimPrefix(c.at, "\n")
+				if want := lineOf(t, faulty, text); fault.Line != want {
+					t.Errorf("error %q on line %d, want %d", err, fault.Line, want)
+				}
+			}
+		})
+	}
+}
+
+func strangerKey(t *testing.T) string {
+	t.Helper()
+	set, err := keys.Load(t.TempDir())
+	if err != nil {
+		t.Fatal(err)
+	}
+	public, err := set.Service.PublicKey()
+	if err != nil {
+		t.Fatal(err)
+	}
+	return public
+}
+
+func TestEveryFaultIsReportedInTheOrderOfTheLines(t *testing.T) {
+	text := strings.NewReplacer("proxy_protocol: true", "proxy_protocl: true", "timeout: 2", "timeot: 2").Replace(string(statuswire.DefaultNATSConfig()))
+	opts, vars := defaults(t)
+	opts.Text = []byte(text)
+	_, err := natsconf.Parse(opts, vars)
+	if err == nil {
+		t.Fatal("no error")
+	}
+	lines := strings.Split(err.Error(), "\n")
+	if len(lines) != 2 || !strings.Contains(lines[0], "proxy_protocl") || !strings.Contains(lines[1], "timeot") {
+		t.Errorf("errors:\n%v", err)
+	}
+}
+
+func TestAFaultInAnIncludedFileNamesThatFile(t *testing.T) {
+	dir := t.TempDir()
+	t.Chdir(dir)
+	if err := os.WriteFile(filepath.Join(dir, "extra.conf"), []byte("\n\nmax_pendng: 8MB\n"), 0o600); err != nil {
+		t.Fatal(err)
+	}
+	opts, vars := defaults(t)
+	opts.Text = append(statuswire.DefaultNATSConfig(), "\ninclude extra.conf\n"...)
+	_, err := natsconf.Parse(opts, vars)
+	if err == nil || err.Error() != `extra.conf:3: unknown field "max_pendng"` {
+		t.Errorf("error %v", err)
+	}
+}
+
+func TestAByteOrderMarkAndUnusedVariablesDoNoHarm(t *testing.T) {
+	text := strings.Replace("\ufeff"+string(statuswire.DefaultNATSConfig()), "$SERVICE_KEY, $OPERATOR_KEY, $VIEWER_KEY", "$OPERATOR_KEY, $VIEWER_KEY", 1)
+	head, tail, _ := strings.Cut(text, "{ nkey: $SERVICE_KEY")
+	_, tail, _ = strings.Cut(tail, "\n\n") // to the end of this user
+	opts, vars := defaults(t)
+	opts.Text = []byte(head + "\n" + tail)
+	if _, err := natsconf.Parse(opts, vars); err != nil {
+		t.Error(err)
+	}
+}
+
+func TestTheProgramHandlesSignalsAndLogsItself(t *testing.T) {
+	opts, vars := defaults(t)
+	opts.Text = append(statuswire.DefaultNATSConfig(), "\ntrace: true\n"...)
+	c, err := natsconf.Parse(opts, vars)
+	if err != nil {
+		t.Fatal(err)
+	}
+	if o := c.Server; !o.NoSigs || !o.NoLog {
+		t.Errorf("NoSigs %v, NoLog %v", o.NoSigs, o.NoLog)
+	}
+}
+
+func TestNoErrorShowsASeed(t *testing.T) {
+	opts, vars := defaults(t)
+	for _, text := range []string{"x", "accounts { STATUS { users: [ $SERVICE_KEY ] } }", "authorization { token: $ISSUER_KEY }"} {
+		opts.Text = []byte(text)
+		_, err := natsconf.Parse(opts, vars)
+		if err == nil {
+			t.Fatalf("no error for %q", text)
+		}
+		for _, word := range strings.FieldsFunc(err.Error(), func(r rune) bool { return !('A' <= r && r <= 'Z' || '2' <= r && r <= '7') }) {
+			if strings.HasPrefix(word, "SU") && len(word) > 50 || strings.HasPrefix(word, "SA") && len(word) > 50 {
+				t.Errorf("error %q shows a seed", err)
+			}
+		}
+	}
+	if !slices.Contains(natsconf.Parts(), natsconf.PartCallout) {
+		t.Error("the callout is no part")
+	}
+}
+
+func TestWhoHearsNoPresenceNeedsNotBeDeniedItsGroups(t *testing.T) {
+	user, err := nkeys.CreateUser()
+	if err != nil {
+		t.Fatal(err)
+	}
+	public, err := user.PublicKey()
+	if err != nil {
+		t.Fatal(err)
+	}
+	for subjects, want := range map[string][]string{
+		`"status.*.engine"`: {"status.> browsers.>"},
+		`"presence.*"`:      {"presence.> browsers.>"},
+		`">"`:               {"status.> browsers.>", "presence.> browsers.>"},
+		`"other.>"`:         nil,
+		``:                  {"status.> browsers.>", "presence.> browsers.>"}, // all that there is
+	} {
+		permissions := ""
+		if subjects != "" {
+			permissions = ", permissions: { subscribe: { allow: [" + subjects + "] } }"
+		}
+		var log bytes.Buffer
+		opts, vars := defaults(t)
+		opts.Logger = slog.New(slog.NewTextHandler(&log, nil))
+		opts.Text = []byte(strings.Replace(string(statuswire.DefaultNATSConfig()), "users: [",
+			"users: [ { nkey: "+public+permissions+" }", 1))
+		if _, err := natsconf.Parse(opts, vars); err != nil {
+			t.Fatal(err)
+		}
+		for _, line := range []string{"status.> browsers.>", "presence.> browsers.>"} {
+			if got := strings.Contains(log.String(), `deny="`+line+`"`); got != slices.Contains(want, line) {
+				t.Errorf("who may hear %s, warned of %s: %v: %s", subjects, line, got, log.String())
+			}
+		}
+	}
+}
+
+func TestAUserWhoMayTakeFromAGroupOfBrowsersIsNamed(t *testing.T) {
+	const line = `deny: ["status.> browsers.>", "presence.> browsers.>"]`
+	for i, text := range []string{
+		string(statuswire.DefaultNATSConfig()),
+		strings.Replace(string(statuswire.DefaultNATSConfig()), line, "", 1),
+	} {
+		var log bytes.Buffer
+		opts, vars := defaults(t)
+		opts.Text, opts.Logger = []byte(text), slog.New(slog.NewTextHandler(&log, nil))
+		if _, err := natsconf.Parse(opts, vars); err != nil {
+			t.Fatal(err)
+		}
+		service, err := vars.Key("SERVICE_KEY").PublicKey()
+		if err != nil {
+			t.Fatal(err)
+		}
+		if n := strings.Count(log.String(), "queue groups of browsers"); n != 2*i || n > 0 && !strings.Contains(log.String(), service) {
+			t.Errorf("%d warnings, want %d: %s", n, 2*i, log.String())
+		}
+	}
+}
+
+func TestNodesOfAClusterMustKnowWhichOneIsAsked(t *testing.T) {
+	const shares = `subject: "admin.>" }, share: true }`
+	alone := strings.Replace(string(statuswire.DefaultNATSConfig()), shares, `subject: "admin.>" } }`, 1)
+	clustered := "server_name: n1\ncluster { name: c, listen: 127.0.0.1:-1, " + threeRoutes + " }\n"
+	for text, want := range map[string]string{alone: "", clustered + string(statuswire.DefaultNATSConfig()): "", clustered + alone: "needs share: true"} {
+		opts, vars := defaults(t)
+		opts.Text = []byte(text)
+		_, err := natsconf.Parse(opts, vars)
+		if want == "" && err != nil || want != "" && (err == nil || !strings.Contains(err.Error(), want)) {
+			t.Errorf("error %v, want %q", err, want)
+		}
+	}
+}

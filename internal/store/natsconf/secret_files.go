@@ -1,0 +1,35 @@
+package natsconf
+
+import (
+	"errors"
+
+	"github.com/statuswire/statuswire/internal/platform/conffile"
+	"github.com/statuswire/statuswire/internal/platform/keys"
+)
+
+// warnOfOpenKeyFiles names the private keys of TLS that every user of the machine
+// may read. The server reads them itself; Kubernetes mounts them like that unless it
+// is told otherwise, so it is said and not refused.
+func (c *checker) warnOfOpenKeyFiles() {
+	for _, path := range keyFiles(c.raw) {
+		var open *keys.OpenError
+		if err := keys.CheckSecretFile(path); errors.As(err, &open) {
+			c.opts.Logger.Warn("a private key that nats.conf names is open to every user of this machine", "error", err)
+		}
+	}
+}
+
+// keyFiles finds key_file in every block.
+func keyFiles(n *conffile.Node) []string {
+	var found []string
+	if path := n.Get("key_file").Text(); path != "" {
+		found = append(found, path)
+	}
+	for _, key := range n.Block().Keys() {
+		found = append(found, keyFiles(n.Get(key))...)
+	}
+	for _, inner := range n.List() {
+		found = append(found, keyFiles(inner)...)
+	}
+	return found
+}

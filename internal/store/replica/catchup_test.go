@@ -1,0 +1,75 @@
+package replica_test
+
+import (
+	"context"
+	"errors"
+	"slices"
+	"testing"
+	"time"
+
+	"github.com/nats-io/nats-server/v2/server"
+	"github.com/nats-io/nats.go"
+	"github.com/nats-io/nats.go/jetstream"
+
+	"github.com/statuswire/statuswire/internal/store/replica"
+)
+
+// start is a server with the empty stream S, and what stores one message there.
+func start(t *testing.T) (srv *server.Server, store func()) {
+	t.Helper()
+	must := func(err error) {
+		t.Helper()
+		if err != nil {
+			t.Fatal(err)
+		}
+	}
+	srv, err := server.NewServer(&server.Options{Host: "127.0.0.1", Port: server.RANDOM_PORT, NoSigs: true, JetStream: true, StoreDir: t.TempDir()})
+	must(err)
+	srv.Start()
+	t.Cleanup(srv.Shutdown)
+	nc, err := nats.Connect("", nats.InProcessServer(srv), nats.Timeout(time.Minute))
+	must(err)
+	t.Cleanup(nc.Close)
+	js, err := jetstream.New(nc, jetstream.WithDefaultTimeout(time.Minute))
+	must(err)
+	_, err = js.CreateStream(t.Context(), jetstream.StreamConfig{Name: "S"})
+	must(err)
+	return srv, func() {
+		_, err := js.Publish(t.Context(), "S", nil)
+		must(err)
+	}
+}
+
+func upTo(name string, last uint64) replica.Stream {
+	return replica.Stream{Account: server.DEFAULT_GLOBAL_ACCOUNT, Name: name, Last: last}
+}
+
+// A server that had lost its folder was ready with 290 of 1,001 statuses.
+func TestAHealthyCopyIsWaitedForUntilItHasEverything(t *testing.T) {
+	srv, store := start(t)
+	ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
+	defer cancel()
+	stored := 0
+	without, err := replica.CatchUp(ctx, srv, []replica.Stream{upTo("S", 3)}, time.Hour, func([]string) {
+		if stored < 3 {
+			store()
+			stored++
+		}
+	})
+	if err != nil || len(without) != 0 || stored != 3 {
+		t.Errorf("caught up with %d of 3, without %v: %v", stored, without, err)
+	}
+}
+
+func TestWhatDoesNotComeIsNotWaitedForWithoutEnd(t *testing.T) {
+	srv, _ := start(t)
+	all := []replica.Stream{upTo("S", 3), upTo("elsewhere", 3)}
+	ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
+	defer cancel()
+	if without, err := replica.CatchUp(ctx, srv, all, time.Millisecond, func([]string) {}); err != nil || !slices.Equal(without, []string{"S", "elsewhere"}) {
+		t.Errorf("without %v: %v", without, err)
+	}
+	if _, err := replica.CatchUp(ctx, srv, all, time.Hour, func([]string) { cancel() }); !errors.Is(err, context.Canceled) {
+		t.Errorf("got %v", err)
+	}
+}

@@ -1,0 +1,136 @@
+package replica
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"strings"
+	"sync"
+	"time"
+)
+
+const (
+	// tolerance is how long a copy that was current may be missing or behind before it counts. It
+	// is longer than an election, and than the lag of a follower under load.
+	tolerance = 15 * time.Second
+	// near is the lag within which a copy counts as current again.
+	near = 2 * time.Second
+)
+
+// Sample is one comparison of a node's copy with the leader's.
+type Sample struct {
+	Answered bool   // the leader has answered
+	Leader   uint64 // its last sequence
+	Own      uint64 // the copy's last sequence, read after the leader's
+	// Fault says why there is no usable copy; "" if there is one.
+	Fault string
+	// Surplus is true if the node need not hold a copy, because enough others do.
+	Surplus bool
+}
+
+// Watch tracks whether a node's copies are current. Under load a copy never equals the leader's,
+// so it is compared with what the leader had at an earlier sample. Safe for concurrent use.
+type Watch struct {
+	streams []Stream
+	sample  func(context.Context, Stream) Sample
+
+	mu     sync.Mutex // guards copies
+	copies []progress // by index of streams; replaced by Reset
+}
+
+// progress is the state of one copy.
+type progress struct {
+	problem string    // why it is not current; "" if it is
+	current time.Time // when the leader had what the copy is known to have
+	target  uint64    // the sequence that it has yet to reach
+	since   time.Time // when the leader had target; zero if there is none
+	misses  int       // samples in a row that did not reach target
+}
+
+// NewWatch returns a Watch for which no copy is current until Look has seen it.
+func NewWatch(streams []Stream, sample func(context.Context, Stream) Sample) *Watch {
+	w := &Watch{streams: streams, sample: sample}
+	w.Reset()
+	return w
+}
+
+// Reset forgets what was seen, for a server that has been restarted.
+func (w *Watch) Reset() {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	w.copies = make([]progress, len(w.streams))
+	for i := range w.copies {
+		w.copies[i].problem = "has not been compared with the leader's yet"
+	}
+}
+
+// Look samples every stream once. Calls must not overlap.
+func (w *Watch) Look(ctx context.Context) {
+	w.mu.Lock()
+	copies := w.copies // a sample from before a Reset must not count after it
+	w.mu.Unlock()
+	var sampling sync.WaitGroup
+	for i, s := range w.streams {
+		sampling.Go(func() {
+			sample := w.sample(ctx, s)
+			w.mu.Lock()
+			defer w.mu.Unlock()
+			copies[i].add(sample, time.Now())
+		})
+	}
+	sampling.Wait()
+}
+
+// Err names the copies that are missing or behind; nil if there is none.
+func (w *Watch) Err() error {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	var problems []string
+	names := map[string][]string{}
+	for i, c := range w.copies {
+		if c.problem == "" {
+			continue
+		}
+		if names[c.problem] == nil {
+			problems = append(problems, c.problem)
+		}
+		names[c.problem] = append(names[c.problem], w.streams[i].Name)
+	}
+	if len(problems) == 0 {
+		return nil
+	}
+	for i, problem := range problems {
+		problems[i] = fmt.Sprintf("this node's copy of %s %s", strings.Join(names[problem], ", "), problem)
+	}
+	return errors.New(strings.Join(problems, "; "))
+}
+
+func (p *progress) add(s Sample, now time.Time) {
+	if !s.Answered { // an election says nothing about the copy; internal/cluster/quorum reports a long one
+		return
+	}
+	if s.Surplus || s.Fault == "" && s.Own >= s.Leader {
+		*p = progress{current: now}
+		return
+	}
+	problem := s.Fault
+	if problem == "" {
+		problem = fmt.Sprintf("is behind: it has sequence %d of %d", s.Own, s.Leader)
+	}
+	switch {
+	case p.since.IsZero():
+		p.target, p.since = s.Leader, now
+	case s.Fault == "" && s.Own >= p.target:
+		recent := p.misses == 0 || now.Sub(p.since) <= near
+		p.current, p.target, p.since, p.misses = p.since, s.Leader, now, 0
+		if recent {
+			p.problem = ""
+			return
+		}
+	default:
+		p.misses++
+	}
+	if p.problem != "" || p.misses > 0 && now.Sub(p.current) > tolerance {
+		p.problem = problem
+	}
+}

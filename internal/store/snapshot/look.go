@@ -1,0 +1,47 @@
+package snapshot
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"time"
+
+	"github.com/nats-io/nats.go"
+	"github.com/nats-io/nats.go/jetstream"
+
+	"github.com/statuswire/statuswire/internal/cluster/leader"
+)
+
+const (
+	// ledWithin is how long it may take until somebody who leads the stream answers.
+	ledWithin = 20 * time.Second
+	// lookTimeout is for one question.
+	lookTimeout = 2 * time.Second
+)
+
+// ErrSilent is what Look and Take return when nobody answers who leads the stream.
+var ErrSilent = errors.New("nobody answers who leads it, as when too few servers of the cluster are there: /readyz says what is missing; try again then")
+
+// Look returns what the stream is and has. The connection may publish
+// $JS.API.STREAM.INFO.<stream>.
+func Look(ctx context.Context, nc *nats.Conn, stream string) (*jetstream.StreamInfo, error) {
+	js, err := jetstream.New(nc)
+	if err != nil {
+		return nil, err
+	}
+	soon, cancel := context.WithTimeout(ctx, ledWithin)
+	defer cancel()
+	s, err := leader.Outlast(soon, lookTimeout, func(ctx context.Context) (jetstream.Stream, error) { return js.Stream(ctx, stream) })
+	if err != nil {
+		return nil, fmt.Errorf("look at the stream %s: %w", stream, silent(ctx, err))
+	}
+	return s.CachedInfo(), nil
+}
+
+// silent names what nobody has answered who leads the stream, while ctx has still time.
+func silent(ctx context.Context, err error) error {
+	if leader.Passing(err) && ctx.Err() == nil {
+		return ErrSilent
+	}
+	return err
+}

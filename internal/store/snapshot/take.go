@@ -1,0 +1,147 @@
+package snapshot
+
+import (
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"io"
+	"time"
+
+	"github.com/nats-io/nats.go"
+
+	"github.com/statuswire/statuswire/internal/cluster/leader"
+	"github.com/statuswire/statuswire/status"
+)
+
+const (
+	// chunkBytes is how much one message brings, far below any max_payload.
+	chunkBytes = 128 << 10
+	// windowBytes is what is under way: it waits in memory while the writer is slow.
+	windowBytes = 2 << 20
+	// pieceTimeout is how long the next one may take: the server that makes the snapshot may
+	// be gone.
+	pieceTimeout = 20 * time.Second
+	// beginTimeout is how long a server may take to begin, which needs a look at its disk.
+	beginTimeout = 5 * time.Second
+)
+
+// ErrTooSlow is what Take returns when the writer has taken nothing for more than a minute.
+var ErrTooSlow = errors.New("what was read of the stream was not taken in time")
+
+type takeRequest struct {
+	Deliver     string `json:"deliver_subject"`
+	NoConsumers bool   `json:"no_consumers"`
+	Chunk       int    `json:"chunk_size"`
+	Window      int    `json:"window_size"`
+}
+
+// Take writes a snapshot of the stream as it is now, and returns its state; what is stored
+// meanwhile is not in it. The connection may publish $JS.API.STREAM.SNAPSHOT.<stream> and
+// $JS.SNAPSHOT.ACK.<stream>.>. An error of w ends it.
+func Take(ctx context.Context, nc *nats.Conn, stream string, w io.Writer) (State, error) {
+	state, err := take(ctx, nc, stream, w)
+	if err != nil {
+		return State{}, fmt.Errorf("snapshot of %s: %w", stream, err)
+	}
+	return state, nil
+}
+
+func take(ctx context.Context, nc *nats.Conn, stream string, w io.Writer) (state State, err error) {
+	soon, cancel := context.WithTimeout(ctx, ledWithin)
+	defer cancel()
+	pieces, err := leader.Outlast(soon, beginTimeout, func(ctx context.Context) (pieces *nats.Subscription, err error) {
+		pieces, state, err = begin(ctx, nc, stream)
+		return pieces, err
+	})
+	if err != nil {
+		return State{}, silent(ctx, err)
+	}
+	defer pieces.Unsubscribe()
+	acks := newAcks(nc)
+	defer acks.stop()
+	for {
+		m, err := pieces.NextMsg(pieceTimeout)
+		if err == nil {
+			err = ctx.Err()
+		}
+		if err != nil {
+			return state, silent(ctx, err)
+		}
+		if len(m.Data) == 0 {
+			return state, ended(m)
+		}
+		acks.got(m.Reply)
+		if _, err := w.Write(m.Data); err != nil {
+			return state, err
+		}
+		if err := acks.taken(); err != nil {
+			return state, err
+		}
+	}
+}
+
+// begin orders a snapshot, and returns where its pieces come. One that was ordered in vain
+// has an inbox of its own, and the server ends it as nobody listens there.
+func begin(ctx context.Context, nc *nats.Conn, stream string) (pieces *nats.Subscription, state State, err error) {
+	inbox := nc.NewInbox()
+	if pieces, err = nc.SubscribeSync(inbox); err != nil {
+		return nil, state, err
+	}
+	request := takeRequest{Deliver: inbox, NoConsumers: true, Chunk: chunkBytes, Window: windowBytes}
+	begun, err := ask(ctx, nc, "$JS.API.STREAM.SNAPSHOT."+stream, request)
+	var answer struct {
+		State State `json:"state"`
+	}
+	if err == nil {
+		err = json.Unmarshal(begun.Data, &answer)
+	}
+	if err != nil {
+		return nil, state, errors.Join(err, pieces.Unsubscribe())
+	}
+	return pieces, answer.State, nil
+}
+
+// ended reads the message behind the last piece.
+func ended(m *nats.Msg) error {
+	switch code := m.Header.Get("Status"); code {
+	case "", "204":
+		return nil
+	case "408":
+		return ErrTooSlow
+	default:
+		return fmt.Errorf("the server has broken off: %s %s", code, m.Header.Get("Description"))
+	}
+}
+
+// ask asks JetStream. What it refuses is a *status.Error.
+func ask(ctx context.Context, nc *nats.Conn, subject string, request any) (*nats.Msg, error) {
+	body, err := json.Marshal(request)
+	if err != nil {
+		return nil, err
+	}
+	ctx, cancel := context.WithTimeout(ctx, pieceTimeout)
+	defer cancel()
+	m, err := nc.RequestWithContext(ctx, subject, body)
+	if err != nil {
+		return nil, err
+	}
+	return m, refusal(m.Data)
+}
+
+// refusal is the error in an answer of JetStream's, if there is one.
+func refusal(answer []byte) error {
+	if len(answer) == 0 {
+		return nil
+	}
+	var a struct {
+		Error *status.Error `json:"error"`
+	}
+	if err := json.Unmarshal(answer, &a); err != nil {
+		return err
+	}
+	if a.Error != nil {
+		return a.Error
+	}
+	return nil
+}

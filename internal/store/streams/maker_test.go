@@ -1,0 +1,68 @@
+package streams_test
+
+import (
+	"bytes"
+	"log/slog"
+	"strings"
+	"testing"
+
+	"github.com/nats-io/nats.go/jetstream"
+
+	"github.com/statuswire/statuswire/internal/store/natsconf"
+	"github.com/statuswire/statuswire/internal/store/streams"
+	"github.com/statuswire/statuswire/internal/testutil/enginetest"
+)
+
+func TestACluster(t *testing.T) {
+	engines, _ := enginetest.StartCluster(t)
+	js, err := jetstream.New(enginetest.Connect(t, engines[0], natsconf.PartStreams))
+	if err != nil {
+		t.Fatal(err)
+	}
+	config := jetstream.StreamConfig{Name: "S", Subjects: []string{"s"}, MaxMsgSize: 7}
+	var log bytes.Buffer
+	maker := streams.Maker{Shared: true, Replicas: 3, Refused: func(error) {}, Logger: slog.New(slog.NewTextHandler(&log, nil))}
+	ensure := func(replicas int) (streams.Made, *jetstream.StreamInfo) {
+		t.Helper()
+		log.Reset()
+		maker.Replicas = replicas
+		made, err := maker.Stream(t.Context(), js, config)
+		if err != nil {
+			t.Fatal(err)
+		}
+		s, err := js.Stream(t.Context(), "S")
+		if err != nil {
+			t.Fatal(err)
+		}
+		return made, s.CachedInfo()
+	}
+	if made, info := ensure(3); made.Again || info.Config.Replicas != 3 || !made.Created.Equal(info.Created) {
+		t.Errorf("made %+v, with %d replicas", made, info.Config.Replicas)
+	}
+
+	t.Run("lowers no replicas for a server that knows of fewer", func(t *testing.T) {
+		if made, info := ensure(1); made.Again || info.Config.Replicas != 3 {
+			t.Errorf("made %+v, with %d replicas", made, info.Config.Replicas)
+		}
+	})
+	t.Run("goes on where it has not enough servers yet", func(t *testing.T) {
+		config.MaxMsgSize = 8
+		made, info := ensure(5)
+		if !made.Again || info.Config.Replicas != 3 || info.Config.MaxMsgSize != 8 {
+			t.Errorf("made %+v, is %+v", made, info.Config)
+		}
+		if !strings.Contains(log.String(), "on fewer servers than it is to be") {
+			t.Errorf("logged %q", log.String())
+		}
+	})
+	t.Run("goes on where a server wants what cannot be", func(t *testing.T) {
+		config.Retention = jetstream.WorkQueuePolicy
+		config.Storage = jetstream.MemoryStorage // may not change
+		if made, info := ensure(3); made.Created.IsZero() || info.Config.Storage != jetstream.FileStorage {
+			t.Errorf("made %+v, is %+v", made, info.Config)
+		}
+		if !strings.Contains(log.String(), "stays as it is") {
+			t.Errorf("logged %q", log.String())
+		}
+	})
+}

@@ -1,0 +1,64 @@
+package streams
+
+import (
+	"context"
+	"errors"
+	"time"
+
+	"github.com/nats-io/nats.go/jetstream"
+
+	"github.com/statuswire/statuswire/internal/cluster/leader"
+	"github.com/statuswire/statuswire/internal/platform/pause"
+)
+
+const (
+	// While a cluster has no leader nobody answers, not even with an error: ask
+	// again after tryTimeout, and after retryWait when it was refused.
+	tryTimeout = 2 * time.Second
+	retryWait  = 250 * time.Millisecond
+
+	// What JetStream answers while the cluster still finds itself (errors.json of
+	// nats-server 2.15.2): no other servers known yet.
+	errNoSuitablePeers = 10005
+	// And to settings that cannot be, also with the code 500: the second one is of a stream
+	// that may grow beyond what the server may store.
+	errInvalidConfig   = 10052
+	errStorageExceeded = 10047
+)
+
+// retry calls do until it succeeds, fails for good, or the context ends.
+func retry(ctx context.Context, do func(context.Context) error) error {
+	for {
+		try, cancel := context.WithTimeout(ctx, tryTimeout)
+		err := do(try)
+		cancel()
+		if err == nil || !passing(err) {
+			return err
+		}
+		if !pause.For(ctx.Done(), retryWait) {
+			return errors.Join(err, ctx.Err())
+		}
+	}
+}
+
+// errNotHereYet is a stream that was made, and of which the server that was asked
+// has not heard yet: in a cluster another one may have made it.
+var errNotHereYet = errors.New("it is not known here yet")
+
+// passing reports whether the error is of a cluster that has not found itself yet.
+func passing(err error) bool {
+	if errors.Is(err, errNotHereYet) || leader.Silent(err) {
+		return true
+	}
+	var api *jetstream.APIError
+	if !errors.As(err, &api) {
+		return false
+	}
+	switch api.ErrorCode {
+	case errNoSuitablePeers, jetstream.JSErrCodeStreamNameInUse:
+		return true
+	case errInvalidConfig, errStorageExceeded, jetstream.JSErrCodeJetStreamNotEnabled, jetstream.JSErrCodeJetStreamNotEnabledForAccount:
+		return false
+	}
+	return api.Code >= 500
+}

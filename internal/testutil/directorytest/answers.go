@@ -1,0 +1,131 @@
+package directorytest
+
+import (
+	"context"
+	"errors"
+	"slices"
+	"testing"
+	"time"
+
+	"github.com/statuswire/statuswire/internal/auth/directory"
+	"github.com/statuswire/statuswire/status"
+)
+
+// Answers is what the server asks of a directory, wherever that is.
+type Answers interface {
+	Admits(context.Context, status.ConversationID, status.UserID) (bool, error)
+	Categories(context.Context, status.ConversationID) ([]status.Category, error)
+	OfUser(context.Context, status.UserID, int) ([]status.ConversationID, error)
+}
+
+// Content is what a directory has, changed in the way of its kind.
+type Content interface {
+	// Put adds a conversation with these categories, Delete takes one away.
+	Put(id status.ConversationID, categories ...string)
+	Delete(id status.ConversationID)
+	// Admit lets the user see a conversation that is there, Expel no longer.
+	Admit(id status.ConversationID, user status.UserID)
+	Expel(id status.ConversationID, user status.UserID)
+}
+
+// RunAnswers runs the suite of every directory, the server's own and a team's: the same
+// questions have the same answers, also when the content changes. open returns a directory
+// that has been started, with nothing in it.
+func RunAnswers(t *testing.T, open func(t *testing.T) (Answers, Content)) {
+	t.Run("it says who may see what, and what there is", func(t *testing.T) {
+		d, content := open(t)
+		fill(content)
+		r := answers{d, t}
+		r.wantAdmits("c1", "alice", true)
+		r.wantAdmits("c1", "bob", true)
+		r.wantAdmits("c2", "bob", false)
+		r.wantAdmits("nope", "alice", false)
+		for _, odd := range []status.UserID{"' or true --", `a"b\c`, "alice ", "*", "Zoë <z@x>"} {
+			r.wantAdmits("c1", odd, false)
+		}
+		content.Admit("c1", "Zoë <z@x>")
+		r.eventually("a user with an odd name is let in", r.admits("c1", "Zoë <z@x>", true))
+		all, err := r.Categories(t.Context(), "c1")
+		if want := append(status.DefaultCategories(), "render"); err != nil || !slices.Equal(all, want) {
+			t.Errorf("categories are %v, %v, want %v", all, err, want)
+		}
+		_, err = r.Categories(t.Context(), "nope")
+		wantErr(t, err, directory.ErrNotFound)
+		ids, err := r.OfUser(t.Context(), "alice", 10)
+		if slices.Sort(ids); err != nil || !slices.Equal(ids, []status.ConversationID{"c1", "c2"}) {
+			t.Errorf("alice has %v, %v", ids, err)
+		}
+		if ids, err := r.OfUser(t.Context(), "alice", 1); err != nil || len(ids) != 1 {
+			t.Errorf("the first one of alice is %v, %v", ids, err)
+		}
+	})
+	t.Run("a change that ends access and one that begins it are felt", func(t *testing.T) {
+		d, content := open(t)
+		fill(content)
+		r := answers{d, t}
+		for range 3 {
+			r.wantAdmits("c1", "bob", true)
+			r.wantAdmits("c1", "carol", false)
+			content.Expel("c1", "bob")
+			r.eventually("who is taken out is out", r.admits("c1", "bob", false))
+			content.Admit("c1", "carol")
+			r.eventually("who is let in is in", r.admits("c1", "carol", true))
+			content.Expel("c1", "carol")
+			content.Admit("c1", "bob")
+			r.eventually("and back", func() bool { return r.admits("c1", "bob", true)() && r.admits("c1", "carol", false)() })
+		}
+		if _, err := r.Categories(t.Context(), "c2"); err != nil {
+			t.Error(err)
+		}
+		content.Delete("c2")
+		r.eventually("a conversation that is deleted is gone", func() bool {
+			_, err := r.Categories(t.Context(), "c2")
+			return errors.Is(err, directory.ErrNotFound)
+		})
+	})
+}
+
+// fill puts in what the suites ask for: alice is in c1 and c2, bob in c1.
+func fill(in Content) {
+	in.Put("c1", "render", "engine")
+	in.Put("c2")
+	in.Admit("c1", "alice")
+	in.Admit("c1", "bob")
+	in.Admit("c2", "alice")
+}
+
+// answers are those of a directory, and what t wants of them.
+type answers struct {
+	Answers
+	t *testing.T
+}
+
+func (r answers) wantAdmits(c status.ConversationID, u status.UserID, want bool) {
+	r.t.Helper()
+	if got, err := r.Admits(r.t.Context(), c, u); err != nil || got != want {
+		r.t.Errorf("Admits(%s, %s) is %v, %v, want %v", c, u, got, err, want)
+	}
+}
+
+func (r answers) admits(c status.ConversationID, u status.UserID, want bool) func() bool {
+	return func() bool {
+		got, err := r.Admits(r.t.Context(), c, u)
+		return err == nil && got == want
+	}
+}
+
+func (r answers) unavailable(c status.ConversationID, u status.UserID) func() bool {
+	return func() bool {
+		_, err := r.Admits(r.t.Context(), c, u)
+		return errors.Is(err, directory.ErrUnavailable)
+	}
+}
+
+func (r answers) eventually(what string, condition func() bool) {
+	r.t.Helper()
+	for deadline := time.Now().Add(time.Minute); !condition(); time.Sleep(time.Millisecond) {
+		if time.Now().After(deadline) {
+			r.t.Fatalf("%s: not within a minute", what)
+		}
+	}
+}

@@ -1,0 +1,212 @@
+package directorytest
+
+import (
+	"context"
+	"testing"
+	"time"
+
+	"github.com/statuswire/statuswire/internal/auth/directory"
+	"github.com/statuswire/statuswire/internal/auth/directory/cache"
+	"github.com/statuswire/statuswire/status"
+)
+
+// Source is a team's own directory as the server asks it.
+type Source interface {
+	cache.Source
+	Start(context.Context, directory.Heard) error
+	Stop(context.Context) error
+}
+
+// Team has a directory of its own: what is in it, and what answers for it. Whatever
+// changes in it is told, unless it is down.
+type Team interface {
+	// Source returns a source that asks the team. It is not started.
+	Source(t *testing.T) Source
+	Content
+	// Tell tells of a change in these words, and returns the answer if it is an error. Where
+	// tellers get no answer there is none.
+	Tell(text string) error
+	// Down has nothing answer and nothing be told. Up brings it back. What meanwhile
+	// changes is there then, and may not have been told.
+	Down()
+	Up(meanwhile func())
+}
+
+// Slow is a conversation for which a team takes SlowFor to say who may see it.
+const (
+	Slow    status.ConversationID = "slow"
+	SlowFor                       = 3 * time.Second
+)
+
+// Tellers says what becomes of a change that cannot be read. It is the one thing in which
+// directories of a team's own differ.
+type Tellers string
+
+const (
+	// Unanswered are those who never learn what became of a change. It may have been about
+	// anything, so everything is looked at again.
+	Unanswered Tellers = "unanswered"
+	// Answered are those who are told what is wrong with a change, and can mend it. It
+	// changes nothing: a slip that is made each time would have everything looked at each time.
+	Answered Tellers = "answered"
+)
+
+// RunTeam runs the suite of directories that are a team's own, RunAnswers with it. open returns a team with
+// nothing in it; what it returns for one t is gone after it.
+func RunTeam(t *testing.T, tellers Tellers, open func(t *testing.T) Team) {
+	RunAnswers(t, func(t *testing.T) (Answers, Content) {
+		team := open(t)
+		r := begin(t, team, cache.Options{})
+		r.heard()
+		return r, team
+	})
+	t.Run("a slow answer holds up nobody else", func(t *testing.T) {
+		r := ask(t, open(t), cache.Options{})
+		r.team.Put(Slow)
+		r.team.Admit(Slow, "alice")
+		slow := make(chan error, 1)
+		go func() {
+			_, err := r.Admits(context.Background(), Slow, "alice")
+			slow <- err
+		}()
+		for _, u := range []status.UserID{"u1", "u2", "u3", "u4", "u5"} {
+			r.wantAdmits("c1", u, false)
+		}
+		r.wantAdmits("c1", "bob", true)
+		select {
+		case err := <-slow:
+			t.Errorf("the slow one was there first: %v", err)
+		default:
+		}
+		<-slow
+	})
+	t.Run("away it lets in nobody new, and nothing is missed when it is back", func(t *testing.T) {
+		r := ask(t, open(t), cache.Options{})
+		r.wantAdmits("c1", "bob", true)
+		if _, err := r.Categories(t.Context(), "c1"); err != nil {
+			t.Fatal(err)
+		}
+		r.team.Down()
+		r.eventually("a new question is refused as passing", r.unavailable("c2", "alice"))
+		if _, err := r.Categories(t.Context(), "c1"); err != nil {
+			t.Errorf("a service cannot publish any more to what was there a moment ago: %v", err)
+		}
+		r.team.Up(func() { r.team.Expel("c1", "bob") })
+		r.eventually("the change of meanwhile is in force", r.admits("c1", "bob", false))
+		r.eventually("it answers again", r.admits("c2", "alice", true))
+		r.team.Admit("c2", "bob")
+		r.eventually("and tells of changes again", r.admits("c2", "bob", true))
+	})
+	t.Run("away from the start it is waited for", func(t *testing.T) {
+		team := open(t)
+		team.Down()
+		r := begin(t, team, cache.Options{})
+		r.eventually("a question is refused as passing", r.unavailable("c1", "bob"))
+		team.Up(func() { fill(team) })
+		r.heard()
+		r.eventually("it answers", r.admits("c1", "bob", true))
+	})
+	t.Run("who could see it lately still can while it is away, if the settings say so", func(t *testing.T) {
+		r := ask(t, open(t), cache.Options{LastGood: time.Hour, Heard: time.Nanosecond, Unheard: time.Nanosecond})
+		r.wantAdmits("c1", "bob", true)
+		r.team.Down()
+		r.eventually("a new question is refused as passing", r.unavailable("c2", "alice"))
+		r.wantAdmits("c1", "bob", true)
+		r.team.Up(func() {})
+	})
+	t.Run("categories that cannot be read are no answer", func(t *testing.T) {
+		r := ask(t, open(t), cache.Options{})
+		r.team.Put("bad", "No Category!")
+		_, err := r.Categories(t.Context(), "bad")
+		wantErr(t, err, directory.ErrUnavailable)
+		r.wantAdmits("c1", "bob", true)
+	})
+	t.Run("a change that cannot be read lets nobody in, and is not lost: tellers are "+string(tellers), func(t *testing.T) {
+		r := ask(t, open(t), cache.Options{})
+		for _, text := range []string{"c1", `{"conversation":"a.b"}`, `{"other":1}`} {
+			r.drain()
+			err := r.team.Tell(text)
+			if (err != nil) != (tellers == Answered) {
+				t.Errorf("who tells %s gets the answer %v", text, err)
+			}
+			if tellers == Unanswered {
+				r.heard()
+				continue
+			}
+			must(t, r.team.Tell(`{"user":"nobody"}`)) // changes are told in order
+			if c := r.next(); c.User != "nobody" {
+				t.Errorf("%s is refused, and changes %+v", text, c)
+			}
+		}
+		must(t, r.team.Tell(`{}`))
+		r.heard()
+		r.wantAdmits("c1", "bob", true)
+		r.wantAdmits("c2", "bob", false)
+	})
+	t.Run("stopping twice, or without a start, is fine", func(t *testing.T) {
+		team := open(t)
+		never := team.Source(t)
+		must(t, never.Stop(t.Context()))
+		must(t, never.Stop(t.Context()))
+	})
+}
+
+// asked is a team's directory as the rest of the server sees it. A no is believed for an
+// hour, and a yes for minutes: what differs sooner a change has told.
+type asked struct {
+	answers
+	team    Team
+	changes chan directory.Change
+}
+
+// ask fills the team and returns when its changes are heard.
+func ask(t *testing.T, team Team, opts cache.Options) *asked {
+	t.Helper()
+	fill(team)
+	r := begin(t, team, opts)
+	r.heard()
+	return r
+}
+
+func begin(t *testing.T, team Team, opts cache.Options) *asked {
+	t.Helper()
+	opts.Negative, opts.Timeout = time.Hour, 20*time.Second
+	source := team.Source(t)
+	d, err := cache.New(source, opts)
+	must(t, err)
+	r := &asked{answers: answers{d, t}, team: team, changes: make(chan directory.Change, 10_000)}
+	d.OnChange(func(c directory.Change) { r.changes <- c })
+	must(t, source.Start(t.Context(), d))
+	t.Cleanup(func() {
+		must(t, d.Stop(context.Background()))
+		must(t, source.Stop(context.Background()))
+		must(t, source.Stop(context.Background()))
+	})
+	return r
+}
+
+// heard waits for a change of everything.
+func (r *asked) heard() {
+	r.t.Helper()
+	for !r.next().Everything() {
+	}
+}
+
+// next is the next change that is told.
+func (r *asked) next() directory.Change {
+	r.t.Helper()
+	select {
+	case c := <-r.changes:
+		return c
+	case <-time.After(time.Minute):
+		r.t.Fatal("no change is told within a minute")
+		return directory.Change{}
+	}
+}
+
+// drain forgets the changes that were told.
+func (r *asked) drain() {
+	for len(r.changes) > 0 {
+		<-r.changes
+	}
+}

@@ -1,0 +1,73 @@
+package enginetest
+
+import (
+	"fmt"
+	"strings"
+	"testing"
+
+	"github.com/statuswire/statuswire"
+	"github.com/statuswire/statuswire/internal/platform/keys"
+	"github.com/statuswire/statuswire/internal/store/engine"
+	"github.com/statuswire/statuswire/internal/testutil/addresstest"
+)
+
+// stored is how many servers of a cluster store.
+const stored = 3
+
+// Cluster is the options of three servers that store, n0 to n2, and of edges behind
+// them, each in a folder of its own. They share the keys, as copies of DIR/keys.
+func Cluster(t testing.TB, edges int) []engine.Options {
+	t.Helper()
+	set, err := keys.Load(t.TempDir())
+	if err != nil {
+		t.Fatal(err)
+	}
+	listen := make([]string, stored+edges)
+	for i := range listen {
+		listen[i] = addresstest.Free(t)
+	}
+	options := make([]engine.Options, len(listen))
+	for i := range options {
+		conf := fmt.Sprintf("\nserver_name: n%d\ncluster { name: c, listen: %q, routes: [\"nats://%s\"] }\n",
+			i, listen[i], strings.Join(listen[:stored], `", "nats://`))
+		if i >= stored {
+			conf += "jetstream: disabled\n"
+		}
+		options[i] = engine.Options{Config: append(statuswire.DefaultNATSConfig(), conf...), Listen: "127.0.0.1:0", StoreDir: t.TempDir(), Keys: set}
+	}
+	return options
+}
+
+// StartAll starts servers at the same time, as those of a cluster wait for each other,
+// and returns when all run. They are stopped when the test ends.
+func StartAll(t testing.TB, options []engine.Options) []*engine.Engine {
+	t.Helper()
+	engines := make([]*engine.Engine, len(options))
+	started := make(chan error, len(options))
+	for i, opts := range options {
+		e, err := engine.New(opts)
+		if err != nil {
+			t.Fatal(err)
+		}
+		t.Cleanup(func() { Stop(t, e) })
+		engines[i] = e
+		go func() { started <- e.Start(t.Context()) }() // ends with the answer
+	}
+	for range engines {
+		if err := <-started; err != nil {
+			t.Error(err)
+		}
+	}
+	if t.Failed() {
+		t.FailNow()
+	}
+	return engines
+}
+
+// StartCluster is StartAll of a Cluster without edges. It also returns the options, to
+// start each again.
+func StartCluster(t testing.TB) ([]*engine.Engine, []engine.Options) {
+	t.Helper()
+	options := Cluster(t, 0)
+	return StartAll(t, options), options
+}

@@ -1,0 +1,85 @@
+// Package enginetest starts servers for tests.
+package enginetest
+
+import (
+	"context"
+	"testing"
+	"time"
+
+	"github.com/nats-io/nats.go"
+	"github.com/nats-io/nkeys"
+
+	"github.com/statuswire/statuswire/internal/platform/keys"
+	"github.com/statuswire/statuswire/internal/store/engine"
+	"github.com/statuswire/statuswire/internal/store/natsconf"
+)
+
+// stopTimeout bounds Stop.
+const stopTimeout = time.Minute
+
+// Options for an engine of its own in a temporary folder, on a free port.
+func Options(t testing.TB) engine.Options {
+	t.Helper()
+	return In(t, t.TempDir())
+}
+
+// In is Options with the folder, which may be that of an earlier one.
+func In(t testing.TB, dir string) engine.Options {
+	t.Helper()
+	set, err := keys.Load(dir)
+	if err != nil {
+		t.Fatal(err)
+	}
+	return engine.Options{Listen: "127.0.0.1:0", StoreDir: dir, Keys: set}
+}
+
+// Start returns a server that runs; it is stopped when the test ends.
+func Start(t testing.TB, opts engine.Options) *engine.Engine {
+	t.Helper()
+	e, err := engine.New(opts)
+	if err != nil {
+		t.Fatal(err)
+	}
+	if err := e.Start(t.Context()); err != nil {
+		t.Fatal(err)
+	}
+	t.Cleanup(func() { Stop(t, e) })
+	return e
+}
+
+// Stop stops it, as the end of the test would.
+func Stop(t testing.TB, e *engine.Engine) {
+	t.Helper()
+	ctx, cancel := context.WithTimeout(context.Background(), stopTimeout)
+	defer cancel()
+	if err := e.Stop(ctx); err != nil {
+		t.Error(err)
+	}
+}
+
+// Connect connects one of our own parts until the test ends.
+func Connect(t testing.TB, e *engine.Engine, part natsconf.Part, opts ...nats.Option) *nats.Conn {
+	t.Helper()
+	nc, err := e.Connect(part, opts...)
+	if err != nil {
+		t.Fatal(err)
+	}
+	t.Cleanup(nc.Close)
+	return nc
+}
+
+// Dial connects over TCP with one of the keys in DIR, as a service does, until the test
+// ends.
+func Dial(t testing.TB, e *engine.Engine, kp nkeys.KeyPair, opts ...nats.Option) *nats.Conn {
+	t.Helper()
+	public, err := kp.PublicKey()
+	if err != nil {
+		t.Fatal(err)
+	}
+	nc, err := nats.Connect(e.ClientURL(), append([]nats.Option{nats.Nkey(public, kp.Sign)}, opts...)...)
+	if err != nil {
+		t.Fatal(err)
+	}
+	t.Cleanup(nc.Close)
+	return nc
+}

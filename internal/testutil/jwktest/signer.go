@@ -1,0 +1,133 @@
+// Package jwktest makes keys that sign tokens as an issuer does, for tests.
+package jwktest
+
+import (
+	"crypto"
+	"crypto/ecdsa"
+	"crypto/ed25519"
+	"crypto/elliptic"
+	"crypto/rand"
+	"crypto/rsa"
+	"crypto/x509"
+	"encoding/base64"
+	"encoding/json"
+	"encoding/pem"
+	"math/big"
+	"testing"
+
+	"github.com/golang-jwt/jwt/v5"
+
+	"github.com/statuswire/statuswire/internal/auth/jwk"
+)
+
+// Signer is an issuer's key.
+type Signer struct {
+	Algorithm jwk.Algorithm
+	ID        string // kid, "" for none
+	Private   any    // the secret, or a crypto.Signer
+}
+
+// New makes a key for the algorithm.
+func New(t testing.TB, a jwk.Algorithm, id string) Signer {
+	t.Helper()
+	s := Signer{Algorithm: a, ID: id}
+	var err error
+	switch a {
+	case jwk.RS256, jwk.RS384, jwk.RS512, jwk.PS256, jwk.PS384, jwk.PS512:
+		s.Private, err = rsa.GenerateKey(rand.Reader, jwk.MinRSABits)
+	case jwk.ES256:
+		s.Private, err = ecdsa.GenerateKey(elliptic.P256(), rand.Reader)
+	case jwk.ES384:
+		s.Private, err = ecdsa.GenerateKey(elliptic.P384(), rand.Reader)
+	case jwk.ES512:
+		s.Private, err = ecdsa.GenerateKey(elliptic.P521(), rand.Reader)
+	case jwk.EdDSA:
+		_, s.Private, err = ed25519.GenerateKey(rand.Reader)
+	default:
+		s.Private = []byte(rand.Text() + rand.Text() + rand.Text())
+	}
+	if err != nil {
+		t.Fatal(err)
+	}
+	return s
+}
+
+// Sign signs claims as they are written, under the header's alg and kid and more of it.
+func (s Signer) Sign(t testing.TB, claims string, more map[string]any) string {
+	t.Helper()
+	header := map[string]any{"alg": s.Algorithm}
+	if s.ID != "" {
+		header["kid"] = s.ID
+	}
+	for name, value := range more {
+		header[name] = value
+	}
+	text, err := json.Marshal(header)
+	if err != nil {
+		t.Fatal(err)
+	}
+	return s.SignRaw(t, string(text), claims)
+}
+
+// SignRaw signs header and claims as they are written.
+func (s Signer) SignRaw(t testing.TB, header, claims string) string {
+	t.Helper()
+	signed := segment([]byte(header)) + "." + segment([]byte(claims))
+	signature, err := jwt.GetSigningMethod(string(s.Algorithm)).Sign(signed, s.Private)
+	if err != nil {
+		t.Fatal(err)
+	}
+	return signed + "." + segment(signature)
+}
+
+// Public is the public key.
+func (s Signer) Public() crypto.PublicKey { return s.Private.(crypto.Signer).Public() }
+
+// PEM is the public key as a block PUBLIC KEY.
+func (s Signer) PEM(t testing.TB) []byte {
+	t.Helper()
+	der, err := x509.MarshalPKIXPublicKey(s.Public())
+	if err != nil {
+		t.Fatal(err)
+	}
+	return pem.EncodeToMemory(&pem.Block{Type: "PUBLIC KEY", Bytes: der})
+}
+
+// JWK is the public key as an issuer publishes it, or the secret as it must not.
+func (s Signer) JWK(t testing.TB) map[string]any {
+	t.Helper()
+	k := map[string]any{"alg": string(s.Algorithm), "use": "sig"}
+	if s.ID != "" {
+		k["kid"] = s.ID
+	}
+	if secret, ok := s.Private.([]byte); ok {
+		k["kty"], k["k"] = "oct", segment(secret)
+		return k
+	}
+	switch p := s.Public().(type) {
+	case *rsa.PublicKey:
+		k["kty"], k["n"], k["e"] = "RSA", segment(p.N.Bytes()), segment(big.NewInt(int64(p.E)).Bytes())
+	case *ecdsa.PublicKey:
+		point, err := p.Bytes()
+		if err != nil {
+			t.Fatal(err)
+		}
+		half := len(point) / 2
+		k["kty"], k["crv"], k["x"], k["y"] = "EC", p.Params().Name, segment(point[1:1+half]), segment(point[1+half:])
+	case ed25519.PublicKey:
+		k["kty"], k["crv"], k["x"] = "OKP", "Ed25519", segment(p)
+	}
+	return k
+}
+
+// Set is the key set of the keys.
+func Set(t testing.TB, keys ...map[string]any) []byte {
+	t.Helper()
+	text, err := json.Marshal(map[string]any{"keys": keys})
+	if err != nil {
+		t.Fatal(err)
+	}
+	return text
+}
+
+func segment(b []byte) string { return base64.RawURLEncoding.EncodeToString(b) }

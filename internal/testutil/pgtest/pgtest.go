@@ -1,0 +1,204 @@
+// Package pgtest starts a PostgreSQL server for tests: the machine's own, on a free port
+// of the loopback interface, with its data in a folder that goes with the test.
+package pgtest
+
+import (
+	"bytes"
+	"context"
+	"fmt"
+	"net"
+	"net/url"
+	"os"
+	"os/exec"
+	"os/user"
+	"path/filepath"
+	"slices"
+	"strconv"
+	"testing"
+	"time"
+
+	"github.com/jackc/pgx/v5"
+
+	"github.com/statuswire/statuswire/internal/testutil/addresstest"
+)
+
+// Password is that of the server's only user. It must turn up in no log.
+const Password = "correct-horse-battery"
+
+// Server is a running PostgreSQL.
+type Server struct {
+	tb   testing.TB
+	bin  string
+	data string
+	port int
+	user *user.User // as whom it runs; nil: as the test does
+	cmd  *exec.Cmd
+	out  bytes.Buffer
+}
+
+// Start starts a server that ends with the test. Where there is no PostgreSQL the test
+// fails, and says how to install it.
+func Start(tb testing.TB) *Server {
+	tb.Helper()
+	s := &Server{tb: tb, bin: folder(tb), user: nobody(tb)}
+	data, err := os.MkdirTemp("", "pgtest")
+	s.must(err)
+	s.data = data
+	tb.Cleanup(func() { os.RemoveAll(data) })
+	password := filepath.Join(data, "password")
+	s.must(os.WriteFile(password, []byte(Password), 0o600))
+	if s.user != nil {
+		uid, gid := ids(tb, s.user)
+		s.must(os.Chown(data, uid, gid))
+		s.must(os.Chown(password, uid, gid))
+	}
+	s.data = filepath.Join(data, "data")
+	initdb := s.command("initdb", "-D", s.data, "-U", "statuswire", "--pwfile", password, "--auth", "scram-sha-256", "--no-sync", "-E", "UTF8", "--locale", "C")
+	if out, err := initdb.CombinedOutput(); err != nil {
+		tb.Fatalf("initdb: %v\n%s", err, out)
+	}
+	s.port = freePort(tb)
+	s.Up()
+	tb.Cleanup(s.Down)
+	return s
+}
+
+func folder(tb testing.TB) string {
+	tb.Helper()
+	found, err := filepath.Glob("/usr/lib/postgresql/*/bin/initdb") // Debian's place
+	if err != nil || len(found) == 0 {
+		path, err := exec.LookPath("initdb")
+		if err != nil {
+			tb.Fatal("there is no PostgreSQL to test with: run `make postgresql`, or apt-get install postgresql")
+		}
+		found = []string{path}
+	}
+	slices.Sort(found)
+	return filepath.Dir(found[len(found)-1])
+}
+
+// nobody is whom a server of root's runs as: it refuses root.
+func nobody(tb testing.TB) *user.User {
+	tb.Helper()
+	if os.Getuid() != 0 {
+		return nil
+	}
+	for _, name := range []string{"postgres", "nobody"} {
+		if u, err := user.Lookup(name); err == nil {
+			return u
+		}
+	}
+	tb.Fatal("PostgreSQL does not run as root, and there is neither a user postgres nor nobody")
+	return nil
+}
+
+func ids(tb testing.TB, u *user.User) (uid, gid int) {
+	tb.Helper()
+	uid, err := strconv.Atoi(u.Uid)
+	if err == nil {
+		gid, err = strconv.Atoi(u.Gid)
+	}
+	if err != nil {
+		tb.Fatal(err)
+	}
+	return uid, gid
+}
+
+func freePort(tb testing.TB) int {
+	tb.Helper()
+	address, err := net.ResolveTCPAddr("tcp", addresstest.Free(tb))
+	if err != nil {
+		tb.Fatal(err)
+	}
+	return address.Port
+}
+
+func (s *Server) must(err error) {
+	s.tb.Helper()
+	if err != nil {
+		s.tb.Fatal(err)
+	}
+}
+
+// Up starts the server and returns when it answers.
+func (s *Server) Up() {
+	s.tb.Helper()
+	s.cmd = s.command("postgres", "-D", s.data, "-p", strconv.Itoa(s.port), "-c", "listen_addresses=127.0.0.1",
+		"-c", "unix_socket_directories=", "-c", "fsync=off", "-c", "max_connections=40")
+	s.cmd.Stdout, s.cmd.Stderr = &s.out, &s.out
+	s.must(s.cmd.Start())
+	for deadline := time.Now().Add(time.Minute); ; time.Sleep(20 * time.Millisecond) {
+		conn, err := s.dial("postgres")
+		if err == nil {
+			s.must(conn.Close(context.Background()))
+			return
+		}
+		if time.Now().After(deadline) {
+			s.Down()
+			s.tb.Fatalf("PostgreSQL does not answer: %v\n%s", err, s.out.String())
+		}
+	}
+}
+
+// Down stops the server at once, and returns when it has ended.
+func (s *Server) Down() {
+	if s.cmd == nil {
+		return
+	}
+	_ = s.cmd.Process.Signal(os.Interrupt) // a fast shutdown
+	_ = s.cmd.Wait()
+	s.cmd = nil
+}
+
+func (s *Server) dial(database string) (*pgx.Conn, error) {
+	ctx, cancel := context.WithTimeout(context.Background(), 5*time.Second)
+	defer cancel()
+	return pgx.Connect(ctx, s.url(database))
+}
+
+func (s *Server) url(database string) string {
+	u := url.URL{Scheme: "postgres", User: url.UserPassword("statuswire", Password), Path: "/" + database,
+		Host: fmt.Sprintf("127.0.0.1:%d", s.port), RawQuery: "sslmode=disable"}
+	return u.String()
+}
+
+// Database makes a database of its own for the test, and returns its URL.
+func (s *Server) Database(tb testing.TB, name string) string {
+	tb.Helper()
+	s.exec(tb, "postgres", "create database "+pgx.Identifier{name}.Sanitize())
+	return s.url(name)
+}
+
+// Env has psql, and whatever else reads these variables, reach the server.
+func (s *Server) Env() []string {
+	return []string{"PGHOST=127.0.0.1", fmt.Sprintf("PGPORT=%d", s.port), "PGUSER=statuswire", "PGPASSWORD=" + Password, "PGSSLMODE=disable"}
+}
+
+// Connect returns a connection to a database, which ends with the test.
+func (s *Server) Connect(tb testing.TB, database string) *pgx.Conn {
+	tb.Helper()
+	conn, err := s.dial(database)
+	if err != nil {
+		tb.Fatal(err)
+	}
+	tb.Cleanup(func() { _ = conn.Close(context.Background()) }) // the server may have gone
+	return conn
+}
+
+// Exec runs SQL in a database.
+func (s *Server) Exec(tb testing.TB, database, sql string, args ...any) {
+	tb.Helper()
+	s.exec(tb, database, sql, args...)
+}
+
+func (s *Server) exec(tb testing.TB, database, sql string, args ...any) {
+	tb.Helper()
+	conn, err := s.dial(database)
+	if err != nil {
+		tb.Fatal(err)
+	}
+	defer conn.Close(context.Background())
+	if _, err := conn.Exec(context.Background(), sql, args...); err != nil {
+		tb.Fatalf("%s: %v", sql, err)
+	}
+}

@@ -1,0 +1,100 @@
+package clientconn_test
+
+import (
+	"context"
+	"encoding/json"
+	"fmt"
+	"slices"
+	"testing"
+
+	"github.com/nats-io/nats.go"
+	"github.com/nats-io/nats.go/jetstream"
+
+	"github.com/statuswire/statuswire/internal/auth/session"
+	"github.com/statuswire/statuswire/internal/observability/audit"
+	"github.com/statuswire/statuswire/internal/observability/metrics"
+	"github.com/statuswire/statuswire/internal/platform/limit"
+	"github.com/statuswire/statuswire/internal/protocol/clienterr"
+	"github.com/statuswire/statuswire/internal/store/engine"
+	"github.com/statuswire/statuswire/internal/testutil/enginetest"
+	"github.com/statuswire/statuswire/status"
+)
+
+// records stops the recorder, which writes what waits, and reads both streams.
+func (r *rig) records() (all []string) {
+	r.t.Helper()
+	ctx, cancel := context.WithTimeout(context.Background(), patience)
+	defer cancel()
+	must(r.t, r.audit.Stop(ctx))
+	operator := enginetest.Dial(r.t, r.engine, r.operator, nats.CustomInboxPrefix(status.InboxOperator))
+	js, err := jetstream.New(operator)
+	must(r.t, err)
+	for _, name := range []string{engine.StreamAudit, engine.StreamAuditAdmin} {
+		stream, err := js.Stream(ctx, name)
+		must(r.t, err)
+		for seq := uint64(1); seq <= stream.CachedInfo().State.LastSeq; seq++ {
+			m, err := stream.GetMsg(ctx, seq)
+			must(r.t, err)
+			var rec audit.Record
+			must(r.t, json.Unmarshal(m.Data, &rec))
+			all = append(all, fmt.Sprintf("%s %d %s %s [%s] %s %s %d %s", rec.Kind, rec.Count, rec.User, rec.Conversation, rec.Subject, rec.Limit, rec.Reason, rec.Code, rec.Actor))
+		}
+	}
+	slices.Sort(all)
+	return all
+}
+
+func TestWhatIsRefusedAndWhoWasClosedIsInTheAudit(t *testing.T) {
+	r := newRig(t, limited(func(o *limit.Options) { o.Categories.Value = 3 }))
+	r.member("alice", "c1", "c2")
+	r.denied = &session.Denial{Reason: "expired", Final: true, User: "mallory"}
+	denied := r.connect(true)
+	denied.Close(ended(denied.LogIn(session.Login{Token: "x"}, "")))
+	r.set(func() { r.denied = nil })
+
+	waits := r.connect(true)
+	waits.fails = limit.Verdict{Name: limit.FailedLogins, Limit: 20, Used: 20, Wanted: 1} // who counts them notes it
+	if err := waits.LogIn(session.Login{Token: "x"}, ""); err == nil {
+		t.Error("a bad token too many is looked at")
+	}
+	waits.hangUp()
+
+	s := r.in("alice")
+	s.Note("status.c9.engine", clienterr.Refusal{Why: metrics.RefusalConversation, Reason: "not theirs"})
+	s.Note("status.c1.tool", clienterr.By(limit.Verdict{Name: limit.Categories, Limit: 1, Used: 1, Wanted: 1}))
+	s.Limited(limit.Verdict{Name: limit.Operations, Also: limit.Categories}, "", "too fast")
+	s.hearing("status.c1.engine", "1")
+	s.hearing("status.c1.tool", "2")
+	s.hearing("status.c2.engine", "3")
+	if refused := s.subscribe("status.c2.tool", "4"); refused.Limit != limit.Categories { // the dialect notes it
+		t.Errorf("a fourth category: %+v", refused)
+	}
+	r.removed("alice", "c1")
+	eventually(t, "both have ended", func() bool { return len(s.endings()) == 2 })
+	if n := r.hub.Kick("alice", "go away", "operator"); n != 1 {
+		t.Errorf("%d were closed", n)
+	}
+	plain := r.in("bob")
+	plain.Close(clienterr.CloseDone()) // is no event
+	why := clienterr.CloseTooFast(100)
+	fast := r.in("carol")
+	fast.Close(why)
+	for _, s := range []*speaker{denied, s, plain, fast} {
+		eventually(t, "it has left", s.hasLeft)
+	}
+	limited := clienterr.By(limit.Verdict{Name: limit.Categories, Limit: 1, Used: 1, Wanted: 1}).Reason
+	want := []string{
+		fmt.Sprintf("denied 1 mallory  []  %s %d ", clienterr.CloseDenied("expired").Reason, clienterr.CloseDenied("expired").Code),
+		"kicked 1 alice  []  go away 1001 operator",
+		"limited 1 alice  [] categories too fast 0 ",
+		"limited 1 alice  [] operations too fast 0 ",
+		"limited 1 alice c1 [status.c1.tool] categories " + limited + " 0 ",
+		fmt.Sprintf("limited 1 carol  [] operations %s %d ", why.Reason, why.Code),
+		"refused 1 alice c9 [status.c9.engine]  not theirs 0 ",
+		"revoked 2 alice c1 [status.c1.engine status.c1.tool]  " + clienterr.ReasonLostAccess("c1") + " 0 ",
+	}
+	slices.Sort(want)
+	if got := r.records(); !slices.Equal(got, want) {
+		t.Errorf("the audit has\n%q, want\n%q", got, want)
+	}
+}

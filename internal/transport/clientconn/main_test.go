@@ -1,0 +1,241 @@
+package clientconn_test
+
+import (
+	"context"
+	"fmt"
+	"log/slog"
+	"slices"
+	"strings"
+	"sync"
+	"testing"
+	"time"
+
+	"github.com/nats-io/jwt/v2"
+	"github.com/nats-io/nats.go"
+	"github.com/nats-io/nkeys"
+	"go.uber.org/goleak"
+
+	"github.com/statuswire/statuswire/internal/auth/access"
+	"github.com/statuswire/statuswire/internal/auth/session"
+	"github.com/statuswire/statuswire/internal/delivery/checkpoint"
+	"github.com/statuswire/statuswire/internal/delivery/fanout"
+	"github.com/statuswire/statuswire/internal/delivery/fanout/historyadapter"
+	"github.com/statuswire/statuswire/internal/observability/audit"
+	"github.com/statuswire/statuswire/internal/platform/limit"
+	"github.com/statuswire/statuswire/internal/store/engine"
+	"github.com/statuswire/statuswire/internal/store/history"
+	"github.com/statuswire/statuswire/internal/store/natsconf"
+	"github.com/statuswire/statuswire/internal/testutil/enginetest"
+	"github.com/statuswire/statuswire/internal/testutil/logtest"
+	"github.com/statuswire/statuswire/internal/transport/clientconn"
+	"github.com/statuswire/statuswire/internal/transport/relay"
+	"github.com/statuswire/statuswire/status"
+)
+
+func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }
+
+// patience bounds every wait of these tests.
+const patience = 20 * time.Second
+
+// rig is a hub on a real server, whose verdicts and whose directory the test steers. A
+// token is the user's name, with anything behind a slash.
+type rig struct {
+	t        testing.TB
+	hub      *clientconn.Hub
+	access   *access.Access
+	engine   *engine.Engine
+	ingest   *nats.Conn
+	marks    *checkpoint.Store
+	audit    *audit.Recorder
+	log      *logtest.Log
+	operator nkeys.KeyPair
+
+	mu          sync.Mutex // guards what follows
+	members     map[string]bool
+	categories  []status.Category
+	denied      *session.Denial       // what a verdict says instead
+	shape       func(*jwt.UserClaims) // of each verdict
+	verdicts    int                   // that were asked for
+	present     []string              // what presence was told
+	replayTakes time.Duration         // before the stream is read for one who comes back
+}
+
+// repair reads the stream as slowly as the rig says.
+type repair struct {
+	fanout.Repair
+	rig *rig
+}
+
+// Replay implements fanout.Repair.
+func (r repair) Replay(subject string, place fanout.Place) fanout.Replay {
+	var takes time.Duration
+	r.rig.set(func() { takes = r.rig.replayTakes })
+	time.Sleep(takes)
+	return r.Repair.Replay(subject, place)
+}
+
+func newRig(t testing.TB, change ...func(*clientconn.Options, *clientconn.Deps)) *rig {
+	t.Helper()
+	r := &rig{t: t, log: &logtest.Log{}, members: map[string]bool{}, categories: status.DefaultCategories()}
+	server := enginetest.Options(t)
+	r.operator, r.engine = server.Keys.Operator, enginetest.Start(t, server)
+	connect := func(p natsconf.Part) *nats.Conn { return enginetest.Connect(t, r.engine, p) }
+	r.ingest = connect(natsconf.PartBroadcaster)
+	logger := slog.New(slog.NewTextHandler(r.log, nil))
+
+	r.access = access.New(access.Deps{Verdicts: r, Directory: r}, access.Options{
+		MaxTokenBytes: 100, VerdictTimeout: patience, LoginTimeout: patience, MaxVerdicts: 4,
+		GrantChanges: limit.Rule{Value: 1000}, Idle: access.IdleOptions{}.WithDefaults(), Logger: logger,
+	})
+	r.access.Start()
+	t.Cleanup(func() { r.access.Stop(context.Background()) })
+	reader := history.NewReader(connect(natsconf.PartFanout))
+	f := fanout.New(connect(natsconf.PartFanout), repair{historyadapter.Repair{Reader: reader, Replays: reader}, r}, fanout.Options{})
+	must(t, f.Start(t.Context()))
+	t.Cleanup(func() { must(t, f.Stop(context.Background())) })
+	requests := relay.New(connect(natsconf.PartGateway), r.engine.Node(), patience, logger)
+	must(t, requests.Start())
+	t.Cleanup(func() { must(t, requests.Stop()) })
+	var err error
+	r.marks, err = checkpoint.New(checkpoint.Options{})
+	must(t, err)
+
+	r.audit, err = audit.New(connect(natsconf.PartAudit), audit.Options{Window: 10 * time.Millisecond, FlushTimeout: patience})
+	must(t, err)
+	must(t, r.audit.Start(t.Context()))
+	t.Cleanup(func() { _ = r.audit.Stop(context.Background()) })
+
+	deps := clientconn.Deps{Access: r.access, Fanout: f, Relay: requests, Marks: r.marks, Presence: r, Audit: r.audit}
+	limits := limit.DefaultOptions()
+	limits.Categories.Value = 50 // a test that is not about them has none too few
+	opts := clientconn.Options{
+		Limits: limits, MaxQueueBytes: 1 << 20, Stall: patience, MaxRequests: 2,
+		SettleTimeout: patience, ReceiptInterval: time.Millisecond, CloseSpread: time.Millisecond, Logger: logger,
+	}
+	for _, f := range change {
+		f(&opts, &deps)
+	}
+	r.hub = clientconn.NewHub(deps, opts)
+	r.hub.Start()
+	t.Cleanup(func() {
+		ctx, cancel := context.WithTimeout(context.Background(), patience)
+		defer cancel()
+		must(t, r.hub.Stop(ctx))
+	})
+	return r
+}
+
+// limited has a limit hold.
+func limited(set func(*limit.Options)) func(*clientconn.Options, *clientconn.Deps) {
+	return func(o *clientconn.Options, _ *clientconn.Deps) { set(&o.Limits) }
+}
+
+// set changes what the test steers.
+func (r *rig) set(f func()) {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	f()
+}
+
+// member has the user be one of the conversations.
+func (r *rig) member(user string, conversations ...string) {
+	r.set(func() {
+		for _, c := range conversations {
+			r.members[c+" "+user] = true
+		}
+	})
+}
+
+// removed takes the user out, as an operator does.
+func (r *rig) removed(user, conversation string) {
+	r.set(func() { delete(r.members, conversation+" "+user) })
+	r.access.Changed(status.ConversationID(conversation))
+}
+
+func (r *rig) asked() int {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	return r.verdicts
+}
+
+func (r *rig) attendance() []string {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	return slices.Clone(r.present)
+}
+
+// store puts a status into the stream.
+func (r *rig) store(conversation, category, text string) {
+	r.t.Helper()
+	_, err := r.ingest.Request("ingest."+conversation+"."+category, []byte(text), patience)
+	must(r.t, err)
+}
+
+// Admits implements access.Directory.
+func (r *rig) Admits(_ context.Context, c status.ConversationID, u status.UserID) (bool, error) {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	return r.members[string(c)+" "+string(u)], nil
+}
+
+// Categories implements access.Directory.
+func (r *rig) Categories(context.Context, status.ConversationID) ([]status.Category, error) {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	return r.categories, nil
+}
+
+// Decide implements access.Verdicts.
+func (r *rig) Decide(_ context.Context, login session.Login, ask session.Ask) (*session.Grant, error) {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	r.verdicts++
+	if r.denied != nil {
+		return nil, r.denied
+	}
+	user, _, _ := strings.Cut(login.Token, "/")
+	return r.grantLocked(user, append(slices.Clone(ask.Want), ask.Join)...)
+}
+
+func (r *rig) grantLocked(user string, want ...status.ConversationID) (*session.Grant, error) {
+	claims := jwt.NewUserClaims("of a test")
+	claims.Name = user
+	claims.Sub.Allow.Add("_INBOX.>")
+	claims.Pub.Allow.Add(status.GatewayToken)
+	for _, c := range want {
+		if r.members[string(c)+" "+user] {
+			claims.Sub.Allow.Add(status.ConversationSubjects(c), status.PresenceSubject(c))
+			claims.Pub.Allow.Add("edge." + string(c) + ".*")
+		}
+	}
+	if r.shape != nil {
+		r.shape(claims)
+	}
+	return session.GrantOf(claims)
+}
+
+// Join implements clientconn.Presence.
+func (r *rig) Join(c status.ConversationID, u status.UserID, id uint64) { r.note("join", c, u, id) }
+
+// Leave implements clientconn.Presence.
+func (r *rig) Leave(c status.ConversationID, u status.UserID, id uint64) { r.note("leave", c, u, id) }
+
+func (r *rig) note(what string, c status.ConversationID, u status.UserID, id uint64) {
+	r.set(func() { r.present = append(r.present, fmt.Sprintf("%s %s %s %d", what, c, u, id)) })
+}
+
+func must(t testing.TB, err error) {
+	t.Helper()
+	if err != nil {
+		t.Fatal(err)
+	}
+}
+
+func eventually(t testing.TB, what string, ok func() bool) {
+	t.Helper()
+	for end := time.Now().Add(patience); !ok(); time.Sleep(time.Millisecond) {
+		if time.Now().After(end) {
+			t.Fatalf("never: %s", what)
+		}
+	}
+}

@@ -1,0 +1,164 @@
+package natsws
+
+import (
+	"cmp"
+	"encoding/json"
+	"log/slog"
+	"net"
+	"net/netip"
+	"time"
+
+	"github.com/gobwas/ws"
+
+	"github.com/statuswire/statuswire/internal/platform/limit"
+	"github.com/statuswire/statuswire/internal/protocol/clienterr"
+	"github.com/statuswire/statuswire/internal/protocol/natsproto"
+	"github.com/statuswire/statuswire/internal/transport/clientconn"
+	"github.com/statuswire/statuswire/internal/transport/readbuf"
+	"github.com/statuswire/statuswire/status"
+)
+
+// Options are the settings of an Endpoint. All are required.
+type Options struct {
+	MaxControlLineBytes int // of an operation's line, CONNECT with its token included
+	MaxPayloadBytes     int // that a browser may publish at once; a grant may lower it
+	// Operations and Frames are how many of each a browser may send a second; of the
+	// frames those that bring no operation.
+	Operations, Frames limit.Rule
+	ConnectTimeout     time.Duration // from the upgrade to a whole CONNECT
+	PingInterval       time.Duration // how often an idle browser gets a ping
+	PongTimeout        time.Duration // how long it may take to answer
+	Logger             *slog.Logger
+}
+
+// maxPublishBytes is the largest payload of any request: a fresh token may be
+// larger than all else.
+func (o Options) maxPublishBytes() int { return max(o.MaxPayloadBytes, o.MaxControlLineBytes) }
+
+// Endpoint makes sockets of connections that were upgraded.
+type Endpoint struct {
+	hub     *clientconn.Hub
+	opts    Options
+	info    []byte                          // the INFO that every browser gets, framed
+	answers *limit.Allowance[status.UserID] // of bytes, in what sockets answer themselves
+}
+
+// protocolVersion is the version of the NATS protocol that clients find in
+// INFO; they look there for what a server can do.
+const protocolVersion = "2.15.2"
+
+// serverInfo is the INFO of the gateway: nothing of the server inside leaks.
+type serverInfo struct {
+	ServerID     string `json:"server_id"`
+	ServerName   string `json:"server_name"`
+	Version      string `json:"version"`
+	Proto        int    `json:"proto"`
+	Headers      bool   `json:"headers"`
+	MaxPayload   int    `json:"max_payload"`
+	AuthRequired bool   `json:"auth_required"`
+}
+
+// New makes an endpoint whose sockets are browsers of the hub.
+func New(hub *clientconn.Hub, opts Options) (*Endpoint, error) {
+	info, err := json.Marshal(serverInfo{
+		ServerID:     "statuswire",
+		ServerName:   "statuswire",
+		Version:      protocolVersion,
+		Proto:        1,
+		Headers:      true,
+		MaxPayload:   opts.maxPublishBytes(),
+		AuthRequired: true,
+	})
+	if err != nil {
+		return nil, err
+	}
+	return &Endpoint{
+		hub: hub, opts: opts, info: linesFrame(natsproto.AppendInfo(nil, info)),
+		answers: limit.NewAllowance[status.UserID](limit.Pace{Peak: 64 << 20, Steady: 256 << 10, Burst: 1 << 20}),
+	}, nil
+}
+
+// Socket is a browser that speaks the NATS client protocol over WebSocket.
+type Socket struct {
+	clientconn.Browser
+	endpoint *Endpoint
+	in       *readbuf.Reader
+	cookie   string // token from the cookie; "" for none
+	parser   natsproto.Parser
+
+	// Set by CONNECT.
+	variant                         uint8
+	verbose, pedantic, noResponders bool
+
+	// Used by the socket's goroutine alone.
+	connected bool // set by CONNECT
+	frames    frameState
+}
+
+// Socket makes a socket of a connection, of which in has read the request. cookie is the
+// token of the request's cookie, "" for none. Accept comes next.
+func (e *Endpoint) Socket(conn net.Conn, in *readbuf.Reader, remote netip.AddrPort, place clientconn.Place, cookie string) *Socket {
+	s := &Socket{
+		endpoint: e,
+		in:       in,
+		cookie:   cookie,
+		parser: natsproto.Parser{
+			MaxControlLineBytes: e.opts.MaxControlLineBytes,
+			MaxPayloadBytes:     e.opts.MaxPayloadBytes,
+			TokenSubject:        status.GatewayToken,
+			MaxTokenBytes:       e.opts.maxPublishBytes(),
+			ConnectOnly:         true,
+		},
+	}
+	s.Init(e.hub, conn, remote, place, s)
+	return s
+}
+
+// Run implements clientconn.Dialect.
+func (s *Socket) Run() *clienterr.Closing {
+	err := s.readAll()
+	s.EndResumption()
+	return s.ending(err)
+}
+
+// Rest implements clientconn.Dialect.
+func (s *Socket) Rest(scrap []byte) (int, error) { return s.in.Read(scrap) }
+
+// Last implements clientconn.Dialect: a last -ERR, if there is one, and the close frame.
+func (s *Socket) Last(why clienterr.Closing) []byte {
+	var b []byte
+	if why.Err != "" {
+		b = linesFrame(natsproto.AppendErr(nil, why.TaggedErr()))
+	}
+	return appendFrame(b, ws.OpClose, ws.NewCloseFrameBody(why.Code, why.TaggedReason()))
+}
+
+// LastWait implements clientconn.Dialect: the browser answers with a close frame.
+func (*Socket) LastWait() time.Duration { return clientconn.LingerTime }
+
+// Told implements clientconn.Dialect.
+func (*Socket) Told(why clienterr.Closing) (reason string, code int) {
+	return cmp.Or(why.Err, why.Reason), int(why.Code)
+}
+
+// SubEnded implements clientconn.Dialect: the rest goes on.
+func (s *Socket) SubEnded(sub *clientconn.Subscription, r clienterr.Refusal) {
+	s.sendErr(clienterr.SubText(sub.Subject(), sub.Queue(), r.Tagged()))
+}
+
+// send writes protocol lines.
+func (s *Socket) send(lines []byte) { s.Outbox().Put(linesFrame(lines)) }
+
+func (s *Socket) sendErr(text string) { s.send(natsproto.AppendErr(nil, text)) }
+
+// refuseSub tells the browser that the SUB is refused, and notes it.
+func (s *Socket) refuseSub(subject, queue string, r clienterr.Refusal) {
+	s.sendErr(clienterr.SubText(subject, queue, r.Tagged()))
+	s.Note(subject, r)
+}
+
+// refusePub tells the browser that the PUB is refused, and notes it.
+func (s *Socket) refusePub(subject string, r clienterr.Refusal) {
+	s.sendErr(clienterr.PubText(subject, r.Tagged()))
+	s.Note(subject, r)
+}

@@ -1,0 +1,52 @@
+package natsws
+
+import (
+	"errors"
+	"time"
+
+	"github.com/statuswire/statuswire/internal/auth/access"
+	"github.com/statuswire/statuswire/internal/auth/session"
+	"github.com/statuswire/statuswire/internal/protocol/clienterr"
+	"github.com/statuswire/statuswire/internal/protocol/strictjson"
+	"github.com/statuswire/statuswire/status"
+)
+
+// tokenAnswer is the reply to a request to gateway.token that succeeded.
+type tokenAnswer struct {
+	Expires   *time.Time `json:"expires,omitempty"`    // when the new grant ends, RFC 3339
+	ExpiresIn *int       `json:"expires_in,omitempty"` // in how many seconds: the browser's clock may be wrong
+}
+
+// renewToken takes a fresh token of the same user: the socket goes on with the
+// new token's grant. A token that is refused changes nothing.
+func (s *Socket) renewToken(reply, token string) {
+	g, err := s.Switch(token)
+	if err != nil {
+		if body := s.tokenError(err); reply != "" {
+			s.answer(reply, body)
+		}
+		return
+	}
+	answer := tokenAnswer{}
+	if !g.Expires.IsZero() {
+		t := g.Expires.UTC()
+		left := max(0, int(time.Until(t)/time.Second))
+		answer.Expires, answer.ExpiresIn = &t, &left
+	}
+	if body, err := strictjson.Encode(answer); err == nil && reply != "" {
+		s.answer(reply, body)
+	}
+}
+
+// tokenError returns the reply for a token that was not accepted.
+func (s *Socket) tokenError(err error) []byte {
+	var denial *session.Denial
+	if errors.As(err, &denial) && denial.Final {
+		return clienterr.JSON(status.ErrUnauthorized.Withf("%s", denial.Reason), 0)
+	}
+	if r := access.Refusal(err); r.Is() {
+		return clienterr.JSON(status.ErrLimited.Withf("%s", r.Reason), r.RetryAfter)
+	}
+	s.endpoint.opts.Logger.Warn("no verdict for a fresh token", "remote", s.Remote(), "error", err)
+	return clienterr.JSON(status.ErrUnavailable.Withf("%s", clienterr.ReasonUnavailable), 0)
+}

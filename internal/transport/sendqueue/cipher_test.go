@@ -1,0 +1,172 @@
+package sendqueue_test
+
+import (
+	"bytes"
+	"crypto/tls"
+	"encoding/binary"
+	"io"
+	"net"
+	"sync"
+	"testing"
+	"time"
+
+	"github.com/statuswire/statuswire/internal/testutil/certificatetest"
+	"github.com/statuswire/statuswire/internal/transport/sendqueue"
+	"github.com/statuswire/statuswire/internal/transport/tlsconn"
+)
+
+var _ sendqueue.Cipher = (*tlsconn.Conn)(nil)
+
+// tlsPair is a TLS connection, the server's side taken over.
+func tlsPair(t testing.TB) (*tlsconn.Conn, *tls.Conn) {
+	t.Helper()
+	dir := t.TempDir()
+	ca := certificatetest.New(t, dir)
+	cert, err := tls.LoadX509KeyPair(ca.Write(t, dir, "127.0.0.1"))
+	if err != nil {
+		t.Fatal(err)
+	}
+	listener, err := net.Listen("tcp", "127.0.0.1:0")
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer listener.Close()
+	below, err := net.Dial("tcp", listener.Addr().String())
+	if err != nil {
+		t.Fatal(err)
+	}
+	accepted, err := listener.Accept()
+	if err != nil {
+		t.Fatal(err)
+	}
+	browser, server := tls.Client(below, ca.Client()), tlsconn.Server(accepted, &tls.Config{Certificates: []tls.Certificate{cert}})
+	shaken := make(chan error, 1)
+	go func() { shaken <- server.Handshake() }()
+	if err := browser.Handshake(); err != nil {
+		t.Fatal(err)
+	}
+	if err := <-shaken; err != nil {
+		t.Fatal(err)
+	}
+	conn, ok := tlsconn.TakeOver(server)
+	if !ok {
+		t.Fatal("not taken over")
+	}
+	t.Cleanup(func() { _ = conn.Close(); _ = below.Close() })
+	return conn, browser
+}
+
+func TestOverTLSWhatTheKernelTakesGoesAtOnceAndTheRestInOrder(t *testing.T) {
+	conn, browser := tlsPair(t)
+	out := newOutbox(conn, 64<<20, time.Minute)
+	out.Put([]byte("a"))
+	if n := out.Backlog(); n != 0 {
+		t.Errorf("%d bytes wait", n)
+	}
+	large := bytes.Repeat([]byte("b"), 32<<20)
+	out.Put(large)
+	if n := out.Backlog(); n == 0 || n >= len(large) {
+		t.Errorf("%d of %d bytes wait", n, len(large))
+	}
+	out.Put([]byte("c"))
+	finished := out.Close([]byte("d"))
+	go func() { // ends with the connection
+		<-finished
+		_ = conn.CloseWrite()
+	}()
+	got, err := io.ReadAll(browser)
+	if err != nil {
+		t.Fatal(err)
+	}
+	if len(got) != len(large)+3 || got[0] != 'a' || !bytes.Equal(got[1:len(got)-2], large) || string(got[len(got)-2:]) != "cd" {
+		t.Errorf("%d bytes, the first %q, the last %q", len(got), got[:1], got[len(got)-2:])
+	}
+}
+
+// Several deliver at once, to a browser that reads now and then: each message comes
+// whole, and each one's in their order.
+func TestOverTLSManyDeliverToAReaderThatStops(t *testing.T) {
+	const writers, messages, size = 4, 3000, 2000
+	conn, browser := tlsPair(t)
+	out := newOutbox(conn, 1<<30, time.Minute)
+	var all sync.WaitGroup
+	for w := range writers {
+		all.Go(func() {
+			for i := range messages {
+				b := bytes.Repeat([]byte{byte(w)}, size)
+				binary.BigEndian.PutUint32(b[1:], uint32(i))
+				out.Put(b)
+			}
+		})
+	}
+	var next [writers]uint32
+	b := make([]byte, size)
+	for i := range writers * messages {
+		if i%2000 == 1000 {
+			all.Wait() // with the kernel's buffers full and most of it in the queue
+		}
+		if _, err := io.ReadFull(browser, b); err != nil {
+			t.Fatal(err)
+		}
+		w, n := b[0], binary.BigEndian.Uint32(b[1:])
+		if int(w) >= writers || n != next[w] || b[size-1] != w {
+			t.Fatalf("message %d is number %d of %d, which is at %d", i, n, w, next[w])
+		}
+		next[w]++
+	}
+	all.Wait()
+	eventually(t, "nothing waits", func() bool { return out.Backlog() == 0 })
+}
+
+func TestOverTLSWhatIsHeldComesAfterTheFirst(t *testing.T) {
+	conn, browser := tlsPair(t)
+	out := newOutbox(conn, 1<<20, time.Minute)
+	out.Hold()
+	out.Put([]byte("second "))
+	if !out.Begin([]byte("first ")) {
+		t.Fatal("not begun")
+	}
+	finished := out.Close([]byte("last"))
+	go func() { // ends with the connection
+		<-finished
+		_ = conn.CloseWrite()
+	}()
+	if got, err := io.ReadAll(browser); err != nil || string(got) != "first second last" {
+		t.Errorf("%q, %v", got, err)
+	}
+}
+
+func TestOverTLSMoreThanTheBoundEndsIt(t *testing.T) {
+	conn, _ := tlsPair(t)
+	var told counting
+	var out sendqueue.Outbox
+	out.Init(conn, sendqueue.Bounds{MaxBytes: 1 << 20, Stall: time.Minute}, &told)
+	for range 1000 {
+		out.Put(make([]byte, 64<<10))
+	}
+	if told.overflows != 1 || out.Backlog() > 1<<20 {
+		t.Errorf("told %+v, %d bytes wait", told, out.Backlog())
+	}
+}
+
+// BenchmarkDirect is one message of a status's size, taken by the kernel at once: by TLS
+// and in the clear.
+func BenchmarkDirect(b *testing.B) {
+	message := bytes.Repeat([]byte("m"), 250)
+	run := func(b *testing.B, conn net.Conn, browser io.Reader) {
+		go io.Copy(io.Discard, browser) // ends with the connection
+		out := newOutbox(conn, 64<<20, time.Minute)
+		b.ReportAllocs()
+		for b.Loop() {
+			out.Put(message)
+		}
+	}
+	b.Run("clear", func(b *testing.B) {
+		conn, browser := tcpPair(b)
+		run(b, conn, browser)
+	})
+	b.Run("tls", func(b *testing.B) {
+		conn, browser := tlsPair(b)
+		run(b, conn, browser)
+	})
+}

@@ -1,0 +1,37 @@
+//go:build unix
+
+package sendqueue_test
+
+import (
+	"bytes"
+	"syscall"
+	"testing"
+	"time"
+)
+
+// The queue was written, and the kernel had no room for one byte more.
+func TestASocketThatIsFullIsNotGivenUp(t *testing.T) {
+	conn, browser := tcpPair(t)
+	raw, err := conn.(syscall.Conn).SyscallConn()
+	must(t, err)
+	out := newOutbox(conn, 1<<20, time.Minute)
+	much := make([]byte, 64<<10)
+	eventually(t, "the kernel takes nothing", func() bool {
+		must(t, raw.Control(func(fd uintptr) {
+			for err == nil {
+				_, err = syscall.Write(int(fd), much)
+			}
+		}))
+		err = nil
+		out.Put([]byte("y"))
+		select {
+		case <-out.Finished():
+			t.Fatal("it is given up")
+		default:
+		}
+		return out.Backlog() > 0
+	})
+	if got := closed(t, out, conn, browser, "last"); !bytes.HasSuffix(got, []byte("ylast")) {
+		t.Errorf("the last of %d bytes are %q", len(got), got[max(0, len(got)-8):])
+	}
+}

@@ -1,0 +1,9 @@
+//go:build !unix
+
+package sendqueue
+
+import "syscall"
+
+// sendNow takes nothing: there is no write that never waits, so everything goes
+// through the queue.
+func sendNow(uintptr, []byte) (int, error) { return 0, syscall.EAGAIN }

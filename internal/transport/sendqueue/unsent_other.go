@@ -1,0 +1,8 @@
+//go:build !linux
+
+package sendqueue
+
+import "syscall"
+
+// boundUnsent leaves it to the kernel how much it takes.
+func boundUnsent(syscall.RawConn) {}

@@ -1,0 +1,21 @@
+package sse_test
+
+import (
+	"testing"
+
+	"github.com/statuswire/statuswire/internal/transport/sse"
+)
+
+// A line end in the data would end the event, wherever it stands.
+func TestAStatusInSeveralLinesIsOneEvent(t *testing.T) {
+	for in, want := range map[string]string{
+		`{"a":1}`:         `{"a":1}`,
+		"\n{\"a\":1}":     ` {"a":1}`,
+		"\r{\"a\":1}":     ` {"a":1}`,
+		"{\r\n\"a\":1}\n": `{  "a":1} `,
+	} {
+		if got := sse.OneLine(in); got != want {
+			t.Errorf("%q becomes %q, want %q", in, got, want)
+		}
+	}
+}

@@ -1,0 +1,132 @@
+package sse
+
+import (
+	"maps"
+	"slices"
+	"strconv"
+	"strings"
+
+	"github.com/statuswire/statuswire/internal/delivery/fanout"
+	"github.com/statuswire/statuswire/status"
+)
+
+// eventID is the id of an event: a sequence, and the epoch of the stream that it is of,
+// without which it would be taken for one of whatever data there is. The sequence alone is
+// an id too, as a number to begin behind.
+//
+// That everything up to the sequence has come would be too much to say while something was
+// lost on its way to the gateway and is not found yet, behind a newer status of another
+// category: whoever comes back, to whichever server, would not get it. So the id says of
+// each category how far it is:
+//
+//	1053-d9fdx0sj3k3z-53.engine.53.tool.47
+//
+// is behind status 1053. Everything up to 53 less, 1000, has come; of the engine what is up
+// to 1000 + 53, of the tool up to 1000 + 47, and of others nothing since 1000.
+type eventID struct {
+	seq   uint64
+	epoch string                     // "" for none
+	after uint64                     // up to it everything has come
+	seen  map[status.Category]uint64 // later ones, of single categories
+}
+
+// idOf is the id of a live or replayed message.
+func idOf(m *fanout.Message) eventID { return idAt(m.Sequence, m.Epoch, m.Place()) }
+
+// idAt is the id with this sequence that resumes after the place.
+func idAt(seq uint64, epoch string, p fanout.Place) eventID {
+	id := eventID{seq: seq, epoch: epoch, after: p.After, seen: make(map[status.Category]uint64, len(p.Seen))}
+	for subject, seq := range p.Seen {
+		if _, category, err := status.ParseSubject(subject); err == nil {
+			id.seen[category] = seq
+		}
+	}
+	return id
+}
+
+// plainID is that of an event before which nothing can be missing.
+func plainID(seq uint64, epoch string) eventID { return eventID{seq: seq, epoch: epoch, after: seq} }
+
+// place is where who has the event goes on.
+func (id eventID) place(c status.ConversationID) fanout.Place {
+	p := fanout.Place{Epoch: id.epoch, After: id.after, Seen: make(map[string]uint64, len(id.seen))}
+	for category, seq := range id.seen {
+		p.Seen[status.Subject(c, category)] = seq
+	}
+	return p
+}
+
+// append appends it.
+func (id eventID) append(b []byte) []byte {
+	b = strconv.AppendUint(b, id.seq, 10)
+	if id.epoch == "" {
+		return b
+	}
+	b = append(append(b, '-'), id.epoch...)
+	if id.after >= id.seq && len(id.seen) == 0 {
+		return b
+	}
+	b = strconv.AppendUint(append(b, '-'), id.seq-min(id.after, id.seq), 10)
+	for _, category := range slices.Sorted(maps.Keys(id.seen)) {
+		b = append(append(append(b, '.'), category...), '.')
+		b = strconv.AppendUint(b, id.seen[category]-min(id.after, id.seq), 10)
+	}
+	return b
+}
+
+// maxEpochBytes is more than twice what an epoch has.
+const maxEpochBytes = 32
+
+// maxIDCategories is more than a conversation has.
+const maxIDCategories = 128
+
+// parseEventID reads what append makes. Whether there is such an epoch is not its
+// question.
+func parseEventID(text string) (id eventID, ok bool) {
+	seq, rest, dashed := strings.Cut(text, "-")
+	n, err := strconv.ParseUint(seq, 10, 64)
+	if err != nil {
+		return eventID{}, false
+	}
+	epoch, positions, more := strings.Cut(rest, "-")
+	id = plainID(n, epoch)
+	switch {
+	case !dashed:
+		return id, true
+	case !isEpoch(epoch):
+		return eventID{}, false
+	case !more:
+		return id, true
+	}
+	return id.withPositions(strings.Split(positions, "."))
+}
+
+// withPositions reads how far the categories are.
+func (id eventID) withPositions(fields []string) (eventID, bool) {
+	back, err := strconv.ParseUint(fields[0], 10, 64)
+	if err != nil || back > id.seq || len(fields)%2 == 0 || len(fields) > 2*maxIDCategories {
+		return eventID{}, false
+	}
+	id.after, id.seen = id.seq-back, make(map[status.Category]uint64, len(fields)/2)
+	for pair := range slices.Chunk(fields[1:], 2) {
+		category, err := status.ParseCategory(pair[0])
+		if err != nil {
+			return eventID{}, false
+		}
+		further, err := strconv.ParseUint(pair[1], 10, 64)
+		if err != nil || id.after+further < id.after {
+			return eventID{}, false
+		}
+		id.seen[category] = id.after + further
+	}
+	return id, true
+}
+
+func isEpoch(s string) bool {
+	for _, c := range []byte(s) {
+		if (c < '0' || c > '9') && (c < 'a' || c > 'z') {
+			return false
+		}
+	}
+	return s != "" && len(s) <= maxEpochBytes
+}

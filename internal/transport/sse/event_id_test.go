@@ -1,0 +1,29 @@
+package sse_test
+
+import (
+	"reflect"
+	"testing"
+
+	"github.com/statuswire/statuswire/internal/delivery/fanout"
+	"github.com/statuswire/statuswire/internal/transport/sse"
+)
+
+func TestWhereAnIDLetsSomebodyBegin(t *testing.T) {
+	for id, want := range map[string]fanout.Place{
+		"0":                {Seen: map[string]uint64{}},
+		"53-ep":            {Epoch: "ep", After: 53, Seen: map[string]uint64{}},
+		"53-ep-0":          {Epoch: "ep", After: 53, Seen: map[string]uint64{}},
+		"53-ep-3.engine.3": {Epoch: "ep", After: 50, Seen: map[string]uint64{"status.c1.engine": 53}},
+		// One that was late, behind what the tool has.
+		"53-ep-3.engine.3.tool.20": {Epoch: "ep", After: 50, Seen: map[string]uint64{"status.c1.engine": 53, "status.c1.tool": 70}},
+	} {
+		if got, ok := sse.From("c1", id); !ok || !reflect.DeepEqual(got, want) {
+			t.Errorf("%s: %+v, want %+v", id, got, want)
+		}
+	}
+	for _, id := range []string{"", "x", "53-", "53-ep-", "53-ep-54", "53-ep-x", "53-ep-3.", "53-ep-3.engine", "53-ep-3.Engine.3", "53-ep-3.engine.-1", "53-ep-3.engine.18446744073709551615"} {
+		if _, ok := sse.From("c1", id); ok {
+			t.Errorf("%q is taken for an id", id)
+		}
+	}
+}

@@ -1,0 +1,278 @@
+package sse
+
+import (
+	"context"
+	"math/rand/v2"
+	"net/http"
+	"time"
+
+	"github.com/statuswire/statuswire/internal/delivery/fanout"
+	"github.com/statuswire/statuswire/internal/observability/metrics"
+	"github.com/statuswire/statuswire/internal/platform/limit"
+	"github.com/statuswire/statuswire/internal/protocol/clienterr"
+	"github.com/statuswire/statuswire/internal/transport/clientconn"
+	"github.com/statuswire/statuswire/status"
+)
+
+// events answers a request with the statuses of a conversation as server-sent
+// events (WHATWG HTML, section 9.2). Of several categories there is one
+// subscription upstream all the same, to the whole conversation, so that the ids
+// of the events are in the order of the stream and the last one says how far the
+// browser has everything; categories are filtered here. Each counts as a
+// subscription of its own.
+type events struct {
+	stream *Stream
+	query  eventsQuery
+	subs   []*clientconn.Subscription // set by open, before anything is delivered
+	all    *clientconn.Subscription   // the one for all categories, or nil
+	up     *fanout.Subscription
+}
+
+// Events reads what a request for events asks for, or says what is wrong with it.
+func Events(r *http.Request) (Body, error) {
+	q, err := parseEventsQuery(r)
+	if err != nil {
+		return nil, err
+	}
+	return &events{query: q}, nil
+}
+
+func (*events) name() string        { return "sse" }
+func (*events) contentType() string { return "text/event-stream" }
+
+// open implements Body: it returns when everything new arrives.
+func (e *events) open(s *Stream) error {
+	e.stream = s
+	if r := e.admit(); r.Is() {
+		s.Note(e.wanted(), r)
+		return clienterr.End(clienterr.CloseRefused(r))
+	}
+	start, err := e.begin()
+	if err != nil {
+		return err
+	}
+	if err := e.subscribe(start.place); err != nil {
+		return clienterr.End(clienterr.ClosePassing(s.UpstreamFailed(e.subject(), err).Reason))
+	}
+	for _, sub := range e.subs {
+		sub.ListenBy(e.up) // when one ends, all do
+		if !s.Keep(sub) {
+			r := clienterr.LostAccess(s.conversation)
+			s.Note(sub.Subject(), r)
+			return clienterr.End(clienterr.CloseRefused(r))
+		}
+	}
+	opening := appendOpening(nil, reconnectAfter(), e.openingID(start), e.query.position)
+	if !s.answer(append(opening, start.events...)) {
+		return clienterr.End(clienterr.CloseDone())
+	}
+	return nil
+}
+
+// subject is what is subscribed to upstream.
+func (e *events) subject() string {
+	if len(e.subs) == 1 {
+		return e.subs[0].Subject() // in the order of the stream all the same
+	}
+	return status.ConversationSubjects(e.stream.conversation)
+}
+
+// start is how a stream begins.
+type start struct {
+	events []byte        // sent first: the snapshot
+	before *fanout.Place // the place before events; nil without them
+	place  *fanout.Place // what follows is after it; nil for now
+}
+
+// begin decides how the stream begins. The error is made by clienterr.End.
+func (e *events) begin() (start, error) {
+	switch {
+	case e.query.resumed:
+		from := e.query.after.place(e.stream.conversation)
+		return start{place: &from}, nil
+	case e.query.snapshot:
+		shot, err := e.stream.snapshot()
+		before := shot.before(e.stream.conversation)
+		if len(shot.LeftOut) > 0 {
+			return start{place: &before}, err
+		}
+		return start{events: e.appendSnapshot(nil, shot), before: &before, place: &fanout.Place{Epoch: shot.Epoch, After: shot.UpTo}}, err
+	}
+	return start{}, nil
+}
+
+// openingID is the id that resumes before the first event of the stream. Call it after subscribe.
+func (e *events) openingID(from start) eventID {
+	if e.query.resumed {
+		return e.query.after
+	}
+	p, _ := e.stream.endpoint.fanout.Began(e.up) // known for the statuses of one conversation
+	if from.before != nil {
+		p = *from.before
+	}
+	seen := make(map[string]uint64, len(p.Seen))
+	for subject, seq := range p.Seen {
+		if sub := e.sub(subject); seq > p.After && sub != nil && sub.MayReceive(subject) {
+			seen[subject] = seq
+		}
+	}
+	return idAt(p.After, p.Epoch, fanout.Place{After: p.After, Seen: seen})
+}
+
+// subscribe subscribes upstream, and returns when the server has the interest.
+func (e *events) subscribe(place *fanout.Place) (err error) {
+	s, f := e.stream, e.stream.endpoint.fanout
+	if place != nil {
+		e.up, err = f.SubscribeAfter(s.Context(), e.subject(), "", e, *place)
+	} else {
+		e.up, err = f.Subscribe(s.Context(), e.subject(), "", "", e)
+	}
+	return err
+}
+
+// shut implements Body.
+func (e *events) shut(s *Stream) {
+	if e.up != nil {
+		s.endpoint.fanout.Unsubscribe(e.up)
+	}
+}
+
+// wanted is the subject that stands for all that is asked for, in the audit.
+func (e *events) wanted() string {
+	if len(e.query.categories) == 1 {
+		return status.Subject(e.stream.conversation, e.query.categories[0])
+	}
+	return status.ConversationSubjects(e.stream.conversation)
+}
+
+// admit decides which subscriptions the stream has, and counts them.
+func (e *events) admit() clienterr.Refusal {
+	s := e.stream
+	if len(e.query.categories) > 0 {
+		return e.take(e.query.categories)
+	}
+	e.all = s.subscription(status.ConversationSubjects(s.conversation), "")
+	e.subs = []*clientconn.Subscription{e.all}
+	r := s.Admit(e.subs...)
+	if r != (clienterr.Refusal{Why: metrics.RefusalPermission}) {
+		return e.inWords(r)
+	}
+	// A login decision of somebody's own may grant single categories.
+	if granted := s.granted(); len(granted) > 0 {
+		e.all = nil
+		return e.take(granted)
+	}
+	return e.inWords(r)
+}
+
+// take has a subscription for each category.
+func (e *events) take(categories []status.Category) clienterr.Refusal {
+	s := e.stream
+	e.subs = make([]*clientconn.Subscription, len(categories))
+	for i, c := range categories {
+		subject := status.Subject(s.conversation, c)
+		e.subs[i] = s.subscription(subject, string(c))
+	}
+	return e.inWords(s.Admit(e.subs...))
+}
+
+// inWords is the refusal in words that make sense here.
+func (e *events) inWords(r clienterr.Refusal) clienterr.Refusal {
+	switch {
+	case r.Limit == limit.Categories:
+		r.Reason = clienterr.ReasonTooManyInStream(e.stream.MeterUsage(time.Now()).Categories.Limit)
+	case r.Limit == limit.Subscriptions:
+		r.Reason = clienterr.ReasonTooManyInStream(e.stream.MeterUsage(time.Now()).Subscriptions.Limit)
+	}
+	return r.InWords()
+}
+
+// serve implements Body.
+func (e *events) serve(s *Stream) clienterr.Closing {
+	for {
+		// Comments show a proxy that the stream lives, and the kernel, by what is not
+		// acknowledged, that the browser does not: see giveUpAfter.
+		beat := s.endpoint.opts.PingInterval
+		beat -= rand.N(beat * 2 / 5)
+		if err := s.Conn().SetReadDeadline(time.Now().Add(beat)); err != nil {
+			return clienterr.CloseDone()
+		}
+		if s.IsClosing() {
+			return clienterr.CloseDone() // the deadline just set would have undone close's
+		}
+		if why, over := s.listen(); over {
+			return why
+		}
+		s.Outbox().Put(heartbeat)
+	}
+}
+
+// farewell implements Body: why, and when to come back, which EventSource does by
+// itself. It then hears what is final as an HTTP status.
+func (*events) farewell(why clienterr.Closing) []byte {
+	if why.Wire == nil {
+		return nil
+	}
+	wait := reconnectAfter() + time.Duration(why.RetryAfter)*time.Second
+	return appendEvent(appendRetry(nil, wait), "error", clienterr.JSON(why.Wire, why.RetryAfter))
+}
+
+// reconnectAfter is how long a browser is to wait before it comes back: not all
+// the same, or all would be back in the same moment.
+func reconnectAfter() time.Duration { return time.Second + rand.N(2*time.Second) }
+
+// sub is the subscription that a status belongs to, nil for none.
+func (e *events) sub(subject string) *clientconn.Subscription {
+	if e.all != nil {
+		return e.all
+	}
+	for _, sub := range e.subs {
+		if sub.Subject() == subject {
+			return sub
+		}
+	}
+	return nil
+}
+
+// Deliver implements fanout.Receiver.
+func (e *events) Deliver(m *fanout.Message, _ *fanout.Subscription) {
+	out := e.stream.Outbox()
+	sub := e.sub(m.Subject)
+	if sub == nil || !sub.MayReceive(m.Subject) {
+		m.Decline()
+		if gap := m.Encoded("", variantTruncated, encodeTruncated); len(gap) > 0 {
+			out.Put(gap)
+		}
+		return
+	}
+	// What tells of a gap is not left out for a slow browser.
+	low := m.Low && len(clientconn.GapBefore(m)) == 0
+	out.Deliver(sub.Tally(), m.Encoded("", variantEvent, encodeEvent), low)
+}
+
+// DeliverRun implements fanout.RunReceiver.
+func (e *events) DeliverRun(r *fanout.Run, _ *fanout.Subscription) {
+	out := e.stream.Outbox()
+	if e.all != nil && !e.all.Filtered() && out.DeliverRun(e.all.Tally(), len(r.Messages), r.Encoded("", variantEvent, encodeEvent)) {
+		return
+	}
+	for _, m := range r.Messages {
+		e.Deliver(m, nil)
+	}
+}
+
+// HasRoom implements fanout.Pacer.
+func (e *events) HasRoom() bool { return e.stream.Outbox().HasRoom() }
+
+// Ready implements fanout.Pacer.
+func (e *events) Ready(ctx context.Context) error {
+	return e.stream.Outbox().ReadyOrGone(ctx, e, fanout.PieceBytes)
+}
+
+// User implements fanout.Pacer.
+func (e *events) User() status.UserID { return e.stream.Grant().User }
+
+// Ended implements fanout.Receiver.
+func (e *events) Ended(_ *fanout.Subscription, reason string) {
+	e.stream.Close(clienterr.ClosePassing(reason))
+}

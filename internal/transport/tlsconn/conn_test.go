@@ -1,0 +1,176 @@
+package tlsconn_test
+
+import (
+	"bytes"
+	"crypto/tls"
+	"errors"
+	"io"
+	"net"
+	"testing"
+	"time"
+
+	"go.uber.org/goleak"
+
+	"github.com/statuswire/statuswire/internal/testutil/certificatetest"
+	"github.com/statuswire/statuswire/internal/transport/tlsconn"
+)
+
+func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }
+
+// pair is both sides of a connection after the handshake, the server's taken over.
+func pair(t *testing.T, version uint16) (*tlsconn.Conn, *tls.Conn) {
+	t.Helper()
+	dir := t.TempDir()
+	ca := certificatetest.New(t, dir)
+	cert, err := tls.LoadX509KeyPair(ca.Write(t, dir, "127.0.0.1"))
+	if err != nil {
+		t.Fatal(err)
+	}
+	l, err := net.Listen("tcp", "127.0.0.1:0")
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer l.Close()
+	config := ca.Client()
+	config.MinVersion, config.MaxVersion = version, version
+	below, err := net.Dial("tcp", l.Addr().String())
+	if err != nil {
+		t.Fatal(err)
+	}
+	client := tls.Client(below, config)
+	accepted, err := l.Accept()
+	if err != nil {
+		t.Fatal(err)
+	}
+	server := tlsconn.Server(accepted, &tls.Config{Certificates: []tls.Certificate{cert}})
+	done := make(chan error, 1)
+	go func() { done <- client.Handshake() }()
+	if err := server.Handshake(); err != nil {
+		t.Fatal(err)
+	}
+	if err := <-done; err != nil {
+		t.Fatal(err)
+	}
+	taken, ok := tlsconn.TakeOver(server)
+	if !ok {
+		t.Fatal("not taken over")
+	}
+	t.Cleanup(func() { taken.Close(); below.Close() })
+	return taken, client
+}
+
+func versions(t *testing.T, test func(t *testing.T, c *tlsconn.Conn, client *tls.Conn)) {
+	for name, version := range map[string]uint16{"1.2": tls.VersionTLS12, "1.3": tls.VersionTLS13} {
+		t.Run("TLS "+name, func(t *testing.T) {
+			c, client := pair(t, version)
+			test(t, c, client)
+		})
+	}
+}
+
+func TestWhatIsEncryptedIsSentByWhoAskedForIt(t *testing.T) {
+	versions(t, func(t *testing.T, c *tlsconn.Conn, client *tls.Conn) {
+		text := bytes.Repeat([]byte("a status "), 20_000) // more than one record
+		before := []byte("what stands before")
+		b, err := c.Encrypt(bytes.Clone(before), text)
+		if err != nil {
+			t.Fatal(err)
+		}
+		if !bytes.HasPrefix(b, before) || bytes.Contains(b, []byte("a status")) {
+			t.Error("not appended, or not encrypted")
+		}
+		client.SetReadDeadline(time.Now().Add(50 * time.Millisecond))
+		if _, err := client.Read(make([]byte, 1)); err == nil {
+			t.Error("it was sent before anybody did")
+		}
+		client.SetReadDeadline(time.Time{})
+		go func() { // ends with the connection
+			_, _ = c.Carrier().Write(b[len(before):])
+			_, _ = c.Write([]byte("and this"))
+			_ = c.CloseWrite()
+		}()
+		got, err := io.ReadAll(client)
+		if err != nil || string(got) != string(text)+"and this" {
+			t.Errorf("%d of %d bytes, %v", len(got), len(text), err)
+		}
+	})
+}
+
+func TestReadingGoesOnAfterADeadline(t *testing.T) {
+	versions(t, func(t *testing.T, c *tlsconn.Conn, client *tls.Conn) {
+		var b [16]byte
+		for range 3 {
+			c.SetReadDeadline(time.Now())
+			if _, err := c.Read(b[:]); err == nil {
+				t.Fatal("read what nobody wrote")
+			}
+			c.SetReadDeadline(time.Now().Add(10 * time.Second))
+			if _, err := client.Write([]byte("ping")); err != nil {
+				t.Fatal(err)
+			}
+			if n, err := c.Read(b[:]); err != nil || string(b[:n]) != "ping" {
+				t.Fatalf("%q, %v", b[:n], err)
+			}
+		}
+		client.CloseWrite()
+		if _, err := c.Read(b[:]); !errors.Is(err, io.EOF) {
+			t.Errorf("the end reads as %v", err)
+		}
+	})
+}
+
+// What is no record ends the connection with an alert, which goes out with the last
+// words and waits for nobody.
+func TestJunkIsAnsweredWithAnAlert(t *testing.T) {
+	versions(t, func(t *testing.T, c *tlsconn.Conn, client *tls.Conn) {
+		if _, err := client.NetConn().Write([]byte("GET / HTTP/1.1\r\n\r\n")); err != nil {
+			t.Fatal(err)
+		}
+		if _, err := c.Read(make([]byte, 1)); err == nil {
+			t.Fatal("junk was read")
+		}
+		if _, err := c.Encrypt(nil, []byte("more")); err == nil {
+			t.Error("something is said after the alert")
+		}
+		_ = c.CloseWrite()
+		_, err := io.ReadAll(client)
+		var alert *net.OpError
+		if !errors.As(err, &alert) || alert.Op != "remote error" {
+			t.Errorf("the client reads %v", err)
+		}
+	})
+}
+
+func TestOnlyItsOwnConnectionsAreTakenOver(t *testing.T) {
+	a, b := net.Pipe()
+	defer a.Close()
+	defer b.Close()
+	for _, conn := range []net.Conn{a, tls.Server(a, &tls.Config{})} {
+		if _, ok := tlsconn.TakeOver(conn); ok {
+			t.Errorf("%T", conn)
+		}
+	}
+}
+
+// A client of crypto/tls never asks for new keys, so what it would have written comes
+// from the connection itself here: what crypto/tls writes of its own accord.
+func TestNewKeysWithoutEndEndTheConnection(t *testing.T) {
+	c, _ := pair(t, tls.VersionTLS13)
+	wire := c.NetConn()
+	written := 0
+	for {
+		n, err := wire.Write(make([]byte, 27))
+		if err != nil {
+			break
+		}
+		if written += n; written > 1<<20 {
+			t.Fatal("there is no end")
+		}
+	}
+	if _, err := c.Encrypt(nil, []byte("what comes behind")); err != nil {
+		t.Errorf("what is sent lets it go on: %v", err)
+	}
+	if _, err := wire.Write(make([]byte, 27)); err != nil {
+		t.Errorf("nothing waits any more: %v", err)
+	}
+}

@@ -1,0 +1,299 @@
+package statuswire_test
+
+import (
+	"encoding/json"
+	"errors"
+	"go/ast"
+	"go/parser"
+	"go/token"
+	"io"
+	"maps"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"slices"
+	"strings"
+	"testing"
+)
+
+const module = "github.com/statuswire/statuswire"
+
+// areas lists the directories of internal/, each with the other areas that its non-test
+// code may import. Packages of one area may import each other. The table is also in
+// docs/explanation/architecture.md.
+var areas = map[string][]string{
+	"platform":      {},
+	"observability": {"platform"},
+	"protocol":      {"observability", "platform"},
+	"cluster":       {"platform"},
+	"store":         {"cluster", "protocol", "observability", "platform"},
+	"auth":          {"store", "protocol", "observability", "platform"},
+	"delivery":      {"store", "protocol", "platform"},
+	"transport":     {"auth", "delivery", "protocol", "observability", "platform"},
+	"ops":           {"auth", "store", "cluster", "observability", "platform"},
+	"testutil":      {"ops", "transport", "delivery", "auth", "store", "cluster", "protocol", "observability", "platform"},
+}
+
+// layers orders the product's packages outside internal/. A package may import those of
+// a lower layer, and any area but testutil. Layer 0 imports nothing of this module.
+var layers = map[string]int{
+	"cmd/statuswire":    5,
+	"config":            4,
+	"app":               3,
+	"app/figures":       2,
+	"admin/adminclient": 2,
+	"gateway":           1,
+	"authcallout":       1,
+	"broadcaster":       1,
+	"edge":              1,
+	"admin":             1,
+	"status":            0,
+	"web":               0,
+	"":                  0, // the built-in configuration files
+}
+
+// beside are the packages that are not part of the product. They may import all of it.
+var beside = []string{"bench", "test", "docs", "examples"}
+
+// forbidden are dependencies that a package, or all but one, must not have.
+var forbidden = []struct {
+	dependency string
+	holds      func(pkg string) bool
+}{
+	// To be copied as they are.
+	{module, func(pkg string) bool { return strings.HasPrefix(pkg, "examples/") }},
+	{"github.com/nats-io/nats-server/v2", func(pkg string) bool { return pkg == "status" || pkg == "broadcaster" }},
+	{"github.com/jackc/pgx/v5", func(pkg string) bool {
+		return pkg != "internal/auth/directory/postgres" && pkg != "internal/testutil/pgtest" && pkg != "internal/auth/directory/external" && pkg != "app" && pkg != "config" && pkg != "cmd/statuswire" && !isBeside(pkg)
+	}},
+}
+
+type goPackage struct {
+	ImportPath string
+	Doc        string
+	Imports    []string
+	Deps       []string
+	GoFiles    []string
+	Dir        string
+}
+
+// packages asks the go command, so that what is held here is what is built.
+func packages(t *testing.T) []goPackage {
+	t.Helper()
+	out, err := exec.Command("go", "list", "-json=ImportPath,Doc,Imports,Deps,GoFiles,Dir", "./...").Output()
+	if err != nil {
+		t.Fatalf("go list: %v", err)
+	}
+	var all []goPackage
+	for dec := json.NewDecoder(strings.NewReader(string(out))); ; {
+		var p goPackage
+		err := dec.Decode(&p)
+		if errors.Is(err, io.EOF) {
+			return all
+		}
+		if err != nil {
+			t.Fatal(err)
+		}
+		all = append(all, p)
+	}
+}
+
+// relative returns a package's path within this module; false for other modules.
+func relative(importPath string) (string, bool) {
+	if importPath == module {
+		return "", true
+	}
+	return strings.CutPrefix(importPath, module+"/")
+}
+
+func isBeside(name string) bool {
+	return slices.ContainsFunc(beside, func(b string) bool { return name == b || strings.HasPrefix(name, b+"/") })
+}
+
+// TestStructure checks the rules for packages in CONTRIBUTING.md and docs/explanation/architecture.md.
+func TestStructure(t *testing.T) {
+	all := packages(t)
+	for _, rule := range []struct {
+		name string
+		hold func(*testing.T, []goPackage)
+	}{
+		{"imports follow the tables", testImportsFollowTheTables},
+		{"the tables match the tree", testTablesMatchTheTree},
+		{"every package says what it is for", testEveryPackageSaysWhatItIsFor},
+		{"nobody has a forbidden dependency", testForbiddenDependencies},
+		{"there is no init function", testNoInit},
+		{"lines of the log have constant texts", testLogTextsAreConstant},
+	} {
+		t.Run(rule.name, func(t *testing.T) { rule.hold(t, all) })
+	}
+}
+
+// areaOf returns the area of a package in internal/.
+func areaOf(name string) (string, bool) {
+	rest, ok := strings.CutPrefix(name, "internal/")
+	area, _, _ := strings.Cut(rest, "/")
+	return area, ok
+}
+
+// mayImport applies the tables areas and layers to two packages of this module.
+func mayImport(from, to string) bool {
+	fromArea, fromInternal := areaOf(from)
+	toArea, toInternal := areaOf(to)
+	switch {
+	case isBeside(to):
+		return false
+	case fromInternal && toInternal:
+		return fromArea == toArea || slices.Contains(areas[fromArea], toArea)
+	case fromInternal:
+		return to == "status" || to == "" && (fromArea == "store" || fromArea == "testutil")
+	case toInternal:
+		return layers[from] > 0 && toArea != "testutil"
+	}
+	return layers[to] < layers[from]
+}
+
+func TestForbiddenImportsAreRecognized(t *testing.T) {
+	for _, tt := range [][2]string{
+		{"internal/platform/limit", "internal/observability/audit"},
+		{"internal/cluster/peers", "internal/store/engine"},
+		{"internal/transport/sse", "internal/store/history"},
+		{"internal/store/engine", "internal/testutil/logtest"},
+		{"internal/auth/access", "gateway"},
+		{"internal/auth/access", ""},
+		{"app", "internal/testutil/logtest"},
+		{"app", "bench"},
+		{"gateway", "edge"},
+		{"status", "internal/platform/limit"},
+	} {
+		if mayImport(tt[0], tt[1]) {
+			t.Errorf("%q may import %q", tt[0], tt[1])
+		}
+	}
+}
+
+func testImportsFollowTheTables(t *testing.T, all []goPackage) {
+	for _, p := range all {
+		name, _ := relative(p.ImportPath)
+		if isBeside(name) {
+			continue
+		}
+		for _, imported := range p.Imports {
+			if other, ours := relative(imported); ours && !mayImport(name, other) {
+				t.Errorf("%s must not import %s: see the tables areas and layers", name, other)
+			}
+		}
+	}
+}
+
+func testTablesMatchTheTree(t *testing.T, all []goPackage) {
+	var have []string
+	for _, p := range all {
+		name, _ := relative(p.ImportPath)
+		if area, internal := areaOf(name); internal {
+			if name == "internal/"+area {
+				t.Errorf("%s is a package: an area is only a directory", name)
+			}
+			name = "internal/" + area
+		}
+		if !isBeside(name) {
+			have = append(have, name)
+		}
+	}
+	want := slices.Collect(maps.Keys(layers))
+	for area := range areas {
+		want = append(want, "internal/"+area)
+	}
+	slices.Sort(have)
+	slices.Sort(want)
+	if have = slices.Compact(have); !slices.Equal(have, want) {
+		t.Errorf("the tree has\n%q\nthe tables areas and layers have\n%q", have, want)
+	}
+}
+
+func testEveryPackageSaysWhatItIsFor(t *testing.T, all []goPackage) {
+	for _, p := range all {
+		if len(p.GoFiles) > 0 && p.Doc == "" {
+			t.Errorf("%s has no package comment", p.ImportPath)
+		}
+	}
+}
+
+func testForbiddenDependencies(t *testing.T, all []goPackage) {
+	for _, p := range all {
+		name, _ := relative(p.ImportPath)
+		for _, f := range forbidden {
+			if !f.holds(name) {
+				continue
+			}
+			for _, dep := range p.Deps {
+				if dep == f.dependency || strings.HasPrefix(dep, f.dependency+"/") {
+					t.Errorf("%s depends on %s", name, dep)
+				}
+			}
+		}
+	}
+}
+
+func testNoInit(t *testing.T, all []goPackage) {
+	for _, p := range all {
+		for _, f := range p.GoFiles {
+			b, err := os.ReadFile(filepath.Join(p.Dir, f))
+			if err != nil {
+				t.Fatal(err)
+			}
+			if strings.Contains(string(b), "\nfunc init()") {
+				t.Errorf("%s has an init function", filepath.Join(p.Dir, f))
+			}
+		}
+	}
+}
+
+// variableLogTexts are the files that may write a line whose text varies: the start, the
+// end or an operator causes it, or internal/observability/loglimit is told what it is like.
+var variableLogTexts = []string{
+	"admin/session.go", "app/connections.go", "cmd/statuswire/serve.go", "internal/store/engine/log.go", "internal/store/natsconf/fault.go",
+}
+
+// testLogTextsAreConstant holds what internal/observability/loglimit relies on: lines are alike when
+// their texts are. A stranger that had a hand in a text would write as many as it likes.
+func testLogTextsAreConstant(t *testing.T, all []goPackage) {
+	for _, p := range all {
+		name, _ := relative(p.ImportPath)
+		if isBeside(name) {
+			continue
+		}
+		for _, f := range p.GoFiles {
+			if slices.Contains(variableLogTexts, name+"/"+f) {
+				continue
+			}
+			files := token.NewFileSet()
+			parsed, err := parser.ParseFile(files, filepath.Join(p.Dir, f), nil, 0)
+			if err != nil {
+				t.Fatal(err)
+			}
+			ast.Inspect(parsed, func(n ast.Node) bool {
+				if call, ok := n.(*ast.CallExpr); ok && writesLog(call) {
+					if text, ok := call.Args[0].(*ast.BasicLit); !ok || text.Kind != token.STRING {
+						t.Errorf("%s: the text of a line of the log is not constant: put what varies into an attribute", files.Position(call.Pos()))
+					}
+				}
+				return true
+			})
+		}
+	}
+}
+
+// writesLog is true for a call like s.opts.Logger.Warn(text, …).
+func writesLog(call *ast.CallExpr) bool {
+	method, ok := call.Fun.(*ast.SelectorExpr)
+	if !ok || len(call.Args) == 0 || !slices.Contains([]string{"Debug", "Info", "Warn", "Error"}, method.Sel.Name) {
+		return false
+	}
+	switch on := method.X.(type) {
+	case *ast.SelectorExpr:
+		return strings.HasSuffix(strings.ToLower(on.Sel.Name), "log") || strings.HasSuffix(strings.ToLower(on.Sel.Name), "logger")
+	case *ast.Ident:
+		return strings.HasSuffix(strings.ToLower(on.Name), "log") || strings.HasSuffix(strings.ToLower(on.Name), "logger")
+	}
+	return false
+}
