@@ -4,7 +4,6 @@ import (
 	"context"
 
 	"github.com/statuswire/statuswire/internal/delivery/checkpoint"
-	"github.com/statuswire/statuswire/internal/delivery/fanout"
 	"github.com/statuswire/statuswire/internal/store/engine"
 	"github.com/statuswire/statuswire/internal/store/natsconf"
 )
@@ -35,11 +34,7 @@ func (a *App) startMarks(ctx context.Context) error {
 // expectBack opens what the browsers of an earlier process were subscribed to: they come
 // back all at once. Without it they are served as well, each from the stream.
 func (a *App) expectBack(ctx context.Context) {
-	places := map[string]fanout.Place{}
-	for subject, place := range a.marks.Places() {
-		places[subject] = fanout.Place(place)
-	}
-	if err := a.fanout.Restore(ctx, places); err != nil {
+	if err := a.fanout.Restore(ctx, a.marks.Places()); err != nil {
 		a.log.Warn("what browsers were subscribed to is opened when they are back", "error", err)
 	}
 }

@@ -8,6 +8,7 @@ import (
 	"strconv"
 	"time"
 
+	"github.com/statuswire/statuswire/internal/protocol/streampos"
 	"github.com/statuswire/statuswire/internal/store/history"
 	"github.com/statuswire/statuswire/status"
 )
@@ -203,7 +204,7 @@ func (r historyRequest) query(c status.ConversationID) history.Query {
 	q := history.Query{
 		Conversation: c,
 		Categories:   r.categories,
-		Place:        history.Place{Epoch: r.epoch, After: r.after, Seen: make(map[string]uint64, len(r.seen))},
+		Place:        streampos.Position{Epoch: r.epoch, After: r.after, Seen: make(map[string]uint64, len(r.seen))},
 		Since:        r.since,
 		MinPriority:  r.minPriority,
 		Last:         r.last,

@@ -34,7 +34,7 @@ type admission struct {
 	tally *limitsync.Tally // tells the other nodes of failures and users
 
 	// onHit hears of each limit that is hit, in dry-run or not. It must not block.
-	onHit func(v limit.Verdict, p *place, user status.UserID)
+	onHit func(v limit.Verdict, s *slot, user status.UserID)
 }
 
 func newAdmission(rules limit.Options) *admission {
@@ -46,7 +46,7 @@ func newAdmission(rules limit.Options) *admission {
 		handshakes: limit.NewCounters[struct{}](limit.Handshakes, rules.Handshakes),
 		upgrades:   limit.NewRate(limit.Upgrades, rules.Upgrades),
 		users:      limit.NewCounters[status.UserID](limit.ConnectionsPerUser, rules.ConnectionsPerUser),
-		onHit:      func(limit.Verdict, *place, status.UserID) {},
+		onHit:      func(limit.Verdict, *slot, status.UserID) {},
 	}
 }
 
@@ -64,51 +64,51 @@ func turnsOf(upgrades limit.Rule) limit.Rule {
 // already. Unless the verdict is Refused, the caller ends with Leave of what it
 // gets. The limits of the address come first, so that one address alone does not use
 // up what is for all.
-func (a *admission) enter(now time.Time, from netip.AddrPort, conn *httpconn.Conn) (*place, limit.Verdict) {
-	p := &place{admission: a, from: from, network: limit.Network(from.Addr()), conn: conn}
-	if v := a.openings.Take(now, p.network); p.hit(v) {
+func (a *admission) enter(now time.Time, from netip.AddrPort, conn *httpconn.Conn) (*slot, limit.Verdict) {
+	s := &slot{admission: a, from: from, network: limit.Network(from.Addr()), conn: conn}
+	if v := a.openings.Take(now, s.network); s.hit(v) {
 		return nil, v
 	}
-	if v := conn.Room(); p.hit(v) {
+	if v := conn.Room(); s.hit(v) {
 		return nil, v
 	}
-	if !conn.CountsFor(p.network) {
-		if v := a.addresses.Take(p.network); p.hit(v) {
+	if !conn.CountsFor(s.network) {
+		if v := a.addresses.Take(s.network); s.hit(v) {
 			return nil, v
 		}
-		p.counted = true
+		s.counted = true
 	}
 	v := a.handshakes.Take(struct{}{})
-	if !p.hit(v) {
-		p.handshaking = true
+	if !s.hit(v) {
+		s.handshaking = true
 		v = a.upgrades.Take(now)
-		if !p.hit(v) {
-			return p, limit.Verdict{}
+		if !s.hit(v) {
+			return s, limit.Verdict{}
 		}
 	}
-	p.Leave()
+	s.Leave()
 	return nil, v
 }
 
 // limitedConnection notes a hit of one of the limits here.
-func (g *Gateway) limitedConnection(v limit.Verdict, p *place, user status.UserID) {
+func (g *Gateway) limitedConnection(v limit.Verdict, s *slot, user status.UserID) {
 	g.deps.Metrics.Refused(metrics.Refusal(v.Name), v.Dry)
 	why := clienterr.UpgradeLimited(v)
 	if text := clienterr.LoginLimited(v); text != "" {
 		why = &clienterr.Upgrade{Code: int(clienterr.TryAgainLater), Text: text}
-		if p.stream {
+		if s.stream {
 			why.Code = http.StatusTooManyRequests
 		}
 	}
 	g.deps.Audit.Record(audit.Event{
 		Kind: audit.KindLimited, Limit: string(v.Name), DryRun: v.Dry,
-		User: user, Address: audit.AddressOf(p.from), Reason: why.Text, Code: why.Code,
+		User: user, Address: audit.AddressOf(s.from), Reason: why.Text, Code: why.Code,
 	})
 }
 
-// place is what one socket takes of the limits, until it leaves. A nil place
+// slot is what one socket takes of the limits, until it leaves. A nil slot
 // takes nothing. Not safe for concurrent use.
-type place struct {
+type slot struct {
 	admission   *admission
 	from        netip.AddrPort
 	network     netip.Prefix
@@ -121,9 +121,9 @@ type place struct {
 }
 
 // hit reports a hit, and is true when it refuses.
-func (p *place) hit(v limit.Verdict) bool {
+func (s *slot) hit(v limit.Verdict) bool {
 	if v.Hit() {
-		p.admission.onHit(v, p, p.user)
+		s.admission.onHit(v, s, s.user)
 	}
 	return v.Refused()
 }
@@ -132,67 +132,67 @@ func (p *place) hit(v limit.Verdict) bool {
 // has looked at. It counts nothing: of several tries at the same time each may
 // pass, so the bound on failures is the limit and the address's connections
 // together.
-func (p *place) MayFail() limit.Verdict {
-	if p == nil {
+func (s *slot) MayFail() limit.Verdict {
+	if s == nil {
 		return limit.Verdict{}
 	}
-	v := p.admission.failures.Check(time.Now(), p.network)
-	p.hit(v)
+	v := s.admission.failures.Check(time.Now(), s.network)
+	s.hit(v)
 	return v
 }
 
 // Failed implements access.Tries.
-func (p *place) Failed() {
-	if p != nil {
-		p.admission.failures.Add(time.Now(), p.network)
-		p.admission.tally.Failed(p.network)
+func (s *slot) Failed() {
+	if s != nil {
+		s.admission.failures.Add(time.Now(), s.network)
+		s.admission.tally.Failed(s.network)
 	}
 }
 
-// LoggedIn implements browser.Place: it ends the handshake and asks for one more connection of the user.
-func (p *place) LoggedIn(u status.UserID) limit.Verdict {
-	if p == nil {
+// LoggedIn implements clientconn.Slot: it ends the handshake and asks for one more connection of the user.
+func (s *slot) LoggedIn(u status.UserID) limit.Verdict {
+	if s == nil {
 		return limit.Verdict{}
 	}
-	p.endHandshake()
-	v := p.admission.users.Take(u)
+	s.endHandshake()
+	v := s.admission.users.Take(u)
 	if v.Hit() {
-		p.admission.onHit(v, p, u)
+		s.admission.onHit(v, s, u)
 	}
 	if !v.Refused() {
-		p.user = u
-		p.admission.tally.Connections(u)
+		s.user = u
+		s.admission.tally.Connections(u)
 	}
 	return v
 }
 
-// LogOut implements browser.Place: it gives back what the user has taken. The connection goes on counting for
+// LogOut implements clientconn.Slot: it gives back what the user has taken. The connection goes on counting for
 // its address until it is gone.
-func (p *place) LogOut() {
-	if p != nil && p.user != "" {
-		p.admission.users.Release(p.user)
-		p.admission.tally.Connections(p.user)
-		p.user = ""
+func (s *slot) LogOut() {
+	if s != nil && s.user != "" {
+		s.admission.users.Release(s.user)
+		s.admission.tally.Connections(s.user)
+		s.user = ""
 	}
 }
 
-// Leave implements browser.Place: it gives everything back. Leaving again does nothing.
-func (p *place) Leave() {
-	if p == nil || p.left {
+// Leave implements clientconn.Slot: it gives everything back. Leaving again does nothing.
+func (s *slot) Leave() {
+	if s == nil || s.left {
 		return
 	}
-	p.left = true
-	p.endHandshake()
-	if p.counted {
-		p.admission.addresses.Release(p.network)
+	s.left = true
+	s.endHandshake()
+	if s.counted {
+		s.admission.addresses.Release(s.network)
 	}
-	p.conn.Ended()
-	p.LogOut()
+	s.conn.Ended()
+	s.LogOut()
 }
 
-func (p *place) endHandshake() {
-	if p.handshaking {
-		p.handshaking = false
-		p.admission.handshakes.Release(struct{}{})
+func (s *slot) endHandshake() {
+	if s.handshaking {
+		s.handshaking = false
+		s.admission.handshakes.Release(struct{}{})
 	}
 }

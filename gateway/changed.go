@@ -47,13 +47,13 @@ func (g *Gateway) changed(w http.ResponseWriter, r *http.Request) {
 // refuseChange counts a change that is not to be believed as a failed login of its
 // address, and tells the operator why.
 func (g *Gateway) refuseChange(w http.ResponseWriter, remote netip.AddrPort, why error) {
-	p := &place{admission: g.admission, from: remote, network: limit.Network(remote.Addr()), stream: true}
-	if v := p.MayFail(); v.Refused() {
+	s := &slot{admission: g.admission, from: remote, network: limit.Network(remote.Addr()), stream: true}
+	if v := s.MayFail(); v.Refused() {
 		w.Header().Set("Retry-After", strconv.Itoa(max(1, v.RetryAfterSeconds())))
 		answerChange(w, http.StatusTooManyRequests, notSigned)
 		return
 	}
-	p.Failed()
+	s.Failed()
 	g.opts.Logger.Warn("a change of the directory was refused", "remote", remote, "error", why)
 	g.deps.Metrics.Refused(metrics.RefusalSignature, false)
 	g.deps.Audit.Record(audit.Event{

@@ -109,7 +109,7 @@ func New(deps Deps, opts Options) (*Gateway, error) {
 		Turns:     g.admission.turns,
 		Exempt:    g.trusts,
 		OnHit: func(v limit.Verdict, from netip.AddrPort) {
-			g.limitedConnection(v, &place{from: from}, "")
+			g.limitedConnection(v, &slot{from: from}, "")
 		},
 	})
 	g.access = access.New(access.Deps{

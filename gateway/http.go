@@ -68,7 +68,7 @@ func (g *Gateway) answer(w http.ResponseWriter, r *http.Request, parse parseQuer
 		sse.Refuse(w, clienterr.UpgradeStopping().Code, clienterr.UpgradeStopping().RetryAfter, status.ErrUnavailable.Withf("%s", clienterr.UpgradeStopping().Text))
 		return
 	}
-	place, v := g.admission.enter(time.Now(), remote, httpconn.From(r.Context()))
+	slot, v := g.admission.enter(time.Now(), remote, httpconn.From(r.Context()))
 	if v.Refused() {
 		why := clienterr.UpgradeLimited(v)
 		wire := status.ErrUnavailable
@@ -78,15 +78,15 @@ func (g *Gateway) answer(w http.ResponseWriter, r *http.Request, parse parseQuer
 		sse.Refuse(w, why.Code, why.RetryAfter, wire.Withf("%s", why.Text))
 		return
 	}
-	place.stream = true
-	s, refused := g.newStream(w, r, remote, place, page, parse)
+	slot.stream = true
+	s, refused := g.newStream(w, r, remote, slot, page, parse)
 	if refused != nil {
-		place.Leave()
+		slot.Leave()
 		sse.Refuse(w, refused.code, 0, refused.wire)
 		return
 	}
 	if !g.browsers.Serve(&s.Browser) {
-		place.Leave()
+		slot.Leave()
 		_ = s.Conn().Close()
 	}
 }
@@ -103,7 +103,7 @@ func badRequest(err error) *refusedRequest {
 }
 
 // newStream reads the request and takes its connection over.
-func (g *Gateway) newStream(w http.ResponseWriter, r *http.Request, remote netip.AddrPort, place *place, page page, parse parseQuery) (*sse.Stream, *refusedRequest) {
+func (g *Gateway) newStream(w http.ResponseWriter, r *http.Request, remote netip.AddrPort, slot *slot, page page, parse parseQuery) (*sse.Stream, *refusedRequest) {
 	conversation, err := status.ParseConversationID(r.PathValue("conversation"))
 	if err != nil {
 		return nil, badRequest(err)
@@ -127,5 +127,5 @@ func (g *Gateway) newStream(w http.ResponseWriter, r *http.Request, remote netip
 	}
 	conn = httpconn.Unwrapped(conn)
 	_ = conn.SetDeadline(time.Time{})
-	return g.streams.Stream(conn, remote, place, conversation, token, w.Header().Clone(), body), nil
+	return g.streams.Stream(conn, remote, slot, conversation, token, w.Header().Clone(), body), nil
 }

@@ -34,6 +34,7 @@ import (
 	"github.com/statuswire/statuswire/internal/observability/audit"
 	"github.com/statuswire/statuswire/internal/platform/keys"
 	"github.com/statuswire/statuswire/internal/platform/limit"
+	"github.com/statuswire/statuswire/internal/protocol/streampos"
 	"github.com/statuswire/statuswire/internal/store/engine"
 	"github.com/statuswire/statuswire/internal/store/history"
 	"github.com/statuswire/statuswire/internal/store/natsconf"
@@ -238,11 +239,11 @@ func (r *repair) fail(err error) {
 	r.err = err
 }
 
-func (r *repair) Replay(subject string, place fanout.Place) fanout.Replay {
+func (r *repair) Replay(subject string, place streampos.Position) fanout.Replay {
 	return replay{r.Repair.Replay(subject, place), r}
 }
 
-func (r *repair) Mend(subject string, place fanout.Place) fanout.Replay {
+func (r *repair) Mend(subject string, place streampos.Position) fanout.Replay {
 	return replay{r.Repair.Mend(subject, place), r}
 }
 

@@ -18,6 +18,7 @@ import (
 	"github.com/statuswire/statuswire/internal/auth/session"
 	"github.com/statuswire/statuswire/internal/delivery/checkpoint"
 	"github.com/statuswire/statuswire/internal/platform/limit"
+	"github.com/statuswire/statuswire/internal/protocol/streampos"
 )
 
 // tabName is a unique id, as a page makes one for each tab.
@@ -541,7 +542,7 @@ func TestMoreMarksThanAGrantHoldsAreNoHindrance(t *testing.T) {
 	k := checkpoint.Key{User: "alice", Name: tabName}
 	h := r.marks.Open(k)
 	for i := range 120 {
-		h.Set(map[string]checkpoint.Mark{fmt.Sprintf("status.c%d.engine", i): {Place: checkpoint.Place{After: 1}, Subscriptions: 1}})
+		h.Set(map[string]checkpoint.Mark{fmt.Sprintf("status.c%d.engine", i): {Place: streampos.Position{After: 1}, Subscriptions: 1}})
 	}
 	h.Close()
 	if got := len(r.marks.Subjects(k)); got != 120 {

@@ -35,7 +35,7 @@ func (g *Gateway) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 		refuseUpgrade(w, wrong)
 		return
 	}
-	place, v := g.admission.enter(time.Now(), remote, httpconn.From(r.Context()))
+	slot, v := g.admission.enter(time.Now(), remote, httpconn.From(r.Context()))
 	if v.Refused() {
 		refuseUpgrade(w, clienterr.UpgradeLimited(v))
 		return
@@ -46,14 +46,14 @@ func (g *Gateway) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	}
 	conn, in, wrong := natsws.TakeOver(w)
 	if wrong != nil {
-		place.Leave()
+		slot.Leave()
 		refuseUpgrade(w, wrong)
 		return
 	}
-	s := g.sockets.Socket(conn, in, remote, place, token)
+	s := g.sockets.Socket(conn, in, remote, slot, token)
 	s.Accept(key)
 	if !g.browsers.Serve(&s.Browser) {
-		place.Leave()
+		slot.Leave()
 		_ = conn.Close()
 	}
 }

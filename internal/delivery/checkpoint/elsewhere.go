@@ -6,6 +6,8 @@ import (
 	"slices"
 	"strconv"
 	"time"
+
+	"github.com/statuswire/statuswire/internal/protocol/streampos"
 )
 
 // A browser may be back on any node of a cluster, so each node hears what the others know.
@@ -204,7 +206,7 @@ func (h *Holder) learnLocked(marks map[string]spot, now time.Time) {
 		}
 		if known {
 			sp.Subscriptions = left.Subscriptions // others have gone on already
-			sp.Place = Higher(sp.Place, left.Place)
+			sp.Place = streampos.Higher(sp.Place, left.Place)
 		}
 		if sp.until.IsZero() {
 			sp.until = now.Add(h.store.opts.Keep)

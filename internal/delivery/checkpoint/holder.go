@@ -5,6 +5,8 @@ import (
 	"slices"
 	"sync/atomic"
 	"time"
+
+	"github.com/statuswire/statuswire/internal/protocol/streampos"
 )
 
 // Holder is one open connection's hold on its marks. Safe for concurrent use.
@@ -35,16 +37,16 @@ type Holder struct {
 // there were before. Until Set or Leave says what became of the subscription, the
 // mark stays for a next connection: making one takes time, and its browser may be
 // back before it is made.
-func (h *Holder) Take(subject string) (p Place, ok bool) {
+func (h *Holder) Take(subject string) (p streampos.Position, ok bool) {
 	h.store.mu.Lock()
 	defer h.store.mu.Unlock()
 	sp, ok := h.left[subject]
 	if !ok {
-		return Place{}, false
+		return streampos.Position{}, false
 	}
 	h.store.deleteLocked(h.left, subject)
 	if !sp.until.After(time.Now()) {
-		return Place{}, false
+		return streampos.Position{}, false
 	}
 	if sp.Subscriptions > 1 {
 		rest := sp
@@ -89,7 +91,7 @@ func (h *Holder) Set(marks map[string]Mark) {
 			}
 			s.deleteLocked(h.held, subject)
 			s.deleteLocked(h.left, subject)
-		case known && before.Subscriptions == m.Subscriptions && before.Place.equal(m.Place):
+		case known && before.Subscriptions == m.Subscriptions && before.Place.Equal(m.Place):
 			continue
 		default:
 			s.putLocked(h.held, subject, spot{Mark: m})
@@ -111,7 +113,7 @@ func (h *Holder) Set(marks map[string]Mark) {
 
 // Leave keeps the place of a subscription that has ended though its browser did
 // not end it: a new one of the subject goes on from there.
-func (h *Holder) Leave(subject string, p Place) {
+func (h *Holder) Leave(subject string, p streampos.Position) {
 	s := h.store
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -121,7 +123,7 @@ func (h *Holder) Leave(subject string, p Place) {
 	s.deleteLocked(h.taken, subject)
 	sp := spot{Mark{p, 1}, time.Now().Add(s.opts.Keep)}
 	if have, ok := h.left[subject]; ok {
-		sp.Place = Lower(sp.Place, have.Place)
+		sp.Place = streampos.Lower(sp.Place, have.Place)
 		sp.Subscriptions += have.Subscriptions
 	}
 	s.putLocked(h.left, subject, sp)
@@ -182,7 +184,7 @@ func (h *Holder) allLocked(now time.Time) map[string]spot {
 	all := make(map[string]spot, len(h.held)+len(h.left)+len(h.taken))
 	add := func(subject string, sp spot) {
 		if have, ok := all[subject]; ok {
-			sp.Place = Lower(sp.Place, have.Place)
+			sp.Place = streampos.Lower(sp.Place, have.Place)
 			sp.Subscriptions += have.Subscriptions
 			if have.until.After(sp.until) {
 				sp.until = have.until

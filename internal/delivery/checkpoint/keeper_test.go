@@ -11,6 +11,7 @@ import (
 
 	"github.com/statuswire/statuswire/internal/delivery/checkpoint"
 	"github.com/statuswire/statuswire/internal/platform/keys"
+	"github.com/statuswire/statuswire/internal/protocol/streampos"
 	"github.com/statuswire/statuswire/internal/store/engine"
 	"github.com/statuswire/statuswire/internal/store/natsconf"
 )
@@ -101,9 +102,9 @@ func TestMarksOutliveTheProcess(t *testing.T) {
 	store, k := s.process(checkpoint.Options{})
 	h := open(t, store, key("alice", "1"))
 	h.Set(map[string]checkpoint.Mark{
-		engineOf(1):   {Place: checkpoint.Place{After: 9}, Subscriptions: 2},
-		"status.c1.*": {Place: checkpoint.Place{Epoch: "d9fdx0sj3k3z", After: 3, Seen: map[string]uint64{"status.c1.tool": 8, "status.c1.engine": 9}}, Subscriptions: 1},
-		"status.c2.>": {Place: checkpoint.Place{After: 4}, Subscriptions: 1},
+		engineOf(1):   {Place: streampos.Position{After: 9}, Subscriptions: 2},
+		"status.c1.*": {Place: streampos.Position{Epoch: "d9fdx0sj3k3z", After: 3, Seen: map[string]uint64{"status.c1.tool": 8, "status.c1.engine": 9}}, Subscriptions: 1},
+		"status.c2.>": {Place: streampos.Position{After: 4}, Subscriptions: 1},
 	})
 	h.Close()
 	for range 2 { // two tabs of one name
@@ -209,7 +210,7 @@ func TestManyMarksGoOutInMessagesOfBoundedSize(t *testing.T) {
 		marks := map[string]checkpoint.Mark{}
 		for c := range subjects {
 			marks[fmt.Sprintf("status.7d1f0c52-9b1e-4f0e-a9a5-%012d.%s", i, categories[c])] =
-				checkpoint.Mark{Place: checkpoint.Place{After: uint64(12_000_000 + i*subjects + c)}, Subscriptions: 1}
+				checkpoint.Mark{Place: streampos.Position{After: uint64(12_000_000 + i*subjects + c)}, Subscriptions: 1}
 		}
 		h.Set(marks)
 	}

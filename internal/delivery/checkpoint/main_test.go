@@ -7,6 +7,7 @@ import (
 	"go.uber.org/goleak"
 
 	"github.com/statuswire/statuswire/internal/delivery/checkpoint"
+	"github.com/statuswire/statuswire/internal/protocol/streampos"
 	"github.com/statuswire/statuswire/status"
 )
 
@@ -38,7 +39,7 @@ func open(t testing.TB, s *checkpoint.Store, k checkpoint.Key) *checkpoint.Holde
 func set(h *checkpoint.Holder, subject string, after uint64) { setN(h, subject, after, 1) }
 
 func setN(h *checkpoint.Holder, subject string, after uint64, subscriptions int) {
-	h.Set(map[string]checkpoint.Mark{subject: {Place: checkpoint.Place{After: after}, Subscriptions: subscriptions}})
+	h.Set(map[string]checkpoint.Mark{subject: {Place: streampos.Position{After: after}, Subscriptions: subscriptions}})
 }
 
 // wantTaken holds what the next subscriptions of the subject go on from; 0 stands

@@ -8,6 +8,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/statuswire/statuswire/internal/protocol/streampos"
 	"github.com/statuswire/statuswire/internal/protocol/strictjson"
 	"github.com/statuswire/statuswire/status"
 )
@@ -135,7 +136,7 @@ func readRecord(line []byte) (record, error) {
 			if _, _, err := split(subject); err != nil {
 				return record{}, err
 			}
-			sp := spot{Mark: Mark{Place{Epoch: m.Epoch, After: m.After}, max(1, m.Subscriptions)}}
+			sp := spot{Mark: Mark{streampos.Position{Epoch: m.Epoch, After: m.After}, max(1, m.Subscriptions)}}
 			if m.Until != 0 {
 				sp.until = time.UnixMilli(m.Until)
 			}

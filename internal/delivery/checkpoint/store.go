@@ -7,6 +7,7 @@ import (
 	"sync"
 	"time"
 
+	"github.com/statuswire/statuswire/internal/protocol/streampos"
 	"github.com/statuswire/statuswire/status"
 )
 
@@ -38,7 +39,7 @@ func Resumable(name string) bool {
 
 // Mark is how far the subscriptions of one subject are.
 type Mark struct {
-	Place Place
+	Place streampos.Position
 	// Subscriptions is how many of the connection had the subject: as many resume.
 	Subscriptions int
 }
@@ -208,18 +209,18 @@ func (s *Store) Subjects(key Key) []string {
 
 // Places returns the marks of connections that have ended: of each subject the lowest
 // place.
-func (s *Store) Places() map[string]Place {
+func (s *Store) Places() map[string]streampos.Position {
 	now := time.Now()
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	s.expireLocked(now)
-	all := map[string]Place{}
+	all := map[string]streampos.Position{}
 	for e := s.away.Front(); e != nil; e = e.Next() {
 		for subject, sp := range e.Value.(*entry).away {
 			switch have, ok := all[subject]; {
 			case !sp.until.After(now):
 			case ok:
-				all[subject] = Lower(have, sp.Place)
+				all[subject] = streampos.Lower(have, sp.Place)
 			default:
 				all[subject] = sp.Place
 			}
@@ -346,7 +347,7 @@ func (s *Store) fitLocked(kept *entry) bool {
 func (s *Store) mergeLocked(into, more map[string]spot) {
 	for subject, sp := range more {
 		if have, ok := into[subject]; ok {
-			sp.Place = Lower(sp.Place, have.Place)
+			sp.Place = streampos.Lower(sp.Place, have.Place)
 			sp.Subscriptions = max(sp.Subscriptions, have.Subscriptions)
 			if have.until.After(sp.until) {
 				sp.until = have.until

@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/statuswire/statuswire/internal/delivery/checkpoint"
+	"github.com/statuswire/statuswire/internal/protocol/streampos"
 )
 
 func TestANameThatIsNoUniqueIDIsNotResumable(t *testing.T) {
@@ -38,10 +39,10 @@ func TestTheNextConnectionGoesOnWhereTheLastOneWas(t *testing.T) {
 	h := open(t, s, key("alice", "1"))
 	set(h, engineOf(1), 7)
 	h.Set(map[string]checkpoint.Mark{
-		engineOf(1):     {Place: checkpoint.Place{After: 9}, Subscriptions: 1},
-		"status.c2.*":   {Place: checkpoint.Place{After: 3, Seen: map[string]uint64{"status.c2.tool": 8}}, Subscriptions: 1},
-		"status.c3.>":   {Place: checkpoint.Place{After: 1}, Subscriptions: 1},
-		"status.gone.*": {Place: checkpoint.Place{After: 2}, Subscriptions: 1},
+		engineOf(1):     {Place: streampos.Position{After: 9}, Subscriptions: 1},
+		"status.c2.*":   {Place: streampos.Position{After: 3, Seen: map[string]uint64{"status.c2.tool": 8}}, Subscriptions: 1},
+		"status.c3.>":   {Place: streampos.Position{After: 1}, Subscriptions: 1},
+		"status.gone.*": {Place: streampos.Position{After: 2}, Subscriptions: 1},
 	})
 	h.Set(map[string]checkpoint.Mark{"status.gone.*": {}})
 	h.Close()
@@ -94,7 +95,7 @@ func TestAMarkIsThereWhileASubscriptionIsBeingMade(t *testing.T) {
 		{"and the next connection comes meanwhile", func(*checkpoint.Holder) {}, []uint64{5, 5, 0}},
 		{"and its connection ends meanwhile", func(h *checkpoint.Holder) { h.Close() }, []uint64{5, 5, 0}},
 		{"and is made", func(h *checkpoint.Holder) { set(h, engineOf(1), 5) }, []uint64{5, 5, 0}},
-		{"and ends at once", func(h *checkpoint.Holder) { h.Leave(engineOf(1), checkpoint.Place{After: 5}) }, []uint64{5, 5, 0}},
+		{"and ends at once", func(h *checkpoint.Holder) { h.Leave(engineOf(1), streampos.Position{After: 5}) }, []uint64{5, 5, 0}},
 		{"and is refused", func(h *checkpoint.Holder) { h.Set(map[string]checkpoint.Mark{engineOf(1): {}}) }, []uint64{0}},
 	} {
 		t.Run(c.name, func(t *testing.T) {
@@ -195,14 +196,14 @@ func TestASubscriptionThatWasEndedForItsBrowserGoesOn(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		s := newStore(t, checkpoint.Options{})
 		h := open(t, s, key("alice", "1"))
-		h.Leave(engineOf(1), checkpoint.Place{After: 5})
-		h.Leave(engineOf(1), checkpoint.Place{After: 4})
+		h.Leave(engineOf(1), streampos.Position{After: 5})
+		h.Leave(engineOf(1), streampos.Position{After: 4})
 		wantTaken(t, h, engineOf(1), 4, 4, 0)
-		h.Leave(engineOf(1), checkpoint.Place{After: 5})
+		h.Leave(engineOf(1), streampos.Position{After: 5})
 		h.Close()
 		h = open(t, s, key("alice", "1"))
 		wantTaken(t, h, engineOf(1), 5)
-		h.Leave(engineOf(1), checkpoint.Place{After: 5})
+		h.Leave(engineOf(1), streampos.Position{After: 5})
 		time.Sleep(2 * time.Minute)
 		wantTaken(t, h, engineOf(1), 0)
 	})
@@ -270,7 +271,7 @@ func TestNobodyIsLeftWithBytesWhenAllIsForgotten(t *testing.T) {
 			h := open(t, s, key("alice", strings.Repeat("n", i)))
 			setN(h, engineOf(1), 3, 2)
 			set(h, engineOf(2), 4)
-			h.Leave(engineOf(3), checkpoint.Place{After: 5, Seen: map[string]uint64{"status.c3.tool": 9}})
+			h.Leave(engineOf(3), streampos.Position{After: 5, Seen: map[string]uint64{"status.c3.tool": 9}})
 			if i%2 == 0 {
 				twin := open(t, s, key("alice", strings.Repeat("n", i)))
 				twin.Take(engineOf(1))

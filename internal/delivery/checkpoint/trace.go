@@ -4,6 +4,8 @@ import (
 	"maps"
 	"slices"
 	"time"
+
+	"github.com/statuswire/statuswire/internal/protocol/streampos"
 )
 
 // trace is what is known of one tab on some node: the connections that it had, and how far
@@ -38,7 +40,7 @@ func (t trace) with(other trace) trace {
 	}
 	for subject, sp := range other.marks {
 		if have, ok := both.marks[subject]; ok {
-			sp.Place = Higher(sp.Place, have.Place)
+			sp.Place = streampos.Higher(sp.Place, have.Place)
 			sp.Subscriptions = max(sp.Subscriptions, have.Subscriptions)
 			if have.until.After(sp.until) {
 				sp.until = have.until

@@ -6,6 +6,7 @@ import (
 	"testing"
 
 	"github.com/statuswire/statuswire/internal/delivery/fanout"
+	"github.com/statuswire/statuswire/internal/protocol/streampos"
 )
 
 // What is missing is read from the stream, where it may have been stored when somebody had
@@ -25,7 +26,7 @@ func TestNothingIsHandedOverBeforeItIsKnownWhoMayHaveIt(t *testing.T) {
 	live, back := newCollector(), newCollector()
 	r.store("c1", "engine", "before")
 	r.subscribe("status.c1.engine", "", live)
-	r.subscribeAfter("status.c1.*", back, fanout.Place{})
+	r.subscribeAfter("status.c1.*", back, streampos.Position{})
 	r.store("c1", "engine", "after")
 	eventually(t, "both ways wait", func() bool { return asked.Load() >= 2 })
 	if len(live.has())+len(back.has()) != 0 {

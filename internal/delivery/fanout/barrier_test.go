@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/statuswire/statuswire/internal/delivery/fanout"
+	"github.com/statuswire/statuswire/internal/protocol/streampos"
 )
 
 func (r *rig) settle(s *fanout.Subscription) {
@@ -98,7 +99,7 @@ func TestSettlingWaitsForTheReplay(t *testing.T) {
 		r.store("c1", "engine", fmt.Sprint(i+1))
 	}
 	g := newGate()
-	s := r.subscribeAfter("status.c1.engine", g, fanout.Place{After: 1})
+	s := r.subscribeAfter("status.c1.engine", g, streampos.Position{After: 1})
 	<-g.wait
 	r.store("c1", "engine", "21")
 	ctx, cancel := context.WithTimeout(t.Context(), 50*time.Millisecond)

@@ -11,10 +11,11 @@ import (
 	"testing"
 
 	"github.com/statuswire/statuswire/internal/delivery/fanout"
+	"github.com/statuswire/statuswire/internal/protocol/streampos"
 	"github.com/statuswire/statuswire/status"
 )
 
-func (r *rig) subscribeAfter(subject string, to fanout.Receiver, place fanout.Place) *fanout.Subscription {
+func (r *rig) subscribeAfter(subject string, to fanout.Receiver, place streampos.Position) *fanout.Subscription {
 	r.t.Helper()
 	s, err := r.fanout.SubscribeAfter(r.t.Context(), subject, "1", to, place)
 	if err != nil {
@@ -49,7 +50,7 @@ func TestWhoWasAwayGetsWhatWasMissedAndThenWhatIsLive(t *testing.T) {
 		r.store("c1", "engine", fmt.Sprint(i+1))
 	}
 	c := newCollector()
-	s := r.subscribeAfter("status.c1.engine", c, fanout.Place{After: 10})
+	s := r.subscribeAfter("status.c1.engine", c, streampos.Position{After: 10})
 	r.waitLive(s)
 	r.store("c1", "engine", "31")
 	if got := c.waitFor(t, 21); !slices.Equal(got, numbers(11, 31)) {
@@ -81,7 +82,7 @@ func TestWhatThePlaceNamesDoesNotComeAgain(t *testing.T) {
 		r.store("c1", []string{"engine", "tool"}[i%2], fmt.Sprint(i+1)) // engine has the odd ones
 	}
 	c := newCollector()
-	s := r.subscribeAfter("status.c1.*", c, fanout.Place{After: 4, Seen: map[string]uint64{"status.c1.engine": 15}})
+	s := r.subscribeAfter("status.c1.*", c, streampos.Position{After: 4, Seen: map[string]uint64{"status.c1.engine": 15}})
 	r.waitLive(s)
 	r.store("c1", "engine", "21")
 	if got := c.waitFor(t, 11); !slices.Equal(got, []uint64{6, 8, 10, 12, 14, 16, 17, 18, 19, 20, 21}) {
@@ -93,7 +94,7 @@ func TestNothingMissedIsNothingReplayed(t *testing.T) {
 	r := newRig(t, fanout.Options{})
 	r.store("c1", "engine", "1")
 	c := newCollector()
-	s := r.subscribeAfter("status.c1.engine", c, fanout.Place{After: 1})
+	s := r.subscribeAfter("status.c1.engine", c, streampos.Position{After: 1})
 	r.waitLive(s)
 	r.store("c1", "engine", "2")
 	if got := c.waitFor(t, 1); !slices.Equal(got, []uint64{2}) {
@@ -103,7 +104,7 @@ func TestNothingMissedIsNothingReplayed(t *testing.T) {
 
 func TestWhatCannotBeStoredIsNotReplayed(t *testing.T) {
 	r := newRig(t, fanout.Options{})
-	s := r.subscribeAfter("presence.c1", newCollector(), fanout.Place{After: 1})
+	s := r.subscribeAfter("presence.c1", newCollector(), streampos.Position{After: 1})
 	if r.repair.replays != 0 || !s.Live() {
 		t.Fatal("presence is read back")
 	}
@@ -159,7 +160,7 @@ func TestLiveStatusesWaitUntilTheReplayIsIn(t *testing.T) {
 			plain := newCollector()
 			r.subscribe("status.c1.engine", "", plain)
 			g := newGate()
-			s := r.subscribeAfter("status.c1.engine", g, fanout.Place{After: 5})
+			s := r.subscribeAfter("status.c1.engine", g, streampos.Position{After: 5})
 			<-g.wait
 			for i := range c.live {
 				r.store("c1", "engine", fmt.Sprint(21+i))
@@ -185,7 +186,7 @@ func TestAReceiverThatIsNotReadyEndsItsSubscription(t *testing.T) {
 	r := newRig(t, fanout.Options{})
 	r.store("c1", "engine", "1")
 	g := newGate()
-	r.subscribeAfter("status.c1.engine", g, fanout.Place{})
+	r.subscribeAfter("status.c1.engine", g, streampos.Position{})
 	g.open <- errors.New("the browser stopped reading")
 	g.collector.wait(t, "the end", func(c *collector) bool { return len(c.ended) == 1 })
 	if g.ended[0] != "the browser stopped reading" || r.fanout.Stats().Topics != 0 {
@@ -199,7 +200,7 @@ func TestAReceiverThatIsNotReadyForWhatWasHeldEndsItsSubscription(t *testing.T) 
 	r.store("c1", "engine", "stored")
 	here, g := newCollector(), newGate()
 	r.subscribe("status.c1.engine", "", here)
-	r.subscribeAfter("status.c1.engine", g, fanout.Place{})
+	r.subscribeAfter("status.c1.engine", g, streampos.Position{})
 	<-g.wait // it holds what comes from now on
 	const held = 100
 	for range held {
@@ -221,7 +222,7 @@ func TestUnsubscribeEndsAReplay(t *testing.T) {
 		r.store("c1", "engine", fmt.Sprint(i+1))
 	}
 	g := newGate()
-	s := r.subscribeAfter("status.c1.engine", g, fanout.Place{After: 1})
+	s := r.subscribeAfter("status.c1.engine", g, streampos.Position{After: 1})
 	g.open <- nil // to read
 	g.open <- nil // to hand the first piece over
 	first := g.waitFor(t, replayPiece)
@@ -247,7 +248,7 @@ func TestAReplayThatFailsForAWhileGoesOn(t *testing.T) {
 		r.store("c1", "engine", fmt.Sprint(i+1))
 	}
 	g := newGate()
-	s := r.subscribeAfter("status.c1.engine", g, fanout.Place{After: 1})
+	s := r.subscribeAfter("status.c1.engine", g, streampos.Position{After: 1})
 	g.open <- nil
 	g.open <- nil
 	g.waitFor(t, replayPiece)
@@ -267,7 +268,7 @@ func TestAReplayThatFailsForGoodEndsTheSubscriptionWithAReason(t *testing.T) {
 	c, other := newCollector(), newCollector()
 	r.subscribe("status.c1.engine", "", other)
 	r.repair.fail(errors.New("the stream is away"))
-	r.subscribeAfter("status.c1.engine", c, fanout.Place{})
+	r.subscribeAfter("status.c1.engine", c, streampos.Position{})
 	c.wait(t, "the end", func(c *collector) bool { return len(c.ended) == 1 })
 	if !strings.Contains(c.ended[0], "subscribe again") {
 		t.Fatalf("reason %q", c.ended[0])
@@ -287,7 +288,7 @@ func TestTruncationIsToldByTheNextMessage(t *testing.T) {
 		}
 		r.dropBelow(6)
 		c := newCollector()
-		r.subscribeAfter("status.c1.engine", c, fanout.Place{After: 2})
+		r.subscribeAfter("status.c1.engine", c, streampos.Position{After: 2})
 		c.waitFor(t, 15)
 		if got := c.truncations(); !maps.Equal(got, map[uint64]string{6: "6"}) {
 			t.Fatalf("told %v", got)
@@ -301,7 +302,7 @@ func TestTruncationIsToldByTheNextMessage(t *testing.T) {
 		r.dropBelow(4)
 		c, other := newCollector(), newCollector()
 		r.subscribe("status.c1.engine", "", other)
-		s := r.subscribeAfter("status.c1.engine", c, fanout.Place{After: 1})
+		s := r.subscribeAfter("status.c1.engine", c, streampos.Position{After: 1})
 		r.settle(s) // the replay is over
 		if got, _ := r.fanout.Place(s); got.After != 1 {
 			t.Fatalf("place %v before the truncation was told", got)
@@ -323,7 +324,7 @@ func TestTruncationIsToldByTheNextMessage(t *testing.T) {
 func TestAPlaceOfOtherDataBringsEverythingAndSaysSo(t *testing.T) {
 	r := newRig(t, fanout.Options{RepairAttempts: 2})
 	c := newCollector()
-	s := r.subscribeAfter("status.c1.engine", c, fanout.Place{After: 400, Seen: map[string]uint64{"status.c1.engine": 500}})
+	s := r.subscribeAfter("status.c1.engine", c, streampos.Position{After: 400, Seen: map[string]uint64{"status.c1.engine": 500}})
 	r.settle(s) // the replay is over
 	r.store("c1", "engine", "1")
 	r.store("c1", "engine", "2")
@@ -348,7 +349,7 @@ func TestAHoleThatIsMendedMeanwhileIsNotDoubled(t *testing.T) {
 	})
 	// The newcomer reads from the stream what the topic does not know of.
 	c := newCollector()
-	s := r.subscribeAfter("status.c1.engine", c, fanout.Place{After: 1})
+	s := r.subscribeAfter("status.c1.engine", c, streampos.Position{After: 1})
 	c.waitFor(t, 2)
 	r.store("c1", "engine", "4") // the topic finds the hole
 	if got := c.waitFor(t, 3); !slices.Equal(got, numbers(2, 4)) {
@@ -382,7 +383,7 @@ func TestManyWhoComeBackAtOnceAllGetEverythingOnce(t *testing.T) {
 	for i := range 50 {
 		c := newCollector()
 		all = append(all, c)
-		subs = append(subs, r.subscribeAfter("status.c1.*", c, fanout.Place{After: uint64(i)}))
+		subs = append(subs, r.subscribeAfter("status.c1.*", c, streampos.Position{After: uint64(i)}))
 	}
 	storing.Wait()
 	for _, s := range subs {

@@ -11,6 +11,7 @@ import (
 	"github.com/nats-io/nats.go"
 
 	"github.com/statuswire/statuswire/internal/delivery/fanout"
+	"github.com/statuswire/statuswire/internal/protocol/streampos"
 )
 
 // never is longer than any test: no check comes by its turn.
@@ -234,7 +235,7 @@ func TestWhoComesBackFurtherThanTheTopicGoesOnWithIt(t *testing.T) {
 	r.subscribe("status.c1.*", "", newCollector())
 	r.store("c1", "engine", "1")
 	r.store("c2", "engine", "2")
-	s := r.subscribeAfter("status.c1.*", newCollector(), fanout.Place{Epoch: r.epoch(), After: 2})
+	s := r.subscribeAfter("status.c1.*", newCollector(), streampos.Position{Epoch: r.epoch(), After: 2})
 	eventually(t, "it catches up", func() bool { return r.fanout.Stats().Misses == 1 })
 	eventually(t, "it has caught up", func() bool { return r.fanout.Stats().CatchingUp == 0 })
 	r.store("c2", "engine", "3")
@@ -261,7 +262,7 @@ func TestWithoutTheStreamNobodyCanSubscribe(t *testing.T) {
 	if _, ok := r.fanout.Place(s); ok {
 		t.Error("all conversations have a place")
 	}
-	if _, err := r.fanout.SubscribeAfter(t.Context(), "status.*.*", "1", newCollector(), fanout.Place{}); !errors.Is(err, fanout.ErrNoPlace) {
+	if _, err := r.fanout.SubscribeAfter(t.Context(), "status.*.*", "1", newCollector(), streampos.Position{}); !errors.Is(err, fanout.ErrNoPlace) {
 		t.Errorf("err = %v", err)
 	}
 	r.store("c1", "engine", "1")

@@ -6,6 +6,7 @@ import (
 	"testing"
 
 	"github.com/statuswire/statuswire/internal/delivery/fanout"
+	"github.com/statuswire/statuswire/internal/protocol/streampos"
 )
 
 // fussy is a collector that declines what it is handed of one category.
@@ -67,7 +68,7 @@ func TestWhatIsDeclinedWhileFollowingIsNoDelivery(t *testing.T) {
 	r.subscribe("status.c1.*", "", all)
 	r.without("status.c1.*", func() { r.store("c1", "engine", "unheard") })
 	behind := noTool()
-	s := r.subscribeAfter("status.c1.*", behind, fanout.Place{})
+	s := r.subscribeAfter("status.c1.*", behind, streampos.Position{})
 	behind.waitFor(t, 1)
 	r.settle(s) // it follows: the topic does not have the first one yet
 	before := r.fanout.Stats().Delivered

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/statuswire/statuswire/internal/delivery/fanout"
+	"github.com/statuswire/statuswire/internal/protocol/streampos"
 	"github.com/statuswire/statuswire/status"
 )
 
@@ -33,7 +34,7 @@ func TestAPlaceOfAnotherEpochIsNoPlace(t *testing.T) {
 	for _, text := range []string{"1", "2", "3"} {
 		r.store("c1", "engine", text)
 	}
-	for _, place := range []fanout.Place{
+	for _, place := range []streampos.Position{
 		{Epoch: "another", After: 2},
 		{Epoch: "another", Seen: map[string]uint64{"status.c1.engine": 3}},
 		{Epoch: "another"},
@@ -61,7 +62,7 @@ func TestEveryStatusSaysItsEpoch(t *testing.T) {
 	r := newRig(t, fanout.Options{})
 	r.store("c1", "engine", "stored")
 	c := newCollector()
-	s, err := r.fanout.SubscribeAfter(t.Context(), "status.c1.*", "1", c, fanout.Place{})
+	s, err := r.fanout.SubscribeAfter(t.Context(), "status.c1.*", "1", c, streampos.Position{})
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -91,7 +92,7 @@ func TestAStreamThatIsMadeAnewEndsWhatIsOfTheOldOne(t *testing.T) {
 	}
 	presence, behind := newCollector(), newCollector()
 	r.subscribe("presence.c1", "", presence)
-	if _, err := r.fanout.SubscribeAfter(t.Context(), "status.c1.*", "2", behind, fanout.Place{}); err != nil {
+	if _, err := r.fanout.SubscribeAfter(t.Context(), "status.c1.*", "2", behind, streampos.Position{}); err != nil {
 		t.Fatal(err)
 	}
 	all = append(all, behind)

@@ -14,6 +14,7 @@ import (
 	"github.com/statuswire/statuswire/internal/delivery/fanout/topic"
 	"github.com/statuswire/statuswire/internal/delivery/fanout/upstream"
 	"github.com/statuswire/statuswire/internal/delivery/replaycache"
+	"github.com/statuswire/statuswire/internal/protocol/streampos"
 )
 
 // Options are the fan-out's settings. The zero value of a field means its default.
@@ -230,7 +231,7 @@ func (f *Fanout) Subscribe(ctx context.Context, subject, queue, sid string, r Re
 // each part of it if r is a Pacer. If retention has dropped something after place,
 // the next message that r gets says so, status.HeaderTruncated. A replay that
 // fails for good ends the subscription.
-func (f *Fanout) SubscribeAfter(ctx context.Context, subject, sid string, r Receiver, place Place) (*Subscription, error) {
+func (f *Fanout) SubscribeAfter(ctx context.Context, subject, sid string, r Receiver, place streampos.Position) (*Subscription, error) {
 	s := topic.NewSubscription(subject, "", sid, r)
 	for {
 		t, err := f.set.Join(ctx, subject, "", topic.UserOf(r))
@@ -263,10 +264,10 @@ func (f *Fanout) Unsubscribe(s *Subscription) { s.Unsubscribe() }
 // more than one conversation, and for presence, which is not stored. It waits for
 // nothing and may be called with any lock held; places of one topic are shared by
 // its subscriptions.
-func (f *Fanout) Place(s *Subscription) (p Place, ok bool) { return s.Place() }
+func (f *Fanout) Place(s *Subscription) (p streampos.Position, ok bool) { return s.Place() }
 
 // Began is the place of s before it was handed anything.
-func (f *Fanout) Began(s *Subscription) (p Place, ok bool) { return s.Began() }
+func (f *Fanout) Began(s *Subscription) (p streampos.Position, ok bool) { return s.Began() }
 
 // Flush returns when the server has the interest of every earlier Subscribe.
 func (f *Fanout) Flush(ctx context.Context) error {
@@ -289,7 +290,7 @@ func (f *Fanout) Settle(ctx context.Context, s *Subscription) error {
 // were at the places: after a restart those come back all at once. What they have missed
 // is read once for all of them, in the order of the stream, as far as it is not more than
 // is remembered. Who comes meanwhile waits for it. With an error some are not restored.
-func (f *Fanout) Restore(ctx context.Context, places map[string]Place) error {
+func (f *Fanout) Restore(ctx context.Context, places map[string]streampos.Position) error {
 	return f.set.Restore(ctx, places)
 }
 

@@ -12,6 +12,7 @@ import (
 	"github.com/nats-io/nats.go"
 
 	"github.com/statuswire/statuswire/internal/delivery/fanout"
+	"github.com/statuswire/statuswire/internal/protocol/streampos"
 )
 
 func TestAThousandReceiversShareOneUpstreamSubscription(t *testing.T) {
@@ -225,7 +226,7 @@ func TestAPlaceWaitsForItsGapToBeTold(t *testing.T) {
 	c, s := r.losesWhileAway("status.c1.engine", 3)
 	r.dropWhatIsMissing(4)
 	r.settle(s)
-	r.waitLive(r.subscribeAfter("status.c1.engine", newCollector(), fanout.Place{After: 3}))
+	r.waitLive(r.subscribeAfter("status.c1.engine", newCollector(), streampos.Position{After: 3}))
 	if p, _ := r.fanout.Place(s); p.After != 1 || p.Seen["status.c1.engine"] > 1 {
 		t.Errorf("the place is %+v", p)
 	}

@@ -16,6 +16,7 @@ import (
 	"github.com/statuswire/statuswire/internal/delivery/fanout"
 	"github.com/statuswire/statuswire/internal/delivery/fanout/topic"
 	"github.com/statuswire/statuswire/internal/protocol/natsproto"
+	"github.com/statuswire/statuswire/internal/protocol/streampos"
 	"github.com/statuswire/statuswire/status"
 )
 
@@ -128,7 +129,7 @@ func (s *memory) LastSequences(_ context.Context, subjects ...string) (map[strin
 	return last, uint64(len(all)), err
 }
 
-func (s *memory) Replay(subject string, place fanout.Place) fanout.Replay {
+func (s *memory) Replay(subject string, place streampos.Position) fanout.Replay {
 	seen := map[string]uint64{}
 	for k, v := range place.Seen {
 		seen[k] = v
@@ -136,7 +137,7 @@ func (s *memory) Replay(subject string, place fanout.Place) fanout.Replay {
 	return &memoryReplay{s, subject, place.After, seen, place.After, 0}
 }
 
-func (s *memory) Mend(subject string, place fanout.Place) fanout.Replay {
+func (s *memory) Mend(subject string, place streampos.Position) fanout.Replay {
 	return s.Replay(subject, place)
 }
 
@@ -195,8 +196,8 @@ func (r *memoryReplay) Next(context.Context) (fanout.Piece, error) {
 type witness struct {
 	pattern string
 	sub     *fanout.Subscription
-	begin   fanout.Place // everything after it must come
-	exactly bool         // and nothing else
+	begin   streampos.Position // everything after it must come
+	exactly bool               // and nothing else
 
 	mu     sync.Mutex
 	got    []receipt
@@ -211,7 +212,7 @@ type receipt struct {
 	truncated uint64
 }
 
-func newWitness(pattern string, begin fanout.Place) *witness {
+func newWitness(pattern string, begin streampos.Position) *witness {
 	return &witness{pattern: pattern, begin: begin, gate: make(chan struct{}), closed: true}
 }
 
@@ -274,7 +275,7 @@ func (w *witness) has(seq uint64) bool {
 	return slices.ContainsFunc(w.received(), func(r receipt) bool { return r.seq == seq })
 }
 
-func after(p fanout.Place, subject string) uint64 { return max(p.After, p.Seen[subject]) }
+func after(p streampos.Position, subject string) uint64 { return max(p.After, p.Seen[subject]) }
 
 // lives is one run of a program.
 type lives struct {
@@ -409,7 +410,7 @@ func (l *lives) enter(w *witness, s *fanout.Subscription, err error) {
 
 // subscribe adds one who wants what comes from now on.
 func (l *lives) subscribe(pattern string) {
-	w := newWitness(pattern, fanout.Place{})
+	w := newWitness(pattern, streampos.Position{})
 	s, err := l.fanout.Subscribe(l.t.Context(), pattern, "", "1", w)
 	w.begin.After = l.stream.last()
 	l.note("subscribe %s after %d", pattern, w.begin.After)
@@ -419,7 +420,7 @@ func (l *lives) subscribe(pattern string) {
 // comeBack adds one who was there before.
 func (l *lives) comeBack(pattern string, arg byte) {
 	last := l.stream.last()
-	p := fanout.Place{After: last * uint64(arg) / 255}
+	p := streampos.Position{After: last * uint64(arg) / 255}
 	for _, subject := range livesSubjects {
 		if natsproto.Matches(pattern, subject) && arg%3 == 0 {
 			if seq := l.newest(subject, p.After+uint64(arg)%8); seq > p.After {
@@ -438,7 +439,7 @@ func (l *lives) comeBack(pattern string, arg byte) {
 	l.after(pattern, p)
 }
 
-func (l *lives) after(pattern string, p fanout.Place) {
+func (l *lives) after(pattern string, p streampos.Position) {
 	w := newWitness(pattern, p)
 	w.exactly = true
 	s, err := l.fanout.SubscribeAfter(l.t.Context(), pattern, "1", w, p)
@@ -618,7 +619,7 @@ func TestWhoIsAheadOfItsTopicGetsNothingTwiceWhenSeveralRunsComeAtOnce(t *testin
 		for range statuses {
 			l.publish("status.c1.tool")
 		}
-		l.after(pattern, fanout.Place{Seen: map[string]uint64{"status.c1.tool": statuses - 1}})
+		l.after(pattern, streampos.Position{Seen: map[string]uint64{"status.c1.tool": statuses - 1}})
 		back := l.here[1]
 		back.turn()
 		caughtUp := make(chan struct{})

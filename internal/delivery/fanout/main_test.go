@@ -16,6 +16,7 @@ import (
 	"github.com/statuswire/statuswire"
 	"github.com/statuswire/statuswire/internal/delivery/fanout"
 	"github.com/statuswire/statuswire/internal/platform/keys"
+	"github.com/statuswire/statuswire/internal/protocol/streampos"
 	"github.com/statuswire/statuswire/internal/store/engine"
 	"github.com/statuswire/statuswire/internal/store/history"
 	"github.com/statuswire/statuswire/internal/store/natsconf"
@@ -316,19 +317,19 @@ func (s *stream) fails(err error) {
 	s.blind = err
 }
 
-func (s *stream) Replay(subject string, place fanout.Place) fanout.Replay {
+func (s *stream) Replay(subject string, place streampos.Position) fanout.Replay {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	s.replays++
 	return s.replay(subject, place, s.piece)
 }
 
-func (s *stream) Mend(subject string, place fanout.Place) fanout.Replay {
+func (s *stream) Mend(subject string, place streampos.Position) fanout.Replay {
 	return s.replay(subject, place, history.MaxBatch)
 }
 
-func (s *stream) replay(subject string, place fanout.Place, piece int) fanout.Replay {
-	q := history.Query{Place: history.Place(place)}
+func (s *stream) replay(subject string, place streampos.Position, piece int) fanout.Replay {
+	q := history.Query{Place: streampos.Position(place)}
 	q.Conversation, _ = status.ConversationOf(subject)
 	if _, category, err := status.ParseSubject(subject); err == nil {
 		q.Categories = []status.Category{category}

@@ -21,7 +21,6 @@ type (
 
 	Interest = upstream.Interest
 
-	Place       = recovery.Place
 	Repair      = recovery.Repair
 	Replay      = recovery.Replay
 	Piece       = recovery.Piece

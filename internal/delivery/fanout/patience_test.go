@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/statuswire/statuswire/internal/delivery/fanout"
+	"github.com/statuswire/statuswire/internal/protocol/streampos"
 )
 
 // A stream that has lost its leader says nothing of itself until it has another one.
@@ -56,7 +57,7 @@ func TestAStreamThatHasLostItsLeaderIsFollowedAllTheSame(t *testing.T) {
 	// What was dropped before it began it does not know, so the stream tells.
 	r.dropBelow(2)
 	back := newCollector()
-	r.subscribeAfter("status.c1.engine", back, fanout.Place{Epoch: r.epoch()})
+	r.subscribeAfter("status.c1.engine", back, streampos.Position{Epoch: r.epoch()})
 	if got := back.waitFor(t, 2); !slices.Equal(got, []uint64{2, 3}) || back.truncations()[2] != "2" {
 		t.Errorf("got %v, told %v", got, back.truncations())
 	}

@@ -1,11 +1,14 @@
 package fanout
 
-import "github.com/statuswire/statuswire/status"
+import (
+	"github.com/statuswire/statuswire/internal/protocol/streampos"
+	"github.com/statuswire/statuswire/status"
+)
 
 // Recall returns what is stored behind the place on the subject, in order and perhaps with
 // more, if some topic remembers it all, up to the newest sequence that the stream has of
 // each subject.
-func (f *Fanout) Recall(subject string, place Place, newest map[string]uint64) ([]Stored, bool) {
+func (f *Fanout) Recall(subject string, place streampos.Position, newest map[string]uint64) ([]Stored, bool) {
 	subjects := []string{subject}
 	if c, ok := status.ConversationOf(subject); ok {
 		subjects = append(subjects, status.ConversationSubjects(c))

@@ -11,6 +11,7 @@ import (
 
 	"github.com/statuswire/statuswire/internal/delivery/fanout"
 	"github.com/statuswire/statuswire/internal/delivery/fanout/historyadapter"
+	"github.com/statuswire/statuswire/internal/protocol/streampos"
 	"github.com/statuswire/statuswire/internal/store/history"
 	"github.com/statuswire/statuswire/status"
 )
@@ -72,7 +73,7 @@ func TestAHistoryFromMemoryIsTheOneOfTheStream(t *testing.T) {
 			}
 			random := rand.New(rand.NewPCG(1, 1))
 			for range 200 {
-				q := history.Query{Conversation: "c1", Place: history.Place{After: 15 + random.Uint64N(90), Seen: map[string]uint64{}}}
+				q := history.Query{Conversation: "c1", Place: streampos.Position{After: 15 + random.Uint64N(90), Seen: map[string]uint64{}}}
 				if random.IntN(4) > 0 {
 					q.Place.Epoch = r.epoch()
 				}
@@ -109,19 +110,19 @@ func TestAHistoryIsNotFromMemoryThatLacksSomething(t *testing.T) {
 	r.store("c1", "tool", "came")
 	here.waitFor(t, 1)
 	before := r.fanout.Stats().Recalled
-	b := whole(t, memory, history.Query{Conversation: "c1", Place: history.Place{Epoch: r.epoch()}})
+	b := whole(t, memory, history.Query{Conversation: "c1", Place: streampos.Position{Epoch: r.epoch()}})
 	if len(b.Messages) != 2 || b.UpTo != 2 {
 		t.Errorf("got %+v", b)
 	}
 	if r.fanout.Stats().Recalled != before {
 		t.Error("from memory")
 	}
-	if all, ok := r.fanout.Recall("status.c2.*", fanout.Place{}, nil); ok {
+	if all, ok := r.fanout.Recall("status.c2.*", streampos.Position{}, nil); ok {
 		t.Errorf("of what nobody follows: %v", all)
 	}
 	r = newRig(t, fanout.Options{TailBytes: -1})
 	r.subscribe("status.c1.*", "", newCollector())
-	if all, ok := r.fanout.Recall("status.c1.*", fanout.Place{Epoch: r.epoch()}, nil); ok {
+	if all, ok := r.fanout.Recall("status.c1.*", streampos.Position{Epoch: r.epoch()}, nil); ok {
 		t.Errorf("without memory: %v", all)
 	}
 }
@@ -132,7 +133,7 @@ func TestAHistoryAboveTheEndIsRefusedAsBefore(t *testing.T) {
 	r.leave("status.c1.*")
 	r.store("c1", "engine", "1")
 	r.settled("status.c1.*")
-	for _, place := range []history.Place{{After: 7}, {Epoch: r.epoch(), Seen: map[string]uint64{"status.c1.engine": 7}}, {Epoch: "another"}} {
+	for _, place := range []streampos.Position{{After: 7}, {Epoch: r.epoch(), Seen: map[string]uint64{"status.c1.engine": 7}}, {Epoch: "another"}} {
 		if _, err := memory.Replay(history.Query{Conversation: "c1", Place: place}).Next(t.Context(), 10); err == nil {
 			t.Errorf("%+v is believed", place)
 		}

@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"github.com/statuswire/statuswire/internal/delivery/fanout"
+	"github.com/statuswire/statuswire/internal/protocol/streampos"
 	"github.com/statuswire/statuswire/internal/testutil/logtest"
 )
 
@@ -18,7 +19,7 @@ import (
 func keep() fanout.Options { return fanout.Options{Keep: never} }
 
 // leave has one be on the subject and go, and returns where it was.
-func (r *rig) leave(subject string) fanout.Place {
+func (r *rig) leave(subject string) streampos.Position {
 	r.t.Helper()
 	s := r.subscribe(subject, "", newCollector())
 	defer r.fanout.Unsubscribe(s)
@@ -131,18 +132,18 @@ func TestWhatIsNotRememberedIsReadFromTheStream(t *testing.T) {
 	for _, c := range []struct {
 		name string
 		opts fanout.Options
-		do   func(r *rig, p fanout.Place) fanout.Place
+		do   func(r *rig, p streampos.Position) streampos.Position
 	}{
 		{"nothing is remembered", fanout.Options{Keep: never, TailBytes: -1}, nil},
 		{"it is more than is remembered", fanout.Options{Keep: never, MaxTail: 4}, nil},
-		{"it is older than the topic", keep(), func(_ *rig, p fanout.Place) fanout.Place { p.After = 0; return p }},
-		{"it is of an unknown epoch", keep(), func(_ *rig, p fanout.Place) fanout.Place { p.Epoch = ""; return p }},
-		{"retention has dropped some of it", keep(), func(r *rig, p fanout.Place) fanout.Place {
+		{"it is older than the topic", keep(), func(_ *rig, p streampos.Position) streampos.Position { p.After = 0; return p }},
+		{"it is of an unknown epoch", keep(), func(_ *rig, p streampos.Position) streampos.Position { p.Epoch = ""; return p }},
+		{"retention has dropped some of it", keep(), func(r *rig, p streampos.Position) streampos.Position {
 			r.dropBelow(8)
 			r.fanout.CheckEpoch()
 			return p
 		}},
-		{"the stream cannot be asked what it has", keep(), func(r *rig, p fanout.Place) fanout.Place {
+		{"the stream cannot be asked what it has", keep(), func(r *rig, p streampos.Position) streampos.Position {
 			r.repair.refuse(errors.New("the stream is away"))
 			r.fanout.CheckEpoch()
 			return p
@@ -246,7 +247,7 @@ func TestAHoleThatRetentionMadeIsToldToWhoComesBackToo(t *testing.T) {
 	r.subscribe("status.c1.*", "", here)
 	r.store("c1", "engine", "1")
 	here.waitFor(t, 1)
-	p := fanout.Place{Epoch: r.epoch(), After: 1}
+	p := streampos.Position{Epoch: r.epoch(), After: 1}
 	r.without("status.c1.*", func() {
 		r.store("c1", "engine", "2")
 		r.store("c1", "engine", "3")

@@ -9,6 +9,7 @@ import (
 	"testing"
 
 	"github.com/statuswire/statuswire/internal/delivery/fanout"
+	"github.com/statuswire/statuswire/internal/protocol/streampos"
 )
 
 // restart has another fan-out take the place of the rig's.
@@ -28,7 +29,7 @@ func (r *rig) restart(opts fanout.Options) {
 func TestAfterARestartWhatManyMissedIsReadOnce(t *testing.T) {
 	const conversations = 100
 	r := newRig(t, keep())
-	places := map[string]fanout.Place{}
+	places := map[string]streampos.Position{}
 	subject := func(i int) string { return fmt.Sprintf("status.c%d.%s", i, []string{"engine", "*"}[i%2]) }
 	for i := range conversations {
 		places[subject(i)] = r.leave(subject(i))
@@ -38,7 +39,7 @@ func TestAfterARestartWhatManyMissedIsReadOnce(t *testing.T) {
 			r.store(fmt.Sprintf("c%d", i), "engine", fmt.Sprint(n))
 		}
 	}
-	places["status.*.engine"], places["presence.c1"], places["no subject"] = fanout.Place{}, fanout.Place{}, fanout.Place{}
+	places["status.*.engine"], places["presence.c1"], places["no subject"] = streampos.Position{}, streampos.Position{}, streampos.Position{}
 	r.restart(keep())
 	before := r.repair.questions()
 	if err := r.fanout.Restore(t.Context(), places); err != nil {
@@ -78,7 +79,7 @@ func TestWhoMissedNothingOverARestartNeedsNoStream(t *testing.T) {
 		r.store("c2", "engine", "of others")
 	}
 	r.restart(keep())
-	if err := r.fanout.Restore(t.Context(), map[string]fanout.Place{"status.c1.engine": place}); err != nil {
+	if err := r.fanout.Restore(t.Context(), map[string]streampos.Position{"status.c1.engine": place}); err != nil {
 		t.Fatal(err)
 	}
 	if got := r.fanout.Stats(); got.Tail.Statuses != 0 {
@@ -98,8 +99,8 @@ func TestAPlaceOfAnotherEpochIsNotRestored(t *testing.T) {
 	r := newRig(t, keep())
 	r.store("c1", "engine", "1")
 	r.restart(keep())
-	place := fanout.Place{Epoch: "another", After: 0}
-	if err := r.fanout.Restore(t.Context(), map[string]fanout.Place{"status.c1.engine": place}); err != nil {
+	place := streampos.Position{Epoch: "another", After: 0}
+	if err := r.fanout.Restore(t.Context(), map[string]streampos.Position{"status.c1.engine": place}); err != nil {
 		t.Fatal(err)
 	}
 	c := newCollector()
@@ -120,7 +121,7 @@ func TestWhoComesWhileItIsReadBackWaitsForThat(t *testing.T) {
 	r.repair.holdRange(hold)
 	var restoring sync.WaitGroup
 	restoring.Go(func() {
-		if err := r.fanout.Restore(t.Context(), map[string]fanout.Place{"status.c1.engine": place}); err != nil {
+		if err := r.fanout.Restore(t.Context(), map[string]streampos.Position{"status.c1.engine": place}); err != nil {
 			t.Error(err)
 		}
 	})
@@ -148,7 +149,7 @@ func TestWhatCannotBeReadBackIsOpenedAllTheSame(t *testing.T) {
 	r.store("c1", "engine", "1")
 	r.restart(keep())
 	r.repair.refuse(errors.New("the stream is away"))
-	if err := r.fanout.Restore(t.Context(), map[string]fanout.Place{"status.c1.engine": place}); err == nil {
+	if err := r.fanout.Restore(t.Context(), map[string]streampos.Position{"status.c1.engine": place}); err == nil {
 		t.Error("no error")
 	}
 	r.repair.refuse(nil)

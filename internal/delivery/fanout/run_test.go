@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/statuswire/statuswire/internal/delivery/fanout"
+	"github.com/statuswire/statuswire/internal/protocol/streampos"
 )
 
 // runner takes runs. Its first message waits until it is let go.
@@ -100,7 +101,7 @@ func TestWhatWaitedTogetherIsDeliveredTogether(t *testing.T) {
 // placing notes of each message where its receiver is with it.
 type placing struct {
 	*runner
-	places map[uint64]fanout.Place // written by the one shard
+	places map[uint64]streampos.Position // written by the one shard
 }
 
 func (p *placing) DeliverRun(run *fanout.Run, s *fanout.Subscription) {
@@ -114,7 +115,7 @@ func (p *placing) DeliverRun(run *fanout.Run, s *fanout.Subscription) {
 // more that had come before, behind newer ones.
 func TestAPlaceWithinARunHasWhatCameBeforeInIt(t *testing.T) {
 	r := newRig(t, fanout.Options{Shards: 1})
-	to := &placing{newRunner(), map[uint64]fanout.Place{}}
+	to := &placing{newRunner(), map[uint64]streampos.Position{}}
 	if _, err := r.fanout.Subscribe(t.Context(), "status.c1.*", "", "1", to); err != nil {
 		t.Fatal(err)
 	}

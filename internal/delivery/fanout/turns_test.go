@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/statuswire/statuswire/internal/delivery/fanout"
+	"github.com/statuswire/statuswire/internal/protocol/streampos"
 	"github.com/statuswire/statuswire/status"
 )
 
@@ -31,13 +32,13 @@ func TestReplaysOfOneUserHoldUpNobodyElses(t *testing.T) {
 
 	const many = 40
 	for range many {
-		r.subscribeAfter("status.many.engine", reader{newCollector(), "mallory"}, fanout.Place{})
+		r.subscribeAfter("status.many.engine", reader{newCollector(), "mallory"}, streampos.Position{})
 	}
 	for r.fanout.Stats().CatchingUp < many { // none goes on before it is let read
 		time.Sleep(time.Millisecond)
 	}
 	bobs := reader{newCollector(), "bob"}
-	r.subscribeAfter("status.one.engine", bobs, fanout.Place{})
+	r.subscribeAfter("status.one.engine", bobs, streampos.Position{})
 	before := 0
 	for <-r.repair.reads != "status.one.engine" {
 		before++

@@ -1,5 +1,7 @@
 package recovery
 
+import "github.com/statuswire/statuswire/internal/protocol/streampos"
+
 // Gap is what is to be fetched before anything else of the topic passes.
 type Gap struct {
 	Subject string            // literal, or the topic's
@@ -8,8 +10,8 @@ type Gap struct {
 }
 
 // Place is where to read from, and false when nothing is missing any more.
-func (g *Gap) Place(at *Positions) (p Place, open bool) {
-	p = Place{After: at.after.Load(), Seen: map[string]uint64{}}
+func (g *Gap) Place(at *Positions) (p streampos.Position, open bool) {
+	p = streampos.Position{After: at.after.Load(), Seen: map[string]uint64{}}
 	for subject, seq := range g.Last {
 		open = open || at.Behind(subject, seq)
 	}

@@ -3,6 +3,8 @@ package recovery
 import (
 	"maps"
 	"testing"
+
+	"github.com/statuswire/statuswire/internal/protocol/streampos"
 )
 
 func TestAGapIsReadFromWhereItsSubjectsAre(t *testing.T) {
@@ -11,14 +13,14 @@ func TestAGapIsReadFromWhereItsSubjectsAre(t *testing.T) {
 		name string
 		gap  Gap
 		open bool
-		want Place
+		want streampos.Position
 	}{
-		{"all of the topic", Gap{Subject: "status.c.*", Last: map[string]uint64{a: 20}}, true, Place{After: 5, Seen: map[string]uint64{a: 9, b: 12}}},
-		{"one subject of it", Gap{Subject: a, Last: map[string]uint64{a: 20}}, true, Place{After: 5, Seen: map[string]uint64{a: 9}}},
-		{"one of several is missing", Gap{Subject: "status.c.*", Last: map[string]uint64{a: 9, b: 13}}, true, Place{After: 5, Seen: map[string]uint64{a: 9, b: 12}}},
-		{"one that had nothing stored", Gap{Subject: "status.c.d", Last: map[string]uint64{"status.c.d": 6}}, true, Place{After: 5}},
-		{"everything has come", Gap{Subject: a, Last: map[string]uint64{a: 9}}, false, Place{After: 5, Seen: map[string]uint64{a: 9}}},
-		{"nothing is asked for", Gap{Subject: b}, false, Place{After: 5, Seen: map[string]uint64{b: 12}}},
+		{"all of the topic", Gap{Subject: "status.c.*", Last: map[string]uint64{a: 20}}, true, streampos.Position{After: 5, Seen: map[string]uint64{a: 9, b: 12}}},
+		{"one subject of it", Gap{Subject: a, Last: map[string]uint64{a: 20}}, true, streampos.Position{After: 5, Seen: map[string]uint64{a: 9}}},
+		{"one of several is missing", Gap{Subject: "status.c.*", Last: map[string]uint64{a: 9, b: 13}}, true, streampos.Position{After: 5, Seen: map[string]uint64{a: 9, b: 12}}},
+		{"one that had nothing stored", Gap{Subject: "status.c.d", Last: map[string]uint64{"status.c.d": 6}}, true, streampos.Position{After: 5}},
+		{"everything has come", Gap{Subject: a, Last: map[string]uint64{a: 9}}, false, streampos.Position{After: 5, Seen: map[string]uint64{a: 9}}},
+		{"nothing is asked for", Gap{Subject: b}, false, streampos.Position{After: 5, Seen: map[string]uint64{b: 12}}},
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			p := NewPositions("status.c.*", true)

@@ -3,6 +3,8 @@ package recovery
 import (
 	"maps"
 	"testing"
+
+	"github.com/statuswire/statuswire/internal/protocol/streampos"
 )
 
 func TestRecoveryRule(t *testing.T) {
@@ -50,15 +52,15 @@ func TestAPlaceClaimsOnlyWhatWasHandedOver(t *testing.T) {
 		name    string
 		subject string
 		do      func(p *Positions)
-		want    Place
+		want    streampos.Position
 	}{
-		{"nothing yet", "status.c.*", func(*Positions) {}, Place{}},
-		{"what was stored before", "status.c.*", func(p *Positions) { p.Settle("a", 3); p.Known(7) }, Place{After: 7}},
-		{"what passes is not handed over", "status.c.*", func(p *Positions) { p.Known(7); p.Pass("a", 9) }, Place{After: 7}},
-		{"what was handed over", "status.c.*", func(p *Positions) { p.Known(7); p.Pass("a", 9).Hand(9); p.Settle("b", 11) }, Place{After: 7, Seen: map[string]uint64{"a": 9, "b": 11}}},
-		{"all is known up to later", "status.c.*", func(p *Positions) { p.Settle("a", 9); p.Settle("b", 12); p.Known(10) }, Place{After: 10, Seen: map[string]uint64{"b": 12}}},
-		{"one subject is all there is", "a", func(p *Positions) { p.Known(7); p.Pass("a", 9).Hand(9) }, Place{After: 9}},
-		{"one subject, stale", "a", func(p *Positions) { p.Known(12); p.Settle("a", 9) }, Place{After: 12}},
+		{"nothing yet", "status.c.*", func(*Positions) {}, streampos.Position{}},
+		{"what was stored before", "status.c.*", func(p *Positions) { p.Settle("a", 3); p.Known(7) }, streampos.Position{After: 7}},
+		{"what passes is not handed over", "status.c.*", func(p *Positions) { p.Known(7); p.Pass("a", 9) }, streampos.Position{After: 7}},
+		{"what was handed over", "status.c.*", func(p *Positions) { p.Known(7); p.Pass("a", 9).Hand(9); p.Settle("b", 11) }, streampos.Position{After: 7, Seen: map[string]uint64{"a": 9, "b": 11}}},
+		{"all is known up to later", "status.c.*", func(p *Positions) { p.Settle("a", 9); p.Settle("b", 12); p.Known(10) }, streampos.Position{After: 10, Seen: map[string]uint64{"b": 12}}},
+		{"one subject is all there is", "a", func(p *Positions) { p.Known(7); p.Pass("a", 9).Hand(9) }, streampos.Position{After: 9}},
+		{"one subject, stale", "a", func(p *Positions) { p.Known(12); p.Settle("a", 9) }, streampos.Position{After: 12}},
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			p := NewPositions(c.subject, true)

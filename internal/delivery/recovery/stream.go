@@ -6,6 +6,8 @@ import (
 	"time"
 
 	"github.com/nats-io/nats.go"
+
+	"github.com/statuswire/statuswire/internal/protocol/streampos"
 )
 
 // Repair reads the STATUS stream where the live flow is not enough.
@@ -21,10 +23,10 @@ type Repair interface {
 	Range(ctx context.Context, from uint64) ([]Stored, error)
 	// Replay reads what is stored after place on subject, a literal or all of a
 	// conversation.
-	Replay(subject string, place Place) Replay
+	Replay(subject string, place streampos.Position) Replay
 	// Mend is a Replay that is not to wait behind others: everybody who receives
 	// from a topic waits for it.
-	Mend(subject string, place Place) Replay
+	Mend(subject string, place streampos.Position) Replay
 }
 
 // StreamState is what the stream says of itself.

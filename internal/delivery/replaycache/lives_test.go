@@ -77,7 +77,7 @@ func runTails(t *testing.T, program []byte) {
 		case op == 12:
 			s.DropOldest()
 		default:
-			place := replaycache.Place{After: seq - min(seq, arg%32), Seen: map[string]uint64{subject: seq - arg%8}}
+			place := replaycache.Query{After: seq - min(seq, arg%32), Seen: map[string]uint64{subject: seq - arg%8}}
 			p.look(t, place)
 		}
 		for s.Over() {
@@ -88,7 +88,7 @@ func runTails(t *testing.T, program []byte) {
 		}
 	}
 	for _, p := range all {
-		p.look(t, replaycache.Place{After: seq - 10})
+		p.look(t, replaycache.Query{After: seq - 10})
 		p.tail.Close()
 	}
 	if got := s.Stats(); got != (replaycache.Stats{}) {
@@ -97,7 +97,7 @@ func runTails(t *testing.T, program []byte) {
 }
 
 // look sees that an answer is all there is behind the place.
-func (p *passing) look(t *testing.T, place replaycache.Place) {
+func (p *passing) look(t *testing.T, place replaycache.Query) {
 	got, covered := p.tail.After(place)
 	if !covered {
 		if len(got) > 0 {

@@ -12,9 +12,8 @@ type Status struct {
 	Header, Data []byte // in a form of the owner's
 }
 
-// Place is from where on somebody wants what has passed, and what still counts of
-// that.
-type Place struct {
+// Query selects the statuses after a position that the stream still retains.
+type Query struct {
 	// After is a sequence up to which everything is known, Seen the same for single
 	// subjects.
 	After uint64
@@ -25,7 +24,7 @@ type Place struct {
 	PerSubject int
 }
 
-func (p Place) of(subject string) uint64 { return max(p.After, p.Seen[subject]) }
+func (p Query) of(subject string) uint64 { return max(p.After, p.Seen[subject]) }
 
 // Tail has the newest statuses of one topic, in the order in which they passed.
 type Tail struct {
@@ -108,7 +107,7 @@ func (t *Tail) Forget(upTo uint64) {
 // After returns what has passed behind the place, in the order of the stream. It is
 // not covered when the tail does not have all of it, or when the stream has dropped
 // some of it since.
-func (t *Tail) After(p Place) (statuses []Status, covered bool) {
+func (t *Tail) After(p Query) (statuses []Status, covered bool) {
 	t.store.mu.Lock()
 	defer t.store.mu.Unlock()
 	if !t.open || p.of(t.literal) < t.base {

@@ -36,7 +36,7 @@ func add(t *replaycache.Tail, subject string, seqs ...uint64) {
 }
 
 // want fails unless just these come behind the place; nil: it is not covered.
-func want(t *testing.T, of *replaycache.Tail, p replaycache.Place, seqs []uint64) {
+func want(t *testing.T, of *replaycache.Tail, p replaycache.Query, seqs []uint64) {
 	t.Helper()
 	all, covered := of.After(p)
 	got := []uint64{}
@@ -56,44 +56,44 @@ func TestWhatHasPassedBehindThePlaceComesInTheOrderOfTheStream(t *testing.T) {
 	add(l, engine, 3, 5)
 	add(l, tool, 9)
 	add(l, engine, 7) // was lost on its way
-	want(t, l, replaycache.Place{}, []uint64{3, 5, 7, 9})
-	want(t, l, replaycache.Place{After: 3}, []uint64{5, 7, 9})
-	want(t, l, replaycache.Place{After: 3, Seen: map[string]uint64{engine: 5, tool: 9}}, []uint64{7})
-	want(t, l, replaycache.Place{After: 9}, []uint64{})
+	want(t, l, replaycache.Query{}, []uint64{3, 5, 7, 9})
+	want(t, l, replaycache.Query{After: 3}, []uint64{5, 7, 9})
+	want(t, l, replaycache.Query{After: 3, Seen: map[string]uint64{engine: 5, tool: 9}}, []uint64{7})
+	want(t, l, replaycache.Query{After: 9}, []uint64{})
 }
 
 func TestWhatTheTailDoesNotHaveIsNotCovered(t *testing.T) {
 	for _, c := range []struct {
 		name  string
 		do    func(*replaycache.Tail)
-		place replaycache.Place
+		place replaycache.Query
 		want  []uint64
 	}{
-		{"stored before the topic began", func(l *replaycache.Tail) { l.Begin(0, map[string]uint64{engine: 4}); add(l, engine, 6) }, replaycache.Place{After: 3}, nil},
-		{"all of that is known", func(l *replaycache.Tail) { l.Begin(0, map[string]uint64{engine: 4}); add(l, engine, 6) }, replaycache.Place{After: 4}, []uint64{6}},
-		{"all of that is known of its subject", func(l *replaycache.Tail) { l.Begin(0, map[string]uint64{engine: 4}); add(l, engine, 6) }, replaycache.Place{Seen: map[string]uint64{engine: 4}}, []uint64{6}},
-		{"dropped before the topic began", func(l *replaycache.Tail) { l.Begin(4, nil); add(l, engine, 6) }, replaycache.Place{After: 3, Seen: map[string]uint64{engine: 5}}, nil},
-		{"behind what was dropped", func(l *replaycache.Tail) { l.Begin(4, nil); add(l, engine, 6) }, replaycache.Place{After: 4}, []uint64{6}},
-		{"can no longer be had", func(l *replaycache.Tail) { l.Begin(0, nil); add(l, engine, 6); l.Skip(tool, 5) }, replaycache.Place{After: 4}, nil},
-		{"known before it was gone", func(l *replaycache.Tail) { l.Begin(0, nil); add(l, engine, 6); l.Skip(tool, 5) }, replaycache.Place{After: 5}, []uint64{6}},
-		{"skipped once more, and lower", func(l *replaycache.Tail) { l.Begin(0, nil); l.Skip(tool, 5); l.Skip(tool, 3) }, replaycache.Place{After: 4}, nil},
-		{"forgotten", func(l *replaycache.Tail) { l.Begin(0, nil); add(l, engine, 6); l.Forget(8); add(l, engine, 9) }, replaycache.Place{After: 7, Seen: map[string]uint64{engine: 6}}, nil},
-		{"behind what was forgotten", func(l *replaycache.Tail) { l.Begin(0, nil); add(l, engine, 6); l.Forget(8); add(l, engine, 9) }, replaycache.Place{After: 8}, []uint64{9}},
-		{"forgotten once more, and lower", func(l *replaycache.Tail) { l.Begin(6, nil); l.Forget(4) }, replaycache.Place{After: 5}, nil},
-		{"not begun", func(l *replaycache.Tail) { add(l, engine, 6); l.Skip(engine, 6) }, replaycache.Place{After: 6}, nil},
-		{"closed", func(l *replaycache.Tail) { l.Begin(0, nil); add(l, engine, 6); l.Close(); add(l, engine, 7) }, replaycache.Place{After: 7}, nil},
+		{"stored before the topic began", func(l *replaycache.Tail) { l.Begin(0, map[string]uint64{engine: 4}); add(l, engine, 6) }, replaycache.Query{After: 3}, nil},
+		{"all of that is known", func(l *replaycache.Tail) { l.Begin(0, map[string]uint64{engine: 4}); add(l, engine, 6) }, replaycache.Query{After: 4}, []uint64{6}},
+		{"all of that is known of its subject", func(l *replaycache.Tail) { l.Begin(0, map[string]uint64{engine: 4}); add(l, engine, 6) }, replaycache.Query{Seen: map[string]uint64{engine: 4}}, []uint64{6}},
+		{"dropped before the topic began", func(l *replaycache.Tail) { l.Begin(4, nil); add(l, engine, 6) }, replaycache.Query{After: 3, Seen: map[string]uint64{engine: 5}}, nil},
+		{"behind what was dropped", func(l *replaycache.Tail) { l.Begin(4, nil); add(l, engine, 6) }, replaycache.Query{After: 4}, []uint64{6}},
+		{"can no longer be had", func(l *replaycache.Tail) { l.Begin(0, nil); add(l, engine, 6); l.Skip(tool, 5) }, replaycache.Query{After: 4}, nil},
+		{"known before it was gone", func(l *replaycache.Tail) { l.Begin(0, nil); add(l, engine, 6); l.Skip(tool, 5) }, replaycache.Query{After: 5}, []uint64{6}},
+		{"skipped once more, and lower", func(l *replaycache.Tail) { l.Begin(0, nil); l.Skip(tool, 5); l.Skip(tool, 3) }, replaycache.Query{After: 4}, nil},
+		{"forgotten", func(l *replaycache.Tail) { l.Begin(0, nil); add(l, engine, 6); l.Forget(8); add(l, engine, 9) }, replaycache.Query{After: 7, Seen: map[string]uint64{engine: 6}}, nil},
+		{"behind what was forgotten", func(l *replaycache.Tail) { l.Begin(0, nil); add(l, engine, 6); l.Forget(8); add(l, engine, 9) }, replaycache.Query{After: 8}, []uint64{9}},
+		{"forgotten once more, and lower", func(l *replaycache.Tail) { l.Begin(6, nil); l.Forget(4) }, replaycache.Query{After: 5}, nil},
+		{"not begun", func(l *replaycache.Tail) { add(l, engine, 6); l.Skip(engine, 6) }, replaycache.Query{After: 6}, nil},
+		{"closed", func(l *replaycache.Tail) { l.Begin(0, nil); add(l, engine, 6); l.Close(); add(l, engine, 7) }, replaycache.Query{After: 7}, nil},
 		{"begun again", func(l *replaycache.Tail) {
 			l.Begin(0, nil)
 			add(l, engine, 6)
 			l.Close()
 			l.Begin(7, nil)
 			add(l, engine, 8)
-		}, replaycache.Place{After: 7}, []uint64{8}},
-		{"from before it began again", func(l *replaycache.Tail) { l.Begin(0, nil); l.Begin(7, nil) }, replaycache.Place{After: 6}, nil},
-		{"dropped by the stream since", func(l *replaycache.Tail) { l.Begin(0, nil); add(l, engine, 6, 8) }, replaycache.Place{After: 5, First: 7}, nil},
-		{"known before the stream dropped it", func(l *replaycache.Tail) { l.Begin(0, nil); add(l, engine, 6, 8) }, replaycache.Place{After: 6, First: 8}, []uint64{8}},
-		{"more than the stream keeps of a subject", func(l *replaycache.Tail) { l.Begin(0, nil); add(l, engine, 6, 8, 10); add(l, tool, 7) }, replaycache.Place{PerSubject: 2}, nil},
-		{"as many as the stream keeps of a subject", func(l *replaycache.Tail) { l.Begin(0, nil); add(l, engine, 6, 8, 10); add(l, tool, 7) }, replaycache.Place{After: 6, PerSubject: 2}, []uint64{7, 8, 10}},
+		}, replaycache.Query{After: 7}, []uint64{8}},
+		{"from before it began again", func(l *replaycache.Tail) { l.Begin(0, nil); l.Begin(7, nil) }, replaycache.Query{After: 6}, nil},
+		{"dropped by the stream since", func(l *replaycache.Tail) { l.Begin(0, nil); add(l, engine, 6, 8) }, replaycache.Query{After: 5, First: 7}, nil},
+		{"known before the stream dropped it", func(l *replaycache.Tail) { l.Begin(0, nil); add(l, engine, 6, 8) }, replaycache.Query{After: 6, First: 8}, []uint64{8}},
+		{"more than the stream keeps of a subject", func(l *replaycache.Tail) { l.Begin(0, nil); add(l, engine, 6, 8, 10); add(l, tool, 7) }, replaycache.Query{PerSubject: 2}, nil},
+		{"as many as the stream keeps of a subject", func(l *replaycache.Tail) { l.Begin(0, nil); add(l, engine, 6, 8, 10); add(l, tool, 7) }, replaycache.Query{After: 6, PerSubject: 2}, []uint64{7, 8, 10}},
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			l := replaycache.NewStore(plenty()).New("")
@@ -107,9 +107,9 @@ func TestOfATopicWithOneSubjectThePositionOfThatCounts(t *testing.T) {
 	l := replaycache.NewStore(plenty()).New(engine)
 	l.Begin(10, nil)
 	add(l, engine, 12, 14)
-	want(t, l, replaycache.Place{After: 3, Seen: map[string]uint64{engine: 12}}, []uint64{14})
-	want(t, l, replaycache.Place{After: 3, Seen: map[string]uint64{engine: 9}}, nil)
-	want(t, l, replaycache.Place{After: 10}, []uint64{12, 14})
+	want(t, l, replaycache.Query{After: 3, Seen: map[string]uint64{engine: 12}}, []uint64{14})
+	want(t, l, replaycache.Query{After: 3, Seen: map[string]uint64{engine: 9}}, nil)
+	want(t, l, replaycache.Query{After: 10}, []uint64{12, 14})
 }
 
 func TestATopicLetsGoOfItsOldestStatuses(t *testing.T) {
@@ -127,11 +127,11 @@ func TestATopicLetsGoOfItsOldestStatuses(t *testing.T) {
 			add(l, engine, 10)
 			add(other, engine, 11)
 			add(l, engine, 12)
-			want(t, l, replaycache.Place{}, []uint64{10, 12})
+			want(t, l, replaycache.Query{}, []uint64{10, 12})
 			add(l, engine, 14)
-			want(t, l, replaycache.Place{After: 9}, nil)
-			want(t, l, replaycache.Place{After: 10}, []uint64{12, 14})
-			want(t, other, replaycache.Place{}, []uint64{11})
+			want(t, l, replaycache.Query{After: 9}, nil)
+			want(t, l, replaycache.Query{After: 10}, []uint64{12, 14})
+			want(t, other, replaycache.Query{}, []uint64{11})
 			if got := s.Stats(); got.Statuses != 3 || got.Bytes != 3*size || s.Over() {
 				t.Errorf("%+v, over: %v", got, s.Over())
 			}
@@ -158,13 +158,13 @@ func TestWhatIsTooLargeByItselfIsNotHeld(t *testing.T) {
 		large := status(tool, 11)
 		large.Data = append(large.Data, 'x')
 		l.Add(large)
-		want(t, l, replaycache.Place{After: 10}, nil)
-		want(t, l, replaycache.Place{After: 11}, []uint64{})
+		want(t, l, replaycache.Query{After: 10}, nil)
+		want(t, l, replaycache.Query{After: 11}, []uint64{})
 		if got := s.Stats(); got != (replaycache.Stats{}) {
 			t.Errorf("%+v", got)
 		}
 		add(l, engine, 12)
-		want(t, l, replaycache.Place{After: 11}, []uint64{12})
+		want(t, l, replaycache.Query{After: 11}, []uint64{12})
 	}
 }
 
@@ -187,14 +187,14 @@ func TestTheOldestOfAllGoesFirst(t *testing.T) {
 	if s.Over() {
 		t.Error("three are too many")
 	}
-	want(t, a, replaycache.Place{}, nil)
-	want(t, a, replaycache.Place{After: 10}, []uint64{12})
-	want(t, b, replaycache.Place{}, []uint64{11, 13})
+	want(t, a, replaycache.Query{}, nil)
+	want(t, a, replaycache.Query{After: 10}, []uint64{12})
+	want(t, b, replaycache.Query{}, []uint64{11, 13})
 	a.Close()
 	s.DropOldest()
-	want(t, b, replaycache.Place{After: 11}, []uint64{13})
+	want(t, b, replaycache.Query{After: 11}, []uint64{13})
 	add(b, engine, 15)
-	want(t, b, replaycache.Place{After: 11}, []uint64{13, 15})
+	want(t, b, replaycache.Query{After: 11}, []uint64{13, 15})
 	b.Close()
 	if got := s.Stats(); got != (replaycache.Stats{}) {
 		t.Errorf("%+v are left", got)

@@ -11,6 +11,7 @@ import (
 	"github.com/nats-io/nats.go"
 	"github.com/nats-io/nats.go/jetstream"
 
+	"github.com/statuswire/statuswire/internal/protocol/streampos"
 	"github.com/statuswire/statuswire/internal/store/history"
 	"github.com/statuswire/statuswire/status"
 )
@@ -20,7 +21,7 @@ var crowdCategories = []status.Category{"engine", "tool", "info", "quiet"}
 // randomQuery is about a random conversation of so many, from a random place on.
 func randomQuery(rng *rand.Rand, conversations int, last uint64) history.Query {
 	q := history.Query{Conversation: status.ConversationID(fmt.Sprint("c", rng.IntN(conversations)))}
-	q.Place = history.Place{After: rng.Uint64N(last + 1), Seen: map[string]uint64{}}
+	q.Place = streampos.Position{After: rng.Uint64N(last + 1), Seen: map[string]uint64{}}
 	for _, c := range crowdCategories {
 		if rng.IntN(3) == 0 {
 			q.Categories = append(q.Categories, c)

@@ -10,6 +10,7 @@ import (
 	"github.com/nats-io/nats.go"
 	"github.com/nats-io/nats.go/jetstream"
 
+	"github.com/statuswire/statuswire/internal/protocol/streampos"
 	"github.com/statuswire/statuswire/internal/store/history"
 )
 
@@ -42,7 +43,7 @@ func anew(t *testing.T, nc *nats.Conn) {
 }
 
 // batch reads the first batch behind the place.
-func batch(t *testing.T, r *history.Reader, at history.Place) history.Batch {
+func batch(t *testing.T, r *history.Reader, at streampos.Position) history.Batch {
 	t.Helper()
 	b, err := r.Replay(history.Query{Conversation: "c1", Place: at}).Next(t.Context(), 100)
 	if err != nil {
@@ -56,11 +57,11 @@ func TestAPlaceInAStreamThatWasMadeAnew(t *testing.T) {
 	nc, _ := startStream(t)
 	r := history.NewReader(nc)
 	last := store(t, nc, "status.c1.engine", "status.c1.engine", "status.c1.tool")
-	known := batch(t, r, history.Place{})
+	known := batch(t, r, streampos.Position{})
 	if known.Epoch == "" || known.UpTo != last {
 		t.Fatalf("first %+v", known)
 	}
-	at := history.Place{Epoch: known.Epoch, After: known.UpTo}
+	at := streampos.Position{Epoch: known.Epoch, After: known.UpTo}
 	store(t, nc, "status.c1.info")
 	if b := batch(t, r, at); !slices.Equal(sequences(b.Messages), []uint64{4}) || b.Epoch != known.Epoch {
 		t.Fatalf("the same stream: %+v", b)
@@ -76,7 +77,7 @@ func TestAPlaceInAStreamThatWasMadeAnew(t *testing.T) {
 	}
 	for name, p := range map[string]*history.Replay{
 		"behind the old place":    r.Replay(history.Query{Conversation: "c1", Place: at}),
-		"with nothing but epoch":  r.Replay(history.Query{Conversation: "c1", Place: history.Place{Epoch: known.Epoch}}),
+		"with nothing but epoch":  r.Replay(history.Query{Conversation: "c1", Place: streampos.Position{Epoch: known.Epoch}}),
 		"that had begun, in c1":   underway,
 		"of what is not new, old": r.Replay(history.Query{Conversation: "c2", Place: at}),
 	} {
@@ -88,7 +89,7 @@ func TestAPlaceInAStreamThatWasMadeAnew(t *testing.T) {
 		}
 	}
 	// Who names no epoch gets what is there, and its epoch.
-	b := batch(t, r, history.Place{After: 4})
+	b := batch(t, r, streampos.Position{After: 4})
 	if !slices.Equal(sequences(b.Messages), []uint64{5, 6}) || b.Epoch == "" || b.Epoch == known.Epoch {
 		t.Errorf("without an epoch %+v, the old one was %s", b, known.Epoch)
 	}
@@ -115,8 +116,8 @@ func TestASnapshotIsNeverOfAnOlderEpochThanItSays(t *testing.T) {
 		t.Fatalf("%+v, %v", s, err)
 	}
 	if s.Epoch != old.Epoch {
-		batch(t, r, history.Place{Epoch: s.Epoch, After: s.UpToSequence})
-	} else if _, err := r.Replay(history.Query{Conversation: "c1", Place: history.Place{Epoch: s.Epoch, After: 2}}).Next(t.Context(), 10); !errors.Is(err, history.ErrOtherEpoch) {
+		batch(t, r, streampos.Position{Epoch: s.Epoch, After: s.UpToSequence})
+	} else if _, err := r.Replay(history.Query{Conversation: "c1", Place: streampos.Position{Epoch: s.Epoch, After: 2}}).Next(t.Context(), 10); !errors.Is(err, history.ErrOtherEpoch) {
 		t.Errorf("the next question is answered with %v", err)
 	}
 	deadline := time.Now().Add(10 * time.Second)
@@ -156,17 +157,17 @@ func TestTheEpochOutlivesTheServerAndItsConfiguration(t *testing.T) {
 		if _, err := js.CreateStream(t.Context(), config); err != nil {
 			t.Fatal(err)
 		}
-		was = batch(t, history.NewReader(nc), history.Place{}).Epoch
+		was = batch(t, history.NewReader(nc), streampos.Position{}).Epoch
 		config.MaxMsgs = 7
 		if _, err := js.UpdateStream(t.Context(), config); err != nil {
 			t.Fatal(err)
 		}
-		if now := batch(t, history.NewReader(nc), history.Place{}).Epoch; now != was || now == "" {
+		if now := batch(t, history.NewReader(nc), streampos.Position{}).Epoch; now != was || now == "" {
 			t.Errorf("another configuration: epoch %q, it was %q", now, was)
 		}
 	})
 	run(func(nc *nats.Conn, _ jetstream.JetStream) {
-		if now := batch(t, history.NewReader(nc), history.Place{}).Epoch; now != was {
+		if now := batch(t, history.NewReader(nc), streampos.Position{}).Epoch; now != was {
 			t.Errorf("another run: epoch %q, it was %q", now, was)
 		}
 	})

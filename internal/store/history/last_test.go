@@ -8,6 +8,7 @@ import (
 
 	"github.com/nats-io/nats.go"
 
+	"github.com/statuswire/statuswire/internal/protocol/streampos"
 	"github.com/statuswire/statuswire/internal/store/history"
 	"github.com/statuswire/statuswire/status"
 )
@@ -52,7 +53,7 @@ func TestLastIsTheEndOfTheWholeReplay(t *testing.T) {
 		{Conversation: "c1", Categories: []status.Category{"tool"}},
 		{Conversation: "c1", Categories: []status.Category{"tool", "info"}},
 		{Conversation: "c2", MinPriority: "high"},
-		{Conversation: "c1", Place: history.Place{After: 800, Seen: map[string]uint64{"status.c1.engine": 1450}}},
+		{Conversation: "c1", Place: streampos.Position{After: 800, Seen: map[string]uint64{"status.c1.engine": 1450}}},
 	} {
 		all := read(q)
 		for _, q.Last = range []int{1, 100, 201, len(all) + 1, 10_000} {

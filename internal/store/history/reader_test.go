@@ -13,6 +13,7 @@ import (
 
 	"github.com/nats-io/nats.go"
 
+	"github.com/statuswire/statuswire/internal/protocol/streampos"
 	"github.com/statuswire/statuswire/internal/store/history"
 )
 
@@ -248,7 +249,7 @@ func BenchmarkOneMissed(b *testing.B) {
 		seq = store(b, nc, "status.c1.engine", "status.c2.engine")
 	}
 	r := history.NewReader(nc)
-	q := history.Query{Conversation: "c1", Place: history.Place{After: seq - 3}}
+	q := history.Query{Conversation: "c1", Place: streampos.Position{After: seq - 3}}
 	b.ReportAllocs()
 	for b.Loop() {
 		if got, err := r.Replay(q).Next(b.Context(), 200); err != nil || len(got.Messages) != 1 {

@@ -1,5 +1,7 @@
 package history
 
+import "github.com/statuswire/statuswire/internal/protocol/streampos"
+
 // recalled is the whole way of the pass from memory, if that has it and it is one batch.
 // The stream has just said what is new, so memory that has that lacks nothing before it.
 func (p *Replay) recalled(most int) (Batch, bool) {
@@ -7,7 +9,7 @@ func (p *Replay) recalled(most int) (Batch, bool) {
 	if p.r.recent == nil || p.highest() > ps.upTo {
 		return Batch{}, false
 	}
-	all, ok := p.r.recent(p.filter.all, Place{Epoch: p.epoch, After: p.after, Seen: p.seen}, ps.news)
+	all, ok := p.r.recent(p.filter.all, streampos.Position{Epoch: p.epoch, After: p.after, Seen: p.seen}, ps.news)
 	if !ok {
 		return Batch{}, false
 	}

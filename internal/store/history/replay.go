@@ -6,19 +6,9 @@ import (
 	"maps"
 	"time"
 
+	"github.com/statuswire/statuswire/internal/protocol/streampos"
 	"github.com/statuswire/statuswire/status"
 )
-
-// Place says how far somebody has all statuses.
-type Place struct {
-	// Epoch names the life of the stream that the place is of, as a Batch or a
-	// Snapshot gave it; "": it is not checked.
-	Epoch string
-	// After: everything up to this sequence is known.
-	After uint64
-	// Seen are later positions of single subjects; may be nil.
-	Seen map[string]uint64
-}
 
 // Query says which statuses of a conversation are wanted: of each subject those
 // after the place's position, which is the greater one of After and Seen.
@@ -26,7 +16,7 @@ type Query struct {
 	Conversation status.ConversationID
 	// Categories: empty for all.
 	Categories []status.Category
-	Place      Place
+	Place      streampos.Position
 	// Since leaves out what was stored before; zero for nothing.
 	Since time.Time
 	// MinPriority leaves out what is less urgent; "" for nothing.

@@ -12,6 +12,7 @@ import (
 	"github.com/nats-io/nats.go"
 	"github.com/nats-io/nats.go/jetstream"
 
+	"github.com/statuswire/statuswire/internal/protocol/streampos"
 	"github.com/statuswire/statuswire/internal/store/history"
 	"github.com/statuswire/statuswire/status"
 )
@@ -57,8 +58,8 @@ func drain(t *testing.T, p *history.Replay, most int) drained {
 }
 
 // place is a place in c1; seen are categories with their positions.
-func place(after uint64, seen ...any) history.Place {
-	p := history.Place{After: after, Seen: map[string]uint64{}}
+func place(after uint64, seen ...any) streampos.Position {
+	p := streampos.Position{After: after, Seen: map[string]uint64{}}
 	for i := 0; i < len(seen); i += 2 {
 		p.Seen["status.c1."+seen[i].(string)] = uint64(seen[i+1].(int))
 	}
@@ -245,7 +246,7 @@ func TestReplayInPagesBringsEachOnce(t *testing.T) {
 	var pages []uint64
 	r := history.NewReader(nc)
 	for after, done := uint64(0), false; !done; {
-		b, err := r.Replay(history.Query{Conversation: "c1", Place: history.Place{After: after}}).Next(t.Context(), 11)
+		b, err := r.Replay(history.Query{Conversation: "c1", Place: streampos.Position{After: after}}).Next(t.Context(), 11)
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -302,7 +303,7 @@ func TestAPlaceAheadOfTheStream(t *testing.T) {
 		for range stored {
 			store(t, nc, "status.c1.engine")
 		}
-		for _, at := range []history.Place{place(4), place(0, "engine", 5), place(1<<63, "engine", 1)} {
+		for _, at := range []streampos.Position{place(4), place(0, "engine", 5), place(1<<63, "engine", 1)} {
 			if b, err := r.Replay(history.Query{Conversation: "c1", Place: at}).Next(t.Context(), 10); !errors.Is(err, history.ErrAheadOfStream) {
 				t.Errorf("%d stored, place %v: %+v, %v", stored, at, b, err)
 			}

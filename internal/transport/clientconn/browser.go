@@ -34,7 +34,7 @@ type Browser struct {
 	opened  time.Time
 	conn    net.Conn
 	remote  netip.AddrPort
-	place   Place        // its goroutine's alone
+	slot    Slot         // its goroutine's alone
 	rtt     atomic.Int64 // nanoseconds from the last ping that was answered to its pong; 0 for none
 
 	mu         sync.Mutex // guards what follows
@@ -76,8 +76,8 @@ type Dialect interface {
 	SubEnded(sub *Subscription, r clienterr.Refusal)
 }
 
-// Place is what a connection takes of the limits of its address and its user.
-type Place interface {
+// Slot is a connection's share of the per-address and per-user connection limits.
+type Slot interface {
 	access.Tries
 	// LoggedIn asks for one more connection of the user.
 	LoggedIn(u status.UserID) limit.Verdict
@@ -87,8 +87,8 @@ type Place interface {
 }
 
 // Init makes the zero value ready for Hub.Serve.
-func (b *Browser) Init(h *Hub, conn net.Conn, remote netip.AddrPort, place Place, d Dialect) {
-	b.hub, b.conn, b.remote, b.place, b.dialect = h, conn, remote, place, d
+func (b *Browser) Init(h *Hub, conn net.Conn, remote netip.AddrPort, slot Slot, d Dialect) {
+	b.hub, b.conn, b.remote, b.slot, b.dialect = h, conn, remote, slot, d
 	b.id, b.opened = h.lastID.Add(1), time.Now()
 	b.subs, b.present = map[string]*Subscription{}, map[status.ConversationID]int{}
 	b.ctx, b.cancel = context.WithCancel(h.ctx)
@@ -104,14 +104,14 @@ func (b *Browser) serve() {
 func (b *Browser) begin() { b.figures = b.hub.deps.Metrics.Connect(time.Now()) }
 
 func (b *Browser) end(why *clienterr.Closing) {
-	b.place.LogOut() // before the last words: who has them may come again at once
+	b.slot.LogOut() // before the last words: who has them may come again at once
 	b.Close(*why)
 	b.leave()
 	b.linger()
 	_ = b.conn.Close()
 	b.cancel()
 	b.figures.Close(time.Now())
-	b.place.Leave()
+	b.slot.Leave()
 	b.hub.remove(b)
 }
 

@@ -17,14 +17,14 @@ import (
 func (b *Browser) LogIn(login session.Login, join status.ConversationID) error {
 	login.Remote = b.remote
 	b.setLogin(login)
-	cred, err := b.hub.deps.Access.Login(b.ctx, b, b.id, b.place, login, join)
+	cred, err := b.hub.deps.Access.Login(b.ctx, b, b.id, b.slot, login, join)
 	if err != nil {
 		return b.refusedLogin(err)
 	}
 	if !b.attach(cred) {
 		return clienterr.End(clienterr.ClosePassing(clienterr.ReasonUnavailable))
 	}
-	if v := b.place.LoggedIn(b.Grant().User); v.Refused() {
+	if v := b.slot.LoggedIn(b.Grant().User); v.Refused() {
 		return clienterr.End(clienterr.CloseLimited(clienterr.ReasonUserConnections(v), clienterr.RetryAfterOthers))
 	}
 	b.startMeters()
@@ -75,7 +75,7 @@ func (b *Browser) Login() session.Login {
 func (b *Browser) Switch(token string) (*session.Grant, error) {
 	login, old := b.Login(), b.credentialOf()
 	login.Token, login.User = strings.TrimRight(token, "\r\n"), ""
-	fresh, err := b.hub.deps.Access.Switch(b.ctx, b, b.id, b.place, old, b.Grant().User, login)
+	fresh, err := b.hub.deps.Access.Switch(b.ctx, b, b.id, b.slot, old, b.Grant().User, login)
 	if err != nil {
 		b.noteLimited(status.GatewayToken, access.Refusal(err))
 		return nil, err

@@ -22,6 +22,7 @@ import (
 	"github.com/statuswire/statuswire/internal/delivery/fanout/historyadapter"
 	"github.com/statuswire/statuswire/internal/observability/audit"
 	"github.com/statuswire/statuswire/internal/platform/limit"
+	"github.com/statuswire/statuswire/internal/protocol/streampos"
 	"github.com/statuswire/statuswire/internal/store/engine"
 	"github.com/statuswire/statuswire/internal/store/history"
 	"github.com/statuswire/statuswire/internal/store/natsconf"
@@ -67,7 +68,7 @@ type repair struct {
 }
 
 // Replay implements fanout.Repair.
-func (r repair) Replay(subject string, place fanout.Place) fanout.Replay {
+func (r repair) Replay(subject string, place streampos.Position) fanout.Replay {
 	var takes time.Duration
 	r.rig.set(func() { takes = r.rig.replayTakes })
 	time.Sleep(takes)

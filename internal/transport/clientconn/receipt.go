@@ -1,10 +1,9 @@
 package clientconn
 
 import (
-	"maps"
 	"time"
 
-	"github.com/statuswire/statuswire/internal/delivery/fanout"
+	"github.com/statuswire/statuswire/internal/protocol/streampos"
 )
 
 // A receipt is a PONG of the browser. TCP says that bytes have left this machine,
@@ -18,7 +17,7 @@ import (
 // receipt is how far a subscription was when the browser was asked.
 type receipt struct {
 	sub   *Subscription
-	place fanout.Place
+	place streampos.Position
 }
 
 // refreshEvery is how often the places of an idle browser are taken over: the
@@ -112,7 +111,7 @@ func (b *Browser) placesLocked() (all []receipt, changed bool) {
 		if !ok {
 			continue
 		}
-		changed = changed || !sub.placed || p.Epoch != sub.place.Epoch || p.After != sub.place.After || !maps.Equal(p.Seen, sub.place.Seen)
+		changed = changed || !sub.placed || !p.Equal(sub.place)
 		all = append(all, receipt{sub, p})
 	}
 	return all, changed

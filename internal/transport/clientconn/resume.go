@@ -5,6 +5,7 @@ import (
 
 	"github.com/statuswire/statuswire/internal/delivery/checkpoint"
 	"github.com/statuswire/statuswire/internal/delivery/fanout"
+	"github.com/statuswire/statuswire/internal/protocol/streampos"
 	"github.com/statuswire/statuswire/status"
 )
 
@@ -93,8 +94,8 @@ func (b *Browser) listen(sub *Subscription, to fanout.Receiver) (resumed bool, e
 		}
 		return false, nil
 	}
-	b.setPlace(sub, fanout.Place(from))
-	up, err := f.SubscribeAfter(b.ctx, sub.subject, sub.sid, to, fanout.Place(from))
+	b.setPlace(sub, from)
+	up, err := f.SubscribeAfter(b.ctx, sub.subject, sub.sid, to, from)
 	if err != nil {
 		b.resumption.holder.Leave(sub.subject, from)
 		return false, err
@@ -109,7 +110,7 @@ func (sub *Subscription) resumable() bool {
 	return sub.queue == "" && status.CarriesStatuses(sub.subject)
 }
 
-func (b *Browser) setPlace(sub *Subscription, p fanout.Place) {
+func (b *Browser) setPlace(sub *Subscription, p streampos.Position) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	sub.place, sub.placed = p, true
@@ -130,10 +131,10 @@ func (b *Browser) markLocked(subjects ...string) {
 		if !asked || !sub.placed || sub.lostWith.Load() != nil {
 			continue
 		}
-		if p := checkpoint.Place(sub.place); m.Subscriptions == 0 {
+		if p := sub.place; m.Subscriptions == 0 {
 			m.Place = p
 		} else {
-			m.Place = checkpoint.Lower(m.Place, p)
+			m.Place = streampos.Lower(m.Place, p)
 		}
 		m.Subscriptions++
 		marks[sub.subject] = m
@@ -145,6 +146,6 @@ func (b *Browser) markLocked(subjects ...string) {
 // browser did not end it, for when that subscribes again; mu is held.
 func (b *Browser) leaveMarkLocked(sub *Subscription) {
 	if sub.placed {
-		b.resumption.holder.Leave(sub.subject, checkpoint.Place(sub.place))
+		b.resumption.holder.Leave(sub.subject, sub.place)
 	}
 }

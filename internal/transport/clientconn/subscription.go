@@ -10,6 +10,7 @@ import (
 	"github.com/statuswire/statuswire/internal/observability/metrics"
 	"github.com/statuswire/statuswire/internal/platform/limit"
 	"github.com/statuswire/statuswire/internal/protocol/clienterr"
+	"github.com/statuswire/statuswire/internal/protocol/streampos"
 	"github.com/statuswire/statuswire/internal/transport/sendqueue"
 	"github.com/statuswire/statuswire/status"
 )
@@ -34,9 +35,9 @@ type Subscription struct {
 	lostWith atomic.Pointer[session.Grant]
 
 	// Of a resumable browser; guarded by Browser.mu.
-	place  fanout.Place // how far it has arrived
-	placed bool         // that is known
-	over   bool         // the fan-out has ended it
+	place  streampos.Position // how far it has arrived
+	placed bool               // that is known
+	over   bool               // the fan-out has ended it
 }
 
 // Init makes the zero value a subscription of the browser that nothing knows yet.

@@ -45,14 +45,14 @@ func (judge) Categories(context.Context, status.ConversationID) ([]status.Catego
 	return status.DefaultCategories(), nil
 }
 
-// noPlace takes nothing of any limit.
-type noPlace struct{}
+// noSlot takes nothing of any limit.
+type noSlot struct{}
 
-func (noPlace) MayFail() limit.Verdict               { return limit.Verdict{} }
-func (noPlace) Failed()                              {}
-func (noPlace) LoggedIn(status.UserID) limit.Verdict { return limit.Verdict{} }
-func (noPlace) LogOut()                              {}
-func (noPlace) Leave()                               {}
+func (noSlot) MayFail() limit.Verdict               { return limit.Verdict{} }
+func (noSlot) Failed()                              {}
+func (noSlot) LoggedIn(status.UserID) limit.Verdict { return limit.Verdict{} }
+func (noSlot) LogOut()                              {}
+func (noSlot) Leave()                               {}
 
 // newEndpoint is one without anything behind it.
 func newEndpoint(tb testing.TB, j judge) *natsws.Endpoint {
@@ -80,7 +80,7 @@ func newEndpoint(tb testing.TB, j judge) *natsws.Endpoint {
 // readFrames reads the pieces as one socket's input and says how the socket ends.
 func readFrames(e *natsws.Endpoint, pieces ...[]byte) (err string, code uint16, reason string) {
 	conn := &deafConn{pieces: pieces}
-	s := e.Socket(conn, readbuf.New(nil, conn), netip.AddrPort{}, noPlace{}, "")
+	s := e.Socket(conn, readbuf.New(nil, conn), netip.AddrPort{}, noSlot{}, "")
 	end := s.ReadAll()
 	return end.Err, uint16(end.Code), end.Reason
 }
@@ -91,7 +91,7 @@ func receivers(tb testing.TB, j judge, conns []net.Conn, sid func(i int) string)
 	e := newEndpoint(tb, j)
 	all := make([]fanout.Receiver, len(conns))
 	for i, conn := range conns {
-		s := e.Socket(conn, nil, netip.AddrPort{}, noPlace{}, "")
+		s := e.Socket(conn, nil, netip.AddrPort{}, noSlot{}, "")
 		if err := s.LogIn(session.Login{Token: "token"}, ""); err != nil {
 			tb.Fatal(err)
 		}

@@ -97,7 +97,7 @@ type Socket struct {
 
 // Socket makes a socket of a connection, of which in has read the request. cookie is the
 // token of the request's cookie, "" for none. Accept comes next.
-func (e *Endpoint) Socket(conn net.Conn, in *readbuf.Reader, remote netip.AddrPort, place clientconn.Place, cookie string) *Socket {
+func (e *Endpoint) Socket(conn net.Conn, in *readbuf.Reader, remote netip.AddrPort, slot clientconn.Slot, cookie string) *Socket {
 	s := &Socket{
 		endpoint: e,
 		in:       in,
@@ -110,7 +110,7 @@ func (e *Endpoint) Socket(conn net.Conn, in *readbuf.Reader, remote netip.AddrPo
 			ConnectOnly:         true,
 		},
 	}
-	s.Init(e.hub, conn, remote, place, s)
+	s.Init(e.hub, conn, remote, slot, s)
 	return s
 }
 

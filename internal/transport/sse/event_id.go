@@ -7,6 +7,7 @@ import (
 	"strings"
 
 	"github.com/statuswire/statuswire/internal/delivery/fanout"
+	"github.com/statuswire/statuswire/internal/protocol/streampos"
 	"github.com/statuswire/statuswire/status"
 )
 
@@ -34,7 +35,7 @@ type eventID struct {
 func idOf(m *fanout.Message) eventID { return idAt(m.Sequence, m.Epoch, m.Place()) }
 
 // idAt is the id with this sequence that resumes after the place.
-func idAt(seq uint64, epoch string, p fanout.Place) eventID {
+func idAt(seq uint64, epoch string, p streampos.Position) eventID {
 	id := eventID{seq: seq, epoch: epoch, after: p.After, seen: make(map[status.Category]uint64, len(p.Seen))}
 	for subject, seq := range p.Seen {
 		if _, category, err := status.ParseSubject(subject); err == nil {
@@ -48,8 +49,8 @@ func idAt(seq uint64, epoch string, p fanout.Place) eventID {
 func plainID(seq uint64, epoch string) eventID { return eventID{seq: seq, epoch: epoch, after: seq} }
 
 // place is where who has the event goes on.
-func (id eventID) place(c status.ConversationID) fanout.Place {
-	p := fanout.Place{Epoch: id.epoch, After: id.after, Seen: make(map[string]uint64, len(id.seen))}
+func (id eventID) place(c status.ConversationID) streampos.Position {
+	p := streampos.Position{Epoch: id.epoch, After: id.after, Seen: make(map[string]uint64, len(id.seen))}
 	for category, seq := range id.seen {
 		p.Seen[status.Subject(c, category)] = seq
 	}

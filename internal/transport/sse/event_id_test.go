@@ -4,12 +4,12 @@ import (
 	"reflect"
 	"testing"
 
-	"github.com/statuswire/statuswire/internal/delivery/fanout"
+	"github.com/statuswire/statuswire/internal/protocol/streampos"
 	"github.com/statuswire/statuswire/internal/transport/sse"
 )
 
 func TestWhereAnIDLetsSomebodyBegin(t *testing.T) {
-	for id, want := range map[string]fanout.Place{
+	for id, want := range map[string]streampos.Position{
 		"0":                {Seen: map[string]uint64{}},
 		"53-ep":            {Epoch: "ep", After: 53, Seen: map[string]uint64{}},
 		"53-ep-0":          {Epoch: "ep", After: 53, Seen: map[string]uint64{}},

@@ -10,6 +10,7 @@ import (
 	"github.com/statuswire/statuswire/internal/observability/metrics"
 	"github.com/statuswire/statuswire/internal/platform/limit"
 	"github.com/statuswire/statuswire/internal/protocol/clienterr"
+	"github.com/statuswire/statuswire/internal/protocol/streampos"
 	"github.com/statuswire/statuswire/internal/transport/clientconn"
 	"github.com/statuswire/statuswire/status"
 )
@@ -79,9 +80,9 @@ func (e *events) subject() string {
 
 // start is how a stream begins.
 type start struct {
-	events []byte        // sent first: the snapshot
-	before *fanout.Place // the place before events; nil without them
-	place  *fanout.Place // what follows is after it; nil for now
+	events []byte              // sent first: the snapshot
+	before *streampos.Position // the place before events; nil without them
+	place  *streampos.Position // what follows is after it; nil for now
 }
 
 // begin decides how the stream begins. The error is made by clienterr.End.
@@ -96,7 +97,7 @@ func (e *events) begin() (start, error) {
 		if len(shot.LeftOut) > 0 {
 			return start{place: &before}, err
 		}
-		return start{events: e.appendSnapshot(nil, shot), before: &before, place: &fanout.Place{Epoch: shot.Epoch, After: shot.UpTo}}, err
+		return start{events: e.appendSnapshot(nil, shot), before: &before, place: &streampos.Position{Epoch: shot.Epoch, After: shot.UpTo}}, err
 	}
 	return start{}, nil
 }
@@ -116,11 +117,11 @@ func (e *events) openingID(from start) eventID {
 			seen[subject] = seq
 		}
 	}
-	return idAt(p.After, p.Epoch, fanout.Place{After: p.After, Seen: seen})
+	return idAt(p.After, p.Epoch, streampos.Position{After: p.After, Seen: seen})
 }
 
 // subscribe subscribes upstream, and returns when the server has the interest.
-func (e *events) subscribe(place *fanout.Place) (err error) {
+func (e *events) subscribe(place *streampos.Position) (err error) {
 	s, f := e.stream, e.stream.endpoint.fanout
 	if place != nil {
 		e.up, err = f.SubscribeAfter(s.Context(), e.subject(), "", e, *place)

@@ -5,8 +5,8 @@ import (
 	"net/http"
 	"net/netip"
 
-	"github.com/statuswire/statuswire/internal/delivery/fanout"
 	"github.com/statuswire/statuswire/internal/protocol/clienterr"
+	"github.com/statuswire/statuswire/internal/protocol/streampos"
 	"github.com/statuswire/statuswire/internal/transport/clientconn"
 	"github.com/statuswire/statuswire/status"
 )
@@ -32,7 +32,7 @@ func HistoryQuery(r *http.Request) ([]byte, error) {
 }
 
 // From is where somebody begins who has the event with the id.
-func From(c status.ConversationID, id string) (fanout.Place, bool) {
+func From(c status.ConversationID, id string) (streampos.Position, bool) {
 	has, ok := parseEventID(id)
 	return has.place(c), ok
 }

@@ -5,8 +5,8 @@ import (
 
 	"github.com/nats-io/nats.go"
 
-	"github.com/statuswire/statuswire/internal/delivery/fanout"
 	"github.com/statuswire/statuswire/internal/protocol/clienterr"
+	"github.com/statuswire/statuswire/internal/protocol/streampos"
 	"github.com/statuswire/statuswire/status"
 )
 
@@ -30,8 +30,8 @@ type snapshot struct {
 
 // before is the place after which the stream has the statuses of the snapshot, those
 // that were left out too, and everything newer, and nothing else of these categories.
-func (s snapshot) before(c status.ConversationID) fanout.Place {
-	p := fanout.Place{Epoch: s.Epoch, After: s.UpTo, Seen: map[string]uint64{}}
+func (s snapshot) before(c status.ConversationID) streampos.Position {
+	p := streampos.Position{Epoch: s.Epoch, After: s.UpTo, Seen: map[string]uint64{}}
 	for _, st := range s.LeftOut {
 		p.Seen[status.Subject(c, st.Category)] = st.Sequence - 1
 	}

@@ -71,9 +71,9 @@ type Body interface {
 
 // Stream makes a stream of a connection whose request was read. token is "" for none;
 // header is of whatever the answer is.
-func (e *Endpoint) Stream(conn net.Conn, remote netip.AddrPort, place clientconn.Place, c status.ConversationID, token string, header http.Header, b Body) *Stream {
+func (e *Endpoint) Stream(conn net.Conn, remote netip.AddrPort, slot clientconn.Slot, c status.ConversationID, token string, header http.Header, b Body) *Stream {
 	s := &Stream{endpoint: e, conversation: c, token: token, header: header, body: b}
-	s.Init(e.hub, conn, remote, place, s)
+	s.Init(e.hub, conn, remote, slot, s)
 	s.Outbox().Hold()
 	giveUpAfter(conn, e.opts.PingInterval+e.opts.PongTimeout)
 	return s

@@ -7,6 +7,7 @@ import (
 	"errors"
 
 	"github.com/statuswire/statuswire/internal/delivery/fanout"
+	"github.com/statuswire/statuswire/internal/protocol/streampos"
 	"github.com/statuswire/statuswire/internal/store/history"
 	"github.com/statuswire/statuswire/status"
 )
@@ -38,17 +39,17 @@ func (r Repair) Range(ctx context.Context, from uint64) ([]fanout.Stored, error)
 }
 
 // Replay implements fanout.Repair.
-func (r Repair) Replay(subject string, place fanout.Place) fanout.Replay {
+func (r Repair) Replay(subject string, place streampos.Position) fanout.Replay {
 	return replayFrom(r.Replays, subject, place)
 }
 
 // Mend implements fanout.Repair.
-func (r Repair) Mend(subject string, place fanout.Place) fanout.Replay {
+func (r Repair) Mend(subject string, place streampos.Position) fanout.Replay {
 	return replayFrom(r.Reader, subject, place)
 }
 
-func replayFrom(r *history.Reader, subject string, place fanout.Place) fanout.Replay {
-	q := history.Query{Place: history.Place(place)}
+func replayFrom(r *history.Reader, subject string, place streampos.Position) fanout.Replay {
+	q := history.Query{Place: place}
 	q.Conversation, _ = status.ConversationOf(subject)
 	if _, category, err := status.ParseSubject(subject); err == nil {
 		q.Categories = []status.Category{category}

@@ -6,7 +6,7 @@ import (
 	"sync"
 	"sync/atomic"
 
-	"github.com/statuswire/statuswire/internal/delivery/recovery"
+	"github.com/statuswire/statuswire/internal/protocol/streampos"
 )
 
 // catchUp stands in for the receiver of a subscription that begins at a place in
@@ -33,7 +33,7 @@ type catchUp struct {
 	cancel context.CancelFunc
 	ended  atomic.Bool // nothing is handed over any more
 
-	place atomic.Pointer[recovery.Place] // how far the receiver is
+	place atomic.Pointer[streampos.Position] // how far the receiver is
 
 	mu        sync.Mutex // guards what follows; held while something is handed over
 	phase     phase
@@ -59,7 +59,7 @@ const (
 // behind it. When the topic does not remember all of that, catchUp is to be run beside:
 // it reads the rest, and ends with the subscription at the latest. added is false when
 // the topic is retired.
-func (t *Topic) AddAfter(s *Subscription, place recovery.Place) (added bool, catchUp func(), err error) {
+func (t *Topic) AddAfter(s *Subscription, place streampos.Position) (added bool, catchUp func(), err error) {
 	s.topic = t
 	switch {
 	case !t.IsStored(): // nothing is stored there
@@ -82,7 +82,7 @@ func (t *Topic) AddAfter(s *Subscription, place recovery.Place) (added bool, cat
 	return true, c.run, nil
 }
 
-func newCatchUp(s *Subscription, place recovery.Place) *catchUp {
+func newCatchUp(s *Subscription, place streampos.Position) *catchUp {
 	c := &catchUp{topic: s.topic, sub: s, to: s.receiver, epoch: place.Epoch, asked: place.After, upTo: place.After, seen: map[string]uint64{}}
 	maps.Copy(c.seen, place.Seen)
 	c.runs, _ = s.receiver.(RunReceiver)
@@ -189,8 +189,8 @@ func (c *catchUp) noteLocked() {
 	c.place.Store(&p)
 }
 
-func (c *catchUp) placeLocked() recovery.Place {
-	p := recovery.Place{Epoch: c.epoch, After: c.upTo}
+func (c *catchUp) placeLocked() streampos.Position {
+	p := streampos.Position{Epoch: c.epoch, After: c.upTo}
 	for subject, seq := range c.seen {
 		if seq > p.After {
 			if p.Seen == nil {

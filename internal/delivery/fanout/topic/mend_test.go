@@ -12,6 +12,7 @@ import (
 
 	"github.com/statuswire/statuswire/internal/delivery/fanout/topic"
 	"github.com/statuswire/statuswire/internal/delivery/recovery"
+	"github.com/statuswire/statuswire/internal/protocol/streampos"
 )
 
 // shelf has what is fetched to mend a topic. Each fetch waits until the test lets it go.
@@ -24,7 +25,7 @@ type shelf struct {
 	asks int
 }
 
-func (s *shelf) Mend(string, recovery.Place) recovery.Replay {
+func (s *shelf) Mend(string, streampos.Position) recovery.Replay {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	s.asks++

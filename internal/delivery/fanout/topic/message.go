@@ -8,6 +8,7 @@ import (
 	"github.com/nats-io/nats.go"
 
 	"github.com/statuswire/statuswire/internal/delivery/recovery"
+	"github.com/statuswire/statuswire/internal/protocol/streampos"
 	"github.com/statuswire/statuswire/status"
 )
 
@@ -36,7 +37,7 @@ type Message struct {
 	prev     uint64 // Nats-Last-Sequence
 	position *recovery.Position
 	at       *recovery.Positions // of the topic, while all its receivers are handed it
-	before   *recovery.Place     // else: what its one receiver has beside
+	before   *streampos.Position // else: what its one receiver has beside
 	ahead    []*Message          // in the same run, while that is handed over
 	encoded  []encoded
 	declined int // receivers that did not want it, of those who are to be counted
@@ -128,17 +129,17 @@ func (m *Message) own() *Message {
 // Place is how far a receiver has everything that was handed m: of each subject it says
 // it by itself, as something may be missing on one that is not found yet. Only for use
 // within Receiver.Deliver.
-func (m *Message) Place() recovery.Place {
-	var before recovery.Place
+func (m *Message) Place() streampos.Position {
+	var before streampos.Position
 	switch {
 	case m.at != nil && m.at.LiteralSubject() != "":
-		return recovery.Place{Epoch: m.Epoch, After: m.Sequence}
+		return streampos.Position{Epoch: m.Epoch, After: m.Sequence}
 	case m.at != nil:
 		before = m.placeBefore()
 	case m.before != nil:
 		before = *m.before
 	}
-	p := recovery.Place{Epoch: m.Epoch, After: before.After, Seen: map[string]uint64{}}
+	p := streampos.Position{Epoch: m.Epoch, After: before.After, Seen: map[string]uint64{}}
 	maps.Copy(p.Seen, before.Seen)
 	if m.Replayed {
 		p.After = max(p.After, m.Sequence) // it was read in the order of the stream
@@ -150,7 +151,7 @@ func (m *Message) Place() recovery.Place {
 
 // placeBefore is how far a receiver of m is that has not got m itself: the topic notes what
 // it has handed over only behind the whole run.
-func (m *Message) placeBefore() recovery.Place {
+func (m *Message) placeBefore() streampos.Position {
 	p := m.at.Place()
 	if len(m.ahead) == 0 {
 		return p

@@ -1,14 +1,17 @@
 package topic
 
-import "github.com/statuswire/statuswire/internal/delivery/recovery"
+import (
+	"github.com/statuswire/statuswire/internal/delivery/recovery"
+	"github.com/statuswire/statuswire/internal/protocol/streampos"
+)
 
 // Place is that of all who receive from the topic itself. It is not ok for one that is
 // not whole.
-func (t *Topic) Place() (p recovery.Place, ok bool) {
+func (t *Topic) Place() (p streampos.Position, ok bool) {
 	if t.IsWhole() {
 		return t.at.Place(), true
 	}
-	return recovery.Place{}, false
+	return streampos.Position{}, false
 }
 
 // Beginning is where a topic begins.

@@ -3,6 +3,7 @@ package topic
 import (
 	"github.com/statuswire/statuswire/internal/delivery/recovery"
 	"github.com/statuswire/statuswire/internal/delivery/replaycache"
+	"github.com/statuswire/statuswire/internal/protocol/streampos"
 )
 
 // enter makes the subscription a member of its topic. If the topic remembers all that
@@ -123,5 +124,5 @@ func (c *catchUp) isRemembered(state recovery.StreamState) bool {
 
 // missedLocked is what is remembered behind where the receiver is; topic.order is held.
 func (c *catchUp) missedLocked(state recovery.StreamState) (missed []replaycache.Status, covered bool) {
-	return c.topic.missedLocked(recovery.Place{Epoch: c.epoch, After: c.upTo, Seen: c.seen}, state)
+	return c.topic.missedLocked(streampos.Position{Epoch: c.epoch, After: c.upTo, Seen: c.seen}, state)
 }

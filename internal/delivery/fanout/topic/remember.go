@@ -5,6 +5,7 @@ import (
 
 	"github.com/statuswire/statuswire/internal/delivery/recovery"
 	"github.com/statuswire/statuswire/internal/delivery/replaycache"
+	"github.com/statuswire/statuswire/internal/protocol/streampos"
 )
 
 // rememberLocked keeps a message that passes for those who come back; order is held.
@@ -79,17 +80,17 @@ func (t *Topic) End() {
 }
 
 // missedLocked is what is remembered behind the place; order is held.
-func (t *Topic) missedLocked(p recovery.Place, state recovery.StreamState) (missed []replaycache.Status, covered bool) {
+func (t *Topic) missedLocked(p streampos.Position, state recovery.StreamState) (missed []replaycache.Status, covered bool) {
 	// A place of another epoch, or beyond the end, is one of other data.
 	if p.Epoch != t.at.Epoch() || state.Epoch != t.at.Epoch() || p.Highest() > max(state.Last, t.at.Newest()) {
 		return nil, false
 	}
-	return t.tail.After(replaycache.Place{After: p.After, Seen: p.Seen, First: state.First, PerSubject: state.PerSubject})
+	return t.tail.After(replaycache.Query{After: p.After, Seen: p.Seen, First: state.First, PerSubject: state.PerSubject})
 }
 
 // Recall returns what is stored behind the place, in order, if the topic remembers it
 // all, up to the newest sequence that the stream has of each subject.
-func (t *Topic) Recall(place recovery.Place, state recovery.StreamState, newest map[string]uint64) ([]recovery.Stored, bool) {
+func (t *Topic) Recall(place streampos.Position, state recovery.StreamState, newest map[string]uint64) ([]recovery.Stored, bool) {
 	t.order.Lock()
 	defer t.order.Unlock()
 	for subject, seq := range newest {

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/statuswire/statuswire/internal/delivery/recovery"
+	"github.com/statuswire/statuswire/internal/protocol/streampos"
 )
 
 // fewHeld is how many held messages may be handed over while the topic waits.
@@ -82,7 +83,7 @@ func (c *catchUp) hold() {
 }
 
 // reached is where to read on.
-func (c *catchUp) reached() recovery.Place {
+func (c *catchUp) reached() streampos.Position {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	return c.placeLocked()

@@ -4,7 +4,7 @@ import (
 	"context"
 	"sync/atomic"
 
-	"github.com/statuswire/statuswire/internal/delivery/recovery"
+	"github.com/statuswire/statuswire/internal/protocol/streampos"
 )
 
 // Subscription is one receiver's interest in a topic.
@@ -15,7 +15,7 @@ type Subscription struct {
 
 	receiver Receiver
 	topic    *Topic
-	began    recovery.Place // where it began, if that is known
+	began    streampos.Position // where it began, if that is known
 	placed   bool
 	catchUp  atomic.Pointer[catchUp] // stands in for the receiver until it is live; else nil
 	unread   bool                    // it ends as the stream cannot be read
@@ -37,7 +37,7 @@ func (s *Subscription) Unsubscribe() {
 }
 
 // Place is how far s has been handed everything; not ok: that is not known.
-func (s *Subscription) Place() (p recovery.Place, ok bool) {
+func (s *Subscription) Place() (p streampos.Position, ok bool) {
 	if c := s.catchUp.Load(); c != nil {
 		return *c.place.Load(), true
 	}
@@ -45,7 +45,7 @@ func (s *Subscription) Place() (p recovery.Place, ok bool) {
 }
 
 // Began is the place of s before it was handed anything.
-func (s *Subscription) Began() (p recovery.Place, ok bool) { return s.began, s.placed }
+func (s *Subscription) Began() (p streampos.Position, ok bool) { return s.began, s.placed }
 
 // Live is true when the topic delivers to the receiver itself: nothing is caught up.
 func (s *Subscription) Live() bool { return s.catchUp.Load() == nil }

@@ -11,6 +11,7 @@ import (
 
 	"github.com/statuswire/statuswire/internal/delivery/fanout/topic"
 	"github.com/statuswire/statuswire/internal/delivery/recovery"
+	"github.com/statuswire/statuswire/internal/protocol/streampos"
 	"github.com/statuswire/statuswire/status"
 )
 
@@ -24,7 +25,9 @@ type slow struct {
 	reads []string   // when whose began
 }
 
-func (s *slow) Replay(subject string, _ recovery.Place) recovery.Replay { return &reading{s, subject} }
+func (s *slow) Replay(subject string, _ streampos.Position) recovery.Replay {
+	return &reading{s, subject}
+}
 
 type reading struct {
 	of      *slow
@@ -62,7 +65,7 @@ func TestAUserRestsForAsLongAsAReplayHasRead(t *testing.T) {
 			user, _, _ := strings.Cut(who, ".")
 			missed := shared.New("status."+who, false, source{})
 			missed.Begin(topic.Beginning{})
-			_, catchUp, err := missed.AddAfter(topic.NewSubscription("status."+who, "", "1", tab{make(heard, 10), status.UserID(user)}), recovery.Place{After: 1})
+			_, catchUp, err := missed.AddAfter(topic.NewSubscription("status."+who, "", "1", tab{make(heard, 10), status.UserID(user)}), streampos.Position{After: 1})
 			if err != nil {
 				t.Fatal(err)
 			}

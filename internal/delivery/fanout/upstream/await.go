@@ -7,6 +7,7 @@ import (
 	"github.com/nats-io/nats.go"
 
 	"github.com/statuswire/statuswire/internal/delivery/recovery"
+	"github.com/statuswire/statuswire/internal/protocol/streampos"
 	"github.com/statuswire/statuswire/status"
 )
 
@@ -34,17 +35,17 @@ type awaiting struct {
 }
 
 // Replay implements recovery.Repair.
-func (a awaiting) Replay(subject string, place recovery.Place) recovery.Replay {
+func (a awaiting) Replay(subject string, place streampos.Position) recovery.Replay {
 	return a.begin(a.Repair.Replay, subject, place)
 }
 
 // Mend implements recovery.Repair.
-func (a awaiting) Mend(subject string, place recovery.Place) recovery.Replay {
+func (a awaiting) Mend(subject string, place streampos.Position) recovery.Replay {
 	return a.begin(a.Repair.Mend, subject, place)
 }
 
 // begin waits outside of the time that reading may take, after which it is given up.
-func (a awaiting) begin(read func(string, recovery.Place) recovery.Replay, subject string, place recovery.Place) recovery.Replay {
+func (a awaiting) begin(read func(string, streampos.Position) recovery.Replay, subject string, place streampos.Position) recovery.Replay {
 	_ = a.await(a.ctx) // with an error nothing is read any more
 	return awaitingReplay{read(subject, place), a.await}
 }

@@ -7,6 +7,7 @@ import (
 
 	"github.com/statuswire/statuswire/internal/delivery/fanout/topic"
 	"github.com/statuswire/statuswire/internal/delivery/recovery"
+	"github.com/statuswire/statuswire/internal/protocol/streampos"
 	"github.com/statuswire/statuswire/status"
 )
 
@@ -17,13 +18,13 @@ const maxRestored = 20_000
 // restoring is a topic that is opened for those who will come back, to a place.
 type restoring struct {
 	opening
-	place recovery.Place
+	place streampos.Position
 	topic.Beginning
 }
 
 // Restore opens the feeds of the subjects and keeps them, as if their last receivers had
 // just left, who were at the places. What these have missed is read once for all of them.
-func (s *Set) Restore(ctx context.Context, places map[string]recovery.Place) error {
+func (s *Set) Restore(ctx context.Context, places map[string]streampos.Position) error {
 	if s.opts.Keep <= 0 {
 		return nil
 	}
@@ -44,7 +45,7 @@ func (s *Set) Restore(ctx context.Context, places map[string]recovery.Place) err
 }
 
 // reopen subscribes to what nobody has subscribed to yet, as long as there is room.
-func (s *Set) reopen(places map[string]recovery.Place) (all []*restoring) {
+func (s *Set) reopen(places map[string]streampos.Position) (all []*restoring) {
 	for subject, place := range places {
 		if _, whole := status.ConversationOf(subject); !whole || !status.CarriesStatuses(subject) {
 			continue

@@ -1,30 +1,30 @@
-package checkpoint_test
+package streampos_test
 
 import (
 	"math/rand/v2"
 	"testing"
 
-	"github.com/statuswire/statuswire/internal/delivery/checkpoint"
+	"github.com/statuswire/statuswire/internal/protocol/streampos"
 )
 
-func at(p checkpoint.Place, subject string) uint64 { return max(p.After, p.Seen[subject]) }
+func at(p streampos.Position, subject string) uint64 { return max(p.After, p.Seen[subject]) }
 
-func TestTheLowerPlaceOfTwoEpochsIsOfNone(t *testing.T) {
-	p, q := checkpoint.Place{Epoch: "one", After: 7}, checkpoint.Place{Epoch: "two", After: 7}
-	if low := checkpoint.Lower(p, checkpoint.Place{Epoch: "one", After: 5}); low.Epoch != "one" || low.After != 5 {
+func TestTheLowerPositionOfTwoEpochsIsOfNone(t *testing.T) {
+	p, q := streampos.Position{Epoch: "one", After: 7}, streampos.Position{Epoch: "two", After: 7}
+	if low := streampos.Lower(p, streampos.Position{Epoch: "one", After: 5}); low.Epoch != "one" || low.After != 5 {
 		t.Errorf("of one epoch: %+v", low)
 	}
-	for _, other := range []checkpoint.Place{q, {After: 7}} {
-		if low := checkpoint.Lower(p, other); low.Epoch == "one" || low.Epoch == "two" || low.Epoch == "" || low.After != 0 {
+	for _, other := range []streampos.Position{q, {After: 7}} {
+		if low := streampos.Lower(p, other); low.Epoch == "one" || low.Epoch == "two" || low.Epoch == "" || low.After != 0 {
 			t.Errorf("of %+v and %+v: %+v", p, other, low)
 		}
 	}
 }
 
-func TestTheLowerPlaceIsTheLowerForEachSubjectAndTheHigherTheHigher(t *testing.T) {
+func TestTheLowerPositionIsTheLowerForEachSubjectAndTheHigherTheHigher(t *testing.T) {
 	subjects := []string{"status.c.a", "status.c.b", "status.c.c", "status.c.d"}
-	random := func() checkpoint.Place {
-		p := checkpoint.Place{After: rand.Uint64N(10)}
+	random := func() streampos.Position {
+		p := streampos.Position{After: rand.Uint64N(10)}
 		for _, subject := range subjects[:rand.IntN(4)] {
 			if p.Seen == nil {
 				p.Seen = map[string]uint64{}
@@ -35,7 +35,7 @@ func TestTheLowerPlaceIsTheLowerForEachSubjectAndTheHigherTheHigher(t *testing.T
 	}
 	for range 10_000 {
 		p, q := random(), random()
-		low, high := checkpoint.Lower(p, q), checkpoint.Higher(p, q)
+		low, high := streampos.Lower(p, q), streampos.Higher(p, q)
 		for _, subject := range subjects { // the last one is in no Seen
 			if got, want := at(low, subject), min(at(p, subject), at(q, subject)); got != want {
 				t.Fatalf("Lower(%v, %v) = %v: %s is at %d, want %d", p, q, low, subject, got, want)

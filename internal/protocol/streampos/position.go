@@ -1,0 +1,79 @@
+// Package streampos defines a subscriber's position in the STATUS stream. History queries,
+// the fan-out and checkpoints share it; checkpoint and sse each have their own encoding.
+package streampos
+
+import "maps"
+
+// Position says up to where a subscriber has every status. Copies share Seen, so it must
+// not be modified once the Position has been passed on.
+type Position struct {
+	// Epoch identifies the incarnation of the stream. Empty means unknown: it is not checked.
+	Epoch string
+	// After is the stream sequence up to which every subject is complete.
+	After uint64
+	// Seen holds later sequences for individual literal subjects. It may be nil.
+	Seen map[string]uint64
+}
+
+// At returns the sequence up to which a literal subject is complete.
+func (p Position) At(subject string) uint64 { return max(p.After, p.Seen[subject]) }
+
+// Equal reports whether p and q have the same fields.
+func (p Position) Equal(q Position) bool {
+	return p.Epoch == q.Epoch && p.After == q.After && maps.Equal(p.Seen, q.Seen)
+}
+
+// Highest returns the highest sequence in p.
+func (p Position) Highest() uint64 {
+	highest := p.After
+	for _, seq := range p.Seen {
+		highest = max(highest, seq)
+	}
+	return highest
+}
+
+// noEpoch matches no stream.
+const noEpoch = "-"
+
+// Lower returns the position that both p and q have reached on each subject. If their
+// epochs differ there is none, and the result is a position that no stream accepts.
+func Lower(p, q Position) Position {
+	if p.Equal(q) {
+		return p
+	}
+	if p.Epoch != q.Epoch {
+		return Position{Epoch: noEpoch}
+	}
+	low := Position{Epoch: p.Epoch, After: min(p.After, q.After)}
+	for _, seen := range []map[string]uint64{p.Seen, q.Seen} {
+		for subject := range seen {
+			if at := min(p.At(subject), q.At(subject)); at > low.After {
+				if low.Seen == nil {
+					low.Seen = map[string]uint64{}
+				}
+				low.Seen[subject] = at
+			}
+		}
+	}
+	return low
+}
+
+// Higher returns the position that at least one of p and q has reached on each subject.
+// It treats different epochs as Lower does.
+func Higher(p, q Position) Position {
+	if p.Epoch != q.Epoch {
+		return Lower(p, q)
+	}
+	high := Position{Epoch: p.Epoch, After: max(p.After, q.After)}
+	for _, seen := range []map[string]uint64{p.Seen, q.Seen} {
+		for subject := range seen {
+			if at := max(p.At(subject), q.At(subject)); at > high.After {
+				if high.Seen == nil {
+					high.Seen = map[string]uint64{}
+				}
+				high.Seen[subject] = at
+			}
+		}
+	}
+	return high
+}
