@@ -85,7 +85,7 @@ test("a token that is not valid yet is retried, not replaced, until it is valid"
   /** Refuses the first four logins. */
   function Early(url: string): object {
     if (attempts++ >= 4) return new Real(url);
-    const socket = { send() {}, close() {}, onopen() {}, onmessage(_: object) {} };
+    const socket = { send() {}, close() {}, onopen() {}, onmessage(_event: object) {} };
     setTimeout(() => {
       socket.onopen();
       socket.onmessage({ data: new TextEncoder().encode("-ERR 'Authorization Violation: early [token_not_yet_valid]'\r\n").buffer });

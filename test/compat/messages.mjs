@@ -49,7 +49,7 @@ for (const tree of releases) {
   for (const { name, before, now } of pairs) assert.deepEqual({ name, tree, is: judge(now) }, { name, tree, is: judge(before) });
 }
 
-for (const { name, before, now } of pairs.filter(({ now }) => now.line)) {
+for (const { name, before, now } of pairs.filter((pair) => pair.now.line)) {
   assert.deepEqual([name, summary(ProtocolHandler.toError(now.line))], [name, summary(ProtocolHandler.toError(before.line))]);
 }
 

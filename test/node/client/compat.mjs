@@ -99,7 +99,7 @@ describe("a client and a server of different releases", { timeout: 180_000 }, ()
     await server.run("conversation", "add", id, "--member", guest.user);
     await (await connect(t, guest)).conversation(id).subscribe(["engine"]);
     await until(() => presence.members.length === 2, "two members");
-    assert.deepEqual(presence.members.map((member) => member.user).sort(), [guest.user, user]);
+    assert.deepEqual(presence.members.map((member) => member.user).toSorted(), [guest.user, user]);
     assert.ok((await conversation.join()).categories.includes("engine"));
   });
 
