@@ -1,10 +1,8 @@
-// Command systems vets the module, its tests included, for systems that it is not built
-// on, as `go vet ./...` does there: what does not compile, and what vet finds.
+// Command systems type-checks and vets the module, tests included, for other platforms.
 //
 //	go run ./test/systems darwin-arm64 windows-amd64
 //
-// `go vet` has the compiler make code of everything that is imported, for each system
-// anew. This one reads the types from the source, in a fraction of the time.
+// It is much faster than `go vet` for each platform, which compiles every dependency.
 package main
 
 import (
@@ -27,16 +25,14 @@ func main() {
 		}
 		found += n
 	}
-	if found > 0 {
-		os.Exit(1)
-	}
+	os.Exit(min(found, 1))
 }
 
-// check prints what is wrong for a system, GOOS-GOARCH, and returns how much that is.
+// check prints the problems for one platform, written GOOS-GOARCH, and returns their number.
 func check(system string) (found int, err error) {
 	goos, goarch, ok := strings.Cut(system, "-")
 	if !ok {
-		return 0, fmt.Errorf("not a system: write it as linux-arm64")
+		return 0, fmt.Errorf("invalid platform: use GOOS-GOARCH, such as linux-arm64")
 	}
 	all, err := packages.Load(&packages.Config{
 		Mode:       packages.LoadAllSyntax | packages.NeedModule,
