@@ -4,7 +4,7 @@
 //	DIR/streams/store.json   the data format of the streams, and which node stored them
 //
 // The second one stays with the streams, which store_dir may put on another volume. The releases
-// that introduced formats 1 and 2 write neither and ignore both; internal/store/layout recognises
+// that introduced formats 1 and 2 write neither and ignore both; internal/store/engine recognises
 // their directories, and migrates them.
 package datadir
 
@@ -22,7 +22,7 @@ import (
 
 // Format is the data format that this version writes, in data directories and in backups. It
 // goes up only when the previous version could no longer use the data. Each step needs a
-// migration in internal/store/layout.
+// migration in internal/store/engine.
 //
 //	1  every stream is in account STATUS; AUDIT has the subjects audit.>
 //	2  every stream but STATUS is in account STATE; AUDIT_ADMIN has audit.admin.*

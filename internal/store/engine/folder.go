@@ -4,13 +4,12 @@ import (
 	"context"
 
 	"github.com/statuswire/statuswire/internal/store/datadir"
-	"github.com/statuswire/statuswire/internal/store/layout"
 	"github.com/statuswire/statuswire/internal/store/natsconf"
 )
 
-func (e *Engine) folder() layout.Folder {
+func (e *Engine) folder() storeDir {
 	o := e.conf.Server
-	f := layout.Folder{
+	f := storeDir{
 		Dir: o.StoreDir, DataDir: e.opts.DataDir,
 		Status: natsconf.AccountStatus, State: natsconf.AccountState, System: natsconf.AccountSystem, StateStreams: stateStreams(),
 		Clustered: e.conf.Clustered(), Edge: !e.Stores(), Key: o.JetStreamKey, PreviousKey: o.JetStreamOldKey,

@@ -10,7 +10,6 @@ import (
 	"github.com/nats-io/nats-server/v2/server"
 	"github.com/nats-io/nats.go"
 
-	"github.com/statuswire/statuswire/internal/store/layout"
 	"github.com/statuswire/statuswire/internal/store/meta"
 	"github.com/statuswire/statuswire/internal/store/natsconf"
 	"github.com/statuswire/statuswire/status"
@@ -55,7 +54,7 @@ func (e *Engine) members(known string) (m Members, err error) {
 	linked := e.Linked()
 	m = Members{Running: []string{srv.Name()}, Quorum: info.Meta.Size/2 + 1}
 	for _, other := range info.Meta.Replicas {
-		if other.Peer == layout.PeerID(known) {
+		if other.Peer == peerID(known) {
 			other.Name = known
 		}
 		switch {
@@ -86,7 +85,7 @@ func (e *Engine) RemoveMember(ctx context.Context, name string) error {
 	case len(m.Running) < m.Quorum:
 		return fmt.Errorf("%w: %d of %d are, %d are needed", ErrNoQuorum, len(m.Running), len(m.Running)+len(m.Gone), m.Quorum)
 	}
-	return e.as(natsconf.PartMembers, func(nc *nats.Conn) error { return meta.Remove(ctx, nc, name, layout.PeerID(name)) })
+	return e.as(natsconf.PartMembers, func(nc *nats.Conn) error { return meta.Remove(ctx, nc, name, peerID(name)) })
 }
 
 // ForgetPast has a server that joins the cluster take the streams as they are now, in place

@@ -1,4 +1,4 @@
-package layout
+package engine
 
 import (
 	"context"
@@ -16,20 +16,20 @@ import (
 // run takes only atomic steps, and needed stays true until the last one: after a kill, the next
 // start continues.
 type migration struct {
-	needed func(Folder) (bool, error)
-	run    func(Folder) error
+	needed func(storeDir) (bool, error)
+	run    func(storeDir) error
 }
 
 // migrations are in order: the first one reads format 1. The length makes a new format without a
 // migration fail to compile.
 var migrations [datadir.Format - 1]migration = [...]migration{
-	{Folder.hasFormat1, Folder.moveToState},
+	{storeDir.hasFormat1, storeDir.moveToState},
 }
 
 // Migrate brings the files to the current data format, and returns the format that they had. It
 // must run after Admit and before the server. The settings of the streams are updated later, by
 // the running server. full is as for CheckFiles.
-func (f Folder) Migrate(ctx context.Context, full func(error)) (from int, err error) {
+func (f storeDir) Migrate(ctx context.Context, full func(error)) (from int, err error) {
 	from = datadir.Format
 	for i, m := range migrations {
 		format := i + 1
@@ -53,7 +53,7 @@ func (f Folder) Migrate(ctx context.Context, full func(error)) (from int, err er
 
 // hasFormat1 reports whether a stream of account STATE is still in account STATUS, or still
 // encrypted for it.
-func (f Folder) hasFormat1() (bool, error) {
+func (f storeDir) hasFormat1() (bool, error) {
 	for _, stream := range f.StateStreams {
 		if old, err := exists(f.stream(f.Status, stream)); err != nil || old {
 			return old, err
@@ -67,7 +67,7 @@ func (f Folder) hasFormat1() (bool, error) {
 
 // inFormat1Cluster recognises a node that holds none of those streams itself: in format 1 each
 // stream had one replica by default. Format 2 creates the directory of STATE on every node.
-func (f Folder) inFormat1Cluster() bool {
+func (f storeDir) inFormat1Cluster() bool {
 	if newer, err := exists(f.streams(f.State)); err != nil || newer {
 		return false
 	}
@@ -77,7 +77,7 @@ func (f Folder) inFormat1Cluster() bool {
 
 // moveToState moves the streams of account STATE out of account STATUS. nats-server stores by
 // account, so it would otherwise create them again, empty.
-func (f Folder) moveToState() error {
+func (f storeDir) moveToState() error {
 	var move []string
 	for _, stream := range f.StateStreams {
 		from, to := f.stream(f.Status, stream), f.stream(f.State, stream)

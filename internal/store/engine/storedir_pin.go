@@ -1,4 +1,4 @@
-package layout
+package engine
 
 import (
 	"errors"
@@ -14,11 +14,11 @@ const pinPattern = ".pin-*"
 // also while the next one is being made in it, as in a restore. A server alone then refuses
 // that stream, and is asked again; but a replica that fails has the whole cluster delete it,
 // even when it was said to be made (nats-server 2.15.2, processStreamAssignmentResults).
-func (f Folder) Pin() error {
-	return errors.Join(pin(f.streams(f.Status)), pin(f.streams(f.State)))
+func (f storeDir) Pin() error {
+	return errors.Join(pinDir(f.streams(f.Status)), pinDir(f.streams(f.State)))
 }
 
-func pin(dir string) error {
+func pinDir(dir string) error {
 	if err := os.MkdirAll(dir, 0o700); err != nil {
 		return err
 	}

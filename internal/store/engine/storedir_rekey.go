@@ -1,4 +1,4 @@
-package layout
+package engine
 
 import (
 	"crypto/aes"
@@ -24,14 +24,14 @@ import (
 // has no call for that.
 
 // encryptedForStatus reports whether a stream in account STATE still has the key of STATUS.
-func (f Folder) encryptedForStatus(stream string) bool {
+func (f storeDir) encryptedForStatus(stream string) bool {
 	text, err := os.ReadFile(filepath.Join(f.stream(f.State, stream), server.JetStreamMetaFileKey))
 	return err == nil && f.resealed(text, stream) != nil
 }
 
 // rekey seals the key files of a stream for account STATE. That of the stream itself comes last,
 // as encryptedForStatus goes by it.
-func (f Folder) rekey(stream string) error {
+func (f storeDir) rekey(stream string) error {
 	dir := f.stream(f.State, stream)
 	for _, kind := range []struct {
 		dir     string
@@ -63,7 +63,7 @@ func (f Folder) rekey(stream string) error {
 }
 
 // rekeyFile leaves a file alone that an interrupted migration has already done.
-func (f Folder) rekeyFile(path, context string) error {
+func (f storeDir) rekeyFile(path, context string) error {
 	text, err := os.ReadFile(path)
 	if errors.Is(err, fs.ErrNotExist) {
 		return nil
@@ -79,7 +79,7 @@ func (f Folder) rekeyFile(path, context string) error {
 
 // resealed is the key file for account STATE, sealed with the current key; nil if it is not one
 // of account STATUS. Cipher and nonce must stay: the messages are encrypted with them too.
-func (f Folder) resealed(text []byte, context string) []byte {
+func (f storeDir) resealed(text []byte, context string) []byte {
 	if f.Key == "" {
 		return nil
 	}

@@ -1,4 +1,4 @@
-package layout
+package engine
 
 import (
 	"fmt"
@@ -13,7 +13,7 @@ import (
 
 // Admit returns an error, which says how to proceed, if the configured server must not start on
 // what is stored. It only reads. first is true when the directory does not come from a cluster.
-func (f Folder) Admit() (first bool, err error) {
+func (f storeDir) Admit() (first bool, err error) {
 	marker, err := datadir.ReadStore(f.Dir)
 	if err != nil {
 		return false, err
@@ -45,7 +45,7 @@ func (f Folder) Admit() (first bool, err error) {
 }
 
 // checkLastStore refuses to start empty because store_dir has changed.
-func (f Folder) checkLastStore() error {
+func (f storeDir) checkLastStore() error {
 	if f.DataDir == "" {
 		return nil
 	}
@@ -64,7 +64,7 @@ func (f Folder) checkLastStore() error {
 		"Set store_dir in the block jetstream back, or move the contents of %[2]s to %[3]s. To start without the stored data, rename %[2]s", f.DataDir, last.Dir, f.Dir)
 }
 
-func (f Folder) edgeError() error {
+func (f storeDir) edgeError() error {
 	return fmt.Errorf("the streams in %s belong to a node that stores, but JetStream is disabled here, so the cluster would lose a copy: nothing was touched. "+
 		"Enable JetStream again. To turn this node into an edge, replace it first (`statuswire node remove`), then rename %[1]s", f.Dir)
 }
@@ -72,13 +72,13 @@ func (f Folder) edgeError() error {
 // checkIdentity refuses a node that is not the one that stored the streams. nats-server deletes
 // every stream whose peers do not include the hash of its own name, and places new replicas only
 // on nodes with the stream's cluster name and with its own domain.
-func (f Folder) checkIdentity(was datadir.Identity) error {
+func (f storeDir) checkIdentity(was datadir.Identity) error {
 	if f.Edge {
 		return f.edgeError()
 	}
 	now, peers := f.Identity, f.peers()
 	// A version that writes no marker may have refilled the directory under another name.
-	outdated := len(peers) > 0 && !slices.Contains(peers, PeerID(was.ServerName))
+	outdated := len(peers) > 0 && !slices.Contains(peers, peerID(was.ServerName))
 	if was.ServerName == "" || outdated && was.ServerName != now.ServerName {
 		return f.checkUnmarked(peers)
 	}
@@ -96,15 +96,15 @@ func (f Folder) checkIdentity(was datadir.Identity) error {
 
 // checkUnmarked goes by the RAFT state, which lists the members of the cluster but does not say
 // which of them this is.
-func (f Folder) checkUnmarked(peers []string) error {
+func (f storeDir) checkUnmarked(peers []string) error {
 	assignments := f.assignments()
-	if len(peers) > 0 && !slices.Contains(peers, PeerID(f.Identity.ServerName)) {
+	if len(peers) > 0 && !slices.Contains(peers, peerID(f.Identity.ServerName)) {
 		members := slices.Clone(peers)
 		for i := range members {
 			members[i] = "peer id " + strconv.Quote(members[i])
 		}
 		for _, name := range valuesOf(serverField, assignments) {
-			if i := slices.Index(peers, PeerID(name)); i >= 0 {
+			if i := slices.Index(peers, peerID(name)); i >= 0 {
 				members[i] = strconv.Quote(name)
 			}
 		}
@@ -117,13 +117,13 @@ func (f Folder) checkUnmarked(peers []string) error {
 	return nil
 }
 
-func (f Folder) nameError(owner string) error {
+func (f storeDir) nameError(owner string) error {
 	return fmt.Errorf("the streams in %s belong to %s, but server_name is %q, and nats-server would delete them: nothing was touched. "+
 		"Set server_name back, or give this node its own data directory. To rename a node while the others run, `statuswire node remove` the old name "+
 		"and start the new one with an empty %[1]s, one node at a time", f.Dir, owner, f.Identity.ServerName)
 }
 
-func (f Folder) clusterError(names []string) error {
+func (f storeDir) clusterError(names []string) error {
 	return fmt.Errorf("the streams in %s belong to the cluster %q, not %q: nothing was touched. "+
 		"Set the name in the block cluster back. To rename a cluster, take a `statuswire backup` under the old name, "+
 		"and `statuswire restore` it into a new cluster with empty directories", f.Dir, strings.Join(names, " or "), f.Identity.Cluster)
@@ -131,7 +131,7 @@ func (f Folder) clusterError(names []string) error {
 
 // Disown removes the marker of a store directory whose streams are gone, before a server fills it
 // again: if that start is killed, the marker must not name the previous node.
-func (f Folder) Disown() error {
+func (f storeDir) Disown() error {
 	if stored, err := f.hasStreams(); err != nil || stored {
 		return err
 	}
@@ -144,7 +144,7 @@ func (f Folder) Disown() error {
 
 // Record writes the markers. Call it only after a server has started on the streams, so that a
 // failed start leaves no wrong identity.
-func (f Folder) Record() error {
+func (f storeDir) Record() error {
 	if !f.Edge {
 		if err := datadir.WriteStore(f.Dir, datadir.Store{Format: datadir.Format, Identity: f.Identity}); err != nil {
 			return err

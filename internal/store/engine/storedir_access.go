@@ -1,4 +1,4 @@
-package layout
+package engine
 
 import (
 	"context"
@@ -18,7 +18,7 @@ import (
 // be made in its place (2.15.2, addStream): one block that belongs to root, after a single
 // start with sudo, costs all conversations. It must run before the server. On a full disk
 // it tells so, again and again, and waits for room until the context ends.
-func (f Folder) CheckFiles(ctx context.Context, full func(error)) error {
+func (f storeDir) CheckFiles(ctx context.Context, full func(error)) error {
 	for {
 		err := f.checkFiles()
 		if !errors.Is(err, syscall.ENOSPC) {
@@ -31,9 +31,9 @@ func (f Folder) CheckFiles(ctx context.Context, full func(error)) error {
 	}
 }
 
-func (f Folder) checkFiles() error {
+func (f storeDir) checkFiles() error {
 	for _, account := range []string{f.Status, f.State} {
-		if err := filepath.WalkDir(f.streams(account), check); err != nil {
+		if err := filepath.WalkDir(f.streams(account), checkEntry); err != nil {
 			return unreadable(f.Dir, err)
 		}
 	}
@@ -49,11 +49,11 @@ func unreadable(dir string, err error) error {
 	return fmt.Errorf("what is stored cannot be read and written: nothing was touched: %w", err)
 }
 
-// check is for WalkDir. What vanishes meanwhile is no fault: there are no streams yet, or one
+// checkEntry is for WalkDir. What vanishes meanwhile is no fault: there are no streams yet, or one
 // was deleted, and the server before us still removes its files.
-func check(path string, entry fs.DirEntry, err error) error {
+func checkEntry(path string, entry fs.DirEntry, err error) error {
 	if err == nil && entry.IsDir() {
-		err = probe(path)
+		err = probeDir(path)
 	}
 	switch {
 	case errors.Is(err, fs.ErrNotExist):
@@ -71,8 +71,8 @@ func check(path string, entry fs.DirEntry, err error) error {
 	return err
 }
 
-// probe makes a file in the folder as the server itself does, which takes it for nothing.
-func probe(folder string) error {
+// probeDir makes a file in the folder as the server itself does, which takes it for nothing.
+func probeDir(folder string) error {
 	file, err := os.CreateTemp(folder, "_test_")
 	if err != nil {
 		return err

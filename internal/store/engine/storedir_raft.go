@@ -1,4 +1,4 @@
-package layout
+package engine
 
 import (
 	"crypto/sha256"
@@ -31,12 +31,12 @@ var (
 	serverField  = regexp.MustCompile(`"server":("(?:[^"\\]|\\.)+")`)
 )
 
-func (f Folder) groups() string {
+func (f storeDir) groups() string {
 	return filepath.Join(f.Dir, server.JetStreamStoreDir, f.System, raftGroups)
 }
 
-// PeerID is the id that nats-server derives from a server_name.
-func PeerID(name string) string {
+// peerID is the id that nats-server derives from a server_name.
+func peerID(name string) string {
 	const digits = "0123456789ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz"
 	sum := sha256.Sum256([]byte(name))
 	id := make([]byte, peerIDBytes)
@@ -48,7 +48,7 @@ func PeerID(name string) string {
 
 // peers are the ids of the members of all RAFT groups here, this node among them. The files are
 // never encrypted.
-func (f Folder) peers() (ids []string) {
+func (f storeDir) peers() (ids []string) {
 	groups, _ := os.ReadDir(f.groups())
 	for _, group := range groups {
 		text, _ := os.ReadFile(filepath.Join(f.groups(), group.Name(), "peers.idx"))
@@ -75,7 +75,7 @@ func decodePeers(text []byte) (ids []string) {
 
 // assignments are the snapshots and the log of the meta group. With encryption nothing in them
 // matches a field.
-func (f Folder) assignments() (texts [][]byte) {
+func (f storeDir) assignments() (texts [][]byte) {
 	for dir, decode := range map[string]func([]byte) []byte{"snapshots": decodeSnapshot, "msgs": slices.Clip[[]byte]} {
 		dir = filepath.Join(f.groups(), metaGroup, dir)
 		files, _ := os.ReadDir(dir)

@@ -1,18 +1,16 @@
-package layout_test
+package engine
 
 import (
 	"fmt"
 	"os"
 	"path/filepath"
 	"testing"
-
-	"github.com/statuswire/statuswire/internal/store/layout"
 )
 
 // A server that ends leaves it to the background to remove the files of a stream that was
 // deleted, and the next one may begin meanwhile.
 func TestAStreamThatVanishesMeanwhileIsNoFault(t *testing.T) {
-	f := layout.Folder{Dir: t.TempDir(), Status: "STATUS", State: "STATE"}
+	f := storeDir{Dir: t.TempDir(), Status: "STATUS", State: "STATE"}
 	streams := filepath.Join(f.Dir, "jetstream", f.State, "streams")
 	if err := os.MkdirAll(streams, 0o700); err != nil {
 		t.Fatal(err)

@@ -1,9 +1,4 @@
-// Package layout looks at the directory in which nats-server keeps its streams, before a server
-// starts on it. It refuses a configuration under which nats-server would delete or ignore what is
-// stored, and migrates earlier data formats. Once a server has started, it writes the markers of
-// internal/store/datadir and pins the directories of the accounts. The file names and encodings are
-// those of nats-server 2.15.2.
-package layout
+package engine
 
 import (
 	"errors"
@@ -16,8 +11,10 @@ import (
 	"github.com/statuswire/statuswire/internal/store/datadir"
 )
 
-// Folder is where one server stores, and how that server is configured.
-type Folder struct {
+// storeDir is the directory in which nats-server keeps its streams, and how that server is
+// configured. Its methods reject a configuration under which nats-server would delete or ignore
+// stored data, and migrate earlier data formats. File names and encodings are those of 2.15.2.
+type storeDir struct {
 	Dir                   string // store_dir of nats.conf
 	DataDir               string // the data directory that uses it; "" for none
 	Status, State, System string // its accounts
@@ -32,14 +29,14 @@ type Folder struct {
 	Key, PreviousKey string
 }
 
-func (f Folder) stream(account, name string) string { return filepath.Join(f.streams(account), name) }
+func (f storeDir) stream(account, name string) string { return filepath.Join(f.streams(account), name) }
 
-func (f Folder) streams(account string) string {
+func (f storeDir) streams(account string) string {
 	return filepath.Join(f.Dir, server.JetStreamStoreDir, account, "streams")
 }
 
 // hasStreams reports whether any of our streams is stored here.
-func (f Folder) hasStreams() (bool, error) {
+func (f storeDir) hasStreams() (bool, error) {
 	for _, account := range []string{f.Status, f.State} {
 		entries, err := os.ReadDir(f.streams(account))
 		if err != nil && !errors.Is(err, fs.ErrNotExist) {
