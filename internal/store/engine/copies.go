@@ -8,7 +8,6 @@ import (
 
 	"github.com/statuswire/statuswire/internal/platform/pause"
 	"github.com/statuswire/statuswire/internal/store/natsconf"
-	"github.com/statuswire/statuswire/internal/store/replica"
 	"github.com/statuswire/statuswire/status"
 )
 
@@ -30,14 +29,14 @@ func (e *Engine) Copies() error {
 
 // watchCopies keeps Copies up to date until Stop. It returns once all copies are current, or
 // after patience.
-func (e *Engine) watchCopies(ctx context.Context, all []replica.Stream, patience time.Duration) error {
+func (e *Engine) watchCopies(ctx context.Context, all []stream, patience time.Duration) error {
 	c, hangUp, err := e.clients()
 	if err != nil {
 		return err
 	}
 	c.reads.Conn().Close() // not needed here
-	watch := replica.NewWatch(all, func(ctx context.Context, s replica.Stream) replica.Sample {
-		if s.Account == natsconf.AccountStatus {
+	watch := newReplicaWatch(all, func(ctx context.Context, s stream) replicaSample {
+		if s.account == natsconf.AccountStatus {
 			return e.compare(ctx, c.status, s)
 		}
 		return e.compare(ctx, c.state, s)
@@ -69,24 +68,24 @@ func (e *Engine) watchCopies(ctx context.Context, all []replica.Stream, patience
 }
 
 // compare asks the leader of a stream first, then looks at this node's copy.
-func (e *Engine) compare(ctx context.Context, js jetstream.JetStream, s replica.Stream) replica.Sample {
+func (e *Engine) compare(ctx context.Context, js jetstream.JetStream, s stream) replicaSample {
 	srv, err := e.dialable()
 	if err != nil {
-		return replica.Sample{}
+		return replicaSample{}
 	}
 	ctx, cancel := context.WithTimeout(ctx, compareEvery)
 	defer cancel()
-	stream, err := js.Stream(ctx, s.Name)
+	stream, err := js.Stream(ctx, s.name)
 	if err != nil {
-		return replica.Sample{}
+		return replicaSample{}
 	}
 	info := stream.CachedInfo()
 	if info.Cluster == nil || info.Cluster.Leader == "" { // without a leader a follower may answer
-		return replica.Sample{}
+		return replicaSample{}
 	}
-	sample := replica.Sample{Answered: true, Leader: info.State.LastSeq}
-	sample.Own, sample.Fault = replica.Own(srv, s)
-	if sample.Fault == replica.Unassigned {
+	sample := replicaSample{Answered: true, Leader: info.State.LastSeq}
+	sample.Own, sample.Fault = localReplica(srv, s)
+	if sample.Fault == replicaUnassigned {
 		linked, holders := linkedTo(srv), 1
 		for _, peer := range info.Cluster.Replicas {
 			if _, up := linked[status.SafeToken(peer.Name)]; up && peer.Current {

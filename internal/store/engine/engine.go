@@ -20,7 +20,6 @@ import (
 	"github.com/nats-io/nats.go"
 
 	"github.com/statuswire/statuswire/internal/store/natsconf"
-	"github.com/statuswire/statuswire/internal/store/replica"
 )
 
 // Engine is one embedded NATS server. New makes it, Start and Stop are its one
@@ -36,15 +35,15 @@ type Engine struct {
 	srv         *server.Server // of now; nil before Start, and while another takes its place
 	log         *serverLog     // of srv
 	booted      chan struct{}  // closed when the server's own Start has returned
-	stopMending func()         // of replica.MendDiverged for srv
+	stopMending func()         // of repairDiverged for srv
 	ending      chan struct{}  // closed when the server before has ended; nil: there was none
 	ports       ports          // where the server before has listened
 	made        []stream       // what makeStreams has made
 	conns       []*nats.Conn   // given out by Connect, closed by Stop
 
-	waits   atomic.Pointer[string]        // for what, as Waits says
-	copies  atomic.Pointer[replica.Watch] // nil unless this server stores for a cluster
-	life    context.Context               // ends when Stop begins
+	waits   atomic.Pointer[string]       // for what, as Waits says
+	copies  atomic.Pointer[replicaWatch] // nil unless this server stores for a cluster
+	life    context.Context              // ends when Stop begins
 	endLife context.CancelFunc
 	tasks   sync.WaitGroup // of goroutines that end with life
 

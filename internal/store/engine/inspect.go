@@ -11,7 +11,6 @@ import (
 
 	"github.com/nats-io/nats-server/v2/server"
 
-	"github.com/statuswire/statuswire/internal/store/replica"
 	"github.com/statuswire/statuswire/internal/store/watchdog"
 )
 
@@ -100,7 +99,7 @@ func inspect(srv *server.Server, s stream) watchdog.Fault {
 	if config == nil || !srv.JetStreamEnabled() { // as after a write that the system has not permitted
 		return watchdog.Fault{Cause: shutDown, Stays: true}
 	}
-	health := replica.Health(srv, s.account, s.name, false)
+	health := streamHealth(srv, s.account, s.name, false)
 	if srv.JetStreamIsClustered() {
 		// Others may have the stream, and one that catches up is no fault.
 		if strings.Contains(health.Error, "write error") {
@@ -126,7 +125,7 @@ func faultOf(health *server.HealthStatus, folder string) watchdog.Fault {
 		return watchdog.Fault{}
 	case strings.Contains(health.Error, "write error"):
 		return watchdog.Fault{Cause: watchdog.Cause(health.Error), Detail: health.Error, Stays: true}
-	case replica.NeverLooked(health): // as on a busy machine: the next look tells
+	case healthSkipped(health): // as on a busy machine: the next look tells
 		return watchdog.Fault{}
 	case health.StatusCode != http.StatusNotFound:
 		return watchdog.Fault{Cause: "the NATS server does not serve it", Detail: health.Error, Stays: true}

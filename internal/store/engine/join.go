@@ -11,7 +11,6 @@ import (
 
 	"github.com/statuswire/statuswire/internal/cluster/routeprobe"
 	"github.com/statuswire/statuswire/internal/platform/pause"
-	"github.com/statuswire/statuswire/internal/store/replica"
 )
 
 const (
@@ -119,12 +118,8 @@ func (e *Engine) lookForOthers(ctx context.Context, srv *server.Server, first bo
 // catchUp returns when this server has its copy of each stream, or has given up waiting for one.
 // It then serves from the other nodes, and Copies says what it lacks.
 func (e *Engine) catchUp(ctx context.Context, srv *server.Server) error {
-	var all []replica.Stream
-	for _, s := range e.streams() {
-		all = append(all, replica.Stream{Account: s.account, Name: s.name, Last: s.last})
-	}
-	began := time.Now()
-	without, err := replica.CatchUp(ctx, srv, all, placeTimeout, func(names []string) {
+	all, began := e.streams(), time.Now()
+	without, err := awaitReplicas(ctx, srv, all, placeTimeout, func(names []string) {
 		if time.Since(began) > callEvery {
 			e.waitFor("what is stored: this server still gets " + strings.Join(names, ", "))
 		}

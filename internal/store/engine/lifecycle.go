@@ -11,7 +11,6 @@ import (
 	"github.com/nats-io/nats.go"
 
 	"github.com/statuswire/statuswire/internal/store/natsconf"
-	"github.com/statuswire/statuswire/internal/store/replica"
 	"github.com/statuswire/statuswire/internal/store/warmup"
 )
 
@@ -119,7 +118,7 @@ func (e *Engine) launch(srv *server.Server, log *serverLog) (booted chan struct{
 	booted = make(chan struct{})
 	e.srv, e.log, e.booted, e.stopMending = srv, log, booted, func() {}
 	if e.conf.Clustered() && e.Stores() {
-		e.stopMending = replica.MendDiverged(srv, e.logger, natsconf.AccountStatus, natsconf.AccountState)
+		e.stopMending = repairDiverged(srv, e.logger, natsconf.AccountStatus, natsconf.AccountState)
 	}
 	go func() { // ends when the server has read its streams back; Stop waits for it
 		defer close(booted)

@@ -1,4 +1,4 @@
-package replica
+package engine
 
 import (
 	"context"
@@ -12,51 +12,45 @@ import (
 	"github.com/statuswire/statuswire/internal/platform/pause"
 )
 
-// lookEvery is how often a server looks whether it has what the others have.
-const lookEvery = 100 * time.Millisecond
+// catchUpPoll is how often a server looks whether it has what the others have.
+const catchUpPoll = 100 * time.Millisecond
 
-// Stream is one of which the server is to have a copy.
-type Stream struct {
-	Account, Name string
-	Last          uint64 // the last sequence, as its leader has said
-}
-
-// CatchUp returns when the server has a healthy copy of each stream, up to Last: healthy is
+// awaitReplicas returns when the server has a healthy copy of each stream, up to its last: healthy is
 // also one that is far behind and getting on (nats-server 2.15.2, isCurrent of raft.go).
 // waits hears of those that it still gets, at each look. It is an error when ctx ends.
 //
 // Two things are waited for no longer than patience, and then named in without: a stream that
 // the cluster does not assign to this server, and a healthy copy that makes no progress, as its
-// stream may have been restored to less since Last was read. A Watch tells how they go on.
-func CatchUp(ctx context.Context, srv *server.Server, all []Stream, patience time.Duration, waits func(names []string)) (without []string, err error) {
+// stream may have been restored to less since last was read. A replicaWatch tells how they go on.
+func awaitReplicas(ctx context.Context, srv *server.Server, all []stream, patience time.Duration, waits func(names []string)) (without []string, err error) {
 	began := time.Now()
 	had, moved := make([]uint64, len(all)), slices.Repeat([]time.Time{began}, len(all))
 	for {
 		var behind, without []string
 		for i, s := range all {
-			switch health := Health(srv, s.Account, s.Name, true); {
+			switch health := streamHealth(srv, s.account, s.name, true); {
 			case !slices.ContainsFunc(health.Errors, isOfStream):
 				if own, _ := detailOf(srv, s); own.State.LastSeq != had[i] {
 					had[i], moved[i] = own.State.LastSeq, time.Now()
 				}
 				switch {
-				case had[i] >= s.Last:
+				case had[i] >= s.last:
 				case time.Since(moved[i]) < patience:
-					behind = append(behind, s.Name)
+					behind = append(behind, s.name)
 				default:
-					without = append(without, s.Name)
+					without = append(without, s.name)
 				}
 			case health.StatusCode == http.StatusNotFound:
-				without = append(without, s.Name)
+				without = append(without, s.name)
 			default:
-				behind, moved[i] = append(behind, s.Name), time.Now()
+				behind, moved[i] = append(behind, s.name), time.Now()
 			}
 		}
 		if len(behind) == 0 && (len(without) == 0 || time.Since(began) > patience) {
 			return without, nil
 		}
 		waits(append(behind, without...))
-		if !pause.For(ctx.Done(), lookEvery) {
+		if !pause.For(ctx.Done(), catchUpPoll) {
 			return nil, fmt.Errorf("it has not caught up with the others: %w", ctx.Err())
 		}
 	}

@@ -1,4 +1,4 @@
-package replica_test
+package engine
 
 import (
 	"context"
@@ -6,14 +6,12 @@ import (
 	"testing"
 	"testing/synctest"
 	"time"
-
-	"github.com/statuswire/statuswire/internal/store/replica"
 )
 
 func TestWatchReportsMissingAndStaleCopiesButNotOrdinaryLag(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		s := replica.Sample{Answered: true}
-		w := replica.NewWatch([]replica.Stream{{Name: "S"}}, func(context.Context, replica.Stream) replica.Sample { return s })
+		s := replicaSample{Answered: true}
+		w := newReplicaWatch([]stream{{name: "S"}}, func(context.Context, stream) replicaSample { return s })
 		// look takes n samples, two seconds apart, in each of which leader and copy advance. After
 		// each the error must contain want; "" is no error.
 		look := func(what string, n int, leader, own uint64, want string) {
@@ -27,7 +25,7 @@ func TestWatchReportsMissingAndStaleCopiesButNotOrdinaryLag(t *testing.T) {
 				}
 			}
 		}
-		s.Fault = replica.Unassigned
+		s.Fault = replicaUnassigned
 		look("no copy at the start", 100, 10, 0, "copy of S is missing")
 		s.Fault = ""
 		look("a stalled copy", 100, 0, 0, "is behind: it has sequence 0 of 1000")
@@ -48,7 +46,7 @@ func TestWatchReportsMissingAndStaleCopiesButNotOrdinaryLag(t *testing.T) {
 		s.Leader = 5
 		look("a stream restored to less", 1, 0, 0, "")
 
-		s.Fault = replica.Unassigned
+		s.Fault = replicaUnassigned
 		look("a copy that was just taken away", 7, 0, 0, "")
 		look("it stays away", 5, 0, 0, "is missing")
 		s.Surplus = true

@@ -1,4 +1,4 @@
-package replica
+package engine
 
 import (
 	"context"
@@ -10,15 +10,15 @@ import (
 )
 
 const (
-	// tolerance is how long a copy that was current may be missing or behind before it counts. It
+	// lagTolerance is how long a copy that was current may be missing or behind before it counts. It
 	// is longer than an election, and than the lag of a follower under load.
-	tolerance = 15 * time.Second
-	// near is the lag within which a copy counts as current again.
-	near = 2 * time.Second
+	lagTolerance = 15 * time.Second
+	// currentLag is the lag within which a copy counts as current again.
+	currentLag = 2 * time.Second
 )
 
-// Sample is one comparison of a node's copy with the leader's.
-type Sample struct {
+// replicaSample is one comparison of a node's copy with the leader's.
+type replicaSample struct {
 	Answered bool   // the leader has answered
 	Leader   uint64 // its last sequence
 	Own      uint64 // the copy's last sequence, read after the leader's
@@ -28,18 +28,18 @@ type Sample struct {
 	Surplus bool
 }
 
-// Watch tracks whether a node's copies are current. Under load a copy never equals the leader's,
+// replicaWatch tracks whether a node's copies are current. Under load a copy never equals the leader's,
 // so it is compared with what the leader had at an earlier sample. Safe for concurrent use.
-type Watch struct {
-	streams []Stream
-	sample  func(context.Context, Stream) Sample
+type replicaWatch struct {
+	streams []stream
+	sample  func(context.Context, stream) replicaSample
 
-	mu     sync.Mutex // guards copies
-	copies []progress // by index of streams; replaced by Reset
+	mu     sync.Mutex        // guards copies
+	copies []replicaProgress // by index of streams; replaced by Reset
 }
 
-// progress is the state of one copy.
-type progress struct {
+// replicaProgress is the state of one copy.
+type replicaProgress struct {
 	problem string    // why it is not current; "" if it is
 	current time.Time // when the leader had what the copy is known to have
 	target  uint64    // the sequence that it has yet to reach
@@ -47,25 +47,25 @@ type progress struct {
 	misses  int       // samples in a row that did not reach target
 }
 
-// NewWatch returns a Watch for which no copy is current until Look has seen it.
-func NewWatch(streams []Stream, sample func(context.Context, Stream) Sample) *Watch {
-	w := &Watch{streams: streams, sample: sample}
+// newReplicaWatch returns a watch for which no copy is current until Look has seen it.
+func newReplicaWatch(streams []stream, sample func(context.Context, stream) replicaSample) *replicaWatch {
+	w := &replicaWatch{streams: streams, sample: sample}
 	w.Reset()
 	return w
 }
 
 // Reset forgets what was seen, for a server that has been restarted.
-func (w *Watch) Reset() {
+func (w *replicaWatch) Reset() {
 	w.mu.Lock()
 	defer w.mu.Unlock()
-	w.copies = make([]progress, len(w.streams))
+	w.copies = make([]replicaProgress, len(w.streams))
 	for i := range w.copies {
 		w.copies[i].problem = "has not been compared with the leader's yet"
 	}
 }
 
 // Look samples every stream once. Calls must not overlap.
-func (w *Watch) Look(ctx context.Context) {
+func (w *replicaWatch) Look(ctx context.Context) {
 	w.mu.Lock()
 	copies := w.copies // a sample from before a Reset must not count after it
 	w.mu.Unlock()
@@ -82,7 +82,7 @@ func (w *Watch) Look(ctx context.Context) {
 }
 
 // Err names the copies that are missing or behind; nil if there is none.
-func (w *Watch) Err() error {
+func (w *replicaWatch) Err() error {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	var problems []string
@@ -94,7 +94,7 @@ func (w *Watch) Err() error {
 		if names[c.problem] == nil {
 			problems = append(problems, c.problem)
 		}
-		names[c.problem] = append(names[c.problem], w.streams[i].Name)
+		names[c.problem] = append(names[c.problem], w.streams[i].name)
 	}
 	if len(problems) == 0 {
 		return nil
@@ -105,12 +105,12 @@ func (w *Watch) Err() error {
 	return errors.New(strings.Join(problems, "; "))
 }
 
-func (p *progress) add(s Sample, now time.Time) {
+func (p *replicaProgress) add(s replicaSample, now time.Time) {
 	if !s.Answered { // an election says nothing about the copy; internal/cluster/quorum reports a long one
 		return
 	}
 	if s.Surplus || s.Fault == "" && s.Own >= s.Leader {
-		*p = progress{current: now}
+		*p = replicaProgress{current: now}
 		return
 	}
 	problem := s.Fault
@@ -121,7 +121,7 @@ func (p *progress) add(s Sample, now time.Time) {
 	case p.since.IsZero():
 		p.target, p.since = s.Leader, now
 	case s.Fault == "" && s.Own >= p.target:
-		recent := p.misses == 0 || now.Sub(p.since) <= near
+		recent := p.misses == 0 || now.Sub(p.since) <= currentLag
 		p.current, p.target, p.since, p.misses = p.since, s.Leader, now, 0
 		if recent {
 			p.problem = ""
@@ -130,7 +130,7 @@ func (p *progress) add(s Sample, now time.Time) {
 	default:
 		p.misses++
 	}
-	if p.problem != "" || p.misses > 0 && now.Sub(p.current) > tolerance {
+	if p.problem != "" || p.misses > 0 && now.Sub(p.current) > lagTolerance {
 		p.problem = problem
 	}
 }

@@ -1,4 +1,4 @@
-package replica
+package engine
 
 import (
 	"context"
@@ -28,20 +28,20 @@ const (
 	restPerTry    = 10
 )
 
-// MendDiverged has the server take a snapshot of each stream of the accounts that it leads and
+// repairDiverged has the server take a snapshot of each stream of the accounts that it leads and
 // of which a follower's log gets shorter. stop returns when that has ended, and comes before the
 // server's Shutdown, so that no snapshot is taken of a store that is being closed.
-func MendDiverged(srv *server.Server, log *slog.Logger, accounts ...string) (stop func()) {
+func repairDiverged(srv *server.Server, log *slog.Logger, accounts ...string) (stop func()) {
 	ctx, cancel := context.WithCancel(context.Background())
 	var running sync.WaitGroup
-	running.Go(func() { mend(ctx, srv, log, accounts) }) // ends with stop
+	running.Go(func() { repairLoop(ctx, srv, log, accounts) }) // ends with stop
 	return func() {
 		cancel()
 		running.Wait()
 	}
 }
 
-func mend(ctx context.Context, srv *server.Server, log *slog.Logger, accounts []string) {
+func repairLoop(ctx context.Context, srv *server.Server, log *slog.Logger, accounts []string) {
 	var before map[follower]uint64
 	for pause.For(ctx.Done(), divergedEvery) {
 		now := followers(srv, accounts)
@@ -50,7 +50,7 @@ func mend(ctx context.Context, srv *server.Server, log *slog.Logger, accounts []
 			if stream == "" {
 				continue // a consumer's group: nats-server has no call for a snapshot of one
 			}
-			if err := snapshot(ctx, srv, f.account, stream); err == nil {
+			if err := forceSnapshot(ctx, srv, f.account, stream); err == nil {
 				log.Info("a node has entries that the cluster did not take: it gets a snapshot", "node", f.name, "stream", stream)
 			} else if ctx.Err() == nil {
 				log.Warn("a node has entries that the cluster did not take, and no snapshot yet", "node", f.name, "stream", stream, "error", err)
@@ -110,8 +110,8 @@ func streamOf(srv *server.Server, account, group string) string {
 	return ""
 }
 
-// snapshot returns when one is taken, or with the last refusal.
-func snapshot(ctx context.Context, srv *server.Server, account, stream string) error {
+// forceSnapshot returns when one is taken, or with the last refusal.
+func forceSnapshot(ctx context.Context, srv *server.Server, account, stream string) error {
 	ctx, cancel := context.WithTimeout(ctx, snapshotFor)
 	defer cancel()
 	for srv.JetStreamIsStreamLeader(account, stream) {

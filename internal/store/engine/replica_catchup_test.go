@@ -1,4 +1,4 @@
-package replica_test
+package engine
 
 import (
 	"context"
@@ -10,12 +10,10 @@ import (
 	"github.com/nats-io/nats-server/v2/server"
 	"github.com/nats-io/nats.go"
 	"github.com/nats-io/nats.go/jetstream"
-
-	"github.com/statuswire/statuswire/internal/store/replica"
 )
 
-// start is a server with the empty stream S, and what stores one message there.
-func start(t *testing.T) (srv *server.Server, store func()) {
+// startBareServer is a server with the empty stream S, and what stores one message there.
+func startBareServer(t *testing.T) (srv *server.Server, store func()) {
 	t.Helper()
 	must := func(err error) {
 		t.Helper()
@@ -40,17 +38,17 @@ func start(t *testing.T) (srv *server.Server, store func()) {
 	}
 }
 
-func upTo(name string, last uint64) replica.Stream {
-	return replica.Stream{Account: server.DEFAULT_GLOBAL_ACCOUNT, Name: name, Last: last}
+func upTo(name string, last uint64) stream {
+	return stream{account: server.DEFAULT_GLOBAL_ACCOUNT, name: name, last: last}
 }
 
 // A server that had lost its folder was ready with 290 of 1,001 statuses.
 func TestAHealthyCopyIsWaitedForUntilItHasEverything(t *testing.T) {
-	srv, store := start(t)
+	srv, store := startBareServer(t)
 	ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
 	defer cancel()
 	stored := 0
-	without, err := replica.CatchUp(ctx, srv, []replica.Stream{upTo("S", 3)}, time.Hour, func([]string) {
+	without, err := awaitReplicas(ctx, srv, []stream{upTo("S", 3)}, time.Hour, func([]string) {
 		if stored < 3 {
 			store()
 			stored++
@@ -62,14 +60,14 @@ func TestAHealthyCopyIsWaitedForUntilItHasEverything(t *testing.T) {
 }
 
 func TestWhatDoesNotComeIsNotWaitedForWithoutEnd(t *testing.T) {
-	srv, _ := start(t)
-	all := []replica.Stream{upTo("S", 3), upTo("elsewhere", 3)}
+	srv, _ := startBareServer(t)
+	all := []stream{upTo("S", 3), upTo("elsewhere", 3)}
 	ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
 	defer cancel()
-	if without, err := replica.CatchUp(ctx, srv, all, time.Millisecond, func([]string) {}); err != nil || !slices.Equal(without, []string{"S", "elsewhere"}) {
+	if without, err := awaitReplicas(ctx, srv, all, time.Millisecond, func([]string) {}); err != nil || !slices.Equal(without, []string{"S", "elsewhere"}) {
 		t.Errorf("without %v: %v", without, err)
 	}
-	if _, err := replica.CatchUp(ctx, srv, all, time.Hour, func([]string) { cancel() }); !errors.Is(err, context.Canceled) {
+	if _, err := awaitReplicas(ctx, srv, all, time.Hour, func([]string) { cancel() }); !errors.Is(err, context.Canceled) {
 		t.Errorf("got %v", err)
 	}
 }
