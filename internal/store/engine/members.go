@@ -10,7 +10,6 @@ import (
 	"github.com/nats-io/nats-server/v2/server"
 	"github.com/nats-io/nats.go"
 
-	"github.com/statuswire/statuswire/internal/store/meta"
 	"github.com/statuswire/statuswire/internal/store/natsconf"
 	"github.com/statuswire/statuswire/status"
 )
@@ -85,7 +84,7 @@ func (e *Engine) RemoveMember(ctx context.Context, name string) error {
 	case len(m.Running) < m.Quorum:
 		return fmt.Errorf("%w: %d of %d are, %d are needed", ErrNoQuorum, len(m.Running), len(m.Running)+len(m.Gone), m.Quorum)
 	}
-	return e.as(natsconf.PartMembers, func(nc *nats.Conn) error { return meta.Remove(ctx, nc, name, peerID(name)) })
+	return e.as(natsconf.PartMembers, func(nc *nats.Conn) error { return removePeer(ctx, nc, name) })
 }
 
 // ForgetPast has a server that joins the cluster take the streams as they are now, in place
@@ -95,5 +94,5 @@ func (e *Engine) ForgetPast(ctx context.Context) error {
 	if !e.conf.Clustered() {
 		return nil
 	}
-	return e.as(natsconf.PartMembers, func(nc *nats.Conn) error { return meta.Compact(ctx, nc) })
+	return e.as(natsconf.PartMembers, func(nc *nats.Conn) error { return compactMetaLog(ctx, nc) })
 }

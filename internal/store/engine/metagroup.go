@@ -1,0 +1,80 @@
+package engine
+
+import (
+	"context"
+	"encoding/json"
+	"fmt"
+	"time"
+
+	"github.com/nats-io/nats-server/v2/server"
+	"github.com/nats-io/nats.go"
+
+	"github.com/statuswire/statuswire/internal/platform/pause"
+)
+
+// The meta group is the RAFT group that tracks a cluster's servers and streams. Its leader accepts
+// these requests only from the system account (nats-server 2.15.2).
+
+const (
+	// metaTimeout is how long the cluster may take to agree, and to elect who is asked.
+	metaTimeout = 20 * time.Second
+	// metaReplyTimeout is how long the leader may take for an answer.
+	metaReplyTimeout = time.Second
+)
+
+// removePeer has the cluster forget a server. It goes by the peer id, because a leader that has
+// started since the server left does not know its name.
+func removePeer(ctx context.Context, nc *nats.Conn, name string) error {
+	request, err := json.Marshal(server.JSApiMetaServerRemoveRequest{Server: name, Peer: peerID(name)})
+	if err != nil {
+		return err
+	}
+	err = metaRequest(ctx, nc, server.JSApiRemoveServer, request, func(refused error, again bool) bool {
+		return again && server.IsNatsErr(refused, server.JSClusterServerNotMemberErr) // the first answer was lost
+	})
+	if err != nil {
+		return fmt.Errorf("remove %s from the cluster: %w", name, err)
+	}
+	return nil
+}
+
+// compactMetaLog has the group's log begin with what there is now: another server leads, and the
+// first thing that a new leader does is to write that down. A server that joins then does not
+// go through what has been.
+func compactMetaLog(ctx context.Context, nc *nats.Conn) error {
+	err := metaRequest(ctx, nc, server.JSApiLeaderStepDown, nil, func(error, bool) bool { return false })
+	if err != nil {
+		return fmt.Errorf("compact the log of the cluster: %w", err)
+	}
+	return nil
+}
+
+// metaRequest asks until the leader has answered: the one that was may be gone, and nobody does
+// until there is another. done tells whether a refusal means that it is done; again, that it
+// was asked before.
+func metaRequest(ctx context.Context, nc *nats.Conn, subject string, request []byte, done func(refused error, again bool) bool) error {
+	ctx, cancel := context.WithTimeout(ctx, metaTimeout)
+	defer cancel()
+	for again := false; ; again = true {
+		answer, err := metaAttempt(ctx, nc, subject, request)
+		if err == nil {
+			if refused := answer.ToError(); refused != nil && !done(refused, again) {
+				return refused
+			}
+			return nil
+		}
+		if !pause.For(ctx.Done(), 100*time.Millisecond) {
+			return err
+		}
+	}
+}
+
+func metaAttempt(ctx context.Context, nc *nats.Conn, subject string, request []byte) (answer server.ApiResponse, err error) {
+	ctx, cancel := context.WithTimeout(ctx, metaReplyTimeout)
+	defer cancel()
+	m, err := nc.RequestWithContext(ctx, subject, request)
+	if err != nil {
+		return answer, err
+	}
+	return answer, json.Unmarshal(m.Data, &answer)
+}
