@@ -1,6 +1,10 @@
 package peers
 
-import "time"
+import (
+	"time"
+
+	"github.com/statuswire/statuswire/internal/cluster/quorum"
+)
 
 // Reach says whether this node hears most of those that store: without them they may agree on
 // something that it does not know. One that is back counts as heard: it is there before it is,
@@ -21,7 +25,7 @@ type count struct {
 	informed int // of the linked, others that may be connected to most
 }
 
-func (c count) most(n int) bool { return c.all == 0 || 2*n > c.all }
+func (c count) most(n int) bool { return c.all == 0 || n >= quorum.Majority(c.all) }
 
 func (p *Peers) count() (c count) {
 	connected, now := p.opts.Linked(), time.Now()

@@ -3,6 +3,8 @@ package routeprobe
 import (
 	"fmt"
 	"strings"
+
+	"github.com/statuswire/statuswire/internal/cluster/quorum"
 )
 
 // Words says who is missing, and how many are there of how many that are needed: "b
@@ -20,10 +22,10 @@ func Words(answers []Answer, stores, first bool) (text string, enough bool) {
 	if len(missing) == 0 {
 		return "", true
 	}
-	all := len(answers)
-	text = fmt.Sprintf("%s; %d of %d, %d are needed", strings.Join(missing, ", "), all-len(missing), all, all/2+1)
+	all, needed := len(answers), quorum.Majority(len(answers))
+	text = fmt.Sprintf("%s; %d of %d, %d are needed", strings.Join(missing, ", "), all-len(missing), all, needed)
 	if stores && first {
 		text += fmt.Sprintf("; the first start needs all %d", all)
 	}
-	return text, all-len(missing) > all/2
+	return text, all-len(missing) >= needed
 }

@@ -10,6 +10,7 @@ import (
 	"github.com/nats-io/nats-server/v2/server"
 	"github.com/nats-io/nats.go"
 
+	"github.com/statuswire/statuswire/internal/cluster/quorum"
 	"github.com/statuswire/statuswire/internal/store/natsconf"
 	"github.com/statuswire/statuswire/status"
 )
@@ -51,7 +52,7 @@ func (e *Engine) members(known string) (m Members, err error) {
 		return m, ErrNoMembers
 	}
 	linked := e.Linked()
-	m = Members{Running: []string{srv.Name()}, Quorum: info.Meta.Size/2 + 1}
+	m = Members{Running: []string{srv.Name()}, Quorum: quorum.Majority(info.Meta.Size)}
 	for _, other := range info.Meta.Replicas {
 		if other.Peer == peerID(known) {
 			other.Name = known

@@ -6,6 +6,8 @@ import (
 	"time"
 
 	"github.com/nats-io/nats.go/jetstream"
+
+	"github.com/statuswire/statuswire/internal/cluster/quorum"
 )
 
 // A server of a cluster that stood still (the process was stopped, the machine was busy
@@ -119,17 +121,7 @@ func (b *Bucket[T]) newest(ctx context.Context, stream *jetstream.StreamInfo) (r
 	return m.Sequence, standstills, err
 }
 
-// leads is true when a majority of the servers that hold the stream was heard lately, the
-// leader included (nats-server 2.15.2: Active is the time since, 0 for never).
+// leads reports whether the stream's leader has had contact with a quorum since any stall ended.
 func leads(c *jetstream.ClusterInfo) bool {
-	if c == nil {
-		return true // there is one server
-	}
-	heard := 1
-	for _, r := range c.Replicas {
-		if r.Active < standstill-beat && (r.Active > 0 || r.Current) {
-			heard++
-		}
-	}
-	return 2*heard > len(c.Replicas)+1
+	return c == nil || quorum.SinceContact(c.Replicas) < standstill-beat // nil: a standalone server
 }
