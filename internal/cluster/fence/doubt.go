@@ -21,9 +21,8 @@ import (
 )
 
 const (
-	// beat is how often a Guard looks; after standstill without one the process stood still.
-	beat       = 250 * time.Millisecond
-	standstill = 3 * time.Second
+	// beat is how often a Guard looks.
+	beat = 250 * time.Millisecond
 	// soon is how often it looks while it does not hear them. Whoever asks it then has it look
 	// as well.
 	soon = 50 * time.Millisecond
@@ -57,14 +56,14 @@ type Deps struct {
 type Guard struct {
 	deps    Deps
 	born    time.Time
+	stalls  *StallDetector
 	next    atomic.Int64 // when to look, since born
 	doubted atomic.Bool  // known is not nil
 
-	mu       sync.Mutex    // guards what follows
-	looked   time.Duration // when, since born
-	heard    bool          // most of the others are
-	alone    bool          // they are gone, and nothing of them is on its way
-	stood    bool          // the process did, since all was known
+	mu       sync.Mutex // guards what follows
+	heard    bool       // most of the others are
+	alone    bool       // they are gone, and nothing of them is on its way
+	stood    bool       // the process did, since all was known
 	clearing bool
 	known    chan struct{} // closed when there is news for who waits; nil when all is known
 	since    time.Time     // when all was known last, if it is not
@@ -77,7 +76,7 @@ type Guard struct {
 
 // Start returns a guard that looks until Stop. The views are loaded by now.
 func Start(deps Deps) *Guard {
-	g := &Guard{deps: deps, born: time.Now(), heard: true}
+	g := &Guard{deps: deps, born: time.Now(), stalls: NewStallDetector(0), heard: true}
 	g.ctx, g.cancel = context.WithCancel(context.Background())
 	g.running.Go(func() { // ends with Stop
 		for pause.For(g.ctx.Done(), soon) {
@@ -139,11 +138,12 @@ func (g *Guard) look() {
 	g.mu.Lock()
 	defer g.mu.Unlock()
 	now := time.Since(g.born)
+	previous, stood := g.stalls.Check()
 	heard, linked := g.deps.Others()
-	if stood := now-g.looked >= standstill; stood || heard != g.heard {
-		g.doubtLocked(stood)
+	if stood || heard != g.heard {
+		g.doubtLocked(previous, stood)
 	}
-	g.looked, g.heard = now, heard
+	g.heard = heard
 	if heard {
 		g.alone = false
 		g.clearUpLocked()
@@ -157,12 +157,12 @@ func (g *Guard) look() {
 	}
 }
 
-func (g *Guard) doubtLocked(stood bool) {
+func (g *Guard) doubtLocked(since time.Time, stood bool) {
 	g.doubts++
 	g.stood = g.stood || stood
 	if g.known == nil {
 		g.known = make(chan struct{})
-		g.since = g.born.Add(g.looked)
+		g.since = since
 		g.doubted.Store(true)
 	}
 }

@@ -5,11 +5,12 @@ import (
 	"errors"
 	"fmt"
 	"sync"
-	"sync/atomic"
 	"time"
 
 	"github.com/nats-io/nats.go"
 	"github.com/nats-io/nats.go/jetstream"
+
+	"github.com/statuswire/statuswire/internal/cluster/fence"
 )
 
 // Bucket is a key-value bucket in memory. Safe for concurrent use.
@@ -26,9 +27,7 @@ type Bucket[T any] struct {
 	view   *view[T]
 	notify *notifier
 	locks  stripes
-
-	born   time.Time
-	beaten atomic.Int64 // when the process was awake last, since born
+	stalls *fence.StallDetector
 
 	mu      sync.Mutex // guards the fields below
 	started bool
@@ -59,7 +58,7 @@ func New[T any](nc *nats.Conn, name string, values Values[T], newIndex func() In
 		locks:  newStripes(),
 		broken: errors.New("it is not started"),
 		since:  time.Now(),
-		born:   time.Now(),
+		stalls: fence.NewStallDetector(beat),
 	}
 	if opts.Others != nil {
 		b.leader = newLeaderReader(nc, b.stream)
@@ -106,7 +105,7 @@ func (b *Bucket[T]) Start(ctx context.Context) error {
 	b.ended.Go(func() { b.run(running, w) })
 	b.ended.Go(func() { b.notify.run(running) })
 	if b.leader != nil {
-		b.beaten.Store(int64(time.Since(b.born)))
+		b.stalls.Reset(time.Now())
 		b.ended.Go(func() { b.beatUntil(running) })
 	}
 	b.mu.Lock()

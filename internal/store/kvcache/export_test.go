@@ -1,4 +1,10 @@
 package kvcache
 
+import (
+	"time"
+
+	"github.com/statuswire/statuswire/internal/cluster/fence"
+)
+
 // StandStill has the bucket find out that the process has not run for a while.
-func (b *Bucket[T]) StandStill() { b.beaten.Add(-int64(standstill)) }
+func (b *Bucket[T]) StandStill() { b.stalls.Reset(time.Now().Add(-fence.StallThreshold)) }

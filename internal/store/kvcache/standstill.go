@@ -7,6 +7,7 @@ import (
 
 	"github.com/nats-io/nats.go/jetstream"
 
+	"github.com/statuswire/statuswire/internal/cluster/fence"
 	"github.com/statuswire/statuswire/internal/cluster/quorum"
 )
 
@@ -14,11 +15,10 @@ import (
 // with something else) wakes with an old view, and does not know it. Others may have
 // taken access from somebody meanwhile. So it loads the bucket anew before it answers.
 //
-//	follows ──▶ no beat for standstill ──▶ Current waits ──▶ loaded, as the leader has it ──▶ follows
+//	follows ──▶ no beat for 3 s ──▶ Current waits ──▶ loaded, as the leader has it ──▶ follows
 
 const (
-	beat       = 500 * time.Millisecond
-	standstill = 3 * time.Second
+	beat = 500 * time.Millisecond
 	// currentTimeout is how long Current waits, beside its context.
 	currentTimeout = 5 * time.Second
 )
@@ -42,14 +42,12 @@ func (b *Bucket[T]) beatUntil(ctx context.Context) {
 	}
 }
 
-// awake notes that the process runs, and finds out whether it did all the time. Whoever
-// asks for something finds it out as well: it may come before the next beat.
+// awake starts a reload if the process has stalled. Reads call it too: one can arrive before the
+// next beat.
 func (b *Bucket[T]) awake() {
-	now := int64(time.Since(b.born))
-	if before := b.beaten.Load(); now-before < int64(beat) || !b.beaten.CompareAndSwap(before, now) || now-before < int64(standstill) {
-		return
+	if _, stalled := b.stalls.Check(); stalled {
+		b.stoodStill()
 	}
-	b.stoodStill()
 }
 
 // Doubt says that this server may have missed something in another way: what Current tells
@@ -123,5 +121,5 @@ func (b *Bucket[T]) newest(ctx context.Context, stream *jetstream.StreamInfo) (r
 
 // leads reports whether the stream's leader has had contact with a quorum since any stall ended.
 func leads(c *jetstream.ClusterInfo) bool {
-	return c == nil || quorum.SinceContact(c.Replicas) < standstill-beat // nil: a standalone server
+	return c == nil || quorum.SinceContact(c.Replicas) < fence.StallThreshold-beat // nil: a standalone server
 }
