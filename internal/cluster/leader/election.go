@@ -20,17 +20,29 @@ import (
 // again is the pause behind an answer that nobody leads just now.
 const again = 50 * time.Millisecond
 
-// Outlast calls ask until it succeeds, fails for good, or ctx ends, and returns what the
-// last one did. Each has so long: what is asked may be done more than once.
-func Outlast[T any](ctx context.Context, each time.Duration, ask func(context.Context) (T, error)) (T, error) {
+// Policy says how Retry repeats a request.
+type Policy struct {
+	Timeout   time.Duration // for each attempt
+	Delay     time.Duration // between attempts
+	Retryable func(error) bool
+}
+
+// Retry calls attempt until it succeeds, its error is not retryable, or ctx ends, and returns the
+// last result. The request may be executed more than once.
+func Retry[T any](ctx context.Context, p Policy, attempt func(context.Context) (T, error)) (T, error) {
 	for {
-		asked, cancel := context.WithTimeout(ctx, each)
-		answer, err := ask(asked)
+		limited, cancel := context.WithTimeout(ctx, p.Timeout)
+		reply, err := attempt(limited)
 		cancel()
-		if err == nil || !Passing(err) || !pause.For(ctx.Done(), again) {
-			return answer, err
+		if err == nil || !p.Retryable(err) || !pause.For(ctx.Done(), p.Delay) {
+			return reply, err
 		}
 	}
+}
+
+// Outlast is Retry for the errors that an election causes.
+func Outlast[T any](ctx context.Context, each time.Duration, attempt func(context.Context) (T, error)) (T, error) {
+	return Retry(ctx, Policy{Timeout: each, Delay: again, Retryable: Passing}, attempt)
 }
 
 // Passing tells whether the same may work in a moment: nobody leads the stream, or who led

@@ -7,7 +7,6 @@ import (
 
 	"github.com/nats-io/nats.go"
 
-	"github.com/statuswire/statuswire/internal/platform/pause"
 	"github.com/statuswire/statuswire/status"
 )
 
@@ -24,20 +23,16 @@ func Order(ctx context.Context, nc *nats.Conn, subject string, order []byte) ([]
 		return nil, err
 	}
 	defer answers.Unsubscribe()
-	for {
+	// All attempts share the inbox, so a late reply to an earlier one is accepted.
+	return Outlast(ctx, orderAgain, func(ctx context.Context) ([]byte, error) {
 		if err := nc.PublishRequest(subject, inbox, order); err != nil {
 			return nil, err
 		}
-		answer, err := next(ctx, answers)
-		if err == nil || !Passing(err) || !pause.For(ctx.Done(), again) {
-			return answer, err
-		}
-	}
+		return next(ctx, answers)
+	})
 }
 
 func next(ctx context.Context, answers *nats.Subscription) ([]byte, error) {
-	ctx, cancel := context.WithTimeout(ctx, orderAgain)
-	defer cancel()
 	m, err := answers.NextMsgWithContext(ctx)
 	if err != nil {
 		return nil, err

@@ -9,7 +9,7 @@ import (
 	"github.com/nats-io/nats-server/v2/server"
 	"github.com/nats-io/nats.go"
 
-	"github.com/statuswire/statuswire/internal/platform/pause"
+	"github.com/statuswire/statuswire/internal/cluster/leader"
 )
 
 // The meta group is the RAFT group that tracks a cluster's servers and streams. Its leader accepts
@@ -49,32 +49,26 @@ func compactMetaLog(ctx context.Context, nc *nats.Conn) error {
 	return nil
 }
 
-// metaRequest asks until the leader has answered: the one that was may be gone, and nobody does
-// until there is another. done tells whether a refusal means that it is done; again, that it
-// was asked before.
+// metaRequest retries until the leader replies; nobody does during an election. done reports
+// whether an error reply means success, and its again whether the request was sent before.
 func metaRequest(ctx context.Context, nc *nats.Conn, subject string, request []byte, done func(refused error, again bool) bool) error {
 	ctx, cancel := context.WithTimeout(ctx, metaTimeout)
 	defer cancel()
-	for again := false; ; again = true {
-		answer, err := metaAttempt(ctx, nc, subject, request)
+	attempts := 0
+	policy := leader.Policy{Timeout: metaReplyTimeout, Delay: 100 * time.Millisecond, Retryable: func(error) bool { return true }}
+	reply, err := leader.Retry(ctx, policy, func(ctx context.Context) (reply server.ApiResponse, err error) {
+		attempts++
+		m, err := nc.RequestWithContext(ctx, subject, request)
 		if err == nil {
-			if refused := answer.ToError(); refused != nil && !done(refused, again) {
-				return refused
-			}
-			return nil
+			err = json.Unmarshal(m.Data, &reply)
 		}
-		if !pause.For(ctx.Done(), 100*time.Millisecond) {
-			return err
-		}
-	}
-}
-
-func metaAttempt(ctx context.Context, nc *nats.Conn, subject string, request []byte) (answer server.ApiResponse, err error) {
-	ctx, cancel := context.WithTimeout(ctx, metaReplyTimeout)
-	defer cancel()
-	m, err := nc.RequestWithContext(ctx, subject, request)
+		return reply, err
+	})
 	if err != nil {
-		return answer, err
+		return err
 	}
-	return answer, json.Unmarshal(m.Data, &answer)
+	if refused := reply.ToError(); refused != nil && !done(refused, attempts > 1) {
+		return refused
+	}
+	return nil
 }

@@ -8,7 +8,6 @@ import (
 	"github.com/nats-io/nats.go/jetstream"
 
 	"github.com/statuswire/statuswire/internal/cluster/leader"
-	"github.com/statuswire/statuswire/internal/platform/pause"
 )
 
 const (
@@ -28,17 +27,12 @@ const (
 
 // retry calls do until it succeeds, fails for good, or the context ends.
 func retry(ctx context.Context, do func(context.Context) error) error {
-	for {
-		try, cancel := context.WithTimeout(ctx, tryTimeout)
-		err := do(try)
-		cancel()
-		if err == nil || !passing(err) {
-			return err
-		}
-		if !pause.For(ctx.Done(), retryWait) {
-			return errors.Join(err, ctx.Err())
-		}
+	policy := leader.Policy{Timeout: tryTimeout, Delay: retryWait, Retryable: passing}
+	_, err := leader.Retry(ctx, policy, func(ctx context.Context) (struct{}, error) { return struct{}{}, do(ctx) })
+	if passing(err) { // so ctx has ended
+		return errors.Join(err, ctx.Err())
 	}
+	return err
 }
 
 // errNotHereYet is a stream that was made, and of which the server that was asked
