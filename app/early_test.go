@@ -50,7 +50,7 @@ func TestAServerThatWaitsForItsClusterSaysSo(t *testing.T) {
 		}
 	}()
 
-	const waits = "not ready: waiting for servers: 127.0.0.1:1 (connection refused), 127.0.0.1:2 (connection refused); 1 of 3, 2 are needed; the first start needs all 3"
+	const waits = "not ready: waiting for servers: 127.0.0.1:1 (connection refused), 127.0.0.1:2 (connection refused); 1 of 3 reachable, 2 needed; the first start needs all 3"
 	until(t, "it listens", func() bool {
 		conn, err := net.Dial("tcp", http1)
 		if err == nil {

@@ -148,7 +148,7 @@ func TestAFullDiskIsToldAtOnceAndAllIsBackWhenThereIsRoom(t *testing.T) {
 		t.Errorf("the next one: %v", err)
 	}
 	readiness(t, c.app, "not ready: ")
-	readiness(t, c.app, "stream STATUS cannot store: "+syscall.EFBIG.Error())
+	readiness(t, c.app, "stream STATUS is not writable: "+syscall.EFBIG.Error())
 	if _, body := get(t, c.app.Endpoints().HTTP+"/readyz"); strings.Contains(body, c.dir) {
 		t.Errorf("/readyz names the data folder: %q", body)
 	}
@@ -181,7 +181,7 @@ func TestStreamsThatWereRemovedUnderTheServerBeginAnew(t *testing.T) {
 	if err := os.RemoveAll(filepath.Join(c.dir, "streams")); err != nil {
 		t.Fatal(err)
 	}
-	readiness(t, c.app, "it is not there any more")
+	readiness(t, c.app, "it no longer exists")
 	readiness(t, c.app, "ready\n")
 }
 

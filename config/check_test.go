@@ -107,7 +107,7 @@ func TestALogOfTheNATSServerThatStaysEmptyIsAWarning(t *testing.T) {
 	if _, err := config.Load(config.Files{NATS: file}, slog.New(slog.NewTextHandler(&warnings, nil))); err != nil {
 		t.Fatal(err)
 	}
-	if !strings.Contains(warnings.String(), "the log of everything is on stderr") {
+	if !strings.Contains(warnings.String(), "all logs go to stderr") {
 		t.Errorf("warnings: %s", warnings.String())
 	}
 }

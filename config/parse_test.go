@@ -224,7 +224,7 @@ func TestACalloutOfOnesOwn(t *testing.T) {
 	file := filepath.Join(t.TempDir(), "my.conf")
 	write(t, file, "callout { external: true }\n")
 	_, err = config.Load(config.Files{Statuswire: file}, nil)
-	for _, want := range []string{"needs a user for the service that decides logins", `must be allowed to subscribe to "$SYS._INBOX.>"`} {
+	for _, want := range []string{"needs a user for the auth callout service", `must be allowed to subscribe to "$SYS._INBOX.>"`} {
 		if err == nil || !strings.Contains(err.Error(), want) {
 			t.Errorf("got %v, want %q", err, want)
 		}

@@ -169,12 +169,12 @@ func (c *cluster) replace(t *testing.T, gone *clusterNode) {
 	t.Helper()
 	by := c.others(gone)[0]
 	remove := func() result { return by.command(t, "", "node", "remove", gone.Name) }
-	if r := remove(); r.code != 1 || !strings.Contains(r.err, gone.Name+": the node is running: stop it first") {
+	if r := remove(); r.code != 1 || !strings.Contains(r.err, gone.Name+": the node is still running: shut it down") {
 		t.Errorf("while it runs: %+v", r)
 	}
 	gone.Kill()
 	for r := remove(); r.code != 0; r = remove() { // it is missed in a moment
-		if !strings.Contains(r.err, "is running") {
+		if !strings.Contains(r.err, "is still running") {
 			t.Fatalf("when it is gone: %+v", r)
 		}
 	}

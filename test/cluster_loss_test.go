@@ -149,7 +149,7 @@ func TestAClusterLosesItsServersAndNothingElse(t *testing.T) {
 	refused := func() bool {
 		err := left.publish(t, js, "lost")
 		var api *jetstream.APIError
-		return errors.As(err, &api) && int(api.ErrorCode) == status.ErrUnavailable.ErrCode && strings.Contains(api.Description, "servers of the cluster")
+		return errors.As(err, &api) && int(api.ErrorCode) == status.ErrUnavailable.ErrCode && strings.Contains(api.Description, "the cluster ")
 	}
 	backup := make(chan result, 1)
 	take := func() result { return left.command(t, "", "backup", filepath.Join(t.TempDir(), "alone.backup")) }
@@ -159,7 +159,7 @@ func TestAClusterLosesItsServersAndNothingElse(t *testing.T) {
 	left.wantHistory(t, kept)
 	waitFor(t, "/readyz says so", func() bool {
 		code, body := left.get(t, "/readyz", "")
-		return code == http.StatusServiceUnavailable && strings.Contains(body, "nothing has been stored for") && strings.Contains(body, "1 of 3, 2 are needed")
+		return code == http.StatusServiceUnavailable && strings.Contains(body, "nothing has been stored for") && strings.Contains(body, "1 of 3 reachable, 2 needed")
 	})
 	if !strings.Contains(metricsText(t, left.statuswire), `statuswire_nats_stream_healthy{stream="STATUS"} 0`) {
 		t.Error("the metrics do not say so")
@@ -171,7 +171,7 @@ func TestAClusterLosesItsServersAndNothingElse(t *testing.T) {
 		}
 		return r.code != 0
 	})
-	if r.code != 1 || !strings.Contains(r.err, "too few servers of the cluster are there") {
+	if r.code != 1 || !strings.Contains(r.err, "the cluster has no quorum") {
 		t.Errorf("a backup: %+v", r)
 	}
 

@@ -24,10 +24,10 @@ func TestAServerThatLeavesOutDefaultsIsAsOneThatNamesThem(t *testing.T) {
 		if err := n.ready(); err != nil {
 			t.Fatal(err)
 		}
-		waitFor(t, name+" is heard", func() bool { return strings.Contains(first.Log(), `msg="a node is there" node=`+name) })
+		waitFor(t, name+" is heard", func() bool { return strings.Contains(first.Log(), `msg="discovered a node" node=`+name) })
 	}
 	join("same", "keepalive { ping_interval: \"20s\" }\n")
-	if strings.Contains(first.Log(), "another node is not as this one") {
+	if strings.Contains(first.Log(), "another node has a different version or settings") {
 		t.Error("it is said to have other settings")
 	}
 	join("other", "grant_lifetime: \"2h\"\n")

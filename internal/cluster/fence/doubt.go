@@ -1,13 +1,12 @@
-// Package fence holds back what a server of a cluster would hand on while it cannot know
-// who may have it. One that stood still, or was cut off from the others, has not heard who
-// has lost access meanwhile; but what was published since reaches it at once.
+// Package fence pauses delivery on a cluster node whose access data may be stale. A node that was
+// stalled or partitioned has missed revocations, but receives the statuses published meanwhile at
+// once. The Guard holds those back until the views (internal/store/kvcache) are reloaded:
 //
-//	hears the others ──▶ does not, or stood still ──▶ they are heard, or connected, again
-//	    ▲      Wait waits, unless it is alone │                │ Wait waits
-//	    └── who is here is looked at again ◀──┴─ views loaded ◀┘
+//	in contact ──▶ contact lost, or process stalled ──▶ contact restored
+//	    ▲     Wait blocks, unless the node is isolated        │ Wait blocks
+//	    └── connections rechecked ◀── views reloaded ◀────────┘
 //
-// A server that is alone has nothing that is newer than what it knows of access, and hands
-// on what it has.
+// An isolated node has no statuses newer than its access data, so it keeps delivering.
 package fence
 
 import (
@@ -184,7 +183,7 @@ func (g *Guard) clearUpLocked() {
 
 // clearUp has the views loaded anew, and everybody looked at.
 func (g *Guard) clearUp() {
-	g.deps.Logger.Warn("this server stood still, or was cut off from the others: statuses wait until it knows who has lost access meanwhile")
+	g.deps.Logger.Warn("node was stalled or partitioned; pausing delivery until access data is reloaded")
 	began := time.Now()
 	for {
 		g.mu.Lock()
@@ -202,7 +201,7 @@ func (g *Guard) clearUp() {
 		}
 		g.deps.LookAgain(since)
 		if g.clearedUp(doubts) {
-			g.deps.Logger.Info("it is known who may see what: statuses go on", "after", time.Since(began).Round(time.Millisecond))
+			g.deps.Logger.Info("access data reloaded; resuming delivery", "after", time.Since(began).Round(time.Millisecond))
 			return
 		}
 	}

@@ -1,6 +1,6 @@
-// Package leader asks JetStream what only the leader of a stream answers. While the
-// servers of a cluster elect another one, for 4 to 9 s, a question is lost without a word,
-// or refused as passing (nats-server 2.15.2): it is asked again.
+// Package leader retries JetStream requests that only a leader can answer. During an election,
+// which takes 4 to 9 s, they are dropped silently or fail with a temporary error (nats-server
+// 2.15.2). The packages of internal/store and admin use it.
 package leader
 
 import (

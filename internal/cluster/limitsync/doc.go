@@ -1,17 +1,15 @@
-// Package limitsync has the limits of users and addresses hold for all nodes together: each
-// tells the others what it counts, and counts what they tell.
+// Package limitsync applies the per-user and per-address limits across a cluster. Each node
+// publishes its counts through internal/cluster/peers and adds those of the others to its limiters.
 //
 //	gateway ──Connections, Failed, Changed──▶ Tally ──peers.tell.tally──▶ every other Tally ──▶ its limits
 //
-// Connections of a user and failed logins of an address are told at once, subscription
-// changes once a second. What several nodes let pass before they have heard of each other
-// exceeds a limit: a connection or two, when one user opens them everywhere as fast as it
-// goes. Nobody waits for another node.
+// Connection counts and failed logins are published at once, subscription changes once a second.
+// No node waits for another, so a user who connects to all nodes at the same moment can exceed the
+// limit by a connection or two.
 //
-// # Who misses something
+// # Lost messages
 //
-// Connections are told as they are, not as they change, and messages are numbered. Who
-// misses one, or has come later, says so, and is told all connections within a second. A
-// node that says nothing for three seconds has none any more, whether it has ended or
-// stands still. Failed logins and changes that are missed are not counted there.
+// Messages are numbered and carry absolute connection counts. A node that detects a gap, or joins
+// later, requests the full counts and has them within a second. The connections of a node that is
+// silent for three seconds no longer count. Lost failed logins and changes are not recovered.
 package limitsync

@@ -29,7 +29,7 @@ func Ask[A any](ctx context.Context, p *Peers, kind string, question any) (repli
 	for node, data := range said {
 		var a A
 		if err := json.Unmarshal(data, &a); err != nil {
-			p.opts.Logger.Warn("the answer of another node cannot be read", "node", node, "kind", kind, "error", err)
+			p.opts.Logger.Warn("cannot decode the reply from another node", "node", node, "kind", kind, "error", err)
 			silent = append(silent, node)
 			continue
 		}
@@ -64,7 +64,7 @@ func (p *Peers) ask(ctx context.Context, kind string, question any) (said map[st
 		return len(waiting) > 0
 	})
 	if err != nil {
-		p.opts.Logger.Warn("the other nodes are not asked", "kind", kind, "error", err)
+		p.opts.Logger.Warn("failed to send a request to the other nodes", "kind", kind, "error", err)
 	}
 	return said, slices.DeleteFunc(silent, func(node string) bool { _, ok := said[node]; return ok })
 }
@@ -106,7 +106,7 @@ func Answer[Q, A any](p *Peers, kind string, f func(context.Context, Q) (A, erro
 	p.answerers[kind] = func(ctx context.Context, data []byte) (any, error) {
 		var q Q
 		if err := json.Unmarshal(data, &q); err != nil {
-			return nil, fmt.Errorf("the question cannot be read: %w", err)
+			return nil, fmt.Errorf("cannot decode the request: %w", err)
 		}
 		return f(ctx, q)
 	}
@@ -141,15 +141,15 @@ func (p *Peers) answer(m *nats.Msg, kind string, f func(context.Context, []byte)
 			out.Data, err = json.Marshal(answer)
 		}
 		if n := int64(len(out.Data)); err == nil && n > p.nc.MaxPayload() {
-			err = fmt.Errorf("the answer has %d bytes, the server's max_payload is %d", n, p.nc.MaxPayload())
+			err = fmt.Errorf("the reply is %d bytes, which exceeds the server's max_payload of %d", n, p.nc.MaxPayload())
 		}
 	}
 	if err != nil {
-		p.opts.Logger.Warn("another node is not answered", "kind", kind, "took", time.Since(began), "error", err)
+		p.opts.Logger.Warn("failed to reply to another node", "kind", kind, "took", time.Since(began), "error", err)
 		out.Data = nil
 		out.Header.Set(noAnswer, "failed")
 	}
 	if err := p.nc.PublishMsg(out); err != nil && !errors.Is(err, nats.ErrConnectionClosed) {
-		p.opts.Logger.Warn("another node is not answered", "kind", kind, "error", err)
+		p.opts.Logger.Warn("failed to reply to another node", "kind", kind, "error", err)
 	}
 }

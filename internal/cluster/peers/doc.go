@@ -1,30 +1,29 @@
-// Package peers is what the nodes of a cluster tell and ask each other, in core NATS and
-// in account STATE, where no client is. Kinds of messages belong to who uses them.
+// Package peers provides broadcast and request-reply between cluster nodes, over core NATS in
+// account STATE, which clients cannot access. Callers define their own message kinds.
 //
 //	Tell ──peers.tell.<kind>.<node>──▶ every other node's Hear
-//	Ask  ──peers.ask.<kind>.<node>───▶ every other node's Answer ──_INBOX_peers.<id>.<node>──▶ who asks
+//	Ask  ──peers.ask.<kind>.<node>───▶ every other node's Answer ──_INBOX_peers.<id>.<node>──▶ requester
 //
-// A node alone has a Peers as well, without a connection: nothing is sent, nobody answers.
+// A standalone server has a Peers without a connection, which sends nothing and gets no replies.
 //
-// # Who is there
+// # Membership
 //
-// Each node says hello once a second, and at once to one that it did not know, and bye when
-// it ends. One that ended without it is remembered as silent for an hour, so that operators
-// are told of it by name; nobody waits for it.
+// Each node sends hello once a second and whenever it discovers a node, and bye when it stops. A
+// node that disappears without bye is listed as silent for an hour, so that operators see its
+// name. Requests do not wait for it.
 //
 //	          hello                  bye, or an hour of silence
-//	unknown ─────────▶ there ◀─────────────────────────────────▶ forgotten
+//	unknown ─────────▶ alive ◀─────────────────────────────────▶ forgotten
 //	                     │ ▲ 3 s of silence
 //	                     ▼ │ hello, or any other message
 //	                   silent
 //
-// internal/delivery/presence has its own messages between nodes, which this does not replace: what
-// they carry is the members, whose order and end they decide, and a node that is silent
-// must have left the conversations long before operators should stop hearing of it.
+// internal/delivery/presence has its own messages between nodes: it must control their order, and
+// drop a silent node's members long before operators should stop seeing that node.
 //
-// # Other versions
+// # Mixed versions
 //
-// Nodes of two versions live together while they are replaced one by one. So all that is
-// said is JSON of which unknown fields are passed over, an unknown kind that is told is
-// nobody's, and who is asked one says that there is no answer.
+// Two versions run side by side during a rolling upgrade. Messages are therefore JSON, unknown
+// fields and broadcasts of an unknown kind are ignored, and a request of an unknown kind gets a
+// reply that says it has no answer.
 package peers

@@ -170,21 +170,21 @@ func (p *Peers) greeted(g greeting) {
 	p.mu.Unlock()
 
 	if differ := self.differences(n); warn && len(differ) > 0 {
-		p.opts.Logger.Warn("another node is not as this one: they work together, but what they decide may differ",
+		p.opts.Logger.Warn("another node has a different version or settings; the nodes work together, but their decisions may differ",
 			"node", n.Name, "differ", strings.Join(differ, ", "), "version", n.Version, "version here", self.Version)
 	}
 	if clocks {
-		p.opts.Logger.Warn("the clock of another node differs from this one's, so each ends tokens, statuses and revocations at another time: have both set by a time server",
+		p.opts.Logger.Warn("clock skew with another node: tokens, statuses and revocations expire at different times; synchronize both clocks with NTP",
 			"node", n.Name, "ahead", ahead.Round(100*time.Millisecond))
 	}
 	if twins {
-		p.opts.Logger.Error("two servers of the cluster have the same name, and what each knows of its browsers is taken for the other's: give each a server_name of its own",
+		p.opts.Logger.Error("two nodes have the same name, so their client data gets mixed up; give each a unique server_name",
 			"node", n.Name, "address", n.Address, "other", m.Address)
 	}
 	if !isNew {
 		return
 	}
-	p.opts.Logger.Info("a node is there", "node", n.Name, "address", n.Address)
+	p.opts.Logger.Info("discovered a node", "node", n.Name, "address", n.Address)
 	p.hello() // it may not know this one
 	for _, f := range met {
 		f(n.Name)

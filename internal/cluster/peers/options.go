@@ -31,7 +31,7 @@ func DefaultOptions() Options { return Options{}.withDefaults() }
 // Validate says what is wrong with the options.
 func (o Options) Validate() error {
 	if o.Hello < 0 || o.Patience < 0 || o.Remember < 0 || o.MaxNodes < 0 {
-		return errors.New("peers: times and numbers must not be negative")
+		return errors.New("peers: durations and counts must not be negative")
 	}
 	return nil
 }

@@ -58,7 +58,7 @@ func New(nc *nats.Conn, self Node, opts Options) (*Peers, error) {
 		return nil, err
 	}
 	if self.Name == "" || strings.ContainsAny(self.Name, ".*> \t\r\n") {
-		return nil, fmt.Errorf("peers: node %s is no subject token", status.Quote(self.Name))
+		return nil, fmt.Errorf("peers: node name %s is not a valid subject token", status.Quote(self.Name))
 	}
 	p := &Peers{
 		nc: nc, opts: opts.withDefaults(), self: self, others: map[string]*member{},
@@ -81,7 +81,7 @@ func (p *Peers) Start(ctx context.Context) error {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	if p.subs != nil || p.stopped {
-		return errors.New("peers: started or stopped already: make a new one")
+		return errors.New("peers: already started or stopped; create a new instance")
 	}
 	for _, in := range []struct {
 		root string
@@ -122,7 +122,7 @@ func (p *Peers) Stop(ctx context.Context) error {
 	ctx, cancel := context.WithTimeout(ctx, startTimeout)
 	defer cancel()
 	if err := p.nc.FlushWithContext(ctx); err != nil && !errors.Is(err, nats.ErrConnectionClosed) {
-		return fmt.Errorf("peers: the others are not told that this node ends: %w", err)
+		return fmt.Errorf("peers: failed to announce shutdown to the other nodes: %w", err)
 	}
 	return nil
 }
@@ -166,7 +166,7 @@ func (p *Peers) Tell(kind string, what any) {
 		err = p.nc.Publish(tellRoot+kind+"."+p.self.Name, data)
 	}
 	if err != nil && !errors.Is(err, nats.ErrConnectionClosed) {
-		p.opts.Logger.Warn("the other nodes are not told", "kind", kind, "error", err)
+		p.opts.Logger.Warn("failed to publish to the other nodes", "kind", kind, "error", err)
 	}
 }
 
@@ -178,7 +178,7 @@ func Hear[T any](p *Peers, kind string, f func(node string, said T)) {
 	p.hearers[kind] = append(p.hearers[kind], func(node string, data []byte) {
 		var said T
 		if err := json.Unmarshal(data, &said); err != nil {
-			p.opts.Logger.Warn("what another node tells cannot be read", "node", node, "kind", kind, "error", err)
+			p.opts.Logger.Warn("cannot decode a message from another node", "node", node, "kind", kind, "error", err)
 			return
 		}
 		f(node, said)

@@ -223,7 +223,7 @@ func TestANodeWhoseClockDiffersIsWarnedOf(t *testing.T) {
 	}
 	eventually(t, "it is warned of", func() bool {
 		slow.Tell("hello", map[string]any{"node": "n2", "now": time.Now().Add(-time.Minute)})
-		return log.Count("msg=\"the clock of another node differs") > 0
+		return log.Count("msg=\"clock skew with another node") > 0
 	})
 	if !strings.Contains(log.String(), "node=n2 ahead=-1m0s") {
 		t.Error(log)

@@ -20,7 +20,7 @@ func read(data []byte) (alone time.Duration, err error) {
 	case a.Error != nil:
 		return 0, errors.New(a.Error.Description)
 	case a.Cluster == nil || a.Cluster.Leader == "":
-		return 0, errors.New("it has no leader")
+		return 0, errors.New("the stream has no leader")
 	}
 	return SinceContact(a.Cluster.Replicas), nil
 }

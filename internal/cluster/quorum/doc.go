@@ -1,10 +1,9 @@
-// Package quorum watches whether a cluster can store: whether a stream has a leader that
-// hears from a majority of the servers which hold it.
+// Package quorum calculates majorities, and watches whether the cluster accepts writes: whether a
+// stream has a leader in contact with a majority of its replicas. app uses the result.
 //
-//	stores ──▶ silent for Options.After ──▶ lost ──▶ stores
+//	writable ──▶ silent for Options.After ──▶ lost ──▶ writable
 //
-// An election takes the cluster some seconds, in which nothing is stored and nobody is
-// answered (nats-server 2.15.2). Who publishes is told at once, to try again; who changes
-// something waits, unless too few servers are there. That a server is not ready is said only
-// when it lasts longer than any election.
+// During an election, JetStream stores nothing and sends no replies for several seconds
+// (nats-server 2.15.2). Publishers get a retryable error at once; administrative changes wait,
+// unless too few nodes are reachable. Readiness fails only if the loss outlasts any election.
 package quorum

@@ -28,13 +28,13 @@ type absent struct {
 func (l *loss) Error() string {
 	switch a := l.absent.Load(); {
 	case a == nil:
-		return "the servers of the cluster agree on who leads, or too few are there"
+		return "the cluster is electing a leader or has no quorum"
 	case a.words == "":
-		return "the servers of the cluster agree on who leads"
+		return "the cluster is electing a leader"
 	case a.enough:
-		return "the servers of the cluster agree on who leads, without " + a.words
+		return "the cluster is electing a leader; unreachable: " + a.words
 	default:
-		return "too few servers of the cluster are there: " + a.words
+		return "the cluster has no quorum; unreachable: " + a.words
 	}
 }
 
@@ -53,7 +53,7 @@ func (l *loss) ask(ctx context.Context, opts Options) {
 			return
 		}
 		if before := l.absent.Swap(&a); a.words != "" && (before == nil || before.words != a.words) {
-			opts.Logger.Warn("servers of the cluster are missing", "servers", a.words)
+			opts.Logger.Warn("cluster nodes are unreachable", "servers", a.words)
 		}
 		if !pause.For(ctx.Done(), missingEvery) {
 			return

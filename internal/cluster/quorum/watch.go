@@ -15,7 +15,7 @@ import (
 )
 
 // ErrStarted is returned by a second Start, also after Stop.
-var ErrStarted = errors.New("the watch of the cluster was started already: make a new one")
+var ErrStarted = errors.New("the quorum watch was already started; create a new one")
 
 // Options of a Watch. Zero means the default.
 type Options struct {
@@ -211,12 +211,12 @@ func (w *Watch) tell(good time.Time, lost bool) {
 		ctx, end := context.WithCancel(w.ctx)
 		l.end = end
 		w.loss.Store(l)
-		w.opts.Logger.Warn("nothing is stored: the servers of the cluster agree on who leads, or too few are there", "since", good)
+		w.opts.Logger.Warn("writes are unavailable: the cluster is electing a leader or has no quorum", "since", good)
 		w.running.Go(func() { l.ask(ctx, w.opts) }) // ends with the loss
 		w.opts.OnLost(good)
 	case !lost && l != nil:
 		w.loss.Store(nil)
 		l.end()
-		w.opts.Logger.Info("the cluster stores again", "after", good.Sub(l.since).Round(time.Millisecond))
+		w.opts.Logger.Info("the cluster accepts writes again", "after", good.Sub(l.since).Round(time.Millisecond))
 	}
 }

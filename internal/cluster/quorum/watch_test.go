@@ -90,7 +90,7 @@ func TestANodeHearsThatNothingIsStoredAndThatItIsAgain(t *testing.T) {
 
 	enginetest.Stop(t, engines[second])
 	for name, w := range watches {
-		w.wantFault(t, name, "(connection refused); 1 of 3, 2 are needed")
+		w.wantFault(t, name, "(connection refused); 1 of 3 reachable, 2 needed")
 		if w.LostFor() <= 0 {
 			t.Errorf("%s: lost for %v", name, w.LostFor())
 		}

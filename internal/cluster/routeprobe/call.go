@@ -101,7 +101,7 @@ func (c Caller) ask(ctx context.Context, route *url.URL) (self bool, err error) 
 		}
 		secure := tls.Client(conn, config)
 		if err := secure.HandshakeContext(ctx); err != nil {
-			return false, refusal("TLS does not come about: " + err.Error())
+			return false, refusal("TLS handshake failed: " + err.Error())
 		}
 		conn = secure
 	}
@@ -117,7 +117,7 @@ type info struct {
 
 // namesake is what is wrong with another server of the caller's name.
 func (c Caller) namesake() error {
-	return refusal(fmt.Sprintf("it is called %q as well: each server needs a server_name of its own", c.Name))
+	return refusal(fmt.Sprintf("it is also named %q: each node needs a unique server_name", c.Name))
 }
 
 func (c Caller) introduce(conn net.Conn, as *url.Userinfo) (self bool, err error) {
@@ -129,13 +129,13 @@ func (c Caller) introduce(conn net.Conn, as *url.Userinfo) (self bool, err error
 	var other info
 	text, isInfo := strings.CutPrefix(line, "INFO ")
 	if !isInfo || json.Unmarshal([]byte(text), &other) != nil {
-		return false, refusal("something else listens there")
+		return false, refusal("not a NATS route port")
 	}
 	switch {
 	case other.ID == c.ID:
 		return true, nil
 	case other.Cluster != c.Cluster:
-		return false, refusal(fmt.Sprintf("it is in a cluster called %q, not %q", other.Cluster, c.Cluster))
+		return false, refusal(fmt.Sprintf("it belongs to cluster %q, not %q", other.Cluster, c.Cluster))
 	case other.Name == c.Name:
 		return false, c.namesake()
 	}
@@ -155,7 +155,7 @@ func (c Caller) introduce(conn net.Conn, as *url.Userinfo) (self bool, err error
 		case strings.HasPrefix(line, "PONG"):
 			return false, nil
 		case strings.HasPrefix(line, "-ERR"):
-			return false, refusal("it does not take the keys of this server: have DIR/keys be a copy of its own")
+			return false, refusal("it rejects this node's keys: copy its DIR/keys to this node")
 		}
 	}
 }

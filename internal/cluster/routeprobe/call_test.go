@@ -46,8 +46,8 @@ func TestEachServerSaysWhatItHasAgainstTheCaller(t *testing.T) {
 		want     string
 	}{
 		{"nothing", good, address, "right", ""},
-		{"other keys", good, address, "wrong", "does not take the keys"},
-		{"another cluster", routeprobe.Caller{ID: "A", Name: "a", Cluster: "d"}, address, "right", `in a cluster called "c", not "d"`},
+		{"other keys", good, address, "wrong", "rejects this node's keys"},
+		{"another cluster", routeprobe.Caller{ID: "A", Name: "a", Cluster: "d"}, address, "right", `belongs to cluster "c", not "d"`},
 		{"its own name", routeprobe.Caller{ID: "A", Name: "b", Cluster: "c"}, address, "right", `called "b" as well`},
 		{"it is the caller", routeprobe.Caller{ID: b.ID(), Name: "b", Cluster: "c"}, address, "right", ""},
 		{"it is not there", good, "127.0.0.1:1", "right", "connection refused"},
@@ -72,10 +72,10 @@ func TestWordsSayWhoIsMissingAndHowManyAreNeeded(t *testing.T) {
 		want          string
 		enough        bool
 	}{
-		{[]routeprobe.Answer{a, b, c}, true, true, "b (connection refused), c (no answer); 1 of 3, 2 are needed; the first start needs all 3", false},
-		{[]routeprobe.Answer{a, b, c}, true, false, "b (connection refused), c (no answer); 1 of 3, 2 are needed", false},
-		{[]routeprobe.Answer{a, a, c}, true, false, "c (no answer); 2 of 3, 2 are needed", true},
-		{[]routeprobe.Answer{a, c}, false, true, "c (no answer); 1 of 2, 2 are needed", false},
+		{[]routeprobe.Answer{a, b, c}, true, true, "b (connection refused), c (no answer); 1 of 3 reachable, 2 needed; the first start needs all 3", false},
+		{[]routeprobe.Answer{a, b, c}, true, false, "b (connection refused), c (no answer); 1 of 3 reachable, 2 needed", false},
+		{[]routeprobe.Answer{a, a, c}, true, false, "c (no answer); 2 of 3 reachable, 2 needed", true},
+		{[]routeprobe.Answer{a, c}, false, true, "c (no answer); 1 of 2 reachable, 2 needed", false},
 		{[]routeprobe.Answer{a}, true, true, "", true},
 	} {
 		if got, enough := routeprobe.Words(w.answers, w.stores, w.first); got != w.want || enough != w.enough {

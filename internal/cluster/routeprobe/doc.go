@@ -1,10 +1,10 @@
-// Package routeprobe asks the servers that nats.conf has routes to whether they are there,
-// and take this one into their cluster. It speaks the beginning of nats-server's route
-// protocol (seen on 2.15.2) and hangs up before it would be a route:
+// Package routeprobe checks whether the nodes in the routes of nats.conf are reachable and accept
+// this node. It starts nats-server's route handshake (as of 2.15.2) and disconnects before a route
+// is established:
 //
 //	INFO {server_id, server_name, cluster, …} ◀── the other server
 //	CONNECT {user, pass, cluster, …}, PING ──▶
 //	PONG, or -ERR 'Authorization Violation' ◀──
 //
-// The server itself says of a route that does not come about only that it does not.
+// internal/store/engine uses it because nats-server does not report why a route fails.
 package routeprobe

@@ -8,7 +8,7 @@ import (
 )
 
 // Words says who is missing, and how many are there of how many that are needed: "b
-// (connection refused), c (no answer); 1 of 3, 2 are needed". stores says whether who
+// (connection refused), c (no answer); 1 of 3 reachable, 2 needed". stores says whether who
 // asks is one of them; first, that the cluster was never there, which takes all of them
 // (nats-server 2.15.2). It is "" when nobody is missing. enough says whether those
 // that are there are a majority.
@@ -23,7 +23,7 @@ func Words(answers []Answer, stores, first bool) (text string, enough bool) {
 		return "", true
 	}
 	all, needed := len(answers), quorum.Majority(len(answers))
-	text = fmt.Sprintf("%s; %d of %d, %d are needed", strings.Join(missing, ", "), all-len(missing), all, needed)
+	text = fmt.Sprintf("%s; %d of %d reachable, %d needed", strings.Join(missing, ", "), all-len(missing), all, needed)
 	if stores && first {
 		text += fmt.Sprintf("; the first start needs all %d", all)
 	}

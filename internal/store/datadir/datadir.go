@@ -116,7 +116,7 @@ func read(path string, marker any) error {
 	text, err := os.ReadFile(path)
 	switch {
 	case errors.Is(err, fs.ErrPermission):
-		return fmt.Errorf("%w: nothing was touched. Give all of %s to the user that the server runs as (chown -R)", err, filepath.Dir(path))
+		return fmt.Errorf("%w: nothing was touched. Make the server's user the owner of everything in %s (chown -R)", err, filepath.Dir(path))
 	case errors.Is(err, fs.ErrNotExist), errors.Is(err, syscall.ENOTDIR): // whoever creates the directory reports that
 		return nil
 	case err != nil:

@@ -22,15 +22,15 @@ const HandshakeTimeout = 10 * time.Second
 // Later options win over ours. A part may hold several connections.
 func (e *Engine) Connect(part natsconf.Part, opts ...nats.Option) (*nats.Conn, error) {
 	if _, err := e.dialable(); err != nil {
-		return nil, fmt.Errorf("cannot connect %s: %w", part, err)
+		return nil, fmt.Errorf("cannot connect component %s: %w", part, err)
 	}
 	if !slices.Contains(natsconf.Parts(), part) {
-		return nil, fmt.Errorf("cannot connect %q: there is no such part", part)
+		return nil, fmt.Errorf("cannot connect: unknown component %q", part)
 	}
 	kp := e.vars.Key(part.Variable())
 	public, err := kp.PublicKey()
 	if err != nil {
-		return nil, fmt.Errorf("cannot connect %s: %w", part, err)
+		return nil, fmt.Errorf("cannot connect component %s: %w", part, err)
 	}
 	all := append([]nats.Option{
 		nats.Name("statuswire " + string(part)),
@@ -46,16 +46,16 @@ func (e *Engine) Connect(part natsconf.Part, opts ...nats.Option) (*nats.Conn, e
 			if sub != nil {
 				subject = sub.Subject
 			}
-			e.logger.Warn("NATS connection", "part", string(part), "subject", subject, "error", err)
+			e.logger.Warn("error on an internal NATS connection", "part", string(part), "subject", subject, "error", err)
 		}),
 	}, opts...)
 	nc, err := nats.Connect("", all...)
 	if err != nil {
-		return nil, fmt.Errorf("cannot connect %s: %w", part, err)
+		return nil, fmt.Errorf("cannot connect component %s: %w", part, err)
 	}
 	if !e.keep(nc) {
 		nc.Close()
-		return nil, fmt.Errorf("cannot connect %s: %w", part, ErrNotRunning)
+		return nil, fmt.Errorf("cannot connect component %s: %w", part, ErrNotRunning)
 	}
 	return nc, nil
 }

@@ -54,9 +54,9 @@ func (e *Engine) watchCopies(ctx context.Context, all []stream, patience time.Du
 			err := watch.Err()
 			switch {
 			case err != nil && !failed:
-				e.logger.Warn("not ready: a copy of a stream is missing or behind", "error", err)
+				e.logger.Warn("not ready: a stream replica is missing or behind", "error", err)
 			case err == nil && failed:
-				e.logger.Info("this node has a current copy of every stream")
+				e.logger.Info("all stream replicas on this node are up to date")
 			}
 			failed = err != nil
 			if !pause.For(e.life.Done(), compareEvery) {

@@ -1,9 +1,10 @@
-// Package engine runs the NATS server inside the process, as nats.conf says
-// (internal/store/natsconf): starts and stops it, puts another one in its place; makes the
-// streams and the buckets; and gives out the two kinds of connection inside the process:
+// Package engine runs the embedded NATS server as configured by internal/store/natsconf. It checks
+// and migrates the stream directory (storedir*.go), starts, stops and restarts the server, creates
+// the streams and buckets, tracks this node's replicas (replica_*.go), manages cluster membership,
+// and provides two kinds of in-process connection:
 //
-//	Connect    a nats.Conn of one of our own parts, with that part's permissions
-//	DialLink   a raw pipe for one browser's CONNECT, with the browser's address
+//	Connect    a nats.Conn for an internal component, with that component's permissions
+//	DialLink   a raw pipe that carries one client's CONNECT and address to the auth callout
 package engine
 
 import (

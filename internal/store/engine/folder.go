@@ -32,7 +32,7 @@ func (e *Engine) readyFolder(ctx context.Context) (first bool, err error) {
 		return false, err
 	}
 	if from < datadir.Format {
-		e.logger.Warn("migrated the stored data: the version that wrote it cannot use it any more", "from_format", from, "to_format", datadir.Format)
+		e.logger.Warn("migrated the stored data; the version that wrote it can no longer use it", "from_format", from, "to_format", datadir.Format)
 	}
 	return first, folder.Disown()
 }
@@ -52,6 +52,6 @@ func (e *Engine) pinFolder() {
 		return
 	}
 	if err := e.folder().Pin(); err != nil {
-		e.logger.Warn("cannot write into the folder of the streams: a restore may fail until the next start", "error", err)
+		e.logger.Warn("cannot write to the stream directory; a restore may fail until the next start", "error", err)
 	}
 }

@@ -199,7 +199,7 @@ func TestEncryptedFormat1IsMigratedWhileItsKeyIsReplaced(t *testing.T) {
 	opts := enginetest.Options(t)
 	opts.StoreDir = writeFormat1(t, &server.Options{JetStreamKey: "the old key"}, 1<<30)
 	opts.Config = withJetStream(`key: "a wrong key"`)
-	if err := doesNotStart(t, opts); !strings.Contains(err.Error(), "does not have its key") {
+	if err := doesNotStart(t, opts); !strings.Contains(err.Error(), "a key that nats.conf does not have") {
 		t.Error(err)
 	}
 	opts.Config = withJetStream(`key: "the new key", prev_encryption_key: "the old key"`)

@@ -116,7 +116,7 @@ func faultOf(health *server.HealthStatus, folder string) watchdog.Fault {
 	// there (nats-server 2.15.2). This look needs no file descriptor.
 	switch _, err := os.Stat(folder); {
 	case errors.Is(err, fs.ErrNotExist) && health.Status != "ok":
-		return watchdog.Fault{Cause: "it is not there any more", Detail: "missing: " + folder, Stays: true, Gone: true}
+		return watchdog.Fault{Cause: "it no longer exists", Detail: "missing: " + folder, Stays: true, Gone: true}
 	case errors.Is(err, fs.ErrNotExist):
 		return watchdog.Fault{} // removed between the two looks: the next one tells
 	case err != nil:
@@ -128,7 +128,7 @@ func faultOf(health *server.HealthStatus, folder string) watchdog.Fault {
 	case healthSkipped(health): // as on a busy machine: the next look tells
 		return watchdog.Fault{}
 	case health.StatusCode != http.StatusNotFound:
-		return watchdog.Fault{Cause: "the NATS server does not serve it", Detail: health.Error, Stays: true}
+		return watchdog.Fault{Cause: "the NATS server reports it as unhealthy", Detail: health.Error, Stays: true}
 	}
 	if _, err := os.ReadDir(filepath.Dir(folder)); err != nil {
 		return watchdog.Fault{Cause: watchdog.Cause(err.Error()), Detail: err.Error()}

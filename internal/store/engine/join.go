@@ -23,8 +23,8 @@ const (
 	placeTimeout = 20 * time.Second
 )
 
-// Waits says for what Start waits, most often in a cluster: "servers: b (connection refused); 1 of
-// 3, 2 are needed". It is "" when it does not, or has just begun.
+// Waits says for what Start waits, most often in a cluster: "servers: b (connection
+// refused); 1 of 3 reachable, 2 needed". It is "" when not waiting, or just begun.
 func (e *Engine) Waits() string {
 	if text := e.waits.Load(); text != nil {
 		return *text
@@ -63,8 +63,8 @@ func (e *Engine) join(ctx context.Context, srv *server.Server, first bool) error
 }
 
 // Missing asks the other servers of the cluster whether they are there, which takes up to
-// two seconds, and says who is not: "b (connection refused), c (no answer); 1 of 3, 2 are
-// needed". It is "" when all are, and without a cluster. enough: the others do without.
+// two seconds, and says who is not: "b (connection refused), c (no answer); 1 of 3 reachable,
+// 2 needed". It is "" when all are, and without a cluster. enough: the others do without.
 func (e *Engine) Missing(ctx context.Context) (words string, enough bool) {
 	srv := e.running()
 	if srv == nil || !e.conf.Clustered() {
@@ -87,7 +87,7 @@ func (e *Engine) awaitName(ctx context.Context) error {
 		if i < 0 {
 			return ctx.Err()
 		}
-		e.waitFor(fmt.Sprintf("the end of the server at %s: %s", answers[i].Host, answers[i].Trouble))
+		e.waitFor(fmt.Sprintf("the node at %s to stop: %s", answers[i].Host, answers[i].Trouble))
 		if !pause.For(ctx.Done(), callEvery) {
 			return ctx.Err()
 		}
@@ -108,7 +108,7 @@ func (e *Engine) lookForOthers(ctx context.Context, srv *server.Server, first bo
 			return
 		}
 		if words == "" {
-			e.waitFor("the servers to agree on who leads")
+			e.waitFor("leader election")
 			continue
 		}
 		e.waitFor("servers: " + words)
@@ -121,7 +121,7 @@ func (e *Engine) catchUp(ctx context.Context, srv *server.Server) error {
 	all, began := e.streams(), time.Now()
 	without, err := awaitReplicas(ctx, srv, all, placeTimeout, func(names []string) {
 		if time.Since(began) > callEvery {
-			e.waitFor("what is stored: this server still gets " + strings.Join(names, ", "))
+			e.waitFor("stream replicas to catch up: " + strings.Join(names, ", "))
 		}
 	})
 	if err != nil {

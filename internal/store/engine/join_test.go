@@ -70,9 +70,9 @@ func TestServersOfAClusterComeAndGo(t *testing.T) {
 		return e
 	}
 
-	wantWaits(t, add(options[0]), "(connection refused)", "1 of 3, 2 are needed; the first start needs all 3")
+	wantWaits(t, add(options[0]), "(connection refused)", "1 of 3 reachable, 2 needed; the first start needs all 3")
 	edge := add(options[3])
-	wantWaits(t, edge, "(connection refused)", "1 of 3, 2 are needed")
+	wantWaits(t, edge, "(connection refused)", "1 of 3 reachable, 2 needed")
 	add(options[1])
 	add(options[2])
 	for i, done := range started {
@@ -110,7 +110,7 @@ func TestServersOfAClusterComeAndGo(t *testing.T) {
 		}
 		enginetest.Stop(t, edge) // whose address it has
 		e, done := begin(t, stranger)
-		wantWaits(t, e, "does not take the keys of this server")
+		wantWaits(t, e, "rejects this node's keys")
 		enginetest.Stop(t, e)
 		if err := <-done; err == nil {
 			t.Error("it has started")
@@ -121,7 +121,7 @@ func TestServersOfAClusterComeAndGo(t *testing.T) {
 		twin := options[3]
 		twin.Config = []byte(strings.Replace(string(twin.Config), "server_name: n3", "server_name: n1", 1))
 		e, done := begin(t, twin)
-		wantWaits(t, e, `it is called "n1" as well`)
+		wantWaits(t, e, `it is also named "n1"`)
 		enginetest.Stop(t, e)
 		<-done
 	})
@@ -201,7 +201,7 @@ func TestServersOfAClusterComeAndGo(t *testing.T) {
 		}
 		done := make(chan error, 1)
 		go func() { done <- e.Start(ctx) }() // ends with the context
-		wantWaits(t, e, "1 of 3, 2 are needed")
+		wantWaits(t, e, "1 of 3 reachable, 2 needed")
 		if said := e.Waits(); strings.Contains(said, "first start") {
 			t.Errorf("it was in the cluster, and waits for %s", said)
 		}
@@ -221,7 +221,7 @@ func TestAServerWaitsWhileAnotherHasItsName(t *testing.T) {
 	must(t, os.Remove(filepath.Join(twin.StoreDir, datadir.StoreFile))) // with the marker it is refused at once
 	twin.Config = bytes.Replace(twin.Config, []byte("server_name: n2"), []byte("server_name: n1"), 1)
 	e, started := begin(t, twin)
-	wantWaits(t, e, `it is called "n1" as well`)
+	wantWaits(t, e, `it is also named "n1"`)
 	enginetest.Stop(t, engines[1])
 	if err := <-started; err != nil {
 		t.Fatal(err)

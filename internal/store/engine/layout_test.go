@@ -107,7 +107,7 @@ func TestAStreamInBothAccountsIsRefusedAndNotTouched(t *testing.T) {
 	if err := os.MkdirAll(filepath.Join(state, "MARKS"), 0o700); err != nil {
 		t.Fatal(err)
 	}
-	if err := doesNotStart(t, opts); !strings.Contains(err.Error(), "the stream MARKS is there twice") {
+	if err := doesNotStart(t, opts); !strings.Contains(err.Error(), "stream MARKS exists in both") {
 		t.Error(err)
 	}
 	for _, stream := range []string{"MARKS", "AUDIT", "KV_directory"} {
@@ -148,7 +148,7 @@ func TestAClusterDoesNotBeginOnWhatAServerHasStoredAlone(t *testing.T) {
 	opts := filled(t)
 	alone := opts.Config
 	opts.Config = clustered()
-	if err := doesNotStart(t, opts); !strings.Contains(err.Error(), "were stored by a server alone") || !strings.Contains(err.Error(), opts.StoreDir) {
+	if err := doesNotStart(t, opts); !strings.Contains(err.Error(), "belong to a standalone server") || !strings.Contains(err.Error(), opts.StoreDir) {
 		t.Error(err)
 	}
 	opts.Config = alone
@@ -177,7 +177,7 @@ func TestAServerOfAClusterDoesNotStartAloneOnItsStreams(t *testing.T) {
 	alone.Config = nil
 	err := doesNotStart(t, alone)
 	groups := filepath.Join(alone.StoreDir, "jetstream", "SYS", "_js_")
-	if !strings.Contains(err.Error(), "are those of a cluster") || !strings.Contains(err.Error(), groups) {
+	if !strings.Contains(err.Error(), "belong to a cluster") || !strings.Contains(err.Error(), groups) {
 		t.Error(err)
 	}
 	enginetest.StartAll(t, options[:2]) // nothing was touched

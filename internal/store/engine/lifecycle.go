@@ -17,7 +17,7 @@ import (
 // What the methods of an Engine return when it is not in the right part of its life.
 var (
 	ErrNotRunning = errors.New("the NATS server is not running")
-	ErrStarted    = errors.New("the NATS server was started already: make a new engine")
+	ErrStarted    = errors.New("the NATS server was already started; create a new engine")
 )
 
 // Start returns when the server takes connections and the streams and the buckets
@@ -131,7 +131,7 @@ func (e *Engine) launch(srv *server.Server, log *serverLog) (booted chan struct{
 // context ends.
 func ready(ctx context.Context, srv *server.Server, booted <-chan struct{}, log *serverLog) error {
 	if err := wait(ctx, booted); err != nil {
-		return fmt.Errorf("it was not ready in time: %w", err)
+		return fmt.Errorf("not ready in time: %w", err)
 	}
 	for {
 		if err := log.fatal(); err != nil {
@@ -141,7 +141,7 @@ func ready(ctx context.Context, srv *server.Server, booted <-chan struct{}, log 
 			return nil
 		}
 		if ctx.Err() != nil {
-			return fmt.Errorf("it was not ready in time: %w", ctx.Err())
+			return fmt.Errorf("not ready in time: %w", ctx.Err())
 		}
 	}
 }
@@ -213,6 +213,6 @@ func (e *Engine) retire() (ending <-chan struct{}) {
 func (e *Engine) warnOfOpenListener() {
 	addr, ok := e.srv.Addr().(*net.TCPAddr)
 	if ok && !addr.IP.IsLoopback() {
-		e.logger.Warn("the NATS listener is not on loopback: keep it private, whoever reaches it can claim any client address", "listen", addr.String())
+		e.logger.Warn("the NATS listener is not on loopback; keep it private, because anyone who can reach it can spoof a client address", "listen", addr.String())
 	}
 }

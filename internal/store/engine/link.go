@@ -24,14 +24,14 @@ const maxInfoBytes = 32 << 10
 func (e *Engine) DialLink(browser netip.AddrPort) (conn net.Conn, preamble []byte, err error) {
 	srv, err := e.dialable()
 	if err != nil {
-		return nil, nil, fmt.Errorf("cannot open a link: %w", err)
+		return nil, nil, fmt.Errorf("cannot open an in-process auth callout connection: %w", err)
 	}
 	if conn, err = srv.InProcessConn(); err != nil {
-		return nil, nil, fmt.Errorf("cannot open a link: %w", err)
+		return nil, nil, fmt.Errorf("cannot open an in-process auth callout connection: %w", err)
 	}
 	if preamble, err = greet(conn, browser); err != nil {
 		conn.Close()
-		return nil, nil, fmt.Errorf("cannot open a link: %w", err)
+		return nil, nil, fmt.Errorf("cannot open an in-process auth callout connection: %w", err)
 	}
 	return conn, preamble, nil
 }
@@ -47,10 +47,10 @@ func greet(conn net.Conn, browser netip.AddrPort) ([]byte, error) {
 		return nil, fmt.Errorf("no INFO from the server: %w", err)
 	}
 	if !bytes.HasPrefix(info, []byte("INFO ")) {
-		return nil, fmt.Errorf("the server says %q", bytes.TrimSpace(info))
+		return nil, fmt.Errorf("expected INFO from the server, got %q", bytes.TrimSpace(info))
 	}
 	if _, err := conn.Write(proxyHeader(browser)); err != nil {
-		return nil, fmt.Errorf("the server did not take the address: %w", err)
+		return nil, fmt.Errorf("cannot send the client address to the server: %w", err)
 	}
 	return info, conn.SetDeadline(time.Time{})
 }
@@ -59,7 +59,7 @@ func readLine(conn net.Conn) ([]byte, error) {
 	buf := make([]byte, 0, 1024)
 	for !bytes.HasSuffix(buf, []byte("\r\n")) {
 		if len(buf) >= maxInfoBytes {
-			return nil, fmt.Errorf("a line of more than %d bytes", maxInfoBytes)
+			return nil, fmt.Errorf("line exceeds %d bytes", maxInfoBytes)
 		}
 		if len(buf) == cap(buf) {
 			buf = append(buf, 0)[:len(buf)]

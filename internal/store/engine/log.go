@@ -62,8 +62,8 @@ func (l *serverLog) sealed() error {
 	if !l.locked {
 		return nil
 	}
-	return errors.New("what is stored is encrypted, and this nats.conf does not have its key: nothing was touched. " +
-		"Start with the `key` in the block jetstream that it was written with; a new one needs the old one beside it, as prev_encryption_key")
+	return errors.New("the stored data is encrypted with a key that nats.conf does not have: nothing was touched. " +
+		"Set `key` in the jetstream block to the original key. To rotate it, set the new one as `key` and the old one as prev_encryption_key")
 }
 
 func (l *serverLog) noteWriteError(text string) {
@@ -148,7 +148,7 @@ func likeOf(format, text string) (kind string, from netip.Addr) {
 	return format, netip.Addr{}
 }
 
-const ofConnection = "a connection of the NATS server"
+const ofConnection = "NATS server connection"
 
 // tame gives a line of the server the weight that it has here, and takes out what a
 // client sent. The texts are those of nats-server 2.15.2.

@@ -38,7 +38,7 @@ func (e *Engine) makeAgain() {
 	for pause.For(e.life.Done(), againEvery) {
 		again, err := e.ensureStreams(e.life, slog.New(slog.DiscardHandler)) // it was said once
 		if err == nil && !again {
-			e.logger.Info("every stream is as it is to be", "servers", e.conf.Replicas())
+			e.logger.Info("all streams have the configured replicas", "servers", e.conf.Replicas())
 			return
 		}
 	}
@@ -108,7 +108,7 @@ func together(ctx context.Context, all []recipe) ([]streams.Made, error) {
 // refused says what keeps a server alone from making its streams, which is its disk.
 func (e *Engine) refused(err error) {
 	if !e.conf.Clustered() {
-		e.waitFor(fmt.Sprintf("the folder of the streams to take what is written: %s", watchdog.Cause(err.Error())))
+		e.waitFor(fmt.Sprintf("the stream directory to become writable: %s", watchdog.Cause(err.Error())))
 	}
 }
 

@@ -18,13 +18,13 @@ import (
 // Why a member cannot be removed.
 var (
 	// ErrNoMembers: this server is alone, or stores nothing.
-	ErrNoMembers = errors.New("this server does not store for a cluster")
+	ErrNoMembers = errors.New("this server is not a storage node of a cluster")
 	// ErrNoMember: the cluster has nobody of that name.
 	ErrNoMember = errors.New("the cluster has no such node")
 	// ErrMemberRuns: it would go on, and serve without storing anything.
-	ErrMemberRuns = errors.New("the node is running: stop it first, for good")
+	ErrMemberRuns = errors.New("the node is still running: shut it down permanently first")
 	// ErrNoQuorum: too few are left to agree on anything.
-	ErrNoQuorum = errors.New("too few nodes are running to agree on it: start another one first")
+	ErrNoQuorum = errors.New("the cluster has no quorum: start another node first")
 )
 
 // Members are the servers that store for the cluster, by their server_name.
@@ -81,9 +81,9 @@ func (e *Engine) RemoveMember(ctx context.Context, name string) error {
 	case slices.Contains(m.Running, name):
 		return fmt.Errorf("%s: %w", name, ErrMemberRuns)
 	case !slices.Contains(m.Gone, name):
-		return fmt.Errorf("%s: %w: there are %s", status.Quote(name), ErrNoMember, strings.Join(append(m.Running, m.Gone...), ", "))
+		return fmt.Errorf("%s: %w; its nodes are %s", status.Quote(name), ErrNoMember, strings.Join(append(m.Running, m.Gone...), ", "))
 	case len(m.Running) < m.Quorum:
-		return fmt.Errorf("%w: %d of %d are, %d are needed", ErrNoQuorum, len(m.Running), len(m.Running)+len(m.Gone), m.Quorum)
+		return fmt.Errorf("%w (%d of %d running, %d needed)", ErrNoQuorum, len(m.Running), len(m.Running)+len(m.Gone), m.Quorum)
 	}
 	return e.as(natsconf.PartMembers, func(nc *nats.Conn) error { return removePeer(ctx, nc, name) })
 }

@@ -44,7 +44,7 @@ func removePeer(ctx context.Context, nc *nats.Conn, name string) error {
 func compactMetaLog(ctx context.Context, nc *nats.Conn) error {
 	err := metaRequest(ctx, nc, server.JSApiLeaderStepDown, nil, func(error, bool) bool { return false })
 	if err != nil {
-		return fmt.Errorf("compact the log of the cluster: %w", err)
+		return fmt.Errorf("compact the cluster's metadata log: %w", err)
 	}
 	return nil
 }

@@ -129,16 +129,16 @@ func (o Options) Validate() error {
 	}
 	errs = append(errs, o.conf().Validate())
 	if r := o.Retention; r.MaxAge != 0 && r.MaxAge < time.Second {
-		bad("retention: max age %v is too short: at least 1s", r.MaxAge)
+		bad("retention: max age %v is too short: use at least 1s", r.MaxAge)
 	}
 	if r := o.Retention; r.MaxBytes != 0 && r.MaxBytes < 1<<20 {
-		bad("retention: max bytes %d is too small: at least 1048576", r.MaxBytes)
+		bad("retention: max bytes %d is too small: use at least 1048576", r.MaxBytes)
 	}
 	if r := o.Retention; r.MaxPerSubject < 0 {
 		bad("retention: max per subject %d is negative", r.MaxPerSubject)
 	}
 	if o.Replicas < 0 || o.Replicas > 5 {
-		bad("replicas %d: 1 to 5 are possible", o.Replicas)
+		bad("replicas %d is out of range: use 1 to 5", o.Replicas)
 	}
 	if o.ReadyTimeout < 0 {
 		bad("ready timeout %v is negative", o.ReadyTimeout)

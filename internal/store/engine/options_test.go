@@ -54,7 +54,7 @@ func TestOptionsThatCannotBeUsedAreRefused(t *testing.T) {
 		want string
 	}{
 		{"no keys", func(o *engine.Options) { o.Keys = nil }, "keys are missing"},
-		{"no folder", func(o *engine.Options) { o.StoreDir = "" }, "folder of the streams is missing"},
+		{"no folder", func(o *engine.Options) { o.StoreDir = "" }, "stream directory is not set"},
 		{"an address without a port", func(o *engine.Options) { o.Listen = "localhost" }, `"localhost" is not host:port`},
 		{"a port that is none", func(o *engine.Options) { o.Listen = "localhost:nats" }, "number from 0 to 65535"},
 		{"a port too high", func(o *engine.Options) { o.Listen = "localhost:70000" }, "number from 0 to 65535"},

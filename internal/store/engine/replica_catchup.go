@@ -51,7 +51,7 @@ func awaitReplicas(ctx context.Context, srv *server.Server, all []stream, patien
 		}
 		waits(append(behind, without...))
 		if !pause.For(ctx.Done(), catchUpPoll) {
-			return nil, fmt.Errorf("it has not caught up with the others: %w", ctx.Err())
+			return nil, fmt.Errorf("the stream replicas have not caught up: %w", ctx.Err())
 		}
 	}
 }

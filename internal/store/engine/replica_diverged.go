@@ -51,9 +51,9 @@ func repairLoop(ctx context.Context, srv *server.Server, log *slog.Logger, accou
 				continue // a consumer's group: nats-server has no call for a snapshot of one
 			}
 			if err := forceSnapshot(ctx, srv, f.account, stream); err == nil {
-				log.Info("a node has entries that the cluster did not take: it gets a snapshot", "node", f.name, "stream", stream)
+				log.Info("a follower has uncommitted entries that diverge from the leader; took a snapshot to repair it", "node", f.name, "stream", stream)
 			} else if ctx.Err() == nil {
-				log.Warn("a node has entries that the cluster did not take, and no snapshot yet", "node", f.name, "stream", stream, "error", err)
+				log.Warn("a follower has uncommitted entries that diverge from the leader; failed to take a snapshot to repair it", "node", f.name, "stream", stream, "error", err)
 			}
 		}
 		before = now
@@ -121,5 +121,5 @@ func forceSnapshot(ctx context.Context, srv *server.Server, account, stream stri
 			return err
 		}
 	}
-	return errors.New("this server does not lead the stream any more")
+	return errors.New("this node is no longer the stream leader")
 }

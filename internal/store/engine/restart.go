@@ -54,7 +54,7 @@ func (e *Engine) Restart(ctx context.Context) (anew []string, err error) {
 	}
 	if err != nil {
 		e.retire()
-		return nil, fmt.Errorf("cannot start the NATS server anew: %w", err)
+		return nil, fmt.Errorf("cannot restart the NATS server: %w", err)
 	}
 	e.markFolder() // the directory may have been emptied
 	e.bringBack(ctx)
@@ -120,7 +120,7 @@ func (e *Engine) bringBack(ctx context.Context) {
 		select {
 		case <-tick.C:
 		case <-ctx.Done():
-			e.logger.Warn("connections of our own parts are not back yet", "connections", len(conns))
+			e.logger.Warn("internal NATS connections have not reconnected yet", "connections", len(conns))
 			return
 		}
 	}

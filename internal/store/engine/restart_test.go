@@ -307,7 +307,7 @@ func TestAStartOnAFullDiskSaysWhatItWaitsFor(t *testing.T) {
 	enginetest.Stop(t, enginetest.Start(t, opts))
 	free := storagetest.FullDisk(t, 1)
 	e, started := begin(t, opts)
-	wantWaits(t, e, "to take what is written: file too large")
+	wantWaits(t, e, "to become writable: file too large")
 	free()
 	if err := <-started; err != nil {
 		t.Fatal(err)

@@ -83,7 +83,7 @@ func TestALimitPerSubjectOneTooLowIsRefusedAndThenDropsTheOldestOfEach(t *testin
 	enginetest.Stop(t, e)
 	opts.Retention.MaxPerSubject = 6
 	err := refused(t, opts)
-	if want := "max_per_subject 6: 2 of 20 stored statuses would go, on 2 subjects, of which one has 7"; len(err.Losses) != 1 || err.Losses[0] != want {
+	if want := "max_per_subject 6: 2 of 20 stored statuses would be deleted from 2 subjects, the largest of which has 7"; len(err.Losses) != 1 || err.Losses[0] != want {
 		t.Errorf("refused with %q", err.Losses)
 	}
 
@@ -131,7 +131,7 @@ func TestABytesLimitOneTooLowIsRefusedAndThenDropsTheOldest(t *testing.T) {
 
 	opts.Retention.MaxBytes--
 	err := refused(t, opts)
-	want := fmt.Sprintf("max_bytes %d: %d bytes are stored, the oldest 1 would go", before.Bytes-1, before.Bytes)
+	want := fmt.Sprintf("max_bytes %d: %d bytes are stored, and the oldest 1 would be deleted", before.Bytes-1, before.Bytes)
 	if len(err.Losses) != 1 || err.Losses[0] != want {
 		t.Errorf("refused with %q", err.Losses)
 	}
@@ -161,7 +161,7 @@ func TestAnAgeLimitThatDropsTheOldestIsRefused(t *testing.T) {
 		if time.Since(all.LastTime) > opts.Retention.MaxAge {
 			continue
 		}
-		want := fmt.Sprintf("max_age %v: 7 of 9 stored statuses are older and would go, the oldest is of %s",
+		want := fmt.Sprintf("max_age %v: 7 of 9 stored statuses are older and would be deleted; the oldest is from %s",
 			opts.Retention.MaxAge, old.FirstTime.UTC().Format(time.RFC3339))
 		if len(err.Losses) != 1 || err.Losses[0] != want {
 			t.Errorf("refused with %q, want %q", err.Losses, want)

@@ -43,10 +43,10 @@ func (f storeDir) checkFiles() error {
 // unreadable explains an error of the file system below dir.
 func unreadable(dir string, err error) error {
 	if errors.Is(err, fs.ErrPermission) {
-		return fmt.Errorf("what is stored is not open to this process: nothing was touched. "+
-			"Give all of %s to the user that the server runs as (chown -R): %w", dir, err)
+		return fmt.Errorf("this process may not access the stored data: nothing was touched. "+
+			"Make the server's user the owner of everything in %s (chown -R): %w", dir, err)
 	}
-	return fmt.Errorf("what is stored cannot be read and written: nothing was touched: %w", err)
+	return fmt.Errorf("cannot read and write the stored data: nothing was touched: %w", err)
 }
 
 // checkEntry is for WalkDir. What vanishes meanwhile is no fault: there are no streams yet, or one

@@ -32,12 +32,12 @@ func (f storeDir) Admit() (first bool, err error) {
 	case err != nil:
 		return false, unreadable(f.Dir, err)
 	case joined && !f.Clustered: // what it acknowledged would be gone once it is back in the cluster
-		return false, fmt.Errorf("the streams in %s are those of a cluster, and this nats.conf names none: nothing was touched. "+
-			"Start with --nats and the file that has the block `cluster`; or begin with an empty folder, and restore a backup. "+
-			"If the other servers are gone for good, and there is no backup: move %s away, and this one goes on alone with what it has", f.Dir, f.groups())
+		return false, fmt.Errorf("the streams in %s belong to a cluster, but nats.conf configures none: nothing was touched. "+
+			"Pass the file with the `cluster` block to --nats, or start with an empty data directory and restore a backup. "+
+			"If the other nodes are permanently lost and there is no backup, move %s away to run this node standalone with the data it has", f.Dir, f.groups())
 	case !joined && f.Clustered && stored: // a cluster deletes the streams that were not created in it
-		return false, fmt.Errorf("the streams in %s were stored by a server alone, and a cluster does not take them over: nothing was touched. "+
-			"Start without `cluster` to go on with them, and for a `statuswire backup`; begin the cluster with an empty folder, and `statuswire restore` it there", f.Dir)
+		return false, fmt.Errorf("the streams in %s belong to a standalone server, and a cluster cannot adopt them: nothing was touched. "+
+			"Start without `cluster` and take a `statuswire backup`, then start the cluster with empty data directories and `statuswire restore` it", f.Dir)
 	case joined && stored:
 		return false, f.checkIdentity(marker.Identity)
 	}
@@ -61,11 +61,11 @@ func (f storeDir) checkLastStore() error {
 		return last.edgeError()
 	}
 	return fmt.Errorf("the streams of the data directory %s are in %s, but this configuration stores in %s, which has none: nothing was touched. "+
-		"Set store_dir in the block jetstream back, or move the contents of %[2]s to %[3]s. To start without the stored data, rename %[2]s", f.DataDir, last.Dir, f.Dir)
+		"Revert store_dir in the jetstream block, or move the contents of %[2]s to %[3]s. To start without the stored data, rename %[2]s", f.DataDir, last.Dir, f.Dir)
 }
 
 func (f storeDir) edgeError() error {
-	return fmt.Errorf("the streams in %s belong to a node that stores, but JetStream is disabled here, so the cluster would lose a copy: nothing was touched. "+
+	return fmt.Errorf("the streams in %s belong to a storage node, but JetStream is disabled here, so the cluster would lose a replica: nothing was touched. "+
 		"Enable JetStream again. To turn this node into an edge, replace it first (`statuswire node remove`), then rename %[1]s", f.Dir)
 }
 
@@ -125,7 +125,7 @@ func (f storeDir) nameError(owner string) error {
 
 func (f storeDir) clusterError(names []string) error {
 	return fmt.Errorf("the streams in %s belong to the cluster %q, not %q: nothing was touched. "+
-		"Set the name in the block cluster back. To rename a cluster, take a `statuswire backup` under the old name, "+
+		"Revert the name in the cluster block. To rename a cluster, take a `statuswire backup` under the old name, "+
 		"and `statuswire restore` it into a new cluster with empty directories", f.Dir, strings.Join(names, " or "), f.Identity.Cluster)
 }
 

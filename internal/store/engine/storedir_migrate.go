@@ -90,8 +90,8 @@ func (f storeDir) moveToState() error {
 		case err != nil:
 			return err
 		case old && now:
-			return fmt.Errorf("the stream %s is there twice, in %s and in %s, as after going back to an earlier version: nothing was touched. "+
-				"Move the one away that is not to be kept", stream, from, to)
+			return fmt.Errorf("stream %s exists in both %s and %s, which can happen after a downgrade: nothing was touched. "+
+				"Move away the one that you do not want to keep", stream, from, to)
 		case old:
 			move = append(move, stream)
 		}

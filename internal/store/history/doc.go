@@ -1,13 +1,11 @@
-// Package history reads stored statuses out of the stream STATUS: the snapshot
-// that a join answers, the messages that a subscriber missed, the newest
-// sequence of each subject, and whole replays from a place in the stream, with
-// what retention has dropped.
+// Package history reads stored statuses from the stream STATUS: the snapshot for a join, the
+// messages that a subscriber missed, the last sequence of each subject, and replays from a stream
+// position, including what retention has removed.
 //
-// Sequences are of one life of the stream, which an epoch names (epoch.go).
+// Sequences are valid within one epoch, which changes when the stream is re-created (epoch.go).
 //
-// It uses direct get (ADR-31) and makes no JetStream consumer: a read leaves
-// nothing behind on the server. The edge and the fan-out are its callers; who
-// may read what is theirs to decide.
+// It uses direct get (ADR-31) instead of consumers, so a read leaves no state on the server. Its
+// callers, the edge and the fan-out, are responsible for authorization.
 //
 //	snapshot, sequences, a batch
 //	        │  one request: multi_last, or next_by_subj with a batch
@@ -16,20 +14,17 @@
 //
 //	replay: what is new? (multi_last) ──▶ batch ──▶ what is gone? (STREAM.INFO) ──┐
 //	                                        ▲                                      │
-//	                                        └────────────── until the tail ◀───────┘
+//	                                        └─────────────── until the end ◀───────┘
 //
-// A batch get holds the stream's lock against writers while it runs (seen on
-// nats-server 2.15.2), so no request asks for more than MaxBatch messages or
-// maxBatchBytes bytes; longer answers are read in pages.
+// A batch get blocks writers to the stream while it runs (nats-server 2.15.2), so a request is
+// limited to MaxBatch messages and maxBatchBytes bytes. Longer results are paged.
 //
-// When many replays want something of the same range, the batch does not go to
-// the stream for each: the range is read once without a filter, into segments
-// (segments.go), and each takes its own.
+// When many replays need the same range, it is read once without a filter into shared segments
+// (segments.go), and each replay picks its messages from those.
 //
 //	replay ──┐
 //	replay ──┼── worth it? ── yes ──▶ segment ── 200 sequences, once ──▶ stream
 //	replay ──┘        └────── no ───▶ a batch with a filter ───────────▶ stream
 //
-// What came out of a segment was stored when that was read, which is before it is
-// asked what is gone, and no more than segmentLife before it is handed out.
+// A segment is read before the check for removed messages, and is used for at most segmentLife.
 package history

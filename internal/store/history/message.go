@@ -46,7 +46,7 @@ func decode(m *nats.Msg) (Message, error) {
 		return Message{}, fmt.Errorf("%w: sequence: %v", ErrBadAnswer, err)
 	}
 	if msg.Time, err = time.Parse(time.RFC3339Nano, last(m.Header, headerTime)); err != nil {
-		return Message{}, fmt.Errorf("%w: time of %d: %v", ErrBadAnswer, msg.Sequence, err)
+		return Message{}, fmt.Errorf("%w: timestamp of message %d: %v", ErrBadAnswer, msg.Sequence, err)
 	}
 	if msg.Subject == "" {
 		return Message{}, fmt.Errorf("%w: message %d has no subject", ErrBadAnswer, msg.Sequence)

@@ -56,7 +56,7 @@ func New[T any](nc *nats.Conn, name string, values Values[T], newIndex func() In
 		view:   newView(values, newIndex),
 		notify: newNotifier(),
 		locks:  newStripes(),
-		broken: errors.New("it is not started"),
+		broken: errors.New("not started"),
 		since:  time.Now(),
 		stalls: fence.NewStallDetector(beat),
 	}
@@ -76,7 +76,7 @@ func (b *Bucket[T]) Start(ctx context.Context) error {
 	b.mu.Lock()
 	if b.started {
 		b.mu.Unlock()
-		return fmt.Errorf("bucket %s was started before: make a new one", b.name)
+		return fmt.Errorf("bucket %s was already started; create a new one", b.name)
 	}
 	b.started = true
 	b.mu.Unlock()
@@ -140,7 +140,7 @@ func (b *Bucket[T]) Stop(ctx context.Context) error {
 	}
 }
 
-var errStopped = errors.New("it is stopped")
+var errStopped = errors.New("stopped")
 
 func (b *Bucket[T]) setBroken(reason error) {
 	b.mu.Lock()
@@ -173,11 +173,11 @@ func (b *Bucket[T]) Ready() error {
 	defer b.mu.Unlock()
 	switch {
 	case b.broken != nil:
-		return fmt.Errorf("the bucket %s is not up to date since %s: %w", b.name, b.since.UTC().Format(time.RFC3339), b.broken)
+		return fmt.Errorf("bucket %s has been out of date since %s: %w", b.name, b.since.UTC().Format(time.RFC3339), b.broken)
 	case !b.nc.IsConnected():
-		return fmt.Errorf("the bucket %s is not up to date: its connection is lost", b.name)
+		return fmt.Errorf("bucket %s is out of date: its connection is lost", b.name)
 	case b.nc.Stats().Reconnects != b.loaded:
-		return fmt.Errorf("the bucket %s is not up to date: its connection was lost, and it is not read again yet", b.name)
+		return fmt.Errorf("bucket %s is out of date: it has not been reloaded since reconnecting", b.name)
 	}
 	return nil
 }

@@ -8,7 +8,7 @@ import (
 // What writes return beside what their decision returned.
 var (
 	// ErrConflict: others kept changing the key; nothing was written.
-	ErrConflict = errors.New("the entry is being changed by others: try again")
+	ErrConflict = errors.New("the entry is being modified concurrently: try again")
 	// ErrUnavailable: the bucket does not work at the moment. For a write it is
 	// open whether it took place.
 	ErrUnavailable = errors.New("the bucket is not available: try again")

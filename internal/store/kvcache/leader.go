@@ -24,7 +24,7 @@ const (
 	lookTimeout = 700 * time.Millisecond
 )
 
-var errTooManyLooks = errors.New("too much is asked for that is not there")
+var errTooManyLooks = errors.New("too many lookups of unknown keys")
 
 // leaderReader asks the one server that has the newest. Safe for concurrent use.
 type leaderReader struct {

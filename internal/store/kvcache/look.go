@@ -40,7 +40,7 @@ func (b *Bucket[T]) latest(ctx context.Context, key string) (*Entry[T], error) {
 func (b *Bucket[T]) learn(ctx context.Context, key string, ask func(ctx context.Context, subject string) (stored, error)) (*Entry[T], error) {
 	m, err := ask(ctx, b.prefix+key)
 	if err != nil {
-		return nil, unavailable(fmt.Errorf("ask the leader of the bucket %s: %w", b.name, err))
+		return nil, unavailable(fmt.Errorf("read from the leader of bucket %s: %w", b.name, err))
 	}
 	if m.Sequence > b.Get(key).Revision {
 		var header nats.Header
@@ -51,7 +51,7 @@ func (b *Bucket[T]) learn(ctx context.Context, key string, ask func(ctx context.
 		}
 		e, err := b.values.entry(key, header, m.Data, m.Sequence)
 		if err != nil {
-			b.opts.Logger.Error("bucket: an entry cannot be read and counts as unknown", "bucket", b.name, "revision", m.Sequence, "error", err)
+			b.opts.Logger.Error("bucket: cannot decode an entry; treating it as unknown", "bucket", b.name, "revision", m.Sequence, "error", err)
 		}
 		b.view.learn(key, e)
 	}

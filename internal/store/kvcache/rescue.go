@@ -21,7 +21,7 @@ func (b *Bucket[T]) loadOrRescue(ctx context.Context) (*watch, *table[T], error)
 		if err == nil {
 			continue // it is not new any more
 		}
-		b.opts.Logger.Warn("bucket: what is in memory cannot be written to the new bucket, trying again", "bucket", b.name, "error", err)
+		b.opts.Logger.Warn("bucket: cannot write the cached entries to the re-created bucket; retrying", "bucket", b.name, "error", err)
 		select {
 		case <-time.After(pause):
 		case <-ctx.Done():
@@ -42,7 +42,7 @@ func (b *Bucket[T]) rescue(ctx context.Context) error {
 	ctx, cancel := context.WithTimeout(ctx, b.opts.LoadTimeout)
 	defer cancel()
 	entries := b.view.all()
-	b.opts.Logger.Error("bucket: it was made anew, empty: writing to it what is in memory", "bucket", b.name, "entries", len(entries))
+	b.opts.Logger.Error("bucket: re-created empty; restoring its entries from memory", "bucket", b.name, "entries", len(entries))
 	var flying []flight
 	land := func(f flight) error {
 		_, err := landed(ctx, f.ack)

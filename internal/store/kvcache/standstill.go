@@ -24,8 +24,8 @@ const (
 )
 
 var (
-	errStoodStill = errors.New("this server stood still or was cut off, and does not know yet what has changed meanwhile")
-	errAlone      = errors.New("who leads the bucket has not heard from the other servers lately")
+	errStoodStill = errors.New("this node was stalled or partitioned and has not reloaded its data yet")
+	errAlone      = errors.New("the bucket leader has no recent contact with a quorum")
 )
 
 // beatUntil notices that the process stood still, until ctx ends.

@@ -26,10 +26,10 @@ const (
 
 // Why a watch counts as broken.
 var (
-	errReconnected = errors.New("the connection was lost and is back")
+	errReconnected = errors.New("the connection was lost and re-established")
 	errGap         = errors.New("the consumer skipped a message")
-	errBehind      = errors.New("a write was stored but not seen")
-	errSilent      = errors.New("there is more to come, and it does not come")
+	errBehind      = errors.New("a stored write did not reach the watch")
+	errSilent      = errors.New("timed out waiting for pending updates")
 )
 
 // watch is one consumer on the bucket's stream. It is read by one goroutine.
@@ -99,7 +99,7 @@ func (b *Bucket[T]) closeWatch(w *watch) {
 	ctx, cancel := context.WithTimeout(context.Background(), deleteTimeout)
 	defer cancel()
 	if err := b.js.DeleteConsumer(ctx, b.stream, w.consumer.CachedInfo().Name); err != nil {
-		b.opts.Logger.Debug("bucket: consumer is left to expire", "error", err)
+		b.opts.Logger.Debug("bucket: cannot delete the consumer; leaving it to expire", "error", err)
 	}
 }
 
@@ -121,7 +121,7 @@ func (b *Bucket[T]) next(ctx context.Context, w *watch) (key string, e *Entry[T]
 	key = strings.TrimPrefix(m.Subject(), b.prefix)
 	e, err = b.values.entry(key, m.Headers(), m.Data(), revision)
 	if err != nil {
-		b.opts.Logger.Error("bucket: an entry cannot be read and counts as unknown",
+		b.opts.Logger.Error("bucket: cannot decode an entry; treating it as unknown",
 			"bucket", b.name, "key", status.Quote(key), "revision", revision, "error", err)
 	}
 	return key, e, revision, nil
@@ -185,7 +185,7 @@ func (b *Bucket[T]) loadUntil(ctx context.Context) (*watch, *table[T], error) {
 		if err == nil || ctx.Err() != nil || b.nc.IsClosed() {
 			return w, t, err
 		}
-		b.opts.Logger.Warn("bucket: bucket cannot be loaded, trying again", "bucket", b.name, "error", err)
+		b.opts.Logger.Warn("bucket: load failed; retrying", "bucket", b.name, "error", err)
 		select {
 		case <-time.After(pause):
 		case <-ctx.Done():
@@ -203,14 +203,14 @@ func (b *Bucket[T]) run(ctx context.Context, w *watch) {
 			return
 		}
 		b.setBroken(err)
-		b.opts.Logger.Warn("bucket: watch broke, loading the bucket again", "bucket", b.name, "error", err)
+		b.opts.Logger.Warn("bucket: watch failed; reloading", "bucket", b.name, "error", err)
 		var t *table[T]
 		if w, t, err = b.loadOrRescue(ctx); err != nil {
 			return // ctx has ended or the connection is closed for good
 		}
 		changed := b.view.replace(t)
 		b.setLoaded(w)
-		b.opts.Logger.Info("bucket: watch is back", "bucket", b.name, "entries", b.view.live(), "changed", len(changed))
+		b.opts.Logger.Info("bucket: watch restored", "bucket", b.name, "entries", b.view.live(), "changed", len(changed))
 		b.notify.announce(changed...)
 	}
 }

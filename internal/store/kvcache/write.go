@@ -184,7 +184,7 @@ func (b *Bucket[T]) shown(ctx context.Context, revision uint64) error {
 		b.breakWatch(errBehind)
 	}
 	if err := b.view.await(ctx, revision); err != nil {
-		return fmt.Errorf("%w: the write is stored but not visible here yet: %w", ErrUnavailable, err)
+		return fmt.Errorf("%w: the write is stored but not yet visible on this node: %w", ErrUnavailable, err)
 	}
 	return nil
 }
@@ -205,7 +205,7 @@ func (b *Bucket[T]) writable() error {
 // come of the write but a time-out.
 func (b *Bucket[T]) storable() error {
 	if err := b.opts.Storable(); err != nil {
-		return status.ErrUnavailable.Withf("nothing can be changed at the moment: %v: try again", err)
+		return status.ErrUnavailable.Withf("changes cannot be saved at the moment: %v: try again", err)
 	}
 	return nil
 }

@@ -44,7 +44,7 @@ func TestAWriteIsDoneWhenTheViewShowsIt(t *testing.T) {
 	if e := b.Get("key"); e.State != kvcache.Absent {
 		t.Errorf("after its deletion: %+v", e)
 	}
-	if n := log.Count("watch broke"); n > 0 {
+	if n := log.Count("watch failed"); n > 0 {
 		t.Errorf("the bucket was read anew %d times", n)
 	}
 }
@@ -73,7 +73,7 @@ func TestOfManyWritesEachHasItsOwnEnd(t *testing.T) {
 			t.Errorf("%s is %q, want %q", key, got, want)
 		}
 	}
-	if n := log.Count("watch broke"); n > 0 {
+	if n := log.Count("watch failed"); n > 0 {
 		t.Errorf("the bucket was read anew %d times", n)
 	}
 }

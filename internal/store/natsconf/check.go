@@ -60,13 +60,13 @@ func at(path ...string) []string { return path }
 
 func (c *checker) checkServer() {
 	if !c.server.ProxyProtocol {
-		c.fault(at("proxy_protocol"), "proxy_protocol must be true: without it nobody sees the browsers' addresses")
+		c.fault(at("proxy_protocol"), "proxy_protocol must be true: it passes client addresses to the NATS server")
 	}
 	if !c.server.NoFastProducerStall {
-		c.fault(at("no_fast_producer_stall"), "no_fast_producer_stall must be true: otherwise a slow reader slows the publishers")
+		c.fault(at("no_fast_producer_stall"), "no_fast_producer_stall must be true: otherwise a slow subscriber slows down publishers")
 	}
 	if p := c.server.MaxPending; p <= 0 || p > maxMaxPending {
-		c.fault(at("max_pending"), "max_pending must be between 1 byte and 64MB, 8MB is good: it is what one slow reader may hold in memory")
+		c.fault(at("max_pending"), "max_pending must be between 1 byte and 64MB (8MB is recommended): it limits the memory used for one slow subscriber")
 	}
 	if c.server.SystemAccount != AccountSystem {
 		c.fault(at("system_account"), "system_account must be %s", AccountSystem)
@@ -76,9 +76,9 @@ func (c *checker) checkServer() {
 // checkWebSocket refuses a listener for browsers that nobody asked for.
 func (c *checker) checkWebSocket() {
 	if block, _ := lookUp(c.raw, "websocket"); block != nil && !c.opts.NativeWebSocket {
-		c.fault(at("websocket"), "websocket opens the server's own listener for browsers: it knows only max_subscriptions, "+
-			"none of the limits in statuswire.conf, gives no reason with a refusal and replays nothing after a reconnect; "+
-			"remove the block, or set native_websocket: true in statuswire.conf if that is what you want")
+		c.fault(at("websocket"), "websocket opens nats-server's own listener, which enforces max_subscriptions but none of the limits in statuswire.conf, "+
+			"gives no reason when it rejects a client, and replays nothing after a reconnect; "+
+			"remove the block, or set native_websocket: true in statuswire.conf to allow it")
 	}
 }
 
@@ -104,12 +104,12 @@ func (c *checker) checkAccounts() {
 // can be aimed, and nobody but our own parts where it could.
 func (c *checker) checkOperators() {
 	if enabled, _ := lookUp(c.raw, "accounts", AccountOperators, "jetstream"); enabled != nil {
-		c.fault(at("accounts", AccountOperators, "jetstream"), "account %s must not have JetStream: it answers to whatever subject it is told, in the account of who asks", AccountOperators)
+		c.fault(at("accounts", AccountOperators, "jetstream"), "account %s must not have JetStream: it would send replies to any subject that a requester names in that account", AccountOperators)
 	}
 	people := []string{"OPERATOR_KEY", viewerVariable, "SYSTEM_KEY"}
 	for _, name := range people {
 		if u := c.user(name); u != nil && u.Account != nil && u.Account.Name != AccountOperators {
-			c.fault(at("accounts", u.Account.Name, "users"), "the user $%s must be in account %s, which asks the others by imports", name, AccountOperators)
+			c.fault(at("accounts", u.Account.Name, "users"), "the user $%s must be in account %s, which reaches the other accounts through imports", name, AccountOperators)
 		}
 	}
 	ours := map[string]bool{}
@@ -121,7 +121,7 @@ func (c *checker) checkOperators() {
 	}
 	foreign := func(name string, a *server.Account) {
 		if a != nil && (a.Name == AccountState || a.Name == AccountSystem) {
-			c.fault(at("accounts", a.Name, "users"), "the user %s must not be in account %s, which holds what no client may touch: put it into %s or %s",
+			c.fault(at("accounts", a.Name, "users"), "the user %s must not be in account %s, which holds internal data that clients must not access: move it to %s or %s",
 				name, a.Name, AccountStatus, AccountOperators)
 		}
 	}
@@ -142,7 +142,7 @@ func (c *checker) hasAccount(name string) bool {
 func (c *checker) checkCallout() {
 	ac := c.server.AuthCallout
 	if ac == nil {
-		c.fault(at("authorization"), "authorization { auth_callout { issuer: $ISSUER_KEY, account: %s, auth_users: […] } } is missing: it decides what browsers may do", AccountAuth)
+		c.fault(at("authorization"), "authorization { auth_callout { issuer: $ISSUER_KEY, account: %s, auth_users: […] } } is missing: it is required to authorize clients", AccountAuth)
 		return
 	}
 	path := func(key string) []string { return at("authorization", "auth_callout", key) }
@@ -166,16 +166,15 @@ func (c *checker) checkCallout() {
 // checkExternalCallout wants a service that answers, and that we hear the answers.
 func (c *checker) checkExternalCallout() {
 	if c.server.AuthCallout.XKey != "" {
-		c.fault(at("authorization", "auth_callout", "xkey"), "with callout { external: true } the answers of the service must not be encrypted: "+
-			"Statuswire reads the user JWTs in them; remove the xkey")
+		c.fault(at("authorization", "auth_callout", "xkey"), "with callout { external: true } the service's replies must not be encrypted, because Statuswire reads the user JWTs in them: remove the xkey")
 	}
 	users := at("accounts", AccountAuth, "users")
 	if u := c.user(PartCallout.Variable()); u != nil && restricted(u.Permissions) && !slices.Contains(u.Permissions.Subscribe.Allow, CalloutAnswers) {
-		c.fault(users, "with callout { external: true } the user $%s must be allowed to subscribe to %q: Statuswire reads the user JWTs in the answers of the service",
+		c.fault(users, "with callout { external: true } the user $%s must be allowed to subscribe to %q: Statuswire reads the user JWTs in the service's replies",
 			PartCallout.Variable(), CalloutAnswers)
 	}
 	if !slices.ContainsFunc(c.server.Nkeys, c.isExternalCallout) && !slices.ContainsFunc(c.server.Users, func(u *server.User) bool { return inAuth(u.Account) }) {
-		c.fault(users, "with callout { external: true } account %s needs a user for the service that decides logins, and auth_users must name it", AccountAuth)
+		c.fault(users, "with callout { external: true } account %s needs a user for the auth callout service, and auth_users must list it", AccountAuth)
 	}
 }
 
@@ -191,7 +190,7 @@ func inAuth(a *server.Account) bool { return a != nil && a.Name == AccountAuth }
 // checkAuthUser wants the variable among auth_users.
 func (c *checker) checkAuthUser(name string) {
 	if ac := c.server.AuthCallout; ac != nil && !slices.Contains(ac.AuthUsers, c.vars[name]) {
-		c.fault(at("authorization", "auth_callout", "auth_users"), "auth_users must name $%s: the callout would be asked for it, and deny it", name)
+		c.fault(at("authorization", "auth_callout", "auth_users"), "auth_users must list $%s: otherwise its login goes to the auth callout, which denies it", name)
 	}
 }
 
@@ -210,7 +209,7 @@ func (c *checker) checkPart(p Part) {
 		c.fault(users, "the user $%s must be in account %s", p.Variable(), account)
 	}
 	if !restricted(u.Permissions) {
-		c.fault(users, "the user $%s needs an allow list for publish and for subscribe: without one it may do everything", p.Variable())
+		c.fault(users, "the user $%s needs an allow list for publish and for subscribe: without one it has unrestricted access", p.Variable())
 	}
 	c.checkAuthUser(p.Variable())
 }
@@ -249,7 +248,7 @@ func (c *checker) warnOfDelegatedUsers() {
 	}
 	for _, name := range names {
 		if !slices.Contains(c.server.AuthCallout.AuthUsers, name) {
-			c.opts.Logger.Warn("a user of nats.conf is not in auth_users: the callout is asked for it, and denies it", "user", name)
+			c.opts.Logger.Warn("a user in nats.conf is not listed in auth_users, so the auth callout will deny its logins", "user", name)
 		}
 	}
 }
@@ -277,7 +276,7 @@ func (c *checker) warnOfSharedGroups() {
 			}
 			line := browsersGroup(root)
 			if (may.Allow == nil || slices.ContainsFunc(may.Allow, hears)) && !slices.Contains(may.Deny, line) {
-				c.opts.Logger.Warn("a user of nats.conf may take part in the queue groups of browsers: add to its subscribe permissions what to deny", "user", u.Nkey, "deny", line)
+				c.opts.Logger.Warn("a user in nats.conf can join the queue groups of clients; add this deny list to its subscribe permissions", "user", u.Nkey, "deny", line)
 			}
 		}
 	}
@@ -301,13 +300,13 @@ func (c *checker) warnOfOpenPort() {
 	if ip := net.ParseIP(host); c.server.TLSConfig != nil || host == "localhost" || ip != nil && ip.IsLoopback() {
 		return
 	}
-	c.opts.Logger.Warn("others can reach the NATS port, and it has no TLS: have it listen on a loopback address, or add this to nats.conf",
+	c.opts.Logger.Warn("the NATS port is reachable from other hosts without TLS; listen on a loopback address, or add this to nats.conf",
 		"listen", net.JoinHostPort(host, strconv.Itoa(c.server.Port)), "add", `tls { cert_file: "cert.pem", key_file: "key.pem" }`)
 }
 
 // warnOfLogs: whoever names a log here, and has it rotated, would wait for it in vain.
 func (c *checker) warnOfLogs() {
 	if c.server.LogFile != "" || c.server.Syslog || c.server.RemoteSyslog != "" {
-		c.opts.Logger.Warn("nats.conf names a log, and nothing is written there: the log of everything is on stderr, for whoever starts the server to keep and to rotate")
+		c.opts.Logger.Warn("the log settings in nats.conf are ignored; all logs go to stderr, so collect and rotate them with your process supervisor")
 	}
 }

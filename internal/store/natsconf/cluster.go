@@ -63,7 +63,7 @@ func fillCluster(o *server.Options, vars *Variables) error {
 func (v *Variables) routePassword() (string, error) {
 	seed, err := v.pairs["ISSUER_KEY"].Seed()
 	if err != nil {
-		return "", fmt.Errorf("cannot make the password of the cluster: %w", err)
+		return "", fmt.Errorf("cannot derive the cluster password: %w", err)
 	}
 	mac := hmac.New(sha256.New, seed)
 	mac.Write([]byte("statuswire cluster route"))
@@ -74,18 +74,18 @@ func (c *checker) checkCluster() {
 	o := c.server
 	if o.Cluster.Port == 0 {
 		if said, _ := lookUp(c.raw, "cluster"); said != nil {
-			c.fault(at("cluster"), `the other servers of the cluster need an address of this one: add listen: "0.0.0.0:6222"`)
+			c.fault(at("cluster"), `the cluster block needs an address for the other nodes to connect to: add listen: "0.0.0.0:6222"`)
 		} else if !o.JetStream {
 			c.fault(at("jetstream"), "jetstream is not enabled: only a node of a cluster can run without it")
 		}
 		return
 	}
 	if o.Cluster.Name == "" {
-		c.fault(at("cluster"), "a cluster needs a name, the same on each of its servers: add name: status")
+		c.fault(at("cluster"), "the cluster needs a name that is the same on every node: add name: status")
 	}
 	c.checkRoutes()
 	if ip := net.ParseIP(o.Cluster.Host); o.Cluster.TLSConfig == nil && o.Cluster.Host != "localhost" && !(ip != nil && ip.IsLoopback()) {
-		c.opts.Logger.Warn("what the servers of the cluster send each other goes over the network in the clear, all statuses among it: have the port be in a network of their own, or add to the block cluster",
+		c.opts.Logger.Warn("cluster traffic, including all statuses, is not encrypted; keep the port on a private network, or add this to the cluster block",
 			"listen", net.JoinHostPort(o.Cluster.Host, strconv.Itoa(o.Cluster.Port)), "add", `tls { cert_file: "cert.pem", key_file: "key.pem", ca_file: "ca.pem" }`)
 	}
 }
@@ -98,9 +98,8 @@ func (c *checker) checkRoutes() {
 	switch n := len(c.server.Routes); n {
 	case 3, 5:
 	case 2, 4:
-		c.fault(routes, "%d routes: name three servers that store, or five, this one included and the same on each; "+
-			"of %d no more may fail than of %d", n, n, n-1)
+		c.fault(routes, "%d routes: list three or five storage nodes, including this one, and use the same list on every node; %d nodes tolerate no more failures than %d", n, n, n-1)
 	default:
-		c.fault(routes, `%d routes: name the three servers that store, or five, the same on each: routes: ["nats://a:6222", "nats://b:6222", "nats://c:6222"]`, n)
+		c.fault(routes, `%d routes: list three or five storage nodes, and use the same list on every node: routes: ["nats://a:6222", "nats://b:6222", "nats://c:6222"]`, n)
 	}
 }

@@ -70,10 +70,10 @@ func TestAnEdgeIsAServerOfAClusterWithoutJetStream(t *testing.T) {
 func TestAClusterThatCannotWorkIsRefused(t *testing.T) {
 	route := func(names ...string) string { return `routes: ["nats://` + strings.Join(names, `", "nats://`) + `"]` }
 	for _, c := range []struct{ name, block, want string }{
-		{"without a name", "listen: 127.0.0.1:6222, " + threeRoutes, "a cluster needs a name"},
-		{"without routes", "name: c, listen: 127.0.0.1:6222", "name the three servers that store"},
-		{"of two", "name: c, listen: 127.0.0.1:6222, " + route("a:1", "b:1"), "2 routes: name three servers that store, or five"},
-		{"of four", "name: c, listen: 127.0.0.1:6222, " + route("a:1", "b:1", "c:1", "d:1"), "of 4 no more may fail than of 3"},
+		{"without a name", "listen: 127.0.0.1:6222, " + threeRoutes, "the cluster needs a name"},
+		{"without routes", "name: c, listen: 127.0.0.1:6222", "list three or five storage nodes"},
+		{"of two", "name: c, listen: 127.0.0.1:6222, " + route("a:1", "b:1"), "2 routes: list three or five storage nodes, including this one"},
+		{"of four", "name: c, listen: 127.0.0.1:6222, " + route("a:1", "b:1", "c:1", "d:1"), "4 nodes tolerate no more failures than 3"},
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			opts, vars := defaults(t)
@@ -98,7 +98,7 @@ func TestOthersWhoCanReachTheRoutesAreWarnedOf(t *testing.T) {
 		if _, err := natsconf.Parse(opts, vars); err != nil {
 			t.Fatal(err)
 		}
-		if got := strings.Contains(log.String(), "in the clear"); got != want {
+		if got := strings.Contains(log.String(), "is not encrypted"); got != want {
 			t.Errorf("%s: warned %v: %s", listen, got, log.String())
 		}
 	}
@@ -119,8 +119,8 @@ func TestAServerThatStoresIsAmongItsRoutes(t *testing.T) {
 		{"by the first word of a host", conf("b", "", "198.51.100.1:6222", "b.nodes.example:6222", "198.51.100.3:6222"), ""},
 		{"by its address", conf("b", "", "198.51.100.1:6222", "127.0.0.1:6222", "198.51.100.3:6222"), ""},
 		{"by what it advertises", conf("b", "advertise: 198.51.100.2,", others...), ""},
-		{"not by an address with another port", conf("b", "", "198.51.100.1:6222", "127.0.0.1:6223", "198.51.100.3:6222"), "none of the routes"},
-		{"or is refused", conf("b", "", others...), `this server, "b", is none of the routes 198.51.100.1:6222, 198.51.100.2:6222, 198.51.100.3:6222`},
+		{"not by an address with another port", conf("b", "", "198.51.100.1:6222", "127.0.0.1:6223", "198.51.100.3:6222"), "not among the routes"},
+		{"or is refused", conf("b", "", others...), `this node, "b", is not among the routes 198.51.100.1:6222, 198.51.100.2:6222, 198.51.100.3:6222`},
 		{"unless it is an edge", append(conf("b", "", others...), "jetstream: disabled\n"...), ""},
 	} {
 		err := parse(t, c.text).CheckPlace(t.Context())

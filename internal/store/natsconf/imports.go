@@ -16,7 +16,7 @@ func (c *checker) checkWhoAnswers() {
 	}
 	i := c.imported(AccountStatus, askedOfAdmin)
 	if i != nil && i.Get("share").Value() != true {
-		c.fault(operatorsImports(), "in a cluster the import of %q needs share: true, which tells the nodes which of them is asked: { service: { account: %s, subject: %q }, share: true }",
+		c.fault(operatorsImports(), "in a cluster the import of %q needs share: true, which identifies the node that received the request: { service: { account: %s, subject: %q }, share: true }",
 			askedOfAdmin, AccountStatus, askedOfAdmin)
 	}
 }
@@ -32,7 +32,7 @@ func (c *checker) checkPrimed() {
 	}
 	for _, account := range Primed() {
 		if subject := warmup.Subject(account); c.imported(account, subject) == nil {
-			c.fault(operatorsImports(), "account %s needs the import { service: { account: %s, subject: %q } }: without it the answers to the first who ask can be lost",
+			c.fault(operatorsImports(), "account %s needs the import { service: { account: %s, subject: %q } }: without it the replies to the first requests can be lost",
 				AccountOperators, account, subject)
 		}
 	}

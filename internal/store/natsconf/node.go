@@ -46,9 +46,9 @@ func clustered(o *server.Options) bool { return o.Cluster.Port != 0 || o.Gateway
 // checkNode wants a name by which the others know this server, also after a restart.
 func (c *checker) checkNode() {
 	if clustered(c.server) && c.server.ServerName == "" {
-		c.fault(at("cluster"), "a server of a cluster needs a name of its own, which it keeps for as long as its data: add server_name: a")
+		c.fault(at("cluster"), "a cluster node needs a unique name that stays the same for as long as it keeps its data: add server_name: a")
 	}
 	if n := len(node(c.server.ServerName)); n > maxNodeBytes {
-		c.fault(at("server_name"), "server_name is too long: at most %d bytes, where one that is no letter, digit, _ or - counts as three", maxNodeBytes)
+		c.fault(at("server_name"), "server_name is too long: at most %d bytes, where each byte other than a letter, digit, _ or - counts as three", maxNodeBytes)
 	}
 }

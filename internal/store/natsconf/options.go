@@ -45,7 +45,7 @@ func (o Options) Validate() error {
 		errs = append(errs, err)
 	}
 	if o.LineBytes < 0 || o.LineBytes > 1<<20 {
-		errs = append(errs, fmt.Errorf("line bytes %d: 0 to 1048576 are possible", o.LineBytes))
+		errs = append(errs, fmt.Errorf("line bytes %d is out of range: use 0 to 1048576", o.LineBytes))
 	}
 	return errors.Join(errs...)
 }
@@ -58,7 +58,7 @@ func splitAddress(listen string) (host string, port int, err error) {
 	}
 	port, err = strconv.Atoi(text)
 	if err != nil || port < 0 || port > 65535 {
-		return "", 0, fmt.Errorf("NATS address %q: the port is a number from 0 to 65535", listen)
+		return "", 0, fmt.Errorf("NATS address %q: the port must be a number from 0 to 65535", listen)
 	}
 	return host, port, nil
 }

@@ -71,7 +71,7 @@ func applyOptions(o *server.Options, opts Options, vars map[string]string) error
 		o.StoreDir = opts.StoreDir
 	}
 	if o.StoreDir == "" {
-		return errors.New("the folder of the streams is missing")
+		return errors.New("the stream directory is not set")
 	}
 	if o.AuthCallout != nil && o.AuthCallout.XKey == "" && leavesProcess(o) {
 		o.AuthCallout.XKey = vars["SEAL_KEY"]

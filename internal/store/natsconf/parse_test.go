@@ -76,8 +76,8 @@ func TestFaultsInNATSConfAreNamedByFileAndLine(t *testing.T) {
 		{"another mapping", "$SUBMIT }", `"ingest.$1.$2" }`, "ingest.$1.$2", "needs mappings"},
 		{"a mapping that does not name the server", "$SUBMIT }", `"submit.$1.$2" }`, "submit.$1.$2", `needs mappings: { "status.*.*": $SUBMIT }`},
 		{"a mapping that names another server", "$SUBMIT }", `"submit.n7.$1.$2" }`, "submit.n7.$1.$2", "needs mappings"},
-		{"a service that may publish without the server", `"submit.*.*.*"`, `"submit.*.engine"`, "", `the user $SERVICE_KEY may publish "submit.*.engine", which is without the server that takes the status: write "submit.*.*.engine"`},
-		{"limited services that may publish without the server", `publish: { allow: ["submit.*.*.*.>"]`, `publish: { allow: ["submit.*.*.>"]`, "", `the user $LIMITED_KEY may publish "submit.*.*.>", which is without the server that takes the status: write "submit.*.*.*.>"`},
+		{"a service that may publish without the server", `"submit.*.*.*"`, `"submit.*.engine"`, "", `the user $SERVICE_KEY may publish "submit.*.engine", which lacks the token for the receiving node: use "submit.*.*.engine"`},
+		{"limited services that may publish without the server", `publish: { allow: ["submit.*.*.*.>"]`, `publish: { allow: ["submit.*.*.>"]`, "", `the user $LIMITED_KEY may publish "submit.*.*.>", which lacks the token for the receiving node: use "submit.*.*.*.>"`},
 		{"a broadcaster that hears some of it", `"submit.>"`, `"submit.*.*"`, "", `$BROADCASTER_KEY must be allowed to subscribe to "submit.>"`},
 		{"a gateway that asks no server's edge", `"edge.*.*.*.*"] }`, `"edge.*.*.*"] }`, "", `$GATEWAY_KEY must be allowed to publish "edge.*.*.*.*"`},
 		{"an edge that does not hear its own server's browsers", `"edge.*.*.*.*", "$SRV`, `"edge.*.*.*", "$SRV`, "", `$EDGE_KEY must be allowed to subscribe to "edge.*.*.*.*"`},
@@ -87,8 +87,8 @@ func TestFaultsInNATSConfAreNamedByFileAndLine(t *testing.T) {
 		{"a part without a user", "nkey: $FANOUT_KEY", "nkey: " + strangerKey(t), "", "the user { nkey: $FANOUT_KEY } is missing"},
 		{"a part that may publish everything", `publish: { allow: ["edge.*.*.*.*"] }`, "", "", "$GATEWAY_KEY needs an allow list"},
 		{"a part that may hear everything", `subscribe: { allow: ["_INBOX_audit.>"] }`, "", "", "$AUDIT_KEY needs an allow list"},
-		{"a part that the callout would be asked for", "$STATE_BACKUP_KEY, $CALLOUT_KEY", "$STATE_BACKUP_KEY", "auth_users: [", "auth_users must name $CALLOUT_KEY"},
-		{"a service that the callout would be asked for", "$SERVICE_KEY, $OPERATOR_KEY, $VIEWER_KEY", "$OPERATOR_KEY, $VIEWER_KEY", "auth_users: [", "auth_users must name $SERVICE_KEY"},
+		{"a part that the callout would be asked for", "$STATE_BACKUP_KEY, $CALLOUT_KEY", "$STATE_BACKUP_KEY", "auth_users: [", "auth_users must list $CALLOUT_KEY"},
+		{"a service that the callout would be asked for", "$SERVICE_KEY, $OPERATOR_KEY, $VIEWER_KEY", "$OPERATOR_KEY, $VIEWER_KEY", "auth_users: [", "auth_users must list $SERVICE_KEY"},
 		{"the server's own account without JetStream", "  STATE {\n    jetstream: enabled", "  STATE {", "  STATE {", "account STATE needs jetstream: enabled"},
 		{"operators with JetStream", "  OPS {\n", "  OPS {\n    jetstream: enabled\n", "", "account OPS must not have JetStream"},
 		{"operators among the services", "nkey: $SERVICE_KEY", "nkey: $OPERATOR_KEY", "", "the user $OPERATOR_KEY must be in account OPS"},
@@ -96,7 +96,7 @@ func TestFaultsInNATSConfAreNamedByFileAndLine(t *testing.T) {
 		{"a part in another account", "nkey: $PRESENCE_KEY", "nkey: $MARKS_KEY", "", "the user $MARKS_KEY must be in account STATE"},
 		{"a client among what the server keeps for itself", "      { nkey: $DIRECTORY_KEY", "      { nkey: " + strangerKey(t) + " }\n      { nkey: $DIRECTORY_KEY", "", "must not be in account STATE"},
 		{"a client in the system account", "  SYS {\n    users: [\n", "  SYS {\n    users: [\n { user: ops, password: secret }\n", "", "the user ops must not be in account SYS"},
-		{"an operator who may ask in anybody's name", `"admin.key.*.operator", "admin.why.operator"` + "\n", `"admin.>"` + "\n", "", "in the name of any key"},
+		{"an operator who may ask in anybody's name", `"admin.key.*.operator", "admin.why.operator"` + "\n", `"admin.>"` + "\n", "", "could impersonate any key"},
 		{"an account that is not asked first", `{ service: { account: STATE, subject: "prime.STATE" } }`, "", "", `account OPS needs the import { service: { account: STATE, subject: "prime.STATE" } }`},
 		{"a first request that is not exported", `{ service: "prime.SYS", accounts: [OPS] }`, "", "", "prime.SYS"},
 		{"another issuer", "issuer: $ISSUER_KEY", "issuer: ADXQUMSUUJZQZ2QXV7WVU7UVTK2WJPHQKYRBOCVKJXCUTVMLHT2YUPIR", "", ""},
@@ -271,7 +271,7 @@ func TestAUserWhoMayTakeFromAGroupOfBrowsersIsNamed(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		if n := strings.Count(log.String(), "queue groups of browsers"); n != 2*i || n > 0 && !strings.Contains(log.String(), service) {
+		if n := strings.Count(log.String(), "queue groups of clients"); n != 2*i || n > 0 && !strings.Contains(log.String(), service) {
 			t.Errorf("%d warnings, want %d: %s", n, 2*i, log.String())
 		}
 	}

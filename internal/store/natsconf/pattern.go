@@ -34,7 +34,7 @@ func (c *Config) Pattern(name string) (account string, p jwt.Permissions, err er
 		}
 		return u.Account.Name, permissionsOf(u.Permissions), nil
 	}
-	return "", p, fmt.Errorf("nats.conf has no user $%s_KEY, which says what such keys may do: take it over from the one that Statuswire ships", strings.ToUpper(name))
+	return "", p, fmt.Errorf("nats.conf has no user $%s_KEY, which defines the permissions of such keys: copy it from the built-in nats.conf", strings.ToUpper(name))
 }
 
 func permissionsOf(p *server.Permissions) jwt.Permissions {
@@ -57,12 +57,12 @@ func (c *checker) checkPatterns() {
 			continue
 		}
 		if !restricted(u.Permissions) {
-			c.fault(at("accounts"), "the user $%s needs an allow list for publish and for subscribe: without one it may do everything, and the keys that are made like it too", variable)
+			c.fault(at("accounts"), "the user $%s needs an allow list for publish and for subscribe: without one it has unrestricted access, as do the named keys based on it", variable)
 			continue
 		}
 		for _, subject := range u.Permissions.Publish.Allow {
 			if subject == ">" || strings.HasPrefix(subject, "admin.") && !strings.HasSuffix(subject, "."+role) {
-				c.fault(at("accounts"), "the user $%s may publish %q, and so ask in the name of any key: let it end with who asks, as admin.conversation.*.%s does", variable, subject, role)
+				c.fault(at("accounts"), "the user $%s may publish %q and could impersonate any key: end the subject with the caller, as in admin.conversation.*.%s", variable, subject, role)
 			}
 		}
 		c.checkAuthUser(variable)

@@ -38,8 +38,9 @@ func (c *Config) CheckPlace(ctx context.Context) error {
 		}
 		hosts = append(hosts, r.Host)
 	}
-	return fmt.Errorf("this server, %q, is none of the routes %s: name each server that stores, this one included; "+
-		`if others reach it by an address that it does not know, add advertise: "host:6222" to the block cluster; if it is to store nothing, jetstream: disabled`,
+	return fmt.Errorf("this node, %q, is not among the routes %s: list every storage node, including this one; "+
+		"if the others reach it at an address that is not local to it, add advertise: \"host:6222\" to the cluster block; "+
+		"if it should store nothing, set jetstream: disabled",
 		c.Server.ServerName, strings.Join(hosts, ", "))
 }
 

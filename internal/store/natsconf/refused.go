@@ -37,23 +37,23 @@ func (c *Config) CheckServer() error {
 // it, and then nobody can connect, our own commands included.
 func (c *checker) checkCertificates() {
 	if t := c.server.TLSConfig; t != nil && len(t.Certificates) == 0 && t.GetCertificate == nil {
-		c.fault(at("tls"), "tls names no certificate, and nobody could connect: add cert_file and key_file, or remove the block")
+		c.fault(at("tls"), "tls has no certificate, so no client could connect: add cert_file and key_file, or remove the block")
 	}
 	if t := c.server.Cluster.TLSConfig; t != nil && len(t.Certificates) == 0 && t.GetCertificate == nil {
-		c.fault(at("cluster", "tls"), "tls names no certificate, and no other server could connect: add cert_file and key_file, or remove the block")
+		c.fault(at("cluster", "tls"), "tls has no certificate, so no other node could connect: add cert_file and key_file, or remove the block")
 	}
 }
 
 // checkOwnNeeds refuses limits under which the server would start and our parts not work.
 func (c *checker) checkOwnNeeds() {
 	if value, _ := lookUp(c.raw, "max_connections"); value != nil && c.server.MaxConn > 0 && c.server.MaxConn < leastConnections {
-		c.fault(at("max_connections"), "max_connections is %v: it holds for the server's own parts too: take at least %d, or leave it out", value, leastConnections)
+		c.fault(at("max_connections"), "max_connections is %v, but it also applies to internal connections: use at least %d, or remove it", value, leastConnections)
 	}
 	if n := maxSubscriptions(c.server, c.raw); n > 0 && n < leastSubscriptions {
 		path := at("accounts", AccountStatus, "limits")
 		if c.server.MaxSubs == n {
 			path = at("max_subscriptions")
 		}
-		c.fault(path, "max_subscriptions is %d: it holds for the server's own parts too: take at least %d, or 250000 for many browsers", n, leastSubscriptions)
+		c.fault(path, "max_subscriptions is %d, but it also applies to internal connections: use at least %d, or 250000 for many clients", n, leastSubscriptions)
 	}
 }

@@ -17,6 +17,6 @@ func fillRoom(o *server.Options) {
 func (c *checker) checkRoom() {
 	const gb = 1 << 30
 	if need := c.opts.StreamBytes; c.server.JetStream && c.server.JetStreamMaxStore < need {
-		c.fault(at("jetstream", "max_file_store"), "max_file_store must be %dGB or more, or absent: the streams may take that much, the statuses retention.max_bytes of it (statuswire.conf)", (need+gb-1)/gb)
+		c.fault(at("jetstream", "max_file_store"), "max_file_store must be %dGB or more, or unset: the streams can grow to that size, which includes retention.max_bytes from statuswire.conf", (need+gb-1)/gb)
 	}
 }

@@ -14,7 +14,7 @@ func (c *checker) warnOfOpenKeyFiles() {
 	for _, path := range keyFiles(c.raw) {
 		var open *keys.OpenError
 		if err := keys.CheckSecretFile(path); errors.As(err, &open) {
-			c.opts.Logger.Warn("a private key that nats.conf names is open to every user of this machine", "error", err)
+			c.opts.Logger.Warn("a private key file in nats.conf is accessible to all users of this machine", "error", err)
 		}
 	}
 }

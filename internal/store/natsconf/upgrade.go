@@ -137,7 +137,7 @@ func (u *upgrader) newAccount(account string, user *conffile.Node) string {
 				blockAt(user, "permissions", action)["allow"] = listOf(user, subjects)
 			}
 		}
-		u.warn(user, "no client may be in account SYS: this user is now in OPS, where it gets the server's reports")
+		u.warn(user, "clients are not allowed in account SYS: this user is now in OPS, where it can request the server's monitoring reports")
 		return AccountOperators
 	}
 	publish, subscribe := allowed(user, "publish"), allowed(user, "subscribe")
@@ -149,7 +149,7 @@ func (u *upgrader) newAccount(account string, user *conffile.Node) string {
 		u.warn(user, "administration and the audit are now in account OPS, and this user stays in STATUS: add a second user to OPS for them")
 		return account
 	}
-	u.warn(user, "administration and the audit are now in account OPS: this user is moved there")
+	u.warn(user, "administration and the audit are now in account OPS: this user was moved there")
 	return AccountOperators
 }
 
@@ -230,7 +230,7 @@ func (u *upgrader) add(account, list string, entry *conffile.Node) {
 }
 
 func (u *upgrader) warn(at *conffile.Node, text string) {
-	u.log.Warn("a line of nats.conf has another effect than in the release that it was written for", "file", at.File, "line", at.Line, "now", text)
+	u.log.Warn("a line in nats.conf has a different effect than in the release it was written for", "file", at.File, "line", at.Line, "now", text)
 }
 
 // blockAt returns the block at the path, creating what is missing.

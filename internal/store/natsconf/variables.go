@@ -37,7 +37,7 @@ func MakeVariables(set *keys.Set) (*Variables, error) {
 	for _, name := range temporaryKeys() {
 		kp, err := nkeys.CreateUser()
 		if err != nil {
-			return nil, fmt.Errorf("cannot make the key %s: %w", name, err)
+			return nil, fmt.Errorf("cannot generate the key %s: %w", name, err)
 		}
 		v.pairs[name] = kp
 	}
@@ -72,7 +72,7 @@ func variableNames() []string {
 func hostName() (string, error) {
 	host, err := os.Hostname()
 	if err != nil {
-		return "", fmt.Errorf("this machine has no name: %w", err)
+		return "", fmt.Errorf("cannot determine the host name: %w", err)
 	}
 	return cmp.Or(os.Getenv(hostVariable), host), nil
 }

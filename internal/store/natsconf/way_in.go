@@ -35,9 +35,9 @@ func (c *checker) checkWayIn() {
 	c.checkMapping(AccountStatus, submitVariable)
 	c.checkMapping(AccountLimited, submitLettersVariable)
 	if u := c.user(limitedVariable); u != nil && u.Account != nil && u.Account.Name != AccountLimited {
-		c.fault(at("accounts", u.Account.Name, "users"), "the user $%s must be in account %s, whose mapping says how ids begin", limitedVariable, AccountLimited)
+		c.fault(at("accounts", u.Account.Name, "users"), "the user $%s must be in account %s, whose mapping enforces the conversation id prefix", limitedVariable, AccountLimited)
 	}
-	c.checkHears(PartBroadcaster, status.AllSubmitSubjects, "it hears there what services publish")
+	c.checkHears(PartBroadcaster, status.AllSubmitSubjects, "it receives published statuses there")
 	for _, u := range c.server.Nkeys {
 		c.checkSubmissions(c.nameOf(u.Nkey), u.Account, u.Permissions)
 	}
@@ -50,9 +50,9 @@ func (c *checker) checkWayIn() {
 func (c *checker) checkRequests() {
 	const requests = "edge.*.*.*.*"
 	if u := c.user(PartGateway.Variable()); u != nil && restricted(u.Permissions) && !slices.Contains(u.Permissions.Publish.Allow, requests) {
-		c.fault(at("accounts", AccountStatus, "users"), "the user $%s must be allowed to publish %q: it forwards there what browsers ask", PartGateway.Variable(), requests)
+		c.fault(at("accounts", AccountStatus, "users"), "the user $%s must be allowed to publish %q: it forwards client requests there", PartGateway.Variable(), requests)
 	}
-	c.checkHears(PartEdge, requests, "it hears there what browsers ask")
+	c.checkHears(PartEdge, requests, "it receives client requests there")
 }
 
 func (c *checker) checkHears(p Part, subjects, why string) {
@@ -67,7 +67,7 @@ func (c *checker) checkMapping(account, variable string) {
 	}
 	path := at("accounts", account, "mappings", published)
 	if mapped, _ := lookUp(c.raw, path...); mapped != c.vars[variable] {
-		c.fault(path, "account %s needs mappings: { %q: $%s }, the way of a status to the broadcaster of this server", account, published, variable)
+		c.fault(path, "account %s needs mappings: { %q: $%s }, which routes statuses to this node's broadcaster", account, published, variable)
 	}
 }
 
@@ -82,7 +82,7 @@ func (c *checker) checkSubmissions(user string, in *server.Account, p *server.Pe
 		if tokens[0] != "submit" || len(tokens) != 3 && !(len(tokens) == 4 && tokens[3] == ">") || tokens[1] == ">" || tokens[2] == ">" {
 			continue
 		}
-		c.fault(at("accounts", in.Name, "users"), "the user %s may publish %q, which is without the server that takes the status: write %q", user, subject,
+		c.fault(at("accounts", in.Name, "users"), "the user %s may publish %q, which lacks the token for the receiving node: use %q", user, subject,
 			fmt.Sprintf("submit.*.%s", strings.Join(tokens[1:], ".")))
 	}
 }

@@ -1,16 +1,15 @@
-// Package snapshot takes all that a stream stores out of JetStream while it runs, and
-// puts it back: messages with their sequences, times, subjects and headers.
+// Package snapshot exports a stream from a running JetStream and restores it, preserving the
+// sequences, timestamps, subjects and headers of its messages.
 //
-//	Take ◀── pieces, each acknowledged ── $JS.API.STREAM.SNAPSHOT.<stream>
-//	Put  ──── pieces, each acknowledged ─▶ $JS.API.STREAM.RESTORE.<stream>
+//	Take ◀── chunks, each acknowledged ── $JS.API.STREAM.SNAPSHOT.<stream>
+//	Put  ──── chunks, each acknowledged ─▶ $JS.API.STREAM.RESTORE.<stream>
 //
-// A snapshot is what nats-server makes of a stream since 2.15.2: S2 around an archive of
-// the stream's state, its messages in order, and a mark of the end. Reader and Writer
-// know that form, so that a stream can come back otherwise than it was: behind another
-// one, or with its next sequence further on.
+// The format is that of nats-server 2.15.2: an S2-compressed archive of the stream's state, its
+// messages in order, and an end marker. Reader and Writer implement it, so that a restore can
+// append one stream to another or advance the next sequence.
 //
-// It does not hold when the stream was made, which earlier versions' did: a stream that is
-// put back is a new one to the server. Who needs that keeps it beside the snapshot.
+// The format omits the stream's creation time, so the server treats a restored stream as new.
+// Callers that need that time store it separately.
 //
-// internal/ops/backup makes a file of several.
+// internal/ops/backup combines several snapshots into a backup file.
 package snapshot

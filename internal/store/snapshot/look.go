@@ -20,7 +20,7 @@ const (
 )
 
 // ErrSilent is what Look and Take return when nobody answers who leads the stream.
-var ErrSilent = errors.New("nobody answers who leads it, as when too few servers of the cluster are there: /readyz says what is missing; try again then")
+var ErrSilent = errors.New("the stream leader is not responding, possibly because the cluster has no quorum: check /readyz and try again")
 
 // Look returns what the stream is and has. The connection may publish
 // $JS.API.STREAM.INFO.<stream>.
@@ -33,7 +33,7 @@ func Look(ctx context.Context, nc *nats.Conn, stream string) (*jetstream.StreamI
 	defer cancel()
 	s, err := leader.Outlast(soon, lookTimeout, func(ctx context.Context) (jetstream.Stream, error) { return js.Stream(ctx, stream) })
 	if err != nil {
-		return nil, fmt.Errorf("look at the stream %s: %w", stream, silent(ctx, err))
+		return nil, fmt.Errorf("get info for stream %s: %w", stream, silent(ctx, err))
 	}
 	return s.CachedInfo(), nil
 }

@@ -23,7 +23,7 @@ const (
 )
 
 // ErrDamaged is what a Reader returns for what is no snapshot, or only a part of one.
-var ErrDamaged = errors.New("it is no whole snapshot of a stream")
+var ErrDamaged = errors.New("incomplete or damaged stream snapshot")
 
 // State is what a stream stores. A stream that has had messages and has none now has
 // First above Last.
@@ -81,7 +81,7 @@ func NewReader(r io.Reader) (*Reader, error) {
 		return nil, damaged(err)
 	}
 	if reader.State.Consumers != 0 {
-		return nil, damaged(errors.New("it holds consumers"))
+		return nil, damaged(errors.New("it contains consumers"))
 	}
 	return reader, nil
 }
@@ -97,7 +97,7 @@ func (r *Reader) Next() (Message, error) {
 		return Message{}, io.EOF
 	}
 	if h.Sequence == 0 || h.HeaderSize > MaxMessageBytes || h.PayloadSize > MaxMessageBytes {
-		return Message{}, damaged(errors.New("an entry is no message"))
+		return Message{}, damaged(errors.New("an entry is not a message"))
 	}
 	body, err := io.ReadAll(r.in) // grows with what is there, not with what is promised
 	if err == nil && int64(len(body)) != h.HeaderSize+h.PayloadSize {

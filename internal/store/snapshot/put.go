@@ -21,11 +21,11 @@ type putRequest struct {
 }
 
 // ErrExists is what Put returns when there is a stream of the name.
-var ErrExists = &status.Error{Code: 400, ErrCode: 10130, Description: "there is a stream of this name"} // as nats-server 2.15.2 has it
+var ErrExists = &status.Error{Code: 400, ErrCode: 10130, Description: "a stream with this name already exists"} // as nats-server 2.15.2 has it
 
 // ErrNotMade is what Put returns when all was sent and there is no stream all the same, as
 // when the folder of the account goes with the last stream in it.
-var ErrNotMade = &status.Error{Code: 500, ErrCode: 10062, Description: "the stream could not be made"}
+var ErrNotMade = &status.Error{Code: 500, ErrCode: 10062, Description: "the stream could not be created"}
 
 // knownWithin is how long it may take until all servers of a cluster know that one of them
 // listens.
@@ -40,7 +40,7 @@ const knownWithin = 3 * time.Second
 // $JS.SNAPSHOT.RESTORE.<stream>.>.
 func Put(ctx context.Context, nc *nats.Conn, config jetstream.StreamConfig, state State, r io.Reader) error {
 	if err := put(ctx, nc, config, state, r); err != nil {
-		return fmt.Errorf("restore of the stream %s: %w", config.Name, err)
+		return fmt.Errorf("restore stream %s: %w", config.Name, err)
 	}
 	return nil
 }

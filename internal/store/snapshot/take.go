@@ -27,7 +27,7 @@ const (
 )
 
 // ErrTooSlow is what Take returns when the writer has taken nothing for more than a minute.
-var ErrTooSlow = errors.New("what was read of the stream was not taken in time")
+var ErrTooSlow = errors.New("the stream snapshot was not consumed in time")
 
 type takeRequest struct {
 	Deliver     string `json:"deliver_subject"`
@@ -110,7 +110,7 @@ func ended(m *nats.Msg) error {
 	case "408":
 		return ErrTooSlow
 	default:
-		return fmt.Errorf("the server has broken off: %s %s", code, m.Header.Get("Description"))
+		return fmt.Errorf("the server aborted the snapshot: %s %s", code, m.Header.Get("Description"))
 	}
 }
 

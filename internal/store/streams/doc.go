@@ -1,11 +1,9 @@
-// Package streams makes streams and buckets, or brings what is there up to date. Whose
-// settings hold depends on who has the streams:
+// Package streams creates streams and buckets, or updates existing ones. internal/store/engine
+// defines their names and settings. How changed settings apply depends on the deployment:
 //
-//	one server   its own. A lower limit that would drop what is stored is refused,
-//	             unless that is allowed.
-//	a cluster    whoever of its servers has started last, maybe with an old file. So
-//	             nothing is lowered there, neither limits nor replicas, unless that is
-//	             allowed; and what cannot be raised now does not keep a server down.
-//
-// What the streams are called and look like is internal/store/engine's to say.
+//	standalone   The server's settings apply. A lower limit that would delete stored
+//	             data is rejected, unless shrinking is allowed.
+//	cluster      The last node to start may have an outdated file, so neither limits nor
+//	             replicas are lowered unless shrinking is allowed. A value that cannot be
+//	             raised yet does not prevent the node from starting.
 package streams

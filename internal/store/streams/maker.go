@@ -63,7 +63,7 @@ func (m *Maker) Bucket(ctx context.Context, js jetstream.JetStream, stream strin
 func Await(ctx context.Context, js jetstream.JetStream, name string) (Made, error) {
 	info, err := awaitInfo(ctx, js, name)
 	if err != nil {
-		return Made{}, fmt.Errorf("cannot look at the stream %s: %w", name, err)
+		return Made{}, fmt.Errorf("cannot get info for stream %s: %w", name, err)
 	}
 	return Made{Name: name, Created: info.Created, Last: info.State.LastSeq}, nil
 }
@@ -73,7 +73,7 @@ func (m *Maker) ensure(ctx context.Context, js jetstream.JetStream, name string,
 	if m.Shared {
 		there, err := find(ctx, js, name)
 		if err != nil {
-			return Made{}, fmt.Errorf("cannot look at the stream %s: %w", name, err)
+			return Made{}, fmt.Errorf("cannot get info for stream %s: %w", name, err)
 		}
 		if there != nil {
 			return Made{Name: name, Created: there.Created, Last: there.State.LastSeq, Again: m.update(ctx, there.Config, put)}, nil
@@ -87,7 +87,7 @@ func (m *Maker) ensure(ctx context.Context, js jetstream.JetStream, name string,
 		return err
 	})
 	if err != nil {
-		return Made{}, fmt.Errorf("cannot make the stream %s: %w", name, err)
+		return Made{}, fmt.Errorf("cannot create or update stream %s: %w", name, err)
 	}
 	return Await(ctx, js, name)
 }
@@ -102,13 +102,13 @@ func (m *Maker) update(ctx context.Context, there jetstream.StreamConfig, put fu
 	}
 	err := try(max(there.Replicas, m.Replicas))
 	if err != nil && there.Replicas < m.Replicas {
-		m.Logger.Warn("a stream is on fewer servers than it is to be: it is tried again until enough of them are there",
+		m.Logger.Warn("a stream has fewer replicas than configured; retrying until enough nodes are available",
 			"stream", there.Name, "servers", there.Replicas, "wanted", m.Replicas, "error", err)
 		again, err = true, try(there.Replicas)
 	}
 	if err != nil {
 		// As when a newer version has made it, of which this one knows less.
-		m.Logger.Warn("a stream of the cluster does not take the settings of this server, and stays as it is", "stream", there.Name, "error", err)
+		m.Logger.Warn("cannot apply this node's settings to a cluster stream; leaving it unchanged", "stream", there.Name, "error", err)
 	}
 	return again || passing(err)
 }

@@ -51,7 +51,7 @@ func TestACluster(t *testing.T) {
 		if !made.Again || info.Config.Replicas != 3 || info.Config.MaxMsgSize != 8 {
 			t.Errorf("made %+v, is %+v", made, info.Config)
 		}
-		if !strings.Contains(log.String(), "on fewer servers than it is to be") {
+		if !strings.Contains(log.String(), "fewer replicas than configured") {
 			t.Errorf("logged %q", log.String())
 		}
 	})
@@ -61,7 +61,7 @@ func TestACluster(t *testing.T) {
 		if made, info := ensure(3); made.Created.IsZero() || info.Config.Storage != jetstream.FileStorage {
 			t.Errorf("made %+v, is %+v", made, info.Config)
 		}
-		if !strings.Contains(log.String(), "stays as it is") {
+		if !strings.Contains(log.String(), "leaving it unchanged") {
 			t.Errorf("logged %q", log.String())
 		}
 	})

@@ -40,7 +40,7 @@ type loss struct {
 func (m *Maker) Status(ctx context.Context, js jetstream.JetStream, reads *nats.Conn, config jetstream.StreamConfig, next Retention) (Made, error) {
 	there, err := find(ctx, js, config.Name)
 	if err != nil {
-		return Made{}, fmt.Errorf("cannot look at the stream %s: %w", config.Name, err)
+		return Made{}, fmt.Errorf("cannot get info for stream %s: %w", config.Name, err)
 	}
 	var lost loss
 	if there != nil {
@@ -48,7 +48,7 @@ func (m *Maker) Status(ctx context.Context, js jetstream.JetStream, reads *nats.
 			next = m.neverLower(config.Name, limitsOf(there.Config), next)
 		}
 		if lost, err = m.losses(ctx, js, reads, there, next); err != nil {
-			return Made{}, fmt.Errorf("the stream %s: %w", config.Name, err)
+			return Made{}, fmt.Errorf("stream %s: %w", config.Name, err)
 		}
 		config.Metadata = there.Config.Metadata // from a backup: which life it goes on with
 	}
@@ -77,7 +77,7 @@ func (m *Maker) neverLower(stream string, old, next Retention) Retention {
 		kept.MaxPerSubject = old.MaxPerSubject
 	}
 	if kept != next {
-		m.Logger.Warn("the limits in the block retention are lower here than those of the cluster, which hold: give all its servers the same settings, and start the last one with --allow-shrink to lower them",
+		m.Logger.Warn("this node's retention limits are lower than the cluster's, which stay in effect; to lower them, give all nodes the same settings and start the last one with --allow-shrink",
 			"stream", stream, "here", next.String(), "cluster", kept.String())
 	}
 	return kept
@@ -137,7 +137,7 @@ func lossOfBytes(s jetstream.StreamState, limit int64) string {
 	if s.Bytes <= uint64(limit) {
 		return ""
 	}
-	return fmt.Sprintf("max_bytes %d: %d bytes are stored, the oldest %d would go", limit, s.Bytes, s.Bytes-uint64(limit))
+	return fmt.Sprintf("max_bytes %d: %d bytes are stored, and the oldest %d would be deleted", limit, s.Bytes, s.Bytes-uint64(limit))
 }
 
 func lossPerSubject(s jetstream.StreamState, limit int64) string {
@@ -152,7 +152,7 @@ func lossPerSubject(s jetstream.StreamState, limit int64) string {
 	if gone == 0 {
 		return ""
 	}
-	return fmt.Sprintf("max_per_subject %d: %d of %d stored statuses would go, on %d subjects, of which one has %d",
+	return fmt.Sprintf("max_per_subject %d: %d of %d stored statuses would be deleted from %d subjects, the largest of which has %d",
 		limit, gone, s.Msgs, subjects, most)
 }
 
@@ -166,7 +166,7 @@ func lossOfAge(s jetstream.StreamState, limit time.Duration, kept uint64) string
 	if kept >= s.Msgs {
 		return "" // expired meanwhile
 	}
-	return fmt.Sprintf("max_age %v: %d of %d stored statuses are older and would go, the oldest is of %s",
+	return fmt.Sprintf("max_age %v: %d of %d stored statuses are older and would be deleted; the oldest is from %s",
 		limit, s.Msgs-kept, s.Msgs, s.FirstTime.UTC().Format(time.RFC3339))
 }
 
@@ -204,7 +204,7 @@ func (m *Maker) logDropped(ctx context.Context, js jetstream.JetStream, name str
 		}
 		now := stream.CachedInfo().State
 		added := now.LastSeq - lost.before.LastSeq
-		m.Logger.Warn("lower limits have dropped stored statuses", "statuses", lost.before.Msgs+added-now.Msgs,
+		m.Logger.Warn("lower retention limits deleted stored statuses", "statuses", lost.before.Msgs+added-now.Msgs,
 			"left", now.Msgs, "limits", strings.Join(lost.byLimit, "; "))
 		return nil
 	})

@@ -37,7 +37,7 @@ func retry(ctx context.Context, do func(context.Context) error) error {
 
 // errNotHereYet is a stream that was made, and of which the server that was asked
 // has not heard yet: in a cluster another one may have made it.
-var errNotHereYet = errors.New("it is not known here yet")
+var errNotHereYet = errors.New("the stream is not yet known on this node")
 
 // passing reports whether the error is of a cluster that has not found itself yet.
 func passing(err error) bool {

@@ -1,10 +1,10 @@
-// Package warmup makes the first request into each account that answers other accounts.
+// Package warmup sends the first request into each account that exports services to others.
 //
-// nats-server 2.15.2 subscribes to an account's answers (_R_.<prefix>.>) while it hands on
-// the first request, and lets others pass meanwhile: one that is answered before that
-// subscription is there loses its answer without a word (newServiceReply). So it went for
-// an operator's command, and would for the acknowledgement to a service with a limited key.
-// 2.15.4, which needs Go 1.27, has the others wait; with it this package can go.
+// nats-server 2.15.2 subscribes to an account's replies (_R_.<prefix>.>) while it forwards the
+// first request, and does not hold back concurrent ones. A reply that arrives before that
+// subscription exists is silently lost (newServiceReply). This affects operator commands and
+// acknowledgements to services with a limited key. nats-server 2.15.4, which needs Go 1.27, fixes
+// the race; remove this package after upgrading.
 package warmup
 
 import (
@@ -21,11 +21,11 @@ func Subject(account string) string { return "prime." + account }
 func Accounts(nc *nats.Conn, accounts ...string) error {
 	for _, account := range accounts {
 		if err := nc.PublishRequest(Subject(account), nc.NewInbox(), nil); err != nil {
-			return fmt.Errorf("the first request into account %s: %w", account, err)
+			return fmt.Errorf("warm-up request to account %s: %w", account, err)
 		}
 	}
 	if err := nc.Flush(); err != nil {
-		return fmt.Errorf("the first requests into the accounts: %w", err)
+		return fmt.Errorf("warm-up requests to the accounts: %w", err)
 	}
 	return nil
 }

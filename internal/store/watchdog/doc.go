@@ -1,15 +1,14 @@
-// Package watchdog watches whether the streams can store, and brings them back.
+// Package watchdog detects streams that are not writable, and recovers them.
 //
-// A stream whose store has once failed to write stays so (nats-server 2.15.2,
-// setWriteErr), whatever becomes of the disk. Only a new server on the same folder
-// ends that, and it has everything that was acknowledged:
+// After one failed write, a stream stays failed even if the disk recovers (nats-server 2.15.2,
+// setWriteErr). Only a new server on the same directory clears that, and it has every message
+// that was acknowledged:
 //
-//	well ──▶ failing ──▶ the cause has gone? ──▶ a new server ──▶ well
-//	             ▲            │ no: ask again        │ fails: later once more
-//	             └────────────┴──────────────────────┘      and in the end give up
+//	healthy ──▶ failing ──▶ disk writable? ──▶ restart server ──▶ healthy
+//	               ▲            │ no: probe again    │ fails: retry later,
+//	               └────────────┴────────────────────┘        and eventually give up
 //
-// A Watch asks the Engine once a second, and at once when the server has logged an
-// error. It starts a new server only when the folder takes what a stream needs
-// (probe.go), and each time that does not help it waits longer (pace.go), so that a
-// disk that stays full, or fills again and again, costs no more than it must.
+// A Watch polls the Engine (internal/store/engine) once a second, and whenever the server logs an
+// error. It restarts the server only after a test write succeeds (probe.go), and backs off when
+// restarts do not help (pace.go), so a disk that keeps filling up causes no restart loop.
 package watchdog

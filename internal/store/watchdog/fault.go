@@ -9,7 +9,7 @@ import (
 
 // ErrStuck is what Engine.Restart returns, wrapped, when the old server does not
 // end: no other may use its folder, so only a new process helps.
-var ErrStuck = errors.New("the old NATS server does not end")
+var ErrStuck = errors.New("the old NATS server did not stop")
 
 // Fault is why one stream cannot store.
 type Fault struct {
@@ -20,8 +20,8 @@ type Fault struct {
 	Gone   bool   // the stream or its folder is not there
 }
 
-// Error is "stream STATUS cannot store: no space left on device".
-func (f Fault) Error() string { return fmt.Sprintf("stream %s cannot store: %s", f.Stream, f.Cause) }
+// Error is "stream STATUS is not writable: no space left on device".
+func (f Fault) Error() string { return fmt.Sprintf("stream %s is not writable: %s", f.Stream, f.Cause) }
 
 // Cause is the short form of what nats-server or the operating system says of a
 // failed write: only what kind of failure it is, as the rest names paths.

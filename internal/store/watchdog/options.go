@@ -70,14 +70,14 @@ func (o Options) Validate() error {
 		{"calm", o.Calm}, {"give up after", o.GiveUpAfter},
 	} {
 		if d.value < 0 {
-			errs = append(errs, fmt.Errorf("storage: %s %v is negative: leave it out for the default", d.name, d.value))
+			errs = append(errs, fmt.Errorf("storage: %s %v is negative: omit it to use the default", d.name, d.value))
 		}
 	}
 	if o.ProbeBytes < 0 {
-		errs = append(errs, fmt.Errorf("storage: probe bytes %d is negative: leave it out for the default", o.ProbeBytes))
+		errs = append(errs, fmt.Errorf("storage: probe bytes %d is negative: omit it to use the default", o.ProbeBytes))
 	}
 	if o.ProbeFiles < 0 {
-		errs = append(errs, fmt.Errorf("storage: probe files %d is negative: leave it out for the default", o.ProbeFiles))
+		errs = append(errs, fmt.Errorf("storage: probe files %d is negative: omit it to use the default", o.ProbeFiles))
 	}
 	return errors.Join(errs...)
 }

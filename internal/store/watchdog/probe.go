@@ -12,7 +12,7 @@ const probeFile = "probe.tmp"
 
 // errOtherVolume: what is missing is most likely there still, and would be hidden
 // behind empty streams.
-var errOtherVolume = errors.New("the folder of the streams is on another volume than at the start, and empty: mount the old one again, or restart to begin with what is there")
+var errOtherVolume = errors.New("the stream directory is empty and on a different volume than at startup: mount the original volume again, or restart to use the new one")
 
 // probe is nil when the folder takes so many bytes to the disk, and so many files
 // can be open at once. It leaves nothing behind.

@@ -12,7 +12,7 @@ import (
 )
 
 // ErrStarted is returned by a second Start, also after Stop.
-var ErrStarted = errors.New("the watch was started already: make a new one")
+var ErrStarted = errors.New("the storage watchdog was already started; create a new one")
 
 // Engine is who has the streams.
 type Engine interface {
@@ -126,7 +126,7 @@ func (w *Watch) Stop(ctx context.Context) error {
 	case <-ended:
 		return nil
 	case <-ctx.Done():
-		return fmt.Errorf("storage: the disk does not answer: %w", ctx.Err())
+		return fmt.Errorf("storage: the disk is not responding: %w", ctx.Err())
 	}
 }
 
@@ -167,7 +167,7 @@ func (w *Watch) Alive() error {
 	}
 	if asked := w.asked.Load(); asked != 0 {
 		if since := time.Since(time.Unix(0, asked)); since >= w.opts.StuckAfter {
-			return fmt.Errorf("the storage has not answered for %v", since.Round(time.Second))
+			return fmt.Errorf("the storage has not responded for %v", since.Round(time.Second))
 		}
 	}
 	return nil
@@ -244,7 +244,7 @@ func (w *Watch) ask(mayRestart bool) (finding, bool) {
 		w.asked.Store(0)
 		return found, true
 	case <-late.C:
-		return finding{faults: w.all("the disk does not answer")}, true
+		return finding{faults: w.all("the disk is not responding")}, true
 	case <-w.ctx.Done():
 		return finding{}, false
 	}
@@ -318,14 +318,14 @@ func (w *Watch) tell(now time.Time, faults []Fault) {
 		w.since, w.anew, w.waits = now, nil, ""
 	}
 	for _, f := range failed {
-		w.opts.Logger.Error("a stream cannot store: what needs it is refused until it can again", "stream", f.Stream, "cause", f.Cause, "detail", f.Detail)
+		w.opts.Logger.Error("a stream is not writable; requests that need it are rejected until it recovers", "stream", f.Stream, "cause", f.Cause, "detail", f.Detail)
 	}
 	w.opts.OnChange(Change{Failed: failed, Good: w.good})
 }
 
 func (w *Watch) recovered(now time.Time) {
 	lasted := now.Sub(w.since).Round(time.Millisecond)
-	w.opts.Logger.Info("all streams store again", "after", lasted)
+	w.opts.Logger.Info("all streams are writable again", "after", lasted)
 	w.opts.OnChange(Change{Recovered: true, Lasted: lasted, Anew: w.anew})
 	w.anew = nil
 }
@@ -340,14 +340,14 @@ func (w *Watch) logWait(why error) {
 		return
 	}
 	w.waits = cause
-	w.opts.Logger.Warn("the NATS server is started anew as soon as its folder takes what is written", "folder", w.engine.StoreDir(), "now", why)
+	w.opts.Logger.Warn("the NATS server will restart once the stream directory is writable", "folder", w.engine.StoreDir(), "now", why)
 }
 
 // restart starts a new server. Nothing is stored meanwhile.
 func (w *Watch) restart() {
-	meanwhile := w.all("the NATS server is starting anew")
+	meanwhile := w.all("the NATS server is restarting")
 	w.faults.Store(&meanwhile)
-	w.opts.Logger.Warn("starting the NATS server anew in this process, as its streams do not store any more")
+	w.opts.Logger.Warn("restarting the embedded NATS server because its streams are not writable")
 	ctx, cancel := context.WithTimeout(w.ctx, w.opts.RestartTimeout)
 	anew, err := w.engine.Restart(ctx)
 	cancel()
@@ -356,7 +356,7 @@ func (w *Watch) restart() {
 	}
 	w.restarts.Add(1)
 	for _, name := range anew {
-		w.opts.Logger.Error("a stream began anew, empty: what was stored in it is gone", "stream", name)
+		w.opts.Logger.Error("a stream was re-created empty; its stored data is lost", "stream", name)
 	}
 	w.anew = append(w.anew, anew...)
 	giveUp := w.pace.ended(time.Now(), err == nil)
@@ -366,9 +366,9 @@ func (w *Watch) restart() {
 		}
 		return
 	}
-	w.opts.Logger.Error("the NATS server could not be started anew", "error", err, "again", w.pace.next().Sub(w.pace.last))
+	w.opts.Logger.Error("failed to restart the NATS server", "error", err, "again", w.pace.next().Sub(w.pace.last))
 	if giveUp || errors.Is(err, ErrStuck) {
-		w.die(fmt.Errorf("the streams cannot be brought back in this process: %w", err))
+		w.die(fmt.Errorf("cannot recover the streams without restarting the process: %w", err))
 	}
 }
 

@@ -148,7 +148,7 @@ func TestAStreamThatFailsIsToldAndBroughtBack(t *testing.T) {
 		if len(d.times()) != 1 || w.Restarts() != 1 || w.Fault("STATUS") != nil || w.Faults() != nil {
 			t.Errorf("restarts %v, faults %v", d.times(), w.Faults())
 		}
-		const want = "stream STATUS cannot store: no space left on device; recovered after 500ms anew []"
+		const want = "stream STATUS is not writable: no space left on device; recovered after 500ms anew []"
 		if heard.String() != want {
 			t.Errorf("heard %q, want %q", heard, want)
 		}
@@ -263,7 +263,7 @@ func TestADiskThatHangsCountsAsFailingAndInTheEndAsDead(t *testing.T) {
 		hang := make(chan struct{})
 		d.set(func() { d.hang = hang })
 		time.Sleep(30 * time.Second)
-		if err := w.Fault("STATUS"); err == nil || !strings.Contains(err.Error(), "does not answer") {
+		if err := w.Fault("STATUS"); err == nil || !strings.Contains(err.Error(), "is not responding") {
 			t.Errorf("after 30 s: %v", err)
 		}
 		if w.Alive() != nil {
@@ -291,7 +291,7 @@ func TestAStreamThatIsAwayForAMomentIsNotMadeAnew(t *testing.T) {
 		w, heard := watch(t, d, watchdog.Options{})
 		defer stop(t, w)
 		time.Sleep(500 * time.Millisecond)
-		gone := watchdog.Fault{Stream: "STATUS", Cause: "it is not there any more", Stays: true, Gone: true}
+		gone := watchdog.Fault{Stream: "STATUS", Cause: "it no longer exists", Stays: true, Gone: true}
 		d.set(func() { d.faults = []watchdog.Fault{gone} })
 		time.Sleep(time.Second) // one look
 		d.set(func() { d.faults = nil })
