@@ -1,5 +1,5 @@
-// Package statuswire holds the two configuration files as they are shipped, so
-// that the program runs without any file and its defaults cannot differ from them.
+// Package statuswire embeds the default nats.conf and statuswire.conf, so that the
+// server runs without configuration files and its defaults always match them.
 package statuswire
 
 import _ "embed"

@@ -1,9 +1,9 @@
-// Package web holds the page: built by Vite into dist, embedded here and
-// served under headers that let it load nothing but itself. It stands on the
-// lowest floor and knows nothing of NATS: the page opens its own WebSocket.
+// Package web embeds the built-in page, which Vite builds into dist, and serves
+// it with a Content-Security-Policy that allows only its own files. Package app
+// mounts the handler; the page connects through the gateway like any client.
 //
-// Without a built page the package compiles all the same, and serves one that
-// says in words how to build it.
+// If the page has not been built, the package still compiles and serves a
+// placeholder with build instructions.
 package web
 
 import (
@@ -52,9 +52,9 @@ const fallbackPage = `<!doctype html>
 <meta name="color-scheme" content="light dark"><title>Statuswire</title></head>
 <body>
 <h1>Statuswire is running</h1>
-<p>The page is not part of this program: it was compiled without it. Run
-<code>make build</code> in the repository and start the program again.</p>
-<p>The WebSocket of this address works nevertheless: connect to it with any NATS
+<p>This binary was built without the web page. Run
+<code>make build</code> in the repository and restart the server.</p>
+<p>The WebSocket endpoint at this address still works with any NATS
 client.</p>
 </body>
 </html>
@@ -163,12 +163,12 @@ func (h *handler) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	setSecurityHeaders(w.Header(), r.Host)
 	if r.Method != http.MethodGet && r.Method != http.MethodHead {
 		w.Header().Set("Allow", "GET, HEAD")
-		http.Error(w, "only GET and HEAD are answered here", http.StatusMethodNotAllowed)
+		http.Error(w, "method not allowed; use GET or HEAD", http.StatusMethodNotAllowed)
 		return
 	}
 	f, ok := h.files[r.URL.Path]
 	if !ok {
-		http.Error(w, "no such page; the page is at /", http.StatusNotFound)
+		http.Error(w, "not found; the page is at /", http.StatusNotFound)
 		return
 	}
 	w.Header().Set("Content-Type", f.contentType)

@@ -28,7 +28,7 @@ test("a user and a conversation are chosen by keyboard alone", async (t) => {
   await page.keyboard.press("m");
   await tabTo(page, "#conversation");
   await page.keyboard.press("Enter");
-  await shows(page.locator("#conversation-notice"), /not found, or not yours/);
+  await shows(page.locator("#conversation-notice"), /not found, or you do not have access/);
 });
 
 test("categories and the timeline are worked by keyboard alone", async (t) => {
@@ -87,10 +87,10 @@ test("axe finds nothing, with every notice shown, in both colour schemes, wide a
   for (const category of ["error", "progress"]) {
     await service.publish(c, category, `some ${category}`, { timestamp: longAgo, priority: "high", metadata: { step: 1, total_steps: 3, model: "small" } });
   }
-  await shows(page.locator("#board"), /None now/);
+  await shows(page.locator("#board"), /No recent errors/);
   await page.getByRole("switch", { name: "engine" }).uncheck();
   await page.getByRole("button", { name: "Pause" }).click();
-  await page.getByText("Send one yourself").click();
+  await page.getByText("Publish a status").click();
   await statuswire("conversation", "remove", c, "--member", "alice");
   await page.locator("#conversation-notice").waitFor();
   away = true;

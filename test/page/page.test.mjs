@@ -97,7 +97,7 @@ test("a stranger's conversation is refused in words, and one's own works after i
   const page = await openPage(t, browser);
   await entries(page).first().waitFor();
   await watchAs(page, "mallory", "demo");
-  await shows(page.locator("#conversation-notice"), /“demo” is not found, or not yours.*ask its owner/s);
+  await shows(page.locator("#conversation-notice"), /“demo” was not found, or you do not have access.*ask its owner/s);
   await shows(link(page), /^Live$/);
   assert.equal(await entries(page).count(), 0);
   await watchAs(page, "alice", "demo");
@@ -106,11 +106,11 @@ test("a stranger's conversation is refused in words, and one's own works after i
 
 test("a wrong token is refused in words", async (t) => {
   const page = await openPage(t, browser);
-  await page.selectOption("#user", { label: "Another, by token" });
+  await page.selectOption("#user", { label: "Other (enter a token)" });
   await page.fill("#token", "nonsense");
   await page.fill("#conversation", "demo");
   await page.click("#watch");
-  await shows(page.locator("#link-notice"), /The token was refused.*Token malformed/s);
+  await shows(page.locator("#link-notice"), /The token was rejected.*Token malformed/s);
   await shows(link(page), /^Refused$/);
   assert.doesNotMatch(page.url(), /nonsense/);
   await page.getByRole("button", { name: "Enter a token" }).click();
@@ -121,7 +121,7 @@ test("a typed token works as well", async (t) => {
   const { user, token } = await newUser("carol");
   const c = await newConversation(user);
   const page = await openPage(t, browser);
-  await page.selectOption("#user", { label: "Another, by token" });
+  await page.selectOption("#user", { label: "Other (enter a token)" });
   await page.fill("#token", token);
   await page.fill("#conversation", c);
   await page.click("#watch");
@@ -144,11 +144,11 @@ test("access lost while watching is told, once, and the page stays connected", a
   await watchAs(page, "alice", shared);
   await shows(page.locator("#categories"), /info/);
   await statuswire("conversation", "remove", shared, "--member", "alice");
-  await shows(page.locator("#conversation-notice"), /is closed to you.*taken out of it/s);
+  await shows(page.locator("#conversation-notice"), /no longer have access.*removed from it/s);
   await page.locator("#board article.is-off", { hasText: "engine" }).waitFor();
   await shows(link(page), /^Live$/);
   await page.click("#watch");
-  await shows(page.locator("#conversation-notice"), /is not found, or not yours/);
+  await shows(page.locator("#conversation-notice"), /was not found, or you do not have access/);
 });
 
 test("watching the same conversation again changes nothing", async (t) => {
@@ -259,7 +259,7 @@ test("a typed token is in no address, and a reload goes on with it until one dis
   const { user, token } = await newUser("dave");
   const c = await newConversation(user);
   const page = await openPage(t, browser);
-  await page.selectOption("#user", { label: "Another, by token" });
+  await page.selectOption("#user", { label: "Other (enter a token)" });
   await page.fill("#token", token);
   await page.fill("#conversation", c);
   await page.click("#watch");
@@ -274,7 +274,7 @@ test("a typed token is in no address, and a reload goes on with it until one dis
 
 test("the command to send one oneself is the one that works here", async (t) => {
   const { page, c } = await watchOwn(t);
-  await page.getByText("Send one yourself").click();
+  await page.getByText("Publish a status").click();
   const command = await page.locator("#publish-command").textContent();
   assert.ok(command.startsWith(`XDG_CONFIG_HOME=${process.env.STATUSWIRE_DATA} nats --context service pub -J status.${c}.info `), command);
 });
@@ -286,5 +286,5 @@ test("an error that the work has left behind is no news any more", async (t) => 
   await service.publish(c, "error", "The service did not answer", longAgo);
   await shows(tile, /^error.*The service did not answer$/);
   await service.publish(c, "tool", "It answered at the second try");
-  await shows(tile, /None now.*Last: The service did not answer/);
+  await shows(tile, /No recent errors.*Last: The service did not answer/);
 });

@@ -19,7 +19,7 @@ const noDemo: Demo = { users: [], data: "" };
 export async function loadDemo(page: string): Promise<Demo> {
   const answer = await fetch(new URL("demo.json", page), { cache: "no-store" });
   if (answer.status === 404) return noDemo;
-  if (!answer.ok) throw new Error(`the server answers ${answer.status}`);
+  if (!answer.ok) throw new Error(`the server returned HTTP ${answer.status}`);
   return parseDemo(await answer.json());
 }
 

@@ -30,7 +30,7 @@ export function noticesOf(model: Model, now: number, origin: string): Notices {
       ? {
           ...troubleWords(trouble, conversation ?? ""),
           tone: trouble.isFinal ? "stop" : "wait",
-          next: trouble.againAt === undefined ? "" : `It goes on ${inSeconds(trouble.againAt, now)}.`,
+          next: trouble.againAt === undefined ? "" : `Resuming ${inSeconds(trouble.againAt, now)}.`,
         }
       : null,
   };

@@ -20,7 +20,7 @@ export function sentence(text: string): string {
   return ended.charAt(0).toUpperCase() + ended.slice(1);
 }
 
-const goesOn = "Nothing is lost: this page catches up by itself.";
+const goesOn = "Nothing is lost: this page will catch up automatically.";
 
 /** Why there is no connection; null while there is one, or none is wanted. */
 export function linkWords({ state, reason }: Link, origin: string): Words | null {
@@ -30,9 +30,9 @@ export function linkWords({ state, reason }: Link, origin: string): Words | null
     case "closed":
       return null;
     case "checking":
-      return { title: "Is the connection still there?", text: "This page has slept, or the network has changed. The server is being asked." };
+      return { title: "Checking the connection", text: "This page was suspended or the network changed. Waiting for the server to respond." };
     case "offline":
-      return { title: "This device has no network", text: goesOn };
+      return { title: "This device is offline", text: goesOn };
     case "refused":
       return refusedWords(reason, origin);
     case "connecting":
@@ -52,15 +52,15 @@ function awayWords(reason: Reason): Words {
     case "no_answer":
     case "timeout":
     case "token_unavailable":
-      return { title: "The server does not answer", text: goesOn, ...again };
+      return { title: "The server is not responding", text: goesOn, ...again };
     case "websocket_blocked":
-      return { title: "Live connections are blocked", text: "The server answers, but something on the way lets no WebSocket pass: a proxy, or a filter. Ask who looks after the network.", ...again };
+      return { title: "Live connections are blocked", text: "The server is reachable, but a proxy or firewall blocks WebSockets. Contact your network administrator.", ...again };
     case "limited":
       return reason.limit === "connections_per_user"
-        ? { title: "Too many tabs are open", text: "Close one of the others, and this one connects by itself.", ...again }
+        ? { title: "Too many tabs are open", text: "Close one of your other tabs and this one will connect automatically.", ...again }
         : { title: "Too many connections", text: sentence(reason.message), ...again };
     default:
-      return { title: "Not connected just now", text: sentence(reason.message), ...again };
+      return { title: "Not connected at the moment", text: sentence(reason.message), ...again };
   }
 }
 
@@ -68,20 +68,20 @@ function refusedWords(reason: Reason | undefined, origin: string): Words {
   switch (reason?.kind) {
     case "origin_not_allowed":
       return {
-        title: "The server takes no connections from this address",
-        text: `Whoever runs it can mend that: the setting allowed_origins names ${origin}, or the proxy in front passes Host on and is named in trusted_proxies.`,
+        title: "The server does not allow connections from this origin",
+        text: `Ask the operator to add ${origin} to allowed_origins, or to forward the Host header in the proxy and list the proxy in trusted_proxies.`,
         action: "connect",
       };
     case "token_expired":
-      return { title: "Your token has expired", text: "Get a fresh one from your application, and enter it here.", action: "token" };
+      return { title: "Your token has expired", text: "Get a new token from your application and enter it here.", action: "token" };
     case "user_blocked":
       return { title: "You are blocked", text: sentence(reason.message) };
     case "logged_out":
-      return { title: "The demo has ended", text: "This server hands out no tokens any more. Enter one of your own.", action: "token" };
+      return { title: "The demo has ended", text: "This server no longer issues demo tokens. Enter your own token.", action: "token" };
     case "bad_request":
       return { title: "This page cannot connect", text: sentence(reason.message) };
     default:
-      return { title: "The token was refused", text: sentence(reason?.message ?? "the server gives no reason"), action: "token" };
+      return { title: "The token was rejected", text: sentence(reason?.message ?? "the server gave no reason"), action: "token" };
   }
 }
 
@@ -90,16 +90,16 @@ export function troubleWords({ reason, isFinal }: Trouble, conversation: string)
   if (!isFinal) return passingWords(reason);
   switch (reason.kind) {
     case "not_theirs":
-      return { title: `“${conversation}” is not found, or not yours`, text: "Look at the name, or ask its owner to let you in.", action: "conversation" };
+      return { title: `“${conversation}” was not found, or you do not have access`, text: "Check the id, or ask its owner to add you.", action: "conversation" };
     case "access_ended":
-      return { title: `“${conversation}” is closed to you`, text: "It was deleted, or you were taken out of it. What had come until then is still here.", action: "conversation" };
+      return { title: `You no longer have access to “${conversation}”`, text: "It was deleted, or you were removed from it. Statuses already received are still shown.", action: "conversation" };
     default:
-      return { title: `“${conversation}” cannot be followed`, text: sentence(reason.message), action: "watch" };
+      return { title: `Cannot watch “${conversation}”`, text: sentence(reason.message), action: "watch" };
   }
 }
 
 function passingWords(reason: Reason): Words {
   return reason.limit === "subscription_changes" || reason.limit === "grant_changes"
-    ? { title: "Too many changes within a minute", text: "All your tabs count together. You need not do anything: it goes on by itself." }
-    : { title: "The server cannot do this just now", text: sentence(reason.message) };
+    ? { title: "Too many changes within a minute", text: "The limit applies to all your tabs together. Updates will resume automatically." }
+    : { title: "Temporarily unavailable", text: sentence(reason.message) };
 }

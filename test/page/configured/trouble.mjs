@@ -63,10 +63,10 @@ describe("what is in the way is told, and goes by itself", { concurrency: 3 }, (
     await say("before");
     await shows(entries(page), /before/);
     await server.kill("SIGTERM");
-    await shows(linkNotice(page), /The server (is restarting|does not answer).*Nothing is lost/s);
+    await shows(linkNotice(page), /The server (is restarting|is not responding).*Nothing is lost/s);
     assert.equal(await linkNotice(page).evaluate((element) => element.getBoundingClientRect().bottom < innerHeight), true, "it is out of sight");
     await takeShot(page, "restart");
-    await shows(linkNotice(page), /does not answer.*(Next attempt in \d+ s|Trying now)/s);
+    await shows(linkNotice(page), /is not responding.*(Next attempt in \d+ s|Trying now)/s);
     await takeShot(page, "away");
     await server.launch();
     await linkNotice(page).getByRole("button", { name: "Try now" }).click({ timeout: 2_000 }).catch(() => {}); // it may be back already
@@ -90,7 +90,7 @@ describe("what is in the way is told, and goes by itself", { concurrency: 3 }, (
     await say("while it slept");
     await page.evaluate(() => document.dispatchEvent(new Event("resume")));
     await page.clock.runFor(3_000); // of the 4 s that it waits for an answer
-    await shows(linkNotice(page), /Is the connection still there\?.*slept/s);
+    await shows(linkNotice(page), /Checking the connection.*suspended/s);
     await takeShot(page, "asleep");
     await page.clock.resume();
     await shows(entries(page), /while it slept.*before/s);
@@ -119,7 +119,7 @@ describe("what is in the way is told, and goes by itself", { concurrency: 3 }, (
     const page = await openPage(t, browser, { url: http(server), viewport });
     await watchWith(page, await server.sign(user, 25), c); // it has to outlast the form and the login
     await shows(entries(page), /before/);
-    await shows(linkNotice(page), /Your token has expired.*fresh one/s);
+    await shows(linkNotice(page), /Your token has expired.*new token/s);
     await takeShot(page, "expired");
     await page.getByRole("button", { name: "Enter a token" }).click();
     await page.keyboard.type(token);
@@ -147,7 +147,7 @@ describe("what is in the way is told, and goes by itself", { concurrency: 3 }, (
     const { token, c } = await team(server);
     const page = await openPage(t, browser, { url: await renamingProxy(t, server.port), viewport });
     await watchWith(page, token, c);
-    await shows(linkNotice(page), /takes no connections from this address.*allowed_origins/s);
+    await shows(linkNotice(page), /does not allow connections from this origin.*allowed_origins/s);
     await takeShot(page, "refused");
   });
 });

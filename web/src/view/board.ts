@@ -75,7 +75,7 @@ function makeTile(name: string): Tile {
 function describe({ entry, isOver }: Shown): HTMLElement[] {
   if (entry === undefined) return [make("p", "quiet", "Nothing yet")];
   const { status } = entry;
-  if (isOver) return [make("p", "tile-text", "None now"), make("p", "quiet one-line", "Last: ", foreign(shorten(status.text, textLimit)))];
+  if (isOver) return [make("p", "tile-text", "No recent errors"), make("p", "quiet one-line", "Last: ", foreign(shorten(status.text, textLimit)))];
   const text = make("p", "tile-text", foreign(shorten(status.text, textLimit)));
   const progress = progressOf(status);
   if (progress) return [text, makeProgress(progress)];

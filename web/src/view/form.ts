@@ -78,7 +78,7 @@ export function makeFormView({ onWatch, onDisconnect }: FormActions, typed: stri
     },
     offer(offered) {
       users = offered;
-      const own = Object.assign(make("option", "", "Another, by token"), { value: ownToken });
+      const own = Object.assign(make("option", "", "Other (enter a token)"), { value: ownToken });
       user.replaceChildren(...users.map((one) => Object.assign(make("option", "", one.user), { value: one.user })), own);
       find("user-field", HTMLElement).hidden = users.length === 0;
       chooseUser();
@@ -106,10 +106,10 @@ export function makeFormView({ onWatch, onDisconnect }: FormActions, typed: stri
 const needsToken = ({ user, token }: Wish): boolean => user === ownToken && token === "";
 
 function complain(wish: Wish): string {
-  if (needsToken(wish)) return "A token is needed to connect.";
-  if (wish.conversation === "") return "Which conversation? Its id is needed.";
+  if (needsToken(wish)) return "Enter a token to connect.";
+  if (wish.conversation === "") return "Enter a conversation id.";
   if (!/^[A-Za-z0-9_-]{1,128}$/.test(wish.conversation)) {
-    return "A conversation id has 1 to 128 of the characters A-Z a-z 0-9 _ and -.";
+    return "A conversation id has 1 to 128 characters: A-Z, a-z, 0-9, _ and -.";
   }
   return "";
 }

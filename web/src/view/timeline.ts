@@ -73,9 +73,9 @@ function makeItem(entry: Entry): HTMLElement {
 
 /** Below a status, as what was before it stands there. */
 const gapWords: Readonly<Record<TruncationReason, string>> = {
-  retention: "Some statuses before this one are gone: the server keeps them for a limited time.",
-  reset: "The server began anew before this one, with empty data.",
-  snapshot: "Some statuses before this one were too large to be fetched.",
+  retention: "Some earlier statuses have expired and are no longer stored.",
+  reset: "The server’s data was reset before this status.",
+  snapshot: "Some earlier statuses were too large to fetch.",
 };
 
 function priority(status: Status): HTMLElement[] {
@@ -92,10 +92,10 @@ function makeDetails(details: readonly (readonly [string, string])[]): HTMLEleme
 
 function emptyWords({ link, conversation, trouble, categories }: Model): string {
   if (conversation === null) return "Statuses appear here the moment they are published.";
-  if (trouble !== null) return trouble.isFinal ? "Nothing to show." : "In a moment.";
+  if (trouble !== null) return trouble.isFinal ? "Nothing to show." : "Waiting to resume…";
   if (link.state === "connecting") return "Connecting…";
   if (link.state === "refused" || link.state === "closed") return "Not connected.";
-  if (categories.length > 0 && categories.every(({ state }) => state !== "on")) return "All categories are off: switch one on.";
+  if (categories.length > 0 && categories.every(({ state }) => state !== "on")) return "All categories are off. Turn one on to see statuses.";
   return "Waiting for the next status.";
 }
 
