@@ -128,7 +128,7 @@ func (s *crowdCentrifugo) flush(ctx context.Context) error {
 		case c := <-s.free:
 			all = append(all, c)
 		case <-ctx.Done():
-			return errors.Join(errOutOfTime, fmt.Errorf("centrifugo has not answered to all: %w", ctx.Err()))
+			return errors.Join(errOutOfTime, fmt.Errorf("centrifugo did not reply to every publish: %w", ctx.Err()))
 		}
 	}
 	s.mu.Lock()
@@ -154,7 +154,7 @@ func (s *crowdCentrifugo) hangUp() {
 // publishRefused says whether an answer of the HTTP API tells of an error.
 func publishRefused(answer *http.Response, text []byte) error {
 	if answer.StatusCode != http.StatusOK || bytes.Contains(text, []byte(`"error"`)) {
-		return fmt.Errorf("centrifugo refuses to publish: %s: %.300s", answer.Status, text)
+		return fmt.Errorf("centrifugo rejected a publish: %s: %.300s", answer.Status, text)
 	}
 	return nil
 }

@@ -32,23 +32,23 @@ func (o ClusterOptions) Validate() error {
 	var errs []error
 	bad := func(format string, args ...any) { errs = append(errs, fmt.Errorf(format, args...)) }
 	if o.Nodes != 3 && o.Nodes != 5 {
-		bad("%d nodes: 3 or 5 hold streams", o.Nodes)
+		bad("%d nodes: use 3 or 5", o.Nodes)
 	}
 	if o.Rounds < 1 {
-		bad("%d rounds: at least 1", o.Rounds)
+		bad("%d rounds: use at least 1", o.Rounds)
 	}
 	if o.Rate < 1 || o.Rate > 1000 {
-		bad("%d statuses a second: 1 to 1000, so that each is alone", o.Rate)
+		bad("%d statuses per second: use 1 to 1000, so that they are not batched", o.Rate)
 	}
 	if o.Duration < 100*time.Millisecond {
-		bad("duration %v: at least 100ms", o.Duration)
+		bad("duration %v: use at least 100ms", o.Duration)
 	}
 	if len(o.Outstanding) == 0 {
-		bad("no number of outstanding statuses")
+		bad("no in-flight status counts given")
 	}
 	for _, n := range o.Outstanding {
 		if n < 1 || n > maxUnacknowledged {
-			bad("%d outstanding statuses: 1 to %d", n, maxUnacknowledged)
+			bad("%d statuses in flight: use 1 to %d", n, maxUnacknowledged)
 		}
 	}
 	return errors.Join(errs...)
@@ -76,7 +76,7 @@ func (r ClusterReport) Print(w io.Writer) error {
 	t := tabwriter.NewWriter(w, 0, 0, 1, ' ', 0)
 	fmt.Fprint(t, "| nodes\t| same node p50 / p99 ms\t| other nodes p50 / p99 ms\t")
 	for _, n := range r.Options.Outstanding {
-		fmt.Fprintf(t, "| acknowledged/s, %d on their way\t", n)
+		fmt.Fprintf(t, "| acknowledged/s, %d in flight\t", n)
 	}
 	fmt.Fprint(t, "|\n|---\t|---\t|---\t")
 	for range r.Options.Outstanding {

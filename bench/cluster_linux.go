@@ -123,7 +123,7 @@ func (n nodes) deliveries(ctx context.Context, opts ClusterOptions) (same, other
 			case d := <-arrived[i]:
 				took[min(i, 1)] = append(took[min(i, 1)], d)
 			case <-time.After(junkTimeout):
-				return same, other, fmt.Errorf("a browser of node %d misses statuses: %d of %d came", i+1, len(took[min(i, 1)])%count, count)
+				return same, other, fmt.Errorf("a client of node %d received only %d of %d statuses", i+1, len(took[min(i, 1)])%count, count)
 			}
 		}
 	}

@@ -155,7 +155,7 @@ func (c *crowd) read() {
 			m := c.members[e.Fd]
 			if err := m.take(buf); err != nil {
 				if c.err == nil {
-					c.err = fmt.Errorf("a socket of %d: %w", len(c.list), err)
+					c.err = fmt.Errorf("one of %d sockets: %w", len(c.list), err)
 				}
 				_ = unix.EpollCtl(c.epoll, unix.EPOLL_CTL_DEL, m.fd, nil)
 			}
@@ -173,7 +173,7 @@ func (m *member) take(buf []byte) error {
 	case err != nil:
 		return err
 	case n == 0:
-		return errors.New("the server closed it without a word")
+		return errors.New("the server closed the socket without a reason")
 	}
 	m.crowd.bytes += int64(n)
 	return m.feed(buf[:n])
@@ -185,7 +185,7 @@ func (m *member) message(_, body []byte) error {
 		return err
 	}
 	if number != m.next {
-		return fmt.Errorf("message %d came where %d was due", number, m.next)
+		return fmt.Errorf("received message %d, expected %d", number, m.next)
 	}
 	c := m.crowd
 	m.next += c.subjects
@@ -208,7 +208,7 @@ func (m *member) send(op byte, payload []byte) error {
 func (m *member) write(b []byte) error {
 	n, err := unix.Write(m.fd, b)
 	if err == nil && n < len(b) {
-		err = fmt.Errorf("the server takes only %d of %d bytes", n, len(b))
+		err = fmt.Errorf("short write: %d of %d bytes", n, len(b))
 	}
 	return err
 }
@@ -242,7 +242,7 @@ func (c *crowd) waitFor(ctx context.Context, messages int64) error {
 		select {
 		case <-time.After(time.Millisecond):
 		case <-ctx.Done():
-			return fmt.Errorf("%d of %d messages have arrived: %w", c.received.Load(), messages, ctx.Err())
+			return fmt.Errorf("received %d of %d messages: %w", c.received.Load(), messages, ctx.Err())
 		}
 	}
 	return nil

@@ -52,7 +52,7 @@ func startCrowd(ctx context.Context, opts IdleOptions, order crowdOrder) (crowdP
 	}
 	if err != nil {
 		p.stop()
-		return crowdProcess{}, fmt.Errorf("the sockets: %w", errors.Join(ctx.Err(), err))
+		return crowdProcess{}, fmt.Errorf("client process: %w", errors.Join(ctx.Err(), err))
 	}
 	return c, nil
 }
@@ -84,11 +84,11 @@ func serveCrowd(stdin io.Reader, stdout io.Writer) (err error) {
 	in := bufio.NewReader(stdin)
 	line, err := in.ReadBytes('\n')
 	if err != nil {
-		return fmt.Errorf("the order: %w", err)
+		return fmt.Errorf("client process instructions: %w", err)
 	}
 	var order crowdOrder
 	if err := json.Unmarshal(line, &order); err != nil {
-		return fmt.Errorf("the order: %w", err)
+		return fmt.Errorf("client process instructions: %w", err)
 	}
 	c, err := order.open(context.Background(), time.Now())
 	if err != nil {

@@ -34,15 +34,15 @@ func (o DirectoryOptions) Validate() error {
 	case o.Statuswire == "":
 		return errors.New("no binary to measure: build it with `make build`")
 	case o.Postgres == "":
-		return errors.New("no database to measure with: give its URL, like postgres:///scratch")
+		return errors.New("no database: pass its URL with -postgres, for example postgres:///scratch")
 	case o.Users < 2 || o.Users > 1_000_000:
 		return fmt.Errorf("%d users: use 2 to 1000000", o.Users)
 	case o.Conversations < o.Users || o.Conversations > 10_000_000:
-		return fmt.Errorf("%d conversations: use 10000000 at most, and one for each of the %d users", o.Conversations, o.Users)
+		return fmt.Errorf("%d conversations: use at most 10000000, and at least one for each of the %d users", o.Conversations, o.Users)
 	case o.Logins < 1 || o.Logins > o.Users:
 		return fmt.Errorf("%d logins: use 1 to %d, the number of users", o.Logins, o.Users)
 	case o.AtOnce < 1 || o.AtOnce > 100:
-		return fmt.Errorf("%d logins at once: use 1 to 100", o.AtOnce)
+		return fmt.Errorf("%d concurrent logins: use 1 to 100", o.AtOnce)
 	}
 	return nil
 }
@@ -64,9 +64,9 @@ type DirectoryRow struct {
 
 // Print writes the report as a table of Markdown.
 func (r DirectoryReport) Print(w io.Writer) error {
-	fmt.Fprintf(w, "%d conversations of %d users, %d logins, %d at once\n\n", r.Options.Conversations, r.Options.Users, r.Options.Logins, r.Options.AtOnce)
+	fmt.Fprintf(w, "%d conversations of %d users, %d logins, %d concurrent\n\n", r.Options.Conversations, r.Options.Users, r.Options.Logins, r.Options.AtOnce)
 	t := tabwriter.NewWriter(w, 0, 0, 1, ' ', 0)
-	fmt.Fprintln(t, "| directory\t| ready after ms\t| MiB when ready\t| MiB after the logins\t| logins a second\t| SUB p50 ms\t| SUB p99 ms\t|")
+	fmt.Fprintln(t, "| directory\t| ready after ms\t| MiB when ready\t| MiB after the logins\t| logins/s\t| SUB p50 ms\t| SUB p99 ms\t|")
 	fmt.Fprintln(t, "|---\t|---\t|---\t|---\t|---\t|---\t|---\t|")
 	for _, k := range r.Kinds {
 		fmt.Fprintf(t, "| %s\t| %d\t| %d\t| %d\t| %.0f\t| %.2f\t| %.2f\t|\n",

@@ -36,7 +36,7 @@ func RunDirectory(ctx context.Context, opts DirectoryOptions) (_ DirectoryReport
 	for _, kind := range []struct {
 		name string
 		fill func(context.Context, DirectoryOptions, *statuswireServer) error
-	}{{"in the server", fillServer}, {"PostgreSQL", fillPostgres}} {
+	}{{"built-in", fillServer}, {"PostgreSQL", fillPostgres}} {
 		s := &statuswireServer{dir: filepath.Join(dir, kind.name), binary: opts.Statuswire, subjects: 1}
 		if err := kind.fill(ctx, opts, s); err != nil {
 			return report, fmt.Errorf("%s: %w", kind.name, err)

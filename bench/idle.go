@@ -69,20 +69,20 @@ func (o IdleOptions) Validate() error {
 	}
 	for _, name := range o.Servers {
 		if name != Statuswire && name != Centrifugo {
-			return fmt.Errorf("no server %q holds sockets: use %s or %s", name, Statuswire, Centrifugo)
+			return fmt.Errorf("unknown server %q: use %s or %s", name, Statuswire, Centrifugo)
 		}
 	}
 	switch {
 	case len(o.Rows) == 0:
-		return errors.New("no sockets to hold")
+		return errors.New("no workload selected")
 	case len(o.Servers) == 0:
-		return errors.New("nobody to measure")
+		return errors.New("no server selected")
 	case o.Statuswire == "" && slices.Contains(o.Servers, Statuswire):
 		return errors.New("no binary to measure: build it with `make build`")
 	case o.Centrifugo == "" && slices.Contains(o.Servers, Centrifugo):
 		return errNoCentrifugo
 	case o.Self == "":
-		return errors.New("no program for the sockets")
+		return errors.New("no executable for the client process (Self is empty)")
 	case o.Rounds < 1 || o.Rounds > 1000:
 		return fmt.Errorf("%d rounds: use 1 to 1000", o.Rounds)
 	}
@@ -120,9 +120,9 @@ type IdleMeasurement struct {
 
 // Print writes the report as a table of Markdown.
 func (r IdleReport) Print(w io.Writer) error {
-	fmt.Fprintf(w, "sockets on which nothing happens (%d rounds)\n\n", r.Options.Rounds)
+	fmt.Fprintf(w, "idle sockets (%d rounds)\n\n", r.Options.Rounds)
 	t := tabwriter.NewWriter(w, 0, 0, 1, ' ', 0)
-	fmt.Fprintln(t, "| row\t| sockets\t| subjects\t| held s\t| server\t| KiB a socket\t| MiB before\t| MiB held\t| MiB after\t| s after\t| ms CPU a login\t| CPU while held\t|")
+	fmt.Fprintln(t, "| row\t| sockets\t| subjects\t| held s\t| server\t| KiB per socket\t| MiB before\t| MiB held\t| MiB after\t| s after\t| ms CPU per login\t| CPU while held\t|")
 	fmt.Fprintln(t, "|---\t|---\t|---\t|---\t|---\t|---\t|---\t|---\t|---\t|---\t|---\t|---\t|")
 	for _, c := range r.Crowds {
 		of := func(figure func(IdleMeasurement) float64) spread {

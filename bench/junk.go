@@ -32,7 +32,7 @@ func (o JunkOptions) Validate() error {
 	case o.Logins < 1 || o.Logins > 100_000:
 		return fmt.Errorf("%d logins: use 1 to 100000", o.Logins)
 	case o.AtOnce < 1 || o.AtOnce > 100:
-		return fmt.Errorf("%d logins at once: use 1 to 100", o.AtOnce)
+		return fmt.Errorf("%d concurrent logins: use 1 to 100", o.AtOnce)
 	case o.Rounds < 1 || o.Rounds > 1000:
 		return fmt.Errorf("%d rounds: use 1 to 1000", o.Rounds)
 	}
@@ -54,9 +54,9 @@ const maxAddresses = 30_000
 
 func junkKinds() []junkKind {
 	return []junkKind{
-		{"a valid token, its grant held", false, maxAddresses, 0},
-		{"junk, told why", true, maxAddresses, 1008},
-		{"junk of one address, told to wait", true, 1, 1013},
+		{"valid token, cached grant", false, maxAddresses, 0},
+		{"forged token", true, maxAddresses, 1008},
+		{"forged token, rate-limited address", true, 1, 1013},
 	}
 }
 
@@ -81,9 +81,9 @@ type JunkTurn struct {
 
 // Print writes the report as a table of Markdown.
 func (r JunkReport) Print(w io.Writer) error {
-	fmt.Fprintf(w, "%d logins of each kind, %d at once (%d rounds)\n\n", r.Options.Logins, r.Options.AtOnce, r.Options.Rounds)
+	fmt.Fprintf(w, "%d logins of each kind, %d concurrent (%d rounds)\n\n", r.Options.Logins, r.Options.AtOnce, r.Options.Rounds)
 	t := tabwriter.NewWriter(w, 0, 0, 1, ' ', 0)
-	fmt.Fprintln(t, "| login\t| ms CPU each\t| × valid\t| a second\t| others\t|")
+	fmt.Fprintln(t, "| login\t| ms CPU each\t| × valid\t| logins/s\t| others\t|")
 	fmt.Fprintln(t, "|---\t|---\t|---\t|---\t|---\t|")
 	cost := func(turns []JunkTurn, i int) float64 { return micros(turns[i].PerLogin) / 1000 }
 	for _, row := range r.Kinds {

@@ -63,7 +63,7 @@ func RunJunk(ctx context.Context, opts JunkOptions) (_ JunkReport, err error) {
 			if err != nil {
 				return report, fmt.Errorf("%s, round %d: %w", kind.name, round+1, err)
 			}
-			fmt.Fprintf(log, "round %d, %s: %v each, %.0f a second, others %.0f %%\n", round+1, kind.name, turn.PerLogin, turn.Rate, 100*turn.Others)
+			fmt.Fprintf(log, "round %d, %s: %v each, %.0f per second, others %.0f %%\n", round+1, kind.name, turn.PerLogin, turn.Rate, 100*turn.Others)
 			report.Kinds[i].Rounds = append(report.Kinds[i].Rounds, turn)
 		}
 	}
@@ -148,7 +148,7 @@ func (c *junkClient) login(kind junkKind) error {
 	in := bufio.NewReader(conn)
 	answer, err := http.ReadResponse(in, nil)
 	if err != nil || answer.StatusCode != http.StatusSwitchingProtocols {
-		return fmt.Errorf("the upgrade was refused: %v %w", answer, err)
+		return fmt.Errorf("the upgrade was rejected: %v %w", answer, err)
 	}
 	connect := fmt.Sprintf("CONNECT {\"auth_token\":%q,\"protocol\":1}\r\nPING\r\n", c.tokenOf(kind))
 	if err := ws.WriteFrame(conn, ws.MaskFrame(ws.NewBinaryFrame([]byte(connect)))); err != nil {
@@ -178,7 +178,7 @@ func readLogin(conn net.Conn, in *bufio.Reader, kind junkKind) error {
 			return err
 		}
 		if header.Length > maxLoginFrame {
-			return fmt.Errorf("a frame of %d bytes during a login", header.Length)
+			return fmt.Errorf("unexpected frame of %d bytes during login", header.Length)
 		}
 		payload := make([]byte, header.Length)
 		if _, err := io.ReadFull(in, payload); err != nil {
@@ -193,7 +193,7 @@ func readLogin(conn net.Conn, in *bufio.Reader, kind junkKind) error {
 			return nil
 		case bytes.Contains(payload, []byte("PONG\r\n")):
 			if kind.code != 0 {
-				return errors.New("a forged token was let in")
+				return errors.New("a forged token was accepted")
 			}
 			if err := ws.WriteFrame(conn, ws.MaskFrame(ws.NewCloseFrame(ws.NewCloseFrameBody(ws.StatusNormalClosure, "")))); err != nil {
 				return err

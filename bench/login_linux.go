@@ -34,9 +34,9 @@ func (m *member) login(host, path string, hello []byte) error {
 		case errors.Is(err, unix.EINTR):
 			continue
 		case err != nil:
-			return fmt.Errorf("no answer to the login: %w", err)
+			return fmt.Errorf("no reply to the login: %w", err)
 		case n == 0:
-			return errors.New("the server closed the socket at the login")
+			return errors.New("the server closed the socket during login")
 		}
 		if err := m.hand(buf[:n]); err != nil {
 			return err
@@ -62,12 +62,12 @@ func (m *member) readAnswer() ([]byte, error) {
 			continue
 		}
 		if err != nil || n == 0 {
-			return nil, fmt.Errorf("no answer to the upgrade: %w", errors.Join(err, errors.New("the server closed it")))
+			return nil, fmt.Errorf("no response to the upgrade: %w", errors.Join(err, errors.New("the server closed the connection")))
 		}
 		all = append(all, buf[:n]...)
 		if head, rest, ok := bytes.Cut(all, []byte("\r\n\r\n")); ok {
 			if !strings.HasPrefix(string(head), "HTTP/1.1 101 ") {
-				return nil, fmt.Errorf("the upgrade was refused: %q", all)
+				return nil, fmt.Errorf("the upgrade was rejected: %q", all)
 			}
 			return rest, nil
 		}

@@ -50,9 +50,9 @@ func (r Row) Validate() error {
 	case r.Sockets < 1 || r.Sockets > 10_000:
 		return fmt.Errorf("%d sockets: use 1 to 10000", r.Sockets)
 	case r.Subjects < 1 || r.Sockets%r.Subjects != 0:
-		return fmt.Errorf("%d subjects for %d sockets: each subject needs as many sockets as the others", r.Subjects, r.Sockets)
+		return fmt.Errorf("%d subjects for %d sockets: the sockets must divide evenly among the subjects", r.Subjects, r.Sockets)
 	case r.Rate < 1 || r.Rate > 100_000:
-		return fmt.Errorf("%d messages a second: use 1 to 100000", r.Rate)
+		return fmt.Errorf("%d messages per second: use 1 to 100000", r.Rate)
 	}
 	return nil
 }
@@ -88,7 +88,7 @@ type Options struct {
 }
 
 // errNoCentrifugo is for a run that measures it.
-var errNoCentrifugo = errors.New("no Centrifugo: get it with `make .tools/bin/centrifugo`")
+var errNoCentrifugo = errors.New("no Centrifugo binary: build it with `make .tools/bin/centrifugo`")
 
 // servers are all that are measured.
 func (o Options) servers() []string {
@@ -110,7 +110,7 @@ func (o Options) Validate() error {
 	servers := o.servers()
 	for _, name := range servers {
 		if !slices.Contains([]string{Floor, RawNATS, Statuswire, Before, Centrifugo}, name) {
-			return fmt.Errorf("there is no server %q", name)
+			return fmt.Errorf("unknown server %q", name)
 		}
 	}
 	switch {
@@ -121,11 +121,11 @@ func (o Options) Validate() error {
 	case o.Centrifugo == "" && slices.Contains(servers, Centrifugo):
 		return errNoCentrifugo
 	case o.Self == "" && (slices.Contains(servers, Floor) || slices.Contains(servers, RawNATS)):
-		return errors.New("no program for the other servers")
+		return errors.New("no executable for the baseline servers (Self is empty)")
 	case o.Duration < 100*time.Millisecond || o.Duration > time.Hour:
-		return fmt.Errorf("a duration of %v: use 100ms to 1h", o.Duration)
+		return fmt.Errorf("duration %v: use 100ms to 1h", o.Duration)
 	case o.WarmUp < 0 || o.WarmUp > time.Hour:
-		return fmt.Errorf("a warm-up of %v: use 0s to 1h", o.WarmUp)
+		return fmt.Errorf("warm-up %v: use 0s to 1h", o.WarmUp)
 	case o.Rounds < 1 || o.Rounds > 1000:
 		return fmt.Errorf("%d rounds: use 1 to 1000", o.Rounds)
 	}

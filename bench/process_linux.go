@@ -50,7 +50,7 @@ func start(log io.Writer, name string, args ...string) (*process, error) {
 // line returns the next line of its standard output.
 func (p *process) line() (string, error) {
 	if !p.lines.Scan() {
-		return "", fmt.Errorf("%s has ended before it was ready: %w", p.cmd.Path, errors.Join(p.lines.Err(), io.ErrUnexpectedEOF))
+		return "", fmt.Errorf("%s exited before it was ready: %w", p.cmd.Path, errors.Join(p.lines.Err(), io.ErrUnexpectedEOF))
 	}
 	return p.lines.Text(), nil
 }
@@ -70,7 +70,7 @@ func (p *process) cpu() (time.Duration, error) {
 	const perProcessScheduler = 2
 	var t unix.Timespec
 	if err := unix.ClockGettime(int32(^p.cmd.Process.Pid)<<3|perProcessScheduler, &t); err != nil {
-		return 0, fmt.Errorf("the CPU time of %s: %w", p.cmd.Path, err)
+		return 0, fmt.Errorf("read CPU time of %s: %w", p.cmd.Path, err)
 	}
 	return time.Duration(t.Nano()), nil
 }
@@ -83,7 +83,7 @@ func (p *process) rss() (int, error) {
 	}
 	fields := bytes.Fields(b)
 	if len(fields) < 2 {
-		return 0, fmt.Errorf("statm is %q", b)
+		return 0, fmt.Errorf("unexpected statm content %q", b)
 	}
 	pages, err := strconv.Atoi(string(fields[1]))
 	return pages * os.Getpagesize(), err
@@ -100,7 +100,7 @@ func machineBusy() (busy, stolen time.Duration, err error) {
 	// cpu user nice system idle iowait irq softirq steal
 	fields := strings.Fields(line)
 	if len(fields) < 9 {
-		return 0, 0, fmt.Errorf("/proc/stat begins with %q", line)
+		return 0, 0, fmt.Errorf("unexpected /proc/stat content %q", line)
 	}
 	const tick = 10 * time.Millisecond
 	for i, f := range fields[1:9] {

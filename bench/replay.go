@@ -59,7 +59,7 @@ func (o ReplayOptions) Validate() error {
 	case o.Readers < 1 || o.Readers > 50:
 		return fmt.Errorf("%d readers: use 1 to 50", o.Readers)
 	case o.Duration < 100*time.Millisecond || o.Duration > time.Hour:
-		return fmt.Errorf("a duration of %v: use 100ms to 1h", o.Duration)
+		return fmt.Errorf("duration %v: use 100ms to 1h", o.Duration)
 	case o.Rounds < 1 || o.Rounds > 1000:
 		return fmt.Errorf("%d rounds: use 1 to 1000", o.Rounds)
 	}
@@ -92,17 +92,17 @@ type Delivery struct {
 // Print writes the report as a table of Markdown.
 func (r ReplayReport) Print(w io.Writer) error {
 	o := r.Options
-	fmt.Fprintf(w, "replay of %d statuses of one conversation out of %d, %d at a time, beside %d msg/s to %d sockets (%d rounds of %v each)\n\n",
+	fmt.Fprintf(w, "replay of %d statuses of one conversation out of %d, %d at a time, during %d msg/s to %d sockets (%d rounds of %v each)\n\n",
 		o.Replayed, o.Stream, o.Readers, o.Live.Rate, o.Live.Sockets, o.Rounds, o.Duration)
 	t := tabwriter.NewWriter(w, 0, 0, 1, ' ', 0)
-	fmt.Fprintln(t, "| delivery of the live messages\t| p50 ms\t| p99 ms\t| max ms\t| others\t|")
+	fmt.Fprintln(t, "| live delivery\t| p50 ms\t| p99 ms\t| max ms\t| others\t|")
 	fmt.Fprintln(t, "|---\t|---\t|---\t|---\t|---\t|")
 	for _, line := range []struct {
 		name string
 		of   func(ReplayRound) Delivery
 	}{
-		{"nobody replays", func(r ReplayRound) Delivery { return r.Quiet }},
-		{"replays run", func(r ReplayRound) Delivery { return r.Reading }},
+		{"without replays", func(r ReplayRound) Delivery { return r.Quiet }},
+		{"with replays", func(r ReplayRound) Delivery { return r.Reading }},
 	} {
 		column := func(of func(Delivery) float64) spread {
 			return spreadOf(figuresOf(r.Rounds, func(round ReplayRound) float64 { return of(line.of(round)) }))
@@ -131,9 +131,9 @@ func (r ReplayReport) Print(w io.Writer) error {
 		}
 	}
 	seconds := spreadOf(took)
-	_, err := fmt.Fprintf(w, "\np99 with replays over p99 without, median %.2f, round by round:%s\n"+
-		"%d replays, each whole and in order, %.2f s each (%.2f-%.2f), %.0f statuses a second\n"+
-		"server's memory: %d MiB before, at most %d MiB while replays ran, %d MiB after\n",
+	_, err := fmt.Fprintf(w, "\np99 ratio with/without replays: median %.2f, per round:%s\n"+
+		"%d replays, all complete and in order, %.2f s each (%.2f-%.2f), %.0f statuses per second\n"+
+		"server memory: %d MiB before, at most %d MiB while replays ran, %d MiB after\n",
 		spreadOf(ratios).median, inOrder.String(),
 		len(took), seconds.median, seconds.least, seconds.most, float64(o.Replayed)/seconds.median,
 		r.Before>>20, r.Peak>>20, r.After>>20)

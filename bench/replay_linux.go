@@ -161,7 +161,7 @@ func (r *ReplayReport) live(ctx context.Context, b *bout) (Delivery, error) {
 		return Delivery{}, err
 	}
 	if want := messages * o.Live.deliveries(); len(latencies) != want {
-		return Delivery{}, fmt.Errorf("%d deliveries where %d were due", len(latencies), want)
+		return Delivery{}, fmt.Errorf("%d deliveries, expected %d", len(latencies), want)
 	}
 	d := Delivery{Others: took.others + took.stolen}
 	d.P50, d.P99 = percentiles(latencies)
@@ -267,17 +267,17 @@ func (r *replayReader) read() (time.Duration, error) {
 		}
 		if m.Header.Get(status.HeaderSubject) == "" {
 			if n != r.total || m.Header.Get(status.HeaderMore) != "" || m.Header.Get(status.HeaderTruncated) != "" {
-				return 0, fmt.Errorf("the history ends after %d of %d statuses with %v %s", n, r.total, m.Header, m.Data)
+				return 0, fmt.Errorf("the history ended after %d of %d statuses with %v %s", n, r.total, m.Header, m.Data)
 			}
 			return time.Since(begun), nil
 		}
 		_, number, err := parseStatus(m.Data)
 		seq, _ := strconv.ParseUint(m.Header.Get(status.HeaderSequence), 10, 64)
 		if err != nil || number != n || seq <= last {
-			return 0, fmt.Errorf("status %d with sequence %d comes as number %d after %d: %w", number, seq, n, last, errors.Join(err, errOrder))
+			return 0, fmt.Errorf("status %d with sequence %d arrived as number %d after %d: %w", number, seq, n, last, errors.Join(err, errOrder))
 		}
 		last = seq
 	}
 }
 
-var errOrder = errors.New("the order is wrong")
+var errOrder = errors.New("out of order")

@@ -133,7 +133,7 @@ func (r *Report) measure(ctx context.Context, b *bout, server, round int, opts O
 	}
 	deliveries := messages * opts.Row.deliveries()
 	if len(latencies) != deliveries {
-		return fmt.Errorf("%d deliveries where %d were due", len(latencies), deliveries)
+		return fmt.Errorf("%d deliveries, expected %d", len(latencies), deliveries)
 	}
 	s := &r.Servers[server]
 	s.Bytes = int(size) / deliveries

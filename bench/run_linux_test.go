@@ -148,7 +148,7 @@ func TestReplaysAreWholeAndTheDeliveryBesideThemIsMeasured(t *testing.T) {
 		}
 	}
 	var text strings.Builder
-	if err := report.Print(&text); err != nil || !strings.Contains(text.String(), "each whole and in order") {
+	if err := report.Print(&text); err != nil || !strings.Contains(text.String(), "all complete and in order") {
 		t.Errorf("%v: %s", err, text.String())
 	}
 }

@@ -7,7 +7,7 @@ import (
 	"errors"
 )
 
-var errLinuxOnly = errors.New("the benchmark runs on Linux only: it reads another process's CPU clock, and epoll")
+var errLinuxOnly = errors.New("the benchmarks require Linux: they use epoll and another process's CPU clock")
 
 // Run is for Linux only.
 func Run(context.Context, Options) (Report, error) { return Report{}, errLinuxOnly }

@@ -43,7 +43,7 @@ func Serve(args []string) error {
 	if len(args) == 1 && args[0] == "strangers" {
 		return serveStrangers(context.Background(), os.Stdin, os.Stdout)
 	}
-	return fmt.Errorf("nothing is known of %q", args)
+	return fmt.Errorf("unknown mode %q", args)
 }
 
 func startServer(ctx context.Context, name string, opts Options, dir string) (server, error) {
@@ -121,7 +121,7 @@ func (s *floorServer) count(ctx context.Context) (int, error) {
 	err := binary.Read(s.orders, binary.LittleEndian, &n)
 	_ = s.orders.SetDeadline(time.Time{})
 	if err != nil {
-		err = fmt.Errorf("%w: the floor does not answer: %w", errOutOfTime, err)
+		err = fmt.Errorf("%w: the baseline server did not reply: %w", errOutOfTime, err)
 	}
 	return int(n), err
 }

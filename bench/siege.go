@@ -67,14 +67,14 @@ func (o SiegeOptions) Validate() error {
 		value, least, most int
 	}{
 		{"browsers", o.Browsers, 1, 1000},
-		{"statuses a second", o.Rate, 1, 10_000},
-		{"logins a second", o.Logins, 0, 100},
-		{"changes of access", o.Changes, 0, 1000},
-		{"junk tokens a second", o.Hostile.JunkTokens, 0, 10_000},
-		{"foreign origins a second", o.Hostile.Origins, 0, 10_000},
+		{"statuses per second", o.Rate, 1, 10_000},
+		{"logins per second", o.Logins, 0, 100},
+		{"access changes", o.Changes, 0, 1000},
+		{"forged tokens per second", o.Hostile.JunkTokens, 0, 10_000},
+		{"disallowed origins per second", o.Hostile.Origins, 0, 10_000},
 		{"idle connections", o.Hostile.Idle, 0, 10_000},
-		{"half requests", o.Hostile.HalfRequests, 0, 10_000},
-		{"pings a second", o.Hostile.Pings, 0, 100_000},
+		{"incomplete requests", o.Hostile.HalfRequests, 0, 10_000},
+		{"pings per second", o.Hostile.Pings, 0, 100_000},
 		{"joiners", o.Hostile.Joiners, 0, 20},
 	} {
 		if n.value < n.least || n.value > n.most {
@@ -82,10 +82,10 @@ func (o SiegeOptions) Validate() error {
 		}
 	}
 	if o.Duration < time.Second || o.Duration > time.Hour {
-		return fmt.Errorf("a duration of %v: use 1s to 1h", o.Duration)
+		return fmt.Errorf("duration %v: use 1s to 1h", o.Duration)
 	}
 	if o.Rest < 0 || o.Rest > time.Hour {
-		return fmt.Errorf("a rest of %v: use 0s to 1h", o.Rest)
+		return fmt.Errorf("rest %v: use 0s to 1h", o.Rest)
 	}
 	return nil
 }
@@ -123,15 +123,15 @@ type SiegePhase struct {
 // Print writes the report as tables of Markdown.
 func (r SiegeReport) Print(w io.Writer) error {
 	o := r.Options
-	fmt.Fprintf(w, "%d good browsers, %d msg/s, %d logins a second, %d changes of access; %v alone and %v besieged\n\n",
+	fmt.Fprintf(w, "%d legitimate clients, %d msg/s, %d logins/s, %d access changes; %v without and %v with hostile load\n\n",
 		o.Browsers, o.Rate, o.Logins, o.Changes, o.Duration, o.Duration)
 	t := tabwriter.NewWriter(w, 0, 0, 1, ' ', 0)
-	fmt.Fprintln(t, "| the good browsers\t| deliveries\t| missing\t| p50 ms\t| p99 ms\t| max ms\t| logins\t| refused\t| login p50 ms\t| login max ms\t| server CPU\t| others\t|")
+	fmt.Fprintln(t, "| legitimate clients\t| deliveries\t| missing\t| p50 ms\t| p99 ms\t| max ms\t| logins\t| refused\t| login p50 ms\t| login max ms\t| server CPU\t| others\t|")
 	fmt.Fprintln(t, "|---\t|---\t|---\t|---\t|---\t|---\t|---\t|---\t|---\t|---\t|---\t|---\t|")
 	for _, line := range []struct {
 		name string
 		of   SiegePhase
-	}{{"alone", r.Calm}, {"besieged", r.Siege}, {"neighbour besieged", r.Neighbour}} {
+	}{{"no hostile load", r.Calm}, {"hostile load", r.Siege}, {"load on another server", r.Neighbour}} {
 		p := line.of
 		ms := func(d time.Duration) float64 { return micros(d) / 1000 }
 		fmt.Fprintf(t, "| %s\t| %d\t| %d\t| %.2f\t| %.2f\t| %.2f\t| %d\t| %d\t| %.1f\t| %.1f\t| %.0f %%\t| %.0f %%\t|\n",
@@ -146,11 +146,11 @@ func (r SiegeReport) Print(w io.Writer) error {
 	for _, what := range slices.Sorted(maps.Keys(r.Attempts)) {
 		fmt.Fprintf(&tried, "  %7d %s\n", r.Attempts[what], what)
 	}
-	_, err := fmt.Fprintf(w, "\np99 besieged over p99 alone: %.2f\n"+
-		"changes of access with a record of their own: %d of %d\n"+
+	_, err := fmt.Fprintf(w, "\np99 ratio with/without hostile load: %.2f\n"+
+		"access changes with their own audit record: %d of %d\n"+
 		"log: %d KiB\n"+
-		"server's memory: %d MiB before, at most %d MiB, %d MiB %v after the end (%.2f of before)\n"+
-		"what the strangers tried:\n%s",
+		"server memory: %d MiB before, at most %d MiB, %d MiB %v after the end (%.2f of before)\n"+
+		"hostile attempts:\n%s",
 		float64(r.Siege.Delivery.P99)/float64(r.Calm.Delivery.P99),
 		r.Recorded, o.Changes, r.LogBytes>>10,
 		r.Before>>20, r.Peak>>20, r.After>>20, o.Rest, float64(r.After)/float64(r.Before), tried.String())

@@ -23,7 +23,7 @@ func serveStrangers(ctx context.Context, in io.Reader, out io.Writer) error {
 	defer lift()
 	var o order
 	if err := json.NewDecoder(in).Decode(&o); err != nil {
-		return fmt.Errorf("what the strangers have to do: %w", err)
+		return fmt.Errorf("read hostile-load instructions: %w", err)
 	}
 	go func() { // ends with in, which whoever has begun this closes
 		defer lift()
@@ -53,7 +53,7 @@ func (s *siege) besiege(ctx context.Context) (*besieging, error) {
 	}
 	if err := json.NewEncoder(b.told).Encode(o); err != nil {
 		_, _ = b.lift()
-		return nil, fmt.Errorf("tell the strangers what to do: %w", err)
+		return nil, fmt.Errorf("send hostile-load instructions: %w", err)
 	}
 	return b, nil
 }
@@ -89,7 +89,7 @@ func (b *besieging) lift() (attempts map[string]int, err error) {
 	_ = b.told.Close()
 	line, err := b.tried()
 	if err != nil {
-		return nil, fmt.Errorf("the strangers: %w", err)
+		return nil, fmt.Errorf("hostile-load process: %w", err)
 	}
 	err = json.Unmarshal(line, &attempts)
 	return attempts, err

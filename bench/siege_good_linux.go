@@ -142,11 +142,11 @@ func (s *siege) openGood() (_ *goodBrowsers, err error) {
 			nats.DisconnectErrHandler(func(_ *nats.Conn, err error) {
 				if !good.ending.Load() {
 					good.disconnects.Add(1)
-					fmt.Fprintf(s.opts.Log, "a good browser was disconnected: %v\n", err)
+					fmt.Fprintf(s.opts.Log, "a legitimate client was disconnected: %v\n", err)
 				}
 			}))
 		if err != nil {
-			return nil, fmt.Errorf("good browser %d: %w", i, err)
+			return nil, fmt.Errorf("legitimate client %d: %w", i, err)
 		}
 		good.all = append(good.all, b)
 		if _, err = b.nc.Subscribe(subjectOf(b.conversation), func(m *nats.Msg) { b.take(m, time.Since(s.begun)) }); err != nil {
@@ -165,7 +165,7 @@ func (b *goodBrowser) take(m *nats.Msg, at time.Duration) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	if next := b.next.Load(); err == nil && int64(number) < next {
-		err = fmt.Errorf("number %d came where %d was due: %w", number, next, errOrder)
+		err = fmt.Errorf("received number %d, expected %d: %w", number, next, errOrder)
 	}
 	if err != nil {
 		b.wrong = errors.Join(b.wrong, err)

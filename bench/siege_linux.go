@@ -76,7 +76,7 @@ func (s *siege) run(ctx context.Context, report *SiegeReport, neighbour string) 
 	if report.Calm, err = s.phase(ctx, good, nil); err != nil {
 		return err
 	}
-	fmt.Fprintf(s.opts.Log, "alone: %+v\n", report.Calm)
+	fmt.Fprintf(s.opts.Log, "no hostile load: %+v\n", report.Calm)
 	if report.Before, err = s.server.child.rss(); err != nil {
 		return err
 	}
@@ -96,7 +96,7 @@ func (s *siege) run(ctx context.Context, report *SiegeReport, neighbour string) 
 		return err
 	}
 	report.Attempts = attempts
-	fmt.Fprintf(s.opts.Log, "besieged: %+v\n", report.Siege)
+	fmt.Fprintf(s.opts.Log, "hostile load: %+v\n", report.Siege)
 
 	if err := sleep(ctx, s.opts.Rest); err != nil {
 		return err
@@ -127,7 +127,7 @@ func (s *siege) besideNeighbour(ctx context.Context, good *goodBrowsers, dir str
 	}
 	p, err = s.phase(ctx, good, nil)
 	_, ended := strangers.lift()
-	fmt.Fprintf(s.opts.Log, "beside a neighbour: %+v\n", p)
+	fmt.Fprintf(s.opts.Log, "load on another server: %+v\n", p)
 	return p, errors.Join(err, ended)
 }
 

@@ -232,7 +232,7 @@ func (s *statuswireServer) flush(ctx context.Context) error {
 	select {
 	case <-s.js.PublishAsyncComplete():
 	case <-ctx.Done():
-		return fmt.Errorf("%d statuses are not acknowledged: %w", s.js.PublishAsyncPending(), ctx.Err())
+		return fmt.Errorf("%d statuses were not acknowledged: %w", s.js.PublishAsyncPending(), ctx.Err())
 	}
 	if err := s.refused.Load(); err != nil {
 		return *err

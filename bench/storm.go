@@ -45,7 +45,7 @@ const maxTabs = 10
 func (o StormOptions) Validate() error {
 	switch {
 	case len(o.Contenders) == 0:
-		return errors.New("nobody to measure")
+		return errors.New("no server selected")
 	case o.needs(Statuswire) && o.Statuswire == "":
 		return errors.New("no binary to measure: build it with `make build`")
 	case o.needs(Centrifugo) && o.Centrifugo == "":
@@ -57,9 +57,9 @@ func (o StormOptions) Validate() error {
 	case o.Missed < 1 || o.Missed > 1000:
 		return fmt.Errorf("%d missed statuses: use 1 to 1000", o.Missed)
 	case o.Live < 0 || o.Live > 10_000:
-		return fmt.Errorf("%d live statuses a second: use 0 to 10000", o.Live)
+		return fmt.Errorf("%d live statuses per second: use 0 to 10000", o.Live)
 	case o.Rest < 0 || o.Rest > time.Hour:
-		return fmt.Errorf("a rest of %v: use 0s to 1h", o.Rest)
+		return fmt.Errorf("rest %v: use 0s to 1h", o.Rest)
 	case o.Rounds < 1 || o.Rounds > 1000:
 		return fmt.Errorf("%d rounds: use 1 to 1000", o.Rounds)
 	}
@@ -135,7 +135,7 @@ func (r StormReport) Print(w io.Writer) error {
 	o := r.Options
 	fmt.Fprintf(w, "%d clients on %d subjects, %d missed statuses each, %d msg/s meanwhile (%d rounds)\n\n", o.Clients, o.Subjects, o.Missed, o.Live, o.Rounds)
 	t := tabwriter.NewWriter(w, 0, 0, 1, ' ', 0)
-	fmt.Fprintln(t, "| server\t| recovery\t| storm\t| caught up\t| all after ms\t| client p50 ms\t| p99 ms\t| slowest ms\t| server CPU ms\t| ms CPU a client\t| doubles\t| others\t|")
+	fmt.Fprintln(t, "| server\t| recovery\t| storm\t| caught up\t| total ms\t| client p50 ms\t| p99 ms\t| slowest ms\t| server CPU ms\t| ms CPU per client\t| duplicates\t| others\t|")
 	fmt.Fprintln(t, "|---\t|---\t|---\t|---\t|---\t|---\t|---\t|---\t|---\t|---\t|---\t|---\t|")
 	for _, row := range r.Rows {
 		of := func(figure func(StormMeasurement) float64) spread {

@@ -76,7 +76,7 @@ func RunStorm(ctx context.Context, opts StormOptions) (_ StormReport, err error)
 				if err != nil {
 					return report, fmt.Errorf("%s, %s, %s, round %d: %w", b.contender.Server, b.contender.Recovery, calamity, round+1, err)
 				}
-				fmt.Fprintf(log, "round %d %s %-10s %-8s %d caught up, all after %v, p50 %v, p99 %v, slowest %v, CPU %v, %d doubles, others %.0f %%, stolen %.0f %%\n",
+				fmt.Fprintf(log, "round %d %s %-10s %-8s %d caught up, total %v, p50 %v, p99 %v, slowest %v, CPU %v, %d duplicates, others %.0f %%, stolen %.0f %%\n",
 					round+1, calamity, b.contender.Server, b.contender.Recovery, m.CaughtUp, m.All.Round(time.Millisecond), m.P50.Round(time.Millisecond),
 					m.P99.Round(time.Millisecond), m.Slowest.Round(time.Millisecond), m.CPU.Round(time.Millisecond), m.Doubles, 100*m.Others, 100*m.Stolen)
 				rows[i].Contender, rows[i].Calamity = b.contender, calamity
@@ -172,7 +172,7 @@ func (b *stormBout) storm(ctx context.Context, calamity Calamity) (m StormMeasur
 	if err := b.server.flush(ctx); err != nil {
 		return m, err
 	}
-	if err := b.tabs.wait(ctx, "have all that came meanwhile", b.hasAll); err != nil {
+	if err := b.tabs.wait(ctx, "have caught up", b.hasAll); err != nil {
 		return m, err
 	}
 	m.Doubles = b.tabs.doubles() - doubles
@@ -184,7 +184,7 @@ func (b *stormBout) storm(ctx context.Context, calamity Calamity) (m StormMeasur
 func (b *stormBout) publishUntil(ctx context.Context, all *tabs) ([]int, error) {
 	published := make([]int, b.opts.Subjects)
 	done := make(chan error, 1)
-	go func() { done <- all.wait(ctx, "are back", (*tab).isBack) }()
+	go func() { done <- all.wait(ctx, "have reconnected", (*tab).isBack) }()
 	start := time.Now()
 	for n := 0; ; n++ {
 		var due <-chan time.Time

@@ -59,7 +59,7 @@ func (n *natsTab) message(line, body []byte) error {
 	fields := bytes.Fields(line)
 	switch {
 	case len(fields) < 4:
-		return fmt.Errorf("no message: %q", line)
+		return fmt.Errorf("not a message: %q", line)
 	case string(fields[2]) == sidInbox:
 		return n.answer(body)
 	case n.ask != nil:
@@ -77,7 +77,7 @@ func (n *natsTab) answer(body []byte) error {
 			return nil
 		}
 		if bytes.Contains(body, []byte("\r\nNats-Service-Error")) {
-			return fmt.Errorf("the history was refused: %q", body)
+			return fmt.Errorf("the history request was rejected: %q", body)
 		}
 		return n.take(body)
 	}
@@ -85,7 +85,7 @@ func (n *natsTab) answer(body []byte) error {
 		return fmt.Errorf("the history is truncated: %q", body)
 	}
 	if bytes.Contains(body, []byte("Status-More")) {
-		return fmt.Errorf("the history has more than one answer holds: %q", body)
+		return fmt.Errorf("the history does not fit in one reply: %q", body)
 	}
 	n.ask = nil
 	held := n.held
@@ -192,7 +192,7 @@ func (c *centrifugoTab) reply(text []byte) error {
 		return fmt.Errorf("%w in %q", err, text)
 	}
 	if r.Error != nil {
-		return fmt.Errorf("the server says %s", r.Error)
+		return fmt.Errorf("server error: %s", r.Error)
 	}
 	if r.Push != nil && r.Push.Pub != nil {
 		return c.take(*r.Push.Pub)

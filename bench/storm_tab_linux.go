@@ -189,7 +189,7 @@ func (t *tab) status(body []byte) error {
 		t.doubles.Add(1)
 		return nil
 	case next >= 0 && int64(number) > next:
-		return fmt.Errorf("status %d came where %d was due", number, next)
+		return fmt.Errorf("received status %d, expected %d", number, next)
 	}
 	t.next.Store(int64(number) + 1)
 	t.reached(int64(number) + 1)

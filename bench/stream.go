@@ -115,7 +115,7 @@ func operations(b []byte, to events) error {
 	for len(b) > 0 {
 		end := bytes.Index(b, lineEnd)
 		if end < 0 {
-			return fmt.Errorf("half an operation in a frame: %q", b)
+			return fmt.Errorf("incomplete operation in a frame: %q", b)
 		}
 		line := b[:end]
 		b = b[end+len(lineEnd):]
@@ -124,7 +124,7 @@ func operations(b []byte, to events) error {
 		case bytes.HasPrefix(line, []byte("HMSG ")), bytes.HasPrefix(line, []byte("MSG ")):
 			var size int
 			if size, err = lastNumber(line); err == nil && len(b) < size+len(lineEnd) {
-				err = errors.New("half a message in a frame")
+				err = errors.New("incomplete message in a frame")
 			}
 			if err == nil {
 				err = to.message(line, b[:size])
@@ -135,7 +135,7 @@ func operations(b []byte, to events) error {
 		case bytes.HasPrefix(line, []byte("PONG")):
 			to.pong()
 		case bytes.HasPrefix(line, errorLine):
-			err = fmt.Errorf("the server says %s", line)
+			err = fmt.Errorf("server error: %s", line)
 		}
 		if err != nil {
 			return err

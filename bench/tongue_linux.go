@@ -91,7 +91,7 @@ func (m *member) centrifugoReply(text []byte) error {
 		}
 		return m.message(nil, data[:end+len(tail)])
 	case bytes.Contains(text, []byte(`"error":`)):
-		return fmt.Errorf("the server says %s", text)
+		return fmt.Errorf("server error: %s", text)
 	case bytes.HasPrefix(text, []byte(`{"id":2,`)):
 		m.ponged = true
 	}

@@ -78,7 +78,7 @@ func TestAKeyKillsANodeOfTheExample(t *testing.T) {
 	}()
 	defer press("q")
 
-	await("A number kills its node")
+	await("Press a node's number")
 	answers := func(node int) bool {
 		res, err := http.Get(fmt.Sprintf("http://127.0.0.1:%d/readyz", port+node-1))
 		if err != nil {
@@ -88,12 +88,12 @@ func TestAKeyKillsANodeOfTheExample(t *testing.T) {
 		return res.StatusCode == http.StatusOK
 	}
 	press("2")
-	await("n2 is killed")
+	await("n2 was killed")
 	if answers(2) || !answers(4) {
 		t.Errorf("n2 answers: %v, n4: %v", answers(2), answers(4))
 	}
 	press("2")
-	await("n2 is back")
+	await("n2 restarted")
 	if !answers(2) {
 		t.Error("n2 does not answer")
 	}

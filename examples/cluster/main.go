@@ -1,6 +1,6 @@
-// Command cluster runs five nodes of Statuswire on this machine: three that store, and
-// two that only serve browsers. A key kills one, the same key brings it back. It imports
-// nothing of Statuswire: it does what an operator does with five machines.
+// Command cluster runs three data nodes and two edge nodes on this machine. Press a
+// node's number to kill or restart it. It imports no Statuswire package: it only
+// writes configuration files and starts processes, as an operator would.
 package main
 
 import (
@@ -19,9 +19,9 @@ import (
 )
 
 func main() {
-	binary := flag.String("statuswire", "bin/statuswire", "the program")
-	dir := flag.String("data", "data/cluster", "a folder for the nodes' folders")
-	port := flag.Int("port", 8081, "of the first node's page; the others have the next ones")
+	binary := flag.String("statuswire", "bin/statuswire", "path of the Statuswire binary")
+	dir := flag.String("data", "data/cluster", "parent of the nodes' data directories")
+	port := flag.Int("port", 8081, "HTTP port of the first node; the others use the following ports")
 	flag.Parse()
 	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM)
 	err := run(ctx, *binary, *dir, *port)
@@ -69,7 +69,7 @@ func run(ctx context.Context, binary, dir string, port int) error {
 		}
 		fmt.Printf("  %d  %s  %s  %s\n", n.number, n.name, n.url, n.role())
 	}
-	fmt.Print("\nOpen the pages side by side. A number kills its node, once more brings it back; q ends all.\n\n")
+	fmt.Print("\nOpen the pages side by side. Press a node's number to kill or restart it, or q to quit.\n\n")
 	return obey(ctx, nodes)
 }
 

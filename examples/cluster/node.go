@@ -42,9 +42,9 @@ func (n *node) stores() bool { return n.number <= storing }
 
 func (n *node) role() string {
 	if n.stores() {
-		return "stores and serves"
+		return "data node"
 	}
-	return "only serves"
+	return "edge node"
 }
 
 // configure writes the node's nats.conf, which adds the cluster to the built-in
@@ -97,7 +97,7 @@ func (n *node) toggle(ctx context.Context) {
 	if n.runs() {
 		_ = n.cmd.Process.Kill()
 		<-n.ended
-		say("%s is killed: its browsers go to another node, or wait for it", n.name)
+		say("%s was killed; its clients reconnect to another node or wait for it", n.name)
 		return
 	}
 	began := time.Now()
@@ -109,7 +109,7 @@ func (n *node) toggle(ctx context.Context) {
 		say("%s: %v", n.name, err)
 		return
 	}
-	say("%s is back, ready after %v", n.name, time.Since(began).Round(100*time.Millisecond))
+	say("%s restarted, ready after %v", n.name, time.Since(began).Round(100*time.Millisecond))
 }
 
 func (n *node) runs() bool {
@@ -137,7 +137,7 @@ func (n *node) until(ctx context.Context, path string) error {
 		select {
 		case <-time.After(100 * time.Millisecond):
 		case <-n.ended:
-			return fmt.Errorf("%s has ended: see %s", n.name, filepath.Join(n.dir, "log"))
+			return fmt.Errorf("%s exited; see %s", n.name, filepath.Join(n.dir, "log"))
 		case <-ctx.Done():
 			return ctx.Err()
 		}

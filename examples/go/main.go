@@ -1,6 +1,6 @@
-// Command reports is the back end of a team that has Statuswire show what its jobs are
-// doing: it signs a token for each user, keeps in PostgreSQL who may see what, and
-// publishes. It imports nothing of Statuswire: copy it.
+// Command reports is an example backend. It signs user tokens, keeps conversation
+// membership in PostgreSQL and publishes the progress of its jobs. It imports no
+// Statuswire package, so you can copy it as it is.
 package main
 
 import (
@@ -91,7 +91,7 @@ func (a *app) signedIn(next handler) http.HandlerFunc {
 		}
 		if err != nil {
 			log.Print(err)
-			http.Error(w, "that went wrong", http.StatusInternalServerError)
+			http.Error(w, "internal server error", http.StatusInternalServerError)
 		}
 	}
 }

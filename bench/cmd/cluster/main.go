@@ -1,6 +1,6 @@
-// Command cluster measures nodes of a cluster beside one node, on one machine: how long
-// a lone status takes to browsers of the same and of other nodes, and how many statuses
-// are acknowledged. See docs/reference/benchmarks.md.
+// Command cluster compares a cluster with a single node on one machine: delivery
+// latency on the same and on other nodes, and acknowledged statuses per second.
+// See docs/how-to/run-benchmarks.md.
 package main
 
 import (
@@ -16,12 +16,12 @@ func main() { bench.Main("cluster", run) }
 func run(ctx context.Context, args []string) error {
 	opts := bench.DefaultCluster()
 	flags := flag.NewFlagSet("cluster", flag.ContinueOnError)
-	flags.StringVar(&opts.Statuswire, "statuswire", opts.Statuswire, "the binary that is measured")
-	flags.IntVar(&opts.Nodes, "nodes", opts.Nodes, "nodes of the cluster: 3 or 5")
-	flags.IntVar(&opts.Rate, "rate", opts.Rate, "lone statuses a second")
-	flags.DurationVar(&opts.Duration, "duration", opts.Duration, "of each figure")
-	flags.IntVar(&opts.Rounds, "rounds", opts.Rounds, "how often each is measured")
-	verbose := flags.Bool("v", false, "show what the servers log")
+	flags.StringVar(&opts.Statuswire, "statuswire", opts.Statuswire, "path of the Statuswire binary")
+	flags.IntVar(&opts.Nodes, "nodes", opts.Nodes, "cluster size: 3 or 5")
+	flags.IntVar(&opts.Rate, "rate", opts.Rate, "statuses per second while latency is measured")
+	flags.DurationVar(&opts.Duration, "duration", opts.Duration, "duration of each measurement")
+	flags.IntVar(&opts.Rounds, "rounds", opts.Rounds, "number of rounds")
+	verbose := flags.Bool("v", false, "print server logs")
 	if err := flags.Parse(args); err != nil {
 		return err
 	}

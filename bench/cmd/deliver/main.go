@@ -1,6 +1,6 @@
-// Command deliver measures the CPU time that one delivery costs Statuswire, beside
-// the floor and beside nats-server's own WebSocket, and prints a table. See
-// docs/reference/benchmarks.md.
+// Command deliver compares Statuswire's CPU time per delivery with a write(2)
+// baseline and with nats-server's own WebSocket listener.
+// See docs/how-to/run-benchmarks.md.
 package main
 
 import (
@@ -24,16 +24,16 @@ func main() {
 func run(ctx context.Context, args []string) error {
 	flags := flag.NewFlagSet("deliver", flag.ContinueOnError)
 	var (
-		statuswire = flags.String("statuswire", "bin/statuswire", "the binary that is measured")
-		before     = flags.String("before", "", "another binary, measured as well: what was before a change")
-		name       = flags.String("row", "all", "the traffic: fanout, busy, subjects, or all of them")
-		sockets    = flags.Int("sockets", 0, "another number of sockets than the row's")
-		subjects   = flags.Int("subjects", 0, "another number of subjects than the row's")
-		rate       = flags.Int("rate", 0, "another number of messages a second than the row's")
-		duration   = flags.Duration("duration", 10*time.Second, "of each server's turn in a round")
-		warmUp     = flags.Duration("warm-up", 3*time.Second, "of each server before the first round")
-		rounds     = flags.Int("rounds", 6, "how often each server is measured")
-		verbose    = flags.Bool("v", false, "tell of each round, and what the servers log")
+		statuswire = flags.String("statuswire", "bin/statuswire", "path of the Statuswire binary")
+		before     = flags.String("before", "", "path of a second Statuswire binary to compare with")
+		name       = flags.String("row", "all", "workload: fanout, busy, subjects or all")
+		sockets    = flags.Int("sockets", 0, "override the workload's number of sockets")
+		subjects   = flags.Int("subjects", 0, "override the workload's number of subjects")
+		rate       = flags.Int("rate", 0, "override the workload's messages per second")
+		duration   = flags.Duration("duration", 10*time.Second, "measurement time per server and round")
+		warmUp     = flags.Duration("warm-up", 3*time.Second, "warm-up time per server")
+		rounds     = flags.Int("rounds", 6, "number of rounds")
+		verbose    = flags.Bool("v", false, "print each round and the server logs")
 	)
 	if err := flags.Parse(args); err != nil {
 		return err
@@ -70,7 +70,7 @@ func run(ctx context.Context, args []string) error {
 		}
 	}
 	if !found {
-		return fmt.Errorf("there is no row %q: use fanout, busy, subjects or all", *name)
+		return fmt.Errorf("unknown row %q: use fanout, busy, subjects or all", *name)
 	}
 	return nil
 }

@@ -1,5 +1,5 @@
-// Command directory measures a server whose conversations are in PostgreSQL beside one
-// that has them in itself, and prints a table. See docs/reference/benchmarks.md.
+// Command directory compares the PostgreSQL directory with the built-in one.
+// See docs/how-to/run-benchmarks.md.
 package main
 
 import (
@@ -15,13 +15,13 @@ func main() { bench.Main("directory", run) }
 func run(ctx context.Context, args []string) error {
 	opts := bench.DefaultDirectoryOptions()
 	flags := flag.NewFlagSet("directory", flag.ContinueOnError)
-	flags.StringVar(&opts.Statuswire, "statuswire", "bin/statuswire", "the binary that is measured")
-	flags.StringVar(&opts.Postgres, "postgres", "", "the `URL` of a database in which the schema statuswire_bench is made, and dropped")
-	flags.IntVar(&opts.Conversations, "conversations", opts.Conversations, "of all users together")
-	flags.IntVar(&opts.Users, "users", opts.Users, "who have them")
-	flags.IntVar(&opts.Logins, "logins", opts.Logins, "how many of the users log in")
-	flags.IntVar(&opts.AtOnce, "at-once", opts.AtOnce, "logins under way at a time")
-	verbose := flags.Bool("v", false, "print what the servers log")
+	flags.StringVar(&opts.Statuswire, "statuswire", "bin/statuswire", "path of the Statuswire binary")
+	flags.StringVar(&opts.Postgres, "postgres", "", "`URL` of a database in which to create and drop the schema statuswire_bench")
+	flags.IntVar(&opts.Conversations, "conversations", opts.Conversations, "total number of conversations")
+	flags.IntVar(&opts.Users, "users", opts.Users, "number of users")
+	flags.IntVar(&opts.Logins, "logins", opts.Logins, "number of users that log in")
+	flags.IntVar(&opts.AtOnce, "at-once", opts.AtOnce, "concurrent logins")
+	verbose := flags.Bool("v", false, "print server logs")
 	if err := flags.Parse(args); err != nil {
 		return err
 	}

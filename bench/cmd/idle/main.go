@@ -1,5 +1,5 @@
-// Command idle measures the memory that sockets take on which nothing happens, beside
-// Centrifugo, and prints a table. See docs/reference/benchmarks.md.
+// Command idle compares the memory of idle connections in Statuswire and
+// Centrifugo. See docs/how-to/run-benchmarks.md.
 package main
 
 import (
@@ -23,18 +23,18 @@ func main() {
 func run(ctx context.Context, args []string) (err error) {
 	opts := bench.DefaultIdle()
 	flags := flag.NewFlagSet("idle", flag.ContinueOnError)
-	flags.StringVar(&opts.Statuswire, "statuswire", "bin/statuswire", "the binary that is measured")
-	flags.StringVar(&opts.Centrifugo, "centrifugo", ".tools/bin/centrifugo", "the binary of Centrifugo, beside which it is measured")
-	flags.StringVar(&opts.Before, "before", "", "another binary of Statuswire, measured as well: what was before a change")
-	flags.IntVar(&opts.Rounds, "rounds", opts.Rounds, "how often")
+	flags.StringVar(&opts.Statuswire, "statuswire", "bin/statuswire", "path of the Statuswire binary")
+	flags.StringVar(&opts.Centrifugo, "centrifugo", ".tools/bin/centrifugo", "path of the Centrifugo binary")
+	flags.StringVar(&opts.Before, "before", "", "path of a second Statuswire binary to compare with")
+	flags.IntVar(&opts.Rounds, "rounds", opts.Rounds, "number of rounds")
 	var (
-		name     = flags.String("row", "all", "the crowd: one, each, held, or all of them")
-		sockets  = flags.Int("sockets", 0, "another number of sockets than the row's")
-		subjects = flags.Int("subjects", 0, "another number of subjects than the row's")
-		hold     = flags.Duration("hold", 0, "another time than the row's for which the sockets are held")
-		after    = flags.Duration("after", 0, "another time than the row's after which the memory is looked at once more")
-		only     = flags.String("only", "all", "statuswire or centrifugo, or both")
-		verbose  = flags.Bool("v", false, "tell of each round, and what the servers log")
+		name     = flags.String("row", "all", "workload: one, each, held or all")
+		sockets  = flags.Int("sockets", 0, "override the workload's number of sockets")
+		subjects = flags.Int("subjects", 0, "override the workload's number of subjects")
+		hold     = flags.Duration("hold", 0, "override how long the sockets stay open")
+		after    = flags.Duration("after", 0, "override the delay between closing the sockets and the last memory reading")
+		only     = flags.String("only", "all", "server to measure: statuswire, centrifugo or all")
+		verbose  = flags.Bool("v", false, "print each round and the server logs")
 	)
 	if err := flags.Parse(args); err != nil {
 		return err
@@ -43,7 +43,7 @@ func run(ctx context.Context, args []string) (err error) {
 		opts.Rows = slices.DeleteFunc(opts.Rows, func(r bench.IdleRow) bool { return r.Name != *name })
 	}
 	if len(opts.Rows) == 0 {
-		return fmt.Errorf("there is no row %q: use one, each, held or all", *name)
+		return fmt.Errorf("unknown row %q: use one, each, held or all", *name)
 	}
 	for i := range opts.Rows {
 		row := &opts.Rows[i]

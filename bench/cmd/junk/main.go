@@ -1,5 +1,5 @@
-// Command junk measures what a login with a token that nobody has signed costs the
-// server, beside a valid one, and prints a table. See docs/reference/benchmarks.md.
+// Command junk compares the CPU cost of logins with forged and valid tokens.
+// See docs/how-to/run-benchmarks.md.
 package main
 
 import (
@@ -15,11 +15,11 @@ func main() { bench.Main("junk", run) }
 func run(ctx context.Context, args []string) error {
 	opts := bench.DefaultJunkOptions()
 	flags := flag.NewFlagSet("junk", flag.ContinueOnError)
-	flags.StringVar(&opts.Statuswire, "statuswire", "bin/statuswire", "the binary that is measured")
-	flags.IntVar(&opts.Logins, "logins", opts.Logins, "of each kind, in each round")
-	flags.IntVar(&opts.AtOnce, "at-once", opts.AtOnce, "logins under way at a time")
-	flags.IntVar(&opts.Rounds, "rounds", opts.Rounds, "how often each kind has its turn")
-	verbose := flags.Bool("v", false, "tell of each turn, and what the server logs")
+	flags.StringVar(&opts.Statuswire, "statuswire", "bin/statuswire", "path of the Statuswire binary")
+	flags.IntVar(&opts.Logins, "logins", opts.Logins, "logins per kind and round")
+	flags.IntVar(&opts.AtOnce, "at-once", opts.AtOnce, "concurrent logins")
+	flags.IntVar(&opts.Rounds, "rounds", opts.Rounds, "number of rounds")
+	verbose := flags.Bool("v", false, "print each round and the server log")
 	if err := flags.Parse(args); err != nil {
 		return err
 	}

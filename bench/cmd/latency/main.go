@@ -1,6 +1,5 @@
-// Command latency measures how long a status takes that is alone on its way, from the
-// publisher's call to the browser's socket, beside Centrifugo, and prints a table.
-// See docs/reference/benchmarks.md.
+// Command latency compares publish-to-client latency in Statuswire and Centrifugo.
+// See docs/how-to/run-benchmarks.md.
 package main
 
 import (
@@ -21,18 +20,18 @@ func main() {
 func run(ctx context.Context, args []string) error {
 	opts := bench.DefaultLatency()
 	flags := flag.NewFlagSet("latency", flag.ContinueOnError)
-	flags.StringVar(&opts.Statuswire, "statuswire", "bin/statuswire", "the binary that is measured")
-	flags.StringVar(&opts.Centrifugo, "centrifugo", ".tools/bin/centrifugo", "the binary of Centrifugo, beside which it is measured")
-	flags.StringVar(&opts.Before, "before", "", "another binary of Statuswire, measured as well: what was before a change")
-	flags.BoolVar(&opts.TLS, "tls", false, "the sockets come by TLS")
-	flags.IntVar(&opts.Row.Sockets, "sockets", opts.Row.Sockets, "sockets")
-	flags.IntVar(&opts.Row.Subjects, "subjects", opts.Row.Subjects, "subjects, each of as many sockets as the others")
-	flags.IntVar(&opts.Row.Rate, "rate", opts.Row.Rate, "messages a second, all subjects together")
-	flags.DurationVar(&opts.Duration, "duration", opts.Duration, "of each server's turn in a round")
-	flags.DurationVar(&opts.WarmUp, "warm-up", opts.WarmUp, "of each server before the first round")
-	flags.IntVar(&opts.Rounds, "rounds", opts.Rounds, "how often each server is measured")
-	only := flags.String("only", "all", "another server than both: statuswire, centrifugo, floor, nats")
-	verbose := flags.Bool("v", false, "tell of each round, and what the servers log")
+	flags.StringVar(&opts.Statuswire, "statuswire", "bin/statuswire", "path of the Statuswire binary")
+	flags.StringVar(&opts.Centrifugo, "centrifugo", ".tools/bin/centrifugo", "path of the Centrifugo binary")
+	flags.StringVar(&opts.Before, "before", "", "path of a second Statuswire binary to compare with")
+	flags.BoolVar(&opts.TLS, "tls", false, "connect over TLS")
+	flags.IntVar(&opts.Row.Sockets, "sockets", opts.Row.Sockets, "number of sockets")
+	flags.IntVar(&opts.Row.Subjects, "subjects", opts.Row.Subjects, "number of subjects; sockets are divided evenly among them")
+	flags.IntVar(&opts.Row.Rate, "rate", opts.Row.Rate, "total messages per second")
+	flags.DurationVar(&opts.Duration, "duration", opts.Duration, "measurement time per server and round")
+	flags.DurationVar(&opts.WarmUp, "warm-up", opts.WarmUp, "warm-up time per server")
+	flags.IntVar(&opts.Rounds, "rounds", opts.Rounds, "number of rounds")
+	only := flags.String("only", "all", "measure one server only: statuswire, centrifugo, floor or nats")
+	verbose := flags.Bool("v", false, "print each round and the server logs")
 	if err := flags.Parse(args); err != nil {
 		return err
 	}

@@ -1,6 +1,6 @@
-// Command reconnect measures how long it takes until many browsers that came back at
-// once have all that they had missed, beside Centrifugo, and prints a table. See
-// docs/reference/benchmarks.md.
+// Command reconnect measures how long Statuswire and Centrifugo take to deliver
+// missed messages when many clients reconnect at once.
+// See docs/how-to/run-benchmarks.md.
 package main
 
 import (
@@ -17,17 +17,17 @@ func main() { bench.Main("reconnect", run) }
 func run(ctx context.Context, args []string) error {
 	opts := bench.DefaultStorm()
 	flags := flag.NewFlagSet("reconnect", flag.ContinueOnError)
-	flags.StringVar(&opts.Statuswire, "statuswire", "bin/statuswire", "the binary that is measured")
-	flags.StringVar(&opts.Before, "before", "", "another binary of Statuswire, measured as well: what was before a change")
-	flags.StringVar(&opts.Centrifugo, "centrifugo", ".tools/bin/centrifugo", "the binary of Centrifugo, beside which it is measured")
-	flags.IntVar(&opts.Clients, "clients", opts.Clients, "browsers")
-	flags.IntVar(&opts.Subjects, "subjects", opts.Subjects, "conversations, each of one user")
-	flags.IntVar(&opts.Missed, "missed", opts.Missed, "statuses that each conversation gets while nobody is there")
-	flags.IntVar(&opts.Live, "live", opts.Live, "statuses a second, all together, while the browsers come back")
-	flags.DurationVar(&opts.Rest, "rest", opts.Rest, "before each storm")
-	flags.IntVar(&opts.Rounds, "rounds", opts.Rounds, "how often each server is put to it")
-	only := flags.String("only", "all", "resume, history or recovery (Centrifugo's), or all of them")
-	verbose := flags.Bool("v", false, "tell of each storm, and what the servers log")
+	flags.StringVar(&opts.Statuswire, "statuswire", "bin/statuswire", "path of the Statuswire binary")
+	flags.StringVar(&opts.Before, "before", "", "path of a second Statuswire binary to compare with")
+	flags.StringVar(&opts.Centrifugo, "centrifugo", ".tools/bin/centrifugo", "path of the Centrifugo binary")
+	flags.IntVar(&opts.Clients, "clients", opts.Clients, "number of clients")
+	flags.IntVar(&opts.Subjects, "subjects", opts.Subjects, "number of conversations, one per user")
+	flags.IntVar(&opts.Missed, "missed", opts.Missed, "statuses published per conversation while the clients are disconnected")
+	flags.IntVar(&opts.Live, "live", opts.Live, "total statuses per second while the clients reconnect")
+	flags.DurationVar(&opts.Rest, "rest", opts.Rest, "pause before each reconnect storm")
+	flags.IntVar(&opts.Rounds, "rounds", opts.Rounds, "number of rounds")
+	only := flags.String("only", "all", "recovery method: resume, history, recovery (Centrifugo) or all")
+	verbose := flags.Bool("v", false, "print each round and the server logs")
 	if err := flags.Parse(args); err != nil {
 		return err
 	}

@@ -1,5 +1,5 @@
-// Command replay measures what reading a long history does to the server's memory
-// and to the delivery of what is published meanwhile. See docs/reference/benchmarks.md.
+// Command replay measures how reading a long history affects server memory and
+// live delivery. See docs/how-to/run-benchmarks.md.
 package main
 
 import (
@@ -16,15 +16,15 @@ func main() { bench.Main("replay", run) }
 func run(ctx context.Context, args []string) error {
 	opts := bench.DefaultReplayOptions()
 	flags := flag.NewFlagSet("replay", flag.ContinueOnError)
-	flags.StringVar(&opts.Statuswire, "statuswire", "bin/statuswire", "the binary that is measured")
+	flags.StringVar(&opts.Statuswire, "statuswire", "bin/statuswire", "path of the Statuswire binary")
 	flags.IntVar(&opts.Stream, "stream", opts.Stream, "statuses in the stream")
-	flags.IntVar(&opts.Replayed, "replayed", opts.Replayed, "statuses of the conversation that is read")
-	flags.IntVar(&opts.Readers, "readers", opts.Readers, "browsers that read it at the same time")
-	flags.IntVar(&opts.Live.Sockets, "sockets", opts.Live.Sockets, "sockets whose delivery is measured")
-	flags.IntVar(&opts.Live.Rate, "rate", opts.Live.Rate, "messages a second to each of them")
-	flags.DurationVar(&opts.Duration, "duration", opts.Duration, "without replays and with them, each, in a round")
-	flags.IntVar(&opts.Rounds, "rounds", opts.Rounds, "how often both are measured")
-	verbose := flags.Bool("v", false, "tell of each round, and what the server logs")
+	flags.IntVar(&opts.Replayed, "replayed", opts.Replayed, "statuses in the replayed conversation")
+	flags.IntVar(&opts.Readers, "readers", opts.Readers, "concurrent history readers")
+	flags.IntVar(&opts.Live.Sockets, "sockets", opts.Live.Sockets, "sockets that receive live messages")
+	flags.IntVar(&opts.Live.Rate, "rate", opts.Live.Rate, "live messages per second to each socket")
+	flags.DurationVar(&opts.Duration, "duration", opts.Duration, "duration of each phase of a round, without and with replays")
+	flags.IntVar(&opts.Rounds, "rounds", opts.Rounds, "number of rounds")
+	verbose := flags.Bool("v", false, "print each round and the server log")
 	if err := flags.Parse(args); err != nil {
 		return err
 	}

@@ -1,5 +1,5 @@
-// Command siege measures what good browsers notice of a network of strangers that do
-// all they can to take the server from them, and prints tables. See docs/reference/benchmarks.md.
+// Command siege measures how hostile load affects legitimate clients.
+// See docs/how-to/run-benchmarks.md.
 package main
 
 import (
@@ -20,20 +20,20 @@ func main() {
 func run(ctx context.Context, args []string) (err error) {
 	opts := bench.DefaultSiege()
 	flags := flag.NewFlagSet("siege", flag.ContinueOnError)
-	flags.StringVar(&opts.Statuswire, "statuswire", "bin/statuswire", "the binary that is besieged")
-	flags.IntVar(&opts.Browsers, "browsers", opts.Browsers, "good browsers whose deliveries are measured")
-	flags.IntVar(&opts.Rate, "rate", opts.Rate, "statuses a second, all conversations together")
-	flags.IntVar(&opts.Logins, "logins", opts.Logins, "good logins a second")
-	flags.IntVar(&opts.Changes, "changes", opts.Changes, "changes of access during the siege")
-	flags.IntVar(&opts.Hostile.JunkTokens, "junk-tokens", opts.Hostile.JunkTokens, "logins a second with tokens that do not verify")
-	flags.IntVar(&opts.Hostile.Origins, "origins", opts.Hostile.Origins, "upgrades a second of foreign pages")
-	flags.IntVar(&opts.Hostile.Idle, "idle", opts.Hostile.Idle, "idle connections that are held")
-	flags.IntVar(&opts.Hostile.HalfRequests, "half-requests", opts.Hostile.HalfRequests, "connections that are held with half a request")
-	flags.IntVar(&opts.Hostile.Pings, "pings", opts.Hostile.Pings, "WebSocket pings a second")
-	flags.IntVar(&opts.Hostile.Joiners, "joiners", opts.Hostile.Joiners, "sockets of one user that join again and again")
-	flags.DurationVar(&opts.Duration, "duration", opts.Duration, "alone and besieged, each")
-	flags.DurationVar(&opts.Rest, "rest", opts.Rest, "after the siege, before the memory is looked at")
-	verbose := flags.Bool("v", false, "tell what is going on, and what the server logs")
+	flags.StringVar(&opts.Statuswire, "statuswire", "bin/statuswire", "path of the Statuswire binary")
+	flags.IntVar(&opts.Browsers, "browsers", opts.Browsers, "number of legitimate clients")
+	flags.IntVar(&opts.Rate, "rate", opts.Rate, "total statuses per second")
+	flags.IntVar(&opts.Logins, "logins", opts.Logins, "valid logins per second")
+	flags.IntVar(&opts.Changes, "changes", opts.Changes, "access changes during the hostile load")
+	flags.IntVar(&opts.Hostile.JunkTokens, "junk-tokens", opts.Hostile.JunkTokens, "logins per second with forged tokens")
+	flags.IntVar(&opts.Hostile.Origins, "origins", opts.Hostile.Origins, "WebSocket upgrades per second from disallowed origins")
+	flags.IntVar(&opts.Hostile.Idle, "idle", opts.Hostile.Idle, "idle connections to keep open")
+	flags.IntVar(&opts.Hostile.HalfRequests, "half-requests", opts.Hostile.HalfRequests, "connections to keep open with an incomplete request")
+	flags.IntVar(&opts.Hostile.Pings, "pings", opts.Hostile.Pings, "WebSocket pings per second")
+	flags.IntVar(&opts.Hostile.Joiners, "joiners", opts.Hostile.Joiners, "sockets of one user that join in a loop")
+	flags.DurationVar(&opts.Duration, "duration", opts.Duration, "duration of each phase, without and with hostile load")
+	flags.DurationVar(&opts.Rest, "rest", opts.Rest, "delay between the hostile load and the last memory reading")
+	verbose := flags.Bool("v", false, "print progress and the server log")
 	if err := flags.Parse(args); err != nil {
 		return err
 	}
