@@ -19,6 +19,6 @@
 //	                     was ended does not come back
 //
 // A stream is replaced as a whole, and what was there comes back when that fails, or the
-// process is killed (internal/ops/backup/swap); a bucket is written entry by entry (entries.go).
+// process is killed (swap.go); a bucket is written entry by entry (entries.go).
 // Every node of a cluster sees both by itself.
 package backup

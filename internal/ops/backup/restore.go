@@ -11,7 +11,6 @@ import (
 
 	"github.com/nats-io/nats.go"
 
-	"github.com/statuswire/statuswire/internal/ops/backup/swap"
 	"github.com/statuswire/statuswire/internal/store/engine"
 	"github.com/statuswire/statuswire/internal/store/snapshot"
 	"github.com/statuswire/statuswire/status"
@@ -83,7 +82,7 @@ func (r *restorer) run(ctx context.Context) error {
 			continue
 		}
 		state := k.name + " and what comes behind it is as it was"
-		if errors.Is(err, swap.ErrMissing) {
+		if errors.Is(err, errRollbackFailed) {
 			state = k.name + " is missing now: when this server starts again it puts back what was there"
 		}
 		if len(done) > 0 {
@@ -160,14 +159,14 @@ func (r *restorer) written(ctx context.Context, s Stream, write func(*bucket, co
 
 // swapped has put put another stream in the place of the one that there is; it is given
 // the state of the one in the file.
-func (r *restorer) swapped(ctx context.Context, name string, put func(*swap.Swap, snapshot.State) error) error {
+func (r *restorer) swapped(ctx context.Context, name string, put func(*swap, snapshot.State) error) error {
 	state, err := r.stateOf(name)
 	if err != nil {
 		return err
 	}
 	r.replacing(name)
 	defer r.replacing("")
-	sw, err := swap.Begin(ctx, r.conns.of(name), name, r.dir)
+	sw, err := beginSwap(ctx, r.conns.of(name), name, r.dir)
 	if err != nil {
 		return err
 	}
@@ -176,7 +175,7 @@ func (r *restorer) swapped(ctx context.Context, name string, put func(*swap.Swap
 
 // replaced puts the stream of statuses in the place of the one that there is.
 func (r *restorer) replaced(ctx context.Context, s Stream) error {
-	return r.swapped(ctx, s.Name, func(sw *swap.Swap, state snapshot.State) error {
+	return r.swapped(ctx, s.Name, func(sw *swap, state snapshot.State) error {
 		epoch, live := s.Epoch, uint64(0)
 		if epoch == sw.Epoch() {
 			live = sw.State.Last
@@ -195,7 +194,7 @@ func (r *restorer) replaced(ctx context.Context, s Stream) error {
 // continued puts the records of the file before those that were written since: nobody can
 // wash out the audit with a backup.
 func (r *restorer) continued(ctx context.Context, s Stream) error {
-	return r.swapped(ctx, s.Name, func(sw *swap.Swap, state snapshot.State) error {
+	return r.swapped(ctx, s.Name, func(sw *swap, state snapshot.State) error {
 		return sw.PutBefore(ctx, state.LastTime, state, func(w *snapshot.Writer) error { return r.each(s.Name, w.Write) })
 	})
 }

@@ -7,7 +7,6 @@ import (
 
 	"github.com/nats-io/nats.go"
 
-	"github.com/statuswire/statuswire/internal/ops/backup/swap"
 	"github.com/statuswire/statuswire/internal/store/natsconf"
 )
 
@@ -25,7 +24,7 @@ func Resume(ctx context.Context, dir string, connect func(natsconf.Part, ...nats
 		return false, err
 	}
 	defer c.state.Close()
-	err = swap.Resume(ctx, dir, c.of, func(stream string, err error) {
+	err = resumeSwaps(ctx, dir, c.of, func(stream string, err error) {
 		resumed = true
 		if err != nil {
 			logger.Error("a restore was broken off by the end of the process, and what was there before cannot be put back: it is tried again at the next start", "stream", stream, "error", err)

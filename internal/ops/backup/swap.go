@@ -1,11 +1,4 @@
-// Package swap puts one stream of JetStream in the place of another of the same name.
-// What was there comes back when that fails, and when the process ends in the middle of it:
-//
-//	Begin      the old stream takes nothing any more, and is copied into a file
-//	Put        a note says so; the old stream is deleted, the new one is made
-//	End        note and copy are removed
-//	Resume     at a start: where there is a note the copy comes back
-package swap
+package backup
 
 import (
 	"context"
@@ -26,7 +19,7 @@ import (
 )
 
 // closedSubject is what a stream listens to in place of its subjects while another one is
-// made that takes its place. Only Begin publishes there.
+// made that takes its place. Only beginSwap publishes there.
 const closedSubject = "backup.closed."
 
 const (
@@ -36,8 +29,10 @@ const (
 	lookAgain    = 10 * time.Millisecond
 )
 
-// Swap is one exchange. Not safe for concurrent use.
-type Swap struct {
+// swap replaces a JetStream stream with another of the same name. beginSwap closes the old
+// stream to writes and copies it to a file, Put writes a note and replaces the stream, and End
+// removes both files. After a crash, resumeSwaps restores each copy that has a note.
+type swap struct {
 	State snapshot.State // of what was there
 
 	nc     *nats.Conn
@@ -47,9 +42,9 @@ type Swap struct {
 	lost   bool                   // it is neither there nor replaced
 }
 
-// Begin takes the stream's copy, into the folder. From then on nothing is stored in it: who publishes gets
+// beginSwap takes the stream's copy, into the folder. From then on nothing is stored in it: who publishes gets
 // no acknowledgement, and tries again.
-func Begin(ctx context.Context, nc *nats.Conn, name, dir string) (*Swap, error) {
+func beginSwap(ctx context.Context, nc *nats.Conn, name, dir string) (*swap, error) {
 	js, err := jetstream.New(nc)
 	if err != nil {
 		return nil, err
@@ -58,7 +53,7 @@ func Begin(ctx context.Context, nc *nats.Conn, name, dir string) (*Swap, error) 
 	if err != nil {
 		return nil, err
 	}
-	s := &Swap{nc: nc, js: js, config: info.Config}
+	s := &swap{nc: nc, js: js, config: info.Config}
 	s.config.Metadata = withEpoch(info.Config.Metadata, history.EpochOf(info.Created, info.Config.Metadata))
 	closed := s.config
 	closed.Subjects, closed.SubjectTransform = []string{closedSubject + name}, nil
@@ -77,7 +72,7 @@ func Begin(ctx context.Context, nc *nats.Conn, name, dir string) (*Swap, error) 
 	return s, nil
 }
 
-func (s *Swap) copy(ctx context.Context, dir string) (err error) {
+func (s *swap) copy(ctx context.Context, dir string) (err error) {
 	if s.before, err = os.CreateTemp(dir, s.config.Name+"-*"); err != nil {
 		return err
 	}
@@ -86,7 +81,7 @@ func (s *Swap) copy(ctx context.Context, dir string) (err error) {
 }
 
 // old calls f with every message that was there.
-func (s *Swap) old(f func(snapshot.Message) error) error {
+func (s *swap) old(f func(snapshot.Message) error) error {
 	r, err := snapshot.NewReader(io.NewSectionReader(s.before, 0, math.MaxInt64))
 	if err != nil {
 		return err
@@ -95,7 +90,7 @@ func (s *Swap) old(f func(snapshot.Message) error) error {
 }
 
 // newer is old for what was stored after that time.
-func (s *Swap) newer(than time.Time, f func(snapshot.Message) error) error {
+func (s *swap) newer(than time.Time, f func(snapshot.Message) error) error {
 	return s.old(func(m snapshot.Message) error {
 		if !m.Time.After(than) || m.Subject == closedSubject+s.config.Name {
 			return nil
@@ -105,7 +100,7 @@ func (s *Swap) newer(than time.Time, f func(snapshot.Message) error) error {
 }
 
 // Epoch is that of the stream that was there.
-func (s *Swap) Epoch() string { return s.config.Metadata[history.EpochKey] }
+func (s *swap) Epoch() string { return s.config.Metadata[history.EpochKey] }
 
 // withEpoch is the metadata with the epoch, or without one for "".
 func withEpoch(metadata map[string]string, epoch string) map[string]string {
@@ -121,8 +116,8 @@ func withEpoch(metadata map[string]string, epoch string) map[string]string {
 }
 
 // Put makes the new stream. When that fails the old one is there again, unless the error
-// is ErrMissing.
-func (s *Swap) Put(ctx context.Context, epoch string, state snapshot.State, write func(*snapshot.Writer) error) error {
+// is errRollbackFailed.
+func (s *swap) Put(ctx context.Context, epoch string, state snapshot.State, write func(*snapshot.Writer) error) error {
 	if err := s.note(); err != nil {
 		return errors.Join(err, s.reopen(ctx))
 	}
@@ -130,7 +125,7 @@ func (s *Swap) Put(ctx context.Context, epoch string, state snapshot.State, writ
 }
 
 // PutBefore is Put with what was stored in the old stream after that time behind all else.
-func (s *Swap) PutBefore(ctx context.Context, since time.Time, state snapshot.State, write func(*snapshot.Writer) error) error {
+func (s *swap) PutBefore(ctx context.Context, since time.Time, state snapshot.State, write func(*snapshot.Writer) error) error {
 	state, write, err := s.continued(since, state, write)
 	if err != nil {
 		return errors.Join(err, s.reopen(ctx))
@@ -139,7 +134,7 @@ func (s *Swap) PutBefore(ctx context.Context, since time.Time, state snapshot.St
 }
 
 // continued adds what was stored in the old stream after that time.
-func (s *Swap) continued(since time.Time, state snapshot.State, write func(*snapshot.Writer) error) (snapshot.State, func(*snapshot.Writer) error, error) {
+func (s *swap) continued(since time.Time, state snapshot.State, write func(*snapshot.Writer) error) (snapshot.State, func(*snapshot.Writer) error, error) {
 	next := state.Last
 	err := s.newer(since, func(m snapshot.Message) error {
 		if state.Messages == 0 {
@@ -161,7 +156,7 @@ func (s *Swap) continued(since time.Time, state snapshot.State, write func(*snap
 	}, err
 }
 
-func (s *Swap) put(ctx context.Context, epoch string, state snapshot.State, write func(*snapshot.Writer) error) error {
+func (s *swap) put(ctx context.Context, epoch string, state snapshot.State, write func(*snapshot.Writer) error) error {
 	config := s.config
 	config.Metadata = withEpoch(config.Metadata, epoch)
 	err := s.replace(ctx, config, state, write)
@@ -174,7 +169,7 @@ func (s *Swap) put(ctx context.Context, epoch string, state snapshot.State, writ
 	undo := s.replace(ctx, s.config, s.State, func(w *snapshot.Writer) error { return s.old(w.Write) })
 	if undo != nil {
 		s.lost = true
-		return fmt.Errorf("%w; %w: %w", err, ErrMissing, undo)
+		return fmt.Errorf("%w; %w: %w", err, errRollbackFailed, undo)
 	}
 	return err
 }
@@ -182,14 +177,14 @@ func (s *Swap) put(ctx context.Context, epoch string, state snapshot.State, writ
 // undoTimeout bounds how long what was there may take to come back.
 const undoTimeout = 10 * time.Minute
 
-// ErrMissing: the stream is neither what it was nor what it was to be. Resume puts back what
+// errRollbackFailed: the stream is neither what it was nor what it was to be. resumeSwaps puts back what
 // it was.
-var ErrMissing = errors.New("what was there before could not be put back either")
+var errRollbackFailed = errors.New("what was there before could not be put back either")
 
 // replace deletes the stream, whatever there is of it, and makes the one that write writes.
 // A cluster may not have heard yet that the old one is gone, or a server that starts has made
 // an empty one.
-func (s *Swap) replace(ctx context.Context, config jetstream.StreamConfig, state snapshot.State, write func(*snapshot.Writer) error) error {
+func (s *swap) replace(ctx context.Context, config jetstream.StreamConfig, state snapshot.State, write func(*snapshot.Writer) error) error {
 	for attempt := 1; ; attempt++ {
 		if err := s.js.DeleteStream(ctx, config.Name); err != nil && !errors.Is(err, jetstream.ErrStreamNotFound) {
 			return fmt.Errorf("delete the stream %s: %w", config.Name, err)
@@ -208,7 +203,7 @@ func (s *Swap) replace(ctx context.Context, config jetstream.StreamConfig, state
 // settle updates the stream that was made. A cluster keeps of it that it is being restored
 // until it is updated, and a server that joins with an empty folder panics at that
 // (nats-server 2.15.2, monitorStream).
-func (s *Swap) settle(ctx context.Context, config jetstream.StreamConfig) error {
+func (s *swap) settle(ctx context.Context, config jetstream.StreamConfig) error {
 	err := s.awaitGroup(ctx, config)
 	if err == nil {
 		_, err = s.js.UpdateStream(ctx, config)
@@ -222,7 +217,7 @@ func (s *Swap) settle(ctx context.Context, config jetstream.StreamConfig) error 
 // awaitGroup returns when a stream that has replicas names its RAFT group. A restore is
 // answered before that, while the server has yet to change the stream's assignment, without
 // the lock under which an update reads it (nats-server 2.15.2, monitorStream).
-func (s *Swap) awaitGroup(ctx context.Context, config jetstream.StreamConfig) error {
+func (s *swap) awaitGroup(ctx context.Context, config jetstream.StreamConfig) error {
 	if config.Replicas <= 1 {
 		return nil
 	}
@@ -238,7 +233,7 @@ func (s *Swap) awaitGroup(ctx context.Context, config jetstream.StreamConfig) er
 }
 
 // stream has write write into the server.
-func (s *Swap) stream(ctx context.Context, config jetstream.StreamConfig, state snapshot.State, write func(*snapshot.Writer) error) error {
+func (s *swap) stream(ctx context.Context, config jetstream.StreamConfig, state snapshot.State, write func(*snapshot.Writer) error) error {
 	out, in := io.Pipe()
 	go func() { // ends with the pipe
 		w, err := snapshot.NewWriter(in, state)
@@ -256,7 +251,7 @@ func (s *Swap) stream(ctx context.Context, config jetstream.StreamConfig, state 
 }
 
 // reopen has the old stream store again.
-func (s *Swap) reopen(ctx context.Context) error {
+func (s *swap) reopen(ctx context.Context) error {
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), undoTimeout)
 	defer cancel()
 	_, err := s.js.UpdateStream(ctx, s.config)
@@ -264,7 +259,7 @@ func (s *Swap) reopen(ctx context.Context) error {
 }
 
 // End forgets what was there, unless it is missing.
-func (s *Swap) End() error {
+func (s *swap) End() error {
 	if s.before == nil {
 		return nil
 	}

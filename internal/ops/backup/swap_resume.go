@@ -1,4 +1,4 @@
-package swap
+package backup
 
 import (
 	"context"
@@ -28,7 +28,7 @@ type note struct {
 }
 
 // note has copy and note on the disk before anything is deleted.
-func (s *Swap) note() error {
+func (s *swap) note() error {
 	text, err := json.Marshal(note{s.config.Name, s.Epoch(), time.Now()})
 	if err != nil {
 		return err
@@ -50,11 +50,11 @@ func forget(copied string) error {
 	return errors.Join(err, os.Remove(copied))
 }
 
-// Resume puts back every stream that was being replaced when the process ended, and calls
+// resumeSwaps puts back every stream that was being replaced when the process ended, and calls
 // said for each. conn has the connection that may do it. What was stored since, as on other
 // servers of a cluster, comes behind. Then it empties the folder, but for the copies of
 // streams that could not be put back.
-func Resume(ctx context.Context, dir string, conn func(stream string) *nats.Conn, said func(stream string, err error)) error {
+func resumeSwaps(ctx context.Context, dir string, conn func(stream string) *nats.Conn, said func(stream string, err error)) error {
 	files, err := os.ReadDir(dir)
 	if err != nil && !errors.Is(err, fs.ErrNotExist) {
 		return err
@@ -94,7 +94,7 @@ func (n note) undo(ctx context.Context, nc *nats.Conn, copied string) (err error
 	if err := snapshot.Read(open, func(in *snapshot.Reader) error { there = in.State; return nil }); err != nil {
 		return err
 	}
-	s, err := Begin(ctx, nc, n.Stream, filepath.Dir(copied))
+	s, err := beginSwap(ctx, nc, n.Stream, filepath.Dir(copied))
 	if err != nil {
 		return err
 	}

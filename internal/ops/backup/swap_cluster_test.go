@@ -1,10 +1,10 @@
-package swap_test
+package backup_test
 
 import (
 	"os"
 	"testing"
 
-	"github.com/statuswire/statuswire/internal/ops/backup/swap"
+	"github.com/statuswire/statuswire/internal/ops/backup"
 	"github.com/statuswire/statuswire/internal/store/engine"
 	"github.com/statuswire/statuswire/internal/store/natsconf"
 	"github.com/statuswire/statuswire/internal/store/snapshot"
@@ -15,7 +15,7 @@ import (
 func TestAServerWithAnEmptyFolderJoinsAfterARestore(t *testing.T) {
 	engines, options := enginetest.StartCluster(t)
 	publish(t, engines[0], "a", "b", "c")
-	s, err := swap.Begin(t.Context(), enginetest.Connect(t, engines[0], natsconf.PartBackup), engine.StreamStatus, t.TempDir())
+	s, err := backup.BeginSwap(t.Context(), enginetest.Connect(t, engines[0], natsconf.PartBackup), engine.StreamStatus, t.TempDir())
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -1,4 +1,4 @@
-package swap_test
+package backup_test
 
 import (
 	"context"
@@ -14,7 +14,7 @@ import (
 	"github.com/nats-io/nats.go"
 	"github.com/nats-io/nats.go/jetstream"
 
-	"github.com/statuswire/statuswire/internal/ops/backup/swap"
+	"github.com/statuswire/statuswire/internal/ops/backup"
 	"github.com/statuswire/statuswire/internal/store/engine"
 	"github.com/statuswire/statuswire/internal/store/history"
 	"github.com/statuswire/statuswire/internal/store/natsconf"
@@ -71,7 +71,7 @@ func epoch(t *testing.T, e *engine.Engine) string {
 // putAndDie ends the server while it is given the new stream: the old one is deleted, the new
 // one not there yet. It has taken a part by then: a server that is ended in the moment in
 // which a restore begins never does (nats-server 2.15.2, processStreamRestore).
-func putAndDie(t *testing.T, s *swap.Swap, e *engine.Engine) error {
+func putAndDie(t *testing.T, s *backup.Swap, e *engine.Engine) error {
 	t.Helper()
 	const messageBytes = 64 << 10
 	n := uint64(runtime.GOMAXPROCS(0)+2) * (2 << 20) / messageBytes // more than is pressed at a time
@@ -102,11 +102,11 @@ func TestWhatWasThereIsBackAfterACrashInTheMiddleOfARestore(t *testing.T) {
 			e := enginetest.Start(t, opts)
 			publish(t, e, "a", "b", "c")
 			before := epoch(t, e)
-			s, err := swap.Begin(t.Context(), enginetest.Connect(t, e, natsconf.PartBackup), engine.StreamStatus, dir)
+			s, err := backup.BeginSwap(t.Context(), enginetest.Connect(t, e, natsconf.PartBackup), engine.StreamStatus, dir)
 			if err != nil {
 				t.Fatal(err)
 			}
-			if err := putAndDie(t, s, e); !errors.Is(err, swap.ErrMissing) {
+			if err := putAndDie(t, s, e); !errors.Is(err, backup.ErrRollbackFailed) {
 				t.Fatal(err)
 			}
 
@@ -116,7 +116,7 @@ func TestWhatWasThereIsBackAfterACrashInTheMiddleOfARestore(t *testing.T) {
 			}
 			publish(t, e, c.since...)
 			state := enginetest.Connect(t, e, natsconf.PartBackup)
-			err = swap.Resume(t.Context(), dir, func(string) *nats.Conn { return state }, func(stream string, err error) {
+			err = backup.ResumeSwaps(t.Context(), dir, func(string) *nats.Conn { return state }, func(stream string, err error) {
 				if stream != engine.StreamStatus || err != nil {
 					t.Errorf("%s: %v", stream, err)
 				}
@@ -144,7 +144,7 @@ func TestACopyStaysUntilItIsBack(t *testing.T) {
 	e := enginetest.Start(t, opts)
 	publish(t, e, "a")
 	nc := enginetest.Connect(t, e, natsconf.PartBackup)
-	s, err := swap.Begin(t.Context(), nc, engine.StreamStatus, dir)
+	s, err := backup.BeginSwap(t.Context(), nc, engine.StreamStatus, dir)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -152,7 +152,7 @@ func TestACopyStaysUntilItIsBack(t *testing.T) {
 	ended, end := context.WithCancel(t.Context())
 	end()
 	var failed error
-	if err := swap.Resume(ended, dir, func(string) *nats.Conn { return nc }, func(_ string, err error) { failed = err }); err != nil {
+	if err := backup.ResumeSwaps(ended, dir, func(string) *nats.Conn { return nc }, func(_ string, err error) { failed = err }); err != nil {
 		t.Fatal(err)
 	}
 	if left, err := os.ReadDir(dir); failed == nil || err != nil || len(left) != 2 {
