@@ -24,16 +24,16 @@ func (s *Service) answer(m *nats.Msg, req *jwt.AuthorizationRequestClaims, userJ
 	c.Jwt, c.Error = userJWT, reason
 	token, err := c.Encode(s.signer)
 	if err != nil {
-		return fmt.Errorf("sign the answer: %w", err)
+		return fmt.Errorf("sign the response: %w", err)
 	}
 	data := []byte(token)
 	if req.Server.XKey != "" {
 		if data, err = s.deps.XKey.Seal(data, req.Server.XKey); err != nil {
-			return fmt.Errorf("encrypt the answer: %w", err)
+			return fmt.Errorf("encrypt the response: %w", err)
 		}
 	}
 	if err := m.Respond(data); err != nil {
-		return fmt.Errorf("send the answer: %w", err)
+		return fmt.Errorf("send the response: %w", err)
 	}
 	return nil
 }
@@ -42,6 +42,6 @@ func (s *Service) answer(m *nats.Msg, req *jwt.AuthorizationRequestClaims, userJ
 // answer for a denial (2.15.2).
 func (s *Service) refuse(m *nats.Msg) {
 	if err := m.Respond(nil); err != nil {
-		s.opts.Logger.Warn("authorization: cannot send the answer", "error", err)
+		s.opts.Logger.Warn("authorization: cannot send the response", "error", err)
 	}
 }

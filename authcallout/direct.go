@@ -44,7 +44,7 @@ func (s *Service) Decide(ctx context.Context, login session.Login, ask session.A
 	case <-s.ended:
 	}
 	if err := ctx.Err(); err != nil {
-		return nil, fmt.Errorf("no verdict: %w", err)
+		return nil, fmt.Errorf("no authorization decision: %w", err)
 	}
 	select {
 	case a := <-q.answer:

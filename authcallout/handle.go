@@ -157,7 +157,7 @@ func (s *Service) replyKey(ctx context.Context, j job, req *jwt.AuthorizationReq
 	}
 	s.count(&v, j)
 	if err := s.answer(j.msg, req, userJWT, ""); err != nil {
-		s.opts.Logger.Error("authorization: no answer", "error", err)
+		s.opts.Logger.Error("authorization: no response sent", "error", err)
 	}
 	s.tell(v)
 }
@@ -182,7 +182,7 @@ func (s *Service) reply(ctx context.Context, j job, req *jwt.AuthorizationReques
 	}
 	s.count(&v, j)
 	if err := s.answer(j.msg, req, userJWT, reason); err != nil {
-		s.opts.Logger.Error("authorization: no answer", "error", err)
+		s.opts.Logger.Error("authorization: no response sent", "error", err)
 	}
 	s.tell(v)
 }

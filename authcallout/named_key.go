@@ -280,6 +280,6 @@ func (s *Service) KeysChanged() {
 				closed++
 			}
 		}
-		s.opts.Logger.Info("authorization: a key has ended, its connections are closed", "key", string(ended.key.Name), "connections", closed)
+		s.opts.Logger.Info("authorization: key revoked; closing its connections", "key", string(ended.key.Name), "connections", closed)
 	}
 }

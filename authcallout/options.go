@@ -79,11 +79,11 @@ func (o Options) Validate() error {
 		{"max conversations", o.MaxConversations},
 	} {
 		if n.value < 0 {
-			errs = append(errs, fmt.Errorf("authcallout: %s %d is negative: leave it out for the default", n.name, n.value))
+			errs = append(errs, fmt.Errorf("authcallout: %s %d is negative: omit it to use the default", n.name, n.value))
 		}
 	}
 	if o.Timeout < 0 {
-		errs = append(errs, fmt.Errorf("authcallout: timeout %v is negative: leave it out for the default", o.Timeout))
+		errs = append(errs, fmt.Errorf("authcallout: timeout %v is negative: omit it to use the default", o.Timeout))
 	}
 	if o.GrantLifetime != 0 && o.GrantLifetime < time.Second {
 		errs = append(errs, fmt.Errorf("authcallout: grant lifetime %v is too short: at least 1s", o.GrantLifetime))

@@ -22,7 +22,7 @@ const (
 )
 
 // errForeign: the request is another server's, whose callout will answer it.
-var errForeign = errors.New("the request is another server's")
+var errForeign = errors.New("the request is from another server")
 
 // seal is the key that a server encrypts its requests with; the next server has
 // another.
@@ -87,7 +87,7 @@ func peek(token, serverID string) (claim, error) {
 	var c claim
 	parts := strings.Split(token, ".")
 	if len(parts) != 3 {
-		return c, fmt.Errorf("%w: it is no JWT", errUnreadable)
+		return c, fmt.Errorf("%w: it is not a JWT", errUnreadable)
 	}
 	body, err := base64.RawURLEncoding.DecodeString(parts[1])
 	if err != nil {

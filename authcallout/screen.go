@@ -50,6 +50,6 @@ func (s *Service) proven(login session.Login) (identity.Identity, bool) {
 func (s *Service) screened(err error) *session.Denial {
 	d, cause := denialOf(err)
 	s.counters.verdict(Verdict{Denial: &d, Cause: cause})
-	s.opts.Logger.Debug("authorization denied before a link", "cause", string(cause), "error", err)
+	s.opts.Logger.Debug("authorization denied during token pre-validation", "cause", string(cause), "error", err)
 	return &d
 }

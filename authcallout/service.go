@@ -57,7 +57,7 @@ func New(nc *nats.Conn, deps Deps, opts Options) (*Service, error) {
 	case deps.ServerID == nil, deps.Issuer == nil, deps.Sessions == nil, deps.Verifier == nil, deps.Directory == nil:
 		return nil, errors.New("authcallout: server id, issuer, sessions, verifier and directory are required")
 	case !nkeys.IsValidPublicServerKey(deps.ServerID()):
-		return nil, fmt.Errorf("authcallout: %q is no server id: take the engine's once it runs", deps.ServerID())
+		return nil, fmt.Errorf("authcallout: %q is not a server id: use the id of the running engine", deps.ServerID())
 	}
 	if err := deps.Named.validate(); err != nil {
 		return nil, err

@@ -78,7 +78,7 @@ func (a *Access) admits(ctx context.Context, id status.ConversationID, user stat
 	admitted, err := a.deps.Directory.Admits(ctx, id, user)
 	switch {
 	case err != nil:
-		a.opts.Logger.Warn("the directory does not answer", "error", err)
+		a.opts.Logger.Warn("the directory is not responding", "error", err)
 		return clienterr.Refusal{Why: metrics.RefusalUnavailable, Reason: clienterr.ReasonUnavailable}
 	case !admitted:
 		return clienterr.Refusal{Why: metrics.RefusalConversation, Reason: status.NotTheirs(string(id))}

@@ -9,7 +9,7 @@ import (
 )
 
 // ErrGrantFull says that what is needed and in use is more than a grant may cover.
-var ErrGrantFull = errors.New("what is needed and in use is more than a grant may cover")
+var ErrGrantFull = errors.New("the requested and active conversations exceed what one grant may cover")
 
 // LimitedError is a limit that does not let a login, a join or a fresh token pass now:
 // limit.FailedLogins, which is noted already, or limit.GrantChanges.

@@ -122,7 +122,7 @@ func (c *Credential) recall() {
 		why.User = denial.User
 		c.closeAll(why)
 	default: // it cannot be told just now
-		a.opts.Logger.Warn("tokens were taken back, and one cannot be looked at: closing browsers", "error", denial)
+		a.opts.Logger.Warn("cannot check a token against new revocations; closing its connections", "error", denial)
 		c.forget()
 		c.closeAll(clienterr.CloseAccessLost())
 	}

@@ -72,7 +72,7 @@ func (c *Credential) expire(old *session.Grant) {
 	c.closeAll(clienterr.CloseExpired())
 }
 
-var errNoBrowser = errors.New("no browser is left")
+var errNoBrowser = errors.New("no client is connected")
 
 // regrant asks the callout again with what the grant has now, on behalf of any
 // of the browsers.

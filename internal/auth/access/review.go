@@ -306,7 +306,7 @@ func (c *Credential) review(covered []status.ConversationID) {
 	case errors.As(err, &denial) && denial.Final:
 		c.closeAll(clienterr.CloseDenied(denial.Reason))
 	default:
-		c.access.opts.Logger.Warn("access has ended, and no new grant is to be had: browsers go on with the rest of the old one", "error", err)
+		c.access.opts.Logger.Warn("cannot renew a grant after access was revoked; clients keep the remaining permissions of the old grant", "error", err)
 	}
 }
 

@@ -29,7 +29,7 @@ func (a *Access) verdict(ctx context.Context, login session.Login, ask session.A
 	case a.slots <- struct{}{}:
 		defer func() { <-a.slots }()
 	case <-ctx.Done():
-		return nil, nil, fmt.Errorf("wait for a verdict's turn: %w", ctx.Err())
+		return nil, nil, fmt.Errorf("wait in the authorization queue: %w", ctx.Err())
 	}
 	ctx, cancel := context.WithTimeout(ctx, a.opts.VerdictTimeout)
 	defer cancel()

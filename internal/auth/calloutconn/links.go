@@ -82,7 +82,7 @@ func (l *Links) open(ctx context.Context, login session.Login, ask session.Ask) 
 	l.opened.Add(1)
 	conn, info, err := l.engine.DialLink(login.Remote)
 	if err != nil {
-		return nil, nil, fmt.Errorf("open a link: %w", err)
+		return nil, nil, fmt.Errorf("open an auth callout connection: %w", err)
 	}
 	k := newLink(conn)
 	grant, err := l.handshake(ctx, k, info, login, ask)

@@ -32,7 +32,7 @@ func readInfo(line []byte) (session.Key, error) {
 		ClientID uint64 `json:"client_id"`
 	}
 	if !ok || json.Unmarshal(body, &info) != nil || info.ClientID == 0 || info.ServerID == "" {
-		return session.Key{}, errors.New("the server's first line on a link is no INFO with a server id and a client id")
+		return session.Key{}, errors.New("the auth callout connection did not start with an INFO that has a server id and a client id")
 	}
 	return session.Key{ServerID: info.ServerID, ClientID: info.ClientID}, nil
 }
@@ -43,11 +43,11 @@ func (k *link) readVerdict() error {
 		line, err := k.readLine()
 		switch {
 		case err != nil:
-			return fmt.Errorf("the link ended without a verdict: %w", err)
+			return fmt.Errorf("the auth callout connection closed without a decision: %w", err)
 		case bytes.HasPrefix(line, []byte("PONG")):
 			return nil
 		case bytes.HasPrefix(line, []byte("-ERR")):
-			return fmt.Errorf("the server refused a link: %s", bytes.TrimSpace(line))
+			return fmt.Errorf("the server rejected an auth callout connection: %s", bytes.TrimSpace(line))
 		}
 	}
 }
@@ -64,7 +64,7 @@ func (k *link) readLine() ([]byte, error) {
 		case err != bufio.ErrBufferFull:
 			return nil, err
 		case len(line) > maxLineBytes:
-			return nil, fmt.Errorf("a line of more than %d bytes", maxLineBytes)
+			return nil, fmt.Errorf("line is longer than %d bytes", maxLineBytes)
 		}
 	}
 }

@@ -120,7 +120,7 @@ func (c Conversation) validateMembers(stored Conversation) error {
 			return err
 		}
 		if seen[m] {
-			return fmt.Errorf("%q is there twice", m)
+			return fmt.Errorf("%q is listed twice", m)
 		}
 		seen[m] = true
 	}
@@ -129,7 +129,7 @@ func (c Conversation) validateMembers(stored Conversation) error {
 
 func (c Conversation) validateCategories(stored Conversation) error {
 	if len(c.Categories) > max(MaxOwnCategories, len(stored.Categories)) {
-		return fmt.Errorf("there are %d, at most %d are allowed beside the default ones", len(c.Categories), MaxOwnCategories)
+		return fmt.Errorf("there are %d, at most %d are allowed in addition to the defaults", len(c.Categories), MaxOwnCategories)
 	}
 	defaults := status.DefaultCategories()
 	for i, category := range c.Categories {
@@ -137,7 +137,7 @@ func (c Conversation) validateCategories(stored Conversation) error {
 			return fmt.Errorf("%q is a default category that every conversation has: leave it out", category)
 		}
 		if slices.Contains(c.Categories[:i], category) {
-			return fmt.Errorf("%q is there twice", category)
+			return fmt.Errorf("%q is listed twice", category)
 		}
 	}
 	return nil

@@ -19,7 +19,7 @@ func (c Conversation) ValidateStored() error {
 		return fmt.Errorf("%w: %q has no owner", ErrInvalid, c.ID)
 	}
 	if year := c.Created.UTC().Year(); year < 1 || year > 9999 {
-		return fmt.Errorf("%w: %q was created in the year %d, which RFC 3339 cannot write", ErrInvalid, c.ID, year)
+		return fmt.Errorf("%w: %q was created in the year %d, which RFC 3339 cannot represent", ErrInvalid, c.ID, year)
 	}
 	for _, category := range c.Categories {
 		if _, err := status.ParseCategory(string(category)); err != nil {

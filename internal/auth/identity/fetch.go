@@ -25,7 +25,7 @@ func Fetch(ctx context.Context, is Issuer) ([]*jwk.Key, []error, error) {
 	is = is.withDefaults()
 	keys, left, err := fetch(ctx, is.setReader(), is.Algorithms)
 	if err == nil && len(keys) == 0 {
-		return nil, left, errors.Join(append([]error{fmt.Errorf("key set: none of its keys is for one of the algorithms %v", is.Algorithms)}, left...)...)
+		return nil, left, errors.Join(append([]error{fmt.Errorf("key set: no key supports any of the algorithms %v", is.Algorithms)}, left...)...)
 	}
 	return keys, left, err
 }
@@ -62,7 +62,7 @@ func (j JWKS) get(ctx context.Context, name, address string) ([]byte, error) {
 	}
 	req, err := http.NewRequestWithContext(ctx, http.MethodGet, address, nil)
 	if err != nil {
-		return nil, errors.New("the address cannot be used") // err quotes it
+		return nil, errors.New("the URL is invalid") // err quotes it
 	}
 	req.Header.Set("Accept", "application/jwk-set+json, application/json")
 	resp, err := httpclient.NewClient(roots, 0).Do(req)
@@ -71,11 +71,11 @@ func (j JWKS) get(ctx context.Context, name, address string) ([]byte, error) {
 	}
 	defer resp.Body.Close()
 	if resp.StatusCode != http.StatusOK {
-		return nil, fmt.Errorf("the answer is %d, and only 200 is one: %s must be where the document itself is, a redirect is not followed", resp.StatusCode, name)
+		return nil, fmt.Errorf("HTTP status %d, expected 200: %s must be the document's final URL, redirects are not followed", resp.StatusCode, name)
 	}
 	body, err := io.ReadAll(io.LimitReader(textenc.NewReader(resp.Body), jwk.MaxSetBytes+1))
 	if err != nil {
-		return nil, fmt.Errorf("the answer breaks off: %w", err)
+		return nil, fmt.Errorf("incomplete response: %w", err)
 	}
 	return body, nil
 }

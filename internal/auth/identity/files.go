@@ -64,7 +64,7 @@ func ReadPublicKeys(path string, algorithms []jwk.Algorithm) ([]*jwk.Key, error)
 	}
 	fitting := jwk.Fitting(all, algorithms)
 	if len(fitting) == 0 {
-		return nil, fmt.Errorf("the file's key is for %v, and none of them is among the algorithms", all[0].Algorithms())
+		return nil, fmt.Errorf("the file's key supports %v, but none of these is listed in algorithms", all[0].Algorithms())
 	}
 	return fitting, nil
 }
@@ -111,11 +111,11 @@ func (f *fileSource) look(is *issuer) {
 		return
 	}
 	if err != nil {
-		f.log.Error("a file of keys was changed and cannot be used: the keys that it had before hold on", "file", f.path, "error", err)
+		f.log.Error("changed token key file is invalid; keeping its previous keys", "file", f.path, "error", err)
 		return
 	}
 	added, removed := f.replace(all)
-	f.log.Info("a file of keys was changed", "file", f.path, "new keys", added, "ended keys", removed)
+	f.log.Info("reloaded a token key file", "file", f.path, "new keys", added, "ended keys", removed)
 }
 
 // gone ends the keys of a file that is not there any more, unless nobody could log in
@@ -124,9 +124,9 @@ func (f *fileSource) gone(is *issuer) {
 	for _, other := range is.sources {
 		if other != &f.source && len(other.keys()) > 0 {
 			_, removed := f.replace(nil)
-			f.log.Warn("a file of keys is gone, and what it had is refused: take it out of the settings before the next start", "file", f.path, "ended keys", removed)
+			f.log.Warn("token key file is missing; its keys are no longer accepted: remove it from the settings before the next start", "file", f.path, "ended keys", removed)
 			return
 		}
 	}
-	f.log.Error("a file of keys is gone, and the issuer has no other: the keys that it had hold on until the next start", "file", f.path)
+	f.log.Error("the issuer's only token key file is missing; keeping its keys until restart", "file", f.path)
 }

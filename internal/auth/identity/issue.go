@@ -16,7 +16,7 @@ import (
 // HS256.
 func Issue(secret []byte, user status.UserID, ttl time.Duration, now time.Time) (string, error) {
 	if least := jwk.HS256.MinSecretBytes(); len(secret) < least {
-		return "", fmt.Errorf("token secret has %d bytes: use at least %d, drawn at random", len(secret), least)
+		return "", fmt.Errorf("token secret has %d bytes: use at least %d random bytes", len(secret), least)
 	}
 	if _, err := status.ParseUserID(string(user)); err != nil {
 		return "", err

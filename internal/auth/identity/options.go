@@ -218,21 +218,21 @@ func (o Options) Validate() error {
 	case o.deprecated() != o.filled:
 		return errors.New("the options Secret, Issuer and Audience describe a single issuer, but Issuers has several: set them there")
 	case len(o.Issuers) == 0:
-		return errors.New("no issuer: nobody could log in")
+		return errors.New("no token issuer is configured, so nobody could log in")
 	case len(o.Issuers) > MaxIssuers:
-		return fmt.Errorf("%d issuers: at most %d are possible", len(o.Issuers), MaxIssuers)
+		return fmt.Errorf("%d issuers: at most %d are allowed", len(o.Issuers), MaxIssuers)
 	case o.Leeway < 0 || o.Leeway > MaxLeeway:
 		return fmt.Errorf("leeway %v is out of range: use 0s to %v", o.Leeway, MaxLeeway)
 	case o.CacheBytes < 0:
-		return fmt.Errorf("a cache of %d bytes: use more, or 0 for the default", o.CacheBytes)
+		return fmt.Errorf("cache size of %d bytes is too small: increase it, or use 0 for the default", o.CacheBytes)
 	}
 	names := map[string]bool{}
 	for _, is := range o.Issuers {
 		switch {
 		case is.Name == "" && len(o.Issuers) > 1:
-			return errors.New("an issuer has no name, by which it could be told from the others")
+			return errors.New("an issuer has no name: each needs one when there are several")
 		case names[is.Name]:
-			return fmt.Errorf("issuer %q is there twice: put its keys and algorithms together", is.Name)
+			return fmt.Errorf("issuer %q is listed twice: merge its keys and algorithms into one entry", is.Name)
 		}
 		names[is.Name] = true
 		if err := is.Validate(); err != nil {
@@ -252,13 +252,13 @@ func (is Issuer) Validate() error {
 	symmetric := len(is.Secret) > 0 || len(is.SecretFiles) > 0
 	public := is.PublicKeyFile != "" || is.JWKS.IsSet()
 	if len(is.Algorithms) == 0 {
-		return fmt.Errorf("issuer %q has no algorithms: name those that it signs with, of %v", is.Name, jwk.Algorithms())
+		return fmt.Errorf("issuer %q has no algorithms: list those it signs with, from %v", is.Name, jwk.Algorithms())
 	}
 	var secrets, keys bool
 	for i, a := range is.Algorithms {
 		switch {
 		case !a.Known():
-			return fmt.Errorf("issuer %q has the algorithm %q: known here are %v", is.Name, string(a), jwk.Algorithms())
+			return fmt.Errorf("issuer %q has the unsupported algorithm %q: use one of %v", is.Name, string(a), jwk.Algorithms())
 		case slices.Contains(is.Algorithms[:i], a):
 			return fmt.Errorf("issuer %q has the algorithm %s twice", is.Name, a)
 		case a.Symmetric() && !symmetric:
@@ -270,20 +270,20 @@ func (is Issuer) Validate() error {
 	}
 	switch {
 	case symmetric && !secrets:
-		return fmt.Errorf("issuer %q has a secret and no algorithm that takes one: name HS256, or leave it out", is.Name)
+		return fmt.Errorf("issuer %q has a secret but no HMAC algorithm: add HS256, or remove the secret", is.Name)
 	case public && !keys:
-		return fmt.Errorf("issuer %q has a public key and no algorithm that takes one: name that of the key, or leave it out", is.Name)
+		return fmt.Errorf("issuer %q has a public key but no public-key algorithm: add the key's algorithm, or remove the key", is.Name)
 	case len(is.SecretFiles) > MaxSecretFiles:
-		return fmt.Errorf("issuer %q has %d secret_files: at most %d are possible", is.Name, len(is.SecretFiles), MaxSecretFiles)
+		return fmt.Errorf("issuer %q has %d secret_files: at most %d are allowed", is.Name, len(is.SecretFiles), MaxSecretFiles)
 	case slices.Contains([]string{"iss", "aud", "exp", "nbf", "iat", "jti"}, is.UserClaim):
-		return fmt.Errorf("issuer %q has the user_claim %q, which says something else in every token", is.Name, is.UserClaim)
+		return fmt.Errorf("issuer %q has the user_claim %q, which is a registered claim with another meaning", is.Name, is.UserClaim)
 	case slices.Contains([]string{"iss", "exp", "nbf", "iat", "jti"}, is.AudienceClaim):
-		return fmt.Errorf("issuer %q has the audience_claim %q, which says something else in every token", is.Name, is.AudienceClaim)
+		return fmt.Errorf("issuer %q has the audience_claim %q, which is a registered claim with another meaning", is.Name, is.AudienceClaim)
 	case slices.Contains(is.Audiences, ""):
 		return fmt.Errorf("issuer %q has an empty audience in its list", is.Name)
 	case is.JWKS.IsSet():
 	case is.JWKS.CAFile != "":
-		return fmt.Errorf("issuer %q has a ca_file and no jwks_url that it is for", is.Name)
+		return fmt.Errorf("issuer %q has a ca_file but no jwks_url to use it for", is.Name)
 	case is.JWKS.PlainHTTP:
 		return fmt.Errorf("issuer %q has plain_http, which applies only to jwks_url or discovery", is.Name)
 	default:
@@ -304,11 +304,11 @@ func (j JWKS) checkURL(name, address, example string) (*url.URL, error) {
 	u, err := url.Parse(address)
 	switch {
 	case err != nil || u.Host == "" || u.Scheme != "https" && u.Scheme != "http":
-		return nil, fmt.Errorf("%s is no address like %q", name, example) // err quotes it
+		return nil, fmt.Errorf("%s is not a URL like %q", name, example) // err quotes it
 	case u.User != nil:
-		return nil, fmt.Errorf("%s has a user or a password: a key set is public", name)
+		return nil, fmt.Errorf("%s contains a user or a password: remove them, a key set is public", name)
 	case u.Scheme == "http" && !httpclient.IsLocal(u) && !j.PlainHTTP:
-		return nil, fmt.Errorf("%s is of http, by which anybody on the way could put their own keys there: use https, or set plain_http: true on a private network", name)
+		return nil, fmt.Errorf("%s uses http, so anyone on the network path could substitute their own keys: use https, or set plain_http: true on a private network", name)
 	}
 	return u, nil
 }
@@ -318,7 +318,7 @@ const exampleSetURL = "https://id.example.com/.well-known/jwks.json"
 // Validate says what is wrong with a JWKS that is set.
 func (j JWKS) Validate() error {
 	if j.Discovery && j.URL != "" {
-		return errors.New("jwks_url is set beside discovery: remove one of them")
+		return errors.New("both jwks_url and discovery are set: remove one of them")
 	}
 	if _, err := j.checkURL("jwks_url", j.URL, exampleSetURL); err != nil && !j.Discovery {
 		return err

@@ -15,7 +15,7 @@ import (
 // Why a token cannot be judged just now.
 var (
 	errNoKeys      = errors.New("the issuer's key set could not be fetched")
-	errNotYetKnown = errors.New("the token's key is not in the issuer's key set as it is known here, and the set is not fetched again at once")
+	errNotYetKnown = errors.New("the token's key is not in the cached key set of its issuer, and it is too soon to fetch the set again")
 )
 
 // hurried is the key of the value by which a context says to wait for no fetch.
@@ -121,11 +121,11 @@ func (r *remote) take(all []*jwk.Key, left []error, err error) {
 	if err != nil {
 		if !r.failed {
 			r.failed = true
-			r.log.Warn("an issuer's key set cannot be fetched: the last one holds on", "issuer", r.name, "host", r.host, "keys", len(r.keys()), "for", r.at.MaxStale, "error", err)
+			r.log.Warn("cannot fetch an issuer's key set; keeping the last one", "issuer", r.name, "host", r.host, "keys", len(r.keys()), "for", r.at.MaxStale, "error", err)
 		}
 		if len(r.keys()) > 0 && now.Sub(r.good) >= r.at.MaxStale {
 			r.replace(nil)
-			r.log.Error("an issuer's key set could not be fetched for too long: nobody logs in by it until it can", "issuer", r.name, "host", r.host, "error", err)
+			r.log.Error("an issuer's cached key set has expired; its tokens are rejected until it can be fetched", "issuer", r.name, "host", r.host, "error", err)
 		}
 		return
 	}
@@ -135,12 +135,12 @@ func (r *remote) take(all []*jwk.Key, left []error, err error) {
 	if added == 0 && removed == 0 && !again {
 		return
 	}
-	r.log.Info("an issuer's key set was fetched", "issuer", r.name, "host", r.host, "keys", len(all), "new keys", added, "ended keys", removed)
+	r.log.Info("fetched an issuer's key set", "issuer", r.name, "host", r.host, "keys", len(all), "new keys", added, "ended keys", removed)
 	if len(all) == 0 {
 		r.log.Warn("an issuer's key set has no usable key: its tokens are rejected", "issuer", r.name, "host", r.host, "algorithms", r.algorithms)
 	}
 	if len(left) > 0 && (added+removed > 0 || len(all) == 0) {
-		r.log.Info("keys of an issuer's set are not used", "issuer", r.name, "host", r.host, "keys", len(left), "first", left[0])
+		r.log.Info("ignoring unusable keys in an issuer's key set", "issuer", r.name, "host", r.host, "keys", len(left), "first", left[0])
 	}
 }
 

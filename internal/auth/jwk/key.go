@@ -67,12 +67,12 @@ func Secret(secret []byte, algorithms ...Algorithm) (*Key, error) {
 		if least := a.MinSecretBytes(); least == 0 {
 			continue
 		} else if len(secret) < least {
-			return nil, fmt.Errorf("secret has %d bytes: %s needs at least %d; `openssl rand -base64 %d` makes a good one", len(secret), a, least, 3*least/2)
+			return nil, fmt.Errorf("secret has %d bytes: %s needs at least %d; generate one with `openssl rand -base64 %d`", len(secret), a, least, 3*least/2)
 		}
 		all = append(all, a)
 	}
 	if all == nil {
-		return nil, fmt.Errorf("a secret verifies none of the algorithms %v", algorithms)
+		return nil, fmt.Errorf("a secret cannot verify any of the algorithms %v", algorithms)
 	}
 	return &Key{algorithms: all, material: bytes.Clone(secret)}, nil
 }
@@ -98,7 +98,7 @@ func public(id string, material any) (*Key, error) {
 		case elliptic.P521():
 			k.algorithms = []Algorithm{ES512}
 		default:
-			return nil, fmt.Errorf("EC key is of the curve %s: use P-256, P-384 or P-521", m.Curve.Params().Name)
+			return nil, fmt.Errorf("EC key uses the curve %s: use P-256, P-384 or P-521", m.Curve.Params().Name)
 		}
 	case ed25519.PublicKey:
 		k.algorithms = []Algorithm{EdDSA}

@@ -28,12 +28,12 @@ func ParsePEM(text []byte) ([]*Key, error) {
 			return nil, fmt.Errorf("PEM block %d: %w", len(keys)+1, err)
 		}
 		if keys = append(keys, k); len(keys) > MaxPEMKeys {
-			return nil, fmt.Errorf("more than %d PEM blocks: take out the keys that nobody signs with any more", MaxPEMKeys)
+			return nil, fmt.Errorf("more than %d PEM blocks: remove the keys that are no longer used", MaxPEMKeys)
 		}
 	}
 	switch {
 	case bytes.Contains(rest, []byte("-----BEGIN")):
-		return nil, errors.New("the last PEM block is not whole")
+		return nil, errors.New("the last PEM block is incomplete")
 	case len(keys) == 0:
 		return nil, errors.New(`no PEM block: it must begin with "-----BEGIN PUBLIC KEY-----"`)
 	}
@@ -45,7 +45,7 @@ func blockKey(block *pem.Block) (*Key, error) {
 	var err error
 	switch {
 	case strings.HasSuffix(block.Type, "PRIVATE KEY"):
-		return nil, errors.New("it is a private key, which the issuer keeps: `openssl pkey -pubout` makes the public one of it")
+		return nil, errors.New("it is a private key: extract the public key with `openssl pkey -pubout`")
 	case block.Type == "PUBLIC KEY":
 		material, err = x509.ParsePKIXPublicKey(block.Bytes)
 	case block.Type == "RSA PUBLIC KEY":
@@ -56,10 +56,10 @@ func blockKey(block *pem.Block) (*Key, error) {
 			material = c.PublicKey
 		}
 	default:
-		return nil, errors.New("it is no public key: use PUBLIC KEY, RSA PUBLIC KEY or CERTIFICATE")
+		return nil, errors.New("it is not a public key: use PUBLIC KEY, RSA PUBLIC KEY or CERTIFICATE")
 	}
 	if err != nil {
-		return nil, errors.New("it cannot be read: is it whole?") // err may quote numbers of the key
+		return nil, errors.New("it cannot be parsed: check that it is complete") // err may quote numbers of the key
 	}
 	return public("", material)
 }

@@ -39,7 +39,7 @@ func ParseSet(data []byte) (keys []*Key, left []error, err error) {
 	case !ok && string(fields["keys"]) != "null": // how Go writes an empty list
 		return nil, nil, errors.New(`key set: it has no list "keys" (RFC 7517 section 5)`)
 	case len(list) > MaxSetKeys:
-		return nil, nil, fmt.Errorf("key set has %d keys: at most %d are read", len(list), MaxSetKeys)
+		return nil, nil, fmt.Errorf("key set has %d keys: at most %d are allowed", len(list), MaxSetKeys)
 	}
 	for i, raw := range list {
 		k, err := parseKey(raw)
@@ -70,18 +70,18 @@ func parseKey(raw json.RawMessage) (*Key, error) {
 
 func (f fields) key() (*Key, error) {
 	if _, private := f["d"]; private {
-		return nil, errors.New("it is a private key, and published: replace it")
+		return nil, errors.New("it is a published private key: replace it")
 	}
 	id, err := f.optional("kid")
 	if err != nil || len(id) > maxIDBytes {
-		return nil, fmt.Errorf("its kid is no text of at most %d bytes", maxIDBytes)
+		return nil, fmt.Errorf("its kid is not a string of at most %d bytes", maxIDBytes)
 	}
 	switch kty, _ := strictjson.Text(f["kty"]); kty {
 	case "RSA", "EC", "OKP":
 	case "oct":
-		return nil, errors.New("it is a secret, and published: use secret_files")
+		return nil, errors.New("it is a published secret: use secret_files")
 	default:
-		return nil, errors.New("its kty is none of RSA, EC and OKP")
+		return nil, errors.New("its kty is not RSA, EC or OKP")
 	}
 	material, err := f.material()
 	if err != nil {
@@ -119,7 +119,7 @@ func (f fields) restrict(k *Key) error {
 	if raw, there := f["key_ops"]; there {
 		ops, ok := strictjson.Texts(raw)
 		if !ok || !slices.Contains(ops, "verify") {
-			return errors.New("its key_ops do not have verify")
+			return errors.New("its key_ops do not include verify")
 		}
 	}
 	alg, err := f.optional("alg")
@@ -132,7 +132,7 @@ func (f fields) restrict(k *Key) error {
 		alg = string(EdDSA)
 	}
 	if !k.Fits(Algorithm(alg)) {
-		return errors.New("its alg is none that is verified here with a key of its kind")
+		return errors.New("its alg is not supported for this key type")
 	}
 	k.algorithms = []Algorithm{Algorithm(alg)}
 	return nil
@@ -146,7 +146,7 @@ func (f fields) optional(name string) (string, error) {
 	}
 	s, ok := strictjson.Text(raw)
 	if !ok {
-		return "", fmt.Errorf("its %s is no text", name)
+		return "", fmt.Errorf("its %s is not a string", name)
 	}
 	return s, nil
 }

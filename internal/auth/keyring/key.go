@@ -53,7 +53,7 @@ func ParseName(s string) (Name, error) {
 		return "", fmt.Errorf("%w: name %s: use 1 to 32 of a-z 0-9 _ -, a letter first", ErrInvalid, status.Quote(s))
 	}
 	if slices.Contains(reserved, Name(s)) {
-		return "", fmt.Errorf("%w: name %q is taken by a key of Statuswire's own: choose another", ErrInvalid, s)
+		return "", fmt.Errorf("%w: name %q is reserved for a built-in key: choose another", ErrInvalid, s)
 	}
 	return Name(s), nil
 }
@@ -155,13 +155,13 @@ func (k Key) validateStored() error {
 	}
 	if !nkeys.IsValidPublicUserKey(k.Public) {
 		// Not quoted: it may be the seed.
-		return fmt.Errorf("%w: the public key of %q is no nkey of a user: it begins with U and has 56 characters", ErrInvalid, k.Name)
+		return fmt.Errorf("%w: the public key of %q is not a user nkey, which begins with U and has 56 characters", ErrInvalid, k.Name)
 	}
 	if year := k.Created.UTC().Year(); year < 1 || year > 9999 {
-		return fmt.Errorf("%w: %q was created in the year %d, which RFC 3339 cannot write", ErrInvalid, k.Name, year)
+		return fmt.Errorf("%w: %q was created in the year %d, which RFC 3339 cannot represent", ErrInvalid, k.Name, year)
 	}
 	if len(k.Categories)+len(k.Conversations) > 0 && k.Role != RoleService {
-		return fmt.Errorf("%w: %q is of the role %s, and categories and conversations are for services", ErrInvalid, k.Name, k.Role)
+		return fmt.Errorf("%w: %q has the role %s, but only service keys take categories and conversations", ErrInvalid, k.Name, k.Role)
 	}
 	for _, c := range k.Categories {
 		if _, err := status.ParseCategory(string(c)); err != nil {
@@ -182,7 +182,7 @@ func (k Key) validateCategories() error {
 	}
 	for i, c := range k.Categories {
 		if slices.Contains(k.Categories[:i], c) {
-			return fmt.Errorf("%w: categories of %q: %q is there twice", ErrInvalid, k.Name, c)
+			return fmt.Errorf("%w: categories of %q: %q is listed twice", ErrInvalid, k.Name, c)
 		}
 	}
 	return nil
@@ -212,10 +212,10 @@ func decode(name string, data []byte) (Key, error) {
 		return Key{}, fmt.Errorf("value of %d bytes is not a key in JSON", len(data))
 	}
 	if string(k.Name) != name {
-		return Key{}, errors.New("value is of another key than its name")
+		return Key{}, errors.New("the value's key name does not match its entry")
 	}
 	if k.validateStored() != nil {
-		return Key{}, errors.New("value breaks a rule of keys")
+		return Key{}, errors.New("value is not a valid key")
 	}
 	// No restriction is stored as no field. An empty list could mean all or none.
 	if k.Categories != nil && len(k.Categories) == 0 || k.Conversations != nil && len(k.Conversations) == 0 {

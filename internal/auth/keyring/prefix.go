@@ -13,10 +13,10 @@ type Prefix string
 // ParsePrefix reads a prefix. One that no id can begin with is an error.
 func ParsePrefix(s string) (Prefix, error) {
 	if s == "" {
-		return "", fmt.Errorf("%w: an empty conversation prefix is that of all: leave it out", ErrInvalid)
+		return "", fmt.Errorf("%w: an empty conversation prefix matches every conversation: omit it", ErrInvalid)
 	}
 	if _, err := status.ParseConversationID(s); err != nil {
-		return "", fmt.Errorf("%w: no conversation begins with %s: ids are 1 to %d of A-Z a-z 0-9 _ -, and a prefix is the first of these, without a wildcard",
+		return "", fmt.Errorf("%w: no conversation begins with %s: ids are 1 to %d of A-Z a-z 0-9 _ -, and a prefix is the start of an id, without a wildcard",
 			ErrInvalid, status.Quote(s), status.MaxConversationIDBytes)
 	}
 	return Prefix(s), nil
@@ -27,13 +27,13 @@ func (k Key) validateConversations() error {
 		return fmt.Errorf("%w: %q has %d conversation prefixes, at most %d are allowed", ErrInvalid, k.Name, len(k.Conversations), MaxConversations)
 	}
 	if pairs := len(k.Categories) * len(k.Conversations); pairs > MaxPairs {
-		return fmt.Errorf("%w: %q has %d categories with %d conversation prefixes each, %d together: at most %d are allowed; make several keys",
+		return fmt.Errorf("%w: %q has %d categories with %d conversation prefixes each, %d in total: at most %d are allowed; create several keys",
 			ErrInvalid, k.Name, len(k.Categories), len(k.Conversations), pairs, MaxPairs)
 	}
 	for i, p := range k.Conversations {
 		for _, q := range k.Conversations[:i] {
 			if strings.HasPrefix(string(p), string(q)) || strings.HasPrefix(string(q), string(p)) {
-				return fmt.Errorf("%w: conversations of %q: of %q and %q the shorter covers the longer: leave one out", ErrInvalid, k.Name, q, p)
+				return fmt.Errorf("%w: conversations of %q: the prefixes %q and %q overlap: remove one", ErrInvalid, k.Name, q, p)
 			}
 		}
 	}

@@ -140,10 +140,10 @@ func (r *Ring) Create(ctx context.Context, k Key) (Key, error) {
 			return decision{Next: e.Value}, nil
 		}
 		if e.State != kvcache.Absent { // also one that cannot be read: it may be somebody's
-			return decision{}, fmt.Errorf("%w: %q: choose another name, or end that key first", ErrExists, k.Name)
+			return decision{}, fmt.Errorf("%w: %q: choose another name, or revoke that key first", ErrExists, k.Name)
 		}
 		if other, there := r.ByPublic(k.Public); there {
-			return decision{}, fmt.Errorf("%w: its public key is that of %q", ErrExists, other.Name)
+			return decision{}, fmt.Errorf("%w: its public key already belongs to %q", ErrExists, other.Name)
 		}
 		if len(r.Page("", MaxKeys)) >= MaxKeys {
 			return decision{}, ErrTooMany

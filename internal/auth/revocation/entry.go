@@ -75,7 +75,7 @@ func (e Entry) Validate() error {
 	case len(e.Reason) > MaxReasonBytes || strings.ContainsFunc(e.Reason, unicode.IsControl):
 		return fmt.Errorf("%w: the reason has %d bytes: use one line of at most %d", ErrInvalid, len(e.Reason), MaxReasonBytes)
 	case e.Reason != "" && !e.Blocks():
-		return fmt.Errorf("%w: a reason is for users who are blocked", ErrInvalid)
+		return fmt.Errorf("%w: a reason applies only to blocking a user", ErrInvalid)
 	}
 	if e.User != "" {
 		if _, err := status.ParseUserID(string(e.User)); err != nil {
@@ -90,15 +90,15 @@ func (e Entry) Validate() error {
 func (e Entry) validateStored() error {
 	switch {
 	case (e.User == "") == (e.TokenID == ""):
-		return fmt.Errorf("%w: it must be of a user or of a token's id, and of one of them", ErrInvalid)
+		return fmt.Errorf("%w: specify exactly one of a user and a token id", ErrInvalid)
 	case e.TokenID != "" && !e.Before.IsZero():
-		return fmt.Errorf("%w: before is for the tokens of a user", ErrInvalid)
+		return fmt.Errorf("%w: before applies only to a user's tokens", ErrInvalid)
 	case e.Blocks() != e.Until.IsZero():
-		return fmt.Errorf("%w: tokens are revoked until they will have ended, and users are blocked until they are unblocked", ErrInvalid)
+		return fmt.Errorf("%w: a token revocation needs an expiry time, and a user block must not have one", ErrInvalid)
 	}
 	for _, t := range []time.Time{e.Before, e.Created, e.Until} {
 		if year := t.UTC().Year(); year < 1 || year > 9999 {
-			return fmt.Errorf("%w: it has a time in the year %d, which RFC 3339 cannot write", ErrInvalid, year)
+			return fmt.Errorf("%w: it has a time in the year %d, which RFC 3339 cannot represent", ErrInvalid, year)
 		}
 	}
 	return nil
@@ -131,10 +131,10 @@ func decode(key string, data []byte) (Entry, error) {
 		return Entry{}, fmt.Errorf("value of %d bytes is not a revocation in JSON", len(data))
 	}
 	if e.validateStored() != nil {
-		return Entry{}, errors.New("value breaks a rule of revocations")
+		return Entry{}, errors.New("value is not a valid revocation")
 	}
 	if e.key() != key {
-		return Entry{}, errors.New("value is of another than its key")
+		return Entry{}, errors.New("value does not match its key")
 	}
 	// The reason goes into a protocol line and a close frame.
 	if len(e.Reason) > MaxReasonBytes || strings.ContainsFunc(e.Reason, unicode.IsControl) {

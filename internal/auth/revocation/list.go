@@ -62,7 +62,7 @@ func checkKey(key string) error {
 			return nil
 		}
 	}
-	return errors.New("it is none of block, tokens and token")
+	return errors.New("the kind must be block, tokens or token")
 }
 
 // Start loads the bucket and returns when the view is whole. A list is started once.

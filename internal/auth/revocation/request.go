@@ -23,7 +23,7 @@ type Tokens struct {
 // Entry is what GiveBack takes. Errors: ErrInvalid.
 func (t Tokens) Entry() (Entry, error) {
 	if (t.User == "") == (t.TokenID == "") {
-		return Entry{}, fmt.Errorf("%w: say which tokens: of a user, or the one with an id, and one of them alone", ErrInvalid)
+		return Entry{}, fmt.Errorf("%w: specify exactly one of a user and a token id", ErrInvalid)
 	}
 	e := Entry{User: t.User, TokenID: t.TokenID, Until: time.Unix(2, 0)}
 	if t.User != "" {
@@ -57,7 +57,7 @@ func (r Request) Entry(now time.Time, by string) (Entry, error) {
 		e.Until = from.Add(DefaultKept)
 	}
 	if !e.Until.After(from) || e.Until.After(now.Add(MaxKept)) {
-		return Entry{}, fmt.Errorf("%w: until is %s: it must be when the tokens will have ended, later than now and than before, and within ten years",
+		return Entry{}, fmt.Errorf("%w: until is %s: it must be the tokens' expiry time, in the future, later than before, and within ten years",
 			ErrInvalid, e.Until.UTC().Format(time.RFC3339))
 	}
 	return e, e.Validate()

@@ -27,16 +27,16 @@ func (a Authority) Grant(userJWT string, now time.Time) (*Grant, error) {
 	types := claims.AllowedConnectionTypes
 	switch {
 	case claims.Issuer != a.Issuer || claims.IssuerAccount != "":
-		return nil, fmt.Errorf("user JWT: %s has signed it: it must be the callout's issuer", claims.Issuer)
+		return nil, fmt.Errorf("user JWT: signed by %s, expected the callout's issuer", claims.Issuer)
 	case claims.Audience != a.Account:
-		return nil, fmt.Errorf("user JWT: it is for the account %q: browsers are in %s", claims.Audience, a.Account)
+		return nil, fmt.Errorf("user JWT: it is for the account %q, expected %s", claims.Audience, a.Account)
 	case claims.Expires != 0 && claims.Expires <= now.Unix():
-		return nil, fmt.Errorf("user JWT: it has ended at %v", time.Unix(claims.Expires, 0).UTC())
+		return nil, fmt.Errorf("user JWT: it expired at %v", time.Unix(claims.Expires, 0).UTC())
 	case claims.NotBefore > now.Unix():
-		return nil, fmt.Errorf("user JWT: it begins at %v", time.Unix(claims.NotBefore, 0).UTC())
+		return nil, fmt.Errorf("user JWT: it is not valid before %v", time.Unix(claims.NotBefore, 0).UTC())
 	case len(types) != 1 || types[0] != jwt.ConnectionTypeInProcess:
 		// Any other would let the token in on the NATS port, where no gateway is.
-		return nil, fmt.Errorf("user JWT: it is for connections of the types %q: it must be for %s alone", []string(types), jwt.ConnectionTypeInProcess)
+		return nil, fmt.Errorf("user JWT: it allows the connection types %q, expected only %s", []string(types), jwt.ConnectionTypeInProcess)
 	}
 	return GrantOf(claims)
 }

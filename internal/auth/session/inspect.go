@@ -43,7 +43,7 @@ func (id *ID) UnmarshalText(text []byte) (err error) {
 	}
 	id.Node = node
 	if id.Number, err = strconv.ParseUint(number, 10, 64); err != nil {
-		return fmt.Errorf("%s is no id of a session, as n1/5 is", status.Quote(string(text)))
+		return fmt.Errorf("%s is not a session id: use the form n1/5", status.Quote(string(text)))
 	}
 	return nil
 }

@@ -92,7 +92,7 @@ func (r *Registry) Open(key Key, ask Ask) (*Link, error) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	if r.links[key] != nil {
-		return nil, fmt.Errorf("link %v is open already", key)
+		return nil, fmt.Errorf("auth callout connection %v is already open", key)
 	}
 	l := &Link{registry: r, key: key, ask: ask, settled: make(chan struct{})}
 	r.links[key] = l

@@ -57,11 +57,11 @@ func (a *acts) record(e Event) {
 	a.stats.Recorded++
 	switch {
 	case err != nil:
-		a.loseLocked("it makes no JSON: "+err.Error(), act{e.Kind, nil})
+		a.loseLocked("cannot encode it as JSON: "+err.Error(), act{e.Kind, nil})
 	case a.stopped:
-		a.loseLocked("the audit has stopped", act{e.Kind, data})
+		a.loseLocked("the audit recorder has stopped", act{e.Kind, data})
 	case a.bytes+len(data) > a.opts.MaxActBytes:
-		a.loseLocked("too many wait for the stream AUDIT_ADMIN", act{e.Kind, data})
+		a.loseLocked("the queue for the stream AUDIT_ADMIN is full", act{e.Kind, data})
 	default:
 		a.waiting, a.bytes = append(a.waiting, act{e.Kind, data}), a.bytes+len(data)
 		select {
@@ -74,7 +74,7 @@ func (a *acts) record(e Event) {
 // loseLocked leaves in the log what is written nowhere else.
 func (a *acts) loseLocked(why string, lost act) {
 	a.stats.Lost++
-	a.log.Error("an administrator's act is not recorded", "why", why, "record", string(lost.data))
+	a.log.Error("failed to record an administrative action", "why", why, "record", string(lost.data))
 }
 
 // first returns the oldest act that waits.
@@ -122,7 +122,7 @@ func (a *acts) run(ctx context.Context) {
 func (a *acts) deliver(ctx context.Context, next act) error {
 	return deliver(ctx, a.write, a.opts, next.kind.subject(), next.data, func(attempt int, err error) {
 		if attempt == 1 {
-			a.log.Error("the stream AUDIT_ADMIN does not acknowledge: acts of administrators wait", "error", err)
+			a.log.Error("the stream AUDIT_ADMIN does not acknowledge writes; queuing administrative actions", "error", err)
 		}
 		a.mu.Lock()
 		a.stats.Retries++

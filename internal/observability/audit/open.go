@@ -62,7 +62,7 @@ func (o *openRecord) count(e Event, limit string) {
 	o.record.Of = of
 }
 
-const reasonCounted = "too many different events: these are only counted"
+const reasonCounted = "too many distinct events: these are only counted"
 
 // addAddress counts an address that is not the first one.
 func (o *openRecord) addAddress(address string) {

@@ -84,26 +84,26 @@ func (o Options) Validate() error {
 		errs = append(errs, fmt.Errorf("audit: window %v is too short: at least %v", o.Window, minWindow))
 	}
 	if d := o.withDefaults(); d.MaxWindow < d.Window {
-		errs = append(errs, fmt.Errorf("audit: max window %v is shorter than the window %v: make it as long", d.MaxWindow, d.Window))
+		errs = append(errs, fmt.Errorf("audit: max window %v is shorter than the window %v: increase it", d.MaxWindow, d.Window))
 	}
 	for _, n := range []struct {
 		name  string
 		value int
 	}{
-		{"max open", o.MaxOpen}, {"records of a share", o.Share.Records}, {"max act bytes", o.MaxActBytes},
-		{"burst of strangers", o.Strangers.Burst}, {"burst of users", o.Users.Burst},
-		{"bytes per second of strangers", int(math.Floor(o.Strangers.PerSecond))}, {"bytes per second of users", int(math.Floor(o.Users.PerSecond))},
+		{"max open records", o.MaxOpen}, {"records per user or network", o.Share.Records}, {"max queued action bytes", o.MaxActBytes},
+		{"burst for unauthenticated clients", o.Strangers.Burst}, {"burst for users", o.Users.Burst},
+		{"bytes per second for unauthenticated clients", int(math.Floor(o.Strangers.PerSecond))}, {"bytes per second for users", int(math.Floor(o.Users.PerSecond))},
 	} {
 		if n.value < 0 {
-			errs = append(errs, fmt.Errorf("audit: %s %d is negative: leave it out for the default", n.name, n.value))
+			errs = append(errs, fmt.Errorf("audit: %s %d is negative: omit it to use the default", n.name, n.value))
 		}
 	}
 	for _, d := range []struct {
 		name  string
 		value time.Duration
-	}{{"time of a share", o.Share.Every}, {"write timeout", o.WriteTimeout}, {"retry wait", o.RetryWait}, {"flush timeout", o.FlushTimeout}} {
+	}{{"record interval per user or network", o.Share.Every}, {"write timeout", o.WriteTimeout}, {"retry wait", o.RetryWait}, {"flush timeout", o.FlushTimeout}} {
 		if d.value < 0 {
-			errs = append(errs, fmt.Errorf("audit: %s %v is negative: leave it out for the default", d.name, d.value))
+			errs = append(errs, fmt.Errorf("audit: %s %v is negative: omit it to use the default", d.name, d.value))
 		}
 	}
 	return errors.Join(errs...)

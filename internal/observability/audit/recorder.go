@@ -88,7 +88,7 @@ func (r *Recorder) Record(e Event) {
 	r.stats.Recorded += uint64(e.Count)
 	if r.stopped {
 		r.stats.Lost += uint64(e.Count)
-		r.opts.Logger.Warn("a security event came after the audit had stopped", "kind", string(e.Kind), "reason", e.Reason)
+		r.opts.Logger.Warn("security event received after the audit recorder stopped", "kind", string(e.Kind), "reason", e.Reason)
 		return
 	}
 	of := r.strangers
@@ -163,7 +163,7 @@ func (r *Recorder) Stop(ctx context.Context) error {
 	}
 	r.cancel()
 	if s := r.Stats(); first && s.Lost+s.Acts.Lost > 0 {
-		return fmt.Errorf("audit: %d events and %d acts of administrators could not be written", s.Lost, s.Acts.Lost)
+		return fmt.Errorf("audit: %d events and %d administrative actions could not be written", s.Lost, s.Acts.Lost)
 	}
 	return nil
 }

@@ -52,7 +52,7 @@ func (r *Recorder) writeOne(record Record) error {
 	}
 	return deliver(r.ctx, r.write, r.opts, record.Kind.subject(), data, func(attempt int, err error) {
 		if attempt == 1 {
-			r.opts.Logger.Warn("the stream AUDIT does not acknowledge: trying again", "error", err)
+			r.opts.Logger.Warn("the stream AUDIT does not acknowledge writes; retrying", "error", err)
 		}
 		r.mu.Lock()
 		r.stats.Retries++

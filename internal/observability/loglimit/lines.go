@@ -126,7 +126,7 @@ func (l *lines) sum() {
 	}
 	l.mu.Unlock()
 	for k, n := range sums {
-		r := slog.NewRecord(time.Now(), k.level, "log lines were left out", 0)
+		r := slog.NewRecord(time.Now(), k.level, "suppressed repeated log lines", 0)
 		r.AddAttrs(slog.Int("count", n), slog.String("like", short(k.text, maxKindBytes)))
 		_ = l.next.Handle(context.Background(), r) // nobody is left to tell
 	}

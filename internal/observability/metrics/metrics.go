@@ -92,7 +92,7 @@ func buildInfo(opts Options) prometheus.Collector {
 	}
 	g := prometheus.NewGauge(prometheus.GaugeOpts{
 		Name: "statuswire_build_info",
-		Help: "Always 1; the labels say what is running.",
+		Help: "Always 1; the labels identify the build.",
 		ConstLabels: prometheus.Labels{
 			"version":   cmp.Or(version, "unknown"),
 			"revision":  cmp.Or(revision, "unknown"),

@@ -57,7 +57,7 @@ type refusalCounters struct{ real, dryRun prometheus.Counter }
 func (m *Metrics) makePushed() {
 	deliveries := prometheus.NewCounterVec(prometheus.CounterOpts{
 		Name: "statuswire_deliveries_total",
-		Help: "Statuses handed to browsers, once for each of them, by category; those shed on the way are counted here as well.",
+		Help: "Statuses delivered, counted per client, including those later shed.",
 	}, []string{"category"})
 	m.deliveries = map[string]prometheus.Counter{}
 	for _, c := range status.DefaultCategories() {
@@ -67,7 +67,7 @@ func (m *Metrics) makePushed() {
 
 	refusals := prometheus.NewCounterVec(prometheus.CounterOpts{
 		Name: "statuswire_refusals_total",
-		Help: "What browsers were refused, by reason; dry_run is true where a limit only counts.",
+		Help: "Rejected client operations, by reason.",
 	}, []string{"reason", "dry_run"})
 	m.refusals = map[Refusal]refusalCounters{}
 	for _, r := range Refusals() {
@@ -79,26 +79,26 @@ func (m *Metrics) makePushed() {
 
 	m.connections = prometheus.NewGauge(prometheus.GaugeOpts{
 		Name: "statuswire_connections",
-		Help: "Browsers connected now.",
+		Help: "Connected clients.",
 	})
 	m.duration = prometheus.NewHistogram(prometheus.HistogramOpts{
 		Name:    "statuswire_connection_duration_seconds",
-		Help:    "How long connections lasted, observed when they end.",
+		Help:    "Connection lifetime, observed at close.",
 		Buckets: []float64{1, 5, 15, 60, 300, 900, 1800, 3600, 4 * 3600, 8 * 3600, 24 * 3600},
 	})
 	m.changes = prometheus.NewHistogram(prometheus.HistogramOpts{
 		Name:    "statuswire_connection_subscription_changes",
-		Help:    "Subscription changes of a connection, as limits.subscription_changes counts them, observed when it ends.",
+		Help:    "Subscription changes (see limits.subscription_changes) per connection, observed at close.",
 		Buckets: []float64{0, 1, 2, 5, 10, 20, 50, 100, 200, 500, 1000},
 	})
 	m.changesPerMinute = prometheus.NewHistogram(prometheus.HistogramOpts{
 		Name:    "statuswire_connection_subscription_changes_per_minute",
-		Help:    "Subscription changes of a connection, as limits.subscription_changes counts them, in one minute of its life, for each minute that had any.",
+		Help:    "Subscription changes per connection in each minute that had any.",
 		Buckets: []float64{1, 2, 5, 10, 15, 20, 25, 30, 40, 60, 120},
 	})
 	m.callout = prometheus.NewHistogram(prometheus.HistogramOpts{
 		Name:    "statuswire_callout_duration_seconds",
-		Help:    "How long login decisions took, the time in the queue included.",
+		Help:    "Duration of login decisions, including queue time.",
 		Buckets: []float64{.0005, .001, .0025, .005, .01, .025, .05, .1, .25, .5, 1, 1.5, 2},
 	})
 	m.registry.MustRegister(deliveries, refusals, m.connections, m.duration, m.changes, m.changesPerMinute, m.callout)

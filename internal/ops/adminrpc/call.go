@@ -63,7 +63,7 @@ func (c Caller) send(ctx context.Context, subject string, body []byte, answer an
 		return refusal(code, m)
 	}
 	if err := json.Unmarshal(m.Data, answer); err != nil {
-		return fmt.Errorf("admin.%s: the answer is not understood: %w", subject, err)
+		return fmt.Errorf("admin.%s: invalid reply: %w", subject, err)
 	}
 	return nil
 }
@@ -88,13 +88,13 @@ func (c Caller) request(ctx context.Context, subject string, body []byte) (*nats
 func unanswered(subject string, err error) error {
 	switch subject[strings.LastIndex(subject, ".")+1:] {
 	case "list", "show", "why":
-		return fmt.Errorf("admin.%s: no answer came in time: ask again (%w)", subject, err)
+		return fmt.Errorf("admin.%s: request timed out: try again (%w)", subject, err)
 	}
-	return fmt.Errorf("admin.%s: no answer came in time, but it may have been done: look before you ask again (%w)", subject, err)
+	return fmt.Errorf("admin.%s: request timed out but may have been applied: check before you retry (%w)", subject, err)
 }
 
 // ErrNoService is what a Caller returns when nobody answers.
-var ErrNoService = errors.New("the admin service does not answer: is the server running, and is this its operator's key?")
+var ErrNoService = errors.New("the admin service does not respond: check that the server is running and that this is its operator key")
 
 // refusal is the error of an answer; the headers must do when there is no body.
 func refusal(code string, m *nats.Msg) *status.Error {

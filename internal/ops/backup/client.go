@@ -20,12 +20,12 @@ const answerTimeout = 30 * time.Second
 const leaveTimeout = 2 * time.Second
 
 // ErrNoService is what a Client returns when nobody answers.
-var ErrNoService = errors.New("nobody answers: the server has stopped, or has ended what was under way")
+var ErrNoService = errors.New("no response: the server has stopped or has cancelled the operation")
 
 // What became of a restore whose caller has given up.
 var (
-	ErrNotBegun = errors.New("interrupted before the server had the whole file: nothing has changed there")
-	ErrGoesOn   = errors.New("interrupted, and the server goes on: it is done when the audit has a record of the kind restored")
+	ErrNotBegun = errors.New("interrupted before the upload finished: nothing has changed on the server")
+	ErrGoesOn   = errors.New("interrupted, but the server continues the restore: an audit record of the kind restored marks its completion")
 )
 
 // Client asks a Service. What that refuses is a *status.Error. Safe for concurrent use.

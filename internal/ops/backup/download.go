@@ -53,7 +53,7 @@ func (d *download) answer(m *nats.Msg) (*nats.Msg, bool) {
 	case err == nil && number == d.number && d.last != nil:
 		return d.last, len(d.last.Data) == 0
 	case err != nil || number != d.number+1:
-		return refusalOf(status.ErrBadRequest.Withf("piece %s does not come next", status.Quote(m.Header.Get(pieceHeader)))), true
+		return refusalOf(status.ErrBadRequest.Withf("chunk %s is out of order", status.Quote(m.Header.Get(pieceHeader)))), true
 	}
 	piece := make([]byte, pieceBytes)
 	n, err := io.ReadFull(d.out, piece)

@@ -131,7 +131,7 @@ func (b *bucket) become(ctx context.Context, saved map[string]entry) error {
 
 func (b *bucket) write(ctx context.Context, subject string, e entry) error {
 	if !strings.HasPrefix(subject, "$KV."+strings.TrimPrefix(b.stream, "KV_")+".") {
-		return fmt.Errorf("%w: %.80q is no key of the bucket %s", ErrDamaged, subject, b.stream)
+		return fmt.Errorf("%w: %.80q is not a valid key for the bucket %s", ErrDamaged, subject, b.stream)
 	}
 	m := nats.NewMsg(subject)
 	m.Data = e.value

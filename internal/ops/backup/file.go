@@ -156,7 +156,7 @@ func (f *File) Check(ctx context.Context) error {
 	}
 	for i, s := range f.Manifest.Streams {
 		if slices.ContainsFunc(f.Manifest.Streams[:i], func(other Stream) bool { return other.Name == s.Name }) {
-			return damaged(fmt.Errorf("the stream %.40q is there twice", s.Name))
+			return damaged(fmt.Errorf("the stream %.40q is listed twice", s.Name))
 		}
 		if err := f.check(ctx, s); err != nil {
 			return err
@@ -179,7 +179,7 @@ func (f *File) check(ctx context.Context, s Stream) error {
 	case err != nil:
 		return damaged(err)
 	case n != s.Bytes || hex.EncodeToString(sum.Sum(nil)) != s.SHA256:
-		return damaged(fmt.Errorf("the stream %.40q is not what was written", s.Name))
+		return damaged(fmt.Errorf("the stream %.40q does not match the manifest", s.Name))
 	}
 	return nil
 }

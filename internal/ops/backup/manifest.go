@@ -54,7 +54,7 @@ func (m Manifest) String() string {
 	for _, s := range m.Streams {
 		count[s.Name] = s.Messages
 	}
-	return fmt.Sprintf("%s: %d statuses, %d entries of the directory, %d records of the audit",
+	return fmt.Sprintf("%s: %d statuses, %d directory entries, %d audit records",
 		m.Time.Format(time.RFC3339), count[engine.StreamStatus], count[engine.BucketStream(engine.BucketDirectory)], count[engine.StreamAudit]+count[engine.StreamAuditAdmin])
 }
 

@@ -54,10 +54,10 @@ func DefaultOptions() Options {
 func (o Options) Validate() error {
 	var errs []error
 	if o.Dir == "" {
-		errs = append(errs, errors.New("backup: the folder is missing"))
+		errs = append(errs, errors.New("backup: the working directory is not set"))
 	}
 	if o.Idle < 0 {
-		errs = append(errs, fmt.Errorf("backup: idle time %v is negative: leave it out for the default", o.Idle))
+		errs = append(errs, fmt.Errorf("backup: idle time %v is negative: omit it to use the default", o.Idle))
 	}
 	return errors.Join(errs...)
 }

@@ -10,7 +10,7 @@ import (
 )
 
 // ErrNotWritten is what Save returns when its context has ended.
-var ErrNotWritten = errors.New("interrupted: no backup is written")
+var ErrNotWritten = errors.New("interrupted: no backup was written")
 
 // Save has write write a backup into the file of that path. It is there when it is whole and
 // was read again, and not before; one that was there is replaced then. Only its owner may

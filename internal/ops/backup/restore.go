@@ -81,12 +81,12 @@ func (r *restorer) run(ctx context.Context) error {
 			done = append(done, k.name)
 			continue
 		}
-		state := k.name + " and what comes behind it is as it was"
+		state := k.name + " and later streams are unchanged"
 		if errors.Is(err, errRollbackFailed) {
-			state = k.name + " is missing now: when this server starts again it puts back what was there"
+			state = k.name + " is missing until this server restarts and recovers its previous contents"
 		}
 		if len(done) > 0 {
-			state = strings.Join(done, ", ") + " is as in the backup, " + state
+			state = strings.Join(done, ", ") + " was restored, " + state
 		}
 		return fmt.Errorf("%w; %s: restore again with --replace", err, state)
 	}
@@ -114,7 +114,7 @@ func (c conns) there(ctx context.Context) (string, error) {
 func (c conns) refuseOccupied(ctx context.Context) error {
 	there, err := c.there(ctx)
 	if err == nil && there != "" {
-		err = status.ErrBadRequest.Withf("there are %s here, which the backup would replace: say --replace if they may go", there)
+		err = status.ErrBadRequest.Withf("the backup would replace %s on this server: use --replace to overwrite them", there)
 	}
 	return err
 }

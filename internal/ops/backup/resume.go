@@ -27,10 +27,10 @@ func Resume(ctx context.Context, dir string, connect func(natsconf.Part, ...nats
 	err = resumeSwaps(ctx, dir, c.of, func(stream string, err error) {
 		resumed = true
 		if err != nil {
-			logger.Error("a restore was broken off by the end of the process, and what was there before cannot be put back: it is tried again at the next start", "stream", stream, "error", err)
+			logger.Error("cannot roll back an interrupted restore; retrying at the next start", "stream", stream, "error", err)
 			return
 		}
-		logger.Warn("a restore was broken off by the end of the process: the stream is as it was before, so restore again", "stream", stream)
+		logger.Warn("rolled back a stream after an interrupted restore; run the restore again", "stream", stream)
 	})
 	if err != nil {
 		return resumed, fmt.Errorf("backup: %w", err)

@@ -9,7 +9,7 @@ const spare = 256 << 20
 func roomFor(dir string, bytes int64) error {
 	free, known := freeBytes(dir)
 	if known && free < bytes+spare {
-		return fmt.Errorf("the disk of %s has %d MiB free, and %d MiB are needed: nothing was touched", dir, free>>20, (bytes+spare)>>20)
+		return fmt.Errorf("the disk of %s has %d MiB free, and %d MiB are needed: nothing was changed", dir, free>>20, (bytes+spare)>>20)
 	}
 	return nil
 }

@@ -101,7 +101,7 @@ func (s *Service) Stop(ctx context.Context) error {
 	case <-ended:
 		return err
 	case <-ctx.Done():
-		return errors.Join(err, fmt.Errorf("backup: a stream is still being put back: %w", ctx.Err()))
+		return errors.Join(err, fmt.Errorf("backup: a stream is still being restored: %w", ctx.Err()))
 	}
 }
 
@@ -115,7 +115,7 @@ func (s *Service) begin(m *nats.Msg) {
 	var r beginRequest
 	answer := &nats.Msg{}
 	if err := json.Unmarshal(m.Data, &r); err != nil {
-		answer = refusalOf(status.ErrBadRequest.Withf("the request is no JSON: %v", err))
+		answer = refusalOf(status.ErrBadRequest.Withf("the request is not valid JSON: %v", err))
 	} else if id, err := s.take(who, r); err != nil {
 		answer = refusalOf(s.told(err))
 	} else {
@@ -127,7 +127,7 @@ func (s *Service) begin(m *nats.Msg) {
 func (s *Service) answer(m, answer *nats.Msg) {
 	answer.Subject = m.Reply
 	if err := s.deps.Status.PublishMsg(answer); err != nil {
-		s.opts.Logger.Warn("backup: cannot answer", "error", err)
+		s.opts.Logger.Warn("backup: cannot send the reply", "error", err)
 	}
 }
 
@@ -140,7 +140,7 @@ func (s *Service) told(err error) *status.Error {
 	case errors.Is(err, ErrDamaged), errors.Is(err, ErrForeign), errors.Is(err, ErrNewer):
 		return status.ErrBadRequest.Withf("%v", err)
 	}
-	s.opts.Logger.Error("backup: it did not work", "error", err)
+	s.opts.Logger.Error("backup or restore failed", "error", err)
 	return status.ErrUnavailable.Withf("%v", err)
 }
 
@@ -163,7 +163,7 @@ func (s *Service) take(who string, r beginRequest) (id string, err error) {
 		restoring = restoring || restores
 	}
 	if len(s.jobs) >= maxJobs || restoring {
-		return "", status.ErrOverloaded.Withf("another backup or restore is under way: try again when it has ended; one that nobody asks for any more ends after %v", s.opts.Idle)
+		return "", status.ErrOverloaded.Withf("another backup or restore is in progress: retry when it has finished; an abandoned one expires after %v", s.opts.Idle)
 	}
 	j := &job{service: s, id: nuid.Next(), who: who, final: make(chan [2]*nats.Msg, 1)}
 	j.ctx, j.cancel = context.WithCancel(s.ctx)

@@ -179,7 +179,7 @@ const undoTimeout = 10 * time.Minute
 
 // errRollbackFailed: the stream is neither what it was nor what it was to be. resumeSwaps puts back what
 // it was.
-var errRollbackFailed = errors.New("what was there before could not be put back either")
+var errRollbackFailed = errors.New("rolling back to the previous contents also failed")
 
 // replace deletes the stream, whatever there is of it, and makes the one that write writes.
 // A cluster may not have heard yet that the old one is gone, or a server that starts has made

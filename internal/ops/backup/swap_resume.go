@@ -110,7 +110,7 @@ func (n note) undo(ctx context.Context, nc *nats.Conn, copied string) (err error
 		epoch = "" // its sequences were others
 	}
 	if err := s.put(ctx, epoch, state, write); err != nil {
-		return fmt.Errorf("put back the stream %s: %w", n.Stream, err)
+		return fmt.Errorf("roll back the stream %s: %w", n.Stream, err)
 	}
 	return nil
 }

@@ -37,7 +37,7 @@ type upload struct {
 
 func newUpload(j *job, r beginRequest) (*upload, error) {
 	if r.Bytes <= 0 {
-		return nil, status.ErrBadRequest.Withf("a file of %d bytes is no backup", r.Bytes)
+		return nil, status.ErrBadRequest.Withf("a file of %d bytes is not a backup", r.Bytes)
 	}
 	if err := roomFor(j.service.opts.Dir, r.Bytes); err != nil {
 		return nil, err
@@ -58,7 +58,7 @@ func (u *upload) answer(m *nats.Msg) (*nats.Msg, bool) {
 	case err == nil && number == u.number && u.number > 0: // the answer was lost
 		return answerOf(progress{}), false
 	case err != nil || number != u.number+1 || u.done != nil || u.have+int64(len(m.Data)) > u.bytes:
-		return refusalOf(status.ErrBadRequest.Withf("piece %s does not come next", status.Quote(m.Header.Get(pieceHeader)))), true
+		return refusalOf(status.ErrBadRequest.Withf("chunk %s is out of order", status.Quote(m.Header.Get(pieceHeader)))), true
 	}
 	if _, err := u.file.Write(m.Data); err != nil {
 		return refusalOf(u.job.service.told(err)), true
@@ -97,7 +97,7 @@ func (u *upload) putBack() (*nats.Msg, bool) {
 func (u *upload) run(ctx context.Context) error {
 	s := u.job.service
 	if u.have != u.bytes {
-		return fmt.Errorf("%w (%d of %d bytes have come)", ErrDamaged, u.have, u.bytes)
+		return fmt.Errorf("%w (received %d of %d bytes)", ErrDamaged, u.have, u.bytes)
 	}
 	f, err := Open(u.file, u.bytes)
 	if err == nil {
@@ -120,7 +120,7 @@ func (u *upload) run(ctx context.Context) error {
 	s.deps.Restored(ctx)
 	reason := "the backup of " + f.Manifest.Time.Format(time.RFC3339)
 	if err != nil {
-		reason += ", not all of it: " + err.Error()
+		reason += ", incomplete: " + err.Error()
 	}
 	s.deps.Audit.Record(audit.Event{Kind: audit.KindRestored, Actor: u.job.who, Reason: reason})
 	return err
@@ -131,6 +131,6 @@ func (u *upload) end() {
 		<-u.done
 	}
 	if err := errors.Join(u.file.Close(), os.Remove(u.file.Name())); err != nil {
-		u.job.service.opts.Logger.Warn("backup: a file is left", "error", err)
+		u.job.service.opts.Logger.Warn("backup: cannot remove a temporary file", "error", err)
 	}
 }

@@ -3,4 +3,4 @@ package consumers
 import "errors"
 
 // ErrStarted is what a second Start returns, also after Stop.
-var ErrStarted = errors.New("consumers: it was started or stopped before: make a new one")
+var ErrStarted = errors.New("consumers: the service was already started or stopped: create a new one")

@@ -26,10 +26,10 @@ func DefaultOptions() Options {
 func (o Options) Validate() error {
 	var errs []error
 	if o.MaxConsumers < 0 {
-		errs = append(errs, fmt.Errorf("consumers: max consumers %d is negative: leave it out for the default", o.MaxConsumers))
+		errs = append(errs, fmt.Errorf("consumers: max consumers %d is negative: omit it to use the default", o.MaxConsumers))
 	}
 	if o.Timeout < 0 {
-		errs = append(errs, fmt.Errorf("consumers: timeout %v is negative: leave it out for the default", o.Timeout))
+		errs = append(errs, fmt.Errorf("consumers: timeout %v is negative: omit it to use the default", o.Timeout))
 	}
 	return errors.Join(errs...)
 }

@@ -80,7 +80,7 @@ func parse(stream string, data []byte) (request, error) {
 		return r, errors.New("request is more than one JSON value")
 	}
 	if r.Stream != stream {
-		return r, fmt.Errorf("stream %s is not the subject's: %q", status.Quote(r.Stream), stream)
+		return r, fmt.Errorf("stream %s does not match the stream in the subject, %q", status.Quote(r.Stream), stream)
 	}
 	return r, nil
 }

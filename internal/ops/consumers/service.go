@@ -121,7 +121,7 @@ func (s *Service) answer(m *nats.Msg) {
 		return
 	}
 	if err := s.nc.Publish(m.Reply, answer); err != nil {
-		s.opts.Logger.Warn("consumers: cannot answer", "stream", s.stream, "error", err)
+		s.opts.Logger.Warn("consumers: cannot send the reply", "stream", s.stream, "error", err)
 	}
 }
 
@@ -143,8 +143,8 @@ func (s *Service) refusal(err error) *status.Error {
 	if errors.As(err, &told) {
 		return told
 	}
-	s.opts.Logger.Warn("consumers: cannot make one", "stream", s.stream, "error", err)
-	return status.ErrUnavailable.Withf("a consumer of %s cannot be made at the moment: try again", s.stream)
+	s.opts.Logger.Warn("consumers: cannot create a consumer", "stream", s.stream, "error", err)
+	return status.ErrUnavailable.Withf("cannot create a consumer of %s at the moment: try again", s.stream)
 }
 
 // create asks JetStream and returns its answer, whatever that is. The tail of the subject
@@ -196,7 +196,7 @@ func (s *Service) lookUp(ctx context.Context, tail string) (*config, error) {
 	case info.Error.ErrCode == consumerNotFound:
 		return nil, nil
 	}
-	return nil, fmt.Errorf("info of the consumer: %s", info.Error.Error())
+	return nil, fmt.Errorf("get consumer info: %s", info.Error.Error())
 }
 
 func (s *Service) ask(ctx context.Context, subject string, body []byte) ([]byte, error) {
@@ -223,7 +223,7 @@ func (s *Service) count(ctx context.Context) (int, error) {
 		return 0, err
 	}
 	if info.Error != nil {
-		return 0, fmt.Errorf("info of the stream: %s", info.Error.Error())
+		return 0, fmt.Errorf("get stream info: %s", info.Error.Error())
 	}
 	return info.State.Consumers, nil
 }

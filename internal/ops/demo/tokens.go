@@ -46,7 +46,7 @@ func Tokens(secret []byte, dataDir string) http.HandlerFunc {
 		} {
 			token, err := identity.Issue(secret, u.User, tokenLifetime, time.Now())
 			if err != nil {
-				http.Error(w, "no token could be made", http.StatusInternalServerError)
+				http.Error(w, "cannot create a token", http.StatusInternalServerError)
 				return
 			}
 			u.Token = token

@@ -35,8 +35,8 @@ func WriteContexts(dataDir, url string) error {
 	}
 	contexts := map[string]cliContext{
 		"service":  {"Statuswire: publish statuses", url, keys.ServiceFile(dir), status.ReplyDefault},
-		"operator": {"Statuswire: look inside, administer", url, keys.OperatorFile(dir), status.InboxOperator},
-		"system":   {"Statuswire: reports of the NATS server", url, keys.SystemFile(dir), status.InboxSystem},
+		"operator": {"Statuswire: inspect and administer", url, keys.OperatorFile(dir), status.InboxOperator},
+		"system":   {"Statuswire: NATS server reports", url, keys.SystemFile(dir), status.InboxSystem},
 	}
 	for name, c := range contexts {
 		if err := writeContext(dir, name, c); err != nil {

@@ -41,9 +41,9 @@ func Read(f Files) (*Pair, error) {
 	case err == nil:
 		return &Pair{pair}, nil
 	case strings.Contains(err.Error(), "private key does not match"):
-		return nil, fmt.Errorf("the key in %s is not that of the certificate in %s: put the pair there that was issued together", f.Key, f.Cert)
+		return nil, fmt.Errorf("the key in %s does not match the certificate in %s: use a pair that was issued together", f.Key, f.Cert)
 	}
-	return nil, fmt.Errorf("%s and %s are no pair in PEM (%s): put the server's certificate in front in the first, its key without a passphrase in the second",
+	return nil, fmt.Errorf("%s and %s are not a PEM key pair (%s): the first must start with the server's certificate, the second must hold its key without a passphrase",
 		f.Cert, f.Key, strings.TrimPrefix(err.Error(), "tls: "))
 }
 
@@ -55,7 +55,7 @@ func readChain(path string) ([]byte, error) {
 	defer file.Close()
 	text, err := io.ReadAll(io.LimitReader(file, maxChainBytes+1))
 	if err == nil && len(text) > maxChainBytes {
-		err = fmt.Errorf("%s is longer than %d bytes: it is another file than one with a certificate", path, maxChainBytes)
+		err = fmt.Errorf("%s is longer than %d bytes: it is not a certificate file", path, maxChainBytes)
 	}
 	if err != nil {
 		return nil, err
@@ -87,11 +87,11 @@ func (p *Pair) Problem(now time.Time) error {
 	case now.Before(leaf.NotBefore):
 		return fmt.Errorf("it is not valid before %s", leaf.NotBefore.UTC().Format(time.RFC3339))
 	case left <= 0:
-		return fmt.Errorf("it has ended, at %s: renew it", leaf.NotAfter.UTC().Format(time.RFC3339))
+		return fmt.Errorf("it expired at %s: renew it", leaf.NotAfter.UTC().Format(time.RFC3339))
 	case len(p.Names()) == 0:
-		return errors.New("it is for no name and no address (subjectAltName is empty): have it issued for the name that they ask for")
+		return errors.New("it covers no host name or address (subjectAltName is empty): reissue it for the name that clients connect to")
 	case left < soon:
-		return fmt.Errorf("it ends soon, at %s: renew it", leaf.NotAfter.UTC().Format(time.RFC3339))
+		return fmt.Errorf("it expires soon, at %s: renew it", leaf.NotAfter.UTC().Format(time.RFC3339))
 	}
 	return nil
 }

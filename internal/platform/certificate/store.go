@@ -63,13 +63,13 @@ func (s *Store) look() {
 		read() // says which
 	}
 	if err != nil {
-		s.log.Warn("the certificate in force stays: its files hold no other", "error", err, "ends", s.Pair().Leaf.NotAfter)
+		s.log.Warn("cannot load the certificate files; keeping the current certificate", "error", err, "ends", s.Pair().Leaf.NotAfter)
 		return
 	}
 	s.now.Store(pair)
-	s.log.Info("the certificate was read again", "file", s.files.Cert, "names", pair.Names(), "ends", pair.Leaf.NotAfter)
+	s.log.Info("reloaded the certificate", "file", s.files.Cert, "names", pair.Names(), "ends", pair.Leaf.NotAfter)
 	if problem := pair.Problem(time.Now()); problem != nil {
-		s.log.Warn("browsers do not take the certificate, or soon will not", "file", s.files.Cert, "error", problem)
+		s.log.Warn("browsers reject the certificate, or soon will", "file", s.files.Cert, "error", problem)
 	}
 }
 

@@ -121,7 +121,7 @@ func (t *Turns[K]) Await(u K, granted func()) (abandon func() bool) {
 }
 
 // ErrNotNow is what Begin returns when the channel was closed.
-var ErrNotNow = errors.New("the place is not to be had any more")
+var ErrNotNow = errors.New("the queue slot is no longer available")
 
 // Begin waits for a place until ctx ends, or the channel never is closed. Give it back
 // with End.

@@ -15,7 +15,7 @@ type MissingError struct {
 
 // Error implements error.
 func (e *MissingError) Error() string {
-	return fmt.Sprintf("there is no %s: a start of `statuswire serve --data %s` makes it", e.Path, e.DataDir)
+	return fmt.Sprintf("there is no %s: `statuswire serve --data %s` creates it on first start", e.Path, e.DataDir)
 }
 
 // Unwrap implements errors.Unwrap.
@@ -34,5 +34,5 @@ func (e *OpenError) Error() string {
 	if e.Dir {
 		mode = "700"
 	}
-	return fmt.Sprintf("%s is open to every user of this machine (mode %04o): run `chmod %s %s`", e.Path, e.Mode, mode, e.Path)
+	return fmt.Sprintf("%s is accessible to every user of this machine (mode %04o): run `chmod %s %s`", e.Path, e.Mode, mode, e.Path)
 }

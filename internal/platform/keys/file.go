@@ -71,7 +71,7 @@ func readFile(path string, forbidden fs.FileMode) ([]byte, error) {
 		return nil, err
 	}
 	if !info.Mode().IsRegular() {
-		return nil, fmt.Errorf("%s is no regular file", path)
+		return nil, fmt.Errorf("%s is not a regular file", path)
 	}
 	if err := checkMode(path, info.Mode(), forbidden); err != nil {
 		return nil, err
@@ -81,7 +81,7 @@ func readFile(path string, forbidden fs.FileMode) ([]byte, error) {
 		return nil, err
 	}
 	if len(text) > MaxSecretFileBytes {
-		return nil, fmt.Errorf("%s is longer than %d bytes: it is another file than one with a key", path, MaxSecretFileBytes)
+		return nil, fmt.Errorf("%s is longer than %d bytes: it is not a key file", path, MaxSecretFileBytes)
 	}
 	return text, nil
 }
@@ -113,7 +113,7 @@ func read(path string) ([]byte, error) {
 func checkDir(dir string) error {
 	info, err := os.Stat(dir)
 	if err != nil {
-		return fmt.Errorf("cannot look at the folder of the keys: %w", err)
+		return fmt.Errorf("cannot access the keys directory: %w", err)
 	}
 	if info.Mode()&fs.ModeSticky != 0 { // there only a file's owner may replace it
 		return nil

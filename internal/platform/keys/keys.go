@@ -68,7 +68,7 @@ func SystemFile(dataDir string) string { return filepath.Join(Dir(dataDir), syst
 func Load(dataDir string) (*Set, error) {
 	dir := Dir(dataDir)
 	if err := os.MkdirAll(dir, 0o700); err != nil {
-		return nil, fmt.Errorf("cannot make the folder of the keys: %w", err)
+		return nil, fmt.Errorf("cannot create the keys directory: %w", err)
 	}
 	if err := checkDir(dir); err != nil {
 		return nil, err
@@ -113,18 +113,18 @@ func NamedFile(dataDir, name string) string { return filepath.Join(Dir(dataDir),
 // file that is there is not touched; the error wraps os.ErrExist.
 func MakeNamed(dataDir, name string) (nkeys.KeyPair, error) {
 	if err := os.MkdirAll(Dir(dataDir), 0o700); err != nil {
-		return nil, fmt.Errorf("cannot make the folder of the keys: %w", err)
+		return nil, fmt.Errorf("cannot create the keys directory: %w", err)
 	}
 	if err := checkDir(Dir(dataDir)); err != nil {
 		return nil, err
 	}
 	kp, err := nkeys.CreateUser()
 	if err != nil {
-		return nil, fmt.Errorf("cannot make a key: %w", err)
+		return nil, fmt.Errorf("cannot generate a key: %w", err)
 	}
 	seed, err := kp.Seed()
 	if err != nil {
-		return nil, fmt.Errorf("cannot make a key: %w", err)
+		return nil, fmt.Errorf("cannot generate a key: %w", err)
 	}
 	return kp, writeNew(NamedFile(dataDir, name), seed)
 }
@@ -155,11 +155,11 @@ func loadKey(path string, prefix nkeys.PrefixByte) (nkeys.KeyPair, error) {
 		return kp, err
 	}
 	if kp, err = nkeys.CreatePair(prefix); err != nil {
-		return nil, fmt.Errorf("cannot make a key for %s: %w", path, err)
+		return nil, fmt.Errorf("cannot generate a key for %s: %w", path, err)
 	}
 	seed, err := kp.Seed()
 	if err != nil {
-		return nil, fmt.Errorf("cannot make a key for %s: %w", path, err)
+		return nil, fmt.Errorf("cannot generate a key for %s: %w", path, err)
 	}
 	return kp, write(path, seed)
 }
@@ -190,7 +190,7 @@ func loadSecret(path string) ([]byte, error) {
 	}
 	raw := make([]byte, MinTokenSecretBytes)
 	if _, err := rand.Read(raw); err != nil {
-		return nil, fmt.Errorf("cannot make a secret for %s: %w", path, err)
+		return nil, fmt.Errorf("cannot generate a secret for %s: %w", path, err)
 	}
 	secret = []byte(base64.RawURLEncoding.EncodeToString(raw))
 	return secret, write(path, secret)

@@ -24,6 +24,6 @@ func Limit(logger *slog.Logger) {
 		memlimit.WithProvider(memlimit.ApplyFallback(memlimit.FromCgroup, memlimit.FromSystem)),
 	)
 	if err != nil {
-		logger.Warn("the memory of this machine is not known: set GOMEMLIMIT", "error", err)
+		logger.Warn("cannot determine this machine's memory: set GOMEMLIMIT", "error", err)
 	}
 }

@@ -262,7 +262,7 @@ func own(said []status.Category) ([]status.Category, error) {
 			own = append(own, c)
 		}
 		if len(own) > directory.MaxOwnCategories {
-			return nil, fmt.Errorf("there are more categories than %d beside the default ones", directory.MaxOwnCategories)
+			return nil, fmt.Errorf("more than %d custom categories", directory.MaxOwnCategories)
 		}
 	}
 	return own, nil

@@ -14,7 +14,7 @@ const maxOfUser = 10_000
 
 // refused says where to do what cannot be done from here.
 func (d *Directory) refused() error {
-	return status.ErrBadRequest.Withf("the conversations are not kept in this server, as the settings say directory { kind: %s }: change them there", d.kind)
+	return status.ErrBadRequest.Withf("conversations are managed in an external directory (directory { kind: %s }): change them there", d.kind)
 }
 
 // Conversation returns what is known: the categories. Who may see it only the team's own
@@ -29,7 +29,7 @@ func (d *Directory) Conversation(ctx context.Context, id status.ConversationID) 
 // Page returns the conversations of a user, in the order of the team's query.
 func (d *Directory) Page(ctx context.Context, user status.UserID, after status.ConversationID, limit int) ([]directory.Conversation, error) {
 	if user == "" {
-		return nil, status.ErrBadRequest.Withf("the conversations are not kept in this server, as the settings say directory { kind: %s }: ask for those of one user", d.kind)
+		return nil, status.ErrBadRequest.Withf("conversations are managed in an external directory (directory { kind: %s }): list them for one user at a time", d.kind)
 	}
 	ids, err := d.OfUser(ctx, user, maxOfUser)
 	if errors.Is(err, directory.ErrElsewhere) {
@@ -62,7 +62,7 @@ func (d *Directory) Create(context.Context, directory.Conversation) error { retu
 func (d *Directory) Delete(ctx context.Context, id status.ConversationID) error {
 	there, err := d.Exists(ctx, id)
 	if err == nil && there {
-		err = status.ErrBadRequest.Withf("conversation %q is still there, where the settings say directory { kind: %s }: delete it there first, then its statuses here", id, d.kind)
+		err = status.ErrBadRequest.Withf("conversation %q still exists in the external directory (directory { kind: %s }): delete it there first, then delete its statuses here", id, d.kind)
 	}
 	return err
 }

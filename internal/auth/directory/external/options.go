@@ -86,6 +86,6 @@ func (o Options) source(log *slog.Logger) (Source, error) {
 		o.NATS.Conn, o.NATS.Logger = nc, log
 		return natssource.New(o.NATS)
 	default:
-		return nil, fmt.Errorf("the directory's kind is %q, which is none that is elsewhere", o.Kind)
+		return nil, fmt.Errorf("directory kind %q is not an external directory", o.Kind)
 	}
 }

@@ -11,7 +11,7 @@ import (
 )
 
 // errDown is what questions get while the back end is down: nobody waits for it.
-var errDown = errors.New("the back end does not answer, and is tried again every second")
+var errDown = errors.New("the backend is not responding; retrying every second")
 
 // downAfter is how many questions and trials in a row have no answer when the back end
 // counts as down; maxRetry bounds the time between two trials.
@@ -139,7 +139,7 @@ func (s *Source) try() {
 			break
 		}
 		if s.back.silent() {
-			s.opts.Logger.Warn("the directory's back end does not answer: until it does, nobody new is let in", "host", httpclient.Host(s.opts.URL), "error", err)
+			s.opts.Logger.Warn("directory backend is not responding; no new access is granted until it recovers", "host", httpclient.Host(s.opts.URL), "error", err)
 		}
 		if !pause.For(s.ctx.Done(), wait) {
 			return
@@ -147,7 +147,7 @@ func (s *Source) try() {
 	}
 	wasDown, suspect := s.back.acquit()
 	if wasDown {
-		s.opts.Logger.Info("the directory's back end answers again", "host", httpclient.Host(s.opts.URL))
+		s.opts.Logger.Info("directory backend recovered", "host", httpclient.Host(s.opts.URL))
 	}
 	s.lookAgain()
 	if suspect.Conversation != "" {

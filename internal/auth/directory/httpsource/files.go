@@ -21,7 +21,7 @@ type trust struct {
 
 // ReadSecrets reads a file with secrets. The error holds nothing of them.
 func ReadSecrets(path string) (webhook.Secrets, error) {
-	text, err := keys.ReadSharedSecret(path, "write a secret there, as `openssl rand -hex 32` makes them")
+	text, err := keys.ReadSharedSecret(path, "write a secret to it, for example from `openssl rand -hex 32`")
 	if err != nil {
 		return nil, err
 	}
@@ -57,12 +57,12 @@ func (s *Source) follow() {
 		switch {
 		case found == filewatch.None:
 		case found == filewatch.Gone:
-			s.opts.Logger.Error("a file of the directory's back end is gone: what it had holds on until the next start")
+			s.opts.Logger.Error("directory backend secret or CA file is missing; keeping its last contents until restart")
 		case err != nil:
-			s.opts.Logger.Error("a file of the directory's back end was changed and cannot be used: what it had holds on", "error", err)
+			s.opts.Logger.Error("changed directory backend secret or CA file is invalid; keeping its last contents", "error", err)
 		default:
 			s.take(now)
-			s.opts.Logger.Info("the files of the directory's back end were read again", "secrets", len(now.secrets))
+			s.opts.Logger.Info("reloaded the directory backend secret and CA files", "secrets", len(now.secrets))
 		}
 	}
 }

@@ -23,7 +23,7 @@ func (s *Source) Hear(h http.Header, body []byte) error {
 	}
 	c, err := wire.ParseChange(body)
 	if err != nil {
-		return fmt.Errorf("nothing is taken from it: %w", err)
+		return fmt.Errorf("change notification rejected: %w", err)
 	}
 	s.tell(c)
 	return nil

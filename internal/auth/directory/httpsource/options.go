@@ -45,19 +45,19 @@ func (o Options) Validate() error {
 	u, err := url.Parse(o.URL)
 	switch {
 	case o.URL == "":
-		return errors.New("the url of the back end is missing")
+		return errors.New("the backend url is missing")
 	case err != nil || u.Host == "" || u.Scheme != "https" && u.Scheme != "http":
-		return errors.New(`the url is no address like "https://app.example.com/statuswire"`) // err quotes it
+		return errors.New(`the url is invalid: use the form "https://app.example.com/statuswire"`) // err quotes it
 	case u.User != nil:
-		return errors.New("the url has a user or a password: the signature says who asks")
+		return errors.New("the url contains a user or a password: remove them, requests are authenticated by their signature")
 	case u.Scheme == "http" && !o.PlainHTTP && !httpclient.IsLocal(u):
-		return errors.New("the url is of http, by which anybody on the way could say who may see what: use https, or set plain_http where nobody is on the way")
+		return errors.New("the url uses http, so anyone on the network path could change who has access: use https, or set plain_http on a private network")
 	case o.SecretFile == "":
-		return errors.New("the secret_file is missing: write a secret there, as `openssl rand -hex 32` makes them, and give it to the back end")
+		return errors.New("secret_file is missing: write a secret to a file, for example from `openssl rand -hex 32`, and share it with the backend")
 	case o.Timeout < 0 || o.Retry < 0 || o.Alive < 0:
 		return fmt.Errorf("timeouts are %v, %v and %v: they must not be negative", o.Timeout, o.Retry, o.Alive)
 	case o.Connections < 0:
-		return fmt.Errorf("connections are %d: it must not be negative", o.Connections)
+		return fmt.Errorf("connections is %d: it must not be negative", o.Connections)
 	}
 	return nil
 }

@@ -28,12 +28,12 @@ type statusError struct{ code int }
 
 // Error implements error.
 func (e *statusError) Error() string {
-	text := fmt.Sprintf("the answer is %d, and only 200 is one", e.code)
+	text := fmt.Sprintf("HTTP status %d, expected 200", e.code)
 	switch {
 	case e.code == http.StatusUnauthorized:
-		text += ": does the back end have the secret, and the right time?"
+		text += ": check the backend's secret and clock"
 	case e.code/100 == 3:
-		text += ": a redirect is not followed, the url must be where the answer is"
+		text += ": redirects are not followed, so set url to the final address"
 	}
 	return text
 }
@@ -44,7 +44,7 @@ func (s *Source) post(ctx context.Context, body []byte, secrets webhook.Secrets)
 	defer cancel()
 	req, err := http.NewRequestWithContext(ctx, http.MethodPost, s.opts.URL, bytes.NewReader(body))
 	if err != nil {
-		return nil, errors.New("the url cannot be used") // err quotes it
+		return nil, errors.New("the url is invalid") // err quotes it
 	}
 	req.Header.Set("Content-Type", "application/json")
 	req.Header.Set("User-Agent", "statuswire")
@@ -63,7 +63,7 @@ func (s *Source) post(ctx context.Context, body []byte, secrets webhook.Secrets)
 	}
 	data, err := io.ReadAll(io.LimitReader(resp.Body, wire.MaxAnswerBytes+1))
 	if err != nil {
-		return nil, fmt.Errorf("the answer breaks off: %w", err)
+		return nil, fmt.Errorf("incomplete response: %w", err)
 	}
 	return data, nil
 }

@@ -65,7 +65,7 @@ func (s *Source) Check(ctx context.Context) error {
 		return fmt.Errorf("directory by HTTP: %w: %w", directory.ErrUnavailable, err)
 	}
 	if _, err := s.post(ctx, body, webhook.Secrets{[]byte("a secret that nobody has")}); err == nil {
-		return errors.New("directory by HTTP: the back end answers a question that has a wrong signature: have it verify webhook-signature, or anybody who reaches it can ask who sees what")
+		return errors.New("directory by HTTP: the backend accepts requests with a wrong signature: verify webhook-signature there, or anyone who can reach it can query access rights")
 	}
 	return nil
 }
@@ -125,7 +125,7 @@ func (s *Source) OfUser(ctx context.Context, user status.UserID, limit int) ([]s
 	data, err := s.post(ctx, wire.QuestionOfUser(user, limit), s.trust.Load().secrets)
 	var refused *statusError
 	if errors.As(err, &refused) && refused.code == http.StatusNotImplemented {
-		return nil, fmt.Errorf("%w: the back end does not list the conversations of a user", directory.ErrElsewhere)
+		return nil, fmt.Errorf("%w: the backend does not list a user's conversations", directory.ErrElsewhere)
 	}
 	if err != nil {
 		return nil, err
@@ -139,7 +139,7 @@ func (s *Source) enter(ctx context.Context) (leave func(), err error) {
 	case s.slots <- struct{}{}:
 		return func() { <-s.slots }, nil
 	case <-ctx.Done():
-		return nil, fmt.Errorf("%d questions are under way already: %w", s.opts.Connections, ctx.Err())
+		return nil, fmt.Errorf("%d requests are already in flight: %w", s.opts.Connections, ctx.Err())
 	}
 }
 

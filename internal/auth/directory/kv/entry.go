@@ -34,10 +34,10 @@ func decode(key string, data []byte) (directory.Conversation, error) {
 		return directory.Conversation{}, fmt.Errorf("value of %d bytes is not a conversation in JSON", len(data))
 	}
 	if string(c.ID) != key {
-		return directory.Conversation{}, errors.New("value is of another conversation than its key")
+		return directory.Conversation{}, errors.New("the value's conversation id does not match its key")
 	}
 	if c.ValidateStored() != nil || c.Created.IsZero() { // which only those that are kept elsewhere may lack
-		return directory.Conversation{}, errors.New("value breaks a rule of conversations")
+		return directory.Conversation{}, errors.New("value is not a valid conversation")
 	}
 	return c.Deduplicated(), nil
 }

@@ -27,7 +27,7 @@ func (s *Source) listen(sub *nats.Subscription, to directory.Heard) {
 		case errors.Is(err, nats.ErrSlowConsumer): // some were dropped
 			to.Changed(directory.Change{})
 		case err != nil:
-			s.opts.Logger.Error("changes of the directory are not heard any more", "error", err)
+			s.opts.Logger.Error("directory heartbeats stopped; change notifications may be missed", "error", err)
 			to.Hearing(false)
 			return
 		default:
@@ -57,7 +57,7 @@ func (e *ear) hear(m *nats.Msg) {
 	if len(m.Data) > 0 {
 		c, err := wire.ParseChange(m.Data)
 		if err != nil {
-			e.opts.Logger.Warn("a change of the directory cannot be read: everything is looked at again", "subject", m.Subject, "error", err)
+			e.opts.Logger.Warn("invalid directory change notification; rechecking all access", "subject", m.Subject, "error", err)
 		}
 		e.to.Changed(c)
 		return
@@ -67,7 +67,7 @@ func (e *ear) hear(m *nats.Msg) {
 		e.hearing = true
 		e.to.Hearing(true)
 		e.to.Changed(directory.Change{}) // whatever was missed before
-		e.opts.Logger.Info("changes of the directory are heard", "subject", m.Subject)
+		e.opts.Logger.Info("receiving directory change notifications", "subject", m.Subject)
 	}
 }
 
@@ -76,5 +76,5 @@ func (e *ear) silence() {
 	e.silent = time.Now().Add(remindEvery)
 	e.hearing = false
 	e.to.Hearing(false)
-	e.opts.Logger.Warn("nobody says that changes of the directory are told: answers are believed for seconds only, and what changes ends no subscription unless it is told", "subject", e.opts.Subject+changed, "silent", e.opts.Silence)
+	e.opts.Logger.Warn("no directory heartbeat received; replies are cached for seconds only, and open subscriptions end only on a change notification", "subject", e.opts.Subject+changed, "silent", e.opts.Silence)
 }

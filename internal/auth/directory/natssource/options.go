@@ -38,7 +38,7 @@ func (o Options) Validate() error {
 	case o.Conn == nil:
 		return errors.New("the connection is missing")
 	case !IsSubject(cmp.Or(o.Subject, defaultSubject)):
-		return fmt.Errorf("the subject is %s: it is made of tokens like %q, without wildcards", status.Quote(o.Subject), defaultSubject)
+		return fmt.Errorf("the subject %s is invalid: use tokens like %q, without wildcards", status.Quote(o.Subject), defaultSubject)
 	case o.Timeout < 0 || o.Silence < 0:
 		return fmt.Errorf("timeout is %v, silence %v: they must not be negative", o.Timeout, o.Silence)
 	}

@@ -98,7 +98,7 @@ func (s *Source) OfUser(ctx context.Context, user status.UserID, limit int) ([]s
 	defer cancel()
 	data, err := s.request(ctx, s.opts.Subject+conversations, wire.QuestionOfUser(user, limit))
 	if errors.Is(err, nats.ErrNoResponders) {
-		return nil, fmt.Errorf("%w: nobody answers %s%s", directory.ErrElsewhere, s.opts.Subject, conversations)
+		return nil, fmt.Errorf("%w: no responder on %s%s", directory.ErrElsewhere, s.opts.Subject, conversations)
 	}
 	if err != nil {
 		return nil, err
@@ -114,7 +114,7 @@ func (s *Source) request(ctx context.Context, subject string, data []byte) ([]by
 		return nil, fmt.Errorf("%s: %w", subject, err)
 	}
 	if code := m.Header.Get(micro.ErrorCodeHeader); code != "" {
-		return nil, fmt.Errorf("%s: the service says %s: %s", subject, status.Quote(code), status.Quote(m.Header.Get(micro.ErrorHeader)))
+		return nil, fmt.Errorf("%s: the service returned error %s: %s", subject, status.Quote(code), status.Quote(m.Header.Get(micro.ErrorHeader)))
 	}
 	return m.Data, nil
 }

@@ -96,7 +96,7 @@ func (q query) rejected(err error) error {
 	case "25006":
 		advice = ": queries may only read"
 	}
-	return fmt.Errorf("directory.%s: the database says: %s (SQLSTATE %s)%s", q.name, e.Message, e.Code, advice)
+	return fmt.Errorf("directory.%s: database error: %s (SQLSTATE %s)%s", q.name, e.Message, e.Code, advice)
 }
 
 // numbered is "$1 (the user) and $2 (the conversation)".

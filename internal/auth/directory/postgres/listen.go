@@ -214,7 +214,7 @@ func (s *Source) disconnect(conn *pgconn.PgConn) {
 func (s *Source) change(payload string) directory.Change {
 	c, err := wire.ParseChange([]byte(payload))
 	if err != nil {
-		s.opts.Logger.Warn("a notification of the directory's database cannot be read: all access is checked again", "error", err)
+		s.opts.Logger.Warn("invalid notification from the directory's database; rechecking all access", "error", err)
 	}
 	return c
 }

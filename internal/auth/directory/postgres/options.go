@@ -51,15 +51,15 @@ func (o Options) Validate() error {
 	case o.URL == "" && o.URLFile == "":
 		return errors.New("the URL of the database is missing")
 	case o.URL != "" && o.URLFile != "":
-		return errors.New("the URL of the database is there twice, by itself and in a file")
+		return errors.New("the database URL is set both directly and in a file: keep one")
 	case o.ListenURLFile != "" && o.Listen == "":
 		return errors.New("listen_url_file is set without listen, the channel of the notifications")
 	case o.Access == "":
-		return errors.New("the query access is missing: it returns a row when user $1 may see conversation $2")
+		return errors.New("the access query is missing: it must return a row when user $1 may see conversation $2")
 	case o.Timeout < 0 || o.Retry < 0:
 		return fmt.Errorf("timeouts are %v and %v: they must not be negative", o.Timeout, o.Retry)
 	case o.Connections < 0:
-		return fmt.Errorf("connections are %d: it must not be negative", o.Connections)
+		return fmt.Errorf("connections is %d: it must not be negative", o.Connections)
 	}
 	return nil
 }

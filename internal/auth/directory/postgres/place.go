@@ -91,9 +91,9 @@ func (s *Source) follow(a *address) {
 		switch {
 		case found == filewatch.None:
 		case found == filewatch.Gone:
-			s.opts.Logger.Error("the file with the URL of the directory's database is gone: the last URL stays in use until the next start", "file", a.path)
+			s.opts.Logger.Error("directory database URL file is missing; keeping the last URL until restart", "file", a.path)
 		case err != nil:
-			s.opts.Logger.Error("the file with the URL of the directory's database was changed and cannot be used: the last URL stays in use", "file", a.path, "error", err)
+			s.opts.Logger.Error("changed directory database URL file is invalid; keeping the last URL", "file", a.path, "error", err)
 		default:
 			before := a.set(s.ctx, t, s.opts.Timeout)
 			if a == s.queries {
@@ -101,7 +101,7 @@ func (s *Source) follow(a *address) {
 				s.moved.Store(a != s.notifications)
 			}
 			before.leave()
-			s.opts.Logger.Info("the URL of the directory's database was read again", "file", a.path)
+			s.opts.Logger.Info("reloaded the directory database URL", "file", a.path)
 			if err := t.tlsWarning(); err != nil {
 				s.opts.Logger.Warn("the new URL of the directory's database is unsafe", "error", err)
 			}

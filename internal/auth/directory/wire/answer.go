@@ -35,14 +35,14 @@ func ParseAnswer(data []byte) (directory.Answer, error) {
 		case "categories":
 			a.Categories, ok = readCategories(raw)
 		default:
-			return directory.Answer{}, fmt.Errorf("the answer has %s: known are allowed, ttl and categories", status.Quote(name))
+			return directory.Answer{}, fmt.Errorf("the reply has the unknown field %s: use allowed, ttl and categories", status.Quote(name))
 		}
 		if !ok {
 			return directory.Answer{}, fmt.Errorf(`%s cannot be read: write {"allowed":true,"ttl":"30s","categories":["render"]}`, name)
 		}
 	}
 	if !allowed {
-		return directory.Answer{}, errors.New("the answer does not have allowed, which is true or false")
+		return directory.Answer{}, errors.New("the reply lacks the boolean field allowed")
 	}
 	return a, nil
 }
@@ -56,7 +56,7 @@ func ParseConversations(data []byte, limit int) ([]status.ConversationID, error)
 	}
 	list, ok := strictjson.List(fields["conversations"])
 	if !ok || len(fields) != 1 {
-		return nil, errors.New(`the answer must have conversations, a list, and nothing else: {"conversations":["c1"]}`)
+		return nil, errors.New(`the reply must contain only the list conversations: {"conversations":["c1"]}`)
 	}
 	var ids []status.ConversationID
 	for _, raw := range list[:min(limit, len(list))] {
@@ -73,11 +73,11 @@ func ParseConversations(data []byte, limit int) ([]status.ConversationID, error)
 
 func readAnswer(data []byte, like string) (map[string]json.RawMessage, error) {
 	if len(data) > MaxAnswerBytes {
-		return nil, fmt.Errorf("the answer is longer than %d bytes", MaxAnswerBytes)
+		return nil, fmt.Errorf("the reply is longer than %d bytes", MaxAnswerBytes)
 	}
 	fields, err := strictjson.Read(data)
 	if err != nil {
-		return nil, fmt.Errorf("the answer of %d bytes is not like %s: %w", len(data), like, err)
+		return nil, fmt.Errorf("the reply (%d bytes) does not have the form %s: %w", len(data), like, err)
 	}
 	return fields, nil
 }

@@ -16,7 +16,7 @@ import (
 func ParseChange(data []byte) (directory.Change, error) {
 	fields, err := strictjson.Read(data)
 	if err != nil {
-		return directory.Change{}, fmt.Errorf(`the change of %d bytes is not like {"conversation":"c1"}: %w`, len(data), err)
+		return directory.Change{}, fmt.Errorf(`the change (%d bytes) does not have the form {"conversation":"c1"}: %w`, len(data), err)
 	}
 	var c directory.Change
 	for name, raw := range fields {
@@ -28,7 +28,7 @@ func ParseChange(data []byte) (directory.Change, error) {
 		case name == "user":
 			c.User, err = status.ParseUserID(id)
 		default:
-			err = errors.New("known are conversation and user")
+			err = errors.New("the known fields are conversation and user")
 		}
 		if err != nil {
 			return directory.Change{}, fmt.Errorf("the change has a bad field: %w", err)
@@ -44,7 +44,7 @@ func readID(raw json.RawMessage) (string, error) {
 	}
 	var n json.Number
 	if json.Unmarshal(raw, &n) != nil || n == "" {
-		return "", errors.New("an id is text or a number")
+		return "", errors.New("an id must be a string or a number")
 	}
 	return n.String(), nil
 }
