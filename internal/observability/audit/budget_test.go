@@ -46,20 +46,19 @@ func TestThePageHasTheNumbers(t *testing.T) {
 	}
 	o := audit.DefaultOptions()
 	for _, want := range []string{
-		fmt.Sprintf("| %d records | one a minute |", o.Share.Records),
-		fmt.Sprintf("| all users' | %d MiB | %.0f bytes a second |", o.Users.Burst>>20, o.Users.PerSecond),
-		fmt.Sprintf("| all that have not logged in | %d MiB | %.0f bytes a second |", o.Strangers.Burst>>20, o.Strangers.PerSecond),
-		fmt.Sprintf("%d MiB + %d MiB + %.0f B × 7,776,000 = %.0f MB are written", o.Users.Burst>>20, o.Strangers.Burst>>20,
+		fmt.Sprintf("| %d records | one per minute |", o.Share.Records),
+		fmt.Sprintf("| All users | %d MiB | %.0f B/s |", o.Users.Burst>>20, o.Users.PerSecond),
+		fmt.Sprintf("| All unauthenticated clients | %d MiB | %.0f B/s |", o.Strangers.Burst>>20, o.Strangers.PerSecond),
+		fmt.Sprintf("%d MiB + %d MiB + %.0f B × 7,776,000 = %.0f MB", o.Users.Burst>>20, o.Strangers.Burst>>20,
 			o.Users.PerSecond+o.Strangers.PerSecond, mostWritten(o, engine.AuditMaxAge, false)/1e6),
-		fmt.Sprintf("the two %.0f MB, which is less than the 1,074 MB", mostWritten(o, engine.AuditMaxAge, true)/1e6),
-		fmt.Sprintf("In an hour it is %.0f MB, %.0f %% of the stream", mostWritten(o, time.Hour, true)/1e6, 100*mostWritten(o, time.Hour, true)/engine.AuditMaxBytes),
-		fmt.Sprintf("At most %d,%03d records of strangers and as many of users", o.MaxOpen/1000, o.MaxOpen%1000),
-		fmt.Sprintf("acts wait in memory, %d MiB of them", o.MaxActBytes>>20),
-		fmt.Sprintf("a stop could not write within %.0f s", o.FlushTimeout.Seconds()),
-		fmt.Sprintf("for at most %.0f s, and logs what", o.FlushTimeout.Seconds()),
-		fmt.Sprintf("%d stands for %d or more", audit.MaxAddresses, audit.MaxAddresses),
-		fmt.Sprintf("at most %d bytes of `subject` and `reason` and %d of each other", audit.MaxTextBytes, audit.MaxNameBytes),
-		"`AUDIT` is kept for 90 days and holds 1 GiB, `AUDIT_ADMIN` for a year and 1 GiB",
+		fmt.Sprintf("%.0f MB with overflow records, below the 1,074 MB", mostWritten(o, engine.AuditMaxAge, true)/1e6),
+		fmt.Sprintf("One hour adds at most %.0f MB, %.0f%% of the stream", mostWritten(o, time.Hour, true)/1e6, 100*mostWritten(o, time.Hour, true)/engine.AuditMaxBytes),
+		fmt.Sprintf("At most %d,%03d records are open for users, and as many for unauthenticated clients", o.MaxOpen/1000, o.MaxOpen%1000),
+		fmt.Sprintf("up to %d MiB of actions queue in memory", o.MaxActBytes>>20),
+		fmt.Sprintf("Shutdown waits up to %.0f s", o.FlushTimeout.Seconds()),
+		fmt.Sprintf("%d means %d or more", audit.MaxAddresses, audit.MaxAddresses),
+		fmt.Sprintf("%d bytes for `subject` and `reason` and %d for other fields", audit.MaxTextBytes, audit.MaxNameBytes),
+		"`AUDIT` keeps records for 90 days and `AUDIT_ADMIN` for a year, each up to 1 GiB",
 	} {
 		if !strings.Contains(string(page), want) {
 			t.Errorf("the page does not say %q", want)

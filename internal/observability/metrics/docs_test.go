@@ -18,8 +18,8 @@ var update = flag.Bool("update", false, "rewrite the tables of docs/reference/me
 
 const (
 	page        = "../../../docs/reference/metrics.md"
-	tableBegins = "| name | type | labels | what |\n|---|---|---|---|\n"
-	namesBegin  = "| reason | |\n|---|---|\n"
+	tableBegins = "| Name | Type | Labels | Description |\n|---|---|---|---|\n"
+	namesBegin  = "| Reason | Meaning |\n|---|---|\n"
 )
 
 // TestThePageIsTheRegistry holds docs/reference/metrics.md: each figure with its type, its
