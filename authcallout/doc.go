@@ -1,21 +1,15 @@
-// Package authcallout decides what a browser's connection may do; the answer is a
-// signed user JWT, the grant, or a denial. The gateway asks in the process (Decide), or
-// nats-server does on $SYS.REQ.USER.AUTH (ADR-26) before it lets a connection in:
+// Package authcallout authorizes client connections. The result is a signed user JWT (the
+// grant) or a denial. The gateway calls Decide in process, or nats-server sends an auth
+// callout request on $SYS.REQ.USER.AUTH (NATS ADR-26) before it accepts a connection.
 //
-//	gateway ───── login, ask ────▶ queue ──▶ worker:
-//	nats-server ── request JWT ──▶ queue ──▶ worker: which link?     internal/auth/session
-//	                                                 who is it?      Verifier
-//	                                                 what is theirs? Directory
-//	gateway     ◀── user JWT ──────────────── sign ◀─┘
-//	nats-server ◀── response JWT ──┘           └──▶ verdict, for the link: internal/auth/session
+// Both paths share one queue. A worker looks up the pending login (internal/auth/session),
+// verifies the token (Verifier), checks access (Directory) and signs the grant.
 //
-// A link to the server is registered under (server id, client id), which is how the
-// callout finds out what the gateway wants, and where it leaves the verdict before the
-// server has its answer: the server tells a client nothing but "Authorization
-// Violation", the gateway can tell the reason.
+// The gateway registers each auth callout connection under its server id and client id.
+// The callout reads the requested access from that entry and stores its decision there before
+// it replies, because nats-server itself reports only "Authorization Violation".
 //
-// There is no queue group: each callout answers its own server only and is
-// silent to the others, because only its own process holds the link. A request
-// of its own server without a link comes from somewhere else than the gateway,
-// the TCP port for instance, and is denied.
+// There is no queue group. Each callout serves only its own server, because only its process
+// has the registry entry. A request without an entry did not come through the gateway and is
+// denied, unless it is the login of a named key (internal/auth/keyring).
 package authcallout

@@ -43,7 +43,7 @@ func TestNoWorkerWaitsForAnIssuersKeys(t *testing.T) {
 		t.Errorf("got %v, want a passing denial", err)
 	}
 	// Had it waited, the set could not have been fetched.
-	if why := "the token's key is not in the issuer's key set as it is known here"; log.Count(why) != 1 {
+	if why := "the token's key is not in the cached key set of its issuer"; log.Count(why) != 1 {
 		t.Errorf("the log does not say %q:\n%s", why, log.String())
 	}
 }

@@ -1,16 +1,10 @@
-// Package access is what browsers may do on this node, and for how long: which token
-// holds which grant, and how a grant begins, grows, is renewed, reviewed and ends.
+// Package access tracks the grant of each token on this node, from login to expiry.
 //
-//	Login ── screened ──▶ credential of the token ── has no grant that will do ──▶ Verdicts
-//	                          │   ▲                                                  │
-//	          the browsers    │   └──────────── the next grant ◀─────────────────────┘
-//	          that share it ◀─┘
+// Login pre-validates the token and reuses its grant, or requests one through Verdicts. All
+// clients that use a token share its grant. The grant is replaced as a whole when a client
+// joins another conversation (Join), shortly before it expires, when access changes (Changed)
+// and when an operator drops it (Forget). If it cannot be renewed, its clients are closed.
 //
-// A grant changes as a whole, for all browsers of its token: when a browser joins one
-// more conversation (Join), when it is about to end (a timer), when somebody's access
-// has changed (Changed), when an operator wants it gone (Forget). What cannot be renewed
-// ends with its browsers.
-//
-// Access decides nothing itself: the grants are those of the signed user JWTs that the
-// verdicts bring. Of browsers it knows what Browser says.
+// The package makes no authorization decisions: grants come from the user JWTs that the auth
+// callout signs. The gateway calls it, and it reaches clients through the Browser interface.
 package access

@@ -1,11 +1,11 @@
-// Package calloutconn asks nats-server for the verdict on a browser's login: a link is an
-// in-process connection with the browser's address and CONNECT, by which the server
-// asks the auth callout (ADR-26).
+// Package calloutconn authorizes a client's login through nats-server. It opens an in-process
+// connection (a "link") with the client's address and CONNECT, which makes the server send an
+// auth callout request (NATS ADR-26).
 //
-//	Decide ── dial ──▶ INFO: client id ──▶ session.Registry: what is asked for
+//	Decide ── dial ──▶ INFO: client id ──▶ session.Registry: requested access
 //	       ── CONNECT, PING ──▶ nats-server ── request ──▶ callout
-//	       ◀── PONG or -ERR ───────────────────────────────┘ verdict in the registry
+//	       ◀── PONG or -ERR ───────────────────────────────┘ decision in the registry
 //
-// The server tells a client nothing but "Authorization Violation"; the callout leaves
-// the signed user JWT, or the reason of a denial, in the registry before it answers.
+// The server reports only "Authorization Violation", so the callout stores the signed user
+// JWT or the reason for the denial in the registry before it replies.
 package calloutconn

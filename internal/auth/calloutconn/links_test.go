@@ -107,14 +107,14 @@ func TestDecideTellsWhatTheServerAndTheCalloutSay(t *testing.T) {
 		{"a denial counts whatever the server says", engine{info: goodInfo, then: says("PONG\r\n")}, func(r *session.Registry) { r.Deny(key, denial) }, "token expired"},
 		{"a verdict that the server does not follow", engine{info: goodInfo, then: says("-ERR 'maximum connections exceeded'\r\n")}, func(r *session.Registry) { r.Grant(key, good) }, "maximum connections exceeded"},
 		{"let in without a verdict", engine{info: goodInfo, then: says("PONG\r\n")}, func(*session.Registry) {}, session.ErrNoVerdict.Reason},
-		{"the server hangs up", engine{info: goodInfo, then: says(""), hangsUp: true}, func(r *session.Registry) { r.Grant(key, good) }, "ended without a verdict"},
-		{"a line without an end", engine{info: goodInfo, then: says(strings.Repeat("x", 64<<10))}, func(*session.Registry) {}, "a line of more than"},
+		{"the server hangs up", engine{info: goodInfo, then: says(""), hangsUp: true}, func(r *session.Registry) { r.Grant(key, good) }, "closed without a decision"},
+		{"a line without an end", engine{info: goodInfo, then: says(strings.Repeat("x", 64<<10))}, func(*session.Registry) {}, "line is longer than"},
 		{"a verdict that is no JWT", engine{info: goodInfo, then: says("PONG\r\n")}, func(r *session.Registry) { r.Grant(key, "letmein") }, "user JWT"},
-		{"a verdict of somebody else", engine{info: goodInfo, then: says("PONG\r\n")}, func(r *session.Registry) { r.Grant(key, foreign) }, "has signed it"},
-		{"an INFO that is none", engine{info: "HELLO\r\n", then: says("")}, func(*session.Registry) {}, "no INFO"},
-		{"another line than INFO", engine{info: "OFNI" + goodInfo[4:], then: says("")}, func(*session.Registry) {}, "no INFO"},
-		{"an INFO without a client id", engine{info: `INFO {"server_id":"NSERVER"}`, then: says("")}, func(*session.Registry) {}, "no INFO"},
-		{"an INFO without a server id", engine{info: `INFO {"client_id":7}`, then: says("")}, func(*session.Registry) {}, "no INFO"},
+		{"a verdict of somebody else", engine{info: goodInfo, then: says("PONG\r\n")}, func(r *session.Registry) { r.Grant(key, foreign) }, "expected the callout's issuer"},
+		{"an INFO that is none", engine{info: "HELLO\r\n", then: says("")}, func(*session.Registry) {}, "did not start with an INFO"},
+		{"another line than INFO", engine{info: "OFNI" + goodInfo[4:], then: says("")}, func(*session.Registry) {}, "did not start with an INFO"},
+		{"an INFO without a client id", engine{info: `INFO {"server_id":"NSERVER"}`, then: says("")}, func(*session.Registry) {}, "did not start with an INFO"},
+		{"an INFO without a server id", engine{info: `INFO {"client_id":7}`, then: says("")}, func(*session.Registry) {}, "did not start with an INFO"},
 		{"no server", engine{dial: errors.New("it does not run")}, func(*session.Registry) {}, "it does not run"},
 	} {
 		t.Run(c.name, func(t *testing.T) {
@@ -145,7 +145,7 @@ func TestDecideGivesUpAtItsDeadline(t *testing.T) {
 	links := calloutconn.New(engine{info: goodInfo, then: says("")}, session.NewRegistry(), calloutconn.Options{})
 	ctx, cancel := context.WithTimeout(t.Context(), 10*time.Millisecond)
 	defer cancel()
-	if _, err := links.Decide(ctx, session.Login{}, session.Ask{}); err == nil || !strings.Contains(err.Error(), "without a verdict") {
+	if _, err := links.Decide(ctx, session.Login{}, session.Ask{}); err == nil || !strings.Contains(err.Error(), "without a decision") {
 		t.Errorf("got %v", err)
 	}
 }
@@ -219,7 +219,7 @@ func TestTheVerdictOfAnExternalServiceMayComeLate(t *testing.T) {
 		{"a grant", "PONG\r\n", 2 * time.Second, func(r *session.Registry) { r.Grant(key, good) }, "", 2 * time.Second},
 		{"a denial", "-ERR 'Authorization Violation'\r\n", 100 * time.Millisecond, func(r *session.Registry) { r.Deny(key, &session.Denial{Reason: "no"}) }, "no", 100 * time.Millisecond},
 		{"a grant that nobody hears of", "PONG\r\n", time.Hour, func(*session.Registry) {}, session.ErrNoVerdict.Reason, 4 * time.Second},
-		{"a refusal without a reason", "-ERR 'Authorization Violation'\r\n", time.Hour, func(*session.Registry) {}, "refused a link", time.Second},
+		{"a refusal without a reason", "-ERR 'Authorization Violation'\r\n", time.Hour, func(*session.Registry) {}, "rejected an auth callout connection", time.Second},
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {

@@ -43,11 +43,11 @@ func TestValidate(t *testing.T) {
 		{"no owner", directory.Conversation{ID: "c1"}, `"c1" has no owner`},
 		{"an owner with a line break", directory.Conversation{ID: "c1", Owner: "a\nb"}, `bad user id "a\nb"`},
 		{"an empty member", directory.Conversation{ID: "c1", Owner: "alice", Members: []status.UserID{""}}, "bad user id"},
-		{"a member twice", directory.Conversation{ID: "c1", Owner: "alice", Members: []status.UserID{"bob", "carol", "bob"}}, `"bob" is there twice`},
+		{"a member twice", directory.Conversation{ID: "c1", Owner: "alice", Members: []status.UserID{"bob", "carol", "bob"}}, `"bob" is listed twice`},
 		{"1,001 members", directory.Conversation{ID: "c1", Owner: "alice", Members: users(1001)}, "at most 1000"},
 		{"a bad category", directory.Conversation{ID: "c1", Owner: "alice", Categories: []status.Category{"Render"}}, `bad category "Render"`},
 		{"a default category", directory.Conversation{ID: "c1", Owner: "alice", Categories: []status.Category{"engine"}}, `"engine" is a default category`},
-		{"a category twice", directory.Conversation{ID: "c1", Owner: "alice", Categories: []status.Category{"render", "render"}}, `"render" is there twice`},
+		{"a category twice", directory.Conversation{ID: "c1", Owner: "alice", Categories: []status.Category{"render", "render"}}, `"render" is listed twice`},
 		{"created in the year 10,000 of UTC", directory.Conversation{ID: "c1", Owner: "alice", Created: time.Date(9999, 12, 31, 23, 0, 0, 0, time.FixedZone("", -7200))}, "RFC 3339"},
 		{"33 categories", directory.Conversation{ID: "c1", Owner: "alice", Categories: categories(33)}, "at most 32"},
 	}

@@ -1,10 +1,8 @@
-// Package directory holds the words for "who may see which conversation": the
-// conversation with its owner, its members and its own categories, the errors
-// that every directory answers with, and the notice that something changed.
+// Package directory defines the types shared by all conversation directories: the conversation
+// with its owner, members and custom categories, the errors, and the change notification.
 //
-// The directories themselves are adapters in packages below, named after their
-// technology: kv keeps conversations in a JetStream key-value bucket. Each runs
-// the one suite in directorytest. Who needs a directory declares the few methods
-// that it calls: authcallout, broadcaster and edge look conversations up, admin
-// writes them, the gateway listens for changes.
+// The implementations are in subpackages: kv is built in, and httpsource, natssource and
+// postgres query external systems. They run the suites in internal/testutil/directorytest.
+// Callers declare the interfaces they need: authcallout, broadcaster and edge look up
+// conversations, admin writes them, and the gateway listens for changes.
 package directory

@@ -1,8 +1,7 @@
-// Package identity answers "who is this?": it verifies the token that a browser
-// hands in with CONNECT and returns the user and the end of the token's life.
+// Package identity authenticates clients: it verifies the token sent with CONNECT and returns
+// the user and the token's expiry. Keys come from files or key sets, parsed by package jwk.
 //
-// It knows nothing of conversations: what the user may see is the directory's
-// word. authcallout brings the two together. Of a token that is refused only a
-// fixed text leaves this package, never the token or a part of it, so that the
-// text can be logged, audited and sent to the browser as it stands.
+// Access to conversations is the directory's job; authcallout combines the two. The error for
+// a rejected token is a fixed text that contains no part of the token, so it is safe to log,
+// audit and send to the client.
 package identity

@@ -50,7 +50,7 @@ func TestOnlyAKeySetOfTheIssuersOwnIsTaken(t *testing.T) {
 		{"a set that breaks off", func(w http.ResponseWriter, _ *http.Request) {
 			w.Header().Set("Content-Length", "100000")
 			_, _ = w.Write(set)
-		}, "breaks off"},
+		}, "incomplete response"},
 		{"a set without end", func(w http.ResponseWriter, r *http.Request) {
 			for r.Context().Err() == nil {
 				if _, err := w.Write(bytes.Repeat([]byte(" "), 64<<10)); err != nil {
@@ -64,7 +64,7 @@ func TestOnlyAKeySetOfTheIssuersOwnIsTaken(t *testing.T) {
 		}, "headers"},
 		{"keys of other algorithms", func(w http.ResponseWriter, _ *http.Request) {
 			_, _ = w.Write(jwktest.Set(t, jwktest.New(t, jwk.EdDSA, "b").JWK(t)))
-		}, "none of its keys is for"},
+		}, "no key supports any of"},
 		{"a redirect elsewhere", func(w http.ResponseWriter, r *http.Request) { http.Redirect(w, r, evil.URL, http.StatusFound) }, "answer is 302"},
 		{"a redirect for good", func(w http.ResponseWriter, r *http.Request) {
 			http.Redirect(w, r, "/keys", http.StatusPermanentRedirect)
@@ -109,7 +109,7 @@ func TestOnlyAKeySetOfTheIssuersOwnIsTaken(t *testing.T) {
 			t.Errorf("got %v", err)
 		}
 		is.JWKS.CAFile = file(t, "none.pem", []byte("none"))
-		if _, _, err := identity.Fetch(t.Context(), is); err == nil || !strings.Contains(err.Error(), "no certificate") {
+		if _, _, err := identity.Fetch(t.Context(), is); err == nil || !strings.Contains(err.Error(), "no PEM certificate") {
 			t.Errorf("got %v", err)
 		}
 	})

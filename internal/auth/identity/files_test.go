@@ -107,7 +107,7 @@ func TestASecretIsRotatedWhileItIsInUse(t *testing.T) {
 		f.expect("with both", []string{"a", "b"}, a, b)
 		f.write("old", secretOf(b))
 		f.expect("when the old one has gone", []string{"b"}, a, b)
-		f.logged("a file of keys was changed", 2)
+		f.logged("reloaded a token key file", 2)
 		if text := f.log.String(); strings.Contains(text, string(a.Private.([]byte))) || strings.Contains(text, string(b.Private.([]byte))) {
 			t.Errorf("the log shows a secret:\n%s", text)
 		}
@@ -124,7 +124,7 @@ func TestAFileThatCannotBeUsedLeavesTheKeysAsTheyWere(t *testing.T) {
 			f.expect(name, []string{"a"}, a)
 			f.expect(name+", a while later", []string{"a"}, a)
 			times++
-			f.logged("cannot be used", times)
+			f.logged("key file is invalid", times)
 		}
 		f.write("s", secretOf(b))
 		must(t, os.Chmod(f.path("s"), 0o644))
@@ -161,11 +161,11 @@ func TestAFileThatIsTakenAwayTakesItsKeysAlongUnlessTheyAreTheLast(t *testing.T)
 		f.expect("just after", []string{"a", "b"}, a, b)
 		time.Sleep(5 * time.Second)
 		f.expect("a while later", []string{"b"}, a, b)
-		f.logged("is gone, and what it had is refused", 1)
+		f.logged("is missing; its keys are no longer accepted", 1)
 		must(t, os.Remove(f.path("new")))
 		time.Sleep(time.Minute)
 		f.expect("without any file", []string{"b"}, a, b)
-		f.logged("the issuer has no other", 1)
+		f.logged("the issuer's only token key file", 1)
 		f.write("old", secretOf(a))
 		f.expect("when one is back", []string{"a", "b"}, a, b)
 	})

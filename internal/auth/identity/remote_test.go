@@ -336,7 +336,7 @@ func TestTheLogSaysWhatBecomesOfAKeySetOnce(t *testing.T) {
 			_, line, _ = strings.Cut(line, "msg=")
 			lines = append(lines, line)
 		}
-		want := []string{"was fetched", "cannot be fetched", "for too long", "was fetched"}
+		want := []string{"fetched an issuer", "cannot fetch", "has expired", "fetched an issuer"}
 		if len(lines) != len(want) {
 			t.Fatalf("got %q", lines)
 		}

@@ -1,12 +1,10 @@
-// Package keyring holds the named keys: who, beside the keys of DIR/keys that
-// nats.conf names, may connect to the NATS server as an operator, a viewer or a
-// service, and with what name they stand in the audit. `statuswire key` makes and
-// ends them while the server runs.
+// Package keyring stores named keys. In addition to the built-in keys in DIR/keys, they let
+// operators, viewers, services and responders connect to the NATS server, and identify them
+// in the audit. `statuswire key` creates and revokes them at run time.
 //
-// Only public keys are here. The seed is made by the command line and stays with
-// it; who holds it signs the server's nonce with it, and the auth callout looks the
-// public key up (authcallout).
+// Only public keys are stored. The CLI generates and keeps the seed; its holder signs the
+// server's nonce, and authcallout looks up the public key.
 //
-// The keys are in a JetStream key-value bucket, one under each name, that
-// internal/store/kvcache keeps in memory on every node.
+// Keys are stored by name in a JetStream key-value bucket, which internal/store/kvcache
+// mirrors in memory on every node.
 package keyring

@@ -7,7 +7,7 @@ var (
 	// ErrNotFound: there is no key of that name.
 	ErrNotFound = errors.New("there is no key of that name")
 	// ErrExists: the name, or the public key, is taken.
-	ErrExists = errors.New("the key already exists")
+	ErrExists = errors.New("the key exists already")
 	// ErrInvalid: the key breaks a rule of Validate.
 	ErrInvalid = errors.New("key is invalid")
 	// ErrTooMany: there are MaxKeys.

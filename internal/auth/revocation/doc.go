@@ -1,10 +1,8 @@
-// Package revocation holds what administrators have taken back: users who are blocked,
-// and tokens that count no more although they have not ended.
+// Package revocation stores blocked users and tokens revoked before their expiry.
 //
-// It says of a token that its verifier has found good whether it counts all the same.
-// The callout asks for each login; who has logged in already is looked at again when
-// something is taken back (internal/auth/access).
+// authcallout checks the list at each login, after verifying the token. internal/auth/access
+// rechecks connected clients when the list changes.
 //
-// The entries are in a JetStream key-value bucket, one under each user or token, that
-// internal/store/kvcache keeps in memory on every node. One that is over is taken out.
+// Entries are stored by user or token in a JetStream key-value bucket, which
+// internal/store/kvcache mirrors in memory on every node. Expired entries are removed.
 package revocation

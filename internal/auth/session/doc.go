@@ -1,6 +1,4 @@
-// Package session holds what the gateway and the callout both need to know of a
-// browser's connection: the link that waits for a verdict, and the grant, the
-// signed user JWT with its permissions compiled, that says what the session may
-// do. It is between the two so that neither imports the other; so are the words
-// (inspect.go) in which the gateway tells operators about its connections.
+// Package session holds the types that the gateway and authcallout share, so that neither
+// imports the other: the registry of logins that await a decision, the grant (a signed user
+// JWT with compiled permissions), and the connection reports for operators (inspect.go).
 package session

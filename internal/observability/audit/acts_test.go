@@ -166,17 +166,17 @@ func TestActsThatFindNoRoomAreInTheLogAndCounted(t *testing.T) {
 			t.Errorf("stats %+v", st)
 		}
 		err := r.Stop(t.Context())
-		if err == nil || err.Error() != "audit: 0 events and 100 acts of administrators could not be written" {
+		if err == nil || err.Error() != "audit: 0 events and 100 administrative actions could not be written" {
 			t.Errorf("stop: %v", err)
 		}
 		r.Record(removal)
 		handler.Close()
-		if n := strings.Count(log.String(), "an administrator's act is not recorded"); n != acts+1 {
+		if n := strings.Count(log.String(), "failed to record an administrative action"); n != acts+1 {
 			t.Errorf("%d of %d are in the log", n, acts+1)
 		}
 		for _, want := range []string{
-			`why="too many wait for the stream AUDIT_ADMIN"`, `why="the stream AUDIT_ADMIN did not acknowledge in time"`,
-			`why="the audit has stopped"`, `\"kind\":\"member_removed\",\"count\":1,\"user\":\"bob\",\"conversation\":\"c1\"`,
+			`why="the queue for the stream AUDIT_ADMIN is full"`, `why="the stream AUDIT_ADMIN did not acknowledge in time"`,
+			`why="the audit recorder has stopped"`, `\"kind\":\"member_removed\",\"count\":1,\"user\":\"bob\",\"conversation\":\"c1\"`,
 		} {
 			if !strings.Contains(log.String(), want) {
 				t.Errorf("the log has no %s", want)

@@ -1,29 +1,21 @@
-// Package audit writes security events to two streams: denials, refusals and limits
-// hit to AUDIT, what administrators do and what follows from it to AUDIT_ADMIN. Any
-// part may record, none ever waits for it.
+// Package audit writes security events to two streams: denials and exceeded limits to AUDIT,
+// administrative actions and their effects to AUDIT_ADMIN. Recording never blocks the caller.
 //
-// An act of an administrator is a record of its own, written at once, by a goroutine
-// that does nothing else: what strangers do cannot fold it, hold it up or push it out
-// of its stream. Everything else is noise in somebody's hands, and bounded. Equal
-// events of a user and a network are folded, so that somebody who is refused a
-// thousand times a second makes one record a second, then one a minute, with the
-// count in it:
+//	action ─▶ queue, in order ─────────▶ audit.admin.<kind> ─▶ AUDIT_ADMIN
+//	event ──▶ table of open records ───▶ audit.<kind> ───────▶ AUDIT
 //
-//	act ───▶ queue ── in order, until it is acknowledged ──────────▶ audit.admin.<kind> ─▶ AUDIT_ADMIN
-//	event ─▶ table of open records ── one has waited its time ─────▶ audit.<kind> ──────▶ AUDIT
-//	           one for strangers, one for users
+// Each administrative action is one record, written at once by a dedicated goroutine, so
+// client traffic cannot delay or evict it.
 //
-// A record waits Options.Window for more of its kind. One that goes on waits twice
-// as long each time, up to Options.MaxWindow. While the stream does not acknowledge,
-// records stay in the table and go on folding.
+// Equal events of one user and network are aggregated into a record with a count. A record
+// stays open for Options.Window, which doubles up to Options.MaxWindow while the events
+// continue. Aggregation also continues while the stream does not acknowledge writes.
 //
-// A new record has to be paid for, by the share of its user or network (Share) and by
-// the budget of all strangers or all users (Budget), so that nobody washes out what is
-// kept. Nothing is dropped silently: who has used up its share gets one record that
-// counts (kind overflow, with whose it is), and so does, together, what finds no
-// budget and no room in the table (kind overflow, with the limit's name). Over all
-// records of AUDIT, the counts add up to the events.
+// Each new record is charged to a quota per user or network (Share) and to a budget for all
+// users or all unauthenticated clients (Budget), so a flood cannot evict older records. Events
+// over quota, over budget or beyond the table's capacity are counted in records of the kind
+// overflow: the counts in AUDIT always add up to the number of events.
 //
-// The neighbours: internal/store/engine makes the connection and the streams; internal/observability/loglimit
-// cleans texts; gateway, authcallout and admin have the events, and app hands them over.
+// internal/store/engine provides the connection and the streams, and package loglimit
+// sanitizes text. app forwards the events of gateway, authcallout and admin.
 package audit

@@ -479,7 +479,7 @@ func TestStopGivesUpInTimeAndSaysHowManyAreLost(t *testing.T) {
 		r.Record(audit.Event{Kind: audit.KindClosed, User: "bob"})
 		begin := time.Now()
 		err := r.Stop(t.Context())
-		if err == nil || err.Error() != "audit: 3 events and 0 acts of administrators could not be written" {
+		if err == nil || err.Error() != "audit: 3 events and 0 administrative actions could not be written" {
 			t.Errorf("error %v", err)
 		}
 		if took := time.Since(begin); took != 3*time.Second {

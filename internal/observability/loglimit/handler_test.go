@@ -23,7 +23,7 @@ func TestALineThatComesAThousandTimesASecondIsWrittenOnceASecondAndSummedUp(t *t
 			time.Sleep(time.Millisecond)
 		}
 		h.Close()
-		written, sums := paper.lines(`msg="request refused"`), paper.lines("left out")
+		written, sums := paper.lines(`msg="request refused"`), paper.lines("suppressed repeated")
 		if n := len(written); n < seconds || n > seconds+10 {
 			t.Errorf("%d lines are written", n)
 		}
@@ -52,7 +52,7 @@ func TestWhatIsLeftOutIsToldAlthoughNoLineFollows(t *testing.T) {
 			log.Warn("refused")
 		}
 		time.Sleep(time.Minute)
-		if got := paper.lines("left out"); len(got) != 1 || !strings.Contains(got[0], "count=90 like=refused") {
+		if got := paper.lines("suppressed repeated"); len(got) != 1 || !strings.Contains(got[0], "count=90 like=refused") {
 			t.Errorf("got %q", got)
 		}
 	})
@@ -227,7 +227,7 @@ func TestLinesOfALibrary(t *testing.T) {
 		if n := len(paper.lines(`msg="http: TLS`)); n != 10 {
 			t.Errorf("%d lines about handshakes", n)
 		}
-		if n := len(paper.lines("left out")); n != 1 {
+		if n := len(paper.lines("suppressed repeated")); n != 1 {
 			t.Errorf("%d sums", n)
 		}
 		for _, want := range []string{

@@ -1,14 +1,10 @@
-// Package metrics holds the figures of one process for Prometheus, in a registry
-// of its own. They come in two ways:
+// Package metrics exposes the process's Prometheus metrics from a private registry. Components
+// push events through methods such as Metrics.Delivered and Metrics.Refused. Counters that
+// components and the NATS server already keep are read from Sources at each scrape.
 //
-//	pushed   Metrics.Delivered, Refused, Connect, …: called where it happens, for
-//	         what nobody counts yet
-//	pulled   Sources: functions that are asked at each scrape, for what the parts
-//	         and the NATS server count anyway
+// Names and label values are stable; docs/reference/metrics.md lists them. No label contains a
+// user, a conversation or an address, because their cardinality is unbounded.
 //
-// Names and label values are stable; docs/reference/metrics.md lists them all. No label has
-// a user, a conversation or an address in it: their number has no bound.
-//
-// The neighbours: gateway, internal/delivery/fanout and authcallout push; app wires the
-// sources and serves Handler.
+// gateway, internal/delivery/fanout and authcallout push; app wires the sources and serves
+// Handler.
 package metrics

@@ -1,24 +1,19 @@
-// Package backup takes what an installation has stored into one file, while it runs, and
-// puts it back.
+// Package backup saves the data of a running installation to one file and restores it. The
+// file is a ZIP archive with one snapshot per stream and a manifest signed by the issuer key.
 //
 //	statuswire backup ──admin.backup.…──▶ Service ──internal/store/snapshot──▶ JetStream
-//	       │ ◀── one piece for each request ──┘
-//	       ▼
-//	     FILE: a ZIP archive of one snapshot for each stream, and a manifest that the
-//	           installation's issuer has signed
+//	                  ◀── one chunk per request ──┘
 //
-// Operators ask from an account of their own, and reach nothing but this service: it
-// believes a file only if the installation itself has written it, so that nobody can make
-// up a record of the audit, and puts the streams back by rules of its own:
+// Operators connect to a separate account and reach the streams only through Service. It
+// accepts only files that this installation signed, so audit records cannot be forged, and
+// restores each stream by a fixed rule:
 //
-//	STATUS               as in the file, with its epoch; the sequences go on behind all that
-//	                     were given out (sequence.go)
-//	AUDIT, AUDIT_ADMIN   the file's records, then those that were written since
+//	STATUS               as in the file, with its epoch; new sequences continue after the
+//	                     highest one ever issued (sequence.go)
+//	AUDIT, AUDIT_ADMIN   the file's records, followed by those written since
 //	directory            as in the file
-//	keys, revocations    what is not there any more; what was written since holds: a key that
-//	                     was ended does not come back
+//	keys, revocations    missing entries only; later changes win, so a revoked key stays revoked
 //
-// A stream is replaced as a whole, and what was there comes back when that fails, or the
-// process is killed (swap.go); a bucket is written entry by entry (entries.go).
-// Every node of a cluster sees both by itself.
+// A stream is replaced as a whole, and rolled back after a failure or a crash (swap.go). A
+// bucket is written entry by entry (entries.go). Both replicate to every node of a cluster.
 package backup

@@ -150,7 +150,7 @@ func TestWhatWasThereIsBackWhenAStreamCannotBeRestored(t *testing.T) {
 	i.publish(t, 10)
 	before := i.state(t)
 	err := i.restore(t, file, true)
-	if err == nil || !strings.Contains(err.Error(), "AUDIT_ADMIN is as in the backup, STATUS and what comes behind it is as it was") {
+	if err == nil || !strings.Contains(err.Error(), "AUDIT_ADMIN restored, STATUS and later streams are unchanged") {
 		t.Errorf("%v", err)
 	}
 	if now := i.state(t); now != before {

@@ -86,7 +86,7 @@ func (r *restorer) run(ctx context.Context) error {
 			state = k.name + " is missing until this server restarts and recovers its previous contents"
 		}
 		if len(done) > 0 {
-			state = strings.Join(done, ", ") + " was restored, " + state
+			state = strings.Join(done, ", ") + " restored, " + state
 		}
 		return fmt.Errorf("%w; %s: restore again with --replace", err, state)
 	}

@@ -1,9 +1,9 @@
-// Package clusteradmin is the nodes of a cluster as an operator sees them: who is there, all
-// browsers, whichever node they are on, and what ends or explains their connections.
+// Package clusteradmin runs operator requests across a cluster: it lists nodes and client
+// connections, closes connections and explains their state.
 //
-//	admin ──▶ Fleet ──▶ Node, this one
+//	admin ──▶ Fleet ──▶ the local Node
 //	            └──peers.Ask──▶ the Fleet of every other node ──▶ its Node
 //
-// Any node can be asked. One that does not answer within a second is named, and the rest
-// is told without it.
+// Any node accepts a request. Nodes that do not reply within a second are named in the result,
+// which covers the remaining ones.
 package clusteradmin

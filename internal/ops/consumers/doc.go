@@ -1,20 +1,11 @@
-// Package consumers makes the consumers with which operators read a stream, in
-// place of JetStream.
+// Package consumers validates operators' requests to create JetStream consumers, and allows
+// only pull consumers. nats.conf maps $JS.API.CONSUMER.CREATE.… in the account OPS to
+// consumer.create.…; Service forwards valid requests to JetStream and returns its reply as is.
 //
-//	nats sub --stream ─▶ $JS.API.CONSUMER.CREATE.AUDIT.… (account OPS)
-//	                          │ import of nats.conf
-//	                          ▼
-//	                     consumer.create.AUDIT.…          Service: only pull consumers
-//	                          │
-//	                          ▼
-//	                     $JS.API.CONSUMER.CREATE.AUDIT.…  JetStream, whose answer is
-//	                                                      handed on as it is
-//
-// JetStream itself takes any: one whose deliver_subject belongs to another stream as
-// well (marks.x, audit.admin.x, $KV.directory.x: seen on nats-server 2.15.2), and what
-// it sends there has nobody's permissions to pass. That a record came to stand in
-// another stream that way was not seen; it is not left to chance. The subject is in the
-// payload, which permissions cannot look into.
+// JetStream itself accepts a push consumer whose deliver_subject belongs to another stream
+// (marks.x, audit.admin.x or $KV.directory.x, as of nats-server 2.15.2), and its deliveries
+// bypass publish permissions. No write to another stream has been observed that way, but the
+// check rules it out. Permissions cannot, because the subject is in the payload.
 //
 // An operator's other requests, acknowledgements included, go straight to JetStream. A
 // viewer's requests to create, delete and acknowledge arrive on consumer.viewer.<stream>.>,

@@ -1,5 +1,5 @@
-// Package demo is a conversation in which a simulated agent works, and the tokens with
-// which the page shows it.
+// Package demo publishes the statuses of a simulated agent to a demo conversation, and issues
+// the tokens that the web page uses to watch it.
 package demo
 
 import (

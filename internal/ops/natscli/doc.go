@@ -1,3 +1,3 @@
-// Package natscli keeps the contexts of the nats CLI below the data folder: with which
-// address and which key it connects to this server.
+// Package natscli writes nats CLI contexts into the data directory. Each holds this server's
+// address and the key to connect with.
 package natscli

@@ -1,9 +1,9 @@
-// Package readiness decides whether a server is to get traffic, and says why not:
+// Package readiness decides whether a server should receive traffic and, if not, reports why:
 //
 //	starting ──▶ serving ──▶ stopping
 //
-// What goes by itself when a cluster has elected a leader changes nothing, so that traffic
-// does not move about with each election.
+// Transient failures during a leader election do not affect readiness, so that load balancers
+// do not move traffic at every election.
 package readiness
 
 import (

@@ -35,12 +35,12 @@ func TestAPairThatIsNoneSaysWhy(t *testing.T) {
 	}{
 		{"a pair", cert, key, 0o600, ""},
 		{"a pair for the group as well", cert, key, 0o640, ""},
-		{"a key that everybody may read", cert, key, 0o644, "is open to every user of this machine"},
-		{"the key of another", cert, other, 0o600, "is not that of the certificate"},
-		{"half a certificate", cert[:len(cert)/2], key, 0o600, "are no pair in PEM"},
-		{"half a key", cert, key[:len(key)/2], 0o600, "are no pair in PEM"},
-		{"the one in the place of the other", key, cert, 0o600, "are no pair in PEM"},
-		{"nothing", nil, nil, 0o600, "are no pair in PEM"},
+		{"a key that everybody may read", cert, key, 0o644, "is accessible to every user of this machine"},
+		{"the key of another", cert, other, 0o600, "does not match the certificate"},
+		{"half a certificate", cert[:len(cert)/2], key, 0o600, "are not a PEM key pair"},
+		{"half a key", cert, key[:len(key)/2], 0o600, "are not a PEM key pair"},
+		{"the one in the place of the other", key, cert, 0o600, "are not a PEM key pair"},
+		{"nothing", nil, nil, 0o600, "are not a PEM key pair"},
 		{"a large file", make([]byte, 300<<10), key, 0o600, "is longer than"},
 	} {
 		t.Run(tt.name, func(t *testing.T) {
@@ -90,9 +90,9 @@ func TestACertificateThatBrowsersDoNotTakeIsTold(t *testing.T) {
 		{good, now, ""},
 		{good, now.Add(-2 * time.Hour), "it is not valid before"},
 		{good, month.Add(-15 * 24 * time.Hour), ""},
-		{good, month.Add(-13 * 24 * time.Hour), "it ends soon"},
-		{good, month, "it has ended"},
-		{read(month), now, "it is for no name"},
+		{good, month.Add(-13 * 24 * time.Hour), "it expires soon"},
+		{good, month, "it expired"},
+		{read(month), now, "it covers no host name"},
 	} {
 		err := tt.pair.Problem(tt.at)
 		if tt.want == "" && err != nil || tt.want != "" && (err == nil || !strings.HasPrefix(err.Error(), tt.want)) {
@@ -149,15 +149,15 @@ func TestHalfAPairLeavesTheLastGoodOneAndIsToldOnce(t *testing.T) {
 		cert, key := ca.Issue(t, time.Now().Add(time.Hour), "two.example")
 		put(t, filepath.Join(dir, "cert.pem"), cert)
 		inForce(t, s, "one.example")
-		if n := strings.Count(log.String(), "the certificate in force stays"); n != 1 {
+		if n := strings.Count(log.String(), "keeping the current certificate"); n != 1 {
 			t.Errorf("told %d times: %s", n, log)
 		}
 		put(t, filepath.Join(dir, "key.pem"), key)
 		inForce(t, s, "two.example")
-		if n := strings.Count(log.String(), "the certificate was read again"); n != 1 {
+		if n := strings.Count(log.String(), "reloaded the certificate"); n != 1 {
 			t.Errorf("the new one is told %d times: %s", n, log)
 		}
-		if !strings.Contains(log.String(), "it ends soon") {
+		if !strings.Contains(log.String(), "it expires soon") {
 			t.Errorf("an hour is not soon: %s", log)
 		}
 		put(t, filepath.Join(dir, "cert.pem"), nil)
@@ -166,7 +166,7 @@ func TestHalfAPairLeavesTheLastGoodOneAndIsToldOnce(t *testing.T) {
 		inForce(t, s, "two.example")
 		put(t, filepath.Join(dir, "cert.pem"), nil)
 		inForce(t, s, "two.example")
-		if n := strings.Count(log.String(), "are no pair in PEM"); n != 2 {
+		if n := strings.Count(log.String(), "are not a PEM key pair"); n != 2 {
 			t.Errorf("told %d times of two: %s", n, log)
 		}
 	})
@@ -199,7 +199,7 @@ func TestAFolderThatIsExchangedIsFollowed(t *testing.T) {
 		s, log := start(t, dir)
 		mount("two")
 		inForce(t, s, "two.example")
-		if strings.Contains(log.String(), "stays") {
+		if strings.Contains(log.String(), "keeping the current") {
 			t.Errorf("the exchange was seen half: %s", log)
 		}
 	})

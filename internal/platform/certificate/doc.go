@@ -1,7 +1,6 @@
-// Package certificate holds the server's certificate with its key, and follows the
-// files that they are in: who renews them writes the new pair, and nothing restarts.
+// Package certificate loads the server's TLS key pair and reloads it when the files change.
 //
-// The files are read, not watched: a folder that Kubernetes mounts changes by a symlink
-// above it, and a pair is two files that are written one after the other. What does not
-// fit together, or cannot be read, leaves the pair in force that was.
+// The files are polled rather than watched: Kubernetes updates a mounted directory by swapping
+// a symlink above it, and the two files are written one after the other. If they are unreadable
+// or do not match, the current pair stays in use.
 package certificate

@@ -1,4 +1,4 @@
-// Package datalock keeps a second server out of a data folder.
+// Package datalock locks a data directory so that only one server uses it.
 package datalock
 
 import (

@@ -14,7 +14,7 @@ func TestOneServerHasTheFolderUntilItLetsGo(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	if _, err := datalock.Lock(dir); err == nil || !strings.Contains(err.Error(), "another server runs with the data folder "+dir) {
+	if _, err := datalock.Lock(dir); err == nil || !strings.Contains(err.Error(), "another server is using the data directory "+dir) {
 		t.Errorf("a second one: %v", err)
 	}
 	unlock()

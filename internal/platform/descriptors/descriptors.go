@@ -1,12 +1,10 @@
-// Package descriptors shares out the files and sockets that the process may have
-// open at once. A browser that takes the last one has a stream write fail, so
-// browsers get what is left when the streams, the services and the server itself
-// have theirs:
+// Package descriptors divides the process's file descriptor limit. If clients took the last
+// descriptor, stream writes would fail, so clients get what remains after the reserves:
 //
-//	available ─┬─ Own       listeners, streams, what is read and written
+//	available ─┬─ Own       listeners, streams and other files
 //	           ├─ Services  NATS clients over TCP
-//	           ├─ Spare     HTTP connections that are only told that there is no room
-//	           └─ Browsers  HTTP connections: sockets, streams of events, requests
+//	           ├─ Spare     HTTP connections accepted only to report overload
+//	           └─ Browsers  HTTP connections: WebSockets, SSE streams, requests
 package descriptors
 
 // Budget says who may have how many.

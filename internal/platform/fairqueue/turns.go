@@ -1,12 +1,10 @@
-// Package fairqueue hands out places to users in turn, so that what one asks for delays
-// nobody else's.
+// Package fairqueue assigns a limited number of slots to users in round-robin order, so that
+// one user's backlog does not delay the others. The caller defines what a user is.
 //
-//	Enter ──▶ (waits in the user's line) ──▶ has a place ──▶ End ──▶ Leave
-//	  │                                          ▲
-//	  └ one too many: of the user, of all        └ the next user's oldest
+//	Enter ──▶ waits in the user's queue ──▶ holds a slot ──▶ End ──▶ Leave
 //
-// A user who has a line comes next when all others who have one have had their turn. What a
-// user is, who makes the turns says.
+// Enter rejects a request when the per-user or the total limit is reached. A free slot goes to
+// the oldest request of the next user.
 package fairqueue
 
 import (

@@ -1,9 +1,8 @@
-// Package filewatch tells when files have changed, so that a secret, a key or a
-// certificate can be replaced while the server runs.
+// Package filewatch detects file changes, so that secrets, keys and certificates can be
+// replaced while the server runs.
 //
-// It looks, again and again: the links that Kubernetes turns over, network file systems
-// and files that are written in place all show in what a path leads to, and no two of
-// them in the same event. Who follows files calls Look Every so often.
+// It polls, because no single file system event covers Kubernetes symlink swaps, network file
+// systems and in-place writes. Callers call Look at the interval Every.
 package filewatch
 
 import (

@@ -1,7 +1,6 @@
-// Package httpclient asks the HTTP servers that the settings name: an issuer of tokens for
-// its keys, a team's back end for who may see what. It follows no redirect, which would
-// let whoever can cause one say where the answer comes from, and its errors hold no
-// address, in which there may be something private.
+// Package httpclient is the HTTP client for configured servers: token issuers and the directory
+// backend. It follows no redirects, which would let an attacker choose who responds. Its errors
+// omit the URL, which may contain secrets.
 package httpclient
 
 import (

@@ -53,7 +53,7 @@ func TestReadCA(t *testing.T) {
 	if err := os.WriteFile(text, []byte("no PEM"), 0o600); err != nil {
 		t.Fatal(err)
 	}
-	for path, want := range map[string]string{text: "has no certificate in PEM", filepath.Join(dir, "none"): "cannot be read: no such file"} {
+	for path, want := range map[string]string{text: "contains no PEM certificate", filepath.Join(dir, "none"): "cannot be read: no such file"} {
 		if _, err := httpclient.ReadCA(path); err == nil || !strings.Contains(err.Error(), want) {
 			t.Errorf("%s: %v", path, err)
 		}

@@ -1,14 +1,13 @@
-// Package keys keeps the seeds and the secret of one Statuswire installation in
-// DIR/keys: made on the first start, read ever after. Nothing here prints a seed;
-// errors name the file only.
+// Package keys manages the seeds and the token secret of an installation in DIR/keys. They are
+// generated on the first start. Errors name the file and never contain a seed.
 //
-//	service.nk     user key of the services that publish (account STATUS)
-//	operator.nk    user key of the command line and the nats CLI (account OPS)
-//	system.nk      user key for the server's own reports (account OPS)
-//	issuer.nk      account key that signs the grants of the auth callout
-//	xkey.nk        curve key that seals callout requests when they leave the process
-//	NAME.nk        user key that `statuswire key create NAME` made
-//	token.secret   HMAC secret of the development tokens (statuswire token)
+//	service.nk     user key for publishing services (account STATUS)
+//	operator.nk    user key for the statuswire and nats CLIs (account OPS)
+//	system.nk      user key for NATS server reports (account OPS)
+//	issuer.nk      account key that signs the auth callout's grants
+//	xkey.nk        curve key that encrypts callout requests in a cluster
+//	NAME.nk        user key from `statuswire key create NAME`
+//	token.secret   HMAC secret for development tokens (statuswire token)
 package keys
 
 import (

@@ -167,7 +167,7 @@ func TestReadersWithoutKeysSayWhatToDo(t *testing.T) {
 	_, operatorErr := keys.ReadOperator(dir)
 	_, secretErr := keys.ReadTokenSecret(dir)
 	for file, err := range map[string]error{"operator.nk": operatorErr, "token.secret": secretErr} {
-		want := "there is no " + filepath.Join(dir, "keys", file) + ": a start of `statuswire serve --data " + dir + "` makes it"
+		want := "there is no " + filepath.Join(dir, "keys", file) + ": `statuswire serve --data " + dir + "` creates it on first start"
 		if err == nil || err.Error() != want {
 			t.Errorf("error %v, want %q", err, want)
 		}
@@ -256,7 +256,7 @@ func TestWhatIsNoFileWithASecretIsRefused(t *testing.T) {
 		t.Fatal(err)
 	}
 	for path, want := range map[string]string{
-		dir:                          "no regular file",
+		dir:                          "not a regular file",
 		long:                         "is longer than",
 		filepath.Join(dir, "nobody"): "no such file",
 	} {

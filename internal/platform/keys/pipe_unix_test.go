@@ -17,7 +17,7 @@ func TestANamedPipeIsRefusedWithoutWaiting(t *testing.T) {
 	if err := syscall.Mkfifo(path, 0o600); err != nil {
 		t.Fatal(err)
 	}
-	if _, err := keys.ReadSecretFile(path); err == nil || !strings.Contains(err.Error(), "no regular file") {
-		t.Errorf("error %v, want one that says no regular file", err)
+	if _, err := keys.ReadSecretFile(path); err == nil || !strings.Contains(err.Error(), "not a regular file") {
+		t.Errorf("error %v, want one that says not a regular file", err)
 	}
 }

@@ -1,25 +1,23 @@
-// Package limit decides whether one more of something is still allowed.
+// Package limit implements rate and concurrency limiters.
 //
-// It is pure: what happened and the time go in, a Verdict comes out. It opens
-// nothing, reads no clock and writes no text; the gateway asks it and says the
-// refusal (internal/protocol/clienterr). There are eight deciders:
+// They do no I/O and read no clock: each takes an event and the time and returns a Verdict. The
+// gateway turns a rejection into a client error (internal/protocol/clienterr).
 //
-//	Meter       one connection: subscriptions, categories, operations a second
-//	FrameMeter  one connection: WebSocket frames that bring no operation, a second
-//	Changes     one user on this node: subscription changes a minute
-//	Counters    how many at once, by key: connections of a user, of an address
-//	Windows     how many in a while, by key: failed logins of an address, changes of a user's grant
-//	Rates       how many a second, by key: upgrades of an address
-//	Rate        how many a second, all together: upgrades
-//	Allowance   how many bytes, by key: answers to a user, who then rests
+//	Meter       per connection: subscriptions, categories, operations per second
+//	FrameMeter  per connection: WebSocket frames without an operation, per second
+//	Changes     per user on this node: subscription changes per minute
+//	Counters    concurrent count by key: connections of a user or an address
+//	Windows     count per time window by key: failed logins, grant changes
+//	Rates       rate by key: upgrades per address
+//	Rate        global rate: upgrades
+//	Allowance   bytes by key: replies to a user, followed by a cool-down
 //
-// A Meter and a FrameMeter have no lock: they belong to their connection. The
-// others are safe for concurrent use.
+// Meter and FrameMeter belong to one connection and have no lock. The others are safe for
+// concurrent use.
 //
-// # One SUB
+// # Checking a SUB
 //
-// A SUB that is refused for one reason must not be counted for another, so the
-// order is:
+// A SUB that one limit rejects must not count against another, so the order is:
 //
 //	v := meter.Sub(op)                    // refused: nothing was counted
 //	v = changes.Sub(now, subject)         // refused: meter.Unsub(op)
@@ -27,12 +25,11 @@
 //
 // # Dry run
 //
-// Each Rule can be in dry-run. It counts as always and its Verdict has all the
-// figures of a refusal, but Refused is false and the caller goes on. What a rule
-// in dry-run lets pass is held as well, so Used may then exceed Limit.
+// A Rule in dry-run mode counts as usual and fills in the Verdict, but Refused is false. What
+// it lets through is counted too, so Used may exceed Limit.
 //
 // # Time
 //
-// Every now is expected not to go back. One that is a little older than another
-// goroutine's is taken for the newest one seen; it never gains anything.
+// now should be monotonic. A value older than one already seen, as from another goroutine, is
+// treated as the newest value seen.
 package limit

@@ -1,5 +1,5 @@
-// Package memory has the process take no more memory than there is, have room while it is
-// busy, and give back what it needs no more.
+// Package memory tunes the Go runtime: it keeps the process within the available memory, gives
+// the heap headroom under load, and returns unused memory to the operating system.
 package memory
 
 import (

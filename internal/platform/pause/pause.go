@@ -1,4 +1,4 @@
-// Package pause lets time pass, but not longer than somebody wants to go on.
+// Package pause provides a cancellable sleep.
 package pause
 
 import "time"

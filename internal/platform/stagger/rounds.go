@@ -1,5 +1,5 @@
-// Package stagger calls each of many once in an interval, a part of them at a time, so
-// that not all are called in the same moment.
+// Package stagger calls each member of a set once per interval, in batches spread over the
+// interval to avoid load spikes.
 package stagger
 
 import (

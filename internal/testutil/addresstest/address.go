@@ -1,10 +1,9 @@
-// Package addresstest gives tests addresses at which nobody else listens, also while a
-// server that is to come back is away.
+// Package addresstest reserves listen addresses for tests, which stay free while a server
+// restarts.
 //
-// A free port that the kernel has picked (port 0) is free for the next one as well once it
-// is closed, and with some servers in one test that happens. These ports are of a range from
-// which kernels pick none by themselves. Each process has a block of it, whose first port it
-// holds as long as it lives.
+// A port chosen by the kernel (port 0) can be reassigned as soon as it is closed, so these
+// ports come from outside the ephemeral range. Each process claims a block by listening on its
+// first port until it exits.
 package addresstest
 
 import (

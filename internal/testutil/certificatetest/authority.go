@@ -1,5 +1,4 @@
-// Package certificatetest issues certificates for tests, of an authority that is new
-// each time.
+// Package certificatetest issues test certificates from a newly generated authority.
 package certificatetest
 
 import (

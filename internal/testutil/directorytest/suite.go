@@ -1,6 +1,5 @@
-// Package directorytest has the suites that directories run, whatever they are made of:
-// what they promise, their callers rely on. RunAnswers is for all, Run for those that are
-// written here, RunTeam for those that are a team's own.
+// Package directorytest holds the conformance suites for directory implementations: RunAnswers
+// for all, Run for writable directories and RunTeam for external ones.
 package directorytest
 
 import (

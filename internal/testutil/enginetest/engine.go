@@ -1,4 +1,4 @@
-// Package enginetest starts servers for tests.
+// Package enginetest starts embedded NATS servers and clusters for tests.
 package enginetest
 
 import (

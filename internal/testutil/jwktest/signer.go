@@ -1,4 +1,4 @@
-// Package jwktest makes keys that sign tokens as an issuer does, for tests.
+// Package jwktest generates issuer keys and signs tokens for tests.
 package jwktest
 
 import (

@@ -1,4 +1,4 @@
-// Package logtest is for tests that read what a process logs while it runs.
+// Package logtest captures log output that tests can read while it is being written.
 package logtest
 
 import (

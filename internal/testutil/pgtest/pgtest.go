@@ -1,5 +1,5 @@
-// Package pgtest starts a PostgreSQL server for tests: the machine's own, on a free port
-// of the loopback interface, with its data in a folder that goes with the test.
+// Package pgtest starts the locally installed PostgreSQL for a test, on a free loopback port
+// and with a temporary data directory.
 package pgtest
 
 import (

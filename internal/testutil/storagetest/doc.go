@@ -1,3 +1,2 @@
-// Package storagetest brings a full disk about, for the tests of those who store.
-// Unix only.
+// Package storagetest simulates a full disk for storage tests. Unix only.
 package storagetest

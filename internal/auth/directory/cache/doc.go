@@ -1,21 +1,13 @@
-// Package cache remembers what a team's own directory has said, so that a status or a
-// SUB does not cost a query, and a directory that is slow or away holds up nobody who
-// need not ask.
+// Package cache caches the replies of an external directory (Source), so that a status or a
+// SUB needs no query and a slow directory delays only cache misses. Concurrent identical
+// lookups share one request. The source invalidates entries through Changed and Hearing.
 //
-//	                   ┌── answers: until a change is heard
-//	Admits             │
-//	Categories ──▶ Directory ──▶ one question at a time of each kind ──▶ Source
-//	                   ▲                                                   │
-//	                   └────────────── Changed, Hearing ◀──────────────────┘
+// A positive access decision is cached for Options.Heard while change notifications arrive,
+// and otherwise for the shorter Options.Unheard. A denial is cached for Options.Negative.
+// If the source fails, an expired positive decision is used for Options.LastGood, which is
+// zero by default: access fails closed. Whether a conversation exists affects only publishing,
+// so a stale reply is served for Options.Known while it is refreshed.
 //
-// A yes about a user is believed as long as changes are heard (Options.Heard at most),
-// and else briefly (Options.Unheard). A no is believed briefly (Options.Negative): a
-// change that lets somebody in is heard, or asked for again soon. When the source does
-// not answer, an older yes holds for Options.LastGood, which is no time at all unless
-// somebody says so: access fails closed. Whether a conversation exists decides only
-// what services may publish, so there an older answer is given at once, for
-// Options.Known, while a newer one is asked for.
-//
-// What was said before a change is never believed after it, also when the answer comes
-// later than the change.
+// A reply to a request sent before a change is never trusted after that change, even if the
+// reply arrives later.
 package cache

@@ -1,6 +1,5 @@
-// Package external is a directory that is not in the server: a team's own, which is
-// asked, remembered, heard for changes, and shown to operators as far as it tells. What
-// they would change they change there.
+// Package external assembles a directory that is managed outside Statuswire from a source
+// (httpsource, natssource or postgres) and the cache. Operators get a read-only view of it.
 package external
 
 import (

@@ -38,7 +38,7 @@ func TestABackEndThatIsDownIsLeftAloneAndEverythingLookedAtWhenItIsBack(t *testi
 			t.Errorf("when it is back: %+v, %v", a, err)
 		}
 	}
-	for _, once := range []string{"does not answer", "answers again"} {
+	for _, once := range []string{"is not responding", "backend recovered"} {
 		if n := b.log.Count(once); n != 2 {
 			t.Errorf("the log says %q %d times:\n%s", once, n, b.log)
 		}

@@ -1,15 +1,10 @@
-// Package httpsource asks a team's own back end over HTTP who may see which conversation,
-// and hears from it what has changed.
+// Package httpsource queries an application backend over HTTP for conversation access (Ask)
+// and receives its change notifications (Hear). Both directions use signed POST requests, with
+// bodies defined by package wire and signatures by package webhook.
 //
-//	Ask ──▶ up? ──▶ one of few at a time ──▶ POST, signed ──▶ the team's back end
-//	         │ no: at once an error that is passing               │
-//	         ▼                                                    │
-//	       trial: every second one question, until answered;      │
-//	       then everything is looked at again                     │
-//	                                                              ▼
-//	Hear ◀── whoever serves HTTP ◀── POST, signed ◀── "access to c1 has changed"
+// The number of concurrent requests is limited. While the backend is down, Ask fails at once
+// with a retryable error and a probe runs every second; on recovery all access is rechecked.
 //
-// What is said both ways is of package wire, how it is signed of package webhook. Only an
-// answer with the status 200 that can be read is one: whatever else comes is taken for a
-// back end that does not work just now, and lets nobody in or out.
+// Only a valid response with status 200 is a decision. Anything else is a temporary failure,
+// which neither grants nor revokes access.
 package httpsource

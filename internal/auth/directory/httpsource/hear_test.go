@@ -36,7 +36,7 @@ func TestASignedChangeIsTold(t *testing.T) {
 		heard.want(t, want)
 	}
 	const slip = `{"conversation_id":"c1"}`
-	if err := s.Hear(change(t, secret, "slip", slip), []byte(slip)); err == nil || errors.Is(err, webhook.ErrForged) || !strings.Contains(err.Error(), "conversation_id") && !strings.Contains(err.Error(), "known are") {
+	if err := s.Hear(change(t, secret, "slip", slip), []byte(slip)); err == nil || errors.Is(err, webhook.ErrForged) || !strings.Contains(err.Error(), "conversation_id") && !strings.Contains(err.Error(), "known fields are") {
 		t.Errorf("got %v", err)
 	}
 	if len(heard) > 0 {
@@ -100,7 +100,7 @@ func TestASecretIsReplacedWhileItRuns(t *testing.T) {
 	eventually(t, "the log says what is wrong", func() bool { return b.log.Count("has 10 bytes") == 1 })
 	b.write("secret", another)
 	must(t, os.Chmod(path, 0o644))
-	eventually(t, "the log says who may read it", func() bool { return b.log.Count("open to every user") == 1 })
+	eventually(t, "the log says who may read it", func() bool { return b.log.Count("accessible to every user") == 1 })
 	if !known(secret) || !known(another) {
 		t.Error("a file that cannot be used took the secrets of before along")
 	}

@@ -79,19 +79,19 @@ func TestWhatIsNoAnswerIsPassing(t *testing.T) {
 		"a slow one":        {stall, "deadline"},
 		"a slow body":       {func(w http.ResponseWriter, r *http.Request) { w.(http.Flusher).Flush(); stall(w, r) }, "deadline"},
 		"an error":          {with(http.StatusInternalServerError), "the answer is 500"},
-		"no such page":      {with(http.StatusNotFound), "the answer is 404"},
-		"created":           {with(http.StatusCreated), "the answer is 201"},
-		"a wrong signature": {with(http.StatusUnauthorized), "does the back end have the secret"},
-		"a redirect":        {func(w http.ResponseWriter, r *http.Request) { http.Redirect(w, r, "/login", http.StatusFound) }, "a redirect is not followed"},
-		"a page":            {say("<!doctype html><title>Log in</title>"), "not like"},
-		"nothing":           {say(""), "not like"},
+		"no such page":      {with(http.StatusNotFound), "HTTP status 404"},
+		"created":           {with(http.StatusCreated), "HTTP status 201"},
+		"a wrong signature": {with(http.StatusUnauthorized), "check the backend's secret"},
+		"a redirect":        {func(w http.ResponseWriter, r *http.Request) { http.Redirect(w, r, "/login", http.StatusFound) }, "redirects are not followed"},
+		"a page":            {say("<!doctype html><title>Log in</title>"), "does not have the form"},
+		"nothing":           {say(""), "does not have the form"},
 		"a slip":            {say(`{"allowed":"true"}`), "allowed cannot be read"},
 		"too much":          {say(`{"allowed":true}` + strings.Repeat(" ", wire.MaxAnswerBytes)), "longer than"},
 		"a cut connection":  {func(http.ResponseWriter, *http.Request) { panic(http.ErrAbortHandler) }, "EOF"},
 		"half a body": {func(w http.ResponseWriter, _ *http.Request) {
 			w.Header().Set("Content-Length", "100")
 			_, _ = io.WriteString(w, `{"allowed":true}`)
-		}, "breaks off"},
+		}, "incomplete response"},
 		"a head without end": {func(w http.ResponseWriter, _ *http.Request) { w.Header().Set("X", strings.Repeat("x", 1<<20)) }, "exceeded"},
 	} {
 		t.Run(name, func(t *testing.T) {
@@ -170,7 +170,7 @@ func TestNoMoreQuestionsAreUnderWayThanIsSaid(t *testing.T) {
 	eventually(t, "three wait", func() bool { return b.questions() == 53 })
 	ctx, cancel := context.WithTimeout(t.Context(), 10*time.Millisecond)
 	defer cancel()
-	if _, err := s.Ask(ctx, bobC1); !errors.Is(err, context.DeadlineExceeded) || !strings.Contains(err.Error(), "3 questions are under way") {
+	if _, err := s.Ask(ctx, bobC1); !errors.Is(err, context.DeadlineExceeded) || !strings.Contains(err.Error(), "3 requests are already in flight") {
 		t.Errorf("got %v", err)
 	}
 	close(block)
@@ -192,17 +192,17 @@ func TestAConnectionThatWasClosedMeanwhileCostsNoQuestion(t *testing.T) {
 func TestBadOptionsAreRefused(t *testing.T) {
 	b := newTeam(t)
 	for want, change := range map[string]func(*httpsource.Options){
-		"the url of the back end is missing":   func(o *httpsource.Options) { o.URL = "" },
-		"the url is no address":                func(o *httpsource.Options) { o.URL = "app.example.com/hidden" },
-		"no address like":                      func(o *httpsource.Options) { o.URL = "ftp://app.example.com/hidden" },
-		"has a user or a password":             func(o *httpsource.Options) { o.URL = "https://me:hidden@app.example.com" },
-		"use https, or set plain_http":         func(o *httpsource.Options) { o.URL = "http://app.example.com/hidden" },
-		"the secret_file is missing":           func(o *httpsource.Options) { o.SecretFile = "" },
-		"none: it cannot be read (no such":     func(o *httpsource.Options) { o.SecretFile = "none" },
-		"open to every user of this machine":   func(o *httpsource.Options) { must(t, os.Chmod(o.SecretFile, 0o644)) },
-		"ca_file: none cannot be read":         func(o *httpsource.Options) { o.CAFile = "none" },
-		"timeouts are -1ns":                    func(o *httpsource.Options) { o.Timeout = -1 },
-		"connections are -1: it must not be n": func(o *httpsource.Options) { o.Connections = -1 },
+		"the backend url is missing":               func(o *httpsource.Options) { o.URL = "" },
+		"the url is invalid":                       func(o *httpsource.Options) { o.URL = "app.example.com/hidden" },
+		"use the form":                             func(o *httpsource.Options) { o.URL = "ftp://app.example.com/hidden" },
+		"contains a user or a password":            func(o *httpsource.Options) { o.URL = "https://me:hidden@app.example.com" },
+		"use https, or set plain_http":             func(o *httpsource.Options) { o.URL = "http://app.example.com/hidden" },
+		"secret_file is missing":                   func(o *httpsource.Options) { o.SecretFile = "" },
+		"none: it cannot be read (no such":         func(o *httpsource.Options) { o.SecretFile = "none" },
+		"accessible to every user of this machine": func(o *httpsource.Options) { must(t, os.Chmod(o.SecretFile, 0o644)) },
+		"ca_file: none cannot be read":             func(o *httpsource.Options) { o.CAFile = "none" },
+		"timeouts are -1ns":                        func(o *httpsource.Options) { o.Timeout = -1 },
+		"connections is -1: it must not be n":      func(o *httpsource.Options) { o.Connections = -1 },
 	} {
 		b.write("secret", secret)
 		must(t, os.Chmod(b.options().SecretFile, 0o600))

@@ -1,10 +1,8 @@
-// Package kv is the directory in a JetStream key-value bucket: one key per
-// conversation, its id, one JSON value, the conversation. `nats kv get directory
-// c1` shows it.
+// Package kv is the built-in directory. It stores each conversation as JSON under its id in a
+// JetStream key-value bucket; `nats kv get directory c1` shows one.
 //
-// internal/store/kvcache keeps it in memory and writes to it: a look-up costs no round
-// trip, and who creates a conversation can publish to it at once, on the same node.
+// internal/store/kvcache mirrors the bucket in memory, so lookups need no round trip and a new
+// conversation accepts statuses at once on the node that created it.
 //
-// What cannot be read (broken JSON, an id that is not the key's) is logged by
-// key, never by value, and counts as unknown.
+// An invalid entry is logged by key, never by value, and treated as unknown.
 package kv

@@ -1,15 +1,13 @@
-// Package natssource asks a service of the team's, over NATS, who may see which
-// conversation. What is said is that of internal/auth/directory/wire.
+// Package natssource queries an external service over NATS for conversation access. Package
+// wire defines the messages.
 //
-//	directory.check          asked; the service answers whether it is allowed, or there
-//	directory.conversations  asked; the service may answer with those of a user
-//	directory.changed        the service tells what has changed, and, with nothing in the
-//	                         message, that it is there and tells
+//	directory.check          request: may the user see it, or does it exist?
+//	directory.conversations  optional request: the conversations of a user
+//	directory.changed        change notification; an empty message is a heartbeat
 //
-// Whether changes are heard only who tells of them can prove: they count as heard while
-// the empty messages go on (Options.Silence), and when these begin, or may have been
-// missed, everything is looked at again. Without them answers are believed briefly.
+// Notifications count as reliable while heartbeats arrive (Options.Silence). When heartbeats
+// start, or messages may have been missed, all access is rechecked. Without heartbeats,
+// replies are cached only briefly.
 //
-// nats.conf names the subjects where it says who may ask, answer and tell: whoever has
-// others (Options.Subject) changes them there as well.
+// The permissions in nats.conf name these subjects: change them together with Options.Subject.
 package natssource

@@ -27,7 +27,7 @@ func (s *Source) listen(sub *nats.Subscription, to directory.Heard) {
 		case errors.Is(err, nats.ErrSlowConsumer): // some were dropped
 			to.Changed(directory.Change{})
 		case err != nil:
-			s.opts.Logger.Error("directory heartbeats stopped; change notifications may be missed", "error", err)
+			s.opts.Logger.Error("stopped receiving directory change notifications", "error", err)
 			to.Hearing(false)
 			return
 		default:

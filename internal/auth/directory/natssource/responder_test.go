@@ -213,12 +213,12 @@ func TestWhatIsNoAnswerLetsNobodyIn(t *testing.T) {
 		say  func(*nats.Msg)
 		want string
 	}{
-		"garbage":    {func(m *nats.Msg) { _ = m.Respond([]byte("yes")) }, "not like"},
-		"nothing":    {func(m *nats.Msg) { _ = m.Respond(nil) }, "not like"},
-		"no allowed": {func(m *nats.Msg) { _ = m.Respond([]byte("{}")) }, "does not have allowed"},
+		"garbage":    {func(m *nats.Msg) { _ = m.Respond([]byte("yes")) }, "does not have the form"},
+		"nothing":    {func(m *nats.Msg) { _ = m.Respond(nil) }, "does not have the form"},
+		"no allowed": {func(m *nats.Msg) { _ = m.Respond([]byte("{}")) }, "lacks the boolean field allowed"},
 		"an error as NATS services write one": {func(m *nats.Msg) {
 			_ = m.RespondMsg(&nats.Msg{Header: nats.Header{"Nats-Service-Error-Code": {"500"}, "Nats-Service-Error": {"no database"}}, Data: []byte(`{"allowed":true}`)})
-		}, `the service says "500": "no database"`},
+		}, `the service returned error "500": "no database"`},
 		"silence": {func(*nats.Msg) {}, "deadline exceeded"},
 	} {
 		t.Run(name, func(t *testing.T) {
@@ -258,7 +258,7 @@ func TestAServiceThatStartsAnewIsWaitedForAMoment(t *testing.T) {
 
 func TestWithoutThatSubjectNobodyKnowsTheConversationsOfAUser(t *testing.T) {
 	source := answering(t, func(*nats.Msg) {})
-	if ids, err := source.OfUser(t.Context(), "alice", 10); !errors.Is(err, directory.ErrElsewhere) || !strings.Contains(err.Error(), "nobody answers directory.conversations") {
+	if ids, err := source.OfUser(t.Context(), "alice", 10); !errors.Is(err, directory.ErrElsewhere) || !strings.Contains(err.Error(), "no responder on directory.conversations") {
 		t.Errorf("got %v, %v", ids, err)
 	}
 }
@@ -336,7 +336,7 @@ func TestChangesCountAsHeardWhileSomebodySaysThatTheyAreTold(t *testing.T) {
 		h.want(t, "changed bob", "changed carol", "not hearing")
 	}
 	must(t, source.Stop(t.Context()))
-	if n := strings.Count(log.String(), "nobody says that changes"); n != 3 {
+	if n := strings.Count(log.String(), "no directory heartbeat received"); n != 3 {
 		t.Errorf("the silence is told %d times:\n%s", n, log.String())
 	}
 }

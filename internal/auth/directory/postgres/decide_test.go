@@ -105,8 +105,8 @@ func TestCheckNamesTheCause(t *testing.T) {
 	replica := server.Replica(t).URL("team")
 	for name, c := range map[string]struct{ url, listenURL, access, wantErr, wantLog string }{
 		"a role that may only read": {url: as("reader"), wantLog: "table=members events=truncate"},
-		"no SELECT right":           {url: as("denied"), wantErr: "directory.access: the database says: permission denied for table members"},
-		"no right, exists":          {url: as("denied"), access: "select exists(select from members where user_id = $1 and conversation = $2)", wantErr: "directory.access: the database says: permission denied"},
+		"no SELECT right":           {url: as("denied"), wantErr: "directory.access: database error: permission denied for table members"},
+		"no right, exists":          {url: as("denied"), access: "select exists(select from members where user_id = $1 and conversation = $2)", wantErr: "directory.access: database error: permission denied"},
 		"no policy":                 {url: as("hidden"), wantErr: "row-level security hides every row of table members"},
 		"a policy for end users":    {url: as("tenant"), wantErr: "row-level security hides every row of table members"},
 		"a query that writes":       {url: url, access: "select 1 from members where user_id = $1 and conversation = $2 for update", wantErr: "may only read"},

@@ -1,6 +1,6 @@
-// Package postgres reads who may see which conversation from a team's own PostgreSQL.
+// Package postgres reads who may see which conversation from the application's PostgreSQL.
 //
-// The queries are the team's, with the user and the conversation as parameters. Each runs
+// The operator supplies the queries, with the user and the conversation as parameters. Each runs
 // in a read-only transaction that is rolled back, and leaves no session state, so the
 // database may be behind a pooler in transaction mode (transaction.go). A row means yes,
 // unless the query also returns one for unknown ids (decide.go).

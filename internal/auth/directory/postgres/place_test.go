@@ -48,7 +48,7 @@ func TestAChangedPasswordNeedsNoRestart(t *testing.T) {
 	}()
 	eventually(t, "the slow query runs", func() bool { return connections("statuswire", "active") > 0 })
 	put(t, file, "postgres://app:"+pgtest.Password+"@host:port/x")
-	eventually(t, "what cannot be used is told", func() bool { return strings.Contains(r.log.String(), "cannot be used") })
+	eventually(t, "what cannot be used is told", func() bool { return strings.Contains(r.log.String(), "URL file is invalid") })
 	r.wantAdmits("c1", "alice", true)
 
 	put(t, file, strings.Replace(url, "statuswire:"+pgtest.Password, "app:next-"+pgtest.Password, 1))

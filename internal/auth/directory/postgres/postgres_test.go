@@ -192,7 +192,7 @@ func TestANotificationThatCannotBeReadIsAboutEverything(t *testing.T) {
 	r := start(t)
 	r.exec("insert into members values ('c2', 'bob')")
 	r.wantChange(directory.Change{Conversation: "c2"})
-	const said = "a notification of the directory's database cannot be read"
+	const said = "invalid notification from the directory's database"
 	if strings.Contains(r.log.String(), said) {
 		t.Errorf("a good one is told as a bad one: %s", r.log)
 	}
@@ -231,13 +231,13 @@ func TestQueriesAreCheckedAtTheStart(t *testing.T) {
 		change func(*postgres.Options)
 		want   string
 	}{
-		"a table that is not there": {func(o *postgres.Options) { o.Access = "select 1 from nope where a = $1 and b = $2" }, `directory.access: the database says: relation "nope" does not exist (SQLSTATE 42P01)`},
+		"a table that is not there": {func(o *postgres.Options) { o.Access = "select 1 from nope where a = $1 and b = $2" }, `directory.access: database error: relation "nope" does not exist (SQLSTATE 42P01)`},
 		"too few parameters":        {func(o *postgres.Options) { o.Access = "select 1 from members where user_id = $1" }, "directory.access has 1 parameters: it must have $1 (the user) and $2 (the conversation)"},
 		"too many parameters": {func(o *postgres.Options) {
 			o.Conversation = "select 1 from members where user_id = $1 and conversation = $2"
 		}, "directory.conversation has 2 parameters: it must have $1 (the conversation)"},
 		"no select":   {func(o *postgres.Options) { o.Categories = "delete from members where user_id = $1" }, "directory.categories returns no rows: it must be a select"},
-		"two queries": {func(o *postgres.Options) { o.ConversationsOf = "select 1; select $1" }, "directory.conversations_of: the database says: cannot insert multiple commands"},
+		"two queries": {func(o *postgres.Options) { o.ConversationsOf = "select 1; select $1" }, "directory.conversations_of: database error: cannot insert multiple commands"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			opts := options(url)
@@ -284,7 +284,7 @@ func TestBadOptionsAreRefusedWithoutThePassword(t *testing.T) {
 		want   string
 	}{
 		"no URL":         {func(o *postgres.Options) { o.URL = "" }, "URL of the database is missing"},
-		"no access":      {func(o *postgres.Options) { o.Access = "" }, "access is missing"},
+		"no access":      {func(o *postgres.Options) { o.Access = "" }, "access query is missing"},
 		"a bad URL":      {func(o *postgres.Options) { o.URL = "postgres://u:" + pgtest.Password + "@host:port/x" }, "the URL cannot be read"},
 		"negative":       {func(o *postgres.Options) { o.Timeout = -1 }, "must not be negative"},
 		"no connections": {func(o *postgres.Options) { o.Connections = -1 }, "must not be negative"},

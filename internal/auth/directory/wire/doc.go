@@ -1,12 +1,11 @@
-// Package wire is what Statuswire and a team's own directory say to each other in JSON,
-// the same for every kind of directory that speaks it, whatever carries it.
+// Package wire defines the JSON messages that httpsource and natssource exchange with an
+// external directory.
 //
-//	may the user see it      {"conversation":"c1","user":"alice"}  {"allowed":true,"ttl":"30s"}
-//	is there one             {"conversation":"c1"}                 {"allowed":true,"categories":["render"]}
-//	which are the user's     {"user":"alice","limit":100}          {"conversations":["c1","c2"]}
-//	something has changed    {"conversation":"c1"}, {"user":"alice"}, both, or {} for everything
+//	check access        {"conversation":"c1","user":"alice"}  {"allowed":true,"ttl":"30s"}
+//	check existence     {"conversation":"c1"}                 {"allowed":true,"categories":["render"]}
+//	list for a user     {"user":"alice","limit":100}          {"conversations":["c1","c2"]}
+//	notify of a change  {"conversation":"c1"}, {"user":"alice"}, both, or {} for everything
 //
-// What comes from the team is read by the letter: a name that is not known, stands twice
-// or has a value of another type makes all of it unreadable, so that a slip is found when
-// it is made, and never lets anybody in. Errors quote nothing but names.
+// Parsing is strict: an unknown, duplicate or mistyped field invalidates the message, so that
+// a mistake is noticed early and never grants access. Errors quote field names only.
 package wire

@@ -43,13 +43,13 @@ func TestParseAnswer(t *testing.T) {
 
 func TestAnAnswerWithASlipLetsNobodyIn(t *testing.T) {
 	for text, want := range map[string]string{
-		``:                                  "not like",
-		`true`:                              "not like",
-		`[{"allowed":true}]`:                "not like",
-		`{"allowed":true}{}`:                "not like",
+		``:                                  "does not have the form",
+		`true`:                              "does not have the form",
+		`[{"allowed":true}]`:                "does not have the form",
+		`{"allowed":true}{}`:                "does not have the form",
 		`{"allowed":false,"allowed":true}`:  "a name stands twice",
-		`{}`:                                "does not have allowed",
-		`{"ttl":"30s"}`:                     "does not have allowed",
+		`{}`:                                "lacks the boolean field allowed",
+		`{"ttl":"30s"}`:                     "lacks the boolean field allowed",
 		`{"Allowed":true}`:                  `"Allowed": known are`,
 		`{"allowed":true,"expires":1}`:      `"expires": known are`,
 		`{"allowed":"true"}`:                "allowed cannot be read",
