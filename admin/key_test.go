@@ -130,7 +130,7 @@ func TestKeysThatCannotBeAreRefusedWithTheirReason(t *testing.T) {
 		{"a role that nats.conf does not have", admin.CreateKeyRequest{Name: "a", Role: "operator", Public: newPublic(t)}, admin.ErrKeyInvalid, "no such user"},
 		{"no public key", admin.CreateKeyRequest{Name: "a", Role: "viewer"}, admin.ErrKeyInvalid, "public key"},
 		{"a seed for a public key", admin.CreateKeyRequest{Name: "a", Role: "viewer", Public: string(seed)}, admin.ErrKeyInvalid, "public key"},
-		{"a viewer with categories", admin.CreateKeyRequest{Name: "a", Role: "viewer", Categories: []status.Category{"engine"}, Public: newPublic(t)}, admin.ErrKeyInvalid, "for services"},
+		{"a viewer with categories", admin.CreateKeyRequest{Name: "a", Role: "viewer", Categories: []status.Category{"engine"}, Public: newPublic(t)}, admin.ErrKeyInvalid, "only service keys"},
 		{"a category that is none", admin.CreateKeyRequest{Name: "a", Role: "service", Categories: []status.Category{"*"}, Public: newPublic(t)}, admin.ErrKeyInvalid, `"*"`},
 		{"a name that is taken", admin.CreateKeyRequest{Name: "taken", Role: "viewer", Public: newPublic(t)}, admin.ErrKeyExists, `"taken"`},
 	} {

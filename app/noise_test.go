@@ -60,7 +60,7 @@ func TestAStrangerCannotFloodTheLog(t *testing.T) {
 			t.Errorf("a line of %d bytes: %.200s", len(line), line)
 		}
 	}
-	for _, want := range []string{`msg="request refused: origin not allowed" origin=https://0-xxx`, "log lines were left out", "msg=stopped step=\"stop the NATS server\""} {
+	for _, want := range []string{`msg="request refused: origin not allowed" origin=https://0-xxx`, "suppressed repeated log lines", "msg=stopped step=\"stop the NATS server\""} {
 		if !strings.Contains(text, want) {
 			t.Errorf("the log has no %s:\n%.4000s", want, text)
 		}

@@ -63,7 +63,7 @@ func TestEachClaimHasItsTest(t *testing.T) {
 		rows           int
 	}{
 		{"explanation/security-model.md", "## Threat by threat", "## What does not hold", 30},
-		{"reference/audit.md", "## What shows it", "", 10},
+		{"reference/audit.md", "## Tests", "", 10},
 	} {
 		text, err := os.ReadFile(table.page)
 		if err != nil {

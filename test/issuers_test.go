@@ -154,12 +154,12 @@ limits { connections_per_address: 1000 }
 
 	change := func(files map[string][]byte) {
 		t.Helper()
-		want := strings.Count(s.Log(), "a file of keys was changed") + len(files)
+		want := strings.Count(s.Log(), "reloaded a token key file") + len(files)
 		for name, text := range files {
 			a.write(name, text)
 		}
 		soon(t, "line in the log about the change", func() bool {
-			return strings.Count(s.Log(), "a file of keys was changed") == want
+			return strings.Count(s.Log(), "reloaded a token key file") == want
 		})
 	}
 	change(map[string][]byte{"new.secret": secret(newSecret), "app.pem": slices.Concat(oldKey.PEM(t), newKey.PEM(t))})

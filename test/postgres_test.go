@@ -188,7 +188,7 @@ func TestCommandsSayThatConversationsAreKeptInADatabase(t *testing.T) {
 	}
 
 	publishTexts(t, d.s, "status.c1.engine", "hi")
-	if r := d.s.command(t, "", "conversation", "delete", "c1"); r.code == 0 || !strings.Contains(r.err, "still there") {
+	if r := d.s.command(t, "", "conversation", "delete", "c1"); r.code == 0 || !strings.Contains(r.err, "still exists") {
 		t.Errorf("deleted while it is there: %+v", r)
 	}
 	d.exec("delete from conversations where id = 'c1'")

@@ -81,7 +81,7 @@ func TestServeRunsUntilItIsTold(t *testing.T) {
 
 	complaint.Reset()
 	if code := run(t.Context(), strings.Fields("serve --http 127.0.0.1:0 --nats-listen 127.0.0.1:0"), streams{strings.NewReader(""), &listed, &complaint}); code != exitFailed ||
-		complaint.String() != "statuswire: another server runs with the data folder data: stop it, or name another folder with --data\n" {
+		complaint.String() != "statuswire: another server is using the data directory data: stop it, or choose another directory with --data\n" {
 		t.Errorf("a second server in the same folder: exit code %d, %s", code, complaint.String())
 	}
 

@@ -64,7 +64,7 @@ func TestAFloodOfBadConnectionsWritesFewLinesAndHidesNoOther(t *testing.T) {
 		t.Errorf("%d lines for %d connections:\n%.2000s", n, connections, text)
 	}
 	for _, want := range []string{
-		"pipe - cid:", "log lines were left out", `like="NATS server connection"`, "part=edge",
+		"pipe - cid:", "suppressed repeated log lines", `like="NATS server connection"`, "part=edge",
 	} {
 		if !strings.Contains(text, want) {
 			t.Errorf("the log has no %q:\n%s", want, text)
