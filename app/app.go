@@ -38,7 +38,6 @@ import (
 	"github.com/statuswire/statuswire/internal/ops/natscli"
 	"github.com/statuswire/statuswire/internal/ops/readiness"
 	"github.com/statuswire/statuswire/internal/platform/certificate"
-	"github.com/statuswire/statuswire/internal/platform/endpoints"
 	"github.com/statuswire/statuswire/internal/platform/keys"
 	"github.com/statuswire/statuswire/internal/platform/limit"
 	"github.com/statuswire/statuswire/internal/store/datadir"
@@ -382,11 +381,11 @@ func (a *App) startGateway(ctx context.Context) error {
 
 // announce makes the process known: readiness, endpoints.json, the demo.
 func (a *App) announce(ctx context.Context) error {
-	a.peers.ListensAt(endpoints.Published(a.httpAddr))
+	a.peers.ListensAt(advertisedAddr(a.httpAddr))
 	a.readiness.Serving(true)
 	a.steps.add("not ready", func(context.Context) error {
 		a.readiness.Serving(false)
-		return endpoints.Remove(a.opts.DataDir)
+		return removeEndpoints(a.opts.DataDir)
 	})
 	if a.demo != nil {
 		if err := a.demo.start(ctx); err != nil {

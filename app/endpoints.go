@@ -1,26 +1,83 @@
 package app
 
-import "github.com/statuswire/statuswire/internal/platform/endpoints"
+import (
+	"encoding/json"
+	"net"
+	"os"
+	"path/filepath"
+)
 
-// EndpointsFile is the name of the file in DataDir that says where a running
-// server listens.
-const EndpointsFile = endpoints.File
+// EndpointsFile is the file in DataDir that lists the addresses of a running server.
+const EndpointsFile = "endpoints.json"
 
 // Endpoints are the addresses of a running server.
-type Endpoints = endpoints.Addresses
+type Endpoints struct {
+	HTTP string `json:"http"` // http://127.0.0.1:8080; https:// with TLS
+	WS   string `json:"ws"`   // ws://127.0.0.1:8080; wss:// with TLS
+	NATS string `json:"nats"` // nats://127.0.0.1:4222
+
+	Metrics string `json:"metrics,omitempty"` // http://127.0.0.1:9464/metrics; "" if disabled
+}
 
 // Endpoints returns the addresses; they are known once Start has returned.
 func (a *App) Endpoints() Endpoints {
-	host := endpoints.Reachable(a.httpAddr)
+	host := dialableAddr(a.httpAddr)
 	e := Endpoints{HTTP: "http://" + host, WS: "ws://" + host, NATS: a.engine.ClientURL()}
 	if a.opts.TLS.Enabled() {
 		e.HTTP, e.WS = "https://"+host, "wss://"+host
 	}
 	switch {
 	case a.metricsAddr != nil:
-		e.Metrics = "http://" + endpoints.Reachable(a.metricsAddr) + "/metrics"
+		e.Metrics = "http://" + dialableAddr(a.metricsAddr) + "/metrics"
 	case a.opts.Metrics == MetricsOnHTTP:
 		e.Metrics = e.HTTP + "/metrics"
 	}
 	return e
+}
+
+// Write writes EndpointsFile in dir atomically, so that a reader never sees part of it.
+func (e Endpoints) Write(dir string) error {
+	line, err := json.Marshal(e)
+	if err != nil {
+		return err
+	}
+	path := filepath.Join(dir, EndpointsFile)
+	tmp := path + ".tmp"
+	if err := os.WriteFile(tmp, append(line, '\n'), 0o600); err != nil {
+		return err
+	}
+	return os.Rename(tmp, path)
+}
+
+// removeEndpoints removes EndpointsFile if it exists.
+func removeEndpoints(dir string) error {
+	err := os.Remove(filepath.Join(dir, EndpointsFile))
+	if os.IsNotExist(err) {
+		return nil
+	}
+	return err
+}
+
+// dialableAddr turns a wildcard address into one that can be dialled from here.
+func dialableAddr(addr net.Addr) string {
+	tcp, ok := addr.(*net.TCPAddr)
+	if !ok || !tcp.IP.IsUnspecified() {
+		return addr.String()
+	}
+	local := *tcp
+	local.IP = net.IPv4(127, 0, 0, 1)
+	return local.String()
+}
+
+// advertisedAddr is the address as other machines see it.
+func advertisedAddr(addr net.Addr) string {
+	host, port, err := net.SplitHostPort(addr.String())
+	if ip := net.ParseIP(host); err != nil || ip == nil || !ip.IsUnspecified() {
+		return addr.String()
+	}
+	name, err := os.Hostname()
+	if err != nil {
+		return addr.String()
+	}
+	return net.JoinHostPort(name, port)
 }

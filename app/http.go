@@ -12,7 +12,6 @@ import (
 	"github.com/statuswire/statuswire/gateway"
 	"github.com/statuswire/statuswire/internal/observability/loglimit"
 	"github.com/statuswire/statuswire/internal/ops/demo"
-	"github.com/statuswire/statuswire/internal/platform/localonly"
 	"github.com/statuswire/statuswire/internal/transport/httpconn"
 	"github.com/statuswire/statuswire/web"
 )
@@ -73,7 +72,7 @@ func (a *App) routes() http.Handler {
 	mux.Handle("GET /metrics", a.metricsOnHTTP())
 	mux.Handle("/v1/", a.gateway.API())
 	if a.demo != nil {
-		mux.Handle("GET /demo.json", localonly.Handler(demo.Tokens(a.keys.TokenSecret, a.opts.DataDir)))
+		mux.Handle("GET /demo.json", localOnly(demo.Tokens(a.keys.TokenSecret, a.opts.DataDir)))
 	}
 	mux.Handle("/ws", a.gateway)
 	mux.HandleFunc("/", func(w http.ResponseWriter, r *http.Request) {

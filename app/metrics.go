@@ -9,7 +9,6 @@ import (
 
 	"github.com/statuswire/statuswire/internal/observability/loglimit"
 	"github.com/statuswire/statuswire/internal/platform/limit"
-	"github.com/statuswire/statuswire/internal/platform/localonly"
 	"github.com/statuswire/statuswire/internal/transport/httpconn"
 )
 
@@ -36,7 +35,7 @@ func (a *App) startMetrics(context.Context) error {
 	a.metricsAddr = listener.Addr()
 	handler := a.metrics.Handler()
 	if IsLoopback(listener.Addr().String()) {
-		handler = localonly.Handler(handler)
+		handler = localOnly(handler)
 	}
 	mux := http.NewServeMux()
 	mux.Handle("GET /metrics", handler)

@@ -1,5 +1,4 @@
-// Package localonly keeps what is handed out at a loopback address to this machine.
-package localonly
+package app
 
 import (
 	"net"
@@ -8,11 +7,10 @@ import (
 	"strings"
 )
 
-// Handler has next answer only requests that name this machine in Host. What is
-// handed out because only this machine can ask is otherwise handed to any page that
-// a browser here shows, once the name of that page's server points to this machine
-// (DNS rebinding): the browser takes the answer for that server's.
-func Handler(next http.Handler) http.Handler {
+// localOnly rejects requests whose Host header does not name this machine. Without it, any
+// web page could read a loopback-only endpoint by pointing its own host name at 127.0.0.1
+// (DNS rebinding).
+func localOnly(next http.Handler) http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		if !namesThisMachine(r.Host) {
 			w.Header().Set("Cache-Control", "no-store")
