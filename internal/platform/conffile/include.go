@@ -7,7 +7,6 @@ import (
 	"path/filepath"
 	"strings"
 
-	"github.com/statuswire/statuswire/internal/platform/confscan"
 	"github.com/statuswire/statuswire/internal/platform/textenc"
 )
 
@@ -17,7 +16,7 @@ const (
 	maxIncludes     = 500
 )
 
-// reader joins a file and its includes into one text. It is a confscan.Visitor.
+// reader joins a file and its includes into one text. It is a visitor.
 type reader struct {
 	opts   Options
 	flat   strings.Builder
@@ -69,7 +68,7 @@ func (r *reader) inline(f *source, data []byte) {
 	}
 	r.files = append(r.files, f)
 	r.startLine()
-	confscan.Scan(f.text, r)
+	scan(f.text, r)
 	r.copyTo(len(f.text))
 	r.files = r.files[:len(r.files)-1]
 }
@@ -180,12 +179,12 @@ func (r *reader) OuterBrace(offset int) {
 	}
 }
 
-// Broken implements confscan.Visitor.
+// Broken implements visitor.
 func (r *reader) Broken(line int, what string) {
 	r.broken = append(r.broken, r.at(line).Errorf("%s", badSyntax(what)))
 }
 
-// BadSize implements confscan.Visitor.
+// BadSize implements visitor.
 func (r *reader) BadSize(line int, what string) {
 	r.fatal = append(r.fatal, r.at(line).Errorf("bad value: %s; text goes in quotes", what))
 }
@@ -214,7 +213,7 @@ func (r *reader) Opened() {
 	r.blocks = append(r.blocks, map[string]Place{})
 }
 
-// Closed implements confscan.Visitor.
+// Closed implements visitor.
 func (r *reader) Closed() { r.blocks, r.overriding = r.blocks[:len(r.blocks)-1], nil }
 
 func (r *reader) warn(e *Error) {

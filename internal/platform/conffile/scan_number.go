@@ -1,4 +1,4 @@
-package confscan
+package conffile
 
 import (
 	"math"

@@ -1,4 +1,4 @@
-package confscan_test
+package conffile
 
 import (
 	"flag"
@@ -11,7 +11,6 @@ import (
 	"github.com/nats-io/nats-server/v2/conf"
 
 	"github.com/statuswire/statuswire"
-	"github.com/statuswire/statuswire/internal/platform/confscan"
 )
 
 // node is a block: what it has where, and the blocks inside of each value.
@@ -140,7 +139,7 @@ func TestEveryShortTextIsScannedAsItIsParsed(t *testing.T) {
 func agree(t *testing.T, text string) {
 	m, err := conf.ParseWithChecks(text)
 	s := &scanned{open: []node{{}}, last: []string{""}}
-	confscan.Scan(text, s)
+	scan(text, s)
 	if err != nil || s.bad { // what the parser makes of the latter is nonsense
 		return
 	}

@@ -1,9 +1,7 @@
-package confscan_test
+package conffile
 
 import (
 	"testing"
-
-	"github.com/statuswire/statuswire/internal/platform/confscan"
 )
 
 func TestASizeThatTheParserDropsOrTurnsIntoAnotherIsTold(t *testing.T) {
@@ -16,7 +14,7 @@ func TestASizeThatTheParserDropsOrTurnsIntoAnotherIsTold(t *testing.T) {
 	} {
 		for _, behind := range []string{"", "\n", " # so much"} {
 			s := &scanned{open: []node{{}}, last: []string{""}}
-			if confscan.Scan("a: "+value+behind, s); s.bad != bad {
+			if scan("a: "+value+behind, s); s.bad != bad {
 				t.Errorf("%q: told %v, want %v", value+behind, s.bad, bad)
 			}
 		}

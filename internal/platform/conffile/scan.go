@@ -1,11 +1,4 @@
-// Package confscan goes through a text in the syntax of NATS configuration files and
-// tells what it has where.
-//
-// The parser of nats-server keeps the last of two keys and tells nobody, and follows an
-// include wherever it leads: so the text is scanned beside it. The scanner knows the
-// syntax of nats-server 2.15.2 (conf/lex.go) as far as it takes to find keys, and accepts
-// more: what is wrong otherwise the parser tells.
-package confscan
+package conffile
 
 import (
 	"strings"
@@ -13,8 +6,8 @@ import (
 	"unicode/utf8"
 )
 
-// Visitor is told what stands in a text, in its order.
-type Visitor interface {
+// visitor receives the elements of a text in order.
+type visitor interface {
 	Key(name string, line int)
 	// Broken tells what is wrong with the syntax although the parser may take it, and
 	// then drops a key.
@@ -42,14 +35,17 @@ type scanner struct {
 	pos     int
 	line    int
 	nesting int
-	visitor Visitor
+	visitor visitor
 }
 
 // end stands for the end of the text. There is no NUL in it.
 const end = 0
 
-// Scan tells v what stands in the text.
-func Scan(text string, v Visitor) {
+// scan reports the keys, includes and blocks of text to v. It runs alongside the nats-server
+// parser, which silently keeps the last of two equal keys and follows any include. It knows
+// enough of the syntax of nats-server 2.15.2 (conf/lex.go) to find keys, and leaves other
+// errors to the parser.
+func scan(text string, v visitor) {
 	s := scanner{text: text, line: 1, visitor: v}
 	for s.pos < len(s.text) {
 		s.block(inFile)
