@@ -14,15 +14,15 @@ import (
 	"github.com/statuswire/statuswire/config"
 )
 
-// row is one line of the table of settings in operate.md:
+// row is one line of the table of settings in configuration.md:
 //
 //	| `limits.subscriptions` | `64` | 1 to 100000 | what it does |
 var row = regexp.MustCompile("(?m)^\\| `([a-z_.]+)` \\| `([^`]*)` \\| ([^|]+) \\| ([^|]+) \\|$")
 
-// TestOperatePageHasEverySetting holds the table against the shipped file, which
-// config holds against what the program reads: the same keys in the same order,
-// the same defaults, and the range that the program itself tells.
-func TestOperatePageHasEverySetting(t *testing.T) {
+// TestConfigurationReferenceHasEverySetting compares the tables with statuswire.conf, which
+// package config tests against the parser: the same keys, order and defaults, and the
+// ranges that the parser reports.
+func TestConfigurationReferenceHasEverySetting(t *testing.T) {
 	page, err := os.ReadFile("reference/configuration.md")
 	if err != nil {
 		t.Fatal(err)
@@ -33,15 +33,15 @@ func TestOperatePageHasEverySetting(t *testing.T) {
 		key, value, allowed := m[1], m[2], m[3]
 		documented = append(documented, key)
 		if want, ok := shipped.byKey[key]; ok && value != want {
-			t.Errorf("operate.md: the default of %s is %s, not %s", key, want, value)
+			t.Errorf("configuration.md: the default of %s is %s, not %s", key, want, value)
 		}
 		if want := allowedBy(key); want != "" && want != allowed {
-			t.Errorf("operate.md: %s may be %q, not %q", key, want, allowed)
+			t.Errorf("configuration.md: %s may be %q, not %q", key, want, allowed)
 		}
 	}
 	all = shipped.keys
 	if !slices.Equal(documented, all) {
-		t.Errorf("operate.md has the settings\n%s\nstatuswire.conf has\n%s", strings.Join(documented, "\n"), strings.Join(all, "\n"))
+		t.Errorf("configuration.md has the settings\n%s\nstatuswire.conf has\n%s", strings.Join(documented, "\n"), strings.Join(all, "\n"))
 	}
 }
 

@@ -280,12 +280,12 @@ func (r *pageRun) backgroundPrints(want []string) error {
 }
 
 var (
-	helpCommand = regexp.MustCompile(`(?m)^  ([a-z]+(?: [a-z]+){0,2})  `)
+	helpCommand = regexp.MustCompile(`(?m)^  ([a-z]+(?: [a-z]+){0,2})(?: \([a-z]+\))?  `) // an alias follows in parentheses
 	helpFlag    = regexp.MustCompile(`--[a-z][a-z-]*`)
 )
 
-// TestOperatePageHasEveryCommandAndFlag compares docs/reference/cli.md with --help.
-func TestOperatePageHasEveryCommandAndFlag(t *testing.T) {
+// TestCLIReferenceHasEveryCommandAndFlag compares docs/reference/cli.md with --help.
+func TestCLIReferenceHasEveryCommandAndFlag(t *testing.T) {
 	t.Parallel()
 	page, err := os.ReadFile("../docs/reference/cli.md")
 	if err != nil {
