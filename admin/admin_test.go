@@ -79,9 +79,9 @@ func TestEachRefusalHasItsCodeAndSaysWhatToDo(t *testing.T) {
 		want                *status.Error
 		text                string
 	}{
-		{"no JSON", "show", `c1`, admin.ErrBadRequest, "request is not understood"},
-		{"half a JSON", "show", `{"id":`, admin.ErrBadRequest, "ends too early"},
-		{"two objects", "show", `{"id":"c1"}{}`, admin.ErrBadRequest, "something after the JSON object"},
+		{"no JSON", "show", `c1`, admin.ErrBadRequest, "invalid request"},
+		{"half a JSON", "show", `{"id":`, admin.ErrBadRequest, "unexpected end of JSON"},
+		{"two objects", "show", `{"id":"c1"}{}`, admin.ErrBadRequest, "unexpected data after the JSON object"},
 		{"a list", "show", `["c1"]`, admin.ErrBadRequest, "not a JSON object"},
 		{"an unknown field", "create", `{"id":"c2","owner":"a","member":"b"}`, admin.ErrBadRequest, `unknown field "member"`},
 		{"a field of the wrong kind", "create", `{"id":"c2","owner":7}`, admin.ErrBadRequest, `field "owner" cannot be a JSON number`},

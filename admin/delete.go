@@ -27,7 +27,7 @@ func (s *Service) delete(ctx context.Context, data []byte) (any, error) {
 	}
 	purged, err := s.purgeAll(ctx, r.ID)
 	if err != nil {
-		s.opts.Logger.Error("admin: conversation is deleted, its statuses are not purged", "conversation", r.ID, "error", err)
+		s.opts.Logger.Error("admin: conversation deleted, but purging its statuses failed", "conversation", r.ID, "error", err)
 		s.changed(ctx, audit.KindConversationDeleted, r.ID, "", "conversation deleted, its statuses are not purged")
 		return nil, ErrNotPurged
 	}
@@ -54,7 +54,7 @@ func (s *Service) clear(ctx context.Context, id status.ConversationID) error {
 		return err
 	}
 	if _, err := s.purge(ctx, id); err != nil {
-		s.opts.Logger.Error("admin: cannot purge what an earlier conversation left", "conversation", id, "error", err)
+		s.opts.Logger.Error("admin: failed to purge statuses of a deleted conversation with the same id", "conversation", id, "error", err)
 		return ErrUnavailable
 	}
 	return nil
@@ -102,7 +102,7 @@ func (s *Service) purge(ctx context.Context, id status.ConversationID) (uint64, 
 		return 0, fmt.Errorf("purge %s: %w", s.opts.Stream, err)
 	}
 	if !done.Success {
-		return 0, fmt.Errorf("purge %s: the server did not say success", s.opts.Stream)
+		return 0, fmt.Errorf("purge %s: the server did not report success", s.opts.Stream)
 	}
 	return done.Purged, nil
 }

@@ -1,101 +1,91 @@
-// Package admin is the NATS micro service "admin", by which operators make and
-// change conversations, see and end browsers' sessions, and have decisions
-// explained. The command line speaks to it through adminclient; so does anybody with
-// the operator's key and any NATS client:
+// Package admin implements the NATS micro service "admin", which manages conversations,
+// sessions, keys, revocations and nodes, and explains access decisions. The statuswire
+// command calls it through package adminclient. Any NATS client with an operator key can too:
 //
 //	nats req admin.conversation.show '{"id":"c1"}'
-//	nats req admin.session.list '{}'
 //	nats req admin.why '{"user":"alice","subject":"status.c1.engine"}'
 //
-// These are the operator's of DIR/keys; nats.conf adds to each its name, operator,
-// as the last token: admin.conversation.show.operator. A named key asks with its own
-// there, admin.conversation.show.ci, and may publish no other. That name is the
-// actor in the audit.
+// The last token of a subject is the caller's key name, which the audit log records as the
+// actor of every change and kick. For the built-in operator key, nats.conf appends it
+// (admin.conversation.show.operator). A named key must append its own name
+// (admin.conversation.show.ci) and cannot use another.
 //
-// Every request and answer is one JSON object; a field that is not known is an
-// error. A conversation is {"id", "owner", "members", "categories", "created"}.
+// # Endpoints
 //
-//	admin.conversation.create  {"id","owner","members","categories"}  {"conversation"}
-//	admin.conversation.show    {"id"}                                 {"conversation","subscribers":
-//	                           {"connections","users","categories":{"engine":2,…}}}: who
-//	                           listens now; a wildcard counts in every category
-//	admin.conversation.add     {"id","member"}                        {"conversation"}
-//	admin.conversation.remove  {"id","member"}                        {"conversation"}
-//	admin.conversation.list    {"owner","after","limit"}, all optional
-//	                           {"conversations":[…],"more":true}: by id; when more, ask
-//	                           again with the last id as "after"
-//	admin.conversation.delete  {"id"}                                 {"id","purged"}
-//	admin.conversation.import  JSON lines, one conversation each, at most 10,000
+// Requests and replies are JSON objects, except for the import request. An unknown field is
+// an error. A conversation is {"id","owner","members","categories","created"}.
+//
+//	admin.conversation.create  {"id","owner","members","categories"} → {"conversation"}
+//	admin.conversation.show    {"id"} → {"conversation","subscribers":{"connections","users",
+//	                           "categories":{"engine":2,…}}}
+//	                           A wildcard subscription counts in every category.
+//	admin.conversation.add     {"id","member"} or {"id","members"} → {"conversation"}
+//	admin.conversation.remove  {"id","member"} or {"id","members"} → {"conversation"}
+//	admin.conversation.list    {"owner","after","limit"} → {"conversations":[…],"more"}
+//	                           Ordered by id. If "more" is true, send the last id as "after".
+//	admin.conversation.delete  {"id"} → {"id","purged"}
+//	admin.conversation.import  at most 10,000 JSON lines, one conversation each →
 //	                           {"lines","created","updated","unchanged","failed",
-//	                           "errors":[{"line","error"}]}: the first 100 errors; lines
-//	                           count from 1 within the request. Of several requests the
-//	                           client adds the lines up.
-//
-//	admin.category.add         {"id","category"}                      {"conversation"}
-//	admin.category.retire      {"id","category"}                      {"conversation"}: an own
-//	                           category; the default ones stay
-//	admin.session.list         {"user","after":{"n1":5},"limit"}, all optional; after has for
-//	                           each node the last number of the page before. A number or a
-//	                           session id instead applies that number to every node,
-//	                           which pages completely on a single node only
-//	                           {"sessions":[{"id","user","address","connected_at","name",
-//	                           "lang","version","expires","conversations","subscriptions":
-//	                           [{"subject","queue","delivered"}],"delivered","queue_bytes",
-//	                           "rtt_ms","subscription_changes"}],"more":true}: by id, which
-//	                           is like n1/5; see session.Info
-//	admin.session.kick         {"user","reason"}                      {"user","kicked"}: closes
-//	                           all connections of the user; the next login is decided anew
-//	admin.node.list            {}                                     {"nodes":[{"node","version",
-//	                           "address","since","role","not_ready","browsers",
-//	                           "silent_since"}]}: see fleet.Member
-//	admin.key.create           {"name","role","categories","conversations","public"}: only
-//	                           the public key, the seed stays with who made it    {"key"}
-//	admin.key.list             {"after","limit"}, all optional
-//	                           {"keys":[{"name","role","categories","conversations",
-//	                           "public","created","built_in"}],"more":true}
-//	admin.key.end              {"name"}                               {"key"}: closes its
-//	                           connections, on all nodes
-//	admin.user.block           {"user","reason"}                  {"revocation"}: connections
-//	                           are closed with the reason, logins refused, on all nodes
-//	admin.user.unblock         {"user"}                              {"was"}
-//	admin.token.revoke         {"user","before","until"} or {"jti","until"}
-//	                           {"revocation"}: tokens count no more, on all nodes
-//	admin.token.restore        {"user"} or {"jti"}                   {"was"}
+//	                           "errors":[{"line","error"}]}
+//	                           Lists the first 100 errors. Lines count from 1 in each request.
+//	admin.category.add         {"id","category"} or {"id","categories"} → {"conversation"}
+//	admin.category.retire      {"id","category"} or {"id","categories"} → {"conversation"}
+//	                           Default categories cannot be retired.
+//	admin.session.list         {"user","after":{"n1":5},"limit"} → {"sessions":[{"id","user",
+//	                           "address","connected_at","name","lang","version","expires",
+//	                           "conversations","subscriptions":[{"subject","queue","delivered"}],
+//	                           "delivered","queue_bytes","rtt_ms","subscription_changes"}],"more"}
+//	                           Ordered by id, such as n1/5; see session.Info. "after" maps each
+//	                           node to its last session number on the previous page. A number or
+//	                           a session id applies to every node, so it pages completely only
+//	                           on a single node.
+//	admin.session.kick         {"user","reason"} → {"user","kicked"}
+//	                           Closes the user's connections. The user can log in again.
+//	admin.node.list            {} → {"nodes":[{"node","version","address","since","role",
+//	                           "not_ready","browsers","silent_since"}]}; see clusteradmin.Member
+//	admin.node.remove          {"name"} → {"name"}
+//	admin.key.create           {"name","role","categories","conversations","public"} → {"key"}
+//	                           The caller keeps the seed and sends only the public key.
+//	admin.key.list             {"after","limit"} → {"keys":[{"name","role","categories",
+//	                           "conversations","public","created","built_in"}],"more"}
+//	admin.key.end              {"name"} → {"key"}
+//	                           Revokes the key and closes its connections on all nodes.
+//	admin.user.block           {"user","reason"} → {"revocation"}
+//	                           Closes the user's connections and rejects logins on all nodes.
+//	admin.user.unblock         {"user"} → {"was"}
+//	admin.token.revoke         {"user","before","until"} or {"jti","until"} → {"revocation"}
+//	admin.token.restore        {"user"} or {"jti"} → {"was"}
 //	admin.user.list, admin.token.list
-//	                           {"after","limit"}, all optional; after is the last of the
-//	                           page before  {"revocations":[{"user","jti","before",
-//	                           "reason","by","created","until"}],"more":true}
-//	admin.why                  {"user","subject","queue","action"}: what would become of a
-//	                           SUB, or with the action "publish", and for edge.… and
-//	                           gateway.… anyway, of a PUB
+//	                           {"after","limit"} → {"revocations":[{"user","jti","before",
+//	                           "reason","by","created","until"}],"more"}
+//	                           "after" is the last entry of the previous page.
+//	admin.why                  {"user","subject","queue","action"} or {"token"} →
 //	                           {"user","subject","queue","action","steps":[{"step","found",
-//	                           "from"}],"allowed","answer","sessions":[{"id","allowed",
-//	                           "answer"}]}: user, membership, grant, limits and verdict, each
-//	                           with what it was read from; answer is the -ERR of a refusal
+//	                           "from"}],"allowed","answer","sessions":[{"id","allowed","answer"}]}
+//	                           Explains a SUB, or a PUB if the action is "publish" (the default
+//	                           for edge.… and gateway.…). Each step names its source, and
+//	                           "answer" is the -ERR of a denial. With "token" it explains a
+//	                           login; the token is never logged, audited or returned.
 //
-// Sessions, subscribers and why are of all nodes: who answers asks the others. Those that
-// are silent for a second are named in "silent", and the rest is told without them. Each
-// change and each kick is an event of the audit, with who asked as the actor.
+// All fields of a list request are optional. A change that lists "members" or "categories"
+// is atomic.
 //
-// An error is a micro error (headers Nats-Service-Error and
-// Nats-Service-Error-Code) whose body has the shape of the JetStream API,
-// {"error":{"code","err_code","description"}}; the codes stand in errors.go.
+// An error is a micro error (headers Nats-Service-Error and Nats-Service-Error-Code) with a
+// body in the JetStream API format, {"error":{"code","err_code","description"}}. The codes
+// are in errors.go.
 //
-// Each endpoint answers its requests one after the other, so as many are under way
-// at most as there are endpoints; each has a deadline. In a cluster the node answers that
-// the asker is connected to; the others see the change within milliseconds.
+// # Concurrency and clusters
 //
-// # What delete does
+// Each endpoint handles one request at a time, with a timeout. The node that the caller is
+// connected to replies, and other nodes see a change within milliseconds. Sessions,
+// subscribers and why cover all nodes. A node that does not reply within a second is listed
+// in "silent" and left out of the result.
 //
-// First the entry leaves the directory, so that nobody can publish or join any
-// more; then status.<id>.* is purged from the stream. The broadcaster looks a
-// conversation up before it stores a status, so one that it looked up just before
-// may be stored just after the purge: delete waits for a moment (Options.Settle)
-// and purges again, until a purge finds nothing. "purged" is the sum. What a
-// node stores that is further behind than that, nobody can read: and when the id
-// is used again, create and import purge first.
-// A delete whose purge failed can be sent again: it then goes on with the purge.
+// # Deletion
 //
-// In place of "member" or "category" a request may list "members" or "categories". The
-// change is then applied whole or not at all.
+// Delete first removes the directory entry, which stops new publishes and joins, and then
+// purges status.<id>.* from the stream. A status that the broadcaster had already accepted
+// can be stored after the purge, so delete waits for Options.Settle and purges again until
+// nothing is left; "purged" is the total. A status stored even later is unreadable, and
+// create and import purge before they reuse an id. If the purge fails, retry the delete.
 package admin

@@ -115,7 +115,7 @@ func (s *Service) lineErrors(failures map[int]error, lines int) []LineError {
 		}
 		answer, hidden := told(failures[line])
 		if hidden {
-			s.opts.Logger.Error("admin: line of an import failed", "line", line, "error", failures[line])
+			s.opts.Logger.Error("admin: failed to import line", "line", line, "error", failures[line])
 		}
 		list = append(list, LineError{Line: line, Err: answer})
 	}

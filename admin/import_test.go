@@ -64,8 +64,8 @@ func TestALineThatIsNotUTF8IsRefusedWithItsColumn(t *testing.T) {
 		t.Fatalf("sum is %+v", sum)
 	}
 	for i, want := range []string{
-		"line 2: request is not understood: column 24: byte 0xe9 is not UTF-8",
-		"line 3: request is not understood: column 44: byte 0xe8 is not UTF-8",
+		"line 2: invalid request: column 24: byte 0xe9 is not UTF-8",
+		"line 3: invalid request: column 44: byte 0xe8 is not UTF-8",
 		`line 4: conversation is invalid: owner of "c4": bad user id`,
 		`line 5: conversation is invalid: owner of "c5": bad user id`,
 		`line 6: conversation is invalid: members of "c6": bad user id`,

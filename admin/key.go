@@ -90,12 +90,12 @@ func (s *Service) createKey(ctx context.Context, data []byte) (any, error) {
 	}
 	for _, b := range s.opts.BuiltInKeys {
 		if b.Public == r.Public {
-			return nil, ErrKeyExists.Withf("the public key is that of %s, a key of DIR/keys: make one of its own", b.Name)
+			return nil, ErrKeyExists.Withf("the public key belongs to the built-in key %s: generate a new key pair", b.Name)
 		}
 	}
 	k := keyring.Key{Name: keyring.Name(r.Name), Role: role, Categories: r.Categories, Conversations: r.Conversations, Public: r.Public}
 	if err := s.opts.KeyAvailable(k); err != nil {
-		return nil, ErrKeyInvalid.Withf("there are no such keys here: %v", err)
+		return nil, ErrKeyInvalid.Withf("named keys are unavailable: %v", err)
 	}
 	k, err = s.opts.Keyring.Create(ctx, k)
 	if err != nil {
@@ -112,7 +112,7 @@ func (s *Service) endKey(ctx context.Context, data []byte) (any, error) {
 	}
 	for _, b := range s.opts.BuiltInKeys {
 		if b.Name == r.Name {
-			return nil, ErrKeyBuiltIn.Withf("%s is a key of DIR/keys: to replace it, stop the server, move DIR/keys/%s.nk away and start the server, which makes a new one", b.Name, b.Name)
+			return nil, ErrKeyBuiltIn.Withf("%s is a built-in key: to replace it, stop the server, remove DIR/keys/%s.nk and restart, which generates a new one", b.Name, b.Name)
 		}
 	}
 	k, err := s.opts.Keyring.End(ctx, keyring.Name(r.Name))

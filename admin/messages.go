@@ -123,7 +123,7 @@ type ImportResponse struct {
 	Warnings []string `json:"warnings,omitempty"`
 }
 
-// LineError is why one line of an import failed.
+// LineError is why one failed to import line.
 type LineError struct {
 	Line int           `json:"line"` // from 1
 	Err  *status.Error `json:"error"`
@@ -148,15 +148,15 @@ func parse(data []byte, v any) error {
 		if fault.Line > 1 {
 			at = fmt.Sprintf("line %d, ", fault.Line)
 		}
-		return ErrBadRequest.Withf("request is not understood: %s%v: write it as UTF-8", at, fault)
+		return ErrBadRequest.Withf("invalid request: %s%v: write it as UTF-8", at, fault)
 	}
 	d := json.NewDecoder(bytes.NewReader(data))
 	d.DisallowUnknownFields()
 	if err := d.Decode(v); err != nil {
-		return ErrBadRequest.Withf("request is not understood: %s", jsonFault(err))
+		return ErrBadRequest.Withf("invalid request: %s", jsonFault(err))
 	}
 	if _, err := d.Token(); !errors.Is(err, io.EOF) {
-		return ErrBadRequest.Withf("request is not understood: there is something after the JSON object")
+		return ErrBadRequest.Withf("invalid request: unexpected data after the JSON object")
 	}
 	return nil
 }
@@ -170,7 +170,7 @@ func jsonFault(err error) string {
 	case errors.As(err, &kind):
 		return fmt.Sprintf("field %q cannot be a JSON %s", kind.Field, kind.Value)
 	case errors.Is(err, io.ErrUnexpectedEOF) || errors.Is(err, io.EOF):
-		return "the JSON ends too early"
+		return "unexpected end of JSON"
 	}
 	return strings.TrimPrefix(err.Error(), "json: ")
 }

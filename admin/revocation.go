@@ -83,7 +83,7 @@ func (s *Service) revokeToken(ctx context.Context, data []byte) (any, error) {
 		return nil, err
 	}
 	if !s.opts.TokensAreOurs {
-		return nil, ErrBadRequest.Withf("only the authorization service can revoke its tokens, as callout { external: true } is set; a user can be blocked here")
+		return nil, ErrBadRequest.Withf("only the authorization service can revoke its tokens, because callout { external: true } is set; you can block the user instead")
 	}
 	e, err := r.Entry(time.Now(), actorOf(ctx))
 	if err != nil {

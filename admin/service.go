@@ -93,20 +93,20 @@ func (s *Service) endpoints() []endpoint {
 	list := []endpoint{
 		{"conversation", "create", s.create, `{"id","owner","members","categories"}`, one},
 		{"conversation", "show", s.show, `{"id"}`, `{"conversation":{…},"subscribers":{"connections","users","categories"},"silent"}`},
-		{"conversation", "add", s.add, `{"id","member"}`, one},
-		{"conversation", "remove", s.remove, `{"id","member"}`, one},
+		{"conversation", "add", s.add, `{"id","member","members"}`, one},
+		{"conversation", "remove", s.remove, `{"id","member","members"}`, one},
 		{"conversation", "list", s.list, `{"owner","after","limit"}`, `{"conversations":[],"more"}`},
 		{"conversation", "delete", s.delete, `{"id"}`, `{"id","purged"}`},
 		{"conversation", "import", s.importLines, `JSON lines of {"id","owner","members","categories","created"}`, `{"lines","created","updated","unchanged","failed","errors":[{"line","error"}]}`},
-		{"category", "add", s.addCategory, `{"id","category"}`, one},
-		{"category", "retire", s.retireCategory, `{"id","category"}`, one},
+		{"category", "add", s.addCategory, `{"id","category","categories"}`, one},
+		{"category", "retire", s.retireCategory, `{"id","category","categories"}`, one},
 	}
 	if s.opts.Fleet != nil {
 		list = append(list,
 			endpoint{"session", "list", s.listSessions, `{"user","after","limit"}`, `{"sessions":[],"more","silent"}`},
 			endpoint{"session", "kick", s.kick, `{"user","reason"}`, `{"user","kicked","silent"}`},
 			endpoint{"node", "list", s.listNodes, `{}`, `{"nodes":[{"node","version","address","since","role","not_ready","browsers","silent_since"}]}`},
-			endpoint{"why", "", s.why, `{"user","subject","queue","action"}`, `{"user","subject","action","steps":[{"step","found","from","node"}],"allowed","answer","sessions":[{"id","allowed","answer"}],"silent"}`})
+			endpoint{"why", "", s.why, `{"user","subject","queue","action","token"}`, `{"user","subject","action","steps":[{"step","found","from","node"}],"allowed","answer","sessions":[{"id","allowed","answer"}],"silent"}`})
 	}
 	if s.opts.Keyring != nil {
 		const one = `{"key":{"name","role","categories","conversations","public","created"}}`
@@ -116,7 +116,7 @@ func (s *Service) endpoints() []endpoint {
 			endpoint{"key", "end", s.endKey, `{"name"}`, one})
 	}
 	if s.opts.Revocations != nil {
-		const one, some = `{"revocation":{"user","jti","before","reason","by","created","until"}}`, `{"revocations":[],"after"}`
+		const one, some = `{"revocation":{"user","jti","before","reason","by","created","until"}}`, `{"revocations":[],"more"}`
 		list = append(list,
 			endpoint{"user", "block", s.blockUser, `{"user","reason"}`, one},
 			endpoint{"user", "unblock", s.unblockUser, `{"user"}`, `{"was"}`},
@@ -136,12 +136,12 @@ func (s *Service) Start(ctx context.Context) error {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	if s.micro != nil || s.stopped {
-		return errors.New("admin was started or stopped before: make a new one")
+		return errors.New("admin service was already started or stopped: create a new one")
 	}
 	service, err := micro.AddService(s.nc, micro.Config{
 		Name:         "admin",
 		Version:      s.opts.Version,
-		Description:  "keeps conversations, shows and ends sessions, explains decisions",
+		Description:  "manages conversations, sessions, keys, revocations and nodes, and explains access decisions",
 		ErrorHandler: s.failed,
 
 		QueueGroupDisabled: true, // see isAsked
@@ -181,7 +181,7 @@ func (s *Service) Stop(ctx context.Context) error {
 	}
 	defer cancel()
 	if err := service.Stop(); err != nil && !errors.Is(err, nats.ErrConnectionClosed) {
-		s.opts.Logger.Warn("admin: service does not stop cleanly", "error", err)
+		s.opts.Logger.Warn("admin: service did not stop cleanly", "error", err)
 	}
 	ended := make(chan struct{})
 	go func() { // ends with the last request, which ends soon once it is cancelled
@@ -194,7 +194,7 @@ func (s *Service) Stop(ctx context.Context) error {
 	case <-ctx.Done():
 		cancel()
 		<-ended
-		return fmt.Errorf("admin: requests were broken off: %w", ctx.Err())
+		return fmt.Errorf("admin: requests in progress were canceled: %w", ctx.Err())
 	}
 }
 
@@ -213,7 +213,7 @@ func (s *Service) handler(e endpoint) micro.Handler {
 	return micro.HandlerFunc(func(r micro.Request) {
 		// Who asks is in another account, so the server has made the reply subject.
 		if r.Reply() != "" && !status.CanReply(r.Reply(), status.ReplyImport) {
-			s.opts.Logger.Warn("admin: a request whose answer would go elsewhere than to an inbox is not looked at", "request", e.subject(), "reply", status.Quote(r.Reply()))
+			s.opts.Logger.Warn("admin: ignoring request whose reply subject is not an inbox", "request", e.subject(), "reply", status.Quote(r.Reply()))
 			return
 		}
 		if !s.isAsked(r) {
@@ -238,14 +238,14 @@ func (s *Service) handler(e endpoint) micro.Handler {
 		}
 		body, err := json.Marshal(answer)
 		if err == nil && int64(len(body)) > s.nc.MaxPayload() {
-			err = fmt.Errorf("the answer has %d bytes, the server's max_payload is %d", len(body), s.nc.MaxPayload())
+			err = fmt.Errorf("the reply has %d bytes, the server's max_payload is %d", len(body), s.nc.MaxPayload())
 		}
 		if err != nil {
 			s.refuse(r, e, err)
 			return
 		}
 		if err := r.Respond(body); err != nil {
-			s.opts.Logger.Warn("admin: cannot answer", "request", e.subject(), "error", err)
+			s.opts.Logger.Warn("admin: failed to send reply", "request", e.subject(), "error", err)
 		}
 	})
 }
@@ -275,7 +275,7 @@ func (s *Service) refuse(r micro.Request, e endpoint, err error) {
 		s.opts.Logger.Error("admin: request failed", "request", e.subject(), "error", err)
 	}
 	if err := r.Error(strconv.Itoa(answer.Code), oneLine(answer.Description), answer.Response()); err != nil {
-		s.opts.Logger.Warn("admin: cannot answer", "request", e.subject(), "error", err)
+		s.opts.Logger.Warn("admin: failed to send reply", "request", e.subject(), "error", err)
 	}
 }
 

@@ -80,7 +80,7 @@ func (s *Service) kick(ctx context.Context, data []byte) (any, error) {
 	n, silent := s.opts.Fleet.Kick(ctx, r.User, r.Reason, actorOf(ctx))
 	what := fmt.Sprintf("sessions ended: %d", n)
 	if len(silent) > 0 {
-		what += ", and none on " + strings.Join(silent, ", ") + ", which did not answer"
+		what += ", no reply from " + strings.Join(silent, ", ")
 	}
 	if r.Reason != "" {
 		what += ": " + r.Reason
@@ -112,7 +112,7 @@ func (s *Service) why(ctx context.Context, data []byte) (any, error) {
 	switch q.Action {
 	case "", session.Subscribe, session.Publish:
 	default:
-		return nil, ErrBadRequest.Withf("action %s is not known: use subscribe or publish", status.Quote(q.Action))
+		return nil, ErrBadRequest.Withf("unknown action %s: use subscribe or publish", status.Quote(q.Action))
 	}
 	x, err := s.opts.Fleet.Explain(ctx, q)
 	var denial *session.Denial
@@ -128,9 +128,9 @@ func onTheWire(what, word string) error {
 	case word == "":
 		return ErrBadRequest.Withf("%s is missing", what)
 	case len(word) > maxSubjectBytes:
-		return ErrBadRequest.Withf("%s has %d bytes: at most %d fit into a line", what, len(word), maxSubjectBytes)
+		return ErrBadRequest.Withf("%s has %d bytes: the maximum is %d", what, len(word), maxSubjectBytes)
 	case strings.ContainsFunc(word, func(r rune) bool { return unicode.IsSpace(r) || unicode.IsControl(r) }):
-		return ErrBadRequest.Withf("%s %s has white space in it", what, status.Quote(word))
+		return ErrBadRequest.Withf("%s %s contains whitespace", what, status.Quote(word))
 	}
 	return nil
 }

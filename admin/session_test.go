@@ -193,8 +193,8 @@ func TestWhyRefusesWhatNoBrowserCanAsk(t *testing.T) {
 	}{
 		{"no user", "why", `{"subject":"status.c1.engine"}`, admin.ErrBadRequest, "bad user id"},
 		{"no subject", "why", `{"user":"alice"}`, admin.ErrBadRequest, "subject is missing"},
-		{"a subject with a space", "why", `{"user":"alice","subject":"status.c1.engine 7"}`, admin.ErrBadRequest, "white space"},
-		{"a queue with a line break", "why", `{"user":"alice","subject":"a","queue":"a\r\nPUB"}`, admin.ErrBadRequest, "white space"},
+		{"a subject with a space", "why", `{"user":"alice","subject":"status.c1.engine 7"}`, admin.ErrBadRequest, "contains whitespace"},
+		{"a queue with a line break", "why", `{"user":"alice","subject":"a","queue":"a\r\nPUB"}`, admin.ErrBadRequest, "contains whitespace"},
 		{"a subject that fits into no line", "why", `{"user":"alice","subject":"` + strings.Repeat("a", 5000) + `"}`, admin.ErrBadRequest, "5000 bytes"},
 		{"an unknown action", "why", `{"user":"alice","subject":"a","action":"read"}`, admin.ErrBadRequest, "use subscribe or publish"},
 		{"a token, which is never asked for", "why", `{"user":"alice","subject":"a","token":"x"}`, admin.ErrBadRequest, `unknown field "token"`},

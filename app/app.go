@@ -60,7 +60,7 @@ const replayConns = 2
 
 // Errors of the life cycle.
 var (
-	ErrStarted = errors.New("started already: make a new app")
+	ErrStarted = errors.New("app was already started: create a new one")
 	// ErrStopped: the context of Start has ended before all had started, and all has stopped.
 	ErrStopped = errors.New("stopped while starting")
 )
@@ -122,13 +122,13 @@ func New(opts Options) (*App, error) {
 	opts.Callout.GrantLifetime = cmp.Or(opts.Callout.GrantLifetime, authcallout.DefaultOptions().GrantLifetime)
 	opts.Logger = cmp.Or(opts.Logger, slog.New(slog.DiscardHandler))
 	if opts.Demo && !IsLoopback(opts.HTTP) {
-		return nil, fmt.Errorf("the demo hands out tokens to everybody who asks, so it listens on a loopback address only: %q is none", opts.HTTP)
+		return nil, fmt.Errorf("the demo serves tokens without authentication, so it needs a loopback address, not %q", opts.HTTP)
 	}
 	if opts.Demo && opts.Directory.Elsewhere() {
-		return nil, errors.New("the demo keeps its conversation in the server: leave it out, or the directory's kind")
+		return nil, errors.New("the demo needs the built-in directory: remove --demo or directory.kind")
 	}
 	if opts.ProxyProtocol && len(opts.Gateway.TrustedProxies) == 0 {
-		return nil, errors.New("ProxyProtocol without TrustedProxies: say whose PROXY headers are believed")
+		return nil, errors.New("ProxyProtocol without TrustedProxies: list the proxies that send PROXY headers")
 	}
 	asked := opts
 	opts.Token = opts.Token.ApplyDeprecated()
@@ -193,8 +193,8 @@ func (a *App) Start(ctx context.Context) error {
 		{"certificate", a.startCertificate},
 		{"HTTP listener", a.startEarly},
 		{"NATS server", a.startEngine},
-		{"streams of a restore", a.resumeRestore},
-		{"way to other nodes", a.startPeers},
+		{"recovery of an interrupted restore", a.resumeRestore},
+		{"peer messaging", a.startPeers},
 		{"directory", a.startDirectory},
 		{"keyring", a.startKeyring},
 		{"revocations", a.startRevocations},
@@ -204,13 +204,13 @@ func (a *App) Start(ctx context.Context) error {
 		{"presence", a.startPresence},
 		{"broadcaster", a.startBroadcaster},
 		{"edge", a.startEdge},
-		{"marks", a.startMarks},
+		{"checkpoint store", a.startMarks},
 		{"gateway", a.startGateway},
 		{"admin", a.startAdmin},
-		{"consumers' service", a.startConsumers},
-		{"backups' service", a.startBackup},
-		{"storage watch", a.startStorage},
-		{"cluster watch", a.startQuorum},
+		{"consumer service", a.startConsumers},
+		{"backup service", a.startBackup},
+		{"storage watchdog", a.startStorage},
+		{"quorum monitor", a.startQuorum},
 		{"metrics listener", a.startMetrics},
 		{"HTTP server", a.startHTTP},
 		{"endpoints", a.announce},
@@ -375,7 +375,7 @@ func (a *App) startGateway(ctx context.Context) error {
 		return err
 	}
 	a.gatewayUp.Store(true)
-	a.steps.add("close the browsers", a.gateway.Stop)
+	a.steps.add("close client connections", a.gateway.Stop)
 	return nil
 }
 
@@ -391,7 +391,7 @@ func (a *App) announce(ctx context.Context) error {
 		if err := a.demo.start(ctx); err != nil {
 			return err
 		}
-		a.steps.add("end the demo", a.demo.stop)
+		a.steps.add("stop the demo", a.demo.stop)
 	}
 	return a.Endpoints().Write(a.opts.DataDir)
 }

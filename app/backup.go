@@ -41,7 +41,7 @@ func (a *App) startBackup(ctx context.Context) error {
 	if err := service.Start(ctx); err != nil {
 		return err
 	}
-	a.steps.add("end backups", service.Stop)
+	a.steps.add("stop the backup service", service.Stop)
 	return nil
 }
 
@@ -55,6 +55,6 @@ func (a *App) restored(ctx context.Context) {
 
 func (a *App) forgetPast(ctx context.Context) {
 	if err := a.engine.ForgetPast(ctx); err != nil {
-		a.log.Warn("a node that joins with an empty folder within a minute may have to start twice", "error", err)
+		a.log.Warn("failed to compact cluster metadata; a node that joins with an empty data directory within a minute may need a restart", "error", err)
 	}
 }

@@ -20,7 +20,7 @@ func (a *App) startCallout(ctx context.Context) error {
 	}
 	a.verifier = verifier
 	verifier.Start()
-	a.steps.add("stop looking for keys", verifier.Stop)
+	a.steps.add("stop refreshing token keys", verifier.Stop)
 	nc, err := a.connect(natsconf.PartCallout)
 	if err != nil {
 		return err
@@ -65,6 +65,6 @@ func (a *App) startWitness(ctx context.Context) error {
 	if err := a.witness.Start(ctx); err != nil {
 		return err
 	}
-	a.steps.add("stop hearing the callout", a.witness.Stop)
+	a.steps.add("stop observing the external callout", a.witness.Stop)
 	return nil
 }

@@ -26,7 +26,7 @@ func (o Options) descriptors() descriptors.Budget {
 func (o *Options) shareDescriptors() error {
 	b := o.descriptors()
 	if b.Browsers < 1 {
-		return fmt.Errorf("this process may open %d files, of which %d are for the server itself: raise `ulimit -n` to %d or more",
+		return fmt.Errorf("the open file limit is %d, and the server itself needs %d: raise `ulimit -n` to %d or more",
 			b.Available, b.Available-b.Browsers, 1024)
 	}
 	o.Gateway.Limits.Connections.Value = o.connections(b)
@@ -51,12 +51,12 @@ func (o Options) connections(b descriptors.Budget) int {
 // of what is legal but hardly meant. It changes nothing.
 func (o Options) Report(log *slog.Logger) {
 	b := o.descriptors()
-	log.Info("connections of all browsers together", "limit", o.connections(b),
+	log.Info("client connection limit", "limit", o.connections(b),
 		"descriptors", b.Available, "reserved", b.Available-b.Browsers)
 	if pair, err := certificate.Read(o.TLS.Files); o.TLS.Enabled() && err == nil {
 		log.Info("certificate", "file", o.TLS.Cert, "names", pair.Names(), "ends", pair.Leaf.NotAfter)
 		if problem := pair.Problem(time.Now()); problem != nil {
-			log.Warn("browsers do not take the certificate, or soon will not", "file", o.TLS.Cert, "error", problem)
+			log.Warn("TLS certificate is invalid or expires soon", "file", o.TLS.Cert, "error", problem)
 		}
 	}
 	for _, err := range o.warnings() {
@@ -67,15 +67,15 @@ func (o Options) Report(log *slog.Logger) {
 func (o Options) warnings() (all []error) {
 	b := o.descriptors()
 	if set := o.Gateway.Limits.Connections.Value; set > b.Browsers {
-		all = append(all, fmt.Errorf("limits.connections is %d, but of the %d files that this process may open %d are left for browsers, which is what holds: raise `ulimit -n` to %d",
+		all = append(all, fmt.Errorf("limits.connections is %d, but the open file limit of %d allows only %d client connections: raise `ulimit -n` to %d",
 			set, b.Available, max(0, b.Browsers), descriptors.Needed(set)))
 	}
 	if !IsLoopback(o.HTTP) && !o.TLS.Enabled() && len(o.Gateway.TrustedProxies) == 0 {
-		all = append(all, errors.New("http is "+o.HTTP+", which others can reach, and no TLS stands in front as far as the settings say: "+
-			"tokens and statuses cross the network for all to read. Name a certificate in the block tls; or put a proxy with TLS there, name it in trusted_proxies, and have http be what only the proxy reaches"))
+		all = append(all, errors.New("http is "+o.HTTP+", which is not a loopback address, and neither TLS nor a trusted proxy is configured: "+
+			"tokens and statuses are sent unencrypted. Set a certificate in the tls block, or use a TLS proxy, list it in trusted_proxies and make http reachable only from it"))
 	}
 	if m := o.Metrics; m != "" && m != MetricsNone && m != MetricsOnHTTP && !IsLoopback(m) {
-		all = append(all, errors.New("metrics is "+m+", which others can reach: whoever does reads what the server counts"))
+		all = append(all, errors.New("metrics is "+m+", which is not a loopback address: anyone who can reach it can read the metrics"))
 	}
 	if set := o.Gateway.MaxControlLineBytes; set > gateway.MaxLineBytes {
 		all = append(all, fmt.Errorf("limits.control_line is %d bytes, but at most %d apply, because a client can fill that much memory before it logs in: lower it", set, gateway.MaxLineBytes))

@@ -30,7 +30,7 @@ func (a *App) startConsumers(ctx context.Context) error {
 		if err := service.Start(ctx); err != nil {
 			return err
 		}
-		a.steps.add("end the consumers' service of "+s.stream, service.Stop)
+		a.steps.add("stop the consumer service for "+s.stream, service.Stop)
 	}
 	return nil
 }

@@ -37,7 +37,7 @@ func (d *demoRun) start(ctx context.Context) error {
 	}
 	nc, err := nats.Connect(d.app.engine.ClientURL(), option, nats.Name("statuswire demo"), nats.MaxReconnects(-1), nats.Timeout(engine.HandshakeTimeout))
 	if err != nil {
-		return fmt.Errorf("connect the demo's service: %w", err)
+		return fmt.Errorf("connect the demo publisher: %w", err)
 	}
 	publisher, err := broadcaster.NewPublisher(nc, broadcaster.PublisherOptions{})
 	if err != nil {

@@ -66,7 +66,7 @@ func (a *App) hearChanges() func(http.Header, []byte) error {
 		return nil
 	}
 	others := clusteradmin.NewChanges(a.peers, a.elsewhere.Changed)
-	a.steps.add("stop telling other nodes of changes", others.Stop)
+	a.steps.add("stop forwarding directory changes", others.Stop)
 	return others.Posted(hear)
 }
 

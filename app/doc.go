@@ -1,13 +1,11 @@
-// Package app is the process: it makes every part, gives each what it needs of
-// the others, starts them in order and stops them in reverse.
+// Package app assembles the server: it creates every component, wires them together,
+// starts them in order and stops them in reverse. Package config supplies its Options.
 //
-// Start brings up engine, directory, callout, fan-out, broadcaster, admin, edge,
-// gateway and the HTTP listener, in that order, and then writes
-// DataDir/endpoints.json. A Start that fails half way undoes what it did by the
-// same list that Stop runs:
+// Start opens the HTTP listener first, so that health checks work during startup. Then
+// come the NATS server, the access data (directory, keys, revocations), audit, callout,
+// fan-out, presence, broadcaster, edge, checkpoints, gateway, the admin services and the
+// monitors. Finally it serves clients and writes DataDir/endpoints.json.
 //
-//	not ready → no upgrades → browsers closed → edge and broadcaster drained
-//	→ callout drained → engine stopped
-//
-// Each step has a name and a bound; one that fails does not stop the rest.
+// Each component registers a named stop step. Stop, and a Start that fails, run the steps
+// in reverse, each with a timeout. A step that fails does not skip the others.
 package app

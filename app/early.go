@@ -50,7 +50,7 @@ func (a *App) startEarly(context.Context) error {
 		Spare:     a.opts.Gateway.SpareConnections,
 		Exempt:    a.trusts,
 	}), mux)
-	a.steps.add("close the HTTP address", func(ctx context.Context) error {
+	a.steps.add("close the HTTP socket", func(ctx context.Context) error {
 		err := a.early.stop(ctx)
 		if closed := l.Close(); !errors.Is(closed, net.ErrClosed) { // by startHTTP's server
 			err = errors.Join(err, closed)
@@ -89,7 +89,7 @@ func (a *App) refuseStatuses() {
 		err = broadcaster.RefuseAll(nc, a.engine.Node(), func() string { return "this server is " + a.readiness.Starting() })
 	}
 	if err != nil {
-		a.log.Warn("what services publish before this server is ready has no answer", "error", err)
+		a.log.Warn("cannot reject statuses during startup; publishers get no reply until the server is ready", "error", err)
 	}
 }
 

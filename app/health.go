@@ -59,9 +59,9 @@ func (a *App) storageChanged(c watchdog.Change) {
 	}
 	a.awaitViews()
 	for _, name := range c.Anew {
-		a.audit.Record(audit.Event{Kind: audit.KindStorage, Subject: name, Reason: "stream " + name + " began anew, empty: what was stored in it is gone"})
+		a.audit.Record(audit.Event{Kind: audit.KindStorage, Subject: name, Reason: "stream " + name + " was re-created empty: its data is lost"})
 	}
-	a.audit.Record(audit.Event{Kind: audit.KindStorage, Reason: "all streams store again after " + c.Lasted.String()})
+	a.audit.Record(audit.Event{Kind: audit.KindStorage, Reason: "all streams are writable again after " + c.Lasted.String()})
 }
 
 // awaitViews waits for the directory and the keyring, which read their buckets again

@@ -41,7 +41,7 @@ func (a *App) namedKeys() *authcallout.NamedKeys {
 	for _, name := range keyring.Patterns() {
 		account, permissions, err := a.engine.Pattern(name)
 		if err != nil {
-			a.log.Warn("there are no keys of a kind", "kind", name, "error", err)
+			a.log.Warn("named keys of this kind are unavailable", "kind", name, "error", err)
 			continue
 		}
 		named.Patterns[name] = authcallout.Pattern{Account: account, Permissions: permissions}
@@ -49,7 +49,7 @@ func (a *App) namedKeys() *authcallout.NamedKeys {
 	return named
 }
 
-var errExternalKeys = errors.New("named keys are not to be had, as callout { external: true } is set: the server asks your authorization service about keys that nats.conf does not know")
+var errExternalKeys = errors.New("callout { external: true } is set, so your authorization service handles every key that is not in nats.conf")
 
 // keyAvailable is an error when nats.conf does not say what such a key may do, or nobody
 // would ask us.

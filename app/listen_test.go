@@ -229,8 +229,8 @@ func TestConnectionsOfAllTogetherAreBoundedByTheDescriptors(t *testing.T) {
 		t.Errorf("a health check beside them: %q", got)
 	}
 	for _, want := range []string{
-		`msg="connections of all browsers together" limit=6 descriptors=110 reserved=104`,
-		"limits.connections is 10, but of the 110 files that this process may open 6 are left for browsers",
+		`msg="client connection limit" limit=6 descriptors=110 reserved=104`,
+		"limits.connections is 10, but the open file limit of 110 allows only 6 client connections",
 	} {
 		if !strings.Contains(log.String(), want) {
 			t.Errorf("the log has no %q:\n%s", want, log)

@@ -67,7 +67,7 @@ func TestPublicHTTPWithoutAProxyWarns(t *testing.T) {
 		t.Run(tt.name, func(t *testing.T) {
 			log := &logtest.Log{}
 			tt.opts.Report(slog.New(slog.NewTextHandler(log, nil)))
-			if got := strings.Contains(log.String(), "no TLS stands in front"); got != tt.warn {
+			if got := strings.Contains(log.String(), "neither TLS nor a trusted proxy"); got != tt.warn {
 				t.Errorf("warned: %v, want %v\n%s", got, tt.warn, fmt.Sprint(log))
 			}
 		})

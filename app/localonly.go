@@ -14,7 +14,7 @@ func localOnly(next http.Handler) http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		if !namesThisMachine(r.Host) {
 			w.Header().Set("Cache-Control", "no-store")
-			http.Error(w, "this is for this machine alone: ask for it by localhost or 127.0.0.1", http.StatusForbidden)
+			http.Error(w, "this endpoint is local only: use localhost or 127.0.0.1 as the host name", http.StatusForbidden)
 			return
 		}
 		next.ServeHTTP(w, r)

@@ -26,7 +26,7 @@ func (a *App) startMarks(ctx context.Context) error {
 	if err := a.markKeeper.Start(ctx); err != nil {
 		return err
 	}
-	a.steps.add("write the marks", a.markKeeper.Stop)
+	a.steps.add("write checkpoints", a.markKeeper.Stop)
 	a.expectBack(ctx)
 	return nil
 }
@@ -35,6 +35,6 @@ func (a *App) startMarks(ctx context.Context) error {
 // back all at once. Without it they are served as well, each from the stream.
 func (a *App) expectBack(ctx context.Context) {
 	if err := a.fanout.Restore(ctx, a.marks.Places()); err != nil {
-		a.log.Warn("what browsers were subscribed to is opened when they are back", "error", err)
+		a.log.Warn("failed to restore subscriptions from checkpoints; they will be opened when clients reconnect", "error", err)
 	}
 }

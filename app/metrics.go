@@ -40,7 +40,7 @@ func (a *App) startMetrics(context.Context) error {
 	mux := http.NewServeMux()
 	mux.Handle("GET /metrics", handler)
 	mux.HandleFunc("/", func(w http.ResponseWriter, _ *http.Request) {
-		answer(w, http.StatusNotFound, "only /metrics is here")
+		answer(w, http.StatusNotFound, "not found: this address serves only /metrics")
 	})
 	connections := httpconn.New(httpconn.Options{Together: limit.Rule{Value: maxMetricsConns}, Spare: 1})
 	stop := httpconn.Serve(listener, &http.Server{
@@ -76,7 +76,7 @@ func (a *App) listenMetrics() (net.Listener, error) {
 		return l, nil
 	}
 	if l, freeErr := net.Listen("tcp", free); freeErr == nil {
-		a.log.Warn("the metrics are elsewhere than by default: say where with the setting metrics", "metrics", l.Addr(), "error", err)
+		a.log.Warn("default metrics address is unavailable; using a free port (set metrics to choose one)", "metrics", l.Addr(), "error", err)
 		return l, nil
 	}
 	return nil, err
@@ -88,6 +88,6 @@ func (a *App) metricsOnHTTP() http.Handler {
 		return a.metrics.Handler()
 	}
 	return http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
-		answer(w, http.StatusNotFound, "the metrics are not here: the setting metrics says where")
+		answer(w, http.StatusNotFound, "metrics are not served at this address: see the metrics setting")
 	})
 }

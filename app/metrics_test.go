@@ -90,7 +90,7 @@ func TestTheDefaultMetricsAddressGivesWay(t *testing.T) {
 	if _, body := get(t, a.Endpoints().Metrics); !strings.Contains(body, aFigure) {
 		t.Errorf("%s: %q", a.Endpoints().Metrics, body)
 	}
-	if !strings.Contains(log.String(), "the metrics are elsewhere than by default") {
+	if !strings.Contains(log.String(), "default metrics address is unavailable") {
 		t.Errorf("the log does not say so:\n%s", log)
 	}
 }

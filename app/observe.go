@@ -51,7 +51,7 @@ func (a *App) startPresence(ctx context.Context) error {
 	if err := a.presence.Start(ctx); err != nil {
 		return err
 	}
-	a.steps.add("take leave of presence", a.presence.Stop)
+	a.steps.add("stop presence tracking", a.presence.Stop)
 	return nil
 }
 

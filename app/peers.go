@@ -29,7 +29,7 @@ func (a *App) startPeers(ctx context.Context) (err error) {
 		return err
 	}
 	if err = a.peers.Start(ctx); err == nil {
-		a.steps.add("take leave of the other nodes", a.peers.Stop)
+		a.steps.add("stop peer messaging", a.peers.Stop)
 	}
 	return err
 }

@@ -53,6 +53,6 @@ func (a *App) guard(opts *fanout.Options) {
 			a.gateway.LookAgain(since, a.conversations != nil)
 		}
 	}})
-	a.steps.add("stop doubting who may see what", g.Stop)
+	a.steps.add("stop fencing", g.Stop)
 	opts.Await, a.known = g.Wait, g.Known
 }

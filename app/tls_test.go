@@ -173,7 +173,7 @@ func TestAnAddressThatOthersReachIsNotWarnedOfWithACertificate(t *testing.T) {
 	for _, files := range []certificate.Files{{}, pairIn(t, certificatetest.New(t, dir), dir)} {
 		log := &logtest.Log{}
 		app.Options{HTTP: "0.0.0.0:0", TLS: app.TLS{Files: files}}.Report(slog.New(slog.NewTextHandler(log, nil)))
-		if warned := strings.Contains(log.String(), "for all to read"); warned == (files.Cert != "") {
+		if warned := strings.Contains(log.String(), "sent unencrypted"); warned == (files.Cert != "") {
 			t.Errorf("%q: %s", files.Cert, log)
 		}
 		if soon := strings.Contains(log.String(), "it ends soon"); soon != (files.Cert != "") {

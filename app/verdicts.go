@@ -19,8 +19,8 @@ func (a *App) verdicts() (access.Verdicts, access.Screen) {
 }
 
 func errExternalPreview() error {
-	return status.ErrBadRequest.Withf("only the authorization service can say what it would grant, as callout { external: true } is set: " +
-		"ask about a user who is connected and has the conversation, or ask the service")
+	return status.ErrBadRequest.Withf("only the authorization service knows what it would grant, because callout { external: true } is set: " +
+		"query a connected user who has access to the conversation, or query that service")
 }
 
 // preview is what a user would be granted now.

@@ -17,7 +17,7 @@ type tokenExplainer struct{ *App }
 func (a tokenExplainer) ExplainToken(ctx context.Context, token string) (session.Explanation, error) {
 	var x session.Explanation
 	if a.opts.ExternalCallout {
-		return x, status.ErrBadRequest.Withf("only your authorization service can judge a token, as callout { external: true } is set")
+		return x, status.ErrBadRequest.Withf("only your authorization service can verify a token, because callout { external: true } is set")
 	}
 	var denial *session.Denial
 	if most := cmp.Or(a.opts.Gateway.MaxControlLineBytes, gateway.DefaultOptions().MaxControlLineBytes); len(token) > most {

@@ -93,7 +93,7 @@ func (p *parser) databaseTogether() {
 	case !isSet(url) && !isSet(file):
 		p.wrong.add(p.seen["directory.kind"].place, "directory.kind is postgres: directory.url_file must be set, or directory.url")
 	case isSet(url) && isSet(file):
-		p.wrong.add(url.place, "directory.url is set beside directory.url_file: remove one of them")
+		p.wrong.add(url.place, "directory.url and directory.url_file are both set: remove one of them")
 	case d.Postgres.URL != "":
 		if err := postgres.CheckURL(d.Postgres.URL); err != nil {
 			p.wrong.add(url.place, "directory.url: %v", err)
@@ -167,7 +167,7 @@ func (p *parser) directoryTogether() {
 			}
 		}
 		if len(takers) > 0 {
-			p.wrong.add(p.seen[key].place, "%s is set, and directory.kind is %s: write kind: %s, or remove it", key, chosen.kind, strings.Join(takers, " or "))
+			p.wrong.add(p.seen[key].place, "%s is set, but directory.kind is %s: set kind: %s, or remove it", key, chosen.kind, strings.Join(takers, " or "))
 		}
 	}
 }

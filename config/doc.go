@@ -1,13 +1,11 @@
-// Package config turns the two configuration files into app.Options. It is the
-// only package that reads them.
+// Package config loads the two configuration files into app.Options.
 //
-//	statuswire.conf  what is Statuswire's own: settings.go is its table
-//	nats.conf        what is NATS: handed to internal/store/engine, which checks it
+//	statuswire.conf  Statuswire's settings, listed in settings.go
+//	nats.conf        the NATS server's settings, validated by internal/store/engine
 //
 // Both use NATS configuration syntax: comments, units (64KB), include, variables
-// from the file or the environment ($NAME). Both are optional; the files shipped
-// with the program are built in and say the same as no file at all.
+// from the file or the environment ($NAME). Both are optional; the files in the
+// repository root are built in as the defaults. Package conffile does the parsing.
 //
-// Every error names file and line and what to write instead, and all errors are
-// reported at once, not only the first.
+// All errors are reported together, each with its file, line and a suggested fix.
 package config

@@ -82,7 +82,7 @@ func TestFilesThatAreIncludedTooDeepAreAnError(t *testing.T) {
 		others[fmt.Sprintf("f%d.conf", i)] = fmt.Sprintf("include f%d.conf", i+1)
 	}
 	others["f17.conf"] = ""
-	bothFiles(t, "include f0.conf", others, says(`f15.conf:1: included file "f16.conf" is too deep: at most 16 files may include one another`))
+	bothFiles(t, "include f0.conf", others, says(`f15.conf:1: included file "f16.conf" is nested too deeply: the limit is 16 levels`))
 }
 
 // Each includes the next one many times: few files are very many.
@@ -91,13 +91,13 @@ func TestFilesThatAreIncludedTooOftenAreAnError(t *testing.T) {
 	for i := range 9 {
 		others[fmt.Sprintf("f%d.conf", i)] = strings.Repeat(fmt.Sprintf("include f%d.conf\n", i+1), 10)
 	}
-	bothFiles(t, "include f0.conf", others, says("is one too many: at most 500 may be included"))
+	bothFiles(t, "include f0.conf", others, says("exceeds the limit of 500 included files"))
 }
 
 func TestAnIncludedFileThatIsWrittenOtherwiseIsAnError(t *testing.T) {
 	bothFiles(t, "include a.conf", map[string]string{"a.conf": "# fine\n# caf\xe9\n"}, says("a.conf:2: column 6: byte 0xe9 is not UTF-8"))
 	bothFiles(t, "include a.conf", map[string]string{"a.conf": "\xff\xfe#"}, says("a.conf: ", "not valid UTF-16"))
-	bothFiles(t, "include a.conf", map[string]string{"a.conf": "# fine\n#\x00 \x00U\x00T\x00F\x00"}, says("a.conf:2: a byte that is 0: save the file as UTF-8"))
+	bothFiles(t, "include a.conf", map[string]string{"a.conf": "# fine\n#\x00 \x00U\x00T\x00F\x00"}, says("a.conf:2: NUL byte: save the file as UTF-8"))
 }
 
 func TestIncludesThatAreFineStayFine(t *testing.T) {

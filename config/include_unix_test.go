@@ -22,6 +22,6 @@ func TestAnIncludedPipeIsAnError(t *testing.T) {
 	for _, name := range []string{"pipe.conf", "zero.conf"} {
 		write(t, "statuswire.conf", "\ninclude "+name)
 		_, err := config.Load(config.Files{}, nil)
-		says(`FILE:2: included file "`+name+`" is no regular file`)(t, "statuswire.conf", err)
+		says(`FILE:2: included file "`+name+`" is not a regular file`)(t, "statuswire.conf", err)
 	}
 }

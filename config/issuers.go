@@ -44,7 +44,7 @@ func issuerSettings() []setting {
 func audience(key string, of func(*app.Options) *identity.Issuer) kind {
 	several := list(key, "statuswire", func(s string) (string, error) {
 		if s == "" {
-			return "", errors.New(key + " holds an empty text")
+			return "", errors.New(key + " contains an empty string")
 		}
 		return s, nil
 	}, func(o *app.Options, all []string) { of(o).Audiences = all })
@@ -64,7 +64,7 @@ func audience(key string, of func(*app.Options) *identity.Issuer) kind {
 
 func readPath(s string) (string, error) {
 	if s == "" {
-		return "", errors.New("token.issuers.secret_files holds an empty text: it must hold paths of files")
+		return "", errors.New("token.issuers.secret_files contains an empty string: each entry must be a file path")
 	}
 	return s, nil
 }
@@ -95,7 +95,7 @@ func issuer(v value) (identity.Issuer, problems) {
 	m, ok := v.data.(map[string]any)
 	if !ok {
 		var wrong problems
-		wrong.add(v.place, "token.issuers holds %v: it must hold blocks: { issuer: … }", v)
+		wrong.add(v.place, "token.issuers contains %v: each entry must be a block: { issuer: … }", v)
 		return identity.Issuer{}, wrong
 	}
 	scratch := app.Options{Token: identity.Options{Issuers: make([]identity.Issuer, 1)}}
@@ -106,7 +106,7 @@ func issuer(v value) (identity.Issuer, problems) {
 		return *is, p.wrong
 	}
 	if is.Name == "" {
-		p.wrong.add(v.place, "token.issuers holds a block without issuer: what the claim iss of its tokens is")
+		p.wrong.add(v.place, "token.issuers contains a block without issuer: set it to the iss claim of its tokens")
 		return *is, p.wrong
 	}
 	if err := is.Validate(); err != nil {

@@ -72,7 +72,7 @@ func TestWhatIsWrongWithAnIssuerIsSaidWithItsLine(t *testing.T) {
 	const good = `{ issuer: "a", algorithms: [HS256], secret_files: [new.secret] }`
 	for _, c := range []struct{ issuers, line, why string }{
 		{`issuers: "a"`, "1", "must be a list of blocks"},
-		{"issuers: [\n1\n]", "2", "it must hold blocks"},
+		{"issuers: [\n1\n]", "2", "each entry must be a block"},
 		{"issuers: [\n" + good + "\n{ issuer: b, algorithm: [RS256] } ]", "3", `unknown key "token.issuers.algorithm": did you mean "token.issuers.algorithms"?`},
 		{"issuers: [\n{ algorithms: [HS256], secret_files: [new.secret] } ]", "2", "without issuer"},
 		{`issuers: [{ issuer: "a" }]`, "1", "has no algorithms"},
@@ -93,12 +93,12 @@ func TestWhatIsWrongWithAnIssuerIsSaidWithItsLine(t *testing.T) {
 		{"issuers: [{ issuer: a, algorithms: [HS256]\nsecret_files: short.secret }]", "2", "secret has 5 bytes"},
 		{"issuers: [{ issuer: a, algorithms: [HS512]\nsecret_files: new.secret }]", "2", "HS512 needs at least 64"},
 		{"issuers: [{ issuer: a, algorithms: [HS256]\nsecret_files: open.secret }]", "2", "open to every user"},
-		{`issuers: [{ issuer: "a", algorithms: [HS256], secret_files: [""] }]`, "1", "empty text"},
+		{`issuers: [{ issuer: "a", algorithms: [HS256], secret_files: [""] }]`, "1", "empty string"},
 		{"issuers: [{ issuer: a, algorithms: [ES256]\npublic_key_file: half.pem }]", "2", "not whole"},
 		{"issuers: [{ issuer: a, algorithms: [ES256]\npublic_key_file: ed.pem }]", "2", "is for [EdDSA]"},
 		{"issuers: [" + good + "\n" + good + "]", "1", `issuer "a" is there twice`},
-		{"issuers: [" + good + "]\nissuer: b", "2", "token.issuer is set beside token.issuers"},
-		{"issuers: [" + good + "]\nsecret: " + strings.Repeat("s", 40), "2", "token.secret is set beside token.issuers"},
+		{"issuers: [" + good + "]\nissuer: b", "2", "token.issuer cannot be combined with token.issuers"},
+		{"issuers: [" + good + "]\nsecret: " + strings.Repeat("s", 40), "2", "token.secret cannot be combined with token.issuers"},
 	} {
 		_, err := parseIssuers(t, dir, "token { "+c.issuers+" }")
 		if err == nil || !strings.HasPrefix(err.Error(), filepath.Join(dir, "statuswire.conf")+":"+c.line+": ") || !strings.Contains(err.Error(), c.why) {

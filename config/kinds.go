@@ -27,7 +27,7 @@ type kind struct {
 	show func(value) string
 }
 
-var errWant = errors.New("not what is wanted")
+var errWant = errors.New("invalid value")
 
 // field finds the place of a setting in the options.
 type field[T any] func(*app.Options) *T
@@ -134,7 +134,7 @@ func readDuration(v any) (time.Duration, error) {
 	switch v := v.(type) {
 	case int64:
 		if v != 0 && v%1e6 == 0 { // 5m outside of quotes is five million in this syntax
-			return 0, fmt.Errorf(`outside of quotes m is a million: write minutes in quotes: "%dm"`, v/1e6)
+			return 0, fmt.Errorf(`without quotes, m means million: put minutes in quotes: "%dm"`, v/1e6)
 		}
 		if v < 0 || v > math.MaxInt64/int64(time.Second) {
 			return 0, errWant

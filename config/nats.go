@@ -28,7 +28,7 @@ func checkNATS(o engine.Options, warnings *slog.Logger) error {
 	e, err := engine.New(o)
 	if err == nil && warnings != nil {
 		if err := e.CheckPlace(context.Background()); err != nil {
-			warnings.Warn("a server with this nats.conf does not start on this machine", "error", err)
+			warnings.Warn("this nats.conf cannot be used on this machine", "error", err)
 		}
 	}
 	if err == nil {
@@ -65,7 +65,7 @@ func passingKeys() (*keys.Set, error) {
 	} {
 		var err error
 		if *k.pair, err = nkeys.CreatePair(k.prefix); err != nil {
-			return nil, fmt.Errorf("no keys for the check of nats.conf: %w", err)
+			return nil, fmt.Errorf("generate temporary keys to check nats.conf: %w", err)
 		}
 	}
 	return set, nil
@@ -89,13 +89,13 @@ var natsAdvice = []struct {
 }{
 	{regexp.MustCompile(`invalid duration "[^"]*"$`), `$0: write one like "90s", "5m" or "24h"`},
 	{regexp.MustCompile(`^could not parse port .*$`), `$0: write host:port, such as 127.0.0.1:4222`},
-	{regexp.MustCompile(`is not a valid subject$`), "$0: it has tokens between single dots; * is any one token, > at the end is all that follow"},
+	{regexp.MustCompile(`is not a valid subject$`), "$0: separate tokens with single dots; * matches one token, and a final > matches the rest"},
 	{regexp.MustCompile(`^interface conversion: interface \{\} is (\S+), not bool$`), "the value must be true or false"},
 	{regexp.MustCompile(`^interface conversion: interface \{\} is (\S+), not int64$`), "the value must be a whole number"},
 	{regexp.MustCompile(`^interface conversion: interface \{\} is (\S+), not string$`), "the value must be text: put it in quotes"},
-	{regexp.MustCompile(`^interface conversion: .*$`), "the value is of the wrong kind: compare it with the nats.conf that Statuswire ships"},
+	{regexp.MustCompile(`^interface conversion: .*$`), "the value has the wrong type: compare it with the built-in nats.conf"},
 	{regexp.MustCompile(`^Expected callout user to be a valid public account nkey, got .*$`), "the issuer must be $$ISSUER_KEY"},
-	{regexp.MustCompile(`^Duplicate nkey "U[^"]*" detected$`), "a key stands here twice: each user needs one of its own"},
+	{regexp.MustCompile(`^Duplicate nkey "U[^"]*" detected$`), "duplicate nkey: each user needs a unique key"},
 	{regexp.MustCompile(`^Not a valid public nkey for a user$`), "$0: write a variable such as $$SERVICE_KEY, or a public key that begins with U"},
 	{regexp.MustCompile(`is a Reserved Account$`), "$0: choose another name"},
 }
@@ -121,7 +121,7 @@ var keyInNATSConf = regexp.MustCompile(`(?m)^[ #]*\{? *([a-z_]+)(?::| \{)`)
 func adviseNATSKey(key string) string {
 	for _, s := range settings() {
 		if top, _, _ := strings.Cut(s.key, "."); top == strings.ToLower(key) {
-			return "it is a setting of Statuswire and belongs in statuswire.conf"
+			return "it is a Statuswire setting and belongs in statuswire.conf"
 		}
 	}
 	known := strings.Fields(natsKeys)
@@ -131,5 +131,5 @@ func adviseNATSKey(key string) string {
 	if near := nearest(key, known); near != "" {
 		return fmt.Sprintf("did you mean %q?", near)
 	}
-	return "the NATS server has no such setting at this place"
+	return "the NATS server has no such setting in this block"
 }

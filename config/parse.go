@@ -190,25 +190,25 @@ func (p *parser) together() {
 	p.directoryTogether()
 	secret, file := p.seen["token.secret"], p.seen["token.secret_file"]
 	if isSet(secret) && isSet(file) {
-		p.wrong.add(file.place, "token.secret_file is set beside token.secret: remove one of them")
+		p.wrong.add(file.place, "token.secret_file and token.secret are both set: remove one of them")
 	}
 	if list, _ := p.seen["token.issuers"].data.([]any); len(list) > 0 {
 		for _, key := range []string{"token.secret", "token.secret_file", "token.issuer", "token.audience"} {
 			if v := p.seen[key]; isSet(v) {
-				p.wrong.add(v.place, "%s is set beside token.issuers: move it there, into a block of its own", key)
+				p.wrong.add(v.place, "%s cannot be combined with token.issuers: move it into an issuer block", key)
 			}
 		}
 	}
 	if p.options.ProxyProtocol && len(p.options.Gateway.TrustedProxies) == 0 {
-		p.wrong.add(p.seen["proxy_protocol"].place, "proxy_protocol is true: trusted_proxies must say whose headers are believed")
+		p.wrong.add(p.seen["proxy_protocol"].place, "proxy_protocol is true: trusted_proxies must list the proxies that send PROXY headers")
 	}
 	if m := p.options.Metrics; m != "" && m == cmp.Or(p.options.HTTP, app.DefaultHTTP) && !strings.HasSuffix(m, ":0") {
-		p.wrong.add(p.seen["metrics"].place, "metrics is %s, where http is: write metrics: http to have both there", m)
+		p.wrong.add(p.seen["metrics"].place, "metrics is %s, the same address as http: set metrics: http to share the listener", m)
 	}
 	p.certificate()
 	for _, o := range p.options.Gateway.AllowedOrigins {
 		if cookie := p.options.Gateway.TokenCookie; cookie != "" && (o == "*" || o == "null") {
-			p.wrong.add(p.seen["allowed_origins"].place, "allowed_origins holds %q beside the cookie %q: every page on the web could log in with a visitor's cookie; name the origins, or read no cookie", o, cookie)
+			p.wrong.add(p.seen["allowed_origins"].place, "allowed_origins contains %q and cookie is %q: any website could log in with a visitor's cookie; list the origins, or remove cookie", o, cookie)
 		}
 	}
 	g := gateway.DefaultOptions()
@@ -216,13 +216,13 @@ func (p *parser) together() {
 	least := p.options.Gateway.MinQueueBytes()
 	if queue < least {
 		at := cmp.Or(p.seen["limits.queue"].place, p.seen["limits.payload"].place, p.seen["limits.control_line"].place)
-		p.wrong.add(at, "limits.queue is %s: it must be at least limits.payload and limits.control_line together, %s",
+		p.wrong.add(at, "limits.queue is %s: it must be at least the sum of limits.payload and limits.control_line, %s",
 			sizeText(int64(queue)), sizeText(int64(least)))
 	}
 	drain := cmp.Or(p.options.DrainTimeout, app.DefaultDrainTimeout)
 	if spread := cmp.Or(p.options.Gateway.CloseSpread, g.CloseSpread); spread > drain {
 		at := cmp.Or(p.seen["shutdown.close_spread"].place, p.seen["shutdown.drain"].place)
-		p.wrong.add(at, "shutdown.close_spread is %s: it must be within shutdown.drain, %s", durationText(spread), durationText(drain))
+		p.wrong.add(at, "shutdown.close_spread is %s: it must not exceed shutdown.drain, %s", durationText(spread), durationText(drain))
 	}
 }
 
@@ -231,11 +231,11 @@ func (p *parser) certificate() {
 	cert, key, hsts := p.seen["tls.cert_file"], p.seen["tls.key_file"], p.seen["tls.hsts"]
 	switch {
 	case isSet(cert) != isSet(key):
-		p.wrong.add(cmp.Or(cert.place, key.place), "tls has one of cert_file and key_file: it must have both")
+		p.wrong.add(cmp.Or(cert.place, key.place), "tls has only one of cert_file and key_file: set both")
 	case namesNoFile("tls.cert_file", cert) || namesNoFile("tls.key_file", key): // already reported
 	case !p.options.TLS.Enabled():
 		if p.options.TLS.HSTS > 0 {
-			p.wrong.add(hsts.place, "tls.hsts is %v without cert_file and key_file: browsers would stay with an HTTPS that is not here", hsts)
+			p.wrong.add(hsts.place, "tls.hsts is %v without cert_file and key_file: browsers would require HTTPS, which is not enabled", hsts)
 		}
 	default:
 		_, err := certificate.Read(p.options.TLS.Files)

@@ -27,7 +27,7 @@ func list[T any](key, example string, read func(string) (T, error), put func(*ap
 			v := unwrap(item, v.place)
 			s, ok := v.data.(string)
 			if !ok {
-				wrong.add(v.place, "%s holds %v: it must hold text like %q", key, v, example)
+				wrong.add(v.place, "%s contains %v: each entry must be a string like %q", key, v, example)
 				continue
 			}
 			one, err := read(s)
@@ -59,11 +59,11 @@ func networks(key string, to field[[]netip.Prefix]) kind {
 		p, err := netip.ParsePrefix(s)
 		switch {
 		case err != nil:
-			return p, fmt.Errorf(`%s holds %q: write an address or a network, like "10.0.0.7" or "10.0.0.0/8"`, key, s)
+			return p, fmt.Errorf(`%s contains %q: use an address or a network, like "10.0.0.7" or "10.0.0.0/8"`, key, s)
 		case p.Addr().Is4In6():
-			return p, fmt.Errorf(`%s holds %q: write an IPv4 network as one, like "10.0.0.0/8"`, key, s)
+			return p, fmt.Errorf(`%s contains %q: use IPv4 notation for an IPv4 network, like "10.0.0.0/8"`, key, s)
 		case p != p.Masked():
-			return p, fmt.Errorf("%s holds %q: the network is %q", key, s, p.Masked())
+			return p, fmt.Errorf("%s contains %q, which has host bits set: use %q", key, s, p.Masked())
 		}
 		return p, nil
 	}, func(o *app.Options, all []netip.Prefix) { *to(o) = all })
@@ -79,11 +79,11 @@ func limitNames(key string, of func(*app.Options) *limit.Options) kind {
 		if slices.Contains(known, s) {
 			return limit.Name(s), nil
 		}
-		advice := "known here are " + strings.Join(known, ", ")
+		advice := "expected one of " + strings.Join(known, ", ")
 		if near := nearest(s, known); near != "" {
 			advice = fmt.Sprintf("did you mean %q?", near)
 		}
-		return "", fmt.Errorf("%s holds %q: %s", key, s, advice)
+		return "", fmt.Errorf("%s contains %q: %s", key, s, advice)
 	}, func(o *app.Options, all []limit.Name) {
 		for _, name := range all {
 			of(o).Rule(name).DryRun = true
@@ -102,7 +102,7 @@ func metricsAddress(to ...field[string]) kind {
 }
 
 func cookieName(to ...field[string]) kind {
-	return scalar("a cookie's name: letters, digits, - and _", func(v any) (string, error) {
+	return scalar("a cookie name: letters, digits, - and _", func(v any) (string, error) {
 		s, err := readText(v)
 		if err == nil && s != "" && (&http.Cookie{Name: s}).Valid() != nil {
 			err = errWant

@@ -20,14 +20,14 @@ func adviseUnknown(key string, known []string) string {
 		return fmt.Sprintf("did you mean %q?", join(block, near))
 	}
 	if strings.Contains(natsKeys, " "+key+" ") {
-		return "it is a setting of the NATS server and belongs in nats.conf"
+		return "it is a NATS server setting and belongs in nats.conf"
 	}
 	for _, k := range known { // right name, wrong block
 		if _, n, _ := cutLast(k); nearest(name, []string{n}) != "" {
 			return fmt.Sprintf("did you mean %q?", k)
 		}
 	}
-	return "known here are " + strings.Join(here, ", ")
+	return "expected one of " + strings.Join(here, ", ")
 }
 
 // namesIn lists the keys and blocks of a block, "" for the top, in the table's order.

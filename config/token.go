@@ -61,7 +61,7 @@ func hidden(file, secret string) error {
 		return nil // the text is not of a file, or the secret is of the environment
 	}
 	if err := keys.CheckSecretFile(file); err != nil {
-		return fmt.Errorf("%w, and replace the secret if others may have seen it; or move it to a file of its own: secret_file", err)
+		return fmt.Errorf("%w, and replace the secret if others may have seen it; or move it to a separate file and set secret_file", err)
 	}
 	return nil
 }

@@ -268,8 +268,8 @@ func TestCommandsThatReachNoServer(t *testing.T) {
 		}
 	}
 	for name, c := range map[string]struct{ data, want string }{
-		"a folder that is not there":       {filepath.Join(mixed, "none"), "no server runs with the data folder"},
-		"the key of another server":        {mixed, "runs with another data folder"},
+		"a folder that is not there":       {filepath.Join(mixed, "none"), "no server is running with data directory"},
+		"the key of another server":        {mixed, "uses another data directory"},
 		"a folder in which no server runs": {t.TempDir(), "start `statuswire serve --data "},
 	} {
 		got := commandLine(t, s.Bin, "", "conversation", "list", "--data", c.data)

@@ -203,7 +203,7 @@ func TestTooFewDescriptorsAreAnErrorThatSaysHowMany(t *testing.T) {
 	t.Parallel()
 	s := launchWithDescriptors(t, 64)
 	<-s.ended
-	if s.err == nil || !strings.Contains(s.Log(), "this process may open 64 files") || !strings.Contains(s.Log(), "ulimit -n") {
+	if s.err == nil || !strings.Contains(s.Log(), "the open file limit is 64") || !strings.Contains(s.Log(), "ulimit -n") {
 		t.Errorf("%v\n%s", s.err, s.Log())
 	}
 }

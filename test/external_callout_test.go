@@ -341,7 +341,7 @@ func TestNamedKeysAreNotToBeHadWithAServiceOfOnesOwn(t *testing.T) {
 		t.Errorf("%v: %s", err, out)
 	}
 	out, err = exec.Command(s.Bin, "why", "--user", "alice", "--subject", "status.c1.engine", "--data", s.DataDir).CombinedOutput()
-	if err == nil || !strings.Contains(string(out), "only the authorization service can say") {
+	if err == nil || !strings.Contains(string(out), "only the authorization service knows") {
 		t.Errorf("%v: %s", err, out)
 	}
 }

@@ -233,8 +233,8 @@ func TestAKeyEndsWhileItsClientIsConnected(t *testing.T) {
 	}
 	cli.run(t, "--context", "ci", "rtt")
 
-	out := s.run(t, "key", "end", "ci")
-	wantIn(t, "key end", out, "ended ci", file)
+	out := s.run(t, "key", "revoke", "ci")
+	wantIn(t, "key revoke", out, "revoked ci", file)
 	select {
 	case <-closed:
 	case <-time.After(cliTimeout):
@@ -265,6 +265,8 @@ func TestAKeyEndsWhileItsClientIsConnected(t *testing.T) {
 	if strings.Contains(s.Log(), strings.TrimSpace(string(seed))) {
 		t.Error("the log shows the seed")
 	}
+	wantIn(t, "the alias key end", s.run(t, "key", "end", "eye"), "revoked eye")
+	s.wantAct(t, `"reason":"key ended: eye"`)
 }
 
 func TestKeysOutliveARestartOnAnotherPort(t *testing.T) {
@@ -369,7 +371,7 @@ func TestAViewerIsToldAtOnceWhatItMayNotDo(t *testing.T) {
 	} {
 		begun := time.Now()
 		r := s.command(t, "", append(args, "--as", "eye")...)
-		if r.code != 1 || !strings.Contains(r.err, "the key may not do that: eye") {
+		if r.code != 1 || !strings.Contains(r.err, "permission denied for key: eye") {
 			t.Errorf("%v: %+v", args, r)
 		}
 		if took := time.Since(begun); took > cliTimeout {

@@ -180,7 +180,7 @@ func TestRevokedTokensAreOutAndOthersStay(t *testing.T) {
 		t.Errorf("listed %+v", list)
 	}
 	wantIn(t, "restore", s.run(t, "token", "restore", "--jti", "stolen"), "restored")
-	wantIn(t, "restore again", s.run(t, "token", "restore", "--jti", "stolen"), "nothing of that was revoked")
+	wantIn(t, "restore again", s.run(t, "token", "restore", "--jti", "stolen"), "no matching revocation")
 	s.run(t, "token", "restore", "--user", "alice")
 	come(t, s, stolen).isThere(t, "alice")
 	soonAudited(t, s, "token_revoked", "alice")

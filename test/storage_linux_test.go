@@ -287,7 +287,7 @@ func (s *statuswire) tellsStorage(t *testing.T, cause string) {
 			}
 		}
 		all := strings.Join(reasons, "; ")
-		if strings.Contains(all, cause) && strings.Contains(all, "all streams store again") {
+		if strings.Contains(all, cause) && strings.Contains(all, "all streams are writable again") {
 			return
 		}
 	}
@@ -424,7 +424,7 @@ func TestAFolderOfStreamsThatIsRemovedIsMadeAnewAndToldAsAReset(t *testing.T) {
 	if log := s.Log(); !strings.Contains(log, "what was stored in it is gone") {
 		t.Error("the log does not say that something is gone")
 	}
-	s.tellsStorage(t, "stream STATUS began anew")
+	s.tellsStorage(t, "stream STATUS was re-created empty")
 
 	// It is on the disk: the next process has all of it.
 	if err := s.Stop(); err != nil {

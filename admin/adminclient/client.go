@@ -1,4 +1,4 @@
-// Package adminclient asks the admin service, as the command line does.
+// Package adminclient is the Go client for package admin. The statuswire command uses it.
 package adminclient
 
 import (

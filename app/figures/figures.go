@@ -1,5 +1,5 @@
-// Package figures hands the metrics what the parts count. Metrics stand below the parts and
-// know none of them.
+// Package figures converts each component's statistics to the types of package metrics,
+// so that metrics need not import the components. Package app calls it.
 package figures
 
 import (

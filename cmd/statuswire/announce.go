@@ -25,9 +25,9 @@ Open {{.HTTP}}/ in a browser. To publish to it:
 
   XDG_CONFIG_HOME={{.Quoted}} nats --context service pub -J status.{{.Conversation}}.engine '{"text":"hi"}'
 
-To subscribe with your own code, npm install @nats-io/nats-core and run this with
-Node.js 22 or newer as hi.mjs; in a page it is the same, with your bundler, your
-own way to the token, and the page's origin in allowed_origins:
+To subscribe from code, run npm install @nats-io/nats-core, save this as hi.mjs and
+run it with Node.js 22 or newer. A web page uses the same code with your own token
+endpoint, and its origin must be listed in allowed_origins:
 
   import { wsconnect } from "@nats-io/nats-core";
   const { users: [user] } = await (await fetch("{{.HTTP}}/demo.json")).json();

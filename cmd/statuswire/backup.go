@@ -15,7 +15,7 @@ import (
 
 type backupCommand struct {
 	adminFlags
-	File string `arg:"" help:"The file to write, or - for standard output. It holds private data: statuses, audit records and members."`
+	File string `arg:"" help:"File to write, or - for standard output. It contains private data: statuses, audit records and members."`
 }
 
 // Run takes a backup.
@@ -65,7 +65,7 @@ func isTerminalFile(stream any) bool {
 type restoreCommand struct {
 	adminFlags
 	File    string `arg:"" help:"A file written by statuswire backup, or - for standard input."`
-	Replace bool   `help:"Let the backup replace the statuses and conversations that are there."`
+	Replace bool   `help:"Replace the existing statuses and conversations."`
 }
 
 // Run restores one.
@@ -105,6 +105,6 @@ func (a adminFlags) report(w io.Writer, what string, m backup.Manifest) error {
 	if a.JSON {
 		return printJSON(w, m)
 	}
-	_, err := fmt.Fprintf(w, "%s, of %s\n", what, m)
+	_, err := fmt.Fprintf(w, "%s, taken %s\n", what, m)
 	return err
 }

@@ -12,13 +12,13 @@ import (
 
 // categoryCommand holds the commands about a conversation's own categories.
 type categoryCommand struct {
-	Add    addCategoryCommand    `cmd:"" help:"Give a conversation categories of its own."`
-	Retire retireCategoryCommand `cmd:"" help:"Take categories of its own from a conversation: nothing more can be published to them."`
+	Add    addCategoryCommand    `cmd:"" help:"Add custom categories to a conversation."`
+	Retire retireCategoryCommand `cmd:"" help:"Retire custom categories. They accept no new statuses."`
 }
 
 // categoryFlag is what add and retire are about.
 type categoryFlag struct {
-	Category []category `required:"" sep:"none" placeholder:"NAME" help:"The category. May be repeated."`
+	Category []category `required:"" sep:"none" placeholder:"NAME" help:"Category name. May be repeated."`
 }
 
 type addCategoryCommand struct {

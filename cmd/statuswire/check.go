@@ -10,8 +10,8 @@ import (
 
 // fileFlags name the configuration files.
 type fileFlags struct {
-	Config string `placeholder:"FILE" help:"Settings of Statuswire. Default: statuswire.conf in this folder if there is one, else what is built in."`
-	NATS   string `name:"nats" placeholder:"FILE" help:"Settings of the NATS server, added to the built-in ones. Default: nats.conf in this folder if there is one."`
+	Config string `placeholder:"FILE" help:"Statuswire configuration file. Default: ./statuswire.conf if it exists, otherwise the built-in defaults."`
+	NATS   string `name:"nats" placeholder:"FILE" help:"NATS configuration file, merged into the built-in one. Default: ./nats.conf if it exists."`
 }
 
 func (f fileFlags) files() config.Files {
@@ -20,8 +20,8 @@ func (f fileFlags) files() config.Files {
 
 type checkCommand struct {
 	fileFlags
-	Print   bool `help:"Print the effective configuration, both files with their defaults, instead of ok. Secrets are masked."`
-	Connect bool `help:"Reach what the settings name as well: the key sets of the issuers of tokens, and the directory's database, which checks the queries."`
+	Print   bool `help:"Print the effective configuration of both files, including defaults. Secrets are masked."`
+	Connect bool `help:"Also fetch the token issuers' key sets and test the external directory, including its queries."`
 }
 
 // Run prints "ok", or returns everything that is wrong. Warnings, and what follows

@@ -19,11 +19,11 @@ import (
 // running server.
 type conversationCommand struct {
 	Create   createCommand   `cmd:"" help:"Create a conversation."`
-	Delete   deleteCommand   `cmd:"" help:"Delete a conversation and every status that is kept of it."`
-	List     listCommand     `cmd:"" help:"List the conversations by id."`
-	Show     showCommand     `cmd:"" help:"Show one conversation."`
-	Add      addCommand      `cmd:"" help:"Let a user see a conversation."`
-	Remove   removeCommand   `cmd:"" help:"Take a member out of a conversation."`
+	Delete   deleteCommand   `cmd:"" help:"Delete a conversation and its stored statuses."`
+	List     listCommand     `cmd:"" help:"List conversations, ordered by id."`
+	Show     showCommand     `cmd:"" help:"Show a conversation and its subscribers."`
+	Add      addCommand      `cmd:"" help:"Add members to a conversation."`
+	Remove   removeCommand   `cmd:"" help:"Remove members from a conversation."`
 	Category categoryCommand `cmd:"" help:"Add and retire categories of a conversation."`
 	Import   importCommand   `cmd:"" help:"Create or update conversations from CSV, JSON lines or a JSON array with the fields id, owner, members and categories."`
 }
@@ -31,9 +31,9 @@ type conversationCommand struct {
 // adminFlags are what these commands share.
 type adminFlags struct {
 	dataFlag
-	JSON bool `name:"json" help:"Print JSON, for scripts: one object a line."`
+	JSON bool `name:"json" help:"Print JSON, one object per line."`
 	// As is a name of the operator's own or of a named key.
-	As string `default:"operator" env:"STATUSWIRE_KEY" placeholder:"KEY" help:"Whose key in DIR/keys to use, and whose name stands in the audit. Default: ${default}."`
+	As string `default:"operator" env:"STATUSWIRE_KEY" placeholder:"KEY" help:"Key in DIR/keys to authenticate with. The audit log records its name. Default: ${default}."`
 }
 
 // ask connects, has f ask, and disconnects.
@@ -53,15 +53,15 @@ func (a adminFlags) call(f func(*caller) error) error {
 
 // idArg is the conversation that a command is about.
 type idArg struct {
-	ID conversationID `arg:"" help:"The conversation."`
+	ID conversationID `arg:"" help:"Conversation id."`
 }
 
 type createCommand struct {
 	adminFlags
 	idArg
-	Owner    userID     `required:"" placeholder:"USER" help:"The user to whom it belongs."`
-	Member   []userID   `sep:"none" placeholder:"USER" help:"Another user who sees it. May be repeated."`
-	Category []category `sep:"none" placeholder:"NAME" help:"A category beside engine, tool, workflow, progress, error and info. May be repeated."`
+	Owner    userID     `required:"" placeholder:"USER" help:"User who owns the conversation."`
+	Member   []userID   `sep:"none" placeholder:"USER" help:"Another user who has access. May be repeated."`
+	Category []category `sep:"none" placeholder:"NAME" help:"Custom category, in addition to engine, tool, workflow, progress, error and info. May be repeated."`
 }
 
 // Run creates the conversation.
@@ -102,7 +102,7 @@ func (c *deleteCommand) Run(ctx context.Context, std streams) error {
 
 type listCommand struct {
 	adminFlags
-	Owner storedUserID `placeholder:"USER" help:"Only those that belong to this user."`
+	Owner storedUserID `placeholder:"USER" help:"List only conversations owned by this user."`
 }
 
 // Run lists the conversations.
@@ -148,7 +148,7 @@ func (c *showCommand) Run(ctx context.Context, std streams) error {
 type addCommand struct {
 	adminFlags
 	idArg
-	Member []userID `required:"" sep:"none" placeholder:"USER" help:"The user. May be repeated."`
+	Member []userID `required:"" sep:"none" placeholder:"USER" help:"User id. May be repeated."`
 }
 
 // Run adds the members.
@@ -161,7 +161,7 @@ func (c *addCommand) Run(ctx context.Context, std streams) error {
 type removeCommand struct {
 	adminFlags
 	idArg
-	Member []storedUserID `required:"" sep:"none" placeholder:"USER" help:"The user. May be repeated."`
+	Member []storedUserID `required:"" sep:"none" placeholder:"USER" help:"User id. May be repeated."`
 }
 
 // Run removes the members.
@@ -183,7 +183,7 @@ func (a adminFlags) changeMembers(ctx context.Context, out io.Writer, id idArg, 
 
 type importCommand struct {
 	adminFlags
-	File string `arg:"" placeholder:"FILE" help:"The file; - is the standard input."`
+	File string `arg:"" placeholder:"FILE" help:"File to import, or - for standard input."`
 }
 
 // Run imports the lines. Lines that fail are told, and the others imported.

@@ -25,7 +25,7 @@ import (
 const dialTimeout = 5 * time.Second
 
 // errNotAllowed is a request that the server has not let through.
-var errNotAllowed = errors.New("the key may not do that")
+var errNotAllowed = errors.New("permission denied for key")
 
 // caller is a connection of the command line.
 type caller struct {
@@ -63,10 +63,10 @@ func dial(dataDir, key string) (*caller, error) {
 		c.nc, c.client = nc, adminclient.New(nc, key)
 		return c, nil
 	case errors.Is(err, nats.ErrAuthorization):
-		return nil, fmt.Errorf("the server at %s does not know the key in %s: it has ended, or the server runs with another data folder, which --data names",
+		return nil, fmt.Errorf("the server at %s rejected the key in %s: the key was revoked, or the server uses another data directory (check --data)",
 			endpoints.NATS, keys.NamedFile(dataDir, key))
 	}
-	return nil, fmt.Errorf("the server of %s does not answer at %s (%w): start `statuswire serve --data %s`",
+	return nil, fmt.Errorf("cannot connect to the server for %s at %s (%w): start `statuswire serve --data %s`",
 		dataDir, endpoints.NATS, err, dataDir)
 }
 
@@ -82,7 +82,7 @@ func readKey(dataDir, key string) (pair nkeys.KeyPair, inbox string, err error) 
 	}
 	pair, err = keys.ReadNamed(dataDir, key)
 	if errors.Is(err, fs.ErrNotExist) {
-		err = fmt.Errorf("there is no %s: `statuswire key create %s` makes one, `statuswire key list` shows what there is", keys.NamedFile(dataDir, key), key)
+		err = fmt.Errorf("%s does not exist: create the key with `statuswire key create %s`, or see `statuswire key list`", keys.NamedFile(dataDir, key), key)
 	}
 	return pair, name.InboxPrefix(), err
 }
@@ -111,14 +111,14 @@ func readEndpoints(dataDir string) (app.Endpoints, error) {
 	file := filepath.Join(dataDir, app.EndpointsFile)
 	data, err := os.ReadFile(file)
 	if errors.Is(err, fs.ErrNotExist) {
-		return e, fmt.Errorf("no server runs with the data folder %s, or it is not ready yet (there is no %s): start `statuswire serve --data %s`, or name the right folder with --data",
+		return e, fmt.Errorf("no server is running with data directory %s, or it is not ready yet (%s does not exist): start `statuswire serve --data %s`, or check --data",
 			dataDir, file, dataDir)
 	}
 	if err != nil {
-		return e, fmt.Errorf("cannot tell where the server listens: %w", err)
+		return e, fmt.Errorf("cannot read the server's addresses: %w", err)
 	}
 	if err := json.Unmarshal(data, &e); err != nil || e.NATS == "" {
-		return e, fmt.Errorf("%s does not say where the server listens: restart the server to have it written anew", file)
+		return e, fmt.Errorf("%s does not contain the server's address: restart the server to re-create it", file)
 	}
 	return e, nil
 }

@@ -22,24 +22,24 @@ import (
 
 // keyCommand holds the commands about who may connect to the NATS server.
 type keyCommand struct {
-	Create keyCreateCommand `cmd:"" help:"Make a key of its own for a person or a service."`
-	List   keyListCommand   `cmd:"" help:"List the keys."`
-	End    keyEndCommand    `cmd:"" help:"End a key: its connections are closed, and it never logs in again."`
+	Create keyCreateCommand `cmd:"" help:"Create a named key with the role operator, viewer, service or responder."`
+	List   keyListCommand   `cmd:"" help:"List keys."`
+	Revoke keyRevokeCommand `cmd:"" aliases:"end" help:"Revoke a key permanently and close its connections."`
 }
 
 type keyCreateCommand struct {
 	adminFlags
-	Name         keyName    `arg:"" help:"What it is called, in the audit too: 1 to 32 of a-z 0-9 _ -, a letter first."`
-	Role         string     `required:"" enum:"operator,viewer,service,responder" placeholder:"ROLE" help:"operator administers, viewer only looks, service publishes statuses, responder answers for a directory of your own."`
-	Category     []category `sep:"none" placeholder:"NAME" help:"A service may publish to this category only. May be repeated."`
-	Conversation []idPrefix `sep:"none" placeholder:"PREFIX" help:"A service may publish only to conversations whose ids begin so, and hears none. May be repeated."`
+	Name         keyName    `arg:"" help:"Key name, also used in the audit log: 1 to 32 characters from a-z 0-9 _ -, starting with a letter."`
+	Role         string     `required:"" enum:"operator,viewer,service,responder" placeholder:"ROLE" help:"One of operator (administers), viewer (read-only), service (publishes statuses) or responder (serves an external directory)."`
+	Category     []category `sep:"none" placeholder:"NAME" help:"Restrict a service key to publishing in this category. May be repeated."`
+	Conversation []idPrefix `sep:"none" placeholder:"PREFIX" help:"Restrict a service key to publishing to conversation ids with this prefix. Such a key cannot subscribe. May be repeated."`
 }
 
 // Run makes the seed, writes it, and tells the server the public key.
 func (c *keyCreateCommand) Run(ctx context.Context, std streams) error {
 	name := keyring.Name(c.Name)
 	if len(c.Category)+len(c.Conversation) > 0 && c.Role != string(keyring.RoleService) {
-		return &usageError{"--category and --conversation are for services: the others publish no statuses"}
+		return &usageError{"--category and --conversation require --role service: other roles do not publish statuses"}
 	}
 	endpoints, err := readEndpoints(c.Data)
 	if err != nil {
@@ -48,7 +48,7 @@ func (c *keyCreateCommand) Run(ctx context.Context, std streams) error {
 	return c.call(func(caller *caller) error {
 		pair, err := keys.MakeNamed(c.Data, string(name))
 		if errors.Is(err, os.ErrExist) {
-			return fmt.Errorf("%s is there already: choose another name, or move that file away", keys.NamedFile(c.Data, string(name)))
+			return fmt.Errorf("%s already exists: choose another name, or move that file", keys.NamedFile(c.Data, string(name)))
 		}
 		if err != nil {
 			return err
@@ -82,7 +82,7 @@ func (c *keyCreateCommand) register(ctx context.Context, caller *caller, pair nk
 	case wasRefused(err):
 		return admin.KeyInfo{}, errors.Join(err, os.Remove(file))
 	}
-	return admin.KeyInfo{}, fmt.Errorf("%w: the server may have made the key or not (`statuswire key list` tells); %s holds its seed", err, file)
+	return admin.KeyInfo{}, fmt.Errorf("%w: the key may have been created (check `statuswire key list`); its seed is in %s", err, file)
 }
 
 // wasRefused is true when the server has said no, or was never asked.
@@ -192,14 +192,13 @@ func (c *keyListCommand) Run(ctx context.Context, std streams) error {
 	})
 }
 
-type keyEndCommand struct {
+type keyRevokeCommand struct {
 	adminFlags
-	Name string `arg:"" help:"The key."`
+	Name string `arg:"" help:"Key name."`
 }
 
-// Run ends the key, and takes its seed and context out of the data folder: they are
-// of no use any more.
-func (c *keyEndCommand) Run(ctx context.Context, std streams) error {
+// Run revokes the key and removes its seed and nats CLI context from the data directory.
+func (c *keyRevokeCommand) Run(ctx context.Context, std streams) error {
 	return c.ask(func(client *adminclient.Client) error {
 		ended, err := client.EndKey(ctx, c.Name)
 		if err != nil {
@@ -207,7 +206,7 @@ func (c *keyEndCommand) Run(ctx context.Context, std streams) error {
 		}
 		removed, err := c.clear(ended)
 		if err != nil {
-			return fmt.Errorf("%s has ended, but its file stays: %w", ended.Name, err)
+			return fmt.Errorf("revoked %s, but cannot remove its file: %w", ended.Name, err)
 		}
 		if c.JSON {
 			return printJSON(std.out, ended)
@@ -216,13 +215,13 @@ func (c *keyEndCommand) Run(ctx context.Context, std streams) error {
 		if len(removed) > 0 {
 			text = "; removed " + strings.Join(removed, " and ")
 		}
-		_, err = fmt.Fprintf(std.out, "ended %s%s\n", ended.Name, text)
+		_, err = fmt.Fprintf(std.out, "revoked %s%s\n", ended.Name, text)
 		return err
 	})
 }
 
 // clear removes the seed, if it is the ended key's, and the context that names it.
-func (c *keyEndCommand) clear(ended admin.KeyInfo) (removed []string, err error) {
+func (c *keyRevokeCommand) clear(ended admin.KeyInfo) (removed []string, err error) {
 	if _, err := keyring.ParseName(ended.Name); err != nil {
 		return nil, nil // no name of a file of ours
 	}

@@ -1,13 +1,12 @@
-// Command statuswire runs the server, issues development tokens, keeps
-// conversations and shows sessions on a running server, explains its decisions, and
-// checks the configuration files.
+// Command statuswire runs the server (package app), validates its configuration (package
+// config), and administers a running server through package adminclient.
 //
-// What it prints is on stdout; each error is a line on stderr that begins with
+// Results go to stdout. Each error is a line on stderr that begins with
 // "statuswire: ". It exits with
 //
-//	0  done
-//	1  it did not work; stderr says why and what to do
-//	2  the command line is wrong
+//	0  success
+//	1  failure
+//	2  usage error
 package main
 
 import (

@@ -13,8 +13,8 @@ import (
 
 // nodeCommand holds the commands about the nodes of a cluster.
 type nodeCommand struct {
-	List   nodeListCommand   `cmd:"" help:"List the nodes, those that do not answer too."`
-	Remove nodeRemoveCommand `cmd:"" help:"Have the cluster forget a node that is gone for good."`
+	List   nodeListCommand   `cmd:"" help:"List cluster nodes, including unreachable ones."`
+	Remove nodeRemoveCommand `cmd:"" help:"Remove a permanently lost node from the cluster."`
 }
 
 type nodeListCommand struct {
@@ -41,7 +41,7 @@ func printNodes(w io.Writer, list []clusteradmin.Member, now time.Time) error {
 		state, role, browsers := "ready", m.Role, fmt.Sprint(m.Browsers)
 		switch {
 		case !m.Heard.IsZero():
-			state, role, browsers = "silent for "+age(now, m.Heard), "-", "-"
+			state, role, browsers = "unreachable for "+age(now, m.Heard), "-", "-"
 		case m.NotReady != "":
 			state = "not ready: " + printable(m.NotReady)
 		}
@@ -51,7 +51,7 @@ func printNodes(w io.Writer, list []clusteradmin.Member, now time.Time) error {
 
 type nodeRemoveCommand struct {
 	adminFlags
-	Name string `arg:"" help:"The node, by the server_name in its nats.conf."`
+	Name string `arg:"" help:"Node name: the server_name in its nats.conf."`
 }
 
 // Run removes the node.
@@ -63,7 +63,7 @@ func (c *nodeRemoveCommand) Run(ctx context.Context, std streams) error {
 		if c.JSON {
 			return printJSON(std.out, admin.NodeRequest{Name: c.Name})
 		}
-		_, err := fmt.Fprintf(std.out, "removed %s: the next new node gets its streams; for 5 minutes it needs another name\n", plain(c.Name))
+		_, err := fmt.Fprintf(std.out, "removed %s: the next node to join takes over its replicas; the name cannot be reused for 5 minutes\n", plain(c.Name))
 		return err
 	})
 }

@@ -41,13 +41,13 @@ func teams(o external.Options, log *slog.Logger) []outside {
 	}
 	return []outside{{"directory", func(ctx context.Context) (string, error) {
 		if o.Kind == external.NATS {
-			return "the service that answers connects to this server: when both run, `statuswire why` asks it", nil
+			return "not tested, because the responder connects to this server: start both and run `statuswire why`", nil
 		}
 		d, err := external.New(o, log)
 		if err != nil {
 			return "", err
 		}
-		return fmt.Sprintf("%s can be reached and is as the settings say", o.Kind), errors.Join(d.Check(ctx), d.Stop(ctx))
+		return fmt.Sprintf("%s is reachable and matches the configuration", o.Kind), errors.Join(d.Check(ctx), d.Stop(ctx))
 	}}}
 }
 

@@ -29,16 +29,16 @@ type streams struct {
 // commands is the command line. Its help texts are what a user sees first.
 type commands struct {
 	Serve        serveCommand        `cmd:"" help:"Run the server."`
-	Token        tokenCommand        `cmd:"" help:"Print a token for a user, signed with the development secret; revoke and list tokens on the running server."`
-	User         userCommand         `cmd:"" help:"Block users on the running server."`
-	Conversation conversationCommand `cmd:"" help:"Create, change and list conversations on the running server."`
-	Session      sessionCommand      `cmd:"" help:"List and end browsers' connections to the running server."`
-	Node         nodeCommand         `cmd:"" help:"List the nodes of a cluster, and remove one that is gone."`
-	Key          keyCommand          `cmd:"" help:"Make, list and end keys of operators, viewers and services on the running server."`
-	Why          whyCommand          `cmd:"" help:"Explain what would be decided now about a user and a subject, and from what."`
-	Backup       backupCommand       `cmd:"" help:"Write what the running server has stored into a file."`
-	Restore      restoreCommand      `cmd:"" help:"Put back what a backup holds, on the running server."`
-	Check        checkCommand        `cmd:"" help:"Check both configuration files: what is wrong, with file and line."`
+	Token        tokenCommand        `cmd:"" help:"Issue development tokens, and revoke tokens on the running server."`
+	User         userCommand         `cmd:"" help:"Block and unblock users on the running server."`
+	Conversation conversationCommand `cmd:"" help:"Manage conversations on the running server."`
+	Session      sessionCommand      `cmd:"" help:"List and close client connections on the running server."`
+	Node         nodeCommand         `cmd:"" help:"List and remove cluster nodes."`
+	Key          keyCommand          `cmd:"" help:"Manage operator, viewer, service and responder keys on the running server."`
+	Why          whyCommand          `cmd:"" help:"Explain why a subject or a token is allowed or denied."`
+	Backup       backupCommand       `cmd:"" help:"Back up the running server to a file."`
+	Restore      restoreCommand      `cmd:"" help:"Restore a backup to the running server."`
+	Check        checkCommand        `cmd:"" help:"Validate both configuration files."`
 
 	Version kong.VersionFlag `help:"Print the version."`
 }
@@ -55,7 +55,7 @@ func run(ctx context.Context, args []string, std streams) int {
 	parser, err := kong.New(&commands{},
 		kong.Name("statuswire"),
 		kong.Description("Status updates from services to browsers, over NATS.\n\n"+
-			"Exit codes: 0 done, 1 it did not work, 2 the command line is wrong."),
+			"Exit codes: 0 success, 1 failure, 2 usage error."),
 		kong.Vars{"version": version()},
 		kong.Writers(std.out, std.err),
 		kong.Exit(func(int) { exited = true }), // --help and --version

@@ -21,10 +21,10 @@ import (
 type serveCommand struct {
 	fileFlags
 	dataFlag
-	HTTP        string `name:"http" placeholder:"ADDR" help:"Where page, WebSocket and health checks listen; port 0 picks a free one. Default: as the settings say, 127.0.0.1:8080."`
-	NATSListen  string `name:"nats-listen" placeholder:"ADDR" help:"Where services and the nats CLI connect; port 0 picks a free one. Default: as nats.conf says, 127.0.0.1:4222."`
-	AllowShrink bool   `help:"Let a lower limit in the block retention drop statuses that are stored. Without it such a start is refused."`
-	Demo        bool   `help:"Add a demo conversation, and hand its users' tokens to the page. On a loopback address only."`
+	HTTP        string `name:"http" placeholder:"ADDR" help:"Listen address for clients, the page and health checks; port 0 picks a free port. Default: the http setting (127.0.0.1:8080)."`
+	NATSListen  string `name:"nats-listen" placeholder:"ADDR" help:"Listen address for services and the nats CLI; port 0 picks a free port. Default: listen in nats.conf (127.0.0.1:4222)."`
+	AllowShrink bool   `help:"Allow lowered retention limits to delete stored statuses. Without this flag the server refuses to start in that case."`
+	Demo        bool   `help:"Create a demo conversation and serve its users' tokens to the page. Requires a loopback address."`
 }
 
 // Run serves until SIGINT, SIGTERM or SIGHUP, then closes everything in order. A second
@@ -70,7 +70,7 @@ func (c *serveCommand) Run(ctx context.Context, std streams) error {
 	select {
 	case <-ctx.Done():
 	case <-a.Dead():
-		dead = fmt.Errorf("only a new process can serve again, so this one ends: %w", a.Alive())
+		dead = fmt.Errorf("exiting after an unrecoverable failure; restart the server: %w", a.Alive())
 		opts.Logger.Error(dead.Error())
 	}
 	stopSignals() // the next signal has its usual effect
@@ -84,7 +84,7 @@ func adviseStart(err error) error {
 		return fmt.Errorf("%w: raise the limits, or add --allow-shrink to drop them", err)
 	}
 	if strings.Contains(err.Error(), "address already in use") {
-		return fmt.Errorf("%w: stop what listens there, or name another address with --http, --nats-listen or the setting metrics", err)
+		return fmt.Errorf("%w: stop the process that uses it, or choose another address with --http, --nats-listen or the metrics setting", err)
 	}
 	return err
 }
@@ -116,11 +116,11 @@ func (c *serveCommand) checkDemo(opts app.Options) error {
 	case !c.Demo:
 		return nil
 	case !app.IsLoopback(opts.HTTP):
-		return &usageError{fmt.Sprintf("--demo hands tokens to everybody who asks, so it needs a loopback address: "+
-			"http is %s, write --http 127.0.0.1:8080 or leave --demo out", opts.HTTP)}
+		return &usageError{fmt.Sprintf("--demo serves tokens without authentication, so it needs a loopback address: "+
+			"http is %s; use --http 127.0.0.1:8080 or remove --demo", opts.HTTP)}
 	case len(opts.Token.Issuers) > 0:
-		return &usageError{"--demo makes tokens with the development secret, which the token block of the settings shuts out: " +
-			"leave the block or --demo out"}
+		return &usageError{"--demo signs tokens with the development secret, which the token block disables: " +
+			"remove the block or --demo"}
 	}
 	return nil
 }
@@ -128,7 +128,7 @@ func (c *serveCommand) checkDemo(opts app.Options) error {
 // stop bounds the whole shutdown: two steps may use up their time, the others
 // are quick. By default that is 22 s, within the 30 s of Kubernetes.
 func stop(a *app.App, opts app.Options, std streams) error {
-	fmt.Fprintln(std.out, "stopping; once more to stop at once")
+	fmt.Fprintln(std.out, "stopping; send the signal again to exit immediately")
 	drain := opts.DrainTimeout
 	if drain == 0 {
 		drain = app.DefaultDrainTimeout

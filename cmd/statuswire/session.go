@@ -18,13 +18,13 @@ import (
 // sessionCommand holds the commands about browsers' connections to a running
 // server.
 type sessionCommand struct {
-	List sessionListCommand `cmd:"" help:"List the browsers' connections."`
-	Kick kickCommand        `cmd:"" help:"Close all connections of a user; the next login is decided anew."`
+	List sessionListCommand `cmd:"" help:"List client connections."`
+	Kick kickCommand        `cmd:"" help:"Close a user's connections. The user can log in again."`
 }
 
 type sessionListCommand struct {
 	adminFlags
-	User userID `placeholder:"ID" help:"Only those of this user."`
+	User userID `placeholder:"ID" help:"List only this user's connections."`
 }
 
 // Run lists the sessions.
@@ -53,7 +53,7 @@ func printSessions(w io.Writer, list []session.Info, now time.Time) error {
 // warnOfSilent names the nodes that are not in what is printed.
 func warnOfSilent(w io.Writer, nodes []string) {
 	if len(nodes) > 0 {
-		fmt.Fprintf(w, "statuswire: without what is on %s: no answer\n", strings.Join(nodes, ", "))
+		fmt.Fprintf(w, "statuswire: results are incomplete: no reply from %s\n", strings.Join(nodes, ", "))
 	}
 }
 
@@ -91,8 +91,8 @@ func rtt(i session.Info) string {
 
 type kickCommand struct {
 	adminFlags
-	User   userID `required:"" placeholder:"ID" help:"Whose connections to close."`
-	Reason string `placeholder:"TEXT" help:"What the browsers are told."`
+	User   userID `required:"" placeholder:"ID" help:"User whose connections to close."`
+	Reason string `placeholder:"TEXT" help:"Close reason to send to the clients."`
 }
 
 // Run kicks the user.
@@ -111,7 +111,7 @@ func (c *kickCommand) Run(ctx context.Context, std streams) error {
 			_, err = fmt.Fprintf(std.out, "closed the connections of %s (%d)\n", plain(c.User), kicked.Kicked)
 		}
 		if len(kicked.Silent) > 0 {
-			err = errors.Join(err, fmt.Errorf("%s did not answer: what %s has there may go on: try again", strings.Join(kicked.Silent, ", "), plain(c.User)))
+			err = errors.Join(err, fmt.Errorf("no reply from %s: %s may still be connected there; try again", strings.Join(kicked.Silent, ", "), plain(c.User)))
 		}
 		return err
 	})

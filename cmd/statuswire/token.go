@@ -15,22 +15,22 @@ import (
 
 // dataFlag names the data folder.
 type dataFlag struct {
-	Data string `default:"data" placeholder:"DIR" help:"Data folder of the server. Default: ${default}."`
+	Data string `default:"data" placeholder:"DIR" help:"Data directory of the server. Default: ${default}."`
 }
 
 // tokenCommand holds the commands about tokens; without the name of one it issues.
 type tokenCommand struct {
 	Issue   tokenIssueCommand   `cmd:"" default:"withargs" help:"Print a token for a user, signed with the development secret."`
-	Revoke  tokenRevokeCommand  `cmd:"" help:"Have tokens count no more: connections that logged in with them are closed."`
-	Restore tokenRestoreCommand `cmd:"" help:"Undo that."`
-	List    tokenListCommand    `cmd:"" help:"List what is revoked."`
+	Revoke  tokenRevokeCommand  `cmd:"" help:"Revoke tokens and close the connections that use them."`
+	Restore tokenRestoreCommand `cmd:"" help:"Undo a token revocation."`
+	List    tokenListCommand    `cmd:"" help:"List token revocations."`
 }
 
 type tokenIssueCommand struct {
 	dataFlag
-	User   string        `required:"" placeholder:"ID" help:"The user that the token speaks for."`
-	TTL    time.Duration `name:"ttl" default:"1h" placeholder:"1h" help:"How long it is valid. Default: ${default}."`
-	Config string        `placeholder:"FILE" help:"Settings of Statuswire, which may name issuers of their own. Default: statuswire.conf in this folder if there is one."`
+	User   string        `required:"" placeholder:"ID" help:"User to issue the token for."`
+	TTL    time.Duration `name:"ttl" default:"1h" placeholder:"1h" help:"Token lifetime. Default: ${default}."`
+	Config string        `placeholder:"FILE" help:"Statuswire configuration file, checked for token issuers. Default: ./statuswire.conf if it exists."`
 }
 
 // maxTokenTTL keeps a token from outliving every reason for it.
@@ -50,7 +50,7 @@ func (c *tokenIssueCommand) Run(std streams) error {
 		return err
 	}
 	if names := issuerNames(opts); names != nil {
-		return fmt.Errorf("the settings name issuers of tokens, and this command is none of them: get a token from %s", strings.Join(names, " or "))
+		return fmt.Errorf("development tokens are disabled because a token issuer is configured: get a token from %s", strings.Join(names, " or "))
 	}
 	secret, err := keys.ReadTokenSecret(c.Data)
 	if err != nil {
@@ -71,7 +71,7 @@ func issuerNames(o app.Options) (names []string) {
 	}
 	for _, is := range o.Token.Issuers {
 		if is.Name == "" {
-			return []string{"whoever has the secret of the block token"}
+			return []string{"the application that has the configured token secret"}
 		}
 		names = append(names, strconv.Quote(is.Name))
 	}

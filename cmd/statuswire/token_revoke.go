@@ -12,13 +12,13 @@ import (
 
 // whichTokens are the tokens that a command is about.
 type whichTokens struct {
-	JTI  string `name:"jti" placeholder:"ID" help:"The one token with this claim jti."`
-	User userID `placeholder:"ID" help:"The tokens of this user."`
+	JTI  string `name:"jti" placeholder:"ID" help:"Select the token with this jti claim."`
+	User userID `placeholder:"ID" help:"Select this user's tokens."`
 }
 
 func (w whichTokens) check() error {
 	if (w.JTI == "") == (w.User == "") {
-		return &usageError{"say which tokens: --jti for one, or --user for those of a user"}
+		return &usageError{"specify either --jti for one token or --user for a user's tokens"}
 	}
 	return nil
 }
@@ -30,8 +30,8 @@ func (w whichTokens) tokens() revocation.Tokens {
 type tokenRevokeCommand struct {
 	adminFlags
 	whichTokens
-	Before moment `placeholder:"TIME" help:"With --user: those issued before, by their claim iat, as 2024-01-19T12:00:00Z; one without it counts as before. Default: now."`
-	Until  moment `placeholder:"TIME" help:"When the last of these tokens will have ended, and need not be remembered. Default: in a year."`
+	Before moment `placeholder:"TIME" help:"With --user, revoke tokens whose iat claim is missing or before this time, such as 2024-01-19T12:00:00Z. Default: now."`
+	Until  moment `placeholder:"TIME" help:"Keep the revocation until this time, by which the tokens must have expired. Default: one year from now."`
 }
 
 // Run revokes.
@@ -40,7 +40,7 @@ func (c *tokenRevokeCommand) Run(ctx context.Context, std streams) error {
 		return err
 	}
 	if c.JTI != "" && !time.Time(c.Before).IsZero() {
-		return &usageError{"--before goes with --user: a token with an id is one"}
+		return &usageError{"--before requires --user and cannot be combined with --jti"}
 	}
 	return c.ask(func(client *adminclient.Client) error {
 		e, err := client.Revoke(ctx, revocation.Request{Tokens: c.tokens(), Before: time.Time(c.Before), Until: time.Time(c.Until)})
@@ -50,7 +50,7 @@ func (c *tokenRevokeCommand) Run(ctx context.Context, std streams) error {
 		if c.JSON {
 			return printJSON(std.out, e)
 		}
-		_, err = fmt.Fprintf(std.out, "revoked %s, remembered until %s\n", whichOf(e), e.Until.Format(time.RFC3339))
+		_, err = fmt.Fprintf(std.out, "revoked %s, in effect until %s\n", whichOf(e), e.Until.Format(time.RFC3339))
 		return err
 	})
 }
@@ -77,7 +77,7 @@ func (c *tokenRestoreCommand) Run(ctx context.Context, std streams) error {
 		if err != nil {
 			return err
 		}
-		return givenBack(std.out, c.JSON, was, "restored", "nothing of that was revoked")
+		return givenBack(std.out, c.JSON, was, "restored", "no matching revocation")
 	})
 }
 

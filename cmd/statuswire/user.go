@@ -14,21 +14,21 @@ import (
 
 // userCommand holds the commands about users on a running server.
 type userCommand struct {
-	Block   userBlockCommand   `cmd:"" help:"Block a user: connections are closed with the reason, logins refused until you unblock."`
-	Unblock userUnblockCommand `cmd:"" help:"End that a user is blocked."`
-	List    userListCommand    `cmd:"" help:"List the users who are blocked."`
+	Block   userBlockCommand   `cmd:"" help:"Block a user: close their connections and reject their logins."`
+	Unblock userUnblockCommand `cmd:"" help:"Unblock a user."`
+	List    userListCommand    `cmd:"" help:"List blocked users."`
 }
 
 type userBlockCommand struct {
 	adminFlags
-	ID     userID `arg:"" help:"The user."`
-	Reason string `placeholder:"TEXT" help:"What the user's browsers are told beside that they are blocked."`
+	ID     userID `arg:"" help:"User id."`
+	Reason string `placeholder:"TEXT" help:"Reason to send to the user's clients."`
 }
 
 // Run blocks the user.
 func (c *userBlockCommand) Run(ctx context.Context, std streams) error {
 	if len(c.Reason) > revocation.MaxReasonBytes {
-		return &usageError{fmt.Sprintf("--reason has %d bytes: at most %d are told", len(c.Reason), revocation.MaxReasonBytes)}
+		return &usageError{fmt.Sprintf("--reason has %d bytes: the maximum is %d", len(c.Reason), revocation.MaxReasonBytes)}
 	}
 	return c.ask(func(client *adminclient.Client) error {
 		e, err := client.Block(ctx, status.UserID(c.ID), c.Reason)
@@ -45,7 +45,7 @@ func (c *userBlockCommand) Run(ctx context.Context, std streams) error {
 
 type userUnblockCommand struct {
 	adminFlags
-	ID userID `arg:"" help:"The user."`
+	ID userID `arg:"" help:"User id."`
 }
 
 // Run unblocks the user.
@@ -83,7 +83,7 @@ func (c *userListCommand) Run(ctx context.Context, std streams) error {
 		case c.JSON:
 			return printJSON(std.out, list...)
 		}
-		return printRows(std.out, list, "nobody is blocked", "USER\tSINCE\tBY\tREASON", func(e revocation.Entry) string {
+		return printRows(std.out, list, "no users are blocked", "USER\tSINCE\tBY\tREASON", func(e revocation.Entry) string {
 			return fmt.Sprintf("%s\t%s\t%s\t%s", plain(e.User), e.Created.Format(time.RFC3339), e.By, orDash(e.Reason))
 		})
 	})

@@ -10,7 +10,7 @@ import (
 func version() string {
 	info, ok := debug.ReadBuildInfo()
 	if !ok {
-		return "statuswire (built without a version)"
+		return "statuswire (unknown version)"
 	}
 	settings := map[string]string{}
 	for _, s := range info.Settings {
@@ -20,7 +20,7 @@ func version() string {
 	if commit := settings["vcs.revision"]; commit != "" {
 		text += fmt.Sprintf(" (commit %.12s", commit)
 		if settings["vcs.modified"] == "true" {
-			text += ", changed since"
+			text += ", modified"
 		}
 		text += ")"
 	}

@@ -15,12 +15,12 @@ import (
 
 type whyCommand struct {
 	adminFlags
-	User      userID `placeholder:"ID" help:"The user. Required without a token."`
-	Subject   string `placeholder:"SUBJECT" help:"What the user's browser subscribes to or asks: status.c1.engine. Required without a token."`
-	Token     string `placeholder:"TOKEN" help:"Explain why this token is accepted or refused; - reads it from standard input. With --subject, go on with the token's user."`
+	User      userID `placeholder:"ID" help:"User id. Required without a token."`
+	Subject   string `placeholder:"SUBJECT" help:"Subject to check, such as status.c1.engine. Required without a token."`
+	Token     string `placeholder:"TOKEN" help:"Explain why this token is accepted or refused; - reads it from standard input. With --subject, also check that subject for the token's user."`
 	TokenFile string `placeholder:"FILE" help:"Like --token, read from a file."`
 	Queue     string `placeholder:"NAME" help:"Queue group of the subscription."`
-	Action    string `placeholder:"subscribe|publish" enum:",subscribe,publish" default:"" help:"What the browser does. Default: publish for edge.… and gateway.…, which are requests, else subscribe."`
+	Action    string `placeholder:"subscribe|publish" enum:",subscribe,publish" default:"" help:"Operation to check. Default: publish for the request subjects edge.… and gateway.…, otherwise subscribe."`
 }
 
 func (c *whyCommand) checkFlags() error {

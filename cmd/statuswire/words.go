@@ -77,7 +77,7 @@ func (k *keyName) UnmarshalText(text []byte) error {
 func (m *moment) UnmarshalText(text []byte) error {
 	at, err := time.Parse(time.RFC3339, string(text))
 	if err != nil {
-		return fmt.Errorf("%s is no time: write it as 2024-01-19T12:00:00Z", status.Quote(string(text)))
+		return fmt.Errorf("%s is not a valid time: use the format 2024-01-19T12:00:00Z", status.Quote(string(text)))
 	}
 	*m = moment(at)
 	return nil

@@ -63,7 +63,7 @@ func (r *reader) inline(f *source, data []byte) {
 		return
 	}
 	if before, _, found := strings.Cut(f.text, "\x00"); found { // the parser takes it for the end of the file
-		r.fatal = append(r.fatal, Place{f.name, 1 + strings.Count(before, "\n")}.Errorf("a byte that is 0: save the file as UTF-8"))
+		r.fatal = append(r.fatal, Place{f.name, 1 + strings.Count(before, "\n")}.Errorf("NUL byte: save the file as UTF-8"))
 		return
 	}
 	r.files = append(r.files, f)
@@ -133,17 +133,17 @@ func (r *reader) open(name string) (os.FileInfo, []byte, error) {
 	info, err := os.Stat(name)
 	switch {
 	case err != nil && r.opts.Dir == "" && len(r.files) == 1:
-		return nil, nil, fmt.Errorf("is not there: it is looked for in the folder where the server is started")
+		return nil, nil, fmt.Errorf("does not exist: the path is relative to the working directory")
 	case err != nil:
-		return nil, nil, fmt.Errorf("cannot be read: it is looked for in the folder of this file")
+		return nil, nil, fmt.Errorf("cannot be read: the path is relative to this file's directory")
 	case r.isOpen(info):
 		return nil, nil, fmt.Errorf("includes itself: %s", r.chain())
 	case len(r.files) > maxIncludeDepth:
-		return nil, nil, fmt.Errorf("is too deep: at most %d files may include one another: %s", maxIncludeDepth, r.chain())
+		return nil, nil, fmt.Errorf("is nested too deeply: the limit is %d levels: %s", maxIncludeDepth, r.chain())
 	case r.includes > maxIncludes:
-		return nil, nil, fmt.Errorf("is one too many: at most %d may be included", maxIncludes)
+		return nil, nil, fmt.Errorf("exceeds the limit of %d included files", maxIncludes)
 	case !info.Mode().IsRegular():
-		return nil, nil, fmt.Errorf("is no regular file")
+		return nil, nil, fmt.Errorf("is not a regular file")
 	}
 	data, err := os.ReadFile(name)
 	if err != nil {
@@ -198,7 +198,7 @@ func (r *reader) Key(name string, line int) {
 	switch {
 	case !found:
 	case earlier.File == at.File:
-		r.warn(at.Errorf("key %q is also in line %d: only the last value counts", name, earlier.Line))
+		r.warn(at.Errorf("key %q is also in line %d: the last value is used", name, earlier.Line))
 	default:
 		r.overriding = at.Errorf("block %q replaces the whole block at %s:%d: repeat the keys that you want to keep", name, earlier.File, earlier.Line)
 	}
