@@ -9,7 +9,7 @@ export function bad(message: string, kind: ErrorKind = "bad_request"): never {
 
 /** Refuses a value that was given and is not right; says what would be. */
 export function check(name: string, value: unknown, isRight: boolean, right: string): void {
-  if (value !== undefined && !isRight) bad(`${name} is ${shown(value)}: give ${right}`);
+  if (value !== undefined && !isRight) bad(`${name} is ${shown(value)}: expected ${right}`);
 }
 
 /** A value as a person would write it, however long. */
@@ -31,15 +31,15 @@ export function checkCallbacks(callbacks: Readonly<Record<string, unknown>>): vo
 }
 
 export function checkSignal(signal: AbortSignal | undefined): void {
-  check("signal", signal ?? undefined, typeof signal?.aborted === "boolean", "the signal of an AbortController");
+  check("signal", signal ?? undefined, typeof signal?.aborted === "boolean", "an AbortSignal");
 }
 
 /** Returns the names without duplicates, or undefined for all categories, which an empty list means too. */
 export function checkCategories(names: readonly string[] | undefined): readonly string[] | undefined {
-  check("categories", names ?? undefined, Array.isArray(names), "a list of names");
+  check("categories", names ?? undefined, Array.isArray(names), "an array of names");
   for (const name of names ?? []) {
     const isOne = typeof name === "string" && /^[a-z][a-z0-9_]{0,31}$/.test(name);
-    if (!isOne) bad(`${shown(name)} is no category: 1 to 32 of a-z, 0-9 and _, a letter first`, "bad_category");
+    if (!isOne) bad(`${shown(name)} is not a valid category: use 1 to 32 of a-z, 0-9 and _, starting with a letter`, "bad_category");
   }
   return names?.length ? [...new Set(names)] : undefined;
 }

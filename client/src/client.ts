@@ -152,7 +152,7 @@ function begin(context: Context, source: Source): Client {
 }
 
 function conversationOf(context: Context, id: string): Conversation {
-  if (!isConversationId(id)) bad(`${shown(id)} is no conversation: 1 to 128 of A-Z, a-z, 0-9, _ and -`, "bad_conversation");
+  if (!isConversationId(id)) bad(`${shown(id)} is not a valid conversation id: use 1 to 128 of A-Z, a-z, 0-9, _ and -`, "bad_conversation");
   const subscribe = (first?: readonly string[] | SubscribeOptions, second?: SubscribeOptions): Promise<Subscription> => {
     const [categories, options] = isOptions(first) ? [undefined, first ?? second ?? {}] : [first, second ?? {}];
     return begun(() => new StatusSubscription(context, id, categories, options), options);

@@ -55,13 +55,13 @@ export class Credential {
   async #ask(ask: AskToken): Promise<string> {
     let token: unknown;
     try {
-      const late = (): Error => new Error(`none came within ${timeoutMillis} ms`);
+      const late = (): Error => new Error(`timed out after ${timeoutMillis} ms`);
       token = await within(unlessAborted(Promise.resolve().then(ask), this.#ending), timeoutMillis, late);
     } catch (cause) {
-      throw new AuthenticationError("token_unavailable", `there is no token: ${messageOf(cause)}`, { cause, retryable: true });
+      throw new AuthenticationError("token_unavailable", `cannot get a token: ${messageOf(cause)}`, { cause, retryable: true });
     }
-    if (token === null) throw new AuthenticationError("logged_out", "nobody is logged in: the application has no token to give");
+    if (token === null) throw new AuthenticationError("logged_out", "logged out: the token function returned null");
     if (typeof token === "string" && token !== "") return token;
-    throw new AuthenticationError("token_unavailable", `there is no token: the function gave ${token === "" ? "an empty string" : `no string, but ${typeof token}`}`, { retryable: true });
+    throw new AuthenticationError("token_unavailable", `cannot get a token: the function returned ${token === "" ? "an empty string" : `${typeof token}, not a string`}`, { retryable: true });
   }
 }

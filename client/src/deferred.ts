@@ -29,7 +29,7 @@ export async function pause(millis: number, signal: AbortSignal): Promise<void> 
 
 /** Why a signal went off. React Native's do not say it. */
 export function reasonOf(signal: AbortSignal): unknown {
-  return "reason" in signal ? signal.reason : new ClosedError("it was aborted");
+  return "reason" in signal ? signal.reason : new ClosedError("the operation was aborted");
 }
 
 /** Throws the reason of a signal that went off. */

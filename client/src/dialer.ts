@@ -119,7 +119,7 @@ export class Dialer implements Source {
     }
     this.#open = connection;
     try {
-      const late = (): Error => new UnavailableError("timeout", `${url} did not answer within ${timeoutMillis} ms`);
+      const late = (): Error => new UnavailableError("timeout", `${url} did not respond within ${timeoutMillis} ms`);
       const ended = await within(connection.ready, timeoutMillis, late);
       if (ended === undefined) return connection;
       if (connection.hasOpened) throw endError(ended);

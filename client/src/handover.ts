@@ -65,7 +65,7 @@ export class Handover {
   /** The statuses, once; tells of each that it is taken, and when the consumer leaves. */
   iterate(taken: () => void, left: () => void): AsyncIterableIterator<Status> {
     if (this.#takers.onStatus !== undefined) throw new RequestError("bad_request", "a subscription with onStatus cannot be iterated");
-    if (this.#iterated) throw new RequestError("bad_request", "a subscription can be iterated once: make another one");
+    if (this.#iterated) throw new RequestError("bad_request", "a subscription can be iterated only once: subscribe again");
     this.#iterated = true;
     return leavable(this.#values(taken), left);
   }

@@ -76,9 +76,9 @@ function checkOptions({ after, since, maxAgeMillis, last, minPriority, limit, on
   if (!isSequence(after)) checkPlace("after", after);
   check("since", since, !Number.isNaN(since?.getTime?.() ?? NaN), "a valid Date");
   check("minPriority", minPriority, priorities.includes(minPriority ?? ""), `one of ${priorities.join(", ")}`);
-  check("limit", limit, limit === Infinity || isSequence(limit), "how many at most");
-  check("last", last, isSequence(last), "how many at most");
-  check("maxAgeMillis", maxAgeMillis, isSequence(maxAgeMillis) && maxAgeMillis > 0, "a whole number above 0");
+  check("limit", limit, limit === Infinity || isSequence(limit), "a non-negative integer");
+  check("last", last, isSequence(last), "a non-negative integer");
+  check("maxAgeMillis", maxAgeMillis, isSequence(maxAgeMillis) && maxAgeMillis > 0, "a positive integer");
   checkCallbacks({ onTruncated });
   checkSignal(signal);
 }

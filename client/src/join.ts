@@ -82,7 +82,7 @@ export function completed(welcome: Welcome, missing: readonly LeftOut[], statuse
 export function readJoined(answer: unknown): Joined {
   const { conversation, categories, limits, presence, presence_truncated, epoch, snapshot } = isObject(answer) ? answer : {};
   const upTo = isObject(snapshot) ? snapshot.up_to_seq : undefined;
-  if (typeof conversation !== "string" || !isSequence(upTo)) throw new UnavailableError("unavailable", "the server's answer to a join cannot be read");
+  if (typeof conversation !== "string" || !isSequence(upTo)) throw new UnavailableError("unavailable", "invalid join reply from the server");
   const stored: unknown = isObject(snapshot) ? snapshot.statuses : undefined;
   const missing: unknown = isObject(snapshot) ? snapshot.left_out : undefined;
   return {

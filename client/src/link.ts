@@ -93,7 +93,7 @@ export class Link {
     const waiting = deferred<Wire>();
     this.#waiting.push(waiting);
     try {
-      const late = (): Error => new ConnectionError("connection_lost", `there was no connection for ${timeoutMillis} ms`);
+      const late = (): Error => new ConnectionError("connection_lost", `no connection within ${timeoutMillis} ms`);
       return await within(unlessAborted(waiting.promise, signal), timeoutMillis, late);
     } finally {
       const i = this.#waiting.indexOf(waiting);

@@ -16,7 +16,7 @@ export interface ClientOptions {
    */
   readonly token?: string | AskToken;
   /**
-   * In place of `servers` and `token`: a connection of @nats-io/nats-core that the
+   * In place of `servers` and `token`: a @nats-io/nats-core connection that the
    * application has opened and keeps. Closing the client leaves it open.
    */
   readonly connection?: CoreConnection;
@@ -65,15 +65,15 @@ const resumableName = 20;
 
 /** Fills in what was left out; throws a RequestError for what makes no sense. */
 export function settingsOf(options: ClientOptions): Settings {
-  if (typeof options !== "object" || options === null) bad("there are no options: give at least servers");
+  if (typeof options !== "object" || options === null) bad("no options: servers is required");
   const { token, reconnect, onEvent, connection } = options;
   const name = options.name ?? "statuswire-client";
-  check("token", token ?? undefined, typeof token === "string" || typeof token === "function", "a string, or a function that is asked for one");
+  check("token", token ?? undefined, typeof token === "string" || typeof token === "function", "a string or a function that returns one");
   check("name", name, typeof name === "string" && name.length < resumableName, `at most ${resumableName - 1} characters`);
-  check("connection", connection, typeof connection?.subscribe === "function", "a connection of @nats-io/nats-core");
+  check("connection", connection, typeof connection?.subscribe === "function", "a @nats-io/nats-core connection");
   checkCallbacks({ onEvent });
   const Constructor = options.WebSocket ?? (globalThis.WebSocket as WebSocketConstructor | undefined);
-  if (Constructor === undefined && connection === undefined) bad("there is no WebSocket here: give the class of the package ws as the option WebSocket");
+  if (Constructor === undefined && connection === undefined) bad("WebSocket is not defined: install ws and pass it as the WebSocket option");
   return {
     urls: connection === undefined ? urlsOf(options.servers) : [],
     waitOnFirstConnect: options.waitOnFirstConnect ?? true,
@@ -91,7 +91,7 @@ export function settingsOf(options: ClientOptions): Settings {
 
 function urlsOf(servers: ClientOptions["servers"]): readonly string[] {
   const urls = (Array.isArray(servers) ? servers : [servers]).map(urlOf);
-  if (urls.length === 0) bad("servers is empty: give at least one URL");
+  if (urls.length === 0) bad("servers is empty: expected at least one URL");
   return urls;
 }
 
@@ -107,7 +107,7 @@ function urlOf(server: unknown): string {
   } catch {
     // It is none.
   }
-  if (!/^wss?:/.test(text)) bad(`server ${shown(server)} is no ${text === "" ? "URL" : "WebSocket"}: write it as wss://host`);
+  if (!/^wss?:/.test(text)) bad(`server ${shown(server)} is not a ${text === "" ? "URL" : "WebSocket URL"}: expected wss://host`);
   return text;
 }
 

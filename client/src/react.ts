@@ -77,6 +77,6 @@ const useStore = <T>(store: Store<T>): T => useSyncExternalStore(store.subscribe
 
 function useSite(): Site {
   const site = useContext(Context);
-  if (site === undefined) throw new Error("there is no StatuswireProvider above this component: put one around your application");
+  if (site === undefined) throw new Error("no StatuswireProvider above this component: wrap your application in one");
   return site;
 }

@@ -158,7 +158,7 @@ export function permissionError(text: string): StatuswireError {
   const match = permission.exec(text);
   const refusal = untag(match?.[3] ?? "");
   if (match !== null && (refusal.message === "" || refusal.code === "not_granted")) {
-    return new RequestError("not_served", `the server does not serve this: ${untag(text).message}`, refusal);
+    return new RequestError("not_served", `not supported by the server: ${untag(text).message}`, refusal);
   }
   return read(permissionRules, refusal) ?? new RequestError("refused", refusal.message || text, refusal);
 }
@@ -182,10 +182,10 @@ export function closeError(closeCode: number, reason: string, line = ""): Status
 /** Why a WebSocket was not opened, by what the same server answers to a request over HTTP. */
 export function upgradeError(url: string, status: number, answer: unknown, retryAfterMillis: number | undefined): StatuswireError {
   const error = field(answer, "error");
-  if (error === undefined) return new ConnectionError("connect_failed", `cannot connect to ${url}: what answers there is not Statuswire (HTTP ${status})`);
+  if (error === undefined) return new ConnectionError("connect_failed", `cannot connect to ${url}: not a Statuswire server (HTTP ${status})`);
   return (
     read(upgradeRules, { ...refusalOf(error), retryAfterMillis }) ??
-    new ConnectionError("websocket_blocked", `the server answers, but its WebSocket ${url} did not open: a proxy in between may not pass it on`)
+    new ConnectionError("websocket_blocked", `the server is reachable, but the WebSocket ${url} did not open: a proxy may be blocking it`)
   );
 }
 
@@ -203,7 +203,7 @@ export function answerError(answer: unknown): StatuswireError | undefined {
 function refusalOf(error: unknown): Refusal {
   const [errCode, description, reason] = [field(error, "err_code"), field(error, "description"), field(error, "reason")];
   return {
-    message: typeof description === "string" ? description : "the server refused and gave no reason",
+    message: typeof description === "string" ? description : "the server rejected the request without a reason",
     code: typeof reason === "string" ? reason : undefined,
     errCode: typeof errCode === "number" ? errCode : undefined,
     retryAfterMillis: millis(field(error, "retry_after")),

@@ -116,12 +116,12 @@ function ask<T>(wire: Wire, subject: string, payload: string, patienceMillis: nu
       leave();
       settle();
     };
-    const late = (): void => end(() => reject(new UnavailableError("timeout", "the server took too long to answer")));
+    const late = (): void => end(() => reject(new UnavailableError("timeout", "the request timed out")));
     const hear = (message: Message): void => {
       clearTimeout(timer);
       timer = setTimeout(late, patienceMillis);
       try {
-        if (isUnheard(message)) throw new UnavailableError("unavailable", "nothing answers such requests on the server just now");
+        if (isUnheard(message)) throw new UnavailableError("unavailable", "the service is temporarily unavailable (no responders)");
         const result = take(message);
         if (result !== undefined) end(() => resolve(result));
       } catch (error) {
@@ -186,7 +186,7 @@ function readPart(message: Message): Part {
 }
 
 function refusedAnswer(message: Message): StatuswireError {
-  const text = message.headers?.get("Nats-Service-Error") || "the server refused and gave no reason";
+  const text = message.headers?.get("Nats-Service-Error") || "the server rejected the request without a reason";
   return answerError(parseJson(message.string())) ?? new RequestError("refused", text);
 }
 

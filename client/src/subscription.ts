@@ -197,7 +197,7 @@ export class StatusSubscription implements Participant, Listener, Changing {
 
   async #setCategories(categories: readonly string[] | undefined): Promise<void> {
     const wanted = checkCategories(categories);
-    if (this.#ended) throw new ClosedError("the subscription has ended: make another one");
+    if (this.#ended) throw new ClosedError("the subscription has ended: subscribe again");
     const isUnchecked = wanted?.some((name) => !this.#existing.includes(name)) === true;
     const before = this.#change;
     this.#change = new Change(this.#context, this.conversation, wanted, isUnchecked, this);
@@ -367,10 +367,10 @@ export class StatusSubscription implements Participant, Listener, Changing {
     const { signal, onEnd } = this.#options;
     signal?.removeEventListener("abort", this.#abort);
     this.#context.participants.delete(this);
-    this.#endChange()?.reject(error ?? new ClosedError("the subscription was ended"));
+    this.#endChange()?.reject(error ?? new ClosedError("the subscription was closed"));
     this.#handover.end(error);
     const reason: unknown = signal?.aborted === true ? reasonOf(signal) : error;
-    this.#started.reject(reason ?? new ClosedError("the subscription was ended before it had begun"));
+    this.#started.reject(reason ?? new ClosedError("the subscription was closed before it started"));
     this.#closed.resolve(error);
     this.#tellState();
     callSafely(() => onEnd?.(error));

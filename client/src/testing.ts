@@ -120,8 +120,8 @@ class MemoryServer implements House {
   }
 
   createConversation(id: string, users: readonly string[], categories: readonly string[]): void {
-    if (!isConversationId(id)) throw new Error(`${JSON.stringify(id)} is no conversation's id: use 1 to 128 of A-Z, a-z, 0-9, _ and -`);
-    if (this.rooms.has(id)) throw new Error(`conversation ${JSON.stringify(id)} exists already`);
+    if (!isConversationId(id)) throw new Error(`${JSON.stringify(id)} is not a valid conversation id: use 1 to 128 of A-Z, a-z, 0-9, _ and -`);
+    if (this.rooms.has(id)) throw new Error(`conversation ${JSON.stringify(id)} already exists`);
     checkCategories(categories);
     this.rooms.set(id, { users: new Set(users), categories: [...categories], crowd: new Crowd() });
   }

@@ -17,7 +17,7 @@ export async function whyNotOpened(url: string, timeoutMillis: number, ending: A
     throwIfAborted(ending);
     return await within(unlessAborted(ask(url, asking.signal), ending), timeoutMillis, () => new Error("late"));
   } catch (cause) {
-    return new ConnectionError("connect_failed", `cannot connect to ${url}: no server answers there`, { cause });
+    return new ConnectionError("connect_failed", `cannot connect to ${url}: the server is unreachable`, { cause });
   } finally {
     asking.abort(); // what answers may be another's page, and without end
   }

@@ -93,6 +93,6 @@ function useStore<T>(current: () => Store<T>): Readonly<ShallowRef<T>> {
 
 function useSite(): ShallowRef<Site> {
   const site = inject(key, undefined);
-  if (site === undefined) throw new Error("this application has no Statuswire: app.use(createStatuswire({ servers, token }))");
+  if (site === undefined) throw new Error("the Statuswire plugin is not installed: call app.use(createStatuswire({ servers, token }))");
   return site;
 }

@@ -217,7 +217,7 @@ export class PresenceWatch implements Participant, Listener {
     this.#context.participants.delete(this);
     this.#context.feeds.leave(this.#subject, this);
     const reason: unknown = signal?.aborted === true ? reasonOf(signal) : error;
-    this.#started.reject(reason ?? new ClosedError("it was ended before there was a list"));
+    this.#started.reject(reason ?? new ClosedError("presence was closed before the member list arrived"));
     this.#changed.resolve();
     this.#closed.resolve(error);
     callSafely(() => onEnd?.(error));

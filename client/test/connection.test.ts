@@ -104,7 +104,7 @@ test("a socket that the page's own policy forbids ends at once, with an error an
 test("a refused login and a server that speaks something else are told as what they are", async () => {
   for (const [line, told] of [
     ["-ERR 'Authorization Violation: token expired: get a fresh one'", { code: 1006, reason: "", line: "Authorization Violation: token expired: get a fresh one" }],
-    ["HTTP/1.1 200 OK", { code: 1006, reason: 'the server does not speak NATS: no operation of the NATS protocol: "HTTP/1.1 200 OK"', line: "" }],
+    ["HTTP/1.1 200 OK", { code: 1006, reason: 'the server does not speak NATS: invalid protocol operation: "HTTP/1.1 200 OK"', line: "" }],
   ] as const) {
     const socket = new FakeSocket();
     const connection = new Connection(socket as unknown as WebSocket, { name: "test", token: "t" });

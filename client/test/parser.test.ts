@@ -106,7 +106,7 @@ test("what is no NATS protocol is an error, and never a loop or a message", () =
     "MSG a 1 2\r\nabc\r\n", "SUB a 1\r\n", "constructor\r\n",
   ];
   for (const text of cases) assert.throws(() => ours([encode(text)]), Error, text);
-  assert.throws(() => ours(Array<Uint8Array>(20).fill(new Uint8Array(100_000).fill(65))), /does not end/);
+  assert.throws(() => ours(Array<Uint8Array>(20).fill(new Uint8Array(100_000).fill(65))), /protocol line too long/);
   fc.assert(
     fc.property(fc.uint8Array({ maxLength: 200 }), places, (bytes, at) => {
       let one: Told[] | string;

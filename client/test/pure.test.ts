@@ -41,8 +41,8 @@ test("options that make no sense are refused with what to do", () => {
   assert.deepEqual(settingsOf(good).urls, ["wss://status.example.com/live"]);
   assert.deepEqual(settingsOf({ ...good, servers: ["ws://a:1", "wss://b"] }).urls, ["ws://a:1/", "wss://b/"]);
   const cases: [Partial<ClientOptions>, RegExp][] = [
-    [{ servers: "nonsense" }, /is no URL: write it as wss:/],
-    [{ servers: "nats://a:4222" }, /is no WebSocket/],
+    [{ servers: "nonsense" }, /is not a URL: expected wss:/],
+    [{ servers: "nats://a:4222" }, /is not a WebSocket URL/],
     [{ servers: [] }, /at least one/],
     [{ name: "x".repeat(20) }, /at most 19/],
     [{ timeoutMillis: 0 }, /timeoutMillis is 0/],
@@ -60,7 +60,7 @@ test("a page's own server is named by a slash, and not by a setting that is miss
   assert.deepEqual(urlsOf("/ws"), ["wss://app.example/ws"]);
   assert.deepEqual(urlsOf(["ws", "./ws", "../ws", "live/ws"]), ["chats/ws", "chats/ws", "ws", "chats/live/ws"].map((path) => `wss://app.example/${path}`));
   for (const missing of [undefined, null, "", "status.example.com", "ws.example.com/ws"]) {
-    assert.throws(() => urlsOf(missing), { kind: "bad_request", message: /is no URL: write it as wss:/ });
+    assert.throws(() => urlsOf(missing), { kind: "bad_request", message: /is not a URL: expected wss:/ });
   }
 });
 
@@ -180,7 +180,7 @@ test("a function that two have added is called for both, and for one of them whe
 
 test("what is no token is told as what it is, and not shown", async () => {
   const said = (token: unknown): Promise<unknown> => new Credential(() => token as string, new AbortController().signal).fresh();
-  await assert.rejects(said({ token: "secret" }), { kind: "token_unavailable", retryable: true, message: "there is no token: the function gave no string, but object" });
-  await assert.rejects(said(undefined), { message: "there is no token: the function gave no string, but undefined" });
-  await assert.rejects(said(""), { message: "there is no token: the function gave an empty string" });
+  await assert.rejects(said({ token: "secret" }), { kind: "token_unavailable", retryable: true, message: "cannot get a token: the function returned object, not a string" });
+  await assert.rejects(said(undefined), { message: "cannot get a token: the function returned undefined, not a string" });
+  await assert.rejects(said(""), { message: "cannot get a token: the function returned an empty string" });
 });

@@ -39,7 +39,7 @@ test("an unknown code falls back to the text", () => {
 
 test("a failed upgrade that the server does not explain blames what is in between", () => {
   assert.equal(upgradeError("ws://a", 400, { error: { code: 400, description: "conversation id", reason: "bad_request" } }, undefined).kind, "websocket_blocked");
-  assert.match(upgradeError("ws://a", 404, undefined, undefined).message, /ws:\/\/a.*not Statuswire \(HTTP 404\)/);
+  assert.match(upgradeError("ws://a", 404, undefined, undefined).message, /ws:\/\/a.*not a Statuswire server \(HTTP 404\)/);
 });
 
 test("the classes are what one tells apart", () => {

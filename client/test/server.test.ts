@@ -28,7 +28,7 @@ test("React draws on a server as if it were connecting", () => {
   };
   const html = renderToString(createElement(react.StatuswireProvider, options, createElement(Page)));
   assert.equal(html.replaceAll("&quot;", '"'), '<p>[[],{},0,[],"connecting",true]</p>');
-  assert.throws(() => renderToString(createElement(Page)), /put one around your application/);
+  assert.throws(() => renderToString(createElement(Page)), /wrap your application in one/);
 });
 
 test("Vue draws on a server as if it were connecting", async () => {

@@ -84,8 +84,8 @@ test("what is gone for good is told, after a reset too", { timeout: 20_000 }, as
 test("a slip in a test is an error that says what there is", () => {
   const server = createTestServer();
   assert.throws(() => server.publish("demo", "info", "text"), /unknown conversation "demo": create it first/);
-  assert.throws(() => server.createConversation("a b", []), /is no conversation's id/);
+  assert.throws(() => server.createConversation("a b", []), /is not a valid conversation id/);
   server.createConversation("demo", ["alice"], ["step"]);
-  assert.throws(() => server.createConversation("demo", []), /exists already/);
+  assert.throws(() => server.createConversation("demo", []), /already exists/);
   assert.throws(() => server.publish("demo", "stpe", "text"), /unknown category "stpe": conversation "demo" has step/);
 });

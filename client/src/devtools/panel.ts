@@ -62,9 +62,9 @@ function contents(client: Client, { usage, refusals, frames }: Journal): HTMLEle
     list((usage?.subscriptions ?? []).map(({ subject, delivered }) => element("li", `${subject}  ${delivered} delivered`))),
     element("h2", "Limits"),
     list(limits.map(([name, { limit, left }]) => element("li", `${name}  ${left} of ${limit} left`))),
-    element("h2", "Refused and lost"),
+    element("h2", "Errors"),
     list(refusals.map((entry) => element("li", line(entry), "refused")).reverse()),
-    element("h2", "Frames, the last one first"),
+    element("h2", "Frames (newest first)"),
     list(frames.map((frame) => element("li", `${frame.isSent ? "→" : "←"} ${line(frame)}`, frame.isSent ? "sent" : "")).reverse()),
   ];
 }

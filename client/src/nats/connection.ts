@@ -174,4 +174,4 @@ export class Connection implements Wire {
   }
 }
 
-const lost = (): ConnectionError => new ConnectionError("connection_lost", "the connection was lost before the answer came");
+const lost = (): ConnectionError => new ConnectionError("connection_lost", "the connection was lost before the reply arrived");

@@ -47,7 +47,7 @@ export class Parser {
     // Nothing is put together before there is enough, however small the pieces.
     const isEnough = this.#head === undefined ? piece.includes(lineFeed) : this.#length >= this.#head.size + 2;
     if (!isEnough) {
-      if (this.#head === undefined && this.#length > maxLineBytes) throw new Error("a line that does not end");
+      if (this.#head === undefined && this.#length > maxLineBytes) throw new Error("protocol line too long");
       return [];
     }
     const bytes = this.#pieces.length === 1 ? piece : joined(this.#pieces, this.#length);
@@ -64,7 +64,7 @@ export class Parser {
       if (this.#head !== undefined) {
         const end = at + this.#head.size;
         if (bytes.length < end + 2) return at;
-        if (bytes[end + 1] !== lineFeed) throw new Error("a payload that does not end where it should");
+        if (bytes[end + 1] !== lineFeed) throw new Error("payload does not match its declared length");
         events.push(messageOf(this.#head, bytes.subarray(at, end)));
         this.#head = undefined;
         at = end + 2;
@@ -100,7 +100,7 @@ function headOf(operation: string, line: string): Head {
   const headerSize = operation === "HMSG" ? numberOf(rest.pop()) : 0;
   const head = { subject, sid: numberOf(sid), headerSize, size };
   const isRight = /^H?MSG$/.test(operation) && rest.length <= 1 && head.sid >= 0 && headerSize >= 0 && size >= headerSize && size <= maxMessageBytes;
-  if (!isRight) throw new Error(`no operation of the NATS protocol: ${JSON.stringify(line.slice(0, 100))}`);
+  if (!isRight) throw new Error(`invalid protocol operation: ${JSON.stringify(line.slice(0, 100))}`);
   return head;
 }
 

@@ -44,7 +44,7 @@ describe("a client that connects by itself", () => {
     const client = create(t, { servers: network.ws, token: alice.token, onEvent: events.add });
     await events.atLeast(1, "reconnecting");
     assert.deepEqual([client.state, client.reason.kind], ["connecting", "connect_failed"]);
-    assert.equal(client.reason.message, `cannot connect to ${network.ws}/: no server answers there`);
+    assert.equal(client.reason.message, `cannot connect to ${network.ws}/: the server is unreachable`);
     network.refuse(false);
     await client.connected;
     assert.equal(client.reason, undefined);

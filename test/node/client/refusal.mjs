@@ -152,7 +152,7 @@ describe("being refused", () => {
       },
     });
     const errors = events.list.filter(({ type }) => type === "reconnecting").map(({ error }) => error);
-    assert.deepEqual(errors.map(({ kind, message }) => [kind, message]), Array(2).fill(["token_unavailable", "there is no token: the application's server is down"]));
+    assert.deepEqual(errors.map(({ kind, message }) => [kind, message]), Array(2).fill(["token_unavailable", "cannot get a token: the application's server is down"]));
   });
 
   test("a server that is not there is waited for, or not, as one likes", async (t) => {
