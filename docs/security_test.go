@@ -62,7 +62,7 @@ func TestEachClaimHasItsTest(t *testing.T) {
 		page, from, to string
 		rows           int
 	}{
-		{"explanation/security-model.md", "## Threat by threat", "## What does not hold", 30},
+		{"explanation/security-model.md", "## Threats and tests", "## Known limitations", 30},
 		{"reference/audit.md", "## Tests", "", 10},
 	} {
 		text, err := os.ReadFile(table.page)
@@ -75,7 +75,7 @@ func TestEachClaimHasItsTest(t *testing.T) {
 		}
 		rows := 0
 		for line := range strings.Lines(claims) {
-			if !strings.HasPrefix(line, "| ") || strings.HasPrefix(line, "| threat ") || strings.HasPrefix(line, "| claim ") {
+			if !strings.HasPrefix(line, "| ") || strings.HasPrefix(line, "| Threat ") || strings.HasPrefix(line, "| claim ") {
 				continue
 			}
 			rows++
