@@ -7,7 +7,6 @@ import (
 
 	"github.com/nats-io/nats.go"
 
-	"github.com/statuswire/statuswire/internal/delivery/fanout/upstream"
 	"github.com/statuswire/statuswire/internal/delivery/recovery"
 	"github.com/statuswire/statuswire/internal/platform/pause"
 )
@@ -35,10 +34,10 @@ func (f *Fanout) watch() error {
 	f.nc.SetErrorHandler(func(nc *nats.Conn, sub *nats.Subscription, err error) { // first: a refusal comes once
 		switch {
 		case errors.Is(err, nats.ErrSlowConsumer) && (sub.Subject == purgeOrder || sub.Subject == deleteOrder):
-			f.set.ForgetPurged("") // which order it was nobody knows
+			f.set.forgetPurged("") // which order it was nobody knows
 		case errors.Is(err, nats.ErrSlowConsumer):
-			f.set.Dropped(sub)
-		case upstream.IsRefusal(err):
+			f.set.dropped(sub)
+		case isServerRefusal(err):
 			f.noteUnheard(err)
 			select {
 			case f.refused <- struct{}{}:
@@ -60,7 +59,7 @@ func (f *Fanout) watch() error {
 		subs = append(subs, sub)
 	}
 	connected := f.nc.StatusChanged(nats.CONNECTED)
-	f.set.Begin(func() {
+	f.set.begin(func() {
 		defer func() { // fails when the connection is closed
 			for _, sub := range subs {
 				_ = sub.Unsubscribe()
@@ -68,34 +67,34 @@ func (f *Fanout) watch() error {
 		}()
 		defer f.nc.SetErrorHandler(logging)
 		defer f.nc.RemoveStatusListener(connected)
-		turns := f.set.Due.Turns()
+		turns := f.set.due.Turns()
 		ticker := time.NewTicker(f.opts.CheckEvery / time.Duration(turns))
 		defer ticker.Stop()
 		for turn := 0; ; {
 			select {
 			case <-ticker.C:
-				f.set.Due.TurnSoon(turn)
+				f.set.due.TurnSoon(turn)
 				turn = (turn + 1) % turns
-				f.set.EndExpired()
+				f.set.endExpired()
 			case <-elections:
-				f.set.StateChanged()
-				f.set.Due.AllSoon()
+				f.set.stateChanged()
+				f.set.due.AllSoon()
 			case m := <-orders:
 				f.ordered(m, len(orders)+1 >= cap(orders))
 			case <-connected:
-				f.set.ForgetPurged("") // what was ordered meanwhile was not heard
+				f.set.forgetPurged("") // what was ordered meanwhile was not heard
 				f.checkAgain()
-			case <-f.set.Context().Done():
-				f.set.Due.Stop()
+			case <-f.set.ctx().Done():
+				f.set.due.Stop()
 				return
 			}
 		}
 	})
-	f.set.Begin(f.watchEpoch)
-	f.set.Begin(f.set.WatchRoutes)
-	f.set.Begin(f.findRefused)
+	f.set.begin(f.watchEpoch)
+	f.set.begin(f.set.watchRoutes)
+	f.set.begin(f.findRefused)
 	for range checksAtOnce {
-		f.set.Begin(f.check)
+		f.set.begin(f.check)
 	}
 	return nil
 }
@@ -103,24 +102,24 @@ func (f *Fanout) watch() error {
 // checkAgain checks every topic after the connection was away: when the server
 // knows the interest again, so that nothing is lost behind the check.
 func (f *Fanout) checkAgain() {
-	ctx, cancel := context.WithTimeout(f.set.Context(), f.opts.RepairTimeout)
+	ctx, cancel := context.WithTimeout(f.set.ctx(), f.opts.RepairTimeout)
 	defer cancel()
 	if f.Flush(ctx) == nil { // otherwise it is away again
-		f.set.Due.AllSoon()
+		f.set.due.AllSoon()
 	}
 }
 
 // check asks for due topics, some at a time, until Stop.
 func (f *Fanout) check() {
 	for {
-		due := f.set.Due.Next()
+		due := f.set.due.Next()
 		if len(due) == 0 {
 			return
 		}
 		err := f.checkTopics(due...)
-		if errors.Is(err, upstream.ErrSilent) {
+		if errors.Is(err, errStateUnavailable) {
 			for _, t := range due {
-				f.set.Due.Soon(t)
+				f.set.due.Soon(t)
 			}
 		} else if err != nil && len(due) > 1 {
 			// One by one: what is wrong need not be wrong with all of them.
@@ -133,29 +132,29 @@ func (f *Fanout) check() {
 	}
 }
 
-func (f *Fanout) checkOne(t *upstream.Feed) { f.checked(t, f.checkTopics(t)) }
+func (f *Fanout) checkOne(t *feed) { f.checked(t, f.checkTopics(t)) }
 
 // checked has a check that failed made again.
-func (f *Fanout) checked(t *upstream.Feed, err error) {
-	if err == nil || f.set.Context().Err() != nil {
+func (f *Fanout) checked(t *feed, err error) {
+	if err == nil || f.set.ctx().Err() != nil {
 		return
 	}
 	f.opts.Logger.Warn("cannot check a topic", "subject", t.Subject(), "error", err)
-	f.set.Due.Soon(t)
-	pause.For(f.set.Context().Done(), 10*f.opts.RetryWait)
+	f.set.due.Soon(t)
+	pause.For(f.set.ctx().Done(), 10*f.opts.RetryWait)
 }
 
 // checkTopics asks the stream whether it has newer statuses than were delivered, and
 // mends what is missing.
-func (f *Fanout) checkTopics(topics ...*upstream.Feed) error {
-	ctx, cancel := context.WithTimeout(f.set.Context(), f.opts.RepairTimeout)
+func (f *Fanout) checkTopics(topics ...*feed) error {
+	ctx, cancel := context.WithTimeout(f.set.ctx(), f.opts.RepairTimeout)
 	defer cancel()
 	subjects := make([]string, 0, len(topics))
 	for _, t := range topics {
 		select {
 		case <-t.Opened():
-		case <-f.set.Context().Done():
-			return f.set.Context().Err()
+		case <-f.set.ctx().Done():
+			return f.set.ctx().Err()
 		}
 		// More may be dropped until there is room, and nats.go tells of the first one only.
 		// If that takes too long, ask now and once more.
@@ -164,7 +163,7 @@ func (f *Fanout) checkTopics(topics ...*upstream.Feed) error {
 		}
 		subjects = append(subjects, t.Subject())
 	}
-	last, upTo, err := f.set.Positions(subjects)
+	last, upTo, err := f.set.currentPositions(subjects)
 	if err != nil {
 		return err
 	}

@@ -27,7 +27,7 @@ func (f *Fanout) ordered(m *nats.Msg, full bool) {
 	if m.Subject == purgeOrder && !full {
 		_ = json.Unmarshal(m.Data, &order) // what cannot be read may be about everything
 	}
-	f.set.ForgetPurged(order.Filter)
+	f.set.forgetPurged(order.Filter)
 }
 
 // Forget has nobody served from memory of what the conversation has now; "" for all. Servers
@@ -35,17 +35,17 @@ func (f *Fanout) ordered(m *nats.Msg, full bool) {
 // conversation that was deleted, or is another one by now.
 func (f *Fanout) Forget(c status.ConversationID) {
 	if c == "" {
-		f.set.ForgetPurged("")
+		f.set.forgetPurged("")
 		return
 	}
-	f.set.ForgetPurged(status.ConversationSubjects(c))
+	f.set.forgetPurged(status.ConversationSubjects(c))
 }
 
 // noteUnheard has nothing served from memory any more if it is the orders that the fan-out
 // may not hear.
 func (f *Fanout) noteUnheard(refusal error) {
 	for _, subject := range []string{purgeOrder, deleteOrder} {
-		if strings.Contains(refusal.Error(), subject) && f.set.Distrust() {
+		if strings.Contains(refusal.Error(), subject) && f.set.distrust() {
 			f.opts.Logger.Error("nobody is served from memory, as nats.conf does not let the fan-out hear what is deleted: allow $FANOUT_KEY to subscribe to it", "subject", subject)
 		}
 	}

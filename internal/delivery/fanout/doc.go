@@ -1,19 +1,20 @@
-// Package fanout hands every message to all who want it, and subscribes to it once.
+// Package fanout subscribes to each subject once and delivers its messages to every
+// receiver on this node. The transports call it; it reads the stream through Repair.
 //
-//	nats-server ──▶ upstream.Feed ──▶ topic.Topic ──▶ receivers
-//	                                     │  hole: fetch what is missing, then go on
-//	                                     ▼
-//	                                  Repair (direct get on the STATUS stream)
+//	nats-server ──▶ shard ──▶ feed ──▶ topic.Topic ──▶ receivers
+//	                                      │  sequence gap: recover it, then continue
+//	                                      ▼
+//	                                   Repair (direct get on the STATUS stream)
 //
-// A feed (internal/delivery/fanout/upstream) is one upstream subscription: a subject, literal or
-// wildcard, and a queue group if there is one. Its topic (internal/delivery/fanout/topic) hands on
-// what comes, in order and without a gap, by the recovery rule
-// (internal/delivery/recovery).
+// A feed is one upstream subscription: a literal or wildcard subject and an optional queue
+// group. Each feed belongs to one shard goroutine, which preserves its order. The first
+// receiver opens it: it subscribes, then reads the stream's position (open.go) or, after a
+// restart, the missed statuses too (restore.go). It outlives its last receiver for a while,
+// for clients that reconnect (kept.go). Feeds of one queue group share their messages
+// (group.go), and room.go keeps the number of feeds within the server's limit.
 //
-// This package is what those above ask, and what watches over the feeds. A status that
-// was stored and never came, with none behind it that would show the hole, is found by
-// asking the stream: from time to time, and at once when it is likely (check.go). A
-// stream that was made anew ends what is subscribed to (epoch.go), as does a
-// subscription that the server has refused (refused.go), and what is deleted on purpose
-// is forgotten (deletions.go).
+// A lost status with no successor leaves no visible gap, so feeds are compared with the
+// stream periodically, and at once when a loss is likely (check.go). Subscriptions end when
+// the stream is re-created (epoch.go) or the server rejects them (refused.go). The replay
+// cache is not authoritative: state.go, deletions.go and purge.go invalidate it.
 package fanout

@@ -3,8 +3,6 @@ package fanout
 import (
 	"fmt"
 	"time"
-
-	"github.com/statuswire/statuswire/internal/delivery/fanout/upstream"
 )
 
 // The stream can be made anew while the fan-out runs: deleted, and made by another
@@ -14,13 +12,13 @@ import (
 
 // watchEpoch looks at the stream's epoch until Stop, as often as checks have a turn.
 func (f *Fanout) watchEpoch() {
-	ticker := time.NewTicker(f.opts.CheckEvery / time.Duration(f.set.Due.Turns()))
+	ticker := time.NewTicker(f.opts.CheckEvery / time.Duration(f.set.due.Turns()))
 	defer ticker.Stop()
 	for {
 		select {
 		case <-ticker.C:
 			f.CheckEpoch()
-		case <-f.set.Context().Done():
+		case <-f.set.ctx().Done():
 			return
 		}
 	}
@@ -29,16 +27,16 @@ func (f *Fanout) watchEpoch() {
 // CheckEpoch ends the topics whose stream is no more. That is done once a second;
 // who knows that the stream was made anew need not wait.
 func (f *Fanout) CheckEpoch() {
-	waited := f.set.PurgedBefore()
-	state, err := f.set.ReadState()
+	waited := f.set.purgedBefore()
+	state, err := f.set.readState()
 	if err != nil || state.Epoch == "" {
 		return // the checks ask the stream too, and say so
 	}
 	now := state.Epoch
-	f.set.RememberAgain(waited, state.Last)
-	var old []*upstream.Feed
-	for _, t := range f.set.Stored() {
-		if t.IsOther(now) && f.set.Detach(t) {
+	f.set.rememberAgain(waited, state.Last)
+	var old []*feed
+	for _, t := range f.set.stored() {
+		if t.IsOther(now) && f.set.detach(t) {
 			old = append(old, t)
 		}
 	}

@@ -6,7 +6,6 @@ import (
 	"github.com/nats-io/nats.go"
 
 	"github.com/statuswire/statuswire/internal/delivery/fanout/topic"
-	"github.com/statuswire/statuswire/internal/delivery/fanout/upstream"
 )
 
 // ChecksAtOnce is how many topics may be checked at a time.
@@ -16,10 +15,10 @@ const ChecksAtOnce = checksAtOnce
 func (f *Fanout) Take(subject string, m *nats.Msg) { Pass(f.Topic(subject), m) }
 
 // Topic is who takes the messages of the subject now, nil for nobody.
-func (f *Fanout) Topic(subject string) *Feed { return f.set.Find(subject) }
+func (f *Fanout) Topic(subject string) *Feed { return f.set.find(subject) }
 
 // Feed is a topic with its upstream subscription.
-type Feed = upstream.Feed
+type Feed = feed
 
 // Pass lets messages pass as if they had come from upstream for the topic.
 func Pass(t *Feed, ms ...*nats.Msg) {
@@ -34,10 +33,10 @@ func Pass(t *Feed, ms ...*nats.Msg) {
 func Hold(t *Feed, do func()) { t.RememberAgain(0, func() bool { do(); return false }) }
 
 // CheckAll asks for every topic.
-func (f *Fanout) CheckAll() { f.set.Due.AllSoon() }
+func (f *Fanout) CheckAll() { f.set.due.AllSoon() }
 
 // StateChanged has the stream asked anew how it is.
-func (f *Fanout) StateChanged() { f.set.StateChanged() }
+func (f *Fanout) StateChanged() { f.set.stateChanged() }
 
 // Deaf loses what is republished for the topic while do runs.
 func (f *Fanout) Deaf(subject string, do func()) error {

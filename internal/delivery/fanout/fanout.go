@@ -12,7 +12,6 @@ import (
 	"github.com/nats-io/nats.go"
 
 	"github.com/statuswire/statuswire/internal/delivery/fanout/topic"
-	"github.com/statuswire/statuswire/internal/delivery/fanout/upstream"
 	"github.com/statuswire/statuswire/internal/delivery/replaycache"
 	"github.com/statuswire/statuswire/internal/protocol/streampos"
 )
@@ -136,18 +135,13 @@ func (o Options) withDefaults() Options {
 	return o
 }
 
-// upstream is what feeds and topics are to know of them.
-func (o Options) upstream() upstream.Options {
-	topics := topic.Options{
+// topicOptions returns the options that apply to each topic.
+func (o Options) topicOptions() topic.Options {
+	return topic.Options{
 		MaxWaiting: o.MaxWaiting, MaxHeld: o.MaxHeld, MaxHeldBytes: o.MaxHeldBytes,
 		RepairTimeout: o.RepairTimeout, ReplayTimeout: o.ReplayTimeout,
 		RepairAttempts: o.RepairAttempts, Patience: o.Patience, RetryWait: o.RetryWait,
 		OnDelivered: o.OnDelivered, Logger: o.Logger,
-	}
-	return upstream.Options{
-		Options: topics, Shards: o.Shards, ShardQueue: o.ShardQueue, Keep: o.Keep, MaxKept: o.MaxKept,
-		Tails:            replaycache.Limits{Bytes: o.TailBytes, TopicBytes: o.MaxTailBytes, TopicStatuses: o.MaxTail},
-		MaxSubscriptions: o.MaxSubscriptions, CheckEvery: o.CheckEvery, Routes: o.Routes, Await: o.Await,
 	}
 }
 
@@ -182,19 +176,19 @@ type Stats struct {
 type Fanout struct {
 	opts    Options
 	nc      *nats.Conn
-	set     *upstream.Set
+	set     *feedSet
 	refused chan struct{} // signalled when the server has refused a subscription
 }
 
 // New makes a fan-out on the connection nc. It starts nothing.
 func New(nc *nats.Conn, repair Repair, opts Options) *Fanout {
 	opts = opts.withDefaults()
-	return &Fanout{opts: opts, nc: nc, set: upstream.New(nc, repair, opts.upstream()), refused: make(chan struct{}, 1)}
+	return &Fanout{opts: opts, nc: nc, set: newFeedSet(nc, repair, opts), refused: make(chan struct{}, 1)}
 }
 
 // Start begins to deliver.
 func (f *Fanout) Start(ctx context.Context) error {
-	f.set.Start()
+	f.set.start()
 	if err := f.watch(); err != nil {
 		return fmt.Errorf("start the fan-out: %w", errors.Join(err, f.Stop(ctx)))
 	}
@@ -203,7 +197,7 @@ func (f *Fanout) Start(ctx context.Context) error {
 
 // Stop ends every topic and returns when all goroutines have ended. Stopping
 // twice, or without Start, is fine.
-func (f *Fanout) Stop(ctx context.Context) error { return f.set.Stop(ctx) }
+func (f *Fanout) Stop(ctx context.Context) error { return f.set.stop(ctx) }
 
 // Subscribe delivers the messages on subject to r, from now on, until the
 // subscription is ended. It returns when the server has the interest. It is an error
@@ -213,7 +207,7 @@ func (f *Fanout) Stop(ctx context.Context) error { return f.set.Stop(ctx) }
 func (f *Fanout) Subscribe(ctx context.Context, subject, queue, sid string, r Receiver) (*Subscription, error) {
 	s := topic.NewSubscription(subject, queue, sid, r)
 	for {
-		t, err := f.set.Join(ctx, subject, queue, topic.UserOf(r))
+		t, err := f.set.join(ctx, subject, queue, topic.UserOf(r))
 		if err != nil {
 			return nil, err
 		}
@@ -234,7 +228,7 @@ func (f *Fanout) Subscribe(ctx context.Context, subject, queue, sid string, r Re
 func (f *Fanout) SubscribeAfter(ctx context.Context, subject, sid string, r Receiver, place streampos.Position) (*Subscription, error) {
 	s := topic.NewSubscription(subject, "", sid, r)
 	for {
-		t, err := f.set.Join(ctx, subject, "", topic.UserOf(r))
+		t, err := f.set.join(ctx, subject, "", topic.UserOf(r))
 		if err != nil {
 			return nil, err
 		}
@@ -245,7 +239,7 @@ func (f *Fanout) SubscribeAfter(ctx context.Context, subject, sid string, r Rece
 			if err != nil {
 				return nil, err
 			}
-		case catchUp != nil && !f.set.Begin(catchUp):
+		case catchUp != nil && !f.set.begin(catchUp):
 			s.Unsubscribe()
 			return nil, ErrStopped
 		default:
@@ -271,7 +265,7 @@ func (f *Fanout) Began(s *Subscription) (p streampos.Position, ok bool) { return
 
 // Flush returns when the server has the interest of every earlier Subscribe.
 func (f *Fanout) Flush(ctx context.Context) error {
-	return f.set.Flush(ctx)
+	return f.nc.FlushWithContext(ctx)
 }
 
 // Settle returns when s has been handed all that the stream had republished on
@@ -291,28 +285,35 @@ func (f *Fanout) Settle(ctx context.Context, s *Subscription) error {
 // is read once for all of them, in the order of the stream, as far as it is not more than
 // is remembered. Who comes meanwhile waits for it. With an error some are not restored.
 func (f *Fanout) Restore(ctx context.Context, places map[string]streampos.Position) error {
-	return f.set.Restore(ctx, places)
+	return f.set.restore(ctx, places)
 }
 
 // Newest is the highest sequence of the stream of which this node has heard. Whoever reads
 // less from the stream has asked a replica that lags behind.
-func (f *Fanout) Newest() uint64 { return f.set.Newest() }
+func (f *Fanout) Newest() uint64 { return f.set.newest.Load() }
 
 // Stats returns the counts of now.
 func (f *Fanout) Stats() Stats {
-	now, counts := f.set.Stats(), f.set.Counts()
+	f.set.mu.Lock()
+	feeds, kept := len(f.set.feeds), f.set.kept.Len()
+	f.set.mu.Unlock()
+	var cached replaycache.Stats
+	if tails := f.set.shared.Tails; tails != nil {
+		cached = tails.Stats()
+	}
+	counts := f.set.counts()
 	return Stats{
-		Topics:     now.Feeds,
-		Kept:       now.Kept,
-		Upstream:   now.Upstream,
-		Limit:      now.Limit,
+		Topics:     feeds,
+		Kept:       kept,
+		Upstream:   f.nc.NumSubscriptions(),
+		Limit:      f.set.room.max,
 		CatchingUp: int(counts.CatchingUp.Load()),
 		Delivered:  counts.Delivered.Load(),
 		Doubles:    counts.Doubles.Load(),
 		Mended:     counts.Mended.Load(),
 		Replayed:   counts.Replayed.Load(),
 		Failed:     counts.Failed.Load(),
-		Tail:       now.Tail,
+		Tail:       cached,
 		Hits:       counts.Hits.Load(),
 		Misses:     counts.Misses.Load(),
 		Recalled:   counts.Recalled.Load(),

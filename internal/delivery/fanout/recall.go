@@ -14,16 +14,16 @@ func (f *Fanout) Recall(subject string, place streampos.Position, newest map[str
 		subjects = append(subjects, status.ConversationSubjects(c))
 	}
 	for _, of := range subjects {
-		t := f.set.Find(of)
+		t := f.set.find(of)
 		if t == nil || !t.IsOpen() || !t.Remembers() {
 			continue
 		}
-		state, known := f.set.Recallable()
+		state, known := f.set.recallable()
 		if !known {
 			return nil, false
 		}
 		if all, ok := t.Recall(place, state, newest); ok {
-			f.set.Counts().Recalled.Add(uint64(len(all)))
+			f.set.counts().Recalled.Add(uint64(len(all)))
 			return all, true
 		}
 	}

@@ -16,19 +16,19 @@ func (f *Fanout) findRefused() {
 	for {
 		select {
 		case <-f.refused:
-		case <-f.set.Context().Done():
+		case <-f.set.ctx().Done():
 			return
 		}
 		for attempt := 1; ; attempt++ {
 			err := f.endRefused()
-			if err == nil || f.set.Context().Err() != nil {
+			if err == nil || f.set.ctx().Err() != nil {
 				break
 			}
 			f.opts.Logger.Error("the server has refused a subscription, and cannot be asked which", "error", err)
 			if attempt == f.opts.RepairAttempts {
 				break // the checks find what does not come
 			}
-			pause.For(f.set.Context().Done(), 10*f.opts.RetryWait)
+			pause.For(f.set.ctx().Done(), 10*f.opts.RetryWait)
 		}
 	}
 }
@@ -38,9 +38,9 @@ func (f *Fanout) endRefused() error {
 	if f.opts.Interest == nil {
 		return errors.New("nobody says what the server has")
 	}
-	ctx, cancel := context.WithTimeout(f.set.Context(), f.opts.ReplayTimeout)
+	ctx, cancel := context.WithTimeout(f.set.ctx(), f.opts.ReplayTimeout)
 	defer cancel()
-	topics, err := f.set.AllOpen(ctx)
+	topics, err := f.set.allOpen(ctx)
 	if err != nil {
 		return err
 	}
@@ -60,7 +60,7 @@ func (f *Fanout) endRefused() error {
 		has[i] = struct{}{}
 	}
 	for _, t := range topics {
-		if _, ok := has[t.Interest()]; ok || !f.set.Detach(t) {
+		if _, ok := has[t.Interest()]; ok || !f.set.detach(t) {
 			continue
 		}
 		f.opts.Logger.Error("the server has refused a subscription", "subject", t.Subject())

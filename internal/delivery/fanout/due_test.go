@@ -1,4 +1,4 @@
-package upstream
+package fanout
 
 import (
 	"slices"
@@ -10,20 +10,20 @@ import (
 // Who waited returned with nothing, and asked for nothing any more.
 func TestWhoIsDueNoMoreIsNotReturned(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		q := newDue(1)
-		left, stays := &Feed{}, &Feed{}
+		q := newDueQueue(1)
+		left, stays := &feed{}, &feed{}
 		q.enter(left)
 		q.enter(stays)
 		q.Soon(left)
 		q.forget(left)
-		got := make(chan []*Feed, 1)
+		got := make(chan []*feed, 1)
 		go func() { got <- q.Next() }()
 		synctest.Wait()
 		if len(got) != 0 {
 			t.Fatalf("returned %d", len(<-got))
 		}
 		q.Soon(stays)
-		if due := <-got; !slices.Equal(due, []*Feed{stays}) {
+		if due := <-got; !slices.Equal(due, []*feed{stays}) {
 			t.Errorf("returned %v", due)
 		}
 	})
@@ -36,13 +36,13 @@ func TestTopicsHaveTheirTurnsOneAfterTheOther(t *testing.T) {
 	}{
 		{30 * time.Second, 30}, {time.Hour, 30}, {time.Second, 10}, {250 * time.Millisecond, 2}, {time.Millisecond, 1},
 	} {
-		q := newDue(turnsIn(c.every))
+		q := newDueQueue(turnsIn(c.every))
 		if len(q.turns) != c.turns {
 			t.Errorf("%v: %d turns", c.every, len(q.turns))
 		}
-		var all []*Feed
+		var all []*feed
 		for range 1000 {
-			all = append(all, &Feed{})
+			all = append(all, &feed{})
 			q.enter(all[len(all)-1])
 		}
 		for i := range q.turns {

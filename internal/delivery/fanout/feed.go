@@ -1,4 +1,4 @@
-package upstream
+package fanout
 
 import (
 	"container/list"
@@ -17,18 +17,18 @@ import (
 // key names an upstream subscription; queue is as upstreamQueue says.
 type key struct{ subject, queue string }
 
-// Feed is a topic and the one upstream subscription that its messages come by.
-type Feed struct {
+// feed is a topic and the one upstream subscription that its messages come by.
+type feed struct {
 	*topic.Topic
-	set   *Set
+	set   *feedSet
 	key   key
 	group *group // nil for no queue group
-	refs  int    // subscriptions and those about to be; guarded by Set.mu
-	// detached: it is not in Set.feeds any more, though there are subscriptions;
-	// guarded by Set.mu.
+	refs  int    // subscriptions and those about to be; guarded by feedSet.mu
+	// detached: it is not in feedSet.feeds any more, though there are subscriptions;
+	// guarded by feedSet.mu.
 	detached bool
-	// kept is its place in Set.kept while nobody has it, and it is kept until
-	// keptUntil; guarded by Set.mu.
+	// kept is its place in feedSet.kept while nobody has it, and it is kept until
+	// keptUntil; guarded by feedSet.mu.
 	kept      *list.Element
 	keptUntil time.Time
 
@@ -42,23 +42,23 @@ type Feed struct {
 }
 
 // Leave implements topic.Upstream.
-func (f *Feed) Leave() { f.set.leave(f) }
+func (f *feed) Leave() { f.set.leave(f) }
 
 // CheckSoon implements topic.Upstream.
-func (f *Feed) CheckSoon() { f.set.Due.Soon(f) }
+func (f *feed) CheckSoon() { f.set.due.Soon(f) }
 
 // MayRemember implements topic.Upstream.
-func (f *Feed) MayRemember() bool { return !f.set.isPurged(f) }
+func (f *feed) MayRemember() bool { return !f.set.isPurged(f) }
 
 // Barrier implements topic.Upstream.
-func (f *Feed) Barrier(ctx context.Context) error { return f.set.barrier(ctx, f) }
+func (f *feed) Barrier(ctx context.Context) error { return f.set.barrier(ctx, f) }
 
 // Opened is closed when the feed is subscribed to upstream and its topic has begun, or
 // Err says why not.
-func (f *Feed) Opened() <-chan struct{} { return f.opened }
+func (f *feed) Opened() <-chan struct{} { return f.opened }
 
 // IsOpen is true when it is Opened.
-func (f *Feed) IsOpen() bool {
+func (f *feed) IsOpen() bool {
 	select {
 	case <-f.opened:
 		return true
@@ -68,31 +68,31 @@ func (f *Feed) IsOpen() bool {
 }
 
 // Err is why the feed could not be opened, once it is Opened.
-func (f *Feed) Err() error { return f.openErr }
+func (f *feed) Err() error { return f.openErr }
 
 // Route has what comes by the upstream subscription passed to the topic.
-func (f *Feed) Route() { f.set.bySub.Store(f.upstream, f) }
+func (f *feed) Route() { f.set.bySub.Store(f.upstream, f) }
 
 // Unroute has it lost.
-func (f *Feed) Unroute() { f.set.bySub.Delete(f.upstream) }
+func (f *feed) Unroute() { f.set.bySub.Delete(f.upstream) }
 
 // Interest is the upstream subscription.
-func (f *Feed) Interest() Interest { return Interest{f.key.subject, f.key.queue} }
+func (f *feed) Interest() Interest { return Interest{f.key.subject, f.key.queue} }
 
 // NoteDropping has the feed checked soon, as messages of it are dropped.
-func (f *Feed) NoteDropping() {
+func (f *feed) NoteDropping() {
 	f.dropping.Store(true)
-	f.set.Due.Soon(f)
+	f.set.due.Soon(f)
 }
 
 // WasDropping is true once after messages of the feed were dropped.
-func (f *Feed) WasDropping() bool { return f.dropping.CompareAndSwap(true, false) }
+func (f *feed) WasDropping() bool { return f.dropping.CompareAndSwap(true, false) }
 
-// Join returns the feed of the subject and of the browsers' queue group, "" for none, when
+// join returns the feed of the subject and of the browsers' queue group, "" for none, when
 // it is opened, with the caller counted in: until Leave. The user is for whom, "" for nobody
 // who is known.
-func (s *Set) Join(ctx context.Context, subject, queue string, u status.UserID) (*Feed, error) {
-	f, created, err := s.feed(key{subject, upstreamQueue(queue)}, u)
+func (s *feedSet) join(ctx context.Context, subject, queue string, u status.UserID) (*feed, error) {
+	f, created, err := s.acquire(key{subject, upstreamQueue(queue)}, u)
 	if err != nil {
 		return nil, err
 	}
@@ -112,15 +112,15 @@ func (s *Set) Join(ctx context.Context, subject, queue string, u status.UserID) 
 	return f, nil
 }
 
-// Find returns the feed of the subject, in no queue group, nil if there is none.
-func (s *Set) Find(subject string) *Feed {
+// find returns the feed of the subject, in no queue group, nil if there is none.
+func (s *feedSet) find(subject string) *feed {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	return s.feeds[key{subject: subject}]
 }
 
-// feed finds or makes the feed and counts the caller in.
-func (s *Set) feed(k key, u status.UserID) (f *Feed, created bool, err error) {
+// acquire finds or makes the feed and counts the caller in.
+func (s *feedSet) acquire(k key, u status.UserID) (f *feed, created bool, err error) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	if s.stopped {
@@ -134,13 +134,13 @@ func (s *Set) feed(k key, u status.UserID) (f *Feed, created bool, err error) {
 		if err := s.takeRoomLocked(); err != nil {
 			return nil, false, err
 		}
-		f = &Feed{set: s, key: k, opened: make(chan struct{})}
+		f = &feed{set: s, key: k, opened: make(chan struct{})}
 		f.Topic = s.shared.New(k.subject, k.queue != "", f)
 		switch {
 		case k.queue != "":
 			s.joinGroupLocked(f, u)
 		case f.IsWhole():
-			s.Due.enter(f)
+			s.due.enter(f)
 		}
 		f.shard = s.shardOf(f)
 		s.feeds[k] = f
@@ -153,7 +153,7 @@ func (s *Set) feed(k key, u status.UserID) (f *Feed, created bool, err error) {
 
 // leave counts one subscription out; with the last one the topic ends, or is kept for
 // those who come back.
-func (s *Set) leave(f *Feed) {
+func (s *feedSet) leave(f *feed) {
 	s.mu.Lock()
 	f.refs--
 	found := s.feeds[f.key] == f
@@ -171,17 +171,17 @@ func (s *Set) leave(f *Feed) {
 	}
 }
 
-// removeLocked has nobody find the topic any more; Set.mu is held.
-func (s *Set) removeLocked(f *Feed) {
+// removeLocked has nobody find the topic any more; feedSet.mu is held.
+func (s *feedSet) removeLocked(f *feed) {
 	delete(s.feeds, f.key)
 	if f.group != nil {
 		s.leaveGroupLocked(f)
 	}
-	s.Due.forget(f)
+	s.due.forget(f)
 }
 
 // shardOf is where the messages of the topic wait.
-func (s *Set) shardOf(f *Feed) chan *nats.Msg {
+func (s *feedSet) shardOf(f *feed) chan *nats.Msg {
 	hash := maphash.Comparable(s.seed, f.key)
 	if f.group != nil {
 		hash = maphash.Comparable(s.seed, groupOf(f.key.queue, f.key.subject))
@@ -191,7 +191,7 @@ func (s *Set) shardOf(f *Feed) chan *nats.Msg {
 
 // release ends the upstream subscription of a topic that nobody can reach any more.
 // When it is drained, what is on its way from the server still comes.
-func (s *Set) release(f *Feed, drain bool) {
+func (s *feedSet) release(f *feed, drain bool) {
 	<-f.opened
 	f.End()
 	if f.upstream == nil {
@@ -208,7 +208,7 @@ func (s *Set) release(f *Feed, drain bool) {
 }
 
 // Own is what is the feed's of the newest sequences that were asked for several.
-func (f *Feed) Own(last map[string]uint64) map[string]uint64 {
+func (f *feed) Own(last map[string]uint64) map[string]uint64 {
 	own := map[string]uint64{}
 	for subject, seq := range last {
 		if natsproto.Matches(f.key.subject, subject) {

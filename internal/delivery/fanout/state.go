@@ -1,4 +1,4 @@
-package upstream
+package fanout
 
 import (
 	"context"
@@ -14,9 +14,9 @@ import (
 // stateFresh is for how long the stream's state is taken for the one of now.
 const stateFresh = time.Second
 
-// ErrSilent says that nothing can be known of any topic at the moment: the server is away,
+// errStateUnavailable says that nothing can be known of any topic at the moment: the server is away,
 // or the stream has no leader, and nobody says how it is.
-var ErrSilent = errors.New("the stream does not say how it is")
+var errStateUnavailable = errors.New("the stream does not say how it is")
 
 // streamState is the stream's state as it was last read. Safe for concurrent use.
 type streamState struct {
@@ -31,7 +31,7 @@ type streamState struct {
 
 // state is the stream's of a second ago at most. An error counts as long: who asks does
 // without.
-func (s *Set) state() (recovery.StreamState, error) {
+func (s *feedSet) state() (recovery.StreamState, error) {
 	s.stream.mu.Lock()
 	defer s.stream.mu.Unlock()
 	if !s.stream.old.Load() && time.Since(s.stream.read) < stateFresh {
@@ -41,13 +41,13 @@ func (s *Set) state() (recovery.StreamState, error) {
 }
 
 // readState asks the stream now.
-func (s *Set) ReadState() (recovery.StreamState, error) {
+func (s *feedSet) readState() (recovery.StreamState, error) {
 	s.stream.mu.Lock()
 	defer s.stream.mu.Unlock()
 	return s.readStateLocked()
 }
 
-func (s *Set) readStateLocked() (recovery.StreamState, error) {
+func (s *feedSet) readStateLocked() (recovery.StreamState, error) {
 	// Whoever asks first asks for others too, and may leave meanwhile.
 	ctx, cancel := context.WithTimeout(s.shared.Context, s.opts.RepairTimeout)
 	defer cancel()
@@ -59,18 +59,18 @@ func (s *Set) readStateLocked() (recovery.StreamState, error) {
 		}
 		s.stream.said = last
 	} else {
-		err = fmt.Errorf("%w: %w", ErrSilent, err)
+		err = fmt.Errorf("%w: %w", errStateUnavailable, err)
 	}
 	s.stream.last, s.stream.err, s.stream.read = last, err, time.Now()
 	return last, err
 }
 
-// StateChanged has the stream asked anew how it is, as when it has another leader: that may
+// stateChanged has the stream asked anew how it is, as when it has another leader: that may
 // have what the old one has stored last and told nobody.
-func (s *Set) StateChanged() { s.stream.old.Store(true) }
+func (s *feedSet) stateChanged() { s.stream.old.Store(true) }
 
-// Positions returns what Repair.LastSequences does, up to where the stream is now at least.
-func (s *Set) Positions(subjects []string) (last map[string]uint64, upTo uint64, err error) {
+// currentPositions returns what Repair.LastSequences does, up to where the stream is now at least.
+func (s *feedSet) currentPositions(subjects []string) (last map[string]uint64, upTo uint64, err error) {
 	state, err := s.state()
 	if err != nil {
 		return nil, 0, err
@@ -80,7 +80,7 @@ func (s *Set) Positions(subjects []string) (last map[string]uint64, upTo uint64,
 
 // positions is Positions for a state that is known. Any replica answers, and one that lags
 // behind does not know of what is missing.
-func (s *Set) positions(state recovery.StreamState, subjects []string) (last map[string]uint64, upTo uint64, err error) {
+func (s *feedSet) positions(state recovery.StreamState, subjects []string) (last map[string]uint64, upTo uint64, err error) {
 	for failures := 1; ; failures++ {
 		ctx, cancel := context.WithTimeout(s.shared.Context, s.opts.RepairTimeout)
 		last, upTo, err = s.shared.Repair.LastSequences(ctx, subjects...)
@@ -100,7 +100,7 @@ func (s *Set) positions(state recovery.StreamState, subjects []string) (last map
 
 // lastState is state, or what the stream said last, not fresh, while it says nothing:
 // without a leader it is read all the same, and nothing is stored meanwhile.
-func (s *Set) lastState() (last recovery.StreamState, fresh bool, err error) {
+func (s *feedSet) lastState() (last recovery.StreamState, fresh bool, err error) {
 	if last, err = s.state(); err == nil {
 		return last, true, nil
 	}
@@ -122,17 +122,17 @@ func unsaid(before recovery.StreamState, upTo uint64) recovery.StreamState {
 var errMadeAnew = errors.New("the stream was made anew")
 
 // stateSince reads the stream's state once more, behind what was read since before.
-func (s *Set) stateSince(before recovery.StreamState) (recovery.StreamState, error) {
-	now, err := s.ReadState()
+func (s *feedSet) stateSince(before recovery.StreamState) (recovery.StreamState, error) {
+	now, err := s.readState()
 	if err == nil && now.Epoch != before.Epoch {
 		err = errMadeAnew
 	}
 	return now, err
 }
 
-// Recallable is the stream's state, by which what is remembered is judged; false when that
+// recallable is the stream's state, by which what is remembered is judged; false when that
 // is not known, or not enough.
-func (s *Set) Recallable() (recovery.StreamState, bool) {
+func (s *feedSet) recallable() (recovery.StreamState, bool) {
 	if s.unheard.Load() {
 		return recovery.StreamState{}, false
 	}
@@ -140,6 +140,6 @@ func (s *Set) Recallable() (recovery.StreamState, bool) {
 	return state, err == nil
 }
 
-// Distrust has nothing served from memory any more, as what is deleted is not heard of. It
+// distrust has nothing served from memory any more, as what is deleted is not heard of. It
 // is false when that was so before.
-func (s *Set) Distrust() bool { return !s.unheard.Swap(true) }
+func (s *feedSet) distrust() bool { return !s.unheard.Swap(true) }

@@ -1,4 +1,4 @@
-package upstream
+package fanout
 
 import (
 	"context"
@@ -13,7 +13,7 @@ import (
 
 // await returns when statuses among the messages may be handed over; false when the fan-out
 // has stopped. What else comes need not wait.
-func (s *Set) await(ms []*nats.Msg) bool {
+func (s *feedSet) await(ms []*nats.Msg) bool {
 	if s.opts.Await == nil || !slices.ContainsFunc(ms, func(m *nats.Msg) bool { return status.CarriesStatuses(m.Subject) }) {
 		return true
 	}

@@ -1,4 +1,4 @@
-package upstream
+package fanout
 
 import (
 	"errors"
@@ -20,7 +20,7 @@ func TestWhatSaysThatASubscriptionWasRefused(t *testing.T) {
 		{nats.ErrSlowConsumer, false},
 		{nil, false},
 	} {
-		if got := IsRefusal(c.err); got != c.want {
+		if got := isServerRefusal(c.err); got != c.want {
 			t.Errorf("%v: %v", c.err, got)
 		}
 	}

@@ -1,4 +1,4 @@
-package upstream
+package fanout
 
 import "time"
 
@@ -6,8 +6,8 @@ import "time"
 // after a cut everybody comes back at once, and a topic that is opened anew has to
 // read the stream. It is only kept: who left first gives way to what is wanted.
 
-// keepLocked is false when the topic is not to be kept; Set.mu is held.
-func (s *Set) keepLocked(f *Feed) bool {
+// keepLocked is false when the topic is not to be kept; feedSet.mu is held.
+func (s *feedSet) keepLocked(f *feed) bool {
 	if s.opts.Keep <= 0 || s.stopped || !f.IsWhole() {
 		return false
 	}
@@ -22,8 +22,8 @@ func (s *Set) keepLocked(f *Feed) bool {
 	return f.kept != nil
 }
 
-// unkeepLocked: somebody wants the topic again; Set.mu is held.
-func (s *Set) unkeepLocked(f *Feed) {
+// unkeepLocked: somebody wants the topic again; feedSet.mu is held.
+func (s *feedSet) unkeepLocked(f *feed) {
 	if f.kept != nil {
 		s.kept.Remove(f.kept)
 		f.kept = nil
@@ -31,35 +31,35 @@ func (s *Set) unkeepLocked(f *Feed) {
 }
 
 // endKeptLocked ends the topic that was left first, and is false when none is kept;
-// Set.mu is held.
-func (s *Set) endKeptLocked() bool {
+// feedSet.mu is held.
+func (s *feedSet) endKeptLocked() bool {
 	first := s.kept.Front()
 	if first == nil {
 		return false
 	}
-	s.endLocked(first.Value.(*Feed))
+	s.endLocked(first.Value.(*feed))
 	return true
 }
 
-// endLocked ends a topic that is only kept; Set.mu is held.
-func (s *Set) endLocked(f *Feed) {
+// endLocked ends a topic that is only kept; feedSet.mu is held.
+func (s *feedSet) endLocked(f *feed) {
 	s.unkeepLocked(f)
 	s.removeLocked(f)
 	s.release(f, false) // it is open: this does not wait
 }
 
-// EndExpired ends the topics that nobody has come back to.
-func (s *Set) EndExpired() {
+// endExpired ends the topics that nobody has come back to.
+func (s *feedSet) endExpired() {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	now := time.Now()
-	for first := s.kept.Front(); first != nil && !now.Before(first.Value.(*Feed).keptUntil); first = s.kept.Front() {
+	for first := s.kept.Front(); first != nil && !now.Before(first.Value.(*feed).keptUntil); first = s.kept.Front() {
 		s.endKeptLocked()
 	}
 }
 
 // makeRoom lets go of what is remembered until it fits into its memory again.
-func (s *Set) makeRoom() {
+func (s *feedSet) makeRoom() {
 	for s.shared.Tails.Over() {
 		s.mu.Lock()
 		ended := s.endKeptLocked()

@@ -1,4 +1,4 @@
-package upstream
+package fanout
 
 import (
 	"github.com/nats-io/nats.go"
@@ -7,7 +7,7 @@ import (
 )
 
 // serve delivers the messages of one shard.
-func (s *Set) serve(shard <-chan *nats.Msg) {
+func (s *feedSet) serve(shard <-chan *nats.Msg) {
 	ms := make([]*nats.Msg, 0, topic.MaxRun)
 	for {
 		select {
@@ -37,7 +37,7 @@ func batch(ms []*nats.Msg, shard <-chan *nats.Msg) []*nats.Msg {
 
 // pass hands each topic its messages of the batch, in order. Topics have no order
 // among each other, but for those of one queue group.
-func (s *Set) pass(ms []*nats.Msg) {
+func (s *feedSet) pass(ms []*nats.Msg) {
 	for i, first := range ms {
 		if first == nil {
 			continue
@@ -67,7 +67,7 @@ func (s *Set) pass(ms []*nats.Msg) {
 			s.heard(run[len(run)-1].Sequence) // before anybody has it
 		}
 		if f, ok := s.bySub.Load(first.Sub); ok {
-			f.(*Feed).Take(run...)
+			f.(*feed).Take(run...)
 		}
 		for _, m := range marks {
 			s.passMark(m)
@@ -75,9 +75,9 @@ func (s *Set) pass(ms []*nats.Msg) {
 	}
 }
 
-// Dropped notes that the NATS client had no room for messages of sub.
-func (s *Set) Dropped(sub *nats.Subscription) {
+// dropped notes that the NATS client had no room for messages of sub.
+func (s *feedSet) dropped(sub *nats.Subscription) {
 	if v, ok := s.bySub.Load(sub); ok {
-		v.(*Feed).NoteDropping()
+		v.(*feed).NoteDropping()
 	}
 }

@@ -1,12 +1,12 @@
-package upstream
+package fanout
 
 import (
 	"context"
 )
 
-// Stored is the topics whose messages are in the stream, but for those that are
+// stored is the topics whose messages are in the stream, but for those that are
 // about to open.
-func (s *Set) Stored() (all []*Feed) {
+func (s *feedSet) stored() (all []*feed) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	for _, f := range s.feeds {
@@ -17,10 +17,10 @@ func (s *Set) Stored() (all []*Feed) {
 	return all
 }
 
-// AllOpen returns the topics of now that are subscribed to upstream.
-func (s *Set) AllOpen(ctx context.Context) (all []*Feed, err error) {
+// allOpen returns the topics of now that are subscribed to upstream.
+func (s *feedSet) allOpen(ctx context.Context) (all []*feed, err error) {
 	s.mu.Lock()
-	topics := make([]*Feed, 0, len(s.feeds))
+	topics := make([]*feed, 0, len(s.feeds))
 	for _, f := range s.feeds {
 		topics = append(topics, f)
 	}
@@ -38,9 +38,9 @@ func (s *Set) AllOpen(ctx context.Context) (all []*Feed, err error) {
 	return all, nil
 }
 
-// Detach has nobody find the topic any more. It is false when it has ended meanwhile,
+// detach has nobody find the topic any more. It is false when it has ended meanwhile,
 // or just now, because it was only kept.
-func (s *Set) Detach(f *Feed) bool {
+func (s *feedSet) detach(f *feed) bool {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	if s.feeds[f.key] != f {

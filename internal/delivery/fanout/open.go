@@ -1,4 +1,4 @@
-package upstream
+package fanout
 
 import (
 	"context"
@@ -23,7 +23,7 @@ type opener struct {
 
 // opening is a topic that has its upstream subscription, on its way to the server.
 type opening struct {
-	topic  *Feed
+	topic  *feed
 	before error // the connection's last one before it
 	since  time.Time
 }
@@ -32,14 +32,14 @@ type opening struct {
 // server has it: so nothing is lost in between, and a wildcard gets what comes in
 // the order of the stream. What comes until then waits. open does not depend on who
 // was first: others wait for it as well.
-func (s *Set) open(f *Feed) {
+func (s *feedSet) open(f *feed) {
 	if o, ok := s.subscribe(f); ok {
 		s.openSoon(o)
 	}
 }
 
 // subscribe makes the upstream subscription. If it fails the topic is open, with an error.
-func (s *Set) subscribe(f *Feed) (o opening, ok bool) {
+func (s *feedSet) subscribe(f *feed) (o opening, ok bool) {
 	o = opening{f, s.nc.LastError(), time.Now()}
 	f.openErr = s.listen(f)
 	s.room.opened()
@@ -50,7 +50,7 @@ func (s *Set) subscribe(f *Feed) (o opening, ok bool) {
 }
 
 // openSoon opens the topic together with others that wait.
-func (s *Set) openSoon(o opening) {
+func (s *feedSet) openSoon(o opening) {
 	q := &s.plain
 	if o.topic.IsWhole() {
 		q = &s.opener
@@ -63,13 +63,13 @@ func (s *Set) openSoon(o opening) {
 	}
 	q.mu.Unlock()
 	work := func() { s.openWaiting(q) }
-	if worker && !s.Begin(work) {
+	if worker && !s.begin(work) {
 		work() // fails, as it has stopped
 	}
 }
 
 // openWaiting opens what waits, until nothing does.
-func (s *Set) openWaiting(q *opener) {
+func (s *feedSet) openWaiting(q *opener) {
 	for {
 		q.mu.Lock()
 		all := q.waiting[:min(len(q.waiting), askTogether)]
@@ -84,7 +84,7 @@ func (s *Set) openWaiting(q *opener) {
 		left, err := s.openTogether(all)
 		for _, o := range left {
 			// By itself: what is wrong need not be wrong with all of them.
-			if again := func() { s.openAgain(o, err) }; !s.Begin(again) {
+			if again := func() { s.openAgain(o, err) }; !s.begin(again) {
 				again()
 			}
 		}
@@ -93,11 +93,11 @@ func (s *Set) openWaiting(q *opener) {
 
 // openTogether opens topics, and has them wait on while nothing can be opened. It returns
 // those that something else has kept from it, and what.
-func (s *Set) openTogether(all []opening) (left []opening, err error) {
+func (s *feedSet) openTogether(all []opening) (left []opening, err error) {
 	for failures := 1; ; failures++ {
 		all, err = s.openAll(all)
 		switch {
-		case !errors.Is(err, ErrSilent):
+		case !errors.Is(err, errStateUnavailable):
 			return all, err
 		case s.shared.GivesUp(all[0].since, failures):
 			for _, o := range all {
@@ -110,7 +110,7 @@ func (s *Set) openTogether(all []opening) (left []opening, err error) {
 }
 
 // openAgain tries until it is open, or does not get better.
-func (s *Set) openAgain(o opening, err error) {
+func (s *feedSet) openAgain(o opening, err error) {
 	for failures := 1; !s.shared.GivesUp(o.since, failures); failures++ {
 		s.shared.Rest(s.shared.Context.Done(), failures)
 		if _, err = s.openAll([]opening{o}); err == nil {
@@ -132,12 +132,12 @@ func (o opening) fail(err error) {
 
 // openAll returns when the server has the subscriptions, and the topics have begun; with an
 // error, those that have not.
-func (s *Set) openAll(all []opening) (left []opening, err error) {
+func (s *feedSet) openAll(all []opening) (left []opening, err error) {
 	ctx, cancel := context.WithTimeout(s.shared.Context, s.opts.RepairTimeout)
-	err = s.Flush(ctx)
+	err = s.nc.FlushWithContext(ctx)
 	cancel()
 	if err != nil {
-		return all, fmt.Errorf("%w: %w", ErrSilent, err)
+		return all, fmt.Errorf("%w: %w", errStateUnavailable, err)
 	}
 	var subjects []string
 	for _, o := range all {
@@ -168,7 +168,7 @@ func (s *Set) openAll(all []opening) (left []opening, err error) {
 			return left, err
 		}
 	}
-	begun := make([]*Feed, len(left))
+	begun := make([]*feed, len(left))
 	for i, o := range left {
 		o.topic.Begin(topic.Beginning{State: now, Last: o.topic.Own(last), UpTo: upTo})
 		o.done()
@@ -179,7 +179,7 @@ func (s *Set) openAll(all []opening) (left []opening, err error) {
 }
 
 // listen makes the upstream subscription; its messages go to the topic's shard.
-func (s *Set) listen(f *Feed) (err error) {
+func (s *feedSet) listen(f *feed) (err error) {
 	if f.key.queue == "" {
 		f.upstream, err = s.nc.ChanSubscribe(f.key.subject, f.shard)
 	} else {

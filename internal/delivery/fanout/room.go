@@ -1,4 +1,4 @@
-package upstream
+package fanout
 
 import (
 	"errors"
@@ -87,8 +87,8 @@ func (r *room) opened() {
 }
 
 // takeRoomLocked is ErrFull when there is none for one more topic, also not in place of
-// one that is only kept; Set.mu is held.
-func (s *Set) takeRoomLocked() error {
+// one that is only kept; feedSet.mu is held.
+func (s *feedSet) takeRoomLocked() error {
 	ok, tell := s.room.take(s.kept.Len())
 	switch tell {
 	case nearlyFull:

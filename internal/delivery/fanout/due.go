@@ -1,4 +1,4 @@
-package upstream
+package fanout
 
 import (
 	"sync"
@@ -20,34 +20,34 @@ func turnsIn(every time.Duration) int {
 	return int(max(1, min(every/minTurn, maxTurns)))
 }
 
-// Due says which feeds are to be checked: when the stream is asked whether it has
+// dueQueue says which feeds are to be checked: when the stream is asked whether it has
 // something that did not come. Safe for concurrent use.
-type Due struct {
+type dueQueue struct {
 	mu      sync.Mutex // guards what follows and every feed's dueState
 	some    *sync.Cond // something is due, or stopped
-	turns   []map[*Feed]struct{}
+	turns   []map[*feed]struct{}
 	entered int     // topics so far
-	due     []*Feed // first in, first out; those that are due no more stand in it as well
+	due     []*feed // first in, first out; those that are due no more stand in it as well
 	stopped bool
 }
 
-// dueState is what Due keeps with a feed.
+// dueState is what dueQueue keeps with a feed.
 type dueState struct {
 	turn int
 	due  bool
 }
 
-func newDue(turns int) *Due {
-	q := &Due{turns: make([]map[*Feed]struct{}, turns)}
+func newDueQueue(turns int) *dueQueue {
+	q := &dueQueue{turns: make([]map[*feed]struct{}, turns)}
 	q.some = sync.NewCond(&q.mu)
 	for i := range q.turns {
-		q.turns[i] = map[*Feed]struct{}{}
+		q.turns[i] = map[*feed]struct{}{}
 	}
 	return q
 }
 
 // enter gives the feed a turn, one after the other.
-func (q *Due) enter(f *Feed) {
+func (q *dueQueue) enter(f *feed) {
 	q.mu.Lock()
 	defer q.mu.Unlock()
 	f.check.turn = q.entered % len(q.turns)
@@ -56,7 +56,7 @@ func (q *Due) enter(f *Feed) {
 }
 
 // forget takes the feed out.
-func (q *Due) forget(f *Feed) {
+func (q *dueQueue) forget(f *feed) {
 	q.mu.Lock()
 	defer q.mu.Unlock()
 	delete(q.turns[f.check.turn], f)
@@ -64,24 +64,24 @@ func (q *Due) forget(f *Feed) {
 }
 
 // Turns is in how many parts the feeds are checked, one after the other.
-func (q *Due) Turns() int { return len(q.turns) }
+func (q *dueQueue) Turns() int { return len(q.turns) }
 
 // Soon has the feed checked as soon as possible.
-func (q *Due) Soon(f *Feed) {
+func (q *dueQueue) Soon(f *feed) {
 	q.mu.Lock()
 	defer q.mu.Unlock()
 	q.addLocked(f)
 }
 
 // AllSoon has every feed checked as soon as possible.
-func (q *Due) AllSoon() {
+func (q *dueQueue) AllSoon() {
 	for turn := range q.turns {
 		q.TurnSoon(turn)
 	}
 }
 
 // TurnSoon has those checked that have their turn.
-func (q *Due) TurnSoon(turn int) {
+func (q *dueQueue) TurnSoon(turn int) {
 	q.mu.Lock()
 	defer q.mu.Unlock()
 	for f := range q.turns[turn] {
@@ -89,7 +89,7 @@ func (q *Due) TurnSoon(turn int) {
 	}
 }
 
-func (q *Due) addLocked(f *Feed) {
+func (q *dueQueue) addLocked(f *feed) {
 	if _, entered := q.turns[f.check.turn][f]; !entered || f.check.due {
 		return
 	}
@@ -100,7 +100,7 @@ func (q *Due) addLocked(f *Feed) {
 
 // Next waits for feeds that are due, and returns some of them. There are none after
 // Stop.
-func (q *Due) Next() (due []*Feed) {
+func (q *dueQueue) Next() (due []*feed) {
 	q.mu.Lock()
 	defer q.mu.Unlock()
 	for {
@@ -125,7 +125,7 @@ func (q *Due) Next() (due []*Feed) {
 }
 
 // Stop has Next return nothing any more.
-func (q *Due) Stop() {
+func (q *dueQueue) Stop() {
 	q.mu.Lock()
 	defer q.mu.Unlock()
 	q.stopped = true

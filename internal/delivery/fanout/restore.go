@@ -1,4 +1,4 @@
-package upstream
+package fanout
 
 import (
 	"context"
@@ -22,9 +22,9 @@ type restoring struct {
 	topic.Beginning
 }
 
-// Restore opens the feeds of the subjects and keeps them, as if their last receivers had
+// restore opens the feeds of the subjects and keeps them, as if their last receivers had
 // just left, who were at the places. What these have missed is read once for all of them.
-func (s *Set) Restore(ctx context.Context, places map[string]streampos.Position) error {
+func (s *feedSet) restore(ctx context.Context, places map[string]streampos.Position) error {
 	if s.opts.Keep <= 0 {
 		return nil
 	}
@@ -45,7 +45,7 @@ func (s *Set) Restore(ctx context.Context, places map[string]streampos.Position)
 }
 
 // reopen subscribes to what nobody has subscribed to yet, as long as there is room.
-func (s *Set) reopen(places map[string]streampos.Position) (all []*restoring) {
+func (s *feedSet) reopen(places map[string]streampos.Position) (all []*restoring) {
 	for subject, place := range places {
 		if _, whole := status.ConversationOf(subject); !whole || !status.CarriesStatuses(subject) {
 			continue
@@ -53,7 +53,7 @@ func (s *Set) reopen(places map[string]streampos.Position) (all []*restoring) {
 		if len(all) == s.opts.MaxKept {
 			break
 		}
-		f, created, err := s.feed(key{subject: subject}, "")
+		f, created, err := s.acquire(key{subject: subject}, "")
 		if err != nil {
 			break
 		}
@@ -72,14 +72,14 @@ func (s *Set) reopen(places map[string]streampos.Position) (all []*restoring) {
 }
 
 // readBack begins all of them, with what was stored behind their places.
-func (s *Set) readBack(ctx context.Context, all []*restoring) error {
+func (s *feedSet) readBack(ctx context.Context, all []*restoring) error {
 	if len(all) == 0 {
 		return nil
 	}
-	if err := s.Flush(ctx); err != nil {
+	if err := s.nc.FlushWithContext(ctx); err != nil {
 		return err
 	}
-	state, err := s.ReadState()
+	state, err := s.readState()
 	if err != nil {
 		return err
 	}
@@ -97,7 +97,7 @@ func (s *Set) readBack(ctx context.Context, all []*restoring) error {
 	if err != nil {
 		return err
 	}
-	begun := make([]*Feed, len(all))
+	begun := make([]*feed, len(all))
 	for i, r := range all {
 		r.State, r.From, r.Stored = now, from, stored[r.topic.key.subject]
 		r.topic.Begin(r.Beginning)
@@ -109,7 +109,7 @@ func (s *Set) readBack(ctx context.Context, all []*restoring) error {
 }
 
 // findLast reads the newest sequences of some topics at once.
-func (s *Set) findLast(state recovery.StreamState, some []*restoring) error {
+func (s *feedSet) findLast(state recovery.StreamState, some []*restoring) error {
 	subjects := make([]string, len(some))
 	for i, r := range some {
 		subjects[i] = r.topic.key.subject
@@ -145,7 +145,7 @@ func missedBy(all []*restoring, epoch string) (from, to uint64) {
 
 // readRange reads the stream from from to to, and returns it by subject and by
 // conversation.
-func (s *Set) readRange(ctx context.Context, from, to uint64) (map[string][]recovery.Stored, error) {
+func (s *feedSet) readRange(ctx context.Context, from, to uint64) (map[string][]recovery.Stored, error) {
 	by := map[string][]recovery.Stored{}
 	for next := from; from > 0 && next <= to; {
 		page, err := s.shared.Repair.Range(ctx, next)

@@ -1,4 +1,4 @@
-package upstream
+package fanout
 
 import (
 	"errors"
@@ -8,9 +8,9 @@ import (
 	"github.com/nats-io/nats.go"
 )
 
-// IsRefusal is true for an error of the connection that says that a subscription was
+// isServerRefusal is true for an error of the connection that says that a subscription was
 // refused.
-func IsRefusal(err error) bool {
+func isServerRefusal(err error) bool {
 	return errors.Is(err, nats.ErrMaxSubscriptionsExceeded) ||
 		errors.Is(err, nats.ErrPermissionViolation) && strings.Contains(err.Error(), "Subscription to ")
 }
@@ -18,7 +18,7 @@ func IsRefusal(err error) bool {
 // refusal is the server's of f, if the connection has heard it since before, its last
 // error of then; behind a flush all are heard. Which one of several was one too many
 // cannot be seen here: findRefused does.
-func (s *Set) refusal(f *Feed, before error) error {
+func (s *feedSet) refusal(f *feed, before error) error {
 	now := s.nc.LastError()
 	if now != before && errors.Is(now, nats.ErrPermissionViolation) && strings.Contains(now.Error(), fmt.Sprintf("Subscription to %q", f.key.subject)) {
 		return now

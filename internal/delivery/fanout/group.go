@@ -1,4 +1,4 @@
-package upstream
+package fanout
 
 import (
 	"errors"
@@ -32,9 +32,9 @@ func upstreamQueue(queue string) string {
 // All topics of a group belong to one shard, so that each member gets what it gets
 // in the order of the stream.
 type group struct {
-	topics []*Feed // guarded by Set.mu; replaced as a whole
+	topics []*feed // guarded by feedSet.mu; replaced as a whole
 	turn   int     // of the shard's goroutine
-	first  member  // for whom it was begun; guarded by Set.mu
+	first  member  // for whom it was begun; guarded by feedSet.mu
 }
 
 // MaxGroups is how many queue groups there may be that one user has begun in a
@@ -64,8 +64,8 @@ func groupOf(queue, subject string) groupKey {
 }
 
 // mayGroupLocked is ErrGroups when the subscription would be in one queue group too many
-// that the user has begun; Set.mu is held.
-func (s *Set) mayGroupLocked(k key, u status.UserID) error {
+// that the user has begun; feedSet.mu is held.
+func (s *feedSet) mayGroupLocked(k key, u status.UserID) error {
 	if k.queue == "" || u == "" {
 		return nil
 	}
@@ -76,8 +76,8 @@ func (s *Set) mayGroupLocked(k key, u status.UserID) error {
 	return nil
 }
 
-// joinGroupLocked enters the topic, which is opened for the user; Set.mu is held.
-func (s *Set) joinGroupLocked(f *Feed, u status.UserID) {
+// joinGroupLocked enters the topic, which is opened for the user; feedSet.mu is held.
+func (s *feedSet) joinGroupLocked(f *feed, u status.UserID) {
 	key := groupOf(f.key.queue, f.key.subject)
 	g := s.groups[key]
 	if g == nil {
@@ -89,10 +89,10 @@ func (s *Set) joinGroupLocked(f *Feed, u status.UserID) {
 	f.group = g
 }
 
-// leaveGroupLocked takes the topic out; Set.mu is held.
-func (s *Set) leaveGroupLocked(f *Feed) {
+// leaveGroupLocked takes the topic out; feedSet.mu is held.
+func (s *feedSet) leaveGroupLocked(f *feed) {
 	g := f.group
-	g.topics = slices.DeleteFunc(slices.Clone(g.topics), func(other *Feed) bool { return other == f })
+	g.topics = slices.DeleteFunc(slices.Clone(g.topics), func(other *feed) bool { return other == f })
 	if len(g.topics) > 0 {
 		return
 	}
@@ -104,10 +104,10 @@ func (s *Set) leaveGroupLocked(f *Feed) {
 
 // passQueued hands a message to one member of the group. The topic that it came for
 // may have ended meanwhile.
-func (s *Set) passQueued(from *nats.Msg) {
+func (s *feedSet) passQueued(from *nats.Msg) {
 	s.mu.Lock()
 	g := s.groups[groupOf(from.Sub.Queue, from.Sub.Subject)]
-	var topics []*Feed
+	var topics []*feed
 	if g != nil {
 		topics = g.topics
 	}

@@ -1,13 +1,13 @@
-package upstream
+package fanout
 
 import "strings"
 
-// ForgetPurged has all topics forget what they remember that share subjects with the
+// forgetPurged has all topics forget what they remember that share subjects with the
 // filter; all topics for "". They remember nothing until the order was carried out:
 // what was stored before may still be on its way.
-func (s *Set) ForgetPurged(filter string) {
+func (s *feedSet) forgetPurged(filter string) {
 	s.mu.Lock()
-	var about []*Feed
+	var about []*feed
 	for _, f := range s.feeds {
 		if f.Remembers() && (filter == "" || overlap(filter, f.key.subject)) {
 			s.purged[f] = false
@@ -21,16 +21,16 @@ func (s *Set) ForgetPurged(filter string) {
 }
 
 // isPurged is true when the topic must not remember anything now.
-func (s *Set) isPurged(f *Feed) bool {
+func (s *feedSet) isPurged(f *feed) bool {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	_, purged := s.purged[f]
 	return purged
 }
 
-// PurgedBefore is the topics whose purge was there a turn ago already, when the stream
+// purgedBefore is the topics whose purge was there a turn ago already, when the stream
 // was last asked: since then it has been carried out.
-func (s *Set) PurgedBefore() (all []*Feed) {
+func (s *feedSet) purgedBefore() (all []*feed) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	for f, waited := range s.purged {
@@ -42,8 +42,8 @@ func (s *Set) PurgedBefore() (all []*Feed) {
 	return all
 }
 
-// RememberAgain has topics remember what comes behind the stream's last sequence.
-func (s *Set) RememberAgain(topics []*Feed, last uint64) {
+// rememberAgain has topics remember what comes behind the stream's last sequence.
+func (s *feedSet) rememberAgain(topics []*feed, last uint64) {
 	for _, f := range topics {
 		f.RememberAgain(last, func() bool { return s.endPurge(f) })
 	}
@@ -51,7 +51,7 @@ func (s *Set) RememberAgain(topics []*Feed, last uint64) {
 
 // endPurge is true when the topic may remember again: it has not been purged again
 // meanwhile, nor has it ended.
-func (s *Set) endPurge(f *Feed) bool {
+func (s *feedSet) endPurge(f *feed) bool {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	waited := s.purged[f]

@@ -1,4 +1,4 @@
-package upstream
+package fanout
 
 import (
 	"context"
@@ -8,12 +8,12 @@ import (
 
 // barrier returns when all that had come from the stream for the topic before the
 // call was handed over.
-func (s *Set) barrier(ctx context.Context, f *Feed) error {
+func (s *feedSet) barrier(ctx context.Context, f *feed) error {
 	// The server has one queue for what it sends to us: behind the answer to the
 	// PING nothing is under way any more.
 	ctx, cancel := context.WithTimeout(ctx, s.opts.ReplayTimeout) // a flush wants a deadline
 	defer cancel()
-	if err := s.Flush(ctx); err != nil {
+	if err := s.nc.FlushWithContext(ctx); err != nil {
 		return err
 	}
 	done := make(chan struct{})
@@ -39,13 +39,13 @@ func (s *Set) barrier(ctx context.Context, f *Feed) error {
 
 // waiterOf is who waits for a mark.
 type waiterOf struct {
-	topic *Feed
+	topic *feed
 	done  chan struct{}
 }
 
 // passMark tells who waits for the mark that it has come through the shard: now, or
 // when the topic is mended.
-func (s *Set) passMark(mark *nats.Msg) {
+func (s *feedSet) passMark(mark *nats.Msg) {
 	v, ok := s.marks.LoadAndDelete(mark)
 	if !ok {
 		return // nobody waits for it any more

@@ -1,4 +1,4 @@
-package upstream
+package fanout
 
 import (
 	"slices"
@@ -16,7 +16,7 @@ const routesEvery = time.Second
 
 // whenSpread calls check when the others know what is followed here: within milliseconds as
 // a rule, later on a busy machine.
-func (s *Set) whenSpread(check func()) {
+func (s *feedSet) whenSpread(check func()) {
 	if !s.routed.Load() {
 		return
 	}
@@ -26,16 +26,16 @@ func (s *Set) whenSpread(check func()) {
 }
 
 // checkBegun has feeds checked that have just begun.
-func (s *Set) checkBegun(feeds []*Feed) {
+func (s *feedSet) checkBegun(feeds []*feed) {
 	s.whenSpread(func() {
 		for _, f := range feeds {
-			s.Due.Soon(f)
+			s.due.Soon(f)
 		}
 	})
 }
 
-// WatchRoutes has all feeds checked after each new route, until Stop.
-func (s *Set) WatchRoutes() {
+// watchRoutes has all feeds checked after each new route, until Stop.
+func (s *feedSet) watchRoutes() {
 	ticker := time.NewTicker(routesEvery)
 	defer ticker.Stop()
 	var known []uint64
@@ -44,8 +44,8 @@ func (s *Set) WatchRoutes() {
 		s.routed.Store(len(now) > 0)
 		if slices.ContainsFunc(now, func(id uint64) bool { return !slices.Contains(known, id) }) {
 			s.whenSpread(func() {
-				s.StateChanged()
-				s.Due.AllSoon()
+				s.stateChanged()
+				s.due.AllSoon()
 			})
 		}
 		known = now
