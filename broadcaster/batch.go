@@ -19,19 +19,18 @@ type Outgoing struct {
 	Message      status.Message
 }
 
-// Result is what became of one status of a batch: Err is nil when it is stored.
+// Result is the outcome for one status of a batch. Err is nil if the status was stored.
 type Result struct {
 	Ack Ack
 	Err error
 }
 
-// PublishBatch stores many statuses, Options.MaxInFlight at a time without
-// waiting for each, and returns when every one has its result. The results are
-// in the order of batch; what Publish says of one holds for each of them. A
-// refused status does not hold up the others. They are sent in order, and those
-// of one subject stored in order, unless one had to be repeated.
+// PublishBatch publishes many statuses, up to PublisherOptions.MaxInFlight at a time, and
+// returns their results in the order of batch. Each status is handled as by Publish, and a
+// rejected one does not delay the others. Statuses are sent in order, and those of one subject
+// are stored in order unless one has to be retried.
 //
-// The error is not nil when any status was not stored; it wraps the first one's.
+// If any status was not stored, the error wraps the first failure.
 func (p *Publisher) PublishBatch(ctx context.Context, batch []Outgoing) ([]Result, error) {
 	ctx, cancel := context.WithTimeout(ctx, p.opts.Timeout)
 	defer cancel()
@@ -90,7 +89,7 @@ func (p *Publisher) newBatchRun(batch []Outgoing) (*batchRun, error) {
 	}
 	sub, err := p.nc.ChanSubscribe(run.inbox+".*", run.answers)
 	if err != nil {
-		return nil, fmt.Errorf("publish a batch: cannot hear acknowledgements: %w", err)
+		return nil, fmt.Errorf("publish a batch: subscribe to acknowledgements: %w", err)
 	}
 	run.sub = sub
 	return run, nil
@@ -201,5 +200,5 @@ func (run *batchRun) err() error {
 	if failed == 0 {
 		return nil
 	}
-	return fmt.Errorf("%d of %d statuses were not stored, the first: %w", failed, len(run.results), first)
+	return fmt.Errorf("%d of %d statuses were not stored, first error: %w", failed, len(run.results), first)
 }

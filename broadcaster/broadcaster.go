@@ -12,19 +12,19 @@ import (
 	"github.com/statuswire/statuswire/status"
 )
 
-// Directory knows the conversations.
+// Directory looks up conversations.
 type Directory interface {
-	// Categories are the default ones and the conversation's own. The error of an unknown
-	// id is a directory.ErrNotFound; any other is taken for a passing failure. The
-	// context ends when the Broadcaster stops.
+	// Categories returns the default and custom categories of a conversation. An unknown id yields
+	// directory.ErrNotFound; any other error is treated as temporary. The context is canceled when
+	// the Broadcaster stops.
 	Categories(ctx context.Context, id status.ConversationID) ([]status.Category, error)
-	// Remembers is true when Categories answers from memory. It is asked for every
-	// status: one of a conversation that has to be looked up holds up no other.
+	// Remembers reports whether Categories can answer from memory. It is called for every status,
+	// so that a slow lookup does not delay other conversations.
 	Remembers(id status.ConversationID) bool
 }
 
-// Broadcaster checks and stores what services publish. New makes it, Start and
-// Stop are its one life. Safe for concurrent use.
+// Broadcaster validates and stores the statuses that services publish. It cannot be restarted
+// after Stop. It is safe for concurrent use.
 type Broadcaster struct {
 	nc     *nats.Conn
 	node   string
@@ -50,9 +50,8 @@ type Broadcaster struct {
 	sub     *nats.Subscription
 }
 
-// New wires the Broadcaster of a node, which the engine names, and starts nothing. nc
-// needs the permissions of the part broadcaster in nats.conf and stays the caller's to
-// close.
+// New creates the Broadcaster for the named node without starting it. nc needs the
+// broadcaster's permissions from nats.conf. The caller remains responsible for closing nc.
 func New(nc *nats.Conn, node string, dir Directory, opts Options) (*Broadcaster, error) {
 	if err := opts.Validate(); err != nil {
 		return nil, err
@@ -75,20 +74,20 @@ func New(nc *nats.Conn, node string, dir Directory, opts Options) (*Broadcaster,
 	return b, nil
 }
 
-// Start begins to take submissions. It returns when the server sends them.
+// Start subscribes to published statuses and returns once the subscription is active.
 func (b *Broadcaster) Start(ctx context.Context) error {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	if b.started || b.stopped {
-		return errors.New("broadcaster: it was started or stopped before: make a new one")
+		return errors.New("broadcaster: already started or stopped: create a new one")
 	}
 	if err := b.relay.start(); err != nil {
-		return fmt.Errorf("broadcaster: cannot hear acknowledgements: %w", err)
+		return fmt.Errorf("broadcaster: subscribe to acknowledgements: %w", err)
 	}
 	sub, err := b.nc.Subscribe(status.SubmitSubjects(b.node), b.dispatch)
 	if err != nil {
 		b.relay.stop()
-		return fmt.Errorf("broadcaster: cannot hear submissions: %w", err)
+		return fmt.Errorf("broadcaster: subscribe to submissions: %w", err)
 	}
 	b.started, b.sub = true, sub
 	sub.SetClosedHandler(func(string) { close(b.handed) })
@@ -100,14 +99,13 @@ func (b *Broadcaster) Start(ctx context.Context) error {
 		err = b.flush(ctx)
 	}
 	if err != nil {
-		return fmt.Errorf("broadcaster: cannot hear submissions: %w", err)
+		return fmt.Errorf("broadcaster: subscribe to submissions: %w", err)
 	}
 	return nil
 }
 
-// Stop takes no more submissions, finishes those that have arrived and returns
-// when the server has them. When ctx ends before, it gives up on what is left:
-// that was not acknowledged to anybody.
+// Stop stops accepting statuses, processes those already received and flushes them to the
+// server. If ctx ends first, the rest are dropped; none of them was acknowledged.
 func (b *Broadcaster) Stop(ctx context.Context) error {
 	b.mu.Lock()
 	first, running := !b.stopped, b.started
@@ -129,7 +127,7 @@ func (b *Broadcaster) Stop(ctx context.Context) error {
 	err := b.drain(ctx)
 	b.relay.stop()
 	if err != nil {
-		return fmt.Errorf("broadcaster: stopped before all was finished: %w", err)
+		return fmt.Errorf("broadcaster: stopped with statuses still pending: %w", err)
 	}
 	return nil
 }

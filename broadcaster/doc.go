@@ -1,20 +1,17 @@
-// Package broadcaster is the way in for statuses, from both ends.
+// Package broadcaster implements both ends of publishing a status.
 //
-// Broadcaster is the server's end. It takes what services publish on
-// status.<c>.<cat> through its own server (the account's mapping makes that
-// submit.<node>.<c>.<cat>), checks it, fills in what is missing and hands it to the
-// stream:
+// Publisher is the client for services written in Go. Any other NATS client works too.
+//
+// Broadcaster is the server side. It receives what services publish to status.<c>.<cat>
+// on its node (an account mapping rewrites that to submit.<node>.<c>.<cat>), validates
+// it, fills in missing fields and forwards it to the stream:
 //
 //	submit.n1.c1.engine ─▶ Normalize, directory ─▶ ingest.c1.engine ─▶ stream STATUS
 //	       ▲                    │ refused                                │ stored
 //	   publisher ◀──────────────┴──────────── the publisher's reply ◀────┘
 //
-// It forwards with the publisher's own reply subject, so that JetStream
-// acknowledges straight to the publisher; the broadcaster itself acknowledges
-// nothing and keeps nothing but, for a moment, who waits for an acknowledgement: a
-// stream that has failed sends none, and they are told. What it refuses it answers in JetStream's shape, so
-// that the JetStream publish of every SDK returns an API error.
-//
-// Publisher is the other end, for services written in Go; any NATS client does
-// as well.
+// It forwards with the publisher's reply subject, so JetStream acknowledges directly to
+// the publisher. The broadcaster only tracks recent reply subjects, to notify publishers
+// if the stream fails. Rejections use JetStream's error format, so the JetStream publish
+// call of every SDK returns them as API errors.
 package broadcaster

@@ -6,27 +6,27 @@ import (
 	"log/slog"
 )
 
-// Options of a Broadcaster. Zero means the default everywhere.
+// Options configures a Broadcaster. A zero field selects its default.
 type Options struct {
-	// Workers is the number of goroutines that check statuses. All statuses of a
-	// conversation go through the same one, which keeps their order. Default 4.
+	// Workers is the number of goroutines that validate statuses. All statuses of a conversation
+	// use the same worker, which preserves their order. Default 4.
 	Workers int
-	// QueueLength is how many statuses may wait for each worker, and at each how many
-	// for the directory to look up their conversations. Default 1024.
+	// QueueLength is how many statuses may be queued for each worker. The same number per worker
+	// may wait for a directory lookup. Default 1024.
 	QueueLength int
-	// MaxPendingBytes is how much may wait to be handed to the workers, and as much for
-	// the directory. What arrives beyond is refused with status.ErrOverloaded, beyond
-	// twice as much it is dropped. Default 64 MiB.
+	// MaxPendingBytes limits the data waiting for the workers and, separately, the data waiting
+	// for the directory. Statuses above the limit are rejected with status.ErrOverloaded, and
+	// those above twice the limit are dropped. Default 64 MiB.
 	MaxPendingBytes int
-	// Storable says whether the stream can store. It is asked for every status, so
-	// it answers from memory; its error is told to the publisher. Default: it can.
+	// Storable returns an error, which is sent to the publisher, if the stream cannot store. It is
+	// called for every status and must not block. Default: always nil.
 	Storable func() error
-	// Logger gets failures, and refusals that could not be answered. Payloads
+	// Logger receives failures, and rejections that could not be sent to the publisher. Payloads
 	// are never logged. Default: discard.
 	Logger *slog.Logger
 }
 
-// DefaultOptions are the options with every default filled in.
+// DefaultOptions returns the default options.
 func DefaultOptions() Options {
 	return Options{
 		Workers:         4,
@@ -37,12 +37,12 @@ func DefaultOptions() Options {
 	}
 }
 
-// Validate reports every value that cannot be used.
+// Validate returns an error that lists every invalid value.
 func (o Options) Validate() error {
 	var errs []error
 	atLeastOne := func(name string, value int) {
 		if value < 0 {
-			errs = append(errs, fmt.Errorf("broadcaster: %s is %d: at least 1, or 0 for the default", name, value))
+			errs = append(errs, fmt.Errorf("broadcaster: %s is %d: it must be at least 1, or 0 for the default", name, value))
 		}
 	}
 	atLeastOne("workers", o.Workers)

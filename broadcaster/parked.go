@@ -71,7 +71,7 @@ func (b *Broadcaster) take(p *parked, m *nats.Msg) {
 		b.process(m, b.dir.Categories)
 		return
 	case p.number >= b.opts.QueueLength || p.bytes+m.Size() > b.opts.MaxPendingBytes/b.opts.Workers:
-		b.refuse(m, status.ErrOverloaded.Withf("more statuses than can wait until their conversations are looked up: publish again with the same id"))
+		b.refuse(m, status.ErrOverloaded.Withf("too many statuses are waiting for a directory lookup: publish again with the same id"))
 		return
 	}
 	p.lines[id] = append(line, m)
@@ -101,7 +101,7 @@ func (b *Broadcaster) lookUp(id status.ConversationID) answer {
 	case b.lookups <- struct{}{}:
 		defer func() { <-b.lookups }()
 	case <-ctx.Done():
-		return answer{id: id, err: fmt.Errorf("%w: too many conversations are looked up", directory.ErrUnavailable)}
+		return answer{id: id, err: fmt.Errorf("%w: too many conversation lookups in progress", directory.ErrUnavailable)}
 	}
 	categories, err := b.dir.Categories(ctx, id)
 	return answer{id, categories, err}

@@ -16,20 +16,19 @@ import (
 	"github.com/statuswire/statuswire/status"
 )
 
-// PublisherOptions of a Publisher. Zero means the default everywhere.
+// PublisherOptions configures a Publisher. A zero field selects its default.
 type PublisherOptions struct {
-	// Timeout bounds one call, all attempts included, besides the call's
-	// context. Default 30 s; at most 90 s, because the stream knows an id for
-	// two minutes only and a later attempt could store the status twice.
+	// Timeout limits one call, including retries, in addition to its context. Default 30 s. The
+	// maximum is 90 s, because the stream deduplicates ids for only two minutes and a later retry
+	// could store the status twice.
 	Timeout time.Duration
-	// AttemptTimeout is how long one attempt waits for its acknowledgement
-	// before the next is made with the same id. Default 2 s.
+	// AttemptTimeout is how long to wait for an acknowledgement before retrying with the same id.
+	// Default 2 s.
 	AttemptTimeout time.Duration
-	// RetryWait is the pause before the second attempt; it doubles with each
-	// one, up to 2 s. Default 100 ms.
+	// RetryWait is the delay before the first retry. It doubles with each retry, up to 2 s.
+	// Default 100 ms.
 	RetryWait time.Duration
-	// MaxInFlight is how many statuses of a batch may wait for their
-	// acknowledgements at a time. Default 256.
+	// MaxInFlight is how many statuses of a batch may be unacknowledged at a time. Default 256.
 	MaxInFlight int
 }
 
@@ -39,7 +38,7 @@ const maxPublishTimeout = 90 * time.Second
 
 const maxRetryWait = 2 * time.Second
 
-// DefaultPublisherOptions are the options with every default filled in.
+// DefaultPublisherOptions returns the default options.
 func DefaultPublisherOptions() PublisherOptions {
 	return PublisherOptions{
 		Timeout:        30 * time.Second,
@@ -49,7 +48,7 @@ func DefaultPublisherOptions() PublisherOptions {
 	}
 }
 
-// Validate reports every value that cannot be used.
+// Validate returns an error that lists every invalid value.
 func (o PublisherOptions) Validate() error {
 	var errs []error
 	for _, d := range []struct {
@@ -61,10 +60,10 @@ func (o PublisherOptions) Validate() error {
 		}
 	}
 	if o.Timeout > maxPublishTimeout {
-		errs = append(errs, fmt.Errorf("publisher: timeout is %v: at most %v, or a status could be stored twice", o.Timeout, maxPublishTimeout))
+		errs = append(errs, fmt.Errorf("publisher: timeout is %v: it must be at most %v, or a status could be stored twice", o.Timeout, maxPublishTimeout))
 	}
 	if o.MaxInFlight < 0 {
-		errs = append(errs, fmt.Errorf("publisher: max in flight is %d: at least 1, or 0 for the default", o.MaxInFlight))
+		errs = append(errs, fmt.Errorf("publisher: max in flight is %d: it must be at least 1, or 0 for the default", o.MaxInFlight))
 	}
 	return errors.Join(errs...)
 }
@@ -86,27 +85,26 @@ func (o PublisherOptions) withDefaults() PublisherOptions {
 	return o
 }
 
-// Ack says that a status is stored.
+// Ack confirms that a status was stored.
 type Ack struct {
 	Stream   string
-	Sequence uint64 // of the status in the stream; browsers see the same number
-	// ID is what makes publishing the status again harmless: the message's own,
-	// or the one made for it.
+	Sequence uint64 // stream sequence of the status; clients see the same number
+	// ID is the deduplication id: Message.ID, or a generated one if that was empty.
 	ID string
-	// Duplicate: a status with this ID was stored on this subject before, by an
-	// earlier call or by an earlier attempt of this one. Sequence is its.
+	// Duplicate is true if an earlier call or attempt already stored a status with this ID on this
+	// subject. Sequence then refers to that status.
 	Duplicate bool
 }
 
-// Publisher publishes statuses for a service written in Go. It holds nothing
-// but the connection and needs no closing. Safe for concurrent use.
+// Publisher publishes statuses from a Go service. It does not need to be closed and is safe
+// for concurrent use.
 type Publisher struct {
 	nc   *nats.Conn
 	opts PublisherOptions
 }
 
-// NewPublisher makes a Publisher on a connection that may publish statuses. The
-// connection stays the caller's.
+// NewPublisher creates a Publisher. nc needs permission to publish statuses, and the caller
+// remains responsible for closing it.
 func NewPublisher(nc *nats.Conn, opts PublisherOptions) (*Publisher, error) {
 	if nc == nil {
 		return nil, errors.New("publisher: the connection is nil")
@@ -117,15 +115,14 @@ func NewPublisher(nc *nats.Conn, opts PublisherOptions) (*Publisher, error) {
 	return &Publisher{nc: nc, opts: opts.withDefaults()}, nil
 }
 
-// Publish stores one status in the conversation and returns when it is stored.
-// The message needs a Category and a Text.
+// Publish sends a status to conversation c and returns once it is stored. m needs a Category
+// and a Text.
 //
-// A refused status is a *status.Error; what can be seen to be wrong without
-// asking is refused at once, with the same errors. An attempt that gets no answer,
-// or status.ErrUnavailable, is repeated until ctx or Options.Timeout ends,
-// always with the same id, so that the status is stored once. When they end, the
-// error is context.DeadlineExceeded or context.Canceled and it is not known
-// whether the status was stored: publish it again with the same ID.
+// A rejection is a *status.Error, whether the server or local validation detects it. After a
+// missing reply or status.ErrUnavailable, Publish retries with the same id, so the status is
+// stored only once. If ctx or PublisherOptions.Timeout ends first, the error wraps
+// context.DeadlineExceeded or context.Canceled, and the status may or may not have been
+// stored: publish it again with the same ID.
 func (p *Publisher) Publish(ctx context.Context, c status.ConversationID, m status.Message) (Ack, error) {
 	out, err := prepare(c, m)
 	if err != nil {
@@ -204,7 +201,7 @@ func encode(m status.Message) ([]byte, error) {
 	e := json.NewEncoder(&b)
 	e.SetEscapeHTML(false) // < stays one byte
 	if err := e.Encode(m); err != nil {
-		return nil, status.ErrBadTimestamp.Withf("the message cannot be written as JSON: %v", err)
+		return nil, status.ErrBadTimestamp.Withf("cannot encode the message as JSON: %v", err)
 	}
 	return bytes.TrimSuffix(b.Bytes(), []byte("\n")), nil
 }
@@ -222,13 +219,13 @@ func (o *outgoing) ack(answer []byte) (Ack, error) {
 		Duplicate bool          `json:"duplicate"`
 	}
 	if err := json.Unmarshal(answer, &a); err != nil {
-		return Ack{}, fmt.Errorf("publish %s: the answer is no acknowledgement: %w", o.subject, err)
+		return Ack{}, fmt.Errorf("publish %s: reply is not an acknowledgement: %w", o.subject, err)
 	}
 	if a.Error != nil {
 		return Ack{}, fmt.Errorf("publish %s: %w", o.subject, a.Error)
 	}
 	if a.Stream == "" {
-		return Ack{}, fmt.Errorf("publish %s: the answer is no acknowledgement: it names no stream", o.subject)
+		return Ack{}, fmt.Errorf("publish %s: reply is not an acknowledgement: it names no stream", o.subject)
 	}
 	return Ack{Stream: a.Stream, Sequence: a.Sequence, ID: o.id, Duplicate: a.Duplicate}, nil
 }
@@ -238,7 +235,7 @@ func (o *outgoing) gaveUp(ctx context.Context) error {
 	if o.last == nil || errors.Is(o.last, ctx.Err()) {
 		return fmt.Errorf("publish %s: no acknowledgement, id %q: %w", o.subject, o.id, ctx.Err())
 	}
-	return fmt.Errorf("publish %s: no acknowledgement, id %q: %w, after: %w", o.subject, o.id, ctx.Err(), o.last)
+	return fmt.Errorf("publish %s: no acknowledgement, id %q: %w, last error: %w", o.subject, o.id, ctx.Err(), o.last)
 }
 
 // retryable reports whether the next attempt may succeed where this one failed.

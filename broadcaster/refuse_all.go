@@ -8,9 +8,9 @@ import (
 	"github.com/statuswire/statuswire/status"
 )
 
-// RefuseAll answers all that services publish through the node with
-// status.ErrUnavailable, for the time in which no Broadcaster can begin. why is a part of
-// its text: "this server is starting". It ends with nc, which is as New has it.
+// RefuseAll rejects every status published through the node with status.ErrUnavailable, until
+// nc is closed. Use it while a Broadcaster cannot start yet. why returns the reason for the
+// error text, such as "this server is starting". nc needs the same permissions as for New.
 func RefuseAll(nc *nats.Conn, node string, why func() string) error {
 	_, err := nc.Subscribe(status.SubmitSubjects(node), func(m *nats.Msg) {
 		if canAnswer(m.Reply) {
@@ -18,7 +18,7 @@ func RefuseAll(nc *nats.Conn, node string, why func() string) error {
 		}
 	})
 	if err != nil {
-		return fmt.Errorf("broadcaster: cannot hear submissions: %w", err)
+		return fmt.Errorf("broadcaster: subscribe to submissions: %w", err)
 	}
 	return nc.Flush()
 }

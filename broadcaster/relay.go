@@ -76,7 +76,7 @@ func (r *relay) pass(m *nats.Msg) {
 	defer r.forget()
 	data := m.Data
 	if m.Header.Get("Status") == "503" {
-		data = status.ErrUnavailable.Withf("no stream answers at the moment: publish again with the same id").Response()
+		data = status.ErrUnavailable.Withf("the stream is not responding: publish again with the same id").Response()
 	}
 	_ = r.nc.Publish(strings.TrimPrefix(m.Subject, r.prefix), data)
 }

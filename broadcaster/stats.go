@@ -6,13 +6,13 @@ import (
 	"github.com/statuswire/statuswire/status"
 )
 
-// Stats are the counts since Start.
+// Stats holds the counters since Start.
 type Stats struct {
-	Received   uint64            // submissions, whatever became of them
-	Forwarded  uint64            // handed to the stream, which acknowledges them
-	Refused    map[string]uint64 // by the name of the error: "unknown_category"
-	Unanswered uint64            // of the refused: there was nobody to answer
-	Dropped    uint64            // not even refused, because far too many arrived
+	Received   uint64            // all statuses received
+	Forwarded  uint64            // passed to the stream, which acknowledges them
+	Refused    map[string]uint64 // rejected, by error name, such as "unknown_category"
+	Unanswered uint64            // rejected without a reply to the publisher
+	Dropped    uint64            // dropped under extreme overload, without being rejected
 }
 
 type counts struct {
@@ -40,8 +40,7 @@ func (c *counts) refuse(e *status.Error) {
 	}
 }
 
-// Stats is a snapshot of the counts. The numbers are taken one after the other,
-// not at one instant.
+// Stats returns the current counters. They are not read atomically as a set.
 func (b *Broadcaster) Stats() Stats {
 	s := Stats{
 		Received:   b.counts.received.Load(),

@@ -80,7 +80,7 @@ func TestWhoWaitsForAStreamThatHasFailedIsAnswered(t *testing.T) {
 		t.Errorf("got %s", got)
 	}
 	h.broadcaster.LeaderElected() // it does not know what was acknowledged
-	if got := ask(); !strings.Contains(got, `"err_code":20030`) || !strings.Contains(got, "another leader") {
+	if got := ask(); !strings.Contains(got, `"err_code":20030`) || !strings.Contains(got, "leader changed") {
 		t.Errorf("got %s", got)
 	}
 }

@@ -28,7 +28,7 @@ func hasLostHeaders(m *nats.Msg) bool {
 // submit checks a submission and forwards it to the stream.
 func (b *Broadcaster) submit(m *nats.Msg, of categories) *status.Error {
 	if m.Reply != "" && !canAnswer(m.Reply) {
-		return status.ErrBadReply.Withf("reply subject %s is no inbox: use one that begins with _INBOX. or _INBOX_key.", status.Quote(m.Reply))
+		return status.ErrBadReply.Withf("reply subject %s is not an inbox: use one that begins with _INBOX. or _INBOX_key.", status.Quote(m.Reply))
 	}
 	c, cat, err := status.ParseSubmitSubject(m.Subject)
 	if err != nil {
@@ -39,7 +39,7 @@ func (b *Broadcaster) submit(m *nats.Msg, of categories) *status.Error {
 		return wireError(err)
 	}
 	if hasLostHeaders(m) {
-		return status.ErrBadHeader.Withf("the headers cannot be read: after NATS/1.0 comes a line \"name: value\" for each, and an empty one")
+		return status.ErrBadHeader.Withf("malformed headers: send NATS/1.0, one \"name: value\" line per header, then an empty line")
 	}
 	delete(m.Header, headerRequestInfo)
 	header, err := status.NormalizeHeader(m.Header, stored, c, cat)
@@ -59,7 +59,7 @@ func (b *Broadcaster) admit(of categories, c status.ConversationID, cat status.C
 	case errors.Is(err, directory.ErrNotFound):
 		return status.ErrUnknownConversation.Withf("unknown conversation %q: create it first", c)
 	case err != nil:
-		b.opts.Logger.Warn("cannot look up a conversation", "conversation", string(c), "error", err)
+		b.opts.Logger.Warn("failed to look up conversation", "conversation", string(c), "error", err)
 		return status.ErrUnavailable.Withf("conversation %q cannot be looked up at the moment: publish again with the same id", c)
 	}
 	if slices.Contains(all, cat) {
@@ -99,7 +99,7 @@ func (b *Broadcaster) forward(m *nats.Msg) *status.Error {
 	if relayed {
 		b.relay.forget()
 	}
-	b.opts.Logger.Warn("cannot forward a status", "subject", m.Subject, "error", err)
+	b.opts.Logger.Warn("failed to forward status to the stream", "subject", m.Subject, "error", err)
 	return status.ErrUnavailable.Withf("the status cannot be stored at the moment: publish again with the same id")
 }
 
@@ -117,12 +117,12 @@ func (b *Broadcaster) refuse(m *nats.Msg, refusal *status.Error) {
 	b.counts.refuse(refusal)
 	if !canAnswer(m.Reply) {
 		b.counts.unanswered.Add(1)
-		b.opts.Logger.Warn("refused a status that has no reply subject", "subject", published(m.Subject), "reason", refusal.Description, "err_code", refusal.ErrCode)
+		b.opts.Logger.Warn("rejected a status that has no reply subject", "subject", published(m.Subject), "reason", refusal.Description, "err_code", refusal.ErrCode)
 		return
 	}
 	if err := b.nc.Publish(m.Reply, refusal.Response()); err != nil {
 		b.counts.unanswered.Add(1)
-		b.opts.Logger.Warn("cannot answer a refused status", "subject", published(m.Subject), "reason", refusal.Description, "error", err)
+		b.opts.Logger.Warn("failed to reply to a rejected status", "subject", published(m.Subject), "reason", refusal.Description, "error", err)
 	}
 }
 
@@ -131,5 +131,5 @@ func wireError(err error) *status.Error {
 	if errors.As(err, &refusal) {
 		return refusal
 	}
-	return status.ErrUnavailable.Withf("the status could not be checked")
+	return status.ErrUnavailable.Withf("the status could not be validated")
 }

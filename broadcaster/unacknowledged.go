@@ -14,10 +14,10 @@ const (
 	ackTime = 500 * time.Millisecond
 )
 
-// StreamFailed tells the publishers of what was forwarded since then that it may not
-// be stored: a stream that cannot write acknowledges nothing, and they would wait
-// for their time-out. Who was acknowledged before hears it too late to take notice.
-// Call it when Options.Storable says so already.
+// StreamFailed notifies the publishers of statuses forwarded since the given time that these
+// may not have been stored. A failed stream sends no acknowledgements, so they would otherwise
+// wait for their timeout. Publishers that already have an acknowledgement ignore the notice.
+// Call it only after Options.Storable has begun to return an error.
 func (b *Broadcaster) StreamFailed(since time.Time) {
 	sent := b.recent.takeSince(since)
 	for _, s := range sent {
@@ -25,16 +25,17 @@ func (b *Broadcaster) StreamFailed(since time.Time) {
 			b.relay.forget() // the stream's answer does not come
 		}
 	}
-	b.doubt(sent, "the status may not be stored, as the stream has failed: publish again with the same id")
+	b.doubt(sent, "the status may not be stored, because the stream failed: publish again with the same id")
 }
 
-// LeaderElected tells the publishers of what was forwarded until now that it may not be
-// stored. A leader that steps down acknowledges nothing more, also what the next one
-// stores (nats-server 2.15.2). It gives what is acknowledged the time to arrive.
+// LeaderElected notifies the publishers of statuses forwarded so far that these may not have
+// been stored. A leader that steps down sends no more acknowledgements, even for statuses that
+// its successor stores (nats-server 2.15.2). Acknowledgements in flight get time to arrive
+// first.
 func (b *Broadcaster) LeaderElected() {
 	sent := b.recent.takeSince(time.Now().Add(-longestWait))
 	if pause.For(b.ctx.Done(), ackTime) {
-		b.doubt(sent, "the status may not be stored, as the stream has another leader now: publish again with the same id")
+		b.doubt(sent, "the status may not be stored, because the stream leader changed: publish again with the same id")
 	}
 }
 
@@ -42,7 +43,7 @@ func (b *Broadcaster) doubt(sent []sent, why string) {
 	refusal := status.ErrUnavailable.Withf("%s", why).Response()
 	for _, s := range sent {
 		if err := b.nc.Publish(s.reply, refusal); err != nil {
-			b.opts.Logger.Warn("cannot answer a status that may not be stored", "error", err)
+			b.opts.Logger.Warn("failed to notify the publisher of an unacknowledged status", "error", err)
 		}
 	}
 }

@@ -1,28 +1,23 @@
-// Package edge answers what browsers and operators ask about a conversation, as
-// the NATS micro service "edge" (ADR-32):
+// Package edge serves join, presence and history requests for a conversation, as the
+// NATS micro service "edge" (ADR-32):
 //
-//	edge.<c>.join                      operators: any conversation
-//	edge.<c>.join.<user>.<node>        the gateway, for the user whom the subject names
-//	edge.<c>.presence                  who is present, in the same two forms
-//	edge.<c>.presence.<user>.<node>
-//	edge.<c>.history                   stored statuses, in the same two forms
-//	edge.<c>.history.<user>.<node>
+//	edge.<c>.<verb>                 from operators, for any conversation
+//	edge.<c>.<verb>.<user>.<node>   from a gateway, on behalf of a user
 //
-// Only gateways' own connections may publish the forms with a user, which is why the
-// user in it can be believed; whether the conversation is theirs the edge asks the
-// directory all the same. Browsers are answered by the node that they are connected to,
-// operators by any.
+// Only gateways may publish the second form, so the user in it can be trusted. The edge
+// still checks the user's membership in the directory. A client is served by the node it
+// is connected to, an operator by any node.
 //
-// The answer is one JSON document; a refusal has the headers Nats-Service-Error
-// and Nats-Service-Error-Code and a status.Error as its payload. A stranger's
-// conversation is refused word for word like one that does not exist.
+// A reply is one JSON document. An error has the headers Nats-Service-Error and
+// Nats-Service-Error-Code and a status.Error as its payload. A conversation that the user
+// may not access gets exactly the same error as one that does not exist.
 //
-// A history is answered with many messages, by goroutines of its own beside the
-// workers that answer the rest. A gateway paces it:
+// A history reply is a series of messages, sent by separate goroutines. The gateway
+// applies flow control:
 //
 //	edge ── status ── status ── status, reply: edge.<c>.flow.<token>.<node> ──▶ gateway
-//	edge ◀───────────────────────────── edge.<c>.flow.<token>.<node> ────────── gateway, once the browser has room
+//	edge ◀───────────────────────────── edge.<c>.flow.<token>.<node> ────────── gateway, once the client can take more
 //	edge ── status ── … ── last message, empty: 204 EOB ──────────────────────▶ gateway
 //
-// The gateway says "gone" there when the browser has left, and the answer ends.
+// If the client has left, the gateway sends "gone" instead, which ends the reply.
 package edge

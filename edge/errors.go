@@ -8,7 +8,7 @@ import (
 
 // ErrStarted is what Start returns when the service is not in the right part of
 // its life.
-var ErrStarted = errors.New("the edge was started or stopped already: make a new one")
+var ErrStarted = errors.New("edge was already started or stopped: create a new one")
 
 // refusalOf maps each error of a request to what the asker is told. Errors of
 // the table of wire errors go as they are; everything else, a directory or a
@@ -18,5 +18,5 @@ func refusalOf(err error) *status.Error {
 	if errors.As(err, &refusal) {
 		return refusal
 	}
-	return status.ErrUnavailable.Withf("the answer is not available at the moment: ask again")
+	return status.ErrUnavailable.Withf("the request cannot be served at the moment: try again")
 }

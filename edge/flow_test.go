@@ -184,7 +184,7 @@ func TestHistoriesAtOnceAreBoundedForEachUserAndForAll(t *testing.T) {
 	hang(aliceAsks)
 	hang(aliceAsks)
 	got := askHistory(t, r.gateway, aliceAsks, "")
-	if !errors.Is(got.refusal, status.ErrTooManyReplays) || !got.refusal.Retryable() || !strings.Contains(got.refusal.Description, "wait until one has ended") {
+	if !errors.Is(got.refusal, status.ErrTooManyReplays) || !got.refusal.Retryable() || !strings.Contains(got.refusal.Description, "wait for one to finish") {
 		t.Errorf("alice's third: %+v", got.refusal)
 	}
 	hang("edge.c1.history.bob.statuswire")

@@ -62,11 +62,11 @@ func (s *Service) enqueue(j job) error {
 	s.gate.RLock()
 	defer s.gate.RUnlock()
 	if s.closed {
-		return status.ErrUnavailable.Withf("the edge is stopping: ask again")
+		return status.ErrUnavailable.Withf("the edge is stopping: try again")
 	}
 	switch s.answers.Enter(j.request.user) {
 	case fairqueue.OfUser:
-		return status.ErrTooManyRequests.Withf("%d of your requests wait for their answers, which is the limit: wait for them, then ask again", s.answers.Bounds().UserEntered)
+		return status.ErrTooManyRequests.Withf("%d of your requests are pending, which is the limit: wait for their replies, then try again", s.answers.Bounds().UserEntered)
 	case fairqueue.OfAll:
 		return status.ErrOverloaded.Withf("too many requests at the moment: try again")
 	}
@@ -99,7 +99,7 @@ func (s *Service) restAfter(u status.UserID, took time.Duration, bytes int) time
 func (s *Service) answerOf(j job) (m *nats.Msg) {
 	defer func() {
 		if p := recover(); p != nil {
-			s.opts.Logger.Error("edge: a request panicked", "subject", j.subject, "panic", p, "stack", string(debug.Stack()))
+			s.opts.Logger.Error("edge: panic in request handler", "subject", j.subject, "panic", p, "stack", string(debug.Stack()))
 			m = refused(j, refusalOf(errors.New("panic")))
 		}
 	}()
@@ -109,7 +109,7 @@ func (s *Service) answerOf(j job) (m *nats.Msg) {
 	if err != nil {
 		refusal := refusalOf(err)
 		if refusal.Retryable() {
-			s.opts.Logger.Warn("edge: no answer", "subject", j.subject, "error", err)
+			s.opts.Logger.Warn("edge: request failed", "subject", j.subject, "error", err)
 		}
 		return refused(j, refusal)
 	}
@@ -141,6 +141,6 @@ func refused(j job, e *status.Error) *nats.Msg {
 
 func (s *Service) send(j job, m *nats.Msg) {
 	if err := s.nc.PublishMsg(m); err != nil {
-		s.opts.Logger.Error("edge: cannot send the answer", "subject", j.subject, "error", err)
+		s.opts.Logger.Error("edge: failed to send reply", "subject", j.subject, "error", err)
 	}
 }

@@ -40,7 +40,7 @@ func (s *Service) startReplay(j job, body []byte) error {
 	s.gate.RLock()
 	defer s.gate.RUnlock()
 	if s.closed {
-		return status.ErrUnavailable.Withf("the edge is stopping: ask again")
+		return status.ErrUnavailable.Withf("the edge is stopping: try again")
 	}
 	if err := s.replays.enter(r.user); err != nil {
 		return err
@@ -58,7 +58,7 @@ func (s *Service) replay(j job, r request, body []byte) {
 	if err != nil {
 		refusal := refusalOf(err)
 		if refusal.Retryable() {
-			s.opts.Logger.Warn("edge: no history", "subject", j.subject, "error", err)
+			s.opts.Logger.Warn("edge: history request failed", "subject", j.subject, "error", err)
 		}
 		s.refuse(j, refusal)
 		return
@@ -93,7 +93,7 @@ func (a *answering) parts(body []byte) (err error) {
 	s, j := a.service, a.job
 	defer func() {
 		if p := recover(); p != nil {
-			s.opts.Logger.Error("edge: a history panicked", "subject", j.subject, "panic", p, "stack", string(debug.Stack()))
+			s.opts.Logger.Error("edge: panic in history handler", "subject", j.subject, "panic", p, "stack", string(debug.Stack()))
 			err = errors.New("panic")
 		}
 	}()
@@ -225,10 +225,10 @@ func (a *answering) next(ctx context.Context, replay *history.Replay) (history.B
 // readError translates an error of a replay for the client. It is nil for nil.
 func readError(err error) error {
 	if errors.Is(err, history.ErrOtherEpoch) {
-		return status.ErrAheadOfStream.Withf("the position is of another epoch, so the server's data was reset: forget all positions and begin from nothing")
+		return status.ErrAheadOfStream.Withf("the position is from another epoch, so the server's data was reset: discard all positions and start over")
 	}
 	if errors.Is(err, history.ErrAheadOfStream) {
-		return status.ErrAheadOfStream.Withf("the position is above the stream's last sequence, so its data was reset: forget all positions and begin from nothing")
+		return status.ErrAheadOfStream.Withf("the position is above the stream's last sequence, so its data was reset: discard all positions and start over")
 	}
 	if err != nil {
 		return fmt.Errorf("history: %w", err)

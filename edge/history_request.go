@@ -59,7 +59,7 @@ func parseHistoryRequest(body []byte, maxLimit int) (historyRequest, error) {
 	}
 	d := json.NewDecoder(bytes.NewReader(body))
 	if t, err := d.Token(); err != nil || t != json.Delim('{') {
-		return r, status.ErrBadRequest.Withf("the request is no JSON object")
+		return r, status.ErrBadRequest.Withf("the request is not a JSON object")
 	}
 	had := map[string]bool{}
 	for d.More() {
@@ -70,7 +70,7 @@ func parseHistoryRequest(body []byte, maxLimit int) (historyRequest, error) {
 			return r, status.ErrBadRequest.Withf("the request is not valid JSON")
 		}
 		if had[name] {
-			return r, status.ErrBadRequest.Withf("field %s is there twice", status.Quote(name))
+			return r, status.ErrBadRequest.Withf("field %s appears more than once", status.Quote(name))
 		}
 		had[name] = true
 		if err := r.set(name, value, maxLimit); err != nil {
@@ -81,7 +81,7 @@ func parseHistoryRequest(body []byte, maxLimit int) (historyRequest, error) {
 		return r, status.ErrBadRequest.Withf("the request is not valid JSON")
 	}
 	if _, err := d.Token(); !errors.Is(err, io.EOF) {
-		return r, status.ErrBadRequest.Withf("something follows the request's JSON object")
+		return r, status.ErrBadRequest.Withf("unexpected data after the request's JSON object")
 	}
 	if had["last"] && !had["limit"] {
 		r.limit = maxLimit // last bounds the answer
@@ -96,7 +96,7 @@ func (r *historyRequest) set(name string, value json.RawMessage, maxLimit int) e
 		return r.setCategories(value)
 	case "epoch":
 		if json.Unmarshal(value, &r.epoch) != nil || isNull(value) || len(r.epoch) > maxEpochBytes {
-			return status.ErrBadRequest.Withf("epoch is %s: it must be a string as a join or a history gave it", quoteText(value))
+			return status.ErrBadRequest.Withf("epoch is %s: it must be a string from a join or history reply", quoteText(value))
 		}
 	case "after":
 		return setSequence(&r.after, name, value)
@@ -126,7 +126,7 @@ func (r *historyRequest) set(name string, value json.RawMessage, maxLimit int) e
 			return status.ErrBadRequest.Withf("min_priority is %s: it must be low, normal, high or urgent", quoteText(value))
 		}
 	default:
-		return status.ErrBadRequest.Withf("unknown field %s: there are categories, epoch, after, seen, since, limit, min_priority, last, max_age_ms", status.Quote(name))
+		return status.ErrBadRequest.Withf("unknown field %s: valid fields are categories, epoch, after, seen, since, limit, min_priority, last, max_age_ms", status.Quote(name))
 	}
 	return nil
 }
@@ -137,7 +137,7 @@ func (r *historyRequest) setCategories(value json.RawMessage) error {
 		return status.ErrBadRequest.Withf("categories is %s: it must be a list of categories", status.Quote(string(value)))
 	}
 	if len(names) > maxHistoryCategories {
-		return status.ErrBadRequest.Withf("categories has %d entries, at most %d are allowed: leave it out for all", len(names), maxHistoryCategories)
+		return status.ErrBadRequest.Withf("categories has %d entries, at most %d are allowed: omit it to select all", len(names), maxHistoryCategories)
 	}
 	for _, name := range names {
 		c, err := status.ParseCategory(name)
@@ -152,7 +152,7 @@ func (r *historyRequest) setCategories(value json.RawMessage) error {
 func (r *historyRequest) setSeen(value json.RawMessage) error {
 	var fields map[string]json.RawMessage
 	if json.Unmarshal(value, &fields) != nil || isNull(value) {
-		return status.ErrBadRequest.Withf("seen is %s: it must be an object, of categories and sequences", status.Quote(string(value)))
+		return status.ErrBadRequest.Withf("seen is %s: it must be an object that maps categories to sequence numbers", status.Quote(string(value)))
 	}
 	if len(fields) > maxHistoryCategories {
 		return status.ErrBadRequest.Withf("seen has %d entries, at most %d are allowed", len(fields), maxHistoryCategories)
@@ -164,7 +164,7 @@ func (r *historyRequest) setSeen(value json.RawMessage) error {
 			return status.ErrBadRequest.Withf("seen: %v", err)
 		}
 		var seq uint64
-		if err := setSequence(&seq, "seen of "+name, field); err != nil {
+		if err := setSequence(&seq, "seen."+name, field); err != nil {
 			return err
 		}
 		r.seen[c] = seq
@@ -184,7 +184,7 @@ func setCount(into *int, name string, value json.RawMessage, most int) error {
 func setSequence(into *uint64, name string, value json.RawMessage) error {
 	n, err := strconv.ParseUint(string(value), 10, 64)
 	if err != nil {
-		return status.ErrBadRequest.Withf("%s is %s: it must be the number of a sequence", name, status.Quote(string(value)))
+		return status.ErrBadRequest.Withf("%s is %s: it must be a sequence number", name, status.Quote(string(value)))
 	}
 	*into = n
 	return nil

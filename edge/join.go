@@ -69,7 +69,7 @@ func (s *Service) snapshot(from history.Snapshot, room int64) Snapshot {
 	}
 	for _, m := range from.Messages[first:] {
 		if !status.WellFormed(m.Data) { // the broadcaster stores none; somebody wrote past it
-			s.opts.Logger.Error("edge: a stored status is not JSON", "subject", m.Subject, "sequence", m.Sequence)
+			s.opts.Logger.Error("edge: stored status is not valid JSON", "subject", m.Subject, "sequence", m.Sequence)
 			continue
 		}
 		out.Statuses = append(out.Statuses, StoredStatus{Sequence: m.Sequence, Subject: m.Subject, Status: m.Data})

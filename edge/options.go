@@ -133,27 +133,27 @@ func (o Options) Validate() error {
 	}{
 		{"workers", o.Workers},
 		{"queue length", o.QueueLength},
-		{"requests at once", o.AtOnce},
-		{"requests of one user at once", o.UserAtOnce},
-		{"requests that wait", o.Waiting},
-		{"requests of one user that wait", o.UserWaiting},
-		{"bytes of an answer", o.MaxAnswerBytes},
-		{"bytes of one user's answers in a second", o.UserBytesPerSecond},
-		{"bytes of one user's answers in a second in the long run", o.UserSteadyBytesPerSecond},
-		{"bytes of one user's answers after a quiet time", o.UserBurstBytes},
-		{"history: most statuses", o.History.MaxStatuses},
-		{"history: most bytes", o.History.MaxBytes},
-		{"history: answers of one user", o.History.PerUser},
-		{"history: bytes of one user in a second in the long run", o.History.UserSteadyBytesPerSecond},
-		{"history: answers at once", o.History.AtOnce},
-		{"history: requests that wait", o.History.Waiting},
+		{"concurrent requests", o.AtOnce},
+		{"concurrent requests per user", o.UserAtOnce},
+		{"queued requests", o.Waiting},
+		{"queued requests per user", o.UserWaiting},
+		{"max reply bytes", o.MaxAnswerBytes},
+		{"reply bytes per user per second", o.UserBytesPerSecond},
+		{"sustained reply bytes per user per second", o.UserSteadyBytesPerSecond},
+		{"reply burst bytes per user", o.UserBurstBytes},
+		{"history: max statuses", o.History.MaxStatuses},
+		{"history: max bytes", o.History.MaxBytes},
+		{"history: requests per user", o.History.PerUser},
+		{"history: sustained bytes per user per second", o.History.UserSteadyBytesPerSecond},
+		{"history: concurrent requests", o.History.AtOnce},
+		{"history: queued requests", o.History.Waiting},
 		{"limit of categories", o.Limits.Categories},
 		{"limit of changes per minute", o.Limits.ChangesPerMinute},
 		{"limit of subscriptions", o.Limits.Subscriptions},
 		{"limit of payload bytes", o.Limits.PayloadBytes},
 	} {
 		if n.value < 0 {
-			errs = append(errs, fmt.Errorf("edge: %s %d is negative: leave it out for the default", n.name, n.value))
+			errs = append(errs, fmt.Errorf("edge: %s %d is negative: use 0 for the default", n.name, n.value))
 		}
 	}
 	for _, d := range []struct {
@@ -161,12 +161,12 @@ func (o Options) Validate() error {
 		value time.Duration
 	}{
 		{"timeout", o.Timeout},
-		{"history: age", o.History.MaxAge},
+		{"history: max age", o.History.MaxAge},
 		{"history: flow timeout", o.History.FlowTimeout},
 		{"history: wait timeout", o.History.WaitTimeout},
 	} {
 		if d.value < 0 {
-			errs = append(errs, fmt.Errorf("edge: %s %v is negative: leave it out for the default", d.name, d.value))
+			errs = append(errs, fmt.Errorf("edge: %s %v is negative: use 0 for the default", d.name, d.value))
 		}
 	}
 	return errors.Join(errs...)

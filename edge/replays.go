@@ -42,7 +42,7 @@ func newReplays(o HistoryOptions, bytes *limit.Allowance[status.UserID]) *replay
 func (r *replays) enter(u status.UserID) *status.Error {
 	switch r.reading.Enter(u) {
 	case fairqueue.OfUser:
-		return status.ErrTooManyReplays.Withf("you are reading %d histories, which is the limit: wait until one has ended", r.reading.Bounds().UserEntered)
+		return status.ErrTooManyReplays.Withf("you have %d history requests in progress, which is the limit: wait for one to finish", r.reading.Bounds().UserEntered)
 	case fairqueue.OfAll:
 		return errNoPlace()
 	}
@@ -51,7 +51,7 @@ func (r *replays) enter(u status.UserID) *status.Error {
 }
 
 func errNoPlace() *status.Error {
-	return status.ErrOverloaded.Withf("too many histories are being read at once: try again")
+	return status.ErrOverloaded.Withf("too many history requests are in progress: try again")
 }
 
 // begin waits for a place to read. Give it back with end.
@@ -65,7 +65,7 @@ func (r *replays) begin(ctx context.Context, u status.UserID, stopping <-chan st
 	case ctx.Err() != nil:
 		return ctx.Err()
 	case errors.Is(err, fairqueue.ErrNotNow):
-		return status.ErrUnavailable.Withf("the edge is stopping: ask again")
+		return status.ErrUnavailable.Withf("the edge is stopping: try again")
 	}
 	return errNoPlace()
 }

@@ -114,11 +114,11 @@ func (s *Service) Start(ctx context.Context) error {
 	service, err := micro.AddService(s.nc, micro.Config{
 		Name:         "edge",
 		Version:      s.opts.Version,
-		Description:  "answers what browsers and operators ask about a conversation",
+		Description:  "serves join, presence and history requests for conversations",
 		Metadata:     map[string]string{"node": s.node}, // each has an edge of its own
 		StatsHandler: func(e *micro.Endpoint) any { return s.stats[e.Name].snapshot() },
 		ErrorHandler: func(_ micro.Service, err *micro.NATSError) {
-			s.opts.Logger.Warn("edge: subscription", "subject", err.Subject, "error", err.Description)
+			s.opts.Logger.Warn("edge: subscription error", "subject", err.Subject, "error", err.Description)
 		},
 	})
 	if err != nil {

@@ -65,7 +65,7 @@ func (d down) Admits(ctx context.Context, c status.ConversationID, _ status.User
 func TestADirectoryThatFailsIsPassingAndKeepsItsAddress(t *testing.T) {
 	r := start(t, setup{directory: down{}})
 	_, refusal, _ := ask(t, r.operator, "edge.c1.join")
-	if !errors.Is(refusal, status.ErrUnavailable) || refusal.Description != "the answer is not available at the moment: ask again" {
+	if !errors.Is(refusal, status.ErrUnavailable) || refusal.Description != "the request cannot be served at the moment: try again" {
 		t.Errorf("refusal %+v", refusal)
 	}
 }

@@ -13,7 +13,7 @@ import (
 func (g *Gateway) requestToken(r *http.Request, p page) (string, error) {
 	values := r.Header.Values("Authorization")
 	if len(values) > 1 {
-		return "", errors.New("the header Authorization is there twice")
+		return "", errors.New("the Authorization header appears more than once")
 	}
 	if len(values) == 1 {
 		scheme, token, _ := strings.Cut(values[0], " ")

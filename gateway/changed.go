@@ -18,7 +18,7 @@ import (
 const maxChangeBytes = 4 << 10
 
 // notSigned is all that who posts a change without a good signature is told.
-const notSigned = "the change is not signed as it must be"
+const notSigned = "the request signature is missing or invalid"
 
 // changed takes in a change of access that a team's back end posts. A good one passes
 // whatever others of its address have tried: access that ends must not wait.
@@ -27,10 +27,10 @@ func (g *Gateway) changed(w http.ResponseWriter, r *http.Request) {
 	var long *http.MaxBytesError
 	switch {
 	case errors.As(err, &long):
-		answerChange(w, http.StatusRequestEntityTooLarge, "a change has at most "+strconv.Itoa(maxChangeBytes)+" bytes")
+		answerChange(w, http.StatusRequestEntityTooLarge, "the request body must be at most "+strconv.Itoa(maxChangeBytes)+" bytes")
 		return
 	case err != nil:
-		answerChange(w, http.StatusBadRequest, "the body breaks off")
+		answerChange(w, http.StatusBadRequest, "the request body is incomplete")
 		return
 	}
 	err = g.deps.Hear(r.Header, body)
@@ -54,7 +54,7 @@ func (g *Gateway) refuseChange(w http.ResponseWriter, remote netip.AddrPort, why
 		return
 	}
 	s.Failed()
-	g.opts.Logger.Warn("a change of the directory was refused", "remote", remote, "error", why)
+	g.opts.Logger.Warn("rejected a directory change notification", "remote", remote, "error", why)
 	g.deps.Metrics.Refused(metrics.RefusalSignature, false)
 	g.deps.Audit.Record(audit.Event{
 		Kind: audit.KindDenied, Address: audit.AddressOf(remote), Reason: notSigned, Code: http.StatusUnauthorized,

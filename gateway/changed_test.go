@@ -64,7 +64,7 @@ func TestAChangeThatIsSignedIsTakenAndNoOther(t *testing.T) {
 		t.Errorf("a good one: %s %s", resp.Status, text)
 	}
 	wrong := webhook.Secrets{[]byte("the secret of another, long enough")}
-	const unsaid = "the change is not signed as it must be\n"
+	const unsaid = "the request signature is missing or invalid\n"
 	for name, tt := range map[string]struct {
 		method, body string
 		by           webhook.Secrets
@@ -74,7 +74,7 @@ func TestAChangeThatIsSignedIsTakenAndNoOther(t *testing.T) {
 		"not signed":       {"POST", `{}`, nil, 401, unsaid},
 		"signed by others": {"POST", `{}`, wrong, 401, unsaid},
 		"a slip":           {"POST", "slip", teamSecret, 400, "a slip of the team's\n"},
-		"too long":         {"POST", strings.Repeat(" ", 4097), teamSecret, 413, "a change has at most 4096 bytes\n"},
+		"too long":         {"POST", strings.Repeat(" ", 4097), teamSecret, 413, "the request body must be at most 4096 bytes\n"},
 		"another method":   {"GET", "", teamSecret, 405, "Method Not Allowed\n"},
 	} {
 		if resp, text := r.post(tt.method, tt.body, tt.by); resp.StatusCode != tt.code || text != tt.want {
@@ -84,7 +84,7 @@ func TestAChangeThatIsSignedIsTakenAndNoOther(t *testing.T) {
 	if len(heard) > 0 {
 		t.Errorf("taken: %s", <-heard)
 	}
-	for why, n := range map[string]int{"a header of the signature is missing": 1, "its signature is of none of the secrets": 1} {
+	for why, n := range map[string]int{"a signature header is missing": 1, "the signature matches no configured secret": 1} {
 		if r.log.Count(why) != n {
 			t.Errorf("the log does not say %q:\n%s", why, r.log)
 		}

@@ -40,7 +40,7 @@ func (g *Gateway) clientAddress(r *http.Request) netip.AddrPort {
 // browsers then count as one address.
 func (g *Gateway) warnForwarded(peer netip.Addr) {
 	g.forwardedOnce.Do(func() {
-		g.opts.Logger.Warn("X-Forwarded-For is not believed: its sender is not among trusted_proxies, and all behind it count as one address", "sender", peer)
+		g.opts.Logger.Warn("ignoring X-Forwarded-For from a sender that is not in trusted_proxies; all clients behind it count as one address", "sender", peer)
 	})
 }
 

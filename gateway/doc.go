@@ -1,13 +1,12 @@
-// Package gateway is the endpoint that browsers connect to: WebSocket or HTTP outside,
-// NATS inside. It lets connections in (origin.go, client_address.go, admission.go),
-// upgrades them or takes them over (upgrade.go, http.go), and hands each to the part
-// that speaks with it; it starts and stops those parts, and answers operators
-// (inspect.go, explain.go).
+// Package gateway is the endpoint that clients connect to over WebSocket or HTTP. It
+// admits connections (origin.go, client_address.go, admission.go), upgrades or hijacks
+// them (upgrade.go, http.go) and passes each to its transport. It also starts and stops
+// the transports and answers operators' queries (inspect.go, explain.go).
 //
-//	ServeHTTP ── upgrade.go ──▶ natsocket ┐
-//	API ──────── http.go ─────▶ sse       ├─▶ browser ──▶ access: what it may do
-//	                                      ┘      ├──────▶ fanout: statuses
-//	                                             └──────▶ relay: requests
+//	ServeHTTP ── upgrade.go ──▶ natsws ┐
+//	API ──────── http.go ─────▶ sse    ├─▶ clientconn ──▶ access: permissions
+//	                                   ┘       ├────────▶ fanout: statuses
+//	                                           └────────▶ relay: requests
 //
-// What a browser may do its grant says, a signed user JWT, and nothing else.
+// A client's permissions come only from its grant, a signed user JWT.
 package gateway

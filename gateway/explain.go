@@ -69,29 +69,29 @@ func (x *explanation) add(name, from, format string, args ...any) {
 
 func (x *explanation) user(context.Context) error {
 	if len(x.browsers) == 0 {
-		x.add("user", "connections of this node", "%q is not connected: what follows is for the next connection", x.User)
+		x.add("user", "connections on this node", "%q is not connected: the steps below apply to the next connection", x.User)
 		return nil
 	}
 	var each []string
 	for _, b := range x.browsers {
 		each = append(each, fmt.Sprintf("%v from %s", b.SessionID(), b.Remote().Addr().Unmap()))
 	}
-	x.add("user", "connections of this node", "%q has %d: %s", x.User, len(x.browsers), strings.Join(each, ", "))
+	x.add("user", "connections on this node", "%q has %d: %s", x.User, len(x.browsers), strings.Join(each, ", "))
 	return nil
 }
 
 // isBlocked tells what is taken back of the user, and the verdict if that is all there is
 // to say: whoever is blocked is connected no more, or about to be closed.
 func (x *explanation) isBlocked() bool {
-	const from = "what administrators have taken back"
+	const from = "blocked users and revoked tokens"
 	if blocked := x.ev.Blocked(x.User); blocked != nil {
 		x.Answer = clienterr.CloseDenied(blocked.Reason).Err
-		x.add("revocation", from, "%q is blocked: every login is refused, and what was open is closed", x.User)
+		x.add("revocation", from, "%q is blocked: logins are denied and open connections are closed", x.User)
 		x.add("verdict", "the steps above", "refused: %s", x.Answer)
 		return true
 	}
 	if since := x.ev.TokensSince(x.User); !since.IsZero() {
-		x.add("revocation", from, "tokens of %q that were issued before %s are revoked: a login needs a later one", x.User, since.UTC().Format(time.RFC3339Nano))
+		x.add("revocation", from, "tokens of %q issued before %s are revoked: a login needs a newer token", x.User, since.UTC().Format(time.RFC3339Nano))
 	}
 	return false
 }
@@ -99,7 +99,7 @@ func (x *explanation) isBlocked() bool {
 func (x *explanation) membership(ctx context.Context) error {
 	id, ok := status.ConversationOf(x.Subject)
 	if !ok {
-		x.add("membership", "the subject", "the subject names no single conversation: no membership is asked for")
+		x.add("membership", "the subject", "the subject does not name a single conversation, so membership is not checked")
 		return nil
 	}
 	if x.ev.Conversation == nil {
@@ -118,25 +118,25 @@ func (x *explanation) membership(ctx context.Context) error {
 	case c.Admits(x.User):
 		x.add("membership", from, "%q is a member of %q, which %q owns%s", x.User, id, c.Owner, x.unknownCategory(id, c.AllCategories()))
 	default:
-		x.add("membership", from, "%q is neither the owner of %q, %q, nor a member; the browser is told the same as for one that does not exist", x.User, id, c.Owner)
+		x.add("membership", from, "%q is not a member of %q, which %q owns; the client gets the same error as for an unknown conversation", x.User, id, c.Owner)
 	}
 	return nil
 }
 
 // admission is membership for a directory that does not show its entries.
 func (x *explanation) admission(ctx context.Context, id status.ConversationID) error {
-	const from = "the team's own directory"
+	const from = "external directory"
 	admitted, err := x.gateway.deps.Directory.Admits(ctx, id, x.User)
 	if err != nil {
-		return status.ErrUnavailable.Withf("the directory cannot say at the moment whether %q may see %q: try again", x.User, id)
+		return status.ErrUnavailable.Withf("the directory is unavailable, so access of %q to %q cannot be checked: try again", x.User, id)
 	}
 	if !admitted {
-		x.add("membership", from, "%q may not see %q, or there is no such conversation; the browser is told the same for both", x.User, id)
+		x.add("membership", from, "%q may not see %q, or there is no such conversation; the client gets the same error in both cases", x.User, id)
 		return nil
 	}
 	categories, err := x.gateway.deps.Directory.Categories(ctx, id)
 	if err != nil {
-		x.add("membership", from, "%q may see %q; which categories it has is not known at the moment", x.User, id)
+		x.add("membership", from, "%q may see %q; its categories could not be read", x.User, id)
 		return nil
 	}
 	x.add("membership", from, "%q may see %q%s", x.User, id, x.unknownCategory(id, categories))
@@ -154,7 +154,7 @@ func (x *explanation) unknownCategory(id status.ConversationID, categories []sta
 			return ""
 		}
 	}
-	return fmt.Sprintf("; %q is none of its categories, so nothing is ever published there", name)
+	return fmt.Sprintf("; %q is not one of its categories, so nothing is ever published there", name)
 }
 
 // grant has each connection decided, and tells of the grants.
@@ -167,7 +167,7 @@ func (x *explanation) grant(ctx context.Context) error {
 		if x.next, err = x.decide(ctx, held, nil); err != nil {
 			return err
 		}
-		x.tellGrant("what the callout would sign now", "the next connection", x.next)
+		x.tellGrant("grant that the auth callout would issue now", "the next connection", x.next)
 		return nil
 	}
 	for _, b := range x.browsers {
@@ -179,9 +179,9 @@ func (x *explanation) grant(ctx context.Context) error {
 		if err != nil {
 			return err
 		}
-		from := "grant held since the login"
+		from := "current grant of the connection"
 		if o.Joined {
-			from = "grant held, and what the callout would sign now"
+			from = "current grant, extended as the auth callout would now"
 		}
 		x.tellGrant(from, fmt.Sprintf("connection %v", b.SessionID()), o)
 		x.Sessions = append(x.Sessions, session.Verdict{ID: b.SessionID(), Allowed: !o.Refused.Is(), Answer: x.answer(o)})
@@ -199,13 +199,13 @@ func (x *explanation) tellGrant(from, whose string, o clientconn.Outcome) {
 	}
 	grown := ""
 	if o.Joined {
-		grown = " would grow by a join: then it"
+		grown = " would be extended to this conversation; it then"
 	}
 	until := ""
 	if !o.Grant.Expires.IsZero() {
 		until = " until " + o.Grant.Expires.UTC().Format(time.RFC3339)
 	}
-	x.add("grant", from, "the grant of %s%s %s%s, and %s to %s %q", whose, grown, covers, until, allows, x.Action, x.Subject)
+	x.add("grant", from, "the grant of %s%s %s%s, and %s %s on %q", whose, grown, covers, until, allows, x.Action, x.Subject)
 }
 
 // listConversations writes at most ten.
@@ -240,15 +240,15 @@ func (x *explanation) tellLimits(whose string, o clientconn.Outcome) {
 		}
 		dry := ""
 		if u.DryRun {
-			dry = " (counted only)"
+			dry = " (not enforced)"
 		}
 		each = append(each, fmt.Sprintf("%s %d of %d%s", u.Name, u.Used, u.Limit, dry))
 	}
-	hit := "none is hit"
+	hit := "no limit reached"
 	if o.Refused.Limit != "" {
-		hit = fmt.Sprintf("%s is hit", o.Refused.Limit)
+		hit = fmt.Sprintf("%s limit reached", o.Refused.Limit)
 	}
-	x.add("limits", "counters of this node, limits of the grant and the settings", "%s: %s: %s", whose, strings.Join(each, ", "), hit)
+	x.add("limits", "counters on this node, limits from the grant and the settings", "%s: %s: %s", whose, strings.Join(each, ", "), hit)
 }
 
 func (x *explanation) verdict() {

@@ -61,7 +61,7 @@ func (g *Gateway) answer(w http.ResponseWriter, r *http.Request, parse parseQuer
 		return
 	case r.Method != http.MethodGet:
 		w.Header().Set("Allow", allowedMethods)
-		sse.Refuse(w, http.StatusMethodNotAllowed, 0, status.ErrBadRequest.Withf("method %s is not answered here: use GET", status.Quote(r.Method)))
+		sse.Refuse(w, http.StatusMethodNotAllowed, 0, status.ErrBadRequest.Withf("method %s is not allowed: use GET", status.Quote(r.Method)))
 		return
 	case g.browsers.IsStopping():
 		g.deps.Metrics.Refused(metrics.RefusalStopping, false)
@@ -119,7 +119,7 @@ func (g *Gateway) newStream(w http.ResponseWriter, r *http.Request, remote netip
 	hijacker, ok := w.(http.Hijacker)
 	if !ok {
 		return nil, &refusedRequest{http.StatusHTTPVersionNotSupported,
-			status.ErrBadRequest.Withf("%s is not served here: have the proxy in front ask by HTTP/1.1", r.Proto)}
+			status.ErrBadRequest.Withf("%s is not supported: configure the proxy to use HTTP/1.1", r.Proto)}
 	}
 	conn, _, err := hijacker.Hijack()
 	if err != nil {

@@ -204,7 +204,7 @@ func TestAHistoryWaitsForItsReader(t *testing.T) {
 	total := r.storeMany()
 	conn := r.rawStream(historyRequest)
 	eventually(t, "it waits", func() bool { return r.gateway.Stats().Sheltered > 64<<10 })
-	r.mustRefuseHTTP("c1/history", 429, 20122, "1 histories, which is the limit", bearer("alice"))
+	r.mustRefuseHTTP("c1/history", 429, 20122, "1 history requests in progress, which is the limit", bearer("alice"))
 	if waits := r.gateway.Stats().Sheltered; waits > 1<<20 {
 		t.Errorf("%d bytes wait", waits)
 	}

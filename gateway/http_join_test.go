@@ -40,7 +40,7 @@ func TestAConversationSaysOverHTTPHowItStands(t *testing.T) {
 	}
 	r.mustRefuseHTTP("c9", 404, 20102, `conversation "c9" is not found or not yours`, bearer("alice"))
 	r.mustRefuseHTTP("c1", 401, 20201, "no token")
-	r.mustRefuseHTTP("c1?token=alice", 400, 20101, "a token belongs into the header Authorization", bearer("alice"))
+	r.mustRefuseHTTP("c1?token=alice", 400, 20101, "send the token in the Authorization header", bearer("alice"))
 	eventually(t, "nothing is held", func() bool { return r.gateway.Held() == gateway.Held{} && r.gateway.Stats().Sockets == 0 })
 }
 

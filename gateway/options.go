@@ -268,7 +268,7 @@ func (o Options) Validate() error {
 	positive("ReceiptInterval", o.ReceiptInterval)
 	for _, p := range o.TrustedProxies {
 		if !p.IsValid() {
-			errs = append(errs, errors.New("TrustedProxies holds a prefix that is none"))
+			errs = append(errs, errors.New("TrustedProxies contains an invalid prefix"))
 		}
 	}
 	errs = append(errs, checkOrigins(o.AllowedOrigins, o.TokenCookie))

@@ -78,7 +78,7 @@ func checkOrigins(origins []string, cookie string) error {
 			return err
 		}
 		if p.anybodys() && cookie != "" {
-			return fmt.Errorf("allowed origin %q together with the cookie %q has every page on the web log in with a visitor's cookie: name the origins, or read no cookie", o, cookie)
+			return fmt.Errorf("allowed origin %q together with the cookie %q would let any website log in with a visitor's cookie: list specific origins, or disable the cookie", o, cookie)
 		}
 	}
 	return nil
@@ -153,6 +153,6 @@ func (g *Gateway) originHint(r *http.Request) string {
 	if stripDefaultPort(scheme, host) != ownHost(scheme, r) || scheme == g.scheme(r) {
 		return ""
 	}
-	return "the page is this server's own by " + scheme + ", the request came by " + g.scheme(r) +
-		" as far as a trusted proxy tells: have it send X-Forwarded-Proto, and name it in trusted_proxies"
+	return "the origin is this server's host over " + scheme + ", but the request arrived over " + g.scheme(r) +
+		": configure the proxy to send X-Forwarded-Proto and add it to trusted_proxies"
 }

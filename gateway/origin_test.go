@@ -89,7 +89,7 @@ func TestACookieIsNotForPagesThatAnybodyCanMake(t *testing.T) {
 func TestTheLogSaysThatTheSchemeIsWhatIsWrong(t *testing.T) {
 	r := newRig(t, gateway.Options{})
 	r.knocks("Origin: https://app.example.com")
-	if !strings.Contains(r.log.String(), "have it send X-Forwarded-Proto") {
+	if !strings.Contains(r.log.String(), "configure the proxy to send X-Forwarded-Proto") {
 		t.Errorf("no hint in\n%s", r.log)
 	}
 	before := strings.Count(r.log.String(), "X-Forwarded-Proto")

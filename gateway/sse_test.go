@@ -301,7 +301,7 @@ func TestTheTokenComesByHeaderOrCookieAndNeverByTheURL(t *testing.T) {
 			t.Errorf("WWW-Authenticate is %q", got)
 		}
 	}
-	r.mustRefuseHTTP("c1/events", 400, 20101, "Authorization is there twice", bearer("alice"), bearer("bob"))
+	r.mustRefuseHTTP("c1/events", 400, 20101, "Authorization header appears more than once", bearer("alice"), bearer("bob"))
 	for _, name := range []string{"token", "access_token", "authorization"} {
 		resp := r.get("c1/events?" + name + "=alice-secret")
 		body, _ := io.ReadAll(resp.Body)
@@ -437,13 +437,13 @@ func TestARequestThatMakesNoSenseIsToldWhy(t *testing.T) {
 		"c1/events?categories=engine,":                         "it is empty",
 		"c1/events?categories=Engine":                          `bad category \"Engine\"`,
 		"c1/events?categories=a&categories=b":                  "parameter categories is there twice",
-		"c1/events?last_event_id=-1":                           `parameter last_event_id \"-1\" is no id of an event`,
-		"c1/events?last_event_id=1e3":                          "whole numbers",
-		"c1/events?last_event_id=1-":                           "is no id of an event",
-		"c1/events?last_event_id=1-A":                          "is no id of an event",
-		"c1/events?last_event_id=1-a-b":                        "is no id of an event",
-		"c1/events?last_event_id=1-" + strings.Repeat("e", 33): "is no id of an event",
-		"c1/events?categories=%zz":                             "cannot be read",
+		"c1/events?last_event_id=-1":                           `parameter last_event_id \"-1\" is not an event id`,
+		"c1/events?last_event_id=1e3":                          "a sequence number",
+		"c1/events?last_event_id=1-":                           "is not an event id",
+		"c1/events?last_event_id=1-A":                          "is not an event id",
+		"c1/events?last_event_id=1-a-b":                        "is not an event id",
+		"c1/events?last_event_id=1-" + strings.Repeat("e", 33): "is not an event id",
+		"c1/events?categories=%zz":                             "query is malformed",
 		"c%201/events":                                         "bad conversation id",
 		strings.Repeat("c", 129) + "/events":                   "at most 128",
 		"c1/events?categories=" + strings.Repeat("a", 33):      "it has 33 bytes",
@@ -456,7 +456,7 @@ func TestARequestThatMakesNoSenseIsToldWhy(t *testing.T) {
 			t.Errorf("%s: %s, want %s", path, text2, text)
 		}
 	}
-	r.mustRefuseHTTP("c1/events", 400, 20101, `header Last-Event-ID "abc" is no id`, bearer("alice"), "Last-Event-ID: abc")
+	r.mustRefuseHTTP("c1/events", 400, 20101, `header Last-Event-ID "abc" is not an event id`, bearer("alice"), "Last-Event-ID: abc")
 	if r.gateway.Stats().Sockets != 0 || r.gateway.Held() != (gateway.Held{}) {
 		t.Errorf("something is held: %+v %+v", r.gateway.Stats(), r.gateway.Held())
 	}
@@ -677,7 +677,7 @@ func TestWhatCannotBeServedIsSaidInWords(t *testing.T) {
 	if resp.StatusCode != 505 {
 		t.Fatalf("%s %s", resp.Status, body)
 	}
-	checkWire(t, string(body), 400, 20101, "by HTTP/1.1")
+	checkWire(t, string(body), 400, 20101, "use HTTP/1.1")
 }
 
 func TestASlowStreamIsClosedAndTheOthersGoOn(t *testing.T) {

@@ -1,7 +1,5 @@
-// Package status holds the words that every part of Statuswire and every
-// publisher share: conversation ids, categories, user ids, subjects, the status
-// message and the table of errors that cross the wire.
+// Package status defines the types that Statuswire shares with publishers: conversation
+// ids, categories, user ids, subjects, the status message and the wire errors.
 //
-// It depends on nothing but the standard library, so that a service can import
-// it without bringing a server along.
+// It depends only on the standard library, so importing it does not pull in the server.
 package status

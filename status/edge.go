@@ -5,27 +5,26 @@ import (
 	"strings"
 )
 
-// What a browser may ask the gateway that holds its socket. Both are answered
-// there and never forwarded.
+// Request subjects that the gateway serves itself and never forwards.
 const (
 	// GatewaySubscriptions lists the connection's own subscriptions.
 	GatewaySubscriptions = "gateway.subscriptions"
-	// GatewayToken takes a fresh token and renews the grant in place.
+	// GatewayToken takes a fresh token and renews the connection's grant without a reconnect.
 	GatewayToken = "gateway.token"
 )
 
-// EdgeVerbs are the requests that the edge answers for a conversation, each on
+// EdgeVerbs returns the requests that the edge serves for a conversation, each on
 // EdgeSubject(c, verb). A grant for a conversation covers all of them.
 func EdgeVerbs() []string { return []string{EdgeJoin, EdgePresence, EdgeHistory} }
 
 const (
-	// EdgeJoin asks for the welcome: categories, limits, who is present, and the
-	// last status of each category.
+	// EdgeJoin requests a conversation's categories, limits, present users and the last status of
+	// each category.
 	EdgeJoin = "join"
-	// EdgePresence asks who is present.
+	// EdgePresence requests the users who are present.
 	EdgePresence = "presence"
-	// EdgeHistory asks for stored statuses. The answer is many messages: one for
-	// each status, and a last one with an empty payload.
+	// EdgeHistory requests stored statuses. The reply is one message per status, followed by a
+	// final message with an empty payload.
 	EdgeHistory = "history"
 )
 
@@ -34,16 +33,15 @@ const (
 // for more.
 const edgeFlow = "flow"
 
-// EdgeFlowSubjects is every subject on which the gateway of a node tells its edge that
-// there is room.
+// EdgeFlowSubjects returns the wildcard for the flow control messages that a node's gateway
+// sends to its edge.
 func EdgeFlowSubjects(node string) string { return edgeRoot + ".*." + edgeFlow + ".*." + node }
 
-// EdgeFlowGone is what a gateway says there when nobody waits for the answer any
-// more. An empty message says that there is room.
+// EdgeFlowGone is the flow control payload that cancels a reply because the client has left.
+// An empty payload requests more data.
 const EdgeFlowGone = "gone"
 
-// EdgeFlowSubject is where a gateway tells that there is room for more of the
-// answer that the token stands for.
+// EdgeFlowSubject returns the flow control subject of the reply that token identifies.
 func EdgeFlowSubject(c ConversationID, token, node string) string {
 	return EdgeSubject(c, edgeFlow) + "." + token + "." + node
 }
@@ -54,33 +52,32 @@ func IsEdgeFlowSubject(subject string) bool {
 	return len(tokens) == 5 && tokens[0] == edgeRoot && tokens[2] == edgeFlow
 }
 
-// Headers of the answer to EdgeHistory. Each status has the first three, the last
-// message the others, and HeaderTruncated.
+// Headers of the reply to EdgeHistory. Each status has the first three. The final message has
+// the others and HeaderTruncated.
 const (
-	HeaderSequence  = "Nats-Sequence"   // in the stream
+	HeaderSequence  = "Nats-Sequence"   // stream sequence
 	HeaderSubject   = "Nats-Subject"    // status.<c>.<cat>
 	HeaderTimeStamp = "Nats-Time-Stamp" // when it was stored, RFC 3339
 
-	HeaderCount     = "Status-Count"      // how many statuses came
-	HeaderNextAfter = "Status-Next-After" // everything wanted up to it has come: ask again after it
-	HeaderEpoch     = "Status-Epoch"      // which life of the stream HeaderNextAfter is of: send it along
-	HeaderMore      = "Status-More"       // "true" when the answer was cut: ask again at once
+	HeaderCount     = "Status-Count"      // number of statuses in the reply
+	HeaderNextAfter = "Status-Next-After" // the reply is complete up to this sequence: pass it as "after"
+	HeaderEpoch     = "Status-Epoch"      // stream epoch of HeaderNextAfter: pass it as "epoch"
+	HeaderMore      = "Status-More"       // "true" if the reply was cut short: request the rest right away
 )
 
-// Why a request to the edge was refused. What is passing is ErrUnavailable and
-// ErrOverloaded here too.
+// Errors of edge requests. Temporary failures are ErrUnavailable and ErrOverloaded.
 var (
 	ErrBadRequest     = &Error{400, 20101, "request is invalid"}
 	ErrNotTheirs      = &Error{404, 20102, "conversation is not found or not yours"}
 	ErrAheadOfStream  = &Error{409, 20121, "position does not belong to the current stream"}
-	ErrTooManyReplays = &Error{429, 20122, "too many histories are being read"}
-	// ErrTooManyRequests: of the same user.
-	ErrTooManyRequests = &Error{429, 20123, "too many requests wait for their answers"}
+	ErrTooManyReplays = &Error{429, 20122, "too many history requests are in progress"}
+	// ErrTooManyRequests means that one user has too many requests pending.
+	ErrTooManyRequests = &Error{429, 20123, "too many requests are pending"}
 )
 
-// NotTheirs is the one text for a conversation that does not exist and for a
-// stranger's, so that nobody can find out which ids are taken. What is no id is
-// cut as Quote does it.
+// NotTheirs returns the error text for a conversation that does not exist or that the user may
+// not access. It is the same for both, so that ids cannot be probed. An invalid id is
+// truncated as by Quote.
 func NotTheirs(conversation string) string {
 	quoted := Quote(conversation)
 	if _, err := ParseConversationID(conversation); err == nil {

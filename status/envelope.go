@@ -36,9 +36,9 @@ func (e *envelope) value(data []byte, f field) []byte {
 	return nil
 }
 
-// WellFormed is true for what has the syntax of a status, as all that Normalize returns:
-// one JSON object in UTF-8, at most MaxDepth levels deep, with none of the known fields
-// twice. It may be written into other JSON as it is. What the fields hold is not looked at.
+// WellFormed reports whether data has the syntax of a status: one JSON object in UTF-8, at
+// most MaxDepth levels deep, with no known field repeated. Such data, which includes every
+// result of Normalize, can be embedded in other JSON as is. Field values are not validated.
 func WellFormed(data []byte) bool {
 	_, bad := parseEnvelope(data)
 	return bad == nil
@@ -70,7 +70,7 @@ func parseEnvelope(data []byte) (envelope, *Error) {
 			return nil
 		}
 		if env.fields[f].end > 0 {
-			return ErrDuplicateField.Withf("field %q is there twice: write it once", fieldNames[f])
+			return ErrDuplicateField.Withf("field %q appears more than once: write it once", fieldNames[f])
 		}
 		env.fields[f] = value
 		return nil

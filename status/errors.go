@@ -8,48 +8,47 @@ import (
 	"unicode/utf8"
 )
 
-// What makes an identifier unusable. The errors of the Parse functions wrap these.
+// Errors for invalid identifiers. The Parse functions wrap them.
 var (
 	ErrBadConversationID = errors.New("bad conversation id")
 	ErrBadCategory       = errors.New("bad category")
 	ErrBadUserID         = errors.New("bad user id")
 )
 
-// Error is an error that crosses the wire, in the shape of the JetStream API.
-// nats-server's own codes end below 20000, ours begin there, so that a client
-// tells them apart by ErrCode alone.
+// Error is an error sent over the wire, in the format of the JetStream API. Statuswire's codes
+// start at 20000 and nats-server's are lower, so ErrCode alone tells them apart.
 //
-// Errors lists the sentinels, and so does docs/reference/errors.md. errors.Is compares ErrCode only, so an Error that came
-// over the wire, with its own description, is its sentinel:
+// Errors and docs/reference/errors.md list the sentinels. errors.Is compares only ErrCode, so
+// a received Error matches its sentinel whatever its description:
 //
 //	if errors.Is(err, status.ErrUnknownCategory) { … }
 type Error struct {
-	// Code is the class, as in HTTP: 400 the caller has to change something,
-	// 503 the same again may succeed in a moment (429 too, which is JetStream's).
+	// Code is the class, as in HTTP: 400 means that the request must change, 503 that a retry may
+	// succeed (as does 429, which JetStream also uses).
 	Code int `json:"code"`
-	// ErrCode says exactly what it is. It never changes its meaning.
+	// ErrCode identifies the error. Its meaning never changes.
 	ErrCode int `json:"err_code"`
-	// Description is for people: what was wrong, the value, what to do.
+	// Description is a human-readable message: what was wrong, the value, what to do.
 	Description string `json:"description"`
 }
 
-// Error is the description with the code that can be looked up.
+// Error returns the description and the error code.
 func (e *Error) Error() string {
 	return e.Description + " (err_code " + strconv.Itoa(e.ErrCode) + ")"
 }
 
-// Is reports whether target is an Error of the same ErrCode.
+// Is reports whether target is an Error with the same ErrCode.
 func (e *Error) Is(target error) bool {
 	t, ok := target.(*Error)
 	return ok && t.ErrCode == e.ErrCode
 }
 
-// Withf is e with another description. e itself stays as it is.
+// Withf returns a copy of e with a formatted description.
 func (e *Error) Withf(format string, args ...any) *Error {
 	return &Error{Code: e.Code, ErrCode: e.ErrCode, Description: fmt.Sprintf(format, args...)}
 }
 
-// Response is the error as the answer to a JetStream publish or request:
+// Response encodes e as the reply to a JetStream publish or request:
 // {"error":{"code":400,"err_code":20003,"description":"…"}}.
 func (e *Error) Response() []byte {
 	b, err := json.Marshal(struct {
@@ -65,27 +64,27 @@ func (e *Error) Response() []byte {
 // status that came with it before (nats-server 2.15.2).
 const inProcess = 10158
 
-// Retryable reports whether the same again may succeed in a moment.
+// Retryable reports whether the same request may succeed after a short wait.
 func (e *Error) Retryable() bool { return e.Code == 503 || e.Code == 429 || e.ErrCode == inProcess }
 
-// Why a status was not stored. Nothing of a refused status is stored or delivered.
+// Errors for a published status. A rejected status is neither stored nor delivered.
 var (
 	ErrBadSubject          = &Error{400, 20001, "subject is not status.<conversation>.<category>"}
 	ErrUnknownConversation = &Error{400, 20002, "unknown conversation"}
 	ErrUnknownCategory     = &Error{400, 20003, "unknown category"}
-	ErrCategoryMismatch    = &Error{400, 20004, "category is not the subject's"}
+	ErrCategoryMismatch    = &Error{400, 20004, "category does not match the subject"}
 	ErrTooLarge            = &Error{400, 20005, "status is too large"}
 	ErrNotUTF8             = &Error{400, 20006, "payload is not valid UTF-8"}
 	ErrNotJSON             = &Error{400, 20007, "payload is not valid JSON"}
 	ErrNotObject           = &Error{400, 20008, "payload is not a JSON object"}
 	ErrTooDeep             = &Error{400, 20009, "payload nests too deep"}
-	ErrDuplicateField      = &Error{400, 20010, "field is there twice"}
+	ErrDuplicateField      = &Error{400, 20010, "duplicate field"}
 	ErrNoText              = &Error{400, 20011, "text is missing"}
 	ErrBadText             = &Error{400, 20012, "text is not a string"}
 	ErrBadTimestamp        = &Error{400, 20013, "timestamp is not RFC 3339"}
 	ErrBadMetadata         = &Error{400, 20014, "metadata is not an object"}
-	ErrBadPriority         = &Error{400, 20015, "priority is not known"}
-	ErrBadID               = &Error{400, 20016, "id is not usable"}
+	ErrBadPriority         = &Error{400, 20015, "unknown priority"}
+	ErrBadID               = &Error{400, 20016, "id is invalid"}
 	ErrBadReply            = &Error{400, 20017, "reply subject is not an inbox"}
 	ErrHeaderNotAllowed    = &Error{400, 20020, "header is not allowed"}
 	ErrBadHeader           = &Error{400, 20021, "header is malformed"}
@@ -101,7 +100,7 @@ type ErrorInfo struct {
 	Do    string // what the caller can do about it
 }
 
-// Errors is the table of wire errors, by ErrCode.
+// Errors returns the table of wire errors, ordered by ErrCode.
 func Errors() []ErrorInfo {
 	return []ErrorInfo{
 		{"bad_subject", ErrBadSubject, "publish to `status.<conversation>.<category>`"},
@@ -137,7 +136,7 @@ func Errors() []ErrorInfo {
 		{"internal", ErrInternal, "see the server's log"},
 		{"conversation_invalid", ErrConversationInvalid, "fix what the description names"},
 		{"key_not_found", ErrKeyNotFound, "check the name: `statuswire key list`"},
-		{"key_exists", ErrKeyExists, "use another name, or revoke the existing key: `statuswire key end`"},
+		{"key_exists", ErrKeyExists, "use another name, or revoke the existing key: `statuswire key revoke`"},
 		{"key_invalid", ErrKeyInvalid, "fix what the description names"},
 		{"key_built_in", ErrKeyBuiltIn, "replace its file while the server is stopped; the description says how"},
 		{"too_many_keys", ErrTooManyKeys, "revoke unused keys"},
@@ -157,7 +156,7 @@ func Errors() []ErrorInfo {
 // maxQuotedBytes bounds what an error repeats of its input.
 const maxQuotedBytes = 64
 
-// Quote is s for an error text: quoted, escaped, and cut after 64 bytes.
+// Quote formats s for an error message: quoted, escaped and truncated to 64 bytes.
 func Quote(s string) string {
 	if len(s) <= maxQuotedBytes {
 		return strconv.Quote(s)

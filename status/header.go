@@ -5,36 +5,32 @@ import (
 	"unicode/utf8"
 )
 
-// Bounds of the headers that a publisher may send with a status.
+// Limits on the headers that a publisher may send with a status.
 const (
 	MaxHeaders     = 32      // name and value pairs
 	MaxHeaderBytes = 4 << 10 // as on the wire: "name: value" and the line end of each
 )
 
-// Headers that a stored status may carry beside the publisher's own.
+// Headers that a stored status may carry in addition to the publisher's.
 const (
-	// HeaderMsgID is NATS's own. A publisher's id is stored as
-	// <conversation>.<category>.<id>: the stream looks for duplicates among all
-	// its messages, and two publishers' equal ids on different subjects must
-	// not swallow each other.
+	// HeaderMsgID is JetStream's deduplication header. A publisher's id is stored as
+	// <conversation>.<category>.<id>, because the stream deduplicates across all subjects and
+	// equal ids on different subjects must not collide.
 	HeaderMsgID = "Nats-Msg-Id"
-	// HeaderPriority and HeaderID mirror the body's fields, for those who sort
-	// or shed messages without parsing them.
+	// HeaderPriority and HeaderID copy the payload's fields, so that messages can be sorted or
+	// dropped without parsing them.
 	HeaderPriority = "Status-Priority"
 	HeaderID       = "Status-Id"
 )
 
-// HeaderTruncated stands on the first status behind a gap that retention has made:
-// its value is the first stream sequence that could be had. The last message of a
-// history has it as well.
+// HeaderTruncated is set on the first status after a gap caused by retention, and on the final
+// message of a history reply. Its value is the first stream sequence still available.
 const HeaderTruncated = "Status-Truncated"
 
-// NormalizeHeader checks the headers that came with a status and returns those
-// to store, nil for none. Publishers may use Nats-Msg-Id, traceparent,
-// tracestate and names of their own. Every other Nats-* header means something
-// to nats-server or its clients, as has Status, and Status-* is ours: these are
-// refused by name in any spelling. published is not changed. The error is an
-// *Error.
+// NormalizeHeader validates the headers of a published status and returns those to store, or
+// nil if there are none. Publishers may use Nats-Msg-Id, traceparent, tracestate and custom
+// names. Status, Status-* and all other Nats-* headers are reserved and rejected in any letter
+// case. published is not modified. The error is an *Error.
 func NormalizeHeader(published map[string][]string, n Normalized, c ConversationID, cat Category) (map[string][]string, error) {
 	if len(published) == 0 && n.ID == "" && n.Priority == "" {
 		return nil, nil
@@ -74,14 +70,14 @@ func checkHeader(published map[string][]string) *Error {
 		}
 	}
 	if count > MaxHeaders || size > MaxHeaderBytes {
-		return ErrTooManyHeaders.Withf("%d headers of %d bytes, at most %d of %d are allowed: put it into metadata", count, size, MaxHeaders, MaxHeaderBytes)
+		return ErrTooManyHeaders.Withf("%d headers of %d bytes, at most %d of %d are allowed: move the data to metadata", count, size, MaxHeaders, MaxHeaderBytes)
 	}
 	for name, values := range published {
 		if err := checkHeaderName(name); err != nil {
 			return err
 		}
 		if name == HeaderMsgID && len(values) > 1 {
-			return ErrBadHeader.Withf("header %s is there %d times: send it once", name, len(values))
+			return ErrBadHeader.Withf("header %s appears %d times: send it once", name, len(values))
 		}
 		for _, v := range values {
 			if !isHeaderValue(v) {

@@ -7,31 +7,31 @@ import (
 	"unicode/utf8"
 )
 
-// Bounds of the identifiers, in bytes.
+// Maximum lengths of identifiers, in bytes.
 const (
 	MaxConversationIDBytes = 128
 	MaxCategoryBytes       = 32
 	MaxUserIDBytes         = 256
 )
 
-// ConversationID names a conversation: 1 to 128 of A-Z a-z 0-9 _ -. It is one
-// NATS subject token as it stands.
+// ConversationID identifies a conversation: 1 to 128 characters from A-Z a-z 0-9 _ -. It is a
+// valid NATS subject token.
 type ConversationID string
 
-// Category names a kind of status within a conversation: a lower-case letter,
-// then up to 31 of a-z 0-9 _. It is one NATS subject token as it stands.
+// Category names a kind of status within a conversation: a lower-case letter followed by up to
+// 31 characters from a-z 0-9 _. It is a valid NATS subject token.
 type Category string
 
-// UserID is the application's own name for a user: 1 to 256 bytes of UTF-8
-// without control characters. It is not safe in a subject; UserID.Token is.
+// UserID is the application's identifier for a user: 1 to 256 bytes of UTF-8 without control
+// characters. It is not safe in a subject: use UserID.Token there.
 type UserID string
 
-// DefaultCategories are the categories that every conversation has.
+// DefaultCategories returns the categories that every conversation has.
 func DefaultCategories() []Category {
 	return []Category{"engine", "tool", "workflow", "progress", "error", "info"}
 }
 
-// ParseConversationID checks s. The error says what is wrong with it.
+// ParseConversationID validates s. The error wraps ErrBadConversationID.
 func ParseConversationID(s string) (ConversationID, error) {
 	if s == "" {
 		return "", fmt.Errorf("%w: it is empty", ErrBadConversationID)
@@ -47,7 +47,7 @@ func ParseConversationID(s string) (ConversationID, error) {
 	return ConversationID(s), nil
 }
 
-// ParseCategory checks s. The error says what is wrong with it.
+// ParseCategory validates s. The error wraps ErrBadCategory.
 func ParseCategory(s string) (Category, error) {
 	if s == "" {
 		return "", fmt.Errorf("%w: it is empty", ErrBadCategory)
@@ -65,7 +65,7 @@ func ParseCategory(s string) (Category, error) {
 	return Category(s), nil
 }
 
-// ParseUserID checks s. The error says what is wrong with it.
+// ParseUserID validates s. The error wraps ErrBadUserID.
 func ParseUserID(s string) (UserID, error) {
 	switch {
 	case s == "":
@@ -76,7 +76,7 @@ func ParseUserID(s string) (UserID, error) {
 		return "", fmt.Errorf("%w: it is not valid UTF-8", ErrBadUserID)
 	case strings.ContainsRune(s, utf8.RuneError):
 		// What decoders put for bytes that they cannot read: two users would be one.
-		return "", fmt.Errorf("%w %q: U+FFFD stands for what could not be read: write the id as UTF-8", ErrBadUserID, s)
+		return "", fmt.Errorf("%w %q: it contains the replacement character U+FFFD: encode the id as UTF-8", ErrBadUserID, s)
 	case strings.IndexFunc(s, unicode.IsControl) >= 0:
 		return "", fmt.Errorf("%w %q: control characters are not allowed", ErrBadUserID, s)
 	}
@@ -89,8 +89,8 @@ const upperHex = "0123456789ABCDEF"
 // UserIDFromToken reverses it.
 func (u UserID) Token() string { return SafeToken(string(u)) }
 
-// SafeToken encodes any text as one NATS subject token: A-Z a-z 0-9 _ - stand for
-// themselves, every other byte becomes = and two upper-case hexadecimal digits.
+// SafeToken encodes any text as one NATS subject token. A-Z a-z 0-9 _ - are kept, and every
+// other byte becomes = followed by two upper-case hexadecimal digits.
 func SafeToken(text string) string {
 	var b strings.Builder
 	b.Grow(len(text))
@@ -107,8 +107,8 @@ func SafeToken(text string) string {
 	return b.String()
 }
 
-// UserIDFromToken decodes what UserID.Token made. Any other spelling is an
-// error, so that each user has exactly one token.
+// UserIDFromToken decodes the result of UserID.Token. It rejects non-canonical encodings, so
+// that each user has exactly one token.
 func UserIDFromToken(token string) (UserID, error) {
 	var b strings.Builder
 	for i := 0; i < len(token); i++ {
@@ -121,7 +121,7 @@ func UserIDFromToken(token string) (UserID, error) {
 		}
 		hi, lo := strings.IndexByte(upperHex, token[i+1]), strings.IndexByte(upperHex, token[i+2])
 		if hi < 0 || lo < 0 {
-			return "", fmt.Errorf("%w token %q: = wants two upper-case hexadecimal digits", ErrBadUserID, token)
+			return "", fmt.Errorf("%w token %q: = must be followed by two upper-case hexadecimal digits", ErrBadUserID, token)
 		}
 		b.WriteByte(byte(hi<<4 | lo))
 		i += 2
@@ -131,7 +131,7 @@ func UserIDFromToken(token string) (UserID, error) {
 		return "", err
 	}
 	if u.Token() != token {
-		return "", fmt.Errorf("%w token %q: it is not in its one canonical spelling", ErrBadUserID, token)
+		return "", fmt.Errorf("%w token %q: it is not in canonical form", ErrBadUserID, token)
 	}
 	return u, nil
 }

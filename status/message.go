@@ -8,41 +8,40 @@ import (
 // MaxMessageBytes is the largest payload that a publisher may send.
 const MaxMessageBytes = 64 << 10
 
-// MaxStoredBytes is the largest message that can come to be stored: the payload
-// with the missing fields filled in, and the headers. A stream's and a server's
-// own limits have to leave that much room.
+// MaxStoredBytes is the size of the largest stored message: the payload with missing fields
+// filled in, plus headers. Stream and server limits must allow at least this much.
 const MaxStoredBytes = MaxMessageBytes + MaxHeaderBytes + 1<<10
 
 // MaxDepth is how deep a payload may nest; its outermost object is level 1.
 const MaxDepth = 64
 
-// MaxIDBytes bounds Message.ID.
+// MaxIDBytes is the maximum length of Message.ID.
 const MaxIDBytes = 128
 
-// Message is a status as services publish it and browsers receive it:
+// Message is a status as services publish it and clients receive it:
 //
 //	{"category":"engine","text":"Processing query…","metadata":{"step":1},"timestamp":"2024-01-19T12:00:00Z"}
 //
-// Only Text is required. The JSON may have other fields: they reach the
-// browsers as they are, but have no place here.
+// Only Text is required. Other JSON fields are delivered to clients unchanged, but this type
+// does not represent them.
 type Message struct {
 	// Category is filled in from the subject when empty.
 	Category Category `json:"category,omitempty"`
-	// Text says what happened, for people. Not empty.
+	// Text is a human-readable description of what happened. It must not be empty.
 	Text string `json:"text"`
-	// Metadata is a JSON object of the application's own, or empty.
+	// Metadata is an optional, application-defined JSON object.
 	Metadata json.RawMessage `json:"metadata,omitempty"`
-	// Timestamp is when it happened; the time of its arrival when zero.
+	// Timestamp is when the event happened. If it is zero, the server uses the arrival time.
 	Timestamp time.Time `json:"timestamp,omitzero"`
 	// Priority is PriorityNormal when empty.
 	Priority Priority `json:"priority,omitempty"`
-	// ID makes publishing it again harmless: of the statuses with one id on one
-	// subject only the first is stored, within the stream's duplicate window of
-	// two minutes. 1 to 128 printable ASCII characters, or empty.
+	// ID makes publishing idempotent: within the stream's two-minute duplicate window, only the
+	// first status with a given id on a subject is stored. It is optional, and has 1 to 128
+	// printable ASCII characters.
 	ID string `json:"id,omitempty"`
 }
 
-// Priority says what may wait, or be left out, when a browser is slow.
+// Priority determines which statuses may be delayed or dropped for a slow client.
 type Priority string
 
 // The priorities. A message without one is normal.
@@ -62,8 +61,8 @@ func (p Priority) Known() bool {
 	return false
 }
 
-// AtLeast reports whether p is as urgent as least, or more. What is no known
-// priority counts as normal.
+// AtLeast reports whether p is at least as urgent as least. An unknown priority counts as
+// normal.
 func (p Priority) AtLeast(least Priority) bool { return p.rank() >= least.rank() }
 
 func (p Priority) rank() int {
@@ -78,8 +77,8 @@ func (p Priority) rank() int {
 	return 1
 }
 
-// UnmarshalJSON decodes a stored status. Unlike encoding/json it tells the
-// field "text" from one named "Text", as every other client does.
+// UnmarshalJSON decodes a stored status. Unlike encoding/json, and like the other clients, it
+// matches field names case-sensitively.
 func (m *Message) UnmarshalJSON(data []byte) error {
 	if string(data) == "null" { // no-op by convention
 		return nil

@@ -5,31 +5,30 @@ import (
 	"time"
 )
 
-// Normalized is a publisher's payload that may be stored.
+// Normalized is a validated payload that is ready to be stored.
 type Normalized struct {
-	// Data is the payload with the missing fields filled in. It is the
-	// publisher's own bytes when nothing was missing.
+	// Data is the payload with missing fields filled in. It shares the publisher's bytes if
+	// nothing had to change.
 	Data []byte
-	// ID and Priority are the message's, empty when it has none.
+	// ID and Priority are copied from the message, and are empty if it has none.
 	ID       string
 	Priority Priority
 }
 
-// Normalize checks a payload that arrived now for the given category and fills
-// in what is missing:
+// Normalize validates a payload for category cat and fills in missing fields:
 //
-//   - it is at most MaxMessageBytes of valid UTF-8, one JSON object, at most
-//     MaxDepth levels deep, and none of the fields below is there twice;
-//   - "text" is a string and not empty;
-//   - "category" equals cat; filled in when missing;
-//   - "timestamp" is RFC 3339 (ParseTime); brought to UTC; now when missing;
-//   - "metadata" is an object, "priority" one of the four, "id" 1 to
-//     MaxIDBytes printable ASCII characters; all three may be missing.
+//   - the payload is one JSON object in valid UTF-8, within MaxMessageBytes and MaxDepth,
+//     and repeats none of the fields below;
+//   - "text" is a non-empty string;
+//   - "category" equals cat, which is also its default;
+//   - "timestamp" is RFC 3339 (see ParseTime), is converted to UTC, and defaults to now;
+//   - "metadata" is an object, "priority" a known Priority, and "id" 1 to MaxIDBytes
+//     printable ASCII characters; all three are optional.
 //
-// Any of these but "text" counts as missing, and is removed, when it is null; so is
-// "metadata" when it is []. A byte order mark is removed too. All other fields pass
-// unchecked, byte for byte. payload is not changed, and must not be while the result is
-// in use. The error is an *Error.
+// Except for "text", a field above that is null is removed and treated as missing, as is a
+// "metadata" of []. A byte order mark is removed too. Other fields pass through byte for byte.
+// payload is not modified, and the caller must not modify it while the result is in use. The
+// error is an *Error.
 func Normalize(payload []byte, cat Category, now time.Time) (Normalized, error) {
 	if len(payload) > MaxMessageBytes {
 		return Normalized{}, ErrTooLarge.Withf("status has %d bytes, at most %d are allowed: shorten it", len(payload), MaxMessageBytes)
@@ -81,13 +80,13 @@ func (e *envelope) checkCategory(payload []byte, cat Category) *Error {
 		return nil
 	}
 	if raw[0] != '"' {
-		return ErrCategoryMismatch.Withf("category is %s, the subject says %q: leave it out or make both equal", kind(raw), cat)
+		return ErrCategoryMismatch.Withf("category is %s, the subject says %q: omit it or use the subject's", kind(raw), cat)
 	}
 	if plainly := raw[1 : len(raw)-1]; string(plainly) == string(cat) {
 		return nil
 	}
 	if got := unquote(raw); got != string(cat) {
-		return ErrCategoryMismatch.Withf("category is %s, the subject says %q: leave it out or make both equal", Quote(got), cat)
+		return ErrCategoryMismatch.Withf("category is %s, the subject says %q: omit it or use the subject's", Quote(got), cat)
 	}
 	return nil
 }
@@ -138,7 +137,7 @@ func checkID(what, id string) *Error {
 	case len(id) > MaxIDBytes:
 		return ErrBadID.Withf("%s has %d bytes, at most %d are allowed", what, len(id), MaxIDBytes)
 	case strings.TrimSpace(id) != id:
-		return ErrBadID.Withf("%s %s begins or ends with a space: leave it off", what, Quote(id))
+		return ErrBadID.Withf("%s %s begins or ends with a space: remove the space", what, Quote(id))
 	}
 	for _, r := range id {
 		if !printable(r) {

@@ -2,37 +2,33 @@ package status
 
 import "strings"
 
-// First tokens of the subjects that answers may go to. Nobody's answer goes
-// anywhere else: JetStream and services answer to whatever reply subject the asker
-// names, and on ingest.…, marks.… or $JS.API.… an answer would pass for a status,
-// a mark or an order.
+// First tokens of the permitted reply subjects. Replies go nowhere else: JetStream and
+// services reply to any subject that the requester names, and a reply on ingest.…, marks.… or
+// $JS.API.… would be taken for a status, a checkpoint or an API request.
 const (
-	// ReplyDefault is what a NATS client takes unless told otherwise; services do.
+	// ReplyDefault is the default inbox prefix of NATS clients. Services use it.
 	ReplyDefault = "_INBOX"
-	// ReplyKey is that of named keys, each with a second token of its own: a key
-	// called indexer hears _INBOX_key.indexer.>
+	// ReplyKey is the prefix for named keys. Each key has its own second token: the key "indexer"
+	// subscribes to _INBOX_key.indexer.>
 	ReplyKey = "_INBOX_key"
-	// ReplyGateway is the gateway's own.
+	// ReplyGateway is the gateway's prefix.
 	ReplyGateway = "_INBOX_gateway"
-	// ReplyUser is that of browsers on the server's own WebSocket listener,
-	// each user with a second token of their own. Behind the gateway no browser
-	// has an inbox on the server.
+	// ReplyUser is the prefix for clients of nats-server's own WebSocket listener. Each user has
+	// its own second token. Clients of the gateway have no inbox on the server.
 	ReplyUser = "_INBOX_user"
-	// ReplyImport is made by the server for who asks through a service import
-	// from another account, as operators do. No client may name it.
+	// ReplyImport is the prefix that the server generates for requests through a service import
+	// from another account, such as operators' requests. Clients may not use it.
 	ReplyImport = "_R_"
 )
 
-// Inboxes of keys that ask from account OPS: what the answers to ReplyImport come
-// to in the end.
+// Inbox prefixes of the keys in account OPS. Replies to ReplyImport are forwarded to them.
 const (
 	InboxOperator = "_INBOX_operator"
 	InboxSystem   = "_INBOX_system"
 )
 
-// CanReply reports whether an answer may go to the reply subject: it is a literal
-// subject of at least two tokens, and begins with one of the roots. Each part that
-// answers says which those are; it does not allocate.
+// CanReply reports whether reply is a permitted reply subject: a literal subject of at least
+// two tokens whose first token is one of roots. It does not allocate.
 func CanReply(reply string, roots ...string) bool {
 	root, rest, ok := strings.Cut(reply, ".")
 	if !ok || !isOneOf(root, roots) {

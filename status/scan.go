@@ -243,7 +243,7 @@ func (s *scanner) unexpected(want string) *Error {
 }
 
 func (s *scanner) cut() *Error {
-	return ErrNotJSON.Withf("payload is not valid JSON: it ends unfinished after %d bytes", len(s.data))
+	return ErrNotJSON.Withf("payload is not valid JSON: unexpected end after %d bytes", len(s.data))
 }
 
 func (s *scanner) tooDeep() *Error {

@@ -14,49 +14,49 @@ const (
 	presenceRoot = "presence"
 )
 
-// Wildcards over all conversations, for the parts that serve every one.
+// Wildcards over all conversations.
 const (
 	AllSubjects       = subjectRoot + ".*.*"
-	AllSubmitSubjects = submitRoot + ".>" // of every node, with letters and without
+	AllSubmitSubjects = submitRoot + ".>" // all nodes, with or without the Letters suffix
 	AllIngestSubjects = ingestRoot + ".*.*"
 )
 
-// Subject is where a status is published and delivered: status.<c>.<cat>.
+// Subject returns the subject on which a status is published and delivered: status.<c>.<cat>.
 func Subject(c ConversationID, cat Category) string {
 	return subjectRoot + "." + string(c) + "." + string(cat)
 }
 
-// ConversationSubjects is every status of one conversation: status.<c>.*.
+// ConversationSubjects returns the wildcard for all statuses of a conversation: status.<c>.*.
 func ConversationSubjects(c ConversationID) string {
 	return subjectRoot + "." + string(c) + ".*"
 }
 
-// SubmitSubjects is what services publish through one node: submit.<node>.>
+// SubmitSubjects returns the wildcard for statuses published through a node: submit.<node>.>
 func SubmitSubjects(node string) string { return submitRoot + "." + node + ".>" }
 
-// IngestSubject is where the broadcaster stores a validated status: ingest.<c>.<cat>.
+// IngestSubject returns the subject that stores a validated status: ingest.<c>.<cat>.
 func IngestSubject(c ConversationID, cat Category) string {
 	return ingestRoot + "." + string(c) + "." + string(cat)
 }
 
-// PresenceSubject carries who joins and leaves: presence.<c>.
+// PresenceSubject returns the subject of a conversation's presence updates: presence.<c>.
 func PresenceSubject(c ConversationID) string {
 	return presenceRoot + "." + string(c)
 }
 
-// EdgeSubject is a browser's request to the edge: edge.<c>.<verb>.
+// EdgeSubject returns the subject of a client's request to the edge: edge.<c>.<verb>.
 func EdgeSubject(c ConversationID, verb string) string {
 	return edgeRoot + "." + string(c) + "." + verb
 }
 
-// AskedBy is a request's subject as the gateway of a node forwards it to that node's
-// edge, with the user who asks: edge.<c>.<verb>.<user token>.<node>. Only gateways' own
-// connections may publish it, so the edge can believe the user.
+// AskedBy returns the subject on which a node's gateway forwards a user's request to that
+// node's edge: edge.<c>.<verb>.<user token>.<node>. Only gateways may publish to it, so the
+// edge can trust the user in it.
 func AskedBy(subject string, u UserID, node string) string {
 	return subject + "." + u.Token() + "." + node
 }
 
-// ParseSubject takes status.<c>.<cat> apart. Wildcards are an error.
+// ParseSubject parses status.<c>.<cat>. Wildcards are an error.
 func ParseSubject(subject string) (ConversationID, Category, error) {
 	root, rest, _ := strings.Cut(subject, ".")
 	id, category, ok := strings.Cut(rest, ".")
@@ -66,12 +66,12 @@ func ParseSubject(subject string) (ConversationID, Category, error) {
 	return parsePair(id, category)
 }
 
-// ParseSubmitSubject takes a raw submission apart: submit.<node>.<c>.<cat>, or
-// submit.<node>.<c>.<cat>.<letters of c> of a publisher who may publish to
-// conversations whose ids begin in some way: permissions match whole tokens, so there
-// is one for each letter. An account's mapping writes them; who publishes submit.…
-// itself can write those of another conversation, and was let through for them. That is
-// an error.
+// ParseSubmitSubject parses submit.<node>.<c>.<cat>, optionally followed by Letters(c).
+//
+// The suffix is for publishers restricted to a conversation id prefix: NATS permissions match
+// whole tokens, so an account mapping appends one token per character. A suffix that does not
+// match c is an error, because a client that publishes to submit.… directly could otherwise
+// pass the permission check with another conversation's suffix.
 func ParseSubmitSubject(subject string) (ConversationID, Category, error) {
 	root, rest, _ := strings.Cut(subject, ".")
 	_, rest, _ = strings.Cut(rest, ".")
@@ -82,7 +82,7 @@ func ParseSubmitSubject(subject string) (ConversationID, Category, error) {
 	}
 	c, cat, err := parsePair(id, category)
 	if err == nil && spelled && letters != Letters(id) {
-		return "", "", fmt.Errorf("conversation %q is spelled %s: publish to status.…, and the server spells it", id, Quote(letters))
+		return "", "", fmt.Errorf("conversation %q does not match the subject suffix %s: publish to status.<conversation>.<category> instead", id, Quote(letters))
 	}
 	return c, cat, err
 }
@@ -99,12 +99,11 @@ func parsePair(id, category string) (ConversationID, Category, error) {
 	return c, cat, nil
 }
 
-// Letters is an id, or how ids begin, as a submission has it: "a.b.-.1" for "ab-1".
+// Letters splits an id or id prefix into one subject token per character: "ab-1" is "a.b.-.1".
 func Letters(id string) string { return strings.Join(strings.Split(id, ""), ".") }
 
-// ConversationOf finds the one conversation that a subscription or a request
-// reaches into: status.<c>.…, presence.<c> or edge.<c>.…. It is false for other
-// subjects and when the conversation token is a wildcard or no valid id.
+// ConversationOf returns the conversation of status.<c>.…, presence.<c> or edge.<c>.…. It
+// returns false for other subjects, and if the conversation token is a wildcard or invalid.
 func ConversationOf(subject string) (ConversationID, bool) {
 	root, rest, ok := strings.Cut(subject, ".")
 	if !ok || (root != subjectRoot && root != presenceRoot && root != edgeRoot) {
@@ -115,8 +114,8 @@ func ConversationOf(subject string) (ConversationID, bool) {
 	return c, err == nil
 }
 
-// CarriesStatuses reports whether statuses can come on a subject that somebody
-// subscribes to, a literal or a wildcard.
+// CarriesStatuses reports whether a subscription to the literal or wildcard subject can
+// receive statuses.
 func CarriesStatuses(subject string) bool {
 	root, _, _ := strings.Cut(subject, ".")
 	return root == subjectRoot || root == "*" || root == ">"

@@ -32,15 +32,15 @@ func (e *envelope) timestamp(payload []byte) ([]byte, *Error) {
 	}
 	inUTC, err := t.UTC().AppendText(make([]byte, 0, len(time.RFC3339Nano)))
 	if err != nil {
-		return nil, ErrBadTimestamp.Withf("timestamp %s has no four-digit year in UTC", Quote(string(text)))
+		return nil, ErrBadTimestamp.Withf("timestamp %s is outside the years 0000 to 9999 in UTC", Quote(string(text)))
 	}
 	return inUTC, nil
 }
 
-// ParseTime reads a moment as RFC 3339 has it, in UTC: "2024-01-19T12:00:00Z". T and
-// Z may be small letters. A leap second, 23:59:60 in UTC at the end of a month, is the
-// first second of the next day, as POSIX counts it: few who read it know the other
-// form. Package time takes neither, and some texts that are not RFC 3339.
+// ParseTime parses an RFC 3339 timestamp such as "2024-01-19T12:00:00Z" and returns it in UTC.
+// Unlike package time, it rejects text that is not RFC 3339 and accepts lower-case t and z,
+// and leap seconds. A leap second (23:59:60 UTC at the end of a month) becomes the first
+// second of the next day, as in POSIX, because few consumers can parse the other form.
 func ParseTime(text string) (time.Time, error) {
 	t, _, ok := parseRFC3339([]byte(text))
 	if !ok {
@@ -48,7 +48,7 @@ func ParseTime(text string) (time.Time, error) {
 	}
 	t = t.UTC()
 	if t.Year() < 0 || t.Year() > 9999 {
-		return time.Time{}, fmt.Errorf("%s has no four-digit year in UTC", Quote(text))
+		return time.Time{}, fmt.Errorf("%s is outside the years 0000 to 9999 in UTC", Quote(text))
 	}
 	return t, nil
 }

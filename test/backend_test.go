@@ -226,7 +226,7 @@ func testBackEnd(t *testing.T, language string) {
 	if log := b.s.Log(); strings.Contains(log, backEndSecret) {
 		t.Error("the log has the secret")
 	}
-	wantIn(t, "who is not the team", post(t, b.s.HTTP+"/v1/directory/changed"), "401", "not signed")
+	wantIn(t, "who is not the team", post(t, b.s.HTTP+"/v1/directory/changed"), "401", "signature is missing or invalid")
 }
 
 // post is the answer to an empty request.

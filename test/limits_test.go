@@ -86,7 +86,7 @@ limits { categories: 1000, subscriptions: 1000, subscription_changes: 10000, ope
 		refusals("unavailable", "false"):        2,
 		"statuswire_fanout_subscriptions_limit": 64,
 	})
-	for text, n := range map[string]int{"nearly as many different subjects": 2, "further ones are refused": 2} {
+	for text, n := range map[string]int{"upstream subscriptions are close to the limit": 2, "upstream subscription limit reached": 2} {
 		if got := strings.Count(s.Log(), text); got != n { // once for each of the two clients, who come one after the other
 			t.Errorf("%d lines of the log say %q, want %d", got, text, n)
 		}

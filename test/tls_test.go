@@ -183,7 +183,7 @@ func TestOverTLSASlowReaderIsClosedAndOthersGoOn(t *testing.T) {
 	}
 	text := strings.Repeat("x", 60_000)
 	sent := int64(0)
-	for ; !strings.Contains(s.Log(), "slow browser closed") && sent < 2000; sent++ {
+	for ; !strings.Contains(s.Log(), "closed slow client") && sent < 2000; sent++ {
 		if _, err := js.Publish("status.tls.engine", []byte(`{"text":"`+text+`"}`)); err != nil {
 			t.Fatal(err)
 		}

@@ -97,24 +97,24 @@ func TestWhyIsRight(t *testing.T) {
 		{"the owner", "alice", "", "status.c1.engine", "", true, `"alice" owns "c1"`},
 		{"a member", "bob", "", "status.c1.deploy", "", true, `"bob" is a member of "c1", which "alice" owns`},
 		{"a member in a queue group", "bob", "", "status.c1.engine", "workers", true, "is a member"},
-		{"a stranger", "mallory", "", "status.c1.engine", "", false, "neither the owner"},
+		{"a stranger", "mallory", "", "status.c1.engine", "", false, "is not a member of"},
 		{"an unknown conversation", "alice", "", "status.nope.engine", "", false, `there is no conversation "nope"`},
-		{"an unknown category", "alice", "", "status.c1.nonsense", "", true, `"nonsense" is none of its categories`},
+		{"an unknown category", "alice", "", "status.c1.nonsense", "", true, `"nonsense" is not one of its categories`},
 		{"a wildcard over one conversation", "alice", "", "status.c1.*", "", true, "owns"},
-		{"a wildcard over more categories than the limit", "alice", "", "status.wide.*", "", false, "categories is hit"},
-		{"a wildcard over all conversations", "alice", "", "status.*.engine", "", false, "no single conversation"},
-		{"everything", "alice", "", ">", "", false, "no single conversation"},
+		{"a wildcard over more categories than the limit", "alice", "", "status.wide.*", "", false, "categories limit reached"},
+		{"a wildcard over all conversations", "alice", "", "status.*.engine", "", false, "does not name a single conversation"},
+		{"everything", "alice", "", ">", "", false, "does not name a single conversation"},
 		{"a wildcard over all that follows", "alice", "", "status.c1.>", "", true, "owns"},
 		{"more tokens than a status has", "alice", "", "status.c1.engine.x", "", false, "does not allow"},
 		{"presence as a member", "bob", "", "presence.c1", "", true, "is a member"},
-		{"presence as a stranger", "mallory", "", "presence.c1", "", false, "neither the owner"},
-		{"an inbox", "mallory", "", "_INBOX.abc.*", "", true, "no single conversation"},
+		{"presence as a stranger", "mallory", "", "presence.c1", "", false, "is not a member of"},
+		{"an inbox", "mallory", "", "_INBOX.abc.*", "", true, "does not name a single conversation"},
 		{"another part's inbox", "alice", "", "_INBOX_gateway.>", "", false, "does not allow"},
 		{"the server's own subjects", "alice", "", "$SYS.>", "", false, "does not allow"},
 		{"the stream's interface", "alice", "publish", "$JS.API.STREAM.PURGE.STATUS", "", false, "does not allow"},
 		{"the queue group that is the server's", "alice", "", "status.c1.engine", "_sys_", false, ""},
 		{"a join as the owner", "alice", "", "edge.c1.join", "", true, "allows to publish"},
-		{"a join as a stranger", "mallory", "", "edge.c1.join", "", false, "neither the owner"},
+		{"a join as a stranger", "mallory", "", "edge.c1.join", "", false, "is not a member of"},
 		{"a join in another's name", "bob", "", "edge.c1.join.alice", "", false, "does not allow"},
 		{"publishing a status", "alice", "publish", "status.c1.engine", "", false, "does not allow to publish"},
 		{"listening to requests", "alice", "subscribe", "edge.c1.join", "", false, "does not allow"},
@@ -180,7 +180,7 @@ func TestWhyAtALimit(t *testing.T) {
 		{"categories", "carla", 1, 10, func(i int) (string, string) {
 			subject := fmt.Sprintf("status.carla0.x%d", i)
 			return fmt.Sprintf("SUB %s %d", subject, i), subject
-		}, `categories 10 of 10, subscription_changes \d+ of 11, grant_changes 1 of 120: categories is hit`},
+		}, `categories 10 of 10, subscription_changes \d+ of 11, grant_changes 1 of 120: categories limit reached`},
 		{"subscriptions", "susan", 0, 12, func(i int) (string, string) {
 			subject := fmt.Sprintf("_INBOX.%d", i)
 			return fmt.Sprintf("SUB %s %d", subject, i), subject
@@ -227,12 +227,12 @@ func TestWhyForPeople(t *testing.T) {
 	s.run(t, "conversation", "create", "c1", "--owner", "alice")
 	out := s.run(t, "why", "--user", "alice", "--subject", "status.c1.engine")
 	for _, want := range []string{
-		`user        "alice" is not connected: what follows is for the next connection`,
+		`user        "alice" is not connected: the steps below apply to the next connection`,
 		`membership  "alice" owns "c1"`,
 		`              from: directory entry "c1"`,
-		`grant       the grant of the next connection would grow by a join: then it covers "c1" until `,
-		`              from: what the callout would sign now`,
-		`limits      the next connection: subscriptions 0 of 64, categories 0 of 10, subscription_changes 0 of 30, grant_changes 0 of 120: none is hit`,
+		`grant       the grant of the next connection would be extended to this conversation; it then covers "c1" until `,
+		`              from: grant that the auth callout would issue now`,
+		`limits      the next connection: subscriptions 0 of 64, categories 0 of 10, subscription_changes 0 of 30, grant_changes 0 of 120: no limit reached`,
 		`verdict     allowed`,
 	} {
 		if !strings.Contains(out, want) {

@@ -109,7 +109,7 @@ func TestAnArgumentThatIsNotUTF8IsRefused(t *testing.T) {
 		{[]string{"conversation", "create", "c1", "--owner=é\xff"}, `argument 4, "--owner=é\xff": column 10: byte 0xff is not UTF-8: write it as UTF-8`},
 		{[]string{"session", "kick", "--user", "alice", "--reason", "\xc0\xaf"}, `argument 6, "\xc0\xaf": column 1: byte 0xc0 is not UTF-8: write it as UTF-8`},
 		{[]string{"serve", "--data", "data\xe9"}, `argument 3, "data\xe9": column 5: byte 0xe9 is not UTF-8: write it as UTF-8`},
-		{[]string{"token", "--user", "\ufffd"}, "--user: bad user id \"\ufffd\": U+FFFD stands for what could not be read: write the id as UTF-8"},
+		{[]string{"token", "--user", "\ufffd"}, "--user: bad user id \"\ufffd\": it contains the replacement character U+FFFD: encode the id as UTF-8"},
 	} {
 		var out, complaint bytes.Buffer
 		code := run(t.Context(), tt.args, streams{strings.NewReader(""), &out, &complaint})

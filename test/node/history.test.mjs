@@ -96,7 +96,7 @@ for (const client of clients) {
         [{ categories: ["*"] }, "400", /bad category/],
         [{ limit: 10_001 }, "400", /from 1 to 10000/],
         [{ nonsense: 1 }, "400", /unknown field "nonsense"/],
-        [{ after: Number.MAX_SAFE_INTEGER }, "409", /begin from nothing/],
+        [{ after: Number.MAX_SAFE_INTEGER }, "409", /start over/],
       ]) {
         const { refusal } = await history(browser, c, wanted);
         assert.equal(refusal.headers.get("Nats-Service-Error-Code"), code, JSON.stringify(wanted));

@@ -173,8 +173,8 @@ export class Session implements Peer {
   #history(conversation: string, reply: string, query: Query): void {
     const { stream } = this.#house;
     if (!stream.has(query)) {
-      const whose = query.epoch === undefined || query.epoch === stream.epoch ? "above the stream's last sequence, so its data was reset" : "of another epoch, so the server's data was reset";
-      const description = `the position is ${whose}: forget all positions and begin from nothing`;
+      const whose = query.epoch === undefined || query.epoch === stream.epoch ? "above the stream's last sequence, so its data was reset" : "from another epoch, so the server's data was reset";
+      const description = `the position is ${whose}: discard all positions and start over`;
       const headers = { "Nats-Service-Error": description, "Nats-Service-Error-Code": "409" };
       this.send({ subject: reply, headers, payload: JSON.stringify({ error: { code: 409, err_code: 20121, description } }) });
       return;

@@ -44,9 +44,9 @@ func TestOnlyAKeySetOfTheIssuersOwnIsTaken(t *testing.T) {
 		why    string // "": it is taken
 	}{
 		{"a set", func(w http.ResponseWriter, _ *http.Request) { _, _ = w.Write(set) }, ""},
-		{"a page", func(w http.ResponseWriter, _ *http.Request) { _, _ = w.Write([]byte("<html>log in first")) }, "not one JSON object"},
-		{"nothing", func(http.ResponseWriter, *http.Request) {}, "not one JSON object"},
-		{"half of a set", func(w http.ResponseWriter, _ *http.Request) { _, _ = w.Write(set[:len(set)/2]) }, "not one JSON object"},
+		{"a page", func(w http.ResponseWriter, _ *http.Request) { _, _ = w.Write([]byte("<html>log in first")) }, "not a single JSON object"},
+		{"nothing", func(http.ResponseWriter, *http.Request) {}, "not a single JSON object"},
+		{"half of a set", func(w http.ResponseWriter, _ *http.Request) { _, _ = w.Write(set[:len(set)/2]) }, "not a single JSON object"},
 		{"a set that breaks off", func(w http.ResponseWriter, _ *http.Request) {
 			w.Header().Set("Content-Length", "100000")
 			_, _ = w.Write(set)

@@ -139,7 +139,7 @@ func TestBadDiscoveryDocumentNamesTheCause(t *testing.T) {
 		`{"issuer":"URL/other","jwks_uri":"URL/keys"}`: "must be exactly the same",
 		`{"issuer":"URL/realm"}`:                       "jwks_uri is no address",
 		`{"issuer":"URL/realm","jwks_uri":"URL/gone"}`: "404",
-		`<html>`: "not one JSON object",
+		`<html>`: "not a single JSON object",
 	} {
 		is := identity.Issuer{Name: mockProvider(t, document, nil) + "/realm", JWKS: identity.JWKS{Discovery: true}}
 		if _, _, err := identity.Fetch(t.Context(), is); err == nil || !strings.Contains(err.Error(), want) {

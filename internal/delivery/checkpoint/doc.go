@@ -1,19 +1,18 @@
-// Package checkpoint remembers how far the statuses of each resumable connection are
-// known to have arrived, so that the browser's next connection goes on from there.
+// Package checkpoint records the position up to which each resumable connection has
+// received its statuses, so that the client's next connection continues from there. In
+// identifiers and stream names a checkpoint is called a mark.
 //
-//	gateway ──▶ Holder, one for each connection ──▶ Store ◀── Keeper ◀──▶ stream MARKS
+//	clientconn ──▶ Holder, one per connection ──▶ Store ◀── Keeper ◀──▶ stream MARKS
 //
-// A connection is known by its Key: its user, and the name that its browser gave
-// it. While it is open its marks are its Holder's. When it ends they are away: the
-// next connection with the same key takes them over, or they are forgotten after
-// Options.Keep.
+// A connection's Key is its user and a name chosen by the client. While the connection is
+// open, its Holder owns the checkpoints. After it closes they are "away": the next
+// connection with the same key takes them over, or they expire after Options.Keep.
 //
-//	          Open                Close                  Keep is over
-//	(nothing) ────▶ held by one ───────▶ away ──────────────────────▶ (forgotten)
+//	          Open                Close                  Keep has elapsed
+//	(nothing) ────▶ held by one ───────▶ away ──────────────────────▶ (deleted)
 //	                 or several  ◀─────── │
-//	                               Open   │ another one needs the room ▶ (forgotten)
+//	                               Open   │ evicted to free memory ──▶ (deleted)
 //
-// Whenever it is not sure how far something has arrived, the lower place counts:
-// what comes twice can be told apart by its sequence, what is missing cannot be
-// seen at all.
+// When in doubt the lower position wins: a client can detect a duplicate by its sequence,
+// but cannot detect a missing status.
 package checkpoint

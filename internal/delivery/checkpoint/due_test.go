@@ -135,7 +135,7 @@ func TestOptionsAtTheirBounds(t *testing.T) {
 		t.Fatal("no error")
 	}
 	for _, name := range []string{"Keep", "MaxKeys", "MaxBytes", "MaxAwayPerUser", "WriteEvery", "RewriteEvery", "MaxWriteRate", "Timeout"} {
-		if !strings.Contains(err.Error(), "marks: "+name+" is ") {
+		if !strings.Contains(err.Error(), "checkpoint: "+name+" is ") {
 			t.Errorf("%s is not named: %v", name, err)
 		}
 	}
@@ -145,7 +145,7 @@ func TestAnOperatorHearsOfAStreamThatTakesNothingOnce(t *testing.T) {
 	s := newServer(t)
 	var log logtest.Log
 	store, k := s.process(checkpoint.Options{WriteEvery: 5 * time.Millisecond, Logger: slog.New(slog.NewTextHandler(&log, nil))})
-	const text = "the marks cannot be written"
+	const text = "failed to write checkpoints"
 	h := open(t, store, key("alice", "1"))
 	for i := range 2 {
 		before := k.Stats().Failures
@@ -184,7 +184,7 @@ func TestAnOperatorHearsOfMarksThatCannotBeRead(t *testing.T) {
 	var nonsense logtest.Log
 	_, k = s.process(checkpoint.Options{Logger: slog.New(slog.NewTextHandler(&nonsense, nil))})
 	stop(t, k)
-	if n := nonsense.Count("marks that make no sense"); n != 1 {
+	if n := nonsense.Count("ignoring invalid stored checkpoints"); n != 1 {
 		t.Errorf("nonsense in the stream was logged %d times", n)
 	}
 	var gone logtest.Log
@@ -196,7 +196,7 @@ func TestAnOperatorHearsOfMarksThatCannotBeRead(t *testing.T) {
 		t.Fatal(err)
 	}
 	stop(t, k)
-	if n := gone.Count("the marks of an earlier process cannot be read"); n != 1 {
+	if n := gone.Count("failed to load checkpoints"); n != 1 {
 		t.Errorf("a stream that there is not was logged %d times", n)
 	}
 }

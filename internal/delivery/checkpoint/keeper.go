@@ -52,7 +52,7 @@ type KeeperStats struct {
 func NewKeeper(nc *nats.Conn, stream, node string, store *Store) (*Keeper, error) {
 	js, err := jetstream.New(nc)
 	if err != nil {
-		return nil, fmt.Errorf("marks: %w", err)
+		return nil, fmt.Errorf("checkpoint: %w", err)
 	}
 	return &Keeper{
 		store: store, opts: store.opts, nc: nc, js: js, stream: stream, node: node,
@@ -75,7 +75,7 @@ func (k *Keeper) Start(ctx context.Context) error {
 		}
 	}
 	if err := k.readBack(ctx); err != nil {
-		k.opts.Logger.Warn("the marks of an earlier process cannot be read: its browsers begin from now", "error", err)
+		k.opts.Logger.Warn("failed to load checkpoints; reconnecting clients will receive only new statuses", "error", err)
 	}
 	go k.run() // ends with Stop
 	return nil
@@ -101,17 +101,17 @@ func (k *Keeper) Stop(ctx context.Context) error {
 	select {
 	case <-k.done:
 	case <-ctx.Done():
-		return fmt.Errorf("marks: stop: %w", ctx.Err())
+		return fmt.Errorf("checkpoint: stop: %w", ctx.Err())
 	}
 	if !first {
 		return nil
 	}
 	if _, err := k.write(ctx, k.store.due()); err != nil {
 		if len(k.hears) > 0 {
-			k.opts.Logger.Warn("the last marks are not written: the other nodes know them", "error", err)
+			k.opts.Logger.Warn("failed to write final checkpoints; the other nodes have copies", "error", err)
 			return nil
 		}
-		return fmt.Errorf("marks: the last ones are not written: %w", err)
+		return fmt.Errorf("checkpoint: write final checkpoints: %w", err)
 	}
 	return nil
 }
@@ -139,7 +139,7 @@ func (k *Keeper) run() {
 		}
 		size, err := k.write(ctx, keys)
 		if err != nil && !failing {
-			k.opts.Logger.Warn("the marks cannot be written: trying again", "error", err)
+			k.opts.Logger.Warn("failed to write checkpoints; retrying", "error", err)
 		}
 		failing = err != nil
 		// What all connections write in one go is bounded by how long it may take.
@@ -197,10 +197,10 @@ func (k *Keeper) write(ctx context.Context, keys []Key) (size int, err error) {
 		for i, r := range records {
 			line, err := appendRecord(nil, r)
 			if err == nil && len(line) > maxMessageBytes {
-				err = fmt.Errorf("the marks of a connection take %d bytes", len(line))
+				err = fmt.Errorf("checkpoints of one connection are too large: %d bytes", len(line))
 			}
 			if err != nil {
-				k.opts.Logger.Error("a mark cannot be written", "error", err)
+				k.opts.Logger.Error("failed to encode checkpoint", "error", err)
 				continue
 			}
 			if len(message)+len(line) > maxMessageBytes {

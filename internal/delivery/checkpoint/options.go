@@ -72,12 +72,12 @@ func (o Options) Validate() error {
 	var errs []error
 	atLeast := func(name string, got, least int) {
 		if got < least {
-			errs = append(errs, fmt.Errorf("marks: %s is %d: it must be at least %d", name, got, least))
+			errs = append(errs, fmt.Errorf("checkpoint: %s is %d: it must be at least %d", name, got, least))
 		}
 	}
 	positive := func(name string, got time.Duration) {
 		if got < time.Millisecond {
-			errs = append(errs, fmt.Errorf("marks: %s is %v: it must be at least 1ms", name, got))
+			errs = append(errs, fmt.Errorf("checkpoint: %s is %v: it must be at least 1ms", name, got))
 		}
 	}
 	positive("Keep", o.Keep)

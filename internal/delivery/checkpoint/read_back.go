@@ -24,7 +24,7 @@ const (
 	readBytes    = 4 << 20
 )
 
-var errBehind = errors.New("marks: the server that was asked does not have all of the stream yet")
+var errBehind = errors.New("checkpoint: the replica that replied has not caught up with the stream")
 
 // past is what the stream has, as far as it was read.
 type past struct {
@@ -82,7 +82,7 @@ func (k *Keeper) readOn(ctx context.Context, p *past) error {
 func (k *Keeper) take(p *past, m *jetstream.RawStreamMsg, made time.Time) {
 	records, err := readRecords(m.Data)
 	if err != nil {
-		k.opts.Logger.Warn("marks that make no sense are left out", "error", err)
+		k.opts.Logger.Warn("ignoring invalid stored checkpoints", "error", err)
 	}
 	byThisClock(records, m.Header, made)
 	node := nodeOf(m.Subject)

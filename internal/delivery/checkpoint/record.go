@@ -56,7 +56,7 @@ func split(subject string) (c status.ConversationID, last string, err error) {
 	rest, ok := strings.CutPrefix(subject, subjectPrefix)
 	id, last, _ := strings.Cut(rest, ".")
 	if !ok || last == "" || strings.Contains(last, ".") {
-		return "", "", fmt.Errorf("%q is no subject of statuses", subject)
+		return "", "", fmt.Errorf("%q is not a status subject", subject)
 	}
 	c, err = status.ParseConversationID(id)
 	return c, last, err
@@ -123,11 +123,11 @@ func readRecords(data []byte) ([]record, error) {
 func readRecord(line []byte) (record, error) {
 	w, err := strictjson.DecodeRecord[wireRecord](line)
 	if err != nil {
-		return record{}, fmt.Errorf("a mark that is no JSON: %w", err)
+		return record{}, fmt.Errorf("checkpoint is not valid JSON: %w", err)
 	}
 	// The rules for user ids apply at login, not to what another version has stored.
 	if w.User == "" || !Resumable(w.Name) || w.Connections < 0 {
-		return record{}, errors.New("a mark without a valid user, name or number of connections")
+		return record{}, errors.New("checkpoint has an invalid user, name or connection count")
 	}
 	r := record{key: Key{w.User, w.Name}, version: w.Version, connections: max(1, w.Connections), ids: w.IDs, over: w.Over, marks: map[string]spot{}}
 	for c, marks := range w.Marks {

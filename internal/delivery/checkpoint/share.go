@@ -22,7 +22,7 @@ func (k *Keeper) share() error {
 	for _, subject := range []string{subjectRoot + "*", subjectRoot + "*" + subjectNow} {
 		sub, err := k.nc.Subscribe(subject, k.hear)
 		if err != nil {
-			return fmt.Errorf("marks: hear other nodes: %w", err)
+			return fmt.Errorf("checkpoint: subscribe to other nodes: %w", err)
 		}
 		k.hears = append(k.hears, sub)
 	}
@@ -60,7 +60,7 @@ func (k *Keeper) hear(m *nats.Msg) {
 	}
 	records, err := readRecords(m.Data)
 	if err != nil {
-		k.opts.Logger.Warn("marks of another node that make no sense are left out", "node", node, "error", err)
+		k.opts.Logger.Warn("ignoring invalid checkpoints from another node", "node", node, "error", err)
 	}
 	byThisClock(records, m.Header, time.Now())
 	for _, r := range records {
@@ -74,7 +74,7 @@ func (k *Keeper) tell() {
 	var lines []byte
 	send := func() {
 		if err := k.nc.PublishMsg(message(subjectRoot+k.node+subjectNow, lines)); err != nil {
-			k.opts.Logger.Warn("other nodes hear later how far browsers are", "error", err)
+			k.opts.Logger.Warn("failed to send checkpoints to other nodes; they will be updated later", "error", err)
 		}
 		lines = nil
 	}

@@ -139,7 +139,7 @@ func (f *Fanout) checked(t *feed, err error) {
 	if err == nil || f.set.ctx().Err() != nil {
 		return
 	}
-	f.opts.Logger.Warn("cannot check a topic", "subject", t.Subject(), "error", err)
+	f.opts.Logger.Warn("failed to check subject for missed statuses", "subject", t.Subject(), "error", err)
 	f.set.due.Soon(t)
 	pause.For(f.set.ctx().Done(), 10*f.opts.RetryWait)
 }

@@ -46,7 +46,7 @@ func (f *Fanout) Forget(c status.ConversationID) {
 func (f *Fanout) noteUnheard(refusal error) {
 	for _, subject := range []string{purgeOrder, deleteOrder} {
 		if strings.Contains(refusal.Error(), subject) && f.set.distrust() {
-			f.opts.Logger.Error("nobody is served from memory, as nats.conf does not let the fan-out hear what is deleted: allow $FANOUT_KEY to subscribe to it", "subject", subject)
+			f.opts.Logger.Error("replay cache disabled because the fan-out cannot observe deletions: allow $FANOUT_KEY to subscribe to this subject in nats.conf", "subject", subject)
 		}
 	}
 }

@@ -43,7 +43,7 @@ func (f *Fanout) CheckEpoch() {
 	if len(old) == 0 {
 		return
 	}
-	f.opts.Logger.Error("the stream of statuses was made anew: ending what is subscribed to", "topics", len(old))
+	f.opts.Logger.Error("status stream was re-created; ending its subscriptions", "topics", len(old))
 	for _, t := range old {
 		t.Retire(fmt.Sprintf("statuses of %q are missing, as the server's data was reset: subscribe again and read the history", t.Subject()))
 	}

@@ -203,7 +203,7 @@ func (s *feedSet) release(f *feed, drain bool) {
 		end = f.upstream.Drain
 	}
 	if err := end(); err != nil && !s.nc.IsClosed() {
-		s.opts.Logger.Warn("cannot end an upstream subscription", "subject", f.key.subject, "error", err)
+		s.opts.Logger.Warn("failed to close upstream subscription", "subject", f.key.subject, "error", err)
 	}
 }
 

@@ -43,7 +43,7 @@ type group struct {
 const MaxGroups = 10
 
 // ErrGroups is returned for one more.
-var ErrGroups = errors.New("the user has as many queue groups in the conversation as one may have")
+var ErrGroups = errors.New("user has reached the limit of queue groups in this conversation")
 
 // member is a user in the conversation that the root of a groupKey names.
 type member struct {
@@ -143,5 +143,5 @@ func nth(lists [][]topic.Recipient, i int) topic.Recipient {
 		}
 		i -= len(l)
 	}
-	panic("fanout: beyond the last member")
+	panic("fanout: member index out of range")
 }

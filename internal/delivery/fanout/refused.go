@@ -24,7 +24,7 @@ func (f *Fanout) findRefused() {
 			if err == nil || f.set.ctx().Err() != nil {
 				break
 			}
-			f.opts.Logger.Error("the server has refused a subscription, and cannot be asked which", "error", err)
+			f.opts.Logger.Error("failed to find out which upstream subscription the NATS server rejected", "error", err)
 			if attempt == f.opts.RepairAttempts {
 				break // the checks find what does not come
 			}
@@ -36,7 +36,7 @@ func (f *Fanout) findRefused() {
 // endRefused compares the topics with what the server has.
 func (f *Fanout) endRefused() error {
 	if f.opts.Interest == nil {
-		return errors.New("nobody says what the server has")
+		return errors.New("cannot list the server's subscriptions: Options.Interest is not set")
 	}
 	ctx, cancel := context.WithTimeout(f.set.ctx(), f.opts.ReplayTimeout)
 	defer cancel()
@@ -63,7 +63,7 @@ func (f *Fanout) endRefused() error {
 		if _, ok := has[t.Interest()]; ok || !f.set.detach(t) {
 			continue
 		}
-		f.opts.Logger.Error("the server has refused a subscription", "subject", t.Subject())
+		f.opts.Logger.Error("NATS server rejected an upstream subscription", "subject", t.Subject())
 		t.Retire(reasonRefused)
 	}
 	return nil

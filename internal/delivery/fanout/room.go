@@ -17,7 +17,7 @@ import (
 type Interest struct{ Subject, Queue string }
 
 // ErrFull is returned when the server allows no further subscription.
-var ErrFull = errors.New("the connection to the server has as many subscriptions as it may have")
+var ErrFull = errors.New("upstream connection has reached its subscription limit")
 
 const (
 	// reserved is how many subscriptions are left for what is no topic: answers,
@@ -92,10 +92,10 @@ func (s *feedSet) takeRoomLocked() error {
 	ok, tell := s.room.take(s.kept.Len())
 	switch tell {
 	case nearlyFull:
-		s.opts.Logger.Error("browsers subscribe to nearly as many different subjects as the server allows: raise max_subscriptions in nats.conf",
+		s.opts.Logger.Error("upstream subscriptions are close to the limit: raise max_subscriptions in nats.conf",
 			"subscriptions", s.nc.NumSubscriptions(), "limit", s.room.max)
 	case nowFull:
-		s.opts.Logger.Error("browsers subscribe to as many different subjects as the server allows, further ones are refused: raise max_subscriptions in nats.conf",
+		s.opts.Logger.Error("upstream subscription limit reached, rejecting subscriptions to new subjects: raise max_subscriptions in nats.conf",
 			"subscriptions", s.nc.NumSubscriptions(), "limit", s.room.max)
 	}
 	if !ok {

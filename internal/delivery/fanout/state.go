@@ -16,7 +16,7 @@ const stateFresh = time.Second
 
 // errStateUnavailable says that nothing can be known of any topic at the moment: the server is away,
 // or the stream has no leader, and nobody says how it is.
-var errStateUnavailable = errors.New("the stream does not say how it is")
+var errStateUnavailable = errors.New("stream state is unavailable")
 
 // streamState is the stream's state as it was last read. Safe for concurrent use.
 type streamState struct {
@@ -119,7 +119,7 @@ func unsaid(before recovery.StreamState, upTo uint64) recovery.StreamState {
 }
 
 // errMadeAnew says that what was read is of two streams.
-var errMadeAnew = errors.New("the stream was made anew")
+var errMadeAnew = errors.New("stream was re-created")
 
 // stateSince reads the stream's state once more, behind what was read since before.
 func (s *feedSet) stateSince(before recovery.StreamState) (recovery.StreamState, error) {

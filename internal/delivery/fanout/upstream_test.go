@@ -69,7 +69,7 @@ func TestOneSubscriptionTooManyIsRefusedAndTheOthersAreLive(t *testing.T) {
 		t.Error(err)
 	}
 	// The alarm is given once, not by each who is refused.
-	if n, full := log.Count("nearly as many"), log.Count("further ones are refused"); n != 1 || full != 1 {
+	if n, full := log.Count("close to the limit"), log.Count("subscription limit reached"); n != 1 || full != 1 {
 		t.Errorf("%d alarms before, %d when it was full", n, full)
 	}
 	// There is room again as soon as somebody leaves, and the next alarm after many have.
@@ -77,7 +77,7 @@ func TestOneSubscriptionTooManyIsRefusedAndTheOthersAreLive(t *testing.T) {
 	if _, err := r.fanout.Subscribe(t.Context(), "presence.c1", "", "1", newCollector()); err != nil {
 		t.Errorf("when one has left: %v", err)
 	}
-	if n := log.Count("nearly as many"); n != 1 {
+	if n := log.Count("close to the limit"); n != 1 {
 		t.Errorf("%d alarms of one episode", n)
 	}
 	for _, s := range subs[6:] {
@@ -86,7 +86,7 @@ func TestOneSubscriptionTooManyIsRefusedAndTheOthersAreLive(t *testing.T) {
 	if _, _, err := r.follow(100); !errors.Is(err, fanout.ErrFull) {
 		t.Error(err)
 	}
-	if n := log.Count("nearly as many"); n != 2 {
+	if n := log.Count("close to the limit"); n != 2 {
 		t.Errorf("%d alarms of two episodes", n)
 	}
 }

@@ -1,43 +1,38 @@
-// Package presence knows who is present in each conversation, on all nodes, and
-// tells those who watch it. Present is who has a subscription there.
+// Package presence tracks, across all nodes, which users have a subscription in each
+// conversation, and announces changes.
 //
-// The gateways are the source: they call Join and Leave for each connection. A
-// node's own connections, damped, are its replica; nodes exchange replicas in
-// core NATS, and the sum of all replicas is what List answers:
+// The gateway calls Join and Leave for each connection. A node's debounced connections
+// form its replica. Nodes exchange replicas over core NATS, and List returns their sum:
 //
 //	Join, Leave ─▶ local ─▶ own replica ──presence.node.diff, .snapshot, .bye──▶ other nodes
 //	                            │                                                  │
 //	List, edge ◀── view: the sum of the replicas ◀── their replicas ◀──────────────┘
 //	                            │
-//	                            └── announcer ──presence.<c>──▶ browsers, services
+//	                            └── announcer ──presence.<c>──▶ clients, services
 //
-// # Damping
+// # Debouncing
 //
-// A join counts at once. A connection that left counts for five seconds more, or
-// until another of the same user in the same conversation takes its place: a
-// reload changes nothing that anybody sees.
+// A join takes effect at once. A closed connection counts for five more seconds, or until
+// the same user joins the conversation again, so a page reload causes no visible change.
 //
 // # Nodes
 //
-// A node numbers its changes. A diff has the entries that changed, each with its
-// new value; a snapshot has all entries of a range of buckets, as of a number. Per
-// entry the highest number wins, so replicas converge whatever is lost, doubled or
-// overtaken (replica.apply, which is pure). Snapshots come every five seconds,
-// without entries while no other node is known.
+// Each node numbers its changes. A diff has the new values of the changed entries; a
+// snapshot has all entries in a range of buckets as of one number. The highest number wins
+// per entry, so replicas converge despite lost, duplicated or reordered messages
+// (replica.apply). Snapshots are sent every five seconds, and are empty while no other
+// node is known.
 //
-//	           heard                     bye
+//	       any message                   bye
 //	unknown ─────────▶ known ─────────────────────▶ ended ──grace──▶ its members leave
 //	           ▲         │ newer incarnation: the old members leave at once
 //	           └─────────┘ three snapshots missed: its members leave
 //
 // # Announcements
 //
-// One node announces a conversation: of those that are ready the one that the
-// conversation's id picks (rendezvous hashing), so that each watcher hears one
-// sequence of absolute values. The first announcement of a conversation by a node
-// is a whole list (Reset), and so is the confirmation that follows the last change
-// after a while and is repeated now and then: it mends what a watcher may have
-// missed. A node is ready a second after its start, when it has heard the others.
-// When two nodes find each other again after a partition, the announcers send whole
-// lists.
+// Rendezvous hashing of the conversation id picks one ready node as the announcer, so each
+// subscriber receives a single sequence of absolute values. A node is ready one second
+// after it starts, when it has heard from the others. The announcer sends the full list
+// (Reset) in its first announcement, after a partition heals, and shortly after the last
+// change. It repeats that confirmation periodically, for subscribers that missed an update.
 package presence

@@ -122,11 +122,11 @@ func encode(v any) []byte {
 func decode(subject string, data []byte) (message, error) {
 	verb := strings.TrimPrefix(subject, nodePrefix)
 	if verb != verbDiff && verb != verbSnapshot && verb != verbBye {
-		return message{}, fmt.Errorf("presence: verb %s is not known", status.Quote(verb))
+		return message{}, fmt.Errorf("presence: unknown verb %s", status.Quote(verb))
 	}
 	m, err := strictjson.DecodeRecord[message](data)
 	if err != nil {
-		return message{}, fmt.Errorf("presence: message of a node: %w", err)
+		return message{}, fmt.Errorf("presence: decode node message: %w", err)
 	}
 	m.verb = verb
 	if err := m.check(); err != nil {
@@ -138,16 +138,16 @@ func decode(subject string, data []byte) (message, error) {
 func (m message) check() error {
 	switch {
 	case !validNode(m.Node):
-		return fmt.Errorf("presence: node %s is no name", status.Quote(m.Node))
+		return fmt.Errorf("presence: invalid node name %s", status.Quote(m.Node))
 	case m.Incarnation == 0 || m.Incarnation > maxExactInt || m.Seq > maxExactInt:
-		return fmt.Errorf("presence: incarnation %d or number %d is out of range", m.Incarnation, m.Seq)
+		return fmt.Errorf("presence: incarnation %d or sequence %d is out of range", m.Incarnation, m.Seq)
 	case m.From < 0 || m.To > numBuckets || m.From > m.To:
 		return fmt.Errorf("presence: buckets %d to %d are out of range", m.From, m.To)
 	case m.verb != verbSnapshot && m.To != 0 || m.verb == verbBye && len(m.Entries) > 0:
-		return fmt.Errorf("presence: a %s has no such part", m.verb)
+		return fmt.Errorf("presence: unexpected field in %s message", m.verb)
 	}
 	if len(m.Lost) > maxLost {
-		return fmt.Errorf("presence: %d lost nodes are more than %d", len(m.Lost), maxLost)
+		return fmt.Errorf("presence: message lists %d lost nodes, at most %d are allowed", len(m.Lost), maxLost)
 	}
 	for _, e := range m.Entries {
 		if err := m.checkEntry(e); err != nil {
@@ -168,11 +168,11 @@ func (m message) checkEntry(e entry) error {
 	if m.verb == verbSnapshot {
 		least = 1
 		if b := e.key().bucket(); b < m.From || b >= m.To {
-			return fmt.Errorf("presence: an entry of bucket %d stands in buckets %d to %d", b, m.From, m.To)
+			return fmt.Errorf("presence: entry of bucket %d is outside the message's buckets %d to %d", b, m.From, m.To)
 		}
 	}
 	if e.Connections < least || e.Connections > maxConnections || e.Since < 0 || e.Since > maxUnixMillis {
-		return fmt.Errorf("presence: %d connections since %d are out of range", e.Connections, e.Since)
+		return fmt.Errorf("presence: connection count %d or start time %d is out of range", e.Connections, e.Since)
 	}
 	return nil
 }

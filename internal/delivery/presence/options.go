@@ -66,14 +66,14 @@ func (o Options) Validate() error {
 		value time.Duration
 	}{
 		{"grace", o.Grace}, {"snapshot interval", o.SnapshotInterval}, {"settle", o.Settle},
-		{"spacing", o.Spacing}, {"time to confirm", o.ConfirmAfter}, {"time to repeat", o.RepeatEvery},
+		{"spacing", o.Spacing}, {"confirmation delay", o.ConfirmAfter}, {"repeat interval", o.RepeatEvery},
 	} {
 		if d.value != 0 && d.value < time.Millisecond {
-			errs = append(errs, fmt.Errorf("presence: %s is %v: it must be at least 1ms, or left out for the default", d.name, d.value))
+			errs = append(errs, fmt.Errorf("presence: %s is %v: it must be at least 1ms, or 0 for the default", d.name, d.value))
 		}
 	}
 	if o.MaxMembers < 0 || o.MaxNodes < 0 || o.MaxNodes > maxLost {
-		errs = append(errs, fmt.Errorf("presence: at most %d members and %d nodes: neither may be negative, and %d nodes are the most", o.MaxMembers, o.MaxNodes, maxLost))
+		errs = append(errs, fmt.Errorf("presence: max members is %d and max nodes is %d: neither may be negative, and max nodes must not exceed %d", o.MaxMembers, o.MaxNodes, maxLost))
 	}
 	if o.Node != "" && !validNode(o.Node) {
 		errs = append(errs, fmt.Errorf("presence: node %.200q: use at most %d bytes of UTF-8 without control characters", o.Node, maxNodeBytes))

@@ -53,7 +53,7 @@ func newTracker(w wire, opts Options) (*Tracker, error) {
 		return nil, err
 	}
 	if opts.Node == "" {
-		return nil, errors.New("presence: the node needs a name")
+		return nil, errors.New("presence: the node name is required")
 	}
 	opts = opts.withDefaults()
 	return &Tracker{
@@ -197,7 +197,7 @@ func (t *Tracker) run(in <-chan *nats.Msg, unlisten func() error) {
 	defer close(t.done)
 	defer func() {
 		if err := unlisten(); err != nil {
-			t.opts.Logger.Warn("presence: unsubscribe", "error", err)
+			t.opts.Logger.Warn("presence: failed to unsubscribe", "error", err)
 		}
 	}()
 	timer := time.NewTimer(0)
@@ -228,7 +228,7 @@ func (t *Tracker) step() time.Duration {
 func (t *Tracker) publish(out []outgoing) {
 	for _, o := range out {
 		if err := t.wire.publish(o.subject, encode(o.body)); err != nil {
-			t.opts.Logger.Warn("presence: publish", "subject", o.subject, "error", err)
+			t.opts.Logger.Warn("presence: failed to publish", "subject", o.subject, "error", err)
 		}
 	}
 }
@@ -241,13 +241,13 @@ func (t *Tracker) receive(m *nats.Msg) {
 	t.received++
 	if err != nil {
 		t.invalid++
-		t.opts.Logger.Warn("presence: a message of a node makes no sense", "subject", m.Subject, "error", err)
+		t.opts.Logger.Warn("presence: ignoring invalid message from another node", "subject", m.Subject, "error", err)
 		return
 	}
 	nodes, clashes := len(t.state.peers), t.state.clashes
 	t.state.receive(time.Now(), msg)
 	if len(t.state.peers) > nodes {
-		t.opts.Logger.Info("presence: a node appeared", "node", msg.Node)
+		t.opts.Logger.Info("presence: discovered a node", "node", msg.Node)
 	}
 	if t.state.clashes > clashes {
 		t.opts.Logger.Warn("presence: another node has this node's name: give each its own server_name in nats.conf", "node", msg.Node)

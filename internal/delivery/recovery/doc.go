@@ -1,11 +1,11 @@
-// Package recovery is the rule by which nothing is lost and nothing comes twice: values
-// in, values out. It has no clock, and knows nobody who receives.
+// Package recovery detects lost and duplicate statuses from their sequences. It is pure
+// logic without clocks or receivers; package topic applies it.
 //
 //	status ──▶ Positions.See ──┬─▶ Deliver  it is the next one
-//	                           ├─▶ Drop     it came before
-//	                           └─▶ Mend     a Gap is to be filled first, by a Repair
+//	                           ├─▶ Drop     it is a duplicate
+//	                           └─▶ Mend     a Repair must fill a Gap first
 //
-// Positions say how far each literal subject of a topic is; a Place says how far
-// somebody who receives is, and is what they come back with. stream.go is what the rule
-// is told of the stream, and by whom.
+// Positions tracks the last sequence of each literal subject of a topic, and yields the
+// streampos.Position from which a receiver can resume. stream.go declares the interfaces
+// through which the stream is read.
 package recovery

@@ -63,8 +63,8 @@ type Stored struct {
 
 // ErrAheadOfStream is returned by a Replay whose place is above the last sequence
 // of the stream, or of another epoch: the place is of other data.
-var ErrAheadOfStream = errors.New("the place is not of the stream's data of now")
+var ErrAheadOfStream = errors.New("position does not belong to the current stream")
 
 // ErrBehind says that the stream's answer is older than what came from it: a replica
 // that lags behind has given it.
-var ErrBehind = errors.New("the stream's answer is older than what came live")
+var ErrBehind = errors.New("stream replica is behind the statuses already received")

@@ -1,9 +1,8 @@
-// Package natsproto turns bytes into NATS client protocol operations and back.
+// Package natsproto parses and encodes the NATS client protocol for package natsws.
 //
-// A connection is a stream of operations. Each starts with a verb, in either
-// case, and a line that ends with CR LF (a bare LF is taken as well); PUB and
-// HPUB are followed by a payload of the size that the line names and one more
-// CR LF. A browser sends:
+// A connection is a stream of operations. Each starts with a line that has a
+// case-insensitive verb and ends with CR LF (a bare LF is accepted too). PUB and HPUB are
+// followed by a payload of the declared size and another CR LF. A client sends:
 //
 //	CONNECT {json}
 //	PING
@@ -13,7 +12,7 @@
 //	PUB <subject> [reply] <bytes>
 //	HPUB <subject> [reply] <header bytes> <total bytes>
 //
-// and gets:
+// and receives:
 //
 //	INFO {json}
 //	MSG <subject> <sid> [reply] <bytes>
@@ -21,7 +20,6 @@
 //	PING, PONG, +OK
 //	-ERR '<text>'
 //
-// (docs.nats.io, "Client Protocol".) WebSocket frames carry pieces of that
-// stream: a frame may hold half an operation or many, so the Parser is fed
-// whatever arrives.
+// See "Client Protocol" on docs.nats.io. A WebSocket frame may hold part of an operation
+// or several, so the Parser accepts input in arbitrary chunks.
 package natsproto

@@ -1,6 +1,6 @@
-// Package strictjson reads JSON objects of strangers by the letter: names are compared
-// exactly, none may stand twice, and a value is of the type that is asked for or none.
-// encoding/json alone takes Sub for sub, of two the last, and bytes that are no UTF-8.
+// Package strictjson parses untrusted JSON objects strictly: names are case-sensitive and
+// unique, and values must have the requested type. encoding/json alone accepts Sub for
+// sub, duplicate names (the last wins) and invalid UTF-8.
 package strictjson
 
 import (
@@ -13,8 +13,8 @@ import (
 
 // How a JSON object cannot be read.
 var (
-	ErrNoObject = errors.New("not one JSON object in UTF-8")
-	ErrTwice    = errors.New("a name stands twice")
+	ErrNoObject = errors.New("not a single JSON object in UTF-8")
+	ErrTwice    = errors.New("duplicate field name")
 )
 
 // Read reads one JSON object into its fields, each as it is written: they are parts of

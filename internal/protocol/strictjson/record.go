@@ -13,7 +13,7 @@ import (
 )
 
 // ErrLetterCase means that a name differs from a known one only in letter case.
-var ErrLetterCase = errors.New("a name is written in the wrong letter case")
+var ErrLetterCase = errors.New("field name has the wrong letter case")
 
 // DecodeRecord decodes a stored record, or a message from another node, into the struct T.
 // Unknown fields are ignored, because a neighbouring version may have written it; order and

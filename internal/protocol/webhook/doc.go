@@ -1,12 +1,11 @@
-// Package webhook signs messages and believes those that are signed, as Standard Webhooks
-// (standardwebhooks.com) has it, for which there are libraries in most languages. Three
-// headers go with a body:
+// Package webhook signs and verifies the HTTP messages exchanged with an external
+// directory. It follows Standard Webhooks (standardwebhooks.com), which has libraries for
+// most languages. A message has three headers:
 //
-//	webhook-id         names the message: a new name for each, without a full stop
-//	webhook-timestamp  when it was signed, in seconds since 1970
+//	webhook-id         a unique message id that contains no period
+//	webhook-timestamp  the signing time, in Unix seconds
 //	webhook-signature  v1,BASE64(HMAC-SHA256(secret, "ID.TIMESTAMP.BODY"))
 //
-// While a secret is replaced there are several: a message is signed with each of them,
-// the signatures stand in one header with a space in between, and one that is known is
-// enough.
+// During secret rotation a message is signed with every secret. The signatures are
+// separated by spaces, and one valid signature is enough.
 package webhook

@@ -17,11 +17,11 @@ const Window = 5 * time.Minute
 // Why a message is not believed. All wrap ErrForged: its sender is told no more, the
 // operator is.
 var (
-	ErrForged    = errors.New("it is not to be believed")
-	ErrNotSigned = fmt.Errorf("%w: a header of the signature is missing or malformed", ErrForged)
-	ErrTime      = fmt.Errorf("%w: it was signed too long ago, or the clocks differ", ErrForged)
-	ErrSignature = fmt.Errorf("%w: its signature is of none of the secrets", ErrForged)
-	ErrReplayed  = fmt.Errorf("%w: it was here before", ErrForged)
+	ErrForged    = errors.New("webhook verification failed")
+	ErrNotSigned = fmt.Errorf("%w: a signature header is missing or malformed", ErrForged)
+	ErrTime      = fmt.Errorf("%w: the timestamp is too old, or the clocks differ", ErrForged)
+	ErrSignature = fmt.Errorf("%w: the signature matches no configured secret", ErrForged)
+	ErrReplayed  = fmt.Errorf("%w: the message was already received", ErrForged)
 )
 
 // maxRemembered bounds the messages that an Inbox remembers. Only who has a secret can

@@ -45,20 +45,20 @@ func ParseSecrets(text []byte) (Secrets, error) {
 		if in64, ok := bytes.CutPrefix(secret, []byte(encoded)); ok {
 			decoded, err := base64.RawStdEncoding.DecodeString(strings.TrimRight(string(in64), "="))
 			if err != nil {
-				return nil, fmt.Errorf("what follows %s in a secret is not base64", encoded)
+				return nil, fmt.Errorf("secret is not valid base64 after the prefix %s", encoded)
 			}
 			secret = decoded
 		}
 		if len(secret) < MinSecretBytes {
-			return nil, fmt.Errorf("a secret has %d bytes: use at least %d, as `openssl rand -hex 32` makes them", len(secret), MinSecretBytes)
+			return nil, fmt.Errorf("a secret has %d bytes: use at least %d, for example from `openssl rand -hex 32`", len(secret), MinSecretBytes)
 		}
 		all = append(all, secret)
 	}
 	switch {
 	case len(all) == 0:
-		return nil, errors.New("there is no secret: write one there, as `openssl rand -hex 32` makes them")
+		return nil, errors.New("no secret found: generate one with `openssl rand -hex 32`")
 	case len(all) > MaxSecrets:
-		return nil, fmt.Errorf("there are %d secrets: at most %d are possible", len(all), MaxSecrets)
+		return nil, fmt.Errorf("found %d secrets, at most %d are allowed", len(all), MaxSecrets)
 	}
 	return all, nil
 }

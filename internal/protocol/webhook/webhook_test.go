@@ -48,13 +48,13 @@ func TestParseSecrets(t *testing.T) {
 		t.Errorf("got %q", got)
 	}
 	for text, want := range map[string]string{
-		"":                                    "there is no secret",
-		" \n\n":                               "there is no secret",
+		"":                                    "no secret found",
+		" \n\n":                               "no secret found",
 		"short":                               "has 5 bytes",
 		newSecret + "\nhalf":                  "has 4 bytes",
-		"whsec_" + newSecret:                  "not base64",
+		"whsec_" + newSecret:                  "not valid base64",
 		"whsec_c2hvcnQ=":                      "has 5 bytes",
-		strings.Repeat(newSecret+"\n", 9):     "there are 9 secrets",
+		strings.Repeat(newSecret+"\n", 9):     "found 9 secrets",
 		strings.Repeat(" ", 100) + "x\r\ny z": "has 1 bytes",
 	} {
 		if _, err := webhook.ParseSecrets([]byte(text)); err == nil || !strings.Contains(err.Error(), want) || strings.Contains(err.Error(), newSecret) {

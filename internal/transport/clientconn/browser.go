@@ -201,7 +201,7 @@ func (b *Browser) overflow() {
 	e := b.event(audit.KindSlow)
 	e.Reason = clienterr.CloseSlow().Reason
 	b.hub.deps.Audit.Record(e)
-	b.hub.opts.Logger.Warn("slow browser closed", "remote", b.remote, "reason", clienterr.CloseSlow().Reason)
+	b.hub.opts.Logger.Warn("closed slow client", "remote", b.remote, "reason", clienterr.CloseSlow().Reason)
 	b.abort()
 }
 

@@ -1,15 +1,15 @@
-// Package clientconn is one browser, whatever it speaks: its life, what it is subscribed
-// to, what that counts, whom it is present for, how far it has got, what it asks.
+// Package clientconn holds the transport-independent state of a client connection: its
+// lifecycle, subscriptions, limits, presence, checkpoints and requests.
 //
-//	gateway ── Hub.Serve ──▶ Browser ── Dialect ──▶ natsocket, sse
+//	gateway ── Hub.Serve ──▶ Browser ── Dialect ──▶ natsws, sse
 //	                           │
-//	   LogIn ──▶ access        │  the grant: TakeGrant, and what it loses (lose.go)
+//	   LogIn ──▶ access        │  the grant: TakeGrant, and lost access (lose.go)
 //	   Admit, Listen, Keep ──▶ fanout, one subscription (subscribe.go)
 //	   Forward ──▶ relay       │  one request
 //	                           ▼
-//	                         outbox ◀── who delivers: the dialect's receivers
+//	                       sendqueue ◀── the transport's receivers
 //
-// A Hub is what the browsers of a node share. A dialect fills in how things are said:
-// its goroutine is the browser's (Dialect.Run), and handles what comes in one after the
-// other; messages are written by whoever delivers them.
+// A Browser is one connection, and the Hub is what all connections of a node share. A
+// Dialect is a transport. Dialect.Run handles input sequentially on the connection's
+// goroutine; messages are written by the goroutine that delivers them.
 package clientconn

@@ -117,7 +117,7 @@ func (h *Hub) Stop(ctx context.Context) error {
 		return nil
 	case <-ctx.Done():
 	}
-	err := fmt.Errorf("%d browsers are still there: %w", h.Stats().Browsers, ctx.Err())
+	err := fmt.Errorf("%d clients are still connected: %w", h.Stats().Browsers, ctx.Err())
 	for _, b := range open {
 		b.abort()
 	}

@@ -69,7 +69,7 @@ func TestAHubGivesUpOnABrowserThatStays(t *testing.T) {
 		t.Errorf("of %d browsers %d are logged in, while the last one is closing", n, len(r.hub.LoggedIn("")))
 	}
 	close(stay)
-	if err := <-done; !errors.Is(err, context.Canceled) || !strings.Contains(err.Error(), "browsers are still there") {
+	if err := <-done; !errors.Is(err, context.Canceled) || !strings.Contains(err.Error(), "clients are still connected") {
 		t.Errorf("Stop says %v", err)
 	}
 }
@@ -92,7 +92,7 @@ func TestASlowBrowserIsClosed(t *testing.T) {
 	if st := r.hub.Stats(); st.SlowCloses != 1 || st.Sheltered != 0 {
 		t.Errorf("%+v", st)
 	}
-	if !strings.Contains(r.log.String(), "slow browser closed") {
+	if !strings.Contains(r.log.String(), "closed slow client") {
 		t.Errorf("the log: %s", r.log)
 	}
 }

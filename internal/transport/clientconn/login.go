@@ -53,7 +53,7 @@ func (b *Browser) refusedLogin(err error) error {
 		b.noteLimited("", r)
 		return clienterr.End(clienterr.CloseLimited(r.Reason, cmp.Or(r.RetryAfter, clienterr.RetryAfterOthers)))
 	}
-	b.hub.opts.Logger.Warn("no verdict for a browser", "remote", b.remote, "error", err)
+	b.hub.opts.Logger.Warn("no authorization decision for login", "remote", b.remote, "error", err)
 	return clienterr.End(clienterr.ClosePassing(clienterr.ReasonUnavailable))
 }
 

@@ -58,7 +58,7 @@ func (b *Browser) lose(lost []*Subscription) {
 		settling.Go(func() {
 			if sub.upstream != nil {
 				if err := b.hub.deps.Fanout.Settle(ctx, sub.upstream); err != nil && b.ctx.Err() == nil {
-					b.hub.opts.Logger.Warn("access has ended and not all that was stored before is delivered", "subject", sub.subject, "error", err)
+					b.hub.opts.Logger.Warn("access ended before all earlier statuses were delivered", "subject", sub.subject, "error", err)
 				}
 			}
 			b.endLost(sub)

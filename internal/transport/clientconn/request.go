@@ -32,7 +32,7 @@ func (b *Browser) MayAsk() clienterr.Refusal {
 func (b *Browser) Forward(subject string, body []byte, to relay.Receiver) error {
 	err := b.hub.deps.Relay.Forward(b, b.Grant().User, subject, body, to)
 	if err != nil {
-		b.hub.opts.Logger.Error("cannot forward a request", "subject", subject, "error", err)
+		b.hub.opts.Logger.Error("failed to forward request", "subject", subject, "error", err)
 	}
 	return err
 }

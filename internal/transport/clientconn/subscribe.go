@@ -64,7 +64,7 @@ func (b *Browser) UpstreamFailed(subject string, err error) clienterr.Refusal {
 	case errors.Is(err, fanout.ErrGroups):
 		return clienterr.ManyGroups(fanout.MaxGroups)
 	}
-	b.hub.opts.Logger.Error("cannot subscribe upstream", "subject", subject, "error", err)
+	b.hub.opts.Logger.Error("failed to subscribe upstream", "subject", subject, "error", err)
 	return clienterr.Refusal{Why: metrics.RefusalUnavailable, Reason: clienterr.ReasonUpstreamFails}
 }
 
@@ -161,7 +161,7 @@ func (b *Browser) joinFailed(err error) clienterr.Refusal {
 	if r := access.Refusal(err); r.Is() {
 		return r
 	}
-	b.hub.opts.Logger.Warn("no verdict for a join", "remote", b.remote, "error", err)
+	b.hub.opts.Logger.Warn("no authorization decision for joining a conversation", "remote", b.remote, "error", err)
 	return clienterr.Refusal{Why: metrics.RefusalUnavailable, Reason: clienterr.ReasonUnavailable}
 }
 

@@ -287,7 +287,7 @@ func TestWhoLosesAccessGetsWhatWasStoredAndKeepsTheRest(t *testing.T) {
 	r.store("c2", "engine", "y")
 	s.hears("MSG 1 x", "MSG 1 x", "MSG 1 x", "MSG 2 y")
 	s.counts("what is left", 1, 6, 2)
-	if strings.Contains(r.log.String(), "access has ended") {
+	if strings.Contains(r.log.String(), "access ended") {
 		t.Errorf("not all was delivered: %s", r.log)
 	}
 	if got := r.attendance(); !slices.Contains(got, "leave c1 alice 1") || slices.Contains(got, "leave c2 alice 1") {
@@ -324,7 +324,7 @@ func TestTheUpstreamThatFailsClosesTheBrowserWhichComesBack(t *testing.T) {
 		t.Errorf("it is %+v", refused)
 	}
 	s.hears("END the service is not available just now: try again")
-	if !strings.Contains(r.log.String(), "cannot subscribe upstream") {
+	if !strings.Contains(r.log.String(), "failed to subscribe upstream") {
 		t.Errorf("the log: %s", r.log)
 	}
 }

@@ -1,21 +1,21 @@
-// Package httpconn counts HTTP connections from their beginning to their end,
-// whatever they are doing, all together and by address:
+// Package httpconn limits HTTP connections, in total and per address, from accept to close:
 //
 //	        ┌──────────── idle ◀─┐
 //	new ──▶ active ──────────────┘
-//	 │        │ └─ taken over: a socket or a stream of the gateway, until Ended
+//	 │        │ └─ hijacked by the gateway for a WebSocket or SSE stream, until Ended
 //	 └────────┴──────────────────▶ closed
 //
-// An idle one may be closed at any time (RFC 9112, section 9.5), so it gives way
-// where there is no room for a new one: the address's own first, and of all the
-// one that has been idle for longest. A few more than are allowed are taken, to be
-// answered, and closed then. One more of an address is closed without a word; one more of
-// all waits until another has gone, and is closed if none does within a second.
+// An idle connection may be closed at any time (RFC 9112, section 9.5), so one is evicted
+// when a new connection needs its slot: first one of the same address, otherwise the one
+// idle for longest. A few connections above a limit are accepted, answered and closed.
+// Beyond that, a connection over the per-address limit is closed silently, and one over
+// the total limit waits up to a second for a free slot.
 //
-// What an address sends above Options.Turns waits: each connection and each request on it.
+// Connections and requests of an address are delayed when they exceed Options.Turns.
 //
-// What is closed behind an answer is read on for a moment, so that the answer arrives.
+// Before a connection is closed after a response, its input is drained briefly so that the
+// response is not lost.
 //
-// What a reverse proxy opens counts for no address, only together with all: the
-// gateway counts its sockets by the address that the proxy tells.
+// Connections from a reverse proxy count only toward the total. The gateway counts them
+// by the client address that the proxy forwards.
 package httpconn

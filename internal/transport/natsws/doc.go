@@ -1,15 +1,14 @@
-// Package natsws speaks the NATS client protocol with a browser, over WebSocket (RFC
-// 6455). It is a dialect of package browser.
+// Package natsws serves the NATS client protocol over WebSocket (RFC 6455). It implements
+// clientconn.Dialect.
 //
 //	Check, TakeOver, Accept   the opening handshake (handshake.go)
-//	Run ── readAll       frames, in pieces as they come (read.go)
-//	  └─ parser ── operate   one operation after the other (operate.go)
+//	Run ── readAll       reads frames incrementally (read.go)
+//	  └─ parser ── operate   handles one operation at a time (operate.go)
 //	       CONNECT ── connect.go      SUB, UNSUB ── subscribe.go
 //	       PUB ── publish.go: a request to the edge, gateway.token (token.go),
 //	              gateway.subscriptions (listing.go)
-//	receiver             a status goes out: one frame for all that have the same sid (deliver.go)
+//	receiver             sends statuses; subscriptions with the same sid share a frame (deliver.go)
 //
-// Input is handled in order, and the next operation waits until the one before took
-// effect: so a PONG means that everything before its PING did. Inboxes never leave the
-// socket.
+// Each operation takes effect before the next is handled, so a PONG confirms everything
+// before its PING. Inbox subscriptions are local to the connection.
 package natsws

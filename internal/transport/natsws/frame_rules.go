@@ -15,10 +15,10 @@ func checkClose(body []byte) clienterr.Closing {
 	case len(body) == 0:
 		return clienterr.CloseDone()
 	case len(body) == 1:
-		return clienterr.CloseFrame("a close frame with half a close code")
+		return clienterr.CloseFrame("close frame has a truncated close code")
 	}
 	if code := binary.BigEndian.Uint16(body); !mayBeSent(code) {
-		return clienterr.CloseFrame(fmt.Sprintf("close code %d, which must not be sent", code))
+		return clienterr.CloseFrame(fmt.Sprintf("close code %d is not allowed", code))
 	}
 	if !utf8.Valid(body[2:]) {
 		return clienterr.CloseNotUTF8()

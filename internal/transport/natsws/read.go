@@ -90,7 +90,7 @@ func (s *Socket) readFrame() error {
 		return s.controlFrame(h)
 	}
 	if (h.OpCode == ws.OpContinuation) != s.frames.fragmented {
-		return clienterr.End(clienterr.CloseFrame("a message began inside another"))
+		return clienterr.End(clienterr.CloseFrame("new message inside a fragmented message"))
 	}
 	if !s.frames.fragmented {
 		s.frames.isText = h.OpCode == ws.OpText
@@ -170,13 +170,13 @@ func (s *Socket) readFrameHeader() (ws.Header, error) {
 	}
 	switch {
 	case h.Rsv != 0:
-		return h, clienterr.End(clienterr.CloseFrame("an extension that was not agreed on"))
+		return h, clienterr.End(clienterr.CloseFrame("frame uses an extension that was not negotiated"))
 	case !h.Masked:
-		return h, clienterr.End(clienterr.CloseFrame("a frame that is not masked"))
+		return h, clienterr.End(clienterr.CloseFrame("frame is not masked"))
 	case h.OpCode.IsReserved():
 		return h, clienterr.End(clienterr.CloseFrame(fmt.Sprintf("unknown opcode %d", h.OpCode)))
 	case h.OpCode.IsControl() && (size > 2 || !h.Fin):
-		return h, clienterr.End(clienterr.CloseFrame("a control frame that is too long or fragmented"))
+		return h, clienterr.End(clienterr.CloseFrame("control frame is too long or fragmented"))
 	}
 	if b, err = s.await(size + 4); err != nil {
 		return h, err
@@ -187,7 +187,7 @@ func (s *Socket) readFrameHeader() (ws.Header, error) {
 	case 10:
 		n := binary.BigEndian.Uint64(b[2:])
 		if n>>63 != 0 {
-			return h, clienterr.End(clienterr.CloseFrame("a frame length with the highest bit set"))
+			return h, clienterr.End(clienterr.CloseFrame("frame length has the highest bit set"))
 		}
 		h.Length = int64(n)
 	}

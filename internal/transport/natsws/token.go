@@ -47,6 +47,6 @@ func (s *Socket) tokenError(err error) []byte {
 	if r := access.Refusal(err); r.Is() {
 		return clienterr.JSON(status.ErrLimited.Withf("%s", r.Reason), r.RetryAfter)
 	}
-	s.endpoint.opts.Logger.Warn("no verdict for a fresh token", "remote", s.Remote(), "error", err)
+	s.endpoint.opts.Logger.Warn("no authorization decision for token refresh", "remote", s.Remote(), "error", err)
 	return clienterr.JSON(status.ErrUnavailable.Withf("%s", clienterr.ReasonUnavailable), 0)
 }

@@ -1,10 +1,8 @@
-// Package readbuf reads connections that are silent nearly all the time: a buffer is
-// held only while there is more in it than a few bytes.
+// Package readbuf is a buffered reader for connections that are idle most of the time.
 //
-// A bufio.Reader of 4 KiB for each of many thousand connections is most of what they
-// take. Here the wait for the next bytes is a read of a few, into the Reader itself;
-// what does not fit there goes on in a buffer of a pool, which has it back as soon as
-// it is empty.
+// With thousands of connections, a 4 KiB bufio.Reader each would dominate their memory.
+// A Reader waits for input with a small array of its own. For larger input it borrows a
+// buffer from a pool, and returns it as soon as it is empty.
 package readbuf
 
 import (
@@ -136,7 +134,7 @@ func (r *Reader) Discard(n int) (int, error) {
 	return taken, nil
 }
 
-var errShort = errors.New("readbuf: fewer bytes are buffered than are to be discarded")
+var errShort = errors.New("readbuf: cannot discard more bytes than are buffered")
 
 // Read implements io.Reader.
 func (r *Reader) Read(b []byte) (int, error) {

@@ -1,10 +1,10 @@
-// Package relay forwards browsers' requests on the gateway's own connection, and brings
-// the answers back. The browser's reply subject never leaves its socket: outside, a
-// request has a reply subject of the relay's own. An answer is one message, or parts and
-// a last message; of those the edge sends as many as the browser has room for.
+// Package relay forwards clients' requests to the edge over the gateway's NATS connection
+// and returns the replies. It uses its own reply subjects, so a client's reply subject
+// never leaves its connection. A reply is a single message, or a flow-controlled series of
+// parts and a final message.
 //
 //	Forward ── edge.<c>.<verb>.<user>.<node> ─▶ edge
-//	Receiver ◀── Part, …, Last ─────────────────┘   NoAnswer: none in time
+//	Receiver ◀── Part, …, Last ─────────────────┘   NoAnswer: timeout
 //
-// What a request is allowed, who asks must have seen to.
+// The caller, package clientconn, must authorize the request first.
 package relay

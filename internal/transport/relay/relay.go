@@ -220,7 +220,7 @@ func (r *Relay) pace(token string, w *waiting, subject string) {
 			return
 		}
 		if err := r.nc.Publish(subject, nil); err != nil {
-			r.logger.Error("cannot tell that there is room", "error", err)
+			r.logger.Error("failed to send flow control reply", "error", err)
 		}
 	})
 }

@@ -1,11 +1,10 @@
-// Package sendqueue writes to one connection what many deliver to it, and has none of
-// them wait: not for the network, not for a reader that is slow.
+// Package sendqueue lets many goroutines write to one client connection without blocking
+// on the network or on a slow reader.
 //
-//	Put, Deliver ──▶ the kernel takes it at once          the usual case
-//	             └─▶ a queue, bounded ──▶ a goroutine     for what it does not take
-//	                      └─▶ Owner.Overflow              for what the bound does not let wait
+//	Put, Deliver ──▶ non-blocking write to the socket     the usual case
+//	             └─▶ bounded queue ──▶ writer goroutine   if the socket is full
+//	                      └─▶ Owner.Overflow              if the queue is full
 //
-// Who has much to send that is not urgent asks for room first (Ready, in pace.go). An
-// outbox knows nothing of what it writes, but that a message belongs to a subscription,
-// which is counted (Tally), and may be of low priority: then it may be left out.
+// Bulk senders wait for capacity first (Ready, in pace.go). Messages are opaque bytes. Each
+// is counted for its subscription (Tally), and may be dropped if it has low priority.
 package sendqueue

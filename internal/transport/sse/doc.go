@@ -1,14 +1,14 @@
-// Package sse answers those who speak HTTP alone, as curl and EventSource do: with the
-// statuses of a conversation as server-sent events (WHATWG HTML, section 9.2), with its
-// history as JSON lines, and with how it stands as JSON. It is a dialect of package browser: a Stream is a connection
-// that answers one GET request, and ends with that.
+// Package sse serves plain HTTP clients such as curl and EventSource: a conversation's
+// statuses as server-sent events (WHATWG HTML, section 9.2), its history as JSON lines and
+// its current state as JSON. It implements clientconn.Dialect: a Stream is a connection
+// that serves one GET request and then closes.
 //
-//	Events, History, Join  what is asked for (query.go)
+//	Events, History, Join  parse the request (query.go)
 //	Run ── log in ── open ── serve ── Last
-//	          events.go: one subscription upstream, filtered here
-//	          history.go: one request to the edge, each part a line
-//	          join.go: one request to the edge, its answer as it is
+//	          events.go: one upstream subscription, filtered here
+//	          history.go: one edge request, one line per part of the reply
+//	          join.go: one edge request, whose reply is passed through
 //
-// A refusal before the answer has begun is an HTTP status with the error as JSON, a later
-// one is the last that is sent.
+// An error before the response starts is an HTTP status with a JSON body. A later error is
+// the last item of the response.
 package sse

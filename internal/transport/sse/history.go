@@ -176,7 +176,7 @@ func (h *history) Part(header nats.Header, data []byte) {
 		return
 	}
 	if !status.WellFormed(data) { // the broadcaster stores none; somebody wrote past it
-		s.endpoint.opts.Logger.Error("a stored status is not JSON", "subject", subject)
+		s.endpoint.opts.Logger.Error("stored status is not valid JSON", "subject", subject)
 		return
 	}
 	h.count++

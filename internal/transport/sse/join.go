@@ -18,7 +18,7 @@ type join struct{}
 // Join reads a request for a conversation, or says what is wrong with it.
 func Join(r *http.Request) (Body, error) {
 	if r.URL.RawQuery != "" {
-		return nil, errors.New("there are no parameters here: a token belongs into the header Authorization")
+		return nil, errors.New("this endpoint takes no parameters: send the token in the Authorization header")
 	}
 	return join{}, nil
 }

@@ -17,16 +17,16 @@ import (
 func queryValues(raw string, known ...string) (map[string]string, error) {
 	values, err := url.ParseQuery(raw)
 	if err != nil {
-		return nil, errors.New("the query of the URL cannot be read: a % or a ; in it has to be escaped")
+		return nil, errors.New("the URL query is malformed: escape any % or ; in it")
 	}
 	q := make(map[string]string, len(values))
 	for _, name := range slices.Sorted(maps.Keys(values)) {
 		v := values[name]
 		switch {
 		case !slices.Contains(known, name):
-			return nil, fmt.Errorf("unknown parameter %s: there are %s; a token belongs into the header Authorization", status.Quote(name), strings.Join(known, ", "))
+			return nil, fmt.Errorf("unknown parameter %s: valid parameters are %s; send the token in the Authorization header", status.Quote(name), strings.Join(known, ", "))
 		case len(v) > 1:
-			return nil, fmt.Errorf("parameter %s is there twice", name)
+			return nil, fmt.Errorf("parameter %s appears more than once", name)
 		}
 		q[name] = v[0]
 	}
@@ -43,7 +43,7 @@ func parseCategories(q map[string]string) ([]status.Category, error) {
 	for name := range strings.SplitSeq(list, ",") {
 		c, err := status.ParseCategory(name)
 		if err != nil {
-			return nil, fmt.Errorf("parameter categories, a list like engine,tool: %w", err)
+			return nil, fmt.Errorf("parameter categories must be a list like engine,tool: %w", err)
 		}
 		if !slices.Contains(all, c) {
 			all = append(all, c)
@@ -116,7 +116,7 @@ func parseEventsQuery(r *http.Request) (eventsQuery, error) {
 	}
 	var ok bool
 	if e.after, ok = parseEventID(id); !ok {
-		return eventsQuery{}, fmt.Errorf("%s %s is no id of an event: those are like 53-d9fdx0sj3k3z, or whole numbers", name, status.Quote(id))
+		return eventsQuery{}, fmt.Errorf("%s %s is not an event id: use an id like 53-d9fdx0sj3k3z, or a sequence number", name, status.Quote(id))
 	}
 	e.resumed = true
 	return e, nil
@@ -142,7 +142,7 @@ func parseHistoryQuery(r *http.Request) (historyQuery, error) {
 	}
 	for name, value := range q {
 		if value == "" {
-			return historyQuery{}, fmt.Errorf("parameter %s is empty: leave it out", name)
+			return historyQuery{}, fmt.Errorf("parameter %s is empty: set a value or omit it", name)
 		}
 	}
 	h := historyQuery{Epoch: q["epoch"], Since: q["since"], MinPriority: q["min_priority"]}
@@ -151,7 +151,7 @@ func parseHistoryQuery(r *http.Request) (historyQuery, error) {
 	}
 	if after, ok := q["after"]; ok {
 		if h.After, err = strconv.ParseUint(after, 10, 64); err != nil {
-			return historyQuery{}, fmt.Errorf("parameter after is %s: it must be the number of a sequence", status.Quote(after))
+			return historyQuery{}, fmt.Errorf("parameter after is %s: it must be a sequence number", status.Quote(after))
 		}
 	}
 	if h.Limit, err = parseNumber(q, "limit"); err != nil {

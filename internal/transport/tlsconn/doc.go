@@ -1,15 +1,12 @@
-// Package tlsconn is the server's side of a TLS connection of which somebody else
-// does the writing.
+// Package tlsconn is the server side of a TLS connection that separates encrypting from
+// writing, for package sendqueue.
 //
-// A tls.Conn writes as it encrypts, and waits for the network while it does. Who must
-// not wait takes the connection over: then what is written is encrypted and handed
-// back, to be sent by whatever way is his, and crypto/tls has the rest still: reading,
-// keys that change, alerts.
+// tls.Conn.Write blocks on the network. After TakeOver, Encrypt returns the ciphertext
+// instead, and the caller sends it. crypto/tls still handles reads, key updates and alerts.
 //
 //	Server ──▶ *tls.Conn, for an HTTP server      encrypts and writes
-//	TakeOver ──▶ *Conn: Encrypt ──▶ his own way ──▶ Carrier
+//	TakeOver ──▶ *Conn: Encrypt ──▶ the caller's queue ──▶ Carrier
 //
-// What crypto/tls writes by itself from then on (it answers a new key of the other
-// side with its own) goes out in front of what is encrypted next, which is where RFC
-// 8446, section 4.6.3, wants it.
+// Records that crypto/tls generates itself, such as the reply to a key update, are sent
+// before the next encrypted data, as RFC 8446, section 4.6.3, requires.
 package tlsconn

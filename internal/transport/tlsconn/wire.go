@@ -11,7 +11,7 @@ import (
 // sent. An answer to a new key takes some thirty bytes; a browser asks for none.
 const maxKeptBytes = 4 << 10
 
-var errTooManyKeys = errors.New("tlsconn: the other side asks for new keys and reads nothing")
+var errTooManyKeys = errors.New("tlsconn: peer keeps requesting key updates without reading")
 
 // wire is what a tls.Conn takes for the network. It never waits once the connection
 // is taken over.

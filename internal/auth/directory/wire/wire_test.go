@@ -47,7 +47,7 @@ func TestAnAnswerWithASlipLetsNobodyIn(t *testing.T) {
 		`true`:                              "does not have the form",
 		`[{"allowed":true}]`:                "does not have the form",
 		`{"allowed":true}{}`:                "does not have the form",
-		`{"allowed":false,"allowed":true}`:  "a name stands twice",
+		`{"allowed":false,"allowed":true}`:  "duplicate field name",
 		`{}`:                                "lacks the boolean field allowed",
 		`{"ttl":"30s"}`:                     "lacks the boolean field allowed",
 		`{"Allowed":true}`:                  `"Allowed": known are`,

@@ -1,5 +1,5 @@
-// Package historyadapter lets the fan-out read the stream as internal/store/history does: it
-// makes a fanout.Repair of readers.
+// Package historyadapter connects fanout and history, which do not import each other:
+// the fan-out recovers gaps through history readers, and history reads the replay cache.
 package historyadapter
 
 import (

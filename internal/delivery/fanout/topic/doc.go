@@ -1,21 +1,18 @@
-// Package topic is one subject and those who receive what comes on it: its messages pass
-// one after the other, by the recovery rule, and nobody misses one.
+// Package topic delivers the messages of one subject to its receivers, in order and
+// without gaps. Package fanout feeds it.
 //
 //	upstream ──▶ Take ──▶ recovery rule ──▶ members ──▶ receivers
-//	                │                          └──▶ catchUp ──▶ a receiver that came late
-//	                └ hole: fetch what is missing, then go on
+//	                │                          └──▶ catchUp ──▶ a resuming receiver
+//	                └ sequence gap: recover it, then continue
 //
-// The recovery rule compares each status's sequence with the last one of its subject and
-// either delivers it, drops it as a double, or finds a hole. While a hole is mended
-// (mend.go), what arrives for the topic waits; other topics go on.
+// Package recovery compares each status's sequence with the last one on its subject: the
+// status is delivered, dropped as a duplicate, or reveals a gap. While a gap is recovered
+// (mend.go), this topic's new messages wait; other topics are not affected.
 //
-// Who was here before begins at a place instead of at what is live. What the topic
-// remembers (remember.go) it is handed at once, if that is all that it has missed
-// (recall.go); else a catchUp reads the stream for that one subscription (replay.go),
-// holds back what comes live meanwhile, and steps aside when its receiver is where the
-// topic is (catchup.go).
+// A resuming receiver starts at a position. If the replay cache (remember.go) has all it
+// missed, it is served from there (recall.go). Otherwise a catchUp reads the stream for
+// it (replay.go) and buffers live messages until it has caught up (catchup.go).
 //
-// Delivery never blocks: a Receiver takes the message or deals with being slow by
-// itself. Where the messages come from, and when the stream is asked what did not come,
-// a topic does not know: that is its Upstream's.
+// Delivery never blocks: a Receiver must handle a slow client itself. The topic's
+// Upstream owns the NATS subscription and decides when to check for lost messages.
 package topic

@@ -176,7 +176,7 @@ func (t *Topic) fail(g *recovery.Gap, err error) {
 		return
 	}
 	shared.Counts.Failed.Add(1)
-	shared.Logger.Error("a hole could not be mended", "subject", g.Subject, "error", err)
+	shared.Logger.Error("failed to recover sequence gap", "subject", g.Subject, "error", err)
 	reason := fmt.Sprintf("statuses of %q are missing and could not be fetched: subscribe again and read the history", g.Subject)
 	for _, s := range t.giveUp(g) {
 		t.upstream.Leave()

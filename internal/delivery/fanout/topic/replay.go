@@ -259,7 +259,7 @@ func (c *catchUp) restart() {
 func (c *catchUp) fail(err error) {
 	shared := c.topic.shared
 	shared.Counts.Failed.Add(1)
-	shared.Logger.Error("a replay failed", "subject", c.topic.subject, "error", err)
+	shared.Logger.Error("failed to replay missed statuses", "subject", c.topic.subject, "error", err)
 	c.sub.unread = true
 	c.give(fmt.Sprintf("what was stored on %q meanwhile could not be read: subscribe again and read the history", c.topic.subject))
 }

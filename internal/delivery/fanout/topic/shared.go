@@ -14,7 +14,7 @@ import (
 )
 
 // ErrNoPlace is returned by AddAfter for a subject of more than one conversation.
-var ErrNoPlace = errors.New("only what is of one conversation can begin at a place")
+var ErrNoPlace = errors.New("only a subject within one conversation can resume from a position")
 
 // Upstream is where the messages of one topic come from.
 type Upstream interface {
