@@ -48,7 +48,7 @@ func TestEachServerSaysWhatItHasAgainstTheCaller(t *testing.T) {
 		{"nothing", good, address, "right", ""},
 		{"other keys", good, address, "wrong", "rejects this node's keys"},
 		{"another cluster", routeprobe.Caller{ID: "A", Name: "a", Cluster: "d"}, address, "right", `belongs to cluster "c", not "d"`},
-		{"its own name", routeprobe.Caller{ID: "A", Name: "b", Cluster: "c"}, address, "right", `called "b" as well`},
+		{"its own name", routeprobe.Caller{ID: "A", Name: "b", Cluster: "c"}, address, "right", `also named "b"`},
 		{"it is the caller", routeprobe.Caller{ID: b.ID(), Name: "b", Cluster: "c"}, address, "right", ""},
 		{"it is not there", good, "127.0.0.1:1", "right", "connection refused"},
 		{"it does not answer", good, silent.Addr().String(), "right", "no answer"},
