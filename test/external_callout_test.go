@@ -322,7 +322,7 @@ func TestWhatIsMissingForAServiceOfOnesOwnIsTold(t *testing.T) {
 	for _, c := range []struct{ name, from, to, want string }{
 		{"answers that we do not hear", `, "$SYS._INBOX.>"`, "", `must be allowed to subscribe to "$SYS._INBOX.>"`},
 		{"answers that we cannot read", "account: AUTH\n", "account: AUTH, xkey: $SEAL_KEY\n", "must not be encrypted"},
-		{"nobody who answers", "{ nkey: " + publicKey(t, a.user) + ", permissions: {\n          subscribe: { allow: [\"$SYS.REQ.USER.AUTH\"] }\n          allow_responses: { max: 1, expires: \"1m\" } } }", "", "needs a user for the service"},
+		{"nobody who answers", "{ nkey: " + publicKey(t, a.user) + ", permissions: {\n          subscribe: { allow: [\"$SYS.REQ.USER.AUTH\"] }\n          allow_responses: { max: 1, expires: \"1m\" } } }", "", "needs a user for the auth callout service"},
 	} {
 		if err := os.WriteFile(a.natsConf, []byte(strings.Replace(string(good), c.from, c.to, 1)), 0o600); err != nil {
 			t.Fatal(err)

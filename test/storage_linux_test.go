@@ -272,10 +272,10 @@ func (f *follower) exactly(service *longService) {
 func (s *statuswire) tellsStorage(t *testing.T, cause string) {
 	t.Helper()
 	log := s.Log()
-	if n := strings.Count(log, "a stream cannot store"); n == 0 || n > 8 {
-		t.Errorf("the log says %d times that a stream cannot store", n)
+	if n := strings.Count(log, "a stream is not writable"); n == 0 || n > 8 {
+		t.Errorf("the log says %d times that a stream is not writable", n)
 	}
-	if n := strings.Count(log, `msg="all streams store again"`); n != 1 {
+	if n := strings.Count(log, `msg="all streams are writable again"`); n != 1 {
 		t.Errorf("the log says %d times that all is well again", n)
 	}
 	var reasons []string
@@ -310,7 +310,7 @@ func TestAfterAFullDiskNothingCouldBePublishedUntilARestart(t *testing.T) {
 	free := s.fillDisk(t)
 	service.untilRefused(32<<10, browsers...)
 	s.says(t, "/readyz", "not ready: ")
-	s.says(t, "/readyz", "stream STATUS cannot store: no space left on device")
+	s.says(t, "/readyz", "stream STATUS is not writable: no space left on device")
 	s.says(t, "/healthz", "ok")
 	s.says(t, "/metrics", `statuswire_nats_stream_healthy{stream="STATUS"} 0`)
 	if err := service.untilRefused(0); !strings.Contains(err.Error(), "no space left on device") {
@@ -413,7 +413,7 @@ func TestAFolderOfStreamsThatIsRemovedIsMadeAnewAndToldAsAReset(t *testing.T) {
 	if err := os.RemoveAll(filepath.Join(s.DataDir, "streams")); err != nil {
 		t.Fatal(err)
 	}
-	s.says(t, "/readyz", "it is not there any more")
+	s.says(t, "/readyz", "it no longer exists")
 	s.says(t, "/readyz", "ready\n")
 	if got := s.run(t, "conversation", "show", "c1"); !strings.Contains(got, "alice") || !strings.Contains(got, "bob") {
 		t.Errorf("the conversation is now %q", got)
@@ -421,7 +421,7 @@ func TestAFolderOfStreamsThatIsRemovedIsMadeAnewAndToldAsAReset(t *testing.T) {
 	service.acked = nil
 	service.must(numbered("new", 20)...)
 	startCurl(t, s, "c1/events", token, "-H", "Last-Event-ID: "+id).expectReset(numbered("new", 20)...)
-	if log := s.Log(); !strings.Contains(log, "what was stored in it is gone") {
+	if log := s.Log(); !strings.Contains(log, "its stored data is lost") {
 		t.Error("the log does not say that something is gone")
 	}
 	s.tellsStorage(t, "stream STATUS was re-created empty")
@@ -495,9 +495,9 @@ func TestAVolumeThatIsNotMountedIsWaitedForAndNotMadeAnew(t *testing.T) {
 	service.must(numbered("before", 20)...)
 
 	s.inNamespace(t, "umount", "-l", filepath.Join(s.DataDir, "streams"))
-	s.says(t, "/readyz", "it is not there any more")
+	s.says(t, "/readyz", "it no longer exists")
 	service.untilRefused(0)
-	for deadline := time.Now().Add(time.Minute); !strings.Contains(s.Log(), "is on another volume than at the start"); time.Sleep(20 * time.Millisecond) {
+	for deadline := time.Now().Add(time.Minute); !strings.Contains(s.Log(), "on a different volume than at startup"); time.Sleep(20 * time.Millisecond) {
 		if time.Now().After(deadline) {
 			t.Fatal("the log does not say what is waited for")
 		}
@@ -540,7 +540,7 @@ func TestAFullDiskOfOneServerRefusesNobodyWhileTheOthersStore(t *testing.T) {
 	for i := range 5 { // it has no room for these, and one may be refused before that is known
 		_ = service.publish(fmt.Sprint("on the edge ", i), 50_000)
 	}
-	n.says(t, "/readyz", "stream STATUS cannot store")
+	n.says(t, "/readyz", "stream STATUS is not writable")
 	service.must("full 1", "full 2")
 	n.run(t, "conversation", "add", "c1", "--member", "bob")
 	free()
