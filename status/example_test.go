@@ -17,7 +17,7 @@ func ExampleNormalize() {
 	fmt.Println(err)
 	// Output:
 	// {"category":"engine","timestamp":"2024-01-19T12:00:00.000Z","text":"Processing query…"} <nil>
-	// category is "tool", the subject says "engine": leave it out or make both equal (err_code 20004)
+	// category is "tool", the subject says "engine": omit it or use the subject's (err_code 20004)
 }
 
 func ExampleNormalizeHeader() {
