@@ -72,8 +72,8 @@ func TestALowerRetentionDropsStatusesOnlyWhenToldTo(t *testing.T) {
 	if code := refused.cmd.ProcessState.ExitCode(); code != 1 {
 		t.Errorf("exit code %d", code)
 	}
-	want := "retention would drop stored statuses: max_per_subject 29: 2 of 60 stored statuses would go, " +
-		"on 2 subjects, of which one has 30: raise the limits, or add --allow-shrink to drop them"
+	want := "retention would drop stored statuses: max_per_subject 29: 2 of 60 stored statuses would be deleted " +
+		"from 2 subjects, the largest of which has 30: raise the limits, or add --allow-shrink to drop them"
 	if !strings.Contains(refused.Log(), want) {
 		t.Errorf("it does not say %q:\n%s", want, refused.Log())
 	}
