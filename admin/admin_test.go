@@ -411,11 +411,11 @@ func TestWhoGetsNoAnswerIsToldThatItMayHaveBeenDone(t *testing.T) {
 	ctx, cancel := context.WithDeadline(t.Context(), time.Now())
 	defer cancel()
 	_, err := h.client.Delete(ctx, "c1")
-	if !errors.Is(err, context.DeadlineExceeded) || !strings.Contains(err.Error(), "it may have been done") {
+	if !errors.Is(err, context.DeadlineExceeded) || !strings.Contains(err.Error(), "may have been applied") {
 		t.Errorf("a change: %v", err)
 	}
 	_, err = h.client.Show(ctx, "c1")
-	if !errors.Is(err, context.DeadlineExceeded) || !strings.Contains(err.Error(), "in time: ask again") {
+	if !errors.Is(err, context.DeadlineExceeded) || !strings.Contains(err.Error(), "timed out: try again") {
 		t.Errorf("a look: %v", err)
 	}
 }

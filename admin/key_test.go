@@ -124,7 +124,7 @@ func TestKeysThatCannotBeAreRefusedWithTheirReason(t *testing.T) {
 	}{
 		{"no name", admin.CreateKeyRequest{Role: "viewer", Public: newPublic(t)}, admin.ErrKeyInvalid, "a letter first"},
 		{"a wildcard for a name", admin.CreateKeyRequest{Name: "*", Role: "viewer", Public: newPublic(t)}, admin.ErrKeyInvalid, `"*"`},
-		{"a key of DIR/keys by name", admin.CreateKeyRequest{Name: "operator", Role: "viewer", Public: newPublic(t)}, admin.ErrKeyInvalid, "taken"},
+		{"a key of DIR/keys by name", admin.CreateKeyRequest{Name: "operator", Role: "viewer", Public: newPublic(t)}, admin.ErrKeyInvalid, "reserved for a built-in key"},
 		{"a key of DIR/keys by its public key", admin.CreateKeyRequest{Name: "me", Role: "viewer", Public: operator}, admin.ErrKeyExists, "operator"},
 		{"a role that is none", admin.CreateKeyRequest{Name: "a", Role: "root", Public: newPublic(t)}, admin.ErrKeyInvalid, `"root"`},
 		{"a role that nats.conf does not have", admin.CreateKeyRequest{Name: "a", Role: "operator", Public: newPublic(t)}, admin.ErrKeyInvalid, "no such user"},

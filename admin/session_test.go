@@ -197,7 +197,7 @@ func TestWhyRefusesWhatNoBrowserCanAsk(t *testing.T) {
 		{"a queue with a line break", "why", `{"user":"alice","subject":"a","queue":"a\r\nPUB"}`, admin.ErrBadRequest, "contains whitespace"},
 		{"a subject that fits into no line", "why", `{"user":"alice","subject":"` + strings.Repeat("a", 5000) + `"}`, admin.ErrBadRequest, "5000 bytes"},
 		{"an unknown action", "why", `{"user":"alice","subject":"a","action":"read"}`, admin.ErrBadRequest, "use subscribe or publish"},
-		{"a token, which is never asked for", "why", `{"user":"alice","subject":"a","token":"x"}`, admin.ErrBadRequest, `unknown field "token"`},
+		{"a token together with a user", "why", `{"user":"alice","subject":"a","token":"x"}`, admin.ErrBadRequest, "token cannot be combined with user"},
 		{"a directory that is away", "why", `{"user":"nobody-knows","subject":"a"}`, admin.ErrUnavailable, "cannot be checked"},
 		{"a kick of nobody", "session.kick", `{}`, admin.ErrBadRequest, "bad user id"},
 		{"a kick with a long reason", "session.kick", `{"user":"alice","reason":"` + strings.Repeat("a", 124) + `"}`, admin.ErrBadRequest, "at most 123"},
