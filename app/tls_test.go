@@ -176,7 +176,7 @@ func TestAnAddressThatOthersReachIsNotWarnedOfWithACertificate(t *testing.T) {
 		if warned := strings.Contains(log.String(), "sent unencrypted"); warned == (files.Cert != "") {
 			t.Errorf("%q: %s", files.Cert, log)
 		}
-		if soon := strings.Contains(log.String(), "it ends soon"); soon != (files.Cert != "") {
+		if soon := strings.Contains(log.String(), "it expires soon"); soon != (files.Cert != "") {
 			t.Errorf("%q: %s", files.Cert, log)
 		}
 	}
