@@ -65,14 +65,14 @@ func TestOnlyAKeySetOfTheIssuersOwnIsTaken(t *testing.T) {
 		{"keys of other algorithms", func(w http.ResponseWriter, _ *http.Request) {
 			_, _ = w.Write(jwktest.Set(t, jwktest.New(t, jwk.EdDSA, "b").JWK(t)))
 		}, "no key supports any of"},
-		{"a redirect elsewhere", func(w http.ResponseWriter, r *http.Request) { http.Redirect(w, r, evil.URL, http.StatusFound) }, "answer is 302"},
+		{"a redirect elsewhere", func(w http.ResponseWriter, r *http.Request) { http.Redirect(w, r, evil.URL, http.StatusFound) }, "HTTP status 302"},
 		{"a redirect for good", func(w http.ResponseWriter, r *http.Request) {
 			http.Redirect(w, r, "/keys", http.StatusPermanentRedirect)
-		}, "answer is 308"},
+		}, "HTTP status 308"},
 		{"a fault", func(w http.ResponseWriter, _ *http.Request) {
 			http.Error(w, string(set), http.StatusInternalServerError)
-		}, "answer is 500"},
-		{"something else that went well", func(w http.ResponseWriter, _ *http.Request) { w.WriteHeader(http.StatusAccepted) }, "answer is 202"},
+		}, "HTTP status 500"},
+		{"something else that went well", func(w http.ResponseWriter, _ *http.Request) { w.WriteHeader(http.StatusAccepted) }, "HTTP status 202"},
 		{"a byte now and then", func(w http.ResponseWriter, r *http.Request) {
 			_, _ = w.Write(set[:1])
 			_ = http.NewResponseController(w).Flush()

@@ -137,7 +137,7 @@ func TestDiscoveryFindsKeysOfEveryAlgorithm(t *testing.T) {
 func TestBadDiscoveryDocumentNamesTheCause(t *testing.T) {
 	for document, want := range map[string]string{
 		`{"issuer":"URL/other","jwks_uri":"URL/keys"}`: "must be exactly the same",
-		`{"issuer":"URL/realm"}`:                       "jwks_uri is no address",
+		`{"issuer":"URL/realm"}`:                       "jwks_uri is not a URL",
 		`{"issuer":"URL/realm","jwks_uri":"URL/gone"}`: "404",
 		`<html>`: "not a single JSON object",
 	} {

@@ -143,7 +143,7 @@ func TestAKeySetGivesItsKeysAndSaysWhatItLeavesOut(t *testing.T) {
 		{"of an algorithm of another kind", with(rs, map[string]any{"alg": "ES256"}), nil, "alg"},
 		{"of HMAC", with(rs, map[string]any{"alg": "HS256"}), nil, "alg"},
 		{"of RSA-OAEP", with(rs, map[string]any{"alg": "RSA-OAEP"}), nil, "alg"},
-		{"of an alg that is no text", with(rs, map[string]any{"alg": 256}), nil, "alg is no text"},
+		{"of an alg that is no text", with(rs, map[string]any{"alg": 256}), nil, "alg is not a string"},
 		{"a secret", jwktest.New(t, jwk.HS256, "hs").JWK(t), nil, "secret"},
 		{"a private key", with(es, map[string]any{"d": "AAAA"}), nil, "private"},
 		{"RSA of 1024 bits", (jwktest.Signer{Algorithm: jwk.RS256, Private: small}).JWK(t), nil, "1024 bits"},

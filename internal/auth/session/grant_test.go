@@ -125,7 +125,7 @@ func TestOnlyTheCalloutsJWTIsAGrant(t *testing.T) {
 		{"it begins later", issuer, func(c *jwt.UserClaims) { c.NotBefore = now.Unix() + 1 }, "it is not valid before"},
 		{"for connections of another type", issuer, func(c *jwt.UserClaims) { c.AllowedConnectionTypes = jwt.StringList{"WEBSOCKET"} }, "WEBSOCKET"},
 		{"for those on the NATS port as well", issuer, func(c *jwt.UserClaims) { c.AllowedConnectionTypes.Add("STANDARD") }, "STANDARD"},
-		{"for connections of every type", issuer, func(c *jwt.UserClaims) { c.AllowedConnectionTypes = nil }, "IN_PROCESS alone"},
+		{"for connections of every type", issuer, func(c *jwt.UserClaims) { c.AllowedConnectionTypes = nil }, "expected only IN_PROCESS"},
 		{"with a subject that is none", issuer, func(c *jwt.UserClaims) { c.Sub.Deny.Add("a..b") }, "subscribe permissions"},
 	} {
 		t.Run(c.name, func(t *testing.T) {

@@ -150,7 +150,7 @@ func TestWhatIsThereIsReplacedOnlyWhenThatIsSaid(t *testing.T) {
 	before := i.state(t)
 
 	err := i.restore(t, file, false)
-	if err == nil || !strings.Contains(err.Error(), "there are 150 statuses and 2 conversations here") {
+	if err == nil || !strings.Contains(err.Error(), "would replace 150 statuses and 2 conversations on this server") {
 		t.Fatalf("without a word: %v", err)
 	}
 	if now := i.state(t); now != before {

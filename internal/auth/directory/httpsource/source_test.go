@@ -78,7 +78,7 @@ func TestWhatIsNoAnswerIsPassing(t *testing.T) {
 	}{
 		"a slow one":        {stall, "deadline"},
 		"a slow body":       {func(w http.ResponseWriter, r *http.Request) { w.(http.Flusher).Flush(); stall(w, r) }, "deadline"},
-		"an error":          {with(http.StatusInternalServerError), "the answer is 500"},
+		"an error":          {with(http.StatusInternalServerError), "HTTP status 500"},
 		"no such page":      {with(http.StatusNotFound), "HTTP status 404"},
 		"created":           {with(http.StatusCreated), "HTTP status 201"},
 		"a wrong signature": {with(http.StatusUnauthorized), "check the backend's secret"},
