@@ -227,7 +227,7 @@ token {
 		out, err := exec.Command(s.Bin, "check", "--connect", "--config", a.path("statuswire.conf")).CombinedOutput()
 		return string(out), err
 	}
-	if out, err := check(); err == nil || !strings.Contains(out, `token issuer "ES256", jwks_url: the answer is 503`) {
+	if out, err := check(); err == nil || !strings.Contains(out, `token issuer "ES256", jwks_url: HTTP status 503`) {
 		t.Errorf("check --connect: %v\n%s", err, out)
 	}
 	a.browsers(s, 1, 0, true) // comes again and again
