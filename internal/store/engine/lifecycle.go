@@ -1,6 +1,7 @@
 package engine
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -93,7 +94,7 @@ func (e *Engine) boot(ctx context.Context) (*server.Server, error) {
 	if !ok {
 		return nil, ErrNotRunning
 	}
-	if err := ready(ctx, srv, booted, log); err != nil {
+	if err := e.ready(ctx, srv, booted, log); err != nil {
 		return nil, err
 	}
 	if err := log.sealed(); err != nil {
@@ -129,7 +130,7 @@ func (e *Engine) launch(srv *server.Server, log *serverLog) (booted chan struct{
 
 // ready waits until the server takes connections, has said why it cannot, or the
 // context ends.
-func ready(ctx context.Context, srv *server.Server, booted <-chan struct{}, log *serverLog) error {
+func (e *Engine) ready(ctx context.Context, srv *server.Server, booted <-chan struct{}, log *serverLog) error {
 	if err := wait(ctx, booted); err != nil {
 		return fmt.Errorf("not ready in time: %w", err)
 	}
@@ -140,8 +141,8 @@ func ready(ctx context.Context, srv *server.Server, booted <-chan struct{}, log 
 		if srv.ReadyForConnections(20 * time.Millisecond) {
 			return nil
 		}
-		if ctx.Err() != nil {
-			return fmt.Errorf("not ready in time: %w", ctx.Err())
+		if err := cmp.Or(ctx.Err(), e.life.Err()); err != nil {
+			return fmt.Errorf("not ready in time: %w", err)
 		}
 	}
 }

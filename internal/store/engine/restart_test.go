@@ -283,17 +283,27 @@ func TestARestartOutsideOfItsLifeIsRefused(t *testing.T) {
 }
 
 func TestStopDuringARestartEndsEverything(t *testing.T) {
-	e := enginetest.Start(t, enginetest.Options(t))
-	done := make(chan error, 1)
-	go func() {
-		_, err := e.Restart(t.Context())
-		done <- err
-	}()
-	enginetest.Stop(t, e)
-	if err := <-done; err != nil && !errors.Is(err, engine.ErrNotRunning) && !errors.Is(err, nats.ErrConnectionClosed) {
-		t.Logf("the restart ended with %v", err)
+	t.Parallel()
+	// The delays make Stop arrive in different phases of the restart. goleak checks that
+	// no goroutine is left.
+	for delay := 250 * time.Microsecond; delay < 300*time.Millisecond; delay *= 2 {
+		e := enginetest.Start(t, enginetest.Options(t))
+		done := make(chan error, 1)
+		go func() {
+			_, err := e.Restart(t.Context())
+			done <- err
+		}()
+		time.Sleep(delay)
+		enginetest.Stop(t, e)
+		select {
+		case err := <-done:
+			if err != nil && !errors.Is(err, engine.ErrNotRunning) {
+				t.Errorf("stopped after %v: Restart returned %v, want nil or ErrNotRunning", delay, err)
+			}
+		case <-time.After(patience):
+			t.Fatalf("stopped after %v: Restart has not returned", delay)
+		}
 	}
-	// goleak holds that nothing runs on.
 }
 
 var _ watchdog.Engine = (*engine.Engine)(nil)
