@@ -174,7 +174,10 @@ func FuzzParse(f *testing.F) {
 		f.Fatal(err)
 	}
 	f.Add(shipped)
-	files, _ := filepath.Glob("testdata/bad/*.conf")
+	files, err := filepath.Glob("testdata/bad/*.conf")
+	if err != nil || len(files) == 0 {
+		f.Fatalf("no seed files found: %v", err)
+	}
 	for _, file := range files {
 		data, err := os.ReadFile(file)
 		if err != nil {

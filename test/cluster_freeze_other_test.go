@@ -6,6 +6,6 @@ import "testing"
 
 // freeze needs the signals of Unix.
 func (n *clusterNode) freeze(t testing.TB) (thaw func()) {
-	t.Skip("a process cannot be made to stand still on this system")
+	t.Fatal("this test pauses a process with SIGSTOP: run it on a Unix system")
 	return nil
 }

@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"os"
+	"os/exec"
 	"path/filepath"
 	"slices"
 	"strings"
@@ -113,6 +114,18 @@ func (c *cluster) joinWith(t testing.TB, name, listen, natsConf string) *cluster
 	c.Nodes = append(c.Nodes, n)
 	n.start(t)
 	return n
+}
+
+// stopDuringElections stops a node while the cluster may have no leader. The node may then
+// fail to save its state and exit with code 1, but it must neither hang nor crash.
+func (n *clusterNode) stopDuringElections(t testing.TB) {
+	t.Helper()
+	err := n.Stop()
+	if exit, ok := errors.AsType[*exec.ExitError](err); ok && exit.ExitCode() == 1 {
+		t.Logf("%s: %v", n.Name, err)
+	} else if err != nil {
+		t.Errorf("stopping %s: %v", n.Name, err)
+	}
 }
 
 // copyKeys copies DIR/keys, whose files nobody else may read.

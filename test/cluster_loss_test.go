@@ -107,9 +107,7 @@ func (c *cluster) rollOver(t *testing.T) (acked int) {
 
 	first := c.leader(t, "STATUS")
 	for _, n := range append([]*clusterNode{edge, first}, c.others(first)...) {
-		if err := n.Stop(); err != nil {
-			t.Logf("%s: %v", n.Name, err)
-		}
+		n.stopDuringElections(t)
 		if n != edge {
 			n.restart(t)
 		}

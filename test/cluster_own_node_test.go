@@ -77,9 +77,11 @@ func staysInOrder(t *testing.T, c *cluster) {
 		acks = append(acks, ack)
 	}
 	<-js.PublishAsyncComplete() // each has its time-out
+	acked := 0
 	for n, next := 0, 0; n < all; n++ {
 		select {
 		case <-acks[n].Ok():
+			acked++
 		case err := <-acks[n].Err():
 			t.Logf("%d is not acknowledged: %v", n, err) // an election: it may be stored or not
 			continue
@@ -99,6 +101,9 @@ func staysInOrder(t *testing.T, c *cluster) {
 			}
 			next = number
 		}
+	}
+	if acked == 0 {
+		t.Error("no status was acknowledged, so their order was not checked")
 	}
 }
 

@@ -200,9 +200,7 @@ func (r *roaming) standStill(node *clusterNode, d time.Duration) {
 
 func (r *roaming) restart(node *clusterNode) {
 	r.leave(node)
-	if err := node.Stop(); err != nil {
-		r.t.Logf("%s, which was stopped: %v", node.Name, err) // perhaps nobody leads just then
-	}
+	node.stopDuringElections(r.t)
 	node.restart(r.t)
 	r.roam(2*time.Second, r.cluster.Nodes)
 }

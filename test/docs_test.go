@@ -40,8 +40,10 @@ func TestPagesDoWhatTheySay(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
+	found := 0
 	for _, page := range append([]string{"../README.md", "../client/README.md"}, pages...) {
 		snippets := readSnippets(t, page)
+		found += len(snippets)
 		if len(snippets) == 0 {
 			continue
 		}
@@ -54,6 +56,9 @@ func TestPagesDoWhatTheySay(t *testing.T) {
 				}
 			}
 		})
+	}
+	if found < 50 {
+		t.Errorf("only %d marked snippets were found: have pages moved or lost their marks?", found)
 	}
 }
 

@@ -90,7 +90,10 @@ func blocksIn(v any) (all []node) {
 func FuzzScan(f *testing.F) {
 	f.Add(string(statuswire.DefaultConfig()))
 	f.Add(string(statuswire.DefaultNATSConfig()))
-	files, _ := filepath.Glob("../../../config/testdata/bad/*.conf")
+	files, err := filepath.Glob("../../../config/testdata/bad/*.conf")
+	if err != nil || len(files) == 0 {
+		f.Fatalf("no seed files found: %v", err)
+	}
 	for _, file := range files {
 		data, err := os.ReadFile(file)
 		if err != nil {
