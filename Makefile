@@ -23,7 +23,7 @@ E2E_TAG   := e2e
 # end-to-end tests, unit test packages, and tests within one package.
 E2E_PARALLEL  ?= 6
 UNIT_PACKAGES ?= 4
-UNIT_PARALLEL ?= 3
+UNIT_PARALLEL ?= 2
 # test-quick leaves out the tests of these packages. The first need PostgreSQL; the rest are slow.
 NOT_QUICK := bench docs internal/auth/directory/external internal/auth/directory/postgres \
 	app

@@ -14,6 +14,7 @@ import (
 // The operator's own key is not every operator: it asks in its own name only,
 // whatever it writes into the subject or the header.
 func TestNobodyAsksInTheNameOfAnother(t *testing.T) {
+	t.Parallel()
 	heard := &events{}
 	h := start(t, admin.Options{Audit: heard})
 	for _, subject := range []string{

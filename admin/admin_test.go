@@ -23,6 +23,7 @@ import (
 )
 
 func TestAConversationFromCreateToDelete(t *testing.T) {
+	t.Parallel()
 	h := start(t, admin.Options{})
 	ctx := t.Context()
 	c, err := h.client.Create(ctx, admin.CreateRequest{ID: "c1", Owner: "alice", Members: []status.UserID{"bob"}, Categories: []status.Category{"render"}})
@@ -71,6 +72,7 @@ func TestAConversationFromCreateToDelete(t *testing.T) {
 }
 
 func TestEachRefusalHasItsCodeAndSaysWhatToDo(t *testing.T) {
+	t.Parallel()
 	h := start(t, admin.Options{})
 	_, err := h.client.Create(t.Context(), admin.CreateRequest{ID: "c1", Owner: "alice"})
 	must(t, err)
@@ -124,6 +126,7 @@ func TestEachRefusalHasItsCodeAndSaysWhatToDo(t *testing.T) {
 }
 
 func TestDeleteReachesStatusesThatWereOnTheirWay(t *testing.T) {
+	t.Parallel()
 	h := start(t, admin.Options{Settle: 2 * time.Second, Timeout: time.Minute}) // the way is long on a busy machine
 	_, err := h.client.Create(t.Context(), admin.CreateRequest{ID: "c1", Owner: "alice"})
 	must(t, err)
@@ -161,6 +164,7 @@ func TestDeleteReachesStatusesThatWereOnTheirWay(t *testing.T) {
 }
 
 func TestAnIdThatIsUsedAgainStartsWithoutTheOldStatuses(t *testing.T) {
+	t.Parallel()
 	h := start(t, admin.Options{})
 	for _, again := range map[string]func(id status.ConversationID) error{
 		"by create": func(id status.ConversationID) error {
@@ -187,6 +191,7 @@ func TestAnIdThatIsUsedAgainStartsWithoutTheOldStatuses(t *testing.T) {
 }
 
 func TestADeleteThatWasNotFinishedCanBeSentAgain(t *testing.T) {
+	t.Parallel()
 	h := start(t, admin.Options{})
 	_, err := h.client.Create(t.Context(), admin.CreateRequest{ID: "c1", Owner: "alice"})
 	must(t, err)
@@ -202,6 +207,7 @@ func TestADeleteThatWasNotFinishedCanBeSentAgain(t *testing.T) {
 }
 
 func TestImportTellsEachLine(t *testing.T) {
+	t.Parallel()
 	h := start(t, admin.Options{})
 	_, err := h.client.Create(t.Context(), admin.CreateRequest{ID: "same", Owner: "alice"})
 	must(t, err)
@@ -243,6 +249,7 @@ func TestImportTellsEachLine(t *testing.T) {
 }
 
 func TestAnImportOfManyRequestsCountsLinesThroughout(t *testing.T) {
+	t.Parallel()
 	h := start(t, admin.Options{Timeout: time.Minute}) // a request has some 2,000 lines
 	var file strings.Builder
 	const n = 12_000
@@ -281,6 +288,7 @@ func TestAnImportOfManyRequestsCountsLinesThroughout(t *testing.T) {
 }
 
 func TestConversationsOfTheGreatestSizeAreListed(t *testing.T) {
+	t.Parallel()
 	h := start(t, admin.Options{})
 	for i := range 4 {
 		r := admin.CreateRequest{ID: status.ConversationID(fmt.Sprintf("c%d", i)), Owner: "alice"}
@@ -298,6 +306,7 @@ func TestConversationsOfTheGreatestSizeAreListed(t *testing.T) {
 }
 
 func TestWritersAtTheSameTimeLoseNothing(t *testing.T) {
+	t.Parallel()
 	h := start(t, admin.Options{})
 	_, err := h.client.Create(t.Context(), admin.CreateRequest{ID: "c1", Owner: "alice"})
 	must(t, err)
@@ -318,6 +327,7 @@ func TestWritersAtTheSameTimeLoseNothing(t *testing.T) {
 }
 
 func TestTheServiceIsFoundAsAMicroService(t *testing.T) {
+	t.Parallel()
 	h := start(t, admin.Options{Version: "1.2.3", Fleet: alone(t, &sessions{})})
 	m, err := h.nc.Request("$SRV.INFO.admin", nil, 5*time.Second)
 	must(t, err)
@@ -342,6 +352,7 @@ func TestTheServiceIsFoundAsAMicroService(t *testing.T) {
 }
 
 func TestAServicesKeyMayNotAsk(t *testing.T) {
+	t.Parallel()
 	h := start(t, admin.Options{})
 	client := adminclient.New(h.dial(t, h.keys.Service), admin.OperatorName)
 	ctx, cancel := context.WithTimeout(t.Context(), 300*time.Millisecond)
@@ -355,6 +366,7 @@ func TestAServicesKeyMayNotAsk(t *testing.T) {
 }
 
 func TestWhatIsDownIsUnavailableAndItsCauseIsOnlyLogged(t *testing.T) {
+	t.Parallel()
 	var log strings.Builder
 	h := start(t, admin.Options{Logger: slog.New(slog.NewTextHandler(&log, nil))})
 	must(t, h.dir.Stop(t.Context()))
@@ -374,6 +386,7 @@ func TestWhatIsDownIsUnavailableAndItsCauseIsOnlyLogged(t *testing.T) {
 }
 
 func TestStopWaitsForTheRequestUnderWayAndThenNobodyAnswers(t *testing.T) {
+	t.Parallel()
 	h := start(t, admin.Options{Settle: 300 * time.Millisecond})
 	_, err := h.client.Create(t.Context(), admin.CreateRequest{ID: "c1", Owner: "alice"})
 	must(t, err)
@@ -407,6 +420,7 @@ func TestStopWaitsForTheRequestUnderWayAndThenNobodyAnswers(t *testing.T) {
 }
 
 func TestWhoGetsNoAnswerIsToldThatItMayHaveBeenDone(t *testing.T) {
+	t.Parallel()
 	h := start(t, admin.Options{})
 	ctx, cancel := context.WithDeadline(t.Context(), time.Now())
 	defer cancel()
@@ -421,6 +435,7 @@ func TestWhoGetsNoAnswerIsToldThatItMayHaveBeenDone(t *testing.T) {
 }
 
 func TestBadOptionsAreRefused(t *testing.T) {
+	t.Parallel()
 	for name, opts := range map[string]admin.Options{
 		"a timeout of an hour": {Timeout: time.Hour},
 		"a negative timeout":   {Timeout: -1},

@@ -23,6 +23,7 @@ func threeSessions() *sessions {
 }
 
 func TestSessionListAcceptsEveryFormOfAfter(t *testing.T) {
+	t.Parallel()
 	h := start(t, admin.Options{Fleet: alone(t, threeSessions())})
 	for after, want := range map[string]string{
 		`0`: "[n1/1 n1/2 n1/3]", `null`: "[n1/1 n1/2 n1/3]", `1`: "[n1/2 n1/3]", `3`: "[]",
@@ -56,6 +57,7 @@ func TestSessionListAcceptsEveryFormOfAfter(t *testing.T) {
 
 // The calls that need no session are also made by the outside program in test/compat.
 func TestDeprecatedClientWorksWithTheDefaultInboxPrefix(t *testing.T) {
+	t.Parallel()
 	gw := threeSessions()
 	h := start(t, admin.Options{Fleet: alone(t, gw)})
 	ctx, nc := t.Context(), h.dial(t, h.keys.Operator)

@@ -13,6 +13,7 @@ import (
 )
 
 func TestALineBeyondTheGreatestPayloadIsNamedAndTheOthersAreImported(t *testing.T) {
+	t.Parallel()
 	h := start(t, admin.Options{})
 	long := strings.Repeat("x", int(h.nc.MaxPayload()))
 	file := strings.Join([]string{
@@ -48,6 +49,7 @@ func TestALineBeyondTheGreatestPayloadIsNamedAndTheOthersAreImported(t *testing.
 
 // Two users, caf\xe9 and caf\xe8 in Latin-1, were both made into caf\ufffd.
 func TestALineThatIsNotUTF8IsRefusedWithItsColumn(t *testing.T) {
+	t.Parallel()
 	h := start(t, admin.Options{})
 	file := strings.Join([]string{
 		`{"id":"good","owner":"café"}`,
@@ -80,6 +82,7 @@ func TestALineThatIsNotUTF8IsRefusedWithItsColumn(t *testing.T) {
 }
 
 func TestARequestThatIsNotUTF8IsRefused(t *testing.T) {
+	t.Parallel()
 	h := start(t, admin.Options{})
 	for _, body := range []string{"{\"id\":\"c1\",\n\"owner\":\"caf\xe9\"}", "{\"id\":\"c1\",\n \"owner\":\"a\"}\xe9"} {
 		m, err := h.nc.Request("admin.conversation.create", []byte(body), 5*time.Second)

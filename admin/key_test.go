@@ -39,6 +39,7 @@ func newPublic(t testing.TB) string {
 }
 
 func TestKeysAreMadeListedAndEnded(t *testing.T) {
+	t.Parallel()
 	heard := &events{}
 	h := start(t, admin.Options{Audit: heard}, withKeys(t))
 	ctx := t.Context()
@@ -73,6 +74,7 @@ func TestKeysAreMadeListedAndEnded(t *testing.T) {
 }
 
 func TestManyKeysAreListedInPages(t *testing.T) {
+	t.Parallel()
 	h := start(t, admin.Options{}, withKeys(t))
 	const n = 1205
 	for i := range n {
@@ -103,6 +105,7 @@ func TestManyKeysAreListedInPages(t *testing.T) {
 }
 
 func TestKeysThatCannotBeAreRefusedWithTheirReason(t *testing.T) {
+	t.Parallel()
 	heard := &events{}
 	h := start(t, admin.Options{Audit: heard, KeyAvailable: func(k keyring.Key) error {
 		if k.Role == keyring.RoleOperator {

@@ -86,6 +86,7 @@ func (e *events) reasons() (list []string) {
 }
 
 func TestSessionsAreListedInAsManyPagesAsTheyNeed(t *testing.T) {
+	t.Parallel()
 	gw := &sessions{}
 	const n = 2500
 	for i := range n {
@@ -119,6 +120,7 @@ func TestSessionsAreListedInAsManyPagesAsTheyNeed(t *testing.T) {
 }
 
 func TestEachChangeAndEachKickIsAudited(t *testing.T) {
+	t.Parallel()
 	gw, heard := &sessions{list: []session.Info{{ID: session.ID{Node: "n1", Number: 1}, User: "bob"}}}, &events{}
 	h := start(t, admin.Options{Fleet: alone(t, gw), Audit: heard})
 	ctx := t.Context()
@@ -169,6 +171,7 @@ func TestEachChangeAndEachKickIsAudited(t *testing.T) {
 }
 
 func TestShowSaysWhoListens(t *testing.T) {
+	t.Parallel()
 	h := start(t, admin.Options{Fleet: alone(t, &sessions{})})
 	_, err := h.client.Create(t.Context(), admin.CreateRequest{ID: "c1", Owner: "alice"})
 	must(t, err)
@@ -180,6 +183,7 @@ func TestShowSaysWhoListens(t *testing.T) {
 }
 
 func TestWhyRefusesWhatNoBrowserCanAsk(t *testing.T) {
+	t.Parallel()
 	h := start(t, admin.Options{Fleet: alone(t, &sessions{})})
 	x, err := h.client.Why(t.Context(), session.Question{User: "alice", Subject: "status.c1.engine"})
 	must(t, err)
@@ -221,6 +225,7 @@ func TestWhyRefusesWhatNoBrowserCanAsk(t *testing.T) {
 }
 
 func TestWithoutAGatewayThereAreNoSessions(t *testing.T) {
+	t.Parallel()
 	h := start(t, admin.Options{})
 	if _, _, err := h.client.Sessions(t.Context(), ""); !errors.Is(err, adminclient.ErrNoService) {
 		t.Errorf("sessions: %v", err)

@@ -444,6 +444,7 @@ func payloads(subject, reply string) []string {
 
 // Every key × every subject that it may publish × every dangerous reply subject.
 func TestNoAnswerChangesWhatIsStored(t *testing.T) {
+	t.Parallel()
 	s := startSite(t)
 	for _, h := range s.holders {
 		t.Run(h.name, func(t *testing.T) {

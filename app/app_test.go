@@ -70,6 +70,7 @@ func get(t *testing.T, url string) (*http.Response, string) {
 }
 
 func TestStartAnnouncesItselfAndStopTakesItBack(t *testing.T) {
+	t.Parallel()
 	dir := t.TempDir()
 	a := newApp(t, app.Options{DataDir: dir})
 	start(t, a)
@@ -96,6 +97,7 @@ func TestStartAnnouncesItselfAndStopTakesItBack(t *testing.T) {
 }
 
 func TestALifeIsOnceStartedAndStoppedAsOftenAsYouLike(t *testing.T) {
+	t.Parallel()
 	a := newApp(t, app.Options{})
 	stop(t, a) // without Start
 	if err := a.Start(t.Context()); !errors.Is(err, app.ErrStarted) {
@@ -111,6 +113,7 @@ func TestALifeIsOnceStartedAndStoppedAsOftenAsYouLike(t *testing.T) {
 }
 
 func TestConnectionsThatSayNothingDoNotHoldUpTheStop(t *testing.T) {
+	t.Parallel()
 	a := newApp(t, app.Options{DrainTimeout: 2 * time.Second}) // less than they have for a request
 	start(t, a)
 	for _, begin := range []string{"", "GET /ws HTTP/1.1\r\nHost: x\r\nX-"} {
@@ -128,6 +131,7 @@ func TestConnectionsThatSayNothingDoNotHoldUpTheStop(t *testing.T) {
 }
 
 func TestTwoInstancesStandBesideEachOther(t *testing.T) {
+	t.Parallel()
 	a, b := newApp(t, app.Options{}), newApp(t, app.Options{})
 	start(t, a)
 	start(t, b)
@@ -137,6 +141,7 @@ func TestTwoInstancesStandBesideEachOther(t *testing.T) {
 }
 
 func TestAStartThatFailsHalfWayUndoesItself(t *testing.T) {
+	t.Parallel()
 	taken, err := net.Listen("tcp", "127.0.0.1:0")
 	if err != nil {
 		t.Fatal(err)
@@ -157,6 +162,7 @@ func TestAStartThatFailsHalfWayUndoesItself(t *testing.T) {
 }
 
 func TestTheDemoHandsOutTokensOnLoopbackOnly(t *testing.T) {
+	t.Parallel()
 	for _, addr := range []string{":8080", "0.0.0.0:8080", "192.0.2.1:8080", "example.com:8080"} {
 		if _, err := app.New(app.Options{DataDir: t.TempDir(), HTTP: addr, Demo: true}); err == nil || !strings.Contains(err.Error(), "loopback") {
 			t.Errorf("%s: %v", addr, err)

@@ -54,6 +54,7 @@ func recordsIn(t *testing.T, nc *nats.Conn, name string) (records []audit.Record
 // time, while administrators change access, end a session and take access away: each
 // of their acts is a record, the refusals are a few, and so are the lines of the log.
 func TestAFloodOfRefusedOriginsHidesNoActOfAnAdministrator(t *testing.T) {
+	t.Parallel()
 	dir, log := t.TempDir(), &logtest.Log{}
 	a := newApp(t, app.Options{
 		DataDir: dir, Logger: slog.New(slog.NewTextHandler(log, nil)),

@@ -10,6 +10,7 @@ import (
 
 // The outside programs in test/compat show that these options take effect.
 func TestDeprecatedOptionsThatCannotApplyAreErrors(t *testing.T) {
+	t.Parallel()
 	o := app.Options{DataDir: t.TempDir()}
 	o.Engine.Replicas = 3 //lint:ignore SA1019 it is under test
 	if _, err := app.New(o); err == nil || !strings.Contains(err.Error(), "replicas 3") {

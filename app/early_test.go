@@ -27,6 +27,7 @@ func refusedAsUnavailable(err error) bool {
 
 // TestAServerThatWaitsForItsClusterSaysSo starts one of three.
 func TestAServerThatWaitsForItsClusterSaysSo(t *testing.T) {
+	t.Parallel()
 	http1, nats1, route := addresstest.Free(t), addresstest.Free(t), addresstest.Free(t)
 	conf := fmt.Appendf(statuswire.DefaultNATSConfig(), "\nserver_name: n1\ncluster { name: c, listen: %q, routes: [\"nats://%s\", \"nats://127.0.0.1:1\", \"nats://127.0.0.1:2\"] }\n", route, route)
 	dir := t.TempDir()

@@ -24,6 +24,7 @@ import (
 // proxy that tells the address in a PROXY header: it counts for that address, and
 // the time that an HTTP request may take does not end it.
 func TestAStreamOutlivesTheBoundsOfItsRequest(t *testing.T) {
+	t.Parallel()
 	must := func(err error) {
 		t.Helper()
 		if err != nil {

@@ -64,6 +64,7 @@ func headerV2(from [4]byte) string {
 const localV2 = "\r\n\r\n\x00\r\nQUIT\n\x20\x00\x00\x00"
 
 func TestProxyHeadersFromTrustedProxies(t *testing.T) {
+	t.Parallel()
 	within := func(d time.Duration) *app.App {
 		a := newApp(t, app.Options{ProxyProtocol: true, Gateway: gateway.Options{
 			TrustedProxies: loopback, ConnectTimeout: d,
@@ -112,6 +113,7 @@ func TestProxyHeadersFromTrustedProxies(t *testing.T) {
 }
 
 func TestAProxyHeaderFromAnybodyElseIsNotBelieved(t *testing.T) {
+	t.Parallel()
 	others := []netip.Prefix{netip.MustParsePrefix("10.0.0.0/8")}
 	a := newApp(t, app.Options{ProxyProtocol: true, Gateway: gateway.Options{TrustedProxies: others}})
 	start(t, a)
@@ -129,6 +131,7 @@ func TestAProxyHeaderFromAnybodyElseIsNotBelieved(t *testing.T) {
 }
 
 func TestALimitOnConnectionsShowsInMetricsAndAudit(t *testing.T) {
+	t.Parallel()
 	dir := t.TempDir()
 	a := newApp(t, app.Options{DataDir: dir, Gateway: gateway.Options{
 		TrustedProxies: loopback, Limits: limit.Options{ConnectionsPerAddress: limit.Rule{Value: 1}},
@@ -164,6 +167,7 @@ func TestALimitOnConnectionsShowsInMetricsAndAudit(t *testing.T) {
 }
 
 func TestAnAddressHasSoManyConnectionsWhateverTheyDo(t *testing.T) {
+	t.Parallel()
 	dir := t.TempDir()
 	a := newApp(t, app.Options{DataDir: dir, Gateway: gateway.Options{
 		ConnectTimeout: time.Minute, Limits: limit.Options{ConnectionsPerAddress: limit.Rule{Value: 3}},
@@ -206,6 +210,7 @@ func TestAnAddressHasSoManyConnectionsWhateverTheyDo(t *testing.T) {
 }
 
 func TestConnectionsOfAllTogetherAreBoundedByTheDescriptors(t *testing.T) {
+	t.Parallel()
 	log := &logtest.Log{}
 	// 110 leave 6 for browsers.
 	a := newApp(t, app.Options{Descriptors: 110, Logger: slog.New(slog.NewTextHandler(log, nil)), Gateway: gateway.Options{ConnectTimeout: time.Minute,

@@ -37,6 +37,7 @@ func asHost(t *testing.T, url, host string) (int, string) {
 // A page of evil.example, whose name points to this machine by now, asks under that
 // name: it must get no token of the demo.
 func TestTheDemosTokensAreForThisMachineUnderItsOwnName(t *testing.T) {
+	t.Parallel()
 	a := newApp(t, app.Options{Demo: true})
 	start(t, a)
 	_, port, _ := strings.Cut(strings.TrimPrefix(a.Endpoints().HTTP, "http://"), ":")
@@ -52,6 +53,7 @@ func TestTheDemosTokensAreForThisMachineUnderItsOwnName(t *testing.T) {
 }
 
 func TestPublicHTTPWithoutAProxyWarns(t *testing.T) {
+	t.Parallel()
 	for _, tt := range []struct {
 		name string
 		opts app.Options

@@ -19,6 +19,7 @@ import (
 const aFigure = "\nstatuswire_connections 0\n"
 
 func TestMetricsHaveAListenerOfTheirOwn(t *testing.T) {
+	t.Parallel()
 	dir := t.TempDir()
 	a := newApp(t, app.Options{DataDir: dir})
 	start(t, a)
@@ -48,6 +49,7 @@ func TestMetricsHaveAListenerOfTheirOwn(t *testing.T) {
 }
 
 func TestMetricsAreWhereTheSettingSays(t *testing.T) {
+	t.Parallel()
 	taken, err := net.Listen("tcp", "127.0.0.1:0")
 	if err != nil {
 		t.Fatal(err)
@@ -77,6 +79,7 @@ func TestMetricsAreWhereTheSettingSays(t *testing.T) {
 // Two servers on one machine, both with what is built in: the second one says where
 // its metrics are.
 func TestTheDefaultMetricsAddressGivesWay(t *testing.T) {
+	t.Parallel()
 	serve := func() (*app.App, *logtest.Log) {
 		log := &logtest.Log{}
 		a := newApp(t, app.Options{HTTP: addresstest.Free(t), Logger: slog.New(slog.NewTextHandler(log, nil))})
@@ -96,6 +99,7 @@ func TestTheDefaultMetricsAddressGivesWay(t *testing.T) {
 }
 
 func TestWhoAsksForMetricsHasSoManyConnections(t *testing.T) {
+	t.Parallel()
 	a := newApp(t, app.Options{})
 	start(t, a)
 	addr := strings.TrimSuffix(strings.TrimPrefix(a.Endpoints().Metrics, "http://"), "/metrics")

@@ -28,6 +28,7 @@ func whole(t *testing.T, addr, text string) {
 // Whoever reaches a listener, without any login, writes little: every line is cut,
 // and of lines that are alike there are few.
 func TestAStrangerCannotFloodTheLog(t *testing.T) {
+	t.Parallel()
 	log := &logtest.Log{}
 	a := newApp(t, app.Options{
 		Logger: slog.New(slog.NewTextHandler(log, &slog.HandlerOptions{Level: slog.LevelDebug})),

@@ -14,6 +14,7 @@ import (
 // Who is refused may have more to say than the server reads. A connection that is closed
 // over it is reset, and many a client loses the reason with that.
 func TestARefusalArrivesThoughTheOtherSideIsStillSending(t *testing.T) {
+	t.Parallel()
 	a := newApp(t, app.Options{Gateway: gateway.Options{
 		TrustedProxies: loopback, Limits: limit.Options{ConnectionsPerAddress: limit.Rule{Value: 1}},
 	}})

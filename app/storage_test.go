@@ -174,6 +174,7 @@ func TestAFullDiskIsToldAtOnceAndAllIsBackWhenThereIsRoom(t *testing.T) {
 }
 
 func TestStreamsThatWereRemovedUnderTheServerBeginAnew(t *testing.T) {
+	t.Parallel()
 	c := newStorageCase(t)
 	if err := c.publish(t, "old"); err != nil {
 		t.Fatal(err)

@@ -64,6 +64,7 @@ func securely(t *testing.T, a *app.App, config *tls.Config, before, text string)
 }
 
 func TestWithACertificateThereIsHTTPSAndNothingElse(t *testing.T) {
+	t.Parallel()
 	a, ca, _ := secured(t, app.Options{TLS: app.TLS{HSTS: time.Hour}})
 	e := a.Endpoints()
 	if !strings.HasPrefix(e.HTTP, "https://") || !strings.HasPrefix(e.WS, "wss://") {
@@ -102,6 +103,7 @@ func TestWithACertificateThereIsHTTPSAndNothingElse(t *testing.T) {
 }
 
 func TestHalfHandshakesAreBoundedAsHalfRequestsAre(t *testing.T) {
+	t.Parallel()
 	a, ca, _ := secured(t, app.Options{Gateway: gateway.Options{
 		ConnectTimeout: time.Minute, Limits: limit.Options{ConnectionsPerAddress: limit.Rule{Value: 3}},
 	}})
@@ -143,6 +145,7 @@ func TestHalfHandshakesAreBoundedAsHalfRequestsAre(t *testing.T) {
 }
 
 func TestAPROXYHeaderComesBeforeTLS(t *testing.T) {
+	t.Parallel()
 	a, ca, _ := secured(t, app.Options{ProxyProtocol: true, Gateway: gateway.Options{
 		TrustedProxies: loopback, Limits: limit.Options{ConnectionsPerAddress: limit.Rule{Value: 1}},
 	}})
@@ -161,6 +164,7 @@ func TestAPROXYHeaderComesBeforeTLS(t *testing.T) {
 }
 
 func TestAStartWithoutItsCertificateSaysWhy(t *testing.T) {
+	t.Parallel()
 	dir := t.TempDir()
 	a := newApp(t, app.Options{TLS: app.TLS{Files: certificate.Files{Cert: filepath.Join(dir, "none.pem"), Key: filepath.Join(dir, "none.key")}}})
 	if err := a.Start(t.Context()); err == nil || !strings.Contains(err.Error(), "none.pem") {
@@ -169,6 +173,7 @@ func TestAStartWithoutItsCertificateSaysWhy(t *testing.T) {
 }
 
 func TestAnAddressThatOthersReachIsNotWarnedOfWithACertificate(t *testing.T) {
+	t.Parallel()
 	dir := t.TempDir()
 	for _, files := range []certificate.Files{{}, pairIn(t, certificatetest.New(t, dir), dir)} {
 		log := &logtest.Log{}

@@ -35,6 +35,7 @@ func startCluster(t *testing.T) []*rig {
 // TestInAClusterEachCalloutAnswersItsOwnServer: with a queue group half of the
 // grants would be recorded in the process that has no link for them.
 func TestInAClusterEachCalloutAnswersItsOwnServer(t *testing.T) {
+	t.Parallel()
 	nodes := startCluster(t)
 	for _, n := range nodes {
 		if !n.engine.SealsCallouts() {
@@ -77,6 +78,7 @@ func TestInAClusterEachCalloutAnswersItsOwnServer(t *testing.T) {
 
 // Who ends a key does not know where its clients are.
 func TestInAClusterAKeyEndsOnEveryNode(t *testing.T) {
+	t.Parallel()
 	var nodes []*keyRig
 	for _, r := range startCluster(t) {
 		nodes = append(nodes, withKeys(t, r, setup{}))

@@ -14,6 +14,7 @@ import (
 )
 
 func TestDenialOf(t *testing.T) {
+	t.Parallel()
 	const secret = "10.0.0.7"
 	hidden := errors.New("dial " + secret)
 	for _, c := range []struct {
@@ -52,6 +53,7 @@ func TestDenialOf(t *testing.T) {
 }
 
 func TestEveryFaultOfATokenIsFinalAndSaysItsReason(t *testing.T) {
+	t.Parallel()
 	for _, fault := range []*identity.TokenError{
 		identity.ErrEmpty, identity.ErrTooLong, identity.ErrMalformed, identity.ErrWrongAlgorithm,
 		identity.ErrWrongSignature, identity.ErrExpired, identity.ErrNotYetValid, identity.ErrMissingExpiry,
@@ -68,6 +70,7 @@ func TestEveryFaultOfATokenIsFinalAndSaysItsReason(t *testing.T) {
 }
 
 func TestALongConversationNameIsCutInTheReason(t *testing.T) {
+	t.Parallel()
 	d, _ := authcallout.DenialOf(authcallout.ErrNotTheirs(strings.Repeat("x\n", 2000)))
 	if len(d.Reason) > 250 || strings.Contains(d.Reason, "\n") {
 		t.Errorf("reason of %d bytes: %q", len(d.Reason), d.Reason)
@@ -75,6 +78,7 @@ func TestALongConversationNameIsCutInTheReason(t *testing.T) {
 }
 
 func TestExpiryNeverOutlivesTheToken(t *testing.T) {
+	t.Parallel()
 	now := time.Unix(1000, 600e6)
 	for _, c := range []struct {
 		name  string

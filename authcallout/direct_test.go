@@ -14,6 +14,7 @@ import (
 
 // What the gateway is granted in the process is what a link would be.
 func TestDecideGrantsWhatALinkIsGranted(t *testing.T) {
+	t.Parallel()
 	r := start(t, setup{opts: authcallout.Options{GrantLifetime: time.Minute, MaxSubscriptions: 7, MaxCategories: 3, MaxConversations: 2}})
 	for _, c := range []struct {
 		name  string
@@ -74,6 +75,7 @@ func bare(g *session.Grant) *session.Grant {
 }
 
 func TestAVerdictInTheProcessIsToldAsAnyOther(t *testing.T) {
+	t.Parallel()
 	var heard verdicts
 	r := start(t, setup{opts: authcallout.Options{OnVerdict: heard.add}})
 	login := session.Login{Token: token(t, "alice", time.Hour), Remote: browser}
@@ -93,6 +95,7 @@ func TestAVerdictInTheProcessIsToldAsAnyOther(t *testing.T) {
 }
 
 func TestWhoGivesUpIsNotDecidedFor(t *testing.T) {
+	t.Parallel()
 	g := newGate()
 	r := start(t, setup{directory: g, opts: authcallout.Options{Workers: 1}})
 	ctx, cancel := context.WithCancel(t.Context())
@@ -114,6 +117,7 @@ func TestWhoGivesUpIsNotDecidedFor(t *testing.T) {
 }
 
 func TestAStoppedServiceDecidesNothingAndKeepsNobodyWaiting(t *testing.T) {
+	t.Parallel()
 	r := start(t, setup{})
 	stop(t, r.service.Stop)
 	_, err := r.service.Decide(t.Context(), session.Login{Token: token(t, "alice", time.Hour)}, session.Ask{})
@@ -124,6 +128,7 @@ func TestAStoppedServiceDecidesNothingAndKeepsNobodyWaiting(t *testing.T) {
 }
 
 func TestStopDecidesForWhoWaitsInTheProcess(t *testing.T) {
+	t.Parallel()
 	g := newGate()
 	r := start(t, setup{directory: g, opts: authcallout.Options{Workers: 1}})
 	outcome := make(chan error, 1)

@@ -42,6 +42,7 @@ func TestABrowsersTokenIsUselessOnTheTCPPort(t *testing.T) {
 }
 
 func TestAGrantIsUselessOnTheTCPPort(t *testing.T) {
+	t.Parallel()
 	r := start(t, setup{})
 	l := r.connect(t, session.Ask{Join: "c1"}, map[string]string{"auth_token": token(t, "alice", time.Hour)})
 	if l.said != "PONG" {
@@ -55,6 +56,7 @@ func TestAGrantIsUselessOnTheTCPPort(t *testing.T) {
 }
 
 func TestAGrantIsUselessAsTheTokenOfAnotherLink(t *testing.T) {
+	t.Parallel()
 	r := start(t, setup{})
 	l := r.connect(t, session.Ask{Join: "c1"}, map[string]string{"auth_token": token(t, "alice", time.Hour)})
 	for _, field := range []string{"jwt", "auth_token"} {
@@ -80,6 +82,7 @@ func TestALinkWithoutASessionIsDeniedAtOnce(t *testing.T) {
 }
 
 func TestTheServerHoldsALinkToItsGrant(t *testing.T) {
+	t.Parallel()
 	r := start(t, setup{})
 	conn, preamble, err := r.engine.DialLink(browser)
 	if err != nil {
@@ -220,6 +223,7 @@ func (c *callouts) send(t *testing.T, m *nats.Msg, data []byte, wait time.Durati
 }
 
 func TestOnlyRequestsOfTheOwnServerAreAnswered(t *testing.T) {
+	t.Parallel()
 	c := startCallouts(t, nil)
 	link, err := c.sessions.Open(session.Key{ServerID: c.serverID, ClientID: 7}, session.Ask{})
 	if err != nil {
@@ -266,6 +270,7 @@ func TestOnlyRequestsOfTheOwnServerAreAnswered(t *testing.T) {
 }
 
 func TestWithAnXKeyPlainAndForeignRequestsAreNotAnswered(t *testing.T) {
+	t.Parallel()
 	xkey, err := nkeys.CreateCurveKeys()
 	if err != nil {
 		t.Fatal(err)
@@ -332,6 +337,7 @@ func TestWithAnXKeyPlainAndForeignRequestsAreNotAnswered(t *testing.T) {
 }
 
 func TestWithAnXKeyBrowsersConnect(t *testing.T) {
+	t.Parallel()
 	r := start(t, setup{sealed: true})
 	if !r.engine.SealsCallouts() {
 		t.Fatal("requests are not encrypted")
@@ -347,6 +353,7 @@ func TestWithAnXKeyBrowsersConnect(t *testing.T) {
 }
 
 func TestTheNativeWebSocketIsClosedUnlessTheOptionOpensIt(t *testing.T) {
+	t.Parallel()
 	for _, open := range []bool{false, true} {
 		t.Run(fmt.Sprintf("open %v", open), func(t *testing.T) {
 			addr := addresstest.Free(t)
@@ -376,6 +383,7 @@ func TestTheNativeWebSocketIsClosedUnlessTheOptionOpensIt(t *testing.T) {
 }
 
 func TestOnTheNativeListenerNobodyHearsAnothersInbox(t *testing.T) {
+	t.Parallel()
 	// Ids of users are the application's to choose: also those of our own parts.
 	for _, user := range []status.UserID{"bob", "edge", "operator", "key", "user"} {
 		t.Run(string(user), func(t *testing.T) { testOwnInbox(t, user) })
@@ -416,6 +424,7 @@ func testOwnInbox(t *testing.T, user status.UserID) {
 // Behind the gateway a browser's queue group gets a name that is browsers' alone; on the
 // server's own listener it has to bring one.
 func TestOnTheNativeListenerNobodyJoinsAGroupOfServices(t *testing.T) {
+	t.Parallel()
 	addr := addresstest.Free(t)
 	start(t, setup{native: addr, opts: authcallout.Options{NativeWebSocket: true}})
 	nc, err := nats.Connect("ws://"+addr, nats.Token(token(t, "bob", time.Hour)), nats.Timeout(soon))

@@ -20,6 +20,7 @@ import (
 // Strangers' tokens could have held every worker, each waiting for an issuer that does
 // not answer.
 func TestNoWorkerWaitsForAnIssuersKeys(t *testing.T) {
+	t.Parallel()
 	asked, end := make(chan struct{}, 1), make(chan struct{})
 	issuer := httptest.NewServer(http.HandlerFunc(func(http.ResponseWriter, *http.Request) {
 		asked <- struct{}{}

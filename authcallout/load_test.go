@@ -35,6 +35,7 @@ func (g gate) Admits(ctx context.Context, id status.ConversationID, user status.
 }
 
 func TestAFullQueueDeniesAtOnceAndNotFinally(t *testing.T) {
+	t.Parallel()
 	g := newGate()
 	r := start(t, setup{directory: g, opts: authcallout.Options{Workers: 1, QueueLength: 1}})
 	fields := map[string]string{"auth_token": token(t, "alice", time.Hour)}
@@ -70,6 +71,7 @@ func TestAFullQueueDeniesAtOnceAndNotFinally(t *testing.T) {
 }
 
 func TestTimeInTheQueueCounts(t *testing.T) {
+	t.Parallel()
 	g := newGate() // stays shut: the only worker is held for the whole timeout
 	r := start(t, setup{directory: g, opts: authcallout.Options{Workers: 1, Timeout: 200 * time.Millisecond}})
 	fields := map[string]string{"auth_token": token(t, "alice", time.Hour)}
@@ -100,6 +102,7 @@ func (f failing) Verify(ctx context.Context, _ string) (identity.Identity, error
 }
 
 func TestAVerifierThatFailsIsNotTheBrowsersFault(t *testing.T) {
+	t.Parallel()
 	for _, c := range []struct {
 		name   string
 		err    error
@@ -119,6 +122,7 @@ func TestAVerifierThatFailsIsNotTheBrowsersFault(t *testing.T) {
 }
 
 func TestTwoHundredConnectAtOnce(t *testing.T) {
+	t.Parallel()
 	r := start(t, setup{})
 	users := map[status.UserID]status.ConversationID{"alice": "c1", "bob": "c3"}
 	var clients sync.WaitGroup
@@ -145,6 +149,7 @@ func TestTwoHundredConnectAtOnce(t *testing.T) {
 }
 
 func TestAServiceTakesThePlaceOfOneThatHasStopped(t *testing.T) {
+	t.Parallel()
 	r := start(t, setup{})
 	stop(t, r.service.Stop)
 	nc, err := r.engine.Connect(natsconf.PartCallout)
@@ -162,6 +167,7 @@ func TestAServiceTakesThePlaceOfOneThatHasStopped(t *testing.T) {
 }
 
 func TestStopAnswersWhoWaits(t *testing.T) {
+	t.Parallel()
 	g := newGate()
 	r := start(t, setup{directory: g, opts: authcallout.Options{Workers: 1}})
 	outcome := make(chan link, 1)
@@ -196,6 +202,7 @@ func TestStopAnswersWhoWaits(t *testing.T) {
 }
 
 func TestStopWithoutTimeDeniesWhoWaits(t *testing.T) {
+	t.Parallel()
 	g := newGate() // stays shut
 	r := start(t, setup{directory: g})
 	outcome := make(chan link, 1)

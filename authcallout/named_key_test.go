@@ -122,6 +122,7 @@ func (r *keyRig) login(t testing.TB, kp nkeys.KeyPair, opts ...nats.Option) (*na
 }
 
 func TestANamedKeyLogsInUntilItEnds(t *testing.T) {
+	t.Parallel()
 	for name, sealed := range map[string]bool{"plain requests": false, "sealed requests": true} {
 		t.Run(name, func(t *testing.T) {
 			r := startWithKeys(t, setup{sealed: sealed})
@@ -167,6 +168,7 @@ func TestANamedKeyLogsInUntilItEnds(t *testing.T) {
 
 // Its permissions go to the server in one message, which has a bound.
 func TestAKeyWithAsManyLimitsAsThereCanBeLogsIn(t *testing.T) {
+	t.Parallel()
 	r := startWithKeys(t, setup{})
 	kp, public := seed(t)
 	k := keyring.Key{Name: "ci", Role: keyring.RoleService, Public: public}
@@ -186,6 +188,7 @@ func TestAKeyWithAsManyLimitsAsThereCanBeLogsIn(t *testing.T) {
 
 // The name of an ended key, with another seed, is another key.
 func TestANameThatComesBackDoesNotLetTheOldSeedIn(t *testing.T) {
+	t.Parallel()
 	r := startWithKeys(t, setup{})
 	old := r.create(t, "ci", keyring.RoleOperator)
 	if _, err := r.login(t, old); err != nil {
@@ -205,6 +208,7 @@ func TestANameThatComesBackDoesNotLetTheOldSeedIn(t *testing.T) {
 // The same seed may come back as a viewer: who holds its old permissions must not
 // keep them.
 func TestASeedThatComesBackWithLessEndsWhoHasMore(t *testing.T) {
+	t.Parallel()
 	r := startWithKeys(t, setup{})
 	kp := r.create(t, "ci", keyring.RoleOperator)
 	var closed atomic.Bool
@@ -227,6 +231,7 @@ func TestASeedThatComesBackWithLessEndsWhoHasMore(t *testing.T) {
 // The next server in the process counts its clients from the beginning: the number
 // of one who had the key may be a stranger's now.
 func TestAKeyThatEndsAfterARestartOfTheServerClosesNobodyElse(t *testing.T) {
+	t.Parallel()
 	r := startWithKeys(t, setup{})
 	first, second := r.create(t, "first", keyring.RoleService), r.create(t, "second", keyring.RoleService)
 	for range 60 {
@@ -363,6 +368,7 @@ func TestOnlyTheSignatureOfThisConnectionsNonceCounts(t *testing.T) {
 // A named key is for NATS clients: not through the gateway, not on the WebSocket
 // listener.
 func TestANamedKeyIsUselessElsewhere(t *testing.T) {
+	t.Parallel()
 	listen := addresstest.Free(t)
 	r := startWithKeys(t, setup{native: listen, opts: authcallout.Options{NativeWebSocket: true}})
 	kp := r.create(t, "ci", keyring.RoleOperator)

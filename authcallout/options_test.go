@@ -12,6 +12,7 @@ import (
 )
 
 func TestOptionsThatCannotBeUsed(t *testing.T) {
+	t.Parallel()
 	for _, o := range []authcallout.Options{
 		{Workers: -1}, {QueueLength: -1}, {Timeout: -1}, {GrantLifetime: time.Millisecond}, {GrantLifetime: -time.Hour},
 		{MaxSubscriptions: -1}, {MaxPayloadBytes: -1}, {MaxCategories: -1}, {ChangesPerMinute: -1}, {MaxConversations: -1},
@@ -29,6 +30,7 @@ func TestOptionsThatCannotBeUsed(t *testing.T) {
 }
 
 func TestDependenciesThatCannotBeUsed(t *testing.T) {
+	t.Parallel()
 	account, err := nkeys.CreateAccount()
 	if err != nil {
 		t.Fatal(err)

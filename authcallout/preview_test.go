@@ -12,6 +12,7 @@ import (
 )
 
 func TestAPreviewIsTheGrantOfALogin(t *testing.T) {
+	t.Parallel()
 	r := start(t, setup{opts: authcallout.Options{GrantLifetime: time.Minute, MaxSubscriptions: 7, MaxCategories: 3}})
 	for _, c := range []struct {
 		name string

@@ -13,6 +13,7 @@ import (
 // Another server takes the place of the first in the process: it has another id, and
 // another key to seal its requests with.
 func TestTheNextServerOfTheEngineIsAnsweredToo(t *testing.T) {
+	t.Parallel()
 	for name, sealed := range map[string]bool{"plain requests": false, "sealed requests": true} {
 		t.Run(name, func(t *testing.T) {
 			r := start(t, setup{sealed: sealed})
@@ -34,6 +35,7 @@ func TestTheNextServerOfTheEngineIsAnsweredToo(t *testing.T) {
 
 // The clients of the next server have the numbers of those of the one before.
 func TestTheEndOfAKeyHitsNobodyOfTheNextServer(t *testing.T) {
+	t.Parallel()
 	r := startWithKeys(t, setup{})
 	ci, other := r.create(t, "ci", keyring.RoleService), r.create(t, "other", keyring.RoleService)
 	var number uint64

@@ -14,6 +14,7 @@ import (
 
 // What the gateway is told before a link is what it would be told by one.
 func TestScreenDeniesAsALoginWould(t *testing.T) {
+	t.Parallel()
 	r := start(t, setup{})
 	forged, err := identity.Issue([]byte("another secret that is 32 bytes!"), "alice", time.Hour, time.Now())
 	if err != nil {
@@ -56,6 +57,7 @@ func (v verify) Verify(ctx context.Context, token string) (identity.Identity, er
 }
 
 func TestScreenOutlivesItsVerifier(t *testing.T) {
+	t.Parallel()
 	r := start(t, setup{
 		verifier: verify(func(ctx context.Context, token string) (identity.Identity, error) {
 			switch token {

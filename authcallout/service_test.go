@@ -16,6 +16,7 @@ import (
 func ids(ids ...status.ConversationID) []status.ConversationID { return ids }
 
 func TestAGrantCoversWhatIsTheirs(t *testing.T) {
+	t.Parallel()
 	r := start(t, setup{})
 	for _, c := range []struct {
 		name string
@@ -60,6 +61,7 @@ func TestAGrantCoversWhatIsTheirs(t *testing.T) {
 }
 
 func TestTheGrantHasTheLimitsOfTheOptions(t *testing.T) {
+	t.Parallel()
 	r := start(t, setup{opts: authcallout.Options{MaxSubscriptions: 7, MaxPayloadBytes: 1000, MaxCategories: 3, ChangesPerMinute: 4, MaxConversations: 2}})
 	l := r.connect(t, session.Ask{Want: ids("many1", "many2", "many3")}, map[string]string{"pass": token(t, "alice", time.Hour)})
 	claims, err := jwt.DecodeUserClaims(l.jwt)
@@ -109,6 +111,7 @@ func TestExpiryIsTheEarlierOfTokenAndLifetime(t *testing.T) {
 }
 
 func TestDenials(t *testing.T) {
+	t.Parallel()
 	r := start(t, setup{opts: authcallout.Options{Timeout: time.Second}})
 	good := token(t, "alice", time.Hour)
 	forged, err := identity.Issue([]byte("another secret that is 32 bytes!"), "alice", time.Hour, time.Now())
@@ -162,6 +165,7 @@ func TestDenials(t *testing.T) {
 }
 
 func TestConnectUserIsNotTheCalloutsToRead(t *testing.T) {
+	t.Parallel()
 	r := start(t, setup{})
 	l := r.connect(t, session.Ask{}, map[string]string{"auth_token": token(t, "alice", time.Hour), "user": "c3"})
 	if l.said != "PONG" {
@@ -170,6 +174,7 @@ func TestConnectUserIsNotTheCalloutsToRead(t *testing.T) {
 }
 
 func TestOnVerdictHearsOfGrantsAndDenials(t *testing.T) {
+	t.Parallel()
 	var heard verdicts
 	r := start(t, setup{opts: authcallout.Options{OnVerdict: heard.add}})
 	r.connect(t, session.Ask{Join: "c1"}, map[string]string{"auth_token": token(t, "alice", time.Hour)})

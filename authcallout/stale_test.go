@@ -30,6 +30,7 @@ func (s *stale) Blocked(user status.UserID) (revocation.Entry, bool) {
 func (*stale) Revoked(status.UserID, string, time.Time) bool { return false }
 
 func TestWhoWasBlockedWhileTheServerStoodStillStaysOut(t *testing.T) {
+	t.Parallel()
 	r := start(t, setup{revoked: &stale{}})
 	if _, denied := r.service.Screen(t.Context(), token(t, "bob", time.Hour)); denied == nil || !denied.Final {
 		t.Errorf("bob is blocked, and is told %+v", denied)

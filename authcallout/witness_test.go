@@ -13,6 +13,7 @@ import (
 
 // A witness leaves what the server would take, and passes over all else.
 func TestAWitnessHearsWhatTheServiceAnswersToOurServer(t *testing.T) {
+	t.Parallel()
 	c := startCallouts(t, nil) // its own service has nothing to say in this
 	stop(t, c.service.Stop)
 	issuer, public := accountKey(t)

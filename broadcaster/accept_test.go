@@ -16,6 +16,7 @@ import (
 )
 
 func TestAnAcknowledgementCarriesStreamAndSequence(t *testing.T) {
+	t.Parallel()
 	h := open(t)
 	nc := h.service(t)
 	js, err := jetstream.New(nc)
@@ -37,6 +38,7 @@ func TestAnAcknowledgementCarriesStreamAndSequence(t *testing.T) {
 }
 
 func TestADeliveredStatusIsCompleteAndCarriesItsHeaders(t *testing.T) {
+	t.Parallel()
 	h := open(t)
 	nc := h.service(t)
 	listener := h.listen(t, "status.c1.*")
@@ -77,6 +79,7 @@ func TestADeliveredStatusIsCompleteAndCarriesItsHeaders(t *testing.T) {
 }
 
 func TestAStatusWithoutReplyIsStored(t *testing.T) {
+	t.Parallel()
 	h := open(t)
 	nc := h.service(t)
 	listener := h.listen(t, "status.c1.*")
@@ -89,6 +92,7 @@ func TestAStatusWithoutReplyIsStored(t *testing.T) {
 }
 
 func TestTheLargestStatusWithTheLargestHeadersIsStored(t *testing.T) {
+	t.Parallel()
 	h := open(t)
 	js, err := jetstream.New(h.service(t))
 	check(t, err)
@@ -103,6 +107,7 @@ func TestTheLargestStatusWithTheLargestHeadersIsStored(t *testing.T) {
 }
 
 func TestEqualIDsAreDuplicatesOnOneSubjectOnly(t *testing.T) {
+	t.Parallel()
 	h := open(t)
 	js, err := jetstream.New(h.service(t))
 	check(t, err)
@@ -128,6 +133,7 @@ func TestEqualIDsAreDuplicatesOnOneSubjectOnly(t *testing.T) {
 }
 
 func TestTheOrderOfEachSubjectIsKept(t *testing.T) {
+	t.Parallel()
 	h := open(t)
 	nc := h.service(t)
 	listener := h.listen(t, "status.>")
@@ -158,6 +164,7 @@ func TestTheOrderOfEachSubjectIsKept(t *testing.T) {
 // A service import gives the message a reply subject (_R_.…) that no client may
 // publish with: the broadcaster passes the answer on by itself.
 func TestAPublisherInAnotherAccountGetsItsAnswer(t *testing.T) {
+	t.Parallel()
 	config := string(statuswire.DefaultNATSConfig())
 	replace := func(old, by string) {
 		t.Helper()

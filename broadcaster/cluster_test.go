@@ -17,6 +17,7 @@ import (
 
 // Three broadcasters that share what one service publishes would overtake each other.
 func TestAServicesStatusesAreStoredInOrderByItsOwnNode(t *testing.T) {
+	t.Parallel()
 	engines, options := enginetest.StartCluster(t)
 	dir := &memory{conversations: map[status.ConversationID]directory.Conversation{"c1": {ID: "c1", Owner: "ann"}}}
 	var broadcasters []*broadcaster.Broadcaster

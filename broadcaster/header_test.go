@@ -28,6 +28,7 @@ func (c spoilt) Write(p []byte) (int, error) {
 
 // Else the id would be lost with the rest, and a repetition stored twice.
 func TestAStatusWhoseHeadersCannotBeReadIsRefusedAndNotStoredWithoutThem(t *testing.T) {
+	t.Parallel()
 	h := open(t)
 	js, err := jetstream.New(h.service(t, nats.SetCustomDialer(&spoiler{})))
 	check(t, err)

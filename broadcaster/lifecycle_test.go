@@ -19,6 +19,7 @@ import (
 )
 
 func TestStopFinishesWhatHasArrived(t *testing.T) {
+	t.Parallel()
 	h := open(t)
 	js, err := jetstream.New(h.service(t))
 	check(t, err)
@@ -75,6 +76,7 @@ func (h *house) count(t testing.TB) uint64 {
 }
 
 func TestStopAndStartInAnyOrder(t *testing.T) {
+	t.Parallel()
 	h := open(t)
 	nc, err := h.engine.Connect(natsconf.PartBroadcaster)
 	check(t, err)
@@ -123,6 +125,7 @@ func TestStopAndStartInAnyOrder(t *testing.T) {
 }
 
 func TestStopGivesUpWhenItsContextEnds(t *testing.T) {
+	t.Parallel()
 	h := open(t)
 	entered := make(chan struct{}, 1000)
 	h.dir.mu.Lock()
@@ -145,6 +148,7 @@ func TestStopGivesUpWhenItsContextEnds(t *testing.T) {
 }
 
 func TestOptionsRefuseWhatCannotBeUsed(t *testing.T) {
+	t.Parallel()
 	_, err := broadcaster.New(nil, "n1", nil, broadcaster.Options{Workers: -1, QueueLength: -2, MaxPendingBytes: -3})
 	for _, want := range []string{"workers is -1", "queue length is -2", "max pending bytes is -3"} {
 		if err == nil || !strings.Contains(err.Error(), want) {
@@ -168,6 +172,7 @@ func TestOptionsRefuseWhatCannotBeUsed(t *testing.T) {
 // The broadcaster is replaced again and again while services publish: every
 // status is stored, and stored once.
 func TestPublishersSurviveRestartsOfTheBroadcaster(t *testing.T) {
+	t.Parallel()
 	h := open(t)
 	nc, err := h.engine.Connect(natsconf.PartBroadcaster)
 	check(t, err)

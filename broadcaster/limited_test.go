@@ -38,6 +38,7 @@ func openLimited(t testing.TB, submissions string) (*house, *nats.Conn) {
 
 // The server spells each id: none may get lost on the way, or become another.
 func TestAStatusOfALimitedServiceArrivesInEveryConversation(t *testing.T) {
+	t.Parallel()
 	h, nc := openLimited(t, "submit.*.*.*.>")
 	js, err := jetstream.New(nc)
 	check(t, err)
@@ -62,6 +63,7 @@ func TestAStatusOfALimitedServiceArrivesInEveryConversation(t *testing.T) {
 
 // The server adds who asks to what comes from another account, reply or none.
 func TestAStatusOfALimitedServiceWithoutReplyIsStored(t *testing.T) {
+	t.Parallel()
 	h, nc := openLimited(t, "submit.*.*.*.>")
 	listener := h.listen(t, "status.>")
 	check(t, nc.Publish("status.c1.engine", []byte(`{"text":"hi"}`)))
@@ -75,6 +77,7 @@ func TestAStatusOfALimitedServiceWithoutReplyIsStored(t *testing.T) {
 // Who may publish to conversations that begin with c1 could name another one, and spell
 // c1: the server looks at the letters alone.
 func TestALieAboutTheConversationIsRefused(t *testing.T) {
+	t.Parallel()
 	h, nc := openLimited(t, "submit.*.*.*.c.1.>")
 	for _, subject := range []string{"c2.engine.c.1.x", "c1.engine.c.1.x", "c1x.engine.c.1.x.x"} {
 		answer, err := nc.RequestWithContext(soon(t), "submit."+h.engine.Node()+"."+subject, []byte(`{"text":"hi"}`))

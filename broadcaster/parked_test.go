@@ -20,6 +20,7 @@ type reply struct {
 }
 
 func TestAConversationThatIsLookedUpHoldsUpNoOther(t *testing.T) {
+	t.Parallel()
 	for name, failed := range map[string]error{"and is there": nil, "and nobody answers": directory.ErrUnavailable} {
 		t.Run(name, func(t *testing.T) {
 			h := openWith(t, broadcaster.Options{Workers: 1, QueueLength: 3})

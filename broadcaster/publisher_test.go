@@ -24,6 +24,7 @@ func publisher(t testing.TB, h *house, opts broadcaster.PublisherOptions) *broad
 }
 
 func TestPublisherStoresTheWholeMessage(t *testing.T) {
+	t.Parallel()
 	h := open(t)
 	listener := h.listen(t, "status.c1.*")
 	at := time.Date(2024, 1, 19, 13, 0, 0, 0, time.FixedZone("CET", 3600))
@@ -52,6 +53,7 @@ func TestPublisherStoresTheWholeMessage(t *testing.T) {
 }
 
 func TestPublisherRefusalsAreTyped(t *testing.T) {
+	t.Parallel()
 	h := open(t)
 	p := publisher(t, h, broadcaster.PublisherOptions{})
 	sent := h.broadcaster.Stats().Received
@@ -95,6 +97,7 @@ func TestPublisherRefusalsAreTyped(t *testing.T) {
 }
 
 func TestPublisherRepeatsUntilSomebodyAnswers(t *testing.T) {
+	t.Parallel()
 	h := open(t)
 	h.dir.fail(errors.New("down"))
 	p := publisher(t, h, broadcaster.PublisherOptions{RetryWait: 5 * time.Millisecond})
@@ -114,6 +117,7 @@ func TestPublisherRepeatsUntilSomebodyAnswers(t *testing.T) {
 // An acknowledgement that is lost leads to a second attempt, which must not
 // store the status twice.
 func TestAnAttemptWhoseAcknowledgementIsLostIsNotStoredTwice(t *testing.T) {
+	t.Parallel()
 	h := open(t)
 	h.dir.mu.Lock()
 	h.dir.hold = func(ctx context.Context, _ status.ConversationID) {
@@ -134,6 +138,7 @@ func TestAnAttemptWhoseAcknowledgementIsLostIsNotStoredTwice(t *testing.T) {
 }
 
 func TestPublisherGivesUpWithItsContext(t *testing.T) {
+	t.Parallel()
 	h := open(t)
 	check(t, h.broadcaster.Stop(soon(t)))
 	p := publisher(t, h, broadcaster.PublisherOptions{RetryWait: 10 * time.Millisecond})
@@ -155,6 +160,7 @@ func TestPublisherGivesUpWithItsContext(t *testing.T) {
 }
 
 func TestABatchHasAResultForEachStatus(t *testing.T) {
+	t.Parallel()
 	h := open(t)
 	p := publisher(t, h, broadcaster.PublisherOptions{MaxInFlight: 7})
 	good := func(text string) broadcaster.Outgoing {
@@ -216,6 +222,7 @@ func TestABatchHasAResultForEachStatus(t *testing.T) {
 }
 
 func TestServicesDoNotBringTheServerAlong(t *testing.T) {
+	t.Parallel()
 	out, err := exec.Command("go", "list", "-deps", ".", "../status").Output()
 	check(t, err)
 	for dependency := range strings.Lines(string(out)) {

@@ -52,6 +52,7 @@ func refusalCases() []refusalCase {
 }
 
 func TestEachRefusalIsAnAPIErrorAndReachesNobody(t *testing.T) {
+	t.Parallel()
 	h := open(t)
 	nc := h.service(t)
 	js, err := jetstream.New(nc)
@@ -127,6 +128,7 @@ func compare(t *testing.T, c refusalCase, code, errCode int, description string)
 // permissions: an acknowledgement must not become a status, a mark, a conversation
 // or an order, nor a refusal; and it comes into no inbox but a publisher's.
 func TestAnAnswerGoesToAnInboxAndNowhereElse(t *testing.T) {
+	t.Parallel()
 	h := open(t)
 	nc := h.service(t)
 	listener := h.listen(t, "status.>")
@@ -161,6 +163,7 @@ func TestAnAnswerGoesToAnInboxAndNowhereElse(t *testing.T) {
 }
 
 func TestARefusalWithoutReplyIsLoggedWithoutItsPayload(t *testing.T) {
+	t.Parallel()
 	h := open(t)
 	nc := h.service(t)
 	for range 1000 {
@@ -182,6 +185,7 @@ func TestARefusalWithoutReplyIsLoggedWithoutItsPayload(t *testing.T) {
 }
 
 func TestADirectoryThatFailsIsPassing(t *testing.T) {
+	t.Parallel()
 	h := open(t)
 	h.dir.fail(errors.New("secret details"))
 	js, err := jetstream.New(h.service(t))
@@ -197,6 +201,7 @@ func TestADirectoryThatFailsIsPassing(t *testing.T) {
 }
 
 func TestTooManyPendingAreRefusedNotDropped(t *testing.T) {
+	t.Parallel()
 	h := openWith(t, broadcaster.Options{Workers: 1, QueueLength: 1, MaxPendingBytes: 4096})
 	release := make(chan struct{})
 	h.dir.mu.Lock()
@@ -243,6 +248,7 @@ func TestTooManyPendingAreRefusedNotDropped(t *testing.T) {
 }
 
 func TestOneInboxForManyPublishesGetsEveryRefusal(t *testing.T) {
+	t.Parallel()
 	h := open(t)
 	nc := h.service(t)
 	inbox := nc.NewInbox()

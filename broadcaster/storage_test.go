@@ -15,6 +15,7 @@ import (
 )
 
 func TestWhileTheStreamCannotStoreAStatusIsRefusedAtOnceWithTheReason(t *testing.T) {
+	t.Parallel()
 	var failing atomic.Bool
 	h := openWith(t, broadcaster.Options{Storable: func() error {
 		if failing.Load() {
@@ -48,6 +49,7 @@ func TestWhileTheStreamCannotStoreAStatusIsRefusedAtOnceWithTheReason(t *testing
 }
 
 func TestWhoWaitsForAStreamThatHasFailedIsAnswered(t *testing.T) {
+	t.Parallel()
 	h := open(t)
 	nc := h.service(t)
 	before := time.Now()

@@ -3,6 +3,7 @@ package edge
 import "testing"
 
 func TestDeprecatedOptionsApply(t *testing.T) {
+	t.Parallel()
 	old, current := DefaultOptions(), DefaultOptions()
 	old.Workers, old.QueueLength = 3, 5
 	current.AtOnce, current.Waiting = 3, 5

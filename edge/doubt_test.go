@@ -14,6 +14,7 @@ import (
 // A node that was cut off reads what was published meanwhile a moment before it hears who has
 // lost access.
 func TestWhatIsReadInDoubtIsForThoseWhoMayStillHaveIt(t *testing.T) {
+	t.Parallel()
 	var r *rig
 	var asked atomic.Uint64
 	r = start(t, setup{known: func(context.Context) (uint64, error) {
@@ -55,6 +56,7 @@ func TestWhatIsReadInDoubtIsForThoseWhoMayStillHaveIt(t *testing.T) {
 }
 
 func TestWhileNobodyKnowsWhoHasLostAccessOnlyOperatorsAreAnswered(t *testing.T) {
+	t.Parallel()
 	r := start(t, setup{opts: edge.Options{Timeout: 50 * time.Millisecond}, known: func(ctx context.Context) (uint64, error) {
 		<-ctx.Done()
 		return 0, ctx.Err()

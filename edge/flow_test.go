@@ -50,6 +50,7 @@ func (a teller) room(t testing.TB, flow string) {
 }
 
 func TestABrowsersHistoryWaitsForRoom(t *testing.T) {
+	t.Parallel()
 	r := start(t, setup{})
 	r.fill(t, 500, `{"text":"x"}`)
 	a := tell(t, r.gateway, aliceAsks, "")
@@ -81,6 +82,7 @@ func TestABrowsersHistoryWaitsForRoom(t *testing.T) {
 }
 
 func TestNobodyButTheGatewayTellsThatThereIsRoom(t *testing.T) {
+	t.Parallel()
 	r := start(t, setup{})
 	r.fill(t, 300, `{"text":"x"}`)
 	a := tell(t, r.gateway, aliceAsks, "")
@@ -97,6 +99,7 @@ func TestNobodyButTheGatewayTellsThatThereIsRoom(t *testing.T) {
 }
 
 func TestAnOperatorsHistoryIsNotPaced(t *testing.T) {
+	t.Parallel()
 	r := start(t, setup{})
 	r.fill(t, 500, `{"text":"x"}`)
 	got := askHistory(t, r.operator, "edge.c1.history", "")
@@ -106,6 +109,7 @@ func TestAnOperatorsHistoryIsNotPaced(t *testing.T) {
 }
 
 func TestAHistoryThatIsPacedAwayEnds(t *testing.T) {
+	t.Parallel()
 	for _, c := range []struct {
 		name string
 		opts edge.HistoryOptions
@@ -147,6 +151,7 @@ func TestAHistoryThatIsPacedAwayEnds(t *testing.T) {
 }
 
 func TestOneAnswerIsBoundedInBytes(t *testing.T) {
+	t.Parallel()
 	r := start(t, setup{opts: edge.Options{History: edge.HistoryOptions{MaxBytes: 300 << 10}}})
 	last := r.fill(t, 50, `{"text":"`+strings.Repeat("x", 20<<10)+`"}`)
 	var all []uint64
@@ -170,6 +175,7 @@ func TestOneAnswerIsBoundedInBytes(t *testing.T) {
 }
 
 func TestHistoriesAtOnceAreBoundedForEachUserAndForAll(t *testing.T) {
+	t.Parallel()
 	r := start(t, setup{opts: edge.Options{History: edge.HistoryOptions{PerUser: 2, AtOnce: 3, Waiting: 1}}})
 	r.fill(t, 300, `{"text":"x"}`)
 	var waiting []teller
@@ -208,6 +214,7 @@ func TestHistoriesAtOnceAreBoundedForEachUserAndForAll(t *testing.T) {
 
 // Browsers that do not read leave their places to those that do.
 func TestWhoDoesNotReadHoldsUpNobody(t *testing.T) {
+	t.Parallel()
 	r := start(t, setup{opts: edge.Options{History: edge.HistoryOptions{AtOnce: 2, WaitTimeout: 5 * time.Second}}})
 	r.fill(t, 300, `{"text":"x"}`)
 	var asleep []teller
@@ -231,6 +238,7 @@ func TestWhoDoesNotReadHoldsUpNobody(t *testing.T) {
 
 // Who has the last message of an answer has its place back.
 func TestTheNextHistoryCanBeAskedForAtOnce(t *testing.T) {
+	t.Parallel()
 	r := start(t, setup{opts: edge.Options{History: edge.HistoryOptions{PerUser: 1}}})
 	r.fill(t, 1, `{"text":"x"}`)
 	for i := range 500 {
@@ -243,6 +251,7 @@ func TestTheNextHistoryCanBeAskedForAtOnce(t *testing.T) {
 
 // Who has left holds no place: its user may be back already.
 func TestAHistoryEndsWhenItsReaderHasGone(t *testing.T) {
+	t.Parallel()
 	r := start(t, setup{opts: edge.Options{History: edge.HistoryOptions{PerUser: 1}}})
 	r.fill(t, 300, `{"text":"x"}`)
 	a := tell(t, r.gateway, aliceAsks, "")
@@ -264,6 +273,7 @@ func TestAHistoryEndsWhenItsReaderHasGone(t *testing.T) {
 // A gateway waits only so long for the next part: who looks for what is rare is told
 // in time how far the reading has come.
 func TestAHistoryThatFindsNothingForLongSaysHowFarItIs(t *testing.T) {
+	t.Parallel()
 	r := start(t, setup{opts: edge.Options{History: edge.HistoryOptions{FlowTimeout: time.Millisecond}}})
 	last := r.fill(t, 3000, `{"text":"x"}`)
 	answers := 0
@@ -298,6 +308,7 @@ func (s stuck) Admits(ctx context.Context, c status.ConversationID, _ status.Use
 // A request that waits for a place is told when there is none in time, and when the
 // service stops.
 func TestAHistoryDoesNotWaitForeverForItsPlace(t *testing.T) {
+	t.Parallel()
 	for _, c := range []struct {
 		name string
 		wait time.Duration
@@ -330,6 +341,7 @@ func TestAHistoryDoesNotWaitForeverForItsPlace(t *testing.T) {
 // One user with as many histories as are allowed delays another's by as many
 // batches as that are, and not by their whole length.
 func TestBatchesOfDifferentRequestsTakeTurns(t *testing.T) {
+	t.Parallel()
 	r := start(t, setup{})
 	r.fill(t, 10_000, `{"text":"x"}`)
 	// One subscription for all: its order is the order in which the edge has sent.
@@ -413,6 +425,7 @@ func TestStopEndsAHistoryWithWhereToGoOn(t *testing.T) {
 }
 
 func TestAHistoryEndsWithTheAccess(t *testing.T) {
+	t.Parallel()
 	r := start(t, setup{})
 	r.fill(t, 500, `{"text":"x"}`)
 	a := tell(t, r.gateway, "edge.c1.history.bob.statuswire", "")

@@ -8,6 +8,7 @@ import (
 )
 
 func TestHistoryOfTheLastStatuses(t *testing.T) {
+	t.Parallel()
 	r := start(t, setup{})
 	end := r.fill(t, 1300, `{"text":"x"}`)
 	for _, c := range []struct {

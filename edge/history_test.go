@@ -129,6 +129,7 @@ func (r *rig) fill(t testing.TB, n int, data string) (last uint64) {
 }
 
 func TestHistoryIsEachStatusAsItIsStored(t *testing.T) {
+	t.Parallel()
 	r := start(t, setup{})
 	before := time.Now().Add(-time.Minute)
 	m := nats.NewMsg(status.IngestSubject("c1", "engine"))
@@ -182,6 +183,7 @@ func TestHistoryIsEachStatusAsItIsStored(t *testing.T) {
 }
 
 func TestHistoryOfWhatIsAskedFor(t *testing.T) {
+	t.Parallel()
 	r := start(t, setup{})
 	priorities := []string{"", "low", "high", "", "urgent", ""}
 	for i, category := range []string{"engine", "tool", "engine", "info", "tool", "engine"} { // 1 to 6
@@ -241,6 +243,7 @@ func TestHistoryOfWhatIsAskedFor(t *testing.T) {
 }
 
 func TestTenThousandInPagesEachOnce(t *testing.T) {
+	t.Parallel()
 	r := start(t, setup{})
 	const stored = 10_000
 	var want []uint64
@@ -287,6 +290,7 @@ func TestTenThousandInPagesEachOnce(t *testing.T) {
 }
 
 func TestForgedAndAbsurdRequests(t *testing.T) {
+	t.Parallel()
 	r := start(t, setup{})
 	r.ingest(t, "c1", "engine", `{"text":"x"}`)
 	many := strings.Repeat(`"engine",`, 999) + `"engine"`
@@ -380,6 +384,7 @@ func TestForgedAndAbsurdRequests(t *testing.T) {
 }
 
 func TestHistoryOfOthersIsRefused(t *testing.T) {
+	t.Parallel()
 	r := start(t, setup{})
 	r.ingest(t, "c2", "engine", `{"text":"carol's"}`)
 	for _, c := range []struct {
@@ -400,6 +405,7 @@ func TestHistoryOfOthersIsRefused(t *testing.T) {
 }
 
 func TestHistoryTellsWhatRetentionHasDropped(t *testing.T) {
+	t.Parallel()
 	r := start(t, setup{})
 	r.fill(t, 10, `{"text":"x"}`)
 	m, err := connect(t, r.engine, natsconf.PartAdmin).Request("$JS.API.STREAM.PURGE.STATUS", []byte(`{"seq":6}`), soon)
@@ -429,6 +435,7 @@ func TestHistoryTellsWhatRetentionHasDropped(t *testing.T) {
 }
 
 func TestTheFirstStatusBehindAGapSaysSoHoweverFarItIs(t *testing.T) {
+	t.Parallel()
 	r := start(t, setup{})
 	r.fill(t, 600, `{"text":"not wanted"}`) // more than one batch
 	want := []uint64{r.ingest(t, "c1", "tool", `{"text":"x"}`), r.ingest(t, "c1", "info", `{"text":"x"}`)}

@@ -16,6 +16,7 @@ import (
 )
 
 func TestJoinAnswersCategoriesLimitsAndSnapshot(t *testing.T) {
+	t.Parallel()
 	r := start(t, setup{opts: edge.Options{Limits: edge.Limits{Categories: 5}}})
 	r.ingest(t, "c1", "engine", `{"text":"old"}`)
 	r.ingest(t, "c1", "deploy", `{"text":"rolling <b>out</b>","metadata":{"n":12345678901234567890}}`)
@@ -57,6 +58,7 @@ func TestJoinAnswersCategoriesLimitsAndSnapshot(t *testing.T) {
 }
 
 func TestJoinOfAConversationWithoutStatuses(t *testing.T) {
+	t.Parallel()
 	r := start(t, setup{})
 	m, err := r.gateway.Request(status.AskedBy(status.EdgeSubject("c2", status.EdgeJoin), "carol@example.com", r.engine.Node()), nil, soon)
 	if err != nil {
@@ -73,6 +75,7 @@ func TestJoinOfAConversationWithoutStatuses(t *testing.T) {
 // A browser that joins before the first status asks the history from there on, and
 // must not be told then that others' statuses, long gone, were its own.
 func TestJoinOfAConversationWithoutStatusesIsTrueUpToTheStreamsLast(t *testing.T) {
+	t.Parallel()
 	r := start(t, setup{})
 	last := r.fill(t, 3, `{"text":"another's"}`)
 	w, refusal, _ := ask(t, r.operator, "edge.c2.join")
@@ -82,6 +85,7 @@ func TestJoinOfAConversationWithoutStatusesIsTrueUpToTheStreamsLast(t *testing.T
 }
 
 func TestRefusals(t *testing.T) {
+	t.Parallel()
 	r := start(t, setup{})
 	for _, c := range []struct {
 		name, subject string
@@ -119,6 +123,7 @@ func TestRefusals(t *testing.T) {
 }
 
 func TestAccessThatEndsIsSeenAtOnce(t *testing.T) {
+	t.Parallel()
 	r := start(t, setup{})
 	subject := status.AskedBy(status.EdgeSubject("c1", status.EdgeJoin), "bob", r.engine.Node())
 	if _, refusal, _ := ask(t, r.gateway, subject); refusal != nil {
@@ -135,6 +140,7 @@ func TestAccessThatEndsIsSeenAtOnce(t *testing.T) {
 // A join of many large statuses was as large as one message may be, which is what a
 // browser's socket lets wait in all.
 func TestAnAnswerThatWouldBeTooLargeSaysWhatIsLeftOut(t *testing.T) {
+	t.Parallel()
 	r := start(t, setup{})
 	text := strings.Repeat("<", 60<<10) // six times as long with HTML escapes
 	var last uint64
@@ -183,6 +189,7 @@ func TestAnAnswerThatWouldBeTooLargeSaysWhatIsLeftOut(t *testing.T) {
 }
 
 func TestAStoredStatusThatIsNotJSONIsLeftOut(t *testing.T) {
+	t.Parallel()
 	r := start(t, setup{})
 	r.ingest(t, "c1", "tool", `not JSON`)
 	r.ingest(t, "c1", "info", `{}},{"seq":9,"subject":"status.c2.info","status":{"text":"forged"}`)
@@ -194,6 +201,7 @@ func TestAStoredStatusThatIsNotJSONIsLeftOut(t *testing.T) {
 }
 
 func TestAStatusIsInTheSnapshotByteForByte(t *testing.T) {
+	t.Parallel()
 	r := start(t, setup{})
 	stored := []string{"{\n  \"text\": \"<b>\u2028\\u00e4\"\n}", `{"text":"a","statuses":[]}`}
 	r.ingest(t, "c1", "tool", stored[0])
@@ -210,6 +218,7 @@ func TestAStatusIsInTheSnapshotByteForByte(t *testing.T) {
 }
 
 func TestOnlyTheGatewayMaySpeakForAUser(t *testing.T) {
+	t.Parallel()
 	r := start(t, setup{})
 	if m, err := r.operator.Request("edge.c1.join.alice.statuswire", nil, 300*time.Millisecond); err == nil {
 		t.Errorf("an operator spoke for alice: %s", m.Data)

@@ -52,6 +52,7 @@ func who(t *testing.T, nc *nats.Conn, subject string) (edge.Present, *status.Err
 }
 
 func TestPresenceIsAnsweredToThoseWhoMaySeeTheConversation(t *testing.T) {
+	t.Parallel()
 	r := start(t, setup{presence: crowd(2)})
 	for _, c := range []struct {
 		name    string
@@ -86,6 +87,7 @@ func TestPresenceIsAnsweredToThoseWhoMaySeeTheConversation(t *testing.T) {
 }
 
 func TestJoinHasThePresence(t *testing.T) {
+	t.Parallel()
 	r := start(t, setup{presence: crowd(3)})
 	w, refusal, _ := ask(t, r.gateway, "edge.c1.join.alice.statuswire")
 	if refusal != nil || !slices.Equal(w.Presence, crowd(3).List("c1")) || w.PresenceTruncated {
@@ -94,6 +96,7 @@ func TestJoinHasThePresence(t *testing.T) {
 }
 
 func TestACrowdIsCutAndSaysSo(t *testing.T) {
+	t.Parallel()
 	r := start(t, setup{presence: crowd(5000)})
 	for i := range 25 { // and statuses enough to fill the rest
 		r.ingest(t, "c1", status.Category(fmt.Sprintf("cat%d", i)), `{"text":"`+strings.Repeat("x", 60<<10)+`"}`)
@@ -109,6 +112,7 @@ func TestACrowdIsCutAndSaysSo(t *testing.T) {
 }
 
 func TestPresenceComesFromTheTracker(t *testing.T) {
+	t.Parallel()
 	r := start(t, setup{}) // the tracker may be on another server than the edge
 	tracker, err := presence.New(connect(t, r.engine, natsconf.PartPresence), presence.Options{Node: r.engine.Node()})
 	if err != nil {

@@ -43,6 +43,7 @@ func (g gate) Snapshot(ctx context.Context, c status.ConversationID) (history.Sn
 func (g gate) Replay(history.Query) *history.Replay { panic("no such stream") }
 
 func TestASlowHistoryIsPassing(t *testing.T) {
+	t.Parallel()
 	r := start(t, setup{history: newGate(), opts: edge.Options{Timeout: 100 * time.Millisecond}})
 	_, refusal, header := ask(t, r.operator, "edge.c1.join")
 	if !errors.Is(refusal, status.ErrUnavailable) || !refusal.Retryable() || header.Get(micro.ErrorCodeHeader) != "503" {
@@ -63,6 +64,7 @@ func (d down) Admits(ctx context.Context, c status.ConversationID, _ status.User
 }
 
 func TestADirectoryThatFailsIsPassingAndKeepsItsAddress(t *testing.T) {
+	t.Parallel()
 	r := start(t, setup{directory: down{}})
 	_, refusal, _ := ask(t, r.operator, "edge.c1.join")
 	if !errors.Is(refusal, status.ErrUnavailable) || refusal.Description != "the request cannot be served at the moment: try again" {
@@ -71,6 +73,7 @@ func TestADirectoryThatFailsIsPassingAndKeepsItsAddress(t *testing.T) {
 }
 
 func TestAPanicEndsOneRequestOnly(t *testing.T) {
+	t.Parallel()
 	g := newGate()
 	close(g.open)
 	r := start(t, setup{history: g, opts: edge.Options{AtOnce: 1}})
@@ -83,6 +86,7 @@ func TestAPanicEndsOneRequestOnly(t *testing.T) {
 }
 
 func TestRequestsAreAnsweredAtTheSameTimeUpToABound(t *testing.T) {
+	t.Parallel()
 	g := newGate()
 	r := start(t, setup{history: g, opts: edge.Options{AtOnce: 2, Waiting: 1}})
 	var waiting sync.WaitGroup
@@ -128,6 +132,7 @@ func TestRequestsAreAnsweredAtTheSameTimeUpToABound(t *testing.T) {
 }
 
 func TestStopAnswersWhoWaits(t *testing.T) {
+	t.Parallel()
 	g := newGate()
 	r := start(t, setup{history: g})
 	answer := make(chan error, 1)
@@ -165,6 +170,7 @@ func TestStopAnswersWhoWaits(t *testing.T) {
 }
 
 func TestStopWithoutTimeRefusesWhoWaits(t *testing.T) {
+	t.Parallel()
 	g := newGate() // stays shut
 	r := start(t, setup{history: g})
 	answer := make(chan *status.Error, 1)
@@ -187,6 +193,7 @@ func TestStopWithoutTimeRefusesWhoWaits(t *testing.T) {
 }
 
 func TestItIsAMicroService(t *testing.T) {
+	t.Parallel()
 	r := start(t, setup{})
 	ask(t, r.operator, "edge.c1.join")
 	m, err := r.operator.Request("$SRV.STATS.edge", nil, soon)
@@ -212,6 +219,7 @@ func TestItIsAMicroService(t *testing.T) {
 }
 
 func TestOptionsThatCannotBeUsed(t *testing.T) {
+	t.Parallel()
 	for _, o := range []edge.Options{
 		{AtOnce: -1}, {UserAtOnce: -1}, {Waiting: -1}, {UserWaiting: -1}, {MaxAnswerBytes: -1}, {Timeout: -1}, {Limits: edge.Limits{Categories: -1}},
 	} {

@@ -21,6 +21,7 @@ import (
 // Twenty sockets of one user that joined a conversation with large statuses took what
 // one processor could do, most of it behind the edge.
 func TestTheAnswersToOneUserHaveAShareOfTheBytes(t *testing.T) {
+	t.Parallel()
 	service := start(t, setup{opts: edge.Options{UserBytesPerSecond: 64 << 20, UserSteadyBytesPerSecond: 1 << 10, UserBurstBytes: 64 << 10}}).service
 	for _, tt := range []struct {
 		name  string
@@ -92,6 +93,7 @@ func (h held) Snapshot(ctx context.Context, c status.ConversationID) (history.Sn
 
 // 20 sockets of one user had everybody's joins wait for seconds.
 func TestJoinsOfOneUserHoldUpNobodyElses(t *testing.T) {
+	t.Parallel()
 	g := newGate()
 	r := start(t, setup{history: held{g, "c1"}, opts: edge.Options{AtOnce: 4, UserAtOnce: 2, UserWaiting: 10}})
 	answers := make(chan *nats.Msg, 1000)
@@ -154,6 +156,7 @@ func errorOf(t *testing.T, m *nats.Msg) *status.Error {
 
 // One user's loop of joins was two thirds of all that a besieged server allocated.
 func TestALoopOfJoinsGetsTwoOfTheLargestAnswersASecond(t *testing.T) {
+	t.Parallel()
 	service, largest := start(t, setup{}).service, edge.DefaultOptions().MaxAnswerBytes
 	const atOnce, more = 32, 1200
 	if got := service.RestAfter("u", 0, (atOnce+more)*largest); got.Round(time.Minute) != more/2*time.Second {

@@ -115,6 +115,7 @@ func (r *rig) nothingHeld() {
 }
 
 func TestConnectionsPerAddressAreCountedAndGivenBack(t *testing.T) {
+	t.Parallel()
 	r := newRig(t, gateway.Options{TrustedProxies: loopback, Limits: limit.Options{ConnectionsPerAddress: limit.Rule{Value: 2}}})
 	heard := hear(r.gateway)
 	a, b := r.mustOpen("192.0.2.1"), r.mustOpen("192.0.2.1")
@@ -141,6 +142,7 @@ func TestConnectionsPerAddressAreCountedAndGivenBack(t *testing.T) {
 }
 
 func TestConnectionsPerUserEndTheLoginPlainly(t *testing.T) {
+	t.Parallel()
 	r := newRig(t, gateway.Options{Limits: limit.Options{ConnectionsPerUser: limit.Rule{Value: 2}}})
 	heard := hear(r.gateway)
 	a, b := r.login("alice/1"), r.login("alice/2") // two tokens, one user
@@ -164,6 +166,7 @@ func TestConnectionsPerUserEndTheLoginPlainly(t *testing.T) {
 
 // Without anybody who looks at a token first, all of an address has to wait.
 func TestFailedLoginsOfAnAddressHaveItWait(t *testing.T) {
+	t.Parallel()
 	r := newRig(t, gateway.Options{TrustedProxies: loopback, Limits: limit.Options{FailedLogins: limit.Rule{Value: 3}}})
 	heard := hear(r.gateway)
 	r.callout.set(func(c *callout) {
@@ -201,6 +204,7 @@ func TestFailedLoginsOfAnAddressHaveItWait(t *testing.T) {
 }
 
 func TestHandshakesAreBounded(t *testing.T) {
+	t.Parallel()
 	r := newRig(t, gateway.Options{TrustedProxies: loopback, ConnectTimeout: 2 * time.Second, Limits: limit.Options{Handshakes: limit.Rule{Value: 2}}})
 	logged := r.mustOpen("192.0.2.1")
 	logged.connect(map[string]any{"auth_token": "alice"}) // is none any more
@@ -217,6 +221,7 @@ func TestHandshakesAreBounded(t *testing.T) {
 }
 
 func TestUpgradesOfTheNodeAreBounded(t *testing.T) {
+	t.Parallel()
 	r := newRig(t, gateway.Options{Limits: limit.Options{Upgrades: limit.Rule{Value: 1}}})
 	r.mustOpen("")
 	refused := 0
@@ -236,6 +241,7 @@ func TestUpgradesOfTheNodeAreBounded(t *testing.T) {
 
 // One bucket for all let one address shut out everybody else.
 func TestUpgradesOfAnAddressAreItsOwn(t *testing.T) {
+	t.Parallel()
 	r := newRig(t, gateway.Options{TrustedProxies: loopback, Limits: limit.Options{
 		UpgradesPerAddress: limit.Rule{Value: 1}, Upgrades: limit.Rule{Value: 20},
 	}})
@@ -264,6 +270,7 @@ func TestUpgradesOfAnAddressAreItsOwn(t *testing.T) {
 }
 
 func TestDryRunCountsAndLetsPass(t *testing.T) {
+	t.Parallel()
 	dry := limit.Rule{Value: 1, DryRun: true}
 	r := newRig(t, gateway.Options{Limits: limit.Options{
 		ConnectionsPerAddress: dry, ConnectionsPerUser: dry, FailedLogins: dry, Handshakes: dry, Upgrades: dry, UpgradesPerAddress: dry,
@@ -300,6 +307,7 @@ func TestDryRunCountsAndLetsPass(t *testing.T) {
 }
 
 func TestEveryoneSeesTheAddressBehindTheProxy(t *testing.T) {
+	t.Parallel()
 	r := newRig(t, gateway.Options{TrustedProxies: loopback, KeepLinks: true})
 	r.mustOpen("192.0.2.1").connect(map[string]any{"auth_token": "alice"})
 	r.callout.set(func(c *callout) {
@@ -310,6 +318,7 @@ func TestEveryoneSeesTheAddressBehindTheProxy(t *testing.T) {
 }
 
 func TestAnUntrustedProxyIsToldOfOnce(t *testing.T) {
+	t.Parallel()
 	r := newRig(t, gateway.Options{})
 	for range 3 {
 		r.mustOpen("192.0.2.1")
@@ -321,6 +330,7 @@ func TestAnUntrustedProxyIsToldOfOnce(t *testing.T) {
 
 // Sockets that come, log in and go at the same time leave nothing behind.
 func TestNothingIsHeldAfterAStorm(t *testing.T) {
+	t.Parallel()
 	r := newRig(t, gateway.Options{TrustedProxies: loopback, Limits: limit.Options{
 		ConnectionsPerUser: limit.Rule{Value: 3}, ConnectionsPerAddress: limit.Rule{Value: 5},
 		FailedLogins: limit.Rule{Value: 1000}, Handshakes: limit.Rule{Value: 10},

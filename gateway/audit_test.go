@@ -151,6 +151,7 @@ func TestEachDenialLeavesOneRecord(t *testing.T) {
 // What a connection loses with its access to a conversation is one record, whatever
 // else happens to it.
 func TestWhatAConnectionLosesIsARecordForEachConversation(t *testing.T) {
+	t.Parallel()
 	r := newRig(t, gateway.Options{})
 	for _, c := range []status.ConversationID{"c1", "c2", "c3"} {
 		r.members.set(c, "alice", true)
@@ -197,6 +198,7 @@ func TestWhatAConnectionLosesIsARecordForEachConversation(t *testing.T) {
 
 // With links that are kept, the server ends a socket's link for more reasons than a kick.
 func TestOnlyAKickIsAKick(t *testing.T) {
+	t.Parallel()
 	for _, tt := range []struct {
 		name     string
 		lifetime time.Duration

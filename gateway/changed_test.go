@@ -58,6 +58,7 @@ func (r *rig) send(req *http.Request) (*http.Response, string) {
 }
 
 func TestAChangeThatIsSignedIsTakenAndNoOther(t *testing.T) {
+	t.Parallel()
 	heard := make(chan string, 10)
 	r := newRig(t, gateway.Options{}, hears(heard))
 	if resp, text := r.post("POST", `{"user":"alice"}`, teamSecret); resp.StatusCode != http.StatusNoContent || text != "" || <-heard != `{"user":"alice"}` {
@@ -103,6 +104,7 @@ func TestAChangeThatIsSignedIsTakenAndNoOther(t *testing.T) {
 
 // Who guesses is told to wait. The team, behind the same address, is not.
 func TestWhoPostsChangesThatNobodySignedHasToWait(t *testing.T) {
+	t.Parallel()
 	heard := make(chan string, 100)
 	r := newRig(t, gateway.Options{Limits: limit.Options{FailedLogins: limit.Rule{Value: 3}}}, hears(heard))
 	for i := range 10 {
@@ -124,6 +126,7 @@ func TestWhoPostsChangesThatNobodySignedHasToWait(t *testing.T) {
 }
 
 func TestNothingIsPostedWhereNobodyHearsIt(t *testing.T) {
+	t.Parallel()
 	r := newRig(t, gateway.Options{})
 	if resp, _ := r.post("POST", `{}`, teamSecret); resp.StatusCode != http.StatusNotFound {
 		t.Errorf("got %s", resp.Status)

@@ -12,6 +12,7 @@ import (
 )
 
 func TestInfoTellsNothingOfTheServerInside(t *testing.T) {
+	t.Parallel()
 	r := newRig(t, gateway.Options{})
 	conn, br, _, err := ws.Dialer{}.Dial(t.Context(), r.url)
 	must(t, err)
@@ -29,6 +30,7 @@ func TestInfoTellsNothingOfTheServerInside(t *testing.T) {
 }
 
 func TestConnectIsGrantedAndTheCalloutSeesTheBrowsersAddress(t *testing.T) {
+	t.Parallel()
 	r := newRig(t, gateway.Options{})
 	r.login("alice")
 	r.callout.set(func(c *callout) {
@@ -43,6 +45,7 @@ func TestConnectIsGrantedAndTheCalloutSeesTheBrowsersAddress(t *testing.T) {
 }
 
 func TestTheSameTokenInThreeSocketsCostsOneCallout(t *testing.T) {
+	t.Parallel()
 	r := newRig(t, gateway.Options{})
 	r.members.set("c1", "alice", true)
 	a, b, c := r.login("alice"), r.login("alice"), r.login("alice")
@@ -71,6 +74,7 @@ func TestTheSameTokenInThreeSocketsCostsOneCallout(t *testing.T) {
 }
 
 func TestSocketsThatComeAtOnceWithOneTokenCostOneCallout(t *testing.T) {
+	t.Parallel()
 	r := newRig(t, gateway.Options{})
 	hold := make(chan struct{})
 	r.callout.set(func(c *callout) { c.hold = hold })
@@ -91,6 +95,7 @@ func TestSocketsThatComeAtOnceWithOneTokenCostOneCallout(t *testing.T) {
 }
 
 func TestDenials(t *testing.T) {
+	t.Parallel()
 	final := &session.Denial{Reason: "token expired: get a fresh one", Final: true}
 	passing := &session.Denial{Reason: "directory down"}
 	long := strings.Repeat("x", 21000)
@@ -129,6 +134,7 @@ func TestDenials(t *testing.T) {
 }
 
 func TestAControlLineThatIsTooLongLaterClosesWithTheReason(t *testing.T) {
+	t.Parallel()
 	r := newRig(t, gateway.Options{})
 	b := r.login("alice")
 	b.send("SUB status." + strings.Repeat("x", 21000) + " 1")
@@ -139,6 +145,7 @@ func TestAControlLineThatIsTooLongLaterClosesWithTheReason(t *testing.T) {
 }
 
 func TestATokenOf3500BytesWorks(t *testing.T) {
+	t.Parallel()
 	r := newRig(t, gateway.Options{})
 	r.login("alice/" + strings.Repeat("x", 3500))
 	if strings.Contains(r.log.String(), "xxxx") {
@@ -147,6 +154,7 @@ func TestATokenOf3500BytesWorks(t *testing.T) {
 }
 
 func TestACookieMayCarryTheToken(t *testing.T) {
+	t.Parallel()
 	r := newRig(t, gateway.Options{TokenCookie: "session"})
 	conn, br, _, err := ws.Dialer{Header: ws.HandshakeHeaderString("Cookie: a=b; session=alice\r\n")}.Dial(t.Context(), r.url)
 	must(t, err)
@@ -161,6 +169,7 @@ func TestACookieMayCarryTheToken(t *testing.T) {
 }
 
 func TestWhatFollowsConnectWaitsForTheVerdict(t *testing.T) {
+	t.Parallel()
 	r := newRig(t, gateway.Options{})
 	r.members.set("c1", "alice", true)
 	hold := make(chan struct{})
@@ -180,11 +189,13 @@ func TestWhatFollowsConnectWaitsForTheVerdict(t *testing.T) {
 }
 
 func TestASocketWithoutConnectIsClosed(t *testing.T) {
+	t.Parallel()
 	r := newRig(t, gateway.Options{ConnectTimeout: 50 * time.Millisecond})
 	r.dial().expectClosed(1013)
 }
 
 func TestVerboseIsConfirmed(t *testing.T) {
+	t.Parallel()
 	r := newRig(t, gateway.Options{})
 	r.members.set("c1", "alice", true)
 	r.answerJoin()
@@ -204,6 +215,7 @@ func TestVerboseIsConfirmed(t *testing.T) {
 }
 
 func TestPedanticChecksTheSubject(t *testing.T) {
+	t.Parallel()
 	r := newRig(t, gateway.Options{})
 	b := r.dial()
 	b.send(`CONNECT {"auth_token":"alice","pedantic":true}`, "PUB edge.*.join 0", "", "PING")

@@ -10,6 +10,7 @@ import (
 // TestALongSubscriptionDoesNotEndTheFanOutForAll is about lines that the gateway
 // takes and the server would end the fan-out's connection for.
 func TestALongSubscriptionDoesNotEndTheFanOutForAll(t *testing.T) {
+	t.Parallel()
 	r := newRig(t, gateway.Options{})
 	r.members.set("c1", "alice", true)
 	b := r.login("alice")

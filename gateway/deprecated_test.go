@@ -3,6 +3,7 @@ package gateway
 import "testing"
 
 func TestMaxLinksBoundsVerdicts(t *testing.T) {
+	t.Parallel()
 	old, current := DefaultOptions(), DefaultOptions()
 	old.MaxLinks, current.MaxVerdicts = 3, 3
 	for i, o := range []Options{{MaxLinks: 3}, old, current, {MaxVerdicts: 3, MaxLinks: 7}} {
@@ -13,6 +14,7 @@ func TestMaxLinksBoundsVerdicts(t *testing.T) {
 }
 
 func TestControlLineAboveTheMaximumIsCapped(t *testing.T) {
+	t.Parallel()
 	o := Options{MaxControlLineBytes: 1 << 20}
 	if got, err := o.withDefaults().sockets().MaxControlLineBytes, o.Validate(); err != nil || got != MaxLineBytes {
 		t.Errorf("got %d and error %v, want %d", got, err, MaxLineBytes)

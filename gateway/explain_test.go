@@ -56,6 +56,7 @@ var seconds = regexp.MustCompile(`\d+ s$`)
 // TestAnExplainedLimitIsTheOneThatIsMet asks, then subscribes, until each limit
 // is met: what is explained is what comes, and explaining counts nothing.
 func TestAnExplainedLimitIsTheOneThatIsMet(t *testing.T) {
+	t.Parallel()
 	for _, tt := range []struct {
 		name     string
 		limits   limit.Options
@@ -95,6 +96,7 @@ func TestAnExplainedLimitIsTheOneThatIsMet(t *testing.T) {
 }
 
 func TestConnectionsThatDifferAreToldApart(t *testing.T) {
+	t.Parallel()
 	r := newRig(t, gateway.Options{Limits: limit.Options{MeterRules: limit.MeterRules{Categories: limit.Rule{Value: 1}}}})
 	r.members.set("c1", "alice", true)
 	full, empty := r.login("alice"), r.login("alice")
@@ -115,6 +117,7 @@ func TestConnectionsThatDifferAreToldApart(t *testing.T) {
 }
 
 func TestEveryStepSaysWhatWasRead(t *testing.T) {
+	t.Parallel()
 	r := newRig(t, gateway.Options{})
 	r.members.set("c1", "alice", true)
 	r.login("alice")
@@ -137,6 +140,7 @@ func TestEveryStepSaysWhatWasRead(t *testing.T) {
 }
 
 func TestWhyTellsWhatIsTakenBack(t *testing.T) {
+	t.Parallel()
 	r := newRig(t, gateway.Options{})
 	r.members.set("c1", "alice", true)
 	ev := r.evidence()
@@ -160,6 +164,7 @@ func TestWhyTellsWhatIsTakenBack(t *testing.T) {
 }
 
 func TestWhatCannotBeReadIsNotExplained(t *testing.T) {
+	t.Parallel()
 	r := newRig(t, gateway.Options{})
 	ev := r.evidence()
 	ev.Grant = func(context.Context, status.UserID, session.Ask) (*session.Grant, error) {

@@ -13,6 +13,7 @@ import (
 
 // A payload of 64 KiB was collected from whoever had opened a socket.
 func TestAPublishBeforeConnectIsRefusedBeforeItsPayloadComes(t *testing.T) {
+	t.Parallel()
 	r := newRig(t, gateway.Options{ConnectTimeout: patience})
 	for name, begun := range map[string]string{
 		"a PUB of 64 KiB of which nothing comes": "PUB a 65536\r\n",
@@ -33,6 +34,7 @@ func TestAPublishBeforeConnectIsRefusedBeforeItsPayloadComes(t *testing.T) {
 
 // 20 Mbit/s of pings took most of a core.
 func TestFramesThatBringNoOperationAreBounded(t *testing.T) {
+	t.Parallel()
 	r := newRig(t, limits(func(o *limit.Options) { o.Frames.Value = 5 }))
 	connect := []byte(`CONNECT {"auth_token":"alice"}` + "\r\n")
 	for _, tt := range []struct {
@@ -96,6 +98,7 @@ func (b *browser) expectFlooded(code ws.StatusCode) (errs []string) {
 }
 
 func TestOperationsDoNotCountAsFramesWithout(t *testing.T) {
+	t.Parallel()
 	r := newRig(t, limits(func(o *limit.Options) { o.Frames.Value = 5 }))
 	b := r.login("alice")
 	for range 100 {
@@ -114,6 +117,7 @@ func TestOperationsDoNotCountAsFramesWithout(t *testing.T) {
 }
 
 func TestFramesInDryRunAreCountedAndPass(t *testing.T) {
+	t.Parallel()
 	var o limit.Options
 	o.Frames = limit.Rule{Value: 5, DryRun: true}
 	r := newRig(t, gateway.Options{Limits: o})

@@ -12,6 +12,7 @@ import (
 // The server sends each queue group a copy, all on one connection: of 3,000 that one user
 // had begun it closed that, nine times in five seconds, and nobody got anything meanwhile.
 func TestAUserBeginsSoManyQueueGroupsOnAllConnections(t *testing.T) {
+	t.Parallel()
 	r := newRig(t, gateway.Options{})
 	for _, u := range []status.UserID{"alice", "bob"} {
 		r.members.set("c1", u, true)

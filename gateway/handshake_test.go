@@ -48,6 +48,7 @@ const (
 )
 
 func TestAGoodHandshakeUpgradesHoweverItsHeadersAreSpread(t *testing.T) {
+	t.Parallel()
 	r := newRig(t, gateway.Options{})
 	for _, tt := range []struct {
 		name  string
@@ -82,6 +83,7 @@ func TestAGoodHandshakeUpgradesHoweverItsHeadersAreSpread(t *testing.T) {
 }
 
 func TestARefusedHandshakeIsAnsweredAndItsConnectionClosed(t *testing.T) {
+	t.Parallel()
 	r := newRig(t, gateway.Options{})
 	good := []string{"GET /ws HTTP/1.1", "Host: x", "Upgrade: websocket", "Connection: Upgrade", "Sec-WebSocket-Version: 13", exampleKey}
 	with := func(old, new string) []string {
@@ -136,6 +138,7 @@ func TestARefusedHandshakeIsAnsweredAndItsConnectionClosed(t *testing.T) {
 // A gateway that counts its own would have counted none of these: it is the far end
 // that says whether the connection was closed.
 func TestThreeHundredRefusedUpgradesLeaveNoConnection(t *testing.T) {
+	t.Parallel()
 	r := newRig(t, gateway.Options{})
 	var open []*bufio.Reader
 	for i := range 300 {
@@ -154,6 +157,7 @@ func TestThreeHundredRefusedUpgradesLeaveNoConnection(t *testing.T) {
 // A client may send before it has the answer (RFC 6455, section 4.1 has it wait, but
 // those that log in at once do not all).
 func TestWhatComesWithTheHandshakeIsRead(t *testing.T) {
+	t.Parallel()
 	r := newRig(t, gateway.Options{})
 	var early bytes.Buffer
 	must(t, ws.WriteFrame(&early, ws.MaskFrame(ws.NewBinaryFrame([]byte("CONNECT {\"auth_token\":\"alice\"}\r\nPING\r\n")))))

@@ -18,6 +18,7 @@ func (b *browser) expectText(rest, text string) {
 }
 
 func TestAHoleIsMendedOrEndsItsSubscriptionsWithAReason(t *testing.T) {
+	t.Parallel()
 	r := newRig(t, gateway.Options{})
 	r.members.set("c1", "alice", true)
 	first, second := r.login("alice"), r.login("alice")
@@ -59,6 +60,7 @@ func TestAHoleIsMendedOrEndsItsSubscriptionsWithAReason(t *testing.T) {
 
 // An -ERR would leave it deaf; its place is kept, and it comes back by itself.
 func TestAResumableBrowserIsClosedWhenAHoleCannotBeMendedAndMissesNothing(t *testing.T) {
+	t.Parallel()
 	r := newResumeRig(t)
 	b := r.tab("alice", tabName)
 	b.sub("status.c1.engine", "1")

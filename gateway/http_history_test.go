@@ -101,6 +101,7 @@ func sequences(lines []line) (all []int) {
 }
 
 func TestTheHistoryIsReadLineByLine(t *testing.T) {
+	t.Parallel()
 	r := newRigWithEdge(t, gateway.Options{}, edge.HistoryOptions{})
 	r.members.set("c1", "alice", true)
 	begin := time.Now()
@@ -142,6 +143,7 @@ func TestTheHistoryIsReadLineByLine(t *testing.T) {
 }
 
 func TestAHistoryThatCannotBeReadIsAStatus(t *testing.T) {
+	t.Parallel()
 	r := newRigWithEdge(t, gateway.Options{}, edge.HistoryOptions{})
 	r.members.set("c1", "alice", true)
 	r.store("c1", "engine", "one")
@@ -173,6 +175,7 @@ func TestAHistoryThatCannotBeReadIsAStatus(t *testing.T) {
 }
 
 func TestWithoutAnEdgeTheHistoryIsNotAvailable(t *testing.T) {
+	t.Parallel()
 	r := newRig(t, gateway.Options{RequestTimeout: time.Second})
 	r.members.set("c1", "alice", true)
 	resp := r.mustRefuseHTTP("c1/history", 503, 20030, "not available just now", bearer("alice"))
@@ -199,6 +202,7 @@ func (r *rig) storeMany() (total int) {
 const historyRequest = "GET /v1/conversations/c1/history HTTP/1.1\r\nHost: x\r\nAuthorization: Bearer alice\r\n\r\n"
 
 func TestAHistoryWaitsForItsReader(t *testing.T) {
+	t.Parallel()
 	r := newRigWithEdge(t, gateway.Options{}, edge.HistoryOptions{MaxBytes: 1 << 30, PerUser: 1})
 	r.members.set("c1", "alice", true)
 	total := r.storeMany()
@@ -224,6 +228,7 @@ func TestAHistoryWaitsForItsReader(t *testing.T) {
 // What waits for the reader when the stream has been read is written as well, to one
 // that pauses for longer than an end lingers.
 func TestAHistoryIsWholeForAReaderThatPausesBeforeItsEnd(t *testing.T) {
+	t.Parallel()
 	r := newRigWithEdge(t, gateway.Options{}, edge.HistoryOptions{PerUser: 1})
 	r.members.set("c1", "alice", true)
 	const total = 7
@@ -257,6 +262,7 @@ func TestAHistoryIsWholeForAReaderThatPausesBeforeItsEnd(t *testing.T) {
 }
 
 func TestAHistoryEndsInWordsWhenItMayNotGoOn(t *testing.T) {
+	t.Parallel()
 	for name, tt := range map[string]struct {
 		do            func(r *rig)
 		code, errCode int
@@ -286,6 +292,7 @@ func TestAHistoryEndsInWordsWhenItMayNotGoOn(t *testing.T) {
 
 // printf "GET …" | nc -N: the request is sent, and then the sending side shut down.
 func TestAHistoryIsWholeForAReaderThatHasShutDownItsSide(t *testing.T) {
+	t.Parallel()
 	r := newRigWithEdge(t, gateway.Options{}, edge.HistoryOptions{MaxBytes: 1 << 30, PerUser: 1})
 	r.members.set("c1", "alice", true)
 	total := r.storeMany()
@@ -305,6 +312,7 @@ func TestAHistoryIsWholeForAReaderThatHasShutDownItsSide(t *testing.T) {
 }
 
 func TestAReaderThatShutsDownItsSideAndGoesEndsItsHistory(t *testing.T) {
+	t.Parallel()
 	r := newRigWithEdge(t, gateway.Options{}, edge.HistoryOptions{MaxBytes: 1 << 30, PerUser: 1})
 	r.members.set("c1", "alice", true)
 	r.storeMany()
@@ -317,6 +325,7 @@ func TestAReaderThatShutsDownItsSideAndGoesEndsItsHistory(t *testing.T) {
 
 // With no more than a first part, all of it is in the kernel: nobody waits to write.
 func TestAReaderThatShutDownItsSideAndGoesShowsAtTheNextPart(t *testing.T) {
+	t.Parallel()
 	r := newRig(t, gateway.Options{})
 	r.members.set("c1", "alice", true)
 	asked := make(chan *nats.Msg, 1)
@@ -332,6 +341,7 @@ func TestAReaderThatShutDownItsSideAndGoesShowsAtTheNextPart(t *testing.T) {
 }
 
 func TestAReaderThatGoesEndsItsHistory(t *testing.T) {
+	t.Parallel()
 	r := newRigWithEdge(t, gateway.Options{}, edge.HistoryOptions{MaxBytes: 1 << 30, PerUser: 1})
 	r.members.set("c1", "alice", true)
 	r.storeMany()
@@ -346,6 +356,7 @@ func TestAReaderThatGoesEndsItsHistory(t *testing.T) {
 }
 
 func TestTheHistoryHasWhatTheGrantCovers(t *testing.T) {
+	t.Parallel()
 	r := newRigWithEdge(t, gateway.Options{}, edge.HistoryOptions{})
 	r.members.set("c1", "alice", true)
 	r.members.set("c1", "bob", true)

@@ -17,6 +17,7 @@ import (
 )
 
 func TestAConversationSaysOverHTTPHowItStands(t *testing.T) {
+	t.Parallel()
 	r := newRigWithEdge(t, gateway.Options{}, edge.HistoryOptions{})
 	r.members.set("c1", "alice", true)
 	for _, text := range []string{"old", "last"} {
@@ -46,6 +47,7 @@ func TestAConversationSaysOverHTTPHowItStands(t *testing.T) {
 
 // Who may see a single category hears over HTTP of no other one, as on a socket.
 func TestAConversationTellsOverHTTPOnlyWhatIsGranted(t *testing.T) {
+	t.Parallel()
 	r := newRig(t, gateway.Options{})
 	r.members.set("c1", "alice", true)
 	r.callout.set(func(co *callout) {
@@ -65,6 +67,7 @@ func TestAConversationTellsOverHTTPOnlyWhatIsGranted(t *testing.T) {
 }
 
 func TestWithoutAnEdgeAConversationIsNotAvailable(t *testing.T) {
+	t.Parallel()
 	r := newRig(t, gateway.Options{RequestTimeout: 200 * time.Millisecond})
 	r.members.set("c1", "alice", true)
 	r.mustRefuseHTTP("c1", 503, 20030, "not available just now", bearer("alice"))

@@ -27,6 +27,7 @@ func (r *rig) costs(do func()) int {
 // A user with ever new tokens filled the memory with grants, 190 KiB each, and took the
 // place of everybody's.
 func TestAUserOfManyTokensKeepsNoMoreIdleGrantsThanAllowed(t *testing.T) {
+	t.Parallel()
 	r := newRig(t, gateway.Options{Idle: access.IdleOptions{Grants: 6, PerUser: 4}})
 	r.comeAndGo("bob/phone")
 	for i := range 10 {
@@ -49,6 +50,7 @@ func TestAUserOfManyTokensKeepsNoMoreIdleGrantsThanAllowed(t *testing.T) {
 }
 
 func TestIdleGrantsOfAllTogetherAreBoundedTheLeastRecentFirst(t *testing.T) {
+	t.Parallel()
 	r := newRig(t, gateway.Options{Idle: access.IdleOptions{Grants: 3}})
 	for _, user := range []string{"ann", "bob", "cid", "ann", "dora"} {
 		r.comeAndGo(user)
@@ -65,6 +67,7 @@ func TestIdleGrantsOfAllTogetherAreBoundedTheLeastRecentFirst(t *testing.T) {
 }
 
 func TestIdleGrantsAreBoundedByWhatTheyTake(t *testing.T) {
+	t.Parallel()
 	for name, bounds := range map[string]access.IdleOptions{
 		"of all":    {Bytes: 8 << 10},
 		"of a user": {BytesPerUser: 8 << 10},

@@ -60,6 +60,7 @@ func TestSessionsSayWhatEachConnectionHas(t *testing.T) {
 }
 
 func TestUseCountsConnectionsByCategory(t *testing.T) {
+	t.Parallel()
 	r := newRig(t, gateway.Options{})
 	r.members.set("c1", "alice", true)
 	r.members.set("c1", "bob", true)
@@ -81,6 +82,7 @@ func TestUseCountsConnectionsByCategory(t *testing.T) {
 }
 
 func TestAKickClosesPlainlyAndTheNextLoginIsDecidedAnew(t *testing.T) {
+	t.Parallel()
 	r := newRig(t, gateway.Options{})
 	r.members.set("c1", "alice", true)
 	a, a2, b := r.login("alice"), r.login("alice/phone"), r.login("bob")
@@ -122,6 +124,7 @@ func TestAKickClosesPlainlyAndTheNextLoginIsDecidedAnew(t *testing.T) {
 }
 
 func TestAKickedGrantThatNoSocketHoldsIsForgotten(t *testing.T) {
+	t.Parallel()
 	r := newRig(t, gateway.Options{})
 	a := r.login("alice")
 	_ = a.conn.Close()
@@ -135,6 +138,7 @@ func TestAKickedGrantThatNoSocketHoldsIsForgotten(t *testing.T) {
 }
 
 func TestTheRoundTripOfAPingIsTold(t *testing.T) {
+	t.Parallel()
 	r := newRig(t, gateway.Options{PingInterval: 50 * time.Millisecond})
 	b := r.login("alice")
 	if rtt := r.gateway.Sessions(session.Filter{})[0].RTTMilliseconds; rtt != 0 {

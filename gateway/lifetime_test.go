@@ -20,6 +20,7 @@ import (
 )
 
 func TestAnExpiredGrantIsAPlainCloseAfterWhichTheClientComesBack(t *testing.T) {
+	t.Parallel()
 	r := newRig(t, gateway.Options{})
 	r.callout.set(func(c *callout) { c.lifetime = shortLife })
 	b := r.login("alice")
@@ -74,6 +75,7 @@ func TestAFreshTokenRenewsInPlace(t *testing.T) {
 }
 
 func TestAFreshTokenThatIsRefusedChangesNothing(t *testing.T) {
+	t.Parallel()
 	r := newRig(t, gateway.Options{})
 	r.members.set("c1", "alice", true)
 	b := r.login("alice")
@@ -102,6 +104,7 @@ func TestAFreshTokenThatIsRefusedChangesNothing(t *testing.T) {
 }
 
 func TestAKeptLinkLivesAndDiesWithItsSocket(t *testing.T) {
+	t.Parallel()
 	r := newRig(t, gateway.Options{KeepLinks: true})
 	r.members.set("c1", "alice", true)
 	a, b := r.login("alice"), r.login("alice")
@@ -119,6 +122,7 @@ func TestAKeptLinkLivesAndDiesWithItsSocket(t *testing.T) {
 // A grant was on its way that nobody had asked for who was still there: its link stayed until
 // the grant ended.
 func TestALinkThatComesWhenItsSocketHasGoneIsClosed(t *testing.T) {
+	t.Parallel()
 	r := newRig(t, gateway.Options{KeepLinks: true})
 	r.members.set("c1", "alice", true)
 	a := r.login("alice")
@@ -143,6 +147,7 @@ func TestALinkThatComesWhenItsSocketHasGoneIsClosed(t *testing.T) {
 }
 
 func TestANewServerInsideTellsKeptBrowsersToComeBackAndKicksNobody(t *testing.T) {
+	t.Parallel()
 	r := newRig(t, gateway.Options{KeepLinks: true})
 	r.members.set("c1", "alice", true)
 	a := r.login("alice")
@@ -158,6 +163,7 @@ func TestANewServerInsideTellsKeptBrowsersToComeBackAndKicksNobody(t *testing.T)
 }
 
 func TestANewServerInsideLeavesBrowsersConnectedAndLogsInOthers(t *testing.T) {
+	t.Parallel()
 	r := newRig(t, gateway.Options{})
 	r.members.set("c1", "alice", true)
 	r.members.set("c2", "bob", true)
@@ -175,6 +181,7 @@ func TestANewServerInsideLeavesBrowsersConnectedAndLogsInOthers(t *testing.T) {
 }
 
 func TestAWebSocketPingFindsTheDeadAndSparesTheIdle(t *testing.T) {
+	t.Parallel()
 	r := newRig(t, gateway.Options{PingInterval: 50 * time.Millisecond, PongTimeout: 2 * time.Second})
 	alive, dead := r.login("alice"), r.login("bob")
 	dead.pong = false
@@ -185,6 +192,7 @@ func TestAWebSocketPingFindsTheDeadAndSparesTheIdle(t *testing.T) {
 }
 
 func TestStopTellsBrowsersToComeBack(t *testing.T) {
+	t.Parallel()
 	r := newRig(t, gateway.Options{})
 	a, b := r.login("alice"), r.login("bob")
 	ctx, cancel := context.WithTimeout(t.Context(), patience)
@@ -206,6 +214,7 @@ func TestStopTellsBrowsersToComeBack(t *testing.T) {
 }
 
 func TestAStoppedReaderDelaysNobodyAndIsClosedAtItsBound(t *testing.T) {
+	t.Parallel()
 	r := newRig(t, gateway.Options{MaxQueueBytes: 256 << 10})
 	r.members.set("c1", "alice", true)
 	stopped, good := r.login("alice"), r.login("alice")
@@ -226,6 +235,7 @@ func TestAStoppedReaderDelaysNobodyAndIsClosedAtItsBound(t *testing.T) {
 }
 
 func TestASlowReaderThatCatchesUpMissesNothing(t *testing.T) {
+	t.Parallel()
 	r := newRig(t, gateway.Options{MaxQueueBytes: 64 << 20})
 	r.members.set("c1", "alice", true)
 	slow := r.login("alice")
@@ -244,6 +254,7 @@ func TestASlowReaderThatCatchesUpMissesNothing(t *testing.T) {
 }
 
 func TestASlowReaderIsSparedWhatIsLow(t *testing.T) {
+	t.Parallel()
 	r := newRig(t, gateway.Options{MaxQueueBytes: 24 << 20})
 	r.members.set("c1", "alice", true)
 	slow := r.login("alice")

@@ -58,6 +58,7 @@ func (b *browser) untilRefused(subject string) {
 const lostC1 = `-ERR 'Permissions Violation for Subscription to "status.c1.engine": your access to conversation "c1" has ended'`
 
 func TestWhatWasStoredBeforeAccessIsLostArrivesBeforeTheEnd(t *testing.T) {
+	t.Parallel()
 	r := newRig(t, gateway.Options{SettleTimeout: patience})
 	r.members.set("c1", "alice", true)
 	reached, release := r.holdUp("status.c1.engine")
@@ -79,6 +80,7 @@ func TestWhatWasStoredBeforeAccessIsLostArrivesBeforeTheEnd(t *testing.T) {
 }
 
 func TestAccessThatIsLostEndsAlthoughADeliveryHangs(t *testing.T) {
+	t.Parallel()
 	r := newRig(t, gateway.Options{SettleTimeout: 20 * time.Millisecond})
 	r.members.set("c1", "alice", true)
 	reached, release := r.holdUp("status.c1.engine")
@@ -95,6 +97,7 @@ func TestAccessThatIsLostEndsAlthoughADeliveryHangs(t *testing.T) {
 }
 
 func TestABrowserMayUnsubscribeFromWhatItIsLosing(t *testing.T) {
+	t.Parallel()
 	r := newRig(t, gateway.Options{SettleTimeout: patience})
 	r.members.set("c1", "alice", true)
 	reached, release := r.holdUp("status.c1.engine")
@@ -113,6 +116,7 @@ func TestABrowserMayUnsubscribeFromWhatItIsLosing(t *testing.T) {
 }
 
 func TestAStreamGetsWhatWasStoredBeforeItsAccessIsLost(t *testing.T) {
+	t.Parallel()
 	r := newRig(t, gateway.Options{SettleTimeout: patience})
 	r.members.set("c1", "alice", true)
 	reached, release := r.holdUp("status.c1.*")

@@ -22,6 +22,7 @@ func limits(change func(*limit.Options)) gateway.Options {
 }
 
 func TestCategoriesAreCountedByPair(t *testing.T) {
+	t.Parallel()
 	r := newRig(t, limits(func(o *limit.Options) { o.Categories.Value = 7 }))
 	r.members.set("c1", "alice", true)
 	r.members.set("c2", "alice", true)
@@ -45,6 +46,7 @@ func TestCategoriesAreCountedByPair(t *testing.T) {
 }
 
 func TestAWildcardGrowsWithTheConversation(t *testing.T) {
+	t.Parallel()
 	r := newRig(t, limits(func(o *limit.Options) { o.Categories.Value = 7 }))
 	r.members.set("c1", "alice", true)
 	r.members.set("c2", "alice", true)
@@ -83,6 +85,7 @@ func listed(t *testing.T, b *browser) listing {
 }
 
 func TestAConnectionListsWhatItHasAndWhatIsLeft(t *testing.T) {
+	t.Parallel()
 	r := newRig(t, gateway.Options{Limits: limit.DefaultOptions()})
 	r.members.set("c1", "alice", true)
 	b := r.login("alice")
@@ -103,6 +106,7 @@ func TestAConnectionListsWhatItHasAndWhatIsLeft(t *testing.T) {
 }
 
 func TestChangesAreCountedOverAllConnectionsOfAUser(t *testing.T) {
+	t.Parallel()
 	r := newRig(t, limits(func(o *limit.Options) { o.SubscriptionChanges.Value = 4 }))
 	r.many("alice", 4)
 	r.members.set("c1", "bob", true)
@@ -141,6 +145,7 @@ func TestAFilterIsOneChangeAtAClick(t *testing.T) {
 
 // The first SUB has the grant grow, and the others lie unread for as long as that takes.
 func TestWhatIsSentTogetherIsOneChangeHoweverLongTheServerTakes(t *testing.T) {
+	t.Parallel()
 	r := newRig(t, limits(func(o *limit.Options) { o.SubscriptionChanges.Value = 1 }))
 	b := r.login("alice")
 	r.members.set("c1", "alice", true)
@@ -156,6 +161,7 @@ func TestWhatIsSentTogetherIsOneChangeHoweverLongTheServerTakes(t *testing.T) {
 }
 
 func TestTheSameSetAfterAReconnectIsFree(t *testing.T) {
+	t.Parallel()
 	r := newRig(t, limits(func(o *limit.Options) { o.SubscriptionChanges.Value = 2 }))
 	r.many("alice", 4)
 	for range 5 {
@@ -173,6 +179,7 @@ func TestTheSameSetAfterAReconnectIsFree(t *testing.T) {
 }
 
 func TestTooManyOperationsEndTheSocketWithTheReason(t *testing.T) {
+	t.Parallel()
 	r := newRig(t, limits(func(o *limit.Options) { o.Operations.Value = 20 }))
 	b := r.login("alice")
 	b.raw([]byte(strings.Repeat("PING\r\n", 200)))
@@ -183,6 +190,7 @@ func TestTooManyOperationsEndTheSocketWithTheReason(t *testing.T) {
 }
 
 func TestACategoryThatComesWhileAWildcardIsAdmittedCounts(t *testing.T) {
+	t.Parallel()
 	r := newRig(t, gateway.Options{})
 	r.members.set("c1", "alice", true)
 	b := r.login("alice")
@@ -205,6 +213,7 @@ func TestACategoryThatComesWhileAWildcardIsAdmittedCounts(t *testing.T) {
 }
 
 func TestALimitInDryRunCountsAndLetsPass(t *testing.T) {
+	t.Parallel()
 	r := newRig(t, limits(func(o *limit.Options) {
 		o.Categories = limit.Rule{Value: 1, DryRun: true}
 		o.SubscriptionChanges = limit.Rule{Value: 1, DryRun: true}
@@ -223,6 +232,7 @@ func TestALimitInDryRunCountsAndLetsPass(t *testing.T) {
 }
 
 func TestAGrantMaySetOtherLimits(t *testing.T) {
+	t.Parallel()
 	r := newRig(t, gateway.Options{Limits: limit.DefaultOptions()})
 	r.members.set("c1", "alice", true)
 	r.members.set("c2", "alice", true)
@@ -242,6 +252,7 @@ func TestAGrantMaySetOtherLimits(t *testing.T) {
 }
 
 func TestARefusedSubCountsForNoLimit(t *testing.T) {
+	t.Parallel()
 	r := newRig(t, limits(func(o *limit.Options) { o.SubscriptionChanges.Value, o.Categories.Value = 1, 1 }))
 	r.members.set("c1", "alice", true)
 	b := r.login("alice")
@@ -279,6 +290,7 @@ func (a *attendance) all() string {
 }
 
 func TestPresenceHearsOfTheFirstAndTheLastSubscription(t *testing.T) {
+	t.Parallel()
 	r := newRig(t, gateway.Options{})
 	r.members.set("c1", "alice", true)
 	r.members.set("c2", "alice", true)
@@ -298,6 +310,7 @@ func TestPresenceHearsOfTheFirstAndTheLastSubscription(t *testing.T) {
 }
 
 func TestLostAccessIsALeave(t *testing.T) {
+	t.Parallel()
 	r := newRig(t, gateway.Options{})
 	r.members.set("c1", "alice", true)
 	b := r.login("alice")

@@ -25,6 +25,7 @@ func (r *rig) knocks(lines ...string) (socket, stream, loggedIn bool) {
 }
 
 func TestSocketsAndRequestsHaveOneRuleForOrigins(t *testing.T) {
+	t.Parallel()
 	const own = "Origin: https://app.example.com"
 	tls := "X-Forwarded-Proto: https"
 	for _, tt := range []struct {
@@ -74,6 +75,7 @@ func TestSocketsAndRequestsHaveOneRuleForOrigins(t *testing.T) {
 }
 
 func TestACookieIsNotForPagesThatAnybodyCanMake(t *testing.T) {
+	t.Parallel()
 	for _, origin := range []string{"*", "null"} {
 		o := gateway.Options{AllowedOrigins: []string{"https://app.example.com", origin}, TokenCookie: "app"}
 		if err := o.Validate(); err == nil || !strings.Contains(err.Error(), "visitor's cookie") {
@@ -87,6 +89,7 @@ func TestACookieIsNotForPagesThatAnybodyCanMake(t *testing.T) {
 }
 
 func TestTheLogSaysThatTheSchemeIsWhatIsWrong(t *testing.T) {
+	t.Parallel()
 	r := newRig(t, gateway.Options{})
 	r.knocks("Origin: https://app.example.com")
 	if !strings.Contains(r.log.String(), "configure the proxy to send X-Forwarded-Proto") {

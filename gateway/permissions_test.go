@@ -88,6 +88,7 @@ func operations() map[string][]string {
 // TestTheGatewayDecidesAsAPlainServerDoes tries each operation with the same
 // permissions through the gateway and on a nats-server over TCP.
 func TestTheGatewayDecidesAsAPlainServerDoes(t *testing.T) {
+	t.Parallel()
 	r := newRig(t, gateway.Options{})
 	plain := newPlainServer(t)
 	tried := 0
@@ -193,6 +194,7 @@ func (c *plainClient) try(t *testing.T, line string) func() string {
 }
 
 func TestADenyListIsHeldAtTheDeliveryToo(t *testing.T) {
+	t.Parallel()
 	r := newRig(t, gateway.Options{})
 	r.members.set("c1", "alice", true)
 	r.callout.set(func(c *callout) {
@@ -209,6 +211,7 @@ func TestADenyListIsHeldAtTheDeliveryToo(t *testing.T) {
 }
 
 func TestEvenAGrantOfEverythingReachesNothingInside(t *testing.T) {
+	t.Parallel()
 	r := newRig(t, gateway.Options{})
 	r.callout.set(func(c *callout) {
 		c.grant = func(_ string, claims *jwt.UserClaims) { claims.Permissions = jwt.Permissions{} }

@@ -51,6 +51,7 @@ func (r *rig) last(to *nats.Msg, header nats.Header) {
 }
 
 func TestAnAnswerInParts(t *testing.T) {
+	t.Parallel()
 	r := newRig(t, gateway.Options{MaxRequests: 1})
 	r.members.set("c1", "alice", true)
 	asked := make(chan *nats.Msg, 10)
@@ -87,6 +88,7 @@ func TestAnAnswerInParts(t *testing.T) {
 // A login decision of somebody's own may grant single categories: a history brings
 // no others.
 func TestAHistoryBringsOnlyWhatIsGranted(t *testing.T) {
+	t.Parallel()
 	r := newRig(t, gateway.Options{})
 	r.members.set("c1", "alice", true)
 	r.callout.set(func(c *callout) {
@@ -120,6 +122,7 @@ func TestAHistoryBringsOnlyWhatIsGranted(t *testing.T) {
 }
 
 func TestTheGatewayTellsThatThereIsRoomAndNothingElse(t *testing.T) {
+	t.Parallel()
 	r := newRig(t, gateway.Options{})
 	r.members.set("c1", "alice", true)
 	asked, told := make(chan *nats.Msg, 10), make(chan *nats.Msg, 10)
@@ -196,6 +199,7 @@ func (r *rig) pacedHistory(batches, size int) *atomic.Int64 {
 }
 
 func TestABrowserThatStopsReadingStopsItsHistory(t *testing.T) {
+	t.Parallel()
 	r := newRig(t, gateway.Options{})
 	r.members.set("c1", "alice", true)
 	const batches, size = 400, 128 << 10 // 50 MiB
@@ -236,6 +240,7 @@ func TestABrowserThatStopsReadingStopsItsHistory(t *testing.T) {
 }
 
 func TestASocketThatGoesWhileItsHistoryWaitsLeavesNothing(t *testing.T) {
+	t.Parallel()
 	r := newRig(t, gateway.Options{})
 	r.members.set("c1", "alice", true)
 	r.pacedHistory(400, 128<<10)

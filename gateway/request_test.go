@@ -13,6 +13,7 @@ import (
 )
 
 func TestARequestCarriesTheUserAndTheAnswerStaysInTheSocket(t *testing.T) {
+	t.Parallel()
 	r := newRig(t, gateway.Options{})
 	r.members.set("c1", "alice@example.com", true)
 	r.members.set("c1", "bob", true)
@@ -34,6 +35,7 @@ func TestARequestCarriesTheUserAndTheAnswerStaysInTheSocket(t *testing.T) {
 }
 
 func TestARequestIsAJoinToo(t *testing.T) {
+	t.Parallel()
 	r := newRig(t, gateway.Options{})
 	r.members.set("c1", "alice", true)
 	r.answerJoin()
@@ -45,6 +47,7 @@ func TestARequestIsAJoinToo(t *testing.T) {
 }
 
 func TestABrowserPublishesNothingButRequests(t *testing.T) {
+	t.Parallel()
 	r := newRig(t, gateway.Options{})
 	r.members.set("c1", "alice", true)
 	heard := make(chan string, 100)
@@ -69,6 +72,7 @@ func TestABrowserPublishesNothingButRequests(t *testing.T) {
 }
 
 func TestNobodyThereIsToldToThoseWhoWant(t *testing.T) {
+	t.Parallel()
 	r := newRig(t, gateway.Options{})
 	r.members.set("c1", "alice", true)
 	b := r.dial()
@@ -84,6 +88,7 @@ func TestNobodyThereIsToldToThoseWhoWant(t *testing.T) {
 }
 
 func TestRequestsWithoutAnAnswerAreBounded(t *testing.T) {
+	t.Parallel()
 	r := newRig(t, gateway.Options{MaxRequests: 2, RequestTimeout: time.Second})
 	r.members.set("c1", "alice", true)
 	_, err := r.edge.Subscribe("edge.*.*.*.*", func(*nats.Msg) {}) // never answers
@@ -104,6 +109,7 @@ func TestRequestsWithoutAnAnswerAreBounded(t *testing.T) {
 }
 
 func TestAGrantMayLowerThePayload(t *testing.T) {
+	t.Parallel()
 	r := newRig(t, gateway.Options{})
 	r.members.set("c1", "alice", true)
 	r.callout.set(func(c *callout) { c.grant = func(_ string, claims *jwt.UserClaims) { claims.NatsLimits.Payload = 10 } })
@@ -118,6 +124,7 @@ func TestAGrantMayLowerThePayload(t *testing.T) {
 }
 
 func TestAPayloadAboveTheLimitEndsTheSocketWithTheReason(t *testing.T) {
+	t.Parallel()
 	r := newRig(t, gateway.Options{MaxPayloadBytes: 100})
 	b := r.login("alice")
 	b.send("PUB edge.c1.join 101", strings.Repeat("x", 101))

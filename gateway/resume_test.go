@@ -87,6 +87,7 @@ func (b *browser) expectNothing() {
 }
 
 func TestANewSocketOfTheSameNameGoesOnFromTheLastReceipt(t *testing.T) {
+	t.Parallel()
 	r := newResumeRig(t)
 	b := r.tab("alice", tabName)
 	b.sub("status.c1.engine", "1")
@@ -110,6 +111,7 @@ func TestANewSocketOfTheSameNameGoesOnFromTheLastReceipt(t *testing.T) {
 }
 
 func TestAReceiptDoesNotConfirmWhatWasWrittenBehindThePing(t *testing.T) {
+	t.Parallel()
 	r := newResumeRig(t)
 	b := r.tab("alice", tabName)
 	b.sub("status.c1.engine", "1")
@@ -127,6 +129,7 @@ func TestAReceiptDoesNotConfirmWhatWasWrittenBehindThePing(t *testing.T) {
 }
 
 func TestWithoutAReceiptEverythingSinceTheSubscriptionComesAgain(t *testing.T) {
+	t.Parallel()
 	r := newResumeRig(t)
 	r.storeAll("engine", "before")
 	b := r.tab("alice", tabName)
@@ -143,6 +146,7 @@ func TestWithoutAReceiptEverythingSinceTheSubscriptionComesAgain(t *testing.T) {
 }
 
 func TestWhatWasPublishedWhileAwayComesToOneThatHadNothingYet(t *testing.T) {
+	t.Parallel()
 	r := newResumeRig(t)
 	r.storeAll("engine", "before")
 	b := r.tab("alice", tabName)
@@ -159,6 +163,7 @@ func TestWhatWasPublishedWhileAwayComesToOneThatHadNothingYet(t *testing.T) {
 }
 
 func TestOnlyTheSameUserNameAndSubjectGoOn(t *testing.T) {
+	t.Parallel()
 	r := newResumeRig(t)
 	b := r.tab("alice", tabName)
 	b.sub("status.c1.engine", "1")
@@ -190,6 +195,7 @@ func TestOnlyTheSameUserNameAndSubjectGoOn(t *testing.T) {
 }
 
 func TestAPingIsSentOnlyWhenThereIsSomethingToConfirm(t *testing.T) {
+	t.Parallel()
 	r := newResumeRig(t)
 	clock := r.tab("bob", tabName)
 	clock.sub("status.c1.tool", "1")
@@ -217,6 +223,7 @@ func TestAPingIsSentOnlyWhenThereIsSomethingToConfirm(t *testing.T) {
 }
 
 func TestAnEndedSubscriptionIsForgotten(t *testing.T) {
+	t.Parallel()
 	for _, c := range []struct {
 		name string
 		end  func(r *rig, b *browser)
@@ -275,6 +282,7 @@ func (b *browser) expectNothingButPings() {
 }
 
 func TestASubjectThatWasLostIsRefusedAndNotReplayed(t *testing.T) {
+	t.Parallel()
 	r := newResumeRig(t)
 	b := r.tab("alice", tabName)
 	b.sub("status.c1.engine", "1")
@@ -291,6 +299,7 @@ func TestASubjectThatWasLostIsRefusedAndNotReplayed(t *testing.T) {
 }
 
 func TestTwoSubscriptionsOfOneSubjectBothGoOn(t *testing.T) {
+	t.Parallel()
 	r := newResumeRig(t)
 	b := r.tab("alice", tabName)
 	b.sub("status.c1.engine", "1")
@@ -331,6 +340,7 @@ func (b *browser) next() string {
 }
 
 func TestASocketWhoseEndWasNotSeenIsNotWaitedForAndNotClosed(t *testing.T) {
+	t.Parallel()
 	r := newResumeRig(t)
 	old := r.tab("alice", tabName)
 	old.sub("status.c1.engine", "1")
@@ -350,6 +360,7 @@ func TestASocketWhoseEndWasNotSeenIsNotWaitedForAndNotClosed(t *testing.T) {
 
 // An -ERR would end the subscription for good, and its browser come back for nothing.
 func TestABrowserWhoseReplayFailsIsClosedAndMissesNothingWhenItIsBack(t *testing.T) {
+	t.Parallel()
 	r := newResumeRig(t)
 	b := r.tab("alice", tabName)
 	b.sub("status.c1.engine", "1")
@@ -369,6 +380,7 @@ func TestABrowserWhoseReplayFailsIsClosedAndMissesNothingWhenItIsBack(t *testing
 }
 
 func TestTheFirstStatusBehindAGapSaysWhereItBegins(t *testing.T) {
+	t.Parallel()
 	r := newResumeRig(t)
 	b := r.tab("alice", tabName)
 	b.sub("status.c1.engine", "1")
@@ -390,6 +402,7 @@ func TestTheFirstStatusBehindAGapSaysWhereItBegins(t *testing.T) {
 }
 
 func TestRestoringASetIsStillFree(t *testing.T) {
+	t.Parallel()
 	r := newRig(t, gateway.Options{
 		ReceiptInterval: 20 * time.Millisecond,
 		Limits:          limit.Options{SubscriptionChanges: limit.Rule{Value: 2}},
@@ -409,6 +422,7 @@ func TestRestoringASetIsStillFree(t *testing.T) {
 }
 
 func TestAfterStopTheMarksAreAway(t *testing.T) {
+	t.Parallel()
 	r := newResumeRig(t)
 	b := r.tab("alice", tabName)
 	b.sub("status.c1.engine", "1")
@@ -421,6 +435,7 @@ func TestAfterStopTheMarksAreAway(t *testing.T) {
 }
 
 func TestOverManyCutsNothingIsLostAndOrderIsKept(t *testing.T) {
+	t.Parallel()
 	const statuses = 500
 	r := newResumeRig(t)
 	b := r.tab("alice", tabName)
@@ -483,6 +498,7 @@ func place(t testing.TB, line string) (subject string, seq int) {
 }
 
 func TestAGapBeforeAStatusThatIsDeniedIsToldByTheNextOne(t *testing.T) {
+	t.Parallel()
 	r := newResumeRig(t)
 	r.callout.set(func(c *callout) {
 		c.grant = func(_ string, claims *jwt.UserClaims) { claims.Sub.Deny.Add("status.c1.secret") }
@@ -509,6 +525,7 @@ func TestAGapBeforeAStatusThatIsDeniedIsToldByTheNextOne(t *testing.T) {
 
 // A restart had each browser decided twice: at the login, and at its first SUB.
 func TestAResumedBrowserIsDecidedOnce(t *testing.T) {
+	t.Parallel()
 	r, _ := newScreened(t, gateway.Options{ReceiptInterval: 20 * time.Millisecond})
 	r.members.set("c1", "alice", true)
 	r.members.set("c2", "alice", true)
@@ -537,6 +554,7 @@ func TestAResumedBrowserIsDecidedOnce(t *testing.T) {
 }
 
 func TestMoreMarksThanAGrantHoldsAreNoHindrance(t *testing.T) {
+	t.Parallel()
 	r, _ := newScreened(t, gateway.Options{})
 	r.many("alice", 120)
 	k := checkpoint.Key{User: "alice", Name: tabName}

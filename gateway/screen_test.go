@@ -57,6 +57,7 @@ func newScreened(t *testing.T, opts gateway.Options) (*rig, *screen) {
 
 // A junk token cost a link to the NATS server, and a login decision.
 func TestATokenThatDoesNotVerifyOpensNoLink(t *testing.T) {
+	t.Parallel()
 	r, asked := newScreened(t, gateway.Options{})
 	for _, tt := range []struct {
 		token, err string
@@ -102,6 +103,7 @@ func TestATokenThatDoesNotVerifyOpensNoLink(t *testing.T) {
 
 // A good token with a deleted conversation cost as much as a login.
 func TestALoginThatNamesAStrangersConversationOpensNoLink(t *testing.T) {
+	t.Parallel()
 	r, _ := newScreened(t, gateway.Options{})
 	r.members.set("c1", "alice", true)
 	b := r.dial()
@@ -140,6 +142,7 @@ func TestALoginThatNamesAStrangersConversationOpensNoLink(t *testing.T) {
 // Twenty bad tokens locked out the good ones of the address, and so did good ones
 // that had ended, or whose user named a deleted conversation.
 func TestOnlyBadTokensCountAndGoodOnesPassAllTheSame(t *testing.T) {
+	t.Parallel()
 	r, _ := newScreened(t, gateway.Options{Limits: limit.Options{FailedLogins: limit.Rule{Value: 3}}})
 	heard := hear(r.gateway)
 	r.members.set("c1", "alice", true)
@@ -199,6 +202,7 @@ func TestOnlyBadTokensCountAndGoodOnesPassAllTheSame(t *testing.T) {
 }
 
 func TestAFreshTokenThatIsRefusedIsAFailedLogin(t *testing.T) {
+	t.Parallel()
 	r, _ := newScreened(t, gateway.Options{Limits: limit.Options{FailedLogins: limit.Rule{Value: 2}}})
 	b := r.login("alice")
 	b.sub("_INBOX.>", "1")
@@ -215,6 +219,7 @@ func TestAFreshTokenThatIsRefusedIsAFailedLogin(t *testing.T) {
 
 // The audit has the close code of a WebSocket and the status of a request.
 func TestABadTokenThatHasToWaitIsTold(t *testing.T) {
+	t.Parallel()
 	r, _ := newScreened(t, gateway.Options{Limits: limit.Options{FailedLogins: limit.Rule{Value: 1}}})
 	for _, code := range []ws.StatusCode{1008, 1013} {
 		b := r.dial()

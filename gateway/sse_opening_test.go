@@ -15,6 +15,7 @@ import (
 )
 
 func TestStreamCutBeforeFirstEventLosesNothing(t *testing.T) {
+	t.Parallel()
 	r := newRigWithEdge(t, gateway.Options{}, edge.HistoryOptions{})
 	for i, c := range []struct {
 		name, query string
@@ -57,6 +58,7 @@ func TestStreamCutBeforeFirstEventLosesNothing(t *testing.T) {
 }
 
 func TestOpeningIDOfSharedTopicRepeatsNothing(t *testing.T) {
+	t.Parallel()
 	r := newRig(t, gateway.Options{})
 	r.members.set("c1", "alice", true)
 	first := r.listen("c1/events?lastEventId=", bearer("alice")) // as polyfills begin
@@ -72,6 +74,7 @@ func TestOpeningIDOfSharedTopicRepeatsNothing(t *testing.T) {
 }
 
 func TestHistoryOverHTTPReturnsTheLastStatuses(t *testing.T) {
+	t.Parallel()
 	r := newRigWithEdge(t, gateway.Options{}, edge.HistoryOptions{})
 	r.members.set("c1", "alice", true)
 	for i := range 6 {

@@ -18,6 +18,7 @@ import (
 )
 
 func TestAStreamGoesOnBehindTheLastEvent(t *testing.T) {
+	t.Parallel()
 	r := newRig(t, gateway.Options{})
 	r.members.set("c1", "alice", true)
 	for i := 1; i <= 5; i++ {
@@ -45,6 +46,7 @@ func TestAStreamGoesOnBehindTheLastEvent(t *testing.T) {
 }
 
 func TestNothingIsLostOverManyCuts(t *testing.T) {
+	t.Parallel()
 	r := newRig(t, gateway.Options{})
 	r.members.set("c1", "alice", true)
 	const total = 600
@@ -93,6 +95,7 @@ func (l *listener) expectTruncated(first int) {
 }
 
 func TestWhatRetentionDroppedIsTold(t *testing.T) {
+	t.Parallel()
 	r := newRig(t, gateway.Options{})
 	r.members.set("c1", "alice", true)
 	for i := 1; i <= 9; i++ {
@@ -116,6 +119,7 @@ func TestWhatRetentionDroppedIsTold(t *testing.T) {
 }
 
 func TestAnIDFromOtherDataBeginsAnew(t *testing.T) {
+	t.Parallel()
 	r := newRig(t, gateway.Options{})
 	r.members.set("c1", "alice", true)
 	r.store("c1", "engine", "one")
@@ -129,6 +133,7 @@ func TestAnIDFromOtherDataBeginsAnew(t *testing.T) {
 }
 
 func TestAReplayWaitsForAStreamThatDoesNotRead(t *testing.T) {
+	t.Parallel()
 	r := newRig(t, gateway.Options{MaxQueueBytes: 256 << 10})
 	r.members.set("c1", "alice", true)
 	text := strings.Repeat("x", 16<<10)
@@ -171,6 +176,7 @@ func (r *rig) losesOne(l *listener) (id string) {
 }
 
 func TestWhatWasNotFoundBeforeTheCutComesAfterIt(t *testing.T) {
+	t.Parallel()
 	r := newRig(t, gateway.Options{})
 	r.members.set("c1", "alice", true)
 	l := r.listen("c1/events", bearer("alice"))
@@ -194,6 +200,7 @@ func TestWhatWasNotFoundBeforeTheCutComesAfterIt(t *testing.T) {
 }
 
 func TestWhatWasFoundButNotReadBeforeTheCutComesAfterIt(t *testing.T) {
+	t.Parallel()
 	for name, ends := range map[string]bool{"the end is seen": true, "the end is not seen": false} {
 		t.Run(name, func(t *testing.T) {
 			r := newRig(t, gateway.Options{})
@@ -220,6 +227,7 @@ func TestWhatWasFoundButNotReadBeforeTheCutComesAfterIt(t *testing.T) {
 
 // A browser may be back before the end of its old stream is seen.
 func TestWhatIsNotFoundYetComesToABrowserWhoseOldStreamIsStillOpen(t *testing.T) {
+	t.Parallel()
 	r := newRig(t, gateway.Options{})
 	r.members.set("c1", "alice", true)
 	old := r.listen("c1/events", bearer("alice"))
@@ -233,6 +241,7 @@ func TestWhatIsNotFoundYetComesToABrowserWhoseOldStreamIsStillOpen(t *testing.T)
 
 // The place that a stream began with says nothing when that was of other data.
 func TestAfterAnIDFromOtherDataAPlaceIsOfTheNewData(t *testing.T) {
+	t.Parallel()
 	r := newRig(t, gateway.Options{})
 	r.members.set("c1", "alice", true)
 	r.store("c1", "engine", "1")
@@ -245,6 +254,7 @@ func TestAfterAnIDFromOtherDataAPlaceIsOfTheNewData(t *testing.T) {
 
 // The stream has more than the id says: only the epoch tells.
 func TestAnIDOfAnotherEpochBeginsAnew(t *testing.T) {
+	t.Parallel()
 	r := newRigWithEdge(t, gateway.Options{}, edge.HistoryOptions{})
 	r.members.set("c1", "alice", true)
 	for i := 1; i <= 4; i++ {
@@ -275,6 +285,7 @@ func TestAnIDOfAnotherEpochBeginsAnew(t *testing.T) {
 }
 
 func TestASnapshotComesFirstWhenItIsAskedFor(t *testing.T) {
+	t.Parallel()
 	r := newRigWithEdge(t, gateway.Options{}, edge.HistoryOptions{})
 	r.members.set("c1", "alice", true)
 	for i, category := range []string{"engine", "tool", "engine", "info", "tool"} {
@@ -304,6 +315,7 @@ func TestASnapshotComesFirstWhenItIsAskedFor(t *testing.T) {
 
 // What one answer of the edge has no room for came not at all.
 func TestASnapshotOfManyLargeStatusesIsWhole(t *testing.T) {
+	t.Parallel()
 	r := newRigWithEdge(t, gateway.Options{}, edge.HistoryOptions{})
 	r.members.set("c1", "alice", true)
 	const n = 8
@@ -329,6 +341,7 @@ func TestASnapshotOfManyLargeStatusesIsWhole(t *testing.T) {
 }
 
 func TestASnapshotThatCannotBeHadIsAStatus(t *testing.T) {
+	t.Parallel()
 	r := newRig(t, gateway.Options{RequestTimeout: 100 * time.Millisecond})
 	r.members.set("c1", "alice", true)
 	r.mustRefuseHTTP("c1/events?snapshot=true", 503, 20030, "not available just now", bearer("alice"))
@@ -343,6 +356,7 @@ func TestASnapshotThatCannotBeHadIsAStatus(t *testing.T) {
 }
 
 func TestWhoBeganInTheMiddleGoesOnThere(t *testing.T) {
+	t.Parallel()
 	r := newRig(t, gateway.Options{})
 	r.members.set("c1", "alice", true)
 	old := r.listen("c1/events", bearer("alice")) // keeps the topic: it knows nothing of what the next one has

@@ -191,6 +191,7 @@ func (r *rig) mustRefuseHTTP(path string, code, errCode int, text string, fields
 }
 
 func TestStatusesArriveAsEvents(t *testing.T) {
+	t.Parallel()
 	r := newRig(t, gateway.Options{})
 	r.members.set("c1", "alice", true)
 	l := r.listen("c1/events", bearer("alice"))
@@ -218,6 +219,7 @@ func TestStatusesArriveAsEvents(t *testing.T) {
 }
 
 func TestEverythingAfterTheHeadArrives(t *testing.T) {
+	t.Parallel()
 	r := newRig(t, gateway.Options{})
 	r.members.set("c1", "alice", true)
 	for i := range 20 {
@@ -229,6 +231,7 @@ func TestEverythingAfterTheHeadArrives(t *testing.T) {
 }
 
 func TestCategoriesAreFilteredAndCounted(t *testing.T) {
+	t.Parallel()
 	r := newRig(t, gateway.Options{Limits: limit.Options{MeterRules: limit.MeterRules{Categories: limit.Rule{Value: 6}}}})
 	r.members.set("c1", "alice", true)
 	two := r.listen("c1/events?categories=engine,tool,engine", bearer("alice"))
@@ -269,6 +272,7 @@ func TestCategoriesAreFilteredAndCounted(t *testing.T) {
 }
 
 func TestAStreamIsAConnectionForPresence(t *testing.T) {
+	t.Parallel()
 	r := newRig(t, gateway.Options{})
 	r.members.set("c1", "alice", true)
 	l := r.listen("c1/events?categories=engine,tool", bearer("alice"))
@@ -286,6 +290,7 @@ func TestAStreamIsAConnectionForPresence(t *testing.T) {
 }
 
 func TestTheTokenComesByHeaderOrCookieAndNeverByTheURL(t *testing.T) {
+	t.Parallel()
 	r := newRig(t, gateway.Options{TokenCookie: "app"})
 	r.members.set("c1", "alice", true)
 	r.listen("c1/events", bearer("alice"))
@@ -316,6 +321,7 @@ func TestTheTokenComesByHeaderOrCookieAndNeverByTheURL(t *testing.T) {
 }
 
 func TestAStrangersConversationLooksLikeOneThatIsNotThere(t *testing.T) {
+	t.Parallel()
 	r := newRig(t, gateway.Options{})
 	r.members.set("bobs", "bob", true)
 	r.members.set("mine", "alice", true)
@@ -334,6 +340,7 @@ func TestAStrangersConversationLooksLikeOneThatIsNotThere(t *testing.T) {
 }
 
 func TestWhatIsPassingSaysWhenToComeBack(t *testing.T) {
+	t.Parallel()
 	r := newRig(t, gateway.Options{})
 	r.members.set("c1", "alice", true)
 	passing := func(code, errCode int, text string) {
@@ -364,6 +371,7 @@ func TestWhatIsPassingSaysWhenToComeBack(t *testing.T) {
 }
 
 func TestPagesOfOtherOriginsAreAskedByCORS(t *testing.T) {
+	t.Parallel()
 	r := newRig(t, gateway.Options{TokenCookie: "app", AllowedOrigins: []string{"https://app.example.com"}})
 	r.members.set("c1", "alice", true)
 	own := r.listen("c1/events", "Cookie: app=alice", "Origin: "+r.base())
@@ -392,6 +400,7 @@ func TestPagesOfOtherOriginsAreAskedByCORS(t *testing.T) {
 }
 
 func TestAnyOriginMayReadWithATokenOfItsOwn(t *testing.T) {
+	t.Parallel()
 	r := newRig(t, gateway.Options{AllowedOrigins: []string{"*"}})
 	r.members.set("c1", "alice", true)
 	any := r.listen("c1/events", bearer("alice"), "Origin: https://else.example.com")
@@ -401,6 +410,7 @@ func TestAnyOriginMayReadWithATokenOfItsOwn(t *testing.T) {
 }
 
 func TestABrowserMayAskWhatItMaySend(t *testing.T) {
+	t.Parallel()
 	r := newRig(t, gateway.Options{AllowedOrigins: []string{"https://app.example.com"}})
 	ask := func(method, origin string) *http.Response {
 		req, err := http.NewRequestWithContext(t.Context(), method, r.base()+"/v1/conversations/c1/events", nil)
@@ -430,6 +440,7 @@ func TestABrowserMayAskWhatItMaySend(t *testing.T) {
 }
 
 func TestARequestThatMakesNoSenseIsToldWhy(t *testing.T) {
+	t.Parallel()
 	r := newRig(t, gateway.Options{})
 	r.members.set("c1", "alice", true)
 	for path, text := range map[string]string{
@@ -463,6 +474,7 @@ func TestARequestThatMakesNoSenseIsToldWhy(t *testing.T) {
 }
 
 func TestLimitsOnStreamsAreExact(t *testing.T) {
+	t.Parallel()
 	t.Run("connections of a user", func(t *testing.T) {
 		r := newRig(t, gateway.Options{Limits: limit.Options{ConnectionsPerUser: limit.Rule{Value: 2}}})
 		r.members.set("c1", "alice", true)
@@ -530,6 +542,7 @@ func TestLostAccessEndsTheStreamInWords(t *testing.T) {
 }
 
 func TestAStreamEndsWithItsGrant(t *testing.T) {
+	t.Parallel()
 	r := newRig(t, gateway.Options{})
 	r.members.set("c1", "alice", true)
 	r.callout.set(func(c *callout) { c.lifetime = shortLife })
@@ -537,6 +550,7 @@ func TestAStreamEndsWithItsGrant(t *testing.T) {
 }
 
 func TestAKickEndsStreams(t *testing.T) {
+	t.Parallel()
 	r := newRig(t, gateway.Options{})
 	r.members.set("c1", "alice", true)
 	l := r.listen("c1/events", bearer("alice"))
@@ -547,6 +561,7 @@ func TestAKickEndsStreams(t *testing.T) {
 }
 
 func TestAKickReachesAStreamThatHasNotBegun(t *testing.T) {
+	t.Parallel()
 	r := newRig(t, gateway.Options{})
 	r.members.set("c1", "alice", true)
 	joins, hold := make(chan struct{}), make(chan struct{})
@@ -577,6 +592,7 @@ func TestAKickReachesAStreamThatHasNotBegun(t *testing.T) {
 }
 
 func TestStopEndsStreamsWithAHint(t *testing.T) {
+	t.Parallel()
 	r := newRig(t, gateway.Options{})
 	r.members.set("c1", "alice", true)
 	a, b := r.listen("c1/events", bearer("alice")), r.listen("c1/events", bearer("alice"))
@@ -626,6 +642,7 @@ func (r *rig) rawStream(request string) net.Conn {
 }
 
 func TestWhoSendsIntoAStreamIsShownOut(t *testing.T) {
+	t.Parallel()
 	r := newRig(t, gateway.Options{})
 	r.members.set("c1", "alice", true)
 	conn := r.rawStream("GET /v1/conversations/c1/events HTTP/1.1\r\nHost: x\r\nAuthorization: Bearer alice\r\n\r\n")
@@ -645,6 +662,7 @@ func TestWhoSendsIntoAStreamIsShownOut(t *testing.T) {
 }
 
 func TestAnOldClientIsServed(t *testing.T) {
+	t.Parallel()
 	r := newRig(t, gateway.Options{})
 	r.members.set("c1", "alice", true)
 	conn := r.rawStream("GET /v1/conversations/c1/events HTTP/1.0\r\nAuthorization: Bearer alice\r\n\r\n")
@@ -666,6 +684,7 @@ func TestAnOldClientIsServed(t *testing.T) {
 type unhijackable struct{ http.ResponseWriter }
 
 func TestWhatCannotBeServedIsSaidInWords(t *testing.T) {
+	t.Parallel()
 	r := newRig(t, gateway.Options{})
 	server := newHTTPServer(t, http.HandlerFunc(func(w http.ResponseWriter, req *http.Request) {
 		r.gateway.API().ServeHTTP(unhijackable{w}, req)
@@ -681,6 +700,7 @@ func TestWhatCannotBeServedIsSaidInWords(t *testing.T) {
 }
 
 func TestASlowStreamIsClosedAndTheOthersGoOn(t *testing.T) {
+	t.Parallel()
 	r := newRig(t, gateway.Options{MaxQueueBytes: 80 << 10})
 	r.members.set("c1", "alice", true)
 	r.members.set("c1", "bob", true)
@@ -698,6 +718,7 @@ func TestASlowStreamIsClosedAndTheOthersGoOn(t *testing.T) {
 }
 
 func TestASlowStreamIsSparedWhatIsLow(t *testing.T) {
+	t.Parallel()
 	r := newRig(t, gateway.Options{MaxQueueBytes: 256 << 10})
 	r.members.set("c1", "alice", true)
 	slow := r.rawStream("GET /v1/conversations/c1/events HTTP/1.1\r\nHost: x\r\nAuthorization: Bearer alice\r\n\r\n")
@@ -718,6 +739,7 @@ func TestASlowStreamIsSparedWhatIsLow(t *testing.T) {
 }
 
 func TestAGrantOfSingleCategoriesIsAllThatAStreamGets(t *testing.T) {
+	t.Parallel()
 	r := newRig(t, gateway.Options{})
 	r.members.set("c1", "alice", true)
 	r.callout.set(func(c *callout) {
@@ -739,6 +761,7 @@ func TestAGrantOfSingleCategoriesIsAllThatAStreamGets(t *testing.T) {
 }
 
 func TestADeniedCategoryIsLeftOut(t *testing.T) {
+	t.Parallel()
 	r := newRig(t, gateway.Options{})
 	r.members.set("c1", "alice", true)
 	r.callout.set(func(c *callout) {
@@ -753,6 +776,7 @@ func TestADeniedCategoryIsLeftOut(t *testing.T) {
 }
 
 func TestRefusalsOfStreamsLeaveOneRecordEach(t *testing.T) {
+	t.Parallel()
 	r := newRig(t, gateway.Options{Limits: limit.Options{
 		MeterRules:         limit.MeterRules{Categories: limit.Rule{Value: 6}},
 		ConnectionsPerUser: limit.Rule{Value: 2},

@@ -9,6 +9,7 @@ import (
 )
 
 func TestAStormOfLoginsWaitsForItsTurnAndAllGetIn(t *testing.T) {
+	t.Parallel()
 	const logins = 100
 	r := newRig(t, gateway.Options{MaxVerdicts: 4})
 	var mu sync.Mutex

@@ -13,6 +13,7 @@ import (
 )
 
 func TestSubIsTheJoin(t *testing.T) {
+	t.Parallel()
 	r := newRig(t, gateway.Options{})
 	r.members.set("c1", "alice", true)
 	b := r.login("alice")
@@ -28,6 +29,7 @@ func TestSubIsTheJoin(t *testing.T) {
 }
 
 func TestDeliveredHeadersAreWhatABrowserNeeds(t *testing.T) {
+	t.Parallel()
 	r := newRig(t, gateway.Options{})
 	r.members.set("c1", "alice", true)
 	b := r.dial()
@@ -50,6 +52,7 @@ func TestDeliveredHeadersAreWhatABrowserNeeds(t *testing.T) {
 }
 
 func TestRefusedSubsNameTheSubscriptionAndLeaveTheRest(t *testing.T) {
+	t.Parallel()
 	r := newRig(t, gateway.Options{})
 	r.members.set("c1", "alice", true)
 	r.members.set("c2", "bob", true)
@@ -80,6 +83,7 @@ func TestRefusedSubsNameTheSubscriptionAndLeaveTheRest(t *testing.T) {
 }
 
 func TestUnsubStopsAtOnceAndAfterItsMaximum(t *testing.T) {
+	t.Parallel()
 	r := newRig(t, gateway.Options{})
 	r.members.set("c1", "alice", true)
 	b := r.login("alice")
@@ -101,6 +105,7 @@ func TestUnsubStopsAtOnceAndAfterItsMaximum(t *testing.T) {
 }
 
 func TestASidIsTakenOnce(t *testing.T) {
+	t.Parallel()
 	r := newRig(t, gateway.Options{})
 	r.members.set("c1", "alice", true)
 	b := r.login("alice")
@@ -112,6 +117,7 @@ func TestASidIsTakenOnce(t *testing.T) {
 }
 
 func TestSubscriptionsAreBoundedByTheGrant(t *testing.T) {
+	t.Parallel()
 	r := newRig(t, gateway.Options{})
 	r.members.set("c1", "alice", true)
 	r.callout.set(func(c *callout) { c.grant = func(_ string, claims *jwt.UserClaims) { claims.Subs = 2 } })
@@ -127,6 +133,7 @@ func TestSubscriptionsAreBoundedByTheGrant(t *testing.T) {
 // One user had the same subscription 64 times on each of 45 connections: a status to them took
 // so long that everybody else's came seconds later.
 func TestOneUsersCopiesOfASubscriptionAreBoundedOnAllConnections(t *testing.T) {
+	t.Parallel()
 	r := newRig(t, gateway.Options{})
 	r.members.set("c1", "alice", true)
 	r.members.set("c1", "bob", true)
@@ -166,6 +173,7 @@ func TestOneUsersCopiesOfASubscriptionAreBoundedOnAllConnections(t *testing.T) {
 }
 
 func TestLostAccessEndsItsSubscriptionsAndNothingElse(t *testing.T) {
+	t.Parallel()
 	r := newRig(t, gateway.Options{})
 	r.members.set("c1", "alice", true)
 	r.members.set("c2", "alice", true)
@@ -189,6 +197,7 @@ func TestLostAccessEndsItsSubscriptionsAndNothingElse(t *testing.T) {
 }
 
 func TestLostAccessEndsThoughNoNewGrantIsToBeHad(t *testing.T) {
+	t.Parallel()
 	r := newRig(t, gateway.Options{})
 	r.members.set("c1", "alice", true)
 	r.members.set("c2", "alice", true)
@@ -205,6 +214,7 @@ func TestLostAccessEndsThoughNoNewGrantIsToBeHad(t *testing.T) {
 }
 
 func TestAGrantWithoutASocketIsForgottenWhenAccessChanges(t *testing.T) {
+	t.Parallel()
 	r := newRig(t, gateway.Options{})
 	r.members.set("c1", "alice", true)
 	b := r.login("alice")
@@ -220,6 +230,7 @@ func TestAGrantWithoutASocketIsForgottenWhenAccessChanges(t *testing.T) {
 }
 
 func TestAMemberThatReachesItsMaximumTakesNothingFromItsQueueGroup(t *testing.T) {
+	t.Parallel()
 	r := newRig(t, gateway.Options{})
 	r.members.set("c1", "alice", true)
 	a, b := r.login("alice"), r.login("alice")
@@ -244,6 +255,7 @@ func TestAMemberThatReachesItsMaximumTakesNothingFromItsQueueGroup(t *testing.T)
 }
 
 func TestQueueGroupsShareOneMessage(t *testing.T) {
+	t.Parallel()
 	r := newRig(t, gateway.Options{})
 	r.members.set("c1", "alice", true)
 	a, b := r.login("alice"), r.login("alice")
@@ -258,6 +270,7 @@ func TestQueueGroupsShareOneMessage(t *testing.T) {
 }
 
 func TestAMillionSidsCannotBeHeld(t *testing.T) {
+	t.Parallel()
 	r := newRig(t, gateway.Options{})
 	r.members.set("c1", "alice", true)
 	b := r.login("alice")

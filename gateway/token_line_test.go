@@ -29,6 +29,7 @@ func (r *rig) openWithCookie(token string) *browser {
 
 // What fits the setting fits the link, however the link has to write it.
 func TestATokenThatIsLetPassFitsTheLink(t *testing.T) {
+	t.Parallel()
 	for _, most := range []int{512, 4096, gateway.MaxLineBytes} {
 		t.Run(fmt.Sprint(most), func(t *testing.T) {
 			r := newRig(t, gateway.Options{MaxControlLineBytes: most, TokenCookie: "session"})
@@ -78,6 +79,7 @@ func TestATokenThatIsLetPassFitsTheLink(t *testing.T) {
 }
 
 func TestAFreshTokenMayBeLargerThanARequest(t *testing.T) {
+	t.Parallel()
 	r := newRig(t, gateway.Options{MaxPayloadBytes: 100})
 	b := r.login("alice")
 	b.sub("_INBOX.>", "1")
@@ -98,6 +100,7 @@ func TestAFreshTokenMayBeLargerThanARequest(t *testing.T) {
 }
 
 func TestAFreshTokenThatIsTooLongIsRefusedForGood(t *testing.T) {
+	t.Parallel()
 	r := newRig(t, gateway.Options{MaxControlLineBytes: 4096})
 	b := r.login("alice")
 	b.sub("_INBOX.>", "1")

@@ -33,6 +33,7 @@ func grantChanges(n int) gateway.Options {
 // A user of 130 conversations who asks for the presence of one after the other had a
 // login decided for each of the requests.
 func TestAskingOverMoreConversationsThanAGrantHoldsIsBudgeted(t *testing.T) {
+	t.Parallel()
 	const budget, conversations = 110, 130
 	r := newRig(t, grantChanges(budget))
 	r.answerJoin()
@@ -67,6 +68,7 @@ func TestAskingOverMoreConversationsThanAGrantHoldsIsBudgeted(t *testing.T) {
 }
 
 func TestTheConversationUsedMostIsNotDecidedAnew(t *testing.T) {
+	t.Parallel()
 	const others = 130
 	r := newRig(t, gateway.Options{})
 	r.answerJoin()
@@ -100,6 +102,7 @@ func TestTheConversationUsedMostIsNotDecidedAnew(t *testing.T) {
 }
 
 func TestAConversationInUseIsNeverLeftOutOfTheGrant(t *testing.T) {
+	t.Parallel()
 	r := newRig(t, gateway.Options{})
 	r.many("alice", 130)
 	history := make(chan *nats.Msg, 1)
@@ -138,6 +141,7 @@ func TestAConversationInUseIsNeverLeftOutOfTheGrant(t *testing.T) {
 }
 
 func TestAGrantOfWhichAllIsInUseSaysSo(t *testing.T) {
+	t.Parallel()
 	r := newRig(t, gateway.Options{})
 	r.many("alice", 130)
 	a, b := r.login("alice"), r.login("alice")
@@ -156,6 +160,7 @@ func TestAGrantOfWhichAllIsInUseSaysSo(t *testing.T) {
 }
 
 func TestPresenceSubscriptionsAreCountedAsChanges(t *testing.T) {
+	t.Parallel()
 	r := newRig(t, limits(func(o *limit.Options) { o.SubscriptionChanges.Value = 3 }))
 	r.many("alice", 5)
 	b := r.login("alice")
@@ -174,6 +179,7 @@ func TestPresenceSubscriptionsAreCountedAsChanges(t *testing.T) {
 }
 
 func TestWhatIsRestoredAfterAReconnectIsNoChangeOfTheGrant(t *testing.T) {
+	t.Parallel()
 	r := newRig(t, grantChanges(3))
 	r.many("alice", 5)
 	b := r.login("alice")
@@ -192,6 +198,7 @@ func TestWhatIsRestoredAfterAReconnectIsNoChangeOfTheGrant(t *testing.T) {
 }
 
 func TestFreshTokensAreChangesOfTheGrant(t *testing.T) {
+	t.Parallel()
 	r := newRig(t, grantChanges(3))
 	b := r.login("alice")
 	b.sub("_INBOX.a", "1")
@@ -221,6 +228,7 @@ func TestFreshTokensAreChangesOfTheGrant(t *testing.T) {
 }
 
 func TestChangesOfTheGrantInDryRunAreCountedAndPass(t *testing.T) {
+	t.Parallel()
 	r := newRig(t, limits(func(o *limit.Options) { o.GrantChanges = limit.Rule{Value: 1, DryRun: true} }))
 	r.many("alice", 3)
 	b := r.login("alice")

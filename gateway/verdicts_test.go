@@ -173,6 +173,7 @@ func (*book) OfUser(context.Context, status.UserID, int) ([]status.ConversationI
 }
 
 func TestAGrantIsTheSameInEachWay(t *testing.T) {
+	t.Parallel()
 	limits := authcallout.Options{MaxSubscriptions: 3, MaxCategories: 2, ChangesPerMinute: 5}
 	inEachWay(t, gateway.Options{Limits: limit.Options{MeterRules: limit.MeterRules{Categories: limit.Rule{Value: 10}}}}, limits, func(t *testing.T, c *court) {
 		b := c.dial()
@@ -213,6 +214,7 @@ func TestAGrantIsTheSameInEachWay(t *testing.T) {
 }
 
 func TestADenialIsTheSameInEachWay(t *testing.T) {
+	t.Parallel()
 	inEachWay(t, gateway.Options{Limits: limit.Options{FailedLogins: limit.Rule{Value: 1}}}, authcallout.Options{}, func(t *testing.T, c *court) {
 		forged, err := identity.Issue([]byte("another secret that is 32 bytes!"), "alice", time.Hour, time.Now())
 		must(t, err)
@@ -250,6 +252,7 @@ func TestADenialIsTheSameInEachWay(t *testing.T) {
 
 // Without a screen the token is first looked at by whoever gives the verdict.
 func TestAVerdictLooksAtATokenThatNobodyHasScreened(t *testing.T) {
+	t.Parallel()
 	inEachWay(t, gateway.Options{}, authcallout.Options{}, func(t *testing.T, c *court) {
 		if c.from == nil {
 			return // those of kept links are the same links
@@ -280,6 +283,7 @@ func TestAVerdictLooksAtATokenThatNobodyHasScreened(t *testing.T) {
 }
 
 func TestADirectoryThatDoesNotAnswerIsPassingInEachWay(t *testing.T) {
+	t.Parallel()
 	for name, look := range map[string]func(ctx context.Context) error{
 		"down":  func(context.Context) error { return fmt.Errorf("dial 10.0.0.7: %w", directory.ErrUnavailable) },
 		"slow":  func(ctx context.Context) error { <-ctx.Done(); return ctx.Err() },
@@ -312,6 +316,7 @@ func TestADirectoryThatDoesNotAnswerIsPassingInEachWay(t *testing.T) {
 }
 
 func TestAFullQueueTurnsLoginsAwayInEachWay(t *testing.T) {
+	t.Parallel()
 	inEachWay(t, gateway.Options{}, authcallout.Options{Workers: 1, QueueLength: 1, Timeout: patience}, func(t *testing.T, c *court) {
 		held, open := make(chan struct{}, 8), make(chan struct{})
 		answer := sync.OnceFunc(func() { close(open) })
@@ -341,6 +346,7 @@ func TestAFullQueueTurnsLoginsAwayInEachWay(t *testing.T) {
 }
 
 func TestAKickedBrowserComesBackInEachWay(t *testing.T) {
+	t.Parallel()
 	inEachWay(t, gateway.Options{}, authcallout.Options{}, func(t *testing.T, c *court) {
 		token := c.token("alice", time.Hour)
 		b := c.login(token)
@@ -356,6 +362,7 @@ func TestAKickedBrowserComesBackInEachWay(t *testing.T) {
 }
 
 func TestLostAccessEndsItsSubscriptionsInEachWay(t *testing.T) {
+	t.Parallel()
 	inEachWay(t, gateway.Options{}, authcallout.Options{}, func(t *testing.T, c *court) {
 		b := c.alice()
 		b.sub("status.c1.engine", "1")
@@ -376,6 +383,7 @@ func TestLostAccessEndsItsSubscriptionsInEachWay(t *testing.T) {
 }
 
 func TestLostAccessEndsThoughTheCalloutCannotAskInEachWay(t *testing.T) {
+	t.Parallel()
 	inEachWay(t, gateway.Options{}, authcallout.Options{}, func(t *testing.T, c *court) {
 		b := c.alice()
 		b.sub("status.c1.engine", "1")
@@ -393,6 +401,7 @@ func TestLostAccessEndsThoughTheCalloutCannotAskInEachWay(t *testing.T) {
 }
 
 func TestAGrantRenewsItselfWhileItsTokenHoldsInEachWay(t *testing.T) {
+	t.Parallel()
 	inEachWay(t, gateway.Options{}, authcallout.Options{GrantLifetime: 20 * time.Second}, func(t *testing.T, c *court) {
 		b := c.alice()
 		b.sub("status.c1.engine", "1")
@@ -406,6 +415,7 @@ func TestAGrantRenewsItselfWhileItsTokenHoldsInEachWay(t *testing.T) {
 }
 
 func TestAGrantEndsWithItsTokenInEachWay(t *testing.T) {
+	t.Parallel()
 	inEachWay(t, gateway.Options{}, authcallout.Options{}, func(t *testing.T, c *court) {
 		b := c.login(c.token("alice", shortLife))
 		if errs := b.expectClosed(1000); len(errs) > 0 || !strings.Contains(b.why, "expired") {
@@ -439,6 +449,7 @@ func TestAFreshTokenGoesOnInEachWay(t *testing.T) {
 }
 
 func TestWhatIsExplainedIsWhatComesInEachWay(t *testing.T) {
+	t.Parallel()
 	inEachWay(t, gateway.Options{}, authcallout.Options{MaxCategories: 1}, func(t *testing.T, c *court) {
 		why := func(subject string) session.Explanation {
 			x, err := c.gateway.Explain(t.Context(), session.Question{User: "alice", Subject: subject}, gateway.Evidence{
@@ -470,6 +481,7 @@ func TestWhatIsExplainedIsWhatComesInEachWay(t *testing.T) {
 }
 
 func TestNobodyLogsInWhileNoServerRunsInEachWay(t *testing.T) {
+	t.Parallel()
 	inEachWay(t, gateway.Options{}, authcallout.Options{}, func(t *testing.T, c *court) {
 		must(t, c.engine.Stop(t.Context()))
 		if got := c.refused(map[string]any{"auth_token": c.token("alice", time.Hour)}, 1013); strings.Contains(got, "-ERR") {
@@ -479,6 +491,7 @@ func TestNobodyLogsInWhileNoServerRunsInEachWay(t *testing.T) {
 }
 
 func TestEachServerThatRunsMayDecideInEachWay(t *testing.T) {
+	t.Parallel()
 	inEachWay(t, gateway.Options{}, authcallout.Options{}, func(t *testing.T, c *court) {
 		_, err := c.engine.Restart(t.Context())
 		must(t, err)

@@ -28,6 +28,7 @@ func (r *rig) answers(answer *nats.Msg) {
 // A login decision of somebody's own may grant single categories: a join tells the
 // last status of no others.
 func TestAWelcomeHasOnlyWhatIsGranted(t *testing.T) {
+	t.Parallel()
 	for _, c := range []struct {
 		name  string
 		allow []string // nil: the whole conversation
@@ -100,6 +101,7 @@ func TestAWelcomeHasOnlyWhatIsGranted(t *testing.T) {
 }
 
 func TestAWelcomeThatCannotBeReadIsNotPassedOn(t *testing.T) {
+	t.Parallel()
 	for _, body := range []string{"", "alice secret", `{"snapshot":{"statuses":"secret"}}`, `{"secret":1}`, `{"snapshot":{"statuses":["secret"]}}`,
 		`{"snapshot":{"statuses":[],"left_out":"secret"}}`, `{"snapshot":{"statuses":[],"left_out":["secret"]}}`} {
 		t.Run(fmt.Sprintf("%q", body), func(t *testing.T) {
@@ -120,6 +122,7 @@ func TestAWelcomeThatCannotBeReadIsNotPassedOn(t *testing.T) {
 }
 
 func TestARefusedJoinIsToldWhateverIsGranted(t *testing.T) {
+	t.Parallel()
 	r := newRig(t, gateway.Options{})
 	r.members.set("c1", "alice", true)
 	r.callout.set(func(c *callout) {

@@ -14,6 +14,7 @@ import (
 )
 
 func TestNamesThatCouldBeSomebodyElseAreRefused(t *testing.T) {
+	t.Parallel()
 	for _, name := range []string{"ci", "a", "indexer-2", "a_b", strings.Repeat("a", 32)} {
 		if _, err := keyring.ParseName(name); err != nil {
 			t.Errorf("%q: %v", name, err)
@@ -30,6 +31,7 @@ func TestNamesThatCouldBeSomebodyElseAreRefused(t *testing.T) {
 }
 
 func TestAKeyThatBreaksARuleIsInvalid(t *testing.T) {
+	t.Parallel()
 	account, err := nkeys.CreateAccount()
 	if err != nil {
 		t.Fatal(err)
@@ -87,6 +89,7 @@ func numbered(n int) []keyring.Prefix {
 }
 
 func TestAPrefixWithWhichNoConversationBeginsIsTold(t *testing.T) {
+	t.Parallel()
 	for _, s := range []string{"a", "acme-", "-", "Acme_1", strings.Repeat("x", status.MaxConversationIDBytes)} {
 		if p, err := keyring.ParsePrefix(s); string(p) != s || err != nil {
 			t.Errorf("%q: %q, %v", s, p, err)
@@ -102,6 +105,7 @@ func TestAPrefixWithWhichNoConversationBeginsIsTold(t *testing.T) {
 // What a key may do must not hang on how a reader takes a field that is there
 // twice, or in capitals.
 func TestDecodeRejectsAmbiguousKeys(t *testing.T) {
+	t.Parallel()
 	p := public(t)
 	const created = `"created":"2024-01-19T12:00:00Z"`
 	good := `{"name":"ci","role":"service","categories":["engine"],"public":"` + p + `",` + created + `}`
@@ -136,6 +140,7 @@ func TestDecodeRejectsAmbiguousKeys(t *testing.T) {
 }
 
 func TestDecodeAcceptsKeysOfOtherVersions(t *testing.T) {
+	t.Parallel()
 	value := `{"expires":1, "role":"service","name":"ci","categories":["tool","engine"],"conversations":["acme-","acme"],"public":"` + public(t) + `","created":"2024-01-19T13:00:00+01:00"}`
 	k, err := keyring.Decode("ci", []byte(value))
 	if want := "service of engine, tool, for conversations that begin with acme, acme-"; err != nil || k.Rights() != want {

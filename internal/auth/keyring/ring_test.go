@@ -46,6 +46,7 @@ func TestEveryNodeHasAKeyUntilItEnds(t *testing.T) {
 }
 
 func TestNamesAndPublicKeysAreTakenOnce(t *testing.T) {
+	t.Parallel()
 	r := startRing(t, startEngine(t, t.TempDir()), nil)
 	first := keyring.Key{Name: "ci", Role: keyring.RoleViewer, Public: public(t)}
 	made, err := r.Create(t.Context(), first)
@@ -84,6 +85,7 @@ func TestNamesAndPublicKeysAreTakenOnce(t *testing.T) {
 }
 
 func TestWhatCannotBeReadIsNoKeyAndCanBeEnded(t *testing.T) {
+	t.Parallel()
 	e := startEngine(t, t.TempDir())
 	js, err := jetstream.New(connect(t, e))
 	if err != nil {
@@ -109,6 +111,7 @@ func TestWhatCannotBeReadIsNoKeyAndCanBeEnded(t *testing.T) {
 }
 
 func TestARestartKeepsTheKeys(t *testing.T) {
+	t.Parallel()
 	dir := t.TempDir()
 	p := public(t)
 	e := startEngine(t, dir)

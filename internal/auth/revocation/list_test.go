@@ -15,6 +15,7 @@ import (
 )
 
 func TestEveryNodeKnowsWhatIsTakenBackUntilItIsGivenBack(t *testing.T) {
+	t.Parallel()
 	e := startEngine(t, t.TempDir())
 	var mu sync.Mutex
 	var told []string
@@ -89,6 +90,7 @@ func which(t *testing.T, w revocation.Tokens) revocation.Entry {
 }
 
 func TestARequestSaysWhichTokensAndUntilWhen(t *testing.T) {
+	t.Parallel()
 	now := time.Date(2024, 1, 19, 12, 0, 0, 0, time.UTC)
 	year := now.Add(revocation.DefaultKept)
 	ann, one := revocation.Tokens{User: "ann"}, revocation.Tokens{TokenID: "t"}
@@ -121,6 +123,7 @@ func TestARequestSaysWhichTokensAndUntilWhen(t *testing.T) {
 }
 
 func TestOfTheTokensOfAUserTheLaterTimeCounts(t *testing.T) {
+	t.Parallel()
 	l := startList(t, startEngine(t, t.TempDir()), nil)
 	now := time.Now().Truncate(time.Second)
 	first := take(t, l, revocation.Entry{User: "bob", Before: now, Until: now.Add(2 * time.Hour)})
@@ -137,6 +140,7 @@ const aDay = 24 * time.Hour
 
 // token.leeway has tokens accepted after their end, and so has a node whose clock is behind.
 func TestARevokedTokenDoesNotCountAgainWhileClocksMayDiffer(t *testing.T) {
+	t.Parallel()
 	l := startList(t, startEngine(t, t.TempDir()), nil)
 	ended := time.Now().Add(time.Hour - aDay)
 	take(t, l, revocation.Entry{TokenID: "t", Until: ended})
@@ -147,6 +151,7 @@ func TestARevokedTokenDoesNotCountAgainWhileClocksMayDiffer(t *testing.T) {
 }
 
 func TestWhatIsOverIsOfNoEffectAndIsTakenOut(t *testing.T) {
+	t.Parallel()
 	e := startEngine(t, t.TempDir())
 	l := startList(t, e, nil)
 	soon := time.Now().Add(100*time.Millisecond - aDay)
@@ -172,6 +177,7 @@ func TestWhatIsOverIsOfNoEffectAndIsTakenOut(t *testing.T) {
 }
 
 func TestWhatCannotBeReadIsInForceUntilItIsGivenBack(t *testing.T) {
+	t.Parallel()
 	e := startEngine(t, t.TempDir())
 	js, err := jetstream.New(connect(t, e))
 	if err != nil {
@@ -196,6 +202,7 @@ func TestWhatCannotBeReadIsInForceUntilItIsGivenBack(t *testing.T) {
 }
 
 func TestEntriesOfOtherVersionsLoad(t *testing.T) {
+	t.Parallel()
 	e := startEngine(t, t.TempDir())
 	js, err := jetstream.New(connect(t, e))
 	if err != nil {
@@ -220,6 +227,7 @@ func TestEntriesOfOtherVersionsLoad(t *testing.T) {
 }
 
 func TestPagesHoldOneKindEach(t *testing.T) {
+	t.Parallel()
 	l := startList(t, startEngine(t, t.TempDir()), nil)
 	until := time.Now().Add(time.Hour)
 	for i := range 7 {
@@ -253,6 +261,7 @@ func TestPagesHoldOneKindEach(t *testing.T) {
 }
 
 func TestWhatMakesNoSenseIsRefused(t *testing.T) {
+	t.Parallel()
 	l := startList(t, startEngine(t, t.TempDir()), nil)
 	now := time.Now()
 	for name, e := range map[string]revocation.Entry{
@@ -276,6 +285,7 @@ func TestWhatMakesNoSenseIsRefused(t *testing.T) {
 }
 
 func TestWhatIsTakenBackAgainIsAsItWasSaidLast(t *testing.T) {
+	t.Parallel()
 	l := startList(t, startEngine(t, t.TempDir()), nil)
 	now := time.Now().Truncate(time.Millisecond).UTC()
 	for _, e := range []revocation.Entry{

@@ -97,6 +97,7 @@ func (n *node) used(t *testing.T, u status.UserID, want int) {
 }
 
 func TestConnectionsOfAUserCountOnAllNodes(t *testing.T) {
+	t.Parallel()
 	e := enginetest.Start(t, enginetest.Options(t))
 	n1, _ := join(t, e, "n1", long)
 	n2, leave2 := join(t, e, "n2", long)
@@ -125,6 +126,7 @@ func TestConnectionsOfAUserCountOnAllNodes(t *testing.T) {
 }
 
 func TestManyUsersAreToldToWhoComesLater(t *testing.T) {
+	t.Parallel()
 	const users = 2500
 	e := enginetest.Start(t, enginetest.Options(t))
 	n1, _ := join(t, e, "n1", long)
@@ -138,6 +140,7 @@ func TestManyUsersAreToldToWhoComesLater(t *testing.T) {
 }
 
 func TestFailedLoginsAndChangesCountOnAllNodes(t *testing.T) {
+	t.Parallel()
 	e := enginetest.Start(t, enginetest.Options(t))
 	n1, _ := join(t, e, "n1", long)
 	n2, _ := join(t, e, "n2", long)
@@ -155,6 +158,7 @@ func TestFailedLoginsAndChangesCountOnAllNodes(t *testing.T) {
 }
 
 func TestWhoHasMissedSomethingSaysSo(t *testing.T) {
+	t.Parallel()
 	e := enginetest.Start(t, enginetest.Options(t))
 	n1, _ := join(t, e, "n1", long)
 	other := enginetest.Connect(t, e, natsconf.PartPeers)
@@ -186,6 +190,7 @@ func TestWhoHasMissedSomethingSaysSo(t *testing.T) {
 }
 
 func TestANodeAloneTellsNobody(t *testing.T) {
+	t.Parallel()
 	p, err := peers.New(nil, peers.Node{Name: "n1"}, peers.Options{})
 	if err != nil {
 		t.Fatal(err)

@@ -25,6 +25,7 @@ func leftBehind(subject string, ahead time.Duration) *nats.Msg {
 var clocks = map[string]time.Duration{"behind": -time.Hour, "ahead": time.Hour}
 
 func TestATabGoesOnThatComesFromANodeWhoseClockIsWrong(t *testing.T) {
+	t.Parallel()
 	for name, ahead := range clocks {
 		t.Run(name, func(t *testing.T) {
 			s := clusterServer(t)
@@ -40,6 +41,7 @@ func TestATabGoesOnThatComesFromANodeWhoseClockIsWrong(t *testing.T) {
 }
 
 func TestWhatANodeHasStoredWhoseClockIsWrongIsReadBack(t *testing.T) {
+	t.Parallel()
 	for name, ahead := range clocks {
 		t.Run(name, func(t *testing.T) {
 			s := newServer(t)

@@ -59,6 +59,7 @@ func TestOnlyWhatHasChangedIsDue(t *testing.T) {
 
 // The record of a key that has nothing any more has to be written over.
 func TestWhatHasEndedIsWrittenOnceMore(t *testing.T) {
+	t.Parallel()
 	s := newStore(t, checkpoint.Options{})
 	h := open(t, s, key("alice", "1"))
 	if n := s.Write(); n != 0 {
@@ -80,6 +81,7 @@ func TestWhatHasEndedIsWrittenOnceMore(t *testing.T) {
 // Of two tabs of one name one had never subscribed: when both had come back, the marks
 // stayed for a third that there was not.
 func TestAConnectionWithoutMarksDoesNotComeBackForAny(t *testing.T) {
+	t.Parallel()
 	s := newStore(t, checkpoint.Options{})
 	empty := open(t, s, key("alice", "1"))
 	h := open(t, s, key("alice", "1"))
@@ -94,6 +96,7 @@ func TestAConnectionWithoutMarksDoesNotComeBackForAny(t *testing.T) {
 }
 
 func TestTheBoundsAreWhatMayBe(t *testing.T) {
+	t.Parallel()
 	measure := func(s *checkpoint.Store) int {
 		h := open(t, s, key("alice", "1"))
 		set(h, engineOf(1), 5)
@@ -119,6 +122,7 @@ func TestTheBoundsAreWhatMayBe(t *testing.T) {
 }
 
 func TestOptionsAtTheirBounds(t *testing.T) {
+	t.Parallel()
 	least := checkpoint.Options{
 		Keep: time.Millisecond, MaxKeys: 1, MaxBytes: 1, MaxAwayPerUser: 2,
 		WriteEvery: time.Millisecond, RewriteEvery: time.Millisecond, MaxWriteRate: 1, Timeout: time.Millisecond,
@@ -142,6 +146,7 @@ func TestOptionsAtTheirBounds(t *testing.T) {
 }
 
 func TestAnOperatorHearsOfAStreamThatTakesNothingOnce(t *testing.T) {
+	t.Parallel()
 	s := newServer(t)
 	var log logtest.Log
 	store, k := s.process(checkpoint.Options{WriteEvery: 5 * time.Millisecond, Logger: slog.New(slog.NewTextHandler(&log, nil))})
@@ -167,6 +172,7 @@ func TestAnOperatorHearsOfAStreamThatTakesNothingOnce(t *testing.T) {
 }
 
 func TestAnOperatorHearsOfMarksThatCannotBeRead(t *testing.T) {
+	t.Parallel()
 	s := newServer(t)
 	var quiet logtest.Log
 	_, k := s.process(checkpoint.Options{Logger: slog.New(slog.NewTextHandler(&quiet, nil))})

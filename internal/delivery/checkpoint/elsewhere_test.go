@@ -24,6 +24,7 @@ func threeNodes(t *testing.T) checkpoint.Nodes {
 var tab = key("alice", "1")
 
 func TestATabThatMovesFromNodeToNodeGoesOnWhereItWas(t *testing.T) {
+	t.Parallel()
 	nodes := threeNodes(t)
 	at := uint64(0)
 	for _, node := range []string{"n1", "n2", "n3", "n1", "n2", "n3", "n3", "n1"} {
@@ -98,6 +99,7 @@ func roam(t *testing.T, random *rand.Rand) {
 }
 
 func TestATabWhoseNodeWasKilledGoesOnFromWhatThatHadWritten(t *testing.T) {
+	t.Parallel()
 	nodes := threeNodes(t)
 	h := open(t, nodes["n1"], tab)
 	set(h, engineOf(1), 100)
@@ -115,6 +117,7 @@ func TestATabWhoseNodeWasKilledGoesOnFromWhatThatHadWritten(t *testing.T) {
 // Node 3 hears node 1 and not node 2, to which the tab has gone: what node 1 forgets then was
 // all that node 3 knew, and the tab began from now there.
 func TestATabThatComesToANodeWhichDoesNotHearTheLastOneMissesNothing(t *testing.T) {
+	t.Parallel()
 	for name, leave := range map[string]func(nodes checkpoint.Nodes, h *checkpoint.Holder){
 		"its end was seen": func(nodes checkpoint.Nodes, h *checkpoint.Holder) {
 			h.Close()
@@ -152,6 +155,7 @@ func TestATabThatComesToANodeWhichDoesNotHearTheLastOneMissesNothing(t *testing.
 
 // The browser is quicker than the news that its last connection has ended.
 func TestWhatAConnectionHasLeftCountsWhenItIsToldLateToo(t *testing.T) {
+	t.Parallel()
 	nodes := threeNodes(t)
 	first := open(t, nodes["n1"], tab)
 	set(first, engineOf(1), 100)
@@ -182,6 +186,7 @@ func TestWhatAConnectionHasLeftCountsWhenItIsToldLateToo(t *testing.T) {
 
 // Its first node was killed and tells nobody that the tab has gone.
 func TestWhatATabHasEndedDoesNotComeBackFromWhereItWasBefore(t *testing.T) {
+	t.Parallel()
 	nodes := threeNodes(t)
 	set(open(t, nodes["n1"], tab), engineOf(1), 100)
 	nodes.Write("n1")
@@ -222,6 +227,7 @@ func TestTwoTabsOfOneNameOnTwoNodesMissNothing(t *testing.T) {
 
 // Both are back on a third node, and the slower one must not go on from where the other is.
 func TestTwoTabsOfOneNameThatComeToOneNodeMissNothing(t *testing.T) {
+	t.Parallel()
 	nodes := threeNodes(t)
 	slow, quick := open(t, nodes["n1"], tab), open(t, nodes["n2"], tab)
 	set(slow, engineOf(1), 100)
@@ -237,6 +243,7 @@ func TestTwoTabsOfOneNameThatComeToOneNodeMissNothing(t *testing.T) {
 
 // A node that stands still and goes on finds what its browser had sent before it left.
 func TestLateInputMakesNoSecondTabOfOneThatIsElsewhere(t *testing.T) {
+	t.Parallel()
 	nodes := threeNodes(t)
 	left := open(t, nodes["n1"], tab)
 	set(left, engineOf(1), 100)
@@ -284,6 +291,7 @@ func TestInputThatWaitedBehindASubscriptionMakesNoSecondTab(t *testing.T) {
 }
 
 func TestWhatANodeHasMissedThatStoodStillIsNotForgotten(t *testing.T) {
+	t.Parallel()
 	nodes := threeNodes(t)
 	others := checkpoint.Nodes{"n2": nodes["n2"], "n3": nodes["n3"]}
 	moves := func(hear checkpoint.Nodes, node string, from, to uint64) {
@@ -312,6 +320,7 @@ func TestWhatANodeHasMissedThatStoodStillIsNotForgotten(t *testing.T) {
 
 // So it is with what a node reads back from the stream when it has heard the others already.
 func TestWhatIsHeardLateReplacesNothingNewer(t *testing.T) {
+	t.Parallel()
 	nodes := threeNodes(t)
 	var late []func()
 	for _, at := range []uint64{0, 100} {
@@ -327,6 +336,7 @@ func TestWhatIsHeardLateReplacesNothingNewer(t *testing.T) {
 }
 
 func TestWhatAnotherNodeTellsChangesNoConnectionThatIsHere(t *testing.T) {
+	t.Parallel()
 	nodes := threeNodes(t)
 	h := open(t, nodes["n1"], tab)
 	set(h, engineOf(1), 100)
@@ -345,6 +355,7 @@ func TestWhatAnotherNodeTellsChangesNoConnectionThatIsHere(t *testing.T) {
 }
 
 func TestTabsOfOtherNodesDriveOutNobody(t *testing.T) {
+	t.Parallel()
 	nodes := checkpoint.Nodes{"n1": newStore(t, checkpoint.Options{}), "n2": newStore(t, checkpoint.Options{MaxAwayPerUser: 3})}.Share()
 	bob := open(t, nodes["n1"], key("bob", "1"))
 	set(bob, engineOf(1), 7)

@@ -98,6 +98,7 @@ func eventually(t testing.TB, what string, ok func() bool) {
 }
 
 func TestMarksOutliveTheProcess(t *testing.T) {
+	t.Parallel()
 	s := newServer(t)
 	store, k := s.process(checkpoint.Options{})
 	h := open(t, store, key("alice", "1"))
@@ -137,6 +138,7 @@ func TestMarksOutliveTheProcess(t *testing.T) {
 }
 
 func TestAKilledProcessLosesOnlyWhatItDidNotWrite(t *testing.T) {
+	t.Parallel()
 	s := newServer(t)
 	store, k := s.process(checkpoint.Options{WriteEvery: 10 * time.Millisecond})
 	wrote := func(what string) {
@@ -174,6 +176,7 @@ func TestAKilledProcessLosesOnlyWhatItDidNotWrite(t *testing.T) {
 }
 
 func TestWhatDoesNotChangeIsWrittenAgain(t *testing.T) {
+	t.Parallel()
 	s := newServer(t)
 	store, k := s.process(checkpoint.Options{WriteEvery: 5 * time.Millisecond, RewriteEvery: 20 * time.Millisecond})
 	open(t, store, key("alice", "nothing to write"))
@@ -183,6 +186,7 @@ func TestWhatDoesNotChangeIsWrittenAgain(t *testing.T) {
 }
 
 func TestWhatTheStreamDoesNotTakeIsWrittenLater(t *testing.T) {
+	t.Parallel()
 	s := newServer(t)
 	store, k := s.process(checkpoint.Options{WriteEvery: 10 * time.Millisecond})
 	stream := streamOf(t, s)
@@ -275,6 +279,7 @@ func refuse(t testing.TB, s *server, yes bool) {
 
 // A kill must not leave a gap behind a subscription that has just begun.
 func TestTheFirstMarkOfASubjectIsWrittenSoon(t *testing.T) {
+	t.Parallel()
 	s := newServer(t)
 	store, k := s.process(checkpoint.Options{}) // writes nothing else
 	written := func(keys uint64) {

@@ -49,6 +49,7 @@ func startKeeper(t *testing.T, nc *nats.Conn) (*checkpoint.Store, <-chan error) 
 // A stream that has lost its leader does not answer for some seconds. Browsers that came to
 // a node which had started just then began from now.
 func TestMarksAreReadBackAsSoonAsTheStreamAnswers(t *testing.T) {
+	t.Parallel()
 	dir := t.TempDir()
 	first, nc := plainServer(t, dir, true)
 	js, err := jetstream.New(nc)

@@ -11,6 +11,7 @@ const goodRecord = `{"u":"alice","n":"6f9619ff-8b86-4a5b-b42d-00cf4fc964ff","m":
 // An acknowledgement of JetStream or a status that was aimed at the stream sets nobody
 // back, and neither does a record by another hand.
 func TestReadRecordsSkipsOnlyInvalidLines(t *testing.T) {
+	t.Parallel()
 	for name, c := range map[string]struct {
 		data string
 		want int

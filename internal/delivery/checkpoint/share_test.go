@@ -58,6 +58,7 @@ func sharing(t *testing.T, s *natsserver.Server, name string) *checkpoint.Store 
 
 // While no stream has a leader the nodes know from each other alone where a tab was.
 func TestATabGoesOnOnAnotherNodeWhileNothingIsStored(t *testing.T) {
+	t.Parallel()
 	s := clusterServer(t)
 	n1, n2 := sharing(t, s, "n1"), sharing(t, s, "n2")
 	h := open(t, n1, tab)

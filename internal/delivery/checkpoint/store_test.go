@@ -14,6 +14,7 @@ import (
 )
 
 func TestANameThatIsNoUniqueIDIsNotResumable(t *testing.T) {
+	t.Parallel()
 	for _, c := range []struct {
 		name string
 		want bool
@@ -35,6 +36,7 @@ func TestANameThatIsNoUniqueIDIsNotResumable(t *testing.T) {
 }
 
 func TestTheNextConnectionGoesOnWhereTheLastOneWas(t *testing.T) {
+	t.Parallel()
 	s := newStore(t, checkpoint.Options{})
 	h := open(t, s, key("alice", "1"))
 	set(h, engineOf(1), 7)
@@ -68,6 +70,7 @@ func TestTheNextConnectionGoesOnWhereTheLastOneWas(t *testing.T) {
 }
 
 func TestAsManySubscriptionsGoOnAsThereWere(t *testing.T) {
+	t.Parallel()
 	s := newStore(t, checkpoint.Options{})
 	h := open(t, s, key("alice", "1"))
 	setN(h, engineOf(1), 5, 2)
@@ -83,6 +86,7 @@ func TestAsManySubscriptionsGoOnAsThereWere(t *testing.T) {
 // Seen under load: the browser was cut while its SUB waited, came back, and the
 // statuses of that one subscription began from now.
 func TestAMarkIsThereWhileASubscriptionIsBeingMade(t *testing.T) {
+	t.Parallel()
 	s := newStore(t, checkpoint.Options{})
 	h := open(t, s, key("alice", "1"))
 	setN(h, engineOf(1), 5, 2)
@@ -151,6 +155,7 @@ func TestWhatASecondCutFindsIsNotKeptForLonger(t *testing.T) {
 }
 
 func TestANewConnectionCopiesFromOneWhoseEndWasNotSeen(t *testing.T) {
+	t.Parallel()
 	s := newStore(t, checkpoint.Options{})
 	old := open(t, s, key("alice", "1"))
 	set(old, engineOf(1), 5)
@@ -169,6 +174,7 @@ func TestANewConnectionCopiesFromOneWhoseEndWasNotSeen(t *testing.T) {
 }
 
 func TestTwoConnectionsOfOneNameEachComeBackToTheLowerPlace(t *testing.T) {
+	t.Parallel()
 	s := newStore(t, checkpoint.Options{})
 	a := open(t, s, key("alice", "1"))
 	set(a, engineOf(1), 5)
@@ -210,6 +216,7 @@ func TestASubscriptionThatWasEndedForItsBrowserGoesOn(t *testing.T) {
 }
 
 func TestTheOneThatEndedFirstMakesRoom(t *testing.T) {
+	t.Parallel()
 	s := newStore(t, checkpoint.Options{MaxKeys: 3})
 	for _, name := range []string{"1", "2", "3", "4"} {
 		h := open(t, s, key("user-"+name, name))
@@ -235,6 +242,7 @@ func TestTheOneThatEndedFirstMakesRoom(t *testing.T) {
 }
 
 func TestBytesAreBounded(t *testing.T) {
+	t.Parallel()
 	const most = 64 << 10
 	s := newStore(t, checkpoint.Options{MaxBytes: most})
 	for i := range 1000 {
@@ -287,6 +295,7 @@ func TestNobodyIsLeftWithBytesWhenAllIsForgotten(t *testing.T) {
 }
 
 func TestOneUserDoesNotDriveOutTheOthers(t *testing.T) {
+	t.Parallel()
 	s := newStore(t, checkpoint.Options{MaxKeys: 100, MaxAwayPerUser: 10})
 	h := open(t, s, key("alice", "1"))
 	set(h, engineOf(1), 5)

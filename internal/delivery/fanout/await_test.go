@@ -12,6 +12,7 @@ import (
 // What is missing is read from the stream, where it may have been stored when somebody had
 // lost access already: so that waits as well.
 func TestNothingIsHandedOverBeforeItIsKnownWhoMayHaveIt(t *testing.T) {
+	t.Parallel()
 	var asked atomic.Int32
 	known := make(chan struct{})
 	r := newRig(t, fanout.Options{Await: func(ctx context.Context) error {

@@ -28,6 +28,7 @@ func (c *collector) has() []uint64 {
 }
 
 func TestWhatWasAcknowledgedIsHandedOverWhenSettled(t *testing.T) {
+	t.Parallel()
 	for _, subject := range []string{"status.c1.engine", "status.c1.*"} {
 		t.Run(subject, func(t *testing.T) {
 			r := newRig(t, fanout.Options{})
@@ -57,6 +58,7 @@ func TestWhatWasAcknowledgedIsHandedOverWhenSettled(t *testing.T) {
 }
 
 func TestSettlingWaitsForAHoleToBeMended(t *testing.T) {
+	t.Parallel()
 	r := newRig(t, fanout.Options{})
 	c := newCollector()
 	s := r.subscribe("status.c1.engine", "", c)
@@ -82,6 +84,7 @@ func TestSettlingWaitsForAHoleToBeMended(t *testing.T) {
 }
 
 func TestSettlingEndsWithTheSubscriptionsOfAHoleThatCannotBeMended(t *testing.T) {
+	t.Parallel()
 	r := newRig(t, fanout.Options{RepairAttempts: 2})
 	c := newCollector()
 	s := r.subscribe("status.c1.engine", "", c)
@@ -94,6 +97,7 @@ func TestSettlingEndsWithTheSubscriptionsOfAHoleThatCannotBeMended(t *testing.T)
 }
 
 func TestSettlingWaitsForTheReplay(t *testing.T) {
+	t.Parallel()
 	r := newRig(t, fanout.Options{})
 	for i := range 20 {
 		r.store("c1", "engine", fmt.Sprint(i+1))
@@ -115,6 +119,7 @@ func TestSettlingWaitsForTheReplay(t *testing.T) {
 }
 
 func TestSettlingAnEndedSubscriptionDoesNotWait(t *testing.T) {
+	t.Parallel()
 	r := newRig(t, fanout.Options{})
 	s := r.subscribe("status.c1.engine", "", newCollector())
 	r.fanout.Unsubscribe(s)

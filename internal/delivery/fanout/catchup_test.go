@@ -45,6 +45,7 @@ func numbers(from, to uint64) []uint64 {
 }
 
 func TestWhoWasAwayGetsWhatWasMissedAndThenWhatIsLive(t *testing.T) {
+	t.Parallel()
 	r := newRig(t, fanout.Options{})
 	for i := range 30 {
 		r.store("c1", "engine", fmt.Sprint(i+1))
@@ -77,6 +78,7 @@ func TestWhoWasAwayGetsWhatWasMissedAndThenWhatIsLive(t *testing.T) {
 }
 
 func TestWhatThePlaceNamesDoesNotComeAgain(t *testing.T) {
+	t.Parallel()
 	r := newRig(t, fanout.Options{})
 	for i := range 20 {
 		r.store("c1", []string{"engine", "tool"}[i%2], fmt.Sprint(i+1)) // engine has the odd ones
@@ -91,6 +93,7 @@ func TestWhatThePlaceNamesDoesNotComeAgain(t *testing.T) {
 }
 
 func TestNothingMissedIsNothingReplayed(t *testing.T) {
+	t.Parallel()
 	r := newRig(t, fanout.Options{})
 	r.store("c1", "engine", "1")
 	c := newCollector()
@@ -103,6 +106,7 @@ func TestNothingMissedIsNothingReplayed(t *testing.T) {
 }
 
 func TestWhatCannotBeStoredIsNotReplayed(t *testing.T) {
+	t.Parallel()
 	r := newRig(t, fanout.Options{})
 	s := r.subscribeAfter("presence.c1", newCollector(), streampos.Position{After: 1})
 	if r.repair.replays != 0 || !s.Live() {
@@ -142,6 +146,7 @@ func (g *gate) Ready(ctx context.Context) error {
 }
 
 func TestLiveStatusesWaitUntilTheReplayIsIn(t *testing.T) {
+	t.Parallel()
 	for _, c := range []struct {
 		name string
 		opts fanout.Options
@@ -183,6 +188,7 @@ func TestLiveStatusesWaitUntilTheReplayIsIn(t *testing.T) {
 }
 
 func TestAReceiverThatIsNotReadyEndsItsSubscription(t *testing.T) {
+	t.Parallel()
 	r := newRig(t, fanout.Options{})
 	r.store("c1", "engine", "1")
 	g := newGate()
@@ -196,6 +202,7 @@ func TestAReceiverThatIsNotReadyEndsItsSubscription(t *testing.T) {
 
 // What it could not take any more was handed to it all the same.
 func TestAReceiverThatIsNotReadyForWhatWasHeldEndsItsSubscription(t *testing.T) {
+	t.Parallel()
 	r := newRig(t, fanout.Options{})
 	r.store("c1", "engine", "stored")
 	here, g := newCollector(), newGate()
@@ -217,6 +224,7 @@ func TestAReceiverThatIsNotReadyForWhatWasHeldEndsItsSubscription(t *testing.T) 
 }
 
 func TestUnsubscribeEndsAReplay(t *testing.T) {
+	t.Parallel()
 	r := newRig(t, fanout.Options{})
 	for i := range 20 {
 		r.store("c1", "engine", fmt.Sprint(i+1))
@@ -243,6 +251,7 @@ func TestUnsubscribeEndsAReplay(t *testing.T) {
 }
 
 func TestAReplayThatFailsForAWhileGoesOn(t *testing.T) {
+	t.Parallel()
 	r := newRig(t, fanout.Options{})
 	for i := range 20 {
 		r.store("c1", "engine", fmt.Sprint(i+1))
@@ -263,6 +272,7 @@ func TestAReplayThatFailsForAWhileGoesOn(t *testing.T) {
 }
 
 func TestAReplayThatFailsForGoodEndsTheSubscriptionWithAReason(t *testing.T) {
+	t.Parallel()
 	r := newRig(t, fanout.Options{RepairAttempts: 2})
 	r.store("c1", "engine", "1")
 	c, other := newCollector(), newCollector()
@@ -281,6 +291,7 @@ func TestAReplayThatFailsForGoodEndsTheSubscriptionWithAReason(t *testing.T) {
 }
 
 func TestTruncationIsToldByTheNextMessage(t *testing.T) {
+	t.Parallel()
 	t.Run("a replayed one", func(t *testing.T) {
 		r := newRig(t, fanout.Options{})
 		for i := range 20 {
@@ -322,6 +333,7 @@ func TestTruncationIsToldByTheNextMessage(t *testing.T) {
 }
 
 func TestAPlaceOfOtherDataBringsEverythingAndSaysSo(t *testing.T) {
+	t.Parallel()
 	r := newRig(t, fanout.Options{RepairAttempts: 2})
 	c := newCollector()
 	s := r.subscribeAfter("status.c1.engine", c, streampos.Position{After: 400, Seen: map[string]uint64{"status.c1.engine": 500}})
@@ -338,6 +350,7 @@ func TestAPlaceOfOtherDataBringsEverythingAndSaysSo(t *testing.T) {
 }
 
 func TestAHoleThatIsMendedMeanwhileIsNotDoubled(t *testing.T) {
+	t.Parallel()
 	r := newRig(t, fanout.Options{})
 	plain := newCollector()
 	r.subscribe("status.c1.engine", "", plain)
@@ -366,6 +379,7 @@ func TestAHoleThatIsMendedMeanwhileIsNotDoubled(t *testing.T) {
 }
 
 func TestManyWhoComeBackAtOnceAllGetEverythingOnce(t *testing.T) {
+	t.Parallel()
 	r := newRig(t, fanout.Options{MaxHeld: 20})
 	r.repair.piece = 50
 	const before, meanwhile, after = 100, 200, 20
@@ -411,6 +425,7 @@ func TestManyWhoComeBackAtOnceAllGetEverythingOnce(t *testing.T) {
 }
 
 func TestAPlaceMovesWithWhatIsHandedOver(t *testing.T) {
+	t.Parallel()
 	r := newRig(t, fanout.Options{})
 	r.store("c2", "engine", "1")
 	r.store("c1", "engine", "2")

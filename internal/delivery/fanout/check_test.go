@@ -18,6 +18,7 @@ import (
 const never = 24 * time.Hour
 
 func TestAStatusThatNeverCameIsFoundWithinOneCheck(t *testing.T) {
+	t.Parallel()
 	r := newRig(t, fanout.Options{CheckEvery: 250 * time.Millisecond})
 	literal, wild := newCollector(), newCollector()
 	r.subscribe("status.c1.engine", "", literal)
@@ -54,6 +55,7 @@ func TestAStatusThatNeverCameIsFoundWithinOneCheck(t *testing.T) {
 }
 
 func TestADuplicatePublishWhoseRepublishWasLostIsFound(t *testing.T) {
+	t.Parallel()
 	r := newRig(t, fanout.Options{CheckEvery: 50 * time.Millisecond})
 	c := newCollector()
 	r.subscribe("status.c1.engine", "", c)
@@ -77,6 +79,7 @@ func TestADuplicatePublishWhoseRepublishWasLostIsFound(t *testing.T) {
 }
 
 func TestWhatWasProbablyLostIsLookedForAtOnce(t *testing.T) {
+	t.Parallel()
 	for _, c := range []struct {
 		name   string
 		happen func(*rig)
@@ -119,6 +122,7 @@ func TestWhatWasProbablyLostIsLookedForAtOnce(t *testing.T) {
 
 // They came with the topic's next turn, up to half a minute late.
 func TestWhatIsDroppedAfterACheckHasStoppedWaitingForRoomIsFetched(t *testing.T) {
+	t.Parallel()
 	const subject, stored = "status.c1.engine", 60
 	r := newRig(t, fanout.Options{CheckEvery: never, Shards: 1, ShardQueue: 4})
 	slow := newRunner()
@@ -142,6 +146,7 @@ func TestWhatIsDroppedAfterACheckHasStoppedWaitingForRoomIsFetched(t *testing.T)
 }
 
 func TestWhatTheClientHadNoRoomForIsFetched(t *testing.T) {
+	t.Parallel()
 	r := newRig(t, fanout.Options{CheckEvery: never, Shards: 1, ShardQueue: 4})
 	slow := newRunner()
 	r.subscribe("status.c1.engine", "", slow)
@@ -162,6 +167,7 @@ func TestWhatTheClientHadNoRoomForIsFetched(t *testing.T) {
 }
 
 func TestWhatDidNotFitBehindAHoleIsFetched(t *testing.T) {
+	t.Parallel()
 	r := newRig(t, fanout.Options{CheckEvery: never, MaxWaiting: 3})
 	c := newCollector()
 	s := r.subscribe("status.c1.engine", "", c)
@@ -180,6 +186,7 @@ func TestWhatDidNotFitBehindAHoleIsFetched(t *testing.T) {
 }
 
 func TestHolesOfAWildcardAreMendedInTheOrderOfTheStream(t *testing.T) {
+	t.Parallel()
 	r := newRig(t, fanout.Options{CheckEvery: 20 * time.Millisecond})
 	c := newCollector()
 	r.subscribe("status.c1.*", "", c)
@@ -214,6 +221,7 @@ func TestWhatIsOnItsWayIsNotFetched(t *testing.T) {
 }
 
 func TestACheckThatFailsIsMadeAgain(t *testing.T) {
+	t.Parallel()
 	r := newRig(t, fanout.Options{CheckEvery: never})
 	c := newCollector()
 	s := r.subscribe("status.c1.*", "", c)
@@ -231,6 +239,7 @@ func TestACheckThatFailsIsMadeAgain(t *testing.T) {
 
 // Its place would stay where it was, and retention pass it: told of a loss that was none.
 func TestWhoComesBackFurtherThanTheTopicGoesOnWithIt(t *testing.T) {
+	t.Parallel()
 	r := newRig(t, fanout.Options{CheckEvery: never, TailBytes: -1})
 	r.subscribe("status.c1.*", "", newCollector())
 	r.store("c1", "engine", "1")
@@ -247,6 +256,7 @@ func TestWhoComesBackFurtherThanTheTopicGoesOnWithIt(t *testing.T) {
 }
 
 func TestWithoutTheStreamNobodyCanSubscribe(t *testing.T) {
+	t.Parallel()
 	away := errors.New("the stream is away")
 	r := newRig(t, fanout.Options{RepairAttempts: 2, RetryWait: time.Millisecond})
 	r.repair.fails(away)
@@ -281,6 +291,7 @@ func TestWithoutTheStreamNobodyCanSubscribe(t *testing.T) {
 }
 
 func TestAnIdleTopicIsKnownUpToItsLastCheck(t *testing.T) {
+	t.Parallel()
 	r := newRig(t, fanout.Options{CheckEvery: 10 * time.Millisecond})
 	idle := r.subscribe("status.c1.*", "", newCollector())
 	r.subscribe("status.c2.engine", "", newCollector())
@@ -291,6 +302,7 @@ func TestAnIdleTopicIsKnownUpToItsLastCheck(t *testing.T) {
 }
 
 func TestManyTopicsAreCheckedAFewAtATime(t *testing.T) {
+	t.Parallel()
 	const topics = 300
 	r := newRig(t, fanout.Options{CheckEvery: never})
 	r.store("c0", "engine", "x")

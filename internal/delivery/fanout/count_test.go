@@ -31,6 +31,7 @@ func (f fussy) DeliverRun(r *fanout.Run, s *fanout.Subscription) {
 func noTool() fussy { return fussy{newCollector(), "status.c1.tool"} }
 
 func TestWhatAReceiverDeclinesIsNoDelivery(t *testing.T) {
+	t.Parallel()
 	const each = 10
 	var tools atomic.Int64
 	r := newRig(t, fanout.Options{Shards: 1, OnDelivered: func(m *fanout.Message, receivers int) {
@@ -61,6 +62,7 @@ func TestWhatAReceiverDeclinesIsNoDelivery(t *testing.T) {
 }
 
 func TestWhatIsDeclinedWhileFollowingIsNoDelivery(t *testing.T) {
+	t.Parallel()
 	r := newRig(t, fanout.Options{})
 	one, two, all := noTool(), noTool(), newCollector()
 	r.subscribe("status.c1.*", "", one)
@@ -80,6 +82,7 @@ func TestWhatIsDeclinedWhileFollowingIsNoDelivery(t *testing.T) {
 }
 
 func TestWhatAQueueGroupDeclinesIsNoDelivery(t *testing.T) {
+	t.Parallel()
 	r := newRig(t, fanout.Options{})
 	c := noTool()
 	r.subscribe("status.c1.*", "q", c)

@@ -30,6 +30,7 @@ func TestWhoIsDueNoMoreIsNotReturned(t *testing.T) {
 }
 
 func TestTopicsHaveTheirTurnsOneAfterTheOther(t *testing.T) {
+	t.Parallel()
 	for _, c := range []struct {
 		every time.Duration
 		turns int

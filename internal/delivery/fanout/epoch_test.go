@@ -30,6 +30,7 @@ func (r *rig) epoch() string {
 
 // The sequence would do: the stream has more.
 func TestAPlaceOfAnotherEpochIsNoPlace(t *testing.T) {
+	t.Parallel()
 	r := newRig(t, fanout.Options{RetryWait: time.Millisecond})
 	for _, text := range []string{"1", "2", "3"} {
 		r.store("c1", "engine", text)
@@ -59,6 +60,7 @@ func TestAPlaceOfAnotherEpochIsNoPlace(t *testing.T) {
 }
 
 func TestEveryStatusSaysItsEpoch(t *testing.T) {
+	t.Parallel()
 	r := newRig(t, fanout.Options{})
 	r.store("c1", "engine", "stored")
 	c := newCollector()
@@ -81,6 +83,7 @@ func TestEveryStatusSaysItsEpoch(t *testing.T) {
 }
 
 func TestAStreamThatIsMadeAnewEndsWhatIsOfTheOldOne(t *testing.T) {
+	t.Parallel()
 	r := newRig(t, fanout.Options{CheckEvery: 50 * time.Millisecond})
 	r.store("c1", "engine", "1")
 	subjects := []string{"status.c1.*", "status.c1.engine", "status.*.engine"}
@@ -122,6 +125,7 @@ func TestAStreamThatIsMadeAnewEndsWhatIsOfTheOldOne(t *testing.T) {
 
 // The topic had the positions of one stream, and the epoch of the next.
 func TestAStreamThatIsMadeAnewWhileATopicOpensIsReadAgain(t *testing.T) {
+	t.Parallel()
 	const subject = "status.c1.engine"
 	r := newRig(t, fanout.Options{CheckEvery: never, RetryWait: time.Millisecond})
 	r.store("c1", "engine", "1")
@@ -138,6 +142,7 @@ func TestAStreamThatIsMadeAnewWhileATopicOpensIsReadAgain(t *testing.T) {
 }
 
 func TestAStreamOfAnUnknownEpochEndsNothing(t *testing.T) {
+	t.Parallel()
 	r := newRig(t, fanout.Options{CheckEvery: never})
 	c := newCollector()
 	r.subscribe("status.c1.engine", "", c)

@@ -16,6 +16,7 @@ import (
 )
 
 func TestAThousandReceiversShareOneUpstreamSubscription(t *testing.T) {
+	t.Parallel()
 	r := newRig(t, fanout.Options{})
 	before := r.live.NumSubscriptions()
 	var all []*collector
@@ -45,6 +46,7 @@ func TestAThousandReceiversShareOneUpstreamSubscription(t *testing.T) {
 }
 
 func TestAWildcardReceivesEveryCategoryInOrder(t *testing.T) {
+	t.Parallel()
 	r := newRig(t, fanout.Options{})
 	c := newCollector()
 	r.subscribe("status.c1.*", "", c)
@@ -59,6 +61,7 @@ func TestAWildcardReceivesEveryCategoryInOrder(t *testing.T) {
 }
 
 func TestAQueueGroupDeliversEachMessageToOneMember(t *testing.T) {
+	t.Parallel()
 	r := newRig(t, fanout.Options{})
 	a, b, plain := newCollector(), newCollector(), newCollector()
 	r.subscribe("status.c1.engine", "q", a)
@@ -76,6 +79,7 @@ func TestAQueueGroupDeliversEachMessageToOneMember(t *testing.T) {
 }
 
 func TestAHoleIsMendedBeforeTheNextStatusIsDelivered(t *testing.T) {
+	t.Parallel()
 	r := newRig(t, fanout.Options{})
 	c := newCollector()
 	r.subscribe("status.c1.engine", "", c)
@@ -102,6 +106,7 @@ func TestAHoleIsMendedBeforeTheNextStatusIsDelivered(t *testing.T) {
 }
 
 func TestSeveralHolesInAWildcardAreMendedInOrderOfEachSubject(t *testing.T) {
+	t.Parallel()
 	r := newRig(t, fanout.Options{})
 	c := newCollector()
 	r.subscribe("status.c1.*", "", c)
@@ -127,6 +132,7 @@ func TestSeveralHolesInAWildcardAreMendedInOrderOfEachSubject(t *testing.T) {
 }
 
 func TestADoubleIsDropped(t *testing.T) {
+	t.Parallel()
 	r := newRig(t, fanout.Options{})
 	c := newCollector()
 	r.subscribe("status.c1.engine", "", c)
@@ -147,6 +153,7 @@ func TestADoubleIsDropped(t *testing.T) {
 }
 
 func TestAHoleThatCannotBeMendedEndsTheSubscriptionWithAReason(t *testing.T) {
+	t.Parallel()
 	r := newRig(t, fanout.Options{RepairAttempts: 2})
 	c := newCollector()
 	r.subscribe("status.c1.engine", "", c)
@@ -193,6 +200,7 @@ func (r *rig) dropWhatIsMissing(first uint64) {
 }
 
 func TestWhatRetentionHasTakenIsTold(t *testing.T) {
+	t.Parallel()
 	t.Run("by the message that shows the hole", func(t *testing.T) {
 		r := newRig(t, fanout.Options{CheckEvery: never})
 		c, _ := r.losesWhileAway("status.c1.*", 3)
@@ -222,6 +230,7 @@ func TestWhatRetentionHasTakenIsTold(t *testing.T) {
 
 // Nobody's place goes past a gap that is still to be told, whoever else catches up.
 func TestAPlaceWaitsForItsGapToBeTold(t *testing.T) {
+	t.Parallel()
 	r := newRig(t, fanout.Options{CheckEvery: 20 * time.Millisecond, RepairAttempts: 1000})
 	c, s := r.losesWhileAway("status.c1.engine", 3)
 	r.dropWhatIsMissing(4)
@@ -238,6 +247,7 @@ func TestAPlaceWaitsForItsGapToBeTold(t *testing.T) {
 }
 
 func TestAReplicaThatLagsBehindIsAskedAgain(t *testing.T) {
+	t.Parallel()
 	r := newRig(t, fanout.Options{CheckEvery: never})
 	c := newCollector()
 	r.subscribe("status.c1.engine", "", c)
@@ -262,6 +272,7 @@ func TestAReplicaThatLagsBehindIsAskedAgain(t *testing.T) {
 }
 
 func TestSubscribeAfterStopIsRefused(t *testing.T) {
+	t.Parallel()
 	r := newRig(t, fanout.Options{})
 	if err := r.fanout.Stop(t.Context()); err != nil {
 		t.Fatal(err)
@@ -276,6 +287,7 @@ func TestSubscribeAfterStopIsRefused(t *testing.T) {
 }
 
 func TestReceiversThatComeAndGoLeaveNothing(t *testing.T) {
+	t.Parallel()
 	r := newRig(t, fanout.Options{})
 	done := make(chan struct{})
 	for g := range 8 {

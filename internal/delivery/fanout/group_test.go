@@ -36,6 +36,7 @@ func (p *picky) Offer(m *fanout.Message, s *fanout.Subscription) bool {
 }
 
 func TestAQueueGroupIsOneOverAllItsPatterns(t *testing.T) {
+	t.Parallel()
 	r := newRig(t, fanout.Options{Shards: 4})
 	all := newCollector() // hears what all of them hear, so that a double shows
 	var members []*collector
@@ -65,6 +66,7 @@ func TestAQueueGroupIsOneOverAllItsPatterns(t *testing.T) {
 }
 
 func TestAMemberThatTakesNoMoreIsPassedOver(t *testing.T) {
+	t.Parallel()
 	r := newRig(t, fanout.Options{})
 	first, second, rest := &picky{collector: newCollector()}, &picky{collector: newCollector()}, newCollector()
 	first.takes.Store(3)
@@ -82,6 +84,7 @@ func TestAMemberThatTakesNoMoreIsPassedOver(t *testing.T) {
 }
 
 func TestAMessageThatNobodyTakesIsDeliveredAllTheSame(t *testing.T) {
+	t.Parallel()
 	r := newRig(t, fanout.Options{})
 	only := &picky{collector: newCollector()}
 	r.subscribe("status.c1.engine", "q", only)
@@ -105,6 +108,7 @@ func (h held) Deliver(m *fanout.Message, s *fanout.Subscription) {
 }
 
 func TestWhatIsOnItsWayToTheLastMemberOfAPatternGoesToAnotherOne(t *testing.T) {
+	t.Parallel()
 	r := newRig(t, fanout.Options{Shards: 1})
 	slow := held{newCollector(), make(chan struct{}, 1), make(chan struct{})}
 	r.subscribe("status.c2.engine", "", slow) // it holds up everything
@@ -133,6 +137,7 @@ func TestWhatIsOnItsWayToTheLastMemberOfAPatternGoesToAnotherOne(t *testing.T) {
 // A member of a browsers' group took a third of what a service's group of the same name
 // was to get.
 func TestABrowsersQueueGroupTakesNothingFromAGroupOfServices(t *testing.T) {
+	t.Parallel()
 	r := newRig(t, fanout.Options{})
 	services := newCollector()
 	for range 2 {

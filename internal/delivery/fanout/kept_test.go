@@ -10,6 +10,7 @@ import (
 )
 
 func TestATopicThatNobodyComesBackToEnds(t *testing.T) {
+	t.Parallel()
 	r := newRig(t, fanout.Options{Keep: 50 * time.Millisecond, CheckEvery: 100 * time.Millisecond})
 	before := r.live.NumSubscriptions()
 	s := r.subscribe("status.c1.engine", "", newCollector())
@@ -30,6 +31,7 @@ func TestATopicThatNobodyComesBackToEnds(t *testing.T) {
 }
 
 func TestOfTooManyThatAreKeptTheOneThatWasLeftFirstGoes(t *testing.T) {
+	t.Parallel()
 	r := newRig(t, fanout.Options{Keep: never, MaxKept: 2})
 	for _, c := range []string{"c1", "c2", "c1", "c3"} { // c1 has come back meanwhile
 		r.leave("status." + c + ".engine")
@@ -42,6 +44,7 @@ func TestOfTooManyThatAreKeptTheOneThatWasLeftFirstGoes(t *testing.T) {
 }
 
 func TestWhatIsOnlyKeptGivesWayToWhatIsWanted(t *testing.T) {
+	t.Parallel()
 	r := newRigOn(t, fanout.Options{Keep: never, MaxSubscriptions: 40, CheckEvery: never}, shippedLimit, lowLimit)
 	all, subs, err := r.follow(100)
 	if !errors.Is(err, fanout.ErrFull) {
@@ -73,6 +76,7 @@ func TestWhatIsOnlyKeptGivesWayToWhatIsWanted(t *testing.T) {
 }
 
 func TestWhenMemoryIsFullWhatIsKeptGoesBeforeTheOldest(t *testing.T) {
+	t.Parallel()
 	r := newRig(t, fanout.Options{Keep: never, TailBytes: 1000, CheckEvery: never})
 	r.leave("status.c1.engine")
 	r.leave("status.c2.engine")
@@ -108,6 +112,7 @@ func TestWhenMemoryIsFullWhatIsKeptGoesBeforeTheOldest(t *testing.T) {
 }
 
 func TestAKeptTopicOfAStreamThatIsMadeAnewEnds(t *testing.T) {
+	t.Parallel()
 	r := newRig(t, keep())
 	r.leave("status.c1.engine")
 	before := r.live.NumSubscriptions()

@@ -595,6 +595,7 @@ func (l *lives) end() {
 }
 
 func TestNothingIsLostDoubledOrReordered(t *testing.T) {
+	t.Parallel()
 	r := newRig(t, fanout.Options{})
 	runs := 400
 	if testing.Short() {
@@ -613,6 +614,7 @@ func TestNothingIsLostDoubledOrReordered(t *testing.T) {
 // One who comes back may be ahead of the topic, by its place or its reading. When several runs
 // of what it has then come at once, the topic is past all of them before the first is sent.
 func TestWhoIsAheadOfItsTopicGetsNothingTwiceWhenSeveralRunsComeAtOnce(t *testing.T) {
+	t.Parallel()
 	const pattern, statuses = "status.c1.*", 3 * topic.MaxRun
 	runLives(t, newRig(t, fanout.Options{}).live, []byte{0}, func(l *lives) {
 		l.subscribe(pattern)

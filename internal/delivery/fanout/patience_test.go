@@ -14,6 +14,7 @@ import (
 var errNoLeader = errors.New("no leader")
 
 func TestWhoSubscribesBeforeTheStreamHasALeaderWaits(t *testing.T) {
+	t.Parallel()
 	r := newRig(t, fanout.Options{CheckEvery: never, RetryWait: time.Millisecond})
 	r.repair.refuse(errNoLeader)
 	status, presence := newCollector(), newCollector()
@@ -39,6 +40,7 @@ func TestWhoSubscribesBeforeTheStreamHasALeaderWaits(t *testing.T) {
 }
 
 func TestAStreamThatHasLostItsLeaderIsFollowedAllTheSame(t *testing.T) {
+	t.Parallel()
 	r := newRig(t, fanout.Options{CheckEvery: never, RetryWait: time.Millisecond})
 	r.store("c1", "engine", "1")
 	r.store("c1", "engine", "2")
@@ -64,6 +66,7 @@ func TestAStreamThatHasLostItsLeaderIsFollowedAllTheSame(t *testing.T) {
 }
 
 func TestAReplicaThatLagsBehindIsNotBelievedThatNothingIsMissing(t *testing.T) {
+	t.Parallel()
 	r := newRig(t, fanout.Options{CheckEvery: never, RetryWait: time.Millisecond})
 	r.store("c1", "engine", "1")
 	c := newCollector()
@@ -79,6 +82,7 @@ func TestAReplicaThatLagsBehindIsNotBelievedThatNothingIsMissing(t *testing.T) {
 }
 
 func TestTheNodeKnowsOfWhatHasComeAndOfWhatATopicBeganWith(t *testing.T) {
+	t.Parallel()
 	r := newRig(t, fanout.Options{CheckEvery: never})
 	r.store("c1", "engine", "1")
 	c := newCollector()

@@ -43,6 +43,7 @@ func (r *rig) readers() (stream, memory *history.Reader) {
 }
 
 func TestAHistoryFromMemoryIsTheOneOfTheStream(t *testing.T) {
+	t.Parallel()
 	for name, topics := range map[string][]string{"a wildcard": {"status.c1.*"}, "categories": {"status.c1.engine", "status.c1.tool"}} {
 		t.Run(name, func(t *testing.T) {
 			r := newRig(t, keep())
@@ -102,6 +103,7 @@ func TestAHistoryFromMemoryIsTheOneOfTheStream(t *testing.T) {
 }
 
 func TestAHistoryIsNotFromMemoryThatLacksSomething(t *testing.T) {
+	t.Parallel()
 	r := newRig(t, fanout.Options{Keep: never, CheckEvery: never})
 	_, memory := r.readers()
 	here := newCollector()
@@ -128,6 +130,7 @@ func TestAHistoryIsNotFromMemoryThatLacksSomething(t *testing.T) {
 }
 
 func TestAHistoryAboveTheEndIsRefusedAsBefore(t *testing.T) {
+	t.Parallel()
 	r := newRig(t, keep())
 	_, memory := r.readers()
 	r.leave("status.c1.*")

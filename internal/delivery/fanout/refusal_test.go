@@ -9,6 +9,7 @@ import (
 )
 
 func TestWhatSaysThatASubscriptionWasRefused(t *testing.T) {
+	t.Parallel()
 	for _, c := range []struct {
 		err  error
 		want bool
@@ -27,6 +28,7 @@ func TestWhatSaysThatASubscriptionWasRefused(t *testing.T) {
 }
 
 func TestWhoSharesSubjectsWithAFilter(t *testing.T) {
+	t.Parallel()
 	for _, c := range []struct {
 		a, b string
 		want bool

@@ -56,6 +56,7 @@ func (r *rig) fromMemory(do func()) bool {
 }
 
 func TestWhoComesBackSoonIsServedFromMemory(t *testing.T) {
+	t.Parallel()
 	for _, subject := range []string{"status.c1.engine", "status.c1.*"} {
 		t.Run(subject, func(t *testing.T) {
 			r := newRig(t, keep())
@@ -102,6 +103,7 @@ func TestWhoComesBackSoonIsServedFromMemory(t *testing.T) {
 }
 
 func TestWhoHasTheLastOneOfAllNeedsNoStream(t *testing.T) {
+	t.Parallel()
 	r := newRig(t, keep())
 	r.store("c1", "engine", "1")
 	place := r.leave("status.c1.*")
@@ -112,6 +114,7 @@ func TestWhoHasTheLastOneOfAllNeedsNoStream(t *testing.T) {
 
 // A place has what is behind its After on single subjects.
 func TestWhatAPlaceNamesDoesNotComeAgainFromMemory(t *testing.T) {
+	t.Parallel()
 	r := newRig(t, keep())
 	place := r.leave("status.c1.*")
 	for i := range 6 {
@@ -129,6 +132,7 @@ func TestWhatAPlaceNamesDoesNotComeAgainFromMemory(t *testing.T) {
 }
 
 func TestWhatIsNotRememberedIsReadFromTheStream(t *testing.T) {
+	t.Parallel()
 	for _, c := range []struct {
 		name string
 		opts fanout.Options
@@ -183,6 +187,7 @@ func TestWhatIsNotRememberedIsReadFromTheStream(t *testing.T) {
 }
 
 func TestMuchIsHandedOverFromMemoryAsTheReceiverHasRoom(t *testing.T) {
+	t.Parallel()
 	r := newRig(t, keep())
 	place := r.leave("status.c1.*")
 	const stored = 200
@@ -216,6 +221,7 @@ func TestMuchIsHandedOverFromMemoryAsTheReceiverHasRoom(t *testing.T) {
 }
 
 func TestAReceiverThatLosesItsPlaceInMemoryGoesOnFromTheStream(t *testing.T) {
+	t.Parallel()
 	r := newRig(t, fanout.Options{Keep: never, MaxTail: 100})
 	place := r.leave("status.c1.engine")
 	for i := range 100 {
@@ -242,6 +248,7 @@ func TestAReceiverThatLosesItsPlaceInMemoryGoesOnFromTheStream(t *testing.T) {
 }
 
 func TestAHoleThatRetentionMadeIsToldToWhoComesBackToo(t *testing.T) {
+	t.Parallel()
 	r := newRig(t, fanout.Options{Keep: never, CheckEvery: never})
 	here := newCollector()
 	r.subscribe("status.c1.*", "", here)
@@ -269,6 +276,7 @@ func TestAHoleThatRetentionMadeIsToldToWhoComesBackToo(t *testing.T) {
 
 // The stream would have had it, and memory does not.
 func TestWhatWasLostOnItsWayIsLookedForWhenSomebodyComesBack(t *testing.T) {
+	t.Parallel()
 	r := newRig(t, fanout.Options{Keep: never, CheckEvery: never})
 	here := newCollector()
 	r.subscribe("status.c1.*", "", here)
@@ -287,6 +295,7 @@ func TestWhatWasLostOnItsWayIsLookedForWhenSomebodyComesBack(t *testing.T) {
 }
 
 func TestWhatIsDeletedIsNotServedFromMemory(t *testing.T) {
+	t.Parallel()
 	for _, c := range []struct {
 		name    string
 		request func(r *rig) (subject, body string)
@@ -340,6 +349,7 @@ func TestWhatIsDeletedIsNotServedFromMemory(t *testing.T) {
 
 // An operator may be allowed to purge, and is in another account.
 func TestAnOperatorsPurgeIsHeard(t *testing.T) {
+	t.Parallel()
 	const (
 		exported = `{ service: "$JS.API.STREAM.INFO.STATUS", accounts: [OPS] }`
 		imported = `{ service: { account: STATUS, subject: "$JS.API.STREAM.INFO.STATUS" } }`
@@ -366,6 +376,7 @@ func TestAnOperatorsPurgeIsHeard(t *testing.T) {
 }
 
 func TestWithoutEarsForWhatIsDeletedNobodyIsServedFromMemory(t *testing.T) {
+	t.Parallel()
 	log := &logtest.Log{}
 	opts := keep()
 	opts.Logger = slog.New(slog.NewTextHandler(log, nil))
@@ -381,6 +392,7 @@ func TestWithoutEarsForWhatIsDeletedNobodyIsServedFromMemory(t *testing.T) {
 }
 
 func TestAPurgeLeavesOtherConversationsInMemory(t *testing.T) {
+	t.Parallel()
 	r := newRig(t, keep())
 	place := r.leave("status.c1.engine")
 	r.leave("status.c2.engine")
@@ -400,6 +412,7 @@ func TestAPurgeLeavesOtherConversationsInMemory(t *testing.T) {
 }
 
 func TestAPurgeThatWasDroppedUntoldLeavesNothingInMemory(t *testing.T) {
+	t.Parallel()
 	r := newRig(t, fanout.Options{Keep: never, CheckEvery: never})
 	r.leave("status.c1.engine")
 	r.leave("status.c2.engine")
@@ -418,6 +431,7 @@ func TestAPurgeThatWasDroppedUntoldLeavesNothingInMemory(t *testing.T) {
 }
 
 func TestNothingIsRememberedOverALostConnection(t *testing.T) {
+	t.Parallel()
 	r := newRig(t, fanout.Options{Keep: never, CheckEvery: never})
 	place := r.leave("status.c1.engine")
 	r.store("c1", "engine", "1")

@@ -27,6 +27,7 @@ func (r *rig) restart(opts fanout.Options) {
 }
 
 func TestAfterARestartWhatManyMissedIsReadOnce(t *testing.T) {
+	t.Parallel()
 	const conversations = 100
 	r := newRig(t, keep())
 	places := map[string]streampos.Position{}
@@ -72,6 +73,7 @@ func TestAfterARestartWhatManyMissedIsReadOnce(t *testing.T) {
 }
 
 func TestWhoMissedNothingOverARestartNeedsNoStream(t *testing.T) {
+	t.Parallel()
 	r := newRig(t, keep())
 	r.store("c1", "engine", "1")
 	place := r.leave("status.c1.engine")
@@ -96,6 +98,7 @@ func TestWhoMissedNothingOverARestartNeedsNoStream(t *testing.T) {
 }
 
 func TestAPlaceOfAnotherEpochIsNotRestored(t *testing.T) {
+	t.Parallel()
 	r := newRig(t, keep())
 	r.store("c1", "engine", "1")
 	r.restart(keep())
@@ -113,6 +116,7 @@ func TestAPlaceOfAnotherEpochIsNotRestored(t *testing.T) {
 }
 
 func TestWhoComesWhileItIsReadBackWaitsForThat(t *testing.T) {
+	t.Parallel()
 	r := newRig(t, keep())
 	place := r.leave("status.c1.engine")
 	r.store("c1", "engine", "1")
@@ -144,6 +148,7 @@ func TestWhoComesWhileItIsReadBackWaitsForThat(t *testing.T) {
 }
 
 func TestWhatCannotBeReadBackIsOpenedAllTheSame(t *testing.T) {
+	t.Parallel()
 	r := newRig(t, keep())
 	place := r.leave("status.c1.engine")
 	r.store("c1", "engine", "1")
@@ -162,6 +167,7 @@ func TestWhatCannotBeReadBackIsOpenedAllTheSame(t *testing.T) {
 }
 
 func TestManyThatAreOpenedAtOnceAreAskedForTogether(t *testing.T) {
+	t.Parallel()
 	const topics = 200
 	r := newRig(t, fanout.Options{})
 	for i := range topics {

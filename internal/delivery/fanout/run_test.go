@@ -44,6 +44,7 @@ func (r *runner) DeliverRun(run *fanout.Run, s *fanout.Subscription) {
 }
 
 func TestWhatWaitedTogetherIsDeliveredTogether(t *testing.T) {
+	t.Parallel()
 	const waiting = 20
 	for _, c := range []struct {
 		name string
@@ -114,6 +115,7 @@ func (p *placing) DeliverRun(run *fanout.Run, s *fanout.Subscription) {
 // Who was cut off within a run, and came back with the id of its last event, got some once
 // more that had come before, behind newer ones.
 func TestAPlaceWithinARunHasWhatCameBeforeInIt(t *testing.T) {
+	t.Parallel()
 	r := newRig(t, fanout.Options{Shards: 1})
 	to := &placing{newRunner(), map[uint64]streampos.Position{}}
 	if _, err := r.fanout.Subscribe(t.Context(), "status.c1.*", "", "1", to); err != nil {

@@ -26,6 +26,7 @@ func TestWhatAnotherServerHasTakenBeforeItKnewOfTheInterestIsFetched(t *testing.
 }
 
 func TestWhatWasStoredWhileARouteWasCutIsFetched(t *testing.T) {
+	t.Parallel()
 	var routes atomic.Pointer[[]uint64]
 	routes.Store(&[]uint64{}) // so nothing is checked as it has just begun
 	r := newRig(t, fanout.Options{CheckEvery: never, Routes: func() []uint64 { return *routes.Load() }})

@@ -23,6 +23,7 @@ func (reader) Ready(context.Context) error { return nil }
 // One user who came back with 3,000 subscriptions, each of which had missed 4 MB, had all
 // others who came back wait for 17 seconds.
 func TestReplaysOfOneUserHoldUpNobodyElses(t *testing.T) {
+	t.Parallel()
 	r := newRig(t, fanout.Options{TailBytes: -1})
 	r.repair.piece, r.repair.reads = 1, make(chan string)
 	for range 5 {

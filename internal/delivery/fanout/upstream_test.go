@@ -40,6 +40,7 @@ func (r *rig) follow(most int) (all []*collector, subs []*fanout.Subscription, r
 // The SUB of one too many succeeded, and its statuses came half a minute late, when the
 // stream was asked what was missing.
 func TestOneSubscriptionTooManyIsRefusedAndTheOthersAreLive(t *testing.T) {
+	t.Parallel()
 	log := &logtest.Log{}
 	r := newRigOn(t, fanout.Options{MaxSubscriptions: 40, CheckEvery: never, Logger: slog.New(slog.NewTextHandler(log, nil))}, shippedLimit, lowLimit)
 	all, subs, err := r.follow(100)
@@ -93,6 +94,7 @@ func TestOneSubscriptionTooManyIsRefusedAndTheOthersAreLive(t *testing.T) {
 
 // When the limit is lower than the fan-out knows, nobody stays who gets nothing.
 func TestWhatTheServerRefusesEndsAndSaysSo(t *testing.T) {
+	t.Parallel()
 	r := newRigOn(t, fanout.Options{CheckEvery: never}, shippedLimit, lowLimit)
 	const wanted = 120
 	all, errs := make([]*collector, wanted), make([]error, wanted)
@@ -129,6 +131,7 @@ func TestWhatTheServerRefusesEndsAndSaysSo(t *testing.T) {
 }
 
 func TestTheServerIsAskedAgainWhatItHasRefused(t *testing.T) {
+	t.Parallel()
 	for _, c := range []struct {
 		name    string
 		failing int32
@@ -170,6 +173,7 @@ func TestTheServerIsAskedAgainWhatItHasRefused(t *testing.T) {
 }
 
 func TestASubscriptionThatTheFanOutMayNotHaveFails(t *testing.T) {
+	t.Parallel()
 	const may = `subscribe: { allow: ["status.*.*", "presence.*", "_INBOX_fanout.>"`
 	r := newRigOn(t, fanout.Options{CheckEvery: never}, may, strings.Replace(may, `"presence.*", `, "", 1))
 	for _, queue := range []string{"", "q"} {
@@ -191,6 +195,7 @@ func TestASubscriptionThatTheFanOutMayNotHaveFails(t *testing.T) {
 // Whoever is told that the subscription has succeeded hears what comes next, though the
 // connection is lost meanwhile.
 func TestAConnectionLostWhileSubscribingHidesNothing(t *testing.T) {
+	t.Parallel()
 	r := newRig(t, fanout.Options{CheckEvery: never})
 	stop := make(chan struct{})
 	var losing sync.WaitGroup

@@ -12,6 +12,7 @@ import (
 )
 
 func TestMessagesThatMakeNoSenseAreRefused(t *testing.T) {
+	t.Parallel()
 	for _, c := range []struct{ name, verb, data string }{
 		{"no JSON", "diff", `nonsense`},
 		{"an unknown verb", "restart", `{"node":"n1","incarnation":1,"seq":1}`},
@@ -51,6 +52,7 @@ func TestMessagesThatMakeNoSenseAreRefused(t *testing.T) {
 }
 
 func TestDecodeIgnoresUnknownFields(t *testing.T) {
+	t.Parallel()
 	got, err := presence.Decode("presence.node.diff", []byte(`{"zone":"a", "node":"n1","incarnation":1,"members":[{"c":"c1","u":"alice","n":1,"meta":{}}]}`))
 	if err != nil || got.Node != "n1" || len(got.Entries) != 1 || got.Entries[0].User != "alice" {
 		t.Errorf("got %+v, %v", got, err)
@@ -58,6 +60,7 @@ func TestDecodeIgnoresUnknownFields(t *testing.T) {
 }
 
 func TestAUserOfAnyKindGoesThrough(t *testing.T) {
+	t.Parallel()
 	want := presence.Message{Node: "n.1 ü", Incarnation: 7, Seq: 3, Entries: []presence.Entry{
 		{Conversation: "node", User: `"<é\u2028>"`, Connections: 2, Since: 1_700_000_000_000},
 	}}
@@ -88,6 +91,7 @@ func FuzzDecode(f *testing.F) {
 }
 
 func TestEachConversationHasOneAnnouncerAndAllDoTheirShare(t *testing.T) {
+	t.Parallel()
 	nodes := []string{"n1", "n2", "n3"}
 	share := map[string]int{}
 	for i := range 3000 {

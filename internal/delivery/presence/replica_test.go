@@ -81,6 +81,7 @@ func apply(messages []presence.Message) *presence.Replica {
 }
 
 func TestReplicasConvergeWhateverTheOrderAndHoweverOften(t *testing.T) {
+	t.Parallel()
 	for seed := range uint64(2000) {
 		r := rand.New(rand.NewPCG(seed, 1))
 		l := live(r, 1+r.IntN(3))
@@ -101,6 +102,7 @@ func TestReplicasConvergeWhateverTheOrderAndHoweverOften(t *testing.T) {
 }
 
 func TestASnapshotMakesUpForEverythingLost(t *testing.T) {
+	t.Parallel()
 	for seed := range uint64(2000) {
 		r := rand.New(rand.NewPCG(seed, 2))
 		l := live(r, 1+r.IntN(3))
@@ -119,6 +121,7 @@ func TestASnapshotMakesUpForEverythingLost(t *testing.T) {
 }
 
 func TestAMessageThatWasAppliedChangesNothingAgain(t *testing.T) {
+	t.Parallel()
 	for seed := range uint64(500) {
 		r := rand.New(rand.NewPCG(seed, 3))
 		replica := &presence.Replica{}
@@ -132,6 +135,7 @@ func TestAMessageThatWasAppliedChangesNothingAgain(t *testing.T) {
 }
 
 func TestAReplicaKeepsNoMoreThanItsBound(t *testing.T) {
+	t.Parallel()
 	r := &presence.Replica{}
 	m := presence.Message{Node: "n1", Incarnation: 1, Seq: 1}
 	for i := range 50 {
@@ -151,6 +155,7 @@ func TestAReplicaKeepsNoMoreThanItsBound(t *testing.T) {
 }
 
 func TestARestartReplacesTheOldMembersAtOnce(t *testing.T) {
+	t.Parallel()
 	r := &presence.Replica{}
 	r.Apply(presence.Message{Incarnation: 1, Seq: 9, Entries: []presence.Entry{{Conversation: "c1", User: "alice", Connections: 2}}}.As(presence.VerbDiff), 10)
 	changes, _ := r.Apply(presence.Message{Incarnation: 2}.As(presence.VerbSnapshot), 10)

@@ -330,6 +330,7 @@ func (w *world) check(inhabited bool) {
 }
 
 func TestNodesAndWatchersConvergeAfterLossDoublesDelaysCrashesAndPartitions(t *testing.T) {
+	t.Parallel()
 	for seed := range uint64(80) {
 		w := newWorld(t, seed, 1+int(seed%4))
 		w.rough = seed%2 == 1
@@ -377,6 +378,7 @@ func TestNodesAndWatchersConvergeAfterLossDoublesDelaysCrashesAndPartitions(t *t
 }
 
 func TestAWatcherThatMissedTheLastAnnouncementIsSetRight(t *testing.T) {
+	t.Parallel()
 	w := newWorld(t, 1, 2)
 	w.run(5 * time.Second)
 	w.join(w.nodes["n1"], "c1", "alice", 1)
@@ -392,6 +394,7 @@ func TestAWatcherThatMissedTheLastAnnouncementIsSetRight(t *testing.T) {
 }
 
 func TestChangesOfAQuietClusterAreSeenEverywhereAtOnce(t *testing.T) {
+	t.Parallel()
 	w := newWorld(t, 2, 3)
 	w.run(10 * time.Second)
 	for i, name := range w.names() {
@@ -403,6 +406,7 @@ func TestChangesOfAQuietClusterAreSeenEverywhereAtOnce(t *testing.T) {
 }
 
 func TestOneNodeAloneSendsOnlySignsOfLife(t *testing.T) {
+	t.Parallel()
 	w := newWorld(t, 3, 1)
 	w.join(w.nodes["n1"], "c1", "alice", 1)
 	w.run(time.Minute)

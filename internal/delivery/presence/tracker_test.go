@@ -239,6 +239,7 @@ func TestTheLastNodeSaysThatNobodyIsThere(t *testing.T) {
 // The wire itself: permissions of nats.conf, the subjects, two nodes on one server.
 
 func TestTwoNodesOnOneServer(t *testing.T) {
+	t.Parallel()
 	e, _ := startEngine(t)
 	opts := presence.Options{Settle: 50 * time.Millisecond, Grace: 300 * time.Millisecond}
 	opts.Node = "n1"
@@ -311,6 +312,7 @@ func countsOf(w *watcher) map[status.UserID]int {
 }
 
 func TestARestartedNodeReplacesItsOldMembersAtOnce(t *testing.T) {
+	t.Parallel()
 	e, _ := startEngine(t)
 	opts := presence.Options{Settle: 50 * time.Millisecond, Grace: time.Minute}
 	opts.Node = "n1"
@@ -331,6 +333,7 @@ func TestARestartedNodeReplacesItsOldMembersAtOnce(t *testing.T) {
 }
 
 func TestNonsenseOnTheWireIsCountedAndLeftAlone(t *testing.T) {
+	t.Parallel()
 	e, _ := startEngine(t)
 	opts := presence.Options{Node: "n1", Settle: 10 * time.Millisecond, MaxNodes: 3}
 	p := startTracker(t, connect(t, e, natsconf.PartPresence), opts)
@@ -356,6 +359,7 @@ func TestNonsenseOnTheWireIsCountedAndLeftAlone(t *testing.T) {
 }
 
 func TestServicesHearAnnouncementsButNotTheNodes(t *testing.T) {
+	t.Parallel()
 	e, set := startEngine(t)
 	public, err := set.Service.PublicKey()
 	if err != nil {
@@ -386,6 +390,7 @@ func TestServicesHearAnnouncementsButNotTheNodes(t *testing.T) {
 }
 
 func TestItHasOneLife(t *testing.T) {
+	t.Parallel()
 	e, _ := startEngine(t)
 	nc := connect(t, e, natsconf.PartPresence)
 	p, err := presence.New(nc, presence.Options{Node: "n1"})
@@ -415,6 +420,7 @@ func TestItHasOneLife(t *testing.T) {
 }
 
 func TestMembersBeyondTheBoundAreLeftOut(t *testing.T) {
+	t.Parallel()
 	n := presence.NewNode("n1", 1, presence.Options{MaxMembers: 2})
 	now := time.Unix(1, 0)
 	n.Start(now)
@@ -427,6 +433,7 @@ func TestMembersBeyondTheBoundAreLeftOut(t *testing.T) {
 }
 
 func TestOptionsThatCannotBeUsed(t *testing.T) {
+	t.Parallel()
 	for _, o := range []presence.Options{
 		{Grace: -1}, {SnapshotInterval: time.Microsecond}, {MaxMembers: -1}, {MaxNodes: 5000}, {Node: "a\nb"},
 	} {

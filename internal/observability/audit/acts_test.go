@@ -24,6 +24,7 @@ var removal = audit.Event{
 }
 
 func TestEachActIsARecordOfItsOwnWrittenAtOnce(t *testing.T) {
+	t.Parallel()
 	s := newSite(t)
 	r := s.recorder(t, audit.Options{Window: time.Hour, MaxWindow: time.Hour, Node: "n1"})
 	const acts = 100
@@ -49,6 +50,7 @@ func TestEachActIsARecordOfItsOwnWrittenAtOnce(t *testing.T) {
 }
 
 func TestNoNoiseOfStrangersTouchesWhatAdministratorsDo(t *testing.T) {
+	t.Parallel()
 	s := newSite(t)
 	r := s.recorder(t, audit.Options{MaxOpen: 100, Strangers: audit.Budget{Burst: 8 << 10, PerSecond: 40}})
 	const acts, noisePerAct = 40, 500

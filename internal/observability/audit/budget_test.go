@@ -26,6 +26,7 @@ func mostWritten(o audit.Options, d time.Duration, sums bool) (bytes float64) {
 
 // The arithmetic of docs/reference/audit.md.
 func TestNinetyDaysOfTheAuditCannotBeWashedOut(t *testing.T) {
+	t.Parallel()
 	o := audit.DefaultOptions()
 	all, hour := mostWritten(o, engine.AuditMaxAge, true), mostWritten(o, time.Hour, true)
 	t.Logf("at most %.1f MB in 90 days, of %.1f MB; %.1f MB in an hour, which is %.1f %%",
@@ -40,6 +41,7 @@ func TestNinetyDaysOfTheAuditCannotBeWashedOut(t *testing.T) {
 
 // TestThePageHasTheNumbers holds what docs/reference/audit.md says of bounds.
 func TestThePageHasTheNumbers(t *testing.T) {
+	t.Parallel()
 	page, err := os.ReadFile("../../../docs/reference/audit.md")
 	if err != nil {
 		t.Fatal(err)
@@ -71,6 +73,7 @@ func TestThePageHasTheNumbers(t *testing.T) {
 
 // What the budgets reckon is at least what the stream counts.
 func TestARecordTakesNoMoreOfTheStreamThanIsReckoned(t *testing.T) {
+	t.Parallel()
 	s := newSite(t)
 	const node = "a-node"
 	r := s.recorder(t, audit.Options{Node: node})

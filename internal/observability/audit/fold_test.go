@@ -537,6 +537,7 @@ func TestLifecycle(t *testing.T) {
 }
 
 func TestOptionsThatCannotBeUsed(t *testing.T) {
+	t.Parallel()
 	for _, o := range []audit.Options{
 		{Window: time.Millisecond}, {Window: -1}, {Window: time.Second, MaxWindow: time.Millisecond},
 		{MaxOpen: -1}, {MaxActBytes: -1}, {Share: audit.Share{Records: -1}}, {Share: audit.Share{Every: -1}},

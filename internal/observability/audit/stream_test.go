@@ -131,6 +131,7 @@ func (s site) wantRecordsIn(t testing.TB, name string, n int) jetstream.StreamSt
 }
 
 func TestAnOperatorReadsTheRecordsInTheStream(t *testing.T) {
+	t.Parallel()
 	s := newSite(t)
 	r := s.recorder(t, audit.Options{Window: 10 * time.Millisecond, Node: "n1"})
 	r.Record(audit.Event{
@@ -147,6 +148,7 @@ func TestAnOperatorReadsTheRecordsInTheStream(t *testing.T) {
 }
 
 func TestEveryKindHasItsSubjectAndItsStream(t *testing.T) {
+	t.Parallel()
 	s := newSite(t)
 	r := s.recorder(t, audit.Options{})
 	kinds := append(audit.Kinds(), "no such kind", "a.b.*", "admin", "admin.x")
@@ -179,6 +181,7 @@ func TestEveryKindHasItsSubjectAndItsStream(t *testing.T) {
 }
 
 func TestStopFlushesToTheStream(t *testing.T) {
+	t.Parallel()
 	s := newSite(t)
 	r := s.recorder(t, audit.Options{WriteTimeout: time.Minute}) // so that nothing is written twice on a busy machine
 	const events = 3000
@@ -197,6 +200,7 @@ func TestStopFlushesToTheStream(t *testing.T) {
 // Acts that come while the server is replaced are written afterwards, once each and in
 // their order.
 func TestActsOutliveTheirServer(t *testing.T) {
+	t.Parallel()
 	s := newSite(t)
 	r := s.recorder(t, audit.Options{WriteTimeout: 200 * time.Millisecond, RetryWait: 10 * time.Millisecond})
 	replaced := make(chan error, 1)
@@ -229,6 +233,7 @@ func TestActsOutliveTheirServer(t *testing.T) {
 // A kick of the connection, or of anything between, loses no record and stores
 // none twice.
 func TestRecordsSurviveTheConnection(t *testing.T) {
+	t.Parallel()
 	s := newSite(t)
 	nc, err := s.engine.Connect(natsconf.PartAudit)
 	if err != nil {
@@ -265,6 +270,7 @@ func TestRecordsSurviveTheConnection(t *testing.T) {
 }
 
 func TestNoCredentialAndNoLongTextReachesARecord(t *testing.T) {
+	t.Parallel()
 	const (
 		token = "eyJhbGciOiJIUzI1NiIsInR5cCI6IkpXVCJ9.eyJzdWIiOiJhbGljZSIsImV4cCI6MTd9.c2lnbmF0dXJlLW9mLXRoZS10b2tlbg"
 		seed  = "SUACSSL3UAHUDXKFSNVUZRF5UHPMWZ6BFDTJ7M6USDXIEDNPPQYYYCU3VY"

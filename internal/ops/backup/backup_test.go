@@ -87,6 +87,7 @@ func (i installation) entries(t *testing.T, bucket string) map[string]string {
 }
 
 func TestAnInstallationComesBackElsewhere(t *testing.T) {
+	t.Parallel()
 	set := makeKeys(t)
 	old := install(t, set)
 	old.publish(t, 5000)
@@ -138,6 +139,7 @@ func TestAnInstallationComesBackElsewhere(t *testing.T) {
 }
 
 func TestWhatIsThereIsReplacedOnlyWhenThatIsSaid(t *testing.T) {
+	t.Parallel()
 	i := install(t, makeKeys(t))
 	i.publish(t, 100)
 	i.entry(t, natsconf.PartDirectory, "directory.c1", "alice's")
@@ -171,6 +173,7 @@ func TestWhatIsThereIsReplacedOnlyWhenThatIsSaid(t *testing.T) {
 }
 
 func TestTheEpochStaysWhenTheServerStartsAnew(t *testing.T) {
+	t.Parallel()
 	set := makeKeys(t)
 	old := install(t, set)
 	old.publish(t, 10)
@@ -190,6 +193,7 @@ func TestTheEpochStaysWhenTheServerStartsAnew(t *testing.T) {
 
 // Who may restore must not be able to undo what others, or the audit, know of him.
 func TestABackupBringsBackNoEndedKeyAndWashesOutNoRecord(t *testing.T) {
+	t.Parallel()
 	i := install(t, makeKeys(t))
 	i.entry(t, natsconf.PartKeys, "keys.mallory", "operator")
 	i.entry(t, natsconf.PartRevocations, "revocations.old", "blocked")
@@ -223,6 +227,7 @@ func TestABackupBringsBackNoEndedKeyAndWashesOutNoRecord(t *testing.T) {
 // While a stream is replaced, who publishes has no acknowledgement, and so nothing that was
 // acknowledged is lost.
 func TestNothingIsAcknowledgedThatIsNotThereAfterwards(t *testing.T) {
+	t.Parallel()
 	i := install(t, makeKeys(t))
 	i.record(t, "audit.denied", "before")
 	file := i.take(t)

@@ -86,6 +86,7 @@ func forge(t testing.TB, set *keys.Set, file []byte, change func(*backup.Manifes
 }
 
 func TestAFileThatIsNoGoodBackupIsRefusedAndNothingTouched(t *testing.T) {
+	t.Parallel()
 	set := makeKeys(t)
 	i := install(t, set)
 	i.publish(t, 3000)
@@ -140,6 +141,7 @@ func TestAFileThatIsNoGoodBackupIsRefusedAndNothingTouched(t *testing.T) {
 // It can only fail by a disk or a server that gives up; a snapshot that ends in the middle
 // stands in for both.
 func TestWhatWasThereIsBackWhenAStreamCannotBeRestored(t *testing.T) {
+	t.Parallel()
 	set := makeKeys(t)
 	i := install(t, set)
 	i.publish(t, 20000)
@@ -166,6 +168,7 @@ func TestWhatWasThereIsBackWhenAStreamCannotBeRestored(t *testing.T) {
 }
 
 func TestAFileIsThereWhenItIsWholeAndNotBefore(t *testing.T) {
+	t.Parallel()
 	i := install(t, makeKeys(t))
 	whole := i.take(t)
 	path := filepath.Join(t.TempDir(), "today.backup")
@@ -228,6 +231,7 @@ func FuzzOpen(f *testing.F) {
 }
 
 func TestBackupNamesItsDataFormatAndOneWithoutIsFormat2(t *testing.T) {
+	t.Parallel()
 	set := makeKeys(t)
 	file := install(t, set).take(t)
 	all := parts(t, file)

@@ -29,6 +29,7 @@ func (i interrupted) Read(p []byte) (int, error) {
 
 // Who gives up is told what the server does, which "context canceled" does not say.
 func TestWhoInterruptsARestoreIsToldWhatBecomesOfIt(t *testing.T) {
+	t.Parallel()
 	set := makeKeys(t)
 	from := install(t, set)
 	from.publish(t, 100)
@@ -63,6 +64,7 @@ func TestWhoInterruptsARestoreIsToldWhatBecomesOfIt(t *testing.T) {
 }
 
 func TestWhoInterruptsABackupHasNone(t *testing.T) {
+	t.Parallel()
 	ctx, press := context.WithCancel(t.Context())
 	path := filepath.Join(t.TempDir(), "backup")
 	_, err := backup.Save(ctx, path, func(io.Writer) error {

@@ -10,6 +10,7 @@ import (
 
 // A sequence that a browser has seen must never belong to another status.
 func TestAStreamGoesOnBehindWhatWasGivenOut(t *testing.T) {
+	t.Parallel()
 	begun := time.Unix(1_000_000, 0)
 	// Ten statuses a second for an hour.
 	steady := snapshot.State{Messages: 36_000, First: 1, FirstTime: begun, Last: 36_000, LastTime: begun.Add(time.Hour)}

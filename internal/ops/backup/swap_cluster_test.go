@@ -13,6 +13,7 @@ import (
 
 // A server that replaced one of a cluster after a restore panicked at its first start.
 func TestAServerWithAnEmptyFolderJoinsAfterARestore(t *testing.T) {
+	t.Parallel()
 	engines, options := enginetest.StartCluster(t)
 	publish(t, engines[0], "a", "b", "c")
 	s, err := backup.BeginSwap(t.Context(), enginetest.Connect(t, engines[0], natsconf.PartBackup), engine.StreamStatus, t.TempDir())

@@ -15,6 +15,7 @@ import (
 
 // What is put back is the file as it was, or nothing.
 func TestAPieceThatDoesNotComeNextEndsARestore(t *testing.T) {
+	t.Parallel()
 	set := makeKeys(t)
 	i := install(t, set)
 	nc := enginetest.Dial(t, i.Engine, set.Operator, nats.CustomInboxPrefix(status.InboxOperator))

@@ -16,6 +16,7 @@ import (
 )
 
 func TestAChangeThatOneNodeIsToldReachesAll(t *testing.T) {
+	t.Parallel()
 	e := enginetest.Start(t, enginetest.Options(t))
 	changes := make(chan directory.Change, 10)
 	take := func(c directory.Change) { changes <- c }

@@ -122,6 +122,7 @@ func eventually(t *testing.T, what string, holds func() bool) {
 var silent = []string{"n4"}
 
 func TestAnyNodeSpeaksForAll(t *testing.T) {
+	t.Parallel()
 	n1 := &gateway{node: "n1", users: []status.UserID{"alice", "bob"}}
 	n2 := &gateway{node: "n2", users: []status.UserID{"alice"}, refuses: true}
 	n3 := &gateway{node: "n3", users: []status.UserID{"carol"}, notReady: "starting"}
@@ -159,6 +160,7 @@ func TestAnyNodeSpeaksForAll(t *testing.T) {
 }
 
 func TestPagesHaveEverySessionOfEveryNodeOnce(t *testing.T) {
+	t.Parallel()
 	n1, n2, n3 := &gateway{node: "n1"}, &gateway{node: "n2"}, &gateway{node: "n3"}
 	for range 25 {
 		n1.users = append(n1.users, "alice")

@@ -10,6 +10,7 @@ import (
 )
 
 func TestNodesTellEachOtherWhatTheyWrite(t *testing.T) {
+	t.Parallel()
 	e := enginetest.Start(t, enginetest.Options(t))
 	_, p1 := join(t, e, &gateway{node: "n1"})
 	_, p2 := join(t, e, &gateway{node: "n2"})

@@ -38,6 +38,7 @@ func connectViewer(t *testing.T, e *engine.Engine, opts engine.Options) *nats.Co
 }
 
 func TestOperatorsAcknowledgeAndViewersChangeOnlyTheirOwnConsumers(t *testing.T) {
+	t.Parallel()
 	ctx, opts := t.Context(), enginetest.Options(t)
 	e := enginetest.Start(t, opts)
 	s, err := consumers.New(enginetest.Connect(t, e, natsconf.PartStateConsumers), engine.StreamAuditAdmin, consumers.Options{Timeout: 20 * time.Second})

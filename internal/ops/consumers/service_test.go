@@ -68,6 +68,7 @@ func create(t *testing.T, nc *nats.Conn, tail, body string) made {
 }
 
 func TestADurableConsumerIsCreatedAsAsked(t *testing.T) {
+	t.Parallel()
 	js, err := jetstream.New(serve(t, consumers.Options{}))
 	must(t, err)
 	c, err := js.CreateConsumer(t.Context(), "AUDIT", jetstream.ConsumerConfig{Durable: "d", AckPolicy: jetstream.AckExplicitPolicy, MaxDeliver: 7})
@@ -86,6 +87,7 @@ func must(t *testing.T, err error) {
 
 // A consumer that pushes sends a stream's messages to any subject of the account.
 func TestAConsumerThatPushesIsRefused(t *testing.T) {
+	t.Parallel()
 	operator := serve(t, consumers.Options{})
 	for name, config := range map[string]string{
 		"to a subject":      `"name":"x","deliver_subject":"audit.admin.kicked"`,
@@ -118,6 +120,7 @@ func TestAConsumerThatPushesIsRefused(t *testing.T) {
 }
 
 func TestOperatorsConsumersAreBounded(t *testing.T) {
+	t.Parallel()
 	operator := serve(t, consumers.Options{MaxConsumers: 3})
 	body := `{"stream_name":"AUDIT","config":{"name":"c%d","inactive_threshold":60000000000,"deliver_policy":"all","ack_policy":"none","replay_policy":"instant"}}`
 	for i := range 3 {
@@ -131,6 +134,7 @@ func TestOperatorsConsumersAreBounded(t *testing.T) {
 }
 
 func TestAServiceHasOneLife(t *testing.T) {
+	t.Parallel()
 	for name, opts := range map[string]consumers.Options{"consumers": {MaxConsumers: -1}, "timeout": {Timeout: -1}} {
 		if _, err := consumers.New(nil, "AUDIT", opts); err == nil {
 			t.Errorf("negative %s are taken", name)

@@ -11,6 +11,7 @@ import (
 )
 
 func TestThreeServersShareTheStreamsAndSealTheirCallouts(t *testing.T) {
+	t.Parallel()
 	engines, options := enginetest.StartCluster(t)
 	for i, e := range engines {
 		if !e.SealsCallouts() {
@@ -55,6 +56,7 @@ func TestThreeServersShareTheStreamsAndSealTheirCallouts(t *testing.T) {
 }
 
 func TestTheFanOutHearsOfANewLeader(t *testing.T) {
+	t.Parallel()
 	engines, _ := enginetest.StartCluster(t)
 	info, err := statusStream(t, engines[0]).Info(t.Context())
 	if err != nil {

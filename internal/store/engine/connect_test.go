@@ -33,6 +33,7 @@ func (d *door) InProcessConn() (net.Conn, error) {
 // After a restart of the server all parts stood still for ever, now and then: one
 // connection was made while another one came back.
 func TestTheEngineAnswersWhileAConnectionComesBack(t *testing.T) {
+	t.Parallel()
 	e := enginetest.Start(t, enginetest.Options(t))
 	d := &door{engine: e, entered: make(chan struct{}), opens: make(chan struct{})}
 	back, err := e.Connect(natsconf.PartEdge, nats.InProcessServer(d))

@@ -16,6 +16,7 @@ import (
 // A leader that had been alone for a moment was not ready for minutes after it: it dropped
 // what the others had not taken over, one entry a second.
 func TestALeaderThatWasAloneCatchesUp(t *testing.T) {
+	t.Parallel()
 	const (
 		alone = 300 // entries that nobody takes over
 		// More than that, and of more bytes than a leader sends at once to catch somebody up.

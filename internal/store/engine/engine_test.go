@@ -18,6 +18,7 @@ func dialOperator(t testing.TB, e *engine.Engine) *nats.Conn {
 }
 
 func TestEveryPartConnectsAlthoughTheCalloutIsOn(t *testing.T) {
+	t.Parallel()
 	e := enginetest.Start(t, enginetest.Options(t))
 	for _, part := range natsconf.Parts() {
 		if err := enginetest.Connect(t, e, part).Flush(); err != nil {

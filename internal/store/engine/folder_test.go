@@ -15,6 +15,7 @@ import (
 // A restore in a cluster failed now and then with "error creating store for stream": the
 // folder of the account went with the old stream, while the new one was being made in it.
 func TestTheFolderOfAnAccountOutlastsItsLastStream(t *testing.T) {
+	t.Parallel()
 	options := enginetest.Cluster(t, 1)
 	engines := enginetest.StartAll(t, options)
 	js, err := jetstream.New(enginetest.Connect(t, engines[0], natsconf.PartBackup))
@@ -37,6 +38,7 @@ func TestTheFolderOfAnAccountOutlastsItsLastStream(t *testing.T) {
 }
 
 func TestAServerThatStartsAgainKeepsOnePin(t *testing.T) {
+	t.Parallel()
 	engines, options := enginetest.StartCluster(t)
 	pins := func() []string {
 		found, _ := filepath.Glob(filepath.Join(options[2].StoreDir, "jetstream", natsconf.AccountStatus, "streams", ".pin-*"))

@@ -34,6 +34,7 @@ func conversations(t *testing.T, opts engine.Options) uint64 {
 // The usual cause is a start with sudo, after which a file belongs to root. Tests may run as
 // root, who can open everything but a link to itself.
 func TestABlockThatCannotBeOpenedDoesNotCostTheConversations(t *testing.T) {
+	t.Parallel()
 	opts := filled(t)
 	block := filepath.Join(opts.StoreDir, "jetstream", "STATE", "streams", "KV_directory", "msgs", "1.blk")
 	away := filepath.Join(t.TempDir(), "1.blk")
@@ -55,6 +56,7 @@ func TestABlockThatCannotBeOpenedDoesNotCostTheConversations(t *testing.T) {
 }
 
 func TestAStartWithoutTheKeyOfTheStreamsDoesNotCostTheConversations(t *testing.T) {
+	t.Parallel()
 	opts := enginetest.Options(t)
 	with := func(settings string) engine.Options {
 		o := opts
@@ -79,6 +81,7 @@ func TestAStartWithoutTheKeyOfTheStreamsDoesNotCostTheConversations(t *testing.T
 
 // The server makes the stream anew on its files then, and takes them over.
 func TestAStreamWhoseDescriptionIsDamagedIsTakenOver(t *testing.T) {
+	t.Parallel()
 	for _, key := range []string{"", "\nkey: \"the key of the streams\""} {
 		opts := enginetest.Options(t)
 		opts.Config = bytes.Replace(statuswire.DefaultNATSConfig(), []byte("sync_interval: 1s"), []byte("sync_interval: 1s"+key), 1)

@@ -61,6 +61,7 @@ func replicas(t *testing.T, e *engine.Engine) int {
 }
 
 func TestServersOfAClusterComeAndGo(t *testing.T) {
+	t.Parallel()
 	options := enginetest.Cluster(t, 1)
 	var engines []*engine.Engine
 	var started []<-chan error
@@ -215,6 +216,7 @@ func TestServersOfAClusterComeAndGo(t *testing.T) {
 // With a copied nats.conf two servers were one to the cluster: both were ready, and the third
 // one counted on a majority that was not there.
 func TestAServerWaitsWhileAnotherHasItsName(t *testing.T) {
+	t.Parallel()
 	engines, options := enginetest.StartCluster(t)
 	enginetest.Stop(t, engines[2])
 	twin := options[2]

@@ -66,6 +66,7 @@ func doesNotStart(t *testing.T, opts engine.Options) error {
 }
 
 func TestAnOldDataFolderLosesNothingToTheNewAccounts(t *testing.T) {
+	t.Parallel()
 	opts := filled(t)
 	layOutAsBefore(t, opts)
 	var log bytes.Buffer
@@ -102,6 +103,7 @@ func TestAnOldDataFolderLosesNothingToTheNewAccounts(t *testing.T) {
 }
 
 func TestAStreamInBothAccountsIsRefusedAndNotTouched(t *testing.T) {
+	t.Parallel()
 	opts := filled(t)
 	status, state := layOutAsBefore(t, opts)
 	if err := os.MkdirAll(filepath.Join(state, "MARKS"), 0o700); err != nil {
@@ -118,6 +120,7 @@ func TestAStreamInBothAccountsIsRefusedAndNotTouched(t *testing.T) {
 }
 
 func TestAClusterRefusesAnOldDataFolder(t *testing.T) {
+	t.Parallel()
 	opts := filled(t)
 	status, _ := layOutAsBefore(t, opts)
 	meta := filepath.Join(opts.StoreDir, "jetstream", "SYS", "_js_", "_meta_")
@@ -145,6 +148,7 @@ func clustered() []byte {
 
 // With a block `cluster` more in nats.conf everything stored was gone, without a word.
 func TestAClusterDoesNotBeginOnWhatAServerHasStoredAlone(t *testing.T) {
+	t.Parallel()
 	opts := filled(t)
 	alone := opts.Config
 	opts.Config = clustered()
@@ -161,6 +165,7 @@ func TestAClusterDoesNotBeginOnWhatAServerHasStoredAlone(t *testing.T) {
 // Started without its nats.conf, from another folder say, a server of a cluster was ready
 // alone, and what it acknowledged was gone when it was back among the others.
 func TestAServerOfAClusterDoesNotStartAloneOnItsStreams(t *testing.T) {
+	t.Parallel()
 	engines, options := enginetest.StartCluster(t)
 	fill(t, engines[0], 3, "c1.engine")
 	for behind := true; behind; { // each is to have all

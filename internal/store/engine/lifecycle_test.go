@@ -21,12 +21,14 @@ import (
 )
 
 func TestStopTwiceIsFine(t *testing.T) {
+	t.Parallel()
 	e := enginetest.Start(t, enginetest.Options(t))
 	enginetest.Stop(t, e)
 	enginetest.Stop(t, e)
 }
 
 func TestStopWithoutStartIsFine(t *testing.T) {
+	t.Parallel()
 	e, err := engine.New(enginetest.Options(t))
 	if err != nil {
 		t.Fatal(err)
@@ -38,6 +40,7 @@ func TestStopWithoutStartIsFine(t *testing.T) {
 }
 
 func TestAnEngineHasOneLife(t *testing.T) {
+	t.Parallel()
 	e := enginetest.Start(t, enginetest.Options(t))
 	if err := e.Start(t.Context()); !errors.Is(err, engine.ErrStarted) {
 		t.Errorf("second Start: %v", err)
@@ -52,6 +55,7 @@ func TestAnEngineHasOneLife(t *testing.T) {
 }
 
 func TestOutsideOfItsLifeAnEngineAnswersPlainly(t *testing.T) {
+	t.Parallel()
 	e, err := engine.New(enginetest.Options(t))
 	if err != nil {
 		t.Fatal(err)
@@ -86,6 +90,7 @@ func TestOutsideOfItsLifeAnEngineAnswersPlainly(t *testing.T) {
 }
 
 func TestTwoEnginesRunAtOnce(t *testing.T) {
+	t.Parallel()
 	a, b := enginetest.Start(t, enginetest.Options(t)), enginetest.Start(t, enginetest.Options(t))
 	if a.ServerID() == b.ServerID() || a.ClientURL() == b.ClientURL() {
 		t.Errorf("both are %s at %s", a.ServerID(), a.ClientURL())
@@ -97,6 +102,7 @@ func TestTwoEnginesRunAtOnce(t *testing.T) {
 }
 
 func TestStopClosesTheConnectionsOfTheParts(t *testing.T) {
+	t.Parallel()
 	e := enginetest.Start(t, enginetest.Options(t))
 	nc := enginetest.Connect(t, e, natsconf.PartFanout)
 	enginetest.Stop(t, e)
@@ -106,6 +112,7 @@ func TestStopClosesTheConnectionsOfTheParts(t *testing.T) {
 }
 
 func TestStartThatCannotListenSaysWhyAndLeavesNothing(t *testing.T) {
+	t.Parallel()
 	l, err := net.Listen("tcp", "127.0.0.1:0")
 	if err != nil {
 		t.Fatal(err)
@@ -125,6 +132,7 @@ func TestStartThatCannotListenSaysWhyAndLeavesNothing(t *testing.T) {
 }
 
 func TestStartEndsWithItsContext(t *testing.T) {
+	t.Parallel()
 	e, err := engine.New(enginetest.Options(t))
 	if err != nil {
 		t.Fatal(err)
@@ -138,6 +146,7 @@ func TestStartEndsWithItsContext(t *testing.T) {
 }
 
 func TestStopWhileStartingEndsBoth(t *testing.T) {
+	t.Parallel()
 	e, err := engine.New(enginetest.Options(t))
 	if err != nil {
 		t.Fatal(err)
@@ -152,6 +161,7 @@ func TestStopWhileStartingEndsBoth(t *testing.T) {
 }
 
 func TestARestartKeepsTheMessages(t *testing.T) {
+	t.Parallel()
 	opts := enginetest.Options(t)
 	e := enginetest.Start(t, opts)
 	ack := publish(t, enginetest.Connect(t, e, natsconf.PartBroadcaster), "ingest.c1.engine", `{"text":"hi"}`)
@@ -169,6 +179,7 @@ func TestARestartKeepsTheMessages(t *testing.T) {
 }
 
 func TestARestartBringsTheSettingsUpToDate(t *testing.T) {
+	t.Parallel()
 	opts := enginetest.Options(t)
 	e := enginetest.Start(t, opts)
 	enginetest.Stop(t, e)
@@ -183,6 +194,7 @@ func TestARestartBringsTheSettingsUpToDate(t *testing.T) {
 }
 
 func TestServerLinesGoToTheLoggerWithoutNotices(t *testing.T) {
+	t.Parallel()
 	var out logtest.Log
 	opts := enginetest.Options(t)
 	opts.Listen = "0.0.0.0:0"
@@ -202,6 +214,7 @@ func TestServerLinesGoToTheLoggerWithoutNotices(t *testing.T) {
 }
 
 func TestTheLogHasNoTokenAndNoLineForADeniedLogin(t *testing.T) {
+	t.Parallel()
 	var out logtest.Log
 	opts := enginetest.Options(t)
 	opts.Logger = slog.New(slog.NewTextHandler(&out, nil))

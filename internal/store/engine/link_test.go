@@ -23,6 +23,7 @@ import (
 var browser = netip.MustParseAddrPort("203.0.113.9:51000")
 
 func TestALinkShowsTheBrowsersAddress(t *testing.T) {
+	t.Parallel()
 	for _, c := range []struct {
 		name, from string
 		wantIP     string
@@ -103,6 +104,7 @@ func logIn(t *testing.T, e *engine.Engine, from netip.AddrPort) uint64 {
 }
 
 func TestTheCalloutSeesTheBrowsersAddressAndItsAnswerComesBack(t *testing.T) {
+	t.Parallel()
 	e := enginetest.Start(t, enginetest.Options(t))
 	requests := make(chan *nats.Msg, 1)
 	callout := enginetest.Connect(t, e, natsconf.PartCallout)
@@ -155,6 +157,7 @@ func decodePayload(t *testing.T, token []byte) string {
 }
 
 func TestManyLinksAtOnce(t *testing.T) {
+	t.Parallel()
 	e := enginetest.Start(t, enginetest.Options(t))
 	errs := make(chan error, 100)
 	for range cap(errs) {
@@ -174,6 +177,7 @@ func TestManyLinksAtOnce(t *testing.T) {
 }
 
 func TestALinkEndsWithTheServer(t *testing.T) {
+	t.Parallel()
 	e := enginetest.Start(t, enginetest.Options(t))
 	conn, _, err := e.DialLink(browser)
 	if err != nil {
@@ -194,6 +198,7 @@ func TestALinkEndsWithTheServer(t *testing.T) {
 }
 
 func TestTheProxyHeaderIsByteForByte(t *testing.T) {
+	t.Parallel()
 	const signature = "\r\n\r\n\x00\r\nQUIT\n"
 	for _, c := range []struct{ name, from, want string }{
 		{"version 4", "203.0.113.9:51000", signature + "\x21\x11\x00\x0c" + "\xcb\x00\x71\x09" + "\x00\x00\x00\x00" + "\xc7\x38" + "\x00\x00"},

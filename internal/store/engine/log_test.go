@@ -20,6 +20,7 @@ import (
 // Whoever reaches the listener can have nats-server write a line for each
 // connection, with a name of their own in it.
 func TestAFloodOfBadConnectionsWritesFewLinesAndHidesNoOther(t *testing.T) {
+	t.Parallel()
 	var out logtest.Log
 	h := loglimit.New(slog.NewTextHandler(&out, nil), loglimit.Options{Network: limit.Network})
 	defer h.Close()

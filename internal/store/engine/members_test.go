@@ -15,6 +15,7 @@ import (
 )
 
 func TestANodeThatIsGoneIsForgottenAndOneThatRunsIsNot(t *testing.T) {
+	t.Parallel()
 	engines, options := enginetest.StartCluster(t)
 	refused := func(by int, name string, want error) {
 		t.Helper()
@@ -51,6 +52,7 @@ func TestANodeThatIsGoneIsForgottenAndOneThatRunsIsNot(t *testing.T) {
 }
 
 func TestAServerAloneHasNoMembers(t *testing.T) {
+	t.Parallel()
 	e := enginetest.Start(t, enginetest.Options(t))
 	if err := e.RemoveMember(t.Context(), "n1"); !errors.Is(err, engine.ErrNoMembers) {
 		t.Error(err)

@@ -10,6 +10,7 @@ import (
 )
 
 func TestCalloutsAreSealedOnlyWhenTheyCanLeaveTheProcess(t *testing.T) {
+	t.Parallel()
 	shipped := string(statuswire.DefaultNATSConfig())
 	for _, c := range []struct {
 		name, text string
@@ -35,6 +36,7 @@ func TestCalloutsAreSealedOnlyWhenTheyCanLeaveTheProcess(t *testing.T) {
 }
 
 func TestTheNativeWebSocketIsThereWhenAskedFor(t *testing.T) {
+	t.Parallel()
 	opts := enginetest.Options(t)
 	opts.Config = append(statuswire.DefaultNATSConfig(), "\nwebsocket { listen: 127.0.0.1:-1, no_tls: true }\n"...)
 	opts.NativeWebSocket = true
@@ -48,6 +50,7 @@ func TestTheNativeWebSocketIsThereWhenAskedFor(t *testing.T) {
 }
 
 func TestOptionsThatCannotBeUsedAreRefused(t *testing.T) {
+	t.Parallel()
 	for _, c := range []struct {
 		name string
 		set  func(*engine.Options)

@@ -116,6 +116,7 @@ func (w witnessed) as(t *testing.T, variable string) (*nats.Conn, chan error) {
 }
 
 func TestEveryAllowLineOfNATSConfIsUsable(t *testing.T) {
+	t.Parallel()
 	w := startWitnessed(t)
 	users := w.Users()
 	for _, name := range slices.Sorted(maps.Keys(uses)) {
@@ -249,6 +250,7 @@ func pending(violations chan error) string {
 }
 
 func TestNATSConfDeniesEachUserWhatIsOthers(t *testing.T) {
+	t.Parallel()
 	w := startWitnessed(t)
 	for variable, denied := range map[string]struct{ publish, subscribe []string }{
 		"SERVICE_KEY": {
@@ -427,6 +429,7 @@ func TestNATSConfDeniesEachUserWhatIsOthers(t *testing.T) {
 // A queue group of browsers is theirs alone: nobody else may be a member of it, and with
 // any other name, or none, who may hear statuses hears all of them.
 func TestNobodyButTheFanOutIsInAQueueGroupOfBrowsers(t *testing.T) {
+	t.Parallel()
 	w := startWitnessed(t)
 	for variable := range w.Users() {
 		nc, violations := w.as(t, variable)
@@ -485,6 +488,7 @@ func wantViolation(t *testing.T, nc *nats.Conn, violations chan error, what, sub
 }
 
 func TestNobodyButTheServerReloads(t *testing.T) {
+	t.Parallel()
 	w := startWitnessed(t)
 	// The table above denies it to each user. Even to one without limits in SYS the
 	// server answers that it has no file to reload.
@@ -500,6 +504,7 @@ func TestNobodyButTheServerReloads(t *testing.T) {
 // What an operator asks is answered with as many messages as the answer has; a
 // service's inbox is reached without allow_responses.
 func TestAnswersOfSeveralMessagesReachWhoAsks(t *testing.T) {
+	t.Parallel()
 	w := startWitnessed(t)
 	for _, c := range []struct {
 		part, listen string
@@ -539,6 +544,7 @@ func TestAnswersOfSeveralMessagesReachWhoAsks(t *testing.T) {
 // No part may answer anywhere but into an inbox: nothing in nats.conf lets an answer
 // go where the asker has it sent, but the callout's, whom only the server asks.
 func TestOnlyTheCalloutMayAnswerWhereverItIsAsked(t *testing.T) {
+	t.Parallel()
 	e, err := engine.New(enginetest.Options(t))
 	if err != nil {
 		t.Fatal(err)

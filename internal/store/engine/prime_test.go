@@ -15,6 +15,7 @@ import (
 // answer. That happens to one server in some hundred, so the test looks for the cause: once
 // the engine has started, the subscription that was missing is there.
 func TestAnswersHaveTheirWayBackBeforeAnybodyAsks(t *testing.T) {
+	t.Parallel()
 	e := enginetest.Start(t, enginetest.Options(t))
 	check := func(when string) {
 		t.Helper()

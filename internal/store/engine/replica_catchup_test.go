@@ -44,6 +44,7 @@ func upTo(name string, last uint64) stream {
 
 // A server that had lost its folder was ready with 290 of 1,001 statuses.
 func TestAHealthyCopyIsWaitedForUntilItHasEverything(t *testing.T) {
+	t.Parallel()
 	srv, store := startBareServer(t)
 	ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
 	defer cancel()
@@ -60,6 +61,7 @@ func TestAHealthyCopyIsWaitedForUntilItHasEverything(t *testing.T) {
 }
 
 func TestWhatDoesNotComeIsNotWaitedForWithoutEnd(t *testing.T) {
+	t.Parallel()
 	srv, _ := startBareServer(t)
 	all := []stream{upTo("S", 3), upTo("elsewhere", 3)}
 	ctx, cancel := context.WithTimeout(t.Context(), time.Minute)

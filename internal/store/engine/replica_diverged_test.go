@@ -6,6 +6,7 @@ import (
 )
 
 func TestOnlyALogThatGetsShorterIsMended(t *testing.T) {
+	t.Parallel()
 	f := follower{account: "A", group: "G", name: "n1", term: 2}
 	inNextTerm := f
 	inNextTerm.term++

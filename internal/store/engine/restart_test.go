@@ -43,6 +43,7 @@ func ingest(t *testing.T, nc *nats.Conn, timeout time.Duration, data string) err
 // On a busy machine nats-server's look ends before it has begun, and it says that it
 // takes no connections. That cost a working server, and everybody's connection.
 func TestAServerThatHadNoTimeToLookIsNotTakenForOneThatFails(t *testing.T) {
+	t.Parallel()
 	srv, err := server.NewServer(&server.Options{DontListen: true, NoSigs: true, NoLog: true})
 	if err != nil {
 		t.Fatal(err)
@@ -125,6 +126,7 @@ func TestAFailedWriteShowsAndOnlyARestartEndsIt(t *testing.T) {
 // A store that fails to write its index fails for good, and nats-server tells its health
 // only when a status is to be stored: the server said that it was ready, and refused it.
 func TestAStoreThatHasFailedBesidesIsNotTakenForAGoodOne(t *testing.T) {
+	t.Parallel()
 	e := enginetest.Start(t, enginetest.Options(t))
 	e.Server().Errorf("Filestore [%s] Critical write error: %v", engine.StreamStatus, syscall.EMFILE)
 	faults := e.Inspect()
@@ -140,6 +142,7 @@ func TestAStoreThatHasFailedBesidesIsNotTakenForAGoodOne(t *testing.T) {
 }
 
 func TestStreamsWhoseFolderHasGoneBeginAnew(t *testing.T) {
+	t.Parallel()
 	opts := enginetest.Options(t)
 	opts.StoreDir = filepath.Join(opts.StoreDir, "streams")
 	e := enginetest.Start(t, opts)
@@ -169,6 +172,7 @@ func TestStreamsWhoseFolderHasGoneBeginAnew(t *testing.T) {
 }
 
 func TestAStreamThatWasDeletedIsMissedAndMadeAnew(t *testing.T) {
+	t.Parallel()
 	opts := enginetest.Options(t)
 	const may = `"$JS.API.STREAM.UPDATE.*"`
 	opts.Config = bytes.ReplaceAll(engine.DefaultOptions().Config, []byte(may), []byte(may+`, "$JS.API.STREAM.DELETE.*"`))
@@ -193,6 +197,7 @@ func TestAStreamThatWasDeletedIsMissedAndMadeAnew(t *testing.T) {
 }
 
 func TestAJetStreamThatHasShutDownShowsAndComesBack(t *testing.T) {
+	t.Parallel()
 	e := enginetest.Start(t, enginetest.Options(t))
 	if err := e.Server().ShutdownJetStream(); err != nil { // as it does when a write is not permitted
 		t.Fatal(err)
@@ -207,6 +212,7 @@ func TestAJetStreamThatHasShutDownShowsAndComesBack(t *testing.T) {
 }
 
 func TestServicesComeBackToARestartedEngine(t *testing.T) {
+	t.Parallel()
 	opts := enginetest.Options(t)
 	e := enginetest.Start(t, opts)
 	service := enginetest.Dial(t, e, opts.Keys.Service, nats.ReconnectWait(10*time.Millisecond), nats.MaxReconnects(-1))
@@ -242,6 +248,7 @@ func TestServicesComeBackToARestartedEngine(t *testing.T) {
 }
 
 func TestARestartThatCannotBeIsTriedAgain(t *testing.T) {
+	t.Parallel()
 	opts := enginetest.Options(t)
 	opts.StoreDir = filepath.Join(opts.StoreDir, "streams")
 	e := enginetest.Start(t, opts)
@@ -266,6 +273,7 @@ func TestARestartThatCannotBeIsTriedAgain(t *testing.T) {
 }
 
 func TestARestartOutsideOfItsLifeIsRefused(t *testing.T) {
+	t.Parallel()
 	e, err := engine.New(enginetest.Options(t))
 	if err != nil {
 		t.Fatal(err)

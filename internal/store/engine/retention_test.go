@@ -55,6 +55,7 @@ func refused(t *testing.T, opts engine.Options) *streams.ShrinkError {
 }
 
 func TestALowerLimitThatDropsNothingNeedsNoFlag(t *testing.T) {
+	t.Parallel()
 	opts := enginetest.Options(t)
 	e := enginetest.Start(t, opts)
 	fill(t, e, 7, "c1.engine", "c1.tool", "c2.engine")
@@ -76,6 +77,7 @@ func TestALowerLimitThatDropsNothingNeedsNoFlag(t *testing.T) {
 }
 
 func TestALimitPerSubjectOneTooLowIsRefusedAndThenDropsTheOldestOfEach(t *testing.T) {
+	t.Parallel()
 	opts := enginetest.Options(t)
 	e := enginetest.Start(t, opts)
 	fill(t, e, 7, "c1.engine", "c1.tool")
@@ -113,6 +115,7 @@ func TestALimitPerSubjectOneTooLowIsRefusedAndThenDropsTheOldestOfEach(t *testin
 }
 
 func TestABytesLimitOneTooLowIsRefusedAndThenDropsTheOldest(t *testing.T) {
+	t.Parallel()
 	opts := enginetest.Options(t)
 	e := enginetest.Start(t, opts)
 	nc := enginetest.Connect(t, e, natsconf.PartBroadcaster)
@@ -202,6 +205,7 @@ func TestALowerAgeLimitHoldsAtOnceAndForWhatComesLater(t *testing.T) {
 }
 
 func TestEveryLimitThatDropsSomethingIsNamedAtOnce(t *testing.T) {
+	t.Parallel()
 	opts := enginetest.Options(t)
 	e := enginetest.Start(t, opts)
 	nc := enginetest.Connect(t, e, natsconf.PartBroadcaster)

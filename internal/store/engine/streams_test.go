@@ -50,6 +50,7 @@ func next(t *testing.T, sub *nats.Subscription) *nats.Msg {
 
 // The way of a status, with a broadcaster that only forwards.
 func TestAStatusIsMappedStoredAcknowledgedAndRepublished(t *testing.T) {
+	t.Parallel()
 	e := enginetest.Start(t, enginetest.Options(t))
 	live := subscribe(t, enginetest.Connect(t, e, natsconf.PartFanout), "status.*.*")
 	broadcaster := enginetest.Connect(t, e, natsconf.PartBroadcaster)
@@ -91,6 +92,7 @@ func TestAStatusIsMappedStoredAcknowledgedAndRepublished(t *testing.T) {
 }
 
 func TestTheStreamsAreAsDesigned(t *testing.T) {
+	t.Parallel()
 	opts := enginetest.Options(t)
 	opts.Retention = streams.Retention{MaxAge: time.Hour, MaxBytes: 1 << 22, MaxPerSubject: 7}
 	e := enginetest.Start(t, opts)
@@ -142,6 +144,7 @@ func TestTheStreamsAreAsDesigned(t *testing.T) {
 }
 
 func TestAuditEventsAreStored(t *testing.T) {
+	t.Parallel()
 	e := enginetest.Start(t, enginetest.Options(t))
 	for subject, want := range map[string]string{"audit.denied": engine.StreamAudit, "audit.admin.kicked": engine.StreamAuditAdmin} {
 		if ack := publish(t, enginetest.Connect(t, e, natsconf.PartAudit), subject, "{}"); ack.Stream != want {
@@ -151,6 +154,7 @@ func TestAuditEventsAreStored(t *testing.T) {
 }
 
 func TestTheDirectoryPartReadsWritesAndWatches(t *testing.T) {
+	t.Parallel()
 	e := enginetest.Start(t, enginetest.Options(t))
 	js, err := jetstream.New(enginetest.Connect(t, e, natsconf.PartDirectory))
 	if err != nil {
@@ -195,6 +199,7 @@ func TestTheDirectoryPartReadsWritesAndWatches(t *testing.T) {
 }
 
 func TestTheAdminPartPurgesOneConversation(t *testing.T) {
+	t.Parallel()
 	e := enginetest.Start(t, enginetest.Options(t))
 	broadcaster := enginetest.Connect(t, e, natsconf.PartBroadcaster)
 	publish(t, broadcaster, "ingest.c1.engine", "{}")

@@ -47,6 +47,7 @@ func randomStatus(rng *rand.Rand, conversations int) *nats.Msg {
 
 // Many replays at once bring exactly what each brings alone.
 func TestACrowdGetsWhatEachGetsAlone(t *testing.T) {
+	t.Parallel()
 	for _, c := range []struct {
 		name       string
 		perSubject int64
@@ -122,6 +123,7 @@ func limit(t *testing.T, nc *nats.Conn, st jetstream.Stream, perSubject, most in
 // While statuses come and retention drops others, whatever was stored is brought
 // or reported, and in order.
 func TestACrowdOnAStreamThatMoves(t *testing.T) {
+	t.Parallel()
 	for _, c := range []struct {
 		name       string
 		perSubject int64

@@ -54,6 +54,7 @@ func batch(t *testing.T, r *history.Reader, at streampos.Position) history.Batch
 
 // The new stream has more than the old one had: no sequence tells.
 func TestAPlaceInAStreamThatWasMadeAnew(t *testing.T) {
+	t.Parallel()
 	nc, _ := startStream(t)
 	r := history.NewReader(nc)
 	last := store(t, nc, "status.c1.engine", "status.c1.engine", "status.c1.tool")
@@ -102,6 +103,7 @@ func TestAPlaceInAStreamThatWasMadeAnew(t *testing.T) {
 // A snapshot that says a later epoch than it is of would hide the new stream's
 // beginning; the other way round it is only read twice.
 func TestASnapshotIsNeverOfAnOlderEpochThanItSays(t *testing.T) {
+	t.Parallel()
 	nc, _ := startStream(t)
 	r := history.NewReader(nc)
 	store(t, nc, "status.c1.engine")
@@ -132,6 +134,7 @@ func TestASnapshotIsNeverOfAnOlderEpochThanItSays(t *testing.T) {
 }
 
 func TestTheEpochOutlivesTheServerAndItsConfiguration(t *testing.T) {
+	t.Parallel()
 	dir := t.TempDir()
 	run := func(use func(nc *nats.Conn, js jetstream.JetStream)) {
 		s, err := server.NewServer(&server.Options{JetStream: true, StoreDir: dir, DontListen: true, NoSigs: true, NoLog: true})

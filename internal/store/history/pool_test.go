@@ -42,6 +42,7 @@ func nothing(t *testing.T, m *nats.Msg) {
 }
 
 func TestBatchesAtOnceAreBoundedByTheConnections(t *testing.T) {
+	t.Parallel()
 	h := hold(t)
 	second := connectTo(t, h.server)
 	r := history.NewReader(h.nc, second)
@@ -83,6 +84,7 @@ func TestBatchesAtOnceAreBoundedByTheConnections(t *testing.T) {
 }
 
 func TestSmallReadsDoNotWaitForBatches(t *testing.T) {
+	t.Parallel()
 	h := hold(t)
 	r := history.NewReader(h.nc)
 	batch := make(chan error, 1)
@@ -109,6 +111,7 @@ func TestSmallReadsDoNotWaitForBatches(t *testing.T) {
 }
 
 func TestWhoWaitsForAConnectionGivesUpWithItsContext(t *testing.T) {
+	t.Parallel()
 	h := hold(t)
 	r := history.NewReader(h.nc)
 	batch := make(chan error, 1)

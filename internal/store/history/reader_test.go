@@ -49,6 +49,7 @@ func TestSnapshotIsTheLastStatusOfEachCategoryInOrder(t *testing.T) {
 }
 
 func TestSnapshotOfAnEmptyConversationIsTrueUpToTheStreamsLast(t *testing.T) {
+	t.Parallel()
 	nc, st := startStream(t)
 	want := func(when string, upTo uint64) {
 		t.Helper()
@@ -71,6 +72,7 @@ func TestSnapshotOfAnEmptyConversationIsTrueUpToTheStreamsLast(t *testing.T) {
 }
 
 func TestSnapshotLargerThanOneAnswerIsTrueAtOneSequence(t *testing.T) {
+	t.Parallel()
 	nc, _ := startStream(t)
 	const categories = 60 // of 64 KiB: four answers of 1 MiB
 	text := bytes.Repeat([]byte("x"), 64<<10)
@@ -116,6 +118,7 @@ func TestSnapshotLargerThanOneAnswerIsTrueAtOneSequence(t *testing.T) {
 }
 
 func TestHeadersOfThePublisherStayAndForgedOnesAreNotBelieved(t *testing.T) {
+	t.Parallel()
 	nc, _ := startStream(t)
 	m := nats.NewMsg("status.c1.engine")
 	m.Header.Set("Nats-Msg-Id", "c1.engine.17")
@@ -140,6 +143,7 @@ func TestHeadersOfThePublisherStayAndForgedOnesAreNotBelieved(t *testing.T) {
 
 // It was taken for the server's last word, and ended what was read.
 func TestAPublishersOwnStatusHeaderEndsNothing(t *testing.T) {
+	t.Parallel()
 	nc, _ := startStream(t)
 	for i, code := range []string{"204", "404", "503"} {
 		m := nats.NewMsg("status.c1.engine")
@@ -154,6 +158,7 @@ func TestAPublishersOwnStatusHeaderEndsNothing(t *testing.T) {
 }
 
 func TestLastSequences(t *testing.T) {
+	t.Parallel()
 	nc, _ := startStream(t)
 	store(t, nc, "status.c1.tool", "status.c1.engine", "status.c2.engine", "status.c1.tool")
 	for _, c := range []struct {
@@ -173,6 +178,7 @@ func TestLastSequences(t *testing.T) {
 }
 
 func TestTooManySubjectsIsAnErrorOfItsOwn(t *testing.T) {
+	t.Parallel()
 	nc, _ := startStream(t)
 	for i := range 1025 {
 		nc.Publish(fmt.Sprintf("status.c%d.engine", i), []byte("{}"))
@@ -184,6 +190,7 @@ func TestTooManySubjectsIsAnErrorOfItsOwn(t *testing.T) {
 }
 
 func TestWithoutTheStreamItIsUnavailable(t *testing.T) {
+	t.Parallel()
 	r := history.NewReader(startServer(t))
 	if _, err := r.Snapshot(t.Context(), "c1"); !errors.Is(err, history.ErrUnavailable) {
 		t.Errorf("Snapshot: %v, want ErrUnavailable", err)
@@ -194,6 +201,7 @@ func TestWithoutTheStreamItIsUnavailable(t *testing.T) {
 }
 
 func TestARefusalKeepsTheServersWords(t *testing.T) {
+	t.Parallel()
 	nc := startServer(t)
 	sub, err := nc.Subscribe("$JS.API.DIRECT.GET.STATUS", func(m *nats.Msg) {
 		m.RespondMsg(&nats.Msg{Header: nats.Header{"Status": {"408"}, "Description": {"Bad Request"}}})
@@ -210,6 +218,7 @@ func TestARefusalKeepsTheServersWords(t *testing.T) {
 }
 
 func TestAReaderGivesUpWithItsContext(t *testing.T) {
+	t.Parallel()
 	nc := startServer(t)
 	sub, err := nc.SubscribeSync("$JS.API.DIRECT.GET.STATUS") // hears and never answers
 	if err != nil {

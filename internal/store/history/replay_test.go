@@ -67,6 +67,7 @@ func place(after uint64, seen ...any) streampos.Position {
 }
 
 func TestReplayBringsWhatIsWanted(t *testing.T) {
+	t.Parallel()
 	nc, _ := startStream(t)
 	for _, m := range []struct {
 		subject, priority string
@@ -133,6 +134,7 @@ func TestReplayBringsWhatIsWanted(t *testing.T) {
 }
 
 func TestReplayGoesOnWithWhatHasCome(t *testing.T) {
+	t.Parallel()
 	nc, _ := startStream(t)
 	store(t, nc, "status.c1.engine", "status.c1.tool")
 	p := history.NewReader(nc).Replay(history.Query{Conversation: "c1", Place: place(0, "tool", 2)})
@@ -146,6 +148,7 @@ func TestReplayGoesOnWithWhatHasCome(t *testing.T) {
 }
 
 func TestReplayReadsFromWhereTheLeastIsKnown(t *testing.T) {
+	t.Parallel()
 	for _, c := range []struct {
 		name string
 		then []string // behind one of tool and one of engine, which is known
@@ -165,6 +168,7 @@ func TestReplayReadsFromWhereTheLeastIsKnown(t *testing.T) {
 }
 
 func TestReplayDoesNotChangeTheCallersPlace(t *testing.T) {
+	t.Parallel()
 	nc, st := startStream(t)
 	store(t, nc, "status.c1.engine", "status.c1.tool")
 	purgeUpTo(t, st, 2)
@@ -177,6 +181,7 @@ func TestReplayDoesNotChangeTheCallersPlace(t *testing.T) {
 }
 
 func TestReplaySince(t *testing.T) {
+	t.Parallel()
 	nc, st := startStream(t)
 	var times []time.Time
 	for i := range 6 {
@@ -212,6 +217,7 @@ func TestReplaySince(t *testing.T) {
 
 // A category that was quiet for long must not make the replay read everything.
 func TestAQuietCategoryDoesNotMakeItReadEverything(t *testing.T) {
+	t.Parallel()
 	nc, _ := startStream(t)
 	store(t, nc, "status.c1.info")
 	for range 1000 {
@@ -225,6 +231,7 @@ func TestAQuietCategoryDoesNotMakeItReadEverything(t *testing.T) {
 }
 
 func TestReplayInPagesBringsEachOnce(t *testing.T) {
+	t.Parallel()
 	nc, _ := startStream(t)
 	var want []uint64
 	for i := range 2500 {
@@ -260,6 +267,7 @@ func TestReplayInPagesBringsEachOnce(t *testing.T) {
 // A batch goes to a browser's queue as a whole, so it is bounded in bytes too. A
 // deleted message is passed over.
 func TestReplayOfLargeStatusesComesInSmallBatches(t *testing.T) {
+	t.Parallel()
 	nc, st := startStream(t)
 	text := bytes.Repeat([]byte("x"), 16<<10)
 	const stored, deleted = 450, 100
@@ -297,6 +305,7 @@ func TestReplayOfLargeStatusesComesInSmallBatches(t *testing.T) {
 }
 
 func TestAPlaceAheadOfTheStream(t *testing.T) {
+	t.Parallel()
 	nc, _ := startStream(t)
 	r := history.NewReader(nc)
 	for _, stored := range []int{0, 3} {
@@ -315,6 +324,7 @@ func TestAPlaceAheadOfTheStream(t *testing.T) {
 }
 
 func TestReplayWithoutTheStreamIsUnavailable(t *testing.T) {
+	t.Parallel()
 	r := history.NewReader(startServer(t))
 	if _, err := r.Replay(history.Query{Conversation: "c1"}).Next(t.Context(), 10); !errors.Is(err, history.ErrUnavailable) {
 		t.Errorf("err = %v, want ErrUnavailable", err)

@@ -107,6 +107,7 @@ func (r *replica) send(m *nats.Msg, seq uint64) {
 // A batch may be answered by another server than the one that said what is new,
 // and that server may not have all of it yet: then it is not the end.
 func TestAReplicaThatLagsIsNotTakenForTheEnd(t *testing.T) {
+	t.Parallel()
 	for _, shared := range []bool{false, true} {
 		t.Run(fmt.Sprintf("shared %v", shared), func(t *testing.T) { testAReplicaThatLags(t, shared) })
 	}
@@ -146,6 +147,7 @@ func testAReplicaThatLags(t *testing.T, shared bool) {
 
 // Which status is the first one since then is asked of any replica too.
 func TestAReplicaThatKnowsOfNothingSinceThenHidesNothing(t *testing.T) {
+	t.Parallel()
 	nc, _ := startServerWith(t, false)
 	r := &replica{holds: 9, says: 9} // single messages it never has
 	r.serve(t, nc)
@@ -157,6 +159,7 @@ func TestAReplicaThatKnowsOfNothingSinceThenHidesNothing(t *testing.T) {
 }
 
 func TestNobodyIsToldLessThanTheNodeHasHeardOf(t *testing.T) {
+	t.Parallel()
 	nc, _ := startServerWith(t, false)
 	for _, c := range []struct {
 		name          string
@@ -185,6 +188,7 @@ func TestNobodyIsToldLessThanTheNodeHasHeardOf(t *testing.T) {
 // A stream that is restored from a backup is still the one that was created then,
 // and what was stored after the backup is not in it.
 func TestSegmentsDoNotSurviveARestore(t *testing.T) {
+	t.Parallel()
 	nc, _ := startServerWith(t, false)
 	r := &replica{holds: 90, says: 90, text: "old"}
 	r.serve(t, nc)
@@ -205,6 +209,7 @@ func TestSegmentsDoNotSurviveARestore(t *testing.T) {
 }
 
 func TestARangeIsSharedOnlySoFar(t *testing.T) {
+	t.Parallel()
 	nc, _ := startServerWith(t, false)
 	r := &replica{holds: 60_100, says: 60_100}
 	r.serve(t, nc)
@@ -223,6 +228,7 @@ func TestARangeIsSharedOnlySoFar(t *testing.T) {
 
 // A batch holds the stream's lock: one that takes long is followed by smaller ones.
 func TestAfterASlowBatchTheNextIsSmaller(t *testing.T) {
+	t.Parallel()
 	nc, _ := startServerWith(t, false)
 	r := &replica{holds: 500, says: 500, slow: 5 * time.Millisecond}
 	r.serve(t, nc)

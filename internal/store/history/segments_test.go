@@ -84,6 +84,7 @@ func want(conversations, n, c int) (seqs []uint64) {
 }
 
 func TestManyReplaysReadTheirRangeOnce(t *testing.T) {
+	t.Parallel()
 	nc, server := startServerWith(t, true)
 	addStream(t, nc)
 	const conversations, n = 100, 3000
@@ -115,6 +116,7 @@ func TestManyReplaysReadTheirRangeOnce(t *testing.T) {
 }
 
 func TestALoneReplayReadsNothingOfOthers(t *testing.T) {
+	t.Parallel()
 	nc, server := startServerWith(t, true)
 	addStream(t, nc)
 	const conversations, n = 10, 3000
@@ -131,6 +133,7 @@ func TestALoneReplayReadsNothingOfOthers(t *testing.T) {
 }
 
 func TestWhenManyHaveAskedTheRangeIsShared(t *testing.T) {
+	t.Parallel()
 	nc, server := startServerWith(t, true)
 	addStream(t, nc)
 	const conversations, n = 100, 1000
@@ -151,6 +154,7 @@ func TestWhenManyHaveAskedTheRangeIsShared(t *testing.T) {
 }
 
 func TestARangeThatIsTooLongIsNotShared(t *testing.T) {
+	t.Parallel()
 	nc, server := startServerWith(t, true)
 	addStream(t, nc)
 	const conversations, n = 10, 3000
@@ -170,6 +174,7 @@ func TestARangeThatIsTooLongIsNotShared(t *testing.T) {
 }
 
 func TestSegmentsAreBounded(t *testing.T) {
+	t.Parallel()
 	nc, server := startServerWith(t, true)
 	addStream(t, nc)
 	const conversations, each, limit = 30, 150, 200 << 10
@@ -217,6 +222,7 @@ func TestSegmentsAreBounded(t *testing.T) {
 // A conversation that is deleted takes its statuses with it, and a segment must
 // not bring them back for long, not even when it is in use all the time.
 func TestWhatIsPurgedIsNotHandedOutForLong(t *testing.T) {
+	t.Parallel()
 	nc, st := startStream(t)
 	const life = 300 * time.Millisecond
 	old := store(t, nc, "status.c2.engine", "status.c1.engine", "status.c1.engine", "status.c1.tool", "status.c2.engine")
@@ -252,6 +258,7 @@ func TestWhatIsPurgedIsNotHandedOutForLong(t *testing.T) {
 }
 
 func TestSegmentsDoNotSurviveTheirStream(t *testing.T) {
+	t.Parallel()
 	nc, _ := startStream(t)
 	r := history.NewReader(nc)
 	r.ShareAtOnce()
@@ -278,6 +285,7 @@ func TestSegmentsDoNotSurviveTheirStream(t *testing.T) {
 }
 
 func TestNobodySharesAHeader(t *testing.T) {
+	t.Parallel()
 	nc, _ := startStream(t)
 	for range 50 {
 		storeMsg(t, nc, &nats.Msg{Subject: "status.c1.engine", Header: nats.Header{"X-One": {"1"}, "X-Three": {"1", "2", "3"}}})
@@ -307,6 +315,7 @@ func TestNobodySharesAHeader(t *testing.T) {
 // Who reads a segment for all may go; the others then read it themselves, and
 // each waits only as long as it wants to.
 func TestWhoWaitsForASegmentDoesNotDependOnItsReader(t *testing.T) {
+	t.Parallel()
 	nc, _ := startServerWith(t, false)
 	f := &replica{holds: 5, says: 5, held: make(chan *nats.Msg, 10)}
 	f.serve(t, nc)

@@ -12,6 +12,7 @@ import (
 )
 
 func TestTruncatedAtTheBeginningOfTheStream(t *testing.T) {
+	t.Parallel()
 	nc, st := startStream(t)
 	store(t, nc, "status.c1.engine", "status.c2.engine", "status.c1.tool", "status.c2.tool", "status.c1.engine") // 1 to 5
 	store(t, nc, "status.c2.engine", "status.c2.engine", "status.c1.tool", "status.c1.info")                     // 6 to 9
@@ -58,6 +59,7 @@ func TestTruncatedAtTheBeginningOfTheStream(t *testing.T) {
 }
 
 func TestTruncatedWhenNothingIsLeft(t *testing.T) {
+	t.Parallel()
 	nc, st := startStream(t)
 	store(t, nc, "status.c1.engine", "status.c1.engine", "status.c2.engine")
 	last := storedAt(t, st, 3)
@@ -83,6 +85,7 @@ func TestTruncatedWhenNothingIsLeft(t *testing.T) {
 }
 
 func TestTruncatedByTheLimitPerSubject(t *testing.T) {
+	t.Parallel()
 	nc, st := startStream(t)
 	cfg := st.CachedInfo().Config
 	cfg.MaxMsgsPerSubject = 3
@@ -133,6 +136,7 @@ func TestTruncatedByTheLimitPerSubject(t *testing.T) {
 // Retention goes on while a replay is under way: what it overtakes is reported,
 // what it only follows is not.
 func TestTruncatedInTheMiddle(t *testing.T) {
+	t.Parallel()
 	nc, st := startStream(t)
 	for range 10 {
 		store(t, nc, "status.c1.engine")
@@ -167,6 +171,7 @@ func TestTruncatedInTheMiddle(t *testing.T) {
 }
 
 func TestTruncatedByAgeAndBySize(t *testing.T) {
+	t.Parallel()
 	for _, c := range []struct {
 		name  string
 		limit func(*jetstream.StreamConfig)
@@ -225,6 +230,7 @@ func storedAt(t *testing.T, st jetstream.Stream, seq uint64) time.Time {
 // What was read was there while it was read, also if it has been dropped since: which of
 // the two is older is a matter of moments.
 func TestTheOlderMessageIsTheOneThatCameFirst(t *testing.T) {
+	t.Parallel()
 	for _, c := range []struct{ a, b, want uint64 }{{0, 0, 0}, {0, 4, 4}, {4, 0, 4}, {3, 4, 3}, {4, 3, 3}, {4, 4, 4}} {
 		if got := history.Older(history.Message{Sequence: c.a}, history.Message{Sequence: c.b}); got.Sequence != c.want {
 			t.Errorf("of %d and %d: %d, want %d", c.a, c.b, got.Sequence, c.want)

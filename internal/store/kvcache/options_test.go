@@ -8,6 +8,7 @@ import (
 )
 
 func TestBadOptionsAreRefused(t *testing.T) {
+	t.Parallel()
 	for name, opts := range map[string]kvcache.Options{
 		"a negative timeout":        {WriteTimeout: -1},
 		"a heartbeat of a minute":   {Heartbeat: time.Minute},

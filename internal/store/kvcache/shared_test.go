@@ -91,6 +91,7 @@ func stopWatches(t *testing.T, e *engine.Engine) {
 }
 
 func TestWhatAnotherServerHasWrittenIsFoundBeforeItIsSeen(t *testing.T) {
+	t.Parallel()
 	e := start(t)
 	here, _ := open(t, e, silent)
 	put(t, here, "old", "one")
@@ -143,6 +144,7 @@ func TestStrangersCannotKeepTheLeaderBusy(t *testing.T) {
 }
 
 func TestWhoStoodStillLoadsAnewBeforeItAnswers(t *testing.T) {
+	t.Parallel()
 	e := start(t)
 	here, _ := open(t, e, silent)
 	put(t, here, "access", "yes")
@@ -159,6 +161,7 @@ func TestWhoStoodStillLoadsAnewBeforeItAnswers(t *testing.T) {
 }
 
 func TestAChangeHoldsWhereTheWatchIsBroken(t *testing.T) {
+	t.Parallel()
 	e := start(t)
 	var tell kvcache.Written
 	here, _ := open(t, e, func(heard kvcache.Written) kvcache.Written {
@@ -178,6 +181,7 @@ func TestAChangeHoldsWhereTheWatchIsBroken(t *testing.T) {
 
 // A member who had just been added on another server was not removed, and nobody was told.
 func TestAChangeIsOfWhatAnotherServerHasJustWritten(t *testing.T) {
+	t.Parallel()
 	e := start(t)
 	here, _ := open(t, e, silent)
 	put(t, here, "members", "alice")
@@ -205,6 +209,7 @@ func TestAChangeIsOfWhatAnotherServerHasJustWritten(t *testing.T) {
 }
 
 func TestAWriteGoesOnWhereTheWatchIsBroken(t *testing.T) {
+	t.Parallel()
 	e := start(t)
 	here, _ := open(t, e, silent)
 	put(t, here, "members", "alice")
@@ -217,6 +222,7 @@ func TestAWriteGoesOnWhereTheWatchIsBroken(t *testing.T) {
 }
 
 func TestManyWhoAskForTheSameShareAnAnswer(t *testing.T) {
+	t.Parallel()
 	e := start(t)
 	b, nc := open(t, e, silent)
 	asked := nc.Stats().OutMsgs

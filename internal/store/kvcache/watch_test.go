@@ -13,6 +13,7 @@ import (
 // A load that was under way when the server stood still, or lost its connection, does not
 // count. That may happen to several in a row, and then no other reason need ever come.
 func TestEachLoadThatIsOvertakenIsFollowedByAnother(t *testing.T) {
+	t.Parallel()
 	const overtaken = 3
 	e := start(t)
 	there, _ := open(t, e, silent)

@@ -32,6 +32,7 @@ func alone(t *testing.T, opts kvcache.Options) (*kvcache.Bucket[string], *logtes
 
 // Otherwise each write would take seconds, and have the bucket read anew.
 func TestAWriteIsDoneWhenTheViewShowsIt(t *testing.T) {
+	t.Parallel()
 	b, log := alone(t, kvcache.Options{})
 	for i := range 50 {
 		text := fmt.Sprint(i)
@@ -50,6 +51,7 @@ func TestAWriteIsDoneWhenTheViewShowsIt(t *testing.T) {
 }
 
 func TestOfManyWritesEachHasItsOwnEnd(t *testing.T) {
+	t.Parallel()
 	b, log := alone(t, kvcache.Options{Window: 2})
 	put(t, b, "kept", "old")
 	refused := errors.New("no")
@@ -80,6 +82,7 @@ func TestOfManyWritesEachHasItsOwnEnd(t *testing.T) {
 
 // Of thirty members that three servers added at once, one was refused.
 func TestAWriteIsNotGivenUpWhileAnotherServerIsQuicker(t *testing.T) {
+	t.Parallel()
 	e := start(t)
 	here, _ := open(t, e, silent)
 	there, _ := open(t, e, silent)

@@ -12,6 +12,7 @@ import (
 func fails(w http.ResponseWriter, _ *http.Request) { w.WriteHeader(http.StatusInternalServerError) }
 
 func TestABackEndThatIsDownIsLeftAloneAndEverythingLookedAtWhenItIsBack(t *testing.T) {
+	t.Parallel()
 	b := newTeam(t)
 	s, heard := b.started()
 	if _, err := s.Ask(t.Context(), aliceC1); err != nil {
@@ -47,6 +48,7 @@ func TestABackEndThatIsDownIsLeftAloneAndEverythingLookedAtWhenItIsBack(t *testi
 
 // Who finds a question on which the back end fails has nobody else refused.
 func TestOneQuestionThatFailsTakesNothingFromOthers(t *testing.T) {
+	t.Parallel()
 	b := newTeam(t)
 	s, heard := b.started()
 	if _, err := s.Ask(t.Context(), aliceC1); err != nil {
@@ -74,6 +76,7 @@ func TestOneQuestionThatFailsTakesNothingFromOthers(t *testing.T) {
 
 // What was answered last need not have an answer for ever.
 func TestABackEndIsUpAgainWhenItAnswersWhatSomebodyAsks(t *testing.T) {
+	t.Parallel()
 	b := newTeam(t)
 	s, heard := b.started()
 	if _, err := s.Ask(t.Context(), aliceC1); err != nil {
@@ -96,6 +99,7 @@ func TestABackEndIsUpAgainWhenItAnswersWhatSomebodyAsks(t *testing.T) {
 }
 
 func TestABackEndThatIsAwayAtTheStartIsWaitedFor(t *testing.T) {
+	t.Parallel()
 	b := newTeam(t)
 	b.answers(fails)
 	s, heard := b.source(), make(changes, 100)

@@ -26,6 +26,7 @@ func change(t testing.TB, by, id, body string) http.Header {
 }
 
 func TestASignedChangeIsTold(t *testing.T) {
+	t.Parallel()
 	s, heard := newTeam(t).started()
 	for body, want := range map[string]directory.Change{
 		`{"conversation":"c1"}`: {Conversation: "c1"},
@@ -45,6 +46,7 @@ func TestASignedChangeIsTold(t *testing.T) {
 }
 
 func TestWhatIsNotSignedOrWasHereIsNotTold(t *testing.T) {
+	t.Parallel()
 	b := newTeam(t)
 	s, heard := b.started()
 	const body = `{"conversation":"c1"}`
@@ -72,6 +74,7 @@ func TestWhatIsNotSignedOrWasHereIsNotTold(t *testing.T) {
 // A secret is replaced while questions and changes come: the new one beside the old one,
 // then alone. In between the file is half written, and open to all.
 func TestASecretIsReplacedWhileItRuns(t *testing.T) {
+	t.Parallel()
 	b := newTeam(t)
 	s, heard := b.started()
 	known := func(by string) bool {
@@ -110,6 +113,7 @@ func TestASecretIsReplacedWhileItRuns(t *testing.T) {
 }
 
 func TestAnAuthorityIsReplacedWhileItRuns(t *testing.T) {
+	t.Parallel()
 	b := newTeam(t)
 	s, _ := b.started()
 	if _, err := s.Ask(t.Context(), aliceC1); err != nil {

@@ -10,6 +10,7 @@ import (
 )
 
 func TestWhoComesAndGoesIsAskedForEverythingLessAndLessOften(t *testing.T) {
+	t.Parallel()
 	begin := time.Now()
 	for _, tt := range []struct {
 		name string
@@ -42,6 +43,7 @@ func TestWhoComesAndGoesIsAskedForEverythingLessAndLessOften(t *testing.T) {
 }
 
 func TestABackEndThatWasAwayWhileNobodyAskedIsNoticed(t *testing.T) {
+	t.Parallel()
 	b := newTeam(t)
 	_, heard := b.started(func(o *httpsource.Options) { o.Alive = 10 * time.Millisecond })
 	b.Down()

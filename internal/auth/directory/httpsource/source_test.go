@@ -25,6 +25,7 @@ var (
 )
 
 func TestTheBackEndDecides(t *testing.T) {
+	t.Parallel()
 	b := newTeam(t)
 	s := b.source()
 	for q, want := range map[directory.Question]directory.Answer{
@@ -47,6 +48,7 @@ func TestTheBackEndDecides(t *testing.T) {
 }
 
 func TestABackEndNeedNotHaveLists(t *testing.T) {
+	t.Parallel()
 	b := newTeam(t)
 	b.answers(func(w http.ResponseWriter, _ *http.Request) { w.WriteHeader(http.StatusNotImplemented) })
 	if _, err := b.source().OfUser(t.Context(), "alice", 10); !errors.Is(err, directory.ErrElsewhere) {
@@ -56,6 +58,7 @@ func TestABackEndNeedNotHaveLists(t *testing.T) {
 
 // Whatever goes wrong is an error, which is passing: nobody is let in, or out, for it.
 func TestWhatIsNoAnswerIsPassing(t *testing.T) {
+	t.Parallel()
 	b := newTeam(t)
 	patient := b.source(func(o *httpsource.Options) { o.Retry = time.Hour }) // one trial, and it never counts as down
 	hasty := b.source(func(o *httpsource.Options) { o.Retry, o.Timeout = time.Hour, 100*time.Millisecond })
@@ -116,6 +119,7 @@ func TestWhatIsNoAnswerIsPassing(t *testing.T) {
 }
 
 func TestACertificateOfNobodyKnownIsNotBelieved(t *testing.T) {
+	t.Parallel()
 	b := newTeam(t)
 	s := b.source(func(o *httpsource.Options) { o.CAFile = "" })
 	if got, err := s.Ask(t.Context(), aliceC1); err == nil || got.Yes || !strings.Contains(err.Error(), "certificate") {
@@ -127,6 +131,7 @@ func TestACertificateOfNobodyKnownIsNotBelieved(t *testing.T) {
 }
 
 func TestABackEndThatAnswersEverybodyIsToldByTheCheck(t *testing.T) {
+	t.Parallel()
 	b := newTeam(t)
 	b.answers(func(w http.ResponseWriter, _ *http.Request) { _, _ = io.WriteString(w, `{"allowed":false}`) })
 	if err := b.source().Check(t.Context()); err == nil || errors.Is(err, directory.ErrUnavailable) || !strings.Contains(err.Error(), "verify webhook-signature") {
@@ -135,6 +140,7 @@ func TestABackEndThatAnswersEverybodyIsToldByTheCheck(t *testing.T) {
 }
 
 func TestNoMoreQuestionsAreUnderWayThanIsSaid(t *testing.T) {
+	t.Parallel()
 	b := newTeam(t)
 	s := b.source(func(o *httpsource.Options) { o.Connections = 3 })
 	var mu sync.Mutex
@@ -179,6 +185,7 @@ func TestNoMoreQuestionsAreUnderWayThanIsSaid(t *testing.T) {
 
 // A back end closes what is idle when it likes, and so at the very moment of a question.
 func TestAConnectionThatWasClosedMeanwhileCostsNoQuestion(t *testing.T) {
+	t.Parallel()
 	b := newTeam(t)
 	s := b.source()
 	for range 20 {
@@ -190,6 +197,7 @@ func TestAConnectionThatWasClosedMeanwhileCostsNoQuestion(t *testing.T) {
 }
 
 func TestBadOptionsAreRefused(t *testing.T) {
+	t.Parallel()
 	b := newTeam(t)
 	for want, change := range map[string]func(*httpsource.Options){
 		"the backend url is missing":               func(o *httpsource.Options) { o.URL = "" },

@@ -12,6 +12,7 @@ import (
 )
 
 func TestATeamsBackEndIsADirectory(t *testing.T) {
+	t.Parallel()
 	directorytest.RunTeam(t, directorytest.Answered, func(t *testing.T) directorytest.Team {
 		b := newTeam(t)
 		clear(b.rows)

@@ -21,6 +21,7 @@ import (
 // A consumer that is paused goes on to send heartbeats: only a write can tell
 // that the view no longer moves.
 func TestAWriteNoticesThatTheWatchStandsStill(t *testing.T) {
+	t.Parallel()
 	e := startEngine(t)
 	d := startDirectory(t, e, kv.Options{})
 	create(t, d, "c1")
@@ -68,6 +69,7 @@ func (f *follower) agrees(list []directory.Conversation) bool {
 // Whatever was said to be done must stand in the end, on both nodes and with
 // everybody who was told.
 func TestNothingIsMissedWhileWatchesAreTornAway(t *testing.T) {
+	t.Parallel()
 	const conversations, tears = 40, 25
 	e := startEngine(t)
 	var nodes []*kv.Directory

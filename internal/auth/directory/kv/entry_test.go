@@ -12,6 +12,7 @@ import (
 )
 
 func TestTheLargestConversationFitsIntoOneMessage(t *testing.T) {
+	t.Parallel()
 	c := directory.Conversation{ID: status.ConversationID(strings.Repeat("c", 128)), Owner: status.UserID(strings.Repeat(`"`, 256)), Created: time.Now()}
 	for i := range directory.MaxMembers {
 		c.Members = append(c.Members, status.UserID(fmt.Sprintf("%04d%s", i, strings.Repeat(`\`, 252))))
@@ -36,6 +37,7 @@ func TestTheLargestConversationFitsIntoOneMessage(t *testing.T) {
 
 // A status or any other message that ends up in the bucket grants nobody access.
 func TestDecodeRejectsWhatIsNoConversation(t *testing.T) {
+	t.Parallel()
 	const good = `{"id":"c1","owner":"alice","members":["bob"],"created":"2024-01-19T12:00:00Z"}`
 	if _, err := kv.Decode("c1", []byte(good)); err != nil {
 		t.Fatal(err)

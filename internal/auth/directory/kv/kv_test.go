@@ -47,6 +47,7 @@ func knows(d *kv.Directory, id status.ConversationID) bool {
 }
 
 func TestBrokenValuesAreUnknownAndLoggedByKeyOnly(t *testing.T) {
+	t.Parallel()
 	values := map[string]string{
 		"not-json":   `secret-text`,
 		"no-object":  `["secret-text"]`,
@@ -91,6 +92,7 @@ func TestBrokenValuesAreUnknownAndLoggedByKeyOnly(t *testing.T) {
 }
 
 func TestABrokenEntryIsMendedByDeletingIt(t *testing.T) {
+	t.Parallel()
 	e := startEngine(t)
 	d := startDirectory(t, e, kv.Options{})
 	create(t, d, "c1")
@@ -115,6 +117,7 @@ func TestABrokenEntryIsMendedByDeletingIt(t *testing.T) {
 }
 
 func TestAConversationWhoseDeletionMarkerWasClearedAwayCanBeCreatedAgain(t *testing.T) {
+	t.Parallel()
 	e := startEngine(t)
 	d := startDirectory(t, e, kv.Options{})
 	create(t, d, "c1")
@@ -166,6 +169,7 @@ func consumers(t testing.TB, e *engine.Engine) []string {
 }
 
 func TestAWatchWhoseConsumerIsDeletedComesBackWithNothingMissed(t *testing.T) {
+	t.Parallel()
 	e := startEngine(t)
 	var log logtest.Log
 	d := kv.New(connect(t, e, natsconf.PartDirectory), kv.Options{Logger: slog.New(slog.NewTextHandler(&log, nil)), Heartbeat: 500 * time.Millisecond})
@@ -208,6 +212,7 @@ func TestAWatchWhoseConsumerIsDeletedComesBackWithNothingMissed(t *testing.T) {
 }
 
 func TestABucketMadeAnewIsLoadedAnew(t *testing.T) {
+	t.Parallel()
 	e := startEngine(t)
 	d := startDirectory(t, e, kv.Options{Heartbeat: 500 * time.Millisecond})
 	for i := range 20 {
@@ -244,6 +249,7 @@ func TestABucketMadeAnewIsLoadedAnew(t *testing.T) {
 // The folder of the streams was removed under the server: nothing can be stored until
 // the engine has made everything anew.
 func TestABucketThatBeganAnewIsWrittenFromMemory(t *testing.T) {
+	t.Parallel()
 	e := startEngine(t)
 	var failing atomic.Bool
 	d := startDirectory(t, e, kv.Options{Storable: func() error {
@@ -276,6 +282,7 @@ func TestABucketThatBeganAnewIsWrittenFromMemory(t *testing.T) {
 }
 
 func TestAChangeIsRefusedAtOnceWhileNothingCanBeStored(t *testing.T) {
+	t.Parallel()
 	e := startEngine(t)
 	d := startDirectory(t, e, kv.Options{Storable: func() error { return errors.New("stream KV_directory cannot store: no space left on device") }})
 	err := d.Create(t.Context(), directory.Conversation{ID: "c1", Owner: "alice"})
@@ -289,6 +296,7 @@ func TestAChangeIsRefusedAtOnceWhileNothingCanBeStored(t *testing.T) {
 }
 
 func TestAConnectionThatWasLostIsFollowedByAWholeLoad(t *testing.T) {
+	t.Parallel()
 	e := startEngine(t)
 	nc := connect(t, e, natsconf.PartDirectory)
 	d := kv.New(nc, kv.Options{})
@@ -313,6 +321,7 @@ func TestAConnectionThatWasLostIsFollowedByAWholeLoad(t *testing.T) {
 }
 
 func TestStartFailsWithItsContextWhenThereIsNoBucket(t *testing.T) {
+	t.Parallel()
 	e := startEngine(t)
 	api(t, e, "STREAM.DELETE.KV_directory", nil)
 	d := kv.New(connect(t, e, natsconf.PartDirectory), kv.Options{})
@@ -331,6 +340,7 @@ func TestStartFailsWithItsContextWhenThereIsNoBucket(t *testing.T) {
 }
 
 func TestStopLeavesNoConsumerBehind(t *testing.T) {
+	t.Parallel()
 	e := startEngine(t)
 	d := startDirectory(t, e, kv.Options{})
 	if got := consumers(t, e); len(got) != 1 {

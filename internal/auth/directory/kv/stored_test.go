@@ -17,6 +17,7 @@ import (
 )
 
 func TestEntriesOfOtherVersionsStayUsable(t *testing.T) {
+	t.Parallel()
 	const (
 		odd     = status.UserID("Jos\uFFFD")
 		created = `"created":"2024-01-19T12:00:00Z"`

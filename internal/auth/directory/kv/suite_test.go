@@ -12,6 +12,7 @@ import (
 )
 
 func TestSuite(t *testing.T) {
+	t.Parallel()
 	engines := map[*testing.T]*engine.Engine{}
 	directorytest.Run(t, func(t *testing.T) directorytest.Directory {
 		if engines[t] == nil {
@@ -22,6 +23,7 @@ func TestSuite(t *testing.T) {
 }
 
 func TestTheServersOwnAnswersAsATeamsDoes(t *testing.T) {
+	t.Parallel()
 	directorytest.RunAnswers(t, func(t *testing.T) (directorytest.Answers, directorytest.Content) {
 		d := startDirectory(t, startEngine(t), kv.Options{})
 		return d, content{d, t}

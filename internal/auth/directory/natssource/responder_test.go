@@ -192,6 +192,7 @@ func (s *service) Tell(text string) error {
 }
 
 func TestATeamsServiceIsADirectory(t *testing.T) {
+	t.Parallel()
 	directorytest.RunTeam(t, directorytest.Unanswered, func(t *testing.T) directorytest.Team { return newService(t) })
 }
 
@@ -209,6 +210,7 @@ func answering(t *testing.T, say func(*nats.Msg)) *natssource.Source {
 }
 
 func TestWhatIsNoAnswerLetsNobodyIn(t *testing.T) {
+	t.Parallel()
 	for name, c := range map[string]struct {
 		say  func(*nats.Msg)
 		want string
@@ -235,6 +237,7 @@ func TestWhatIsNoAnswerLetsNobodyIn(t *testing.T) {
 }
 
 func TestAServiceThatStartsAnewIsWaitedForAMoment(t *testing.T) {
+	t.Parallel()
 	s := newService(t)
 	s.Put("c1")
 	s.Admit("c1", "alice")
@@ -257,6 +260,7 @@ func TestAServiceThatStartsAnewIsWaitedForAMoment(t *testing.T) {
 }
 
 func TestWithoutThatSubjectNobodyKnowsTheConversationsOfAUser(t *testing.T) {
+	t.Parallel()
 	source := answering(t, func(*nats.Msg) {})
 	if ids, err := source.OfUser(t.Context(), "alice", 10); !errors.Is(err, directory.ErrElsewhere) || !strings.Contains(err.Error(), "no responder on directory.conversations") {
 		t.Errorf("got %v, %v", ids, err)
@@ -264,6 +268,7 @@ func TestWithoutThatSubjectNobodyKnowsTheConversationsOfAUser(t *testing.T) {
 }
 
 func TestASubjectOfOnesOwnIsAsked(t *testing.T) {
+	t.Parallel()
 	if _, err := natssource.New(natssource.Options{Conn: new(nats.Conn), Subject: "a.*"}); err == nil || !strings.Contains(err.Error(), `"a.*"`) {
 		t.Errorf("got %v", err)
 	}
@@ -316,6 +321,7 @@ func (h heard) want(t *testing.T, want ...string) {
 // Changes that are told by somebody who does not say that he goes on telling are taken,
 // and count for nothing more than that.
 func TestChangesCountAsHeardWhileSomebodySaysThatTheyAreTold(t *testing.T) {
+	t.Parallel()
 	ours, theirs := connections(t)
 	var log bytes.Buffer
 	source, err := natssource.New(natssource.Options{Conn: ours, Silence: 200 * time.Millisecond, Logger: slog.New(slog.NewTextHandler(&log, nil))})
@@ -344,6 +350,7 @@ func TestChangesCountAsHeardWhileSomebodySaysThatTheyAreTold(t *testing.T) {
 // A connection that was cut for a moment has missed what was said then, though nobody was
 // silent for long.
 func TestACutConnectionHasEverythingLookedAtAgain(t *testing.T) {
+	t.Parallel()
 	ours, theirs := connections(t)
 	source, err := natssource.New(natssource.Options{Conn: ours, Silence: time.Hour})
 	must(t, err)
@@ -363,6 +370,7 @@ func TestACutConnectionHasEverythingLookedAtAgain(t *testing.T) {
 }
 
 func TestOptionsAreChecked(t *testing.T) {
+	t.Parallel()
 	for _, o := range []natssource.Options{{}, {Conn: &nats.Conn{}, Timeout: -1}, {Conn: &nats.Conn{}, Silence: -1}} {
 		if _, err := natssource.New(o); err == nil {
 			t.Errorf("%+v was taken", o)
