@@ -8,6 +8,7 @@ import (
 	"strconv"
 	"time"
 
+	"github.com/statuswire/statuswire/internal/platform/textenc"
 	"github.com/statuswire/statuswire/internal/protocol/streampos"
 	"github.com/statuswire/statuswire/internal/store/history"
 	"github.com/statuswire/statuswire/status"
@@ -54,6 +55,7 @@ func parseHistoryRequest(body []byte, maxLimit int) (historyRequest, error) {
 	if len(body) > maxHistoryRequestBytes {
 		return r, status.ErrBadRequest.Withf("the request has %d bytes, at most %d are allowed", len(body), maxHistoryRequestBytes)
 	}
+	body = bytes.TrimPrefix(body, []byte(textenc.BOM))
 	if len(bytes.TrimSpace(body)) == 0 {
 		return r, nil
 	}
@@ -61,7 +63,7 @@ func parseHistoryRequest(body []byte, maxLimit int) (historyRequest, error) {
 	if t, err := d.Token(); err != nil || t != json.Delim('{') {
 		return r, status.ErrBadRequest.Withf("the request is not a JSON object")
 	}
-	had := map[string]bool{}
+	had, limited := map[string]bool{}, false
 	for d.More() {
 		t, err := d.Token()
 		name, ok := t.(string)
@@ -73,6 +75,10 @@ func parseHistoryRequest(body []byte, maxLimit int) (historyRequest, error) {
 			return r, status.ErrBadRequest.Withf("field %s appears more than once", status.Quote(name))
 		}
 		had[name] = true
+		if string(value) == "null" || name == "seen" && string(value) == "[]" { // unset, or PHP's empty map
+			continue
+		}
+		limited = limited || name == "limit"
 		if err := r.set(name, value, maxLimit); err != nil {
 			return r, err
 		}
@@ -83,7 +89,7 @@ func parseHistoryRequest(body []byte, maxLimit int) (historyRequest, error) {
 	if _, err := d.Token(); !errors.Is(err, io.EOF) {
 		return r, status.ErrBadRequest.Withf("unexpected data after the request's JSON object")
 	}
-	if had["last"] && !had["limit"] {
+	if r.last > 0 && !limited {
 		r.limit = maxLimit // last bounds the answer
 	}
 	return r, nil
@@ -95,7 +101,7 @@ func (r *historyRequest) set(name string, value json.RawMessage, maxLimit int) e
 	case "categories":
 		return r.setCategories(value)
 	case "epoch":
-		if json.Unmarshal(value, &r.epoch) != nil || isNull(value) || len(r.epoch) > maxEpochBytes {
+		if json.Unmarshal(value, &r.epoch) != nil || len(r.epoch) > maxEpochBytes {
 			return status.ErrBadRequest.Withf("epoch is %s: it must be a string from a join or history reply", quoteText(value))
 		}
 	case "after":
@@ -108,7 +114,7 @@ func (r *historyRequest) set(name string, value json.RawMessage, maxLimit int) e
 		if err == nil {
 			r.since, err = status.ParseTime(text)
 		}
-		if err != nil || isNull(value) {
+		if err != nil {
 			return status.ErrBadRequest.Withf("since is %s: write it as \"2024-01-19T12:00:00Z\"", quoteText(value))
 		}
 	case "limit":
@@ -133,7 +139,7 @@ func (r *historyRequest) set(name string, value json.RawMessage, maxLimit int) e
 
 func (r *historyRequest) setCategories(value json.RawMessage) error {
 	var names []string
-	if json.Unmarshal(value, &names) != nil || isNull(value) {
+	if json.Unmarshal(value, &names) != nil {
 		return status.ErrBadRequest.Withf("categories is %s: it must be a list of categories", status.Quote(string(value)))
 	}
 	if len(names) > maxHistoryCategories {
@@ -151,7 +157,7 @@ func (r *historyRequest) setCategories(value json.RawMessage) error {
 
 func (r *historyRequest) setSeen(value json.RawMessage) error {
 	var fields map[string]json.RawMessage
-	if json.Unmarshal(value, &fields) != nil || isNull(value) {
+	if json.Unmarshal(value, &fields) != nil {
 		return status.ErrBadRequest.Withf("seen is %s: it must be an object that maps categories to sequence numbers", status.Quote(string(value)))
 	}
 	if len(fields) > maxHistoryCategories {
@@ -196,8 +202,6 @@ func quoteText(value json.RawMessage) string {
 	_ = json.Unmarshal(value, &text) // any other value is shown as it is
 	return status.Quote(text)
 }
-
-func isNull(value json.RawMessage) bool { return string(value) == "null" }
 
 // query is what the request wants of the conversation.
 func (r historyRequest) query(c status.ConversationID) history.Query {

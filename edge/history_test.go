@@ -12,6 +12,7 @@ import (
 
 	"github.com/nats-io/nats.go"
 
+	"github.com/statuswire/statuswire/edge"
 	"github.com/statuswire/statuswire/internal/store/natsconf"
 	"github.com/statuswire/statuswire/status"
 )
@@ -320,11 +321,9 @@ func TestForgedAndAbsurdRequests(t *testing.T) {
 		{`{"after":1.5}`, status.ErrBadRequest, `after is "1.5"`},
 		{`{"after":1e3}`, status.ErrBadRequest, `after is "1e3"`},
 		{`{"after":"1"}`, status.ErrBadRequest, `after is "\"1\""`},
-		{`{"after":null}`, status.ErrBadRequest, `after is "null"`},
 		{`{"after":{"$gt":0}}`, status.ErrBadRequest, "after is"},
 		{`{"after":18446744073709551616}`, status.ErrBadRequest, "after is"},
 		{`{"epoch":1}`, status.ErrBadRequest, `epoch is "1"`},
-		{`{"epoch":null}`, status.ErrBadRequest, `epoch is "null"`},
 		{`{"epoch":["a"]}`, status.ErrBadRequest, "epoch is"},
 		{`{"epoch":"` + strings.Repeat("x", 33) + `"}`, status.ErrBadRequest, "epoch is"},
 		{`{"epoch":"a","epoch":"a"}`, status.ErrBadRequest, `"epoch" appears more than once`},
@@ -335,13 +334,11 @@ func TestForgedAndAbsurdRequests(t *testing.T) {
 		{`{"seen":{"engine":18446744073709551615}}`, status.ErrAheadOfStream, "start over"},
 		{`{"categories":["tool"],"seen":{"engine":2}}`, status.ErrAheadOfStream, "start over"},
 		{`{"seen":[1]}`, status.ErrBadRequest, "seen is"},
-		{`{"seen":null}`, status.ErrBadRequest, "seen is"},
 		{`{"seen":{"engine":-1}}`, status.ErrBadRequest, `seen of engine is "-1"`},
 		{`{"seen":{"*":1}}`, status.ErrBadRequest, "seen: bad category"},
 		{`{"seen":{` + strings.Join(seen, ",") + `}}`, status.ErrBadRequest, "seen has 65 entries"},
 		{`{"categories":"engine"}`, status.ErrBadRequest, "categories is"},
 		{`{"categories":[1]}`, status.ErrBadRequest, "categories is"},
-		{`{"categories":null}`, status.ErrBadRequest, "categories is"},
 		{`{"categories":["*"]}`, status.ErrBadRequest, "categories: bad category"},
 		{`{"categories":["engine.>"]}`, status.ErrBadRequest, "categories: bad category"},
 		{`{"categories":[""]}`, status.ErrBadRequest, "categories: bad category"},
@@ -352,7 +349,6 @@ func TestForgedAndAbsurdRequests(t *testing.T) {
 		{`{"limit":10001}`, status.ErrBadRequest, "from 1 to 10000"},
 		{`{"limit":9223372036854775808}`, status.ErrBadRequest, "from 1 to 10000"},
 		{`{"limit":"all"}`, status.ErrBadRequest, "from 1 to 10000"},
-		{`{"limit":null}`, status.ErrBadRequest, "from 1 to 10000"},
 		{`{"since":"yesterday"}`, status.ErrBadRequest, `since is "yesterday"`},
 		{`{"since":1700000000}`, status.ErrBadRequest, `since is "1700000000"`},
 		{`{"since":"2024-02-30T00:00:00Z"}`, status.ErrBadRequest, "since is"},
@@ -360,7 +356,6 @@ func TestForgedAndAbsurdRequests(t *testing.T) {
 		{`{"since":"2016-12-30T23:59:60Z"}`, status.ErrBadRequest, "since is"},
 		{`{"since":"0000-01-01T00:00:00+01:00"}`, status.ErrBadRequest, "since is"},
 		{`{"since":"9999-12-31T23:59:60Z"}`, status.ErrBadRequest, "since is"},
-		{`{"since":null}`, status.ErrBadRequest, "since is"},
 		{`{"min_priority":"top"}`, status.ErrBadRequest, "low, normal, high or urgent"},
 		{`{"min_priority":3}`, status.ErrBadRequest, "low, normal, high or urgent"},
 		{`{"min_priority":""}`, status.ErrBadRequest, "low, normal, high or urgent"},
@@ -379,6 +374,19 @@ func TestForgedAndAbsurdRequests(t *testing.T) {
 		}
 		if got.last.Header.Get("Nats-Service-Error-Code") != strconv.Itoa(c.want.Code) || got.last.Header.Get("Nats-Service-Error") != got.refusal.Description {
 			t.Errorf("%q: headers %v", name, got.last.Header)
+		}
+	}
+}
+
+func TestUnsetFieldsOfAHistoryRequestAreAbsent(t *testing.T) {
+	want, wantLimit, _ := edge.ParseHistoryRequest([]byte(`{"last":5}`))
+	for _, body := range []string{
+		"\ufeff" + `{"last":5}`,
+		`{"last":5,"seen":[]}`,
+		`{"last":5,"categories":null,"epoch":null,"after":null,"seen":null,"since":null,"limit":null,"min_priority":null,"max_age_ms":null}`,
+	} {
+		if got, limit, err := edge.ParseHistoryRequest([]byte(body)); err != nil || limit != wantLimit || !same(got, want) {
+			t.Errorf("%s: got %+v, limit %d, %v", body, got, limit, err)
 		}
 	}
 }

@@ -1,12 +1,14 @@
 package wire
 
 import (
+	"bytes"
 	"encoding/json"
 	"errors"
 	"fmt"
 	"time"
 
 	"github.com/statuswire/statuswire/internal/auth/directory"
+	"github.com/statuswire/statuswire/internal/platform/textenc"
 	"github.com/statuswire/statuswire/internal/protocol/strictjson"
 	"github.com/statuswire/statuswire/status"
 )
@@ -25,6 +27,9 @@ func ParseAnswer(data []byte) (directory.Answer, error) {
 	var a directory.Answer
 	allowed := false
 	for name, raw := range fields {
+		if isNull(raw) && name != "allowed" {
+			continue
+		}
 		ok := false
 		switch name {
 		case "allowed":
@@ -54,6 +59,9 @@ func ParseConversations(data []byte, limit int) ([]status.ConversationID, error)
 	if err != nil {
 		return nil, err
 	}
+	if len(fields) == 1 && isNull(fields["conversations"]) { // how Go writes an empty list
+		return nil, nil
+	}
 	list, ok := strictjson.List(fields["conversations"])
 	if !ok || len(fields) != 1 {
 		return nil, errors.New(`the reply must contain only the list conversations: {"conversations":["c1"]}`)
@@ -75,12 +83,20 @@ func readAnswer(data []byte, like string) (map[string]json.RawMessage, error) {
 	if len(data) > MaxAnswerBytes {
 		return nil, fmt.Errorf("the reply is longer than %d bytes", MaxAnswerBytes)
 	}
-	fields, err := strictjson.Read(data)
+	fields, err := readObject(data)
 	if err != nil {
 		return nil, fmt.Errorf("the reply (%d bytes) does not have the form %s: %w", len(data), like, err)
 	}
 	return fields, nil
 }
+
+// readObject reads a JSON object that may begin with a byte order mark.
+func readObject(data []byte) (map[string]json.RawMessage, error) {
+	return strictjson.Read(bytes.TrimPrefix(data, []byte(textenc.BOM)))
+}
+
+// isNull reports whether a field is unset, as most serializers write that.
+func isNull(raw json.RawMessage) bool { return string(raw) == "null" }
 
 // readTTL reads "30s" or 30. No time at all is told from a time that is not said: it is
 // the shortest there is.

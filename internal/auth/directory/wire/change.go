@@ -14,7 +14,7 @@ import (
 // {} for everything. Ids may be numbers. Beside an error the change is one of everything:
 // who cannot read what has changed looks at all of it again.
 func ParseChange(data []byte) (directory.Change, error) {
-	fields, err := strictjson.Read(data)
+	fields, err := readObject(data)
 	if err != nil {
 		return directory.Change{}, fmt.Errorf(`the change (%d bytes) does not have the form {"conversation":"c1"}: %w`, len(data), err)
 	}
@@ -22,6 +22,8 @@ func ParseChange(data []byte) (directory.Change, error) {
 	for name, raw := range fields {
 		id, err := readID(raw)
 		switch {
+		case isNull(raw):
+			continue
 		case err != nil:
 		case name == "conversation":
 			c.Conversation, err = status.ParseConversationID(id)

@@ -26,7 +26,8 @@ func TestQuestionsAreWrittenAsTheyAreDocumented(t *testing.T) {
 
 func TestParseAnswer(t *testing.T) {
 	for text, want := range map[string]directory.Answer{
-		`{"allowed":true}`:                            {Yes: true},
+		`{"allowed":true}`: {Yes: true},
+		"\ufeff" + `{"allowed":true,"ttl":null,"categories":null}`: {Yes: true},
 		`{"allowed":false}`:                           {},
 		`{"allowed":true,"ttl":"1m30s"}`:              {Yes: true, TTL: 90 * time.Second},
 		`{"allowed":true,"ttl":30}`:                   {Yes: true, TTL: 30 * time.Second},
@@ -57,7 +58,6 @@ func TestAnAnswerWithASlipLetsNobodyIn(t *testing.T) {
 		`{"allowed":null}`:                  "allowed cannot be read",
 		`{"allowed":true,"ttl":"soon"}`:     "ttl cannot be read",
 		`{"allowed":true,"ttl":-1}`:         "ttl cannot be read",
-		`{"allowed":true,"ttl":null}`:       "ttl cannot be read",
 		`{"allowed":true,"ttl":"9999999h"}`: "ttl cannot be read",
 		`{"allowed":true,"categories":"a"}`: "categories cannot be read",
 		`{"allowed":true,"categories":[1]}`: "categories cannot be read",
@@ -73,6 +73,7 @@ func TestAnAnswerWithASlipLetsNobodyIn(t *testing.T) {
 func TestParseConversations(t *testing.T) {
 	for text, want := range map[string][]status.ConversationID{
 		`{"conversations":[]}`:                   nil,
+		`{"conversations":null}`:                 nil,
 		`{"conversations":["c2",7]}`:             {"c2", "7"},
 		`{"conversations":["a.b","c2","c3",{}]}`: {"c2", "c3"}, // the first three, of which one can be none
 	} {
@@ -80,7 +81,7 @@ func TestParseConversations(t *testing.T) {
 			t.Errorf("%s is %v, %v, want %v", text, got, err, want)
 		}
 	}
-	for _, text := range []string{`{}`, `["c1"]`, `{"conversations":"c1"}`, `{"conversations":null}`, `{"conversations":[null]}`, `{"conversations":["c1"],"more":true}`} {
+	for _, text := range []string{`{}`, `["c1"]`, `{"conversations":"c1"}`, `{"conversations":[null]}`, `{"conversations":["c1"],"more":true}`} {
 		if got, err := wire.ParseConversations([]byte(text), 3); err == nil || got != nil {
 			t.Errorf("%s is %v, %v", text, got, err)
 		}
@@ -89,17 +90,18 @@ func TestParseConversations(t *testing.T) {
 
 func TestParseChange(t *testing.T) {
 	for text, want := range map[string]directory.Change{
-		`{"conversation":"c1"}`:        {Conversation: "c1"},
-		`{"user":"alice"}`:             {User: "alice"},
-		`{"user":42,"conversation":7}`: {User: "42", Conversation: "7"},
-		`{"user":"42"}`:                {User: "42"},
-		`{}`:                           {},
+		`{"conversation":"c1"}`:                        {Conversation: "c1"},
+		`{"user":"alice"}`:                             {User: "alice"},
+		`{"user":42,"conversation":7}`:                 {User: "42", Conversation: "7"},
+		"\ufeff" + `{"user":"42","conversation":null}`: {User: "42"},
+		`{"user":"42"}`:                                {User: "42"},
+		`{}`:                                           {},
 	} {
 		if got, err := wire.ParseChange([]byte(text)); err != nil || got != want {
 			t.Errorf("%s is %+v, %v", text, got, err)
 		}
 	}
-	for _, text := range []string{"", "null", "c1", `["c1"]`, `{"conversation":"a.b"}`, `{"conversation":null}`, `{"conversation":{}}`, `{"user":""}`, `{"other":"x"}`, `{"user":"alice"}x`, `{"user":"alice","user":"bob"}`} {
+	for _, text := range []string{"", "null", "c1", `["c1"]`, `{"conversation":"a.b"}`, `{"conversation":{}}`, `{"user":""}`, `{"other":"x"}`, `{"user":"alice"}x`, `{"user":"alice","user":"bob"}`} {
 		if got, err := wire.ParseChange([]byte(text)); err == nil || !got.Everything() {
 			t.Errorf("%s is %+v, %v", text, got, err)
 		}
