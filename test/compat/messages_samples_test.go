@@ -101,7 +101,7 @@ func refusalSamples(t *testing.T, tokens map[string]string) map[string]clienterr
 		"unavailable":      {Why: metrics.RefusalUnavailable, Reason: clienterr.ReasonUnavailable},
 		"upstream full":    {Why: metrics.RefusalUnavailable, Reason: clienterr.ReasonUpstreamFull},
 		"upstream failure": {Why: metrics.RefusalUnavailable, Reason: clienterr.ReasonUpstreamFails},
-		"gap":              {Why: metrics.RefusalUnavailable, Reason: fanoutReason(t, "topic/mend.go")},
+		"gap":              {Why: metrics.RefusalUnavailable, Reason: fanoutReason(t, "topic/repair.go")},
 		"reset":            {Why: metrics.RefusalUnavailable, Reason: fanoutReason(t, "epoch.go")},
 		"replay":           {Why: metrics.RefusalUnavailable, Reason: fanoutReason(t, "topic/replay.go")},
 	}

@@ -19,7 +19,7 @@ type Holder struct {
 	// nothing has come from this one since.
 	superseded atomic.Bool
 
-	// Guarded by Store.mu; see elsewhere.go.
+	// Guarded by Store.mu; see takeover.go.
 	over     []string // the connections that it has followed, the last ones
 	followed bool     // by a connection of another node: it is superseded
 

@@ -11,7 +11,7 @@
 // receiver opens it: it subscribes, then reads the stream's position (open.go) or, after a
 // restart, the missed statuses too (restore.go). It outlives its last receiver for a while,
 // for clients that reconnect (kept.go). Feeds of one queue group share their messages
-// (group.go), and room.go keeps the number of feeds within the server's limit.
+// (group.go), and capacity.go keeps the number of feeds within the server's limit.
 //
 // A lost status with no successor leaves no visible gap, so feeds are compared with the
 // stream periodically, and at once when a loss is likely (check.go). Subscriptions end when

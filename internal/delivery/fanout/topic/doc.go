@@ -7,7 +7,7 @@
 //
 // Package recovery compares each status's sequence with the last one on its subject: the
 // status is delivered, dropped as a duplicate, or reveals a gap. While a gap is recovered
-// (mend.go), this topic's new messages wait; other topics are not affected.
+// (repair.go), this topic's new messages wait; other topics are not affected.
 //
 // A resuming receiver starts at a position. If the replay cache (remember.go) has all it
 // missed, it is served from there (recall.go). Otherwise a catchUp reads the stream for
