@@ -81,7 +81,7 @@ func ExamplePublisher_PublishBatch() {
 	// 1 <nil>
 	// 0 text is empty: put what happened into "text" (err_code 20011)
 	// 2 <nil>
-	// 1 of 3 statuses were not stored, the first: text is empty: put what happened into "text" (err_code 20011)
+	// 1 of 3 statuses were not stored, first error: text is empty: put what happened into "text" (err_code 20011)
 }
 
 // Any NATS client is a publisher: what comes back is JetStream's acknowledgement.
