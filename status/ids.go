@@ -59,7 +59,7 @@ func ParseCategory(s string) (Category, error) {
 		c := s[i]
 		lower := c >= 'a' && c <= 'z'
 		if !lower && (i == 0 || (c != '_' && (c < '0' || c > '9'))) {
-			return "", fmt.Errorf("%w %q: it starts with a-z and goes on with a-z 0-9 _", ErrBadCategory, s)
+			return "", fmt.Errorf("%w %q: it must start with a-z and contain only a-z 0-9 _", ErrBadCategory, s)
 		}
 	}
 	return Category(s), nil
