@@ -334,7 +334,7 @@ func TestForgedAndAbsurdRequests(t *testing.T) {
 		{`{"seen":{"engine":18446744073709551615}}`, status.ErrAheadOfStream, "start over"},
 		{`{"categories":["tool"],"seen":{"engine":2}}`, status.ErrAheadOfStream, "start over"},
 		{`{"seen":[1]}`, status.ErrBadRequest, "seen is"},
-		{`{"seen":{"engine":-1}}`, status.ErrBadRequest, `seen of engine is "-1"`},
+		{`{"seen":{"engine":-1}}`, status.ErrBadRequest, `seen.engine is "-1"`},
 		{`{"seen":{"*":1}}`, status.ErrBadRequest, "seen: bad category"},
 		{`{"seen":{` + strings.Join(seen, ",") + `}}`, status.ErrBadRequest, "seen has 65 entries"},
 		{`{"categories":"engine"}`, status.ErrBadRequest, "categories is"},

@@ -444,10 +444,10 @@ func TestARequestThatMakesNoSenseIsToldWhy(t *testing.T) {
 	r := newRig(t, gateway.Options{})
 	r.members.set("c1", "alice", true)
 	for path, text := range map[string]string{
-		"c1/events?categorys=engine":                           `unknown parameter \"categorys\": there are categories, last_event_id, snapshot`,
+		"c1/events?categorys=engine":                           `unknown parameter \"categorys\": valid parameters are categories, last_event_id, snapshot`,
 		"c1/events?categories=engine,":                         "it is empty",
 		"c1/events?categories=Engine":                          `bad category \"Engine\"`,
-		"c1/events?categories=a&categories=b":                  "parameter categories is there twice",
+		"c1/events?categories=a&categories=b":                  "parameter categories appears more than once",
 		"c1/events?last_event_id=-1":                           `parameter last_event_id \"-1\" is not an event id`,
 		"c1/events?last_event_id=1e3":                          "a sequence number",
 		"c1/events?last_event_id=1-":                           "is not an event id",
