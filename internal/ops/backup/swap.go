@@ -240,10 +240,12 @@ func (s *swap) stream(ctx context.Context, config jetstream.StreamConfig, state 
 		if err == nil {
 			err = write(w)
 		}
-		if err == nil {
-			err = w.Close()
+		if err != nil {
+			in.CloseWithError(err) // first, so that a partial snapshot gets no valid end
 		}
-		in.CloseWithError(err)
+		if w != nil {
+			in.CloseWithError(w.Close()) // also stops the compressor's goroutine
+		}
 	}()
 	err := snapshot.Put(ctx, s.nc, config, state, out)
 	out.CloseWithError(err)
