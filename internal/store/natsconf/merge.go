@@ -20,7 +20,9 @@ func merge(key string, base, original, file *conffile.Node) *conffile.Node {
 		return base
 	case file == nil:
 		return nil // removed by the operator
-	case file.Equal(original) && !file.Equal(base) && !isNested(base, file):
+	case file.Equal(original) && file.Equal(base):
+		return file.Clone() // unchanged, as most of a copy is; merging it would be slow
+	case file.Equal(original) && !isNested(base, file):
 		return base // superseded
 	case !isNested(base, file):
 		return file
@@ -52,26 +54,21 @@ func mergeBlocks(base, original, file *conffile.Node) *conffile.Node {
 func mergeLists(key string, base, original, file *conffile.Node) *conffile.Node {
 	inBase, inOriginal, inFile := index(base), index(original), index(file)
 	merged := conffile.List{}
-	add := func(n *conffile.Node) {
-		if n != nil {
-			merged = append(merged, n)
-		}
-	}
 	for _, entry := range base.List() {
 		id := identity(entry)
 		if key != "allow" || inFile[id] != nil || !wasWithdrawn(entry, inOriginal, inFile) {
-			add(merge("", entry, inOriginal[id], inFile[id]))
+			merged = append(merged, merge("", entry, inOriginal[id], inFile[id]))
 		}
 	}
 	for _, entry := range file.List() {
 		switch id := identity(entry); {
 		case inFile[id] != entry:
-			add(entry) // a duplicate, for nats-server to judge
+			merged = append(merged, entry) // a duplicate, for nats-server to judge
 		case inBase[id] == nil:
-			add(merge("", nil, inOriginal[id], entry))
+			merged = append(merged, merge("", nil, inOriginal[id], entry))
 		}
 	}
-	return file.With(merged)
+	return file.With(slices.DeleteFunc(merged, func(n *conffile.Node) bool { return n == nil }))
 }
 
 // wasWithdrawn reports whether the operator removed a subject that covers this one from an
