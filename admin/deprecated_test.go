@@ -57,7 +57,6 @@ func TestSessionListAcceptsEveryFormOfAfter(t *testing.T) {
 
 // The calls that need no session are also made by the outside program in test/compat.
 func TestDeprecatedClientWorksWithTheDefaultInboxPrefix(t *testing.T) {
-	t.Parallel()
 	gw := threeSessions()
 	h := start(t, admin.Options{Fleet: alone(t, gw)})
 	ctx, nc := t.Context(), h.dial(t, h.keys.Operator)

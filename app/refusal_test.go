@@ -14,16 +14,15 @@ import (
 // Who is refused may have more to say than the server reads. A connection that is closed
 // over it is reset, and many a client loses the reason with that.
 func TestARefusalArrivesThoughTheOtherSideIsStillSending(t *testing.T) {
-	t.Parallel()
 	a := newApp(t, app.Options{Gateway: gateway.Options{
 		TrustedProxies: loopback, Limits: limit.Options{ConnectionsPerAddress: limit.Rule{Value: 1}},
 	}})
 	start(t, a)
+	secure, _, _ := secured(t, app.Options{}) // first: the connection below times out if it has to wait
 	from := strings.Replace(upgrade, "Host: x", "Host: x\r\nX-Forwarded-For: 192.0.2.9", 1)
 	if got := answered(t, call(t, a, from)); got != "101" {
 		t.Fatal(got)
 	}
-	secure, _, _ := secured(t, app.Options{})
 
 	for _, tt := range []struct{ name, request, want string }{
 		{"one connection too many", from, "429 Too Many Requests"},
