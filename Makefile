@@ -24,9 +24,10 @@ E2E_TAG   := e2e
 E2E_PARALLEL  ?= 6
 UNIT_PACKAGES ?= 4
 UNIT_PARALLEL ?= 2
-# test-quick leaves out the tests of these packages. The first need PostgreSQL; the rest are slow.
+# test-quick leaves out the tests of these packages. The first line needs PostgreSQL; the rest are slow.
 NOT_QUICK := bench docs internal/auth/directory/external internal/auth/directory/postgres \
-	app
+	admin app authcallout cmd/statuswire edge gateway internal/auth/directory/kv internal/cluster/quorum \
+	internal/delivery/fanout internal/ops/backup internal/store/engine internal/store/history internal/store/streams
 # Platforms that lint checks in addition to this one; see docs/reference/platforms.md.
 SYSTEMS   := linux-arm64 darwin-arm64 windows-amd64 freebsd-amd64
 # The race detector skips Ed25519 arithmetic and the nats.conf parser. Both are third-party
