@@ -22,9 +22,7 @@ func (a *App) startAudit(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	opts := audit.Options{Logger: a.log, LegacySubscribed: func() bool {
-		return a.engine.OperatorsSubscribe(audit.LegacySubject, "audit.any.other")
-	}}
+	opts := audit.Options{Logger: a.log, LegacySubscribed: func() bool { return a.engine.OperatorsSubscribe(audit.LegacySubject) }}
 	if a.engine.Clustered() {
 		opts.Node = a.engine.Node()
 	}

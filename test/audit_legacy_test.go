@@ -37,4 +37,9 @@ func TestAuditAdminWorksAndDuplicatesNothingUntilItIsUsed(t *testing.T) {
 	legacy := subscribe("audit.admin")
 	s.run(t, "conversation", "create", "third", "--owner", "alice")
 	next(legacy, "audit.admin", "third")
+	if err := all.Unsubscribe(); err != nil || operator.Flush() != nil {
+		t.Fatalf("unsubscribe: %v", err)
+	}
+	s.run(t, "conversation", "create", "fourth", "--owner", "alice")
+	next(legacy, "audit.admin", "fourth")
 }

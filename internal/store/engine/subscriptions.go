@@ -2,6 +2,7 @@ package engine
 
 import (
 	"fmt"
+	"slices"
 
 	"github.com/nats-io/nats-server/v2/server"
 
@@ -35,15 +36,24 @@ func (e *Engine) SubscriptionsOf(clientID uint64) ([]Subscription, error) {
 	return all, nil
 }
 
-// OperatorsSubscribe reports whether an operator or viewer, on any node, subscribes to
-// subject. Wildcard subscriptions that also match the subject except do not count.
-func (e *Engine) OperatorsSubscribe(subject, except string) bool {
+// OperatorsSubscribe reports whether an operator or viewer subscribes to the literal subject.
+// nats-server 2.15.2 reports other nodes' subscriptions only as interest, so one on another
+// node is missed while any wildcard subscription also matches the subject.
+func (e *Engine) OperatorsSubscribe(subject string) bool {
 	srv, err := e.dialable()
 	if err != nil {
 		return false
 	}
 	for _, name := range []string{natsconf.AccountOperators, natsconf.AccountViewers} {
-		if account, err := srv.LookupAccount(name); err == nil && account.Interest(subject) > account.Interest(except) {
+		account, err := srv.LookupAccount(name)
+		if err != nil || !account.SubscriptionInterest(subject) {
+			continue
+		}
+		if sibling := subject + "_"; !account.SubscriptionInterest(sibling) { // so it is no wildcard
+			return true
+		}
+		local, err := srv.Subsz(&server.SubszOptions{Account: name, Test: subject, Subscriptions: true})
+		if err == nil && slices.ContainsFunc(local.Subs, func(s server.SubDetail) bool { return s.Subject == subject }) {
 			return true
 		}
 	}
