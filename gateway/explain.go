@@ -85,7 +85,7 @@ func (x *explanation) user(context.Context) error {
 func (x *explanation) isBlocked() bool {
 	const from = "blocked users and revoked tokens"
 	if blocked := x.ev.Blocked(x.User); blocked != nil {
-		x.Answer = clienterr.CloseDenied(blocked.Reason).Err
+		x.Answer = clienterr.CloseDenied(blocked.Reason).TaggedErr()
 		x.add("revocation", from, "%q is blocked: logins are denied and open connections are closed", x.User)
 		x.add("verdict", "the steps above", "refused: %s", x.Answer)
 		return true
@@ -282,9 +282,9 @@ func (x *explanation) answer(o clientconn.Outcome) string {
 	case !o.Refused.Is():
 		return ""
 	case x.Action == session.Publish:
-		return clienterr.PubText(x.Subject, o.Refused.Reason)
+		return clienterr.PubText(x.Subject, o.Refused.Tagged())
 	}
-	return clienterr.SubText(x.Subject, x.Queue, o.Refused.Reason)
+	return clienterr.SubText(x.Subject, x.Queue, o.Refused.Tagged())
 }
 
 // decide is what the browser would be told, nil for the next connection.

@@ -48,6 +48,20 @@ func (r *rig) explain(user status.UserID, subject string) session.Explanation {
 	r.t.Helper()
 	x, err := r.gateway.Explain(r.t.Context(), session.Question{User: user, Subject: subject}, r.evidence())
 	must(r.t, err)
+	return withoutCodes(r.t, x)
+}
+
+// withoutCodes checks and removes the error codes, as the test client does with what it reads.
+func withoutCodes(t testing.TB, x session.Explanation) session.Explanation {
+	t.Helper()
+	if x.Answer != "" {
+		x.Answer = withoutCode(t, x.Answer)
+	}
+	for i, s := range x.Sessions {
+		if s.Answer != "" {
+			x.Sessions[i].Answer = withoutCode(t, s.Answer)
+		}
+	}
 	return x
 }
 
@@ -153,7 +167,7 @@ func TestWhyTellsWhatIsTakenBack(t *testing.T) {
 	}
 	x, err := r.gateway.Explain(t.Context(), session.Question{User: "mallory", Subject: "status.c1.engine"}, ev)
 	must(t, err)
-	if x.Allowed || x.Answer != "Authorization Violation: user blocked (spam)" || !strings.Contains(x.Steps[0].Found, `"mallory" is blocked`) {
+	if x.Allowed || x.Answer != "Authorization Violation: user blocked (spam) [user_blocked]" || !strings.Contains(x.Steps[0].Found, `"mallory" is blocked`) {
 		t.Errorf("who is blocked: %+v", x)
 	}
 	x, err = r.gateway.Explain(t.Context(), session.Question{User: "alice", Subject: "status.c1.engine"}, ev)

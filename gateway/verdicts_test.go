@@ -469,7 +469,7 @@ func TestWhatIsExplainedIsWhatComesInEachWay(t *testing.T) {
 			if answer == "PONG" {
 				answer = ""
 			}
-			for _, x := range []session.Explanation{next, held} {
+			for _, x := range []session.Explanation{withoutCodes(t, next), withoutCodes(t, held)} {
 				if x.Allowed != (answer == "") || x.Answer != answer {
 					t.Errorf("%s: explained as %v %q, and it came %q", subject, x.Allowed, x.Answer, answer)
 				}

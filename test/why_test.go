@@ -159,7 +159,7 @@ func TestWhyIsRight(t *testing.T) {
 	}
 }
 
-var secondsToWait = regexp.MustCompile(`\d+ s$`)
+var secondsToWait = regexp.MustCompile(`\d+ s\b|retry_after=\d+`)
 
 // TestWhyAtALimit has each limit explained right before it is met and right after.
 func TestWhyAtALimit(t *testing.T) {
