@@ -81,7 +81,7 @@ func TestSessionsAreListedAndKicked(t *testing.T) {
 	if out := s.run(t, "session", "kick", "--user", "alice", "--reason", "please log in again"); out != "closed the connections of alice (1)" {
 		t.Errorf("kick printed %q", out)
 	}
-	if why := tab.closed(t); why.Code != 1001 || why.Reason != "please log in again" {
+	if why := tab.closed(t); why.Code != 1001 || why.Reason != "please log in again [kicked]" {
 		t.Errorf("closed with %+v", why)
 	}
 	if refused := bob.ask(t, "SUB status.c1.tool 2"); refused != "" {

@@ -58,7 +58,7 @@ for (const client of clients) {
 
     test("a SUB beyond the control line closes the connection with the reason", async (t) => {
       const { nc, errors } = await open(t, client, alice.token);
-      nc.subscribe(`status.${c}.${"x".repeat(5_000)}`);
+      nc.subscribe(`status.${c}.${"x".repeat(21_000)}`);
       await errors.atLeast(1);
       // nats.ws gives only the kind of error; nats-core gives the text.
       assert.match(errors.list[0], /control line|PROTOCOL/i);

@@ -27,7 +27,11 @@ export async function useTimeline(page, publish, name, { persists = true } = {})
   const before = await items.allTextContents();
   await page.reload();
   await shows(items, new RegExp(`progress: ${name} at two[^]*tool: ${name} left out[^]*info: ${name} shown`));
-  assert.deepEqual((await items.allTextContents()).slice(0, before.length), before);
+  const after = await items.allTextContents();
+  // The list holds the newest 100, so the oldest may have made way for new ones.
+  const marker = (list) => list.findIndex((text) => text.includes(`${name} at two`));
+  const dropped = after.length < 100 ? 0 : marker(before) - marker(after);
+  assert.deepEqual(after.slice(0, before.length - dropped), before.slice(dropped));
 }
 
 /** What a server has refused, by its own count: lines of its metrics. */

@@ -136,7 +136,7 @@ for (const client of clients) {
         for await (const { type } of browser.nc.status()) if (type === "reconnect") back.add(type);
       })();
       for (let i = 0; i < 31; i++) browser.nc.publish("gateway.subscriptions");
-      assert.deepEqual(await closed, [1008, "too many operations"]);
+      assert.deepEqual(await closed, [1008, "too many operations [too_many_operations]"]);
       expectAudit({ kind: "limited", user, limit: "operations" });
       await back.atLeast(1);
       await browser.nc.flush();
