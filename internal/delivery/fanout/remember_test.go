@@ -381,7 +381,7 @@ func TestWithoutEarsForWhatIsDeletedNobodyIsServedFromMemory(t *testing.T) {
 	opts := keep()
 	opts.Logger = slog.New(slog.NewTextHandler(log, nil))
 	r := newRigOn(t, opts, `"$JS.API.STREAM.PURGE.STATUS", "$JS.API.STREAM.MSG.DELETE.STATUS"] } } }`, `"$JS.API.STREAM.PURGE.STATUS"] } } }`)
-	eventually(t, "it is told", func() bool { return log.Count("does not let the fan-out hear") == 1 })
+	eventually(t, "it is told", func() bool { return log.Count("the fan-out cannot observe deletions") == 1 })
 	place := r.leave("status.c1.engine")
 	r.store("c1", "engine", "1")
 	r.settled("status.c1.engine")
