@@ -25,7 +25,7 @@ type screen struct {
 }
 
 const (
-	forged  = "token has a wrong signature: it was not signed with a key that is known here"
+	forged  = "token has a wrong signature: it was not signed with a configured key"
 	expired = "token expired: get a fresh one"
 )
 

@@ -37,7 +37,7 @@ func (v *Verifier) Describe(token string, now time.Time) []Finding {
 		for _, known := range v.issuers {
 			names = append(names, known.name)
 		}
-		return []Finding{{"issuer", fmt.Sprintf("iss is %s; the settings name %q", shown(claims["iss"]), names)}}
+		return []Finding{{"issuer", fmt.Sprintf("iss is %s; the configured issuers are %q", shown(claims["iss"]), names)}}
 	}
 	return is.describe(t, claims, now)
 }
@@ -46,7 +46,7 @@ func (is *issuer) describe(t jws, claims map[string]json.RawMessage, now time.Ti
 	r := is.rules
 	issuer, audience := "any issuer is accepted", "any audience is accepted"
 	if is.name != "" {
-		issuer = "the settings name it"
+		issuer = "it is a configured issuer"
 	}
 	if len(r.audiences) > 0 {
 		audience = fmt.Sprintf("the settings accept %q", r.audiences)

@@ -20,19 +20,19 @@ var (
 	ErrTooLong        = &TokenError{Reason: "token too long: at most 65536 bytes are allowed"}
 	ErrMalformed      = &TokenError{Reason: "token malformed: it is not a signed JWT"}
 	ErrBadHeader      = &TokenError{Reason: "token malformed: its header must be one JSON object in UTF-8, of at most 8192 bytes, with each name once"}
-	ErrCritical       = &TokenError{Reason: "token malformed: the crit of its header demands an extension, and none is known here"}
-	ErrWrongAlgorithm = &TokenError{Reason: "token has the wrong signature algorithm: sign it with one that the server's settings name"}
-	ErrUnknownIssuer  = &TokenError{Reason: "token has the wrong issuer: its claim iss, which must stand there once, is none that the server's settings name"}
-	ErrWrongSignature = &TokenError{Reason: "token has a wrong signature: it was not signed with a key that is known here"}
+	ErrCritical       = &TokenError{Reason: "token malformed: its crit header requires an extension, and none is supported"}
+	ErrWrongAlgorithm = &TokenError{Reason: "token has the wrong signature algorithm: sign it with a configured algorithm"}
+	ErrUnknownIssuer  = &TokenError{Reason: "token has the wrong issuer: iss must appear once and name a configured issuer"}
+	ErrWrongSignature = &TokenError{Reason: "token has a wrong signature: it was not signed with a configured key"}
 )
 
 // Why a token is refused although its signature is good.
 var (
 	ErrBadClaims     = &TokenError{Signed: true, Reason: "token malformed: its claims must be one JSON object in UTF-8"}
-	ErrTwice         = &TokenError{Signed: true, Reason: "token has a bad claim: one stands there twice; names are told apart by case, and each may stand once"}
-	ErrBadExpiry     = &TokenError{Signed: true, Reason: "token has a bad claim: exp must be a number, seconds since 1970 up to 253402300799; milliseconds are too many"}
-	ErrBadNotBefore  = &TokenError{Signed: true, Reason: "token has a bad claim: nbf must be a number, seconds since 1970 up to 253402300799; milliseconds are too many"}
-	ErrBadIssuedAt   = &TokenError{Signed: true, Reason: "token has a bad claim: iat must be a number, seconds since 1970 up to 253402300799; milliseconds are too many"}
+	ErrTwice         = &TokenError{Signed: true, Reason: "token has a bad claim: a claim appears twice; claim names are case-sensitive and must be unique"}
+	ErrBadExpiry     = &TokenError{Signed: true, Reason: "token has a bad claim: exp must be a number, seconds since 1970 up to 253402300799, not milliseconds"}
+	ErrBadNotBefore  = &TokenError{Signed: true, Reason: "token has a bad claim: nbf must be a number, seconds since 1970 up to 253402300799, not milliseconds"}
+	ErrBadIssuedAt   = &TokenError{Signed: true, Reason: "token has a bad claim: iat must be a number, seconds since 1970 up to 253402300799, not milliseconds"}
 	ErrBadIssuer     = &TokenError{Signed: true, Reason: "token has a bad claim: iss must be a string"}
 	ErrBadAudience   = &TokenError{Signed: true, Reason: "token has a bad claim: aud must be a string or a list of strings"}
 	ErrBadID         = &TokenError{Signed: true, Reason: "token has a bad claim: jti must be a string"}
@@ -40,8 +40,8 @@ var (
 	ErrExpired       = &TokenError{Signed: true, Reason: "token expired: get a fresh one"}
 	ErrNotYetValid   = &TokenError{Signed: true, Reason: "token not yet valid: check the clocks of the issuer and of this server"}
 	ErrMissingExpiry = &TokenError{Signed: true, Reason: "token has no expiry: set the claim exp"}
-	ErrMissingUser   = &TokenError{Signed: true, Reason: "token names no user: set the claim that holds the user id, which is sub unless the server's settings say otherwise"}
-	ErrUserNoString  = &TokenError{Signed: true, Reason: `token names an unusable user: its claim must be a string, "42" instead of 42; whole numbers are taken where the server's settings say so`}
+	ErrMissingUser   = &TokenError{Signed: true, Reason: "token names no user: set the claim that holds the user id, which is sub by default"}
+	ErrUserNoString  = &TokenError{Signed: true, Reason: `token names an unusable user: its claim must be a string, "42" instead of 42; integers are accepted only if the server is configured for them`}
 	ErrBadUser       = &TokenError{Signed: true, Reason: "token names an unusable user: its claim must be 1 to 256 bytes of UTF-8 without control characters"}
 	ErrWrongAudience = &TokenError{Signed: true, Reason: "token has the wrong audience: check the claim aud and the server's configuration"}
 )
