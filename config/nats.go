@@ -95,6 +95,7 @@ var natsAdvice = []struct {
 	{regexp.MustCompile(`^interface conversion: interface \{\} is (\S+), not string$`), "the value must be text: put it in quotes"},
 	{regexp.MustCompile(`^interface conversion: .*$`), "the value has the wrong type: compare it with the built-in nats.conf"},
 	{regexp.MustCompile(`^Expected callout user to be a valid public account nkey, got .*$`), "the issuer must be $$ISSUER_KEY"},
+	{regexp.MustCompile(`^(Expected callout xkey to be a valid public xkey|Remote leafnode nkey is not a valid seed)\W.*$`), "$1"},
 	{regexp.MustCompile(`^Duplicate nkey "U[^"]*" detected$`), "duplicate nkey: each user needs a unique key"},
 	{regexp.MustCompile(`^Not a valid public nkey for a user$`), "$0: write a variable such as $$SERVICE_KEY, or a public key that begins with U"},
 	{regexp.MustCompile(`is a Reserved Account$`), "$0: choose another name"},

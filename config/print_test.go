@@ -30,6 +30,8 @@ func TestPrintMasksSecrets(t *testing.T) {
 	write(t, "statuswire.conf", "token { secret: hunter2, issuer: $TEST_ISSUER }\ndirectory { url: \"https://h/x?key=hunter2\" }")
 	write(t, "nats.conf", `PW: hunter2
 jetstream { key: hunter2 }
+leafnodes { remotes: [{ credentials: hunter2 }] }
+server_tags: ["eyJhbGciOiJIUzI1NiJ9.e30.hunter2", "-----BEGIN PRIVATE KEY-----\nhunter2", "user=a password = hunter2"]
 cluster { authorization { user: r, password: $PW }, routes: ["nats://r:hunter2@a:6222"] }`)
 	var out strings.Builder
 	if err := config.Print(&out, config.Files{}); err != nil {

@@ -77,6 +77,19 @@ func TestNoErrorOfNATSConfQuotesASecret(t *testing.T) {
 	}
 }
 
+func TestInvalidNKeyIsNotQuoted(t *testing.T) {
+	file := filepath.Join(t.TempDir(), "nats.conf")
+	for _, text := range []string{
+		"authorization { auth_callout { xkey: hunter2 } }",
+		`leafnodes { remotes: [{ url: "nats://127.0.0.1:1", nkey: hunter2 }] }`,
+	} {
+		write(t, file, text)
+		if _, err := config.Load(config.Files{NATS: file}, nil); err == nil || strings.Contains(err.Error(), "hunter") {
+			t.Errorf("%s: %v", text, err)
+		}
+	}
+}
+
 func utf16Of(order binary.AppendByteOrder, s string) string {
 	var b []byte
 	for _, unit := range utf16.Encode([]rune(s)) {

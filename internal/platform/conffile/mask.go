@@ -3,6 +3,8 @@ package conffile
 import (
 	"regexp"
 	"strings"
+
+	"github.com/statuswire/statuswire/internal/platform/redact"
 )
 
 // Masked stands for a secret.
@@ -10,19 +12,18 @@ const Masked = "***"
 
 var (
 	// secretKey matches the keys that hold a secret in either configuration file.
-	secretKey = regexp.MustCompile(`(?i)^(pass|pwd|pin|token|key|ek|prev_key|prev_ek|jwt|default_sentinel|headers|resolver_preload|.*(password|secret|seed|encryption_key|_token)s?)$`)
+	secretKey = regexp.MustCompile(`(?i)^(pass|pwd|pin|token|key|ek|prev_key|prev_ek|jwt|creds|credentials|default_sentinel|headers|resolver_preload|.*(password|secret|seed|encryption_key|_token)s?)$`)
 	// publicKey matches the keys whose values are shown even if they come from the environment.
 	publicKey = regexp.MustCompile(`(?i)^(server_name|name|listen|host|http|metrics|advertise|client_advertise|store_dir|allowed_origins|trusted_proxies)$`)
 	// urlKey matches the keys whose values are URLs even without a scheme.
 	urlKey = regexp.MustCompile(`(?i)^(routes|.*urls?)$`)
 
-	seed        = regexp.MustCompile(`\bS[A-Z2-7]{57}\b`)
 	credentials = regexp.MustCompile(`(?s)^([^@]*?://)?.*@`)
 	parameters  = regexp.MustCompile(`(?s)[?#].*`)
 )
 
 // Mask returns a copy in which everything that may be a secret is Masked: values of keys
-// such as password, NKey seeds, the credentials and parameters of URLs, text from the
+// such as password, NKey seeds, JWTs, private keys, the credentials and parameters of URLs, text from the
 // environment, and text that defines a variable.
 func Mask(root *Node) *Node { return mask(root, "", false) }
 
@@ -68,5 +69,5 @@ func maskText(s string, isURL bool) string {
 		s = credentials.ReplaceAllString(s, "${1}"+Masked+"@")
 		s = parameters.ReplaceAllString(s, "?"+Masked)
 	}
-	return seed.ReplaceAllString(s, Masked)
+	return strings.ReplaceAll(redact.Credentials(s), redact.Hidden, Masked)
 }

@@ -19,8 +19,10 @@ const placeholder = "://user:password@"
 var (
 	// A password may hold any character unescaped, so the match ends at the last @.
 	userInfo = regexp.MustCompile(`://(?:[^"\n]|"[^\s:,])*@`)
-	query    = regexp.MustCompile(`(://[^\s"'?]*\?)[^\s"']+`)
-	assigned = regexp.MustCompile(`(?i)((?:password|pwd|secret|token)=)('[^']*'|[^\s"]+)`)
+	// A URL that was cleaned as a file path has lost one slash.
+	cleaned  = regexp.MustCompile(`(\w\w:/)[^/\s:]*:.*?@(?:\S*@)?`)
+	query    = regexp.MustCompile(`(:/[^\s"'?]*\?)[^\s"']+`)
+	assigned = regexp.MustCompile(`(?i)((?:pwd|secret|token)=|password *= *)('[^']*'|[^\s"]+)`)
 	// JWTs, nkey seeds, webhook secrets and private keys in PEM.
 	credential = regexp.MustCompile(`\beyJ[\w-]{8,}\.[\w.-]*|\bS[A-Z2-7]{57}\b|\bwhsec_[\w+/=]{8,}|` +
 		`-----BEGIN [A-Z ]*PRIVATE KEY-----(?s:.*?-----END [A-Z ]*-----|(?:[\w+/=\s]|\\[nr])*)`)
@@ -35,6 +37,7 @@ func Credentials(message string) string {
 		}
 		return "://" + Hidden + "@"
 	})
+	message = cleaned.ReplaceAllString(message, "${1}"+Hidden+"@")
 	message = query.ReplaceAllString(message, "${1}"+Hidden)
 	message = assigned.ReplaceAllString(message, "${1}"+Hidden)
 	return credential.ReplaceAllString(message, Hidden)
