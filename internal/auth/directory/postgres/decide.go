@@ -19,7 +19,7 @@ const (
 // say no, or else of its last row.
 type outcome struct {
 	row     bool // there was one
-	no      bool // all rows hold false, 0, NULL or empty text
+	no      bool // saysNo holds for all rows
 	value   string
 	boolean bool // the column's type
 	failed  bool // of a probe: the query cannot take NULL
@@ -40,7 +40,7 @@ func (s *Source) evaluate(ctx context.Context, sql string, args [][]byte) (o out
 
 func saysNo(value string) bool {
 	n, err := strconv.ParseFloat(value, 64)
-	return err == nil && n == 0 || slices.Contains([]string{"", "f", "false", "n", "no", "off", "null"}, value)
+	return err == nil && n == 0 || slices.Contains([]string{"", "f", "false", "n", "no", "off", "null", "none", "deny", "denied", "{}", "[]"}, value)
 }
 
 func saysYes(value string) bool {
@@ -88,7 +88,7 @@ func (s *Source) decide(ctx context.Context, sql string, ids ...string) (bool, e
 	switch {
 	case err != nil:
 		return false, err
-	case !got.no: // but "none" or "{}" is no yes if an unknown user gets the same
+	case !got.no: // but "guest" or -1 is no yes if an unknown user gets the same
 		return !unknown.row || unknown.value != got.value, nil
 	case unknown.row || unknown.failed:
 		return false, nil

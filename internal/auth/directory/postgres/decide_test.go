@@ -57,8 +57,10 @@ func TestQueriesAdmitMembersOnly(t *testing.T) {
 			"select user_id = $1 from members where conversation = $2",
 			"select strictly(id, $2) from users where id = $1",
 			"select m.user_id from conversations c left join members m on m.conversation = c.id and m.user_id = $1 where c.id = $2",
+			"select case when owner = $1 then 'owner' else 'none' end from conversations where id = $2",
+			"select array(select user_id from members where user_id = $1 and conversation = id) from conversations where id = $2",
 			// These return a row for members only, whatever it holds.
-			"select 1" + member, "select 0" + member, "select false" + member, "select null" + member, "select *" + member + ";",
+			"select 1" + member, "select 0" + member, "select false" + member, "select null" + member, "select 'none'" + member, "select *" + member + ";",
 		} {
 			opts := options(url)
 			opts.Access = access

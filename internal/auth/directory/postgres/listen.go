@@ -45,32 +45,37 @@ func (s *Source) listen(to directory.Heard) {
 	var warned error
 	for s.ctx.Err() == nil {
 		at := s.notifications.Load()
-		worked, err := s.receive(at, to)
+		// A new URL for the queries may lead to another database, so it needs a new test too.
+		ctx, cancel := context.WithCancel(at.ctx)
+		stop := context.AfterFunc(s.queries.Load().ctx, cancel)
+		worked, err := s.receive(ctx, at, to)
 		s.listening.Store(false)
 		to.Hearing(false)
 		if worked {
 			wait, warned = s.opts.Retry, nil
 		}
 		switch {
-		case at.ctx.Err() != nil: // stopped, or the URL has changed
+		case ctx.Err() != nil: // stopped, or a URL has changed
 		case errors.Is(err, errNoNotifications):
 			if err != warned {
 				s.opts.Logger.Warn("the directory's database delivers no notifications: open subscriptions are checked by polling", "every", pollEvery, "error", err)
 			}
 			warned = err
-			pause.For(at.ctx.Done(), unsuitedRetry)
+			pause.For(ctx.Done(), unsuitedRetry)
 		default:
 			s.opts.Logger.Warn("cannot listen for changes in the directory's database: polling, and retrying", "error", err)
-			pause.For(at.ctx.Done(), wait)
+			pause.For(ctx.Done(), wait)
 			wait = min(2*wait, maxRetry)
 		}
+		stop()
+		cancel()
 	}
 }
 
-// receive listens on one connection until it breaks or the place ends. worked is true if
+// receive listens on one connection until it breaks or ctx ends. worked is true if
 // notifications arrived on it.
-func (s *Source) receive(at *place, to directory.Heard) (worked bool, err error) {
-	conn, err := s.subscribe(at.ctx, at, func(payload string) { to.Changed(s.change(payload)) })
+func (s *Source) receive(ctx context.Context, at *place, to directory.Heard) (worked bool, err error) {
+	conn, err := s.subscribe(ctx, at, func(payload string) { to.Changed(s.change(payload)) })
 	if err != nil {
 		return false, err
 	}
@@ -79,12 +84,12 @@ func (s *Source) receive(at *place, to directory.Heard) (worked bool, err error)
 	to.Hearing(true)
 	to.Changed(directory.Change{}) // whatever was missed before
 	for {
-		ctx, cancel := context.WithTimeout(at.ctx, aliveEvery)
-		err := conn.WaitForNotification(ctx)
-		silent := errors.Is(ctx.Err(), context.DeadlineExceeded)
+		waiting, cancel := context.WithTimeout(ctx, aliveEvery)
+		err := conn.WaitForNotification(waiting)
+		silent := errors.Is(waiting.Err(), context.DeadlineExceeded)
 		cancel()
 		if err != nil && silent && !conn.IsClosed() {
-			ctx, cancel := context.WithTimeout(at.ctx, 2*s.opts.Timeout)
+			ctx, cancel := context.WithTimeout(ctx, 2*s.opts.Timeout)
 			err = conn.Ping(ctx)
 			cancel()
 		}

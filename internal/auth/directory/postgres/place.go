@@ -98,7 +98,6 @@ func (s *Source) follow(a *address) {
 			before := a.set(s.ctx, t, s.opts.Timeout)
 			if a == s.queries {
 				s.pool.Reset()
-				s.moved.Store(a != s.notifications)
 			}
 			before.leave()
 			s.opts.Logger.Info("reloaded the directory database URL", "file", a.path)

@@ -63,6 +63,28 @@ func TestAChangedPasswordNeedsNoRestart(t *testing.T) {
 	r.wantAdmits("c1", "bob", false)
 }
 
+func TestPollsWhenQueriesMoveAwayFromTheListenURL(t *testing.T) {
+	t.Parallel()
+	var file string
+	r := start(t, func(o *postgres.Options, _ *cache.Options) {
+		file = urlFile(t, o.URL)
+		o.URL, o.URLFile, o.ListenURLFile, o.Timeout = "", file, urlFile(t, o.URL), 2*time.Second
+	})
+	next := r.server.Database(t, "next")
+	r.server.Exec(t, "next", schema)
+	put(t, file, next)
+	eventually(t, "the lost test notification is logged", func() bool { return strings.Contains(r.log.String(), "sent and not received") })
+	if polling, _ := r.source.Polling(); !polling {
+		t.Error("it relies on notifications from the previous database")
+	}
+	r.wantAdmits("c1", "bob", true)
+	r.server.Exec(t, "next", "delete from members where user_id = 'bob'")
+	eventually(t, "bob loses access", func() bool {
+		admitted, err := r.Admits(t.Context(), "c1", "bob")
+		return err == nil && !admitted
+	})
+}
+
 func eventually(t *testing.T, what string, condition func() bool) {
 	t.Helper()
 	for deadline := time.Now().Add(30 * time.Second); !condition(); time.Sleep(time.Millisecond) {

@@ -30,11 +30,10 @@ func (s *Source) onReplica() bool {
 // poll reports a change of everything at intervals while that is needed, until Stop.
 func (s *Source) poll(to directory.Heard) {
 	for pause.For(s.ctx.Done(), pollEvery) {
-		if polling, _ := s.Polling(); !polling && !s.moved.Load() {
+		if polling, _ := s.Polling(); !polling {
 			continue
 		}
 		if s.run(s.ctx) == nil { // a database that is down cannot answer the checks
-			s.moved.Store(false)
 			to.Changed(directory.Change{})
 		}
 	}

@@ -25,7 +25,6 @@ type Source struct {
 
 	listening     atomic.Bool               // notifications arrive
 	replicaSeen   atomic.Pointer[time.Time] // when a query last ran on a replica
-	moved         atomic.Bool               // the URL of the queries alone has changed since the last poll
 	warnedOfFalse atomic.Bool
 
 	ctx     context.Context // ends with Stop
