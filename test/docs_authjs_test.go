@@ -1,0 +1,10 @@
+//go:build e2e
+
+package test
+
+import "testing"
+
+func TestAuthJSSnippetSignsATokenForTheUser(t *testing.T) {
+	t.Parallel()
+	runNodeTests(t, "node", nil, "docs/authjs.mjs")
+}
