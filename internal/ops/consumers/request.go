@@ -2,10 +2,13 @@ package consumers
 
 import (
 	"bytes"
+	"cmp"
+	"crypto/rand"
 	"encoding/json"
 	"errors"
 	"fmt"
 	"io"
+	"regexp"
 	"strings"
 	"time"
 
@@ -16,6 +19,8 @@ const (
 	subjectRoot = "consumer.create."
 	viewerRoot  = "consumer.viewer."
 	apiRoot     = "$JS.API.CONSUMER."
+	// noName replaces the consumer's name if the client's subject has none. It is not a valid name.
+	noName = "no/name"
 )
 
 // maxRequestBytes is far above what a client sends.
@@ -60,6 +65,32 @@ type config struct {
 	PriorityGroups    []string          `json:"priority_groups,omitempty"`
 	PriorityPolicy    string            `json:"priority_policy,omitempty"`
 	PriorityTimeout   time.Duration     `json:"priority_timeout,omitempty"`
+	pushSettings
+}
+
+// pushSettings must be zero. Some clients, such as nats.py, send them for pull consumers too.
+type pushSettings struct {
+	IdleHeartbeat time.Duration `json:"idle_heartbeat,omitempty"`
+	FlowControl   bool          `json:"flow_control,omitempty"`
+	RateLimit     uint64        `json:"rate_limit_bps,omitempty"`
+}
+
+const pullOnly = "only pull consumers are supported, push consumers are refused (use --pull)"
+
+// validName matches the consumer names that JetStream accepts.
+var validName = regexp.MustCompile(`^[^\x00-\x20.*>/\\]{1,255}$`)
+
+// named returns the tail of the subject, <consumer>[.<filter>]. If the client's subject had no
+// name, the consumer gets the one in the request, or a random one.
+func (r *request) named(tail string) (string, error) {
+	if tail != noName {
+		return tail, nil
+	}
+	r.Config.Name = cmp.Or(r.Config.Name, r.Config.Durable, rand.Text())
+	if !validName.MatchString(r.Config.Name) {
+		return "", fmt.Errorf("invalid consumer name %s: use at most 255 characters, without spaces or any of . * > / \\", status.Quote(r.Config.Name))
+	}
+	return r.Config.Name, nil
 }
 
 // parse reads a request to create a consumer of the stream.
@@ -72,12 +103,15 @@ func parse(stream string, data []byte) (request, error) {
 	d.DisallowUnknownFields()
 	if err := d.Decode(&r); err != nil {
 		if strings.HasPrefix(err.Error(), "json: unknown field") {
-			return r, fmt.Errorf("only pull consumers are supported, push consumers are refused (use --pull): %w", err)
+			return r, fmt.Errorf("%s: %w", pullOnly, err)
 		}
 		return r, fmt.Errorf("invalid request: %w", err)
 	}
 	if _, err := d.Token(); err != io.EOF {
 		return r, errors.New("request is more than one JSON value")
+	}
+	if r.Config.pushSettings != (pushSettings{}) {
+		return r, errors.New(pullOnly + ": remove idle_heartbeat, flow_control and rate_limit_bps")
 	}
 	if r.Stream != stream {
 		return r, fmt.Errorf("stream %s does not match the stream in the subject, %q", status.Quote(r.Stream), stream)

@@ -1,6 +1,7 @@
 package consumers_test
 
 import (
+	"encoding/json"
 	"fmt"
 	"strings"
 	"testing"
@@ -77,8 +78,8 @@ func TestOperatorsAcknowledgeAndViewersChangeOnlyTheirOwnConsumers(t *testing.T)
 		t.Errorf("a viewer's permanent consumer: %v", permanent)
 	}
 	durable.InactiveThreshold = time.Minute
-	for _, subject := range []string{pending.Reply(), "$JS.API.CONSUMER.DELETE.AUDIT_ADMIN.d", "$JS.API.CONSUMER.CREATE.AUDIT_ADMIN.d"} {
-		if m, err := viewer.Request(subject, nil, 20*time.Second); err != nil || !strings.Contains(string(m.Data), "belongs to an operator") {
+	for _, subject := range []string{pending.Reply(), "$JS.API.CONSUMER.DELETE.AUDIT_ADMIN.d", "$JS.API.CONSUMER.CREATE.AUDIT_ADMIN.d", "$JS.API.CONSUMER.CREATE.AUDIT_ADMIN"} {
+		if m, err := viewer.Request(subject, []byte(`{"stream_name":"AUDIT_ADMIN","config":{"name":"d"}}`), 20*time.Second); err != nil || !strings.Contains(string(m.Data), "belongs to an operator") {
 			t.Errorf("a viewer's %s: %v, %v", subject, m, err)
 		}
 	}
@@ -94,5 +95,18 @@ func TestOperatorsAcknowledgeAndViewersChangeOnlyTheirOwnConsumers(t *testing.T)
 	}
 	if m, err := operator.Request("$JS.API.CONSUMER.NAMES.AUDIT_ADMIN", nil, 20*time.Second); err != nil || !strings.Contains(string(m.Data), `["d"]`) {
 		t.Errorf("names: %v, %v", m, err)
+	}
+
+	// An ephemeral consumer as nats.py requests it: no name, and a zero push setting.
+	for role, nc := range map[string]*nats.Conn{"operator": operator, "viewer": viewer} {
+		for config, valid := range map[string]bool{`"ack_wait":0,"idle_heartbeat":0`: true, `"idle_heartbeat":1000000000`: false, `"name":"a b"`: false} {
+			m, err := nc.Request("$JS.API.CONSUMER.CREATE.AUDIT_ADMIN", []byte(`{"stream_name":"AUDIT_ADMIN","config":{`+config+`}}`), 20*time.Second)
+			must(t, err)
+			var a made
+			must(t, json.Unmarshal(m.Data, &a))
+			if valid && (a.Name == "" || a.Config["inactive_threshold"] == nil) || !valid && (a.Error == nil || a.Error.ErrCode != status.ErrBadRequest.ErrCode) {
+				t.Errorf("%s, %s: %s", role, config, m.Data)
+			}
+		}
 	}
 }

@@ -129,12 +129,23 @@ func (s *Service) handle(ctx context.Context, m *nats.Msg) ([]byte, error) {
 	if request, ok := strings.CutPrefix(m.Subject, viewerRoot+s.stream+"."); ok {
 		return s.forViewer(ctx, request, m)
 	}
-	r, err := parse(s.stream, m.Data)
+	r, tail, err := s.read(strings.TrimPrefix(m.Subject, subjectRoot+s.stream+"."), m.Data)
 	if err != nil {
-		return nil, status.ErrBadRequest.Withf("%v", err)
+		return nil, err
 	}
-	tail := strings.TrimPrefix(m.Subject, subjectRoot+s.stream+".")
 	return s.create(ctx, tail, r, r.Action == "update")
+}
+
+// read parses a request to create a consumer, and returns the tail of the subject to send it to.
+func (s *Service) read(tail string, data []byte) (request, string, error) {
+	r, err := parse(s.stream, data)
+	if err == nil {
+		tail, err = r.named(tail)
+	}
+	if err != nil {
+		return r, "", status.ErrBadRequest.Withf("%v", err)
+	}
+	return r, tail, nil
 }
 
 // refusal is what the other side is told; what it cannot mend goes into the log.

@@ -21,16 +21,13 @@ const maxViewerIdle = time.Hour
 // only the consumers that viewers created. A nil answer means that none is due.
 func (s *Service) forViewer(ctx context.Context, request string, m *nats.Msg) ([]byte, error) {
 	operation, tail, _ := strings.Cut(request, ".")
-	existing, err := s.lookUp(ctx, tail)
-	if err != nil {
-		return nil, err
+	if operation == "create" {
+		return s.createForViewer(ctx, tail, m.Data)
 	}
-	if existing != nil && existing.Metadata[viewerMark] == "" {
-		return nil, status.ErrBadRequest.Withf("consumer %s belongs to an operator: a viewer cannot change it", status.Quote(existing.Name))
-	}
+	existing, err := s.lookUpForViewer(ctx, tail)
 	switch {
-	case operation == "create":
-		return s.createForViewer(ctx, tail, m.Data, existing != nil)
+	case err != nil:
+		return nil, err
 	case operation == "delete":
 		return s.ask(ctx, apiRoot+"DELETE."+s.stream+"."+tail, nil)
 	case operation != "ack" || existing == nil:
@@ -44,11 +41,25 @@ func (s *Service) forViewer(ctx context.Context, request string, m *nats.Msg) ([
 	return []byte{}, err
 }
 
-func (s *Service) createForViewer(ctx context.Context, tail string, data []byte, exists bool) ([]byte, error) {
-	r, err := parse(s.stream, data)
-	if err != nil {
-		return nil, status.ErrBadRequest.Withf("%v", err)
+// lookUpForViewer is lookUp, with an error for an operator's consumer.
+func (s *Service) lookUpForViewer(ctx context.Context, tail string) (*config, error) {
+	existing, err := s.lookUp(ctx, tail)
+	if existing != nil && existing.Metadata[viewerMark] == "" {
+		return nil, status.ErrBadRequest.Withf("consumer %s belongs to an operator: a viewer cannot change it", status.Quote(existing.Name))
 	}
+	return existing, err
+}
+
+func (s *Service) createForViewer(ctx context.Context, tail string, data []byte) ([]byte, error) {
+	r, tail, err := s.read(tail, data)
+	if err != nil {
+		return nil, err
+	}
+	existing, err := s.lookUpForViewer(ctx, tail)
+	if err != nil {
+		return nil, err
+	}
+	exists := existing != nil
 	if idle := r.Config.InactiveThreshold; idle > maxViewerIdle || idle <= 0 && r.Config.Durable != "" {
 		return nil, status.ErrBadRequest.Withf("a viewer's consumer must be temporary: set an inactive threshold of at most %v, or use an operator key", maxViewerIdle)
 	}

@@ -1,6 +1,7 @@
 package natsconf
 
 import (
+	"cmp"
 	"slices"
 	"strings"
 
@@ -36,13 +37,10 @@ func addViewers(root *conffile.Node) error {
 		}
 	}
 	imports := operators.Get("imports").Clone()
+	imports.Data = slices.DeleteFunc(imports.List(), changesConsumersOfAnyStream)
 	exported := map[string]bool{}
 	for _, imported := range imports.List() {
-		source := imported.Get("service")
-		local := source.Get("subject")
-		if to := imported.Get("to"); to != nil {
-			local = to
-		}
+		source, local := imported.Get("service"), localSubject(imported)
 		from := accounts[source.Get("account").Text()]
 		for prefix, operation := range viewerRequests {
 			rest, ok := strings.CutPrefix(local.Text(), prefix)
@@ -50,6 +48,9 @@ func addViewers(root *conffile.Node) error {
 				continue
 			}
 			stream, tail, _ := strings.Cut(rest, ".")
+			if tail == "" { // no consumer name: keep the placeholder that the import maps to
+				tail = strings.TrimPrefix(source.Get("subject").Text(), "consumer.create."+stream+".")
+			}
 			subjects := "consumer.viewer." + stream + "."
 			imported.Block()["to"] = local
 			source.Block()["subject"] = local.With(subjects + operation + "." + tail)
@@ -68,4 +69,21 @@ func addViewers(root *conffile.Node) error {
 	}
 	accounts[AccountViewers] = operators.With(viewers)
 	return nil
+}
+
+// localSubject returns the subject on which the importing account uses a service.
+func localSubject(imported *conffile.Node) *conffile.Node {
+	return cmp.Or(imported.Get("to"), imported.Get("service", "subject"))
+}
+
+// changesConsumersOfAnyStream is true for an operator's own import such as $JS.ACK.>. Viewers
+// do not get it: package consumers receives requests per stream, through the built-in imports.
+func changesConsumersOfAnyStream(imported *conffile.Node) bool {
+	for prefix := range viewerRequests {
+		rest, ok := strings.CutPrefix(localSubject(imported).Text(), prefix)
+		if stream, _, _ := strings.Cut(rest, "."); ok && (stream == "*" || stream == ">") {
+			return true
+		}
+	}
+	return false
 }
