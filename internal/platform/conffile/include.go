@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
+	"regexp"
 	"strings"
 
 	"github.com/statuswire/statuswire/internal/platform/textenc"
@@ -66,11 +67,30 @@ func (r *reader) inline(f *source, data []byte) {
 		r.fatal = append(r.fatal, Place{f.name, 1 + strings.Count(before, "\n")}.Errorf("NUL byte: save the file as UTF-8"))
 		return
 	}
+	r.warnOfLookalike(f)
 	r.files = append(r.files, f)
 	r.startLine()
 	scan(f.text, r)
 	r.copyTo(len(f.text))
 	r.files = r.files[:len(r.files)-1]
+}
+
+// lookalike skips strings and comments, and captures a non-breaking space or a typographic quote.
+var lookalike = regexp.MustCompile(`"(?:[^"\\]|\\.)*"|'[^']*'|(?:#|//).*|([\x{a0}“”„‘’])`)
+
+// warnOfLookalike names the first such character, which text pasted from a web page often has.
+// It is valid in a value without quotes, where it silently changes a password or a name.
+func (r *reader) warnOfLookalike(f *source) {
+	if !strings.ContainsAny(f.text, "\u00a0“”„‘’") {
+		return
+	}
+	for _, m := range lookalike.FindAllStringSubmatchIndex(f.text, -1) {
+		if m[2] >= 0 {
+			r.opts.Logger.Warn("a non-breaking space or a typographic quote is read as part of a key or value; replace it with a plain space or quote",
+				"file", f.name, "line", 1+strings.Count(f.text[:m[2]], "\n"), "character", fmt.Sprintf("%U", []rune(f.text[m[2]:m[3]])[0]))
+			return
+		}
+	}
 }
 
 func (r *reader) current() *source { return r.files[len(r.files)-1] }

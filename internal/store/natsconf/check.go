@@ -44,6 +44,7 @@ func checkConfig(o *server.Options, raw *conffile.Node, opts Options, vars map[s
 	c.checkPatterns()
 	c.warnOfDelegatedUsers()
 	c.warnOfSharedGroups()
+	c.warnOfOpenUsers()
 	c.warnOfOpenKeyFiles()
 	c.warnOfOpenPort()
 	c.warnOfLogs()
@@ -262,22 +263,46 @@ func browsersGroup(root string) string { return root + ".> browsers.>" }
 func (c *checker) warnOfSharedGroups() {
 	own := []string{c.vars[PartFanout.Variable()], c.vars[PartPresence.Variable()]}
 	for _, u := range c.server.Nkeys {
-		if slices.Contains(own, u.Nkey) {
-			continue
+		if !slices.Contains(own, u.Nkey) {
+			c.warnOfSharedGroup(u.Nkey, u.Permissions)
 		}
-		var may server.SubjectPermission
-		if u.Permissions != nil && u.Permissions.Subscribe != nil {
-			may = *u.Permissions.Subscribe
+	}
+	for _, u := range c.server.Users {
+		if u.Account != nil && (u.Account.Name == AccountStatus || u.Account.Name == AccountOperators) {
+			c.warnOfSharedGroup(u.Username, u.Permissions)
 		}
-		for _, root := range []string{"status", "presence"} {
-			hears := func(subject string) bool {
-				first, _, _ := strings.Cut(subject, ".")
-				return first == root || first == "*" || first == ">"
-			}
-			line := browsersGroup(root)
-			if (may.Allow == nil || slices.ContainsFunc(may.Allow, hears)) && !slices.Contains(may.Deny, line) {
-				c.opts.Logger.Warn("a user in nats.conf can join the queue groups of clients; add this deny list to its subscribe permissions", "user", u.Nkey, "deny", line)
-			}
+	}
+}
+
+func (c *checker) warnOfSharedGroup(user string, permissions *server.Permissions) {
+	var may server.SubjectPermission
+	if permissions != nil && permissions.Subscribe != nil {
+		may = *permissions.Subscribe
+	}
+	var missing []string
+	for _, root := range []string{"status", "presence"} {
+		hears := func(subject string) bool {
+			first, _, _ := strings.Cut(subject, ".")
+			return first == root || first == "*" || first == ">"
+		}
+		if line := browsersGroup(root); (may.Allow == nil || slices.ContainsFunc(may.Allow, hears)) && !slices.Contains(may.Deny, line) {
+			missing = append(missing, "'"+line+"'")
+		}
+	}
+	if len(missing) > 0 {
+		c.opts.Logger.Warn("a user in nats.conf can join the queue groups of clients; add this deny list to its subscribe permissions",
+			"user", user, "deny", "["+strings.Join(missing, ", ")+"]")
+	}
+}
+
+// warnOfOpenUsers names the users who can log in with their name alone.
+func (c *checker) warnOfOpenUsers() {
+	if c.server.TLSMap || c.server.AuthCallout == nil {
+		return
+	}
+	for _, u := range c.server.Users {
+		if u.Password == "" && slices.Contains(c.server.AuthCallout.AuthUsers, u.Username) {
+			c.opts.Logger.Warn("a user in nats.conf has no password, so anyone who knows its name can log in; add a password or use an nkey", "user", u.Username)
 		}
 	}
 }

@@ -3,6 +3,7 @@ package natsconf
 import (
 	"regexp"
 	"strconv"
+	"strings"
 
 	"github.com/statuswire/statuswire/internal/platform/conffile"
 )
@@ -20,6 +21,9 @@ func fieldErrors(opts Options, places []conffile.Place, err error) error {
 			if line, err := strconv.Atoi(m[1]); err == nil && line >= 1 && line <= len(places) {
 				at = places[line-1]
 			}
+		}
+		if strings.HasSuffix(text, "import not authorized") {
+			text += ": add an export that covers this subject to the account that it is imported from, and list the importing account in its accounts"
 		}
 		return at.Errorf("%s", text)
 	}

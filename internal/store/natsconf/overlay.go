@@ -65,6 +65,9 @@ func apply(opts Options) (*conffile.Node, error) {
 		return nil, err
 	}
 	normalize(file)
+	if err := checkUserLists(file); err != nil {
+		return nil, err
+	}
 	base := builtIn().Clone()
 	if on := file.Get("jetstream"); on.Value() == true || strings.HasPrefix(strings.ToLower(on.Text()), "enable") {
 		on.Data = conffile.Block{}
@@ -90,6 +93,17 @@ func apply(opts Options) (*conffile.Node, error) {
 	}
 	keepDefaults(copied, file)
 	return merge("", base, copied, file), nil
+}
+
+// checkUserLists reports what nats-server would report without a line.
+func checkUserLists(file *conffile.Node) error {
+	var faults []*Error
+	for _, account := range file.Get("accounts").Block() {
+		if users := account.Get("users"); users != nil && users.List() == nil {
+			faults = append(faults, users.Errorf("users must be a list: write users: [ { … } ]"))
+		}
+	}
+	return conffile.Join(faults)
 }
 
 // isCopy reports whether the file is a full configuration. Each release required a user for

@@ -72,3 +72,37 @@ func TestACopyOfAReleasedFileKeepsOnlyTheOperatorsChanges(t *testing.T) {
 		})
 	}
 }
+
+func TestMistakesInAnOverlayAreExplained(t *testing.T) {
+	opts, vars := defaults(t)
+	for text, want := range map[string]string{
+		`accounts { STATUS { users: { user: bob, password: x } } }`:                               "nats.conf:2: users must be a list",
+		`accounts { MINE { imports: [ { stream: { account: STATUS, subject: "status.>" } } ] } }`: "add an export that covers this subject",
+		`accounts { STATUS { users: [ { user: bob } ] } }`:                                        "has no password",
+		`accounts { STATUS { users: [ { user: bob, password: x } ] } }`:                           `user=bob deny="['status.> browsers.>', 'presence.> browsers.>']"`,
+		`accounts { MINE { users: [ { user: bob, password: “x” } ] } }`:                           "line=2 character=U+201C",
+		"max_payload:\u00a02MB":             "line=2 character=U+00A0",
+		`server_tags: ["“a”", '“b”'] # “c”`: "",
+	} {
+		var log strings.Builder
+		opts.Text, opts.Logger = []byte("\n"+text), slog.New(slog.NewTextHandler(&log, nil))
+		if _, err := natsconf.Parse(opts, vars); err != nil {
+			log.WriteString(err.Error())
+		}
+		if got := log.String(); !strings.Contains(got, want) || want == "" && got != "" {
+			t.Errorf("%s: got %q, want %q", text, got, want)
+		}
+	}
+}
+
+func TestOperatorsCanImportConsumerRequestsForAllStreams(t *testing.T) {
+	for _, subject := range []string{"$JS.ACK.>", "$JS.API.CONSUMER.DELETE.*.*", "$JS.API.CONSUMER.>"} {
+		c := parse(t, []byte(`accounts {
+  STATUS { exports: [ { service: "`+subject+`", accounts: [OPS] } ] }
+  OPS { imports: [ { service: { account: STATUS, subject: "`+subject+`" } } ] }
+}`))
+		if err := c.CheckServer(); err != nil {
+			t.Errorf("%s: %v", subject, err)
+		}
+	}
+}

@@ -248,7 +248,7 @@ func TestWhoHearsNoPresenceNeedsNotBeDeniedItsGroups(t *testing.T) {
 			t.Fatal(err)
 		}
 		for _, line := range []string{"status.> browsers.>", "presence.> browsers.>"} {
-			if got := strings.Contains(log.String(), `deny="`+line+`"`); got != slices.Contains(want, line) {
+			if got := strings.Contains(log.String(), "'"+line+"'"); got != slices.Contains(want, line) {
 				t.Errorf("who may hear %s, warned of %s: %v: %s", subjects, line, got, log.String())
 			}
 		}
@@ -271,8 +271,8 @@ func TestAUserWhoMayTakeFromAGroupOfBrowsersIsNamed(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		if n := strings.Count(log.String(), "queue groups of clients"); n != 2*i || n > 0 && !strings.Contains(log.String(), service) {
-			t.Errorf("%d warnings, want %d: %s", n, 2*i, log.String())
+		if n := strings.Count(log.String(), "queue groups of clients"); n != i || n > 0 && !strings.Contains(log.String(), service) {
+			t.Errorf("%d warnings, want %d: %s", n, i, log.String())
 		}
 	}
 }
