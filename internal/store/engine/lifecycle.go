@@ -41,7 +41,7 @@ func (e *Engine) Start(ctx context.Context) error {
 	}
 	if err != nil {
 		stopErr := e.Stop(context.WithoutCancel(ctx))
-		return errors.Join(fmt.Errorf("cannot start the NATS server: %w", err), stopErr)
+		return errors.Join(err, stopErr)
 	}
 	e.warnOfOpenListener()
 	return nil
