@@ -76,9 +76,12 @@ func TestDeprecatedClientWorksWithTheDefaultInboxPrefix(t *testing.T) {
 	if x, err := c.Why(ctx, session.Question{User: "bob", Subject: "status.c1.*"}); err != nil || !x.Allowed {
 		t.Errorf("Why: %+v, %v", x, err)
 	}
-	if n, err := c.Kick(ctx, "bob", "bye"); err != nil || n != 3 || !slices.Equal(gw.kicked, []admin.KickRequest{{User: "bob", Reason: "bye"}}) {
-		t.Errorf("Kick: %d, %v; the gateway got %+v", n, err, gw.kicked)
+	kicked, err := c.Kick(ctx, "bob", "bye")
+	gw.mu.Lock()
+	if err != nil || kicked != 3 || !slices.Equal(gw.kicked, []admin.KickRequest{{User: "bob", Reason: "bye"}}) {
+		t.Errorf("Kick: %d, %v; the gateway got %+v", kicked, err, gw.kicked)
 	}
+	gw.mu.Unlock()
 	if n := nc.NumSubscriptions(); n != 0 {
 		t.Errorf("%d subscriptions are left on the connection", n)
 	}

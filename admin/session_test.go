@@ -21,7 +21,9 @@ import (
 
 // sessions stands for the gateway.
 type sessions struct {
-	list   []session.Info
+	list []session.Info
+
+	mu     sync.Mutex // guards kicked and by
 	kicked []admin.KickRequest
 	by     string
 }
@@ -37,6 +39,8 @@ func (s *sessions) Sessions(f session.Filter) []session.Info {
 }
 
 func (s *sessions) Kick(user status.UserID, reason, by string) int {
+	s.mu.Lock()
+	defer s.mu.Unlock()
 	s.kicked, s.by = append(s.kicked, admin.KickRequest{User: user, Reason: reason}), by
 	return len(s.Sessions(session.Filter{User: user}))
 }
@@ -145,9 +149,11 @@ func TestEachChangeAndEachKickIsAudited(t *testing.T) {
 	}
 	n, err := h.client.Kick(ctx, "bob", "go home")
 	must(t, err)
+	gw.mu.Lock()
 	if n.Kicked != 1 || len(gw.kicked) != 1 || gw.kicked[0] != (admin.KickRequest{User: "bob", Reason: "go home"}) || gw.by != "operator" {
 		t.Errorf("kicked %+v: %+v by %q", n, gw.kicked, gw.by)
 	}
+	gw.mu.Unlock()
 	_, err = h.client.Import(ctx, strings.NewReader(`{"id":"c2","owner":"alice","subscribers":{"users":3}}`), nil)
 	must(t, err)
 	_, err = h.client.Import(ctx, strings.NewReader(`{"id":"c2","owner":"alice","members":["erin"]}`), nil)
