@@ -1,6 +1,7 @@
 package natsconf
 
 import (
+	"bytes"
 	_ "embed"
 	"fmt"
 	"slices"
@@ -65,6 +66,9 @@ func apply(opts Options) (*conffile.Node, error) {
 		return nil, err
 	}
 	normalize(file)
+	if bytes.Equal(opts.Text, statuswire.DefaultNATSConfig()) {
+		return file, nil // nothing to merge
+	}
 	if err := checkUserLists(file); err != nil {
 		return nil, err
 	}
