@@ -6,6 +6,7 @@ import (
 	"os/exec"
 	"path/filepath"
 	"strings"
+	"sync"
 	"testing"
 	"time"
 
@@ -21,7 +22,9 @@ func TestMain(m *testing.M) {
 		}
 		os.Exit(0)
 	}
-	os.Exit(m.Run())
+	code := m.Run()
+	_ = os.RemoveAll(buildDir)
+	os.Exit(code)
 }
 
 func TestEveryServerIsMeasuredAndLosesNothing(t *testing.T) {
@@ -117,12 +120,26 @@ func TestSocketsAreHeldAndTheirMemoryIsMeasured(t *testing.T) {
 	}
 }
 
+// buildDir holds the program that all tests share. TestMain removes it.
+var buildDir string
+
+var buildOnce = sync.OnceValues(func() (binary string, err error) {
+	if buildDir, err = os.MkdirTemp("", "statuswire-bench-"); err != nil {
+		return "", err
+	}
+	binary = filepath.Join(buildDir, "statuswire")
+	if out, err := exec.Command("go", "build", "-o", binary, "../cmd/statuswire").CombinedOutput(); err != nil {
+		return "", fmt.Errorf("%w: %s", err, out)
+	}
+	return binary, nil
+})
+
 // build returns the path of the program, built from here.
 func build(t *testing.T) string {
 	t.Helper()
-	binary := filepath.Join(t.TempDir(), "statuswire")
-	if out, err := exec.Command("go", "build", "-o", binary, "../cmd/statuswire").CombinedOutput(); err != nil {
-		t.Fatalf("%v: %s", err, out)
+	binary, err := buildOnce()
+	if err != nil {
+		t.Fatal(err)
 	}
 	return binary
 }
