@@ -87,7 +87,11 @@ func TestDeprecatedClientWorksWithTheDefaultInboxPrefix(t *testing.T) {
 	}
 
 	stop(t, h.service.Stop)
-	if _, err := c.List(ctx, ""); !errors.Is(err, admin.ErrNoService) || !errors.Is(err, adminclient.ErrNoService) {
+	_, err = c.List(ctx, "")
+	for errors.Is(err, admin.ErrUnavailable) { // until the server has removed the subscriptions
+		_, err = c.List(ctx, "")
+	}
+	if !errors.Is(err, admin.ErrNoService) || !errors.Is(err, adminclient.ErrNoService) {
 		t.Errorf("List without a service: %v", err)
 	}
 }
