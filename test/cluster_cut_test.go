@@ -146,7 +146,7 @@ func TestWhoLosesAccessWhileANodeIsCutOffReadsNothingThatIsNewer(t *testing.T) {
 
 	c.cut(2, 0)
 	c.cut(2, 1)
-	waitFor(t, "it misses the others", func() bool { return strings.Count(there.run(t, "node", "list"), "silent") == 2 })
+	waitFor(t, "it misses the others", func() bool { return strings.Count(there.run(t, "node", "list"), "unreachable") == 2 })
 	waitFor(t, "bob is removed", func() bool { return here.command(t, "", "conversation", "remove", "c1", "--member", "bob").code == 0 })
 	publish("kept after")
 	waitFor(t, "alone it serves what it has", readsIt)
@@ -174,7 +174,7 @@ func TestAnEdgeThatReachesOneServerAgainHandsOnNothingThatIsNewer(t *testing.T) 
 		return strings.Contains(body, text)
 	}
 	misses := func(servers int) func() bool {
-		return func() bool { return strings.Count(edge.run(t, "node", "list"), "silent") == servers }
+		return func() bool { return strings.Count(edge.run(t, "node", "list"), "unreachable") == servers }
 	}
 	waitFor(t, "the first is stored", func() bool { return here.publish(t, js, "kept before") == nil })
 	waitFor(t, "bob reads it", func() bool { return reads(bob, "kept before") })

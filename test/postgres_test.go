@@ -174,7 +174,7 @@ func TestCommandsSayThatConversationsAreKeptInADatabase(t *testing.T) {
 	d.exec("insert into conversations values ('c1')")
 	d.exec("insert into members values ('c1', 'alice')")
 	for _, args := range [][]string{{"conversation", "create", "c2", "--owner", "bob"}, {"conversation", "add", "c1", "--member", "bob"}} {
-		if r := d.s.command(t, "", args...); r.code == 0 || !strings.Contains(r.err, "kept") {
+		if r := d.s.command(t, "", args...); r.code == 0 || !strings.Contains(r.err, "managed in an external directory") {
 			t.Errorf("%v: %+v", args, r)
 		}
 	}

@@ -113,12 +113,12 @@ func TestWhyIsRight(t *testing.T) {
 		{"the server's own subjects", "alice", "", "$SYS.>", "", false, "does not allow"},
 		{"the stream's interface", "alice", "publish", "$JS.API.STREAM.PURGE.STATUS", "", false, "does not allow"},
 		{"the queue group that is the server's", "alice", "", "status.c1.engine", "_sys_", false, ""},
-		{"a join as the owner", "alice", "", "edge.c1.join", "", true, "allows to publish"},
+		{"a join as the owner", "alice", "", "edge.c1.join", "", true, "allows publish"},
 		{"a join as a stranger", "mallory", "", "edge.c1.join", "", false, "is not a member of"},
 		{"a join in another's name", "bob", "", "edge.c1.join.alice", "", false, "does not allow"},
-		{"publishing a status", "alice", "publish", "status.c1.engine", "", false, "does not allow to publish"},
+		{"publishing a status", "alice", "publish", "status.c1.engine", "", false, "does not allow publish"},
 		{"listening to requests", "alice", "subscribe", "edge.c1.join", "", false, "does not allow"},
-		{"the own subscriptions", "bob", "", "gateway.subscriptions", "", true, "allows to publish"},
+		{"the own subscriptions", "bob", "", "gateway.subscriptions", "", true, "allows publish"},
 		{"the operators' service", "alice", "publish", "admin.why", "", false, "does not allow"},
 	} {
 		t.Run(tt.name, func(t *testing.T) {
