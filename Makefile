@@ -22,7 +22,7 @@ E2E_TAG   := e2e
 # Tests spend much of their time waiting, so more of them run at once than there are cores:
 # end-to-end tests, unit test packages, and tests within one package.
 E2E_PARALLEL  ?= 6
-UNIT_PACKAGES ?= 4
+UNIT_PACKAGES ?= 3
 UNIT_PARALLEL ?= 2
 # test-quick leaves out the tests of these packages. The first line needs PostgreSQL; the rest are slow.
 NOT_QUICK := bench docs internal/auth/directory/external internal/auth/directory/postgres \
@@ -66,13 +66,14 @@ $(BIN): $(GO_FILES) web/dist/index.html
 web/dist/index.html: $(WEB_FILES) $(STAMP)/web
 	cd web && npm run --silent build
 
-# Three stages, to keep the cores busy: set-up; the end-to-end tests, whose idle time goes to
-# the Go linters and to compiling the unit tests; then the remaining tests.
+# The idle time of the end-to-end tests goes to the Go linters and to compiling the unit
+# tests. The unit tests run alone: they fill two cores, and more load makes them time out.
 .PHONY: test
 test: ## run the linters and all tests: unit, page, client, end-to-end and compatibility
 	@$(MAKE) --jobs=2 system-deps $(TOOLS)/nats node-deps build lint-js
 	@$(MAKE) --jobs=2 test-e2e background-checks
-	@$(MAKE) --jobs=2 test-go test-others
+	@$(MAKE) test-go
+	@$(MAKE) test-compat test-client test-web
 	@echo "all tests passed"
 
 # One at a time, because apt takes a lock.
@@ -88,12 +89,6 @@ BACKGROUND_NICE ?= 19
 background-checks:
 	@nice -n $(BACKGROUND_NICE) $(MAKE) lint-go
 	$(LESS_GC) nice -n $(BACKGROUND_NICE) go list $(RACE) -test -export ./... >/dev/null
-
-.PHONY: test-others
-test-others:
-	@$(MAKE) test-compat
-	@$(MAKE) test-client
-	@$(MAKE) test-web
 
 .PHONY: test-quick
 test-quick: ## run go vet and the fast unit tests; needs only Go (about 90 seconds)

@@ -287,9 +287,9 @@ func TestAnImportOfManyRequestsCountsLinesThroughout(t *testing.T) {
 	}
 }
 
+// Not parallel: with the race detector each request takes seconds of CPU.
 func TestConversationsOfTheGreatestSizeAreListed(t *testing.T) {
-	t.Parallel()
-	h := start(t, admin.Options{})
+	h := start(t, admin.Options{Timeout: time.Minute})
 	for i := range 4 {
 		r := admin.CreateRequest{ID: status.ConversationID(fmt.Sprintf("c%d", i)), Owner: "alice"}
 		for m := range directory.MaxMembers {

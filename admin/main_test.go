@@ -43,7 +43,7 @@ func start(t testing.TB, opts admin.Options, prepare ...func(*house, *admin.Opti
 	must(t, e.Start(t.Context()))
 	t.Cleanup(func() { stop(t, e.Stop) })
 	h := &house{engine: e, keys: set}
-	h.dir = kv.New(h.part(t, natsconf.PartDirectory), kv.Options{})
+	h.dir = kv.New(h.part(t, natsconf.PartDirectory), kv.Options{WriteTimeout: opts.Timeout})
 	must(t, h.dir.Start(t.Context()))
 	t.Cleanup(func() { stop(t, h.dir.Stop) })
 	for _, p := range prepare {
