@@ -69,7 +69,7 @@ var (
 type App struct {
 	opts  Options
 	log   *slog.Logger      // of all parts; it goes through noise
-	noise *loglimit.Handler // bounds what strangers can have written
+	noise *loglimit.Handler // rate-limits lines that unauthenticated clients can trigger
 	keys  *keys.Set
 
 	// gatewayUp is true from when the gateway can be told of changes.

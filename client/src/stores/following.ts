@@ -15,7 +15,7 @@ export interface Standing {
   readonly state: SubscriptionState;
   /** Why it waits or has ended, or why the last filter was refused: `reason.message` says it to a person. */
   readonly reason: StatuswireError | undefined;
-  /** Subscribes again when it has `ended`, and goes on where it was. Does nothing otherwise. */
+  /** Subscribes again when it has `ended`, and resumes from its last position. Does nothing otherwise. */
   retry(): void;
 }
 

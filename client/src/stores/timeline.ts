@@ -41,7 +41,7 @@ export class TimelineStore<M> implements Store<Timeline<M>> {
   readonly subscribe: (listener: () => void) => () => void;
   #options: TimelineOptions;
   #redraw: (() => void) | undefined; // while it runs
-  // These outlive a stop: a hidden component unsubscribes, and goes on where it was when it is shown again.
+  // These outlive a stop: a hidden component unsubscribes, and resumes when it is shown again.
   readonly #list = new StatusList<M>();
   #truncated: Truncation | undefined;
   #place: Place | undefined;

@@ -65,8 +65,8 @@ func (s *feedSet) readStateLocked() (recovery.StreamState, error) {
 	return last, err
 }
 
-// stateChanged has the stream asked anew how it is, as when it has another leader: that may
-// have what the old one has stored last and told nobody.
+// stateChanged marks the cached stream state as stale, for example after a leader change: the
+// new leader may have messages that the old one stored but did not republish.
 func (s *feedSet) stateChanged() { s.stream.old.Store(true) }
 
 // currentPositions returns what Repair.LastSequences does, up to where the stream is now at least.
