@@ -10,7 +10,7 @@ import (
 	"github.com/statuswire/statuswire/internal/observability/metrics"
 	"github.com/statuswire/statuswire/internal/protocol/clienterr"
 	"github.com/statuswire/statuswire/internal/transport/httpconn"
-	"github.com/statuswire/statuswire/internal/transport/natsws"
+	"github.com/statuswire/statuswire/internal/transport/websocket"
 )
 
 // ServeHTTP upgrades the request to a WebSocket and serves it. It returns at
@@ -29,7 +29,7 @@ func (g *Gateway) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 		refuseUpgrade(w, clienterr.UpgradeOrigin())
 		return
 	}
-	key, wrong := natsws.Check(r)
+	hs, wrong := websocket.Check(r, false)
 	if wrong != nil {
 		g.deps.Metrics.Refused(metrics.RefusalProtocol, false)
 		refuseUpgrade(w, wrong)
@@ -44,14 +44,14 @@ func (g *Gateway) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	if page.cookies {
 		token = g.cookieToken(r)
 	}
-	conn, in, wrong := natsws.TakeOver(w)
+	conn, in, wrong := websocket.TakeOver(w)
 	if wrong != nil {
 		slot.Leave()
 		refuseUpgrade(w, wrong)
 		return
 	}
-	s := g.sockets.Socket(conn, in, remote, slot, token)
-	s.Accept(key)
+	s := g.sockets.Socket(conn, in, hs, remote, slot, token)
+	s.Accept(hs)
 	if !g.browsers.Serve(&s.Browser) {
 		slot.Leave()
 		_ = conn.Close()
@@ -60,7 +60,7 @@ func (g *Gateway) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 
 // IsUpgrade is true for a request that wants a WebSocket, as far as it says so in
 // Upgrade. What else it lacks it is told by ServeHTTP.
-func IsUpgrade(r *http.Request) bool { return natsws.IsUpgrade(r) }
+func IsUpgrade(r *http.Request) bool { return websocket.IsUpgrade(r) }
 
 // refuseOrigin notes that a page of another origin was refused.
 func (g *Gateway) refuseOrigin(r *http.Request, remote netip.AddrPort) {
@@ -89,7 +89,7 @@ func refuseUpgrade(w http.ResponseWriter, why *clienterr.Upgrade) {
 	case http.StatusUpgradeRequired: // RFC 9110, section 15.5.22; RFC 6455, section 4.4
 		h.Add("Connection", "Upgrade")
 		h.Set("Upgrade", "websocket")
-		h.Set("Sec-WebSocket-Version", natsws.Version)
+		h.Set("Sec-WebSocket-Version", websocket.Version)
 	}
 	http.Error(w, why.Tagged(), why.Code)
 }

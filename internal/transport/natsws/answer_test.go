@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/statuswire/statuswire/internal/transport/readbuf"
+	"github.com/statuswire/statuswire/internal/transport/websocket"
 )
 
 // countingConn counts what is written.
@@ -37,7 +38,7 @@ func TestWhatASocketAnswersItselfHasAShareOfTheBytes(t *testing.T) {
 			in.WriteString("PUB gateway.subscriptions _INBOX.a 0\r\n\r\n")
 		}
 		conn := &countingConn{deafConn: deafConn{pieces: [][]byte{frame(0x82, true, uint64(in.Len()), []byte(in.String()))}}}
-		s := newEndpoint(t, judge{}).Socket(conn, readbuf.New(nil, conn), netip.AddrPort{}, noSlot{}, "")
+		s := newEndpoint(t, judge{}).Socket(conn, readbuf.New(nil, conn), websocket.Handshake{}, netip.AddrPort{}, noSlot{}, "")
 		began := time.Now()
 		if end := s.ReadAll(); end.Code != 1000 {
 			t.Fatalf("%+v", end)

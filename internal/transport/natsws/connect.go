@@ -64,6 +64,7 @@ func (s *Socket) doConnect(raw []byte) error {
 	}
 	s.BeginResumption(func() { s.send([]byte(natsproto.PingLine)) })
 	s.connected, s.parser.ConnectOnly = true, false
+	s.ws.LoggedIn()
 	s.ok()
 	return nil
 }

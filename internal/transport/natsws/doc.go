@@ -1,8 +1,7 @@
 // Package natsws serves the NATS client protocol over WebSocket (RFC 6455). It implements
 // clientconn.Dialect.
 //
-//	Check, TakeOver, Accept   the opening handshake (handshake.go)
-//	Run ── readAll       reads frames incrementally (read.go)
+//	Run ── websocket.Conn   reads frames incrementally and feeds the parser (read.go)
 //	  └─ parser ── operate   handles one operation at a time (operate.go)
 //	       CONNECT ── connect.go      SUB, UNSUB ── subscribe.go
 //	       PUB ── publish.go: a request to the edge, gateway.token (token.go),

@@ -16,18 +16,4 @@ func (s *Socket) Receiver(subject, sid string) fanout.Receiver {
 }
 
 // ReadAll reads until the socket ends, and says why.
-func (s *Socket) ReadAll() clienterr.Closing { return *s.ending(s.readAll()) }
-
-// ValidText feeds a text in pieces; it says how many bytes can be UTF-8, and whether
-// all of it is.
-func ValidText(pieces ...[]byte) (n int, whole bool) {
-	var s textState
-	for _, piece := range pieces {
-		valid := s.valid(piece)
-		n += valid
-		if valid < len(piece) {
-			return n, false
-		}
-	}
-	return n, s.missing == 0
-}
+func (s *Socket) ReadAll() clienterr.Closing { return *s.ending(s.ws.ReadAll()) }

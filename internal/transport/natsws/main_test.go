@@ -19,6 +19,7 @@ import (
 	"github.com/statuswire/statuswire/internal/transport/clientconn"
 	"github.com/statuswire/statuswire/internal/transport/natsws"
 	"github.com/statuswire/statuswire/internal/transport/readbuf"
+	"github.com/statuswire/statuswire/internal/transport/websocket"
 	"github.com/statuswire/statuswire/status"
 )
 
@@ -80,7 +81,7 @@ func newEndpoint(tb testing.TB, j judge) *natsws.Endpoint {
 // readFrames reads the pieces as one socket's input and says how the socket ends.
 func readFrames(e *natsws.Endpoint, pieces ...[]byte) (err string, code uint16, reason string) {
 	conn := &deafConn{pieces: pieces}
-	s := e.Socket(conn, readbuf.New(nil, conn), netip.AddrPort{}, noSlot{}, "")
+	s := e.Socket(conn, readbuf.New(nil, conn), websocket.Handshake{}, netip.AddrPort{}, noSlot{}, "")
 	end := s.ReadAll()
 	return end.Err, uint16(end.Code), end.Reason
 }
@@ -91,7 +92,7 @@ func receivers(tb testing.TB, j judge, conns []net.Conn, sid func(i int) string)
 	e := newEndpoint(tb, j)
 	all := make([]fanout.Receiver, len(conns))
 	for i, conn := range conns {
-		s := e.Socket(conn, nil, netip.AddrPort{}, noSlot{}, "")
+		s := e.Socket(conn, nil, websocket.Handshake{}, netip.AddrPort{}, noSlot{}, "")
 		if err := s.LogIn(session.Login{Token: "token"}, ""); err != nil {
 			tb.Fatal(err)
 		}

@@ -11,7 +11,7 @@ func (s *Socket) operate(op *natsproto.Operation) error {
 	if s.IsClosing() {
 		return clienterr.End(clienterr.CloseDone())
 	}
-	s.frames.operations++
+	s.ws.Operated()
 	if op.Kind == natsproto.Connect {
 		if s.connected {
 			return clienterr.End(clienterr.CloseDenied(clienterr.ReasonConnectTwice))

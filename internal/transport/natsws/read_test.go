@@ -7,8 +7,6 @@ import (
 	"unicode/utf8"
 
 	"github.com/gobwas/ws"
-
-	"github.com/statuswire/statuswire/internal/transport/natsws"
 )
 
 // frame is a client's frame with every bit as wanted.
@@ -126,41 +124,4 @@ func FuzzFrames(f *testing.F) {
 			t.Fatalf("our own answer %d %q is answered with %d", code, why, answered)
 		}
 	})
-}
-
-// FuzzText holds that a text is refused at the byte where it ceases to be the
-// beginning of UTF-8, however it is cut.
-func FuzzText(f *testing.F) {
-	for _, seed := range []string{"", "plain", "é€😀", "\xff", "\xc0\xaf", "\xed\xa0\x80", "\xf4\x90\x80\x80", "\xe0\x80", "\xf0\x8f", "ab\xe2\x82"} {
-		f.Add([]byte(seed), 1)
-	}
-	f.Fuzz(func(t *testing.T, text []byte, cut int) {
-		cut = min(max(cut, 0), len(text))
-		valid, whole := natsws.ValidText(text[:cut], text[cut:])
-		if want := utf8.Valid(text); whole != want {
-			t.Fatalf("%q is UTF-8: got %v, want %v", text, whole, want)
-		}
-		if uncut, _ := natsws.ValidText(text); uncut != valid {
-			t.Fatalf("%q cut at %d: %d bytes are good, whole %d", text, cut, valid, uncut)
-		}
-		if valid == len(text) {
-			return
-		}
-		// What stands before the bad byte can be made whole, what has it cannot.
-		if !beginsUTF8(text[:valid]) || beginsUTF8(text[:valid+1]) {
-			t.Fatalf("%q is refused at byte %d", text, valid)
-		}
-	})
-}
-
-// beginsUTF8 is true for what some bytes more would make UTF-8.
-func beginsUTF8(text []byte) bool {
-	for len(text) > 0 && utf8.FullRune(text) {
-		r, n := utf8.DecodeRune(text)
-		if r == utf8.RuneError && n == 1 {
-			return false
-		}
-		text = text[n:]
-	}
-	return true
 }

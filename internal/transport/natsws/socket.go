@@ -8,13 +8,12 @@ import (
 	"net/netip"
 	"time"
 
-	"github.com/gobwas/ws"
-
 	"github.com/statuswire/statuswire/internal/platform/limit"
 	"github.com/statuswire/statuswire/internal/protocol/clienterr"
 	"github.com/statuswire/statuswire/internal/protocol/natsproto"
 	"github.com/statuswire/statuswire/internal/transport/clientconn"
 	"github.com/statuswire/statuswire/internal/transport/readbuf"
+	"github.com/statuswire/statuswire/internal/transport/websocket"
 	"github.com/statuswire/statuswire/status"
 )
 
@@ -35,10 +34,26 @@ type Options struct {
 // larger than all else.
 func (o Options) maxPublishBytes() int { return max(o.MaxPayloadBytes, o.MaxControlLineBytes) }
 
+// websocket returns the settings for reading frames.
+func (o Options) websocket() websocket.Options {
+	operation := o.MaxControlLineBytes + o.maxPublishBytes()
+	return websocket.Options{
+		// What one second's operations may have at most. Frames are read in pieces, so this
+		// bounds no memory; a client that announces more is told before it sends that.
+		MaxFrameBytes:    int64(operation) * int64(o.Operations.Value),
+		MaxInflatedBytes: 2 * operation,
+		Frames:           o.Frames,
+		ConnectTimeout:   o.ConnectTimeout,
+		PingInterval:     o.PingInterval,
+		PongTimeout:      o.PongTimeout,
+	}
+}
+
 // Endpoint makes sockets of connections that were upgraded.
 type Endpoint struct {
 	hub     *clientconn.Hub
 	opts    Options
+	ws      websocket.Options
 	info    []byte                          // the INFO that every browser gets, framed
 	answers *limit.Allowance[status.UserID] // of bytes, in what sockets answer themselves
 }
@@ -73,7 +88,7 @@ func New(hub *clientconn.Hub, opts Options) (*Endpoint, error) {
 		return nil, err
 	}
 	return &Endpoint{
-		hub: hub, opts: opts, info: linesFrame(natsproto.AppendInfo(nil, info)),
+		hub: hub, opts: opts, ws: opts.websocket(), info: linesFrame(natsproto.AppendInfo(nil, info)),
 		answers: limit.NewAllowance[status.UserID](limit.Pace{Peak: 64 << 20, Steady: 256 << 10, Burst: 1 << 20}),
 	}, nil
 }
@@ -82,7 +97,6 @@ func New(hub *clientconn.Hub, opts Options) (*Endpoint, error) {
 type Socket struct {
 	clientconn.Browser
 	endpoint *Endpoint
-	in       *readbuf.Reader
 	cookie   string // token from the cookie; "" for none
 	parser   natsproto.Parser
 
@@ -92,15 +106,14 @@ type Socket struct {
 
 	// Used by the socket's goroutine alone.
 	connected bool // set by CONNECT
-	frames    frameState
+	ws        websocket.Conn
 }
 
 // Socket makes a socket of a connection, of which in has read the request. cookie is the
 // token of the request's cookie, "" for none. Accept comes next.
-func (e *Endpoint) Socket(conn net.Conn, in *readbuf.Reader, remote netip.AddrPort, slot clientconn.Slot, cookie string) *Socket {
+func (e *Endpoint) Socket(conn net.Conn, in *readbuf.Reader, hs websocket.Handshake, remote netip.AddrPort, slot clientconn.Slot, cookie string) *Socket {
 	s := &Socket{
 		endpoint: e,
-		in:       in,
 		cookie:   cookie,
 		parser: natsproto.Parser{
 			MaxControlLineBytes: e.opts.MaxControlLineBytes,
@@ -111,18 +124,26 @@ func (e *Endpoint) Socket(conn net.Conn, in *readbuf.Reader, remote netip.AddrPo
 		},
 	}
 	s.Init(e.hub, conn, remote, slot, s)
+	s.ws.Init(&s.Browser, in, hs, &e.ws, s)
 	return s
+}
+
+// Accept answers the handshake and sends INFO in the same write: a browser is woken once.
+func (s *Socket) Accept(hs websocket.Handshake) {
+	const responseBytes = 256 // enough for every response
+	info := s.endpoint.info
+	s.Outbox().Put(append(hs.AppendResponse(make([]byte, 0, responseBytes+len(info))), info...))
 }
 
 // Run implements clientconn.Dialect.
 func (s *Socket) Run() *clienterr.Closing {
-	err := s.readAll()
+	err := s.ws.ReadAll()
 	s.EndResumption()
 	return s.ending(err)
 }
 
 // Rest implements clientconn.Dialect.
-func (s *Socket) Rest(scrap []byte) (int, error) { return s.in.Read(scrap) }
+func (s *Socket) Rest(scrap []byte) (int, error) { return s.ws.Rest(scrap) }
 
 // Last implements clientconn.Dialect: a last -ERR, if there is one, and the close frame.
 func (s *Socket) Last(why clienterr.Closing) []byte {
@@ -130,7 +151,7 @@ func (s *Socket) Last(why clienterr.Closing) []byte {
 	if why.Err != "" {
 		b = linesFrame(natsproto.AppendErr(nil, why.TaggedErr()))
 	}
-	return appendFrame(b, ws.OpClose, ws.NewCloseFrameBody(why.Code, why.TaggedReason()))
+	return websocket.AppendClose(b, why.Code, why.TaggedReason())
 }
 
 // LastWait implements clientconn.Dialect: the browser answers with a close frame.

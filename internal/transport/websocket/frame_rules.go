@@ -1,4 +1,4 @@
-package natsws
+package websocket
 
 import (
 	"encoding/binary"
@@ -35,14 +35,6 @@ func mayBeSent(code uint16) bool {
 		return true
 	}
 	return code >= 3000 && code <= 4999
-}
-
-// maxFrameBytes is the longest data frame that can be meant: what one second's
-// operations may have at most. Frames are read in pieces, so it bounds no memory;
-// one who announces more is told so before it sends that.
-func (e *Endpoint) maxFrameBytes() int64 {
-	most := int64(e.opts.MaxControlLineBytes) + int64(e.opts.maxPublishBytes())
-	return most * int64(e.opts.Operations.Value)
 }
 
 // textState is where a text message stands, which must be UTF-8 (RFC 6455, section

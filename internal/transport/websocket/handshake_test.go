@@ -1,4 +1,4 @@
-package natsws_test
+package websocket_test
 
 import (
 	"bufio"
@@ -8,7 +8,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/statuswire/statuswire/internal/transport/natsws"
+	"github.com/statuswire/statuswire/internal/transport/websocket"
 )
 
 func FuzzHandshake(f *testing.F) {
@@ -22,7 +22,8 @@ func FuzzHandshake(f *testing.F) {
 		if err != nil {
 			return
 		}
-		got, wrong := natsws.Check(req)
+		hs, wrong := websocket.Check(req, true)
+		got := hs.Key
 		code := 0
 		if wrong != nil {
 			code = wrong.Code

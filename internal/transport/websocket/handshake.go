@@ -1,4 +1,4 @@
-package natsws
+package websocket
 
 import (
 	"crypto/sha1"
@@ -27,35 +27,38 @@ func IsUpgrade(r *http.Request) bool {
 	return r.Method == http.MethodGet && headerHasToken(r.Header, "Upgrade", "websocket")
 }
 
-// Check says what is wrong with the client's half of the handshake (RFC
-// 6455, section 4.2.1), or returns the key that the answer proves to have seen.
-// Subprotocols and extensions that the client offers are not taken up, which is the
-// server's to decide: neither is in the answer.
-func Check(r *http.Request) (key string, wrong *clienterr.Upgrade) {
+// Handshake is what the server answers to a valid upgrade request.
+type Handshake struct {
+	Key         string // the client's Sec-WebSocket-Key
+	Subprotocol string // one of Subprotocols, set by the transport; "" for none
+}
+
+// Check validates the client's half of the handshake (RFC 6455, section 4.2.1).
+func Check(r *http.Request, compression bool) (Handshake, *clienterr.Upgrade) {
 	switch {
 	case r.Method != http.MethodGet:
-		return "", clienterr.UpgradeMethod()
+		return Handshake{}, clienterr.UpgradeMethod()
 	case !r.ProtoAtLeast(1, 1) || r.ProtoMajor > 1:
-		return "", clienterr.UpgradeProto()
+		return Handshake{}, clienterr.UpgradeProto()
 	case !headerHasToken(r.Header, "Upgrade", "websocket"):
-		return "", clienterr.UpgradeWanted()
+		return Handshake{}, clienterr.UpgradeWanted()
 	case !headerHasToken(r.Header, "Connection", "upgrade"):
-		return "", clienterr.UpgradeConnection()
+		return Handshake{}, clienterr.UpgradeConnection()
 	case len(r.Header["Sec-Websocket-Version"]) == 0:
-		return "", clienterr.UpgradeNoVersion()
+		return Handshake{}, clienterr.UpgradeNoVersion()
 	case strings.Join(r.Header["Sec-Websocket-Version"], ",") != Version:
-		return "", clienterr.UpgradeVersion()
+		return Handshake{}, clienterr.UpgradeVersion()
 	case r.ContentLength != 0 || len(r.TransferEncoding) > 0:
-		return "", clienterr.UpgradeBody()
+		return Handshake{}, clienterr.UpgradeBody()
 	}
 	keys := r.Header["Sec-Websocket-Key"]
 	if len(keys) != 1 {
-		return "", clienterr.UpgradeKey()
+		return Handshake{}, clienterr.UpgradeKey()
 	}
 	if nonce, err := base64.StdEncoding.DecodeString(keys[0]); err != nil || len(nonce) != nonceBytes {
-		return "", clienterr.UpgradeKey()
+		return Handshake{}, clienterr.UpgradeKey()
 	}
-	return keys[0], nil
+	return Handshake{Key: keys[0]}, nil
 }
 
 // TakeOver takes the connection of a request whose handshake is good from the HTTP
@@ -75,15 +78,27 @@ func TakeOver(w http.ResponseWriter) (net.Conn, *readbuf.Reader, *clienterr.Upgr
 	return conn, in, nil
 }
 
-// Accept answers the handshake, whose key Check has returned, and says INFO in the same
-// piece: a browser is woken once, and the network asked once.
-func (s *Socket) Accept(key string) {
-	info := s.endpoint.info
-	b := make([]byte, 0, len(handshakeAnswer)+sha1.Size*2+len(info))
-	sum := sha1.Sum([]byte(key + acceptGUID)) // as section 4.2.2 has it; it keeps no secret
-	b = base64.StdEncoding.AppendEncode(append(b, handshakeAnswer...), sum[:])
-	b = append(b, "\r\n\r\n"...)
-	s.Outbox().Put(append(b, info...))
+// Subprotocols returns those that the client offers, in its order.
+func Subprotocols(r *http.Request) []string {
+	var offered []string
+	for _, line := range r.Header.Values("Sec-WebSocket-Protocol") {
+		for v := range strings.SplitSeq(line, ",") {
+			if v = strings.TrimSpace(v); v != "" {
+				offered = append(offered, v)
+			}
+		}
+	}
+	return offered
+}
+
+// AppendResponse appends the 101 response that completes the handshake.
+func (h Handshake) AppendResponse(dst []byte) []byte {
+	sum := sha1.Sum([]byte(h.Key + acceptGUID)) // as section 4.2.2 has it; it keeps no secret
+	dst = base64.StdEncoding.AppendEncode(append(dst, handshakeAnswer...), sum[:])
+	if h.Subprotocol != "" {
+		dst = append(append(dst, "\r\nSec-WebSocket-Protocol: "...), h.Subprotocol...)
+	}
+	return append(dst, "\r\n\r\n"...)
 }
 
 const handshakeAnswer = "HTTP/1.1 101 Switching Protocols\r\nUpgrade: websocket\r\nConnection: Upgrade\r\nSec-WebSocket-Accept: "

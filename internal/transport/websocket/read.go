@@ -1,0 +1,253 @@
+package websocket
+
+import (
+	"encoding/binary"
+	"errors"
+	"fmt"
+	"io"
+	"os"
+	"time"
+
+	"github.com/gobwas/ws"
+
+	"github.com/statuswire/statuswire/internal/protocol/clienterr"
+)
+
+// ReadAll reads and handles frames until the socket ends, and returns why.
+//
+// Nearly all the time it waits for the next frame, and it does so here and not in
+// readFrame: the runtime shrinks a stack only while less than a quarter of it is used,
+// so who waits with large frames below it keeps 16 KiB, and who waits so keeps 4.
+// TestASilentSocketHasASmallStack keeps it.
+func (c *Conn) ReadAll() error {
+	c.started = time.Now()
+	for {
+		if err := c.awaitFrame(); err != nil {
+			return err
+		}
+		if err := c.readFrame(); err != nil {
+			return err
+		}
+	}
+}
+
+// awaitFrame returns when a frame has begun.
+func (c *Conn) awaitFrame() error {
+	_, err := c.await(2)
+	return err
+}
+
+// readFrame reads one frame and handles what is in it. A data frame is handled in
+// pieces, as they arrive.
+func (c *Conn) readFrame() error {
+	h, err := c.readFrameHeader()
+	if err != nil {
+		return err
+	}
+	if h.OpCode.IsControl() {
+		if err := c.idleFrame(); err != nil {
+			return err
+		}
+		return c.controlFrame(h)
+	}
+	if (h.OpCode == ws.OpContinuation) != c.fragmented {
+		return clienterr.End(clienterr.CloseFrame("new message inside a fragmented message"))
+	}
+	if !c.fragmented {
+		c.isText = h.OpCode == ws.OpText
+	}
+	c.fragmented = !h.Fin
+	c.operated = false
+	for pos := int64(0); pos < h.Length; {
+		if _, err := c.await(1); err != nil {
+			return err
+		}
+		piece, err := c.in.Peek(int(min(int64(c.in.Buffered()), h.Length-pos)))
+		if err != nil {
+			return err
+		}
+		ws.Cipher(piece, h.Mask, int(pos&3))
+		if err := c.feed(piece); err != nil {
+			return err
+		}
+		if _, err := c.in.Discard(len(piece)); err != nil {
+			return err
+		}
+		pos += int64(len(piece))
+	}
+	if h.Fin {
+		if err := c.endMessage(); err != nil {
+			return err
+		}
+	}
+	if !c.operated {
+		return c.idleFrame()
+	}
+	return nil
+}
+
+// endMessage handles the end of a message.
+func (c *Conn) endMessage() error {
+	if c.text.missing > 0 {
+		return clienterr.End(clienterr.CloseNotUTF8())
+	}
+	return c.handler.MessageEnd(c.isText)
+}
+
+// feed handles a piece of a message. What stands before a byte that cannot be in a
+// text is handled still, wherever the network has cut it.
+func (c *Conn) feed(piece []byte) error {
+	valid := len(piece)
+	if c.isText {
+		valid = c.text.valid(piece)
+	}
+	if err := c.handler.MessagePart(piece[:valid]); err != nil {
+		return err
+	}
+	if valid < len(piece) {
+		return clienterr.End(clienterr.CloseNotUTF8())
+	}
+	return nil
+}
+
+// idleFrame counts a frame that brings no operation, before the login as well.
+func (c *Conn) idleFrame() error {
+	v := c.idle.Take(time.Now(), c.opts.Frames)
+	switch {
+	case v.Refused():
+		return clienterr.End(clienterr.CloseTooManyFrames(v.Limit))
+	case v.Hit():
+		c.client.Limited(v, "", "")
+	}
+	return nil
+}
+
+// readFrameHeader reads a header and checks it (RFC 6455, section 5.2). Bytes
+// are only taken when the header is whole, so that a deadline loses none.
+func (c *Conn) readFrameHeader() (ws.Header, error) {
+	b, err := c.await(2)
+	if err != nil {
+		return ws.Header{}, err
+	}
+	h := ws.Header{Fin: b[0]&0x80 != 0, Rsv: b[0] >> 4 & 7, OpCode: ws.OpCode(b[0] & 15), Masked: b[1]&0x80 != 0}
+	size := 2
+	switch n := b[1] & 0x7f; n {
+	case 126:
+		size += 2
+	case 127:
+		size += 8
+	default:
+		h.Length = int64(n)
+	}
+	switch {
+	case h.Rsv != 0:
+		return h, clienterr.End(clienterr.CloseFrame("frame uses an extension that was not negotiated"))
+	case !h.Masked:
+		return h, clienterr.End(clienterr.CloseFrame("frame is not masked"))
+	case h.OpCode.IsReserved():
+		return h, clienterr.End(clienterr.CloseFrame(fmt.Sprintf("unknown opcode %d", h.OpCode)))
+	case h.OpCode.IsControl() && (size > 2 || !h.Fin):
+		return h, clienterr.End(clienterr.CloseFrame("control frame is too long or fragmented"))
+	}
+	if b, err = c.await(size + 4); err != nil {
+		return h, err
+	}
+	switch size {
+	case 4:
+		h.Length = int64(binary.BigEndian.Uint16(b[2:]))
+	case 10:
+		n := binary.BigEndian.Uint64(b[2:])
+		if n>>63 != 0 {
+			return h, clienterr.End(clienterr.CloseFrame("frame length has the highest bit set"))
+		}
+		h.Length = int64(n)
+	}
+	if most := c.opts.MaxFrameBytes; h.Length > most {
+		return h, clienterr.End(clienterr.CloseLongFrame(most))
+	}
+	copy(h.Mask[:], b[size:])
+	_, err = c.in.Discard(size + 4)
+	return h, err
+}
+
+func (c *Conn) controlFrame(h ws.Header) error {
+	body, err := c.await(int(h.Length))
+	if err != nil {
+		return err
+	}
+	ws.Cipher(body, h.Mask, 0)
+	switch h.OpCode {
+	case ws.OpPing:
+		c.client.Outbox().Put(AppendFrame(nil, ws.OpPong, body))
+	case ws.OpPong:
+		if !c.pingedAt.IsZero() {
+			c.client.Answered(time.Since(c.pingedAt))
+			c.pingedAt = time.Time{}
+		}
+	case ws.OpClose:
+		return clienterr.End(checkClose(body))
+	}
+	_, err = c.in.Discard(len(body))
+	return err
+}
+
+// await returns the next n bytes without taking them. A browser that is silent
+// gets a ping; one that stays silent is taken for dead.
+func (c *Conn) await(n int) ([]byte, error) {
+	for {
+		if c.in.Buffered() >= n {
+			return c.in.Peek(n)
+		}
+		if err := c.client.Conn().SetReadDeadline(c.patience()); err != nil {
+			return nil, err
+		}
+		if c.client.IsClosing() {
+			return nil, io.EOF // the deadline just set would have undone close's
+		}
+		had := c.in.Buffered()
+		b, err := c.in.Peek(n)
+		if len(b) > had {
+			c.pinged = false // it lives
+			c.client.Heard()
+		}
+		if err == nil {
+			return b, nil
+		}
+		if !errors.Is(err, os.ErrDeadlineExceeded) || c.client.IsClosing() {
+			return nil, err
+		}
+		if len(b) > had {
+			continue
+		}
+		if err := c.silent(); err != nil {
+			return nil, err
+		}
+	}
+}
+
+// silent is for a browser that has said nothing for as long as it may.
+func (c *Conn) silent() error {
+	switch {
+	case !c.loggedIn:
+		return clienterr.End(clienterr.CloseConnectTimeout())
+	case c.pinged:
+		return clienterr.End(clienterr.CloseDead())
+	}
+	c.pinged = true
+	if c.pingedAt.IsZero() {
+		c.pingedAt = time.Now()
+	}
+	c.client.Outbox().Put(AppendFrame(nil, ws.OpPing, nil))
+	return nil
+}
+
+// patience is until when the browser may be silent.
+func (c *Conn) patience() time.Time {
+	switch {
+	case !c.loggedIn:
+		return c.started.Add(c.opts.ConnectTimeout)
+	case c.pinged:
+		return time.Now().Add(c.opts.PongTimeout)
+	}
+	return time.Now().Add(c.opts.PingInterval)
+}
