@@ -35,7 +35,10 @@ func (d *demoRun) start(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	nc, err := nats.Connect(d.app.engine.ClientURL(), option, nats.Name("statuswire demo"), nats.MaxReconnects(-1), nats.Timeout(engine.HandshakeTimeout))
+	nc, err := nats.Connect(d.app.engine.ClientURL(), option, nats.Name("statuswire demo"), nats.MaxReconnects(-1), nats.Timeout(engine.HandshakeTimeout),
+		nats.ErrorHandler(func(_ *nats.Conn, _ *nats.Subscription, err error) {
+			d.app.log.Warn("the demo's connection failed", "error", err)
+		}))
 	if err != nil {
 		return fmt.Errorf("connect the demo publisher: %w", err)
 	}

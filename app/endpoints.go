@@ -3,6 +3,7 @@ package app
 import (
 	"encoding/json"
 	"net"
+	"net/netip"
 	"os"
 	"path/filepath"
 )
@@ -17,12 +18,18 @@ type Endpoints struct {
 	NATS string `json:"nats"` // nats://127.0.0.1:4222
 
 	Metrics string `json:"metrics,omitempty"` // http://127.0.0.1:9464/metrics; "" if disabled
+
+	// ProxyProtocol is true if a connection from this machine to HTTP needs a PROXY header.
+	ProxyProtocol bool `json:"proxy_protocol,omitempty"`
 }
 
 // Endpoints returns the addresses; they are known once Start has returned.
 func (a *App) Endpoints() Endpoints {
 	host := dialableAddr(a.httpAddr)
 	e := Endpoints{HTTP: "http://" + host, WS: "ws://" + host, NATS: a.engine.ClientURL()}
+	if local, err := netip.ParseAddrPort(host); err == nil {
+		e.ProxyProtocol = a.opts.ProxyProtocol && a.trusts(local.Addr())
+	}
 	if a.opts.TLS.Enabled() {
 		e.HTTP, e.WS = "https://"+host, "wss://"+host
 	}

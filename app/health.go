@@ -87,6 +87,9 @@ func (a *App) Dead() <-chan struct{} { return a.storage.Dead() }
 // about to bring back by itself what does not.
 func (a *App) Alive() error { return a.storage.Alive() }
 
+// Ready is nil when /readyz passes, and otherwise the reason.
+func (a *App) Ready() error { return a.readiness.Err() }
+
 func (a *App) makeReadiness() {
 	a.readiness = readiness.New(readiness.Sources{
 		Waits: a.engine.Waits,

@@ -2,7 +2,6 @@ package app
 
 import (
 	"context"
-	"runtime/debug"
 	"strings"
 
 	"github.com/nats-io/nats.go"
@@ -13,6 +12,7 @@ import (
 	"github.com/statuswire/statuswire/internal/delivery/presence"
 	"github.com/statuswire/statuswire/internal/observability/audit"
 	"github.com/statuswire/statuswire/internal/observability/metrics"
+	"github.com/statuswire/statuswire/internal/platform/buildinfo"
 	"github.com/statuswire/statuswire/internal/store/natsconf"
 )
 
@@ -79,13 +79,7 @@ func (a *App) makeMetrics() *metrics.Metrics {
 
 // serviceVersion is the version of this build as a micro service names it, without the
 // v of Go's versions; "" for a build that has none.
-func serviceVersion() string {
-	info, ok := debug.ReadBuildInfo()
-	if !ok || !strings.HasPrefix(info.Main.Version, "v") {
-		return ""
-	}
-	return strings.TrimPrefix(info.Main.Version, "v")
-}
+func serviceVersion() string { return buildinfo.Read().Semantic() }
 
 // calloutStats are those of the callout, or of who watches somebody else's.
 func (a *App) calloutStats() authcallout.Stats {

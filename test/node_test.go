@@ -43,7 +43,7 @@ func nodeEnv(t *testing.T, s *statuswire) []string {
 		"STATUSWIRE_DATA=" + s.DataDir,
 		"STATUSWIRE_HTTP=" + s.HTTP,
 		"STATUSWIRE_WS=" + s.WS,
-		"STATUSWIRE_NATS=" + s.NATS,
+		"STATUSWIRE_NATS_URL=" + s.NATS,
 	}
 }
 

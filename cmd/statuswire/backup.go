@@ -28,16 +28,18 @@ func (c *backupCommand) Run(ctx context.Context, std streams) error {
 	}
 	return c.call(func(caller *caller) error {
 		take := func(w io.Writer) error {
-			return backup.NewClient(caller.nc, c.As).Take(ctx, w, backup.Show(std.err))
+			line := newProgress(std.err)
+			defer line.clear()
+			return backup.NewClient(caller.nc, c.As).Take(ctx, w, line.backingUp)
 		}
 		if toStdout {
-			m, err := backup.SaveStream(ctx, std.out, take)
+			m, err := backup.SaveStream(ctx, std.out, take, c.Data)
 			if err != nil {
 				return err
 			}
 			return c.report(std.err, "wrote standard output", m)
 		}
-		m, err := backup.Save(ctx, c.File, take)
+		m, err := backup.Save(ctx, c.File, take, c.Data)
 		if err != nil {
 			return err
 		}
@@ -79,7 +81,10 @@ func (c *restoreCommand) Run(ctx context.Context, std streams) error {
 	ctx, stop := signal.NotifyContext(ctx, syscall.SIGINT, syscall.SIGTERM)
 	defer stop()
 	return c.call(func(caller *caller) error {
-		if err := backup.NewClient(caller.nc, c.As).Restore(ctx, saved, saved.Bytes, c.Replace, backup.Show(std.err)); err != nil {
+		line := newProgress(std.err)
+		err := backup.NewClient(caller.nc, c.As).Restore(ctx, saved, saved.Bytes, c.Replace, line.restoring(saved.Bytes))
+		line.clear()
+		if err != nil {
 			return err
 		}
 		return c.report(std.out, "restored "+name, saved.Manifest)
@@ -89,14 +94,14 @@ func (c *restoreCommand) Run(ctx context.Context, std streams) error {
 // load opens and verifies the backup, and returns what to call it.
 func (c *restoreCommand) load(ctx context.Context, stdin io.Reader) (saved *backup.Saved, name string, err error) {
 	if c.File != "-" {
-		saved, err = backup.Load(ctx, c.File)
+		saved, err = backup.Load(ctx, c.File, c.Data)
 		return saved, c.File, err
 	}
 	if isTerminalFile(stdin) {
 		return nil, "", &usageError{"standard input is a terminal: pipe a backup into it, or name a file"}
 	}
 	name = "standard input"
-	saved, err = backup.LoadStream(ctx, name, stdin)
+	saved, err = backup.LoadStream(ctx, name, stdin, c.Data)
 	return saved, name, err
 }
 

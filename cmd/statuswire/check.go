@@ -10,8 +10,8 @@ import (
 
 // fileFlags name the configuration files.
 type fileFlags struct {
-	Config string `placeholder:"FILE" help:"Statuswire configuration file. Default: ./statuswire.conf if it exists, otherwise the built-in defaults."`
-	NATS   string `name:"nats" placeholder:"FILE" help:"NATS configuration file, merged into the built-in one. Default: ./nats.conf if it exists."`
+	Config string `env:"STATUSWIRE_CONFIG" placeholder:"FILE" help:"Statuswire configuration file. Default: ./statuswire.conf if it exists, otherwise the built-in defaults."`
+	NATS   string `name:"nats" env:"STATUSWIRE_NATS" placeholder:"FILE" help:"NATS configuration file, merged into the built-in one. Default: ./nats.conf if it exists."`
 }
 
 func (f fileFlags) files() config.Files {

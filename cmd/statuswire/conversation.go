@@ -198,7 +198,11 @@ func (c *importCommand) Run(ctx context.Context, std streams) error {
 		lines = file
 	}
 	return c.ask(func(client *adminclient.Client) error {
-		sum, err := client.Import(ctx, lines, nil)
+		line := newProgress(std.err)
+		sum, err := client.Import(ctx, lines, func(sum admin.ImportResponse) {
+			line.show("importing: line %d, %d failed", sum.Lines, sum.Failed)
+		})
+		line.clear()
 		if errors.Is(err, importfile.ErrFormat) {
 			return err
 		}

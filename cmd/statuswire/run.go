@@ -39,6 +39,11 @@ type commands struct {
 	Backup       backupCommand       `cmd:"" help:"Back up the running server to a file."`
 	Restore      restoreCommand      `cmd:"" help:"Restore a backup to the running server."`
 	Check        checkCommand        `cmd:"" help:"Validate both configuration files."`
+	Init         initCommand         `cmd:"" help:"Create the keys without starting the server."`
+	Health       healthCommand       `cmd:"" help:"Exit with 0 if the server is ready, and with 1 if not."`
+	PrintVersion versionCommand      `cmd:"" name:"version" help:"Print the version, commit and data format."`
+	Completion   completionCommand   `cmd:"" help:"Print a shell completion script."`
+	Man          manCommand          `cmd:"" help:"Print the manual page in roff format."`
 
 	Version kong.VersionFlag `help:"Print the version."`
 }
@@ -51,20 +56,34 @@ func (e *usageError) Error() string { return e.text }
 // run is the whole program, but for the process around it: it parses args, runs
 // the command until it is done or ctx is cancelled, and returns the exit code.
 func run(ctx context.Context, args []string, std streams) int {
+	fail := fail
+	if logsJSON(args) {
+		fail = failInJSON
+	}
 	exited := false
 	parser, err := kong.New(&commands{},
 		kong.Name("statuswire"),
 		kong.Description("Status updates from services to browsers, over NATS.\n\n"+
 			"Exit codes: 0 success, 1 failure, 2 usage error."),
-		kong.Vars{"version": version()},
+		kong.Vars{"version": version().String()},
 		kong.Writers(std.out, std.err),
 		kong.Exit(func(int) { exited = true }), // --help and --version
 		kong.ConfigureHelp(kong.HelpOptions{Compact: true}),
 		kong.BindTo(ctx, (*context.Context)(nil)),
 		kong.Bind(std),
+		kong.Resolvers(kong.ResolverFunc(resolveVariable)),
 	)
+	if err == nil {
+		err = takeOverVariables(parser)
+	}
 	if err != nil {
 		return fail(std, exitFailed, err)
+	}
+	if len(args) > 1 && args[0] == completeArg {
+		for _, candidate := range complete(parser.Model.Node, args[1:]) {
+			fmt.Fprintln(std.out, candidate)
+		}
+		return exitOK
 	}
 	if err := checkUTF8(args); err != nil {
 		return fail(std, exitUsage, err)
@@ -114,6 +133,12 @@ func checkUTF8(args []string) error {
 func isRemovedMember(args []string, i int) bool {
 	return i >= 2 && args[0] == "conversation" && args[1] == "remove" &&
 		(args[i-1] == "--member" || strings.HasPrefix(args[i], "--member="))
+}
+
+// failInJSON logs the error as one record.
+func failInJSON(std streams, code int, err error) int {
+	logFlags{LogFormat: logJSON}.logger(std.err).Error("exiting", "error", redact.Credentials(err.Error()), "exit_code", code)
+	return code
 }
 
 // fail prints the error, each line of it as one of its own.

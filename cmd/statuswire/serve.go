@@ -4,15 +4,19 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"log/slog"
+	"os"
 	"os/signal"
+	"path/filepath"
 	"strings"
 	"syscall"
 	"time"
 
+	"github.com/coreos/go-systemd/v22/daemon"
+
 	"github.com/statuswire/statuswire/app"
 	"github.com/statuswire/statuswire/config"
 	"github.com/statuswire/statuswire/internal/platform/datalock"
+	"github.com/statuswire/statuswire/internal/platform/keys"
 	"github.com/statuswire/statuswire/internal/platform/memory"
 	"github.com/statuswire/statuswire/internal/store/datadir"
 	natsstreams "github.com/statuswire/statuswire/internal/store/streams"
@@ -21,10 +25,12 @@ import (
 type serveCommand struct {
 	fileFlags
 	dataFlag
-	HTTP        string `name:"http" placeholder:"ADDR" help:"Listen address for clients, the page and health checks; port 0 picks a free port. Default: the http setting (127.0.0.1:8080)."`
-	NATSListen  string `name:"nats-listen" placeholder:"ADDR" help:"Listen address for services and the nats CLI; port 0 picks a free port. Default: listen in nats.conf (127.0.0.1:4222)."`
-	AllowShrink bool   `help:"Allow lowered retention limits to delete stored statuses. Without this flag the server refuses to start in that case."`
-	Demo        bool   `help:"Create a demo conversation and serve its users' tokens to the page. Requires a loopback address."`
+	logFlags
+	Keys        string `env:"STATUSWIRE_KEYS" placeholder:"DIR" help:"Directory with existing keys, which is never written. Default: keys in the data directory, created at the first start."`
+	HTTP        string `name:"http" env:"STATUSWIRE_HTTP" placeholder:"ADDR" help:"Listen address for clients, the page and health checks; port 0 picks a free port. Default: the http setting (127.0.0.1:8080)."`
+	NATSListen  string `name:"nats-listen" env:"STATUSWIRE_NATS_LISTEN" placeholder:"ADDR" help:"Listen address for services and the nats CLI; port 0 picks a free port. Default: listen in nats.conf (127.0.0.1:4222)."`
+	AllowShrink bool   `env:"STATUSWIRE_ALLOW_SHRINK" help:"Allow lowered retention limits to delete stored statuses. Without this flag the server refuses to start in that case."`
+	Demo        bool   `env:"STATUSWIRE_DEMO" help:"Create a demo conversation and serve its users' tokens to the page. Requires a loopback address."`
 }
 
 // Run serves until SIGINT, SIGTERM or SIGHUP, then closes everything in order. A second
@@ -46,7 +52,11 @@ func (c *serveCommand) Run(ctx context.Context, std streams) error {
 		return err
 	}
 	defer unlock()
-	opts.Logger = slog.New(slog.NewTextHandler(std.err, nil))
+	_ = os.Remove(filepath.Join(opts.DataDir, app.EndpointsFile)) // left by a server that was killed
+	if err := keys.Use(opts.DataDir, c.Keys); err != nil {
+		return err
+	}
+	opts.Logger = c.logger(std.err)
 	memory.Limit(opts.Logger)
 	a, err := app.New(opts)
 	if err != nil {
@@ -58,6 +68,7 @@ func (c *serveCommand) Run(ctx context.Context, std streams) error {
 	go memory.GiveBack(ctx) // ends with the context
 	switch err := a.Start(ctx); {
 	case errors.Is(err, app.ErrStopped):
+		notify(opts.Logger, daemon.SdNotifyStopping)
 		fmt.Fprintln(std.out, "stopped before it was ready")
 		return nil
 	case err != nil:
@@ -66,6 +77,10 @@ func (c *serveCommand) Run(ctx context.Context, std streams) error {
 	if err := c.announce(std.out, a.Endpoints()); err != nil {
 		opts.Logger.Warn("stdout is closed", "error", err)
 	}
+	if e := a.Endpoints(); c.LogFormat == logJSON { // log collectors may not read stdout
+		opts.Logger.Info("ready", "http", e.HTTP, "nats", e.NATS, "version", version().Version)
+	}
+	stopWaiting := notifyWhenReady(ctx, opts.Logger, a.Ready)
 	var dead error
 	select {
 	case <-ctx.Done():
@@ -74,6 +89,8 @@ func (c *serveCommand) Run(ctx context.Context, std streams) error {
 		opts.Logger.Error(dead.Error())
 	}
 	stopSignals() // the next signal has its usual effect
+	stopWaiting()
+	notify(opts.Logger, daemon.SdNotifyStopping)
 	return errors.Join(dead, stop(a, opts, std))
 }
 
@@ -93,6 +110,9 @@ func adviseStart(err error) error {
 func (c *serveCommand) options() (app.Options, error) {
 	for flag, addr := range map[string]string{"--http": c.HTTP, "--nats-listen": c.NATSListen} {
 		if err := config.CheckAddress(addr); addr != "" && err != nil {
+			if name := "STATUSWIRE_" + strings.ToUpper(strings.ReplaceAll(flag[2:], "-", "_")); variable(name) == addr {
+				flag = name
+			}
 			return app.Options{}, &usageError{fmt.Sprintf("%s: %v", flag, err)}
 		}
 	}

@@ -15,7 +15,7 @@ import (
 
 // dataFlag names the data folder.
 type dataFlag struct {
-	Data string `default:"data" placeholder:"DIR" help:"Data directory of the server. Default: ${default}."`
+	Data string `default:"data" env:"STATUSWIRE_DATA" placeholder:"DIR" help:"Data directory of the server. Default: ${default}."`
 }
 
 // tokenCommand holds the commands about tokens; without the name of one it issues.
@@ -30,7 +30,7 @@ type tokenIssueCommand struct {
 	dataFlag
 	User   string        `required:"" placeholder:"ID" help:"User to issue the token for."`
 	TTL    time.Duration `name:"ttl" default:"1h" placeholder:"1h" help:"Token lifetime. Default: ${default}."`
-	Config string        `placeholder:"FILE" help:"Statuswire configuration file, checked for token issuers. Default: ./statuswire.conf if it exists."`
+	Config string        `env:"STATUSWIRE_CONFIG" placeholder:"FILE" help:"Statuswire configuration file, checked for token issuers. Default: ./statuswire.conf if it exists."`
 }
 
 // maxTokenTTL keeps a token from outliving every reason for it.

@@ -2,27 +2,44 @@ package main
 
 import (
 	"fmt"
-	"runtime/debug"
+	"runtime"
+
+	"github.com/statuswire/statuswire/internal/platform/buildinfo"
+	"github.com/statuswire/statuswire/internal/store/datadir"
 )
 
-// version is what the build recorded of itself: the module's version, the commit
-// and whether the files differed from it.
-func version() string {
-	info, ok := debug.ReadBuildInfo()
-	if !ok {
-		return "statuswire (unknown version)"
+type versionCommand struct {
+	JSON bool `name:"json" help:"Print JSON."`
+}
+
+// Run prints the version.
+func (c *versionCommand) Run(std streams) error {
+	if c.JSON {
+		return printJSON(std.out, version())
 	}
-	settings := map[string]string{}
-	for _, s := range info.Settings {
-		settings[s.Key] = s.Value
+	_, err := fmt.Fprintln(std.out, version())
+	return err
+}
+
+// versionInfo describes this program.
+type versionInfo struct {
+	buildinfo.Info
+	DataFormat int    `json:"data_format"`
+	Go         string `json:"go"`
+	Platform   string `json:"platform"`
+}
+
+func version() versionInfo {
+	return versionInfo{buildinfo.Read(), datadir.Format, runtime.Version(), runtime.GOOS + "/" + runtime.GOARCH}
+}
+
+func (v versionInfo) String() string {
+	commit := "unknown"
+	if v.Commit != "" {
+		commit = fmt.Sprintf("%.12s", v.Commit)
 	}
-	text := "statuswire " + info.Main.Version
-	if commit := settings["vcs.revision"]; commit != "" {
-		text += fmt.Sprintf(" (commit %.12s", commit)
-		if settings["vcs.modified"] == "true" {
-			text += ", modified"
-		}
-		text += ")"
+	if v.Modified {
+		commit += ", modified"
 	}
-	return text + " " + info.GoVersion
+	return fmt.Sprintf("statuswire %s (commit %s, data format %d) %s %s", v.Version, commit, v.DataFormat, v.Go, v.Platform)
 }

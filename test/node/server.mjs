@@ -17,7 +17,7 @@ function required(name) {
 }
 
 export const ws = required("STATUSWIRE_WS");
-const nats = required("STATUSWIRE_NATS");
+const nats = required("STATUSWIRE_NATS_URL");
 const data = required("STATUSWIRE_DATA");
 const bin = required("STATUSWIRE_BIN");
 

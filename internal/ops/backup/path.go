@@ -15,10 +15,10 @@ var ErrNotWritten = errors.New("interrupted: no backup was written")
 // Save has write write a backup into the file of that path. It is there when it is whole and
 // was read again, and not before; one that was there is replaced then. Only its owner may
 // read it. A pipe is written as SaveStream does.
-func Save(ctx context.Context, path string, write func(io.Writer) error) (m Manifest, err error) {
+func Save(ctx context.Context, path string, write func(io.Writer) error, spare ...string) (m Manifest, err error) {
 	info, err := os.Stat(path)
 	if err == nil && info.Mode()&os.ModeNamedPipe != 0 {
-		return saveToPipe(ctx, path, write)
+		return saveToPipe(ctx, path, write, spare)
 	}
 	if path == "-" || err == nil && !info.Mode().IsRegular() {
 		return m, fmt.Errorf("%q is not a file: name a file or a pipe to write the backup to", path)
@@ -79,7 +79,7 @@ func (s *Saved) Close() error {
 }
 
 // Load opens the backup at path, which may be a pipe, and verifies it. The caller closes it.
-func Load(ctx context.Context, path string) (*Saved, error) {
+func Load(ctx context.Context, path string, spare ...string) (*Saved, error) {
 	file, err := os.Open(path)
 	if err != nil {
 		return nil, fmt.Errorf("cannot read the backup: %w", err)
@@ -88,7 +88,7 @@ func Load(ctx context.Context, path string) (*Saved, error) {
 	info, err := file.Stat()
 	if err == nil && !info.Mode().IsRegular() {
 		defer file.Close()
-		return LoadStream(ctx, path, file)
+		return LoadStream(ctx, path, file, spare...)
 	}
 	if err == nil {
 		s.Bytes = info.Size()

@@ -21,7 +21,7 @@ func Lock(dir string) (unlock func(), err error) {
 	if err != nil {
 		return nil, fmt.Errorf("cannot lock the data directory: %w", err)
 	}
-	err = lockFile(file)
+	err = lockAfterProbe(file)
 	if err == nil {
 		return func() { file.Close() }, nil
 	}

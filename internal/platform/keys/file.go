@@ -101,7 +101,7 @@ func read(path string) ([]byte, error) {
 	var open *OpenError
 	switch {
 	case errors.As(err, &open):
-		return nil, fmt.Errorf("%w, and replace the key if others may have seen it", err)
+		return nil, fmt.Errorf("%w, and replace the key if others may have seen it (in Kubernetes: defaultMode: 0440)", err)
 	case err != nil:
 		return nil, fmt.Errorf("cannot read a key: %w", err)
 	}
@@ -122,13 +122,13 @@ func checkDir(dir string) error {
 }
 
 // write makes the file in one step, so that a crash leaves either no key or a
-// whole one.
+// whole one. A file that exists is kept.
 func write(path string, text []byte) error {
 	tmp, err := os.CreateTemp(filepath.Dir(path), "."+filepath.Base(path)+"-*") // CreateTemp makes it 0600
 	if err != nil {
 		return fmt.Errorf("cannot write a key: %w", err)
 	}
-	defer os.Remove(tmp.Name()) // fails once it is renamed, as it should
+	defer os.Remove(tmp.Name()) // fails if it was renamed
 	_, err = tmp.Write(append(bytes.Clone(text), '\n'))
 	if err == nil {
 		err = tmp.Sync()
@@ -137,7 +137,11 @@ func write(path string, text []byte) error {
 		err = closeErr
 	}
 	if err == nil {
-		err = os.Rename(tmp.Name(), path)
+		if err = os.Link(tmp.Name(), path); errors.Is(err, fs.ErrExist) {
+			return nil
+		} else if err != nil { // a file system without hard links
+			err = os.Rename(tmp.Name(), path)
+		}
 	}
 	if err != nil {
 		return fmt.Errorf("cannot write a key: %w", err)

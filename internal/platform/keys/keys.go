@@ -51,24 +51,27 @@ const (
 // Dir is the folder of the keys below the data folder.
 func Dir(dataDir string) string { return filepath.Join(dataDir, "keys") }
 
-// ServiceFile is the path of the service key below the data folder.
-func ServiceFile(dataDir string) string { return filepath.Join(Dir(dataDir), serviceFile) }
+// ServiceFile is the path of the service key in Location.
+func ServiceFile(dataDir string) string { return filepath.Join(Location(dataDir), serviceFile) }
 
-// OperatorFile is the path of the operator key below the data folder.
-func OperatorFile(dataDir string) string { return filepath.Join(Dir(dataDir), operatorFile) }
+// OperatorFile is the path of the operator key in Location.
+func OperatorFile(dataDir string) string { return filepath.Join(Location(dataDir), operatorFile) }
 
-// SystemFile is the path of the system key below the data folder.
-func SystemFile(dataDir string) string { return filepath.Join(Dir(dataDir), systemFile) }
+// SystemFile is the path of the system key in Location.
+func SystemFile(dataDir string) string { return filepath.Join(Location(dataDir), systemFile) }
 
-// Load reads DIR/keys and makes what is missing: folders 0700, files 0600. A file
+// Create reads the keys in dir and makes what is missing: folders 0700, files 0600. A file
 // that every user of the machine may read is refused, as is one that holds the
 // wrong kind of key, and a folder in which they may replace it; nothing that is
 // there is ever replaced.
-func Load(dataDir string) (*Set, error) {
-	dir := Dir(dataDir)
+func Create(dir string) (*Set, error) {
 	if err := os.MkdirAll(dir, 0o700); err != nil {
 		return nil, fmt.Errorf("cannot create the keys directory: %w", err)
 	}
+	return readSet(dir, loadKey, loadSecret)
+}
+
+func readSet(dir string, keyAt func(string, nkeys.PrefixByte) (nkeys.KeyPair, error), secretAt func(string) ([]byte, error)) (*Set, error) {
 	if err := checkDir(dir); err != nil {
 		return nil, err
 	}
@@ -84,13 +87,13 @@ func Load(dataDir string) (*Set, error) {
 		{issuerFile, nkeys.PrefixByteAccount, &set.Issuer},
 		{xkeyFile, nkeys.PrefixByteCurve, &set.XKey},
 	} {
-		kp, err := loadKey(filepath.Join(dir, f.name), f.prefix)
+		kp, err := keyAt(filepath.Join(dir, f.name), f.prefix)
 		if err != nil {
 			return nil, err
 		}
 		*f.into = kp
 	}
-	secret, err := loadSecret(filepath.Join(dir, secretFile))
+	secret, err := secretAt(filepath.Join(dir, secretFile))
 	if err != nil {
 		return nil, err
 	}
@@ -136,7 +139,7 @@ func ReadNamed(dataDir, name string) (nkeys.KeyPair, error) {
 // ReadTokenSecret reads the secret of the development tokens and makes nothing.
 // The error says what to do when there is none.
 func ReadTokenSecret(dataDir string) ([]byte, error) {
-	path := filepath.Join(Dir(dataDir), secretFile)
+	path := filepath.Join(Location(dataDir), secretFile)
 	secret, err := readSecret(path)
 	return secret, hintMissing(dataDir, path, err)
 }
@@ -160,7 +163,10 @@ func loadKey(path string, prefix nkeys.PrefixByte) (nkeys.KeyPair, error) {
 	if err != nil {
 		return nil, fmt.Errorf("cannot generate a key for %s: %w", path, err)
 	}
-	return kp, write(path, seed)
+	if err := write(path, seed); err != nil {
+		return nil, err
+	}
+	return readKey(path, prefix) // another process may have been first
 }
 
 func readKey(path string, prefix nkeys.PrefixByte) (nkeys.KeyPair, error) {
@@ -192,7 +198,10 @@ func loadSecret(path string) ([]byte, error) {
 		return nil, fmt.Errorf("cannot generate a secret for %s: %w", path, err)
 	}
 	secret = []byte(base64.RawURLEncoding.EncodeToString(raw))
-	return secret, write(path, secret)
+	if err := write(path, secret); err != nil {
+		return nil, err
+	}
+	return readSecret(path) // another process may have been first
 }
 
 func readSecret(path string) ([]byte, error) {

@@ -1,0 +1,48 @@
+package main
+
+import (
+	"errors"
+	"fmt"
+	"os"
+	"reflect"
+	"strings"
+	"unicode/utf8"
+
+	"github.com/alecthomas/kong"
+)
+
+// variable is the value of an environment variable, without the line break of a mounted file.
+func variable(name string) string { return strings.TrimSpace(os.Getenv(name)) }
+
+// takeOverVariables leaves the flags' env tags to resolveVariable, because kong would let an
+// empty variable replace the default.
+func takeOverVariables(k *kong.Kong) error {
+	return kong.Visit(k.Model, func(node kong.Visitable, next kong.Next) error {
+		if flag, ok := node.(*kong.Flag); ok && len(flag.Envs) > 0 {
+			flag.Tag.Envs = nil
+			flag.Help += " Variable: " + flag.Envs[0] + "."
+		}
+		return next(nil)
+	})
+}
+
+// resolveVariable supplies a flag that is not on the command line from its variable.
+func resolveVariable(_ *kong.Context, _ *kong.Path, flag *kong.Flag) (any, error) {
+	for _, name := range flag.Envs {
+		value := variable(name)
+		if value == "" {
+			continue
+		}
+		// A trial, so that the error names the variable.
+		scan := kong.Scan().PushTyped(value, kong.FlagValueToken)
+		err := flag.Mapper.Decode(&kong.DecodeContext{Value: flag.Value, Scan: scan}, reflect.New(flag.Target.Type()).Elem())
+		if !utf8.ValidString(value) {
+			err = errors.New("it is not UTF-8")
+		}
+		if err != nil {
+			return nil, fmt.Errorf("%s: %w", name, err)
+		}
+		return value, nil
+	}
+	return nil, nil
+}

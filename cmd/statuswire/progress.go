@@ -1,0 +1,57 @@
+package main
+
+import (
+	"cmp"
+	"fmt"
+	"io"
+	"strings"
+	"time"
+
+	"github.com/statuswire/statuswire/internal/ops/backup"
+)
+
+// progress is a line that rewrites itself on a terminal. Elsewhere it writes nothing.
+type progress struct {
+	w     io.Writer
+	width int // of the longest text so far
+	shown time.Time
+}
+
+func newProgress(w io.Writer) *progress {
+	if !isTerminalFile(w) {
+		w = io.Discard
+	}
+	return &progress{w: w}
+}
+
+// show replaces the line, at most ten times a second.
+func (p *progress) show(format string, args ...any) {
+	if time.Since(p.shown) < 100*time.Millisecond {
+		return
+	}
+	text := fmt.Sprintf(format, args...)
+	p.width, p.shown = max(p.width, len(text)), time.Now()
+	fmt.Fprintf(p.w, "\r%-*s", p.width, text)
+}
+
+// clear erases the line, to make way for the result.
+func (p *progress) clear() {
+	if p.width > 0 {
+		fmt.Fprintf(p.w, "\r%s\r", strings.Repeat(" ", p.width))
+	}
+	p.width = 0
+}
+
+func (p *progress) backingUp(stream string, bytes int64) {
+	p.show("backing up %s: %.1f MiB", printable(cmp.Or(stream, "streams")), float64(bytes)/(1<<20))
+}
+
+func (p *progress) restoring(total int64) backup.Progress {
+	return func(stream string, bytes int64) {
+		if stream != "" {
+			p.show("restoring %s", printable(stream))
+			return
+		}
+		p.show("uploading: %d%% of %.1f MiB", 100*bytes/max(total, 1), float64(total)/(1<<20))
+	}
+}

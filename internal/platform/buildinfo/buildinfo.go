@@ -1,0 +1,62 @@
+// Package buildinfo reports the version and commit of the running program. They come from the
+// linker (make build, release builds), or else from what the go command recorded.
+package buildinfo
+
+import (
+	"cmp"
+	"runtime/debug"
+	"strings"
+
+	"golang.org/x/mod/module"
+	"golang.org/x/mod/semver"
+)
+
+// Set with -ldflags "-X". The suffix -dirty on commit means uncommitted changes.
+var version, commit string
+
+// archived is replaced with the commit by git archive; see .gitattributes.
+const archived = "$Format:%H$"
+
+// Info describes a build.
+type Info struct {
+	Version  string `json:"version"` // "v1.2.3", a pseudo-version, or "(devel)"
+	Commit   string `json:"commit"`  // "" if unknown
+	Modified bool   `json:"modified"`
+}
+
+// Read describes the running program.
+func Read() Info {
+	recorded, ok := debug.ReadBuildInfo()
+	if !ok {
+		recorded = &debug.BuildInfo{}
+	}
+	return resolve(version, commit, archived, recorded)
+}
+
+func resolve(version, commit, archived string, recorded *debug.BuildInfo) Info {
+	settings := map[string]string{}
+	for _, s := range recorded.Settings {
+		settings[s.Key] = s.Value
+	}
+	if semver.IsValid("v" + version) {
+		version = "v" + version
+	}
+	if strings.HasPrefix(archived, "$") {
+		archived = ""
+	}
+	commit, dirty := strings.CutSuffix(commit, "-dirty")
+	installed, _ := module.PseudoVersionRev(recorded.Main.Version) // go install records no other commit
+	return Info{
+		Version:  cmp.Or(version, recorded.Main.Version, "(devel)"),
+		Commit:   cmp.Or(commit, archived, settings["vcs.revision"], installed),
+		Modified: dirty || settings["vcs.modified"] == "true",
+	}
+}
+
+// Semantic returns the version as NATS services require it, "1.2.3", or "" if it is not one.
+func (i Info) Semantic() string {
+	if i.Version != semver.Canonical(i.Version)+semver.Build(i.Version) {
+		return ""
+	}
+	return strings.TrimPrefix(i.Version, "v")
+}

@@ -1,0 +1,94 @@
+package keys
+
+import (
+	"errors"
+	"fmt"
+	"io/fs"
+	"os"
+	"path/filepath"
+	"strings"
+)
+
+// pathFile, in the data directory, names the separate keys directory that the server last used.
+const pathFile = "keys.path"
+
+// Location is the directory of the built-in keys: the separate one that the server of this data
+// directory last used, or else Dir.
+func Location(dataDir string) string {
+	text, _ := os.ReadFile(filepath.Join(dataDir, pathFile)) // reading a key then reports the fault
+	if dir := strings.TrimRight(string(text), "\r\n"); dir != "" {
+		return dir
+	}
+	return Dir(dataDir)
+}
+
+// Load reads the keys in Location. In DIR/keys it creates what is missing, as Create does; a
+// separate directory is never written.
+func Load(dataDir string) (*Set, error) {
+	if dir := Location(dataDir); dir != Dir(dataDir) {
+		return readMounted(dir)
+	}
+	return Create(Dir(dataDir))
+}
+
+// Use makes dir, which must hold all keys, the Location of a locked data directory. Symbolic
+// links stay unresolved, because Kubernetes swaps their targets. An empty dir means DIR/keys,
+// which is refused if Load would then replace separate keys with new ones.
+func Use(dataDir, dir string) error {
+	last, record := Location(dataDir), filepath.Join(dataDir, pathFile)
+	if dir == "" {
+		if last == Dir(dataDir) {
+			return nil
+		}
+		if _, err := os.Stat(filepath.Join(Dir(dataDir), issuerFile)); err != nil {
+			return fmt.Errorf("this data directory uses the keys in %s: add --keys, copy them to %s, or delete %s to generate new keys", last, Dir(dataDir), record)
+		}
+		return os.Remove(record)
+	}
+	dir, err := filepath.Abs(dir)
+	if err != nil {
+		return err
+	}
+	if _, err := readMounted(dir); err != nil || last == dir {
+		return err
+	}
+	if err := os.Remove(record); err != nil && !errors.Is(err, fs.ErrNotExist) {
+		return err
+	}
+	return write(record, []byte(dir))
+}
+
+// readMounted reads again if Kubernetes swapped the files meanwhile, so that the keys of two
+// versions of a Secret are never mixed.
+func readMounted(dir string) (*Set, error) {
+	version := func() string {
+		target, _ := os.Readlink(filepath.Join(dir, "..data"))
+		return target
+	}
+	for {
+		before := version()
+		set, err := readSet(dir, readKey, readSecret)
+		if version() != before {
+			continue
+		}
+		if errors.Is(err, fs.ErrNotExist) {
+			err = fmt.Errorf("%w: a separate keys directory is never written; fill it with `statuswire init --keys DIR`", err)
+		}
+		return set, err
+	}
+}
+
+// Export returns the files of the built-in keys in dir, by name.
+func Export(dir string) (map[string][]byte, error) {
+	files := map[string][]byte{}
+	for _, name := range []string{serviceFile, operatorFile, systemFile, issuerFile, xkeyFile, secretFile, "service.token", "operator.token"} {
+		text, err := ReadSecretFile(filepath.Join(dir, name))
+		switch {
+		case err == nil:
+			files[name] = text
+		case !errors.Is(err, fs.ErrNotExist) || filepath.Ext(name) != ".token": // tokens are derived from the seeds
+			return nil, err
+		}
+	}
+	return files, nil
+}
