@@ -16,7 +16,9 @@ CENTRIFUGO_VERSION  := v6.9.1
 
 GO_SOURCE := $(wildcard $(shell git ls-files --cached --others --exclude-standard '*.go' 2>/dev/null))
 GO_FILES  := $(GO_SOURCE) go.mod go.sum nats.conf statuswire.conf $(wildcard internal/store/natsconf/released/*)
-WEB_FILES := $(shell git ls-files web/src web/public client/src 2>/dev/null) web/index.html web/vite.config.js web/tsconfig.json
+# For `statuswire version`. A source archive has no git, and carries its commit in the source.
+COMMIT     = $(if $(wildcard .git),$(shell git describe --always --dirty --abbrev=40 --exclude '*' 2>/dev/null))
+BUILDINFO := github.com/statuswire/statuswire/internal/platform/buildinfo
 CLIENT_FILES := $(shell git ls-files client/src client/scripts 2>/dev/null) client/package.json $(wildcard client/tsconfig*.json) LICENSE
 E2E_TAG   := e2e
 # Tests spend much of their time waiting, so more of them run at once than there are cores:
@@ -60,17 +62,26 @@ run-cluster: build ## start a local cluster of three nodes and two edges; a key 
 .PHONY: build
 build: $(BIN) ## build bin/statuswire with the page embedded
 
-$(BIN): $(GO_FILES) web/dist/index.html
-	$(LESS_GC) go build -o $@ ./cmd/statuswire
+# The go command decides whether anything has changed.
+.PHONY: $(BIN)
+$(BIN):
+	$(LESS_GC) go build -ldflags '-X $(BUILDINFO).commit=$(COMMIT)' -o $@ ./cmd/statuswire
 
-web/dist/index.html: $(WEB_FILES) $(STAMP)/web
-	cd web && npm run --silent build
+.PHONY: page
+page: $(STAMP)/web ## rebuild web/dist, which is committed, after a change to the page or the client
+	cd web && NODE_ENV=production npm run --silent build
+
+.PHONY: check-page
+check-page: $(STAMP)/web ## fail if web/dist is stale
+	@fresh=$$(mktemp -d) && trap 'rm -rf "$$fresh"' EXIT && cd web && \
+		NODE_ENV=production node_modules/.bin/vite build --logLevel error --outDir "$$fresh" && \
+		{ diff -rq dist "$$fresh" || { echo "web/dist is stale: run make page and commit the result"; exit 1; }; }
 
 # The idle time of the end-to-end tests goes to the Go linters and to compiling the unit
 # tests. The unit tests run alone: they fill two cores, and more load makes them time out.
 .PHONY: test
 test: ## run the linters and all tests: unit, page, client, end-to-end and compatibility
-	@$(MAKE) --jobs=2 system-deps $(TOOLS)/nats node-deps build lint-js
+	@$(MAKE) --jobs=2 system-deps $(TOOLS)/nats node-deps build lint-js check-page
 	@$(MAKE) --jobs=2 test-e2e background-checks
 	@$(MAKE) test-go
 	@$(MAKE) test-compat test-client test-web
@@ -82,6 +93,7 @@ system-deps:
 	@$(MAKE) chromium
 	@$(MAKE) postgresql
 	@$(MAKE) python
+	@$(MAKE) shells
 
 # Lints, then compiles for test-go, at the lowest priority so that running tests are not delayed.
 BACKGROUND_NICE ?= 19
@@ -119,7 +131,7 @@ $(STAMP)/systems: $(GO_FILES)
 # -vet=off because lint runs vet. The second command runs a test that is too slow with the
 # race detector.
 .PHONY: test-go
-test-go: postgresql ## run the unit tests with the race detector; needs Go, PostgreSQL and PgBouncer
+test-go: postgresql shells ## run the unit tests with the race detector; needs Go, PostgreSQL and PgBouncer
 	go test $(RACE) -vet=off -p $(UNIT_PACKAGES) -parallel $(UNIT_PARALLEL) -timeout 20m ./...
 	go test -vet=off -run '^TestNoAnswerChangesWhatIsStored$$' ./app
 
@@ -236,6 +248,11 @@ pgbouncer:
 	@test -x /usr/sbin/pgbouncer || command -v pgbouncer >/dev/null || { $(call apt-install,pgbouncer) && \
 		{ $$as systemctl disable --now pgbouncer >/dev/null 2>&1 || true; }; }
 
+# For the tests of the completion scripts.
+.PHONY: shells
+shells:
+	@command -v zsh >/dev/null && command -v fish >/dev/null || { $(call apt-install,zsh fish); }
+
 # For the Python snippets in the docs.
 .PHONY: python
 python:
@@ -256,4 +273,4 @@ $(TOOLS)/centrifugo:
 
 .PHONY: clean
 clean: ## remove build output and installed tools; keeps data/
-	rm -rf bin .tools web/dist/assets web/dist/index.html client/dist
+	rm -rf bin .tools client/dist

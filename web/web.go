@@ -2,7 +2,8 @@
 // it with a Content-Security-Policy that allows only its own files. Package app
 // mounts the handler; the page connects through the gateway like any client.
 //
-// If the page has not been built, the package still compiles and serves a
+// dist is committed, so that `go install` includes the page; `make page` rebuilds it.
+// If it is empty, the package still compiles and serves a
 // placeholder with build instructions.
 package web
 
@@ -53,7 +54,7 @@ const fallbackPage = `<!doctype html>
 <body>
 <h1>Statuswire is running</h1>
 <p>This binary was built without the web page. Run
-<code>make build</code> in the repository and restart the server.</p>
+<code>make page</code> and <code>make build</code> in the repository and restart the server.</p>
 <p>The WebSocket endpoint at this address still works with any NATS
 client.</p>
 </body>
