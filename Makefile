@@ -93,6 +93,7 @@ system-deps:
 	@$(MAKE) chromium
 	@$(MAKE) postgresql
 	@$(MAKE) python
+	@$(MAKE) elixir
 	@$(MAKE) shells
 
 # Lints, then compiles for test-go, at the lowest priority so that running tests are not delayed.
@@ -144,7 +145,7 @@ test-client: $(STAMP)/client ## run the npm client's unit tests and check its si
 	cd client && npm test --silent
 
 .PHONY: test-e2e
-test-e2e: build node-deps chromium postgresql python $(TOOLS)/nats ## test the built binary with real clients, Chromium and the nats CLI
+test-e2e: build node-deps chromium postgresql python elixir $(TOOLS)/nats ## test the built binary with real clients, Chromium and the nats CLI
 	STATUSWIRE_BIN=$(CURDIR)/$(BIN) NATS_CLI=$(TOOLS)/nats go test -tags $(E2E_TAG) -vet=off -count=1 -timeout 25m -run '^Test' -parallel $(E2E_PARALLEL) ./test/...
 
 .PHONY: test-compat
@@ -257,6 +258,11 @@ shells:
 .PHONY: python
 python:
 	@command -v python3 >/dev/null || { $(call apt-install,python3); }
+
+# For the Elixir snippets in the docs.
+.PHONY: elixir
+elixir:
+	@command -v elixir >/dev/null || { $(call apt-install,elixir); }
 
 $(TOOLS)/nats:
 	$(LESS_GC) GOBIN=$(TOOLS) go install github.com/nats-io/natscli/nats@$(NATS_CLI_VERSION)
