@@ -28,6 +28,7 @@ func settings() []setting {
 		{"proxy_protocol", yesNo(func(o *o) *bool { return &o.ProxyProtocol })},
 		{"allowed_origins", origins("allowed_origins", func(o *o) *[]string { return &o.Gateway.AllowedOrigins })},
 		{"cookie", cookieName(func(o *o) *string { return &o.Gateway.TokenCookie })},
+		{"compression", yesNo(func(o *o) *bool { return &o.Gateway.Compression })},
 		{"links", choice("close", "keep", func(o *o) *bool { return &o.Gateway.KeepLinks })},
 		{"grant_lifetime", duration(time.Minute, 30*day, func(o *o) *time.Duration { return &o.Callout.GrantLifetime })},
 		{"native_websocket", yesNo(

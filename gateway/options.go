@@ -45,6 +45,10 @@ type Options struct {
 	// when CONNECT has none. Default: "", no cookie is read.
 	TokenCookie string
 
+	// Compression accepts permessage-deflate (RFC 7692) from WebSocket clients that
+	// offer it. Default: false.
+	Compression bool
+
 	// TrustedProxies are the proxies in front: from these only is X-Forwarded-For
 	// believed. Default: none.
 	TrustedProxies []netip.Prefix

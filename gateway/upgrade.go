@@ -29,7 +29,7 @@ func (g *Gateway) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 		refuseUpgrade(w, clienterr.UpgradeOrigin())
 		return
 	}
-	hs, wrong := websocket.Check(r, false)
+	hs, wrong := websocket.Check(r, g.opts.Compression)
 	if wrong != nil {
 		g.deps.Metrics.Refused(metrics.RefusalProtocol, false)
 		refuseUpgrade(w, wrong)

@@ -21,6 +21,14 @@ type Msg struct {
 
 // AppendMsg appends MSG, or HMSG when there is a header block.
 func AppendMsg(dst []byte, m Msg) []byte {
+	dst = AppendMsgLine(dst, m)
+	dst = append(dst, m.Header...)
+	dst = append(dst, m.Payload...)
+	return append(dst, "\r\n"...)
+}
+
+// AppendMsgLine appends the first line of what AppendMsg appends.
+func AppendMsgLine(dst []byte, m Msg) []byte {
 	if len(m.Header) > 0 {
 		dst = append(dst, 'H')
 	}
@@ -38,9 +46,6 @@ func AppendMsg(dst []byte, m Msg) []byte {
 		dst = append(dst, ' ')
 	}
 	dst = strconv.AppendInt(dst, int64(len(m.Header)+len(m.Payload)), 10)
-	dst = append(dst, "\r\n"...)
-	dst = append(dst, m.Header...)
-	dst = append(dst, m.Payload...)
 	return append(dst, "\r\n"...)
 }
 

@@ -24,10 +24,12 @@ type connectOptions struct {
 	NoResponders bool   `json:"no_responders"`
 }
 
-// Variants of a message: what the browser's CONNECT said that it can read.
+// Bits of a message's variant: what the client can read.
 const (
-	variantPlain uint8 = iota
-	variantHeaders
+	variantHeaders uint8 = 1 << 0 // by its CONNECT
+	variantDeflate uint8 = 1 << 1 // by its handshake
+	// variantBody marks no client's frame, but the compressed body that those share.
+	variantBody uint8 = 1 << 6
 )
 
 // doConnect authenticates the browser. What it sent after CONNECT is handled
@@ -57,6 +59,9 @@ func (s *Socket) doConnect(raw []byte) error {
 	s.verbose, s.pedantic = opts.Verbose, opts.Pedantic
 	if opts.Headers {
 		s.variant, s.noResponders = variantHeaders, opts.NoResponders
+	}
+	if s.ws.Deflates() {
+		s.variant |= variantDeflate
 	}
 	login := session.Login{Token: strings.TrimRight(opts.AuthToken, "\r\n"), User: opts.User, Name: opts.Name, Lang: opts.Lang, Version: opts.Version}
 	if err := s.LogIn(login, join); err != nil {

@@ -58,8 +58,8 @@ func (r *receiver) DeliverRun(run *fanout.Run, up *fanout.Subscription) {
 func encodeMessage(dst []byte, m *fanout.Message, sid string, variant uint8) []byte {
 	out := natsproto.Msg{Subject: m.Subject, SID: sid, Payload: m.Data}
 	var block [512]byte // most headers fit, and need no allocation
-	if variant == variantHeaders {
+	if variant&variantHeaders != 0 {
 		out.Header = appendHeaderBlock(block[:0], m.Header, known)
 	}
-	return appendMessageFrame(dst, out)
+	return appendSharedFrame(dst, m, out, variant)
 }

@@ -8,6 +8,14 @@ import (
 // Encode makes the frame of a message for a browser that reads headers.
 func Encode(m *fanout.Message, sid string) []byte { return encodeMessage(nil, m, sid, variantHeaders) }
 
+// Shared is the frame of a message that sockets with the sid share.
+func Shared(m *fanout.Message, sid string, compressed bool) []byte {
+	if compressed {
+		return m.Encoded(sid, variantHeaders|variantDeflate, encodeMessage)
+	}
+	return m.Encoded(sid, variantHeaders, encodeMessage)
+}
+
 // Receiver is a subscription of a browser that reads headers.
 func (s *Socket) Receiver(subject, sid string) fanout.Receiver {
 	r := &receiver{variant: variantHeaders}

@@ -5,6 +5,7 @@ import (
 
 	"github.com/gobwas/ws"
 
+	"github.com/statuswire/statuswire/internal/delivery/fanout"
 	"github.com/statuswire/statuswire/internal/protocol/natsproto"
 	"github.com/statuswire/statuswire/internal/transport/websocket"
 )
@@ -19,4 +20,35 @@ func appendMessageFrame(dst []byte, m natsproto.Msg) []byte {
 	length := natsproto.MsgBytes(m)
 	dst = websocket.AppendHeader(slices.Grow(dst, length+websocket.MaxHeaderBytes), ws.OpBinary, length)
 	return natsproto.AppendMsg(dst, m)
+}
+
+// appendSharedFrame appends out, which is m for one sid, compressed if the variant allows
+// that. Only the line names the sid, so the rest is compressed once for all sockets.
+func appendSharedFrame(dst []byte, m *fanout.Message, out natsproto.Msg, variant uint8) []byte {
+	if variant&variantDeflate == 0 {
+		return appendMessageFrame(dst, out)
+	}
+	body := m.Encoded("", variantBody|variant&variantHeaders, encodeBody)
+	if len(body) == 0 {
+		return appendMessageFrame(dst, out)
+	}
+	var line [128]byte
+	return websocket.AppendDeflatedFrame(dst, ws.OpBinary, natsproto.AppendMsgLine(line[:0], out), body)
+}
+
+// encodeBody compresses what follows the line of a message.
+func encodeBody(dst []byte, m *fanout.Message, _ string, variant uint8) []byte {
+	var header []byte
+	if variant&variantHeaders != 0 {
+		header = appendHeaderBlock(nil, m.Header, known)
+	}
+	return websocket.AppendDeflated(dst, header, m.Data, []byte("\r\n"))
+}
+
+// ownFrame wraps a message that no other socket gets.
+func (s *Socket) ownFrame(m natsproto.Msg) []byte {
+	if !s.ws.Deflates() {
+		return appendMessageFrame(nil, m)
+	}
+	return s.ws.AppendMessage(nil, ws.OpBinary, natsproto.AppendMsg(make([]byte, 0, natsproto.MsgBytes(m)), m))
 }

@@ -103,13 +103,14 @@ const mostCopies = 4
 // that match, and says how many bytes it took. It goes nowhere else.
 func (s *Socket) inbox(subject string, header nats.Header, body []byte) (bytes int) {
 	var block []byte
-	if s.variant == variantHeaders && len(header) > 0 {
+	if s.variant&variantHeaders != 0 && len(header) > 0 {
 		block = appendHeaderBlock(nil, header, nil)
 	}
 	subs := s.Inboxes(subject)
 	for _, sub := range subs[:min(len(subs), mostCopies)] {
-		frame := appendMessageFrame(nil, natsproto.Msg{Subject: subject, SID: sub.SID(), Header: block, Payload: body})
-		bytes += len(frame)
+		m := natsproto.Msg{Subject: subject, SID: sub.SID(), Header: block, Payload: body}
+		bytes += natsproto.MsgBytes(m) // before compression, which costs time too
+		frame := s.ownFrame(m)
 		if s.Outbox().Deliver(sub.Tally(), frame, false) {
 			sub.Drop()
 		}

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"encoding/json"
 	"log/slog"
+	"math"
 	"net"
 	"net/netip"
 	"time"
@@ -37,10 +38,14 @@ func (o Options) maxPublishBytes() int { return max(o.MaxPayloadBytes, o.MaxCont
 // websocket returns the settings for reading frames.
 func (o Options) websocket() websocket.Options {
 	operation := o.MaxControlLineBytes + o.maxPublishBytes()
+	// What one second's operations may have at most. Frames are read in pieces, so this
+	// bounds no memory; a client that announces more is told before it sends that.
+	frame := int64(operation) * int64(o.Operations.Value)
+	if o.Operations.Value < 0 { // no limit
+		frame = math.MaxInt64
+	}
 	return websocket.Options{
-		// What one second's operations may have at most. Frames are read in pieces, so this
-		// bounds no memory; a client that announces more is told before it sends that.
-		MaxFrameBytes:    int64(operation) * int64(o.Operations.Value),
+		MaxFrameBytes:    frame,
 		MaxInflatedBytes: 2 * operation,
 		Frames:           o.Frames,
 		ConnectTimeout:   o.ConnectTimeout,

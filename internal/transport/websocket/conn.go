@@ -36,11 +36,13 @@ type Conn struct {
 	opts    *Options
 	handler Handler
 
-	started  time.Time
-	pingedAt time.Time
-	idle     limit.FrameMeter // frames that brought no operation
-	text     textState
+	started    time.Time
+	pingedAt   time.Time
+	idle       limit.FrameMeter // frames that brought no operation
+	text       textState
+	compressed *compressedMessage // nil except while one arrives
 
+	deflates   bool // permessage-deflate was negotiated; set by Init
 	loggedIn   bool
 	fragmented bool // a message has begun and not ended
 	isText     bool // that message, or the last one
@@ -51,6 +53,7 @@ type Conn struct {
 // Init makes the zero value ready to read from in, which has read the request.
 func (c *Conn) Init(client *clientconn.Browser, in *readbuf.Reader, hs Handshake, opts *Options, h Handler) {
 	c.client, c.in, c.opts, c.handler = client, in, opts, h
+	c.deflates = hs.extensions != ""
 }
 
 // LoggedIn ends Options.ConnectTimeout: from now on a silent client is pinged.

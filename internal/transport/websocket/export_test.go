@@ -13,3 +13,6 @@ func ValidText(pieces ...[]byte) (n int, whole bool) {
 	}
 	return n, s.missing == 0
 }
+
+// Inflate returns the content of a compressed message.
+var Inflate = inflate

@@ -5,6 +5,7 @@ import (
 	"encoding/base64"
 	"net"
 	"net/http"
+	"slices"
 	"strings"
 	"time"
 
@@ -31,9 +32,11 @@ func IsUpgrade(r *http.Request) bool {
 type Handshake struct {
 	Key         string // the client's Sec-WebSocket-Key
 	Subprotocol string // one of Subprotocols, set by the transport; "" for none
+	extensions  string // the response to an offer of compression; "" for none
 }
 
-// Check validates the client's half of the handshake (RFC 6455, section 4.2.1).
+// Check validates the client's half of the handshake (RFC 6455, section 4.2.1). With
+// compression it accepts permessage-deflate, if the client offers it.
 func Check(r *http.Request, compression bool) (Handshake, *clienterr.Upgrade) {
 	switch {
 	case r.Method != http.MethodGet:
@@ -58,7 +61,11 @@ func Check(r *http.Request, compression bool) (Handshake, *clienterr.Upgrade) {
 	if nonce, err := base64.StdEncoding.DecodeString(keys[0]); err != nil || len(nonce) != nonceBytes {
 		return Handshake{}, clienterr.UpgradeKey()
 	}
-	return Handshake{Key: keys[0]}, nil
+	hs := Handshake{Key: keys[0]}
+	if compression {
+		hs.extensions = negotiate(r.Header)
+	}
+	return hs, nil
 }
 
 // TakeOver takes the connection of a request whose handshake is good from the HTTP
@@ -79,17 +86,7 @@ func TakeOver(w http.ResponseWriter) (net.Conn, *readbuf.Reader, *clienterr.Upgr
 }
 
 // Subprotocols returns those that the client offers, in its order.
-func Subprotocols(r *http.Request) []string {
-	var offered []string
-	for _, line := range r.Header.Values("Sec-WebSocket-Protocol") {
-		for v := range strings.SplitSeq(line, ",") {
-			if v = strings.TrimSpace(v); v != "" {
-				offered = append(offered, v)
-			}
-		}
-	}
-	return offered
-}
+func Subprotocols(r *http.Request) []string { return headerList(r.Header, "Sec-WebSocket-Protocol") }
 
 // AppendResponse appends the 101 response that completes the handshake.
 func (h Handshake) AppendResponse(dst []byte) []byte {
@@ -97,6 +94,9 @@ func (h Handshake) AppendResponse(dst []byte) []byte {
 	dst = base64.StdEncoding.AppendEncode(append(dst, handshakeAnswer...), sum[:])
 	if h.Subprotocol != "" {
 		dst = append(append(dst, "\r\nSec-WebSocket-Protocol: "...), h.Subprotocol...)
+	}
+	if h.extensions != "" {
+		dst = append(append(dst, "\r\nSec-WebSocket-Extensions: "...), h.extensions...)
 	}
 	return append(dst, "\r\n\r\n"...)
 }
@@ -106,12 +106,18 @@ const handshakeAnswer = "HTTP/1.1 101 Switching Protocols\r\nUpgrade: websocket\
 // headerHasToken is true when one of the comma-separated values of the header
 // is token, in any case (RFC 9110, section 5.6.1).
 func headerHasToken(h http.Header, name, token string) bool {
+	return slices.ContainsFunc(headerList(h, name), func(v string) bool { return strings.EqualFold(v, token) })
+}
+
+// headerList returns the comma-separated values of all lines of the header.
+func headerList(h http.Header, name string) []string {
+	var list []string
 	for _, line := range h.Values(name) {
 		for v := range strings.SplitSeq(line, ",") {
-			if strings.EqualFold(strings.TrimSpace(v), token) {
-				return true
+			if v = strings.TrimSpace(v); v != "" {
+				list = append(list, v)
 			}
 		}
 	}
-	return false
+	return list
 }

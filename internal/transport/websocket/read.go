@@ -55,6 +55,12 @@ func (c *Conn) readFrame() error {
 	}
 	if !c.fragmented {
 		c.isText = h.OpCode == ws.OpText
+		if h.Rsv1() {
+			c.compressed = &compressedMessage{}
+		}
+	}
+	if most := c.maxCompressedBytes(); c.compressed != nil && h.Length > int64(most-len(c.compressed.data)) {
+		return clienterr.End(clienterr.CloseLongFrame(int64(most)))
 	}
 	c.fragmented = !h.Fin
 	c.operated = false
@@ -67,7 +73,9 @@ func (c *Conn) readFrame() error {
 			return err
 		}
 		ws.Cipher(piece, h.Mask, int(pos&3))
-		if err := c.feed(piece); err != nil {
+		if c.compressed != nil {
+			c.compressed.data = append(c.compressed.data, piece...)
+		} else if err := c.feed(piece); err != nil {
 			return err
 		}
 		if _, err := c.in.Discard(len(piece)); err != nil {
@@ -88,6 +96,11 @@ func (c *Conn) readFrame() error {
 
 // endMessage handles the end of a message.
 func (c *Conn) endMessage() error {
+	if c.compressed != nil {
+		if err := c.feedCompressed(); err != nil {
+			return err
+		}
+	}
 	if c.text.missing > 0 {
 		return clienterr.End(clienterr.CloseNotUTF8())
 	}
@@ -140,8 +153,10 @@ func (c *Conn) readFrameHeader() (ws.Header, error) {
 		h.Length = int64(n)
 	}
 	switch {
-	case h.Rsv != 0:
+	case h.Rsv2(), h.Rsv3(), h.Rsv1() && !c.deflates:
 		return h, clienterr.End(clienterr.CloseFrame("frame uses an extension that was not negotiated"))
+	case h.Rsv1() && (h.OpCode.IsControl() || h.OpCode == ws.OpContinuation):
+		return h, clienterr.End(clienterr.CloseFrame("only the first frame of a data message may set RSV1"))
 	case !h.Masked:
 		return h, clienterr.End(clienterr.CloseFrame("frame is not masked"))
 	case h.OpCode.IsReserved():

@@ -77,7 +77,7 @@ func encodeOnce(known *[]encoded, sid string, variant uint8, encode func() []byt
 		}
 	}
 	frame := encode()
-	if len(*known) < maxEncoded {
+	if len(*known) < maxEncoded || sid == "" { // no client chooses the forms without a sid
 		*known = append(*known, encoded{sid: sid, variant: variant, frame: frame})
 	}
 	return frame

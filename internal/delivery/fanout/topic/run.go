@@ -32,6 +32,9 @@ func (r *Run) Encoded(sid string, variant uint8, encode Encoder) []byte {
 		for _, m := range r.Messages[1:] {
 			all = encode(all, m, sid, variant)
 		}
+		if len(all) < size/2 { // compressed: a send queue must not hold more than it counts
+			return slices.Clone(all)
+		}
 		return all
 	})
 }

@@ -1,0 +1,121 @@
+package natsws_test
+
+import (
+	"bytes"
+	"compress/flate"
+	"io"
+	"net/http/httptest"
+	"net/netip"
+	"slices"
+	"strconv"
+	"strings"
+	"testing"
+
+	"github.com/gobwas/ws"
+
+	"github.com/statuswire/statuswire/internal/delivery/fanout"
+	"github.com/statuswire/statuswire/internal/protocol/clienterr"
+	"github.com/statuswire/statuswire/internal/transport/natsws"
+	"github.com/statuswire/statuswire/internal/transport/readbuf"
+	"github.com/statuswire/statuswire/internal/transport/websocket"
+)
+
+// deflated is a client's compressed message.
+func deflated(content string) []byte {
+	var out bytes.Buffer
+	w, _ := flate.NewWriter(&out, flate.BestSpeed)
+	_, _ = io.WriteString(w, content)
+	_ = w.Flush()
+	return out.Bytes()[:out.Len()-4]
+}
+
+func masked(b0 byte, body []byte) []byte { return frame(b0, true, uint64(len(body)), body) }
+
+// readCompressed is readFrames for a socket that has negotiated compression.
+func readCompressed(e *natsws.Endpoint, pieces ...[]byte) clienterr.Closing {
+	r := httptest.NewRequest("GET", "/", nil)
+	r.Header.Set("Connection", "Upgrade")
+	r.Header.Set("Upgrade", "websocket")
+	r.Header.Set("Sec-WebSocket-Version", "13")
+	r.Header.Set("Sec-WebSocket-Key", "dGhlIHNhbXBsZSBub25jZQ==")
+	r.Header.Set("Sec-WebSocket-Extensions", "permessage-deflate")
+	hs, _ := websocket.Check(r, true)
+	conn := &deafConn{pieces: pieces}
+	return e.Socket(conn, readbuf.New(nil, conn), hs, netip.AddrPort{}, noSlot{}, "").ReadAll()
+}
+
+func TestCompressedInput(t *testing.T) {
+	e := newEndpoint(t, judge{})
+	const most = 2 * (4096 + 65536)
+	login := masked(0xC2, deflated("CONNECT {\"auth_token\":\"token\"}\r\n"))
+	hello := deflated("HELLO\r\n") // that it is refused shows that it was understood
+	const understood = "NATS protocol violation"
+	const misplaced = "only the first frame of a data message may set RSV1"
+	for _, tt := range []struct {
+		name string
+		in   [][]byte
+		code ws.StatusCode
+		why  string
+	}{
+		{"whole", [][]byte{login, masked(0xC1, hello)}, 1008, understood},
+		{"in fragments around a ping", [][]byte{login, masked(0x42, hello[:3]), masked(0x89, nil), masked(0x00, nil), masked(0x80, hello[3:])}, 1008, understood},
+		{"plain after compressed", [][]byte{login, masked(0x82, []byte("HELLO\r\n"))}, 1008, understood},
+		{"an operation across both kinds", [][]byte{login, masked(0x82, []byte("PI")), masked(0xC2, deflated("NG\r\n"))}, 1000, ""},
+		{"empty", [][]byte{login, masked(0xC2, nil), masked(0xC2, []byte{0})}, 1000, ""},
+		{"RSV1 on a continuation", [][]byte{masked(0x42, hello[:3]), masked(0xC0, hello[3:])}, 1002, misplaced},
+		{"RSV1 on a ping", [][]byte{masked(0xC9, nil)}, 1002, misplaced},
+		{"RSV2", [][]byte{masked(0xE2, hello)}, 1002, "frame uses an extension that was not negotiated"},
+		{"corrupt", [][]byte{masked(0xC2, []byte{7})}, 1002, "compressed message cannot be inflated"},
+		{"a text that inflates to invalid UTF-8", [][]byte{masked(0xC1, deflated("CONNECT \xff"))}, 1007, "a text that is not UTF-8"},
+		{"a text that ends inside a character", [][]byte{masked(0xC1, deflated("CONNECT \xe2\x82"))}, 1007, "a text that is not UTF-8"},
+		{"the largest", [][]byte{login, masked(0xC2, deflated("HELLO\r\n"+strings.Repeat(" ", most-7)))}, 1008, understood},
+		{"one byte more", [][]byte{login, masked(0xC2, deflated("HELLO\r\n"+strings.Repeat(" ", most-6)))}, 1009, "too large"},
+		{"a bomb", [][]byte{login, masked(0xC2, deflated(strings.Repeat("\x00", 16<<20)))}, 1009, "too large"},
+		{"too long, before its payload comes", [][]byte{login, frame(0xC2, true, most+1, nil)}, 1009, "too large"},
+		{"too long in fragments", [][]byte{login, masked(0x42, make([]byte, most)), frame(0x00, true, 1, nil)}, 1009, "too large"},
+		{"too long before the login", [][]byte{frame(0xC2, true, most/4+1, nil)}, 1009, "too large"},
+	} {
+		t.Run(tt.name, func(t *testing.T) {
+			if end := readCompressed(e, slices.Concat(tt.in...)); end.Code != tt.code || end.Reason != tt.why {
+				t.Fatalf("got %d %q, want %d %q", end.Code, end.Reason, tt.code, tt.why)
+			}
+		})
+	}
+}
+
+// FuzzCompressedFrames holds that no input ends in a panic, and that the cut of the stream
+// changes nothing.
+func FuzzCompressedFrames(f *testing.F) {
+	e := newEndpoint(f, judge{})
+	connect := deflated("CONNECT {}\r\n")
+	f.Add(masked(0xC1, connect), 3)
+	f.Add(append(masked(0x42, connect[:4]), masked(0x80, connect[4:])...), 11)
+	f.Fuzz(func(t *testing.T, in []byte, cut int) {
+		cut = min(max(cut, 0), len(in))
+		whole, parts := readCompressed(e, bytes.Clone(in)), readCompressed(e, bytes.Clone(in[:cut]), bytes.Clone(in[cut:]))
+		if whole.Code != parts.Code || whole.Reason != parts.Reason || whole.Err != parts.Err {
+			t.Fatalf("cut at %d: %+v, whole: %+v", cut, parts, whole)
+		}
+	})
+}
+
+func TestAStatusIsCompressedOnceForAllSids(t *testing.T) {
+	m := &fanout.Message{Subject: "status.c1.engine", Header: map[string][]string{"Nats-Sequence": {"7"}}, Data: bytes.Repeat([]byte("step "), 400)}
+	const sids = 40 // more than a message keeps forms for
+	var want [sids][]byte
+	for i := range sids {
+		plain, err := ws.ReadFrame(bytes.NewReader(natsws.Shared(m, strconv.Itoa(i), false)))
+		must(t, err)
+		want[i] = plain.Payload
+	}
+	for i := range sids {
+		f, err := ws.ReadFrame(bytes.NewReader(natsws.Shared(m, strconv.Itoa(i), true)))
+		must(t, err)
+		got, err := io.ReadAll(flate.NewReader(strings.NewReader(string(f.Payload) + "\x00\x00\xff\xff\x01\x00\x00\xff\xff")))
+		must(t, err)
+		if !f.Header.Rsv1() || len(f.Payload) > len(m.Data)/4 || !bytes.Equal(got, want[i]) {
+			t.Fatalf("sid %d: %d bytes that inflate to %q", i, len(f.Payload), got)
+		}
+		clear(m.Data) // compressing it again would now give another result
+	}
+}
