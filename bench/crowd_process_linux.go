@@ -20,8 +20,11 @@ type crowdOrder struct {
 
 func (o crowdOrder) open(ctx context.Context, begun time.Time) (*crowd, error) {
 	speech := natsTongue
-	if o.Server == Centrifugo {
+	switch o.Server {
+	case Centrifugo:
 		speech = centrifugoTongue
+	case Compressed:
+		speech = compressedTongue
 	}
 	return openCrowd(ctx, o.Address, o.Row, begun, speech(o.Tokens, o.Row))
 }

@@ -11,9 +11,9 @@ import (
 
 // login upgrades the socket (RFC 6455, section 4.1), sends hello, and returns
 // when the server has answered all of it: then the subscription stands.
-func (m *member) login(host, path string, hello []byte) error {
+func (m *member) login(host, path, headers string, hello []byte) error {
 	request := "GET " + path + " HTTP/1.1\r\nHost: " + host + "\r\nConnection: Upgrade\r\nUpgrade: websocket\r\n" +
-		"Sec-WebSocket-Version: 13\r\nSec-WebSocket-Key: dGhlIHNhbXBsZSBub25jZQ==\r\n\r\n"
+		"Sec-WebSocket-Version: 13\r\nSec-WebSocket-Key: dGhlIHNhbXBsZSBub25jZQ==\r\n" + headers + "\r\n"
 	if _, err := unix.Write(m.fd, []byte(request)); err != nil {
 		return err
 	}

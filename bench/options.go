@@ -15,14 +15,16 @@ const (
 	Statuswire = "statuswire"
 	Before     = "before" // another binary of Statuswire
 	Centrifugo = "centrifugo"
+	Compressed = "compressed" // Statuswire with permessage-deflate
 )
 
 // Row is one kind of traffic.
 type Row struct {
-	Name     string
-	Sockets  int
-	Subjects int // a message goes to one of them in turn; each socket has one
-	Rate     int // messages a second, all subjects together
+	Name        string
+	Sockets     int
+	Subjects    int // a message goes to one of them in turn; each socket has one
+	Rate        int // messages a second, all subjects together
+	StatusBytes int // statuses are padded to this size; 0 leaves them at 185 bytes
 }
 
 // Rows are the kinds of traffic that docs/reference/benchmarks.md shows.
@@ -51,6 +53,8 @@ func (r Row) Validate() error {
 		return fmt.Errorf("%d sockets: use 1 to 10000", r.Sockets)
 	case r.Subjects < 1 || r.Sockets%r.Subjects != 0:
 		return fmt.Errorf("%d subjects for %d sockets: the sockets must divide evenly among the subjects", r.Subjects, r.Sockets)
+	case r.StatusBytes < 0 || r.StatusBytes > 4096:
+		return fmt.Errorf("statuses of %d bytes: use at most 4096", r.StatusBytes)
 	case r.Rate < 1 || r.Rate > 100_000:
 		return fmt.Errorf("%d messages per second: use 1 to 100000", r.Rate)
 	}
@@ -85,6 +89,8 @@ type Options struct {
 	Rounds int
 	// Log takes what is going on, and what the servers say. Nil discards it.
 	Log io.Writer
+
+	compression bool // set for the server Compressed
 }
 
 // errNoCentrifugo is for a run that measures it.
@@ -109,7 +115,7 @@ func (o Options) Validate() error {
 	}
 	servers := o.servers()
 	for _, name := range servers {
-		if !slices.Contains([]string{Floor, RawNATS, Statuswire, Before, Centrifugo}, name) {
+		if !slices.Contains([]string{Floor, RawNATS, Statuswire, Before, Centrifugo, Compressed}, name) {
 			return fmt.Errorf("unknown server %q", name)
 		}
 	}

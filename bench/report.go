@@ -55,7 +55,7 @@ func figuresOf[Round any](rounds []Round, of func(Round) float64) []float64 {
 	return out
 }
 
-// Ratios are the server's CPU times over the floor's: of the medians, and the
+// Ratios are the server's CPU times over the first server's: of the medians, and the
 // range over the rounds.
 func (r Report) Ratios(s ServerReport) (ofMedians, least, most float64) {
 	cost := func(m Measurement) float64 { return float64(m.PerDelivery) }
@@ -73,7 +73,7 @@ func (r Report) Ratios(s ServerReport) (ofMedians, least, most float64) {
 func (r Report) Print(w io.Writer) error {
 	fmt.Fprintf(w, "%s (%d rounds of %v)\n\n", r.Row, r.Rounds, r.Duration)
 	t := tabwriter.NewWriter(w, 0, 0, 1, ' ', 0)
-	fmt.Fprintln(t, "| server\t| µs CPU per delivery\t| × floor\t| p50 ms\t| p99 ms\t| bytes\t| KiB per socket\t| msg/s\t| others\t|")
+	fmt.Fprintf(t, "| server\t| µs CPU per delivery\t| × %s\t| p50 ms\t| p99 ms\t| bytes\t| KiB per socket\t| msg/s\t| others\t|\n", r.Servers[0].Name)
 	fmt.Fprintln(t, "|---\t|---\t|---\t|---\t|---\t|---\t|---\t|---\t|---\t|")
 	for _, s := range r.Servers {
 		cost := spreadOf(figuresOf(s.Rounds, func(m Measurement) float64 { return micros(m.PerDelivery) }))

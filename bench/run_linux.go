@@ -20,11 +20,12 @@ const arrival = 15 * time.Second
 
 // bout is one server and its crowd.
 type bout struct {
-	name   string
-	server server
-	crowd  *crowd
-	sent   int // messages so far
-	begun  time.Time
+	name        string
+	server      server
+	crowd       *crowd
+	sent        int // messages so far
+	begun       time.Time
+	statusBytes int // see Row
 }
 
 // Run measures the servers in turn and returns what it has found. Everything that
@@ -53,7 +54,7 @@ func Run(ctx context.Context, opts Options) (_ Report, err error) {
 		if err != nil {
 			return report, fmt.Errorf("%s: %w", name, err)
 		}
-		bouts = append(bouts, &bout{name: name, server: s, begun: begun})
+		bouts = append(bouts, &bout{name: name, server: s, begun: begun, statusBytes: opts.Row.StatusBytes})
 	}
 	memory, err := openAll(ctx, bouts, opts)
 	if err != nil {
@@ -162,7 +163,7 @@ func (b *bout) publish(ctx context.Context, messages, rate int) error {
 		if err := ctx.Err(); err != nil {
 			return fmt.Errorf("after %d of %d messages: %w", i, messages, errors.Join(errOutOfTime, err))
 		}
-		if err := b.server.publish(b.sent, appendStatus(nil, time.Since(b.begun), b.sent)); err != nil {
+		if err := b.server.publish(b.sent, padded(appendStatus(nil, time.Since(b.begun), b.sent), b.statusBytes, b.sent)); err != nil {
 			return err
 		}
 		b.sent++

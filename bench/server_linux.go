@@ -54,6 +54,8 @@ func startServer(ctx context.Context, name string, opts Options, dir string) (se
 		return startNATS(opts)
 	case Centrifugo:
 		return startCentrifugo(opts, dir)
+	case Compressed:
+		opts.compression = true
 	}
 	binary := opts.Statuswire
 	if name == Before {

@@ -3,6 +3,8 @@ package bench
 import (
 	"bytes"
 	"fmt"
+	"math/rand/v2"
+	"slices"
 	"strconv"
 	"time"
 )
@@ -22,6 +24,22 @@ const (
 
 func appendStatus(dst []byte, sent time.Duration, number int) []byte {
 	return fmt.Appendf(dst, statusFormat, int64(sent), number)
+}
+
+// padded returns the status with a longer text, so that it has size bytes. The text is like
+// a build log, and differs from one status to the next.
+func padded(status []byte, size, number int) []byte {
+	missing := size - len(status)
+	if missing <= 0 {
+		return status
+	}
+	random := rand.New(rand.NewPCG(uint64(number), 0))
+	var text []byte
+	for len(text) < missing {
+		text = fmt.Appendf(text, "compiled module %x in %d ms; ", random.Uint32(), random.IntN(1000))
+	}
+	const field = `"text":"`
+	return slices.Insert(status, bytes.Index(status, []byte(field))+len(field), text[:missing]...)
 }
 
 // parseStatus reads what appendStatus wrote.

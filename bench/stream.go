@@ -14,7 +14,8 @@ type stream struct{ frames frames }
 // frames cuts what a server sends on one socket into WebSocket frames that are not
 // masked (RFC 6455, section 5.2).
 type frames struct {
-	rest []byte // the beginning of a frame that is not whole yet
+	rest     []byte   // the beginning of a frame that is not whole yet
+	inflater inflater // nil without compression
 }
 
 // Opcodes of frames.
@@ -59,6 +60,12 @@ func (f *frames) feed(b []byte, to func(op byte, body []byte) error) error {
 		if size == 0 {
 			f.rest = append(f.rest[:0], b...)
 			return nil
+		}
+		if compressed := b[0]&0x40 != 0; compressed && f.inflater != nil {
+			var err error
+			if body, err = f.inflater.inflate(body); err != nil {
+				return err
+			}
 		}
 		b = b[size:]
 		if err := to(op, body); err != nil {

@@ -7,7 +7,8 @@ import (
 
 // tongue is how the sockets of a crowd speak with their server.
 type tongue struct {
-	path string // of the upgrade
+	path    string // of the upgrade
+	headers string // further lines of the upgrade, each with its CRLF
 	// hello is what socket i says first; its answer tells that the subscription stands.
 	// Nil: there is neither upgrade nor login.
 	hello func(i int) []byte
@@ -29,6 +30,17 @@ func natsTongue(tokens map[string]string, row Row) tongue {
 		},
 		feed: natsFeed,
 	}
+}
+
+// compressedTongue is natsTongue with permessage-deflate.
+func compressedTongue(tokens map[string]string, row Row) tongue {
+	t, known := natsTongue(tokens, row), inflater{}
+	t.headers = "Sec-WebSocket-Extensions: permessage-deflate\r\n"
+	t.feed = func(m *member) func([]byte) error {
+		s := &stream{frames{inflater: known}}
+		return func(b []byte) error { return s.feed(b, m) }
+	}
+	return t
 }
 
 func natsFeed(m *member) func([]byte) error {

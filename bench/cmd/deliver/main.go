@@ -9,6 +9,7 @@ import (
 	"fmt"
 	"io"
 	"os"
+	"strings"
 	"time"
 
 	"github.com/statuswire/statuswire/bench"
@@ -33,6 +34,8 @@ func run(ctx context.Context, args []string) error {
 		duration   = flags.Duration("duration", 10*time.Second, "measurement time per server and round")
 		warmUp     = flags.Duration("warm-up", 3*time.Second, "warm-up time per server")
 		rounds     = flags.Int("rounds", 6, "number of rounds")
+		servers    = flags.String("servers", "floor,nats,statuswire", "servers to measure, also compressed; ratios are to the first")
+		bytes      = flags.Int("bytes", 0, "pad statuses to this size")
 		verbose    = flags.Bool("v", false, "print each round and the server logs")
 	)
 	if err := flags.Parse(args); err != nil {
@@ -43,6 +46,7 @@ func run(ctx context.Context, args []string) error {
 		return err
 	}
 	opts := bench.Options{Statuswire: *statuswire, Before: *before, Self: self, Duration: *duration, WarmUp: *warmUp, Rounds: *rounds, Log: io.Discard}
+	opts.Servers = strings.Split(*servers, ",")
 	if *verbose {
 		opts.Log = os.Stderr
 	}
@@ -55,7 +59,7 @@ func run(ctx context.Context, args []string) error {
 			fmt.Println()
 		}
 		found = true
-		for _, change := range []struct{ from, to *int }{{sockets, &row.Sockets}, {subjects, &row.Subjects}, {rate, &row.Rate}} {
+		for _, change := range []struct{ from, to *int }{{sockets, &row.Sockets}, {subjects, &row.Subjects}, {rate, &row.Rate}, {bytes, &row.StatusBytes}} {
 			if *change.from != 0 {
 				*change.to = *change.from
 			}
