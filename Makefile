@@ -84,7 +84,7 @@ test: ## run the linters and all tests: unit, page, client, end-to-end and compa
 	@$(MAKE) --jobs=2 system-deps $(TOOLS)/nats node-deps build lint-js check-page
 	@$(MAKE) --jobs=2 test-e2e background-checks
 	@$(MAKE) test-go
-	@$(MAKE) test-compat test-client test-web
+	@$(MAKE) test-compat test-client test-web test-deploy
 	@echo "all tests passed"
 
 # One at a time, because apt takes a lock.
@@ -121,8 +121,8 @@ lint-js: $(STAMP)/test-lint $(STAMP)/web $(STAMP)/client ## run oxlint and the T
 .PHONY: lint-go
 lint-go: $(TOOLS)/staticcheck $(STAMP)/systems ## run gofmt, go vet for every platform, and staticcheck
 	@out=$$(gofmt -l $(GO_SOURCE) </dev/null) && test -z "$$out" || { echo "not formatted, run gofmt -w on:"; echo "$$out"; exit 1; }
-	$(LESS_GC) go vet -tags $(E2E_TAG),compat ./...
-	$(LESS_GC) $(TOOLS)/staticcheck -tags $(E2E_TAG),compat ./...
+	$(LESS_GC) go vet -tags $(E2E_TAG),compat,deploy,dist ./...
+	$(LESS_GC) $(TOOLS)/staticcheck -tags $(E2E_TAG),compat,deploy,dist ./...
 
 # Type-checks and vets the code for the other platforms, whenever a Go file has changed.
 $(STAMP)/systems: $(GO_FILES)
@@ -279,4 +279,6 @@ $(TOOLS)/centrifugo:
 
 .PHONY: clean
 clean: ## remove build output and installed tools; keeps data/
-	rm -rf bin .tools client/dist
+	rm -rf bin dist .tools client/dist
+
+include deploy/dist.mk

@@ -1,0 +1,47 @@
+# Release files and deployment checks. Included by the Makefile.
+
+# The version of the release files: the tag of this commit, or else a pre-release that sorts by commit time.
+VERSION ?= $(or $(patsubst v%,%,$(shell git describe --tags --exact-match --match 'v[0-9]*' 2>/dev/null)),0.0.0-$(shell TZ=UTC git log -1 --format=%cd.g%h --date=format-local:%Y%m%d%H%M%S))
+
+DEPLOY_TOOLS    := $(CURDIR)/.tools/deploy
+DIST_TOOLS      := $(CURDIR)/.tools/dist
+DIST_TEST_TOOLS := $(CURDIR)/.tools/dist-test
+
+# $(call conda-install,DIR,PACKAGES) installs conda-forge packages into DIR.
+conda-install = conda=$$(command -v micromamba || command -v mamba || command -v conda) || \
+	{ echo "this target needs micromamba, mamba or conda on PATH, to install from conda-forge: $(2)" >&2; exit 1; }; \
+	rm -rf $(1) && "$$conda" create --quiet --yes --override-channels --channel conda-forge --prefix $(1) $(2) >/dev/null
+
+$(DEPLOY_TOOLS)/bin/helm:
+	@$(call conda-install,$(DEPLOY_TOOLS),kubernetes-helm=4 docker-compose=5)
+
+# buildah does not start without netavark, although the build uses no network.
+$(DIST_TOOLS)/bin/goreleaser:
+	@$(call conda-install,$(DIST_TOOLS),goreleaser=2 syft=1 buildah=1.43 netavark ca-certificates)
+
+$(DIST_TEST_TOOLS)/bin/kube-apiserver:
+	@$(call conda-install,$(DIST_TEST_TOOLS),kubernetes-server=1.34 kubernetes-client=1.34 etcd crane rpm-tools)
+
+.PHONY: systemd
+systemd:
+	@command -v systemd-analyze >/dev/null || { $(call apt-install,systemd); }
+
+# Without root, buildah needs newuidmap to give files to the image's user.
+.PHONY: uidmap
+uidmap:
+	@test "$$(id -u)" = 0 || command -v newuidmap >/dev/null || { $(call apt-install,uidmap); }
+
+.PHONY: dist
+dist: client uidmap $(DIST_TOOLS)/bin/goreleaser $(DEPLOY_TOOLS)/bin/helm ## write archives, packages, images, the chart, the npm client, checksums and SBOMs to dist/
+	PATH="$$PATH:$(DIST_TOOLS)/bin:$(DEPLOY_TOOLS)/bin" DIST_TOOLS=$(DIST_TOOLS) VERSION=$(VERSION) deploy/dist.sh
+
+DEPLOY_TEST := STATUSWIRE_BIN=$(CURDIR)/$(BIN) PATH="$(DEPLOY_TOOLS)/bin:$$PATH:/usr/sbin:/sbin:$(DIST_TEST_TOOLS)/bin" go test -vet=off -count=1
+
+.PHONY: test-deploy
+test-deploy: build systemd $(DEPLOY_TOOLS)/bin/helm ## check the Helm chart, the Compose file and the systemd unit
+	$(DEPLOY_TEST) -tags deploy ./test/dist
+
+# The tests change root and user, so they run as root of a user namespace unless they are root already.
+.PHONY: test-dist
+test-dist: dist build systemd $(TOOLS)/nats $(DIST_TEST_TOOLS)/bin/kube-apiserver ## install and run the files in dist/, and apply the chart to a kube-apiserver
+	NATS_CLI=$(TOOLS)/nats $(DEPLOY_TEST) -tags deploy,dist -v -timeout 20m $(if $(filter 0,$(shell id -u)),,-exec '$(DIST_TOOLS)/bin/buildah unshare') ./test/dist

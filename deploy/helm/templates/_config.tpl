@@ -1,0 +1,42 @@
+{{/* The configuration files, as the data of a ConfigMap. */}}
+{{- define "statuswire.config" -}}
+{{- $name := include "statuswire.name" . -}}
+{{- with regexFind "(?mi)^(http|metrics|tls|shutdown)\\b" .Values.config -}}
+{{ fail (printf "config must not set %s: the chart sets it (see values.yaml)" .) }}
+{{- end -}}
+{{- with regexFind "(?mi)^(server_name|listen|cluster)\\b" .Values.natsConfig -}}
+{{ fail (printf "natsConfig must not set %s: the chart sets it (see values.yaml)" .) }}
+{{- end -}}
+statuswire.conf: |
+  http: "0.0.0.0:8080"
+  metrics: "0.0.0.0:9464"
+  trusted_proxies: {{ toJson .Values.trustedProxies }}
+  shutdown { drain: "{{ .Values.shutdown.drainSeconds }}s", close_spread: "{{ .Values.shutdown.closeSpreadSeconds }}s" }
+  {{- with .Values.tls.secretName }}
+  tls { cert_file: "/etc/statuswire/secrets/{{ . }}/tls.crt", key_file: "/etc/statuswire/secrets/{{ . }}/tls.key" }
+  {{- end }}
+  {{- .Values.config | replace "\r\n" "\n" | nindent 2 }}
+{{- range $role := list "data" "edge" }}
+{{- if (get $.Values $role).replicas }}
+nats-{{ $role }}.conf: |
+  listen: "0.0.0.0:4222"
+  {{- if gt (int $.Values.data.replicas) 1 }}
+  server_name: $HOSTNAME
+  cluster {
+    name: "{{ $name }}"
+    listen: "0.0.0.0:6222"
+    routes: [
+      {{- range until (int $.Values.data.replicas) }}
+      "nats://{{ $name }}-{{ . }}.{{ $name }}-headless.{{ $.Release.Namespace }}.svc:6222"
+      {{- end }}
+    ]
+    {{- $.Values.clusterConfig | replace "\r\n" "\n" | nindent 4 }}
+  }
+  {{- end }}
+  {{- $.Values.natsConfig | replace "\r\n" "\n" | nindent 2 }}
+  {{- if eq $role "edge" }}
+  jetstream: disabled
+  {{- end }}
+{{- end }}
+{{- end }}
+{{- end }}

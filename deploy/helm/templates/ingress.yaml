@@ -1,0 +1,32 @@
+{{- with .Values.ingress }}
+{{- if .enabled }}
+{{- $timeout := int .timeoutSeconds | toString }}
+{{- $nginx := dict "proxy-read-timeout" $timeout "proxy-send-timeout" $timeout "proxy-buffering" "off" "backend-protocol" (ternary "HTTP" "HTTPS" (empty $.Values.tls.secretName)) }}
+{{- $annotations := dict "haproxy.org/timeout-tunnel" (printf "%ss" $timeout) }}
+{{- range $key, $value := $nginx }}{{ $_ := set $annotations (printf "nginx.ingress.kubernetes.io/%s" $key) $value }}{{ end }}
+apiVersion: networking.k8s.io/v1
+kind: Ingress
+metadata:
+  {{- include "statuswire.metadata" (list $ "") | nindent 2 }}
+  annotations:
+    {{- mergeOverwrite $annotations .annotations | toYaml | nindent 4 }}
+spec:
+  {{- with .className }}
+  ingressClassName: {{ quote . }}
+  {{- end }}
+  {{- if .tlsSecretName }}
+  tls:
+    - { hosts: [{{ quote .host }}], secretName: {{ quote .tlsSecretName }} }
+  {{- end }}
+  rules:
+    - host: {{ quote .host }}
+      http:
+        paths:
+          - path: /
+            pathType: Prefix
+            backend:
+              service:
+                name: {{ include "statuswire.name" $ }}
+                port: { name: http }
+{{- end }}
+{{- end }}

@@ -1,0 +1,83 @@
+image:
+  # No image is published: push the one from `make dist` to your own registry.
+  repository: statuswire
+  tag: "" # default: the chart's appVersion
+  pullPolicy: IfNotPresent
+  pullSecrets: [] # Secret names
+
+data:
+  # 1 or 3. It cannot be changed on existing data.
+  replicas: 1
+  storage: 10Gi
+  storageClass: ""
+  resources:
+    requests: { cpu: 250m, memory: 512Mi }
+    limits: { memory: 1Gi }
+
+# Edge nodes serve clients and store nothing. They need three data nodes.
+edge:
+  replicas: 0
+  resources:
+    requests: { cpu: 250m, memory: 256Mi }
+    limits: { memory: 1Gi }
+
+keys:
+  # A Secret from `statuswire init --kubernetes-secret NAME`. Set it if you use `helm template`
+  # or Argo CD: they cannot look up generated keys, and would replace them on every render.
+  existingSecret: ""
+
+# Text for statuswire.conf. The chart sets the listeners, tls and shutdown itself.
+config: ""
+# Text for nats.conf. The chart sets server_name and the listeners; see also clusterConfig.
+natsConfig: ""
+# Text for the cluster block of nats.conf, such as a tls block.
+clusterConfig: ""
+# Addresses or networks of the ingress controller's pods.
+trustedProxies: []
+# Secrets to mount at /etc/statuswire/secrets/NAME.
+secretMounts: []
+# Environment variables, in the format of a container's env.
+env: []
+log: { format: json, level: info }
+
+tls:
+  # A kubernetes.io/tls Secret, to serve HTTPS from the pods.
+  secretName: ""
+
+# The termination grace period is derived from these.
+shutdown: { drainSeconds: 10, closeSpreadSeconds: 2 }
+
+# The Service for clients. NATS and metrics have a separate, internal one.
+service:
+  type: ClusterIP
+  port: 8080
+  annotations: {}
+
+ingress:
+  enabled: false
+  className: ""
+  host: statuswire.example.com
+  tlsSecretName: ""
+  timeoutSeconds: 3600 # for WebSockets and SSE
+  annotations: {}
+
+# Each list holds NetworkPolicy peers. An empty list admits nobody.
+networkPolicy:
+  enabled: true
+  natsFrom: [{ podSelector: {} }]
+  metricsFrom: [{ namespaceSelector: {} }]
+
+podDisruptionBudget:
+  enabled: true
+
+serviceMonitor:
+  enabled: false
+  interval: 30s
+  labels: {}
+
+# Set these to null where the platform assigns them, as OpenShift does.
+podSecurityContext: { runAsUser: 65532, runAsGroup: 65532, fsGroup: 65532 }
+podAnnotations: {}
+nodeSelector: {}
+tolerations: []
+affinity: {} # default: prefer a different host for each pod

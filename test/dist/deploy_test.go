@@ -1,0 +1,111 @@
+//go:build deploy
+
+package dist
+
+import (
+	"regexp"
+	"slices"
+	"strings"
+	"testing"
+
+	"github.com/nats-io/nkeys"
+	"go.yaml.in/yaml/v3"
+)
+
+func TestChartRendersValidConfigurationAndKeys(t *testing.T) {
+	t.Parallel()
+	for _, flags := range [][]string{nil, everything} {
+		run(t, append([]string{"helm", "lint", "--strict", chart}, flags...)...)
+		objects := render(t, "a", flags...)
+		files := objects["ConfigMap"].Data
+		checkConfig(t, files["statuswire.conf"], files["nats-data.conf"])
+		if flags != nil {
+			checkConfig(t, files["statuswire.conf"], files["nats-edge.conf"])
+		}
+		keys := mountKeys(t, objects["Secret"])
+		for name, want := range map[string]nkeys.PrefixByte{"service": nkeys.PrefixByteUser, "operator": nkeys.PrefixByteUser,
+			"system": nkeys.PrefixByteUser, "issuer": nkeys.PrefixByteAccount, "xkey": nkeys.PrefixByteCurve} {
+			if got, raw, err := nkeys.DecodeSeed([]byte(read(t, keys+"/"+name+".nk"))); err != nil || got != want || len(raw) != 32 {
+				t.Errorf("%s.nk is a %v key of %d bytes: %v", name, got, len(raw), err)
+			}
+		}
+	}
+}
+
+func TestChartRejectsWrongValues(t *testing.T) {
+	t.Parallel()
+	for value, reason := range map[string]string{
+		"data.replicas=2": "replicas", "data.replica=3": "replica", "ingres.enabled=true": "ingres",
+		"edge.replicas=1": "need a cluster", "config=http: x": "must not set http",
+	} {
+		rejected(t, reason, "helm", "template", "a", chart, "--set", value)
+	}
+}
+
+func TestChartFollowsValues(t *testing.T) {
+	t.Parallel()
+	before := render(t, "a")["StatefulSet"].Spec.Template
+	objects := render(t, "a", "--set", "shutdown.drainSeconds=30,keys.existingSecret=mine")
+	after := objects["StatefulSet"].Spec.Template
+	if before.Spec.Grace != 30 || after.Spec.Grace != 70 {
+		t.Errorf("grace periods are %d and %d, want 30 and 70", before.Spec.Grace, after.Spec.Grace)
+	}
+	if before.Metadata.Annotations["checksum/config"] == after.Metadata.Annotations["checksum/config"] {
+		t.Error("a configuration change does not restart the pods")
+	}
+	if _, ok := objects["Secret"]; ok {
+		t.Error("keys are generated despite existingSecret")
+	}
+}
+
+func TestChartNamesAreValidAndUnique(t *testing.T) {
+	t.Parallel()
+	valid := regexp.MustCompile(`^[a-z][a-z0-9-]{0,41}[a-z0-9]$`)
+	seen := map[string]bool{}
+	for _, release := range []string{"a-b", "a.b", "1a", strings.Repeat("x", 52) + "a", strings.Repeat("x", 52) + "b"} {
+		name := render(t, release)["StatefulSet"].Metadata.Name
+		if !valid.MatchString(name) || seen[name] {
+			t.Errorf("release %s gets the name %s", release, name)
+		}
+		seen[name] = true
+	}
+}
+
+func TestCompose(t *testing.T) {
+	t.Parallel()
+	for profile, want := range map[string][]string{"": {"init", "statuswire"}, "cluster": {"init", "node1", "node2", "node3"}} {
+		args := []string{"docker-compose", "--file", "../../deploy/compose.yaml"}
+		if profile != "" {
+			args = append(args, "--profile", profile)
+		}
+		var project struct {
+			Services map[string]struct{ Ports []struct{ Target int } }
+			Configs  map[string]struct{ Content string }
+		}
+		must(t, yaml.Unmarshal([]byte(run(t, append(args, "config")...)), &project))
+		var names []string
+		for name, service := range project.Services {
+			names = append(names, name)
+			for _, port := range service.Ports {
+				if port.Target != 8080 {
+					t.Errorf("%s publishes port %d", name, port.Target)
+				}
+			}
+		}
+		if slices.Sort(names); !slices.Equal(names, want) {
+			t.Errorf("profile %q has the services %v, want %v", profile, names, want)
+		}
+		checkConfig(t, project.Configs["settings"].Content, strings.ReplaceAll(project.Configs["cluster"].Content, "$$", "$"))
+	}
+}
+
+func TestSystemdUnit(t *testing.T) {
+	t.Parallel()
+	// verify requires the program to exist.
+	unit := write(t, t.TempDir()+"/statuswire.service", strings.ReplaceAll(read(t, "../../deploy/systemd/statuswire.service"), "/usr/bin/statuswire", binary()))
+	if out := run(t, "sh", "-c", `systemd-analyze verify --man=no "$0" 2>&1`, unit); strings.Contains(out, "statuswire.service") {
+		t.Error(out)
+	}
+	run(t, "systemd-analyze", "security", "--offline=true", "--threshold=20", unit)
+	checkConfig(t, read(t, "../../deploy/package/statuswire.conf"), read(t, "../../deploy/package/nats.conf"))
+}

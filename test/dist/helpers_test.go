@@ -1,0 +1,112 @@
+//go:build deploy
+
+package dist
+
+import (
+	"encoding/base64"
+	"errors"
+	"io"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"strings"
+	"testing"
+
+	"go.yaml.in/yaml/v3"
+)
+
+const chart = "../../deploy/helm"
+
+var everything = []string{"--set", "data.replicas=3,edge.replicas=1,ingress.enabled=true,ingress.tlsSecretName=web,serviceMonitor.enabled=true"}
+
+// run returns a command's standard output, and fails the test if the command fails.
+func run(t *testing.T, args ...string) string {
+	t.Helper()
+	var stderr strings.Builder
+	cmd := exec.Command(args[0], args[1:]...)
+	cmd.Stderr = &stderr
+	out, err := cmd.Output()
+	if err != nil {
+		t.Fatalf("%q: %v\n%s%s", args, err, out, &stderr)
+	}
+	return strings.TrimSpace(string(out))
+}
+
+func rejected(t *testing.T, reason string, args ...string) {
+	t.Helper()
+	if out, err := exec.Command(args[0], args[1:]...).CombinedOutput(); err == nil || !strings.Contains(string(out), reason) {
+		t.Errorf("%q: want a failure with %q, got %v\n%s", args, reason, err, out)
+	}
+}
+
+func must(t *testing.T, err error) {
+	t.Helper()
+	if err != nil {
+		t.Fatal(err)
+	}
+}
+
+func read(t *testing.T, path string) string {
+	t.Helper()
+	text, err := os.ReadFile(path)
+	must(t, err)
+	return string(text)
+}
+
+func write(t *testing.T, path, text string) string {
+	t.Helper()
+	must(t, os.MkdirAll(filepath.Dir(path), 0o755))
+	must(t, os.WriteFile(path, []byte(text), 0o640))
+	return path
+}
+
+func binary() string { return os.Getenv("STATUSWIRE_BIN") }
+
+// object holds the fields of a Kubernetes object that the tests read.
+type object struct {
+	Kind     string
+	Metadata struct{ Name string }
+	Data     map[string]string
+	Spec     struct {
+		Template struct {
+			Metadata struct{ Annotations map[string]string }
+			Spec     struct {
+				Grace int `yaml:"terminationGracePeriodSeconds"`
+			}
+		}
+	}
+}
+
+// render returns the chart's objects by kind; of several, the last.
+func render(t *testing.T, release string, flags ...string) map[string]object {
+	t.Helper()
+	objects := map[string]object{}
+	decoder := yaml.NewDecoder(strings.NewReader(run(t, append([]string{"helm", "template", release, chart}, flags...)...)))
+	for {
+		var o object
+		err := decoder.Decode(&o)
+		if errors.Is(err, io.EOF) {
+			return objects
+		}
+		must(t, err)
+		objects[o.Kind] = o
+	}
+}
+
+func mountKeys(t *testing.T, secret object) string {
+	t.Helper()
+	dir := t.TempDir()
+	for name, encoded := range secret.Data {
+		key, err := base64.StdEncoding.DecodeString(encoded)
+		must(t, err)
+		write(t, filepath.Join(dir, "..data", name), string(key))
+		must(t, os.Symlink(filepath.Join("..data", name), filepath.Join(dir, name)))
+	}
+	return dir
+}
+
+func checkConfig(t *testing.T, settings, nats string) {
+	t.Helper()
+	dir := t.TempDir()
+	run(t, "env", "HOSTNAME=node1", binary(), "check", "--config", write(t, dir+"/statuswire.conf", settings), "--nats", write(t, dir+"/nats.conf", nats))
+}
