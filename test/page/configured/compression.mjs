@@ -46,12 +46,12 @@ test("live statuses and history arrive compressed for clients that offer it", as
   await page.evaluate(async (url) => {
     window.received = "";
     window.socket = Object.assign(new window.WebSocket(url), { binaryType: "arraybuffer" });
-    window.socket.onmessage = ({ data }) => (window.received += new TextDecoder().decode(data));
+    window.socket.addEventListener("message", ({ data }) => (window.received += new TextDecoder().decode(data)));
     await new Promise((resolve, reject) => Object.assign(window.socket, { onopen: resolve, onerror: reject }));
   }, relay.url);
   clients.push({
     name: "Chromium", compressed: true, relay,
-    send: (text) => page.evaluate((text) => window.socket.send(text), text),
+    send: (text) => page.evaluate((sent) => window.socket.send(sent), text),
     received: () => page.evaluate(() => window.received),
   });
 
