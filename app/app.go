@@ -18,6 +18,7 @@ import (
 	"github.com/statuswire/statuswire/broadcaster"
 	"github.com/statuswire/statuswire/edge"
 	"github.com/statuswire/statuswire/gateway"
+	"github.com/statuswire/statuswire/internal/auth/bearer"
 	"github.com/statuswire/statuswire/internal/auth/calloutconn"
 	"github.com/statuswire/statuswire/internal/auth/directory/external"
 	"github.com/statuswire/statuswire/internal/auth/directory/kv"
@@ -86,6 +87,7 @@ type App struct {
 	conversations *kv.Directory       // the directory, when it is in the server; else nil
 	elsewhere     *external.Directory // the directory, when it is a team's own; else nil
 	keyring       *keyring.Ring
+	bearer        *bearer.Authenticator
 	revocations   *revocation.List
 	sessions      *session.Registry
 	links         *calloutconn.Links

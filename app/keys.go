@@ -28,11 +28,12 @@ func (a *App) startKeyring(ctx context.Context) error {
 			a.callout.KeysChanged()
 		}
 	})
+	a.bearer = a.newBearer()
 	if err := a.keyring.Start(ctx); err != nil {
 		return err
 	}
 	a.steps.add("stop the keyring", a.keyring.Stop)
-	return nil
+	return a.bearer.Start(ctx)
 }
 
 // namedKeys is what the callout needs to decide about them.
@@ -54,7 +55,7 @@ var errExternalKeys = errors.New("callout { external: true } is set, so your aut
 // keyAvailable is an error when nats.conf does not say what such a key may do, or nobody
 // would ask us.
 func (a *App) keyAvailable(k keyring.Key) error {
-	if a.opts.ExternalCallout {
+	if a.opts.ExternalCallout && k.TokenHash == "" { // bearer tokens do not pass the callout
 		return errExternalKeys
 	}
 	_, _, err := a.engine.Pattern(k.Pattern())

@@ -37,9 +37,14 @@ func (c *initCommand) Run(std streams) error {
 	case c.Namespace != "" && (len(c.Namespace) > 63 || !namespaceName.MatchString(c.Namespace)):
 		return &usageError{"--namespace: a name has up to 63 lower-case letters, digits and -, and starts and ends with a letter or digit"}
 	}
-	dir, _, err := c.create()
+	dir, set, err := c.create()
 	if err != nil {
 		return err
+	}
+	if c.Keys != "" || dir == keys.Dir(c.Data) { // the directory of serve --keys is read-only
+		if err := set.WriteMissingTokens(dir); err != nil {
+			return err
+		}
 	}
 	text := "the keys are in " + dir + "\n"
 	if c.KubernetesSecret != nil {

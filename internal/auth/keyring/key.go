@@ -24,17 +24,20 @@ const (
 	RoleViewer    Role = "viewer"    // reads what operators read, and changes nothing
 	RoleService   Role = "service"   // publishes statuses, as service.nk does
 	RoleResponder Role = "responder" // answers for a directory of the team's own
+	RoleManager   Role = "manager"   // manages conversations and their members, and nothing else
 )
 
 // Roles lists every role.
-func Roles() []Role { return []Role{RoleOperator, RoleViewer, RoleService, RoleResponder} }
+func Roles() []Role {
+	return []Role{RoleOperator, RoleViewer, RoleManager, RoleService, RoleResponder}
+}
 
 // ParseRole reads a role. The error says which there are.
 func ParseRole(s string) (Role, error) {
 	if role := Role(s); slices.Contains(Roles(), role) {
 		return role, nil
 	}
-	return "", fmt.Errorf("%w: role %s is not known: use operator, viewer, service or responder", ErrInvalid, status.Quote(s))
+	return "", fmt.Errorf("%w: role %s is not known: use operator, viewer, manager, service or responder", ErrInvalid, status.Quote(s))
 }
 
 // Name is what a key is called: in the audit, in the NATS server's reports, and in
@@ -78,7 +81,11 @@ type Key struct {
 	// Conversations are how the ids begin of those that a service may publish to; it
 	// hears none then. Empty: all. In ascending order when they come from a Ring.
 	Conversations []Prefix `json:"conversations,omitempty"`
-	Public        string   `json:"public"` // the nkey, "U…"
+	Public        string   `json:"public,omitempty"` // the nkey, "U…"; empty for a bearer key
+	// TokenHash is keys.HashToken of a bearer key's token. A key has this or Public.
+	TokenHash string `json:"token_sha256,omitempty"`
+	// Generation is set only in the entries of built-in keys: see HasBuiltInToken.
+	Generation uint64 `json:"generation,omitempty"`
 	// Created is in UTC and whole milliseconds. The Ring sets it.
 	Created time.Time `json:"created"`
 }
@@ -153,7 +160,10 @@ func (k Key) validateStored() error {
 	if _, err := ParseRole(string(k.Role)); err != nil {
 		return err
 	}
-	if !nkeys.IsValidPublicUserKey(k.Public) {
+	if k.TokenHash != "" && (k.Public != "" || !hashPattern.MatchString(k.TokenHash)) {
+		return fmt.Errorf("%w: the bearer key %q needs a SHA-256 hash and no public key", ErrInvalid, k.Name)
+	}
+	if k.TokenHash == "" && !nkeys.IsValidPublicUserKey(k.Public) {
 		// Not quoted: it may be the seed.
 		return fmt.Errorf("%w: the public key of %q is not a user nkey, which begins with U and has 56 characters", ErrInvalid, k.Name)
 	}
@@ -190,7 +200,7 @@ func (k Key) validateCategories() error {
 
 // Equal compares everything but Created.
 func (k Key) Equal(l Key) bool {
-	return k.Name == l.Name && k.Role == l.Role && k.Public == l.Public &&
+	return k.Name == l.Name && k.Role == l.Role && k.Public == l.Public && k.TokenHash == l.TokenHash && k.Generation == l.Generation &&
 		slices.Equal(k.Categories, l.Categories) && slices.Equal(k.Conversations, l.Conversations)
 }
 
@@ -213,6 +223,9 @@ func decode(name string, data []byte) (Key, error) {
 	}
 	if string(k.Name) != name {
 		return Key{}, errors.New("the value's key name does not match its entry")
+	}
+	if HasBuiltInToken(k.Name) && k.Generation > 0 {
+		return Key{Name: k.Name, Role: Role(k.Name), Generation: k.Generation}, nil
 	}
 	if k.validateStored() != nil {
 		return Key{}, errors.New("value is not a valid key")

@@ -2,6 +2,7 @@ package keyring
 
 import (
 	"fmt"
+	"slices"
 	"strings"
 
 	"github.com/statuswire/statuswire/status"
@@ -20,6 +21,18 @@ func ParsePrefix(s string) (Prefix, error) {
 			ErrInvalid, status.Quote(s), status.MaxConversationIDBytes)
 	}
 	return Prefix(s), nil
+}
+
+// CoversConversation reports whether the conversation is within the key's prefixes, if it has any.
+func (k Key) CoversConversation(id status.ConversationID) bool {
+	return len(k.Conversations) == 0 ||
+		slices.ContainsFunc(k.Conversations, func(p Prefix) bool { return strings.HasPrefix(string(id), string(p)) })
+}
+
+// MayPublish reports whether this is a service key whose limits include the conversation
+// and the category.
+func (k Key) MayPublish(id status.ConversationID, category status.Category) bool {
+	return k.Role == RoleService && k.CoversConversation(id) && (len(k.Categories) == 0 || slices.Contains(k.Categories, category))
 }
 
 func (k Key) validateConversations() error {

@@ -4,10 +4,12 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 	"time"
 
 	"github.com/nats-io/nats.go"
 
+	"github.com/statuswire/statuswire/internal/platform/keys"
 	"github.com/statuswire/statuswire/internal/store/kvcache"
 )
 
@@ -35,7 +37,11 @@ type (
 type byPublic map[string][]string
 
 // Put implements kvcache.Index.
-func (b byPublic) Put(name string, k Key) { b[k.Public] = append(b[k.Public], name) }
+func (b byPublic) Put(name string, k Key) {
+	if k.Public != "" {
+		b[k.Public] = append(b[k.Public], name)
+	}
+}
 
 // Drop implements kvcache.Index.
 func (b byPublic) Drop(name string, k Key) {
@@ -57,6 +63,9 @@ func (b byPublic) Drop(name string, k Key) {
 func New(nc *nats.Conn, opts Options) *Ring {
 	values := kvcache.Values[Key]{
 		Key: func(key string) error {
+			if HasBuiltInToken(Name(key)) {
+				return nil
+			}
 			_, err := ParseName(key)
 			return err
 		},
@@ -124,7 +133,11 @@ func (r *Ring) ByPublic(public string) (key Key, ok bool) {
 }
 
 // Page returns up to limit keys, by name, that come after the given name.
-func (r *Ring) Page(after Name, limit int) []Key { return r.bucket.Page(string(after), limit) }
+func (r *Ring) Page(after Name, limit int) []Key {
+	page := r.bucket.Page(string(after), limit+len(keys.TokenKeys()))
+	page = slices.DeleteFunc(page, func(k Key) bool { return HasBuiltInToken(k.Name) })
+	return page[:min(max(limit, 0), len(page))]
+}
 
 // Create adds the key and returns it as it is kept; Created is now. One that is
 // there as it is asked for is returned as it is, so that asking again is safe.

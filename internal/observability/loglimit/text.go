@@ -57,9 +57,9 @@ func short(s string, maxBytes int) string {
 
 const ellipsis = "…"
 
-// credential finds JWTs, whole or cut, and nkey seeds, which begin in the second group:
+// credential finds keys' tokens and JWTs, whole or cut, and nkey seeds, which begin in the second group:
 // the first is what stands before and may belong to a public key.
-var credential = regexp.MustCompile(`eyJ[A-Za-z0-9_-]{8,}(?:\.[A-Za-z0-9_-]*)*|([A-Z2-7]*?)(S[ACNOUX][A-Z2-7]{40,})`)
+var credential = regexp.MustCompile(`swk_[A-Za-z0-9_-]{24,}|eyJ[A-Za-z0-9_-]{8,}(?:\.[A-Za-z0-9_-]*)*|([A-Z2-7]*?)(S[ACNOUX][A-Z2-7]{40,})`)
 
 const credentialMark = "[credential]"
 
@@ -89,5 +89,5 @@ func redact(s string) string {
 
 // mayHoldCredential looks for what each of them has, which is quicker.
 func mayHoldCredential(s string) bool {
-	return len(s) > 10 && strings.Contains(s, "eyJ") || len(s) > 40 && strings.ContainsRune(s, 'S')
+	return len(s) > 10 && (strings.Contains(s, "eyJ") || strings.Contains(s, "swk_")) || len(s) > 40 && strings.ContainsRune(s, 'S')
 }

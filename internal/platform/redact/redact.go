@@ -23,13 +23,13 @@ var (
 	cleaned  = regexp.MustCompile(`(\w\w:/)[^/\s:]*:.*?@(?:\S*@)?`)
 	query    = regexp.MustCompile(`(:/[^\s"'?]*\?)[^\s"']+`)
 	assigned = regexp.MustCompile(`(?i)((?:pwd|secret|token)=|password *= *)('[^']*'|[^\s"]+)`)
-	// JWTs, nkey seeds, webhook secrets and private keys in PEM.
-	credential = regexp.MustCompile(`\beyJ[\w-]{8,}\.[\w.-]*|\bS[A-Z2-7]{57}\b|\bwhsec_[\w+/=]{8,}|` +
+	// JWTs, nkey seeds, keys' tokens, webhook secrets and private keys in PEM.
+	credential = regexp.MustCompile(`\beyJ[\w-]{8,}\.[\w.-]*|\bS[A-Z2-7]{57}\b|swk_[\w-]{24,}|\bwhsec_[\w+/=]{8,}|` +
 		`-----BEGIN [A-Z ]*PRIVATE KEY-----(?s:.*?-----END [A-Z ]*-----|(?:[\w+/=\s]|\\[nr])*)`)
 )
 
 // Credentials hides what is a credential by its form: the user, password and query of a
-// URL, password=…, a JWT, an nkey seed, a webhook secret, a private key.
+// URL, password=…, a JWT, an nkey seed, a key's token, a webhook secret, a private key.
 func Credentials(message string) string {
 	message = userInfo.ReplaceAllStringFunc(message, func(found string) string {
 		if found == placeholder {

@@ -9,7 +9,7 @@ import (
 
 // Users are the users of nats.conf by the name of their variable, "SERVICE_KEY".
 func (e *Engine) Users() map[string]*server.NkeyUser {
-	names := []string{"SERVICE_KEY", "OPERATOR_KEY", "SYSTEM_KEY", "VIEWER_KEY", "LIMITED_KEY", "RESPONDER_KEY"}
+	names := []string{"SERVICE_KEY", "OPERATOR_KEY", "SYSTEM_KEY", "VIEWER_KEY", "MANAGER_KEY", "LIMITED_KEY", "RESPONDER_KEY"}
 	for _, p := range natsconf.Parts() {
 		names = append(names, p.Variable())
 	}

@@ -294,6 +294,13 @@ func TestNATSConfDeniesEachUserWhatIsOthers(t *testing.T) {
 			},
 			subscribe: []string{">", "submit.*.*.*", "ingest.*.*", "edge.*.*", "edge.*.*.*.*", "admin.>", "_INBOX.>", "_INBOX_gateway.>", "_INBOX_system.>", "_R_.>", "$SYS.>", "$KV.>"},
 		},
+		"MANAGER_KEY": {
+			publish: []string{
+				"admin.conversation.list.operator", "admin.key.create.manager", "admin.session.list.manager", "admin.user.block.manager", "admin.why.manager", "admin.backup.begin.manager",
+				"status.c1.engine", "edge.c1.history", "$JS.API.DIRECT.GET.STATUS", "$JS.API.DIRECT.GET.AUDIT", "$SRV.PING",
+			},
+			subscribe: []string{">", "status.*.*", "presence.*", "audit.>", "admin.>", "_INBOX.>", "_INBOX_operator.>", "_INBOX_key.>"},
+		},
 		"VIEWER_KEY": {
 			publish: []string{
 				"admin.conversation.create.viewer", "admin.conversation.delete.viewer", "admin.session.kick.viewer", "admin.key.create.viewer", "admin.key.end.viewer", "admin.why.operator",

@@ -259,6 +259,10 @@ var uses = map[string]struct{ publish, subscribe []use }{
 			{"_INBOX_state_consumers.>", "_INBOX_state_consumers.abc.1"},
 		},
 	},
+	"MANAGER_KEY": {
+		publish:   []use{{"admin.conversation.*.manager", "admin.conversation.put.manager"}, {"admin.category.*.manager", "admin.category.add.manager"}},
+		subscribe: []use{{"_INBOX_manager.>", "_INBOX_manager.abc.1"}},
+	},
 	"ASKER_KEY": {
 		publish:   []use{{"directory.check", "directory.check"}, {"directory.conversations", "directory.conversations"}},
 		subscribe: []use{{"directory.changed", "directory.changed"}, {"_INBOX_asker.>", "_INBOX_asker.abc.1"}},

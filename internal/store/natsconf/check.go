@@ -107,7 +107,7 @@ func (c *checker) checkOperators() {
 	if enabled, _ := lookUp(c.raw, "accounts", AccountOperators, "jetstream"); enabled != nil {
 		c.fault(at("accounts", AccountOperators, "jetstream"), "account %s must not have JetStream: it would send replies to any subject that a requester names in that account", AccountOperators)
 	}
-	people := []string{"OPERATOR_KEY", viewerVariable, "SYSTEM_KEY"}
+	people := []string{"OPERATOR_KEY", viewerVariable, managerVariable, "SYSTEM_KEY"}
 	for _, name := range people {
 		if u := c.user(name); u != nil && u.Account != nil && u.Account.Name != AccountOperators {
 			c.fault(at("accounts", u.Account.Name, "users"), "the user $%s must be in account %s, which reaches the other accounts through imports", name, AccountOperators)

@@ -13,17 +13,18 @@ import (
 // service are the keys of DIR/keys as well; the others are new at each start and
 // never leave the memory: nobody has them.
 func patterns() map[string]string {
-	return map[string]string{"operator": "OPERATOR_KEY", "service": "SERVICE_KEY", "viewer": viewerVariable, "limited": limitedVariable, "responder": responderVariable}
+	return map[string]string{"operator": "OPERATOR_KEY", "service": "SERVICE_KEY", "viewer": viewerVariable, "limited": limitedVariable, "responder": responderVariable, "manager": managerVariable}
 }
 
 const (
 	viewerVariable    = "VIEWER_KEY"
+	managerVariable   = "MANAGER_KEY"
 	limitedVariable   = "LIMITED_KEY"
 	responderVariable = "RESPONDER_KEY"
 )
 
 // Pattern is the account and the permissions that nats.conf gives to named keys:
-// operator, viewer, service, responder or limited.
+// operator, viewer, manager, service, responder or limited.
 func (c *Config) Pattern(name string) (account string, p jwt.Permissions, err error) {
 	for _, u := range c.Server.Nkeys {
 		if u.Nkey != c.public[patterns()[name]] || u.Account == nil {

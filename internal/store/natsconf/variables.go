@@ -55,7 +55,7 @@ func MakeVariables(set *keys.Set) (*Variables, error) {
 
 // temporaryKeys names the keys that are new at each start.
 func temporaryKeys() []string {
-	names := []string{viewerVariable, limitedVariable, responderVariable}
+	names := []string{viewerVariable, managerVariable, limitedVariable, responderVariable}
 	for _, p := range Parts() {
 		names = append(names, p.Variable())
 	}

@@ -1,0 +1,243 @@
+// Package bearer authenticates HTTP requests by the bearer token of a key: a named key from
+// package keyring, or the built-in service or operator key. It also rotates tokens and keeps
+// the token files of the built-in keys current. Package keys defines the token format.
+//
+// Users' JWTs are not accepted here; package identity verifies those.
+package bearer
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"log/slog"
+	"net/http"
+	"strings"
+	"sync"
+
+	"github.com/statuswire/statuswire/internal/auth/keyring"
+	"github.com/statuswire/statuswire/internal/platform/keys"
+	"github.com/statuswire/statuswire/internal/platform/limit"
+	"github.com/statuswire/statuswire/internal/protocol/clienterr"
+	"github.com/statuswire/statuswire/status"
+)
+
+var (
+	// ErrRevoked is the error for a token that was valid earlier in the request.
+	ErrRevoked = status.ErrUnauthorized.Withf("the key was revoked, or its token was rotated")
+	// ErrUndecided means that this node does not know whether the token is valid.
+	ErrUndecided = status.ErrUnavailable.Withf("the keys are not available at the moment: try again")
+
+	errMissing   = status.ErrUnauthorized.Withf("no key token: send the header Authorization: Bearer %s…", keys.TokenPrefix)
+	errRepeated  = status.ErrUnauthorized.Withf("the Authorization header appears more than once")
+	errNotAKey   = status.ErrUnauthorized.Withf("this is not a key's token, which starts with %s: a user's token is not accepted here", keys.TokenPrefix)
+	errMalformed = status.ErrUnauthorized.Withf("the key token is malformed: check that it was copied completely")
+	errUnknown   = status.ErrUnauthorized.Withf("the key token is unknown, revoked or rotated")
+)
+
+// Failures counts and audits rejected requests by client address.
+type Failures interface {
+	// MayFail asks whether the address is within limits.failed_logins.
+	MayFail(*http.Request) limit.Verdict
+	// Denied records a 401. An attempt counts against limits.failed_logins.
+	Denied(r *http.Request, reason string, attempt bool)
+	// Forbidden records a 403.
+	Forbidden(r *http.Request, key, reason string)
+}
+
+// Options configure an Authenticator.
+type Options struct {
+	// Keys are the built-in keys. Required.
+	Keys *keys.Set
+	// Dir is where the token files are kept current. Required.
+	Dir string
+	// ReadOnlyDir is a keys directory that is never written. While its token file is
+	// current, none is created in Dir. Default: none.
+	ReadOnlyDir string
+	// Failures is told of rejected requests. Default: they are not counted.
+	Failures Failures
+	// Logger defaults to discarding.
+	Logger *slog.Logger
+}
+
+// Identity is an authenticated key.
+type Identity struct {
+	// Key has the name, role and limits. For a built-in key, name and role are equal.
+	Key keyring.Key
+
+	hash string // of the token that was presented
+}
+
+// Refusal is the HTTP error for a request. The status code is Err.Code.
+type Refusal struct {
+	Err        *status.Error
+	RetryAfter int // seconds; 0 for none
+}
+
+// Authenticator maps tokens to keys. Safe for concurrent use.
+type Authenticator struct {
+	ring    *keyring.Ring
+	opts    Options
+	builtIn map[keyring.Name]*builtIn
+
+	filesMu sync.Mutex // serializes writes of the token files; guards started
+	started bool
+
+	watchesMu sync.Mutex // guards watches
+	watches   map[*watch]struct{}
+}
+
+// New returns an Authenticator for a ring that has not been started yet.
+func New(ring *keyring.Ring, opts Options) *Authenticator {
+	opts.Logger = cmp.Or(opts.Logger, slog.New(slog.DiscardHandler))
+	if opts.Failures == nil {
+		opts.Failures = uncounted{}
+	}
+	a := &Authenticator{ring: ring, opts: opts, builtIn: map[keyring.Name]*builtIn{}, watches: map[*watch]struct{}{}}
+	for _, name := range keys.TokenKeys() {
+		a.builtIn[keyring.Name(name)] = &builtIn{}
+	}
+	ring.OnChange(func() {
+		a.cancelRevoked()
+		a.updateFiles()
+	})
+	return a
+}
+
+// IsKeyToken reports whether the request presents a token that starts like a key's.
+func IsKeyToken(r *http.Request) bool { return strings.HasPrefix(tokenOf(r), keys.TokenPrefix) }
+
+func tokenOf(r *http.Request) string {
+	scheme, token, _ := strings.Cut(r.Header.Get("Authorization"), " ")
+	if !strings.EqualFold(scheme, "Bearer") {
+		return ""
+	}
+	return strings.Trim(token, " \t\ufeff") // $(cat FILE) keeps a byte order mark
+}
+
+// Authenticate returns the key of the request's token, or a refusal: 401, 429 for an invalid
+// token from an address with too many failures, or 503.
+//
+// A valid token passes whatever else its address has sent, so one misconfigured client cannot
+// lock out the services behind the same address. That leaves guessing unthrottled, which is
+// harmless: every token has at least 256 random bits, and nobody can choose one.
+func (a *Authenticator) Authenticate(r *http.Request) (Identity, *Refusal) {
+	token := tokenOf(r)
+	name, wellFormed := keys.TokenName(token)
+	switch {
+	case len(r.Header["Authorization"]) > 1:
+		return Identity{}, a.deny(r, errRepeated)
+	case token == "":
+		a.opts.Failures.Denied(r, errMissing.Description, false)
+		return Identity{}, &Refusal{Err: errMissing}
+	case !strings.HasPrefix(token, keys.TokenPrefix):
+		return Identity{}, a.deny(r, errNotAKey)
+	case !wellFormed:
+		return Identity{}, a.deny(r, errMalformed)
+	}
+	undecided := &Refusal{Err: ErrUndecided, RetryAfter: 1}
+	if a.ring.Current(r.Context()) != nil {
+		return Identity{}, undecided
+	}
+	hash := keys.HashToken(token)
+	if id, ok := a.lookUp(keyring.Name(name), hash); ok {
+		return id, nil
+	}
+	if refusal := a.limited(r); refusal != nil {
+		return Identity{}, refusal // before it costs a request to the leader
+	}
+	if a.ring.Refresh(r.Context(), keyring.Name(name)) != nil {
+		return Identity{}, undecided
+	}
+	if id, ok := a.lookUp(keyring.Name(name), hash); ok {
+		return id, nil
+	}
+	a.opts.Failures.Denied(r, errUnknown.Description, true)
+	return Identity{}, &Refusal{Err: errUnknown}
+}
+
+func (a *Authenticator) lookUp(name keyring.Name, hash string) (Identity, bool) {
+	if a.builtIn[name] != nil {
+		token, err := a.current(name)
+		return Identity{keyring.Key{Name: name, Role: keyring.Role(name)}, hash}, err == nil && keys.SameHash(token.hash, hash)
+	}
+	key, ok := a.ring.Get(name)
+	return Identity{key, hash}, ok && keys.SameHash(key.TokenHash, hash)
+}
+
+func (a *Authenticator) limited(r *http.Request) *Refusal {
+	v := a.opts.Failures.MayFail(r)
+	if !v.Refused() {
+		return nil
+	}
+	return &Refusal{status.ErrLimited.Withf("%s", clienterr.ReasonFailedLogins(v)), max(1, v.RetryAfterSeconds())}
+}
+
+func (a *Authenticator) deny(r *http.Request, why *status.Error) *Refusal {
+	if refusal := a.limited(r); refusal != nil {
+		return refusal
+	}
+	a.opts.Failures.Denied(r, why.Description, true)
+	return &Refusal{Err: why}
+}
+
+// Forbid audits that a valid key lacks the right to a request, and returns the 403.
+func (a *Authenticator) Forbid(r *http.Request, id Identity, reason string) *Refusal {
+	a.opts.Failures.Forbidden(r, string(id.Key.Name), reason)
+	return &Refusal{Err: status.ErrNotGranted.Withf("%s", reason)}
+}
+
+// Check returns nil if the identity's token is still valid, ErrRevoked or ErrUndecided.
+func (a *Authenticator) Check(ctx context.Context, id Identity) error {
+	if a.ring.Current(ctx) != nil {
+		if errors.Is(context.Cause(ctx), ErrRevoked) {
+			return ErrRevoked
+		}
+		return ErrUndecided
+	}
+	if _, ok := a.lookUp(id.Key.Name, id.hash); !ok {
+		return ErrRevoked
+	}
+	return nil
+}
+
+type watch struct {
+	id     Identity
+	cancel context.CancelCauseFunc
+}
+
+// WhileValid returns a context that is canceled with the cause ErrRevoked when the key is
+// revoked or its token is rotated, on any node. The caller must call the cancel function.
+func (a *Authenticator) WhileValid(ctx context.Context, id Identity) (context.Context, context.CancelFunc) {
+	ctx, cancel := context.WithCancelCause(ctx)
+	w := &watch{id, cancel}
+	a.watchesMu.Lock()
+	a.watches[w] = struct{}{}
+	a.watchesMu.Unlock()
+	a.cancelIfRevoked(w) // since Authenticate
+	return ctx, func() {
+		a.watchesMu.Lock()
+		delete(a.watches, w)
+		a.watchesMu.Unlock()
+		cancel(nil)
+	}
+}
+
+func (a *Authenticator) cancelRevoked() {
+	a.watchesMu.Lock()
+	defer a.watchesMu.Unlock()
+	for w := range a.watches {
+		a.cancelIfRevoked(w)
+	}
+}
+
+func (a *Authenticator) cancelIfRevoked(w *watch) {
+	if _, ok := a.lookUp(w.id.Key.Name, w.id.hash); !ok {
+		w.cancel(ErrRevoked)
+	}
+}
+
+type uncounted struct{}
+
+func (uncounted) MayFail(*http.Request) limit.Verdict     { return limit.Verdict{} }
+func (uncounted) Denied(*http.Request, string, bool)      {}
+func (uncounted) Forbidden(*http.Request, string, string) {}

@@ -1,0 +1,152 @@
+package bearer
+
+import (
+	"context"
+	"errors"
+	"os"
+	"sync/atomic"
+	"time"
+
+	"github.com/statuswire/statuswire/internal/auth/keyring"
+	"github.com/statuswire/statuswire/internal/platform/keys"
+)
+
+// builtIn is the state of a built-in key's token. Its generation is the higher of two: the
+// one in the bucket, which all nodes share, and the one in this node's token file. The file
+// counts so that an empty store, or an older backup, does not revive a rotated token.
+type builtIn struct {
+	floor   atomic.Uint64           // the highest generation seen
+	derived atomic.Pointer[derived] // cache
+	written string                  // hash of the token last handled by updateFiles; guarded by filesMu
+}
+
+type derived struct {
+	generation  uint64
+	token, hash string
+}
+
+var errUnreadable = errors.New("the stored token generation cannot be read")
+
+// current returns the valid token of a built-in key.
+func (a *Authenticator) current(name keyring.Name) (*derived, error) {
+	b := a.builtIn[name]
+	stored, ok := a.ring.Generation(name)
+	if !ok {
+		return nil, errUnreadable
+	}
+	generation := b.raise(stored)
+	if d := b.derived.Load(); d != nil && d.generation == generation {
+		return d, nil
+	}
+	token, err := a.opts.Keys.Token(string(name), generation)
+	if err != nil {
+		return nil, err
+	}
+	d := &derived{generation, token, keys.HashToken(token)}
+	b.derived.Store(d)
+	return d, nil
+}
+
+// raise notes a generation and returns the highest one seen.
+func (b *builtIn) raise(generation uint64) uint64 {
+	for {
+		floor := b.floor.Load()
+		if generation <= floor || b.floor.CompareAndSwap(floor, generation) {
+			return max(floor, generation)
+		}
+	}
+}
+
+// Start reads the token files and writes those that are missing or outdated. Call it after
+// the ring has started. It fails if a token file is accessible to every user.
+func (a *Authenticator) Start(ctx context.Context) error {
+	for name, b := range a.builtIn {
+		for _, dir := range []string{a.opts.ReadOnlyDir, a.opts.Dir} {
+			if dir == "" {
+				continue
+			}
+			token, err := keys.ReadToken(dir, string(name))
+			if open := (*keys.OpenError)(nil); errors.As(err, &open) {
+				return err
+			}
+			if generation, ok := a.opts.Keys.TokenGeneration(string(name), token); ok {
+				b.raise(generation)
+			} else if !errors.Is(err, os.ErrNotExist) {
+				a.opts.Logger.Warn("token file does not match its key and is not accepted; tokens are derived from the .nk files", "file", keys.TokenFile(dir, string(name)))
+			}
+		}
+		floor := b.floor.Load()
+		if stored, _ := a.ring.Generation(name); floor > stored {
+			if _, err := a.ring.RaiseGeneration(ctx, name, func(uint64) uint64 { return floor }); err != nil {
+				a.opts.Logger.Warn("failed to share a rotated token with other nodes", "key", string(name), "error", err)
+			}
+		}
+	}
+	a.filesMu.Lock()
+	a.started = true
+	a.filesMu.Unlock()
+	a.updateFiles()
+	return nil
+}
+
+// updateFiles writes the token files that are not current. The server does not need them,
+// and the directory may be read-only, so a failure is only logged.
+func (a *Authenticator) updateFiles() {
+	a.filesMu.Lock()
+	defer a.filesMu.Unlock()
+	if !a.started {
+		return
+	}
+	for name, b := range a.builtIn {
+		d, err := a.current(name)
+		if err != nil {
+			a.opts.Logger.Error("built-in token is unavailable; run statuswire key rotate", "key", string(name), "error", err)
+			continue
+		}
+		if b.written == d.hash {
+			continue
+		}
+		b.written = d.hash
+		if err := a.updateFile(string(name), d.token); err != nil {
+			a.opts.Logger.Warn("failed to write a token file; statuswire key rotate prints a valid token", "file", keys.TokenFile(a.opts.Dir, string(name)), "error", err)
+		}
+	}
+}
+
+func (a *Authenticator) updateFile(name, token string) error {
+	own, ownErr := keys.ReadToken(a.opts.Dir, name)
+	if dir := a.opts.ReadOnlyDir; dir != "" {
+		given, err := keys.ReadToken(dir, name)
+		if given == token && errors.Is(ownErr, os.ErrNotExist) {
+			return nil
+		}
+		if given != token && err == nil {
+			a.opts.Logger.Warn("token file in the read-only keys directory is outdated; replace it with the current one", "file", keys.TokenFile(dir, name), "current", keys.TokenFile(a.opts.Dir, name))
+		}
+	}
+	if own == token {
+		return nil
+	}
+	return keys.WriteToken(a.opts.Dir, name, token)
+}
+
+// Rotate replaces the token of a built-in or named key on all nodes, and returns the new
+// one. Errors are those of package keyring.
+func (a *Authenticator) Rotate(ctx context.Context, name keyring.Name) (keyring.Key, string, error) {
+	b := a.builtIn[name]
+	if b == nil {
+		token := keys.NewToken(string(name))
+		key, err := a.ring.SetTokenHash(ctx, name, keys.HashToken(token))
+		return key, token, err
+	}
+	// By the clock, so that no generation is issued twice even if all state was lost.
+	generation, err := a.ring.RaiseGeneration(ctx, name, func(stored uint64) uint64 {
+		return max(b.raise(stored)+1, uint64(time.Now().UnixMilli()))
+	})
+	if err != nil {
+		return keyring.Key{}, "", err
+	}
+	a.updateFiles()
+	token, err := a.opts.Keys.Token(string(name), generation)
+	return keyring.Key{Name: name, Role: keyring.Role(name)}, token, err
+}
