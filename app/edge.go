@@ -28,10 +28,11 @@ func (a *App) startEdge(ctx context.Context) error {
 	opts.Logger, opts.Version = a.log, serviceVersion()
 	// A join shows what the grants say.
 	opts.Limits = edge.Limits{
-		Categories:       a.opts.Callout.MaxCategories,
-		ChangesPerMinute: a.opts.Callout.ChangesPerMinute,
-		Subscriptions:    a.opts.Callout.MaxSubscriptions,
-		PayloadBytes:     a.opts.Callout.MaxPayloadBytes,
+		Categories:                a.opts.Callout.MaxCategories,
+		CategoriesPerConversation: a.opts.Callout.CategoriesPerConversation(),
+		ChangesPerMinute:          a.opts.Callout.ChangesPerMinute,
+		Subscriptions:             a.opts.Callout.MaxSubscriptions,
+		PayloadBytes:              a.opts.Callout.MaxPayloadBytes,
 	}
 	reader := history.NewReader(reads...)
 	reader.UseRecent(historyadapter.Recent(a.fanout))

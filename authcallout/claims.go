@@ -62,10 +62,11 @@ func (o Options) claims(userNkey string, g grant) *jwt.UserClaims {
 	c.Tags = jwt.TagList{
 		fmt.Sprintf("categories:%d", o.MaxCategories),
 		fmt.Sprintf("changes:%d", o.ChangesPerMinute),
+		fmt.Sprintf("categories_per_conversation:%d", o.CategoriesPerConversation()),
 	}
 	// An empty allow list would allow everything; these are never empty.
 	c.Sub.Allow = jwt.StringList{g.privateInbox()}
-	c.Pub.Allow = jwt.StringList{status.GatewaySubscriptions, status.GatewayToken}
+	c.Pub.Allow = jwt.StringList{status.GatewaySubscriptions, status.GatewayToken, status.GatewayOptions}
 	for _, id := range g.conversations {
 		c.Sub.Allow = append(c.Sub.Allow, status.ConversationSubjects(id), status.PresenceSubject(id))
 		if g.connection == jwt.ConnectionTypeWebsocket {

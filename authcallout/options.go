@@ -6,6 +6,8 @@ import (
 	"log/slog"
 	"runtime"
 	"time"
+
+	"github.com/statuswire/statuswire/internal/platform/limit"
 )
 
 // Options of a Service. Zero means the default everywhere.
@@ -26,13 +28,17 @@ type Options struct {
 	// least 1 s.
 	GrantLifetime time.Duration
 	// MaxSubscriptions and MaxPayloadBytes go into each grant, for the gateway
-	// to enforce. Default 64 and 65536.
+	// to enforce. Default 256 and 65536.
 	MaxSubscriptions int
 	MaxPayloadBytes  int
 	// MaxCategories and ChangesPerMinute go into each grant as its tags
-	// "categories:10" and "changes:30". Default 10 and 30.
+	// "categories:600" and "changes:30". Default 600 and 30.
 	MaxCategories    int
 	ChangesPerMinute int
+	// MaxCategoriesPerConversation goes into each grant as the tag
+	// "categories_per_conversation:10". Default: 10, or MaxCategories if that was
+	// changed to more than 10.
+	MaxCategoriesPerConversation int
 	// MaxConversations bounds what one grant covers. Default 100.
 	MaxConversations int
 	// NativeWebSocket lets clients of nats-server's own WebSocket listener in,
@@ -53,9 +59,9 @@ func DefaultOptions() Options {
 		QueueLength:      1024,
 		Timeout:          1500 * time.Millisecond,
 		GrantLifetime:    time.Hour,
-		MaxSubscriptions: 64,
+		MaxSubscriptions: 256,
 		MaxPayloadBytes:  64 << 10,
-		MaxCategories:    10,
+		MaxCategories:    600,
 		ChangesPerMinute: 30,
 		MaxConversations: 100,
 		OnVerdict:        func(Verdict) {},
@@ -75,6 +81,7 @@ func (o Options) Validate() error {
 		{"max subscriptions", o.MaxSubscriptions},
 		{"max payload bytes", o.MaxPayloadBytes},
 		{"max categories", o.MaxCategories},
+		{"max categories per conversation", o.MaxCategoriesPerConversation},
 		{"changes per minute", o.ChangesPerMinute},
 		{"max conversations", o.MaxConversations},
 	} {
@@ -89,6 +96,17 @@ func (o Options) Validate() error {
 		errs = append(errs, fmt.Errorf("authcallout: grant lifetime %v is too short: at least 1s", o.GrantLifetime))
 	}
 	return errors.Join(errs...)
+}
+
+// CategoriesPerConversation returns MaxCategoriesPerConversation or its default.
+func (o Options) CategoriesPerConversation() int {
+	switch {
+	case o.MaxCategoriesPerConversation != 0:
+		return o.MaxCategoriesPerConversation
+	case o.MaxCategories == DefaultOptions().MaxCategories:
+		return limit.DefaultPerConversation
+	}
+	return limit.PerConversation(limit.DefaultPerConversation, o.MaxCategories)
 }
 
 func (o Options) withDefaults() Options {

@@ -188,6 +188,7 @@ func asProblems(err error) (problems, bool) {
 // together checks what the settings must be to one another.
 func (p *parser) together() {
 	p.directoryTogether()
+	p.inheritCategoryLimit()
 	secret, file := p.seen["token.secret"], p.seen["token.secret_file"]
 	if isSet(secret) && isSet(file) {
 		p.wrong.add(file.place, "token.secret_file and token.secret are both set: remove one of them")

@@ -79,9 +79,10 @@ func settings() []setting {
 func limitSettings() []setting {
 	type o = app.Options
 	granted := map[limit.Name]field[int]{
-		limit.Categories:          func(o *o) *int { return &o.Callout.MaxCategories },
-		limit.Subscriptions:       func(o *o) *int { return &o.Callout.MaxSubscriptions },
-		limit.SubscriptionChanges: func(o *o) *int { return &o.Callout.ChangesPerMinute },
+		limit.Categories:                func(o *o) *int { return &o.Callout.MaxCategories },
+		limit.CategoriesPerConversation: func(o *o) *int { return &o.Callout.MaxCategoriesPerConversation },
+		limit.Subscriptions:             func(o *o) *int { return &o.Callout.MaxSubscriptions },
+		limit.SubscriptionChanges:       func(o *o) *int { return &o.Callout.ChangesPerMinute },
 	}
 	var all []setting
 	for _, s := range limit.Settings() {
@@ -92,6 +93,19 @@ func limitSettings() []setting {
 		all = append(all, setting{"limits." + string(s.Name), number(int64(s.Min), int64(s.Max), to...)})
 	}
 	return all
+}
+
+// inheritCategoryLimit keeps a file without limits.categories_per_conversation from rejecting
+// what its limits.categories allows, by value or by dry run.
+func (p *parser) inheritCategoryLimit() {
+	if _, set := p.seen["limits."+string(limit.CategoriesPerConversation)]; set {
+		return
+	}
+	limits := &p.options.Gateway.Limits
+	limits.CategoriesPerConversation.DryRun = limits.CategoriesPerConversation.DryRun || limits.Categories.DryRun
+	if n := limits.Categories.Value; n > limit.DefaultPerConversation {
+		limits.CategoriesPerConversation.Value, p.options.Callout.MaxCategoriesPerConversation = n, n
+	}
 }
 
 const day = 24 * time.Hour

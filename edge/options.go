@@ -53,10 +53,12 @@ type Options struct {
 
 // Limits are a connection's limits as a join shows them. Zero means the default.
 type Limits struct {
-	Categories       int `json:"categories"`         // default 10
+	Categories       int `json:"categories"`         // per connection, default 600
 	ChangesPerMinute int `json:"changes_per_minute"` // of subscriptions, default 30
-	Subscriptions    int `json:"subscriptions"`      // of any kind, default 64
+	Subscriptions    int `json:"subscriptions"`      // of any kind, default 256
 	PayloadBytes     int `json:"payload_bytes"`      // default 65536
+
+	CategoriesPerConversation int `json:"categories_per_conversation"` // default 10
 }
 
 // HistoryOptions bound each request for stored statuses, and how many there are.
@@ -118,7 +120,7 @@ func DefaultOptions() Options {
 
 			UserSteadyBytesPerSecond: 2 << 20,
 		},
-		Limits:  Limits{Categories: 10, ChangesPerMinute: 30, Subscriptions: 64, PayloadBytes: 64 << 10},
+		Limits:  Limits{Categories: 600, CategoriesPerConversation: 10, ChangesPerMinute: 30, Subscriptions: 256, PayloadBytes: 64 << 10},
 		Version: "0.0.0",
 		Logger:  slog.New(slog.DiscardHandler),
 	}
@@ -148,6 +150,7 @@ func (o Options) Validate() error {
 		{"history: concurrent requests", o.History.AtOnce},
 		{"history: queued requests", o.History.Waiting},
 		{"limit of categories", o.Limits.Categories},
+		{"limit of categories per conversation", o.Limits.CategoriesPerConversation},
 		{"limit of changes per minute", o.Limits.ChangesPerMinute},
 		{"limit of subscriptions", o.Limits.Subscriptions},
 		{"limit of payload bytes", o.Limits.PayloadBytes},
@@ -199,6 +202,7 @@ func (o Options) withDefaults() Options {
 	setDefault(&o.History.Waiting, d.History.Waiting)
 	setDefault(&o.History.WaitTimeout, d.History.WaitTimeout)
 	setDefault(&o.Limits.Categories, d.Limits.Categories)
+	setDefault(&o.Limits.CategoriesPerConversation, d.Limits.CategoriesPerConversation)
 	setDefault(&o.Limits.ChangesPerMinute, d.Limits.ChangesPerMinute)
 	setDefault(&o.Limits.Subscriptions, d.Limits.Subscriptions)
 	setDefault(&o.Limits.PayloadBytes, d.Limits.PayloadBytes)

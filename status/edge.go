@@ -11,6 +11,8 @@ const (
 	GatewaySubscriptions = "gateway.subscriptions"
 	// GatewayToken takes a fresh token and renews the connection's grant without a reconnect.
 	GatewayToken = "gateway.token"
+	// GatewayOptions sets the priority filter and conflation of the connection's subscriptions.
+	GatewayOptions = "gateway.options"
 )
 
 // EdgeVerbs returns the requests that the edge serves for a conversation, each on

@@ -47,7 +47,7 @@ func Publish(g *session.Grant, subject string, more Grow) clienterr.Refusal {
 			return r.OrPermission()
 		}
 	}
-	if subject != status.GatewayToken && subject != status.GatewaySubscriptions && !IsRequest(subject) {
+	if subject != status.GatewayToken && subject != status.GatewaySubscriptions && subject != status.GatewayOptions && !IsRequest(subject) {
 		return clienterr.Refusal{Why: metrics.RefusalPermission, Reason: clienterr.ReasonNotServed}
 	}
 	return clienterr.Refusal{}

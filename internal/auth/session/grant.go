@@ -31,6 +31,8 @@ type Grant struct {
 	// bound.
 	MaxCategories int
 	MaxChanges    int
+	// MaxCategoriesPerConversation is the tag categories_per_conversation:N, likewise.
+	MaxCategoriesPerConversation int
 	// Conversations are those that the grant lets its holder subscribe in, sorted.
 	Conversations []status.ConversationID
 
@@ -90,6 +92,7 @@ func GrantOf(claims *jwt.UserClaims) (*Grant, error) {
 		return nil, fmt.Errorf("user JWT, publish permissions: %w", err)
 	}
 	g.MaxCategories = tagNumber(claims.Tags, "categories")
+	g.MaxCategoriesPerConversation = tagNumber(claims.Tags, "categories_per_conversation")
 	g.MaxChanges = tagNumber(claims.Tags, "changes")
 	return g, nil
 }

@@ -4,8 +4,6 @@ import (
 	"maps"
 	"slices"
 	"time"
-
-	"github.com/statuswire/statuswire/internal/protocol/streampos"
 )
 
 // due returns the keys that the stream does not have as they are, or had so long
@@ -69,7 +67,7 @@ func (e *entry) recordLocked(now time.Time) record {
 	r := record{key: e.key, connections: e.connections, ids: slices.Clone(e.ended), over: slices.Clone(e.over), marks: map[string]spot{}}
 	add := func(subject string, sp spot) {
 		if have, ok := r.marks[subject]; ok {
-			sp.Place = streampos.Lower(sp.Place, have.Place)
+			sp.Lower(have.Mark)
 			sp.Subscriptions = max(sp.Subscriptions, have.Subscriptions)
 			if sp.until.IsZero() || have.until.IsZero() {
 				sp.until = time.Time{}

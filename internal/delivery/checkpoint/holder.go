@@ -1,11 +1,13 @@
 package checkpoint
 
 import (
+	"cmp"
 	"maps"
 	"slices"
 	"sync/atomic"
 	"time"
 
+	"github.com/statuswire/statuswire/internal/delivery/filter"
 	"github.com/statuswire/statuswire/internal/protocol/streampos"
 )
 
@@ -58,6 +60,13 @@ func (h *Holder) Take(subject string) (p streampos.Position, ok bool) {
 	return sp.Place, true
 }
 
+// Filter returns the filter of the mark that Take has just returned for the subject.
+func (h *Holder) Filter(subject string) filter.Filter {
+	h.store.mu.Lock()
+	defer h.store.mu.Unlock()
+	return h.taken[subject].Filter
+}
+
 // Subjects are those that the connection may go on with.
 func (h *Holder) Subjects() []string {
 	h.store.mu.Lock()
@@ -91,7 +100,7 @@ func (h *Holder) Set(marks map[string]Mark) {
 			}
 			s.deleteLocked(h.held, subject)
 			s.deleteLocked(h.left, subject)
-		case known && before.Subscriptions == m.Subscriptions && before.Place.Equal(m.Place):
+		case known && before.Subscriptions == m.Subscriptions && before.Filter == m.Filter && before.Place.Equal(m.Place):
 			continue
 		default:
 			s.putLocked(h.held, subject, spot{Mark: m})
@@ -120,10 +129,10 @@ func (h *Holder) Leave(subject string, p streampos.Position) {
 	if h.closed {
 		return
 	}
+	sp := spot{Mark{Place: p, Subscriptions: 1, Filter: cmp.Or(h.taken[subject].Filter, h.held[subject].Filter)}, time.Now().Add(s.opts.Keep)}
 	s.deleteLocked(h.taken, subject)
-	sp := spot{Mark{p, 1}, time.Now().Add(s.opts.Keep)}
 	if have, ok := h.left[subject]; ok {
-		sp.Place = streampos.Lower(sp.Place, have.Place)
+		sp.Lower(have.Mark)
 		sp.Subscriptions += have.Subscriptions
 	}
 	s.putLocked(h.left, subject, sp)
@@ -184,7 +193,7 @@ func (h *Holder) allLocked(now time.Time) map[string]spot {
 	all := make(map[string]spot, len(h.held)+len(h.left)+len(h.taken))
 	add := func(subject string, sp spot) {
 		if have, ok := all[subject]; ok {
-			sp.Place = streampos.Lower(sp.Place, have.Place)
+			sp.Lower(have.Mark)
 			sp.Subscriptions += have.Subscriptions
 			if have.until.After(sp.until) {
 				sp.until = have.until

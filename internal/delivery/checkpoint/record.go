@@ -8,6 +8,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/statuswire/statuswire/internal/delivery/filter"
 	"github.com/statuswire/statuswire/internal/protocol/streampos"
 	"github.com/statuswire/statuswire/internal/protocol/strictjson"
 	"github.com/statuswire/statuswire/status"
@@ -31,7 +32,8 @@ type record struct {
 // u user, n name, k connections (1 when left out), m marks by conversation and the last token
 // of the subject; of a mark, e is Place.Epoch, a is Place.After, s is Place.Seen by category,
 // n subscriptions (1 when left out), t the end in milliseconds of Unix time, left out while
-// the connection is open. In a cluster also v version, i the connections' ids and o those
+// the connection is open, p and c the filter's min_priority and conflate_ms, if set.
+// In a cluster also v version, i the connections' ids and o those
 // that they have followed: "v":1768824191500000,"i":["mkkqe8lf2k7"],"o":["mkkqc01a9x0"].
 type wireRecord struct {
 	User        status.UserID                                 `json:"u"`
@@ -49,6 +51,8 @@ type wireMark struct {
 	Seen          map[string]uint64 `json:"s,omitempty"`
 	Subscriptions int               `json:"n,omitempty"`
 	Until         int64             `json:"t,omitempty"`
+	MinPriority   string            `json:"p,omitempty"`
+	Conflate      int64             `json:"c,omitempty"`
 }
 
 // split takes a subject apart at its last dot: status.<c>. and the rest.
@@ -79,7 +83,7 @@ func appendRecord(dst []byte, r record) ([]byte, error) {
 		if err != nil {
 			return nil, err
 		}
-		m := wireMark{Epoch: sp.Place.Epoch, After: sp.Place.After}
+		m := wireMark{Epoch: sp.Place.Epoch, After: sp.Place.After, MinPriority: string(sp.Filter.MinPriority), Conflate: sp.Filter.Conflate.Milliseconds()}
 		if sp.Subscriptions > 1 {
 			m.Subscriptions = sp.Subscriptions
 		}
@@ -136,7 +140,8 @@ func readRecord(line []byte) (record, error) {
 			if _, _, err := split(subject); err != nil {
 				return record{}, err
 			}
-			sp := spot{Mark: Mark{streampos.Position{Epoch: m.Epoch, After: m.After}, max(1, m.Subscriptions)}}
+			sp := spot{Mark: Mark{Place: streampos.Position{Epoch: m.Epoch, After: m.After}, Subscriptions: max(1, m.Subscriptions)}}
+			sp.Filter, _ = filter.Parse(m.MinPriority, m.Conflate) // an unknown filter skips nothing
 			if m.Until != 0 {
 				sp.until = time.UnixMilli(m.Until)
 			}

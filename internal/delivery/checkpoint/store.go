@@ -7,6 +7,7 @@ import (
 	"sync"
 	"time"
 
+	"github.com/statuswire/statuswire/internal/delivery/filter"
 	"github.com/statuswire/statuswire/internal/protocol/streampos"
 	"github.com/statuswire/statuswire/status"
 )
@@ -42,6 +43,13 @@ type Mark struct {
 	Place streampos.Position
 	// Subscriptions is how many of the connection had the subject: as many resume.
 	Subscriptions int
+	// Filter is what the subscriptions asked to skip.
+	Filter filter.Filter
+}
+
+// Lower moves m back so that it skips nothing that other still has to receive.
+func (m *Mark) Lower(other Mark) {
+	m.Place, m.Filter = streampos.Lower(m.Place, other.Place), filter.Common(m.Filter, other.Filter)
 }
 
 // spot is a mark and until when it may be taken over; the zero time while the
@@ -347,7 +355,7 @@ func (s *Store) fitLocked(kept *entry) bool {
 func (s *Store) mergeLocked(into, more map[string]spot) {
 	for subject, sp := range more {
 		if have, ok := into[subject]; ok {
-			sp.Place = streampos.Lower(sp.Place, have.Place)
+			sp.Lower(have.Mark)
 			sp.Subscriptions = max(sp.Subscriptions, have.Subscriptions)
 			if have.until.After(sp.until) {
 				sp.until = have.until

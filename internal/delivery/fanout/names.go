@@ -4,6 +4,7 @@ import (
 	"errors"
 
 	"github.com/statuswire/statuswire/internal/delivery/fanout/topic"
+	"github.com/statuswire/statuswire/internal/delivery/filter"
 	"github.com/statuswire/statuswire/internal/delivery/recovery"
 )
 
@@ -17,6 +18,9 @@ type (
 	RunReceiver   = topic.RunReceiver
 	QueueReceiver = topic.QueueReceiver
 	Pacer         = topic.Pacer
+
+	Filter           = filter.Filter
+	FilteredReceiver = topic.FilteredReceiver
 
 	Repair      = recovery.Repair
 	Replay      = recovery.Replay
@@ -42,4 +46,9 @@ var (
 // allows no such subscription: trying again does not help, as it does with all others.
 func IsRefusal(err error) bool {
 	return errors.Is(err, ErrFull) || errors.Is(err, ErrGroups) || isServerRefusal(err)
+}
+
+// ParseFilter is filter.Parse.
+func ParseFilter(minPriority string, conflateMillis int64) (Filter, error) {
+	return filter.Parse(minPriority, conflateMillis)
 }

@@ -16,6 +16,7 @@ const MaxIdleUsers = 65536
 // connections on this node, and those that other nodes tell of: at most so many in any ChangesPeriod. What one connection
 // subscribes to and unsubscribes from of one conversation within TogetherPeriod is one
 // change, up to MaxTogether; only SUB is refused, and one that was refused is not counted.
+// A connection's first change in a conversation is not counted either: see visited.
 //
 // Restoring after a reconnect is free: Close remembers what the connection
 // held, and within RestorePeriod each of it may be subscribed to once more
@@ -144,6 +145,7 @@ type ChangeMeter struct {
 	rule     Rule // guarded by user.mu, as what follows
 	closed   bool
 	together together
+	visited  visited
 	copies   int
 }
 
@@ -177,12 +179,17 @@ func (m *ChangeMeter) Sub(now time.Time, subjects ...string) Verdict {
 	}
 	if fresh == 0 {
 		u.left = left
+		if len(subjects) > 0 {
+			m.visited.add(at, conversationOf(subjects[0]))
+		}
 		return Verdict{Free: true}
 	}
 	conversation := conversationOf(subjects[0])
 	var v Verdict
 	if c := m.together.of(at, conversation); c.takesSubs(fresh) {
 		c.rest -= fresh
+	} else if m.visited.add(at, conversation) {
+		m.together.add(change{conversation, at, max(0, MaxTogether-fresh), false})
 	} else {
 		v = u.log.change(m.rule, at)
 		if v.Refused() {

@@ -18,7 +18,7 @@ func (m *Meter) Check(op SubOp) Verdict {
 func (m *ChangeMeter) Check(now time.Time, subject string) Verdict {
 	m.user.mu.Lock()
 	defer m.user.mu.Unlock()
-	return m.user.checkLocked(now, subject, m.rule, m.together)
+	return m.user.checkLocked(now, subject, m.rule, m.together, &m.visited)
 }
 
 // Check says what Sub would say now on the next connection of the user, and how
@@ -32,18 +32,18 @@ func (c *Changes) Check(now time.Time, name, subject string, rule Rule) (Verdict
 	}
 	u.mu.Lock()
 	defer u.mu.Unlock()
-	v := u.checkLocked(now, subject, rule, nil)
+	v := u.checkLocked(now, subject, rule, nil, &visited{})
 	return v, Usage{Name: SubscriptionChanges, Limit: rule.Value, Used: u.log.count, DryRun: rule.DryRun}
 }
 
-func (u *user) checkLocked(now time.Time, subject string, rule Rule, t together) Verdict {
+func (u *user) checkLocked(now time.Time, subject string, rule Rule, t together, v *visited) Verdict {
 	at := u.atLocked(now)
 	for i := range u.left.sets {
 		if slices.Contains(u.left.sets[i].left, subject) {
 			return Verdict{Free: true}
 		}
 	}
-	if t.of(at, conversationOf(subject)).takesSubs(1) {
+	if t.of(at, conversationOf(subject)).takesSubs(1) || v.isFirst(at, conversationOf(subject)) {
 		return Verdict{}
 	}
 	return u.log.change(rule, at)

@@ -1,6 +1,9 @@
 package limit
 
-import "time"
+import (
+	"cmp"
+	"time"
+)
 
 // Wildcard is the category of a SubOp that covers a whole conversation:
 // status.<c>.* or status.<c>.>.
@@ -28,6 +31,7 @@ type Meter struct {
 	user  *ChangeMeter // where its copies count with those of the user; nil for nowhere
 
 	subs      int // subscriptions of any kind
+	peak      int // most subscriptions that RefundGrowth has seen
 	others    int // of them, those without a category
 	held      map[pair]hold
 	wildcards map[string]wildcard // by conversation
@@ -72,14 +76,43 @@ func (m *Meter) Sub(op SubOp) Verdict {
 	if op.Category == Wildcard {
 		m.Resize(op.Conversation, op.Covered)
 	}
-	before := len(m.held)
+	before, inConversation := len(m.held), m.heldIn(op)
 	copies := m.take(op)
 	v = v.with(m.rules.Categories.check(Categories, before, len(m.held)-before))
+	if r := m.rules.CategoriesPerConversation; r.Value != 0 && !v.Refused() {
+		v = v.with(r.check(CategoriesPerConversation, inConversation, len(m.held)-before))
+	}
 	v = v.with(m.rules.checkCopies(copies))
 	if v.Refused() {
 		m.Unsub(op)
 	}
 	return v
+}
+
+// heldIn counts the categories held in the conversation of op.
+func (m *Meter) heldIn(op SubOp) (n int) {
+	if op.Category == "" {
+		return 0
+	}
+	for p := range m.held {
+		if p.conversation == op.Conversation {
+			n++
+		}
+	}
+	return n
+}
+
+// burstSubscriptions is how many SUBs fit into the default burst of Operations with room to spare.
+const burstSubscriptions = 64
+
+// RefundGrowth returns the operation of a SUB that took the connection to a new maximum above
+// burstSubscriptions. NATS clients repeat all SUBs at once after a reconnect, and would
+// otherwise be disconnected each time.
+func (m *Meter) RefundGrowth() {
+	if m.subs > max(m.peak, burstSubscriptions) && m.rules.Operations.Value > 0 {
+		m.peak = m.subs
+		m.ops.full = m.ops.full.Add(-stepOf(m.rules.Operations.Value))
+	}
 }
 
 // take holds a subscription. It returns how many copies the user has if that is one, else 0.
@@ -177,19 +210,33 @@ func (m *Meter) keep(p pair, h hold) {
 // MeterUsage is where the limits of a connection stand.
 type MeterUsage struct {
 	Subscriptions, Categories, Operations Usage
+	// CategoriesPerConversation is that of the conversation with the most.
+	CategoriesPerConversation Usage
 }
 
 // Usage returns where the limits stand.
 func (m *Meter) Usage(now time.Time) MeterUsage {
 	r := m.rules.Subscriptions
 	return MeterUsage{
-		Subscriptions: Usage{Name: Subscriptions, Limit: r.Value, Used: m.subs, DryRun: r.DryRun},
-		Categories:    m.categories(),
-		Operations:    m.ops.usage(Operations, now, m.rules.Operations),
+		Subscriptions:             Usage{Name: Subscriptions, Limit: r.Value, Used: m.subs, DryRun: r.DryRun},
+		Categories:                m.categories(),
+		CategoriesPerConversation: m.fullestConversation(),
+		Operations:                m.ops.usage(Operations, now, m.rules.Operations),
 	}
 }
 
 func (m *Meter) categories() Usage {
 	r := m.rules.Categories
 	return Usage{Name: Categories, Limit: r.Value, Used: len(m.held), DryRun: r.DryRun}
+}
+
+func (m *Meter) fullestConversation() Usage {
+	r := m.rules.CategoriesPerConversation
+	u := Usage{Name: CategoriesPerConversation, Limit: cmp.Or(r.Value, Unlimited), DryRun: r.DryRun}
+	counts := map[string]int{}
+	for p := range m.held {
+		counts[p.conversation]++
+		u.Used = max(u.Used, counts[p.conversation])
+	}
+	return u
 }

@@ -43,6 +43,8 @@ type MeterRules struct {
 	Categories    Rule
 	Subscriptions Rule
 	Operations    Rule
+	// CategoriesPerConversation bounds Categories within each conversation. 0 sets no limit.
+	CategoriesPerConversation Rule
 }
 
 // Options are the settings of all limits. A Value of 0 means the default that
@@ -117,6 +119,7 @@ func (o *Options) Rule(name Name) *Rule {
 func (o *Options) rules() []*Rule {
 	return []*Rule{
 		&o.Categories,
+		&o.CategoriesPerConversation,
 		&o.Subscriptions,
 		&o.Operations,
 		&o.Frames,

@@ -13,7 +13,7 @@ import (
 const TogetherPeriod = 250 * time.Millisecond
 
 // MaxTogether is how many SUBs and UNSUBs one change is at most: the ten categories of a
-// connection given up, and ten others taken. Each SUB may cost the server a subscription
+// conversation given up, and ten others taken. Each SUB may cost the server a subscription
 // of its own, so a user costs it MaxTogether times the changes that are allowed at most.
 // What is asked for at once (an HTTP stream) is one change however much it is: the limit
 // on categories bounds that.

@@ -250,7 +250,7 @@ func refusedStream(r Refusal) *status.Error {
 		return status.ErrNotGranted
 	case metrics.RefusalUnavailable:
 		return status.ErrUnavailable
-	case metrics.Refusal(limit.Categories), metrics.Refusal(limit.Subscriptions):
+	case metrics.Refusal(limit.Categories), metrics.Refusal(limit.CategoriesPerConversation), metrics.Refusal(limit.Subscriptions):
 		return status.ErrTooManyCategories
 	}
 	return status.ErrLimited

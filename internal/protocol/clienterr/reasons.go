@@ -13,6 +13,8 @@ func reasonLimited(v limit.Verdict) string {
 	switch v.Name {
 	case limit.Categories:
 		return reasonTooManyCategories(v)
+	case limit.CategoriesPerConversation:
+		return reasonTooManyCategories(v) + " (limit per conversation)"
 	case limit.SubscriptionChanges:
 		return reasonTooManyChanges(v)
 	case limit.Subscriptions:

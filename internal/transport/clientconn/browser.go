@@ -47,6 +47,7 @@ type Browser struct {
 	closing    bool
 	meter      *limit.Meter                  // nil before the login
 	present    map[status.ConversationID]int // subscriptions in each conversation
+	filters    *filters                      // nil until SetFilter
 	resumption *resumption                   // set by the login; nil when it is not resumable
 
 	// Set at the login, before there is any subscription.

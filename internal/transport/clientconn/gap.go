@@ -17,6 +17,10 @@ func GapBefore(m *fanout.Message) []string { return m.Header[status.HeaderTrunca
 // and a gap before it is still to be told.
 func (sub *Subscription) KeepGap(m *fanout.Message) {
 	m.Decline()
+	sub.keepGap(m)
+}
+
+func (sub *Subscription) keepGap(m *fanout.Message) {
 	if gap := GapBefore(m); len(gap) > 0 {
 		sub.gap.Store(&gap)
 	}

@@ -18,6 +18,8 @@ func (h *Hub) rules(grant *session.Grant) (meter limit.MeterRules, changes limit
 	meter, changes = h.opts.Limits.MeterRules, h.opts.Limits.SubscriptionChanges
 	meter.Subscriptions.Value = grant.MaxSubscriptions
 	meter.Categories.Value = cmp.Or(grant.MaxCategories, meter.Categories.Value)
+	meter.CategoriesPerConversation.Value = cmp.Or(grant.MaxCategoriesPerConversation,
+		limit.PerConversation(meter.CategoriesPerConversation.Value, grant.MaxCategories))
 	changes.Value = cmp.Or(grant.MaxChanges, changes.Value)
 	return meter, changes
 }
@@ -49,6 +51,7 @@ func (b *Browser) count(subs []*Subscription) limit.Verdict {
 	for i, sub := range subs {
 		b.mu.Lock()
 		v := b.meter.Sub(sub.op)
+		b.meter.RefundGrowth()
 		b.mu.Unlock()
 		if v.Hit() && v.Dry {
 			b.Limited(v, sub.subject, "")

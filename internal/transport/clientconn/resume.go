@@ -75,6 +75,7 @@ func (b *Browser) Heard() {
 // was, if that is known (resumed), else from now. What comes is for to.
 func (b *Browser) listen(sub *Subscription, to fanout.Receiver) (resumed bool, err error) {
 	f := b.hub.deps.Fanout
+	b.chooseFilter(sub, fanout.Filter{})
 	if b.resumption == nil || !sub.resumable() {
 		up, err := f.Subscribe(b.ctx, sub.subject, sub.queue, sub.sid, to)
 		sub.upstream = up
@@ -94,6 +95,7 @@ func (b *Browser) listen(sub *Subscription, to fanout.Receiver) (resumed bool, e
 		}
 		return false, nil
 	}
+	b.chooseFilter(sub, b.resumption.holder.Filter(sub.subject))
 	b.setPlace(sub, from)
 	up, err := f.SubscribeAfter(b.ctx, sub.subject, sub.sid, to, from)
 	if err != nil {
@@ -131,10 +133,10 @@ func (b *Browser) markLocked(subjects ...string) {
 		if !asked || !sub.placed || sub.lostWith.Load() != nil {
 			continue
 		}
-		if p := sub.place; m.Subscriptions == 0 {
-			m.Place = p
+		if own := (checkpoint.Mark{Place: sub.place, Filter: sub.Filter()}); m.Subscriptions == 0 {
+			m = own
 		} else {
-			m.Place = streampos.Lower(m.Place, p)
+			m.Lower(own)
 		}
 		m.Subscriptions++
 		marks[sub.subject] = m

@@ -30,6 +30,8 @@ type Subscription struct {
 	conversation status.ConversationID // "" for an inbox
 	upstream     *fanout.Subscription  // nil for an inbox
 
+	filter *fanout.Filter // nil for none; written with Browser.mu held
+
 	// lostWith is the last grant that covered it, from when access was lost until it
 	// ends; else nil.
 	lostWith atomic.Pointer[session.Grant]

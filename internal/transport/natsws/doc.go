@@ -5,7 +5,7 @@
 //	  └─ parser ── operate   handles one operation at a time (operate.go)
 //	       CONNECT ── connect.go      SUB, UNSUB ── subscribe.go
 //	       PUB ── publish.go: a request to the edge, gateway.token (token.go),
-//	              gateway.subscriptions (listing.go)
+//	              gateway.subscriptions (listing.go), gateway.options (options.go)
 //	receiver             sends statuses; subscriptions with the same sid share a frame (deliver.go)
 //
 // Each operation takes effect before the next is handled, so a PONG confirms everything

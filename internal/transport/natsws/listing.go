@@ -48,7 +48,7 @@ func (s *Socket) listSubscriptions(reply string) {
 		return strings.Compare(a.Subject+" "+a.SID, b.Subject+" "+b.SID)
 	})
 	usage := s.MeterUsage(now)
-	for _, u := range append(s.UserUsage(now), usage.Subscriptions, usage.Categories, usage.Operations) {
+	for _, u := range append(s.UserUsage(now), usage.Subscriptions, usage.Categories, usage.CategoriesPerConversation, usage.Operations) {
 		answer.Limits[u.Name] = listedUsed{Limit: max(u.Limit, limit.Unlimited), Used: u.Used, Left: u.Left()}
 	}
 	if body, err := strictjson.Encode(answer); err == nil {

@@ -34,6 +34,8 @@ func (s *Socket) doPub(op *natsproto.Operation) error {
 		s.renewToken(reply, string(body))
 	case status.GatewaySubscriptions:
 		s.listSubscriptions(reply)
+	case status.GatewayOptions:
+		s.setOptions(reply, body)
 	default:
 		s.ask(subject, reply, body)
 	}

@@ -182,6 +182,8 @@ func (e *events) inWords(r clienterr.Refusal) clienterr.Refusal {
 	switch {
 	case r.Limit == limit.Categories:
 		r.Reason = clienterr.ReasonTooManyInStream(e.stream.MeterUsage(time.Now()).Categories.Limit)
+	case r.Limit == limit.CategoriesPerConversation:
+		r.Reason = clienterr.ReasonTooManyInStream(e.stream.MeterUsage(time.Now()).CategoriesPerConversation.Limit)
 	case r.Limit == limit.Subscriptions:
 		r.Reason = clienterr.ReasonTooManyInStream(e.stream.MeterUsage(time.Now()).Subscriptions.Limit)
 	}
@@ -241,14 +243,22 @@ func (e *events) Deliver(m *fanout.Message, _ *fanout.Subscription) {
 	sub := e.sub(m.Subject)
 	if sub == nil || !sub.MayReceive(m.Subject) {
 		m.Decline()
-		if gap := m.Encoded("", variantTruncated, encodeTruncated); len(gap) > 0 {
-			out.Put(gap)
-		}
+		e.Skip(m)
 		return
 	}
 	// What tells of a gap is not left out for a slow browser.
 	low := m.Low && len(clientconn.GapBefore(m)) == 0
 	out.Deliver(sub.Tally(), m.Encoded("", variantEvent, encodeEvent), low)
+}
+
+// Filter implements fanout.FilteredReceiver.
+func (e *events) Filter() fanout.Filter { return e.query.filter }
+
+// Skip implements fanout.FilteredReceiver: a gap before the status is still reported.
+func (e *events) Skip(m *fanout.Message) {
+	if gap := m.Encoded("", variantTruncated, encodeTruncated); len(gap) > 0 {
+		e.stream.Outbox().Put(gap)
+	}
 }
 
 // DeliverRun implements fanout.RunReceiver.

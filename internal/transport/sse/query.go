@@ -10,6 +10,7 @@ import (
 	"strconv"
 	"strings"
 
+	"github.com/statuswire/statuswire/internal/delivery/fanout"
 	"github.com/statuswire/statuswire/status"
 )
 
@@ -74,6 +75,22 @@ func parseNumber(q map[string]string, name string) (*int64, error) {
 	return &n, nil
 }
 
+// parseFilter reads min_priority and conflate_ms.
+func parseFilter(q map[string]string) (fanout.Filter, error) {
+	millis, err := parseNumber(q, "conflate_ms")
+	if err != nil {
+		return fanout.Filter{}, err
+	}
+	if millis == nil {
+		millis = new(int64)
+	}
+	f, err := fanout.ParseFilter(q["min_priority"], *millis)
+	if err != nil {
+		return fanout.Filter{}, fmt.Errorf("parameter %w", err)
+	}
+	return f, nil
+}
+
 // eventsQuery is what a request for events asks for.
 type eventsQuery struct {
 	categories []status.Category // none: all
@@ -81,6 +98,7 @@ type eventsQuery struct {
 	resumed    bool              // there is one
 	snapshot   bool              // else the last status of each category comes first
 	position   bool              // the opening id is an event too
+	filter     fanout.Filter
 }
 
 // lastEventID is the header that EventSource sends when it comes back (WHATWG
@@ -91,7 +109,7 @@ const lastEventID = "Last-Event-ID"
 // polyfills add when they reconnect, and that over last_event_id, which a page sets when it
 // makes a new EventSource.
 func parseEventsQuery(r *http.Request) (eventsQuery, error) {
-	q, err := queryValues(r.URL.RawQuery, "categories", "last_event_id", "snapshot", "lastEventId", "position")
+	q, err := queryValues(r.URL.RawQuery, "categories", "last_event_id", "snapshot", "lastEventId", "position", "min_priority", "conflate_ms")
 	if err != nil {
 		return eventsQuery{}, err
 	}
@@ -103,6 +121,9 @@ func parseEventsQuery(r *http.Request) (eventsQuery, error) {
 		return eventsQuery{}, err
 	}
 	if e.position, err = parseFlag(q, "position"); err != nil {
+		return eventsQuery{}, err
+	}
+	if e.filter, err = parseFilter(q); err != nil {
 		return eventsQuery{}, err
 	}
 	name, id := "header "+lastEventID, r.Header.Get(lastEventID)

@@ -74,7 +74,7 @@ func (a oneAnswer) NoAnswer() { a <- &nats.Msg{} }
 // appendSnapshot appends the events of what the stream may have of the snapshot.
 func (e *events) appendSnapshot(b []byte, shot snapshot) []byte {
 	for _, st := range shot.Statuses {
-		if sub := e.sub(st.Subject); sub != nil && sub.MayReceive(st.Subject) {
+		if sub := e.sub(st.Subject); sub != nil && sub.MayReceive(st.Subject) && e.query.filter.PassesStored(st.Status) {
 			b = appendStatus(b, plainID(st.Sequence, shot.Epoch), st.Status)
 		}
 	}

@@ -164,7 +164,9 @@ func (c *catchUp) handLocked(ms ...*Message) {
 		ms[0].tell(c.truncated)
 		c.truncated = 0
 	}
-	if len(ms) > 1 && c.runs != nil {
+	if f := c.sub.filter.Load(); f != nil {
+		f.take(ms...)
+	} else if len(ms) > 1 && c.runs != nil {
 		c.runs.DeliverRun(&Run{Messages: ms}, c.sub)
 	} else {
 		for _, m := range ms {

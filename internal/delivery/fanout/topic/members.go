@@ -91,8 +91,12 @@ func (t *Topic) current() *audience {
 				t.snapshot.recipients[i] = Recipient{receiver: c, subscription: s}
 				continue
 			}
-			runs, _ := s.receiver.(RunReceiver)
-			t.snapshot.recipients[i] = Recipient{s.receiver, runs, s}
+			to := s.receiver
+			if f := s.filter.Load(); f != nil {
+				to = f
+			}
+			runs, _ := to.(RunReceiver)
+			t.snapshot.recipients[i] = Recipient{to, runs, s}
 			t.snapshot.live++
 		}
 	}

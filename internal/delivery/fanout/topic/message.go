@@ -40,7 +40,9 @@ type Message struct {
 	before   *streampos.Position // else: what its one receiver has beside
 	ahead    []*Message          // in the same run, while that is handed over
 	encoded  []encoded
-	declined int // receivers that did not want it, of those who are to be counted
+	filtered *filteredCopy       // made for the first receiver with a filter
+	place    *streampos.Position // if set, the result of Place
+	declined int                 // receivers that did not want it, of those who are to be counted
 }
 
 // encoded is a message in the form that one kind of subscription gets.
@@ -118,7 +120,7 @@ func replayedMessage(st recovery.Stored) *Message {
 // none of the forms that others ask for meanwhile.
 func (m *Message) own() *Message {
 	c := *m
-	c.encoded, c.position, c.declined = nil, nil, 0
+	c.encoded, c.position, c.filtered, c.declined = nil, nil, nil, 0
 	if m.at != nil {
 		before := m.placeBefore()
 		c.at, c.ahead, c.before = nil, nil, &before
@@ -132,6 +134,8 @@ func (m *Message) own() *Message {
 func (m *Message) Place() streampos.Position {
 	var before streampos.Position
 	switch {
+	case m.place != nil:
+		return *m.place
 	case m.at != nil && m.at.LiteralSubject() != "":
 		return streampos.Position{Epoch: m.Epoch, After: m.Sequence}
 	case m.at != nil:

@@ -17,15 +17,20 @@ type Subscription struct {
 	topic    *Topic
 	began    streampos.Position // where it began, if that is known
 	placed   bool
-	catchUp  atomic.Pointer[catchUp] // stands in for the receiver until it is live; else nil
-	unread   bool                    // it ends as the stream cannot be read
-	index    int                     // place in topic.members while it is one; guarded by topic.mu
+	catchUp  atomic.Pointer[catchUp]     // stands in for the receiver until it is live; else nil
+	filter   atomic.Pointer[filterStage] // stands before the receiver once a filter was set; else nil
+	unread   bool                        // it ends as the stream cannot be read
+	index    int                         // place in topic.members while it is one; guarded by topic.mu
 	member   bool
 }
 
 // NewSubscription is one that is no member of a topic yet.
 func NewSubscription(subject, queue, sid string, r Receiver) *Subscription {
-	return &Subscription{Subject: subject, Queue: queue, SID: sid, receiver: r}
+	s := &Subscription{Subject: subject, Queue: queue, SID: sid, receiver: r}
+	if filtered, ok := r.(FilteredReceiver); ok {
+		s.installFilter(filtered.Filter())
+	}
+	return s
 }
 
 // Unsubscribe ends the subscription: no message is handed to its receiver after the one
@@ -39,9 +44,17 @@ func (s *Subscription) Unsubscribe() {
 // Place is how far s has been handed everything; not ok: that is not known.
 func (s *Subscription) Place() (p streampos.Position, ok bool) {
 	if c := s.catchUp.Load(); c != nil {
-		return *c.place.Load(), true
+		p, ok = *c.place.Load(), true
+	} else {
+		p, ok = s.topic.Place()
 	}
-	return s.topic.Place()
+	// Read second: a status is held before the topic counts it as handed over.
+	if f := s.filter.Load(); f != nil && ok {
+		if held := f.heldFrom.Load(); held != nil {
+			return *held, true
+		}
+	}
+	return p, ok
 }
 
 // Began is the place of s before it was handed anything.
@@ -61,9 +74,12 @@ func (s *Subscription) WhenCaughtUp(f func()) {
 }
 
 // Settle returns when s has been handed all that had come from the stream for its topic
-// before the call, also what is held while it catches up. An error means that it is not
+// before the call, also what is held while it catches up or conflates. An error means that it is not
 // known.
 func (s *Subscription) Settle(ctx context.Context) error {
+	if f := s.filter.Load(); f != nil {
+		defer f.flush()
+	}
 	if err := s.topic.upstream.Barrier(ctx); err != nil {
 		return err
 	}
@@ -85,6 +101,9 @@ func (s *Subscription) Unread() bool { return s.unread }
 
 // stop ends what is read for the subscription.
 func (s *Subscription) stop() {
+	if f := s.filter.Load(); f != nil {
+		f.stopped.Store(true)
+	}
 	if c := s.catchUp.Load(); c != nil {
 		c.end()
 	}

@@ -1,0 +1,241 @@
+package topic
+
+import (
+	"maps"
+	"slices"
+	"strings"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"github.com/statuswire/statuswire/internal/delivery/filter"
+	"github.com/statuswire/statuswire/internal/protocol/streampos"
+	"github.com/statuswire/statuswire/status"
+)
+
+// FilteredReceiver is a Receiver that may ask to skip statuses. With conflation, Deliver is
+// also called from a timer, but never concurrently.
+type FilteredReceiver interface {
+	Receiver
+	// Filter is read once, when the subscription starts. See also Subscription.SetFilter.
+	Filter() filter.Filter
+	// Skip is called instead of Deliver for a status below the minimum priority, so that the
+	// receiver can report a gap that it carries. It must not block.
+	Skip(m *Message)
+}
+
+// SetFilter changes the filter, after delivering what conflation holds. It has no effect in a
+// queue group, on subjects without statuses, or if the receiver is not a FilteredReceiver.
+// Calls must not be concurrent.
+func (s *Subscription) SetFilter(f filter.Filter) {
+	if current := s.filter.Load(); current != nil {
+		current.set(f)
+		return
+	}
+	if s.installFilter(f) {
+		s.topic.mu.Lock()
+		s.topic.snapshot = nil
+		s.topic.mu.Unlock()
+	}
+}
+
+func (s *Subscription) installFilter(f filter.Filter) bool {
+	to, ok := s.receiver.(FilteredReceiver)
+	if !ok || f == (filter.Filter{}) || s.Queue != "" || !status.CarriesStatuses(s.Subject) {
+		return false
+	}
+	s.filter.Store(&filterStage{sub: s, to: to, filter: f})
+	return true
+}
+
+// filterStage stands between a topic and one receiver, and applies its filter.
+//
+// A status that arrives outside an interval is delivered at once and starts one. Until it
+// ends, the newest status of each subject is held. Errors, urgent statuses and those that
+// report a gap are never held, so they can overtake held statuses of other subjects.
+//
+// Locks: topic.order, catchUp.mu, mu, filteredCopy.mu.
+type filterStage struct {
+	sub *Subscription
+	to  FilteredReceiver
+
+	stopped atomic.Bool
+	// heldFrom is a position before every held status, or nil if none is held.
+	heldFrom atomic.Pointer[streampos.Position]
+
+	mu        sync.Mutex // guards what follows
+	filter    filter.Filter
+	held      []*filteredCopy    // in order of arrival, one per subject
+	interval  *time.Timer        // nil outside an interval
+	overtaken bool               // a status was delivered ahead of one in held
+	newest    streampos.Position // of the last status that arrived
+	arrived   map[string]uint64  // sequence of the last status that arrived, by subject
+}
+
+// filteredCopy is the form of a message that all filtered receivers share, so that it is
+// still encoded once. It stays valid after the topic has moved on.
+type filteredCopy struct {
+	mu sync.Mutex // held during Deliver, which caches encodings in the message
+	m  *Message
+}
+
+// filteredCopy omits Nats-Last-Sequence, which would make a skipped status look like a gap.
+func (m *Message) filteredCopy() *filteredCopy {
+	if m.filtered == nil {
+		c := m.withPlace(m.Place())
+		c.Header = maps.Clone(m.Header)
+		delete(c.Header, headerLastSequence)
+		m.filtered = &filteredCopy{m: c}
+	}
+	return m.filtered
+}
+
+// withPlace returns a copy of m whose Place is p.
+func (m *Message) withPlace(p streampos.Position) *Message {
+	return &Message{
+		Subject: m.Subject, Header: m.Header, Data: m.Data, Epoch: m.Epoch,
+		Sequence: m.Sequence, Low: m.Low, Replayed: m.Replayed, place: &p,
+	}
+}
+
+// Deliver implements Receiver.
+func (f *filterStage) Deliver(m *Message, _ *Subscription) { f.take(m) }
+
+// DeliverRun implements RunReceiver.
+func (f *filterStage) DeliverRun(r *Run, _ *Subscription) { f.take(r.Messages...) }
+
+// Ended implements Receiver.
+func (f *filterStage) Ended(s *Subscription, reason string) { f.to.Ended(s, reason) }
+
+func (f *filterStage) take(ms ...*Message) {
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	for _, m := range ms {
+		f.takeLocked(m)
+	}
+	if f.interval == nil {
+		f.startIntervalLocked()
+	}
+}
+
+func (f *filterStage) takeLocked(m *Message) {
+	if f.filter == (filter.Filter{}) {
+		f.to.Deliver(m, f.sub)
+		return
+	}
+	m.Decline() // sendLocked counts it, if it is ever sent
+	priority := status.Priority(m.Header.Get(status.HeaderPriority))
+	switch {
+	case !f.filter.Passes(priority):
+		f.to.Skip(m)
+	case f.filter.Conflate == 0:
+		f.sendLocked(m.filteredCopy())
+	default:
+		f.conflateLocked(m.filteredCopy(), priority)
+	}
+}
+
+func (f *filterStage) conflateLocked(c *filteredCopy, priority status.Priority) {
+	m := c.m // only its immutable fields are read here
+	f.held = slices.DeleteFunc(f.held, func(h *filteredCopy) bool { return h.m.Subject == m.Subject })
+	if f.arrived == nil {
+		f.arrived = map[string]uint64{}
+		maps.Copy(f.arrived, f.sub.began.Seen)
+	}
+	f.newest, f.arrived[m.Subject] = *m.place, m.Sequence
+
+	if priority == status.PriorityUrgent || strings.HasSuffix(m.Subject, ".error") || m.Header[status.HeaderTruncated] != nil {
+		f.overtaken = f.overtaken || len(f.held) > 0
+		f.sendLocked(c)
+		if len(f.held) == 0 {
+			f.flushLocked()
+		}
+		return
+	}
+	f.held = append(f.held, c)
+	if f.heldFrom.Load() == nil {
+		p := f.positionLocked(m.Sequence)
+		f.heldFrom.Store(&p)
+	}
+}
+
+// positionLocked covers every status that has arrived, except the held ones. Its After is at
+// most seq, as event ids require.
+func (f *filterStage) positionLocked(seq uint64) streampos.Position {
+	p := streampos.Position{Epoch: f.newest.Epoch, After: min(f.newest.After, seq), Seen: maps.Clone(f.arrived)}
+	for subject, seen := range f.newest.Seen {
+		p.Seen[subject] = max(p.Seen[subject], seen)
+	}
+	for _, h := range f.held {
+		p.Seen[h.m.Subject] = h.m.Sequence - 1
+		p.After = min(p.After, h.m.Sequence-1)
+	}
+	maps.DeleteFunc(p.Seen, func(_ string, seen uint64) bool { return seen <= p.After })
+	return p
+}
+
+// sendLocked delivers a status that is not, or no longer, in held.
+func (f *filterStage) sendLocked(c *filteredCopy) {
+	if f.stopped.Load() {
+		return
+	}
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	m := c.m
+	if f.overtaken { // the message's own position assumes delivery in order
+		m = m.withPlace(f.positionLocked(m.Sequence))
+	}
+	m.declined = 0
+	f.to.Deliver(m, f.sub)
+	f.sub.topic.shared.CountDelivered(m, 1)
+}
+
+func (f *filterStage) flushLocked() {
+	for len(f.held) > 0 {
+		c := f.held[0]
+		f.held = slices.Delete(f.held, 0, 1)
+		f.sendLocked(c)
+	}
+	f.overtaken = false
+	f.heldFrom.Store(nil)
+}
+
+// startIntervalLocked delivers what is held, if anything, and starts an interval after it.
+func (f *filterStage) startIntervalLocked() {
+	if len(f.held) == 0 {
+		return
+	}
+	f.flushLocked()
+	if f.stopped.Load() {
+		return
+	}
+	var timer *time.Timer
+	timer = time.AfterFunc(f.filter.Conflate, func() {
+		f.mu.Lock()
+		defer f.mu.Unlock()
+		if f.interval == timer { // otherwise set has replaced it
+			f.interval = nil
+			f.startIntervalLocked()
+		}
+	})
+	f.interval = timer
+}
+
+func (f *filterStage) flush() {
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	f.flushLocked()
+}
+
+func (f *filterStage) set(to filter.Filter) {
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	if to == f.filter {
+		return
+	}
+	f.flushLocked()
+	if f.interval != nil {
+		f.interval.Stop()
+	}
+	f.filter, f.interval, f.arrived = to, nil, nil
+}

@@ -1,0 +1,34 @@
+package limit
+
+import (
+	"slices"
+	"time"
+)
+
+// maxVisited bounds the conversations that one connection remembers.
+const maxVisited = 256
+
+// visited are the conversations in which a connection has made its first change, which is
+// free. A full list is cleared at most once per ChangesPeriod. That bounds the free changes
+// even under a grant that covers every conversation, which GrantChanges does not limit.
+type visited struct {
+	conversations []string
+	since         time.Duration // when the first one was added
+}
+
+// isFirst reports whether a change in the conversation would be free.
+func (v *visited) isFirst(at time.Duration, conversation string) bool {
+	return !slices.Contains(v.conversations, conversation) && (len(v.conversations) < maxVisited || at-v.since >= ChangesPeriod)
+}
+
+// add records a change, and reports whether it was free.
+func (v *visited) add(at time.Duration, conversation string) bool {
+	if !v.isFirst(at, conversation) {
+		return false
+	}
+	if len(v.conversations) == 0 || len(v.conversations) == maxVisited {
+		v.conversations, v.since = nil, at
+	}
+	v.conversations = append(v.conversations, conversation)
+	return true
+}
