@@ -46,8 +46,11 @@
 //	admin.node.remove          {"name"} → {"name"}
 //	admin.key.create           {"name","role","categories","conversations","public"} → {"key"}
 //	                           The caller keeps the seed and sends only the public key.
+//	                           With "bearer":true instead of "public" → {"key","token"}
+//	admin.key.rotate           {"name"} → {"key","token"}
+//	                           Replaces the bearer token of a named or built-in key.
 //	admin.key.list             {"after","limit"} → {"keys":[{"name","role","categories",
-//	                           "conversations","public","created","built_in"}],"more"}
+//	                           "conversations","public","bearer","created","built_in"}],"more"}
 //	admin.key.end              {"name"} → {"key"}
 //	                           Revokes the key and closes its connections on all nodes.
 //	admin.user.block           {"user","reason"} → {"revocation"}

@@ -8,6 +8,7 @@ import (
 
 	"github.com/statuswire/statuswire/internal/auth/keyring"
 	"github.com/statuswire/statuswire/internal/observability/audit"
+	"github.com/statuswire/statuswire/internal/platform/keys"
 	"github.com/statuswire/statuswire/status"
 )
 
@@ -16,6 +17,11 @@ type Keyring interface {
 	Create(context.Context, keyring.Key) (keyring.Key, error)
 	End(context.Context, keyring.Name) (keyring.Key, error)
 	Page(after keyring.Name, limit int) []keyring.Key
+}
+
+// KeyTokens replaces the bearer token of a named or built-in key, and returns the new one.
+type KeyTokens interface {
+	Rotate(context.Context, keyring.Name) (keyring.Key, string, error)
 }
 
 // BuiltInKey is a key of DIR/keys that nats.conf names.
@@ -35,16 +41,22 @@ type KeyInfo struct {
 	// these are not all.
 	Conversations []keyring.Prefix `json:"conversations,omitempty"`
 	Public        string           `json:"public"`
+	// Bearer is true for a named key that has a bearer token instead of a public key.
+	Bearer bool `json:"bearer,omitempty"`
 	// Created is zero for a key of DIR/keys.
 	Created time.Time `json:"created,omitzero"`
 	// BuiltIn is true for a key of DIR/keys.
 	BuiltIn bool `json:"built_in,omitempty"`
 }
 
+func (b BuiltInKey) info() KeyInfo {
+	return KeyInfo{Name: b.Name, Role: b.Role, Public: b.Public, BuiltIn: true}
+}
+
 func infoOf(k keyring.Key) KeyInfo {
 	return KeyInfo{
 		Name: string(k.Name), Role: string(k.Role), Categories: k.Categories, Conversations: k.Conversations,
-		Public: k.Public, Created: k.Created,
+		Public: k.Public, Bearer: k.TokenHash != "", Created: k.Created,
 	}
 }
 
@@ -55,6 +67,13 @@ type CreateKeyRequest struct {
 	Categories    []status.Category `json:"categories,omitempty"`
 	Conversations []keyring.Prefix  `json:"conversations,omitempty"` // how their ids begin
 	Public        string            `json:"public"`
+	// Bearer asks for a bearer token instead; Public must then be empty.
+	Bearer bool `json:"bearer,omitempty"`
+}
+
+// RotateKeyRequest replaces the bearer token of a key.
+type RotateKeyRequest struct {
+	Name string `json:"name"`
 }
 
 // EndKeyRequest ends a key.
@@ -65,6 +84,13 @@ type EndKeyRequest struct {
 // KeyResponse answers create and end.
 type KeyResponse struct {
 	Key KeyInfo `json:"key"`
+}
+
+// KeyTokenResponse answers rotate, and create for a bearer key. The token of a named key
+// cannot be read again.
+type KeyTokenResponse struct {
+	Key   KeyInfo `json:"key"`
+	Token string  `json:"token"`
 }
 
 // KeysRequest asks for one page of keys: those of DIR/keys first, then by name.
@@ -94,6 +120,14 @@ func (s *Service) createKey(ctx context.Context, data []byte) (any, error) {
 		}
 	}
 	k := keyring.Key{Name: keyring.Name(r.Name), Role: role, Categories: r.Categories, Conversations: r.Conversations, Public: r.Public}
+	var token string
+	if r.Bearer {
+		if r.Public != "" {
+			return nil, ErrKeyInvalid.Withf("a key has either a public key or a bearer token: send only one of public and bearer")
+		}
+		token = keys.NewToken(r.Name)
+		k.TokenHash = keys.HashToken(token)
+	}
 	if err := s.opts.KeyAvailable(k); err != nil {
 		return nil, ErrKeyInvalid.Withf("named keys are unavailable: %v", err)
 	}
@@ -102,7 +136,31 @@ func (s *Service) createKey(ctx context.Context, data []byte) (any, error) {
 		return nil, err
 	}
 	s.changed(ctx, audit.KindKeyCreated, "", "", "key created: "+string(k.Name)+", "+k.Rights())
+	if r.Bearer {
+		return KeyTokenResponse{infoOf(k), token}, nil
+	}
 	return KeyResponse{infoOf(k)}, nil
+}
+
+func (s *Service) rotateKey(ctx context.Context, data []byte) (any, error) {
+	var r RotateKeyRequest
+	if err := parse(data, &r); err != nil {
+		return nil, err
+	}
+	name := keyring.Name(r.Name)
+	i := slices.IndexFunc(s.opts.BuiltInKeys, func(b BuiltInKey) bool { return b.Name == r.Name })
+	if i >= 0 && !keyring.HasBuiltInToken(name) {
+		return nil, ErrKeyBuiltIn.Withf("the built-in key %s has no bearer token", name)
+	}
+	k, token, err := s.opts.KeyTokens.Rotate(ctx, name)
+	if err != nil {
+		return nil, err
+	}
+	s.changed(ctx, audit.KindKeyRotated, "", "", "token rotated: "+string(k.Name))
+	if i >= 0 {
+		return KeyTokenResponse{s.opts.BuiltInKeys[i].info(), token}, nil
+	}
+	return KeyTokenResponse{infoOf(k), token}, nil
 }
 
 func (s *Service) endKey(ctx context.Context, data []byte) (any, error) {
@@ -153,7 +211,7 @@ func (s *Service) keysAfter(after string, limit int) []KeyInfo {
 		builtIn = nil
 	}
 	for _, b := range builtIn {
-		list = append(list, KeyInfo{Name: b.Name, Role: b.Role, Public: b.Public, BuiltIn: true})
+		list = append(list, b.info())
 	}
 	for _, k := range s.opts.Keyring.Page(keyring.Name(after), limit) {
 		list = append(list, infoOf(k))

@@ -27,6 +27,8 @@ type Options struct {
 	Fleet *clusteradmin.Fleet
 	// Keyring are the named keys. Default: there are no such endpoints.
 	Keyring Keyring
+	// KeyTokens rotates bearer tokens. Default: there is no such endpoint.
+	KeyTokens KeyTokens
 	// Revocations are the users who are blocked and the tokens that count no more.
 	// Default: there are no such endpoints.
 	Revocations Revocations

@@ -109,11 +109,15 @@ func (s *Service) endpoints() []endpoint {
 			endpoint{"why", "", s.why, `{"user","subject","queue","action","token"}`, `{"user","subject","action","steps":[{"step","found","from","node"}],"allowed","answer","sessions":[{"id","allowed","answer"}],"silent"}`})
 	}
 	if s.opts.Keyring != nil {
-		const one = `{"key":{"name","role","categories","conversations","public","created"}}`
+		const key = `"key":{"name","role","categories","conversations","public","bearer","created"}`
+		const one, withToken = `{` + key + `}`, `{` + key + `,"token"}`
 		list = append(list,
-			endpoint{"key", "create", s.createKey, `{"name","role","categories","conversations","public"}`, one},
+			endpoint{"key", "create", s.createKey, `{"name","role","categories","conversations","public","bearer"}`, withToken},
 			endpoint{"key", "list", s.listKeys, `{"after","limit"}`, `{"keys":[],"more"}`},
 			endpoint{"key", "end", s.endKey, `{"name"}`, one})
+		if s.opts.KeyTokens != nil {
+			list = append(list, endpoint{"key", "rotate", s.rotateKey, `{"name"}`, withToken})
+		}
 	}
 	if s.opts.Revocations != nil {
 		const one, some = `{"revocation":{"user","jti","before","reason","by","created","until"}}`, `{"revocations":[],"more"}`

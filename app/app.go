@@ -329,7 +329,7 @@ func (a *App) startAdmin(ctx context.Context) error {
 	}
 	service, err := admin.New(nc, a.directory, admin.Options{
 		Revocations: a.revocations, TokensAreOurs: !a.opts.ExternalCallout, Tokens: tokenExplainer{a},
-		Keyring: a.keyring, BuiltInKeys: builtIn, KeyAvailable: a.keyAvailable,
+		Keyring: a.keyring, KeyTokens: a.bearer, BuiltInKeys: builtIn, KeyAvailable: a.keyAvailable,
 		Fleet:   clusteradmin.New(a.peers, node{a.gateway, a, a.evidence()}),
 		Members: a.engine,
 		Audit:   a.audit,

@@ -87,6 +87,21 @@ func (c *Client) CreateKey(ctx context.Context, r admin.CreateKeyRequest) (admin
 	return answer.Key, err
 }
 
+// CreateBearerKey creates a named key with a bearer token, which the server does not keep.
+func (c *Client) CreateBearerKey(ctx context.Context, r admin.CreateKeyRequest) (admin.KeyTokenResponse, error) {
+	r.Bearer = true
+	var answer admin.KeyTokenResponse
+	err := c.ask(ctx, "key.create", r, &answer)
+	return answer, err
+}
+
+// RotateKey replaces the bearer token of a named or built-in key on all nodes.
+func (c *Client) RotateKey(ctx context.Context, name string) (admin.KeyTokenResponse, error) {
+	var answer admin.KeyTokenResponse
+	err := c.ask(ctx, "key.rotate", admin.RotateKeyRequest{Name: name}, &answer)
+	return answer, err
+}
+
 // EndKey ends a named key: its connections are closed, on all nodes.
 func (c *Client) EndKey(ctx context.Context, name string) (admin.KeyInfo, error) {
 	var answer admin.KeyResponse

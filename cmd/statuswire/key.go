@@ -20,19 +20,27 @@ import (
 	"github.com/statuswire/statuswire/internal/platform/keys"
 )
 
-// keyCommand holds the commands about who may connect to the NATS server.
+// keyCommand holds the commands about keys.
 type keyCommand struct {
-	Create keyCreateCommand `cmd:"" help:"Create a named key with the role operator, viewer, service or responder."`
+	Create keyCreateCommand `cmd:"" help:"Create a named key with the role operator, viewer, manager, service or responder."`
 	List   keyListCommand   `cmd:"" help:"List keys."`
+	Rotate keyRotateCommand `cmd:"" help:"Replace the bearer token of a key, and print the new one."`
 	Revoke keyRevokeCommand `cmd:"" aliases:"end" help:"Revoke a key permanently and close its connections."`
 }
 
 type keyCreateCommand struct {
 	adminFlags
 	Name         keyName    `arg:"" help:"Key name, also used in the audit log: 1 to 32 characters from a-z 0-9 _ -, starting with a letter."`
-	Role         string     `required:"" enum:"operator,viewer,service,responder" placeholder:"ROLE" help:"One of operator (administers), viewer (read-only), service (publishes statuses) or responder (serves an external directory)."`
+	Role         string     `required:"" enum:"operator,viewer,manager,service,responder" placeholder:"ROLE" help:"One of operator (administers), viewer (read-only), manager (manages conversations and their members), service (publishes statuses) or responder (serves an external directory)."`
 	Category     []category `sep:"none" placeholder:"NAME" help:"Restrict a service key to publishing in this category. May be repeated."`
 	Conversation []idPrefix `sep:"none" placeholder:"PREFIX" help:"Restrict a service key to publishing to conversation ids with this prefix. Such a key cannot subscribe. May be repeated."`
+	Bearer       bool       `help:"Print a bearer token for the HTTP API, once, instead of writing an nkey for NATS."`
+}
+
+func (c *keyCreateCommand) request(public string) admin.CreateKeyRequest {
+	return admin.CreateKeyRequest{
+		Name: string(c.Name), Role: c.Role, Categories: categories(c.Category), Conversations: prefixes(c.Conversation), Public: public,
+	}
 }
 
 // Run makes the seed, writes it, and tells the server the public key.
@@ -40,6 +48,9 @@ func (c *keyCreateCommand) Run(ctx context.Context, std streams) error {
 	name := keyring.Name(c.Name)
 	if len(c.Category)+len(c.Conversation) > 0 && c.Role != string(keyring.RoleService) {
 		return &usageError{"--category and --conversation require --role service: other roles do not publish statuses"}
+	}
+	if c.Bearer {
+		return c.createBearer(ctx, std)
 	}
 	endpoints, err := readEndpoints(c.Data)
 	if err != nil {
@@ -72,9 +83,7 @@ func (c *keyCreateCommand) register(ctx context.Context, caller *caller, pair nk
 	if err != nil {
 		return admin.KeyInfo{}, errors.Join(err, os.Remove(file))
 	}
-	made, err := caller.client.CreateKey(ctx, admin.CreateKeyRequest{
-		Name: string(c.Name), Role: c.Role, Categories: categories(c.Category), Conversations: prefixes(c.Conversation), Public: public,
-	})
+	made, err := caller.client.CreateKey(ctx, c.request(public))
 	err = caller.explained(err)
 	switch {
 	case err == nil:
@@ -125,6 +134,8 @@ func firstTry(k admin.KeyInfo) string {
 		return "req admin.key.list." + k.Name + " '{}'"
 	case k.Role == string(keyring.RoleViewer):
 		return "req admin.session.list." + k.Name + " '{}'"
+	case k.Role == string(keyring.RoleManager):
+		return "req admin.conversation.list." + k.Name + " '{}'"
 	case k.Role == string(keyring.RoleResponder):
 		return "sub directory.check" // and sees what is asked
 	case len(k.Conversations) > 0:
@@ -186,7 +197,11 @@ func (c *keyListCommand) Run(ctx context.Context, std streams) error {
 			if len(k.Conversations) > 0 {
 				in = beginnings(k.Conversations)
 			}
-			fmt.Fprintf(table, "%s\t%s\t%s\t%s\t%s\t%s\n", plain(k.Name), plain(k.Role), of, in, created, plain(k.Public))
+			public := plain(k.Public)
+			if k.Bearer {
+				public = "(bearer token)"
+			}
+			fmt.Fprintf(table, "%s\t%s\t%s\t%s\t%s\t%s\n", plain(k.Name), plain(k.Role), of, in, created, public)
 		}
 		return table.Flush()
 	})

@@ -34,7 +34,7 @@ type commands struct {
 	Conversation conversationCommand `cmd:"" help:"Manage conversations on the running server."`
 	Session      sessionCommand      `cmd:"" help:"List and close client connections on the running server."`
 	Node         nodeCommand         `cmd:"" help:"List and remove cluster nodes."`
-	Key          keyCommand          `cmd:"" help:"Manage operator, viewer, service and responder keys on the running server."`
+	Key          keyCommand          `cmd:"" help:"Manage keys and their bearer tokens on the running server."`
 	Why          whyCommand          `cmd:"" help:"Explain why a subject or a token is allowed or denied."`
 	Backup       backupCommand       `cmd:"" help:"Back up the running server to a file."`
 	Restore      restoreCommand      `cmd:"" help:"Restore a backup to the running server."`

@@ -35,6 +35,7 @@ const (
 	KindCategoryRetired     Kind = "category_retired"
 	KindSessionsEnded       Kind = "sessions_ended" // all of a user
 	KindKeyCreated          Kind = "key_created"
+	KindKeyRotated          Kind = "key_rotated"
 	KindKeyEnded            Kind = "key_ended"
 	KindUserBlocked         Kind = "user_blocked"
 	KindUserUnblocked       Kind = "user_unblocked"
@@ -58,7 +59,7 @@ func AdminKinds() []Kind {
 	return []Kind{
 		KindConversationCreated, KindConversationChanged, KindConversationDeleted,
 		KindMemberAdded, KindMemberRemoved, KindCategoryAdded, KindCategoryRetired,
-		KindSessionsEnded, KindKeyCreated, KindKeyEnded,
+		KindSessionsEnded, KindKeyCreated, KindKeyRotated, KindKeyEnded,
 		KindUserBlocked, KindUserUnblocked, KindTokenRevoked, KindTokenRestored, KindBackupTaken, KindRestored, KindNodeRemoved, KindKicked, KindRevoked, KindStorage,
 	}
 }
@@ -70,7 +71,7 @@ func (k Kind) known() (is, act bool) {
 		return true, false
 	case KindConversationCreated, KindConversationChanged, KindConversationDeleted,
 		KindMemberAdded, KindMemberRemoved, KindCategoryAdded, KindCategoryRetired,
-		KindSessionsEnded, KindKeyCreated, KindKeyEnded,
+		KindSessionsEnded, KindKeyCreated, KindKeyRotated, KindKeyEnded,
 		KindUserBlocked, KindUserUnblocked, KindTokenRevoked, KindTokenRestored, KindBackupTaken, KindRestored, KindNodeRemoved, KindKicked, KindRevoked, KindStorage:
 		return true, true
 	}
