@@ -1,0 +1,1147 @@
+openapi: 3.1.0
+info:
+  title: Statuswire
+  version: "1"
+  description: |
+    Publish statuses, read them, and administer the server.
+
+    Paths below `/v1/admin` are served on the admin listener (setting `admin_http`), and the
+    others on the public listener. `x-roles` lists the key roles that may call an operation
+    with the default `nats.conf`. Later versions may add fields to any reply.
+  license: {name: Apache 2.0, identifier: Apache-2.0}
+servers:
+  - {url: /, description: The listener that served this document}
+
+# YAML fragments for this file. They are not served.
+x-anchors:
+  - &string {type: string}
+  - &boolean {type: boolean}
+  - &count {type: integer, minimum: 0}
+  - &time {type: string, format: date-time}
+  - &conversationID {$ref: "#/components/schemas/ConversationID"}
+  - &userID {$ref: "#/components/schemas/UserID"}
+  - &category {$ref: "#/components/schemas/Category"}
+  - &categories {type: array, items: *category}
+  - &users {type: array, items: *userID}
+  - &epoch {type: string, description: Changes when the data is reset. Sequences of different epochs are unrelated.}
+  - &text {text/plain: {schema: *string}}
+  - &error {application/json: {schema: {$ref: "#/components/schemas/ErrorReply"}}}
+  - &retryAfter {Retry-After: {description: Seconds to wait before a retry., schema: *count}}
+  - &errors
+    "400": {$ref: "#/components/responses/BadRequest"}
+    "401": {$ref: "#/components/responses/Unauthorized"}
+    "403": {$ref: "#/components/responses/Forbidden"}
+    "429": {$ref: "#/components/responses/Limited"}
+    "503": {$ref: "#/components/responses/Unavailable"}
+    default: {$ref: "#/components/responses/Error"}
+  - &notFound {$ref: "#/components/responses/NotFound"}
+  - &conflict {$ref: "#/components/responses/Conflict"}
+  - &inConversation {name: conversation, in: path, required: true, schema: *conversationID}
+  - &categoriesQuery {name: categories, in: query, explode: false, description: "Comma-separated. Default: all.", schema: *categories}
+  - &minPriority {name: min_priority, in: query, description: Omit statuses of a lower priority., schema: {$ref: "#/components/schemas/Priority"}}
+  - &asUser {tags: [read], security: [{userToken: []}, {userCookie: []}]}
+  - &open {tags: [server], security: []}
+  - &asAdmin {tags: [admin], security: [{keyToken: []}]}
+  - &strings {type: array, items: *string}
+  - &counts {type: [object, "null"], additionalProperties: *count}
+  - &action {type: string, enum: [subscribe, publish]}
+  - &customCategories {<<: *categories, description: The custom categories.}
+  - &silent {<<: *strings, description: Nodes that did not reply. The result may be incomplete.}
+  - &nextCursor {type: string, description: Present while there is more. Send it as `cursor`.}
+  - &file {application/octet-stream: {}}
+  - &cursor {name: cursor, in: query, description: The `next_cursor` of the previous page., schema: *string}
+  - &limit {name: limit, in: query, description: The most items per page., schema: {type: integer, minimum: 1, maximum: 1000}}
+  - &inID {name: id, in: path, required: true, schema: *conversationID}
+  - &inUser {name: user, in: path, required: true, schema: *userID}
+  - &inCategory {name: category, in: path, required: true, schema: *category}
+  - &inName {name: name, in: path, required: true, schema: *string}
+  - &socketResponses
+    "101": {description: The WebSocket is open.}
+    default: {description: The upgrade was refused; the text says why., content: *text}
+
+tags:
+  - {name: publish, description: "For services, with a key's token."}
+  - {name: read, description: "For users, with a JWT."}
+  - {name: admin, description: "On the admin listener, with a key's token."}
+  - {name: server, description: "Health, metrics and the built-in page."}
+
+paths:
+  /v1/conversations/{conversation}/statuses:
+    post:
+      operationId: publish
+      summary: Publish statuses
+      description: |
+        Replies after the statuses are stored. An array is validated as a whole, so one invalid
+        status stores nothing. NDJSON is published line by line as it arrives, up to the first
+        invalid line. Any other content type is read as JSON.
+      tags: [publish]
+      security: [{keyToken: []}]
+      x-roles: [service]
+      parameters:
+        - *inConversation
+        - {name: Idempotency-Key, in: header, description: A retry with the same key and body stores nothing twice., schema: *string}
+        - {name: traceparent, in: header, description: W3C trace context; passed on to subscribers., schema: *string}
+        - {name: tracestate, in: header, description: W3C trace context; passed on to subscribers., schema: *string}
+      requestBody:
+        required: true
+        content:
+          application/json:
+            schema:
+              oneOf:
+                - $ref: "#/components/schemas/NewStatus"
+                - {type: array, maxItems: 1000, items: {$ref: "#/components/schemas/NewStatus"}}
+          application/x-ndjson:
+            schema: {type: string, description: One NewStatus per line.}
+            x-itemSchema: {$ref: "#/components/schemas/NewStatus"}
+      responses:
+        <<: *errors
+        "200": {description: Stored., content: {application/json: {schema: {$ref: "#/components/schemas/Published"}}}}
+        "404": *notFound
+        "408": {description: The body arrived too slowly., content: *error}
+        "413": {description: A status or the array is too large., content: *error}
+        "415": {description: The body has a Content-Encoding., content: *error}
+
+  /v1/conversations/{conversation}:
+    get:
+      <<: *asUser
+      operationId: getState
+      summary: Get a conversation's categories, presence and last statuses
+      parameters: [*inConversation]
+      responses:
+        <<: *errors
+        "200": {description: The state., content: {application/json: {schema: {$ref: "#/components/schemas/State"}}}}
+        "404": *notFound
+
+  /v1/conversations/{conversation}/events:
+    get:
+      <<: *asUser
+      operationId: streamEvents
+      summary: Receive a conversation's statuses as server-sent events
+      parameters:
+        - *inConversation
+        - *categoriesQuery
+        - *minPriority
+        - {name: conflate_ms, in: query, description: Send only the newest status of each category per interval., schema: *count}
+        - {name: snapshot, in: query, description: Start with the last status of each category. Ignored when resuming., schema: *boolean}
+        - {name: position, in: query, description: Start with a `position` event., schema: *boolean}
+        - {name: Last-Event-ID, in: header, description: Resume after this event id. Takes precedence over the query., schema: *string}
+        - {name: lastEventId, in: query, description: "The same, as polyfills send it.", schema: *string}
+        - {name: last_event_id, in: query, description: "The same, with the lowest precedence.", schema: *string}
+      responses:
+        <<: *errors
+        "200":
+          description: The events `status`, `position`, `truncated` and, last, `error`.
+          content:
+            text/event-stream:
+              schema: *string
+              x-itemSchema: {$ref: "#/components/schemas/EventData"}
+        "404": *notFound
+
+  /v1/conversations/{conversation}/history:
+    get:
+      <<: *asUser
+      operationId: getHistory
+      summary: Read a conversation's stored statuses
+      parameters:
+        - *inConversation
+        - *categoriesQuery
+        - *minPriority
+        - {name: after, in: query, description: Only statuses after this sequence., schema: *count}
+        - {name: epoch, in: query, description: The epoch of `after`., schema: *string}
+        - {name: since, in: query, description: Only statuses stored from this time on., schema: *time}
+        - {name: max_age_ms, in: query, description: Only statuses stored within so many milliseconds., schema: *count}
+        - {name: last, in: query, description: Only the newest of the selected statuses., schema: {type: integer, minimum: 1, maximum: 10000}}
+        - {name: limit, in: query, description: "Statuses per response. Default: 1000, or all that `last` selects.", schema: {type: integer, minimum: 1, maximum: 10000}}
+      responses:
+        <<: *errors
+        "200":
+          description: One line per status, oldest first, then a line with `end` or `error`.
+          content:
+            application/x-ndjson:
+              schema: *string
+              x-itemSchema: {$ref: "#/components/schemas/HistoryLine"}
+        "404": *notFound
+        "409": {description: The data was reset. Start over., content: *error}
+
+  /v1/latest:
+    get:
+      <<: *asUser
+      operationId: streamLatest
+      summary: Receive the latest status of each of the user's conversations as server-sent events
+      parameters:
+        - *categoriesQuery
+        - {name: follow, in: query, description: "`false` ends the response after `ready`.", schema: {type: boolean, default: true}}
+      responses:
+        <<: *errors
+        "200":
+          description: One `status` or `empty` event per conversation, then `ready`, then changes.
+          content:
+            text/event-stream:
+              schema: *string
+              x-itemSchema: {$ref: "#/components/schemas/LatestEvent"}
+        "501": {description: The directory cannot list a user's conversations., content: *error}
+
+  /ws:
+    get:
+      operationId: openSocket
+      summary: Open a WebSocket that speaks the NATS protocol
+      description: The user's JWT is sent in CONNECT or in a cookie.
+      tags: [read]
+      security: []
+      responses: *socketResponses
+
+  /socket/websocket:
+    get:
+      operationId: openPhoenixSocket
+      summary: Open a WebSocket that speaks the Phoenix Channels protocol
+      description: Served if `phoenix.enabled` is set. `phoenix.path` replaces `/socket`.
+      tags: [read]
+      security: [{phoenixToken: []}, {userCookie: []}]
+      parameters:
+        - {name: vsn, in: query, description: "The serializer's version, such as 2.0.0.", schema: *string}
+        - {name: token, in: query, description: "The user's JWT, if `phoenix.query_token` is set.", schema: *string}
+      responses: *socketResponses
+
+  /socket/longpoll:
+    get:
+      operationId: refusePhoenixLongPoll
+      summary: Tell a Phoenix client that long polling is not supported
+      tags: [read]
+      security: []
+      responses:
+        "404": {description: Use the WebSocket transport., content: *text}
+
+  /v1/directory/changed:
+    post:
+      operationId: notifyDirectoryChange
+      summary: Report that access has changed in an external HTTP directory
+      description: Served only with an HTTP directory. An empty object means that anything may have changed.
+      tags: [server]
+      security: [{webhookSignature: []}]
+      parameters:
+        - {name: webhook-id, in: header, required: true, description: Unique per attempt., schema: *string}
+        - {name: webhook-timestamp, in: header, required: true, description: Unix seconds., schema: *count}
+      requestBody:
+        required: true
+        content:
+          application/json:
+            schema:
+              type: object
+              additionalProperties: false
+              properties:
+                conversation: {type: [string, integer, "null"]}
+                user: {type: [string, integer, "null"]}
+      responses:
+        "204": {description: Accepted.}
+        "400": {description: The change is malformed., content: *text}
+        "401": {description: "The signature is missing, invalid or already used.", content: *text}
+        "413": {description: "The body exceeds 4,096 bytes.", content: *text}
+        "429": {description: Too many invalid signatures., headers: *retryAfter, content: *text}
+
+  /v1/openapi.json:
+    get:
+      <<: *open
+      operationId: getOpenAPI
+      summary: Get this document, on either listener
+      responses:
+        "200": {description: The document., content: {application/json: {schema: {type: object, additionalProperties: true}}}}
+        "304": {description: It matches If-None-Match.}
+
+  /healthz:
+    get:
+      <<: *open
+      operationId: getHealth
+      summary: Check that the process is alive
+      responses:
+        "200": {description: Alive., content: *text}
+        "503": {description: The process should be restarted., content: *text}
+
+  /readyz:
+    get:
+      <<: *open
+      operationId: getReadiness
+      summary: Check that the node can serve clients
+      responses:
+        "200": {description: Ready., content: *text}
+        "503": {description: Not ready; the text says why., content: *text}
+
+  /metrics:
+    get:
+      <<: *open
+      operationId: getMetrics
+      summary: Get the Prometheus metrics
+      description: Served on the listener that the `metrics` setting names.
+      responses:
+        "200": {description: The metrics., content: *text}
+        "404": {description: This listener does not serve metrics., content: *text}
+
+  /demo.json:
+    get:
+      <<: *open
+      operationId: getDemoTokens
+      summary: Get tokens for the demo users
+      description: Served only with `--demo`, and only to the server's own machine.
+      responses:
+        "200":
+          description: The demo users.
+          content:
+            application/json:
+              schema:
+                type: object
+                required: [users, data]
+                properties:
+                  data: {type: string, description: The data directory.}
+                  users:
+                    type: array
+                    items:
+                      type: object
+                      required: [user, token, conversations]
+                      properties: {user: *userID, token: *string, conversations: {type: array, items: *conversationID}}
+        default: {description: "The demo is off, or the request is not local.", content: *text}
+
+  /:
+    get:
+      <<: *open
+      operationId: getPage
+      summary: Get the built-in page, or open a WebSocket as at /ws
+      responses:
+        <<: *socketResponses
+        "200": {description: The page., content: {text/html: {schema: *string}}}
+        "304": {description: It matches If-None-Match.}
+
+  /v1/admin/whoami:
+    get:
+      <<: *asAdmin
+      operationId: whoami
+      summary: Get the name and role of the calling key
+      x-roles: [operator, viewer, manager]
+      responses:
+        <<: *errors
+        "200": {description: Success., content: {application/json: {schema: {$ref: "#/components/schemas/Caller"}}}}
+
+  /v1/admin/conversations:
+    get:
+      <<: *asAdmin
+      operationId: listConversations
+      summary: List conversations
+      x-roles: [operator, viewer, manager]
+      parameters:
+        - {name: owner, in: query, description: "Only those of this owner.", schema: *userID}
+        - *limit
+        - *cursor
+      responses:
+        <<: *errors
+        "200": {description: Success., content: {application/json: {schema: {$ref: "#/components/schemas/ConversationPage"}}}}
+    post:
+      <<: *asAdmin
+      operationId: createConversation
+      summary: Create a conversation that does not exist yet
+      x-roles: [operator, manager]
+      requestBody: {required: true, content: {application/json: {schema: {$ref: "#/components/schemas/NewConversation"}}}}
+      responses:
+        <<: *errors
+        "201": {description: Created., content: {application/json: {schema: {$ref: "#/components/schemas/ConversationReply"}}}}
+        "409": *conflict
+
+  /v1/admin/conversations/{id}:
+    get:
+      <<: *asAdmin
+      operationId: getConversation
+      summary: Get a conversation and its subscribers
+      x-roles: [operator, viewer, manager]
+      parameters: [*inID]
+      responses:
+        <<: *errors
+        "200": {description: Success., content: {application/json: {schema: {$ref: "#/components/schemas/ConversationReply"}}}}
+        "404": *notFound
+    put:
+      <<: *asAdmin
+      operationId: putConversation
+      summary: Create or replace a conversation
+      description: "Idempotent. Members and custom categories that the body omits are removed."
+      x-roles: [operator, manager]
+      parameters: [*inID]
+      requestBody: {required: true, content: {application/json: {schema: {$ref: "#/components/schemas/ConversationSettings"}}}}
+      responses:
+        <<: *errors
+        "200": {description: Success., content: {application/json: {schema: {$ref: "#/components/schemas/PutResult"}}}}
+        "201": {description: Created., content: {application/json: {schema: {$ref: "#/components/schemas/PutResult"}}}}
+        "409": *conflict
+    delete:
+      <<: *asAdmin
+      operationId: deleteConversation
+      summary: Delete a conversation and its statuses
+      x-roles: [operator, manager]
+      parameters: [*inID]
+      responses:
+        <<: *errors
+        "200": {description: Success., content: {application/json: {schema: {$ref: "#/components/schemas/Deleted"}}}}
+        "404": *notFound
+
+  /v1/admin/conversations/{id}/history:
+    get:
+      <<: *asAdmin
+      operationId: listStatuses
+      summary: List a conversation's stored statuses
+      x-roles: [operator, viewer]
+      parameters:
+        - *inID
+        - *categoriesQuery
+        - {name: since, in: query, description: "Only statuses stored from this time on.", schema: *time}
+        - {name: last, in: query, description: "Only the newest of the selected statuses.", schema: {type: integer, minimum: 1, maximum: 10000}}
+        - *limit
+        - *cursor
+      responses:
+        <<: *errors
+        "200": {description: Success., content: {application/json: {schema: {$ref: "#/components/schemas/StatusPage"}}}}
+        "404": *notFound
+        "409": *conflict
+
+  /v1/admin/conversations/{id}/members:
+    get:
+      <<: *asAdmin
+      operationId: listMembers
+      summary: Get the owner and the members
+      x-roles: [operator, viewer, manager]
+      parameters: [*inID]
+      responses:
+        <<: *errors
+        "200": {description: Success., content: {application/json: {schema: {$ref: "#/components/schemas/Members"}}}}
+        "404": *notFound
+    post:
+      <<: *asAdmin
+      operationId: addMembers
+      summary: Add members atomically
+      x-roles: [operator, manager]
+      parameters: [*inID]
+      requestBody: {required: true, content: {application/json: {schema: {$ref: "#/components/schemas/NewMembers"}}}}
+      responses:
+        <<: *errors
+        "200": {description: Success., content: {application/json: {schema: {$ref: "#/components/schemas/ConversationReply"}}}}
+        "404": *notFound
+
+  /v1/admin/conversations/{id}/members/{user}:
+    put:
+      <<: *asAdmin
+      operationId: addMember
+      summary: Add a member
+      x-roles: [operator, manager]
+      parameters: [*inID, *inUser]
+      responses:
+        <<: *errors
+        "200": {description: Success., content: {application/json: {schema: {$ref: "#/components/schemas/ConversationReply"}}}}
+        "404": *notFound
+    delete:
+      <<: *asAdmin
+      operationId: removeMember
+      summary: Remove a member
+      x-roles: [operator, manager]
+      parameters: [*inID, *inUser]
+      responses:
+        <<: *errors
+        "200": {description: Success., content: {application/json: {schema: {$ref: "#/components/schemas/ConversationReply"}}}}
+        "404": *notFound
+        "409": *conflict
+
+  /v1/admin/conversations/{id}/categories:
+    get:
+      <<: *asAdmin
+      operationId: listCategories
+      summary: List the default and custom categories
+      x-roles: [operator, viewer, manager]
+      parameters: [*inID]
+      responses:
+        <<: *errors
+        "200": {description: Success., content: {application/json: {schema: {$ref: "#/components/schemas/Categories"}}}}
+        "404": *notFound
+    post:
+      <<: *asAdmin
+      operationId: addCategories
+      summary: Add custom categories atomically
+      x-roles: [operator, manager]
+      parameters: [*inID]
+      requestBody: {required: true, content: {application/json: {schema: {$ref: "#/components/schemas/NewCategories"}}}}
+      responses:
+        <<: *errors
+        "200": {description: Success., content: {application/json: {schema: {$ref: "#/components/schemas/ConversationReply"}}}}
+        "404": *notFound
+
+  /v1/admin/conversations/{id}/categories/{category}:
+    put:
+      <<: *asAdmin
+      operationId: addCategory
+      summary: Add a custom category
+      x-roles: [operator, manager]
+      parameters: [*inID, *inCategory]
+      responses:
+        <<: *errors
+        "200": {description: Success., content: {application/json: {schema: {$ref: "#/components/schemas/ConversationReply"}}}}
+        "404": *notFound
+    delete:
+      <<: *asAdmin
+      operationId: retireCategory
+      summary: Stop accepting statuses in a custom category
+      x-roles: [operator, manager]
+      parameters: [*inID, *inCategory]
+      responses:
+        <<: *errors
+        "200": {description: Success., content: {application/json: {schema: {$ref: "#/components/schemas/ConversationReply"}}}}
+        "404": *notFound
+
+  /v1/admin/imports:
+    post:
+      <<: *asAdmin
+      operationId: importConversations
+      summary: Create or update conversations from an import file
+      description: "CSV, JSON lines or a JSON array. The format is detected from the content."
+      x-roles: [operator, manager]
+      requestBody: {required: true, content: {text/csv: {schema: *string}, application/x-ndjson: {schema: *string}, application/json: {schema: {type: array, items: {$ref: "#/components/schemas/Conversation"}}}}}
+      responses:
+        <<: *errors
+        "200": {description: Success., content: {application/json: {schema: {$ref: "#/components/schemas/ImportResult"}}}}
+
+  /v1/admin/sessions:
+    get:
+      <<: *asAdmin
+      operationId: listSessions
+      summary: List client connections
+      x-roles: [operator, viewer]
+      parameters:
+        - {name: user, in: query, description: "Only those of this user.", schema: *userID}
+        - *limit
+        - *cursor
+      responses:
+        <<: *errors
+        "200": {description: Success., content: {application/json: {schema: {$ref: "#/components/schemas/SessionPage"}}}}
+
+  /v1/admin/users:
+    get:
+      <<: *asAdmin
+      operationId: listBlockedUsers
+      summary: List blocked users
+      x-roles: [operator, viewer]
+      parameters: [*limit, *cursor]
+      responses:
+        <<: *errors
+        "200": {description: Success., content: {application/json: {schema: {$ref: "#/components/schemas/RevocationPage"}}}}
+
+  /v1/admin/users/{user}/sessions:
+    delete:
+      <<: *asAdmin
+      operationId: kickUser
+      summary: Close a user's connections
+      x-roles: [operator]
+      parameters:
+        - *inUser
+        - {name: reason, in: query, description: "Shown to the user.", schema: *string}
+      responses:
+        <<: *errors
+        "200": {description: Success., content: {application/json: {schema: {$ref: "#/components/schemas/Kicked"}}}}
+
+  /v1/admin/users/{user}/block:
+    put:
+      <<: *asAdmin
+      operationId: blockUser
+      summary: Close a user's connections and reject further logins
+      x-roles: [operator]
+      parameters: [*inUser]
+      requestBody: {content: {application/json: {schema: {type: object, properties: {reason: *string}}}}}
+      responses:
+        <<: *errors
+        "200": {description: Success., content: {application/json: {schema: {$ref: "#/components/schemas/RevocationReply"}}}}
+    delete:
+      <<: *asAdmin
+      operationId: unblockUser
+      summary: Unblock a user
+      x-roles: [operator]
+      parameters: [*inUser]
+      responses:
+        <<: *errors
+        "200": {description: Success., content: {application/json: {schema: {$ref: "#/components/schemas/Undone"}}}}
+
+  /v1/admin/revocations:
+    get:
+      <<: *asAdmin
+      operationId: listRevocations
+      summary: List revocations
+      x-roles: [operator, viewer]
+      parameters: [*limit, *cursor]
+      responses:
+        <<: *errors
+        "200": {description: Success., content: {application/json: {schema: {$ref: "#/components/schemas/RevocationPage"}}}}
+    post:
+      <<: *asAdmin
+      operationId: revokeTokens
+      summary: Revoke one token, or a user's tokens
+      x-roles: [operator]
+      requestBody: {required: true, content: {application/json: {schema: {$ref: "#/components/schemas/NewRevocation"}}}}
+      responses:
+        <<: *errors
+        "200": {description: Success., content: {application/json: {schema: {$ref: "#/components/schemas/RevocationReply"}}}}
+
+  /v1/admin/revocations/users/{user}:
+    delete:
+      <<: *asAdmin
+      operationId: restoreUserTokens
+      summary: Undo the revocation of a user's tokens
+      x-roles: [operator]
+      parameters: [*inUser]
+      responses:
+        <<: *errors
+        "200": {description: Success., content: {application/json: {schema: {$ref: "#/components/schemas/Undone"}}}}
+
+  /v1/admin/revocations/tokens/{jti}:
+    delete:
+      <<: *asAdmin
+      operationId: restoreToken
+      summary: Undo the revocation of one token
+      x-roles: [operator]
+      parameters:
+        - {name: jti, in: path, required: true, schema: *string}
+      responses:
+        <<: *errors
+        "200": {description: Success., content: {application/json: {schema: {$ref: "#/components/schemas/Undone"}}}}
+
+  /v1/admin/keys:
+    get:
+      <<: *asAdmin
+      operationId: listKeys
+      summary: List keys
+      x-roles: [operator, viewer]
+      parameters: [*limit, *cursor]
+      responses:
+        <<: *errors
+        "200": {description: Success., content: {application/json: {schema: {$ref: "#/components/schemas/KeyPage"}}}}
+    post:
+      <<: *asAdmin
+      operationId: createKey
+      summary: Create a key
+      x-roles: [operator]
+      requestBody: {required: true, content: {application/json: {schema: {$ref: "#/components/schemas/NewKey"}}}}
+      responses:
+        <<: *errors
+        "201": {description: Created., content: {application/json: {schema: {$ref: "#/components/schemas/KeyReply"}}}}
+        "409": *conflict
+
+  /v1/admin/keys/{name}:
+    delete:
+      <<: *asAdmin
+      operationId: revokeKey
+      summary: Revoke a key permanently
+      x-roles: [operator]
+      parameters: [*inName]
+      responses:
+        <<: *errors
+        "200": {description: Success., content: {application/json: {schema: {$ref: "#/components/schemas/KeyReply"}}}}
+        "404": *notFound
+
+  /v1/admin/keys/{name}/rotate:
+    post:
+      <<: *asAdmin
+      operationId: rotateKey
+      summary: Replace a key's token
+      x-roles: [operator]
+      parameters: [*inName]
+      responses:
+        <<: *errors
+        "200": {description: Success., content: {application/json: {schema: {$ref: "#/components/schemas/KeyReply"}}}}
+        "404": *notFound
+
+  /v1/admin/nodes:
+    get:
+      <<: *asAdmin
+      operationId: listNodes
+      summary: List nodes
+      x-roles: [operator, viewer]
+      responses:
+        <<: *errors
+        "200": {description: Success., content: {application/json: {schema: {$ref: "#/components/schemas/Nodes"}}}}
+
+  /v1/admin/nodes/{name}:
+    delete:
+      <<: *asAdmin
+      operationId: removeNode
+      summary: Remove a permanently lost node from the cluster
+      x-roles: [operator]
+      parameters: [*inName]
+      responses:
+        <<: *errors
+        "200": {description: Success., content: {application/json: {schema: {type: object, required: [name], properties: {name: *string}}}}}
+        "404": *notFound
+        "409": *conflict
+
+  /v1/admin/why:
+    get:
+      <<: *asAdmin
+      operationId: explainAccess
+      summary: Explain an access decision
+      x-roles: [operator, viewer]
+      parameters:
+        - {name: user, in: query, required: true, schema: *userID}
+        - {name: subject, in: query, required: true, schema: *string}
+        - {name: queue, in: query, description: "The queue group of a subscription.", schema: *string}
+        - {name: action, in: query, description: "Default: publish for edge and gateway subjects, otherwise subscribe.", schema: *action}
+      responses:
+        <<: *errors
+        "200": {description: Success., content: {application/json: {schema: {$ref: "#/components/schemas/Explanation"}}}}
+    post:
+      <<: *asAdmin
+      operationId: explainToken
+      summary: Explain an access decision, or why a user's token is rejected
+      x-roles: [operator, viewer]
+      requestBody: {required: true, content: {application/json: {schema: {$ref: "#/components/schemas/Question"}}}}
+      responses:
+        <<: *errors
+        "200": {description: Success., content: {application/json: {schema: {$ref: "#/components/schemas/Explanation"}}}}
+
+  /v1/admin/audit:
+    get:
+      <<: *asAdmin
+      operationId: listAuditRecords
+      summary: List audit records, oldest first
+      x-roles: [operator, viewer]
+      parameters:
+        - {name: stream, in: query, description: "Default: the log that has `kind`, or admin.", schema: {type: string, enum: [admin, security]}}
+        - {name: kind, in: query, description: "Only records of this kind.", schema: *string}
+        - {name: since, in: query, description: "Only records from this time on.", schema: *time}
+        - *limit
+        - *cursor
+      responses:
+        <<: *errors
+        "200": {description: Success., content: {application/json: {schema: {$ref: "#/components/schemas/AuditPage"}}}}
+
+  /v1/admin/backup:
+    get:
+      <<: *asAdmin
+      operationId: backup
+      summary: Download a backup
+      description: "A failure after the response has begun aborts the connection."
+      x-roles: [operator]
+      responses:
+        <<: *errors
+        "200": {description: Success., content: *file}
+        "409": *conflict
+
+  /v1/admin/restore:
+    post:
+      <<: *asAdmin
+      operationId: restore
+      summary: Restore a backup
+      x-roles: [operator]
+      parameters:
+        - {name: replace, in: query, description: "Overwrite existing data.", schema: *boolean}
+      requestBody: {required: true, content: *file}
+      responses:
+        <<: *errors
+        "200": {description: Success., content: {application/json: {schema: {type: object, required: [restored], properties: {restored: *boolean}}}}}
+        "411": {description: Content-Length is required., content: *error}
+        "409": *conflict
+
+  /v1/admin/rpc/{operation}:
+    post:
+      <<: *asAdmin
+      operationId: callOperation
+      summary: Send a request of the NATS admin service unchanged
+      description: "The CLI uses this with --server. The roles depend on the operation, such as conversation.list."
+      x-roles: [operator, viewer, manager]
+      parameters:
+        - {name: operation, in: path, required: true, schema: *string}
+      requestBody: {content: {application/json: {schema: {type: object, additionalProperties: true}}}}
+      responses:
+        <<: *errors
+        "200": {description: Success., content: {application/json: {schema: {type: object, additionalProperties: true}}}}
+        "404": *notFound
+        "409": *conflict
+
+components:
+  securitySchemes:
+    keyToken: {type: http, scheme: bearer, description: "A key's token, which starts with `swk_`: DIR/keys/service.token, DIR/keys/operator.token, or one from `statuswire key create --bearer`."}
+    userToken: {type: http, scheme: bearer, bearerFormat: JWT, description: A user's JWT.}
+    userCookie: {type: apiKey, in: cookie, name: statuswire, description: A user's JWT. The `cookie` setting enables the cookie and sets its name.}
+    phoenixToken: {type: apiKey, in: header, name: Sec-WebSocket-Protocol, description: "A user's JWT, as the `authToken` option of phoenix.js sends it."}
+    webhookSignature: {type: apiKey, in: header, name: webhook-signature, description: A Standard Webhooks signature with the directory's secret.}
+
+  responses:
+    BadRequest: {description: The request is invalid., content: *error}
+    Unauthorized: {description: "The token is missing, invalid, expired or revoked.", content: *error}
+    Forbidden: {description: The token or the page's origin does not allow this., content: *error}
+    NotFound: {description: "It does not exist, or the user has no access to it.", content: *error}
+    Conflict: {description: The request conflicts with the current state., content: *error}
+    Limited: {description: A limit was reached. Retry later., headers: *retryAfter, content: *error}
+    Unavailable: {description: A temporary failure. Retry later., headers: *retryAfter, content: *error}
+    Error: {description: Another error., content: *error}
+
+  schemas:
+    ConversationID: {type: string, pattern: "^[A-Za-z0-9_-]{1,128}$"}
+    UserID: {type: string, minLength: 1, maxLength: 256, description: At most 256 bytes without control characters.}
+    Category: {type: string, pattern: "^[a-z][a-z0-9_]{0,31}$", description: "engine, tool, workflow, progress, error, info, or a custom category of the conversation."}
+    Priority: {type: string, enum: [low, normal, high, urgent]}
+
+    Error:
+      type: object
+      required: [code, err_code, description]
+      properties:
+        code: {type: integer, description: "The class of the error, as an HTTP status."}
+        err_code: {type: integer, description: Identifies the error.}
+        description: {type: string, description: For people. The wording may change.}
+        reason: {type: string, description: Identifies the cause by name.}
+        retry_after: {<<: *count, description: Seconds to wait before a retry.}
+        index: {<<: *count, description: "Publishing an array: the invalid status, counted from 0."}
+        line: {<<: *count, description: "Publishing NDJSON: the line that failed, counted from 1."}
+        stored: {<<: *count, description: "Publishing: how many statuses were stored before the error."}
+    ErrorReply:
+      type: object
+      required: [error]
+      properties:
+        error: {$ref: "#/components/schemas/Error"}
+
+    NewStatus:
+      type: object
+      description: At most 65,536 bytes. Other fields reach subscribers unchanged.
+      required: [category, text]
+      additionalProperties: true
+      properties: &statusFields
+        category: *category
+        text: {type: string, minLength: 1}
+        metadata: {type: object, additionalProperties: true}
+        timestamp: {<<: *time, description: "Default: the arrival time."}
+        priority: {$ref: "#/components/schemas/Priority"}
+        id: {type: string, minLength: 1, maxLength: 128, description: "Within two minutes, a status with the same id and category is stored once."}
+    Status:
+      type: object
+      required: [category, text, timestamp]
+      additionalProperties: true
+      properties: *statusFields
+    Published:
+      type: object
+      required: [seq, epoch, duplicate]
+      properties:
+        seq: {<<: *count, description: The stream sequence of the last status.}
+        epoch: *epoch
+        duplicate: {type: boolean, description: An earlier request had already stored all of it.}
+        stored: {<<: *count, description: "For an array or NDJSON: how many statuses are stored, including duplicates."}
+        duplicates: {<<: *count, description: "For an array or NDJSON: how many an earlier request had stored."}
+    StoredStatus:
+      type: object
+      required: [seq, subject, status]
+      properties:
+        seq: *count
+        subject: *string
+        time: {<<: *time, description: When it was stored. Only in a history.}
+        status: {$ref: "#/components/schemas/Status"}
+
+    State:
+      type: object
+      required: [conversation, categories, limits, presence, epoch, snapshot]
+      properties:
+        conversation: *conversationID
+        categories: *categories
+        limits:
+          type: object
+          required: [categories, changes_per_minute, subscriptions, payload_bytes]
+          properties: {categories: *count, changes_per_minute: *count, subscriptions: *count, payload_bytes: *count}
+        presence:
+          type: array
+          items:
+            type: object
+            required: [user, connections, since]
+            properties: {user: *userID, connections: *count, since: *time}
+        presence_truncated: *boolean
+        epoch: *epoch
+        snapshot:
+          type: object
+          description: The last status of each category.
+          required: [up_to_seq, statuses]
+          properties:
+            up_to_seq: *count
+            statuses: {type: array, items: {$ref: "#/components/schemas/StoredStatus"}}
+            truncated: *boolean
+            left_out:
+              type: array
+              description: Statuses that did not fit. Read them from the history.
+              items: {type: object, required: [category, seq], properties: {category: *category, seq: *count}}
+    HistoryLine:
+      oneOf:
+        - $ref: "#/components/schemas/StoredStatus"
+        - $ref: "#/components/schemas/ErrorReply"
+        - type: object
+          required: [end]
+          properties:
+            end:
+              type: object
+              required: [count, next_after, epoch, more]
+              properties:
+                count: *count
+                next_after: {<<: *count, description: Send it as `after` to continue.}
+                epoch: *epoch
+                more: *boolean
+                truncated: {<<: *count, description: "Requested statuses are no longer stored; this is the first available sequence."}
+    EventData:
+      description: The data of a server-sent event of a conversation.
+      anyOf:
+        - $ref: "#/components/schemas/Status"
+        - $ref: "#/components/schemas/ErrorReply"
+        - {title: truncated, type: object, required: [first_seq], properties: {first_seq: *count}}
+        - {title: position, type: object, maxProperties: 0}
+    LatestEvent:
+      description: The data of a server-sent event of the latest feed.
+      oneOf:
+        - type: object
+          required: [type, conversation, seq, subject, status]
+          properties: {type: {type: string, enum: [status]}, conversation: *conversationID, seq: *count, subject: *string, status: {$ref: "#/components/schemas/Status"}}
+        - type: object
+          required: [type, conversation]
+          properties: {type: {type: string, enum: [empty, removed]}, conversation: *conversationID}
+        - type: object
+          required: [type, truncated, limit]
+          properties: {type: {type: string, enum: [ready]}, conversation: {type: "null"}, truncated: *boolean, limit: *count}
+        - $ref: "#/components/schemas/ErrorReply"
+
+    Role: {type: string, enum: [operator, viewer, manager, service, responder]}
+    Caller:
+      type: object
+      required: [name, role, max_payload]
+      properties:
+        name: *string
+        role: {$ref: "#/components/schemas/Role"}
+        max_payload: {<<: *count, description: "The largest JSON body, in bytes."}
+    Conversation:
+      type: object
+      required: [id]
+      properties: {id: *conversationID, owner: *userID, members: *users, categories: *customCategories, created: *time}
+    NewConversation:
+      type: object
+      required: [id, owner]
+      additionalProperties: false
+      properties: {id: *conversationID, owner: *userID, members: *users, categories: *customCategories}
+    ConversationSettings:
+      type: object
+      required: [owner]
+      properties: {owner: *userID, members: *users, categories: *customCategories}
+    ConversationReply:
+      type: object
+      required: [conversation]
+      properties:
+        conversation: {$ref: "#/components/schemas/Conversation"}
+        subscribers:
+          type: object
+          required: [connections, users, categories]
+          properties: {connections: *count, users: *count, categories: *counts}
+        silent: *silent
+    PutResult:
+      type: object
+      required: [conversation, result]
+      properties:
+        conversation: {$ref: "#/components/schemas/Conversation"}
+        result: {type: string, enum: [created, updated, unchanged]}
+    ConversationPage:
+      type: object
+      required: [conversations]
+      properties:
+        conversations: {type: array, items: {$ref: "#/components/schemas/Conversation"}}
+        next_cursor: *nextCursor
+    Deleted:
+      type: object
+      required: [id, purged]
+      properties: {id: *conversationID, purged: {<<: *count, description: How many statuses were deleted.}}
+    Members:
+      type: object
+      required: [members]
+      properties: {owner: *userID, members: *users}
+    NewMembers:
+      type: object
+      properties: {members: *users, member: *userID}
+    Categories:
+      type: object
+      required: [categories]
+      properties: {categories: *categories}
+    NewCategories:
+      type: object
+      properties: {categories: *categories, category: *category}
+    StatusPage:
+      type: object
+      required: [statuses, epoch]
+      properties:
+        statuses:
+          type: array
+          items:
+            type: object
+            required: [seq, time, category, status]
+            properties: {seq: *count, time: *time, category: *category, status: {$ref: "#/components/schemas/Status"}}
+        epoch: *epoch
+        truncated: {<<: *count, description: "Requested statuses are no longer stored; this is the first available sequence."}
+        next_cursor: *nextCursor
+    ImportResult:
+      type: object
+      required: [lines, created, updated, unchanged, failed]
+      properties:
+        lines: *count
+        created: *count
+        updated: *count
+        unchanged: *count
+        failed: *count
+        errors:
+          type: array
+          items: {type: object, required: [line, error], properties: {line: *count, error: {$ref: "#/components/schemas/Error"}}}
+        warnings: *strings
+
+    Session:
+      type: object
+      required: [id, user, address, conversations, subscriptions, delivered, queue_bytes, subscription_changes]
+      properties:
+        id: {type: string, description: "`n1/5` is session 5 on node n1."}
+        user: *userID
+        address: *string
+        connected_at: *time
+        name: *string
+        lang: *string
+        version: *string
+        expires: *time
+        conversations: {type: [array, "null"], items: *conversationID}
+        subscriptions:
+          type: [array, "null"]
+          items: {type: object, required: [subject, delivered], properties: {subject: *string, queue: *string, delivered: *count}}
+        delivered: *count
+        queue_bytes: *count
+        rtt_ms: {type: number}
+        subscription_changes: *count
+    SessionPage:
+      type: object
+      required: [sessions]
+      properties:
+        sessions: {type: array, items: {$ref: "#/components/schemas/Session"}}
+        silent: *silent
+        next_cursor: *nextCursor
+    Kicked:
+      type: object
+      required: [user, kicked]
+      properties: {user: *userID, kicked: *count, silent: *silent}
+    NewRevocation:
+      type: object
+      description: Give either `user` or `jti`.
+      properties:
+        user: *userID
+        jti: *string
+        before: {<<: *time, description: "With `user`: revoke the tokens issued before this time. Default: now."}
+        until: {<<: *time, description: "When the revocation ends. Default: in one year."}
+    Revocation:
+      type: object
+      description: A blocked user, a user's revoked tokens (`before`) or one revoked token (`jti`).
+      required: [by, created]
+      properties: {user: *userID, jti: *string, before: *time, reason: *string, by: *string, created: *time, until: *time}
+    RevocationReply:
+      type: object
+      required: [revocation]
+      properties: {revocation: {$ref: "#/components/schemas/Revocation"}}
+    RevocationPage:
+      type: object
+      required: [revocations]
+      properties:
+        revocations: {type: array, items: {$ref: "#/components/schemas/Revocation"}}
+        next_cursor: *nextCursor
+    Undone:
+      type: object
+      required: [was]
+      properties: {was: {type: boolean, description: False if there was nothing to undo.}}
+
+    NewKey:
+      type: object
+      required: [name, role]
+      properties: &keyFields
+        name: *string
+        role: {$ref: "#/components/schemas/Role"}
+        categories: {<<: *categories, description: Limits a service key to these categories.}
+        conversations: {<<: *strings, description: Limits a service key to conversation ids with these prefixes.}
+        public: {type: string, description: "A public nkey. Without one, the key has a bearer token."}
+    Key:
+      type: object
+      required: [name, role]
+      properties:
+        <<: *keyFields
+        role: {type: string, description: "A Role, or the role of a built-in key."}
+        bearer: {type: boolean, description: The key has a bearer token.}
+        built_in: *boolean
+        created: *time
+    KeyReply:
+      type: object
+      required: [key]
+      properties:
+        key: {$ref: "#/components/schemas/Key"}
+        token: {type: string, description: The new bearer token. It is shown only once.}
+    KeyPage:
+      type: object
+      required: [keys]
+      properties:
+        keys: {type: array, items: {$ref: "#/components/schemas/Key"}}
+        next_cursor: *nextCursor
+
+    Nodes:
+      type: object
+      required: [nodes]
+      properties:
+        nodes:
+          type: array
+          items:
+            type: object
+            required: [node, since, browsers]
+            properties:
+              node: *string
+              version: *string
+              address: *string
+              since: {<<: *time, description: When the process started.}
+              role: *string
+              not_ready: {type: string, description: Why the node is not ready.}
+              browsers: {<<: *count, description: Open client connections.}
+              silent_since: {<<: *time, description: When an unreachable node last replied.}
+    Question:
+      type: object
+      description: Give either `user` and `subject`, or `token`.
+      properties: {user: *userID, token: *string, subject: *string, queue: *string, action: *action}
+    Explanation:
+      type: object
+      required: [user, subject, steps, allowed]
+      properties:
+        user: *string
+        subject: *string
+        queue: *string
+        action: *action
+        allowed: *boolean
+        answer: {type: string, description: The error that a client would get.}
+        steps:
+          type: array
+          items: {type: object, required: [step, found, from], properties: {step: *string, found: *string, from: *string, node: *string}}
+        sessions:
+          type: array
+          description: The decision for each open connection of the user.
+          items: {type: object, required: [id, allowed], properties: {id: *string, allowed: *boolean, answer: *string}}
+        silent: *silent
+    AuditRecord:
+      type: object
+      required: [seq, time, kind, count]
+      properties:
+        seq: *count
+        time: *time
+        until: *time
+        kind: *string
+        count: {<<: *count, description: How many events the record stands for.}
+        user: *string
+        address: *string
+        addresses: *count
+        conversation: *string
+        subject: *string
+        limit: *string
+        origin: *string
+        reason: *string
+        code: *count
+        session: *count
+        transport: *string
+        actor: *string
+        dry_run: *boolean
+        of: *counts
+        node: *string
+    AuditPage:
+      type: object
+      required: [records]
+      properties:
+        records: {type: array, items: {$ref: "#/components/schemas/AuditRecord"}}
+        next_cursor: *nextCursor
