@@ -181,6 +181,28 @@ pictures: build node-deps chromium ## save screenshots of the page, in normal an
 bench: build ## compare CPU per delivery with write(2) and nats-server (about 10 minutes)
 	go run ./bench/cmd/deliver -statuswire $(BIN)
 
+.PHONY: bench-phoenix
+bench-phoenix: build ## compare CPU per delivery of the Phoenix and NATS transports (about 1 minute)
+	go run ./bench/cmd/deliver -statuswire $(BIN) -row fanout -servers statuswire,phoenix -rounds 4 -duration 5s
+
+.PHONY: bench-compression
+bench-compression: build ## compare CPU per delivery of 2 kB statuses with and without compression (about 1 minute)
+	go run ./bench/cmd/deliver -statuswire $(BIN) -row fanout -bytes 2000 -servers statuswire,compressed -rounds 4 -duration 5s
+
+.PHONY: bench-feed
+bench-feed: build ## measure memory per user of the latest feed (under 1 minute)
+	go run ./bench/cmd/feed -statuswire $(BIN)
+
+.PHONY: bench-publish
+bench-publish: build $(TOOLS)/centrifugo ## compare HTTP publishing with Centrifugo and with NATS (about 2 minutes)
+	go run ./bench/cmd/publish -statuswire $(BIN) -centrifugo $(TOOLS)/centrifugo
+
+.PHONY: bench-baseline
+bench-baseline: build ## compare delivery and idle memory with the binary BEFORE=path (about 4 minutes)
+	@test -n "$(BEFORE)" || { echo "set BEFORE to the path of an older statuswire binary" >&2; exit 2; }
+	go run ./bench/cmd/deliver -statuswire $(BIN) -before "$(BEFORE)" -row fanout -servers statuswire
+	go run ./bench/cmd/idle -statuswire $(BIN) -before "$(BEFORE)" -row one -only statuswire -after 1s
+
 .PHONY: bench-reconnect
 bench-reconnect: build $(TOOLS)/centrifugo ## compare 2,000 simultaneous reconnects with Centrifugo (about 6 minutes)
 	go run ./bench/cmd/reconnect -statuswire $(BIN) -centrifugo $(TOOLS)/centrifugo

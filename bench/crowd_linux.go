@@ -83,7 +83,11 @@ func openCrowd(ctx context.Context, addr string, row Row, begun time.Time, speec
 		}
 		c.enter(m)
 		if speech.hello != nil {
-			if err = m.login(to.String(), speech.path, speech.headers, speech.hello(i)); err != nil {
+			headers := ""
+			if speech.headers != nil {
+				headers = speech.headers(i)
+			}
+			if err = m.login(to.String(), speech.path, headers, speech.hello(i)); err != nil {
 				err = fmt.Errorf("socket %d: %w", i, err)
 				break
 			}

@@ -12,7 +12,7 @@ import (
 
 // crowdOrder tells of a server, and of the sockets that are wanted there.
 type crowdOrder struct {
-	Server  string // Centrifugo, or one that speaks NATS
+	Server  string // the name of the server, which selects the protocol
 	Address string
 	Row     Row
 	Tokens  map[string]string // by user
@@ -25,6 +25,8 @@ func (o crowdOrder) open(ctx context.Context, begun time.Time) (*crowd, error) {
 		speech = centrifugoTongue
 	case Compressed:
 		speech = compressedTongue
+	case Phoenix:
+		speech = phoenixTongue
 	}
 	return openCrowd(ctx, o.Address, o.Row, begun, speech(o.Tokens, o.Row))
 }

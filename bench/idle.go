@@ -142,7 +142,30 @@ func (r IdleReport) Print(w io.Writer) error {
 			of(func(m IdleMeasurement) float64 { return micros(m.PerLogin) / 1000 }).median,
 			100*of(func(m IdleMeasurement) float64 { return m.Busy }).median)
 	}
-	return t.Flush()
+	if err := t.Flush(); err != nil {
+		return err
+	}
+	return r.printRatios(w)
+}
+
+// printRatios compares the two Statuswire binaries, if both were measured.
+func (r IdleReport) printRatios(w io.Writer) error {
+	for _, before := range r.Crowds {
+		for _, now := range r.Crowds {
+			if before.Server != Before || now.Server != Statuswire || before.Row != now.Row {
+				continue
+			}
+			ratio := func(bytes func(IdleMeasurement) float64) float64 {
+				return spreadOf(figuresOf(now.Rounds, bytes)).median / spreadOf(figuresOf(before.Rounds, bytes)).median
+			}
+			if _, err := fmt.Fprintf(w, "\n%s: %.2f × before per socket, %.2f × before in total\n", now.Row.Name,
+				ratio(func(m IdleMeasurement) float64 { return float64(m.Held - m.Before) }),
+				ratio(func(m IdleMeasurement) float64 { return float64(m.Held) })); err != nil {
+				return err
+			}
+		}
+	}
+	return nil
 }
 
 // crowdOf is where the round of the row and the server is entered.

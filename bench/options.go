@@ -16,6 +16,9 @@ const (
 	Before     = "before" // another binary of Statuswire
 	Centrifugo = "centrifugo"
 	Compressed = "compressed" // Statuswire with permessage-deflate
+	Phoenix    = "phoenix"    // Statuswire with Phoenix clients
+	HTTP       = "http"       // Statuswire, published to with one HTTP request per status
+	NDJSON     = "ndjson"     // Statuswire, published to with NDJSON streams
 )
 
 // Row is one kind of traffic.
@@ -90,7 +93,7 @@ type Options struct {
 	// Log takes what is going on, and what the servers say. Nil discards it.
 	Log io.Writer
 
-	compression bool // set for the server Compressed
+	variant string // Compressed, Phoenix, or "" for the defaults
 }
 
 // errNoCentrifugo is for a run that measures it.
@@ -110,12 +113,17 @@ func (o Options) servers() []string {
 
 // Validate says what is missing or out of range.
 func (o Options) Validate() error {
+	return o.validate(Floor, RawNATS, Statuswire, Before, Centrifugo, Compressed, Phoenix)
+}
+
+// validate is Validate for a benchmark that supports the known servers.
+func (o Options) validate(known ...string) error {
 	if err := o.Row.Validate(); err != nil {
 		return err
 	}
 	servers := o.servers()
 	for _, name := range servers {
-		if !slices.Contains([]string{Floor, RawNATS, Statuswire, Before, Centrifugo, Compressed}, name) {
+		if !slices.Contains(known, name) {
 			return fmt.Errorf("unknown server %q", name)
 		}
 	}

@@ -63,15 +63,21 @@ func Run(ctx context.Context, opts Options) (_ Report, err error) {
 	for i, b := range bouts {
 		report.Servers = append(report.Servers, ServerReport{Name: b.name, SocketBytes: memory[i] / opts.Row.Sockets})
 	}
-	for round := -1; round < opts.Rounds; round++ { // the first one warms up
+	err = inTurns(bouts, opts.Rounds, func(i, round int) error { return report.measure(ctx, bouts[i], i, round, opts) })
+	return report, err
+}
+
+// inTurns calls measure for each server in each round, rotating the order. Round -1 is the warm-up.
+func inTurns(bouts []*bout, rounds int, measure func(server, round int) error) error {
+	for round := -1; round < rounds; round++ {
 		for i := range bouts {
 			i = (i + max(0, round)) % len(bouts)
-			if err := report.measure(ctx, bouts[i], i, round, opts); err != nil {
-				return report, fmt.Errorf("%s, round %d: %w", bouts[i].name, round+1, err)
+			if err := measure(i, round); err != nil {
+				return fmt.Errorf("%s, round %d: %w", bouts[i].name, round+1, err)
 			}
 		}
 	}
-	return report, nil
+	return nil
 }
 
 // openAll opens the crowds and returns how much memory each server took for its.
@@ -138,12 +144,7 @@ func (r *Report) measure(ctx context.Context, b *bout, server, round int, opts O
 	}
 	s := &r.Servers[server]
 	s.Bytes = int(size) / deliveries
-	m := Measurement{
-		PerDelivery: took.server / time.Duration(deliveries),
-		Rate:        float64(messages) / took.wall.Seconds(),
-		Others:      took.others,
-		Stolen:      took.stolen,
-	}
+	m := took.measurement(messages, deliveries)
 	m.P50, m.P99 = percentiles(latencies)
 	m.P999, m.Max = latencies[len(latencies)*999/1000], latencies[len(latencies)-1]
 	s.Rounds = append(s.Rounds, m)
@@ -200,6 +201,15 @@ func newWatch(p *process) (w watch, err error) {
 type taken struct {
 	server, wall   time.Duration
 	others, stolen float64 // of the machine's CPU time: other processes', the host's
+}
+
+func (t taken) measurement(messages, deliveries int) Measurement {
+	return Measurement{
+		PerDelivery: t.server / time.Duration(deliveries),
+		Rate:        float64(messages) / t.wall.Seconds(),
+		Others:      t.others,
+		Stolen:      t.stolen,
+	}
 }
 
 func (w watch) stop() (taken, error) {

@@ -26,6 +26,12 @@ func RunIdle(context.Context, IdleOptions) (IdleReport, error) { return IdleRepo
 // RunJunk is for Linux only.
 func RunJunk(context.Context, JunkOptions) (JunkReport, error) { return JunkReport{}, errLinuxOnly }
 
+// RunPublish is for Linux only.
+func RunPublish(context.Context, Options) (Report, error) { return Report{}, errLinuxOnly }
+
+// RunFeed is for Linux only.
+func RunFeed(context.Context, FeedOptions) (FeedReport, error) { return FeedReport{}, errLinuxOnly }
+
 // Serve is for Linux only.
 func Serve([]string) error { return errLinuxOnly }
 

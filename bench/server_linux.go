@@ -54,8 +54,12 @@ func startServer(ctx context.Context, name string, opts Options, dir string) (se
 		return startNATS(opts)
 	case Centrifugo:
 		return startCentrifugo(opts, dir)
-	case Compressed:
-		opts.compression = true
+	case HTTP:
+		return startHTTPPublisher(ctx, opts, dir)
+	case NDJSON:
+		return startNDJSONPublisher(ctx, opts, dir)
+	case Compressed, Phoenix:
+		opts.variant = name
 	}
 	binary := opts.Statuswire
 	if name == Before {

@@ -2,6 +2,7 @@ package bench
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"encoding/json"
 	"errors"
@@ -27,18 +28,18 @@ import (
 // statuswireServer is the binary with its defaults, but for the crowd, an empty data folder, and the
 // service's connection with its key.
 type statuswireServer struct {
-	child       *process
-	dir         string
-	binary      string
-	natsConf    string // the file; "" for what is built in
-	subjects    int
-	compression bool
-	endpoints   app.Endpoints
-	nc          *nats.Conn
-	js          jetstream.JetStream
-	refused     atomic.Pointer[error] // the first that was not acknowledged
-	sealed      certificate           // the zero one without TLS
-	tunnel      *tunnel               // nil without TLS
+	child     *process
+	dir       string
+	binary    string
+	natsConf  string // the file; "" for what is built in
+	subjects  int
+	variant   string // see Options
+	endpoints app.Endpoints
+	nc        *nats.Conn
+	js        jetstream.JetStream
+	refused   atomic.Pointer[error] // the first that was not acknowledged
+	sealed    certificate           // the zero one without TLS
+	tunnel    *tunnel               // nil without TLS
 }
 
 // crowdedLimits let a crowd come from one address; all else is the default.
@@ -61,8 +62,11 @@ func (s *statuswireServer) configureCrowd(ctx context.Context) error {
 		}
 	}
 	settings := limitsBlock(known)
-	if s.compression {
+	switch s.variant {
+	case Compressed:
 		settings += "compression: true\n"
+	case Phoenix:
+		settings += "phoenix { enabled: true }\n"
 	}
 	if s.sealed.certFile != "" {
 		settings += fmt.Sprintf("tls { cert_file: %q, key_file: %q }\n", s.sealed.certFile, s.sealed.keyFile)
@@ -71,7 +75,7 @@ func (s *statuswireServer) configureCrowd(ctx context.Context) error {
 }
 
 func startStatuswire(ctx context.Context, opts Options, binary, dir string) (_ *statuswireServer, err error) {
-	s := &statuswireServer{dir: dir, binary: binary, subjects: opts.Row.Subjects, compression: opts.compression}
+	s := &statuswireServer{dir: dir, binary: binary, subjects: opts.Row.Subjects, variant: opts.variant}
 	if opts.TLS {
 		if s.sealed, err = newCertificate(dir); err != nil {
 			return nil, err
@@ -192,11 +196,7 @@ func (s *statuswireServer) order(row Row) (crowdOrder, error) {
 	if s.tunnel != nil {
 		address = s.tunnel.address()
 	}
-	server := Statuswire
-	if s.compression {
-		server = Compressed
-	}
-	return crowdOrder{Server: server, Address: address, Row: row, Tokens: tokens}, err
+	return crowdOrder{Server: cmp.Or(s.variant, Statuswire), Address: address, Row: row, Tokens: tokens}, err
 }
 
 func (s *statuswireServer) open(ctx context.Context, row Row, begun time.Time) (*crowd, error) {

@@ -7,8 +7,9 @@ import (
 
 // tongue is how the sockets of a crowd speak with their server.
 type tongue struct {
-	path    string // of the upgrade
-	headers string // further lines of the upgrade, each with its CRLF
+	path string // of the upgrade
+	// headers, if set, returns more lines for socket i's upgrade request, each with its CRLF.
+	headers func(i int) string
 	// hello is what socket i says first; its answer tells that the subscription stands.
 	// Nil: there is neither upgrade nor login.
 	hello func(i int) []byte
@@ -35,7 +36,7 @@ func natsTongue(tokens map[string]string, row Row) tongue {
 // compressedTongue is natsTongue with permessage-deflate.
 func compressedTongue(tokens map[string]string, row Row) tongue {
 	t, known := natsTongue(tokens, row), inflater{}
-	t.headers = "Sec-WebSocket-Extensions: permessage-deflate\r\n"
+	t.headers = func(int) string { return "Sec-WebSocket-Extensions: permessage-deflate\r\n" }
 	t.feed = func(m *member) func([]byte) error {
 		s := &stream{frames{inflater: known}}
 		return func(b []byte) error { return s.feed(b, m) }
@@ -67,7 +68,10 @@ func centrifugoTongue(tokens map[string]string, row Row) tongue {
 	}
 }
 
-func centrifugoFeed(m *member) func([]byte) error {
+func centrifugoFeed(m *member) func([]byte) error { return textFeed(m, m.centrifugoReply) }
+
+// textFeed passes each line of each message to handle, and answers pings.
+func textFeed(m *member, handle func(line []byte) error) func([]byte) error {
 	f := &frames{}
 	return func(b []byte) error {
 		return f.feed(b, func(op byte, body []byte) error {
@@ -78,7 +82,7 @@ func centrifugoFeed(m *member) func([]byte) error {
 				return m.framePing(body)
 			}
 			for reply := range bytes.SplitSeq(body, []byte("\n")) {
-				if err := m.centrifugoReply(reply); err != nil {
+				if err := handle(reply); err != nil {
 					return err
 				}
 			}

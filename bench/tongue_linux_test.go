@@ -69,9 +69,9 @@ func TestCentrifugoIsToldOfEachStatusAndARefusalIsAnError(t *testing.T) {
 	defer server.Close()
 	s := &crowdCentrifugo{
 		centrifugoServer: &centrifugoServer{address: server.Listener.Addr().String(), key: "key"},
-		subjects:         2, free: make(chan *centrifugoCaller, centrifugoCallers),
+		subjects:         2, requestPool: newRequestPool(),
 	}
-	if err := s.dial(); err != nil {
+	if err := s.dial(s.address); err != nil {
 		t.Fatal(err)
 	}
 	defer s.hangUp()

@@ -34,7 +34,7 @@ func run(ctx context.Context, args []string) error {
 		duration   = flags.Duration("duration", 10*time.Second, "measurement time per server and round")
 		warmUp     = flags.Duration("warm-up", 3*time.Second, "warm-up time per server")
 		rounds     = flags.Int("rounds", 6, "number of rounds")
-		servers    = flags.String("servers", "floor,nats,statuswire", "servers to measure, also compressed; ratios are to the first")
+		servers    = flags.String("servers", "floor,nats,statuswire", "servers to measure, also compressed and phoenix; ratios are to the first")
 		bytes      = flags.Int("bytes", 0, "pad statuses to this size")
 		verbose    = flags.Bool("v", false, "print each round and the server logs")
 	)
