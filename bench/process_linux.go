@@ -9,6 +9,7 @@ import (
 	"io"
 	"os"
 	"os/exec"
+	"path/filepath"
 	"strconv"
 	"strings"
 	"syscall"
@@ -28,9 +29,19 @@ type process struct {
 	ended chan struct{}  // closed when it has ended
 }
 
+// command runs the program outside the repository. There, Statuswire would load ./nats.conf,
+// which an older binary may not understand.
+func command(ctx context.Context, name string, args ...string) *exec.Cmd {
+	cmd := exec.CommandContext(ctx, name, args...)
+	if path, err := filepath.Abs(cmd.Path); err == nil {
+		cmd.Path, cmd.Dir = path, "/"
+	}
+	return cmd
+}
+
 // start runs the program. It ends with this process at the latest.
 func start(log io.Writer, name string, args ...string) (*process, error) {
-	cmd := exec.Command(name, args...)
+	cmd := command(context.Background(), name, args...)
 	cmd.Stderr = log
 	cmd.SysProcAttr = &syscall.SysProcAttr{Pdeathsig: syscall.SIGKILL, Setpgid: true}
 	stdin, err := cmd.StdinPipe()
@@ -128,7 +139,7 @@ func ownCPU() time.Duration {
 
 // run runs a program to its end.
 func run(ctx context.Context, name string, args ...string) error {
-	out, err := exec.CommandContext(ctx, name, args...).CombinedOutput()
+	out, err := command(ctx, name, args...).CombinedOutput()
 	if err != nil {
 		return fmt.Errorf("%s %s: %w: %s", name, strings.Join(args, " "), err, bytes.TrimSpace(out))
 	}
