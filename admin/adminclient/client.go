@@ -24,6 +24,9 @@ func New(nc *nats.Conn, name string) *Client {
 	return &Client{adminrpc.Caller{Conn: nc, Name: name}}
 }
 
+// NewRemote returns a client that uses the admin HTTP API, for the statuswire command.
+func NewRemote(remote *adminrpc.Remote) *Client { return &Client{adminrpc.Caller{Remote: remote}} }
+
 // Create makes a conversation.
 func (c *Client) Create(ctx context.Context, r admin.CreateRequest) (directory.Conversation, error) {
 	return c.one(ctx, "conversation.create", r)

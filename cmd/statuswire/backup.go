@@ -30,7 +30,7 @@ func (c *backupCommand) Run(ctx context.Context, std streams) error {
 		take := func(w io.Writer) error {
 			line := newProgress(std.err)
 			defer line.clear()
-			return backup.NewClient(caller.nc, c.As).Take(ctx, w, line.backingUp)
+			return caller.backups().Take(ctx, w, line.backingUp)
 		}
 		if toStdout {
 			m, err := backup.SaveStream(ctx, std.out, take, c.Data)
@@ -82,7 +82,7 @@ func (c *restoreCommand) Run(ctx context.Context, std streams) error {
 	defer stop()
 	return c.call(func(caller *caller) error {
 		line := newProgress(std.err)
-		err := backup.NewClient(caller.nc, c.As).Restore(ctx, saved, saved.Bytes, c.Replace, line.restoring(saved.Bytes))
+		err := caller.backups().Restore(ctx, saved, saved.Bytes, c.Replace, line.restoring(saved.Bytes))
 		line.clear()
 		if err != nil {
 			return err

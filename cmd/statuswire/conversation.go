@@ -30,10 +30,28 @@ type conversationCommand struct {
 
 // adminFlags are what these commands share.
 type adminFlags struct {
+	serverFlags
+	TokenFile string `env:"STATUSWIRE_TOKEN_FILE" placeholder:"FILE" help:"File with the bearer token of a key, for --server."`
+}
+
+// serverFlags are adminFlags without --token-file, which has another meaning for why.
+type serverFlags struct {
 	dataFlag
 	JSON bool `name:"json" help:"Print JSON, one object per line."`
 	// As is a name of the operator's own or of a named key.
-	As string `default:"operator" env:"STATUSWIRE_KEY" placeholder:"KEY" help:"Key in DIR/keys to authenticate with. The audit log records its name. Default: ${default}."`
+	As     string `default:"operator" env:"STATUSWIRE_KEY" placeholder:"KEY" help:"Key in DIR/keys to authenticate with. The audit log records its name. Default: ${default}."`
+	Server string `env:"STATUSWIRE_SERVER" placeholder:"URL" help:"Use the admin HTTP API at this URL instead of the server of the data directory."`
+	CAFile string `name:"ca-file" env:"STATUSWIRE_CA_FILE" placeholder:"FILE" help:"PEM certificates to trust for an https --server, instead of the system's."`
+}
+
+func (a adminFlags) dial() (*caller, error) {
+	switch {
+	case a.Server != "":
+		return a.dialRemote()
+	case a.TokenFile != "" || a.CAFile != "":
+		return nil, &usageError{"a key's token file and --ca-file need --server"}
+	}
+	return dial(a.Data, a.As)
 }
 
 // ask connects, has f ask, and disconnects.
@@ -43,11 +61,11 @@ func (a adminFlags) ask(f func(*adminclient.Client) error) error {
 
 // call is ask for who wants to know what an error means before it returns.
 func (a adminFlags) call(f func(*caller) error) error {
-	c, err := dial(a.Data, a.As)
+	c, err := a.dial()
 	if err != nil {
 		return err
 	}
-	defer c.nc.Close()
+	defer c.close()
 	return c.explained(f(c))
 }
 

@@ -17,6 +17,7 @@ import (
 	"github.com/statuswire/statuswire/admin/adminclient"
 	"github.com/statuswire/statuswire/app"
 	"github.com/statuswire/statuswire/internal/auth/keyring"
+	"github.com/statuswire/statuswire/internal/ops/adminrpc"
 	"github.com/statuswire/statuswire/internal/platform/keys"
 	"github.com/statuswire/statuswire/status"
 )
@@ -29,9 +30,11 @@ var errNotAllowed = errors.New("permission denied for key")
 
 // caller is a connection of the command line.
 type caller struct {
-	nc      *nats.Conn
+	nc      *nats.Conn // or remote
+	remote  *adminrpc.Remote
 	client  *adminclient.Client
 	key     string
+	address string                // of nc
 	refused atomic.Pointer[error] // what the server did not let through
 }
 
@@ -50,7 +53,7 @@ func dial(dataDir, key string) (*caller, error) {
 	if err != nil {
 		return nil, err
 	}
-	c := &caller{key: key}
+	c := &caller{key: key, address: endpoints.NATS}
 	nc, err := nats.Connect(endpoints.NATS,
 		nats.Name("statuswire command line"),
 		nats.Nkey(public, pair.Sign),
@@ -68,6 +71,14 @@ func dial(dataDir, key string) (*caller, error) {
 	}
 	return nil, fmt.Errorf("cannot connect to the server for %s at %s (%w): start `statuswire serve --data %s`",
 		dataDir, endpoints.NATS, err, dataDir)
+}
+
+func (c *caller) close() {
+	if c.remote != nil {
+		c.remote.Close()
+		return
+	}
+	c.nc.Close()
 }
 
 // readKey returns the key and the prefix of its inboxes.
@@ -99,6 +110,10 @@ func (c *caller) failed(nc *nats.Conn, _ *nats.Subscription, err error) {
 // explained is err, or what the server refused when that is why.
 func (c *caller) explained(err error) error {
 	refused := c.refused.Load()
+	if errors.Is(err, status.ErrNotGranted) {
+		cause := err
+		refused = &cause
+	}
 	if err == nil || refused == nil || errors.Is(err, errNotAllowed) {
 		return err
 	}

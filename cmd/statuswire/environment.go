@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"os"
 	"reflect"
+	"slices"
 	"strings"
 	"unicode/utf8"
 
@@ -26,11 +27,24 @@ func takeOverVariables(k *kong.Kong) error {
 	})
 }
 
+// applies is false for the variables of a remote server when the command is for a local one:
+// --data on the command line beats STATUSWIRE_SERVER.
+func applies(ctx *kong.Context, name string) bool {
+	given := func(flag string) bool {
+		return slices.ContainsFunc(ctx.Path, func(p *kong.Path) bool { return p.Flag != nil && !p.Resolved && p.Flag.Name == flag })
+	}
+	switch name {
+	case "STATUSWIRE_SERVER", "STATUSWIRE_TOKEN_FILE", "STATUSWIRE_CA_FILE":
+		return given("server") || variable("STATUSWIRE_SERVER") != "" && !given("data")
+	}
+	return true
+}
+
 // resolveVariable supplies a flag that is not on the command line from its variable.
-func resolveVariable(_ *kong.Context, _ *kong.Path, flag *kong.Flag) (any, error) {
+func resolveVariable(ctx *kong.Context, _ *kong.Path, flag *kong.Flag) (any, error) {
 	for _, name := range flag.Envs {
 		value := variable(name)
-		if value == "" {
+		if value == "" || !applies(ctx, name) {
 			continue
 		}
 		// A trial, so that the error names the variable.

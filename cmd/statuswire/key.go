@@ -52,10 +52,6 @@ func (c *keyCreateCommand) Run(ctx context.Context, std streams) error {
 	if c.Bearer {
 		return c.createBearer(ctx, std)
 	}
-	endpoints, err := readEndpoints(c.Data)
-	if err != nil {
-		return err
-	}
 	return c.call(func(caller *caller) error {
 		pair, err := keys.MakeNamed(c.Data, string(name))
 		if errors.Is(err, os.ErrExist) {
@@ -68,8 +64,10 @@ func (c *keyCreateCommand) Run(ctx context.Context, std streams) error {
 		if err != nil {
 			return err
 		}
-		if err := natscli.WriteNamedContext(c.Data, endpoints.NATS, string(name), "Statuswire: "+c.Role+" "+string(name), name.InboxPrefix()); err != nil {
-			return err
+		if caller.nc != nil { // the NATS address of a remote server is not known
+			if err := natscli.WriteNamedContext(c.Data, caller.address, string(name), "Statuswire: "+c.Role+" "+string(name), name.InboxPrefix()); err != nil {
+				return err
+			}
 		}
 		return c.print(std.out, made)
 	})
@@ -119,11 +117,10 @@ func (c *keyCreateCommand) print(out io.Writer, made admin.KeyInfo) error {
 	if c.JSON {
 		return printJSON(out, madeKey{made, file, prefix})
 	}
-	_, err := fmt.Fprintf(out, `created %s: %s
-seed          %s
-inbox prefix  %s
-try           XDG_CONFIG_HOME=%s nats --context %s %s
-`, made.Name, roleText(made), file, prefix, shellQuote(c.Data), made.Name, firstTry(made))
+	_, err := fmt.Fprintf(out, "created %s: %s\nseed          %s\ninbox prefix  %s\n", made.Name, roleText(made), file, prefix)
+	if err == nil && c.Server == "" {
+		_, err = fmt.Fprintf(out, "try           XDG_CONFIG_HOME=%s nats --context %s %s\n", shellQuote(c.Data), made.Name, firstTry(made))
+	}
 	return err
 }
 

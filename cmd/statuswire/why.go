@@ -14,13 +14,14 @@ import (
 )
 
 type whyCommand struct {
-	adminFlags
-	User      userID `placeholder:"ID" help:"User id. Required without a token."`
-	Subject   string `placeholder:"SUBJECT" help:"Subject to check, such as status.c1.engine. Required without a token."`
-	Token     string `placeholder:"TOKEN" help:"Explain why this token is accepted or refused; - reads it from standard input. With --subject, also check that subject for the token's user."`
-	TokenFile string `placeholder:"FILE" help:"Like --token, read from a file."`
-	Queue     string `placeholder:"NAME" help:"Queue group of the subscription."`
-	Action    string `placeholder:"subscribe|publish" enum:",subscribe,publish" default:"" help:"Operation to check. Default: publish for the request subjects edge.… and gateway.…, otherwise subscribe."`
+	serverFlags
+	KeyTokenFile string `env:"STATUSWIRE_TOKEN_FILE" placeholder:"FILE" help:"File with the bearer token of a key, for --server."`
+	User         userID `placeholder:"ID" help:"User id. Required without a token."`
+	Subject      string `placeholder:"SUBJECT" help:"Subject to check, such as status.c1.engine. Required without a token."`
+	Token        string `placeholder:"TOKEN" help:"Explain why this token is accepted or refused; - reads it from standard input. With --subject, also check that subject for the token's user."`
+	TokenFile    string `placeholder:"FILE" help:"Like --token, read from a file. With --server and --user or --token, it stands for --key-token-file."`
+	Queue        string `placeholder:"NAME" help:"Queue group of the subscription."`
+	Action       string `placeholder:"subscribe|publish" enum:",subscribe,publish" default:"" help:"Operation to check. Default: publish for the request subjects edge.… and gateway.…, otherwise subscribe."`
 }
 
 func (c *whyCommand) checkFlags() error {
@@ -56,6 +57,12 @@ func (c *whyCommand) explain(ctx context.Context, client *adminclient.Client, to
 
 // Run explains what the server would decide now.
 func (c *whyCommand) Run(ctx context.Context, std streams) (err error) {
+	if c.Server != "" && c.TokenFile != "" && (c.User != "" || c.Token != "") {
+		c.KeyTokenFile, c.TokenFile = c.TokenFile, ""
+	}
+	if c.Server != "" && c.TokenFile != "" && c.KeyTokenFile == "" {
+		return &usageError{"--token-file is the user's token here: name the key's token with --key-token-file, or add --user"}
+	}
 	if err := c.checkFlags(); err != nil {
 		return &usageError{err.Error() + " (`statuswire --help` shows the commands)"}
 	}
@@ -65,7 +72,7 @@ func (c *whyCommand) Run(ctx context.Context, std streams) (err error) {
 			return err
 		}
 	}
-	return c.ask(func(client *adminclient.Client) error {
+	return adminFlags{c.serverFlags, c.KeyTokenFile}.ask(func(client *adminclient.Client) error {
 		x, err := c.explain(ctx, client, token)
 		if err != nil {
 			return err

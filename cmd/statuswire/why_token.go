@@ -29,6 +29,11 @@ func (c *whyCommand) readToken(stdin io.Reader) (string, error) {
 		defer f.Close()
 		in = f
 	}
+	return readPastedToken(in)
+}
+
+// readPastedToken reads a token as people save it: in any encoding, with quotes or "Bearer".
+func readPastedToken(in io.Reader) (string, error) {
 	const most = 2 * identity.MaxTokenBytes
 	data, err := io.ReadAll(io.LimitReader(textenc.NewReader(in), most+1))
 	switch {

@@ -8,6 +8,7 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
+	"net/http"
 	"strconv"
 	"strings"
 	"time"
@@ -30,6 +31,15 @@ type Caller struct {
 	Name string
 	// InboxPrefix begins the reply subjects. Default: the connection's prefix.
 	InboxPrefix string
+	// Remote, if set, carries the requests over HTTP instead, and the other fields are unused.
+	Remote *Remote
+}
+
+func (c Caller) maxPayload() int64 {
+	if c.Remote != nil {
+		return c.Remote.maxPayload
+	}
+	return c.Conn.MaxPayload()
 }
 
 // Call sends request as JSON to admin.<subject> and decodes the reply into answer. An error
@@ -49,7 +59,10 @@ func (c Caller) send(ctx context.Context, subject string, body []byte, answer an
 		ctx, cancel = context.WithTimeout(ctx, clientTimeout)
 		defer cancel()
 	}
-	m, err := c.request(ctx, "admin."+subject+"."+c.Name, body)
+	reply, err := c.exchange(ctx, subject, body)
+	if refused := (*status.Error)(nil); errors.As(err, &refused) {
+		return refused
+	}
 	if errors.Is(err, nats.ErrNoResponders) {
 		return ErrNoService
 	}
@@ -59,13 +72,24 @@ func (c Caller) send(ctx context.Context, subject string, body []byte, answer an
 	if err != nil {
 		return fmt.Errorf("admin.%s: %w", subject, err)
 	}
-	if code := m.Header.Get(micro.ErrorCodeHeader); code != "" {
-		return refusal(code, m)
-	}
-	if err := json.Unmarshal(m.Data, answer); err != nil {
+	if err := json.Unmarshal(reply, answer); err != nil {
 		return fmt.Errorf("admin.%s: invalid reply: %w", subject, err)
 	}
 	return nil
+}
+
+func (c Caller) exchange(ctx context.Context, subject string, body []byte) ([]byte, error) {
+	if c.Remote != nil {
+		return c.Remote.exchange(ctx, http.MethodPost, "/rpc/"+subject, body)
+	}
+	m, err := c.request(ctx, "admin."+subject+"."+c.Name, body)
+	if err != nil {
+		return nil, err
+	}
+	if code := m.Header.Get(micro.ErrorCodeHeader); code != "" {
+		return nil, refusal(code, m)
+	}
+	return m.Data, nil
 }
 
 func (c Caller) request(ctx context.Context, subject string, body []byte) (*nats.Msg, error) {

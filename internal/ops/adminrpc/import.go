@@ -37,7 +37,7 @@ type (
 // Import implements adminclient.Client.Import; R is admin.ImportResponse.
 func Import[R ~importResult[E], E ~lineError](ctx context.Context, c Caller, r io.Reader, progress func(R)) (R, error) {
 	i := importing[R, E]{caller: c, progress: progress}
-	file, err := importfile.Read(r, int(c.Conn.MaxPayload()), func(record importfile.Record) error {
+	file, err := importfile.Read(r, int(c.maxPayload()), func(record importfile.Record) error {
 		if record.Err != nil {
 			return i.fail(ctx, record)
 		}
@@ -64,7 +64,7 @@ type importing[R ~importResult[E], E ~lineError] struct {
 
 // add takes the next conversation, and first sends those before it if it does not fit.
 func (i *importing[R, E]) add(ctx context.Context, record importfile.Record) error {
-	most := min(int(i.caller.Conn.MaxPayload()/2), chunkBytes)
+	most := min(int(i.caller.maxPayload()/2), chunkBytes)
 	if len(i.chunk)+len(record.JSON) > most || len(i.lines) == chunkLines {
 		if err := i.flush(ctx); err != nil {
 			return err
@@ -84,7 +84,7 @@ func (i *importing[R, E]) fail(ctx context.Context, record importfile.Record) er
 	}
 	why := status.ErrBadRequest.Withf("%v", record.Err)
 	if errors.Is(record.Err, importfile.ErrTooLong) {
-		why = status.ErrBadRequest.Withf("the conversation has more than %d bytes, which is the server's max_payload", i.caller.Conn.MaxPayload())
+		why = status.ErrBadRequest.Withf("the conversation has more than %d bytes, which is the server's max_payload", i.caller.maxPayload())
 	}
 	i.sum.Lines = record.Line
 	i.sum.Failed++

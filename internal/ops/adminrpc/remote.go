@@ -1,0 +1,112 @@
+package adminrpc
+
+import (
+	"bytes"
+	"context"
+	"crypto/x509"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"io"
+	"net/http"
+	"net/url"
+	"strings"
+	"time"
+
+	"github.com/statuswire/statuswire/internal/platform/httpclient"
+	"github.com/statuswire/statuswire/status"
+)
+
+const (
+	apiPath = "/v1/admin"
+	// greetTimeout bounds the first request, which includes connecting.
+	greetTimeout = 10 * time.Second
+	// maxReplyBytes is the highest max_payload that NATS recommends.
+	maxReplyBytes = 64 << 20
+)
+
+// Remote is a server's admin HTTP API, used with one key's token. Safe for concurrent use.
+type Remote struct {
+	base, token string
+	client      *http.Client
+	maxPayload  int64
+}
+
+// ParseServer reads the URL of an admin listener. It may have a path, for a reverse proxy, and
+// may end with /v1/admin. The error does not quote it.
+func ParseServer(address string) (*url.URL, error) {
+	u, err := url.Parse(address)
+	switch {
+	case err != nil || u.Scheme != "http" && u.Scheme != "https" || u.Hostname() == "":
+		return nil, errors.New("use the http:// or https:// URL of the admin listener, such as http://127.0.0.1:8081")
+	case u.User != nil || u.RawQuery != "" || u.ForceQuery || u.Fragment != "":
+		return nil, errors.New("the URL must not have credentials, a query or a fragment")
+	}
+	u.Path, u.RawPath = strings.TrimSuffix(strings.TrimRight(u.Path, "/"), apiPath), ""
+	return u, nil
+}
+
+// Connect checks that the server, a result of ParseServer, accepts the token. Nil roots are
+// the system's. The caller closes the Remote.
+func Connect(ctx context.Context, server *url.URL, token string, roots *x509.CertPool) (*Remote, error) {
+	r := &Remote{base: server.String() + apiPath, token: token, client: httpclient.NewClient(roots, 1)}
+	ctx, cancel := context.WithTimeout(ctx, greetTimeout)
+	defer cancel()
+	var me struct {
+		MaxPayload int64 `json:"max_payload"`
+	}
+	body, err := r.exchange(ctx, http.MethodGet, "/whoami", nil)
+	if err == nil && (json.Unmarshal(body, &me) != nil || me.MaxPayload <= 0) {
+		err = ErrNotAdminAPI
+	}
+	if err != nil {
+		r.Close()
+		return nil, err
+	}
+	r.maxPayload = me.MaxPayload
+	return r, nil
+}
+
+// ErrNotAdminAPI is a reply from something else, such as the public listener or a proxy.
+var ErrNotAdminAPI = errors.New("the reply is not from the admin API")
+
+// Close closes the idle connection.
+func (r *Remote) Close() { r.client.CloseIdleConnections() }
+
+// Do sends a request to a path below /v1/admin. The caller closes the reply's body. An error
+// reply is returned as a *status.Error, or as ErrNotAdminAPI.
+func (r *Remote) Do(ctx context.Context, method, path, contentType string, body io.Reader, size int64) (io.ReadCloser, error) {
+	request, err := http.NewRequestWithContext(ctx, method, r.base+path, nil)
+	if err != nil {
+		return nil, httpclient.Cause(err)
+	}
+	request.Header.Set("Authorization", "Bearer "+r.token)
+	if size > 0 {
+		request.Body, request.ContentLength = io.NopCloser(body), size
+		request.Header.Set("Content-Type", contentType)
+	}
+	response, err := r.client.Do(request)
+	if err != nil {
+		return nil, httpclient.Cause(err)
+	}
+	if response.StatusCode/100 == 2 {
+		return response.Body, nil
+	}
+	defer response.Body.Close()
+	var reply struct {
+		Error *status.Error `json:"error"`
+	}
+	if json.NewDecoder(io.LimitReader(response.Body, 64<<10)).Decode(&reply) != nil || reply.Error == nil || reply.Error.ErrCode == 0 {
+		return nil, fmt.Errorf("%w: HTTP status %d", ErrNotAdminAPI, response.StatusCode)
+	}
+	return nil, reply.Error
+}
+
+func (r *Remote) exchange(ctx context.Context, method, path string, body []byte) ([]byte, error) {
+	reply, err := r.Do(ctx, method, path, "application/json", bytes.NewReader(body), int64(len(body)))
+	if err != nil {
+		return nil, err
+	}
+	defer reply.Close()
+	return io.ReadAll(io.LimitReader(reply, maxReplyBytes))
+}

@@ -1,0 +1,74 @@
+package backup
+
+import (
+	"context"
+	"fmt"
+	"io"
+	"net/http"
+	"strconv"
+	"sync"
+
+	"github.com/statuswire/statuswire/internal/ops/adminrpc"
+)
+
+// RemoteClient is Client over the admin HTTP API. Its progress has no stream names.
+type RemoteClient struct{ Remote *adminrpc.Remote }
+
+// Take writes a whole backup to w.
+func (c RemoteClient) Take(ctx context.Context, w io.Writer, say Progress) error {
+	file, err := c.Remote.Do(ctx, http.MethodGet, "/backup", "", nil, 0)
+	if err != nil {
+		return err
+	}
+	defer file.Close()
+	if _, err := io.Copy(w, &counted{r: file, say: say}); err != nil {
+		return fmt.Errorf("the download did not finish: %w", err)
+	}
+	return nil
+}
+
+// Restore is Client.Restore.
+func (c RemoteClient) Restore(ctx context.Context, r io.Reader, bytes int64, replace bool, say Progress) error {
+	file := &counted{r: r, say: say}
+	reply, err := c.Remote.Do(ctx, http.MethodPost, "/restore?replace="+strconv.FormatBool(replace), "application/octet-stream", file, bytes)
+	sent := file.stop()
+	switch {
+	case err == nil:
+		return reply.Close()
+	case ctx.Err() == nil:
+		return err
+	case sent < bytes:
+		return ErrNotBegun
+	}
+	return ErrGoesOn
+}
+
+// counted reports how much has been read.
+type counted struct {
+	r   io.Reader
+	say Progress
+
+	mu      sync.Mutex // net/http may still read a request's body after the reply
+	bytes   int64
+	stopped bool
+}
+
+func (c *counted) Read(p []byte) (int, error) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	if c.stopped {
+		return 0, io.ErrClosedPipe
+	}
+	n, err := c.r.Read(p)
+	c.bytes += int64(n)
+	c.say("", c.bytes)
+	return n, err
+}
+
+// stop fails further reads and returns the total.
+func (c *counted) stop() int64 {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	c.stopped = true
+	return c.bytes
+}
