@@ -116,7 +116,7 @@ func WriteToken(keysDir, name, token string) error {
 	if err := os.MkdirAll(keysDir, 0o700); err != nil {
 		return fmt.Errorf("cannot create the keys directory: %w", err)
 	}
-	return write(TokenFile(keysDir, name), []byte(token))
+	return writeThrough(TokenFile(keysDir, name), []byte(token), os.Rename)
 }
 
 // WriteMissingTokens writes the token files that a keys directory lacks.

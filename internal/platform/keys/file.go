@@ -124,6 +124,16 @@ func checkDir(dir string) error {
 // write makes the file in one step, so that a crash leaves either no key or a
 // whole one. A file that exists is kept.
 func write(path string, text []byte) error {
+	return writeThrough(path, text, func(tmp, path string) error {
+		if err := os.Link(tmp, path); err == nil || errors.Is(err, fs.ErrExist) {
+			return nil
+		}
+		return os.Rename(tmp, path) // a file system without hard links
+	})
+}
+
+// writeThrough writes a temporary file, which place then puts at path.
+func writeThrough(path string, text []byte, place func(tmp, path string) error) error {
 	tmp, err := os.CreateTemp(filepath.Dir(path), "."+filepath.Base(path)+"-*") // CreateTemp makes it 0600
 	if err != nil {
 		return fmt.Errorf("cannot write a key: %w", err)
@@ -137,11 +147,7 @@ func write(path string, text []byte) error {
 		err = closeErr
 	}
 	if err == nil {
-		if err = os.Link(tmp.Name(), path); errors.Is(err, fs.ErrExist) {
-			return nil
-		} else if err != nil { // a file system without hard links
-			err = os.Rename(tmp.Name(), path)
-		}
+		err = place(tmp.Name(), path)
 	}
 	if err != nil {
 		return fmt.Errorf("cannot write a key: %w", err)
