@@ -67,7 +67,7 @@ var roles = []struct {
 }{
 	{"boss", []string{"--role", "operator"}, []string{
 		"pub admin.conversation.list.$me", "pub admin.conversation.show.$me", "pub admin.session.list.$me", "pub admin.why.$me", "pub admin.key.list.$me",
-		"pub admin.conversation.create.$me", "pub admin.conversation.delete.$me", "pub admin.session.kick.$me", "pub admin.key.create.$me", "pub admin.key.end.$me",
+		"pub admin.conversation.create.$me", "pub admin.conversation.delete.$me", "pub admin.session.kick.$me", "pub admin.key.create.$me", "pub admin.key.end.$me", "pub admin.key.rotate.$me",
 		"pub edge.c1.join", "pub edge.c1.history",
 		"pub $JS.API.STREAM.INFO.STATUS", "pub $JS.API.STREAM.INFO.AUDIT", "pub $SRV.PING",
 		"sub status.>", "sub status.*.*", "sub status.*.engine", "sub status.c1.engine", "sub presence.c1", "sub audit.>", "sub _INBOX_key.boss.x",
@@ -77,6 +77,10 @@ var roles = []struct {
 		"pub edge.c1.join", "pub edge.c1.history",
 		"pub $JS.API.STREAM.INFO.STATUS", "pub $JS.API.STREAM.INFO.AUDIT", "pub $SRV.PING",
 		"sub status.>", "sub status.*.*", "sub status.*.engine", "sub status.c1.engine", "sub presence.c1", "sub audit.>", "sub _INBOX_key.eye.x",
+	}},
+	{"backend", []string{"--role", "manager"}, []string{
+		"pub admin.conversation.list.$me", "pub admin.conversation.show.$me", "pub admin.conversation.create.$me", "pub admin.conversation.delete.$me",
+		"sub _INBOX_key.backend.x",
 	}},
 	{"ci", []string{"--role", "service"}, []string{
 		"pub status.c1.engine", "pub status.c1.tool", "sub status.c1.engine", "sub status.*.engine", "sub status.*.*", "sub presence.c1", "sub _INBOX_key.ci.x",
@@ -345,7 +349,7 @@ func TestTheSeedIsMadeOnceAndStays(t *testing.T) {
 	for _, e := range entries {
 		names = append(names, e.Name())
 	}
-	if got, want := fmt.Sprint(names), "[ci.nk.away issuer.nk operator.nk service.nk system.nk token.secret xkey.nk]"; got != want {
+	if got, want := fmt.Sprint(names), "[ci.nk.away issuer.nk operator.nk operator.token service.nk service.token system.nk token.secret xkey.nk]"; got != want {
 		t.Errorf("in DIR/keys there are %s, want %s", got, want)
 	}
 	after, err := os.ReadFile(made.File + ".away")
