@@ -50,7 +50,7 @@ export class Adopted implements Source {
   }
 
   probe(): Promise<boolean> {
-    if (this.#wire === undefined) return Promise.resolve(false);
+    if (!this.#wire) return Promise.resolve(false);
     return within(this.#wire.flush(), patienceMillis, () => new Error("late")).then(() => true, () => false);
   }
 
@@ -71,7 +71,7 @@ export class Adopted implements Source {
   }
 
   #down(cause?: Error): void {
-    if (this.#wire === undefined) return;
+    if (!this.#wire) return;
     const error = lost(cause);
     this.#wire.end(error);
     this.#wire = undefined;
@@ -123,7 +123,7 @@ class CoreWire implements Wire {
   /** An error of the connection: of a request, perhaps. */
   refused(text: string): void {
     const refused = refusedSubject(text);
-    if (refused?.isRequest === true) this.#inbox.end(permissionError(text), refused.subject);
+    if (refused?.isRequest) this.#inbox.end(permissionError(text), refused.subject);
   }
 
   /** Leaves nothing behind: nats-core would subscribe again by itself. */

@@ -82,7 +82,7 @@ export class Change implements Listener {
   async #check(): Promise<void> {
     const { link, requests } = this.#context;
     const { wire } = link;
-    if (wire === undefined) return;
+    if (!wire) return;
     try {
       await join(requests, wire, this.#conversation, this.categories);
       this.#unchecked = false;

@@ -2,6 +2,7 @@
 // comes from JSON, or from pages without types. What is wrong is a RequestError.
 
 import { type ErrorKind, RequestError } from "./errors.ts";
+import { fieldsOf, priorities } from "./status.ts";
 
 export function bad(message: string, kind: ErrorKind = "bad_request"): never {
   throw new RequestError(kind, message);
@@ -34,6 +35,10 @@ export function checkSignal(signal: AbortSignal | undefined): void {
   check("signal", signal ?? undefined, typeof signal?.aborted === "boolean", "an AbortSignal");
 }
 
+export function checkPriority(minPriority: string | undefined): void {
+  check("minPriority", minPriority, priorities.includes(minPriority ?? ""), `one of ${priorities.join(", ")}`);
+}
+
 /** Returns the names without duplicates, or undefined for all categories, which an empty list means too. */
 export function checkCategories(names: readonly string[] | undefined): readonly string[] | undefined {
   check("categories", names ?? undefined, Array.isArray(names), "an array of names");
@@ -46,7 +51,7 @@ export function checkCategories(names: readonly string[] | undefined): readonly 
 
 /** The `place` of a subscription, as it was or as JSON has kept it. */
 export function checkPlace(name: string, place: unknown): void {
-  const { epoch, after, seen } = (typeof place === "object" && place !== null ? place : {}) as Readonly<Record<string, unknown>>;
+  const { epoch, after, seen } = fieldsOf(place);
   const isEpoch = epoch === undefined || typeof epoch === "string";
   const isSeen = typeof seen === "object" && seen !== null && Object.values(seen).every(isSequence);
   check(name, place, isEpoch && isSequence(after) && isSeen, "the `place` of a subscription");

@@ -15,12 +15,13 @@ import { type ClientEvent, type ClientState, Listeners } from "./events.ts";
 import { Feeds } from "./feeds.ts";
 import { type HistoryOptions, readHistory } from "./history.ts";
 import { join, type Welcome } from "./join.ts";
+import { type LatestFeed, type LatestOptions, LatestWatch } from "./latest.ts";
 import { type Attached, Link, type Source } from "./link.ts";
 import { type ClientOptions, type ConnectOptions, settingsOf } from "./options.ts";
 import { Pacer } from "./pacer.ts";
 import { Renewal } from "./renewal.ts";
 import { Requests } from "./request.ts";
-import { isConversationId, isObject, type Metadata, type Status } from "./status.ts";
+import { fieldsOf, isConversationId, type Metadata, type Status } from "./status.ts";
 import { StatusSubscription, type SubscribeOptions, type Subscription } from "./subscription.ts";
 import { type Presence, type PresenceOptions, PresenceWatch } from "./watch.ts";
 
@@ -44,6 +45,9 @@ export interface Client extends AsyncDisposable {
   on(listener: (event: ClientEvent) => void): () => void;
   /** A conversation by its id, whose statuses have such metadata. Nothing is sent yet. */
   conversation<M = Metadata>(id: string): Conversation<M>;
+  /** The latest status of each of the user's conversations, including later ones. Resolves with the initial state. */
+  latest<M = Metadata>(options?: LatestOptions<M>): Promise<LatestFeed<M>>;
+  latest<M = Metadata>(categories: readonly string[] | undefined, options?: LatestOptions<M>): Promise<LatestFeed<M>>;
   /** Asks the server what this connection is subscribed to, and what is left of its limits. */
   subscriptions(): Promise<Usage>;
   /**
@@ -144,6 +148,10 @@ function begin(context: Context, source: Source): Client {
       return events.add(listener);
     },
     conversation: <M>(id: string) => conversationOf(context, Number.isInteger(id) ? `${id}` : id) as Conversation<M>,
+    latest: ((first?: readonly string[] | LatestOptions, second?: LatestOptions) => {
+      const options = isOptions(first) ? { ...first, ...second } : { categories: first, ...second };
+      return begun(() => new LatestWatch(context, options), options);
+    }) as Client["latest"],
     subscriptions: () => usage(context),
     probe: () => source.probe(),
     close,
@@ -167,7 +175,7 @@ function conversationOf(context: Context, id: string): Conversation {
 }
 
 /** What is neither these nor a list is a list that is wrong. */
-const isOptions = (first: readonly string[] | SubscribeOptions | undefined): first is SubscribeOptions => typeof first === "object" && !Array.isArray(first);
+const isOptions = <T extends object>(first: readonly string[] | T | undefined): first is T => typeof first === "object" && !Array.isArray(first);
 
 /** Makes it, and waits until it has begun. */
 function begun<T>(make: () => { start(): Promise<T> }, { signal }: { readonly signal?: AbortSignal }): Promise<T> {
@@ -175,11 +183,10 @@ function begun<T>(make: () => { start(): Promise<T> }, { signal }: { readonly si
 }
 
 async function usage(context: Context): Promise<Usage> {
-  const answer = await ask(context, "gateway.subscriptions");
-  const { subscriptions, limits } = isObject(answer) ? answer : {};
+  const { subscriptions, limits } = fieldsOf(await ask(context, "gateway.subscriptions"));
   return {
     subscriptions: Array.isArray(subscriptions) ? (subscriptions as Usage["subscriptions"]) : [],
-    limits: isObject(limits) ? (limits as Usage["limits"]) : {},
+    limits: fieldsOf(limits) as Usage["limits"],
   };
 }
 

@@ -44,7 +44,7 @@ export function retryMillis(attempt: number, retryAfterMillis: number | undefine
 export async function connection({ link, settings }: Context, signal?: AbortSignal): Promise<Wire> {
   throwIfAborted(signal);
   link.throwIfClosed();
-  if (link.wire !== undefined) return link.wire;
+  if (link.wire) return link.wire;
   return link.next(settings.timeoutMillis, signal);
 }
 

@@ -34,7 +34,7 @@ export function reasonOf(signal: AbortSignal): unknown {
 
 /** Throws the reason of a signal that went off. */
 export function throwIfAborted(signal: AbortSignal | undefined): void {
-  if (signal?.aborted === true) throw reasonOf(signal);
+  if (signal?.aborted) throw reasonOf(signal);
 }
 
 /** The promise's outcome, or a rejection with the signal's reason when that comes first. */
@@ -72,7 +72,7 @@ export async function within<T>(promise: Promise<T>, millis: number, late: () =>
 export function leavingQuietly<T>(promise: Promise<T>, signal: AbortSignal | undefined): Promise<T> {
   const outcome = new Promise<T>((resolve, reject) => {
     promise.then(resolve, (error: unknown) => {
-      if (signal?.aborted === true || error instanceof ClosedError) outcome.catch(() => {});
+      if (signal?.aborted || error instanceof ClosedError) outcome.catch(() => {});
       reject(error);
     });
   });

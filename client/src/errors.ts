@@ -91,12 +91,12 @@ export interface ErrorDetails {
 /** Every error of this package. */
 export class StatuswireError extends Error {
   override name = "StatuswireError";
-  readonly kind: ErrorKind;
-  readonly retryable: boolean;
-  readonly retryAfterMillis: number | undefined;
-  readonly errCode: number | undefined;
+  declare readonly kind: ErrorKind;
+  declare readonly retryable: boolean;
+  declare readonly retryAfterMillis: number | undefined;
+  declare readonly errCode: number | undefined;
   /** The server's code (docs/reference/errors.md). Undefined for an error of the client, a reply with only `errCode`, or an older server. */
-  readonly code: string | undefined;
+  declare readonly code: string | undefined;
 
   constructor(kind: ErrorKind, message: string, details: ErrorDetails = {}) {
     super(message, details.cause === undefined ? undefined : { cause: details.cause });
@@ -121,7 +121,7 @@ export class AuthenticationError extends StatuswireError {
 /** A limit of the server was hit. */
 export class LimitError extends StatuswireError {
   override name = "LimitError";
-  readonly limit: LimitName;
+  declare readonly limit: LimitName;
 
   constructor(limit: LimitName, message: string, details: ErrorDetails = {}) {
     super("limited", message, { retryable: true, ...details });
@@ -147,7 +147,7 @@ export class UnavailableError extends StatuswireError {
 export class ConnectionError extends StatuswireError {
   override name = "ConnectionError";
   /** Close code of the WebSocket, if it came to that. */
-  readonly closeCode: number | undefined;
+  declare readonly closeCode: number | undefined;
 
   constructor(kind: ErrorKind, message: string, details: ErrorDetails & { closeCode?: number | undefined } = {}) {
     super(kind, message, { retryable: true, ...details });

@@ -33,7 +33,7 @@ interface Feed {
 /** How long it lingers after somebody has come or gone. */
 const lingerMillis = 2_500;
 
-/** The categories that a connection may have, as the server is shipped: what lingers must not take another's place. */
+/** The categories that a connection may have on an older server: what lingers must not take another's place. */
 const roomy = 10;
 
 /** When a SUB that the wildcard stands in for is tried again, unless the server says it. */
@@ -59,7 +59,7 @@ export class Feeds {
     const feed = this.#feeds.get(subject) ?? { listeners: new Set(), unsubscribe: undefined, ready: false };
     this.#feeds.set(subject, feed);
     feed.listeners.add(listener);
-    if (this.#timer !== undefined) this.#tidyLater();
+    if (this.#timer) this.#tidyLater();
     if (!this.#isHeard(subject)) {
       void this.#work();
       return;
@@ -73,8 +73,8 @@ export class Feeds {
   /** Listens no longer. */
   leave(subject: string, listener: Listener): void {
     const feed = this.#feeds.get(subject);
-    if (feed?.listeners.delete(listener) !== true || feed.listeners.size > 0) return;
-    if (feed.unsubscribe === undefined) this.#feeds.delete(subject);
+    if (!feed?.listeners.delete(listener) || feed.listeners.size > 0) return;
+    if (!feed.unsubscribe) this.#feeds.delete(subject);
     else this.#tidyLater();
   }
 
@@ -104,7 +104,7 @@ export class Feeds {
         await Promise.resolve(); // those of one script go out together
         this.#again = false;
         const wire = this.#wire;
-        if (wire === undefined) return;
+        if (!wire) return;
         if (this.#isTidying || this.#isCrowded()) await this.#tidy(wire);
         await this.#subscribe(wire, (subject) => !this.#isHeard(subject));
       }
@@ -116,7 +116,7 @@ export class Feeds {
   async #subscribe(wire: Wire, isMissing: (subject: string) => boolean): Promise<void> {
     const sent = new Map<string, Feed>();
     for (const [subject, feed] of this.#feeds) {
-      if (feed.unsubscribe !== undefined || feed.listeners.size === 0 || !isMissing(subject)) continue;
+      if (feed.unsubscribe || feed.listeners.size === 0 || !isMissing(subject)) continue;
       await this.#pacer.take();
       if (wire !== this.#wire || wire.isClosed) return;
       if (this.#feeds.get(subject) !== feed) continue; // left meanwhile
@@ -137,7 +137,7 @@ export class Feeds {
         if (!isCurrent()) return;
         for (const listener of [...feed.listeners]) listener.message(message);
         const served = this.#feeds.get(message.subject);
-        if (served === undefined || served === feed || served.ready) return;
+        if (!served || served === feed || served.ready) return;
         for (const listener of [...served.listeners]) listener.message(message);
       },
       (error) => {
@@ -148,7 +148,7 @@ export class Feeds {
 
   /** Those who were not heard before are now; of a wildcard also who came while it was on its way. */
   #tellReady(sent: ReadonlyMap<string, Feed>): void {
-    const begun = [...sent].filter(([subject, feed]) => this.#feeds.get(subject) === feed && feed.unsubscribe !== undefined); // not refused or left meanwhile
+    const begun = [...sent].filter(([subject, feed]) => this.#feeds.get(subject) === feed && feed.unsubscribe); // not refused or left meanwhile
     const heard = begun.filter(([subject]) => !this.#isHeard(subject)).flatMap((one) => [one, ...this.#servedBy(one[0])]);
     for (const [, feed] of begun) feed.ready = true;
     for (const [subject, { listeners }] of heard) for (const listener of [...listeners]) listener.ready(subject);
@@ -186,7 +186,7 @@ export class Feeds {
   /** Who has no SUB, as this one does. */
   #servedBy(wildcard: string): [string, Feed][] {
     const prefix = wildcard.slice(0, -1);
-    const isServed = ([subject, feed]: [string, Feed]): boolean => subject.startsWith(prefix) && subject !== wildcard && feed.unsubscribe === undefined;
+    const isServed = ([subject, feed]: [string, Feed]): boolean => subject.startsWith(prefix) && subject !== wildcard && !feed.unsubscribe;
     return wildcard.endsWith(".*") ? [...this.#feeds].filter(isServed) : [];
   }
 
@@ -203,7 +203,7 @@ export class Feeds {
 
   #tidyLater(millis = lingerMillis): void {
     this.#stopTimer();
-    if (this.#wire === undefined) return;
+    if (!this.#wire) return;
     this.#timer = setTimeout(() => {
       this.#timer = undefined;
       this.#isTidying = true;

@@ -45,6 +45,11 @@ export class Handover {
     callSafely(() => onStatus(status));
   }
 
+  /** Moves the place past a status that is filtered out, unless earlier ones wait to be taken. */
+  skipped(status: Status): void {
+    if (this.#queue.isEmpty) this.#note({ status });
+  }
+
   truncated(truncation: Truncation): void {
     this.#inTurn({ truncation });
   }
@@ -73,7 +78,7 @@ export class Handover {
   async *#values(taken: () => void): AsyncGenerator<Status, void, void> {
     for (;;) {
       const entry = await this.#queue.take();
-      if (entry === undefined) return;
+      if (!entry) return;
       this.#note(entry);
       if (!("status" in entry)) continue;
       taken();

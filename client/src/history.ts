@@ -1,14 +1,14 @@
 // The history of a conversation, page by page, as it is taken.
 
 import { againOf, connection, type Context, retryMillis } from "./context.ts";
-import { check, checkCallbacks, checkCategories, checkPlace, checkSignal, isSequence } from "./checks.ts";
+import { check, checkCallbacks, checkCategories, checkPlace, checkPriority, checkSignal, isSequence } from "./checks.ts";
 import { pause, throwIfAborted, unlessAborted } from "./deferred.ts";
 import { StatuswireError } from "./errors.ts";
 import { callSafely, type Truncation } from "./events.ts";
 import { leavable } from "./iterator.ts";
 import type { Place } from "./recovery.ts";
 import type { Page, PageQuery } from "./request.ts";
-import { priorities, type Priority, type Status } from "./status.ts";
+import type { Priority, Status } from "./status.ts";
 
 export interface HistoryOptions {
   /** Of these categories; all if it is left out or empty. */
@@ -75,7 +75,7 @@ async function* readPages(context: Context, conversation: string, options: Histo
 function checkOptions({ after, since, maxAgeMillis, last, minPriority, limit, onTruncated, signal }: HistoryOptions): void {
   if (!isSequence(after)) checkPlace("after", after);
   check("since", since, !Number.isNaN(since?.getTime?.() ?? NaN), "a valid Date");
-  check("minPriority", minPriority, priorities.includes(minPriority ?? ""), `one of ${priorities.join(", ")}`);
+  checkPriority(minPriority);
   check("limit", limit, limit === Infinity || isSequence(limit), "a non-negative integer");
   check("last", last, isSequence(last), "a non-negative integer");
   check("maxAgeMillis", maxAgeMillis, isSequence(maxAgeMillis) && maxAgeMillis > 0, "a positive integer");

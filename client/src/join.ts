@@ -5,7 +5,7 @@ import { RequestError, UnavailableError } from "./errors.ts";
 import type { Wire } from "./nats/wire.ts";
 import { type Member, readMembers } from "./presence.ts";
 import type { Requests } from "./request.ts";
-import { isObject, readStatus, type Status } from "./status.ts";
+import { fieldsOf, readStatus, type Status } from "./status.ts";
 
 /** What the server says of a conversation. */
 export interface Welcome {
@@ -52,8 +52,7 @@ export async function join(requests: Requests, wire: Wire, conversation: string,
   const unknown = categories.find((name) => !welcome.categories.includes(name));
   if (unknown !== undefined) bad(`conversation ${JSON.stringify(conversation)} has no category ${JSON.stringify(unknown)}: it has ${welcome.categories.join(", ")}`, "bad_category");
   const missing = leftOut.filter(({ category }) => categories.length === 0 || categories.includes(category));
-  const [first] = missing;
-  if (first === undefined) return missing.length < leftOut.length ? { ...welcome, snapshot: { ...welcome.snapshot, truncated: false } } : welcome;
+  if (missing.length === 0) return missing.length < leftOut.length ? { ...welcome, snapshot: { ...welcome.snapshot, truncated: false } } : welcome;
   const place = {
     epoch: welcome.epoch,
     after: Math.min(...missing.map(({ sequence }) => sequence)) - 1,
@@ -80,33 +79,31 @@ export function completed(welcome: Welcome, missing: readonly LeftOut[], statuse
 
 /** Reads the answer; throws an UnavailableError for what is none. */
 export function readJoined(answer: unknown): Joined {
-  const { conversation, categories, limits, presence, presence_truncated, epoch, snapshot } = isObject(answer) ? answer : {};
-  const upTo = isObject(snapshot) ? snapshot.up_to_seq : undefined;
+  const { conversation, categories, limits, presence, presence_truncated, epoch, snapshot } = fieldsOf(answer);
+  const { up_to_seq: upTo, statuses: stored, left_out: missing, truncated } = fieldsOf(snapshot);
   if (typeof conversation !== "string" || !isSequence(upTo)) throw new UnavailableError("unavailable", "invalid join reply from the server");
-  const stored: unknown = isObject(snapshot) ? snapshot.statuses : undefined;
-  const missing: unknown = isObject(snapshot) ? snapshot.left_out : undefined;
   return {
     conversation,
     categories: Array.isArray(categories) ? categories.filter((name) => typeof name === "string") : [],
-    limits: isObject(limits) ? Object.fromEntries(Object.entries(limits).filter((entry): entry is [string, number] => typeof entry[1] === "number")) : {},
+    limits: Object.fromEntries(Object.entries(fieldsOf(limits)).filter((entry): entry is [string, number] => typeof entry[1] === "number")),
     members: readMembers(presence),
     membersTruncated: presence_truncated === true,
     epoch: typeof epoch === "string" ? epoch : undefined,
     snapshot: {
       upTo,
       statuses: Array.isArray(stored) ? stored.flatMap(readStored).sort((a, b) => a.sequence - b.sequence) : [],
-      truncated: isObject(snapshot) && snapshot.truncated === true,
+      truncated: truncated === true,
     },
     leftOut: Array.isArray(missing) ? missing.flatMap(readLeftOut) : [],
   };
 }
 
 function readLeftOut(missing: unknown): LeftOut[] {
-  if (!isObject(missing) || typeof missing.category !== "string" || !isSequence(missing.seq)) return [];
-  return [{ category: missing.category, sequence: missing.seq }];
+  const { category, seq } = fieldsOf(missing);
+  return typeof category === "string" && isSequence(seq) ? [{ category, sequence: seq }] : [];
 }
 
 function readStored(stored: unknown): Status[] {
-  if (!isObject(stored) || typeof stored.subject !== "string" || !isSequence(stored.seq)) return [];
-  return [readStatus(stored.subject, stored.seq, stored.status, {}, { snapshot: true })];
+  const { subject, seq, status } = fieldsOf(stored);
+  return typeof subject === "string" && isSequence(seq) ? [readStatus(subject, seq, status, {}, { snapshot: true })] : [];
 }

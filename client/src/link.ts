@@ -34,7 +34,7 @@ export class Link {
   readonly #attached: Attached[] = [];
   readonly #closed = deferred<StatuswireError | undefined>();
   readonly #ending = new AbortController();
-  readonly #waiting: Deferred<Wire>[] = [];
+  readonly #waiting = new Set<Deferred<Wire>>();
   readonly #offline = new ConnectionError("offline", "this device has no network");
   #coming = deferred<void>(); // the next connection
   #state: "connecting" | "connected" | "reconnecting" | "refused" | "closed" = "connecting";
@@ -91,13 +91,12 @@ export class Link {
   /** Waits for the next connection. */
   async next(timeoutMillis: number, signal?: AbortSignal): Promise<Wire> {
     const waiting = deferred<Wire>();
-    this.#waiting.push(waiting);
+    this.#waiting.add(waiting);
     try {
       const late = (): Error => new ConnectionError("connection_lost", `no connection within ${timeoutMillis} ms`);
       return await within(unlessAborted(waiting.promise, signal), timeoutMillis, late);
     } finally {
-      const i = this.#waiting.indexOf(waiting);
-      if (i >= 0) this.#waiting.splice(i, 1);
+      this.#waiting.delete(waiting);
     }
   }
 
@@ -120,7 +119,7 @@ export class Link {
     this.#state = "connected";
     this.#reason = undefined;
     for (const attached of this.#attached) attached.connected(wire);
-    for (const waiting of this.#waiting.splice(0)) waiting.resolve(wire);
+    for (const waiting of this.#waiting) waiting.resolve(wire);
     this.#coming.resolve();
     this.#events.tell({ type: "connected", again });
   }
@@ -144,14 +143,14 @@ export class Link {
   /** Ends it for good: with an error when it is not the application that wants it. */
   close(error?: StatuswireError): void {
     if (this.isClosed) return;
-    this.#state = error === undefined ? "closed" : "refused";
+    this.#state = !error ? "closed" : "refused";
     this.#reason = error;
     this.#wire = undefined;
     const reason = error ?? new ClosedError("the client was closed");
     this.#ending.abort(reason);
     this.#source?.stop();
     for (const attached of this.#attached) attached.shut(error);
-    for (const waiting of this.#waiting.splice(0)) waiting.reject(reason);
+    for (const waiting of this.#waiting) waiting.reject(reason);
     this.#coming.reject(reason);
     this.#coming = deferred(); // for who asks later
     this.#coming.reject(reason);

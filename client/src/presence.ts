@@ -1,6 +1,6 @@
 // The list of who is present, kept by the rule of docs/reference/protocol.md. Pure.
 
-import { isObject } from "./status.ts";
+import { fieldsOf } from "./status.ts";
 
 /** A user who is present in a conversation. */
 export interface Member {
@@ -94,16 +94,15 @@ export function difference(before: readonly Member[], after: readonly Member[]):
 export function readMembers(list: unknown): Member[] {
   if (!Array.isArray(list)) return [];
   return list.flatMap((member: unknown): Member[] => {
-    if (!isObject(member) || typeof member.user !== "string") return [];
-    const { user, connections, since } = member;
+    const { user, connections, since } = fieldsOf(member);
+    if (typeof user !== "string") return [];
     return [{ user, connections: typeof connections === "number" ? connections : 1, since: new Date(typeof since === "string" ? since : NaN) }];
   });
 }
 
 /** Reads a message of `presence.<c>`; undefined for what is none. */
 export function readChange(body: unknown): Change | undefined {
-  if (!isObject(body) || typeof body.version !== "number") return undefined;
-  const leaves = readMembers(body.leaves).map(({ user }) => user);
-  const after = typeof body.after === "number" ? body.after : 0;
-  return { version: body.version, after, reset: body.reset === true, joins: readMembers(body.joins), leaves };
+  const { version, after, reset, joins, leaves } = fieldsOf(body);
+  if (typeof version !== "number") return undefined;
+  return { version, after: typeof after === "number" ? after : 0, reset: reset === true, joins: readMembers(joins), leaves: readMembers(leaves).map(({ user }) => user) };
 }

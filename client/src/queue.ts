@@ -14,7 +14,7 @@ export class Queue<T> {
   }
 
   push(entry: T): void {
-    if (this.#ended !== undefined) return;
+    if (this.#ended) return;
     this.#entries.push(entry);
     this.#arrival?.resolve();
   }
@@ -43,10 +43,8 @@ export class Queue<T> {
         }
         return entry;
       }
-      if (this.#ended !== undefined) {
-        if (this.#ended.error !== undefined) throw this.#ended.error;
-        return undefined;
-      }
+      if (this.#ended?.error) throw this.#ended.error;
+      if (this.#ended) return undefined;
       this.#arrival = deferred();
       await this.#arrival.promise;
       this.#arrival = undefined;

@@ -4,6 +4,7 @@
 import { createContext, createElement, type ReactElement, type ReactNode, useContext, useEffect, useMemo, useState, useSyncExternalStore } from "react";
 import { showPanel } from "./devtools/panel.ts";
 import { type Connection, connectionOf } from "./stores/connection.ts";
+import { type Conversations, conversationsOf } from "./stores/conversations.ts";
 import { type Latest, latestOf, type Progress, type ProgressState } from "./stores/latest.ts";
 import { type Members, membersOf } from "./stores/members.ts";
 import { keepSince, type Pages, type PagesOptions, pagesOf } from "./stores/pages.ts";
@@ -12,7 +13,7 @@ import type { Store } from "./stores/store.ts";
 import { type Timeline, type TimelineOptions, TimelineStore } from "./stores/timeline.ts";
 import type { Metadata } from "./status.ts";
 
-export type { Connection, Latest, Members, Pages, PagesOptions, Progress, ProgressState, SiteOptions, Timeline, TimelineOptions };
+export type { Connection, Conversations, Latest, Members, Pages, PagesOptions, Progress, ProgressState, SiteOptions, Timeline, TimelineOptions };
 
 const Context = createContext<Site | undefined>(undefined);
 
@@ -50,6 +51,9 @@ export const useProgress = <M = Metadata>(conversation: string | undefined, cate
 
 /** As `useProgress`, with `state`, `reason` and `retry`: it shows when access was lost. */
 export const useProgressState: <M = Metadata>(conversation: string | undefined, categories?: readonly string[]) => ProgressState<M> = useLatest;
+
+/** The user's conversations, each with its latest status in these categories or in any. */
+export const useConversations = <M = Metadata>(categories?: readonly string[]): Conversations<M> => useStore(conversationsOf<M>(useSite(), categories));
 
 /** Who is present in a conversation. */
 export const usePresence = (conversation: string | undefined): Members => useStore(membersOf(useSite(), conversation));

@@ -135,7 +135,7 @@ export interface RecoveryOptions {
   /** Deliver the last status of each category first. */
   readonly snapshot?: boolean;
   /** The only categories that are wanted at first; none means all. */
-  readonly categories?: readonly string[];
+  readonly categories?: readonly string[] | undefined;
   /** How many delivered statuses may wait for the consumer; Infinity if it never lets one wait. */
   readonly room?: number;
   /** How many live statuses are held meanwhile. */
@@ -233,7 +233,7 @@ export class Recovery<T> {
         if (this.#phase === "offline") break;
         this.#throwAway(); // it is in the history
         // Each subject may be refused for the same reset: with nothing known there is none to tell.
-        if (event.ahead === true && this.#knowsSome()) this.#forget();
+        if (event.ahead && this.#knowsSome()) this.#forget();
         this.#fail(event, "subscribe");
         break;
       case "live":

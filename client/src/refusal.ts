@@ -13,6 +13,7 @@ import {
   StatuswireError,
   UnavailableError,
 } from "./errors.ts";
+import { fieldsOf } from "./status.ts";
 
 type Make = (message: string, details: ErrorDetails) => StatuswireError;
 /** The server's code, the text that older servers send for it, and the error. */
@@ -147,7 +148,7 @@ function read(rules: readonly Rule[], refusal: Refusal): StatuswireError | undef
 /** What an -ERR refuses when the socket stays: a subscription, or a request. Undefined for any other. */
 export function refusedSubject(text: string): { readonly subject: string; readonly isRequest: boolean } | undefined {
   const [, what, subject] = permission.exec(text) ?? [];
-  return what === undefined || subject === undefined ? undefined : { subject, isRequest: what.toLowerCase() === "publish" };
+  return subject === undefined ? undefined : { subject, isRequest: what?.toLowerCase() === "publish" };
 }
 
 /** Whether an -ERR says that the login is refused. */
@@ -181,7 +182,7 @@ export function closeError(closeCode: number, reason: string, line = ""): Status
 
 /** Why a WebSocket was not opened, by what the same server answers to a request over HTTP. */
 export function upgradeError(url: string, status: number, answer: unknown, retryAfterMillis: number | undefined): StatuswireError {
-  const error = field(answer, "error");
+  const { error } = fieldsOf(answer);
   if (error === undefined) return new ConnectionError("connect_failed", `cannot connect to ${url}: not a Statuswire server (HTTP ${status})`);
   return (
     read(upgradeRules, { ...refusalOf(error), retryAfterMillis }) ??
@@ -191,9 +192,9 @@ export function upgradeError(url: string, status: number, answer: unknown, retry
 
 /** The error of an answer, `{"error":{"code","err_code","description","reason"}}`; undefined if it has none. */
 export function answerError(answer: unknown): StatuswireError | undefined {
-  const error = field(answer, "error");
+  const { error } = fieldsOf(answer);
   if (typeof error !== "object" || error === null) return undefined;
-  const [status, refusal] = [field(error, "code"), refusalOf(error)];
+  const [status, refusal] = [fieldsOf(error).code, refusalOf(error)];
   const make = answerCodes[refusal.errCode ?? 0];
   if (make !== undefined) return make(refusal.message, refusal);
   if (status === 401) return readLogin(refusal);
@@ -201,15 +202,11 @@ export function answerError(answer: unknown): StatuswireError | undefined {
 }
 
 function refusalOf(error: unknown): Refusal {
-  const [errCode, description, reason] = [field(error, "err_code"), field(error, "description"), field(error, "reason")];
+  const { err_code: errCode, description, reason, retry_after } = fieldsOf(error);
   return {
     message: typeof description === "string" ? description : "the server rejected the request without a reason",
     code: typeof reason === "string" ? reason : undefined,
     errCode: typeof errCode === "number" ? errCode : undefined,
-    retryAfterMillis: millis(field(error, "retry_after")),
+    retryAfterMillis: millis(retry_after),
   };
-}
-
-function field(value: unknown, name: string): unknown {
-  return typeof value === "object" && value !== null ? (value as Record<string, unknown>)[name] : undefined;
 }

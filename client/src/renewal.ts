@@ -9,7 +9,7 @@ import type { ClientEvent, Listeners } from "./events.ts";
 import type { Attached, Link } from "./link.ts";
 import type { Wire } from "./nats/wire.ts";
 import type { Requests } from "./request.ts";
-import { isObject } from "./status.ts";
+import { fieldsOf } from "./status.ts";
 import { expiryOf, renewInMillis, retryInMillis } from "./token.ts";
 
 /**
@@ -69,7 +69,7 @@ export class Renewal implements Attached {
   /** Asks when the login ends, by handing in its own token once more. */
   async #learn(token: string, tokenEnds: number | undefined): Promise<void> {
     const wire = this.#wire;
-    if (wire === undefined) return;
+    if (!wire) return;
     let ends = tokenEnds !== undefined && tokenEnds > Date.now() ? tokenEnds : undefined; // else the clock is wrong
     try {
       ends = (await this.#handIn(wire, token)).ends ?? ends;
@@ -86,7 +86,7 @@ export class Renewal implements Attached {
 
   async #renew(ends: number): Promise<void> {
     const wire = this.#wire;
-    if (wire === undefined) return;
+    if (!wire) return;
     const old = this.#credential.current;
     try {
       const fresh = await this.#credential.fresh();
@@ -119,8 +119,7 @@ export class Renewal implements Attached {
 
   async #handIn(wire: Wire, token: string): Promise<Login> {
     const asked = Date.now();
-    const answer = await this.#requests.json(wire, "gateway.token", token);
-    const { expires, expires_in } = isObject(answer) ? answer : {};
+    const { expires, expires_in } = fieldsOf(await this.#requests.json(wire, "gateway.token", token));
     return {
       expires: typeof expires === "string" ? new Date(expires) : undefined,
       ends: typeof expires_in === "number" ? asked + expires_in * 1_000 : undefined,

@@ -69,14 +69,14 @@ export class Requests {
   page(wire: Wire, query: PageQuery): Promise<Page> {
     const { conversation, categories, place, since, minPriority, limit, last, maxAgeMillis } = query;
     const payload = {
-      ...(categories === undefined ? {} : { categories }),
-      ...(place.epoch === undefined ? {} : { epoch: place.epoch }),
+      categories, // JSON leaves out what is undefined
+      epoch: place.epoch,
       after: place.after,
-      ...(Object.keys(place.seen).length === 0 ? {} : { seen: place.seen }),
-      ...(since === undefined ? {} : { since: since.toISOString() }),
-      ...(minPriority === undefined ? {} : { min_priority: minPriority }),
+      seen: Object.keys(place.seen).length === 0 ? undefined : place.seen,
+      since: since?.toISOString(),
+      min_priority: minPriority,
       limit,
-      last, // JSON leaves out what is undefined
+      last,
       max_age_ms: maxAgeMillis,
     };
     return this.#turn(this.#pages, wire, () => this.#readPage(wire, `edge.${conversation}.history`, JSON.stringify(payload)));
@@ -85,7 +85,7 @@ export class Requests {
   #readPage(wire: Wire, subject: string, payload: string): Promise<Page> {
     const parts: Part[] = [];
     return ask(wire, subject, payload, Math.max(pageGapMillis, this.#timeoutMillis), (message) => {
-      if (message.headers?.has("Nats-Service-Error") === true) throw refusedAnswer(message);
+      if (message.headers?.has("Nats-Service-Error")) throw refusedAnswer(message);
       if (message.data.length === 0) return endOfPage(message, parts);
       parts.push(readPart(message));
       return undefined;

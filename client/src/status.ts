@@ -46,19 +46,19 @@ export function readStatus(
   headers: Readonly<Record<string, string>>,
   origin: { readonly snapshot?: boolean; readonly replayed?: boolean } = {},
 ): Status {
-  const fields = isObject(body) ? body : {};
-  const { text, metadata, timestamp, priority, id } = fields;
+  const { text, metadata, timestamp, priority, id } = fieldsOf(body);
   return {
     conversation: subject.split(".")[1] ?? "",
     category: categoryOf(subject),
     text: typeof text === "string" ? text : "",
-    metadata: isObject(metadata) ? metadata : {},
+    metadata: fieldsOf(metadata),
     timestamp: new Date(typeof timestamp === "string" ? timestamp : NaN),
-    priority: typeof priority === "string" && priorities.includes(priority) ? (priority as Priority) : "normal",
+    priority: priorities.includes(priority as string) ? (priority as Priority) : "normal",
     id: typeof id === "string" ? id : undefined,
     sequence,
-    snapshot: origin.snapshot ?? false,
-    replayed: origin.replayed ?? false,
+    snapshot: false,
+    replayed: false,
+    ...origin,
     headers,
   };
 }
@@ -74,7 +74,7 @@ export function ownHeaders(headers: MessageHeaders | undefined): Record<string, 
 
 /** A header that holds a sequence; 0 if it is not there. */
 export function sequenceHeader(headers: MessageHeaders | undefined, name: string): number {
-  const value = Number(headers?.get(name) || 0);
+  const value = Number(headers?.get(name));
   return Number.isSafeInteger(value) && value > 0 ? value : 0;
 }
 
@@ -86,6 +86,9 @@ export function truncatedHeader(headers: MessageHeaders | undefined): number | u
 export function isObject(value: unknown): value is Record<string, unknown> {
   return typeof value === "object" && value !== null && !Array.isArray(value);
 }
+
+/** The fields of a JSON object; none for any other value. */
+export const fieldsOf = (value: unknown): Record<string, unknown> => (isObject(value) ? value : {});
 
 export function parseJson(text: string): unknown {
   try {

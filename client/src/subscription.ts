@@ -12,10 +12,12 @@ import { Handover } from "./handover.ts";
 import { join } from "./join.ts";
 import { keepPlace, keptPlace, keyOf, type Persist } from "./kept.ts";
 import type { Message } from "./nats/message.ts";
+import type { Wire } from "./nats/wire.ts";
 import { type Action, type Event, type Failure, type Item, type Place, Recovery } from "./recovery.ts";
 import { type Metadata, ownHeaders, parseJson, readStatus, sequenceHeader, type Status, truncatedHeader } from "./status.ts";
+import { Throttle, type ThrottleOptions } from "./throttle.ts";
 
-export interface SubscribeOptions<M = Metadata> {
+export interface SubscribeOptions<M = Metadata> extends ThrottleOptions {
   /** Begin with the last status of each category. Default false: with the next one. */
   readonly snapshot?: boolean;
   /**
@@ -88,6 +90,7 @@ export class StatusSubscription implements Participant, Listener, Changing {
   #subjects: readonly string[];
   readonly #recovery: Recovery<Status>;
   readonly #handover: Handover;
+  readonly #throttle: Throttle;
   readonly #started = deferred<void>();
   readonly #closed = deferred<StatuswireError | undefined>();
   readonly #awaited = new Set<string>(); // subjects whose SUB has not taken effect
@@ -115,11 +118,12 @@ export class StatusSubscription implements Participant, Listener, Changing {
     this.conversation = conversation;
     this.#subjects = subjectsOf(conversation, this.#categories);
     this.#handover = new Handover({ onStatus, onTruncated: (truncation) => this.#truncated(truncation) }, from);
+    this.#throttle = new Throttle(options, this.#handover, () => this.#handle({ type: "consumed", count: 0 })); // saves the place
     this.#recovery = new Recovery({
       from,
       snapshot,
       room: onStatus === undefined ? Math.floor(queue) : Infinity,
-      ...(this.#categories === undefined ? {} : { categories: this.#categories }),
+      categories: this.#categories,
     });
   }
 
@@ -132,38 +136,35 @@ export class StatusSubscription implements Participant, Listener, Changing {
     this.#refreshLater();
     const { link } = this.#context;
     if (link.isClosed) this.shut(link.reason);
-    else if (link.wire !== undefined) this.#handle({ type: "connected" });
+    else if (link.wire) this.#handle({ type: "connected" });
     await this.#started.promise;
     return this.#face();
   }
 
   /** The subscription as the application has it. */
   #face(): Subscription {
-    const categories = (): readonly string[] | undefined => this.#categories;
-    const state = (): SubscriptionState => this.#state;
-    const reason = (): StatuswireError | undefined => this.#reason;
-    const place = (): Place => this.#handover.place;
+    const self = this;
     return {
       conversation: this.conversation,
       get categories() {
-        return categories();
+        return self.#categories;
       },
       get state() {
-        return state();
+        return self.#state;
       },
       get reason() {
-        return reason();
+        return self.#reason;
       },
       get place() {
-        return place();
+        return self.#handover.place;
       },
       setCategories: (wanted) => leavingQuietly(this.#setCategories(wanted), this.#options.signal),
       closed: this.#closed.promise,
-      unsubscribe: () => this.#unsubscribe(),
+      unsubscribe: this.#abort,
       [Symbol.asyncIterator]: () =>
         this.#handover.iterate(
           () => this.#handle({ type: "consumed", count: 1 }),
-          () => this.#unsubscribe(),
+          this.#abort,
         ),
       [Symbol.asyncDispose]: async () => this.#unsubscribe(),
     };
@@ -172,7 +173,7 @@ export class StatusSubscription implements Participant, Listener, Changing {
   get #state(): SubscriptionState {
     const { phase } = this.#recovery;
     if (phase === "offline" || phase === "ended") return phase;
-    if (this.#reason !== undefined) return "waiting";
+    if (this.#reason) return "waiting";
     return phase === "live" ? "live" : "catching up";
   }
 
@@ -189,6 +190,7 @@ export class StatusSubscription implements Participant, Listener, Changing {
   }
 
   #unsubscribe(): void {
+    this.#throttle.clear();
     this.#handover.clear();
     this.#handle({ type: "stop" });
   }
@@ -203,7 +205,7 @@ export class StatusSubscription implements Participant, Listener, Changing {
     this.#change = new Change(this.#context, this.conversation, wanted, isUnchecked, this);
     this.#changed ??= deferred();
     const { promise } = this.#changed;
-    if (this.#context.link.wire !== undefined) this.#change.connected();
+    if (this.#context.link.wire) this.#change.connected();
     before?.end();
     await promise;
   }
@@ -254,8 +256,8 @@ export class StatusSubscription implements Participant, Listener, Changing {
   }
 
   shut(error: StatuswireError | undefined): void {
-    if (error === undefined) this.#handover.clear();
-    this.#handle({ type: "stop", error });
+    if (!error) this.#unsubscribe();
+    else this.#handle({ type: "stop", error });
   }
 
   // Of the feeds.
@@ -280,15 +282,20 @@ export class StatusSubscription implements Participant, Listener, Changing {
   // Of the rule.
 
   #handle(event: Event<Status>): void {
+    let skipped = 0;
     for (const action of this.#recovery.handle(event)) {
+      // Held statuses go first, so that neither the place, a gap nor the end overtakes them.
+      if (action.type !== "deliver") this.#throttle.flush();
       if (this.#ended) return; // the application has ended it meanwhile
-      this.#do(action);
+      if (action.type !== "deliver") this.#do(action);
+      else if (this.#throttle.take(action.item.value)) skipped++;
     }
+    if (skipped > 0) this.#handle({ type: "consumed", count: skipped });
     if (this.#key) keepPlace(this.#key, this.#handover.place);
     this.#tellState();
   }
 
-  #do(action: Action<Status>): void {
+  #do(action: Exclude<Action<Status>, { type: "deliver" }>): void {
     switch (action.type) {
       case "subscribe":
         for (const subject of this.#subjects) this.#awaited.add(subject);
@@ -298,18 +305,13 @@ export class StatusSubscription implements Participant, Listener, Changing {
         for (const subject of this.#subjects) this.#context.feeds.leave(subject, this);
         break;
       case "join":
-        void this.#join(action.id);
-        break;
       case "history":
-        void this.#page(action);
+        void this.#request(action);
         break;
       case "wait":
         clearTimeout(this.#timer);
         this.#refusal = action.error as StatuswireError | undefined;
         this.#timer = setTimeout(() => this.#handle({ type: "due", id: action.id }), retryMillis(action.attempt, action.retryAfterMillis));
-        break;
-      case "deliver":
-        this.#handover.status(action.item.value);
         break;
       case "truncated":
         this.#handover.truncated({ conversation: this.conversation, firstSequence: action.firstSequence, reason: action.reason });
@@ -326,33 +328,23 @@ export class StatusSubscription implements Participant, Listener, Changing {
     }
   }
 
-  async #join(id: number): Promise<void> {
-    const { link, requests } = this.#context;
-    if (link.wire === undefined) return; // "disconnected" is on its way
-    let event: Event<Status>;
-    try {
-      const { epoch, snapshot, categories } = await join(requests, link.wire, this.conversation, this.#categories);
-      this.#existing = categories;
-      event = { type: "joined", id, epoch, upTo: snapshot.upTo, statuses: snapshot.statuses.map(itemOf), truncated: snapshot.truncated };
-    } catch (error) {
-      event = { type: "failed", id, ...failureOf(error as StatuswireError) };
-    }
-    this.#handle(event);
+  async #join(id: number, wire: Wire): Promise<Event<Status>> {
+    const { epoch, snapshot, categories } = await join(this.#context.requests, wire, this.conversation, this.#categories);
+    this.#existing = categories;
+    return { type: "joined", id, epoch, ...snapshot, statuses: snapshot.statuses.map(itemOf) };
   }
 
-  async #page({ id, place, limit }: Extract<Action<Status>, { type: "history" }>): Promise<void> {
-    const { link, requests } = this.#context;
-    if (link.wire === undefined) return;
-    const { conversation } = this;
-    const categories = this.#categories;
-    let event: Event<Status>;
-    try {
-      const { parts, ...page } = await requests.page(link.wire, { conversation, categories, place, limit });
-      event = { type: "page", id, items: parts.map(({ status, truncated }) => ({ ...itemOf(status), truncated })), ...page };
-    } catch (error) {
-      event = { type: "failed", id, ...failureOf(error as StatuswireError) };
-    }
-    this.#handle(event);
+  async #page({ id, place, limit }: Extract<Action<Status>, { type: "history" }>, wire: Wire): Promise<Event<Status>> {
+    const { parts, ...page } = await this.#context.requests.page(wire, { conversation: this.conversation, categories: this.#categories, place, limit });
+    return { type: "page", id, items: parts.map(({ status, truncated }) => ({ ...itemOf(status), truncated })), ...page };
+  }
+
+  /** Sends a request, and tells the recovery what came of it. */
+  async #request(action: Extract<Action<Status>, { type: "join" | "history" }>): Promise<void> {
+    const { wire } = this.#context.link;
+    if (!wire) return; // "disconnected" is on its way
+    const answer = action.type === "join" ? this.#join(action.id, wire) : this.#page(action, wire);
+    this.#handle(await answer.catch((error: StatuswireError) => ({ type: "failed" as const, id: action.id, ...failureOf(error) })));
   }
 
   #truncated(truncation: Truncation): void {
@@ -362,6 +354,7 @@ export class StatusSubscription implements Participant, Listener, Changing {
 
   #end(error: StatuswireError | undefined): void {
     this.#ended = true;
+    this.#throttle.clear();
     clearTimeout(this.#timer);
     clearTimeout(this.#refresher);
     const { signal, onEnd } = this.#options;
@@ -369,7 +362,7 @@ export class StatusSubscription implements Participant, Listener, Changing {
     this.#context.participants.delete(this);
     this.#endChange()?.reject(error ?? new ClosedError("the subscription was closed"));
     this.#handover.end(error);
-    const reason: unknown = signal?.aborted === true ? reasonOf(signal) : error;
+    const reason: unknown = signal?.aborted ? reasonOf(signal) : error;
     this.#started.reject(reason ?? new ClosedError("the subscription was closed before it started"));
     this.#closed.resolve(error);
     this.#tellState();

@@ -4,6 +4,7 @@
 import { getContext, onDestroy, setContext } from "svelte";
 import { get, writable } from "svelte/store";
 import { type Connection, connectionOf } from "./stores/connection.ts";
+import { type Conversations, conversationsOf } from "./stores/conversations.ts";
 import { type Latest, latestOf, type Progress, type ProgressState } from "./stores/latest.ts";
 import { type Members, membersOf } from "./stores/members.ts";
 import { type Pages, type PagesOptions, pagesOf } from "./stores/pages.ts";
@@ -12,7 +13,7 @@ import type { Store } from "./stores/store.ts";
 import { type Timeline, type TimelineOptions, TimelineStore } from "./stores/timeline.ts";
 import type { Metadata } from "./status.ts";
 
-export type { Connection, Latest, Members, Pages, PagesOptions, Progress, ProgressState, SiteOptions, Timeline, TimelineOptions };
+export type { Connection, Conversations, Latest, Members, Pages, PagesOptions, Progress, ProgressState, SiteOptions, Timeline, TimelineOptions };
 
 /** As `svelte/store` has it. */
 export interface Readable<T> {
@@ -77,6 +78,9 @@ export function useProgress<M = Metadata>(conversation: string | undefined, cate
 
 /** As `useProgress`, with `state`, `reason` and `retry`: it shows when access was lost. */
 export const useProgressState: <M = Metadata>(conversation: string | undefined, categories?: readonly string[]) => Readable<ProgressState<M>> = useLatest;
+
+/** The user's conversations, each with its latest status in these categories or in any. */
+export const useConversations = <M = Metadata>(categories?: readonly string[]): Readable<Conversations<M>> => useStore((site) => conversationsOf<M>(site, categories));
 
 /** Who is present in a conversation. */
 export const usePresence = (conversation: string | undefined): Readable<Members> => useStore((site) => membersOf(site, conversation));

@@ -61,7 +61,7 @@ export function createTestServer(): TestServer {
   return {
     optionsFor: (user) => ({ servers: address, token: user, WebSocket: server.WebSocket, reconnect: { firstMillis: 10, lastMillis: 100 } }),
     createConversation: (id, users, categories = standard) => server.createConversation(id, users, categories),
-    addMember: (conversation, user) => void server.roomOf(conversation).users.add(user),
+    addMember: (conversation, user) => server.addMember(conversation, user),
     removeMember: (conversation, user) => server.removeMember(conversation, user),
     publish: (conversation, category, text, options = {}) => server.publish(conversation, category, text, options),
     cut: () => server.endAll(1006, ""),
@@ -124,6 +124,16 @@ class MemoryServer implements House {
     if (this.rooms.has(id)) throw new Error(`conversation ${JSON.stringify(id)} already exists`);
     checkCategories(categories);
     this.rooms.set(id, { users: new Set(users), categories: [...categories], crowd: new Crowd() });
+    this.#updateFeeds();
+  }
+
+  addMember(conversation: string, user: string): void {
+    this.roomOf(conversation).users.add(user);
+    this.#updateFeeds();
+  }
+
+  #updateFeeds(): void {
+    for (const session of this.#sessions) session.updateFeeds();
   }
 
   roomOf(conversation: string): Room {
@@ -136,6 +146,7 @@ class MemoryServer implements House {
     this.roomOf(conversation).users.delete(user);
     const reason = (): string => `your access to conversation ${JSON.stringify(conversation)} has ended [access_ended]: the subscription has ended`;
     for (const session of this.#sessions) if (session.user === user) session.revoke(conversation, reason);
+    this.#updateFeeds();
   }
 
   publish(conversation: string, category: string, text: string, { metadata, priority, id, timestamp = new Date(), headers = {} }: PublishOptions): number {
@@ -159,6 +170,7 @@ class MemoryServer implements House {
     });
     const last = this.stream.newest(conversation, category, stored.sequence)?.sequence ?? 0;
     this.#send({ subject: `status.${conversation}.${category}`, headers: { ...stored.headers, "Nats-Last-Sequence": `${last}` }, payload: JSON.stringify(stored.body) });
+    this.#updateFeeds();
     return stored.sequence;
   }
 
@@ -188,5 +200,6 @@ class MemoryServer implements House {
     this.stream = new Stream();
     const reason = (subject: string): string => `statuses of ${JSON.stringify(subject)} are missing, as the server's data was reset: subscribe again and read the history`;
     for (const session of this.#sessions) for (const conversation of this.rooms.keys()) session.revoke(conversation, reason, /^status/);
+    this.#updateFeeds();
   }
 }

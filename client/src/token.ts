@@ -6,7 +6,7 @@
  */
 export function expiryOf(token: string): number | undefined {
   const exp = claimsOf(token)?.exp;
-  return typeof exp === "number" && Number.isFinite(exp) ? exp * 1_000 : undefined;
+  return Number.isFinite(exp) ? (exp as number) * 1_000 : undefined;
 }
 
 /** What a JWT says; undefined for what is none. */

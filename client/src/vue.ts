@@ -2,6 +2,7 @@
 
 import { type App, computed, inject, type InjectionKey, isReactive, isRef, type MaybeRefOrGetter, type Plugin, type ShallowRef, shallowRef, toValue, watch, watchEffect } from "vue";
 import { type Connection, connectionOf } from "./stores/connection.ts";
+import { type Conversations, conversationsOf } from "./stores/conversations.ts";
 import { type Latest, latestOf, type Progress, type ProgressState } from "./stores/latest.ts";
 import { type Members, membersOf } from "./stores/members.ts";
 import { type Pages, type PagesOptions, pagesOf } from "./stores/pages.ts";
@@ -10,7 +11,7 @@ import type { Store } from "./stores/store.ts";
 import { type Timeline, type TimelineOptions, TimelineStore } from "./stores/timeline.ts";
 import type { Metadata } from "./status.ts";
 
-export type { Connection, Latest, Members, Pages, PagesOptions, Progress, ProgressState, SiteOptions, Timeline, TimelineOptions };
+export type { Connection, Conversations, Latest, Members, Pages, PagesOptions, Progress, ProgressState, SiteOptions, Timeline, TimelineOptions };
 
 const key: InjectionKey<ShallowRef<Site>> = Symbol("statuswire");
 
@@ -54,6 +55,12 @@ export function useProgress<M = Metadata>(conversation: MaybeRefOrGetter<string 
 
 /** As `useProgress`, with `state`, `reason` and `retry`: it shows when access was lost. */
 export const useProgressState: <M = Metadata>(conversation: MaybeRefOrGetter<string | undefined>, categories?: MaybeRefOrGetter<readonly string[] | undefined>) => Readonly<ShallowRef<ProgressState<M>>> = useLatest;
+
+/** The user's conversations, each with its latest status in these categories or in any. */
+export function useConversations<M = Metadata>(categories?: MaybeRefOrGetter<readonly string[] | undefined>): Readonly<ShallowRef<Conversations<M>>> {
+  const site = useSite();
+  return useStore(() => conversationsOf<M>(site.value, toValue(categories)?.slice()));
+}
 
 /** Who is present in a conversation. */
 export function usePresence(conversation: MaybeRefOrGetter<string | undefined>): Readonly<ShallowRef<Members>> {

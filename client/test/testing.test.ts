@@ -6,6 +6,7 @@ import { test, type TestContext } from "node:test";
 import { type Client, createClient } from "../src/mod.ts";
 import type { Status } from "../src/status.ts";
 import { createTestServer, type TestServer } from "../src/testing.ts";
+import { until } from "./until.ts";
 
 function begin(t: TestContext, user = "alice"): { server: TestServer; client: Client } {
   const server = createTestServer();
@@ -13,11 +14,6 @@ function begin(t: TestContext, user = "alice"): { server: TestServer; client: Cl
   const client = createClient(server.optionsFor(user));
   t.after(() => client.close());
   return { server, client };
-}
-
-/** Waits until it holds: nothing here takes longer than a few milliseconds. */
-async function until(holds: () => boolean): Promise<void> {
-  while (!holds()) await new Promise((resolve) => setTimeout(resolve, 1));
 }
 
 test("a user hears what is published, also what was published while the network was away", { timeout: 20_000 }, async (t) => {

@@ -1,10 +1,12 @@
 // The server's end of a client's socket, where there is none: what the client sends is
 // asked for over HTTP, and the answers come as it knows them.
 
+import { feedCategories } from "../peer/latest.ts";
 import { operationsOf } from "../peer/operations.ts";
 import { info, message, pong, refusal, type Sent } from "../peer/units.ts";
 import { isObject, parseJson } from "../status.ts";
 import { expiryOf } from "../token.ts";
+import { HttpFeed } from "./latest.ts";
 import { linesOf } from "./lines.ts";
 import { HttpRequests, type Refused } from "./requests.ts";
 import { Polls } from "./polls.ts";
@@ -44,6 +46,7 @@ export class HttpSession {
   readonly #requests: HttpRequests;
   readonly #subjects = new Map<string, string>(); // by sid
   readonly #streams = new Map<string, Following>(); // by conversation
+  readonly #feeds = new Map<string, HttpFeed>(); // latest feeds, by sid
   readonly #watches = new Map<string, ReturnType<typeof setInterval>>(); // of who is present, by conversation
   #done: Promise<unknown> = Promise.resolve(); // what was sent before has taken effect
 
@@ -70,13 +73,13 @@ export class HttpSession {
 
   stop(): void {
     this.#ending.abort();
-    for (const stream of this.#streams.values()) stream.stop();
+    for (const stream of [...this.#streams.values(), ...this.#feeds.values()]) stream.stop();
     for (const timer of this.#watches.values()) clearInterval(timer);
   }
 
   /** Nobody tells of a network that has fallen silent, or has changed while the machine slept: then there is no answer. */
   #pong(): void {
-    const isSilent = [...this.#streams.values()].some(({ heardAt }) => Math.abs(Date.now() - heardAt) > silenceMillis);
+    const isSilent = [...this.#streams.values(), ...this.#feeds.values()].some(({ heardAt }) => Math.abs(Date.now() - heardAt) > silenceMillis);
     if (isSilent) this.#end(1006, "");
     else this.#deliver(pong);
   }
@@ -134,6 +137,7 @@ export class HttpSession {
   #subscribe(subject: string, sid: string): void {
     this.#subjects.set(sid, subject);
     const [kind, conversation = ""] = subject.split(".");
+    if (kind === "latest") this.#followLatest(subject, sid);
     if (kind === "status") this.#after(this.#show(conversation));
     if (kind !== "presence" || this.#watches.has(conversation)) return;
     this.#watches.set(conversation, setInterval(() => void this.#watch(conversation), presenceMillis));
@@ -142,10 +146,24 @@ export class HttpSession {
   #unsubscribe(sid: string): void {
     const [kind, conversation = ""] = (this.#subjects.get(sid) ?? "").split(".");
     this.#subjects.delete(sid);
+    this.#feeds.get(sid)?.stop();
+    this.#feeds.delete(sid);
     if (kind === "status") void this.#show(conversation);
     if (kind !== "presence") return;
     clearInterval(this.#watches.get(conversation));
     this.#watches.delete(conversation);
+  }
+
+  #followLatest(subject: string, sid: string): void {
+    const refused = (why: Refused): void => {
+      this.#unsubscribe(sid);
+      if (this.#isEnd(why, "../latest?follow=false")) return;
+      const reason = why.code === 404 ? "the server is too old for the latest feed [not_granted]" : why.tagged;
+      if (why.code === 503) this.#end(1013, reason);
+      else this.#deliver(refusal(`Permissions Violation for Subscription to "${subject}": ${reason}`));
+    };
+    const takers = { event: (payload: string): void => this.#send({ subject, payload }), refused, lost: (): void => this.#end(1006, "") };
+    this.#feeds.set(sid, new HttpFeed(this.#requests, feedCategories(subject), this.#memory, takers));
   }
 
   /** Has the stream of a conversation bring what is subscribed to, when the script that changes it has ended. */

@@ -4,6 +4,7 @@ import { claimsOf, expiryOf } from "../token.ts";
 import { untag } from "../refusal.ts";
 import { isObject, parseJson } from "../status.ts";
 import { version } from "../nats/operations.ts";
+import { feedCategories, FeedChanges } from "../peer/latest.ts";
 import { operationsOf } from "../peer/operations.ts";
 import { info, message, ok, pong, refusal, type Sent } from "../peer/units.ts";
 import type { Crowd } from "./crowd.ts";
@@ -31,6 +32,8 @@ export interface House {
 interface Subscription {
   readonly subject: string;
   delivered: number;
+  /** Of a latest feed. */
+  readonly changes?: FeedChanges;
 }
 
 const hourMillis = 3_600_000;
@@ -94,6 +97,22 @@ export class Session implements Peer {
     }
   }
 
+  /** Sends each latest feed what has changed, without the real server's conflation and limit. */
+  updateFeeds(): void {
+    for (const { subject, changes } of this.#subscriptions.values()) {
+      if (changes === undefined) continue;
+      changes.restart();
+      for (const [conversation, { categories }] of this.#house.rooms) {
+        if (!this.#mayEnter(conversation)) continue;
+        const wanted = feedCategories(subject);
+        const stored = (wanted.length > 0 ? wanted : categories).flatMap((category) => this.#house.stream.newest(conversation, category) ?? []);
+        const [last] = stored.sort((a, b) => b.sequence - a.sequence);
+        changes.take(JSON.stringify(last ? { type: "status", conversation, seq: last.sequence, subject: subjectOf(last), status: last.body } : { type: "empty", conversation }));
+      }
+      changes.take(JSON.stringify({ type: "ready", conversation: null, truncated: false, limit: 200 }));
+    }
+  }
+
   /** Ends subscriptions of a conversation, all or those of statuses. */
   revoke(conversation: string, reason: (subject: string) => string, what = /^/): void {
     for (const [sid, { subject }] of [...this.#subscriptions]) {
@@ -127,6 +146,11 @@ export class Session implements Peer {
     const [, kind, conversation = "", category] = /^(status|presence)\.([^.]+)(?:\.([^.]+))?$/.exec(subject) ?? [];
     if (subject.startsWith("_INBOX.")) {
       this.#subscriptions.set(sid, { subject, delivered: 0 });
+      return;
+    }
+    if (subject.startsWith("latest.@")) {
+      this.#subscriptions.set(sid, { subject, delivered: 0, changes: new FeedChanges((payload) => this.send({ subject, payload })) });
+      this.updateFeeds();
       return;
     }
     if ((kind === "status") !== (category !== undefined) || kind === undefined) {
@@ -166,7 +190,7 @@ export class Session implements Peer {
     const { stream } = this.#house;
     const last = categories.flatMap((category) => stream.newest(conversation, category) ?? []).sort((a, b) => a.sequence - b.sequence);
     const statuses = last.map((one) => ({ seq: one.sequence, subject: subjectOf(one), status: one.body }));
-    const limits = { categories: 10, changes_per_minute: 30, subscriptions: 64, payload_bytes: 65_536 };
+    const limits = { categories: 600, changes_per_minute: 30, subscriptions: 256, payload_bytes: 65_536 };
     return { conversation, categories, limits, presence: crowd.members, epoch: stream.epoch, snapshot: { up_to_seq: stream.last, statuses } };
   }
 
@@ -209,8 +233,8 @@ export class Session implements Peer {
     return {
       subscriptions: subscriptions.sort((a, b) => (a.subject < b.subject ? -1 : 1)),
       limits: {
-        categories: usage(10, covered.size),
-        subscriptions: usage(64, subscriptions.length),
+        categories: usage(600, covered.size),
+        subscriptions: usage(256, subscriptions.length),
         operations: usage(100, 0),
         subscription_changes: usage(30, 0),
         grant_changes: usage(120, 0),

@@ -1,0 +1,36 @@
+// The latest feed for transports that read its whole state again and again (HTTP and the
+// in-memory server): the client's one subscription gets only the differences.
+
+/** The part of a feed event that matters here: docs/reference/protocol.md. */
+interface FeedEvent {
+  readonly type: string;
+  readonly conversation: string | null;
+}
+
+/** The categories in `latest.<user>.<a,b>`; empty for all. */
+export const feedCategories = (subject: string): string[] => subject.split(".")[2]?.split(",") ?? [];
+
+export class FeedChanges {
+  readonly #send: (payload: string) => void;
+  readonly #sent = new Map<string | null, string>(); // the last event by conversation; `ready` under null
+  #unconfirmed = new Set<string | null>(); // not yet seen in this reading of the state
+
+  constructor(send: (payload: string) => void) {
+    this.#send = send;
+  }
+
+  /** The whole state follows. Conversations that it lacks are removed at its `ready`. */
+  restart(): void {
+    this.#unconfirmed = new Set(this.#sent.keys());
+  }
+
+  take(payload: string): void {
+    const { type, conversation = null } = JSON.parse(payload) as FeedEvent;
+    this.#unconfirmed.delete(conversation);
+    if (type === "ready") for (const gone of this.#unconfirmed) this.take(JSON.stringify({ type: "removed", conversation: gone }));
+    if (this.#sent.get(conversation) === payload) return;
+    if (type === "removed") this.#sent.delete(conversation);
+    else this.#sent.set(conversation, payload);
+    this.#send(payload);
+  }
+}
