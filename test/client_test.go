@@ -34,7 +34,7 @@ func TestTabsShareAConnection(t *testing.T) {
 	needClient(t)
 	modules := httptest.NewServer(http.FileServer(http.Dir("../client/dist")))
 	defer modules.Close()
-	s := startStatuswire(t, "--config", writeConfig(t, fmt.Sprintf("allowed_origins: [%q]\n", modules.URL)))
+	s := startStatuswire(t, "--config", writeConfig(t, fmt.Sprintf("allowed_origins: [%q]\nlimits { categories: 10 }\n", modules.URL)))
 	runNodeTests(t, "page", append(nodeEnv(t, s), "STATUSWIRE_ALLOWED="+modules.URL), "configured/shared.mjs")
 }
 

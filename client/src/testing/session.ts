@@ -190,7 +190,7 @@ export class Session implements Peer {
     const { stream } = this.#house;
     const last = categories.flatMap((category) => stream.newest(conversation, category) ?? []).sort((a, b) => a.sequence - b.sequence);
     const statuses = last.map((one) => ({ seq: one.sequence, subject: subjectOf(one), status: one.body }));
-    const limits = { categories: 600, changes_per_minute: 30, subscriptions: 256, payload_bytes: 65_536 };
+    const limits = { categories: 600, changes_per_minute: 30, subscriptions: 256, payload_bytes: 65_536, categories_per_conversation: 10 };
     return { conversation, categories, limits, presence: crowd.members, epoch: stream.epoch, snapshot: { up_to_seq: stream.last, statuses } };
   }
 
@@ -229,11 +229,14 @@ export class Session implements Peer {
       const { categories = [] } = (subject.startsWith("status.") && this.#house.rooms.get(conversationOf(subject))) || {};
       return subject.endsWith(".*") ? categories.map((name) => subject.replace("*", name)) : categories.length > 0 ? [subject] : [];
     }));
+    const conversations = [...covered].map(conversationOf);
+    const fullest = Math.max(0, ...conversations.map((one) => conversations.filter((other) => other === one).length));
     const usage = (limit: number, used: number): object => ({ limit, used, left: limit - used });
     return {
       subscriptions: subscriptions.sort((a, b) => (a.subject < b.subject ? -1 : 1)),
       limits: {
         categories: usage(600, covered.size),
+        categories_per_conversation: usage(10, fullest),
         subscriptions: usage(256, subscriptions.length),
         operations: usage(100, 0),
         subscription_changes: usage(30, 0),

@@ -10,7 +10,7 @@ describe("being refused", () => {
   let server;
   let publish;
   before(async () => {
-    server = await Server.start(undefined, "limits { connections_per_user: 3, subscription_changes: 5 }\n");
+    server = await Server.start(undefined, "limits { connections_per_user: 3, subscription_changes: 5, categories: 10 }\n");
     publish = await server.publisher();
   });
   after(() => server.close());
@@ -74,9 +74,11 @@ describe("being refused", () => {
 
     const states = [];
     const leaving = new AbortController();
+    const others = await Promise.all(Array.from({ length: 6 }, () => server.newConversation(user)));
+    await Promise.all(others.map((other) => client.conversation(other).presence())); // the first change in a conversation is free
+    await sleep(300); // and so is what follows within 250 ms
     const more = (async () => {
-      for (let n = 0; n < 6; n++) {
-        const other = await server.newConversation(user);
+      for (const other of others) {
         const onState = (state, reason) => states.push({ state, reason });
         await client.conversation(other).subscribe(["engine"], { signal: leaving.signal, onState });
       }

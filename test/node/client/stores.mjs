@@ -1,5 +1,5 @@
 // What the hooks of React, Vue and Svelte stand on, when somebody goes from one
-// conversation to the next: a connection has 10 categories, and all of one are 6.
+// conversation to the next: a connection here has 10 categories, and all of one are 6.
 import assert from "node:assert/strict";
 import { after, before, describe, test } from "node:test";
 import WebSocket from "ws";
@@ -12,7 +12,7 @@ describe("an interface that shows conversations", () => {
   let server;
   let publish;
   before(async () => {
-    server = await Server.start(undefined, "metrics: http\n");
+    server = await Server.start(undefined, "metrics: http\nlimits { categories: 10 }\n");
     publish = await server.publisher();
   });
   after(() => server.close());

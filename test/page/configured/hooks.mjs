@@ -19,17 +19,18 @@ const sources = {
     window.server = createTestServer();
     server.createConversation("demo", ["alice"]);
     window.clientOf = (user) => createClient(server.optionsFor(user));
-    window.describe = (timeline, progress) =>
-      timeline.state + " [" + timeline.statuses.map(({ text }) => text) + "] progress " + progress.state + " " + progress.reason?.kind;
+    window.describe = (timeline, progress, { conversations }) =>
+      timeline.state + " [" + timeline.statuses.map(({ text }) => text) + "] progress " + progress.state + " " + progress.reason?.kind +
+      " feed [" + conversations.map(({ id, status }) => id + ":" + status?.text) + "]";
     window.start = (name) => ({ react, vue, svelte })[name](document.body.appendChild(document.createElement("main")), clientOf("alice"));`,
   "app-react.js": `
     import { Activity, createElement as h, StrictMode } from "react";
     import { createRoot } from "react-dom/client";
-    import { StatuswireProvider, useProgressState, useStatuses } from "./dist/react.js";
+    import { StatuswireProvider, useConversations, useProgressState, useStatuses } from "./dist/react.js";
     function View() {
       const [timeline, progress] = [useStatuses("demo"), useProgressState("demo")];
       window.retry = timeline.retry;
-      return h("p", null, describe(timeline, progress));
+      return h("p", null, describe(timeline, progress, useConversations()));
     }
     export default (target, first) => {
       const root = createRoot(target);
@@ -39,14 +40,15 @@ const sources = {
     };`,
   "app-vue.js": `
     import { createApp, h, reactive } from "vue";
-    import { createStatuswire, useProgressState, useStatuses } from "./dist/vue.js";
+    import { createStatuswire, useConversations, useProgressState, useStatuses } from "./dist/vue.js";
     export default (target, client) => {
       const options = reactive({ client });
       window.use = (next) => void (options.client = next);
       const setup = () => {
         const [timeline, progress] = [useStatuses("demo"), useProgressState("demo")];
         window.retry = () => timeline.value.retry();
-        return () => h("p", describe(timeline.value, progress.value));
+        const feed = useConversations();
+        return () => h("p", describe(timeline.value, progress.value, feed.value));
       };
       createApp({ setup }).use(createStatuswire(options)).mount(target);
     };`,
@@ -57,16 +59,17 @@ const sources = {
   "view.js": compile(`
     <script>
       import { writable } from "svelte/store";
-      import { setStatuswire, useProgressState, useStatuses } from "./dist/svelte.js";
+      import { setStatuswire, useConversations, useProgressState, useStatuses } from "./dist/svelte.js";
       export let client;
       const options = writable({ client });
       window.use = (next) => options.set({ client: next });
       setStatuswire(options);
       const timeline = useStatuses("demo");
       const progress = useProgressState("demo");
+      const feed = useConversations();
       window.retry = () => $timeline.retry();
     </script>
-    <p>{describe($timeline, $progress)}</p>`, {}).js.code,
+    <p>{describe($timeline, $progress, $feed)}</p>`, {}).js.code,
 };
 
 let browser;
@@ -93,7 +96,7 @@ async function open(t, framework) {
   await publish("a", "b");
   await page.evaluate((name) => start(name), framework);
   const line = page.locator("p");
-  await shows(line, /^live \[a,b\] progress live/);
+  await shows(line, /^live \[a,b\] progress live .* feed \[demo:b\]/);
   return { page, publish, line };
 }
 
@@ -101,17 +104,17 @@ for (const framework of ["react", "vue", "svelte"]) {
   test(`${framework} shows lost access, retries, and drops the previous user's statuses with the client`, async (t) => {
     const { page, publish, line } = await open(t, framework);
     await page.evaluate(() => server.removeMember("demo", "alice"));
-    await shows(line, /^ended \[a,b\] progress ended access_ended/);
+    await shows(line, /^ended \[a,b\] progress ended access_ended feed \[\]/);
     await publish("c");
     await page.evaluate(() => (server.addMember("demo", "alice"), retry()));
-    await shows(line, /^live \[a,b,c\]/);
+    await shows(line, /^live \[a,b,c\].* feed \[demo:c\]/);
 
     await page.evaluate(() => use(clientOf("bob")));
-    await shows(line, /^waiting \[\] progress waiting not_theirs/);
+    await shows(line, /^waiting \[\] progress waiting not_theirs feed \[\]/);
     await publish("d");
     assert.match(await line.textContent(), /\[\]/);
     await page.evaluate(() => server.addMember("demo", "bob"));
-    await shows(line, /^live \[a,b,c,d\] progress live/);
+    await shows(line, /^live \[a,b,c,d\] progress live .* feed \[demo:d\]/);
   });
 }
 

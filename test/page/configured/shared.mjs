@@ -69,7 +69,7 @@ test("the tabs of a user have one connection, also when the tab that holds it is
   for (const tab of tabs) await shows(tab.locator("ol"), /^for all, and after it$/, patienceMillis);
   await connections(1);
 
-  // All categories of two conversations are more than a connection may have.
+  // All categories of two conversations are more than this server allows a connection.
   const alone = await open(other);
   await service.publish(other, "engine", "elsewhere");
   await shows(alone.locator("ol"), /^elsewhere$/, patienceMillis);
