@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/statuswire/statuswire/internal/delivery/fanout"
+	"github.com/statuswire/statuswire/internal/transport/cursor"
 	"github.com/statuswire/statuswire/status"
 )
 
@@ -29,11 +30,11 @@ const (
 // In front of it stands what was dropped.
 func encodeEvent(dst []byte, m *fanout.Message, _ string, _ uint8) []byte {
 	dst = slices.Grow(dst, len(m.Data)+160)
-	return appendStatus(appendTruncated(dst, m), idOf(m), m.Data)
+	return appendStatus(appendTruncated(dst, m), cursor.Of(m), m.Data)
 }
 
-func appendStatus(b []byte, id eventID, data []byte) []byte {
-	b = id.append(append(b, "id: "...))
+func appendStatus(b []byte, id cursor.ID, data []byte) []byte {
+	b = id.Append(append(b, "id: "...))
 	return appendEvent(append(b, '\n'), "status", oneLine(data))
 }
 
@@ -69,8 +70,8 @@ func appendRetry(b []byte, wait time.Duration) []byte {
 // appendOpening appends the first block of a stream: the reconnect delay, and the id with
 // which a client resumes when it is cut before its first status. Without data the block is no
 // event, but EventSource keeps its id. A page sees the id only in an event, so it can ask for one.
-func appendOpening(b []byte, wait time.Duration, id eventID, asEvent bool) []byte {
-	b = append(id.append(append(appendRetry(b, wait), "id: "...)), '\n')
+func appendOpening(b []byte, wait time.Duration, id cursor.ID, asEvent bool) []byte {
+	b = append(id.Append(append(appendRetry(b, wait), "id: "...)), '\n')
 	if asEvent {
 		return appendEvent(b, "position", []byte("{}"))
 	}

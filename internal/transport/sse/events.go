@@ -10,8 +10,8 @@ import (
 	"github.com/statuswire/statuswire/internal/observability/metrics"
 	"github.com/statuswire/statuswire/internal/platform/limit"
 	"github.com/statuswire/statuswire/internal/protocol/clienterr"
-	"github.com/statuswire/statuswire/internal/protocol/streampos"
 	"github.com/statuswire/statuswire/internal/transport/clientconn"
+	"github.com/statuswire/statuswire/internal/transport/cursor"
 	"github.com/statuswire/statuswire/status"
 )
 
@@ -48,11 +48,11 @@ func (e *events) open(s *Stream) error {
 		s.Note(e.wanted(), r)
 		return clienterr.End(clienterr.CloseRefused(r))
 	}
-	start, err := e.begin()
+	start, err := cursor.Begin(&s.Browser, s.conversation, e.query.from)
 	if err != nil {
 		return err
 	}
-	if err := e.subscribe(start.place); err != nil {
+	if e.up, err = start.Subscribe(s.Context(), s.endpoint.fanout, e.subject(), e); err != nil {
 		return clienterr.End(clienterr.ClosePassing(s.UpstreamFailed(e.subject(), err).Reason))
 	}
 	for _, sub := range e.subs {
@@ -63,8 +63,11 @@ func (e *events) open(s *Stream) error {
 			return clienterr.End(clienterr.CloseRefused(r))
 		}
 	}
-	opening := appendOpening(nil, reconnectAfter(), e.openingID(start), e.query.position)
-	if !s.answer(append(opening, start.events...)) {
+	opening := appendOpening(nil, reconnectAfter(), start.OpeningID(e.up, e.wants), e.query.position)
+	for _, st := range start.Snapshot(e.wants, e.query.filter) {
+		opening = appendStatus(opening, st.ID, st.Data)
+	}
+	if !s.answer(opening) {
 		return clienterr.End(clienterr.CloseDone())
 	}
 	return nil
@@ -76,59 +79,6 @@ func (e *events) subject() string {
 		return e.subs[0].Subject() // in the order of the stream all the same
 	}
 	return status.ConversationSubjects(e.stream.conversation)
-}
-
-// start is how a stream begins.
-type start struct {
-	events []byte              // sent first: the snapshot
-	before *streampos.Position // the place before events; nil without them
-	place  *streampos.Position // what follows is after it; nil for now
-}
-
-// begin decides how the stream begins. The error is made by clienterr.End.
-func (e *events) begin() (start, error) {
-	switch {
-	case e.query.resumed:
-		from := e.query.after.place(e.stream.conversation)
-		return start{place: &from}, nil
-	case e.query.snapshot:
-		shot, err := e.stream.snapshot()
-		before := shot.before(e.stream.conversation)
-		if len(shot.LeftOut) > 0 {
-			return start{place: &before}, err
-		}
-		return start{events: e.appendSnapshot(nil, shot), before: &before, place: &streampos.Position{Epoch: shot.Epoch, After: shot.UpTo}}, err
-	}
-	return start{}, nil
-}
-
-// openingID is the id that resumes before the first event of the stream. Call it after subscribe.
-func (e *events) openingID(from start) eventID {
-	if e.query.resumed {
-		return e.query.after
-	}
-	p, _ := e.stream.endpoint.fanout.Began(e.up) // known for the statuses of one conversation
-	if from.before != nil {
-		p = *from.before
-	}
-	seen := make(map[string]uint64, len(p.Seen))
-	for subject, seq := range p.Seen {
-		if sub := e.sub(subject); seq > p.After && sub != nil && sub.MayReceive(subject) {
-			seen[subject] = seq
-		}
-	}
-	return idAt(p.After, p.Epoch, streampos.Position{After: p.After, Seen: seen})
-}
-
-// subscribe subscribes upstream, and returns when the server has the interest.
-func (e *events) subscribe(place *streampos.Position) (err error) {
-	s, f := e.stream, e.stream.endpoint.fanout
-	if place != nil {
-		e.up, err = f.SubscribeAfter(s.Context(), e.subject(), "", e, *place)
-	} else {
-		e.up, err = f.Subscribe(s.Context(), e.subject(), "", "", e)
-	}
-	return err
 }
 
 // shut implements Body.
@@ -235,6 +185,12 @@ func (e *events) sub(subject string) *clientconn.Subscription {
 		}
 	}
 	return nil
+}
+
+// wants reports whether the stream delivers statuses on the subject.
+func (e *events) wants(subject string) bool {
+	sub := e.sub(subject)
+	return sub != nil && sub.MayReceive(subject)
 }
 
 // Deliver implements fanout.Receiver.

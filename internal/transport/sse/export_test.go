@@ -8,6 +8,7 @@ import (
 	"github.com/statuswire/statuswire/internal/protocol/clienterr"
 	"github.com/statuswire/statuswire/internal/protocol/streampos"
 	"github.com/statuswire/statuswire/internal/transport/clientconn"
+	"github.com/statuswire/statuswire/internal/transport/cursor"
 	"github.com/statuswire/statuswire/status"
 )
 
@@ -18,7 +19,7 @@ func ParseEventsQuery(r *http.Request) (categories []string, after string, resum
 	for _, c := range q.categories {
 		categories = append(categories, string(c))
 	}
-	return categories, string(q.after.append(nil)), q.resumed, err
+	return categories, string(q.from.After.Append(nil)), q.from.Resumed, err
 }
 
 // HistoryQuery reads the query of a request for the history and makes what the
@@ -33,8 +34,8 @@ func HistoryQuery(r *http.Request) ([]byte, error) {
 
 // From is where somebody begins who has the event with the id.
 func From(c status.ConversationID, id string) (streampos.Position, bool) {
-	has, ok := parseEventID(id)
-	return has.place(c), ok
+	has, ok := cursor.Parse(id)
+	return has.Place(c), ok
 }
 
 // AwaitWhole waits for a history whose parts and end are there already, and returns

@@ -57,7 +57,7 @@ func (h *history) open(s *Stream) error {
 	if err != nil {
 		return clienterr.End(clienterr.ClosePassing(clienterr.ReasonUnavailable))
 	}
-	if err := s.ask(subject, ask, h); err != nil {
+	if err := s.Ask(subject, ask, h); err != nil {
 		return err
 	}
 	return h.await(s)
@@ -97,7 +97,7 @@ func (h *history) hasBegun() bool {
 // of it.
 func (h *history) admit(subject string) clienterr.Refusal {
 	s := h.stream
-	if r := s.mayAsk(subject); r.Is() {
+	if r := s.MayPublish(subject).InWords(); r.Is() {
 		return r
 	}
 	g := s.Grant()

@@ -4,11 +4,8 @@ import (
 	"errors"
 	"net/http"
 
-	"github.com/nats-io/nats.go"
-
 	"github.com/statuswire/statuswire/internal/protocol/clienterr"
 	"github.com/statuswire/statuswire/internal/transport/relay"
-	"github.com/statuswire/statuswire/status"
 )
 
 // join answers a request with what a browser is answered to edge.<c>.join, one JSON
@@ -28,7 +25,7 @@ func (join) contentType() string { return "application/json" }
 
 // open implements Body.
 func (join) open(s *Stream) error {
-	m, err := s.join()
+	m, err := s.Welcome(s.conversation)
 	if err != nil {
 		return err
 	}
@@ -50,29 +47,3 @@ func (join) shut(*Stream) {}
 
 // farewell implements Body: the object is whole.
 func (join) farewell(clienterr.Closing) []byte { return nil }
-
-// join asks the edge, and returns the answer, which is no refusal. The error is made by
-// clienterr.End.
-func (s *Stream) join() (*nats.Msg, error) {
-	subject := status.EdgeSubject(s.conversation, status.EdgeJoin)
-	if r := s.mayAsk(subject); r.Is() {
-		s.Note(subject, r)
-		return nil, clienterr.End(clienterr.CloseRefused(r))
-	}
-	to := make(oneAnswer, 1)
-	if err := s.ask(subject, nil, to); err != nil {
-		return nil, err
-	}
-	select {
-	case m := <-to:
-		if refused := relay.RefusedBy(m.Header, m.Data); refused != nil {
-			return nil, clienterr.End(clienterr.CloseError(refused))
-		}
-		if len(m.Data) == 0 { // nobody answers
-			return nil, clienterr.End(clienterr.ClosePassing(clienterr.ReasonUnavailable))
-		}
-		return m, nil
-	case <-s.Context().Done():
-		return nil, clienterr.End(clienterr.CloseDone())
-	}
-}

@@ -11,6 +11,7 @@ import (
 	"strings"
 
 	"github.com/statuswire/statuswire/internal/delivery/fanout"
+	"github.com/statuswire/statuswire/internal/transport/cursor"
 	"github.com/statuswire/statuswire/status"
 )
 
@@ -94,10 +95,8 @@ func parseFilter(q map[string]string) (fanout.Filter, error) {
 // eventsQuery is what a request for events asks for.
 type eventsQuery struct {
 	categories []status.Category // none: all
-	after      eventID           // the last event that the asker has
-	resumed    bool              // there is one
-	snapshot   bool              // else the last status of each category comes first
-	position   bool              // the opening id is an event too
+	from       cursor.Request
+	position   bool // the opening id is an event too
 	filter     fanout.Filter
 }
 
@@ -117,7 +116,7 @@ func parseEventsQuery(r *http.Request) (eventsQuery, error) {
 	if e.categories, err = parseCategories(q); err != nil {
 		return eventsQuery{}, err
 	}
-	if e.snapshot, err = parseFlag(q, "snapshot"); err != nil {
+	if e.from.Snapshot, err = parseFlag(q, "snapshot"); err != nil {
 		return eventsQuery{}, err
 	}
 	if e.position, err = parseFlag(q, "position"); err != nil {
@@ -136,10 +135,10 @@ func parseEventsQuery(r *http.Request) (eventsQuery, error) {
 		return e, nil
 	}
 	var ok bool
-	if e.after, ok = parseEventID(id); !ok {
+	if e.from.After, ok = cursor.Parse(id); !ok {
 		return eventsQuery{}, fmt.Errorf("%s %s is not an event id: use an id like 53-d9fdx0sj3k3z, or a sequence number", name, status.Quote(id))
 	}
-	e.resumed = true
+	e.from.Resumed = true
 	return e, nil
 }
 

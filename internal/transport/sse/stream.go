@@ -15,7 +15,6 @@ import (
 	"github.com/statuswire/statuswire/internal/delivery/fanout"
 	"github.com/statuswire/statuswire/internal/protocol/clienterr"
 	"github.com/statuswire/statuswire/internal/transport/clientconn"
-	"github.com/statuswire/statuswire/internal/transport/relay"
 	"github.com/statuswire/statuswire/status"
 )
 
@@ -185,19 +184,4 @@ func (s *Stream) granted() (all []status.Category) {
 		}
 	}
 	return all
-}
-
-// mayAsk decides on a request to the edge as for one of a browser.
-func (s *Stream) mayAsk(subject string) clienterr.Refusal { return s.MayPublish(subject).InWords() }
-
-// ask sends a request to the edge that mayAsk has let pass. The error is made by
-// clienterr.End.
-func (s *Stream) ask(subject string, body []byte, to relay.Receiver) error {
-	if most := s.Grant().MaxPayloadBytes; most >= 0 && len(body) > most {
-		return clienterr.End(clienterr.CloseError(status.ErrBadRequest.Withf("the request has %d bytes, at most %d are allowed", len(body), most)))
-	}
-	if err := s.Forward(subject, body, to); err != nil {
-		return clienterr.End(clienterr.ClosePassing(clienterr.ReasonUnavailable))
-	}
-	return nil
 }

@@ -1,12 +1,11 @@
-package sse
+package cursor
 
 import (
 	"encoding/json"
 
-	"github.com/nats-io/nats.go"
-
 	"github.com/statuswire/statuswire/internal/protocol/clienterr"
 	"github.com/statuswire/statuswire/internal/protocol/streampos"
+	"github.com/statuswire/statuswire/internal/transport/clientconn"
 	"github.com/statuswire/statuswire/status"
 )
 
@@ -44,9 +43,9 @@ func (s snapshot) before(c status.ConversationID) streampos.Position {
 	return p
 }
 
-// snapshot asks the edge. The error is made by clienterr.End.
-func (s *Stream) snapshot() (snapshot, error) {
-	m, err := s.join()
+// readSnapshot asks the edge. The error is made by clienterr.End.
+func readSnapshot(b *clientconn.Browser, c status.ConversationID) (snapshot, error) {
+	m, err := b.Welcome(c)
 	if err != nil {
 		return snapshot{}, err
 	}
@@ -59,24 +58,4 @@ func (s *Stream) snapshot() (snapshot, error) {
 	}
 	welcome.Snapshot.Epoch = welcome.Epoch
 	return *welcome.Snapshot, nil
-}
-
-// oneAnswer takes the answer to a request that has no parts; an empty message when
-// there is none. It has room for one.
-type oneAnswer chan *nats.Msg
-
-func (oneAnswer) Part(nats.Header, []byte) {}
-
-func (a oneAnswer) Last(header nats.Header, data []byte) { a <- &nats.Msg{Header: header, Data: data} }
-
-func (a oneAnswer) NoAnswer() { a <- &nats.Msg{} }
-
-// appendSnapshot appends the events of what the stream may have of the snapshot.
-func (e *events) appendSnapshot(b []byte, shot snapshot) []byte {
-	for _, st := range shot.Statuses {
-		if sub := e.sub(st.Subject); sub != nil && sub.MayReceive(st.Subject) && e.query.filter.PassesStored(st.Status) {
-			b = appendStatus(b, plainID(st.Sequence, shot.Epoch), st.Status)
-		}
-	}
-	return b
 }

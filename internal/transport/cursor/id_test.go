@@ -1,11 +1,11 @@
-package sse_test
+package cursor_test
 
 import (
 	"reflect"
 	"testing"
 
 	"github.com/statuswire/statuswire/internal/protocol/streampos"
-	"github.com/statuswire/statuswire/internal/transport/sse"
+	"github.com/statuswire/statuswire/internal/transport/cursor"
 )
 
 func TestWhereAnIDLetsSomebodyBegin(t *testing.T) {
@@ -17,12 +17,12 @@ func TestWhereAnIDLetsSomebodyBegin(t *testing.T) {
 		// One that was late, behind what the tool has.
 		"53-ep-3.engine.3.tool.20": {Epoch: "ep", After: 50, Seen: map[string]uint64{"status.c1.engine": 53, "status.c1.tool": 70}},
 	} {
-		if got, ok := sse.From("c1", id); !ok || !reflect.DeepEqual(got, want) {
-			t.Errorf("%s: %+v, want %+v", id, got, want)
+		if got, ok := cursor.Parse(id); !ok || !reflect.DeepEqual(got.Place("c1"), want) {
+			t.Errorf("%s: %+v, want %+v", id, got.Place("c1"), want)
 		}
 	}
 	for _, id := range []string{"", "x", "53-", "53-ep-", "53-ep-54", "53-ep-x", "53-ep-3.", "53-ep-3.engine", "53-ep-3.Engine.3", "53-ep-3.engine.-1", "53-ep-3.engine.18446744073709551615"} {
-		if _, ok := sse.From("c1", id); ok {
+		if _, ok := cursor.Parse(id); ok {
 			t.Errorf("%q is taken for an id", id)
 		}
 	}

@@ -1,4 +1,4 @@
-package sse
+package cursor
 
 import (
 	"maps"
@@ -11,7 +11,7 @@ import (
 	"github.com/statuswire/statuswire/status"
 )
 
-// eventID is the id of an event: a sequence, and the epoch of the stream that it is of,
+// ID is the id of an event: a sequence, and the epoch of the stream that it is of,
 // without which it would be taken for one of whatever data there is. The sequence alone is
 // an id too, as a number to begin behind.
 //
@@ -24,19 +24,19 @@ import (
 //
 // is behind status 1053. Everything up to 53 less, 1000, has come; of the engine what is up
 // to 1000 + 53, of the tool up to 1000 + 47, and of others nothing since 1000.
-type eventID struct {
+type ID struct {
 	seq   uint64
 	epoch string                     // "" for none
 	after uint64                     // up to it everything has come
 	seen  map[status.Category]uint64 // later ones, of single categories
 }
 
-// idOf is the id of a live or replayed message.
-func idOf(m *fanout.Message) eventID { return idAt(m.Sequence, m.Epoch, m.Place()) }
+// Of is the id of a live or replayed message.
+func Of(m *fanout.Message) ID { return idAt(m.Sequence, m.Epoch, m.Place()) }
 
 // idAt is the id with this sequence that resumes after the place.
-func idAt(seq uint64, epoch string, p streampos.Position) eventID {
-	id := eventID{seq: seq, epoch: epoch, after: p.After, seen: make(map[status.Category]uint64, len(p.Seen))}
+func idAt(seq uint64, epoch string, p streampos.Position) ID {
+	id := ID{seq: seq, epoch: epoch, after: p.After, seen: make(map[status.Category]uint64, len(p.Seen))}
 	for subject, seq := range p.Seen {
 		if _, category, err := status.ParseSubject(subject); err == nil {
 			id.seen[category] = seq
@@ -46,10 +46,10 @@ func idAt(seq uint64, epoch string, p streampos.Position) eventID {
 }
 
 // plainID is that of an event before which nothing can be missing.
-func plainID(seq uint64, epoch string) eventID { return eventID{seq: seq, epoch: epoch, after: seq} }
+func plainID(seq uint64, epoch string) ID { return ID{seq: seq, epoch: epoch, after: seq} }
 
-// place is where who has the event goes on.
-func (id eventID) place(c status.ConversationID) streampos.Position {
+// Place is the position at which a client that has the event resumes.
+func (id ID) Place(c status.ConversationID) streampos.Position {
 	p := streampos.Position{Epoch: id.epoch, After: id.after, Seen: make(map[string]uint64, len(id.seen))}
 	for category, seq := range id.seen {
 		p.Seen[status.Subject(c, category)] = seq
@@ -57,8 +57,8 @@ func (id eventID) place(c status.ConversationID) streampos.Position {
 	return p
 }
 
-// append appends it.
-func (id eventID) append(b []byte) []byte {
+// Append appends the id as text.
+func (id ID) Append(b []byte) []byte {
 	b = strconv.AppendUint(b, id.seq, 10)
 	if id.epoch == "" {
 		return b
@@ -81,13 +81,13 @@ const maxEpochBytes = 32
 // maxIDCategories is more than a conversation has.
 const maxIDCategories = 128
 
-// parseEventID reads what append makes. Whether there is such an epoch is not its
+// Parse reads what Append makes. Whether there is such an epoch is not its
 // question.
-func parseEventID(text string) (id eventID, ok bool) {
+func Parse(text string) (id ID, ok bool) {
 	seq, rest, dashed := strings.Cut(text, "-")
 	n, err := strconv.ParseUint(seq, 10, 64)
 	if err != nil {
-		return eventID{}, false
+		return ID{}, false
 	}
 	epoch, positions, more := strings.Cut(rest, "-")
 	id = plainID(n, epoch)
@@ -95,7 +95,7 @@ func parseEventID(text string) (id eventID, ok bool) {
 	case !dashed:
 		return id, true
 	case !isEpoch(epoch):
-		return eventID{}, false
+		return ID{}, false
 	case !more:
 		return id, true
 	}
@@ -103,20 +103,20 @@ func parseEventID(text string) (id eventID, ok bool) {
 }
 
 // withPositions reads how far the categories are.
-func (id eventID) withPositions(fields []string) (eventID, bool) {
+func (id ID) withPositions(fields []string) (ID, bool) {
 	back, err := strconv.ParseUint(fields[0], 10, 64)
 	if err != nil || back > id.seq || len(fields)%2 == 0 || len(fields) > 2*maxIDCategories {
-		return eventID{}, false
+		return ID{}, false
 	}
 	id.after, id.seen = id.seq-back, make(map[status.Category]uint64, len(fields)/2)
 	for pair := range slices.Chunk(fields[1:], 2) {
 		category, err := status.ParseCategory(pair[0])
 		if err != nil {
-			return eventID{}, false
+			return ID{}, false
 		}
 		further, err := strconv.ParseUint(pair[1], 10, 64)
 		if err != nil || id.after+further < id.after {
-			return eventID{}, false
+			return ID{}, false
 		}
 		id.seen[category] = id.after + further
 	}

@@ -1,0 +1,88 @@
+package cursor
+
+import (
+	"context"
+
+	"github.com/statuswire/statuswire/internal/delivery/fanout"
+	"github.com/statuswire/statuswire/internal/protocol/streampos"
+	"github.com/statuswire/statuswire/internal/transport/clientconn"
+	"github.com/statuswire/statuswire/status"
+)
+
+// Request is where a client asks to start. The zero value starts now.
+type Request struct {
+	After    ID   // the last event that the client has
+	Resumed  bool // After is set
+	Snapshot bool // unless Resumed, the last status of each category comes first
+}
+
+// Start is how one subscription starts: Subscribe, then send OpeningID and Snapshot, then
+// what the subscription delivers.
+type Start struct {
+	request Request
+	shot    snapshot
+	before  *streampos.Position // precedes shot; nil without one
+	place   *streampos.Position // deliveries follow it; nil for now
+}
+
+// Stored is a status of a snapshot.
+type Stored struct {
+	ID      ID
+	Subject string
+	Data    []byte
+}
+
+// Begin resolves a request, and fetches the snapshot if it needs one. The error is made by
+// clienterr.End.
+func Begin(b *clientconn.Browser, c status.ConversationID, r Request) (Start, error) {
+	switch {
+	case r.Resumed:
+		from := r.After.Place(c)
+		return Start{request: r, place: &from}, nil
+	case r.Snapshot:
+		shot, err := readSnapshot(b, c)
+		before := shot.before(c)
+		if len(shot.LeftOut) > 0 { // too large for one reply: replay it instead
+			return Start{place: &before}, err
+		}
+		return Start{shot: shot, before: &before, place: &streampos.Position{Epoch: shot.Epoch, After: shot.UpTo}}, err
+	}
+	return Start{}, nil
+}
+
+// Subscribe subscribes upstream, and returns when the server has the interest.
+func (s Start) Subscribe(ctx context.Context, f *fanout.Fanout, subject string, to fanout.Receiver) (*fanout.Subscription, error) {
+	if s.place != nil {
+		return f.SubscribeAfter(ctx, subject, "", to, *s.place)
+	}
+	return f.Subscribe(ctx, subject, "", "", to)
+}
+
+// OpeningID is the id that resumes before the first status. up is the result of Subscribe;
+// the id names only subjects that the client wants.
+func (s Start) OpeningID(up *fanout.Subscription, wants func(subject string) bool) ID {
+	if s.request.Resumed {
+		return s.request.After
+	}
+	p, _ := up.Began() // known for the statuses of one conversation
+	if s.before != nil {
+		p = *s.before
+	}
+	seen := make(map[string]uint64, len(p.Seen))
+	for subject, seq := range p.Seen {
+		if seq > p.After && wants(subject) {
+			seen[subject] = seq
+		}
+	}
+	return idAt(p.After, p.Epoch, streampos.Position{After: p.After, Seen: seen})
+}
+
+// Snapshot returns the statuses of the snapshot that the client wants, oldest first.
+func (s Start) Snapshot(wants func(subject string) bool, f fanout.Filter) (all []Stored) {
+	for _, st := range s.shot.Statuses {
+		if wants(st.Subject) && f.PassesStored(st.Status) {
+			all = append(all, Stored{plainID(st.Sequence, s.shot.Epoch), st.Subject, st.Status})
+		}
+	}
+	return all
+}
