@@ -155,7 +155,7 @@ func seenAs(subject string) string {
 	if rest, ok := strings.CutPrefix(subject, "status."); ok {
 		return "submit.statuswire." + rest
 	}
-	if strings.HasPrefix(subject, "admin.") && !strings.HasSuffix(subject, ".viewer") {
+	if strings.HasPrefix(subject, "admin.") && !strings.HasSuffix(subject, ".viewer") && !strings.HasSuffix(subject, ".manager") {
 		return subject + ".operator"
 	}
 	return subject
