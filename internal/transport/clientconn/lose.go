@@ -56,8 +56,8 @@ func (b *Browser) lose(lost []*Subscription) {
 	b.revoked(lost)
 	for _, sub := range lost {
 		settling.Go(func() {
-			if sub.upstream != nil {
-				if err := b.hub.deps.Fanout.Settle(ctx, sub.upstream); err != nil && b.ctx.Err() == nil {
+			if up := sub.source(); up != nil {
+				if err := b.hub.deps.Fanout.Settle(ctx, up); err != nil && b.ctx.Err() == nil {
 					b.hub.opts.Logger.Warn("access ended before all earlier statuses were delivered", "subject", sub.subject, "error", err)
 				}
 			}

@@ -27,8 +27,9 @@ type Subscription struct {
 	op           limit.SubOp // as the meter sees it
 	subject      string
 	queue        string
-	conversation status.ConversationID // "" for an inbox
-	upstream     *fanout.Subscription  // nil for an inbox
+	conversation status.ConversationID                // "" for an inbox
+	upstream     *fanout.Subscription                 // nil for an inbox
+	borrowed     *atomic.Pointer[fanout.Subscription] // see Borrow; nil for none
 
 	filter *fanout.Filter // nil for none; written with Browser.mu held
 
@@ -40,6 +41,8 @@ type Subscription struct {
 	place  streampos.Position // how far it has arrived
 	placed bool               // that is known
 	over   bool               // the fan-out has ended it
+
+	prepaid bool // see Prepaid
 }
 
 // Init makes the zero value a subscription of the browser that nothing knows yet.
