@@ -16,7 +16,7 @@ const MaxIdleUsers = 65536
 // connections on this node, and those that other nodes tell of: at most so many in any ChangesPeriod. What one connection
 // subscribes to and unsubscribes from of one conversation within TogetherPeriod is one
 // change, up to MaxTogether; only SUB is refused, and one that was refused is not counted.
-// A connection's first change in a conversation is not counted either: see visited.
+// See also ChangeMeter.ExemptFirstChanges.
 //
 // Restoring after a reconnect is free: Close remembers what the connection
 // held, and within RestorePeriod each of it may be subscribed to once more

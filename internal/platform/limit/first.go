@@ -12,13 +12,21 @@ const maxVisited = 256
 // free. A full list is cleared at most once per ChangesPeriod. That bounds the free changes
 // even under a grant that covers every conversation, which GrantChanges does not limit.
 type visited struct {
+	enabled bool
 	conversations []string
 	since         time.Duration // when the first one was added
 }
 
+// ExemptFirstChanges makes the connection's first change in each conversation free.
+func (m *ChangeMeter) ExemptFirstChanges() {
+	m.user.mu.Lock()
+	defer m.user.mu.Unlock()
+	m.visited.enabled = true
+}
+
 // isFirst reports whether a change in the conversation would be free.
 func (v *visited) isFirst(at time.Duration, conversation string) bool {
-	return !slices.Contains(v.conversations, conversation) && (len(v.conversations) < maxVisited || at-v.since >= ChangesPeriod)
+	return v.enabled && !slices.Contains(v.conversations, conversation) && (len(v.conversations) < maxVisited || at-v.since >= ChangesPeriod)
 }
 
 // add records a change, and reports whether it was free.

@@ -30,6 +30,7 @@ func (b *Browser) startMeters() {
 	defer b.mu.Unlock()
 	meter, changes := b.hub.rules(b.grant)
 	b.changes = b.hub.changes.Open(time.Now(), string(b.grant.User), changes)
+	b.changes.ExemptFirstChanges()
 	b.meter = b.changes.Meter(meter)
 }
 

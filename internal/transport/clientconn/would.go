@@ -105,6 +105,7 @@ func (h *Hub) wouldCount(ctx context.Context, q session.Question, grant *session
 		meter := limit.NewMeter(meterRules)
 		v, usage = meter.Check(op), meter.Usage(now)
 		c, changes = h.changes.Check(now, string(q.User), q.Subject, changeRule)
+		c = limit.Verdict{Free: c.Free} // a new connection's first change always passes
 	}
 	if !v.Refused() && countsAsChange(q.Subject) {
 		v = c
