@@ -42,7 +42,7 @@ func TestAGrantCoversWhatIsTheirs(t *testing.T) {
 			if err != nil {
 				t.Fatal(err)
 			}
-			var sub, pub = jwt.StringList{"_INBOX.>"}, jwt.StringList{"gateway.subscriptions", "gateway.token"}
+			var sub, pub = jwt.StringList{"_INBOX.>"}, jwt.StringList{"gateway.subscriptions", "gateway.token", "gateway.options"}
 			for _, id := range c.want {
 				sub = append(sub, "status."+string(id)+".*", "presence."+string(id))
 				pub = append(pub, "edge."+string(id)+".join", "edge."+string(id)+".presence", "edge."+string(id)+".history")
@@ -71,10 +71,10 @@ func TestTheGrantHasTheLimitsOfTheOptions(t *testing.T) {
 	if claims.Limits.Subs != 7 || claims.Limits.Payload != 1000 {
 		t.Errorf("limits %+v", claims.Limits.NatsLimits)
 	}
-	if got := strings.Join(claims.Tags, " "); got != "categories:3 changes:4" {
+	if got := strings.Join(claims.Tags, " "); got != "categories:3 changes:4 categories_per_conversation:10" {
 		t.Errorf("tags %q", got)
 	}
-	if len(claims.Pub.Allow) != 2+2*len(status.EdgeVerbs()) {
+	if len(claims.Pub.Allow) != 3+2*len(status.EdgeVerbs()) {
 		t.Errorf("publish %v, want two conversations", claims.Pub.Allow)
 	}
 	if got := strings.Join(claims.AllowedConnectionTypes, " "); got != "IN_PROCESS" {

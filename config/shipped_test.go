@@ -37,6 +37,7 @@ func TestTheShippedFileSaysWhatIsSoWithoutIt(t *testing.T) {
 		Marks:        checkpoint.DefaultOptions(),
 		Fanout:       fanout.DefaultOptions(),
 	}
+	defaults.Callout.MaxCategoriesPerConversation = defaults.Callout.CategoriesPerConversation()
 	sameWhereSet(t, "Options", reflect.ValueOf(o), reflect.ValueOf(defaults))
 }
 

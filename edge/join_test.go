@@ -40,7 +40,7 @@ func TestJoinAnswersCategoriesLimitsAndSnapshot(t *testing.T) {
 			if w.Conversation != "c1" || !slices.Equal(w.Categories, append(status.DefaultCategories(), "deploy")) {
 				t.Errorf("conversation %q, categories %v", w.Conversation, w.Categories)
 			}
-			if want := (edge.Limits{Categories: 5, ChangesPerMinute: 30, Subscriptions: 64, PayloadBytes: 65536}); w.Limits != want {
+			if want := (edge.Limits{Categories: 5, ChangesPerMinute: 30, Subscriptions: 256, CategoriesPerConversation: 10, PayloadBytes: 65536}); w.Limits != want {
 				t.Errorf("limits %+v, want %+v", w.Limits, want)
 			}
 			if w.Snapshot.UpToSequence != last || w.Snapshot.Truncated || len(w.Snapshot.Statuses) != 2 {

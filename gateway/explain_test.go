@@ -86,6 +86,9 @@ func TestAnExplainedLimitIsTheOneThatIsMet(t *testing.T) {
 			r := newRig(t, gateway.Options{Limits: tt.limits})
 			r.many("alice", 5)
 			b := r.login("alice")
+			if tt.name == "changes" {
+				b.useFirstChanges("c0", "c1", "c2", "c3", "c4")
+			}
 			for i := range 5 {
 				subject := tt.subjects(i)
 				x := r.explain("alice", subject)

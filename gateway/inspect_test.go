@@ -41,7 +41,7 @@ func TestSessionsSayWhatEachConnectionHas(t *testing.T) {
 	if got.User != "alice" || got.Address != "127.0.0.1" || got.Name != "b" || got.Lang != "test" || got.ConnectedAt.Before(begin) || got.ConnectedAt.After(time.Now()) {
 		t.Errorf("alice's is %+v", got)
 	}
-	if time.Until(got.Expires) < 50*time.Minute || got.Delivered != 2 || got.QueueBytes != 0 || got.SubscriptionChanges != 2 {
+	if time.Until(got.Expires) < 50*time.Minute || got.Delivered != 2 || got.QueueBytes != 0 || got.SubscriptionChanges != 0 {
 		t.Errorf("its figures are %+v", got)
 	}
 	if !slices.Equal(got.Conversations, []status.ConversationID{"c1", "c2"}) || !slices.Equal(got.Subscriptions, []session.Subscription{

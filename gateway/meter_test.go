@@ -98,11 +98,20 @@ func TestAConnectionListsWhatItHasAndWhatIsLeft(t *testing.T) {
 	if len(l.Subscriptions) != 2 || l.Subscriptions[1].Subject != "status.c1.engine" || l.Subscriptions[1].Delivered != 1 {
 		t.Fatalf("%+v", l.Subscriptions)
 	}
-	for name, want := range map[string][3]int{"categories": {10, 1, 9}, "subscriptions": {64, 2, 62}, "subscription_changes": {30, 1, 29}} {
+	for name, want := range map[string][3]int{"categories": {600, 1, 599}, "categories_per_conversation": {10, 1, 9}, "subscriptions": {64, 2, 62}, "subscription_changes": {30, 0, 30}} {
 		if got := l.Limits[name]; [3]int{got.Limit, got.Used, got.Left} != want {
 			t.Errorf("%s: %+v, want %v", name, got, want)
 		}
 	}
+}
+
+// useFirstChanges makes the free first change in each conversation, so that the next ones count.
+func (b *browser) useFirstChanges(conversations ...string) {
+	b.t.Helper()
+	for _, c := range conversations {
+		b.sub("status."+c+".workflow", "first-"+c)
+	}
+	time.Sleep(limit.TogetherPeriod) // until then, more would belong to the same change
 }
 
 func TestChangesAreCountedOverAllConnectionsOfAUser(t *testing.T) {
@@ -111,6 +120,8 @@ func TestChangesAreCountedOverAllConnectionsOfAUser(t *testing.T) {
 	r.many("alice", 4)
 	r.members.set("c1", "bob", true)
 	a, b, other := r.login("alice"), r.login("alice/second"), r.login("bob")
+	a.useFirstChanges("c1", "c2", "c3")
+	b.useFirstChanges("c1", "c2")
 	for i, c := range []string{"c1", "c2"} {
 		a.sub("status."+c+".engine", fmt.Sprint(i))
 		b.sub("status."+c+".engine", fmt.Sprint(i))
@@ -130,6 +141,7 @@ func TestAFilterIsOneChangeAtAClick(t *testing.T) {
 	r.members.set("c1", "alice", true)
 	b := r.login("alice")
 	b.sub("_INBOX.a", "9")
+	b.useFirstChanges("c1")
 	began := time.Now()
 	b.sub("status.c1.*", "0")
 	click := []string{"UNSUB 0"}
@@ -164,8 +176,9 @@ func TestTheSameSetAfterAReconnectIsFree(t *testing.T) {
 	t.Parallel()
 	r := newRig(t, limits(func(o *limit.Options) { o.SubscriptionChanges.Value = 2 }))
 	r.many("alice", 4)
-	for range 5 {
+	for range 3 {
 		b := r.login("alice")
+		b.useFirstChanges("c1", "c2")
 		b.sub("status.c1.engine", "1")
 		b.sub("status.c2.engine", "2")
 		_ = b.conn.Close()
@@ -173,7 +186,7 @@ func TestTheSameSetAfterAReconnectIsFree(t *testing.T) {
 	}
 	b := r.login("alice")
 	b.sub("status.c1.engine", "1")
-	b.send("SUB status.c3.engine 2", "PING") // another one is not
+	b.send("SUB status.c1.tool 2", "PING") // another one is not
 	b.expect("-ERR")
 	b.expect("PONG")
 }
@@ -244,10 +257,12 @@ func TestAGrantMaySetOtherLimits(t *testing.T) {
 	b.send("SUB status.c1.tool 2", "PING")
 	b.expect(`-ERR 'Permissions Violation for Subscription to "status.c1.tool": this connection has 1 categories of 1`)
 	b.expect("PONG")
+	time.Sleep(limit.TogetherPeriod) // each is a change of its own
 	b.send("UNSUB 1", "PING")
 	b.expect("PONG")
-	b.send("SUB status.c2.tool 2", "PING")
-	b.expect(`-ERR 'Permissions Violation for Subscription to "status.c2.tool": more than 1 subscription changes`)
+	time.Sleep(limit.TogetherPeriod)
+	b.send("SUB status.c1.tool 2", "PING")
+	b.expect(`-ERR 'Permissions Violation for Subscription to "status.c1.tool": more than 1 subscription changes`)
 	b.expect("PONG")
 }
 

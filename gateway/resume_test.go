@@ -410,6 +410,7 @@ func TestRestoringASetIsStillFree(t *testing.T) {
 	r.many("alice", 4)
 	for range 3 {
 		b := r.tab("alice", tabName)
+		b.useFirstChanges("c1", "c2")
 		b.sub("status.c1.engine", "1")
 		b.sub("status.c2.engine", "2")
 		r.cut(b)
@@ -417,8 +418,8 @@ func TestRestoringASetIsStillFree(t *testing.T) {
 	b := r.tab("alice", tabName)
 	b.sub("status.c1.engine", "1")
 	b.sub("status.c2.engine", "2")
-	b.send("SUB status.c3.engine 3")
-	b.expect(`-ERR 'Permissions Violation for Subscription to "status.c3.engine": more than 2 subscription changes`)
+	b.send("SUB status.c2.tool 3")
+	b.expect(`-ERR 'Permissions Violation for Subscription to "status.c2.tool": more than 2 subscription changes`)
 }
 
 func TestAfterStopTheMarksAreAway(t *testing.T) {

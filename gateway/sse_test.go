@@ -504,22 +504,15 @@ func TestLimitsOnStreamsAreExact(t *testing.T) {
 		}
 		r.mustRefuseHTTP("c1/events", 429, 20206, "2 failed logins from this address", bearer("mallory"))
 	})
-	t.Run("subscription changes, of which a stream is one, and the same set again is free", func(t *testing.T) {
-		r := newRig(t, gateway.Options{Limits: limit.Options{SubscriptionChanges: limit.Rule{Value: 2}}})
+	t.Run("categories per conversation; a stream is a connection's first change, which is free", func(t *testing.T) {
+		r := newRig(t, gateway.Options{Limits: limit.Options{
+			SubscriptionChanges: limit.Rule{Value: 1}, MeterRules: limit.MeterRules{CategoriesPerConversation: limit.Rule{Value: 2}},
+		}})
 		r.members.set("c1", "alice", true)
-		first := r.listen("c1/events?categories=engine,tool,info", bearer("alice"))
-		r.listen("c1/events?categories=error,workflow,progress", bearer("alice"))
-		resp := r.mustRefuseHTTP("c1/events?categories=error", 429, 20206, "more than 2 subscription changes within a minute", bearer("alice"))
-		if n, _ := strconv.Atoi(resp.Header.Get("Retry-After")); n < 1 || n > 60 {
-			t.Errorf("Retry-After %q", resp.Header.Get("Retry-After"))
+		for _, categories := range []string{"engine,tool", "error,info", "progress"} {
+			r.listen("c1/events?categories="+categories, bearer("alice"))
 		}
-		first.close()
-		eventually(t, "the stream has ended", func() bool { return r.gateway.Stats().Sockets == 1 })
-		for range 5 {
-			again := r.listen("c1/events?categories=tool,info,engine", bearer("alice"))
-			again.close()
-			eventually(t, "the stream has ended", func() bool { return r.gateway.Stats().Sockets == 1 })
-		}
+		r.mustRefuseHTTP("c1/events?categories=engine,tool,info", 400, 20205, "a stream may have 2 categories", bearer("alice"))
 	})
 }
 

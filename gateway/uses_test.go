@@ -164,6 +164,7 @@ func TestPresenceSubscriptionsAreCountedAsChanges(t *testing.T) {
 	r := newRig(t, limits(func(o *limit.Options) { o.SubscriptionChanges.Value = 3 }))
 	r.many("alice", 5)
 	b := r.login("alice")
+	b.useFirstChanges("c0", "c1", "c2", "c3")
 	for i := range 3 {
 		b.sub(fmt.Sprintf("presence.c%d", i), fmt.Sprint(i))
 	}

@@ -224,7 +224,7 @@ func (l *life) open(slot, user, token int, join string, headers bool) *lifeTab {
 	l.app.dialed++
 	b := &lifeTab{
 		tab: raw, user: user, token: token, headers: headers, open: true, name: fmt.Sprintf("t%d-%d", slot, l.app.dialed),
-		asked: map[string]*asked{}, pubErrs: map[string]int{}, subErrs: map[string]int{}, changed: map[int]bool{},
+		asked: map[string]*asked{}, pubErrs: map[string]int{}, subErrs: map[string]int{},
 		inbox: fmt.Sprintf("_INBOX.t%d", slot), join: -1,
 	}
 	l.tabs[slot] = b

@@ -102,7 +102,6 @@ type lifeTab struct {
 	joinEnds    bool   // that is why it must end
 	open        bool
 	wants       []*want
-	changed     map[int]bool // conversations of which a change is in the user's least
 	judged      int
 	asked       map[string]*asked // by reply
 	pubErrs     map[string]int    // -ERR for requests, by subject
@@ -142,9 +141,9 @@ func (b *lifeTab) at(sid string, line int) *want {
 type lifeUser struct {
 	id     status.UserID
 	tokens [2]string
-	// Subscription changes counted. What a tab changes of a conversation may all have been
-	// one change, or as many as there were SUBs and UNSUBs.
-	least, most int
+	// Upper bound of the subscription changes counted. What a tab changes in a conversation
+	// may all belong to its free first change, or be one change for each SUB and UNSUB.
+	most int
 }
 
 type lifeConv struct {
@@ -523,21 +522,14 @@ func (l *life) ended(b *lifeTab) {
 	for _, a := range b.asked {
 		a.works, a.fails = false, false // perhaps it came too late
 	}
-	held := 0
 	for _, w := range b.wants {
-		switch {
-		case !w.counted:
-		case w.fate == accepted || w.fate == maybe:
-			held++
-		case w.fate == refused && w.round == l.round && b.left:
+		if w.counted && w.fate == refused && w.round == l.round && b.left {
 			l.users[b.user].most++ // it may yet be handled, after access was given
 		}
 		if w.fate != gone {
 			l.shake(w)
 		}
 	}
-	u := l.users[b.user]
-	u.least = max(0, u.least-held) // as many may be restored for free
 	for i := range l.tabs {
 		if l.tabs[i] == b {
 			l.tabs[i] = nil
@@ -626,10 +618,6 @@ func (l *life) compare(i int, b *lifeTab) {
 			l.fatal("tab %d has the subscription %+v; the model says max %d", i, s, w.max)
 		}
 		listed[w] = true
-		if w.counted && !b.changed[w.conv] {
-			b.changed[w.conv] = true
-			l.users[b.user].least++
-		}
 		if w.fate == maybe && (w.conv < 0 || !l.convs[w.conv].shaky(b.user)) {
 			w.fate = accepted
 		}
@@ -661,8 +649,8 @@ func (l *life) compare(i int, b *lifeTab) {
 	}
 	l.compareCategories(i, b, got)
 	u := l.users[b.user]
-	if n := got.Limits["subscription_changes"].Used; n < min(u.least, fuzzChanges) || n > min(u.most, fuzzChanges) {
-		l.fatal("tab %d: %d subscription changes are counted, there were %d to %d", i, n, u.least, u.most)
+	if n := got.Limits["subscription_changes"].Used; n > min(u.most, fuzzChanges) {
+		l.fatal("tab %d: %d subscription changes are counted, there were at most %d", i, n, u.most)
 	}
 }
 

@@ -106,7 +106,7 @@ limits {
 	got := nodeTestsWithLedger(t, s, "configured/dryrun.mjs")
 	wantFigures(t, got, map[string]float64{
 		refusals("categories", "true"):            2 * 4,
-		refusals("subscriptions", "true"):         2 * 3,
+		refusals("subscriptions", "true"):         2 * 9,
 		refusals("subscription_changes", "true"):  2 * 2,
 		refusals("connections_per_user", "true"):  2 * 3,
 		refusals("categories", "false"):           0,

@@ -15,7 +15,7 @@ import (
 // subscription that a refusal names gets it, the others go on.
 func TestRefusalsFindTheirSubscriptionInNatsGo(t *testing.T) {
 	t.Parallel()
-	s := startStatuswire(t)
+	s := startStatuswire(t, "--config", writeConfig(t, "limits { categories: 10 }"))
 	s.run(t, "conversation", "create", "c1", "--owner", "alice", "--category", "build", "--category", "deploy")
 	s.run(t, "conversation", "create", "c2", "--owner", "bob", "--member", "alice")
 	s.run(t, "conversation", "create", "c3", "--owner", "bob")

@@ -65,7 +65,7 @@ func TestSessionsAreListedAndKicked(t *testing.T) {
 	}
 	got := list[0]
 	if got.Name != "first tab" || got.Lang != "nats.ws" || got.Version != "1.30.0" || got.Address != "127.0.0.1" || time.Since(got.ConnectedAt).Abs() > time.Minute ||
-		len(got.Conversations) != 1 || got.Conversations[0] != "c1" || len(got.Subscriptions) != 2 || got.Subscriptions[1].Subject != "status.c1.*" || got.SubscriptionChanges != 1 {
+		len(got.Conversations) != 1 || got.Conversations[0] != "c1" || len(got.Subscriptions) != 2 || got.Subscriptions[1].Subject != "status.c1.*" || got.SubscriptionChanges != 0 {
 		t.Errorf("alice's is %+v", got)
 	}
 	if list := s.sessions(t, "--user", "bob"); len(list) != 1 || list[0].User != "bob" {

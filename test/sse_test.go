@@ -205,7 +205,7 @@ func TestStreamsAreLimitedKickedListedAndAudited(t *testing.T) {
 	s := startStatuswire(t, "--config", writeConfig(t, `
 limits {
   categories: 3
-  subscription_changes: 2
+  subscription_changes: 1
   connections_per_user: 2
   failed_logins: 2
 }`))
@@ -243,7 +243,7 @@ limits {
 	s = restartWithConfig(t, s, `
 limits {
   categories: 3
-  subscription_changes: 2
+  subscription_changes: 1
   connections_per_user: 2
 }`)
 
@@ -263,16 +263,14 @@ limits {
 			t.Fatal("the stream that was dropped is still there")
 		}
 	}
-	refusedHTTP(t, s, "c1/events?categories=engine,tool,error", alice, 429, 20206)
-	expect("limited", "alice", "subscription_changes", "status.c1.*", 1)
-	second := startCurl(t, s, "c1/events?categories=engine,error", alice) // the one that was dropped, restored
-	refusedHTTP(t, s, "c1/events?categories=engine", alice, 429, 20206)   // the connections come first
+	second := startCurl(t, s, "c1/events?categories=engine,progress", alice) // a connection's first change is free
+	refusedHTTP(t, s, "c1/events?categories=engine", alice, 429, 20206)      // the connections come first
 	refusedHTTP(t, s, "c1/history", alice, 429, 20206)
 	expect("limited", "alice", "connections_per_user", "", 2)
-	if list := s.sessions(t, "--user", "alice"); len(list) != 2 || list[0].Lang != "sse" || len(list[0].Subscriptions) != 3 || list[1].Subscriptions[0].Subject != "status.c1.engine" || list[0].SubscriptionChanges != 2 {
+	if list := s.sessions(t, "--user", "alice"); len(list) != 2 || list[0].Lang != "sse" || len(list[0].Subscriptions) != 3 || list[1].Subscriptions[0].Subject != "status.c1.engine" || list[0].SubscriptionChanges != 0 {
 		t.Errorf("listed %+v", list)
 	}
-	if why := s.run(t, "why", "--user", "alice", "--subject", "status.c1.workflow"); !strings.Contains(why, `"alice" has 2`) || !strings.Contains(why, "subscription_changes 2 of 2, grant_changes 4 of 120: subscription_changes limit reached") {
+	if why := s.run(t, "why", "--user", "alice", "--subject", "status.c1.workflow"); !strings.Contains(why, `"alice" has 2`) || !strings.Contains(why, "subscription_changes 0 of 1, grant_changes 4 of 120") {
 		t.Errorf("why says\n%s", why)
 	}
 
@@ -305,7 +303,7 @@ limits {
 	wantFigures(t, figures(t, metrics), map[string]float64{
 		"statuswire_connections":                  2,
 		refusals("categories", "false"):           1,
-		refusals("subscription_changes", "false"): 1,
+		refusals("subscription_changes", "false"): 0,
 		refusals("connections_per_user", "false"): 2,
 		refusals("conversation", "false"):         3,
 	})

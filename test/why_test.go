@@ -11,6 +11,8 @@ import (
 	"strings"
 	"testing"
 	"time"
+
+	"github.com/statuswire/statuswire/internal/platform/limit"
 )
 
 // explanation is what `why --json` prints.
@@ -166,7 +168,7 @@ func TestWhyAtALimit(t *testing.T) {
 	t.Parallel()
 	dir := t.TempDir()
 	conf := filepath.Join(dir, "statuswire.conf")
-	if err := os.WriteFile(conf, []byte("limits { subscriptions: 12, subscription_changes: 11 }\n"), 0o600); err != nil {
+	if err := os.WriteFile(conf, []byte("limits { subscriptions: 12, subscription_changes: 5 }\n"), 0o600); err != nil {
 		t.Fatal(err)
 	}
 	s := startStatuswireIn(t, dir, "--config", conf)
@@ -180,15 +182,21 @@ func TestWhyAtALimit(t *testing.T) {
 		{"categories", "carla", 1, 10, func(i int) (string, string) {
 			subject := fmt.Sprintf("status.carla0.x%d", i)
 			return fmt.Sprintf("SUB %s %d", subject, i), subject
-		}, `categories 10 of 10, subscription_changes \d+ of 11, grant_changes 1 of 120: categories limit reached`},
+		}, `categories 10 of 600, categories_per_conversation 10 of 10, subscription_changes \d+ of 5, grant_changes 1 of 120: categories_per_conversation limit reached`},
 		{"subscriptions", "susan", 0, 12, func(i int) (string, string) {
 			subject := fmt.Sprintf("_INBOX.%d", i)
 			return fmt.Sprintf("SUB %s %d", subject, i), subject
 		}, "subscriptions 12 of 12"},
-		{"changes", "chang", 12, 11, func(i int) (string, string) {
+		{"changes", "chang", 6, 11, func(i int) (string, string) {
 			subject := fmt.Sprintf("presence.chang%d", i)
+			if i == 6 { // the first change in each conversation was free, with all that came with it
+				time.Sleep(limit.TogetherPeriod)
+			}
+			if i >= 6 {
+				subject = fmt.Sprintf("status.chang%d.engine", i-6)
+			}
 			return fmt.Sprintf("SUB %s %d", subject, i), subject
-		}, "subscription_changes 11 of 11"},
+		}, "subscription_changes 5 of 5"},
 	} {
 		t.Run(tt.name, func(t *testing.T) {
 			for i := range tt.conversations {
@@ -232,7 +240,7 @@ func TestWhyForPeople(t *testing.T) {
 		`              from: directory entry "c1"`,
 		`grant       the grant of the next connection would be extended to this conversation; it then covers "c1" until `,
 		`              from: grant that the auth callout would issue now`,
-		`limits      the next connection: subscriptions 0 of 64, categories 0 of 10, subscription_changes 0 of 30, grant_changes 0 of 120: no limit reached`,
+		`limits      the next connection: subscriptions 0 of 256, categories 0 of 600, categories_per_conversation 0 of 10, subscription_changes 0 of 30, grant_changes 0 of 120: no limit reached`,
 		`verdict     allowed`,
 	} {
 		if !strings.Contains(out, want) {

@@ -88,7 +88,7 @@ for (const client of clients) {
       const { subscriptions, limits } = (await browser.nc.request("gateway.subscriptions")).json();
       const subjects = subscriptions.map(({ subject }) => subject).filter((subject) => subject.startsWith("status."));
       assert.deepEqual(subjects, [`status.${given}.engine`, `status.${kept}.engine`].sort());
-      assert.deepEqual(limits.categories, { limit: 10, used: 2, left: 8 });
+      assert.deepEqual(limits.categories, { limit: 600, used: 2, left: 598 });
       const { members } = (await owner.nc.request(`edge.${removed}.presence`)).json();
       assert.deepEqual(members.map(({ user }) => user).includes(bob.user), true);
 

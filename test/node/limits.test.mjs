@@ -29,7 +29,7 @@ for (const client of clients) {
       return error;
     }
 
-    test("10 categories, the eleventh is refused, and may come when another has gone", async (t) => {
+    test("10 categories per conversation, the eleventh is refused, and may come when another has gone", async (t) => {
       const { user, token } = await newUser("categories");
       const c = await withOwn(user);
       const browser = await open(t, client, token);
@@ -39,7 +39,7 @@ for (const client of clients) {
 
       const subject = `status.${c}.own5`;
       await refused(await listen(browser, subject), subject, "this connection has 10 categories of 10: unsubscribe from one first");
-      expectAudit({ kind: "limited", user, limit: "categories", subject });
+      expectAudit({ kind: "limited", user, limit: "categories_per_conversation", subject });
 
       const again = await listen(browser, `status.${c}.engine`); // by a second sid: counts once
       for (const name of [...names, "own5"]) await service.publish(c, name, name);
@@ -50,7 +50,7 @@ for (const client of clients) {
       await browser.nc.flush();
       const subject6 = `status.${c}.own6`; // one sid of two has gone: the category is still held
       await refused(await listen(browser, subject6), subject6, "this connection has 10 categories of 10");
-      expectAudit({ kind: "limited", user, limit: "categories", subject: subject6 });
+      expectAudit({ kind: "limited", user, limit: "categories_per_conversation", subject: subject6 });
 
       heard[1].subscription.unsubscribe();
       const late = await listen(browser, subject);
@@ -61,19 +61,18 @@ for (const client of clients) {
 
     test("a wildcard counts all that it covers, in each conversation, now and later", async (t) => {
       const { user, token } = await newUser("wildcards");
-      const [c1, c2] = [await newConversation(user), await newConversation(user)];
+      const [c1, c2] = [await newConversation(user), await withOwn(user)];
       const browser = await open(t, client, token);
       const all = await listen(browser, `status.${c1}.*`);
       const some = [];
       for (const name of defaults.slice(0, 4)) some.push(await listen(browser, `status.${c2}.${name}`));
 
       const refusals = [
-        [`status.${c2}.error`, "this connection has 10 categories of 10: unsubscribe from one first"],
-        [`status.${c2}.*`, "it covers 2 more categories, and this connection has 10 of 10: subscribe to single ones, or unsubscribe first"],
+        [`status.${c2}.*`, "it covers 8 more categories, and this connection has 4 of 10: subscribe to single ones, or unsubscribe first"],
       ];
       for (const [subject, reason] of refusals) {
         await refused(await listen(browser, subject), subject, reason);
-        expectAudit({ kind: "limited", user, limit: "categories", subject });
+        expectAudit({ kind: "limited", user, limit: "categories_per_conversation", subject });
       }
       await listen(browser, `status.${c1}.tool`); // covered by the wildcard: costs nothing
 
@@ -86,12 +85,12 @@ for (const client of clients) {
       // A category that the conversation gets counts as well: 7 of 10 now.
       all.subscription.unsubscribe();
       for (const { subscription } of some) subscription.unsubscribe();
-      const grown = await listen(browser, `status.${c2}.*`);
-      await statuswire("conversation", "category", "add", c2, "--category", "later");
-      await service.publish(c2, "later", "grown");
+      const grown = await listen(browser, `status.${c1}.*`);
+      await statuswire("conversation", "category", "add", c1, "--category", "later");
+      await service.publish(c1, "later", "grown");
       assert.deepEqual(await grown.texts.atLeast(1), ["grown"]);
       const { limits } = (await browser.nc.request("gateway.subscriptions")).json();
-      assert.deepEqual(limits.categories, { limit: 10, used: 8, left: 2 }); // c1.tool, and 7 of c2
+      assert.deepEqual(limits.categories_per_conversation, { limit: 10, used: 7, left: 3 });
     });
 
     test("30 changes a minute over two connections, then the seconds to wait; the same set after a reconnect is free", async (t) => {
@@ -100,6 +99,8 @@ for (const client of clients) {
       const [a, b] = [await open(t, client, token), await open(t, client, token)];
       const heard = { a: [], b: [] };
       for (const [key, browser] of [["a", a], ["b", b]]) {
+        for (const c of conversations) await listen(browser, `status.${c}.tool`); // the first change in each is free
+        await sleep(300);
         for (const c of conversations) heard[key].push(await listen(browser, `status.${c}.engine`)); // 10 changes
         await sleep(300); // what comes within 250 ms is one change with the SUB
         for (const { subscription } of heard[key].slice(5)) subscription.unsubscribe(); // and 5
@@ -144,25 +145,25 @@ for (const client of clients) {
         await texts.atLeast(1);
         assert.deepEqual(failures.list, []);
       }
-      const subject = `status.${conversations[9]}.engine`;
+      const subject = `status.${conversations[0]}.info`;
       await refused(await listen(reloaded, subject), subject, "more than 30 subscription changes");
       expectAudit({ kind: "limited", user, limit: "subscription_changes", subject });
     });
 
-    test("64 subscriptions of any kind, the next is refused, and may come when another has gone", async (t) => {
+    test("256 subscriptions of any kind at once, the next is refused, and may come when another has gone", async (t) => {
       const { user, token } = await newUser("subscriptions");
       const c = await newConversation(user);
       const browser = await open(t, client, token);
       const mine = await listen(browser, `status.${c}.engine`);
       const failures = new Heard();
       const inbox = (i) => browser.nc.subscribe(`_INBOX.mine.${i}`, { callback: (error) => error && failures.add(error) });
-      const inboxes = Array.from({ length: 63 }, (_, i) => inbox(i));
+      const inboxes = Array.from({ length: 255 }, (_, i) => inbox(i));
       await browser.nc.flush();
       assert.deepEqual(failures.list, []);
       await sleep(1_000); // the operations of a second
 
-      const reason = "this connection has 64 subscriptions, which is its limit: unsubscribe from one first";
-      for (const subject of ["_INBOX.mine.64", `status.${c}.tool`]) {
+      const reason = "this connection has 256 subscriptions, which is its limit: unsubscribe from one first";
+      for (const subject of ["_INBOX.mine.256", `status.${c}.tool`]) {
         await refused(await listen(browser, subject), subject, reason);
         expectAudit({ kind: "limited", user, limit: "subscriptions", subject });
       }
@@ -262,12 +263,13 @@ for (const client of clients) {
       );
       const { operations, subscription_changes: changes, ...rest } = limits;
       assert.equal(operations.limit, 100);
-      // max: 3 is an UNSUB of its own on the wire: with the two SUBs one change, or up to three if they took longer.
-      assert.ok(changes.used >= 1 && changes.used <= 3, `${changes.used} changes`);
+      // max: 3 is an UNSUB of its own on the wire: with the two SUBs the free first change, or two more if they took longer.
+      assert.ok(changes.used <= 2, `${changes.used} changes`);
       assert.deepEqual(changes, { limit: 30, used: changes.used, left: 30 - changes.used });
       assert.deepEqual(rest, {
-        subscriptions: { limit: 64, used: 3, left: 61 },
-        categories: { limit: 10, used: 2, left: 8 },
+        subscriptions: { limit: 256, used: 3, left: 253 },
+        categories: { limit: 600, used: 2, left: 598 },
+        categories_per_conversation: { limit: 10, used: 2, left: 8 },
         grant_changes: { limit: 120, used: 1, left: 119 },
       });
     });

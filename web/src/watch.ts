@@ -70,7 +70,7 @@ export class Watch {
   async #begin(wanted: readonly string[] | undefined): Promise<void> {
     const { categories, limits, epoch, snapshot } = await this.#join();
     this.#ending.signal.throwIfAborted(); // left meanwhile: a subscription that begins now would never end
-    this.#on = wanted === undefined ? categories.slice(0, limits["categories"]) : this.#on.filter((name) => categories.includes(name));
+    this.#on = wanted === undefined ? categories.slice(0, Math.min(limits["categories"] ?? Infinity, limits["categories_per_conversation"] ?? Infinity)) : this.#on.filter((name) => categories.includes(name));
     this.#emit({ type: "joined", categories, on: this.#on });
     if (this.#place === undefined) {
       this.#place = { epoch, after: snapshot.upTo, seen: {} };

@@ -12,7 +12,7 @@ const maxVisited = 256
 // free. A full list is cleared at most once per ChangesPeriod. That bounds the free changes
 // even under a grant that covers every conversation, which GrantChanges does not limit.
 type visited struct {
-	enabled bool
+	enabled       bool
 	conversations []string
 	since         time.Duration // when the first one was added
 }

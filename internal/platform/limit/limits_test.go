@@ -259,7 +259,8 @@ func TestOptionsHaveDefaultsAndRanges(t *testing.T) {
 	}
 	got := map[limit.Name]int{
 		limit.Categories: d.Categories.Value, limit.Subscriptions: d.Subscriptions.Value,
-		limit.Operations: d.Operations.Value, limit.Frames: d.Frames.Value, limit.SubscriptionChanges: d.SubscriptionChanges.Value,
+		limit.CategoriesPerConversation: d.CategoriesPerConversation.Value,
+		limit.Operations:                d.Operations.Value, limit.Frames: d.Frames.Value, limit.SubscriptionChanges: d.SubscriptionChanges.Value,
 		limit.ConnectionsPerUser: d.ConnectionsPerUser.Value, limit.ConnectionsPerAddress: d.ConnectionsPerAddress.Value,
 		limit.FailedLogins: d.FailedLogins.Value, limit.Upgrades: d.Upgrades.Value,
 		limit.Handshakes: d.Handshakes.Value, limit.GrantChanges: d.GrantChanges.Value, limit.UpgradesPerAddress: d.UpgradesPerAddress.Value,
@@ -292,7 +293,7 @@ func TestOptionsHaveDefaultsAndRanges(t *testing.T) {
 			t.Errorf("got %v, want %q", err, want)
 		}
 	}
-	if o = o.WithDefaults(); !o.FailedLogins.DryRun || o.FailedLogins.Value != 1001 || o.Categories.Value != 10 {
+	if o = o.WithDefaults(); !o.FailedLogins.DryRun || o.FailedLogins.Value != 1001 || o.Categories.Value != 600 {
 		t.Errorf("what was set is changed: %+v", o)
 	}
 }

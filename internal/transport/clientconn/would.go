@@ -110,5 +110,5 @@ func (h *Hub) wouldCount(ctx context.Context, q session.Question, grant *session
 	if !v.Refused() && countsAsChange(q.Subject) {
 		v = c
 	}
-	return v, []limit.Usage{usage.Subscriptions, usage.Categories, changes, h.deps.Access.GrantChanges(now, q.User)}
+	return v, []limit.Usage{usage.Subscriptions, usage.Categories, usage.CategoriesPerConversation, changes, h.deps.Access.GrantChanges(now, q.User)}
 }

@@ -5,6 +5,7 @@ import { listen, open } from "../browser.mjs";
 import { clients } from "../clients.mjs";
 import { expectAudit } from "../ledger.mjs";
 import { newConversation, newUser, startService } from "../server.mjs";
+import { sleep } from "../until.mjs";
 
 for (const client of clients) {
   describe(`${client.name}: limits that only count`, () => {
@@ -24,6 +25,13 @@ for (const client of clients) {
         heard.push(await listen(browser, subject));
         if (i >= 2) expectAudit({ kind: "limited", user, limit: "categories", subject, dry_run: true });
         if (i >= 3) expectAudit({ kind: "limited", user, limit: "subscriptions", subject, dry_run: true });
+      }
+      // The first change in each conversation was free. These are the second ones.
+      await sleep(300);
+      for (const [i, c] of conversations.entries()) {
+        const subject = `presence.${c}`;
+        await listen(browser, subject);
+        expectAudit({ kind: "limited", user, limit: "subscriptions", subject, dry_run: true });
         if (i >= 4) expectAudit({ kind: "limited", user, limit: "subscription_changes", subject, dry_run: true });
       }
       for (const c of conversations) await service.publish(c, "engine", c);

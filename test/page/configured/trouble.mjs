@@ -28,21 +28,18 @@ const conversationNotice = (page) => page.locator("#conversation-notice:visible"
 
 describe("what is in the way is told, and goes by itself", { concurrency: 3 }, () => {
   test("a limit that passes is one notice that counts down, and the second tab begins by itself", async (t) => {
-    const server = await Server.start(t, "limits { subscription_changes: 1 }\n");
-    const { token, c, say } = await team(server);
-    await say("known before");
-    const openTab = async (last) => {
+    const server = await Server.start(t, "limits { grant_changes: 1 }\n");
+    const { user, token, c, say } = await team(server);
+    const openTab = async (login) => {
       const page = await openPage(t, browser, { url: http(server), viewport });
-      await watchWith(page, token, c);
-      await shows(entries(page), last);
+      await watchWith(page, login, c);
       return page;
     };
-    const first = await openTab(/known before/);
-    // What was there comes without a subscription. This shows that the one change is the first
-    // tab's, a minute later if its process stood still between two SUBs.
     await say("for the first");
-    await shows(entries(first), /for the first/, 90_000);
-    const second = await openTab(/for the first/);
+    const first = await openTab(token);
+    await shows(entries(first), /for the first/);
+    // Another token has another grant, and extending it is the user's second grant change.
+    const second = await openTab(await server.run("token", "--user", user, "--ttl", "30m"));
     await shows(conversationNotice(second), /Too many changes within a minute.*in \d\d s/s);
     await takeShot(second, "limited");
     const left = async () => Number(/in (\d+) s/.exec(await conversationNotice(second).textContent())[1]);

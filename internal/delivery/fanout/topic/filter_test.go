@@ -1,0 +1,123 @@
+package topic_test
+
+import (
+	"fmt"
+	"math/rand/v2"
+	"slices"
+	"sync"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/nats-io/nats.go"
+
+	"github.com/statuswire/statuswire/internal/delivery/fanout/topic"
+	"github.com/statuswire/statuswire/internal/delivery/filter"
+	"github.com/statuswire/statuswire/internal/protocol/streampos"
+	"github.com/statuswire/statuswire/status"
+)
+
+// filtered is a topic with one subscriber that has a filter.
+type filtered struct {
+	filter filter.Filter
+	topic  *topic.Topic
+	sub    *topic.Subscription
+	seq    uint64
+
+	mu     sync.Mutex // guards what follows
+	got    []uint64
+	places []streampos.Position // of each status in got
+}
+
+func newFiltered(t *testing.T, f filter.Filter) *filtered {
+	r := &filtered{filter: f, topic: (&topic.Shared{Context: t.Context()}).New("status.c1.*", false, source{})}
+	r.topic.Begin(topic.Beginning{})
+	r.sub = topic.NewSubscription("status.c1.*", "", "1", r)
+	r.topic.Add(r.sub)
+	return r
+}
+
+func (r *filtered) Filter() filter.Filter             { return r.filter }
+func (r *filtered) Skip(*topic.Message)               {}
+func (r *filtered) Ended(*topic.Subscription, string) {}
+
+func (r *filtered) Deliver(m *topic.Message, _ *topic.Subscription) {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	r.got, r.places = append(r.got, m.Sequence), append(r.places, m.Place())
+}
+
+func (r *filtered) publish(category, priority string) {
+	r.seq++
+	r.topic.Take(topic.NewMessage(&nats.Msg{Subject: "status.c1." + category, Header: nats.Header{
+		"Nats-Sequence": {fmt.Sprint(r.seq)}, status.HeaderPriority: {priority},
+	}}))
+}
+
+func (r *filtered) expect(t *testing.T, want ...uint64) {
+	t.Helper()
+	synctest.Wait()
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	if !slices.Equal(r.got, want) {
+		t.Fatalf("got %v, want %v", r.got, want)
+	}
+}
+
+func TestConflationKeepsTheNewestAndLetsErrorsOvertake(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		r := newFiltered(t, filter.Filter{MinPriority: status.PriorityNormal, Conflate: time.Second})
+		r.publish("engine", "")     // 1: starts an interval
+		r.publish("engine", "")     // 2: replaced
+		r.publish("tool", "")       // 3: replaced by the urgent one
+		r.publish("engine", "high") // 4
+		r.publish("engine", "low")  // 5: skipped
+		r.publish("error", "")      // 6
+		r.publish("tool", "urgent") // 7
+		r.expect(t, 1, 6, 7)
+		if p, _ := r.sub.Place(); p.At("status.c1.engine") >= 4 {
+			t.Errorf("the position %+v is past a status that is still held", p)
+		}
+		time.Sleep(time.Second)
+		r.expect(t, 1, 6, 7, 4)
+		if p, _ := r.sub.Place(); p.At("status.c1.engine") != 5 {
+			t.Errorf("the position %+v would fetch skipped statuses", p)
+		}
+		r.publish("engine", "")
+		r.sub.SetFilter(filter.Filter{})
+		r.publish("engine", "low")
+		r.expect(t, 1, 6, 7, 4, 8, 9)
+	})
+}
+
+// Resuming from any delivered status must neither repeat one nor lose the last of a subject.
+func TestPositionsUnderConflationAreExact(t *testing.T) {
+	for seed := range uint64(100) {
+		synctest.Test(t, func(t *testing.T) {
+			random := rand.New(rand.NewPCG(seed, 0))
+			r := newFiltered(t, filter.Filter{Conflate: time.Second})
+			subjects, last := map[uint64]string{}, map[string]uint64{}
+			for range 60 {
+				category := []string{"engine", "engine", "tool", "info", "error"}[random.IntN(5)]
+				r.publish(category, []string{"", "", "", "", "urgent"}[random.IntN(5)])
+				subjects[r.seq], last["status.c1."+category] = "status.c1."+category, r.seq
+				time.Sleep(time.Duration(random.IntN(300)) * time.Millisecond)
+			}
+			time.Sleep(2 * time.Second)
+			r.mu.Lock()
+			defer r.mu.Unlock()
+			for _, seq := range last {
+				if !slices.Contains(r.got, seq) {
+					t.Fatalf("seed %d: the last status %d is missing from %v", seed, seq, r.got)
+				}
+			}
+			for i, p := range r.places {
+				for j, seq := range r.got {
+					if covered := p.At(subjects[seq]) >= seq; covered != (j <= i) {
+						t.Fatalf("seed %d: position %+v of status %d is wrong about %d, in %v", seed, p, r.got[i], seq, r.got)
+					}
+				}
+			}
+		})
+	}
+}

@@ -1,0 +1,48 @@
+package limit_test
+
+import (
+	"fmt"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/statuswire/statuswire/internal/platform/limit"
+)
+
+func TestOnlyTheFirstChangeInAConversationIsFree(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		b := open(t, limit.NewChanges(), limit.Rule{Value: 1})
+		b.meter.ExemptFirstChanges()
+		for i := range 256 {
+			b.counted(fmt.Sprintf("status.c%d.engine", i), fmt.Sprintf("status.c%d.tool", i))
+		}
+		b.used(0)
+		time.Sleep(time.Second)
+		b.counted("status.c0.info")
+		b.used(1)
+		b.refused("status.c1.info", time.Minute)
+		b.refused("status.c256.info", time.Minute) // free changes are bounded too
+		time.Sleep(time.Minute)
+		b.counted("status.c256.info")
+		b.used(0)
+	})
+}
+
+func TestCategoriesAreLimitedPerConversationAndPerConnection(t *testing.T) {
+	m := limit.NewMeter(limit.DefaultOptions().MeterRules)
+	ten := []string{"a", "b", "c", "d", "e", "f", "g", "h", "i", "j"}
+	all := func(i int) limit.SubOp {
+		return limit.SubOp{Conversation: fmt.Sprint("c", i), Category: limit.Wildcard, Covered: ten}
+	}
+	for i := range 60 {
+		if v := m.Sub(all(i)); v.Hit() {
+			t.Fatalf("conversation %d: %+v", i, v)
+		}
+		if v := m.Sub(limit.SubOp{Conversation: "c0", Category: "k"}); i < 59 && (v.Name != limit.CategoriesPerConversation || v.Used != 10) {
+			t.Fatalf("an eleventh category: %+v", v)
+		}
+	}
+	if v := m.Sub(all(60)); v.Name != limit.Categories || v.Used != 600 {
+		t.Errorf("a 61st conversation: %+v", v)
+	}
+}
