@@ -35,6 +35,9 @@ SYSTEMS   := linux-arm64 darwin-arm64 windows-amd64 freebsd-amd64
 # The race detector skips Ed25519 arithmetic and the nats.conf parser. Both are third-party
 # code without shared state, and instrumenting them slows every test that starts a server.
 RACE      := -race $(patsubst %,-gcflags=%=-race=false,crypto/internal/fips140/edwards25519/... github.com/nats-io/nats-server/v2/conf)
+# test-go uses the race detector only on the path of a status, because it triples the time.
+# test-race uses it everywhere.
+RACED     := ./gateway ./broadcaster ./internal/transport/... ./internal/delivery/... ./internal/auth/access
 FUZZTIME  ?= 30s
 LOAD_RUNS ?= 10
 CHAOS_TIME ?= 5m
@@ -101,7 +104,7 @@ BACKGROUND_NICE ?= 19
 .PHONY: background-checks
 background-checks:
 	@nice -n $(BACKGROUND_NICE) $(MAKE) lint-go
-	$(LESS_GC) nice -n $(BACKGROUND_NICE) go list $(RACE) -test -export ./... >/dev/null
+	$(LESS_GC) nice -n $(BACKGROUND_NICE) go list $(RACE) -test -export $(RACED) >/dev/null
 
 .PHONY: test-quick
 test-quick: ## run go vet and the fast unit tests; needs only Go (about 90 seconds)
@@ -129,12 +132,16 @@ $(STAMP)/systems: $(GO_FILES)
 	$(LESS_GC) go run ./test/systems $(SYSTEMS)
 	@mkdir -p $(STAMP) && touch $@
 
-# -vet=off because lint runs vet. The second command runs a test that is too slow with the
-# race detector.
+# -vet=off because lint runs vet.
+UNIT_FLAGS = -vet=off -p $(UNIT_PACKAGES) -parallel $(UNIT_PARALLEL) -timeout 20m
 .PHONY: test-go
-test-go: postgresql shells ## run the unit tests with the race detector; needs Go, PostgreSQL and PgBouncer
-	go test $(RACE) -vet=off -p $(UNIT_PACKAGES) -parallel $(UNIT_PARALLEL) -timeout 20m ./...
-	go test -vet=off -run '^TestNoAnswerChangesWhatIsStored$$' ./app
+test-go: postgresql shells ## run the unit tests; needs Go, PostgreSQL and PgBouncer
+	raced=$$(go list $(RACED)) && all=$$(go list ./...) && go test $(UNIT_FLAGS) $$(grep -vxF "$$raced" <<<"$$all")
+	go test $(RACE) $(UNIT_FLAGS) $(RACED)
+
+.PHONY: test-race
+test-race: postgresql shells ## run all unit tests with the race detector (about 15 minutes)
+	go test $(RACE) $(UNIT_FLAGS) ./...
 
 .PHONY: test-web
 test-web: $(STAMP)/web ## run the page's unit tests

@@ -395,7 +395,7 @@ func (c *callout) decide(userNkey, host, token string, ask session.Ask) (string,
 	claims.Subs = 64
 	claims.AllowedConnectionTypes = jwt.StringList{jwt.ConnectionTypeInProcess}
 	claims.Sub.Allow = jwt.StringList{"_INBOX.>"}
-	claims.Pub.Allow = jwt.StringList{"gateway.token", "gateway.subscriptions"}
+	claims.Pub.Allow = jwt.StringList{"gateway.token", status.GatewayOptions, "gateway.subscriptions"}
 	for _, id := range append(ask.Want, ask.Join) {
 		in, _ := c.members.Admits(context.Background(), id, status.UserID(user))
 		if !in && id == ask.Join && id != "" {
