@@ -13,6 +13,7 @@ import (
 	"github.com/statuswire/statuswire/internal/observability/loglimit"
 	"github.com/statuswire/statuswire/internal/ops/demo"
 	"github.com/statuswire/statuswire/internal/transport/httpconn"
+	"github.com/statuswire/statuswire/internal/transport/publishapi"
 	"github.com/statuswire/statuswire/web"
 )
 
@@ -34,11 +35,20 @@ func (a *App) headTimeout() time.Duration {
 // startHTTP serves all that there is, on the address that startEarly has opened. Upgrades
 // go to the gateway, at / and /ws, and all below /v1/.
 func (a *App) startHTTP(ctx context.Context) error {
+	publish, err := a.newPublishAPI()
+	if err != nil {
+		return err
+	}
 	listener, err := a.early.handOver(ctx)
 	if err != nil {
 		return err
 	}
-	a.steps.add("close the HTTP listener", a.serveHTTP(listener, a.gateway.Connections(), a.routes()))
+	a.gateway.Connections().ExemptRequests(publish.Authenticated)
+	stop := a.serveHTTP(listener, a.gateway.Connections(), a.routes(publish))
+	a.steps.add("close the HTTP listener", func(ctx context.Context) error {
+		publish.Stop()
+		return stop(ctx)
+	})
 	return nil
 }
 
@@ -64,13 +74,14 @@ func (a *App) trusts(from netip.Addr) bool {
 	return gateway.Trusts(a.opts.Gateway.TrustedProxies, from)
 }
 
-func (a *App) routes() http.Handler {
+func (a *App) routes(publish http.Handler) http.Handler {
 	page := web.Handler()
 	mux := http.NewServeMux()
 	mux.HandleFunc("GET /healthz", a.healthz)
 	mux.HandleFunc("GET /readyz", a.readyz)
 	mux.Handle("GET /metrics", a.metricsOnHTTP())
 	mux.Handle("/v1/", a.gateway.API())
+	mux.Handle(publishapi.Pattern, publish)
 	if a.demo != nil {
 		mux.Handle("GET /demo.json", localOnly(demo.Tokens(a.keys.TokenSecret, a.opts.DataDir)))
 	}

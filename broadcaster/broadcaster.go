@@ -32,6 +32,7 @@ type Broadcaster struct {
 	opts   Options
 	counts *counts
 	relay  *relay
+	acks   *acks
 	recent *recent
 
 	lookups chan struct{} // holds a value for each question to the directory that is waited for
@@ -61,6 +62,7 @@ func New(nc *nats.Conn, node string, dir Directory, opts Options) (*Broadcaster,
 		nc: nc, node: node, dir: dir, opts: opts,
 		counts:  newCounts(),
 		relay:   newRelay(nc),
+		acks:    newAcks(nc),
 		recent:  newRecent(),
 		lookups: make(chan struct{}, lookupsAtOnce),
 		workers: make([]chan *nats.Msg, opts.Workers),
@@ -84,8 +86,13 @@ func (b *Broadcaster) Start(ctx context.Context) error {
 	if err := b.relay.start(); err != nil {
 		return fmt.Errorf("broadcaster: subscribe to acknowledgements: %w", err)
 	}
+	if err := b.acks.start(b.nc); err != nil {
+		b.relay.stop()
+		return fmt.Errorf("broadcaster: subscribe to acknowledgements: %w", err)
+	}
 	sub, err := b.nc.Subscribe(status.SubmitSubjects(b.node), b.dispatch)
 	if err != nil {
+		b.acks.stop()
 		b.relay.stop()
 		return fmt.Errorf("broadcaster: subscribe to submissions: %w", err)
 	}
@@ -125,6 +132,7 @@ func (b *Broadcaster) Stop(ctx context.Context) error {
 		return nil
 	}
 	err := b.drain(ctx)
+	b.acks.stop()
 	b.relay.stop()
 	if err != nil {
 		return fmt.Errorf("broadcaster: stopped with statuses still pending: %w", err)

@@ -212,12 +212,7 @@ func (o *outgoing) message(reply string) *nats.Msg {
 
 // ack reads JetStream's answer, or the broadcaster's, which has the same shape.
 func (o *outgoing) ack(answer []byte) (Ack, error) {
-	var a struct {
-		Error     *status.Error `json:"error"`
-		Stream    string        `json:"stream"`
-		Sequence  uint64        `json:"seq"`
-		Duplicate bool          `json:"duplicate"`
-	}
+	var a pubAck
 	if err := json.Unmarshal(answer, &a); err != nil {
 		return Ack{}, fmt.Errorf("publish %s: reply is not an acknowledgement: %w", o.subject, err)
 	}

@@ -2,6 +2,7 @@ package broadcaster
 
 import (
 	"errors"
+	"maps"
 	"slices"
 	"strings"
 	"time"
@@ -9,6 +10,7 @@ import (
 	"github.com/nats-io/nats.go"
 
 	"github.com/statuswire/statuswire/internal/auth/directory"
+	"github.com/statuswire/statuswire/internal/protocol/ingest"
 	"github.com/statuswire/statuswire/status"
 )
 
@@ -34,22 +36,38 @@ func (b *Broadcaster) submit(m *nats.Msg, of categories) *status.Error {
 	if err != nil {
 		return status.ErrBadSubject.Withf("subject %s is not status.<conversation>.<category>: %v", status.Quote(published(m.Subject)), err)
 	}
-	stored, err := status.Normalize(m.Data, cat, time.Now())
-	if err != nil {
-		return wireError(err)
-	}
 	if hasLostHeaders(m) {
 		return status.ErrBadHeader.Withf("malformed headers: send NATS/1.0, one \"name: value\" line per header, then an empty line")
 	}
 	delete(m.Header, headerRequestInfo)
-	header, err := status.NormalizeHeader(m.Header, stored, c, cat)
-	if err != nil {
-		return wireError(err)
-	}
-	if refusal := b.admit(of, c, cat); refusal != nil {
+	checked, refusal := b.check(ingest.Submission{Conversation: c, Category: cat, Payload: m.Data, Header: m.Header}, of)
+	if refusal != nil {
 		return refusal
 	}
-	return b.forward(&nats.Msg{Subject: status.IngestSubject(c, cat), Reply: m.Reply, Header: header, Data: stored.Data})
+	checked.Reply = m.Reply
+	return b.forward(checked)
+}
+
+// check validates a status from any transport and returns the message for the stream.
+func (b *Broadcaster) check(s ingest.Submission, of categories) (*nats.Msg, *status.Error) {
+	c, cat := s.Conversation, s.Category
+	stored, err := status.Normalize(s.Payload, cat, time.Now())
+	if err != nil {
+		return nil, wireError(err)
+	}
+	published := s.Header
+	if stored.ID == "" && s.DefaultID != "" {
+		published = nats.Header{status.HeaderMsgID: {s.DefaultID}}
+		maps.Copy(published, s.Header)
+	}
+	header, err := status.NormalizeHeader(published, stored, c, cat)
+	if err != nil {
+		return nil, wireError(err)
+	}
+	if refusal := b.admit(of, c, cat); refusal != nil {
+		return nil, refusal
+	}
+	return &nats.Msg{Subject: status.IngestSubject(c, cat), Header: header, Data: stored.Data}, nil
 }
 
 // admit says whether the conversation has the category.

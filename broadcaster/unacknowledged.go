@@ -42,6 +42,9 @@ func (b *Broadcaster) LeaderElected() {
 func (b *Broadcaster) doubt(sent []sent, why string) {
 	refusal := status.ErrUnavailable.Withf("%s", why).Response()
 	for _, s := range sent {
+		if b.acks.deliver(s.reply, refusal) {
+			continue
+		}
 		if err := b.nc.Publish(s.reply, refusal); err != nil {
 			b.opts.Logger.Warn("failed to notify the publisher of an unacknowledged status", "error", err)
 		}

@@ -17,6 +17,8 @@ type Conn struct {
 	network   netip.Prefix // invalid for one that is nobody's
 	counted   bool         // among Options.Addresses
 	spare     bool         // above the limit of its address
+	served    bool         // it has had a request
+	exempted  bool         // its last request was exempt, so it does not count for its address
 	takenOver bool
 	gone      bool
 

@@ -71,6 +71,8 @@ type Counter struct {
 	left    chan struct{} // has a value when a connection has gone
 	waits   atomic.Uint64 // for their turn, so far
 
+	authenticated func(*http.Request) bool // see ExemptRequests; nil for none
+
 	mu       sync.Mutex // guards what follows and the fields of every Conn
 	conns    map[net.Conn]*Conn
 	together int
@@ -260,7 +262,14 @@ func (c *Counter) roomLocked() limit.Verdict {
 func (c *Counter) Handler(next http.Handler) http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		conn := From(r.Context())
-		conn.awaitTurn(r.Context().Done())
+		switch {
+		case c.authenticated != nil && c.authenticated(r):
+			conn.exempt()
+		case conn.endExemption():
+			conn.awaitTurn(r.Context().Done())
+		default:
+			return // the connection was closed
+		}
 		if conn.surplus() {
 			w.Header().Set("Connection", "close")
 		}

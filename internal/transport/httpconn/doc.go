@@ -12,6 +12,7 @@
 // the total limit waits up to a second for a free slot.
 //
 // Connections and requests of an address are delayed when they exceed Options.Turns.
+// Authenticated services are exempt from the per-address limits: see Counter.ExemptRequests.
 //
 // Before a connection is closed after a response, its input is drained briefly so that the
 // response is not lost.

@@ -15,14 +15,14 @@ import (
 // keeps nothing.
 func Refuse(w http.ResponseWriter, code, retryAfter int, e *status.Error) {
 	h := w.Header()
-	setRefusal(h, retryAfter, e)
+	SetRefusal(h, retryAfter, e)
 	h.Set("Connection", "close")
 	w.WriteHeader(code)
 	_, _ = w.Write(refusalBody(e, retryAfter))
 }
 
-// setRefusal sets the header of an answer that is the error.
-func setRefusal(h http.Header, retryAfter int, e *status.Error) {
+// SetRefusal sets the headers of an error response.
+func SetRefusal(h http.Header, retryAfter int, e *status.Error) {
 	h.Set("Content-Type", "application/json")
 	h.Set("Cache-Control", "no-store")
 	h.Set("X-Content-Type-Options", "nosniff")

@@ -124,7 +124,7 @@ func (s *Stream) Last(why clienterr.Closing) []byte {
 	}
 	h := s.header.Clone()
 	body := refusalBody(why.Wire, why.RetryAfter)
-	setRefusal(h, why.RetryAfter, why.Wire)
+	SetRefusal(h, why.RetryAfter, why.Wire)
 	h.Set("Content-Length", strconv.Itoa(len(body)))
 	return rawAnswer(why.Wire.Code, h, body)
 }

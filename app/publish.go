@@ -1,0 +1,75 @@
+package app
+
+import (
+	"context"
+	"slices"
+	"strings"
+
+	"github.com/nats-io/jwt/v2"
+
+	"github.com/statuswire/statuswire/internal/auth/keyring"
+	"github.com/statuswire/statuswire/internal/protocol/natsproto"
+	"github.com/statuswire/statuswire/internal/store/history"
+	"github.com/statuswire/statuswire/internal/store/natsconf"
+	"github.com/statuswire/statuswire/internal/transport/publishapi"
+	"github.com/statuswire/statuswire/status"
+)
+
+// newPublishAPI returns the handler for publishing over HTTP.
+func (a *App) newPublishAPI() (*publishapi.API, error) {
+	reads, err := a.connect(natsconf.PartEdge)
+	if err != nil {
+		return nil, err
+	}
+	reader := history.NewReader(reads)
+	reader.UseHeard(a.fanout.Newest)
+	return publishapi.New(a.bearer, a.broadcaster.Local(), publishHistory{reader}, publishapi.Options{
+		Permits:        a.publishPermissions(),
+		KeptPerSubject: a.engine.Retention().MaxPerSubject,
+	}), nil
+}
+
+// publishPermissions applies what nats.conf allows service keys to publish, which the NATS
+// server enforces only for its own clients.
+func (a *App) publishPermissions() func(keyring.Key, status.ConversationID, status.Category) bool {
+	templates := map[string]jwt.Permission{}
+	for _, name := range []string{string(keyring.RoleService), keyring.PatternLimited} {
+		if _, p, err := a.engine.Pattern(name); err == nil { // without a template, nothing is allowed
+			templates[name] = p.Pub
+		}
+	}
+	prefix := strings.TrimSuffix(status.SubmitSubjects(a.engine.Node()), ">")
+	return func(key keyring.Key, c status.ConversationID, category status.Category) bool {
+		subject := prefix + string(c) + "." + string(category)
+		if key.Pattern() == keyring.PatternLimited {
+			subject += "." + status.Letters(string(c))
+		}
+		matches := func(pattern string) bool { return natsproto.Matches(pattern, subject) }
+		p := templates[key.Pattern()]
+		return slices.ContainsFunc(p.Allow, matches) && !slices.ContainsFunc(p.Deny, matches)
+	}
+}
+
+// publishHistory implements publishapi.History.
+type publishHistory struct{ *history.Reader }
+
+func (h publishHistory) Newest(ctx context.Context, c status.ConversationID, n int, visit func(publishapi.Stored)) error {
+	visitAll := func(messages []history.Message) {
+		for _, m := range messages {
+			visit(publishapi.Stored{Sequence: m.Sequence, Header: m.Header})
+		}
+	}
+	snapshot, err := h.Snapshot(ctx, c)
+	if err != nil || len(snapshot.Messages) == 0 {
+		return err
+	}
+	visitAll(snapshot.Messages)
+	replay := h.Replay(history.Query{Conversation: c, Last: n})
+	for {
+		batch, err := replay.Next(ctx, history.MaxBatch)
+		visitAll(batch.Messages)
+		if err != nil || batch.Done {
+			return err
+		}
+	}
+}

@@ -1,0 +1,160 @@
+package broadcaster
+
+import (
+	"bytes"
+	"encoding/json"
+	"strconv"
+	"strings"
+	"sync"
+	"time"
+
+	"github.com/nats-io/nats.go"
+
+	"github.com/statuswire/statuswire/internal/protocol/ingest"
+	"github.com/statuswire/statuswire/status"
+)
+
+// maxBursts bounds the calls of Store with more than one status that wait for the stream at a
+// time. JetStream drops what exceeds its input queue, which would leave a gap in a burst.
+const maxBursts = 16
+
+var errUnacknowledged = status.ErrUnavailable.Withf("the status may not be stored, because the stream did not reply: publish again with the same id")
+
+// acks collects JetStream's replies for publishers in this process. The reply to status i of
+// waiter n comes to <prefix><n>.<i>. Safe for concurrent use.
+type acks struct {
+	prefix string
+	sub    *nats.Subscription
+	bursts chan struct{} // holds a value for each waiter with more than one status
+
+	mu      sync.Mutex // guards what follows and the waiters' fields
+	last    uint64
+	waiters map[uint64]*waiter
+}
+
+type waiter struct {
+	number   uint64
+	outcomes []outcome
+	missing  int
+	done     chan struct{} // closed when missing is 0
+}
+
+// outcome is the reply for one status; the zero value means none yet.
+type outcome struct {
+	ack ingest.Ack
+	err *status.Error
+}
+
+func newAcks(nc *nats.Conn) *acks {
+	return &acks{prefix: nc.NewInbox() + ".", bursts: make(chan struct{}, maxBursts), waiters: map[uint64]*waiter{}}
+}
+
+func (a *acks) start(nc *nats.Conn) (err error) {
+	a.sub, err = nc.Subscribe(a.prefix+">", func(m *nats.Msg) { a.deliver(m.Subject, m.Data) })
+	return err
+}
+
+func (a *acks) stop() {
+	if a.sub != nil {
+		_ = a.sub.Unsubscribe()
+	}
+}
+
+// expect registers a waiter for n statuses, which must be passed to finish. It returns nil if
+// there is no room before the timeout.
+func (a *acks) expect(n int, timeout <-chan time.Time) *waiter {
+	if n > 1 {
+		select {
+		case a.bursts <- struct{}{}:
+		case <-timeout:
+			return nil
+		}
+	}
+	w := &waiter{outcomes: make([]outcome, n), missing: n, done: make(chan struct{})}
+	a.mu.Lock()
+	defer a.mu.Unlock()
+	a.last++
+	w.number = a.last
+	a.waiters[w.number] = w
+	return w
+}
+
+func (a *acks) subject(w *waiter, i int) string {
+	return a.prefix + strconv.FormatUint(w.number, 10) + "." + strconv.Itoa(i)
+}
+
+// deliver records a reply. It reports whether the subject is one of ours.
+func (a *acks) deliver(subject string, reply []byte) bool {
+	rest, ours := strings.CutPrefix(subject, a.prefix)
+	if !ours {
+		return false
+	}
+	first, second, _ := strings.Cut(rest, ".")
+	number, _ := strconv.ParseUint(first, 10, 64)
+	i, err := strconv.Atoi(second)
+	o := parseOutcome(reply)
+	a.mu.Lock()
+	defer a.mu.Unlock()
+	if w := a.waiters[number]; w != nil && err == nil && i >= 0 && i < len(w.outcomes) {
+		w.settle(i, o)
+	}
+	return true
+}
+
+// failFrom settles the statuses from i on, which were not sent.
+func (a *acks) failFrom(w *waiter, i int, err *status.Error) {
+	a.mu.Lock()
+	defer a.mu.Unlock()
+	for ; i < len(w.outcomes); i++ {
+		w.settle(i, outcome{err: err})
+	}
+}
+
+// finish unregisters the waiter and returns its outcomes.
+func (a *acks) finish(w *waiter) []outcome {
+	a.failFrom(w, 0, errUnacknowledged)
+	a.mu.Lock()
+	delete(a.waiters, w.number)
+	a.mu.Unlock()
+	if len(w.outcomes) > 1 {
+		<-a.bursts
+	}
+	return w.outcomes
+}
+
+// settle keeps the first outcome of a status.
+func (w *waiter) settle(i int, o outcome) {
+	if w.outcomes[i] != (outcome{}) {
+		return
+	}
+	w.outcomes[i] = o
+	if w.missing--; w.missing == 0 {
+		close(w.done)
+	}
+}
+
+// parseOutcome reads JetStream's reply. An empty one means that nobody serves the stream.
+func parseOutcome(reply []byte) outcome {
+	// The usual reply is not worth a JSON decoder.
+	if rest, ok := bytes.CutPrefix(reply, []byte(`{"stream":"STATUS","seq":`)); ok {
+		if seq, err := strconv.ParseUint(string(bytes.TrimSuffix(rest, []byte("}"))), 10, 64); err == nil && seq > 0 {
+			return outcome{ack: ingest.Ack{Sequence: seq}}
+		}
+	}
+	var r pubAck
+	switch err := json.Unmarshal(reply, &r); {
+	case err == nil && r.Error != nil:
+		return outcome{err: r.Error}
+	case err != nil || r.Sequence == 0:
+		return outcome{err: errUnacknowledged}
+	}
+	return outcome{ack: ingest.Ack{Sequence: r.Sequence, Duplicate: r.Duplicate}}
+}
+
+// pubAck is JetStream's reply to a publish, or the broadcaster's refusal.
+type pubAck struct {
+	Error     *status.Error `json:"error"`
+	Stream    string        `json:"stream"`
+	Sequence  uint64        `json:"seq"`
+	Duplicate bool          `json:"duplicate"`
+}

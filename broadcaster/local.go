@@ -1,0 +1,100 @@
+package broadcaster
+
+import (
+	"context"
+	"errors"
+	"slices"
+	"time"
+
+	"github.com/nats-io/nats.go"
+
+	"github.com/statuswire/statuswire/internal/platform/pause"
+	"github.com/statuswire/statuswire/internal/protocol/ingest"
+	"github.com/statuswire/statuswire/status"
+)
+
+// errInProcess is JetStream's reply to an id that a cluster is still replicating.
+var errInProcess = &status.Error{ErrCode: 10158}
+
+const inProcessWait = 20 * time.Millisecond
+
+// Local returns the entry point for Statuswire's own transports, such as the HTTP API. It
+// works between Start and Stop.
+func (b *Broadcaster) Local() ingest.Sink { return local{b} }
+
+type local struct{ b *Broadcaster }
+
+func (l local) Check(ctx context.Context, s ingest.Submission) (*nats.Msg, *status.Error) {
+	return l.b.check(s, func(_ context.Context, id status.ConversationID) ([]status.Category, error) {
+		if l.b.dir.Remembers(id) {
+			return l.b.dir.Categories(ctx, id)
+		}
+		a := l.b.lookUp(id)
+		return a.categories, a.err
+	})
+}
+
+func (l local) Rejected(refusal *status.Error) {
+	l.b.counts.received.Add(1)
+	l.b.counts.refuse(refusal)
+}
+
+func (l local) Store(msgs []*nats.Msg) ([]ingest.Ack, *status.Error) {
+	deadline := time.Now().Add(longestWait)
+	outcomes := l.send(msgs, deadline)
+	for {
+		// A retry that overlaps the original request: wait until that one's statuses are stored.
+		var again []*nats.Msg
+		for i, o := range outcomes {
+			if o.inProcess() {
+				again = append(again, msgs[i])
+			}
+		}
+		if len(again) == 0 || time.Now().After(deadline) || !pause.For(l.b.ctx.Done(), inProcessWait) {
+			break
+		}
+		repeated := l.send(again, deadline)
+		for i, o := range outcomes {
+			if o.inProcess() {
+				outcomes[i], repeated = repeated[0], repeated[1:]
+			}
+		}
+	}
+	acks := make([]ingest.Ack, 0, len(outcomes))
+	for _, o := range outcomes {
+		if o.err != nil {
+			return acks, o.err
+		}
+		acks = append(acks, o.ack)
+	}
+	return acks, nil
+}
+
+func (o outcome) inProcess() bool { return o.err != nil && errors.Is(o.err, errInProcess) }
+
+// send forwards messages until one fails, and returns an outcome for every message.
+func (l local) send(msgs []*nats.Msg, deadline time.Time) []outcome {
+	timeout := time.NewTimer(time.Until(deadline))
+	defer timeout.Stop()
+	w := l.b.acks.expect(len(msgs), timeout.C)
+	if w == nil {
+		refusal := status.ErrOverloaded.Withf("too many statuses at the moment: publish again with the same id")
+		l.Rejected(refusal)
+		return slices.Repeat([]outcome{{err: refusal}}, len(msgs))
+	}
+	for i, m := range msgs {
+		l.b.counts.received.Add(1)
+		m.Reply = l.b.acks.subject(w, i)
+		if refusal := l.b.forward(m); refusal != nil {
+			l.b.counts.refuse(refusal)
+			l.b.acks.failFrom(w, i, refusal)
+			break
+		}
+	}
+	select {
+	case <-w.done:
+	case <-timeout.C:
+	case <-l.b.ctx.Done():
+	}
+	return l.b.acks.finish(w)
+}

@@ -1,0 +1,11 @@
+package limit
+
+// Refund returns one turn that the key took with Turn.
+func (r *Rates[K]) Refund(key K) {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	if e := r.keys[key]; e != nil && r.rule.Value > 0 {
+		b := &e.Value.(*rate[K]).b
+		b.full = b.full.Add(-stepOf(r.rule.Value))
+	}
+}

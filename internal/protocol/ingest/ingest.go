@@ -1,0 +1,43 @@
+// Package ingest defines how a transport in the same process hands statuses to the
+// broadcaster, which validates and stores them like those published over NATS.
+package ingest
+
+import (
+	"context"
+
+	"github.com/nats-io/nats.go"
+
+	"github.com/statuswire/statuswire/status"
+)
+
+// MaxBurst is the most statuses that one call of Sink.Store takes.
+const MaxBurst = 256
+
+// Submission is a status as its publisher sent it.
+type Submission struct {
+	Conversation status.ConversationID
+	Category     status.Category
+	Payload      []byte
+	// Header holds the publisher's headers. It is not modified.
+	Header nats.Header
+	// DefaultID is the deduplication id if the payload has none. It may be empty.
+	DefaultID string
+}
+
+// Ack confirms that a status is stored.
+type Ack struct {
+	Sequence  uint64
+	Duplicate bool
+}
+
+// Sink validates and stores statuses. It is safe for concurrent use.
+type Sink interface {
+	// Check validates a submission and returns the message to store, which may share the
+	// payload's bytes.
+	Check(context.Context, Submission) (*nats.Msg, *status.Error)
+	// Store sends checked messages to the stream in order and waits for it. It returns the
+	// acknowledgements up to the first failure. Messages after that may be stored too.
+	Store([]*nats.Msg) ([]Ack, *status.Error)
+	// Rejected counts a status that was refused before Store.
+	Rejected(*status.Error)
+}

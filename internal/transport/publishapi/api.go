@@ -1,0 +1,125 @@
+// Package publishapi serves POST /v1/conversations/{conversation}/statuses, where services
+// publish one status, an array or an NDJSON stream with the bearer token of a key.
+//
+//	body ─▶ split ─▶ key's rights ─▶ Sink.Check ─▶ burst ─▶ Sink.Store ─▶ reply
+//
+// The sink is the broadcaster, so validation and metrics are those of a NATS publish. A burst
+// is sent only after the previous one is acknowledged. That keeps the order, bounds memory and
+// slows a sender down to the speed of the stream.
+package publishapi
+
+import (
+	"cmp"
+	"context"
+	"net/http"
+	"strings"
+	"time"
+
+	"github.com/nats-io/nats.go"
+
+	"github.com/statuswire/statuswire/internal/auth/bearer"
+	"github.com/statuswire/statuswire/internal/auth/keyring"
+	"github.com/statuswire/statuswire/internal/protocol/ingest"
+	"github.com/statuswire/statuswire/status"
+)
+
+// Pattern is the route, for an http.ServeMux. The API answers every method.
+const Pattern = "/v1/conversations/{conversation}/statuses"
+
+// Stored is a status that is in the stream.
+type Stored struct {
+	Sequence uint64
+	Header   nats.Header
+}
+
+// History reads the status stream.
+type History interface {
+	// Epoch returns the stream's epoch. It is called for every request.
+	Epoch(context.Context) (string, error)
+	// Newest calls visit for the newest statuses of a conversation: the last n, and the last
+	// of each category. A status may be visited twice.
+	Newest(ctx context.Context, c status.ConversationID, n int, visit func(Stored)) error
+}
+
+// Options configure an API. A zero field selects its default.
+type Options struct {
+	// Permits reports whether nats.conf lets keys of this kind publish to a subject. The
+	// key's own limits apply in addition. Default: always.
+	Permits func(keyring.Key, status.ConversationID, status.Category) bool
+	// KeptPerSubject is the stream's retention limit per subject. Default: no limit.
+	KeptPerSubject int64
+	// BodyTimeout limits the time for a JSON body, or for one line of a stream. Default 20 s.
+	BodyTimeout time.Duration
+	// IdleTimeout limits the time between two lines of a stream. Default 60 s.
+	IdleTimeout time.Duration
+}
+
+// API is the route's handler. It is safe for concurrent use.
+type API struct {
+	auth    *bearer.Authenticator
+	sink    ingest.Sink
+	history History
+	opts    Options
+	burst   int // statuses
+
+	running context.Context // canceled by Stop
+	stop    context.CancelCauseFunc
+}
+
+// New returns an API that is ready to serve.
+func New(auth *bearer.Authenticator, sink ingest.Sink, history History, opts Options) *API {
+	opts.BodyTimeout = cmp.Or(opts.BodyTimeout, 20*time.Second)
+	opts.IdleTimeout = cmp.Or(opts.IdleTimeout, 60*time.Second)
+	if opts.Permits == nil {
+		opts.Permits = func(keyring.Key, status.ConversationID, status.Category) bool { return true }
+	}
+	a := &API{auth: auth, sink: sink, history: history, opts: opts}
+	// A retry recognizes the last burst by its stored statuses, so they must all be retained.
+	a.burst = int(min(ingest.MaxBurst, cmp.Or(opts.KeptPerSubject, ingest.MaxBurst)))
+	a.running, a.stop = context.WithCancelCause(context.Background())
+	return a
+}
+
+// Stop makes requests that are still reading their body end with 503, and refuses new ones.
+// It does not wait: call it before http.Server.Shutdown, which does.
+func (a *API) Stop() { a.stop(errStopping) }
+
+// Authenticated reports whether r is a publish with a valid token of a service key. It has no
+// side effects and does not block.
+func (a *API) Authenticated(r *http.Request) bool {
+	if r.Method != http.MethodPost || !strings.HasPrefix(r.URL.Path, "/v1/conversations/") || !strings.HasSuffix(r.URL.Path, "/statuses") {
+		return false
+	}
+	key, ok := a.auth.Peek(r)
+	return ok && key.Role == keyring.RoleService
+}
+
+// ServeHTTP publishes the statuses of a request.
+func (a *API) ServeHTTP(w http.ResponseWriter, r *http.Request) {
+	b := &body{source: r.Body, control: http.NewResponseController(w), ended: r.ContentLength == 0}
+	if r.Method != http.MethodPost {
+		w.Header().Set("Allow", http.MethodPost)
+		refuseStranger(w, b, withCode(http.StatusMethodNotAllowed, status.ErrBadRequest.Withf("method %s is not allowed: use POST", status.Quote(r.Method))), 0)
+		return
+	}
+	id, refusal := a.auth.Authenticate(r)
+	if refusal == nil && id.Key.Role != keyring.RoleService {
+		refusal = a.auth.Forbid(r, id, "a key with the role "+string(id.Key.Role)+" may not publish: use a key with the role service")
+	}
+	if refusal != nil {
+		refuseStranger(w, b, refusal.Err, refusal.RetryAfter)
+		return
+	}
+	// Not r.Context: the count in the reply must also be true for a client that has closed
+	// its sending side.
+	ctx, cancel := a.auth.WhileValid(a.running, id)
+	defer cancel()
+	defer b.watch(ctx)()
+
+	p := &publication{api: a, ctx: ctx, request: r, identity: id}
+	if f := p.run(b); f != nil {
+		p.refuse(w, b, f)
+		return
+	}
+	b.reply(w, http.StatusOK, p.result())
+}

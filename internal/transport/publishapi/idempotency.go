@@ -1,0 +1,111 @@
+package publishapi
+
+import (
+	"context"
+	"crypto/sha256"
+	"encoding/base64"
+	"net/http"
+	"strconv"
+	"strings"
+	"time"
+
+	"github.com/nats-io/nats.go"
+
+	"github.com/statuswire/statuswire/internal/auth/keyring"
+	"github.com/statuswire/statuswire/internal/protocol/ingest"
+	"github.com/statuswire/statuswire/status"
+)
+
+// With an Idempotency-Key, each status gets a deduplication id made of the key and its ordinal.
+// That is not enough for a long request: JetStream forgets an id after two minutes and, at a
+// restart, those of statuses that retention has removed. So the statuses of arrays and streams
+// also record the request's progress, and a retry skips what the newest of them show as stored.
+
+// headerProgress is <key hash>.<ordinal>.<number of statuses acknowledged before it was sent>.
+const headerProgress = "Status-Progress"
+
+const (
+	maxKeyBytes = 255
+	// searched is how many of a conversation's newest statuses a retry reads: the last burst,
+	// and what other publishers have added since.
+	searched      = 2 * ingest.MaxBurst
+	searchTimeout = 10 * time.Second
+)
+
+// idempotencyKey returns a hash of the header and the key's name, or "" without the header.
+func idempotencyKey(h http.Header, name keyring.Name) (string, *status.Error) {
+	values := h["Idempotency-Key"]
+	switch {
+	case len(values) == 0:
+		return "", nil
+	case len(values) > 1 || values[0] == "" || len(values[0]) > maxKeyBytes:
+		return "", status.ErrBadID.Withf("send the header Idempotency-Key once, with 1 to %d bytes", maxKeyBytes)
+	}
+	sum := sha256.Sum256([]byte(string(name) + "\n" + values[0]))
+	return base64.RawURLEncoding.EncodeToString(sum[:15]), nil
+}
+
+// statusID is the deduplication id of a status, counted from 0.
+func (p *publication) statusID(ordinal int) string {
+	if p.key == "" {
+		return ""
+	}
+	return p.key + "." + strconv.Itoa(ordinal)
+}
+
+// markProgress sets headerProgress on the burst that follows the stored statuses.
+func (p *publication) markProgress(burst []*nats.Msg) {
+	if p.key == "" || p.form == single {
+		return
+	}
+	acknowledged := "." + strconv.Itoa(p.stored)
+	for i, m := range burst { // each has a header, for its id
+		m.Header[headerProgress] = []string{p.statusID(p.stored+i) + acknowledged}
+	}
+}
+
+// progress is how far earlier attempts of a request got.
+type progress struct {
+	stored    int            // the first so many statuses are stored
+	sequences map[int]uint64 // by ordinal, for those that were found
+}
+
+// findProgress looks for statuses of earlier attempts with the same key.
+func (p *publication) findProgress() (progress, *status.Error) {
+	if p.key == "" {
+		return progress{}, nil
+	}
+	ctx, cancel := context.WithTimeout(p.ctx, searchTimeout)
+	defer cancel()
+	found, prefix := progress{sequences: map[int]uint64{}}, p.key+"."
+	err := p.api.history.Newest(ctx, p.conversation, searched, func(s Stored) {
+		rest, ours := strings.CutPrefix(s.Header.Get(headerProgress), prefix)
+		if !ours {
+			return
+		}
+		first, second, _ := strings.Cut(rest, ".")
+		ordinal, err1 := strconv.Atoi(first)
+		acknowledged, err2 := strconv.Atoi(second)
+		if err1 == nil && err2 == nil {
+			found.sequences[ordinal], found.stored = s.Sequence, max(found.stored, acknowledged)
+		}
+	})
+	if err != nil {
+		return progress{}, asStatusError(err)
+	}
+	for found.sequences[found.stored] != 0 {
+		found.stored++
+	}
+	return found, nil
+}
+
+// skip counts the next status as a duplicate if an earlier attempt has stored it.
+func (p *publication) skip(earlier progress) bool {
+	if p.stored >= earlier.stored {
+		return false
+	}
+	p.sequence = earlier.sequences[p.stored]
+	p.stored++
+	p.duplicates++
+	return true
+}

@@ -1,0 +1,177 @@
+package publishapi
+
+import (
+	"bufio"
+	"bytes"
+	"io"
+	"sync"
+	"time"
+
+	"github.com/statuswire/statuswire/status"
+)
+
+// Limits of an array.
+const (
+	maxArrayLength = 1000
+	maxArrayBytes  = 16 << 20
+)
+
+var (
+	errBodyTooLarge = status.ErrTooLarge.Withf("the body has more than %d bytes: split it, or send it as application/x-ndjson", maxArrayBytes)
+	errArrayTooLong = status.ErrTooLarge.Withf("the array has more than %d statuses: split it, or send it as application/x-ndjson", maxArrayLength)
+	errArrayOpen    = status.ErrNotJSON.Withf("the body is not valid JSON: the array does not end with ]")
+	errAfterArray   = status.ErrNotJSON.Withf("the body is not valid JSON: want nothing after the array")
+)
+
+var readers = sync.Pool{New: func() any { return bufio.NewReader(nil) }}
+
+// readJSON publishes a body that is one status or an array of them.
+func (p *publication) readJSON(b *body) *failure {
+	if p.request.ContentLength > maxArrayBytes {
+		return p.reject(errBodyTooLarge, nowhere)
+	}
+	b.until(time.Now().Add(p.api.opts.BodyTimeout))
+	r := readers.Get().(*bufio.Reader)
+	r.Reset(&capped{b, maxArrayBytes})
+	defer func() {
+		r.Reset(nil)
+		readers.Put(r)
+	}()
+	start, err := r.Peek(len(byteOrderMark))
+	if string(start) == byteOrderMark {
+		_, _ = r.Discard(len(start))
+	}
+	var first byte
+	if err == nil || err == io.EOF {
+		first, err = peekToken(r)
+	}
+	switch {
+	case err != nil && err != io.EOF:
+		return p.reject(asStatusError(err), nowhere)
+	case first == '[':
+		p.form = array
+		return p.readArray(r)
+	}
+	payload, err := io.ReadAll(io.LimitReader(r, maxLineBytes+1))
+	if err != nil {
+		return p.reject(asStatusError(err), nowhere)
+	}
+	if len(payload) <= maxLineBytes {
+		payload = trim(payload)
+	}
+	if refusal := p.add(payload, nowhere); refusal != nil {
+		return p.reject(refusal, nowhere)
+	}
+	return p.flush()
+}
+
+// readArray validates every element before it stores the first.
+func (p *publication) readArray(r *bufio.Reader) *failure {
+	if index, refusal := splitArray(r, p.add); refusal != nil {
+		return p.reject(refusal, index)
+	}
+	if len(p.pending) > p.api.burst {
+		earlier, refusal := p.findProgress()
+		if refusal != nil {
+			return p.reject(refusal, nowhere)
+		}
+		for len(p.pending) > 0 && p.skip(earlier) {
+			p.pending, p.positions = p.pending[1:], p.positions[1:]
+		}
+	}
+	return p.flush()
+}
+
+// splitArray reads a JSON array, whose [ is the next byte, and passes each element to add as
+// soon as it is complete. add validates the element's syntax. On failure, splitArray returns
+// the element's index, or nowhere.
+func splitArray(r *bufio.Reader, add func(element []byte, index int) *status.Error) (int, *status.Error) {
+	_, _ = r.Discard(1)
+	for index, closed := 0, false; !closed; index++ {
+		next, err := peekToken(r)
+		if index == 0 && next == ']' {
+			_, _ = r.Discard(1)
+			break
+		}
+		var element []byte
+		if err == nil {
+			element, closed, err = readElement(r)
+		}
+		switch {
+		case err == io.EOF:
+			return index, errArrayOpen
+		case err != nil:
+			return index, asStatusError(err)
+		case index == maxArrayLength:
+			return nowhere, errArrayTooLong
+		}
+		if refusal := add(bytes.TrimRight(element, whiteSpace), index); refusal != nil {
+			return index, refusal
+		}
+	}
+	switch _, err := peekToken(r); err {
+	case io.EOF:
+		return nowhere, nil
+	case nil:
+		return nowhere, errAfterArray
+	default:
+		return nowhere, asStatusError(err)
+	}
+}
+
+// readElement reads up to the comma or bracket that follows an element. It stops early in an
+// element that nests too deep, which validation then rejects.
+func readElement(r *bufio.Reader) (element []byte, last bool, err error) {
+	element = make([]byte, 0, 128)
+	depth, inString, escaped := 0, false, false
+	for depth <= status.MaxDepth {
+		c, err := r.ReadByte()
+		switch {
+		case err != nil:
+			return nil, false, err
+		case len(element) > maxLineBytes:
+			return nil, false, errStatusTooLarge
+		case escaped:
+			escaped = false
+		case inString:
+			escaped, inString = c == '\\', c != '"'
+		case c == '"':
+			inString = true
+		case depth <= 0 && (c == ',' || c == ']'):
+			return element, c == ']', nil
+		case c == '{' || c == '[':
+			depth++
+		case c == '}' || c == ']':
+			depth--
+		}
+		element = append(element, c)
+	}
+	return element, false, nil
+}
+
+// peekToken skips white space and returns the next byte without consuming it.
+func peekToken(r *bufio.Reader) (byte, error) {
+	for {
+		c, err := r.ReadByte()
+		if err != nil {
+			return 0, err
+		}
+		if c != ' ' && c != '\t' && c != '\r' && c != '\n' {
+			return c, r.UnreadByte()
+		}
+	}
+}
+
+// capped fails with errBodyTooLarge once more than left bytes were read.
+type capped struct {
+	source io.Reader
+	left   int
+}
+
+func (c *capped) Read(p []byte) (int, error) {
+	n, err := c.source.Read(p)
+	if c.left -= n; c.left < 0 {
+		return 0, errBodyTooLarge
+	}
+	return n, err
+}

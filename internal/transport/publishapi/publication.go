@@ -1,0 +1,169 @@
+package publishapi
+
+import (
+	"context"
+	"mime"
+	"net/http"
+	"strings"
+
+	"github.com/nats-io/nats.go"
+
+	"github.com/statuswire/statuswire/internal/auth/bearer"
+	"github.com/statuswire/statuswire/internal/protocol/ingest"
+	"github.com/statuswire/statuswire/status"
+)
+
+// maxBurstBytes ends a burst of large statuses early.
+const maxBurstBytes = 256 << 10
+
+// form is the kind of a request's body.
+type form int
+
+const (
+	single form = iota
+	array
+	stream
+)
+
+// publication is one authenticated request.
+type publication struct {
+	api      *API
+	ctx      context.Context // ends on revocation and shutdown
+	request  *http.Request
+	identity bearer.Identity
+
+	form         form
+	conversation status.ConversationID
+	header       nats.Header     // for every status
+	key          string          // hash of the Idempotency-Key; empty without one
+	permitted    status.Category // the last category that passed the permission check
+	epoch        string
+
+	taken     int         // statuses read so far
+	pending   []*nats.Msg // checked, but not sent yet
+	positions []int       // of pending
+
+	stored     int    // the first so many statuses are in the stream
+	duplicates int    // of stored
+	sequence   uint64 // of the last one stored
+}
+
+func (p *publication) run(b *body) *failure {
+	if isNDJSON(p.request.Header.Get("Content-Type")) {
+		p.form = stream
+	}
+	if err := p.begin(); err != nil {
+		return p.reject(err, nowhere)
+	}
+	if p.form == stream {
+		return p.readStream(b)
+	}
+	return p.readJSON(b)
+}
+
+func isNDJSON(contentType string) bool {
+	if contentType == "application/json" {
+		return false
+	}
+	name, _, _ := strings.Cut(contentType, ";")
+	name, _, _ = mime.ParseMediaType(name)
+	return name == "application/x-ndjson" || name == "application/ndjson"
+}
+
+// begin checks everything but the body.
+func (p *publication) begin() *status.Error {
+	r := p.request
+	var err error
+	if p.conversation, err = status.ParseConversationID(r.PathValue("conversation")); err != nil {
+		return status.ErrBadRequest.Withf("%v", err)
+	}
+	if !p.identity.Key.CoversConversation(p.conversation) {
+		return p.forbid("conversation " + status.Quote(string(p.conversation)))
+	}
+	if encoding := r.Header.Get("Content-Encoding"); encoding != "" && !strings.EqualFold(encoding, "identity") {
+		return withCode(http.StatusUnsupportedMediaType, status.ErrBadRequest.Withf("Content-Encoding %s is not supported: send the body uncompressed", status.Quote(encoding)))
+	}
+	var refusal *status.Error
+	if p.key, refusal = idempotencyKey(r.Header, p.identity.Key.Name); refusal != nil {
+		return refusal
+	}
+	if parent := r.Header.Get("Traceparent"); parent != "" {
+		p.header = nats.Header{"traceparent": {parent}}
+		if state := r.Header.Values("Tracestate"); len(state) > 0 {
+			p.header["tracestate"] = []string{strings.Join(state, ",")}
+		}
+	}
+	// Read first: a sequence paired with an older epoch is refused later, which loses nothing.
+	if p.epoch, err = p.api.history.Epoch(p.ctx); err != nil {
+		return asStatusError(err)
+	}
+	return nil
+}
+
+func (p *publication) forbid(what string) *status.Error {
+	return p.api.auth.Forbid(p.request, p.identity, "the key may not publish to "+what).Err
+}
+
+// reject counts a failure that the sink has not seen.
+func (p *publication) reject(err *status.Error, position int) *failure {
+	p.api.sink.Rejected(err)
+	return &failure{err, position}
+}
+
+// add validates the next status and queues it. The payload must not change until flush.
+func (p *publication) add(payload []byte, position int) *status.Error {
+	if len(payload) > status.MaxMessageBytes {
+		return errStatusTooLarge
+	}
+	category, err := status.CategoryOf(payload)
+	if err != nil {
+		return asStatusError(err)
+	}
+	if category != p.permitted {
+		key := p.identity.Key
+		if !key.MayPublish(p.conversation, category) || !p.api.opts.Permits(key, p.conversation, category) {
+			return p.forbid("category " + status.Quote(string(category)) + " of conversation " + status.Quote(string(p.conversation)))
+		}
+		p.permitted = category
+	}
+	m, refusal := p.api.sink.Check(p.ctx, ingest.Submission{
+		Conversation: p.conversation, Category: category, Payload: payload, Header: p.header, DefaultID: p.statusID(p.taken),
+	})
+	if refusal != nil {
+		return refusal
+	}
+	p.taken++
+	p.pending, p.positions = append(p.pending, m), append(p.positions, position)
+	return nil
+}
+
+// flush stores the queued statuses, one burst after the other.
+func (p *publication) flush() *failure {
+	pending, positions := p.pending, p.positions
+	p.pending, p.positions = pending[:0], positions[:0]
+	defer clear(pending)
+	if len(pending) > 0 {
+		if err := p.api.auth.Check(p.ctx, p.identity); err != nil {
+			return p.reject(asStatusError(err), positions[0])
+		}
+	}
+	for len(pending) > 0 {
+		n := 0
+		for size := 0; n < min(len(pending), p.api.burst) && size < maxBurstBytes; n++ {
+			size += len(pending[n].Data)
+		}
+		p.markProgress(pending[:n])
+		acks, err := p.api.sink.Store(pending[:n])
+		for _, ack := range acks {
+			p.stored, p.sequence = p.stored+1, ack.Sequence
+			if ack.Duplicate {
+				p.duplicates++
+			}
+		}
+		if err != nil {
+			return &failure{err, positions[len(acks)]}
+		}
+		pending, positions = pending[n:], positions[n:]
+	}
+	return nil
+}
