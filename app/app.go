@@ -31,6 +31,7 @@ import (
 	"github.com/statuswire/statuswire/internal/delivery/checkpoint"
 	"github.com/statuswire/statuswire/internal/delivery/fanout"
 	"github.com/statuswire/statuswire/internal/delivery/fanout/historyadapter"
+	"github.com/statuswire/statuswire/internal/delivery/latest"
 	"github.com/statuswire/statuswire/internal/delivery/presence"
 	"github.com/statuswire/statuswire/internal/observability/audit"
 	"github.com/statuswire/statuswire/internal/observability/loglimit"
@@ -92,6 +93,7 @@ type App struct {
 	sessions      *session.Registry
 	links         *calloutconn.Links
 	fanout        *fanout.Fanout
+	latest        *latest.Hub
 	known         func(context.Context) (uint64, error) // of a doubt.Guard; nil without a cluster
 	verifier      *identity.Verifier                    // nil with Options.ExternalCallout
 	callout       *authcallout.Service                  // nil with Options.ExternalCallout
@@ -292,6 +294,7 @@ func (a *App) startFanout(ctx context.Context) error {
 	opts.MaxSubscriptions, opts.Interest, opts.Routes = a.engine.MaxSubscriptions(), a.interest, a.engine.Routes
 	opts.Keep = cmp.Or(a.opts.Marks.Keep, checkpoint.DefaultOptions().Keep) // as long as a browser may come back
 	a.guard(&opts)
+	a.startLatest(live, replays[:], opts.Await)
 	a.fanout = fanout.New(live, read, opts)
 	if err = a.fanout.Start(ctx); err == nil {
 		a.steps.add("stop the fan-out", a.fanout.Stop)
@@ -359,6 +362,7 @@ func (a *App) startGateway(ctx context.Context) error {
 		Links:     a.links,
 		Directory: a.directory,
 		Fanout:    a.fanout,
+		Latest:    a.latest,
 		Screen:    screen,
 		Blocked:   a.blocked,
 		Requests:  nc,

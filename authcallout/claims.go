@@ -67,6 +67,9 @@ func (o Options) claims(userNkey string, g grant) *jwt.UserClaims {
 	// An empty allow list would allow everything; these are never empty.
 	c.Sub.Allow = jwt.StringList{g.privateInbox()}
 	c.Pub.Allow = jwt.StringList{status.GatewaySubscriptions, status.GatewayToken, status.GatewayOptions}
+	if g.connection != jwt.ConnectionTypeWebsocket { // only the gateway serves it
+		c.Sub.Allow = append(c.Sub.Allow, status.LatestSubject(g.user))
+	}
 	for _, id := range g.conversations {
 		c.Sub.Allow = append(c.Sub.Allow, status.ConversationSubjects(id), status.PresenceSubject(id))
 		if g.connection == jwt.ConnectionTypeWebsocket {

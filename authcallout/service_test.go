@@ -42,7 +42,7 @@ func TestAGrantCoversWhatIsTheirs(t *testing.T) {
 			if err != nil {
 				t.Fatal(err)
 			}
-			var sub, pub = jwt.StringList{"_INBOX.>"}, jwt.StringList{"gateway.subscriptions", "gateway.token", "gateway.options"}
+			var sub, pub = jwt.StringList{"_INBOX.>", "latest." + claims.Name}, jwt.StringList{"gateway.subscriptions", "gateway.token", "gateway.options"}
 			for _, id := range c.want {
 				sub = append(sub, "status."+string(id)+".*", "presence."+string(id))
 				pub = append(pub, "edge."+string(id)+".join", "edge."+string(id)+".presence", "edge."+string(id)+".history")

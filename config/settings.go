@@ -46,6 +46,7 @@ func settings() []setting {
 		{"token.issuers", issuers()},
 		{"token.leeway", duration(0, identity.MaxLeeway, func(o *o) *time.Duration { return &o.Token.Leeway })},
 	}, limitSettings(), []setting{
+		{"limits.latest", number(1, 1000, func(o *o) *int { return &o.Gateway.MaxLatest })},
 		{"limits.dry_run", limitNames("limits.dry_run", func(o *o) *limit.Options { return &o.Gateway.Limits })},
 		{"limits.control_line", size(512, mb, func(o *o) *int { return &o.Gateway.MaxControlLineBytes })},
 		{"limits.payload", size(kb, mb,

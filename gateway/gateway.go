@@ -18,6 +18,7 @@ import (
 	"github.com/statuswire/statuswire/internal/cluster/peers"
 	"github.com/statuswire/statuswire/internal/delivery/checkpoint"
 	"github.com/statuswire/statuswire/internal/delivery/fanout"
+	"github.com/statuswire/statuswire/internal/delivery/latest"
 	"github.com/statuswire/statuswire/internal/observability/audit"
 	"github.com/statuswire/statuswire/internal/observability/metrics"
 	"github.com/statuswire/statuswire/internal/platform/limit"
@@ -36,6 +37,8 @@ type Deps struct {
 	Links     access.Links
 	Directory access.Directory
 	Fanout    *fanout.Fanout
+	// Latest may be nil: then latest feeds are refused.
+	Latest *latest.Hub
 	// Requests is the gateway's own connection, on which it forwards requests to the edge
 	// of its node, which the engine names.
 	Requests *nats.Conn
@@ -117,7 +120,7 @@ func New(deps Deps, opts Options) (*Gateway, error) {
 	}, g.opts.access())
 	g.relay = relay.New(deps.Requests, deps.Node, g.opts.RequestTimeout, g.opts.Logger)
 	g.browsers = clientconn.NewHub(clientconn.Deps{
-		Access: g.access, Fanout: deps.Fanout, Relay: g.relay, Marks: deps.Marks,
+		Access: g.access, Fanout: deps.Fanout, Relay: g.relay, Marks: deps.Marks, Latest: deps.Latest,
 		Presence: deps.Presence, Audit: deps.Audit, Metrics: deps.Metrics,
 		Changed: func(u status.UserID) { g.admission.tally.Changed(u) },
 	}, g.opts.browsers())
@@ -157,10 +160,20 @@ func (g *Gateway) Stop(ctx context.Context) error {
 // conversation have changed, or that it is gone. It does not wait: within a
 // second, browsers whose user lost access lose their subscriptions there, each
 // with an -ERR, and keep the rest.
-func (g *Gateway) AccessChanged(c status.ConversationID) { g.access.Changed(c) }
+func (g *Gateway) AccessChanged(c status.ConversationID) {
+	g.feedsChanged(directory.Change{Conversation: c})
+	g.access.Changed(c)
+}
+
+func (g *Gateway) feedsChanged(c directory.Change) {
+	if g.deps.Latest != nil {
+		g.deps.Latest.Changed(c.Conversation, c.User)
+	}
+}
 
 // DirectoryChanged is AccessChanged for what the change is about.
 func (g *Gateway) DirectoryChanged(c directory.Change) {
+	g.feedsChanged(c)
 	if c.Everything() {
 		g.access.ChangedAll()
 		return
@@ -184,6 +197,9 @@ func (g *Gateway) Recall(user status.UserID) { g.access.Recall(user) }
 // nobody is given anything any more who may not have it.
 func (g *Gateway) LookAgain(since time.Time, conversations bool) {
 	g.deps.Fanout.Forget("") // of what was deleted it may not have heard either
+	if conversations {
+		g.feedsChanged(directory.Change{})
+	}
 	g.access.LookAgain(since, conversations)
 }
 

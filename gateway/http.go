@@ -3,6 +3,7 @@ package gateway
 import (
 	"net/http"
 	"net/netip"
+	"strings"
 	"time"
 
 	"github.com/statuswire/statuswire/internal/observability/metrics"
@@ -17,6 +18,7 @@ import (
 //	GET /v1/conversations/{conversation}           who is there, and how things stand
 //	GET /v1/conversations/{conversation}/events    server-sent events
 //	GET /v1/conversations/{conversation}/history   JSON lines
+//	GET /v1/latest                                 the last status of each of the user's conversations
 //	POST /v1/directory/changed                     from a team's back end, if Deps.Hear
 //
 // Each answer of a GET is a connection like a WebSocket: it passes the same admission, has
@@ -29,6 +31,7 @@ func (g *Gateway) API() http.Handler {
 		"/v1/conversations/{conversation}":         sse.Join,
 		"/v1/conversations/{conversation}/events":  sse.Events,
 		"/v1/conversations/{conversation}/history": sse.History,
+		"/v1/latest": sse.Latest,
 	} {
 		mux.HandleFunc(path, func(w http.ResponseWriter, r *http.Request) { g.answer(w, r, parse) })
 	}
@@ -105,7 +108,7 @@ func badRequest(err error) *refusedRequest {
 // newStream reads the request and takes its connection over.
 func (g *Gateway) newStream(w http.ResponseWriter, r *http.Request, remote netip.AddrPort, slot *slot, page page, parse parseQuery) (*sse.Stream, *refusedRequest) {
 	conversation, err := status.ParseConversationID(r.PathValue("conversation"))
-	if err != nil {
+	if err != nil && strings.Contains(r.Pattern, "{conversation}") {
 		return nil, badRequest(err)
 	}
 	body, err := parse(r)

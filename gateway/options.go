@@ -77,6 +77,9 @@ type Options struct {
 	// MaxRequests bounds a browser's requests that wait for an answer. Default 64.
 	MaxRequests int
 
+	// MaxLatest bounds the conversations in a latest feed. Default 200.
+	MaxLatest int
+
 	// RequestTimeout is how long the answer to a request is waited for. Default 30 s.
 	RequestTimeout time.Duration
 
@@ -138,6 +141,7 @@ func DefaultOptions() Options {
 		MaxPayloadBytes:     64 << 10,
 		MaxQueueBytes:       1 << 20,
 		MaxRequests:         64,
+		MaxLatest:           200,
 		RequestTimeout:      30 * time.Second,
 		ConnectTimeout:      5 * time.Second,
 		VerdictTimeout:      4 * time.Second,
@@ -172,6 +176,7 @@ func (o Options) withDefaults() Options {
 	o.MaxPayloadBytes = cmp.Or(o.MaxPayloadBytes, d.MaxPayloadBytes)
 	o.MaxQueueBytes = cmp.Or(o.MaxQueueBytes, d.MaxQueueBytes)
 	o.MaxRequests = cmp.Or(o.MaxRequests, d.MaxRequests)
+	o.MaxLatest = cmp.Or(o.MaxLatest, d.MaxLatest)
 	o.RequestTimeout = cmp.Or(o.RequestTimeout, d.RequestTimeout)
 	o.ConnectTimeout = cmp.Or(o.ConnectTimeout, d.ConnectTimeout)
 	o.VerdictTimeout = cmp.Or(o.VerdictTimeout, d.VerdictTimeout)
@@ -212,6 +217,7 @@ func (o Options) browsers() clientconn.Options {
 		MaxQueueBytes:   o.MaxQueueBytes,
 		Stall:           o.PingInterval + o.PongTimeout,
 		MaxRequests:     o.MaxRequests,
+		MaxLatest:       o.MaxLatest,
 		SettleTimeout:   o.SettleTimeout,
 		ReceiptInterval: o.ReceiptInterval,
 		CloseSpread:     o.CloseSpread,
@@ -256,6 +262,7 @@ func (o Options) Validate() error {
 	atLeast("MaxPayloadBytes", o.MaxPayloadBytes, 1)
 	atLeast("MaxQueueBytes", o.MaxQueueBytes, o.MinQueueBytes())
 	atLeast("MaxRequests", o.MaxRequests, 1)
+	atLeast("MaxLatest", o.MaxLatest, 1)
 	positive("RequestTimeout", o.RequestTimeout)
 	positive("ConnectTimeout", o.ConnectTimeout)
 	positive("VerdictTimeout", o.VerdictTimeout)

@@ -150,6 +150,7 @@ func Errors() []ErrorInfo {
 		{"too_many_categories", ErrTooManyCategories, "name fewer in `categories`, or raise `limits.categories`"},
 		{"limited", ErrLimited, "wait for `Retry-After`, or release something; the description names the limit"},
 		{"kicked", ErrKicked, "reconnect, unless the operator's reason says otherwise"},
+		{"cannot_list", ErrCannotList, "configure the directory as the description says"},
 	}
 }
 

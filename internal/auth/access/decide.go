@@ -30,6 +30,12 @@ func Subscribe(g *session.Grant, subject, queue string, more Grow) clienterr.Ref
 			return r.OrPermission()
 		}
 	}
+	if session.IsLatest(subject) {
+		if _, err := session.LatestCategories(subject); err != nil {
+			return clienterr.Refusal{Why: metrics.RefusalPermission, Reason: clienterr.ReasonNoCategory}
+		}
+		return clienterr.Refusal{}
+	}
 	if _, ok := status.ConversationOf(subject); !ok && !isInbox(subject) || IsRequest(subject) {
 		return clienterr.Refusal{Why: metrics.RefusalPermission, Reason: clienterr.ReasonNotServed}
 	}

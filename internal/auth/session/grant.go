@@ -112,8 +112,11 @@ func tagNumber(tags jwt.TagList, name string) int {
 }
 
 // CanSubscribe decides on a SUB of subject, in queue group queue unless it is
-// "", as nats-server does with the same JWT.
+// "", as nats-server does with the same JWT, except for latest feeds.
 func (g *Grant) CanSubscribe(subject, queue string) bool {
+	if IsLatest(subject) {
+		return g.canFollowLatest(subject, queue)
+	}
 	return !g.isWithdrawn(subject, takeSubscription) && g.sub.subscribe(subject, queue)
 }
 

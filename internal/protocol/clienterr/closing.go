@@ -249,6 +249,9 @@ func refusedStream(r Refusal) *status.Error {
 	case metrics.RefusalPermission:
 		return status.ErrNotGranted
 	case metrics.RefusalUnavailable:
+		if CodeOf(r.Reason) == codeCannotList {
+			return status.ErrCannotList
+		}
 		return status.ErrUnavailable
 	case metrics.Refusal(limit.Categories), metrics.Refusal(limit.CategoriesPerConversation), metrics.Refusal(limit.Subscriptions):
 		return status.ErrTooManyCategories

@@ -35,6 +35,7 @@ const (
 	codeBadHandshake      Code = "bad_handshake"
 	codeNotTheirs         Code = "not_theirs"
 	codeAccessEnded       Code = "access_ended"
+	codeCannotList        Code = "cannot_list"
 	codeBadRequest        Code = "bad_request"
 	codeConnectTimeout    Code = "connect_timeout"
 	codeTooManyOperations Code = "too_many_operations"
@@ -89,6 +90,7 @@ var codes = withAPIErrors([]CodeInfo{
 	row("not_granted", RetryNever, `the login does not cover|only status, presence and inbox subjects that`),
 	row("not_served", RetryNever, `only status, presence and inbox subjects are`),
 	row("bad_category", RetryNever, `this is no category`),
+	row(codeCannotList, RetryNever, `the directory cannot list`),
 	row("bad_queue", RetryNever, `the name of the queue group`),
 	row("stream_reset", RetryBackoff, `statuses of .* are missing, as the server's data was reset`),
 	row("statuses_missing", RetryBackoff, `statuses of .* are missing|what was stored on`),

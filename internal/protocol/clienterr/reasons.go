@@ -90,6 +90,9 @@ func withReason(text, reason string) string {
 
 // ReasonLostAccess is of a subscription in a conversation that the user may not see any more.
 func ReasonLostAccess(c status.ConversationID) string {
+	if c == "" {
+		return reasonNotGranted
+	}
 	return fmt.Sprintf("your access to conversation %q has ended", c)
 }
 

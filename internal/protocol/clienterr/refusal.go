@@ -1,6 +1,8 @@
 package clienterr
 
 import (
+	"fmt"
+
 	"github.com/statuswire/statuswire/internal/observability/metrics"
 	"github.com/statuswire/statuswire/internal/platform/limit"
 	"github.com/statuswire/statuswire/status"
@@ -52,8 +54,18 @@ func ManyGroups(most int) Refusal {
 	return Refusal{Why: metrics.Refusal(limit.Subscriptions), Limit: limit.Subscriptions, Reason: reasonTooManyGroups(most)}
 }
 
+// ManyFeeds refuses one more latest feed than a connection may have.
+func ManyFeeds(most int) Refusal {
+	reason := fmt.Sprintf("this connection has %d subscriptions to the latest feed, the most allowed: unsubscribe from one first", most)
+	return Refusal{Why: metrics.Refusal(limit.Subscriptions), Limit: limit.Subscriptions, Reason: reason}
+}
+
 // LostAccess is why a subscription ends when its user may not see the
 // conversation any more.
+// c is "" for a subscription outside conversations.
 func LostAccess(c status.ConversationID) Refusal {
+	if c == "" {
+		return Refusal{Why: metrics.RefusalPermission, Reason: ReasonLostAccess(c)}
+	}
 	return Refusal{Why: metrics.RefusalConversation, Reason: ReasonLostAccess(c)}
 }

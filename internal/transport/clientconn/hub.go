@@ -13,6 +13,7 @@ import (
 	"github.com/statuswire/statuswire/internal/auth/access"
 	"github.com/statuswire/statuswire/internal/delivery/checkpoint"
 	"github.com/statuswire/statuswire/internal/delivery/fanout"
+	"github.com/statuswire/statuswire/internal/delivery/latest"
 	"github.com/statuswire/statuswire/internal/observability/audit"
 	"github.com/statuswire/statuswire/internal/observability/metrics"
 	"github.com/statuswire/statuswire/internal/platform/limit"
@@ -33,6 +34,8 @@ type Deps struct {
 	Access *access.Access
 	Fanout *fanout.Fanout
 	Relay  *relay.Relay
+	// Latest may be nil: then latest feeds are refused.
+	Latest *latest.Hub
 	// Marks may be nil: then no connection is resumable.
 	Marks *checkpoint.Store
 	// Presence, Audit and Metrics may be nil: then nobody hears.
@@ -50,6 +53,7 @@ type Options struct {
 	MaxQueueBytes   int           // that wait for a browser
 	Stall           time.Duration // longest time that one write of these may take
 	MaxRequests     int           // of a browser that wait for an answer
+	MaxLatest       int           // conversations in a latest feed
 	SettleTimeout   time.Duration // for one whose access has ended to get what was stored before
 	ReceiptInterval time.Duration // between two rounds of asking what a resumable browser has
 	CloseSpread     time.Duration // over which Stop spreads its closes

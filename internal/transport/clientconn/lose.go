@@ -32,6 +32,9 @@ func (b *Browser) TakeGrant() bool {
 			b.markLocked(sub.subject)
 		}
 	}
+	if before != g {
+		b.recheckFeedsLocked()
+	}
 	if g.Filters() {
 		b.filter.Store(g)
 	} else {

@@ -62,7 +62,7 @@ func (b *Browser) count(subs []*Subscription) limit.Verdict {
 			return v
 		}
 		if countsAsChange(sub.subject) {
-			changes = append(changes, sub.subject)
+			changes = append(changes, changeSubject(sub.subject))
 		}
 	}
 	if len(changes) == 0 {
@@ -93,12 +93,12 @@ func (b *Browser) uncount(subs ...*Subscription) {
 }
 
 // countsAsChange is true when the beginning and the end of a subscription are changes:
-// of statuses, and of presence. Both cost a subscription at the server, and perhaps a
+// of statuses, presence and latest feeds. They cost a subscription at the server, and perhaps a
 // login decision; an inbox costs nobody anything, and many clients make one for each
 // request.
 func countsAsChange(subject string) bool {
 	_, ok := status.ConversationOf(subject)
-	return ok && !access.IsRequest(subject)
+	return ok && !access.IsRequest(subject) || session.IsLatest(subject)
 }
 
 // countUnsub counts an UNSUB of the browser's: as a change, or with one of a moment ago.
@@ -106,7 +106,7 @@ func (b *Browser) countUnsub(sub *Subscription) {
 	if !countsAsChange(sub.subject) {
 		return
 	}
-	if now := time.Now(); b.changes.Unsub(now, sub.subject) {
+	if now := time.Now(); b.changes.Unsub(now, changeSubject(sub.subject)) {
 		b.changed(now)
 	}
 }
@@ -138,7 +138,7 @@ func (b *Browser) closeMeters(subs map[string]*Subscription) {
 	var held []string
 	for _, sub := range subs {
 		if countsAsChange(sub.subject) {
-			held = append(held, sub.subject)
+			held = append(held, changeSubject(sub.subject))
 		}
 	}
 	b.changes.Close(time.Now(), held)

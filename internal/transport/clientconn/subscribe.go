@@ -216,6 +216,9 @@ func (b *Browser) forgetLocked(sub *Subscription) {
 // endSub stops the messages of a subscription that is entered no more.
 func (b *Browser) endSub(sub *Subscription) {
 	b.out.End(&sub.tally)
+	if sub.feed != nil {
+		sub.feed.Close()
+	}
 	if sub.upstream != nil {
 		b.hub.deps.Fanout.Unsubscribe(sub.upstream)
 	}
@@ -249,7 +252,7 @@ func (b *Browser) Inboxes(subject string) (match []*Subscription) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	for _, sub := range b.subs {
-		if sub.upstream == nil && natsproto.Matches(sub.subject, subject) {
+		if sub.upstream == nil && sub.feed == nil && natsproto.Matches(sub.subject, subject) {
 			match = append(match, sub)
 		}
 	}

@@ -7,6 +7,7 @@ import (
 
 	"github.com/statuswire/statuswire/internal/auth/session"
 	"github.com/statuswire/statuswire/internal/delivery/fanout"
+	"github.com/statuswire/statuswire/internal/delivery/latest"
 	"github.com/statuswire/statuswire/internal/observability/metrics"
 	"github.com/statuswire/statuswire/internal/platform/limit"
 	"github.com/statuswire/statuswire/internal/protocol/clienterr"
@@ -29,6 +30,7 @@ type Subscription struct {
 	queue        string
 	conversation status.ConversationID                // "" for an inbox
 	upstream     *fanout.Subscription                 // nil for an inbox
+	feed         *latest.Feed                         // of a subscription to latest.<user>, which has no conversation and no upstream
 	borrowed     *atomic.Pointer[fanout.Subscription] // see Borrow; nil for none
 
 	filter *fanout.Filter // nil for none; written with Browser.mu held

@@ -1,9 +1,15 @@
 package natsws
 
+import "github.com/statuswire/statuswire/internal/auth/session"
+
 // doSub handles SUB. A refusal names the subscription and leaves the rest alone.
 func (s *Socket) doSub(subject, queue, sid string) {
 	if s.Sub(sid) != nil {
 		s.ok() // as nats-server: the first one stays
+		return
+	}
+	if session.IsLatest(subject) {
+		s.subscribeLatest(subject, queue, sid)
 		return
 	}
 	to := &receiver{variant: s.variant}

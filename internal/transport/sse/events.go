@@ -22,6 +22,7 @@ import (
 // browser has everything; categories are filtered here. Each counts as a
 // subscription of its own.
 type events struct {
+	eventStream
 	stream *Stream
 	query  eventsQuery
 	subs   []*clientconn.Subscription // set by open, before anything is delivered
@@ -38,8 +39,11 @@ func Events(r *http.Request) (Body, error) {
 	return &events{query: q}, nil
 }
 
-func (*events) name() string        { return "sse" }
-func (*events) contentType() string { return "text/event-stream" }
+// eventStream is the part of Body that all streams of server-sent events share.
+type eventStream struct{}
+
+func (eventStream) name() string        { return "sse" }
+func (eventStream) contentType() string { return "text/event-stream" }
 
 // open implements Body: it returns when everything new arrives.
 func (e *events) open(s *Stream) error {
@@ -141,7 +145,7 @@ func (e *events) inWords(r clienterr.Refusal) clienterr.Refusal {
 }
 
 // serve implements Body.
-func (e *events) serve(s *Stream) clienterr.Closing {
+func (eventStream) serve(s *Stream) clienterr.Closing {
 	for {
 		// Comments show a proxy that the stream lives, and the kernel, by what is not
 		// acknowledged, that the browser does not: see giveUpAfter.
@@ -162,7 +166,7 @@ func (e *events) serve(s *Stream) clienterr.Closing {
 
 // farewell implements Body: why, and when to come back, which EventSource does by
 // itself. It then hears what is final as an HTTP status.
-func (*events) farewell(why clienterr.Closing) []byte {
+func (eventStream) farewell(why clienterr.Closing) []byte {
 	if why.Wire == nil {
 		return nil
 	}

@@ -1,0 +1,62 @@
+package app
+
+import (
+	"context"
+	"errors"
+	"fmt"
+
+	"github.com/nats-io/nats.go"
+
+	"github.com/statuswire/statuswire/internal/auth/directory"
+	"github.com/statuswire/statuswire/internal/auth/directory/external"
+	"github.com/statuswire/statuswire/internal/auth/directory/kv"
+	"github.com/statuswire/statuswire/internal/delivery/latest"
+	"github.com/statuswire/statuswire/internal/store/history"
+	"github.com/statuswire/statuswire/status"
+)
+
+// startLatest creates the hub of the latest feeds, which shares the fan-out's connections.
+func (a *App) startLatest(live *nats.Conn, reads []*nats.Conn, await func(context.Context) error) {
+	reader := history.NewReader(reads...)
+	deps := latest.Deps{Conn: live, Stream: reader, Await: await, Logger: a.log}
+	if a.conversations != nil {
+		deps.Directory, deps.Cached = recentFirst{a.conversations}, a.conversations.CachedUsers
+	} else {
+		deps.Directory, deps.Key = externalLister{a.elsewhere, a.opts.Directory.Kind}, directory.SpellingKey
+	}
+	a.latest = latest.New(deps)
+	reader.UseHeard(a.latest.Heard)
+	a.steps.add("stop the latest feeds", a.latest.Stop)
+}
+
+// recentFirst is the built-in directory as a latest.Directory.
+type recentFirst struct{ *kv.Directory }
+
+func (d recentFirst) OfUser(_ context.Context, u status.UserID, limit int) ([]status.ConversationID, error) {
+	return d.RecentOfUser(u, limit), nil
+}
+
+// externalLister is an external directory as a latest.Directory.
+type externalLister struct {
+	*external.Directory
+	kind external.Kind
+}
+
+func (d externalLister) OfUser(ctx context.Context, u status.UserID, limit int) ([]status.ConversationID, error) {
+	ids, err := d.Directory.OfUser(ctx, u, limit)
+	if !errors.Is(err, directory.ErrElsewhere) {
+		return ids, err
+	}
+	missing := "set directory.conversations_of"
+	switch d.kind {
+	case external.HTTP:
+		missing = "the backend at directory.url must answer requests for the conversations of a user"
+	case external.NATS:
+		// A service that is restarting has no responders either.
+		if err := d.Check(ctx); err != nil {
+			return nil, err
+		}
+		missing = "a service must respond on <directory.subject>.conversations"
+	}
+	return nil, fmt.Errorf("%w: %s", latest.ErrCannotList, missing)
+}

@@ -1,0 +1,278 @@
+package latest
+
+import (
+	"context"
+	"errors"
+	"log/slog"
+	"slices"
+	"sync"
+	"sync/atomic"
+
+	"github.com/nats-io/nats.go"
+
+	"github.com/statuswire/statuswire/internal/store/history"
+	"github.com/statuswire/statuswire/status"
+)
+
+// ErrCannotList means that the directory is not set up to list a user's conversations.
+var ErrCannotList = errors.New("the directory cannot list the conversations of a user")
+
+var errStopped = errors.New("the latest feed has stopped")
+
+// Directory decides which conversations a feed contains.
+type Directory interface {
+	// OfUser returns at most limit conversations of the user, the most relevant first. The
+	// error may wrap ErrCannotList; its text is then shown to the client.
+	OfUser(ctx context.Context, u status.UserID, limit int) ([]status.ConversationID, error)
+	// Admits reports whether the user may see the conversation.
+	Admits(ctx context.Context, c status.ConversationID, u status.UserID) (bool, error)
+}
+
+// Stream reads stored statuses. *history.Reader implements it.
+type Stream interface {
+	State(ctx context.Context) (history.State, error)
+	Range(ctx context.Context, from uint64) ([]history.Message, error)
+	LastOf(ctx context.Context, conversations []status.ConversationID) ([]history.Message, error)
+}
+
+// Deps are the parts that a Hub works with.
+type Deps struct {
+	// Conn must be allowed to subscribe to all statuses.
+	Conn      *nats.Conn
+	Stream    Stream
+	Directory Directory
+	// Cached returns a conversation's owner and members from memory. It is nil for an
+	// external directory, where any change may add a conversation to any feed.
+	Cached func(status.ConversationID) (owner status.UserID, members []status.UserID)
+	// Key maps all spellings of an id that the directory treats as equal to one key. Nil
+	// means that ids have one spelling.
+	Key func(id string) string
+	// Await blocks while the node's access data may be stale. It may be nil.
+	Await  func(context.Context) error
+	Logger *slog.Logger
+}
+
+// directoryCalls bounds the lists, and separately the access checks, that all feeds together
+// request at a time, so that they leave an external directory free for logins.
+const directoryCalls = 4
+
+// Hub holds the feeds of a node. It does nothing while there are none. Safe for concurrent use.
+type Hub struct {
+	deps          Deps
+	lists, checks semaphore
+	heard         atomic.Uint64
+
+	opening  semaphore // guards upstream and users; held while the stream is asked
+	upstream *upstream
+	users    int
+
+	mu      sync.RWMutex // guards what follows
+	feeds   index[string, *Feed]
+	entries index[status.ConversationID, *entry]
+	byKey   index[string, *entry] // empty without Deps.Key
+	stopped bool
+
+	ctx     context.Context // ends with Stop
+	cancel  context.CancelFunc
+	running sync.WaitGroup
+}
+
+// New returns a hub. It starts nothing.
+func New(deps Deps) *Hub {
+	if deps.Await == nil {
+		deps.Await = func(context.Context) error { return nil }
+	}
+	h := &Hub{
+		deps: deps, opening: make(semaphore, 1), lists: make(semaphore, directoryCalls), checks: make(semaphore, directoryCalls),
+		feeds: index[string, *Feed]{}, entries: index[status.ConversationID, *entry]{}, byKey: index[string, *entry]{},
+	}
+	h.ctx, h.cancel = context.WithCancel(context.Background())
+	return h
+}
+
+// Stop closes all feeds and returns when their goroutines have ended. It may be called twice.
+func (h *Hub) Stop(context.Context) error {
+	h.mu.Lock()
+	h.stopped = true
+	h.mu.Unlock()
+	h.cancel()
+	h.running.Wait()
+	return nil
+}
+
+// Heard returns the highest stream sequence that was passed to feeds. Stream.LastOf must
+// not answer from a replica that is behind it.
+func (h *Hub) Heard() uint64 { return h.heard.Load() }
+
+// Request describes a feed.
+type Request struct {
+	User       status.UserID
+	Categories []status.Category // empty for all
+	Limit      int               // of conversations
+}
+
+// Open lists the user's conversations and returns a feed, which is silent until Start.
+// ctx only bounds this call. The caller must Close the feed.
+func (h *Hub) Open(ctx context.Context, req Request, to Sink) (*Feed, error) {
+	f := newFeed(h, req, to)
+	opened := make(chan error, 1)
+	h.mu.Lock()
+	if h.stopped {
+		h.mu.Unlock()
+		return nil, errStopped
+	}
+	h.feeds.add(h.key(string(req.User)), f)
+	h.running.Go(func() { f.run(opened) }) // ends with Close or Stop
+	h.mu.Unlock()
+
+	stop := context.AfterFunc(ctx, f.Close)
+	err := <-opened
+	if !stop() {
+		return nil, ctx.Err()
+	}
+	if err != nil {
+		return nil, err
+	}
+	return f, nil
+}
+
+// Changed reports a directory change of a conversation, a user or, if both are empty,
+// everything. When it returns, the affected statuses are held back until access is confirmed.
+func (h *Hub) Changed(c status.ConversationID, u status.UserID) {
+	h.mu.RLock()
+	defer h.mu.RUnlock()
+	if len(h.feeds) == 0 {
+		return
+	}
+	if c != "" {
+		h.conversationChangedLocked(c)
+	}
+	if u != "" {
+		for _, f := range h.feeds[h.key(string(u))] {
+			f.recheck(true)
+		}
+	}
+	if c == "" && u == "" {
+		h.eachFeedLocked(func(f *Feed) { f.recheck(true) })
+	}
+}
+
+func (h *Hub) conversationChangedLocked(c status.ConversationID) {
+	affected := h.entries[c]
+	if h.deps.Key != nil {
+		affected = h.byKey[h.key(string(c))]
+	}
+	for _, e := range affected {
+		e.feed.hold(e)
+	}
+	if h.deps.Cached == nil {
+		h.eachFeedLocked((*Feed).relistSoon)
+		return
+	}
+	owner, members := h.deps.Cached(c)
+	for _, u := range append([]status.UserID{owner}, members...) {
+		for _, f := range h.feeds[h.key(string(u))] {
+			f.relistSoon()
+		}
+	}
+}
+
+func (h *Hub) eachFeedLocked(do func(*Feed)) {
+	for _, feeds := range h.feeds {
+		for _, f := range feeds {
+			do(f)
+		}
+	}
+}
+
+// dispatch passes a status to the feeds that contain its conversation.
+func (h *Hub) dispatch(subject string, sequence uint64, header nats.Header, data []byte) {
+	h.heard.Store(max(h.heard.Load(), sequence)) // first: a feed that misses it then reads it
+	c, _ := status.ConversationOf(subject)
+	h.mu.RLock()
+	defer h.mu.RUnlock()
+	entries := h.entries[c]
+	if len(entries) == 0 {
+		return
+	}
+	if u := newUpdate(subject, sequence, header, data); u != nil {
+		for _, e := range entries {
+			e.feed.offer(e, u)
+		}
+	}
+}
+
+// reset makes all feeds read their statuses again, because the stream was replaced.
+func (h *Hub) reset() {
+	h.mu.RLock()
+	defer h.mu.RUnlock()
+	h.eachFeedLocked((*Feed).reset)
+}
+
+func (h *Hub) key(id string) string {
+	if h.deps.Key == nil {
+		return id
+	}
+	return h.deps.Key(id)
+}
+
+// link starts passing statuses and changes to the entries.
+func (h *Hub) link(entries []*entry) {
+	if len(entries) == 0 {
+		return
+	}
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	for _, e := range entries {
+		h.entries.add(e.id, e)
+		if h.deps.Key != nil {
+			h.byKey.add(e.key, e)
+		}
+	}
+}
+
+// unlink reverses link.
+func (h *Hub) unlink(entries ...*entry) {
+	if len(entries) == 0 {
+		return
+	}
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	for _, e := range entries {
+		h.entries.remove(e.id, e)
+		h.byKey.remove(e.key, e)
+	}
+}
+
+func (h *Hub) forget(f *Feed) {
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	h.feeds.remove(h.key(string(f.req.User)), f)
+	if len(h.feeds) == 0 { // maps never shrink
+		h.feeds, h.entries, h.byKey = index[string, *Feed]{}, index[status.ConversationID, *entry]{}, index[string, *entry]{}
+	}
+}
+
+// index maps a key to several values.
+type index[K, V comparable] map[K][]V
+
+func (x index[K, V]) add(k K, v V) { x[k] = append(x[k], v) }
+
+func (x index[K, V]) remove(k K, v V) {
+	if x[k] = slices.DeleteFunc(x[k], func(other V) bool { return other == v }); len(x[k]) == 0 {
+		delete(x, k)
+	}
+}
+
+type semaphore chan struct{}
+
+func (s semaphore) acquire(ctx context.Context) error {
+	select {
+	case s <- struct{}{}:
+		return nil
+	case <-ctx.Done():
+		return ctx.Err()
+	}
+}
+
+func (s semaphore) release() { <-s }

@@ -1,0 +1,316 @@
+package latest_test
+
+import (
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"log/slog"
+	"runtime"
+	"slices"
+	"strconv"
+	"strings"
+	"sync"
+	"sync/atomic"
+	"testing"
+	"time"
+
+	"github.com/nats-io/nats-server/v2/server"
+	"github.com/nats-io/nats.go"
+
+	"github.com/statuswire/statuswire/internal/delivery/latest"
+	"github.com/statuswire/statuswire/internal/store/history"
+	"github.com/statuswire/statuswire/status"
+)
+
+// world is a stream and an external directory that a test controls, so that it can lose
+// statuses and delay answers. A user owns the listed conversations that start with their name.
+type world struct {
+	t   testing.TB
+	nc  *nats.Conn
+	hub *latest.Hub
+
+	mu      sync.Mutex
+	epoch   string
+	stored  []history.Message
+	listed  []status.ConversationID
+	denied  map[status.ConversationID]bool
+	failing bool
+}
+
+func newWorld(t testing.TB, listed ...status.ConversationID) *world {
+	s, err := server.NewServer(&server.Options{DontListen: true, NoSigs: true, NoLog: true})
+	if err != nil {
+		t.Fatal(err)
+	}
+	s.Start()
+	t.Cleanup(s.Shutdown)
+	w := &world{t: t, epoch: "first", listed: listed, denied: map[status.ConversationID]bool{}}
+	if w.nc, err = nats.Connect("", nats.InProcessServer(s)); err != nil {
+		t.Fatal(err)
+	}
+	t.Cleanup(w.nc.Close)
+	w.hub = latest.New(latest.Deps{Conn: w.nc, Stream: w, Directory: w, Key: strings.ToLower, Logger: slog.New(slog.DiscardHandler)})
+	t.Cleanup(func() { _ = w.hub.Stop(context.Background()) })
+	return w
+}
+
+func (w *world) set(change func()) {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	change()
+}
+
+func (w *world) OfUser(_ context.Context, u status.UserID, limit int) (ids []status.ConversationID, _ error) {
+	w.set(func() {
+		for _, c := range w.listed {
+			if strings.HasPrefix(string(c), string(u)) && len(ids) < limit {
+				ids = append(ids, c)
+			}
+		}
+	})
+	return ids, nil
+}
+
+func (w *world) Admits(_ context.Context, c status.ConversationID, _ status.UserID) (ok bool, err error) {
+	w.set(func() {
+		if ok = !w.denied[c]; w.failing {
+			err = errors.New("the directory is down")
+		}
+	})
+	return ok, err
+}
+
+func (w *world) State(context.Context) (s history.State, _ error) {
+	w.set(func() { s = history.State{Epoch: w.epoch, First: 1, Last: uint64(len(w.stored))} })
+	return s, nil
+}
+
+func (w *world) Range(_ context.Context, from uint64) (ms []history.Message, _ error) {
+	w.set(func() { ms = slices.Clone(w.stored[min(int(from)-1, len(w.stored)):]) })
+	return ms, nil
+}
+
+func (w *world) LastOf(_ context.Context, ids []status.ConversationID) (ms []history.Message, _ error) {
+	w.set(func() {
+		for _, m := range w.stored {
+			if c, _ := status.ConversationOf(m.Subject); slices.Contains(ids, c) {
+				ms = append(ms, m)
+			}
+		}
+	})
+	return ms, nil
+}
+
+// store stores a status without republishing it.
+func (w *world) store(subject, text string) (m history.Message) {
+	w.set(func() {
+		m = history.Message{Subject: "status." + subject, Sequence: uint64(len(w.stored) + 1), Data: fmt.Appendf(nil, `{"text":%q}`, text)}
+		w.stored = append(w.stored, m)
+	})
+	return m
+}
+
+func (w *world) publish(subject, text string) {
+	m := w.store(subject, text)
+	header := nats.Header{nats.JSSequence: {strconv.FormatUint(m.Sequence, 10)}}
+	if err := w.nc.PublishMsg(&nats.Msg{Subject: m.Subject, Header: header, Data: m.Data}); err != nil {
+		w.t.Fatal(err)
+	}
+}
+
+// dispatched waits until the hub has passed on everything that was published.
+func (w *world) dispatched() {
+	w.publish("other.info", "marker")
+	state, _ := w.State(context.Background())
+	w.until("statuses are dispatched", func() bool { return w.hub.Heard() >= state.Last })
+}
+
+func (w *world) until(what string, ok func() bool) {
+	w.t.Helper()
+	for deadline := time.Now().Add(10 * time.Second); !ok(); time.Sleep(time.Millisecond) {
+		if time.Now().After(deadline) {
+			w.t.Fatalf("timed out until %s", what)
+		}
+	}
+}
+
+type client struct {
+	*latest.Feed
+	t      testing.TB
+	events chan string
+	full   atomic.Bool
+}
+
+func (w *world) open(user status.UserID, limit int) *client {
+	c := &client{t: w.t, events: make(chan string, 256)}
+	var err error
+	if c.Feed, err = w.hub.Open(w.t.Context(), latest.Request{User: user, Limit: limit}, c); err != nil {
+		w.t.Fatal(err)
+	}
+	c.Start()
+	return c
+}
+
+func (c *client) HasRoom() bool                { return !c.full.Load() }
+func (*client) MayReceive(subject string) bool { return !strings.HasSuffix(subject, ".secret") }
+
+func (c *client) Send(e latest.Event) {
+	var v struct {
+		Type, Conversation string
+		Truncated          bool
+		Status             struct{ Text string }
+	}
+	if err := json.Unmarshal(e.JSON, &v); err != nil || v.Type != e.Type {
+		c.t.Errorf("%s event %s: %v", e.Type, e.JSON, err)
+	}
+	if v.Truncated {
+		v.Type += " truncated"
+	}
+	c.events <- strings.TrimSpace(v.Type + " " + v.Conversation + " " + v.Status.Text)
+}
+
+func (c *client) expect(events ...string) {
+	c.t.Helper()
+	for _, want := range events {
+		select {
+		case got := <-c.events:
+			if got != want {
+				c.t.Fatalf("got %q, want %q", got, want)
+			}
+		case <-time.After(10 * time.Second):
+			c.t.Fatalf("timed out waiting for %q", want)
+		}
+	}
+}
+
+func TestLostStatusesAreReadFromTheStream(t *testing.T) {
+	t.Parallel()
+	w := newWorld(t, "a1")
+	c := w.open("a", 10)
+	c.expect("empty a1", "ready")
+	w.store("a1.error", "before another")
+	w.publish("a1.error", "live")
+	c.expect("status a1 before another", "status a1 live")
+	w.store("a1.info", "the last of all")
+	c.expect("status a1 the last of all")
+}
+
+func TestAReplacedStreamIsReadAgain(t *testing.T) {
+	t.Parallel()
+	w := newWorld(t, "a1", "a2")
+	w.store("a2.info", "old")
+	w.store("a1.info", "old")
+	c := w.open("a", 10)
+	c.expect("status a1 old", "status a2 old", "ready")
+	w.set(func() { w.epoch, w.stored = "second", nil })
+	c.expect("empty a1", "empty a2")
+	w.publish("a1.info", "new")
+	c.expect("status a1 new")
+}
+
+func TestStatusesWaitForTheDirectoryAfterAChange(t *testing.T) {
+	t.Parallel()
+	for name, change := range map[string][2]string{"conversation": {"A1", ""}, "user": {"", "A"}, "everything": {}} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			w := newWorld(t, "a1")
+			c := w.open("a", 10)
+			c.expect("empty a1", "ready")
+			for _, lost := range []bool{false, true} {
+				w.set(func() { w.failing, w.denied["a1"] = true, lost })
+				w.hub.Changed(status.ConversationID(change[0]), status.UserID(change[1]))
+				w.publish("a1.error", "one")
+				w.publish("a1.info", "two")
+				w.dispatched()
+				if len(c.events) > 0 {
+					t.Fatalf("got %q before the directory answered", <-c.events)
+				}
+				w.set(func() { w.failing = false })
+				if !lost {
+					c.expect("status a1 one", "status a1 two")
+				}
+			}
+			c.expect("removed a1")
+		})
+	}
+}
+
+func TestRecheckFindsUnreportedChanges(t *testing.T) {
+	t.Parallel()
+	w := newWorld(t, "a1")
+	c := w.open("a", 10)
+	c.expect("empty a1", "ready")
+	w.set(func() { w.denied["a1"], w.listed = true, append(w.listed, "a2") })
+	c.Recheck()
+	c.expect("removed a1", "empty a2")
+}
+
+func TestListedButDeniedDuplicateAndForbiddenEntriesAreLeftOut(t *testing.T) {
+	t.Parallel()
+	w := newWorld(t, "a1", "a1", "a2")
+	w.denied["a2"] = true
+	w.store("a1.info", "allowed")
+	w.store("a1.secret", "denied by the grant")
+	w.store("a2.info", "denied by the directory")
+	c := w.open("a", 2)
+	c.expect("status a1 allowed", "ready")
+	w.publish("a1.secret", "denied by the grant")
+	w.dispatched()
+	w.publish("a1.error", "next")
+	c.expect("status a1 next")
+}
+
+func TestASlowClientGetsOnlyTheLastStatus(t *testing.T) {
+	t.Parallel()
+	w := newWorld(t, "a1")
+	c := w.open("a", 10)
+	c.expect("empty a1", "ready")
+	c.full.Store(true)
+	for i := range 50 {
+		w.publish("a1.info", strconv.Itoa(i))
+	}
+	w.dispatched()
+	c.full.Store(false)
+	c.expect("status a1 49")
+}
+
+func TestTheUpstreamSubscriptionEndsWithTheLastFeed(t *testing.T) {
+	t.Parallel()
+	w := newWorld(t)
+	first, second := w.open("a", 10), w.open("b", 10)
+	first.expect("ready")
+	if n := w.nc.NumSubscriptions(); n != 1 {
+		t.Errorf("two feeds have %d upstream subscriptions", n)
+	}
+	first.Close()
+	second.Close()
+	w.until("it has ended", func() bool { return w.nc.NumSubscriptions() == 0 })
+}
+
+// BenchmarkFeedMemory reports the heap and stack of a user's feed of 200 conversations.
+func BenchmarkFeedMemory(b *testing.B) {
+	const users, conversations = 50, 200
+	used := func() float64 {
+		var m runtime.MemStats
+		runtime.GC()
+		runtime.GC()
+		runtime.ReadMemStats(&m)
+		return float64(m.HeapInuse + m.StackInuse)
+	}
+	for b.Loop() {
+		w := newWorld(b)
+		for i := range users * conversations {
+			id := fmt.Sprintf("u%02d-%032d", i%users, i)
+			w.listed = append(w.listed, status.ConversationID(id))
+			w.store(id+".info", "text")
+		}
+		before := used()
+		for u := range users {
+			c := w.open(status.UserID(fmt.Sprintf("u%02d", u)), conversations)
+			for <-c.events != "ready" {
+			}
+		}
+		b.ReportMetric((used()-before)/users/1024, "KiB/user")
+	}
+}

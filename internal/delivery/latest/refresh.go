@@ -1,0 +1,273 @@
+package latest
+
+import (
+	"context"
+	"errors"
+	"maps"
+	"slices"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"github.com/statuswire/statuswire/internal/store/history"
+	"github.com/statuswire/statuswire/status"
+)
+
+const (
+	// listPause is the least time between two lists of one feed.
+	listPause = 400 * time.Millisecond
+	// listInterval is how often an external directory is listed even without a change,
+	// because it need not report any.
+	listInterval = 30 * time.Second
+	// loadBatch is how many conversations are read from the stream at a time.
+	loadBatch = 25
+	// After a failure, the wait doubles from firstRetry to lastRetry.
+	firstRetry = 250 * time.Millisecond
+	lastRetry  = 8 * time.Second
+)
+
+// run is the feed's goroutine. It reports the outcome of the first list to opened.
+func (f *Feed) run(opened chan<- error) {
+	defer f.hub.forget(f)
+	defer f.cancel()
+	if err := f.hub.retain(f.ctx); err != nil {
+		opened <- err
+		return
+	}
+	defer f.hub.release()
+	defer f.clear()
+	err := f.list()
+	if opened <- err; err != nil {
+		return
+	}
+	select {
+	case <-f.started:
+		f.refresh()
+	case <-f.ctx.Done():
+	}
+}
+
+func (f *Feed) clear() {
+	f.cancel()
+	f.mu.Lock()
+	entries := slices.Collect(maps.Values(f.entries))
+	if f.timer != nil {
+		f.timer.Stop()
+	}
+	f.mu.Unlock()
+	f.hub.unlink(entries...)
+}
+
+// refresh lists, checks and loads conversations as needed, until the feed is closed.
+func (f *Feed) refresh() {
+	timer := time.NewTimer(listInterval)
+	defer timer.Stop()
+	listed, retry := time.Now(), firstRetry
+	for f.ctx.Err() == nil {
+		err := f.check()
+		if f.untilList(listed) <= 0 {
+			err = errors.Join(err, f.list())
+			listed = time.Now()
+		}
+		more, loadErr := f.load()
+		wait := f.untilList(listed)
+		switch err = errors.Join(err, loadErr); {
+		case err != nil && f.ctx.Err() == nil:
+			f.hub.deps.Logger.Warn("failed to update a latest feed; retrying", "error", err)
+			wait, retry = retry, min(2*retry, lastRetry)
+		case more && f.sink.HasRoom():
+			continue
+		case more:
+			wait = roomRetry
+		case wait > listPause: // no list is outstanding
+			retry = firstRetry
+		}
+		timer.Reset(wait)
+		select {
+		case <-f.wake:
+		case <-timer.C:
+		case <-f.ctx.Done():
+		}
+	}
+}
+
+// untilList returns the time until the next list is due.
+func (f *Feed) untilList(listed time.Time) time.Duration {
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	switch {
+	case f.relist:
+		return listPause - time.Since(listed)
+	case f.hub.deps.Cached != nil:
+		return time.Hour
+	}
+	return listInterval - time.Since(listed)
+}
+
+// list makes the entries match the directory's list. New ones are held until checked.
+func (f *Feed) list() error {
+	if err := f.hub.lists.acquire(f.ctx); err != nil {
+		return err
+	}
+	f.mu.Lock()
+	f.relist = false
+	f.mu.Unlock()
+	most := 2*f.req.Limit + 1 // a query may return a conversation twice, for owner and member
+	ids, err := f.hub.deps.Directory.OfUser(f.ctx, f.req.User, most)
+	f.hub.lists.release()
+	if err != nil {
+		f.mu.Lock()
+		f.relist = true
+		f.mu.Unlock()
+		return err
+	}
+	wanted, truncated := make(map[status.ConversationID]bool, min(len(ids), f.req.Limit)), len(ids) >= most
+	for _, id := range ids {
+		if len(wanted) < f.req.Limit {
+			wanted[id] = true
+		}
+		truncated = truncated || !wanted[id]
+	}
+	added, removed := f.replace(wanted, truncated)
+	f.hub.unlink(removed...)
+	f.hub.link(added)
+	return nil
+}
+
+func (f *Feed) replace(wanted map[status.ConversationID]bool, truncated bool) (added, removed []*entry) {
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	for id, e := range f.entries {
+		if !wanted[id] {
+			f.removeLocked(e)
+			removed = append(removed, e)
+		}
+	}
+	for id := range wanted {
+		if f.entries[id] == nil {
+			e := &entry{feed: f, id: id, key: f.hub.key(string(id)), unchecked: true, held: true}
+			f.entries[id] = e
+			f.unannounced++
+			added = append(added, e)
+		}
+	}
+	if truncated != f.truncated {
+		f.truncated, f.ready = truncated, false
+	}
+	if len(added) > 0 {
+		f.signal()
+	}
+	return added, removed
+}
+
+// check asks the directory about the unchecked entries, first those with a status to send.
+func (f *Feed) check() error {
+	var urgent, rest []*entry
+	f.mu.Lock()
+	for _, e := range f.entries {
+		switch {
+		case e.unchecked && len(e.queue) > 0:
+			urgent = append(urgent, e)
+		case e.unchecked:
+			rest = append(rest, e)
+		}
+	}
+	f.mu.Unlock()
+
+	var asking sync.WaitGroup
+	var failed atomic.Pointer[error]
+	for _, e := range append(urgent, rest...) {
+		if failed.Load() != nil || f.hub.checks.acquire(f.ctx) != nil {
+			break
+		}
+		asking.Go(func() {
+			defer f.hub.checks.release()
+			if err := f.checkOne(e); err != nil {
+				failed.Store(&err)
+			}
+		})
+	}
+	asking.Wait()
+	if err := failed.Load(); err != nil {
+		return *err
+	}
+	return nil
+}
+
+func (f *Feed) checkOne(e *entry) error {
+	f.mu.Lock()
+	changes := e.changes
+	f.mu.Unlock()
+	ctx, cancel := context.WithTimeout(f.ctx, history.DefaultTimeout)
+	defer cancel()
+	admitted, err := f.hub.deps.Directory.Admits(ctx, e.id, f.req.User)
+	if err != nil {
+		return err
+	}
+	if !admitted || !f.admittedByCache(e.id) {
+		f.mu.Lock()
+		f.removeLocked(e)
+		f.relist = f.relist || e.announced && f.truncated // there is room for another one
+		f.mu.Unlock()
+		f.hub.unlink(e)
+		return nil
+	}
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	if e.changes == changes {
+		e.unchecked, e.held = false, false
+		f.sendLocked(e)
+	}
+	return nil
+}
+
+// load reads the last stored statuses of some entries, and reports whether more remain.
+func (f *Feed) load() (more bool, err error) {
+	var ids []status.ConversationID
+	f.mu.Lock()
+	f.sendReadyLocked()
+	resets := f.resets
+	for id, e := range f.entries {
+		if !e.loaded && !e.held {
+			ids = append(ids, id)
+		}
+	}
+	f.mu.Unlock()
+	if len(ids) == 0 || !f.sink.HasRoom() {
+		return len(ids) > 0, nil
+	}
+	slices.Sort(ids)
+	batch := ids[:min(len(ids), loadBatch)]
+	stored, err := f.hub.deps.Stream.LastOf(f.ctx, batch)
+	if err == nil {
+		err = f.hub.deps.Await(f.ctx)
+	}
+	if err != nil {
+		return true, err
+	}
+	last := map[status.ConversationID]*update{}
+	for _, m := range stored {
+		u := newUpdate(m.Subject, m.Sequence, m.Header, m.Data)
+		if u != nil && f.wants(u) && (last[u.conversation] == nil || last[u.conversation].sequence < u.sequence) {
+			last[u.conversation] = u
+		}
+	}
+
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	if f.resets != resets {
+		return true, nil
+	}
+	for _, id := range batch {
+		e := f.entries[id] // only this goroutine and its checks remove entries
+		e.loaded = true
+		if u := last[id]; u != nil {
+			e.push(u)
+		} else if e.announced && e.sequence == 0 { // its status went with the old stream
+			f.sink.Send(conversationEvent(TypeEmpty, id))
+		}
+		f.sendLocked(e)
+	}
+	f.sendReadyLocked()
+	return len(ids) > len(batch), nil
+}

@@ -1,0 +1,37 @@
+package natsws
+
+import (
+	"github.com/statuswire/statuswire/internal/delivery/latest"
+	"github.com/statuswire/statuswire/internal/protocol/clienterr"
+	"github.com/statuswire/statuswire/internal/protocol/natsproto"
+	"github.com/statuswire/statuswire/internal/transport/clientconn"
+)
+
+// latestSink is a subscription to a latest feed.
+type latestSink struct {
+	clientconn.Subscription
+	socket *Socket
+}
+
+// subscribeLatest handles a SUB of latest.<user>.
+func (s *Socket) subscribeLatest(subject, queue, sid string) {
+	to := &latestSink{socket: s}
+	to.Init(&s.Browser, subject, queue, sid)
+	switch feed, r := s.SubscribeLatest(&to.Subscription, to); {
+	case r.Passing(): // clients repeat a SUB only after a reconnect
+		s.Close(clienterr.ClosePassing(r.Reason))
+	case r.Is():
+		s.refuseSub(subject, queue, r)
+	default:
+		s.ok()
+		feed.Start()
+	}
+}
+
+// Send implements latest.Sink.
+func (l *latestSink) Send(e latest.Event) {
+	frame := l.socket.ownFrame(natsproto.Msg{Subject: l.Subject(), SID: l.SID(), Payload: e.JSON})
+	if l.Outbox().Deliver(l.Tally(), frame, false) {
+		l.Drop()
+	}
+}

@@ -1,0 +1,85 @@
+package sse
+
+import (
+	"context"
+	"net/http"
+
+	"github.com/statuswire/statuswire/internal/delivery/latest"
+	"github.com/statuswire/statuswire/internal/protocol/clienterr"
+	"github.com/statuswire/statuswire/internal/transport/clientconn"
+	"github.com/statuswire/statuswire/status"
+)
+
+// latestEvents answers a request with the user's latest feed. Its events have no ids,
+// because every connection starts with the whole state.
+type latestEvents struct {
+	eventStream
+	*clientconn.Subscription
+	categories string        // the end of the subject: "" or ".engine,tool"
+	complete   chan struct{} // closed by the first ready event; nil when following
+}
+
+// Latest parses a request for the latest feed.
+func Latest(r *http.Request) (Body, error) {
+	q, err := queryValues(r.URL.RawQuery, "categories", "follow")
+	if err != nil {
+		return nil, err
+	}
+	categories, err := parseCategories(q)
+	if err != nil {
+		return nil, err
+	}
+	l := &latestEvents{}
+	if len(categories) > 0 {
+		l.categories = "." + q["categories"]
+	}
+	follow, err := parseFlag(q, "follow")
+	if _, set := q["follow"]; set && !follow {
+		l.complete = make(chan struct{})
+	}
+	return l, err
+}
+
+// open implements Body.
+func (l *latestEvents) open(s *Stream) error {
+	subject := status.LatestSubject(s.Grant().User) + l.categories
+	l.Subscription = s.subscription(subject, "")
+	feed, r := s.SubscribeLatest(l.Subscription, l)
+	if r = r.InWords(); r.Is() {
+		s.Note(subject, r)
+		return clienterr.End(clienterr.CloseRefused(r))
+	}
+	if !s.answer(append(appendRetry(nil, reconnectAfter()), '\n')) {
+		return clienterr.End(clienterr.CloseDone())
+	}
+	feed.Start()
+	return nil
+}
+
+// serve implements Body.
+func (l *latestEvents) serve(s *Stream) clienterr.Closing {
+	if l.complete == nil {
+		return l.eventStream.serve(s)
+	}
+	ctx, cancel := context.WithTimeout(s.Context(), s.endpoint.opts.PingInterval+s.endpoint.opts.PongTimeout)
+	defer cancel()
+	select {
+	case <-l.complete:
+		s.Outbox().Drained(ctx)
+		return clienterr.CloseDone()
+	case <-ctx.Done():
+		return clienterr.ClosePassing(clienterr.ReasonUnavailable)
+	}
+}
+
+// shut implements Body: the feed ends with its subscription.
+func (*latestEvents) shut(*Stream) {}
+
+// Send implements latest.Sink.
+func (l *latestEvents) Send(e latest.Event) {
+	l.Outbox().Deliver(l.Tally(), appendEvent(make([]byte, 0, len(e.JSON)+32), e.Type, oneLine(e.JSON)), false)
+	if e.Type == latest.TypeReady && l.complete != nil {
+		l.Drop() // the feed sends nothing more
+		close(l.complete)
+	}
+}
