@@ -22,7 +22,7 @@ func (r *rig) storeUrgent(category, text string) {
 	r.t.Helper()
 	_, err := r.ingest.RequestMsg(&nats.Msg{
 		Subject: "ingest.c1." + category, Header: nats.Header{status.HeaderPriority: {"urgent"}},
-		Data: fmt.Appendf(nil, `{"text":%q,"priority":"urgent"}`, text),
+		Data: fmt.Appendf(nil, `{"text":%q}`, text),
 	}, patience)
 	must(r.t, err)
 }
