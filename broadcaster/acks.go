@@ -14,9 +14,12 @@ import (
 	"github.com/statuswire/statuswire/status"
 )
 
-// maxBursts bounds the calls of Store with more than one status that wait for the stream at a
+// At most maxBursts calls of Store with more than smallBurst statuses wait for the stream at a
 // time. JetStream drops what exceeds its input queue, which would leave a gap in a burst.
-const maxBursts = 16
+const (
+	maxBursts  = 16
+	smallBurst = 4
+)
 
 var errUnacknowledged = status.ErrUnavailable.Withf("the status may not be stored, because the stream did not reply: publish again with the same id")
 
@@ -25,7 +28,7 @@ var errUnacknowledged = status.ErrUnavailable.Withf("the status may not be store
 type acks struct {
 	prefix string
 	sub    *nats.Subscription
-	bursts chan struct{} // holds a value for each waiter with more than one status
+	bursts chan struct{} // holds a value for each waiter with more than smallBurst statuses
 
 	mu      sync.Mutex // guards what follows and the waiters' fields
 	last    uint64
@@ -63,7 +66,7 @@ func (a *acks) stop() {
 // expect registers a waiter for n statuses, which must be passed to finish. It returns nil if
 // there is no room before the timeout.
 func (a *acks) expect(n int, timeout <-chan time.Time) *waiter {
-	if n > 1 {
+	if n > smallBurst {
 		select {
 		case a.bursts <- struct{}{}:
 		case <-timeout:
@@ -116,7 +119,7 @@ func (a *acks) finish(w *waiter) []outcome {
 	a.mu.Lock()
 	delete(a.waiters, w.number)
 	a.mu.Unlock()
-	if len(w.outcomes) > 1 {
+	if len(w.outcomes) > smallBurst {
 		<-a.bursts
 	}
 	return w.outcomes

@@ -1,0 +1,58 @@
+package broadcaster_test
+
+import (
+	"errors"
+	"sync/atomic"
+	"testing"
+	"time"
+
+	"github.com/nats-io/nats.go"
+
+	"github.com/statuswire/statuswire/broadcaster"
+	"github.com/statuswire/statuswire/internal/protocol/ingest"
+	"github.com/statuswire/statuswire/status"
+)
+
+func TestLocalStoreStopsAtTheFirstFailure(t *testing.T) {
+	t.Parallel()
+	var calls atomic.Int32
+	h := openWith(t, broadcaster.Options{Storable: func() error {
+		if calls.Add(1) == 3 {
+			return errors.New("the disk is full")
+		}
+		return nil
+	}})
+	sink := h.broadcaster.Local()
+	var burst []*nats.Msg
+	for range 5 {
+		m, refusal := sink.Check(t.Context(), ingest.Submission{Conversation: "c1", Category: "deploy", Payload: []byte(`{"text":"a"}`)})
+		if refusal != nil {
+			t.Fatal(refusal)
+		}
+		burst = append(burst, m)
+	}
+	acks, refusal := sink.Store(burst)
+	if len(acks) != 2 || acks[1].Sequence != 2 || refusal == nil || !errors.Is(refusal, status.ErrUnavailable) {
+		t.Fatalf("got %v, %v", acks, refusal)
+	}
+	if s := h.broadcaster.Stats(); s.Received != 3 || s.Forwarded != 2 || s.Refused["unavailable"] != 1 {
+		t.Errorf("stats: %+v", s)
+	}
+	if acks, refusal = sink.Store(burst[2:]); refusal != nil || acks[0].Sequence != 3 {
+		t.Errorf("the rest: %v, %v", acks, refusal)
+	}
+}
+
+func TestLocalPublishersAreToldThatTheStreamFailed(t *testing.T) {
+	t.Parallel()
+	var h *house
+	// The failure is reported after the status is noted and before it is sent.
+	h = openWith(t, broadcaster.Options{Storable: func() error {
+		h.broadcaster.StreamFailed(time.Time{})
+		return nil
+	}})
+	acks, refusal := h.broadcaster.Local().Store([]*nats.Msg{{Subject: status.IngestSubject("c1", "tool"), Data: []byte(`{"text":"a"}`)}})
+	if len(acks) != 0 || refusal == nil || !errors.Is(refusal, status.ErrUnavailable) {
+		t.Fatalf("got %v, %v", acks, refusal)
+	}
+}

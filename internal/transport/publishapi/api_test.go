@@ -1,0 +1,226 @@
+package publishapi
+
+import (
+	"bufio"
+	"bytes"
+	"context"
+	"encoding/json"
+	"fmt"
+	"io"
+	"net/http"
+	"net/http/httptest"
+	"slices"
+	"strings"
+	"sync"
+	"testing"
+	"time"
+
+	"github.com/nats-io/nats.go"
+	"go.uber.org/goleak"
+
+	"github.com/statuswire/statuswire/internal/auth/bearer"
+	"github.com/statuswire/statuswire/internal/auth/keyring"
+	"github.com/statuswire/statuswire/internal/platform/keys"
+	"github.com/statuswire/statuswire/internal/protocol/ingest"
+	"github.com/statuswire/statuswire/internal/store/natsconf"
+	"github.com/statuswire/statuswire/internal/testutil/enginetest"
+	"github.com/statuswire/statuswire/status"
+)
+
+// These tests need a stream that fails on demand, or short timeouts. The route is tested with
+// the real stream in test/http_publish_test.go.
+
+func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }
+
+const line = `{"category":"tool","text":"a"}` + "\n"
+
+// memory is a stream that forgets every deduplication id.
+type memory struct {
+	mu     sync.Mutex
+	stored []Stored
+	failAt int // it fails once when it holds so many; 0 for never
+}
+
+func (*memory) Check(_ context.Context, s ingest.Submission) (*nats.Msg, *status.Error) {
+	m := nats.NewMsg("")
+	for name, values := range s.Header {
+		m.Header[name] = values
+	}
+	return m, nil
+}
+
+func (s *memory) Store(msgs []*nats.Msg) (acks []ingest.Ack, _ *status.Error) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	for _, m := range msgs {
+		if s.failAt > 0 && len(s.stored) == s.failAt {
+			s.failAt = 0
+			return acks, &status.Error{Code: 503, ErrCode: 10023, Description: "insufficient resources"}
+		}
+		seq := uint64(len(s.stored) + 1)
+		s.stored, acks = append(s.stored, Stored{seq, m.Header}), append(acks, ingest.Ack{Sequence: seq})
+	}
+	return acks, nil
+}
+
+func (*memory) Rejected(*status.Error)                {}
+func (*memory) Epoch(context.Context) (string, error) { return "e", nil }
+
+func (s *memory) all() []Stored {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	return slices.Clone(s.stored)
+}
+
+func (s *memory) Newest(_ context.Context, _ status.ConversationID, n int, visit func(Stored)) error {
+	all := s.all()
+	for _, m := range all[max(0, len(all)-n):] {
+		visit(m)
+	}
+	return nil
+}
+
+func must(t *testing.T, err error) {
+	t.Helper()
+	if err != nil {
+		t.Fatal(err)
+	}
+}
+
+func TestAPI(t *testing.T) {
+	dir := t.TempDir()
+	set, err := keys.Create(dir + "/keys")
+	must(t, err)
+	ring := keyring.New(enginetest.Connect(t, enginetest.Start(t, enginetest.In(t, t.TempDir())), natsconf.PartKeys), keyring.Options{})
+	auth := bearer.New(ring, bearer.Options{Keys: set, Dir: dir})
+	must(t, ring.Start(t.Context()))
+	t.Cleanup(func() { must(t, ring.Stop(context.Background())) })
+	must(t, auth.Start(t.Context()))
+	token, err := keys.ReadToken(dir, "service")
+	must(t, err)
+
+	const listenerTimeout = 300 * time.Millisecond
+	// post sends a request to a server of its own, and checks parts of the response.
+	post := func(t *testing.T, stream *memory, opts Options, body io.Reader, header http.Header, want ...string) {
+		t.Helper()
+		mux := http.NewServeMux()
+		mux.Handle(Pattern, New(auth, stream, stream, opts))
+		server := httptest.NewUnstartedServer(mux)
+		server.Config.ReadHeaderTimeout = time.Minute
+		server.Config.ReadTimeout, server.Config.WriteTimeout = listenerTimeout, listenerTimeout
+		server.Start()
+		defer server.Close()
+		req, err := http.NewRequest(http.MethodPost, server.URL+"/v1/conversations/c1/statuses", body)
+		must(t, err)
+		req.Header = header.Clone()
+		req.Header.Set("Authorization", "Bearer "+token)
+		resp, err := server.Client().Do(req)
+		must(t, err)
+		defer resp.Body.Close()
+		content, err := io.ReadAll(resp.Body)
+		must(t, err)
+		got := fmt.Sprintf("%s, Retry-After %s, %s", resp.Status, resp.Header.Get("Retry-After"), content)
+		for _, part := range want {
+			if !strings.Contains(got, part) || !json.Valid(content) {
+				t.Errorf("got %s, want %s", got, part)
+			}
+		}
+	}
+	ndjson := http.Header{"Content-Type": {"application/x-ndjson"}}
+
+	for name, c := range map[string]struct {
+		opts   Options
+		header http.Header
+		body   pacing
+		want   []string
+	}{
+		"a stream outlives the listener's timeouts and the body timeout": {
+			Options{BodyTimeout: listenerTimeout}, ndjson, pacing{[]string{line, "\n", line}, listenerTimeout + 50*time.Millisecond}, []string{"200 OK", `"stored":2`},
+		},
+		"an idle stream is cut off": {
+			Options{IdleTimeout: 500 * time.Millisecond}, ndjson, pacing{[]string{line, line}, 2 * time.Second}, []string{"408", `"line":2,"stored":1`},
+		},
+		"a trickling line is cut off": {
+			Options{BodyTimeout: 100 * time.Millisecond}, ndjson, pacing{append([]string{line}, strings.Split(line, "")...), 50 * time.Millisecond}, []string{"408", `"line":2,"stored":1`},
+		},
+		"a trickling JSON body is cut off": {
+			Options{BodyTimeout: 100 * time.Millisecond}, http.Header{}, pacing{strings.Split(line, ""), 50 * time.Millisecond}, []string{"408"},
+		},
+	} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			post(t, &memory{}, c.opts, &pacedBody{pacing: c.body, done: t.Context().Done()}, c.header, c.want...)
+		})
+	}
+
+	for form, c := range map[string]struct{ body, position string }{
+		"application/x-ndjson": {strings.Repeat(line, 1000), `"line":701`},
+		"application/json":     {"[" + strings.Repeat(line+",", 999) + line + "]", `"index":700`},
+	} {
+		t.Run("a retry continues where the stream failed: "+form, func(t *testing.T) {
+			stream, header := &memory{failAt: 700}, http.Header{"Content-Type": {form}, "Idempotency-Key": {"k"}}
+			post(t, stream, Options{}, strings.NewReader(c.body), header, "503", "Retry-After 1", c.position+`,"stored":700`)
+			post(t, stream, Options{}, strings.NewReader(c.body), header, `"seq":1000`, `"stored":1000,"duplicates":700`)
+		})
+	}
+
+	t.Run("only trace headers are passed on", func(t *testing.T) {
+		stream := &memory{}
+		post(t, stream, Options{}, strings.NewReader(line), http.Header{"Traceparent": {"00-1-2-01"}, "Tracestate": {"a=1", "b=2"}, "Cookie": {"a=b"}}, "200 OK")
+		if got := fmt.Sprint(stream.all()); got != "[{1 map[traceparent:[00-1-2-01] tracestate:[a=1,b=2]]}]" {
+			t.Error(got)
+		}
+	})
+}
+
+// pacing describes a body whose parts arrive with pauses between them.
+type pacing struct {
+	parts []string
+	pause time.Duration
+}
+
+type pacedBody struct {
+	pacing
+	done  <-chan struct{}
+	begun bool
+}
+
+func (b *pacedBody) Read(p []byte) (int, error) {
+	if len(b.parts) == 0 {
+		return 0, io.EOF
+	}
+	if b.begun {
+		select {
+		case <-time.After(b.pause):
+		case <-b.done:
+		}
+	}
+	n := copy(p, b.parts[0])
+	b.parts, b.begun = b.parts[1:], true
+	return n, nil
+}
+
+// FuzzSplitArray compares splitArray with encoding/json.
+func FuzzSplitArray(f *testing.F) {
+	for _, seed := range []string{`]`, ` {"a":"],\"{"} , [1,{}] ] `, `{},]`, `,]`, `{}}]`, `{}]]`, `"\\",1]`, `{"a":[}]`} {
+		f.Add(seed)
+	}
+	f.Fuzz(func(t *testing.T, rest string) {
+		body := "[" + rest
+		var got, want []json.RawMessage
+		_, refusal := splitArray(bufio.NewReader(strings.NewReader(body)), func(element []byte, _ int) *status.Error {
+			if got = append(got, element); !json.Valid(element) {
+				return status.ErrNotJSON
+			}
+			return nil
+		})
+		err := json.Unmarshal([]byte(body), &want)
+		overLimits := len(body) > maxArrayLength || strings.Count(body, "[")+strings.Count(body, "{") > status.MaxDepth
+		switch {
+		case refusal != nil && err == nil && !overLimits, refusal == nil && err != nil:
+			t.Fatalf("splitArray: %v, encoding/json: %v", refusal, err)
+		case refusal == nil && !slices.EqualFunc(got, want, func(a, b json.RawMessage) bool { return bytes.Equal(a, b) }):
+			t.Fatalf("got %q, want %q", got, want)
+		}
+	})
+}
