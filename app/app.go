@@ -369,6 +369,7 @@ func (a *App) startGateway(ctx context.Context) error {
 		Node:      a.engine.Node(),
 		Marks:     a.marks,
 		Presence:  a.presence,
+		Members:   a.presence.List,
 		Audit:     a.audit,
 		Metrics:   a.metrics,
 		Hear:      a.hearChanges(),

@@ -86,6 +86,7 @@ func (a *App) routes(publish http.Handler) http.Handler {
 		mux.Handle("GET /demo.json", localOnly(demo.Tokens(a.keys.TokenSecret, a.opts.DataDir)))
 	}
 	mux.Handle("/ws", a.gateway)
+	a.gateway.MountPhoenix(mux)
 	mux.HandleFunc("/", func(w http.ResponseWriter, r *http.Request) {
 		if r.URL.Path == "/" && gateway.IsUpgrade(r) {
 			a.gateway.ServeHTTP(w, r)

@@ -39,6 +39,10 @@ func settings() []setting {
 		{"tls.key_file", path(func(o *o) *string { return &o.TLS.Key })},
 		{"tls.hsts", duration(0, 2*365*day, func(o *o) *time.Duration { return &o.TLS.HSTS })},
 
+		{"phoenix.enabled", yesNo(func(o *o) *bool { return &o.Gateway.Phoenix.Enabled })},
+		{"phoenix.path", phoenixPath()},
+		{"phoenix.query_token", yesNo(func(o *o) *bool { return &o.Gateway.Phoenix.QueryToken })},
+
 		{"token.secret", secret()},
 		{"token.secret_file", secretFile()},
 		{"token.issuer", soleText(func(is *identity.Issuer) *string { return &is.Name })},

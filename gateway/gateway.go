@@ -19,6 +19,7 @@ import (
 	"github.com/statuswire/statuswire/internal/delivery/checkpoint"
 	"github.com/statuswire/statuswire/internal/delivery/fanout"
 	"github.com/statuswire/statuswire/internal/delivery/latest"
+	"github.com/statuswire/statuswire/internal/delivery/presence"
 	"github.com/statuswire/statuswire/internal/observability/audit"
 	"github.com/statuswire/statuswire/internal/observability/metrics"
 	"github.com/statuswire/statuswire/internal/platform/limit"
@@ -58,6 +59,8 @@ type Deps struct {
 	Presence clientconn.Presence
 	Audit    *audit.Recorder
 	Metrics  *metrics.Metrics
+	// Members lists who is present, for Phoenix clients. It does not wait. Nil: nobody is.
+	Members func(status.ConversationID) []presence.Member
 	// Peers are the other nodes, for which limits hold as well. Nil: there are none.
 	Peers *peers.Peers
 }

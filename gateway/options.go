@@ -49,6 +49,9 @@ type Options struct {
 	// offer it. Default: false.
 	Compression bool
 
+	// Phoenix is the transport for Phoenix Channels clients. Default: disabled.
+	Phoenix PhoenixOptions
+
 	// TrustedProxies are the proxies in front: from these only is X-Forwarded-For
 	// believed. Default: none.
 	TrustedProxies []netip.Prefix
@@ -140,6 +143,7 @@ func DefaultOptions() Options {
 		MaxControlLineBytes: defaultLineBytes,
 		MaxPayloadBytes:     64 << 10,
 		MaxQueueBytes:       1 << 20,
+		Phoenix:             PhoenixOptions{Path: DefaultPhoenixPath},
 		MaxRequests:         64,
 		MaxLatest:           200,
 		RequestTimeout:      30 * time.Second,
@@ -185,6 +189,7 @@ func (o Options) withDefaults() Options {
 	if o.MaxVerdicts == 0 || o.MaxVerdicts == d.MaxVerdicts {
 		o.MaxVerdicts = o.MaxLinks
 	}
+	o.Phoenix.Path = cmp.Or(o.Phoenix.Path, d.Phoenix.Path)
 	o.Idle = o.Idle.WithDefaults()
 	o.PingInterval = cmp.Or(o.PingInterval, d.PingInterval)
 	o.PongTimeout = cmp.Or(o.PongTimeout, d.PongTimeout)
@@ -247,7 +252,7 @@ func (o Options) streams() sse.Options {
 // Validate reports every setting that is out of its range.
 func (o Options) Validate() error {
 	o = o.withDefaults()
-	errs := []error{o.Limits.Validate()}
+	errs := []error{o.Limits.Validate(), o.validatePhoenix()}
 	atLeast := func(name string, got, least int) {
 		if got < least {
 			errs = append(errs, fmt.Errorf("%s is %d: it must be at least %d", name, got, least))

@@ -1,6 +1,7 @@
 package gateway
 
 import (
+	"net"
 	"net/http"
 	"net/netip"
 	"strconv"
@@ -9,7 +10,9 @@ import (
 	"github.com/statuswire/statuswire/internal/observability/audit"
 	"github.com/statuswire/statuswire/internal/observability/metrics"
 	"github.com/statuswire/statuswire/internal/protocol/clienterr"
+	"github.com/statuswire/statuswire/internal/transport/clientconn"
 	"github.com/statuswire/statuswire/internal/transport/httpconn"
+	"github.com/statuswire/statuswire/internal/transport/readbuf"
 	"github.com/statuswire/statuswire/internal/transport/websocket"
 )
 
@@ -17,16 +20,8 @@ import (
 // once; the socket goes on by itself. All refusals come before the connection is
 // taken from the HTTP server, which answers and closes it.
 func (g *Gateway) ServeHTTP(w http.ResponseWriter, r *http.Request) {
-	if g.browsers.IsStopping() {
-		g.deps.Metrics.Refused(metrics.RefusalStopping, false)
-		refuseUpgrade(w, clienterr.UpgradeStopping())
-		return
-	}
-	remote := g.clientAddress(r)
-	page, ok := g.pageOf(r)
+	remote, cookie, ok := g.screenUpgrade(w, r)
 	if !ok {
-		g.refuseOrigin(r, remote)
-		refuseUpgrade(w, clienterr.UpgradeOrigin())
 		return
 	}
 	hs, wrong := websocket.Check(r, g.opts.Compression)
@@ -35,26 +30,62 @@ func (g *Gateway) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 		refuseUpgrade(w, wrong)
 		return
 	}
+	if t, ok := g.takeOver(w, r, remote); ok {
+		s := g.sockets.Socket(t.conn, t.in, hs, remote, t.slot, cookie)
+		s.Accept(hs)
+		g.serve(t, &s.Browser)
+	}
+}
+
+// screenUpgrade refuses a request while the gateway stops, or from an origin that is not
+// allowed. cookie is the token in the cookie, if the page may use it.
+func (g *Gateway) screenUpgrade(w http.ResponseWriter, r *http.Request) (remote netip.AddrPort, cookie string, ok bool) {
+	if g.browsers.IsStopping() {
+		g.deps.Metrics.Refused(metrics.RefusalStopping, false)
+		refuseUpgrade(w, clienterr.UpgradeStopping())
+		return remote, "", false
+	}
+	remote = g.clientAddress(r)
+	page, ok := g.pageOf(r)
+	if !ok {
+		g.refuseOrigin(r, remote)
+		refuseUpgrade(w, clienterr.UpgradeOrigin())
+		return remote, "", false
+	}
+	if page.cookies {
+		cookie = g.cookieToken(r)
+	}
+	return remote, cookie, true
+}
+
+// takenOver is an admitted connection that the HTTP server has handed over.
+type takenOver struct {
+	conn net.Conn
+	in   *readbuf.Reader
+	slot *slot
+}
+
+// takeOver applies the connection limits and takes the connection, or refuses the request.
+func (g *Gateway) takeOver(w http.ResponseWriter, r *http.Request, remote netip.AddrPort) (takenOver, bool) {
 	slot, v := g.admission.enter(time.Now(), remote, httpconn.From(r.Context()))
 	if v.Refused() {
 		refuseUpgrade(w, clienterr.UpgradeLimited(v))
-		return
-	}
-	token := ""
-	if page.cookies {
-		token = g.cookieToken(r)
+		return takenOver{}, false
 	}
 	conn, in, wrong := websocket.TakeOver(w)
 	if wrong != nil {
 		slot.Leave()
 		refuseUpgrade(w, wrong)
-		return
+		return takenOver{}, false
 	}
-	s := g.sockets.Socket(conn, in, hs, remote, slot, token)
-	s.Accept(hs)
-	if !g.browsers.Serve(&s.Browser) {
-		slot.Leave()
-		_ = conn.Close()
+	return takenOver{conn, in, slot}, true
+}
+
+// serve starts the client's goroutine, or closes the connection if the gateway has stopped.
+func (g *Gateway) serve(t takenOver, b *clientconn.Browser) {
+	if !g.browsers.Serve(b) {
+		t.slot.Leave()
+		_ = t.conn.Close()
 	}
 }
 

@@ -61,7 +61,7 @@ func (b *Browser) count(subs []*Subscription) limit.Verdict {
 			b.uncount(subs[:i]...)
 			return v
 		}
-		if countsAsChange(sub.subject) {
+		if countsAsChange(sub.subject) && !sub.prepaid {
 			changes = append(changes, changeSubject(sub.subject))
 		}
 	}
@@ -118,7 +118,9 @@ const settled = 10 * time.Second
 
 // changed notes a change that was counted.
 func (b *Browser) changed(now time.Time) {
+	b.mu.Lock() // a transport may run several requests at once
 	b.figures.Changed(now)
+	b.mu.Unlock()
 	if b.hub.deps.Changed != nil && now.Sub(b.opened) > settled {
 		b.hub.deps.Changed(b.Grant().User)
 	}

@@ -1,0 +1,16 @@
+package config
+
+import (
+	"github.com/statuswire/statuswire/app"
+	"github.com/statuswire/statuswire/gateway"
+)
+
+func phoenixPath() kind {
+	return scalar("a URL path like /socket", func(v any) (string, error) {
+		s, err := readText(v)
+		if err != nil || s == "" {
+			return "", errWant
+		}
+		return s, gateway.PhoenixOptions{Path: s}.Validate()
+	}, func(o *app.Options) *string { return &o.Gateway.Phoenix.Path })
+}

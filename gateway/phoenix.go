@@ -1,0 +1,94 @@
+package gateway
+
+import (
+	"cmp"
+	"errors"
+	"fmt"
+	"net/http"
+	"regexp"
+	"slices"
+	"strings"
+
+	"github.com/statuswire/statuswire/internal/observability/metrics"
+	"github.com/statuswire/statuswire/internal/transport/phoenix"
+	"github.com/statuswire/statuswire/status"
+)
+
+// DefaultPhoenixPath is where Phoenix applications usually mount their socket.
+const DefaultPhoenixPath = "/socket"
+
+// PhoenixOptions are the settings of the transport for Phoenix Channels clients.
+type PhoenixOptions struct {
+	// Enabled has MountPhoenix add the endpoint. Default: false.
+	Enabled bool
+
+	// Path is what clients give their Socket; the endpoint is Path + "/websocket".
+	// Default: DefaultPhoenixPath.
+	Path string
+
+	// QueryToken accepts the token in the query parameter token, which proxies may log.
+	// Default: false.
+	QueryToken bool
+}
+
+var phoenixPathPattern = regexp.MustCompile(`^(/[\w~-][\w.~-]*)+$`)
+
+// Validate reports a Path that cannot be served.
+func (o PhoenixOptions) Validate() error {
+	path := cmp.Or(o.Path, DefaultPhoenixPath)
+	if !phoenixPathPattern.MatchString(path) {
+		return errors.New("it must be a URL path like /socket, without a trailing slash")
+	}
+	if strings.HasSuffix(path, "/websocket") {
+		return errors.New("leave out /websocket, which the client appends")
+	}
+	if first := strings.Split(path, "/")[1]; slices.Contains([]string{"v1", "assets", "healthz", "readyz", "metrics"}, first) {
+		return fmt.Errorf("the server uses /%s itself: choose another path", first)
+	}
+	return nil
+}
+
+// MountPhoenix adds the Phoenix endpoint to mux, if Options.Phoenix enables it.
+func (g *Gateway) MountPhoenix(mux *http.ServeMux) {
+	o := g.opts.Phoenix
+	if !o.Enabled {
+		return
+	}
+	endpoint := phoenix.New(phoenix.Deps{
+		Hub: g.browsers, Fanout: g.deps.Fanout, Directory: g.deps.Directory, Members: g.deps.Members,
+	}, phoenix.Options{
+		QueryToken: o.QueryToken, Compression: g.opts.Compression, MaxMessageBytes: g.opts.MaxPayloadBytes,
+		Frames: g.opts.Limits.Frames, PingInterval: g.opts.PingInterval, PongTimeout: g.opts.PongTimeout,
+	})
+	mux.HandleFunc(o.Path+"/websocket", func(w http.ResponseWriter, r *http.Request) { g.servePhoenix(w, r, endpoint) })
+	mux.HandleFunc(o.Path+"/longpoll", func(w http.ResponseWriter, _ *http.Request) {
+		// Plain text: a JSON body would stall the client.
+		http.Error(w, "long polling is not supported: remove the socket option longPollFallbackMs", http.StatusNotFound)
+	})
+}
+
+// servePhoenix is ServeHTTP for a Phoenix client. The socket logs in before it upgrades.
+func (g *Gateway) servePhoenix(w http.ResponseWriter, r *http.Request, endpoint *phoenix.Endpoint) {
+	remote, cookie, ok := g.screenUpgrade(w, r)
+	if !ok {
+		return
+	}
+	hs, wrong := endpoint.Check(r, cookie)
+	if wrong != nil {
+		g.deps.Metrics.Refused(metrics.RefusalProtocol, false)
+		refuseUpgrade(w, wrong)
+		return
+	}
+	if t, ok := g.takeOver(w, r, remote); ok {
+		t.slot.stream = true // a refused login is an HTTP status
+		g.serve(t, &endpoint.Socket(t.conn, t.in, hs, remote, t.slot).Browser)
+	}
+}
+
+// validatePhoenix names the option in the error.
+func (o Options) validatePhoenix() error {
+	if err := o.Phoenix.Validate(); err != nil {
+		return fmt.Errorf("Phoenix.Path is %s: %w", status.Quote(o.Phoenix.Path), err)
+	}
+	return nil
+}

@@ -1,0 +1,34 @@
+package phoenix
+
+import (
+	"bytes"
+	"strings"
+	"testing"
+
+	"github.com/statuswire/statuswire/internal/delivery/fanout"
+	"github.com/statuswire/statuswire/internal/transport/sendqueue"
+)
+
+func TestAStatusIsEncodedOnceForEachFormat(t *testing.T) {
+	m := &fanout.Message{Subject: "status.c1.tool", Sequence: 1, Data: []byte(`{"text":"` + strings.Repeat("x", 2000) + `"}`)}
+	deliver := func(f format) []byte {
+		ch := &channel{socket: &Socket{}}
+		to := &feed{format: f, out: &sendqueue.Outbox{}, holding: true, categories: []category{{"tool", ch.subscription(m.Subject)}}}
+		to.Deliver(m, nil)
+		return to.held[0].frames
+	}
+	for f, start := range map[format]string{formatBase: `[null,null,`, formatBase | formatV1: `{"topic"`, formatBase | formatDeflate: ""} {
+		first, second := deliver(f), deliver(f)
+		if &first[0] != &second[0] || !bytes.HasPrefix(first[4:], []byte(start)) || (len(first) < 500) != (f&formatDeflate != 0) {
+			t.Errorf("format %x: %.40q of %d bytes, shared: %t", f, first, len(first), &first[0] == &second[0])
+		}
+	}
+}
+
+func TestAStatusThatIsNoJSONObjectIsSkipped(t *testing.T) {
+	for _, data := range []string{"", "[]", `{"text":`, "{\"text\":\"\xff\"}"} {
+		if got := encodeStatus(nil, &fanout.Message{Subject: "status.c1.tool", Data: []byte(data)}, "", uint8(formatBase)); len(got) > 0 {
+			t.Errorf("%q is sent as %q", data, got)
+		}
+	}
+}

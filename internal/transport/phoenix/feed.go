@@ -1,0 +1,180 @@
+package phoenix
+
+import (
+	"context"
+	"sync"
+
+	"github.com/statuswire/statuswire/internal/delivery/fanout"
+	"github.com/statuswire/statuswire/internal/transport/clientconn"
+	"github.com/statuswire/statuswire/internal/transport/cursor"
+	"github.com/statuswire/statuswire/internal/transport/sendqueue"
+	"github.com/statuswire/statuswire/status"
+)
+
+// feed delivers a channel's statuses. It subscribes to the whole conversation and filters by
+// category, so that statuses are in stream order and one event id resumes all categories.
+type feed struct {
+	// What a delivery reads comes first.
+	mu         sync.Mutex // guards categories, holding and held
+	categories []category // empty once stopped
+	holding    bool       // the reply is not written yet
+	format     format
+	out        *sendqueue.Outbox
+	held       []delivery
+
+	channel *channel
+	filter  fanout.Filter
+	start   cursor.Start // until release
+	up      *fanout.Subscription
+}
+
+// delivery is encoded frames; to is nil for a gap alone.
+type delivery struct {
+	to     *clientconn.Subscription
+	frames []byte
+	low    bool
+}
+
+func (f *feed) set(categories []category) {
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	f.categories = categories
+}
+
+// stop ends the feed: nothing is written after it returns.
+func (f *feed) stop() {
+	f.set(nil)
+	f.up.Unsubscribe()
+}
+
+// subLocked is the subscription that gets statuses on the subject, or nil.
+func (f *feed) subLocked(subject string) *clientconn.Subscription {
+	for _, c := range f.categories {
+		if c.sub.Subject() == subject && c.sub.MayReceive(subject) {
+			return c.sub
+		}
+	}
+	return nil
+}
+
+func (f *feed) wantsLocked(subject string) bool { return f.subLocked(subject) != nil }
+
+// openingID is the event id that resumes before the feed's first status.
+func (f *feed) openingID() string {
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	return string(f.start.OpeningID(f.up, f.wantsLocked).Append(nil))
+}
+
+// release writes the snapshot and what arrived before the reply.
+func (f *feed) release() {
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	f.holding = false
+	for _, st := range f.start.Snapshot(f.wantsLocked, f.filter) {
+		f.writeLocked(delivery{to: f.subLocked(st.Subject), frames: f.format.appendStatus(nil, st)})
+	}
+	for _, d := range f.held {
+		f.writeLocked(d)
+	}
+	f.start, f.held = cursor.Start{}, nil
+}
+
+func (f *feed) writeLocked(d delivery) {
+	switch {
+	case len(d.frames) == 0:
+	case f.holding:
+		f.held = append(f.held, d)
+	case d.to == nil:
+		f.out.Put(d.frames)
+	default:
+		f.out.Deliver(d.to.Tally(), d.frames, d.low)
+	}
+}
+
+// Deliver implements fanout.Receiver.
+func (f *feed) Deliver(m *fanout.Message, _ *fanout.Subscription) {
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	f.deliverLocked(m)
+}
+
+func (f *feed) deliverLocked(m *fanout.Message) {
+	sub := f.subLocked(m.Subject)
+	if sub == nil {
+		m.Decline()
+		f.skipLocked(m)
+		return
+	}
+	low := m.Low && len(clientconn.GapBefore(m)) == 0 // a gap is never shed
+	f.writeLocked(delivery{sub, m.Encoded("", uint8(f.format), encodeStatus), low})
+}
+
+// DeliverRun implements fanout.RunReceiver: one write, if the channel wants every status.
+func (f *feed) DeliverRun(r *fanout.Run, _ *fanout.Subscription) {
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	if !f.holding && f.writeRunLocked(r) {
+		return
+	}
+	for _, m := range r.Messages {
+		f.deliverLocked(m)
+	}
+}
+
+func (f *feed) writeRunLocked(r *fanout.Run) bool {
+	first, ofFirst := f.subLocked(r.Messages[0].Subject), 0
+	for _, m := range r.Messages {
+		switch f.subLocked(m.Subject) {
+		case nil:
+			return false
+		case first:
+			ofFirst++
+		}
+	}
+	if !f.out.DeliverRun(first.Tally(), ofFirst, r.Encoded("", uint8(f.format), encodeStatus)) {
+		return false
+	}
+	if ofFirst < len(r.Messages) {
+		for _, m := range r.Messages {
+			if sub := f.subLocked(m.Subject); sub != nil && sub != first {
+				f.out.Count(sub.Tally())
+			}
+		}
+	}
+	return true
+}
+
+// Filter implements fanout.FilteredReceiver.
+func (f *feed) Filter() fanout.Filter { return f.filter }
+
+// Skip implements fanout.FilteredReceiver: a gap before the status is still reported.
+func (f *feed) Skip(m *fanout.Message) {
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	f.skipLocked(m)
+}
+
+func (f *feed) skipLocked(m *fanout.Message) {
+	if len(f.categories) > 0 {
+		f.writeLocked(delivery{frames: f.format.appendGap(nil, m)})
+	}
+}
+
+// HasRoom implements fanout.Pacer.
+func (f *feed) HasRoom() bool { return f.out.HasRoom() }
+
+// Ready implements fanout.Pacer.
+func (f *feed) Ready(ctx context.Context) error { return f.out.ReadyOrGone(ctx, f, fanout.PieceBytes) }
+
+// User implements fanout.Pacer.
+func (f *feed) User() status.UserID { return f.channel.socket.Grant().User }
+
+// Ended implements fanout.Receiver. The client rejoins after phx_error.
+func (f *feed) Ended(*fanout.Subscription, string) {
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	if len(f.categories) > 0 {
+		go f.channel.end(eventError) // it unsubscribes, and the fan-out may hold its locks
+	}
+}

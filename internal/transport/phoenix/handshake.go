@@ -1,0 +1,81 @@
+package phoenix
+
+import (
+	"cmp"
+	"encoding/base64"
+	"net/http"
+	"regexp"
+	"slices"
+	"strings"
+
+	"github.com/statuswire/statuswire/internal/protocol/clienterr"
+	"github.com/statuswire/statuswire/internal/transport/websocket"
+)
+
+const (
+	subprotocol = "phoenix"
+	// tokenPrefix starts the subprotocol that carries authToken. Despite its name, the
+	// client uses standard base64.
+	tokenPrefix = "base64url.bearer.phx."
+)
+
+var vsnPattern = regexp.MustCompile(`^[12]\.0\.\d+$`)
+
+// Handshake is a valid upgrade request.
+type Handshake struct {
+	ws     websocket.Handshake
+	format format
+	token  string // "" for none
+}
+
+// Check validates an upgrade request. cookie is the token in its cookie, or "".
+func (e *Endpoint) Check(r *http.Request, cookie string) (Handshake, *clienterr.Upgrade) {
+	ws, wrong := websocket.Check(r, e.opts.Compression)
+	if wrong != nil {
+		if !websocket.IsUpgrade(r) && wrong.Code == http.StatusUpgradeRequired {
+			wrong.Code = http.StatusBadRequest // as Phoenix answers
+		}
+		return Handshake{}, wrong
+	}
+	hs, query := Handshake{ws: ws, format: formatBase}, r.URL.Query()
+	vsn := cmp.Or(query.Get("vsn"), "1.0.0")
+	if !vsnPattern.MatchString(vsn) {
+		return Handshake{}, forbidden("the parameter vsn must be 2.0.0 or 1.0.0")
+	}
+	if vsn[0] == '1' {
+		hs.format |= formatV1
+	}
+	if offered := websocket.Subprotocols(r); len(offered) > 0 {
+		if hs.token, wrong = offeredToken(offered); wrong != nil {
+			return Handshake{}, wrong
+		}
+		hs.ws.Subprotocol = subprotocol
+	}
+	if e.opts.QueryToken {
+		hs.token = cmp.Or(hs.token, query.Get("token"))
+	}
+	hs.token = strings.TrimRight(cmp.Or(hs.token, cookie), "\r\n")
+	return hs, nil
+}
+
+// offeredToken returns the token among the subprotocols, or "" if they have none.
+func offeredToken(offered []string) (string, *clienterr.Upgrade) {
+	if !slices.Contains(offered, subprotocol) {
+		return "", forbidden("the header Sec-WebSocket-Protocol must list phoenix")
+	}
+	for _, name := range offered {
+		if encoded, ok := strings.CutPrefix(name, tokenPrefix); ok {
+			// Other clients take the name literally, and use the URL alphabet.
+			token, err := base64.RawStdEncoding.DecodeString(strings.NewReplacer("-", "+", "_", "/", "=", "").Replace(encoded))
+			if err != nil {
+				return "", forbidden("token malformed: the subprotocol does not carry it in base64")
+			}
+			return string(token), nil
+		}
+	}
+	return "", nil
+}
+
+func forbidden(text string) *clienterr.Upgrade {
+	return &clienterr.Upgrade{Code: http.StatusForbidden, Text: text}
+}

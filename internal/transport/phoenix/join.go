@@ -1,0 +1,119 @@
+package phoenix
+
+import (
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/statuswire/statuswire/internal/observability/metrics"
+	"github.com/statuswire/statuswire/internal/protocol/clienterr"
+	"github.com/statuswire/statuswire/internal/transport/clientconn"
+	"github.com/statuswire/statuswire/status"
+)
+
+// maxChannels bounds the channels of a socket, at the default of Phoenix.
+const maxChannels = 100
+
+// join handles phx_join. old is the channel that has the topic now, or nil.
+func (s *Socket) join(f frame, old *channel) {
+	if f.joinRef == noRef && s.format.serializer() == v1 {
+		f.joinRef = f.ref
+	}
+	// With an equal join_ref, or none, phx_close would end the new channel too.
+	if old != nil && old.replace() && old.joinRef != f.joinRef && old.joinRef != noRef {
+		defer old.sendEnd(eventClose)
+	}
+	version := s.DirectoryVersion()
+	s.mu.Lock()
+	wrong := s.refusals.recall(f.topic, time.Now(), version)
+	s.mu.Unlock()
+	if wrong == nil {
+		wrong = s.openChannel(f)
+		s.mu.Lock()
+		s.refusals.remember(f.topic, time.Now(), version, wrong)
+		s.mu.Unlock()
+	}
+	if wrong != nil {
+		s.replyError(f, wrong)
+	}
+}
+
+// openChannel joins and replies, or leaves no state and returns why not.
+func (s *Socket) openChannel(f frame) *failure {
+	c, err := status.ParseConversationID(strings.TrimPrefix(f.topic, topicPrefix))
+	if err != nil {
+		return s.refuse("", clienterr.Refusal{Why: metrics.RefusalConversation, Reason: err.Error()})
+	}
+	params, wrong := parseJoinParams(f.payload)
+	if wrong != nil {
+		return wrong
+	}
+	ch := &channel{socket: s, conversation: c, topic: f.topic, joinRef: f.joinRef, params: params}
+	if !s.register(ch) {
+		return tooManyChannels()
+	}
+	if wrong = ch.join(f); wrong != nil {
+		ch.end("")
+	}
+	return wrong
+}
+
+func (s *Socket) register(ch *channel) bool {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if len(s.channels) >= maxChannels {
+		return false
+	}
+	s.channels[ch.topic] = ch
+	return true
+}
+
+func (s *Socket) unregister(ch *channel) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if s.channels[ch.topic] == ch {
+		delete(s.channels, ch.topic)
+	}
+}
+
+// join checks access before it looks at the categories, whose names are private.
+func (ch *channel) join(f frame) *failure {
+	s, subject := ch.socket, status.PresenceSubject(ch.conversation)
+	if r := s.Enter(ch.conversation); r.Is() {
+		return s.refuse(subject, r)
+	}
+	available, wrong := ch.checkCategories(ch.params.categories)
+	if wrong != nil {
+		return wrong
+	}
+	g := s.Grant()
+	available = slices.DeleteFunc(append([]status.Category{}, available...), func(c status.Category) bool {
+		return !g.CanSubscribe(status.Subject(ch.conversation, c), "")
+	})
+	var present *clientconn.Subscription
+	switch {
+	case g.CanSubscribe(subject, ""):
+		present = ch.subscription(subject)
+	case len(available) == 0: // an external auth callout may grant categories without presence
+		return s.refuse(subject, clienterr.Refusal{Why: metrics.RefusalPermission})
+	}
+	return ch.add(addition{request: f, categories: ch.params.categories, present: present, available: available})
+}
+
+// checkCategories returns the conversation's categories, if it has all the wanted ones.
+func (ch *channel) checkCategories(wanted []status.Category) ([]status.Category, *failure) {
+	known, err := ch.socket.endpoint.deps.Directory.Categories(ch.socket.Context(), ch.conversation)
+	if err != nil {
+		known = status.DefaultCategories()
+	}
+	for _, c := range wanted {
+		switch {
+		case slices.Contains(known, c):
+		case err != nil:
+			return nil, unavailable()
+		default:
+			return nil, invalidCategories("conversation %s has no category %s", ch.conversation, status.Quote(string(c)))
+		}
+	}
+	return known, nil
+}
