@@ -65,7 +65,7 @@ type entry struct {
 	next      time.Time // when the next ordinary status may be sent
 	changes   uint32    // counts requests for a check, to recognize an outdated answer
 	unchecked bool      // access is to be checked
-	held      bool      // nothing is sent until then
+	held      bool      // nothing is sent until access is confirmed
 	loaded    bool      // the last stored status was read
 	announced bool      // the client knows the conversation
 	removed   bool
@@ -99,6 +99,20 @@ func (f *Feed) recheck(hold bool) {
 	f.signal()
 }
 
+// holdAll holds back every conversation, but leaves the check of an idle one until it has a
+// status to send; the list shows which are gone. A directory that polls reports a change of
+// everything every few seconds, and must not get a query per conversation each time.
+func (f *Feed) holdAll() {
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	for _, e := range f.entries {
+		e.changes++
+		e.held, e.unchecked = true, e.unchecked || !e.loaded || !e.announced || len(e.queue) > 0
+	}
+	f.relist = true
+	f.signal()
+}
+
 func (f *Feed) hold(e *entry) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
@@ -124,6 +138,7 @@ func (f *Feed) reset() {
 	f.resets++
 	for _, e := range f.entries {
 		e.queue, e.sequence, e.loaded = nil, 0, false
+		e.unchecked = e.unchecked || e.held
 	}
 	f.signal()
 }
@@ -169,6 +184,10 @@ func (e *entry) push(u *update) {
 // sendLocked sends what is due of the entry, and schedules the rest.
 func (f *Feed) sendLocked(e *entry) {
 	delete(f.waiting, e)
+	if e.held && !e.unchecked && len(e.queue) > 0 { // see holdAll
+		e.unchecked = true
+		f.signal()
+	}
 	if e.held || e.removed || f.ctx.Err() != nil {
 		return
 	}

@@ -153,7 +153,7 @@ func (h *Hub) Changed(c status.ConversationID, u status.UserID) {
 		}
 	}
 	if c == "" && u == "" {
-		h.eachFeedLocked(func(f *Feed) { f.recheck(true) })
+		h.eachFeedLocked((*Feed).holdAll)
 	}
 }
 

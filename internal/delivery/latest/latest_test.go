@@ -36,6 +36,7 @@ type world struct {
 	listed  []status.ConversationID
 	denied  map[status.ConversationID]bool
 	failing bool
+	checks  int
 }
 
 func newWorld(t testing.TB, listed ...status.ConversationID) *world {
@@ -74,6 +75,7 @@ func (w *world) OfUser(_ context.Context, u status.UserID, limit int) (ids []sta
 
 func (w *world) Admits(_ context.Context, c status.ConversationID, _ status.UserID) (ok bool, err error) {
 	w.set(func() {
+		w.checks++
 		if ok = !w.denied[c]; w.failing {
 			err = errors.New("the directory is down")
 		}
@@ -234,6 +236,23 @@ func TestStatusesWaitForTheDirectoryAfterAChange(t *testing.T) {
 			c.expect("removed a1")
 		})
 	}
+}
+
+func TestAChangeOfEverythingNeedsOnlyTheListForIdleConversations(t *testing.T) {
+	t.Parallel()
+	w := newWorld(t, "a1", "a2")
+	c := w.open("a", 10)
+	c.expect("empty a1", "empty a2", "ready")
+	w.set(func() { w.listed, w.checks = w.listed[:1], 0 })
+	w.hub.Changed("", "")
+	c.expect("removed a2")
+	w.set(func() {
+		if w.checks != 0 {
+			t.Errorf("the directory got %d access checks", w.checks)
+		}
+	})
+	w.publish("a1.info", "still delivered")
+	c.expect("status a1 still delivered")
 }
 
 func TestRecheckFindsUnreportedChanges(t *testing.T) {
