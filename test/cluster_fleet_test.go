@@ -64,6 +64,7 @@ limits { connections_per_user: 20, failed_logins: 20, operations: 100000, subscr
 		{"sessions are listed and ended wherever they are", testSessionsOfAllNodes},
 		{"a new conversation is known everywhere", testNewConversationsAreKnownEverywhere},
 		{"access ends everywhere", testAccessEndsEverywhere},
+		{"the latest feed follows access on every node", testLatestFeedOnEveryNode},
 		{"a node that stands still is named, and then finds out who may see", testStandstill},
 		{"limits hold for all nodes together", testLimitsHoldForAllNodes}, // this address fails from then on
 	} {

@@ -97,14 +97,14 @@ func (h *Hub) wouldCount(ctx context.Context, q session.Question, grant *session
 		b.mu.Lock()
 		if counting = b.meter != nil; counting {
 			v, usage = b.meter.Check(op), b.meter.Usage(now)
-			c, changes = b.changes.Check(now, q.Subject), b.changes.Usage(now)
+			c, changes = b.changes.Check(now, changeSubject(q.Subject)), b.changes.Usage(now)
 		}
 		b.mu.Unlock()
 	}
 	if !counting {
 		meter := limit.NewMeter(meterRules)
 		v, usage = meter.Check(op), meter.Usage(now)
-		c, changes = h.changes.Check(now, string(q.User), q.Subject, changeRule)
+		c, changes = h.changes.Check(now, string(q.User), changeSubject(q.Subject), changeRule)
 		c = limit.Verdict{Free: c.Free} // a new connection's first change always passes
 	}
 	if !v.Refused() && countsAsChange(q.Subject) {
