@@ -147,7 +147,7 @@ func Errors() []ErrorInfo {
 		{"expired", ErrExpired, "reconnect with a fresh token"},
 		{"origin_not_allowed", ErrOriginNotAllowed, "add the page's origin to `allowed_origins`"},
 		{"not_granted", ErrNotGranted, "request only what the login grants"},
-		{"too_many_categories", ErrTooManyCategories, "name fewer in `categories`, or raise `limits.categories`"},
+		{"too_many_categories", ErrTooManyCategories, "name fewer in `categories`, or raise `limits.categories_per_conversation`"},
 		{"limited", ErrLimited, "wait for `Retry-After`, or release something; the description names the limit"},
 		{"kicked", ErrKicked, "reconnect, unless the operator's reason says otherwise"},
 		{"cannot_list", ErrCannotList, "configure the directory as the description says"},
