@@ -1,8 +1,22 @@
 import { useState } from "react";
-import { StatuswireProvider, useConnection, usePresence, useProgress, useStatuses } from "@statuswire/client/react";
+import { StatuswireProvider, useConnection, useConversations, usePresence, useProgress, useStatuses } from "@statuswire/client/react";
 import { getToken } from "./token.js";
 
-export const App = () => <StatuswireProvider servers="/ws" token={getToken}><Timeline conversation="demo" /></StatuswireProvider>;
+export const App = () => <StatuswireProvider servers="/ws" token={getToken}><Page /></StatuswireProvider>;
+
+function Page() {
+  const [open, setOpen] = useState("demo");
+  const { conversations, reason } = useConversations();
+  return (
+    <>
+      <nav aria-label="Conversations">
+        {conversations.map(({ id, status }) => <button key={id} aria-current={id === open} onClick={() => setOpen(id)}><b>{id}</b> {status?.text}</button>)}
+        {reason?.message}
+      </nav>
+      <section><Timeline key={open} conversation={open} /></section>
+    </>
+  );
+}
 
 function Timeline({ conversation }) {
   const [category, setCategory] = useState("");

@@ -1,7 +1,7 @@
 // The latest feed for transports that read its whole state again and again (HTTP and the
 // in-memory server): the client's one subscription gets only the differences.
 
-/** The part of a feed event that matters here: docs/reference/protocol.md. */
+/** The part of a feed event that matters here: docs/reference/latest.md. */
 interface FeedEvent {
   readonly type: string;
   readonly conversation: string | null;

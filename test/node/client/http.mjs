@@ -115,6 +115,17 @@ describe("where no WebSocket passes", () => {
     assert.equal((await subscription.closed)?.name, "AccessError");
   });
 
+  test("the latest feed is polled where responses are buffered", MAY_HANG, async (t) => {
+    const { user, token } = await server.newUser();
+    const [kept, deleted] = [await server.newConversation(user), await server.newConversation(user)];
+    const { client } = await open(t, token, { holdsBack: true, patienceMillis: 500 });
+    const feed = await client.latest();
+    assert.equal(feed.conversations.size, 2);
+    await publish(kept, "engine", "polled");
+    await server.run("conversation", "delete", deleted);
+    await until(() => feed.conversations.size === 1 && feed.conversations.get(kept)?.text === "polled", "the next poll");
+  });
+
   test("they come too where a WebSocket opens, and nothing comes by it", MAY_HANG, async (t) => {
     const c = await server.newConversation(alice.user);
     const { client, proxy } = await open(t, alice.token, { isMute: true, patienceMillis: 500 });

@@ -8,7 +8,7 @@ import { join } from "node:path";
 import { after, before, describe, test } from "node:test";
 import { fileURLToPath } from "node:url";
 import { freePort } from "../../node/client/port.mjs";
-import { startService } from "../../node/server.mjs";
+import { newConversation, startService, statuswire } from "../../node/server.mjs";
 import { MAY_HANG } from "../../node/until.mjs";
 import { http, launch, openPage, shows, takeShot } from "../chromium.mjs";
 import { refusals, useTimeline } from "../timeline.mjs";
@@ -65,6 +65,22 @@ describe("a timeline", () => {
       assert.ok(shown || name === "plain", `client/README.md shows another ${source} than examples/${name}`);
     });
   }
+
+  test("in react has a sidebar that follows the user's conversations", { timeout }, async (t) => {
+    const { page, items } = await open(t, "react");
+    const sidebar = page.getByRole("navigation", { name: "Conversations" });
+    await shows(sidebar, /demo/);
+    const id = await newConversation("alice");
+    await service.publish(id, "engine", "in a new conversation");
+    await shows(sidebar, new RegExp(`${id} in a new conversation`));
+    await sidebar.getByRole("button", { name: id }).click();
+    await shows(items, /engine: in a new conversation/);
+    await takeShot(page, "sidebar");
+    await sidebar.getByRole("button", { name: /^demo/ }).click();
+    assert.deepEqual(await refused(), []);
+    await statuswire("conversation", "delete", id);
+    await sidebar.getByRole("button", { name: id }).waitFor({ state: "detached" });
+  });
 
   test("in react has a panel that says what the client does, for who builds it", { timeout }, async (t) => {
     const { page, folder } = await open(t, "react");

@@ -33,6 +33,8 @@ const script = (conversation, token, socket) => `
     reconnect: { firstMillis: 100, lastMillis: 500 },
   });
   await client.conversation(${JSON.stringify(conversation)}).subscribe({ onStatus: show });
+  const latest = document.body.appendChild(document.createElement("nav"));
+  await client.latest({ onChange: ({ conversations }) => (latest.textContent = conversations.get(${JSON.stringify(conversation)})?.text) });
   line.textContent = "begun";
 `;
 
@@ -67,6 +69,7 @@ test("the tabs of a user have one connection, also when the tab that holds it is
   await tabs.shift().close(); // it was the first, and had the connection
   await service.publish(c, "engine", ", and after it");
   for (const tab of tabs) await shows(tab.locator("ol"), /^for all, and after it$/, patienceMillis);
+  for (const tab of tabs) await shows(tab.locator("nav"), /^, and after it$/, patienceMillis);
   await connections(1);
 
   // All categories of two conversations are more than this server allows a connection.
@@ -105,5 +108,6 @@ test("where no WebSocket opens they share one over HTTP", { timeout: 240_000 }, 
   const tabs = [await open(c), await open(c)];
   await service.publish(c, "engine", "over HTTP");
   for (const tab of tabs) await shows(tab.locator("ol"), /^over HTTP$/, patienceMillis);
-  await connections(1);
+  for (const tab of tabs) await shows(tab.locator("nav"), /^over HTTP$/, patienceMillis);
+  await connections(3); // one stream for the conversation, and one for each tab's feed
 });
