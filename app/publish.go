@@ -9,6 +9,7 @@ import (
 
 	"github.com/statuswire/statuswire/internal/auth/keyring"
 	"github.com/statuswire/statuswire/internal/protocol/natsproto"
+	"github.com/statuswire/statuswire/internal/protocol/streampos"
 	"github.com/statuswire/statuswire/internal/store/history"
 	"github.com/statuswire/statuswire/internal/store/natsconf"
 	"github.com/statuswire/statuswire/internal/transport/publishapi"
@@ -53,23 +54,35 @@ func (a *App) publishPermissions() func(keyring.Key, status.ConversationID, stat
 // publishHistory implements publishapi.History.
 type publishHistory struct{ *history.Reader }
 
-func (h publishHistory) Newest(ctx context.Context, c status.ConversationID, n int, visit func(publishapi.Stored)) error {
-	visitAll := func(messages []history.Message) {
-		for _, m := range messages {
-			visit(publishapi.Stored{Sequence: m.Sequence, Header: m.Header})
-		}
-	}
+// sampledSequences is how far Sample reads back from a conversation's newest status.
+const sampledSequences = 32
+
+func (h publishHistory) Sample(ctx context.Context, c status.ConversationID, visit func(publishapi.Stored)) error {
 	snapshot, err := h.Snapshot(ctx, c)
 	if err != nil || len(snapshot.Messages) == 0 {
 		return err
 	}
-	visitAll(snapshot.Messages)
-	replay := h.Replay(history.Query{Conversation: c, Last: n})
-	for {
+	visitAll(snapshot.Messages, visit)
+	newest := snapshot.Messages[len(snapshot.Messages)-1].Sequence
+	return h.read(ctx, history.Query{Conversation: c, Place: streampos.Position{After: newest - min(newest, sampledSequences)}}, visit)
+}
+
+func (h publishHistory) Newest(ctx context.Context, c status.ConversationID, n int, visit func(publishapi.Stored)) error {
+	return h.read(ctx, history.Query{Conversation: c, Last: n}, visit)
+}
+
+func (h publishHistory) read(ctx context.Context, q history.Query, visit func(publishapi.Stored)) error {
+	for replay := h.Replay(q); ; {
 		batch, err := replay.Next(ctx, history.MaxBatch)
-		visitAll(batch.Messages)
+		visitAll(batch.Messages, visit)
 		if err != nil || batch.Done {
 			return err
 		}
+	}
+}
+
+func visitAll(messages []history.Message, visit func(publishapi.Stored)) {
+	for _, m := range messages {
+		visit(publishapi.Stored{Sequence: m.Sequence, Header: m.Header})
 	}
 }

@@ -36,8 +36,10 @@ type Stored struct {
 type History interface {
 	// Epoch returns the stream's epoch. It is called for every request.
 	Epoch(context.Context) (string, error)
-	// Newest calls visit for the newest statuses of a conversation: the last n, and the last
-	// of each category. A status may be visited twice.
+	// Sample calls visit for the last status of each category of a conversation, and for a few
+	// before the newest. It is cheap. A status may be visited twice.
+	Sample(ctx context.Context, c status.ConversationID, visit func(Stored)) error
+	// Newest calls visit for the last n statuses of a conversation.
 	Newest(ctx context.Context, c status.ConversationID, n int, visit func(Stored)) error
 }
 
@@ -61,6 +63,7 @@ type API struct {
 	history History
 	opts    Options
 	burst   int // statuses
+	started time.Time
 
 	running context.Context // canceled by Stop
 	stop    context.CancelCauseFunc
@@ -73,7 +76,7 @@ func New(auth *bearer.Authenticator, sink ingest.Sink, history History, opts Opt
 	if opts.Permits == nil {
 		opts.Permits = func(keyring.Key, status.ConversationID, status.Category) bool { return true }
 	}
-	a := &API{auth: auth, sink: sink, history: history, opts: opts}
+	a := &API{auth: auth, sink: sink, history: history, opts: opts, started: time.Now()}
 	// A retry recognizes the last burst by its stored statuses, so they must all be retained.
 	a.burst = int(min(ingest.MaxBurst, cmp.Or(opts.KeptPerSubject, ingest.MaxBurst)))
 	a.running, a.stop = context.WithCancelCause(context.Background())

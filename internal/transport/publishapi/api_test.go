@@ -72,6 +72,10 @@ func (s *memory) all() []Stored {
 	return slices.Clone(s.stored)
 }
 
+func (s *memory) Sample(ctx context.Context, c status.ConversationID, visit func(Stored)) error {
+	return s.Newest(ctx, c, 1, visit)
+}
+
 func (s *memory) Newest(_ context.Context, _ status.ConversationID, n int, visit func(Stored)) error {
 	all := s.all()
 	for _, m := range all[max(0, len(all)-n):] {

@@ -30,6 +30,8 @@ const (
 	// and what other publishers have added since.
 	searched      = 2 * ingest.MaxBurst
 	searchTimeout = 10 * time.Second
+	// afterRestart is how long JetStream's deduplication table may lack ids after a start.
+	afterRestart = 2 * time.Minute
 )
 
 // idempotencyKey returns a hash of the header and the key's name, or "" without the header.
@@ -78,7 +80,9 @@ func (p *publication) findProgress() (progress, *status.Error) {
 	ctx, cancel := context.WithTimeout(p.ctx, searchTimeout)
 	defer cancel()
 	found, prefix := progress{sequences: map[int]uint64{}}, p.key+"."
-	err := p.api.history.Newest(ctx, p.conversation, searched, func(s Stored) {
+	anyStored := false
+	visit := func(s Stored) {
+		anyStored = true
 		rest, ours := strings.CutPrefix(s.Header.Get(headerProgress), prefix)
 		if !ours {
 			return
@@ -89,7 +93,12 @@ func (p *publication) findProgress() (progress, *status.Error) {
 		if err1 == nil && err2 == nil {
 			found.sequences[ordinal], found.stored = s.Sequence, max(found.stored, acknowledged)
 		}
-	})
+	}
+	// Most requests are not retries, so the search, which is expensive, needs a reason.
+	err := p.api.history.Sample(ctx, p.conversation, visit)
+	if err == nil && (len(found.sequences) > 0 || anyStored && time.Since(p.api.started) < afterRestart) {
+		err = p.api.history.Newest(ctx, p.conversation, searched, visit)
+	}
 	if err != nil {
 		return progress{}, asStatusError(err)
 	}
