@@ -1,6 +1,7 @@
 package gateway_test
 
 import (
+	"errors"
 	"fmt"
 	"io"
 	"net/http"
@@ -237,6 +238,19 @@ func TestPhoenixResumeAndFilters(t *testing.T) {
 	s.join(fmt.Sprintf(`{"categories":["error"],"last_event_id":%q}`, opening))
 	s.expect(`[null,null,"status:c1","gap",{"first_seq":3}]`)
 	s.expectStatus("three")
+}
+
+func TestPhoenixFailedReplayMakesTheClientRejoin(t *testing.T) {
+	t.Parallel()
+	r := newPhoenixRig(t, gateway.Options{})
+	r.store("c1", "tool", "one")
+	r.reads.fail(errors.New("the stream is away"))
+	s := r.connect("alice")
+	s.join(`{"categories":["tool"],"last_event_id":"0"}`)
+	s.expect(`["1","1","status:c1","phx_error",{}]`)
+	r.reads.fail(nil)
+	s.join(`{"categories":["tool"],"last_event_id":"0"}`)
+	s.expectStatus("one")
 }
 
 func TestPhoenixLostAccessClosesOnlyTheChannel(t *testing.T) {

@@ -79,6 +79,10 @@ func (s *Socket) unregister(ch *channel) {
 // join checks access before it looks at the categories, whose names are private.
 func (ch *channel) join(f frame) *failure {
 	s, subject := ch.socket, status.PresenceSubject(ch.conversation)
+	// The presence and snapshots of many rejoins must not overflow the queue together.
+	if out := s.Outbox(); !out.HasRoom() && out.Ready(s.Context(), s, 0) != nil {
+		return unavailable()
+	}
 	if r := s.Enter(ch.conversation); r.Is() {
 		return s.refuse(subject, r)
 	}
