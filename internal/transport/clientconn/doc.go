@@ -1,7 +1,7 @@
 // Package clientconn holds the transport-independent state of a client connection: its
 // lifecycle, subscriptions, limits, presence, checkpoints and requests.
 //
-//	gateway ── Hub.Serve ──▶ Browser ── Dialect ──▶ natsws, sse
+//	gateway ── Hub.Serve ──▶ Browser ── Dialect ──▶ natsws, sse, phoenix
 //	                           │
 //	   LogIn ──▶ access        │  the grant: TakeGrant, and lost access (lose.go)
 //	   Admit, Listen, Keep ──▶ fanout, one subscription (subscribe.go)
