@@ -30,7 +30,7 @@ var areas = map[string][]string{
 	"auth":          {"store", "protocol", "observability", "platform"},
 	"delivery":      {"store", "protocol", "platform"},
 	"transport":     {"auth", "delivery", "protocol", "observability", "platform"},
-	"ops":           {"auth", "store", "cluster", "observability", "platform"},
+	"ops":           {"auth", "store", "cluster", "protocol", "observability", "platform"},
 	"testutil":      {"ops", "transport", "delivery", "auth", "store", "cluster", "protocol", "observability", "platform"},
 }
 

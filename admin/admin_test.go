@@ -342,7 +342,7 @@ func TestTheServiceIsFoundAsAMicroService(t *testing.T) {
 	}
 	slices.Sort(subjects)
 	want := []string{"admin.category.add.*", "admin.category.retire.*"}
-	for _, verb := range []string{"add", "create", "delete", "import", "list", "remove", "show"} {
+	for _, verb := range []string{"add", "create", "delete", "import", "list", "put", "remove", "show"} {
 		want = append(want, "admin.conversation."+verb+".*")
 	}
 	want = append(want, "admin.node.list.*", "admin.session.kick.*", "admin.session.list.*", "admin.why.*")

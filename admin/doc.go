@@ -16,6 +16,8 @@
 // an error. A conversation is {"id","owner","members","categories","created"}.
 //
 //	admin.conversation.create  {"id","owner","members","categories"} → {"conversation"}
+//	admin.conversation.put     {"id","owner","members","categories"} → {"conversation","result"}
+//	                           Creates or replaces; "result" is created, updated or unchanged.
 //	admin.conversation.show    {"id"} → {"conversation","subscribers":{"connections","users",
 //	                           "categories":{"engine":2,…}}}
 //	                           A wildcard subscription counts in every category.

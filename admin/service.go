@@ -92,6 +92,7 @@ func (s *Service) endpoints() []endpoint {
 	const one = `{"conversation":{"id","owner","members","categories","created"}}`
 	list := []endpoint{
 		{"conversation", "create", s.create, `{"id","owner","members","categories"}`, one},
+		{"conversation", "put", s.put, `{"id","owner","members","categories"}`, `{"conversation":{…},"result"}`},
 		{"conversation", "show", s.show, `{"id"}`, `{"conversation":{…},"subscribers":{"connections","users","categories"},"silent"}`},
 		{"conversation", "add", s.add, `{"id","member","members"}`, one},
 		{"conversation", "remove", s.remove, `{"id","member","members"}`, one},

@@ -359,7 +359,7 @@ func (s *site) tokens(before, token string) []string {
 	case strings.HasPrefix(before, "edge."):
 		return []string{"statuswire", "nobody"} // the node
 	case strings.HasPrefix(before, "admin."):
-		return []string{"create", "show", "add", "remove", "list", "delete", "import", "retire", "kick", "end", "begin"}
+		return []string{"create", "show", "add", "remove", "list", "delete", "import", "put", "retire", "kick", "end", "begin"}
 	case before == "$SRV":
 		return []string{"PING", "PING.edge", "INFO.admin", "STATS"}
 	case strings.HasPrefix(before, "$SRV."):

@@ -36,6 +36,7 @@ import (
 	"github.com/statuswire/statuswire/internal/observability/audit"
 	"github.com/statuswire/statuswire/internal/observability/loglimit"
 	"github.com/statuswire/statuswire/internal/observability/metrics"
+	"github.com/statuswire/statuswire/internal/ops/adminhttp"
 	"github.com/statuswire/statuswire/internal/ops/clusteradmin"
 	"github.com/statuswire/statuswire/internal/ops/natscli"
 	"github.com/statuswire/statuswire/internal/ops/readiness"
@@ -110,6 +111,8 @@ type App struct {
 	early         early
 	httpAddr      net.Addr
 	metricsAddr   net.Addr           // nil when they have no listener of their own
+	adminAPI      *adminhttp.API     // nil with AdminNone
+	adminAddr     net.Addr           // nil when it has no listener of its own
 	certificate   *certificate.Store // nil without TLS
 
 	mu      sync.Mutex // held while starting or stopping; guards started, steps
@@ -122,6 +125,7 @@ func New(opts Options) (*App, error) {
 	opts.DataDir = cmp.Or(opts.DataDir, DefaultDataDir)
 	opts.HTTP = cmp.Or(opts.HTTP, DefaultHTTP)
 	opts.Metrics = cmp.Or(opts.Metrics, DefaultMetrics)
+	opts.AdminHTTP = cmp.Or(opts.AdminHTTP, DefaultAdminHTTP)
 	opts.DrainTimeout = cmp.Or(opts.DrainTimeout, DefaultDrainTimeout)
 	opts.Callout.GrantLifetime = cmp.Or(opts.Callout.GrantLifetime, authcallout.DefaultOptions().GrantLifetime)
 	opts.Logger = cmp.Or(opts.Logger, slog.New(slog.DiscardHandler))
@@ -216,6 +220,7 @@ func (a *App) Start(ctx context.Context) error {
 		{"storage watchdog", a.startStorage},
 		{"quorum monitor", a.startQuorum},
 		{"metrics listener", a.startMetrics},
+		{"admin API", a.startAdminHTTP},
 		{"HTTP server", a.startHTTP},
 		{"endpoints", a.announce},
 	} {

@@ -18,6 +18,7 @@ type Endpoints struct {
 	NATS string `json:"nats"` // nats://127.0.0.1:4222
 
 	Metrics string `json:"metrics,omitempty"` // http://127.0.0.1:9464/metrics; "" if disabled
+	Admin   string `json:"admin,omitempty"`   // http://127.0.0.1:8081, without /v1/admin; "" if disabled
 
 	// ProxyProtocol is true if a connection from this machine to HTTP needs a PROXY header.
 	ProxyProtocol bool `json:"proxy_protocol,omitempty"`
@@ -33,6 +34,7 @@ func (a *App) Endpoints() Endpoints {
 	if a.opts.TLS.Enabled() {
 		e.HTTP, e.WS = "https://"+host, "wss://"+host
 	}
+	e.Admin = a.adminURL(e.HTTP)
 	switch {
 	case a.metricsAddr != nil:
 		e.Metrics = "http://" + dialableAddr(a.metricsAddr) + "/metrics"

@@ -58,7 +58,7 @@ func (a *App) serveHTTP(l net.Listener, connections *httpconn.Counter, routes ht
 	if a.opts.ProxyProtocol {
 		l = httpconn.BehindProxy(l, a.headTimeout(), a.trusts)
 	}
-	return httpconn.Serve(connections.Listener(l, a.secure()), &http.Server{
+	return httpconn.Serve(connections.Listener(l, secure(a.certificate)), &http.Server{
 		Handler:           a.strictTransport(routes),
 		ReadHeaderTimeout: a.headTimeout(),
 		ReadTimeout:       a.headTimeout() + bodyTimeout,
@@ -80,6 +80,7 @@ func (a *App) routes(publish http.Handler) http.Handler {
 	mux.HandleFunc("GET /healthz", a.healthz)
 	mux.HandleFunc("GET /readyz", a.readyz)
 	mux.Handle("GET /metrics", a.metricsOnHTTP())
+	mux.Handle("/v1/admin/", a.adminOnHTTP())
 	mux.Handle("/v1/", a.gateway.API())
 	mux.Handle(publishapi.Pattern, publish)
 	if a.demo != nil {

@@ -28,7 +28,9 @@ func (a *App) startMetrics(context.Context) error {
 	if a.opts.Metrics == MetricsOnHTTP || a.opts.Metrics == MetricsNone {
 		return nil
 	}
-	listener, err := a.listenMetrics()
+	listener, err := a.listenPrivate("metrics", a.opts.Metrics, DefaultMetrics, func(addr string, err error) {
+		a.log.Warn("default metrics address is unavailable; using a free port (set metrics to choose one)", "metrics", addr, "error", err)
+	})
 	if err != nil {
 		return err
 	}
@@ -56,14 +58,13 @@ func (a *App) startMetrics(context.Context) error {
 	return nil
 }
 
-// listenMetrics: the default address gives way, since nobody has asked for it; any
-// other is meant.
-func (a *App) listenMetrics() (net.Listener, error) {
-	addr := a.opts.Metrics
-	if addr != DefaultMetrics {
+// listenPrivate opens the address of a setting. If that is the default and it is taken, a free
+// port is used and moved is called. Any other address must be available.
+func (a *App) listenPrivate(setting, addr, byDefault string, moved func(addr string, cause error)) (net.Listener, error) {
+	if addr != byDefault {
 		l, err := net.Listen("tcp", addr)
 		if err != nil {
-			err = fmt.Errorf("setting metrics: %w", err)
+			err = fmt.Errorf("setting %s: %w", setting, err)
 		}
 		return l, err
 	}
@@ -76,7 +77,7 @@ func (a *App) listenMetrics() (net.Listener, error) {
 		return l, nil
 	}
 	if l, freeErr := net.Listen("tcp", free); freeErr == nil {
-		a.log.Warn("default metrics address is unavailable; using a free port (set metrics to choose one)", "metrics", l.Addr(), "error", err)
+		moved(l.Addr().String(), err)
 		return l, nil
 	}
 	return nil, err

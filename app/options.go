@@ -13,6 +13,7 @@ import (
 	"github.com/statuswire/statuswire/internal/delivery/checkpoint"
 	"github.com/statuswire/statuswire/internal/delivery/fanout"
 	"github.com/statuswire/statuswire/internal/delivery/presence"
+	"github.com/statuswire/statuswire/internal/platform/certificate"
 	"github.com/statuswire/statuswire/internal/store/engine"
 	"github.com/statuswire/statuswire/internal/store/watchdog"
 )
@@ -35,6 +36,14 @@ type Options struct {
 	// address, MetricsNone is nowhere. Default "127.0.0.1:9464", or a free port where
 	// that is taken or HTTP is to be on one.
 	Metrics string
+
+	// AdminHTTP is the address of the listener for the admin API; AdminOnHTTP is the HTTP
+	// address, AdminNone disables the API. Default "127.0.0.1:8081", or a free port if
+	// that is taken or HTTP has port 0.
+	AdminHTTP string
+
+	// AdminTLS makes the admin API's own listener use HTTPS. Default: it does not.
+	AdminTLS certificate.Files
 
 	// ProxyProtocol has every connection from one of Gateway.TrustedProxies begin
 	// with a PROXY header that says where it comes from. Default: false.

@@ -26,32 +26,39 @@ func (t TLS) Enabled() bool { return t.Files != (certificate.Files{}) }
 
 // startCertificate reads the certificate, and follows its files.
 func (a *App) startCertificate(ctx context.Context) (err error) {
-	if !a.opts.TLS.Enabled() {
-		return nil
+	a.certificate, err = a.followCertificate(ctx, a.opts.TLS.Files)
+	return err
+}
+
+// followCertificate reads a certificate and reloads it until Stop. It returns nil without files.
+func (a *App) followCertificate(ctx context.Context, files certificate.Files) (*certificate.Store, error) {
+	if files == (certificate.Files{}) {
+		return nil, nil
 	}
-	if a.certificate, err = certificate.Open(a.opts.TLS.Files, a.log); err != nil {
-		return err
+	store, err := certificate.Open(files, a.log)
+	if err != nil {
+		return nil, err
 	}
-	a.certificate.Start(ctx)
+	store.Start(ctx)
 	a.steps.add("stop reading the certificate", func(context.Context) error {
-		a.certificate.Stop()
+		store.Stop()
 		return nil
 	})
-	return nil
+	return store, nil
 }
 
 // secure makes the server's side of TLS of a connection; nil without a certificate.
 // HTTP/1.1 is all that is offered: a browser that has agreed on HTTP/2 opens no
 // WebSocket that is taken over. http.Server bounds the handshake as it does the head of
 // a request, and answers who speaks plain HTTP.
-func (a *App) secure() func(net.Conn) net.Conn {
-	if a.certificate == nil {
+func secure(store *certificate.Store) func(net.Conn) net.Conn {
+	if store == nil {
 		return nil
 	}
 	config := &tls.Config{
 		MinVersion:     tls.VersionTLS12,
 		NextProtos:     []string{"http/1.1"},
-		GetCertificate: a.certificate.Get,
+		GetCertificate: store.Get,
 	}
 	return func(conn net.Conn) net.Conn { return tlsconn.Server(conn, config) }
 }

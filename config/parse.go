@@ -8,6 +8,7 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+	"time"
 
 	"github.com/statuswire/statuswire/app"
 	"github.com/statuswire/statuswire/gateway"
@@ -206,7 +207,16 @@ func (p *parser) together() {
 	if m := p.options.Metrics; m != "" && m == cmp.Or(p.options.HTTP, app.DefaultHTTP) && !strings.HasSuffix(m, ":0") {
 		p.wrong.add(p.seen["metrics"].place, "metrics is %s, the same address as http: set metrics: http to share the listener", m)
 	}
-	p.certificate()
+	if a := p.options.AdminHTTP; strings.Contains(a, ":") && a != app.DefaultAdminHTTP && !strings.HasSuffix(a, ":0") {
+		switch a {
+		case cmp.Or(p.options.HTTP, app.DefaultHTTP):
+			p.wrong.add(p.seen["admin_http"].place, "admin_http is %s, the same address as http: set admin_http: http to share the listener", a)
+		case p.options.Metrics:
+			p.wrong.add(p.seen["admin_http"].place, "admin_http is %s, the same address as metrics: choose another", a)
+		}
+	}
+	p.certificate("tls", p.options.TLS.Files, p.options.TLS.HSTS)
+	p.certificate("admin_tls", p.options.AdminTLS, 0)
 	for _, o := range p.options.Gateway.AllowedOrigins {
 		if cookie := p.options.Gateway.TokenCookie; cookie != "" && (o == "*" || o == "null") {
 			p.wrong.add(p.seen["allowed_origins"].place, "allowed_origins contains %q and cookie is %q: any website could log in with a visitor's cookie; list the origins, or remove cookie", o, cookie)
@@ -227,24 +237,24 @@ func (p *parser) together() {
 	}
 }
 
-// certificate checks the pair of the block tls.
-func (p *parser) certificate() {
-	cert, key, hsts := p.seen["tls.cert_file"], p.seen["tls.key_file"], p.seen["tls.hsts"]
+// certificate checks the pair of the block tls or admin_tls.
+func (p *parser) certificate(block string, files certificate.Files, maxAge time.Duration) {
+	cert, key, hsts := p.seen[block+".cert_file"], p.seen[block+".key_file"], p.seen["tls.hsts"]
 	switch {
 	case isSet(cert) != isSet(key):
-		p.wrong.add(cmp.Or(cert.place, key.place), "tls has only one of cert_file and key_file: set both")
-	case namesNoFile("tls.cert_file", cert) || namesNoFile("tls.key_file", key): // already reported
-	case !p.options.TLS.Enabled():
-		if p.options.TLS.HSTS > 0 {
+		p.wrong.add(cmp.Or(cert.place, key.place), "%s has only one of cert_file and key_file: set both", block)
+	case namesNoFile(block+".cert_file", cert) || namesNoFile(block+".key_file", key): // already reported
+	case files == certificate.Files{}:
+		if maxAge > 0 {
 			p.wrong.add(hsts.place, "tls.hsts is %v without cert_file and key_file: browsers would require HTTPS, which is not enabled", hsts)
 		}
 	default:
-		_, err := certificate.Read(p.options.TLS.Files)
+		_, err := certificate.Read(files)
 		switch {
 		case errors.As(err, new(*keys.OpenError)):
-			p.wrong.add(key.place, "tls.key_file is %v: %v", key, tooOpen(err, "key"))
+			p.wrong.add(key.place, "%s.key_file is %v: %v", block, key, tooOpen(err, "key"))
 		case err != nil:
-			p.wrong.add(cert.place, "tls: %v", err)
+			p.wrong.add(cert.place, "%s: %v", block, err)
 		}
 	}
 }

@@ -23,7 +23,8 @@ func settings() []setting {
 	type o = app.Options
 	return slices.Concat([]setting{
 		{"http", address(func(o *o) *string { return &o.HTTP })},
-		{"metrics", metricsAddress(func(o *o) *string { return &o.Metrics })},
+		{"metrics", listenerAddress(func(o *o) *string { return &o.Metrics })},
+		{"admin_http", listenerAddress(func(o *o) *string { return &o.AdminHTTP })},
 		{"trusted_proxies", networks("trusted_proxies", func(o *o) *[]netip.Prefix { return &o.Gateway.TrustedProxies })},
 		{"proxy_protocol", yesNo(func(o *o) *bool { return &o.ProxyProtocol })},
 		{"allowed_origins", origins("allowed_origins", func(o *o) *[]string { return &o.Gateway.AllowedOrigins })},
@@ -38,6 +39,9 @@ func settings() []setting {
 		{"tls.cert_file", path(func(o *o) *string { return &o.TLS.Cert })},
 		{"tls.key_file", path(func(o *o) *string { return &o.TLS.Key })},
 		{"tls.hsts", duration(0, 2*365*day, func(o *o) *time.Duration { return &o.TLS.HSTS })},
+
+		{"admin_tls.cert_file", path(func(o *o) *string { return &o.AdminTLS.Cert })},
+		{"admin_tls.key_file", path(func(o *o) *string { return &o.AdminTLS.Key })},
 
 		{"phoenix.enabled", yesNo(func(o *o) *bool { return &o.Gateway.Phoenix.Enabled })},
 		{"phoenix.path", phoenixPath()},

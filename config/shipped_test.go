@@ -29,6 +29,7 @@ func TestTheShippedFileSaysWhatIsSoWithoutIt(t *testing.T) {
 	defaults := app.Options{
 		HTTP:         app.DefaultHTTP,
 		Metrics:      app.DefaultMetrics,
+		AdminHTTP:    app.DefaultAdminHTTP,
 		DrainTimeout: app.DefaultDrainTimeout,
 		Directory:    external.Options{Kind: external.KV, Postgres: postgres.DefaultOptions(), HTTP: httpsource.DefaultOptions(), NATS: natssource.DefaultOptions()},
 		Engine:       engine.DefaultOptions(),

@@ -91,7 +91,7 @@ func limitNames(key string, of func(*app.Options) *limit.Options) kind {
 	})
 }
 
-func metricsAddress(to ...field[string]) kind {
+func listenerAddress(to ...field[string]) kind {
 	return scalar(`host:port, http or none`, func(v any) (string, error) {
 		s, ok := v.(string)
 		if !ok || s != app.MetricsOnHTTP && s != app.MetricsNone && CheckAddress(s) != nil {

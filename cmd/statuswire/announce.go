@@ -15,6 +15,9 @@ var announcement = template.Must(template.New("announcement").Parse(
 	`WebSocket  {{.WS}}
 page       {{.HTTP}}/
 NATS       {{.NATS}}
+{{- if .Admin}}
+admin API  {{.Admin}}/v1/admin
+{{- end}}
 {{- if .Metrics}}
 metrics    {{.Metrics}}
 {{- end}}

@@ -28,6 +28,7 @@ type serveCommand struct {
 	logFlags
 	Keys        string `env:"STATUSWIRE_KEYS" placeholder:"DIR" help:"Directory with existing keys, which is never written. Default: keys in the data directory, created at the first start."`
 	HTTP        string `name:"http" env:"STATUSWIRE_HTTP" placeholder:"ADDR" help:"Listen address for clients, the page and health checks; port 0 picks a free port. Default: the http setting (127.0.0.1:8080)."`
+	AdminHTTP   string `name:"admin-http" env:"STATUSWIRE_ADMIN_HTTP" placeholder:"ADDR" help:"Listen address for the admin HTTP API; http shares the --http address, and none disables the API. Default: the admin_http setting (127.0.0.1:8081)."`
 	NATSListen  string `name:"nats-listen" env:"STATUSWIRE_NATS_LISTEN" placeholder:"ADDR" help:"Listen address for services and the nats CLI; port 0 picks a free port. Default: listen in nats.conf (127.0.0.1:4222)."`
 	AllowShrink bool   `env:"STATUSWIRE_ALLOW_SHRINK" help:"Allow lowered retention limits to delete stored statuses. Without this flag the server refuses to start in that case."`
 	Demo        bool   `env:"STATUSWIRE_DEMO" help:"Create a demo conversation and serve its users' tokens to the page. Requires a loopback address."`
@@ -101,14 +102,18 @@ func adviseStart(err error) error {
 		return fmt.Errorf("%w: raise the limits, or add --allow-shrink to drop them", err)
 	}
 	if strings.Contains(err.Error(), "address already in use") {
-		return fmt.Errorf("%w: stop the process that uses it, or choose another address with --http, --nats-listen or the metrics setting", err)
+		return fmt.Errorf("%w: stop the process that uses it, or choose another address with --http, --admin-http, --nats-listen or the metrics setting", err)
 	}
 	return err
 }
 
 // options are those of the files, and what the command line says instead.
 func (c *serveCommand) options() (app.Options, error) {
-	for flag, addr := range map[string]string{"--http": c.HTTP, "--nats-listen": c.NATSListen} {
+	addresses := map[string]string{"--http": c.HTTP, "--nats-listen": c.NATSListen}
+	if c.AdminHTTP != app.AdminOnHTTP && c.AdminHTTP != app.AdminNone {
+		addresses["--admin-http"] = c.AdminHTTP
+	}
+	for flag, addr := range addresses {
 		if err := config.CheckAddress(addr); addr != "" && err != nil {
 			if name := "STATUSWIRE_" + strings.ToUpper(strings.ReplaceAll(flag[2:], "-", "_")); variable(name) == addr {
 				flag = name
@@ -124,6 +129,9 @@ func (c *serveCommand) options() (app.Options, error) {
 	opts.Demo = c.Demo
 	if c.HTTP != "" {
 		opts.HTTP = c.HTTP
+	}
+	if c.AdminHTTP != "" {
+		opts.AdminHTTP = c.AdminHTTP
 	}
 	opts.Engine.Listen = c.NATSListen
 	opts.Engine.AllowShrink = c.AllowShrink

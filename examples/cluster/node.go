@@ -78,6 +78,7 @@ func (n *node) start() error {
 	}
 	defer out.Close() // the process has its own
 	cmd := exec.Command(n.binary, "serve", "--demo", "--data", n.dir, "--nats", filepath.Join(n.dir, "nats.conf"),
+		"--admin-http", "127.0.0.1:0", // its default port is the first node's
 		"--http", strings.TrimPrefix(n.url, "http://"), "--nats-listen", fmt.Sprintf("127.0.0.1:%d", n.port+natsPort))
 	cmd.Stdout, cmd.Stderr = out, out
 	if err := cmd.Start(); err != nil {

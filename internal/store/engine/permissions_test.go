@@ -366,6 +366,10 @@ func TestNATSConfDeniesEachUserWhatIsOthers(t *testing.T) {
 			publish:   []string{"audit.admin", "marks.node", "$KV.directory.c1", "$JS.API.STREAM.DELETE.AUDIT", "$JS.API.STREAM.PURGE.MARKS", "$JS.API.DIRECT.GET.AUDIT"},
 			subscribe: []string{">", "audit.>", "_INBOX.>"},
 		},
+		"ADMIN_HTTP_KEY": {
+			publish:   []string{"edge.c1.join", "$JS.API.DIRECT.GET.MARKS", "$JS.API.CONSUMER.CREATE.STATUS.view", "$SYS.REQ.SERVER.PING", "_INBOX_operator.abc.1"},
+			subscribe: []string{">", "status.*.*", "audit.>", "admin.>", "_INBOX_operator.>"},
+		},
 		"PRIMER_KEY": {
 			publish:   []string{"admin.conversation.delete", "edge.c1.join", "$JS.API.INFO", "$SYS.REQ.SERVER.PING", "_INBOX_operator.abc.1"},
 			subscribe: []string{">", "status.*.*", "audit.>", "$SYS.>", "_INBOX_operator.>"},

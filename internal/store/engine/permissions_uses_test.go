@@ -338,6 +338,16 @@ var uses = map[string]struct{ publish, subscribe []use }{
 			{"_INBOX_state_backup.>", "_INBOX_state_backup.abc.1"},
 		},
 	},
+	"ADMIN_HTTP_KEY": {
+		publish: []use{
+			{"admin.>", "admin.conversation.put.backend"},
+			{"$JS.API.STREAM.INFO.STATUS", "$JS.API.STREAM.INFO.STATUS"},
+			{"$JS.API.DIRECT.GET.STATUS", "$JS.API.DIRECT.GET.STATUS"},
+			{"$JS.API.DIRECT.GET.AUDIT", "$JS.API.DIRECT.GET.AUDIT"},
+			{"$JS.API.DIRECT.GET.AUDIT_ADMIN", "$JS.API.DIRECT.GET.AUDIT_ADMIN"},
+		},
+		subscribe: []use{{"_INBOX_admin_http.>", "_INBOX_admin_http.abc.1"}},
+	},
 	"PRIMER_KEY": {
 		publish:   []use{{"prime.*", "prime.STATUS"}, {"prime.*", "prime.STATE"}, {"prime.*", "prime.SYS"}},
 		subscribe: []use{{"_INBOX_primer.>", "_INBOX_primer.abc.1"}},

@@ -33,7 +33,8 @@ const (
 	PartStateBackup    Part = "state_backup"
 
 	// In OPS.
-	PartPrimer Part = "primer"
+	PartPrimer    Part = "primer"
+	PartAdminHTTP Part = "admin_http"
 
 	// In AUTH.
 	PartCallout Part = "callout"
@@ -47,7 +48,7 @@ func Parts() []Part {
 	return []Part{
 		PartGateway, PartFanout, PartBroadcaster, PartEdge, PartAdmin, PartPresence, PartConsumers, PartStreams, PartAsker, PartBackup,
 		PartDirectory, PartKeys, PartRevocations, PartAudit, PartMarks, PartPeers, PartStateConsumers, PartStateStreams, PartStateBackup,
-		PartPrimer, PartCallout, PartMembers,
+		PartPrimer, PartAdminHTTP, PartCallout, PartMembers,
 	}
 }
 
@@ -56,7 +57,7 @@ func (p Part) account() string {
 	switch p {
 	case PartDirectory, PartKeys, PartRevocations, PartAudit, PartMarks, PartPeers, PartStateConsumers, PartStateStreams, PartStateBackup:
 		return AccountState
-	case PartPrimer:
+	case PartPrimer, PartAdminHTTP:
 		return AccountOperators
 	case PartCallout:
 		return AccountAuth

@@ -1,0 +1,52 @@
+package admin
+
+import (
+	"context"
+	"encoding/json"
+
+	"github.com/statuswire/statuswire/internal/auth/directory"
+	"github.com/statuswire/statuswire/internal/observability/audit"
+	"github.com/statuswire/statuswire/status"
+)
+
+// putResponse is the reply of conversation.put.
+type putResponse struct {
+	Conversation directory.Conversation `json:"conversation"`
+	Result       string                 `json:"result"` // created, updated or unchanged
+}
+
+// put creates a conversation, or replaces its owner, members and categories in one write.
+func (s *Service) put(ctx context.Context, data []byte) (any, error) {
+	var r struct {
+		CreateRequest
+		Created json.RawMessage `json:"created"` // ignored, so that a shown conversation can be sent back
+	}
+	if err := parse(data, &r); err != nil {
+		return nil, err
+	}
+	if _, err := status.ParseConversationID(string(r.ID)); err != nil {
+		return nil, ErrInvalid.Withf("%s", err)
+	}
+	if err := s.clear(ctx, r.ID); err != nil {
+		return nil, err
+	}
+	c := directory.Conversation{ID: r.ID, Owner: r.Owner, Members: r.Members, Categories: r.Categories}
+	var reply putResponse
+	switch outcome := s.dir.Import(ctx, []directory.Conversation{c})[0]; outcome.Result {
+	case directory.Created:
+		reply.Result = "created"
+		s.changed(ctx, audit.KindConversationCreated, r.ID, r.Owner, "conversation created"+withMembers(r.Members))
+	case directory.Updated:
+		reply.Result = "updated"
+		s.changed(ctx, audit.KindConversationChanged, r.ID, r.Owner, "conversation replaced"+withMembers(r.Members))
+	case directory.Unchanged:
+		reply.Result = "unchanged"
+	default:
+		return nil, outcome.Err
+	}
+	stored, err := s.dir.Conversation(ctx, r.ID)
+	// Another request may have changed it since: report what this one wrote.
+	c.Created = stored.Created
+	reply.Conversation = c.Normalized()
+	return reply, err
+}

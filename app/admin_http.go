@@ -1,0 +1,118 @@
+package app
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"io"
+	"log/slog"
+	"net/http"
+
+	"github.com/statuswire/statuswire/admin/adminclient"
+	"github.com/statuswire/statuswire/internal/observability/loglimit"
+	"github.com/statuswire/statuswire/internal/ops/adminhttp"
+	"github.com/statuswire/statuswire/internal/platform/certificate"
+	"github.com/statuswire/statuswire/internal/platform/limit"
+	"github.com/statuswire/statuswire/internal/store/natsconf"
+	"github.com/statuswire/statuswire/internal/transport/httpconn"
+	"github.com/statuswire/statuswire/internal/transport/sse"
+	"github.com/statuswire/statuswire/status"
+)
+
+// DefaultAdminHTTP is the default of Options.AdminHTTP.
+const DefaultAdminHTTP = "127.0.0.1:8081"
+
+// What Options.AdminHTTP may be besides an address.
+const (
+	AdminOnHTTP = MetricsOnHTTP
+	AdminNone   = MetricsNone
+)
+
+// maxImportErrors is how many failed lines the reply to an import lists.
+const maxImportErrors = 1000
+
+// startAdminHTTP creates the admin API and, if it has its own listener, opens that.
+func (a *App) startAdminHTTP(ctx context.Context) error {
+	if a.opts.AdminHTTP == AdminNone {
+		return nil
+	}
+	nc, err := a.connect(natsconf.PartAdminHTTP)
+	if err != nil {
+		return err
+	}
+	a.adminAPI = adminhttp.New(adminhttp.Deps{
+		Conn: nc, Auth: a.bearer, Pattern: a.engine.Pattern,
+		Import: func(ctx context.Context, key string, file io.Reader) (any, error) {
+			summary, err := adminclient.New(nc, key).Import(ctx, file, nil)
+			summary.Errors = summary.Errors[:min(len(summary.Errors), maxImportErrors)]
+			return summary, err
+		},
+	}, adminhttp.Options{Logger: a.log})
+	if a.opts.AdminHTTP == AdminOnHTTP {
+		return nil
+	}
+	store, err := a.followCertificate(ctx, a.opts.AdminTLS)
+	if err != nil {
+		return err
+	}
+	listener, err := a.listenPrivate("admin_http", a.opts.AdminHTTP, DefaultAdminHTTP, func(addr string, err error) {
+		a.log.Warn("default admin address is unavailable; using a free port (set admin_http to choose one)", "admin", addr, "error", err)
+	})
+	if err != nil {
+		return err
+	}
+	a.adminAddr = listener.Addr()
+	// Back ends use this listener, so it draws on the descriptors reserved for services.
+	connections := httpconn.New(httpconn.Options{Together: limit.Rule{Value: a.opts.descriptors().Services / 2}, Spare: 8})
+	stop := httpconn.Serve(connections.Listener(listener, secure(store)), &http.Server{
+		Handler:           a.adminAPI,
+		ReadHeaderTimeout: a.headTimeout(),
+		ReadTimeout:       a.headTimeout() + bodyTimeout,
+		WriteTimeout:      answerTimeout,
+		MaxHeaderBytes:    maxHeadBytes,
+		IdleTimeout:       idleTimeout,
+		ErrorLog:          loglimit.Lines(a.log, slog.LevelWarn),
+	}, connections, func(err error) { a.log.Error("the admin listener failed", "error", err) })
+	a.steps.add("close the admin listener", soon(stop))
+	return nil
+}
+
+// adminOnHTTP answers requests for the admin API at the HTTP address.
+func (a *App) adminOnHTTP() http.Handler {
+	if a.opts.AdminHTTP == AdminOnHTTP {
+		return a.adminAPI
+	}
+	absent := *status.ErrBadRequest.Withf("the admin API is not served at this address: see the admin_http setting")
+	absent.Code = http.StatusNotFound
+	return http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) { sse.Refuse(w, absent.Code, 0, &absent) })
+}
+
+// adminURL returns Endpoints.Admin, given Endpoints.HTTP.
+func (a *App) adminURL(public string) string {
+	switch {
+	case a.opts.AdminHTTP == AdminOnHTTP:
+		return public
+	case a.adminAddr == nil:
+		return ""
+	case a.opts.AdminTLS != certificate.Files{}:
+		return "https://" + dialableAddr(a.adminAddr)
+	}
+	return "http://" + dialableAddr(a.adminAddr)
+}
+
+func (o Options) adminWarnings() []error {
+	addr, hasTLS := cmp.Or(o.AdminHTTP, DefaultAdminHTTP), o.AdminTLS != certificate.Files{}
+	public := cmp.Or(o.HTTP, DefaultHTTP)
+	switch {
+	case addr == AdminNone:
+	case addr == AdminOnHTTP && !IsLoopback(public) && !o.TLS.Enabled() && len(o.Gateway.TrustedProxies) == 0:
+		return []error{errors.New("admin_http shares the address " + public + ", which is not a loopback address and has no TLS: " +
+			"administrators' tokens are sent unencrypted. Set a certificate in the tls block")}
+	case addr == AdminOnHTTP && hasTLS:
+		return []error{errors.New("admin_tls has no effect, because admin_http is http: the tls block applies")}
+	case addr != AdminOnHTTP && !IsLoopback(addr) && !hasTLS:
+		return []error{errors.New("admin_http is " + addr + ", which is not a loopback address, and it has no TLS: " +
+			"administrators' tokens are sent unencrypted. Set a certificate in the admin_tls block")}
+	}
+	return nil
+}

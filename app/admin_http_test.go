@@ -1,0 +1,367 @@
+package app_test
+
+import (
+	"bytes"
+	"cmp"
+	"encoding/json"
+	"fmt"
+	"io"
+	"log/slog"
+	"net"
+	"net/http"
+	"net/url"
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+	"sync"
+	"testing"
+	"time"
+
+	"github.com/nats-io/nats.go"
+
+	"github.com/statuswire/statuswire/app"
+	"github.com/statuswire/statuswire/internal/platform/certificate"
+	"github.com/statuswire/statuswire/internal/testutil/certificatetest"
+)
+
+// adminCaller calls the admin API with one token.
+type adminCaller struct {
+	base, token string
+	client      *http.Client
+}
+
+func startAdminAPI(t *testing.T, opts app.Options) (*app.App, adminCaller) {
+	t.Helper()
+	opts.DataDir = cmp.Or(opts.DataDir, t.TempDir())
+	a := newApp(t, opts)
+	start(t, a)
+	token, err := os.ReadFile(filepath.Join(opts.DataDir, "keys", "operator.token"))
+	if err != nil {
+		t.Fatal(err)
+	}
+	client := &http.Client{Transport: &http.Transport{}}
+	t.Cleanup(client.CloseIdleConnections)
+	return a, adminCaller{a.Endpoints().Admin + "/v1/admin", strings.TrimSpace(string(token)), client}
+}
+
+// do sends a request such as "GET /keys". It may be called from any goroutine.
+func (c adminCaller) do(t *testing.T, request, body string) (int, string) {
+	t.Helper()
+	method, path, _ := strings.Cut(request, " ")
+	r, err := http.NewRequest(method, c.base+path, strings.NewReader(body))
+	if err != nil {
+		t.Error(err)
+		return 0, ""
+	}
+	r.Header.Set("Authorization", "Bearer "+c.token)
+	resp, err := c.client.Do(r)
+	if err != nil {
+		t.Error(err)
+		return 0, ""
+	}
+	defer resp.Body.Close()
+	reply, err := io.ReadAll(resp.Body)
+	if err != nil {
+		t.Error(err)
+	}
+	if resp.StatusCode >= 400 && (resp.Header.Get("Content-Type") != "application/json" || !bytes.HasPrefix(reply, fmt.Appendf(nil, `{"error":{"code":%d,`, resp.StatusCode))) {
+		t.Errorf("%s: %s is not a JSON error: %s", request, resp.Status, reply)
+	}
+	return resp.StatusCode, string(reply)
+}
+
+func (c adminCaller) want(t *testing.T, request, body string, code int, part string) string {
+	t.Helper()
+	got, reply := c.do(t, request, body)
+	if got != code || !strings.Contains(reply, part) {
+		t.Errorf("%s: %d %.400s, want %d with %s", request, got, reply, code, part)
+	}
+	return reply
+}
+
+// as creates a key and returns a caller with its token.
+func (c adminCaller) as(t *testing.T, name, role string) adminCaller {
+	t.Helper()
+	var created struct{ Token string }
+	reply := c.want(t, "POST /keys", fmt.Sprintf(`{"name":%q,"role":%q}`, name, role), 201, `"token"`)
+	if err := json.Unmarshal([]byte(reply), &created); err != nil {
+		t.Fatal(err)
+	}
+	c.token = created.Token
+	return c
+}
+
+// pages follows the cursors of a list, and returns one field of each item.
+func (c adminCaller) pages(t *testing.T, path, list, field string) (values []string) {
+	t.Helper()
+	for cursor := ""; len(values) < 1000; {
+		var page map[string]any
+		if err := json.Unmarshal([]byte(c.want(t, "GET "+path+"&cursor="+cursor, "", 200, list)), &page); err != nil {
+			t.Fatal(err)
+		}
+		items, _ := page[list].([]any)
+		if len(items) > 2 || cursor != "" && len(items) == 0 {
+			t.Errorf("%s: a page has %d items", path, len(items))
+		}
+		for _, item := range items {
+			values = append(values, fmt.Sprint(item.(map[string]any)[field]))
+		}
+		if cursor, _ = page["next_cursor"].(string); cursor == "" {
+			break
+		}
+	}
+	return values
+}
+
+func (c adminCaller) wantPages(t *testing.T, path, list, field, want string) {
+	t.Helper()
+	if got := strings.Join(c.pages(t, path, list, field), " "); got != want {
+		t.Errorf("%s: %s, want %s", path, got, want)
+	}
+}
+
+func TestAdminAPI(t *testing.T) {
+	t.Parallel()
+	dir := t.TempDir()
+	a, operator := startAdminAPI(t, app.Options{DataDir: dir})
+	manager := operator.as(t, "backend", "manager")
+
+	t.Run("conversations", func(t *testing.T) {
+		for _, step := range []struct {
+			request, body string
+			code          int
+			part          string
+		}{
+			{"PUT /conversations/c1", `{"owner":"alice","members":["bob"],"categories":["billing"]}`, 201, `"result":"created"`},
+			{"PUT /conversations/c1", "\ufeff" + `{"id":"c1","owner":"alice","members":["bob"],"categories":["billing"]}`, 200, `"result":"unchanged"`},
+			{"GET /conversations/c1/categories", "", 200, `"info","billing"]`},
+			{"PUT /conversations/c1", `{"owner":"carol"}`, 200, `"result":"updated"`},
+			{"GET /conversations/c1/members", "", 200, `{"members":[],"owner":"carol"}`},
+			{"POST /conversations/c1/members", `{"members":["a","b"]}`, 200, `"members":["a","b"]`},
+			{"DELETE /conversations/c1/members/a", "", 200, `"members":["b"]`},
+			{"PUT /conversations/c1/categories/x", "", 200, `"categories":["x"]`},
+			{"POST /conversations/c1/categories", `{"categories":["y"]}`, 200, `"categories":["x","y"]`},
+			{"DELETE /conversations/c1/categories/x", "", 200, `"categories":["y"]`},
+			{"POST /conversations", `{"id":"c1","owner":"alice"}`, 409, "conversation_exists"},
+			{"POST /rpc/conversation.show", `{"id":"c1"}`, 200, `"owner":"carol"`},
+			{"DELETE /conversations/c1", "", 200, `"purged":0`},
+			{"GET /conversations/c1", "", 404, "conversation_not_found"},
+			{"POST /rpc/conversation.show", `{"id":"c1"}`, 404, "conversation_not_found"},
+			{"POST /imports", "id,owner\r\ni1,ida\r\ni2,ida\r\ni3,ida\r\ni.4,ida\r\n", 200, `"created":3,"updated":0,"unchanged":0,"failed":1`},
+		} {
+			manager.want(t, step.request, step.body, step.code, step.part)
+		}
+		manager.wantPages(t, "/conversations?owner=ida&limit=2", "conversations", "id", "i1 i2 i3")
+	})
+
+	t.Run("bad input", func(t *testing.T) {
+		for _, tt := range []struct {
+			request, body string
+			code          int
+			part          string
+		}{
+			{"PUT /conversations/c2", ``, 400, "owner"},
+			{"PUT /conversations/c2", `null`, 400, "not a JSON object"},
+			{"PUT /conversations/c2", `{"owner":"a"} x`, 400, "not valid JSON"},
+			{"PUT /conversations/c2", `{"owner":"a","member":"b"}`, 400, "unknown field"},
+			{"PUT /conversations/c2", `{"owner":"a","ID":"c3"}`, 400, "differs"},
+			{"PUT /conversations/c2", "{\"owner\":\"\xe9\"}", 400, "UTF-8"},
+			{"PUT /conversations/c2", `{"owner":` + strings.Repeat("[", 100_000), 400, "depth"},
+			{"PUT /conversations/c.*", `{"owner":"a"}`, 400, "conversation_invalid"},
+			{"GET /conversations/*/history", "", 400, "conversation_invalid"},
+			{"GET /conversations/none/history", "", 404, "conversation_not_found"},
+			{"DELETE /revocations/tokens/%FF", "", 400, "UTF-8"},
+			{"GET /conversations?limit=0", "", 400, "1 to 1000"},
+			{"GET /conversations?cursor=c1", "", 400, "next_cursor"},
+			{"GET /conversations?after=c1", "", 400, "unknown parameter"},
+			{"GET /audit?kind=%3E", "", 400, "parameter kind"},
+			{"GET /conversations/", "", 404, "no route"},
+			{"PATCH /conversations/c1", "{}", 405, "GET, PUT, DELETE"},
+			{"POST /rpc/conversation.nothing", "", 404, "unknown operation"},
+			{"POST /rpc/conversation.list.other", "", 404, "unknown operation"},
+			{"POST /rpc/backup.begin", "", 404, "unknown operation"},
+			{"POST /restore?replace=true", "not a backup", 400, "backup"},
+			{"DELETE /nodes/n9", "", 400, ""},
+		} {
+			operator.want(t, tt.request, tt.body, tt.code, tt.part)
+		}
+	})
+
+	t.Run("ids with odd characters", func(t *testing.T) {
+		manager.want(t, "PUT /conversations/odd", `{"owner":"alice"}`, 201, "")
+		for _, user := range []string{"auth0|1/2", "/", "..", "a b+c@example.com", "100%", "?#", "Zoë", "*.>", "{user}"} {
+			escaped := strings.ReplaceAll(url.PathEscape(user), ".", "%2E")
+			quoted, _ := json.Marshal(user)
+			manager.want(t, "PUT /conversations/odd/members/"+escaped, "", 200, `"members":[`+string(quoted)+`]`)
+			manager.want(t, "DELETE /conversations/odd/members/"+escaped, "", 200, `"owner":"alice","created"`)
+		}
+	})
+
+	t.Run("concurrent puts", func(t *testing.T) {
+		codes := make([]int, 40)
+		var all sync.WaitGroup
+		for i := range codes {
+			all.Go(func() {
+				var reply string
+				codes[i], reply = manager.do(t, "PUT /conversations/race", fmt.Sprintf(`{"owner":"o%d","members":["m%d"]}`, i, i))
+				if !strings.Contains(reply, fmt.Sprintf(`"owner":"o%d","members":["m%d"]`, i, i)) {
+					t.Errorf("put %d: %s", i, reply)
+				}
+			})
+		}
+		all.Wait()
+		if slices.Sort(codes); codes[0] != 200 || codes[len(codes)-2] != 200 || codes[len(codes)-1] != 201 {
+			t.Errorf("want one 201 and otherwise 200: %v", codes)
+		}
+	})
+
+	t.Run("users and revocations", func(t *testing.T) {
+		for _, user := range []string{"u1", "u2", "u3"} {
+			operator.want(t, "PUT /users/"+user+"/block", `{"reason":"spam"}`, 200, `"by":"operator"`)
+			operator.want(t, "POST /revocations", `{"jti":"t/`+user+`"}`, 200, `"until"`)
+		}
+		operator.wantPages(t, "/users?limit=2", "revocations", "user", "u1 u2 u3")
+		operator.wantPages(t, "/revocations?limit=2", "revocations", "jti", "t/u1 t/u2 t/u3")
+		operator.want(t, "GET /why?user=u1&subject=status.odd.engine", "", 200, `"allowed":false`)
+		operator.want(t, "DELETE /users/u1/block", "", 200, `{"was":true}`)
+		operator.want(t, "DELETE /revocations/tokens/t%2Fu1", "", 200, `{"was":true}`)
+		operator.want(t, "DELETE /revocations/users/u1", "", 200, `{"was":false}`)
+		operator.want(t, "DELETE /users/u1/sessions?reason=bye", "", 200, `"kicked":0`)
+		operator.want(t, "GET /sessions", "", 200, `{"sessions":[]}`)
+		operator.want(t, "GET /nodes", "", 200, `"node":`)
+	})
+
+	t.Run("keys", func(t *testing.T) {
+		viewer, self := operator.as(t, "eyes", "viewer"), operator.as(t, "self", "operator")
+		viewer.wantPages(t, "/keys?limit=2", "keys", "name", "operator service system backend eyes self")
+		viewer.want(t, "GET /whoami", "", 200, `"name":"eyes","role":"viewer"`)
+		viewer.want(t, "POST /rpc/conversation.put", `{"id":"v","owner":"v"}`, 403, "role viewer")
+		manager.want(t, "GET /audit", "", 403, "role manager")
+		self.want(t, "POST /keys/self/rotate", "", 200, `"token":"swk_self_`)
+		self.want(t, "GET /whoami", "", 401, "rotated")
+		operator.want(t, "DELETE /keys/eyes", "", 200, `"name":"eyes"`)
+		viewer.want(t, "GET /nothing", "", 401, "revoked")
+	})
+
+	t.Run("history", func(t *testing.T) {
+		manager.want(t, "PUT /conversations/h", `{"owner":"alice"}`, 201, "")
+		operator.want(t, "GET /conversations/h/history", "", 200, `{"statuses":[],"epoch":"`)
+		key, err := nats.NkeyOptionFromSeed(filepath.Join(dir, "keys", "service.nk"))
+		if err != nil {
+			t.Fatal(err)
+		}
+		nc, err := nats.Connect(a.Endpoints().NATS, key)
+		if err != nil {
+			t.Fatal(err)
+		}
+		defer nc.Close()
+		for _, category := range []string{"engine", "tool", "engine", "engine", "tool", "info"} {
+			if _, err := nc.Request("status.h."+category, []byte(`{"text":"hi"}`), 20*time.Second); err != nil {
+				t.Fatal(err)
+			}
+		}
+		operator.wantPages(t, "/conversations/h/history?limit=2", "statuses", "seq", "1 2 3 4 5 6")
+		operator.wantPages(t, "/conversations/h/history?limit=2&categories=engine", "statuses", "seq", "1 3 4")
+		operator.wantPages(t, "/conversations/h/history?limit=2&last=3", "statuses", "category", "engine tool info")
+		operator.wantPages(t, "/conversations/h/history?since=2200-01-01T00:00:00+01:00", "statuses", "seq", "")
+	})
+
+	t.Run("audit", func(t *testing.T) {
+		await := func(path, field, want string) {
+			t.Helper()
+			for end := time.Now().Add(20 * time.Second); ; time.Sleep(20 * time.Millisecond) {
+				got := strings.Join(operator.pages(t, path, "records", field), " ")
+				if got == want {
+					return
+				}
+				if time.Now().After(end) {
+					t.Fatalf("%s: %s, want %s", path, got, want)
+				}
+			}
+		}
+		manager.want(t, "PUT /conversations/audited", `{"owner":"alice"}`, 201, "")
+		since := time.Now().UTC().Format(time.RFC3339Nano)
+		manager.want(t, "POST /conversations/audited/categories", `{"categories":["a","b"]}`, 200, "")
+		operator.want(t, "PUT /conversations/audited/categories/c", "", 200, "")
+		await("/audit?limit=2&kind=category_added&since="+since, "actor", "backend backend operator")
+		await("/audit?limit=2&stream=security&kind=slow", "kind", "")
+		await("/audit?since=9999-01-01T00:00:00Z", "kind", "")
+		operator.want(t, "GET /audit?limit=1&since=0001-02-01T00:00:00Z", "", 200, `"seq":1,`)
+	})
+
+	t.Run("backup and restore", func(t *testing.T) {
+		manager.want(t, "PUT /conversations/kept", `{"owner":"alice"}`, 201, "")
+		file := operator.want(t, "GET /backup", "", 200, "")
+		manager.want(t, "DELETE /conversations/kept", "", 200, "")
+		if code, reply := operator.do(t, "POST /restore", file); code/100 != 4 {
+			t.Errorf("a restore over existing data without replace: %d %s", code, reply)
+		}
+		operator.want(t, "POST /restore?replace=true", file, 200, `{"restored":true}`)
+		manager.want(t, "GET /conversations/kept", "", 200, `"owner":"alice"`)
+	})
+
+	t.Run("not on the public listener", func(t *testing.T) {
+		public := operator
+		public.base = a.Endpoints().HTTP + "/v1/admin"
+		public.want(t, "GET /whoami", "", 404, "admin_http")
+	})
+}
+
+func TestAdminListener(t *testing.T) {
+	t.Parallel()
+	t.Run("http", func(t *testing.T) {
+		a, operator := startAdminAPI(t, app.Options{AdminHTTP: app.AdminOnHTTP})
+		if e := a.Endpoints(); e.Admin != e.HTTP {
+			t.Errorf("endpoints: %+v", e)
+		}
+		operator.want(t, "GET /whoami", "", 200, `"name":"operator"`)
+	})
+	t.Run("none", func(t *testing.T) {
+		if a, _ := startAdminAPI(t, app.Options{AdminHTTP: app.AdminNone}); a.Endpoints().Admin != "" {
+			t.Errorf("endpoints: %+v", a.Endpoints())
+		}
+	})
+	t.Run("TLS, with the default port taken", func(t *testing.T) {
+		if taken, err := net.Listen("tcp", app.DefaultAdminHTTP); err == nil { // else it is taken already
+			defer taken.Close()
+		}
+		free, err := net.Listen("tcp", "127.0.0.1:0")
+		if err != nil {
+			t.Fatal(err)
+		}
+		free.Close()
+		dir := t.TempDir()
+		authority := certificatetest.New(t, dir)
+		cert, key := authority.Write(t, dir, "127.0.0.1")
+		_, operator := startAdminAPI(t, app.Options{HTTP: free.Addr().String(), Metrics: app.MetricsNone, AdminTLS: certificate.Files{Cert: cert, Key: key}})
+		if !strings.HasPrefix(operator.base, "https://") || strings.Contains(operator.base, app.DefaultAdminHTTP+"/") {
+			t.Fatalf("the API is at %s", operator.base)
+		}
+		operator.client.Transport.(*http.Transport).TLSClientConfig = authority.Client()
+		operator.want(t, "GET /whoami", "", 200, `"name":"operator"`)
+	})
+}
+
+func TestAPublicAdminAPIWithoutTLSIsWarnedOf(t *testing.T) {
+	t.Parallel()
+	files := certificate.Files{Cert: "cert.pem", Key: "key.pem"}
+	for i, tt := range []struct {
+		opts app.Options
+		warn bool
+	}{
+		{app.Options{}, false},
+		{app.Options{AdminHTTP: "0.0.0.0:8081"}, true},
+		{app.Options{AdminHTTP: "0.0.0.0:8081", TLS: app.TLS{Files: files}}, true},
+		{app.Options{AdminHTTP: "0.0.0.0:8081", AdminTLS: files}, false},
+		{app.Options{AdminHTTP: app.AdminOnHTTP}, false},
+		{app.Options{AdminHTTP: app.AdminOnHTTP, HTTP: ":8080"}, true},
+		{app.Options{AdminHTTP: app.AdminNone, HTTP: ":8080"}, false},
+	} {
+		var log bytes.Buffer
+		tt.opts.Report(slog.New(slog.NewTextHandler(&log, nil)))
+		if strings.Contains(log.String(), "admin_http") != tt.warn {
+			t.Errorf("case %d: want a warning: %v; got %s", i, tt.warn, &log)
+		}
+	}
+}

@@ -1,0 +1,127 @@
+package adminhttp
+
+import (
+	"bytes"
+	"context"
+	"errors"
+	"io"
+	"net/http"
+
+	"github.com/statuswire/statuswire/internal/ops/backup"
+	"github.com/statuswire/statuswire/internal/ops/importfile"
+	"github.com/statuswire/statuswire/status"
+)
+
+// Limits of one import.
+const (
+	maxImportBytes   = 16 << 20
+	maxImportRecords = 100_000
+)
+
+// importFile reads the whole file first, so that an oversized or cut-off one imports nothing.
+func importFile(c *call) error {
+	file, err := c.body(maxImportBytes)
+	if err != nil {
+		return err
+	}
+	records := 0
+	tooMany := httpError(http.StatusRequestEntityTooLarge, "the file has more than %d conversations: split it", maxImportRecords)
+	_, err = importfile.Read(bytes.NewReader(file), int(c.api.deps.Conn.MaxPayload()), func(importfile.Record) error {
+		if records++; records > maxImportRecords {
+			return tooMany
+		}
+		return nil
+	})
+	if records > maxImportRecords {
+		return tooMany
+	}
+	if err != nil {
+		return status.ErrBadRequest.Withf("%v", err)
+	}
+	summary, err := c.api.deps.Import(c.r.Context(), c.key(), bytes.NewReader(file))
+	if err != nil {
+		return err
+	}
+	return c.reply(http.StatusOK, summary)
+}
+
+func noProgress(string, int64) {}
+
+func takeBackup(c *call) error {
+	ctx, cancel := c.api.deps.Auth.WhileValid(c.r.Context(), c.identity)
+	defer cancel()
+	out := &download{call: c}
+	err := backup.NewClient(c.api.deps.Conn, c.key()).Take(ctx, out, noProgress)
+	if err != nil && out.started {
+		c.api.opts.Logger.Warn("admin API: backup was cut off", "key", c.key(), "error", err)
+		panic(http.ErrAbortHandler) // the status is sent: only a broken connection tells the client
+	}
+	if err != nil && ctx.Err() != nil {
+		return context.Cause(ctx)
+	}
+	return err
+}
+
+// download writes a response that may take any time while the client keeps reading.
+type download struct {
+	call    *call
+	started bool
+}
+
+func (d *download) Write(p []byte) (int, error) {
+	if !d.started {
+		d.started = true
+		d.call.w.Header().Set("Content-Type", "application/octet-stream")
+	}
+	d.call.extendWrite()
+	return d.call.w.Write(p)
+}
+
+func restore(c *call) error {
+	replace, set := c.query["replace"]
+	switch {
+	case set && replace != "true" && replace != "false":
+		return status.ErrBadRequest.Withf("parameter replace is %s: use true or false", status.Quote(replace))
+	case c.r.ContentLength < 0:
+		return httpError(http.StatusLengthRequired, "a restore needs the header Content-Length: send a file, as curl -T does")
+	case c.r.ContentLength == 0:
+		return status.ErrBadRequest.Withf("the body is empty: send a backup file")
+	}
+	if err := c.checkEncoding(); err != nil {
+		return err
+	}
+	client := backup.NewClient(c.api.deps.Conn, c.key())
+	if err := client.Restore(c.r.Context(), &upload{call: c}, c.r.ContentLength, replace == "true", noProgress); err != nil {
+		return err
+	}
+	return c.reply(http.StatusOK, fields{"restored": true})
+}
+
+// uploadStepBytes is how much of a backup must arrive within each Options.ClientTimeout.
+const uploadStepBytes = 128 << 10
+
+// upload reads a body that may take any time while the client keeps sending.
+type upload struct {
+	call *call
+	due  int // bytes that must arrive before the deadline is extended
+}
+
+func (u *upload) Read(p []byte) (int, error) {
+	c := u.call
+	if c.bodyRead {
+		return 0, io.EOF
+	}
+	if u.due <= 0 {
+		u.due = uploadStepBytes
+		c.extendRead()
+	}
+	n, err := c.r.Body.Read(p)
+	u.due -= n
+	if c.bodyRead = errors.Is(err, io.EOF); err != nil && !c.bodyRead {
+		return 0, c.readError(err)
+	}
+	if revoked := c.stillValid(); revoked != nil {
+		return 0, revoked
+	}
+	return n, err
+}

@@ -1,0 +1,220 @@
+package adminhttp
+
+import (
+	"bytes"
+	"context"
+	"encoding/json"
+	"errors"
+	"net/http"
+	"regexp"
+	"strings"
+	"time"
+
+	"github.com/nats-io/nats.go"
+
+	"github.com/statuswire/statuswire/internal/auth/directory"
+	"github.com/statuswire/statuswire/internal/ops/adminrpc"
+	"github.com/statuswire/statuswire/internal/platform/textenc"
+	"github.com/statuswire/statuswire/status"
+)
+
+// serviceTimeout bounds the wait for the admin service or a stream.
+const serviceTimeout = 30 * time.Second
+
+// fields are those of a request to the admin service.
+type fields map[string]any
+
+// send makes one request to the admin service under the key's name, and decodes the reply.
+func (c *call) send(operation string, request []byte, reply any) error {
+	ctx, cancel := context.WithTimeout(c.r.Context(), serviceTimeout)
+	defer cancel()
+	select {
+	case c.api.pending <- struct{}{}:
+		defer func() { <-c.api.pending }()
+	case <-ctx.Done():
+		return status.ErrUnavailable.Withf("too many admin requests are in progress: try again")
+	}
+	err := adminrpc.Caller{Conn: c.api.deps.Conn, Name: c.key()}.Send(ctx, operation, request, reply)
+	if errors.Is(err, nats.ErrMaxPayload) {
+		return tooLarge(c.api.deps.Conn.MaxPayload())
+	}
+	return err
+}
+
+func (c *call) ask(operation string, request fields, reply any) error {
+	data, err := json.Marshal(request)
+	if err != nil {
+		return err
+	}
+	return c.send(operation, data, reply)
+}
+
+// relay calls the route's operation and passes on its reply.
+func (c *call) relay(code int, request fields) error {
+	var reply json.RawMessage
+	if err := c.ask(c.operation, request, &reply); err != nil {
+		return err
+	}
+	c.write(code, reply)
+	return nil
+}
+
+// urlFields returns the values of the path and the query.
+func (c *call) urlFields() fields {
+	f := fields{}
+	for _, values := range []map[string]string{c.query, c.path} {
+		for name, value := range values {
+			f[name] = value
+		}
+	}
+	return f
+}
+
+// bodyFields returns the fields of the body and the path. The body may repeat a value of the
+// path, but not contradict it.
+func (c *call) bodyFields() (fields, error) {
+	data, err := c.body(c.api.deps.Conn.MaxPayload())
+	if err != nil {
+		return nil, err
+	}
+	return mergeBody(data, c.path)
+}
+
+func mergeBody(data []byte, path map[string]string) (fields, error) {
+	var object map[string]json.RawMessage
+	if data = bytes.TrimSpace(bytes.TrimPrefix(data, []byte(textenc.BOM))); len(data) > 0 {
+		if fault := textenc.Check(data); fault != nil {
+			return nil, status.ErrBadRequest.Withf("invalid request: %v: write it as UTF-8", fault)
+		}
+		if data[0] != '{' {
+			return nil, status.ErrBadRequest.Withf("invalid request: the body is not a JSON object")
+		}
+		if err := json.Unmarshal(data, &object); err != nil {
+			return nil, status.ErrBadRequest.Withf("invalid request: the body is not valid JSON: %v", err)
+		}
+	}
+	f := fields{}
+	for name, raw := range object {
+		f[name] = raw
+	}
+	for name, value := range path {
+		for written, raw := range object {
+			if !strings.EqualFold(written, name) { // as encoding/json matches field names
+				continue
+			}
+			if same := ""; json.Unmarshal(raw, &same) != nil || same != value {
+				return nil, status.ErrBadRequest.Withf("field %q differs from %s in the path: omit it", name, status.Quote(value))
+			}
+			delete(f, written)
+		}
+		f[name] = value
+	}
+	return f, nil
+}
+
+// forward handles a route whose whole request is in the URL.
+func forward(c *call) error { return c.relay(http.StatusOK, c.urlFields()) }
+
+// withBody handles a route that takes a JSON object.
+func withBody(code int) func(*call) error {
+	return func(c *call) error {
+		f, err := c.bodyFields()
+		if err != nil {
+			return err
+		}
+		return c.relay(code, f)
+	}
+}
+
+func whoami(c *call) error {
+	return c.reply(http.StatusOK, fields{"name": c.key(), "role": c.identity.Key.Role, "max_payload": c.api.deps.Conn.MaxPayload()})
+}
+
+func putConversation(c *call) error {
+	f, err := c.bodyFields()
+	if err != nil {
+		return err
+	}
+	var reply struct {
+		Conversation json.RawMessage `json:"conversation"`
+		Result       string          `json:"result"`
+	}
+	if err := c.ask(c.operation, f, &reply); err != nil {
+		return err
+	}
+	if reply.Result == "created" {
+		return c.reply(http.StatusCreated, reply)
+	}
+	return c.reply(http.StatusOK, reply)
+}
+
+func changeMember(c *call) error {
+	return c.relay(http.StatusOK, fields{"id": c.path["id"], "member": c.path["user"]})
+}
+
+// conversation returns the one that the path names.
+func (c *call) conversation() (directory.Conversation, error) {
+	var reply struct{ Conversation directory.Conversation }
+	err := c.ask("conversation.show", fields{"id": c.path["id"]}, &reply)
+	return reply.Conversation, err
+}
+
+func listMembers(c *call) error {
+	conversation, err := c.conversation()
+	if err != nil {
+		return err
+	}
+	if conversation.Owner == "" {
+		return status.ErrBadRequest.Withf("members are managed in an external directory: list them there")
+	}
+	return c.reply(http.StatusOK, fields{"owner": conversation.Owner, "members": append([]status.UserID{}, conversation.Members...)})
+}
+
+func listCategories(c *call) error {
+	conversation, err := c.conversation()
+	if err != nil {
+		return err
+	}
+	return c.reply(http.StatusOK, fields{"categories": append(status.DefaultCategories(), conversation.Categories...)})
+}
+
+// createKey creates a bearer key unless the body has a public nkey.
+func createKey(c *call) error {
+	f, err := c.bodyFields()
+	if err != nil {
+		return err
+	}
+	if f["public"] == nil && f["bearer"] == nil {
+		f["bearer"] = true
+	}
+	return c.relay(http.StatusCreated, f)
+}
+
+// operationPattern matches the form of the admin service's operations. It excludes wildcards
+// and further tokens, and the backup service, whose requests need headers.
+var operationPattern = regexp.MustCompile(`^(why|(conversation|category|session|node|key|user|token)\.[a-z]{1,32})$`)
+
+// rpc passes a request and its reply on unchanged.
+func rpc(c *call) error {
+	c.operation = c.path["operation"]
+	unknown := httpError(http.StatusNotFound, "unknown operation %s", status.Quote(c.operation))
+	if !operationPattern.MatchString(c.operation) {
+		return unknown
+	}
+	if err := c.permit(c.operation); err != nil {
+		return err
+	}
+	request, err := c.body(c.api.deps.Conn.MaxPayload())
+	if err != nil {
+		return err
+	}
+	var reply json.RawMessage
+	switch err := c.send(c.operation, request, &reply); {
+	case errors.Is(err, adminrpc.ErrNoService):
+		return unknown
+	case err != nil:
+		return err
+	}
+	c.write(http.StatusOK, reply)
+	return nil
+}

@@ -1,0 +1,88 @@
+package adminhttp
+
+import (
+	"net/http"
+	"strings"
+)
+
+// directGet begins the subject on which a stream answers reads.
+const directGet = "$JS.API.DIRECT.GET."
+
+// Route is one method and path of the API.
+type Route struct {
+	Method string
+	Path   string // complete, with {wildcards}
+	// Operation is what the key must be allowed: an operation of the admin service, or a
+	// subject of the JetStream API. It is empty if that depends on the request, or if every
+	// administrative role is allowed.
+	Operation string
+}
+
+// Routes lists every route.
+func Routes() []Route {
+	var list []Route
+	for _, rt := range routes() {
+		list = append(list, rt.Route)
+	}
+	return list
+}
+
+type route struct {
+	Route
+	query  []string // the parameters that it accepts
+	handle func(*call) error
+}
+
+// routes is the route table. Wildcards and query parameters have the names of the fields that
+// they set in the request to the admin service, except where a handler renames them.
+func routes() []route {
+	const get, put, post, del = http.MethodGet, http.MethodPut, http.MethodPost, http.MethodDelete
+	on := func(method, path, operation string, handle func(*call) error) route {
+		path, query, _ := strings.Cut(path, "?")
+		return route{Route{method, Prefix + path, operation}, strings.Fields(query), handle}
+	}
+	return []route{
+		on(get, "/whoami", "", whoami),
+
+		on(get, "/conversations?owner limit cursor", "conversation.list", paged("conversations", afterField("id"))),
+		on(post, "/conversations", "conversation.create", withBody(http.StatusCreated)),
+		on(get, "/conversations/{id}", "conversation.show", forward),
+		on(put, "/conversations/{id}", "conversation.put", putConversation),
+		on(del, "/conversations/{id}", "conversation.delete", forward),
+		on(get, "/conversations/{id}/history?categories since last limit cursor", directGet+"STATUS", readHistory),
+		on(get, "/conversations/{id}/members", "conversation.show", listMembers),
+		on(post, "/conversations/{id}/members", "conversation.add", withBody(http.StatusOK)),
+		on(put, "/conversations/{id}/members/{user}", "conversation.add", changeMember),
+		on(del, "/conversations/{id}/members/{user}", "conversation.remove", changeMember),
+		on(get, "/conversations/{id}/categories", "conversation.show", listCategories),
+		on(post, "/conversations/{id}/categories", "category.add", withBody(http.StatusOK)),
+		on(put, "/conversations/{id}/categories/{category}", "category.add", forward),
+		on(del, "/conversations/{id}/categories/{category}", "category.retire", forward),
+		on(post, "/imports", "conversation.import", importFile),
+
+		on(get, "/sessions?user limit cursor", "session.list", paged("sessions", afterSessions)),
+		on(get, "/users?limit cursor", "user.list", paged("revocations", afterEntry)),
+		on(del, "/users/{user}/sessions?reason", "session.kick", forward),
+		on(put, "/users/{user}/block", "user.block", withBody(http.StatusOK)),
+		on(del, "/users/{user}/block", "user.unblock", forward),
+
+		on(get, "/revocations?limit cursor", "token.list", paged("revocations", afterEntry)),
+		on(post, "/revocations", "token.revoke", withBody(http.StatusOK)),
+		on(del, "/revocations/users/{user}", "token.restore", forward),
+		on(del, "/revocations/tokens/{jti}", "token.restore", forward),
+
+		on(get, "/keys?limit cursor", "key.list", paged("keys", afterField("name"))),
+		on(post, "/keys", "key.create", createKey),
+		on(del, "/keys/{name}", "key.end", forward),
+		on(post, "/keys/{name}/rotate", "key.rotate", forward),
+
+		on(get, "/nodes", "node.list", forward),
+		on(del, "/nodes/{name}", "node.remove", forward),
+		on(get, "/why?user subject queue action", "why", forward),
+		on(post, "/why", "why", withBody(http.StatusOK)),
+		on(get, "/audit?stream kind since limit cursor", "", readAudit),
+		on(get, "/backup", "backup.begin", takeBackup),
+		on(post, "/restore?replace", "backup.begin", restore),
+		on(post, "/rpc/{operation}", "", rpc),
+	}
+}

@@ -1,0 +1,8 @@
+package adminrpc
+
+import "context"
+
+// Send is Call for a request that is already encoded.
+func (c Caller) Send(ctx context.Context, subject string, request []byte, answer any) error {
+	return c.send(ctx, subject, request, answer)
+}
