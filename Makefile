@@ -197,7 +197,7 @@ bench-compression: build ## compare CPU per delivery of 2 kB statuses with and w
 	go run ./bench/cmd/deliver -statuswire $(BIN) -row fanout -bytes 2000 -servers statuswire,compressed -rounds 4 -duration 5s
 
 .PHONY: bench-feed
-bench-feed: build ## measure memory per user of the latest feed (under 1 minute)
+bench-feed: build ## measure memory per user of the latest feed (about 1 minute)
 	go run ./bench/cmd/feed -statuswire $(BIN)
 
 .PHONY: bench-publish

@@ -4,6 +4,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"time"
 )
 
 // FeedOptions are the settings of RunFeed.
@@ -12,6 +13,9 @@ type FeedOptions struct {
 	Statuswire string
 	// Users is the number of feeds. Each user owns Conversations conversations.
 	Users, Conversations int
+	// Settle is the pause before a memory reading. The server returns garbage to the
+	// system only after 5 to 10 quiet seconds.
+	Settle time.Duration
 	// Log receives the server's log. Nil discards it.
 	Log io.Writer
 }
@@ -32,13 +36,14 @@ func (o FeedOptions) Validate() error {
 // FeedReport is the result of RunFeed.
 type FeedReport struct {
 	Options FeedOptions
-	// Before and Held are the server's resident memory in bytes, without and with the feeds.
-	Before, Held int
+	// Resident memory of the server in bytes: without feeds, right after the last one has
+	// opened, and after FeedOptions.Settle.
+	Before, Opened, Held int
 }
 
 // Print writes the report as a Markdown table.
 func (r FeedReport) Print(w io.Writer) error {
-	_, err := fmt.Fprintf(w, "| feeds | conversations each | KiB per user | MiB before | MiB held |\n|---|---|---|---|---|\n| %d | %d | %d | %d | %d |\n",
-		r.Options.Users, r.Options.Conversations, (r.Held-r.Before)/r.Options.Users/1024, r.Before>>20, r.Held>>20)
+	_, err := fmt.Fprintf(w, "| feeds | conversations each | KiB per user | MiB before | MiB after opening | MiB held |\n|---|---|---|---|---|---|\n| %d | %d | %d | %d | %d | %d |\n",
+		r.Options.Users, r.Options.Conversations, (r.Held-r.Before)/r.Options.Users/1024, r.Before>>20, r.Opened>>20, r.Held>>20)
 	return err
 }

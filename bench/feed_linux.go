@@ -46,7 +46,7 @@ func RunFeed(ctx context.Context, opts FeedOptions) (report FeedReport, err erro
 		return report, err
 	}
 	settled := func() (int, error) {
-		if err := sleep(ctx, settle); err != nil {
+		if err := sleep(ctx, opts.Settle); err != nil {
 			return 0, err
 		}
 		return s.process().rss()
@@ -60,6 +60,9 @@ func RunFeed(ctx context.Context, opts FeedOptions) (report FeedReport, err erro
 			return report, fmt.Errorf("feed of %s: %w", user, err)
 		}
 		defer feed.Close()
+	}
+	if report.Opened, err = s.process().rss(); err != nil {
+		return report, err
 	}
 	report.Held, err = settled()
 	return report, err

@@ -6,6 +6,7 @@ import (
 	"context"
 	"flag"
 	"os"
+	"time"
 
 	"github.com/statuswire/statuswire/bench"
 )
@@ -18,6 +19,7 @@ func run(ctx context.Context, args []string) error {
 	flags.StringVar(&opts.Statuswire, "statuswire", "bin/statuswire", "path of the Statuswire binary")
 	flags.IntVar(&opts.Users, "users", 200, "number of users, each with one feed")
 	flags.IntVar(&opts.Conversations, "conversations", 200, "conversations per user")
+	flags.DurationVar(&opts.Settle, "settle", 16*time.Second, "pause before each memory reading")
 	verbose := flags.Bool("v", false, "print the server log")
 	if err := flags.Parse(args); err != nil {
 		return err
