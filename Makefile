@@ -38,6 +38,8 @@ RACE      := -race $(patsubst %,-gcflags=%=-race=false,crypto/internal/fips140/e
 # test-go uses the race detector only on the path of a status, because it triples the time.
 # test-race uses it everywhere.
 RACED     := ./gateway ./broadcaster ./internal/transport/... ./internal/delivery/... ./internal/auth/access
+# End-to-end tests that need the machine to themselves. test-stress runs them.
+STRESS    := ^Test(AccessChangesUnderLoad|RowsChangeUnderLoad|GoodBrowsersGoOnBeside|TwoThousandBrowsers|ChaosWithLittleRetention|ClusterChaos)
 FUZZTIME  ?= 30s
 LOAD_RUNS ?= 10
 CHAOS_TIME ?= 5m
@@ -153,7 +155,11 @@ test-client: $(STAMP)/client ## run the npm client's unit tests and check its si
 
 .PHONY: test-e2e
 test-e2e: build node-deps chromium postgresql python elixir $(TOOLS)/nats ## test the built binary with real clients, Chromium and the nats CLI
-	STATUSWIRE_BIN=$(CURDIR)/$(BIN) NATS_CLI=$(TOOLS)/nats go test -tags $(E2E_TAG) -vet=off -count=1 -timeout 25m -run '^Test' -parallel $(E2E_PARALLEL) ./test/...
+	STATUSWIRE_BIN=$(CURDIR)/$(BIN) NATS_CLI=$(TOOLS)/nats go test -tags $(E2E_TAG) -vet=off -count=1 -timeout 25m -run '^Test' -skip '$(STRESS)' -parallel $(E2E_PARALLEL) ./test/...
+
+.PHONY: test-stress
+test-stress: build node-deps postgresql ## run the end-to-end tests under load, floods and short chaos (about 4 minutes)
+	STATUSWIRE_BIN=$(CURDIR)/$(BIN) go test -tags $(E2E_TAG) -vet=off -count=1 -timeout 15m -run '$(STRESS)' ./test
 
 .PHONY: test-compat
 test-compat: build node-deps $(TOOLS)/nats ## test against each release: data, configuration, clients, Go API; needs the git history
