@@ -1,7 +1,8 @@
 # One node:    docker compose up --detach --wait
 # Three nodes: docker compose --profile cluster up --detach --wait
 #
-# Only the public listener is published. Containers on this network reach NATS on port 4222.
+# Only the public listener is published. Containers on this network reach the admin API on
+# port 8081 and NATS on port 4222.
 name: statuswire
 
 x-node: &node
@@ -11,6 +12,7 @@ x-node: &node
     init: { condition: service_completed_successfully }
   environment:
     STATUSWIRE_KEYS: /run/statuswire/keys
+    STATUSWIRE_ADMIN_HTTP: 0.0.0.0:8081
     STATUSWIRE_NATS_LISTEN: 0.0.0.0:4222
   configs:
     - &settings { source: settings, target: /etc/statuswire/statuswire.conf }

@@ -47,7 +47,7 @@ tls:
 # The termination grace period is derived from these.
 shutdown: { drainSeconds: 10, closeSpreadSeconds: 2 }
 
-# The Service for clients. NATS and metrics have a separate, internal one.
+# The Service for clients. The admin API, NATS and metrics have a separate, internal one.
 service:
   type: ClusterIP
   port: 8080
@@ -64,6 +64,7 @@ ingress:
 # Each list holds NetworkPolicy peers. An empty list admits nobody.
 networkPolicy:
   enabled: true
+  adminFrom: [{ podSelector: {} }]
   natsFrom: [{ podSelector: {} }]
   metricsFrom: [{ namespaceSelector: {} }]
 

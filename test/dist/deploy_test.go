@@ -36,7 +36,7 @@ func TestChartRejectsWrongValues(t *testing.T) {
 	t.Parallel()
 	for value, reason := range map[string]string{
 		"data.replicas=2": "replicas", "data.replica=3": "replica", "ingres.enabled=true": "ingres",
-		"edge.replicas=1": "need a cluster", "config=http: x": "must not set http",
+		"edge.replicas=1": "need a cluster", "config=http: x": "must not set http", "config=admin_http: x": "must not set admin_http",
 	} {
 		rejected(t, reason, "helm", "template", "a", chart, "--set", value)
 	}

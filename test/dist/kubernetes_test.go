@@ -4,6 +4,7 @@ package dist
 
 import (
 	"crypto/rand"
+	"encoding/json"
 	"fmt"
 	"net"
 	"os"
@@ -59,7 +60,7 @@ func TestRenderedClusterForms(t *testing.T) {
 	routes := []string{addresstest.Free(t), addresstest.Free(t), addresstest.Free(t), addresstest.Free(t)}
 	var data []string
 	for i, role := range []string{"data", "data", "data", "edge"} {
-		pairs := []string{"0.0.0.0:6222", routes[i], "0.0.0.0:8080", addresstest.Free(t), "0.0.0.0:4222", addresstest.Free(t), "0.0.0.0:9464", addresstest.Free(t)}
+		pairs := []string{"0.0.0.0:6222", routes[i], "0.0.0.0:8080", addresstest.Free(t), "0.0.0.0:8081", addresstest.Free(t), "0.0.0.0:4222", addresstest.Free(t), "0.0.0.0:9464", addresstest.Free(t)}
 		for n := range 3 {
 			pairs = append(pairs, fmt.Sprintf("statuswire-%d.statuswire-headless.test.svc:6222", n), routes[n])
 		}
@@ -75,4 +76,12 @@ func TestRenderedClusterForms(t *testing.T) {
 		eventually(t, binary(), "health", "--data", dir)
 	}
 	eventually(t, "sh", "-c", `test "$("$0" node list --json --data "$1" | wc -l)" = 4`, binary(), data[3])
+
+	// As in the how-to: a token from one node works on another, here the edge node.
+	var edge struct{ HTTP, Admin string }
+	must(t, json.Unmarshal([]byte(read(t, data[3]+"/endpoints.json")), &edge))
+	run(t, binary(), "conversation", "create", "demo", "--owner", "alice", "--server", edge.Admin, "--token-file", data[0]+"/keys/operator.token")
+	var key struct{ Token string }
+	must(t, json.Unmarshal([]byte(run(t, binary(), "key", "create", "ci", "--role", "service", "--bearer", "--json", "--data", data[0])), &key))
+	run(t, "curl", "--fail-with-body", "-H", "Authorization: Bearer "+key.Token, "-d", `{"category":"engine","text":"hello"}`, edge.HTTP+"/v1/conversations/demo/statuses")
 }

@@ -1,7 +1,7 @@
 {{/* The configuration files, as the data of a ConfigMap. */}}
 {{- define "statuswire.config" -}}
 {{- $name := include "statuswire.name" . -}}
-{{- with regexFind "(?mi)^(http|metrics|tls|shutdown)\\b" .Values.config -}}
+{{- with regexFind "(?mi)^(http|admin_http|metrics|tls|shutdown)\\b" .Values.config -}}
 {{ fail (printf "config must not set %s: the chart sets it (see values.yaml)" .) }}
 {{- end -}}
 {{- with regexFind "(?mi)^(server_name|listen|cluster)\\b" .Values.natsConfig -}}
@@ -9,6 +9,7 @@
 {{- end -}}
 statuswire.conf: |
   http: "0.0.0.0:8080"
+  admin_http: "0.0.0.0:8081"
   metrics: "0.0.0.0:9464"
   trusted_proxies: {{ toJson .Values.trustedProxies }}
   shutdown { drain: "{{ .Values.shutdown.drainSeconds }}s", close_spread: "{{ .Values.shutdown.closeSpreadSeconds }}s" }

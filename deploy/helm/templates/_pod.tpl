@@ -66,6 +66,7 @@ template:
           {{- with $v.env }}{{ toYaml . | nindent 10 }}{{ end }}
         ports:
           - { name: http, containerPort: 8080 }
+          - { name: admin, containerPort: 8081 }
           - { name: nats, containerPort: 4222 }
           - { name: cluster, containerPort: 6222 }
           - { name: metrics, containerPort: 9464 }

@@ -16,7 +16,7 @@ spec:
             matchLabels:
               {{- include "statuswire.selector" . | nindent 14 }}
     {{- /* A rule with an empty from would admit everybody. */}}
-    {{- range $value, $port := dict "natsFrom" 4222 "metricsFrom" 9464 }}
+    {{- range $value, $port := dict "adminFrom" 8081 "natsFrom" 4222 "metricsFrom" 9464 }}
     {{- with get $.Values.networkPolicy $value }}
     - ports: [{ port: {{ $port }} }]
       from: {{ toJson . }}

@@ -23,6 +23,7 @@ spec:
   selector:
     {{- include "statuswire.selector" . | nindent 4 }}
   ports:
+    - { name: admin, port: 8081, targetPort: admin }
     - { name: nats, port: 4222, targetPort: nats }
     - { name: metrics, port: 9464, targetPort: metrics }
 ---
