@@ -13,6 +13,7 @@ import (
 	"github.com/statuswire/statuswire/internal/ops/adminhttp"
 	"github.com/statuswire/statuswire/internal/platform/certificate"
 	"github.com/statuswire/statuswire/internal/platform/limit"
+	"github.com/statuswire/statuswire/internal/protocol/openapi"
 	"github.com/statuswire/statuswire/internal/store/natsconf"
 	"github.com/statuswire/statuswire/internal/transport/httpconn"
 	"github.com/statuswire/statuswire/internal/transport/sse"
@@ -65,7 +66,7 @@ func (a *App) startAdminHTTP(ctx context.Context) error {
 	// Back ends use this listener, so it draws on the descriptors reserved for services.
 	connections := httpconn.New(httpconn.Options{Together: limit.Rule{Value: a.opts.descriptors().Services / 2}, Spare: 8})
 	stop := httpconn.Serve(connections.Listener(listener, secure(store)), &http.Server{
-		Handler:           a.adminAPI,
+		Handler:           http.HandlerFunc(a.serveAdmin),
 		ReadHeaderTimeout: a.headTimeout(),
 		ReadTimeout:       a.headTimeout() + bodyTimeout,
 		WriteTimeout:      answerTimeout,
@@ -75,6 +76,16 @@ func (a *App) startAdminHTTP(ctx context.Context) error {
 	}, connections, func(err error) { a.log.Error("the admin listener failed", "error", err) })
 	a.steps.add("close the admin listener", soon(stop))
 	return nil
+}
+
+// serveAdmin serves the admin listener. It uses no http.ServeMux, which would redirect paths
+// that contain ids such as "a//b".
+func (a *App) serveAdmin(w http.ResponseWriter, r *http.Request) {
+	if r.URL.Path == "/v1/openapi.json" && (r.Method == http.MethodGet || r.Method == http.MethodHead) {
+		openapi.Serve(w, r)
+		return
+	}
+	a.adminAPI.ServeHTTP(w, r)
 }
 
 // adminOnHTTP answers requests for the admin API at the HTTP address.

@@ -12,6 +12,7 @@ import (
 	"github.com/statuswire/statuswire/gateway"
 	"github.com/statuswire/statuswire/internal/observability/loglimit"
 	"github.com/statuswire/statuswire/internal/ops/demo"
+	"github.com/statuswire/statuswire/internal/protocol/openapi"
 	"github.com/statuswire/statuswire/internal/transport/httpconn"
 	"github.com/statuswire/statuswire/internal/transport/publishapi"
 	"github.com/statuswire/statuswire/web"
@@ -80,6 +81,7 @@ func (a *App) routes(publish http.Handler) http.Handler {
 	mux.HandleFunc("GET /healthz", a.healthz)
 	mux.HandleFunc("GET /readyz", a.readyz)
 	mux.Handle("GET /metrics", a.metricsOnHTTP())
+	mux.HandleFunc("GET /v1/openapi.json", openapi.Serve)
 	mux.Handle("/v1/admin/", a.adminOnHTTP())
 	mux.Handle("/v1/", a.gateway.API())
 	mux.Handle(publishapi.Pattern, publish)

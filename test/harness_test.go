@@ -75,7 +75,7 @@ func binary(t testing.TB) string {
 type statuswire struct {
 	Bin, DataDir   string
 	HTTP, WS, NATS string // as in endpoints.json
-	Metrics        string
+	Metrics, Admin string
 	CA             string // the file of the authority of its certificate; "" without TLS
 
 	cmd   *exec.Cmd

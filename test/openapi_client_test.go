@@ -1,0 +1,34 @@
+//go:build e2e
+
+package test
+
+import (
+	"os"
+	"testing"
+)
+
+// TestGeneratedClient generates types with openapi-typescript, compiles a strict TypeScript
+// program against them, and runs it.
+func TestGeneratedClient(t *testing.T) {
+	t.Parallel()
+	const program = "node/openapi/client.mts"
+	source, err := os.ReadFile(program)
+	if err != nil {
+		t.Fatal(err)
+	}
+	run := newPageRun(t, startStatuswire(t))
+	for _, step := range []snippet{
+		{mark: "file: client.mts", text: string(source)},
+		{mark: "file: main.mjs", text: `import { run } from "./client.mjs";
+console.log(await run("http://127.0.0.1:8080", "http://127.0.0.1:8081", process.env.TOKEN));`},
+		{mark: "run", text: `node node_modules/openapi-typescript/bin/cli.js http://127.0.0.1:8081/v1/openapi.json -o api.d.ts
+echo '{"compilerOptions":{"strict":true,"skipLibCheck":true,"module":"nodenext","target":"es2022","types":[]},"files":["client.mts"]}' > tsconfig.json
+node node_modules/typescript/bin/tsc
+TOKEN=$(cat data/keys/operator.token) node main.mjs`,
+			want: []string{"created idp|a/b false true 400 one,two,three 401"}},
+	} {
+		if !run.do(t, program, step) {
+			break
+		}
+	}
+}
