@@ -99,6 +99,7 @@ system-deps:
 	@$(MAKE) postgresql
 	@$(MAKE) python
 	@$(MAKE) elixir
+	@$(MAKE) curl
 	@$(MAKE) shells
 
 # Lints, then compiles for test-go, at the lowest priority so that running tests are not delayed.
@@ -154,7 +155,7 @@ test-client: $(STAMP)/client ## run the npm client's unit tests and check its si
 	cd client && npm test --silent
 
 .PHONY: test-e2e
-test-e2e: build node-deps chromium postgresql python elixir $(TOOLS)/nats ## test the built binary with real clients, Chromium and the nats CLI
+test-e2e: build node-deps chromium postgresql python elixir curl $(TOOLS)/nats ## test the built binary with real clients, Chromium and the nats CLI
 	STATUSWIRE_BIN=$(CURDIR)/$(BIN) NATS_CLI=$(TOOLS)/nats go test -tags $(E2E_TAG) -vet=off -count=1 -timeout 25m -run '^Test' -skip '$(STRESS)' -parallel $(E2E_PARALLEL) ./test/...
 
 .PHONY: test-stress
@@ -293,6 +294,11 @@ shells:
 .PHONY: python
 python:
 	@command -v python3 >/dev/null || { $(call apt-install,python3); }
+
+# For the shell snippets in the docs.
+.PHONY: curl
+curl:
+	@command -v curl >/dev/null || { $(call apt-install,curl); }
 
 # For the Elixir snippets in the docs.
 .PHONY: elixir

@@ -839,7 +839,7 @@ components:
         limits:
           type: object
           required: [categories, changes_per_minute, subscriptions, payload_bytes]
-          properties: {categories: *count, changes_per_minute: *count, subscriptions: *count, payload_bytes: *count}
+          properties: {categories: *count, categories_per_conversation: *count, changes_per_minute: *count, subscriptions: *count, payload_bytes: *count}
         presence:
           type: array
           items:
