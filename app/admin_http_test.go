@@ -21,6 +21,7 @@ import (
 	"github.com/nats-io/nats.go"
 
 	"github.com/statuswire/statuswire/app"
+	"github.com/statuswire/statuswire/internal/auth/directory/external"
 	"github.com/statuswire/statuswire/internal/platform/certificate"
 	"github.com/statuswire/statuswire/internal/testutil/certificatetest"
 )
@@ -310,12 +311,15 @@ func TestAdminAPI(t *testing.T) {
 
 func TestAdminListener(t *testing.T) {
 	t.Parallel()
-	t.Run("http", func(t *testing.T) {
-		a, operator := startAdminAPI(t, app.Options{AdminHTTP: app.AdminOnHTTP})
+	t.Run("http, with an external directory", func(t *testing.T) {
+		a, operator := startAdminAPI(t, app.Options{AdminHTTP: app.AdminOnHTTP, Directory: external.Options{Kind: external.NATS}})
 		if e := a.Endpoints(); e.Admin != e.HTTP {
 			t.Errorf("endpoints: %+v", e)
 		}
 		operator.want(t, "GET /whoami", "", 200, `"name":"operator"`)
+		operator.want(t, "PUT /conversations/c1", `{"owner":"alice"}`, 400, "managed in an external directory")
+		operator.want(t, "PUT /conversations/c1/members/bob", "", 400, "managed in an external directory")
+		operator.want(t, "PUT /users/a%2F%2Fb/block", "", 200, `"user":"a//b"`)
 	})
 	t.Run("none", func(t *testing.T) {
 		if a, _ := startAdminAPI(t, app.Options{AdminHTTP: app.AdminNone}); a.Endpoints().Admin != "" {

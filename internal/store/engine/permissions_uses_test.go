@@ -340,7 +340,7 @@ var uses = map[string]struct{ publish, subscribe []use }{
 	},
 	"ADMIN_HTTP_KEY": {
 		publish: []use{
-			{"admin.>", "admin.conversation.put.backend"},
+			{"admin.>", "admin.conversation.put.manager"},
 			{"$JS.API.STREAM.INFO.STATUS", "$JS.API.STREAM.INFO.STATUS"},
 			{"$JS.API.DIRECT.GET.STATUS", "$JS.API.DIRECT.GET.STATUS"},
 			{"$JS.API.DIRECT.GET.AUDIT", "$JS.API.DIRECT.GET.AUDIT"},

@@ -58,7 +58,7 @@ func TestFaultsInNATSConfAreNamedByFileAndLine(t *testing.T) {
 		{"an unknown key at the top", "max_pending: 8MB", "max_pending: 8MB\nmax_pendng: 8MB", "max_pendng", `unknown field "max_pendng"`},
 		{"an unknown key in an account", "jetstream: enabled", "jetstream: enabled, jetsteam: x", "jetsteam", `unknown field "jetsteam"`},
 		{"an unknown key of a permission", `subscribe: { allow: ["_INBOX_gateway.>"] }`, `subscrib: { allow: ["_INBOX_gateway.>"] }`, "subscrib:", `"subscrib"`},
-		{"an unknown variable", "$FANOUT_KEY, perm", "$FANUOT_KEY, perm", "$FANUOT_KEY, perm", "variable $FANUOT_KEY is neither in the environment nor one of $ADMIN_KEY"},
+		{"an unknown variable", "$FANOUT_KEY, perm", "$FANUOT_KEY, perm", "$FANUOT_KEY, perm", "variable $FANUOT_KEY is neither in the environment nor one of $ADMIN_HTTP_KEY, $ADMIN_KEY"},
 		{"a subject that is none", `"edge.*.*.*.*"] }`, `"edge..x"] }`, `"edge..x"`, "not a valid subject"},
 		{"a wrong type", "proxy_protocol: true", "proxy_protocol: 7", "proxy_protocol: 7", "bool"},
 		{"a bracket that is never closed", "\n  AUTH {", "\n  AUTH [", "", ""},
