@@ -1134,7 +1134,6 @@ components:
         reason: *string
         code: *count
         session: *count
-        transport: *string
         actor: *string
         dry_run: *boolean
         of: *counts
