@@ -16,6 +16,7 @@ import (
 	"github.com/gobwas/ws/wsutil"
 
 	"github.com/statuswire/statuswire/gateway"
+	"github.com/statuswire/statuswire/internal/testutil/wstest"
 )
 
 // phoenixRig is a rig with the Phoenix endpoint, in which alice is a member of c1.
@@ -73,7 +74,7 @@ func (s *phoenixSocket) send(format string, args ...any) {
 func (s *phoenixSocket) read() ws.Frame {
 	s.t.Helper()
 	must(s.t, s.conn.SetReadDeadline(time.Now().Add(patience)))
-	f, err := ws.ReadFrame(s.in)
+	f, err := wstest.ReadFrame(s.in)
 	must(s.t, err)
 	return f
 }

@@ -24,6 +24,8 @@ import (
 
 	"github.com/gobwas/ws"
 	"github.com/gobwas/ws/wsutil"
+
+	"github.com/statuswire/statuswire/internal/testutil/wstest"
 )
 
 // transportClient is one browser tab on one transport.
@@ -165,7 +167,7 @@ type clientSocket struct {
 // message returns the next message. wsutil would reject the close code 1013.
 func (s *clientSocket) message() ([]byte, error) {
 	for {
-		switch frame, err := ws.ReadFrame(s.in); {
+		switch frame, err := wstest.ReadFrame(s.in); {
 		case err != nil:
 			return nil, err
 		case frame.Header.OpCode == ws.OpClose:

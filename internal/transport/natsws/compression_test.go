@@ -15,6 +15,7 @@ import (
 
 	"github.com/statuswire/statuswire/internal/delivery/fanout"
 	"github.com/statuswire/statuswire/internal/protocol/clienterr"
+	"github.com/statuswire/statuswire/internal/testutil/wstest"
 	"github.com/statuswire/statuswire/internal/transport/natsws"
 	"github.com/statuswire/statuswire/internal/transport/readbuf"
 	"github.com/statuswire/statuswire/internal/transport/websocket"
@@ -104,12 +105,12 @@ func TestAStatusIsCompressedOnceForAllSids(t *testing.T) {
 	const sids = 40 // more than a message keeps forms for
 	var want [sids][]byte
 	for i := range sids {
-		plain, err := ws.ReadFrame(bytes.NewReader(natsws.Shared(m, strconv.Itoa(i), false)))
+		plain, err := wstest.ReadFrame(bytes.NewReader(natsws.Shared(m, strconv.Itoa(i), false)))
 		must(t, err)
 		want[i] = plain.Payload
 	}
 	for i := range sids {
-		f, err := ws.ReadFrame(bytes.NewReader(natsws.Shared(m, strconv.Itoa(i), true)))
+		f, err := wstest.ReadFrame(bytes.NewReader(natsws.Shared(m, strconv.Itoa(i), true)))
 		must(t, err)
 		got, err := io.ReadAll(flate.NewReader(strings.NewReader(string(f.Payload) + "\x00\x00\xff\xff\x01\x00\x00\xff\xff")))
 		must(t, err)

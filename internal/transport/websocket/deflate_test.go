@@ -11,6 +11,7 @@ import (
 
 	"github.com/gobwas/ws"
 
+	"github.com/statuswire/statuswire/internal/testutil/wstest"
 	"github.com/statuswire/statuswire/internal/transport/websocket"
 )
 
@@ -73,7 +74,7 @@ func TestABodyIsSharedBetweenPrefixes(t *testing.T) {
 	content := strings.Repeat("Processing the query. ", 100)
 	body := websocket.AppendDeflated(nil, []byte(content[:7]), []byte(content[7:]))
 	for _, prefix := range []string{"", "MSG a 1 2200\r\n", content, strings.Repeat("p", 1<<16+1)} {
-		f, err := ws.ReadFrame(bytes.NewReader(websocket.AppendDeflatedFrame(nil, ws.OpText, []byte(prefix), body)))
+		f, err := wstest.ReadFrame(bytes.NewReader(websocket.AppendDeflatedFrame(nil, ws.OpText, []byte(prefix), body)))
 		if err != nil || !f.Header.Fin || f.Header.Rsv != ws.Rsv(true, false, false) || f.Header.OpCode != ws.OpText {
 			t.Fatalf("%+v, %v", f.Header, err)
 		}
