@@ -8,9 +8,9 @@ import (
 )
 
 // TestGeneratedClient generates types with openapi-typescript, compiles a strict TypeScript
-// program against them, and runs it.
+// program against them, and runs it. It is not parallel: beside other tests, the compiler
+// can exceed a script's time limit.
 func TestGeneratedClient(t *testing.T) {
-	t.Parallel()
 	const program = "node/openapi/client.mts"
 	source, err := os.ReadFile(program)
 	if err != nil {
@@ -21,10 +21,10 @@ func TestGeneratedClient(t *testing.T) {
 		{mark: "file: client.mts", text: string(source)},
 		{mark: "file: main.mjs", text: `import { run } from "./client.mjs";
 console.log(await run("http://127.0.0.1:8080", "http://127.0.0.1:8081", process.env.TOKEN));`},
-		{mark: "run", text: `node node_modules/openapi-typescript/bin/cli.js http://127.0.0.1:8081/v1/openapi.json -o api.d.ts
-echo '{"compilerOptions":{"strict":true,"skipLibCheck":true,"module":"nodenext","target":"es2022","types":[]},"files":["client.mts"]}' > tsconfig.json
-node node_modules/typescript/bin/tsc
-TOKEN=$(cat data/keys/operator.token) node main.mjs`,
+		{mark: "run", text: `node node_modules/openapi-typescript/bin/cli.js http://127.0.0.1:8081/v1/openapi.json -o api.d.ts`},
+		{mark: "run", text: `echo '{"compilerOptions":{"strict":true,"skipLibCheck":true,"module":"nodenext","target":"es2022","types":[]},"files":["client.mts"]}' > tsconfig.json
+node node_modules/typescript/bin/tsc`},
+		{mark: "run", text: `TOKEN=$(cat data/keys/operator.token) node main.mjs`,
 			want: []string{"created idp|a/b false true 400 one,two,three 401"}},
 	} {
 		if !run.do(t, program, step) {
