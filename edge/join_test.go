@@ -65,7 +65,7 @@ func TestJoinOfAConversationWithoutStatuses(t *testing.T) {
 		t.Fatal(err)
 	}
 	want := `{"conversation":"c2","categories":["engine","tool","workflow","progress","error","info"],` +
-		`"limits":{"categories":10,"changes_per_minute":30,"subscriptions":64,"payload_bytes":65536},` +
+		`"limits":{"categories":600,"changes_per_minute":30,"subscriptions":256,"payload_bytes":65536,"categories_per_conversation":10},` +
 		`"presence":[],"epoch":"` + r.epoch(t) + `","snapshot":{"up_to_seq":0,"statuses":[]}}`
 	if string(m.Data) != want {
 		t.Errorf("got  %s\nwant %s", m.Data, want)
