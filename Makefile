@@ -35,9 +35,10 @@ SYSTEMS   := linux-arm64 darwin-arm64 windows-amd64 freebsd-amd64
 # The race detector skips Ed25519 arithmetic and the nats.conf parser. Both are third-party
 # code without shared state, and instrumenting them slows every test that starts a server.
 RACE      := -race $(patsubst %,-gcflags=%=-race=false,crypto/internal/fips140/edwards25519/... github.com/nats-io/nats-server/v2/conf)
-# test-go uses the race detector only on the path of a status, because it triples the time.
+# test-go uses the race detector only on these packages, because it triples the time.
 # test-race uses it everywhere.
-RACED     := ./gateway ./broadcaster ./internal/transport/... ./internal/delivery/... ./internal/auth/access
+RACED     := ./broadcaster ./internal/transport/... ./internal/auth/access \
+	$(addprefix ./internal/delivery/,checkpoint fanout/topic latest presence)
 # End-to-end tests that need the machine to themselves. test-stress runs them.
 STRESS    := ^Test(AccessChangesUnderLoad|RowsChangeUnderLoad|GoodBrowsersGoOnBeside|TwoThousandBrowsers|ChaosWithLittleRetention|ClusterChaos)
 FUZZTIME  ?= 30s
