@@ -169,6 +169,9 @@ func TestAClusterLosesItsServersAndNothingElse(t *testing.T) {
 		}
 		return r.code != 0
 	})
+	if strings.Contains(r.err, "no response") { // one that overlaps the loss of quorum may time out instead
+		r = take()
+	}
 	if r.code != 1 || !strings.Contains(r.err, "the cluster has no quorum") {
 		t.Errorf("a backup: %+v", r)
 	}

@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
+	"regexp"
 	"strings"
 	"testing"
 
@@ -55,6 +56,9 @@ func (r remote) want(t *testing.T, line string, code int, text string) string {
 	return got.out
 }
 
+// grantExpiry matches the part of an explanation that changes every second.
+var grantExpiry = regexp.MustCompile(`until \S+Z`)
+
 func TestCommandsReachARemoteServer(t *testing.T) {
 	t.Parallel()
 	dir := t.TempDir()
@@ -77,7 +81,9 @@ func TestCommandsReachARemoteServer(t *testing.T) {
 		"conversation remove c1 --member alice", "session list", "user list", "token list", "key list", "key revoke nobody",
 		"why --user alice --subject status.c1.engine", "why --token nonsense",
 	} {
-		if got, want := operator.command(t, "", line), s.command(t, "", strings.Fields(line)...); got != want {
+		got, want := operator.command(t, "", line), s.command(t, "", strings.Fields(line)...)
+		got.out, want.out = grantExpiry.ReplaceAllString(got.out, ""), grantExpiry.ReplaceAllString(want.out, "")
+		if got != want {
 			t.Errorf("%s:\nremote %+v\nlocal  %+v", line, got, want)
 		}
 	}
