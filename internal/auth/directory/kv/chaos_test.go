@@ -124,10 +124,13 @@ func TestNothingIsMissedWhileWatchesAreTornAway(t *testing.T) {
 	}
 	for i, d := range nodes {
 		eventually(t, "the nodes agree with the bucket", func() bool {
+			// A write that failed as unavailable can still arrive after the reconnect.
+			if want, err = fresh.List(t.Context(), ""); err != nil {
+				t.Fatal(err)
+			}
 			got, _ := d.List(t.Context(), "")
-			return slices.EqualFunc(got, want, directory.Conversation.Equal)
+			return slices.EqualFunc(got, want, directory.Conversation.Equal) && followers[i].agrees(want)
 		})
-		eventually(t, "who was told agrees with the bucket", func() bool { return followers[i].agrees(want) })
 		for _, c := range want {
 			ids, _ := d.OfUser(t.Context(), c.Owner, conversations)
 			if !slices.Contains(ids, c.ID) {
