@@ -207,7 +207,7 @@ func TestOperatorsSeeWhoIsThereAndWhatTheyHear(t *testing.T) {
 		t.Errorf("it hears %v in %v", subjects, info.Conversations)
 	}
 	if info.User != "alice" || info.Address != "192.0.2.7" || info.Delivered != 1 || info.Subscriptions[1].Delivered != 1 ||
-		info.SubscriptionChanges < 2 || info.SubscriptionChanges > 3 || info.RTTMilliseconds != 1.5 || !info.Expires.IsZero() {
+		info.SubscriptionChanges > 1 || info.RTTMilliseconds != 1.5 || !info.Expires.IsZero() {
 		t.Errorf("%+v", info)
 	}
 	use := r.hub.Use("c1")

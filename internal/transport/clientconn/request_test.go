@@ -74,6 +74,7 @@ func TestWhatWouldBeDecidedIsWhatIsDecided(t *testing.T) {
 	r := newRig(t, limited(func(o *limit.Options) { o.Categories.Value, o.SubscriptionChanges.Value = 2, 3 }))
 	r.member("alice", "c1", "c2", "c4", "c5")
 	s := r.in("alice")
+	s.useFirstChanges("c1")
 	s.hearing("status.c1.engine", "1")
 	sign := func(_ context.Context, u status.UserID, ask session.Ask) (*session.Grant, error) {
 		r.mu.Lock()
@@ -122,9 +123,10 @@ func TestWhatWouldBeDecidedIsWhatIsDecided(t *testing.T) {
 	if used[limit.Subscriptions] != 1 || used[limit.Categories] != 1 || used[limit.SubscriptionChanges] != 1 {
 		t.Errorf("the limits stand at %v", usage)
 	}
+	s.useFirstChanges("c4", "c5")
 	s.hearing("presence.c4", "2")
 	s.hearing("presence.c5", "3")
-	if o := would("presence.c2", session.Subscribe, &s.Browser); o.Refused.Limit != limit.SubscriptionChanges {
+	if o := would("presence.c1", session.Subscribe, &s.Browser); o.Refused.Limit != limit.SubscriptionChanges {
 		t.Errorf("one more change: %+v", o.Refused)
 	}
 	if o := would("_INBOX.x", session.Subscribe, &s.Browser); o.Refused.Is() {

@@ -94,6 +94,7 @@ func TestAnInboxGetsWhatMatchesIt(t *testing.T) {
 	r := newRig(t)
 	r.member("alice", "c1")
 	s := r.in("alice")
+	s.useFirstChanges("c1")
 	all, one := s.hearing("_INBOX.a.>", "1"), s.hearing("_INBOX.a.b", "2")
 	s.hearing("status.c1.*", "3")
 	match := s.Inboxes("_INBOX.a.b")
@@ -135,6 +136,14 @@ func (s *speaker) holds(what string, subscriptions, categories int) {
 	}
 }
 
+// useFirstChanges makes the free first change in each conversation, so that the next ones count.
+func (s *speaker) useFirstChanges(conversations ...string) {
+	for _, c := range conversations {
+		s.hearing("presence."+c, "first").Drop() // not an UNSUB, which could be a change
+	}
+	time.Sleep(limit.TogetherPeriod) // until then, more would belong to the same change
+}
+
 func TestALimitLetsAllPassOrNone(t *testing.T) {
 	r := newRig(t, limited(func(o *limit.Options) { o.Categories.Value = 3 }))
 	r.member("alice", "c1", "c2")
@@ -158,17 +167,19 @@ func TestALimitLetsAllPassOrNone(t *testing.T) {
 	if _, refused := admit("c1", "engine", "tool"); refused != "" {
 		t.Fatalf("two of three: %q", refused)
 	}
-	s.counts("two at once, which are one change", 2, 2, 1)
+	s.counts("two at once, which are the free first change", 2, 2, 0)
 	if _, refused := admit("c2", "engine", "tool"); refused != limit.Categories {
 		t.Errorf("two more: %q", refused)
 	}
-	s.counts("after one more refusal", 2, 2, 1)
+	s.counts("after one more refusal", 2, 2, 0)
 }
 
 func TestSubscriptionChangesOfAUserAreLimited(t *testing.T) {
 	r := newRig(t, limited(func(o *limit.Options) { o.SubscriptionChanges.Value = 2 }))
 	r.member("alice", "c1", "c2", "c3")
 	s, other := r.in("alice"), r.in("alice")
+	s.useFirstChanges("c1", "c3")
+	other.useFirstChanges("c2")
 	s.hearing("status.c1.*", "1")
 	other.hearing("presence.c2", "1")
 	refused := s.subscribe("status.c3.*", "2")
@@ -194,6 +205,7 @@ func TestALimitInDryRunCountsAndLetsPass(t *testing.T) {
 	}), func(_ *clientconn.Options, d *clientconn.Deps) { d.Metrics = m })
 	r.member("alice", "c1", "c2")
 	s := r.in("alice")
+	s.useFirstChanges("c1", "c2")
 	s.hearing("status.c1.engine", "1")
 	s.hearing("status.c2.engine", "2")
 	for range 5 {
@@ -235,7 +247,7 @@ func TestAWildcardCountsTheCategoriesOfNow(t *testing.T) {
 	r.member("alice", "c1")
 	s := r.in("alice")
 	s.hearing("status.c1.*", "1")
-	s.counts("the default ones", 1, 6, 1)
+	s.counts("the default ones", 1, 6, 0)
 	r.set(func() { r.categories = append(slices.Clone(r.categories), "render") })
 	r.access.Changed("c1")
 	eventually(t, "one more is counted", func() bool { return meters(s)["categories"] == 7 })
@@ -286,7 +298,7 @@ func TestWhoLosesAccessGetsWhatWasStoredAndKeepsTheRest(t *testing.T) {
 	r.store("c1", "engine", "not theirs")
 	r.store("c2", "engine", "y")
 	s.hears("MSG 1 x", "MSG 1 x", "MSG 1 x", "MSG 2 y")
-	s.counts("what is left", 1, 6, 2)
+	s.counts("what is left", 1, 6, 0)
 	if strings.Contains(r.log.String(), "access ended") {
 		t.Errorf("not all was delivered: %s", r.log)
 	}
@@ -300,11 +312,12 @@ func TestWhatWasHeldBeforeAReconnectIsRestoredForFree(t *testing.T) {
 	r := newRig(t, limited(func(o *limit.Options) { o.SubscriptionChanges.Value = 1 }), func(_ *clientconn.Options, d *clientconn.Deps) { d.Metrics = m })
 	r.member("alice", "c1", "c2")
 	s := r.in("alice")
+	s.useFirstChanges("c1")
 	s.hearing("status.c1.*", "1")
 	s.hangUp()
 	s = r.in("alice")
 	s.hearing("status.c1.*", "1")
-	if refused := s.subscribe("status.c2.*", "2"); refused.Limit != limit.SubscriptionChanges {
+	if refused := s.subscribe("presence.c1", "2"); refused.Limit != limit.SubscriptionChanges {
 		t.Errorf("another one: %+v", refused)
 	}
 	s.hangUp()
@@ -335,7 +348,7 @@ func TestASubscriptionThatTheFanOutEndsGivesBackWhatItCounted(t *testing.T) {
 	s := r.in("alice")
 	sub := s.hearing("status.c1.*", "1")
 	sub.Ended(nil, "a hole")
-	s.counts("it", 0, 0, 1)
+	s.counts("it", 0, 0, 0)
 	if got := s.endings(); s.Sub("1") != nil || !slices.Equal(got, []string{"1 a hole"}) {
 		t.Errorf("it is held: %v, the dialect was told %q", s.Sub("1") != nil, got)
 	}
