@@ -5,11 +5,9 @@ import (
 	"context"
 	"errors"
 	"io"
-	"log/slog"
 	"net/http"
 
 	"github.com/statuswire/statuswire/admin/adminclient"
-	"github.com/statuswire/statuswire/internal/observability/loglimit"
 	"github.com/statuswire/statuswire/internal/ops/adminhttp"
 	"github.com/statuswire/statuswire/internal/platform/certificate"
 	"github.com/statuswire/statuswire/internal/platform/limit"
@@ -65,15 +63,7 @@ func (a *App) startAdminHTTP(ctx context.Context) error {
 	a.adminAddr = listener.Addr()
 	// Back ends use this listener, so it draws on the descriptors reserved for services.
 	connections := httpconn.New(httpconn.Options{Together: limit.Rule{Value: a.opts.descriptors().Services / 2}, Spare: 8})
-	stop := httpconn.Serve(connections.Listener(listener, secure(store)), &http.Server{
-		Handler:           http.HandlerFunc(a.serveAdmin),
-		ReadHeaderTimeout: a.headTimeout(),
-		ReadTimeout:       a.headTimeout() + bodyTimeout,
-		WriteTimeout:      answerTimeout,
-		MaxHeaderBytes:    maxHeadBytes,
-		IdleTimeout:       idleTimeout,
-		ErrorLog:          loglimit.Lines(a.log, slog.LevelWarn),
-	}, connections, func(err error) { a.log.Error("the admin listener failed", "error", err) })
+	stop := httpconn.Serve(connections.Listener(listener, secure(store)), a.httpServer(http.HandlerFunc(a.serveAdmin), maxHeadBytes), connections, func(err error) { a.log.Error("the admin listener failed", "error", err) })
 	a.steps.add("close the admin listener", soon(stop))
 	return nil
 }

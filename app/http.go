@@ -59,15 +59,21 @@ func (a *App) serveHTTP(l net.Listener, connections *httpconn.Counter, routes ht
 	if a.opts.ProxyProtocol {
 		l = httpconn.BehindProxy(l, a.headTimeout(), a.trusts)
 	}
-	return httpconn.Serve(connections.Listener(l, secure(a.certificate)), &http.Server{
-		Handler:           a.strictTransport(routes),
+	headBytes := maxHeadBytes + cmp.Or(a.opts.Gateway.MaxControlLineBytes, gateway.DefaultOptions().MaxControlLineBytes)
+	return httpconn.Serve(connections.Listener(l, secure(a.certificate)), a.httpServer(a.strictTransport(routes), headBytes), connections, func(err error) { a.log.Error("the HTTP listener failed", "error", err) })
+}
+
+// httpServer returns a server with the timeouts that all listeners share.
+func (a *App) httpServer(handler http.Handler, maxHeaderBytes int) *http.Server {
+	return &http.Server{
+		Handler:           handler,
 		ReadHeaderTimeout: a.headTimeout(),
 		ReadTimeout:       a.headTimeout() + bodyTimeout,
 		WriteTimeout:      answerTimeout,
-		MaxHeaderBytes:    maxHeadBytes + cmp.Or(a.opts.Gateway.MaxControlLineBytes, gateway.DefaultOptions().MaxControlLineBytes),
+		MaxHeaderBytes:    maxHeaderBytes,
 		IdleTimeout:       idleTimeout,
 		ErrorLog:          loglimit.Lines(a.log, slog.LevelWarn),
-	}, connections, func(err error) { a.log.Error("the HTTP listener failed", "error", err) })
+	}
 }
 
 // trusts is true for a proxy that is believed whom it speaks for.

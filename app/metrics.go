@@ -3,11 +3,9 @@ package app
 import (
 	"context"
 	"fmt"
-	"log/slog"
 	"net"
 	"net/http"
 
-	"github.com/statuswire/statuswire/internal/observability/loglimit"
 	"github.com/statuswire/statuswire/internal/platform/limit"
 	"github.com/statuswire/statuswire/internal/transport/httpconn"
 )
@@ -45,15 +43,7 @@ func (a *App) startMetrics(context.Context) error {
 		answer(w, http.StatusNotFound, "not found: this address serves only /metrics")
 	})
 	connections := httpconn.New(httpconn.Options{Together: limit.Rule{Value: maxMetricsConns}, Spare: 1})
-	stop := httpconn.Serve(listener, &http.Server{
-		Handler:           mux,
-		ReadHeaderTimeout: a.headTimeout(),
-		ReadTimeout:       a.headTimeout() + bodyTimeout,
-		WriteTimeout:      answerTimeout,
-		MaxHeaderBytes:    maxHeadBytes,
-		IdleTimeout:       idleTimeout,
-		ErrorLog:          loglimit.Lines(a.log, slog.LevelWarn),
-	}, connections, func(err error) { a.log.Error("the metrics listener failed", "error", err) })
+	stop := httpconn.Serve(listener, a.httpServer(mux, maxHeadBytes), connections, func(err error) { a.log.Error("the metrics listener failed", "error", err) })
 	a.steps.add("close the metrics listener", soon(stop))
 	return nil
 }
