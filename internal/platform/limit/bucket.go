@@ -42,6 +42,9 @@ func (b *bucket) turn(now time.Time, r Rule) time.Duration {
 	return max(0, missing-time.Duration(r.Value-1)*step)
 }
 
+// refund returns one token. r.Value must be positive.
+func (b *bucket) refund(r Rule) { b.full = b.full.Add(-stepOf(r.Value)) }
+
 // missing is how long the bucket takes to be full.
 func (b *bucket) missing(now time.Time) time.Duration { return max(0, b.full.Sub(now)) }
 

@@ -111,7 +111,7 @@ const burstSubscriptions = 64
 func (m *Meter) RefundGrowth() {
 	if m.subs > max(m.peak, burstSubscriptions) && m.rules.Operations.Value > 0 {
 		m.peak = m.subs
-		m.ops.full = m.ops.full.Add(-stepOf(m.rules.Operations.Value))
+		m.ops.refund(m.rules.Operations)
 	}
 }
 

@@ -5,7 +5,6 @@ func (r *Rates[K]) Refund(key K) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	if e := r.keys[key]; e != nil && r.rule.Value > 0 {
-		b := &e.Value.(*rate[K]).b
-		b.full = b.full.Add(-stepOf(r.rule.Value))
+		e.Value.(*rate[K]).b.refund(r.rule)
 	}
 }
