@@ -86,6 +86,11 @@ func (s *Service) purge(ctx context.Context, id status.ConversationID) (uint64, 
 	if _, err := status.ParseConversationID(string(id)); err != nil {
 		return 0, err // an id like "*" would purge far more
 	}
+	if s.opts.DeleteRuns != nil {
+		if err := s.opts.DeleteRuns(ctx, id); err != nil {
+			return 0, fmt.Errorf("delete runs: %w", err)
+		}
+	}
 	request, err := json.Marshal(map[string]string{"filter": status.ConversationSubjects(id)})
 	if err != nil {
 		return 0, err

@@ -1,6 +1,7 @@
 package admin
 
 import (
+	"context"
 	"errors"
 	"fmt"
 	"log/slog"
@@ -9,10 +10,13 @@ import (
 	"github.com/statuswire/statuswire/internal/auth/keyring"
 	"github.com/statuswire/statuswire/internal/observability/audit"
 	"github.com/statuswire/statuswire/internal/ops/clusteradmin"
+	"github.com/statuswire/statuswire/status"
 )
 
 // Options are the settings of a Service. Zero means the default.
 type Options struct {
+	// DeleteRuns removes the runs of a conversation whose statuses are purged. Default: nothing.
+	DeleteRuns func(context.Context, status.ConversationID) error
 	// Timeout bounds each request. Default 10s.
 	Timeout time.Duration
 	// Settle is how long delete waits for statuses that are on the way before it

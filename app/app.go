@@ -47,6 +47,7 @@ import (
 	"github.com/statuswire/statuswire/internal/store/engine"
 	"github.com/statuswire/statuswire/internal/store/history"
 	"github.com/statuswire/statuswire/internal/store/natsconf"
+	"github.com/statuswire/statuswire/internal/store/runs"
 	"github.com/statuswire/statuswire/internal/store/watchdog"
 )
 
@@ -100,6 +101,7 @@ type App struct {
 	callout       *authcallout.Service                  // nil with Options.ExternalCallout
 	witness       *authcallout.Witness                  // only then
 	broadcaster   *broadcaster.Broadcaster
+	runs          *runs.Service
 	edge          *edge.Service
 	audit         *audit.Recorder
 	presence      *presence.Tracker
@@ -315,6 +317,10 @@ func (a *App) startBroadcaster(ctx context.Context) error {
 	opts := a.opts.Broadcaster
 	opts.Logger = a.log
 	opts.Storable = a.storable(engine.StreamStatus)
+	if err := a.startRuns(ctx, nc); err != nil {
+		return err
+	}
+	opts.Runs = a.runs
 	a.early.takeStatuses()
 	if a.broadcaster, err = broadcaster.New(nc, a.engine.Node(), a.directory, opts); err != nil {
 		return err
@@ -338,11 +344,12 @@ func (a *App) startAdmin(ctx context.Context) error {
 	service, err := admin.New(nc, a.directory, admin.Options{
 		Revocations: a.revocations, TokensAreOurs: !a.opts.ExternalCallout, Tokens: tokenExplainer{a},
 		Keyring: a.keyring, KeyTokens: a.bearer, BuiltInKeys: builtIn, KeyAvailable: a.keyAvailable,
-		Fleet:   clusteradmin.New(a.peers, node{a.gateway, a, a.evidence()}),
-		Members: a.engine,
-		Audit:   a.audit,
-		Version: serviceVersion(),
-		Logger:  loglimit.Always(a.log), // only operators reach it
+		Fleet:      clusteradmin.New(a.peers, node{a.gateway, a, a.evidence()}),
+		Members:    a.engine,
+		DeleteRuns: a.runs.Delete,
+		Audit:      a.audit,
+		Version:    serviceVersion(),
+		Logger:     loglimit.Always(a.log), // only operators reach it
 	})
 	if err != nil {
 		return err

@@ -49,6 +49,7 @@ func (a *App) startBackup(ctx context.Context) error {
 // within a second.
 func (a *App) restored(ctx context.Context) {
 	a.fanout.CheckEpoch()
+	a.runs.Reload()
 	a.awaitViews()
 	a.forgetPast(ctx)
 }

@@ -57,6 +57,7 @@ func (a *App) storageChanged(c watchdog.Change) {
 		time.Sleep(history.EpochFresh)
 		a.fanout.CheckEpoch()
 	}
+	a.runs.Reload()
 	a.awaitViews()
 	for _, name := range c.Anew {
 		a.audit.Record(audit.Event{Kind: audit.KindStorage, Subject: name, Reason: "stream " + name + " was re-created empty: its data is lost"})

@@ -15,6 +15,7 @@ import (
 	"github.com/statuswire/statuswire/internal/delivery/presence"
 	"github.com/statuswire/statuswire/internal/platform/certificate"
 	"github.com/statuswire/statuswire/internal/store/engine"
+	"github.com/statuswire/statuswire/internal/store/runs"
 	"github.com/statuswire/statuswire/internal/store/watchdog"
 )
 
@@ -82,6 +83,7 @@ type Options struct {
 	Presence    presence.Options
 	Marks       checkpoint.Options
 	Storage     watchdog.Options
+	Runs        runs.Options
 
 	// Logger takes what an operator should know. Default: discard.
 	Logger *slog.Logger

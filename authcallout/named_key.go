@@ -209,6 +209,9 @@ const submission = "submit.*.*.*"
 // published are the submissions of its role that the limited key may publish, and
 // nothing else.
 func published(role jwt.StringList, key keyring.Key) jwt.StringList {
+	if len(key.Categories) > 0 { // any publisher may use runs
+		key.Categories = append(slices.Clone(key.Categories), status.RunRequests)
+	}
 	var list jwt.StringList
 	for _, subject := range role {
 		if len(key.Conversations) == 0 {

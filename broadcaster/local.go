@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/nats-io/nats.go"
@@ -85,7 +86,8 @@ func (l local) send(msgs []*nats.Msg, deadline time.Time) []outcome {
 	for i, m := range msgs {
 		l.b.counts.received.Add(1)
 		m.Reply = l.b.acks.subject(w, i)
-		if refusal := l.b.forward(m); refusal != nil {
+		c, cat := ingested(m.Subject)
+		if refusal := l.b.store(c, cat, m); refusal != nil {
 			l.b.counts.refuse(refusal)
 			l.b.acks.failFrom(w, i, refusal)
 			break
@@ -97,4 +99,11 @@ func (l local) send(msgs []*nats.Msg, deadline time.Time) []outcome {
 	case <-l.b.ctx.Done():
 	}
 	return l.b.acks.finish(w)
+}
+
+// ingested splits a subject that status.IngestSubject made.
+func ingested(subject string) (status.ConversationID, status.Category) {
+	_, rest, _ := strings.Cut(subject, ".")
+	c, cat, _ := strings.Cut(rest, ".")
+	return status.ConversationID(c), status.Category(cat)
 }

@@ -21,6 +21,8 @@ type Options struct {
 	// Storable returns an error, which is sent to the publisher, if the stream cannot store. It is
 	// called for every status and must not block. Default: always nil.
 	Storable func() error
+	// Runs handles runs. Default: there are none.
+	Runs Runs
 	// Logger receives failures, and rejections that could not be sent to the publisher. Payloads
 	// are never logged. Default: discard.
 	Logger *slog.Logger

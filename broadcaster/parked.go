@@ -64,7 +64,7 @@ func (b *Broadcaster) work(queue <-chan *nats.Msg) {
 
 // take processes a submission, or has it wait in its conversation's line.
 func (b *Broadcaster) take(p *parked, m *nats.Msg) {
-	id, _, err := status.ParseSubmitSubject(m.Subject)
+	id, _, err := b.parse(m.Subject)
 	line, waits := p.lines[id]
 	switch {
 	case err != nil || !waits && b.dir.Remembers(id):

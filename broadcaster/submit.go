@@ -32,9 +32,12 @@ func (b *Broadcaster) submit(m *nats.Msg, of categories) *status.Error {
 	if m.Reply != "" && !canAnswer(m.Reply) {
 		return status.ErrBadReply.Withf("reply subject %s is not an inbox: use one that begins with _INBOX. or _INBOX_key.", status.Quote(m.Reply))
 	}
-	c, cat, err := status.ParseSubmitSubject(m.Subject)
+	c, cat, err := b.parse(m.Subject)
 	if err != nil {
 		return status.ErrBadSubject.Withf("subject %s is not status.<conversation>.<category>: %v", status.Quote(published(m.Subject)), err)
+	}
+	if cat == status.RunRequests {
+		return b.request(m, of, c)
 	}
 	if hasLostHeaders(m) {
 		return status.ErrBadHeader.Withf("malformed headers: send NATS/1.0, one \"name: value\" line per header, then an empty line")
@@ -45,7 +48,7 @@ func (b *Broadcaster) submit(m *nats.Msg, of categories) *status.Error {
 		return refusal
 	}
 	checked.Reply = m.Reply
-	return b.forward(checked)
+	return b.store(c, cat, checked)
 }
 
 // check validates a status from any transport and returns the message for the stream.
@@ -80,7 +83,7 @@ func (b *Broadcaster) admit(of categories, c status.ConversationID, cat status.C
 		b.opts.Logger.Warn("failed to look up conversation", "conversation", string(c), "error", err)
 		return status.ErrUnavailable.Withf("conversation %q cannot be looked up at the moment: publish again with the same id", c)
 	}
-	if slices.Contains(all, cat) {
+	if cat == status.RunRequests || slices.Contains(all, cat) {
 		return nil
 	}
 	return status.ErrUnknownCategory.Withf("unknown category %q: conversation %q has %s", cat, c, list(all))

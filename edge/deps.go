@@ -35,6 +35,8 @@ type Deps struct {
 	History   History
 	// Presence may be nil: then nobody is ever shown as present.
 	Presence Presence
+	// Runs executes a status.RunRequest; the user is empty for operators. nil: there are no runs.
+	Runs func(ctx context.Context, c status.ConversationID, u status.UserID, body []byte) ([]byte, error)
 	// Known returns when this node knows who has lost access, with how often it may have missed
 	// that, as doubt.Guard does. nil: it always knows.
 	Known func(context.Context) (doubts uint64, err error)

@@ -37,7 +37,7 @@ func (s *Service) receive(h handler) func(*endpointStats) micro.HandlerFunc {
 			if !canAnswer(j) {
 				return
 			}
-			if err := s.enqueue(j); err != nil {
+			if err := s.enqueue(j, m.Data()); err != nil {
 				s.refuse(j, refusalOf(err))
 			}
 		}
@@ -54,11 +54,12 @@ func canAnswer(j job) bool {
 	return status.CanReply(j.reply, status.ReplyImport, status.ReplyUser)
 }
 
-func (s *Service) enqueue(j job) error {
+func (s *Service) enqueue(j job, body []byte) error {
 	var err error
 	if j.request, err = parseRequest(j.subject); err != nil {
 		return err
 	}
+	j.request.body = body
 	s.gate.RLock()
 	defer s.gate.RUnlock()
 	if s.closed {

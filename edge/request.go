@@ -16,6 +16,7 @@ type request struct {
 	verb         string
 	// user is empty for operators, who may ask about every conversation.
 	user status.UserID
+	body []byte
 }
 
 // parseRequest takes edge.<c>.<verb> and edge.<c>.<verb>.<user>.<node> apart.

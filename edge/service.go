@@ -52,11 +52,15 @@ type endpoint struct {
 // asks.
 func (s *Service) endpoints() []endpoint {
 	var list []endpoint
-	for verb, receive := range map[string]func(*endpointStats) micro.HandlerFunc{
+	verbs := map[string]func(*endpointStats) micro.HandlerFunc{
 		status.EdgeJoin:     s.receive(s.join),
 		status.EdgePresence: s.receive(s.presence),
 		status.EdgeHistory:  s.receiveHistory,
-	} {
+	}
+	if s.deps.Runs != nil {
+		verbs[status.EdgeRun] = s.receive(s.run)
+	}
+	for verb, receive := range verbs {
 		list = append(list,
 			endpoint{verb, "edge.*." + verb, receive},
 			endpoint{verb + "-as", "edge.*." + verb + ".*." + s.node, receive})

@@ -151,6 +151,15 @@ func Errors() []ErrorInfo {
 		{"limited", ErrLimited, "wait for `Retry-After`, or release something; the description names the limit"},
 		{"kicked", ErrKicked, "reconnect, unless the operator's reason says otherwise"},
 		{"cannot_list", ErrCannotList, "configure the directory as the description says"},
+		{"run_not_found", ErrRunNotFound, "check the id; ended runs expire with the retention period"},
+		{"run_ended", ErrRunEnded, "stop working on the run"},
+		{"run_not_cancelable", ErrRunNotCancelable, "wait for the run to end"},
+		{"question_not_found", ErrQuestionNotFound, "check the id"},
+		{"question_closed", ErrQuestionClosed, "get the run to see the answer"},
+		{"question_exists", ErrQuestionExists, "use another id"},
+		{"bad_answer", ErrBadAnswer, "send one of the options as `value`"},
+		{"run_limit", ErrRunLimit, "end runs, or start another; the description names the limit"},
+		{"run_reserved", ErrRunReserved, "rename `metadata.state` and `metadata.run_event`"},
 	}
 }
 

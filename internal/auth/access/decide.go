@@ -44,12 +44,12 @@ func Subscribe(g *session.Grant, subject, queue string, more Grow) clienterr.Ref
 
 // Publish is Subscribe for a PUB: a browser publishes nothing but requests.
 func Publish(g *session.Grant, subject string, more Grow) clienterr.Refusal {
-	if !g.CanPublish(subject) {
+	if !canPublish(g, subject) {
 		var r clienterr.Refusal
 		if IsRequest(subject) {
 			g, r = more(g)
 		}
-		if !g.CanPublish(subject) {
+		if !canPublish(g, subject) {
 			return r.OrPermission()
 		}
 	}
@@ -57,6 +57,15 @@ func Publish(g *session.Grant, subject string, more Grow) clienterr.Refusal {
 		return clienterr.Refusal{Why: metrics.RefusalPermission, Reason: clienterr.ReasonNotServed}
 	}
 	return clienterr.Refusal{}
+}
+
+// canPublish allows a request about runs, whose text may come from any category, only to a grant
+// that can read all of the conversation's history.
+func canPublish(g *session.Grant, subject string) bool {
+	if c, ok := status.ConversationOf(subject); ok && subject == status.EdgeSubject(c, status.EdgeRun) {
+		return !g.Filters() && g.CanSubscribe(status.ConversationSubjects(c), "") && g.CanPublish(status.EdgeSubject(c, status.EdgeHistory))
+	}
+	return g.CanPublish(subject)
 }
 
 // MayJoin returns why the user's grant is not to grow by the conversation; none when it

@@ -46,7 +46,9 @@ const (
 	KindRevoked             Kind = "revoked"      // access was lost, subscriptions of a connection ended
 	KindBackupTaken         Kind = "backup_taken"
 	KindRestored            Kind = "restored" // a backup
-	KindStorage             Kind = "storage"  // a stream failed, or is well again
+	KindRunCancelled        Kind = "run_cancel_requested"
+	KindRunAnswered         Kind = "run_answered"
+	KindStorage             Kind = "storage" // a stream failed, or is well again
 )
 
 // Kinds lists those of the stream AUDIT.
@@ -60,7 +62,7 @@ func AdminKinds() []Kind {
 		KindConversationCreated, KindConversationChanged, KindConversationDeleted,
 		KindMemberAdded, KindMemberRemoved, KindCategoryAdded, KindCategoryRetired,
 		KindSessionsEnded, KindKeyCreated, KindKeyRotated, KindKeyEnded,
-		KindUserBlocked, KindUserUnblocked, KindTokenRevoked, KindTokenRestored, KindBackupTaken, KindRestored, KindNodeRemoved, KindKicked, KindRevoked, KindStorage,
+		KindUserBlocked, KindUserUnblocked, KindTokenRevoked, KindTokenRestored, KindBackupTaken, KindRestored, KindNodeRemoved, KindKicked, KindRevoked, KindRunCancelled, KindRunAnswered, KindStorage,
 	}
 }
 
@@ -72,7 +74,7 @@ func (k Kind) known() (is, act bool) {
 	case KindConversationCreated, KindConversationChanged, KindConversationDeleted,
 		KindMemberAdded, KindMemberRemoved, KindCategoryAdded, KindCategoryRetired,
 		KindSessionsEnded, KindKeyCreated, KindKeyRotated, KindKeyEnded,
-		KindUserBlocked, KindUserUnblocked, KindTokenRevoked, KindTokenRestored, KindBackupTaken, KindRestored, KindNodeRemoved, KindKicked, KindRevoked, KindStorage:
+		KindUserBlocked, KindUserUnblocked, KindTokenRevoked, KindTokenRestored, KindBackupTaken, KindRestored, KindNodeRemoved, KindKicked, KindRevoked, KindRunCancelled, KindRunAnswered, KindStorage:
 		return true, true
 	}
 	return false, false

@@ -136,7 +136,7 @@ func (e *Engine) recipes(c clients, m *streams.Maker) (all []recipe) {
 	all = append(all, recipe{natsconf.AccountStatus, func(ctx context.Context) (streams.Made, error) {
 		return m.Status(ctx, c.status, c.reads.Conn(), statusStream(), e.opts.Retention)
 	}})
-	for _, config := range []jetstream.StreamConfig{auditStream(), auditAdminStream(), marksStream()} {
+	for _, config := range []jetstream.StreamConfig{auditStream(), auditAdminStream(), marksStream(), runsStream()} {
 		all = append(all, recipe{natsconf.AccountState, func(ctx context.Context) (streams.Made, error) {
 			return m.Stream(ctx, c.state, config)
 		}})
@@ -154,6 +154,9 @@ func awaitAll(c clients) []recipe {
 		return streams.Await(ctx, c.status, StreamStatus)
 	}}}
 	for _, name := range stateStreams() {
+		if name == StreamRuns { // the nodes that store data may be of a version without it
+			continue
+		}
 		all = append(all, recipe{natsconf.AccountState, func(ctx context.Context) (streams.Made, error) {
 			return streams.Await(ctx, c.state, name)
 		}})

@@ -14,6 +14,7 @@ const (
 	StreamAudit      = "AUDIT"       // security events, never deleted by hand
 	StreamAuditAdmin = "AUDIT_ADMIN" // what administrators do, which nobody else can wash out
 	StreamMarks      = "MARKS"       // how far resumable connections have everything, for a few minutes
+	StreamRuns       = "RUNS"        // state and text of runs
 	BucketDirectory  = "directory"   // the conversations
 	BucketKeys       = "keys"        // the named keys
 	BucketRevoked    = "revocations" // users who are blocked, tokens that count no more
@@ -108,6 +109,18 @@ func marksStream() jetstream.StreamConfig {
 	}
 }
 
+// runsStream has no limits: package runs deletes whole runs.
+func runsStream() jetstream.StreamConfig {
+	return jetstream.StreamConfig{
+		Name:        StreamRuns,
+		Description: "state and text of runs",
+		Subjects:    []string{"run.*.*.*"},
+		Storage:     jetstream.FileStorage,
+		AllowRollup: true,
+		AllowDirect: true,
+	}
+}
+
 func directoryBucket() jetstream.KeyValueConfig {
 	return jetstream.KeyValueConfig{
 		Bucket:      BucketDirectory,
@@ -148,5 +161,5 @@ func BucketStream(bucket string) string { return "KV_" + bucket }
 
 // stateStreams are the names of the streams in account STATE.
 func stateStreams() []string {
-	return []string{StreamAudit, StreamAuditAdmin, StreamMarks, BucketStream(BucketDirectory), BucketStream(BucketKeys), BucketStream(BucketRevoked)}
+	return []string{StreamAudit, StreamAuditAdmin, StreamMarks, StreamRuns, BucketStream(BucketDirectory), BucketStream(BucketKeys), BucketStream(BucketRevoked)}
 }

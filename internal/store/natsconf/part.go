@@ -27,6 +27,7 @@ const (
 	PartRevocations    Part = "revocations"
 	PartAudit          Part = "audit"
 	PartMarks          Part = "marks"
+	PartRuns           Part = "runs"
 	PartPeers          Part = "peers"
 	PartStateConsumers Part = "state_consumers"
 	PartStateStreams   Part = "state_streams"
@@ -47,7 +48,7 @@ const (
 func Parts() []Part {
 	return []Part{
 		PartGateway, PartFanout, PartBroadcaster, PartEdge, PartAdmin, PartPresence, PartConsumers, PartStreams, PartAsker, PartBackup,
-		PartDirectory, PartKeys, PartRevocations, PartAudit, PartMarks, PartPeers, PartStateConsumers, PartStateStreams, PartStateBackup,
+		PartDirectory, PartKeys, PartRevocations, PartAudit, PartMarks, PartRuns, PartPeers, PartStateConsumers, PartStateStreams, PartStateBackup,
 		PartPrimer, PartAdminHTTP, PartCallout, PartMembers,
 	}
 }
@@ -55,7 +56,7 @@ func Parts() []Part {
 // account is the one that the part's user is in.
 func (p Part) account() string {
 	switch p {
-	case PartDirectory, PartKeys, PartRevocations, PartAudit, PartMarks, PartPeers, PartStateConsumers, PartStateStreams, PartStateBackup:
+	case PartDirectory, PartKeys, PartRevocations, PartAudit, PartMarks, PartRuns, PartPeers, PartStateConsumers, PartStateStreams, PartStateBackup:
 		return AccountState
 	case PartPrimer, PartAdminHTTP:
 		return AccountOperators

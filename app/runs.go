@@ -1,0 +1,61 @@
+package app
+
+import (
+	"context"
+	"time"
+
+	"github.com/nats-io/nats.go"
+
+	"github.com/statuswire/statuswire/internal/store/engine"
+	"github.com/statuswire/statuswire/internal/store/natsconf"
+	"github.com/statuswire/statuswire/internal/store/runs"
+	"github.com/statuswire/statuswire/status"
+)
+
+// startRuns starts the run service on the broadcaster's connection.
+func (a *App) startRuns(ctx context.Context, ingest *nats.Conn) (err error) {
+	deps := runs.Deps{
+		Ingest: ingest, Clustered: a.engine.Clustered(), Leads: a.engine.LeadsStatus, Disturbed: a.disturbed(),
+		HasOwner: func() bool { return a.engine.HasSubscriber(runs.StatusSubject) },
+		Audit:    a.audit.Record, Logger: a.log,
+	}
+	if deps.Reads, err = a.connect(natsconf.PartBroadcaster); err != nil {
+		return err
+	}
+	if deps.State, err = a.connect(natsconf.PartRuns, nats.NoEcho()); err != nil {
+		return err
+	}
+	a.runs = runs.New(deps, a.opts.Runs)
+	if err = a.runs.Start(ctx); err == nil {
+		a.steps.add("save the runs", a.runs.Stop)
+	}
+	return err
+}
+
+// disturbed returns a check for times in which a worker's heartbeats may not arrive: storage or
+// the directory fails, or a node has just been lost.
+func (a *App) disturbed() func() bool {
+	storable, nodes := a.storable(engine.StreamStatus), 0
+	var looked time.Time
+	return func() bool {
+		lost := false
+		if a.engine.Clustered() && time.Since(looked) > time.Second/2 {
+			now := len(a.engine.Linked())
+			lost, nodes, looked = now < nodes, now, time.Now()
+		}
+		return lost || storable() != nil || a.directoryReady() != nil
+	}
+}
+
+// askRuns executes the request of a user, or of an operator if user is empty.
+func (a *App) askRuns(ctx context.Context, c status.ConversationID, user status.UserID, body []byte) ([]byte, error) {
+	role := runs.RoleUser
+	if user == "" {
+		role = runs.RoleOperator
+	}
+	reply, refusal := a.runs.Do(ctx, c, role, user, body)
+	if refusal != nil {
+		return nil, refusal
+	}
+	return reply, nil
+}

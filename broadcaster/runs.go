@@ -1,0 +1,65 @@
+package broadcaster
+
+import (
+	"strings"
+	"time"
+
+	"github.com/nats-io/nats.go"
+
+	"github.com/statuswire/statuswire/status"
+)
+
+// Runs handles run requests, and the statuses that belong to runs.
+type Runs interface {
+	// Submit is offered every valid status. Unless it takes or rejects it, the status is stored
+	// as usual.
+	Submit(c status.ConversationID, cat status.Category, m *nats.Msg) (taken bool, refusal *status.Error)
+	// Request executes a service's status.RunRequest in the background.
+	Request(c status.ConversationID, body []byte, reply func([]byte))
+}
+
+// parse is status.ParseSubmitSubject that also accepts status.RunRequests as the category.
+func (b *Broadcaster) parse(subject string) (status.ConversationID, status.Category, error) {
+	c, cat, err := status.ParseSubmitSubject(subject)
+	if err == nil || b.opts.Runs == nil {
+		return c, cat, err
+	}
+	if tokens := strings.SplitN(subject, ".", 5); len(tokens) >= 4 && tokens[3] == string(status.RunRequests) {
+		tokens[3] = "workflow"
+		c, _, err = status.ParseSubmitSubject(strings.Join(tokens, "."))
+		return c, status.RunRequests, err
+	}
+	return c, cat, err
+}
+
+// request passes on a run request for a conversation that exists.
+func (b *Broadcaster) request(m *nats.Msg, of categories, c status.ConversationID) *status.Error {
+	if refusal := b.admit(of, c, status.RunRequests); refusal != nil {
+		return refusal
+	}
+	b.opts.Runs.Request(c, m.Data, func(reply []byte) {
+		if m.Reply != "" {
+			_ = b.nc.Publish(m.Reply, reply) // without it, the service retries
+		}
+	})
+	return nil
+}
+
+// store forwards a valid status, through its run if it has one.
+func (b *Broadcaster) store(c status.ConversationID, cat status.Category, m *nats.Msg) *status.Error {
+	if b.opts.Runs == nil || b.opts.Storable() != nil {
+		return b.forward(m)
+	}
+	reply := m.Reply
+	taken, refusal := b.opts.Runs.Submit(c, cat, m)
+	switch {
+	case refusal != nil:
+		return refusal
+	case !taken:
+		return b.forward(m)
+	case reply != "":
+		b.recent.note(sent{reply: reply, at: time.Now()})
+	}
+	b.counts.forwarded.Add(1)
+	return nil
+}

@@ -1,0 +1,16 @@
+package edge
+
+import "context"
+
+// run passes a request about runs on, for a user or an operator who may see the conversation.
+func (s *Service) run(ctx context.Context, r request) ([]byte, error) {
+	doubts, err := s.check(ctx, r)
+	if err != nil {
+		return nil, err
+	}
+	reply, err := s.deps.Runs(ctx, r.conversation, r.user, r.body)
+	if err != nil {
+		return nil, err
+	}
+	return reply, s.recheck(ctx, r, doubts)
+}

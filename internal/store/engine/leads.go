@@ -1,0 +1,19 @@
+package engine
+
+import "github.com/statuswire/statuswire/internal/store/natsconf"
+
+// LeadsStatus reports whether this node leads the stream STATUS. A single node always does.
+func (e *Engine) LeadsStatus() bool {
+	srv := e.running()
+	return srv != nil && (!e.conf.Clustered() || srv.JetStreamIsStreamLeader(natsconf.AccountStatus, StreamStatus))
+}
+
+// HasSubscriber reports whether any node subscribes to the subject in account STATUS.
+func (e *Engine) HasSubscriber(subject string) bool {
+	srv := e.running()
+	if srv == nil {
+		return false
+	}
+	account, err := srv.LookupAccount(natsconf.AccountStatus)
+	return err == nil && account.SubscriptionInterest(subject)
+}

@@ -1,0 +1,112 @@
+package runs
+
+import (
+	"encoding/json"
+	"maps"
+	"time"
+
+	"github.com/statuswire/statuswire/status"
+)
+
+// record is the value of run.<c>.<run>.state. It is replaced by compare-and-set.
+type record struct {
+	status.Run
+	// Seq is the sequence in STATUS up to which this record and earlier chunks are complete.
+	Seq uint64 `json:"seq"`
+	// Pending is the latest event, if STATUS may not have it yet.
+	Pending   *event `json:"pending,omitempty"`
+	TextBytes int    `json:"text_bytes"`
+}
+
+// chunk is a message on run.<c>.<run>.text: what was appended since the previous one.
+type chunk struct {
+	Parts    map[string]string `json:"parts"`
+	Seq      uint64            `json:"seq"`
+	Progress json.RawMessage   `json:"progress,omitempty"`
+	// IDs holds the hash and sequence of each status with a message id, 8 bytes each. After a
+	// restart, STATUS deduplicates only the messages that retention has left.
+	IDs []byte `json:"ids,omitempty"`
+}
+
+// Kinds of event.
+const (
+	eventStarted  = "started"
+	eventCancel   = "cancel_requested"
+	eventAsked    = "asked"
+	eventAnswered = "answered"
+	eventExpired  = "question_expired"
+	eventEnded    = "ended"
+)
+
+// event is a change of a run, and the metadata of the status that reports it.
+type event struct {
+	Kind       string          `json:"run_event"`
+	Rev        uint64          `json:"rev"`
+	State      status.RunState `json:"state,omitempty"` // only if it changed
+	At         time.Time       `json:"at"`
+	Title      string          `json:"title,omitempty"`
+	Cancelable *bool           `json:"cancelable,omitempty"`
+	User       status.UserID   `json:"user,omitempty"`
+	Question   string          `json:"question,omitempty"`
+	Text       string          `json:"text,omitempty"`
+	Options    []string        `json:"options,omitempty"`
+	Metadata   json.RawMessage `json:"metadata,omitempty"`
+	ExpiresAt  time.Time       `json:"expires_at,omitzero"`
+	Value      json.RawMessage `json:"value,omitempty"`
+	Error      json.RawMessage `json:"error,omitempty"`
+	Result     json.RawMessage `json:"result,omitempty"`
+}
+
+// apply returns the record after the event. It does not modify r's questions.
+func (r record) apply(e event) record {
+	questions := map[string]status.Question{}
+	maps.Copy(questions, r.Questions)
+	r.Rev, r.Questions, r.State = r.Rev+1, questions, status.RunRunning
+	q := questions[e.Question]
+	switch e.Kind {
+	case eventCancel:
+		r.CancelRequested, r.CancelledBy = true, e.User
+	case eventAsked:
+		q = status.Question{Text: e.Text, Options: e.Options, Metadata: e.Metadata, State: status.QuestionOpen, AskedAt: e.At, ExpiresAt: e.ExpiresAt}
+	case eventAnswered:
+		q.State, q.Answer = status.QuestionAnswered, &status.Answer{User: e.User, Value: e.Value, At: e.At}
+	case eventExpired:
+		q.State = status.QuestionExpired
+	case eventEnded:
+		r.State, r.EndedAt, r.Error, r.Result = e.State, e.At, e.Error, e.Result
+	}
+	if e.Question != "" {
+		questions[e.Question] = q
+	}
+	for id, q := range questions {
+		switch {
+		case q.State != status.QuestionOpen:
+		case r.State.Ended():
+			q.State = status.QuestionClosed
+			questions[id] = q
+		default:
+			r.State = status.RunWaiting
+		}
+	}
+	return r
+}
+
+// sentence is the text of the event's status.
+func (e event) sentence() string {
+	switch e.Kind {
+	case eventStarted:
+		return "Run started"
+	case eventCancel:
+		return "Cancellation requested"
+	case eventAsked:
+		return e.Text
+	case eventAnswered:
+		return "Question answered"
+	case eventExpired:
+		return "Question expired"
+	}
+	if e.State == status.RunTimedOut {
+		return "Run timed out"
+	}
+	return "Run " + string(e.State)
+}

@@ -1,0 +1,316 @@
+// Package runs keeps the state and text of runs. The node that leads the stream STATUS owns all
+// runs; other nodes pass their requests and statuses to it, which gives each run one order.
+//
+//	delta ─▶ owner ─▶ STATUS ─▶ acknowledgement      text is copied to RUNS in chunks
+//	event ─▶ owner ─▶ RUNS (pending) ─▶ STATUS ─▶ RUNS
+//
+// An owner that cannot tell whether a write succeeded discards its memory and recovers from the
+// two streams, as it does after a restart or an election.
+package runs
+
+import (
+	"cmp"
+	"context"
+	"encoding/json"
+	"errors"
+	"log/slog"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"github.com/nats-io/nats.go"
+
+	"github.com/statuswire/statuswire/internal/observability/audit"
+	"github.com/statuswire/statuswire/internal/platform/pause"
+	"github.com/statuswire/statuswire/internal/protocol/strictjson"
+	"github.com/statuswire/statuswire/status"
+)
+
+// Subjects between nodes.
+const (
+	StatusSubject  = "runs.status"  // account STATUS: statuses for the owner
+	requestSubject = "runs.request" // account STATE
+	electedSubject = "runs.elected" // account STATE: there is a new owner
+)
+
+const (
+	tickEvery = 100 * time.Millisecond
+	// maxStall is shorter than any election, so a node that resumes sooner still leads.
+	maxStall = 3 * time.Second
+	// settleTime lets the previous owner's last writes arrive before recovery reads.
+	settleTime = 250 * time.Millisecond
+	// requestTimeout bounds a request, apart from its long poll.
+	requestTimeout = 10 * time.Second
+	maxRequests    = 1 << 16
+)
+
+// Options are the limits. Zero means the default.
+type Options struct {
+	Open         int   // open runs per conversation; default 100
+	Parts        int   // per run; default 256
+	Questions    int   // per run; default 64
+	TextBytes    int   // per run; default 4 MiB
+	StorageBytes int64 // of all runs, above which the oldest ended ones are deleted; default 1 GiB
+}
+
+// Deps are what a Service works with. All are required.
+type Deps struct {
+	// Ingest is the broadcaster's connection, so that all statuses keep their order. Reads is
+	// another one with the same permissions, and State is in account STATE.
+	Ingest, Reads, State *nats.Conn
+	Clustered            bool
+	// Leads reports whether this node leads STATUS, and HasOwner whether any node subscribes
+	// to StatusSubject.
+	Leads, HasOwner func() bool
+	// Disturbed reports whether heartbeats may be failing for reasons of the server's own.
+	Disturbed func() bool
+	Audit     func(audit.Event)
+	Logger    *slog.Logger
+}
+
+// Service serves runs on one node. It is safe for concurrent use.
+type Service struct {
+	deps Deps
+	opts Options
+
+	ctx     context.Context
+	cancel  context.CancelFunc
+	running sync.WaitGroup
+	owner   atomic.Pointer[owner] // nil unless this node owns the runs and has recovered them
+	ticked  atomic.Int64          // when the loop last ran, in nanoseconds since began
+	began   time.Time
+	slots   chan struct{} // one value per request in progress
+	routes  routes
+
+	mu      sync.Mutex // guards what follows
+	term    context.Context
+	endTerm context.CancelFunc // aborts requests to an owner that was replaced
+}
+
+// New creates a Service without starting it.
+func New(deps Deps, o Options) *Service {
+	s := &Service{deps: deps, began: time.Now(), slots: make(chan struct{}, maxRequests), opts: Options{
+		Open: cmp.Or(o.Open, 100), Parts: cmp.Or(o.Parts, 256), Questions: cmp.Or(o.Questions, 64),
+		TextBytes: cmp.Or(o.TextBytes, 4<<20), StorageBytes: cmp.Or(o.StorageBytes, 1<<30),
+	}}
+	s.ctx, s.cancel = context.WithCancel(context.Background())
+	s.term, s.endTerm = context.WithCancel(s.ctx)
+	return s
+}
+
+// Start begins to serve. A single node first recovers its runs. The subscriptions end with the
+// connections.
+func (s *Service) Start(context.Context) error {
+	if _, err := s.deps.State.Subscribe(electedSubject, s.elected); err != nil {
+		return err
+	}
+	if _, err := s.deps.State.Subscribe(resetSubject, func(*nats.Msg) { s.resign() }); err != nil {
+		return err
+	}
+	if !s.deps.Clustered {
+		s.takeOver()
+	}
+	s.running.Go(s.loop)
+	return nil
+}
+
+// Stop saves the text that is only in STATUS and ends all work.
+func (s *Service) Stop(context.Context) error {
+	if o := s.owner.Load(); o != nil {
+		o.saveAll()
+	}
+	s.cancel()
+	s.running.Wait()
+	return nil
+}
+
+const resetSubject = "runs.reset"
+
+// Reload makes the owner read the streams again, after they were replaced.
+func (s *Service) Reload() {
+	s.resign()
+	_ = s.deps.State.Publish(resetSubject, nil)
+}
+
+func (s *Service) resign() {
+	if o := s.owner.Load(); o != nil {
+		o.fail(nil)
+	}
+}
+
+func (s *Service) elected(*nats.Msg) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.endTerm()
+	s.term, s.endTerm = context.WithCancel(s.ctx)
+}
+
+func (s *Service) loop() {
+	for pause.For(s.ctx.Done(), tickEvery) {
+		o := s.owner.Load()
+		if o == nil {
+			if s.deps.Leads() {
+				s.takeOver()
+			}
+			continue
+		}
+		if !o.active() {
+			s.owner.Store(nil)
+			o.close()
+			continue
+		}
+		now := time.Since(s.began)
+		stalled := now-time.Duration(s.ticked.Swap(int64(now))) > time.Second
+		o.tick(stalled)
+	}
+	if o := s.owner.Swap(nil); o != nil {
+		o.close()
+	}
+}
+
+func (s *Service) takeOver() {
+	o := newOwner(s)
+	if err := o.recover(); err != nil {
+		o.fail(err)
+		o.close()
+		pause.For(s.ctx.Done(), time.Second)
+		return
+	}
+	s.ticked.Store(int64(time.Since(s.began)))
+	s.owner.Store(o)
+}
+
+// Role says who sends a request.
+type Role string
+
+// The roles.
+const (
+	RoleService  Role = "service"
+	RoleUser     Role = "user"
+	RoleOperator Role = "operator" // may only read
+	roleAdmin    Role = "admin"    // deletes a conversation's runs
+)
+
+// call is a request with its authenticated sender.
+type call struct {
+	Conversation status.ConversationID `json:"conversation"`
+	Role         Role                  `json:"role"`
+	User         status.UserID         `json:"user,omitempty"`
+	Request      status.RunRequest     `json:"request"`
+}
+
+var (
+	errUnavailable = status.ErrUnavailable.Withf("runs are not available at the moment: retry, and publish with the same id")
+	// errNotOwner means that the request was not executed.
+	errNotOwner = status.ErrUnavailable.Withf("no node owns the runs at the moment: retry")
+)
+
+// Do executes a status.RunRequest. The caller has checked access to the conversation.
+func (s *Service) Do(ctx context.Context, c status.ConversationID, role Role, user status.UserID, body []byte) ([]byte, *status.Error) {
+	request, bad := parseRequest(body, role)
+	if bad != nil {
+		return nil, bad
+	}
+	return s.do(ctx, call{c, role, user, request})
+}
+
+// Request is Do for a service's NATS request. It returns at once and calls reply later.
+func (s *Service) Request(c status.ConversationID, body []byte, reply func([]byte)) {
+	s.spawn(reply, func() ([]byte, *status.Error) { return s.Do(s.ctx, c, RoleService, "", body) })
+}
+
+func (s *Service) spawn(reply func([]byte), work func() ([]byte, *status.Error)) {
+	select {
+	case s.slots <- struct{}{}:
+	default:
+		reply(status.ErrOverloaded.Withf("too many run requests at the moment: retry").Response())
+		return
+	}
+	go func() { // ends with the request's timeout, or with the service
+		defer func() { <-s.slots }()
+		data, bad := work()
+		if bad != nil {
+			data = bad.Response()
+		}
+		reply(data)
+	}()
+}
+
+// Delete removes the runs of a conversation.
+func (s *Service) Delete(ctx context.Context, c status.ConversationID) error {
+	if s.deps.Clustered && !s.deps.HasOwner() { // the leader may be a version without runs
+		return purge(ctx, s.deps.State, runSubject(c, "*", "*"))
+	}
+	if _, bad := s.do(ctx, call{Conversation: c, Role: roleAdmin}); bad != nil {
+		return bad
+	}
+	return nil
+}
+
+func (s *Service) do(ctx context.Context, c call) ([]byte, *status.Error) {
+	wait, _ := parseWait(c.Request.Wait)
+	ctx, cancel := context.WithTimeout(ctx, requestTimeout+wait)
+	defer cancel()
+	for {
+		data, bad := s.local(ctx, c)
+		if bad == errNotOwner && s.deps.Clustered {
+			data, bad = s.remote(ctx, c)
+		}
+		if bad != errNotOwner || s.ctx.Err() != nil || !pause.For(ctx.Done(), tickEvery/2) {
+			return data, bad
+		}
+	}
+}
+
+func (s *Service) local(ctx context.Context, c call) ([]byte, *status.Error) {
+	o := s.owner.Load()
+	if o == nil || !o.active() {
+		return nil, errNotOwner
+	}
+	reply, err := o.execute(ctx, c)
+	var data []byte
+	if err == nil {
+		data, err = strictjson.Encode(reply)
+	}
+	var bad *status.Error
+	if err != nil && (!errors.As(err, &bad) || bad.ErrCode < 20000) { // lower codes are JetStream's
+		bad = errUnavailable
+	}
+	return data, bad
+}
+
+func (s *Service) remote(ctx context.Context, c call) ([]byte, *status.Error) {
+	s.mu.Lock()
+	term := s.term
+	s.mu.Unlock()
+	ctx, cancel := context.WithCancel(ctx)
+	defer cancel()
+	defer context.AfterFunc(term, cancel)()
+	body, err := strictjson.Encode(c)
+	if err != nil {
+		return nil, errUnavailable
+	}
+	m, err := s.deps.State.RequestWithContext(ctx, requestSubject, body)
+	if errors.Is(err, nats.ErrNoResponders) {
+		return nil, errNotOwner
+	}
+	if err != nil {
+		return nil, errUnavailable
+	}
+	bad := status.ErrorOf(m.Data)
+	if bad != nil && *bad == *errNotOwner {
+		bad = errNotOwner
+	}
+	return m.Data, bad
+}
+
+// serve executes another node's request.
+func (s *Service) serve(m *nats.Msg) {
+	s.spawn(func(data []byte) { _ = m.Respond(data) }, func() ([]byte, *status.Error) {
+		var c call
+		if err := json.Unmarshal(m.Data, &c); err != nil {
+			return nil, errUnavailable
+		}
+		return s.local(s.ctx, c)
+	})
+}

@@ -1,0 +1,193 @@
+package runs
+
+import (
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"strconv"
+
+	"github.com/nats-io/nats.go"
+	"github.com/nats-io/nats.go/jetstream"
+	"github.com/nats-io/nuid"
+
+	"github.com/statuswire/statuswire/internal/cluster/leader"
+	"github.com/statuswire/statuswire/internal/protocol/strictjson"
+	"github.com/statuswire/statuswire/status"
+)
+
+const (
+	streamStatus = "STATUS"
+	streamRuns   = "RUNS"
+
+	kindState = "state"
+	kindText  = "text"
+)
+
+func runSubject(c status.ConversationID, run, kind string) string {
+	return "run." + string(c) + "." + run + "." + kind
+}
+
+// api sends a request to a stream's leader and decodes the reply.
+func api(ctx context.Context, nc *nats.Conn, subject string, request, reply any) error {
+	body, err := json.Marshal(request)
+	if err != nil {
+		return err
+	}
+	ctx, cancel := context.WithTimeout(ctx, requestTimeout)
+	defer cancel()
+	data, err := leader.Order(ctx, nc, "$JS.API.STREAM."+subject, body)
+	if err != nil || reply == nil {
+		return err
+	}
+	return json.Unmarshal(data, reply)
+}
+
+func hasCode(err error, code jetstream.ErrorCode) bool {
+	var e *status.Error
+	return errors.As(err, &e) && e.ErrCode == int(code)
+}
+
+func purge(ctx context.Context, nc *nats.Conn, filter string) error {
+	err := api(ctx, nc, "PURGE."+streamRuns, map[string]string{"filter": filter}, nil)
+	if hasCode(err, jetstream.JSErrCodeStreamNotFound) {
+		return nil
+	}
+	return err
+}
+
+// stored is a message of a stream.
+type stored struct {
+	Seq    uint64 `json:"seq"`
+	Data   []byte `json:"data"`
+	Header []byte `json:"hdrs"`
+}
+
+type query struct {
+	Seq      uint64 `json:"seq,omitempty"`
+	Next     string `json:"next_by_subj,omitempty"`
+	Last     string `json:"last_by_subj,omitempty"`
+	Batch    int    `json:"batch,omitempty"`
+	MaxBytes int    `json:"max_bytes,omitempty"`
+}
+
+// fetch asks the leader for one message. Its Seq is 0 if there is none.
+func fetch(ctx context.Context, nc *nats.Conn, stream string, q query) (stored, error) {
+	var reply struct{ Message stored }
+	err := api(ctx, nc, "MSG.GET."+stream, q, &reply)
+	if hasCode(err, jetstream.JSErrCodeMessageNotFound) {
+		err = nil
+	}
+	return reply.Message, err
+}
+
+// visit takes a message, and returns false to end the scan.
+type visit func(seq uint64, header nats.Header, data []byte) bool
+
+// scan visits the messages after a sequence, in order. Any replica may serve a batch, and one
+// that lags returns too few, so only the leader can end the scan.
+func scan(ctx context.Context, nc *nats.Conn, stream, filter string, after uint64, f visit) error {
+	for {
+		m, err := fetch(ctx, nc, stream, query{Seq: after + 1, Next: filter})
+		if err != nil || m.Seq == 0 {
+			return err
+		}
+		var header nats.Header
+		if len(m.Header) > 0 {
+			if header, err = nats.DecodeHeadersMsg(m.Header); err != nil {
+				return err
+			}
+		}
+		if after = m.Seq; !f(m.Seq, header, m.Data) {
+			return nil
+		}
+		for _, m := range batch(ctx, nc, stream, query{Seq: after + 1, Next: filter, Batch: 200, MaxBytes: 256 << 10}) {
+			if after, err = strconv.ParseUint(m.Header.Get(status.HeaderSequence), 10, 64); err != nil {
+				return err
+			}
+			if !f(after, m.Header, m.Data) {
+				return nil
+			}
+		}
+	}
+}
+
+// batch returns the messages of a direct get that arrive promptly.
+func batch(ctx context.Context, nc *nats.Conn, stream string, q query) (all []*nats.Msg) {
+	ctx, cancel := context.WithTimeout(ctx, 5*tickEvery)
+	defer cancel()
+	replies := make(chan *nats.Msg, q.Batch+1)
+	sub, err := nc.ChanSubscribe(nc.NewInbox(), replies)
+	if err != nil {
+		return nil
+	}
+	defer sub.Unsubscribe()
+	body, err := json.Marshal(q)
+	if err != nil || nc.PublishRequest("$JS.API.DIRECT.GET."+stream, sub.Subject, body) != nil {
+		return nil
+	}
+	for {
+		select {
+		case m := <-replies:
+			if len(m.Data) == 0 {
+				return all
+			}
+			all = append(all, m)
+		case <-ctx.Done():
+			return all
+		}
+	}
+}
+
+// write stores a value in RUNS if the subject's last sequence is still last. After an error the
+// outcome is unknown, so the owner resigns.
+func (o *owner) write(subject string, last uint64, value any) (uint64, error) {
+	data, err := strictjson.Encode(value)
+	if err != nil {
+		return 0, err
+	}
+	m := &nats.Msg{Subject: subject, Data: data, Header: nats.Header{
+		jetstream.ExpectedLastSubjSeqHeader: {strconv.FormatUint(last, 10)},
+		status.HeaderMsgID:                  {nuid.Next()},
+	}}
+	if _, ok := value.(*record); ok {
+		m.Header.Set(jetstream.MsgRollup, jetstream.MsgRollupSubject)
+	}
+	ctx, cancel := context.WithTimeout(o.ctx, 2*requestTimeout)
+	defer cancel()
+	a, err := leader.Outlast(ctx, maxStall, func(ctx context.Context) (a ack, err error) {
+		reply, err := o.deps.State.RequestMsgWithContext(ctx, m)
+		if err != nil {
+			return a, err
+		}
+		if a = parseAck(reply.Data); a.Error != nil {
+			return a, a.Error
+		}
+		return a, nil
+	})
+	if err != nil {
+		o.fail(fmt.Errorf("write %s: %w", subject, err))
+		return 0, errUnavailable
+	}
+	return a.Seq, nil
+}
+
+// ack is JetStream's reply to a publish.
+type ack struct {
+	Error     *status.Error `json:"error"`
+	Seq       uint64        `json:"seq"`
+	Duplicate bool          `json:"duplicate"`
+}
+
+func parseAck(data []byte) (a ack) {
+	const usual = `{"stream":"STATUS","seq":`
+	if len(data) > len(usual) && string(data[:len(usual)]) == usual {
+		if seq, err := strconv.ParseUint(string(data[len(usual):len(data)-1]), 10, 64); err == nil {
+			return ack{Seq: seq}
+		}
+	}
+	if json.Unmarshal(data, &a) != nil || a.Error == nil && a.Seq == 0 {
+		return ack{Error: errUnavailable}
+	}
+	return a
+}

@@ -1,0 +1,252 @@
+package status
+
+import (
+	"bytes"
+	"encoding/json"
+	"strconv"
+	"strings"
+	"time"
+	"unicode/utf16"
+	"unicode/utf8"
+)
+
+// HeaderRun marks the stored statuses of a started run. Only the server sets it.
+const HeaderRun = "Status-Run"
+
+// Values of HeaderRun.
+const (
+	RunHeaderDelta  = "delta"  // its text was appended to a part
+	RunHeaderEvent  = "event"  // the server reports a change of the run
+	RunHeaderStatus = "status" // any other status of the run
+)
+
+// RunRequests takes the place of the category in the subject of a service's RunRequest:
+// status.<c>._run. No real category begins with an underscore.
+const RunRequests Category = "_run"
+
+// EdgeRun is the verb of a user's RunRequest: edge.<c>.run. It needs a grant that covers all
+// of the conversation's statuses and its history.
+const EdgeRun = "run"
+
+// RunState is the state of a run.
+type RunState string
+
+// The states. A run is waiting while it has an open question. The last four are final.
+const (
+	RunRunning   RunState = "running"
+	RunWaiting   RunState = "waiting"
+	RunCompleted RunState = "completed"
+	RunFailed    RunState = "failed"
+	RunCancelled RunState = "cancelled"
+	RunTimedOut  RunState = "timed_out"
+)
+
+// Ended reports whether the state is final.
+func (s RunState) Ended() bool {
+	return s == RunCompleted || s == RunFailed || s == RunCancelled || s == RunTimedOut
+}
+
+// Values of Question.State.
+const (
+	QuestionOpen     = "open"
+	QuestionAnswered = "answered"
+	QuestionExpired  = "expired" // its timeout passed
+	QuestionClosed   = "closed"  // the run ended first
+)
+
+// Errors of runs.
+var (
+	ErrRunNotFound      = &Error{404, 20301, "run is not found"}
+	ErrRunEnded         = &Error{409, 20302, "run has ended"}
+	ErrRunNotCancelable = &Error{409, 20303, "run cannot be cancelled"}
+	ErrQuestionNotFound = &Error{404, 20304, "question is not found"}
+	ErrQuestionClosed   = &Error{409, 20305, "question is no longer open"}
+	ErrQuestionExists   = &Error{409, 20306, "another question has this id"}
+	ErrBadAnswer        = &Error{400, 20307, "answer is invalid"}
+	ErrRunLimit         = &Error{400, 20308, "a limit on runs is reached"}
+	ErrRunReserved      = &Error{400, 20309, "only the server reports a run's state"}
+)
+
+// RunRequest is an operation on a run. Op is start, heartbeat, end, ask, cancel, answer, get or
+// list. Durations are in the syntax of time.ParseDuration.
+type RunRequest struct {
+	Op          string          `json:"op"`
+	Run         string          `json:"run,omitempty"`
+	Question    string          `json:"question,omitempty"`
+	Title       string          `json:"title,omitempty"`
+	Timeout     string          `json:"timeout,omitempty"`
+	Cancelable  *bool           `json:"cancelable,omitempty"`
+	Controllers []UserID        `json:"controllers,omitzero"`
+	Metadata    json.RawMessage `json:"metadata,omitempty"`
+	State       RunState        `json:"state,omitempty"` // for list, a comma-separated selection
+	Error       json.RawMessage `json:"error,omitempty"`
+	Result      json.RawMessage `json:"result,omitempty"`
+	Text        string          `json:"text,omitempty"`
+	Options     []string        `json:"options,omitempty"`
+	Value       json.RawMessage `json:"value,omitempty"`
+	Parts       *bool           `json:"parts,omitempty"`
+	Wait        string          `json:"wait,omitempty"`
+	Rev         *uint64         `json:"rev,omitempty"`
+	Limit       int             `json:"limit,omitempty"`
+	Cursor      string          `json:"cursor,omitempty"`
+}
+
+// Run is the reply to a RunRequest.
+type Run struct {
+	ID              string              `json:"id"`
+	Conversation    ConversationID      `json:"conversation"`
+	State           RunState            `json:"state"`
+	Title           string              `json:"title"`
+	Rev             uint64              `json:"rev"` // number of events so far
+	Timeout         string              `json:"timeout"`
+	Cancelable      bool                `json:"cancelable"`
+	CancelRequested bool                `json:"cancel_requested"`
+	CancelledBy     UserID              `json:"cancelled_by,omitempty"`
+	Controllers     []UserID            `json:"controllers,omitzero"`  // shown to services
+	CanControl      *bool               `json:"can_control,omitempty"` // shown to users
+	Metadata        json.RawMessage     `json:"metadata,omitempty"`
+	StartedAt       time.Time           `json:"started_at"`
+	EndedAt         time.Time           `json:"ended_at,omitzero"`
+	Error           json.RawMessage     `json:"error,omitempty"`
+	Result          json.RawMessage     `json:"result,omitempty"`
+	Questions       map[string]Question `json:"questions,omitzero"`
+
+	// Only in the reply to get. More is the cursor of the remaining text, if there is any.
+	Parts    map[string]string `json:"parts,omitzero"`
+	Progress json.RawMessage   `json:"progress,omitempty"`
+	UpToSeq  uint64            `json:"up_to_seq,omitempty"`
+	Epoch    string            `json:"epoch,omitempty"`
+	More     string            `json:"more,omitempty"`
+}
+
+// Question is a question that a run has asked its users.
+type Question struct {
+	Text      string          `json:"text"`
+	Options   []string        `json:"options,omitempty"`
+	Metadata  json.RawMessage `json:"metadata,omitempty"`
+	State     string          `json:"state"`
+	AskedAt   time.Time       `json:"asked_at"`
+	ExpiresAt time.Time       `json:"expires_at"`
+	Answer    *Answer         `json:"answer,omitempty"`
+}
+
+// Answer is the first valid answer to a Question.
+type Answer struct {
+	User  UserID          `json:"user"`
+	Value json.RawMessage `json:"value"`
+	At    time.Time       `json:"at"`
+}
+
+// ValidRunID reports whether s can name a run, a part or a question.
+func ValidRunID(s string) bool {
+	_, err := ParseConversationID(s)
+	return err == nil
+}
+
+// RunFields are the fields of a status that matter if it names a started run. They share the
+// payload's bytes.
+type RunFields struct {
+	// Run is empty unless the field "run" is a valid id.
+	Run                  string
+	part, text, metadata []byte
+}
+
+// RunFieldsOf reads them from the result of Normalize. Of a repeated field, the last counts.
+func RunFieldsOf(data []byte) (f RunFields) {
+	if !bytes.Contains(data, []byte(`run"`)) && !bytes.Contains(data, []byte(`\u00`)) {
+		return f
+	}
+	var run []byte
+	members(data, func(name, value []byte) {
+		switch string(name) {
+		case "run":
+			run = value
+		case "append":
+			f.part = value
+		case "text":
+			f.text = value
+		case "metadata":
+			f.metadata = value
+		}
+	})
+	if len(run) > 0 && run[0] == '"' {
+		if id := unquote(run); ValidRunID(id) {
+			f.Run = id
+		}
+	}
+	return f
+}
+
+// members calls f with the decoded name and the raw value of each member of a valid object.
+func members(object []byte, f func(name, value []byte)) {
+	s := scanner{data: object}
+	s.space()
+	_ = s.object(1, func(key, value span) *Error { // cannot fail: it was parsed before
+		name := object[key.start+1 : key.end-1]
+		if bytes.IndexByte(name, '\\') >= 0 {
+			name = []byte(unquote(object[key.start:key.end]))
+		}
+		f(name, object[value.start:value.end])
+		return nil
+	})
+}
+
+// ClaimsState reports whether the metadata has a field that marks the server's events.
+func (f RunFields) ClaimsState() (claims bool) {
+	if f.metadata != nil {
+		members(f.metadata, func(name, _ []byte) {
+			claims = claims || string(name) == "state" || string(name) == "run_event"
+		})
+	}
+	return claims
+}
+
+// Delta returns the part and the text to append to it. Both are empty for a status without
+// "append".
+func (f RunFields) Delta() (part, text string, bad *Error) {
+	if f.part == nil || f.part[0] == 'n' {
+		return "", "", nil
+	}
+	if f.part[0] == '"' {
+		part = unquote(f.part)
+	}
+	if !ValidRunID(part) {
+		return "", "", ErrBadRequest.Withf("append is %s: name the part with 1 to 128 characters from A-Z a-z 0-9 _ -", Quote(string(f.part)))
+	}
+	if text = unquote(f.text); strings.ContainsRune(text, utf8.RuneError) && hasLoneSurrogate(f.text) {
+		return "", "", ErrNotUTF8.Withf("text has half of a surrogate pair: send both halves in one status")
+	}
+	return part, text, nil
+}
+
+// hasLoneSurrogate examines the escapes of a valid JSON string.
+func hasLoneSurrogate(raw []byte) bool {
+	unit := func(i int) rune {
+		if raw[i] != '\\' || raw[i+1] != 'u' {
+			return 0
+		}
+		n, _ := strconv.ParseUint(string(raw[i+2:i+6]), 16, 16)
+		return rune(n)
+	}
+	for i := 0; i < len(raw); i++ {
+		if raw[i] != '\\' {
+			continue
+		}
+		if r := unit(i); utf16.IsSurrogate(r) {
+			if i += len(`\ud83d`); utf16.DecodeRune(r, unit(i)) == utf8.RuneError {
+				return true
+			}
+		}
+		i++
+	}
+	return false
+}
+
+// ErrorOf returns the error in a reply that Error.Response encoded, and nil for other replies.
+func ErrorOf(reply []byte) *Error {
+	var r struct{ Error *Error }
+	if !bytes.HasPrefix(reply, []byte(`{"error":`)) || json.Unmarshal(reply, &r) != nil {
+		return nil
+	}
+	return r.Error
+}
