@@ -13,6 +13,7 @@ import (
 	"github.com/statuswire/statuswire/admin"
 	"github.com/statuswire/statuswire/admin/adminclient"
 	"github.com/statuswire/statuswire/app"
+	"github.com/statuswire/statuswire/broadcaster"
 	"github.com/statuswire/statuswire/internal/auth/identity"
 	"github.com/statuswire/statuswire/internal/platform/keys"
 	"github.com/statuswire/statuswire/status"
@@ -113,6 +114,22 @@ func TestRunLifecycleSurvivesRetentionAndRestart(t *testing.T) {
 		if !strings.Contains(string(m.Data), `"state":"`+state+`"`) {
 			t.Errorf("got %s, want the state %s", m.Data, state)
 		}
+	}
+
+	publisher, err := broadcaster.NewPublisher(service, broadcaster.PublisherOptions{})
+	must(err)
+	run, err := publisher.StartRun(t.Context(), "c", "go", broadcaster.RunOptions{})
+	must(err)
+	long := strings.Repeat("€", 25_000)
+	for _, piece := range []string{long[:1], long[1:]} {
+		_, err := run.Part("a").Write([]byte(piece))
+		must(err)
+	}
+	send(page, `{"op":"cancel","run":"go"}`, nil)
+	until(t, "the cancel reaches the worker", func() bool { return run.Context().Err() != nil })
+	must(run.End(t.Context(), nil, run.Context().Err()))
+	if ended := send(page, `{"op":"get","run":"go"}`, nil); ended.State != status.RunCancelled || ended.Parts["a"] != long {
+		t.Errorf("the run is %s with %d bytes", ended.State, len(ended.Parts["a"]))
 	}
 
 	_, err = operator.Delete(t.Context(), "c")

@@ -128,6 +128,10 @@ func (p *Publisher) Publish(ctx context.Context, c status.ConversationID, m stat
 	if err != nil {
 		return Ack{}, err
 	}
+	return p.send(ctx, out)
+}
+
+func (p *Publisher) send(ctx context.Context, out *outgoing) (Ack, error) {
 	ctx, cancel := context.WithTimeout(ctx, p.opts.Timeout)
 	defer cancel()
 	delay := p.opts.RetryWait
