@@ -29,6 +29,8 @@ type acks struct {
 	prefix string
 	sub    *nats.Subscription
 	bursts chan struct{} // holds a value for each waiter with more than smallBurst statuses
+	// traced takes the replies to sampled statuses.
+	traced func(suffix string, reply []byte)
 
 	mu      sync.Mutex // guards what follows and the waiters' fields
 	last    uint64
@@ -93,6 +95,10 @@ func (a *acks) deliver(subject string, reply []byte) bool {
 		return false
 	}
 	first, second, _ := strings.Cut(rest, ".")
+	if first == tracedToken {
+		a.traced(second, reply)
+		return true
+	}
 	number, _ := strconv.ParseUint(first, 10, 64)
 	i, err := strconv.Atoi(second)
 	o := parseOutcome(reply)

@@ -35,6 +35,8 @@ type Broadcaster struct {
 	acks   *acks
 	recent *recent
 
+	storeSpans storeSpans
+
 	lookups chan struct{} // holds a value for each question to the directory that is waited for
 
 	ctx     context.Context // of the directory's answers; ends with Stop
@@ -69,6 +71,7 @@ func New(nc *nats.Conn, node string, dir Directory, opts Options) (*Broadcaster,
 		handed:  make(chan struct{}),
 		ended:   make(chan struct{}),
 	}
+	b.acks.traced = b.tracedAck
 	b.ctx, b.cancel = context.WithCancel(context.Background())
 	for i := range b.workers {
 		b.workers[i] = make(chan *nats.Msg, opts.QueueLength)

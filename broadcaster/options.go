@@ -4,6 +4,8 @@ import (
 	"errors"
 	"fmt"
 	"log/slog"
+
+	"github.com/statuswire/statuswire/internal/observability/span"
 )
 
 // Options configures a Broadcaster. A zero field selects its default.
@@ -23,6 +25,8 @@ type Options struct {
 	Storable func() error
 	// Runs handles runs. Default: there are none.
 	Runs Runs
+	// Tracer records the validation and storage of sampled statuses. Default: no tracing.
+	Tracer span.Tracer
 	// Logger receives failures, and rejections that could not be sent to the publisher. Payloads
 	// are never logged. Default: discard.
 	Logger *slog.Logger

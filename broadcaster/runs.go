@@ -6,6 +6,7 @@ import (
 
 	"github.com/nats-io/nats.go"
 
+	"github.com/statuswire/statuswire/internal/observability/span"
 	"github.com/statuswire/statuswire/status"
 )
 
@@ -47,6 +48,14 @@ func (b *Broadcaster) request(m *nats.Msg, of categories, c status.ConversationI
 
 // store forwards a valid status, through its run if it has one.
 func (b *Broadcaster) store(c status.ConversationID, cat status.Category, m *nats.Msg) *status.Error {
+	if b.opts.Tracer != nil && m.Header[span.Header] != nil {
+		return b.storeTraced(c, cat, m)
+	}
+	return b.route(c, cat, m)
+}
+
+// route is store without tracing.
+func (b *Broadcaster) route(c status.ConversationID, cat status.Category, m *nats.Msg) *status.Error {
 	if b.opts.Runs == nil || b.opts.Storable() != nil {
 		return b.forward(m)
 	}

@@ -53,6 +53,14 @@ func (b *Broadcaster) submit(m *nats.Msg, of categories) *status.Error {
 
 // check validates a status from any transport and returns the message for the stream.
 func (b *Broadcaster) check(s ingest.Submission, of categories) (*nats.Msg, *status.Error) {
+	if b.opts.Tracer != nil {
+		return b.checkTraced(s, of)
+	}
+	return b.validate(s, of)
+}
+
+// validate is check without tracing.
+func (b *Broadcaster) validate(s ingest.Submission, of categories) (*nats.Msg, *status.Error) {
 	c, cat := s.Conversation, s.Category
 	stored, err := status.Normalize(s.Payload, cat, time.Now())
 	if err != nil {

@@ -1,0 +1,132 @@
+package broadcaster
+
+import (
+	"strconv"
+	"strings"
+	"sync"
+	"time"
+
+	"github.com/nats-io/nats.go"
+
+	"github.com/statuswire/statuswire/internal/observability/span"
+	"github.com/statuswire/statuswire/internal/protocol/ingest"
+	"github.com/statuswire/statuswire/status"
+)
+
+const (
+	// tracedToken follows the prefix of acks in the reply subject of a sampled status:
+	// <prefix>traced.<number>, and then the publisher's reply subject if it gave one.
+	tracedToken = "traced"
+	// A store span does not wait for the acknowledgement if maxStoreSpans already do, or if the
+	// reply subject is longer than maxTracedReply bytes.
+	maxStoreSpans  = 16 << 10
+	maxTracedReply = 512
+)
+
+// storeSpans are the spans that wait for JetStream's reply. The zero value is ready for use.
+type storeSpans struct {
+	mu   sync.Mutex // guards what follows
+	last uint64
+	open map[uint64]*storeSpan
+}
+
+type storeSpan struct {
+	span    span.Span
+	outcome span.Outcome
+	timeout *time.Timer
+}
+
+// checkTraced is validate, in a span if the status is sampled.
+func (b *Broadcaster) checkTraced(s ingest.Submission, of categories) (*nats.Msg, *status.Error) {
+	if sp := b.opts.Tracer.Validate(span.ParentOf(s.Header)); sp != nil {
+		return b.validateIn(sp, s, of)
+	}
+	return b.validate(s, of)
+}
+
+// validateIn validates a status, marks it as sampled and ends the span.
+func (b *Broadcaster) validateIn(sp span.Span, s ingest.Submission, of categories) (*nats.Msg, *status.Error) {
+	m, refusal := b.validate(s, of)
+	if refusal == nil {
+		if m.Header == nil {
+			m.Header = nats.Header{}
+		}
+		m.Header[span.Header] = []string{sp.Traceparent()}
+	}
+	sp.End(span.Outcome{Conversation: s.Conversation, Category: s.Category, Err: refusal})
+	return m, refusal
+}
+
+// storeTraced is route for a sampled status. JetStream replies to the broadcaster instead of
+// the publisher, so that the span has the duration and the result of storing.
+func (b *Broadcaster) storeTraced(c status.ConversationID, cat status.Category, m *nats.Msg) *status.Error {
+	parent := span.ParentOf(m.Header)
+	parent.Traceparent = m.Header.Get(span.Header)
+	sp := b.opts.Tracer.Store(parent)
+	if sp == nil {
+		return b.route(c, cat, m)
+	}
+	m.Header[span.Header] = []string{sp.Traceparent()}
+	s := &storeSpan{span: sp, outcome: span.Outcome{Conversation: c, Category: cat}}
+	number, waits := b.awaitAck(s, m)
+	refusal := b.route(c, cat, m)
+	switch {
+	case !waits:
+		s.outcome.Err = refusal
+		sp.End(s.outcome)
+	case refusal != nil:
+		b.endStoreSpan(number, outcome{err: refusal})
+	}
+	return refusal
+}
+
+// awaitAck registers the span and redirects the reply to m, unless a limit is reached.
+func (b *Broadcaster) awaitAck(s *storeSpan, m *nats.Msg) (number uint64, waits bool) {
+	spans := &b.storeSpans
+	spans.mu.Lock()
+	defer spans.mu.Unlock()
+	if len(spans.open) >= maxStoreSpans || len(m.Reply) > maxTracedReply {
+		return 0, false
+	}
+	if spans.open == nil {
+		spans.open = map[uint64]*storeSpan{}
+	}
+	spans.last++
+	number = spans.last
+	spans.open[number] = s
+	b.relay.expect("") // Stop waits until the reply is passed on
+	s.timeout = time.AfterFunc(longestWait, func() { b.endStoreSpan(number, outcome{err: errUnacknowledged}) })
+	m.Reply = strings.TrimSuffix(b.acks.prefix+tracedToken+"."+strconv.FormatUint(number, 10)+"."+m.Reply, ".")
+	return number, true
+}
+
+// tracedAck passes JetStream's reply on to the publisher, even if the span has timed out.
+// suffix is the reply subject after tracedToken.
+func (b *Broadcaster) tracedAck(suffix string, reply []byte) {
+	first, publisher, _ := strings.Cut(suffix, ".")
+	if len(reply) == 0 { // no responders
+		reply = errUnacknowledged.Response()
+	}
+	if publisher != "" && !b.acks.deliver(publisher, reply) && canAnswer(publisher) {
+		_ = b.nc.Publish(publisher, reply) // without it, the service retries
+	}
+	if number, err := strconv.ParseUint(first, 10, 64); err == nil {
+		b.endStoreSpan(number, parseOutcome(reply))
+	}
+}
+
+// endStoreSpan ends a span with its first outcome.
+func (b *Broadcaster) endStoreSpan(number uint64, o outcome) {
+	spans := &b.storeSpans
+	spans.mu.Lock()
+	s := spans.open[number]
+	delete(spans.open, number)
+	spans.mu.Unlock()
+	if s == nil {
+		return
+	}
+	s.timeout.Stop()
+	s.outcome.Sequence, s.outcome.Duplicate, s.outcome.Err = o.ack.Sequence, o.ack.Duplicate, o.err
+	s.span.End(s.outcome)
+	b.relay.forget()
+}
