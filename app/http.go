@@ -15,6 +15,7 @@ import (
 	"github.com/statuswire/statuswire/internal/protocol/openapi"
 	"github.com/statuswire/statuswire/internal/transport/httpconn"
 	"github.com/statuswire/statuswire/internal/transport/publishapi"
+	"github.com/statuswire/statuswire/internal/transport/runsapi"
 	"github.com/statuswire/statuswire/web"
 )
 
@@ -44,10 +45,12 @@ func (a *App) startHTTP(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	a.gateway.Connections().ExemptRequests(publish.Authenticated)
-	stop := a.serveHTTP(listener, a.gateway.Connections(), a.routes(publish))
+	runs := a.newRunsAPI(a.gateway.API())
+	a.gateway.Connections().ExemptRequests(func(r *http.Request) bool { return publish.Authenticated(r) || runs.Authenticated(r) })
+	stop := a.serveHTTP(listener, a.gateway.Connections(), a.routes(publish, runs))
 	a.steps.add("close the HTTP listener", func(ctx context.Context) error {
 		publish.Stop()
+		runs.Stop()
 		return stop(ctx)
 	})
 	return nil
@@ -81,7 +84,7 @@ func (a *App) trusts(from netip.Addr) bool {
 	return gateway.Trusts(a.opts.Gateway.TrustedProxies, from)
 }
 
-func (a *App) routes(publish http.Handler) http.Handler {
+func (a *App) routes(publish http.Handler, runs *runsapi.API) http.Handler {
 	page := web.Handler()
 	mux := http.NewServeMux()
 	mux.HandleFunc("GET /healthz", a.healthz)
@@ -91,6 +94,7 @@ func (a *App) routes(publish http.Handler) http.Handler {
 	mux.Handle("/v1/admin/", a.adminOnHTTP())
 	mux.Handle("/v1/", a.gateway.API())
 	mux.Handle(publishapi.Pattern, publish)
+	runs.Mount(mux)
 	if a.demo != nil {
 		mux.Handle("GET /demo.json", localOnly(demo.Tokens(a.keys.TokenSecret, a.opts.DataDir)))
 	}

@@ -26,13 +26,18 @@ func (b *Broadcaster) Local() ingest.Sink { return local{b} }
 type local struct{ b *Broadcaster }
 
 func (l local) Check(ctx context.Context, s ingest.Submission) (*nats.Msg, *status.Error) {
-	return l.b.check(s, func(_ context.Context, id status.ConversationID) ([]status.Category, error) {
+	return l.b.check(s, l.categories(ctx))
+}
+
+// categories looks up a conversation, and waits for an external directory if it must.
+func (l local) categories(ctx context.Context) categories {
+	return func(_ context.Context, id status.ConversationID) ([]status.Category, error) {
 		if l.b.dir.Remembers(id) {
 			return l.b.dir.Categories(ctx, id)
 		}
 		a := l.b.lookUp(id)
 		return a.categories, a.err
-	})
+	}
 }
 
 func (l local) Rejected(refusal *status.Error) {

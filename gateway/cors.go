@@ -15,14 +15,16 @@ func (p page) allow(h http.Header) {
 	}
 }
 
-const allowedMethods = "GET, OPTIONS"
-
 // preflight answers a browser that asks before it sends a page's request.
-func preflight(w http.ResponseWriter) {
+func preflight(w http.ResponseWriter, method string) {
 	h := w.Header()
-	h.Set("Allow", allowedMethods)
-	h.Set("Access-Control-Allow-Methods", "GET")
-	h.Set("Access-Control-Allow-Headers", "Authorization, Cache-Control, Last-Event-ID")
+	h.Set("Allow", method+", OPTIONS")
+	h.Set("Access-Control-Allow-Methods", method)
+	headers := "Authorization, Cache-Control, Last-Event-ID"
+	if method != http.MethodGet {
+		headers = "Authorization, Content-Type"
+	}
+	h.Set("Access-Control-Allow-Headers", headers)
 	h.Set("Access-Control-Max-Age", "600") // seconds
 	w.WriteHeader(http.StatusNoContent)
 }

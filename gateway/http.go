@@ -19,6 +19,7 @@ import (
 //	GET /v1/conversations/{conversation}/events    server-sent events
 //	GET /v1/conversations/{conversation}/history   JSON lines
 //	GET /v1/latest                                 the last status of each of the user's conversations
+//	GET, POST /v1/conversations/{conversation}/runs…  read, cancel and answer runs
 //	POST /v1/directory/changed                     from a team's back end, if Deps.Hear
 //
 // Each answer of a GET is a connection like a WebSocket: it passes the same admission, has
@@ -35,6 +36,7 @@ func (g *Gateway) API() http.Handler {
 	} {
 		mux.HandleFunc(path, func(w http.ResponseWriter, r *http.Request) { g.answer(w, r, parse) })
 	}
+	g.mountRuns(mux)
 	if g.deps.Hear != nil {
 		mux.HandleFunc("POST /v1/directory/changed", g.changed)
 	}
@@ -47,26 +49,39 @@ type parseQuery func(r *http.Request) (sse.Body, error)
 
 // answer serves a request. It returns at once; the stream goes on by itself.
 func (g *Gateway) answer(w http.ResponseWriter, r *http.Request, parse parseQuery) {
-	remote := g.clientAddress(r)
+	if page, ok := g.admitPage(w, r, http.MethodGet); ok {
+		g.stream(w, r, page, parse)
+	}
+}
+
+// admitPage checks the origin and the method. If it returns false, it has answered the request.
+func (g *Gateway) admitPage(w http.ResponseWriter, r *http.Request, method string) (page, bool) {
 	page, ok := g.pageOf(r)
 	if !ok {
-		g.refuseOrigin(r, remote)
+		g.refuseOrigin(r, g.clientAddress(r))
 		if r.Method == http.MethodGet {
 			w.Header().Set("Access-Control-Allow-Origin", "*") // the page may learn why, and nothing else is said
 		}
 		sse.Refuse(w, http.StatusForbidden, 0, status.ErrOriginNotAllowed.Withf("%s", clienterr.UpgradeOrigin().Text))
-		return
+		return page, false
 	}
 	page.allow(w.Header())
-	switch {
-	case r.Method == http.MethodOptions:
-		preflight(w)
-		return
-	case r.Method != http.MethodGet:
-		w.Header().Set("Allow", allowedMethods)
-		sse.Refuse(w, http.StatusMethodNotAllowed, 0, status.ErrBadRequest.Withf("method %s is not allowed: use GET", status.Quote(r.Method)))
-		return
-	case g.browsers.IsStopping():
+	switch r.Method {
+	case method:
+		return page, true
+	case http.MethodOptions:
+		preflight(w, method)
+	default:
+		w.Header().Set("Allow", method+", OPTIONS")
+		sse.Refuse(w, http.StatusMethodNotAllowed, 0, status.ErrBadRequest.Withf("method %s is not allowed: use %s", status.Quote(r.Method), method))
+	}
+	return page, false
+}
+
+// stream admits the request as a connection, and starts its stream.
+func (g *Gateway) stream(w http.ResponseWriter, r *http.Request, page page, parse parseQuery) {
+	remote := g.clientAddress(r)
+	if g.browsers.IsStopping() {
 		g.deps.Metrics.Refused(metrics.RefusalStopping, false)
 		sse.Refuse(w, clienterr.UpgradeStopping().Code, clienterr.UpgradeStopping().RetryAfter, status.ErrUnavailable.Withf("%s", clienterr.UpgradeStopping().Text))
 		return

@@ -32,6 +32,7 @@ const (
 	forAdmins   = "viewer manager operator"
 	forService  = "service"
 	forUser     = "user"
+	forBoth     = "user service"
 	forAnybody  = "*"
 )
 
@@ -52,6 +53,9 @@ const (
 	publishURL   = "/v1/conversations/c1/statuses"
 	sampleStatus = `{"category":"tool","text":"a","priority":"high","metadata":{"step":1},"extra":[1]}`
 	adminC       = "/v1/admin/conversations"
+	runsRoute    = "/v1/conversations/{conversation}/runs"
+	runRoute     = runsRoute + "/{run}"
+	runURL       = "/v1/conversations/c1/runs/r1"
 	lastBackup   = "the body of GET /v1/admin/backup"
 )
 
@@ -82,6 +86,20 @@ var routeRows = []routeRow{
 	{route: "GET /v1/conversations/{conversation}/history", allowed: forUser, want: 200, url: "/v1/conversations/c1/history?categories=tool&limit=2&since=2020-01-01T00:00:00Z&max_age_ms=600000"},
 	{route: "GET /v1/conversations/{conversation}/history", allowed: forUser, want: 409, url: "/v1/conversations/c1/history?after=99999999"},
 	{route: "GET /v1/latest", allowed: forUser, want: 200, url: "/v1/latest?follow=false&categories=tool"},
+
+	{route: "PUT " + runRoute, allowed: forService, want: 200, url: runURL, body: `{"title":"Deploy","timeout":"1h","controllers":["alice"],"metadata":{"a":1}}`},
+	{route: publishRoute, allowed: forService, want: 200, url: publishURL, body: `[{"category":"engine","text":" ","run":"r1","append":"a"},{"category":"progress","text":"half","run":"r1"}]`},
+	{route: "POST " + runRoute + "/heartbeat", allowed: forService, want: 200, url: runURL + "/heartbeat"},
+	{route: "PUT " + runRoute + "/questions/{question}", allowed: forService, want: 200, url: runURL + "/questions/q1", body: `{"text":"Go?","options":["yes"],"metadata":{"a":1}}`},
+	{route: "POST " + runRoute + "/questions/{question}/answer", allowed: forUser, want: 200, url: runURL + "/questions/q1/answer", body: `{"value":"yes"}`},
+	{route: "POST " + runRoute + "/questions/{question}/answer", allowed: forUser, want: 409, url: runURL + "/questions/q1/answer", body: `{"value":"yes"}`},
+	{route: "POST " + runRoute + "/cancel", allowed: forUser, want: 200, url: runURL + "/cancel"},
+	{route: "GET " + runRoute, allowed: forBoth, want: 200, url: runURL},
+	{route: "POST " + runRoute + "/end", allowed: forService, want: 200, url: runURL + "/end", body: `{"state":"cancelled","error":"stopped","result":{"steps":[1]}}`},
+	{route: "POST " + runRoute + "/end", allowed: forService, want: 409, url: runURL + "/end", body: `{"state":"completed"}`},
+	{route: "GET " + runRoute, allowed: forBoth, want: 200, url: runURL + "?parts=false"},
+	{route: "GET " + runRoute, allowed: forBoth, want: 404, url: runURL + "-missing"},
+	{route: "GET " + runsRoute, allowed: forBoth, want: 200, url: "/v1/conversations/c1/runs?state=running,cancelled&limit=1"},
 
 	{route: "GET /v1/admin/whoami", allowed: forAdmins, want: 200},
 	{route: "POST " + adminC, allowed: forManagers, want: 201, body: `{"id":"of-WHO","owner":"bob","members":["carol"],"categories":["render"]}`},
@@ -177,7 +195,7 @@ func (row routeRow) status(who routeCaller) int {
 		return row.want
 	case row.want == http.StatusSwitchingProtocols: // as Phoenix refuses a socket
 		return http.StatusForbidden
-	case who.isKey && row.allowed != forUser:
+	case who.isKey && (row.allowed != forUser || strings.Contains(row.route, runsRoute)):
 		return http.StatusForbidden
 	}
 	return http.StatusUnauthorized
@@ -294,8 +312,8 @@ func testEveryRouteHasARow(t *testing.T, c contract) {
 		for _, role := range roles {
 			documented = append(documented, role.(string))
 		}
-		if allowed := routeRows[i].allowed; allowed != forUser && allowed != forAnybody {
-			tested = strings.Fields(allowed)
+		if allowed := routeRows[i].allowed; allowed != forAnybody {
+			tested = slices.DeleteFunc(strings.Fields(allowed), func(name string) bool { return name == forUser })
 		}
 		slices.Sort(documented)
 		slices.Sort(tested)

@@ -55,6 +55,13 @@ x-anchors:
   - &inUser {name: user, in: path, required: true, schema: *userID}
   - &inCategory {name: category, in: path, required: true, schema: *category}
   - &inName {name: name, in: path, required: true, schema: *string}
+  - &runID {$ref: "#/components/schemas/RunID"}
+  - &inRun {name: run, in: path, required: true, schema: *runID}
+  - &inQuestion {name: question, in: path, required: true, schema: *runID}
+  - &duration {type: string, description: "A duration such as `1500ms`, `2s` or `5m`."}
+  - &anyObject {type: object, additionalProperties: true}
+  - &anyValue {type: [string, number, boolean, array, object], items: {}, additionalProperties: true}
+  - &run {description: The run., content: {application/json: {schema: {$ref: "#/components/schemas/Run"}}}}
   - &socketResponses
     "101": {description: The WebSocket is open.}
     default: {description: The upgrade was refused; the text says why., content: *text}
@@ -62,6 +69,7 @@ x-anchors:
 tags:
   - {name: publish, description: "For services, with a key's token."}
   - {name: read, description: "For users, with a JWT."}
+  - {name: runs, description: "Services start and end runs; users cancel them and answer their questions."}
   - {name: admin, description: "On the admin listener, with a key's token."}
   - {name: server, description: "Health, metrics and the built-in page."}
 
@@ -162,6 +170,129 @@ paths:
               x-itemSchema: {$ref: "#/components/schemas/HistoryLine"}
         "404": *notFound
         "409": {description: The data was reset. Start over., content: *error}
+
+  /v1/conversations/{conversation}/runs:
+    get:
+      operationId: listRuns
+      summary: List a conversation's runs, newest first
+      tags: [runs]
+      security: [{keyToken: []}, {userToken: []}, {userCookie: []}]
+      x-roles: [service]
+      parameters:
+        - *inConversation
+        - {name: state, in: query, explode: false, description: "Comma-separated. Default: all.", schema: {type: array, items: {$ref: "#/components/schemas/RunState"}}}
+        - {name: limit, in: query, schema: {type: integer, minimum: 1, maximum: 100, default: 50}}
+        - {name: cursor, in: query, description: The `next` of the previous page., schema: *string}
+      responses:
+        <<: *errors
+        "200": {description: A page of runs., content: {application/json: {schema: {$ref: "#/components/schemas/RunList"}}}}
+        "404": *notFound
+
+  /v1/conversations/{conversation}/runs/{run}:
+    put:
+      operationId: startRun
+      summary: Start a run
+      description: If the id exists, the reply is that run, unchanged.
+      tags: [runs]
+      security: [{keyToken: []}]
+      x-roles: [service]
+      parameters: [*inConversation, *inRun]
+      requestBody: {content: {application/json: {schema: {$ref: "#/components/schemas/NewRun"}}}}
+      responses:
+        <<: *errors
+        "200": *run
+        "404": *notFound
+    get:
+      operationId: getRun
+      summary: Get a run with its whole text
+      tags: [runs]
+      security: [{keyToken: []}, {userToken: []}, {userCookie: []}]
+      x-roles: [service]
+      parameters:
+        - *inConversation
+        - *inRun
+        - {name: parts, in: query, description: "`false` omits the text.", schema: {type: boolean, default: true}}
+        - {name: wait, in: query, description: "Services only: wait this long, at most 60s, for an event. Not a heartbeat.", schema: *duration}
+        - {name: rev, in: query, description: "With `wait`: reply at once if the run has had events after this one.", schema: *count}
+      responses:
+        <<: *errors
+        "200": *run
+        "404": *notFound
+
+  /v1/conversations/{conversation}/runs/{run}/heartbeat:
+    post:
+      operationId: sendHeartbeat
+      summary: Keep a run from timing out
+      description: Also succeeds if the run has ended. Read `state` and `cancel_requested`.
+      tags: [runs]
+      security: [{keyToken: []}]
+      x-roles: [service]
+      parameters: [*inConversation, *inRun]
+      responses:
+        <<: *errors
+        "200": *run
+        "404": *notFound
+
+  /v1/conversations/{conversation}/runs/{run}/end:
+    post:
+      operationId: endRun
+      summary: End a run
+      description: Repeating the same end succeeds.
+      tags: [runs]
+      security: [{keyToken: []}]
+      x-roles: [service]
+      parameters: [*inConversation, *inRun]
+      requestBody: {required: true, content: {application/json: {schema: {$ref: "#/components/schemas/RunEnd"}}}}
+      responses:
+        <<: *errors
+        "200": *run
+        "404": *notFound
+        "409": *conflict
+
+  /v1/conversations/{conversation}/runs/{run}/cancel:
+    post:
+      operationId: cancelRun
+      summary: Ask the worker to cancel a run
+      description: With the cookie, the request needs an allowed `Origin`.
+      tags: [runs]
+      security: [{userToken: []}, {userCookie: []}]
+      parameters: [*inConversation, *inRun]
+      responses:
+        <<: *errors
+        "200": *run
+        "404": *notFound
+        "409": *conflict
+
+  /v1/conversations/{conversation}/runs/{run}/questions/{question}:
+    put:
+      operationId: askQuestion
+      summary: Ask the run's users a question
+      description: Repeating the same text and options succeeds.
+      tags: [runs]
+      security: [{keyToken: []}]
+      x-roles: [service]
+      parameters: [*inConversation, *inRun, *inQuestion]
+      requestBody: {required: true, content: {application/json: {schema: {$ref: "#/components/schemas/NewQuestion"}}}}
+      responses:
+        <<: *errors
+        "200": *run
+        "404": *notFound
+        "409": *conflict
+
+  /v1/conversations/{conversation}/runs/{run}/questions/{question}/answer:
+    post:
+      operationId: answerQuestion
+      summary: Answer a question
+      description: The first valid answer wins. With the cookie, the request needs an allowed `Origin`.
+      tags: [runs]
+      security: [{userToken: []}, {userCookie: []}]
+      parameters: [*inConversation, *inRun, *inQuestion]
+      requestBody: {required: true, content: {application/json: {schema: {$ref: "#/components/schemas/NewAnswer"}}}}
+      responses:
+        <<: *errors
+        "200": *run
+        "404": *notFound
+        "409": *conflict
 
   /v1/latest:
     get:
@@ -807,6 +938,8 @@ components:
         timestamp: {<<: *time, description: "Default: the arrival time."}
         priority: {$ref: "#/components/schemas/Priority"}
         id: {type: string, minLength: 1, maxLength: 128, description: "Within two minutes, a status with the same id and category is stored once."}
+        run: {description: "If it is the id of a started run, the status belongs to that run."}
+        append: {description: "In a status of a run: the part to which `text` is appended."}
     Status:
       type: object
       required: [category, text, timestamp]
@@ -896,6 +1029,83 @@ components:
           required: [type, truncated, limit]
           properties: {type: {type: string, enum: [ready]}, conversation: {type: "null"}, truncated: *boolean, limit: *count}
         - $ref: "#/components/schemas/ErrorReply"
+
+    RunID: {type: string, pattern: "^[A-Za-z0-9_-]{1,128}$"}
+    RunState: {type: string, enum: [running, waiting, completed, failed, cancelled, timed_out]}
+    NewRun:
+      type: object
+      additionalProperties: false
+      properties:
+        title: {type: string, description: At most 512 bytes.}
+        timeout: {type: string, default: 5m, description: "The longest silence, from `100ms` to `168h`."}
+        cancelable: {type: boolean, default: true}
+        controllers: {<<: *users, maxItems: 100, description: "Who may cancel and answer. Default: all who see the conversation."}
+        metadata: {<<: *anyObject, description: At most 1 KiB.}
+    RunEnd:
+      type: object
+      required: [state]
+      additionalProperties: false
+      properties:
+        state: {type: string, enum: [completed, failed, cancelled]}
+        error: {<<: *anyValue, description: At most 4 KiB.}
+        result: {<<: *anyValue, description: At most 32 KiB.}
+    NewQuestion:
+      type: object
+      required: [text]
+      additionalProperties: false
+      properties:
+        text: {type: string, minLength: 1, description: At most 4 KiB.}
+        options: {<<: *strings, maxItems: 32, description: "The valid answers. Default: any."}
+        timeout: {type: string, default: 24h, description: "When the question expires, from `100ms` to `168h`."}
+        metadata: {<<: *anyObject, description: At most 16 KiB together with the options.}
+    NewAnswer:
+      type: object
+      required: [value]
+      additionalProperties: false
+      properties:
+        value: {<<: *anyValue, description: "One of the options, if there are any. At most 4 KiB."}
+    Question:
+      type: object
+      required: [text, state, asked_at, expires_at]
+      properties:
+        text: *string
+        options: *strings
+        metadata: *anyObject
+        state: {type: string, enum: [open, answered, expired, closed]}
+        asked_at: *time
+        expires_at: *time
+        answer: {type: object, required: [user, value, at], properties: {user: *userID, value: *anyValue, at: *time}}
+    Run:
+      type: object
+      required: [id, conversation, state, title, rev, timeout, cancelable, cancel_requested, started_at]
+      properties:
+        id: *runID
+        conversation: *conversationID
+        state: {$ref: "#/components/schemas/RunState"}
+        title: *string
+        rev: {<<: *count, description: The number of events so far.}
+        timeout: *duration
+        cancelable: *boolean
+        cancel_requested: *boolean
+        cancelled_by: *userID
+        controllers: {<<: *users, description: Shown to services.}
+        can_control: {type: boolean, description: "Shown to users: whether they may cancel and answer."}
+        metadata: *anyObject
+        started_at: *time
+        ended_at: *time
+        error: *anyValue
+        result: *anyValue
+        questions: {type: object, additionalProperties: {$ref: "#/components/schemas/Question"}}
+        parts: {type: object, additionalProperties: *string, description: "Only from getRun: the text of each part."}
+        progress: {$ref: "#/components/schemas/Status"}
+        up_to_seq: {<<: *count, description: "Only from getRun: subscribe after this sequence to follow the run."}
+        epoch: *epoch
+    RunList:
+      type: object
+      required: [runs]
+      properties:
+        runs: {type: array, description: "Without questions, parts, error and result.", items: {$ref: "#/components/schemas/Run"}}
+        next: *nextCursor
 
     Role: {type: string, enum: [operator, viewer, manager, service, responder]}
     Caller:

@@ -23,13 +23,18 @@ func (b *Browser) Ask(subject string, body []byte, to relay.Receiver) error {
 // Welcome returns the successful reply to edge.<c>.join, not yet filtered by the grant. The
 // error is made by clienterr.End.
 func (b *Browser) Welcome(c status.ConversationID) (*nats.Msg, error) {
-	subject := status.EdgeSubject(c, status.EdgeJoin)
+	return b.Request(status.EdgeSubject(c, status.EdgeJoin), nil)
+}
+
+// Request sends the edge a request, if the grant allows it, and returns the successful reply,
+// which must be a single message. The error is made by clienterr.End.
+func (b *Browser) Request(subject string, body []byte) (*nats.Msg, error) {
 	if r := b.MayPublish(subject).InWords(); r.Is() {
 		b.Note(subject, r)
 		return nil, clienterr.End(clienterr.CloseRefused(r))
 	}
 	to := make(oneAnswer, 1)
-	if err := b.Ask(subject, nil, to); err != nil {
+	if err := b.Ask(subject, body, to); err != nil {
 		return nil, err
 	}
 	select {

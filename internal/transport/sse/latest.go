@@ -21,7 +21,7 @@ type latestEvents struct {
 
 // Latest parses a request for the latest feed.
 func Latest(r *http.Request) (Body, error) {
-	q, err := queryValues(r.URL.RawQuery, "categories", "follow")
+	q, err := QueryValues(r.URL.RawQuery, "categories", "follow")
 	if err != nil {
 		return nil, err
 	}

@@ -15,8 +15,8 @@ import (
 	"github.com/statuswire/statuswire/status"
 )
 
-// queryValues reads a query whose parameters are all known, each there once.
-func queryValues(raw string, known ...string) (map[string]string, error) {
+// QueryValues reads a query whose parameters are all known, each there once.
+func QueryValues(raw string, known ...string) (map[string]string, error) {
 	values, err := url.ParseQuery(raw)
 	if err != nil {
 		return nil, errors.New("the URL query is malformed: escape any % or ; in it")
@@ -108,7 +108,7 @@ const lastEventID = "Last-Event-ID"
 // polyfills add when they reconnect, and that over last_event_id, which a page sets when it
 // makes a new EventSource.
 func parseEventsQuery(r *http.Request) (eventsQuery, error) {
-	q, err := queryValues(r.URL.RawQuery, "categories", "last_event_id", "snapshot", "lastEventId", "position", "min_priority", "conflate_ms")
+	q, err := QueryValues(r.URL.RawQuery, "categories", "last_event_id", "snapshot", "lastEventId", "position", "min_priority", "conflate_ms")
 	if err != nil {
 		return eventsQuery{}, err
 	}
@@ -156,7 +156,7 @@ type historyQuery struct {
 }
 
 func parseHistoryQuery(r *http.Request) (historyQuery, error) {
-	q, err := queryValues(r.URL.RawQuery, "categories", "epoch", "after", "since", "limit", "min_priority", "last", "max_age_ms")
+	q, err := QueryValues(r.URL.RawQuery, "categories", "epoch", "after", "since", "limit", "min_priority", "last", "max_age_ms")
 	if err != nil {
 		return historyQuery{}, err
 	}

@@ -1,0 +1,23 @@
+package app
+
+import (
+	"context"
+	"net/http"
+
+	"github.com/statuswire/statuswire/internal/store/runs"
+	"github.com/statuswire/statuswire/internal/transport/runsapi"
+	"github.com/statuswire/statuswire/status"
+)
+
+// newRunsAPI returns the HTTP routes of runs. users is the gateway's API.
+func (a *App) newRunsAPI(users http.Handler) *runsapi.API {
+	return runsapi.New(runsapi.Deps{
+		Auth: a.bearer, Permits: a.publishPermissions(), Users: users,
+		Do: func(ctx context.Context, c status.ConversationID, body []byte) ([]byte, *status.Error) {
+			if refusal := a.broadcaster.AdmitRunRequest(ctx, c); refusal != nil {
+				return nil, refusal
+			}
+			return a.runs.Do(ctx, c, runs.RoleService, "", body)
+		},
+	})
+}
