@@ -56,6 +56,8 @@ export interface Client extends AsyncDisposable {
    * shown again or the network comes or goes.
    */
   probe(): Promise<boolean>;
+  /** @internal Sends a request and returns the JSON reply, for the package's other entry points. */
+  request(subject: string, payload: string): Promise<unknown>;
   /** Ends it and all that lives on it. Twice is fine. */
   close(): Promise<void>;
 }
@@ -93,7 +95,7 @@ export function createClient(options: ClientOptions): Client {
   const participants = new Set<Participant>();
   link.attach(crowd(feeds, participants));
   const context = { settings, link, feeds, requests, events, participants };
-  if (options.connection !== undefined) return begin(context, new Adopted(options.connection, link));
+  if (options.connection) return begin(context, new Adopted(options.connection, link));
   const credential = new Credential(options.token ?? undefined, link.ending);
   link.attach(new Renewal(credential, requests, events, link));
   return begin(context, new Dialer(settings, credential, link));
@@ -153,6 +155,7 @@ function begin(context: Context, source: Source): Client {
       return begun(() => new LatestWatch(context, options), options);
     }) as Client["latest"],
     subscriptions: () => usage(context),
+    request: (subject, payload) => ask(context, subject, payload),
     probe: () => source.probe(),
     close,
     [Symbol.asyncDispose]: close,

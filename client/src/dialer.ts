@@ -58,7 +58,7 @@ export class Dialer implements Source {
   probe(timeoutMillis = wakeTimeoutMillis): Promise<boolean> {
     this.#hurry();
     const open = this.#open;
-    if (open === undefined || this.#link.wire !== open) return Promise.resolve(false);
+    if (!open || this.#link.wire !== open) return Promise.resolve(false);
     // One that waits for the connection before says nothing of this one.
     if (this.#probing?.open !== open) this.#probing = { open, alive: ping(open, timeoutMillis) };
     const { alive } = this.#probing;
@@ -121,7 +121,7 @@ export class Dialer implements Source {
     try {
       const late = (): Error => new UnavailableError("timeout", `${url} did not respond within ${timeoutMillis} ms`);
       const ended = await within(connection.ready, timeoutMillis, late);
-      if (ended === undefined) return connection;
+      if (!ended) return connection;
       if (connection.hasOpened) throw endError(ended);
       throw await whyNotOpened(url, timeoutMillis, this.#link.ending);
     } catch (error) {

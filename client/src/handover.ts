@@ -37,7 +37,7 @@ export class Handover {
 
   status(status: Status): void {
     const { onStatus } = this.#takers;
-    if (onStatus === undefined) {
+    if (!onStatus) {
       this.#queue.push({ status });
       return;
     }
@@ -69,7 +69,7 @@ export class Handover {
 
   /** The statuses, once; tells of each that it is taken, and when the consumer leaves. */
   iterate(taken: () => void, left: () => void): AsyncIterableIterator<Status> {
-    if (this.#takers.onStatus !== undefined) throw new RequestError("bad_request", "a subscription with onStatus cannot be iterated");
+    if (this.#takers.onStatus) throw new RequestError("bad_request", "a subscription with onStatus cannot be iterated");
     if (this.#iterated) throw new RequestError("bad_request", "a subscription can be iterated only once: subscribe again");
     this.#iterated = true;
     return leavable(this.#values(taken), left);

@@ -56,9 +56,9 @@ async function* readPages(context: Context, conversation: string, options: Histo
     const page = await unlessAborted(reading, gone).catch((error: unknown) => {
       if (!gone.aborted) throw error;
     });
-    if (page === undefined) return;
+    if (!page) return;
     const report = (firstSequence: number | undefined): void => {
-      if (firstSequence !== undefined) callSafely(() => onTruncated?.({ conversation, firstSequence, reason: "retention" }));
+      if (firstSequence) callSafely(() => onTruncated?.({ conversation, firstSequence, reason: "retention" }));
     };
     if (page.parts.every(({ truncated }) => truncated === undefined)) report(page.truncated);
     for (const { status, truncated } of page.parts.slice(0, left)) {

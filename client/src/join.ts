@@ -50,7 +50,7 @@ export interface Joined extends Welcome {
 export async function join(requests: Requests, wire: Wire, conversation: string, categories: readonly string[] = []): Promise<Welcome> {
   const { leftOut, ...welcome } = readJoined(await requests.json(wire, `edge.${conversation}.join`));
   const unknown = categories.find((name) => !welcome.categories.includes(name));
-  if (unknown !== undefined) bad(`conversation ${JSON.stringify(conversation)} has no category ${JSON.stringify(unknown)}: it has ${welcome.categories.join(", ")}`, "bad_category");
+  if (unknown) bad(`conversation ${JSON.stringify(conversation)} has no category ${JSON.stringify(unknown)}: it has ${welcome.categories.join(", ")}`, "bad_category");
   const missing = leftOut.filter(({ category }) => categories.length === 0 || categories.includes(category));
   if (missing.length === 0) return missing.length < leftOut.length ? { ...welcome, snapshot: { ...welcome.snapshot, truncated: false } } : welcome;
   const place = {

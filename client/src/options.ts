@@ -65,7 +65,7 @@ const resumableName = 20;
 
 /** Fills in what was left out; throws a RequestError for what makes no sense. */
 export function settingsOf(options: ClientOptions): Settings {
-  if (typeof options !== "object" || options === null) bad("no options: servers is required");
+  if (!options || typeof options !== "object") bad("no options: servers is required");
   const { token, reconnect, onEvent, connection } = options;
   const name = options.name ?? "statuswire-client";
   check("token", token ?? undefined, typeof token === "string" || typeof token === "function", "a string or a function that returns one");
@@ -73,9 +73,9 @@ export function settingsOf(options: ClientOptions): Settings {
   check("connection", connection, typeof connection?.subscribe === "function", "a @nats-io/nats-core connection");
   checkCallbacks({ onEvent });
   const Constructor = options.WebSocket ?? (globalThis.WebSocket as WebSocketConstructor | undefined);
-  if (Constructor === undefined && connection === undefined) bad("WebSocket is not defined: install ws and pass it as the WebSocket option");
+  if (!Constructor && !connection) bad("WebSocket is not defined: install ws and pass it as the WebSocket option");
   return {
-    urls: connection === undefined ? urlsOf(options.servers) : [],
+    urls: connection ? [] : urlsOf(options.servers),
     waitOnFirstConnect: options.waitOnFirstConnect ?? true,
     name,
     reconnect: {

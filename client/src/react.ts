@@ -1,21 +1,19 @@
 "use client";
 // Hooks for React. They may be drawn on a server, where nothing is connected.
 
-import { createContext, createElement, type ReactElement, type ReactNode, useContext, useEffect, useMemo, useState, useSyncExternalStore } from "react";
+import { createElement, type ReactElement, type ReactNode, useEffect, useMemo, useState } from "react";
 import { showPanel } from "./devtools/panel.ts";
+import { Context, useSite, useStore } from "./react/site.ts";
 import { type Connection, connectionOf } from "./stores/connection.ts";
 import { type Conversations, conversationsOf } from "./stores/conversations.ts";
 import { type Latest, latestOf, type Progress, type ProgressState } from "./stores/latest.ts";
 import { type Members, membersOf } from "./stores/members.ts";
 import { keepSince, type Pages, type PagesOptions, pagesOf } from "./stores/pages.ts";
 import { Site, type SiteOptions } from "./stores/site.ts";
-import type { Store } from "./stores/store.ts";
 import { type Timeline, type TimelineOptions, TimelineStore } from "./stores/timeline.ts";
 import type { Metadata } from "./status.ts";
 
 export type { Connection, Conversations, Latest, Members, Pages, PagesOptions, Progress, ProgressState, SiteOptions, Timeline, TimelineOptions };
-
-const Context = createContext<Site | undefined>(undefined);
 
 /**
  * Gives the hooks below it a client: the one in `client`, or one of its own that is made
@@ -75,12 +73,4 @@ export function StatuswireDevtools(): null {
   const site = useSite();
   useEffect(() => showPanel(site.client, site.frames), [site]);
   return null;
-}
-
-const useStore = <T>(store: Store<T>): T => useSyncExternalStore(store.subscribe, store.get, () => store.initial);
-
-function useSite(): Site {
-  const site = useContext(Context);
-  if (site === undefined) throw new Error("no StatuswireProvider above this component: wrap your application in one");
-  return site;
 }

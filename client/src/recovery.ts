@@ -197,8 +197,8 @@ export class Recovery<T> {
     this.#capacity = this.#room = options.room ?? Infinity;
     this.#holdLimit = options.hold ?? defaultHold;
     this.#page = options.page ?? defaultPage;
-    this.#placed = options.from !== undefined;
-    if (options.from !== undefined) {
+    this.#placed = !!options.from;
+    if (options.from) {
       this.#epoch = options.from.epoch;
       this.#move(options.from.after, options.from.seen);
       this.#begin = this.#after;
@@ -284,7 +284,7 @@ export class Recovery<T> {
   #end(error?: Error): void {
     this.#interrupt("ended");
     this.#do({ type: "unsubscribe" });
-    this.#do(error === undefined ? { type: "end" } : { type: "end", error });
+    this.#do(error ? { type: "end", error } : { type: "end" });
   }
 
   /** Asks for what is missing: the next page, or where to begin. */
@@ -334,7 +334,7 @@ export class Recovery<T> {
   }
 
   #takeFailure(event: Extract<Event<T>, { type: "failed" }>): void {
-    if (event.ahead !== true) {
+    if (!event.ahead) {
       this.#ahead = 0;
       this.#fail(event, "ask");
       return;
@@ -365,16 +365,16 @@ export class Recovery<T> {
 
   /** Goes on from where each of them stands: what it has missed is asked for, of the others nothing comes twice. */
   #want(categories: readonly string[] | undefined): void {
-    const wanted = categories === undefined ? null : new Set(categories);
+    const wanted = categories ? new Set(categories) : null;
     const names = [...this.#seen.keys(), ...this.#left.keys(), ...(this.#wanted ?? []), ...(wanted ?? [])];
     const positions = new Map(names.map((name) => [name, this.#position(name)]));
-    if (this.#wanted === null) this.#begin = this.#after; // of those that have no name here
+    if (!this.#wanted) this.#begin = this.#after; // of those that have no name here
     this.#isMore ||= !covers(this.#wanted, wanted);
     const isWanted = ([name]: [string, number]): boolean => wanted?.has(name) !== false;
     const now = [...positions].filter(isWanted);
     this.#wanted = wanted;
     this.#left = new Map([...positions].filter((one) => !isWanted(one)));
-    this.#after = Math.min(...(wanted === null ? [this.#begin] : []), ...now.map(([, position]) => position));
+    this.#after = Math.min(...(wanted ? [] : [this.#begin]), ...now.map(([, position]) => position));
     this.#seen.clear();
     this.#move(this.#after, Object.fromEntries(now));
     if (this.#isMore && (this.#phase === "live" || this.#phase === "paused")) this.#ask();
@@ -506,7 +506,7 @@ export class Recovery<T> {
   }
 
   #wants({ category }: Item<T>): boolean {
-    return this.#wanted === null || this.#wanted.has(category);
+    return !this.#wanted || this.#wanted.has(category);
   }
 
   #isNew({ category, sequence }: Item<T>): boolean {
@@ -532,4 +532,4 @@ export class Recovery<T> {
 
 /** Whether what was asked for some categories, null for all, has all that is wanted. */
 const covers = (asked: ReadonlySet<string> | null, wanted: ReadonlySet<string> | null): boolean =>
-  asked === null || (wanted !== null && [...wanted].every((name) => asked.has(name)));
+  !asked || (!!wanted && [...wanted].every((name) => asked.has(name)));

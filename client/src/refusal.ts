@@ -13,7 +13,7 @@ import {
   StatuswireError,
   UnavailableError,
 } from "./errors.ts";
-import { fieldsOf } from "./status.ts";
+import { fieldsOf, isObject } from "./status.ts";
 
 type Make = (message: string, details: ErrorDetails) => StatuswireError;
 /** The server's code, the text that older servers send for it, and the error. */
@@ -158,7 +158,7 @@ export const isLoginRefusal = (text: string): boolean => authorization.test(text
 export function permissionError(text: string): StatuswireError {
   const match = permission.exec(text);
   const refusal = untag(match?.[3] ?? "");
-  if (match !== null && (refusal.message === "" || refusal.code === "not_granted")) {
+  if (match && (refusal.message === "" || refusal.code === "not_granted")) {
     return new RequestError("not_served", `not supported by the server: ${untag(text).message}`, refusal);
   }
   return read(permissionRules, refusal) ?? new RequestError("refused", refusal.message || text, refusal);
@@ -192,11 +192,11 @@ export function upgradeError(url: string, status: number, answer: unknown, retry
 
 /** The error of an answer, `{"error":{"code","err_code","description","reason"}}`; undefined if it has none. */
 export function answerError(answer: unknown): StatuswireError | undefined {
-  const { error } = fieldsOf(answer);
-  if (typeof error !== "object" || error === null) return undefined;
-  const [status, refusal] = [fieldsOf(error).code, refusalOf(error)];
+  const { error, id } = fieldsOf(answer);
+  if (id || !isObject(error)) return undefined; // with an id it is a run, and the error is its worker's
+  const [status, refusal] = [error.code, refusalOf(error)];
   const make = answerCodes[refusal.errCode ?? 0];
-  if (make !== undefined) return make(refusal.message, refusal);
+  if (make) return make(refusal.message, refusal);
   if (status === 401) return readLogin(refusal);
   return read(permissionRules, refusal) ?? (status === 503 ? maker(UnavailableError, "unavailable") : maker(RequestError, "refused"))(refusal.message, refusal);
 }

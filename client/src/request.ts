@@ -60,7 +60,7 @@ export class Requests {
     return this.#turn(this.#all, wire, async () => {
       const { answer } = await ask(wire, subject, payload, this.#timeoutMillis, (message) => ({ answer: parseJson(message.string()) }));
       const error = answerError(answer);
-      if (error !== undefined) throw error;
+      if (error) throw error;
       return answer;
     });
   }
@@ -72,7 +72,7 @@ export class Requests {
       categories, // JSON leaves out what is undefined
       epoch: place.epoch,
       after: place.after,
-      seen: Object.keys(place.seen).length === 0 ? undefined : place.seen,
+      seen: Object.keys(place.seen).length ? place.seen : undefined,
       since: since?.toISOString(),
       min_priority: minPriority,
       limit,
@@ -123,7 +123,7 @@ function ask<T>(wire: Wire, subject: string, payload: string, patienceMillis: nu
       try {
         if (isUnheard(message)) throw new UnavailableError("unavailable", "the service is temporarily unavailable (no responders)");
         const result = take(message);
-        if (result !== undefined) end(() => resolve(result));
+        if (result) end(() => resolve(result));
       } catch (error) {
         end(() => reject(error));
       }
@@ -155,8 +155,8 @@ class Lanes {
 
   leave(): void {
     const next = this.#queue.shift();
-    if (next === undefined) this.#free++;
-    else next();
+    if (next) next();
+    else this.#free++;
   }
 }
 

@@ -20,6 +20,10 @@ export interface Status<M = Metadata> {
   readonly priority: Priority;
   /** The publisher's own name for it, if it gave one. */
   readonly id: string | undefined;
+  /** The run that it names, if any. */
+  readonly run?: string;
+  /** The part of that run to which `text` is appended, if any. */
+  readonly append?: string;
   /** Its place in the stream: grows, in a conversation and over all of them. */
   readonly sequence: number;
   /** One of the last statuses of each category, as they were when the subscription began. */
@@ -46,7 +50,7 @@ export function readStatus(
   headers: Readonly<Record<string, string>>,
   origin: { readonly snapshot?: boolean; readonly replayed?: boolean } = {},
 ): Status {
-  const { text, metadata, timestamp, priority, id } = fieldsOf(body);
+  const { text, metadata, timestamp, priority, id, run, append } = fieldsOf(body);
   return {
     conversation: subject.split(".")[1] ?? "",
     category: categoryOf(subject),
@@ -55,6 +59,7 @@ export function readStatus(
     timestamp: new Date(typeof timestamp === "string" ? timestamp : NaN),
     priority: priorities.includes(priority as string) ? (priority as Priority) : "normal",
     id: typeof id === "string" ? id : undefined,
+    ...(typeof run === "string" && { run, ...(typeof append === "string" && { append }) }),
     sequence,
     snapshot: false,
     replayed: false,

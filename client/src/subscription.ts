@@ -122,7 +122,7 @@ export class StatusSubscription implements Participant, Listener, Changing {
     this.#recovery = new Recovery({
       from,
       snapshot,
-      room: onStatus === undefined ? Math.floor(queue) : Infinity,
+      room: onStatus ? Infinity : Math.floor(queue),
       categories: this.#categories,
     });
   }
@@ -200,7 +200,7 @@ export class StatusSubscription implements Participant, Listener, Changing {
   async #setCategories(categories: readonly string[] | undefined): Promise<void> {
     const wanted = checkCategories(categories);
     if (this.#ended) throw new ClosedError("the subscription has ended: subscribe again");
-    const isUnchecked = wanted?.some((name) => !this.#existing.includes(name)) === true;
+    const isUnchecked = !!wanted?.some((name) => !this.#existing.includes(name));
     const before = this.#change;
     this.#change = new Change(this.#context, this.conversation, wanted, isUnchecked, this);
     this.#changed ??= deferred();

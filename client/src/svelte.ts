@@ -1,7 +1,7 @@
 // Stores for Svelte, as `$store` reads them, with and without runes. They may be drawn
 // on a server, where nothing is connected.
 
-import { getContext, onDestroy, setContext } from "svelte";
+import { onDestroy, setContext } from "svelte";
 import { get, writable } from "svelte/store";
 import { type Connection, connectionOf } from "./stores/connection.ts";
 import { type Conversations, conversationsOf } from "./stores/conversations.ts";
@@ -9,18 +9,11 @@ import { type Latest, latestOf, type Progress, type ProgressState } from "./stor
 import { type Members, membersOf } from "./stores/members.ts";
 import { type Pages, type PagesOptions, pagesOf } from "./stores/pages.ts";
 import { Site, type SiteOptions } from "./stores/site.ts";
-import type { Store } from "./stores/store.ts";
 import { type Timeline, type TimelineOptions, TimelineStore } from "./stores/timeline.ts";
 import type { Metadata } from "./status.ts";
+import { key, type Readable, useStore } from "./svelte/site.ts";
 
-export type { Connection, Conversations, Latest, Members, Pages, PagesOptions, Progress, ProgressState, SiteOptions, Timeline, TimelineOptions };
-
-/** As `svelte/store` has it. */
-export interface Readable<T> {
-  subscribe(run: (value: T) => void): () => void;
-}
-
-const key = Symbol("statuswire");
+export type { Connection, Conversations, Latest, Members, Pages, PagesOptions, Progress, ProgressState, Readable, SiteOptions, Timeline, TimelineOptions };
 
 /**
  * Gives this component and those below it a client: the one in `client`, or one of its own
@@ -91,41 +84,3 @@ export const useConnection = (): Readable<Connection> => useStore(connectionOf);
 /** What was published, page by page. */
 export const useHistory = <M = Metadata>(conversation: string | undefined, options?: PagesOptions): Readable<Pages<M>> =>
   useStore((site) => pagesOf<M>(site, conversation, options));
-
-/** The store of the current site, and of the next one when the client changes. */
-function useStore<T>(storeOf: (site: Site) => Store<T>): Readable<T> {
-  const sites = useSites();
-  let made: { readonly site: Site; readonly store: Readable<T> } | undefined;
-  return {
-    subscribe(run) {
-      let stop: (() => void) | undefined;
-      const stopSites = sites.subscribe((site) => {
-        stop?.();
-        if (made?.site !== site) made = { site, store: readable(storeOf(site)) };
-        stop = made.store.subscribe(run);
-      });
-      return () => {
-        stopSites();
-        stop?.();
-      };
-    },
-  };
-}
-
-const readable = <T>(store: Store<T>): Readable<T> => ({
-  subscribe(run) {
-    if (typeof document === "undefined") {
-      run(store.initial);
-      return () => {};
-    }
-    const stop = store.subscribe(() => run(store.get()));
-    run(store.get());
-    return stop;
-  },
-});
-
-function useSites(): Readable<Site> {
-  const sites = getContext<Readable<Site> | undefined>(key);
-  if (sites === undefined) throw new Error("no component above this one has called setStatuswire({ servers, token })");
-  return sites;
-}

@@ -5,9 +5,12 @@ import { checkCategories } from "./checks.ts";
 import type { ClientOptions, WebSocketConstructor } from "./options.ts";
 import { isConversationId, type Metadata, type Priority } from "./status.ts";
 import { Crowd } from "./testing/crowd.ts";
+import { MemoryRuns, type TestRun, type TestRunOptions } from "./testing/runs.ts";
 import { blockedReason, type House, type Room, Session } from "./testing/session.ts";
 import { MemorySocket } from "./testing/socket.ts";
 import { Stream } from "./testing/stream.ts";
+
+export type { TestRun, TestRunOptions };
 
 /** What a publisher may add to a text. */
 export interface PublishOptions {
@@ -35,6 +38,8 @@ export interface TestServer {
   removeMember(conversation: string, user: string): void;
   /** Publishes as a service does; answers the sequence. Throws an error for what the real server refuses. */
   publish(conversation: string, category: string, text: string, options?: PublishOptions): number;
+  /** Starts a run as a worker does. It never times out by itself. */
+  startRun(conversation: string, id: string, options?: TestRunOptions): TestRun;
   /** Every connection is lost, as when the network fails. Clients come back. */
   cut(): void;
   /** Ends all connections, and takes none until `start`. */
@@ -64,6 +69,7 @@ export function createTestServer(): TestServer {
     addMember: (conversation, user) => server.addMember(conversation, user),
     removeMember: (conversation, user) => server.removeMember(conversation, user),
     publish: (conversation, category, text, options = {}) => server.publish(conversation, category, text, options),
+    startRun: (conversation, id, options = {}) => server.runs.start(conversation, id, options),
     cut: () => server.endAll(1006, ""),
     stop: () => server.stop(),
     start: () => server.start(),
@@ -82,6 +88,7 @@ class MemoryServer implements House {
   readonly #moved = new Set<string>(); // conversations
   #isRunning = true;
   stream = new Stream();
+  runs = new MemoryRuns(this);
   limitedUntil = 0;
 
   constructor() {
@@ -149,7 +156,7 @@ class MemoryServer implements House {
     this.#updateFeeds();
   }
 
-  publish(conversation: string, category: string, text: string, { metadata, priority, id, timestamp = new Date(), headers = {} }: PublishOptions): number {
+  publish(conversation: string, category: string, text: string, { metadata, priority, id, timestamp = new Date(), headers = {} }: PublishOptions, ofRun: object = {}): number {
     const { categories } = this.roomOf(conversation);
     if (!categories.includes(category)) {
       throw new Error(`unknown category ${JSON.stringify(category)}: conversation ${JSON.stringify(conversation)} has ${categories.join(", ")}`);
@@ -161,7 +168,7 @@ class MemoryServer implements House {
       conversation,
       category,
       // As JSON has it, so that nothing is shared with who has published.
-      body: JSON.parse(JSON.stringify({ category, timestamp, text, metadata, priority, id })) as Record<string, unknown>,
+      body: JSON.parse(JSON.stringify({ category, timestamp, text, metadata, priority, id, ...ofRun })) as Record<string, unknown>,
       headers: {
         ...headers,
         ...(id === undefined ? {} : { "Nats-Msg-Id": name, "Status-Id": id }),
@@ -198,6 +205,7 @@ class MemoryServer implements House {
 
   reset(): void {
     this.stream = new Stream();
+    this.runs = new MemoryRuns(this);
     const reason = (subject: string): string => `statuses of ${JSON.stringify(subject)} are missing, as the server's data was reset: subscribe again and read the history`;
     for (const session of this.#sessions) for (const conversation of this.rooms.keys()) session.revoke(conversation, reason, /^status/);
     this.#updateFeeds();

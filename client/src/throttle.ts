@@ -6,11 +6,11 @@ import type { Handover } from "./handover.ts";
 import { priorities, type Priority, type Status } from "./status.ts";
 
 export interface ThrottleOptions {
-  /** Skip statuses below this priority. Default `low`: none. */
+  /** Skip statuses below this priority, except the deltas and events of runs. Default `low`: none. */
   readonly minPriority?: Priority | undefined;
   /**
    * Deliver only the newest status of each category per interval, 0 to 60000. The first and the last
-   * always arrive; category `error` and priority `urgent` are never held back. Default 0: off.
+   * always arrive; category `error`, priority `urgent`, and the deltas and events of runs are never held back. Default 0: off.
    */
   readonly conflateMillis?: number | undefined;
 }
@@ -39,12 +39,13 @@ export class Throttle {
   /** Delivers, holds or skips a status. Returns whether one was skipped: this one, or the one that it replaces. */
   take(status: Status): boolean {
     const { category, priority } = status;
-    if (priorities.indexOf(priority) < this.#minimum) {
+    const isOfRun = status.run && (status.append || status.metadata.run_event); // a delta or an event: a run is wrong without it
+    if (!isOfRun && priorities.indexOf(priority) < this.#minimum) {
       if (!this.#held.has(category)) this.#handover.skipped(status);
       return true;
     }
     const replaces = this.#held.delete(category);
-    if (this.#timer && category !== "error" && priority !== "urgent") this.#held.set(category, status);
+    if (!isOfRun && this.#timer && category !== "error" && priority !== "urgent") this.#held.set(category, status);
     else {
       this.#startInterval();
       this.#handover.status(status);

@@ -1,19 +1,17 @@
 // Composables for Vue. They may run on a server, where nothing is connected.
 
-import { type App, computed, inject, type InjectionKey, isReactive, isRef, type MaybeRefOrGetter, type Plugin, type ShallowRef, shallowRef, toValue, watch, watchEffect } from "vue";
+import { type App, computed, isReactive, isRef, type MaybeRefOrGetter, type Plugin, type ShallowRef, shallowRef, toValue, watch, watchEffect } from "vue";
 import { type Connection, connectionOf } from "./stores/connection.ts";
 import { type Conversations, conversationsOf } from "./stores/conversations.ts";
 import { type Latest, latestOf, type Progress, type ProgressState } from "./stores/latest.ts";
 import { type Members, membersOf } from "./stores/members.ts";
 import { type Pages, type PagesOptions, pagesOf } from "./stores/pages.ts";
 import { Site, type SiteOptions } from "./stores/site.ts";
-import type { Store } from "./stores/store.ts";
 import { type Timeline, type TimelineOptions, TimelineStore } from "./stores/timeline.ts";
 import type { Metadata } from "./status.ts";
+import { key, useSite, useStore } from "./vue/site.ts";
 
 export type { Connection, Conversations, Latest, Members, Pages, PagesOptions, Progress, ProgressState, SiteOptions, Timeline, TimelineOptions };
-
-const key: InjectionKey<ShallowRef<Site>> = Symbol("statuswire");
 
 /**
  * Gives an application a client: the one in `client`, or one of its own that is made of
@@ -78,28 +76,4 @@ export function useConnection(): Readonly<ShallowRef<Connection>> {
 export function useHistory<M = Metadata>(conversation: MaybeRefOrGetter<string | undefined>, options?: MaybeRefOrGetter<PagesOptions>): Readonly<ShallowRef<Pages<M>>> {
   const site = useSite();
   return useStore(() => pagesOf<M>(site.value, toValue(conversation), toValue(options)));
-}
-
-/** The value of a store, which may be another one later; until the component or scope ends. */
-function useStore<T>(current: () => Store<T>): Readonly<ShallowRef<T>> {
-  const value = shallowRef(current().initial);
-  if (typeof document === "undefined") return value;
-  watch(
-    current,
-    (store, _, onCleanup) => {
-      const update = (): void => {
-        value.value = store.get();
-      };
-      onCleanup(store.subscribe(update));
-      update();
-    },
-    { immediate: true },
-  );
-  return value;
-}
-
-function useSite(): ShallowRef<Site> {
-  const site = inject(key, undefined);
-  if (site === undefined) throw new Error("the Statuswire plugin is not installed: call app.use(createStatuswire({ servers, token }))");
-  return site;
 }

@@ -6,11 +6,15 @@ import { createElement } from "react";
 import { renderToString } from "react-dom/server";
 import type { Component } from "svelte";
 import { render } from "svelte/server";
+import { get } from "svelte/store";
 import { createSSRApp, h } from "vue";
 import { renderToString as renderVue } from "vue/server-renderer";
 import * as react from "../src/react.ts";
+import * as reactRuns from "../src/react/runs.ts";
 import * as svelte from "../src/svelte.ts";
+import * as svelteRuns from "../src/svelte/runs.ts";
 import * as vue from "../src/vue.ts";
+import * as vueRuns from "../src/vue/runs.ts";
 
 const options = { servers: "no URL at all", token: (): never => assert.fail("a token was asked for") };
 
@@ -53,4 +57,28 @@ test("Svelte draws on a server as if it were connecting", () => {
   };
   render(Page as unknown as Component, { props: {} }).body;
   assert.deepEqual(seen, [[], "connecting"]);
+});
+
+test("the hooks for runs connect to nothing on a server", async () => {
+  const shown = ({ run, state }: reactRuns.RunView, { runs, isLoading }: reactRuns.RunsView): string => `${run} ${state} ${runs.length} ${isLoading}`;
+  const expected = "undefined offline 0 true";
+
+  const ReactPage = () => shown(reactRuns.useRun("c", "r"), reactRuns.useRuns("c"));
+  assert.equal(renderToString(createElement(react.StatuswireProvider, options, createElement(ReactPage))), expected);
+
+  const VuePage = {
+    setup() {
+      const [run, runs] = [vueRuns.useRun("c", () => "r"), vueRuns.useRuns("c")];
+      return () => shown(run.value, runs.value);
+    },
+  };
+  assert.equal(await renderVue(createSSRApp(VuePage).use(vue.createStatuswire(options))), expected);
+
+  let seen = "";
+  const SveltePage = () => {
+    svelte.setStatuswire(options);
+    seen = shown(get(svelteRuns.useRun("c", "r")), get(svelteRuns.useRuns("c")));
+  };
+  assert.equal(render(SveltePage as unknown as Component, { props: {} }).body.includes("undefined"), false);
+  assert.equal(seen, expected);
 });

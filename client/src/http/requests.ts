@@ -28,11 +28,12 @@ export class HttpRequests {
     this.#ending = ending;
   }
 
-  /** Asks for something of a conversation. Fails when the server cannot be reached. */
-  async get(path: string, { signal = this.#ending, lastEventId = "" } = {}): Promise<Response | Refused> {
+  /** Asks for something of a conversation, by POST if there is a body. Fails when the server cannot be reached. */
+  async get(path: string, { signal = this.#ending, lastEventId = "", body = "" } = {}): Promise<Response | Refused> {
     const headers = { ...(this.token === undefined ? {} : { Authorization: `Bearer ${this.token}` }), ...(lastEventId && { "Last-Event-ID": lastEventId }) };
     const credentials = this.token === undefined ? "include" : "omit";
-    const response = await fetch(`${this.#address}/v1/conversations/${path}`, { cache: "no-store", credentials, headers, signal });
+    const post = body && { method: "POST", body, headers: { ...headers, "Content-Type": "application/json" } };
+    const response = await fetch(`${this.#address}/v1/conversations/${path}`, { cache: "no-store", credentials, headers, signal, ...post });
     this.#clock.read(response);
     return response.ok ? response : refusedBy(await response.text(), response.status);
   }

@@ -10,6 +10,7 @@ import { HttpFeed } from "./latest.ts";
 import { linesOf } from "./lines.ts";
 import { HttpRequests, type Refused } from "./requests.ts";
 import { Polls } from "./polls.ts";
+import { runRouteOf } from "./runs.ts";
 import { EventStream, type Following, type Streamed } from "./stream.ts";
 
 /** The client's side. */
@@ -229,16 +230,32 @@ export class HttpSession {
 
   async #answer(subject: string, reply: string, payload: string): Promise<void> {
     const say = (text: string): void => this.#send({ subject: reply, payload: text });
-    const [, conversation = "", what] = /^edge\.([^.]+)\.(join|presence|history)$/.exec(subject) ?? [];
+    const [, conversation = "", what] = /^edge\.([^.]+)\.(join|presence|history|run)$/.exec(subject) ?? [];
     if (subject === "gateway.token") say(JSON.stringify(await this.#renew(payload)));
     else if (subject === "gateway.subscriptions") say(JSON.stringify({ subscriptions: [...this.#subjects].map(([sid, of]) => ({ subject: of, sid })), limits: {} }));
     else if (what === "history") await this.#history(conversation, reply, parseJson(payload));
+    else if (what === "run") await this.#run(conversation, payload, say);
     else if (what !== undefined) {
       const answer = await this.#ask(conversation);
       if (answer === undefined) return;
       const text = answer instanceof Response ? await answer.text().catch(() => "") : answer.text;
       const { presence: members, presence_truncated: truncated, error } = (parseJson(text) ?? {}) as Record<string, unknown>;
       say(what === "join" || error !== undefined ? text : JSON.stringify({ members, truncated }));
+    }
+  }
+
+  async #run(conversation: string, payload: string, say: (text: string) => void): Promise<void> {
+    const { path, body = "" } = runRouteOf(payload);
+    try {
+      const answer = await this.#requests.get(`${conversation}/${path}`, { body });
+      if (answer instanceof Response) say(await answer.text());
+      else if (!this.#isEnd(answer, `${conversation}/runs?limit=1`)) {
+        // A proxy, or a server without these routes, refuses in a format of its own.
+        const error = { code: answer.code >= 500 ? 503 : answer.code, description: `the request about runs failed with HTTP status ${answer.code}` };
+        say(answer.errCode === 0 ? JSON.stringify({ error }) : answer.text);
+      }
+    } catch {
+      this.#end(1006, "");
     }
   }
 

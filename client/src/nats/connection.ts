@@ -141,7 +141,7 @@ export class Connection implements Wire {
 
   #refused(text: string): void {
     const refused = refusedSubject(text);
-    if (refused === undefined) {
+    if (!refused) {
       this.#line = text;
       if (isLoginRefusal(text)) this.#end(abnormal, "");
       return;

@@ -29,7 +29,7 @@ export interface Followed<M> {
 }
 
 export class Following<M> implements Standing {
-  readonly #site: Site;
+  readonly #site: Pick<Site, "client" | "lingering">;
   readonly #conversation: string;
   readonly #leaving = new AbortController();
   readonly #followed: Followed<M>;
@@ -40,7 +40,7 @@ export class Following<M> implements Standing {
   reason: StatuswireError | undefined;
 
   /** Begins with the last status of each category, or behind a place. */
-  constructor(site: Site, conversation: string, categories: readonly string[] | undefined, followed: Followed<M>, from?: Place) {
+  constructor(site: Pick<Site, "client" | "lingering">, conversation: string, categories: readonly string[] | undefined, followed: Followed<M>, from?: Place) {
     this.#site = site;
     this.#conversation = conversation;
     this.#categories = categories;

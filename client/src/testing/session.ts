@@ -8,6 +8,7 @@ import { feedCategories, FeedChanges } from "../peer/latest.ts";
 import { operationsOf } from "../peer/operations.ts";
 import { info, message, ok, pong, refusal, type Sent } from "../peer/units.ts";
 import type { Crowd } from "./crowd.ts";
+import type { MemoryRuns } from "./runs.ts";
 import type { MemorySocket, Peer } from "./socket.ts";
 import type { Query, Stored, Stream } from "./stream.ts";
 
@@ -21,6 +22,7 @@ export interface Room {
 export interface House {
   readonly rooms: ReadonlyMap<string, Room>;
   readonly stream: Stream;
+  readonly runs: MemoryRuns;
   readonly blocked: ReadonlySet<string>;
   /** Until then subscriptions are refused for their number, by this machine's clock. */
   readonly limitedUntil: number;
@@ -175,13 +177,14 @@ export class Session implements Peer {
 
   #answer(subject: string, reply: string, payload: string): void {
     this.#confirm();
-    const [, conversation = "", what] = /^edge\.([^.]+)\.(join|history|presence)$/.exec(subject) ?? [];
+    const [, conversation = "", what] = /^edge\.([^.]+)\.(join|history|presence|run)$/.exec(subject) ?? [];
     const room = this.#house.rooms.get(conversation);
     if (subject === "gateway.subscriptions") this.#say(reply, this.#usage());
     else if (subject === "gateway.token") this.#say(reply, this.#renew(payload));
     else if (what === undefined) this.#refuse("Publish", subject, notGranted);
     else if (room === undefined || !this.#mayEnter(conversation)) this.#refuse("Publish", subject, notTheirs(conversation));
     else if (what === "join") this.#say(reply, this.#join(conversation, room));
+    else if (what === "run") this.#say(reply, this.#house.runs.reply(conversation, this.user as string, parseJson(payload)));
     else if (what === "presence") this.#say(reply, { conversation, users: room.crowd.members.length, members: room.crowd.members });
     else this.#history(conversation, reply, (parseJson(payload) ?? {}) as Query);
   }

@@ -1,0 +1,18 @@
+// The HTTP route for a request that a WebSocket sends to `edge.<conversation>.run`.
+
+import { fieldsOf, parseJson } from "../status.ts";
+
+export interface RunRoute {
+  /** Relative to the conversation. */
+  readonly path: string;
+  /** Makes it a POST. */
+  readonly body?: string;
+}
+
+export function runRouteOf(payload: string): RunRoute {
+  const { op, run, question, value, ...others } = fieldsOf(parseJson(payload));
+  if (op === "cancel") return { path: `runs/${run}/cancel`, body: "{}" };
+  if (op === "answer") return { path: `runs/${run}/questions/${question}/answer`, body: JSON.stringify({ value }) };
+  const query = new URLSearchParams(Object.entries(others).map(([name, given]) => [name, `${given}`]));
+  return { path: `${op === "list" ? "runs" : `runs/${run}`}?${query}` };
+}

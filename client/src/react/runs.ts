@@ -1,0 +1,16 @@
+"use client";
+// Hooks for runs, below a StatuswireProvider. On a server they connect to nothing.
+
+import type { RunView } from "../runs/follower.ts";
+import type { RunsOptions, RunsView } from "../runs/list.ts";
+import { runListOf, runOf } from "../stores/runs.ts";
+import { useSite, useStore } from "./site.ts";
+
+export type { Question, Run, RunState, RunSummary } from "../runs/run.ts";
+export type { RunsOptions, RunsView, RunView };
+
+/** One run, kept up to date, with `cancel` and `answer`. Does nothing while an id is undefined. */
+export const useRun = (conversation: string | undefined, id: string | undefined): RunView => useStore(runOf(useSite(), conversation, id));
+
+/** The newest runs of a conversation, kept up to date, without their text. */
+export const useRuns = (conversation: string | undefined, options?: RunsOptions): RunsView => useStore(runListOf(useSite(), conversation, options));

@@ -1,0 +1,138 @@
+// Keeps the list of a conversation's runs up to date. It subscribes to `workflow` alone, so it
+// downloads no text. An event is only a hint to get that run: anybody's status may look like one.
+
+import { pause } from "../deferred.ts";
+import { isConversationId, type Status } from "../status.ts";
+import type { Standing } from "../stores/following.ts";
+import { checkList, isNotFound, maxPageSize, RunRequests } from "./requests.ts";
+import { revOf, type RunState, type RunSummary } from "./run.ts";
+import { type Host, notFoundRetriesMillis, Tracker } from "./tracker.ts";
+
+export interface RunsOptions {
+  /** Only runs in these states. Default all. */
+  readonly states?: readonly RunState[] | undefined;
+  /** The newest so many, 1 to 1000. Default 50. */
+  readonly limit?: number | undefined;
+}
+
+/** The runs of a conversation at one moment. */
+export interface RunsView extends Standing {
+  /** Newest first. */
+  readonly runs: readonly RunSummary[];
+  /** There are older runs beyond `limit`. */
+  readonly hasMore: boolean;
+  /** The first list has not arrived yet. */
+  readonly isLoading: boolean;
+}
+
+/** With more changed runs than this, one list is cheaper than a get for each. */
+const maxGets = 10;
+
+export class RunList extends Tracker {
+  readonly #requests: RunRequests;
+  readonly #states: readonly RunState[];
+  readonly #limit: number;
+  #runs: readonly RunSummary[] = [];
+  #hasMore = false;
+  #needsList = false;
+  readonly #hints = new Map<string, { readonly rev: number; readonly retries: number }>(); // by run
+  #working: AbortSignal | undefined; // of the session that has a loop running
+
+  constructor(host: Host, conversation: string, options: RunsOptions, changed: () => void) {
+    const requests = new RunRequests(host.client, conversation);
+    super(host, requests.conversation, changed);
+    checkList(options, 1_000);
+    this.#requests = requests;
+    this.#states = [...(options.states ?? [])];
+    this.#limit = options.limit ?? 50;
+  }
+
+  get view(): RunsView {
+    const { state, reason, retry } = this;
+    return { runs: this.#runs, hasMore: this.#hasMore, isLoading: this.isLoading && state !== "ended", state, reason, retry };
+  }
+
+  start(): void {
+    this.subscribe(["workflow"]);
+  }
+
+  protected onGap(): void {
+    this.#needsList = true;
+    void this.#work();
+  }
+
+  protected onStatus(status: Status): void {
+    const rev = revOf(status);
+    if (rev === undefined || !isConversationId(status.run)) return;
+    this.#hints.delete(status.run); // the newest stay last
+    this.#hints.set(status.run, { rev, retries: 0 });
+    if (this.#hints.size > maxGets) {
+      this.#hints.delete(this.#hints.keys().next().value as string);
+      this.#needsList = true;
+    }
+    if (!status.snapshot) void this.#work(); // after a snapshot, `onGap` follows
+  }
+
+  /** Makes one request at a time, so that a later reply is never the older one. */
+  async #work(): Promise<void> {
+    const { signal } = this.session;
+    if (this.#working === signal) return;
+    this.#working = signal;
+    try {
+      while (this.#needsList || this.#hints.size > 0) await (this.#needsList ? this.#list(signal) : this.#getNext(signal));
+    } catch (error) {
+      if (!signal.aborted) this.end(error);
+    }
+    if (this.#working === signal) this.#working = undefined;
+  }
+
+  async #list(signal: AbortSignal): Promise<void> {
+    this.#needsList = false;
+    const runs: RunSummary[] = [];
+    let cursor: string | undefined;
+    do {
+      const query = { states: this.#states, limit: Math.min(maxPageSize, this.#limit - runs.length), cursor };
+      const page = await this.persist(() => this.#requests.list(query), signal);
+      runs.push(...page.runs);
+      cursor = page.next;
+    } while (cursor !== undefined && runs.length < this.#limit);
+    this.#runs = runs;
+    this.#hasMore = cursor !== undefined;
+    this.isLoading = false;
+    this.changed();
+  }
+
+  async #getNext(signal: AbortSignal): Promise<void> {
+    const [[id, { rev, retries }]] = [...this.#hints] as [[string, { rev: number; retries: number }]];
+    this.#hints.delete(id);
+    if (this.#runs.some((run) => run.id === id && run.rev >= rev)) return;
+    try {
+      const { run } = await this.persist(() => this.#requests.get(id, false), signal);
+      const { parts: _parts, questions: _questions, progress: _progress, error: _error, result: _result, ...summary } = run;
+      this.#put(summary);
+    } catch (error) {
+      if (!isNotFound(error)) throw error;
+      void this.#retryLater(id, rev, retries, signal);
+    }
+  }
+
+  async #retryLater(id: string, rev: number, retries: number, signal: AbortSignal): Promise<void> {
+    const millis = notFoundRetriesMillis[retries];
+    if (millis === undefined) return;
+    await pause(millis, signal);
+    if (signal.aborted || this.#hints.has(id)) return;
+    this.#hints.set(id, { rev, retries: retries + 1 });
+    await this.#work();
+  }
+
+  #put(run: RunSummary): void {
+    const isWanted = this.#states.length === 0 || this.#states.includes(run.state);
+    const known = this.#runs.some(({ id }) => id === run.id) ? this.#runs : [run, ...this.#runs];
+    const runs = known.flatMap((other) => (other.id !== run.id ? [other] : isWanted ? [run] : []));
+    runs.sort((a, b) => b.startedAt.getTime() - a.startedAt.getTime());
+    this.#needsList ||= this.#hasMore && runs.length < this.#limit;
+    this.#hasMore ||= runs.length > this.#limit;
+    this.#runs = runs.slice(0, this.#limit);
+    this.changed();
+  }
+}

@@ -1,0 +1,153 @@
+// A run as the application gets it: how it is read from a reply, and what an event changes. Pure.
+
+import { UnavailableError } from "../errors.ts";
+import { fieldsOf, isObject, type Metadata, readStatus, type Status } from "../status.ts";
+
+/** `waiting`: for the answer to a question. The last four are final. */
+export type RunState = "running" | "waiting" | "completed" | "failed" | "cancelled" | "timed_out";
+
+export const runStates: readonly RunState[] = ["running", "waiting", "completed", "failed", "cancelled", "timed_out"];
+
+/** Whether the state is final. */
+export const hasEnded = (state: RunState): boolean => state !== "running" && state !== "waiting";
+
+/** A run in a list. */
+export interface RunSummary {
+  readonly id: string;
+  readonly conversation: string;
+  readonly state: RunState;
+  readonly title: string;
+  /** The number of events so far. Appended text does not count. */
+  readonly rev: number;
+  readonly cancelable: boolean;
+  /** A user has asked to cancel. The run goes on until its worker ends it. */
+  readonly cancelRequested: boolean;
+  readonly cancelledBy: string | undefined;
+  /** Whether this user may cancel and answer. */
+  readonly canControl: boolean;
+  readonly metadata: Metadata;
+  readonly startedAt: Date;
+  readonly endedAt: Date | undefined;
+}
+
+export interface Run extends RunSummary {
+  /** The text so far, by the name of the part. */
+  readonly parts: Readonly<Record<string, string>>;
+  readonly questions: Readonly<Record<string, Question>>;
+  /** The run's last status in the category `progress`. */
+  readonly progress: Status | undefined;
+  /** As the worker gave them at the end: any JSON value. */
+  readonly error: unknown;
+  readonly result: unknown;
+}
+
+export interface Question {
+  readonly id: string;
+  readonly text: string;
+  /** The valid answers. Empty if any value is valid. */
+  readonly options: readonly string[];
+  readonly metadata: Metadata;
+  /** `closed`: the run ended first. */
+  readonly state: "open" | "answered" | "expired" | "closed";
+  readonly askedAt: Date;
+  readonly expiresAt: Date;
+  readonly answer: Answer | undefined;
+}
+
+export interface Answer {
+  readonly user: string;
+  readonly value: unknown;
+  readonly at: Date;
+}
+
+const textOf = (value: unknown): string => (typeof value === "string" ? value : "");
+const dateOf = (value: unknown): Date => new Date(textOf(value));
+
+/** A record's own entry: `constructor` is a valid name for a part or a question. */
+export const entryOf = <T>(record: Readonly<Record<string, T>>, name: string): T | undefined => (Object.hasOwn(record, name) ? record[name] : undefined);
+
+const mapValues = <T, U>(record: Readonly<Record<string, T>>, change: (value: T, name: string) => U): Record<string, U> =>
+  Object.fromEntries(Object.entries(record).map(([name, value]) => [name, change(value, name)]));
+
+export const withText = (parts: Run["parts"], part: string, text: string): Run["parts"] => ({ ...parts, [part]: (entryOf(parts, part) ?? "") + text });
+
+export const invalidReply = (): UnavailableError => new UnavailableError("unavailable", "invalid run reply from the server");
+
+export function readSummary(reply: unknown): RunSummary {
+  const run = fieldsOf(reply);
+  if (typeof run.id !== "string" || typeof run.state !== "string" || typeof run.rev !== "number") throw invalidReply();
+  return {
+    id: run.id,
+    conversation: textOf(run.conversation),
+    state: run.state as RunState,
+    title: textOf(run.title),
+    rev: run.rev,
+    cancelable: run.cancelable === true,
+    cancelRequested: run.cancel_requested === true,
+    cancelledBy: textOf(run.cancelled_by) || undefined,
+    canControl: run.can_control === true,
+    metadata: fieldsOf(run.metadata),
+    startedAt: dateOf(run.started_at),
+    endedAt: run.ended_at === undefined ? undefined : dateOf(run.ended_at),
+  };
+}
+
+export const readParts = (reply: unknown): Run["parts"] => mapValues(fieldsOf(fieldsOf(reply).parts), textOf);
+
+export function readRun(reply: unknown): Run {
+  const summary = readSummary(reply);
+  const { questions, progress, error, result, up_to_seq: upTo } = fieldsOf(reply);
+  return {
+    ...summary,
+    parts: readParts(reply),
+    questions: mapValues(fieldsOf(questions), readQuestion),
+    // The reply lacks the sequence of this status. `upTo` orders it correctly before later ones.
+    progress: isObject(progress) ? readStatus(`status.${summary.conversation}.progress`, Number(upTo ?? 0), progress, {}, { snapshot: true }) : undefined,
+    error,
+    result,
+  };
+}
+
+function readQuestion(question: unknown, id: string): Question {
+  const { text, options, metadata, state, asked_at, expires_at, answer } = fieldsOf(question);
+  return {
+    id,
+    text: textOf(text),
+    options: Array.isArray(options) ? options.map(textOf) : [],
+    metadata: fieldsOf(metadata),
+    state: state as Question["state"],
+    askedAt: dateOf(asked_at),
+    expiresAt: dateOf(expires_at),
+    answer: isObject(answer) ? readAnswer(answer) : undefined,
+  };
+}
+
+const readAnswer = ({ user, value, at }: Metadata): Answer => ({ user: textOf(user), value, at: dateOf(at) });
+
+/** The `rev` of the event that a status reports; undefined for any other status. */
+export const revOf = ({ category, run, metadata }: Status): number | undefined =>
+  category === "workflow" && run !== undefined && typeof metadata.run_event === "string" && typeof metadata.rev === "number" ? metadata.rev : undefined;
+
+/** The run after its next event, given as the metadata of the event's status. */
+export function afterEvent(before: Run, event: Metadata): Run {
+  const run = { ...before, rev: before.rev + 1, state: (event.state as RunState | undefined) ?? before.state };
+  const id = textOf(event.question);
+  const asked = entryOf(run.questions, id);
+  const withQuestion = (question: Question | undefined): Run => (question ? { ...run, questions: { ...run.questions, [id]: question } } : run);
+  switch (event.run_event) {
+    case "cancel_requested":
+      return { ...run, cancelRequested: true, cancelledBy: textOf(event.user) };
+    case "asked":
+      return withQuestion(readQuestion({ ...event, state: "open", asked_at: event.at }, id));
+    case "answered":
+      return withQuestion(asked && { ...asked, state: "answered", answer: readAnswer(event) });
+    case "question_expired":
+      return withQuestion(asked && { ...asked, state: "expired" });
+    case "ended": {
+      const questions = mapValues(run.questions, (question): Question => (question.state === "open" ? { ...question, state: "closed" } : question));
+      return { ...run, questions, endedAt: dateOf(event.at), error: event.error, result: event.result };
+    }
+    default:
+      return run;
+  }
+}

@@ -1,0 +1,119 @@
+// What following a run and watching a list have in common: a subscription, requests that
+// are retried, and one state for both.
+
+import { againOf, retryMillis } from "../context.ts";
+import { pause, throwIfAborted, unlessAborted } from "../deferred.ts";
+import { ClosedError, StatuswireError } from "../errors.ts";
+import type { Place } from "../recovery.ts";
+import type { Status } from "../status.ts";
+import { accessRetryMillis } from "../stores/access.ts";
+import { Following, type Standing } from "../stores/following.ts";
+import type { Site } from "../stores/site.ts";
+import type { SubscriptionState } from "../subscription.ts";
+
+export type Host = Pick<Site, "client" | "lingering">;
+
+/**
+ * The server publishes `started` a moment before it answers for the run. A status may also only
+ * look like an event, so the retries are bounded.
+ */
+export const notFoundRetriesMillis: readonly number[] = [50, 250, 1_000, 3_000];
+
+export abstract class Tracker implements Standing {
+  protected readonly host: Host;
+  protected readonly conversation: string;
+  protected readonly changed: () => void;
+  /** Aborted at the end. `retry` makes a new one. */
+  protected session = new AbortController();
+  /** Why a request has to be repeated. */
+  protected obstacle: StatuswireError | undefined;
+  /** The value is not complete yet. */
+  protected isLoading = true;
+  #following: Following<Status["metadata"]> | undefined;
+  #failure: StatuswireError | undefined;
+
+  constructor(host: Host, conversation: string, changed: () => void) {
+    this.host = host;
+    this.conversation = conversation;
+    this.changed = changed;
+  }
+
+  /** Loads the value and keeps it up to date. Called again by `retry`. */
+  abstract start(): void;
+  protected abstract onStatus(status: Status): void;
+  /** The subscription has begun, or has missed statuses for good. */
+  protected abstract onGap(): void;
+
+  get state(): SubscriptionState {
+    if (this.session.signal.aborted) return "ended";
+    if (this.host.client.state !== "connected") return "offline";
+    if (this.obstacle) return "waiting";
+    const state = this.#following?.state ?? "offline";
+    return state === "offline" || (state === "live" && this.isLoading) ? "catching up" : state;
+  }
+
+  get reason(): StatuswireError | undefined {
+    return this.session.signal.aborted ? this.#failure : (this.#following?.reason ?? this.obstacle);
+  }
+
+  readonly retry = (): void => {
+    if (this.#failure === undefined) return;
+    this.session = new AbortController();
+    this.#failure = this.obstacle = undefined;
+    this.start();
+    this.changed();
+  };
+
+  /** Ends it for good, without a report. */
+  stop(): void {
+    this.#failure = undefined;
+    this.session.abort();
+    this.#following?.stop();
+    this.#following = undefined;
+  }
+
+  protected end(error?: unknown): void {
+    if (this.session.signal.aborted) return;
+    this.stop();
+    if (!(error instanceof ClosedError)) this.#failure = error as StatuswireError | undefined;
+    this.changed();
+  }
+
+  protected get isSubscribed(): boolean {
+    return this.#following !== undefined;
+  }
+
+  /** Subscribes after a place, or with the last status of each category. */
+  protected subscribe(categories: readonly string[] | undefined, from?: Place): void {
+    const changed = (): void => {
+      const { state, reason } = this.#following ?? {};
+      if (state !== "ended") this.changed();
+      else if (reason?.kind === "bad_category" && categories) this.subscribe(undefined, from);
+      else this.end(reason);
+    };
+    const onReady = (): void => (from ? undefined : this.onGap());
+    this.#following = new Following(this.host, this.conversation, categories, { onStatus: (status) => this.onStatus(status), onTruncated: () => this.onGap(), onReady, changed }, from);
+  }
+
+  /** Repeats a request until it succeeds or fails for good. Rejects once the signal is aborted. */
+  protected async persist<T>(request: () => Promise<T>, signal: AbortSignal): Promise<T> {
+    for (let attempt = 0, refusals = 0; ; attempt++) {
+      try {
+        await unlessAborted(this.host.client.connected, signal);
+        const reply = await request();
+        throwIfAborted(signal);
+        this.obstacle = undefined;
+        return reply;
+      } catch (error) {
+        throwIfAborted(signal);
+        const { state } = this.host.client;
+        if (!(error instanceof StatuswireError) || state === "closed" || state === "refused") throw error;
+        const millis = againOf(error) === "never" ? accessRetryMillis(error, refusals++) : retryMillis(attempt, error.retryAfterMillis);
+        if (millis === undefined) throw error;
+        this.obstacle = error;
+        this.changed();
+        await pause(millis, signal);
+      }
+    }
+  }
+}
