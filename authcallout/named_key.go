@@ -209,7 +209,7 @@ const submission = "submit.*.*.*"
 // published are the submissions of its role that the limited key may publish, and
 // nothing else.
 func published(role jwt.StringList, key keyring.Key) jwt.StringList {
-	if len(key.Categories) > 0 { // any publisher may use runs
+	if slices.Contains(key.Categories, "workflow") { // the events of runs have this category
 		key.Categories = append(slices.Clone(key.Categories), status.RunRequests)
 	}
 	var list jwt.StringList

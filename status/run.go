@@ -20,6 +20,13 @@ const (
 	RunHeaderStatus = "status" // any other status of the run
 )
 
+// MustDeliver reports whether the headers are those of a run's delta or event. No filter may
+// skip these, because a subscriber builds the run from them.
+func MustDeliver(header map[string][]string) bool {
+	v := header[HeaderRun]
+	return len(v) > 0 && v[0] != RunHeaderStatus
+}
+
 // RunRequests takes the place of the category in the subject of a service's RunRequest:
 // status.<c>._run. No real category begins with an underscore.
 const RunRequests Category = "_run"
@@ -147,34 +154,63 @@ func ValidRunID(s string) bool {
 // payload's bytes.
 type RunFields struct {
 	// Run is empty unless the field "run" is a valid id.
-	Run                  string
-	part, text, metadata []byte
+	Run string
+
+	data, part, text []byte
+	// ambiguous means that "run" is repeated, or that it or "category" is in other letter case.
+	ambiguous bool
 }
 
 // RunFieldsOf reads them from the result of Normalize. Of a repeated field, the last counts.
 func RunFieldsOf(data []byte) (f RunFields) {
-	if !bytes.Contains(data, []byte(`run"`)) && !bytes.Contains(data, []byte(`\u00`)) {
+	if !mentionsRun(data) {
 		return f
 	}
 	var run []byte
 	members(data, func(name, value []byte) {
 		switch string(name) {
 		case "run":
-			run = value
+			run, f.ambiguous = value, f.ambiguous || run != nil
 		case "append":
 			f.part = value
 		case "text":
 			f.text = value
-		case "metadata":
-			f.metadata = value
+		case "category":
+		default:
+			f.ambiguous = f.ambiguous || isName(name, "run") || isName(name, "category")
 		}
 	})
-	if len(run) > 0 && run[0] == '"' {
-		if id := unquote(run); ValidRunID(id) {
-			f.Run = id
+	f.data, f.Run = data, runID(run)
+	return f
+}
+
+// mentionsRun reports whether the JSON may have the string "run", in any letter case or escaped.
+// It spares other statuses a second parse.
+func mentionsRun(data []byte) bool {
+	for rest := data; ; {
+		i := bytes.IndexByte(rest, '"')
+		if rest = rest[i+1:]; i < 0 || len(rest) < len(`run"`) {
+			return false
+		}
+		if first := rest[0] | ' '; first != 'r' && rest[0] != '\\' {
+			continue
+		}
+		if isName(rest[:4], `run"`) || bytes.Contains(rest[:min(len(rest), len(`ru\u00`))], []byte(`\u00`)) {
+			return true
 		}
 	}
-	return f
+}
+
+// isName compares as encoding/json matches the names of fields.
+func isName(name []byte, want string) bool { return bytes.EqualFold(name, []byte(want)) }
+
+func runID(value []byte) string {
+	if len(value) > 0 && value[0] == '"' {
+		if id := unquote(value); ValidRunID(id) {
+			return id
+		}
+	}
+	return ""
 }
 
 // members calls f with the decoded name and the raw value of each member of a valid object.
@@ -191,14 +227,29 @@ func members(object []byte, f func(name, value []byte)) {
 	})
 }
 
-// ClaimsState reports whether the metadata has a field that marks the server's events.
-func (f RunFields) ClaimsState() (claims bool) {
-	if f.metadata != nil {
-		members(f.metadata, func(name, _ []byte) {
-			claims = claims || string(name) == "state" || string(name) == "run_event"
-		})
+// Impersonates returns the runs for whose event a subscriber could take this status. Decoders
+// differ on repeated fields and on letter case, so every reading counts.
+func (f RunFields) Impersonates(cat Category) (runs []string) {
+	workflow, claims := cat == "workflow", false
+	if !f.ambiguous && (!workflow || f.Run == "") {
+		return nil
 	}
-	return claims
+	members(f.data, func(name, value []byte) {
+		switch {
+		case isName(name, "run") && runID(value) != "":
+			runs = append(runs, runID(value))
+		case isName(name, "category") && value[0] == '"':
+			workflow = workflow || unquote(value) == "workflow"
+		case isName(name, "metadata") && value[0] == '{':
+			members(value, func(name, _ []byte) {
+				claims = claims || isName(name, "state") || isName(name, "run_event")
+			})
+		}
+	})
+	if !workflow || !claims {
+		return nil
+	}
+	return runs
 }
 
 // Delta returns the part and the text to append to it. Both are empty for a status without

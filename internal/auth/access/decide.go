@@ -63,7 +63,7 @@ func Publish(g *session.Grant, subject string, more Grow) clienterr.Refusal {
 // that can read all of the conversation's history.
 func canPublish(g *session.Grant, subject string) bool {
 	if c, ok := status.ConversationOf(subject); ok && subject == status.EdgeSubject(c, status.EdgeRun) {
-		return !g.Filters() && g.CanSubscribe(status.ConversationSubjects(c), "") && g.CanPublish(status.EdgeSubject(c, status.EdgeHistory))
+		return g.ReceivesAll(c) && g.CanPublish(status.EdgeSubject(c, status.EdgeHistory))
 	}
 	return g.CanPublish(subject)
 }

@@ -38,6 +38,9 @@ type Grant struct {
 
 	sub, pub permissions
 
+	// denied has the last token of each subject that may not be received.
+	denied []string
+
 	withdrawn []status.ConversationID // allowed by sub and pub, and not by the grant: see Without
 }
 
@@ -91,6 +94,10 @@ func GrantOf(claims *jwt.UserClaims) (*Grant, error) {
 	if g.pub, err = compile(claims.Pub, g.Conversations, requestsOf, takeRequest); err != nil {
 		return nil, fmt.Errorf("user JWT, publish permissions: %w", err)
 	}
+	for _, entry := range claims.Sub.Deny {
+		subject, _, _ := strings.Cut(entry, " ")
+		g.denied = append(g.denied, strings.Clone(subject[strings.LastIndexByte(subject, '.')+1:]))
+	}
 	g.MaxCategories = tagNumber(claims.Tags, "categories")
 	g.MaxCategoriesPerConversation = tagNumber(claims.Tags, "categories_per_conversation")
 	g.MaxChanges = tagNumber(claims.Tags, "changes")
@@ -123,6 +130,13 @@ func (g *Grant) CanSubscribe(subject, queue string) bool {
 // Filters is true when a subscription that is allowed may still reach over
 // subjects that the grant denies: then CanReceive decides on each message.
 func (g *Grant) Filters() bool { return g.sub.deny != nil }
+
+// ReceivesAll reports whether the grant covers every category of the conversation.
+func (g *Grant) ReceivesAll(c status.ConversationID) bool {
+	return g.CanSubscribe(status.ConversationSubjects(c), "") && !slices.ContainsFunc(g.denied, func(category string) bool {
+		return !g.CanReceive(status.Subject(c, status.Category(category)), "")
+	})
+}
 
 // CanReceive decides on the delivery of a message on subject to a subscription,
 // in queue group queue unless it is "", as nats-server does with the same JWT.

@@ -140,6 +140,19 @@ func TestOnlyTheCalloutsJWTIsAGrant(t *testing.T) {
 	}
 }
 
+func TestReceivesAllConsidersOnlyTheConversation(t *testing.T) {
+	for deny, want := range map[string]bool{
+		"status.1.tool": true, "presence.>": true, "status.0.tool workers": true,
+		"status.0.tool": false, "status.*.tool": false, "*.0.*": false, "status.>": false,
+	} {
+		claims := ownClaims(3, 1)
+		claims.Sub.Deny.Add(deny)
+		if got := grantOf(t, claims).ReceivesAll("0"); got != want {
+			t.Errorf("with %q denied: %v, want %v", deny, got, want)
+		}
+	}
+}
+
 func TestAGrantWithoutAConversationAllowsTheRest(t *testing.T) {
 	rules := ownClaims(3, 1)
 	rules.Sub.Allow[1] = "status.0.engine" // not the shape of our own callout

@@ -39,6 +39,7 @@ type update struct {
 	subject      string
 	sequence     uint64
 	immediate    bool // never conflated
+	partial      bool // a delta: the feed omits the rest of its text
 
 	encode sync.Once
 	data   []byte // the payload, replaced by the event when that is first needed
@@ -51,9 +52,11 @@ func newUpdate(subject string, sequence uint64, header nats.Header, data []byte)
 		return nil
 	}
 	urgent := status.Priority(header.Get(status.HeaderPriority)) == status.PriorityUrgent
+	kind := header.Get(status.HeaderRun)
 	return &update{
 		conversation: c, category: category, subject: subject, sequence: sequence,
-		immediate: urgent || category == "error", data: data,
+		immediate: urgent || category == "error" || kind == status.RunHeaderEvent,
+		partial:   kind == status.RunHeaderDelta, data: data,
 	}
 }
 
@@ -63,6 +66,9 @@ func (u *update) event() Event {
 		b = strconv.AppendQuote(append(b, `{"type":"status","conversation":`...), string(u.conversation))
 		b = strconv.AppendUint(append(b, `,"seq":`...), u.sequence, 10)
 		b = strconv.AppendQuote(append(b, `,"subject":`...), u.subject)
+		if u.partial {
+			b = append(b, `,"partial":true`...)
+		}
 		u.data = append(append(append(b, `,"status":`...), u.data...), '}')
 	})
 	return Event{TypeStatus, u.data}

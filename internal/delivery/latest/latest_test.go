@@ -113,9 +113,10 @@ func (w *world) store(subject, text string) (m history.Message) {
 	return m
 }
 
-func (w *world) publish(subject, text string) {
+// publish takes the value of status.HeaderRun as an optional last argument.
+func (w *world) publish(subject, text string, run ...string) {
 	m := w.store(subject, text)
-	header := nats.Header{nats.JSSequence: {strconv.FormatUint(m.Sequence, 10)}}
+	header := nats.Header{nats.JSSequence: {strconv.FormatUint(m.Sequence, 10)}, status.HeaderRun: run}
 	if err := w.nc.PublishMsg(&nats.Msg{Subject: m.Subject, Header: header, Data: m.Data}); err != nil {
 		w.t.Fatal(err)
 	}
@@ -160,7 +161,7 @@ func (*client) MayReceive(subject string) bool { return !strings.HasSuffix(subje
 func (c *client) Send(e latest.Event) {
 	var v struct {
 		Type, Conversation string
-		Truncated          bool
+		Truncated, Partial bool
 		Status             struct{ Text string }
 	}
 	if err := json.Unmarshal(e.JSON, &v); err != nil || v.Type != e.Type {
@@ -168,6 +169,9 @@ func (c *client) Send(e latest.Event) {
 	}
 	if v.Truncated {
 		v.Type += " truncated"
+	}
+	if v.Partial {
+		v.Type += " partial"
 	}
 	c.events <- strings.TrimSpace(v.Type + " " + v.Conversation + " " + v.Status.Text)
 }
@@ -292,6 +296,21 @@ func TestASlowClientGetsOnlyTheLastStatus(t *testing.T) {
 	w.dispatched()
 	c.full.Store(false)
 	c.expect("status a1 49")
+}
+
+func TestEventsOfRunsAreKeptAndDeltasAreMarked(t *testing.T) {
+	t.Parallel()
+	w := newWorld(t, "a1")
+	c := w.open("a", 10)
+	c.expect("empty a1", "ready")
+	c.full.Store(true)
+	w.publish("a1.workflow", "started", status.RunHeaderEvent)
+	w.publish("a1.workflow", "asked", status.RunHeaderEvent)
+	w.publish("a1.engine", "first", status.RunHeaderDelta)
+	w.publish("a1.engine", "second", status.RunHeaderDelta)
+	w.dispatched()
+	c.full.Store(false)
+	c.expect("status a1 started", "status a1 asked", "status partial a1 second")
 }
 
 func TestTheUpstreamSubscriptionEndsWithTheLastFeed(t *testing.T) {

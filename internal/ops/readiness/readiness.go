@@ -47,6 +47,9 @@ func New(s Sources) *Readiness { return &Readiness{sources: s} }
 // Serving says that the server has started, or with false that it stops.
 func (r *Readiness) Serving(is bool) { r.serving.Store(is) }
 
+// IsServing is false while the server starts or stops.
+func (r *Readiness) IsServing() bool { return r.serving.Load() }
+
 // Starting says what the server does in place of serving: "waiting for servers: b
 // (connection refused); 1 of 3, 2 are needed".
 func (r *Readiness) Starting() string {

@@ -54,5 +54,5 @@ func (f filter) wants(m Message) bool {
 	if f.categories != nil && !f.categories[m.Subject] || m.Time.Before(f.since) {
 		return false
 	}
-	return f.priority == "" || status.Priority(m.Header.Get(status.HeaderPriority)).AtLeast(f.priority)
+	return f.priority == "" || status.MustDeliver(m.Header) || status.Priority(m.Header.Get(status.HeaderPriority)).AtLeast(f.priority)
 }

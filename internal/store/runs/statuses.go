@@ -48,7 +48,7 @@ func newFlight(cat status.Category, fields status.RunFields, id string, data []b
 	if cat == "progress" && f.part == "" && len(data) <= 1<<10 {
 		f.progress = data
 	}
-	if cat == "workflow" && fields.ClaimsState() {
+	if fields.Impersonates(cat) != nil {
 		bad = status.ErrRunReserved.Withf("metadata.state and metadata.run_event are reserved in a run's workflow statuses: use other names")
 	}
 	return f, bad

@@ -51,8 +51,9 @@ func (s *Subscription) installFilter(f filter.Filter) bool {
 // filterStage stands between a topic and one receiver, and applies its filter.
 //
 // A status that arrives outside an interval is delivered at once and starts one. Until it
-// ends, the newest status of each subject is held. Errors, urgent statuses and those that
-// report a gap are never held, so they can overtake held statuses of other subjects.
+// ends, the newest status of each subject is held. Errors, urgent statuses, those that
+// report a gap, and the deltas and events of runs are never held, so they can overtake held
+// statuses of other subjects.
 //
 // Locks: topic.order, catchUp.mu, mu, filteredCopy.mu.
 type filterStage struct {
@@ -126,7 +127,7 @@ func (f *filterStage) takeLocked(m *Message) {
 	m.Decline() // sendLocked counts it, if it is ever sent
 	priority := status.Priority(m.Header.Get(status.HeaderPriority))
 	switch {
-	case !f.filter.Passes(priority):
+	case !f.filter.Passes(priority) && !status.MustDeliver(m.Header):
 		f.to.Skip(m)
 	case f.filter.Conflate == 0:
 		f.sendLocked(m.filteredCopy())
@@ -137,14 +138,25 @@ func (f *filterStage) takeLocked(m *Message) {
 
 func (f *filterStage) conflateLocked(c *filteredCopy, priority status.Priority) {
 	m := c.m // only its immutable fields are read here
-	f.held = slices.DeleteFunc(f.held, func(h *filteredCopy) bool { return h.m.Subject == m.Subject })
+	ofRun := status.MustDeliver(m.Header)
+	if ofRun && m.Header.Get(status.HeaderRun) == status.RunHeaderEvent {
+		f.flushLocked() // a run's last progress must not arrive after its end
+	}
+	if i := slices.IndexFunc(f.held, func(h *filteredCopy) bool { return h.m.Subject == m.Subject }); i >= 0 {
+		previous := f.held[i]
+		f.held = slices.Delete(f.held, i, i+1)
+		if ofRun { // a delta does not supersede it
+			f.overtaken = f.overtaken || len(f.held) > 0
+			f.sendLocked(previous)
+		}
+	}
 	if f.arrived == nil {
 		f.arrived = map[string]uint64{}
 		maps.Copy(f.arrived, f.sub.began.Seen)
 	}
 	f.newest, f.arrived[m.Subject] = *m.place, m.Sequence
 
-	if priority == status.PriorityUrgent || strings.HasSuffix(m.Subject, ".error") || m.Header[status.HeaderTruncated] != nil {
+	if ofRun || priority == status.PriorityUrgent || strings.HasSuffix(m.Subject, ".error") || m.Header[status.HeaderTruncated] != nil {
 		f.overtaken = f.overtaken || len(f.held) > 0
 		f.sendLocked(c)
 		if len(f.held) == 0 {

@@ -47,10 +47,11 @@ func (r *filtered) Deliver(m *topic.Message, _ *topic.Subscription) {
 	r.got, r.places = append(r.got, m.Sequence), append(r.places, m.Place())
 }
 
-func (r *filtered) publish(category, priority string) {
+// publish takes the value of status.HeaderRun as an optional last argument.
+func (r *filtered) publish(category, priority string, run ...string) {
 	r.seq++
 	r.topic.Take(topic.NewMessage(&nats.Msg{Subject: "status.c1." + category, Header: nats.Header{
-		"Nats-Sequence": {fmt.Sprint(r.seq)}, status.HeaderPriority: {priority},
+		"Nats-Sequence": {fmt.Sprint(r.seq)}, status.HeaderPriority: {priority}, status.HeaderRun: run,
 	}}))
 }
 
@@ -90,6 +91,27 @@ func TestConflationKeepsTheNewestAndLetsErrorsOvertake(t *testing.T) {
 	})
 }
 
+func TestFiltersKeepTheDeltasAndEventsOfRuns(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		r := newFiltered(t, filter.Filter{MinPriority: status.PriorityHigh, Conflate: time.Second})
+		r.publish("engine", "high")                           // 1: starts an interval
+		r.publish("progress", "high", status.RunHeaderStatus) // 2: replaced
+		r.publish("progress", "high", status.RunHeaderStatus) // 3
+		r.publish("engine", "high")                           // 4: goes ahead of the delta
+		r.publish("engine", "low", status.RunHeaderDelta)     // 5
+		r.publish("engine", "", status.RunHeaderDelta)        // 6
+		r.publish("tool", "", status.RunHeaderStatus)         // 7: skipped
+		r.expect(t, 1, 4, 5, 6)
+		r.publish("workflow", "", status.RunHeaderEvent)
+		r.publish("workflow", "", status.RunHeaderEvent)
+		r.expect(t, 1, 4, 5, 6, 3, 8, 9)
+	})
+	header := nats.Header{status.HeaderPriority: {"low"}, status.HeaderRun: {status.RunHeaderDelta}}
+	if topic.NewMessage(&nats.Msg{Header: header}).Low {
+		t.Error("a delta may be shed")
+	}
+}
+
 // Resuming from any delivered status must neither repeat one nor lose the last of a subject.
 func TestPositionsUnderConflationAreExact(t *testing.T) {
 	for seed := range uint64(100) {
@@ -99,7 +121,8 @@ func TestPositionsUnderConflationAreExact(t *testing.T) {
 			subjects, last := map[uint64]string{}, map[string]uint64{}
 			for range 60 {
 				category := []string{"engine", "engine", "tool", "info", "error"}[random.IntN(5)]
-				r.publish(category, []string{"", "", "", "", "urgent"}[random.IntN(5)])
+				run := [][]string{nil, nil, nil, nil, nil, {status.RunHeaderDelta}, {status.RunHeaderEvent}}[random.IntN(5+2*int(seed%2))]
+				r.publish(category, []string{"", "", "", "", "urgent"}[random.IntN(5)], run...)
 				subjects[r.seq], last["status.c1."+category] = "status.c1."+category, r.seq
 				time.Sleep(time.Duration(random.IntN(300)) * time.Millisecond)
 			}

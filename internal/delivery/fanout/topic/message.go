@@ -182,11 +182,8 @@ func (m *Message) tell(first uint64) {
 }
 
 func isLow(h nats.Header) bool {
-	if h.Get(status.HeaderRun) == status.RunHeaderDelta { // shedding it would corrupt the text
-		return false
-	}
 	v := h[status.HeaderPriority]
-	return len(v) > 0 && v[0] == string(status.PriorityLow)
+	return len(v) > 0 && v[0] == string(status.PriorityLow) && !status.MustDeliver(h)
 }
 
 // number is a header's value.
