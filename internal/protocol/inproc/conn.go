@@ -1,0 +1,116 @@
+package inproc
+
+import (
+	"net"
+	"slices"
+	"sync/atomic"
+
+	"github.com/statuswire/statuswire/internal/protocol/natsproto"
+)
+
+const (
+	// A read offers at least minReadBytes. A buffer that has grown beyond maxKeptBytes for one
+	// large message is released.
+	minReadBytes = 4 << 10
+	maxKeptBytes = 256 << 10
+
+	// nats-server 2.15.2 writes its queue in chunks whose sizes are multiples of chunkBytes,
+	// except for the last one. More than backlogBytes in a row of such chunks is a backlog.
+	chunkBytes   = 512
+	backlogBytes = 128 << 10
+)
+
+// conn is one connection to the server. Only Read differs from the pipe's. Its fields belong
+// to the goroutine that reads.
+type conn struct {
+	net.Conn
+	tap *Tap
+
+	buf    []byte // buf[start:] is read but not yet consumed
+	start  int
+	pass   int // how many of the next bytes are for nats.go
+	streak int // bytes read since the server's queue was last seen to end
+	msg    Msg
+	active *subscription // has had a message since its last Idle
+}
+
+// Read calls the handlers of tapped subscriptions until there is something for nats.go.
+func (c *conn) Read(p []byte) (n int, err error) {
+	defer c.idle()
+	for n < len(p) {
+		rest := c.buf[c.start:]
+		if c.pass > 0 && len(rest) > 0 {
+			copied := copy(p[n:], rest[:min(c.pass, len(rest))])
+			n, c.start, c.pass = n+copied, c.start+copied, c.pass-copied
+			continue
+		}
+		if op, ok := natsproto.ParseServerOp(rest); ok {
+			var sub *subscription
+			if op.Subject != nil {
+				sub = c.tap.find(op.SID)
+			}
+			if sub == nil {
+				c.pass = op.Bytes
+				continue
+			}
+			if n == 0 && len(rest) >= op.Bytes {
+				c.handle(sub, &op, rest)
+				continue
+			}
+		}
+		if n > 0 {
+			break // nats.go must see these bytes before a later message is handled
+		}
+		// The server queues whole operations, so the rest of one follows at once.
+		if len(rest) == 0 {
+			c.idle()
+		}
+		if err := c.fill(); err != nil {
+			return 0, err
+		}
+	}
+	return n, nil
+}
+
+func (c *conn) handle(sub *subscription, op *natsproto.ServerOp, data []byte) {
+	if c.active != sub {
+		c.idle()
+		c.active = sub
+	}
+	c.start += op.Bytes
+	header, payload := op.Body(data)
+	atomic.AddUint64(&sub.nc.InMsgs, 1)
+	atomic.AddUint64(&sub.nc.InBytes, uint64(len(header)+len(payload)))
+	c.msg = Msg{Subject: op.Subject, Reply: op.Reply, Header: header, Data: payload, Backlog: c.streak > backlogBytes}
+	sub.Message(&c.msg)
+}
+
+func (c *conn) idle() {
+	if c.active != nil && c.active.Idle != nil {
+		c.active.Idle()
+	}
+	c.active = nil
+}
+
+// fill reads more behind the unconsumed bytes.
+func (c *conn) fill() error {
+	if c.start > 0 {
+		c.buf, c.start = c.buf[:copy(c.buf, c.buf[c.start:])], 0
+	}
+	if len(c.buf) == 0 && cap(c.buf) > maxKeptBytes {
+		c.buf, c.msg = nil, Msg{}
+	}
+	c.buf = slices.Grow(c.buf, minReadBytes)
+	free := c.buf[len(c.buf):cap(c.buf)]
+	free = free[:len(free)-len(free)%chunkBytes]
+	n, err := c.Conn.Read(free)
+	c.buf = c.buf[:len(c.buf)+n]
+	if c.streak += n; n%chunkBytes != 0 {
+		c.streak = 0
+	}
+	c.streak = min(c.streak, 2*backlogBytes)
+	if n > 0 {
+		return nil // the next read returns the error again
+	}
+	return err
+}
