@@ -1,6 +1,7 @@
 package status
 
 import (
+	"bytes"
 	"strings"
 	"unicode/utf8"
 )
@@ -35,91 +36,138 @@ func NormalizeHeader(published map[string][]string, n Normalized, c Conversation
 	if len(published) == 0 && n.ID == "" && n.Priority == "" {
 		return nil, nil
 	}
-	if err := checkHeader(published); err != nil {
-		return nil, err
-	}
-	stored := make(map[string][]string, len(published)+3)
+	fields := make([]HeaderField, 0, len(published))
 	for name, values := range published {
-		stored[name] = values
-	}
-	id := n.ID
-	if values := published[HeaderMsgID]; len(values) > 0 {
-		id = values[0]
-		if err := checkID("header Nats-Msg-Id", id); err != nil {
-			return nil, err
+		for _, v := range values {
+			fields = append(fields, HeaderField{[]byte(name), []byte(v)})
 		}
 	}
-	if id != "" {
-		stored[HeaderMsgID] = []string{string(c) + "." + string(cat) + "." + id}
+	normalizer := Normalizer{id: []byte(n.ID), priority: n.Priority}
+	fields, err := normalizer.Header(fields, c, cat)
+	if err != nil {
+		return nil, err
 	}
-	if n.ID != "" {
-		stored[HeaderID] = []string{n.ID}
-	}
-	if n.Priority != "" {
-		stored[HeaderPriority] = []string{string(n.Priority)}
+	stored := make(map[string][]string, len(fields))
+	for _, f := range fields {
+		name := string(f.Name)
+		stored[name] = append(stored[name], string(f.Value))
 	}
 	return stored, nil
 }
 
-func checkHeader(published map[string][]string) *Error {
-	count, size := 0, 0
-	for name, values := range published {
-		count += len(values)
-		for _, v := range values {
-			size += len(name) + len(v) + len(": \r\n")
+// HeaderField is one value of a header.
+type HeaderField struct{ Name, Value []byte }
+
+// Header is NormalizeHeader for the status that was last passed to Payload. The publisher's
+// headers keep their order.
+func (n *Normalizer) Header(published []HeaderField, c ConversationID, cat Category) ([]HeaderField, error) {
+	if err := checkHeader(published); err != nil {
+		return nil, err
+	}
+	n.fields, n.text = n.fields[:0], n.text[:0]
+	id := n.id
+	for _, f := range published {
+		if string(f.Name) != HeaderMsgID {
+			n.fields = append(n.fields, f)
+			continue
+		}
+		id = f.Value
+		if err := checkID("header Nats-Msg-Id", id); err != nil {
+			return nil, err
 		}
 	}
-	if count > MaxHeaders || size > MaxHeaderBytes {
-		return ErrTooManyHeaders.Withf("%d headers of %d bytes, at most %d of %d are allowed: move the data to metadata", count, size, MaxHeaders, MaxHeaderBytes)
+	if len(id) > 0 {
+		n.add(HeaderMsgID, id, string(c), ".", string(cat), ".")
 	}
-	for name, values := range published {
-		if err := checkHeaderName(name); err != nil {
+	if len(n.id) > 0 {
+		n.add(HeaderID, n.id)
+	}
+	if n.priority != "" {
+		n.add(HeaderPriority, nil, string(n.priority))
+	}
+	return n.fields, nil
+}
+
+// add adds a header whose value is the prefixes followed by value.
+func (n *Normalizer) add(name string, value []byte, prefixes ...string) {
+	if n.text == nil {
+		n.text = make([]byte, 0, 192)
+	}
+	start := len(n.text)
+	n.text = append(n.text, name...)
+	for _, p := range prefixes {
+		n.text = append(n.text, p...)
+	}
+	n.text = append(n.text, value...)
+	field := n.text[start:len(n.text):len(n.text)]
+	n.fields = append(n.fields, HeaderField{field[:len(name):len(name)], field[len(name):]})
+}
+
+func checkHeader(published []HeaderField) *Error {
+	size, ids := 0, 0
+	for _, f := range published {
+		size += len(f.Name) + len(f.Value) + len(": \r\n")
+		if string(f.Name) == HeaderMsgID {
+			ids++
+		}
+	}
+	if len(published) > MaxHeaders || size > MaxHeaderBytes {
+		return ErrTooManyHeaders.Withf("%d headers of %d bytes, at most %d of %d are allowed: move the data to metadata", len(published), size, MaxHeaders, MaxHeaderBytes)
+	}
+	if ids > 1 {
+		return ErrBadHeader.Withf("header %s appears %d times: send it once", HeaderMsgID, ids)
+	}
+	for _, f := range published {
+		if err := checkHeaderName(f.Name); err != nil {
 			return err
 		}
-		if name == HeaderMsgID && len(values) > 1 {
-			return ErrBadHeader.Withf("header %s appears %d times: send it once", name, len(values))
-		}
-		for _, v := range values {
-			if !isHeaderValue(v) {
-				return ErrBadHeader.Withf("header %s has a value that is not one line of UTF-8: %s", Quote(name), Quote(v))
-			}
+		if !isHeaderValue(f.Value) {
+			return ErrBadHeader.Withf("header %s has a value that is not one line of UTF-8: %s", Quote(string(f.Name)), Quote(string(f.Value)))
 		}
 	}
 	return nil
 }
 
-func checkHeaderName(name string) *Error {
-	if name == "" {
+// separators are not allowed in a header name, as in HTTP. nats.go cannot publish such a name,
+// so a status that had one could not be sent in a history reply.
+const separators = `"(),/;<=>?@[\]{}`
+
+func checkHeaderName(name []byte) *Error {
+	switch string(name) {
+	case "":
 		return ErrBadHeader.Withf("header name is empty")
+	case HeaderMsgID:
+		return nil
 	}
-	for i := range len(name) {
-		if name[i] <= ' ' || name[i] > '~' || name[i] == ':' {
-			return ErrBadHeader.Withf("header name %s is not one word of printable ASCII without a colon", Quote(name))
+	for _, c := range name {
+		if c <= ' ' || c > '~' || c == ':' {
+			return ErrBadHeader.Withf("header name %s is not one word of printable ASCII without a colon", Quote(string(name)))
 		}
+	}
+	if i := bytes.IndexAny(name, separators); i >= 0 {
+		return ErrBadHeader.Withf("header name %s has the character %q: use letters, digits and hyphens", Quote(string(name)), name[i])
 	}
 	switch {
-	case name == HeaderMsgID:
-		return nil
-	case strings.EqualFold(name, HeaderMsgID):
-		return ErrHeaderNotAllowed.Withf("header %q is not allowed: it is spelled %s", name, HeaderMsgID)
+	case len(name) == len(HeaderMsgID) && hasPrefixFold(name, HeaderMsgID):
+		return ErrHeaderNotAllowed.Withf("header %q is not allowed: it is spelled %s", string(name), HeaderMsgID)
 	case hasPrefixFold(name, "nats-"):
-		return ErrHeaderNotAllowed.Withf("header %s is not allowed: of the Nats-* headers a publisher may set only %s", Quote(name), HeaderMsgID)
-	case hasPrefixFold(name, "status-"), strings.EqualFold(name, "status"):
-		return ErrHeaderNotAllowed.Withf("header %s is not allowed: Status and Status-* are reserved, use another name", Quote(name))
+		return ErrHeaderNotAllowed.Withf("header %s is not allowed: of the Nats-* headers a publisher may set only %s", Quote(string(name)), HeaderMsgID)
+	case hasPrefixFold(name, "status-"), len(name) == len("status") && hasPrefixFold(name, "status"):
+		return ErrHeaderNotAllowed.Withf("header %s is not allowed: Status and Status-* are reserved, use another name", Quote(string(name)))
 	}
 	return nil
 }
 
-// hasPrefixFold is for ASCII prefixes only.
-func hasPrefixFold(s, prefix string) bool {
-	return len(s) >= len(prefix) && strings.EqualFold(s[:len(prefix)], prefix)
+// hasPrefixFold is for short ASCII prefixes only.
+func hasPrefixFold(s []byte, prefix string) bool {
+	return len(s) >= len(prefix) && strings.EqualFold(string(s[:len(prefix)]), prefix)
 }
 
-func isHeaderValue(v string) bool {
-	for i := range len(v) {
-		if v[i] < ' ' && v[i] != '\t' || v[i] == 0x7f {
+func isHeaderValue(v []byte) bool {
+	for _, c := range v {
+		if c < ' ' && c != '\t' || c == 0x7f {
 			return false
 		}
 	}
-	return utf8.ValidString(v)
+	return utf8.Valid(v)
 }

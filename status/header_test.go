@@ -7,6 +7,7 @@ import (
 	"strconv"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/statuswire/statuswire/status"
 )
@@ -93,6 +94,7 @@ func TestNormalizeHeaderRefuses(t *testing.T) {
 		{"more than 4 KiB", header{"X": {strings.Repeat("x", 4<<10)}}, status.ErrTooManyHeaders, "of 4101 bytes"},
 		{"an empty name", header{"": {"1"}}, status.ErrBadHeader, "name is empty"},
 		{"a name with a colon", header{"a:b": {"1"}}, status.ErrBadHeader, `"a:b"`},
+		{"a name that nats.go cannot publish", header{"a/b": {"1"}}, status.ErrBadHeader, `the character '/'`},
 		{"a name beyond ASCII", header{"ſtatus-Id": {"1"}}, status.ErrBadHeader, "ſtatus-Id"},
 		{"a value with a line end", header{"X": {"1\r\nNats-Sequence: 9"}}, status.ErrBadHeader, "one line"},
 		{"a value that is not UTF-8", header{"X": {"\xff"}}, status.ErrBadHeader, "UTF-8"},
@@ -106,5 +108,42 @@ func TestNormalizeHeaderRefuses(t *testing.T) {
 				t.Errorf("got %q, want it to say %q", err, c.text)
 			}
 		})
+	}
+}
+
+func TestNormalizerAgreesWithNormalizeWithoutAllocating(t *testing.T) {
+	now := time.Now()
+	published := []status.HeaderField{{Name: []byte("traceparent"), Value: []byte("00-a-b-01")}}
+	var reused status.Normalizer
+	for _, payload := range []string{
+		`{"text":"a","id":"first-of-many","priority":"low","metadata":{"step":3}}`,
+		`{"text":"b"}`,
+		`{"text":"c","category":"engine","timestamp":"2024-01-19T12:00:00Z","id":"7"}`,
+	} {
+		in := []byte(payload)
+		var data []byte
+		var fields []status.HeaderField
+		allocs := testing.AllocsPerRun(10, func() {
+			data, _ = reused.Payload(in, "engine", now)
+			fields, _ = reused.Header(published, "c1", "engine")
+		})
+		if allocs != 0 {
+			t.Errorf("%s: %v allocations", payload, allocs)
+		}
+		n, err := status.Normalize(in, "engine", now)
+		if err != nil {
+			t.Fatal(err)
+		}
+		want, err := status.NormalizeHeader(header{"traceparent": {"00-a-b-01"}}, n, "c1", "engine")
+		if err != nil {
+			t.Fatal(err)
+		}
+		got := header{}
+		for _, f := range fields {
+			got[string(f.Name)] = append(got[string(f.Name)], string(f.Value))
+		}
+		if string(data) != string(n.Data) || !reflect.DeepEqual(got, want) {
+			t.Errorf("got %s %v, want %s %v", data, got, n.Data, want)
+		}
 	}
 }

@@ -1,8 +1,10 @@
 package status
 
 import (
-	"strings"
+	"bytes"
+	"slices"
 	"time"
+	"unicode/utf8"
 )
 
 // Normalized is a validated payload that is ready to be stored.
@@ -30,8 +32,31 @@ type Normalized struct {
 // payload is not modified, and the caller must not modify it while the result is in use. The
 // error is an *Error.
 func Normalize(payload []byte, cat Category, now time.Time) (Normalized, error) {
+	var n Normalizer
+	data, err := n.Payload(payload, cat, now)
+	if err != nil {
+		return Normalized{}, err
+	}
+	return Normalized{Data: data, ID: string(n.id), Priority: n.priority}, nil
+}
+
+// Normalizer does the work of Normalize and NormalizeHeader in buffers that it reuses, so that
+// an ordinary status needs no allocation. Its results share those buffers and the arguments'
+// bytes, and are valid until the next call of Payload. The zero value is ready to use. It is
+// not safe for concurrent use.
+type Normalizer struct {
+	id       []byte // of the last payload
+	priority Priority
+
+	data, text []byte
+	fields     []HeaderField
+}
+
+// Payload is Normalize. It returns the payload to store.
+func (n *Normalizer) Payload(payload []byte, cat Category, now time.Time) ([]byte, error) {
+	n.id, n.priority = nil, ""
 	if len(payload) > MaxMessageBytes {
-		return Normalized{}, ErrTooLarge.Withf("status has %d bytes, at most %d are allowed: shorten it", len(payload), MaxMessageBytes)
+		return nil, ErrTooLarge.Withf("status has %d bytes, at most %d are allowed: shorten it", len(payload), MaxMessageBytes)
 	}
 	payload, env, bad := parsePublished(payload)
 	if bad == nil {
@@ -43,22 +68,24 @@ func Normalize(payload []byte, cat Category, now time.Time) (Normalized, error) 
 	if bad == nil {
 		bad = env.checkMetadata(payload)
 	}
-	n := Normalized{Data: payload}
 	if bad == nil {
-		n.Priority, bad = env.priority(payload)
+		n.priority, bad = env.priority(payload)
 	}
 	if bad == nil {
-		n.ID, bad = env.id(payload)
+		n.id, bad = env.id(payload)
 	}
 	var inUTC []byte
 	if bad == nil {
 		inUTC, bad = env.timestamp(payload)
 	}
 	if bad != nil {
-		return Normalized{}, bad
+		return nil, bad
 	}
-	n.Data = env.fill(payload, cat, now, inUTC)
-	return n, nil
+	if inUTC == nil && env.value(payload, fieldCategory) != nil && env.value(payload, fieldTimestamp) != nil {
+		return payload, nil
+	}
+	n.data = env.fill(n.data[:0], payload, cat, now, inUTC)
+	return n.data, nil
 }
 
 func (e *envelope) checkText(payload []byte) *Error {
@@ -106,57 +133,64 @@ func (e *envelope) priority(payload []byte) (Priority, *Error) {
 	if raw[0] != '"' {
 		return "", ErrBadPriority.Withf("priority is %s: use low, normal, high or urgent, or leave it out", kind(raw))
 	}
-	p := Priority(unquote(raw))
-	if !p.Known() {
-		return "", ErrBadPriority.Withf("priority is %s: use low, normal, high or urgent, or leave it out", Quote(string(p)))
+	text := unquoted(raw)
+	for _, p := range [...]Priority{PriorityLow, PriorityNormal, PriorityHigh, PriorityUrgent} {
+		if string(text) == string(p) {
+			return p, nil
+		}
 	}
-	return p, nil
+	return "", ErrBadPriority.Withf("priority is %s: use low, normal, high or urgent, or leave it out", Quote(string(text)))
 }
 
-func (e *envelope) id(payload []byte) (string, *Error) {
+// unquoted is unquote that copies only a string with escapes.
+func unquoted(raw []byte) []byte {
+	if bytes.IndexByte(raw, '\\') < 0 {
+		return raw[1 : len(raw)-1]
+	}
+	return []byte(unquote(raw))
+}
+
+func (e *envelope) id(payload []byte) ([]byte, *Error) {
 	raw := e.value(payload, fieldID)
 	if raw == nil {
-		return "", nil
+		return nil, nil
 	}
 	if raw[0] != '"' {
-		return "", ErrBadID.Withf("id is %s: make it a string or leave it out", kind(raw))
+		return nil, ErrBadID.Withf("id is %s: make it a string or leave it out", kind(raw))
 	}
-	id := unquote(raw)
+	id := unquoted(raw)
 	if err := checkID("id", id); err != nil {
-		return "", err
+		return nil, err
 	}
 	return id, nil
 }
 
 // checkID checks a message's id, wherever it came from.
-func checkID(what, id string) *Error {
-	printable := func(r rune) bool { return r >= ' ' && r <= '~' }
+func checkID(what string, id []byte) *Error {
 	switch {
-	case id == "":
+	case len(id) == 0:
 		return ErrBadID.Withf("%s is empty: use 1 to %d printable ASCII characters", what, MaxIDBytes)
 	case len(id) > MaxIDBytes:
 		return ErrBadID.Withf("%s has %d bytes, at most %d are allowed", what, len(id), MaxIDBytes)
-	case strings.TrimSpace(id) != id:
-		return ErrBadID.Withf("%s %s begins or ends with a space: remove the space", what, Quote(id))
+	case len(bytes.TrimSpace(id)) != len(id):
+		return ErrBadID.Withf("%s %s begins or ends with a space: remove the space", what, Quote(string(id)))
 	}
-	for _, r := range id {
-		if !printable(r) {
-			return ErrBadID.Withf("%s %s has the character %q: use printable ASCII characters", what, Quote(id), r)
+	for i, c := range id {
+		if c < ' ' || c > '~' {
+			r, _ := utf8.DecodeRune(id[i:])
+			return ErrBadID.Withf("%s %s has the character %q: use printable ASCII characters", what, Quote(string(id)), r)
 		}
 	}
 	return nil
 }
 
-// fill writes the payload with the missing fields in front, and the timestamp
+// fill appends the payload with the missing fields in front, and the timestamp
 // replaced by inUTC unless that is nil.
-func (e *envelope) fill(payload []byte, cat Category, now time.Time, inUTC []byte) []byte {
+func (e *envelope) fill(out, payload []byte, cat Category, now time.Time, inUTC []byte) []byte {
 	noCategory := e.value(payload, fieldCategory) == nil
 	noTimestamp := e.value(payload, fieldTimestamp) == nil
-	if !noCategory && !noTimestamp && inUTC == nil {
-		return payload
-	}
 	const room = len(`"category":"","timestamp":"",`) + MaxCategoryBytes + len(timestampLayout)
-	out := make([]byte, 0, len(payload)+room)
+	out = slices.Grow(out, len(payload)+room)
 	out = append(out, payload[:e.body]...)
 	// The object has "text" at least, so a comma always belongs behind.
 	if noCategory {
