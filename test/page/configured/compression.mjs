@@ -28,6 +28,11 @@ test("live statuses and history arrive compressed for clients that offer it", as
   const conversation = await newConversation(user);
   const hello = (sid) =>
     `CONNECT ${JSON.stringify({ auth_token: token, headers: true })}\r\nSUB status.${conversation}.* ${sid}\r\nSUB _INBOX.a 9\r\nPING\r\n`;
+  // Before any socket opens: the server allows only a few seconds for CONNECT.
+  const browser = await launch();
+  t.after(() => browser.close());
+  const page = await browser.newPage();
+  await page.goto(`${http}/readyz`);
   const clients = [];
   for (const compressed of [true, false]) {
     const relay = await countingRelay(t);
@@ -38,10 +43,6 @@ test("live statuses and history arrive compressed for clients that offer it", as
     await once(socket, "open");
     clients.push({ name: `ws, compressed: ${compressed}`, compressed, relay, send: (text) => socket.send(text), received: () => received });
   }
-  const browser = await launch();
-  t.after(() => browser.close());
-  const page = await browser.newPage();
-  await page.goto(`${http}/readyz`);
   const relay = await countingRelay(t);
   await page.evaluate(async (url) => {
     window.received = "";
