@@ -110,7 +110,7 @@ func (r *ReplayReport) rounds(ctx context.Context, b *bout, s *statuswireServer)
 	readers := make([]*replayReader, r.Options.Readers)
 	for i := range readers {
 		var err error
-		if readers[i], err = s.openReader(r.Options.Replayed); err != nil {
+		if readers[i], err = s.openReader(replayUser, replayedConversation, r.Options.Replayed); err != nil {
 			return err
 		}
 		defer readers[i].nc.Close()
@@ -228,22 +228,23 @@ func closed(c <-chan struct{}) bool {
 
 // replayReader is a browser that reads the whole history.
 type replayReader struct {
-	nc    *nats.Conn
-	total int
+	nc           *nats.Conn
+	conversation status.ConversationID
+	total        int
 }
 
 // openReader logs in over WebSocket as a browser does.
-func (s *statuswireServer) openReader(total int) (*replayReader, error) {
+func (s *statuswireServer) openReader(user string, c status.ConversationID, total int) (*replayReader, error) {
 	secret, err := keys.ReadTokenSecret(s.dir)
 	if err != nil {
 		return nil, err
 	}
-	token, err := identity.Issue(secret, replayUser, 24*time.Hour, time.Now())
+	token, err := identity.Issue(secret, status.UserID(user), 24*time.Hour, time.Now())
 	if err != nil {
 		return nil, err
 	}
 	nc, err := nats.Connect(s.endpoints.WS, nats.Token(token))
-	return &replayReader{nc, total}, err
+	return &replayReader{nc, c, total}, err
 }
 
 // read reads once and holds that each status comes once and in order.
@@ -255,7 +256,7 @@ func (r *replayReader) read() (time.Duration, error) {
 		return 0, err
 	}
 	defer sub.Unsubscribe()
-	subject := status.EdgeSubject(replayedConversation, status.EdgeHistory)
+	subject := status.EdgeSubject(r.conversation, status.EdgeHistory)
 	if err := r.nc.PublishRequest(subject, inbox, fmt.Appendf(nil, `{"limit":%d}`, maxReplayed)); err != nil {
 		return 0, err
 	}

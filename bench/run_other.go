@@ -17,6 +17,9 @@ func Replay(context.Context, ReplayOptions) (ReplayReport, error) {
 	return ReplayReport{}, errLinuxOnly
 }
 
+// RunStore is for Linux only.
+func RunStore(context.Context, StoreOptions) (StoreReport, error) { return nil, errLinuxOnly }
+
 // RunStorm is for Linux only.
 func RunStorm(context.Context, StormOptions) (StormReport, error) { return StormReport{}, errLinuxOnly }
 
