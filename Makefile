@@ -23,7 +23,7 @@ CLIENT_FILES := $(shell git ls-files client/src client/scripts 2>/dev/null) clie
 E2E_TAG   := e2e
 # Tests spend much of their time waiting, so more of them run at once than there are cores:
 # end-to-end tests, unit test packages, and tests within one package.
-E2E_PARALLEL  ?= 6
+E2E_PARALLEL  ?= 4
 UNIT_PACKAGES ?= 3
 UNIT_PARALLEL ?= 2
 # test-quick leaves out the tests of these packages. The first line needs PostgreSQL; the rest are slow.
@@ -193,7 +193,27 @@ pictures: build node-deps chromium ## save screenshots of the page, in normal an
 	STATUSWIRE_SHOTS=$(CURDIR)/bin/pictures STATUSWIRE_BIN=$(CURDIR)/$(BIN) go test -tags $(E2E_TAG) -count=1 -run '^TestPage' ./test
 
 .PHONY: bench
-bench: build ## compare CPU per delivery with write(2) and nats-server (about 10 minutes)
+bench: ## run the comparison with Centrifugo and the large stores, three rounds each (about 10 minutes)
+	@$(MAKE) bench-private bench-broadcast bench-reconnect bench-store
+
+COMPARE = go run ./bench/cmd/latency -statuswire $(BIN) -centrifugo $(TOOLS)/centrifugo -rounds 3 -duration 5s -warm-up 2s
+
+.PHONY: bench-private
+bench-private: build $(TOOLS)/centrifugo redis ## compare one subject per socket with Centrifugo, at 20,000 and 1,000 msg/s (about 2 minutes)
+	$(COMPARE) -rate 20000 -redis redis-server
+	$(COMPARE) -rate 1000
+
+.PHONY: bench-broadcast
+bench-broadcast: build $(TOOLS)/centrifugo ## compare one subject for all sockets with Centrifugo (about 2 minutes)
+	$(COMPARE) -subjects 1 -sockets 500 -rate 300
+	$(COMPARE) -subjects 1 -sockets 1000 -rate 50
+
+.PHONY: bench-store
+bench-store: build ## measure joins, history and memory with 10,000 and 100,000 conversations (about 2 minutes)
+	go run ./bench/cmd/store -statuswire $(BIN)
+
+.PHONY: bench-deliver
+bench-deliver: build ## compare CPU per delivery with write(2) and nats-server (about 10 minutes)
 	go run ./bench/cmd/deliver -statuswire $(BIN)
 
 .PHONY: bench-phoenix
@@ -285,6 +305,12 @@ postgresql: pgbouncer ## install Debian's PostgreSQL and PgBouncer if they are m
 pgbouncer:
 	@test -x /usr/sbin/pgbouncer || command -v pgbouncer >/dev/null || { $(call apt-install,pgbouncer) && \
 		{ $$as systemctl disable --now pgbouncer >/dev/null 2>&1 || true; }; }
+
+# Only for Centrifugo in the benchmarks, which start their own.
+.PHONY: redis
+redis:
+	@command -v redis-server >/dev/null || { $(call apt-install,redis-server) && \
+		{ $$as systemctl disable --now redis-server >/dev/null 2>&1 || true; }; }
 
 # For the tests of the completion scripts.
 .PHONY: shells

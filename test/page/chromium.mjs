@@ -43,7 +43,7 @@ export async function launchFreezable(t) {
 /** A window with cookies and storage of its own. */
 export async function newContext(browser, options) {
   const context = await browser.newContext(options);
-  context.setDefaultNavigationTimeout(MAY_HANG.timeout);
+  context.setDefaultTimeout(MAY_HANG.timeout);
   return context;
 }
 
