@@ -16,6 +16,9 @@ type crowdCentrifugo struct {
 func startCentrifugo(opts Options, dir string) (*crowdCentrifugo, error) {
 	s := &crowdCentrifugo{centrifugoServer: newCentrifugo(opts.Centrifugo, dir), requestPool: newRequestPool(), subjects: opts.Row.Subjects}
 	s.sealed = opts.TLS
+	if opts.variant == CentrifugoRedis {
+		s.redis = opts.Redis
+	}
 	if err := s.launch(opts.Log); err != nil {
 		return nil, err
 	}

@@ -6,18 +6,19 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"net"
 	"net/http"
+	"net/netip"
 	"os"
 	"path/filepath"
 	"time"
 )
 
-// centrifugoServer is Centrifugo with its memory engine, and history with recovery
+// centrifugoServer is Centrifugo with its memory or Redis engine, and history with recovery
 // in its channels.
 type centrifugoServer struct {
 	binary, dir string
 	secret, key string
+	redis       string // path of redis-server; "" for the memory engine
 	child       *process
 	address     string
 	sealed      bool    // it speaks TLS, and address is the tunnel's
@@ -35,16 +36,26 @@ const (
 )
 
 func (s *centrifugoServer) launch(log io.Writer) error {
-	listener, err := net.Listen("tcp", "127.0.0.1:0") // it takes no port 0
+	address, err := freeAddress()
 	if err != nil {
 		return err
 	}
-	s.address = listener.Addr().String()
-	port := listener.Addr().(*net.TCPAddr).Port
-	if err := listener.Close(); err != nil {
-		return err
+	s.address = address
+	engine := map[string]any{"type": "memory"}
+	var redis *process
+	if s.redis != "" {
+		var at string
+		if redis, at, err = startRedis(s.redis, log); err != nil {
+			return err
+		}
+		defer func() {
+			if s.child == nil {
+				redis.stop()
+			}
+		}()
+		engine = map[string]any{"type": "redis", "redis": map[string]any{"address": at}}
 	}
-	endpoint := map[string]any{"address": "127.0.0.1", "port": port}
+	endpoint := map[string]any{"address": "127.0.0.1", "port": netip.MustParseAddrPort(address).Port()}
 	if s.sealed {
 		cert, err := newCertificate(s.dir)
 		if err != nil {
@@ -58,6 +69,7 @@ func (s *centrifugoServer) launch(log io.Writer) error {
 	}
 	settings, err := json.Marshal(map[string]any{
 		"http_server": endpoint,
+		"engine":      engine,
 		"log":         map[string]any{"level": "error"},
 		"health":      map[string]any{"enabled": true},
 		"http_api":    map[string]any{"key": s.key},
@@ -79,6 +91,7 @@ func (s *centrifugoServer) launch(log io.Writer) error {
 	if s.child, err = start(log, s.binary, "--config", file); err != nil {
 		return err
 	}
+	s.child.helper = redis
 	go func() { // ends with the process
 		for s.child.lines.Scan() {
 			fmt.Fprintln(log, s.child.lines.Text())

@@ -10,15 +10,16 @@ import (
 
 // Names of the servers, in the order of the report.
 const (
-	Floor      = "floor"
-	RawNATS    = "nats"
-	Statuswire = "statuswire"
-	Before     = "before" // another binary of Statuswire
-	Centrifugo = "centrifugo"
-	Compressed = "compressed" // Statuswire with permessage-deflate
-	Phoenix    = "phoenix"    // Statuswire with Phoenix clients
-	HTTP       = "http"       // Statuswire, published to with one HTTP request per status
-	NDJSON     = "ndjson"     // Statuswire, published to with NDJSON streams
+	Floor           = "floor"
+	RawNATS         = "nats"
+	Statuswire      = "statuswire"
+	Before          = "before" // another binary of Statuswire
+	Centrifugo      = "centrifugo"
+	CentrifugoRedis = "centrifugo-redis"
+	Compressed      = "compressed" // Statuswire with permessage-deflate
+	Phoenix         = "phoenix"    // Statuswire with Phoenix clients
+	HTTP            = "http"       // Statuswire, published to with one HTTP request per status
+	NDJSON          = "ndjson"     // Statuswire, published to with NDJSON streams
 )
 
 // Row is one kind of traffic.
@@ -78,6 +79,8 @@ type Options struct {
 	Before string
 	// Centrifugo is the path of its binary.
 	Centrifugo string
+	// Redis is the path of redis-server, for CentrifugoRedis.
+	Redis string
 	// TLS has the crowd come by TLS, which Statuswire and Centrifugo end themselves.
 	TLS bool
 	// Self is the program that becomes a floor or a nats-server when it is called
@@ -93,7 +96,7 @@ type Options struct {
 	// Log takes what is going on, and what the servers say. Nil discards it.
 	Log io.Writer
 
-	variant string // Compressed, Phoenix, or "" for the defaults
+	variant string // the server's name, or "" for the defaults
 }
 
 // errNoCentrifugo is for a run that measures it.
@@ -113,7 +116,7 @@ func (o Options) servers() []string {
 
 // Validate says what is missing or out of range.
 func (o Options) Validate() error {
-	return o.validate(Floor, RawNATS, Statuswire, Before, Centrifugo, Compressed, Phoenix)
+	return o.validate(Floor, RawNATS, Statuswire, Before, Centrifugo, CentrifugoRedis, Compressed, Phoenix)
 }
 
 // validate is Validate for a benchmark that supports the known servers.
@@ -132,8 +135,10 @@ func (o Options) validate(known ...string) error {
 		return errors.New("only statuswire and centrifugo are measured over TLS")
 	case o.Statuswire == "":
 		return errors.New("no binary to measure: build it with `make build`")
-	case o.Centrifugo == "" && slices.Contains(servers, Centrifugo):
+	case o.Centrifugo == "" && (slices.Contains(servers, Centrifugo) || slices.Contains(servers, CentrifugoRedis)):
 		return errNoCentrifugo
+	case o.Redis == "" && slices.Contains(servers, CentrifugoRedis):
+		return errors.New("no redis-server: install it with `make redis`")
 	case o.Self == "" && (slices.Contains(servers, Floor) || slices.Contains(servers, RawNATS)):
 		return errors.New("no executable for the baseline servers (Self is empty)")
 	case o.Duration < 100*time.Millisecond || o.Duration > time.Hour:

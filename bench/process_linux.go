@@ -27,6 +27,8 @@ type process struct {
 	stdin io.WriteCloser
 	lines *bufio.Scanner // its standard output
 	ended chan struct{}  // closed when it has ended
+
+	helper *process // a server that it depends on, whose CPU time counts too; may be nil
 }
 
 // command runs the program outside the repository. There, Statuswire would load ./nats.conf,
@@ -73,6 +75,9 @@ func (p *process) stop() {
 	kill := time.AfterFunc(stopTimeout, func() { _ = p.cmd.Process.Kill() })
 	defer kill.Stop()
 	_ = p.cmd.Wait()
+	if p.helper != nil {
+		p.helper.stop()
+	}
 }
 
 // cpu is the CPU time that all threads of the process have had, user and system,
@@ -82,6 +87,10 @@ func (p *process) cpu() (time.Duration, error) {
 	var t unix.Timespec
 	if err := unix.ClockGettime(int32(^p.cmd.Process.Pid)<<3|perProcessScheduler, &t); err != nil {
 		return 0, fmt.Errorf("read CPU time of %s: %w", p.cmd.Path, err)
+	}
+	if p.helper != nil {
+		helped, err := p.helper.cpu()
+		return time.Duration(t.Nano()) + helped, err
 	}
 	return time.Duration(t.Nano()), nil
 }

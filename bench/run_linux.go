@@ -158,8 +158,13 @@ func (b *bout) publish(ctx context.Context, messages, rate int) error {
 	start := time.Now()
 	for i := range messages {
 		due := start.Add(time.Duration(i) * time.Second / time.Duration(rate))
-		if wait := time.Until(due); wait > 0 {
-			time.Sleep(wait)
+		if time.Until(due) > 0 {
+			if batches, ok := b.server.(batcher); ok {
+				if err := batches.pausing(ctx); err != nil {
+					return err
+				}
+			}
+			time.Sleep(time.Until(due))
 		}
 		if err := ctx.Err(); err != nil {
 			return fmt.Errorf("after %d of %d messages: %w", i, messages, errors.Join(errOutOfTime, err))

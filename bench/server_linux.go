@@ -24,6 +24,12 @@ type server interface {
 	close()
 }
 
+// batcher is a server whose publisher collects statuses.
+type batcher interface {
+	// pausing is called before the publisher waits for the next status to be due.
+	pausing(ctx context.Context) error
+}
+
 // Serve is what Options.Self does when it is called with "serve" and these
 // arguments. It returns when its standard input ends, or with an error.
 func Serve(args []string) error {
@@ -52,8 +58,13 @@ func startServer(ctx context.Context, name string, opts Options, dir string) (se
 		return startFloor(opts)
 	case RawNATS:
 		return startNATS(opts)
-	case Centrifugo:
-		return startCentrifugo(opts, dir)
+	case Centrifugo, CentrifugoRedis:
+		opts.variant = name
+		s, err := startCentrifugo(opts, dir)
+		if err == nil && opts.Row.Rate >= batchRate {
+			return &batchedCentrifugo{crowdCentrifugo: s}, nil
+		}
+		return s, err
 	case HTTP:
 		return startHTTPPublisher(ctx, opts, dir)
 	case NDJSON:

@@ -23,6 +23,7 @@ func run(ctx context.Context, args []string) error {
 	flags.StringVar(&opts.Statuswire, "statuswire", "bin/statuswire", "path of the Statuswire binary")
 	flags.StringVar(&opts.Centrifugo, "centrifugo", ".tools/bin/centrifugo", "path of the Centrifugo binary")
 	flags.StringVar(&opts.Before, "before", "", "path of a second Statuswire binary to compare with")
+	flags.StringVar(&opts.Redis, "redis", "", "path of redis-server, to measure Centrifugo with Redis too")
 	flags.BoolVar(&opts.TLS, "tls", false, "connect over TLS")
 	flags.IntVar(&opts.Row.Sockets, "sockets", opts.Row.Sockets, "number of sockets")
 	flags.IntVar(&opts.Row.Subjects, "subjects", opts.Row.Subjects, "number of subjects; sockets are divided evenly among them")
@@ -34,6 +35,9 @@ func run(ctx context.Context, args []string) error {
 	verbose := flags.Bool("v", false, "print each round and the server logs")
 	if err := flags.Parse(args); err != nil {
 		return err
+	}
+	if opts.Redis != "" {
+		opts.Servers = append(opts.Servers, bench.CentrifugoRedis)
 	}
 	if *only != "all" {
 		opts.Servers = []string{*only}
