@@ -91,12 +91,14 @@ func testACrowd(t *testing.T, perSubject, most int64) {
 	crowd := history.NewReader(connectTo(t, server), connectTo(t, server))
 	crowd.ShareAtOnce()
 	asItIs := history.NewReader(connectTo(t, server), connectTo(t, server))
+	bySubject := history.NewReader(connectTo(t, server))
+	bySubject.ReadBySubject()
 	var done sync.WaitGroup
 	for range 60 {
 		q, size := randomQuery(rng, conversations, last), 1+rng.IntN(200)
 		done.Go(func() {
 			want := drain(t, alone.Replay(q), size)
-			for _, r := range []*history.Reader{crowd, asItIs} {
+			for _, r := range []*history.Reader{crowd, asItIs, bySubject} {
 				got := drain(t, r.Replay(q), size)
 				if !slices.Equal(got.sequences, want.sequences) || !slices.Equal(got.truncated, want.truncated) || got.upTo != want.upTo {
 					t.Errorf("%+v, %d at a time:\n got %+v\nwant %+v", q, size, got, want)

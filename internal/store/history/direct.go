@@ -38,6 +38,7 @@ type page struct {
 	pending  uint64        // how many more match behind this page
 	upTo     uint64        // multi_last only, 0 if nothing matched: the sequence the answer is true for
 	took     time.Duration // from the request to the last word
+	merged   bool          // of several requests, so the messages were not all stored at one moment
 }
 
 // get asks once and reads until the server says that it is done.

@@ -19,6 +19,9 @@
 // A batch get blocks writers to the stream while it runs (nats-server 2.15.2), so a request is
 // limited to MaxBatch messages and maxBatchBytes bytes. Longer results are paged.
 //
+// A conversation whose statuses are far apart is read subject by subject (sparse.go). Replays
+// that continue from a position share their small requests (coalesce.go).
+//
 // When many replays need the same range, it is read once without a filter into shared segments
 // (segments.go), and each replay picks its messages from those.
 //

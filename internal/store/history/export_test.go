@@ -41,3 +41,6 @@ func (r *Reader) Batch(ctx context.Context, subject string, after uint64, n int)
 
 // Older is the message of the two that came first.
 func Older(a, b Message) Message { return older(a, b) }
+
+// ReadBySubject has every replay with news on several subjects read them one by one.
+func (r *Reader) ReadBySubject() { r.segments.limit, r.wideRange, r.sparseGap = 0, 0, 0 }

@@ -60,7 +60,7 @@ func (p *Replay) searchWindow(ctx context.Context) error {
 	s := p.search
 	width := min(s.width, s.end-p.pass.next+1)
 	from := s.end - width + 1
-	pg, err := p.r.get(ctx, request{Seq: from, NextFor: p.pass.subject, Batch: int(min(width, MaxBatch)), MaxBytes: maxReplayBytes})
+	pg, err := p.readFrom(ctx, from, int(min(width, MaxBatch)))
 	if err != nil {
 		return err
 	}

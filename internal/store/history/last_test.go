@@ -32,8 +32,9 @@ func TestLastIsTheEndOfTheWholeReplay(t *testing.T) {
 		}
 		storeMsg(t, nc, m)
 	}
-	reader := history.NewReader(nc)
-	read := func(q history.Query) (sequences []uint64) {
+	wildcard, bySubject := history.NewReader(nc), history.NewReader(nc)
+	bySubject.ReadBySubject()
+	read := func(reader *history.Reader, q history.Query) (sequences []uint64) {
 		for replay := reader.Replay(q); ; {
 			b, err := replay.Next(t.Context(), history.MaxBatch)
 			if err != nil || b.Truncated != 0 {
@@ -55,10 +56,12 @@ func TestLastIsTheEndOfTheWholeReplay(t *testing.T) {
 		{Conversation: "c2", MinPriority: "high"},
 		{Conversation: "c1", Place: streampos.Position{After: 800, Seen: map[string]uint64{"status.c1.engine": 1450}}},
 	} {
-		all := read(q)
+		all := read(wildcard, q)
 		for _, q.Last = range []int{1, 100, 201, len(all) + 1, 10_000} {
-			if got, want := read(q), all[max(0, len(all)-q.Last):]; !slices.Equal(got, want) {
-				t.Errorf("%+v: got %v, want %v", q, got, want)
+			for _, reader := range []*history.Reader{wildcard, bySubject} {
+				if got, want := read(reader, q), all[max(0, len(all)-q.Last):]; !slices.Equal(got, want) {
+					t.Errorf("%+v, by subject %v: got %v, want %v", q, reader == bySubject, got, want)
+				}
 			}
 		}
 	}

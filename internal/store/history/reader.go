@@ -32,6 +32,11 @@ type Reader struct {
 	segments  *segments
 	recent    Recent        // nil for none
 	heard     func() uint64 // nil: of nothing
+
+	sharedNews  *coalescer[newsQuery, Snapshot]
+	sharedState *coalescer[struct{}, retained]
+
+	wideRange, sparseGap uint64 // the constants, except in tests
 }
 
 // Recent returns what is stored behind the place on the subject, a literal or all of a
@@ -55,6 +60,9 @@ func (r *Reader) UseHeard(newest func() uint64) { r.heard = newest }
 func NewReader(conns ...*nats.Conn) *Reader {
 	r := &Reader{batches: newPool(1, conns), questions: newPool(questionsPerConn, conns)}
 	r.segments = newSegments(r)
+	r.wideRange, r.sparseGap = wideRange, sparseGap
+	r.sharedNews = newCoalescer(r.readNews)
+	r.sharedState = newCoalescer(func(ctx context.Context, _ []struct{}) (retained, error) { return r.retained(ctx, "") })
 	return r
 }
 

@@ -74,6 +74,7 @@ type pass struct {
 	target  uint64            // the last message that is wanted
 	upTo    uint64            // the stream's last
 	news    map[string]uint64 // the last message of each subject that has news
+	dense   bool              // the remaining messages are close together
 }
 
 // maxReplayBytes bounds a batch of a replay, which goes to one browser's queue
@@ -166,7 +167,7 @@ func (p *Replay) begin(ctx context.Context) error {
 		}
 		p.epoch = epoch
 	}
-	s, err := p.r.newest(ctx, p.filter.subjects, p.lowest()+1)
+	s, err := p.r.news(ctx, p.filter.subjects, p.lowest()+1)
 	if err != nil {
 		return err
 	}
@@ -203,7 +204,7 @@ func (p *Replay) findFloor(ctx context.Context) error {
 		return nil
 	}
 	since := p.filter.since
-	first, found, err := p.r.one(ctx, request{StartTime: &since, NextFor: p.filter.all})
+	first, found, err := p.r.one(ctx, request{StartTime: &since, NextFor: ">"})
 	if err != nil {
 		return err
 	}
@@ -217,15 +218,16 @@ func (p *Replay) findFloor(ctx context.Context) error {
 // asked after the batch, nothing can be dropped unnoticed in between.
 func (p *Replay) read(ctx context.Context, most int) (portion, retained, error) {
 	if p.pass.ended() {
-		kept, err := p.r.retained(ctx, p.filter.all)
-		return portion{upTo: p.pass.upTo, over: true, done: true}, kept, err
+		read := portion{upTo: p.pass.upTo, over: true, done: true}
+		kept, err := p.retainedAfter(ctx, read)
+		return read, kept, err
 	}
 	read, ok, err := p.shared(ctx, min(most, MaxBatch))
 	if err != nil {
 		return portion{}, retained{}, err
 	}
 	if ok {
-		kept, err := p.r.retained(ctx, p.filter.all)
+		kept, err := p.retainedAfter(ctx, read)
 		if err != nil || kept.epoch == read.epoch && kept.last >= read.ends() {
 			p.nothing = 0 // it has come further
 			return read, kept, err
@@ -235,7 +237,7 @@ func (p *Replay) read(ctx context.Context, most int) (portion, retained, error) 
 	if read, err = p.alone(ctx, min(most, p.size)); err != nil {
 		return portion{}, retained{}, err
 	}
-	kept, err := p.r.retained(ctx, p.filter.all)
+	kept, err := p.retainedAfter(ctx, read)
 	return read, kept, err
 }
 
@@ -248,7 +250,7 @@ func (p *Replay) alone(ctx context.Context, most int) (portion, error) {
 	if gap := ps.target - ps.next + 1; gap < uint64(most) {
 		most = int(gap)
 	}
-	pg, err := p.r.get(ctx, request{Seq: ps.next, NextFor: ps.subject, Batch: most, MaxBytes: maxReplayBytes})
+	pg, err := p.readFrom(ctx, ps.next, most)
 	if err != nil {
 		return portion{}, err
 	}
@@ -273,7 +275,7 @@ func (p *Replay) alone(ctx context.Context, most int) (portion, error) {
 	case pg.pending == 0:
 		read.over = true // the target is gone, or this replica does not have it yet
 	}
-	if len(read.messages) > 0 {
+	if len(read.messages) > 0 && !pg.merged {
 		read.oldest = &read.messages[0]
 	}
 	if len(pg.messages) > 0 {

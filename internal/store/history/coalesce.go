@@ -1,0 +1,124 @@
+package history
+
+import (
+	"context"
+	"sync"
+)
+
+// maxCoalesced is how many queries share one request.
+const maxCoalesced = 32
+
+// coalescer lets concurrent callers share a request to the stream, which matters when many
+// clients reconnect at once. One request is in flight, and the queries that arrive meanwhile go
+// into the next one. So an answer is never older than its query, and a lone caller does not wait.
+type coalescer[Query, Answer any] struct {
+	read     func(context.Context, []Query) (Answer, error)
+	inFlight chan struct{} // holds a value during a request
+
+	mu   sync.Mutex // guards open and its queries
+	open *round[Query, Answer]
+}
+
+// round is one shared request. Its first caller sends it.
+type round[Query, Answer any] struct {
+	queries []Query
+	done    chan struct{} // closed when the fields below are set
+	answer  Answer
+	ok      bool
+}
+
+func newCoalescer[Query, Answer any](read func(context.Context, []Query) (Answer, error)) *coalescer[Query, Answer] {
+	return &coalescer[Query, Answer]{read: read, inFlight: make(chan struct{}, 1)}
+}
+
+// ask returns an answer that covers q and perhaps other queries; the caller must not change it.
+// If a shared request fails, each caller repeats its own query, because the cause may be
+// another caller's.
+func (c *coalescer[Query, Answer]) ask(ctx context.Context, q Query) (answer Answer, err error) {
+	c.mu.Lock()
+	first := c.open == nil || len(c.open.queries) == maxCoalesced
+	if first {
+		c.open = &round[Query, Answer]{done: make(chan struct{})}
+	}
+	r := c.open
+	r.queries = append(r.queries, q)
+	c.mu.Unlock()
+	if first {
+		if err := c.send(ctx, r); err != nil && len(r.queries) == 1 {
+			return answer, err
+		}
+	}
+	select {
+	case <-r.done:
+	case <-ctx.Done():
+		return answer, ctx.Err()
+	}
+	if r.ok {
+		return r.answer, nil
+	}
+	return c.read(ctx, []Query{q})
+}
+
+func (c *coalescer[Query, Answer]) send(ctx context.Context, r *round[Query, Answer]) (err error) {
+	defer close(r.done)
+	select {
+	case c.inFlight <- struct{}{}:
+		defer func() { <-c.inFlight }()
+	case <-ctx.Done():
+		err = ctx.Err()
+	}
+	c.mu.Lock()
+	if c.open == r {
+		c.open = nil
+	}
+	c.mu.Unlock()
+	if err == nil {
+		r.answer, err = c.read(ctx, r.queries)
+	}
+	r.ok = err == nil
+	return err
+}
+
+// newsQuery asks for the last message of each subject that has one from a sequence on.
+type newsQuery struct {
+	subjects []string
+	from     uint64
+}
+
+func (r *Reader) readNews(ctx context.Context, queries []newsQuery) (Snapshot, error) {
+	var subjects []string
+	from := queries[0].from
+	for _, q := range queries {
+		subjects, from = append(subjects, q.subjects...), min(from, q.from)
+	}
+	return r.newest(ctx, subjects, from)
+}
+
+// news is newest for a replay. Replays that continue from a position share requests. Others
+// do not, because their answers may be large and slow to read.
+func (r *Reader) news(ctx context.Context, subjects []string, from uint64) (Snapshot, error) {
+	if from <= 1 {
+		return r.newest(ctx, subjects, from)
+	}
+	all, err := r.sharedNews.ask(ctx, newsQuery{subjects, from})
+	own := Snapshot{UpToSequence: all.UpToSequence}
+	for _, m := range all.Messages {
+		if m.Sequence >= from && matches(subjects, m.Subject) {
+			own.Messages = append(own.Messages, m)
+		}
+	}
+	return own, err
+}
+
+// retainedAfter returns what the stream holds after a read. Counts per subject need a request of
+// their own, so they are left out if too few messages follow the position to fill a subject.
+func (p *Replay) retainedAfter(ctx context.Context, read portion) (retained, error) {
+	if read.done && p.lowest() > 0 {
+		kept, err := p.r.sharedState.ask(ctx, struct{}{})
+		following := uint64(len(read.messages)) + max(kept.last, p.pass.upTo) - p.pass.upTo
+		if err != nil || kept.maxPerSubject <= 0 || following < uint64(kept.maxPerSubject) {
+			return kept, err
+		}
+	}
+	return p.r.retained(ctx, p.filter.all)
+}

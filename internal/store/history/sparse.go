@@ -1,0 +1,74 @@
+package history
+
+import (
+	"cmp"
+	"context"
+	"math"
+	"slices"
+)
+
+// With a wildcard filter, nats-server 2.15.2 compares every message of each cached block that it
+// crosses, and goes on to the end of the stream. With a literal subject it looks the subject up
+// once per block, and stops at the subject's last block. So a conversation whose statuses are
+// far apart is read subject by subject.
+const (
+	// wideRange is the number of sequences, about one block, from which that pays.
+	wideRange = 20_000
+	// sparseGap is the mean distance between messages from which it pays. Closer messages
+	// share blocks, which would then be scanned once per subject.
+	sparseGap = 1_000
+)
+
+// readFrom returns the next messages of the pass from a sequence on, in order and without holes.
+func (p *Replay) readFrom(ctx context.Context, from uint64, most int) (pg page, err error) {
+	ps := p.pass
+	if len(ps.news) > 1 && !ps.dense && from+p.r.wideRange <= ps.target {
+		pg, err = p.readBySubject(ctx, from, most)
+	} else {
+		pg, err = p.r.get(ctx, request{Seq: from, NextFor: ps.subject, Batch: most, MaxBytes: maxReplayBytes})
+	}
+	if n := len(pg.messages); n > 0 {
+		last := min(pg.messages[n-1].Sequence, ps.target)
+		ps.dense = pg.pending*p.r.sparseGap > ps.target-last
+	}
+	return pg, err
+}
+
+// readBySubject reads each subject that has news and merges the results.
+func (p *Replay) readBySubject(ctx context.Context, from uint64, most int) (all page, err error) {
+	ps := p.pass
+	each := request{Seq: from, Batch: min(most, max(most/len(ps.news), leastSize)), MaxBytes: maxReplayBytes / len(ps.news)}
+	complete := uint64(math.MaxUint64) // up to here, no subject has unread messages
+	missing := false
+	for subject, newest := range ps.news {
+		if newest < from {
+			continue
+		}
+		each.NextFor = subject
+		pg, err := p.r.get(ctx, each)
+		if err != nil {
+			return page{}, err
+		}
+		all.messages = append(all.messages, pg.messages...)
+		all.pending, all.took = all.pending+pg.pending, max(all.took, pg.took)
+		reached := from - 1
+		if n := len(pg.messages); n > 0 {
+			reached = pg.messages[n-1].Sequence
+		}
+		if reached < newest {
+			complete, missing = min(complete, reached), missing || pg.pending == 0
+		}
+	}
+	slices.SortFunc(all.messages, func(a, b Message) int { return cmp.Compare(a.Sequence, b.Sequence) })
+	n, bytes := 0, 0
+	for ; n < min(len(all.messages), most) && all.messages[n].Sequence <= complete && bytes < maxReplayBytes; n++ {
+		m := all.messages[n]
+		bytes += len(m.Subject) + len(m.Data) + headerBytes(m.Header)
+	}
+	all.pending += uint64(len(all.messages) - n)
+	all.messages, all.merged = all.messages[:n], true
+	if missing { // retention has dropped the subject's newest message, or a replica lags
+		all.pending = 0
+	}
+	return all, nil
+}
