@@ -378,6 +378,7 @@ func (a *App) startGateway(ctx context.Context) error {
 		Screen:    screen,
 		Blocked:   a.blocked,
 		Requests:  nc,
+		Edge:      a.edge,
 		Node:      a.engine.Node(),
 		Marks:     a.marks,
 		Presence:  a.presence,

@@ -25,6 +25,7 @@ type job struct {
 	handle         handler
 	stats          *endpointStats
 	arrived        time.Time
+	local          func([]*nats.Msg) // takes the reply to a history request, if it does not go over NATS
 }
 
 // receive makes the micro handler of an endpoint. It runs in the endpoint's only

@@ -1,6 +1,7 @@
 package edge
 
 import (
+	"bytes"
 	"context"
 	"errors"
 	"fmt"
@@ -32,6 +33,20 @@ func (s *Service) receiveHistory(stats *endpointStats) micro.HandlerFunc {
 	}
 }
 
+// ServeLocal takes a history request from this node's gateway without the two trips through
+// nats-server, and reports whether it did. It does not block. deliver receives the reply's
+// messages, batch by batch, and must not block either. An error is still published to reply.
+func (s *Service) ServeLocal(subject, reply string, body []byte, deliver func([]*nats.Msg)) bool {
+	j := job{subject: subject, reply: reply, stats: s.stats[status.EdgeHistory+"-as"], arrived: time.Now(), local: deliver}
+	if r, err := parseRequest(subject); err != nil || r.verb != status.EdgeHistory || r.user == "" || !canAnswer(j) {
+		return false
+	}
+	if err := s.startReplay(j, bytes.Clone(body)); err != nil {
+		s.refuse(j, refusalOf(err))
+	}
+	return true
+}
+
 func (s *Service) startReplay(j job, body []byte) error {
 	r, err := parseRequest(j.subject)
 	if err != nil {
@@ -56,6 +71,7 @@ func (s *Service) replay(j job, r request, body []byte) {
 	err := a.parts(body)
 	s.replays.leave(r.user)
 	if err != nil {
+		a.flush()
 		refusal := refusalOf(err)
 		if refusal.Retryable() {
 			s.opts.Logger.Warn("edge: history request failed", "subject", j.subject, "error", err)
@@ -73,9 +89,10 @@ type answering struct {
 	job     job
 	request request
 
-	flow      *flow // nil for operators, who are not paced
-	left      int   // statuses that may still be sent
-	bytes     int   // sent so far
+	unsent    []*nats.Msg // see emit
+	flow      *flow       // nil for operators, who are not paced
+	left      int         // statuses that may still be sent
+	bytes     int         // sent so far
 	count     int
 	nextAfter uint64
 	epoch     string // of nextAfter
@@ -145,18 +162,30 @@ func (a *answering) stream(ctx context.Context, asked historyRequest) error {
 		if err != nil {
 			return err
 		}
+		// A client that catches up reads its first batch before its turn, so that many of them
+		// can share requests to the stream. The reader's connections bound the load.
+		var b history.Batch
+		early := !a.read && asked.after > 0 && asked.last == 0
+		if early {
+			if b, err = a.next(ctx, replay); err != nil {
+				return err
+			}
+		}
 		sent := 0
 		err = a.service.replays.turn(ctx, a.request.user, func() (bytes int, more bool, err error) {
-			b, err := a.next(ctx, replay)
-			if err != nil {
-				return 0, false, err
+			if !early {
+				if b, err = a.next(ctx, replay); err != nil {
+					return 0, false, err
+				}
 			}
 			if err := a.service.recheck(ctx, a.request, doubts); err != nil {
 				return 0, false, err
 			}
 			before := a.bytes
 			a.read, sent = true, len(b.Messages)
-			a.more = a.send(b) || !b.Done
+			if a.more = a.send(b) || !b.Done; a.more {
+				a.flush()
+			}
 			return a.bytes - before, a.more, nil
 		})
 		if a.read && errors.Is(ctx.Err(), context.DeadlineExceeded) {
@@ -275,7 +304,7 @@ func (a *answering) send(b history.Batch) (cut bool) {
 		if a.flow != nil && i == len(b.Messages)-1 && !b.Done && a.hasRoom() {
 			part.Reply = a.flow.subject
 		}
-		a.service.send(a.job, part)
+		a.emit(part)
 	}
 	a.nextAfter = b.UpTo
 	return false
@@ -308,5 +337,22 @@ func (a *answering) end() {
 	if a.truncated > 0 {
 		last.Header.Set(status.HeaderTruncated, strconv.FormatUint(a.truncated, 10))
 	}
-	a.service.send(a.job, last)
+	a.emit(last)
+	a.flush()
+}
+
+// emit publishes a message of the reply, or for a local request keeps it until flush.
+func (a *answering) emit(m *nats.Msg) {
+	if a.job.local == nil {
+		a.service.send(a.job, m)
+		return
+	}
+	a.unsent = append(a.unsent, m)
+}
+
+func (a *answering) flush() {
+	if len(a.unsent) > 0 {
+		a.job.local(a.unsent)
+		a.unsent = nil
+	}
 }

@@ -44,6 +44,8 @@ type Deps struct {
 	// of its node, which the engine names.
 	Requests *nats.Conn
 	Node     string
+	// Edge takes history requests directly. It may be nil: then they go over Requests too.
+	Edge relay.Local
 	// Screen may be nil: then a verdict is asked for each token, and an address that
 	// has failed too often has to wait with all its tokens.
 	Screen access.Screen
@@ -122,6 +124,7 @@ func New(deps Deps, opts Options) (*Gateway, error) {
 		Verdicts: deps.Verdicts, Links: deps.Links, Directory: deps.Directory, Screen: deps.Screen, Blocked: deps.Blocked,
 	}, g.opts.access())
 	g.relay = relay.New(deps.Requests, deps.Node, g.opts.RequestTimeout, g.opts.Logger)
+	g.relay.UseLocal(deps.Edge)
 	g.browsers = clientconn.NewHub(clientconn.Deps{
 		Access: g.access, Fanout: deps.Fanout, Relay: g.relay, Marks: deps.Marks, Latest: deps.Latest,
 		Presence: deps.Presence, Audit: deps.Audit, Metrics: deps.Metrics,

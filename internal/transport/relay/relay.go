@@ -24,6 +24,7 @@ type Relay struct {
 	logger  *slog.Logger
 	prefix  string // its own inbox, with the last dot
 	pacing  sync.WaitGroup
+	local   Local // nil: every request goes over NATS
 
 	mu      sync.Mutex // guards what follows
 	sub     *nats.Subscription
@@ -86,6 +87,14 @@ func New(nc *nats.Conn, node string, timeout time.Duration, logger *slog.Logger)
 	return &Relay{nc: nc, node: node, timeout: timeout, logger: logger, prefix: nc.NewInbox() + ".", waiting: map[string]*waiting{}}
 }
 
+// Local is this node's edge, for the requests that it takes directly; see edge.Service.ServeLocal.
+type Local interface {
+	ServeLocal(subject, reply string, body []byte, deliver func([]*nats.Msg)) bool
+}
+
+// UseLocal offers each request to local first. Call it before Start.
+func (r *Relay) UseLocal(local Local) { r.local = local }
+
 // Start begins to listen for answers.
 func (r *Relay) Start() error {
 	sub, err := r.nc.Subscribe(r.prefix+"*", r.answer)
@@ -121,9 +130,33 @@ func (r *Relay) Forward(a Asker, u status.UserID, subject string, body []byte, t
 	if to != nil {
 		c, _ := status.ConversationOf(subject)
 		m.Reply = r.await(a, c, to)
+		if r.local != nil && r.local.ServeLocal(m.Subject, m.Reply, body, func(batch []*nats.Msg) { r.answerAll(a, batch) }) {
+			return nil
+		}
 	}
 	return r.nc.PublishMsg(m)
 }
+
+// smallBatchBytes bounds a batch that is written to the socket in one call. It waits in the send
+// queue meanwhile, and must not fill it.
+const smallBatchBytes = 16 << 10
+
+// answerAll is answer for a batch of messages.
+func (r *Relay) answerAll(a Asker, batch []*nats.Msg) {
+	bytes := 0
+	for _, m := range batch {
+		bytes += len(m.Data) + partOverheadBytes
+	}
+	if len(batch) > 1 && bytes <= smallBatchBytes && a.Outbox().Cork() {
+		defer a.Outbox().Uncork()
+	}
+	for _, m := range batch {
+		r.answer(m)
+	}
+}
+
+// partOverheadBytes is about what the subject and headers of a part take.
+const partOverheadBytes = 256
 
 // await returns the reply subject of a request of the asker about c, whose answer is
 // for to.

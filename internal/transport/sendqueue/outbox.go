@@ -109,6 +109,23 @@ func (o *Outbox) Seal() (begun bool) {
 	return !o.held
 }
 
+// Cork queues all writes until Uncork, which sends them together. It reports false, and Uncork
+// must not be called, if writes are being queued anyway.
+func (o *Outbox) Cork() bool {
+	o.mu.Lock()
+	defer o.mu.Unlock()
+	if o.writing || o.closed {
+		return false
+	}
+	o.writing = true
+	return true
+}
+
+// Uncork ends a successful Cork.
+func (o *Outbox) Uncork() {
+	go o.drain() // ends when the queue is empty or the socket fails
+}
+
 // Put takes what stands whole by itself. The bytes may be kept, and must not change
 // afterwards.
 func (o *Outbox) Put(b []byte) {
