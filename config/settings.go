@@ -74,6 +74,12 @@ func settings() []setting {
 		{"retention.max_bytes", size(mb, 1024*1024*gb, func(o *o) *int64 { return &o.Engine.Retention.MaxBytes })},
 		{"retention.max_per_subject", number(1, 1_000_000, func(o *o) *int64 { return &o.Engine.Retention.MaxPerSubject })},
 
+		{"runs.open", number(1, 100_000, func(o *o) *int { return &o.Runs.Open })},
+		{"runs.parts", number(1, 4096, func(o *o) *int { return &o.Runs.Parts })},
+		{"runs.questions", number(1, 100, func(o *o) *int { return &o.Runs.Questions })},
+		{"runs.text", size(kb, 64*mb, func(o *o) *int { return &o.Runs.TextBytes })},
+		{"runs.storage", size(mb, 1024*gb, func(o *o) *int64 { return &o.Runs.StorageBytes })},
+
 		{"callout.external", yesNo(func(o *o) *bool { return &o.ExternalCallout })},
 		{"callout.workers", number(0, 1024, func(o *o) *int { return &o.Callout.Workers })},
 		{"callout.queue", number(1, 1_000_000, func(o *o) *int { return &o.Callout.QueueLength })},

@@ -19,6 +19,7 @@ import (
 	"github.com/statuswire/statuswire/internal/delivery/checkpoint"
 	"github.com/statuswire/statuswire/internal/delivery/fanout"
 	"github.com/statuswire/statuswire/internal/store/engine"
+	"github.com/statuswire/statuswire/internal/store/runs"
 )
 
 func TestTheShippedFileSaysWhatIsSoWithoutIt(t *testing.T) {
@@ -37,6 +38,7 @@ func TestTheShippedFileSaysWhatIsSoWithoutIt(t *testing.T) {
 		Gateway:      gateway.DefaultOptions(),
 		Marks:        checkpoint.DefaultOptions(),
 		Fanout:       fanout.DefaultOptions(),
+		Runs:         runs.Options{Open: 100, Parts: 256, Questions: 64, TextBytes: 4 << 20, StorageBytes: 1 << 30},
 	}
 	defaults.Callout.MaxCategoriesPerConversation = defaults.Callout.CategoriesPerConversation()
 	sameWhereSet(t, "Options", reflect.ValueOf(o), reflect.ValueOf(defaults))
