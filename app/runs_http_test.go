@@ -154,12 +154,14 @@ func TestRunsOverHTTP(t *testing.T) {
 		}
 	})
 
-	t.Run("a key stays within its conversations", func(t *testing.T) {
+	t.Run("a key stays within its limits", func(t *testing.T) {
 		var key struct{ Token string }
-		_ = json.Unmarshal([]byte(s.operator.want(t, "POST /keys", `{"name":"ci","role":"service","categories":["tool"],"conversations":["build-"]}`, 201, "")), &key)
+		_ = json.Unmarshal([]byte(s.operator.want(t, "POST /keys", `{"name":"ci","role":"service","categories":["workflow"],"conversations":["build-"]}`, 201, "")), &key)
 		s.operator.want(t, "POST /conversations", `{"id":"build-1","owner":"alice"}`, 201, "")
 		s.public(key.Token).want(t, "PUT /build-1/runs/r", "", 200, "")
 		s.public(key.Token).want(t, "GET /c/runs/r", "", 403, "")
+		_ = json.Unmarshal([]byte(s.operator.want(t, "POST /keys", `{"name":"tools","role":"service","categories":["tool"]}`, 201, "")), &key)
+		s.public(key.Token).want(t, "GET /c/runs/r", "", 403, "workflow")
 	})
 
 	t.Run("cookies and origins", func(t *testing.T) {

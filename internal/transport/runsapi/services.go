@@ -122,8 +122,8 @@ func (a *API) authorize(r *http.Request, op Operation) (bearer.Identity, *bearer
 		return id, auth.Forbid(r, id, "only a user may "+op.op+": send the user's token")
 	case id.Key.Role != keyring.RoleService:
 		return id, auth.Forbid(r, id, "a key with the role "+string(id.Key.Role)+" may not use runs: use a key with the role service")
-	case err == nil && (!id.Key.CoversConversation(c) || !a.deps.Permits(id.Key, c, status.RunRequests)):
-		return id, auth.Forbid(r, id, "the key may not use the runs of conversation "+status.Quote(string(c)))
+	case err == nil && (!id.Key.MayPublish(c, "workflow") || !a.deps.Permits(id.Key, c, status.RunRequests)):
+		return id, auth.Forbid(r, id, "the key may not use the runs of conversation "+status.Quote(string(c))+": it must be allowed to publish there in the category workflow")
 	}
 	return id, nil
 }
