@@ -11,7 +11,7 @@
 //	STATUS               as in the file, with its epoch; new sequences continue after the
 //	                     highest one ever issued (sequence.go)
 //	AUDIT, AUDIT_ADMIN   the file's records, followed by those written since
-//	directory            as in the file
+//	RUNS, directory      as in the file
 //	keys, revocations    missing entries only; later changes win, so a revoked key stays revoked
 //
 // A stream is replaced as a whole, and rolled back after a failure or a crash (swap.go). A

@@ -98,6 +98,11 @@ func (d *download) write(ctx context.Context, to io.Writer) error {
 // add reads one stream.
 func (d *download) add(ctx context.Context, w *writer, name string) error {
 	nc := d.job.service.conns().of(name)
+	if name == engine.StreamRuns {
+		if found, err := d.job.service.conns().hasRuns(ctx); !found {
+			return err
+		}
+	}
 	entry := Stream{Name: name}
 	if name == engine.StreamStatus {
 		info, err := snapshot.Look(ctx, nc, name)

@@ -16,7 +16,7 @@ import (
 	"github.com/statuswire/statuswire/status"
 )
 
-// kept is a stream that is in every backup.
+// kept is a stream that backups have. Only RUNS may be missing; its Stream is then zero.
 type kept struct {
 	name    string
 	restore func(*restorer, context.Context, Stream) error
@@ -33,6 +33,8 @@ func all() []kept {
 		{engine.StreamAudit, (*restorer).continued},
 		{engine.StreamAuditAdmin, (*restorer).continued},
 		{engine.StreamStatus, (*restorer).replaced},
+		// After STATUS, from which open runs are completed: the present one has later deltas.
+		{engine.StreamRuns, (*restorer).runs},
 	}
 }
 
@@ -58,15 +60,27 @@ func (c conns) of(stream string) *nats.Conn {
 
 // known refuses a file that has what this version does not know, or not all that it needs.
 func (f *File) known() error {
-	if len(f.Manifest.Streams) > len(all()) {
+	most := len(all())
+	if f.entry(engine.StreamRuns).Name == "" {
+		most--
+	}
+	if len(f.Manifest.Streams) > most {
 		return ErrNewer
 	}
 	for _, k := range all() {
-		if !slices.ContainsFunc(f.Manifest.Streams, func(s Stream) bool { return s.Name == k.name }) {
+		if k.name != engine.StreamRuns && f.entry(k.name).Name == "" {
 			return damaged(fmt.Errorf("the stream %s is missing", k.name))
 		}
 	}
 	return nil
+}
+
+// entry returns the manifest's entry for a stream, or the zero value.
+func (f *File) entry(name string) Stream {
+	if i := slices.IndexFunc(f.Manifest.Streams, func(s Stream) bool { return s.Name == name }); i >= 0 {
+		return f.Manifest.Streams[i]
+	}
+	return Stream{}
 }
 
 // run puts back one stream after the other. Each is as in the file or as it was: the error
@@ -74,9 +88,8 @@ func (f *File) known() error {
 func (r *restorer) run(ctx context.Context) error {
 	var done []string
 	for _, k := range all() {
-		i := slices.IndexFunc(r.file.Manifest.Streams, func(s Stream) bool { return s.Name == k.name })
 		r.say(k.name)
-		err := k.restore(r, ctx, r.file.Manifest.Streams[i])
+		err := k.restore(r, ctx, r.file.entry(k.name))
 		if err == nil {
 			done = append(done, k.name)
 			continue
@@ -104,8 +117,11 @@ func (c conns) there(ctx context.Context) (string, error) {
 		return "", err
 	}
 	statuses, conversations := info.State.Msgs, b.live()
-	if statuses == 0 && conversations == 0 {
-		return "", nil
+	if statuses == 0 && conversations == 0 { // with an external directory, runs may still be there
+		if found, err := c.hasRuns(ctx); !found {
+			return "", err
+		}
+		return "the runs", nil
 	}
 	return fmt.Sprintf("%d statuses and %d conversations", statuses, conversations), nil
 }
@@ -164,13 +180,18 @@ func (r *restorer) swapped(ctx context.Context, name string, put func(*swap, sna
 	if err != nil {
 		return err
 	}
+	return r.swapping(ctx, name, func(sw *swap) error { return put(sw, state) })
+}
+
+// swapping closes the stream and has put replace it.
+func (r *restorer) swapping(ctx context.Context, name string, put func(*swap) error) error {
 	r.replacing(name)
 	defer r.replacing("")
 	sw, err := beginSwap(ctx, r.conns.of(name), name, r.dir)
 	if err != nil {
 		return err
 	}
-	return errors.Join(put(sw, state), sw.End())
+	return errors.Join(put(sw), sw.End())
 }
 
 // replaced puts the stream of statuses in the place of the one that there is.
