@@ -47,8 +47,8 @@ var layers = map[string]int{
 	"broadcaster":       1,
 	"edge":              1,
 	"admin":             1,
+	"web":               1,
 	"status":            0,
-	"web":               0,
 	"":                  0, // the built-in configuration files
 }
 

@@ -8,18 +8,13 @@
 package web
 
 import (
-	"bytes"
-	"compress/gzip"
-	"crypto/sha256"
 	"embed"
-	"encoding/hex"
 	"io/fs"
-	"mime"
 	"net/http"
 	"path"
 	"regexp"
-	"strings"
-	"time"
+
+	"github.com/statuswire/statuswire/internal/platform/staticfiles"
 )
 
 //go:embed all:dist
@@ -81,136 +76,16 @@ func Handler() http.Handler {
 	return newHandler(page)
 }
 
-// A file of the page, ready to send.
-type file struct {
-	body        []byte
-	gzipped     []byte // the same, compressed; nil where that saves nothing
-	contentType string
-	etag        string // weak: both encodings share it
-	immutable   bool
-}
-
-type handler struct {
-	files map[string]file // by URL path; never written after newHandler
-}
-
 // newHandler reads the whole page into memory; nil stands for none.
-func newHandler(page fs.FS) *handler {
-	h := &handler{files: map[string]file{"/": newFile("index.html", []byte(fallbackPage))}}
-	if page == nil {
-		return h
+func newHandler(page fs.FS) http.Handler {
+	site := staticfiles.Site{}
+	site.Add("index.html", []byte(fallbackPage))
+	if page != nil {
+		if err := site.AddAll(page); err != nil { // An embedded folder is always readable.
+			panic(err)
+		}
 	}
-	err := fs.WalkDir(page, ".", func(name string, entry fs.DirEntry, err error) error {
-		if err != nil || entry.IsDir() || strings.HasPrefix(path.Base(name), ".") {
-			return err
-		}
-		body, err := fs.ReadFile(page, name)
-		if err != nil {
-			return err
-		}
-		url := "/" + strings.TrimSuffix(name, "index.html")
-		h.files[url] = newFile(name, body)
-		return nil
+	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		site.Serve(w, r, r.URL.Path, contentSecurityPolicy(r.Host), "not found; the page is at /")
 	})
-	if err != nil { // An embedded folder is always readable.
-		panic(err)
-	}
-	return h
-}
-
-func newFile(name string, body []byte) file {
-	sum := sha256.Sum256(body)
-	return file{
-		body:        body,
-		gzipped:     compress(body),
-		contentType: contentType(name),
-		etag:        `W/"` + hex.EncodeToString(sum[:8]) + `"`,
-		immutable:   strings.HasPrefix(name, "assets/"),
-	}
-}
-
-// compress answers nil where the result is no smaller.
-func compress(body []byte) []byte {
-	var b bytes.Buffer
-	w, _ := gzip.NewWriterLevel(&b, gzip.BestCompression) // fails on a bad level only
-	_, _ = w.Write(body)                                  // a buffer takes all
-	_ = w.Close()
-	if b.Len() >= len(body) {
-		return nil
-	}
-	return b.Bytes()
-}
-
-// contentType does not leave the types of our own files to the machine's table.
-func contentType(name string) string {
-	switch ext := path.Ext(name); ext {
-	case ".html":
-		return "text/html; charset=utf-8"
-	case ".js":
-		return "text/javascript; charset=utf-8"
-	case ".css":
-		return "text/css; charset=utf-8"
-	case ".svg":
-		return "image/svg+xml"
-	default:
-		if known := mime.TypeByExtension(ext); known != "" {
-			return known
-		}
-		return "application/octet-stream"
-	}
-}
-
-func (h *handler) ServeHTTP(w http.ResponseWriter, r *http.Request) {
-	setSecurityHeaders(w.Header(), r.Host)
-	if r.Method != http.MethodGet && r.Method != http.MethodHead {
-		w.Header().Set("Allow", "GET, HEAD")
-		http.Error(w, "method not allowed; use GET or HEAD", http.StatusMethodNotAllowed)
-		return
-	}
-	f, ok := h.files[r.URL.Path]
-	if !ok {
-		http.Error(w, "not found; the page is at /", http.StatusNotFound)
-		return
-	}
-	w.Header().Set("Content-Type", f.contentType)
-	w.Header().Set("ETag", f.etag)
-	w.Header().Set("Cache-Control", f.cacheControl())
-	w.Header().Set("Vary", "Accept-Encoding")
-	body := f.body
-	if f.gzipped != nil && acceptsGzip(r) {
-		w.Header().Set("Content-Encoding", "gzip")
-		body = f.gzipped
-	}
-	http.ServeContent(w, r, "", time.Time{}, bytes.NewReader(body))
-}
-
-// acceptsGzip reads Accept-Encoding (RFC 9110, section 12.5.3) as far as
-// browsers use it: gzip is named, and not with the weight nought. A request for
-// a range gets the plain file, whose bytes it counts.
-func acceptsGzip(r *http.Request) bool {
-	if r.Header.Get("Range") != "" {
-		return false
-	}
-	for _, coding := range strings.Split(r.Header.Get("Accept-Encoding"), ",") {
-		name, weight, _ := strings.Cut(strings.TrimSpace(coding), ";")
-		if strings.TrimSpace(name) == "gzip" {
-			return strings.TrimRight(strings.TrimSpace(weight), ".0") != "q="
-		}
-	}
-	return false
-}
-
-func (f file) cacheControl() string {
-	if f.immutable {
-		return "public, max-age=31536000, immutable"
-	}
-	return "no-cache"
-}
-
-func setSecurityHeaders(h http.Header, host string) {
-	h.Set("Content-Security-Policy", contentSecurityPolicy(host))
-	h.Set("X-Content-Type-Options", "nosniff")
-	h.Set("Referrer-Policy", "no-referrer")
-	h.Set("Cross-Origin-Opener-Policy", "same-origin")
-	h.Set("Cross-Origin-Resource-Policy", "same-origin")
 }

@@ -1,0 +1,147 @@
+// Package staticfiles serves a site that Vite has built, from memory, with compression,
+// cache headers and security headers. Packages web and console embed such sites.
+package staticfiles
+
+import (
+	"bytes"
+	"compress/gzip"
+	"crypto/sha256"
+	"encoding/hex"
+	"io/fs"
+	"mime"
+	"net/http"
+	"path"
+	"strings"
+	"time"
+)
+
+// A file of the site, ready to send.
+type file struct {
+	body        []byte
+	gzipped     []byte // the same, compressed; nil where that saves nothing
+	contentType string
+	etag        string // weak: both encodings share it
+	immutable   bool
+}
+
+// Site holds files by URL path. It is safe for concurrent use once it is filled.
+type Site map[string]file
+
+// Add adds one file. A file named index.html is served at the path of its directory.
+func (s Site) Add(name string, body []byte) {
+	s["/"+strings.TrimSuffix(name, "index.html")] = newFile(name, body)
+}
+
+// AddAll adds every file that is not hidden.
+func (s Site) AddAll(files fs.FS) error {
+	return fs.WalkDir(files, ".", func(name string, entry fs.DirEntry, err error) error {
+		if err != nil || entry.IsDir() || strings.HasPrefix(path.Base(name), ".") {
+			return err
+		}
+		body, err := fs.ReadFile(files, name)
+		if err == nil {
+			s.Add(name, body)
+		}
+		return err
+	})
+}
+
+// Serve replies to a GET or HEAD request with the file at urlPath, or with 404 and the text
+// notFound. Files under /assets/ have a hash in their name and are cached for a year; all
+// others are revalidated each time. The policy is the Content-Security-Policy.
+func (s Site) Serve(w http.ResponseWriter, r *http.Request, urlPath, policy, notFound string) {
+	setSecurityHeaders(w.Header(), policy)
+	if r.Method != http.MethodGet && r.Method != http.MethodHead {
+		w.Header().Set("Allow", "GET, HEAD")
+		http.Error(w, "method not allowed; use GET or HEAD", http.StatusMethodNotAllowed)
+		return
+	}
+	f, ok := s[urlPath]
+	if !ok {
+		http.Error(w, notFound, http.StatusNotFound)
+		return
+	}
+	w.Header().Set("Content-Type", f.contentType)
+	w.Header().Set("ETag", f.etag)
+	w.Header().Set("Cache-Control", f.cacheControl())
+	w.Header().Set("Vary", "Accept-Encoding")
+	body := f.body
+	if f.gzipped != nil && acceptsGzip(r) {
+		w.Header().Set("Content-Encoding", "gzip")
+		body = f.gzipped
+	}
+	http.ServeContent(w, r, "", time.Time{}, bytes.NewReader(body))
+}
+
+func newFile(name string, body []byte) file {
+	sum := sha256.Sum256(body)
+	return file{
+		body:        body,
+		gzipped:     compress(body),
+		contentType: contentType(name),
+		etag:        `W/"` + hex.EncodeToString(sum[:8]) + `"`,
+		immutable:   strings.HasPrefix(name, "assets/"),
+	}
+}
+
+// compress answers nil where the result is no smaller.
+func compress(body []byte) []byte {
+	var b bytes.Buffer
+	w, _ := gzip.NewWriterLevel(&b, gzip.BestCompression) // fails on a bad level only
+	_, _ = w.Write(body)                                  // a buffer takes all
+	_ = w.Close()
+	if b.Len() >= len(body) {
+		return nil
+	}
+	return b.Bytes()
+}
+
+// contentType does not leave the types of our own files to the machine's table.
+func contentType(name string) string {
+	switch ext := path.Ext(name); ext {
+	case ".html":
+		return "text/html; charset=utf-8"
+	case ".js":
+		return "text/javascript; charset=utf-8"
+	case ".css":
+		return "text/css; charset=utf-8"
+	case ".svg":
+		return "image/svg+xml"
+	default:
+		if known := mime.TypeByExtension(ext); known != "" {
+			return known
+		}
+		return "application/octet-stream"
+	}
+}
+
+// acceptsGzip reads Accept-Encoding (RFC 9110, section 12.5.3) as far as
+// browsers use it: gzip is named, and not with the weight nought. A request for
+// a range gets the plain file, whose bytes it counts.
+func acceptsGzip(r *http.Request) bool {
+	if r.Header.Get("Range") != "" {
+		return false
+	}
+	for _, coding := range strings.Split(r.Header.Get("Accept-Encoding"), ",") {
+		name, weight, _ := strings.Cut(strings.TrimSpace(coding), ";")
+		if strings.TrimSpace(name) == "gzip" {
+			return strings.TrimRight(strings.TrimSpace(weight), ".0") != "q="
+		}
+	}
+	return false
+}
+
+func (f file) cacheControl() string {
+	if f.immutable {
+		return "public, max-age=31536000, immutable"
+	}
+	return "no-cache"
+}
+
+func setSecurityHeaders(h http.Header, policy string) {
+	h.Set("Content-Security-Policy", policy)
+	h.Set("X-Content-Type-Options", "nosniff")
+	h.Set("Referrer-Policy", "no-referrer")
+	h.Set("Cross-Origin-Opener-Policy", "same-origin")
+	h.Set("Cross-Origin-Resource-Policy", "same-origin")
+}
