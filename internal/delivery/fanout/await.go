@@ -4,8 +4,6 @@ import (
 	"context"
 	"slices"
 
-	"github.com/nats-io/nats.go"
-
 	"github.com/statuswire/statuswire/internal/delivery/recovery"
 	"github.com/statuswire/statuswire/internal/protocol/streampos"
 	"github.com/statuswire/statuswire/status"
@@ -13,8 +11,8 @@ import (
 
 // await returns when statuses among the messages may be handed over; false when the fan-out
 // has stopped. What else comes need not wait.
-func (s *feedSet) await(ms []*nats.Msg) bool {
-	if s.opts.Await == nil || !slices.ContainsFunc(ms, func(m *nats.Msg) bool { return status.CarriesStatuses(m.Subject) }) {
+func (s *feedSet) await(all []arrival) bool {
+	if s.opts.Await == nil || !slices.ContainsFunc(all, func(a arrival) bool { return status.CarriesStatuses(a.message.Subject) }) {
 		return true
 	}
 	return s.opts.Await(s.shared.Context) == nil

@@ -3,7 +3,7 @@ package fanout
 import (
 	"context"
 
-	"github.com/nats-io/nats.go"
+	"github.com/statuswire/statuswire/internal/delivery/fanout/topic"
 )
 
 // barrier returns when all that had come from the stream for the topic before the
@@ -17,11 +17,11 @@ func (s *feedSet) barrier(ctx context.Context, f *feed) error {
 		return err
 	}
 	done := make(chan struct{})
-	mark := &nats.Msg{Sub: f.upstream} // from the server, every message has a subject
+	mark := &topic.Message{} // from the server, every message has a subject
 	s.marks.Store(mark, waiterOf{f, done})
 	defer s.marks.Delete(mark)
 	select {
-	case f.shard <- mark:
+	case f.shard <- arrival{f, mark}:
 	case <-ctx.Done():
 		return ctx.Err()
 	case <-s.shared.Context.Done():
@@ -45,7 +45,7 @@ type waiterOf struct {
 
 // passMark tells who waits for the mark that it has come through the shard: now, or
 // when the topic is mended.
-func (s *feedSet) passMark(mark *nats.Msg) {
+func (s *feedSet) passMark(mark *topic.Message) {
 	v, ok := s.marks.LoadAndDelete(mark)
 	if !ok {
 		return // nobody waits for it any more

@@ -27,16 +27,14 @@ const (
 	leaderElected = "$JS.EVENT.ADVISORY.STREAM.LEADER_ELECTED.STATUS"
 )
 
-// watch says when topics are due: by turns, one whose messages the NATS client has
-// dropped, and all of them after a leader change or when the connection was away.
+// watch says when topics are due: by turns, and all of them
+// after a leader change or when the connection was away.
 func (f *Fanout) watch() error {
 	logging := f.nc.ErrorHandler()
 	f.nc.SetErrorHandler(func(nc *nats.Conn, sub *nats.Subscription, err error) { // first: a refusal comes once
 		switch {
 		case errors.Is(err, nats.ErrSlowConsumer) && (sub.Subject == purgeOrder || sub.Subject == deleteOrder):
 			f.set.forgetPurged("") // which order it was nobody knows
-		case errors.Is(err, nats.ErrSlowConsumer):
-			f.set.dropped(sub)
 		case isServerRefusal(err):
 			f.noteUnheard(err)
 			select {
@@ -156,7 +154,7 @@ func (f *Fanout) checkTopics(topics ...*feed) error {
 		case <-f.set.ctx().Done():
 			return f.set.ctx().Err()
 		}
-		// More may be dropped until there is room, and nats.go tells of the first one only.
+		// More may be dropped until there is room, and only the first one is noted.
 		// If that takes too long, ask now and once more.
 		if t.WasDropping() && t.Barrier(ctx) != nil && ctx.Err() != nil {
 			t.NoteDropping()

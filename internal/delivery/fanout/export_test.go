@@ -6,6 +6,7 @@ import (
 	"github.com/nats-io/nats.go"
 
 	"github.com/statuswire/statuswire/internal/delivery/fanout/topic"
+	"github.com/statuswire/statuswire/internal/protocol/natsproto"
 )
 
 // ChecksAtOnce is how many topics may be checked at a time.
@@ -24,7 +25,7 @@ type Feed = feed
 func Pass(t *Feed, ms ...*nats.Msg) {
 	var run []*Message
 	for _, m := range ms {
-		run = append(run, topic.NewMessage(m))
+		run = append(run, new(topic.Maker).New(m.Subject, natsproto.AppendFields(nil, m.Header), m.Data))
 	}
 	t.Take(run...)
 }

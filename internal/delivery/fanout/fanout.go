@@ -13,6 +13,7 @@ import (
 
 	"github.com/statuswire/statuswire/internal/delivery/fanout/topic"
 	"github.com/statuswire/statuswire/internal/delivery/replaycache"
+	"github.com/statuswire/statuswire/internal/protocol/inproc"
 	"github.com/statuswire/statuswire/internal/protocol/streampos"
 )
 
@@ -22,7 +23,7 @@ type Options struct {
 	// to the same one. Default: one for each processor.
 	Shards int
 	// ShardQueue is how many messages may wait for a shard. What exceeds it is
-	// dropped by the NATS client and then found as a hole. Default 8192.
+	// dropped and then found as a hole. Default 8192.
 	ShardQueue int
 	// MaxWaiting is how many messages of one topic may wait while a hole is
 	// mended; further ones are found as a hole in their turn. Default 1024.
@@ -180,7 +181,7 @@ type Fanout struct {
 	refused chan struct{} // signalled when the server has refused a subscription
 }
 
-// New makes a fan-out on the connection nc. It starts nothing.
+// New makes a fan-out on the connection nc, which must have an inproc.Tap. It starts nothing.
 func New(nc *nats.Conn, repair Repair, opts Options) *Fanout {
 	opts = opts.withDefaults()
 	return &Fanout{opts: opts, nc: nc, set: newFeedSet(nc, repair, opts), refused: make(chan struct{}, 1)}
@@ -188,6 +189,9 @@ func New(nc *nats.Conn, repair Repair, opts Options) *Fanout {
 
 // Start begins to deliver.
 func (f *Fanout) Start(ctx context.Context) error {
+	if !inproc.Tapped(f.nc) {
+		return errors.New("start the fan-out: the connection has no inproc.Tap")
+	}
 	f.set.start()
 	if err := f.watch(); err != nil {
 		return fmt.Errorf("start the fan-out: %w", errors.Join(err, f.Stop(ctx)))

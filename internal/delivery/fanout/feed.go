@@ -32,13 +32,18 @@ type feed struct {
 	kept      *list.Element
 	keptUntil time.Time
 
-	shard    chan *nats.Msg
+	shard    chan arrival
 	opened   chan struct{} // closed when upstream is there or openErr set
 	openErr  error
 	upstream *nats.Subscription
 
 	check    dueState
-	dropping atomic.Bool // the NATS client had no room for its messages
+	routed   atomic.Bool // its messages are passed to the topic
+	dropping atomic.Bool // the shard had no room for its messages
+
+	// Of the connection's read loop.
+	subjects    []string // that a wildcard has matched
+	overflowing bool     // its last message was dropped
 }
 
 // Leave implements topic.Upstream.
@@ -71,10 +76,10 @@ func (f *feed) IsOpen() bool {
 func (f *feed) Err() error { return f.openErr }
 
 // Route has what comes by the upstream subscription passed to the topic.
-func (f *feed) Route() { f.set.bySub.Store(f.upstream, f) }
+func (f *feed) Route() { f.routed.Store(true) }
 
 // Unroute has it lost.
-func (f *feed) Unroute() { f.set.bySub.Delete(f.upstream) }
+func (f *feed) Unroute() { f.routed.Store(false) }
 
 // Interest is the upstream subscription.
 func (f *feed) Interest() Interest { return Interest{f.key.subject, f.key.queue} }
@@ -181,7 +186,7 @@ func (s *feedSet) removeLocked(f *feed) {
 }
 
 // shardOf is where the messages of the topic wait.
-func (s *feedSet) shardOf(f *feed) chan *nats.Msg {
+func (s *feedSet) shardOf(f *feed) chan arrival {
 	hash := maphash.Comparable(s.seed, f.key)
 	if f.group != nil {
 		hash = maphash.Comparable(s.seed, groupOf(f.key.queue, f.key.subject))

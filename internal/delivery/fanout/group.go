@@ -5,8 +5,6 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/nats-io/nats.go"
-
 	"github.com/statuswire/statuswire/internal/delivery/fanout/topic"
 	"github.com/statuswire/statuswire/internal/protocol/natsproto"
 	"github.com/statuswire/statuswire/status"
@@ -104,15 +102,14 @@ func (s *feedSet) leaveGroupLocked(f *feed) {
 
 // passQueued hands a message to one member of the group. The topic that it came for
 // may have ended meanwhile.
-func (s *feedSet) passQueued(from *nats.Msg) {
+func (s *feedSet) passQueued(from key, m *topic.Message) {
 	s.mu.Lock()
-	g := s.groups[groupOf(from.Sub.Queue, from.Sub.Subject)]
+	g := s.groups[groupOf(from.queue, from.subject)]
 	var topics []*feed
 	if g != nil {
 		topics = g.topics
 	}
 	s.mu.Unlock()
-	m := topic.NewMessage(from)
 	var few [8][]topic.Recipient
 	lists, n := few[:0], 0
 	for _, f := range topics {

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/statuswire/statuswire/internal/delivery/fanout/topic"
+	"github.com/statuswire/statuswire/internal/protocol/inproc"
 )
 
 // When many topics are opened at once the server and the stream are asked for those
@@ -180,14 +181,10 @@ func (s *feedSet) openAll(all []opening) (left []opening, err error) {
 
 // listen makes the upstream subscription; its messages go to the topic's shard.
 func (s *feedSet) listen(f *feed) (err error) {
-	if f.key.queue == "" {
-		f.upstream, err = s.nc.ChanSubscribe(f.key.subject, f.shard)
-	} else {
-		f.upstream, err = s.nc.ChanQueueSubscribe(f.key.subject, f.key.queue, f.shard)
-	}
+	f.Route()
+	f.upstream, err = inproc.Subscribe(s.nc, f.key.subject, f.key.queue, inproc.Handler{Message: f.receive})
 	if err != nil {
 		return fmt.Errorf("subscribe to %q: %w", f.key.subject, err)
 	}
-	f.Route()
 	return nil
 }

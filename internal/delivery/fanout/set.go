@@ -25,7 +25,8 @@ type feedSet struct {
 	nc     *nats.Conn
 	shared *topic.Shared
 	seed   maphash.Seed
-	shards []chan *nats.Msg
+	shards []chan arrival
+	maker  topic.Maker // of the connection's read loop
 	// due says which feeds are to be checked.
 	due *dueQueue
 
@@ -37,8 +38,7 @@ type feedSet struct {
 	purged  map[*feed]bool // remember nothing until their stream is known again: true in the next turn
 	stopped bool
 
-	bySub   sync.Map // *nats.Subscription → *feed: whose message it is
-	marks   sync.Map // *nats.Msg → waiterOf: no messages, see barrier.go
+	marks   sync.Map // *topic.Message → waiterOf: no messages, see barrier.go
 	stream  streamState
 	newest  atomic.Uint64 // the highest sequence of which this node has heard
 	unheard atomic.Bool   // what is ordered to be deleted does not reach the fan-out
@@ -67,7 +67,7 @@ func newFeedSet(nc *nats.Conn, repair recovery.Repair, opts Options) *feedSet {
 		s.shared.Tails = replaycache.NewStore(replaycache.Limits{Bytes: opts.TailBytes, TopicBytes: opts.MaxTailBytes, TopicStatuses: opts.MaxTail})
 	}
 	for range opts.Shards {
-		s.shards = append(s.shards, make(chan *nats.Msg, opts.ShardQueue))
+		s.shards = append(s.shards, make(chan arrival, opts.ShardQueue))
 	}
 	return s
 }

@@ -1,83 +1,124 @@
 package fanout
 
 import (
-	"github.com/nats-io/nats.go"
-
 	"github.com/statuswire/statuswire/internal/delivery/fanout/topic"
+	"github.com/statuswire/statuswire/internal/protocol/inproc"
+	"github.com/statuswire/statuswire/internal/protocol/natsproto"
 )
 
+// arrival is what waits for a shard: a message of a feed, or a mark (see barrier.go).
+type arrival struct {
+	feed    *feed
+	message *topic.Message
+}
+
+func (a arrival) isMark() bool { return a.message.Subject == "" }
+
+// receive copies a message out of the connection's read buffer and queues it for the feed's
+// shard. It runs in the read loop, which no receiver may hold up.
+func (f *feed) receive(in *inproc.Msg) {
+	header, _ := natsproto.ParseHeader(in.Header) // delivered without headers if they are malformed
+	select {
+	case f.shard <- arrival{f, f.set.maker.New(f.subjectOf(in.Subject), header, in.Data)}:
+		f.overflowing = false
+	default:
+		if !f.overflowing && f.routed.Load() {
+			f.overflowing = true
+			f.NoteDropping()
+			f.set.opts.Logger.Warn("delivery queue is full, dropping live messages", "subject", f.key.subject)
+		}
+	}
+}
+
+// maxSubjects is how many subjects of a wildcard are kept as strings. A conversation seldom
+// uses more categories.
+const maxSubjects = 16
+
+// subjectOf returns the subject as a string, without allocating for one that came before.
+func (f *feed) subjectOf(subject []byte) string {
+	if string(subject) == f.key.subject {
+		return f.key.subject
+	}
+	for _, known := range f.subjects {
+		if string(subject) == known {
+			return known
+		}
+	}
+	added := string(subject)
+	if len(f.subjects) < maxSubjects {
+		f.subjects = append(f.subjects, added)
+	}
+	return added
+}
+
 // serve delivers the messages of one shard.
-func (s *feedSet) serve(shard <-chan *nats.Msg) {
-	ms := make([]*nats.Msg, 0, topic.MaxRun)
+func (s *feedSet) serve(shard <-chan arrival) {
+	all, run := make([]arrival, 0, topic.MaxRun), make([]*topic.Message, 0, topic.MaxRun)
 	for {
 		select {
-		case m := <-shard:
-			ms = batch(append(ms[:0], m), shard)
-			if s.await(ms) {
-				s.pass(ms)
+		case a := <-shard:
+			all = batch(append(all[:0], a), shard)
+			if s.await(all) {
+				s.pass(all, run)
 			}
+			clear(all)
 		case <-s.shared.Context.Done():
 			return
 		}
 	}
 }
 
-// batch takes what waits for the shard into ms, which has first in it already.
-func batch(ms []*nats.Msg, shard <-chan *nats.Msg) []*nats.Msg {
-	for len(ms) < topic.MaxRun {
+// batch appends what else waits for the shard.
+func batch(all []arrival, shard <-chan arrival) []arrival {
+	for len(all) < topic.MaxRun {
 		select {
-		case m := <-shard:
-			ms = append(ms, m)
+		case a := <-shard:
+			all = append(all, a)
 		default:
-			return ms
+			return all
 		}
 	}
-	return ms
+	return all
 }
 
 // pass hands each topic its messages of the batch, in order. Topics have no order
-// among each other, but for those of one queue group.
-func (s *feedSet) pass(ms []*nats.Msg) {
-	for i, first := range ms {
-		if first == nil {
+// among each other, but for those of one queue group. run is scratch space.
+func (s *feedSet) pass(all []arrival, run []*topic.Message) {
+	for i, first := range all {
+		f := first.feed
+		if f == nil {
 			continue
 		}
-		if first.Sub.Queue != "" {
-			if first.Subject == "" {
-				s.passMark(first)
+		if f.key.queue != "" {
+			if first.isMark() {
+				s.passMark(first.message)
 			} else {
-				s.passQueued(first)
+				s.passQueued(f.key, first.message)
 			}
 			continue
 		}
-		var run []*topic.Message
-		var marks []*nats.Msg // what stood before them is in run
-		for j, m := range ms[i:] {
+		run = run[:0]
+		var marks []*topic.Message // what stood before them is in run
+		for j, a := range all[i:] {
 			switch {
-			case m == nil || m.Sub != first.Sub:
+			case a.feed != f:
 				continue
-			case m.Subject == "":
-				marks = append(marks, m)
+			case a.isMark():
+				marks = append(marks, a.message)
 			default:
-				run = append(run, topic.NewMessage(m))
+				run = append(run, a.message)
 			}
-			ms[i+j] = nil
+			all[i+j].feed = nil
 		}
 		if len(run) > 0 {
 			s.heard(run[len(run)-1].Sequence) // before anybody has it
 		}
-		if f, ok := s.bySub.Load(first.Sub); ok {
-			f.(*feed).Take(run...)
+		if f.routed.Load() {
+			f.Take(run...)
 		}
+		clear(run)
 		for _, m := range marks {
 			s.passMark(m)
 		}
-	}
-}
-
-// dropped notes that the NATS client had no room for messages of sub.
-func (s *feedSet) dropped(sub *nats.Subscription) {
-	if v, ok := s.bySub.Load(sub); ok {
-		v.(*feed).NoteDropping()
 	}
 }

@@ -8,6 +8,7 @@ import (
 
 	"github.com/nats-io/nats.go"
 
+	"github.com/statuswire/statuswire/internal/protocol/inproc"
 	"github.com/statuswire/statuswire/internal/store/natsconf"
 )
 
@@ -32,9 +33,13 @@ func (e *Engine) Connect(part natsconf.Part, opts ...nats.Option) (*nats.Conn, e
 	if err != nil {
 		return nil, fmt.Errorf("cannot connect component %s: %w", part, err)
 	}
+	var pipes nats.InProcessConnProvider = current{e}
+	if part == natsconf.PartBroadcaster || part == natsconf.PartFanout { // every status passes these
+		pipes = inproc.NewTap(pipes)
+	}
 	all := append([]nats.Option{
 		nats.Name("statuswire " + string(part)),
-		nats.InProcessServer(current{e}),
+		nats.InProcessServer(pipes),
 		nats.Nkey(public, kp.Sign),
 		nats.CustomInboxPrefix("_INBOX_" + string(part)),
 		nats.Timeout(HandshakeTimeout),

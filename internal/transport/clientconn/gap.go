@@ -1,8 +1,6 @@
 package clientconn
 
 import (
-	"maps"
-
 	"github.com/statuswire/statuswire/internal/delivery/fanout"
 	"github.com/statuswire/statuswire/status"
 )
@@ -10,8 +8,8 @@ import (
 // The first status behind a gap that retention has made says so in a header. If
 // that status is one that the browser may not have, the next one says it.
 
-// GapBefore is what the message says of a gap before it; nil for none.
-func GapBefore(m *fanout.Message) []string { return m.Header[status.HeaderTruncated] }
+// GapBefore is what the message says of a gap before it; "" for none.
+func GapBefore(m *fanout.Message) string { return m.Header.Get(status.HeaderTruncated) }
 
 // KeepGap takes note of a message that the browser may not have: it is no delivery,
 // and a gap before it is still to be told.
@@ -32,9 +30,7 @@ func (sub *Subscription) TellGap(m *fanout.Message) *fanout.Message {
 	if gap == nil || len(GapBefore(m)) > 0 {
 		return m
 	}
-	told := &fanout.Message{Subject: m.Subject, Header: maps.Clone(m.Header), Data: m.Data, Sequence: m.Sequence}
-	told.Header[status.HeaderTruncated] = *gap
-	return told
+	return &fanout.Message{Subject: m.Subject, Header: m.Header.With(status.HeaderTruncated, *gap), Data: m.Data, Sequence: m.Sequence}
 }
 
 // HasGap is true while a gap is still to be told.

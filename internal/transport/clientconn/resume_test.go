@@ -2,7 +2,6 @@ package clientconn_test
 
 import (
 	"fmt"
-	"strings"
 	"testing"
 	"time"
 
@@ -186,9 +185,8 @@ func TestWithoutMarksNoConnectionIsResumable(t *testing.T) {
 
 func TestAGapIsToldWithTheNextMessageThatTheBrowserMayHave(t *testing.T) {
 	var sub clientconn.Subscription
-	gap := []string{"7"}
-	denied := &fanout.Message{Subject: "status.c1.secret", Header: map[string][]string{status.HeaderTruncated: gap}}
-	plain := &fanout.Message{Subject: "status.c1.tool", Header: map[string][]string{"A": {"b"}}, Data: []byte("x"), Sequence: 9}
+	denied := &fanout.Message{Subject: "status.c1.secret", Header: []byte(status.HeaderTruncated + ": 7\r\n")}
+	plain := &fanout.Message{Subject: "status.c1.tool", Header: []byte("A: b\r\n"), Data: []byte("x"), Sequence: 9}
 	if sub.HasGap() || sub.TellGap(plain) != plain {
 		t.Error("it tells a gap that there is not")
 	}
@@ -201,17 +199,17 @@ func TestAGapIsToldWithTheNextMessageThatTheBrowserMayHave(t *testing.T) {
 		t.Fatal("the gap is forgotten")
 	}
 	told := sub.TellGap(plain)
-	if strings.Join(clientconn.GapBefore(told), "") != "7" || told.Subject != plain.Subject || string(told.Data) != "x" || told.Sequence != 9 || told.Header["A"][0] != "b" {
+	if clientconn.GapBefore(told) != "7" || told.Subject != plain.Subject || string(told.Data) != "x" || told.Sequence != 9 || told.Header.Get("A") != "b" {
 		t.Errorf("it is told as %+v", told)
 	}
-	if clientconn.GapBefore(plain) != nil {
+	if clientconn.GapBefore(plain) != "" {
 		t.Error("the message of all the others was changed")
 	}
 	if sub.HasGap() || sub.TellGap(plain) != plain {
 		t.Error("it is told twice")
 	}
 	sub.KeepGap(denied)
-	later := &fanout.Message{Header: map[string][]string{status.HeaderTruncated: {"9"}}}
+	later := &fanout.Message{Header: []byte(status.HeaderTruncated + ": 9\r\n")}
 	if sub.TellGap(later) != later || sub.HasGap() {
 		t.Error("a later gap does not stand for the earlier one")
 	}

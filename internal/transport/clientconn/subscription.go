@@ -23,7 +23,7 @@ type Subscription struct {
 	sid     string
 	tally   sendqueue.Tally
 
-	gap atomic.Pointer[[]string] // of statuses, not told to the browser yet
+	gap atomic.Pointer[string] // of statuses, not told to the browser yet
 
 	op           limit.SubOp // as the meter sees it
 	subject      string

@@ -9,8 +9,6 @@ import (
 	"syscall"
 	"testing"
 
-	"github.com/nats-io/nats.go"
-
 	"github.com/statuswire/statuswire/internal/delivery/fanout"
 	"github.com/statuswire/statuswire/internal/transport/natsws"
 )
@@ -18,14 +16,8 @@ import (
 func benchMessage() *fanout.Message {
 	return &fanout.Message{
 		Subject: "status.c1.engine",
-		Header: nats.Header{
-			"Nats-Stream":        {"STATUS"},
-			"Nats-Subject":       {"status.c1.engine"},
-			"Nats-Sequence":      {"4711"},
-			"Nats-Last-Sequence": {"4710"},
-			"Nats-Time-Stamp":    {"2024-01-19T12:00:00.000000000Z"},
-		},
-		Data: []byte(`{"category":"engine","text":"Processing the query, step 2 of 3","timestamp":"2024-01-19T12:00:00Z","metadata":{"step":2,"total_steps":3,"tool":"search"}}`),
+		Header:  []byte("Nats-Sequence: 4711\r\nNats-Time-Stamp: 2024-01-19T12:00:00.000000000Z\r\nNats-Last-Sequence: 4710\r\n"),
+		Data:    []byte(`{"category":"engine","text":"Processing the query, step 2 of 3","timestamp":"2024-01-19T12:00:00Z","metadata":{"step":2,"total_steps":3,"tool":"search"}}`),
 	}
 }
 

@@ -101,7 +101,7 @@ func FuzzCompressedFrames(f *testing.F) {
 }
 
 func TestAStatusIsCompressedOnceForAllSids(t *testing.T) {
-	m := &fanout.Message{Subject: "status.c1.engine", Header: map[string][]string{"Nats-Sequence": {"7"}}, Data: bytes.Repeat([]byte("step "), 400)}
+	m := &fanout.Message{Subject: "status.c1.engine", Header: []byte("Nats-Sequence: 7\r\n"), Data: bytes.Repeat([]byte("step "), 400)}
 	const sids = 40 // more than a message keeps forms for
 	var want [sids][]byte
 	for i := range sids {

@@ -59,7 +59,7 @@ func encodeMessage(dst []byte, m *fanout.Message, sid string, variant uint8) []b
 	out := natsproto.Msg{Subject: m.Subject, SID: sid, Payload: m.Data}
 	var block [512]byte // most headers fit, and need no allocation
 	if variant&variantHeaders != 0 {
-		out.Header = appendHeaderBlock(block[:0], m.Header, known)
+		out.Header = appendDeliveredHeader(block[:0], m.Header)
 	}
 	return appendSharedFrame(dst, m, out, variant)
 }

@@ -40,7 +40,7 @@ func appendSharedFrame(dst []byte, m *fanout.Message, out natsproto.Msg, variant
 func encodeBody(dst []byte, m *fanout.Message, _ string, variant uint8) []byte {
 	var header []byte
 	if variant&variantHeaders != 0 {
-		header = appendHeaderBlock(nil, m.Header, known)
+		header = appendDeliveredHeader(nil, m.Header)
 	}
 	return websocket.AppendDeflated(dst, header, m.Data, []byte("\r\n"))
 }

@@ -1,26 +1,42 @@
 package natsws
 
 import (
+	"bytes"
 	"slices"
 
 	"github.com/nats-io/nats.go"
+
+	"github.com/statuswire/statuswire/internal/protocol/natsproto"
 )
 
-// known is left out of a status that a subscription gets: the browser knows the
-// stream and the subject, and the status has its own timestamp. That is 90 of 155
-// bytes of a status's headers.
-func known(name string) bool {
-	switch name {
-	case "Nats-Stream", "Nats-Subject", "Nats-Time-Stamp":
-		return true
+// appendDeliveredHeader appends the header block of a message from the fan-out, sorted by name,
+// or nothing if no header is left. It leaves out what the client already knows: the stream,
+// the subject and the time, which the status has itself. That is 90 of 155 bytes.
+func appendDeliveredHeader(dst []byte, h natsproto.Header) []byte {
+	type field struct{ name, value []byte }
+	var few [12]field
+	fields := few[:0]
+	for name, value := range h.All() {
+		switch string(name) {
+		case "Nats-Stream", "Nats-Subject", "Nats-Time-Stamp":
+		default:
+			fields = append(fields, field{name, value})
+		}
 	}
-	return false
+	if len(fields) == 0 {
+		return dst
+	}
+	slices.SortStableFunc(fields, func(a, b field) int { return bytes.Compare(a.name, b.name) })
+	dst = append(dst, natsproto.HeaderVersion...)
+	for _, f := range fields {
+		dst = natsproto.AppendField(dst, f.name, f.value)
+	}
+	return append(dst, "\r\n"...)
 }
 
 // appendHeaderBlock appends the header block of a message (ADR-4), or nothing
-// when no header is left. A status line, as of "no responders", is kept. What
-// leaveOut names is left out, unless that is nil.
-func appendHeaderBlock(dst []byte, h nats.Header, leaveOut func(name string) bool) []byte {
+// when it has no headers. A status line, as of "no responders", is kept.
+func appendHeaderBlock(dst []byte, h nats.Header) []byte {
 	start := len(dst)
 	dst = append(dst, "NATS/1.0"...)
 	status, description := h.Get(headerStatus), h.Get(headerDescription)
@@ -41,7 +57,7 @@ func appendHeaderBlock(dst []byte, h nats.Header, leaveOut func(name string) boo
 	}
 	slices.Sort(names)
 	for _, name := range names {
-		if inStatusLine := status != "" && (name == headerStatus || name == headerDescription); inStatusLine || leaveOut != nil && leaveOut(name) {
+		if status != "" && (name == headerStatus || name == headerDescription) {
 			continue
 		}
 		for _, value := range h[name] {

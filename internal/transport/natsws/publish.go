@@ -106,7 +106,7 @@ const mostCopies = 4
 func (s *Socket) inbox(subject string, header nats.Header, body []byte) (bytes int) {
 	var block []byte
 	if s.variant&variantHeaders != 0 && len(header) > 0 {
-		block = appendHeaderBlock(nil, header, nil)
+		block = appendHeaderBlock(nil, header)
 	}
 	subs := s.Inboxes(subject)
 	for _, sub := range subs[:min(len(subs), mostCopies)] {

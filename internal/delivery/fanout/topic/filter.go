@@ -84,8 +84,7 @@ type filteredCopy struct {
 func (m *Message) filteredCopy() *filteredCopy {
 	if m.filtered == nil {
 		c := m.withPlace(m.Place())
-		c.Header = maps.Clone(m.Header)
-		delete(c.Header, headerLastSequence)
+		c.Header = m.Header.Without(headerLastSequence)
 		m.filtered = &filteredCopy{m: c}
 	}
 	return m.filtered
@@ -127,7 +126,7 @@ func (f *filterStage) takeLocked(m *Message) {
 	m.Decline() // sendLocked counts it, if it is ever sent
 	priority := status.Priority(m.Header.Get(status.HeaderPriority))
 	switch {
-	case !f.filter.Passes(priority) && !status.MustDeliver(m.Header):
+	case !f.filter.Passes(priority) && !mustDeliver(m.Header):
 		f.to.Skip(m)
 	case f.filter.Conflate == 0:
 		f.sendLocked(m.filteredCopy())
@@ -138,7 +137,7 @@ func (f *filterStage) takeLocked(m *Message) {
 
 func (f *filterStage) conflateLocked(c *filteredCopy, priority status.Priority) {
 	m := c.m // only its immutable fields are read here
-	ofRun := status.MustDeliver(m.Header)
+	ofRun := mustDeliver(m.Header)
 	if ofRun && m.Header.Get(status.HeaderRun) == status.RunHeaderEvent {
 		f.flushLocked() // a run's last progress must not arrive after its end
 	}
@@ -156,7 +155,7 @@ func (f *filterStage) conflateLocked(c *filteredCopy, priority status.Priority) 
 	}
 	f.newest, f.arrived[m.Subject] = *m.place, m.Sequence
 
-	if ofRun || priority == status.PriorityUrgent || strings.HasSuffix(m.Subject, ".error") || m.Header[status.HeaderTruncated] != nil {
+	if ofRun || priority == status.PriorityUrgent || strings.HasSuffix(m.Subject, ".error") || m.Header.Value(status.HeaderTruncated) != nil {
 		f.overtaken = f.overtaken || len(f.held) > 0
 		f.sendLocked(c)
 		if len(f.held) == 0 {

@@ -50,7 +50,7 @@ func (r *filtered) Deliver(m *topic.Message, _ *topic.Subscription) {
 // publish takes the value of status.HeaderRun as an optional last argument.
 func (r *filtered) publish(category, priority string, run ...string) {
 	r.seq++
-	r.topic.Take(topic.NewMessage(&nats.Msg{Subject: "status.c1." + category, Header: nats.Header{
+	r.topic.Take(newMessage(&nats.Msg{Subject: "status.c1." + category, Header: nats.Header{
 		"Nats-Sequence": {fmt.Sprint(r.seq)}, status.HeaderPriority: {priority}, status.HeaderRun: run,
 	}}))
 }
@@ -107,7 +107,7 @@ func TestFiltersKeepTheDeltasAndEventsOfRuns(t *testing.T) {
 		r.expect(t, 1, 4, 5, 6, 3, 8, 9)
 	})
 	header := nats.Header{status.HeaderPriority: {"low"}, status.HeaderRun: {status.RunHeaderDelta}}
-	if topic.NewMessage(&nats.Msg{Header: header}).Low {
+	if newMessage(&nats.Msg{Header: header}).Low {
 		t.Error("a delta may be shed")
 	}
 }

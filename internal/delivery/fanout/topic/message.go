@@ -1,13 +1,13 @@
 package topic
 
 import (
+	"cmp"
 	"maps"
 	"strconv"
 	"time"
 
-	"github.com/nats-io/nats.go"
-
 	"github.com/statuswire/statuswire/internal/delivery/recovery"
+	"github.com/statuswire/statuswire/internal/protocol/natsproto"
 	"github.com/statuswire/statuswire/internal/protocol/streampos"
 	"github.com/statuswire/statuswire/status"
 )
@@ -25,7 +25,7 @@ const (
 // change once it is handed out.
 type Message struct {
 	Subject  string
-	Header   nats.Header
+	Header   natsproto.Header
 	Data     []byte
 	Epoch    string // of the sequence; "" when it is not known
 	Sequence uint64 // 0 for what is not from the stream, such as presence
@@ -34,12 +34,14 @@ type Message struct {
 	// SubscribeAfter. What mends a hole for all is not.
 	Replayed bool
 
+	packed   bool   // Header and Data are one allocation that holds nothing else
 	prev     uint64 // Nats-Last-Sequence
 	position *recovery.Position
 	at       *recovery.Positions // of the topic, while all its receivers are handed it
 	before   *streampos.Position // else: what its one receiver has beside
 	ahead    []*Message          // in the same run, while that is handed over
 	encoded  []encoded
+	first    [1]encoded          // backs encoded, which seldom has more
 	filtered *filteredCopy       // made for the first receiver with a filter
 	place    *streampos.Position // if set, the result of Place
 	declined int                 // receivers that did not want it, of those who are to be counted
@@ -64,6 +66,9 @@ type Encoder func(dst []byte, m *Message, sid string, variant uint8) []byte
 // for all receivers that ask alike. The bytes may be kept but not changed. Only for use
 // within Receiver.Deliver.
 func (m *Message) Encoded(sid string, variant uint8, encode Encoder) []byte {
+	if m.encoded == nil {
+		m.encoded = m.first[:0]
+	}
 	return encodeOnce(&m.encoded, sid, variant, func() []byte { return encode(nil, m, sid, variant) })
 }
 
@@ -85,42 +90,86 @@ func encodeOnce(known *[]encoded, sid string, variant uint8, encode func() []byt
 	return frame
 }
 
-// NewMessage is one that came from upstream.
-func NewMessage(m *nats.Msg) *Message {
-	return &Message{
-		Subject:  m.Subject,
-		Header:   m.Header,
-		Data:     m.Data,
-		Sequence: headerNumber(m.Header, headerSequence),
-		Low:      isLow(m.Header),
-		prev:     headerNumber(m.Header, headerLastSequence),
+// Maker makes the messages that come from upstream. It allocates their structs several at a
+// time, so whoever keeps a message for long keeps a copy. The zero value is ready to use. It
+// is not safe for concurrent use.
+type Maker struct{ spare []Message }
+
+const messagesAtOnce = 16
+
+// New copies a message, without the headers that repeat the stream's name and the subject.
+func (k *Maker) New(subject string, header natsproto.Header, data []byte) *Message {
+	if len(k.spare) == 0 {
+		k.spare = make([]Message, messagesAtOnce)
 	}
+	m := &k.spare[0]
+	k.spare = k.spare[1:]
+	var few [384]byte
+	kept := natsproto.Header(few[:0])
+	prioritized := false
+	for name, value := range header.All() {
+		switch string(name) {
+		case headerStream, headerSubject:
+			continue
+		case headerSequence:
+			m.Sequence = cmp.Or(m.Sequence, parseNumber(value))
+		case headerLastSequence:
+			m.prev = cmp.Or(m.prev, parseNumber(value))
+		case status.HeaderPriority:
+			prioritized = true
+		}
+		kept = natsproto.AppendField(kept, name, value)
+	}
+	m.Subject, m.packed = subject, true
+	m.Header, m.Data = pack(kept, data)
+	m.Low = prioritized && isLow(m.Header)
+	return m
+}
+
+// pack copies a header and a payload into one allocation.
+func pack(header, data []byte) (packedHeader, packedData []byte) {
+	b := append(append(make([]byte, 0, len(header)+len(data)), header...), data...)
+	return b[:len(header):len(header)], b[len(header):]
 }
 
 // storedMessage gives a status that was fetched the headers that it would have
 // had live.
 func storedMessage(st recovery.Stored, prev uint64) *Message {
 	m := replayedMessage(st)
-	m.Header[headerLastSequence] = number(prev)
+	m.Header = m.Header.With(headerLastSequence, number(prev))
 	return m
 }
 
 // replayedMessage is storedMessage where it is not known what stood before.
 func replayedMessage(st recovery.Stored) *Message {
-	h := make(nats.Header, len(st.Header)+3)
-	maps.Copy(h, st.Header)
-	h[headerSequence] = number(st.Sequence)
-	if !st.Time.IsZero() {
-		h[headerTime] = []string{st.Time.UTC().Format(time.RFC3339Nano)}
+	var few [384]byte
+	h := natsproto.Header(few[:0])
+	for name, value := range natsproto.AppendFields(make([]byte, 0, len(few)), st.Header).All() {
+		switch string(name) {
+		case headerStream, headerSubject, headerSequence:
+		case headerTime:
+			if st.Time.IsZero() {
+				h = natsproto.AppendField(h, name, value)
+			}
+		default:
+			h = natsproto.AppendField(h, name, value)
+		}
 	}
-	return &Message{Subject: st.Subject, Header: h, Data: st.Data, Sequence: st.Sequence, Low: isLow(h)}
+	var text [len(time.RFC3339Nano)]byte
+	h = natsproto.AppendField(h, headerSequence, strconv.AppendUint(text[:0], st.Sequence, 10))
+	if !st.Time.IsZero() {
+		h = natsproto.AppendField(h, headerTime, st.Time.UTC().AppendFormat(text[:0], time.RFC3339Nano))
+	}
+	m := &Message{Subject: st.Subject, Header: append(natsproto.Header(nil), h...), Data: st.Data, Sequence: st.Sequence}
+	m.Low = isLow(m.Header)
+	return m
 }
 
 // own returns the message for one receiver alone: it shares header and data, and
 // none of the forms that others ask for meanwhile.
 func (m *Message) own() *Message {
 	c := *m
-	c.encoded, c.position, c.filtered, c.declined = nil, nil, nil, 0
+	c.encoded, c.first, c.position, c.filtered, c.declined = nil, [1]encoded{}, nil, nil, 0
 	if m.at != nil {
 		before := m.placeBefore()
 		c.at, c.ahead, c.before = nil, nil, &before
@@ -174,27 +223,25 @@ func (m *Message) placeBefore() streampos.Position {
 // tell adds to a message that nobody has yet that retention has taken something
 // before it: the first sequence that could be had.
 func (m *Message) tell(first uint64) {
-	m.Header = maps.Clone(m.Header)
-	if m.Header == nil {
-		m.Header = nats.Header{}
-	}
-	m.Header[status.HeaderTruncated] = number(first)
+	m.Header, m.packed = m.Header.With(status.HeaderTruncated, number(first)), false
 }
 
-func isLow(h nats.Header) bool {
-	v := h[status.HeaderPriority]
-	return len(v) > 0 && v[0] == string(status.PriorityLow) && !status.MustDeliver(h)
+func isLow(h natsproto.Header) bool {
+	return string(h.Value(status.HeaderPriority)) == string(status.PriorityLow) && !mustDeliver(h)
+}
+
+// mustDeliver is status.MustDeliver for header lines.
+func mustDeliver(h natsproto.Header) bool {
+	kind := h.Value(status.HeaderRun)
+	return kind != nil && string(kind) != status.RunHeaderStatus
 }
 
 // number is a header's value.
-func number(n uint64) []string { return []string{strconv.FormatUint(n, 10)} }
+func number(n uint64) string { return strconv.FormatUint(n, 10) }
 
-func headerNumber(h nats.Header, name string) uint64 {
-	v := h[name]
-	if len(v) == 0 {
-		return 0
-	}
-	n, err := strconv.ParseUint(v[0], 10, 64)
+// parseNumber returns 0 for a value that is not a number.
+func parseNumber(value []byte) uint64 {
+	n, err := strconv.ParseUint(string(value), 10, 64)
 	if err != nil {
 		return 0
 	}

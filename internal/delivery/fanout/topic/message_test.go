@@ -4,7 +4,10 @@ import (
 	"fmt"
 	"testing"
 
+	"github.com/nats-io/nats.go"
+
 	"github.com/statuswire/statuswire/internal/delivery/fanout/topic"
+	"github.com/statuswire/statuswire/internal/protocol/natsproto"
 )
 
 func TestAMessageIsEncodedOnceForAllWhoAskAlike(t *testing.T) {
@@ -45,5 +48,20 @@ func TestAMessageKeepsAFewFormsOnly(t *testing.T) {
 	}
 	if want := sids + sids - kept; made != want {
 		t.Errorf("encoded %d times, want %d", made, want)
+	}
+}
+
+func newMessage(m *nats.Msg) *topic.Message {
+	return new(topic.Maker).New(m.Subject, natsproto.AppendFields(nil, m.Header), m.Data)
+}
+
+func TestAMessageOwnsItsBytes(t *testing.T) {
+	header := natsproto.Header("Status-Priority: low\r\nNats-Stream: STATUS\r\nNats-Subject: status.c1.tool\r\nNats-Sequence: 7\r\n")
+	data := []byte("payload")
+	m := new(topic.Maker).New("status.c1.tool", header, data)
+	clear(header)
+	clear(data)
+	if m.Header.String() != "Status-Priority: low\r\nNats-Sequence: 7\r\n" || string(m.Data) != "payload" || m.Sequence != 7 || !m.Low {
+		t.Errorf("got %+v", m)
 	}
 }

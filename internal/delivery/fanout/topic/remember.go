@@ -3,8 +3,11 @@ package topic
 import (
 	"time"
 
+	"github.com/nats-io/nats.go"
+
 	"github.com/statuswire/statuswire/internal/delivery/recovery"
 	"github.com/statuswire/statuswire/internal/delivery/replaycache"
+	"github.com/statuswire/statuswire/internal/protocol/natsproto"
 	"github.com/statuswire/statuswire/internal/protocol/streampos"
 )
 
@@ -104,7 +107,7 @@ func (t *Topic) Recall(place streampos.Position, state recovery.StreamState, new
 	}
 	all := make([]recovery.Stored, len(missed))
 	for i, st := range missed {
-		h := headerOf(st)
+		h := nats.Header(natsproto.Header(st.Header).Map())
 		at, err := time.Parse(time.RFC3339Nano, h.Get(headerTime))
 		if err != nil {
 			return nil, false

@@ -79,7 +79,7 @@ func TestWhatChecksFindWhileATopicIsMendedIsFetchedTogetherBehindWhatCame(t *tes
 	for fetch.asked() == 0 {
 		time.Sleep(time.Millisecond)
 	}
-	c1.Take(topic.NewMessage(&nats.Msg{
+	c1.Take(newMessage(&nats.Msg{
 		Subject: "status.c1.engine", Header: nats.Header{"Nats-Sequence": {"3"}, "Nats-Last-Sequence": {"1"}},
 	}))
 	missing(map[string]uint64{"status.c1.tool": 2})

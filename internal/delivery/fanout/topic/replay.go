@@ -146,8 +146,8 @@ func (c *catchUp) handStored(statuses []recovery.Stored) {
 
 // numberLocked adds what stood before m, if that is not known otherwise.
 func (c *catchUp) numberLocked(m *Message) {
-	if prev := c.seen[m.Subject]; prev > 0 && m.Header[headerLastSequence] == nil {
-		m.Header[headerLastSequence] = number(prev)
+	if prev := c.seen[m.Subject]; prev > 0 && m.Header.Value(headerLastSequence) == nil {
+		m.Header, m.packed = m.Header.With(headerLastSequence, number(prev)), false
 	}
 }
 

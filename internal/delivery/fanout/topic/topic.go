@@ -67,11 +67,11 @@ func (t *Topic) IsWhole() bool { return t.at != nil && t.at.Whole() }
 // Remembers is true when the topic has a tail.
 func (t *Topic) Remembers() bool { return t.tail != nil }
 
-// Take lets messages that came from upstream pass.
+// Take lets messages that came from upstream pass. It overwrites the slice.
 func (t *Topic) Take(ms ...*Message) {
 	t.order.Lock()
 	defer t.order.Unlock()
-	var run []*Message // may be delivered, and is not yet
+	run := ms[:0] // may be delivered, and is not yet
 	for _, m := range ms {
 		switch {
 		case t.mending && len(t.waiting) < t.shared.MaxWaiting:
