@@ -345,7 +345,7 @@ func TestTheServiceIsFoundAsAMicroService(t *testing.T) {
 	for _, verb := range []string{"add", "create", "delete", "import", "list", "put", "remove", "show"} {
 		want = append(want, "admin.conversation."+verb+".*")
 	}
-	want = append(want, "admin.node.list.*", "admin.session.kick.*", "admin.session.list.*", "admin.why.*")
+	want = append(want, "admin.node.list.*", "admin.node.overview.*", "admin.session.kick.*", "admin.session.list.*", "admin.why.*")
 	if info.Version != "1.2.3" || !slices.Equal(subjects, want) {
 		t.Errorf("info is %+v", info)
 	}

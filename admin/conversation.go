@@ -51,7 +51,10 @@ func withMembers(members []status.UserID) string {
 }
 
 func (s *Service) show(ctx context.Context, data []byte) (any, error) {
-	var r ShowRequest
+	var r struct {
+		ShowRequest
+		Brief bool `json:"brief"` // without subscribers, so that no other node is asked
+	}
 	if err := parse(data, &r); err != nil {
 		return nil, err
 	}
@@ -63,7 +66,7 @@ func (s *Service) show(ctx context.Context, data []byte) (any, error) {
 		return nil, err
 	}
 	answer := ConversationResponse{Conversation: c}
-	if s.opts.Fleet != nil {
+	if s.opts.Fleet != nil && !r.Brief {
 		use, silent := s.opts.Fleet.ConversationUse(ctx, r.ID)
 		answer.Subscribers, answer.Silent = &use, silent
 	}
@@ -154,7 +157,7 @@ type rawPage struct {
 }
 
 func (s *Service) list(ctx context.Context, data []byte) (any, error) {
-	var r ListRequest
+	var r searchRequest
 	if err := parse(data, &r); err != nil {
 		return nil, err
 	}
@@ -162,7 +165,7 @@ func (s *Service) list(ctx context.Context, data []byte) (any, error) {
 	if err != nil {
 		return nil, err
 	}
-	list, err := s.dir.Page(ctx, r.Owner, r.After, limit+1)
+	list, err := s.search(ctx, r, limit+1)
 	if err != nil {
 		return nil, err
 	}

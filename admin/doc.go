@@ -21,9 +21,11 @@
 //	admin.conversation.show    {"id"} → {"conversation","subscribers":{"connections","users",
 //	                           "categories":{"engine":2,…}}}
 //	                           A wildcard subscription counts in every category.
+//	                           "brief":true omits the subscribers.
 //	admin.conversation.add     {"id","member"} or {"id","members"} → {"conversation"}
 //	admin.conversation.remove  {"id","member"} or {"id","members"} → {"conversation"}
-//	admin.conversation.list    {"owner","after","limit"} → {"conversations":[…],"more"}
+//	admin.conversation.list    {"owner","member","q","after","limit"} → {"conversations":[…],"more"}
+//	                           "q" is part of the id, owner or a member, in any letter case.
 //	                           Ordered by id. If "more" is true, send the last id as "after".
 //	admin.conversation.delete  {"id"} → {"id","purged"}
 //	admin.conversation.import  at most 10,000 JSON lines, one conversation each →
@@ -33,7 +35,8 @@
 //	admin.category.add         {"id","category"} or {"id","categories"} → {"conversation"}
 //	admin.category.retire      {"id","category"} or {"id","categories"} → {"conversation"}
 //	                           Default categories cannot be retired.
-//	admin.session.list         {"user","after":{"n1":5},"limit"} → {"sessions":[{"id","user",
+//	admin.session.list         {"user","q","conversation","after":{"n1":5},"limit"} →
+//	                           {"sessions":[{"id","user","transport",
 //	                           "address","connected_at","name","lang","version","expires",
 //	                           "conversations","subscriptions":[{"subject","queue","delivered"}],
 //	                           "delivered","queue_bytes","rtt_ms","subscription_changes"}],"more"}
@@ -43,6 +46,13 @@
 //	                           on a single node.
 //	admin.session.kick         {"user","reason"} → {"user","kicked"}
 //	                           Closes the user's connections. The user can log in again.
+//	admin.session.presence     {"id","after","limit"} → {"members":[{"user","connections",
+//	                           "since"}],"total","more"}; "after" is the last user.
+//	admin.run.list             {"id","state","limit","cursor"} → {"runs":[…],"next"}
+//	admin.run.show             {"id","run","parts","cursor"} → a status.Run
+//	                           Both are audited as reads of the conversation.
+//	admin.status.publish       {"id","status":{"category","text",…}} → {"seq","duplicate"}
+//	admin.node.overview        {} → a clusteradmin.Overview
 //	admin.node.list            {} → {"nodes":[{"node","version","address","since","role",
 //	                           "not_ready","browsers","silent_since"}]}; see clusteradmin.Member
 //	admin.node.remove          {"name"} → {"name"}
@@ -57,6 +67,7 @@
 //	                           Revokes the key and closes its connections on all nodes.
 //	admin.user.block           {"user","reason"} → {"revocation"}
 //	                           Closes the user's connections and rejects logins on all nodes.
+//	admin.user.show            {"user"} → {"user","block","tokens_revoked_before"}
 //	admin.user.unblock         {"user"} → {"was"}
 //	admin.token.revoke         {"user","before","until"} or {"jti","until"} → {"revocation"}
 //	admin.token.restore        {"user"} or {"jti"} → {"was"}

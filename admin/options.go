@@ -8,8 +8,10 @@ import (
 	"time"
 
 	"github.com/statuswire/statuswire/internal/auth/keyring"
+	"github.com/statuswire/statuswire/internal/delivery/presence"
 	"github.com/statuswire/statuswire/internal/observability/audit"
 	"github.com/statuswire/statuswire/internal/ops/clusteradmin"
+	"github.com/statuswire/statuswire/internal/protocol/ingest"
 	"github.com/statuswire/statuswire/status"
 )
 
@@ -48,6 +50,13 @@ type Options struct {
 	KeyAvailable func(keyring.Key) error
 	// Members are the nodes of the cluster. Default: there is no such endpoint.
 	Members Members
+	// Presence returns who is present in a conversation, on all nodes. It needs Fleet.
+	// Default: there is no such endpoint.
+	Presence func(status.ConversationID) []presence.Member
+	// ReadRuns executes a status.RunRequest that only reads. Default: there are no such endpoints.
+	ReadRuns func(ctx context.Context, id status.ConversationID, request []byte) ([]byte, error)
+	// Statuses validates and stores operators' statuses. Default: there is no such endpoint.
+	Statuses ingest.Sink
 	// Audit takes each change. Default: nobody hears.
 	Audit Recorder
 	// Logger takes each change, and the causes that callers are not told.

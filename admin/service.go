@@ -43,9 +43,10 @@ type Recorder interface{ Record(audit.Event) }
 
 // Service answers admin.>.
 type Service struct {
-	nc   *nats.Conn
-	dir  Directory
-	opts Options
+	nc    *nats.Conn
+	dir   Directory
+	opts  Options
+	reads *audit.Reads
 
 	mu      sync.Mutex // guards the fields below
 	micro   micro.Service
@@ -62,7 +63,8 @@ func New(nc *nats.Conn, dir Directory, opts Options) (*Service, error) {
 	if err := opts.Validate(); err != nil {
 		return nil, fmt.Errorf("admin options: %w", err)
 	}
-	return &Service{nc: nc, dir: dir, opts: opts.withDefaults()}, nil
+	opts = opts.withDefaults()
+	return &Service{nc: nc, dir: dir, opts: opts, reads: audit.NewReads(opts.Audit.Record)}, nil
 }
 
 // endpoint is admin.<noun>.<verb>.
@@ -93,10 +95,10 @@ func (s *Service) endpoints() []endpoint {
 	list := []endpoint{
 		{"conversation", "create", s.create, `{"id","owner","members","categories"}`, one},
 		{"conversation", "put", s.put, `{"id","owner","members","categories"}`, `{"conversation":{…},"result"}`},
-		{"conversation", "show", s.show, `{"id"}`, `{"conversation":{…},"subscribers":{"connections","users","categories"},"silent"}`},
+		{"conversation", "show", s.show, `{"id","brief"}`, `{"conversation":{…},"subscribers":{"connections","users","categories"},"silent"}`},
 		{"conversation", "add", s.add, `{"id","member","members"}`, one},
 		{"conversation", "remove", s.remove, `{"id","member","members"}`, one},
-		{"conversation", "list", s.list, `{"owner","after","limit"}`, `{"conversations":[],"more"}`},
+		{"conversation", "list", s.list, `{"owner","member","q","after","limit"}`, `{"conversations":[],"more"}`},
 		{"conversation", "delete", s.delete, `{"id"}`, `{"id","purged"}`},
 		{"conversation", "import", s.importLines, `JSON lines of {"id","owner","members","categories","created"}`, `{"lines","created","updated","unchanged","failed","errors":[{"line","error"}]}`},
 		{"category", "add", s.addCategory, `{"id","category","categories"}`, one},
@@ -104,9 +106,10 @@ func (s *Service) endpoints() []endpoint {
 	}
 	if s.opts.Fleet != nil {
 		list = append(list,
-			endpoint{"session", "list", s.listSessions, `{"user","after","limit"}`, `{"sessions":[],"more","silent"}`},
+			endpoint{"session", "list", s.listSessions, `{"user","q","conversation","after","limit"}`, `{"sessions":[],"more","silent"}`},
 			endpoint{"session", "kick", s.kick, `{"user","reason"}`, `{"user","kicked","silent"}`},
 			endpoint{"node", "list", s.listNodes, `{}`, `{"nodes":[{"node","version","address","since","role","not_ready","browsers","silent_since"}]}`},
+			endpoint{"node", "overview", s.overview, `{}`, `{"time","node","ready","latency_bounds","nodes":[],"meta_leader","streams":[],"silent"}`},
 			endpoint{"why", "", s.why, `{"user","subject","queue","action","token"}`, `{"user","subject","action","steps":[{"step","found","from","node"}],"allowed","answer","sessions":[{"id","allowed","answer"}],"silent"}`})
 	}
 	if s.opts.Keyring != nil {
@@ -129,6 +132,20 @@ func (s *Service) endpoints() []endpoint {
 			endpoint{"token", "revoke", s.revokeToken, `{"user","jti","before","until"}`, one},
 			endpoint{"token", "restore", s.restoreToken, `{"user","jti"}`, `{"was"}`},
 			endpoint{"token", "list", s.listRevoked, `{"after","limit"}`, some})
+	}
+	if users, ok := s.opts.Revocations.(userLookup); ok {
+		list = append(list, endpoint{"user", "show", showUser(users), `{"user"}`, `{"user","block","tokens_revoked_before"}`})
+	}
+	if s.opts.Presence != nil && s.opts.Fleet != nil {
+		list = append(list, endpoint{"session", "presence", s.listPresence, `{"id","after","limit"}`, `{"members":[{"user","connections","since"}],"total","more","silent"}`})
+	}
+	if s.opts.ReadRuns != nil {
+		list = append(list,
+			endpoint{"run", "list", s.listRuns, `{"id","state","limit","cursor"}`, `{"runs":[],"next"}`},
+			endpoint{"run", "show", s.showRun, `{"id","run","parts","cursor"}`, `{"id","state","title","questions","parts","more",…}`})
+	}
+	if s.opts.Statuses != nil {
+		list = append(list, endpoint{"status", "publish", s.publish, `{"id","status"}`, `{"seq","duplicate"}`})
 	}
 	if s.opts.Members != nil {
 		list = append(list, endpoint{"node", "remove", s.removeNode, `{"name"}`, `{"name"}`})
@@ -241,7 +258,7 @@ func (s *Service) handler(e endpoint) micro.Handler {
 			s.refuse(r, e, err)
 			return
 		}
-		body, err := json.Marshal(answer)
+		body, err := encode(answer)
 		if err == nil && int64(len(body)) > s.nc.MaxPayload() {
 			err = fmt.Errorf("the reply has %d bytes, the server's max_payload is %d", len(body), s.nc.MaxPayload())
 		}
@@ -253,6 +270,16 @@ func (s *Service) handler(e endpoint) micro.Handler {
 			s.opts.Logger.Warn("admin: failed to send reply", "request", e.subject(), "error", err)
 		}
 	})
+}
+
+// encoded is a reply that is JSON already. Unlike a json.RawMessage, it does not grow by escaping.
+type encoded []byte
+
+func encode(reply any) ([]byte, error) {
+	if body, ok := reply.(encoded); ok {
+		return body, nil
+	}
+	return json.Marshal(reply)
 }
 
 // isAsked is true on the node that the operator is connected to. Each node hears every

@@ -43,10 +43,13 @@ type rawSessions struct {
 }
 
 func (s *Service) listSessions(ctx context.Context, data []byte) (any, error) {
-	var r struct { // a SessionsRequest with more forms of After
+	var r struct { // a SessionsRequest with filters and more forms of After
 		User  status.UserID `json:"user"`
 		After sessionCursor `json:"after"`
 		Limit int           `json:"limit"`
+
+		Query        string                `json:"q"`
+		Conversation status.ConversationID `json:"conversation"`
 	}
 	if err := parse(data, &r); err != nil {
 		return nil, err
@@ -55,7 +58,13 @@ func (s *Service) listSessions(ctx context.Context, data []byte) (any, error) {
 	if err != nil {
 		return nil, err
 	}
-	page, silent, err := s.opts.Fleet.Sessions(ctx, clusteradmin.Page{User: r.User, After: r.After.perNode(s.opts.Fleet), Limit: limit, Bytes: s.room()})
+	text, err := searchText(r.Query)
+	if err != nil {
+		return nil, err
+	}
+	page, silent, err := s.opts.Fleet.Sessions(ctx, clusteradmin.Page{
+		User: r.User, Text: text, Conversation: r.Conversation, After: r.After.perNode(s.opts.Fleet), Limit: limit, Bytes: s.room(),
+	})
 	return rawSessions{page, silent}, err
 }
 
@@ -64,6 +73,13 @@ func (s *Service) listNodes(ctx context.Context, data []byte) (any, error) {
 		return nil, err
 	}
 	return NodesResponse{s.opts.Fleet.Nodes(ctx)}, nil
+}
+
+func (s *Service) overview(ctx context.Context, data []byte) (any, error) {
+	if err := parse(data, &struct{}{}); err != nil {
+		return nil, err
+	}
+	return s.opts.Fleet.Overview(ctx), nil
 }
 
 func (s *Service) kick(ctx context.Context, data []byte) (any, error) {

@@ -46,7 +46,7 @@ func (a *App) startAdminHTTP(ctx context.Context) error {
 			summary.Errors = summary.Errors[:min(len(summary.Errors), maxImportErrors)]
 			return summary, err
 		},
-	}, adminhttp.Options{Logger: a.log})
+	}, adminhttp.Options{Audit: a.audit.Record, Logger: a.log})
 	if a.opts.AdminHTTP == AdminOnHTTP {
 		return nil
 	}

@@ -119,5 +119,6 @@ func (a *App) onDelivered(m *fanout.Message, receivers int) {
 	if m.Sequence == 0 {
 		return
 	}
+	a.observeLatency(m, receivers)
 	a.metrics.Delivered(m.Subject[strings.LastIndexByte(m.Subject, '.')+1:], receivers)
 }

@@ -13,6 +13,10 @@ import (
 type Filter struct {
 	// User is whose; "" for everybody's.
 	User status.UserID
+	// Text is part of the user id, in any letter case; "" for any.
+	Text string
+	// Conversation is one in which they have a subscription; "" for any.
+	Conversation status.ConversationID
 	// After leaves out those whose number is not greater.
 	After uint64
 	// Limit is how many at most, by number; 0 for all.
@@ -53,6 +57,8 @@ type Info struct {
 	ID      ID            `json:"id"`
 	User    status.UserID `json:"user"`
 	Address string        `json:"address"` // the browser's, without the port
+	// Transport is websocket, sse or phoenix. Older nodes leave it out.
+	Transport string `json:"transport,omitempty"`
 	// ConnectedAt is when the WebSocket was opened, UTC.
 	ConnectedAt time.Time `json:"connected_at,omitzero"`
 	// Name, Lang and Version are what CONNECT said.

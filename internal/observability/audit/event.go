@@ -48,7 +48,9 @@ const (
 	KindRestored            Kind = "restored" // a backup
 	KindRunCancelled        Kind = "run_cancel_requested"
 	KindRunAnswered         Kind = "run_answered"
-	KindStorage             Kind = "storage" // a stream failed, or is well again
+	KindConversationRead    Kind = "conversation_read" // its history or runs
+	KindStatusPublished     Kind = "status_published"  // by an operator
+	KindStorage             Kind = "storage"           // a stream failed, or is well again
 )
 
 // Kinds lists those of the stream AUDIT.
@@ -62,7 +64,8 @@ func AdminKinds() []Kind {
 		KindConversationCreated, KindConversationChanged, KindConversationDeleted,
 		KindMemberAdded, KindMemberRemoved, KindCategoryAdded, KindCategoryRetired,
 		KindSessionsEnded, KindKeyCreated, KindKeyRotated, KindKeyEnded,
-		KindUserBlocked, KindUserUnblocked, KindTokenRevoked, KindTokenRestored, KindBackupTaken, KindRestored, KindNodeRemoved, KindKicked, KindRevoked, KindRunCancelled, KindRunAnswered, KindStorage,
+		KindUserBlocked, KindUserUnblocked, KindTokenRevoked, KindTokenRestored, KindBackupTaken, KindRestored, KindNodeRemoved, KindKicked, KindRevoked, KindRunCancelled, KindRunAnswered,
+		KindConversationRead, KindStatusPublished, KindStorage,
 	}
 }
 
@@ -74,7 +77,8 @@ func (k Kind) known() (is, act bool) {
 	case KindConversationCreated, KindConversationChanged, KindConversationDeleted,
 		KindMemberAdded, KindMemberRemoved, KindCategoryAdded, KindCategoryRetired,
 		KindSessionsEnded, KindKeyCreated, KindKeyRotated, KindKeyEnded,
-		KindUserBlocked, KindUserUnblocked, KindTokenRevoked, KindTokenRestored, KindBackupTaken, KindRestored, KindNodeRemoved, KindKicked, KindRevoked, KindRunCancelled, KindRunAnswered, KindStorage:
+		KindUserBlocked, KindUserUnblocked, KindTokenRevoked, KindTokenRestored, KindBackupTaken, KindRestored, KindNodeRemoved, KindKicked, KindRevoked, KindRunCancelled, KindRunAnswered,
+		KindConversationRead, KindStatusPublished, KindStorage:
 		return true, true
 	}
 	return false, false

@@ -45,6 +45,7 @@ type Metrics struct {
 	changes          prometheus.Histogram
 	changesPerMinute prometheus.Histogram
 	callout          prometheus.Histogram
+	latency          prometheus.Histogram
 }
 
 // New makes the figures, all at zero.

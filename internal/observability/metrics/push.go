@@ -101,5 +101,10 @@ func (m *Metrics) makePushed() {
 		Help:    "Duration of login decisions, including queue time.",
 		Buckets: []float64{.0005, .001, .0025, .005, .01, .025, .05, .1, .25, .5, 1, 1.5, 2},
 	})
-	m.registry.MustRegister(deliveries, refusals, m.connections, m.duration, m.changes, m.changesPerMinute, m.callout)
+	m.latency = prometheus.NewHistogram(prometheus.HistogramOpts{
+		Name:    "statuswire_delivery_latency_seconds",
+		Help:    "Time from storing a status to handing it to this node's connections, without replays and filtered subscriptions.",
+		Buckets: LatencyBounds(),
+	})
+	m.registry.MustRegister(deliveries, refusals, m.connections, m.duration, m.changes, m.changesPerMinute, m.callout, m.latency)
 }

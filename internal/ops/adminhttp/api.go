@@ -21,6 +21,7 @@ import (
 
 	"github.com/statuswire/statuswire/internal/auth/bearer"
 	"github.com/statuswire/statuswire/internal/auth/keyring"
+	"github.com/statuswire/statuswire/internal/observability/audit"
 	"github.com/statuswire/statuswire/internal/protocol/natsproto"
 	"github.com/statuswire/statuswire/internal/store/history"
 	"github.com/statuswire/statuswire/status"
@@ -49,6 +50,8 @@ type Options struct {
 	// ClientTimeout is how long a client may take to send a body, or to send or read one
 	// piece of a backup. Default 20s.
 	ClientTimeout time.Duration
+	// Audit takes the events of reading history. Default: discard.
+	Audit func(audit.Event)
 	// Logger takes the causes that clients are not told. Default: discard.
 	Logger *slog.Logger
 }
@@ -59,6 +62,7 @@ type API struct {
 	opts    Options
 	routes  []route
 	history *history.Reader
+	reads   *audit.Reads
 	pending chan struct{} // holds a value for each request to the admin service
 }
 
@@ -66,7 +70,13 @@ type API struct {
 func New(deps Deps, opts Options) *API {
 	opts.ClientTimeout = cmp.Or(opts.ClientTimeout, 20*time.Second)
 	opts.Logger = cmp.Or(opts.Logger, slog.New(slog.DiscardHandler))
-	return &API{deps: deps, opts: opts, routes: routes(), history: history.NewReader(deps.Conn), pending: make(chan struct{}, maxPending)}
+	if opts.Audit == nil {
+		opts.Audit = func(audit.Event) {}
+	}
+	return &API{
+		deps: deps, opts: opts, routes: routes(), history: history.NewReader(deps.Conn),
+		reads: audit.NewReads(opts.Audit), pending: make(chan struct{}, maxPending),
+	}
 }
 
 // ServeHTTP implements http.Handler.

@@ -3,23 +3,23 @@ package adminhttp
 import (
 	"context"
 	"encoding/json"
-	"fmt"
 	"net/http"
 	"slices"
-	"strconv"
-	"time"
-
-	"github.com/nats-io/nats.go"
 
 	"github.com/statuswire/statuswire/internal/observability/audit"
 	"github.com/statuswire/statuswire/status"
 )
 
-// auditQuery is a direct get for the next record of a stream.
-type auditQuery struct {
-	Seq     uint64    `json:"seq,omitempty"`
-	Since   time.Time `json:"start_time,omitzero"` // excludes Seq
-	Subject string    `json:"next_by_subj"`
+// storedRecord is an audit record with its sequence.
+type storedRecord struct {
+	Seq uint64 `json:"seq"`
+	audit.Record
+}
+
+func recordOf(m message) (storedRecord, bool) {
+	r := storedRecord{Seq: m.seq}
+	err := json.Unmarshal(m.data, &r.Record)
+	return r, err == nil
 }
 
 func readAudit(c *call) error {
@@ -30,43 +30,54 @@ func readAudit(c *call) error {
 	if invalid != nil {
 		return invalid
 	}
-	limit, err := c.number("limit", maxPage, maxPage)
+	w, err := c.window()
 	if err != nil {
 		return err
 	}
-	since, err := c.since()
+	position, err := decodeCursor[uint64](w.list(stream), c.query["cursor"])
 	if err != nil {
 		return err
 	}
-	after, err := decodeCursor[uint64](stream, c.query["cursor"])
-	if err != nil {
-		return err
+	is := func(parameter, value string) bool { return c.query[parameter] == "" || c.query[parameter] == value }
+	records, highest := []storedRecord{}, uint64(0)
+	visit := func(m message) bool {
+		highest = max(highest, m.seq)
+		r, ok := recordOf(m)
+		if !ok || !is("user", string(r.User)) || !is("conversation", string(r.Conversation)) || !is("actor", r.Actor) {
+			return true
+		}
+		if len(records) == w.limit {
+			return false
+		}
+		records = append(records, r)
+		return true
 	}
 	ctx, cancel := context.WithTimeout(c.r.Context(), serviceTimeout)
 	defer cancel()
-	records, reply := []map[string]json.RawMessage{}, fields{}
-	for {
-		query := auditQuery{Seq: after + 1, Subject: subject}
-		if after == 0 && !since.IsZero() {
-			query.Seq, query.Since = 0, since
+	source, reply := scan{c.api.deps.Conn, stream, subject, w.period}, fields{}
+	var next uint64
+	var more bool
+	if w.newest {
+		next, err = source.backward(ctx, position, visit)
+		if more = next > 0; position == 0 {
+			reply["up_to_seq"] = highest
 		}
-		record, seq, err := c.api.nextRecord(ctx, stream, query)
-		if err != nil {
-			return err
-		}
-		if record == nil {
-			break
-		}
-		if len(records) == limit {
-			if reply["next_cursor"], err = encodeCursor(stream, after); err != nil {
-				return err
-			}
-			break
-		}
-		records, after = append(records, record), seq
+	} else {
+		next, more, err = source.forward(ctx, max(position, w.after), visit)
+		reply["up_to_seq"] = next
+	}
+	if err == nil && more {
+		reply["next_cursor"], err = encodeCursor(w.list(stream), next)
+	}
+	if err != nil {
+		return err
 	}
 	reply["records"] = records
 	return c.reply(http.StatusOK, reply)
+}
+
+func listAuditKinds(c *call) error {
+	return c.reply(http.StatusOK, fields{"admin": audit.AdminKinds(), "security": audit.Kinds()})
 }
 
 // auditSource returns the stream and the subjects to read. A kind implies its stream. The
@@ -86,25 +97,4 @@ func auditSource(name string, kind audit.Kind) (stream, subject string, err erro
 		return stream, "", status.ErrBadRequest.Withf("parameter kind is %s: use one of %v", status.Quote(string(kind)), kinds)
 	}
 	return stream, prefix + string(kind), nil
-}
-
-// nextRecord returns the first matching record with its sequence as the field "seq", or nil.
-func (a *API) nextRecord(ctx context.Context, stream string, query auditQuery) (record map[string]json.RawMessage, seq uint64, err error) {
-	request, err := json.Marshal(query)
-	if err != nil {
-		return nil, 0, err
-	}
-	m, err := a.deps.Conn.RequestWithContext(ctx, directGet+stream, request)
-	if err != nil {
-		return nil, 0, fmt.Errorf("read %s: %w", stream, err)
-	}
-	if m.Header.Get("Status") == "404" {
-		return nil, 0, nil
-	}
-	seq, err = strconv.ParseUint(m.Header.Get(nats.JSSequence), 10, 64)
-	if err != nil || json.Unmarshal(m.Data, &record) != nil || record == nil {
-		return nil, 0, fmt.Errorf("read %s: the reply is not a record (status %q)", stream, m.Header.Get("Status"))
-	}
-	record["seq"] = strconv.AppendUint(nil, seq, 10)
-	return record, seq, nil
 }

@@ -82,21 +82,21 @@ func (c *call) number(name string, fallback, most int) (int, error) {
 	return n, nil
 }
 
-// since returns the query parameter of that name, or the zero time.
-func (c *call) since() (time.Time, error) {
-	text, ok := c.query["since"]
+// timestamp returns a query parameter, or the zero time if it is absent.
+func (c *call) timestamp(name string) (time.Time, error) {
+	text, ok := c.query[name]
 	if !ok {
 		return time.Time{}, nil
 	}
 	t, err := status.ParseTime(strings.Replace(text, " ", "+", 1)) // an offset's + that was not escaped
 	if err != nil {
 		if t, err = status.ParseTime(text); err != nil {
-			return t, status.ErrBadRequest.Withf("parameter since: %v", err)
+			return t, status.ErrBadRequest.Withf("parameter %s: %v", name, err)
 		}
 	}
 	// nats-server converts it to nanoseconds, which overflow in 1678 and 2262.
-	if t.Year() < 1970 {
-		return time.Time{}, nil
+	if t.Unix() < 1 {
+		return time.Unix(1, 0).UTC(), nil
 	}
 	if t.Year() > 2200 {
 		return time.Date(2200, 1, 1, 0, 0, 0, 0, time.UTC), nil

@@ -155,7 +155,7 @@ func changeMember(c *call) error {
 // conversation returns the one that the path names.
 func (c *call) conversation() (directory.Conversation, error) {
 	var reply struct{ Conversation directory.Conversation }
-	err := c.ask("conversation.show", fields{"id": c.path["id"]}, &reply)
+	err := c.ask("conversation.show", fields{"id": c.path["id"], "brief": true}, &reply)
 	return reply.Conversation, err
 }
 
@@ -192,7 +192,7 @@ func createKey(c *call) error {
 
 // operationPattern matches the form of the admin service's operations. It excludes wildcards
 // and further tokens, and the backup service, whose requests need headers.
-var operationPattern = regexp.MustCompile(`^(why|(conversation|category|session|node|key|user|token)\.[a-z]{1,32})$`)
+var operationPattern = regexp.MustCompile(`^(why|(conversation|category|session|node|key|user|token|run|status)\.[a-z]{1,32})$`)
 
 // rpc passes a request and its reply on unchanged.
 func rpc(c *call) error {

@@ -17,6 +17,8 @@ import (
 const (
 	// maxPageBytes ends a page of history early.
 	maxPageBytes = 4 << 20
+	// maxScannedBytes is the counterpart of maxScanned for large statuses.
+	maxScannedBytes = 64 << 20
 	// maxLast limits the parameter last, as in the public history.
 	maxLast = 10_000
 )
@@ -29,10 +31,13 @@ type storedStatus struct {
 }
 
 type historyPage struct {
-	Statuses   []storedStatus `json:"statuses"`
-	Epoch      string         `json:"epoch"`
-	Truncated  uint64         `json:"truncated,omitempty"`
-	NextCursor string         `json:"next_cursor,omitempty"`
+	Statuses []storedStatus `json:"statuses"`
+	Epoch    string         `json:"epoch"`
+	// UpTo is the parameter after that continues with newer statuses. Later pages of a
+	// newest-first list have none.
+	UpTo       *uint64 `json:"up_to_seq,omitempty"`
+	Truncated  uint64  `json:"truncated,omitempty"`
+	NextCursor string  `json:"next_cursor,omitempty"`
 }
 
 type historyPosition struct {
@@ -40,13 +45,23 @@ type historyPosition struct {
 	Seq   uint64 `json:"seq"`
 }
 
+// historyRead is one request for history, and the page that it fills.
+type historyRead struct {
+	window
+	query     history.Query
+	run, text string // text is in lower case
+
+	page                    historyPage
+	pageBytes, scannedBytes int
+}
+
 func readHistory(c *call) error {
-	list := "history." + c.path["id"]
-	query, err := c.historyQuery(list)
+	h, err := c.historyRead()
 	if err != nil {
 		return err
 	}
-	limit, err := c.number("limit", maxPage, maxPage)
+	list := h.list("history." + c.path["id"])
+	position, err := decodeCursor[historyPosition](list, c.query["cursor"])
 	if err != nil {
 		return err
 	}
@@ -55,68 +70,137 @@ func readHistory(c *call) error {
 	}
 	ctx, cancel := context.WithTimeout(c.r.Context(), serviceTimeout)
 	defer cancel()
-	page, more, err := historyPageOf(ctx, c.api.history.Replay(query), limit)
+	read := h.oldestFirst
+	if h.newest {
+		read = h.newestFirst
+	}
+	next, err := read(ctx, c.api, position)
 	if errors.Is(err, history.ErrAheadOfStream) {
 		return status.ErrAheadOfStream
 	}
-	if err == nil && more {
-		page.NextCursor, err = encodeCursor(list, historyPosition{page.Epoch, page.Statuses[len(page.Statuses)-1].Seq})
+	if err == nil && next > 0 {
+		h.page.NextCursor, err = encodeCursor(list, historyPosition{h.page.Epoch, next})
 	}
 	if err != nil {
 		return err
 	}
-	return c.reply(http.StatusOK, page)
+	c.api.reads.Note(c.key(), h.query.Conversation, "history")
+	return c.reply(http.StatusOK, h.page)
 }
 
-func (c *call) historyQuery(list string) (q history.Query, err error) {
-	q.Conversation = status.ConversationID(c.path["id"])
+func (c *call) historyRead() (*historyRead, error) {
+	w, err := c.window()
+	if err != nil {
+		return nil, err
+	}
+	h := &historyRead{window: w, run: c.query["run"], text: strings.ToLower(c.query["q"]), page: historyPage{Statuses: []storedStatus{}}}
+	q := &h.query
+	q.Conversation, q.Since = status.ConversationID(c.path["id"]), w.since
+	q.Place.After, q.Place.Epoch = w.after, c.query["epoch"]
 	if names, ok := c.query["categories"]; ok {
 		for name := range strings.SplitSeq(names, ",") {
 			category, err := status.ParseCategory(name)
 			if err != nil {
-				return q, status.ErrBadRequest.Withf("parameter categories must be a list like engine,tool: %v", err)
+				return nil, status.ErrBadRequest.Withf("parameter categories must be a list like engine,tool: %v", err)
 			}
 			q.Categories = append(q.Categories, category)
 		}
 		slices.Sort(q.Categories)
 		q.Categories = slices.Compact(q.Categories)
 	}
-	if q.Since, err = c.since(); err != nil {
-		return q, err
+	if q.MinPriority = status.Priority(strings.ToLower(c.query["min_priority"])); q.MinPriority != "" && !q.MinPriority.Known() {
+		return nil, status.ErrBadRequest.Withf("parameter min_priority is %s: use low, normal, high or urgent", status.Quote(c.query["min_priority"]))
 	}
 	if q.Last, err = c.number("last", 0, maxLast); err != nil {
-		return q, err
+		return nil, err
 	}
-	after, err := decodeCursor[historyPosition](list, c.query["cursor"])
-	if after.Seq > 0 {
-		q.Place.Epoch, q.Place.After, q.Last = after.Epoch, after.Seq, 0 // last has chosen the first page
+	if q.Last > 0 && (w.newest || !w.until.IsZero() || h.run != "" || h.text != "") {
+		return nil, status.ErrBadRequest.Withf("parameter last cannot be combined with order=newest, until, run or q: use order=newest with limit")
 	}
-	return q, err
+	return h, nil
 }
 
-// historyPageOf reads one status beyond the page, to know whether there is more.
-func historyPageOf(ctx context.Context, replay *history.Replay, limit int) (page historyPage, more bool, err error) {
-	page.Statuses = []storedStatus{}
-	size := 0
-	for {
-		batch, err := replay.Next(ctx, limit+1-len(page.Statuses))
+// take adds a status to the page if the filters select it. It is false if the page is complete
+// without that status.
+func (h *historyRead) take(m message) bool {
+	if h.scannedBytes += len(m.data); h.scannedBytes > maxScannedBytes {
+		return false
+	}
+	_, category, err := status.ParseSubject(m.subject)
+	if err != nil || !h.selects(category, m) {
+		return true
+	}
+	if len(h.page.Statuses) == h.limit || h.pageBytes > maxPageBytes {
+		return false
+	}
+	h.page.Statuses = append(h.page.Statuses, storedStatus{m.seq, m.time.UTC(), category, slices.Clone(m.data)})
+	h.pageBytes += len(m.data)
+	return true
+}
+
+func (h *historyRead) selects(category status.Category, m message) bool {
+	switch q := h.query; {
+	case len(q.Categories) > 0 && !slices.Contains(q.Categories, category):
+		return false
+	case q.MinPriority != "" && !status.Priority(m.header.Get(status.HeaderPriority)).AtLeast(q.MinPriority):
+		return false
+	case h.run == "" && h.text == "":
+		return true
+	}
+	var object map[string]any           // not a struct, which would match field names in any letter case
+	_ = json.Unmarshal(m.data, &object) // a number that overflows leaves the other fields intact
+	text, _ := object["text"].(string)
+	return (h.run == "" || object["run"] == h.run) && strings.Contains(strings.ToLower(text), h.text)
+}
+
+// oldestFirst fills the page and returns the sequence after which the next begins, or 0.
+func (h *historyRead) oldestFirst(ctx context.Context, a *API, from historyPosition) (next uint64, err error) {
+	q := h.query
+	if from.Seq > 0 {
+		q.Place.Epoch, q.Place.After, q.Last = from.Epoch, from.Seq, 0 // last has chosen the first page
+	}
+	upTo, scanned := q.Place.After, 0
+	h.page.UpTo = &upTo
+	for replay := a.history.Replay(q); ; {
+		// One status beyond the page shows whether there is more.
+		batch, err := replay.Next(ctx, max(h.limit+1-len(h.page.Statuses), scanned/2))
 		if err != nil {
-			return page, false, err
+			return 0, err
 		}
-		page.Epoch, page.Truncated = batch.Epoch, cmp.Or(page.Truncated, batch.Truncated)
+		h.page.Epoch, h.page.Truncated = batch.Epoch, cmp.Or(h.page.Truncated, batch.Truncated)
 		for _, m := range batch.Messages {
-			if len(page.Statuses) == limit || size > maxPageBytes {
-				return page, true, nil
+			if h.endsBefore(m.Time) {
+				return 0, nil
 			}
-			_, category, err := status.ParseSubject(m.Subject)
-			if err != nil {
-				return page, false, err
+			if scanned++; scanned > maxScanned || !h.take(message{m.Sequence, m.Time, m.Subject, m.Header, m.Data}) {
+				return upTo, nil
 			}
-			page.Statuses = append(page.Statuses, storedStatus{m.Sequence, m.Time.UTC(), category, slices.Clone(m.Data)})
-			size += len(m.Data)
+			upTo = m.Sequence
 		}
-		if batch.Done {
-			return page, false, nil
+		if upTo = max(upTo, batch.UpTo); batch.Done {
+			return 0, nil
 		}
 	}
+}
+
+// newestFirst fills the page and returns the sequence below which the next begins, or 0.
+func (h *historyRead) newestFirst(ctx context.Context, a *API, from historyPosition) (next uint64, err error) {
+	if h.page.Epoch, err = a.history.Epoch(ctx); err != nil {
+		return 0, err
+	}
+	if known := cmp.Or(from.Epoch, h.query.Place.Epoch); known != "" && known != h.page.Epoch {
+		return 0, history.ErrAheadOfStream
+	}
+	subject := status.ConversationSubjects(h.query.Conversation)
+	if len(h.query.Categories) == 1 {
+		subject = status.Subject(h.query.Conversation, h.query.Categories[0])
+	}
+	var highest uint64
+	if from.Seq == 0 {
+		h.page.UpTo = &highest
+	}
+	return scan{a.deps.Conn, "STATUS", subject, h.period}.backward(ctx, from.Seq, func(m message) bool {
+		highest = max(highest, m.seq)
+		return h.take(m)
+	})
 }

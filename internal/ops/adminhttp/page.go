@@ -67,8 +67,10 @@ func paged(field string, next nextAfter) func(*call) error {
 			}
 		}
 		reply := fields{field: items}
-		if silent, ok := page["silent"]; ok {
-			reply["silent"] = silent
+		for _, name := range []string{"silent", "total"} {
+			if value, ok := page[name]; ok {
+				reply[name] = value
+			}
 		}
 		if string(page["more"]) == "true" && len(items) > 0 {
 			position, err := next(after, items)

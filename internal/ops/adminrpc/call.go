@@ -111,7 +111,7 @@ func (c Caller) request(ctx context.Context, subject string, body []byte) (*nats
 // to read only counts as a change.
 func unanswered(subject string, err error) error {
 	switch subject[strings.LastIndex(subject, ".")+1:] {
-	case "list", "show", "why":
+	case "list", "show", "why", "overview", "presence":
 		return fmt.Errorf("admin.%s: request timed out: try again (%w)", subject, err)
 	}
 	return fmt.Errorf("admin.%s: request timed out but may have been applied: check before you retry (%w)", subject, err)

@@ -50,6 +50,7 @@ func New(p *peers.Peers, here Node) *Fleet {
 	peers.Answer(p, kindUse, func(_ context.Context, id status.ConversationID) (use, error) {
 		return newUse(here.ConversationUse(id)), nil
 	})
+	peers.Answer(p, kindReport, func(context.Context, struct{}) (Report, error) { return f.report(), nil })
 	peers.Answer(p, kindWhy, f.whyIfConnected)
 	peers.Answer(p, kindState, func(context.Context, struct{}) (State, error) { return here.State(), nil })
 	return f
@@ -58,6 +59,9 @@ func New(p *peers.Peers, here Node) *Fleet {
 // Page says which sessions are asked for.
 type Page struct {
 	User status.UserID `json:"user,omitempty"` // "": everybody's
+	// Text and Conversation are those of session.Filter.
+	Text         string                `json:"text,omitempty"`
+	Conversation status.ConversationID `json:"conversation,omitempty"`
 	// After has for each node the number of the last session that was told.
 	After map[string]uint64 `json:"after,omitempty"`
 	Limit int               `json:"limit"` // at least 1
@@ -70,11 +74,10 @@ type Sessions struct {
 	More     bool              `json:"more,omitempty"`
 }
 
-// Sessions returns one page, to which each node contributes its share.
+// Sessions returns one page. Each node offers a whole one, within its share of the bytes.
 func (f *Fleet) Sessions(ctx context.Context, q Page) (page Sessions, silent []string, err error) {
-	nodes := len(f.peers.Others()) + 1
 	share := q
-	share.Limit, share.Bytes = max(1, q.Limit/nodes), q.Bytes/nodes
+	share.Bytes /= len(f.peers.Others()) + 1
 	replies, silent := peers.Ask[Sessions](ctx, f.peers, kindSessions, share)
 	own, err := f.sessions(share)
 	if err != nil {
@@ -87,7 +90,7 @@ func (f *Fleet) Sessions(ctx context.Context, q Page) (page Sessions, silent []s
 		page.Sessions = append(page.Sessions, r.Says.Sessions...)
 		page.More = page.More || r.Says.More
 	}
-	if len(page.Sessions) > q.Limit { // fewer than there are nodes
+	if len(page.Sessions) > q.Limit {
 		page.Sessions, page.More = page.Sessions[:q.Limit], true
 	}
 	return page, silent, nil
@@ -96,7 +99,7 @@ func (f *Fleet) Sessions(ctx context.Context, q Page) (page Sessions, silent []s
 // sessions is this node's share.
 func (f *Fleet) sessions(q Page) (page Sessions, err error) {
 	page.Sessions = []json.RawMessage{}
-	for _, info := range f.here.Sessions(session.Filter{User: q.User, After: q.After[f.peers.Self().Name], Limit: q.Limit + 1}) {
+	for _, info := range f.here.Sessions(session.Filter{User: q.User, Text: q.Text, Conversation: q.Conversation, After: q.After[f.peers.Self().Name], Limit: q.Limit + 1}) {
 		data, err := json.Marshal(info)
 		if err != nil {
 			return page, err

@@ -8,3 +8,13 @@ func (f *Fleet) Names() []string {
 	}
 	return names
 }
+
+// Silent returns the names of the nodes that have not been heard lately.
+func (f *Fleet) Silent() (names []string) {
+	for _, other := range f.peers.Others() {
+		if other.Silent {
+			names = append(names, other.Name)
+		}
+	}
+	return names
+}

@@ -37,13 +37,22 @@ type Member struct {
 
 // Nodes returns this node and all that are known, by name: those that are silent too.
 func (f *Fleet) Nodes(ctx context.Context) []Member {
-	self := f.peers.Self()
-	list := []Member{{Name: self.Name, Version: self.Version, Address: self.Address, Since: self.Since.UTC(), State: f.here.State()}}
+	states := map[string]State{f.peers.Self().Name: f.here.State()}
 	replies, _ := peers.Ask[State](ctx, f.peers, kindState, struct{}{})
+	for _, r := range replies {
+		states[r.Node] = r.Says
+	}
+	return f.members(states)
+}
+
+// members lists all known nodes by name, given the states of those that answered.
+func (f *Fleet) members(states map[string]State) []Member {
+	self := f.peers.Self()
+	list := []Member{{Name: self.Name, Version: self.Version, Address: self.Address, Since: self.Since.UTC(), State: states[self.Name]}}
 	for _, k := range f.peers.Others() {
 		m := Member{Name: k.Name, Version: k.Version, Address: k.Address, Since: k.Since.UTC()}
-		if i := slices.IndexFunc(replies, func(r peers.Reply[State]) bool { return r.Node == k.Name }); i >= 0 {
-			m.State = replies[i].Says
+		if state, ok := states[k.Name]; ok {
+			m.State = state
 		} else {
 			m.Heard = k.Heard.UTC()
 		}

@@ -450,6 +450,16 @@ paths:
         <<: *errors
         "200": {description: Success., content: {application/json: {schema: {$ref: "#/components/schemas/Caller"}}}}
 
+  /v1/admin/overview:
+    get:
+      <<: *asAdmin
+      operationId: getOverview
+      summary: Get all nodes' readiness, counters and streams
+      x-roles: [operator, viewer]
+      responses:
+        <<: *errors
+        "200": {description: Success., content: {application/json: {schema: {$ref: "#/components/schemas/Overview"}}}}
+
   /v1/admin/conversations:
     get:
       <<: *asAdmin
@@ -458,6 +468,8 @@ paths:
       x-roles: [operator, viewer, manager]
       parameters:
         - {name: owner, in: query, description: "Only those of this owner.", schema: *userID}
+        - {name: member, in: query, description: "Only those that this user owns or is a member of.", schema: *userID}
+        - {name: q, in: query, description: "Part of the id, the owner or a member, in any letter case.", schema: *string}
         - *limit
         - *cursor
       responses:
@@ -519,6 +531,13 @@ paths:
         - *inID
         - *categoriesQuery
         - {name: since, in: query, description: "Only statuses stored from this time on.", schema: *time}
+        - &untilQuery {name: until, in: query, description: "Only what was stored up to this time.", schema: *time}
+        - &orderQuery {name: order, in: query, schema: {type: string, enum: [oldest, newest], default: oldest}}
+        - &afterSeqQuery {name: after, in: query, description: "Only what follows this sequence. To follow new entries, repeat the request with `up_to_seq` of the last reply.", schema: *count}
+        - {name: epoch, in: query, description: "The epoch of `after`.", schema: *epoch}
+        - {name: min_priority, in: query, description: "Only statuses of at least this priority.", schema: {$ref: "#/components/schemas/Priority"}}
+        - {name: run, in: query, description: "Only statuses of this run.", schema: *string}
+        - {name: q, in: query, description: "Part of the text, in any letter case.", schema: *string}
         - {name: last, in: query, description: "Only the newest of the selected statuses.", schema: {type: integer, minimum: 1, maximum: 10000}}
         - *limit
         - *cursor
@@ -527,6 +546,67 @@ paths:
         "200": {description: Success., content: {application/json: {schema: {$ref: "#/components/schemas/StatusPage"}}}}
         "404": *notFound
         "409": *conflict
+
+  /v1/admin/conversations/{id}/statuses:
+    post:
+      <<: *asAdmin
+      operationId: publishTestStatus
+      summary: Publish one status as an operator
+      x-roles: [operator]
+      parameters:
+        - *inID
+      requestBody: {required: true, content: {application/json: {schema: {$ref: "#/components/schemas/NewStatus"}}}}
+      responses:
+        <<: *errors
+        "200": {description: Success., content: {application/json: {schema: {$ref: "#/components/schemas/TestPublished"}}}}
+        "404": *notFound
+        "409": *conflict
+
+  /v1/admin/conversations/{id}/presence:
+    get:
+      <<: *asAdmin
+      operationId: listPresence
+      summary: List the users who are present
+      x-roles: [operator, viewer]
+      parameters:
+        - *inID
+        - *limit
+        - *cursor
+      responses:
+        <<: *errors
+        "200": {description: Success., content: {application/json: {schema: {$ref: "#/components/schemas/PresencePage"}}}}
+        "404": *notFound
+
+  /v1/admin/conversations/{id}/runs:
+    get:
+      <<: *asAdmin
+      operationId: inspectRuns
+      summary: List a conversation's runs, newest first
+      x-roles: [operator, viewer]
+      parameters:
+        - *inID
+        - {name: state, in: query, description: "Only runs in these comma-separated states.", schema: *string}
+        - {name: limit, in: query, schema: {type: integer, minimum: 1, maximum: 100, default: 50}}
+        - *cursor
+      responses:
+        <<: *errors
+        "200": {description: Success., content: {application/json: {schema: {$ref: "#/components/schemas/RunPage"}}}}
+        "404": *notFound
+
+  /v1/admin/conversations/{id}/runs/{run}:
+    get:
+      <<: *asAdmin
+      operationId: inspectRun
+      summary: Get a run with its text and questions
+      x-roles: [operator, viewer]
+      parameters:
+        - *inID
+        - {name: run, in: path, required: true, schema: *runID}
+        - {name: parts, in: query, description: "False omits the text.", schema: *boolean}
+      responses:
+        <<: *errors
+        "200": {description: Success., content: {application/json: {schema: {$ref: "#/components/schemas/Run"}}}}
+        "404": *notFound
 
   /v1/admin/conversations/{id}/members:
     get:
@@ -639,6 +719,8 @@ paths:
       x-roles: [operator, viewer]
       parameters:
         - {name: user, in: query, description: "Only those of this user.", schema: *userID}
+        - {name: q, in: query, description: "Part of the user id, in any letter case.", schema: *string}
+        - {name: conversation, in: query, description: "Only those with a subscription in this conversation.", schema: *conversationID}
         - *limit
         - *cursor
       responses:
@@ -655,6 +737,18 @@ paths:
       responses:
         <<: *errors
         "200": {description: Success., content: {application/json: {schema: {$ref: "#/components/schemas/RevocationPage"}}}}
+
+  /v1/admin/users/{user}:
+    get:
+      <<: *asAdmin
+      operationId: getUser
+      summary: Get a user's block and revoked tokens
+      x-roles: [operator, viewer]
+      parameters:
+        - *inUser
+      responses:
+        <<: *errors
+        "200": {description: Success., content: {application/json: {schema: {$ref: "#/components/schemas/User"}}}}
 
   /v1/admin/users/{user}/sessions:
     delete:
@@ -825,16 +919,46 @@ paths:
         <<: *errors
         "200": {description: Success., content: {application/json: {schema: {$ref: "#/components/schemas/Explanation"}}}}
 
+  /v1/admin/diagnosis:
+    get:
+      <<: *asAdmin
+      operationId: diagnose
+      summary: Explain whether a user receives a conversation's statuses
+      x-roles: [operator, viewer]
+      parameters:
+        - {name: user, in: query, required: true, schema: *userID}
+        - {name: conversation, in: query, required: true, schema: *conversationID}
+        - {name: category, in: query, description: "Default: all.", schema: *category}
+      responses:
+        <<: *errors
+        "200": {description: Success., content: {application/json: {schema: {$ref: "#/components/schemas/Diagnosis"}}}}
+
+  /v1/admin/audit/kinds:
+    get:
+      <<: *asAdmin
+      operationId: listAuditKinds
+      summary: List the kinds of audit records
+      x-roles: [operator, viewer]
+      responses:
+        <<: *errors
+        "200": {description: Success., content: {application/json: {schema: {$ref: "#/components/schemas/AuditKinds"}}}}
+
   /v1/admin/audit:
     get:
       <<: *asAdmin
       operationId: listAuditRecords
-      summary: List audit records, oldest first
+      summary: List audit records
       x-roles: [operator, viewer]
       parameters:
         - {name: stream, in: query, description: "Default: the log that has `kind`, or admin.", schema: {type: string, enum: [admin, security]}}
         - {name: kind, in: query, description: "Only records of this kind.", schema: *string}
         - {name: since, in: query, description: "Only records from this time on.", schema: *time}
+        - *untilQuery
+        - *orderQuery
+        - *afterSeqQuery
+        - {name: user, in: query, description: "Only records about this user.", schema: *string}
+        - {name: conversation, in: query, description: "Only records about this conversation.", schema: *string}
+        - {name: actor, in: query, description: "Only actions of the key with this name.", schema: *string}
         - *limit
         - *cursor
       responses:
@@ -1064,7 +1188,7 @@ components:
       additionalProperties: false
       properties:
         value: {<<: *anyValue, description: "One of the options, if there are any. At most 4 KiB."}
-    Question:
+    RunQuestion:
       type: object
       required: [text, state, asked_at, expires_at]
       properties:
@@ -1095,7 +1219,7 @@ components:
         ended_at: *time
         error: *anyValue
         result: *anyValue
-        questions: {type: object, additionalProperties: {$ref: "#/components/schemas/Question"}}
+        questions: {type: object, additionalProperties: {$ref: "#/components/schemas/RunQuestion"}}
         parts: {type: object, additionalProperties: *string, description: "Only from getRun: the text of each part."}
         progress: {$ref: "#/components/schemas/Status"}
         up_to_seq: {<<: *count, description: "Only from getRun: subscribe after this sequence to follow the run."}
@@ -1179,7 +1303,26 @@ components:
             required: [seq, time, category, status]
             properties: {seq: *count, time: *time, category: *category, status: {$ref: "#/components/schemas/Status"}}
         epoch: *epoch
+        up_to_seq: {<<: *count, description: "Send it as `after` to get newer entries. Absent from later pages of `order=newest`."}
         truncated: {<<: *count, description: "Requested statuses are no longer stored; this is the first available sequence."}
+        next_cursor: *nextCursor
+    TestPublished:
+      type: object
+      required: [seq]
+      properties: {seq: *count, duplicate: *boolean}
+    PresencePage:
+      type: object
+      required: [members, total]
+      properties:
+        members: {type: array, items: {type: object, required: [user, connections, since], properties: {user: *userID, connections: *count, since: *time}}}
+        total: *count
+        silent: *silent
+        next_cursor: *nextCursor
+    RunPage:
+      type: object
+      required: [runs]
+      properties:
+        runs: {type: array, items: {$ref: "#/components/schemas/Run"}}
         next_cursor: *nextCursor
     ImportResult:
       type: object
@@ -1200,6 +1343,8 @@ components:
       required: [id, user, address, conversations, subscriptions, delivered, queue_bytes, subscription_changes]
       properties:
         id: {type: string, description: "`n1/5` is session 5 on node n1."}
+        transport: {type: string, enum: [websocket, sse, phoenix]}
+        subscribed: {type: boolean, description: "Only in a diagnosis: it has a matching subscription."}
         user: *userID
         address: *string
         connected_at: *time
@@ -1239,6 +1384,10 @@ components:
       description: A blocked user, a user's revoked tokens (`before`) or one revoked token (`jti`).
       required: [by, created]
       properties: {user: *userID, jti: *string, before: *time, reason: *string, by: *string, created: *time, until: *time}
+    User:
+      type: object
+      required: [user]
+      properties: {user: *userID, block: {$ref: "#/components/schemas/Revocation"}, tokens_revoked_before: *time}
     RevocationReply:
       type: object
       required: [revocation]
@@ -1289,7 +1438,7 @@ components:
       type: object
       required: [nodes]
       properties:
-        nodes:
+        nodes: &nodeList
           type: array
           items:
             type: object
@@ -1303,6 +1452,44 @@ components:
               not_ready: {type: string, description: Why the node is not ready.}
               browsers: {<<: *count, description: Open client connections.}
               silent_since: {<<: *time, description: When an unreachable node last replied.}
+              counters:
+                type: object
+                description: Only in an overview, for a node that replied. Totals since the process started.
+                required: [statuses, rejected, deliveries, refusals, latency, latency_seconds]
+                properties:
+                  statuses: {<<: *count, description: Statuses published through this node and accepted.}
+                  rejected: *count
+                  deliveries: *count
+                  refusals: {<<: *counts, description: "Rejected client operations, by reason."}
+                  latency: {type: array, items: *count, description: "Deliveries per bucket of `latency_bounds`, not cumulative, and then those above all bounds."}
+                  latency_seconds: {type: number, description: Their sum.}
+    Overview:
+      type: object
+      required: [time, node, ready, latency_bounds, nodes, streams]
+      properties:
+        time: *time
+        node: {type: string, description: The node that replies.}
+        ready: {type: boolean, description: Every node has replied and is ready.}
+        latency_bounds: {type: array, items: {type: number}, description: In seconds.}
+        nodes: *nodeList
+        meta_leader: *string
+        streams:
+          type: array
+          items:
+            type: object
+            description: A limit of 0 means none. Leaders and replicas appear only in a cluster.
+            required: [name, messages, bytes, max_bytes, max_age_seconds, max_per_subject]
+            properties:
+              name: *string
+              leader: *string
+              replicas: {type: array, items: {type: object, required: [node, current], properties: {node: *string, current: *boolean}}}
+              messages: *count
+              bytes: *count
+              oldest: *time
+              max_bytes: *count
+              max_age_seconds: {type: number}
+              max_per_subject: *count
+        silent: *silent
     Question:
       type: object
       description: Give either `user` and `subject`, or `token`.
@@ -1317,7 +1504,7 @@ components:
         action: *action
         allowed: *boolean
         answer: {type: string, description: The error that a client would get.}
-        steps:
+        steps: &steps
           type: array
           items: {type: object, required: [step, found, from], properties: {step: *string, found: *string, from: *string, node: *string}}
         sessions:
@@ -1325,6 +1512,26 @@ components:
           description: The decision for each open connection of the user.
           items: {type: object, required: [id, allowed], properties: {id: *string, allowed: *boolean, answer: *string}}
         silent: *silent
+    Diagnosis:
+      type: object
+      required: [user, conversation, finding, summary, access, sessions, limits, refusals]
+      properties:
+        user: *userID
+        conversation: *conversationID
+        finding: {type: string, enum: [blocked, refused, not_connected, not_subscribed, backlog, subscribed]}
+        summary: {type: string, description: For people. The wording may change.}
+        access: {$ref: "#/components/schemas/Explanation"}
+        block: {$ref: "#/components/schemas/Revocation"}
+        tokens_revoked_before: *time
+        sessions: {type: array, maxItems: 100, items: {$ref: "#/components/schemas/Session"}}
+        limits: *steps
+        refusals: {type: array, maxItems: 20, description: "Of the last 24 hours, newest first.", items: {$ref: "#/components/schemas/AuditRecord"}}
+        refusals_partial: {type: boolean, description: The audit log could not be searched completely.}
+        silent: *silent
+    AuditKinds:
+      type: object
+      required: [admin, security]
+      properties: {admin: *strings, security: *strings}
     AuditRecord:
       type: object
       required: [seq, time, kind, count]
@@ -1353,4 +1560,5 @@ components:
       required: [records]
       properties:
         records: {type: array, items: {$ref: "#/components/schemas/AuditRecord"}}
+        up_to_seq: {<<: *count, description: "Send it as `after` to get newer entries. Absent from later pages of `order=newest`."}
         next_cursor: *nextCursor

@@ -304,7 +304,7 @@ func TestNATSConfDeniesEachUserWhatIsOthers(t *testing.T) {
 		"VIEWER_KEY": {
 			publish: []string{
 				"admin.conversation.create.viewer", "admin.conversation.delete.viewer", "admin.session.kick.viewer", "admin.key.create.viewer", "admin.key.end.viewer", "admin.why.operator",
-				"admin.user.block.viewer", "admin.backup.begin.viewer", "admin.node.remove.viewer", "$JS.API.STREAM.LEADER.STEPDOWN.STATUS", "admin.user.unblock.viewer", "admin.token.revoke.viewer", "admin.token.restore.viewer",
+				"admin.status.publish.viewer", "admin.user.block.viewer", "admin.backup.begin.viewer", "admin.node.remove.viewer", "$JS.API.STREAM.LEADER.STEPDOWN.STATUS", "admin.user.unblock.viewer", "admin.token.revoke.viewer", "admin.token.restore.viewer",
 				"status.c1.engine", "submit.statuswire.c1.engine", "ingest.c1.engine", "edge.c1.join.alice.statuswire", "consumer.create.STATUS.view", "$SRV.RESET", "audit.denied",
 				"$JS.API.STREAM.PURGE.STATUS", "$JS.API.STREAM.DELETE.AUDIT", "$JS.API.STREAM.CREATE.X", "$SYS.REQ.SERVER.PING", "$KV.directory.c1",
 			},

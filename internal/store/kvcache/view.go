@@ -33,9 +33,9 @@ type waiter struct {
 type table[T any] struct {
 	entries  map[string]*Entry[T] // deletions and broken ones too
 	index    Index[T]             // of live entries
-	order    []string             // the live ones, ascending; nil = to be made
-	live     int                  // number of live entries
-	revision uint64               // everything up to it is in
+	order    order
+	live     int    // number of live entries
+	revision uint64 // everything up to it is in
 }
 
 func newView[T any](values Values[T], newIndex func() Index[T]) *view[T] {
@@ -64,15 +64,17 @@ func (t *table[T]) put(key string, e *Entry[T]) {
 	if old != nil && old.Revision > e.Revision {
 		return // the leader was asked for it meanwhile
 	}
-	if old != nil && old.State == Live {
+	was, is := old != nil && old.State == Live, e.State == Live
+	if was != is {
+		t.order.set(key, is)
+	}
+	if was {
 		t.live--
-		t.order = nil
 		t.index.Drop(key, old.Value)
 	}
 	t.entries[key] = e
-	if e.State == Live {
+	if is {
 		t.live++
-		t.order = nil
 		t.index.Put(key, e.Value)
 	}
 }
@@ -189,60 +191,6 @@ func (v *view[T]) await(ctx context.Context, revision uint64) error {
 		v.mu.Unlock()
 		return ctx.Err()
 	}
-}
-
-// page returns up to limit live values, by key, whose key is greater than after.
-func (v *view[T]) page(after string, limit int) []T {
-	v.order() // outside of the read lock
-	v.mu.RLock()
-	defer v.mu.RUnlock()
-	keys := v.table.order
-	if keys == nil {
-		keys = sortedLive(v.table)
-	}
-	start, found := slices.BinarySearch(keys, after)
-	if found {
-		start++
-	}
-	keys = keys[start:]
-	keys = keys[:min(limit, len(keys))]
-	list := make([]T, 0, len(keys))
-	for _, key := range keys {
-		list = append(list, v.table.entries[key].Value)
-	}
-	return list
-}
-
-// order sorts the keys when that is to be done, so that the pages of one listing
-// share the work.
-func (v *view[T]) order() {
-	v.mu.RLock()
-	t, ready := v.table, v.table.order != nil
-	var keys []string
-	revision := t.revision
-	if !ready {
-		keys = sortedLive(t)
-	}
-	v.mu.RUnlock()
-	if ready {
-		return
-	}
-	v.mu.Lock()
-	defer v.mu.Unlock()
-	if v.table == t && t.revision == revision {
-		t.order = keys
-	}
-}
-
-func sortedLive[T any](t *table[T]) []string {
-	keys := make([]string, 0, t.live)
-	for key, e := range t.entries {
-		if e.State == Live {
-			keys = append(keys, key)
-		}
-	}
-	slices.Sort(keys)
-	return keys
 }
 
 // nothing is the index of who needs none.

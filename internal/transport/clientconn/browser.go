@@ -63,6 +63,8 @@ type Browser struct {
 // Dialect is what is spoken with a browser. Only Run and Rest belong to the browser's
 // goroutine.
 type Dialect interface {
+	// Transport is the name that operators see.
+	Transport() string
 	// Run begins, handles the browser's side until that ends, and says why.
 	Run() *clienterr.Closing
 	// Rest reads what the browser sends although all is said.

@@ -204,9 +204,11 @@ func (s *speaker) Run() *clienterr.Closing {
 	return &why
 }
 
-func (s *speaker) Rest(scrap []byte) (int, error)           { return s.Conn().Read(scrap) }
-func (s *speaker) Last(why clienterr.Closing) []byte        { return []byte("END " + why.Reason + "\n") }
-func (s *speaker) LastWait() time.Duration                  { return 0 }
+func (s *speaker) Rest(scrap []byte) (int, error)    { return s.Conn().Read(scrap) }
+func (s *speaker) Last(why clienterr.Closing) []byte { return []byte("END " + why.Reason + "\n") }
+func (s *speaker) LastWait() time.Duration           { return 0 }
+func (*speaker) Transport() string                   { return "test" }
+
 func (s *speaker) Told(why clienterr.Closing) (string, int) { return why.Reason, int(why.Code) }
 
 func (s *speaker) SubEnded(sub *clientconn.Subscription, r clienterr.Refusal) {

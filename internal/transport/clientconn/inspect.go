@@ -3,6 +3,7 @@ package clientconn
 import (
 	"cmp"
 	"maps"
+	"math"
 	"slices"
 	"strings"
 	"time"
@@ -13,32 +14,66 @@ import (
 	"github.com/statuswire/statuswire/status"
 )
 
-// Sessions returns the connections that are logged in, by ID.
+// Sessions returns the connections that are logged in and that f selects, by ID.
 func (h *Hub) Sessions(f session.Filter) []session.Info {
 	list := []session.Info{}
-	for _, b := range h.LoggedIn(f.User) {
-		if b.id <= f.After {
-			continue
+	for {
+		first, gone := h.first(f), 0
+		for _, b := range first {
+			if info, ok := b.info(); ok {
+				list = append(list, info)
+			} else {
+				gone++
+			}
 		}
-		if f.Limit > 0 && len(list) == f.Limit {
-			break
+		if gone == 0 || f.Limit == 0 {
+			return list
 		}
-		if info, ok := b.info(); ok {
-			list = append(list, info)
+		f.After, f.Limit = first[len(first)-1].id, gone // a short page would end the list
+	}
+}
+
+// first returns the browsers that f selects, by id. With a limit, it sorts only twice that many
+// at a time.
+func (h *Hub) first(f session.Filter) (list []*Browser) {
+	text, highest := strings.ToLower(f.Text), uint64(math.MaxUint64)
+	trim := func() {
+		slices.SortFunc(list, func(a, b *Browser) int { return cmp.Compare(a.id, b.id) })
+		if f.Limit > 0 && len(list) > f.Limit {
+			list, highest = list[:f.Limit], list[f.Limit-1].id
 		}
 	}
+	for _, b := range h.all() {
+		if b.id <= f.After || b.id > highest {
+			continue
+		}
+		user, ok := b.user()
+		if !ok || f.User != "" && user != f.User || text != "" && !strings.Contains(strings.ToLower(string(user)), text) ||
+			f.Conversation != "" && !b.subscribesIn(f.Conversation) {
+			continue
+		}
+		if list = append(list, b); len(list) == 2*f.Limit {
+			trim()
+		}
+	}
+	trim()
 	return list
+}
+
+func (b *Browser) subscribesIn(c status.ConversationID) bool {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	for _, sub := range b.subs {
+		if sub.conversation == c {
+			return true
+		}
+	}
+	return false
 }
 
 // LoggedIn returns the browsers of the user, "" for everybody, by id.
 func (h *Hub) LoggedIn(user status.UserID) []*Browser {
-	all := h.all()
-	all = slices.DeleteFunc(all, func(b *Browser) bool {
-		holder, ok := b.user()
-		return !ok || user != "" && holder != user
-	})
-	slices.SortFunc(all, func(a, b *Browser) int { return cmp.Compare(a.id, b.id) })
-	return all
+	return h.first(session.Filter{User: user})
 }
 
 // user is who has logged in; false before that, and after the end.
@@ -63,6 +98,7 @@ func (b *Browser) info() (session.Info, bool) {
 		ID:                  b.SessionID(),
 		User:                b.grant.User,
 		Address:             b.remote.Addr().Unmap().String(),
+		Transport:           b.dialect.Transport(),
 		ConnectedAt:         b.opened.UTC(),
 		Name:                b.login.Name,
 		Lang:                b.login.Lang,
@@ -119,7 +155,7 @@ func (h *Hub) Use(c status.ConversationID) session.Use {
 	use := session.Use{Categories: map[status.Category]int{}}
 	users := map[status.UserID]struct{}{}
 	var covered []string // by a wildcard; read when the first one is met
-	for _, b := range h.LoggedIn("") {
+	for _, b := range h.first(session.Filter{Conversation: c}) {
 		user, categories, wildcard := b.listensIn(c)
 		if len(categories) == 0 && !wildcard {
 			continue

@@ -162,6 +162,9 @@ func (s *Socket) Last(why clienterr.Closing) []byte {
 // LastWait implements clientconn.Dialect: the browser answers with a close frame.
 func (*Socket) LastWait() time.Duration { return clientconn.LingerTime }
 
+// Transport implements clientconn.Dialect.
+func (*Socket) Transport() string { return "websocket" }
+
 // Told implements clientconn.Dialect.
 func (*Socket) Told(why clienterr.Closing) (reason string, code int) {
 	return cmp.Or(why.Err, why.Reason), int(why.Code)

@@ -189,6 +189,9 @@ func httpStatus(why clienterr.Closing) int {
 // LastWait implements clientconn.Dialect: the client answers with a close frame.
 func (*Socket) LastWait() time.Duration { return clientconn.LingerTime }
 
+// Transport implements clientconn.Dialect.
+func (*Socket) Transport() string { return "phoenix" }
+
 // Told implements clientconn.Dialect.
 func (s *Socket) Told(why clienterr.Closing) (reason string, code int) {
 	if !s.upgraded.Load() && why.Wire != nil {

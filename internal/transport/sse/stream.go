@@ -129,6 +129,9 @@ func (s *Stream) Last(why clienterr.Closing) []byte {
 	return rawAnswer(why.Wire.Code, h, body)
 }
 
+// Transport implements clientconn.Dialect.
+func (*Stream) Transport() string { return "sse" }
+
 // Told implements clientconn.Dialect.
 func (s *Stream) Told(why clienterr.Closing) (reason string, code int) {
 	if why.Wire == nil {

@@ -1,6 +1,7 @@
 package kv
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -148,13 +149,19 @@ func (d *Directory) List(ctx context.Context, owner status.UserID) ([]directory.
 }
 
 // Page returns up to limit conversations of List whose id comes after the given one.
-func (d *Directory) Page(_ context.Context, owner status.UserID, after status.ConversationID, limit int) ([]directory.Conversation, error) {
-	if owner == "" {
-		return d.bucket.Page(string(after), limit), nil
+func (d *Directory) Page(ctx context.Context, owner status.UserID, after status.ConversationID, limit int) ([]directory.Conversation, error) {
+	return d.Search(ctx, directory.Search{Owner: owner}, after, limit)
+}
+
+// Search returns up to limit conversations that s selects, by id, after the given one.
+func (d *Directory) Search(_ context.Context, s directory.Search, after status.ConversationID, limit int) ([]directory.Conversation, error) {
+	user, matches := cmp.Or(s.Owner, s.Member), s.Matcher()
+	if user == "" {
+		return d.bucket.Find(string(after), limit, matches), nil
 	}
 	list := []directory.Conversation{}
 	d.bucket.Read(func(get func(string) *entry, index kvcache.Index[directory.Conversation]) {
-		ids := index.(users)[owner]
+		ids := index.(users)[user]
 		start, found := slices.BinarySearch(ids, after)
 		if found {
 			start++
@@ -163,7 +170,7 @@ func (d *Directory) Page(_ context.Context, owner status.UserID, after status.Co
 			if len(list) >= limit {
 				return
 			}
-			if c := get(string(id)).Value; c.Owner == owner {
+			if c := get(string(id)).Value; matches(c) {
 				list = append(list, c)
 			}
 		}

@@ -1,0 +1,138 @@
+package admin
+
+import (
+	"cmp"
+	"context"
+	"encoding/json"
+	"fmt"
+	"slices"
+
+	"github.com/nats-io/nats.go"
+
+	"github.com/statuswire/statuswire/internal/delivery/presence"
+	"github.com/statuswire/statuswire/internal/observability/audit"
+	"github.com/statuswire/statuswire/internal/protocol/ingest"
+	"github.com/statuswire/statuswire/status"
+)
+
+// find returns an error unless id names a conversation.
+func (s *Service) find(ctx context.Context, id status.ConversationID) error {
+	if _, err := status.ParseConversationID(string(id)); err != nil {
+		return ErrInvalid.Withf("%s", err)
+	}
+	_, err := s.dir.Conversation(ctx, id)
+	return err
+}
+
+func (s *Service) listPresence(ctx context.Context, data []byte) (any, error) {
+	var r struct {
+		ID    status.ConversationID `json:"id"`
+		After status.UserID         `json:"after"`
+		Limit int                   `json:"limit"`
+	}
+	if err := parse(data, &r); err != nil {
+		return nil, err
+	}
+	limit, err := pageLimit(r.Limit)
+	if err != nil {
+		return nil, err
+	}
+	if err := s.find(ctx, r.ID); err != nil {
+		return nil, err
+	}
+	var reply struct {
+		Members []json.RawMessage `json:"members"`
+		Total   int               `json:"total"`
+		More    bool              `json:"more,omitempty"`
+		Silent  []string          `json:"silent,omitempty"`
+	}
+	members := s.opts.Presence(r.ID)
+	reply.Total, reply.Silent = len(members), s.opts.Fleet.Silent()
+	members = slices.DeleteFunc(members, func(m presence.Member) bool { return m.User <= r.After })
+	slices.SortFunc(members, func(a, b presence.Member) int { return cmp.Compare(a.User, b.User) })
+	reply.Members, reply.More, err = page(members, limit, s.room())
+	return reply, err
+}
+
+func (s *Service) listRuns(ctx context.Context, data []byte) (any, error) {
+	var r struct {
+		ID     status.ConversationID `json:"id"`
+		State  status.RunState       `json:"state"`
+		Limit  int                   `json:"limit"`
+		Cursor string                `json:"cursor"`
+	}
+	if err := parse(data, &r); err != nil {
+		return nil, err
+	}
+	return s.readRuns(ctx, r.ID, "runs", status.RunRequest{Op: "list", State: r.State, Limit: r.Limit, Cursor: r.Cursor})
+}
+
+func (s *Service) showRun(ctx context.Context, data []byte) (any, error) {
+	var r struct {
+		ID     status.ConversationID `json:"id"`
+		Run    string                `json:"run"`
+		Parts  *bool                 `json:"parts"`
+		Cursor string                `json:"cursor"`
+	}
+	if err := parse(data, &r); err != nil {
+		return nil, err
+	}
+	return s.readRuns(ctx, r.ID, "run "+r.Run, status.RunRequest{Op: "get", Run: r.Run, Parts: r.Parts, Cursor: r.Cursor})
+}
+
+// readRuns passes a request to the run service and audits the read.
+func (s *Service) readRuns(ctx context.Context, id status.ConversationID, what string, r status.RunRequest) (any, error) {
+	if err := s.find(ctx, id); err != nil {
+		return nil, err
+	}
+	request, err := json.Marshal(r)
+	if err != nil {
+		return nil, err
+	}
+	reply, err := s.opts.ReadRuns(ctx, id, request)
+	if err != nil {
+		return nil, err
+	}
+	s.reads.Note(actorOf(ctx), id, what)
+	return encoded(reply), nil
+}
+
+// publish validates and stores a status like one from a service.
+func (s *Service) publish(ctx context.Context, data []byte) (any, error) {
+	var r struct {
+		ID     status.ConversationID `json:"id"`
+		Status json.RawMessage       `json:"status"`
+	}
+	if err := parse(data, &r); err != nil {
+		return nil, err
+	}
+	if err := s.find(ctx, r.ID); err != nil {
+		return nil, err
+	}
+	category, err := status.CategoryOf(r.Status)
+	if err != nil {
+		refusal, _ := told(err)
+		s.opts.Statuses.Rejected(refusal)
+		return nil, refusal
+	}
+	m, refusal := s.opts.Statuses.Check(ctx, ingest.Submission{Conversation: r.ID, Category: category, Payload: r.Status})
+	if refusal != nil {
+		s.opts.Statuses.Rejected(refusal)
+		return nil, refusal
+	}
+	acks, refusal := s.opts.Statuses.Store([]*nats.Msg{m})
+	if refusal != nil {
+		if refusal.Code >= 500 {
+			s.changed(ctx, audit.KindStatusPublished, r.ID, "", fmt.Sprintf("category %s, not acknowledged: it may have been stored", category))
+		}
+		return nil, refusal
+	}
+	ack := acks[0]
+	if !ack.Duplicate {
+		s.changed(ctx, audit.KindStatusPublished, r.ID, "", fmt.Sprintf("category %s, sequence %d", category, ack.Sequence))
+	}
+	return struct {
+		Sequence  uint64 `json:"seq"`
+		Duplicate bool   `json:"duplicate,omitempty"`
+	}(ack), nil
+}

@@ -1,0 +1,36 @@
+package app
+
+import (
+	"context"
+	"time"
+
+	"github.com/statuswire/statuswire/internal/delivery/fanout"
+	"github.com/statuswire/statuswire/internal/ops/clusteradmin"
+	"github.com/statuswire/statuswire/status"
+)
+
+// Report implements clusteradmin.Reporter.
+func (n node) Report() clusteradmin.Report {
+	published := n.app.broadcaster.Stats()
+	counters := clusteradmin.Counters{Statuses: published.Forwarded, Totals: n.app.metrics.Totals()}
+	for _, count := range published.Refused {
+		counters.Rejected += count
+	}
+	return clusteradmin.Report{State: n.State(), Counters: counters, Usage: n.app.engine.Usage()}
+}
+
+// observeLatency measures a live delivery from the time at which the stream stored the status.
+// Filtered subscriptions are left out, because conflation delays statuses on purpose.
+func (a *App) observeLatency(m *fanout.Message, receivers int) {
+	if m.Replayed || m.Filtered() || receivers <= 0 {
+		return
+	}
+	if stored, err := time.Parse(time.RFC3339Nano, m.Header.Get(status.HeaderTimeStamp)); err == nil {
+		a.metrics.DeliveryTook(time.Since(stored))
+	}
+}
+
+// readRuns executes an administrator's request, which can only read.
+func (a *App) readRuns(ctx context.Context, c status.ConversationID, request []byte) ([]byte, error) {
+	return a.askRuns(ctx, c, "", request)
+}

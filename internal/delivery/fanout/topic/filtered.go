@@ -1,0 +1,4 @@
+package topic
+
+// Filtered reports whether m is a copy for subscriptions with a filter.
+func (m *Message) Filtered() bool { return m.place != nil }

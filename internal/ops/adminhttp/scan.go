@@ -1,0 +1,204 @@
+package adminhttp
+
+import (
+	"context"
+	"encoding/json"
+	"fmt"
+	"slices"
+	"strconv"
+	"time"
+
+	"github.com/nats-io/nats.go"
+
+	"github.com/statuswire/statuswire/internal/cluster/leader"
+)
+
+const (
+	// maxScanned bounds the messages that one request examines. A filtered page may therefore be
+	// short or empty and still have a cursor.
+	maxScanned = 20_000
+	// scanBatch and scanBatchBytes bound one direct get.
+	scanBatch      = 256
+	scanBatchBytes = 256 << 10
+	// fetchTimeout is how long a replica has to answer before the read is retried.
+	fetchTimeout = 5 * time.Second
+)
+
+// message is one message of a stream.
+type message struct {
+	seq     uint64
+	time    time.Time
+	subject string
+	header  nats.Header
+	data    []byte
+}
+
+// directQuery is a request to the direct get API.
+type directQuery struct {
+	Seq      uint64    `json:"seq,omitempty"`
+	Since    time.Time `json:"start_time,omitzero"` // excludes Seq
+	Next     string    `json:"next_by_subj,omitempty"`
+	Last     string    `json:"last_by_subj,omitempty"`
+	Batch    int       `json:"batch,omitempty"`
+	MaxBytes int       `json:"max_bytes,omitempty"`
+}
+
+// scan reads the messages of a subject that were stored within a period.
+type scan struct {
+	conn            *nats.Conn
+	stream, subject string
+	period
+}
+
+// period selects by the time of storage. Both ends are included; zero means open.
+type period struct{ since, until time.Time }
+
+func (p period) startsAfter(t time.Time) bool { return t.Before(p.since) }
+func (p period) endsBefore(t time.Time) bool  { return !p.until.IsZero() && t.After(p.until) }
+
+// forward visits the messages above a sequence, oldest first. more is true if visit or
+// maxScanned ended the scan; last is the last message that visit accepted, or else after.
+func (s scan) forward(ctx context.Context, after uint64, visit func(message) bool) (last uint64, more bool, err error) {
+	for scanned, pending := 0, true; pending; {
+		q := s.batch(after + 1)
+		if after == 0 && !s.since.IsZero() {
+			q.Seq, q.Since = 0, s.since
+		}
+		var batch []message
+		if batch, pending, err = s.fetch(ctx, q); err != nil {
+			return 0, false, err
+		}
+		for _, m := range batch {
+			if s.endsBefore(m.time) {
+				return after, false, nil
+			}
+			if scanned++; scanned > maxScanned || !s.startsAfter(m.time) && !visit(m) {
+				return after, true, nil
+			}
+			after = m.seq
+		}
+	}
+	return after, false, nil
+}
+
+// backward visits the messages below a sequence, or all for 0, newest first. If visit or
+// maxScanned ends the scan, next is the sequence below which to continue; otherwise it is 0.
+//
+// Direct get reads only forward, so the scan reads windows of sequences. It halves a window
+// that does not fit into a batch, and doubles the next after one that was half empty.
+func (s scan) backward(ctx context.Context, before uint64, visit func(message) bool) (next uint64, err error) {
+	end := before - 1
+	if before == 0 {
+		if end, err = s.newest(ctx); err != nil {
+			return 0, err
+		}
+	}
+	for width, scanned := uint64(scanBatch), 0; end > 0; {
+		width = min(width, end)
+		q := s.batch(end - width + 1)
+		q.Batch = int(min(width, scanBatch))
+		batch, pending, err := s.fetch(ctx, q)
+		if err != nil {
+			return 0, err
+		}
+		if pending && batch[len(batch)-1].seq < end {
+			width = min(width/2, end-batch[len(batch)-1].seq)
+			continue
+		}
+		batch = slices.DeleteFunc(batch, func(m message) bool { return m.seq > end })
+		for _, m := range slices.Backward(batch) {
+			if s.startsAfter(m.time) {
+				return 0, nil
+			}
+			if scanned++; scanned > maxScanned || !s.endsBefore(m.time) && !visit(m) {
+				return m.seq + 1, nil
+			}
+		}
+		if end -= width; len(batch) < scanBatch/2 {
+			width *= 2
+		}
+	}
+	return 0, nil
+}
+
+// newest returns a sequence that no message of the period exceeds, or 0 if there are none.
+func (s scan) newest(ctx context.Context) (uint64, error) {
+	if !s.until.IsZero() {
+		switch later, _, err := s.fetch(ctx, directQuery{Next: s.subject, Since: s.until.Add(1)}); {
+		case err != nil:
+			return 0, err
+		case len(later) > 0:
+			return later[0].seq - 1, nil
+		}
+	}
+	last, _, err := s.fetch(ctx, directQuery{Last: s.subject})
+	if len(last) == 0 {
+		return 0, err
+	}
+	return last[0].seq, nil
+}
+
+func (s scan) batch(from uint64) directQuery {
+	return directQuery{Seq: from, Next: s.subject, Batch: scanBatch, MaxBytes: scanBatchBytes}
+}
+
+// fetch makes one direct get. pending is true if it returns messages and more follow them.
+func (s scan) fetch(ctx context.Context, q directQuery) (batch []message, pending bool, err error) {
+	request, err := json.Marshal(q)
+	if err != nil {
+		return nil, false, err
+	}
+	pending, err = leader.Outlast(ctx, fetchTimeout, func(ctx context.Context) (bool, error) {
+		batch = nil
+		replies := make(chan *nats.Msg, q.Batch+1)
+		inbox, err := s.conn.ChanSubscribe(s.conn.NewInbox(), replies)
+		if err != nil {
+			return false, err
+		}
+		defer func() { _ = inbox.Unsubscribe() }() // fails only on a closed connection
+		if err := s.conn.PublishRequest(directGet+s.stream, inbox.Subject, request); err != nil {
+			return false, err
+		}
+		for q.Batch > 0 || len(batch) == 0 {
+			select {
+			case <-ctx.Done():
+				return false, ctx.Err()
+			case reply := <-replies:
+				m, ok := messageOf(reply)
+				if !ok {
+					return endOfBatch(reply.Header)
+				}
+				batch = append(batch, m)
+			}
+		}
+		return false, nil
+	})
+	if err != nil {
+		return nil, false, fmt.Errorf("read %s: %w", s.stream, err)
+	}
+	return batch, pending && len(batch) > 0, nil
+}
+
+// messageOf is false for a reply that is not a stored message.
+func messageOf(reply *nats.Msg) (message, bool) {
+	header := func(name string) string { // the server's value follows any of the publisher's
+		values := append([]string{""}, reply.Header[name]...)
+		return values[len(values)-1]
+	}
+	seq, seqErr := strconv.ParseUint(header(nats.JSSequence), 10, 64)
+	stored, timeErr := time.Parse(time.RFC3339Nano, header(nats.JSTimeStamp))
+	return message{seq, stored, header(nats.JSSubject), reply.Header, reply.Data}, seqErr == nil && timeErr == nil
+}
+
+func endOfBatch(h nats.Header) (pending bool, err error) {
+	switch code := h.Get("Status"); code {
+	case "204":
+		return h.Get("Nats-Num-Pending") != "0", nil
+	case "404":
+		return false, nil
+	case "503":
+		return false, nats.ErrNoResponders
+	default:
+		return false, fmt.Errorf("unexpected reply with status %q: %s", code, h.Get("Description"))
+	}
+}

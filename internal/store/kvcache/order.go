@@ -1,0 +1,82 @@
+package kvcache
+
+import (
+	"maps"
+	"slices"
+	"sync"
+)
+
+const (
+	// maxOrderEdits is how many keys are inserted or removed in place between two listings. After
+	// more, as in an import, sorting once is cheaper.
+	maxOrderEdits = 1000
+	// scanChunk is how many entries a search reads before it lets writers in.
+	scanChunk = 2048
+)
+
+// order keeps a table's live keys sorted while somebody lists them. Writers hold the view's
+// write lock; readers hold its read lock and mu.
+type order struct {
+	mu    sync.Mutex
+	keys  []string // nil until they are needed
+	edits int
+}
+
+// set adds or removes a key.
+func (o *order) set(key string, live bool) {
+	if o.edits++; o.keys == nil || o.edits > maxOrderEdits {
+		o.keys = nil
+		return
+	}
+	switch i, found := slices.BinarySearch(o.keys, key); {
+	case live && !found:
+		o.keys = slices.Insert(o.keys, i, key)
+	case !live && found:
+		o.keys = slices.Delete(o.keys, i, i+1)
+	}
+}
+
+// keysAfter returns the live keys above after, valid while the view's read lock is held.
+func (t *table[T]) keysAfter(after string) []string {
+	o := &t.order
+	o.mu.Lock()
+	defer o.mu.Unlock()
+	if o.edits = 0; o.keys == nil {
+		all := slices.AppendSeq(make([]string, 0, len(t.entries)), maps.Keys(t.entries))
+		o.keys = slices.DeleteFunc(all, func(key string) bool { return t.entries[key].State != Live })
+		slices.Sort(o.keys)
+	}
+	start, found := slices.BinarySearch(o.keys, after)
+	if found {
+		start++
+	}
+	return o.keys[start:]
+}
+
+// Find returns up to limit live values, by key, that come after the given key and match. match
+// must not call the bucket.
+func (b *Bucket[T]) Find(after string, limit int, match func(T) bool) []T {
+	return b.view.find(after, limit, match)
+}
+
+func (v *view[T]) page(after string, limit int) []T {
+	return v.find(after, limit, func(T) bool { return true })
+}
+
+func (v *view[T]) find(after string, limit int, match func(T) bool) []T {
+	list := []T{}
+	for more := true; more && len(list) < limit; {
+		v.mu.RLock()
+		keys := v.table.keysAfter(after)
+		more = len(keys) > scanChunk
+		for _, after = range keys[:min(len(keys), scanChunk)] {
+			if value := v.table.entries[after].Value; match(value) {
+				if list = append(list, value); len(list) == limit {
+					break
+				}
+			}
+		}
+		v.mu.RUnlock()
+	}
+	return list
+}
