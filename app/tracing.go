@@ -1,0 +1,40 @@
+package app
+
+import (
+	"context"
+	"time"
+
+	"github.com/statuswire/statuswire/internal/delivery/fanout"
+	"github.com/statuswire/statuswire/internal/observability/span"
+	"github.com/statuswire/statuswire/internal/observability/tracing"
+	"github.com/statuswire/statuswire/status"
+)
+
+// startTracing starts the export of traces if the OTEL_* variables ask for it. Invalid ones do
+// not prevent the start, since they may be meant for other programs; Options.Report logs them.
+func (a *App) startTracing(ctx context.Context) error {
+	settings, _ := tracing.FromEnvironment()
+	if settings == nil {
+		return nil
+	}
+	tracer, err := tracing.Start(ctx, settings, a.engine.Node(), a.log)
+	if err != nil {
+		a.log.Warn("tracing is off: the exporter failed to start", "error", err)
+		return nil
+	}
+	a.tracing, a.opts.Broadcaster.Tracer = tracer, tracer
+	a.steps.add("export the remaining spans", tracer.Stop)
+	return nil
+}
+
+// traceDelivery records the live delivery of a sampled status.
+func (a *App) traceDelivery(m *fanout.Message, receivers int) {
+	parent := m.Header.Get(span.Header)
+	if parent == "" || m.Replayed {
+		return
+	}
+	c, cat, _ := status.ParseSubject(m.Subject)
+	stored, _ := time.Parse(time.RFC3339Nano, m.Header.Get("Nats-Time-Stamp"))
+	a.tracing.Delivered(span.Parent{Traceparent: parent, Tracestate: span.ParentOf(m.Header).Tracestate},
+		span.Outcome{Conversation: c, Category: cat, Sequence: m.Sequence}, stored, receivers)
+}

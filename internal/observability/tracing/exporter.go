@@ -1,0 +1,72 @@
+package tracing
+
+import (
+	"context"
+	"log/slog"
+	"strings"
+
+	"go.opentelemetry.io/otel/exporters/otlp/otlptrace/otlptracegrpc"
+	"go.opentelemetry.io/otel/exporters/otlp/otlptrace/otlptracehttp"
+	sdktrace "go.opentelemetry.io/otel/sdk/trace"
+
+	"github.com/statuswire/statuswire/internal/platform/redact"
+)
+
+// exporter adds two things to the OTLP exporter: exports can be aborted, and failures go to
+// Statuswire's log, once for each outage. The batch processor calls it from one goroutine.
+type exporter struct {
+	sdktrace.SpanExporter
+	settings *Settings
+	log      *slog.Logger
+
+	aborted context.Context
+	abort   context.CancelFunc
+	failing bool
+}
+
+// newExporter does not wait for a connection.
+func newExporter(ctx context.Context, s *Settings, log *slog.Logger) (*exporter, error) {
+	e := &exporter{settings: s, log: log}
+	var err error
+	if s.protocol == protocolGRPC {
+		e.SpanExporter, err = otlptracegrpc.New(ctx)
+	} else {
+		e.SpanExporter, err = otlptracehttp.New(ctx)
+	}
+	if err != nil {
+		return nil, err
+	}
+	e.aborted, e.abort = context.WithCancel(context.Background())
+	return e, nil
+}
+
+// ExportSpans returns no error, because the SDK would print it to stderr.
+func (e *exporter) ExportSpans(ctx context.Context, spans []sdktrace.ReadOnlySpan) error {
+	err := e.aborted.Err()
+	if err == nil {
+		ctx, cancel := context.WithCancel(ctx)
+		defer cancel()
+		defer context.AfterFunc(e.aborted, cancel)()
+		err = e.SpanExporter.ExportSpans(ctx, spans)
+	}
+	switch {
+	case err != nil && !e.failing:
+		e.log.Warn("failed to export traces; spans are dropped until the collector accepts them", "collector", e.settings.collector, "error", e.settings.redact(err))
+	case err == nil && e.failing:
+		e.log.Info("the collector accepts traces again", "collector", e.settings.collector)
+	}
+	e.failing = err != nil
+	return nil
+}
+
+// redact hides the configured secrets, which a collector may quote in its response.
+func (s *Settings) redact(err error) string {
+	const shortest = 4 // hiding a value such as "1" would garble the message
+	text := err.Error()
+	for _, secret := range s.secrets {
+		if len(secret) >= shortest {
+			text = strings.ReplaceAll(text, secret, redact.Hidden)
+		}
+	}
+	return redact.Credentials(text)
+}

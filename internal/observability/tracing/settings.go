@@ -1,0 +1,191 @@
+package tracing
+
+import (
+	"crypto/tls"
+	"crypto/x509"
+	"errors"
+	"fmt"
+	"net/url"
+	"os"
+	"slices"
+	"strconv"
+	"strings"
+
+	"golang.org/x/net/http/httpguts"
+)
+
+const (
+	protocolHTTP = "http/protobuf"
+	protocolGRPC = "grpc"
+
+	otlpPrefix       = "OTEL_EXPORTER_OTLP_"
+	otlpTracesPrefix = otlpPrefix + "TRACES_"
+)
+
+// Settings are the checked OTEL_* variables. The SDK reads most of them again itself.
+type Settings struct {
+	protocol  string
+	collector string // scheme and host, for the log
+	sampler   sampler
+	secrets   []string // to remove from errors
+}
+
+// FromEnvironment returns nil if tracing is off, and also with an error, which names every
+// invalid variable. It never quotes a value. The SDK would log such a value, secret or not, and
+// go on with a default.
+func FromEnvironment() (*Settings, error) {
+	if on, err := enabled(); !on {
+		return nil, err
+	}
+	s := &Settings{protocol: protocolHTTP, collector: "localhost"}
+	errs := []error{s.readProtocol(), s.readSampler()}
+	for _, prefix := range []string{otlpPrefix, otlpTracesPrefix} {
+		errs = append(errs,
+			s.readEndpoint(prefix+"ENDPOINT"), s.readHeaders(prefix+"HEADERS"), checkCertificates(prefix),
+			checkChoice(prefix+"INSECURE", "true", "false"), checkCompression(prefix+"COMPRESSION"), checkNumber(prefix+"TIMEOUT", 0))
+	}
+	for _, name := range []string{"SCHEDULE_DELAY", "EXPORT_TIMEOUT", "MAX_QUEUE_SIZE", "MAX_EXPORT_BATCH_SIZE"} {
+		errs = append(errs, checkNumber("OTEL_BSP_"+name, 1))
+	}
+	_, err := pairs("OTEL_RESOURCE_ATTRIBUTES")
+	if err := errors.Join(append(errs, err)...); err != nil {
+		return nil, errors.New(strings.ReplaceAll(err.Error(), "\n", "; ")) // one line of the log
+	}
+	return s, nil
+}
+
+func variable(name string) string { return strings.TrimSpace(os.Getenv(name)) }
+
+// keyword is variable for values that match in any letter case.
+func keyword(name string) string { return strings.ToLower(variable(name)) }
+
+func enabled() (bool, error) {
+	exporters := strings.Fields(strings.ReplaceAll(keyword("OTEL_TRACES_EXPORTER"), ",", " "))
+	switch {
+	case keyword("OTEL_SDK_DISABLED") == "true", slices.Contains(exporters, "none"):
+		return false, nil
+	case len(exporters) == 0 && variable(otlpPrefix+"ENDPOINT") == "" && variable(otlpTracesPrefix+"ENDPOINT") == "":
+		return false, nil
+	case len(exporters) > 0 && !slices.Contains(exporters, "otlp"):
+		return false, errors.New("OTEL_TRACES_EXPORTER must be otlp or none")
+	}
+	err := checkChoice("OTEL_SDK_DISABLED", "true", "false")
+	return err == nil, err
+}
+
+func (s *Settings) readProtocol() error {
+	name := otlpTracesPrefix + "PROTOCOL"
+	if variable(name) == "" {
+		name = otlpPrefix + "PROTOCOL"
+	}
+	if keyword(name) == protocolGRPC {
+		s.protocol = protocolGRPC
+	}
+	return checkChoice(name, protocolHTTP, protocolGRPC)
+}
+
+func (s *Settings) readSampler() error {
+	const name, argument = "OTEL_TRACES_SAMPLER", "OTEL_TRACES_SAMPLER_ARG"
+	kind, parentBased := strings.CutPrefix(keyword(name), "parentbased_")
+	ratio := 1.0
+	switch {
+	case kind == "":
+		parentBased = true
+	case kind == "always_off":
+		ratio = 0
+	case kind == "traceidratio" && variable(argument) != "":
+		var err error
+		if ratio, err = strconv.ParseFloat(variable(argument), 64); err != nil || !(ratio >= 0 && ratio <= 1) {
+			return fmt.Errorf("%s must be a number from 0 to 1, such as 0.01", argument)
+		}
+	}
+	s.sampler = newSampler(parentBased, ratio)
+	return checkChoice(name, "always_on", "always_off", "traceidratio", "parentbased_always_on", "parentbased_always_off", "parentbased_traceidratio")
+}
+
+func (s *Settings) readEndpoint(name string) error {
+	if variable(name) == "" {
+		return nil
+	}
+	u, err := url.Parse(variable(name))
+	switch {
+	case err != nil || u.Scheme != "http" && u.Scheme != "https" || u.Hostname() == "":
+		return fmt.Errorf("%s must be a URL that begins with http:// or https://, such as http://collector:4318", name)
+	case u.User != nil || u.RawQuery != "":
+		return fmt.Errorf("%s must have no user, password or query: put credentials in %sHEADERS", name, otlpPrefix)
+	}
+	s.collector = u.Scheme + "://" + u.Host
+	if path := strings.Trim(strings.TrimSuffix(u.EscapedPath(), "/v1/traces"), "/"); path != "" {
+		s.secrets = append(s.secrets, path) // some vendors put a token there
+	}
+	return nil
+}
+
+func (s *Settings) readHeaders(name string) error {
+	headers, err := pairs(name)
+	for i, h := range headers {
+		if !httpguts.ValidHeaderFieldName(h.key) || !httpguts.ValidHeaderFieldValue(h.value) {
+			return fmt.Errorf("%s: entry %d is not a valid HTTP header", name, i+1)
+		}
+		if words := strings.Fields(h.value); len(words) > 0 {
+			s.secrets = append(s.secrets, h.value, words[len(words)-1]) // with and without "Bearer"
+		}
+	}
+	return err
+}
+
+type pair struct{ key, value string }
+
+// pairs reads a list of the form key=value,key=value.
+func pairs(name string) ([]pair, error) {
+	if variable(name) == "" {
+		return nil, nil
+	}
+	var all []pair
+	for i, entry := range strings.Split(variable(name), ",") {
+		key, encoded, found := strings.Cut(entry, "=")
+		value, err := url.PathUnescape(encoded)
+		if key = strings.TrimSpace(key); !found || key == "" || err != nil {
+			return nil, fmt.Errorf("%s: entry %d is not key=value: separate entries with commas, and write %%2C for a comma and %%25 for a percent sign", name, i+1)
+		}
+		all = append(all, pair{key, strings.TrimSpace(value)})
+	}
+	return all, nil
+}
+
+func checkCertificates(prefix string) error {
+	if file := variable(prefix + "CERTIFICATE"); file != "" {
+		if text, err := os.ReadFile(file); err != nil || !x509.NewCertPool().AppendCertsFromPEM(text) {
+			return fmt.Errorf("%sCERTIFICATE must name a readable file with PEM certificates", prefix)
+		}
+	}
+	if cert, key := variable(prefix+"CLIENT_CERTIFICATE"), variable(prefix+"CLIENT_KEY"); cert != "" || key != "" {
+		if _, err := tls.LoadX509KeyPair(cert, key); err != nil {
+			return fmt.Errorf("%sCLIENT_CERTIFICATE and %sCLIENT_KEY must name readable PEM files with a certificate and its key", prefix, prefix)
+		}
+	}
+	return nil
+}
+
+func checkChoice(name string, choices ...string) error {
+	if value := keyword(name); value != "" && !slices.Contains(choices, value) {
+		return fmt.Errorf("%s must be one of %s", name, strings.Join(choices, ", "))
+	}
+	return nil
+}
+
+// checkCompression accepts only lower case, as the SDK does.
+func checkCompression(name string) error {
+	if !slices.Contains([]string{"", "gzip", "none"}, variable(name)) {
+		return fmt.Errorf("%s must be gzip or none", name)
+	}
+	return nil
+}
+
+func checkNumber(name string, least int) error {
+	const most = 10_000_000 // the SDK allocates its queue at once
+	if n, err := strconv.Atoi(variable(name)); variable(name) != "" && (err != nil || n < least || n > most) {
+		return fmt.Errorf("%s must be a whole number from %d to %d, without a unit; times are in milliseconds", name, least, most)
+	}
+	return nil
+}

@@ -1,0 +1,169 @@
+//go:build e2e
+
+package test
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/nats-io/nats.go"
+
+	"github.com/statuswire/statuswire/internal/platform/keys"
+	"github.com/statuswire/statuswire/internal/testutil/otlptest"
+	"github.com/statuswire/statuswire/status"
+)
+
+const publisherSpan = "b7ad6b7169203331"
+
+func traceparentOf(trace int, flags string) string {
+	return fmt.Sprintf("00-%032x-%s-%s", trace, publisherSpan, flags)
+}
+
+// spanTree describes the descendants of a span, in a stable order.
+func spanTree(spans []otlptest.Span, trace, parent string) string {
+	var children []string
+	for _, s := range spans {
+		if s.Trace == trace && s.Parent == parent {
+			a := s.Attributes
+			words := strings.Fields(strings.TrimPrefix(s.Name, "statuswire.") + " " + a["service.instance.id"] + " " + a["statuswire.receivers"] + " " + a["error.type"])
+			if a["statuswire.duplicate"] != "" {
+				words = append(words, "duplicate")
+			}
+			if below := spanTree(spans, trace, s.ID); below != "" {
+				words = append(words, "("+below+")")
+			}
+			children = append(children, strings.Join(words, " "))
+		}
+	}
+	slices.Sort(children)
+	return strings.Join(children, ", ")
+}
+
+func TestTraceContinuesAcrossNodes(t *testing.T) {
+	t.Parallel()
+	collector := otlptest.Start(t)
+	c := &cluster{keysOf: t.TempDir(), routes: []string{freeAddress(t), freeAddress(t), freeAddress(t)}}
+	if _, err := keys.Load(c.keysOf); err != nil {
+		t.Fatal(err)
+	}
+	c.by = []string{"env", "OTEL_EXPORTER_OTLP_ENDPOINT=" + collector.HTTP, "OTEL_BSP_SCHEDULE_DELAY=50", "OTEL_EXPORTER_OTLP_TIMEOUT=90000"}
+	for i, route := range c.routes {
+		c.join(t, fmt.Sprint("n", i+1), route)
+	}
+	c.awaitReady(t)
+	c.create(t, "c1")
+	n1, n2, n3 := c.Nodes[0], c.Nodes[1], c.Nodes[2]
+	tabs := []*nats.Subscription{n2.listen(t, "alice", "status.c1.engine"), n2.listen(t, "alice", "status.c1.engine"), n3.listen(t, "alice", "status.c1.*")}
+	service := connectAs(t, n1.statuswire, "service")
+	token, err := keys.ReadToken(keys.Dir(n1.DataDir), "service")
+	if err != nil {
+		t.Fatal(err)
+	}
+
+	// request retries while the cluster settles.
+	request := func(subject, body string, header nats.Header) (refusal *status.Error) {
+		waitFor(t, "a final reply to "+body, func() bool {
+			reply, err := service.RequestMsg(&nats.Msg{Subject: subject, Header: header, Data: []byte(body)}, 10*time.Second)
+			if err != nil {
+				return false
+			}
+			refusal = status.ErrorOf(reply.Data)
+			return refusal == nil || !refusal.Retryable()
+		})
+		return refusal
+	}
+	publish := func(body string, header nats.Header) {
+		t.Helper()
+		if refusal := request("status.c1.engine", body, header); refusal != nil {
+			t.Fatal(refusal)
+		}
+	}
+	// arrives checks that subscribers get the publisher's header unchanged, and returns the trace id.
+	arrives := func(name, traceparent string) (trace string) {
+		t.Helper()
+		for _, tab := range tabs {
+			m, err := tab.NextMsg(startTimeout)
+			for err == nil && m.Subject != "status.c1.engine" { // a run's events
+				m, err = tab.NextMsg(startTimeout)
+			}
+			if err != nil || m.Header.Get(name) != traceparent {
+				t.Fatalf("got %v, %v; want %s: %s", m, err, name, traceparent)
+			}
+			if parts := strings.Split(m.Header.Get("Status-Trace"), "-"); len(parts) == 4 {
+				trace = parts[1]
+			}
+		}
+		return trace
+	}
+	type expectation struct{ trace, parent, tree string }
+	var expected []expectation
+	const delivered = "validate n1 (store n1 (deliver n2 2, deliver n3 1))"
+	continues := func(trace int, tree string) {
+		expected = append(expected, expectation{fmt.Sprintf("%032x", trace), publisherSpan, tree})
+	}
+
+	publish(`{"text":"private","id":"unsampled"}`, nats.Header{"traceparent": {traceparentOf(1, "00")}})
+	if trace := arrives("traceparent", traceparentOf(1, "00")); trace != "" {
+		t.Errorf("an unsampled status is in trace %s", trace)
+	}
+	publish(`{"text":"private","id":"nats"}`, nats.Header{"traceparent": {traceparentOf(2, "01")}})
+	arrives("traceparent", traceparentOf(2, "01"))
+	continues(2, delivered)
+
+	publish(`{"text":"private","id":"nats"}`, nats.Header{"traceparent": {traceparentOf(3, "01")}})
+	continues(3, "validate n1 (store n1 duplicate)")
+
+	if request("status.c1.engine", `{"text":"private","priority":"private"}`, nats.Header{"traceparent": {traceparentOf(4, "01")}}) == nil {
+		t.Fatal("an invalid status was stored")
+	}
+	continues(4, "validate n1 bad_priority")
+
+	waitFor(t, "an HTTP publish", func() bool {
+		return httpPublisher{n1.statuswire, token, "c1"}.post(t, `{"text":"private","id":"http"}`,
+			"Content-Type: application/json", "Traceparent: "+traceparentOf(5, "01")).Code == 200
+	})
+	arrives("traceparent", traceparentOf(5, "01"))
+	continues(5, delivered)
+
+	// No reply subject, and the header name as OpenTelemetry's HeaderCarrier writes it.
+	if err := service.PublishMsg(&nats.Msg{Subject: "status.c1.engine", Header: nats.Header{"Traceparent": {traceparentOf(6, "01")}}, Data: []byte(`{"text":"private"}`)}); err != nil {
+		t.Fatal(err)
+	}
+	arrives("Traceparent", traceparentOf(6, "01"))
+	continues(6, delivered)
+
+	publish(`{"text":"private","id":"root"}`, nats.Header{"traceparent": {"malformed"}})
+	expected = append(expected, expectation{arrives("traceparent", "malformed"), "", delivered})
+
+	if refusal := request("status.c1._run", `{"op":"start","run":"r"}`, nil); refusal != nil {
+		t.Fatal(refusal)
+	}
+	publish(`{"text":"private","id":"delta","run":"r","append":"a"}`, nats.Header{"traceparent": {traceparentOf(7, "01")}})
+	arrives("traceparent", traceparentOf(7, "01"))
+	continues(7, delivered)
+
+	for _, want := range expected {
+		var got string
+		// A retry adds a branch to the trace, and may be the one that is acknowledged.
+		matches := func() bool {
+			got = spanTree(collector.Spans(), want.trace, want.parent)
+			return strings.Contains(strings.ReplaceAll(got, " unavailable (", " ("), want.tree)
+		}
+		for deadline := time.Now().Add(startTimeout); !matches(); time.Sleep(50 * time.Millisecond) {
+			if time.Now().After(deadline) {
+				t.Fatalf("trace %s:\n got %s\nwant %s", want.trace, got, want.tree)
+			}
+		}
+	}
+	for _, s := range collector.Spans() {
+		a := s.Attributes
+		stored := s.Name != "statuswire.validate" && a["error.type"] == ""
+		if s.Trace == fmt.Sprintf("%032x", 1) || strings.Contains(s.Raw, "private") || strings.Contains(s.Raw, token) ||
+			a["service.name"] != "statuswire" || a["statuswire.conversation"] != "c1" || stored && a["statuswire.sequence"] == "" {
+			t.Errorf("unexpected span: %s", s.Raw)
+		}
+	}
+}
