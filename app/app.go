@@ -36,6 +36,7 @@ import (
 	"github.com/statuswire/statuswire/internal/observability/audit"
 	"github.com/statuswire/statuswire/internal/observability/loglimit"
 	"github.com/statuswire/statuswire/internal/observability/metrics"
+	"github.com/statuswire/statuswire/internal/observability/tracing"
 	"github.com/statuswire/statuswire/internal/ops/adminhttp"
 	"github.com/statuswire/statuswire/internal/ops/clusteradmin"
 	"github.com/statuswire/statuswire/internal/ops/natscli"
@@ -106,6 +107,7 @@ type App struct {
 	audit         *audit.Recorder
 	presence      *presence.Tracker
 	metrics       *metrics.Metrics
+	tracing       *tracing.Tracer // nil when tracing is off
 	marks         *checkpoint.Store
 	markKeeper    *checkpoint.Keeper
 	gateway       *gateway.Gateway
@@ -203,6 +205,7 @@ func (a *App) Start(ctx context.Context) error {
 		{"certificate", a.startCertificate},
 		{"HTTP listener", a.startEarly},
 		{"NATS server", a.startEngine},
+		{"tracing", a.startTracing},
 		{"recovery of an interrupted restore", a.resumeRestore},
 		{"peer messaging", a.startPeers},
 		{"directory", a.startDirectory},
@@ -297,7 +300,7 @@ func (a *App) startFanout(ctx context.Context) error {
 	read := historyadapter.Repair{Reader: history.NewReader(reads), Replays: history.NewReader(replays[:]...)}
 	opts := a.opts.Fanout
 	opts.Logger = a.log
-	opts.OnDelivered = a.onDelivered
+	opts.OnDelivered = a.traceDeliveries(a.onDelivered)
 	opts.MaxSubscriptions, opts.Interest, opts.Routes = a.engine.MaxSubscriptions(), a.interest, a.engine.Routes
 	opts.Keep = cmp.Or(a.opts.Marks.Keep, checkpoint.DefaultOptions().Keep) // as long as a browser may come back
 	a.guard(&opts)

@@ -81,6 +81,7 @@ func (o Options) warnings() (all []error) {
 		all = append(all, fmt.Errorf("limits.control_line is %d bytes, but at most %d apply, because a client can fill that much memory before it logs in: lower it", set, gateway.MaxLineBytes))
 	}
 	all = append(all, o.adminWarnings()...)
+	all = append(all, tracingWarnings()...)
 	all = append(all, o.Directory.Warnings()...)
 	return append(all, o.Token.Warnings()...)
 }

@@ -2,6 +2,7 @@ package app
 
 import (
 	"context"
+	"fmt"
 	"time"
 
 	"github.com/statuswire/statuswire/internal/delivery/fanout"
@@ -25,6 +26,24 @@ func (a *App) startTracing(ctx context.Context) error {
 	a.tracing, a.opts.Broadcaster.Tracer = tracer, tracer
 	a.steps.add("export the remaining spans", tracer.Stop)
 	return nil
+}
+
+func tracingWarnings() []error {
+	if _, err := tracing.FromEnvironment(); err != nil {
+		return []error{fmt.Errorf("tracing is off: %w", err)}
+	}
+	return nil
+}
+
+// traceDeliveries adds tracing, if it is on, to the fan-out's OnDelivered callback.
+func (a *App) traceDeliveries(next func(*fanout.Message, int)) func(*fanout.Message, int) {
+	if a.tracing == nil {
+		return next
+	}
+	return func(m *fanout.Message, receivers int) {
+		next(m, receivers)
+		a.traceDelivery(m, receivers)
+	}
 }
 
 // traceDelivery records the live delivery of a sampled status.

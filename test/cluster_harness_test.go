@@ -24,6 +24,7 @@ type cluster struct {
 	keysOf string   // the data folder that the keys are copied from
 	routes []string // where the nodes that hold the streams reach each other
 	flags  []string // of each
+	by     []string // starts each, as launchBy has it
 	// ways has the route of a node by where it listens, when these are not the same.
 	ways map[string]string
 }
@@ -108,7 +109,7 @@ func (c *cluster) joinWith(t testing.TB, name, listen, natsConf string) *cluster
 	if err := os.WriteFile(conf, text, 0o600); err != nil {
 		t.Fatal(err)
 	}
-	n := &clusterNode{Name: name, statuswire: &statuswire{DataDir: t.TempDir()}}
+	n := &clusterNode{Name: name, by: c.by, statuswire: &statuswire{DataDir: t.TempDir()}}
 	copyKeys(t, c.keysOf, n.DataDir)
 	n.flags = append([]string{"--nats", conf, "--http", freeAddress(t), "--nats-listen", freeAddress(t)}, c.flags...)
 	c.Nodes = append(c.Nodes, n)

@@ -121,10 +121,15 @@ func TestTraceContinuesAcrossNodes(t *testing.T) {
 	}
 	continues(4, "validate n1 bad_priority")
 
+	var reply publishReply
 	waitFor(t, "an HTTP publish", func() bool {
-		return httpPublisher{n1.statuswire, token, "c1"}.post(t, `{"text":"private","id":"http"}`,
-			"Content-Type: application/json", "Traceparent: "+traceparentOf(5, "01")).Code == 200
+		reply = httpPublisher{n1.statuswire, token, "c1"}.post(t, `{"category":"engine","text":"private","id":"http"}`,
+			"Content-Type: application/json", "Traceparent: "+traceparentOf(5, "01"))
+		return reply.Code != 503
 	})
+	if reply.Code != 200 {
+		t.Fatal(reply)
+	}
 	arrives("traceparent", traceparentOf(5, "01"))
 	continues(5, delivered)
 
