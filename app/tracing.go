@@ -54,6 +54,6 @@ func (a *App) traceDelivery(m *fanout.Message, receivers int) {
 	}
 	c, cat, _ := status.ParseSubject(m.Subject)
 	stored, _ := time.Parse(time.RFC3339Nano, m.Header.Get("Nats-Time-Stamp"))
-	a.tracing.Delivered(span.Parent{Traceparent: parent, Tracestate: span.ParentOf(m.Header).Tracestate},
+	a.tracing.Delivered(span.Parent{Traceparent: parent, Tracestate: span.ParentOf(m.Header.Map()).Tracestate},
 		span.Outcome{Conversation: c, Category: cat, Sequence: m.Sequence}, stored, receivers)
 }
