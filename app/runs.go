@@ -16,6 +16,7 @@ import (
 func (a *App) startRuns(ctx context.Context, ingest *nats.Conn) (err error) {
 	deps := runs.Deps{
 		Ingest: ingest, Clustered: a.engine.Clustered(), Leads: a.engine.LeadsStatus, Disturbed: a.disturbed(),
+		Storable: a.storable(engine.StreamStatus),
 		HasOwner: func() bool { return a.engine.HasSubscriber(runs.StatusSubject) },
 		Audit:    a.audit.Record, Logger: a.log,
 	}
@@ -32,18 +33,18 @@ func (a *App) startRuns(ctx context.Context, ingest *nats.Conn) (err error) {
 	return err
 }
 
-// disturbed returns a check for times in which a worker's heartbeats may not arrive: storage or
-// the directory fails, or a node has just been lost.
+// disturbed returns a check for times in which a worker's heartbeats may not arrive: the server
+// starts or stops, storage or the directory fails, or a node has just been lost.
 func (a *App) disturbed() func() bool {
 	storable, nodes := a.storable(engine.StreamStatus), 0
 	var looked time.Time
 	return func() bool {
 		lost := false
-		if a.engine.Clustered() && time.Since(looked) > time.Second/2 {
+		if a.engine.Clustered() && time.Since(looked) > time.Second/4 {
 			now := len(a.engine.Linked())
 			lost, nodes, looked = now < nodes, now, time.Now()
 		}
-		return lost || storable() != nil || a.directoryReady() != nil
+		return lost || !a.readiness.IsServing() || storable() != nil || a.viewsReady() != nil
 	}
 }
 

@@ -6,15 +6,19 @@ import (
 	"errors"
 	"fmt"
 	"log"
+	"log/slog"
 	"os"
+	"time"
 
 	"github.com/nats-io/nats.go"
 
 	"github.com/statuswire/statuswire/broadcaster"
 	"github.com/statuswire/statuswire/internal/auth/directory"
+	"github.com/statuswire/statuswire/internal/observability/audit"
 	"github.com/statuswire/statuswire/internal/platform/keys"
 	"github.com/statuswire/statuswire/internal/store/engine"
 	"github.com/statuswire/statuswire/internal/store/natsconf"
+	"github.com/statuswire/statuswire/internal/store/runs"
 	"github.com/statuswire/statuswire/status"
 )
 
@@ -84,6 +88,38 @@ func ExamplePublisher_PublishBatch() {
 	// 1 of 3 statuses were not stored, first error: text is empty: put what happened into "text" (err_code 20011)
 }
 
+func ExamplePublisher_StartRun() {
+	nc, stop := serve()
+	defer stop()
+	publisher, err := broadcaster.NewPublisher(nc, broadcaster.PublisherOptions{})
+	if err != nil {
+		log.Fatal(err)
+	}
+	run, err := publisher.StartRun(context.Background(), "c1", "report-7", broadcaster.RunOptions{Title: "Weekly report"})
+	if err != nil {
+		log.Fatal(err)
+	}
+
+	work := func(ctx context.Context) error { // ctx ends when a user cancels
+		if _, err := fmt.Fprintf(run.Part("answer"), "Sales rose by %d%%.", 4); err != nil {
+			return err
+		}
+		answer, err := run.AskQuestion(ctx, broadcaster.Question{Text: "Send it?", Options: []string{"Yes", "No"}, Timeout: 100 * time.Millisecond})
+		switch {
+		case errors.Is(err, status.ErrQuestionClosed):
+			fmt.Println("nobody answered")
+			return nil
+		case err == nil:
+			fmt.Printf("%s answered %s\n", answer.User, answer.Value)
+		}
+		return err
+	}
+	fmt.Println(run.End(context.Background(), nil, work(run.Context())))
+	// Output:
+	// nobody answered
+	// <nil>
+}
+
 // Any NATS client is a publisher: what comes back is JetStream's acknowledgement.
 func Example_withoutPublisher() {
 	nc, stop := serve()
@@ -134,7 +170,14 @@ func serve() (*nats.Conn, func()) {
 	must(e.Start(ctx))
 	part, err := e.Connect(natsconf.PartBroadcaster)
 	must(err)
-	b, err := broadcaster.New(part, e.Node(), &memory{conversations: map[status.ConversationID]directory.Conversation{"c1": {ID: "c1", Owner: "ann"}}}, broadcaster.Options{})
+	state, err := e.Connect(natsconf.PartRuns)
+	must(err)
+	service := runs.New(runs.Deps{
+		Ingest: part, Reads: part, State: state, Leads: e.LeadsStatus, Logger: slog.New(slog.DiscardHandler),
+		Storable: func() error { return nil }, Disturbed: func() bool { return false }, Audit: func(audit.Event) {},
+	}, runs.Options{})
+	must(service.Start(ctx))
+	b, err := broadcaster.New(part, e.Node(), &memory{conversations: map[status.ConversationID]directory.Conversation{"c1": {ID: "c1", Owner: "ann"}}}, broadcaster.Options{Runs: service})
 	must(err)
 	must(b.Start(ctx))
 	public, err := set.Service.PublicKey()
@@ -144,6 +187,7 @@ func serve() (*nats.Conn, func()) {
 	return nc, func() {
 		nc.Close()
 		must(b.Stop(ctx))
+		must(service.Stop(ctx))
 		must(e.Stop(ctx))
 		must(os.RemoveAll(dir))
 	}

@@ -1,30 +1,28 @@
 package broadcaster
 
 import (
+	"cmp"
 	"context"
 	"encoding/json"
 	"errors"
 	"fmt"
-	"io"
-	"strings"
+	"net/http"
 	"sync"
 	"time"
-	"unicode/utf8"
 
+	"github.com/nats-io/nats.go"
 	"github.com/nats-io/nuid"
 
 	"github.com/statuswire/statuswire/internal/platform/pause"
+	"github.com/statuswire/statuswire/internal/protocol/strictjson"
 	"github.com/statuswire/statuswire/status"
 )
 
 // ErrRunCancelled is the cause of a Run's context after a user has requested cancellation.
 var ErrRunCancelled = errors.New("a user cancelled the run")
 
-const (
-	runPoll = 25 * time.Second
-	// deltaBytes fits in a status even if every byte needs a six-byte escape.
-	deltaBytes = 10 << 10
-)
+// runPoll is the duration of a long poll.
+const runPoll = 55 * time.Second
 
 // RunOptions configures a run. A zero field selects its default.
 type RunOptions struct {
@@ -35,34 +33,53 @@ type RunOptions struct {
 	NotCancelable bool
 	// Controllers may cancel and answer. nil means anyone who may see the conversation.
 	Controllers []status.UserID
+	// Metadata is a JSON object of at most 1 kB.
+	Metadata json.RawMessage
+	// Category is that of the statuses that Part publishes. Default "engine".
+	Category status.Category
+}
+
+// Question is a question for Run.AskQuestion. A zero field other than Text selects its default.
+type Question struct {
+	// ID lets a restarted worker wait for the same question again. Default: a random one.
+	ID   string
+	Text string
+	// Options are the valid answers. Without any, every JSON value but null is valid.
+	Options []string
+	// Timeout is how long users have to answer. Default 24 hours.
+	Timeout time.Duration
+	// Metadata is a JSON object.
+	Metadata json.RawMessage
 }
 
 // Run is a run in progress. It sends heartbeats until End is called or the context of StartRun
 // ends. It is safe for concurrent use.
 type Run struct {
-	p      *Publisher
-	c      status.ConversationID
-	id     string
-	life   context.Context // outlasts a cancel request, so that the worker can finish
-	stop   context.CancelCauseFunc
-	ctx    context.Context
-	cancel context.CancelCauseFunc
+	p        *Publisher
+	c        status.ConversationID
+	id       string
+	category status.Category
+	life     context.Context // outlasts a cancel request, so that the worker can finish
+	stop     context.CancelCauseFunc
+	ctx      context.Context
+	cancel   context.CancelCauseFunc
 
 	mu    sync.Mutex // guards parts
 	parts map[string]*partWriter
 }
 
-// StartRun starts the run id in conversation c, or continues it if it is open already.
+// StartRun starts the run id in conversation c, or continues it if it is open already. The error
+// is status.ErrRunEnded if a run with that id has ended. Call End when the work is done.
 func (p *Publisher) StartRun(ctx context.Context, c status.ConversationID, id string, opts RunOptions) (*Run, error) {
 	if _, err := status.ParseConversationID(string(c)); err != nil {
 		return nil, status.ErrBadSubject.Withf("%v", err)
 	}
-	r := &Run{p: p, c: c, id: id, parts: map[string]*partWriter{}}
-	cancelable := !opts.NotCancelable
-	request := status.RunRequest{Op: "start", Title: opts.Title, Cancelable: &cancelable, Controllers: opts.Controllers}
-	if opts.Timeout != 0 {
-		request.Timeout = opts.Timeout.String()
+	r := &Run{p: p, c: c, id: id, category: cmp.Or(opts.Category, "engine"), parts: map[string]*partWriter{}}
+	if _, err := status.ParseCategory(string(r.category)); err != nil {
+		return nil, status.ErrBadSubject.Withf("%v", err)
 	}
+	cancelable := !opts.NotCancelable
+	request := status.RunRequest{Op: "start", Title: opts.Title, Cancelable: &cancelable, Controllers: opts.Controllers, Metadata: opts.Metadata, Timeout: durationOrNone(opts.Timeout)}
 	state, err := r.call(ctx, request, 0)
 	if err != nil {
 		return nil, err
@@ -77,28 +94,48 @@ func (p *Publisher) StartRun(ctx context.Context, c status.ConversationID, id st
 	r.life, r.stop = context.WithCancelCause(ctx)
 	r.ctx, r.cancel = context.WithCancelCause(r.life)
 	r.observe(state, nil)
-	go func() { // ends with life, as the next one does
-		for pause.For(r.life.Done(), timeout/4) {
-			ctx, cancel := context.WithTimeout(r.life, timeout/4)
-			r.observe(r.call(ctx, status.RunRequest{Op: "heartbeat"}, 0))
-			cancel()
-		}
-	}()
-	go func() {
-		for rev := state.Rev; r.ctx.Err() == nil; {
-			next, err := r.poll(r.ctx, rev)
-			if r.observe(next, err); err != nil {
-				pause.For(r.ctx.Done(), time.Second)
-			}
-			rev = max(rev, next.Rev)
-		}
-	}()
+	go r.sendHeartbeats(timeout / 4)
+	go r.watch(state.Rev)
 	return r, nil
+}
+
+func durationOrNone(d time.Duration) string {
+	if d == 0 {
+		return ""
+	}
+	return d.String()
+}
+
+func (r *Run) sendHeartbeats(every time.Duration) {
+	ticker := time.NewTicker(every)
+	defer ticker.Stop()
+	for {
+		select {
+		case <-r.life.Done():
+			return
+		case <-ticker.C:
+		}
+		ctx, cancel := context.WithTimeout(r.life, every)
+		r.observe(r.call(ctx, status.RunRequest{Op: "heartbeat"}, 0))
+		cancel()
+	}
+}
+
+// watch follows the run's events until its context ends.
+func (r *Run) watch(rev uint64) {
+	for r.ctx.Err() == nil {
+		state, err := r.poll(r.ctx, rev)
+		if r.observe(state, err); err != nil {
+			pause.For(r.ctx.Done(), r.p.opts.RetryWait)
+			continue
+		}
+		rev = state.Rev
+	}
 }
 
 func (r *Run) observe(state status.Run, err error) {
 	switch {
-	case errors.Is(err, status.ErrRunNotFound), errors.Is(err, status.ErrUnknownConversation), !retryable(err) && r.p.nc.IsClosed():
+	case errors.Is(err, status.ErrRunNotFound), errors.Is(err, status.ErrUnknownConversation), errors.Is(err, nats.ErrConnectionClosed):
 		r.stop(err)
 	case state.State.Ended():
 		r.stop(status.ErrRunEnded)
@@ -107,19 +144,40 @@ func (r *Run) observe(state status.Run, err error) {
 	}
 }
 
-// Context ends when a user cancels or the run ends. context.Cause says which.
+// Context ends when a user cancels, the run ends, or the context of StartRun does.
+// context.Cause is ErrRunCancelled in the first case and status.ErrRunEnded in the second.
 func (r *Run) Context() context.Context { return r.ctx }
 
+// poll waits for an event after rev. A reconnect loses the request, so it ends the wait with
+// nats.ErrTimeout.
 func (r *Run) poll(ctx context.Context, rev uint64) (status.Run, error) {
-	return r.call(ctx, status.RunRequest{Op: "get", Parts: new(bool), Wait: runPoll.String(), Rev: &rev}, runPoll)
+	ctx, cancel := context.WithCancelCause(ctx)
+	defer cancel(nil)
+	reconnected := r.p.nc.StatusChanged(nats.CONNECTED)
+	defer r.p.nc.RemoveStatusListener(reconnected)
+	go func() {
+		select {
+		case <-reconnected:
+			cancel(nats.ErrTimeout)
+		case <-ctx.Done():
+		}
+	}()
+	state, err := r.call(ctx, status.RunRequest{Op: "get", Parts: new(bool), Wait: runPoll.String(), Rev: &rev}, runPoll)
+	if err != nil && ctx.Err() != nil {
+		err = context.Cause(ctx)
+	}
+	return state, err
 }
 
 // call sends a request, and retries it as Publish does.
 func (r *Run) call(ctx context.Context, request status.RunRequest, wait time.Duration) (state status.Run, err error) {
 	request.Run = r.id
-	body, err := json.Marshal(request)
+	body, err := strictjson.Encode(request)
 	if err != nil {
-		return state, err
+		return state, status.ErrNotJSON.Withf("run %q: %s: %v", r.id, request.Op, err)
+	}
+	if len(body) > status.MaxMessageBytes {
+		return state, status.ErrTooLarge.Withf("run %q: %s: request has %d bytes, at most %d are allowed", r.id, request.Op, len(body), status.MaxMessageBytes)
 	}
 	ctx, cancel := context.WithTimeout(ctx, r.p.opts.Timeout+wait)
 	defer cancel()
@@ -142,13 +200,22 @@ func (r *Run) call(ctx context.Context, request status.RunRequest, wait time.Dur
 }
 
 // Ask asks the users a question and waits for the first answer. With options, the answer is one
-// of them. The error is status.ErrQuestionClosed if the question expires.
+// of them. The error is status.ErrQuestionClosed if the question expires, and the cause of
+// Context if that ends first.
 func (r *Run) Ask(ctx context.Context, text string, options ...string) (status.Answer, error) {
+	return r.AskQuestion(ctx, Question{Text: text, Options: options})
+}
+
+// AskQuestion is Ask with all of a question's settings.
+func (r *Run) AskQuestion(ctx context.Context, q Question) (status.Answer, error) {
+	if r.ctx.Err() != nil {
+		return status.Answer{}, context.Cause(r.ctx)
+	}
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
 	defer context.AfterFunc(r.ctx, cancel)()
-	id := nuid.Next()
-	state, err := r.call(ctx, status.RunRequest{Op: "ask", Question: id, Text: text, Options: options}, 0)
+	id := cmp.Or(q.ID, nuid.Next())
+	state, err := r.call(ctx, status.RunRequest{Op: "ask", Question: id, Text: q.Text, Options: q.Options, Timeout: durationOrNone(q.Timeout), Metadata: q.Metadata}, 0)
 	for err == nil && state.Questions[id].State == status.QuestionOpen {
 		next, failed := r.poll(ctx, state.Rev)
 		if failed == nil {
@@ -157,6 +224,7 @@ func (r *Run) Ask(ctx context.Context, text string, options ...string) (status.A
 			err = failed
 		}
 	}
+	r.observe(state, err)
 	switch q := state.Questions[id]; {
 	case q.Answer != nil:
 		return *q.Answer, nil
@@ -183,81 +251,44 @@ func (r *Run) publish(ctx context.Context, m status.Message, fields string) (Ack
 	return r.p.send(ctx, out)
 }
 
-// Part returns the writer of a part. Write returns once the text is stored, in the category
-// engine. It holds back an incomplete rune, and replaces invalid UTF-8 with U+FFFD.
-func (r *Run) Part(name string) io.Writer {
-	r.mu.Lock()
-	defer r.mu.Unlock()
-	if r.parts[name] == nil {
-		r.parts[name] = &partWriter{run: r, name: name}
+// End ends the run: as completed with result, if cause is nil; as cancelled, if cause comes
+// from a user's cancel request; and otherwise as failed. result may be nil. If a part has lost
+// text, or the result is rejected, the run ends as failed instead of completed, and End returns
+// that error.
+//
+// End works even if ctx is cancelled, as Context is after a cancel request;
+// PublisherOptions.Timeout limits it. Heartbeats stop even if End fails.
+func (r *Run) End(ctx context.Context, result any, cause error) error {
+	defer r.stop(status.ErrRunEnded)
+	ctx = context.WithoutCancel(ctx)
+	lost := r.flush(ctx)
+	switch {
+	case errors.Is(cause, ErrRunCancelled), errors.Is(cause, context.Canceled) && errors.Is(context.Cause(r.ctx), ErrRunCancelled):
+		return r.end(ctx, status.RunRequest{State: status.RunCancelled})
+	case cause != nil:
+		return r.fail(ctx, cause)
+	case lost != nil:
+		return errors.Join(lost, r.fail(ctx, lost))
 	}
-	return r.parts[name]
-}
-
-type partWriter struct {
-	run  *Run
-	name string
-	mu   sync.Mutex // guards rest, and orders writes
-	rest []byte     // the beginning of a rune
-}
-
-func (w *partWriter) Write(p []byte) (int, error) {
-	if !status.ValidRunID(w.name) {
-		return 0, status.ErrBadRequest.Withf("part %s: use 1 to 128 characters from A-Z a-z 0-9 _ -", status.Quote(w.name))
+	data, err := strictjson.Encode(result)
+	if err != nil {
+		err = status.ErrNotJSON.Withf("cannot encode the result: %v", err)
+	} else {
+		err = r.end(ctx, status.RunRequest{State: status.RunCompleted, Result: data})
 	}
-	w.mu.Lock()
-	defer w.mu.Unlock()
-	data := append(w.rest, p...)
-	for {
-		n := 0
-		for n < deltaBytes && utf8.FullRune(data[n:]) {
-			_, size := utf8.DecodeRune(data[n:])
-			n += size
-		}
-		if n == 0 {
-			w.rest = append([]byte(nil), data...)
-			return len(p), nil
-		}
-		if err := w.send(w.run.life, data[:n]); err != nil {
-			w.rest = nil
-			return max(0, len(p)-len(data)), err
-		}
-		data = data[n:]
+	if bad, ok := errors.AsType[*status.Error](err); ok && (bad.Code == http.StatusBadRequest || errors.Is(bad, status.ErrTooLarge)) {
+		return errors.Join(err, r.fail(ctx, err))
 	}
-}
-
-func (w *partWriter) send(ctx context.Context, text []byte) error {
-	m := status.Message{Category: "engine", Text: strings.ToValidUTF8(string(text), string(utf8.RuneError))}
-	_, err := w.run.publish(ctx, m, fmt.Sprintf(`{"run":%q,"append":%q,`, w.run.id, w.name))
 	return err
 }
 
-// End ends the run: as completed with result, if cause is nil; as cancelled, if cause comes
-// from a user's cancel request; and otherwise as failed. result may be nil. Heartbeats stop even
-// if End fails. Do not pass Context as ctx, because it may be cancelled.
-func (r *Run) End(ctx context.Context, result any, cause error) (err error) {
-	defer r.stop(status.ErrRunEnded)
-	request := status.RunRequest{Op: "end", State: status.RunCompleted}
-	switch {
-	case cause == nil:
-		request.Result, err = json.Marshal(result)
-	case errors.Is(cause, ErrRunCancelled), errors.Is(cause, context.Canceled) && errors.Is(context.Cause(r.ctx), ErrRunCancelled):
-		request.State = status.RunCancelled
-	default:
-		request.State = status.RunFailed
-		request.Error, err = json.Marshal(fmt.Sprintf("%.600s", cause))
-	}
-	r.mu.Lock()
-	defer r.mu.Unlock()
-	for _, w := range r.parts {
-		w.mu.Lock()
-		if err == nil && len(w.rest) > 0 {
-			err, w.rest = w.send(ctx, w.rest), nil
-		}
-		w.mu.Unlock()
-	}
-	if err == nil {
-		_, err = r.call(ctx, request, 0)
-	}
+func (r *Run) fail(ctx context.Context, cause error) error {
+	text, _ := strictjson.Encode(fmt.Sprintf("%.600s", cause.Error())) // within 4 kB, even if all is escaped
+	return r.end(ctx, status.RunRequest{State: status.RunFailed, Error: text})
+}
+
+func (r *Run) end(ctx context.Context, request status.RunRequest) error {
+	request.Op = "end"
+	_, err := r.call(ctx, request, 0)
 	return err
 }

@@ -56,7 +56,7 @@ func (b *Broadcaster) store(c status.ConversationID, cat status.Category, m *nat
 
 // route is store without tracing.
 func (b *Broadcaster) route(c status.ConversationID, cat status.Category, m *nats.Msg) *status.Error {
-	if b.opts.Runs == nil || b.opts.Storable() != nil {
+	if b.opts.Runs == nil {
 		return b.forward(m)
 	}
 	reply := m.Reply

@@ -14,16 +14,17 @@ type record struct {
 	// Seq is the sequence in STATUS up to which this record and earlier chunks are complete.
 	Seq uint64 `json:"seq"`
 	// Pending is the latest event, if STATUS may not have it yet.
-	Pending   *event `json:"pending,omitempty"`
-	TextBytes int    `json:"text_bytes"`
+	Pending *event `json:"pending,omitempty"`
+	// ChunkBytes is the size of the earlier chunks.
+	ChunkBytes int `json:"chunk_bytes"`
 }
 
 // chunk is a message on run.<c>.<run>.text: what was appended since the previous one.
 type chunk struct {
 	Parts    map[string]string `json:"parts"`
 	Seq      uint64            `json:"seq"`
-	Progress json.RawMessage   `json:"progress,omitempty"`
-	// IDs holds the hash and sequence of each status with a message id, 8 bytes each. After a
+	Progress json.RawMessage   `json:"progress,omitempty"` // if it has changed
+	// IDs holds the hash and sequence of each delta with a message id, 8 bytes each. After a
 	// restart, STATUS deduplicates only the messages that retention has left.
 	IDs []byte `json:"ids,omitempty"`
 }

@@ -9,6 +9,7 @@
 package runs
 
 import (
+	"bytes"
 	"cmp"
 	"context"
 	"encoding/json"
@@ -31,14 +32,13 @@ const (
 	StatusSubject  = "runs.status"  // account STATUS: statuses for the owner
 	requestSubject = "runs.request" // account STATE
 	electedSubject = "runs.elected" // account STATE: there is a new owner
+	resetSubject   = "runs.reset"   // account STATE: the streams were replaced
 )
 
 const (
 	tickEvery = 100 * time.Millisecond
 	// maxStall is shorter than any election, so a node that resumes sooner still leads.
 	maxStall = 3 * time.Second
-	// settleTime lets the previous owner's last writes arrive before recovery reads.
-	settleTime = 250 * time.Millisecond
 	// requestTimeout bounds a request, apart from its long poll.
 	requestTimeout = 10 * time.Second
 	maxRequests    = 1 << 16
@@ -53,6 +53,11 @@ type Options struct {
 	StorageBytes int64 // of all runs, above which the oldest ended ones are deleted; default 1 GiB
 }
 
+// DefaultOptions returns the default limits.
+func DefaultOptions() Options {
+	return Options{Open: 100, Parts: 256, Questions: 64, TextBytes: 4 << 20, StorageBytes: 1 << 30}
+}
+
 // Deps are what a Service works with. All are required.
 type Deps struct {
 	// Ingest is the broadcaster's connection, so that all statuses keep their order. Reads is
@@ -62,6 +67,8 @@ type Deps struct {
 	// Leads reports whether this node leads STATUS, and HasOwner whether any node subscribes
 	// to StatusSubject.
 	Leads, HasOwner func() bool
+	// Storable returns why STATUS cannot store, if so. It must not block.
+	Storable func() error
 	// Disturbed reports whether heartbeats may be failing for reasons of the server's own.
 	Disturbed func() bool
 	Audit     func(audit.Event)
@@ -73,14 +80,16 @@ type Service struct {
 	deps Deps
 	opts Options
 
-	ctx     context.Context
-	cancel  context.CancelFunc
-	running sync.WaitGroup
-	owner   atomic.Pointer[owner] // nil unless this node owns the runs and has recovered them
-	ticked  atomic.Int64          // when the loop last ran, in nanoseconds since began
-	began   time.Time
-	slots   chan struct{} // one value per request in progress
-	routes  routes
+	ctx      context.Context
+	cancel   context.CancelFunc
+	running  sync.WaitGroup
+	owner    atomic.Pointer[owner] // nil unless this node owns the runs and has recovered them
+	latest   atomic.Pointer[owner] // also during recovery
+	noLookup atomic.Int64          // until when withoutOwner does not read RUNS, in nanoseconds since began
+	counts   counts
+	began    time.Time
+	slots    chan struct{} // one value per request in progress
+	routes   routes
 
 	mu      sync.Mutex // guards what follows
 	term    context.Context
@@ -89,10 +98,12 @@ type Service struct {
 
 // New creates a Service without starting it.
 func New(deps Deps, o Options) *Service {
+	d := DefaultOptions()
 	s := &Service{deps: deps, began: time.Now(), slots: make(chan struct{}, maxRequests), opts: Options{
-		Open: cmp.Or(o.Open, 100), Parts: cmp.Or(o.Parts, 256), Questions: cmp.Or(o.Questions, 64),
-		TextBytes: cmp.Or(o.TextBytes, 4<<20), StorageBytes: cmp.Or(o.StorageBytes, 1<<30),
+		Open: cmp.Or(o.Open, d.Open), Parts: cmp.Or(o.Parts, d.Parts), Questions: cmp.Or(o.Questions, d.Questions),
+		TextBytes: cmp.Or(o.TextBytes, d.TextBytes), StorageBytes: cmp.Or(o.StorageBytes, d.StorageBytes),
 	}}
+	s.counts.ended = map[status.RunState]uint64{}
 	s.ctx, s.cancel = context.WithCancel(context.Background())
 	s.term, s.endTerm = context.WithCancel(s.ctx)
 	return s
@@ -102,9 +113,6 @@ func New(deps Deps, o Options) *Service {
 // connections.
 func (s *Service) Start(context.Context) error {
 	if _, err := s.deps.State.Subscribe(electedSubject, s.elected); err != nil {
-		return err
-	}
-	if _, err := s.deps.State.Subscribe(resetSubject, func(*nats.Msg) { s.resign() }); err != nil {
 		return err
 	}
 	if !s.deps.Clustered {
@@ -124,17 +132,14 @@ func (s *Service) Stop(context.Context) error {
 	return nil
 }
 
-const resetSubject = "runs.reset"
-
-// Reload makes the owner read the streams again, after they were replaced.
+// Reload makes the owner read the streams again, after they were replaced. It returns when the
+// owner, on whichever node, has discarded its memory or failed to reply.
 func (s *Service) Reload() {
-	s.resign()
-	_ = s.deps.State.Publish(resetSubject, nil)
-}
-
-func (s *Service) resign() {
-	if o := s.owner.Load(); o != nil {
-		o.fail(nil)
+	if o := s.latest.Load(); o != nil {
+		o.resign()
+	}
+	if s.deps.Clustered {
+		_, _ = s.deps.State.Request(resetSubject, nil, maxStall) // a stalled owner resigns by itself
 	}
 }
 
@@ -159,9 +164,8 @@ func (s *Service) loop() {
 			o.close()
 			continue
 		}
-		now := time.Since(s.began)
-		stalled := now-time.Duration(s.ticked.Swap(int64(now))) > time.Second
-		o.tick(stalled)
+		o.ticked.Store(int64(time.Since(s.began)))
+		o.tick()
 	}
 	if o := s.owner.Swap(nil); o != nil {
 		o.close()
@@ -170,14 +174,21 @@ func (s *Service) loop() {
 
 func (s *Service) takeOver() {
 	o := newOwner(s)
-	if err := o.recover(); err != nil {
-		o.fail(err)
-		o.close()
-		pause.For(s.ctx.Done(), time.Second)
+	err := o.recover(s.latest.Swap(o) == nil)
+	if err == nil {
+		o.ticked.Store(int64(time.Since(s.began)))
+		s.owner.Store(o)
+		if s.deps.Clustered {
+			err = o.subscribe(s.deps.State, requestSubject, o.serve)
+		}
+	}
+	if err == nil {
 		return
 	}
-	s.ticked.Store(int64(time.Since(s.began)))
-	s.owner.Store(o)
+	s.owner.Store(nil)
+	o.fail(err)
+	o.close()
+	pause.For(s.ctx.Done(), 5*tickEvery)
 }
 
 // Role says who sends a request.
@@ -216,6 +227,7 @@ func (s *Service) Do(ctx context.Context, c status.ConversationID, role Role, us
 
 // Request is Do for a service's NATS request. It returns at once and calls reply later.
 func (s *Service) Request(c status.ConversationID, body []byte, reply func([]byte)) {
+	body = bytes.Clone(body)
 	s.spawn(reply, func() ([]byte, *status.Error) { return s.Do(s.ctx, c, RoleService, "", body) })
 }
 
@@ -239,7 +251,10 @@ func (s *Service) spawn(reply func([]byte), work func() ([]byte, *status.Error))
 // Delete removes the runs of a conversation.
 func (s *Service) Delete(ctx context.Context, c status.ConversationID) error {
 	if s.deps.Clustered && !s.deps.HasOwner() { // the leader may be a version without runs
-		return purge(ctx, s.deps.State, runSubject(c, "*", "*"))
+		// An owner that appears later subscribes before it reads the records.
+		if err := purge(ctx, s.deps.State, runSubject(c, "*", "*")); err != nil || !s.deps.HasOwner() {
+			return err
+		}
 	}
 	if _, bad := s.do(ctx, call{Conversation: c, Role: roleAdmin}); bad != nil {
 		return bad
@@ -276,6 +291,9 @@ func (s *Service) local(ctx context.Context, c call) ([]byte, *status.Error) {
 	if err != nil && (!errors.As(err, &bad) || bad.ErrCode < 20000) { // lower codes are JetStream's
 		bad = errUnavailable
 	}
+	if op := c.Request.Op; bad == errUnavailable && o.ctx.Err() != nil && (op == "get" || op == "list") && c.Request.Wait == "" {
+		bad = errNotOwner // the next owner can repeat it
+	}
 	return data, bad
 }
 
@@ -305,12 +323,15 @@ func (s *Service) remote(ctx context.Context, c call) ([]byte, *status.Error) {
 }
 
 // serve executes another node's request.
-func (s *Service) serve(m *nats.Msg) {
-	s.spawn(func(data []byte) { _ = m.Respond(data) }, func() ([]byte, *status.Error) {
+func (o *owner) serve(m *nats.Msg) {
+	if !o.leads() { // a successor gets it too, or aborts it when it is elected
+		return
+	}
+	o.spawn(func(data []byte) { _ = m.Respond(data) }, func() ([]byte, *status.Error) {
 		var c call
 		if err := json.Unmarshal(m.Data, &c); err != nil {
 			return nil, errUnavailable
 		}
-		return s.local(s.ctx, c)
+		return o.local(o.Service.ctx, c)
 	})
 }

@@ -1,6 +1,7 @@
 package runs
 
 import (
+	"cmp"
 	"context"
 	"encoding/json"
 	"errors"
@@ -43,7 +44,7 @@ func api(ctx context.Context, nc *nats.Conn, subject string, request, reply any)
 	return json.Unmarshal(data, reply)
 }
 
-func hasCode(err error, code jetstream.ErrorCode) bool {
+func hasCode[Code int | jetstream.ErrorCode](err error, code Code) bool {
 	var e *status.Error
 	return errors.As(err, &e) && e.ErrCode == int(code)
 }
@@ -139,12 +140,30 @@ func batch(ctx context.Context, nc *nats.Conn, stream string, q query) (all []*n
 	}
 }
 
+// barrier returns the last sequence that a stream has accepted, after all that was sent to it
+// before. It publishes a message that fails a precondition, and the rejection names the sequence.
+func barrier(ctx context.Context, nc *nats.Conn, subject string) (uint64, error) {
+	m := &nats.Msg{Subject: subject, Header: nats.Header{jetstream.ExpectedLastSeqHeader: {strconv.FormatUint(1<<62, 10)}}}
+	return leader.Outlast(ctx, maxStall, func(ctx context.Context) (seq uint64, err error) {
+		reply, err := nc.RequestMsgWithContext(ctx, m)
+		if err != nil {
+			return 0, err
+		}
+		bad := cmp.Or(parseAck(reply.Data).Error, status.ErrInternal)
+		if _, err := fmt.Sscanf(bad.Description, "wrong last sequence: %d", &seq); err != nil {
+			return 0, bad
+		}
+		return seq, nil
+	})
+}
+
 // write stores a value in RUNS if the subject's last sequence is still last. After an error the
 // outcome is unknown, so the owner resigns.
-func (o *owner) write(subject string, last uint64, value any) (uint64, error) {
+func (o *owner) write(subject string, last uint64, value any) (seq uint64, size int, err error) {
 	data, err := strictjson.Encode(value)
 	if err != nil {
-		return 0, err
+		o.fail(err)
+		return 0, 0, errUnavailable
 	}
 	m := &nats.Msg{Subject: subject, Data: data, Header: nats.Header{
 		jetstream.ExpectedLastSubjSeqHeader: {strconv.FormatUint(last, 10)},
@@ -167,9 +186,9 @@ func (o *owner) write(subject string, last uint64, value any) (uint64, error) {
 	})
 	if err != nil {
 		o.fail(fmt.Errorf("write %s: %w", subject, err))
-		return 0, errUnavailable
+		return 0, 0, errUnavailable
 	}
-	return a.Seq, nil
+	return a.Seq, len(data), nil
 }
 
 // ack is JetStream's reply to a publish.

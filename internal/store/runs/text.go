@@ -13,36 +13,55 @@ import (
 )
 
 const (
-	// chunkBytes is the encoded size at which a chunk, and a page of a reply, is complete.
+	// chunkBytes is the encoded size at which a chunk is complete. A page of a reply has two.
 	chunkBytes = 64 << 10
+	// chunkOverhead is about what a stream stores beside a message's data.
+	chunkOverhead = 160
+	// saveAfter is when an incomplete chunk is stored.
+	saveAfter = 250 * time.Millisecond
+	// With more than maxUnsaved deltas that RUNS lacks, or one older than maxUnsavedAge,
+	// acknowledgements wait for it. STATUS keeps ten times as many.
+	maxUnsaved    = 1000
+	maxUnsavedAge = 2 * time.Second
 	// keptIDs is the least number of recent message ids that a run remembers.
-	keptIDs = 1 << 14
+	keptIDs = 1 << 16
 )
 
-// text is the state of an open run's parts.
+// text is the state of a run's parts.
 type text struct {
-	parts        map[string]struct{} // names, including those in flight
-	textBytes    int                 // including what is in flight
-	progress     json.RawMessage
-	ids          recentIDs
+	parts       map[string]struct{} // names, including those in flight
+	textBytes   int                 // including what is in flight
+	chunkBytes  int                 // in RUNS
+	progress    json.RawMessage
+	newProgress bool // no chunk has it yet
+	ids         recentIDs
+
 	unsaved      []*draft
-	unsavedSince time.Time
+	unsavedCount int       // deltas in unsaved, and those being saved
+	unsavedSince time.Time // of the oldest of them
 	unanswered   []*flight // acknowledged by STATUS, and waiting for RUNS
 }
 
 // draft is a chunk that is not stored yet.
 type draft struct {
-	parts map[string][]byte
-	ids   []byte
-	seq   uint64
-	size  int
+	parts       map[string][]byte
+	ids         []byte
+	seq         uint64
+	size, count int
+	since       time.Time
 }
 
 // recentIDs maps the hashes of message ids to sequences, in two generations.
-type recentIDs struct{ now, before map[uint64]uint64 }
+type recentIDs struct {
+	now, before map[uint64]uint64
+	forgotten   uint64 // highest sequence whose id is no longer known
+}
 
 func (r *recentIDs) add(id, seq uint64) {
 	if r.now == nil || len(r.now) >= keptIDs {
+		for _, seq := range r.before {
+			r.forgotten = max(r.forgotten, seq)
+		}
 		r.now, r.before = map[uint64]uint64{}, r.now
 	}
 	r.now[id] = seq
@@ -57,7 +76,7 @@ func (r *recentIDs) load(pairs []byte) {
 }
 
 // reserve counts a delta towards the limits. mu is held.
-func (o *owner) reserve(r *run, f *flight) {
+func (r *run) reserve(f *flight) {
 	if f.part == "" {
 		return
 	}
@@ -66,59 +85,74 @@ func (o *owner) reserve(r *run, f *flight) {
 	}
 	r.parts[f.part] = struct{}{}
 	r.textBytes += len(f.text)
-	o.resize(r, int64(len(f.text)))
 }
 
 // append applies a status that STATUS has stored. mu is held.
 func (r *run) append(f *flight, seq uint64) {
-	if len(r.unsaved) == 0 {
-		r.unsavedSince = time.Now()
-	}
-	r.seq = seq
-	if f.part == "" && f.id == 0 && f.progress == nil && len(r.unsaved) == 0 {
-		r.savedSeq = seq
-		return
-	}
-	if n := len(r.unsaved); n == 0 || r.unsaved[n-1].size >= chunkBytes {
-		r.unsaved = append(r.unsaved, &draft{parts: map[string][]byte{}})
-	}
-	d := r.unsaved[len(r.unsaved)-1]
-	d.seq, d.size = seq, d.size+f.size
-	if f.part != "" {
-		d.parts[f.part] = append(d.parts[f.part], f.text...)
-	}
+	r.seq = max(r.seq, seq)
 	if f.progress != nil {
-		r.progress = f.progress
+		r.progress, r.newProgress = f.progress, true
 	}
 	if f.id != 0 {
 		r.ids.add(f.id, seq)
+	}
+	if f.part == "" {
+		return
+	}
+	if n := len(r.unsaved); n == 0 || r.unsaved[n-1].size >= chunkBytes {
+		r.unsaved = append(r.unsaved, &draft{parts: map[string][]byte{}, since: time.Now()})
+	}
+	d := r.unsaved[len(r.unsaved)-1]
+	if r.unsavedCount++; r.unsavedCount == 1 {
+		r.unsavedSince = d.since
+	}
+	d.seq, d.size, d.count = r.seq, d.size+f.size, d.count+1
+	d.parts[f.part] = append(d.parts[f.part], f.text...)
+	if f.id != 0 {
 		d.ids = binary.BigEndian.AppendUint64(binary.BigEndian.AppendUint64(d.ids, f.id), seq)
 	}
 }
 
-// save copies the unsaved text to RUNS. turn is held.
-func (o *owner) save(r *run) (err error) {
+// atRisk reports whether retention could remove a delta before RUNS has it. mu is held.
+func (o *owner) atRisk(r *run) bool {
+	return r.unsavedCount > 0 && (o.writeThrough || r.unsavedCount > maxUnsaved || o.tickedAt.Sub(r.unsavedSince) > maxUnsavedAge)
+}
+
+// save copies the unsaved text to RUNS, which then has exactly the deltas up to the returned
+// sequence of STATUS. turn is held.
+func (o *owner) save(r *run) (seq uint64, err error) {
+	var progress json.RawMessage
 	o.mu.Lock()
-	drafts, waiting, seq, progress, gone := r.unsaved, r.unanswered, r.seq, r.progress, r.gone
+	drafts, waiting, seq, gone := r.unsaved, r.unanswered, r.seq, r.gone
 	r.unsaved, r.unanswered = nil, nil
+	if len(drafts) > 0 && r.newProgress {
+		progress, r.newProgress = r.progress, false
+	}
 	o.mu.Unlock()
 	if gone {
-		return notFound(r.id)
+		return 0, notFound(r.id)
 	}
+	size, count := 0, 0
 	for _, d := range drafts {
 		c := chunk{Parts: map[string]string{}, Seq: d.seq, Progress: progress, IDs: d.ids}
 		for part, text := range d.parts {
 			c.Parts[part] = string(text)
 		}
-		if r.textSeq, err = o.write(runSubject(r.c, r.id, kindText), r.textSeq, c); err != nil {
+		var n int
+		if r.textSeq, n, err = o.write(runSubject(r.c, r.id, kindText), r.textSeq, c); err != nil {
 			break
 		}
+		size, count, progress = size+n+chunkOverhead, count+d.count, nil
 	}
 	o.mu.Lock()
 	defer o.mu.Unlock()
-	r.savedSeq = seq
+	o.resize(r.entry, size)
+	r.chunkBytes, r.unsavedCount = r.chunkBytes+size, r.unsavedCount-count
 	if err == nil && o.ctx.Err() != nil { // an earlier save may have failed
 		err = errUnavailable
+	}
+	if err == nil && len(r.unsaved) > 0 {
+		r.unsavedSince = r.unsaved[0].since
 	}
 	for _, f := range waiting {
 		if err != nil {
@@ -126,41 +160,47 @@ func (o *owner) save(r *run) (err error) {
 		}
 		o.finish(f, f.response)
 	}
-	return err
+	return seq, err
 }
 
-// chunks visits the run's chunks after a sequence of RUNS.
+// chunks visits the run's chunks after a sequence of RUNS. It skips those that are unreadable,
+// and then returns status.ErrInternal.
 func (o *owner) chunks(ctx context.Context, r *run, after uint64, f func(seq uint64, c chunk, size int) bool) error {
-	var bad error
+	var damaged error
 	err := scan(ctx, o.deps.State, streamRuns, runSubject(r.c, r.id, kindText), after, func(seq uint64, _ nats.Header, data []byte) bool {
 		var c chunk
-		bad = json.Unmarshal(data, &c)
-		return bad == nil && f(seq, c, len(data)-len(c.IDs))
+		if err := json.Unmarshal(data, &c); err != nil {
+			o.deps.Logger.Error("a run's stored text is unreadable", "conversation", string(r.c), "run", r.id, "sequence", seq)
+			c, damaged = chunk{}, status.ErrInternal
+		}
+		return f(seq, c, len(data))
 	})
-	if bad != nil {
-		o.deps.Logger.Error("a run's stored text is unreadable", "conversation", string(r.c), "run", r.id, "error", bad)
-		return status.ErrInternal
+	if err != nil {
+		return err
 	}
-	return err
+	return damaged
 }
 
-// loadText restores what an open run keeps in memory about its chunks.
+// loadText restores what a run keeps in memory about its chunks. Nobody else uses the run yet.
 func (o *owner) loadText(r *run) error {
-	o.resize(r, -int64(r.rec.TextBytes))
-	err := o.chunks(o.ctx, r, 0, func(seq uint64, c chunk, _ int) bool {
+	err := o.chunks(o.ctx, r, 0, func(seq uint64, c chunk, size int) bool {
 		for part, text := range c.Parts {
-			o.reserve(r, &flight{part: part, text: text})
+			r.reserve(&flight{part: part, text: text})
 		}
 		r.ids.load(c.IDs)
-		if r.textSeq = seq; seq > r.stateSeq {
-			r.seq, r.progress = c.Seq, c.Progress
+		r.textSeq, r.chunkBytes = seq, r.chunkBytes+size+chunkOverhead
+		if seq > r.stateSeq {
+			if r.seq = max(r.seq, c.Seq); c.Progress != nil {
+				r.progress = c.Progress
+			}
 		}
 		return true
 	})
+	o.mu.Lock()
+	defer o.mu.Unlock()
+	o.resize(r.entry, r.chunkBytes-r.rec.ChunkBytes)
 	if err == status.ErrInternal { // one damaged run must not hide the others
-		last, err := fetch(o.ctx, o.deps.State, streamRuns, query{Last: runSubject(r.c, r.id, kindText)})
-		r.textSeq = last.Seq
-		return err
+		return nil
 	}
 	return err
 }
@@ -176,7 +216,7 @@ func (o *owner) page(ctx context.Context, r *run, after, upTo uint64) (parts map
 			for part, text := range c.Parts {
 				texts[part] = append(texts[part], text...)
 			}
-			after, total = seq, total+size
+			after, total = seq, total+size-len(c.IDs)-len(c.Progress)
 			return total < 2*chunkBytes && seq < upTo
 		})
 	}

@@ -1,0 +1,92 @@
+package broadcaster
+
+import (
+	"context"
+	"fmt"
+	"io"
+	"maps"
+	"slices"
+	"strings"
+	"sync"
+	"unicode/utf8"
+
+	"github.com/statuswire/statuswire/status"
+)
+
+// deltaBytes fits in a status even if every byte needs a six-byte escape.
+const deltaBytes = 10 << 10
+
+// Part returns the writer of a part. Write returns once the text is stored, and retries as
+// Publish does. It holds back an incomplete rune, and replaces invalid UTF-8 with U+FFFD. After
+// an error every later Write fails too, so that the text has no gap. Writing still works after a
+// cancel request.
+func (r *Run) Part(name string) io.Writer {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	if r.parts[name] == nil {
+		r.parts[name] = &partWriter{run: r, name: name}
+	}
+	return r.parts[name]
+}
+
+// flush sends the incomplete runes that the parts hold back. It returns a part's error, if any.
+func (r *Run) flush(ctx context.Context) (err error) {
+	r.mu.Lock()
+	writers := slices.Collect(maps.Values(r.parts))
+	r.mu.Unlock()
+	for _, w := range writers {
+		w.mu.Lock()
+		if w.err == nil && len(w.rest) > 0 {
+			w.err, w.rest = w.send(ctx, w.rest), nil
+		}
+		if w.err != nil {
+			err = w.err
+		}
+		w.mu.Unlock()
+	}
+	return err
+}
+
+type partWriter struct {
+	run  *Run
+	name string
+
+	mu   sync.Mutex // guards what follows, and orders writes
+	rest []byte     // the beginning of a rune
+	err  error
+}
+
+func (w *partWriter) Write(p []byte) (int, error) {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	data := p
+	if len(w.rest) > 0 {
+		data = slices.Concat(w.rest, p)
+	}
+	for w.err == nil {
+		n := 0
+		for n < deltaBytes && utf8.FullRune(data[n:]) {
+			_, size := utf8.DecodeRune(data[n:])
+			n += size
+		}
+		if n == 0 {
+			w.rest = slices.Clone(data)
+			return len(p), nil
+		}
+		if w.err = w.send(w.run.life, data[:n]); w.err == nil {
+			data = data[n:]
+		} else if cause := context.Cause(w.run.life); cause != nil {
+			w.err = fmt.Errorf("run %q: %w", w.run.id, cause)
+		}
+	}
+	return max(0, len(p)-len(data)), w.err
+}
+
+func (w *partWriter) send(ctx context.Context, text []byte) error {
+	if !status.ValidRunID(w.name) {
+		return status.ErrBadRequest.Withf("part %s: use 1 to 128 characters from A-Z a-z 0-9 _ -", status.Quote(w.name))
+	}
+	m := status.Message{Category: w.run.category, Text: strings.ToValidUTF8(string(text), string(utf8.RuneError))}
+	_, err := w.run.publish(ctx, m, fmt.Sprintf(`{"run":%q,"append":%q,`, w.run.id, w.name))
+	return err
+}

@@ -1,0 +1,140 @@
+package runs
+
+import (
+	"fmt"
+	"time"
+
+	"github.com/nats-io/nats.go"
+
+	"github.com/statuswire/statuswire/internal/observability/audit"
+	"github.com/statuswire/statuswire/internal/protocol/strictjson"
+	"github.com/statuswire/statuswire/status"
+)
+
+// commit stores an event and publishes it. Once it is stored commit succeeds, because the next
+// owner publishes what this one could not. turn is held.
+func (o *owner) commit(r *run, e event) error {
+	e.At, e.Rev = time.Now().UTC(), r.rec.Rev+1
+	next := r.rec.apply(e)
+	if next.State != r.rec.State {
+		e.State = next.State
+	}
+	next.Pending = &e
+	if _, err := r.message(e); err != nil { // STATUS would never take it
+		return err
+	}
+	if e.Kind == eventEnded {
+		o.mu.Lock()
+		r.closing = true
+		o.mu.Unlock()
+		if err := o.drain(r); err != nil {
+			return err
+		}
+	}
+	if err := o.writeRecord(r, &next); err != nil {
+		return err
+	}
+	o.audit(r, e)
+	o.counts.count(e)
+	if err := o.announce(r, next); err != nil {
+		o.fail(err)
+	}
+	return nil
+}
+
+func (o *owner) audit(r *run, e event) {
+	switch e.Kind {
+	case eventCancel:
+		o.deps.Audit(audit.Event{Kind: audit.KindRunCancelled, User: e.User, Conversation: r.c, Reason: "requested cancellation of run " + r.id})
+	case eventAnswered:
+		o.deps.Audit(audit.Event{Kind: audit.KindRunAnswered, User: e.User, Conversation: r.c, Reason: "answered question " + e.Question + " of run " + r.id})
+	}
+}
+
+// message returns the status that reports an event.
+func (r *run) message(e event) (*nats.Msg, error) {
+	data, err := strictjson.Encode(struct {
+		Category  string    `json:"category"`
+		Text      string    `json:"text"`
+		Run       string    `json:"run"`
+		Timestamp time.Time `json:"timestamp"`
+		Metadata  event     `json:"metadata"`
+	}{"workflow", e.sentence(), r.id, e.At, e})
+	if err == nil && len(data) > status.MaxMessageBytes {
+		err = status.ErrTooLarge.Withf("the status that reports this would have %d bytes, at most %d are allowed: shorten it", len(data), status.MaxMessageBytes)
+	}
+	return &nats.Msg{Subject: status.IngestSubject(r.c, "workflow"), Data: data, Header: nats.Header{
+		status.HeaderRun:   {status.RunHeaderEvent},
+		status.HeaderMsgID: {fmt.Sprintf("%s%s:%d", r.c, r.scope, e.Rev)},
+	}}, err
+}
+
+// writeRecord saves the run's text, then stores the record. turn is held.
+func (o *owner) writeRecord(r *run, rec *record) (err error) {
+	if rec.Seq, err = o.save(r); err != nil {
+		return err
+	}
+	o.mu.Lock()
+	rec.ChunkBytes, rec.Progress = r.chunkBytes, r.progress
+	o.mu.Unlock()
+	var size int
+	if r.stateSeq, size, err = o.write(runSubject(r.c, r.id, kindState), r.stateSeq, rec); err != nil {
+		return err
+	}
+	o.mu.Lock()
+	defer o.mu.Unlock()
+	o.resize(r.entry, size-r.recordBytes)
+	r.recordBytes = size
+	return nil
+}
+
+// announce makes the record current and publishes its pending event in one step, so that no
+// reply is older than a delivered event. It then stores the record without the event.
+func (o *owner) announce(r *run, rec record) (err error) {
+	var m *nats.Msg
+	if rec.Pending != nil {
+		if m, err = r.message(*rec.Pending); err != nil {
+			return err
+		}
+	}
+	rec.Pending = nil
+	f := &flight{sent: time.Now()}
+	o.mu.Lock()
+	o.replace(r, rec)
+	if m != nil && o.ctx.Err() == nil {
+		o.send(r, f, m)
+	}
+	o.mu.Unlock()
+	if err := o.drain(r); err != nil {
+		return err
+	}
+	if bad := parseAck(f.response).Error; m != nil && bad != nil {
+		return bad
+	}
+	return o.writeRecord(r, &rec)
+}
+
+// replace changes the run's record in memory. turn and mu are held.
+func (o *owner) replace(r *run, rec record) {
+	before := r.state
+	close(r.changed)
+	r.rec, r.state, r.changed = rec, rec.State, make(chan struct{})
+	if r.state != before && o.ticked.Load() != 0 { // after recovery, every run has a grace period
+		o.hear(r, time.Now())
+	}
+	if left, e := o.remaining(r); e != nil {
+		o.nextScan = min(o.nextScan, o.elapsed+left)
+	}
+	if !r.state.Ended() || before.Ended() {
+		return
+	}
+	for _, f := range r.held {
+		if seq := r.ids.seq(f.id); seq != 0 {
+			o.finish(f, duplicateAck(seq))
+		} else {
+			o.finish(f, hasEnded(r.id).Response())
+		}
+	}
+	r.held = nil
+	o.retire(r)
+}

@@ -1,0 +1,61 @@
+package runs
+
+import (
+	"context"
+	"errors"
+	"time"
+
+	"github.com/nats-io/nats.go"
+
+	"github.com/statuswire/statuswire/status"
+)
+
+// Crash ends the service without saving anything.
+func (s *Service) Crash() {
+	s.cancel()
+	s.running.Wait()
+}
+
+// Elapse lets time pass for timeouts and for ended runs in memory.
+func (s *Service) Elapse(d time.Duration) {
+	o := s.owner.Load()
+	o.mu.Lock()
+	defer o.mu.Unlock()
+	o.elapsed += d
+	o.archive(time.Now().Add(d))
+}
+
+// InMemory counts the runs whose records are in memory.
+func (s *Service) InMemory() (n int) {
+	o := s.owner.Load()
+	o.mu.Lock()
+	defer o.mu.Unlock()
+	for _, in := range o.conversations {
+		for _, e := range in.runs {
+			if e.run != nil {
+				n++
+			}
+		}
+	}
+	return n
+}
+
+// Scan reads a stream.
+func Scan(ctx context.Context, nc *nats.Conn, stream, filter string, f func(uint64, nats.Header, []byte) bool) error {
+	return scan(ctx, nc, stream, filter, 0, f)
+}
+
+// ScopedID returns the message id under which a run stores a status of the category engine.
+func (s *Service) ScopedID(c status.ConversationID, run, id string) string {
+	o := s.owner.Load()
+	o.mu.Lock()
+	defer o.mu.Unlock()
+	return string(c) + ".engine" + o.lookup(c, run).run.scope + "." + id
+}
+
+// Settle waits until both streams have processed what was sent on these connections.
+func Settle(ctx context.Context, deps Deps) error {
+	_, err1 := barrier(ctx, deps.Ingest, "ingest._._")
+	_, err2 := barrier(ctx, deps.State, "run._._._")
+	return errors.Join(err1, err2)
+}

@@ -1,0 +1,210 @@
+package runs_test
+
+import (
+	"context"
+	"encoding/json"
+	"fmt"
+	"log/slog"
+	"sync/atomic"
+	"testing"
+	"time"
+
+	"github.com/nats-io/nats.go"
+	"go.uber.org/goleak"
+
+	"github.com/statuswire/statuswire/internal/observability/audit"
+	"github.com/statuswire/statuswire/internal/platform/keys"
+	"github.com/statuswire/statuswire/internal/store/engine"
+	"github.com/statuswire/statuswire/internal/store/natsconf"
+	"github.com/statuswire/statuswire/internal/store/runs"
+	"github.com/statuswire/statuswire/internal/store/streams"
+	"github.com/statuswire/statuswire/status"
+)
+
+func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }
+
+const patience = time.Minute
+
+// server is a NATS server with a run service that a test can replace.
+type server struct {
+	*runs.Service
+	t             *testing.T
+	c             status.ConversationID
+	opts          runs.Options
+	engine        *engine.Engine
+	deps          runs.Deps
+	client, state *nats.Conn
+	disturbed     atomic.Bool
+	audited       atomic.Pointer[func(audit.Event)]
+}
+
+func newServer(t *testing.T, retention streams.Retention, opts runs.Options) *server {
+	t.Parallel()
+	s := &server{t: t, c: "c", opts: opts}
+	dir := t.TempDir()
+	set, err := keys.Load(dir)
+	s.must(err)
+	s.engine, err = engine.New(engine.Options{Listen: "127.0.0.1:0", StoreDir: dir, Keys: set, Retention: retention})
+	s.must(err)
+	s.must(s.engine.Start(t.Context()))
+	s.client, s.state = s.connect(natsconf.PartBroadcaster), s.connect(natsconf.PartRuns)
+	s.deps = runs.Deps{
+		Ingest: s.connect(natsconf.PartBroadcaster), Reads: s.client, State: s.state,
+		Leads: func() bool { return true }, Storable: func() error { return nil }, Disturbed: s.disturbed.Load,
+		Audit: func(e audit.Event) {
+			if f := s.audited.Load(); f != nil {
+				(*f)(e)
+			}
+		},
+		Logger: slog.New(slog.DiscardHandler),
+	}
+	s.restart()
+	t.Cleanup(func() {
+		s.must(s.Stop(context.Background()))
+		for _, nc := range []*nats.Conn{s.client, s.state, s.deps.Ingest} {
+			nc.Close()
+		}
+		s.must(s.engine.Stop(context.Background()))
+	})
+	return s
+}
+
+func (s *server) must(err error) {
+	s.t.Helper()
+	if err != nil {
+		s.t.Fatal(err)
+	}
+}
+
+func (s *server) connect(part natsconf.Part) *nats.Conn {
+	nc, err := s.engine.Connect(part)
+	s.must(err)
+	return nc
+}
+
+// restart crashes the service, if there is one, and starts another.
+func (s *server) restart() {
+	if s.Service != nil {
+		s.Crash()
+		s.must(runs.Settle(s.t.Context(), s.deps)) // a killed process has no writes in progress
+	}
+	s.Service = runs.New(s.deps, s.opts)
+	s.must(s.Start(s.t.Context()))
+}
+
+func (s *server) until(what string, is func() bool) {
+	s.t.Helper()
+	for deadline := time.Now().Add(patience); !is(); time.Sleep(2 * time.Millisecond) {
+		if time.Now().After(deadline) {
+			s.t.Fatalf("timed out until %s", what)
+		}
+	}
+}
+
+// try sends a request as the user, or as a service if user is empty.
+func (s *server) try(user status.UserID, body string) ([]byte, *status.Error) {
+	role := runs.RoleUser
+	if user == "" {
+		role = runs.RoleService
+	}
+	return s.Do(s.t.Context(), s.c, role, user, []byte(body))
+}
+
+func (s *server) check(what string, got, want *status.Error) {
+	s.t.Helper()
+	if (got == nil) != (want == nil) || got != nil && !got.Is(want) {
+		s.t.Fatalf("%.200s: got error %v, want %v", what, got, want)
+	}
+}
+
+func (s *server) do(user status.UserID, want *status.Error, format string, args ...any) (run status.Run) {
+	s.t.Helper()
+	body := fmt.Sprintf(format, args...)
+	data, bad := s.try(user, body)
+	if s.check(body, bad, want); bad == nil {
+		s.must(json.Unmarshal(data, &run))
+	}
+	return run
+}
+
+func (s *server) get(id string) status.Run {
+	s.t.Helper()
+	run := s.do("", nil, `{"op":"get","run":%q}`, id)
+	for more := run.More; more != ""; {
+		page := s.do("", nil, `{"op":"get","run":%q,"cursor":%q}`, id, more)
+		for part, text := range page.Parts {
+			run.Parts[part] += text
+		}
+		more = page.More
+	}
+	return run
+}
+
+// submit passes a status on as the broadcaster does.
+func (s *server) submit(cat status.Category, payload, reply string) *status.Error {
+	n, err := status.Normalize([]byte(payload), cat, time.Now())
+	s.must(err)
+	header, err := status.NormalizeHeader(nil, n, s.c, cat)
+	s.must(err)
+	m := &nats.Msg{Subject: status.IngestSubject(s.c, cat), Reply: reply, Header: header, Data: n.Data}
+	taken, bad := s.Submit(s.c, cat, m)
+	if !taken && bad == nil {
+		s.must(s.deps.Ingest.PublishMsg(m))
+	}
+	return bad
+}
+
+func (s *server) inbox() *nats.Subscription {
+	sub, err := s.client.SubscribeSync(s.client.NewInbox())
+	s.must(err)
+	s.must(s.client.Flush())
+	return sub
+}
+
+func (s *server) publish(cat status.Category, payload string) *status.Error {
+	sub := s.inbox()
+	defer sub.Unsubscribe()
+	if bad := s.submit(cat, payload, sub.Subject); bad != nil {
+		return bad
+	}
+	m, err := sub.NextMsg(patience)
+	s.must(err)
+	return status.ErrorOf(m.Data)
+}
+
+func delta(run, part, id, text string) string {
+	quoted, _ := json.Marshal(text)
+	return fmt.Sprintf(`{"run":%q,"append":%q,"id":%q,"text":%s}`, run, part, id, quoted)
+}
+
+func (s *server) append(want *status.Error, run, part, id, text string) {
+	s.t.Helper()
+	s.check("delta "+id, s.publish("engine", delta(run, part, id, text)), want)
+}
+
+// storedStatus is a status of a run in STATUS.
+type storedStatus struct {
+	seq               uint64
+	Run, Append, Text string
+	Metadata          struct {
+		Event string `json:"run_event"`
+		Rev   int
+		State status.RunState
+	}
+}
+
+func (s *server) stored(run string) (all []storedStatus) {
+	s.must(runs.Scan(s.t.Context(), s.client, "STATUS", status.ConversationSubjects(s.c), func(seq uint64, h nats.Header, data []byte) bool {
+		if m := (storedStatus{seq: seq}); h.Get(status.HeaderRun) != "" && json.Unmarshal(data, &m) == nil && m.Run == run {
+			all = append(all, m)
+		}
+		return true
+	}))
+	return all
+}
+
+// inRuns counts the messages of the stream RUNS.
+func (s *server) inRuns() (n int) {
+	s.must(runs.Scan(s.t.Context(), s.state, "RUNS", "run.>", func(uint64, nats.Header, []byte) bool { n++; return true }))
+	return n
+}

@@ -1,0 +1,201 @@
+package runs
+
+import (
+	"context"
+	"maps"
+	"strconv"
+	"strings"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"github.com/nats-io/nats.go"
+	"github.com/nats-io/nats.go/jetstream"
+
+	"github.com/statuswire/statuswire/status"
+)
+
+// Headers of a status on its way to the owner.
+const (
+	headerSubject = "Status-Route-Subject"
+	headerReply   = "Status-Route-Reply"
+)
+
+// relayToken begins the inbox token of a plain status. The rest encodes its reply subject.
+const relayToken = "r"
+
+// lookupTimeout bounds how long a status waits for RUNS while there is no owner.
+const lookupTimeout = 500 * time.Millisecond
+
+// routes remembers the conversations that recently sent a status to another node's owner. Their
+// plain statuses take the same path, or they would overtake it.
+type routes struct {
+	used  atomic.Bool
+	mu    sync.Mutex // guards what follows
+	until map[status.ConversationID]time.Time
+	swept time.Time
+}
+
+// follow reports whether the conversation's statuses go to the owner. start makes them.
+func (r *routes) follow(c status.ConversationID, start bool) bool {
+	if !start && !r.used.Load() {
+		return false
+	}
+	now := time.Now()
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	if now.Sub(r.swept) > ackTimeout {
+		live := map[status.ConversationID]time.Time{}
+		for c, until := range r.until {
+			if until.After(now) {
+				live[c] = until
+			}
+		}
+		r.until, r.swept = live, now
+	}
+	if start {
+		r.until[c] = now.Add(ackTimeout)
+	}
+	r.used.Store(len(r.until) > 0)
+	return r.until[c].After(now)
+}
+
+// submission is a validated status.
+type submission struct {
+	c      status.ConversationID
+	cat    status.Category
+	fields status.RunFields
+	claims []string // the runs whose events it resembles
+	m      *nats.Msg
+}
+
+func newSubmission(c status.ConversationID, cat status.Category, m *nats.Msg) submission {
+	fields := status.RunFieldsOf(m.Data)
+	return submission{c, cat, fields, fields.Impersonates(cat), m}
+}
+
+func (s *submission) namesRun() bool { return s.fields.Run != "" || s.claims != nil }
+
+// Submit takes a validated status for ingest.<c>.<cat>. If it returns false and no error, the
+// caller stores the status itself. Otherwise the publisher gets its reply from here. Submit may
+// change m's reply subject and headers, but keeps no reference to m, which may be submitted again.
+func (s *Service) Submit(c status.ConversationID, cat status.Category, m *nats.Msg) (bool, *status.Error) {
+	sub := newSubmission(c, cat, m)
+	if !sub.namesRun() && !s.routes.follow(c, false) {
+		return false, nil
+	}
+	if err := s.deps.Storable(); err != nil {
+		return false, status.ErrUnavailable.Withf("%v: publish again with the same id", err)
+	}
+	if o := s.owner.Load(); o != nil && o.active() {
+		return o.submit(&sub)
+	}
+	if !s.deps.Clustered || !s.deps.HasOwner() {
+		return false, s.withoutOwner(&sub)
+	}
+	s.routes.follow(c, sub.namesRun())
+	header := nats.Header{headerSubject: {status.Subject(c, cat)}, headerReply: {m.Reply}}
+	maps.Copy(header, m.Header)
+	if s.deps.Ingest.PublishMsg(&nats.Msg{Subject: StatusSubject, Header: header, Data: m.Data}) != nil {
+		return false, errUnavailable
+	}
+	return true, nil
+}
+
+// withoutOwner lets a status pass unless it may name a started run. It holds up the statuses
+// behind it, so after a lookup has failed there is none for a while.
+func (s *Service) withoutOwner(sub *submission) *status.Error {
+	if !sub.namesRun() {
+		return nil
+	}
+	if len(sub.claims) > 1 || time.Since(s.began) < time.Duration(s.noLookup.Load()) {
+		return errUnavailable
+	}
+	run := sub.fields.Run
+	if sub.claims != nil {
+		run = sub.claims[0]
+	}
+	ctx, cancel := context.WithTimeout(s.ctx, lookupTimeout)
+	defer cancel()
+	m, err := fetch(ctx, s.deps.State, streamRuns, query{Last: runSubject(sub.c, run, kindState)})
+	if err == nil && m.Seq == 0 || hasCode(err, jetstream.JSErrCodeStreamNotFound) {
+		return nil
+	}
+	if err != nil {
+		s.noLookup.Store(int64(time.Since(s.began) + lookupTimeout))
+	}
+	return errUnavailable
+}
+
+// routed takes a status from another node.
+func (o *owner) routed(m *nats.Msg) {
+	c, cat, err := status.ParseSubject(m.Header.Get(headerSubject))
+	if err != nil || !o.leads() { // a successor gets it too
+		return
+	}
+	reply := m.Header.Get(headerReply)
+	out := &nats.Msg{Subject: status.IngestSubject(c, cat), Reply: reply, Header: m.Header, Data: m.Data}
+	delete(m.Header, headerSubject)
+	delete(m.Header, headerReply)
+	sub, taken, bad := newSubmission(c, cat, out), false, o.bursts.failure(reply)
+	switch {
+	case bad != nil:
+	case o.owner.Load() == o && o.ctx.Err() == nil:
+		taken, bad = o.submit(&sub)
+	default:
+		bad = o.withoutOwner(&sub)
+	}
+	switch {
+	case bad != nil:
+		o.bursts.fail(reply, bad)
+		o.finish(&flight{reply: reply}, bad.Response())
+	case !taken:
+		if reply != "" {
+			out.Reply = o.inbox + relayToken + status.SafeToken(reply)
+		}
+		_ = o.deps.Ingest.PublishMsg(out) // without an acknowledgement, the publisher retries
+	}
+}
+
+// failedBursts makes the rejection of a status apply to the rest of its HTTP request, which the
+// other node has sent already. Only routed uses it.
+type failedBursts struct {
+	failures map[string]*status.Error
+	last     time.Time
+}
+
+// burstOf returns what the reply subjects of one burst share, and "" for other subjects. They end
+// with _INBOX_broadcaster.<connection>.<burst>.<index>.
+func burstOf(reply string) string {
+	i := strings.LastIndex(reply, "_INBOX_broadcaster.")
+	if i < 0 {
+		return ""
+	}
+	tokens := strings.Split(reply[i:], ".")
+	if _, err := strconv.ParseUint(tokens[len(tokens)-2], 10, 64); err != nil {
+		return ""
+	}
+	return strings.Join(tokens[:len(tokens)-1], ".")
+}
+
+func (b *failedBursts) failure(reply string) *status.Error {
+	if b.failures != nil && time.Since(b.last) > ackTimeout {
+		b.failures = nil
+	}
+	if b.failures == nil {
+		return nil
+	}
+	return b.failures[burstOf(reply)]
+}
+
+func (b *failedBursts) fail(reply string, why *status.Error) {
+	const most = 1 << 12
+	burst := burstOf(reply)
+	if burst == "" {
+		return
+	}
+	if b.failures == nil || len(b.failures) >= most {
+		b.failures = map[string]*status.Error{}
+	}
+	b.failures[burst], b.last = why, time.Now()
+}

@@ -1,0 +1,278 @@
+package runs_test
+
+import (
+	"encoding/json"
+	"fmt"
+	"slices"
+	"strconv"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/nats-io/nats.go"
+
+	"github.com/statuswire/statuswire/internal/observability/audit"
+	"github.com/statuswire/statuswire/internal/store/runs"
+	"github.com/statuswire/statuswire/internal/store/streams"
+	"github.com/statuswire/statuswire/status"
+)
+
+func TestACrashBetweenTheWritesPublishesTheEventOnce(t *testing.T) {
+	s := newServer(t, streams.Retention{}, runs.Options{})
+	s.do("", nil, `{"op":"start","run":"r"}`)
+	s.do("", nil, `{"op":"ask","run":"r","question":"q","text":"Go?"}`)
+	var audited []status.UserID
+	crash := func(audit.Event) { s.Crash() } // called after the record is stored
+	record := func(e audit.Event) { audited = append(audited, e.User) }
+	s.audited.Store(&crash)
+	s.do("alice", nil, `{"op":"answer","run":"r","question":"q","value":1}`)
+	if n := len(s.stored("r")); n != 2 {
+		t.Fatalf("%d events before the restart", n)
+	}
+	s.audited.Store(&record)
+	s.restart()
+	s.restart()
+	s.do("bob", status.ErrQuestionClosed, `{"op":"answer","run":"r","question":"q","value":2}`)
+	if all := s.stored("r"); len(all) != 3 || all[2].Metadata.State != status.RunRunning || !slices.Equal(audited, []status.UserID{"alice"}) {
+		t.Errorf("events %+v, audited %v", all, audited)
+	}
+}
+
+func TestAReloadWaitsForStatusesInFlight(t *testing.T) {
+	s := newServer(t, streams.Retention{}, runs.Options{})
+	s.do("", nil, `{"op":"start","run":"r"}`)
+	for i := range 3000 {
+		s.check("a delta", s.submit("engine", delta("r", "a", strconv.Itoa(i), strconv.Itoa(i)), ""), nil)
+	}
+	s.Reload()
+	var want strings.Builder
+	got := s.get("r")
+	for _, m := range s.stored("r")[1:] {
+		want.WriteString(m.Text)
+	}
+	if got.Parts["a"] != want.String() || !strings.HasSuffix(want.String(), "2999") {
+		t.Errorf("the text has %d bytes, and the stream %d", len(got.Parts["a"]), want.Len())
+	}
+}
+
+func TestARetryAppendsWhatADeposedOwnerStoredLate(t *testing.T) {
+	s := newServer(t, streams.Retention{}, runs.Options{})
+	s.do("", nil, `{"op":"start","run":"r"}`)
+	_, err := s.client.RequestMsg(&nats.Msg{Subject: "ingest.c.engine", Data: []byte(delta("r", "a", "1", "late")), Header: nats.Header{
+		status.HeaderRun: {status.RunHeaderDelta}, status.HeaderMsgID: {s.ScopedID("c", "r", "1")},
+	}}, patience)
+	s.must(err)
+	s.append(nil, "r", "b", "2", "other")
+	for range 2 {
+		s.append(nil, "r", "a", "1", "late")
+		s.restart()
+	}
+	if got := s.get("r").Parts; got["a"] != "late" || got["b"] != "other" {
+		t.Errorf("parts %q", got)
+	}
+}
+
+func TestShortRetentionLosesNoAcknowledgedDelta(t *testing.T) {
+	s := newServer(t, streams.Retention{MaxPerSubject: 1}, runs.Options{})
+	s.do("", nil, `{"op":"start","run":"r"}`)
+	want := ""
+	for i := range 300 {
+		s.append(nil, "r", "a", strconv.Itoa(i), "word ")
+		if want += "word "; i%100 == 99 {
+			s.restart()
+		}
+	}
+	data, _ := s.try("alice", `{"op":"get","run":"r"}`)
+	if got := s.get("r").Parts["a"]; got != want || len(data) > len(want)+1000 {
+		t.Errorf("%d bytes of text in a reply of %d, want %d", len(got), len(data), len(want))
+	}
+}
+
+func TestSnapshotsOfAStreamingRunAreExact(t *testing.T) {
+	s := newServer(t, streams.Retention{}, runs.Options{})
+	s.do("", nil, `{"op":"start","run":"r"}`)
+	var snapshots []status.Run
+	for i := range 1500 {
+		s.check("a delta", s.submit("engine", delta("r", "a", strconv.Itoa(i), fmt.Sprintf("%200d", i)), ""), nil)
+		if i%100 == 0 {
+			done := make(chan struct{})
+			go func() { // overlaps the snapshot
+				defer close(done)
+				for j := range 20 {
+					s.submit("engine", delta("r", "a", fmt.Sprint(i, "-", j), "x"), "")
+				}
+			}()
+			snapshots = append(snapshots, s.get("r"))
+			<-done
+		}
+	}
+	all := s.stored("r")
+	for _, got := range snapshots {
+		var want strings.Builder
+		for _, m := range all[1:] {
+			if m.seq <= got.UpToSeq {
+				want.WriteString(m.Text)
+			}
+		}
+		if got.Parts["a"] != want.String() {
+			t.Errorf("up to %d: %d bytes, want %d", got.UpToSeq, len(got.Parts["a"]), want.Len())
+		}
+	}
+}
+
+func TestStatusesOfRuns(t *testing.T) {
+	s := newServer(t, streams.Retention{}, runs.Options{})
+	s.do("", nil, `{"op":"start","run":"r"}`)
+	s.do("", nil, `{"op":"start","run":"over"}`)
+	s.do("", nil, `{"op":"end","run":"over","state":"failed"}`)
+	for fields, want := range map[string]*status.Error{
+		`"run":"none","append":7,"metadata":{"state":"completed"}`: nil,
+		`"run":7,"append":"a"`:                           nil,
+		`"run":{"id":"r"},"append":"a"`:                  nil,
+		`"run":"not an id","append":"a"`:                 nil,
+		`"run":null,"append":"a"`:                        nil,
+		`"Run":"r","append":"a"`:                         nil,
+		`"run":"r","append":null,"metadata":{"step":1}`:  nil,
+		`"run":"r","append":7`:                           status.ErrBadRequest,
+		`"run":"r","metadata":{"state":"completed"}`:     status.ErrRunReserved,
+		`"RUN":"r","Metadata":{"State":"completed"}`:     status.ErrRunReserved,
+		`"run":"r","run":"x","metadata":{"run_event":1}`: status.ErrRunReserved,
+		`"run":"over"`:                                   status.ErrRunEnded,
+		`"run":"over","metadata":{"state":"completed"}`:  status.ErrRunEnded,
+	} {
+		s.check(fields, s.publish("workflow", `{"text":"x",`+fields+`}`), want)
+	}
+	before := s.inRuns()
+	for i := range 5 {
+		s.check("progress", s.publish("progress", fmt.Sprintf(`{"text":"step %d","id":"%[1]d","run":"r"}`, i)), nil)
+		s.get("r")
+	}
+	s.restart()
+	if got := s.get("r"); len(got.Parts) != 0 || !strings.Contains(string(got.Progress), "step 4") || s.inRuns() != before {
+		t.Errorf("parts %q, progress %s, %d more messages in RUNS", got.Parts, got.Progress, s.inRuns()-before)
+	}
+}
+
+func TestLimits(t *testing.T) {
+	s := newServer(t, streams.Retention{}, runs.Options{Open: 1, Parts: 2, Questions: 1, TextBytes: 10})
+	s.do("", nil, `{"op":"start","run":"r","cancelable":false,"controllers":["alice"]}`)
+	// Every character grows when it is encoded, so STATUS would reject the event.
+	s.do("", status.ErrTooLarge, `{"op":"ask","run":"r","question":"q","text":"%s","options":["%s"]}`, strings.Repeat(`\u0001`, 4096), strings.Repeat("\u2028", 5000))
+	s.do("", nil, `{"op":"ask","run":"r","question":"q","text":"Go?"}`)
+	s.append(nil, "r", "a", "1", "12345")
+	s.append(nil, "r", "b", "2", "1234")
+	for range 2 {
+		s.do("", status.ErrRunLimit, `{"op":"start","run":"second"}`)
+		s.do("", status.ErrRunLimit, `{"op":"ask","run":"r","question":"q2","text":"Go?"}`)
+		s.append(status.ErrRunLimit, "r", "c", "3", "1")
+		s.append(status.ErrRunLimit, "r", "a", "3", "é")
+		s.do("alice", status.ErrRunNotCancelable, `{"op":"cancel","run":"r"}`)
+		s.do("bob", status.ErrNotTheirs, `{"op":"answer","run":"r","question":"q","value":1}`)
+		s.restart()
+	}
+	s.append(nil, "r", "a", "3", "6")
+	s.do("", nil, `{"op":"end","run":"r","state":"completed"}`)
+	s.do("", nil, `{"op":"start","run":"second"}`)
+}
+
+func TestADisturbanceIsNotSilence(t *testing.T) {
+	s := newServer(t, streams.Retention{}, runs.Options{})
+	s.disturbed.Store(true)
+	s.do("", nil, `{"op":"start","run":"r","timeout":"1h"}`)
+	s.do("", nil, `{"op":"start","run":"asking","timeout":"1h"}`)
+	s.do("", nil, `{"op":"ask","run":"asking","question":"q","text":"Go?"}`)
+	s.Elapse(2 * time.Hour)
+	if got := s.do("", nil, `{"op":"get","run":"r","wait":"300ms"}`); got.State != status.RunRunning {
+		t.Fatalf("the run is %s", got.State)
+	}
+	s.disturbed.Store(false)
+	s.until("the run times out", func() bool {
+		s.Elapse(time.Hour)
+		return s.get("r").State == status.RunTimedOut
+	})
+	s.do("", nil, `{"op":"ask","run":"asking","question":"brief","text":"Go?","timeout":"100ms"}`)
+	s.until("the question expires", func() bool { return s.get("asking").Questions["brief"].State == status.QuestionExpired })
+	if got := s.get("asking"); got.State != status.RunWaiting {
+		t.Errorf("with an open question, the run is %s", got.State)
+	}
+}
+
+func (s *server) list(fields string) (ids []string) {
+	s.t.Helper()
+	for cursor := ""; ; {
+		data, bad := s.try("alice", `{"op":"list","limit":2,"cursor":"`+cursor+`"`+fields+`}`)
+		s.check("list", bad, nil)
+		var page struct {
+			Runs []status.Run
+			Next string
+		}
+		s.must(json.Unmarshal(data, &page))
+		for _, run := range page.Runs {
+			ids = append(ids, run.ID)
+		}
+		if cursor = page.Next; cursor == "" {
+			return ids
+		}
+	}
+}
+
+func (s *server) complete(id, text string) {
+	s.do("", nil, `{"op":"start","run":%q,"timeout":"168h"}`, id)
+	s.append(nil, id, "a", "1", text)
+	s.do("", nil, `{"op":"end","run":%q,"state":"completed","result":1}`, id)
+}
+
+func TestEndedRunsLeaveMemoryAndStayReadable(t *testing.T) {
+	s := newServer(t, streams.Retention{}, runs.Options{})
+	s.complete("a", "text")
+	s.do("", nil, `{"op":"start","run":"open","timeout":"168h"}`)
+	s.complete("b", "text")
+	s.complete("c", "text")
+	s.Elapse(time.Hour)
+	if n := s.InMemory(); n != 1 {
+		t.Errorf("%d runs are in memory", n)
+	}
+	if got := s.get("a"); got.Parts["a"] != "text" || string(got.Result) != "1" {
+		t.Errorf("got %+v", got)
+	}
+	s.do("", nil, `{"op":"end","run":"a","state":"completed","result":1}`)
+	s.do("", status.ErrRunEnded, `{"op":"end","run":"a","state":"completed","result":2}`)
+	s.append(status.ErrRunEnded, "a", "a", "2", "more")
+	if got := s.do("", nil, `{"op":"start","run":"a"}`); got.State != status.RunCompleted {
+		t.Errorf("started again, the run is %s", got.State)
+	}
+	if all, ended := s.list(""), s.list(`,"state":"completed,failed"`); !slices.Equal(all, []string{"c", "b", "open", "a"}) || !slices.Equal(ended, []string{"c", "b", "a"}) {
+		t.Errorf("all %v, ended %v", all, ended)
+	}
+}
+
+func TestEndedRunsExpireWithRetention(t *testing.T) {
+	s := newServer(t, streams.Retention{MaxAge: time.Second}, runs.Options{})
+	s.do("", nil, `{"op":"start","run":"open"}`)
+	s.append(nil, "open", "a", "1", "kept")
+	s.complete("r", "old")
+	s.until("the run expires", func() bool { return s.inRuns() == 2 })
+	s.do("", status.ErrRunNotFound, `{"op":"get","run":"r"}`)
+	s.do("", nil, `{"op":"start","run":"r"}`)
+	s.append(nil, "r", "a", "1", "new")
+	s.restart()
+	if again, open := s.get("r").Parts["a"], s.get("open").Parts["a"]; again != "new" || open != "kept" {
+		t.Errorf("texts %q and %q", again, open)
+	}
+}
+
+func TestFullStorageDeletesTheOldestEndedRuns(t *testing.T) {
+	s := newServer(t, streams.Retention{}, runs.Options{StorageBytes: 100_000})
+	text := strings.Repeat("x", 18_000)
+	for _, id := range []string{"a", "b", "c", "d"} {
+		s.complete(id, text)
+	}
+	s.until("a is deleted", func() bool { return slices.Equal(s.list(""), []string{"d", "c", "b"}) })
+	s.opts.StorageBytes = 30_000
+	s.restart()
+	s.do("", nil, `{"op":"start","run":"e"}`)
+	s.do("", nil, `{"op":"get","run":"e","wait":"300ms"}`)
+	if got := s.list(""); len(got) != 4 {
+		t.Errorf("a lower setting left %v", got)
+	}
+}

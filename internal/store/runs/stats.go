@@ -1,0 +1,48 @@
+package runs
+
+import (
+	"maps"
+	"sync"
+
+	"github.com/statuswire/statuswire/status"
+)
+
+// Stats are the figures of one node.
+type Stats struct {
+	// Open and Bytes are 0 on a node that does not own the runs.
+	Open  int
+	Bytes int64 // counted towards Options.StorageBytes
+	// Started and Ended count since the process started.
+	Started uint64
+	Ended   map[status.RunState]uint64
+}
+
+type counts struct {
+	mu      sync.Mutex // guards what follows
+	started uint64
+	ended   map[status.RunState]uint64
+}
+
+func (c *counts) count(e event) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	switch e.Kind {
+	case eventStarted:
+		c.started++
+	case eventEnded:
+		c.ended[e.State]++
+	}
+}
+
+// Stats returns the current figures.
+func (s *Service) Stats() Stats {
+	s.counts.mu.Lock()
+	stats := Stats{Started: s.counts.started, Ended: maps.Clone(s.counts.ended)}
+	s.counts.mu.Unlock()
+	if o := s.owner.Load(); o != nil {
+		o.mu.Lock()
+		defer o.mu.Unlock()
+		stats.Open, stats.Bytes = len(o.open), o.bytes
+	}
+	return stats
+}

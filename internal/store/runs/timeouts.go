@@ -1,0 +1,102 @@
+package runs
+
+import (
+	"time"
+
+	"github.com/statuswire/statuswire/status"
+)
+
+const (
+	// reconnectGrace is added to timeouts after a disturbance, for workers to reconnect.
+	reconnectGrace = 3 * time.Second
+	// maxStep is the most that a clock advances from one tick to the next.
+	maxStep = 2 * tickEvery
+	// scanEvery is the longest time between two checks of all open runs.
+	scanEvery = time.Second
+)
+
+// clock measures silence. It stands still while the process does, because heartbeats wait in
+// buffers meanwhile.
+type clock struct {
+	elapsed   time.Duration // at the last tick
+	tickedAt  time.Time
+	resumed   time.Duration // end of the latest disturbance
+	resumedAt time.Time
+	stalledAt time.Time     // end of the latest stall
+	nextScan  time.Duration // no timeout passes before it
+}
+
+func (c *clock) at(now time.Time) time.Duration {
+	return c.elapsed + min(now.Sub(c.tickedAt), maxStep)
+}
+
+func (c *clock) advance(now time.Time, disturbed bool) {
+	if now.Sub(c.tickedAt) > time.Second {
+		c.stalledAt, disturbed = now, true
+	}
+	c.elapsed, c.tickedAt = c.at(now), now
+	if disturbed {
+		c.resumed, c.resumedAt = c.elapsed, now
+	}
+}
+
+// remaining returns the time from the last tick to the run's next timeout, and its event. The
+// event is nil for a run that has not started or has ended.
+func (c *clock) remaining(r *run) (left time.Duration, e *event) {
+	grace := c.resumed + reconnectGrace - c.elapsed
+	switch r.rec.State {
+	case status.RunRunning:
+		if r.heard <= c.resumed {
+			return grace + r.timeout, &timedOut
+		}
+		return r.heard + r.timeout - c.elapsed, &timedOut
+	case status.RunWaiting:
+		for id, q := range r.rec.Questions {
+			if q.State != status.QuestionOpen {
+				continue
+			}
+			d := q.ExpiresAt.Sub(c.tickedAt)
+			if q.AskedAt.Before(c.resumedAt) { // users could not answer meanwhile
+				d = max(d, grace+min(q.ExpiresAt.Sub(q.AskedAt), time.Minute))
+			}
+			if e == nil || d < left {
+				left, e = d, &event{Kind: eventExpired, Question: id}
+			}
+		}
+	}
+	return left, e
+}
+
+var timedOut = event{Kind: eventEnded, State: status.RunTimedOut}
+
+// due returns the event of a timeout that had passed at the last tick, if any.
+func (c *clock) due(r *run) *event {
+	if left, e := c.remaining(r); left < 0 {
+		return e
+	}
+	return nil
+}
+
+// hear notes a sign of life.
+func (c *clock) hear(r *run, now time.Time) {
+	r.heard = c.at(now) + 1 // after a disturbance that ended at this reading
+	c.nextScan = min(c.nextScan, r.heard+r.timeout)
+}
+
+// checkTimeouts has the timeouts that have passed applied. mu is held.
+func (o *owner) checkTimeouts() {
+	if o.elapsed < o.nextScan {
+		return
+	}
+	next := scanEvery
+	for r := range o.open {
+		switch left, e := o.remaining(r); {
+		case e == nil:
+		case left < 0:
+			o.attend(r)
+		default:
+			next = min(next, left)
+		}
+	}
+	o.nextScan = o.elapsed + next
+}
