@@ -12,6 +12,9 @@ import (
 
 // Runs handles run requests, and the statuses that belong to runs.
 type Runs interface {
+	// Wants reports whether Submit could take or reject a status with this normalized payload. It
+	// does not block, and keeps no reference to the payload.
+	Wants(c status.ConversationID, cat status.Category, payload []byte) bool
 	// Submit is offered every valid status. Unless it takes or rejects it, the status is stored
 	// as usual.
 	Submit(c status.ConversationID, cat status.Category, m *nats.Msg) (taken bool, refusal *status.Error)

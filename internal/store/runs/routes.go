@@ -76,6 +76,13 @@ func newSubmission(c status.ConversationID, cat status.Category, m *nats.Msg) su
 
 func (s *submission) namesRun() bool { return s.fields.Run != "" || s.claims != nil }
 
+// Wants is false if Submit would leave the status to its caller. It allocates nothing for a
+// status without a run.
+func (s *Service) Wants(c status.ConversationID, cat status.Category, payload []byte) bool {
+	fields := status.RunFieldsOf(payload)
+	return fields.Run != "" || fields.Impersonates(cat) != nil || s.routes.follow(c, false)
+}
+
 // Submit takes a validated status for ingest.<c>.<cat>. If it returns false and no error, the
 // caller stores the status itself. Otherwise the publisher gets its reply from here. Submit may
 // change m's reply subject and headers, but keeps no reference to m, which may be submitted again.
