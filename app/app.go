@@ -350,6 +350,9 @@ func (a *App) startAdmin(ctx context.Context) error {
 		Fleet:      clusteradmin.New(a.peers, node{a.gateway, a, a.evidence()}),
 		Members:    a.engine,
 		DeleteRuns: a.runs.Delete,
+		ReadRuns:   a.readRuns,
+		Presence:   a.presence.List,
+		Statuses:   a.broadcaster.Local(),
 		Audit:      a.audit,
 		Version:    serviceVersion(),
 		Logger:     loglimit.Always(a.log), // only operators reach it
