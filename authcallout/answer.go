@@ -8,12 +8,12 @@ import (
 )
 
 // sign makes the user JWT of a grant.
-func (s *Service) sign(userNkey string, g grant) (string, error) {
-	userJWT, err := s.opts.claims(userNkey, g).Encode(s.signer)
-	if err != nil {
-		return "", fmt.Errorf("sign the grant: %w", err)
+func (s *Service) sign(userNkey string, g grant) (claims *jwt.UserClaims, userJWT string, err error) {
+	claims = s.opts.claims(userNkey, g)
+	if userJWT, err = claims.Encode(s.signer); err != nil {
+		return nil, "", fmt.Errorf("sign the grant: %w", err)
 	}
-	return userJWT, nil
+	return claims, userJWT, nil
 }
 
 // answer sends the server its answer: the user JWT, or why there is none, which

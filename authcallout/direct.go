@@ -20,10 +20,10 @@ type question struct {
 	answer chan answer // has room for the one answer
 }
 
-// answer is the user JWT, or the denial.
+// answer is the claims of the signed user JWT, or the denial.
 type answer struct {
-	userJWT string
-	denial  *session.Denial
+	signed *jwt.UserClaims
+	denial *session.Denial
 }
 
 // Decide has the callout decide about a login without nats-server in between: the same
@@ -58,7 +58,7 @@ func (s *Service) read(a answer) (*session.Grant, error) {
 	if a.denial != nil {
 		return nil, a.denial
 	}
-	return s.authority.Grant(a.userJWT, time.Now())
+	return s.authority.GrantSigned(a.signed, time.Now())
 }
 
 // replyHere decides about a login of the gateway's, and answers.
@@ -69,9 +69,9 @@ func (s *Service) replyHere(ctx context.Context, j job) {
 	defer context.AfterFunc(q.ctx, cancel)()
 	g, err := s.decideHere(ctx, q)
 	v := Verdict{Address: q.address(), User: g.user}
-	var userJWT string
+	var signed *jwt.UserClaims
 	if err == nil {
-		userJWT, err = s.sign(s.subject, g)
+		signed, _, err = s.sign(s.subject, g)
 	}
 	if q.ctx.Err() != nil {
 		err = errGivenUp
@@ -82,7 +82,7 @@ func (s *Service) replyHere(ctx context.Context, j job) {
 		v.Conversations, v.Expires = g.conversations, g.expires
 	}
 	s.count(&v, j)
-	q.answer <- answer{userJWT, v.Denial}
+	q.answer <- answer{signed, v.Denial}
 	s.tell(v)
 }
 

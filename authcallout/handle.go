@@ -168,7 +168,7 @@ func (s *Service) reply(ctx context.Context, j job, req *jwt.AuthorizationReques
 	v := Verdict{Key: linkKey(req), Address: req.ClientInformation.Host, User: g.user}
 	var userJWT string
 	if err == nil {
-		userJWT, err = s.sign(req.UserNkey, g)
+		_, userJWT, err = s.sign(req.UserNkey, g)
 	}
 	if err == nil && g.connection == jwt.ConnectionTypeInProcess && !s.deps.Sessions.Grant(v.Key, userJWT) {
 		err = errGivenUp

@@ -24,6 +24,12 @@ func (a Authority) Grant(userJWT string, now time.Time) (*Grant, error) {
 	if err != nil {
 		return nil, fmt.Errorf("user JWT: %w", err)
 	}
+	return a.GrantSigned(claims, now)
+}
+
+// GrantSigned is Grant for claims that this process has just signed. It checks everything but
+// the signature, whose verification would cost twice as much as signing.
+func (a Authority) GrantSigned(claims *jwt.UserClaims, now time.Time) (*Grant, error) {
 	types := claims.AllowedConnectionTypes
 	switch {
 	case claims.Issuer != a.Issuer || claims.IssuerAccount != "":
