@@ -38,6 +38,7 @@ type commands struct {
 	Why          whyCommand          `cmd:"" help:"Explain why a subject or a token is allowed or denied."`
 	Backup       backupCommand       `cmd:"" help:"Back up the running server to a file."`
 	Restore      restoreCommand      `cmd:"" help:"Restore a backup to the running server."`
+	Bench        benchCommand        `cmd:"" help:"Load the running server and report throughput, latency and losses."`
 	Check        checkCommand        `cmd:"" help:"Validate both configuration files."`
 	Init         initCommand         `cmd:"" help:"Create the keys without starting the server."`
 	Health       healthCommand       `cmd:"" help:"Exit with 0 if the server is ready, and with 1 if not."`

@@ -1,0 +1,148 @@
+package main
+
+import (
+	"bufio"
+	"cmp"
+	"context"
+	"crypto/tls"
+	"errors"
+	"fmt"
+	"os"
+	"strings"
+	"time"
+
+	"github.com/nats-io/nats.go"
+	"github.com/nats-io/nkeys"
+
+	"github.com/statuswire/statuswire/admin"
+	"github.com/statuswire/statuswire/admin/adminclient"
+	"github.com/statuswire/statuswire/internal/auth/directory"
+	"github.com/statuswire/statuswire/internal/auth/identity"
+	"github.com/statuswire/statuswire/internal/ops/loadtest"
+	"github.com/statuswire/statuswire/internal/platform/httpclient"
+	"github.com/statuswire/statuswire/internal/platform/keys"
+	"github.com/statuswire/statuswire/internal/platform/textenc"
+	"github.com/statuswire/statuswire/status"
+)
+
+// target gathers the addresses and credentials. The caller closes its Service.
+func (c *benchCommand) target(ctx context.Context, client *adminclient.Client, opts loadtest.Options) (t loadtest.Target, err error) {
+	t.Create = func(ctx context.Context, of directory.Conversation) error {
+		_, err := client.Create(ctx, admin.CreateRequest{ID: of.ID, Owner: of.Owner, Members: of.Members})
+		return err
+	}
+	t.Delete = func(ctx context.Context, id status.ConversationID) error {
+		_, err := client.Delete(ctx, id)
+		return err
+	}
+	natsURL := c.NATSURL
+	t.WebSocket = c.WS
+	if c.Server == "" {
+		endpoints, err := readEndpoints(c.Data)
+		if err != nil {
+			return t, err
+		}
+		natsURL, t.WebSocket = cmp.Or(natsURL, endpoints.NATS), cmp.Or(c.WS, endpoints.WS)
+	}
+	if !strings.HasPrefix(t.WebSocket, "ws://") && !strings.HasPrefix(t.WebSocket, "wss://") {
+		return t, &usageError{"--ws must begin with ws:// or wss://"}
+	}
+	roots, err := httpclient.ReadCA(c.CAFile)
+	if err != nil {
+		return t, fmt.Errorf("--ca-file: %w", err)
+	}
+	trust := func(o *nats.Options) error {
+		o.TLSConfig = &tls.Config{RootCAs: roots, MinVersion: tls.VersionTLS12}
+		return nil
+	}
+	if strings.HasPrefix(t.WebSocket, "wss://") {
+		t.Dial = append(t.Dial, trust)
+	}
+	if c.UserTokens != "" {
+		t.Users, err = readUsers(ctx, client, c.UserTokens, opts.Users())
+	} else {
+		t.Users, err = issueUsers(c.Data, opts)
+	}
+	if err != nil {
+		return t, err
+	}
+	service, err := c.serviceLogin()
+	if err != nil {
+		return t, err
+	}
+	options := []nats.Option{nats.Name("statuswire bench"), service, nats.Timeout(dialTimeout), nats.NoReconnect()}
+	if strings.HasPrefix(natsURL, "tls://") {
+		options = append(options, trust)
+	}
+	if t.Service, err = nats.Connect(natsURL, options...); err != nil {
+		return t, fmt.Errorf("cannot connect to the NATS port as a service: %w", err)
+	}
+	return t, nil
+}
+
+func (c *benchCommand) serviceLogin() (nats.Option, error) {
+	seed, err := keys.ReadSecretFile(cmp.Or(c.ServiceKey, keys.ServiceFile(c.Data)))
+	if err != nil {
+		return nil, fmt.Errorf("the service key cannot be read: %w", keys.PathCause(err))
+	}
+	pair, err := nkeys.ParseDecoratedUserNKey(seed)
+	if err != nil {
+		return nil, fmt.Errorf("the service key is not an nkey seed: %w", err)
+	}
+	public, err := pair.PublicKey()
+	return nats.Nkey(public, pair.Sign), err
+}
+
+// issueUsers makes users with tokens of the development secret.
+func issueUsers(dataDir string, opts loadtest.Options) ([]loadtest.User, error) {
+	secret, err := keys.ReadTokenSecret(dataDir)
+	if err != nil {
+		return nil, fmt.Errorf("%w: or pass --user-tokens", err)
+	}
+	users := make([]loadtest.User, opts.Users())
+	for i := range users {
+		users[i].ID = status.UserID(fmt.Sprintf("bench-%d-%d", os.Getpid(), i))
+		if users[i].Token, err = identity.Issue(secret, users[i].ID, opts.Duration+time.Hour, time.Now()); err != nil {
+			return nil, err
+		}
+	}
+	return users, nil
+}
+
+// readUsers reads tokens, and asks the server whose they are. It keeps one per user.
+func readUsers(ctx context.Context, client *adminclient.Client, path string, most int) (users []loadtest.User, err error) {
+	f, err := os.Open(path)
+	if err != nil {
+		return nil, fmt.Errorf("--user-tokens cannot be read: %w", keys.PathCause(err))
+	}
+	defer f.Close()
+	known := map[status.UserID]bool{}
+	lines := bufio.NewScanner(textenc.NewReader(f))
+	for n := 1; len(users) < most && lines.Scan(); n++ {
+		if strings.TrimSpace(lines.Text()) == "" {
+			continue
+		}
+		token, err := readPastedToken(strings.NewReader(lines.Text()))
+		if err != nil {
+			return nil, fmt.Errorf("%s:%d: %w", path, n, err)
+		}
+		why, err := client.WhyToken(ctx, token)
+		if err != nil {
+			return nil, fmt.Errorf("%s:%d: %w", path, n, err)
+		}
+		if !why.Allowed {
+			return nil, fmt.Errorf("%s:%d: the server rejects this token: `statuswire why --token-file` explains why", path, n)
+		}
+		if !known[why.User] {
+			known[why.User] = true
+			users = append(users, loadtest.User{ID: why.User, Token: token})
+		}
+	}
+	if err := lines.Err(); err != nil {
+		return nil, fmt.Errorf("%s: %w", path, err)
+	}
+	if len(users) == 0 {
+		return nil, errors.New("--user-tokens has no tokens")
+	}
+	return users, nil
+}

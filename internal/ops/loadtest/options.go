@@ -1,0 +1,86 @@
+// Package loadtest implements `statuswire bench`: it loads a running server with real clients, in
+// conversations of its own, and reports throughput, latency and losses. Package bench, in
+// contrast, starts its own servers to compare them.
+package loadtest
+
+import (
+	"context"
+	"fmt"
+	"time"
+
+	"github.com/nats-io/nats.go"
+
+	"github.com/statuswire/statuswire/internal/auth/directory"
+	"github.com/statuswire/statuswire/status"
+)
+
+// Scenario is a kind of load.
+type Scenario string
+
+// The scenarios.
+const (
+	Broadcast Scenario = "broadcast" // all sockets follow one conversation
+	Private   Scenario = "private"   // each socket follows its own conversation
+	Reconnect Scenario = "reconnect" // as Private; all sockets disconnect, miss statuses and return at once
+)
+
+// Options describe the load.
+type Options struct {
+	Scenario Scenario
+	Sockets  int
+	// Rate is the number of statuses published per second, in total. Reconnect ignores it.
+	Rate int
+	// Duration is how long statuses are published. Reconnect ignores it.
+	Duration time.Duration
+	// Progress receives a short text now and then, from one goroutine at a time. It may be nil.
+	Progress func(text string)
+}
+
+const (
+	// socketsPerUser stays well below the default of limits.connections_per_user.
+	socketsPerUser = 10
+	maxSockets     = socketsPerUser * directory.MaxMembers
+)
+
+// Validate reports a value that is out of range, under the name of its flag.
+func (o Options) Validate() error {
+	switch {
+	case o.Scenario != Broadcast && o.Scenario != Private && o.Scenario != Reconnect:
+		return fmt.Errorf("unknown scenario %s: use broadcast, private or reconnect", status.Quote(string(o.Scenario)))
+	case o.Sockets < 1 || o.Sockets > maxSockets:
+		return fmt.Errorf("--sockets is %d: it must be 1 to %d", o.Sockets, maxSockets)
+	case o.Rate < 1 || o.Rate > 1_000_000:
+		return fmt.Errorf("--rate is %d: it must be 1 to 1000000", o.Rate)
+	case o.Duration < 100*time.Millisecond || o.Duration > 24*time.Hour:
+		return fmt.Errorf("--duration is %v: it must be 100ms to 24h", o.Duration)
+	}
+	return nil
+}
+
+// Users is how many users the load is spread over, if that many are available.
+func (o Options) Users() int {
+	if o.Scenario == Broadcast {
+		return (o.Sockets + socketsPerUser - 1) / socketsPerUser
+	}
+	return o.Sockets
+}
+
+// User is an identity that sockets log in with.
+type User struct {
+	ID    status.UserID
+	Token string
+}
+
+// Target is the server under load.
+type Target struct {
+	// Create and Delete manage the test's conversations. Create must refuse an id that exists.
+	Create func(context.Context, directory.Conversation) error
+	Delete func(context.Context, status.ConversationID) error
+	// Service is a connection that may publish statuses.
+	Service *nats.Conn
+	// WebSocket is the URL for the sockets, and Dial has further options for them.
+	WebSocket string
+	Dial      []nats.Option
+	// Users are assigned to the sockets in turn. At least one is required.
+	Users []User
+}

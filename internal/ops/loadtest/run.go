@@ -1,0 +1,237 @@
+package loadtest
+
+import (
+	"context"
+	"crypto/rand"
+	"errors"
+	"fmt"
+	"strings"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"golang.org/x/sync/errgroup"
+
+	"github.com/statuswire/statuswire/internal/auth/directory"
+	"github.com/statuswire/statuswire/internal/platform/pause"
+	"github.com/statuswire/statuswire/status"
+)
+
+const (
+	// setUpAtOnce bounds concurrent requests and logins outside the measurement.
+	setUpAtOnce = 8
+	// patience is how long an acknowledgement, a reply or the next delivery may take.
+	patience = 15 * time.Second
+	// missedStatuses is how many statuses each socket misses in Reconnect.
+	missedStatuses = 10
+)
+
+// conversation is one of the test's own.
+type conversation struct {
+	directory.Conversation
+	created      bool // or perhaps created
+	sent         int  // by the publisher's goroutine
+	acknowledged atomic.Int64
+}
+
+// load is one run.
+type load struct {
+	opts   Options
+	target Target
+	begun  time.Time // statuses carry times relative to it
+
+	conversations []*conversation
+	sockets       []*socket
+
+	latencies                                              *latencies
+	published, failed, delivered, duplicates, disconnected atomic.Int64
+	firstError                                             atomic.Pointer[error]
+	showing                                                sync.Mutex // serializes Options.Progress
+}
+
+// Run creates the conversations, applies the load and deletes the conversations, also after an
+// error or when ctx ends. The report is valid if measured is true.
+func Run(ctx context.Context, target Target, opts Options) (report Report, measured bool, err error) {
+	if err := opts.Validate(); err != nil {
+		return report, false, err
+	}
+	l := newLoad(target, opts)
+	defer func() { err = errors.Join(err, l.cleanUp(context.WithoutCancel(ctx))) }()
+	if err := l.setUp(ctx); err != nil {
+		return report, false, err
+	}
+	scenario := l.steady
+	if opts.Scenario == Reconnect {
+		scenario = l.reconnect
+	}
+	took, err := scenario(ctx)
+	if err != nil {
+		return report, false, err
+	}
+	return l.report(took), true, nil
+}
+
+func newLoad(target Target, opts Options) *load {
+	l := &load{opts: opts, target: target, begun: time.Now(), latencies: newLatencies()}
+	prefix := "bench-" + strings.ToLower(rand.Text()[:12])
+	users := target.Users[:min(len(target.Users), opts.Users())]
+	for i := range opts.Sockets {
+		user := users[i%len(users)]
+		if i == 0 || opts.Scenario != Broadcast {
+			id := status.ConversationID(fmt.Sprintf("%s-%d", prefix, i))
+			l.conversations = append(l.conversations, &conversation{Conversation: directory.Conversation{ID: id, Owner: user.ID}})
+		}
+		c := l.conversations[len(l.conversations)-1]
+		if i < len(users) && user.ID != c.Owner {
+			c.Members = append(c.Members, user.ID)
+		}
+		l.sockets = append(l.sockets, &socket{load: l, user: user, conversation: c})
+	}
+	return l
+}
+
+func (l *load) setUp(ctx context.Context) error {
+	err := l.each(ctx, "creating conversations", len(l.conversations), setUpAtOnce, func(ctx context.Context, i int) error {
+		c := l.conversations[i]
+		// Not interrupted, so that the clean-up knows whether it exists.
+		err := l.target.Create(context.WithoutCancel(ctx), c.Conversation)
+		var refusal *status.Error
+		c.created = !errors.As(err, &refusal) || refusal.Retryable()
+		return err
+	})
+	if err != nil {
+		return fmt.Errorf("cannot create a conversation: %w", err)
+	}
+	return l.each(ctx, "connecting", len(l.sockets), setUpAtOnce, func(_ context.Context, i int) error {
+		if err := l.sockets[i].open(false); err != nil {
+			return fmt.Errorf("socket %d of %d: %w", i+1, len(l.sockets), err)
+		}
+		return nil
+	})
+}
+
+func (l *load) cleanUp(ctx context.Context) error {
+	for _, s := range l.sockets {
+		s.close()
+	}
+	err := l.each(ctx, "deleting conversations", len(l.conversations), setUpAtOnce, func(_ context.Context, i int) error {
+		if !l.conversations[i].created {
+			return nil
+		}
+		if err := l.target.Delete(ctx, l.conversations[i].ID); !errors.Is(err, status.ErrUnknownConversation) {
+			return err
+		}
+		return nil
+	})
+	if err != nil {
+		return fmt.Errorf("conversations that begin with %s may be left: %w", strings.TrimSuffix(string(l.conversations[0].ID), "0"), err)
+	}
+	return nil
+}
+
+// each calls do for 0 to n-1, and stops at the first error.
+func (l *load) each(ctx context.Context, what string, n, atOnce int, do func(context.Context, int) error) error {
+	group, running := errgroup.WithContext(ctx)
+	group.SetLimit(atOnce)
+	var done atomic.Int64
+	for i := 0; i < n && running.Err() == nil; i++ {
+		group.Go(func() error {
+			defer func() { l.show("%s: %d of %d", what, done.Add(1), n) }()
+			return do(running, i)
+		})
+	}
+	if err := group.Wait(); err != nil {
+		return err
+	}
+	return ctx.Err()
+}
+
+// steady is the scenarios Broadcast and Private.
+func (l *load) steady(ctx context.Context) (time.Duration, error) {
+	start := time.Now()
+	statuses := max(1, int(float64(l.opts.Rate)*l.opts.Duration.Seconds()))
+	if err := l.publish(ctx, statuses, time.Second/time.Duration(l.opts.Rate), l.opts.Duration+patience); err != nil {
+		return 0, err
+	}
+	last, err := l.awaitDeliveries(ctx)
+	return max(last.Sub(start), l.opts.Duration), err
+}
+
+// reconnect is the scenario Reconnect.
+func (l *load) reconnect(ctx context.Context) (time.Duration, error) {
+	// A first status gives each socket a position to continue from.
+	if err := l.publish(ctx, len(l.conversations), 0, 4*patience); err != nil {
+		return 0, err
+	}
+	if _, err := l.awaitDeliveries(ctx); err != nil {
+		return 0, err
+	}
+	for _, s := range l.sockets {
+		s.close()
+	}
+	if err := l.publish(ctx, missedStatuses*len(l.conversations), 0, 4*patience); err != nil {
+		return 0, err
+	}
+	start := time.Now()
+	err := l.each(ctx, "reconnecting", len(l.sockets), len(l.sockets), func(ctx context.Context, i int) error {
+		if err := l.sockets[i].catchUp(ctx); err != nil {
+			l.disconnected.Add(1)
+			l.note(err)
+			return nil
+		}
+		l.latencies.record(time.Since(start))
+		return nil
+	})
+	return time.Since(start), err
+}
+
+// awaitDeliveries waits until nothing is missing or nothing arrives any more. It returns the
+// time of the last delivery.
+func (l *load) awaitDeliveries(ctx context.Context) (last time.Time, err error) {
+	last, seen := time.Now(), l.delivered.Load()
+	for l.missing() > 0 && time.Since(last) < patience {
+		l.show("waiting for %d deliveries", l.missing())
+		if !pause.For(ctx.Done(), 10*time.Millisecond) {
+			return last, ctx.Err()
+		}
+		if now := l.delivered.Load(); now != seen {
+			last, seen = time.Now(), now
+		}
+	}
+	return last, nil
+}
+
+func (l *load) missing() (n int64) {
+	for _, s := range l.sockets {
+		n += max(0, s.conversation.acknowledged.Load()-s.received.Load())
+	}
+	return n
+}
+
+func (l *load) report(took time.Duration) Report {
+	r := Report{
+		Scenario: l.opts.Scenario, Sockets: len(l.sockets), Conversations: len(l.conversations), Seconds: took.Seconds(),
+		Published: l.published.Load(), Failed: l.failed.Load(), Delivered: l.delivered.Load(),
+		Lost: l.missing(), Duplicates: l.duplicates.Load(), Disconnected: l.disconnected.Load(),
+		Latency: l.latencies.percentiles(),
+	}
+	r.PublishedPerSecond, r.DeliveredPerSecond = float64(r.Published)/r.Seconds, float64(r.Delivered)/r.Seconds
+	if r.Scenario == Reconnect { // its time covers only the reconnects
+		r.PublishedPerSecond, r.DeliveredPerSecond = 0, float64(max(0, r.Delivered-int64(r.Sockets)))/r.Seconds
+	}
+	if err := l.firstError.Load(); err != nil {
+		r.FirstError = (*err).Error()
+	}
+	return r
+}
+
+func (l *load) note(err error) { l.firstError.CompareAndSwap(nil, &err) }
+
+func (l *load) show(format string, args ...any) {
+	if l.opts.Progress == nil {
+		return
+	}
+	l.showing.Lock()
+	defer l.showing.Unlock()
+	l.opts.Progress(fmt.Sprintf(format, args...))
+}

@@ -1,0 +1,141 @@
+package loadtest
+
+import (
+	"cmp"
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"math/rand/v2"
+	"strconv"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"github.com/nats-io/nats.go"
+	"github.com/nats-io/nats.go/micro"
+
+	"github.com/statuswire/statuswire/internal/platform/pause"
+	"github.com/statuswire/statuswire/status"
+)
+
+// socket is one client on the WebSocket listener.
+type socket struct {
+	load         *load
+	user         User
+	conversation *conversation
+	nc           *nats.Conn // nil while it is closed
+	received     atomic.Int64
+
+	mu       sync.Mutex // guards the fields below
+	number   int        // of the last status received
+	sequence uint64     // likewise
+}
+
+const limitsHint = "all sockets come from one address, so check limits.connections_per_address and limits.upgrades_per_address, and `ulimit -n`"
+
+// open logs in and subscribes. With again, a closed connection is the caller's to report.
+func (s *socket) open(again bool) error {
+	l := s.load
+	options := append([]nats.Option{
+		nats.Token(s.user.Token), nats.NoReconnect(), nats.Timeout(patience), nats.NoCallbacksAfterClientClose(),
+		nats.ErrorHandler(func(_ *nats.Conn, _ *nats.Subscription, err error) { l.note(err) }),
+		nats.DisconnectErrHandler(func(_ *nats.Conn, err error) {
+			if !again {
+				l.disconnected.Add(1)
+				l.note(fmt.Errorf("a socket was closed: %w", cmp.Or(err, nats.ErrConnectionClosed)))
+			}
+		}),
+	}, l.target.Dial...)
+	nc, err := nats.Connect(l.target.WebSocket, options...)
+	switch {
+	case errors.Is(err, nats.ErrAuthorization):
+		return fmt.Errorf("the server rejected the token of user %q (%w): if it has a token issuer, pass its tokens with --user-tokens", s.user.ID, err)
+	case err != nil:
+		return fmt.Errorf("cannot connect (%w): %s", err, limitsHint)
+	}
+	s.nc = nc
+	if _, err := nc.Subscribe(status.Subject(s.conversation.ID, category), s.take); err != nil {
+		return err
+	}
+	if err := cmp.Or(nc.FlushTimeout(patience), nc.LastError()); err != nil {
+		return fmt.Errorf("cannot subscribe: %w", err)
+	}
+	return nil
+}
+
+func (s *socket) close() {
+	if s.nc != nil {
+		s.nc.Close()
+		s.nc = nil
+	}
+}
+
+// take counts a status. One that arrives after a later one counts as a duplicate, and stays lost.
+func (s *socket) take(m *nats.Msg) {
+	l := s.load
+	arrived := time.Since(l.begun)
+	var got struct{ Metadata stamp }
+	if json.Unmarshal(m.Data, &got) != nil || got.Metadata.Number == 0 {
+		return // someone else's
+	}
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if got.Metadata.Number <= s.number {
+		l.duplicates.Add(1)
+		return
+	}
+	s.number = got.Metadata.Number
+	s.sequence, _ = strconv.ParseUint(m.Header.Get(status.HeaderSequence), 10, 64)
+	if l.opts.Scenario != Reconnect {
+		l.latencies.record(arrived - got.Metadata.Due)
+	}
+	l.delivered.Add(1)
+	s.received.Add(1)
+}
+
+// catchUp reconnects and requests what was missed. Like @statuswire/client, it retries with
+// a growing delay.
+func (s *socket) catchUp(ctx context.Context) (err error) {
+	for delay := 250 * time.Millisecond; delay < patience; delay *= 2 {
+		if err = s.open(true); err == nil {
+			err = s.readHistory()
+		}
+		if err == nil {
+			return nil
+		}
+		s.close()
+		if !pause.For(ctx.Done(), delay/2+rand.N(delay/2)) {
+			break
+		}
+	}
+	return err
+}
+
+func (s *socket) readHistory() error {
+	inbox := s.nc.NewInbox()
+	replies := make(chan *nats.Msg, missedStatuses+2) // also the first status, if it was lost, and the end
+	if _, err := s.nc.ChanSubscribe(inbox, replies); err != nil {
+		return err
+	}
+	s.mu.Lock()
+	request := fmt.Appendf(nil, `{"categories":[%q],"after":%d}`, category, s.sequence)
+	s.mu.Unlock()
+	if err := s.nc.PublishRequest(status.EdgeSubject(s.conversation.ID, status.EdgeHistory), inbox, request); err != nil {
+		return err
+	}
+	for timeout := time.After(patience); ; {
+		select {
+		case <-timeout:
+			return errors.New("history: no reply")
+		case m := <-replies:
+			switch {
+			case m.Header.Get(micro.ErrorHeader) != "":
+				return fmt.Errorf("history: %s", m.Header.Get(micro.ErrorHeader))
+			case len(m.Data) == 0:
+				return nil
+			}
+			s.take(m)
+		}
+	}
+}

@@ -1,0 +1,88 @@
+//go:build e2e
+
+package test
+
+import (
+	"encoding/json"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"strings"
+	"testing"
+
+	"github.com/statuswire/statuswire/internal/ops/loadtest"
+)
+
+func TestBenchLoadsAServerAndLeavesNothingBehind(t *testing.T) {
+	t.Parallel()
+	config := filepath.Join(t.TempDir(), "statuswire.conf")
+	if err := os.WriteFile(config, []byte("limits { connections_per_address: 30 }"), 0o600); err != nil {
+		t.Fatal(err)
+	}
+	s := startStatuswire(t, "--config", config)
+	s.run(t, "conversation", "create", "kept", "--owner", "alice")
+	command := func(args ...string) *exec.Cmd {
+		return exec.CommandContext(t.Context(), s.Bin, append([]string{"bench"}, args...)...)
+	}
+	onlyKeptIsLeft := func() {
+		t.Helper()
+		if list := s.run(t, "conversation", "list", "--json"); strings.Count(list, `"id"`) != 1 || !strings.Contains(list, `"kept"`) {
+			t.Fatalf("conversations afterwards: %s", list)
+		}
+	}
+
+	tokens := filepath.Join(t.TempDir(), "tokens.txt")
+	saved := "\ufeff" + strings.TrimSpace(s.run(t, "token", "--user", "alice")) + "\r\n\r\n" + s.run(t, "token", "--user", "bob")
+	if err := os.WriteFile(tokens, []byte(saved), 0o600); err != nil {
+		t.Fatal(err)
+	}
+	local := []string{"--data", s.DataDir}
+	remote := []string{
+		"--server", s.Admin, "--token-file", filepath.Join(s.DataDir, "keys", "operator.token"), "--ws", s.WS, "--nats-url", s.NATS,
+		"--service-key", filepath.Join(s.DataDir, "keys", "service.nk"), "--user-tokens", tokens,
+	}
+	for _, c := range []struct {
+		scenario             string
+		server               []string
+		published, delivered int64
+	}{
+		{"broadcast", remote, 20, 20 * 12},
+		{"Private", local, 20, 20},
+		{"reconnect", local, 11 * 12, 11 * 12},
+	} {
+		var stderr strings.Builder
+		cmd := command(append([]string{c.scenario, "--sockets", "12", "--rate", "100", "--duration", "200ms", "--json"}, c.server...)...)
+		cmd.Stderr = &stderr
+		out, err := cmd.Output()
+		if err != nil || stderr.Len() > 0 {
+			t.Fatalf("%s: %v\n%s%s", c.scenario, err, out, &stderr)
+		}
+		var r loadtest.Report
+		if err := json.Unmarshal(out, &r); err != nil {
+			t.Fatalf("%v: %s", err, out)
+		}
+		if r.Published != c.published || r.Delivered != c.delivered || !r.Clean() || r.Duplicates != 0 || r.Latency.P50 <= 0 || r.Latency.Max < r.Latency.P50 {
+			t.Errorf("%s: %s", c.scenario, out)
+		}
+		onlyKeptIsLeft()
+	}
+
+	out, err := command(append([]string{"--sockets", "40"}, local...)...).CombinedOutput()
+	if err == nil || !strings.Contains(string(out), "limits.connections_per_address") {
+		t.Errorf("more sockets than the server allows: %v: %s", err, out)
+	}
+	onlyKeptIsLeft()
+
+	long := command(append([]string{"--sockets", "2", "--rate", "10", "--duration", "1h"}, local...)...)
+	if err := long.Start(); err != nil {
+		t.Fatal(err)
+	}
+	soon(t, "the conversations exist", func() bool { return strings.Contains(s.run(t, "conversation", "list"), "bench-") })
+	if err := long.Process.Signal(os.Interrupt); err != nil {
+		t.Fatal(err)
+	}
+	if _ = long.Wait(); long.ProcessState.ExitCode() != 1 {
+		t.Errorf("after an interrupt: %v", long.ProcessState)
+	}
+	onlyKeptIsLeft()
+}
