@@ -1,0 +1,8 @@
+// The entry point for back ends: publish statuses and work on runs, with `fetch` alone.
+
+export { AccessError, AuthenticationError, ConnectionError, RequestError, StatuswireError, UnavailableError } from "./errors.ts";
+export type { Acknowledgement, OutgoingStatus, PublisherOptions } from "./server/api.ts";
+export { type ChatChunks, type ChatRun, streamChat, type StreamChatOptions } from "./server/chat.ts";
+export type { PartWriter } from "./server/outbox.ts";
+export { createPublisher, type Publisher } from "./server/publisher.ts";
+export type { Answer, AskOptions, EndState, Outcome, RunOptions, WorkerRun } from "./server/run.ts";

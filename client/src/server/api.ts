@@ -1,0 +1,144 @@
+// A service's HTTP requests: authentication, time limits, retries and typed errors.
+
+import { backoffMillis } from "../backoff.ts";
+import { bad, shown } from "../checks.ts";
+import { pause, throwIfAborted } from "../deferred.ts";
+import { ConnectionError, messageOf, RequestError, StatuswireError, UnavailableError } from "../errors.ts";
+import { randomId } from "../id.ts";
+import { answerError } from "../refusal.ts";
+import { fieldsOf, isConversationId, isObject, type Metadata, parseJson, type Priority } from "../status.ts";
+
+export interface PublisherOptions {
+  /** The server's HTTP address, such as `https://status.example.com`. */
+  readonly url: string | URL;
+  /** The token of a `service` key. Never send it to a browser. */
+  readonly token: string;
+  /** How long temporary errors are retried. Default a minute; keep it below the server's deduplication window. */
+  readonly retryMillis?: number;
+  /** Default: the global `fetch`. */
+  readonly fetch?: (url: string, init: RequestInit) => Promise<Response>;
+}
+
+export interface OutgoingStatus {
+  readonly category: string;
+  readonly text: string;
+  readonly metadata?: Metadata;
+  readonly priority?: Priority;
+  /** A repeated id is stored once. Default: a random one, which makes retries safe. */
+  readonly id?: string;
+  /** Default: the time of arrival. */
+  readonly timestamp?: Date;
+}
+
+export interface Acknowledgement {
+  readonly sequence: number;
+  /** A status with this id was stored before. */
+  readonly duplicate: boolean;
+}
+
+interface Call {
+  readonly body?: object;
+  readonly signal?: AbortSignal | undefined;
+  /** The limit of one attempt. */
+  readonly timeoutMillis?: number;
+}
+
+export const attemptMillis = 30_000;
+
+export class Api {
+  readonly #url: string;
+  readonly #token: string;
+  readonly #retryMillis: number;
+  readonly #fetch: NonNullable<PublisherOptions["fetch"]>;
+
+  constructor({ url, token, retryMillis = 60_000, fetch: custom }: PublisherOptions) {
+    this.#url = baseOf(url);
+    this.#token = typeof token === "string" ? token.trim() : "";
+    // Checked here because fetch quotes an invalid header in its error.
+    if (!/^[!-~]+$/.test(this.#token)) bad("token must be the token of a service key: one word of ASCII characters");
+    if (!(retryMillis >= 0)) bad(`retryMillis must be a non-negative number, not ${shown(retryMillis)}`);
+    this.#retryMillis = retryMillis;
+    this.#fetch = (address, init) => (custom ?? fetch)(address, init); // edge runtimes reject a fetch that has a `this`
+  }
+
+  async publish(conversation: string, status: OutgoingStatus & { readonly run?: string; readonly append?: string }, signal?: AbortSignal): Promise<Acknowledgement> {
+    if (!isObject(status as unknown)) bad("a status must be an object with category and text");
+    const body = { ...status, id: status.id ?? randomId() };
+    const { seq, duplicate } = await this.call("POST", `${conversationPath(conversation)}/statuses`, { body, signal });
+    return { sequence: Number(seq), duplicate: duplicate === true };
+  }
+
+  /** Sends an idempotent request and returns the reply. Retries temporary errors. */
+  async call(method: string, path: string, { body, signal, timeoutMillis = attemptMillis }: Call = {}): Promise<Record<string, unknown>> {
+    const json = body === undefined ? null : jsonOf(body);
+    const deadline = Date.now() + this.#retryMillis;
+    for (let attempt = 0; ; attempt++) {
+      throwIfAborted(signal);
+      const reply = await this.#attempt(method, path, json, timeoutMillis, signal);
+      if (!(reply instanceof StatuswireError)) return reply;
+      throwIfAborted(signal);
+      const delay = (reply.retryAfterMillis ?? 0) + backoffMillis({ firstMillis: 50, lastMillis: 1_000 }, attempt, 0.5 + Math.random() / 2);
+      if (!reply.retryable || Date.now() + delay > deadline) throw reply;
+      await pause(delay, signal ?? new AbortController().signal);
+    }
+  }
+
+  async #attempt(method: string, path: string, body: string | null, timeoutMillis: number, signal: AbortSignal | undefined): Promise<Record<string, unknown> | StatuswireError> {
+    const request = new AbortController();
+    const abort = (): void => request.abort();
+    const timer = setTimeout(abort, timeoutMillis);
+    signal?.addEventListener("abort", abort);
+    try {
+      const headers = { Authorization: `Bearer ${this.#token}`, "Content-Type": "application/json" };
+      const response = await this.#fetch(this.#url + path, { method, headers, body, redirect: "manual", signal: request.signal });
+      const text = await response.text();
+      const reply = parseJson(response.ok ? text : this.#redact(text));
+      return response.ok && isObject(reply) ? reply : this.#errorOf(response.status, reply);
+    } catch (error) {
+      if (request.signal.aborted) return new UnavailableError("timeout", `no reply from ${this.#url} within ${timeoutMillis} ms`);
+      // The original is not attached as a cause: it may hold the request's headers.
+      return new ConnectionError("connect_failed", `cannot reach ${this.#url}: ${this.#redact(messageOf(fieldsOf(error).cause ?? error) || messageOf(error))}`);
+    } finally {
+      clearTimeout(timer);
+      signal?.removeEventListener("abort", abort);
+    }
+  }
+
+  #errorOf(status: number, reply: unknown): StatuswireError {
+    const error = answerError(reply);
+    if (status !== 408 && status !== 429 && status < 500) {
+      return error ?? new RequestError("not_served", `${this.#url} replied with HTTP ${status}: it is not a Statuswire server, or too old for this request`);
+    }
+    if (error?.retryable === true) return error;
+    return new UnavailableError("unavailable", error?.message ?? `${this.#url} replied with HTTP ${status}`, { errCode: error?.errCode, code: error?.code, retryAfterMillis: error?.retryAfterMillis });
+  }
+
+  #redact(text: string): string {
+    return text.replaceAll(this.#token, "[token]");
+  }
+}
+
+export function conversationPath(id: string): string {
+  return `/v1/conversations/${checkId("conversation", Number.isInteger(id) ? `${id}` : id)}`;
+}
+
+/** Conversations, runs, parts and questions share one alphabet. */
+export function checkId(what: string, id: string): string {
+  if (!isConversationId(id)) bad(`${shown(id)} is not a valid ${what} id: use 1 to 128 of A-Z, a-z, 0-9, _ and -`, what === "conversation" ? "bad_conversation" : "bad_request");
+  return id;
+}
+
+/** The value is not quoted in the error: it may hold a password, or be the token. */
+function baseOf(url: string | URL): string {
+  const [, base] = /^(https?:\/\/[^\s/?#@]+[^\s?#]*?)\/*$/i.exec(String(url).trim()) ?? [];
+  if (base === undefined || /^https?:\/\/[^/]*@/i.test(base)) bad("url must be an http:// or https:// address without credentials or a query");
+  return base as string;
+}
+
+function jsonOf(body: object): string {
+  try {
+    return JSON.stringify(body);
+  } catch (error) {
+    throw new RequestError("bad_request", `the request cannot be written as JSON: ${messageOf(error)}`);
+  }
+}

@@ -1,0 +1,19 @@
+import { type Acknowledgement, Api, type OutgoingStatus, type PublisherOptions } from "./api.ts";
+import { type RunOptions, startRun, type WorkerRun } from "./run.ts";
+
+/** A back end's access to Statuswire. It holds no connection, so there is nothing to close. */
+export interface Publisher {
+  /** Resolves when the status is stored. */
+  publish(conversation: string, status: OutgoingStatus, options?: { readonly signal?: AbortSignal }): Promise<Acknowledgement>;
+  /** Starts a run, which sends heartbeats until you call `end`. */
+  startRun(conversation: string, options?: RunOptions): Promise<WorkerRun>;
+}
+
+/** Throws a RequestError for invalid options. Sends nothing yet. */
+export function createPublisher(options: PublisherOptions): Publisher {
+  const api = new Api({ ...options });
+  return {
+    publish: (conversation, status, { signal } = {}) => api.publish(conversation, status, signal),
+    startRun: (conversation, runOptions = {}) => startRun(api, conversation, runOptions),
+  };
+}

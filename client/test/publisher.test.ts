@@ -1,0 +1,121 @@
+// The library for back ends against a scripted fetch. test/node/client/ai.mjs has the real server.
+
+import assert from "node:assert/strict";
+import { test } from "node:test";
+import { inspect } from "node:util";
+import fc from "fast-check";
+import { type Chunk, ChunkDecoder, ChunkEncoder } from "../src/ai/format.ts";
+import { createPublisher, type Publisher, StatuswireError } from "../src/server.ts";
+
+const token = "sw_secret-token";
+const url = "https://status.test/prefix/";
+const mayHang = { timeout: 120_000 };
+
+type Body = { id: string; text: string; append?: string; state?: string; error?: string };
+const refusal = (code: number, errCode: number, description: string): Response => Response.json({ error: { code, err_code: errCode, description } }, { status: code });
+
+/** `reply` may replace the reply to a status. A long poll never returns. */
+function scripted(reply: (status: Body) => Response | undefined = () => undefined): { publisher: Publisher; sent: Body[]; ends: Body[] } {
+  const [sent, ends] = [[], []] as [Body[], Body[]];
+  const publisher = createPublisher({
+    url,
+    token: `${token}\r\n`,
+    async fetch(address, { method, body, signal }) {
+      assert.match(address, /^https:\/\/status\.test\/prefix\/v1\/conversations\/c1\//);
+      if (method === "GET") return new Promise((_, reject) => signal?.addEventListener("abort", () => reject(new Error("aborted"))));
+      if (method === "PUT") return Response.json({ state: "running", rev: 1, timeout: "1h0m0s" });
+      assert.ok(Buffer.byteLength(body as string) <= 65_536);
+      const fields = JSON.parse(body as string) as Body;
+      if (address.endsWith("/end")) return Response.json({ state: fields.state, rev: ends.push(fields) + 1 });
+      sent.push(fields);
+      return reply(fields) ?? Response.json({ seq: sent.length });
+    },
+  });
+  return { publisher, sent, ends };
+}
+
+test("writes are coalesced, stay in order with statuses, and are retried with the same id", mayHang, async () => {
+  const faults = [() => refusal(503, 20030, "unavailable"), () => new Response("<html>", { status: 502 }), () => assert.fail("connection reset")];
+  const { publisher, sent, ends } = scripted(() => faults.shift()?.());
+  const run = await publisher.startRun("c1");
+  for (const text of ["a", "", " ", "b"]) run.part("answer").write(text);
+  void run.publish({ category: "tool", text: "status" });
+  run.part("answer").write("c");
+  assert.equal(await run.end({ result: 1 }), "completed");
+  assert.deepEqual(sent.map(({ text }) => text), ["a b", "a b", "a b", "a b", "status", "c"]);
+  assert.equal(new Set(sent.map(({ id }) => id)).size, 3);
+  assert.deepEqual([await run.end({ error: "late" }), ends], ["completed", [{ state: "completed", result: 1 }]]);
+  assert.throws(() => run.part("answer").write("d"), { kind: "closed" });
+});
+
+test("no delta splits a surrogate pair or exceeds the size of a status", mayHang, async () => {
+  const { publisher, sent } = scripted();
+  const run = await publisher.startRun("c1");
+  const part = run.part("answer");
+  const large = `${"😀".repeat(30_000)}${"\u0001".repeat(30_000)}`;
+  part.write("x\ud83d");
+  await part.flush();
+  for (const text of ["\ude00y", large, "\udc00", "\ud83d"]) part.write(text);
+  await run.end();
+  assert.equal(sent.map(({ text }) => text).join(""), `x😀y${large}\ufffd\ufffd`);
+  for (const { text } of sent) assert.doesNotMatch(text, /\p{Surrogate}|^$/u);
+});
+
+test("rejected text fails the run, and nothing follows the gap; a rejected status does not", mayHang, async () => {
+  const { publisher, sent, ends } = scripted(({ text }) => (text === "bad" ? refusal(400, 20308, "too much text") : undefined));
+  const run = await publisher.startRun("c1");
+  await assert.rejects(run.publish({ category: "tool", text: "bad" }), { errCode: 20308 });
+  assert.equal(run.signal.aborted, false);
+  run.part("a").write("bad");
+  run.part("b").write("after");
+  await assert.rejects(run.end(), { errCode: 20308 });
+  assert.deepEqual([sent.length, ends, run.signal.aborted], [2, [{ state: "failed", error: "too much text" }], true]);
+});
+
+test("no error contains the token", mayHang, async () => {
+  const status = { category: "tool", text: "x" };
+  const failing = (fetch: () => Promise<Response>) => () => createPublisher({ url, token, retryMillis: 0, fetch }).publish("c1", status);
+  for (const act of [
+    async () => createPublisher({ url, token: `${token}\nx` }),
+    async () => createPublisher({ url: `https://user:${token}@status.test`, token }),
+    async () => createPublisher({ url: token, token: url }),
+    failing(() => Promise.reject(new TypeError(`bad header Bearer ${token}`))),
+    failing(() => Promise.reject(new TypeError("fetch failed", { cause: Object.assign(new Error(token), { headers: token }) }))),
+    failing(async () => refusal(401, 0, `unknown token ${token}`)),
+    failing(async () => new Response(token, { status: 200 })),
+    failing(async () => new Response(token, { status: 302 })),
+  ]) {
+    await assert.rejects(act, (error) => error instanceof StatuswireError && !inspect(error, { depth: 9 }).includes(token));
+  }
+});
+
+test("invalid ids and timeouts are rejected before a request", async () => {
+  const { publisher } = scripted();
+  await assert.rejects(publisher.publish("../admin", { category: "tool", text: "x" }), { kind: "bad_conversation" });
+  await assert.rejects(publisher.startRun("c1", { id: "a/end" }), /not a valid run id/);
+  await assert.rejects(publisher.startRun("c1", { timeoutMillis: NaN }), /timeoutMillis/);
+});
+
+test("chunks survive the run format wherever the text is cut", () => {
+  const text = fc.string({ unit: fc.constantFrom("a", "\n", "\u001e", '"', "😀", "\ud83d", "\ude00") });
+  const chunk = fc.oneof(
+    fc.record({ type: fc.constantFrom("text-delta", "reasoning-delta"), id: fc.constantFrom("1", "2"), delta: text }),
+    fc.record({ type: fc.constant("tool-input-delta"), toolCallId: fc.constant("1"), inputTextDelta: text }),
+    fc.record({ type: fc.constant("data-x"), data: text }),
+  );
+  /** One entry per UTF-16 unit of a delta, so that it does not matter how deltas are grouped. */
+  const units = (chunks: readonly Chunk[]): string[] =>
+    chunks.flatMap((one) => {
+      const { delta, inputTextDelta, ...rest } = one as Chunk & { delta?: string; inputTextDelta?: string };
+      return (delta ?? inputTextDelta)?.split("").map((unit) => JSON.stringify(rest) + unit) ?? [JSON.stringify(rest)];
+    });
+  const property = fc.property(fc.array(chunk), fc.integer({ min: 1, max: 80 }), (chunks, size) => {
+    const [encoder, decoder] = [new ChunkEncoder(), new ChunkDecoder()];
+    const stored = chunks.map((one) => encoder.encode(one)).join("");
+    assert.doesNotMatch(stored, /\p{Surrogate}/u);
+    const pieces = stored.match(new RegExp(`[^]{1,${size}}`, "gu")) ?? [];
+    assert.deepEqual(units(pieces.flatMap((piece) => decoder.decode(piece))), units(chunks));
+  });
+  fc.assert(property, { seed: 1, numRuns: 300 });
+  assert.throws(() => new ChunkDecoder().decode("\u001enull\n"), /invalid record/);
+});
