@@ -92,3 +92,20 @@ test("a run is resumed by the server's clock, not by the device's", { timeout: 2
   assert.ok(await chatTransport({ client, send: async () => {} }).reconnectToStream({ chatId: "chat-1" }));
   assert.deepEqual([sent.includes('"max_age_ms":3600000'), sent.includes('"since"')], [true, false]);
 });
+
+test("without runs, the next message waits for a stopped answer that uses the same part ids", { timeout: 120_000 }, async (t) => {
+  const server = createTestServer();
+  server.createConversation("chat-1", ["alice"]);
+  let answers = 0;
+  const { chat, text } = open(t, server, () => {
+    const delta = `${++answers}`;
+    const deltas = Array<UIMessageChunk>(20).fill({ type: "text-delta", id: "0", delta });
+    const rest: UIMessageChunk[] = [{ type: "start" }, { type: "text-start", id: "0" }, ...deltas, { type: "text-end", id: "0" }, { type: "finish" }];
+    const timer = setInterval(() => (rest.length > 0 ? publish(server, ...rest.splice(0, 1)) : clearInterval(timer)), 5);
+  });
+  void chat.sendMessage({ text: "Hello" });
+  await until(() => text().startsWith("1"));
+  await chat.stop();
+  await chat.sendMessage({ text: "Hello again" });
+  assert.deepEqual([chat.status, text()], ["ready", "2".repeat(20)]);
+});
