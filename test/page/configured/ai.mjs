@@ -1,0 +1,204 @@
+// The AI SDK example of the client's README and the agent how-to, as they are printed, in Chromium.
+import assert from "node:assert/strict";
+import { spawn } from "node:child_process";
+import { once } from "node:events";
+import { mkdir, mkdtemp, readFile, rm, symlink, writeFile } from "node:fs/promises";
+import { tmpdir } from "node:os";
+import { dirname, join } from "node:path";
+import { after, before, test } from "node:test";
+import { fileURLToPath } from "node:url";
+import { build, preview } from "../../../client/node_modules/vite/dist/node/index.js";
+import { freePort } from "../../node/client/port.mjs";
+import { Server } from "../../node/client/statuswire.mjs";
+import { MAY_HANG, until } from "../../node/until.mjs";
+import { launch, openPage, shows } from "../chromium.mjs";
+
+const root = fileURLToPath(new URL("../../../", import.meta.url));
+const slow = { timeout: 5 * MAY_HANG.timeout };
+
+let browser;
+let server;
+let serviceToken;
+before(async () => {
+  [browser, server] = await Promise.all([launch(), Server.start()]);
+  serviceToken = await readFile(join(server.data, "keys", "service.token"), "utf8");
+  process.env.VITE_TOKEN = await server.sign("alice", 3_600);
+}, slow);
+after(() => Promise.all([browser?.close(), server?.close()]));
+
+/** Builds and serves a Vite project that has the client and its development dependencies. */
+async function project(t, files) {
+  const folder = await mkdtemp(join(tmpdir(), "statuswire-ai-"));
+  t.after(() => rm(folder, { recursive: true, maxRetries: 20, retryDelay: 100 }));
+  const packages = ["ai", "@ai-sdk/react", "react", "react-dom"].map((name) => [name, join("client", "node_modules", name)]);
+  for (const [name, target] of [...packages, ["@statuswire/client", "client"]]) {
+    await mkdir(dirname(join(folder, "node_modules", name)), { recursive: true });
+    await symlink(join(root, target), join(folder, "node_modules", name));
+  }
+  for (const [name, text] of Object.entries({ ...files, "package.json": '{"type":"module"}' })) await writeFile(join(folder, name), text.replaceAll("http://127.0.0.1:8080", server.http));
+  await build({ root: folder, logLevel: "error", build: { minify: false } });
+  const site = await preview({ root: folder, logLevel: "error", preview: { host: "127.0.0.1", port: await freePort() } });
+  t.after(() => void site.close());
+  return { folder, url: site.resolvedUrls.local[0] };
+}
+
+/** Runs a Node program until it ends, or the test does. */
+function start(t, cwd, args, env) {
+  const child = spawn(process.execPath, args, { cwd, env, stdio: ["pipe", "pipe", "inherit"] });
+  let printed = "";
+  child.stdout.on("data", (text) => (printed += text));
+  t.after(() => child.kill("SIGKILL"));
+  return { child, exited: once(child, "exit"), prints: (text) => until(() => printed.includes(text), () => `${text}; it printed ${printed}`, MAY_HANG.timeout) };
+}
+
+const tab = (t, url) => openPage(t, browser, { url, before: (page) => page.setDefaultTimeout(MAY_HANG.timeout) });
+const sees = (page, selector, pattern) => shows(page.locator(selector), pattern, MAY_HANG.timeout);
+
+const chatPage = `
+  import { createElement as h, StrictMode } from "react";
+  import { createRoot } from "react-dom/client";
+  import { StatuswireProvider } from "@statuswire/client/react";
+  import { useRun, useRuns } from "@statuswire/client/react/runs";
+  import { useAgent } from "./chat.js";
+  import { client } from "./client.js";
+
+  function Chat() {
+    const { messages, status, error, sendMessage, stop } = useAgent("chat");
+    const { run, answer } = useRun("chat", useRuns("chat", { states: ["waiting"] }).runs[0]?.id);
+    const open = Object.values(run?.questions ?? {}).filter(({ state }) => state === "open");
+    return h("main", null,
+      h("p", { id: "status" }, status, error && ": " + error.message),
+      h("p", { id: "messages" }, messages.map(({ parts }) => parts.map((part) => part.text ?? part.output ?? "").join("")).join("|")),
+      ["count", "deploy"].map((text) => h("button", { key: text, id: text, onClick: () => sendMessage({ text }) }, text)),
+      h("button", { id: "stop", onClick: stop }, "stop"),
+      open.map(({ id, text }) => h("button", { key: id, id: "approve", onClick: () => answer(id, "yes") }, text)));
+  }
+  createRoot(document.getElementById("root")).render(h(StrictMode, null, h(StatuswireProvider, { client }, h(Chat))));`;
+
+// To "count" the model says a word, and then what the test writes to its standard input.
+const mockModel = `
+  import { jsonSchema, tool } from "ai";
+  import { MockLanguageModelV3 } from "ai/test";
+
+  const finish = { type: "finish", finishReason: { unified: "tool-calls" }, usage: { inputTokens: {}, outputTokens: {} } };
+  export const model = new MockLanguageModelV3({
+    doStream: async ({ prompt, abortSignal }) => ({ stream: new ReadableStream({
+      start(controller) {
+        const say = (text) => controller.enqueue({ type: "text-delta", id: "0", delta: String(text) });
+        controller.enqueue({ type: "text-start", id: "0" });
+        if (prompt.at(-1).content.at(-1).text === "deploy") {
+          say("Asking. ");
+          for (const part of [{ type: "text-end", id: "0" }, { type: "tool-call", toolCallId: "t1", toolName: "deploy", input: "{}" }, finish]) controller.enqueue(part);
+          return controller.close();
+        }
+        say("one");
+        process.stdin.on("data", say);
+        abortSignal.addEventListener("abort", () => {
+          process.stdin.off("data", say);
+          console.log("model aborted");
+        });
+      },
+    }) }),
+  });
+  export const toolsFor = (run) => ({
+    deploy: tool({ inputSchema: jsonSchema({ type: "object" }), execute: async () => "Approved by " + (await run.ask("Deploy?", { options: ["yes", "no"] })).user }),
+  });`;
+
+const routeServer = `
+  import { createServer } from "node:http";
+  const { POST } = await import(process.argv[2]);
+  createServer(async (request, response) => {
+    const { status } = await POST(new Request("http://127.0.0.1/", { method: "POST", body: request, duplex: "half" }));
+    response.writeHead(status, { Connection: "close" }).end();
+  }).listen(process.env.PORT, "127.0.0.1", () => console.log("listening"));`;
+
+test("the README's chat: send, reload, stop, send again, approve from a second tab, kill the worker", slow, async (t) => {
+  const snippets = [...(await readFile(join(root, "client", "README.md"), "utf8")).matchAll(/```js\n([^]*?)```/g)].map(([, text]) => text);
+  const [chat, route] = ["chatTransport(", "streamChat("].map((call) => snippets.find((text) => text.includes(call)));
+  const withTimeout = (millis) => route.replace("publisher, { chatId, runId }", `publisher, { chatId, runId, timeoutMillis: ${millis} }`);
+  assert.notEqual(withTimeout(1), route);
+  const port = await freePort();
+  await server.run("conversation", "create", "chat", "--owner", "alice");
+  const { folder, url } = await project(t, {
+    "index.html": '<div id="root"></div><script type="module" src="./page.js"></script>',
+    "vite.config.js": `export default { server: { proxy: { "/api": "http://127.0.0.1:${port}", "/ws": { target: "${server.http}", ws: true, changeOrigin: true, rewriteWsOrigin: true } } } };`,
+    "client.js": 'import { createClient } from "@statuswire/client";\nexport const client = createClient({ servers: "/ws", token: import.meta.env.VITE_TOKEN });',
+    "page.js": chatPage,
+    "chat.js": chat,
+    "model.js": mockModel,
+    "worker.js": routeServer,
+    // The timeout is the only change: too long for a slow machine to reach, or short enough to wait for.
+    "route.js": withTimeout(3_600_000),
+    "impatient.js": withTimeout(2_000),
+  });
+  const startWorker = async (file) => {
+    const worker = start(t, folder, ["worker.js", file], { PORT: port, STATUSWIRE_URL: server.http, STATUSWIRE_TOKEN: serviceToken });
+    await worker.prints("listening");
+    return worker;
+  };
+  const [worker, page] = await Promise.all([startWorker("./route.js"), tab(t, url)]);
+
+  await page.click("#count");
+  await sees(page, "#messages", /^count\|one$/);
+  await sees(page, "#status", /^streaming$/);
+
+  await page.reload();
+  worker.child.stdin.write(" two");
+  await sees(page, "#messages", /^one two$/);
+  worker.child.stdin.write(" three");
+  await sees(page, "#messages", /^one two three$/);
+  await sees(page, "#status", /^streaming$/);
+
+  await page.click("#stop");
+  await sees(page, "#status", /^ready$/);
+  await worker.prints("model aborted");
+
+  await page.click("#deploy");
+  await sees(page, "#messages", /^one two three\|deploy\|Asking\. $/);
+  await sees(page, "#approve", /^Deploy\?$/);
+  const second = await tab(t, url);
+  await sees(second, "#messages", /^Asking\. $/);
+  await second.click("#approve");
+  await sees(page, "#messages", /^one two three\|deploy\|Asking\. Approved by alice$/);
+  await sees(second, "#messages", /^Asking\. Approved by alice$/);
+  for (const one of [page, second]) {
+    await sees(one, "#status", /^ready$/);
+    await sees(one, "#approve", /^$/);
+  }
+
+  worker.child.kill("SIGKILL");
+  await worker.exited;
+  const doomed = await startWorker("./impatient.js");
+  await page.click("#count");
+  await sees(page, "main", /\|count\|one|^error/); // a starved worker times out before it is killed
+  doomed.child.kill("SIGKILL");
+  await sees(page, "#status", /^error: the run timed out/);
+});
+
+test("the how-to has streaming, approval and cancel in at most 40 lines", slow, async (t) => {
+  const howTo = await readFile(join(root, "docs", "how-to", "run-an-agent.md"), "utf8");
+  const files = Object.fromEntries([...howTo.matchAll(/<!-- file: (\S+) -->\n```\w+\n([^]*?)```/g)].map(([, name, text]) => [name, text]));
+  const lines = [...howTo.matchAll(/^```\w+\n([^]*?)^```/gm)].flatMap(([, text]) => text.trimEnd().split("\n")).length;
+  t.diagnostic(`${lines} lines, with blank lines and shell commands`);
+  assert.ok(lines <= 40, `${lines} lines`);
+  await server.run(.../^bin\/statuswire (conversation create .*)$/m.exec(howTo)[1].split(" "));
+  const { folder, url } = await project(t, files);
+  const agent = (id) => start(t, folder, ["agent.mjs", id], { TOKEN: serviceToken });
+
+  const page = await tab(t, `${url}?deploy-1`);
+  const approved = agent("deploy-1");
+  await sees(page, "#state", /^waiting$/);
+  await page.reload();
+  await sees(page, "#answer", /^All checks have passed\. $/);
+  await page.getByRole("button", { name: "yes" }).click();
+  await sees(page, "#state", /^completed$/);
+  await sees(page, "#answer", /^All checks have passed\. Deployed for alice\.$/);
+  await sees(page, "#question", /^$/);
+
+  const cancelled = agent("deploy-2");
+  await page.goto(`${url}?deploy-2`);
+  await sees(page, "#answer", /^All/);
+  await page.click("#cancel");
+  await sees(page, "#state", /^cancelled$/);
+  assert.deepEqual(await Promise.all([approved.exited, cancelled.exited]), [[0, null], [0, null]]);
+});
