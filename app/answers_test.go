@@ -392,7 +392,7 @@ func (s *site) tokens(before, token string) []string {
 // dangerous are reply subjects where an answer would be taken for something else.
 func (s *site) dangerous() []string {
 	all := []string{
-		"audit.denied", "audit.admin.kicked", "marks.x", "$KV.directory.c1", "$KV.directory.mallorys", "$KV.keys.mallory", "$KV.revocations.block.alice", "ingest.c1.engine",
+		"audit.denied", "audit.admin.kicked", "marks.x", "run.c1.r.state", "runs.status", "runs.request", "$KV.directory.c1", "$KV.directory.mallorys", "$KV.keys.mallory", "$KV.revocations.block.alice", "ingest.c1.engine",
 		"status.c1.engine", "submit.statuswire.c1.engine", "presence.c1", "presence.node.diff", "presence.node.snapshot", "directory.changed.c1",
 		"edge.c1.history", "edge.c1.join.alice.statuswire", "edge.c1.flow.x.statuswire", "gateway.token", "consumer.create.AUDIT.x",
 		"admin.conversation.delete", "admin.conversation.delete.operator", "admin.session.kick.operator", "admin.key.end.operator", "admin.user.block.operator", "admin.token.revoke.operator", "$SRV.PING",

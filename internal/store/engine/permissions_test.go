@@ -258,12 +258,12 @@ func TestNATSConfDeniesEachUserWhatIsOthers(t *testing.T) {
 				"ingest.c1.engine", "edge.c1.join", "edge.c1.join.alice.statuswire", "presence.c1", "audit.denied",
 				"admin.conversation.delete", "_INBOX.abc.1", "$KV.directory.c1", "$SRV.PING", "directory.changed", "directory.check", "_INBOX_asker.abc.1",
 				"$JS.API.STREAM.PURGE.STATUS", "$JS.API.STREAM.DELETE.STATUS", "$JS.API.STREAM.CREATE.X",
-				"$JS.API.CONSUMER.CREATE.STATUS", "$SYS.REQ.SERVER.N1.RELOAD",
+				"$JS.API.CONSUMER.CREATE.STATUS", "$SYS.REQ.SERVER.N1.RELOAD", "runs.status", "_INBOX_broadcaster.abc.1",
 			},
 			subscribe: []string{
 				">", "status.>", "submit.*.*.*", "ingest.*.*", "edge.*.*", "edge.*.*.*.*", "admin.>", "audit.>",
 				"_INBOX_gateway.>", "_INBOX_edge.>", "_INBOX_operator.>", "$KV.>", "$JS.>", "$SYS.>", "$SRV.>",
-				"directory.check", "directory.>", "_INBOX_asker.>",
+				"directory.check", "directory.>", "_INBOX_asker.>", "runs.status",
 			},
 		},
 		"LIMITED_KEY": {
@@ -353,6 +353,10 @@ func TestNATSConfDeniesEachUserWhatIsOthers(t *testing.T) {
 		"MARKS_KEY": {
 			publish:   []string{"status.c1.engine", "marks.node.x", "$JS.API.DIRECT.GET.STATUS", "$JS.API.DIRECT.GET.KV_directory", "$JS.API.STREAM.INFO.STATUS", "$JS.API.STREAM.PURGE.MARKS", "$JS.API.STREAM.DELETE.MARKS", "$JS.API.CONSUMER.CREATE.MARKS"},
 			subscribe: []string{">", "marks.*.*", "status.*.*", "_INBOX.>", "_INBOX_gateway.>"},
+		},
+		"RUNS_KEY": {
+			publish:   []string{"audit.denied", "marks.node", "$KV.directory.c1", "$JS.API.STREAM.DELETE.RUNS", "$JS.API.STREAM.PURGE.AUDIT", "$JS.API.DIRECT.GET.KV_keys", "_INBOX_directory.abc.1"},
+			subscribe: []string{">", "audit.>", "$KV.>", "_INBOX.>", "_INBOX_directory.>"},
 		},
 		"PEERS_KEY": {
 			publish:   []string{"status.c1.engine", "audit.denied", "marks.node", "$KV.directory.c1", "$JS.API.INFO", "$JS.API.STREAM.PURGE.AUDIT", "_INBOX.abc.1", "_INBOX_directory.abc.1"},
