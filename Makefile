@@ -232,6 +232,10 @@ bench-feed: build ## measure memory per user of the latest feed (about 1 minute)
 bench-publish: build $(TOOLS)/centrifugo ## compare HTTP publishing with Centrifugo and with NATS (about 2 minutes)
 	go run ./bench/cmd/publish -statuswire $(BIN) -centrifugo $(TOOLS)/centrifugo
 
+.PHONY: bench-runs
+bench-runs: build ## measure deltas, cancels and idle runs; BEFORE=path also compares plain statuses (about 80 seconds)
+	go run ./bench/cmd/runs -statuswire $(BIN) -before "$(BEFORE)"
+
 .PHONY: bench-baseline
 bench-baseline: build ## compare delivery and idle memory with the binary BEFORE=path (about 4 minutes)
 	@test -n "$(BEFORE)" || { echo "set BEFORE to the path of an older statuswire binary" >&2; exit 2; }
