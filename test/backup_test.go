@@ -87,6 +87,7 @@ func TestAnInstallationMovesToThreeNodesAndBack(t *testing.T) {
 	one := startStatuswire(t)
 	one.run(t, "conversation", "create", "c1", "--owner", "alice")
 	token := one.run(t, "token", "--user", "alice")
+	one.appendToRun(t, token, "a", "a")
 	file, seen, ahead := takeUnderLoad(t, one, startCurl(t, one, "c1/events", token), "one")
 	if err := one.Stop(); err != nil {
 		t.Fatal(err)
@@ -98,6 +99,8 @@ func TestAnInstallationMovesToThreeNodesAndBack(t *testing.T) {
 		resumes(t, n.statuswire, token, seen, ahead)
 	}
 	three.replace(t, three.Nodes[2])
+	three.Nodes[2].knows(t, token)
+	three.Nodes[2].appendToRun(t, token, "b", "ab")
 	leader := three.leader(t, "STATUS")
 	tab := startCurl(t, three.others(leader)[0].statuswire, "c1/events", token)
 	file, seen, ahead = takeUnderLoad(t, three.others(leader)[1].statuswire, tab, "three")
@@ -113,6 +116,7 @@ func TestAnInstallationMovesToThreeNodesAndBack(t *testing.T) {
 	again.Kill()
 	again = startStatuswireIn(t, back)
 	resumes(t, again, token, seen, ahead)
+	again.appendToRun(t, token, "c", "abc")
 }
 
 // resumes has two tabs come back: one that has seen a part of what the backup has, and one

@@ -446,4 +446,9 @@ func TestHTTPPublishOnAnEdgeNode(t *testing.T) {
 	}
 	onEdge.post(t, body, ndjsonType, "Idempotency-Key: k").want(t, "200 stored 3000 duplicates 3000 true")
 	onEdge.wantTexts(t, texts...)
+
+	alice := edge.run(t, "token", "--user", "alice")
+	edge.appendToRun(t, alice, "a", "a")
+	edge.wantRunReply(t, alice, "POST runs/r/cancel", "", `"cancel_requested":true`)
+	edge.wantRunReply(t, "", "GET runs/r?wait=60s", "", `"cancelled_by":"alice"`)
 }
