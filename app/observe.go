@@ -66,6 +66,7 @@ func (a *App) makeMetrics() *metrics.Metrics {
 			Edge:           func() map[string]metrics.EndpointStats { return figures.Edge(a.edge) },
 			Audit:          func() metrics.AuditStats { return figures.Audit(a.audit) },
 			Marks:          func() metrics.MarkStats { return figures.Marks(a.marks, a.markKeeper) },
+			Runs:           func() metrics.RunStats { return metrics.RunStats(a.runs.Stats()) },
 			LogOmitted:     a.noise.Omitted,
 			Storage:        a.storageStats,
 			CertificateEnd: a.certificateEnd,

@@ -51,7 +51,7 @@ func TestRestoreReplacesRuns(t *testing.T) {
 	service.want(t, "GET /c/runs/open", "", 200, `"parts":{}`)
 }
 
-func TestRunLimits(t *testing.T) {
+func TestRunLimitsAndMetrics(t *testing.T) {
 	t.Parallel()
 	opts := app.Options{Metrics: app.MetricsOnHTTP}
 	opts.Runs.Open, opts.Runs.Parts, opts.Runs.Questions, opts.Runs.TextBytes = 1, 1, 1, 1024
@@ -70,4 +70,10 @@ func TestRunLimits(t *testing.T) {
 	}
 	s.service.want(t, "POST /c/runs/r/end", `{"state":"failed"}`, 200, "")
 	s.service.want(t, "PUT /c/runs/second", "", 200, "")
+	_, scraped := get(t, s.app.Endpoints().HTTP+"/metrics")
+	for _, line := range []string{"statuswire_runs_open 1", `statuswire_runs_ended_total{state="failed"} 1`, `statuswire_runs_ended_total{state="timed_out"} 0`} {
+		if !strings.Contains(scraped, line+"\n") {
+			t.Errorf("the metrics lack %s", line)
+		}
+	}
 }

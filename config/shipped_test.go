@@ -38,7 +38,7 @@ func TestTheShippedFileSaysWhatIsSoWithoutIt(t *testing.T) {
 		Gateway:      gateway.DefaultOptions(),
 		Marks:        checkpoint.DefaultOptions(),
 		Fanout:       fanout.DefaultOptions(),
-		Runs:         runs.Options{Open: 100, Parts: 256, Questions: 64, TextBytes: 4 << 20, StorageBytes: 1 << 30},
+		Runs:         runs.DefaultOptions(),
 	}
 	defaults.Callout.MaxCategoriesPerConversation = defaults.Callout.CategoriesPerConversation()
 	sameWhereSet(t, "Options", reflect.ValueOf(o), reflect.ValueOf(defaults))

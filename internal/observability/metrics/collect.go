@@ -66,6 +66,9 @@ func (c *collector) Collect(ch chan<- prometheus.Metric) {
 	if s.Marks != nil {
 		f.marks(to, s.Marks())
 	}
+	if s.Runs != nil {
+		f.runs(to, s.Runs())
+	}
 	if s.LogOmitted != nil {
 		to.figure(f.logOmitted, float64(s.LogOmitted()))
 	}

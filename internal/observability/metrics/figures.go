@@ -20,6 +20,8 @@ type figures struct {
 
 	marksKept, markBytes, marksForgotten, marksRefused, marksWritten, markBytesWritten, markFailures figure
 
+	runsOpen, runBytes, runsStarted, runsEnded figure
+
 	logOmitted figure
 
 	certificateEnd figure
@@ -46,6 +48,7 @@ func (f *figures) all() []figure {
 		f.auditEvents, f.auditLost, f.auditOverflowed, f.auditRecords, f.auditRetries, f.auditOpen,
 		f.actEvents, f.actRecords, f.actsLost, f.actRetries, f.actsWaiting,
 		f.marksKept, f.markBytes, f.marksForgotten, f.marksRefused, f.marksWritten, f.markBytesWritten, f.markFailures,
+		f.runsOpen, f.runBytes, f.runsStarted, f.runsEnded,
 		f.logOmitted,
 		f.certificateEnd, f.nodeUp,
 		f.directoryUp, f.directoryQuestions, f.directoryPolling,
@@ -117,6 +120,11 @@ func newFigures() figures {
 		marksWritten:     counter("statuswire_marks_written_total", "Checkpoint records stored in MARKS, each for one connection."),
 		markBytesWritten: counter("statuswire_marks_written_bytes_total", "Bytes of checkpoint messages stored in MARKS."),
 		markFailures:     counter("statuswire_marks_write_failures_total", "Unacknowledged writes to MARKS; their records are retried."),
+
+		runsOpen:    gauge("statuswire_runs_open", "Runs that are running or waiting; 0 except on the leader of STATUS."),
+		runBytes:    gauge("statuswire_runs_bytes", "Size of all runs, at most runs.storage; 0 except on the leader of STATUS."),
+		runsStarted: counter("statuswire_runs_started_total", "Started runs."),
+		runsEnded:   counter("statuswire_runs_ended_total", "Ended runs, by final state.", "state"),
 
 		logOmitted: counter("statuswire_log_lines_omitted_total", "Log lines suppressed by rate limiting."),
 

@@ -13,6 +13,7 @@ import (
 	"go.uber.org/goleak"
 
 	"github.com/statuswire/statuswire/internal/observability/metrics"
+	"github.com/statuswire/statuswire/status"
 )
 
 func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }
@@ -46,6 +47,9 @@ func allSources() metrics.Sources {
 		},
 		Marks: func() metrics.MarkStats {
 			return metrics.MarkStats{Keys: 50, Away: 1, Bytes: 51, Forgotten: 52, Refused: 53, Written: 54, WrittenBytes: 55, WriteFailures: 56}
+		},
+		Runs: func() metrics.RunStats {
+			return metrics.RunStats{Open: 71, Bytes: 72, Started: 74, Ended: map[status.RunState]uint64{"failed": 73}}
 		},
 		LogOmitted: func() uint64 { return 57 },
 		Storage: func() metrics.StorageStats {

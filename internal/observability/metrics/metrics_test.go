@@ -119,6 +119,7 @@ func TestEverySourceIsAskedAtEachScrape(t *testing.T) {
 		`statuswire_credentials 1`, `statuswire_idle_grants 49`, `statuswire_idle_grant_bytes 50`, `statuswire_links_opened_total 2`, `statuswire_links 3`,
 		`statuswire_slow_closes_total 4`, `statuswire_shed_total 6`, `statuswire_queued_bytes 5`, `statuswire_resumed_subscriptions_total 48`,
 		`statuswire_marks{state="open"} 49`, `statuswire_marks{state="ended"} 1`, `statuswire_marks_bytes 51`,
+		`statuswire_runs_open 71`, `statuswire_runs_bytes 72`, `statuswire_runs_started_total 74`, `statuswire_runs_ended_total{state="failed"} 73`,
 		`statuswire_marks_forgotten_total 52`, `statuswire_marks_refused_total 53`, `statuswire_marks_written_total 54`,
 		`statuswire_marks_written_bytes_total 55`, `statuswire_marks_write_failures_total 56`, `statuswire_log_lines_omitted_total 57`,
 		`statuswire_certificate_end_timestamp_seconds 1.800000063e+09`,

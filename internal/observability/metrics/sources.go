@@ -13,6 +13,7 @@ type Sources struct {
 	Edge        func() map[string]EndpointStats // by the endpoint's name
 	Audit       func() AuditStats
 	Marks       func() MarkStats
+	Runs        func() RunStats
 	// LogOmitted is how many log lines were left out.
 	LogOmitted func() uint64
 	Storage    func() StorageStats
