@@ -89,7 +89,7 @@ async function storedAnswer({ category, longestRunMillis }: Settings, conversati
   if (first === undefined) return undefined;
   // Backwards in growing steps, so that little of the earlier answers is downloaded.
   for (let have = 0; (statuses[0]?.sequence ?? Infinity) > first && have <= maxLast; ) {
-    const last = have === maxLast ? undefined : Math.min(have + 32 + Math.floor(have / 4), maxLast);
+    const last = have === maxLast ? undefined : Math.min(have < 500 ? have + 32 + Math.floor(have / 4) : have * 3, maxLast);
     const before = statuses[0]?.sequence ?? Infinity;
     const earlier: Status[] = [];
     for await (const status of conversation.history({ ...selection, maxAgeMillis, ...(last === undefined ? {} : { last, limit: last - have }) })) {

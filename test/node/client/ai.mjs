@@ -237,6 +237,16 @@ describe("a chat on runs", { concurrency: true }, () => {
     assert.deepEqual([chat.status, parts()[0].output === output], ["ready", true]);
   });
 
+  test("the SDK's own tool approval continues the message in a second run", MAY_HANG, async (t) => {
+    const request = [{ type: "tool-input-available", toolCallId: "t", toolName: "deploy", input: {} }, { type: "tool-approval-request", toolCallId: "t", approvalId: "a" }];
+    const answers = [request, [{ type: "tool-output-available", toolCallId: "t", output: "done" }]];
+    const { chat, parts } = await open(t, await newChat(), (sent) => answering({ type: "start" }, ...answers.shift(), { type: "finish" })(sent));
+    await chat.sendMessage({ text: "one" });
+    await chat.addToolApprovalResponse({ id: "a", approved: true });
+    await chat.sendMessage();
+    assert.deepEqual([chat.status, chat.messages.length, parts()[0].output], ["ready", 2, "done"]);
+  });
+
   test("a worker that dies or throws is the chat's error", MAY_HANG, async (t) => {
     const dead = await open(t, await newChat(), onRuns(() => opening(), { publisher: silent(), run: { timeoutMillis: 300 } }).send);
     await dead.chat.sendMessage({ text: "one" });
@@ -360,4 +370,21 @@ describe("a chat without runs", { concurrency: true }, () => {
     await resumed;
     assert.deepEqual([chat.status, chat.error.kind, text().length], ["error", "statuses_missing", 10_000]);
   });
+});
+
+test("an answer is exact across a kill -9 of the server", MAY_HANG, async (t) => {
+  const { answers, send } = onRuns(() => opening(), { publisher: createPublisher({ ...service, retryMillis: MAY_HANG.timeout }) });
+  const { chat, text } = await open(t, await newChat(), send);
+  const answered = chat.sendMessage({ text: "one" });
+  await eventually(() => answers[0]);
+  const words = [];
+  const timer = setInterval(() => answers[0].write(delta(words[words.push(`${words.length} `) - 1])), 2);
+  t.after(() => clearInterval(timer));
+  await eventually(() => text().length > 200);
+  await server.kill();
+  await server.launch();
+  clearInterval(timer);
+  answers[0].end(...closing());
+  await answered;
+  assert.deepEqual([chat.status, text()], ["ready", words.join("")]);
 });
