@@ -20,6 +20,7 @@ import (
 // the way of every service: a TCP connection with the service key.
 type demoRun struct {
 	app     *App
+	nc      *nats.Conn
 	cancel  context.CancelFunc
 	running sync.WaitGroup
 }
@@ -48,9 +49,11 @@ func (d *demoRun) start(ctx context.Context) error {
 		return err
 	}
 	runCtx, cancel := context.WithCancel(context.Background())
-	d.cancel = cancel
+	d.nc, d.cancel = nc, cancel
 	d.running.Go(func() {
-		defer nc.Close()
+		demo.Replies(runCtx, publisher, func(err error) { d.app.log.Warn("the demo's run failed", "error", err) })
+	})
+	d.running.Go(func() {
 		demo.Run(runCtx, func(ctx context.Context, m status.Message) {
 			if _, err := publisher.Publish(ctx, demo.Conversation, m); err != nil && ctx.Err() == nil {
 				d.app.log.Warn("the demo could not publish", "error", err)
@@ -64,5 +67,6 @@ func (d *demoRun) start(ctx context.Context) error {
 func (d *demoRun) stop(context.Context) error {
 	d.cancel()
 	d.running.Wait()
+	d.nc.Close()
 	return nil
 }

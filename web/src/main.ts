@@ -13,6 +13,7 @@ import { makeFormView, type Wish } from "./view/form.ts";
 import { makeLinkView } from "./view/link.ts";
 import { makeNoticesView } from "./view/notices.ts";
 import { makePublishView } from "./view/publish.ts";
+import { makeRunsView } from "./view/runs.ts";
 import { makeSwitchesView } from "./view/switches.ts";
 import { makeTimelineView } from "./view/timeline.ts";
 import type { Action } from "./words.ts";
@@ -35,6 +36,7 @@ const views: readonly ((model: Model) => void)[] = [
   makeFoldsView(),
   makeSwitchesView(switchCategory),
   (drawn) => drawNotices(noticesOf(drawn, Date.now(), location.origin)),
+  makeRunsView(),
   makeBoardView(),
   publish.draw,
   makeTimelineView({

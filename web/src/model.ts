@@ -2,6 +2,7 @@
 // (connection.ts) and what it follows (watch.ts) make events, the views draw the model.
 
 import type { ClientState, Status, StatuswireError, TruncationReason } from "@statuswire/client";
+import type { RunView } from "@statuswire/client/runs";
 import { type Category, countCategory, isOn, listCategories, refuseCategory, switchCategory } from "./categories.ts";
 import { addEntry, clearEntries, emptyTimeline, type Entry, type Timeline } from "./timeline.ts";
 
@@ -44,6 +45,10 @@ export interface Model {
   readonly pausedAt: Timeline | null;
   /** Before the next status some are missing for good. */
   readonly gap: TruncationReason | null;
+  /** The runs that get a card, newest first, by id. Undefined until one is loaded. */
+  readonly runs: ReadonlyMap<string, RunView | undefined>;
+  /** How many open runs have no card. */
+  readonly moreRuns: number;
 }
 
 export const emptyModel: Model = {
@@ -56,6 +61,8 @@ export const emptyModel: Model = {
   timeline: emptyTimeline,
   pausedAt: null,
   gap: null,
+  runs: new Map(),
+  moreRuns: 0,
 };
 
 export type Event =
@@ -71,6 +78,8 @@ export type Event =
   | { readonly type: "category refused"; readonly name: string; readonly reason: string }
   | { readonly type: "status"; readonly status: Status; readonly at: Date }
   | { readonly type: "truncated"; readonly reason: TruncationReason }
+  | { readonly type: "runs"; readonly ids: readonly string[]; readonly more: number }
+  | { readonly type: "run"; readonly id: string; readonly view: RunView }
   | { readonly type: "clear" }
   | { readonly type: "pause"; readonly on: boolean };
 
@@ -96,6 +105,10 @@ export function update(model: Model, event: Event): Model {
     case "truncated":
       // Sequences begin anew with the server's data, and what was last is so no longer.
       return { ...model, gap: event.reason, latest: event.reason === "reset" ? new Map() : model.latest };
+    case "runs":
+      return { ...model, runs: new Map(event.ids.map((id) => [id, model.runs.get(id)])), moreRuns: event.more };
+    case "run":
+      return event.view.run && model.runs.has(event.id) ? { ...model, runs: new Map(model.runs).set(event.id, event.view) } : model;
     case "clear":
       return { ...model, timeline: clearEntries(model.timeline), pausedAt: null };
     case "pause":

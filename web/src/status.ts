@@ -15,10 +15,14 @@ export function progressOf({ metadata }: Pick<Status, "metadata">): Progress | n
   return { step: Math.min(Math.max(step, 0), total), total };
 }
 
+/** Of a run's event. The others are on the run's card, or of no interest to a person. */
+const eventDetails = ["title", "user", "value", "state"];
+
 /** The rest of the metadata as short words, at most `limit` of them. */
-export function detailsOf({ metadata }: Pick<Status, "metadata">, limit: number): readonly [string, string][] {
+export function detailsOf({ metadata, run }: Pick<Status, "metadata" | "run">, limit: number): readonly [string, string][] {
   return Object.entries(metadata)
     .filter(([key]) => key !== "step" && key !== "total_steps")
+    .filter(([key]) => run === undefined || metadata["run_event"] === undefined || eventDetails.includes(key))
     .slice(0, limit)
     .map(([key, value]) => [shorten(key, 40), shorten(plain(value), 120)]);
 }
@@ -30,6 +34,6 @@ export function shorten(text: string, limit: number): string {
   return cut.replace(/[\uD800-\uDBFF]$/, "") + "…";
 }
 
-function plain(value: unknown): string {
+export function plain(value: unknown): string {
   return typeof value === "string" ? value : (JSON.stringify(value) ?? "");
 }

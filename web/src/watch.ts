@@ -3,6 +3,7 @@
 
 import { type Client, type Conversation, ConnectionError, type Place, type Status, StatuswireError, type Subscription, UnavailableError } from "@statuswire/client";
 import type { Event } from "./model.ts";
+import { RunsWatch } from "./runs.ts";
 import { timelineLimit } from "./timeline.ts";
 import { sentence } from "./words.ts";
 
@@ -27,6 +28,7 @@ export class Watch {
   readonly #ending = new AbortController();
   #on: readonly string[];
   #feed: Feed | undefined;
+  #runs: RunsWatch | undefined;
   /** Where it began, and how far each category has come since. */
   #place: Place | undefined;
   /**
@@ -72,6 +74,7 @@ export class Watch {
     this.#ending.signal.throwIfAborted(); // left meanwhile: a subscription that begins now would never end
     this.#on = wanted === undefined ? categories.slice(0, Math.min(limits["categories"] ?? Infinity, limits["categories_per_conversation"] ?? Infinity)) : this.#on.filter((name) => categories.includes(name));
     this.#emit({ type: "joined", categories, on: this.#on });
+    if (categories.includes("workflow")) this.#runs = new RunsWatch(this.#client, this.conversation, this.#emit, this.#ending.signal);
     if (this.#place === undefined) {
       this.#place = { epoch, after: snapshot.upTo, seen: {} };
       if (snapshot.truncated) this.#emit({ type: "truncated", reason: "snapshot" });
@@ -151,13 +154,14 @@ export class Watch {
 
   #take(status: Status): void {
     const { category, sequence } = status;
+    const isDelta = this.#runs?.isDelta(status); // the run's card shows it
     if (!this.#on.includes(category)) {
-      this.#held.set(category, [...(this.#held.get(category) ?? []), status].slice(-timelineLimit));
+      if (!isDelta) this.#held.set(category, [...(this.#held.get(category) ?? []), status].slice(-timelineLimit));
       return;
     }
     const { epoch, after = 0, seen } = this.#place ?? {};
     if (sequence > after) this.#place = { epoch, after, seen: { ...seen, [category]: sequence } };
-    this.#emit({ type: "status", status, at: new Date() });
+    if (!isDelta) this.#emit({ type: "status", status, at: new Date() });
   }
 
   /** The server refuses something for the moment, and it is tried again. */

@@ -1,0 +1,102 @@
+package demo
+
+import (
+	"context"
+	"errors"
+	"io"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/nats-io/nuid"
+
+	"github.com/statuswire/statuswire/broadcaster"
+	"github.com/statuswire/statuswire/internal/platform/pause"
+	"github.com/statuswire/statuswire/status"
+)
+
+const (
+	wordsPerDelta = 2
+	deltaEvery    = 200 * time.Millisecond
+	// approvalWait is long, so that an unattended demo publishes few deltas.
+	approvalWait = 2 * time.Minute
+	betweenRuns  = 4 * time.Second
+	// endWait bounds how long ending a run may delay the server's shutdown.
+	endWait = time.Second
+)
+
+var errStopped = errors.New("the demo server stopped")
+
+// draft is the text of the run: each step reports progress, then writes its sentence.
+var draft = []struct{ progress, text string }{
+	{"Looking up the order", "Dear customer,\n\nwe are sorry that order 4711 has not arrived yet. "},
+	{"Asking the carrier", "The carrier held the parcel for two days, and will deliver it tomorrow before noon. "},
+	{"Checking the refund policy", "We would like to refund the shipping costs of 12 euros. "},
+	{"Finishing the draft", "You do not need to do anything.\n\nYour support team"},
+}
+
+// Replies plays one run after another until ctx ends. Each streams a reply to a customer, reports
+// its progress and asks for approval. A user can cancel it. Errors go to failed.
+func Replies(ctx context.Context, publisher *broadcaster.Publisher, failed func(error)) {
+	for {
+		if err := playReply(ctx, publisher); err != nil && ctx.Err() == nil {
+			failed(err)
+		}
+		if !pause.For(ctx.Done(), betweenRuns) {
+			return
+		}
+	}
+}
+
+func playReply(ctx context.Context, publisher *broadcaster.Publisher) error {
+	run, err := publisher.StartRun(ctx, Conversation, "reply-"+nuid.Next(), broadcaster.RunOptions{Title: "Reply to a customer", Timeout: time.Minute})
+	if err != nil {
+		return err
+	}
+	result, cause := reply(run)
+	if ctx.Err() != nil {
+		var cancel context.CancelFunc
+		ctx, cancel = context.WithTimeout(context.WithoutCancel(ctx), endWait)
+		defer cancel()
+		cause = errStopped
+	}
+	return run.End(ctx, result, cause)
+}
+
+// reply does the run's work and returns its result.
+func reply(run *broadcaster.Run) (string, error) {
+	ctx := run.Context()
+	for i, step := range draft {
+		if _, err := run.Publish(ctx, status.Message{Category: "progress", Text: step.progress, Metadata: progressOf(i+1, len(draft))}); err != nil {
+			return "", err
+		}
+		if err := stream(ctx, run.Part("answer"), step.text); err != nil {
+			return "", err
+		}
+	}
+	waiting, cancel := context.WithTimeout(ctx, approvalWait)
+	defer cancel()
+	answer, err := run.Ask(waiting, "Send this reply and refund 12 euros?", "Approve", "Reject")
+	switch {
+	case err != nil && ctx.Err() == nil && waiting.Err() != nil:
+		return "saved as a draft", nil
+	case err != nil:
+		return "", err
+	case string(answer.Value) == `"Approve"`:
+		return "reply sent and refund issued", nil
+	}
+	return "draft discarded", nil
+}
+
+// stream writes a text a few words at a time, as a language model does.
+func stream(ctx context.Context, part io.Writer, text string) error {
+	for words := range slices.Chunk(strings.SplitAfter(text, " "), wordsPerDelta) {
+		if !pause.For(ctx.Done(), deltaEvery) {
+			return context.Cause(ctx)
+		}
+		if _, err := io.WriteString(part, strings.Join(words, "")); err != nil {
+			return err
+		}
+	}
+	return nil
+}

@@ -1,0 +1,47 @@
+// A run's question: a button for each option, or a text field if it has none.
+
+import type { Question } from "@statuswire/client/runs";
+import { plain, shorten } from "../status.ts";
+import { foreign, make, setText } from "./dom.ts";
+
+/** Adds the question to `parent`, and returns what draws its state. */
+export function makeQuestion(parent: HTMLElement, { text, options }: Question, answer: (value: string) => void): (question: Question, canAnswer: boolean) => void {
+  const controls = options.length > 0 ? make("div", "buttons", ...options.map((option) => makeOption(option, answer))) : makeField(answer);
+  const outcome = foreign("");
+  const note = make("p", "quiet", outcome);
+  const element = make("div", "question", make("p", "question-text", foreign(text)), controls, note);
+  element.setAttribute("role", "group");
+  element.setAttribute("aria-label", shorten(text, 200));
+  parent.append(element);
+  return (question, canAnswer) => {
+    element.dataset["state"] = question.state;
+    controls.hidden = question.state !== "open" || !canAnswer;
+    note.hidden = !controls.hidden;
+    setText(outcome, outcomeOf(question));
+  };
+}
+
+function makeOption(option: string, answer: (value: string) => void): HTMLElement {
+  const button = make("button", "", foreign(option));
+  button.type = "button";
+  button.addEventListener("click", () => answer(option));
+  return button;
+}
+
+function makeField(answer: (value: string) => void): HTMLElement {
+  const input = make("input", "");
+  input.type = "text";
+  input.required = true;
+  input.setAttribute("aria-label", "Your answer");
+  const form = make("form", "buttons", input, make("button", "", "Send"));
+  form.addEventListener("submit", (event) => {
+    event.preventDefault();
+    answer(input.value);
+  });
+  return form;
+}
+
+function outcomeOf({ state, answer }: Question): string {
+  if (answer) return `${answer.user} answered: ${shorten(plain(answer.value), 280)}`;
+  return state === "open" ? "No answer yet." : state === "expired" ? "Nobody answered in time." : "The run ended before an answer.";
+}
