@@ -16,7 +16,7 @@ func TestClient(t *testing.T) {
 	t.Parallel() // it mostly waits
 	needClient(t)
 	runNodeTests(t, "node", []string{"STATUSWIRE_BIN=" + binary(t)},
-		"client/create.mjs", "client/follow.mjs", "client/filter.mjs", "client/stores.mjs", "client/recover.mjs", "client/refusal.mjs", "client/token.mjs", "client/presence.mjs", "client/testing.mjs", "client/http.mjs", "client/latest.mjs")
+		"client/create.mjs", "client/follow.mjs", "client/filter.mjs", "client/stores.mjs", "client/recover.mjs", "client/refusal.mjs", "client/token.mjs", "client/presence.mjs", "client/testing.mjs", "client/http.mjs", "client/latest.mjs", "client/runs.mjs")
 }
 
 // TestClientPackage runs node/client/package.mjs: the package as npm would publish

@@ -29,7 +29,7 @@ var errStopped = errors.New("the demo server stopped")
 
 // draft is the text of the run: each step reports progress, then writes its sentence.
 var draft = []struct{ progress, text string }{
-	{"Looking up the order", "Dear customer,\n\nwe are sorry that order 4711 has not arrived yet. "},
+	{"Looking up the order", "Dear customer,\n\nWe are sorry that order 4711 has not arrived yet. "},
 	{"Asking the carrier", "The carrier held the parcel for two days, and will deliver it tomorrow before noon. "},
 	{"Checking the refund policy", "We would like to refund the shipping costs of 12 euros. "},
 	{"Finishing the draft", "You do not need to do anything.\n\nYour support team"},

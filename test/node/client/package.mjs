@@ -45,6 +45,7 @@ import {
 } from "@statuswire/client";
 import { createDevtools } from "@statuswire/client/devtools";
 import { httpFallback } from "@statuswire/client/http";
+import { type Run, runsOf } from "@statuswire/client/runs";
 import { sharedWebSocket } from "@statuswire/client/shared";
 import { createTestServer, type TestServer } from "@statuswire/client/testing";
 
@@ -84,6 +85,8 @@ export async function use(): Promise<void> {
   const own: Client = createClient({ servers: "wss://a.example", token: async () => null, WebSocket: sharedWebSocket({ WebSocket: httpFallback() }) });
   if (own.state === "refused") console.log(own.reason?.message);
   await own.connected;
+  const run: Run | undefined = runsOf(own, "c1").follow("r", { onText: (part, text) => console.log(part, text) }).current.run;
+  console.log(run?.parts.answer, runsOf(own, "c1").watch({ states: ["waiting"] }).current.runs[0]?.title);
   createDevtools().show(own)();
   const server: TestServer = createTestServer();
   createClient({ ...server.optionsFor("alice"), token: async () => "alice" });
@@ -97,6 +100,9 @@ const hooks = `
 import { type ReactElement } from "react";
 import { computed } from "vue";
 import { StatuswireProvider, type Timeline, useHistory, useLatest, usePresence, useProgress, useStatuses } from "@statuswire/client/react";
+import { useRun, useRuns } from "@statuswire/client/react/runs";
+import * as svelteRuns from "@statuswire/client/svelte/runs";
+import * as vueRuns from "@statuswire/client/vue/runs";
 import * as svelte from "@statuswire/client/svelte";
 import * as vue from "@statuswire/client/vue";
 
@@ -116,6 +122,8 @@ export const App = () => <StatuswireProvider servers="wss://a.example" token={as
 // @ts-expect-error there is no such option
 export const Wrong = () => <StatuswireProvider server="wss://a.example" />;
 
+export const Answer = () => <p>{useRun("demo", useRuns("demo").runs[0]?.id).run?.parts.answer}</p>;
+export const runsElsewhere = () => [vueRuns.useRun("demo", () => "r").value.run?.state, svelteRuns.useRuns("demo").subscribe(({ runs }) => console.log(runs))];
 export const inVue = () => computed(() => vue.useStatuses<Step>("demo", () => ({ limit: 10 })).value.statuses[0]?.metadata.step);
 export const inSvelte = () => svelte.useStatuses<Step>("demo").subscribe(({ statuses }) => console.log(statuses[0]?.metadata.step));
 `;
@@ -181,6 +189,8 @@ describe("the package in an application", { concurrency: false }, () => {
     for (const how of ["import", "require"]) {
       const names = `Promise.all(["react", "vue"].map((name) => ${how}("@statuswire/client/" + name))).then((all) => console.log(all.map((one) => typeof one.useStatuses).join()))`;
       assert.equal((await run("node", ["--input-type=commonjs", "-e", names], project)).stdout, "function,function\n", how);
+      const runs = `Promise.all(["runs", "react/runs", "vue/runs"].map((name) => ${how}("@statuswire/client/" + name))).then((all) => console.log(all.map((one) => typeof (one.useRun ?? one.runsOf)).join()))`;
+      assert.equal((await run("node", ["--input-type=commonjs", "-e", runs], project)).stdout, "function,function,function\n", how);
     }
   });
 
@@ -199,7 +209,7 @@ describe("the package in an application", { concurrency: false }, () => {
     // Components of a server get a React without hooks, by this condition.
     const code = 'import("@statuswire/client").then(({ createClient }) => console.log(typeof createClient))';
     assert.equal((await run("node", ["--conditions=react-server", "--input-type=module", "-e", code], project)).stdout, "function\n");
-    for (const path of ["react.js", "cjs/react.js"]) {
+    for (const path of ["react.js", "cjs/react.js", "react/runs.js", "cjs/react/runs.js"]) {
       const text = await readFile(join(project, "node_modules", "@statuswire", "client", "dist", path), "utf8");
       assert.match(text, /^("use strict";\n)?"use client";\n/, path);
     }

@@ -143,6 +143,11 @@ export class Server {
     return nc;
   }
 
+  /** A service's NATS connection, which closes with the server. */
+  service() {
+    return this.#connectService();
+  }
+
   /** Publishes; answers the sequence. It is safe to publish again with the same id. */
   async publisher(timeout = 2_000) {
     const js = jetstream(await this.#connectService(), { timeout });

@@ -22,11 +22,17 @@ const sources = {
     window.describe = (timeline, progress, { conversations }) =>
       timeline.state + " [" + timeline.statuses.map(({ text }) => text) + "] progress " + progress.state + " " + progress.reason?.kind +
       " feed [" + conversations.map(({ id, status }) => id + ":" + status?.text) + "]";
+    window.describeRuns = ({ run, cancel }, { runs }) => ((window.cancel = cancel), run?.state + " " + run?.parts.answer + " [" + runs.map(({ id }) => id) + "]");
     window.start = (name) => ({ react, vue, svelte })[name](document.body.appendChild(document.createElement("main")), clientOf("alice"));`,
   "app-react.js": `
     import { Activity, createElement as h, StrictMode } from "react";
     import { createRoot } from "react-dom/client";
     import { StatuswireProvider, useConversations, useProgressState, useStatuses } from "./dist/react.js";
+    import { useRun, useRuns } from "./dist/react/runs.js";
+    function Runs() {
+      const list = useRuns("demo", { limit: 5 });
+      return h("output", null, describeRuns(useRun("demo", list.runs[0]?.id), list));
+    }
     function View() {
       const [timeline, progress] = [useStatuses("demo"), useProgressState("demo")];
       window.retry = timeline.retry;
@@ -34,13 +40,14 @@ const sources = {
     }
     export default (target, first) => {
       const root = createRoot(target);
-      window.use = (client = first, mode = "visible") => root.render(h(StrictMode, null, h(StatuswireProvider, { client }, h(Activity, { mode }, h(View)))));
+      window.use = (client = first, mode = "visible") => root.render(h(StrictMode, null, h(StatuswireProvider, { client }, h(Activity, { mode }, h(View), h(Runs)))));
       window.subscriptions = async () => (await first.subscriptions()).subscriptions.filter(({ subject }) => subject.startsWith("status")).length;
       use();
     };`,
   "app-vue.js": `
     import { createApp, h, reactive } from "vue";
     import { createStatuswire, useConversations, useProgressState, useStatuses } from "./dist/vue.js";
+    import { useRun, useRuns } from "./dist/vue/runs.js";
     export default (target, client) => {
       const options = reactive({ client });
       window.use = (next) => void (options.client = next);
@@ -48,7 +55,9 @@ const sources = {
         const [timeline, progress] = [useStatuses("demo"), useProgressState("demo")];
         window.retry = () => timeline.value.retry();
         const feed = useConversations();
-        return () => h("p", describe(timeline.value, progress.value, feed.value));
+        const list = useRuns("demo");
+        const run = useRun("demo", () => list.value.runs[0]?.id);
+        return () => [h("p", describe(timeline.value, progress.value, feed.value)), h("output", describeRuns(run.value, list.value))];
       };
       createApp({ setup }).use(createStatuswire(options)).mount(target);
     };`,
@@ -60,6 +69,7 @@ const sources = {
     <script>
       import { writable } from "svelte/store";
       import { setStatuswire, useConversations, useProgressState, useStatuses } from "./dist/svelte.js";
+      import { useRun, useRuns } from "./dist/svelte/runs.js";
       export let client;
       const options = writable({ client });
       window.use = (next) => options.set({ client: next });
@@ -67,9 +77,12 @@ const sources = {
       const timeline = useStatuses("demo");
       const progress = useProgressState("demo");
       const feed = useConversations();
+      const list = useRuns("demo");
+      const run = useRun("demo", "r");
       window.retry = () => $timeline.retry();
     </script>
-    <p>{describe($timeline, $progress, $feed)}</p>`, {}).js.code,
+    <p>{describe($timeline, $progress, $feed)}</p>
+    <output>{describeRuns($run, $list)}</output>`, {}).js.code,
 };
 
 let browser;
@@ -101,7 +114,7 @@ async function open(t, framework) {
 }
 
 for (const framework of ["react", "vue", "svelte"]) {
-  test(`${framework} shows lost access, retries, and drops the previous user's statuses with the client`, async (t) => {
+  test(`${framework} shows lost access, retries, drops the previous user's statuses with the client, and follows a run`, async (t) => {
     const { page, publish, line } = await open(t, framework);
     await page.evaluate(() => server.removeMember("demo", "alice"));
     await shows(line, /^ended \[a,b\] progress ended access_ended feed \[\]/);
@@ -115,6 +128,12 @@ for (const framework of ["react", "vue", "svelte"]) {
     assert.match(await line.textContent(), /\[\]/);
     await page.evaluate(() => server.addMember("demo", "bob"));
     await shows(line, /^live \[a,b,c,d\] progress live .* feed \[demo:d\]/);
+
+    await page.evaluate(() => (window.worker = server.startRun("demo", "r")).append("answer", "Hello"));
+    await shows(page.locator("output"), /^running Hello \[r\]$/);
+    await page.evaluate(() => cancel());
+    await page.evaluate(() => (worker.append("answer", " world"), worker.end(worker.cancelRequested ? "cancelled" : "completed")));
+    await shows(page.locator("output"), /^cancelled Hello world \[r\]$/);
   });
 }
 

@@ -1,8 +1,9 @@
 // `@statuswire/client/shared` in the tabs of a browser: one connection for all of a user.
 import assert from "node:assert/strict";
 import { after, before, test } from "node:test";
-import { newConversation, newUser, startService, statuswire, ws } from "../../node/server.mjs";
+import { connectAs, newConversation, newUser, startService, statuswire, ws } from "../../node/server.mjs";
 import { until } from "../../node/until.mjs";
+import { startRun } from "../../node/worker.mjs";
 import { launch, launchFreezable, newContext, shows } from "../chromium.mjs";
 
 const patienceMillis = 60_000;
@@ -22,6 +23,7 @@ after(async () => {
 const script = (conversation, token, socket) => `
   import { createClient } from "/mod.js";
   import { httpFallback } from "/http.js";
+  import { runsOf } from "/runs.js";
   import { sharedWebSocket } from "/shared.js";
   const [line, list] = ["p", "ol"].map((name) => document.createElement(name));
   document.body.replaceChildren(line, list);
@@ -35,6 +37,7 @@ const script = (conversation, token, socket) => `
   await client.conversation(${JSON.stringify(conversation)}).subscribe({ onStatus: show });
   const latest = document.body.appendChild(document.createElement("nav"));
   await client.latest({ onChange: ({ conversations }) => (latest.textContent = conversations.get(${JSON.stringify(conversation)})?.text) });
+  window.runs = runsOf(client, ${JSON.stringify(conversation)});
   line.textContent = "begun";
 `;
 
@@ -110,4 +113,23 @@ test("where no WebSocket opens they share one over HTTP", { timeout: 240_000 }, 
   for (const tab of tabs) await shows(tab.locator("ol"), /^over HTTP$/, patienceMillis);
   for (const tab of tabs) await shows(tab.locator("nav"), /^over HTTP$/, patienceMillis);
   await connections(3); // one stream for the conversation, and one for each tab's feed
+});
+
+test("tabs follow one run on their one connection, and either may answer", { timeout: 240_000 }, async (t) => {
+  const own = await openBrowser(t);
+  const c = await own.newConversation();
+  const nc = await connectAs("service");
+  t.after(() => nc.close());
+  const worker = await startRun(nc, c, "r");
+  const tabs = [await own.open(c), await own.open(c)];
+  for (const tab of tabs) {
+    await worker.append("answer", "word ");
+    await tab.evaluate(() => void runs.follow("r", { onChange: ({ run }) => (document.querySelector("p").textContent = `${run?.state}: ${run?.parts.answer}`) }));
+  }
+  await worker.ask("q", "Send?");
+  await tabs[1].evaluate(() => runs.answer("r", "q", true));
+  await worker.append("answer", "sent");
+  await worker.end("completed");
+  for (const tab of tabs) await shows(tab.locator("p"), /^completed: word word sent$/, patienceMillis);
+  await own.connections(1);
 });

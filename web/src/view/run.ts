@@ -70,7 +70,7 @@ export function makeRunCard(): RunCard {
       if (!partViews.has(part)) partViews.set(part, makePart(parts, part));
       partViews.get(part)?.(text, texts.length > 1);
     }
-    const shownProgress = run.state === "running" ? run.progress : undefined;
+    const shownProgress = isOpen ? run.progress : undefined;
     if (shownProgress !== drawnProgress) progress.replaceChildren(...describeProgress((drawnProgress = shownProgress)));
     for (const question of Object.values(run.questions).toSorted((a, b) => a.askedAt.getTime() - b.askedAt.getTime())) {
       if (!questionViews.has(question.id)) questionViews.set(question.id, makeQuestion(questions, question, (value) => void act(current?.answer(question.id, value))));
