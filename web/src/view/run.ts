@@ -16,7 +16,7 @@ export interface RunCard {
 
 const stateWords: Readonly<Record<RunState, string>> = {
   running: "Running",
-  waiting: "Waiting for an answer",
+  waiting: "Waiting",
   completed: "Completed",
   failed: "Failed",
   cancelled: "Cancelled",
