@@ -74,14 +74,16 @@ $(BIN):
 	$(LESS_GC) go build -ldflags '-X $(BUILDINFO).commit=$(COMMIT)' -o $@ ./cmd/statuswire
 
 .PHONY: page
-page: $(STAMP)/web ## rebuild web/dist, which is committed, after a change to the page or the client
+page: $(STAMP)/web $(STAMP)/console ## rebuild web/dist and console/dist, which are committed, after a change to the page, console or client
 	cd web && NODE_ENV=production npm run --silent build
+	cd console && NODE_ENV=production npm run --silent build
 
 .PHONY: check-page
-check-page: $(STAMP)/web ## fail if web/dist is stale
-	@fresh=$$(mktemp -d) && trap 'rm -rf "$$fresh"' EXIT && cd web && \
-		NODE_ENV=production node_modules/.bin/vite build --logLevel error --outDir "$$fresh" && \
-		{ diff -rq dist "$$fresh" || { echo "web/dist is stale: run make page and commit the result"; exit 1; }; }
+check-page: $(STAMP)/web $(STAMP)/console ## fail if web/dist or console/dist is stale
+	@fresh=$$(mktemp -d) && trap 'rm -rf "$$fresh"' EXIT && for site in console web; do \
+		(cd $$site && NODE_ENV=production node_modules/.bin/vite build --logLevel error --outDir "$$fresh/$$site") || exit 1; \
+		diff -rq $$site/dist "$$fresh/$$site" || { echo "$$site/dist is stale: run make page and commit the result"; exit 1; }; \
+	done
 
 # The idle time of the end-to-end tests goes to the Go linters and to compiling the unit
 # tests. The unit tests run alone: they fill two cores, and more load makes them time out.
@@ -120,9 +122,10 @@ test-quick: ## run go vet and the fast unit tests; needs only Go (about 90 secon
 lint: lint-js lint-go ## run all linters
 
 .PHONY: lint-js
-lint-js: $(STAMP)/test-lint $(STAMP)/web $(STAMP)/client ## run oxlint and the TypeScript compiler
+lint-js: $(STAMP)/test-lint $(STAMP)/web $(STAMP)/console $(STAMP)/client ## run oxlint and the TypeScript compiler
 	test/lint/run.sh
 	cd web && npm run --silent check
+	cd console && npm run --silent check
 	cd client && npm run --silent check
 
 .PHONY: lint-go
@@ -191,6 +194,10 @@ test-frameworks: build node-deps client chromium ## test the packed client in ne
 .PHONY: pictures
 pictures: build node-deps chromium ## save screenshots of the page, in normal and error states, to bin/pictures
 	STATUSWIRE_SHOTS=$(CURDIR)/bin/pictures STATUSWIRE_BIN=$(CURDIR)/$(BIN) go test -tags $(E2E_TAG) -count=1 -run '^TestPage' ./test
+
+.PHONY: test-console
+test-console: build node-deps chromium ## check every view of the console in light, dark and phone size; saves screenshots to bin/pictures
+	STATUSWIRE_SHOTS=$(CURDIR)/bin/pictures STATUSWIRE_BIN=$(CURDIR)/$(BIN) go test -tags $(E2E_TAG) -count=1 -run '^TestConsoleInChromium' ./test
 
 .PHONY: bench
 bench: ## run the comparison with Centrifugo and the large stores, three rounds each (about 10 minutes)
@@ -286,6 +293,10 @@ $(STAMP)/client: client/package-lock.json
 
 $(STAMP)/web: web/package-lock.json
 	cd web && npm ci --silent
+	@mkdir -p $(STAMP) && touch $@
+
+$(STAMP)/console: console/package-lock.json
+	cd console && npm ci --silent
 	@mkdir -p $(STAMP) && touch $@
 
 $(STAMP)/test-%: test/%/package-lock.json

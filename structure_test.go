@@ -47,6 +47,7 @@ var layers = map[string]int{
 	"broadcaster":       1,
 	"edge":              1,
 	"admin":             1,
+	"console":           1,
 	"web":               1,
 	"status":            0,
 	"":                  0, // the built-in configuration files

@@ -8,6 +8,7 @@ import (
 	"net/http"
 
 	"github.com/statuswire/statuswire/admin/adminclient"
+	"github.com/statuswire/statuswire/console"
 	"github.com/statuswire/statuswire/internal/ops/adminhttp"
 	"github.com/statuswire/statuswire/internal/platform/certificate"
 	"github.com/statuswire/statuswire/internal/platform/limit"
@@ -73,6 +74,10 @@ func (a *App) startAdminHTTP(ctx context.Context) error {
 func (a *App) serveAdmin(w http.ResponseWriter, r *http.Request) {
 	if r.URL.Path == "/v1/openapi.json" && (r.Method == http.MethodGet || r.Method == http.MethodHead) {
 		openapi.Serve(w, r)
+		return
+	}
+	if console.Handles(r.URL.Path) {
+		console.Serve(w, r)
 		return
 	}
 	a.adminAPI.ServeHTTP(w, r)

@@ -17,6 +17,9 @@ page       {{.HTTP}}/
 NATS       {{.NATS}}
 {{- if .Admin}}
 admin API  {{.Admin}}/v1/admin
+{{- if ne .Admin .HTTP}}
+console    {{.Admin}}/console/
+{{- end}}
 {{- end}}
 {{- if .Metrics}}
 metrics    {{.Metrics}}

@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
 # Runs oxlint on every JavaScript, TypeScript, Vue and Svelte file that git does not ignore,
-# untracked files included, except web/dist and those in exempt.txt. Arguments go to oxlint (--fix).
+# untracked files included, except built files and those in exempt.txt. Arguments go to oxlint (--fix).
 #
 # exempt.txt lists the files that existed in release 3b1b47a. It may only shrink: an entry
 # must name a file of that release which still exists, and a removed entry cannot return.
@@ -24,7 +24,7 @@ if ! git cat-file -e "$release^{commit}" 2>/dev/null; then
 fi
 
 sources=$(git ls-files -z --cached --others --exclude-standard -- \
-	'*.js' '*.mjs' '*.cjs' '*.jsx' '*.ts' '*.mts' '*.cts' '*.tsx' '*.vue' '*.svelte' ':!web/dist' |
+	'*.js' '*.mjs' '*.cjs' '*.jsx' '*.ts' '*.mts' '*.cts' '*.tsx' '*.vue' '*.svelte' ':!web/dist' ':!console/dist' |
 	while IFS= read -r -d '' file; do [[ ! -f $file ]] || echo "$file"; done | sort -u)
 exempt=$(sort -u "$list")
 released=$(git ls-tree -r --name-only "$release" | sort)

@@ -1,0 +1,62 @@
+// The address bar is the state of every view: its path selects the view, its query the filters.
+
+import { useEffect, useState } from "preact/hooks";
+
+const base = "/console/";
+
+export type Params = Readonly<Record<string, string | number | boolean | undefined>>;
+
+export interface Route {
+  /** The path segments after /console/. */
+  readonly path: readonly string[];
+  readonly query: URLSearchParams;
+}
+
+/** Returns "?a=b" with the parameters that have a value, or "". */
+export function queryString(params: Params): string {
+  const query = new URLSearchParams();
+  for (const [name, value] of Object.entries(params)) {
+    if (value !== undefined && value !== "") query.set(name, String(value));
+  }
+  const text = query.toString();
+  return text && `?${text}`;
+}
+
+export function href(path: string, params: Params = {}): string {
+  return base + path + queryString(params);
+}
+
+// A user id is in the query because it can be anything, such as "..".
+export const userHref = (user: string): string => href("users", { user });
+export const conversationHref = (id: string, tab?: string): string => href(`conversations/${encodeURIComponent(id)}${tab ? `/${tab}` : ""}`);
+
+export function navigate(url: string, { replace = false } = {}): void {
+  if (replace || url === location.pathname + location.search) history.replaceState(null, "", url);
+  else history.pushState(null, "", url);
+  dispatchEvent(new PopStateEvent("popstate"));
+}
+
+function currentRoute(): Route {
+  return { path: location.pathname.slice(base.length).split("/").filter(Boolean), query: new URLSearchParams(location.search) };
+}
+
+/** Follows a plain click on a link to a view without loading the page again. */
+function followLink(event: MouseEvent): void {
+  const link = event.target instanceof Element ? event.target.closest("a") : null;
+  const url = link?.getAttribute("href");
+  if (!url?.startsWith(base) || link?.target || event.button !== 0 || event.metaKey || event.ctrlKey || event.shiftKey || event.altKey) return;
+  event.preventDefault();
+  navigate(url);
+}
+
+/** Returns the current route. Only the root component calls it. */
+export function useRoute(): Route {
+  const [route, setRoute] = useState(currentRoute);
+  useEffect(() => {
+    const listening = new AbortController();
+    addEventListener("popstate", () => setRoute(currentRoute()), listening);
+    addEventListener("click", followLink, listening);
+    return () => listening.abort();
+  }, []);
+  return route;
+}

@@ -1,0 +1,49 @@
+// Loading, empty and error states.
+
+import type { ComponentChildren, VNode } from "preact";
+import type { ApiError } from "../api/client.ts";
+import { isTemporary, type Resource } from "../api/hooks.ts";
+import { sentence } from "./format.ts";
+
+export function Loading(): VNode {
+  return <p class="loading" role="status">Loading…</p>;
+}
+
+export function Empty({ title, children }: { title: string; children?: ComponentChildren }): VNode {
+  return <div class="empty"><strong>{title}</strong><p>{children}</p></div>;
+}
+
+export function Notice({ tone, children }: { tone: "wait" | "bad"; children: ComponentChildren }): VNode {
+  return <div class={`notice ${tone}`} role={tone === "bad" ? "alert" : "status"}>{children}</div>;
+}
+
+export function describe(error: ApiError): string {
+  const text = sentence(error.message);
+  if (error.code === 0) return `${text} Check that it is running and that you can reach it.`;
+  if (error.code === 403) return `${text} Sign in with a key that has this right.`;
+  return text;
+}
+
+export function FormError({ error }: { error: ApiError | undefined }): VNode | null {
+  return error ? <Notice tone="bad">{describe(error)}</Notice> : null;
+}
+
+/** Shows a resource once it has loaded, and until then why it has not. */
+export function Loaded<T>({ from: { data, error, reload }, children }: { from: Resource<T>; children: (data: T) => ComponentChildren }): VNode {
+  return (
+    <>
+      {error && (
+        <Notice tone="bad">
+          <p>{describe(error)}{data !== undefined && " What is shown may be out of date."}</p>
+          {isTemporary(error) && <button type="button" class="small" onClick={reload}>Try again</button>}
+        </Notice>
+      )}
+      {data === undefined ? !error && <Loading /> : children(data)}
+    </>
+  );
+}
+
+/** Warns that a reply lacks the nodes that did not answer. */
+export function Silent({ nodes }: { nodes: readonly string[] | undefined }): VNode | null {
+  return nodes?.length ? <Notice tone="wait">No reply from {nodes.join(", ")}, so this may be incomplete. Check the nodes in the overview.</Notice> : null;
+}

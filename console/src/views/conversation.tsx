@@ -1,0 +1,82 @@
+// One conversation: its heading and tabs.
+
+import type { VNode } from "preact";
+import { path } from "../api/client.ts";
+import { refreshMillis, useResource } from "../api/hooks.ts";
+import type { ConversationReply } from "../api/types.ts";
+import { conversationHref, href, navigate } from "../router.ts";
+import { useSession } from "../session.ts";
+import { plural } from "../ui/format.ts";
+import { ActionButton } from "../ui/forms.tsx";
+import { Page, Tabs } from "../ui/layout.tsx";
+import { Empty, Loaded, Silent } from "../ui/states.tsx";
+import { UserLink } from "../ui/values.tsx";
+import { Members } from "./members.tsx";
+import { Runs, RunView } from "./runs.tsx";
+import { History, Live } from "./statuses.tsx";
+
+const tabs = [["", "Live"], ["history", "History"], ["runs", "Runs"], ["members", "Members"]] as const;
+
+interface Props {
+  readonly id: string;
+  readonly tab: string | undefined;
+  readonly run: string | undefined;
+  readonly query: URLSearchParams;
+}
+
+export function ConversationView({ id, tab = "", run, query }: Props): VNode {
+  const { may } = useSession();
+  const reply = useResource<ConversationReply>(path`/conversations/${id}`, refreshMillis);
+  const categories = useResource<{ categories: readonly string[] }>(path`/conversations/${id}/categories`);
+  const parent = { name: "Conversations", href: href("conversations") };
+  if (reply.error?.code === 404) {
+    return (
+      <Page title={id} parent={parent}>
+        <div class="card"><Empty title="This conversation does not exist">It may have been deleted. <a href={href("conversations", { q: id })}>Search for a similar id</a>.</Empty></div>
+      </Page>
+    );
+  }
+  const { conversation, subscribers } = reply.data ?? {};
+  const lead = conversation && (
+    <>
+      {conversation.owner && <>Owned by <UserLink user={conversation.owner} /> · </>}
+      {plural(subscribers?.connections ?? 0, "connection")} from {plural(subscribers?.users ?? 0, "user")}
+    </>
+  );
+  const actions = conversation && (
+    <>
+      {may.inspect && <a class="button" href={href("why", { conversation: id })}>Explain access</a>}
+      {may.manage && <Delete id={id} />}
+    </>
+  );
+  return (
+    <Page title={id} parent={parent} lead={lead} actions={actions}>
+      {may.inspect && <Tabs label="Conversation" tabs={tabs.map(([to, name]) => ({ name, href: conversationHref(id, to), current: to === tab }))} />}
+      <Silent nodes={reply.data?.silent} />
+      <Loaded from={reply}>
+        {(loaded) => {
+          if (tab === "members" || !may.inspect) return <Members conversation={loaded.conversation} onChange={reply.reload} />;
+          if (tab === "runs") return run ? <RunView conversation={id} id={run} /> : <Runs conversation={id} query={query} />;
+          return (
+            <Loaded from={categories}>
+              {(all) => (tab === "history" ? <History conversation={id} categories={all.categories} query={query} /> : <Live conversation={id} categories={all.categories} />)}
+            </Loaded>
+          );
+        }}
+      </Loaded>
+    </Page>
+  );
+}
+
+function Delete({ id }: { id: string }): VNode {
+  const { api } = useSession();
+  const remove = async (): Promise<string> => {
+    await api.send("DELETE", path`/conversations/${id}`);
+    return `Deleted ${id}.`;
+  };
+  return (
+    <ActionButton label="Delete" target={id} title={`Delete ${id}?`} look="danger" perform={remove} onDone={() => navigate(href("conversations"))}>
+      <p>Its statuses and runs are deleted, and its members lose access. This cannot be undone.</p>
+    </ActionButton>
+  );
+}

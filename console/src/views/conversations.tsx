@@ -1,0 +1,64 @@
+import type { VNode } from "preact";
+import { usePaged } from "../api/hooks.ts";
+import type { Conversation, List } from "../api/types.ts";
+import { conversationHref, navigate } from "../router.ts";
+import { useSession } from "../session.ts";
+import { count } from "../ui/format.ts";
+import { ActionButton, Field, Filters, splitList, type Values } from "../ui/forms.tsx";
+import { Page, Pager, Table } from "../ui/layout.tsx";
+import { Empty, Loaded } from "../ui/states.tsx";
+import { ConversationLink, Time, UserLink } from "../ui/values.tsx";
+
+export function Conversations({ query }: { query: URLSearchParams }): VNode {
+  const { may } = useSession();
+  const q = query.get("q") ?? "";
+  const member = query.get("member") ?? "";
+  const list = usePaged<List & { conversations: readonly Conversation[] }>("/conversations", { q, member });
+  return (
+    <Page title="Conversations" actions={may.manage && <Create />}>
+      <div class="card">
+        <Filters path="conversations" query={query} fields={[
+          { name: "q", label: "Search", placeholder: "Part of an id, owner or member" },
+          { name: "member", label: "Member", placeholder: "Exact user id" },
+        ]} />
+        <Loaded from={list}>
+          {({ conversations }) => conversations.length > 0 ? (
+            <Table
+              label="Conversations"
+              rows={conversations}
+              rowKey={({ id }) => id}
+              columns={[
+                { name: "Conversation", render: ({ id }) => <strong><ConversationLink id={id} /></strong> },
+                { name: "Owner", render: ({ owner }) => owner && <UserLink user={owner} /> },
+                { name: "Other members", kind: "number", render: ({ owner, members }) => owner && count(members?.length ?? 0) },
+                { name: "Created", kind: "short", render: ({ owner, created }) => owner && <Time at={created} /> },
+              ]}
+            />
+          ) : q || member ? (
+            <Empty title="No conversation matches">Check the spelling, or search for a shorter part.</Empty>
+          ) : (
+            <Empty title="No conversations yet">Create one with <code>statuswire conversation create ID --owner USER</code>.</Empty>
+          )}
+        </Loaded>
+        <Pager paging={list} />
+      </div>
+    </Page>
+  );
+}
+
+function Create(): VNode {
+  const { api } = useSession();
+  const create = async (value: Values): Promise<string> => {
+    const id = value("id");
+    await api.send("POST", "/conversations", { id, owner: value("owner"), members: splitList(value("members")) });
+    navigate(conversationHref(id));
+    return `Created ${id}.`;
+  };
+  return (
+    <ActionButton label="Create conversation" title="Create a conversation" look="primary" perform={create}>
+      <Field name="id" label="Id" required hint="Letters, digits, - and _." />
+      <Field name="owner" label="Owner" required hint="A user id." />
+      <Field name="members" label="Other members" hint="User ids, separated by commas. Optional." />
+    </ActionButton>
+  );
+}

@@ -1,0 +1,126 @@
+// A conversation's statuses: the live tail, the history, and publishing a test status.
+
+import type { VNode } from "preact";
+import { useRef, useState } from "preact/hooks";
+import { ApiError, path } from "../api/client.ts";
+import { useFeed } from "../api/feed.ts";
+import { useAction } from "../api/hooks.ts";
+import type { Feed, StoredStatus } from "../api/types.ts";
+import { conversationHref } from "../router.ts";
+import { useSession } from "../session.ts";
+import { LiveSwitch, NoMatch, periodFields, periodOf } from "../ui/feed.tsx";
+import { Field, Filters, Form, type Values } from "../ui/forms.tsx";
+import { Card, Pager } from "../ui/layout.tsx";
+import { Empty, FormError, Loaded } from "../ui/states.tsx";
+import { Category, Json, Tag, Time } from "../ui/values.tsx";
+
+interface Props {
+  readonly conversation: string;
+  readonly categories: readonly string[];
+}
+
+const statusesOf = (reply: Feed & { statuses: readonly StoredStatus[] }): readonly StoredStatus[] => reply.statuses;
+const audited = "Newest first. Reading statuses is recorded in the audit log.";
+/** A longer text is cut in the list; the details have all of it. */
+const maxShownText = 600;
+
+export function Live({ conversation, categories }: Props): VNode {
+  const { may } = useSession();
+  const [live, setLive] = useState(true);
+  const feed = useFeed(path`/conversations/${conversation}/history`, {}, statusesOf, live);
+  return (
+    <div class={may.operate ? "with-aside" : undefined}>
+      {may.operate && <Publish conversation={conversation} categories={categories} />}
+      <Card title="Live tail" lead={audited} actions={feed.page === 1 && <LiveSwitch live={live} onChange={setLive} />}>
+        <Loaded from={feed}>
+          {(statuses) => statuses.length > 0 ? <Statuses conversation={conversation} statuses={statuses} /> : (
+            <Empty title="Waiting for the first status">It appears here when a service publishes to <code>status.{conversation}.CATEGORY</code>.</Empty>
+          )}
+        </Loaded>
+        <Pager paging={feed} />
+      </Card>
+    </div>
+  );
+}
+
+export function History({ conversation, categories, query }: Props & { query: URLSearchParams }): VNode {
+  const filters = Object.fromEntries(["q", "categories", "min_priority", "run"].map((name) => [name, query.get(name) ?? ""]));
+  const feed = useFeed(path`/conversations/${conversation}/history`, { ...filters, ...periodOf(query) }, statusesOf, false);
+  return (
+    <Card title="History" lead={audited} actions={<button type="button" class="small" onClick={feed.reload}>Refresh</button>}>
+      <Filters path={`conversations/${conversation}/history`} query={query} fields={[
+        { name: "q", label: "Text contains" },
+        { name: "categories", label: "Category", options: [["", "All"], ...categories] },
+        { name: "min_priority", label: "Priority", options: [["", "All"], ["normal", "normal or higher"], ["high", "high or urgent"], "urgent"] },
+        { name: "run", label: "Run id" },
+        ...periodFields,
+      ]} />
+      <Loaded from={feed}>{(statuses) => (statuses.length > 0 ? <Statuses conversation={conversation} statuses={statuses} /> : <NoMatch what="status" paging={feed} />)}</Loaded>
+      <Pager paging={feed} />
+    </Card>
+  );
+}
+
+function Statuses({ conversation, statuses }: { conversation: string; statuses: readonly StoredStatus[] }): VNode {
+  return <ol class="statuses" aria-label="Statuses">{statuses.map((stored) => <Status key={stored.seq} conversation={conversation} stored={stored} />)}</ol>;
+}
+
+function Status({ conversation, stored: { seq, time, category, status } }: { conversation: string; stored: StoredStatus }): VNode {
+  const [open, setOpen] = useState(false);
+  const field = (name: string): string => (typeof status?.[name] === "string" ? status[name] : "");
+  const [text, priority, run] = [field("text"), field("priority"), field("run")];
+  return (
+    <li>
+      <Time at={time} />
+      <span class="category"><Category name={category} /></span>
+      <p>
+        <bdi>{text.length > maxShownText ? `${text.slice(0, maxShownText)}…` : text}</bdi>{" "}
+        {priority && priority !== "normal" && <Tag tone={priority === "low" ? "plain" : "wait"}>{priority}</Tag>}{" "}
+        {/^[\w-]+$/.test(run) && <a class="tag" href={conversationHref(conversation, `runs/${run}`)}>run {run}</a>}
+      </p>
+      <button type="button" class="seq" aria-expanded={open} aria-label={`Details of #${seq}`} onClick={() => setOpen(!open)}>#{seq}</button>
+      {open && <Json value={status} />}
+    </li>
+  );
+}
+
+function parseMetadata(text: string): unknown {
+  try {
+    return text ? JSON.parse(text) : undefined;
+  } catch {
+    throw new ApiError(400, 'the metadata is not valid JSON; write an object such as {"step": 1}');
+  }
+}
+
+function Publish({ conversation, categories }: Props): VNode {
+  const { api, notify } = useSession();
+  const action = useAction();
+  // On a narrow screen the form would push the statuses out of sight.
+  const [startsOpen] = useState(() => matchMedia("(min-width: 801px)").matches);
+  // Sending the same status again after a failure reuses its id, so that it is stored once.
+  const attemptRef = useRef<{ content: string; id: string } | undefined>(undefined);
+  const publish = (value: Values): void => action.run(async () => {
+    const status = { category: value("category"), text: value("text"), priority: value("priority"), metadata: parseMetadata(value("metadata")) };
+    const content = JSON.stringify(status);
+    if (attemptRef.current?.content !== content) attemptRef.current = { content, id: `console-${crypto.getRandomValues(new Uint32Array(2)).join("-")}` };
+    const { seq } = await api.send<{ seq: number }>("POST", path`/conversations/${conversation}/statuses`, { ...status, id: attemptRef.current.id });
+    attemptRef.current = undefined;
+    notify(`Published status #${seq}.`);
+  });
+  return (
+    <details class="card" open={startsOpen}>
+      <summary><h2>Publish a test status</h2></summary>
+      <Form onValues={publish}>
+        <p class="hint">Members receive it like any other status.</p>
+        <Field name="text" label="Text" required />
+        <div class="pair">
+          <Field name="category" label="Category" options={categories.toSorted((a, b) => Number(b === "info") - Number(a === "info"))} />
+          <Field name="priority" label="Priority" options={["normal", "low", "high", "urgent"]} />
+        </div>
+        <Field name="metadata" label="Metadata" type="multiline" placeholder="Optional JSON object" />
+        <FormError error={action.error} />
+        <button type="submit" class="primary" aria-busy={action.busy}>Publish</button>
+      </Form>
+    </details>
+  );
+}

@@ -1,0 +1,95 @@
+// Why a user does or does not receive a conversation's statuses.
+
+import type { VNode } from "preact";
+import { useState } from "preact/hooks";
+import { withQuery } from "../api/client.ts";
+import { useResource } from "../api/hooks.ts";
+import type { Diagnosis, Step } from "../api/types.ts";
+import { conversationHref, href, userHref } from "../router.ts";
+import { sentence } from "../ui/format.ts";
+import { Filters } from "../ui/forms.tsx";
+import { Card, Page } from "../ui/layout.tsx";
+import { Empty, Loaded, Silent } from "../ui/states.tsx";
+import { Tag, type Tone } from "../ui/values.tsx";
+import { AuditTable } from "./audit.tsx";
+import { SessionTable } from "./sessions.tsx";
+import { Restrictions } from "./user.tsx";
+
+const findings: Readonly<Record<string, readonly [string, Tone]>> = {
+  blocked: ["Blocked", "bad"],
+  refused: ["Access is denied", "bad"],
+  not_connected: ["Allowed, but not connected", "wait"],
+  not_subscribed: ["Connected, but not subscribed", "wait"],
+  backlog: ["Subscribed, but reading slowly", "wait"],
+  subscribed: ["Receiving statuses", "good"],
+};
+
+export function Why({ query }: { query: URLSearchParams }): VNode {
+  const [asked, setAsked] = useState(0);
+  const question = { user: query.get("user") ?? "", conversation: query.get("conversation") ?? "", category: query.get("category") ?? "" };
+  return (
+    <Page title="Why" lead="Find out why a user does or does not see a conversation’s statuses.">
+      <div class="card">
+        <Filters path="why" query={query} submit="Explain" onSubmit={() => setAsked(asked + 1)} fields={[
+          { name: "user", label: "User", required: true },
+          { name: "conversation", label: "Conversation", required: true },
+          { name: "category", label: "Category", placeholder: "All" },
+        ]} />
+      </div>
+      {question.user && question.conversation ? <Answer key={asked} url={withQuery("/diagnosis", question)} /> : (
+        <div class="card"><Empty title="Enter a user and a conversation">The answer combines the access decision, current sessions, recent refusals and limits.</Empty></div>
+      )}
+    </Page>
+  );
+}
+
+function Answer({ url }: { url: string }): VNode {
+  return (
+    <Loaded from={useResource<Diagnosis>(url)}>
+      {(diagnosis) => {
+        const { user, conversation, finding, access, sessions, limits, refusals } = diagnosis;
+        const [headline, tone] = findings[finding] ?? [finding, "wait"];
+        return (
+          <>
+            <div class={`verdict ${tone}`} role="status">
+              <strong>{headline}</strong>
+              <p><bdi>{diagnosis.summary}</bdi></p>
+              <p><a href={userHref(user)}>Open the user</a> · <a href={conversationHref(conversation, "members")}>Open the conversation</a></p>
+            </div>
+            <Silent nodes={diagnosis.silent} />
+            <Restrictions access={diagnosis} />
+            <Card title="Access decision" lead={<>For a subscription to <code>{access.subject}</code></>} actions={<Tag tone={access.allowed ? "good" : "bad"}>{access.allowed ? "allowed" : "denied"}</Tag>}>
+              <Steps steps={access.steps.filter(({ step }) => step !== "limits")} />
+              {access.answer && <div><h3>The client receives</h3><pre>{access.answer}</pre></div>}
+            </Card>
+            <Card title="Current sessions">
+              {sessions.length > 0 ? <SessionTable sessions={sessions} /> : <Empty title="Not connected">The user has no session on any node that answered.</Empty>}
+            </Card>
+            <Card title="Recent refusals" lead={diagnosis.refusals_partial ? "Only the newest audit records were searched; the audit log may have more." : "The last 24 hours."} actions={<a class="button small" href={href("audit/security", { user })}>Open in the audit log</a>}>
+              {refusals.length > 0 ? <AuditTable records={refusals} /> : <Empty title="No refusals">A login with an invalid token is recorded without a user; look for its address in the audit log.</Empty>}
+            </Card>
+            <Card title="Limits">
+              {limits.length > 0 ? <Steps steps={limits} /> : <Empty title="No limit was checked">Limits apply to the sessions of a user who has access.</Empty>}
+            </Card>
+          </>
+        );
+      }}
+    </Loaded>
+  );
+}
+
+function Steps({ steps }: { steps: readonly Step[] }): VNode {
+  return (
+    <ol class="steps">
+      {steps.map(({ step, found, from, node }) => (
+        <li key={`${step} ${node} ${found}`}>
+          <strong>{step}</strong>
+          <div>
+            <bdi>{found}</bdi>
+            {(from || node) && <p class="hint"><bdi>{sentence([from && `source: ${from}`, node && `node ${node}`].filter(Boolean).join(", "))}</bdi></p>}
+          </div>
+        </li>
+      ))}
+    </ol>
+  );
+}

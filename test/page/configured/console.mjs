@@ -1,0 +1,368 @@
+// The console of node n1, in a cluster of three. Services use n2, and users connect to n3.
+// The tests share one window and run in order.
+import assert from "node:assert/strict";
+import { mkdir, readFile } from "node:fs/promises";
+import { join } from "node:path";
+import { after, before, test } from "node:test";
+import axe from "axe-core";
+import { clients } from "../../node/clients.mjs";
+import { inSeconds, signToken } from "../../node/server.mjs";
+import { MAY_HANG, sleep, until } from "../../node/until.mjs";
+import { http, launch, newContext, shows } from "../chromium.mjs";
+
+const admin = process.env.STATUSWIRE_ADMIN;
+const shots = process.env.STATUSWIRE_SHOTS;
+const patience = MAY_HANG.timeout;
+const markup = "<img src=x onerror=alert(1)><b>bold</b>";
+const markupUser = "<i>eve</i>&amp;";
+const conversation = "order-4711";
+
+const tokens = {};
+const connections = [];
+const complaints = [];
+const urls = [];
+let browser, page, alice;
+
+/** Sends a request, again while the cluster is temporarily unavailable, and returns the reply. */
+async function call(token, method, url, body) {
+  let response, text;
+  await until(async () => {
+    response = await fetch(url, { method, headers: { Authorization: `Bearer ${token}`, "Content-Type": "application/json" }, ...(body && { body: JSON.stringify(body) }) });
+    text = await response.text();
+    return response.status !== 503;
+  }, () => `${method} ${url}: ${text}`, patience);
+  assert.ok(response.ok, `${method} ${url}: ${text}`);
+  return JSON.parse(text);
+}
+const operate = (method, path, body) => call(tokens.operator, method, `${admin}/v1/admin${path}`, body);
+const serve = (method, path, body, token = tokens.service) => call(token, method, `${http}/v1/conversations/${conversation}${path}`, body);
+const publish = (category, text, more) => serve("POST", "/statuses", { category, text, id: crypto.randomUUID(), ...more });
+const tokenOf = (user) => signToken({ sub: user, exp: inSeconds(3600) });
+
+/** Connects a user to n3 and subscribes; `heard` gets the texts, or the error. */
+async function connect(user) {
+  let nc;
+  const options = { servers: process.env.STATUSWIRE_OTHER_WS, token: await tokenOf(user), reconnect: false, timeout: patience };
+  await until(async () => (nc = await clients[0].connect(options).catch(() => undefined)), `${user} to connect`, patience);
+  connections.push(nc);
+  const heard = [];
+  nc.subscribe(`status.${conversation}.*`, { callback: (error, message) => heard.push(error ?? message.json().text) });
+  await nc.flush();
+  return { nc, heard };
+}
+
+const main = () => page.locator("main");
+const button = (name, within = page) => within.getByRole("button", { name, exact: true });
+const link = (name) => page.getByRole("link", { name, exact: true }).first();
+const field = (name) => page.getByLabel(name, { exact: true });
+const dialog = () => page.getByRole("dialog");
+const row = (text) => page.locator("tbody tr").filter({ hasText: text });
+const sees = (text) => main().getByText(text).filter({ visible: true }).first().waitFor();
+const loaded = () => page.locator(".loading").first().waitFor({ state: "detached" });
+const open = (path) => page.goto(`${admin}/console/${path}`);
+
+async function signIn(token) {
+  await field("Token").fill(token);
+  await page.keyboard.press("Enter");
+}
+
+async function switchTo(token) {
+  await button("Sign out").click();
+  await signIn(token);
+  await button("Sign out").waitFor();
+}
+
+/** Opens the confirmation of an action, fills it in and confirms. */
+async function act(name, values = {}, confirmation = name) {
+  await button(name).click();
+  for (const [label, value] of Object.entries(values)) await dialog().getByLabel(label, { exact: true }).fill(value);
+  await button(confirmation, dialog()).click();
+}
+
+const wide = { width: 1280, height: 860 };
+const phone = { width: 360, height: 740 };
+const looks = [["light", "light", wide], ["dark", "dark", wide], ["phone", "light", phone], ["phone-dark", "dark", phone]];
+let inspected = 0;
+
+/** Checks what is shown with axe, for width and for injected markup: in one look, or in all for screenshots. */
+async function inspect(name) {
+  if (!(await page.evaluate(() => "axe" in window))) await page.evaluate(axe.source);
+  for (const [look, colorScheme, viewport] of shots ? looks : [looks[inspected++ % looks.length]]) {
+    await page.emulateMedia({ colorScheme });
+    await page.setViewportSize(viewport);
+    await page.evaluate(() => scrollTo(0, 0));
+    await page.mouse.move(0, 0);
+    const { violations } = await page.evaluate(() => window.axe.run({ preload: false, resultTypes: ["violations"] }));
+    if (shots) await page.screenshot({ path: join(shots, `console-${name}-${look}.png`), fullPage: true, caret: "initial" });
+    assert.deepEqual(violations.flatMap(({ id, nodes }) => nodes.map(({ html, failureSummary }) => `${id}: ${html}: ${failureSummary}`)), [], `${name}, ${look}`);
+    assert.ok(await page.evaluate(() => document.documentElement.scrollWidth <= innerWidth), `${name}, ${look}: it scrolls sideways`);
+  }
+  await page.setViewportSize(wide);
+  assert.equal(await page.locator("body :is(img, b, i)").count(), 0, `${name} renders markup`);
+}
+
+/** Presses Tab until every visible control has had the focus. */
+async function tabThroughEverything(name) {
+  const controls = await page.evaluateHandle(() => {
+    const unreached = new Set([...document.querySelectorAll("a, button, input, select, textarea, summary")].filter((control) => control.checkVisibility()));
+    unreached.delete(document.activeElement);
+    addEventListener("focusin", ({ target }) => unreached.delete(target));
+    return unreached;
+  });
+  const left = () => controls.evaluate((unreached) => [...unreached].filter((control) => control.isConnected).map((control) => control.outerHTML));
+  // A date field has several stops, and live lists grow.
+  for (let round = 0, missing; (missing = await left()).length > 0; round++) {
+    assert.ok(round < 50, `${name}: Tab never reaches ${missing}`);
+    for (const _ of missing) await page.keyboard.press("Tab");
+  }
+}
+
+before(async () => {
+  if (shots) await mkdir(shots, { recursive: true });
+  browser = await launch();
+  page = await (await newContext(browser, { viewport: wide })).newPage();
+  page.setDefaultTimeout(patience);
+  page.on("pageerror", (error) => complaints.push(String(error)));
+  page.on("console", (message) => /content.security.policy|trusted/i.test(message.text()) && complaints.push(message.text()));
+  page.on("request", (request) => urls.push(request.url()));
+  page.on("framenavigated", (frame) => urls.push(frame.url()));
+
+  for (const name of ["operator", "service"]) tokens[name] = (await readFile(join(process.env.STATUSWIRE_DATA, "keys", `${name}.token`), "utf8")).trim();
+  for (const [name, role] of [["on-call", "operator"], ["support", "viewer"], ["backend", "manager"]]) {
+    tokens[name] = (await operate("POST", "/keys", { name, role })).token;
+  }
+  await operate("POST", "/conversations", { id: conversation, owner: "alice", members: ["bob", markupUser] });
+  await operate("POST", "/imports", Array.from({ length: 52 }, (_, i) => ({ id: `ticket-${1000 + i}`, owner: `user-${i}` })));
+  await operate("PUT", "/users/spammer/block", { reason: markup });
+  await operate("POST", "/revocations", { user: "carol" });
+  await serve("PUT", "/runs/refund", { title: `Refund ${markup}`, timeout: "24h" });
+  await publish("engine", "The order was paid twice. ", { run: "refund", append: "answer" });
+  await publish("engine", "I can refund the second payment.", { run: "refund", append: "answer" });
+  await serve("PUT", "/runs/refund/questions/approve", { text: "Refund 49.90 EUR?", options: ["Approve", "Reject"] });
+  await publish("tool", "Looking up the payment", { metadata: { provider: "bank" } });
+  await publish("error", "The payment provider timed out", { priority: "high" });
+  await publish("info", markup);
+  alice = await connect("alice");
+  await connect(markupUser);
+});
+
+after(async () => {
+  await Promise.all(connections.map((nc) => nc.close()));
+  await browser?.close();
+});
+
+test("sign-in explains a token that cannot be used, and keeps the deep link", async () => {
+  await open("conversations");
+  for (const [token, message] of [["pässword", "starts with swk_"], [`swk_nobody_${"a".repeat(64)}`, "does not accept"], [tokens.service, "cannot use the console"]]) {
+    await signIn(token);
+    await page.getByRole("alert").getByText(message).waitFor();
+  }
+  await inspect("sign-in");
+  await signIn(` ${tokens["on-call"]} `);
+  await link(conversation).waitFor();
+});
+
+test("an operator pages, finds a conversation, watches a status arrive and publishes one", async () => {
+  assert.equal(await page.locator("tbody tr").count(), 50);
+  await button("Next").click();
+  await link("ticket-1051").waitFor();
+  await field("Search").fill("nothing");
+  await sees("No conversation matches");
+  await field("Search").fill("ORDER");
+  await link(conversation).click();
+  await sees("Looking up the payment");
+  await publish("progress", "Refund prepared");
+  await shows(page.locator(".statuses li").first(), /Refund prepared/, patience);
+
+  await field("Text").fill("Hello from the console");
+  await field("Metadata").fill("{");
+  await button("Publish").click();
+  await sees("not valid JSON");
+  await field("Metadata").fill("");
+  await button("Publish").click();
+  await until(() => alice.heard.includes("Hello from the console"), "alice to receive the status", patience);
+  await shows(page.locator(".statuses li").first(), /Hello from the console/, patience);
+  assert.equal(await page.locator(".statuses li").filter({ hasText: "Refund prepared" }).count(), 1);
+
+  await link("History").click();
+  await page.getByRole("search").getByLabel("Priority").selectOption("high");
+  await page.waitForURL(/min_priority=high/);
+  await page.reload();
+  await sees("timed out");
+  assert.equal(await page.locator(".statuses li").count(), 1);
+  assert.equal(await field("Priority").inputValue(), "high");
+});
+
+test("Why explains a refusal", async () => {
+  const { heard } = await connect("mallory");
+  await until(() => heard.length > 0, "the refusal", patience);
+  await until(async () => (await operate("GET", "/audit?stream=security&user=mallory")).records.length > 0, "its audit record", patience);
+  await link("Explain access").click();
+  await field("User").fill("mallory");
+  await page.keyboard.press("Enter");
+  await sees("Access is denied");
+  // The answer leaves out a node that replies late.
+  await until(async () => {
+    await loaded();
+    if (await row("n3/").first().isVisible()) return true;
+    await button("Explain").click();
+    return false;
+  }, "mallory's session", patience);
+  await row("refused").getByText(`status.${conversation}.*`).first().waitFor();
+});
+
+test("a kick by keyboard closes a session on another node, and is audited under the key's name", async () => {
+  const bob = await connect("bob");
+  await link("Users").press("Enter");
+  await row("bob").filter({ hasText: "n3/" }).filter({ hasText: "WebSocket" }).getByRole("link").press("Enter");
+  await button("Kick").press("Enter");
+  await dialog().waitFor();
+  await inspect("kick");
+  await page.keyboard.press("Escape");
+  await dialog().waitFor({ state: "detached" });
+  await bob.nc.flush(); // still connected
+  await page.keyboard.press("Enter"); // the focus is back on the button
+  await dialog().waitFor();
+  await page.keyboard.type(markup);
+  await page.keyboard.press("Enter");
+  await page.getByText(/^Closed \d session/).waitFor();
+  await until(() => bob.nc.isClosed(), "bob's connection to close", patience);
+
+  await link("Audit").click();
+  await field("Key").fill("on-call");
+  await page.waitForURL(/actor=on-call/);
+  await row("kicked").filter({ hasText: "on-call" }).filter({ hasText: "bob" }).filter({ hasText: "node n3" }).waitFor();
+  await row("conversation_read").first().waitFor();
+  await row(markup).first().waitFor();
+  await call(tokens["on-call"], "PUT", `${admin}/v1/admin/conversations/ticket-1000/members/dave`);
+  await row("member_added").filter({ hasText: "dave" }).waitFor();
+});
+
+// Each view, with a text that shows that it has loaded.
+const views = [
+  ["overview", "", "3 of 3 nodes ready"],
+  ["conversations", "conversations?q=ticket-100", "ticket-1009"],
+  ["live", `conversations/${conversation}`, markup],
+  ["history", `conversations/${conversation}/history`, markup],
+  ["runs", `conversations/${conversation}/runs`, markup],
+  ["run", `conversations/${conversation}/runs/refund`, "The order was paid twice. I can refund the second payment."],
+  ["members", `conversations/${conversation}/members`, markupUser],
+  ["sessions", "users", markupUser],
+  ["user", `users?user=${encodeURIComponent(markupUser)}`, `status.${conversation}.*`],
+  ["blocked", "users/blocked", markup],
+  ["revoked", "users/revoked", "carol"],
+  ["why", `why?user=mallory&conversation=${conversation}`, "Access is denied"],
+  ["audit", "audit?user=bob", markup],
+  ["refusals", "audit/security", "mallory"],
+  ["keys", "keys", "on-call"],
+  ["missing", "conversations/none", "does not exist"],
+];
+
+/** Goes to a view as the back button does, without loading the console again. */
+async function visit(path, text) {
+  await page.evaluate(async (url) => {
+    history.pushState(null, "", url);
+    dispatchEvent(new PopStateEvent("popstate"));
+    await new Promise(requestAnimationFrame); // until then the previous view is shown
+  }, `/console/${path}`);
+  await sees(text);
+  await loaded();
+  await page.getByRole("alert").first().waitFor({ state: "detached" });
+}
+
+for (const [name, path, text] of views) {
+  test(`${name}: markup is text, axe finds nothing, and Tab reaches everything`, async () => {
+    await visit(path, text);
+    await inspect(name);
+    await tabThroughEverything(name);
+  });
+}
+
+test("the charts show traffic, and a view recovers when the server is back", async () => {
+  await visit("", "cluster leader");
+  const values = () => page.locator(".chart").filter({ hasText: /Statuses|latency/ }).locator("dd").allTextContents();
+  await until(async () => {
+    await publish("info", "tick");
+    await sleep(100);
+    return (await values()).filter((value) => parseFloat(value) > 0).length === 4;
+  }, async () => `rates and latencies; they are ${await values()}`, patience);
+  await page.route("**/v1/admin/overview", (route) => route.abort());
+  await sees("may be out of date");
+  await inspect("unreachable");
+  await page.unrouteAll();
+  await sees("3 of 3 nodes ready");
+});
+
+test("rates add up the nodes, and leave out one that restarted", async () => {
+  const node = (name, since, n) => ({
+    node: name, since, browsers: 2,
+    counters: { statuses: 10 * n, deliveries: 40 * n, rejected: n, refusals: { token: 2 * n, limit: 4 * n }, latency: [0, 10 * n, 0] },
+  });
+  let polls = 0;
+  await page.route("**/v1/admin/overview", (route) => {
+    const time = new Date(++polls * 2000).toJSON();
+    const nodes = [node("a", "2020-01-01T00:00:00Z", polls), node("b", "2020-01-01T00:00:00Z", polls), node("restarting", time, polls)];
+    return route.fulfill({ json: { time, node: "a", ready: true, latency_bounds: [0.01, 0.02], nodes } });
+  });
+  await shows(page.locator(".chart dd"), /^6\n10\n40\n15 ms\n19\.9 ms\n6\n1$/, patience);
+  await page.unrouteAll();
+});
+
+test("an operator blocks, unblocks and revokes, and manages members and keys", async () => {
+  await visit("users?user=a%2Fb", "Not connected");
+  await act("Block", { Reason: "abuse" });
+  await sees("Blocked by on-call");
+  await act("Unblock a/b", {}, "Unblock");
+  await button("Block").waitFor();
+  await act("Revoke tokens");
+  await sees("are revoked");
+
+  await visit("conversations", "ticket-1000");
+  await act("Create conversation", { Id: "not valid", Owner: "zoë" });
+  await dialog().getByRole("alert").waitFor();
+  await field("Id").fill("scratch");
+  await page.keyboard.press("Enter");
+  await link("Members").click();
+  await act("Add member", { "User id": "dave" });
+  await act("Remove dave", {}, "Remove");
+  await row("dave").waitFor({ state: "detached" });
+  await act("Delete scratch", {}, "Delete");
+  await page.waitForURL(/conversations$/);
+
+  await link("Keys").click();
+  await act("Create key", { Name: "temporary" });
+  assert.equal((await call(await field("Token").inputValue(), "GET", `${admin}/v1/admin/whoami`)).role, "viewer");
+  await inspect("token");
+  await button("Done").click();
+  await act("Rotate on-call", {}, "Rotate"); // its own key, and it stays signed in
+  await button("Done").click();
+  await page.reload();
+  await act("Revoke temporary", {}, "Revoke");
+  await page.getByText("Revoked the key temporary.").waitFor();
+});
+
+test("a manager sees only conversations and members", async () => {
+  await switchTo(tokens.backend);
+  await sees("needs an operator or viewer key");
+  assert.deepEqual(await page.getByRole("navigation").getByRole("link").allTextContents(), ["Conversations"]);
+  await visit(`conversations/${conversation}`, markupUser);
+  await button("Add member").waitFor();
+});
+
+test("a viewer sees every view and no action, and is signed out when the key is revoked", async () => {
+  await switchTo(tokens.support);
+  await page.getByText("read-only").waitFor();
+  for (const [name, path, text] of views) {
+    await visit(path, name === "live" || name === "history" ? "tick" : text);
+    const buttons = await main().getByRole("button").allTextContents();
+    assert.deepEqual(buttons.filter((label) => !/^(#\d+|Pause|Refresh|Previous|Next|Explain|Try again)$/.test(label)), [], name);
+  }
+  await operate("DELETE", "/keys/support");
+  await sees("You were signed out");
+  assert.equal(await page.evaluate(() => sessionStorage.length + localStorage.length + document.cookie.length), 0);
+});
+
+test("no URL had a token or another origin, and the browser reported no error", () => {
+  assert.deepEqual(urls.filter((url) => url.includes("swk_") || !url.startsWith(`${admin}/`)), []);
+  assert.deepEqual(complaints, []);
+});
