@@ -176,7 +176,8 @@ func startPublisher(t *testing.T, nodes []*node) *publisher {
 		defer pace.Stop()
 		for i, pending := 0, false; pending || ctx.Err() == nil; <-pace.C {
 			attempt, cancel := context.WithTimeout(t.Context(), time.Second)
-			ack, err := js.Publish(attempt, rollingSubject, fmt.Appendf(nil, `{"text":"%d"}`, i), jetstream.WithMsgID(strconv.Itoa(i)))
+			own := []string{"", `,"run":"own","append":"data"`}[i%2] // names no started run
+			ack, err := js.Publish(attempt, rollingSubject, fmt.Appendf(nil, `{"text":"%d"%s}`, i, own), jetstream.WithMsgID(strconv.Itoa(i)))
 			cancel()
 			if errors.Is(err, context.Canceled) { // the test has ended
 				return
