@@ -35,6 +35,8 @@ type conversation struct {
 	runs  map[string]*entry
 	order []*entry // by start
 	open  int
+	// stored counts the statuses of its runs, which push each other out of STATUS.
+	stored int
 }
 
 // index has the runs that exist.

@@ -88,6 +88,21 @@ func TestShortRetentionLosesNoAcknowledgedDelta(t *testing.T) {
 	}
 }
 
+func TestAFastRunDoesNotDisplaceTheTextOfASlowOne(t *testing.T) {
+	s := newServer(t, streams.Retention{}, runs.Options{})
+	s.do("", nil, `{"op":"start","run":"slow"}`)
+	s.do("", nil, `{"op":"start","run":"fast"}`)
+	s.append(nil, "slow", "a", "1", "kept")
+	for range 10_000 { // what retention keeps
+		s.check("a delta", s.submit("engine", `{"run":"fast","append":"a","text":"x"}`, ""), nil)
+	}
+	s.append(nil, "fast", "a", "last", "x")
+	s.restart()
+	if slow, fast := s.get("slow").Parts["a"], s.get("fast").Parts["a"]; slow != "kept" || len(fast) != 10_001 {
+		t.Errorf("the slow run has %q, the fast one %d bytes", slow, len(fast))
+	}
+}
+
 func TestSnapshotsOfAStreamingRunAreExact(t *testing.T) {
 	s := newServer(t, streams.Retention{}, runs.Options{})
 	s.do("", nil, `{"op":"start","run":"r"}`)

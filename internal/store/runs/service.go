@@ -5,7 +5,7 @@
 //	event ─▶ owner ─▶ RUNS (pending) ─▶ STATUS ─▶ RUNS
 //
 // An owner that cannot tell whether a write succeeded discards its memory and recovers from the
-// two streams, as it does after a restart or an election.
+// two streams, as it does after a restart or an election. See ADR 0031.
 package runs
 
 import (

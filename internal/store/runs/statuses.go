@@ -172,6 +172,7 @@ func (o *owner) acknowledged(m *nats.Msg) {
 		// A duplicate that the run does not know was stored late, by a deposed owner.
 		if a.Error == nil && (a.Seq > r.seq || a.Seq > r.ids.forgotten && r.ids.seq(f.id) == 0) {
 			r.append(f, a.Seq)
+			o.noteStored(r.c)
 			if a.Seq > o.lastSeq {
 				o.lastSeq, o.stored, o.storedAt = a.Seq, f.token, o.tickedAt
 			}

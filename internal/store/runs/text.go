@@ -118,6 +118,20 @@ func (o *owner) atRisk(r *run) bool {
 	return r.unsavedCount > 0 && (o.writeThrough || r.unsavedCount > maxUnsaved || o.tickedAt.Sub(r.unsavedSince) > maxUnsavedAge)
 }
 
+// noteStored saves all text of a conversation after every maxUnsaved statuses of its runs, so that
+// a fast run cannot displace the deltas of a slow one. mu is held.
+func (o *owner) noteStored(c status.ConversationID) {
+	in := o.conversations[c]
+	if in.stored++; in.stored%maxUnsaved != 0 || in.open < 2 {
+		return
+	}
+	for r := range o.busy {
+		if r.c == c && len(r.unsaved) > 0 {
+			o.attend(r)
+		}
+	}
+}
+
 // save copies the unsaved text to RUNS, which then has exactly the deltas up to the returned
 // sequence of STATUS. turn is held.
 func (o *owner) save(r *run) (seq uint64, err error) {
