@@ -26,6 +26,13 @@ $(DIST_TEST_TOOLS)/bin/kube-apiserver:
 systemd:
 	@command -v systemd-analyze >/dev/null || { $(call apt-install,systemd); }
 
+# The Debian package starts a service. It is disabled because the tests start their own.
+.PHONY: prometheus
+prometheus:
+	@command -v prometheus >/dev/null || { $(call apt-install,prometheus) && \
+		{ $$as systemctl disable --now prometheus >/dev/null 2>&1 || $$as service prometheus stop >/dev/null 2>&1 || true; }; }
+	@command -v promtool >/dev/null || { $(call apt-install,promtool); }
+
 # Without root, buildah needs newuidmap to give files to the image's user.
 .PHONY: uidmap
 uidmap:
@@ -38,10 +45,10 @@ dist: client uidmap $(DIST_TOOLS)/bin/goreleaser $(DEPLOY_TOOLS)/bin/helm ## wri
 DEPLOY_TEST := STATUSWIRE_BIN=$(CURDIR)/$(BIN) PATH="$(DEPLOY_TOOLS)/bin:$$PATH:/usr/sbin:/sbin:$(DIST_TEST_TOOLS)/bin" go test -vet=off -count=1
 
 .PHONY: test-deploy
-test-deploy: build systemd $(DEPLOY_TOOLS)/bin/helm ## check the Helm chart, the Compose file and the systemd unit
+test-deploy: build systemd prometheus $(DEPLOY_TOOLS)/bin/helm ## check the Helm chart, the Compose file, the systemd unit, the alerts and the dashboard
 	$(DEPLOY_TEST) -tags deploy ./test/dist
 
 # The tests change root and user, so they run as root of a user namespace unless they are root already.
 .PHONY: test-dist
-test-dist: dist build systemd $(TOOLS)/nats $(DIST_TEST_TOOLS)/bin/kube-apiserver ## install and run the files in dist/, and apply the chart to a kube-apiserver
+test-dist: dist build systemd prometheus $(TOOLS)/nats $(DIST_TEST_TOOLS)/bin/kube-apiserver ## install and run the files in dist/, and apply the chart to a kube-apiserver
 	NATS_CLI=$(TOOLS)/nats $(DEPLOY_TEST) -tags deploy,dist -v -timeout 20m $(if $(filter 0,$(shell id -u)),,-exec '$(DIST_TOOLS)/bin/buildah unshare') ./test/dist

@@ -76,6 +76,18 @@ serviceMonitor:
   interval: 30s
   labels: {}
 
+# The alerts of monitoring/alerts.yaml, for the Prometheus operator.
+prometheusRule:
+  enabled: false
+  labels: {}
+  # PromQL label matchers for this release's metrics. Default: those that the ServiceMonitor collects.
+  selector: ""
+
+# monitoring/dashboard.json as a ConfigMap, for Grafana's sidecar.
+grafanaDashboard:
+  enabled: false
+  labels: { grafana_dashboard: "1" }
+
 # Set these to null where the platform assigns them, as OpenShift does.
 podSecurityContext: { runAsUser: 65532, runAsGroup: 65532, fsGroup: 65532 }
 podAnnotations: {}

@@ -1,0 +1,115 @@
+# Prometheus alert rules for Statuswire; see docs/how-to/monitor.md.
+# Every selector has the same matcher on job. The Helm chart replaces it to select one release.
+groups:
+  - name: statuswire
+    rules:
+      - alert: StatuswireDown
+        expr: >-
+          up{job!=""} == 0
+          and on (job, instance) last_over_time(statuswire_build_info{job!=""}[1d])
+        for: 2m
+        labels: { severity: critical }
+        annotations:
+          summary: "{{ $labels.instance }} does not respond to scrapes."
+          runbook_url: https://github.com/statuswire/statuswire/blob/main/docs/how-to/troubleshoot.md#statuswiredown
+
+      - alert: StatuswireNodeUnreachable
+        expr: statuswire_node_up{job!=""} == 0
+        for: 2m
+        labels: { severity: warning }
+        annotations:
+          summary: "{{ $labels.instance }} cannot reach node {{ $labels.node }}."
+          runbook_url: https://github.com/statuswire/statuswire/blob/main/docs/how-to/troubleshoot.md#statuswirenodeunreachable
+
+      - alert: StatuswireStorageFailing
+        expr: statuswire_nats_stream_healthy{job!=""} == 0
+        for: 1m
+        labels: { severity: critical }
+        annotations:
+          summary: "Stream {{ $labels.stream }} on {{ $labels.instance }} is not writable."
+          runbook_url: https://github.com/statuswire/statuswire/blob/main/docs/how-to/troubleshoot.md#statuswirestoragefailing
+
+      - alert: StatuswirePublishesFailing
+        expr: >-
+          sum without (result) (rate(statuswire_publishes_total{job!="", result=~"unavailable|overloaded|dropped"}[5m]))
+          / sum without (result) (rate(statuswire_publishes_total{job!=""}[5m])) > 0.01
+        for: 5m
+        labels: { severity: critical }
+        annotations:
+          summary: "{{ $labels.instance }} cannot accept over 1% of statuses."
+          runbook_url: https://github.com/statuswire/statuswire/blob/main/docs/how-to/troubleshoot.md#statuswirepublishesfailing
+
+      - alert: StatuswireDeliverySlow
+        expr: histogram_quantile(0.99, rate(statuswire_delivery_latency_seconds_bucket{job!=""}[5m])) > 1
+        for: 10m
+        labels: { severity: warning }
+        annotations:
+          summary: "Over 1% of deliveries on {{ $labels.instance }} take more than a second."
+          runbook_url: https://github.com/statuswire/statuswire/blob/main/docs/how-to/troubleshoot.md#statuswiredeliveryslow
+
+      - alert: StatuswireRecoveryFailing
+        expr: increase(statuswire_fanout_holes_failed_total{job!=""}[10m]) > 0
+        labels: { severity: warning }
+        annotations:
+          summary: "{{ $labels.instance }} closed subscriptions because it could not fetch missed statuses."
+          runbook_url: https://github.com/statuswire/statuswire/blob/main/docs/how-to/troubleshoot.md#statuswirerecoveryfailing
+
+      - alert: StatuswireLoginsFailing
+        expr: >-
+          sum without (verdict) (rate(statuswire_callout_verdicts_total{job!="", verdict=~"identity_failed|directory_failed|timeout|queue_full|internal"}[5m]))
+          / sum without (verdict) (rate(statuswire_callout_verdicts_total{job!=""}[5m])) > 0.05
+        for: 5m
+        labels: { severity: critical }
+        annotations:
+          summary: "{{ $labels.instance }} cannot decide over 5% of logins."
+          runbook_url: https://github.com/statuswire/statuswire/blob/main/docs/how-to/troubleshoot.md#statuswireloginsfailing
+
+      - alert: StatuswireDirectoryDown
+        expr: statuswire_directory_up{job!=""} == 0
+        for: 2m
+        labels: { severity: critical }
+        annotations:
+          summary: "{{ $labels.instance }} cannot reach the external directory."
+          runbook_url: https://github.com/statuswire/statuswire/blob/main/docs/how-to/troubleshoot.md#statuswiredirectorydown
+
+      - alert: StatuswireConnectionsNearLimit
+        expr: statuswire_http_connections{job!=""} / (statuswire_http_connections_limit{job!=""} > 0) > 0.8
+        for: 10m
+        labels: { severity: warning }
+        annotations:
+          summary: "{{ $labels.instance }} uses over 80% of its connection limit."
+          runbook_url: https://github.com/statuswire/statuswire/blob/main/docs/how-to/troubleshoot.md#statuswireconnectionsnearlimit
+
+      - alert: StatuswireSubscriptionsNearLimit
+        expr: statuswire_fanout_subscriptions{job!=""} / (statuswire_fanout_subscriptions_limit{job!=""} > 0) > 0.8
+        for: 10m
+        labels: { severity: warning }
+        annotations:
+          summary: "{{ $labels.instance }} uses over 80% of its subscription limit."
+          runbook_url: https://github.com/statuswire/statuswire/blob/main/docs/how-to/troubleshoot.md#statuswiresubscriptionsnearlimit
+
+      - alert: StatuswireCheckpointsFull
+        expr: >-
+          increase(statuswire_marks_refused_total{job!=""}[10m]) > 0
+          or increase(statuswire_marks_forgotten_total{job!=""}[10m]) > 0
+        labels: { severity: warning }
+        annotations:
+          summary: "{{ $labels.instance }} has no room for the checkpoints of all clients."
+          runbook_url: https://github.com/statuswire/statuswire/blob/main/docs/how-to/troubleshoot.md#statuswirecheckpointsfull
+
+      - alert: StatuswireAuditRecordsLost
+        expr: >-
+          increase(statuswire_audit_events_lost_total{job!=""}[10m]) > 0
+          or increase(statuswire_audit_admin_lost_total{job!=""}[10m]) > 0
+        labels: { severity: warning }
+        annotations:
+          summary: "{{ $labels.instance }} could not store audit records."
+          runbook_url: https://github.com/statuswire/statuswire/blob/main/docs/how-to/troubleshoot.md#statuswireauditrecordslost
+
+      - alert: StatuswireCertificateExpiring
+        expr: statuswire_certificate_end_timestamp_seconds{job!=""} - time() < 14 * 86400
+        for: 10m
+        labels: { severity: warning }
+        annotations:
+          summary: "The certificate of {{ $labels.instance }} expires within two weeks."
+          runbook_url: https://github.com/statuswire/statuswire/blob/main/docs/how-to/troubleshoot.md#statuswirecertificateexpiring

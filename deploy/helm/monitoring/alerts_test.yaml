@@ -1,0 +1,192 @@
+# Unit tests for `promtool test rules`. In each, instance "bad" must alert and "good" must not.
+rule_files: [alerts.yaml]
+tests:
+  - interval: 1m
+    input_series:
+      - { series: 'up{job="j", instance="bad"}', values: 1x4 0x30 }
+      - { series: 'statuswire_build_info{job="j", instance="bad"}', values: 1x4 stale }
+      - { series: 'up{job="j", instance="good"}', values: 1x35 }
+      - { series: 'statuswire_build_info{job="j", instance="good"}', values: 1x35 }
+      - { series: 'up{job="another program", instance="good"}', values: 0x35 }
+    alert_rule_test:
+      - alertname: StatuswireDown
+        eval_time: 20m
+        exp_alerts:
+          - exp_labels: { severity: critical, job: j, instance: bad }
+            exp_annotations:
+              summary: bad does not respond to scrapes.
+              runbook_url: https://github.com/statuswire/statuswire/blob/main/docs/how-to/troubleshoot.md#statuswiredown
+
+  - interval: 1m
+    input_series:
+      - { series: 'statuswire_node_up{job="j", instance="bad", node="n2"}', values: 1x4 0x30 }
+      - { series: 'statuswire_node_up{job="j", instance="good", node="n2"}', values: 1x18 0 0 1x15 }
+    alert_rule_test:
+      - alertname: StatuswireNodeUnreachable
+        eval_time: 20m
+        exp_alerts:
+          - exp_labels: { severity: warning, job: j, instance: bad, node: n2 }
+            exp_annotations:
+              summary: bad cannot reach node n2.
+              runbook_url: https://github.com/statuswire/statuswire/blob/main/docs/how-to/troubleshoot.md#statuswirenodeunreachable
+
+  - interval: 1m
+    input_series:
+      - { series: 'statuswire_nats_stream_healthy{job="j", instance="bad", stream="STATUS"}', values: 1x4 0x30 }
+      - { series: 'statuswire_nats_stream_healthy{job="j", instance="good", stream="STATUS"}', values: 1x19 0 1x15 }
+    alert_rule_test:
+      - alertname: StatuswireStorageFailing
+        eval_time: 20m
+        exp_alerts:
+          - exp_labels: { severity: critical, job: j, instance: bad, stream: STATUS }
+            exp_annotations:
+              summary: Stream STATUS on bad is not writable.
+              runbook_url: https://github.com/statuswire/statuswire/blob/main/docs/how-to/troubleshoot.md#statuswirestoragefailing
+
+  - interval: 1m
+    input_series:
+      - { series: 'statuswire_publishes_total{job="j", instance="bad", result="forwarded"}', values: 0+1000x30 }
+      - { series: 'statuswire_publishes_total{job="j", instance="bad", result="overloaded"}', values: 0+20x30 }
+      - { series: 'statuswire_publishes_total{job="j", instance="good", result="forwarded"}', values: 0+1000x30 }
+      - { series: 'statuswire_publishes_total{job="j", instance="good", result="overloaded"}', values: 0+5x30 }
+      - { series: 'statuswire_publishes_total{job="j", instance="good", result="no_text"}', values: 0+500x30 }
+    alert_rule_test:
+      - alertname: StatuswirePublishesFailing
+        eval_time: 20m
+        exp_alerts:
+          - exp_labels: { severity: critical, job: j, instance: bad }
+            exp_annotations:
+              summary: bad cannot accept over 1% of statuses.
+              runbook_url: https://github.com/statuswire/statuswire/blob/main/docs/how-to/troubleshoot.md#statuswirepublishesfailing
+
+  - interval: 1m
+    input_series:
+      - { series: 'statuswire_delivery_latency_seconds_bucket{job="j", instance="bad", le="1"}', values: 0+900x30 }
+      - { series: 'statuswire_delivery_latency_seconds_bucket{job="j", instance="bad", le="2.5"}', values: 0+1000x30 }
+      - { series: 'statuswire_delivery_latency_seconds_bucket{job="j", instance="bad", le="+Inf"}', values: 0+1000x30 }
+      - { series: 'statuswire_delivery_latency_seconds_bucket{job="j", instance="good", le="1"}', values: 0+995x30 }
+      - { series: 'statuswire_delivery_latency_seconds_bucket{job="j", instance="good", le="2.5"}', values: 0+1000x30 }
+      - { series: 'statuswire_delivery_latency_seconds_bucket{job="j", instance="good", le="+Inf"}', values: 0+1000x30 }
+    alert_rule_test:
+      - alertname: StatuswireDeliverySlow
+        eval_time: 20m
+        exp_alerts:
+          - exp_labels: { severity: warning, job: j, instance: bad }
+            exp_annotations:
+              summary: Over 1% of deliveries on bad take more than a second.
+              runbook_url: https://github.com/statuswire/statuswire/blob/main/docs/how-to/troubleshoot.md#statuswiredeliveryslow
+
+  - interval: 1m
+    input_series:
+      - { series: 'statuswire_fanout_holes_failed_total{job="j", instance="bad"}', values: 0x15 1x15 }
+      - { series: 'statuswire_fanout_holes_failed_total{job="j", instance="good"}', values: 0x4 3x10 0x15 }
+    alert_rule_test:
+      - alertname: StatuswireRecoveryFailing
+        eval_time: 20m
+        exp_alerts:
+          - exp_labels: { severity: warning, job: j, instance: bad }
+            exp_annotations:
+              summary: bad closed subscriptions because it could not fetch missed statuses.
+              runbook_url: https://github.com/statuswire/statuswire/blob/main/docs/how-to/troubleshoot.md#statuswirerecoveryfailing
+
+  - interval: 1m
+    input_series:
+      - { series: 'statuswire_callout_verdicts_total{job="j", instance="bad", verdict="granted"}', values: 0+100x30 }
+      - { series: 'statuswire_callout_verdicts_total{job="j", instance="bad", verdict="timeout"}', values: 0+10x30 }
+      - { series: 'statuswire_callout_verdicts_total{job="j", instance="good", verdict="granted"}', values: 0+100x30 }
+      - { series: 'statuswire_callout_verdicts_total{job="j", instance="good", verdict="timeout"}', values: 0+1x30 }
+      - { series: 'statuswire_callout_verdicts_total{job="j", instance="good", verdict="token"}', values: 0+100x30 }
+    alert_rule_test:
+      - alertname: StatuswireLoginsFailing
+        eval_time: 20m
+        exp_alerts:
+          - exp_labels: { severity: critical, job: j, instance: bad }
+            exp_annotations:
+              summary: bad cannot decide over 5% of logins.
+              runbook_url: https://github.com/statuswire/statuswire/blob/main/docs/how-to/troubleshoot.md#statuswireloginsfailing
+
+  - interval: 1m
+    input_series:
+      - { series: 'statuswire_directory_up{job="j", instance="bad"}', values: 1x4 0x30 }
+      - { series: 'statuswire_directory_up{job="j", instance="good"}', values: 1x35 }
+    alert_rule_test:
+      - alertname: StatuswireDirectoryDown
+        eval_time: 20m
+        exp_alerts:
+          - exp_labels: { severity: critical, job: j, instance: bad }
+            exp_annotations:
+              summary: bad cannot reach the external directory.
+              runbook_url: https://github.com/statuswire/statuswire/blob/main/docs/how-to/troubleshoot.md#statuswiredirectorydown
+
+  - interval: 1m
+    input_series:
+      - { series: 'statuswire_http_connections{job="j", instance="bad"}', values: 81x30 }
+      - { series: 'statuswire_http_connections_limit{job="j", instance="bad"}', values: 100x30 }
+      - { series: 'statuswire_http_connections{job="j", instance="good"}', values: 80x30 }
+      - { series: 'statuswire_http_connections_limit{job="j", instance="good"}', values: 100x30 }
+    alert_rule_test:
+      - alertname: StatuswireConnectionsNearLimit
+        eval_time: 20m
+        exp_alerts:
+          - exp_labels: { severity: warning, job: j, instance: bad }
+            exp_annotations:
+              summary: bad uses over 80% of its connection limit.
+              runbook_url: https://github.com/statuswire/statuswire/blob/main/docs/how-to/troubleshoot.md#statuswireconnectionsnearlimit
+
+  - interval: 1m
+    input_series:
+      - { series: 'statuswire_fanout_subscriptions{job="j", instance="bad"}', values: 81x30 }
+      - { series: 'statuswire_fanout_subscriptions_limit{job="j", instance="bad"}', values: 100x30 }
+      - { series: 'statuswire_fanout_subscriptions{job="j", instance="good"}', values: 81x30 }
+      - { series: 'statuswire_fanout_subscriptions_limit{job="j", instance="good"}', values: 0x30 }
+    alert_rule_test:
+      - alertname: StatuswireSubscriptionsNearLimit
+        eval_time: 20m
+        exp_alerts:
+          - exp_labels: { severity: warning, job: j, instance: bad }
+            exp_annotations:
+              summary: bad uses over 80% of its subscription limit.
+              runbook_url: https://github.com/statuswire/statuswire/blob/main/docs/how-to/troubleshoot.md#statuswiresubscriptionsnearlimit
+
+  - interval: 1m
+    input_series:
+      - { series: 'statuswire_marks_refused_total{job="j", instance="bad"}', values: 0x30 }
+      - { series: 'statuswire_marks_forgotten_total{job="j", instance="bad"}', values: 0x15 1x15 }
+      - { series: 'statuswire_marks_refused_total{job="j", instance="good"}', values: 7x30 }
+      - { series: 'statuswire_marks_forgotten_total{job="j", instance="good"}', values: 0x30 }
+    alert_rule_test:
+      - alertname: StatuswireCheckpointsFull
+        eval_time: 20m
+        exp_alerts:
+          - exp_labels: { severity: warning, job: j, instance: bad }
+            exp_annotations:
+              summary: bad has no room for the checkpoints of all clients.
+              runbook_url: https://github.com/statuswire/statuswire/blob/main/docs/how-to/troubleshoot.md#statuswirecheckpointsfull
+
+  - interval: 1m
+    input_series:
+      - { series: 'statuswire_audit_events_lost_total{job="j", instance="bad"}', values: 0x30 }
+      - { series: 'statuswire_audit_admin_lost_total{job="j", instance="bad"}', values: 0x15 1x15 }
+      - { series: 'statuswire_audit_events_lost_total{job="j", instance="good"}', values: 0x30 }
+      - { series: 'statuswire_audit_admin_lost_total{job="j", instance="good"}', values: 2x30 }
+    alert_rule_test:
+      - alertname: StatuswireAuditRecordsLost
+        eval_time: 20m
+        exp_alerts:
+          - exp_labels: { severity: warning, job: j, instance: bad }
+            exp_annotations:
+              summary: bad could not store audit records.
+              runbook_url: https://github.com/statuswire/statuswire/blob/main/docs/how-to/troubleshoot.md#statuswireauditrecordslost
+
+  - interval: 1m
+    input_series:
+      - { series: 'statuswire_certificate_end_timestamp_seconds{job="j", instance="bad"}', values: 1123200x30 }
+      - { series: 'statuswire_certificate_end_timestamp_seconds{job="j", instance="good"}', values: 1296000x30 }
+    alert_rule_test:
+      - alertname: StatuswireCertificateExpiring
+        eval_time: 20m
+        exp_alerts:
+          - exp_labels: { severity: warning, job: j, instance: bad }
+            exp_annotations:
+              summary: The certificate of bad expires within two weeks.
+              runbook_url: https://github.com/statuswire/statuswire/blob/main/docs/how-to/troubleshoot.md#statuswirecertificateexpiring

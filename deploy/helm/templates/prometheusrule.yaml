@@ -1,0 +1,15 @@
+{{- if .Values.prometheusRule.enabled }}
+{{- if not (or .Values.serviceMonitor.enabled .Values.prometheusRule.selector) }}
+{{- fail "prometheusRule needs serviceMonitor.enabled, or a prometheusRule.selector that matches this release's metrics" }}
+{{- end }}
+{{- $selector := .Values.prometheusRule.selector | default (printf "namespace=%q, job=\"%s-internal\"" .Release.Namespace (include "statuswire.name" .)) }}
+{{- $alerts := .Files.Get "monitoring/alerts.yaml" | fromYaml }}
+{{- range $alerts.groups }}{{ range .rules }}{{ $_ := set . "expr" (replace "job!=\"\"" $selector .expr) }}{{ end }}{{ end }}
+apiVersion: monitoring.coreos.com/v1
+kind: PrometheusRule
+metadata:
+  {{- include "statuswire.metadata" (list . "") | nindent 2 }}
+    {{- with .Values.prometheusRule.labels }}{{ toYaml . | nindent 4 }}{{ end }}
+spec:
+  {{- toYaml $alerts | nindent 2 }}
+{{- end }}

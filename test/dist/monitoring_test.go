@@ -1,0 +1,206 @@
+//go:build deploy && linux
+
+package dist
+
+import (
+	"encoding/json"
+	"fmt"
+	"net/http"
+	"net/url"
+	"path/filepath"
+	"regexp"
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/nats-io/nats.go"
+	"go.yaml.in/yaml/v3"
+
+	"github.com/statuswire/statuswire/internal/platform/keys"
+	"github.com/statuswire/statuswire/internal/testutil/addresstest"
+)
+
+const (
+	alertsFile     = chart + "/monitoring/alerts.yaml"
+	alertTestsFile = chart + "/monitoring/alerts_test.yaml"
+	dashboardFile  = chart + "/monitoring/dashboard.json"
+)
+
+type ruleFile struct {
+	Groups []struct {
+		Rules []struct {
+			Alert, Expr string
+			Annotations map[string]string
+		}
+	}
+}
+
+var selectedMetric = regexp.MustCompile(`\b(up|statuswire_\w+?)(?:_bucket)?\b(\{[^}]*\})?`)
+
+func TestAlertsPassTheirUnitTests(t *testing.T) {
+	t.Parallel()
+	run(t, "promtool", "check", "rules", alertsFile)
+	run(t, "promtool", "test", "rules", alertTestsFile)
+}
+
+func TestEveryAlertHasATestARunbookEntryAndKnownMetrics(t *testing.T) {
+	t.Parallel()
+	var alerts ruleFile
+	must(t, yaml.Unmarshal([]byte(read(t, alertsFile)), &alerts))
+	const page = "docs/how-to/troubleshoot.md"
+	// A test of package metrics keeps the reference equal to what is served.
+	runbook, reference, tests := read(t, "../../"+page), read(t, "../../docs/reference/metrics.md"), read(t, alertTestsFile)
+	rules := alerts.Groups[0].Rules
+	if entries := strings.Count(runbook, "\n### Statuswire"); entries != len(rules) || entries == 0 {
+		t.Errorf("%s has %d entries for %d alerts", page, entries, len(rules))
+	}
+	for _, rule := range rules {
+		if link := rule.Annotations["runbook_url"]; !strings.HasSuffix(link, "/"+page+"#"+strings.ToLower(rule.Alert)) || !strings.Contains(runbook, "\n### "+rule.Alert+"\n") {
+			t.Errorf("%s: %q is not its entry in %s", rule.Alert, link, page)
+		}
+		if !strings.Contains(tests, "alertname: "+rule.Alert+"\n") {
+			t.Errorf("%s has no unit test", rule.Alert)
+		}
+		for _, m := range selectedMetric.FindAllStringSubmatch(rule.Expr, -1) {
+			if m[1] != "up" && !strings.Contains(reference, "\n| `"+m[1]+"` |") {
+				t.Errorf("%s uses the unknown metric %s", rule.Alert, m[1])
+			}
+		}
+	}
+}
+
+func TestChartOffersAlertsAndDashboard(t *testing.T) {
+	t.Parallel()
+	const enabled = "--set=serviceMonitor.enabled=true,prometheusRule.enabled=true,prometheusRule.labels.team=ops,grafanaDashboard.enabled=true"
+	template := func(name string) []byte {
+		return []byte(run(t, "helm", "template", "a", chart, "--namespace", "n", enabled, "--show-only", "templates/"+name))
+	}
+	run(t, "helm", "lint", "--strict", chart, enabled)
+	rejected(t, "needs serviceMonitor.enabled", "helm", "template", "a", chart, "--set=prometheusRule.enabled=true")
+
+	var source ruleFile
+	var rendered struct{ Spec ruleFile }
+	must(t, yaml.Unmarshal([]byte(read(t, alertsFile)), &source))
+	must(t, yaml.Unmarshal(template("prometheusrule.yaml"), &rendered))
+	const release = `namespace="n", job="a-statuswire-internal"`
+	if got, want := fmt.Sprint(rendered.Spec), strings.ReplaceAll(fmt.Sprint(source), `job!=""`, release); got != want {
+		t.Errorf("the chart has\n%s\nwant\n%s", got, want)
+	}
+	for _, rule := range rendered.Spec.Groups[0].Rules {
+		for _, m := range selectedMetric.FindAllStringSubmatch(rule.Expr, -1) {
+			if !strings.Contains(m[2], release) {
+				t.Errorf("%s: %s is not limited to the release", rule.Alert, m[0])
+			}
+		}
+	}
+	if services := template("services.yaml"); !strings.Contains(string(services), "name: a-statuswire-internal\n") {
+		t.Errorf("no service has the job's name:\n%s", services)
+	}
+	var dashboard object
+	must(t, yaml.Unmarshal(template("dashboard.yaml"), &dashboard))
+	if strings.TrimSpace(dashboard.Data["statuswire.json"]) != strings.TrimSpace(read(t, dashboardFile)) {
+		t.Error("the chart's dashboard differs from the file")
+	}
+}
+
+func TestEveryDashboardQueryReturnsDataFromTheDemo(t *testing.T) {
+	t.Parallel()
+	data := t.TempDir()
+	start(t, binary(), "serve", "--demo", "--data", data, "--http", "127.0.0.1:0", "--nats-listen", addresstest.Free(t))
+	eventually(t, "test", "-e", data+"/endpoints.json")
+	var at struct{ WS, NATS, Metrics string }
+	must(t, json.Unmarshal([]byte(read(t, data+"/endpoints.json")), &at))
+	metrics, err := url.Parse(at.Metrics)
+	must(t, err)
+	config := write(t, filepath.Join(t.TempDir(), "prometheus.yml"), fmt.Sprintf(
+		"scrape_configs: [{job_name: demo, scrape_interval: 2s, static_configs: [{targets: [%q]}]}]\n", metrics.Host))
+	prometheus := addresstest.Free(t)
+	start(t, "prometheus", "--config.file", config, "--storage.tsdb.path", t.TempDir(), "--web.listen-address", prometheus)
+
+	key, err := nats.NkeyOptionFromSeed(keys.ServiceFile(data))
+	must(t, err)
+	service, err := nats.Connect(at.NATS, key, nats.Timeout(time.Minute))
+	must(t, err)
+	defer service.Close()
+	missing := dashboardQueries(t)
+	for deadline := time.Now().Add(3 * time.Minute); len(missing) > 0; time.Sleep(time.Second) {
+		if time.Now().After(deadline) {
+			t.Fatalf("no data for:\n%s", strings.Join(missing, "\n"))
+		}
+		// Quantiles need a login and a delivery between two scrapes.
+		if err := visit(service, at.WS, run(t, binary(), "token", "--user", "alice", "--data", data)); err != nil {
+			t.Log(err)
+		}
+		missing = slices.DeleteFunc(missing, func(query string) bool { return hasData(t, prometheus, query) })
+	}
+}
+
+// dashboardQueries returns the queries of the panels and variables, as Grafana would send them.
+func dashboardQueries(t *testing.T) (queries []string) {
+	var dashboard struct {
+		Templating struct {
+			List []struct{ Type, Query string }
+		}
+		Panels []struct {
+			Type, Title string
+			Targets     []struct{ Expr string }
+		}
+	}
+	must(t, json.Unmarshal([]byte(read(t, dashboardFile)), &dashboard))
+	variables := strings.NewReplacer("$job", "demo", "$instance", ".+", "$__rate_interval", "5m")
+	labelValues := regexp.MustCompile(`^label_values\((.+), (\w+)\)$`)
+	for _, v := range dashboard.Templating.List {
+		if v.Type == "query" {
+			queries = append(queries, variables.Replace(labelValues.ReplaceAllString(v.Query, "count by ($2) ($1)")))
+		}
+	}
+	for _, panel := range dashboard.Panels {
+		if len(panel.Targets) == 0 && panel.Type != "row" {
+			t.Errorf("panel %q has no query", panel.Title)
+		}
+		for _, target := range panel.Targets {
+			queries = append(queries, variables.Replace(target.Expr))
+		}
+	}
+	t.Logf("%d queries", len(queries))
+	return queries
+}
+
+// visit logs in as a browser and receives a status.
+func visit(service *nats.Conn, address, token string) error {
+	browser, err := nats.Connect(address, nats.Token(token))
+	if err != nil {
+		return err
+	}
+	defer browser.Close()
+	sub, err := browser.SubscribeSync("status.demo.*")
+	if err == nil {
+		err = browser.Flush()
+	}
+	if err == nil {
+		err = service.Publish("status.demo.info", []byte(`{"text":"hello"}`))
+	}
+	if err == nil {
+		_, err = sub.NextMsg(10 * time.Second)
+	}
+	return err
+}
+
+// hasData reports whether the query returns a number. It is false while Prometheus starts.
+func hasData(t *testing.T, prometheus, query string) bool {
+	res, err := http.PostForm("http://"+prometheus+"/api/v1/query", url.Values{"query": {query}})
+	if err != nil {
+		return false
+	}
+	defer res.Body.Close()
+	var reply struct {
+		Error string
+		Data  struct{ Result []struct{ Value [2]any } }
+	}
+	err = json.NewDecoder(res.Body).Decode(&reply)
+	if res.StatusCode == http.StatusBadRequest || res.StatusCode == http.StatusUnprocessableEntity {
+		t.Fatalf("%s: %s", query, reply.Error)
+	}
+	return err == nil && len(reply.Data.Result) > 0 && reply.Data.Result[0].Value[1] != "NaN"
+}
