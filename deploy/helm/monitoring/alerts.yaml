@@ -72,6 +72,16 @@ groups:
           summary: "{{ $labels.instance }} cannot reach the external directory."
           runbook_url: https://github.com/statuswire/statuswire/blob/main/docs/how-to/troubleshoot.md#statuswiredirectorydown
 
+      - alert: StatuswireRunsTimingOut
+        expr: >-
+          sum without (state) (rate(statuswire_runs_ended_total{job!="", state="timed_out"}[10m]))
+          / sum without (state) (rate(statuswire_runs_ended_total{job!=""}[10m])) > 0.1
+        for: 10m
+        labels: { severity: warning }
+        annotations:
+          summary: "Over 10% of the runs on {{ $labels.instance }} time out."
+          runbook_url: https://github.com/statuswire/statuswire/blob/main/docs/how-to/troubleshoot.md#statuswirerunstimingout
+
       - alert: StatuswireConnectionsNearLimit
         expr: statuswire_http_connections{job!=""} / (statuswire_http_connections_limit{job!=""} > 0) > 0.8
         for: 10m

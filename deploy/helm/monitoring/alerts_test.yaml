@@ -120,6 +120,22 @@ tests:
 
   - interval: 1m
     input_series:
+      - { series: 'statuswire_runs_ended_total{job="j", instance="bad", state="completed"}', values: 0+10x30 }
+      - { series: 'statuswire_runs_ended_total{job="j", instance="bad", state="timed_out"}', values: 0+2x30 }
+      - { series: 'statuswire_runs_ended_total{job="j", instance="good", state="completed"}', values: 0+10x30 }
+      - { series: 'statuswire_runs_ended_total{job="j", instance="good", state="timed_out"}', values: 0+1x30 }
+      - { series: 'statuswire_runs_ended_total{job="j", instance="good", state="failed"}', values: 0+5x30 }
+    alert_rule_test:
+      - alertname: StatuswireRunsTimingOut
+        eval_time: 20m
+        exp_alerts:
+          - exp_labels: { severity: warning, job: j, instance: bad }
+            exp_annotations:
+              summary: Over 10% of the runs on bad time out.
+              runbook_url: https://github.com/statuswire/statuswire/blob/main/docs/how-to/troubleshoot.md#statuswirerunstimingout
+
+  - interval: 1m
+    input_series:
       - { series: 'statuswire_http_connections{job="j", instance="bad"}', values: 81x30 }
       - { series: 'statuswire_http_connections_limit{job="j", instance="bad"}', values: 100x30 }
       - { series: 'statuswire_http_connections{job="j", instance="good"}', values: 80x30 }
