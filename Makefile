@@ -243,6 +243,10 @@ bench-publish: build $(TOOLS)/centrifugo ## compare HTTP publishing with Centrif
 bench-runs: build ## measure deltas, cancels and idle runs; BEFORE=path also compares plain statuses (about 80 seconds)
 	go run ./bench/cmd/runs -statuswire $(BIN) -before "$(BEFORE)"
 
+.PHONY: bench-tracing
+bench-tracing: build ## compare CPU per status at 1 % sampling, with tracing off, and with the optional binary BEFORE=path (about 80 seconds)
+	go run ./bench/cmd/tracing -statuswire $(BIN) -before "$(BEFORE)"
+
 .PHONY: bench-baseline
 bench-baseline: build ## compare delivery and idle memory with the binary BEFORE=path (about 4 minutes)
 	@test -n "$(BEFORE)" || { echo "set BEFORE to the path of an older statuswire binary" >&2; exit 2; }
