@@ -17,6 +17,7 @@ import (
 	"github.com/statuswire/statuswire/internal/ops/clusteradmin"
 	"github.com/statuswire/statuswire/internal/store/engine"
 	"github.com/statuswire/statuswire/internal/store/natsconf"
+	"github.com/statuswire/statuswire/status"
 )
 
 // keeper is a directory of any kind.
@@ -25,6 +26,7 @@ type keeper interface {
 	authcallout.Directory
 	edge.Directory
 	broadcaster.Directory
+	KnowsCategory(status.ConversationID, status.Category) bool // optional for the broadcaster
 	OnChange(func(directory.Change))
 	Start(context.Context) error
 	Stop(context.Context) error

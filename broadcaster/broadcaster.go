@@ -5,20 +5,27 @@ import (
 	"errors"
 	"fmt"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/nats-io/nats.go"
 
+	"github.com/statuswire/statuswire/internal/protocol/inproc"
 	"github.com/statuswire/statuswire/status"
 )
 
 // Directory looks up conversations.
+//
+// Statuses cost less if it also has this method, which reports without blocking whether
+// Categories would return the category from memory:
+//
+//	KnowsCategory(id status.ConversationID, cat status.Category) bool
 type Directory interface {
 	// Categories returns the default and custom categories of a conversation. An unknown id yields
 	// directory.ErrNotFound; any other error is treated as temporary. The context is canceled when
 	// the Broadcaster stops.
 	Categories(ctx context.Context, id status.ConversationID) ([]status.Category, error)
-	// Remembers reports whether Categories can answer from memory. It is called for every status,
+	// Remembers reports whether Categories can answer from memory. It is called before Categories,
 	// so that a slow lookup does not delay other conversations.
 	Remembers(id status.ConversationID) bool
 }
@@ -41,7 +48,9 @@ type Broadcaster struct {
 
 	ctx     context.Context // of the directory's answers; ends with Stop
 	cancel  context.CancelFunc
-	workers []chan *nats.Msg
+	intake  intake
+	workers []*worker
+	pending atomic.Int64 // bytes in the workers' queues
 	working sync.WaitGroup
 
 	handed chan struct{} // closed when sub has handed over its last message
@@ -67,14 +76,15 @@ func New(nc *nats.Conn, node string, dir Directory, opts Options) (*Broadcaster,
 		acks:    newAcks(nc),
 		recent:  newRecent(),
 		lookups: make(chan struct{}, lookupsAtOnce),
-		workers: make([]chan *nats.Msg, opts.Workers),
+		workers: make([]*worker, opts.Workers),
 		handed:  make(chan struct{}),
 		ended:   make(chan struct{}),
 	}
 	b.acks.traced = b.tracedAck
+	b.intake.b = b
 	b.ctx, b.cancel = context.WithCancel(context.Background())
 	for i := range b.workers {
-		b.workers[i] = make(chan *nats.Msg, opts.QueueLength)
+		b.workers[i] = newWorker(b)
 	}
 	return b, nil
 }
@@ -93,22 +103,20 @@ func (b *Broadcaster) Start(ctx context.Context) error {
 		b.relay.stop()
 		return fmt.Errorf("broadcaster: subscribe to acknowledgements: %w", err)
 	}
-	sub, err := b.nc.Subscribe(status.SubmitSubjects(b.node), b.dispatch)
+	sub, err := inproc.Subscribe(b.nc, status.SubmitSubjects(b.node), "", inproc.Handler{
+		Message: b.intake.receive,
+		Closed:  func() { close(b.handed) },
+	})
 	if err != nil {
 		b.acks.stop()
 		b.relay.stop()
 		return fmt.Errorf("broadcaster: subscribe to submissions: %w", err)
 	}
 	b.started, b.sub = true, sub
-	sub.SetClosedHandler(func(string) { close(b.handed) })
-	for _, queue := range b.workers {
-		b.working.Go(func() { b.work(queue) }) // ends when drain closes the queue
+	for _, w := range b.workers {
+		b.working.Go(w.run) // ends when drain closes the queue
 	}
-	err = sub.SetPendingLimits(-1, 2*b.opts.MaxPendingBytes)
-	if err == nil {
-		err = b.flush(ctx)
-	}
-	if err != nil {
+	if err := b.flush(ctx); err != nil {
 		return fmt.Errorf("broadcaster: subscribe to submissions: %w", err)
 	}
 	return nil
@@ -156,8 +164,9 @@ func (b *Broadcaster) drain(ctx context.Context) error {
 		_ = b.sub.Unsubscribe()
 		<-b.handed
 	}
-	for _, queue := range b.workers {
-		close(queue)
+	b.intake.close()
+	for _, w := range b.workers {
+		w.queue.close()
 	}
 	b.working.Wait()
 	if !stopDirectory() { // lookups were broken off, and a flush can succeed all the same
@@ -185,37 +194,11 @@ func (b *Broadcaster) flush(ctx context.Context) error {
 	return b.nc.FlushWithContext(ctx)
 }
 
-// dispatch hands a submission to the worker of its conversation.
-func (b *Broadcaster) dispatch(m *nats.Msg) {
-	b.counts.received.Add(1)
-	if _, pending, err := m.Sub.Pending(); err == nil && pending > b.opts.MaxPendingBytes {
-		b.refuse(m, status.ErrOverloaded.Withf("too many statuses at the moment: publish again with the same id"))
-		return
-	}
-	b.workers[shard(m.Subject, len(b.workers))] <- m
-}
-
-// shard is FNV-1a up to the conversation of submit.<node>.<conversation>.<category>.
-func shard(subject string, n int) int {
-	if n == 1 {
-		return 0
-	}
-	hash := uint32(2166136261)
-	dots := 0
-	for i := 0; i < len(subject) && dots < 3; i++ {
-		if subject[i] == '.' {
-			dots++
-		}
-		hash = (hash ^ uint32(subject[i])) * 16777619
-	}
-	return int(hash % uint32(n))
-}
-
 // categories returns those of a conversation, as Directory.Categories does.
 type categories func(context.Context, status.ConversationID) ([]status.Category, error)
 
-func (b *Broadcaster) process(m *nats.Msg, of categories) {
-	if refusal := b.submit(m, of); refusal != nil {
-		b.refuse(m, refusal)
+func (b *Broadcaster) process(s submission, of categories) {
+	if refusal := b.submit(s, of); refusal != nil {
+		b.refuse(s.Subject, s.Reply, refusal)
 	}
 }

@@ -7,6 +7,7 @@ import (
 	"log/slog"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"testing"
 	"time"
 
@@ -182,9 +183,11 @@ func TestPublishersSurviveRestartsOfTheBroadcaster(t *testing.T) {
 
 	const publishers, each = 4, 100
 	var publishing sync.WaitGroup
+	var published, restarts atomic.Uint64
 	for i := range publishers {
 		publishing.Go(func() {
-			for n := range each {
+			for n := 0; n < each || restarts.Load() < 5; n++ {
+				published.Add(1)
 				_, err := p.Publish(t.Context(), "c1", status.Message{Category: "engine", Text: fmt.Sprint(i, "/", n)})
 				if err != nil {
 					t.Errorf("%d/%d: %v", i, n, err)
@@ -213,15 +216,12 @@ func TestPublishersSurviveRestartsOfTheBroadcaster(t *testing.T) {
 		}
 	}
 	current := h.broadcaster
-	for restarts := 0; ; restarts++ {
+	for ; ; restarts.Add(1) {
 		eventually(t, "it has some work to do", func() bool { return finished() || current.Stats().Received > 50 })
 		if finished() {
 			check(t, current.Stop(soon(t)))
-			if n := h.count(t); n != publishers*each+uint64(len(batch)) {
-				t.Errorf("%d statuses are stored after %d restarts, want %d", n, restarts, publishers*each+len(batch))
-			}
-			if restarts < 5 {
-				t.Errorf("only %d restarts", restarts)
+			if n, want := h.count(t), published.Load()+uint64(len(batch)); n != want {
+				t.Errorf("%d statuses are stored after %d restarts, want %d", n, restarts.Load(), want)
 			}
 			return
 		}

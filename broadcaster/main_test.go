@@ -57,6 +57,13 @@ func (d *memory) Remembers(id status.ConversationID) bool {
 	return !d.unheard[id]
 }
 
+func (d *memory) KnowsCategory(id status.ConversationID, cat status.Category) bool {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	c, ok := d.conversations[id]
+	return ok && !d.unheard[id] && d.hold == nil && d.err == nil && c.HasCategory(cat)
+}
+
 func (d *memory) put(id status.ConversationID) {
 	d.mu.Lock()
 	defer d.mu.Unlock()

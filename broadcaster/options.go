@@ -13,8 +13,7 @@ type Options struct {
 	// Workers is the number of goroutines that validate statuses. All statuses of a conversation
 	// use the same worker, which preserves their order. Default 4.
 	Workers int
-	// QueueLength is how many statuses may be queued for each worker. The same number per worker
-	// may wait for a directory lookup. Default 1024.
+	// QueueLength is how many statuses per worker may wait for a directory lookup. Default 1024.
 	QueueLength int
 	// MaxPendingBytes limits the data waiting for the workers and, separately, the data waiting
 	// for the directory. Statuses above the limit are rejected with status.ErrOverloaded, and

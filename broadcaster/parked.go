@@ -5,8 +5,6 @@ import (
 	"fmt"
 	"time"
 
-	"github.com/nats-io/nats.go"
-
 	"github.com/statuswire/statuswire/internal/auth/directory"
 	"github.com/statuswire/statuswire/status"
 )
@@ -27,7 +25,7 @@ const (
 //
 // Each worker has its own, which nobody else touches.
 type parked struct {
-	lines         map[status.ConversationID][]*nats.Msg
+	lines         map[status.ConversationID][]submission
 	number, bytes int // of the statuses in all lines
 	answers       chan answer
 }
@@ -40,55 +38,36 @@ type answer struct {
 }
 
 func newParked() *parked {
-	return &parked{lines: map[status.ConversationID][]*nats.Msg{}, answers: make(chan answer)}
-}
-
-// work takes submissions until the queue is closed, and ends when none waits any more.
-func (b *Broadcaster) work(queue <-chan *nats.Msg) {
-	p := newParked()
-	for queue != nil || len(p.lines) > 0 {
-		select {
-		case m, more := <-queue:
-			if !more {
-				queue = nil
-				continue
-			}
-			b.take(p, m)
-		case a := <-p.answers:
-			for _, m := range p.release(a.id) {
-				b.process(m, func(context.Context, status.ConversationID) ([]status.Category, error) { return a.categories, a.err })
-			}
-		}
-	}
+	return &parked{lines: map[status.ConversationID][]submission{}, answers: make(chan answer)}
 }
 
 // take processes a submission, or has it wait in its conversation's line.
-func (b *Broadcaster) take(p *parked, m *nats.Msg) {
+func (b *Broadcaster) take(p *parked, m submission) {
 	id, _, err := b.parse(m.Subject)
 	line, waits := p.lines[id]
 	switch {
 	case err != nil || !waits && b.dir.Remembers(id):
 		b.process(m, b.dir.Categories)
 		return
-	case p.number >= b.opts.QueueLength || p.bytes+m.Size() > b.opts.MaxPendingBytes/b.opts.Workers:
-		b.refuse(m, status.ErrOverloaded.Withf("too many statuses are waiting for a directory lookup: publish again with the same id"))
+	case p.number >= b.opts.QueueLength || p.bytes+m.size > b.opts.MaxPendingBytes/b.opts.Workers:
+		b.refuse(m.Subject, m.Reply, status.ErrOverloaded.Withf("too many statuses are waiting for a directory lookup: publish again with the same id"))
 		return
 	}
 	p.lines[id] = append(line, m)
 	p.number++
-	p.bytes += m.Size()
+	p.bytes += m.size
 	if !waits {
 		go func() { p.answers <- b.lookUp(id) }() // ends when the worker takes it, which it waits for
 	}
 }
 
 // release takes the conversation's line.
-func (p *parked) release(id status.ConversationID) []*nats.Msg {
+func (p *parked) release(id status.ConversationID) []submission {
 	line := p.lines[id]
 	delete(p.lines, id)
 	p.number -= len(line)
 	for _, m := range line {
-		p.bytes -= m.Size()
+		p.bytes -= m.size
 	}
 	return line
 }

@@ -14,7 +14,7 @@ const recentLength = 4096
 // user"), and the broadcaster does not hear acknowledgements. Safe for concurrent use.
 type recent struct {
 	mu   sync.Mutex // guards what follows
-	sent []sent     // a ring
+	sent []slot     // a ring
 	next int
 }
 
@@ -25,12 +25,20 @@ type sent struct {
 	at      time.Time
 }
 
-func newRecent() *recent { return &recent{sent: make([]sent, recentLength)} }
+// slot is a sent whose reply subject is in a buffer that is reused.
+type slot struct {
+	reply   []byte
+	relayed bool
+	at      time.Time
+}
 
+func newRecent() *recent { return &recent{sent: make([]slot, recentLength)} }
+
+// note copies the reply subject.
 func (r *recent) note(s sent) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	r.sent[r.next] = s
+	r.sent[r.next] = slot{append(r.sent[r.next].reply[:0], s.reply...), s.relayed, s.at}
 	r.next = (r.next + 1) % len(r.sent)
 }
 
@@ -40,10 +48,10 @@ func (r *recent) takeSince(since time.Time) (all []sent) {
 	defer r.mu.Unlock()
 	for i := range r.sent {
 		s := &r.sent[(r.next+i)%len(r.sent)]
-		if s.reply != "" && !s.at.Before(since) {
-			all = append(all, *s)
+		if len(s.reply) > 0 && !s.at.Before(since) {
+			all = append(all, sent{string(s.reply), s.relayed, s.at})
 		}
-		*s = sent{}
+		s.reply = s.reply[:0]
 	}
 	return all
 }

@@ -16,9 +16,8 @@ type Stats struct {
 }
 
 type counts struct {
-	received, forwarded, unanswered atomic.Uint64
-	refused                         map[int]*refusals // by ErrCode; never changes
-	dropped                         uint64            // guarded by Broadcaster.mu
+	received, forwarded, unanswered, dropped atomic.Uint64
+	refused                                  map[int]*refusals // by ErrCode; never changes
 }
 
 type refusals struct {
@@ -46,6 +45,7 @@ func (b *Broadcaster) Stats() Stats {
 		Received:   b.counts.received.Load(),
 		Forwarded:  b.counts.forwarded.Load(),
 		Unanswered: b.counts.unanswered.Load(),
+		Dropped:    b.counts.dropped.Load(),
 		Refused:    map[string]uint64{},
 	}
 	for _, r := range b.counts.refused {
@@ -53,18 +53,5 @@ func (b *Broadcaster) Stats() Stats {
 			s.Refused[r.name] = n
 		}
 	}
-	s.Dropped = b.dropped()
 	return s
-}
-
-// dropped keeps what the subscription says for when it is closed.
-func (b *Broadcaster) dropped() uint64 {
-	b.mu.Lock()
-	defer b.mu.Unlock()
-	if b.sub != nil {
-		if n, err := b.sub.Dropped(); err == nil {
-			b.counts.dropped = uint64(n)
-		}
-	}
-	return b.counts.dropped
 }

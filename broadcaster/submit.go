@@ -20,15 +20,8 @@ func canAnswer(reply string) bool {
 	return status.CanReply(reply, status.ReplyDefault, status.ReplyKey, status.ReplyImport)
 }
 
-// hasLostHeaders is true when there were headers that the client could not decode: it hands
-// the message on without any (nats.go 1.55), and with them the id would be gone that makes a
-// repetition harmless.
-func hasLostHeaders(m *nats.Msg) bool {
-	return m.Header == nil && m.Size() > len(m.Subject)+len(m.Reply)+len(m.Data)
-}
-
 // submit checks a submission and forwards it to the stream.
-func (b *Broadcaster) submit(m *nats.Msg, of categories) *status.Error {
+func (b *Broadcaster) submit(m submission, of categories) *status.Error {
 	if m.Reply != "" && !canAnswer(m.Reply) {
 		return status.ErrBadReply.Withf("reply subject %s is not an inbox: use one that begins with _INBOX. or _INBOX_key.", status.Quote(m.Reply))
 	}
@@ -37,13 +30,20 @@ func (b *Broadcaster) submit(m *nats.Msg, of categories) *status.Error {
 		return status.ErrBadSubject.Withf("subject %s is not status.<conversation>.<category>: %v", status.Quote(published(m.Subject)), err)
 	}
 	if cat == status.RunRequests {
-		return b.request(m, of, c)
+		return b.request(m.Msg, of, c)
 	}
-	if hasLostHeaders(m) {
+	if m.malformed { // its id would be lost, and a retry stored twice
 		return status.ErrBadHeader.Withf("malformed headers: send NATS/1.0, one \"name: value\" line per header, then an empty line")
 	}
 	delete(m.Header, headerRequestInfo)
-	checked, refusal := b.check(ingest.Submission{Conversation: c, Category: cat, Payload: m.Data, Header: m.Header}, of)
+	s := ingest.Submission{Conversation: c, Category: cat, Payload: m.Data, Header: m.Header}
+	var checked *nats.Msg
+	var refusal *status.Error
+	if m.span != nil {
+		checked, refusal = b.validateIn(m.span, s, of)
+	} else {
+		checked, refusal = b.check(s, of)
+	}
 	if refusal != nil {
 		return refusal
 	}
@@ -105,22 +105,30 @@ func list(categories []status.Category) string {
 	return strings.Join(names, ", ")
 }
 
-// forward publishes to the stream. JetStream answers the publisher; only a reply
-// subject of another account has to be answered from here.
+// forward publishes a checked status to the stream.
 func (b *Broadcaster) forward(m *nats.Msg) *status.Error {
-	relayed := fromOtherAccount(m.Reply)
-	if m.Reply != "" {
-		b.recent.note(sent{m.Reply, relayed, time.Now()})
+	return b.send(m.Subject, m.Reply, func(reply string) error {
+		m.Reply = reply
+		return b.nc.PublishMsg(m)
+	})
+}
+
+// send calls publish with the subject for JetStream's reply. That is the publisher's, unless it
+// belongs to another account and has to be answered from here. send does not keep reply.
+func (b *Broadcaster) send(subject, reply string, publish func(reply string) error) *status.Error {
+	relayed := fromOtherAccount(reply)
+	if reply != "" {
+		b.recent.note(sent{reply, relayed, time.Now()})
 	}
 	// Looked at behind the note: whoever passes here is told by StreamFailed.
 	if err := b.opts.Storable(); err != nil {
 		return status.ErrUnavailable.Withf("%v: publish again with the same id", err)
 	}
 	if relayed {
-		m.Reply = b.relay.expect(m.Reply)
+		reply = b.relay.expect(reply)
 	}
 	b.counts.forwarded.Add(1) // before it can be acknowledged
-	err := b.nc.PublishMsg(m)
+	err := publish(reply)
 	if err == nil {
 		return nil
 	}
@@ -128,7 +136,7 @@ func (b *Broadcaster) forward(m *nats.Msg) *status.Error {
 	if relayed {
 		b.relay.forget()
 	}
-	b.opts.Logger.Warn("failed to forward status to the stream", "subject", m.Subject, "error", err)
+	b.opts.Logger.Warn("failed to forward status to the stream", "subject", subject, "error", err)
 	return status.ErrUnavailable.Withf("the status cannot be stored at the moment: publish again with the same id")
 }
 
@@ -142,16 +150,16 @@ func published(subject string) string {
 }
 
 // refuse answers the publisher, or the log when there is nobody to answer.
-func (b *Broadcaster) refuse(m *nats.Msg, refusal *status.Error) {
+func (b *Broadcaster) refuse(subject, reply string, refusal *status.Error) {
 	b.counts.refuse(refusal)
-	if !canAnswer(m.Reply) {
+	if !canAnswer(reply) {
 		b.counts.unanswered.Add(1)
-		b.opts.Logger.Warn("rejected a status that has no reply subject", "subject", published(m.Subject), "reason", refusal.Description, "err_code", refusal.ErrCode)
+		b.opts.Logger.Warn("rejected a status that has no reply subject", "subject", published(subject), "reason", refusal.Description, "err_code", refusal.ErrCode)
 		return
 	}
-	if err := b.nc.Publish(m.Reply, refusal.Response()); err != nil {
+	if err := b.nc.Publish(reply, refusal.Response()); err != nil {
 		b.counts.unanswered.Add(1)
-		b.opts.Logger.Warn("failed to reply to a rejected status", "subject", published(m.Subject), "reason", refusal.Description, "error", err)
+		b.opts.Logger.Warn("failed to reply to a rejected status", "subject", published(subject), "reason", refusal.Description, "error", err)
 	}
 }
 

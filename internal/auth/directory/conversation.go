@@ -40,6 +40,11 @@ func (c Conversation) AllCategories() []status.Category {
 	return append(status.DefaultCategories(), c.Categories...)
 }
 
+// HasCategory reports whether AllCategories contains cat. It does not allocate.
+func (c Conversation) HasCategory(cat status.Category) bool {
+	return slices.Contains(status.DefaultCategories(), cat) || slices.Contains(c.Categories, cat)
+}
+
 // Equal compares everything but Created.
 func (c Conversation) Equal(d Conversation) bool {
 	return c.ID == d.ID && c.Owner == d.Owner && slices.Equal(c.Members, d.Members) && slices.Equal(c.Categories, d.Categories)

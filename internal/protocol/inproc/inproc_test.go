@@ -95,7 +95,7 @@ func TestAgreesWithNATSGo(t *testing.T) {
 			}
 			sent = append(sent, describe(m.Subject, m.Reply, m.Header, m.Data))
 			if random.IntN(20) > 0 {
-				check(t, w.Publish(m.Subject, []byte(m.Reply), natsproto.AppendFields(nil, m.Header), m.Data))
+				check(t, w.Publish(m.Subject, m.Reply, natsproto.AppendFields(nil, m.Header), m.Data))
 				continue
 			}
 			check(t, w.Flush())
@@ -115,7 +115,7 @@ func TestAgreesWithNATSGo(t *testing.T) {
 				t.Fatalf("message %d: the handler got %.200q, nats.go %.200q, want %.200q", i, got, other, want)
 			}
 		}
-		if err := w.Publish("a.b", nil, nil, make([]byte, 513<<10)); !errors.Is(err, nats.ErrMaxPayload) {
+		if err := w.Publish("a.b", "", nil, make([]byte, 513<<10)); !errors.Is(err, nats.ErrMaxPayload) {
 			t.Errorf("an oversized message: %v", err)
 		}
 	})
@@ -128,7 +128,7 @@ func TestHandlerRepliesAcrossAReconnect(t *testing.T) {
 		nc := connect(t, to, nats.ReconnectHandler(func(*nats.Conn) { back <- true }))
 		w := inproc.NewWriter(nc)
 		sub, err := inproc.Subscribe(nc, "echo", "group", inproc.Handler{
-			Message: func(m *inproc.Msg) { _ = w.Publish(string(m.Reply), nil, nil, m.Data) },
+			Message: func(m *inproc.Msg) { _ = w.Publish(string(m.Reply), "", nil, m.Data) },
 			Idle:    func() { _ = w.Flush() },
 			Closed:  func() { closed <- true },
 		})

@@ -27,7 +27,7 @@ func NewWriter(nc *nats.Conn) *Writer { return &Writer{nc: nc, tap: tapOf(nc)} }
 // Publish adds a message and keeps none of its arguments. The subjects and header names must
 // be valid: the server closes a connection that breaks the protocol. As with nats.go, a
 // message that was accepted is lost if the connection then fails.
-func (w *Writer) Publish(subject string, reply []byte, h natsproto.Header, data []byte) error {
+func (w *Writer) Publish(subject, reply string, h natsproto.Header, data []byte) error {
 	if len(w.buf) == 0 {
 		w.begin()
 	}
@@ -35,7 +35,7 @@ func (w *Writer) Publish(subject string, reply []byte, h natsproto.Header, data 
 		if err := w.Flush(); err != nil {
 			return err
 		}
-		return w.nc.PublishMsg(&nats.Msg{Subject: subject, Reply: string(reply), Header: h.Map(), Data: data})
+		return w.nc.PublishMsg(&nats.Msg{Subject: subject, Reply: reply, Header: h.Map(), Data: data})
 	}
 	w.buf = natsproto.AppendPub(w.buf, subject, reply, h, data)
 	if len(w.buf) >= flushBytes {

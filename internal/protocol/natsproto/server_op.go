@@ -61,12 +61,12 @@ func (op *ServerOp) Body(data []byte) (header, payload []byte) {
 }
 
 // AppendPub appends PUB, or HPUB if there are headers. reply may be empty.
-func AppendPub(dst []byte, subject string, reply []byte, h Header, payload []byte) []byte {
+func AppendPub(dst []byte, subject, reply string, h Header, payload []byte) []byte {
 	if len(h) > 0 {
 		dst = append(dst, 'H')
 	}
 	dst = append(append(append(dst, "PUB "...), subject...), ' ')
-	if len(reply) > 0 {
+	if reply != "" {
 		dst = append(append(dst, reply...), ' ')
 	}
 	if len(h) > 0 {

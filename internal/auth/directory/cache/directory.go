@@ -121,6 +121,21 @@ func (d *Directory) Categories(ctx context.Context, id status.ConversationID) ([
 	return directory.Conversation{Categories: a.Categories}.AllCategories(), nil
 }
 
+// KnowsCategory reports whether Categories would return the category without asking the source,
+// not even in the background.
+func (d *Directory) KnowsCategory(id status.ConversationID, cat status.Category) bool {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	m, known := d.answers.get(directory.Question{Conversation: id})
+	switch {
+	case !known || !d.fresh(m):
+		return false
+	case !m.answer.Yes:
+		return d.opts.AcceptUnknown && directory.Conversation{}.HasCategory(cat)
+	}
+	return directory.Conversation{Categories: m.answer.Categories}.HasCategory(cat)
+}
+
 // Remembers tells whether Categories answers without asking the source first.
 func (d *Directory) Remembers(id status.ConversationID) bool {
 	q := directory.Question{Conversation: id}

@@ -128,6 +128,12 @@ func (d *Directory) Categories(ctx context.Context, id status.ConversationID) ([
 	return c.AllCategories(), nil
 }
 
+// KnowsCategory reports whether Categories would return the category from memory.
+func (d *Directory) KnowsCategory(id status.ConversationID, cat status.Category) bool {
+	e := d.bucket.Get(string(id))
+	return e.State == kvcache.Live && e.Value.HasCategory(cat)
+}
+
 // Remembers tells whether Categories answers from memory.
 func (d *Directory) Remembers(id status.ConversationID) bool {
 	return d.alone || d.bucket.Get(string(id)).State == kvcache.Live

@@ -1,0 +1,114 @@
+package broadcaster
+
+import (
+	"bytes"
+	"time"
+	"unsafe"
+
+	"github.com/statuswire/statuswire/internal/observability/span"
+	"github.com/statuswire/statuswire/internal/protocol/inproc"
+	"github.com/statuswire/statuswire/internal/protocol/natsproto"
+	"github.com/statuswire/statuswire/status"
+)
+
+// categoryCache is an optional method of a Directory.
+type categoryCache interface {
+	KnowsCategory(status.ConversationID, status.Category) bool
+}
+
+// forwarder validates and forwards ordinary statuses without allocating or waiting for anything
+// but the connection. It leaves everything else to submit, which uses the same validator:
+// invalid and sampled statuses, those of runs, and those that need a directory lookup. It is
+// not safe for concurrent use.
+type forwarder struct {
+	b     *Broadcaster
+	cache categoryCache // nil if the directory has none
+	out   *inproc.Writer
+
+	normalizer status.Normalizer
+	fields     []status.HeaderField
+	header     natsproto.Header
+}
+
+func newForwarder(b *Broadcaster) *forwarder {
+	cache, _ := b.dir.(categoryCache)
+	return &forwarder{b: b, cache: cache, out: inproc.NewWriter(b.nc)}
+}
+
+// try returns false if r has to be passed to submit, after a flush. Otherwise r is refused, or
+// reaches the stream with the next flush.
+func (f *forwarder) try(r *received) bool {
+	b := f.b
+	if r.unusual || r.ingest == "" || f.cache == nil || !f.cache.KnowsCategory(r.conversation, r.category) {
+		return false
+	}
+	data, valid := f.normalize(r)
+	r.unusual = !valid || b.opts.Runs != nil && b.opts.Runs.Wants(r.conversation, r.category, data) || f.sample(r)
+	if r.unusual {
+		return false
+	}
+	refusal := b.send(r.ingest, borrow(r.reply), func(reply string) error { return f.out.Publish(r.ingest, reply, f.header, data) })
+	if refusal != nil {
+		b.refuse(r.subject, string(r.reply), refusal)
+	}
+	return true
+}
+
+// normalize returns the payload to store. It leaves the publisher's headers in f.fields and
+// those to store in f.header.
+func (f *forwarder) normalize(r *received) (data []byte, valid bool) {
+	published, ok := natsproto.ParseHeader(r.header)
+	if !ok || len(r.reply) > 0 && !canAnswer(borrow(r.reply)) {
+		return nil, false
+	}
+	f.fields, f.header = f.fields[:0], f.header[:0]
+	for name, value := range published.All() {
+		if len(f.fields) > status.MaxHeaders {
+			return nil, false
+		}
+		if string(name) != headerRequestInfo {
+			f.fields = append(f.fields, status.HeaderField{Name: name, Value: value})
+		}
+	}
+	data, err := f.normalizer.Payload(r.data, r.category, time.Now())
+	if err != nil {
+		return nil, false
+	}
+	stored, err := f.normalizer.Header(f.fields, r.conversation, r.category)
+	for _, field := range stored {
+		f.header = natsproto.AppendField(f.header, field.Name, bytes.Trim(field.Value, " \t")) // as nats.go does
+	}
+	return data, err == nil
+}
+
+// sample makes the sampling decision for a valid status.
+func (f *forwarder) sample(r *received) bool {
+	if f.b.opts.Tracer == nil {
+		return false
+	}
+	var parent span.Parent
+	for _, field := range f.fields {
+		switch {
+		case bytes.EqualFold(field.Name, []byte("traceparent")):
+			if parent.Traceparent == "" {
+				parent.Traceparent = borrow(field.Value)
+			}
+		case !bytes.EqualFold(field.Name, []byte("tracestate")):
+		case parent.Tracestate == "":
+			parent.Tracestate = borrow(field.Value)
+		default:
+			parent.Tracestate += "," + string(field.Value)
+		}
+	}
+	r.span = f.b.opts.Tracer.Validate(parent)
+	return r.span != nil
+}
+
+func (f *forwarder) flush() {
+	if err := f.out.Flush(); err != nil { // they are not acknowledged, so their publishers retry
+		f.b.opts.Logger.Warn("failed to forward statuses to the stream", "error", err)
+	}
+}
+
+// borrow returns b as a string for a call that does not keep it.
+func borrow(b []byte) string { return unsafe.String(unsafe.SliceData(b), len(b)) }

@@ -1,0 +1,102 @@
+package broadcaster
+
+import "sync"
+
+// chunkBytes is the capacity of a chunk, unless one submission needs more.
+const chunkBytes = 32 << 10
+
+// chunk holds consecutive submissions and their bytes.
+type chunk struct {
+	items []received
+	bytes []byte
+	next  *chunk
+}
+
+var chunks = sync.Pool{New: func() any { return &chunk{bytes: make([]byte, 0, chunkBytes)} }}
+
+// keep copies b into the chunk.
+func (c *chunk) keep(b []byte) []byte {
+	start := len(c.bytes)
+	c.bytes = append(c.bytes, b...)
+	return c.bytes[start:len(c.bytes):len(c.bytes)]
+}
+
+// recycle ends the use of the chunk and of its submissions' bytes.
+func (c *chunk) recycle() {
+	if cap(c.bytes) == chunkBytes {
+		clear(c.items)
+		c.items, c.bytes, c.next = c.items[:0], c.bytes[:0], nil
+		chunks.Put(c)
+	}
+}
+
+// queue passes submissions from the read loop to one worker. It never blocks and has no limit
+// of its own.
+type queue struct {
+	ready chan struct{} // has a value when pop has something to report
+
+	mu          sync.Mutex // guards what follows
+	first, last *chunk
+	closed      bool
+}
+
+func newQueue() *queue { return &queue{ready: make(chan struct{}, 1)} }
+
+// push adds a copy of r.
+func (q *queue) push(r received) {
+	need := len(r.reply) + len(r.header) + len(r.data)
+	q.mu.Lock()
+	defer q.mu.Unlock()
+	if q.last == nil || cap(q.last.bytes)-len(q.last.bytes) < need {
+		q.growLocked(need)
+	}
+	c := q.last
+	r.reply, r.header, r.data = c.keep(r.reply), c.keep(r.header), c.keep(r.data)
+	c.items = append(c.items, r)
+}
+
+func (q *queue) growLocked(need int) {
+	var c *chunk
+	if need > chunkBytes/4 { // keeps the unused part of a queued chunk small
+		c = &chunk{bytes: make([]byte, 0, need)}
+	} else {
+		c = chunks.Get().(*chunk)
+	}
+	if q.last == nil {
+		q.first = c
+		q.signal()
+	} else {
+		q.last.next = c
+	}
+	q.last = c
+}
+
+// pop removes the oldest chunk, which may be nil. more is false after the last one of a closed
+// queue.
+func (q *queue) pop() (c *chunk, more bool) {
+	q.mu.Lock()
+	defer q.mu.Unlock()
+	if c = q.first; c != nil {
+		q.first = c.next
+	}
+	if q.first == nil {
+		q.last = nil
+		return c, !q.closed
+	}
+	q.signal()
+	return c, true
+}
+
+func (q *queue) close() {
+	q.mu.Lock()
+	defer q.mu.Unlock()
+	q.closed = true
+	q.signal()
+}
+
+func (q *queue) signal() {
+	select {
+	case q.ready <- struct{}{}:
+	default:
+	}
+}

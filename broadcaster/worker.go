@@ -1,0 +1,55 @@
+package broadcaster
+
+import (
+	"context"
+
+	"github.com/statuswire/statuswire/status"
+)
+
+// worker processes the submissions of its share of the conversations, in order.
+type worker struct {
+	b         *Broadcaster
+	queue     *queue
+	forwarder *forwarder
+	parked    *parked
+}
+
+func newWorker(b *Broadcaster) *worker {
+	return &worker{b: b, queue: newQueue(), forwarder: newForwarder(b), parked: newParked()}
+}
+
+// run returns when the queue is closed and nothing waits any more.
+func (w *worker) run() {
+	for open := true; open || len(w.parked.lines) > 0; {
+		select {
+		case <-w.queue.ready:
+			var c *chunk
+			if c, open = w.queue.pop(); c != nil {
+				w.process(c)
+			}
+		case a := <-w.parked.answers:
+			for _, s := range w.parked.release(a.id) {
+				w.b.process(s, func(context.Context, status.ConversationID) ([]status.Category, error) { return a.categories, a.err })
+			}
+		}
+	}
+}
+
+func (w *worker) process(c *chunk) {
+	b := w.b
+	for i := range c.items {
+		r := &c.items[i]
+		switch {
+		case b.ctx.Err() != nil: // Stop has run out of time
+		case b.pending.Load() > int64(b.opts.MaxPendingBytes):
+			b.refuse(r.subject, string(r.reply), status.ErrOverloaded.Withf("too many statuses at the moment: publish again with the same id"))
+		case w.parked.lines[r.conversation] == nil && w.forwarder.try(r):
+		default:
+			w.forwarder.flush()
+			b.take(w.parked, r.copy())
+		}
+		b.pending.Add(-int64(r.size()))
+	}
+	w.forwarder.flush()
+	c.recycle()
+}
