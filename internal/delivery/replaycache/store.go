@@ -24,6 +24,8 @@ type Store struct {
 	mu             sync.Mutex // guards what follows, and every Tail
 	stats          Stats
 	oldest, newest *node // of all tails, by when they were added
+	spare          *node // unused nodes, linked by next
+	spares         int
 }
 
 // NewStore returns a Store that holds nothing.
@@ -65,6 +67,33 @@ type node struct {
 const nodeBytes = 160
 
 func (n *node) bytes() int { return nodeBytes + len(n.Header) + len(n.Data) }
+
+// Nodes are allocated nodesAtOnce at a time, and up to maxSpares dropped ones are used again.
+const (
+	nodesAtOnce = 8
+	maxSpares   = 1024
+)
+
+func (s *Store) newNodeLocked(st Status, t *Tail) *node {
+	if s.spare == nil {
+		nodes := make([]node, nodesAtOnce)
+		for i := range nodes {
+			s.recycleLocked(&nodes[i])
+		}
+	}
+	n := s.spare
+	s.spare, s.spares = n.next, s.spares-1
+	*n = node{Status: st, tail: t}
+	return n
+}
+
+// recycleLocked clears a node, whose neighbours in memory may keep it alive.
+func (s *Store) recycleLocked(n *node) {
+	*n = node{}
+	if s.spares < maxSpares {
+		n.next, s.spare, s.spares = s.spare, n, s.spares+1
+	}
+}
 
 func (s *Store) linkLocked(n *node) {
 	n.older = s.newest

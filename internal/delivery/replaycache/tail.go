@@ -73,8 +73,9 @@ func (t *Tail) Add(st Status) {
 	if !t.open {
 		return
 	}
-	n := &node{Status: st, tail: t}
+	n := t.store.newNodeLocked(st, t)
 	if limits := &t.store.limits; n.bytes() > min(limits.TopicBytes, limits.Bytes) {
+		t.store.recycleLocked(n)
 		t.clearLocked() // there is nothing to be had of what stands before a hole
 		t.skipLocked(st.Subject, st.Sequence)
 		return
@@ -176,6 +177,7 @@ func (t *Tail) dropFirstLocked() {
 	t.bytes -= n.bytes()
 	t.store.unlinkLocked(n)
 	t.skipLocked(n.Subject, n.Sequence)
+	t.store.recycleLocked(n)
 }
 
 func (t *Tail) skipLocked(subject string, upTo uint64) {
