@@ -25,7 +25,8 @@ func (a *App) observeLatency(m *fanout.Message, receivers int) {
 	if m.Replayed || m.Filtered() || receivers <= 0 {
 		return
 	}
-	if stored, err := time.Parse(time.RFC3339Nano, m.Header.Get(status.HeaderTimeStamp)); err == nil {
+	var stored time.Time
+	if stored.UnmarshalText(m.Header.Value(status.HeaderTimeStamp)) == nil {
 		a.metrics.DeliveryTook(time.Since(stored))
 	}
 }

@@ -12,6 +12,7 @@ import (
 type (
 	Message      = topic.Message
 	Run          = topic.Run
+	Encoder      = topic.Encoder
 	Subscription = topic.Subscription
 
 	Receiver      = topic.Receiver

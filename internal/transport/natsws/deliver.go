@@ -21,9 +21,7 @@ func (r *receiver) Deliver(m *fanout.Message, _ *fanout.Subscription) {
 	if r.HasGap() {
 		m = r.TellGap(m)
 	}
-	low := m.Low && len(clientconn.GapBefore(m)) == 0
-	frame := m.Encoded(r.SID(), r.variant, encodeMessage)
-	if r.Outbox().Deliver(r.Tally(), frame, low) {
+	if r.Write(m, r.SID(), r.variant, encodeMessage) {
 		r.Drop()
 	}
 }
@@ -43,11 +41,8 @@ func (r *receiver) Offer(m *fanout.Message, _ *fanout.Subscription) bool {
 // DeliverRun implements fanout.RunReceiver: one write for all, unless each has to
 // be looked at.
 func (r *receiver) DeliverRun(run *fanout.Run, up *fanout.Subscription) {
-	if !r.Filtered() && !r.HasGap() {
-		frames := run.Encoded(r.SID(), r.variant, encodeMessage)
-		if r.Outbox().DeliverRun(r.Tally(), len(run.Messages), frames) {
-			return
-		}
+	if !r.Filtered() && !r.HasGap() && r.WriteRun(run, r.SID(), r.variant, encodeMessage) {
+		return
 	}
 	for _, m := range run.Messages {
 		r.Deliver(m, up)

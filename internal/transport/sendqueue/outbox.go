@@ -141,6 +141,11 @@ func (o *Outbox) Put(b []byte) {
 // It is true when the subscription has now got its last message. What may be shed
 // is left out while the queue is more than half full.
 func (o *Outbox) Deliver(t *Tally, b []byte, low bool) (last bool) {
+	return o.deliver(t, b, low, false)
+}
+
+// deliver is Deliver. It keeps only a copy of b if that is borrowed.
+func (o *Outbox) deliver(t *Tally, b []byte, low, borrowed bool) (last bool) {
 	o.mu.Lock()
 	if t.ended {
 		o.mu.Unlock()
@@ -152,7 +157,11 @@ func (o *Outbox) Deliver(t *Tally, b []byte, low bool) (last bool) {
 		return false
 	}
 	o.fresh = true
+	waiting := len(o.queue)
 	last, full := o.deliverLocked(t, b)
+	if borrowed {
+		o.copyQueuedLocked(waiting)
+	}
 	o.mu.Unlock()
 	if full {
 		o.owner.Overflow()
@@ -187,7 +196,9 @@ func (o *Outbox) deliverLocked(t *Tally, b []byte) (last, full bool) {
 
 // DeliverRun writes n messages at once for the subscription, unless that has
 // ended. It is false, and nothing is written, when they have to be counted one by one.
-func (o *Outbox) DeliverRun(t *Tally, n int, b []byte) bool {
+func (o *Outbox) DeliverRun(t *Tally, n int, b []byte) bool { return o.deliverRun(t, n, b, false) }
+
+func (o *Outbox) deliverRun(t *Tally, n int, b []byte, borrowed bool) bool {
 	o.mu.Lock()
 	ended, counted := t.ended, t.most > 0 || o.crowdedLocked()
 	if ended || counted {
@@ -196,7 +207,11 @@ func (o *Outbox) DeliverRun(t *Tally, n int, b []byte) bool {
 	}
 	o.fresh = true
 	t.delivered += n
+	waiting := len(o.queue)
 	full := o.writeLocked(b)
+	if borrowed {
+		o.copyQueuedLocked(waiting)
+	}
 	o.mu.Unlock()
 	if full {
 		o.owner.Overflow()

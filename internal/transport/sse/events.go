@@ -199,16 +199,13 @@ func (e *events) wants(subject string) bool {
 
 // Deliver implements fanout.Receiver.
 func (e *events) Deliver(m *fanout.Message, _ *fanout.Subscription) {
-	out := e.stream.Outbox()
 	sub := e.sub(m.Subject)
 	if sub == nil || !sub.MayReceive(m.Subject) {
 		m.Decline()
 		e.Skip(m)
 		return
 	}
-	// What tells of a gap is not left out for a slow browser.
-	low := m.Low && len(clientconn.GapBefore(m)) == 0
-	out.Deliver(sub.Tally(), m.Encoded("", variantEvent, encodeEvent), low)
+	sub.Write(m, "", variantEvent, encodeEvent)
 }
 
 // Filter implements fanout.FilteredReceiver.
@@ -223,8 +220,7 @@ func (e *events) Skip(m *fanout.Message) {
 
 // DeliverRun implements fanout.RunReceiver.
 func (e *events) DeliverRun(r *fanout.Run, _ *fanout.Subscription) {
-	out := e.stream.Outbox()
-	if e.all != nil && !e.all.Filtered() && out.DeliverRun(e.all.Tally(), len(r.Messages), r.Encoded("", variantEvent, encodeEvent)) {
+	if e.all != nil && !e.all.Filtered() && e.all.WriteRun(r, "", variantEvent, encodeEvent) {
 		return
 	}
 	for _, m := range r.Messages {

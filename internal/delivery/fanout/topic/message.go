@@ -33,6 +33,8 @@ type Message struct {
 	// Replayed is true when it was read from the stream for this one subscription:
 	// SubscribeAfter. What mends a hole for all is not.
 	Replayed bool
+	// Private is true if the topic has one receiver, so that Encoded would save nothing.
+	Private bool
 
 	packed   bool   // Header and Data are one allocation that holds nothing else
 	prev     uint64 // Nats-Last-Sequence

@@ -39,6 +39,17 @@ func (r *Run) Encoded(sid string, variant uint8, encode Encoder) []byte {
 	})
 }
 
+// Private is Message.Private.
+func (r *Run) Private() bool { return r.Messages[0].Private }
+
+// Append appends what Encoded returns, without keeping it for other receivers.
+func (r *Run) Append(dst []byte, sid string, variant uint8, encode Encoder) []byte {
+	for _, m := range r.Messages {
+		dst = encode(dst, m, sid, variant)
+	}
+	return dst
+}
+
 // slack is by how much one message may have more around its payload than the first one.
 const slack = 16
 
@@ -77,7 +88,7 @@ func (t *Topic) sendTogether(ms []*Message) {
 	to := t.current()
 	run := &Run{Messages: ms}
 	for i, m := range ms {
-		m.ahead = ms[:i]
+		m.ahead, m.Private = ms[:i], len(to.recipients) == 1
 	}
 	for _, r := range to.recipients {
 		if r.runs != nil {

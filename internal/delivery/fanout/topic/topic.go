@@ -119,6 +119,7 @@ func (t *Topic) advanceLocked(m *Message) {
 // send hands m to the members.
 func (t *Topic) send(m *Message) {
 	to := t.current()
+	m.Private = len(to.recipients) == 1
 	for _, r := range to.recipients {
 		r.receiver.Deliver(m, r.subscription)
 	}

@@ -1,0 +1,36 @@
+package sendqueue_test
+
+import (
+	"fmt"
+	"io"
+	"net"
+	"testing"
+	"time"
+
+	"github.com/statuswire/statuswire/internal/transport/sendqueue"
+)
+
+func TestAQueuedFrameSurvivesTheReuseOfItsBuffer(t *testing.T) {
+	conn, browser := net.Pipe()
+	defer conn.Close()
+	defer browser.Close()
+	out := newOutbox(conn, 1<<20, patience)
+	var tally sendqueue.Tally
+	var want []byte
+	for i := range 100 {
+		encode := func(dst []byte) []byte { return fmt.Appendf(dst, "frame %d;", i) }
+		want = encode(want)
+		if i%2 == 0 {
+			out.DeliverOwn(&tally, false, encode)
+		} else if !out.DeliverOwnRun(&tally, 1, encode) {
+			t.Fatal("the run was not taken")
+		}
+	}
+	must(t, browser.SetReadDeadline(time.Now().Add(patience)))
+	got := make([]byte, len(want))
+	_, err := io.ReadFull(browser, got)
+	must(t, err)
+	if delivered, _ := out.Counts(&tally); string(got) != string(want) || delivered != 100 {
+		t.Errorf("%d delivered: %s", delivered, got)
+	}
+}
