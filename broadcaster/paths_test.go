@@ -1,0 +1,88 @@
+package broadcaster_test
+
+import (
+	"bytes"
+	"encoding/json"
+	"fmt"
+	"math/rand/v2"
+	"strings"
+	"testing"
+
+	"github.com/nats-io/nats.go"
+
+	"github.com/statuswire/statuswire/broadcaster"
+	"github.com/statuswire/statuswire/internal/store/natsconf"
+	"github.com/statuswire/statuswire/status"
+)
+
+// detour sends the statuses that contain "detour" along the path of runs, and takes none.
+type detour struct{ broadcaster.Runs }
+
+func (detour) Wants(_ status.ConversationID, _ status.Category, payload []byte) bool {
+	return bytes.Contains(payload, []byte("detour"))
+}
+
+func (detour) Submit(status.ConversationID, status.Category, *nats.Msg) (bool, *status.Error) {
+	return false, nil
+}
+
+// A status is forwarded from the read loop, by a worker, through nats.go or after a lookup.
+// Whatever the mix, the stream gets the same statuses in the same order.
+func TestEveryPathStoresTheSameInOrder(t *testing.T) {
+	t.Parallel()
+	h := open(t)
+	check(t, h.broadcaster.Stop(soon(t)))
+	untapped, err := h.engine.Connect(natsconf.PartBroadcaster, func(o *nats.Options) error {
+		o.InProcessServer = struct{ nats.InProcessConnProvider }{o.InProcessServer}
+		return nil
+	})
+	check(t, err)
+	t.Cleanup(untapped.Close)
+	service, listener := h.service(t), h.listen(t, "status.*.*")
+	for round, c := range []struct {
+		nc  *nats.Conn
+		dir broadcaster.Directory
+	}{{h.nc, h.dir}, {untapped, h.dir}, {h.nc, struct{ broadcaster.Directory }{h.dir}}} {
+		b, err := broadcaster.New(c.nc, h.engine.Node(), c.dir, broadcaster.Options{Runs: detour{}, QueueLength: 4096})
+		check(t, err)
+		t.Cleanup(func() { check(t, b.Stop(soon(t))) })
+		check(t, b.Start(soon(t)))
+		random, sent := rand.New(rand.NewPCG(1, uint64(round))), map[string][]string{}
+		const n = 2000
+		for i := range n {
+			subject, id := fmt.Sprintf("status.c%d.engine", 1+random.IntN(2)), fmt.Sprint(round, "-", i)
+			text := "plain"
+			switch random.IntN(100) {
+			case 0, 1, 2:
+				text = "detour"
+			case 3:
+				text = strings.Repeat("x", 10<<10)
+			case 4, 5:
+				h.dir.mu.Lock()
+				h.dir.unheard = map[status.ConversationID]bool{"c1": random.IntN(4) == 0}
+				h.dir.mu.Unlock()
+			case 6, 7, 8, 9, 10, 11:
+				check(t, service.FlushWithContext(soon(t))) // lets the workers become idle
+			}
+			sent[subject] = append(sent[subject], id)
+			check(t, service.PublishMsg(&nats.Msg{
+				Subject: subject, Header: nats.Header{"Own": {"a: b", id}},
+				Data: fmt.Appendf(nil, `{"id":%q,"priority":"high","text":%q}`, id, text),
+			}))
+		}
+		for range n {
+			m, err := listener.NextMsgWithContext(soon(t))
+			check(t, err)
+			var got status.Message
+			check(t, json.Unmarshal(m.Data, &got))
+			id := sent[m.Subject][0]
+			sent[m.Subject] = sent[m.Subject][1:]
+			header := fmt.Sprint(m.Header["Own"], m.Header[status.HeaderMsgID], m.Header[status.HeaderID], m.Header[status.HeaderPriority])
+			want := fmt.Sprintf("[a: b %s] [%s.%[1]s] [%[1]s] [high]", id, strings.TrimPrefix(m.Subject, "status."))
+			if got.ID != id || got.Category != "engine" || header != want {
+				t.Fatalf("round %d: got %s with %s, want %s with %s", round, got.ID, header, id, want)
+			}
+		}
+		check(t, b.Stop(soon(t)))
+	}
+}
