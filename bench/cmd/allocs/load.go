@@ -1,0 +1,215 @@
+package main
+
+import (
+	"bufio"
+	"bytes"
+	"context"
+	"encoding/base64"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"net"
+	"strings"
+	"time"
+
+	"github.com/gobwas/ws"
+	"github.com/gobwas/ws/wsutil"
+	"github.com/nats-io/nats.go"
+
+	"github.com/statuswire/statuswire/admin"
+	"github.com/statuswire/statuswire/admin/adminclient"
+	"github.com/statuswire/statuswire/app"
+	"github.com/statuswire/statuswire/internal/auth/identity"
+	"github.com/statuswire/statuswire/internal/platform/keys"
+	"github.com/statuswire/statuswire/internal/protocol/natsproto"
+	"github.com/statuswire/statuswire/status"
+)
+
+const (
+	// inFlight is how many statuses may be published but not yet acknowledged and delivered.
+	inFlight = 64
+	// patience is how long the load waits for any progress.
+	patience = time.Minute
+	// marker is in every payload, and nowhere else in what a socket receives.
+	marker = "Processing the query"
+)
+
+// form is a kind of status.
+type form struct {
+	name   string
+	header string
+	fields func(n int) string
+}
+
+var forms = []form{
+	{"plain status", "", func(int) string { return "" }},
+	{
+		"status with id, priority and traceparent",
+		"traceparent: 00-0af7651916cd43dd8448eb211c80319c-b7ad6b7169203331-00\r\n",
+		func(n int) string { return fmt.Sprintf(`"id":"status-%d","priority":"high",`, n) },
+	},
+}
+
+// load is a publisher and the sockets. They speak the protocol themselves, so that every
+// allocation of nats.go during a measurement is the server's.
+type load struct {
+	publisher        net.Conn
+	conns            []net.Conn
+	subjects         []string
+	sent             int
+	acked, delivered chan struct{}
+}
+
+func newLoad() *load {
+	return &load{acked: make(chan struct{}, inFlight), delivered: make(chan struct{}, inFlight)}
+}
+
+func (l *load) close() {
+	for _, c := range l.conns {
+		_ = c.Close()
+	}
+}
+
+func (l *load) connect(ctx context.Context, at app.Endpoints, dir string, sockets int) error {
+	key, err := nats.NkeyOptionFromSeed(keys.OperatorFile(dir))
+	if err != nil {
+		return err
+	}
+	operator, err := nats.Connect(at.NATS, key, nats.CustomInboxPrefix(status.InboxOperator))
+	if err != nil {
+		return err
+	}
+	defer operator.Close()
+	set, err := keys.Load(dir)
+	if err != nil {
+		return err
+	}
+	secret, err := keys.ReadTokenSecret(dir)
+	if err != nil {
+		return err
+	}
+	client := adminclient.New(operator, admin.OperatorName)
+	for i := range sockets {
+		c, user := status.ConversationID(fmt.Sprint("c", i)), status.UserID(fmt.Sprint("user", i))
+		if _, err := client.Create(ctx, admin.CreateRequest{ID: c, Owner: user}); err != nil {
+			return err
+		}
+		token, err := identity.Issue(secret, user, time.Hour, time.Now())
+		if err != nil {
+			return err
+		}
+		if err := l.openSocket(ctx, at.WS, token, status.ConversationSubjects(c)); err != nil {
+			return fmt.Errorf("socket %d: %w", i, err)
+		}
+		l.subjects = append(l.subjects, status.Subject(c, "engine"))
+	}
+	return l.openPublisher(strings.TrimPrefix(at.NATS, "nats://"), set)
+}
+
+func (l *load) openSocket(ctx context.Context, url, token, subject string) error {
+	conn, early, _, err := ws.Dial(ctx, url)
+	if err != nil {
+		return err
+	}
+	l.conns = append(l.conns, conn)
+	in := early
+	if in == nil {
+		in = bufio.NewReader(conn)
+	}
+	hello := fmt.Appendf(nil, "CONNECT {\"auth_token\":%q,\"headers\":true,\"verbose\":false}\r\nSUB %s 1\r\nPING\r\n", token, subject)
+	if err := wsutil.WriteClientBinary(conn, hello); err != nil {
+		return err
+	}
+	for subscribed := false; !subscribed; {
+		frame, err := ws.ReadFrame(in)
+		if err != nil {
+			return err
+		}
+		if bytes.Contains(frame.Payload, []byte("-ERR")) {
+			return fmt.Errorf("refused: %s", frame.Payload)
+		}
+		subscribed = bytes.Contains(frame.Payload, []byte(natsproto.PongLine))
+	}
+	go func() { // ends when the socket is closed
+		for frame, err := ws.ReadFrame(in); err == nil; frame, err = ws.ReadFrame(in) {
+			if bytes.HasPrefix(frame.Payload, []byte(natsproto.PingLine)) {
+				_ = wsutil.WriteClientBinary(conn, []byte(natsproto.PongLine))
+			}
+			for range bytes.Count(frame.Payload, []byte(marker)) {
+				l.delivered <- struct{}{}
+			}
+		}
+	}()
+	return nil
+}
+
+func (l *load) openPublisher(address string, set *keys.Set) (err error) {
+	if l.publisher, err = net.Dial("tcp", address); err != nil {
+		return err
+	}
+	l.conns = append(l.conns, l.publisher)
+	lines := bufio.NewScanner(l.publisher)
+	lines.Scan()
+	var info struct{ Nonce string }
+	if err := json.Unmarshal(bytes.TrimPrefix(lines.Bytes(), []byte("INFO")), &info); err != nil {
+		return fmt.Errorf("read INFO: %w", err)
+	}
+	public, err := set.Service.PublicKey()
+	if err != nil {
+		return err
+	}
+	signature, err := set.Service.Sign([]byte(info.Nonce))
+	if err != nil {
+		return err
+	}
+	_, err = fmt.Fprintf(l.publisher, "CONNECT {\"nkey\":%q,\"sig\":%q,\"headers\":true,\"verbose\":false}\r\nSUB _INBOX.load.> 1\r\nPING\r\n",
+		public, base64.RawURLEncoding.EncodeToString(signature))
+	if err != nil {
+		return err
+	}
+	for lines.Text() != "PONG" { // the account's mapping applies only to later reads
+		if !lines.Scan() {
+			return errors.New("the publisher's login failed")
+		}
+	}
+	go func() { // ends when the connection is closed
+		for lines.Scan() {
+			switch line := lines.Bytes(); {
+			case string(line) == "PING":
+				_, _ = l.publisher.Write([]byte(natsproto.PongLine))
+			case bytes.HasPrefix(line, []byte(`{"stream":"STATUS"`)):
+				l.acked <- struct{}{}
+			}
+		}
+	}()
+	return nil
+}
+
+// publish returns when n more statuses are acknowledged and delivered.
+func (l *load) publish(ctx context.Context, f form, n int) error {
+	stuck := time.NewTimer(patience)
+	defer stuck.Stop()
+	for i := range n + inFlight {
+		if i >= inFlight {
+			stuck.Reset(patience)
+			for step, done := range [...]chan struct{}{l.acked, l.delivered} {
+				select {
+				case <-done:
+				case <-stuck.C:
+					return fmt.Errorf("only %d of %d statuses were %s", i-inFlight, n, [...]string{"acknowledged", "delivered"}[step])
+				case <-ctx.Done():
+					return ctx.Err()
+				}
+			}
+		}
+		if i < n {
+			l.sent++
+			payload := fmt.Appendf(nil, `{%s"text":%q,"metadata":{"step":3,"total_steps":12,"tool":"search"}}`, f.fields(l.sent), marker)
+			reply := fmt.Sprintf("_INBOX.load.%028d", l.sent)
+			if _, err := l.publisher.Write(natsproto.AppendPub(nil, l.subjects[l.sent%len(l.subjects)], reply, []byte(f.header), payload)); err != nil {
+				return err
+			}
+		}
+	}
+	return nil
+}
