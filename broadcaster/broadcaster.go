@@ -81,7 +81,7 @@ func New(nc *nats.Conn, node string, dir Directory, opts Options) (*Broadcaster,
 		ended:   make(chan struct{}),
 	}
 	b.acks.traced = b.tracedAck
-	b.intake.b = b
+	b.intake.b, b.intake.forwarder = b, newForwarder(b)
 	b.ctx, b.cancel = context.WithCancel(context.Background())
 	for i := range b.workers {
 		b.workers[i] = newWorker(b)
@@ -105,6 +105,7 @@ func (b *Broadcaster) Start(ctx context.Context) error {
 	}
 	sub, err := inproc.Subscribe(b.nc, status.SubmitSubjects(b.node), "", inproc.Handler{
 		Message: b.intake.receive,
+		Idle:    b.intake.flush,
 		Closed:  func() { close(b.handed) },
 	})
 	if err != nil {

@@ -56,12 +56,15 @@ func (r *received) copy() submission {
 type intake struct {
 	b *Broadcaster
 
-	mu      sync.Mutex // guards what follows; only Stop competes with the read loop
-	closed  bool
-	targets map[string]*target
+	mu        sync.Mutex // guards what follows; only Stop competes with the read loop
+	closed    bool
+	targets   map[string]*target
+	forwarder *forwarder
 }
 
-// receive queues a submission for the worker of its conversation.
+// receive forwards an ordinary status at once if nothing of its conversation is waiting. It
+// queues the rest for their workers, and everything during a backlog: only a queue can refuse
+// statuses before the server closes the connection as a slow consumer.
 func (in *intake) receive(m *inproc.Msg) {
 	in.mu.Lock()
 	defer in.mu.Unlock()
@@ -74,8 +77,28 @@ func (in *intake) receive(m *inproc.Msg) {
 		return
 	}
 	b.counts.received.Add(1)
+	w := r.worker
+	if !m.Backlog && w.unfinished.Load() == 0 {
+		if w.used { // a new batch waits for what the worker has published through nats.go
+			w.used = false
+			in.forwarder.flush()
+		}
+		if in.forwarder.try(&r) {
+			return
+		}
+	}
+	in.forwarder.flush()
+	w.used = true
+	w.unfinished.Add(1)
 	b.pending.Add(int64(r.size()))
-	r.worker.queue.push(r)
+	w.queue.push(r)
+}
+
+// flush writes what receive has forwarded.
+func (in *intake) flush() {
+	in.mu.Lock()
+	defer in.mu.Unlock()
+	in.forwarder.flush()
 }
 
 // close returns when receive has no effect any more.
@@ -83,6 +106,7 @@ func (in *intake) close() {
 	in.mu.Lock()
 	defer in.mu.Unlock()
 	in.closed = true
+	in.forwarder.flush()
 }
 
 func (in *intake) targetOf(subject []byte) *target {

@@ -2,6 +2,7 @@ package broadcaster
 
 import (
 	"context"
+	"sync/atomic"
 
 	"github.com/statuswire/statuswire/status"
 )
@@ -12,6 +13,9 @@ type worker struct {
 	queue     *queue
 	forwarder *forwarder
 	parked    *parked
+
+	unfinished atomic.Int64 // submissions that are queued, parked or not yet published
+	used       bool         // something was queued since the intake last saw none; guarded by intake.mu
 }
 
 func newWorker(b *Broadcaster) *worker {
@@ -21,10 +25,12 @@ func newWorker(b *Broadcaster) *worker {
 // run returns when the queue is closed and nothing waits any more.
 func (w *worker) run() {
 	for open := true; open || len(w.parked.lines) > 0; {
+		held := w.parked.number
 		select {
 		case <-w.queue.ready:
 			var c *chunk
 			if c, open = w.queue.pop(); c != nil {
+				held += len(c.items)
 				w.process(c)
 			}
 		case a := <-w.parked.answers:
@@ -32,6 +38,7 @@ func (w *worker) run() {
 				w.b.process(s, func(context.Context, status.ConversationID) ([]status.Category, error) { return a.categories, a.err })
 			}
 		}
+		w.unfinished.Add(int64(w.parked.number - held))
 	}
 }
 
