@@ -1,10 +1,12 @@
 package adminhttp
 
 import (
+	"bytes"
 	"context"
 	"encoding/json"
 	"net/http"
 	"slices"
+	"strings"
 
 	"github.com/statuswire/statuswire/internal/observability/audit"
 	"github.com/statuswire/statuswire/status"
@@ -16,7 +18,14 @@ type storedRecord struct {
 	audit.Record
 }
 
-func recordOf(m message) (storedRecord, bool) {
+// recordOf decodes a record. It is false, without that cost, if one of the needed texts cannot
+// be in it.
+func recordOf(m message, needed ...string) (storedRecord, bool) {
+	for _, text := range needed {
+		if escaped := strings.ContainsAny(text, "\"\\\u2028\u2029"); !escaped && !bytes.Contains(m.data, []byte(text)) {
+			return storedRecord{}, false
+		}
+	}
 	r := storedRecord{Seq: m.seq}
 	err := json.Unmarshal(m.data, &r.Record)
 	return r, err == nil
@@ -42,7 +51,7 @@ func readAudit(c *call) error {
 	records, highest := []storedRecord{}, uint64(0)
 	visit := func(m message) bool {
 		highest = max(highest, m.seq)
-		r, ok := recordOf(m)
+		r, ok := recordOf(m, c.query["user"], c.query["conversation"], c.query["actor"])
 		if !ok || !is("user", string(r.User)) || !is("conversation", string(r.Conversation)) || !is("actor", r.Actor) {
 			return true
 		}
@@ -54,7 +63,7 @@ func readAudit(c *call) error {
 	}
 	ctx, cancel := context.WithTimeout(c.r.Context(), serviceTimeout)
 	defer cancel()
-	source, reply := scan{c.api.deps.Conn, stream, subject, w.period}, fields{}
+	source, reply := scan{c.api.deps.Conn, stream, subject, w.period, maxScanned}, fields{}
 	var next uint64
 	var more bool
 	if w.newest {

@@ -20,6 +20,7 @@ import (
 const (
 	diagnosisSessions = 100
 	diagnosisRefusals = 20
+	diagnosisScanned  = 20_000
 	diagnosisPeriod   = 24 * time.Hour
 	diagnosisAuditFor = 10 * time.Second
 )
@@ -109,14 +110,15 @@ func (c *call) findRefusals(d *diagnosis) {
 	ctx, cancel := context.WithTimeout(c.r.Context(), diagnosisAuditFor)
 	defer cancel()
 	d.Refusals = []storedRecord{}
+	recent := period{since: time.Now().Add(-diagnosisPeriod)}
 	for _, source := range [][2]string{
 		{"AUDIT", "audit.*"},
 		{"AUDIT_ADMIN", "audit.admin." + string(audit.KindKicked)},
 		{"AUDIT_ADMIN", "audit.admin." + string(audit.KindRevoked)},
 	} {
 		found := 0
-		next, err := scan{c.api.deps.Conn, source[0], source[1], period{since: time.Now().Add(-diagnosisPeriod)}}.backward(ctx, 0, func(m message) bool {
-			if r, ok := recordOf(m); ok && r.User == d.User && cmp.Or(r.Conversation, d.Conversation) == d.Conversation {
+		next, err := scan{c.api.deps.Conn, source[0], source[1], recent, diagnosisScanned}.backward(ctx, 0, func(m message) bool {
+			if r, ok := recordOf(m, string(d.User)); ok && r.User == d.User && cmp.Or(r.Conversation, d.Conversation) == d.Conversation {
 				d.Refusals = append(d.Refusals, r)
 				found++
 			}

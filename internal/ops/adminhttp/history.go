@@ -18,7 +18,7 @@ const (
 	// maxPageBytes ends a page of history early.
 	maxPageBytes = 4 << 20
 	// maxScannedBytes is the counterpart of maxScanned for large statuses.
-	maxScannedBytes = 64 << 20
+	maxScannedBytes = 16 << 20
 	// maxLast limits the parameter last, as in the public history.
 	maxLast = 10_000
 )
@@ -199,7 +199,7 @@ func (h *historyRead) newestFirst(ctx context.Context, a *API, from historyPosit
 	if from.Seq == 0 {
 		h.page.UpTo = &highest
 	}
-	return scan{a.deps.Conn, "STATUS", subject, h.period}.backward(ctx, from.Seq, func(m message) bool {
+	return scan{a.deps.Conn, "STATUS", subject, h.period, maxScanned}.backward(ctx, from.Seq, func(m message) bool {
 		highest = max(highest, m.seq)
 		return h.take(m)
 	})

@@ -16,7 +16,7 @@ import (
 const (
 	// maxScanned bounds the messages that one request examines. A filtered page may therefore be
 	// short or empty and still have a cursor.
-	maxScanned = 20_000
+	maxScanned = 5000
 	// scanBatch and scanBatchBytes bound one direct get.
 	scanBatch      = 256
 	scanBatchBytes = 256 << 10
@@ -48,6 +48,7 @@ type scan struct {
 	conn            *nats.Conn
 	stream, subject string
 	period
+	most int // messages to examine
 }
 
 // period selects by the time of storage. Both ends are included; zero means open.
@@ -57,7 +58,7 @@ func (p period) startsAfter(t time.Time) bool { return t.Before(p.since) }
 func (p period) endsBefore(t time.Time) bool  { return !p.until.IsZero() && t.After(p.until) }
 
 // forward visits the messages above a sequence, oldest first. more is true if visit or
-// maxScanned ended the scan; last is the last message that visit accepted, or else after.
+// s.most ended the scan; last is the last message that visit accepted, or else after.
 func (s scan) forward(ctx context.Context, after uint64, visit func(message) bool) (last uint64, more bool, err error) {
 	for scanned, pending := 0, true; pending; {
 		q := s.batch(after + 1)
@@ -72,7 +73,7 @@ func (s scan) forward(ctx context.Context, after uint64, visit func(message) boo
 			if s.endsBefore(m.time) {
 				return after, false, nil
 			}
-			if scanned++; scanned > maxScanned || !s.startsAfter(m.time) && !visit(m) {
+			if scanned++; scanned > s.most || !s.startsAfter(m.time) && !visit(m) {
 				return after, true, nil
 			}
 			after = m.seq
@@ -82,7 +83,7 @@ func (s scan) forward(ctx context.Context, after uint64, visit func(message) boo
 }
 
 // backward visits the messages below a sequence, or all for 0, newest first. If visit or
-// maxScanned ends the scan, next is the sequence below which to continue; otherwise it is 0.
+// s.most ends the scan, next is the sequence below which to continue; otherwise it is 0.
 //
 // Direct get reads only forward, so the scan reads windows of sequences. It halves a window
 // that does not fit into a batch, and doubles the next after one that was half empty.
@@ -110,7 +111,7 @@ func (s scan) backward(ctx context.Context, before uint64, visit func(message) b
 			if s.startsAfter(m.time) {
 				return 0, nil
 			}
-			if scanned++; scanned > maxScanned || !s.endsBefore(m.time) && !visit(m) {
+			if scanned++; scanned > s.most || !s.endsBefore(m.time) && !visit(m) {
 				return m.seq + 1, nil
 			}
 		}

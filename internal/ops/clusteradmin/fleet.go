@@ -36,6 +36,7 @@ type Fleet struct {
 // Kinds of questions.
 const (
 	kindSessions = "sessions"
+	kindSearch   = "search" // sessions with filters, which older versions would ignore
 	kindKick     = "kick"
 	kindUse      = "use"
 	kindWhy      = "why"
@@ -45,7 +46,9 @@ const (
 // New has the node answer the others, and returns what asks all of them.
 func New(p *peers.Peers, here Node) *Fleet {
 	f := &Fleet{p, here}
-	peers.Answer(p, kindSessions, func(_ context.Context, q Page) (Sessions, error) { return f.sessions(q) })
+	for _, kind := range []string{kindSessions, kindSearch} {
+		peers.Answer(p, kind, func(_ context.Context, q Page) (Sessions, error) { return f.sessions(q) })
+	}
 	peers.Answer(p, kindKick, func(_ context.Context, k kick) (int, error) { return here.Kick(k.User, k.Reason, k.By), nil })
 	peers.Answer(p, kindUse, func(_ context.Context, id status.ConversationID) (use, error) {
 		return newUse(here.ConversationUse(id)), nil
@@ -78,7 +81,11 @@ type Sessions struct {
 func (f *Fleet) Sessions(ctx context.Context, q Page) (page Sessions, silent []string, err error) {
 	share := q
 	share.Bytes /= len(f.peers.Others()) + 1
-	replies, silent := peers.Ask[Sessions](ctx, f.peers, kindSessions, share)
+	kind := kindSessions
+	if q.Text != "" || q.Conversation != "" {
+		kind = kindSearch
+	}
+	replies, silent := peers.Ask[Sessions](ctx, f.peers, kind, share)
 	own, err := f.sessions(share)
 	if err != nil {
 		return page, nil, err

@@ -42,7 +42,7 @@ type Overview struct {
 	Silent []string `json:"silent,omitempty"`
 }
 
-// NodeLoad is a node with its counters, which a silent node lacks.
+// NodeLoad is a node with its counters, which a silent node or an older version lacks.
 type NodeLoad struct {
 	Member
 	Counters *Counters `json:"counters,omitempty"`
@@ -59,18 +59,25 @@ func (f *Fleet) report() Report {
 func (f *Fleet) Overview(ctx context.Context) Overview {
 	o := Overview{Time: time.Now().UTC(), Node: f.peers.Self().Name, Ready: true, LatencyBounds: metrics.LatencyBounds()}
 	own := peers.Reply[Report]{Node: o.Node, Says: f.report()} // before waiting, so that it matches Time
-	others, _ := peers.Ask[Report](ctx, f.peers, kindReport, struct{}{})
+	others, silent := peers.Ask[Report](ctx, f.peers, kindReport, struct{}{})
 	reports := append(others, own)
 	states, counters := map[string]State{}, map[string]*Counters{}
+	if len(silent) > len(f.Silent()) { // older versions report only their state
+		replies, _ := peers.Ask[State](ctx, f.peers, kindState, struct{}{})
+		for _, r := range replies {
+			states[r.Node] = r.Says
+		}
+	}
 	for _, r := range reports {
 		states[r.Node], counters[r.Node] = r.Says.State, &r.Says.Counters
 	}
 	for _, m := range f.members(states) {
 		o.Nodes = append(o.Nodes, NodeLoad{m, counters[m.Name]})
-		if counters[m.Name] == nil {
+		_, answered := states[m.Name]
+		if !answered {
 			o.Silent = append(o.Silent, m.Name)
 		}
-		o.Ready = o.Ready && counters[m.Name] != nil && m.NotReady == ""
+		o.Ready = o.Ready && answered && m.NotReady == ""
 	}
 	o.Usage = mergeUsage(reports)
 	return o
