@@ -114,10 +114,10 @@ func TestAdminAPIInspection(t *testing.T) {
 		viewer.wantPages(t, "/sessions?limit=1&q=OB", "sessions", "user", "bob")
 		viewer.wantPages(t, "/sessions?conversation=z", "sessions", "user", "")
 
-		viewer.want(t, "GET "+ofBob, "", 200, `"finding":"subscribed"`)
-		viewer.want(t, "GET "+ofBob+"&category=engine", "", 200, `"finding":"not_subscribed"`)
+		viewer.await(t, ofBob, `"finding":"subscribed"`)
+		viewer.await(t, ofBob+"&category=engine", `"finding":"not_subscribed"`)
 		viewer.want(t, "GET "+ofBob, "", 200, `"limits":[{"step":"limits"`)
-		viewer.want(t, "GET /diagnosis?user=alice&conversation=c&category=engine", "", 200, `"finding":"subscribed"`)
+		viewer.await(t, "/diagnosis?user=alice&conversation=c&category=engine", `"finding":"subscribed"`)
 		viewer.want(t, "GET /diagnosis?user=bob&conversation=none", "", 200, `status.none.*: there is no conversation`)
 		s.eve.want(t, "GET /c/events", "", 404, "")
 		viewer.await(t, "/diagnosis?user=eve&conversation=c", `"kind":"refused"`)
