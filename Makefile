@@ -235,6 +235,10 @@ bench-compression: build ## compare CPU per delivery of 2 kB statuses with and w
 bench-feed: build ## measure memory per user of the latest feed (about 1 minute)
 	go run ./bench/cmd/feed -statuswire $(BIN)
 
+.PHONY: bench-console
+bench-console: build ## time the admin lists and searches with 100,000 conversations and 2,000 sessions (about 1 minute)
+	go run ./bench/cmd/console -statuswire $(BIN)
+
 .PHONY: bench-publish
 bench-publish: build $(TOOLS)/centrifugo ## compare HTTP publishing with Centrifugo and with NATS (about 2 minutes)
 	go run ./bench/cmd/publish -statuswire $(BIN) -centrifugo $(TOOLS)/centrifugo
