@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"io"
 	"maps"
+	"net"
 	"net/http"
 	"strings"
 	"testing"
@@ -215,4 +216,22 @@ func TestRunsOverHTTP(t *testing.T) {
 			t.Errorf("got %.200s", got)
 		}
 	})
+}
+
+func TestALongPollDoesNotHoldUpTheStop(t *testing.T) {
+	t.Parallel()
+	s := startRunsServer(t, app.Options{})
+	s.service.want(t, "PUT /c/runs/r", "", 200, "")
+	conn, err := net.Dial("tcp", strings.TrimPrefix(s.app.Endpoints().HTTP, "http://"))
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer conn.Close()
+	fmt.Fprintf(conn, "GET /v1/conversations/c/runs/r?wait=60s HTTP/1.1\r\nHost: statuswire\r\nAuthorization: Bearer %s\r\n\r\n", s.service.token)
+	s.service.want(t, "GET /c/runs/r?wait=100ms", "", 200, "") // lets the other poll begin
+	stop(t, s.app)
+	// A request that the server had not read yet gets no reply.
+	if reply, _ := io.ReadAll(conn); len(reply) > 0 && !strings.HasPrefix(string(reply), "HTTP/1.1 503 ") {
+		t.Errorf("got %s", reply)
+	}
 }

@@ -46,5 +46,6 @@ func TestConfigurationFilesOfEachReleaseLoad(t *testing.T) {
 		worker, err := stream.CreateConsumer(t.Context(), jetstream.ConsumerConfig{Durable: "worker", AckPolicy: jetstream.AckExplicitPolicy})
 		must(t, err)
 		ackNext(t, worker, "hello")
+		checkRuns(t, n)
 	})
 }
