@@ -74,7 +74,7 @@ export class Watch {
     this.#ending.signal.throwIfAborted(); // left meanwhile: a subscription that begins now would never end
     this.#on = wanted === undefined ? categories.slice(0, Math.min(limits["categories"] ?? Infinity, limits["categories_per_conversation"] ?? Infinity)) : this.#on.filter((name) => categories.includes(name));
     this.#emit({ type: "joined", categories, on: this.#on });
-    if (categories.includes("workflow")) this.#runs = new RunsWatch(this.#client, this.conversation, this.#emit, this.#ending.signal);
+    this.#runs = new RunsWatch(this.#client, this.conversation, this.#emit, this.#ending.signal);
     if (this.#place === undefined) {
       this.#place = { epoch, after: snapshot.upTo, seen: {} };
       if (snapshot.truncated) this.#emit({ type: "truncated", reason: "snapshot" });

@@ -1,7 +1,6 @@
 // Keeps one run up to date: gets it, then applies the statuses after the place of that reply.
 // After a gap it gets the run again, and holds what arrives meanwhile.
 
-import { pause } from "../deferred.ts";
 import type { StatuswireError } from "../errors.ts";
 import { callSafely } from "../events.ts";
 import type { Place } from "../recovery.ts";
@@ -9,7 +8,7 @@ import type { Status } from "../status.ts";
 import type { Standing } from "../stores/following.ts";
 import { checkId, isNotFound, RunRequests, type Snapshot } from "./requests.ts";
 import { afterEvent, entryOf, hasEnded, revOf, type Run, withText } from "./run.ts";
-import { type Host, notFoundRetriesMillis, Tracker } from "./tracker.ts";
+import { type Host, Tracker } from "./tracker.ts";
 
 /** A run at one moment. `state` is that of the subscription; the run's own is `run.state`. */
 export interface RunView extends Standing {
@@ -38,7 +37,6 @@ export class RunFollower extends Tracker {
   readonly #appended = new Map<string, number>(); // the same for deltas
   #loading: AbortController | undefined;
   #held: Status[] = []; // while loading
-  #isAnnounced = false; // an event says that the run exists
 
   constructor(host: Host, conversation: string, id: string, changed: () => void, callbacks: RunCallbacks = {}) {
     const requests = new RunRequests(host.client, conversation);
@@ -70,26 +68,21 @@ export class RunFollower extends Tracker {
 
   protected onStatus(status: Status): void {
     if (status.run !== this.#id || this.session.signal.aborted) return;
-    this.#isAnnounced ||= revOf(status) !== undefined;
     if (this.#loading) this.#held.push(status);
     else if (this.#run) this.#take(this.#run, status);
-    else if (this.#isAnnounced) void this.#load();
+    else if (revOf(status) !== undefined) void this.#load();
   }
 
   /** Replaces a load that is under way. */
   async #load(): Promise<void> {
     const { signal } = this.#beginLoading();
-    for (let retries = 0; ; retries++) {
-      try {
-        this.#replace(await this.persist(() => this.#requests.get(this.#id, true), signal));
-        return;
-      } catch (error) {
-        if (signal.aborted) return;
-        if (!isNotFound(error)) return this.end(error);
-        const millis = this.#isAnnounced && !this.#run ? notFoundRetriesMillis[retries] : undefined;
-        if (millis === undefined) return this.#missing(error as StatuswireError);
-        await pause(millis, signal);
-      }
+    try {
+      this.#replace(await this.persist(() => this.#requests.get(this.#id, true), signal));
+    } catch (error) {
+      if (signal.aborted) return;
+      // A run that was there has been deleted, or the server's data was reset.
+      if (isNotFound(error) && !this.#run) this.#awaitStart(error as StatuswireError);
+      else this.end(error);
     }
   }
 
@@ -100,14 +93,12 @@ export class RunFollower extends Tracker {
     return (this.#loading = new AbortController());
   }
 
-  #missing(error: StatuswireError): void {
-    if (this.#run) return this.end(error); // it was deleted, or the server's data was reset
+  #awaitStart(error: StatuswireError): void {
     this.#loading = undefined;
-    this.#held = [];
-    this.#isAnnounced = false;
     this.obstacle = error;
     if (!this.isSubscribed) this.subscribe(undefined);
     this.changed();
+    if (this.#held.splice(0).some((status) => revOf(status) !== undefined)) void this.#load();
   }
 
   #replace({ run, place }: Snapshot): void {

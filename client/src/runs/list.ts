@@ -1,12 +1,11 @@
 // Keeps the list of a conversation's runs up to date. It subscribes to `workflow` alone, so it
 // downloads no text. An event is only a hint to get that run: anybody's status may look like one.
 
-import { pause } from "../deferred.ts";
 import { isConversationId, type Status } from "../status.ts";
 import type { Standing } from "../stores/following.ts";
 import { checkList, isNotFound, maxPageSize, RunRequests } from "./requests.ts";
 import { revOf, type RunState, type RunSummary } from "./run.ts";
-import { type Host, notFoundRetriesMillis, Tracker } from "./tracker.ts";
+import { type Host, Tracker } from "./tracker.ts";
 
 export interface RunsOptions {
   /** Only runs in these states. Default all. */
@@ -35,7 +34,7 @@ export class RunList extends Tracker {
   #runs: readonly RunSummary[] = [];
   #hasMore = false;
   #needsList = false;
-  readonly #hints = new Map<string, { readonly rev: number; readonly retries: number }>(); // by run
+  readonly #hints = new Map<string, number>(); // the rev of the last event, by run
   #working: AbortSignal | undefined; // of the session that has a loop running
 
   constructor(host: Host, conversation: string, options: RunsOptions, changed: () => void) {
@@ -63,14 +62,10 @@ export class RunList extends Tracker {
 
   protected onStatus(status: Status): void {
     const rev = revOf(status);
-    if (rev === undefined || !isConversationId(status.run)) return;
-    this.#hints.delete(status.run); // the newest stay last
-    this.#hints.set(status.run, { rev, retries: 0 });
-    if (this.#hints.size > maxGets) {
-      this.#hints.delete(this.#hints.keys().next().value as string);
-      this.#needsList = true;
-    }
-    if (!status.snapshot) void this.#work(); // after a snapshot, `onGap` follows
+    if (status.snapshot || rev === undefined || !isConversationId(status.run)) return;
+    this.#hints.set(status.run, rev);
+    this.#needsList ||= this.#hints.size > maxGets;
+    void this.#work();
   }
 
   /** Makes one request at a time, so that a later reply is never the older one. */
@@ -88,6 +83,7 @@ export class RunList extends Tracker {
 
   async #list(signal: AbortSignal): Promise<void> {
     this.#needsList = false;
+    this.#hints.clear(); // no reply is older than an event that has arrived
     const runs: RunSummary[] = [];
     let cursor: string | undefined;
     do {
@@ -103,7 +99,7 @@ export class RunList extends Tracker {
   }
 
   async #getNext(signal: AbortSignal): Promise<void> {
-    const [[id, { rev, retries }]] = [...this.#hints] as [[string, { rev: number; retries: number }]];
+    const [[id, rev]] = [...this.#hints] as [[string, number]];
     this.#hints.delete(id);
     if (this.#runs.some((run) => run.id === id && run.rev >= rev)) return;
     try {
@@ -112,17 +108,7 @@ export class RunList extends Tracker {
       this.#put(summary);
     } catch (error) {
       if (!isNotFound(error)) throw error;
-      void this.#retryLater(id, rev, retries, signal);
     }
-  }
-
-  async #retryLater(id: string, rev: number, retries: number, signal: AbortSignal): Promise<void> {
-    const millis = notFoundRetriesMillis[retries];
-    if (millis === undefined) return;
-    await pause(millis, signal);
-    if (signal.aborted || this.#hints.has(id)) return;
-    this.#hints.set(id, { rev, retries: retries + 1 });
-    await this.#work();
   }
 
   #put(run: RunSummary): void {

@@ -13,12 +13,6 @@ import type { SubscriptionState } from "../subscription.ts";
 
 export type Host = Pick<Site, "client" | "lingering">;
 
-/**
- * The server publishes `started` a moment before it answers for the run. A status may also only
- * look like an event, so the retries are bounded.
- */
-export const notFoundRetriesMillis: readonly number[] = [50, 250, 1_000, 3_000];
-
 export abstract class Tracker implements Standing {
   protected readonly host: Host;
   protected readonly conversation: string;
@@ -88,7 +82,6 @@ export abstract class Tracker implements Standing {
     const changed = (): void => {
       const { state, reason } = this.#following ?? {};
       if (state !== "ended") this.changed();
-      else if (reason?.kind === "bad_category" && categories) this.subscribe(undefined, from);
       else this.end(reason);
     };
     const onReady = (): void => (from ? undefined : this.onGap());
