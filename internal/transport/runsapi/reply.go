@@ -1,9 +1,7 @@
 package runsapi
 
 import (
-	"bytes"
 	"encoding/json"
-	"slices"
 
 	"github.com/statuswire/statuswire/internal/protocol/strictjson"
 	"github.com/statuswire/statuswire/status"
@@ -20,7 +18,7 @@ func (r Request) Execute(ask func(body []byte) ([]byte, error)) ([]byte, error) 
 	if err != nil || first["more"] == nil {
 		return reply, err
 	}
-	var text parts
+	text := parts{}
 	for page := first; ; {
 		if err := text.add(page["parts"]); err != nil {
 			return nil, err
@@ -41,49 +39,22 @@ func (r Request) Execute(ask func(body []byte) ([]byte, error)) ([]byte, error) 
 		}
 	}
 	delete(first, "more")
-	first["parts"] = text.object()
+	if first["parts"], err = strictjson.WithFields([]byte("{}"), text); err != nil {
+		return nil, err
+	}
 	return strictjson.WithFields([]byte("{}"), first)
 }
 
-// parts joins the text of pages without decoding it, and keeps the order of the names.
-type parts []part
+// parts joins the text of pages without decoding it. Each value is a JSON string.
+type parts map[string]json.RawMessage
 
-type part struct {
-	name    string // a valid id, which needs no escapes
-	escaped []byte // a JSON string without its quotes
-}
-
-func (p *parts) add(object json.RawMessage) error {
-	dec := json.NewDecoder(bytes.NewReader(object))
-	if _, err := dec.Token(); err != nil {
-		return err
+func (p parts) add(object json.RawMessage) error {
+	page, err := strictjson.Read(object)
+	for name, quoted := range page {
+		if before := p[name]; before != nil {
+			quoted = append(before[:len(before)-1], quoted[1:]...)
+		}
+		p[name] = quoted
 	}
-	for dec.More() {
-		token, err := dec.Token()
-		if err != nil {
-			return err
-		}
-		var quoted json.RawMessage
-		if err := dec.Decode(&quoted); err != nil {
-			return err
-		}
-		name, _ := token.(string)
-		i := slices.IndexFunc(*p, func(known part) bool { return known.name == name })
-		if i < 0 {
-			i, *p = len(*p), append(*p, part{name: name})
-		}
-		(*p)[i].escaped = append((*p)[i].escaped, quoted[1:len(quoted)-1]...)
-	}
-	return nil
-}
-
-func (p parts) object() []byte {
-	out := []byte{'{'}
-	for i, part := range p {
-		if i > 0 {
-			out = append(out, ',')
-		}
-		out = append(append(append(out, `"`+part.name+`":"`...), part.escaped...), '"')
-	}
-	return append(out, '}')
+	return err
 }
