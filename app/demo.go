@@ -51,7 +51,7 @@ func (d *demoRun) start(ctx context.Context) error {
 	runCtx, cancel := context.WithCancel(context.Background())
 	d.nc, d.cancel = nc, cancel
 	d.running.Go(func() {
-		demo.Replies(runCtx, publisher, func(err error) { d.app.log.Warn("the demo's run failed", "error", err) })
+		playReplies(runCtx, publisher, func(err error) { d.app.log.Warn("the demo's run failed", "error", err) })
 	})
 	d.running.Go(func() {
 		demo.Run(runCtx, func(ctx context.Context, m status.Message) {

@@ -56,7 +56,7 @@ func agentRun(turn int) []beat {
 	const documents = 8
 	for i := 1; i <= documents; i++ {
 		b := say(350*time.Millisecond, "progress", fmt.Sprintf("Reading document %d of %d", i, documents))
-		b.message.Metadata = progressOf(i, documents)
+		b.message.Metadata = ProgressOf(i, documents)
 		run = append(run, b)
 	}
 	if turn%3 == 0 {
@@ -75,8 +75,8 @@ func say(after time.Duration, category status.Category, text string) beat {
 	return beat{after: after, message: status.Message{Category: category, Text: text}}
 }
 
-// progressOf is the metadata from which the page draws a progress bar.
-func progressOf(step, total int) json.RawMessage {
+// ProgressOf is the metadata from which the page draws a progress bar.
+func ProgressOf(step, total int) json.RawMessage {
 	b, err := json.Marshal(map[string]int{"step": step, "total_steps": total})
 	if err != nil {
 		panic(err) // two integers can always be encoded

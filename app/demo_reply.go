@@ -1,4 +1,4 @@
-package demo
+package app
 
 import (
 	"context"
@@ -11,6 +11,7 @@ import (
 	"github.com/nats-io/nuid"
 
 	"github.com/statuswire/statuswire/broadcaster"
+	"github.com/statuswire/statuswire/internal/ops/demo"
 	"github.com/statuswire/statuswire/internal/platform/pause"
 	"github.com/statuswire/statuswire/status"
 )
@@ -25,19 +26,19 @@ const (
 	endWait = time.Second
 )
 
-var errStopped = errors.New("the demo server stopped")
+var errDemoStopped = errors.New("the demo server stopped")
 
-// draft is the text of the run: each step reports progress, then writes its sentence.
-var draft = []struct{ progress, text string }{
+// demoDraft is the text of the run: each step reports progress, then writes its sentence.
+var demoDraft = []struct{ progress, text string }{
 	{"Looking up the order", "Dear customer,\n\nWe are sorry that order 4711 has not arrived yet. "},
 	{"Asking the carrier", "The carrier held the parcel for two days, and will deliver it tomorrow before noon. "},
 	{"Checking the refund policy", "We would like to refund the shipping costs of 12 euros. "},
 	{"Finishing the draft", "You do not need to do anything.\n\nYour support team"},
 }
 
-// Replies plays one run after another until ctx ends. Each streams a reply to a customer, reports
+// playReplies plays one run after another until ctx ends. Each streams a reply to a customer, reports
 // its progress and asks for approval. A user can cancel it. Errors go to failed.
-func Replies(ctx context.Context, publisher *broadcaster.Publisher, failed func(error)) {
+func playReplies(ctx context.Context, publisher *broadcaster.Publisher, failed func(error)) {
 	for {
 		if err := playReply(ctx, publisher); err != nil && ctx.Err() == nil {
 			failed(err)
@@ -49,28 +50,28 @@ func Replies(ctx context.Context, publisher *broadcaster.Publisher, failed func(
 }
 
 func playReply(ctx context.Context, publisher *broadcaster.Publisher) error {
-	run, err := publisher.StartRun(ctx, Conversation, "reply-"+nuid.Next(), broadcaster.RunOptions{Title: "Reply to a customer", Timeout: time.Minute})
+	run, err := publisher.StartRun(ctx, demo.Conversation, "reply-"+nuid.Next(), broadcaster.RunOptions{Title: "Reply to a customer", Timeout: time.Minute})
 	if err != nil {
 		return err
 	}
-	result, cause := reply(run)
+	result, cause := writeReply(run)
 	if ctx.Err() != nil {
 		var cancel context.CancelFunc
 		ctx, cancel = context.WithTimeout(context.WithoutCancel(ctx), endWait)
 		defer cancel()
-		cause = errStopped
+		cause = errDemoStopped
 	}
 	return run.End(ctx, result, cause)
 }
 
-// reply does the run's work and returns its result.
-func reply(run *broadcaster.Run) (string, error) {
+// writeReply does the run's work and returns its result.
+func writeReply(run *broadcaster.Run) (string, error) {
 	ctx := run.Context()
-	for i, step := range draft {
-		if _, err := run.Publish(ctx, status.Message{Category: "progress", Text: step.progress, Metadata: progressOf(i+1, len(draft))}); err != nil {
+	for i, step := range demoDraft {
+		if _, err := run.Publish(ctx, status.Message{Category: "progress", Text: step.progress, Metadata: demo.ProgressOf(i+1, len(demoDraft))}); err != nil {
 			return "", err
 		}
-		if err := stream(ctx, run.Part("answer"), step.text); err != nil {
+		if err := streamWords(ctx, run.Part("answer"), step.text); err != nil {
 			return "", err
 		}
 	}
@@ -88,8 +89,8 @@ func reply(run *broadcaster.Run) (string, error) {
 	return "draft discarded", nil
 }
 
-// stream writes a text a few words at a time, as a language model does.
-func stream(ctx context.Context, part io.Writer, text string) error {
+// streamWords writes a text a few words at a time, as a language model does.
+func streamWords(ctx context.Context, part io.Writer, text string) error {
 	for words := range slices.Chunk(strings.SplitAfter(text, " "), wordsPerDelta) {
 		if !pause.For(ctx.Done(), deltaEvery) {
 			return context.Cause(ctx)
