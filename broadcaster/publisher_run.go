@@ -256,11 +256,13 @@ func (r *Run) publish(ctx context.Context, m status.Message, fields string) (Ack
 // text, or the result is rejected, the run ends as failed instead of completed, and End returns
 // that error.
 //
-// End works even if ctx is cancelled, as Context is after a cancel request;
-// PublisherOptions.Timeout limits it. Heartbeats stop even if End fails.
+// End works even if ctx has already ended, as Context has after a cancel request;
+// PublisherOptions.Timeout then limits it. Heartbeats stop even if End fails.
 func (r *Run) End(ctx context.Context, result any, cause error) error {
 	defer r.stop(status.ErrRunEnded)
-	ctx = context.WithoutCancel(ctx)
+	if ctx.Err() != nil {
+		ctx = context.WithoutCancel(ctx)
+	}
 	lost := r.flush(ctx)
 	switch {
 	case errors.Is(cause, ErrRunCancelled), errors.Is(cause, context.Canceled) && errors.Is(context.Cause(r.ctx), ErrRunCancelled):
