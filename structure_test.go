@@ -64,6 +64,11 @@ var forbidden = []struct {
 	// To be copied as they are.
 	{module, func(pkg string) bool { return strings.HasPrefix(pkg, "examples/") }},
 	{"github.com/nats-io/nats-server/v2", func(pkg string) bool { return pkg == "status" || pkg == "broadcaster" }},
+	// Publishers import the broadcaster, and need no SDK for that.
+	{"go.opentelemetry.io/otel", func(pkg string) bool {
+		_, internal := areaOf(pkg)
+		return !internal && !isBeside(pkg) && layers[pkg] < layers["app"]
+	}},
 	{"github.com/jackc/pgx/v5", func(pkg string) bool {
 		return pkg != "internal/auth/directory/postgres" && pkg != "internal/testutil/pgtest" && pkg != "internal/auth/directory/external" && pkg != "app" && pkg != "config" && pkg != "cmd/statuswire" && !isBeside(pkg)
 	}},

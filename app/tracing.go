@@ -2,7 +2,8 @@ package app
 
 import (
 	"context"
-	"fmt"
+	"errors"
+	"strings"
 	"time"
 
 	"github.com/statuswire/statuswire/internal/delivery/fanout"
@@ -28,11 +29,13 @@ func (a *App) startTracing(ctx context.Context) error {
 	return nil
 }
 
-func tracingWarnings() []error {
+func tracingWarnings() (all []error) {
 	if _, err := tracing.FromEnvironment(); err != nil {
-		return []error{fmt.Errorf("tracing is off: %w", err)}
+		for line := range strings.SplitSeq(err.Error(), "\n") {
+			all = append(all, errors.New("tracing is off: "+line))
+		}
 	}
-	return nil
+	return all
 }
 
 // traceDeliveries adds tracing, if it is on, to the fan-out's OnDelivered callback.

@@ -4,6 +4,9 @@ package test
 
 import (
 	"fmt"
+	"io"
+	"net/http"
+	"net/http/httptest"
 	"slices"
 	"strings"
 	"testing"
@@ -150,6 +153,13 @@ func TestTraceContinuesAcrossNodes(t *testing.T) {
 	arrives("traceparent", traceparentOf(7, "01"))
 	continues(7, delivered)
 
+	// This key is in another account, whose replies the server routes differently.
+	n1.run(t, "key", "create", "limited", "--role", "service", "--conversation", "c")
+	service = connectAs(t, n1.statuswire, "limited", nats.CustomInboxPrefix("_INBOX_key.limited"))
+	publish(`{"text":"private","id":"limited"}`, nats.Header{"traceparent": {traceparentOf(8, "01")}})
+	arrives("traceparent", traceparentOf(8, "01"))
+	continues(8, delivered)
+
 	for _, want := range expected {
 		var got string
 		// A retry adds a branch to the trace, and may be the one that is acknowledged.
@@ -169,6 +179,35 @@ func TestTraceContinuesAcrossNodes(t *testing.T) {
 		if s.Trace == fmt.Sprintf("%032x", 1) || strings.Contains(s.Raw, "private") || strings.Contains(s.Raw, token) ||
 			a["service.name"] != "statuswire" || a["statuswire.conversation"] != "c1" || stored && a["statuswire.sequence"] == "" {
 			t.Errorf("unexpected span: %s", s.Raw)
+		}
+	}
+}
+
+func TestServerWorksWhenTracingDoesNot(t *testing.T) {
+	t.Parallel()
+	stalled := httptest.NewServer(http.HandlerFunc(func(_ http.ResponseWriter, r *http.Request) {
+		io.Copy(io.Discard, r.Body)
+		<-r.Context().Done()
+	}))
+	t.Cleanup(stalled.Close)
+	for headers, logged := range map[string]string{
+		"authorization=hunter2":  "failed to export traces",
+		"authorization: hunter2": "tracing is off: OTEL_EXPORTER_OTLP_HEADERS",
+	} {
+		// With these timeouts, whatever waits for the collector hangs.
+		env := []string{"env", "OTEL_EXPORTER_OTLP_ENDPOINT=" + stalled.URL, "OTEL_EXPORTER_OTLP_HEADERS=" + headers,
+			"OTEL_EXPORTER_OTLP_TIMEOUT=9000000", "OTEL_BSP_EXPORT_TIMEOUT=9000000", "OTEL_BSP_MAX_QUEUE_SIZE=2"}
+		n := &clusterNode{statuswire: launchBy(t, env, t.TempDir()).whenReady(t)}
+		publisher := newHTTPPublisher(t, n.statuswire, "c1")
+		tab := n.listen(t, "alice", "status.c1.engine")
+		for i := range 10 {
+			if reply := publisher.post(t, fmt.Sprintf(`{"category":"engine","text":"%d"}`, i), "Content-Type: application/json"); reply.Code != 200 {
+				t.Fatal(reply)
+			}
+			wantNext(t, "alice", tab, fmt.Sprint(i))
+		}
+		if err := n.Stop(); err != nil || !strings.Contains(n.Log(), logged) || strings.Contains(n.Log(), "hunter2") {
+			t.Errorf("stopped with %v; want %q and no secret in the log", err, logged)
 		}
 	}
 }

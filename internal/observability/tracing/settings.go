@@ -30,7 +30,7 @@ type Settings struct {
 	secrets   []string // to remove from errors
 }
 
-// FromEnvironment returns nil if tracing is off, and also with an error, which names every
+// FromEnvironment returns nil if tracing is off, and also with an error, which has a line for each
 // invalid variable. It never quotes a value. The SDK would log such a value, secret or not, and
 // go on with a default.
 func FromEnvironment() (*Settings, error) {
@@ -49,7 +49,7 @@ func FromEnvironment() (*Settings, error) {
 	}
 	_, err := pairs("OTEL_RESOURCE_ATTRIBUTES")
 	if err := errors.Join(append(errs, err)...); err != nil {
-		return nil, errors.New(strings.ReplaceAll(err.Error(), "\n", "; ")) // one line of the log
+		return nil, err
 	}
 	return s, nil
 }
