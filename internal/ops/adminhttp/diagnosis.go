@@ -25,6 +25,9 @@ const (
 	diagnosisAuditFor = 10 * time.Second
 )
 
+// slowBacklogBytes separates a slow reader from a write that is in progress.
+const slowBacklogBytes = 16 << 10
+
 // diagnosis explains whether a user receives the statuses of a conversation.
 type diagnosis struct {
 	User         status.UserID         `json:"user"`
@@ -138,13 +141,13 @@ func (d *diagnosis) conclude() (finding, summary string) {
 	subscribed, backlog := 0, 0
 	for _, s := range d.Sessions {
 		if s.Subscribed {
-			subscribed, backlog = subscribed+1, backlog+s.QueueBytes
+			subscribed, backlog = subscribed+1, max(backlog, s.QueueBytes)
 		}
 	}
 	switch {
 	case d.Block != nil:
 		return "blocked", fmt.Sprintf("%s is blocked and cannot log in.", d.User)
-	case backlog > 0:
+	case backlog >= slowBacklogBytes:
 		return "backlog", fmt.Sprintf("%s is subscribed but reads slowly: %d bytes are queued, and low-priority statuses may be dropped.", d.User, backlog)
 	case subscribed > 0:
 		return "subscribed", fmt.Sprintf("%s is subscribed on %d of %d connections. If a status is missing, check that it is in the history and that the client's categories and priority filter include it.", d.User, subscribed, len(d.Sessions))
