@@ -110,8 +110,8 @@ func TestABrowserThatStopsReadingLeavesItsHistoryInTheStream(t *testing.T) {
 	publisher, err := broadcaster.NewPublisher(connectAs(t, a.Endpoints().NATS, service), broadcaster.PublisherOptions{})
 	must(err)
 	text := strings.Repeat("x", 60<<10)
-	for range 150 { // urgent, which no status of the demo's own is
-		_, err := publisher.Publish(t.Context(), demo.Conversation, status.Message{Category: "workflow", Text: text, Priority: status.PriorityUrgent})
+	for range 150 { // the demo has no urgent status, and in this category none of a run, which would pass the filter
+		_, err := publisher.Publish(t.Context(), demo.Conversation, status.Message{Category: "tool", Text: text, Priority: status.PriorityUrgent})
 		must(err)
 	}
 
@@ -127,7 +127,7 @@ func TestABrowserThatStopsReadingLeavesItsHistoryInTheStream(t *testing.T) {
 	must(err)
 	must(browser.Flush())
 	v.mu.Lock()
-	must(browser.PublishRequest(status.EdgeSubject(demo.Conversation, status.EdgeHistory), inbox, []byte(`{"categories":["workflow"],"min_priority":"urgent","limit":10000}`)))
+	must(browser.PublishRequest(status.EdgeSubject(demo.Conversation, status.EdgeHistory), inbox, []byte(`{"categories":["tool"],"min_priority":"urgent","limit":10000}`)))
 
 	most, begun := 0.0, time.Now()
 	var since time.Time // when the queue began to stand
