@@ -1,19 +1,38 @@
 // A list of stream messages, newest first, whose first page grows as messages arrive.
 
-import { useEffect, useRef, useState } from "preact/hooks";
+import { useCallback, useEffect, useRef, useState } from "preact/hooks";
 import type { Params } from "../router.ts";
 import { useSession } from "../session.ts";
-import { type ApiError, toApiError, withQuery } from "./client.ts";
-import { isTemporary, type Paged, usePaged } from "./hooks.ts";
+import { type ApiError, type Client, toApiError, withQuery } from "./client.ts";
+import { isTemporary, type Paged, pageSize, usePaged } from "./hooks.ts";
 import type { Feed } from "./types.ts";
 
 const pollMillis = 1000;
 /** With more new messages than this, the first page is loaded again, which bounds its size. */
 const maxArrivals = 150;
+/** The server examines a limited number of messages per request, so filling a page may take several. */
+const maxRequestsPerPage = 20;
 
-interface Tail<Reply, Item> {
+type FeedPage<Item> = Feed & { readonly items: readonly Item[] };
+
+async function fillPage<Reply extends Feed, Item>(api: Client, url: string, itemsOf: (reply: Reply) => readonly Item[], signal: AbortSignal): Promise<FeedPage<Item>> {
+  const first = await api.get<Reply>(url, signal);
+  const items = [...itemsOf(first)];
+  const [path, search] = url.split("?");
+  const query = new URLSearchParams(search);
+  let cursor = first.next_cursor;
+  for (let requests = 1; cursor && items.length < pageSize && requests < maxRequestsPerPage; requests++) {
+    query.set("cursor", cursor);
+    const reply = await api.get<Reply>(`${path}?${query}`, signal);
+    items.push(...itemsOf(reply));
+    cursor = reply.next_cursor;
+  }
+  return { ...first, items, next_cursor: cursor ?? "" };
+}
+
+interface Tail<Item> {
   /** The page that this continues. */
-  readonly page: Reply | undefined;
+  readonly page: FeedPage<Item>;
   readonly after: number;
   readonly arrivals: readonly Item[];
   readonly error?: ApiError;
@@ -22,9 +41,10 @@ interface Tail<Reply, Item> {
 /** itemsOf must not change between renders. */
 export function useFeed<Reply extends Feed, Item>(url: string, params: Params, itemsOf: (reply: Reply) => readonly Item[], live: boolean): Paged<readonly Item[]> {
   const { api } = useSession();
-  const paged = usePaged<Reply>(url, { ...params, order: "newest" });
+  const get = useCallback((pageUrl: string, signal: AbortSignal) => fillPage(api, pageUrl, itemsOf, signal), [api, itemsOf]);
+  const paged = usePaged(url, { ...params, order: "newest" }, undefined, { get });
   const { data: page, reload } = paged;
-  const [tail, setTail] = useState<Tail<Reply, Item>>();
+  const [tail, setTail] = useState<Tail<Item>>();
   // Kept across a pause, so that following continues where it stopped.
   const positionRef = useRef(tail);
   const following = live && paged.page === 1;
@@ -36,7 +56,7 @@ export function useFeed<Reply extends Feed, Item>(url: string, params: Params, i
     const poll = async (): Promise<void> => {
       const from = positionRef.current?.page === page ? positionRef.current : { page, after: page.up_to_seq, arrivals: [] };
       let stale = false;
-      let next: Tail<Reply, Item>;
+      let next: Tail<Item>;
       try {
         const reply = await api.get<Reply>(`${pollUrl}&after=${from.after}`, request.signal);
         const arrivals = [...itemsOf(reply).toReversed(), ...from.arrivals];
@@ -61,5 +81,5 @@ export function useFeed<Reply extends Feed, Item>(url: string, params: Params, i
   }, [api, following, page, pollUrl, itemsOf, reload]);
 
   const current = tail?.page === page ? tail : undefined;
-  return { ...paged, data: page && [...(current?.arrivals ?? []), ...itemsOf(page)], error: paged.error ?? (following ? current?.error : undefined) };
+  return { ...paged, data: page && [...(current?.arrivals ?? []), ...page.items], error: paged.error ?? (following ? current?.error : undefined) };
 }

@@ -20,11 +20,16 @@ export function isTemporary({ code }: ApiError): boolean {
   return code === 0 || code === 408 || code === 429 || code >= 500;
 }
 
-/**
- * Loads a URL, and again every so many milliseconds while the tab is visible, until a reply is
- * final. Temporary failures are retried. isFinal must not change between renders.
- */
-export function useResource<T>(url: string, every?: number, isFinal?: (data: T) => boolean): Resource<T> {
+/** The functions must not change between renders. */
+interface Options<T> {
+  /** Ends the refreshing. */
+  readonly isFinal?: (data: T) => boolean;
+  /** Replaces the plain GET request. */
+  readonly get?: (url: string, signal: AbortSignal) => Promise<T>;
+}
+
+/** Loads a URL, and again every so many milliseconds while the tab is visible. Temporary failures are retried. */
+export function useResource<T>(url: string, every?: number, { isFinal, get }: Options<T> = {}): Resource<T> {
   const { api } = useSession();
   const [state, setState] = useState<{ url: string; data?: T | undefined; error?: ApiError }>({ url });
   const [reloads, setReloads] = useState(0);
@@ -36,7 +41,7 @@ export function useResource<T>(url: string, every?: number, isFinal?: (data: T) 
     };
     const load = async (): Promise<void> => {
       try {
-        const data = await api.get<T>(url, request.signal);
+        const data = await (get ? get(url, request.signal) : api.get<T>(url, request.signal));
         if (request.signal.aborted) return;
         setState({ url, data });
         if (!every || isFinal?.(data)) return;
@@ -53,7 +58,7 @@ export function useResource<T>(url: string, every?: number, isFinal?: (data: T) 
       request.abort();
       clearTimeout(timer);
     };
-  }, [api, url, every, isFinal, reloads]);
+  }, [api, url, every, isFinal, get, reloads]);
   const reload = useCallback(() => setReloads((count) => count + 1), []);
   const current = state.url === url ? state : undefined;
   return { data: current?.data, error: current?.error, reload };
@@ -69,12 +74,12 @@ export interface Paging {
 export type Paged<T> = Resource<T> & Paging;
 
 /** Loads one page of a list. Other parameters start again at the first page. */
-export function usePaged<T extends { readonly next_cursor?: string }>(url: string, params: Params, every?: number): Paged<T> {
+export function usePaged<T extends { readonly next_cursor?: string }>(url: string, params: Params, every?: number, options?: Options<T>): Paged<T> {
   const list = withQuery(url, params);
   const [position, setPosition] = useState<{ list: string; cursors: readonly string[] }>({ list, cursors: [] });
   if (position.list !== list) setPosition({ list, cursors: [] });
   const cursors = position.list === list ? position.cursors : [];
-  const resource = useResource<T>(withQuery(url, { limit: pageSize, ...params, cursor: cursors.at(-1) }), every);
+  const resource = useResource<T>(withQuery(url, { limit: pageSize, ...params, cursor: cursors.at(-1) }), every, options);
   const next = resource.data?.next_cursor;
   return {
     ...resource,

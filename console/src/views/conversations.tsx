@@ -30,7 +30,7 @@ export function Conversations({ query }: { query: URLSearchParams }): VNode {
               columns={[
                 { name: "Conversation", render: ({ id }) => <strong><ConversationLink id={id} /></strong> },
                 { name: "Owner", render: ({ owner }) => owner && <UserLink user={owner} /> },
-                { name: "Other members", kind: "number", render: ({ owner, members }) => owner && count(members?.length ?? 0) },
+                { name: "Members", kind: "number", render: ({ owner, members = [] }) => owner && count(1 + members.length) },
                 { name: "Created", kind: "short", render: ({ owner, created }) => owner && <Time at={created} /> },
               ]}
             />

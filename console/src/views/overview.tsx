@@ -59,7 +59,7 @@ function Figures({ reply, current }: { reply: OverviewReply; current: boolean })
             { name: "Node", render: ({ node }) => <><strong>{node}</strong> {node === reply.meta_leader && <Tag>cluster leader</Tag>}</> },
             { name: "State", render: (node) => <NodeState node={node} /> },
             { name: "Role", kind: "short", render: ({ role }) => role },
-            { name: "Version", render: ({ version }) => version },
+            reply.nodes.some(({ version }) => version) && { name: "Version", render: ({ version }) => version },
             { name: "Started", kind: "short", render: ({ since }) => <Time at={since} /> },
             { name: "Connections", kind: "number", render: ({ browsers, silent_since }) => !silent_since && count(browsers) },
           ]}

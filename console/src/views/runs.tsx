@@ -53,7 +53,7 @@ export function Runs({ conversation, query }: { conversation: string; query: URL
 }
 
 export function RunView({ conversation, id }: { conversation: string; id: string }): VNode {
-  const reply = useResource<Run>(path`/conversations/${conversation}/runs/${id}`, refreshMillis, hasEnded);
+  const reply = useResource<Run>(path`/conversations/${conversation}/runs/${id}`, refreshMillis, { isFinal: hasEnded });
   const statuses = <a class="button small" href={href(`conversations/${conversation}/history`, { run: id })}>Show its statuses</a>;
   if (reply.error?.code === 404) {
     return <Card title={id} actions={statuses}><Empty title="This run does not exist">It was never started, or has expired. Statuses may still carry its id.</Empty></Card>;
@@ -71,7 +71,7 @@ export function RunView({ conversation, id }: { conversation: string; id: string
                 Id: <code>{run.id}</code>,
                 Started: <Time at={run.started_at} />,
                 Ended: run.ended_at && <Time at={run.ended_at} />,
-                Timeout: run.timeout,
+                Timeout: run.timeout?.replace(/(?<=[hm])0[ms]/g, ""), // "24h0m0s" becomes "24h"
                 "Cancelled by": run.cancelled_by && <UserLink user={run.cancelled_by} />,
                 Progress: run.progress?.text && <bdi>{run.progress.text}</bdi>,
               }} />

@@ -7,7 +7,7 @@ import type { ClientSession, List, Revocation } from "../api/types.ts";
 import { href, userHref } from "../router.ts";
 import { useSession } from "../session.ts";
 import { ActionButton, Field, Filters, type Values } from "../ui/forms.tsx";
-import { Page, Pager, Table, Tabs } from "../ui/layout.tsx";
+import { Card, Page, Pager, Table, Tabs } from "../ui/layout.tsx";
 import { Empty, Loaded, Silent } from "../ui/states.tsx";
 import { Time, UserLink } from "../ui/values.tsx";
 import { SessionTable } from "./sessions.tsx";
@@ -23,7 +23,7 @@ export function Users({ tab, query }: { tab: string | undefined; query: URLSearc
         { name: "Blocked", href: href("users/blocked"), current: tab === "blocked" },
         { name: "Revoked tokens", href: href("users/revoked"), current: tab === "revoked" },
       ]} />
-      <div class="card">{tab === "blocked" ? <Blocked /> : tab === "revoked" ? <Revoked /> : <Sessions query={query} />}</div>
+      {tab === "revoked" ? <Revoked /> : <div class="card">{tab === "blocked" ? <Blocked /> : <Sessions query={query} />}</div>}
     </Page>
   );
 }
@@ -94,14 +94,14 @@ function Revoked(): VNode {
     </ActionButton>
   );
   return (
-    <>
-      {may.operate && (
-        <div class="buttons end">
-          <ActionButton label="Revoke a token" title="Revoke one token" look="danger" small perform={revoke} onDone={list.reload}>
-            <Field name="jti" label="Token id" required hint="The token’s jti claim. Connections that use the token are closed." />
-          </ActionButton>
-        </div>
+    <Card
+      title="Revocations"
+      actions={may.operate && (
+        <ActionButton label="Revoke a token" title="Revoke one token" look="danger" small perform={revoke} onDone={list.reload}>
+          <Field name="jti" label="Token id" required hint="The token’s jti claim. Connections that use the token are closed." />
+        </ActionButton>
       )}
+    >
       <Loaded from={list}>
         {({ revocations }) => revocations.length === 0 ? <Empty title="No token is revoked">To revoke all of a user’s tokens, find the user under “Sessions”.</Empty> : (
           <Table
@@ -119,6 +119,6 @@ function Revoked(): VNode {
         )}
       </Loaded>
       <Pager paging={list} />
-    </>
+    </Card>
   );
 }

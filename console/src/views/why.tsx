@@ -21,7 +21,7 @@ const findings: Readonly<Record<string, readonly [string, Tone]>> = {
   not_connected: ["Allowed, but not connected", "wait"],
   not_subscribed: ["Connected, but not subscribed", "wait"],
   backlog: ["Subscribed, but reading slowly", "wait"],
-  subscribed: ["Receiving statuses", "good"],
+  subscribed: ["Subscribed", "good"],
 };
 
 export function Why({ query }: { query: URLSearchParams }): VNode {

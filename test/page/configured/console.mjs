@@ -40,9 +40,9 @@ const publish = (category, text, more) => serve("POST", "/statuses", { category,
 const tokenOf = (user) => signToken({ sub: user, exp: inSeconds(3600) });
 
 /** Connects a user to n3 and subscribes; `heard` gets the texts, or the error. */
-async function connect(user) {
+async function connect(user, { reconnect = true } = {}) {
   let nc;
-  const options = { servers: process.env.STATUSWIRE_OTHER_WS, token: await tokenOf(user), reconnect: false, timeout: patience };
+  const options = { servers: process.env.STATUSWIRE_OTHER_WS, token: await tokenOf(user), name: crypto.randomUUID(), reconnect, maxReconnectAttempts: -1, timeout: patience };
   await until(async () => (nc = await clients[0].connect(options).catch(() => undefined)), `${user} to connect`, patience);
   connections.push(nc);
   const heard = [];
@@ -81,7 +81,7 @@ async function act(name, values = {}, confirmation = name) {
 
 const wide = { width: 1280, height: 860 };
 const phone = { width: 360, height: 740 };
-const looks = [["light", "light", wide], ["dark", "dark", wide], ["phone", "light", phone], ["phone-dark", "dark", phone]];
+const looks = [["light", "light", wide], ["dark", "dark", wide], ["phone", "light", phone], ["phone-dark", "dark", { ...phone, width: 320 }]];
 let inspected = 0;
 
 /** Checks what is shown with axe, for width and for injected markup: in one look, or in all for screenshots. */
@@ -212,7 +212,7 @@ test("Why explains a refusal", async () => {
 });
 
 test("a kick by keyboard closes a session on another node, and is audited under the key's name", async () => {
-  const bob = await connect("bob");
+  const bob = await connect("bob", { reconnect: false });
   await link("Users").press("Enter");
   await row("bob").filter({ hasText: "n3/" }).filter({ hasText: "WebSocket" }).getByRole("link").press("Enter");
   await button("Kick").press("Enter");
@@ -305,6 +305,16 @@ test("rates add up the nodes, and leave out one that restarted", async () => {
     return route.fulfill({ json: { time, node: "a", ready: true, latency_bounds: [0.01, 0.02], nodes } });
   });
   await shows(page.locator(".chart dd"), /^6\n10\n40\n15 ms\n19\.9 ms\n6\n1$/, patience);
+  await page.unrouteAll();
+});
+
+test("a search continues past an empty page", async () => {
+  await page.route(/v1\/admin\/audit\?.*user=sparse.*order=newest/, (route) => {
+    const record = { seq: 1, time: "2020-01-01T00:00:00Z", kind: "kicked", count: 1, reason: "long ago" };
+    return route.fulfill({ json: { up_to_seq: 1, ...(route.request().url().includes("cursor=older") ? { records: [record] } : { records: [], next_cursor: "older" }) } });
+  });
+  await visit("audit?user=sparse", "long ago");
+  assert.equal(await button("Next").count(), 0);
   await page.unrouteAll();
 });
 
