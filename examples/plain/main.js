@@ -6,7 +6,8 @@ const [line, here, bar, select, list] = ["[role=status]", "span", "progress", "s
 const client = createClient({ servers: "/ws", token: getToken, onEvent: () => showConnection() });
 const showConnection = () => (line.textContent = `${client.state} ${client.reason?.message ?? ""}`);
 
-function show({ category, text, metadata }) {
+function show({ category, text, metadata, append }) {
+  if (append) return; // a piece of a run's text
   const item = Object.assign(document.createElement("li"), { textContent: `${category}: ${text}` });
   item.dataset.category = category;
   list.append(item);

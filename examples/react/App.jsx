@@ -32,7 +32,7 @@ function Timeline({ conversation }) {
       <select aria-label="Show" value={category} onChange={(event) => setCategory(event.target.value)}>
         {["", "engine", "tool", "workflow", "progress", "error", "info"].map((name) => <option key={name} value={name}>{name || "all"}</option>)}
       </select>
-      <ol>{statuses.map(({ sequence, category, text }) => <li key={sequence}>{category}: {text}</li>)}</ol>
+      <ol>{statuses.filter(({ append }) => !append).map(({ sequence, category, text }) => <li key={sequence}>{category}: {text}</li>)}</ol>
     </>
   );
 }

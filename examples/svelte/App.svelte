@@ -18,5 +18,5 @@
   {#each ["", "engine", "tool", "workflow", "progress", "error", "info"] as name}<option value={name}>{name || "all"}</option>{/each}
 </select>
 <ol>
-  {#each $timeline.statuses as status (status.sequence)}<li>{status.category}: {status.text}</li>{/each}
+  {#each $timeline.statuses.filter(({ append }) => !append) as status (status.sequence)}<li>{status.category}: {status.text}</li>{/each}
 </ol>

@@ -17,6 +17,6 @@ const connection = useConnection();
     <option v-for="name in ['', 'engine', 'tool', 'workflow', 'progress', 'error', 'info']" :key="name" :value="name">{{ name || "all" }}</option>
   </select>
   <ol>
-    <li v-for="status in timeline.statuses" :key="status.sequence">{{ status.category }}: {{ status.text }}</li>
+    <li v-for="status in timeline.statuses.filter(({ append }) => !append)" :key="status.sequence">{{ status.category }}: {{ status.text }}</li>
   </ol>
 </template>
