@@ -29,7 +29,7 @@ const (
 	// inFlight is how many statuses may be published but not yet acknowledged and delivered.
 	inFlight = 64
 	// patience is how long the load waits for any progress.
-	patience = time.Minute
+	patience = 30 * time.Second
 	// marker is in every payload, and nowhere else in what a socket receives.
 	marker = "Processing the query"
 )
@@ -132,7 +132,9 @@ func (l *load) openSocket(ctx context.Context, url, token, subject string) error
 	}
 	go func() { // ends when the socket is closed
 		for frame, err := ws.ReadFrame(in); err == nil; frame, err = ws.ReadFrame(in) {
-			if bytes.HasPrefix(frame.Payload, []byte(natsproto.PingLine)) {
+			if frame.Header.OpCode == ws.OpPing {
+				_ = wsutil.WriteClientMessage(conn, ws.OpPong, frame.Payload)
+			} else if bytes.HasPrefix(frame.Payload, []byte(natsproto.PingLine)) {
 				_ = wsutil.WriteClientBinary(conn, []byte(natsproto.PongLine))
 			}
 			for range bytes.Count(frame.Payload, []byte(marker)) {

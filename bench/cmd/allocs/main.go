@@ -27,7 +27,7 @@ func main() { bench.Main("allocs", run) }
 func run(ctx context.Context, args []string) (err error) {
 	flags := flag.NewFlagSet("allocs", flag.ContinueOnError)
 	sockets := flags.Int("sockets", 1000, "number of sockets, each with its own conversation")
-	statuses := flags.Int("statuses", 50_000, "number of statuses in each measurement")
+	statuses := flags.Int("statuses", 20_000, "number of statuses in each measurement")
 	if err := flags.Parse(args); err != nil {
 		return err
 	}
