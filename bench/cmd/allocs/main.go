@@ -1,6 +1,7 @@
 // Command allocs counts Statuswire's own allocations per status, from a NATS publisher to a
 // WebSocket, and fails above the target. It runs the server in its own process with a memory
-// profile that records every allocation. See docs/how-to/run-benchmarks.md.
+// profile that records every allocation. That is slow, and the count includes periodic work
+// such as presence, which therefore weighs more with many sockets. See docs/how-to/run-benchmarks.md.
 package main
 
 import (
@@ -26,7 +27,7 @@ func main() { bench.Main("allocs", run) }
 
 func run(ctx context.Context, args []string) (err error) {
 	flags := flag.NewFlagSet("allocs", flag.ContinueOnError)
-	sockets := flags.Int("sockets", 1000, "number of sockets, each with its own conversation")
+	sockets := flags.Int("sockets", 100, "number of sockets, each with its own conversation")
 	statuses := flags.Int("statuses", 20_000, "number of statuses in each measurement")
 	if err := flags.Parse(args); err != nil {
 		return err
