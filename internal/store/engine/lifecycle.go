@@ -85,6 +85,9 @@ func (e *Engine) boot(ctx context.Context) (*server.Server, error) {
 	if err != nil {
 		return nil, err
 	}
+	// The account-wide cache has 1,024 subjects. With a subject per conversation and a reply
+	// subject per status it mostly misses. Each connection still caches its own subjects.
+	options.NoSublistCache = true
 	srv, err := server.NewServer(options)
 	if err != nil {
 		return nil, err
