@@ -13,6 +13,7 @@ import (
 
 	"github.com/statuswire/statuswire/internal/store/natsconf"
 	"github.com/statuswire/statuswire/internal/store/warmup"
+	"github.com/statuswire/statuswire/internal/store/writeback"
 )
 
 // What the methods of an Engine return when it is not in the right part of its life.
@@ -44,6 +45,10 @@ func (e *Engine) Start(ctx context.Context) error {
 		return errors.Join(err, stopErr)
 	}
 	e.warnOfOpenListener()
+	if e.Stores() {
+		dir := e.folder().stream(natsconf.AccountStatus, StreamStatus)
+		e.spawn(func() { writeback.Run(e.life, dir) })
+	}
 	return nil
 }
 

@@ -1,0 +1,95 @@
+// Package writeback shortens the pauses of a busy stream. nats-server 2.15.2 holds the lock of
+// a message block while it syncs it, so nothing is stored until a whole sync_interval of data is
+// on disk. This package asks the kernel to start writing that data earlier, which leaves little
+// for the sync. It only hints: durability and errors remain the server's business.
+package writeback
+
+import (
+	"context"
+	"os"
+	"path/filepath"
+	"strconv"
+	"strings"
+	"time"
+
+	"github.com/statuswire/statuswire/internal/platform/pause"
+)
+
+const (
+	// minBytes is the least that is worth a hint.
+	minBytes = 256 << 10
+	// The stream is checked every busyEvery until it has needed no hint for quietEvery.
+	busyEvery  = 50 * time.Millisecond
+	quietEvery = time.Second
+)
+
+// Run follows the stream in the directory until ctx ends. The directory need not exist. On
+// systems other than Linux, Run returns at once.
+func Run(ctx context.Context, streamDir string) {
+	if !supported {
+		return
+	}
+	f := follower{dir: filepath.Join(streamDir, "msgs"), hint: startWriting}
+	var hinted time.Time
+	for wait := quietEvery; pause.For(ctx.Done(), wait); {
+		if f.step() {
+			hinted, wait = time.Now(), busyEvery
+		} else if time.Since(hinted) > quietEvery {
+			wait = quietEvery
+		}
+	}
+}
+
+// follower follows the newest of the blocks 1.blk, 2.blk and so on.
+type follower struct {
+	dir  string
+	hint func(path string, offset, bytes int64)
+
+	block int   // 0 if not known
+	done  int64 // bytes of it that need no hint any more
+}
+
+// step gives hints for what was appended, and reports whether there were any.
+func (f *follower) step() (hinted bool) {
+	size, exists := f.size(f.block)
+	if !exists || size < f.done { // purged, compacted, restored or not known yet
+		f.block = f.newest()
+		f.done, _ = f.size(f.block)
+		return false
+	}
+	for {
+		nextSize, full := f.size(f.block + 1)
+		if !full {
+			break
+		}
+		f.hint(f.path(f.block), f.done, 0)
+		f.block, f.done, size, hinted = f.block+1, 0, nextSize, true
+	}
+	// Not the last page: an append may have to wait for a page that is being written.
+	if end := size - size%int64(os.Getpagesize()); end-f.done >= minBytes {
+		f.hint(f.path(f.block), f.done, end-f.done)
+		f.done, hinted = end, true
+	}
+	return hinted
+}
+
+func (f *follower) path(block int) string { return filepath.Join(f.dir, strconv.Itoa(block)+".blk") }
+
+func (f *follower) size(block int) (bytes int64, exists bool) {
+	info, err := os.Stat(f.path(block))
+	if err != nil {
+		return 0, false
+	}
+	return info.Size(), true
+}
+
+func (f *follower) newest() (block int) {
+	entries, _ := os.ReadDir(f.dir) // tried again at the next step
+	for _, entry := range entries {
+		if number, ok := strings.CutSuffix(entry.Name(), ".blk"); ok {
+			n, _ := strconv.Atoi(number)
+			block = max(block, n)
+		}
+	}
+	return block
+}
