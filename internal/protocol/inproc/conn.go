@@ -11,7 +11,7 @@ import (
 const (
 	// A read offers at least minReadBytes. A buffer that has grown beyond maxKeptBytes for one
 	// large message is released.
-	minReadBytes = 4 << 10
+	minReadBytes = 32 << 10
 	maxKeptBytes = 256 << 10
 
 	// nats-server 2.15.2 writes its queue in chunks whose sizes are multiples of chunkBytes,
