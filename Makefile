@@ -223,6 +223,10 @@ bench-store: build ## measure joins, history and memory with 10,000 and 100,000 
 bench-deliver: build ## compare CPU per delivery with write(2) and nats-server (about 10 minutes)
 	go run ./bench/cmd/deliver -statuswire $(BIN)
 
+.PHONY: bench-allocs
+bench-allocs: ## count allocations per status from publisher to socket (about 30 seconds)
+	go run ./bench/cmd/allocs
+
 .PHONY: bench-phoenix
 bench-phoenix: build ## compare CPU per delivery of the Phoenix and NATS transports (about 1 minute)
 	go run ./bench/cmd/deliver -statuswire $(BIN) -row fanout -servers statuswire,phoenix -rounds 4 -duration 5s
