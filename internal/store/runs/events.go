@@ -108,7 +108,10 @@ func (o *owner) announce(r *run, rec record) (err error) {
 	if err := o.drain(r); err != nil {
 		return err
 	}
-	if bad := parseAck(f.response).Error; m != nil && bad != nil {
+	o.mu.Lock()
+	response := f.response
+	o.mu.Unlock()
+	if bad := parseAck(response).Error; m != nil && bad != nil {
 		return bad
 	}
 	return o.writeRecord(r, &rec)
