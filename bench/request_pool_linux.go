@@ -127,3 +127,10 @@ func publishRefused(answer *http.Response, text []byte) error {
 	}
 	return nil
 }
+
+// redial replaces the connections, which the server may have closed while they were idle.
+func (s *requestPool) redial() error {
+	s.hangUp()
+	s.conns = 0
+	return s.dial(s.host)
+}

@@ -117,6 +117,11 @@ func (r *Report) measure(ctx context.Context, b *bout, server, round int, opts O
 	if messages == 0 {
 		return nil
 	}
+	if pool, ok := b.server.(interface{ redial() error }); ok {
+		if err := pool.redial(); err != nil {
+			return err
+		}
+	}
 	runtime.GC() // not in the middle of it
 	ctx, cancel := context.WithTimeout(ctx, 2*duration+arrival)
 	defer cancel()

@@ -184,7 +184,7 @@ func measureIdleRuns(ctx context.Context, s *statuswireServer, opts RunsOptions)
 			return 0, err
 		}
 	}
-	if err := sleep(ctx, opts.Idle/2); err != nil { // for work that the starts left behind
+	if err := sleep(ctx, opts.Idle*3/2); err != nil { // until the server has returned the memory that the starts took
 		return 0, err
 	}
 	watch, err := newWatch(s.process())
