@@ -15,6 +15,7 @@ import (
 	"github.com/nats-io/nats.go/jetstream"
 
 	"github.com/statuswire/statuswire/internal/platform/pause"
+	"github.com/statuswire/statuswire/internal/protocol/inproc"
 	"github.com/statuswire/statuswire/internal/store/history"
 	"github.com/statuswire/statuswire/status"
 )
@@ -73,9 +74,11 @@ func (o *owner) settle(first bool) (jetstream.StreamInfo, error) {
 // recover loads the records, and completes the open runs from STATUS. first is true for the
 // first term of the process.
 func (o *owner) recover(first bool) error {
-	if err := o.subscribe(o.deps.Ingest, o.inbox+"*", o.acknowledged); err != nil {
+	acks, err := inproc.Subscribe(o.deps.Ingest, o.inbox+"*", "", inproc.Handler{Message: o.acknowledged})
+	if err != nil {
 		return err
 	}
+	o.subs = append(o.subs, acks)
 	if o.deps.Clustered {
 		reset := func(m *nats.Msg) {
 			o.resign()

@@ -10,6 +10,7 @@ import (
 
 	"github.com/nats-io/nats.go"
 
+	"github.com/statuswire/statuswire/internal/protocol/inproc"
 	"github.com/statuswire/statuswire/status"
 )
 
@@ -141,14 +142,15 @@ func (o *owner) send(r *run, f *flight, m *nats.Msg) {
 }
 
 // acknowledged applies the statuses at the head of a run's queue, and replies to their publishers.
-func (o *owner) acknowledged(m *nats.Msg) {
-	name := m.Subject[len(o.inbox):]
-	if len(m.Data) == 0 { // no responders
-		m.Data = errUnavailable.Response()
+// It runs in the read loop of Deps.Ingest, so nothing may wait for a reply while it holds mu.
+func (o *owner) acknowledged(m *inproc.Msg) {
+	name, response := string(m.Subject[len(o.inbox):]), bytes.Clone(m.Data)
+	if len(response) == 0 { // no responders
+		response = errUnavailable.Response()
 	}
 	if encoded, ok := strings.CutPrefix(name, relayToken); ok {
 		if reply, err := status.UserIDFromToken(encoded); err == nil {
-			o.finish(&flight{reply: string(reply)}, m.Data)
+			o.finish(&flight{reply: string(reply)}, response)
 		}
 		return
 	}
@@ -161,7 +163,7 @@ func (o *owner) acknowledged(m *nats.Msg) {
 		return
 	}
 	delete(o.flights, token)
-	f.response = m.Data
+	f.response = response
 	for r := f.run; len(r.queue) > 0 && r.queue[0].response != nil; {
 		f, a := r.queue[0], parseAck(r.queue[0].response)
 		if a.Error != nil && a.Error.Code >= 500 {
