@@ -61,7 +61,8 @@ func startServer(ctx context.Context, name string, opts Options, dir string) (se
 	case Centrifugo, CentrifugoRedis:
 		opts.variant = name
 		s, err := startCentrifugo(opts, dir)
-		if err == nil && opts.Row.Rate >= batchRate {
+		// With few subjects, concurrent requests would change the order of a subject's statuses.
+		if err == nil && (opts.Row.Rate >= batchRate || opts.Row.Subjects < poolSize && opts.Row.Sockets > opts.Row.Subjects) {
 			return &batchedCentrifugo{crowdCentrifugo: s}, nil
 		}
 		return s, err
