@@ -25,7 +25,7 @@ func (s *batchedCentrifugo) publish(number int, payload []byte) error {
 		s.commands = append(s.commands, ',')
 	}
 	s.commands = fmt.Appendf(s.commands, `{"publish":{"channel":%q,"data":%s}}`, conversationOf(number%s.subjects), payload)
-	if s.count < min(maxBatch, s.subjects) {
+	if s.count < maxBatch && (s.redis == "" || s.count < s.subjects) {
 		return nil
 	}
 	return s.send(context.Background())
@@ -43,7 +43,7 @@ func (s *batchedCentrifugo) send(ctx context.Context) error {
 	if err := s.requestPool.flush(ctx); err != nil || s.count == 0 {
 		return err
 	}
-	// Redis gets a batch pipelined only if it is parallel. No channel is in it twice.
+	// Redis gets a batch pipelined only if it is parallel. Then no channel is in it twice.
 	body := fmt.Appendf(nil, `{"parallel":%t,"commands":[%s]}`, s.redis != "", s.commands)
 	s.commands, s.count = s.commands[:0], 0
 	return s.post("/api/batch", "X-API-Key: "+s.key, body)
