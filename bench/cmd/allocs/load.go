@@ -8,7 +8,9 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
+	"io"
 	"net"
+	"os"
 	"strings"
 	"time"
 
@@ -121,7 +123,7 @@ func (l *load) openSocket(ctx context.Context, url, token, subject string) error
 		return err
 	}
 	for subscribed := false; !subscribed; {
-		frame, err := ws.ReadFrame(in)
+		frame, err := readFrame(in)
 		if err != nil {
 			return err
 		}
@@ -131,7 +133,7 @@ func (l *load) openSocket(ctx context.Context, url, token, subject string) error
 		subscribed = bytes.Contains(frame.Payload, []byte(natsproto.PongLine))
 	}
 	go func() { // ends when the socket is closed
-		for frame, err := ws.ReadFrame(in); err == nil; frame, err = ws.ReadFrame(in) {
+		for frame, err := readFrame(in); err == nil; frame, err = readFrame(in) {
 			if frame.Header.OpCode == ws.OpPing {
 				_ = wsutil.WriteClientMessage(conn, ws.OpPong, frame.Payload)
 			} else if bytes.HasPrefix(frame.Payload, []byte(natsproto.PingLine)) {
@@ -183,6 +185,9 @@ func (l *load) openPublisher(address string, set *keys.Set) (err error) {
 				l.acked <- struct{}{}
 			}
 		}
+		if err := lines.Err(); err != nil && !errors.Is(err, net.ErrClosed) {
+			fmt.Fprintln(os.Stderr, "allocs: read acknowledgements:", err)
+		}
 	}()
 	return nil
 }
@@ -214,4 +219,14 @@ func (l *load) publish(ctx context.Context, f form, n int) error {
 		}
 	}
 	return nil
+}
+
+// readFrame reads a frame from the benchmark's own server, so it trusts the length.
+func readFrame(in io.Reader) (frame ws.Frame, err error) {
+	if frame.Header, err = ws.ReadHeader(in); err != nil {
+		return frame, err
+	}
+	frame.Payload = make([]byte, frame.Header.Length)
+	_, err = io.ReadFull(in, frame.Payload)
+	return frame, err
 }
