@@ -12,7 +12,12 @@ type apiException struct {
 // no outside program could use what changed, or two releases conflict and the later one
 // wins, which docs/how-to/upgrade.md then says. An exception that matches no change fails the test.
 var apiExceptions = map[string][]apiException{
-	"3b1b47a": {adminDirectoryMethods},
+	"3b1b47a": {
+		adminDirectoryMethods,
+		{"unusable: only a fan-out passes these messages, which only internal packages create, and App does not expose its own", []string{
+			"internal/fanout/topic.Message.Header: changed",
+		}},
+	},
 	"eef58af": {
 		adminDirectoryMethods,
 		{"conflict: 3b1b47a pages sessions by node", []string{
@@ -73,6 +78,7 @@ var apiExceptions = map[string][]apiException{
 			"gateway.Stats.Credentials: removed",
 			"gateway.Stats.Links: removed",
 			"gateway.Stats.LinksKept: removed",
+			"internal/fanout.Message.Header: changed",
 		}},
 	},
 }
