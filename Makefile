@@ -41,6 +41,8 @@ RACED     := ./broadcaster ./internal/transport/... ./internal/auth/access \
 	$(addprefix ./internal/delivery/,checkpoint fanout/topic latest presence)
 # End-to-end tests that need the machine to themselves. test-stress runs them.
 STRESS    := ^Test(AccessChangesUnderLoad|RowsChangeUnderLoad|GoodBrowsersGoOnBeside|TwoThousandBrowsers|ChaosWithLittleRetention|ClusterChaos)
+# End-to-end tests that spend minutes in compilers and bundlers. test-frameworks runs them.
+BUNDLING  := ^Test(ExamplesOfFrameworks|ClientPackage)$$
 FUZZTIME  ?= 30s
 LOAD_RUNS ?= 10
 CHAOS_TIME ?= 5m
@@ -160,7 +162,7 @@ test-client: $(STAMP)/client ## run the npm client's unit tests and check its si
 
 .PHONY: test-e2e
 test-e2e: build node-deps chromium postgresql python elixir curl $(TOOLS)/nats ## test the built binary with real clients, Chromium and the nats CLI
-	STATUSWIRE_BIN=$(CURDIR)/$(BIN) NATS_CLI=$(TOOLS)/nats go test -tags $(E2E_TAG) -vet=off -count=1 -timeout 25m -run '^Test' -skip '$(STRESS)' -parallel $(E2E_PARALLEL) ./test/...
+	STATUSWIRE_BIN=$(CURDIR)/$(BIN) NATS_CLI=$(TOOLS)/nats go test -tags $(E2E_TAG) -vet=off -count=1 -timeout 25m -run '^Test' -skip '$(STRESS)|$(BUNDLING)' -parallel $(E2E_PARALLEL) ./test/...
 
 .PHONY: test-stress
 test-stress: build node-deps postgresql ## run the end-to-end tests under load, floods and short chaos (about 4 minutes)
@@ -188,7 +190,8 @@ test-chaos-cluster: build node-deps ## run the chaos test on three nodes and an 
 	STATUSWIRE_BIN=$(CURDIR)/$(BIN) go test -tags $(E2E_TAG) -count=1 -v -timeout 0 -run "^TestClusterChaos" ./test -chaos.full -chaos.time $(CHAOS_TIME)
 
 .PHONY: test-frameworks
-test-frameworks: build node-deps client chromium ## test the packed client in new React, Vue, Svelte, Next.js, Node and Jest projects (about 3 minutes)
+test-frameworks: build node-deps client chromium ## test the framework examples, and the packed client in new React, Vue, Svelte, Next.js, Node and Jest projects (about 5 minutes)
+	STATUSWIRE_BIN=$(CURDIR)/$(BIN) go test -tags $(E2E_TAG) -vet=off -count=1 -timeout 15m -run '$(BUNDLING)' ./test
 	cd test/page && STATUSWIRE_BIN=$(CURDIR)/$(BIN) node --test --test-force-exit --test-reporter=spec packed.mjs
 
 .PHONY: pictures

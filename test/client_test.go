@@ -15,8 +15,13 @@ import (
 func TestClient(t *testing.T) {
 	t.Parallel() // it mostly waits
 	needClient(t)
-	runNodeTests(t, "node", []string{"STATUSWIRE_BIN=" + binary(t)},
-		"client/create.mjs", "client/follow.mjs", "client/filter.mjs", "client/stores.mjs", "client/recover.mjs", "client/refusal.mjs", "client/token.mjs", "client/presence.mjs", "client/testing.mjs", "client/http.mjs", "client/latest.mjs", "client/runs.mjs")
+	// One subtest per file, so that no long test is left running alone at the end.
+	for _, file := range []string{"create", "follow", "filter", "stores", "recover", "refusal", "token", "presence", "testing", "http", "latest", "runs"} {
+		t.Run(file, func(t *testing.T) {
+			t.Parallel()
+			runNodeTests(t, "node", []string{"STATUSWIRE_BIN=" + binary(t)}, "client/"+file+".mjs")
+		})
+	}
 }
 
 // TestClientPackage runs node/client/package.mjs: the package as npm would publish
