@@ -48,16 +48,16 @@ func (r Report) Clean() bool { return r.Failed == 0 && r.Lost == 0 && r.Disconne
 
 // Print writes the report for people.
 func (r Report) Print(w io.Writer) error {
-	latency := "latency"
+	latency, rate := "latency", fmt.Sprintf(" (%.0f/s)", r.PublishedPerSecond)
 	if r.Scenario == Reconnect {
-		latency = "caught up"
+		latency, rate = "caught up", ""
 	}
 	l := r.Latency
 	_, err := fmt.Fprintf(w, `scenario   %s: sockets %d, conversations %d, %.1f s
-published  %d (%.0f/s), failed %d
+published  %d%s, failed %d
 delivered  %d (%.0f/s), lost %d, duplicates %d, sockets closed %d
 %-10s p50 %.2f ms, p90 %.2f ms, p99 %.2f ms, p99.9 %.2f ms, max %.2f ms
-`, r.Scenario, r.Sockets, r.Conversations, r.Seconds, r.Published, r.PublishedPerSecond, r.Failed,
+`, r.Scenario, r.Sockets, r.Conversations, r.Seconds, r.Published, rate, r.Failed,
 		r.Delivered, r.DeliveredPerSecond, r.Lost, r.Duplicates, r.Disconnected, latency, l.P50, l.P90, l.P99, l.P999, l.Max)
 	return err
 }
