@@ -27,7 +27,11 @@ func (s *Service) receiveHistory(stats *endpointStats) micro.HandlerFunc {
 		if !canAnswer(j) {
 			return
 		}
-		if err := s.startReplay(j, m.Data()); err != nil {
+		var err error
+		if j.request, err = parseRequest(j.subject); err == nil {
+			err = s.startReplay(j, m.Data())
+		}
+		if err != nil {
 			s.refuse(j, refusalOf(err))
 		}
 	}
@@ -37,8 +41,9 @@ func (s *Service) receiveHistory(stats *endpointStats) micro.HandlerFunc {
 // nats-server, and reports whether it did. It does not block. deliver receives the reply's
 // messages, batch by batch, and must not block either. An error is still published to reply.
 func (s *Service) ServeLocal(subject, reply string, body []byte, deliver func([]*nats.Msg)) bool {
-	j := job{subject: subject, reply: reply, stats: s.stats[status.EdgeHistory+"-as"], arrived: time.Now(), local: deliver}
-	if r, err := parseRequest(subject); err != nil || r.verb != status.EdgeHistory || r.user == "" || !canAnswer(j) {
+	r, err := parseRequest(subject)
+	j := job{subject: subject, reply: reply, request: r, stats: s.stats[status.EdgeHistory+"-as"], arrived: time.Now(), local: deliver}
+	if err != nil || r.verb != status.EdgeHistory || r.user == "" || !canAnswer(j) {
 		return false
 	}
 	if err := s.startReplay(j, bytes.Clone(body)); err != nil {
@@ -48,10 +53,7 @@ func (s *Service) ServeLocal(subject, reply string, body []byte, deliver func([]
 }
 
 func (s *Service) startReplay(j job, body []byte) error {
-	r, err := parseRequest(j.subject)
-	if err != nil {
-		return err
-	}
+	r := j.request
 	s.gate.RLock()
 	defer s.gate.RUnlock()
 	if s.closed {
