@@ -72,7 +72,7 @@ func TestRunsOverHTTP(t *testing.T) {
 		bob.want(t, "GET /c/runs/r", "", 200, `"can_control":false`)
 		for _, request := range []string{"POST /c/runs/r/cancel", "POST /c/runs/r/questions/q/answer"} {
 			if outsider, member := eve.want(t, request, "", 404, "20102"), bob.want(t, request, "", 404, "20102"); outsider != member {
-				t.Errorf("%s: a stranger gets %s, a member who is no controller %s", request, outsider, member)
+				t.Errorf("%s: a non-member gets %s, a member who is not a controller %s", request, outsider, member)
 			}
 		}
 		eve.want(t, "GET /c/runs/r", "", 404, "20102")

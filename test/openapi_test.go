@@ -108,7 +108,7 @@ var routeRows = []routeRow{
 	{route: "PUT " + adminC + "/{id}", allowed: forManagers, want: 200, url: adminC + "/put-WHO", body: `{"owner":"bob","members":["carol"],"categories":["render"]}`},
 	{route: "PUT " + adminC + "/{id}", allowed: forManagers, want: 400, url: adminC + "/put-WHO", body: `{}`, invalid: true},
 	{route: "GET " + adminC, allowed: forAdmins, want: 200, url: adminC + "?owner=bob&limit=1"},
-	{route: "GET " + adminC, allowed: forAdmins, want: 200, url: adminC + "?owner=stranger"},
+	{route: "GET " + adminC, allowed: forAdmins, want: 200, url: adminC + "?owner=nobody"},
 	{route: "GET " + adminC + "/{id}", allowed: forAdmins, want: 200, url: adminC + "/c1"},
 	{route: "GET " + adminC + "/{id}", allowed: forAdmins, want: 404, url: adminC + "/missing"},
 	{route: "GET " + adminC + "/{id}/history", allowed: forViewers, want: 200, url: adminC + "/c1/history?categories=tool&limit=2"},
@@ -132,7 +132,7 @@ var routeRows = []routeRow{
 	{route: "POST /v1/admin/imports", allowed: forManagers, want: 200, body: "id,owner\ncsv-WHO,bob\nnot valid,bob\n", kind: "text/csv"},
 
 	{route: "GET /v1/admin/sessions", allowed: forViewers, want: 200, url: "/v1/admin/sessions?user=alice"},
-	{route: "GET /v1/admin/sessions", allowed: forViewers, want: 200, url: "/v1/admin/sessions?user=stranger"},
+	{route: "GET /v1/admin/sessions", allowed: forViewers, want: 200, url: "/v1/admin/sessions?user=nobody"},
 	{route: "GET /v1/admin/why", allowed: forViewers, want: 200, url: "/v1/admin/why?user=alice&subject=status.c1.tool&action=subscribe"},
 	{route: "POST /v1/admin/why", allowed: forViewers, want: 200, body: `{"token":"not.a.token"}`},
 	{route: "DELETE /v1/admin/users/{user}/sessions", allowed: forOperator, want: 200, url: "/v1/admin/users/alice/sessions?reason=maintenance"},
