@@ -82,6 +82,17 @@ func TestATeamsDatabaseIsFeltSoonAndItsSlowQueriesAreNot(t *testing.T) {
 	t.Run("a status that is published costs no query", func(t *testing.T) {
 		d := d.in(t)
 		d.exec("insert into conversations values ('busy')")
+		// The insert's notification invalidates the cache, so it must arrive before the first
+		// publish. Notifications arrive in commit order: wait for the effect of a later one.
+		d.exec("insert into conversations values ('later')")
+		d.exec("insert into members values ('later', 'dave')")
+		dave := d.visitor("dave")
+		if refused := dave.sub("status.later.engine"); refused != "" {
+			t.Fatal(refused)
+		}
+		d.exec("delete from members where conversation = 'later'")
+		dave.told(`Subscription to "status.later.engine"`, "has ended")
+
 		publishTexts(t, d.s, "status.busy.engine", numbered("status", 200)...)
 		var asked int
 		if err := d.pg.Connect(t, "team").QueryRow(t.Context(), "select count(*) from pg_locks where locktype = 'advisory'").Scan(&asked); err != nil {
