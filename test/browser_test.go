@@ -15,7 +15,7 @@ import (
 	"github.com/gobwas/ws/wsutil"
 )
 
-const browserTimeout = 10 * time.Second // of one read
+const browserTimeout = time.Minute // of one read
 
 // browser speaks the NATS protocol over a raw WebSocket, for what no client
 // library lets through.

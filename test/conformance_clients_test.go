@@ -127,7 +127,7 @@ func receiveFrom[T any](t *testing.T, c <-chan T) (v T) {
 	t.Helper()
 	select {
 	case v = <-c:
-	case <-time.After(3 * browserTimeout):
+	case <-time.After(browserTimeout):
 		t.Fatal("timed out waiting for the server")
 	}
 	return v

@@ -166,12 +166,12 @@ func serviceJetStream(t *testing.T, s *statuswire) nats.JetStreamContext {
 	if err != nil {
 		t.Fatal(err)
 	}
-	nc, err := nats.Connect(s.NATS, key)
+	nc, err := nats.Connect(s.NATS, key, nats.Timeout(startTimeout))
 	if err != nil {
 		t.Fatal(err)
 	}
 	t.Cleanup(nc.Close)
-	js, err := nc.JetStream()
+	js, err := nc.JetStream(nats.MaxWait(startTimeout))
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -22,8 +22,8 @@ import (
 	"github.com/statuswire/statuswire/internal/testutil/logtest"
 )
 
-// docsTimeout bounds one script of a page.
-const docsTimeout = 60 * time.Second
+// docsTimeout bounds one script of a page, which may have to compile a program.
+const docsTimeout = 5 * time.Minute
 
 // TestPagesDoWhatTheySay runs the marked snippets of every page against a server
 // of its own, in a folder that looks like the root of the repository after

@@ -20,7 +20,7 @@ func connectAs(t testing.TB, s *statuswire, name string, opts ...nats.Option) *n
 	if err != nil {
 		t.Fatal(err)
 	}
-	nc, err := nats.Connect(s.NATS, append([]nats.Option{key, nats.CustomInboxPrefix(inboxOf(name)), nats.MaxReconnects(0)}, opts...)...)
+	nc, err := nats.Connect(s.NATS, append([]nats.Option{key, nats.CustomInboxPrefix(inboxOf(name)), nats.MaxReconnects(0), nats.Timeout(startTimeout)}, opts...)...)
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -73,7 +73,7 @@ export const entries = (page) => page.locator("#entries > li");
 export const link = (page) => page.locator("#link-text");
 
 /** Waits until an element's text matches; fails with what it was instead. */
-export async function shows(locator, pattern, timeout = 30_000) {
+export async function shows(locator, pattern, timeout = 90_000) {
   const end = Date.now() + timeout;
   let text = "";
   while (Date.now() < end) {

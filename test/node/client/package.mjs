@@ -311,7 +311,7 @@ describe("the package in an application", { concurrency: false }, () => {
         for await (const { text } of subscription) told.texts.push(text);
       `;
       const tab = await openApp(t, source, { port: origin, "/token": token });
-      const publish = await server.publisher();
+      const publish = await server.publisher(2_000);
       const follower = {
         server,
         proxy,

@@ -121,7 +121,7 @@ describe("nothing lost, nothing twice", { concurrency: false }, () => {
     const events = new Events();
     const client = await server.connect(t, { token, onEvent: events.add });
     const { statuses } = collect(await client.conversation(c).subscribe());
-    const publishing = publishOn(await server.publisher(), c, 2);
+    const publishing = publishOn(await server.publisher(2_000), c, 2);
     for (const [i, signal] of ["SIGKILL", "SIGTERM", "SIGKILL"].entries()) {
       await until(() => statuses.length > 50 * (i + 1), "some more");
       await server.kill(signal);
@@ -141,7 +141,7 @@ describe("nothing lost, nothing twice", { concurrency: false }, () => {
     const c = await server.newConversation(user);
     const client = await server.connect(t, { token });
     const subscription = await client.conversation(c).subscribe({ queue: 100 });
-    const publish = await server.publisher(20_000); // all at once
+    const publish = await server.publisher();
     const acknowledged = [];
     for (let i = 1; i <= 1_000; i++) acknowledged.push({ category: "engine", text: `${i}`, promise: publish(c, "engine", `${i}`) });
     await Promise.all(acknowledged.map(({ promise }) => promise));
@@ -294,7 +294,7 @@ describe("nothing lost, nothing twice", { concurrency: false }, () => {
     const { user, token } = await server.newUser();
     const events = new Events();
     const client = await server.connect(t, { servers: proxy.ws, token, onEvent: events.add });
-    const ids = await Promise.all(Array.from({ length: 40 }, () => server.newConversation(user)));
+    const ids = await server.newConversations(user, 40);
     const heard = await Promise.all(ids.map(async (id) => collect(await client.conversation(id).subscribe(["engine"])).statuses));
     proxy.cut();
     await events.atLeast(2, "connected");

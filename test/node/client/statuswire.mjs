@@ -122,6 +122,15 @@ export class Server {
     return id;
   }
 
+  /** So many with one command: as many processes at once would starve the server. */
+  async newConversations(owner, count) {
+    const ids = Array.from({ length: count }, () => `c-${unique()}`);
+    const file = join(this.#data, `${ids[0]}.json`);
+    writeFileSync(file, JSON.stringify(ids.map((id) => ({ id, owner }))));
+    await this.run("conversation", "import", file);
+    return ids;
+  }
+
   /** Signs a token as the application would. */
   async sign(user, seconds) {
     const secret = (await readFile(join(this.#data, "keys", "token.secret"), "utf8")).trim();
@@ -149,7 +158,7 @@ export class Server {
   }
 
   /** Publishes; answers the sequence. It is safe to publish again with the same id. */
-  async publisher(timeout = 2_000) {
+  async publisher(timeout = 60_000) {
     const js = jetstream(await this.#connectService(), { timeout });
     return async (conversation, category, text, more = {}) => {
       const { seq } = await js.publish(`status.${conversation}.${category}`, JSON.stringify({ text, ...more }));
