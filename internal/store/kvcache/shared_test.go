@@ -160,6 +160,30 @@ func TestWhoStoodStillLoadsAnewBeforeItAnswers(t *testing.T) {
 	}
 }
 
+func TestAReloadAnnouncesAChangeThatWasOnlyLookedUp(t *testing.T) {
+	t.Parallel()
+	e := start(t)
+	here, _ := open(t, e, silent)
+	stopWatches(t, e)
+	announced := make(chan string, 16)
+	here.OnChange(func(key string) { announced <- key })
+	there, _ := open(t, e, silent)
+	put(t, there, "looked-up", "no")
+	put(t, there, "other", "no")
+	if got, err := here.Look(t.Context(), "looked-up"); err != nil || got.Value != "no" {
+		t.Fatalf("%+v, %v", got, err)
+	}
+	here.Doubt()
+	select {
+	case key := <-announced:
+		if key != "looked-up" {
+			t.Errorf("the first change that is announced is %q", key)
+		}
+	case <-time.After(time.Minute):
+		t.Fatal("nothing was announced")
+	}
+}
+
 func TestAChangeHoldsWhereTheWatchIsBroken(t *testing.T) {
 	t.Parallel()
 	e := start(t)

@@ -36,6 +36,8 @@ type table[T any] struct {
 	order    order
 	live     int    // number of live entries
 	revision uint64 // everything up to it is in
+
+	unannounced map[string]bool // keys that were read from the leader, ahead of the watch
 }
 
 func newView[T any](values Values[T], newIndex func() Index[T]) *view[T] {
@@ -48,12 +50,13 @@ func newView[T any](values Values[T], newIndex func() Index[T]) *view[T] {
 }
 
 func (v *view[T]) newTable() *table[T] {
-	return &table[T]{entries: map[string]*Entry[T]{}, index: v.newIndex()}
+	return &table[T]{entries: map[string]*Entry[T]{}, index: v.newIndex(), unannounced: map[string]bool{}}
 }
 
 // set takes in an entry that everything before it has come in before.
 func (t *table[T]) set(key string, e *Entry[T]) {
 	t.put(key, e)
+	delete(t.unannounced, key)
 	t.revision = max(t.revision, e.Revision)
 }
 
@@ -124,6 +127,7 @@ func (v *view[T]) learn(key string, e *Entry[T]) {
 	v.mu.Lock()
 	defer v.mu.Unlock()
 	v.table.put(key, e)
+	v.table.unannounced[key] = true
 }
 
 // skip notes that a message which is no entry was passed.
@@ -135,8 +139,8 @@ func (v *view[T]) skip(revision uint64) {
 }
 
 // replace puts a table that was loaded anew in place of the old one and returns
-// the keys that differ, in the order of their last change; those that have vanished
-// come last.
+// the keys that differ or were never announced, in the order of their last change;
+// those that have vanished come last.
 func (v *view[T]) replace(t *table[T]) []string {
 	v.mu.Lock()
 	defer v.mu.Unlock()
@@ -146,13 +150,13 @@ func (v *view[T]) replace(t *table[T]) []string {
 	var changed, vanished []string
 	for key, e := range t.entries {
 		before := old.entries[key]
-		if before == nil && e.State == Absent || before != nil && v.values.same(before, e) {
+		if before == nil && e.State == Absent || before != nil && v.values.same(before, e) && !old.unannounced[key] {
 			continue
 		}
 		changed = append(changed, key)
 	}
 	for key, e := range old.entries {
-		if t.entries[key] == nil && e.State != Absent {
+		if t.entries[key] == nil && (e.State != Absent || old.unannounced[key]) {
 			vanished = append(vanished, key)
 		}
 	}
