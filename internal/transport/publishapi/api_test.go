@@ -7,12 +7,13 @@ import (
 	"encoding/json"
 	"fmt"
 	"io"
+	"net"
 	"net/http"
-	"net/http/httptest"
 	"slices"
 	"strings"
 	"sync"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/nats-io/nats.go"
@@ -109,16 +110,22 @@ func TestAPI(t *testing.T) {
 		t.Helper()
 		mux := http.NewServeMux()
 		mux.Handle(Pattern, New(auth, stream, stream, opts))
-		server := httptest.NewUnstartedServer(mux)
-		server.Config.ReadHeaderTimeout = time.Minute
-		server.Config.ReadTimeout, server.Config.WriteTimeout = listenerTimeout, listenerTimeout
-		server.Start()
-		defer server.Close()
-		req, err := http.NewRequest(http.MethodPost, server.URL+"/v1/conversations/c1/statuses", body)
+		server := &http.Server{Handler: mux, ReadHeaderTimeout: time.Minute, ReadTimeout: listenerTimeout, WriteTimeout: listenerTimeout}
+		serverEnd, clientEnd := net.Pipe()
+		closed := make(chan struct{})
+		server.ConnState = func(_ net.Conn, state http.ConnState) {
+			if state == http.StateClosed {
+				close(closed)
+			}
+		}
+		defer func() { clientEnd.Close(); <-closed }()
+		go server.Serve(&singleListener{serverEnd}) // returns after it has accepted the connection
+		req, err := http.NewRequest(http.MethodPost, "http://statuswire/v1/conversations/c1/statuses", body)
 		must(t, err)
 		req.Header = header.Clone()
 		req.Header.Set("Authorization", "Bearer "+token)
-		resp, err := server.Client().Do(req)
+		go req.Write(clientEnd) // fails if the server stops reading
+		resp, err := http.ReadResponse(bufio.NewReader(clientEnd), req)
 		must(t, err)
 		defer resp.Body.Close()
 		content, err := io.ReadAll(resp.Body)
@@ -152,8 +159,9 @@ func TestAPI(t *testing.T) {
 		},
 	} {
 		t.Run(name, func(t *testing.T) {
-			t.Parallel()
-			post(t, &memory{}, c.opts, &pacedBody{pacing: c.body, done: t.Context().Done()}, c.header, c.want...)
+			synctest.Test(t, func(t *testing.T) {
+				post(t, &memory{}, c.opts, &pacedBody{pacing: c.body, done: t.Context().Done()}, c.header, c.want...)
+			})
 		})
 	}
 
@@ -175,6 +183,19 @@ func TestAPI(t *testing.T) {
 			t.Error(got)
 		}
 	})
+}
+
+// singleListener accepts one connection in memory, which lets a server run on a fake clock.
+type singleListener struct{ conn net.Conn }
+
+func (*singleListener) Addr() net.Addr { return &net.TCPAddr{} }
+func (*singleListener) Close() error   { return nil }
+
+func (l *singleListener) Accept() (conn net.Conn, _ error) {
+	if conn, l.conn = l.conn, nil; conn == nil {
+		return nil, net.ErrClosed
+	}
+	return conn, nil
 }
 
 // pacing describes a body whose parts arrive with pauses between them.
