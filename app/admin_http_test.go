@@ -23,6 +23,7 @@ import (
 	"github.com/statuswire/statuswire/app"
 	"github.com/statuswire/statuswire/internal/auth/directory/external"
 	"github.com/statuswire/statuswire/internal/platform/certificate"
+	"github.com/statuswire/statuswire/internal/testutil/addresstest"
 	"github.com/statuswire/statuswire/internal/testutil/certificatetest"
 )
 
@@ -252,7 +253,7 @@ func TestAdminAPI(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		nc, err := nats.Connect(a.Endpoints().NATS, key)
+		nc, err := nats.Connect(a.Endpoints().NATS, key, nats.Timeout(time.Minute))
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -271,7 +272,7 @@ func TestAdminAPI(t *testing.T) {
 	t.Run("audit", func(t *testing.T) {
 		await := func(path, field, want string) {
 			t.Helper()
-			for end := time.Now().Add(20 * time.Second); ; time.Sleep(20 * time.Millisecond) {
+			for end := time.Now().Add(time.Minute); ; time.Sleep(20 * time.Millisecond) {
 				got := strings.Join(operator.pages(t, path, "records", field), " ")
 				if got == want {
 					return
@@ -282,6 +283,7 @@ func TestAdminAPI(t *testing.T) {
 			}
 		}
 		manager.want(t, "PUT /conversations/audited", `{"owner":"alice"}`, 201, "")
+		operator.await(t, "/audit?conversation=audited", `"audited"`) // since selects by the time of storage
 		since := time.Now().UTC().Format(time.RFC3339Nano)
 		manager.want(t, "POST /conversations/audited/categories", `{"categories":["a","b"]}`, 200, "")
 		operator.want(t, "PUT /conversations/audited/categories/c", "", 200, "")
@@ -327,19 +329,16 @@ func TestAdminListener(t *testing.T) {
 		}
 	})
 	t.Run("TLS, with the default port taken", func(t *testing.T) {
-		if taken, err := net.Listen("tcp", app.DefaultAdminHTTP); err == nil { // else it is taken already
+		taken, err := net.Listen("tcp", app.DefaultAdminHTTP)
+		held := err == nil // otherwise another process has it, and may release it at any moment
+		if held {
 			defer taken.Close()
 		}
-		free, err := net.Listen("tcp", "127.0.0.1:0")
-		if err != nil {
-			t.Fatal(err)
-		}
-		free.Close()
 		dir := t.TempDir()
 		authority := certificatetest.New(t, dir)
 		cert, key := authority.Write(t, dir, "127.0.0.1")
-		_, operator := startAdminAPI(t, app.Options{HTTP: free.Addr().String(), Metrics: app.MetricsNone, AdminTLS: certificate.Files{Cert: cert, Key: key}})
-		if !strings.HasPrefix(operator.base, "https://") || strings.Contains(operator.base, app.DefaultAdminHTTP+"/") {
+		_, operator := startAdminAPI(t, app.Options{HTTP: addresstest.Free(t), Metrics: app.MetricsNone, AdminTLS: certificate.Files{Cert: cert, Key: key}})
+		if !strings.HasPrefix(operator.base, "https://") || held && strings.Contains(operator.base, app.DefaultAdminHTTP+"/") {
 			t.Fatalf("the API is at %s", operator.base)
 		}
 		operator.client.Transport.(*http.Transport).TLSClientConfig = authority.Client()

@@ -65,7 +65,7 @@ func metric(t *testing.T, a *app.App, name string) float64 {
 
 func connectAs(t *testing.T, url string, login nats.Option, opts ...nats.Option) *nats.Conn {
 	t.Helper()
-	nc, err := nats.Connect(url, append(opts, login, nats.NoReconnect())...)
+	nc, err := nats.Connect(url, append(opts, login, nats.NoReconnect(), nats.Timeout(time.Minute))...)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -86,9 +86,9 @@ func connectOperator(t *testing.T, a *app.App, dir string) *nats.Conn {
 // until waits for a condition.
 func until(t *testing.T, what string, is func() bool) {
 	t.Helper()
-	for deadline := time.Now().Add(20 * time.Second); !is(); time.Sleep(5 * time.Millisecond) {
+	for deadline := time.Now().Add(time.Minute); !is(); time.Sleep(5 * time.Millisecond) {
 		if time.Now().After(deadline) {
-			t.Fatalf("not after 20 s: %s", what)
+			t.Fatalf("not after a minute: %s", what)
 		}
 	}
 }

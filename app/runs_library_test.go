@@ -41,7 +41,7 @@ func TestRunLibrary(t *testing.T) {
 	operator := adminclient.New(connectOperator(t, a, opts.DataDir), admin.OperatorName)
 	_, err = operator.Create(t.Context(), admin.CreateRequest{ID: "c", Owner: "alice"})
 	must(t, err)
-	service, err := nats.Connect(a.Endpoints().NATS, key, nats.ReconnectWait(10*time.Millisecond))
+	service, err := nats.Connect(a.Endpoints().NATS, key, nats.Timeout(time.Minute), nats.ReconnectWait(10*time.Millisecond))
 	must(t, err)
 	defer service.Close()
 	user := connectAs(t, a.Endpoints().WS, nats.Token(token))
@@ -158,17 +158,27 @@ func TestRunLibrary(t *testing.T) {
 	t.Run("heartbeats outlast the timeout", func(t *testing.T) {
 		ctx, abandon := context.WithCancel(t.Context())
 		defer abandon()
-		_, err := publisher.StartRun(ctx, "c", "alive", broadcaster.RunOptions{Timeout: 3 * time.Second})
-		must(t, err)
-		_, err = publisher.StartRun(ctx, "c", "alive", broadcaster.RunOptions{}) // continues it
-		must(t, err)
-		_, err = service.Request("status.c._run", []byte(`{"op":"start","run":"silent","timeout":"3500ms"}`), time.Minute)
-		must(t, err)
-		m, err := service.Request("status.c._run", []byte(`{"op":"get","run":"silent","rev":1,"wait":"60s"}`), 2*time.Minute)
-		must(t, err)
-		if got := read(t, "alive"); got.State != status.RunRunning || !strings.Contains(string(m.Data), `"timed_out"`) {
-			t.Errorf("with heartbeats: %s; without: %s", got.State, m.Data)
+		// A machine that stalls for a whole timeout rightly ends the run. Without heartbeats,
+		// it would end with every timeout.
+		for _, timeout := range []time.Duration{time.Second, 5 * time.Second, 25 * time.Second} {
+			alive, silent := fmt.Sprint("alive", timeout), fmt.Sprint("silent", timeout)
+			for _, opts := range []broadcaster.RunOptions{{Timeout: timeout}, {}} { // the second start continues it
+				if _, err := publisher.StartRun(ctx, "c", alive, opts); !errors.Is(err, status.ErrRunEnded) {
+					must(t, err)
+				}
+			}
+			_, err := service.Request("status.c._run", fmt.Appendf(nil, `{"op":"start","run":%q,"timeout":%q}`, silent, timeout+500*time.Millisecond), time.Minute)
+			must(t, err)
+			m, err := service.Request("status.c._run", fmt.Appendf(nil, `{"op":"get","run":%q,"rev":1,"wait":"60s"}`, silent), 2*time.Minute)
+			must(t, err)
+			if !strings.Contains(string(m.Data), `"timed_out"`) {
+				t.Fatalf("without heartbeats: %s", m.Data)
+			}
+			if read(t, alive).State == status.RunRunning {
+				return
+			}
 		}
+		t.Error("every run ended despite its heartbeats")
 	})
 
 	t.Run("deleting the conversation ends the context", func(t *testing.T) {

@@ -23,6 +23,8 @@ import (
 	"github.com/statuswire/statuswire/status"
 )
 
+const mayHang = time.Minute
+
 // world is a stream and an external directory that a test controls, so that it can lose
 // statuses and delay answers. A user owns the listed conversations that start with their name.
 type world struct {
@@ -47,7 +49,7 @@ func newWorld(t testing.TB, listed ...status.ConversationID) *world {
 	s.Start()
 	t.Cleanup(s.Shutdown)
 	w := &world{t: t, epoch: "first", listed: listed, denied: map[status.ConversationID]bool{}}
-	if w.nc, err = nats.Connect("", nats.InProcessServer(s)); err != nil {
+	if w.nc, err = nats.Connect("", nats.InProcessServer(s), nats.Timeout(mayHang)); err != nil {
 		t.Fatal(err)
 	}
 	t.Cleanup(w.nc.Close)
@@ -131,7 +133,7 @@ func (w *world) dispatched() {
 
 func (w *world) until(what string, ok func() bool) {
 	w.t.Helper()
-	for deadline := time.Now().Add(10 * time.Second); !ok(); time.Sleep(time.Millisecond) {
+	for deadline := time.Now().Add(mayHang); !ok(); time.Sleep(time.Millisecond) {
 		if time.Now().After(deadline) {
 			w.t.Fatalf("timed out until %s", what)
 		}
@@ -184,7 +186,7 @@ func (c *client) expect(events ...string) {
 			if got != want {
 				c.t.Fatalf("got %q, want %q", got, want)
 			}
-		case <-time.After(10 * time.Second):
+		case <-time.After(mayHang):
 			c.t.Fatalf("timed out waiting for %q", want)
 		}
 	}

@@ -118,25 +118,21 @@ func TestNothingIsMissedWhileWatchesAreTornAway(t *testing.T) {
 	stop()
 	writers.Wait()
 	fresh := startDirectory(t, e, kv.Options{})
-	want, err := fresh.List(t.Context(), "")
-	if err != nil {
-		t.Fatal(err)
-	}
 	for i, d := range nodes {
-		eventually(t, "the nodes agree with the bucket", func() bool {
-			// A write that failed as unavailable can still arrive after the reconnect.
-			if want, err = fresh.List(t.Context(), ""); err != nil {
+		// A write that failed as unavailable can still arrive after the reconnect, so each
+		// attempt compares everything with the bucket as it is now.
+		eventually(t, "the node, its index of owners and its listener agree with the bucket", func() bool {
+			want, err := fresh.List(t.Context(), "")
+			if err != nil {
 				t.Fatal(err)
 			}
 			got, _ := d.List(t.Context(), "")
-			return slices.EqualFunc(got, want, directory.Conversation.Equal) && followers[i].agrees(want)
+			unindexed := slices.ContainsFunc(want, func(c directory.Conversation) bool {
+				ids, _ := d.OfUser(t.Context(), c.Owner, conversations)
+				return !slices.Contains(ids, c.ID)
+			})
+			return slices.EqualFunc(got, want, directory.Conversation.Equal) && !unindexed && followers[i].agrees(want)
 		})
-		for _, c := range want {
-			ids, _ := d.OfUser(t.Context(), c.Owner, conversations)
-			if !slices.Contains(ids, c.ID) {
-				t.Errorf("%s is not among those of its owner", c.ID)
-			}
-		}
 		eventually(t, "the nodes are ready", func() bool { return d.Ready() == nil })
 	}
 }
