@@ -1,10 +1,12 @@
 package tracing
 
 import (
+	"cmp"
 	"crypto/tls"
 	"crypto/x509"
 	"errors"
 	"fmt"
+	"net"
 	"net/url"
 	"os"
 	"slices"
@@ -28,6 +30,8 @@ type Settings struct {
 	collector string // scheme and host, for the log
 	sampler   sampler
 	secrets   []string // to remove from errors
+	// rewritten has the variables whose value the SDK cannot read, in a form that it can.
+	rewritten map[string]string
 }
 
 // FromEnvironment returns nil if tracing is off, and also with an error, which has a line for each
@@ -37,17 +41,18 @@ func FromEnvironment() (*Settings, error) {
 	if on, err := enabled(); !on {
 		return nil, err
 	}
-	s := &Settings{protocol: protocolHTTP, collector: "localhost"}
+	s := &Settings{protocol: protocolHTTP, collector: "localhost", rewritten: map[string]string{}}
 	errs := []error{s.readProtocol(), s.readSampler()}
 	for _, prefix := range []string{otlpPrefix, otlpTracesPrefix} {
 		errs = append(errs,
 			s.readEndpoint(prefix+"ENDPOINT"), s.readHeaders(prefix+"HEADERS"), checkCertificates(prefix),
 			checkChoice(prefix+"INSECURE", "true", "false"), checkCompression(prefix+"COMPRESSION"), checkNumber(prefix+"TIMEOUT", 0))
 	}
-	for _, name := range []string{"SCHEDULE_DELAY", "EXPORT_TIMEOUT", "MAX_QUEUE_SIZE", "MAX_EXPORT_BATCH_SIZE"} {
+	errs = append(errs, checkNumber("OTEL_BSP_EXPORT_TIMEOUT", 0)) // 0 is no limit
+	for _, name := range []string{"SCHEDULE_DELAY", "MAX_QUEUE_SIZE", "MAX_EXPORT_BATCH_SIZE"} {
 		errs = append(errs, checkNumber("OTEL_BSP_"+name, 1))
 	}
-	_, err := pairs("OTEL_RESOURCE_ATTRIBUTES")
+	_, err := s.readPairs("OTEL_RESOURCE_ATTRIBUTES")
 	if err := errors.Join(append(errs, err)...); err != nil {
 		return nil, err
 	}
@@ -104,10 +109,19 @@ func (s *Settings) readSampler() error {
 }
 
 func (s *Settings) readEndpoint(name string) error {
-	if variable(name) == "" {
+	endpoint := variable(name)
+	if endpoint == "" {
 		return nil
 	}
-	u, err := url.Parse(variable(name))
+	if _, _, err := net.SplitHostPort(endpoint); err == nil && s.protocol == protocolGRPC && !strings.Contains(endpoint, "/") {
+		scheme := "https://"
+		if cmp.Or(keyword(otlpTracesPrefix+"INSECURE"), keyword(otlpPrefix+"INSECURE")) == "true" {
+			scheme = "http://"
+		}
+		endpoint = scheme + endpoint
+		s.rewritten[name] = endpoint
+	}
+	u, err := url.Parse(endpoint)
 	switch {
 	case err != nil || u.Scheme != "http" && u.Scheme != "https" || u.Hostname() == "":
 		return fmt.Errorf("%s must be a URL that begins with http:// or https://, such as http://collector:4318", name)
@@ -122,7 +136,7 @@ func (s *Settings) readEndpoint(name string) error {
 }
 
 func (s *Settings) readHeaders(name string) error {
-	headers, err := pairs(name)
+	headers, err := s.readPairs(name)
 	for i, h := range headers {
 		if !httpguts.ValidHeaderFieldName(h.key) || !httpguts.ValidHeaderFieldValue(h.value) {
 			return fmt.Errorf("%s: entry %d is not a valid HTTP header", name, i+1)
@@ -136,13 +150,15 @@ func (s *Settings) readHeaders(name string) error {
 
 type pair struct{ key, value string }
 
-// pairs reads a list of the form key=value,key=value.
-func pairs(name string) ([]pair, error) {
-	if variable(name) == "" {
-		return nil, nil
+// readPairs reads a list of the form key=value,key=value. It skips empty entries, which are left
+// by a script that appends to an unset variable.
+func (s *Settings) readPairs(name string) ([]pair, error) {
+	entries := slices.DeleteFunc(strings.Split(variable(name), ","), func(entry string) bool { return strings.TrimSpace(entry) == "" })
+	if list := strings.Join(entries, ","); list != variable(name) {
+		s.rewritten[name] = list
 	}
 	var all []pair
-	for i, entry := range strings.Split(variable(name), ",") {
+	for i, entry := range entries {
 		key, encoded, found := strings.Cut(entry, "=")
 		value, err := url.PathUnescape(encoded)
 		if key = strings.TrimSpace(key); !found || key == "" || err != nil {

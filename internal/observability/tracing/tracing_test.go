@@ -193,6 +193,24 @@ func TestBothProtocolsCarryHeadersAndResource(t *testing.T) {
 	}
 }
 
+func TestStrayCommasAndBareGRPCAddressDoNotTurnTracingOff(t *testing.T) {
+	c := otlptest.Start(t)
+	tracer, _ := start(t, endpoint+strings.TrimPrefix(c.GRPC, "http://"), "OTEL_EXPORTER_OTLP_PROTOCOL=grpc", "OTEL_EXPORTER_OTLP_INSECURE=true",
+		"OTEL_EXPORTER_OTLP_HEADERS=authorization=hunter2,", "OTEL_RESOURCE_ATTRIBUTES=,zone=a, ,rack=b", "OTEL_BSP_EXPORT_TIMEOUT=0")
+	tracer.Validate(span.Parent{}).End(span.Outcome{})
+	flush(t, tracer)
+	if s := c.Spans(); len(s) != 1 || s[0].Authorization != "hunter2" || s[0].Attributes["zone"] != "a" || s[0].Attributes["rack"] != "b" {
+		t.Errorf("got %v", s)
+	}
+}
+
+func TestBareGRPCAddressUsesTLSByDefault(t *testing.T) {
+	setEnvironment(t, endpoint+"c:4317", "OTEL_EXPORTER_OTLP_PROTOCOL=grpc")
+	if s, err := FromEnvironment(); err != nil || s.rewritten["OTEL_EXPORTER_OTLP_ENDPOINT"] != "https://c:4317" {
+		t.Errorf("got %v, %v", s, err)
+	}
+}
+
 func TestNodeHasOneDeliverySpanForAllReceivers(t *testing.T) {
 	c := otlptest.Start(t)
 	tracer, _ := start(t, endpoint+c.HTTP)
