@@ -36,8 +36,27 @@ export function navigate(url: string, { replace = false } = {}): void {
   dispatchEvent(new PopStateEvent("popstate"));
 }
 
+/** State of the current history entry: it lasts through a reload and the back button, but is not part of a link. */
+export function useEntryState<T>(name: string): readonly [T | undefined, (value: T) => void] {
+  const [, setChanges] = useState(0);
+  const stored: Readonly<Record<string, T>> | null = history.state;
+  const store = (value: T): void => {
+    history.replaceState({ ...history.state, [name]: value }, "");
+    setChanges((count) => count + 1);
+  };
+  return [stored?.[name], store];
+}
+
+function decode(segment: string): string {
+  try {
+    return decodeURIComponent(segment);
+  } catch {
+    return segment; // The server explains what is wrong with such an id.
+  }
+}
+
 function currentRoute(): Route {
-  return { path: location.pathname.slice(base.length).split("/").filter(Boolean), query: new URLSearchParams(location.search) };
+  return { path: location.pathname.slice(base.length).split("/").filter(Boolean).map(decode), query: new URLSearchParams(location.search) };
 }
 
 /** Follows a plain click on a link to a view without loading the page again. */

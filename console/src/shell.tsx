@@ -76,11 +76,16 @@ export function Shell({ api, identity, onSignOut }: { api: Client; identity: Ide
     const timer = notice && setTimeout(() => setNotice(undefined), noticeMillis);
     return () => clearTimeout(timer);
   }, [notice]);
+  // Following the link would add a history entry, in which every list is on its first page.
+  const skip = (event: Event): void => {
+    event.preventDefault();
+    mainRef.current?.focus();
+  };
 
   return (
     <SessionContext.Provider value={session}>
       <header class="bar">
-        <a class="skip" href="#main">Skip to the content</a>
+        <a class="skip" href="#main" onClick={skip}>Skip to the content</a>
         <a class="brand" href={href("")} aria-label="Statuswire console"><Logo /><span>Statuswire</span> <span>console</span></a>
         <p class="identity">
           <bdi>{identity.name}</bdi>

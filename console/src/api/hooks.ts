@@ -1,7 +1,7 @@
 // Hooks that load, refresh and page what the admin API returns.
 
 import { useCallback, useEffect, useState } from "preact/hooks";
-import type { Params } from "../router.ts";
+import { type Params, useEntryState } from "../router.ts";
 import { useSession } from "../session.ts";
 import { type ApiError, toApiError, withQuery } from "./client.ts";
 
@@ -28,7 +28,7 @@ interface Options<T> {
   readonly get?: (url: string, signal: AbortSignal) => Promise<T>;
 }
 
-/** Loads a URL, and again every so many milliseconds while the tab is visible. Temporary failures are retried. */
+/** Loads a URL, and again every so many milliseconds while the tab is visible. Temporary failures are retried, and with refreshing also a 404. */
 export function useResource<T>(url: string, every?: number, { isFinal, get }: Options<T> = {}): Resource<T> {
   const { api } = useSession();
   const [state, setState] = useState<{ url: string; data?: T | undefined; error?: ApiError }>({ url });
@@ -49,7 +49,7 @@ export function useResource<T>(url: string, every?: number, { isFinal, get }: Op
         if (request.signal.aborted) return;
         const error = toApiError(thrown);
         setState((old) => ({ url, error, data: old.url === url && isTemporary(error) ? old.data : undefined }));
-        if (!isTemporary(error)) return;
+        if (!isTemporary(error) && !(every && error.code === 404)) return;
       }
       schedule();
     };
@@ -75,23 +75,20 @@ export type Paged<T> = Resource<T> & Paging;
 
 /** Loads one page of a list. Other parameters start again at the first page. */
 export function usePaged<T extends { readonly next_cursor?: string }>(url: string, params: Params, every?: number, options?: Options<T>): Paged<T> {
-  const list = withQuery(url, params);
-  const [position, setPosition] = useState<{ list: string; cursors: readonly string[] }>({ list, cursors: [] });
-  if (position.list !== list) setPosition({ list, cursors: [] });
-  const cursors = position.list === list ? position.cursors : [];
+  const [cursors = [], setCursors] = useEntryState<readonly string[]>(withQuery(url, params));
   const resource = useResource<T>(withQuery(url, { limit: pageSize, ...params, cursor: cursors.at(-1) }), every, options);
   const next = resource.data?.next_cursor;
   return {
     ...resource,
     page: cursors.length + 1,
-    next: next ? () => setPosition({ list, cursors: [...cursors, next] }) : undefined,
-    previous: cursors.length > 0 ? () => setPosition({ list, cursors: cursors.slice(0, -1) }) : undefined,
+    next: next ? () => setCursors([...cursors, next]) : undefined,
+    previous: cursors.length > 0 ? () => setCursors(cursors.slice(0, -1)) : undefined,
   };
 }
 
 /** Pages a list that has arrived whole. */
-export function useSlice<T>(all: readonly T[]): Paging & { readonly items: readonly T[] } {
-  const [wanted, setPage] = useState(1);
+export function useSlice<T>(name: string, all: readonly T[]): Paging & { readonly items: readonly T[] } {
+  const [wanted = 1, setPage] = useEntryState<number>(name);
   const pages = Math.max(1, Math.ceil(all.length / pageSize));
   const page = Math.min(wanted, pages);
   return {

@@ -5,10 +5,10 @@ import type { Paging } from "../api/hooks.ts";
 import type { FieldProps } from "./forms.tsx";
 import { Empty } from "./states.tsx";
 
-export function LiveSwitch({ live, onChange }: { live: boolean; onChange: (live: boolean) => void }): VNode {
+export function LiveSwitch({ live, failing, onChange }: { live: boolean; failing: boolean; onChange: (live: boolean) => void }): VNode {
   return (
     <>
-      <span class={`pulse ${live ? "on" : ""}`}>{live ? "Live" : "Paused"}</span>
+      <span class={`pulse ${live && !failing ? "on" : ""}`}>{!live ? "Paused" : failing ? "Interrupted" : "Live"}</span>
       <button type="button" class="small" onClick={() => onChange(!live)}>{live ? "Pause" : "Resume"}</button>
     </>
   );

@@ -91,7 +91,9 @@ export function Filters({ path, query, fields, submit, onSubmit }: FiltersProps)
   const apply = (): void => {
     clearTimeout(timerRef.current);
     if (!formRef.current) return;
-    const value = valuesOf(formRef.current);
+    const [entered, trimmed] = [new FormData(formRef.current), valuesOf(formRef.current)];
+    // A user id that came from a link may begin or end with a space.
+    const value = (name: string): string => (entered.get(name) === query.get(name) ? (query.get(name) ?? "") : trimmed(name));
     const url = href(path, Object.fromEntries(fields.map(({ name }) => [name, value(name)])));
     appliedRef.current = url.split("?")[1] ?? "";
     navigate(url, { replace: !submit });

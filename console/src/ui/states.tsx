@@ -2,14 +2,16 @@
 
 import type { ComponentChildren, VNode } from "preact";
 import type { ApiError } from "../api/client.ts";
-import { isTemporary, type Resource } from "../api/hooks.ts";
+import { isTemporary, type Paging, type Resource } from "../api/hooks.ts";
 import { sentence } from "./format.ts";
 
 export function Loading(): VNode {
   return <p class="loading" role="status">Loading…</p>;
 }
 
-export function Empty({ title, children }: { title: string; children?: ComponentChildren }): VNode {
+/** For a list, pass its paging: a later page can become empty while the list is not. */
+export function Empty({ title, paging, children }: { title: string; paging?: Paging; children?: ComponentChildren }): VNode {
+  if (paging?.previous) return <Empty title="Nothing is left on this page">Choose “Previous” to see the rest of the list.</Empty>;
   return <div class="empty"><strong>{title}</strong><p>{children}</p></div>;
 }
 

@@ -37,7 +37,7 @@ function Records({ stream, kinds, query }: { stream: Stream; kinds: readonly str
   const filters = Object.fromEntries(["kind", "user", "conversation", "actor"].map((name) => [name, query.get(name) ?? ""]));
   const feed = useFeed("/audit", { stream, ...filters, ...periodOf(query) }, recordsOf, live);
   return (
-    <Card title="Records" lead="Newest first. Filters match whole values." actions={feed.page === 1 && <LiveSwitch live={live} onChange={setLive} />}>
+    <Card title="Records" lead="Newest first. Filters match whole values." actions={feed.page === 1 && <LiveSwitch live={live} failing={Boolean(feed.error)} onChange={setLive} />}>
       <Filters path={streams[stream].path} query={query} fields={[
         { name: "kind", label: "Kind", options: [["", "All"], ...kinds.toSorted()] },
         { name: "actor", label: "Key" },
@@ -47,7 +47,7 @@ function Records({ stream, kinds, query }: { stream: Stream; kinds: readonly str
       ]} />
       <Loaded from={feed}>
         {(records) => records.length > 0 ? <AuditTable records={records} />
-          : query.size > 0 ? <NoMatch what="record" paging={feed} /> : <Empty title="No records yet">{streams[stream].empty}</Empty>}
+          : query.size > 0 ? <NoMatch what="record" paging={feed} /> : <Empty title="No records yet" paging={feed}>{streams[stream].empty}</Empty>}
       </Loaded>
       <Pager paging={feed} />
     </Card>

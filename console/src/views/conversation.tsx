@@ -27,7 +27,7 @@ interface Props {
 export function ConversationView({ id, tab = "", run, query }: Props): VNode {
   const { may } = useSession();
   const reply = useResource<ConversationReply>(path`/conversations/${id}`, refreshMillis);
-  const categories = useResource<{ categories: readonly string[] }>(path`/conversations/${id}/categories`);
+  const categories = useResource<{ categories: readonly string[] }>(path`/conversations/${id}/categories`, refreshMillis);
   const parent = { name: "Conversations", href: href("conversations") };
   if (reply.error?.code === 404) {
     return (
@@ -53,12 +53,13 @@ export function ConversationView({ id, tab = "", run, query }: Props): VNode {
     <Page title={id} parent={parent} lead={lead} actions={actions}>
       {may.inspect && <Tabs label="Conversation" tabs={tabs.map(([to, name]) => ({ name, href: conversationHref(id, to), current: to === tab }))} />}
       <Silent nodes={reply.data?.silent} />
-      <Loaded from={reply}>
+      {/* A conversation that is deleted and created again has none of the old statuses. */}
+      <Loaded key={conversation?.created} from={reply}>
         {(loaded) => {
           if (tab === "members" || !may.inspect) return <Members conversation={loaded.conversation} onChange={reply.reload} />;
           if (tab === "runs") return run ? <RunView conversation={id} id={run} /> : <Runs conversation={id} query={query} />;
           return (
-            <Loaded from={categories}>
+            <Loaded from={categories.data ? { ...categories, error: undefined } : categories}>
               {(all) => (tab === "history" ? <History conversation={id} categories={all.categories} query={query} /> : <Live conversation={id} categories={all.categories} />)}
             </Loaded>
           );

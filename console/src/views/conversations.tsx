@@ -35,9 +35,9 @@ export function Conversations({ query }: { query: URLSearchParams }): VNode {
               ]}
             />
           ) : q || member ? (
-            <Empty title="No conversation matches">Check the spelling, or search for a shorter part.</Empty>
+            <Empty title="No conversation matches" paging={list}>Check the spelling, or search for a shorter part.</Empty>
           ) : (
-            <Empty title="No conversations yet">Create one with <code>statuswire conversation create ID --owner USER</code>.</Empty>
+            <Empty title="No conversations yet" paging={list}>Create one with <code>statuswire conversation create ID --owner USER</code>.</Empty>
           )}
         </Loaded>
         <Pager paging={list} />

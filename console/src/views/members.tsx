@@ -15,7 +15,7 @@ import { Tag, Time, UserLink } from "../ui/values.tsx";
 export function Members({ conversation: { id, owner, members = [] }, onChange }: { conversation: Conversation; onChange: () => void }): VNode {
   const { api, may } = useSession();
   const all = [owner, ...members].filter(Boolean);
-  const list = useSlice(all);
+  const list = useSlice("members", all);
   const add = async (value: Values): Promise<string> => {
     await api.send("POST", path`/conversations/${id}/members`, { member: value("user") });
     return `Added ${value("user")}.`;
@@ -68,7 +68,7 @@ function Present({ conversation }: { conversation: string }): VNode {
   return (
     <Card title="Presence" lead={list.data && `${plural(list.data.total, "user")} connected now.`}>
       <Loaded from={list}>
-        {({ members }) => members.length === 0 ? <Empty title="Nobody is here">Users appear when they subscribe to this conversation.</Empty> : (
+        {({ members }) => members.length === 0 ? <Empty title="Nobody is here" paging={list}>Users appear when they subscribe to this conversation.</Empty> : (
           <Table
             label="Presence"
             rows={members}

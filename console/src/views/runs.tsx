@@ -31,7 +31,7 @@ export function Runs({ conversation, query }: { conversation: string; query: URL
       ]} />
       <Loaded from={list}>
         {({ runs }) => runs.length === 0 ? (
-          <Empty title={state ? "No run is in this state" : "No runs"}>{state ? "Choose another state." : "A run appears here when a service starts one in this conversation."}</Empty>
+          <Empty title={state ? "No run is in this state" : "No runs"} paging={list}>{state ? "Choose another state." : "A run appears here when a service starts one in this conversation."}</Empty>
         ) : (
           <Table
             label="Runs"

@@ -31,10 +31,10 @@ export function Live({ conversation, categories }: Props): VNode {
   return (
     <div class={may.operate ? "with-aside" : undefined}>
       {may.operate && <Publish conversation={conversation} categories={categories} />}
-      <Card title="Live tail" lead={audited} actions={feed.page === 1 && <LiveSwitch live={live} onChange={setLive} />}>
+      <Card title="Live tail" lead={audited} actions={feed.page === 1 && <LiveSwitch live={live} failing={Boolean(feed.error)} onChange={setLive} />}>
         <Loaded from={feed}>
           {(statuses) => statuses.length > 0 ? <Statuses conversation={conversation} statuses={statuses} /> : (
-            <Empty title="Waiting for the first status">It appears here when a service publishes to <code>status.{conversation}.CATEGORY</code>.</Empty>
+            <Empty title="Waiting for the first status" paging={feed}>It appears here when a service publishes to <code>status.{conversation}.CATEGORY</code>.</Empty>
           )}
         </Loaded>
         <Pager paging={feed} />

@@ -32,7 +32,7 @@ export function UserView({ user }: { user: string }): VNode {
       <Card title="Sessions">
         <Silent nodes={list.data?.silent} />
         <Loaded from={list}>
-          {({ sessions }) => (sessions.length > 0 ? <SessionTable sessions={sessions} /> : <Empty title="Not connected">If the user is trying to connect, look at the refusals in the audit log.</Empty>)}
+          {({ sessions }) => (sessions.length > 0 ? <SessionTable sessions={sessions} /> : <Empty title="Not connected" paging={list}>If the user is trying to connect, look at the refusals in the audit log.</Empty>)}
         </Loaded>
         <Pager paging={list} />
       </Card>
@@ -55,7 +55,7 @@ function Memberships({ user }: { user: string }): VNode {
   return (
     <Card title="Conversations" actions={<a class="button small" href={href("why", { user })}>Explain access</a>}>
       <Loaded from={list}>
-        {({ conversations }) => conversations.length === 0 ? <Empty title="Not a member of any conversation">Check the user id, or add the user on a conversation’s “Members” tab.</Empty> : (
+        {({ conversations }) => conversations.length === 0 ? <Empty title="Not a member of any conversation" paging={list}>Check the user id, or add the user on a conversation’s “Members” tab.</Empty> : (
           <Table
             label="Conversations"
             rows={conversations}

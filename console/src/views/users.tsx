@@ -41,7 +41,7 @@ function Sessions({ query }: { query: URLSearchParams }): VNode {
       <Silent nodes={list.data?.silent} />
       <Loaded from={list}>
         {({ sessions }) => sessions.length > 0 ? <SessionTable sessions={sessions} withUser /> : (
-          <Empty title={q || conversation ? "No session matches" : "Nobody is connected"}>
+          <Empty title={q || conversation ? "No session matches" : "Nobody is connected"} paging={list}>
             {q ? <a href={userHref(q)}>Open the user “<bdi>{q}</bdi>”</a> : "To open a user who is not connected, search for the whole user id."}
           </Empty>
         )}
@@ -57,7 +57,7 @@ function Blocked(): VNode {
   return (
     <>
       <Loaded from={list}>
-        {({ revocations }) => revocations.length === 0 ? <Empty title="Nobody is blocked">To block a user, find them under “Sessions”.</Empty> : (
+        {({ revocations }) => revocations.length === 0 ? <Empty title="Nobody is blocked" paging={list}>To block a user, find them under “Sessions”.</Empty> : (
           <Table
             label="Blocked users"
             rows={revocations}
@@ -103,7 +103,7 @@ function Revoked(): VNode {
       )}
     >
       <Loaded from={list}>
-        {({ revocations }) => revocations.length === 0 ? <Empty title="No token is revoked">To revoke all of a user’s tokens, find the user under “Sessions”.</Empty> : (
+        {({ revocations }) => revocations.length === 0 ? <Empty title="No token is revoked" paging={list}>To revoke all of a user’s tokens, find the user under “Sessions”.</Empty> : (
           <Table
             label="Revoked tokens"
             rows={revocations}

@@ -165,6 +165,12 @@ test("sign-in explains a token that cannot be used, and keeps the deep link", as
 test("an operator pages, finds a conversation, watches a status arrive and publishes one", async () => {
   assert.equal(await page.locator("tbody tr").count(), 50);
   await button("Next").click();
+  await link("ticket-1051").click();
+  await sees("Waiting for the first status");
+  await page.goBack();
+  await sees("Page 2");
+  await page.reload();
+  await sees("Page 2");
   await link("ticket-1051").waitFor();
   await field("Search").fill("nothing");
   await sees("No conversation matches");
@@ -316,6 +322,50 @@ test("a search continues past an empty page", async () => {
   await visit("audit?user=sparse", "long ago");
   assert.equal(await button("Next").count(), 0);
   await page.unrouteAll();
+});
+
+test("an emptied later page does not say that the list is empty", async () => {
+  await page.route("**/v1/admin/users?*", (route) => route.fulfill({
+    json: route.request().url().includes("cursor=") ? { revocations: [] } : { revocations: [{ user: "first" }], next_cursor: "gone" },
+  }));
+  await visit("users/blocked", "first");
+  await button("Next").click();
+  await sees("Nothing is left on this page");
+  await page.unrouteAll({ behavior: "ignoreErrors" });
+});
+
+test("Why keeps the spaces around a user id from a link", async () => {
+  await visit(`why?user=alice+&conversation=${conversation}`, "Access is denied");
+  await button("Explain").click();
+  assert.equal(new URL(page.url()).searchParams.get("user"), "alice ");
+});
+
+test("an open conversation is not stale after it is created, fails or is replaced", async () => {
+  const fasterRefresh = await page.evaluateHandle(() => {
+    const real = window.setTimeout;
+    window.setTimeout = (callback, millis) => real(callback, millis / 5);
+    return { undo: () => void (window.setTimeout = real) };
+  });
+  await visit("conversations/%6Cate", "does not exist");
+  await operate("PUT", "/conversations/late", { owner: "alice" });
+  await operate("POST", "/conversations/late/statuses", { category: "info", text: "first life", id: "1" });
+  await sees("first life");
+
+  // While it is cut off, the view cannot notice the deletion. Afterwards the history is a mock,
+  // because a replica may still have the deleted status for a moment.
+  let cutOff = true;
+  await page.route(/v1\/admin\/conversations\/late/, (route) => {
+    if (cutOff) return route.abort();
+    return route.request().url().includes("/history") ? route.fulfill({ json: { statuses: [], up_to_seq: 0 } }) : route.continue();
+  });
+  await sees("Interrupted");
+  await operate("DELETE", "/conversations/late");
+  await operate("PUT", "/conversations/late", { owner: "bob", categories: ["billing"] });
+  cutOff = false;
+  await sees("Waiting for the first status");
+  await field("Category").selectOption("billing");
+  await fasterRefresh.evaluate(({ undo }) => undo());
+  await page.unrouteAll({ behavior: "ignoreErrors" });
 });
 
 test("an operator blocks, unblocks and revokes, and manages members and keys", async () => {
