@@ -59,6 +59,16 @@ func lets(t testing.TB, nc *nats.Conn, what string) bool {
 	return nc.LastError() == before // each refusal is an error of its own
 }
 
+// isDenied checks that the server denies a command. A denied request lasts until its timeout,
+// so that is short, and the command is repeated if the timeout came before the denial.
+func (c natsCLI) isDenied(t *testing.T, key string, args ...string) {
+	t.Helper()
+	soon(t, fmt.Sprintf("nats %v is denied", args), func() bool {
+		out, _ := c.try(t, append([]string{"--context", key, "--timeout", "500ms"}, args...)...)
+		return strings.Contains(strings.ToLower(out), "permissions violation")
+	})
+}
+
 // roles are what each kind of key may do. What is in no list, nobody may.
 var roles = []struct {
 	key  string
@@ -150,7 +160,7 @@ func TestAServiceOfOneCategoryPublishesThatOnly(t *testing.T) {
 	s.run(t, "key", "create", "engine", "--role", "service", "--category", "engine")
 	s.run(t, "key", "create", "other", "--role", "service")
 	nc, refused := connectNamed(t, s, "engine")
-	js, err := jetstream.New(nc)
+	js, err := jetstream.New(nc, patientJetStream)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -179,6 +189,7 @@ func TestAServiceOfOneCategoryPublishesThatOnly(t *testing.T) {
 }
 
 func TestAServiceOfSomeConversationsPublishesToThoseOnly(t *testing.T) {
+	t.Parallel()
 	s := startStatuswire(t)
 	cli := newNATSCLI(t, s)
 	for _, id := range []string{"acme-1", "acmecorp-1"} {
@@ -188,7 +199,7 @@ func TestAServiceOfSomeConversationsPublishesToThoseOnly(t *testing.T) {
 	wantIn(t, "key create", out, "created acme: service for conversations acme-…", "nats --context acme rtt")
 	wantIn(t, "key list", s.run(t, "key", "list"), "CONVERSATIONS", "acme-…")
 	nc, refused := connectNamed(t, s, "acme")
-	js, err := jetstream.New(nc)
+	js, err := jetstream.New(nc, patientJetStream)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -210,9 +221,7 @@ func TestAServiceOfSomeConversationsPublishesToThoseOnly(t *testing.T) {
 	}
 
 	wantIn(t, "nats pub -J", cli.run(t, "--context", "acme", "pub", "-J", "status.acme-1.tool", `{"text":"hi"}`), "Stored in Stream: STATUS Sequence: 2")
-	if out, err := cli.try(t, "--context", "acme", "--timeout", "1s", "req", "status.acmecorp-1.tool", `{"text":"hi"}`); !strings.Contains(strings.ToLower(out), "permissions violation") {
-		t.Errorf("nats req to another conversation: %v\n%s", err, out)
-	}
+	cli.isDenied(t, "acme", "req", "status.acmecorp-1.tool", `{"text":"hi"}`)
 	if n := s.stored(t); n != 2 {
 		t.Errorf("%d are stored, want the two", n)
 	}
@@ -261,7 +270,7 @@ func TestAKeyEndsWhileItsClientIsConnected(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	if again, err := nats.Connect(s.NATS, option, nats.MaxReconnects(0)); !errors.Is(err, nats.ErrAuthorization) {
+	if again, err := nats.Connect(s.NATS, option, nats.MaxReconnects(0), nats.Timeout(startTimeout)); !errors.Is(err, nats.ErrAuthorization) {
 		t.Errorf("the seed logs in: %v, %v", again, err)
 	}
 	s.wantAct(t, `"reason":"key ended: ci"`)
@@ -503,7 +512,10 @@ func TestAViewerLooksInsideWithTheNATSCommandLine(t *testing.T) {
 		"admin":                {"micro", "ls"},
 		`"sessions":[]`:        {"req", "admin.session.list.eye", "{}", "--raw"},
 	} {
-		wantIn(t, strings.Join(args, " "), cli.run(t, append([]string{"--context", "eye"}, args...)...), what)
+		// Audit records are written asynchronously, and micro ls does not wait for a slow service.
+		soon(t, fmt.Sprintf("nats %v prints %s", args, what), func() bool {
+			return strings.Contains(cli.run(t, append([]string{"--context", "eye"}, args...)...), what)
+		})
 	}
 	for _, args := range [][]string{
 		{"stream", "purge", "STATUS", "-f"},
@@ -512,10 +524,7 @@ func TestAViewerLooksInsideWithTheNATSCommandLine(t *testing.T) {
 		{"req", "admin.conversation.delete.eye", `{"id":"c1"}`},
 		{"req", "admin.conversation.delete.operator", `{"id":"c1"}`},
 	} {
-		out, _ := cli.try(t, append([]string{"--context", "eye", "--timeout", "1s"}, args...)...)
-		if !strings.Contains(strings.ToLower(out), "permissions violation") {
-			t.Errorf("nats %s:\n%s", strings.Join(args, " "), out)
-		}
+		cli.isDenied(t, "eye", args...)
 	}
 	wantIn(t, "conversation list", s.run(t, "conversation", "list"), "c1")
 	if n := s.stored(t); n != 1 {

@@ -77,7 +77,7 @@ func latestOverSSE(t *testing.T, s *statuswire, user, query string) latestFeed {
 
 func latestOverNATS(t *testing.T, s *statuswire, user, subject string) latestFeed {
 	t.Helper()
-	nc, err := nats.Connect(s.WS, nats.Token(signedToken(t, s, jwt.MapClaims{"sub": user})))
+	nc, err := nats.Connect(s.WS, nats.Token(signedToken(t, s, jwt.MapClaims{"sub": user})), nats.Timeout(startTimeout))
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -239,7 +239,7 @@ func TestLatestFeedWithPostgres(t *testing.T) {
 	f.expect("removed c1")
 
 	without := startStatuswire(t, "--config", writeConfig(t, fmt.Sprintf(
-		`directory { kind: postgres, url_file: %q, access: "select 1 from members where conversation = $1 and user_id = $2", conversation: "select 1 from conversations where id = $1" }`, latestURLFile(t, d.url))))
+		`directory { kind: postgres, timeout: 10s, url_file: %q, access: "select 1 from members where conversation = $1 and user_id = $2", conversation: "select 1 from conversations where id = $1" }`, latestURLFile(t, d.url))))
 	latestRefused(t, without, "alice", "", 501, "cannot_list", "directory.conversations_of")
 }
 
@@ -251,7 +251,7 @@ func latestURLFile(t *testing.T, url string) string {
 
 func TestLatestFeedWithADirectoryOverNATS(t *testing.T) {
 	t.Parallel()
-	s := startStatuswire(t, "--config", writeConfig(t, "directory { kind: nats }"))
+	s := startStatuswire(t, "--config", writeConfig(t, "directory { kind: nats, timeout: 3s }"))
 	latestRefused(t, s, "alice", "", 503, "unavailable")
 	s.run(t, "key", "create", "app", "--role", "responder")
 	nc, _ := connectNamed(t, s, "app")
@@ -297,6 +297,18 @@ func testLatestFeedOnEveryNode(t *testing.T, c *cluster) {
 		all("status " + id + " hello")
 		n.run(t, "conversation", "remove", id, "--member", "lena")
 		publishTexts(t, other.statuswire, "status."+id+".error", "after the removal")
-		all("removed " + id)
+		for j, f := range feeds {
+			got := f.next()
+			// The other nodes learn of the removal asynchronously, so the status may reach them first.
+			if c.Nodes[j/2] != n && got == "status "+id+" after the removal" {
+				got = f.next()
+			}
+			if got != "removed "+id {
+				t.Fatalf("%s: got %q, want the removal of %s", c.Nodes[j/2].Name, got, id)
+			}
+		}
+		publishTexts(t, other.statuswire, "status."+id+".error", "must not be the next event")
 	}
+	c.Nodes[0].run(t, "conversation", "create", "latest-last", "--owner", "lena")
+	all("empty latest-last")
 }

@@ -80,5 +80,5 @@ func TestPgBouncerInTransactionMode(t *testing.T) {
 	alice.told(`your access to conversation "c1" has ended`)
 	t.Logf("the subscription ended after %v", time.Since(removed))
 	wantIn(t, "metrics", metricsText(t, d.s), "\nstatuswire_directory_polling 1\n")
-	wantIn(t, "log", d.s.Log(), "pooler in transaction mode")
+	soon(t, "the log names the pooler", func() bool { return strings.Contains(d.s.Log(), "pooler in transaction mode") })
 }

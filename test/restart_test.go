@@ -28,6 +28,9 @@ func connectAs(t testing.TB, s *statuswire, name string, opts ...nats.Option) *n
 	return nc
 }
 
+// patientJetStream replaces the client's default timeout of 5 s.
+var patientJetStream = jetstream.WithDefaultTimeout(startTimeout)
+
 // inboxOf is the prefix of the inboxes that a key may hear.
 func inboxOf(key string) string {
 	switch key {
@@ -53,7 +56,7 @@ func TestWhatWasAcknowledgedOutlivesTheProcess(t *testing.T) {
 			dir := t.TempDir()
 			s := startStatuswireIn(t, dir)
 			s.run(t, "conversation", "create", "c1", "--owner", "alice")
-			js, err := jetstream.New(connectAs(t, s, "service"))
+			js, err := jetstream.New(connectAs(t, s, "service"), patientJetStream)
 			if err != nil {
 				t.Fatal(err)
 			}
@@ -68,7 +71,7 @@ func TestWhatWasAcknowledgedOutlivesTheProcess(t *testing.T) {
 			}
 
 			again := startStatuswireIn(t, dir)
-			if js, err = jetstream.New(connectAs(t, again, "operator")); err != nil {
+			if js, err = jetstream.New(connectAs(t, again, "operator"), patientJetStream); err != nil {
 				t.Fatal(err)
 			}
 			stream, err := js.Stream(t.Context(), "STATUS")
@@ -81,7 +84,7 @@ func TestWhatWasAcknowledgedOutlivesTheProcess(t *testing.T) {
 			if got := again.run(t, "conversation", "list", "--owner", "alice"); got == "" {
 				t.Error("the conversation is gone")
 			}
-			if js, err = jetstream.New(connectAs(t, again, "service")); err != nil {
+			if js, err = jetstream.New(connectAs(t, again, "service"), patientJetStream); err != nil {
 				t.Fatal(err)
 			}
 			ack, err := js.Publish(t.Context(), "status.c1.engine", []byte(`{"text":"on we go"}`))

@@ -181,8 +181,8 @@ func runEvents(t *testing.T, n *clusterNode) map[string][]string {
 }
 
 // contest sends conflicting requests at once, one through each node. It returns a function that
-// waits for them, and checks that only the one with the winning value succeeded.
-func contest(t *testing.T, nodes []httpPublisher, path, body string, values ...string) (judge func(winner string)) {
+// waits for them, then reads the winning value, and checks that only its request succeeded.
+func contest(t *testing.T, nodes []httpPublisher, path, body string, values ...string) (judge func(read func() string)) {
 	codes, retried := make([]int, len(values)), make([]bool, len(values))
 	var requests sync.WaitGroup
 	for i, value := range values {
@@ -190,9 +190,10 @@ func contest(t *testing.T, nodes []httpPublisher, path, body string, values ...s
 			codes[i], _, retried[i] = nodes[i].runRetried(t.Context(), "POST", path, fmt.Sprintf(body, value))
 		})
 	}
-	return func(winner string) {
+	return func(read func() string) {
 		t.Helper()
 		requests.Wait()
+		winner := read()
 		for i, value := range values {
 			// The retry of a winning answer is rejected like any later answer.
 			if won := value == winner; codes[i] != map[bool]int{true: 200, false: 409}[won] && (!won || !retried[i] || codes[i] != 409) {
@@ -274,12 +275,18 @@ func TestRunsSurviveTheLossOfTheLeader(t *testing.T) {
 	stopWork()
 	workers.Wait()
 
-	ended, answered := p.mustRun(t, "GET", "end", ""), users[0].mustRun(t, "GET", "question", "").Questions["q"].Answer
-	if answered == nil {
-		t.Fatal("no answer won")
-	}
-	judgeEnd(string(ended.State))
-	judgeAnswer(strings.Trim(string(answered.Value), `"`))
+	var ended status.Run
+	judgeEnd(func() string {
+		ended = p.mustRun(t, "GET", "end", "")
+		return string(ended.State)
+	})
+	judgeAnswer(func() string {
+		answered := users[0].mustRun(t, "GET", "question", "").Questions["q"].Answer
+		if answered == nil {
+			t.Fatal("no answer won")
+		}
+		return strings.Trim(string(answered.Value), `"`)
+	})
 	for _, p := range services {
 		p.wantRunText(t, "text", written)
 	}

@@ -118,7 +118,7 @@ for (const client of clients) {
       assert.deepEqual(await inside.texts.atLeast(1), ["still in"]);
     });
 
-    test("30 operations pass, the next closes the connection with the reason", async (t) => {
+    test("30 operations pass, the next closes the connection with the reason", MAY_HANG, async (t) => {
       const { user, token } = await newUser("operations");
       const c = await newConversation(user);
       const browser = await open(t, client, token);
@@ -126,16 +126,18 @@ for (const client of clients) {
       const { texts } = await listen(browser, `status.${c}.engine`);
       const closed = new Promise((resolve) => socket.on("close", (code, reason) => resolve([code, `${reason}`])));
       await sleep(1_100);
-      for (let i = 0; i < 30; i++) browser.nc.publish("gateway.subscriptions");
-      await sleep(1_100);
-      await browser.nc.flush();
+      for (let i = 0; i < 29; i++) browser.nc.publish("gateway.subscriptions");
+      await browser.nc.flush(); // its PING is the 30th
       assert.deepEqual(browser.errors.list, []);
       await sleep(1_100);
       const back = new Heard();
       void (async () => {
         for await (const { type } of browser.nc.status()) if (type === "reconnect") back.add(type);
       })();
-      for (let i = 0; i < 31; i++) browser.nc.publish("gateway.subscriptions");
+      // A server that takes 33 ms over them rightly allows one more, so try again after the refill.
+      do {
+        for (let i = 0; i < 31; i++) browser.nc.publish("gateway.subscriptions");
+      } while (!(await Promise.race([closed, sleep(1_100)])));
       assert.deepEqual(await closed, [1008, "too many operations [too_many_operations]"]);
       expectAudit({ kind: "limited", user, limit: "operations" });
       await back.atLeast(1);
