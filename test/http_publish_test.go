@@ -16,6 +16,8 @@ import (
 	"testing"
 	"time"
 
+	"github.com/golang-jwt/jwt/v5"
+
 	root "github.com/statuswire/statuswire"
 	"github.com/statuswire/statuswire/internal/platform/keys"
 )
@@ -158,7 +160,7 @@ func (p httpPublisher) stream(t *testing.T, headers ...string) publishConn {
 func (p httpPublisher) texts(t *testing.T) (texts []string, seq uint64, epoch string) {
 	t.Helper()
 	req, _ := http.NewRequest("GET", p.s.HTTP+"/v1/conversations/"+p.conversation+"/history?limit=10000", nil)
-	req.Header.Set("Authorization", "Bearer "+p.s.run(t, "token", "--user", "alice"))
+	req.Header.Set("Authorization", "Bearer "+signedToken(t, p.s, jwt.MapClaims{"sub": "alice"}))
 	resp, err := p.s.client().Do(req)
 	if err != nil {
 		t.Fatal(err)
@@ -189,7 +191,7 @@ func (p httpPublisher) wantTexts(t *testing.T, want ...string) {
 
 func (p httpPublisher) awaitSequence(t *testing.T, least uint64) {
 	t.Helper()
-	for deadline := time.Now().Add(30 * time.Second); ; time.Sleep(10 * time.Millisecond) {
+	for deadline := time.Now().Add(startTimeout); ; time.Sleep(50 * time.Millisecond) {
 		if _, seq, _ := p.texts(t); seq >= least {
 			return
 		} else if time.Now().After(deadline) {

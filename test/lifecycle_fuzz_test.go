@@ -2,6 +2,7 @@ package test
 
 import (
 	"context"
+	"flag"
 	"fmt"
 	"runtime"
 	"runtime/pprof"
@@ -32,6 +33,9 @@ import (
 //   - each SUB that is refused or ended is told so, once
 //   - after the last connection nothing is left
 func FuzzLifecycle(f *testing.F) {
+	if flag.Lookup("test.fuzz").Value.String() != "" {
+		lifePatience = 8 * time.Second // the fuzzing engine takes a run for hung after 10 s
+	}
 	apps := newLifeApps(f)
 	for _, seed := range lifeSeeds() {
 		f.Add(seed)

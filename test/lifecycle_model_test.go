@@ -597,7 +597,7 @@ func (l *life) compare(i int, b *lifeTab) {
 				continue
 			}
 			if w.conv >= 0 && !l.convs[w.conv].admits(b.user) {
-				if lost := l.convs[w.conv].lost[b.user]; time.Since(lost) > 3*grantLag {
+				if lost := l.convs[w.conv].lost[b.user]; time.Since(lost) > lifePatience/2 {
 					l.fatal("tab %d: %v after access was lost it has the subscription %+v", i, time.Since(lost), s)
 				}
 				return false, fmt.Sprintf("tab %d loses the subscription %+v", i, s)

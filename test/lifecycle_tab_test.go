@@ -17,9 +17,8 @@ import (
 	"github.com/gobwas/ws"
 )
 
-// lifePatience bounds every wait of the life-cycle tests. The fuzzing engine takes
-// a run for hung after 10 s.
-const lifePatience = 8 * time.Second
+// lifePatience bounds every wait of the life-cycle tests. FuzzLifecycle lowers it while fuzzing.
+var lifePatience = time.Minute
 
 // wireLine is one operation from the gateway.
 type wireLine struct {

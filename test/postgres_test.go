@@ -63,7 +63,11 @@ func newTeam(t *testing.T, changes ...string) team {
 	d.exec(teamTables)
 	d.exec(shown(t, "how-to/external-directory.md", "create trigger"))
 	settings := t.TempDir()
-	writePrivate(t, settings, map[string]string{"pg.url": d.url + "\n", "statuswire.conf": strings.NewReplacer(changes...).Replace(shown(t, "how-to/external-directory.md", "kind: postgres"))})
+	conf := strings.NewReplacer(changes...).Replace(shown(t, "how-to/external-directory.md", "kind: postgres"))
+	if !strings.Contains(conf, "timeout:") { // on a busy machine, a new connection takes longer than the default
+		conf = strings.Replace(conf, "kind: postgres", "kind: postgres\ntimeout: 10s", 1)
+	}
+	writePrivate(t, settings, map[string]string{"pg.url": d.url + "\n", "statuswire.conf": conf})
 	d.s = startStatuswire(t, "--config", filepath.Join(settings, "statuswire.conf"))
 	t.Cleanup(func() {
 		if strings.Contains(d.s.Log(), pgtest.Password) {

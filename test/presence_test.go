@@ -12,6 +12,8 @@ import (
 	"sync"
 	"testing"
 	"time"
+
+	"github.com/golang-jwt/jwt/v5"
 )
 
 // attendant is a browser that follows who is present. It reads all the time, as a
@@ -29,7 +31,7 @@ type attendant struct {
 func attend(t *testing.T, s *statuswire, user string) *attendant {
 	t.Helper()
 	b := openBrowser(t, s)
-	b.logIn(t, s.run(t, "token", "--user", user), nil)
+	b.logIn(t, signedToken(t, s, jwt.MapClaims{"sub": user}), nil) // no process: a reload has 5 s
 	b.send(t, "SUB presence.c1 1\r\nSUB status.c1.engine 2\r\nSUB _INBOX.x 3\r\nPING\r\n")
 	a := &attendant{browser: b, answers: make(chan string, 1)}
 	for line := b.line(t); line != "PONG"; line = b.line(t) { // others come and go meanwhile
@@ -153,7 +155,7 @@ func (a *attendant) list(t *testing.T) map[string]int {
 // are as wanted.
 func converge(t *testing.T, what string, want map[string]int, watchers ...*attendant) {
 	t.Helper()
-	deadline := time.Now().Add(30 * time.Second)
+	deadline := time.Now().Add(startTimeout)
 	for _, w := range watchers {
 		for {
 			list := w.list(t)
@@ -175,7 +177,7 @@ func TestWhoIsPresent(t *testing.T) {
 	t.Parallel()
 	dir := t.TempDir()
 	conf := filepath.Join(dir, "statuswire.conf")
-	if err := os.WriteFile(conf, []byte("keepalive { ping_interval: 1s, pong_timeout: 1s }\n"), 0o600); err != nil {
+	if err := os.WriteFile(conf, []byte("keepalive { ping_interval: 1s, pong_timeout: 5s }\n"), 0o600); err != nil {
 		t.Fatal(err)
 	}
 	s := startStatuswireIn(t, dir, "--config", conf)

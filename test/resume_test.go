@@ -151,7 +151,7 @@ type publisher struct {
 
 func newPublisher(t testing.TB, s *statuswire) publisher {
 	t.Helper()
-	js, err := jetstream.New(connectAs(t, s, "service"))
+	js, err := jetstream.New(connectAs(t, s, "service"), patientJetStream)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -177,7 +177,7 @@ func (s *statuswire) marked(t testing.TB, category string, seq uint64) {
 	t.Helper()
 	ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
 	defer cancel()
-	js, err := jetstream.New(connectAs(t, s, "operator"))
+	js, err := jetstream.New(connectAs(t, s, "operator"), patientJetStream)
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -16,7 +16,7 @@ import (
 // stored is the number of statuses in the stream, as an operator sees it.
 func (s *statuswire) stored(t *testing.T) uint64 {
 	t.Helper()
-	js, err := jetstream.New(connectAs(t, s, "operator"))
+	js, err := jetstream.New(connectAs(t, s, "operator"), patientJetStream)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -32,7 +32,7 @@ func TestALowerRetentionDropsStatusesOnlyWhenToldTo(t *testing.T) {
 	dir := t.TempDir()
 	s := startStatuswireIn(t, dir)
 	s.run(t, "conversation", "create", "c1", "--owner", "alice")
-	js, err := jetstream.New(connectAs(t, s, "service"))
+	js, err := jetstream.New(connectAs(t, s, "service"), patientJetStream)
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -50,7 +50,7 @@ func TestASecondSignalEndsServeAtOnce(t *testing.T) {
 	if err := s.cmd.Process.Signal(syscall.SIGTERM); err != nil {
 		t.Fatal(err)
 	}
-	deadline := time.Now().Add(10 * time.Second)
+	deadline := time.Now().Add(startTimeout)
 	for !strings.Contains(s.Log(), "stopping") {
 		if time.Now().After(deadline) {
 			t.Fatal("the first signal does nothing")
@@ -67,7 +67,7 @@ func TestASecondSignalEndsServeAtOnce(t *testing.T) {
 	}
 	select {
 	case <-s.ended:
-	case <-time.After(10 * time.Second):
+	case <-time.After(startTimeout):
 		t.Fatal("the second signal does nothing")
 	}
 }
@@ -117,7 +117,7 @@ func TestTheDemosSnippetRuns(t *testing.T) {
 		if !strings.HasPrefix(line, "status.demo.") || !strings.Contains(line, `"text":`) {
 			t.Errorf("the snippet printed %q", line)
 		}
-	case <-time.After(30 * time.Second):
+	case <-time.After(startTimeout):
 		t.Error("the snippet printed nothing")
 	}
 }

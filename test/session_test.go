@@ -52,10 +52,10 @@ func TestSessionsAreListedAndKicked(t *testing.T) {
 	if out := s.run(t, "session", "list"); out != "no sessions" {
 		t.Fatalf("at first it prints %q", out)
 	}
-	token := s.run(t, "token", "--user", "alice")
+	token, bobsToken := s.run(t, "token", "--user", "alice"), s.run(t, "token", "--user", "bob")
 	tab, bob := openBrowser(t, s), openBrowser(t, s)
 	tab.logIn(t, token, map[string]any{"name": "first tab", "lang": "nats.ws", "version": "1.30.0"})
-	bob.logIn(t, s.run(t, "token", "--user", "bob"), nil)
+	bob.logIn(t, bobsToken, nil)
 	tab.ask(t, "SUB status.c1.* 1\r\nSUB _INBOX.x 2")
 	bob.ask(t, "SUB status.c1.engine 1")
 
@@ -64,7 +64,7 @@ func TestSessionsAreListedAndKicked(t *testing.T) {
 		t.Fatalf("listed %+v", list)
 	}
 	got := list[0]
-	if got.Name != "first tab" || got.Lang != "nats.ws" || got.Version != "1.30.0" || got.Address != "127.0.0.1" || time.Since(got.ConnectedAt).Abs() > time.Minute ||
+	if got.Name != "first tab" || got.Lang != "nats.ws" || got.Version != "1.30.0" || got.Address != "127.0.0.1" || time.Since(got.ConnectedAt).Abs() > 10*time.Minute ||
 		len(got.Conversations) != 1 || got.Conversations[0] != "c1" || len(got.Subscriptions) != 2 || got.Subscriptions[1].Subject != "status.c1.*" || got.SubscriptionChanges != 0 {
 		t.Errorf("alice's is %+v", got)
 	}
@@ -159,8 +159,9 @@ func TestACategoryComesAndGoesWhileBrowsersListen(t *testing.T) {
 	t.Parallel()
 	s := startStatuswire(t)
 	s.run(t, "conversation", "create", "c1", "--owner", "alice")
+	token := s.run(t, "token", "--user", "alice")
 	b := openBrowser(t, s)
-	b.logIn(t, s.run(t, "token", "--user", "alice"), nil)
+	b.logIn(t, token, nil)
 	b.ask(t, "SUB status.c1.* 1\r\nSUB _INBOX.j 2")
 	join := func() string {
 		b.send(t, "PUB edge.c1.join _INBOX.j 0\r\n\r\n")

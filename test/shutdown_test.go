@@ -74,7 +74,7 @@ func checkStored(t *testing.T, s *statuswire, a *acked) {
 	t.Helper()
 	ctx, cancel := context.WithTimeout(t.Context(), 2*time.Minute)
 	defer cancel()
-	js, err := jetstream.New(connectAs(t, s, "operator"))
+	js, err := jetstream.New(connectAs(t, s, "operator"), patientJetStream)
 	if err != nil {
 		t.Fatal(err)
 	}

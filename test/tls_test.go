@@ -177,7 +177,7 @@ func TestOverTLSASlowReaderIsClosedAndOthersGoOn(t *testing.T) {
 		}
 	}
 	frozen.stop.Store(true)
-	js, err := connectAs(t, s, "service").JetStream()
+	js, err := connectAs(t, s, "service").JetStream(nats.MaxWait(startTimeout))
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -137,8 +137,9 @@ func TestWhyIsRight(t *testing.T) {
 			if before.Action == "publish" {
 				operation = "PUB " + tt.subject + " _INBOX.none 0\r\n"
 			}
+			token := s.run(t, "token", "--user", tt.user)
 			b := openBrowser(t, s)
-			b.logIn(t, s.run(t, "token", "--user", tt.user), nil)
+			b.logIn(t, token, nil)
 			connected := explain(t, s, args...)
 			got := b.ask(t, operation)
 			for when, x := range map[string]explanation{"before the login": before, "after it": connected} {
@@ -202,8 +203,9 @@ func TestWhyAtALimit(t *testing.T) {
 			for i := range tt.conversations {
 				s.run(t, "conversation", "create", fmt.Sprint(tt.user, i), "--owner", tt.user)
 			}
+			token := s.run(t, "token", "--user", tt.user)
 			b := openBrowser(t, s)
-			b.logIn(t, s.run(t, "token", "--user", tt.user), nil)
+			b.logIn(t, token, nil)
 			for i := range tt.n {
 				op, subject := tt.operation(i)
 				if i == tt.n-1 {

@@ -2,7 +2,10 @@
 // heard, to be waited for.
 import { ws } from "./server.mjs";
 
-const patienceMillis = 5_000;
+const patienceMillis = 60_000;
+
+/** Options of a request, whose default timeout is one second. */
+export const PATIENT = { timeout: patienceMillis };
 
 /** Connects with nothing but `servers` and `token`. */
 export async function open(t, client, token) {

@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { after, before, describe, test } from "node:test";
 import { setTimeout } from "node:timers/promises";
-import { open } from "./browser.mjs";
+import { open, PATIENT } from "./browser.mjs";
 import { clients } from "./clients.mjs";
 import { newConversation, newUser, startService } from "./server.mjs";
 
@@ -48,11 +48,13 @@ for (const client of clients) {
       }
       const { nc } = await open(t, client, other.token);
       const enough = AbortSignal.timeout(60_000);
-      for (let i = 0; i < 30 || (!refused.has(20123) && !enough.aborted); i++) {
-        await setTimeout(20); // a connection may ask a hundred times a second
-        const answer = (await nc.request(`edge.${small}.join`, undefined, { timeout: 20_000 })).json();
-        assert.equal(answer.error, undefined, JSON.stringify(answer.error));
-        assert.equal(answer.snapshot.statuses.length, 1);
+      for (let i = 0; i < 10 || ((answers === 0 || !refused.has(20123)) && !enough.aborted); i++) {
+        await setTimeout(60); // a connection may ask a hundred times a second
+        for (const reply of await Promise.all([1, 2, 3].map(() => nc.request(`edge.${small}.join`, undefined, PATIENT)))) {
+          const answer = reply.json();
+          assert.equal(answer.error, undefined, JSON.stringify(answer.error));
+          assert.equal(answer.snapshot.statuses.length, 1);
+        }
       }
       over = true;
       await Promise.all(asking);

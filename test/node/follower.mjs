@@ -7,7 +7,7 @@ const print = (line) => process.stdout.write(`${JSON.stringify(line)}\n`);
 
 const nc = await clients
   .find((c) => c.name === client)
-  .connect({ servers, token, name, timeout: 3_000, pingInterval, maxPingOut: 1, reconnectTimeWait: 50, reconnectJitter: 50, maxReconnectAttempts: -1 });
+  .connect({ servers, token, name, timeout: 3_000, waitOnFirstConnect: true, pingInterval, maxPingOut: 60, reconnectTimeWait: 50, reconnectJitter: 50, maxReconnectAttempts: -1 });
 for (const subject of subjects) {
   nc.subscribe(subject, {
     callback: (error, m) => {

@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { after, before, describe, test } from "node:test";
-import { Heard, listen, open } from "./browser.mjs";
+import { Heard, listen, open, PATIENT } from "./browser.mjs";
 import { clients } from "./clients.mjs";
 import { expectAudit } from "./ledger.mjs";
 import { connectionsOf, newConversation, newUser, startService, statuswire } from "./server.mjs";
@@ -89,7 +89,7 @@ for (const client of clients) {
       await statuswire("conversation", "category", "add", c1, "--category", "later");
       await service.publish(c1, "later", "grown");
       assert.deepEqual(await grown.texts.atLeast(1), ["grown"]);
-      const { limits } = (await browser.nc.request("gateway.subscriptions")).json();
+      const { limits } = (await browser.nc.request("gateway.subscriptions", undefined, PATIENT)).json();
       assert.deepEqual(limits.categories_per_conversation, { limit: 10, used: 7, left: 3 });
     });
 
@@ -115,7 +115,7 @@ for (const client of clients) {
       }
       // UNSUB always passes, requests are no changes, another user does not notice.
       heard.a[4].subscription.unsubscribe();
-      const { limits } = (await a.nc.request("gateway.subscriptions")).json();
+      const { limits } = (await a.nc.request("gateway.subscriptions", undefined, PATIENT)).json();
       assert.equal(limits.subscription_changes.left, 0);
       const other = await newUser("unhurt");
       await statuswire("conversation", "add", conversations[0], "--member", other.user);
@@ -237,7 +237,7 @@ for (const client of clients) {
       const { token } = await newUser("payload");
       const { nc } = await open(t, client, token);
       assert.equal(nc.info.max_payload, 65_536);
-      const answer = await nc.request("gateway.subscriptions", new Uint8Array(65_536));
+      const answer = await nc.request("gateway.subscriptions", new Uint8Array(65_536), PATIENT);
       assert.equal(answer.json().subscriptions.length, 1);
       assert.throws(() => nc.publish("gateway.subscriptions", new Uint8Array(65_537)));
       await nc.flush();
@@ -251,7 +251,7 @@ for (const client of clients) {
       const two = await listen({ nc }, `status.${c}.tool`, { max: 3 });
       await service.publish(c, "tool", "one");
       await two.texts.atLeast(1);
-      const { subscriptions, limits } = (await nc.request("gateway.subscriptions")).json();
+      const { subscriptions, limits } = (await nc.request("gateway.subscriptions", undefined, PATIENT)).json();
       const inbox = subscriptions.filter(({ subject }) => subject.startsWith("_INBOX."));
       assert.equal(inbox.length, 1);
       assert.deepEqual(

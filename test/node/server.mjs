@@ -68,7 +68,7 @@ export async function connectAs(name) {
 /** A backend service: it connects with its nkey and publishes. */
 export async function startService() {
   const nc = await connectAs("service");
-  const js = jetstream(nc);
+  const js = jetstream(nc, { timeout: 60_000 });
   return {
     /** Publishes and answers the stream's acknowledgement. */
     publish: (conversation, category, text, more = {}) =>
@@ -85,7 +85,7 @@ export async function startService() {
 /** A service that may do what no shipped configuration allows: change the stream. */
 export async function startStreamOperator() {
   const nc = await connectAs("service");
-  const { streams } = await jetstreamManager(nc);
+  const { streams } = await jetstreamManager(nc, { timeout: 60_000 });
   return {
     /** The stream stores what do publishes, acknowledges it, and sends it to nobody. */
     async withoutRepublish(publish) {

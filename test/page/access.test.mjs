@@ -115,7 +115,7 @@ for (const [name, viewport] of [["wide", { width: 1280, height: 900 }], ["phone"
   for (const colorScheme of ["light", "dark"]) {
     test(`the page fits a ${name} screen (${colorScheme})`, async (t) => {
       const page = await openPage(t, browser, { viewport, colorScheme });
-      await entries(page).nth(5).waitFor({ state: "attached", timeout: 20_000 });
+      await entries(page).nth(5).waitFor({ state: "attached" });
       const widths = await page.evaluate(() => [document.documentElement.scrollWidth, innerWidth]);
       assert.equal(widths[0], widths[1], "it scrolls sideways");
       await takeShot(page, `${name}-${colorScheme}`);

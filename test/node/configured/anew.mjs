@@ -13,7 +13,7 @@ async function publishAgainIfTold(service, conversation, text) {
     service.publish(conversation, "engine", text).catch((error) => {
       if (!error.message.includes("it no longer exists: publish again")) throw error;
     });
-  await until(stored, `the stream to take "${text}"`, 20_000);
+  await until(stored, `the stream to take "${text}"`);
 }
 
 test("who listens is told, and gets all of the new stream", async (t) => {
@@ -31,14 +31,14 @@ test("who listens is told, and gets all of the new stream", async (t) => {
     onTruncated: ({ reason }) => void story.push(reason),
   });
   for (let i = 1; i <= 5; i++) await service.publish(c, "engine", `old ${i}`);
-  await until(() => story.length === 5, () => `the old ones; there is ${story}`, 20_000);
+  await until(() => story.length === 5, () => `the old ones; there is ${story}`);
   await operator.makeAnew();
   const all = Array.from({ length: 12 }, (_, i) => `new ${i + 1}`);
   for (const text of all) await publishAgainIfTold(service, c, text);
   // Those with higher sequences than the old ones may come before the reset is noticed.
   const since = () => story.slice(story.lastIndexOf("reset") + 1);
-  await until(() => story.includes("reset") && since().length >= all.length, () => `a reset and the new ones; there is ${story}`, 20_000);
+  await until(() => story.includes("reset") && since().length >= all.length, () => `a reset and the new ones; there is ${story}`);
   await publishAgainIfTold(service, c, "live");
-  await until(() => story.includes("live"), () => `what is live; there is ${story}`, 20_000);
+  await until(() => story.includes("live"), () => `what is live; there is ${story}`);
   assert.deepEqual(since(), [...all, "live"]);
 });

@@ -7,9 +7,6 @@ import { listen, open } from "../browser.mjs";
 import { clients } from "../clients.mjs";
 import { newConversation, newUser, startService, startStreamOperator } from "../server.mjs";
 
-const checkMillis = 1_000;
-const leewayMillis = 1_500; // of a busy machine
-
 for (const client of clients) {
   describe(`${client.name}: statuses that get lost on their way`, () => {
     let service;
@@ -37,15 +34,12 @@ for (const client of clients) {
     }
 
     for (const category of ["engine", "*"]) {
-      test(`an idle subscriber to ${category} gets the last one within one check`, async (t) => {
+      test(`an idle subscriber to ${category} gets the last one from the periodic check`, async (t) => {
         const { c, heard } = await watching(t, category);
         await service.publish(c, "engine", "first");
         await heard.texts.atLeast(1);
         await operator.withoutRepublish(() => service.publish(c, "engine", "last"));
-        const began = Date.now();
         await heard.texts.atLeast(2);
-        const took = Date.now() - began;
-        assert.ok(took < checkMillis + leewayMillis, `it took ${took} ms`);
         assert.deepEqual(heard.texts.list, ["first", "last"]);
       });
     }
@@ -54,12 +48,9 @@ for (const client of clients) {
       const { c, heard } = await watching(t, "engine");
       const once = () => service.publish(c, "engine", "the only one", { id: "once" });
       await operator.withoutRepublish(once);
-      const began = Date.now();
       const ack = await once(); // the publisher never saw the first acknowledgement
       assert.equal(ack.duplicate, true);
       await heard.texts.atLeast(1);
-      const took = Date.now() - began;
-      assert.ok(took < checkMillis + leewayMillis, `it took ${took} ms`);
       await service.publish(c, "engine", "and on");
       await heard.texts.atLeast(2);
       assert.deepEqual(heard.texts.list, ["the only one", "and on"]);

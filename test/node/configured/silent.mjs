@@ -1,7 +1,7 @@
 // Needs: an edge that may not answer, as in limits_test.go.
 import assert from "node:assert/strict";
 import { after, before, describe, test } from "node:test";
-import { Heard, listen, open } from "../browser.mjs";
+import { Heard, listen, open, PATIENT } from "../browser.mjs";
 import { clients } from "../clients.mjs";
 import { expectAudit } from "../ledger.mjs";
 import { newConversation, newUser, startService } from "../server.mjs";
@@ -26,7 +26,7 @@ for (const client of clients) {
       assert.deepEqual([failed.list, browser.errors.list], [[], []]);
       // The clients give a refused PUB to the oldest request of that subject: ask
       // for another one.
-      await assert.rejects(browser.nc.request(`edge.${c}.join`, undefined, { timeout: 5_000 }), (error) => {
+      await assert.rejects(browser.nc.request(`edge.${c}.join`, undefined, PATIENT), (error) => {
         const cause = client.causeOf(error);
         assert.equal(client.isPermission(cause), true, String(cause));
         assert.match(cause.message, new RegExp(`publish to "edge.${c}.join": 64 requests wait for an answer, which is the limit: wait for one first`, "i"));
@@ -34,7 +34,7 @@ for (const client of clients) {
       });
       expectAudit({ kind: "limited", user, limit: "requests", subject: `edge.${c}.join` });
       assert.deepEqual(failed.list, []);
-      assert.equal((await browser.nc.request("gateway.subscriptions")).json().subscriptions.length, 2);
+      assert.equal((await browser.nc.request("gateway.subscriptions", undefined, PATIENT)).json().subscriptions.length, 2);
       await service.publish(c, "engine", "still");
       assert.deepEqual(await texts.atLeast(1), ["still"]);
     });

@@ -60,7 +60,7 @@ const runtimes = {
   },
 };
 
-test("front ends written for a Phoenix Channel", MAY_HANG, async (t) => {
+test("front ends written for a Phoenix Channel", { timeout: 600_000 }, async (t) => {
   const folder = await mkdtemp(join(tmpdir(), "statuswire-phoenix-"));
   t.after(() => rm(folder, { recursive: true }));
   await writeFile(join(folder, "app.secret"), `${randomBytes(48).toString("base64")}\n`, { mode: 0o600 });
@@ -92,7 +92,7 @@ test("front ends written for a Phoenix Channel", MAY_HANG, async (t) => {
   const each = (step) => Promise.all(apps.map(step));
   const expect = (field, want) =>
     each(({ user, call }) =>
-      until(async () => isDeepStrictEqual((await call("state"))[field], want), async () => `${user}: ${field} ${JSON.stringify(await call("state"))}`, 30_000));
+      until(async () => isDeepStrictEqual((await call("state"))[field], want), async () => `${user}: ${field} ${JSON.stringify(await call("state"))}`, MAY_HANG.timeout));
 
   await t.test("join, subscribe, list and unsubscribe", async () => {
     await expect("states", ["joined", "joined"]);

@@ -91,12 +91,12 @@ const listen = (page, url, init) =>
   );
 
 /** Waits until the page has got so many, and answers them. */
-async function got(page, n, timeout = 20_000) {
-  await page.waitForFunction((n) => window.got.length >= n, n, { timeout });
+async function got(page, n) {
+  await page.waitForFunction((n) => window.got.length >= n, n);
   return page.evaluate(() => window.got);
 }
 const texts = (all) => all.map((status) => status.text);
-const state = (page, wanted, timeout = 20_000) => page.waitForFunction((w) => source.readyState === w, wanted, { timeout });
+const state = (page, wanted) => page.waitForFunction((w) => source.readyState === w, wanted);
 const OPEN = 1;
 const CLOSED = 2;
 
@@ -237,7 +237,7 @@ test("what docs/reference/http-api.md shows does what it says", async (t) => {
   `);
   await state(page, OPEN);
   const shows = async (what, wanted) => {
-    await page.waitForFunction(([what, n]) => window[what].length >= n, [what, wanted.length], { timeout: 20_000 });
+    await page.waitForFunction(([what, n]) => window[what].length >= n, [what, wanted.length]);
     assert.deepEqual(await page.evaluate((what) => window[what], what), wanted);
   };
   await page.waitForFunction(() => url.searchParams.has("last_event_id"));

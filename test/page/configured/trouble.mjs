@@ -30,16 +30,14 @@ describe("what is in the way is told, and goes by itself", { concurrency: 3 }, (
   test("a limit that passes is one notice that counts down, and the second tab begins by itself", async (t) => {
     const server = await Server.start(t, "limits { grant_changes: 1 }\n");
     const { user, token, c, say } = await team(server);
-    const openTab = async (login) => {
-      const page = await openPage(t, browser, { url: http(server), viewport });
-      await watchWith(page, login, c);
-      return page;
-    };
+    // Everything slow comes before the first grant change, which starts the limit's minute.
+    const [first, second] = await Promise.all([1, 2].map(() => openPage(t, browser, { url: http(server), viewport })));
+    const otherToken = await server.run("token", "--user", user, "--ttl", "30m");
     await say("for the first");
-    const first = await openTab(token);
+    await watchWith(first, token, c);
     await shows(entries(first), /for the first/);
     // Another token has another grant, and extending it is the user's second grant change.
-    const second = await openTab(await server.run("token", "--user", user, "--ttl", "30m"));
+    await watchWith(second, otherToken, c);
     await shows(conversationNotice(second), /Too many changes within a minute.*in \d\d s/s);
     await takeShot(second, "limited");
     const left = async () => Number(/in (\d+) s/.exec(await conversationNotice(second).textContent())[1]);
@@ -48,7 +46,7 @@ describe("what is in the way is told, and goes by itself", { concurrency: 3 }, (
     assert.equal(await second.locator(".notice:visible").count(), 1);
     await say("for both");
     await shows(entries(first), /for both/);
-    await shows(entries(second), /for both/, 90_000);
+    await shows(entries(second), /for both/, 150_000);
     assert.equal(await conversationNotice(second).count(), 0);
   });
 
