@@ -7,6 +7,7 @@ import (
 	"net/http"
 	"slices"
 	"strings"
+	"sync"
 	"testing"
 )
 
@@ -82,19 +83,23 @@ func TestTheAuditIsReadWithTheNATSCommandLine(t *testing.T) {
 	wantIn(t, "nats stream get", cli.run(t, "stream", "get", "AUDIT_ADMIN", "1"), `"kind":"conversation_created"`)
 
 	t.Run("and nobody takes a record away", func(t *testing.T) {
+		var attempts sync.WaitGroup // each mostly waits for its timeout
 		for _, stream := range []string{"AUDIT", "AUDIT_ADMIN"} {
 			for _, as := range []string{"operator", "service", "system"} {
-				for _, args := range [][]string{
-					{"stream", "rm", stream, "--force"},
-					{"stream", "purge", stream, "--force"},
-					{"stream", "rmm", stream, "1", "--force"},
-					{"stream", "edit", stream, "--max-age=1s", "--max-msgs=1", "--force"},
-					{"stream", "seal", stream, "--force"},
-				} {
-					_, _ = cli.try(t, append([]string{"--context", as, "--timeout=300ms"}, args...)...)
-				}
+				attempts.Go(func() {
+					for _, args := range [][]string{
+						{"stream", "rm", stream, "--force"},
+						{"stream", "purge", stream, "--force"},
+						{"stream", "rmm", stream, "1", "--force"},
+						{"stream", "edit", stream, "--max-age=1s", "--max-msgs=1", "--force"},
+						{"stream", "seal", stream, "--force"},
+					} {
+						_, _ = cli.try(t, append([]string{"--context", as, "--timeout=500ms"}, args...)...)
+					}
+				})
 			}
 		}
+		attempts.Wait()
 		if again := rawRecords(t, cli, "AUDIT_ADMIN", "audit.admin.*"); !slices.Equal(again, acts) {
 			t.Errorf("the acts are %+v now, they were %+v", again, acts)
 		}

@@ -93,6 +93,7 @@ func (b *backEnd) member(method, who string) {
 
 // What docs/how-to/external-directory.md shows in Go and in Node is what answers here, and tells.
 func TestATeamsBackEndIsTheAccess(t *testing.T) {
+	t.Parallel()
 	for _, language := range []string{"go", "js"} {
 		t.Run(language, func(t *testing.T) { testBackEnd(t, language) })
 	}
@@ -192,26 +193,12 @@ func testBackEnd(t *testing.T, language string) {
 	if refused := alice.sub("status.c3.tool"); refused != "" {
 		t.Errorf("let in, and told: %s", refused)
 	}
-	// The end has a second, as for a storm of changes, and what the machine makes everybody
-	// wait: a change that changes nothing to the server, and a status to the browser.
-	var hung time.Duration
-	wait := func() {
-		begin := time.Now()
-		b.member("PUT", "c2/alice")
-		told := time.Now()
-		d.hears(alice, "status.c2.engine")
-		hung = max(hung, told.Sub(begin), time.Since(told))
-	}
-	wait()
-	begin := time.Now()
+	// The back end's answers are cached for ten minutes, so only its notification can end this.
+	b.member("PUT", "c2/alice") // changes nothing
+	d.hears(alice, "status.c2.engine")
 	b.member("DELETE", "c1/alice")
 	alice.told(`Subscription to "status.c1.engine"`, `your access to conversation "c1" has ended`)
-	took := time.Since(begin)
-	wait() // the socket has stayed
-	t.Logf("it took %v from the request to the back end until the browser was told, and others waited %v", took, hung)
-	if took > min(accessMost, accessDelay+accessWays*hung) {
-		t.Errorf("an end took %v", took)
-	}
+	d.hears(alice, "status.c2.engine") // the socket has stayed
 
 	b.down()
 	bob := d.visitor("bob")

@@ -25,7 +25,7 @@ type load struct {
 
 func startLoad(t *testing.T, s *statuswire, what string) *load {
 	t.Helper()
-	js, err := jetstream.New(connectAs(t, s, "service"))
+	js, err := jetstream.New(connectAs(t, s, "service"), jetstream.WithDefaultTimeout(startTimeout))
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -150,7 +150,7 @@ func resumes(t *testing.T, s *statuswire, token, seen, ahead string) {
 // knows waits until the server has heard of the conversation: another node was told.
 func (s *statuswire) knows(t *testing.T, token string) {
 	t.Helper()
-	for deadline := time.Now().Add(streamTimeout); time.Now().Before(deadline); time.Sleep(20 * time.Millisecond) {
+	for deadline := time.Now().Add(startTimeout); time.Now().Before(deadline); time.Sleep(20 * time.Millisecond) {
 		req, err := http.NewRequestWithContext(t.Context(), http.MethodGet, s.HTTP+"/v1/conversations/c1/history?limit=1", nil)
 		if err != nil {
 			t.Fatal(err)
@@ -194,7 +194,8 @@ func (c *cluster) replace(t *testing.T, gone *clusterNode) {
 	}
 	for deadline := time.Now().Add(startTimeout); ; time.Sleep(50 * time.Millisecond) {
 		stream, err := js.Stream(t.Context(), "STATUS")
-		if err == nil && slices.ContainsFunc(stream.CachedInfo().Cluster.Replicas, func(p *jetstream.PeerInfo) bool { return p.Name == fresh.Name && p.Current }) {
+		isCurrent := func(p *jetstream.PeerInfo) bool { return p.Name == fresh.Name && p.Current }
+		if err == nil && (stream.CachedInfo().Cluster.Leader == fresh.Name || slices.ContainsFunc(stream.CachedInfo().Cluster.Replicas, isCurrent)) {
 			return
 		}
 		if time.Now().After(deadline) {

@@ -44,14 +44,14 @@ var (
 	chaosShort = chaosForm{
 		time: 20 * time.Second, conversations: 6, rate: 60, ours: 8, core: 4, ws: 4, sse: 3, quick: true,
 		faultEvery: 500 * time.Millisecond, publisherEvery: 2 * time.Second, endEvery: 6 * time.Second,
-		stall: 5 * time.Second, settle: 30 * time.Second,
+		stall: 5 * time.Second, settle: 2 * time.Minute,
 	}
 	// chaosForgetful keeps some four seconds of what is published, less than many a
 	// client is away.
 	chaosForgetful = chaosForm{
 		time: 20 * time.Second, conversations: 6, rate: 60, ours: 8, core: 4, ws: 4, sse: 3, quick: true,
 		faultEvery: 500 * time.Millisecond, publisherEvery: 2 * time.Second, endEvery: 8 * time.Second,
-		stall: 15 * time.Second, settle: 30 * time.Second,
+		stall: 15 * time.Second, settle: 2 * time.Minute,
 		padding: 4 << 10, retention: "retention { max_bytes: 1MB }\n", keep: true,
 	}
 	chaosLong = chaosForm{
@@ -351,7 +351,7 @@ func (c *chaos) breakEverything() {
 	// One more of each: what comes late, and twice, would come before it.
 	c.publishOneOfEach(giveUp)
 	acked = c.publisher.log()
-	c.waitUntil("every client has the last status", 10*time.Second, caughtUp)
+	c.waitUntil("every client has the last status", c.form.settle, caughtUp)
 }
 
 func (c *chaos) publishOneOfEach(giveUp context.Context) {

@@ -15,7 +15,7 @@ import (
 	"time"
 )
 
-const cliTimeout = 20 * time.Second // of one nats command
+const cliTimeout = 90 * time.Second // of one nats command
 
 // natsCLI is the nats command line with the contexts in a server's data folder.
 type natsCLI struct {
@@ -142,8 +142,10 @@ func TestTheNATSCommandLineWorksWithTheContextsInTheDataFolder(t *testing.T) {
 	})
 
 	t.Run("the operator sees the services and asks them", func(t *testing.T) {
-		list := cli.run(t, "micro", "ls")
-		wantIn(t, "nats micro ls", list, "edge", "admin")
+		eventually(t, "nats micro ls lists both services", func() bool { // it leaves out one that replies late
+			list := cli.run(t, "micro", "ls")
+			return strings.Contains(list, "edge") && strings.Contains(list, "admin")
+		})
 		wantIn(t, "nats micro info", cli.run(t, "micro", "info", "edge"), "edge.*.join")
 		wantIn(t, "nats micro info", cli.run(t, "micro", "info", "admin"), "admin.conversation.list")
 		wantIn(t, "nats req", cli.run(t, "req", "edge.demo.join", ""), `"conversation":"demo"`, "hi from the command line")
@@ -159,10 +161,13 @@ func TestTheNATSCommandLineWorksWithTheContextsInTheDataFolder(t *testing.T) {
 			{"--context", "operator", "pub", "ingest.demo.engine", "forged"},
 			{"--context", "system", "server", "config", "reload", "--force", serverID(t, cli)},
 		} {
-			// Some commands succeed after they have shown the violation.
-			if out, _ := cli.try(t, append(args, "--timeout=1s")...); !strings.Contains(strings.ToLower(out), "permissions violation") {
-				t.Errorf("nats %s says nothing of permissions:\n%s", strings.Join(args, " "), out)
-			}
+			// Some commands succeed after they have shown the violation, and wait for their
+			// timeout. A slow machine may not even connect within it.
+			eventually(t, "nats "+strings.Join(args, " ")+" reports a permissions violation", func() bool {
+				out, _ := cli.try(t, append(args, "--timeout=1s")...)
+				t.Log(out)
+				return strings.Contains(strings.ToLower(out), "permissions violation")
+			})
 		}
 	})
 }
@@ -209,8 +214,9 @@ func TestTheNATSCommandLineReportsAndKicksBrowsersWithLinksKept(t *testing.T) {
 	s := startStatuswire(t, "--config", config)
 	cli := newNATSCLI(t, s)
 
+	token := s.run(t, "token", "--user", "alice")
 	b := openBrowser(t, s)
-	b.logIn(t, s.run(t, "token", "--user", "alice"), map[string]any{"name": "alices-tab"})
+	b.logIn(t, token, map[string]any{"name": "alices-tab"})
 	host, port, err := net.SplitHostPort(b.conn.LocalAddr().String())
 	if err != nil {
 		t.Fatal(err)

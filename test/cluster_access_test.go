@@ -15,9 +15,20 @@ import (
 // tab is a browser of the user on the node.
 func (n *clusterNode) tab(t *testing.T, user string) *browser {
 	t.Helper()
+	token := n.run(t, "token", "--user", user) // first: the server allows only a few seconds for CONNECT
 	b := openBrowser(t, n.statuswire)
-	b.logIn(t, n.run(t, "token", "--user", user), nil)
+	b.logIn(t, token, nil)
 	return b
+}
+
+// askUntilDecided is ask, repeated while the node cannot reach a busy leader.
+func (b *browser) askUntilDecided(t *testing.T, operation string) (why string) {
+	t.Helper()
+	eventually(t, operation+" is decided", func() bool {
+		why = b.ask(t, operation)
+		return !strings.Contains(why, "try again")
+	})
+	return why
 }
 
 // testNewConversationsAreKnownEverywhere has a conversation made on one node, and
@@ -37,11 +48,7 @@ func testNewConversationsAreKnownEverywhere(t *testing.T, c *cluster) {
 		if err != nil || m.Header.Get("Nats-Service-Error") != "" {
 			t.Fatalf("%s is not made: %v, %v", id, err, m)
 		}
-		why := tabs[there].ask(t, "SUB status."+id+".engine 1")
-		for tries := 0; strings.Contains(why, "try again") && tries < 10; tries++ { // the leader is busy
-			why = tabs[there].ask(t, "SUB status."+id+".engine 1")
-		}
-		if why != "" {
+		if why := tabs[there].askUntilDecided(t, "SUB status."+id+".engine 1"); why != "" {
 			refused++
 			t.Errorf("%s, made on %s, is refused on %s: %s", id, c.Nodes[here].Name, c.Nodes[there].Name, why)
 		}
@@ -56,7 +63,7 @@ func testAccessEndsEverywhere(t *testing.T, c *cluster) {
 	var tabs []*browser
 	for _, n := range c.Nodes {
 		b := n.tab(t, "bob")
-		if why := b.ask(t, "SUB status.c2.engine 1"); why != "" {
+		if why := b.askUntilDecided(t, "SUB status.c2.engine 1"); why != "" {
 			t.Fatalf("%s refuses a member: %s", n.Name, why)
 		}
 		tabs = append(tabs, b)
@@ -103,7 +110,9 @@ func testStandstill(t *testing.T, c *cluster) {
 		t.Logf("silent are %v, after %v", names, time.Since(began))
 		return slices.Equal(names, []string{still.Name})
 	})
-	leader.run(t, "conversation", "remove", "c3", "--member", "carol")
+	waitFor(t, "carol is removed", func() bool {
+		return leader.command(t, "", "conversation", "remove", "c3", "--member", "carol").code == 0
+	})
 	time.Sleep(time.Until(wake))
 	thaw()
 	if why := carol.ask(t, "SUB status.c3.engine 1"); why == "" {

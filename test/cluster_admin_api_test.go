@@ -74,7 +74,8 @@ func TestTheAdminAPICoversAClusterWithAnEdge(t *testing.T) {
 	eventually(t, "the edge knows all nodes, and the leader and replicas of STATUS", func() bool {
 		o = clusteradmin.Overview{}
 		err := json.Unmarshal([]byte(await(edge, "GET /overview", "", `"ready":true`)), &o)
-		return err == nil && len(o.Nodes) == 4 && o.MetaLeader != "" && o.Streams[0].Leader != "" && len(o.Streams[0].Replicas) == 2 && o.Streams[0].Messages == 1
+		return err == nil && len(o.Nodes) == 4 && o.MetaLeader != "" &&
+			len(o.Streams) > 0 && o.Streams[0].Leader != "" && len(o.Streams[0].Replicas) == 2 && o.Streams[0].Messages == 1
 	})
 	if o.Nodes[0].Role != clusteradmin.RoleEdge || o.Nodes[0].Counters.Statuses == 0 || o.Nodes[2].Browsers != 1 {
 		t.Errorf("the overview has %+v", o.Nodes)

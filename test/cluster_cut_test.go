@@ -9,6 +9,8 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/nats-io/nats.go/jetstream"
+
 	"github.com/statuswire/statuswire/internal/platform/keys"
 	"github.com/statuswire/statuswire/status"
 )
@@ -88,10 +90,7 @@ func (n *clusterNode) insist(t *testing.T, done *status.Error, args ...string) {
 func TestWhatWasDeletedWhileANodeWasCutOffIsNotServedFromItsMemory(t *testing.T) {
 	t.Parallel()
 	c := startSeverable(t, 0)
-	leader := 0
-	for c.Nodes[leader] != c.leader(t, "STATUS") {
-		leader++
-	}
+	leader := slices.Index(c.Nodes, c.leader(t, "STATUS"))
 	away, other := (leader+1)%3, (leader+2)%3
 	here, there := c.Nodes[other], c.Nodes[away]
 	c.create(t, "c0")
@@ -100,27 +99,33 @@ func TestWhatWasDeletedWhileANodeWasCutOffIsNotServedFromItsMemory(t *testing.T)
 	tab := hearNumbers(t, []*clusterNode{there}, token)
 	js := here.service(t)
 	waitFor(t, "another conversation has something older", func() bool {
-		_, err := js.Publish(t.Context(), "status.c0.engine", []byte(`{"text":"other"}`))
+		_, err := js.Publish(t.Context(), "status.c0.engine", []byte(`{"text":"other"}`), jetstream.WithMsgID("other"))
 		return err == nil
 	})
 	publish := func(n int) {
-		waitFor(t, fmt.Sprint(n, " is heard"), func() bool {
-			return here.publish(t, js, fmt.Sprint("kept ", n)) == nil && tab.missing(n, n+1) == 0
-		})
+		waitFor(t, fmt.Sprint(n, " is stored"), func() bool { return here.publish(t, js, fmt.Sprint("kept ", n)) == nil })
 	}
 	for n := range 5 {
 		publish(n)
 	}
+	waitFor(t, "all are heard", func() bool { return tab.missing(0, 5) == 0 })
 	c.cut(away, other)
 	here.insist(t, status.ErrConversationNotFound, "conversation", "delete", "c1")
 	here.insist(t, status.ErrConversationExists, "conversation", "create", "c1", "--owner", "alice")
 	c.heal(away)
-	tab = hearNumbers(t, []*clusterNode{there}, token)
-	publish(5)
-	waitFor(t, "its copy has what is left", func() bool { return there.holds(t) == 2 })
+	// A tab that comes before the node has learned of the deletion loses its subscription.
+	fresh := 0
+	waitFor(t, "a new tab hears a new status", func() bool {
+		tab, n := hearNumbers(t, []*clusterNode{there}, token), 5+fresh
+		publish(n)
+		fresh++
+		waitFor(t, fmt.Sprint(n, " is heard or refused"), func() bool { return tab.missing(n, n+1) == 0 || tab.isRefused() })
+		return tab.missing(n, n+1) == 0
+	})
+	waitFor(t, "its copy has what is left", func() bool { return there.holds(t) == float64(1+fresh) })
 	waitFor(t, "nothing else is served", func() bool {
 		code, body := there.get(t, "/v1/conversations/c1/history?categories=engine&after=2", token)
-		return code == http.StatusOK && strings.Count(body, `"text"`) == 1
+		return code == http.StatusOK && strings.Count(body, `"text"`) == fresh
 	})
 }
 

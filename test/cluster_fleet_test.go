@@ -73,7 +73,7 @@ limits { connections_per_user: 20, failed_logins: 20, operations: 100000, subscr
 }
 
 func testSessionsOfAllNodes(t *testing.T, c *cluster) {
-	c.Nodes[0].run(t, "conversation", "create", "c1", "--owner", "alice")
+	c.create(t, "c1")
 	for _, n := range c.Nodes {
 		n.listen(t, "alice", "status.c1.*")
 	}

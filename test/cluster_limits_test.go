@@ -10,13 +10,9 @@ import (
 	"github.com/nats-io/nats.go"
 )
 
-// comes connects to the node as a browser does. The connection ends with the test.
-func (n *clusterNode) comes(t testing.TB, token string) error {
-	nc, err := nats.Connect(n.WS, nats.Token(token), nats.MaxReconnects(0), nats.Timeout(startTimeout))
-	if err == nil {
-		t.Cleanup(nc.Close)
-	}
-	return err
+// comes connects to the node as a browser does.
+func (n *clusterNode) comes(token string) (*nats.Conn, error) {
+	return nats.Connect(n.WS, nats.Token(token), nats.MaxReconnects(0), nats.Timeout(startTimeout))
 }
 
 // roundTheNodes tries on one node after the other until all have refused in a row, and
@@ -41,13 +37,27 @@ func (c *cluster) roundTheNodes(t *testing.T, most int, try func(n *clusterNode,
 // stands in the tests of internal/cluster/limitsync.
 func testLimitsHoldForAllNodes(t *testing.T, c *cluster) {
 	token := c.Nodes[0].run(t, "token", "--user", "mallory")
-	connections := c.roundTheNodes(t, 30, func(n *clusterNode, _ int) bool { return n.comes(t, token) == nil })
+	for i := range 20 {
+		nc, err := c.Nodes[i%len(c.Nodes)].comes(token)
+		if err != nil {
+			t.Fatalf("connection %d of 20: %v", i+1, err)
+		}
+		t.Cleanup(nc.Close)
+	}
+	for _, n := range c.Nodes {
+		eventually(t, n.Name+" refuses one more connection", func() bool {
+			nc, err := n.comes(token)
+			if err == nil {
+				nc.Close()
+			}
+			return err != nil
+		})
+	}
 	failures := c.roundTheNodes(t, 30, func(n *clusterNode, i int) bool {
-		err := n.comes(t, fmt.Sprint("no token ", i))
+		_, err := n.comes(fmt.Sprint("no token ", i))
 		return err != nil && strings.Contains(err.Error(), "Authorization Violation") // else it has to wait
 	})
-	t.Logf("%d connections of 20, %d failed logins of 20", connections, failures)
-	if connections < 20 || failures < 20 {
-		t.Errorf("%d connections and %d failed logins, 20 are allowed", connections, failures)
+	if failures < 20 {
+		t.Errorf("%d failed logins, 20 are allowed", failures)
 	}
 }

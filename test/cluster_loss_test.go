@@ -17,6 +17,7 @@ import (
 
 	"github.com/nats-io/nats.go/jetstream"
 
+	"github.com/statuswire/statuswire/internal/ops/readiness"
 	"github.com/statuswire/statuswire/status"
 )
 
@@ -126,21 +127,23 @@ func TestAClusterLosesItsServersAndNothingElse(t *testing.T) {
 	left := c.Nodes[0]
 	left.run(t, "conversation", "create", "c1", "--owner", "alice")
 	kept := c.rollOver(t)
-	js, err := jetstream.New(connectAs(t, left.statuswire, "service"))
-	if err != nil {
-		t.Fatal(err)
-	}
 
 	// The leader dies: a backup that is asked for meanwhile waits for the next one.
 	dead := c.leader(t, "STATUS")
 	dead.Kill()
 	asked := c.others(dead)[0]
-	if r := asked.command(t, "", "backup", filepath.Join(asked.DataDir, "election.backup")); r.code != 0 {
-		t.Errorf("a backup while a leader is elected: %+v", r)
-	}
+	waitFor(t, "a backup is taken", func() bool {
+		began := time.Now()
+		r := asked.command(t, "", "backup", filepath.Join(t.TempDir(), "election.backup"))
+		if r.code != 0 && time.Since(began) < readiness.ElectionTime { // split votes can outlast its patience
+			t.Fatalf("a backup while a leader is elected: %+v", r)
+		}
+		return r.code == 0
+	})
 	dead.restart(t)
 
 	// One of three is left.
+	js := left.service(t) // not earlier: it may have been the leader
 	for _, n := range c.others(left) {
 		n.Kill()
 	}
@@ -190,11 +193,9 @@ func TestAClusterLosesItsServersAndNothingElse(t *testing.T) {
 
 	// One comes back with an empty folder and old settings.
 	replaced := c.Nodes[2]
-	if err := replaced.Stop(); err != nil {
-		t.Error(err)
-	}
+	replaced.stopDuringElections(t)
 	old := filepath.Join(t.TempDir(), "statuswire.conf")
-	err = errors.Join(os.RemoveAll(filepath.Join(replaced.DataDir, "streams")), os.WriteFile(old, []byte("retention { max_per_subject: 1 }\n"), 0o600))
+	err := errors.Join(os.RemoveAll(filepath.Join(replaced.DataDir, "streams")), os.WriteFile(old, []byte("retention { max_per_subject: 1 }\n"), 0o600))
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -49,11 +49,7 @@ func TestWhoLosesAccessWhileANodeStandsStillGetsNothingMore(t *testing.T) {
 	thaw()
 	waitFor(t, "alice has everything", func() bool { return tabs["alice"].missing(0, all) == 0 })
 	for _, user := range []string{"bob", "carl"} {
-		waitFor(t, user+" is told", func() bool {
-			tabs[user].mu.Lock()
-			defer tabs[user].mu.Unlock()
-			return len(tabs[user].wrong) > 0
-		})
+		waitFor(t, user+" is told", tabs[user].isRefused)
 		if got := all - 1 - tabs[user].missing(1, all); got > 0 {
 			t.Errorf("%s got %d statuses that were published later", user, got)
 		}

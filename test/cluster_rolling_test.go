@@ -88,7 +88,7 @@ func hearNumbers(t *testing.T, nodes []*clusterNode, token string) *numbers {
 		addresses = append(addresses, n.WS)
 	}
 	nc, err := nats.Connect(strings.Join(addresses, ","), nats.DontRandomize(), nats.Token(token), nats.Name(nuid.Next()),
-		nats.MaxReconnects(-1), nats.ReconnectWait(100*time.Millisecond), nats.ReconnectJitter(0, 0),
+		nats.MaxReconnects(-1), nats.ReconnectWait(100*time.Millisecond), nats.ReconnectJitter(0, 0), nats.Timeout(browserTimeout),
 		nats.ErrorHandler(func(_ *nats.Conn, _ *nats.Subscription, err error) {
 			h.mu.Lock()
 			defer h.mu.Unlock()
@@ -117,6 +117,13 @@ func (h *numbers) hear(m *nats.Msg) {
 	defer h.mu.Unlock()
 	h.got[n] = true
 	h.silent, h.last = max(h.silent, time.Since(h.last)), time.Now()
+}
+
+// isRefused reports whether the server has sent an error.
+func (h *numbers) isRefused() bool {
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	return len(h.wrong) > 0
 }
 
 // missing is how many of the numbers it has not got.

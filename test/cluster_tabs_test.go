@@ -80,7 +80,7 @@ func startGoTab(t *testing.T, log *chaosLog, p plannedClient) {
 		}
 	}
 	nc, err := nats.Connect(p.URL, nats.Token(p.Token), nats.Name(nuid.Next()),
-		nats.MaxReconnects(-1), nats.ReconnectWait(200*time.Millisecond), nats.ReconnectJitter(0, 0), nats.Timeout(5*time.Second),
+		nats.MaxReconnects(-1), nats.ReconnectWait(200*time.Millisecond), nats.ReconnectJitter(0, 0), nats.Timeout(10*time.Second),
 		nats.PingInterval(2*time.Second), nats.MaxPingsOutstanding(2),
 		nats.ReconnectHandler(func(*nats.Conn) { say(said{Reconnected: true}) }),
 		nats.ErrorHandler(func(_ *nats.Conn, sub *nats.Subscription, err error) {
@@ -287,7 +287,7 @@ func (r *roaming) during(what string, do func()) (doubles int) {
 	before := r.doubles()
 	do()
 	acked := r.publisher.log()
-	r.wait("after "+what+" every tab has caught up", time.Minute, func() bool { return r.hasAll(acked) })
+	r.wait("after "+what+" every tab has caught up", catchUpTimeout, func() bool { return r.hasAll(acked) })
 	usual, slowest := r.publisher.times()
 	silence := r.log.longestSilence()
 	for tab, now := range r.doubles() {
@@ -299,20 +299,29 @@ func (r *roaming) during(what string, do func()) (doubles int) {
 	return doubles
 }
 
+// catchUpTimeout bounds making up for an outage, which takes a slow machine longer than the outage.
+const catchUpTimeout = 3 * time.Minute
+
 // goOn returns when what an outage has held up is published, everybody has it, and the
-// publisher has been at its usual pace for as long as doubles may reach back.
+// publisher has been at its usual pace for a while: in the full form, which limits
+// doubles, for as long as they may reach back.
 func (r *roaming) goOn(after string) {
 	r.t.Helper()
+	steady := time.Second
+	if *chaosFull {
+		steady = doubledSeconds * time.Second
+	}
 	began, had := time.Now(), sum(r.publisher.log())
-	r.wait("after "+after+" every tab gets what is new", time.Minute, func() bool {
-		acked := r.publisher.log()
-		now, took := sum(acked), time.Since(began)
+	r.wait("after "+after+" the publisher is at its usual pace", catchUpTimeout, func() bool {
+		now, took := sum(r.publisher.log()), time.Since(began)
 		if now-had > publishedASecond*(int(took.Seconds())+1)*6/5 { // it makes up for an outage still
 			began, had = time.Now(), now
 			return false
 		}
-		return took > doubledSeconds*time.Second && r.hasAll(acked)
+		return took > steady && now > had
 	})
+	acked := r.publisher.log() // fixed: tabs that lag a little never have the very latest
+	r.wait("after "+after+" every tab gets what is new", catchUpTimeout, func() bool { return r.hasAll(acked) })
 }
 
 // doubledSeconds is what may come again to a client that does not know of resuming, when a
@@ -343,7 +352,7 @@ func sum(acked map[string][]uint64) (n int) {
 // compare judges what each tab got, and what is stored.
 func (r *roaming) compare() {
 	acked := r.publisher.log()
-	r.wait("every tab has everything", time.Minute, func() bool { return r.hasAll(acked) })
+	r.wait("every tab has everything", catchUpTimeout, func() bool { return r.hasAll(acked) })
 	total := sum(acked)
 	if stored := r.cluster.Nodes[0].stored(r.t); stored != total {
 		r.t.Errorf("%d are acknowledged and %d stored", total, stored)

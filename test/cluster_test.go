@@ -83,7 +83,7 @@ func (c *cluster) create(t testing.TB, id string) {
 // listen subscribes as a browser of the node does.
 func (n *clusterNode) listen(t testing.TB, user, subject string) *nats.Subscription {
 	t.Helper()
-	nc, err := nats.Connect(n.WS, nats.Token(n.run(t, "token", "--user", user)), nats.MaxReconnects(0))
+	nc, err := nats.Connect(n.WS, nats.Token(n.run(t, "token", "--user", user)), nats.MaxReconnects(0), nats.Timeout(startTimeout))
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -102,7 +102,7 @@ func (n *clusterNode) listen(t testing.TB, user, subject string) *nats.Subscript
 func wantNext(t testing.TB, whose string, sub *nats.Subscription, texts ...string) {
 	t.Helper()
 	for _, text := range texts {
-		m, err := sub.NextMsg(20 * time.Second)
+		m, err := sub.NextMsg(startTimeout)
 		if err != nil || !strings.Contains(string(m.Data), `"`+text+`"`) {
 			t.Fatalf("%s: got %v, %v in place of %q", whose, m, err, text)
 		}
@@ -127,15 +127,7 @@ func TestBrowsersOfEveryNodeHearWhatAnyNodeTakes(t *testing.T) {
 			t.Fatal(err)
 		}
 		for _, text := range texts {
-			for tries := 0; ; tries++ { // a node that stands still may be asked
-				_, err := js.Publish(t.Context(), "status.c1.engine", fmt.Appendf(nil, `{"text":%q}`, text), jetstream.WithMsgID(text))
-				if err == nil {
-					break
-				}
-				if tries == 10 {
-					t.Fatalf("%s by %s: %v", text, on.Name, err)
-				}
-			}
+			waitFor(t, text+" is stored", func() bool { return on.publish(t, js, text) == nil })
 		}
 		published = append(published, texts...)
 	}
@@ -177,9 +169,10 @@ func (n *clusterNode) stored(t testing.TB) int {
 	if err != nil {
 		t.Fatal(err)
 	}
-	s, err := js.Stream(t.Context(), "STATUS")
-	if err != nil {
-		t.Fatal(err)
-	}
+	var s jetstream.Stream
+	waitFor(t, "the stream has a leader", func() bool {
+		s, err = js.Stream(t.Context(), "STATUS")
+		return err == nil && s.CachedInfo().Cluster.Leader != ""
+	})
 	return int(s.CachedInfo().State.LastSeq)
 }

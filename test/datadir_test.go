@@ -50,9 +50,10 @@ func TestNodeIsNotReadyWithoutItsCopy(t *testing.T) {
 		t.Errorf("/readyz: %d %s", code, body)
 	}
 	for _, n := range c.Nodes[:2] {
-		if code, body := n.get(t, "/readyz", ""); code != http.StatusOK {
-			t.Errorf("%s, which has its copies: %d %s", n.Name, code, body)
-		}
+		waitFor(t, n.Name+", which has its copies, is ready", func() bool {
+			code, _ := n.get(t, "/readyz", "")
+			return code == http.StatusOK
+		})
 	}
 	fresh.run(t, "node", "remove", gone.Name)
 	if err := fresh.ready(); err != nil {

@@ -89,14 +89,13 @@ func TestAKeyKillsANodeOfTheExample(t *testing.T) {
 	}
 	press("2")
 	await("n2 was killed")
-	if answers(2) || !answers(4) {
-		t.Errorf("n2 answers: %v, n4: %v", answers(2), answers(4))
+	if answers(2) {
+		t.Error("n2 still answers")
 	}
+	eventually(t, "n4 is ready", func() bool { return answers(4) })
 	press("2")
 	await("n2 restarted")
-	if !answers(2) {
-		t.Error("n2 does not answer")
-	}
+	eventually(t, "n2 is ready", func() bool { return answers(2) })
 }
 
 // freePorts is the first of so many that are free one after the other.

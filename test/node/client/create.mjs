@@ -48,8 +48,9 @@ describe("a client that connects by itself", () => {
     network.refuse(false);
     await client.connected;
     assert.equal(client.reason, undefined);
+    const lost = new Promise((resolve) => client.on(({ type }) => type === "disconnected" && resolve()));
     network.cut();
-    await events.atLeast(1, "disconnected");
+    await lost; // not by polling: it may be back within a millisecond
     assert.deepEqual([client.state, client.reason.kind], ["reconnecting", "connection_lost"]);
     await client.connected;
     assert.equal(client.state, "connected");
@@ -74,21 +75,20 @@ describe("a client that connects by itself", () => {
     const globals = { navigator: { onLine: true }, addEventListener: window.addEventListener.bind(window), removeEventListener: window.removeEventListener.bind(window) };
     for (const [name, value] of Object.entries(globals)) Object.defineProperty(globalThis, name, { value, configurable: true });
     t.after(() => Object.keys(globals).forEach((name) => Reflect.deleteProperty(globalThis, name)));
-    const client = create(t, { servers: network.ws, token: alice.token, onEvent: events.add, reconnect: { firstMillis: 60_000, lastMillis: 60_000 } });
+    const never = 1e9; // neither a ping nor a retry helps
+    const client = create(t, { servers: network.ws, token: alice.token, onEvent: events.add, pingIntervalMillis: never, reconnect: { firstMillis: never, lastMillis: never } });
     await client.connected;
     network.silence();
     network.refuse(true);
     globals.navigator.onLine = false;
-    const began = performance.now();
     window.dispatchEvent(new Event("offline"));
     await events.atLeast(1, "disconnected");
-    assert.ok(performance.now() - began < 6_000, "a ping would have said so some time");
     assert.deepEqual([client.state, client.reason.message], ["offline", "this device has no network"]);
     await events.atLeast(1, "reconnecting");
     network.refuse(false);
     globals.navigator.onLine = true;
     window.dispatchEvent(new Event("online"));
-    await events.atLeast(2, "connected"); // a minute would be too late
+    await events.atLeast(2, "connected");
   });
 
   test("an address with too many connections is told the limit and the seconds, and waits them", MAY_HANG, async (t) => {

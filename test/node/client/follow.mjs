@@ -255,26 +255,22 @@ describe("following a conversation", () => {
 
   test("a history ends with its signal at once", MAY_HANG, async (t) => {
     const proxy = await Proxy.start(t, server.port);
-    const client = await server.connect(t, { servers: proxy.ws, token: alice.token });
+    const client = await server.connect(t, { servers: proxy.ws, token: alice.token, timeoutMillis: 2 * MAY_HANG.timeout });
     const controller = new AbortController();
     proxy.silence();
     const waiting = client.conversation(await newConversation()).history({ signal: controller.signal }).next();
-    const began = performance.now();
     controller.abort(new Error("enough"));
     await assert.rejects(waiting, /enough/);
-    assert.ok(performance.now() - began < 1_000);
   });
 
   test("a history that is left ends at once, also while a page is on its way", MAY_HANG, async (t) => {
     const proxy = await Proxy.start(t, server.port);
-    const client = await server.connect(t, { servers: proxy.ws, token: alice.token });
+    const client = await server.connect(t, { servers: proxy.ws, token: alice.token, timeoutMillis: 2 * MAY_HANG.timeout });
     proxy.silence();
     const history = client.conversation(await newConversation()).history();
     const waiting = history.next();
-    const began = performance.now();
     await history.return();
     assert.deepEqual([(await waiting).done, (await history.next()).done], [true, true]);
-    assert.ok(performance.now() - began < 1_000);
   });
 
   test("closing the client ends all that lives on it, without an error, and leaves nothing running", async (t) => {

@@ -190,12 +190,11 @@ describe("where no WebSocket passes", () => {
 
   test("a login that ends before the first status loses nothing", MAY_HANG, async (t) => {
     const c = await server.newConversation(alice.user);
-    let asked = 0;
-    const { client } = await open(t, () => server.sign(alice.user, ++asked < 2 ? 3 : 600));
+    let isPublished = false;
+    const { client } = await open(t, () => server.sign(alice.user, isPublished ? 600 : 4));
     const texts = [];
     await client.conversation(c).subscribe({ onStatus: ({ text }) => texts.push(text) });
     const { fetch } = globalThis;
-    let isPublished = false;
     t.mock.method(globalThis, "fetch", async (url, init) => {
       if (url.includes(`${c}/events`) && !isPublished) {
         isPublished = true;

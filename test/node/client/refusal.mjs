@@ -167,7 +167,9 @@ describe("being refused", () => {
       assert.deepEqual([error.kind, error.retryable], ["connect_failed", true]);
       return true;
     });
-    await assert.rejects(connect({ ...options, signal: AbortSignal.timeout(1_000) }), { kind: "connect_failed" });
+    const deadline = new AbortController(); // as AbortSignal.timeout, after an attempt has failed
+    const onEvent = ({ type }) => type === "reconnecting" && setImmediate(() => deadline.abort(new DOMException("too late", "TimeoutError")));
+    await assert.rejects(connect({ ...options, signal: deadline.signal, onEvent }), { kind: "connect_failed" });
     const events = new Events();
     const coming = server.connect(t, { ...options, onEvent: events.add });
     await events.atLeast(2, "reconnecting");

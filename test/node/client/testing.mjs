@@ -24,7 +24,12 @@ async function real(t) {
   return {
     options: { servers: network.ws, token: await server.run("token", "--user", "alice"), WebSocket, reconnect: { firstMillis: 10, lastMillis: 100 } },
     publish,
-    cut: () => network.cut(),
+    async whileCut(act) {
+      network.refuse(true);
+      network.cut();
+      await act();
+      network.refuse(false);
+    },
     removeMember: () => server.run("conversation", "remove", "demo", "--member", "alice"),
   };
 }
@@ -36,7 +41,7 @@ async function inMemory() {
   return {
     options: server.optionsFor("alice"),
     publish: async (...status) => server.publish(...status),
-    cut: () => server.cut(),
+    whileCut: (act) => (server.cut(), act()),
     removeMember: async () => server.removeMember("demo", "alice"),
   };
 }
@@ -132,7 +137,7 @@ describe("the server in memory speaks as the real one", { concurrency: false }, 
     }));
 
   test("through the client, with a network that fails and access that ends", MAY_HANG, (t) =>
-    compare(t, async ({ options, publish, cut, removeMember }) => {
+    compare(t, async ({ options, publish, whileCut, removeMember }) => {
       const told = [];
       const tell = (status) => told.push(settled(JSON.stringify(status)));
       const failure = ({ name, kind, message, retryable }) => [name, kind, message, retryable];
@@ -142,8 +147,7 @@ describe("the server in memory speaks as the real one", { concurrency: false }, 
       const subscription = await conversation.subscribe({ snapshot: true, onStatus: tell, onEnd: (error) => told.push(failure(error)) });
       await publish("demo", "tool", "live", { metadata: { step: 1 } });
       await until(() => told.length === 2, () => `two statuses; there is ${JSON.stringify(told)}`);
-      cut();
-      await publish("demo", "info", "meanwhile", { priority: "urgent" });
+      await whileCut(() => publish("demo", "info", "meanwhile", { priority: "urgent" }));
       await until(() => told.length === 3, "what came meanwhile");
       await subscription.setCategories(["engine"]);
       await publish("demo", "info", "filtered out");

@@ -4,15 +4,20 @@ import { AuthenticationError } from "../../../client/dist/mod.js";
 import { collect, Events, Server } from "./statuswire.mjs";
 import { MAY_HANG, until } from "../until.mjs";
 
-describe("tokens that end", () => {
-  let server;
-  let publish;
-  before(async () => {
-    server = await Server.start();
-    publish = await server.publisher();
-  });
-  after(() => server.close());
+// A renewal comes at a random time between two thirds and five sixths of a token's life. With
+// tokens of a few seconds, only the early end of that range leaves a slow machine enough time.
+const { random } = Math;
+Math.random = () => random() / 20;
 
+let server;
+let publish;
+before(async () => {
+  server = await Server.start();
+  publish = await server.publisher();
+});
+after(() => server.close());
+
+describe("tokens that end", { concurrency: true }, () => {
   test("a fresh one is handed in before the end, again and again, and the connection stays", MAY_HANG, async (t) => {
     const { user } = await server.newUser();
     const c = await server.newConversation(user);
@@ -22,7 +27,7 @@ describe("tokens that end", () => {
       onEvent: events.add,
       token: () => {
         asked++;
-        return server.sign(user, 4);
+        return server.sign(user, 9);
       },
     });
     const { statuses } = collect(await client.conversation(c).subscribe());
@@ -34,26 +39,11 @@ describe("tokens that end", () => {
     assert.deepEqual(events.list.filter(({ type }) => type !== "token").map(({ type }) => type), ["connected"]);
   });
 
-  for (const [clock, wrongSeconds] of [["fast", 3_600], ["slow", -3_600]]) {
-    test(`the same by a clock that is an hour ${clock}: in time, and not without end`, MAY_HANG, async (t) => {
-      const { user } = await server.newUser();
-      const events = new Events();
-      const right = Date.now;
-      t.after(() => (Date.now = right));
-      Date.now = () => right() + wrongSeconds * 1_000;
-      const began = performance.now();
-      await server.connect(t, { onEvent: events.add, token: () => server.sign(user, 8 - wrongSeconds) });
-      await events.atLeast(2, "token");
-      assert.ok(performance.now() - began > 4_000, "two were handed in at once");
-      assert.deepEqual(events.list.map(({ type }) => type), ["connected", "token", "token"]);
-    });
-  }
-
   test("one that is refused changes nothing until the end; then the client comes back with a good one", MAY_HANG, async (t) => {
     const [alice, bob] = [await server.newUser("alice"), await server.newUser("bob")];
     const c = await server.newConversation(alice.user);
     const events = new Events();
-    const next = [() => server.sign(alice.user, 5), () => bob.token];
+    const next = [() => server.sign(alice.user, 12), () => bob.token];
     const client = await server.connect(t, { onEvent: events.add, token: () => (next.shift() ?? (() => server.sign(alice.user, 60)))() });
     const { statuses } = collect(await client.conversation(c).subscribe());
     const [{ error }] = await events.atLeast(1, "token failed");
@@ -71,7 +61,7 @@ describe("tokens that end", () => {
     const { user } = await server.newUser();
     const c = await server.newConversation(user);
     const events = new Events();
-    const client = await server.connect(t, { onEvent: events.add, token: await server.sign(user, 6) });
+    const client = await server.connect(t, { onEvent: events.add, token: await server.sign(user, 15) });
     const { end } = collect(await client.conversation(c).subscribe());
     const reason = await client.closed;
     assert.equal(reason.kind, "token_expired");
@@ -81,24 +71,42 @@ describe("tokens that end", () => {
   });
 
   test("one that holds is used again after a restart, and a fresh one is asked for when it is refused", MAY_HANG, async (t) => {
-    const { user } = await server.newUser();
+    const own = await Server.start(t);
+    const { user } = await own.newUser();
     const tokens = [];
     const events = new Events();
-    await server.connect(t, {
+    await own.connect(t, {
       onEvent: events.add,
       token: async () => {
-        tokens.push(await server.sign(user, 600));
+        tokens.push(await own.sign(user, 600));
         return tokens.at(-1);
       },
     });
-    await server.kill("SIGTERM");
+    await own.kill("SIGTERM");
     await events.atLeast(3, "reconnecting"); // in vain
-    await server.launch();
+    await own.launch();
     await events.atLeast(2, "connected");
     assert.equal(tokens.length, 1);
     const { jti } = JSON.parse(Buffer.from(tokens[0].split(".")[1], "base64url"));
-    await server.run("token", "revoke", "--jti", jti);
+    await own.run("token", "revoke", "--jti", jti);
     await events.atLeast(3, "connected");
     assert.equal(tokens.length, 2);
   });
+});
+
+describe("tokens that end, by a wrong clock", () => {
+  for (const [clock, wrongSeconds] of [["fast", 3_600], ["slow", -3_600]]) {
+    test(`an hour ${clock}: they are renewed in time, and not without end`, MAY_HANG, async (t) => {
+      const { user } = await server.newUser();
+      const events = new Events();
+      const right = Date.now;
+      t.after(() => (Date.now = right));
+      Date.now = () => right() + wrongSeconds * 1_000;
+      const began = performance.now();
+      await server.connect(t, { onEvent: events.add, token: () => server.sign(user, 10 - wrongSeconds) });
+      await events.atLeast(2, "token");
+      assert.ok(performance.now() - began > 4_000, "two were handed in at once");
+      assert.deepEqual(events.list.map(({ type }) => type), ["connected", "token", "token"]);
+    });
+  }
 });

@@ -41,15 +41,17 @@ test("live statuses and history arrive compressed for clients that offer it", as
     let received = "";
     socket.on("message", (data) => (received += data));
     await once(socket, "open");
+    socket.send(hello(clients.length));
     clients.push({ name: `ws, compressed: ${compressed}`, compressed, relay, send: (text) => socket.send(text), received: () => received });
   }
   const relay = await countingRelay(t);
-  await page.evaluate(async (url) => {
+  await page.evaluate(async ([url, greeting]) => {
     window.received = "";
     window.socket = Object.assign(new window.WebSocket(url), { binaryType: "arraybuffer" });
     window.socket.addEventListener("message", ({ data }) => (window.received += new TextDecoder().decode(data)));
     await new Promise((resolve, reject) => Object.assign(window.socket, { onopen: resolve, onerror: reject }));
-  }, relay.url);
+    window.socket.send(greeting);
+  }, [relay.url, hello(clients.length)]);
   clients.push({
     name: "Chromium", compressed: true, relay,
     send: (text) => page.evaluate((sent) => window.socket.send(sent), text),
@@ -65,8 +67,7 @@ test("live statuses and history arrive compressed for clients that offer it", as
     assert.ok(client.compressed ? bytes < text.length / 3 : bytes > text.length, `${client.name} received ${bytes} bytes`);
     client.relay.bytes = 0;
   };
-  for (const [sid, client] of clients.entries()) {
-    await client.send(hello(sid));
+  for (const client of clients) {
     await expect(client, "PONG", 1);
     client.relay.bytes = 0;
   }

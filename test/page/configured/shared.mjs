@@ -33,6 +33,7 @@ const script = (conversation, token, socket) => `
     token: ${JSON.stringify(token)},
     WebSocket: sharedWebSocket({ patienceMillis: ${patienceMillis}, WebSocket: ${socket} }),
     reconnect: { firstMillis: 100, lastMillis: 500 },
+    pingIntervalMillis: 600_000, // so that no ping notices a frozen leader
   });
   await client.conversation(${JSON.stringify(conversation)}).subscribe({ onStatus: show });
   const latest = document.body.appendChild(document.createElement("nav"));
@@ -93,7 +94,7 @@ test("tabs recover from a frozen leader, which catches up when it resumes", { ti
   await devtools.send("Page.setWebLifecycleState", { state: "frozen" });
   const frozenAt = Date.now();
   await service.publish(c, "engine", "while frozen");
-  for (const tab of others) await shows(tab.locator("ol"), /^while frozen$/, 25_000); // less than a ping takes to notice it
+  for (const tab of others) await shows(tab.locator("ol"), /^while frozen$/, patienceMillis);
   t.diagnostic(`recovered after ${Date.now() - frozenAt} ms`);
   await connections(2);
 
