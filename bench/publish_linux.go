@@ -18,39 +18,24 @@ import (
 
 // RunPublish measures each server's CPU time per published status, without subscribers, and
 // reports it as Measurement.PerDelivery. All its processes have ended when it returns.
-func RunPublish(ctx context.Context, opts Options) (_ Report, err error) {
+func RunPublish(ctx context.Context, opts Options) (Report, error) {
 	if err := opts.validate(Statuswire, Before, Centrifugo, HTTP, NDJSON); err != nil {
 		return Report{}, err
 	}
 	opts.Log = cmp.Or(opts.Log, io.Discard)
-	dir, remove, err := scratch()
-	if err != nil {
-		return Report{}, err
-	}
-	defer remove(&err)
-	report := Report{Row: opts.Row, Rounds: opts.Rounds, Duration: opts.Duration}
-	var bouts []*bout
-	for _, name := range opts.servers() {
-		s, err := startServer(ctx, name, opts, filepath.Join(dir, name))
-		if err != nil {
-			return report, fmt.Errorf("%s: %w", name, err)
-		}
-		defer s.close()
-		bouts = append(bouts, &bout{name: name, server: s, begun: time.Now(), statusBytes: opts.Row.StatusBytes})
-		report.Servers = append(report.Servers, ServerReport{Name: name})
-	}
-	err = inTurns(bouts, opts.Rounds, func(i, round int) error {
-		duration := opts.Duration
-		if round < 0 {
-			duration = opts.WarmUp
-		}
-		m, err := bouts[i].measurePublish(ctx, duration, opts.Row.Rate)
-		if round >= 0 {
-			report.Servers[i].Rounds = append(report.Servers[i].Rounds, m)
-		}
-		return err
+	return withServers(ctx, opts, func(bouts []*bout, report *Report) error {
+		return inTurns(bouts, opts.Rounds, func(i, round int) error {
+			duration := opts.Duration
+			if round < 0 {
+				duration = opts.WarmUp
+			}
+			m, err := bouts[i].measurePublish(ctx, duration, opts.Row.Rate)
+			if round >= 0 {
+				report.Servers[i].Rounds = append(report.Servers[i].Rounds, m)
+			}
+			return err
+		})
 	})
-	return report, err
 }
 
 func (b *bout) measurePublish(ctx context.Context, duration time.Duration, rate int) (Measurement, error) {

@@ -30,40 +30,45 @@ type bout struct {
 
 // Run measures the servers in turn and returns what it has found. Everything that
 // it starts has ended when it returns.
-func Run(ctx context.Context, opts Options) (_ Report, err error) {
+func Run(ctx context.Context, opts Options) (Report, error) {
 	if err := opts.Validate(); err != nil {
 		return Report{}, err
 	}
 	opts.Log = cmp.Or(opts.Log, io.Discard)
+	return withServers(ctx, opts, func(bouts []*bout, report *Report) error {
+		memory, err := openAll(ctx, bouts, opts)
+		if err != nil {
+			return err
+		}
+		for i := range bouts {
+			report.Servers[i].SocketBytes = memory[i] / opts.Row.Sockets
+		}
+		return inTurns(bouts, opts.Rounds, func(i, round int) error { return report.measure(ctx, bouts[i], i, round, opts) })
+	})
+}
+
+// withServers starts the servers, lets measure fill in their report, and stops them.
+func withServers(ctx context.Context, opts Options, measure func([]*bout, *Report) error) (report Report, err error) {
 	dir, remove, err := scratch()
 	if err != nil {
-		return Report{}, err
+		return report, err
 	}
 	defer remove(&err)
 
-	report := Report{Row: opts.Row, Rounds: opts.Rounds, Duration: opts.Duration}
+	report = Report{Row: opts.Row, Rounds: opts.Rounds, Duration: opts.Duration}
 	var bouts []*bout
-	defer func() {
-		for _, b := range bouts {
-			b.close()
-		}
-	}()
 	begun := time.Now()
 	for _, name := range opts.servers() {
 		s, err := startServer(ctx, name, opts, filepath.Join(dir, name))
 		if err != nil {
 			return report, fmt.Errorf("%s: %w", name, err)
 		}
-		bouts = append(bouts, &bout{name: name, server: s, begun: begun, statusBytes: opts.Row.StatusBytes})
+		b := &bout{name: name, server: s, begun: begun, statusBytes: opts.Row.StatusBytes}
+		defer b.close()
+		bouts = append(bouts, b)
+		report.Servers = append(report.Servers, ServerReport{Name: name})
 	}
-	memory, err := openAll(ctx, bouts, opts)
-	if err != nil {
-		return report, err
-	}
-	for i, b := range bouts {
-		report.Servers = append(report.Servers, ServerReport{Name: b.name, SocketBytes: memory[i] / opts.Row.Sockets})
-	}
-	err = inTurns(bouts, opts.Rounds, func(i, round int) error { return report.measure(ctx, bouts[i], i, round, opts) })
+	err = measure(bouts, &report)
 	return report, err
 }
 
