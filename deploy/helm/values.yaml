@@ -1,7 +1,7 @@
 image:
   # No image is published: push the one from `make dist` to your own registry.
   repository: statuswire
-  tag: "" # default: the chart's appVersion
+  tag: "" # or a digest; default: the chart's appVersion
   pullPolicy: IfNotPresent
   pullSecrets: [] # Secret names
 
@@ -36,7 +36,7 @@ clusterConfig: ""
 trustedProxies: []
 # Secrets to mount at /etc/statuswire/secrets/NAME.
 secretMounts: []
-# Environment variables, in the format of a container's env.
+# Environment variables, in the format of a container's env, such as the OTEL_* ones for tracing.
 env: []
 log: { format: json, level: info }
 

@@ -37,6 +37,7 @@ func TestChartRejectsWrongValues(t *testing.T) {
 	for value, reason := range map[string]string{
 		"data.replicas=2": "replicas", "data.replica=3": "replica", "ingres.enabled=true": "ingres",
 		"edge.replicas=1": "need a cluster", "config=http: x": "must not set http", "config=admin_http: x": "must not set admin_http",
+		"tls=null": "missing property 'tls'", "shutdown.drainSeconds=null": "missing property 'drainSeconds'",
 	} {
 		rejected(t, reason, "helm", "template", "a", chart, "--set", value)
 	}
@@ -55,6 +56,28 @@ func TestChartFollowsValues(t *testing.T) {
 	}
 	if _, ok := objects["Secret"]; ok {
 		t.Error("keys are generated despite existingSecret")
+	}
+}
+
+func TestChartTakesEmptyValuesAndSavedFiles(t *testing.T) {
+	t.Parallel()
+	values := write(t, t.TempDir()+"/values.yaml", `
+image: { tag: "sha256:0123" }
+config: "\uFEFFallowed_origins: []\r\n"
+natsConfig:
+clusterConfig:
+trustedProxies:
+secretMounts:
+data: { replicas: 3 }
+ingress: { enabled: true, annotations: null }
+`)
+	files := render(t, "a", "--values", values)["ConfigMap"].Data
+	checkConfig(t, files["statuswire.conf"], files["nats-data.conf"])
+	text := run(t, "helm", "template", "a", chart, "--values", values)
+	for _, want := range []string{`"statuswire@sha256:0123"`, `proxy-request-buffering: "off"`, `proxy-body-size: "0"`} {
+		if !strings.Contains(text, want) {
+			t.Errorf("the manifests lack %s", want)
+		}
 	}
 }
 

@@ -1,22 +1,29 @@
+{{/* A value that holds a file's text, without a byte order mark or carriage returns. It may be null. */}}
+{{- define "statuswire.text" -}}
+{{ default "" . | trimPrefix "\ufeff" | replace "\r\n" "\n" | replace "\r" "\n" }}
+{{- end }}
+
 {{/* The configuration files, as the data of a ConfigMap. */}}
 {{- define "statuswire.config" -}}
 {{- $name := include "statuswire.name" . -}}
-{{- with regexFind "(?mi)^(http|admin_http|metrics|tls|shutdown)\\b" .Values.config -}}
+{{- $config := include "statuswire.text" .Values.config -}}
+{{- $natsConfig := include "statuswire.text" .Values.natsConfig -}}
+{{- with regexFind "(?mi)^(http|admin_http|metrics|tls|shutdown)\\b" $config -}}
 {{ fail (printf "config must not set %s: the chart sets it (see values.yaml)" .) }}
 {{- end -}}
-{{- with regexFind "(?mi)^(server_name|listen|cluster)\\b" .Values.natsConfig -}}
+{{- with regexFind "(?mi)^(server_name|listen|cluster)\\b" $natsConfig -}}
 {{ fail (printf "natsConfig must not set %s: the chart sets it (see values.yaml)" .) }}
 {{- end -}}
 statuswire.conf: |
   http: "0.0.0.0:8080"
   admin_http: "0.0.0.0:8081"
   metrics: "0.0.0.0:9464"
-  trusted_proxies: {{ toJson .Values.trustedProxies }}
+  trusted_proxies: {{ default list .Values.trustedProxies | toJson }}
   shutdown { drain: "{{ .Values.shutdown.drainSeconds }}s", close_spread: "{{ .Values.shutdown.closeSpreadSeconds }}s" }
   {{- with .Values.tls.secretName }}
   tls { cert_file: "/etc/statuswire/secrets/{{ . }}/tls.crt", key_file: "/etc/statuswire/secrets/{{ . }}/tls.key" }
   {{- end }}
-  {{- .Values.config | replace "\r\n" "\n" | nindent 2 }}
+  {{- $config | nindent 2 }}
 {{- range $role := list "data" "edge" }}
 {{- if (get $.Values $role).replicas }}
 nats-{{ $role }}.conf: |
@@ -31,10 +38,10 @@ nats-{{ $role }}.conf: |
       "nats://{{ $name }}-{{ . }}.{{ $name }}-headless.{{ $.Release.Namespace }}.svc:6222"
       {{- end }}
     ]
-    {{- $.Values.clusterConfig | replace "\r\n" "\n" | nindent 4 }}
+    {{- include "statuswire.text" $.Values.clusterConfig | nindent 4 }}
   }
   {{- end }}
-  {{- $.Values.natsConfig | replace "\r\n" "\n" | nindent 2 }}
+  {{- $natsConfig | nindent 2 }}
   {{- if eq $role "edge" }}
   jetstream: disabled
   {{- end }}

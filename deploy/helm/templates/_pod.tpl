@@ -7,7 +7,8 @@
 {{- $selector := printf "%s\napp.kubernetes.io/component: %s" (include "statuswire.selector" $) $role -}}
 {{- $files := include "statuswire.config" $ | fromYaml -}}
 {{- $scheme := ternary "HTTP" "HTTPS" (empty $v.tls.secretName) -}}
-{{- $secrets := append $v.secretMounts $v.tls.secretName | compact | uniq -}}
+{{- $tag := default $.Chart.AppVersion $v.image.tag -}}
+{{- $secrets := append (default list $v.secretMounts) $v.tls.secretName | compact | uniq -}}
 replicas: {{ (get $v $role).replicas }}
 selector:
   matchLabels:
@@ -52,7 +53,7 @@ template:
       {{- end }}
     containers:
       - name: statuswire
-        image: {{ printf "%s:%s" $v.image.repository (default $.Chart.AppVersion $v.image.tag) | quote }}
+        image: {{ printf "%s%s%s" $v.image.repository (ternary "@" ":" (hasPrefix "sha256:" $tag)) $tag | quote }}
         imagePullPolicy: {{ $v.image.pullPolicy }}
         args: [serve]
         env:

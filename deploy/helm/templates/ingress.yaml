@@ -1,7 +1,8 @@
 {{- with .Values.ingress }}
 {{- if .enabled }}
 {{- $timeout := int .timeoutSeconds | toString }}
-{{- $nginx := dict "proxy-read-timeout" $timeout "proxy-send-timeout" $timeout "proxy-buffering" "off" "backend-protocol" (ternary "HTTP" "HTTPS" (empty $.Values.tls.secretName)) }}
+{{- /* An NDJSON request is published as it arrives, and has no size limit. */}}
+{{- $nginx := dict "proxy-read-timeout" $timeout "proxy-send-timeout" $timeout "proxy-buffering" "off" "proxy-request-buffering" "off" "proxy-body-size" "0" "backend-protocol" (ternary "HTTP" "HTTPS" (empty $.Values.tls.secretName)) }}
 {{- $annotations := dict "haproxy.org/timeout-tunnel" (printf "%ss" $timeout) }}
 {{- range $key, $value := $nginx }}{{ $_ := set $annotations (printf "nginx.ingress.kubernetes.io/%s" $key) $value }}{{ end }}
 apiVersion: networking.k8s.io/v1
@@ -9,7 +10,7 @@ kind: Ingress
 metadata:
   {{- include "statuswire.metadata" (list $ "") | nindent 2 }}
   annotations:
-    {{- mergeOverwrite $annotations .annotations | toYaml | nindent 4 }}
+    {{- mergeOverwrite $annotations (default dict .annotations) | toYaml | nindent 4 }}
 spec:
   {{- with .className }}
   ingressClassName: {{ quote . }}
