@@ -5,8 +5,6 @@ import (
 	"fmt"
 	"io"
 	"os"
-	"os/signal"
-	"syscall"
 
 	"golang.org/x/term"
 
@@ -20,7 +18,10 @@ type backupCommand struct {
 
 // Run takes a backup.
 func (c *backupCommand) Run(ctx context.Context, std streams) error {
-	ctx, stop := signal.NotifyContext(ctx, syscall.SIGINT, syscall.SIGTERM)
+	if c.File == "" {
+		return &usageError{"the file name is empty"}
+	}
+	ctx, stop := untilSignal(ctx)
 	defer stop()
 	toStdout := c.File == "-" || isSameFile(c.File, std.out)
 	if toStdout && isTerminalFile(std.out) {
@@ -49,13 +50,18 @@ func (c *backupCommand) Run(ctx context.Context, std streams) error {
 
 // isSameFile reports whether path, such as /dev/stdout, is the file behind stream.
 func isSameFile(path string, stream io.Writer) bool {
+	named, err := os.Stat(path)
+	return err == nil && isFile(named, stream)
+}
+
+// isFile reports whether stream writes to the file that info describes.
+func isFile(info os.FileInfo, stream io.Writer) bool {
 	file, ok := stream.(*os.File)
 	if !ok {
 		return false
 	}
-	named, errNamed := os.Stat(path)
-	open, errOpen := file.Stat()
-	return errNamed == nil && errOpen == nil && os.SameFile(named, open)
+	open, err := file.Stat()
+	return err == nil && os.SameFile(info, open)
 }
 
 // isTerminalFile reports whether a standard stream is a terminal.
@@ -78,7 +84,7 @@ func (c *restoreCommand) Run(ctx context.Context, std streams) error {
 		return err
 	}
 	defer saved.Close()
-	ctx, stop := signal.NotifyContext(ctx, syscall.SIGINT, syscall.SIGTERM)
+	ctx, stop := untilSignal(ctx)
 	defer stop()
 	return c.call(func(caller *caller) error {
 		line := newProgress(std.err)

@@ -9,11 +9,13 @@ import (
 	"os/exec"
 	"path/filepath"
 	"strings"
+	"syscall"
 	"testing"
 	"time"
 
 	"github.com/creack/pty"
 
+	"github.com/statuswire/statuswire/internal/platform/datalock"
 	"github.com/statuswire/statuswire/internal/platform/keys"
 	"github.com/statuswire/statuswire/internal/testutil/certificatetest"
 	"github.com/statuswire/statuswire/internal/testutil/logtest"
@@ -88,9 +90,13 @@ func TestServeInAContainer(t *testing.T) {
 	const serve = "serve --http 127.0.0.1:0 --nats-listen 127.0.0.1:0"
 	var log logtest.Log
 	server := command(serve + " --keys secret --config secret/main.conf --log-format json --log-level debug")
-	server.Stderr = &log
+	server.Stdout, server.Stderr = &log, &log
+	nohup, err := exec.LookPath("nohup")
+	must(t, err)
+	server.Path, server.Args = nohup, append([]string{"nohup", server.Path}, server.Args[1:]...)
 	must(t, server.Start())
 	expect("READY=1")
+	must(t, server.Process.Signal(syscall.SIGHUP)) // which nohup makes harmless
 	succeeds("health")
 	succeeds("health --live")
 	endpoints, err := readEndpoints(data)
@@ -104,6 +110,17 @@ func TestServeInAContainer(t *testing.T) {
 	check := command("health --data " + stale)
 	if out, _ := check.CombinedOutput(); check.ProcessState.ExitCode() != exitFailed {
 		t.Errorf("health with a stale endpoints.json: %s", out)
+	}
+
+	// A server is starting, and another one has its configured address.
+	starting := t.TempDir()
+	unlock, err := datalock.Lock(starting)
+	must(t, err)
+	defer unlock()
+	check = command("health --data " + starting)
+	check.Env = append(check.Env, "STATUSWIRE_HTTP="+strings.TrimPrefix(endpoints.HTTP, "https://"))
+	if out, err := check.CombinedOutput(); err == nil || !strings.Contains(string(out), "is starting") {
+		t.Errorf("health while starting: %v: %s", err, out)
 	}
 
 	files["tls.crt"], files["tls.key"] = ca.Issue(t, time.Now().AddDate(1, 0, 0), "new.example.com")

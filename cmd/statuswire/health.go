@@ -20,7 +20,7 @@ import (
 
 type healthCommand struct {
 	dataFlag
-	Config  string        `env:"STATUSWIRE_CONFIG" placeholder:"FILE" help:"Statuswire configuration file, read for the address while the server is starting."`
+	Config  string        `env:"STATUSWIRE_CONFIG" placeholder:"FILE" help:"Statuswire configuration file, read for the address if the data directory does not have it."`
 	HTTP    string        `name:"http" placeholder:"ADDR" help:"Check this address instead of the server of the data directory."`
 	Live    bool          `help:"Check liveness (/healthz) instead of readiness (/readyz)."`
 	Timeout time.Duration `default:"3s" placeholder:"3s" help:"Time to wait for the response. Default: ${default}."`
@@ -83,6 +83,9 @@ func (c *healthCommand) target() (healthTarget, error) {
 	if e, err := readEndpoints(c.Data); err == nil && !neverUsed {
 		scheme, address, _ := strings.Cut(e.HTTP, "://")
 		return healthTarget{address, scheme == "https", e.ProxyProtocol}, nil
+	}
+	if held && !c.Live { // the configured address may be another server's
+		return healthTarget{}, fmt.Errorf("the server with data directory %s is starting or stopping", c.Data)
 	}
 	opts, err := config.LoadStatuswire(c.Config)
 	if err != nil && address == "" {

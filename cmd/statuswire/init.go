@@ -30,6 +30,8 @@ var (
 // Run creates the keys that are missing.
 func (c *initCommand) Run(std streams) error {
 	switch name := c.KubernetesSecret; {
+	case c.Data == "" && c.Keys == "":
+		return &usageError{"--data is empty"}
 	case name == nil && c.Namespace != "":
 		return &usageError{"--namespace needs --kubernetes-secret"}
 	case name != nil && (len(*name) > 253 || !secretName.MatchString(*name)):

@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"io"
 	"log/slog"
+	"os"
 	"strings"
 )
 
@@ -53,6 +54,20 @@ func (f logFlags) logger(w io.Writer) *slog.Logger {
 		return a
 	}
 	return slog.New(slog.NewJSONHandler(w, opts))
+}
+
+// sharesLog reports whether standard output ends up among the log's lines: both streams are one
+// file, or this is a container's main process, whose streams the runtime merges.
+func sharesLog(std streams) bool {
+	if os.Getpid() == 1 {
+		return true
+	}
+	log, ok := std.err.(*os.File)
+	if !ok {
+		return false
+	}
+	info, err := log.Stat()
+	return err == nil && isFile(info, std.out)
 }
 
 // logsJSON reports whether args run the server with a JSON log, even if they do not parse.

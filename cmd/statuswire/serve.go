@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"io"
 	"os"
 	"os/signal"
 	"path/filepath"
@@ -41,6 +42,9 @@ func (c *serveCommand) Run(ctx context.Context, std streams) error {
 	// restarts): then a line is lost, as os/signal has it, and not the server. The
 	// other commands end by it, as a filter does.
 	signal.Ignore(syscall.SIGPIPE)
+	if c.LogFormat == logJSON && sharesLog(std) {
+		std.out = io.Discard
+	}
 	opts, err := c.options()
 	if err != nil {
 		return err
@@ -63,7 +67,7 @@ func (c *serveCommand) Run(ctx context.Context, std streams) error {
 	if err != nil {
 		return err
 	}
-	ctx, stopSignals := signal.NotifyContext(ctx, syscall.SIGINT, syscall.SIGTERM, syscall.SIGHUP)
+	ctx, stopSignals := untilSignal(ctx)
 	defer stopSignals()
 	go memory.Pace(ctx)     // ends with the context
 	go memory.GiveBack(ctx) // ends with the context
@@ -78,8 +82,8 @@ func (c *serveCommand) Run(ctx context.Context, std streams) error {
 	if err := c.announce(std.out, a.Endpoints()); err != nil {
 		opts.Logger.Warn("stdout is closed", "error", err)
 	}
-	if e := a.Endpoints(); c.LogFormat == logJSON { // log collectors may not read stdout
-		opts.Logger.Info("ready", "http", e.HTTP, "nats", e.NATS, "version", version().Version)
+	if e := a.Endpoints(); c.LogFormat == logJSON { // stdout may be unread or silent
+		opts.Logger.Info("ready", "http", e.HTTP, "nats", e.NATS, "admin", e.Admin, "version", version().Version)
 	}
 	stopWaiting := notifyWhenReady(ctx, opts.Logger, a.Ready)
 	var dead error
