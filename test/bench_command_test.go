@@ -6,8 +6,10 @@ import (
 	"encoding/json"
 	"os"
 	"os/exec"
+	"os/signal"
 	"path/filepath"
 	"strings"
+	"syscall"
 	"testing"
 
 	"github.com/statuswire/statuswire/internal/ops/loadtest"
@@ -32,11 +34,16 @@ func TestBenchLoadsAServerAndLeavesNothingBehind(t *testing.T) {
 	}
 
 	tokens := filepath.Join(t.TempDir(), "tokens.txt")
-	saved := "\ufeff" + strings.TrimSpace(s.run(t, "token", "--user", "alice")) + "\r\n\r\n" + s.run(t, "token", "--user", "bob")
+	token := func(user string) string { return strings.TrimSpace(s.run(t, "token", "--user", user)) }
+	saved := "\ufeff\r\n" + token("alice") + "\r" + token("bob") + "\r\n"
 	if err := os.WriteFile(tokens, []byte(saved), 0o600); err != nil {
 		t.Fatal(err)
 	}
 	local := []string{"--data", s.DataDir}
+	withKey := func(name, conversations string) []string {
+		s.run(t, "key", "create", name, "--role", "service", "--conversation", conversations)
+		return append([]string{"--service-key", filepath.Join(s.DataDir, "keys", name+".nk")}, local...)
+	}
 	remote := []string{
 		"--server", s.Admin, "--token-file", filepath.Join(s.DataDir, "keys", "operator.token"), "--ws", s.WS, "--nats-url", s.NATS,
 		"--service-key", filepath.Join(s.DataDir, "keys", "service.nk"), "--user-tokens", tokens,
@@ -47,7 +54,7 @@ func TestBenchLoadsAServerAndLeavesNothingBehind(t *testing.T) {
 		published, delivered int64
 	}{
 		{"broadcast", remote, 20, 20 * 12},
-		{"Private", local, 20, 20},
+		{"Private", withKey("load", "bench-"), 20, 20},
 		{"reconnect", local, 11 * 12, 11 * 12},
 	} {
 		var stderr strings.Builder
@@ -73,16 +80,40 @@ func TestBenchLoadsAServerAndLeavesNothingBehind(t *testing.T) {
 	}
 	onlyKeptIsLeft()
 
-	long := command(append([]string{"--sockets", "2", "--rate", "10", "--duration", "1h"}, local...)...)
-	if err := long.Start(); err != nil {
-		t.Fatal(err)
-	}
-	soon(t, "the conversations exist", func() bool { return strings.Contains(s.run(t, "conversation", "list"), "bench-") })
-	if err := long.Process.Signal(os.Interrupt); err != nil {
-		t.Fatal(err)
-	}
-	if _ = long.Wait(); long.ProcessState.ExitCode() != 1 {
-		t.Errorf("after an interrupt: %v", long.ProcessState)
+	long := []string{"--sockets", "2", "--rate", "10", "--duration", "1h"}
+	out, err = command(append(long, withKey("team", "team-")...)...).CombinedOutput()
+	if err == nil || !strings.Contains(string(out), "the service key may not publish") {
+		t.Errorf("a key for other conversations: %v: %s", err, out)
 	}
 	onlyKeptIsLeft()
+
+	for _, sig := range []os.Signal{os.Interrupt, syscall.SIGHUP} {
+		cmd := command(append(long, local...)...)
+		stderr, err := cmd.StderrPipe()
+		if err != nil {
+			t.Fatal(err)
+		}
+		startWithHangUp(t, cmd)
+		soon(t, "the conversations exist", func() bool { return strings.Contains(s.run(t, "conversation", "list"), "bench-") })
+		stderr.Close() // as when the signal also ends `tee`
+		if err := cmd.Process.Signal(sig); err != nil {
+			t.Fatal(err)
+		}
+		if _ = cmd.Wait(); cmd.ProcessState.ExitCode() != 1 {
+			t.Errorf("after %v: %v", sig, cmd.ProcessState)
+		}
+		onlyKeptIsLeft()
+	}
+}
+
+// startWithHangUp starts a command that does not ignore SIGHUP, even if the tests run under
+// nohup: a child inherits an ignored signal, but not a handler.
+func startWithHangUp(t *testing.T, cmd *exec.Cmd) {
+	t.Helper()
+	caught := make(chan os.Signal, 1)
+	signal.Notify(caught, syscall.SIGHUP)
+	defer signal.Stop(caught)
+	if err := cmd.Start(); err != nil {
+		t.Fatal(err)
+	}
 }

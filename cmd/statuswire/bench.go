@@ -15,7 +15,7 @@ import (
 
 type benchCommand struct {
 	adminFlags
-	Scenario string        `arg:"" default:"private" placeholder:"SCENARIO" help:"broadcast, private or reconnect. Default: ${default}."`
+	Scenario string        `arg:"" default:"private" values:"broadcast,private,reconnect" placeholder:"SCENARIO" help:"broadcast, private or reconnect. Default: ${default}."`
 	Sockets  int           `default:"100" placeholder:"N" help:"Number of WebSocket clients. Default: ${default}."`
 	Rate     *int          `placeholder:"N" help:"Statuses per second, in total. Default: 1000 for private, 50 for broadcast."`
 	Duration time.Duration `default:"10s" placeholder:"10s" help:"How long to publish. Default: ${default}."`
@@ -31,6 +31,7 @@ func (c *benchCommand) Run(ctx context.Context, std streams) error {
 	line := newProgress(std.err)
 	opts := loadtest.Options{
 		Scenario: loadtest.Scenario(strings.ToLower(c.Scenario)), Sockets: c.Sockets, Rate: 1000, Duration: c.Duration,
+		Prefix:   loadtest.NewPrefix(),
 		Progress: func(text string) { line.show("%s", text) },
 	}
 	if c.Rate != nil {
@@ -44,12 +45,23 @@ func (c *benchCommand) Run(ctx context.Context, std streams) error {
 	if c.Server != "" && (c.WS == "" || c.NATSURL == "" || c.ServiceKey == "" || c.UserTokens == "") {
 		return &usageError{"--server needs --ws, --nats-url, --service-key and --user-tokens"}
 	}
-	ctx, stop := signal.NotifyContext(ctx, syscall.SIGINT, syscall.SIGTERM)
+	signal.Ignore(syscall.SIGPIPE) // Ctrl-C also ends a pipe's reader, and the clean-up must go on
+	ctx, stop := untilSignal(ctx)
 	defer stop()
-	context.AfterFunc(ctx, stop) // a second signal skips the clean-up
+	defer context.AfterFunc(ctx, func() {
+		fmt.Fprint(line.w, "\r")
+		fmt.Fprintf(std.err, "statuswire: deleting the conversations that begin with %s; a second signal leaves them\n", opts.Prefix)
+		stop()
+	})()
+	ctx, abort := context.WithCancelCause(ctx)
+	defer abort(nil)
 
-	return c.call(func(admin *caller) error {
-		target, err := c.target(ctx, admin.client, opts)
+	flags := c.adminFlags
+	if !strings.HasPrefix(strings.ToLower(c.Server), "https:") {
+		flags.CAFile = "" // it is then for --ws and --nats-url only
+	}
+	return flags.call(func(admin *caller) error {
+		target, err := c.target(ctx, admin.client, opts, abort)
 		if err != nil {
 			return err
 		}
@@ -57,8 +69,6 @@ func (c *benchCommand) Run(ctx context.Context, std streams) error {
 		report, measured, err := loadtest.Run(ctx, target, opts)
 		line.clear()
 		switch {
-		case !measured && ctx.Err() != nil:
-			return fmt.Errorf("interrupted: %w", err)
 		case !measured:
 			return err
 		case c.JSON:

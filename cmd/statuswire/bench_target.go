@@ -2,6 +2,7 @@ package main
 
 import (
 	"bufio"
+	"bytes"
 	"cmp"
 	"context"
 	"crypto/tls"
@@ -12,7 +13,6 @@ import (
 	"time"
 
 	"github.com/nats-io/nats.go"
-	"github.com/nats-io/nkeys"
 
 	"github.com/statuswire/statuswire/admin"
 	"github.com/statuswire/statuswire/admin/adminclient"
@@ -25,8 +25,9 @@ import (
 	"github.com/statuswire/statuswire/status"
 )
 
-// target gathers the addresses and credentials. The caller closes its Service.
-func (c *benchCommand) target(ctx context.Context, client *adminclient.Client, opts loadtest.Options) (t loadtest.Target, err error) {
+// target gathers the addresses and credentials. The caller closes its Service. abort is called
+// if the service key turns out to lack a permission.
+func (c *benchCommand) target(ctx context.Context, client *adminclient.Client, opts loadtest.Options, abort func(error)) (t loadtest.Target, err error) {
 	t.Create = func(ctx context.Context, of directory.Conversation) error {
 		_, err := client.Create(ctx, admin.CreateRequest{ID: of.ID, Owner: of.Owner, Members: of.Members})
 		return err
@@ -66,31 +67,12 @@ func (c *benchCommand) target(ctx context.Context, client *adminclient.Client, o
 	if err != nil {
 		return t, err
 	}
-	service, err := c.serviceLogin()
-	if err != nil {
-		return t, err
-	}
-	options := []nats.Option{nats.Name("statuswire bench"), service, nats.Timeout(dialTimeout), nats.NoReconnect()}
+	var options []nats.Option
 	if strings.HasPrefix(natsURL, "tls://") {
 		options = append(options, trust)
 	}
-	if t.Service, err = nats.Connect(natsURL, options...); err != nil {
-		return t, fmt.Errorf("cannot connect to the NATS port as a service: %w", err)
-	}
-	return t, nil
-}
-
-func (c *benchCommand) serviceLogin() (nats.Option, error) {
-	seed, err := keys.ReadSecretFile(cmp.Or(c.ServiceKey, keys.ServiceFile(c.Data)))
-	if err != nil {
-		return nil, fmt.Errorf("the service key cannot be read: %w", keys.PathCause(err))
-	}
-	pair, err := nkeys.ParseDecoratedUserNKey(seed)
-	if err != nil {
-		return nil, fmt.Errorf("the service key is not an nkey seed: %w", err)
-	}
-	public, err := pair.PublicKey()
-	return nats.Nkey(public, pair.Sign), err
+	t.Service, err = c.connectService(natsURL, options, abort)
+	return t, err
 }
 
 // issueUsers makes users with tokens of the development secret.
@@ -118,6 +100,7 @@ func readUsers(ctx context.Context, client *adminclient.Client, path string, mos
 	defer f.Close()
 	known := map[status.UserID]bool{}
 	lines := bufio.NewScanner(textenc.NewReader(f))
+	lines.Split(scanAnyLines)
 	for n := 1; len(users) < most && lines.Scan(); n++ {
 		if strings.TrimSpace(lines.Text()) == "" {
 			continue
@@ -145,4 +128,13 @@ func readUsers(ctx context.Context, client *adminclient.Client, path string, mos
 		return nil, errors.New("--user-tokens has no tokens")
 	}
 	return users, nil
+}
+
+// scanAnyLines is a bufio.SplitFunc for lines that end with LF, CRLF or CR.
+func scanAnyLines(data []byte, atEOF bool) (advance int, line []byte, err error) {
+	end := bytes.IndexAny(data, "\r\n")
+	if end >= 0 && end+1 < len(data) && data[end] == '\r' && data[end+1] != '\n' {
+		return end + 1, data[:end], nil
+	}
+	return bufio.ScanLines(data, atEOF)
 }

@@ -5,7 +5,9 @@ package loadtest
 
 import (
 	"context"
+	"crypto/rand"
 	"fmt"
+	"strings"
 	"time"
 
 	"github.com/nats-io/nats.go"
@@ -28,6 +30,8 @@ const (
 type Options struct {
 	Scenario Scenario
 	Sockets  int
+	// Prefix begins the ids of the conversations. It comes from NewPrefix.
+	Prefix string
 	// Rate is the number of statuses published per second, in total. Reconnect ignores it.
 	Rate int
 	// Duration is how long statuses are published. Reconnect ignores it.
@@ -35,6 +39,9 @@ type Options struct {
 	// Progress receives a short text now and then, from one goroutine at a time. It may be nil.
 	Progress func(text string)
 }
+
+// NewPrefix returns a prefix that no existing conversation has.
+func NewPrefix() string { return "bench-" + strings.ToLower(rand.Text()[:12]) + "-" }
 
 const (
 	// socketsPerUser stays well below the default of limits.connections_per_user.

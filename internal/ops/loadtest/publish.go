@@ -25,8 +25,9 @@ type stamp struct {
 }
 
 type inFlight struct {
-	ack jetstream.PubAckFuture
-	to  *conversation
+	ack    jetstream.PubAckFuture
+	to     *conversation
+	number int
 }
 
 // publish sends statuses to the conversations in turn, one per interval, and waits for the
@@ -60,7 +61,7 @@ func (l *load) publish(ctx context.Context, statuses int, interval, atMost time.
 		if err != nil {
 			return fmt.Errorf("cannot publish: %w", err)
 		}
-		pending <- inFlight{ack, c}
+		pending <- inFlight{ack, c, c.sent}
 		if time.Since(shown) > 100*time.Millisecond {
 			shown = time.Now()
 			l.show("published %d of %d, delivered %d", i+1, statuses, l.delivered.Load())
@@ -74,9 +75,9 @@ func (l *load) collect(ctx context.Context, pending <-chan inFlight) {
 	for p := range pending {
 		select {
 		case <-p.ack.Ok():
-			p.to.acknowledged.Add(1)
 			l.published.Add(1)
 		case err := <-p.ack.Err():
+			p.to.failed = append(p.to.failed, p.number)
 			l.failed.Add(1)
 			l.note(fmt.Errorf("publish: %w", err))
 		case <-ctx.Done():

@@ -2,10 +2,9 @@ package loadtest
 
 import (
 	"context"
-	"crypto/rand"
 	"errors"
 	"fmt"
-	"strings"
+	"slices"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -29,10 +28,21 @@ const (
 // conversation is one of the test's own.
 type conversation struct {
 	directory.Conversation
-	created      bool // or perhaps created
-	sent         int  // by the publisher's goroutine
-	acknowledged atomic.Int64
+	created bool // or perhaps created
+	// The fields below may be read only while nothing is being published.
+	sent   int
+	failed []int // the numbers that were not acknowledged, in ascending order
 }
+
+// acknowledged counts the acknowledged statuses among the numbers of s.
+func (c *conversation) acknowledged(s span) int {
+	from, _ := slices.BinarySearch(c.failed, s.from)
+	to, _ := slices.BinarySearch(c.failed, s.to)
+	return max(0, s.to-s.from-(to-from))
+}
+
+// span is the status numbers from from up to, but not including, to.
+type span struct{ from, to int }
 
 // load is one run.
 type load struct {
@@ -45,6 +55,7 @@ type load struct {
 
 	latencies                                              *latencies
 	published, failed, delivered, duplicates, disconnected atomic.Int64
+	connected                                              atomic.Bool // a socket has logged in
 	firstError                                             atomic.Pointer[error]
 	showing                                                sync.Mutex // serializes Options.Progress
 }
@@ -57,28 +68,34 @@ func Run(ctx context.Context, target Target, opts Options) (report Report, measu
 	}
 	l := newLoad(target, opts)
 	defer func() { err = errors.Join(err, l.cleanUp(context.WithoutCancel(ctx))) }()
-	if err := l.setUp(ctx); err != nil {
-		return report, false, err
+	took, err := l.apply(ctx)
+	if ctx.Err() != nil { // also without an error, because acknowledgements may be uncounted
+		return report, false, fmt.Errorf("stopped: %w", context.Cause(ctx))
 	}
-	scenario := l.steady
-	if opts.Scenario == Reconnect {
-		scenario = l.reconnect
-	}
-	took, err := scenario(ctx)
 	if err != nil {
 		return report, false, err
 	}
 	return l.report(took), true, nil
 }
 
+// apply sets the load up and runs its scenario. It returns the measured time.
+func (l *load) apply(ctx context.Context) (time.Duration, error) {
+	if err := l.setUp(ctx); err != nil {
+		return 0, err
+	}
+	if l.opts.Scenario == Reconnect {
+		return l.reconnect(ctx)
+	}
+	return l.steady(ctx)
+}
+
 func newLoad(target Target, opts Options) *load {
 	l := &load{opts: opts, target: target, begun: time.Now(), latencies: newLatencies()}
-	prefix := "bench-" + strings.ToLower(rand.Text()[:12])
 	users := target.Users[:min(len(target.Users), opts.Users())]
 	for i := range opts.Sockets {
 		user := users[i%len(users)]
 		if i == 0 || opts.Scenario != Broadcast {
-			id := status.ConversationID(fmt.Sprintf("%s-%d", prefix, i))
+			id := status.ConversationID(fmt.Sprintf("%s%d", opts.Prefix, i))
 			l.conversations = append(l.conversations, &conversation{Conversation: directory.Conversation{ID: id, Owner: user.ID}})
 		}
 		c := l.conversations[len(l.conversations)-1]
@@ -118,15 +135,27 @@ func (l *load) cleanUp(ctx context.Context) error {
 		if !l.conversations[i].created {
 			return nil
 		}
-		if err := l.target.Delete(ctx, l.conversations[i].ID); !errors.Is(err, status.ErrUnknownConversation) {
-			return err
-		}
-		return nil
+		return l.delete(ctx, l.conversations[i].ID)
 	})
 	if err != nil {
-		return fmt.Errorf("conversations that begin with %s may be left: %w", strings.TrimSuffix(string(l.conversations[0].ID), "0"), err)
+		return fmt.Errorf("conversations that begin with %s may be left: %w", l.opts.Prefix, err)
 	}
 	return nil
+}
+
+// delete retries temporary errors, which a server is likely to return right after an overload.
+func (l *load) delete(ctx context.Context, id status.ConversationID) error {
+	for delay := 10 * time.Millisecond; ; delay *= 2 {
+		err := l.target.Delete(ctx, id)
+		var refusal *status.Error
+		switch {
+		case errors.Is(err, status.ErrUnknownConversation):
+			return nil
+		case !errors.As(err, &refusal) || !refusal.Retryable() || delay > patience:
+			return err
+		}
+		pause.For(ctx.Done(), delay)
+	}
 }
 
 // each calls do for 0 to n-1, and stops at the first error.
@@ -203,7 +232,7 @@ func (l *load) awaitDeliveries(ctx context.Context) (last time.Time, err error) 
 
 func (l *load) missing() (n int64) {
 	for _, s := range l.sockets {
-		n += max(0, s.conversation.acknowledged.Load()-s.received.Load())
+		n += int64(s.missing())
 	}
 	return n
 }

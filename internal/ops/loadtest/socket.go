@@ -3,13 +3,13 @@ package loadtest
 import (
 	"cmp"
 	"context"
+	"crypto/tls"
 	"encoding/json"
 	"errors"
 	"fmt"
 	"math/rand/v2"
 	"strconv"
 	"sync"
-	"sync/atomic"
 	"time"
 
 	"github.com/nats-io/nats.go"
@@ -25,11 +25,11 @@ type socket struct {
 	user         User
 	conversation *conversation
 	nc           *nats.Conn // nil while it is closed
-	received     atomic.Int64
 
 	mu       sync.Mutex // guards the fields below
 	number   int        // of the last status received
 	sequence uint64     // likewise
+	gaps     []span     // the numbers that were skipped
 }
 
 const limitsHint = "all sockets come from one address, so check limits.connections_per_address and limits.upgrades_per_address, and `ulimit -n`"
@@ -51,9 +51,14 @@ func (s *socket) open(again bool) error {
 	switch {
 	case errors.Is(err, nats.ErrAuthorization):
 		return fmt.Errorf("the server rejected the token of user %q (%w): if it has a token issuer, pass its tokens with --user-tokens", s.user.ID, err)
+	case errors.As(err, new(*tls.CertificateVerificationError)):
+		return fmt.Errorf("cannot trust the server (%w): use the certificate's host name in --ws, or name its issuer with --ca-file", err)
+	case err != nil && !l.connected.Load():
+		return fmt.Errorf("cannot connect (%w): check that --ws is the address for clients; also, %s", err, limitsHint)
 	case err != nil:
 		return fmt.Errorf("cannot connect (%w): %s", err, limitsHint)
 	}
+	l.connected.Store(true)
 	s.nc = nc
 	if _, err := nc.Subscribe(status.Subject(s.conversation.ID, category), s.take); err != nil {
 		return err
@@ -85,13 +90,27 @@ func (s *socket) take(m *nats.Msg) {
 		l.duplicates.Add(1)
 		return
 	}
+	if got.Metadata.Number > s.number+1 {
+		s.gaps = append(s.gaps, span{s.number + 1, got.Metadata.Number})
+	}
 	s.number = got.Metadata.Number
 	s.sequence, _ = strconv.ParseUint(m.Header.Get(status.HeaderSequence), 10, 64)
 	if l.opts.Scenario != Reconnect {
 		l.latencies.record(arrived - got.Metadata.Due)
 	}
 	l.delivered.Add(1)
-	s.received.Add(1)
+}
+
+// missing counts the acknowledged statuses that the socket has not received. A status that was
+// stored but not acknowledged does not make up for one of them.
+func (s *socket) missing() int {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	n := s.conversation.acknowledged(span{s.number + 1, s.conversation.sent + 1})
+	for _, gap := range s.gaps {
+		n += s.conversation.acknowledged(gap)
+	}
+	return n
 }
 
 // catchUp reconnects and requests what was missed. Like @statuswire/client, it retries with
