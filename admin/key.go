@@ -125,6 +125,9 @@ func (s *Service) createKey(ctx context.Context, data []byte) (any, error) {
 		if r.Public != "" {
 			return nil, ErrKeyInvalid.Withf("a key has either a public key or a bearer token: send only one of public and bearer")
 		}
+		if role == keyring.RoleResponder {
+			return nil, ErrKeyInvalid.Withf("a responder connects over NATS and cannot use a bearer token: send its public nkey in public")
+		}
 		token = keys.NewToken(r.Name)
 		k.TokenHash = keys.HashToken(token)
 	}

@@ -192,7 +192,7 @@ func routeCallers(t *testing.T, s *statuswire, c contract) []routeCaller {
 	callers := []routeCaller{{name: "nobody"}, {name: "user", token: s.run(t, "token", "--user", "alice")}, {name: "revoked", token: create("old", keyring.RoleOperator)}}
 	s.run(t, "key", "revoke", "old")
 	for _, role := range keyring.Roles() {
-		if role != keyring.RoleOperator {
+		if role != keyring.RoleOperator && role != keyring.RoleResponder { // a responder has no token
 			callers = append(callers, routeCaller{string(role), create("a-"+string(role), role), true})
 		}
 	}
