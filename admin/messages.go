@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"regexp"
 	"strings"
 
 	"github.com/statuswire/statuswire/internal/auth/directory"
@@ -161,6 +162,9 @@ func parse(data []byte, v any) error {
 	return nil
 }
 
+// embeddedType matches the name of an embedded struct, which encoding/json puts in a field's path.
+var embeddedType = regexp.MustCompile(`\b[A-Z]\w*\.`)
+
 // jsonFault words an error of encoding/json for who wrote the JSON.
 func jsonFault(err error) string {
 	var kind *json.UnmarshalTypeError
@@ -168,7 +172,7 @@ func jsonFault(err error) string {
 	case errors.As(err, &kind) && kind.Field == "":
 		return "it is not a JSON object"
 	case errors.As(err, &kind):
-		return fmt.Sprintf("field %q cannot be a JSON %s", kind.Field, kind.Value)
+		return fmt.Sprintf("field %q cannot be a JSON %s", embeddedType.ReplaceAllString(kind.Field, ""), kind.Value)
 	case errors.Is(err, io.ErrUnexpectedEOF) || errors.Is(err, io.EOF):
 		return "unexpected end of JSON"
 	}

@@ -170,6 +170,11 @@ func TestAdminAPI(t *testing.T) {
 			{"PUT /conversations/c2", `{"owner":"a","ID":"c3"}`, 400, "differs"},
 			{"PUT /conversations/c2", "{\"owner\":\"\xe9\"}", 400, "UTF-8"},
 			{"PUT /conversations/c2", `{"owner":` + strings.Repeat("[", 100_000), 400, "depth"},
+			{"PUT /conversations/c2", `{"owner":"a","owner":"b"}`, 400, "more than once"},
+			{"PUT /conversations/c2", `{"owner":"a","Owner":"b"}`, 400, "more than once"},
+			{"PUT /conversations/c2", `{"owner":7}`, 400, `field \"owner\" cannot be`},
+			{"POST /keys", `{"name":"r","role":"responder"}`, 400, "connects over NATS"},
+			{"POST /rpc/key.create", `{"name":"r","role":"responder","bearer":true}`, 400, "connects over NATS"},
 			{"PUT /conversations/c.*", `{"owner":"a"}`, 400, "conversation_invalid"},
 			{"GET /conversations/*/history", "", 400, "conversation_invalid"},
 			{"GET /conversations/none/history", "", 404, "conversation_not_found"},
@@ -244,6 +249,8 @@ func TestAdminAPI(t *testing.T) {
 		self.want(t, "GET /whoami", "", 401, "rotated")
 		operator.want(t, "DELETE /keys/eyes", "", 200, `"name":"eyes"`)
 		viewer.want(t, "GET /nothing", "", 401, "revoked")
+		operator.want(t, "POST /keys", `{"name":"null","role":"viewer","public":null,"bearer":null}`, 201, `"token"`)
+		operator.want(t, "POST /keys", `{"name":"empty","role":"viewer","public":""}`, 201, `"token"`)
 	})
 
 	t.Run("history", func(t *testing.T) {

@@ -3,6 +3,7 @@ package adminhttp
 import (
 	"bufio"
 	"encoding/json"
+	"fmt"
 	"io"
 	"net"
 	"net/http"
@@ -38,6 +39,28 @@ func TestUnacceptableBodiesAreRefusedBeforeTheyEnd(t *testing.T) {
 			t.Errorf("%q: %+v, %v; want %d and a closed connection", rest, resp, err, want)
 		}
 		conn.Close()
+	}
+}
+
+func TestAClientThatReadsOnlyAfterSendingGetsItsRefusal(t *testing.T) {
+	api := &API{opts: Options{ClientTimeout: time.Hour}}
+	server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		c := &call{api: api, w: w, r: r}
+		_, err := c.body(16)
+		c.refuse(err)
+	}))
+	defer server.Close()
+	conn, err := net.Dial("tcp", server.Listener.Addr().String())
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer conn.Close()
+	_ = conn.SetDeadline(time.Now().Add(2 * time.Minute))
+	if _, err := fmt.Fprintf(conn, "PUT / HTTP/1.1\r\nHost: localhost\r\nContent-Length: %d\r\n\r\n%s", maxImportBytes, make([]byte, maxImportBytes)); err != nil {
+		t.Fatal(err)
+	}
+	if resp, err := http.ReadResponse(bufio.NewReader(conn), nil); err != nil || resp.StatusCode != 413 {
+		t.Errorf("%+v, %v; want 413", resp, err)
 	}
 }
 

@@ -169,10 +169,28 @@ func (c *call) write(code int, body []byte) {
 	h.Set("Content-Length", strconv.Itoa(len(body)+1))
 	if c.r.ContentLength != 0 && !c.bodyRead {
 		h.Set("Connection", "close") // or net/http waits for the rest of the body first
+		_ = http.NewResponseController(c.w).EnableFullDuplex()
+		defer c.discard()
 	}
 	c.extendWrite()
 	c.w.WriteHeader(code)
 	_, _ = c.w.Write(append(body, '\n')) // fails if the client has gone
+}
+
+// discard flushes the reply and reads on while the body keeps arriving, for a limited time. Many
+// clients read a response only after they have sent everything, and closing with unread input
+// would reset the connection.
+func (c *call) discard() {
+	control := http.NewResponseController(c.w)
+	pause, total, rest := c.api.opts.ClientTimeout/20, c.api.opts.ClientTimeout/4, io.Reader(c.r.Body)
+	if c.key() == "" { // unauthenticated
+		total, rest = pause, io.LimitReader(rest, maxImportBytes)
+	}
+	for end, err := time.Now().Add(total), control.Flush(); err == nil && time.Now().Before(end); {
+		_ = control.SetReadDeadline(time.Now().Add(pause))
+		_, err = io.CopyN(io.Discard, rest, 64<<10)
+	}
+	_ = control.SetReadDeadline(time.Unix(1, 0)) // net/http would read on too
 }
 
 // refuse sends an error. Any but a *status.Error is logged, and reported as temporary.

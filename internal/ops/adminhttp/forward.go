@@ -15,6 +15,7 @@ import (
 	"github.com/statuswire/statuswire/internal/auth/directory"
 	"github.com/statuswire/statuswire/internal/ops/adminrpc"
 	"github.com/statuswire/statuswire/internal/platform/textenc"
+	"github.com/statuswire/statuswire/internal/protocol/strictjson"
 	"github.com/statuswire/statuswire/status"
 )
 
@@ -92,6 +93,9 @@ func mergeBody(data []byte, path map[string]string) (fields, error) {
 		if err := json.Unmarshal(data, &object); err != nil {
 			return nil, status.ErrBadRequest.Withf("invalid request: the body is not valid JSON: %v", err)
 		}
+		if repeatsField(data) {
+			return nil, status.ErrBadRequest.Withf("invalid request: a field appears more than once: write it once")
+		}
 	}
 	f := fields{}
 	for name, raw := range object {
@@ -110,6 +114,17 @@ func mergeBody(data []byte, path map[string]string) (fields, error) {
 		f[name] = value
 	}
 	return f, nil
+}
+
+// repeatsField reports whether a valid JSON object has a name twice. It ignores letter case, as
+// the admin service does.
+func repeatsField(object []byte) bool {
+	all, err := strictjson.Read(object)
+	names := map[string]bool{}
+	for name := range all {
+		names[strings.ToLower(name)] = true
+	}
+	return err != nil || len(names) < len(all)
 }
 
 // forward handles a route whose whole request is in the URL.
@@ -184,7 +199,11 @@ func createKey(c *call) error {
 	if err != nil {
 		return err
 	}
-	if f["public"] == nil && f["bearer"] == nil {
+	unset := func(name string) bool { // generated clients send null or "" for an omitted field
+		raw, _ := f[name].(json.RawMessage)
+		return raw == nil || string(raw) == "null" || string(raw) == `""`
+	}
+	if unset("public") && unset("bearer") {
 		f["bearer"] = true
 	}
 	return c.relay(http.StatusCreated, f)
