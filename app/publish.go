@@ -26,6 +26,7 @@ func (a *App) newPublishAPI() (*publishapi.API, error) {
 	reader.UseHeard(a.fanout.Newest)
 	return publishapi.New(a.bearer, a.broadcaster.Local(), publishHistory{reader}, publishapi.Options{
 		Permits:        a.publishPermissions(),
+		CheckRun:       a.runs.Check,
 		KeptPerSubject: a.engine.Retention().MaxPerSubject,
 	}), nil
 }

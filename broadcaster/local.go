@@ -29,6 +29,10 @@ func (l local) Check(ctx context.Context, s ingest.Submission) (*nats.Msg, *stat
 	return l.b.check(s, l.categories(ctx))
 }
 
+func (l local) Admit(ctx context.Context, c status.ConversationID) *status.Error {
+	return l.b.admit(l.categories(ctx), c, "info") // every conversation has this category
+}
+
 // categories looks up a conversation, and waits for an external directory if it must.
 func (l local) categories(ctx context.Context) categories {
 	return func(_ context.Context, id status.ConversationID) ([]status.Category, error) {

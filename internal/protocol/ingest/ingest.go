@@ -35,6 +35,8 @@ type Sink interface {
 	// Check validates a submission and returns the message to store, which may share the
 	// payload's bytes.
 	Check(context.Context, Submission) (*nats.Msg, *status.Error)
+	// Admit returns an error unless the conversation exists. Check includes it.
+	Admit(context.Context, status.ConversationID) *status.Error
 	// Store sends checked messages to the stream in order and waits for it. It returns the
 	// acknowledgements up to the first failure. Messages after that may be stored too.
 	Store([]*nats.Msg) ([]Ack, *status.Error)

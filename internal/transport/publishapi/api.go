@@ -48,6 +48,9 @@ type Options struct {
 	// Permits reports whether nats.conf lets keys of this kind publish to a subject. The
 	// key's own limits apply in addition. Default: always.
 	Permits func(keyring.Key, status.ConversationID, status.Category) bool
+	// CheckRun returns the error with which a run would reject the content of a normalized status.
+	// It is called before any status of an array is stored. Default: none.
+	CheckRun func(context.Context, status.ConversationID, status.Category, []byte) *status.Error
 	// KeptPerSubject is the stream's retention limit per subject. Default: no limit.
 	KeptPerSubject int64
 	// BodyTimeout limits the time for a JSON body, or for one line of a stream. Default 20 s.

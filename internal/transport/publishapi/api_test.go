@@ -64,6 +64,8 @@ func (s *memory) Store(msgs []*nats.Msg) (acks []ingest.Ack, _ *status.Error) {
 	return acks, nil
 }
 
+func (*memory) Admit(context.Context, status.ConversationID) *status.Error { return nil }
+
 func (*memory) Rejected(*status.Error)                {}
 func (*memory) Epoch(context.Context) (string, error) { return "e", nil }
 
@@ -175,6 +177,22 @@ func TestAPI(t *testing.T) {
 			post(t, stream, Options{}, strings.NewReader(c.body), header, `"seq":1000`, `"stored":1000,"duplicates":700`)
 		})
 	}
+
+	t.Run("a reused key does not acknowledge what cannot be the stored body", func(t *testing.T) {
+		stream, header := &memory{}, http.Header{"Content-Type": ndjson["Content-Type"], "Idempotency-Key": {"k"}}
+		post(t, stream, Options{}, strings.NewReader(strings.Repeat(line, 1000)), header, "200 OK")
+		post(t, stream, Options{}, strings.NewReader(line+"junk\n"), header, "400", "not_json", `"line":2`)
+		post(t, stream, Options{}, strings.NewReader(line), header, "400", "belongs to a longer request")
+	})
+
+	t.Run("several statuses in the wrong form are told the right one", func(t *testing.T) {
+		for n, code := range map[int]string{2: "400", 10_000: "413"} {
+			lines := strings.Repeat(line, n)
+			post(t, &memory{}, Options{}, strings.NewReader(lines), http.Header{}, code, "Content-Type: application/x-ndjson")
+			post(t, &memory{}, Options{}, strings.NewReader(strings.ReplaceAll(lines, "\n", "")), ndjson, code, "--data-binary", `"line":1`)
+		}
+		post(t, &memory{}, Options{}, strings.NewReader(line+"}"), http.Header{}, "400", "want nothing after the object")
+	})
 
 	t.Run("only trace headers are passed on", func(t *testing.T) {
 		stream := &memory{}

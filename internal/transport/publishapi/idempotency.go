@@ -34,6 +34,8 @@ const (
 	afterRestart = 2 * time.Minute
 )
 
+var errKeyReused = status.ErrBadID.Withf("the Idempotency-Key belongs to a longer request: retry with the whole body, or use a new key for a new body")
+
 // idempotencyKey returns a hash of the header and the key's name, or "" without the header.
 func idempotencyKey(h http.Header, name keyring.Name) (string, *status.Error) {
 	values := h["Idempotency-Key"]

@@ -60,7 +60,7 @@ func (p *publication) readJSON(b *body) *failure {
 		payload = trim(payload)
 	}
 	if refusal := p.add(payload, nowhere); refusal != nil {
-		return p.reject(refusal, nowhere)
+		return p.reject(p.explain(refusal, payload), nowhere)
 	}
 	return p.flush()
 }

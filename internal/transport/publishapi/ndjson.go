@@ -2,6 +2,7 @@ package publishapi
 
 import (
 	"bytes"
+	"encoding/json"
 	"io"
 	"time"
 
@@ -62,7 +63,7 @@ func (p *publication) readStream(b *body) *failure {
 		case err != nil:
 			return p.reject(asStatusError(err), line)
 		case len(rest) > maxLineBytes:
-			return p.reject(errStatusTooLarge, line)
+			return p.reject(p.explain(errStatusTooLarge, rest), line)
 		case len(rest) == 0:
 			b.until(time.Now().Add(p.api.opts.IdleTimeout))
 		case begun == 0 || line > firstLine: // a new line has begun
@@ -79,9 +80,30 @@ func (p *publication) addLine(text []byte, line int, earlier progress) *status.E
 	if text = trim(text); len(text) == 0 {
 		return nil
 	}
-	if p.skip(earlier) {
-		p.taken++
-		return nil
+	if p.stored >= earlier.stored {
+		return p.explain(p.add(text, line), text)
 	}
-	return p.add(text, line)
+	if _, err := status.CategoryOf(text); err != nil { // it cannot be the line that was stored
+		return p.explain(asStatusError(err), text)
+	}
+	p.skip(earlier)
+	p.taken++
+	return nil
+}
+
+// explain replaces the refusal of a payload that holds several statuses with one that names the
+// likely cause.
+func (p *publication) explain(refusal *status.Error, payload []byte) *status.Error {
+	if refusal == nil || !refusal.Is(status.ErrNotJSON) && refusal != errStatusTooLarge {
+		return refusal
+	}
+	var first json.RawMessage
+	values := json.NewDecoder(bytes.NewReader(payload))
+	if values.Decode(&first) != nil || first[0] != '{' || !bytes.HasPrefix(trim(payload[values.InputOffset():]), []byte("{")) {
+		return refusal
+	}
+	if p.form == stream {
+		return refusal.Withf("the line has more than one status: end each with a line feed, which curl --data-binary keeps and curl -d removes")
+	}
+	return refusal.Withf("the body has more than one status: send an array, or one per line with Content-Type: application/x-ndjson")
 }

@@ -55,10 +55,20 @@ func (p *publication) run(b *body) *failure {
 	if err := p.begin(); err != nil {
 		return p.reject(err, nowhere)
 	}
+	read := p.readJSON
 	if p.form == stream {
-		return p.readStream(b)
+		read = p.readStream
 	}
-	return p.readJSON(b)
+	if f := read(b); f != nil || p.sequence > 0 {
+		return f
+	}
+	if p.stored > 0 { // all were skipped, and the earlier request went on long after them
+		return p.reject(errKeyReused, nowhere)
+	}
+	if err := p.api.sink.Admit(p.ctx, p.conversation); err != nil { // the body had no status
+		return &failure{err, nowhere}
+	}
+	return nil
 }
 
 func isNDJSON(contentType string) bool {
@@ -131,6 +141,11 @@ func (p *publication) add(payload []byte, position int) *status.Error {
 	})
 	if refusal != nil {
 		return refusal
+	}
+	if check := p.api.opts.CheckRun; check != nil && p.form == array {
+		if refusal := check(p.ctx, p.conversation, category, m.Data); refusal != nil {
+			return refusal
+		}
 	}
 	p.taken++
 	p.pending, p.positions = append(p.pending, m), append(p.positions, position)

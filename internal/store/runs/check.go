@@ -1,0 +1,38 @@
+package runs
+
+import (
+	"context"
+
+	"github.com/nats-io/nats.go/jetstream"
+
+	"github.com/statuswire/statuswire/status"
+)
+
+// Check returns the error that Submit would give a normalized payload for its content, and stores
+// nothing. It does not predict errors that depend on timing: a run's end and its limits.
+func (s *Service) Check(ctx context.Context, c status.ConversationID, cat status.Category, payload []byte) *status.Error {
+	fields := status.RunFieldsOf(payload)
+	for _, run := range fields.Impersonates(cat) {
+		if bad := s.ifStarted(ctx, c, run, errReserved); bad != nil {
+			return bad
+		}
+	}
+	if _, _, bad := fields.Delta(); bad != nil && fields.Run != "" {
+		return s.ifStarted(ctx, c, fields.Run, bad)
+	}
+	return nil
+}
+
+// ifStarted returns bad if the run has started. Otherwise a status's run fields are ordinary ones.
+func (s *Service) ifStarted(ctx context.Context, c status.ConversationID, run string, bad *status.Error) *status.Error {
+	ctx, cancel := context.WithTimeout(ctx, requestTimeout)
+	defer cancel()
+	m, err := fetch(ctx, s.deps.State, streamRuns, query{Last: runSubject(c, run, kindState)})
+	switch {
+	case err == nil && m.Seq == 0, hasCode(err, jetstream.JSErrCodeStreamNotFound):
+		return nil
+	case err != nil:
+		return errUnavailable
+	}
+	return bad
+}
