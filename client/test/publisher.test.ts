@@ -34,6 +34,11 @@ function scripted(reply: (status: Body) => Response | undefined = () => undefine
   return { publisher, sent, ends };
 }
 
+test("an error of null, as a callback passes it, does not fail the run", mayHang, async () => {
+  const run = await scripted().publisher.startRun("c1");
+  assert.equal(await run.end({ error: null, result: 1 }), "completed");
+});
+
 test("writes are coalesced, stay in order with statuses, and are retried with the same id", mayHang, async () => {
   const faults = [() => refusal(503, 20030, "unavailable"), () => new Response("<html>", { status: 502 }), () => assert.fail("connection reset")];
   const { publisher, sent, ends } = scripted(() => faults.shift()?.());

@@ -155,7 +155,7 @@ class Worker {
     this.outbox.close(new ClosedError("the run has ended"));
     try {
       await this.outbox.flush();
-      state ??= this.#run.cancel_requested === true ? "cancelled" : error === undefined ? "completed" : "failed";
+      state ??= this.#run.cancel_requested === true ? "cancelled" : error === undefined || error === null ? "completed" : "failed";
       return await this.#sendEnd({ state, result, error: state === "cancelled" ? undefined : describe(error) });
     } catch (failure) {
       if (hasEnded(failure)) return this.#finalState();
