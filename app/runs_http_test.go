@@ -111,6 +111,20 @@ func TestRunsOverHTTP(t *testing.T) {
 		}
 		body, _ := json.Marshal(deltas)
 		service.want(t, "POST /c/statuses", string(body), 200, `"stored":300`)
+		joined, pages := map[string]string{}, 0
+		for cursor := "first"; cursor != ""; pages++ {
+			var page status.Run
+			if err := json.Unmarshal([]byte(bob.want(t, "GET /c/runs/long?cursor="+cursor, "", 200, `"id":"long"`)), &page); err != nil {
+				t.Fatal(err)
+			}
+			for part, text := range page.Parts {
+				joined[part] += text
+			}
+			cursor = page.More
+		}
+		if pages < 2 || !maps.Equal(joined, want) {
+			t.Errorf("the text of %d pages differs", pages)
+		}
 		for _, caller := range []adminCaller{service, alice} {
 			reply := caller.want(t, "GET /c/runs/long", "", 200, `"up_to_seq"`)
 			var run status.Run

@@ -12,8 +12,8 @@ import (
 
 // Runs handles run requests, and the statuses that belong to runs.
 type Runs interface {
-	// Wants reports whether Submit could take or reject a status with this normalized payload. It
-	// does not block, and keeps no reference to the payload.
+	// Wants reports whether Submit could take, reject or delay a status with this normalized
+	// payload. It does not block, and keeps no reference to the payload.
 	Wants(c status.ConversationID, cat status.Category, payload []byte) bool
 	// Submit is offered every valid status. Unless it takes or rejects it, the status is stored
 	// as usual.

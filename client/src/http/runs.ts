@@ -14,5 +14,7 @@ export function runRouteOf(payload: string): RunRoute {
   if (op === "cancel") return { path: `runs/${run}/cancel`, body: "{}" };
   if (op === "answer") return { path: `runs/${run}/questions/${question}/answer`, body: JSON.stringify({ value }) };
   const query = new URLSearchParams(Object.entries(others).map(([name, given]) => [name, `${given}`]));
+  // In pages, because the whole text may take longer than one request is allowed to.
+  if (op === "get" && !query.has("cursor")) query.set("cursor", "first");
   return { path: `${op === "list" ? "runs" : `runs/${run}`}?${query}` };
 }

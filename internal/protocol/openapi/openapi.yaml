@@ -214,6 +214,7 @@ paths:
         - {name: parts, in: query, description: "`false` omits the text.", schema: {type: boolean, default: true}}
         - {name: wait, in: query, description: "Services only: wait this long, at most 60s, for an event. Not a heartbeat.", schema: *duration}
         - {name: rev, in: query, description: "With `wait`: reply at once if the run has had events after this one.", schema: *count}
+        - {name: cursor, in: query, description: "Returns the text in pages: send `first`, then each reply's `more`, and append the `parts`.", schema: *string}
       responses:
         <<: *errors
         "200": *run
@@ -1224,6 +1225,7 @@ components:
         progress: {$ref: "#/components/schemas/Status"}
         up_to_seq: {<<: *count, description: "Only from getRun: subscribe after this sequence to follow the run."}
         epoch: *epoch
+        more: {type: string, description: "Only from getRun with `cursor`: the cursor of the remaining text, if any."}
     RunList:
       type: object
       required: [runs]

@@ -25,6 +25,29 @@ func (s *Service) Elapse(d time.Duration) {
 	o.archive(time.Now().Add(d))
 }
 
+// PostponeSaves keeps the text that is unsaved now from being saved for its age.
+func (s *Service) PostponeSaves() {
+	o := s.owner.Load()
+	o.mu.Lock()
+	defer o.mu.Unlock()
+	for r := range o.busy {
+		for _, d := range r.unsaved {
+			d.since = time.Now().Add(time.Hour)
+			r.unsavedSince = d.since
+		}
+	}
+}
+
+// HoldWrites delays the run's writes to RUNS until resume is called.
+func (s *Service) HoldWrites(c status.ConversationID, run string) (resume func()) {
+	o := s.owner.Load()
+	o.mu.Lock()
+	r := o.lookup(c, run).run
+	o.mu.Unlock()
+	r.turn.Lock()
+	return r.turn.Unlock
+}
+
 // InMemory counts the runs whose records are in memory.
 func (s *Service) InMemory() (n int) {
 	o := s.owner.Load()

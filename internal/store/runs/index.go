@@ -35,8 +35,7 @@ type conversation struct {
 	runs  map[string]*entry
 	order []*entry // by start
 	open  int
-	// stored counts the statuses of its runs, which push each other out of STATUS.
-	stored int
+	checkpoints
 }
 
 // index has the runs that exist.
@@ -123,7 +122,7 @@ func (o *owner) remove(e *entry) {
 			delete(o.open, r)
 			in.open--
 		}
-		delete(o.busy, r)
+		o.markIdle(r)
 		e.run = nil
 	}
 	if i := slices.Index(in.order, e); i == 0 { // the usual case

@@ -3,6 +3,8 @@ package runs
 import (
 	"bytes"
 	"context"
+	"encoding/json"
+	"reflect"
 	"slices"
 	"time"
 
@@ -87,7 +89,7 @@ func decide(rec record, c call, maxQuestions int) (*event, error) {
 			return nil, status.ErrBadAnswer.Withf("value is missing, or not one of the question's options")
 		}
 		return &event{Kind: eventAnswered, Question: req.Question, User: c.User, Value: req.Value}, nil
-	case req.Op == "end" && req.State == rec.State && bytes.Equal(req.Error, rec.Error) && bytes.Equal(req.Result, rec.Result),
+	case req.Op == "end" && req.State == rec.State && sameJSON(req.Error, rec.Error) && sameJSON(req.Result, rec.Result),
 		req.Op == "ask" && asked && q.Text == req.Text && slices.Equal(q.Options, req.Options):
 		return nil, nil
 	case rec.State.Ended():
@@ -112,6 +114,17 @@ func decide(rec record, c call, maxQuestions int) (*event, error) {
 	}
 	expires := time.Now().UTC().Add(durationOr(req.Timeout, defaultQuestionTimeout))
 	return &event{Kind: eventAsked, Question: req.Question, Text: req.Text, Options: req.Options, Metadata: req.Metadata, ExpiresAt: expires}, nil
+}
+
+// sameJSON ignores the order of fields and how strings are escaped, which may differ in a retry.
+func sameJSON(a, b json.RawMessage) bool {
+	decode := func(data []byte) (v any) {
+		d := json.NewDecoder(bytes.NewReader(data))
+		d.UseNumber()
+		_ = d.Decode(&v) // it is valid, or absent
+		return v
+	}
+	return reflect.DeepEqual(decode(a), decode(b))
 }
 
 func (o *owner) start(ctx context.Context, c call) (any, error) {

@@ -28,6 +28,7 @@ type owner struct {
 	// ticked is when the loop last ran, in nanoseconds since Service.began; 0 during recovery.
 	ticked atomic.Int64
 	bursts failedBursts
+	filter busyFilter
 
 	deleting sync.RWMutex // held for writing while runs are deleted, for reading by start
 
@@ -39,9 +40,9 @@ type owner struct {
 	token    uint64 // of the last flight
 	stored   uint64 // token of the last flight that STATUS has stored
 	storedAt time.Time
-	lastSeq  uint64            // highest known sequence of STATUS
-	busy     map[*run]struct{} // may have statuses in flight, or unsaved text
-	sweeping bool              // expire is at work
+	lastSeq  uint64                 // highest known sequence of STATUS
+	busy     map[*run]*conversation // may have statuses in flight, or unsaved text
+	sweeping bool                   // expire is at work
 }
 
 // run is an open or recently ended run, or a temporary copy of an older one.
@@ -67,7 +68,7 @@ type run struct {
 
 func newOwner(s *Service) *owner {
 	o := &owner{
-		Service: s, inbox: s.deps.Ingest.NewInbox() + ".", flights: map[uint64]*flight{}, busy: map[*run]struct{}{},
+		Service: s, inbox: s.deps.Ingest.NewInbox() + ".", flights: map[uint64]*flight{}, busy: map[*run]*conversation{},
 		index: index{conversations: map[status.ConversationID]*conversation{}, open: map[*run]struct{}{}, limit: s.opts.StorageBytes},
 	}
 	o.ctx, o.resign = context.WithCancel(s.ctx)
@@ -142,8 +143,9 @@ func (o *owner) tick() {
 			o.fail(errNoAck)
 		case len(r.unsaved) > 0 && now.Sub(r.unsaved[0].since) >= saveAfter:
 			o.attend(r)
-		case len(r.queue) == 0 && len(r.unsaved) == 0:
-			delete(o.busy, r)
+		case len(r.queue) == 0 && len(r.unsaved) == 0 && r.turn.TryLock(): // no write is in progress
+			r.turn.Unlock()
+			o.markIdle(r)
 		}
 	}
 	o.checkTimeouts()
@@ -197,10 +199,6 @@ func (o *owner) saveAll() {
 	o.mu.Unlock()
 	defer time.AfterFunc(maxStall, o.resign).Stop()
 	for _, r := range unsaved {
-		r.turn.Lock()
-		if o.drain(r) == nil {
-			_, _ = o.save(r) // the next owner recovers it from STATUS
-		}
-		r.turn.Unlock()
+		o.flush(r)
 	}
 }

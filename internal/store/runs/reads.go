@@ -9,6 +9,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/statuswire/statuswire/internal/protocol/strictjson"
 	"github.com/statuswire/statuswire/status"
 )
 
@@ -18,6 +19,13 @@ func (o *owner) view(r *run, c call) status.Run {
 	o.mu.Lock()
 	defer o.mu.Unlock()
 	return r.rec.viewFor(c)
+}
+
+// summary is view without the fields that can be large.
+func (o *owner) summary(r *run, c call) status.Run {
+	v := o.view(r, c)
+	v.Questions, v.Error, v.Result, v.Controllers = nil, nil, nil, nil
+	return v
 }
 
 func (r record) viewFor(c call) status.Run {
@@ -54,17 +62,20 @@ func (o *owner) get(ctx context.Context, r *run, c call) (any, error) {
 		if _, err := fmt.Sscanf(cursor, "%d-%d", &after, &upTo); err != nil {
 			return nil, status.ErrBadRequest.Withf("cursor %s is not the more of a reply", status.Quote(cursor))
 		}
-		parts, more, err := o.page(ctx, r, after, upTo)
-		return struct {
-			Parts map[string]string `json:"parts"`
-			More  string            `json:"more,omitempty"`
-		}{parts, more}, err
+		var err error
+		v := o.summary(r, c)
+		v.Parts, v.More, err = o.page(ctx, r, after, upTo, pageBytes)
+		return v, err
 	}
 	o.await(ctx, r, c.Request)
 	withText := c.Request.Parts == nil || *c.Request.Parts
 	v, upTo, err := o.snapshot(ctx, r, c, withText)
-	if err == nil && withText {
-		v.Parts, v.More, err = o.page(ctx, r, 0, upTo)
+	if err != nil || !withText {
+		return v, err
+	}
+	rest, err := strictjson.Encode(v) // with many questions, text would not fit into the same message
+	if err == nil {
+		v.Parts, v.More, err = o.page(ctx, r, 0, upTo, pageBytes-len(rest))
 	}
 	return v, err
 }
@@ -137,9 +148,7 @@ func (o *owner) list(ctx context.Context, c call) (any, error) {
 		if err != nil {
 			return nil, err
 		}
-		v := o.view(r, c)
-		v.Questions, v.Error, v.Result, v.Controllers = nil, nil, nil, nil
-		if states == nil || slices.Contains(states, v.State) {
+		if v := o.summary(r, c); states == nil || slices.Contains(states, v.State) {
 			reply.Runs = append(reply.Runs, v)
 		}
 	}

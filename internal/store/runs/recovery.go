@@ -33,6 +33,7 @@ type retention struct {
 	// writeThrough delays acknowledgements until RUNS has the text, because retention is so
 	// short that STATUS could drop a delta before it is copied.
 	writeThrough bool
+	interval     int // statuses of a conversation between two checkpoints
 	read         time.Time
 }
 
@@ -43,7 +44,7 @@ func (o *owner) readRetention() (info jetstream.StreamInfo, err error) {
 	c := info.Config
 	o.mu.Lock()
 	defer o.mu.Unlock()
-	o.retention = retention{c.MaxAge, c.MaxAge < time.Hour || c.MaxBytes < 256<<20 || c.MaxMsgsPerSubject < 10_000, time.Now()}
+	o.retention = retention{c.MaxAge, c.MaxAge < time.Hour || c.MaxBytes < 256<<20 || c.MaxMsgsPerSubject < 10_000, intervalFor(c.MaxMsgsPerSubject), time.Now()}
 	return info, nil
 }
 

@@ -2,7 +2,9 @@ package runs
 
 import (
 	"bytes"
+	"cmp"
 	"encoding/json"
+	"errors"
 	"maps"
 	"slices"
 	"strconv"
@@ -35,6 +37,14 @@ var operations = map[string]struct {
 	"list":      {"", []string{"state", "limit", "cursor"}},
 }
 
+// fieldTypes describes the fields that are neither plain strings nor any JSON value.
+var fieldTypes = map[string]string{
+	"timeout": `a duration such as "30s"`, "wait": `a duration such as "25s"`,
+	"controllers": "an array of strings", "options": "an array of strings",
+	"cancelable": "true or false", "parts": "true or false",
+	"rev": "the rev of an earlier reply", "limit": "a number from 1 to 100",
+}
+
 func parseRequest(body []byte, role Role) (r status.RunRequest, bad *status.Error) {
 	if len(body) > status.MaxMessageBytes {
 		return r, status.ErrTooLarge.Withf("request has %d bytes, at most %d are allowed", len(body), status.MaxMessageBytes)
@@ -43,6 +53,10 @@ func parseRequest(body []byte, role Role) (r status.RunRequest, bad *status.Erro
 	fields, err := strictjson.Read(body)
 	if err == nil {
 		err = json.Unmarshal(body, &r)
+	}
+	if wrong, ok := errors.AsType[*json.UnmarshalTypeError](err); ok {
+		name := strings.ToLower(wrong.Field)
+		return r, status.ErrBadRequest.Withf("%s has the wrong type: use %s", name, cmp.Or(fieldTypes[name], "a string"))
 	}
 	if err != nil {
 		return r, status.ErrBadRequest.Withf("request is invalid: %v", err)

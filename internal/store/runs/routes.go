@@ -76,19 +76,21 @@ func newSubmission(c status.ConversationID, cat status.Category, m *nats.Msg) su
 
 func (s *submission) namesRun() bool { return s.fields.Run != "" || s.claims != nil }
 
-// Wants is false if Submit would leave the status to its caller. It allocates nothing for a
-// status without a run.
+// Wants is false if the caller may store the status without Submit. It allocates nothing for a
+// status without a run, unless that begins a checkpoint.
 func (s *Service) Wants(c status.ConversationID, cat status.Category, payload []byte) bool {
 	fields := status.RunFieldsOf(payload)
-	return fields.Run != "" || fields.Impersonates(cat) != nil || s.routes.follow(c, false)
+	return fields.Run != "" || fields.Impersonates(cat) != nil || s.routes.follow(c, false) || !s.countPlain(c, false)
 }
 
 // Submit takes a validated status for ingest.<c>.<cat>. If it returns false and no error, the
 // caller stores the status itself. Otherwise the publisher gets its reply from here. Submit may
 // change m's reply subject and headers, but keeps no reference to m, which may be submitted again.
+// It waits while the conversation is too far ahead of its last checkpoint.
 func (s *Service) Submit(c status.ConversationID, cat status.Category, m *nats.Msg) (bool, *status.Error) {
 	sub := newSubmission(c, cat, m)
 	if !sub.namesRun() && !s.routes.follow(c, false) {
+		s.countPlain(c, true)
 		return false, nil
 	}
 	if err := s.deps.Storable(); err != nil {

@@ -88,18 +88,62 @@ func TestShortRetentionLosesNoAcknowledgedDelta(t *testing.T) {
 	}
 }
 
-func TestAFastRunDoesNotDisplaceTheTextOfASlowOne(t *testing.T) {
+func TestOtherStatusesDoNotDisplaceUnsavedText(t *testing.T) {
+	const kept = 10_000 // by retention
 	s := newServer(t, streams.Retention{}, runs.Options{})
 	s.do("", nil, `{"op":"start","run":"slow"}`)
 	s.do("", nil, `{"op":"start","run":"fast"}`)
-	s.append(nil, "slow", "a", "1", "kept")
-	for range 10_000 { // what retention keeps
-		s.check("a delta", s.submit("engine", `{"run":"fast","append":"a","text":"x"}`, ""), nil)
+	want := ""
+	for i, other := range []string{`{"text":"plain"}`, `{"run":"fast","append":"a","text":"x"}`} {
+		s.append(nil, "slow", "a", strconv.Itoa(i), "kept")
+		s.PostponeSaves()
+		for range kept {
+			s.check(other, s.submit("engine", other, ""), nil)
+		}
+		s.check(other, s.publish("engine", other), nil)
+		s.restart()
+		if want += "kept"; s.get("slow").Parts["a"] != want {
+			t.Errorf("after %s, the slow run has %q", other, s.get("slow").Parts["a"])
+		}
 	}
-	s.append(nil, "fast", "a", "last", "x")
-	s.restart()
-	if slow, fast := s.get("slow").Parts["a"], s.get("fast").Parts["a"]; slow != "kept" || len(fast) != 10_001 {
-		t.Errorf("the slow run has %q, the fast one %d bytes", slow, len(fast))
+	if fast := s.get("fast").Parts["a"]; len(fast) != kept+1 {
+		t.Errorf("the fast run has %d bytes", len(fast))
+	}
+}
+
+func TestStatusesWaitForALateCheckpoint(t *testing.T) {
+	const kept = 100
+	s := newServer(t, streams.Retention{MaxPerSubject: kept}, runs.Options{})
+	s.do("", nil, `{"op":"start","run":"r"}`)
+	resume := s.HoldWrites("c", "r")
+	s.check("a delta", s.submit("engine", delta("r", "a", "1", "kept"), ""), nil)
+	plain, passed := []byte(`{"text":"plain"}`), 0
+	for passed < kept && !s.Wants("c", "engine", plain) {
+		passed++
+	}
+	other := s.Wants("other", "engine", plain)
+	resume()
+	if passed == kept || other {
+		t.Errorf("%d statuses passed without a checkpoint; another conversation waits: %v", passed, other)
+	}
+	s.check("a status", s.publish("engine", string(plain)), nil)
+	if n := s.inRuns(); n != 2 {
+		t.Errorf("RUNS has %d messages, want the record and a chunk", n)
+	}
+}
+
+// The largest record and the largest page together exceed the max_payload of NATS.
+func TestALargeRecordAndTextAreNotSentInOneMessage(t *testing.T) {
+	s := newServer(t, streams.Retention{}, runs.Options{})
+	s.do("", nil, `{"op":"start","run":"r"}`)
+	text := strings.Repeat("\x01", 10_000)
+	s.append(nil, "r", "a", "1", text)
+	for i := range 4 {
+		s.do("", nil, `{"op":"ask","run":"r","question":"q%d","text":"%s","metadata":{"a":%q}}`, i, strings.Repeat(`\u0001`, 4096), strings.Repeat("x", 16_000))
+	}
+	first, whole := s.do("", nil, `{"op":"get","run":"r"}`), s.get("r")
+	if len(first.Parts) != 0 || len(whole.Questions) != 4 || whole.Parts["a"] != text {
+		t.Errorf("%d bytes of text in the first reply, %d in all", len(first.Parts["a"]), len(whole.Parts["a"]))
 	}
 }
 
@@ -188,6 +232,23 @@ func TestLimits(t *testing.T) {
 	s.append(nil, "r", "a", "3", "6")
 	s.do("", nil, `{"op":"end","run":"r","state":"completed"}`)
 	s.do("", nil, `{"op":"start","run":"second"}`)
+}
+
+func TestAWrongTypeIsExplained(t *testing.T) {
+	_, bad := runs.New(runs.Deps{}, runs.Options{}).Do(t.Context(), "c", runs.RoleService, "", []byte(`{"op":"start","run":"r","timeout":30}`))
+	if want := `timeout has the wrong type: use a duration such as "30s"`; bad == nil || bad.Description != want {
+		t.Errorf("got %v, want %s", bad, want)
+	}
+}
+
+func TestTheSameEndInOtherJSONIsARepetition(t *testing.T) {
+	s := newServer(t, streams.Retention{}, runs.Options{})
+	const end = `{"op":"end","run":"r","state":"completed","result":%s}`
+	s.do("", nil, `{"op":"start","run":"r"}`)
+	s.do("", nil, end, `{"a":9007199254740992,"b":"é"}`)
+	s.do("", nil, end, `{"b":"\u00e9", "a":9007199254740992}`)
+	s.do("", status.ErrRunEnded, end, `{"a":9007199254740993,"b":"é"}`)
+	s.do("", status.ErrRunEnded, end, `null`)
 }
 
 func TestADisturbanceIsNotSilence(t *testing.T) {

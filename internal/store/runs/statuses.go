@@ -57,6 +57,7 @@ func newFlight(cat status.Category, fields status.RunFields, id string, data []b
 func (o *owner) submit(s *submission) (bool, *status.Error) {
 	o.mu.Lock()
 	defer o.mu.Unlock()
+	o.pace(s.c)
 	e := o.lookup(s.c, s.fields.Run)
 	if e == nil || !e.state.Ended() {
 		for _, id := range s.claims {
@@ -131,8 +132,8 @@ func duplicateAck(seq uint64) []byte {
 func (o *owner) send(r *run, f *flight, m *nats.Msg) {
 	o.token++
 	f.run, f.token = r, o.token
-	if len(r.queue) == 0 && len(r.unsaved) == 0 {
-		o.busy[r] = struct{}{}
+	if len(r.queue) == 0 && !r.gone {
+		o.markBusy(r)
 	}
 	o.flights[f.token], r.queue = f, append(r.queue, f)
 	m.Reply = o.inbox + strconv.FormatUint(f.token, 10)
@@ -174,7 +175,6 @@ func (o *owner) acknowledged(m *inproc.Msg) {
 		// A duplicate that the run does not know was stored late, by a deposed owner.
 		if a.Error == nil && (a.Seq > r.seq || a.Seq > r.ids.forgotten && r.ids.seq(f.id) == 0) {
 			r.append(f, a.Seq)
-			o.noteStored(r.c)
 			if a.Seq > o.lastSeq {
 				o.lastSeq, o.stored, o.storedAt = a.Seq, f.token, o.tickedAt
 			}

@@ -13,8 +13,10 @@ import (
 )
 
 const (
-	// chunkBytes is the encoded size at which a chunk is complete. A page of a reply has two.
+	// chunkBytes is the encoded size at which a chunk is complete.
 	chunkBytes = 64 << 10
+	// pageBytes is the size at which a page of a reply is complete.
+	pageBytes = 2 * chunkBytes
 	// chunkOverhead is about what a stream stores beside a message's data.
 	chunkOverhead = 160
 	// saveAfter is when an incomplete chunk is stored.
@@ -118,20 +120,6 @@ func (o *owner) atRisk(r *run) bool {
 	return r.unsavedCount > 0 && (o.writeThrough || r.unsavedCount > maxUnsaved || o.tickedAt.Sub(r.unsavedSince) > maxUnsavedAge)
 }
 
-// noteStored saves all text of a conversation after every maxUnsaved statuses of its runs, so that
-// a fast run cannot displace the deltas of a slow one. mu is held.
-func (o *owner) noteStored(c status.ConversationID) {
-	in := o.conversations[c]
-	if in.stored++; in.stored%maxUnsaved != 0 || in.open < 2 {
-		return
-	}
-	for r := range o.busy {
-		if r.c == c && len(r.unsaved) > 0 {
-			o.attend(r)
-		}
-	}
-}
-
 // save copies the unsaved text to RUNS, which then has exactly the deltas up to the returned
 // sequence of STATUS. turn is held.
 func (o *owner) save(r *run) (seq uint64, err error) {
@@ -219,10 +207,11 @@ func (o *owner) loadText(r *run) error {
 	return err
 }
 
-// page reads text from the chunks in (after, upTo]. The cursor is empty on the last page.
-func (o *owner) page(ctx context.Context, r *run, after, upTo uint64) (parts map[string]string, cursor string, err error) {
+// page reads text from the chunks in (after, upTo], until it has filled so many bytes of room. The
+// cursor is empty on the last page.
+func (o *owner) page(ctx context.Context, r *run, after, upTo uint64, room int) (parts map[string]string, cursor string, err error) {
 	texts, total := map[string][]byte{}, 0
-	if after < upTo {
+	if after < upTo && room > 0 {
 		err = o.chunks(ctx, r, after, func(seq uint64, c chunk, size int) bool {
 			if seq > upTo {
 				return false
@@ -231,10 +220,10 @@ func (o *owner) page(ctx context.Context, r *run, after, upTo uint64) (parts map
 				texts[part] = append(texts[part], text...)
 			}
 			after, total = seq, total+size-len(c.IDs)-len(c.Progress)
-			return total < 2*chunkBytes && seq < upTo
+			return total < room && seq < upTo
 		})
 	}
-	if err == nil && after < upTo && total < 2*chunkBytes { // deleted meanwhile
+	if err == nil && after < upTo && total < room { // deleted meanwhile
 		err = notFound(r.id)
 	}
 	if after < upTo {

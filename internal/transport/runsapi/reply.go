@@ -7,11 +7,11 @@ import (
 	"github.com/statuswire/statuswire/status"
 )
 
-// Execute sends the request with ask and returns the reply. The reply to a get has the whole
-// text, for which ask is called once per page. Errors of ask are returned unchanged.
+// Execute sends the request with ask and returns the reply. The reply to a get without a cursor
+// has the whole text, for which ask is called once per page. Errors of ask are returned unchanged.
 func (r Request) Execute(ask func(body []byte) ([]byte, error)) ([]byte, error) {
 	reply, err := ask(r.body)
-	if err != nil || r.op != "get" {
+	if err != nil || r.op != "get" || r.paged {
 		return reply, err
 	}
 	first, err := strictjson.Read(reply)

@@ -18,12 +18,16 @@ import (
 // maxBodyBytes leaves room in a NATS request for the fields that come from the path.
 const maxBodyBytes = status.MaxMessageBytes - 1<<10
 
+// firstPage is the cursor that begins to get a run in pages.
+const firstPage = "first"
+
 // Request is an HTTP request that was read completely.
 type Request struct {
 	conversation status.ConversationID
 	op, run      string
 	body         []byte // a status.RunRequest
 	waits        bool   // it is a long poll
+	paged        bool   // the client follows "more" itself
 }
 
 // Read reads the path, query and body. The values are validated later, by the run service.
@@ -46,6 +50,11 @@ func (o Operation) Read(r *http.Request) (Request, *status.Error) {
 		}
 	}
 	req := Request{conversation: c, op: o.op, run: r.PathValue("run"), waits: fields["wait"] != nil}
+	if cursor, ok := strictjson.Text(fields["cursor"]); ok && o.op == "get" {
+		if req.paged = cursor != ""; cursor == firstPage {
+			delete(fields, "cursor")
+		}
+	}
 	req.body, err = strictjson.Encode(status.RunRequest{Op: o.op, Run: req.run, Question: r.PathValue("question")})
 	if err == nil {
 		req.body, err = strictjson.WithFields(req.body, fields)

@@ -33,7 +33,7 @@ func Routes() []Route {
 			{method: http.MethodGet, op: "list", services: true, users: true, query: []string{"state", "limit", "cursor"}},
 		}},
 		{"/v1/conversations/{conversation}/runs/{run}", []Operation{
-			{method: http.MethodGet, op: "get", services: true, users: true, query: []string{"parts", "wait", "rev"}},
+			{method: http.MethodGet, op: "get", services: true, users: true, query: []string{"parts", "wait", "rev", "cursor"}},
 			{method: http.MethodPut, op: "start", services: true},
 		}},
 		{"/v1/conversations/{conversation}/runs/{run}/heartbeat", []Operation{{method: http.MethodPost, op: "heartbeat", services: true}}},
