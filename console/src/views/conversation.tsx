@@ -1,6 +1,7 @@
 // One conversation: its heading and tabs.
 
 import type { VNode } from "preact";
+import { useEffect } from "preact/hooks";
 import { path } from "../api/client.ts";
 import { refreshMillis, useResource } from "../api/hooks.ts";
 import type { ConversationReply } from "../api/types.ts";
@@ -27,7 +28,11 @@ interface Props {
 export function ConversationView({ id, tab = "", run, query }: Props): VNode {
   const { may } = useSession();
   const reply = useResource<ConversationReply>(path`/conversations/${id}`, refreshMillis);
-  const categories = useResource<{ categories: readonly string[] }>(path`/conversations/${id}/categories`, refreshMillis);
+  const categories = useResource<{ categories: readonly string[] }>(path`/conversations/${id}/categories`);
+  const { conversation, subscribers } = reply.data ?? {};
+  const { reload: reloadCategories } = categories;
+  const ownCategories = conversation && (conversation.categories ?? []).join();
+  useEffect(reloadCategories, [reloadCategories, ownCategories]);
   const parent = { name: "Conversations", href: href("conversations") };
   if (reply.error?.code === 404) {
     return (
@@ -36,7 +41,6 @@ export function ConversationView({ id, tab = "", run, query }: Props): VNode {
       </Page>
     );
   }
-  const { conversation, subscribers } = reply.data ?? {};
   const lead = conversation && (
     <>
       {conversation.owner && <>Owned by <UserLink user={conversation.owner} /> · </>}
@@ -59,7 +63,7 @@ export function ConversationView({ id, tab = "", run, query }: Props): VNode {
           if (tab === "members" || !may.inspect) return <Members conversation={loaded.conversation} onChange={reply.reload} />;
           if (tab === "runs") return run ? <RunView conversation={id} id={run} /> : <Runs conversation={id} query={query} />;
           return (
-            <Loaded from={categories.data ? { ...categories, error: undefined } : categories}>
+            <Loaded from={categories}>
               {(all) => (tab === "history" ? <History conversation={id} categories={all.categories} query={query} /> : <Live conversation={id} categories={all.categories} />)}
             </Loaded>
           );

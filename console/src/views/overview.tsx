@@ -41,11 +41,13 @@ export function Overview(): VNode {
 function Figures({ reply, current }: { reply: OverviewReply; current: boolean }): VNode {
   const samples = useSamples(reply);
   const ready = reply.nodes.filter((node) => !node.not_ready && !node.silent_since).length;
+  const serving = ready > 0 && Boolean(reply.streams?.every(({ leader }) => leader));
+  const [verdict, tone] = reply.ready ? ["Ready", "good"] : serving ? ["Degraded", "wait"] : ["Not ready", "bad"];
   return (
     <>
       {current && (
-        <div class={`verdict ${reply.ready ? "good" : "bad"}`} role="status">
-          <strong>{reply.ready ? "Ready" : "Not ready"}</strong>
+        <div class={`verdict ${tone}`} role="status">
+          <strong>{verdict}</strong>
           <p>{ready} of {plural(reply.nodes.length, "node")} ready.{!reply.ready && " See the nodes below, and the log of any that is not."}</p>
         </div>
       )}

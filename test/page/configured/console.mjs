@@ -314,6 +314,18 @@ test("rates add up the nodes, and leave out one that restarted", async () => {
   await page.unrouteAll();
 });
 
+test("a cluster that serves without one node is degraded, not down", async () => {
+  const since = "2020-01-01T00:00:00Z";
+  const nodes = [{ node: "a", since, browsers: 0 }, { node: "b", since, browsers: 0 }, { node: "c", since, browsers: 0, silent_since: since }];
+  for (const [leader, verdict] of [["a", "Degraded"], [undefined, "Not ready"]]) {
+    const streams = [{ name: "STATUS", leader, messages: 0, bytes: 0, max_bytes: 0 }];
+    await page.route("**/v1/admin/overview", (route) => route.fulfill({ json: { time: since, ready: false, latency_bounds: [], nodes, streams } }));
+    await visit("why", "Enter a user");
+    await visit("", verdict);
+    await page.unrouteAll({ behavior: "ignoreErrors" });
+  }
+});
+
 test("a search continues past an empty page", async () => {
   await page.route(/v1\/admin\/audit\?.*user=sparse.*order=newest/, (route) => {
     const record = { seq: 1, time: "2020-01-01T00:00:00Z", kind: "kicked", count: 1, reason: "long ago" };
