@@ -145,7 +145,8 @@ func (c *crowd) watch(m *member) error {
 // read is the loop.
 func (c *crowd) read() {
 	defer close(c.ended)
-	runtime.LockOSThread() // for good: the thread ends with the goroutine
+	runtime.LockOSThread()
+	defer runtime.UnlockOSThread() // if the thread ended, Pdeathsig would kill the servers that it started
 	events := make([]unix.EpollEvent, 256)
 	buf := make([]byte, 256<<10)
 	for !c.stopping.Load() {

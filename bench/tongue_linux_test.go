@@ -8,6 +8,8 @@ import (
 	"net"
 	"net/http"
 	"net/http/httptest"
+	"os"
+	"path/filepath"
 	"strings"
 	"sync/atomic"
 	"testing"
@@ -153,6 +155,25 @@ func TestACrowdTellsOfASocketThatWasClosed(t *testing.T) {
 	defer cancel()
 	if err := c.waitFor(ctx, 1); err == nil || ctx.Err() != nil {
 		t.Fatalf("it says %v", err)
+	}
+}
+
+// A server is killed when the thread that started it ends, and that can be any thread.
+func TestClosingACrowdKillsNoServer(t *testing.T) {
+	var threads []string
+	for range 3 {
+		c, err := openCrowd(t.Context(), "127.0.0.1:0", Row{Subjects: 1}, time.Now(), tongue{feed: natsFeed})
+		if err != nil {
+			t.Fatal(err)
+		}
+		now, _ := filepath.Glob("/proc/self/task/*") // the pattern is valid
+		threads = append(threads, now...)
+		c.close()
+	}
+	for _, thread := range threads {
+		if _, err := os.Stat(thread); err != nil {
+			t.Errorf("a thread has ended: %v", err)
+		}
 	}
 }
 
