@@ -12,6 +12,7 @@ func TestADatabaseIsMeasuredBesideTheServersOwnDirectory(t *testing.T) {
 	if testing.Short() {
 		t.Skip("builds the binary and takes some seconds")
 	}
+	t.Parallel()
 	opts := bench.DirectoryOptions{Statuswire: build(t), Postgres: pgtest.Start(t).Database(t, "bench"), Conversations: 200, Users: 40, Logins: 30, AtOnce: 4, Log: t.Output()}
 	report, err := bench.RunDirectory(t.Context(), opts)
 	if err != nil {

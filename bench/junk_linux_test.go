@@ -11,6 +11,7 @@ func TestLoginsOfEachKindAreMeasuredAndEndAsTheyShould(t *testing.T) {
 	if testing.Short() {
 		t.Skip("builds the binary and takes some seconds")
 	}
+	t.Parallel()
 	report, err := bench.RunJunk(t.Context(), bench.JunkOptions{Statuswire: build(t), Logins: 30, AtOnce: 4, Rounds: 2, Log: t.Output()})
 	if err != nil {
 		t.Fatal(err)

@@ -11,9 +11,8 @@ import (
 	"time"
 )
 
-// settle is how long the servers rest after the sockets are open, before their
-// memory is looked at.
-const settle = 3 * time.Second
+// settle is how long a server rests before its memory is read. Tests shorten it.
+var settle = 3 * time.Second
 
 // arrival is how long the last messages of a round may take.
 const arrival = 15 * time.Second

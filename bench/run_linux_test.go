@@ -31,6 +31,7 @@ func TestEveryServerIsMeasuredAndLosesNothing(t *testing.T) {
 	if testing.Short() {
 		t.Skip("builds the binary and takes some seconds")
 	}
+	t.Parallel()
 	binary := build(t)
 	self, err := os.Executable()
 	if err != nil {
@@ -65,6 +66,7 @@ func TestTheLatencyOfLoneMessagesIsMeasured(t *testing.T) {
 	if testing.Short() {
 		t.Skip("builds the binary and takes some seconds")
 	}
+	t.Parallel()
 	opts := bench.DefaultLatency()
 	opts.Statuswire, opts.Servers, opts.Log = build(t), []string{bench.Statuswire}, t.Output()
 	opts.Row.Sockets, opts.Row.Subjects, opts.Row.Rate = 20, 20, 200
@@ -94,6 +96,7 @@ func TestSocketsAreHeldAndTheirMemoryIsMeasured(t *testing.T) {
 	if testing.Short() {
 		t.Skip("builds the binary and takes some seconds")
 	}
+	t.Parallel()
 	self, err := os.Executable()
 	if err != nil {
 		t.Fatal(err)
@@ -128,7 +131,7 @@ var buildOnce = sync.OnceValues(func() (binary string, err error) {
 		return "", err
 	}
 	binary = filepath.Join(buildDir, "statuswire")
-	if out, err := exec.Command("go", "build", "-o", binary, "../cmd/statuswire").CombinedOutput(); err != nil {
+	if out, err := exec.Command("go", "build", "-ldflags=-s -w", "-o", binary, "../cmd/statuswire").CombinedOutput(); err != nil {
 		return "", fmt.Errorf("%w: %s", err, out)
 	}
 	return binary, nil
@@ -148,6 +151,7 @@ func TestReplaysAreWholeAndTheDeliveryBesideThemIsMeasured(t *testing.T) {
 	if testing.Short() {
 		t.Skip("builds the binary and takes some seconds")
 	}
+	t.Parallel()
 	opts := bench.DefaultReplayOptions()
 	opts.Statuswire, opts.Log = build(t), t.Output()
 	opts.Stream, opts.Replayed, opts.Readers = 3000, 700, 2

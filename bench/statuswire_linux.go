@@ -52,14 +52,9 @@ func limitsBlock(limits []string) string { return "limits { " + strings.Join(lim
 // configureCrowd makes the data folder, with the limits that the binary knows: the one
 // of before a change may not know all.
 func (s *statuswireServer) configureCrowd(ctx context.Context) error {
-	var known []string
-	for _, limit := range crowdedLimits() {
-		if err := s.configure(limitsBlock([]string{limit})); err != nil {
-			return err
-		}
-		if err := run(ctx, s.binary, "check", "--config", s.configFile()); err == nil {
-			known = append(known, limit)
-		}
+	known, err := s.knownLimits(ctx, crowdedLimits())
+	if err != nil {
+		return err
 	}
 	settings := limitsBlock(known)
 	switch s.variant {
@@ -72,6 +67,27 @@ func (s *statuswireServer) configureCrowd(ctx context.Context) error {
 		settings += fmt.Sprintf("tls { cert_file: %q, key_file: %q }\n", s.sealed.certFile, s.sealed.keyFile)
 	}
 	return s.configure(settings)
+}
+
+// knownLimits returns the limits that the binary accepts. It tries all at once first.
+func (s *statuswireServer) knownLimits(ctx context.Context, limits []string) (known []string, err error) {
+	if err := s.configure(limitsBlock(limits)); err != nil {
+		return nil, err
+	}
+	if run(ctx, s.binary, "check", "--config", s.configFile()) == nil {
+		return limits, nil
+	}
+	if len(limits) == 1 {
+		return nil, nil
+	}
+	for _, limit := range limits {
+		one, err := s.knownLimits(ctx, []string{limit})
+		if err != nil {
+			return nil, err
+		}
+		known = append(known, one...)
+	}
+	return known, nil
 }
 
 func startStatuswire(ctx context.Context, opts Options, binary, dir string) (_ *statuswireServer, err error) {
