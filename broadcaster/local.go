@@ -26,7 +26,25 @@ func (b *Broadcaster) Local() ingest.Sink { return local{b} }
 type local struct{ b *Broadcaster }
 
 func (l local) Check(ctx context.Context, s ingest.Submission) (*nats.Msg, *status.Error) {
-	return l.b.check(s, l.categories(ctx))
+	m, refusal := l.b.check(s, l.categories(ctx))
+	if refusal != nil && refusal.Is(status.ErrUnknownCategory) && l.justAdded(ctx, s.Conversation, s.Category) {
+		return l.b.check(s, l.categories(ctx))
+	}
+	return m, refusal
+}
+
+// categoryFinder is an optional method of a Directory that is replicated between nodes.
+type categoryFinder interface {
+	FindCategory(context.Context, status.ConversationID, status.Category) bool
+}
+
+// justAdded reports whether another node has added a category that this one had not heard of.
+// Behind a load balancer, the publish that follows such a change may reach any node.
+func (l local) justAdded(ctx context.Context, c status.ConversationID, cat status.Category) bool {
+	ctx, cancel := context.WithTimeout(ctx, longestLookup)
+	defer cancel()
+	finder, ok := l.b.dir.(categoryFinder)
+	return ok && finder.FindCategory(ctx, c, cat)
 }
 
 func (l local) Admit(ctx context.Context, c status.ConversationID) *status.Error {

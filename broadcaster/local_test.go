@@ -1,6 +1,7 @@
 package broadcaster_test
 
 import (
+	"context"
 	"errors"
 	"sync/atomic"
 	"testing"
@@ -9,6 +10,7 @@ import (
 	"github.com/nats-io/nats.go"
 
 	"github.com/statuswire/statuswire/broadcaster"
+	"github.com/statuswire/statuswire/internal/auth/directory"
 	"github.com/statuswire/statuswire/internal/protocol/ingest"
 	"github.com/statuswire/statuswire/status"
 )
@@ -40,6 +42,27 @@ func TestLocalStoreStopsAtTheFirstFailure(t *testing.T) {
 	}
 	if acks, refusal = sink.Store(burst[2:]); refusal != nil || acks[0].Sequence != 3 {
 		t.Errorf("the rest: %v, %v", acks, refusal)
+	}
+}
+
+// FindCategory learns of the category "late", as if another node had just added it.
+func (d *memory) FindCategory(_ context.Context, id status.ConversationID, cat status.Category) bool {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	if cat == "late" {
+		d.conversations[id] = directory.Conversation{ID: id, Owner: "ann", Categories: []status.Category{cat}}
+	}
+	return cat == "late"
+}
+
+func TestLocalCheckAcceptsACategoryThatAnotherNodeJustAdded(t *testing.T) {
+	t.Parallel()
+	sink := open(t).broadcaster.Local()
+	for cat, known := range map[status.Category]bool{"late": true, "never": false} {
+		_, refusal := sink.Check(t.Context(), ingest.Submission{Conversation: "c1", Category: cat, Payload: []byte(`{"text":"a"}`)})
+		if (refusal == nil) != known {
+			t.Errorf("%s: %v", cat, refusal)
+		}
 	}
 }
 

@@ -106,6 +106,7 @@ paths:
         "200": {description: Stored., content: {application/json: {schema: {$ref: "#/components/schemas/Published"}}}}
         "404": *notFound
         "408": {description: The body arrived too slowly., content: *error}
+        "409": {description: A status belongs to a run that has ended., content: *error}
         "413": {description: A status or the array is too large., content: *error}
         "415": {description: The body has a Content-Encoding., content: *error}
 

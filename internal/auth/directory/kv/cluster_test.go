@@ -139,6 +139,15 @@ func holdsEverywhereAtOnce(t *testing.T, nodes []*kv.Directory) {
 		if ok, err := here.Admits(t.Context(), id, "bob"); !ok || err != nil {
 			t.Fatalf("bob is not admitted to %s: %v", id, err)
 		}
+		if i%10 != 0 {
+			continue
+		}
+		if _, err := there.AddCategory(t.Context(), id, "late"); err != nil {
+			t.Fatal(err)
+		}
+		if !here.FindCategory(t.Context(), id, "late") || !here.KnowsCategory(id, "late") || here.FindCategory(t.Context(), id, "never") {
+			t.Fatalf("%s lacks the category that was just added, or has another one", id)
+		}
 	}
 }
 

@@ -134,6 +134,13 @@ func (d *Directory) KnowsCategory(id status.ConversationID, cat status.Category)
 	return e.State == kvcache.Live && e.Value.HasCategory(cat)
 }
 
+// FindCategory reports whether the conversation has the category, even if another node added it a
+// moment ago. If it does, Categories returns it from then on. It may wait for the bucket's leader.
+func (d *Directory) FindCategory(ctx context.Context, id status.ConversationID, cat status.Category) bool {
+	e, err := d.find(ctx, id, func(c directory.Conversation) bool { return c.HasCategory(cat) })
+	return err == nil && e.State == kvcache.Live && e.Value.HasCategory(cat)
+}
+
 // Remembers tells whether Categories answers from memory.
 func (d *Directory) Remembers(id status.ConversationID) bool {
 	return d.alone || d.bucket.Get(string(id)).State == kvcache.Live
