@@ -2,6 +2,7 @@ package phoenix
 
 import (
 	"encoding/json"
+	"errors"
 	"maps"
 	"slices"
 
@@ -62,7 +63,12 @@ func (f format) appendGap(dst []byte, m *fanout.Message) []byte {
 		return dst
 	}
 	c, _ := status.ConversationOf(m.Subject)
-	return f.append(dst, broadcast(c, "gap", []byte(`{"first_seq":`+first+`}`)))
+	return f.append(dst, gapEvent(c, first))
+}
+
+// gapEvent names the first sequence that is still stored.
+func gapEvent(c status.ConversationID, first string) frame {
+	return broadcast(c, "gap", []byte(`{"first_seq":`+first+`}`))
 }
 
 // appendStatus appends status_update. It skips a payload that is not a JSON object, which
@@ -73,6 +79,9 @@ func (f format) appendStatus(dst []byte, st cursor.Stored) []byte {
 		return dst
 	}
 	fields, err := strictjson.Read(st.Data)
+	if errors.Is(err, strictjson.ErrTwice) { // a publisher may repeat its own fields; the last counts, as in JSON.parse
+		err = json.Unmarshal(st.Data, &fields)
+	}
 	if err != nil {
 		return dst
 	}

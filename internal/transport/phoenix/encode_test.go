@@ -25,6 +25,18 @@ func TestAStatusIsEncodedOnceForEachFormat(t *testing.T) {
 	}
 }
 
+func TestAStatusWithARepeatedFieldIsDelivered(t *testing.T) {
+	for data, want := range map[string]string{
+		`{"text":"a","x":1,"x":2}`:           `"text":"a","x":2}`,
+		`{"text":"a","x":1,"\u0078":2}`:      `"text":"a","x":2}`,
+		`{"text":"a","\ud800":1,"\ud801":2}`: `"text":"a",`,
+	} {
+		if got := encodeStatus(nil, &fanout.Message{Subject: "status.c1.tool", Data: []byte(data)}, "", uint8(formatBase)); !bytes.Contains(got, []byte(want)) {
+			t.Errorf("%s is sent as %q", data, got)
+		}
+	}
+}
+
 func TestAStatusThatIsNoJSONObjectIsSkipped(t *testing.T) {
 	for _, data := range []string{"", "[]", `{"text":`, "{\"text\":\"\xff\"}"} {
 		if got := encodeStatus(nil, &fanout.Message{Subject: "status.c1.tool", Data: []byte(data)}, "", uint8(formatBase)); len(got) > 0 {
