@@ -238,6 +238,15 @@ func TestPhoenixResumeAndFilters(t *testing.T) {
 	s.join(fmt.Sprintf(`{"categories":["error"],"last_event_id":%q}`, opening))
 	s.expect(`[null,null,"status:c1","gap",{"first_seq":3}]`)
 	s.expectStatus("three")
+
+	t.Log("a gap is reported at once, and only once, if no status follows it")
+	r.purge(4)
+	r.gateway.LookAgain(time.Now(), false)
+	s = r.connect("alice")
+	s.join(fmt.Sprintf(`{"categories":["error"],"last_event_id":%q}`, opening))
+	s.expect(`[null,null,"status:c1","gap",{"first_seq":4}]`)
+	r.store("c1", "error", "four")
+	s.expectStatus("four")
 }
 
 func TestPhoenixFailedReplayMakesTheClientRejoin(t *testing.T) {

@@ -18,6 +18,7 @@ type (
 	Receiver      = topic.Receiver
 	RunReceiver   = topic.RunReceiver
 	QueueReceiver = topic.QueueReceiver
+	GapReceiver   = topic.GapReceiver
 	Pacer         = topic.Pacer
 
 	Filter           = filter.Filter

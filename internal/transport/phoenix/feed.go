@@ -2,6 +2,7 @@ package phoenix
 
 import (
 	"context"
+	"strconv"
 	"sync"
 
 	"github.com/statuswire/statuswire/internal/delivery/fanout"
@@ -158,6 +159,15 @@ func (f *feed) Skip(m *fanout.Message) {
 func (f *feed) skipLocked(m *fanout.Message) {
 	if len(f.categories) > 0 {
 		f.writeLocked(delivery{frames: f.format.appendGap(nil, m)})
+	}
+}
+
+// Gap implements fanout.GapReceiver.
+func (f *feed) Gap(first uint64) {
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	if len(f.categories) > 0 {
+		f.writeLocked(delivery{frames: f.format.append(nil, gapEvent(f.channel.conversation, strconv.FormatUint(first, 10)))})
 	}
 }
 

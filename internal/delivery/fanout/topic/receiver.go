@@ -36,6 +36,15 @@ func UserOf(r Receiver) status.UserID {
 	return ""
 }
 
+// GapReceiver is a Receiver that can report a gap by itself. Others learn of it only from
+// the next status, which a finished conversation never has.
+type GapReceiver interface {
+	Receiver
+	// Gap is called when a replay ends with a gap that no status has reported. first is the
+	// first sequence that is still stored. It must not block.
+	Gap(first uint64)
+}
+
 // QueueReceiver is a Receiver that may be a member of a queue group and pass a
 // message on to the others. In a group it gets Offer first, and Deliver only when
 // nobody takes the message.

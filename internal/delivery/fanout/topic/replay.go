@@ -198,12 +198,22 @@ func (c *catchUp) finish() (bool, error) {
 		return false, nil
 	}
 	c.handHeldLocked(len(c.held))
+	c.reportGapLocked()
 	c.phase, c.held = following, nil
 	if c.leaveLocked() {
 		// The topic has what the receiver has, so all its receivers do.
 		c.topic.knownLocked(c.upTo)
 	}
 	return true, nil
+}
+
+// reportGapLocked reports a gap that no status has followed, if the receiver can take that.
+func (c *catchUp) reportGapLocked() {
+	if to, ok := c.to.(GapReceiver); ok && c.truncated != 0 && !c.ended.Load() {
+		to.Gap(c.truncated)
+		c.truncated = 0
+		c.noteLocked()
+	}
 }
 
 // handHeldLocked hands over the first n of what is held.
