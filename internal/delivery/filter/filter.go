@@ -38,10 +38,20 @@ func (f Filter) Passes(p status.Priority) bool {
 	return f.MinPriority == "" || p.AtLeast(f.MinPriority)
 }
 
-// PassesStored is Passes for the payload of a stored status, as in a snapshot.
+// PassesStored is Passes for the payload of a stored status, as in a snapshot. The deltas
+// and events of runs pass, as they do live. Without the headers, so does a status that only
+// looks like one.
 func (f Filter) PassesStored(payload []byte) bool {
 	var m status.Message
-	return f.MinPriority == "" || m.UnmarshalJSON(payload) != nil || f.Passes(m.Priority)
+	if f.MinPriority == "" || m.UnmarshalJSON(payload) != nil || f.Passes(m.Priority) {
+		return true
+	}
+	run := status.RunFieldsOf(payload)
+	if run.Run == "" {
+		return false
+	}
+	part, _, _ := run.Delta()
+	return part != "" || len(run.Impersonates(m.Category)) > 0
 }
 
 // Common returns f if both filters are equal, and otherwise the filter that skips nothing.
