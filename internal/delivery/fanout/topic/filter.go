@@ -211,17 +211,27 @@ func (f *filterStage) flushLocked() {
 	f.heldFrom.Store(nil)
 }
 
+// roomRetry is how soon held statuses are offered again to a receiver that is behind.
+const roomRetry = 50 * time.Millisecond
+
 // startIntervalLocked delivers what is held, if anything, and starts an interval after it.
+// While the receiver is behind, it conflates for longer: a replay is paced by the receiver's
+// queue, which held statuses would otherwise overflow all at once.
 func (f *filterStage) startIntervalLocked() {
 	if len(f.held) == 0 {
 		return
 	}
-	f.flushLocked()
+	wait := f.filter.Conflate
+	if p, ok := f.to.(Pacer); ok && !p.HasRoom() {
+		wait = roomRetry
+	} else {
+		f.flushLocked()
+	}
 	if f.stopped.Load() {
 		return
 	}
 	var timer *time.Timer
-	timer = time.AfterFunc(f.filter.Conflate, func() {
+	timer = time.AfterFunc(wait, func() {
 		f.mu.Lock()
 		defer f.mu.Unlock()
 		if f.interval == timer { // otherwise set has replaced it

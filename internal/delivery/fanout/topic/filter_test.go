@@ -1,10 +1,12 @@
 package topic_test
 
 import (
+	"context"
 	"fmt"
 	"math/rand/v2"
 	"slices"
 	"sync"
+	"sync/atomic"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -23,6 +25,7 @@ type filtered struct {
 	topic  *topic.Topic
 	sub    *topic.Subscription
 	seq    uint64
+	behind atomic.Bool
 
 	mu     sync.Mutex // guards what follows
 	got    []uint64
@@ -38,6 +41,9 @@ func newFiltered(t *testing.T, f filter.Filter) *filtered {
 }
 
 func (r *filtered) Filter() filter.Filter             { return r.filter }
+func (r *filtered) HasRoom() bool                     { return !r.behind.Load() }
+func (r *filtered) Ready(context.Context) error       { return nil }
+func (r *filtered) User() status.UserID               { return "alice" }
 func (r *filtered) Skip(*topic.Message)               {}
 func (r *filtered) Ended(*topic.Subscription, string) {}
 
@@ -88,6 +94,26 @@ func TestConflationKeepsTheNewestAndLetsErrorsOvertake(t *testing.T) {
 		r.sub.SetFilter(filter.Filter{})
 		r.publish("engine", "low")
 		r.expect(t, 1, 6, 7, 4, 8, 9)
+	})
+}
+
+func TestConflationDoesNotOverflowAClientThatIsBehind(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		r := newFiltered(t, filter.Filter{Conflate: time.Minute})
+		r.publish("engine", "") // 1: starts an interval
+		r.publish("engine", "") // 2: replaced after the interval
+		r.publish("tool", "")   // 3
+		r.behind.Store(true)
+		time.Sleep(90 * time.Second)
+		r.publish("engine", "") // 4
+		r.publish("error", "")  // 5: does not wait
+		r.expect(t, 1, 5)
+		if p, _ := r.sub.Place(); p.At("status.c1.tool") >= 3 {
+			t.Errorf("the position %+v is past a status that is still held", p)
+		}
+		r.behind.Store(false)
+		time.Sleep(time.Second)
+		r.expect(t, 1, 5, 3, 4)
 	})
 }
 
