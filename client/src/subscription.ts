@@ -284,8 +284,8 @@ export class StatusSubscription implements Participant, Listener, Changing {
   #handle(event: Event<Status>): void {
     let skipped = 0;
     for (const action of this.#recovery.handle(event)) {
-      // Held statuses go first, so that neither the place, a gap nor the end overtakes them.
-      if (action.type !== "deliver") this.#throttle.flush();
+      // Held statuses go first, so that neither the place, a gap, the end nor a run's event overtakes them.
+      if (action.type !== "deliver" || action.item.value.metadata.run_event) this.#throttle.flush();
       if (this.#ended) return; // the application has ended it meanwhile
       if (action.type !== "deliver") this.#do(action);
       else if (this.#throttle.take(action.item.value)) skipped++;

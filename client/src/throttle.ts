@@ -15,8 +15,6 @@ export interface ThrottleOptions {
   readonly conflateMillis?: number | undefined;
 }
 
-const maxConflateMillis = 60_000;
-
 export class Throttle {
   readonly #handover: Handover;
   readonly #flushed: () => void;
@@ -28,8 +26,8 @@ export class Throttle {
   /** Calls `flushed` after it has delivered at the end of an interval. */
   constructor({ minPriority, conflateMillis }: ThrottleOptions, handover: Handover, flushed: () => void) {
     checkPriority(minPriority ?? undefined);
-    const isRight = typeof conflateMillis === "number" && conflateMillis >= 0 && conflateMillis <= maxConflateMillis;
-    check("conflateMillis", conflateMillis ?? undefined, isRight, `a number of milliseconds from 0 to ${maxConflateMillis}`);
+    const isRight = typeof conflateMillis === "number" && conflateMillis >= 0 && conflateMillis <= 60_000;
+    check("conflateMillis", conflateMillis ?? undefined, isRight, "a number of milliseconds from 0 to 60000");
     this.#handover = handover;
     this.#flushed = flushed;
     this.#minimum = priorities.indexOf(minPriority ?? "");

@@ -108,6 +108,18 @@ test("errors and urgent statuses are never held, and the place stays before a he
   assert.deepEqual((await follow(client, { from: subscription.place })).texts, ["held", "low"]);
 });
 
+test("a run's held progress arrives before the run's end", patience, async (t) => {
+  const { server, client } = begin(t);
+  const run = server.startRun("demo", "r1");
+  const categories: string[] = [];
+  await client.conversation("demo").subscribe({ conflateMillis: never, onStatus: ({ category }) => categories.push(category) });
+  server.publish("demo", "engine", "first");
+  run.publish("progress", "50 %");
+  run.end("completed");
+  await until(() => categories.includes("workflow"));
+  assert.deepEqual(categories, ["engine", "progress", "workflow"]);
+});
+
 const endings: Record<string, readonly [(server: TestServer, client: Client) => unknown, string[]]> = {
   "delivered before lost access ends the subscription": [(server) => server.removeMember("demo", "alice"), ["held", "end"]],
   "delivered before a gap": [(server) => server.reset(), ["held", "gap"]],
