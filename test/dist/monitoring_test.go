@@ -144,7 +144,10 @@ func dashboardQueries(t *testing.T) (queries []string) {
 		}
 		Panels []struct {
 			Type, Title string
-			Targets     []struct{ Expr string }
+			Targets     []struct {
+				Expr    string
+				Instant bool
+			}
 		}
 	}
 	must(t, json.Unmarshal([]byte(read(t, dashboardFile)), &dashboard))
@@ -160,6 +163,9 @@ func dashboardQueries(t *testing.T) (queries []string) {
 			t.Errorf("panel %q has no query", panel.Title)
 		}
 		for _, target := range panel.Targets {
+			if panel.Type == "stat" && !target.Instant {
+				t.Errorf("panel %q has a range query, so it keeps its last value when all nodes are down", panel.Title)
+			}
 			queries = append(queries, variables.Replace(target.Expr))
 		}
 	}
