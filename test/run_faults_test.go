@@ -227,8 +227,8 @@ func TestRunsSurviveTheLossOfTheLeader(t *testing.T) {
 	// The owner rejects the second status after the edge has sent the third.
 	forged := `{"category":"workflow","text":"x","run":"text","metadata":{"state":"completed"}}`
 	waitFor(t, "the edge reaches the owner", func() bool {
-		r := p.post(t, "["+deltaOf("text", "first")+","+forged+","+deltaOf("text", "never")+"]", "Idempotency-Key: k")
-		return r.Code != 503 && r.want(t, "400 run_reserved index 1 stored 1").Code == 400
+		r := p.post(t, deltaOf("text", "first")+"\n"+forged+"\n"+deltaOf("text", "never")+"\n", ndjsonType, "Idempotency-Key: k")
+		return r.Code != 503 && r.want(t, "400 run_reserved line 2 stored 1").Code == 400
 	})
 
 	// An election takes longer than this timeout.
