@@ -1,18 +1,19 @@
 package history
 
-import (
-	"context"
-	"slices"
-)
+import "context"
 
 // search finds where the last Query.Last wanted statuses begin. Direct get only reads
-// forward, so the search walks backward in windows of sequences, each read with one batch.
-// A window that does not fit into a batch is halved; after one that fits, the next is twice
-// as wide.
+// forward, so the search walks backward in windows of sequences. A window that does
+// not fit into one batch is read to its end if all of it is needed, and halved otherwise.
+// After a complete window, the next is twice as wide.
 type search struct {
 	missing int    // statuses still to be found
 	end     uint64 // last sequence of the next window; everything above it is counted
 	width   uint64 // of the next window, in sequences
+	counted uint64 // messages read in this and earlier windows, wanted or not
+
+	resume uint64   // where a partly read window continues; 0 between windows
+	found  []uint64 // sequences of that window's wanted statuses, ascending
 }
 
 // Seek does one step, one batch at most, of the search for the last Query.Last statuses. It is
@@ -55,28 +56,41 @@ func (p *Replay) beginSearch(ctx context.Context) error {
 	return nil
 }
 
-// searchWindow counts the wanted statuses of the next window, newest first.
+// searchWindow reads one batch of the window, and counts the wanted statuses at its end.
 func (p *Replay) searchWindow(ctx context.Context) error {
 	s := p.search
 	width := min(s.width, s.end-p.pass.next+1)
 	from := s.end - width + 1
-	pg, err := p.readFrom(ctx, from, int(min(width, MaxBatch)))
+	next := max(from, s.resume)
+	pg, err := p.readFrom(ctx, next, int(min(s.end-next+1, MaxBatch)))
 	if err != nil {
 		return err
 	}
-	if n := len(pg.messages); n > 0 && pg.pending > 0 && pg.messages[n-1].Sequence < s.end {
+	n := len(pg.messages)
+	partial := n > 0 && pg.pending > 0 && pg.messages[n-1].Sequence < s.end
+	// Pending includes the messages above the window, which are already counted.
+	if partial && s.resume == 0 && uint64(n)+pg.pending > s.counted+uint64(s.missing) {
 		s.width = min(width/2, s.end-pg.messages[n-1].Sequence)
 		return nil
 	}
-	for _, m := range slices.Backward(pg.messages) {
-		if m.Sequence > s.end || m.Sequence <= p.known(m.Subject) || !p.filter.wants(m) {
-			continue
+	for _, m := range pg.messages {
+		if m.Sequence > s.end {
+			break
 		}
-		if s.missing--; s.missing == 0 {
-			p.after, p.pass.next = m.Sequence-1, m.Sequence
-			return nil
+		s.counted++
+		if m.Sequence > p.known(m.Subject) && p.filter.wants(m) {
+			s.found = append(s.found, m.Sequence)
 		}
 	}
-	s.end, s.width = from-1, 2*width
+	switch {
+	case partial:
+		s.resume = pg.messages[n-1].Sequence + 1
+	case len(s.found) >= s.missing:
+		first := s.found[len(s.found)-s.missing]
+		p.after, p.pass.next, s.missing = first-1, first, 0
+	default:
+		s.missing -= len(s.found)
+		s.end, s.width, s.resume, s.found = from-1, 2*width, 0, s.found[:0]
+	}
 	return nil
 }

@@ -66,3 +66,26 @@ func TestLastIsTheEndOfTheWholeReplay(t *testing.T) {
 		}
 	}
 }
+
+func TestLastDoesNotRereadLargeStatuses(t *testing.T) {
+	t.Parallel()
+	nc, _ := startStream(t)
+	const statuses, size = 40, 50 << 10
+	for range statuses {
+		storeMsg(t, nc, &nats.Msg{Subject: "status.c1.tool", Data: []byte(`{"text":"` + strings.Repeat("x", size) + `"}`)})
+		for range 5 {
+			storeMsg(t, nc, &nats.Msg{Subject: "status.c2.tool", Data: []byte(`{}`)})
+		}
+	}
+	replay := history.NewReader(nc).Replay(history.Query{Conversation: "c1", Last: statuses})
+	before := nc.Stats().InBytes
+	for done := false; !done; {
+		var err error
+		if done, err = replay.Seek(t.Context()); err != nil {
+			t.Fatal(err)
+		}
+	}
+	if read := nc.Stats().InBytes - before; read < statuses*size || read > (statuses+2)*size {
+		t.Errorf("the search read %d bytes for %d bytes of statuses", read, statuses*size)
+	}
+}
