@@ -35,6 +35,7 @@ func (l local) Check(ctx context.Context, s ingest.Submission) (*nats.Msg, *stat
 
 // categoryFinder is an optional method of a Directory that is replicated between nodes.
 type categoryFinder interface {
+	MayFindCategory(status.ConversationID, status.Category) bool
 	FindCategory(context.Context, status.ConversationID, status.Category) bool
 }
 

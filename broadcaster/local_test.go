@@ -2,7 +2,9 @@ package broadcaster_test
 
 import (
 	"context"
+	"encoding/json"
 	"errors"
+	"strings"
 	"sync/atomic"
 	"testing"
 	"time"
@@ -45,6 +47,10 @@ func TestLocalStoreStopsAtTheFirstFailure(t *testing.T) {
 	}
 }
 
+func (d *memory) MayFindCategory(_ status.ConversationID, cat status.Category) bool {
+	return cat == "late" || cat == "never"
+}
+
 // FindCategory learns of the category "late", as if another node had just added it.
 func (d *memory) FindCategory(_ context.Context, id status.ConversationID, cat status.Category) bool {
 	d.mu.Lock()
@@ -55,9 +61,30 @@ func (d *memory) FindCategory(_ context.Context, id status.ConversationID, cat s
 	return cat == "late"
 }
 
-func TestLocalCheckAcceptsACategoryThatAnotherNodeJustAdded(t *testing.T) {
+func TestACategoryThatAnotherNodeJustAddedIsAccepted(t *testing.T) {
 	t.Parallel()
-	sink := open(t).broadcaster.Local()
+	h := open(t)
+	nc, sink := h.service(t), h.broadcaster.Local()
+	answers, err := nc.SubscribeSync(nc.NewInbox())
+	check(t, err)
+	for _, cat := range []string{"never", "engine", "late", "never", "engine"} {
+		check(t, nc.PublishRequest("status.c2."+cat, answers.Subject, []byte(`{"text":"a"}`)))
+	}
+	stored := 0
+	for range 5 {
+		m, err := answers.NextMsgWithContext(soon(t))
+		check(t, err)
+		var r reply
+		check(t, json.Unmarshal(m.Data, &r))
+		if r.Error == nil {
+			stored++
+		} else if !r.Error.Is(status.ErrUnknownCategory) || !strings.Contains(r.Error.Description, `"never"`) {
+			t.Errorf("over NATS: %v", r.Error)
+		}
+	}
+	if stored != 3 {
+		t.Errorf("%d statuses were stored over NATS, want 3", stored)
+	}
 	for cat, known := range map[status.Category]bool{"late": true, "never": false} {
 		_, refusal := sink.Check(t.Context(), ingest.Submission{Conversation: "c1", Category: cat, Payload: []byte(`{"text":"a"}`)})
 		if (refusal == nil) != known {

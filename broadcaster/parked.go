@@ -3,6 +3,7 @@ package broadcaster
 import (
 	"context"
 	"fmt"
+	"slices"
 	"time"
 
 	"github.com/statuswire/statuswire/internal/auth/directory"
@@ -35,6 +36,7 @@ type answer struct {
 	id         status.ConversationID
 	categories []status.Category
 	err        error
+	covers     int // how many statuses were in the line when the lookup began
 }
 
 func newParked() *parked {
@@ -43,10 +45,10 @@ func newParked() *parked {
 
 // take processes a submission, or has it wait in its conversation's line.
 func (b *Broadcaster) take(p *parked, m submission) {
-	id, _, err := b.parse(m.Subject)
+	id, cat, err := b.parse(m.Subject)
 	line, waits := p.lines[id]
 	switch {
-	case err != nil || !waits && b.dir.Remembers(id):
+	case err != nil || !waits && b.dir.Remembers(id) && !b.mayFind(id, cat):
 		b.process(m, b.dir.Categories)
 		return
 	case p.number >= b.opts.QueueLength || p.bytes+m.size > b.opts.MaxPendingBytes/b.opts.Workers:
@@ -57,23 +59,53 @@ func (b *Broadcaster) take(p *parked, m submission) {
 	p.number++
 	p.bytes += m.size
 	if !waits {
-		go func() { p.answers <- b.lookUp(id) }() // ends when the worker takes it, which it waits for
+		b.ask(p, id)
 	}
 }
 
-// release takes the conversation's line.
-func (p *parked) release(id status.ConversationID) []submission {
+// mayFind reports whether another node may have added a category that this one does not know.
+func (b *Broadcaster) mayFind(id status.ConversationID, cat status.Category) bool {
+	finder, ok := b.dir.(categoryFinder)
+	return ok && cat != status.RunRequests && finder.MayFindCategory(id, cat)
+}
+
+// ask starts one lookup for all the statuses that are in the conversation's line now.
+func (b *Broadcaster) ask(p *parked, id status.ConversationID) {
 	line := p.lines[id]
-	delete(p.lines, id)
-	p.number -= len(line)
+	var wanted []status.Category
 	for _, m := range line {
-		p.bytes -= m.size
+		if _, cat, _ := b.parse(m.Subject); b.mayFind(id, cat) {
+			wanted = append(wanted, cat)
+		}
 	}
-	return line
+	covers := len(line)
+	go func() { // ends when the worker takes the answer, which it waits for
+		a := b.lookUp(id, wanted...)
+		a.covers = covers
+		p.answers <- a
+	}()
 }
 
-// lookUp asks the directory when it is the conversation's turn.
-func (b *Broadcaster) lookUp(id status.ConversationID) answer {
+// answered processes a line. A status that joined it during the lookup may have a category that is
+// newer than the answer. It waits for another lookup, and so do those behind it.
+func (b *Broadcaster) answered(p *parked, a answer) {
+	line := p.lines[a.id]
+	for i, m := range line {
+		if _, cat, _ := b.parse(m.Subject); i >= a.covers && a.err == nil && cat != status.RunRequests && !slices.Contains(a.categories, cat) {
+			p.lines[a.id] = slices.Clone(line[i:])
+			b.ask(p, a.id)
+			return
+		}
+		p.number--
+		p.bytes -= m.size
+		b.process(m, func(context.Context, status.ConversationID) ([]status.Category, error) { return a.categories, a.err })
+	}
+	delete(p.lines, a.id)
+}
+
+// lookUp asks the directory when it is the conversation's turn. The wanted categories are
+// those for which mayFind is true.
+func (b *Broadcaster) lookUp(id status.ConversationID, wanted ...status.Category) answer {
 	ctx, cancel := context.WithTimeout(b.ctx, longestLookup)
 	defer cancel()
 	select {
@@ -83,5 +115,13 @@ func (b *Broadcaster) lookUp(id status.ConversationID) answer {
 		return answer{id: id, err: fmt.Errorf("%w: too many conversation lookups in progress", directory.ErrUnavailable)}
 	}
 	categories, err := b.dir.Categories(ctx, id)
-	return answer{id, categories, err}
+	if err == nil && len(wanted) > 0 {
+		for _, cat := range wanted {
+			if !b.dir.(categoryFinder).FindCategory(ctx, id, cat) {
+				break // it has asked the leader, which settles the others too
+			}
+		}
+		categories, err = b.dir.Categories(ctx, id)
+	}
+	return answer{id: id, categories: categories, err: err}
 }

@@ -1,7 +1,6 @@
 package broadcaster
 
 import (
-	"context"
 	"sync/atomic"
 
 	"github.com/statuswire/statuswire/status"
@@ -34,9 +33,7 @@ func (w *worker) run() {
 				w.process(c)
 			}
 		case a := <-w.parked.answers:
-			for _, s := range w.parked.release(a.id) {
-				w.b.process(s, func(context.Context, status.ConversationID) ([]status.Category, error) { return a.categories, a.err })
-			}
+			w.b.answered(w.parked, a)
 		}
 		w.unfinished.Add(int64(w.parked.number - held))
 	}

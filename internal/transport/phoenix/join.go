@@ -1,6 +1,7 @@
 package phoenix
 
 import (
+	"context"
 	"slices"
 	"strings"
 	"time"
@@ -104,9 +105,23 @@ func (ch *channel) join(f frame) *failure {
 	return ch.add(addition{request: f, categories: ch.params.categories, present: present, available: available})
 }
 
+// categoryFinder is a replicated directory. It finds a category that another node has just added.
+type categoryFinder interface {
+	MayFindCategory(status.ConversationID, status.Category) bool
+	FindCategory(context.Context, status.ConversationID, status.Category) bool
+}
+
 // checkCategories returns the conversation's categories, if it has all the wanted ones.
 func (ch *channel) checkCategories(wanted []status.Category) ([]status.Category, *failure) {
-	known, err := ch.socket.endpoint.deps.Directory.Categories(ch.socket.Context(), ch.conversation)
+	ctx, dir := ch.socket.Context(), ch.socket.endpoint.deps.Directory
+	if finder, ok := dir.(categoryFinder); ok {
+		for _, c := range wanted {
+			if finder.MayFindCategory(ch.conversation, c) && !finder.FindCategory(ctx, ch.conversation, c) {
+				break
+			}
+		}
+	}
+	known, err := dir.Categories(ctx, ch.conversation)
 	if err != nil {
 		known = status.DefaultCategories()
 	}

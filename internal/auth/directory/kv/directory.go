@@ -134,6 +134,11 @@ func (d *Directory) KnowsCategory(id status.ConversationID, cat status.Category)
 	return e.State == kvcache.Live && e.Value.HasCategory(cat)
 }
 
+// MayFindCategory reports whether FindCategory could find a category that is not in memory.
+func (d *Directory) MayFindCategory(id status.ConversationID, cat status.Category) bool {
+	return !d.alone && !d.KnowsCategory(id, cat)
+}
+
 // FindCategory reports whether the conversation has the category, even if another node added it a
 // moment ago. If it does, Categories returns it from then on. It may wait for the bucket's leader.
 func (d *Directory) FindCategory(ctx context.Context, id status.ConversationID, cat status.Category) bool {
