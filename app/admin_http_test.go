@@ -304,7 +304,7 @@ func TestAdminAPI(t *testing.T) {
 		manager.want(t, "PUT /conversations/kept", `{"owner":"alice"}`, 201, "")
 		file := operator.want(t, "GET /backup", "", 200, "")
 		manager.want(t, "DELETE /conversations/kept", "", 200, "")
-		if code, reply := operator.do(t, "POST /restore", file); code/100 != 4 {
+		if code, reply := operator.do(t, "POST /restore", file); code/100 != 4 || !strings.Contains(reply, "use ?replace=true") {
 			t.Errorf("a restore over existing data without replace: %d %s", code, reply)
 		}
 		operator.want(t, "POST /restore?replace=true", file, 200, `{"restored":true}`)
