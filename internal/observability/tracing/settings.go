@@ -46,11 +46,17 @@ func FromEnvironment() (*Settings, error) {
 	for _, prefix := range []string{otlpPrefix, otlpTracesPrefix} {
 		errs = append(errs,
 			s.readEndpoint(prefix+"ENDPOINT"), s.readHeaders(prefix+"HEADERS"), checkCertificates(prefix),
-			checkChoice(prefix+"INSECURE", "true", "false"), checkCompression(prefix+"COMPRESSION"), checkNumber(prefix+"TIMEOUT", 0))
+			checkChoice(prefix+"INSECURE", "true", "false"), checkCompression(prefix+"COMPRESSION"), s.checkNumber(prefix+"TIMEOUT", 0))
 	}
-	errs = append(errs, checkNumber("OTEL_BSP_EXPORT_TIMEOUT", 0)) // 0 is no limit
+	errs = append(errs, s.checkNumber("OTEL_BSP_EXPORT_TIMEOUT", 0)) // 0 is no limit
 	for _, name := range []string{"SCHEDULE_DELAY", "MAX_QUEUE_SIZE", "MAX_EXPORT_BATCH_SIZE"} {
-		errs = append(errs, checkNumber("OTEL_BSP_"+name, 1))
+		errs = append(errs, s.checkNumber("OTEL_BSP_"+name, 1))
+	}
+	for _, name := range []string{
+		"ATTRIBUTE_VALUE_LENGTH", "ATTRIBUTE_COUNT", "SPAN_ATTRIBUTE_VALUE_LENGTH", "SPAN_ATTRIBUTE_COUNT",
+		"SPAN_EVENT_COUNT", "SPAN_LINK_COUNT", "EVENT_ATTRIBUTE_COUNT", "LINK_ATTRIBUTE_COUNT",
+	} {
+		errs = append(errs, s.checkLimit("OTEL_"+name+"_LIMIT"))
 	}
 	_, err := s.readPairs("OTEL_RESOURCE_ATTRIBUTES")
 	if err := errors.Join(append(errs, err)...); err != nil {
@@ -198,7 +204,23 @@ func checkCompression(name string) error {
 	return nil
 }
 
-func checkNumber(name string, least int) error {
+// trim removes the spaces around a number, which the SDK would not accept.
+func (s *Settings) trim(name string) {
+	if variable(name) != os.Getenv(name) {
+		s.rewritten[name] = variable(name)
+	}
+}
+
+func (s *Settings) checkLimit(name string) error {
+	s.trim(name)
+	if _, err := strconv.Atoi(variable(name)); variable(name) != "" && err != nil {
+		return fmt.Errorf("%s must be a whole number, or -1 for no limit", name)
+	}
+	return nil
+}
+
+func (s *Settings) checkNumber(name string, least int) error {
+	s.trim(name)
 	const most = 10_000_000 // the SDK allocates its queue at once
 	if n, err := strconv.Atoi(variable(name)); variable(name) != "" && (err != nil || n < least || n > most) {
 		return fmt.Errorf("%s must be a whole number from %d to %d, without a unit; times are in milliseconds", name, least, most)

@@ -96,6 +96,7 @@ func TestInvalidVariablesAreNamedAndNotQuoted(t *testing.T) {
 		"OTEL_EXPORTER_OTLP_TRACES_HEADERS=a=%hunter2", "OTEL_EXPORTER_OTLP_HEADERS=a=hunter2%0Ab",
 		"OTEL_EXPORTER_OTLP_TIMEOUT=10s", "OTEL_EXPORTER_OTLP_COMPRESSION=zstd", "OTEL_EXPORTER_OTLP_CERTIFICATE=hunter2",
 		"OTEL_EXPORTER_OTLP_CLIENT_KEY=hunter2", "OTEL_BSP_MAX_QUEUE_SIZE=-1", "OTEL_RESOURCE_ATTRIBUTES=hunter2",
+		"OTEL_SPAN_ATTRIBUTE_COUNT_LIMIT=hunter2", "OTEL_ATTRIBUTE_VALUE_LENGTH_LIMIT=4k", "OTEL_LINK_ATTRIBUTE_COUNT_LIMIT=1.5",
 	} {
 		setEnvironment(t, endpoint+"http://c", "OTEL_TRACES_SAMPLER=traceidratio", entry)
 		name, _, _ := strings.Cut(entry, "=")
