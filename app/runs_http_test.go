@@ -153,6 +153,7 @@ func TestRunsOverHTTP(t *testing.T) {
 			{service, "PUT /c/runs/x", `{"timeout":2}`, 400, "timeout"},
 			{service, "PUT /c/runs/x?title=a", "", 400, "no parameters"},
 			{service, "PUT /c/runs/x", strings.Repeat(" ", 70_000), 413, "shorten"},
+			{service, "PUT /c/runs/x", strings.Repeat(" ", 20<<20), 413, "shorten"},
 			{service, "GET /c/runs/x", "", 404, "20301"},
 			{service, "GET /c/runs/r?wait=soon", "", 400, "wait"},
 			{service, "GET /c/runs/r?rev=-1", "", 400, "rev"},

@@ -31,7 +31,7 @@ func (g *Gateway) answerRun(w http.ResponseWriter, r *http.Request, op runsapi.O
 	}
 	request, bad := op.Read(r) // before admission, so that a slow body holds no handshake slot
 	if bad != nil {
-		sse.Refuse(w, bad.Code, 0, bad)
+		runsapi.Refuse(w, r, bad, 0)
 		return
 	}
 	g.stream(w, r, page, func(*http.Request) (sse.Body, error) { return sse.Document(status.EdgeRun, request.Execute), nil })

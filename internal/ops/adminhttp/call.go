@@ -15,6 +15,7 @@ import (
 	"unicode/utf8"
 
 	"github.com/statuswire/statuswire/internal/auth/bearer"
+	"github.com/statuswire/statuswire/internal/platform/httpbody"
 	"github.com/statuswire/statuswire/internal/protocol/clienterr"
 	"github.com/statuswire/statuswire/status"
 )
@@ -177,20 +178,13 @@ func (c *call) write(code int, body []byte) {
 	_, _ = c.w.Write(append(body, '\n')) // fails if the client has gone
 }
 
-// discard flushes the reply and reads on while the body keeps arriving, for a limited time. Many
-// clients read a response only after they have sent everything, and closing with unread input
-// would reset the connection.
+// discard reads the rest of the body, so that the client gets to read the reply.
 func (c *call) discard() {
-	control := http.NewResponseController(c.w)
 	pause, total, rest := c.api.opts.ClientTimeout/20, c.api.opts.ClientTimeout/4, io.Reader(c.r.Body)
 	if c.key() == "" { // unauthenticated
 		total, rest = pause, io.LimitReader(rest, maxImportBytes)
 	}
-	for end, err := time.Now().Add(total), control.Flush(); err == nil && time.Now().Before(end); {
-		_ = control.SetReadDeadline(time.Now().Add(pause))
-		_, err = io.CopyN(io.Discard, rest, 64<<10)
-	}
-	_ = control.SetReadDeadline(time.Unix(1, 0)) // net/http would read on too
+	httpbody.Discard(c.w, rest, pause, total)
 }
 
 // refuse sends an error. Any but a *status.Error is logged, and reported as temporary.

@@ -60,11 +60,11 @@ func (r Route) find(matches func(Operation) bool) (Operation, bool) {
 }
 
 // refuseMethod answers a request whose method the route does not have.
-func (r Route) refuseMethod(w http.ResponseWriter, method string) {
+func (r Route) refuseMethod(w http.ResponseWriter, req *http.Request) {
 	var methods []string
 	for _, o := range r.operations {
 		methods = append(methods, o.method)
 	}
 	w.Header().Set("Allow", strings.Join(methods, ", "))
-	refuse(w, withCode(http.StatusMethodNotAllowed, status.ErrBadRequest.Withf("method %s is not allowed: use %s", status.Quote(method), strings.Join(methods, " or "))), 0)
+	Refuse(w, req, withCode(http.StatusMethodNotAllowed, status.ErrBadRequest.Withf("method %s is not allowed: use %s", status.Quote(req.Method), strings.Join(methods, " or "))), 0)
 }

@@ -3,6 +3,7 @@ package runsapi
 import (
 	"context"
 	"errors"
+	"io"
 	"net/http"
 	"strconv"
 	"strings"
@@ -10,6 +11,7 @@ import (
 
 	"github.com/statuswire/statuswire/internal/auth/bearer"
 	"github.com/statuswire/statuswire/internal/auth/keyring"
+	"github.com/statuswire/statuswire/internal/platform/httpbody"
 	"github.com/statuswire/statuswire/internal/protocol/clienterr"
 	"github.com/statuswire/statuswire/internal/transport/sse"
 	"github.com/statuswire/statuswire/status"
@@ -19,6 +21,13 @@ import (
 const (
 	replyTimeout        = 30 * time.Second
 	replyBytesPerSecond = 32 << 10
+)
+
+// Limits on reading the body of a rejected request, whose sender may be unauthenticated.
+const (
+	discardBytes = 64 << 20
+	discardPause = 2 * time.Second
+	discardTime  = 5 * time.Second
 )
 
 var errStopping = status.ErrUnavailable.Withf("the server is shutting down: retry")
@@ -79,19 +88,19 @@ func (a *API) serve(w http.ResponseWriter, r *http.Request, route Route) {
 	case known:
 		a.serveKey(w, r, op)
 	default:
-		route.refuseMethod(w, r.Method)
+		route.refuseMethod(w, r)
 	}
 }
 
 func (a *API) serveKey(w http.ResponseWriter, r *http.Request, op Operation) {
 	id, refusal := a.authorize(r, op)
 	if refusal != nil {
-		refuse(w, refusal.Err, refusal.RetryAfter)
+		Refuse(w, r, refusal.Err, refusal.RetryAfter)
 		return
 	}
 	req, bad := op.Read(r)
 	if bad != nil {
-		refuse(w, bad, 0)
+		Refuse(w, r, bad, 0)
 		return
 	}
 	reply, err := a.execute(r.Context(), id, req)
@@ -181,7 +190,11 @@ func errorBody(h http.Header, e *status.Error) []byte {
 	return clienterr.JSON(e, retryAfter)
 }
 
-// refuse answers a request whose body may be unread, and closes its connection.
-func refuse(w http.ResponseWriter, e *status.Error, retryAfter int) {
+// Refuse answers a request whose body may be unread, and closes its connection.
+func Refuse(w http.ResponseWriter, r *http.Request, e *status.Error, retryAfter int) {
+	if r.ContentLength != 0 {
+		_ = http.NewResponseController(w).EnableFullDuplex() // or net/http waits for the body first
+		defer httpbody.Discard(w, io.LimitReader(r.Body, discardBytes), discardPause, discardTime)
+	}
 	sse.Refuse(w, e.Code, retryAfter, e)
 }

@@ -17,8 +17,10 @@ func Refuse(w http.ResponseWriter, code, retryAfter int, e *status.Error) {
 	h := w.Header()
 	SetRefusal(h, retryAfter, e)
 	h.Set("Connection", "close")
+	body := refusalBody(e, retryAfter)
+	h.Set("Content-Length", strconv.Itoa(len(body)))
 	w.WriteHeader(code)
-	_, _ = w.Write(refusalBody(e, retryAfter))
+	_, _ = w.Write(body)
 }
 
 // SetRefusal sets the headers of an error response.
