@@ -6,7 +6,6 @@ import (
 	"errors"
 	"io"
 	"net/http"
-	"strings"
 
 	"github.com/statuswire/statuswire/internal/ops/backup"
 	"github.com/statuswire/statuswire/internal/ops/importfile"
@@ -93,10 +92,7 @@ func restore(c *call) error {
 	}
 	client := backup.NewClient(c.api.deps.Conn, c.key())
 	if err := client.Restore(c.r.Context(), &upload{call: c}, c.r.ContentLength, replace == "true", noProgress); err != nil {
-		if e, ok := errors.AsType[*status.Error](err); ok { // the backup service words its advice for the CLI
-			return e.Withf("%s", strings.ReplaceAll(e.Description, " --replace", " ?replace=true"))
-		}
-		return err
+		return backup.ForHTTP(err)
 	}
 	return c.reply(http.StatusOK, fields{"restored": true})
 }

@@ -2,13 +2,16 @@ package backup
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"io"
 	"net/http"
 	"strconv"
+	"strings"
 	"sync"
 
 	"github.com/statuswire/statuswire/internal/ops/adminrpc"
+	"github.com/statuswire/statuswire/status"
 )
 
 // RemoteClient is Client over the admin HTTP API. Its progress has no stream names.
@@ -36,11 +39,24 @@ func (c RemoteClient) Restore(ctx context.Context, r io.Reader, bytes int64, rep
 	case err == nil:
 		return reply.Close()
 	case ctx.Err() == nil:
-		return err
+		return reword(err, replaceParameter, replaceFlag)
 	case sent < bytes:
 		return ErrNotBegun
 	}
 	return ErrGoesOn
+}
+
+// How a caller of the CLI and one of the HTTP API ask to overwrite.
+const replaceFlag, replaceParameter = " --replace", " ?replace=true"
+
+// ForHTTP makes an error of Client.Restore name the HTTP parameter instead of the CLI's flag.
+func ForHTTP(err error) error { return reword(err, replaceFlag, replaceParameter) }
+
+func reword(err error, from, to string) error {
+	if e, ok := errors.AsType[*status.Error](err); ok && strings.Contains(e.Description, from) {
+		return e.Withf("%s", strings.ReplaceAll(e.Description, from, to))
+	}
+	return err
 }
 
 // counted reports how much has been read.
