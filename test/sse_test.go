@@ -16,6 +16,8 @@ import (
 	"testing"
 	"time"
 
+	"github.com/nats-io/nats.go"
+
 	"github.com/statuswire/statuswire/internal/auth/identity"
 	"github.com/statuswire/statuswire/internal/platform/keys"
 )
@@ -146,8 +148,10 @@ func refusedHTTP(t *testing.T, s *statuswire, path, token string, code, errCode 
 func publishTexts(t *testing.T, s *statuswire, subject string, texts ...string) {
 	t.Helper()
 	js := serviceJetStream(t, s)
+	// A stream has no responder while it elects a leader, as after a restore. Nothing is
+	// stored then, so retrying until the timeout makes no duplicate.
 	for _, text := range texts {
-		if _, err := js.Publish(subject, fmt.Appendf(nil, `{"text":%q}`, text)); err != nil {
+		if _, err := js.Publish(subject, fmt.Appendf(nil, `{"text":%q}`, text), nats.RetryAttempts(-1)); err != nil {
 			t.Fatal(err)
 		}
 	}
