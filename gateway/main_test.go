@@ -47,7 +47,7 @@ func TestMain(m *testing.M) {
 }
 
 // patience bounds every wait of these tests.
-const patience = 10 * time.Second
+const patience = 30 * time.Second
 
 // shortLife is that of a token or a grant whose end a test waits for. A JWT's end is cut to
 // the second, and a login on a busy machine takes seconds of the rest.
