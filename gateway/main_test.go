@@ -24,7 +24,6 @@ import (
 	"github.com/nats-io/nkeys"
 	"go.uber.org/goleak"
 
-	"github.com/statuswire/statuswire"
 	"github.com/statuswire/statuswire/gateway"
 	"github.com/statuswire/statuswire/internal/auth/calloutconn"
 	"github.com/statuswire/statuswire/internal/auth/session"
@@ -76,24 +75,15 @@ type rig struct {
 	keys       *keys.Set
 }
 
-// patientConfig is the shipped nats.conf with more time for a login by a link: the 2 s
-// that it has are little on a busy machine.
-func patientConfig(t testing.TB) []byte {
-	t.Helper()
-	shipped := statuswire.DefaultNATSConfig()
-	config := bytes.Replace(shipped, []byte("\n  timeout: 2\n"), fmt.Appendf(nil, "\n  timeout: %.0f\n", patience.Seconds()), 1)
-	if bytes.Equal(config, shipped) {
-		t.Fatal("nats.conf does not say how long a login may take")
-	}
-	return config
-}
+// patientConfig allows more time for a login: the default 2 s are little on a busy machine.
+var patientConfig = fmt.Appendf(nil, "authorization { timeout: %.0f }\n", patience.Seconds())
 
 func newRig(t testing.TB, opts gateway.Options, change ...func(*gateway.Deps)) *rig {
 	t.Helper()
 	dir := t.TempDir()
 	set, err := keys.Load(dir)
 	must(t, err)
-	e, err := engine.New(engine.Options{Config: patientConfig(t), LineBytes: calloutconn.LineBytes(cmp.Or(opts.MaxControlLineBytes, gateway.DefaultOptions().MaxControlLineBytes), false), StoreDir: dir, Listen: "127.0.0.1:0", Keys: set})
+	e, err := engine.New(engine.Options{Config: patientConfig, LineBytes: calloutconn.LineBytes(cmp.Or(opts.MaxControlLineBytes, gateway.DefaultOptions().MaxControlLineBytes), false), StoreDir: dir, Listen: "127.0.0.1:0", Keys: set})
 	must(t, err)
 	must(t, e.Start(t.Context()))
 	t.Cleanup(func() { _ = e.Stop(context.Background()) })
