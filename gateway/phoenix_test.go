@@ -1,6 +1,7 @@
 package gateway_test
 
 import (
+	"context"
 	"errors"
 	"fmt"
 	"io"
@@ -128,6 +129,28 @@ func TestPhoenixCategories(t *testing.T) {
 	s.push("subscribe_categories", `{"categories":["engine","error","workflow"]}`, `"ok"`)
 	r.store("c1", "error", "three")
 	s.expectStatus("three")
+}
+
+// laggingNode is the directory of a node that learns of the category "added" only by asking the leader.
+type laggingNode struct{ *members }
+
+func (laggingNode) MayFindCategory(status.ConversationID, status.Category) bool { return true }
+
+func (n laggingNode) FindCategory(_ context.Context, _ status.ConversationID, c status.Category) bool {
+	n.mu.Lock()
+	defer n.mu.Unlock()
+	if c == "added" {
+		n.categories = append(status.DefaultCategories(), c)
+	}
+	return c == "added"
+}
+
+func TestPhoenixAcceptsACategoryThatAnotherNodeHasJustAdded(t *testing.T) {
+	t.Parallel()
+	r := newPhoenixRig(t, gateway.Options{}, func(d *gateway.Deps) { d.Directory = laggingNode{d.Directory.(*members)} })
+	s := r.connect("alice")
+	s.push("phx_join", `{"categories":["nope"]}`, `"invalid_categories"`)
+	s.push("phx_join", `{"categories":["added"]}`, `"status":"ok"`, `"info","added"]`)
 }
 
 func TestPhoenixChannelLifecycle(t *testing.T) {
