@@ -101,12 +101,19 @@ func (m *Message) withPlace(p streampos.Position) *Message {
 // Deliver implements Receiver.
 func (f *filterStage) Deliver(m *Message, _ *Subscription) { f.take(m) }
 
-// DeliverRun implements RunReceiver.
-func (f *filterStage) DeliverRun(r *Run, _ *Subscription) { f.take(r.Messages...) }
+// DeliverRun implements RunReceiver. It takes live statuses one at a time, so that the result
+// does not depend on which of them happened to arrive together.
+func (f *filterStage) DeliverRun(r *Run, _ *Subscription) {
+	for _, m := range r.Messages {
+		f.take(m)
+	}
+}
 
 // Ended implements Receiver.
 func (f *filterStage) Ended(s *Subscription, reason string) { f.to.Ended(s, reason) }
 
+// take conflates all of ms before it starts an interval, so a batch of a replay yields the
+// newest status of each subject at once.
 func (f *filterStage) take(ms ...*Message) {
 	f.mu.Lock()
 	defer f.mu.Unlock()

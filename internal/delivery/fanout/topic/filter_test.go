@@ -53,12 +53,16 @@ func (r *filtered) Deliver(m *topic.Message, _ *topic.Subscription) {
 	r.got, r.places = append(r.got, m.Sequence), append(r.places, m.Place())
 }
 
-// publish takes the value of status.HeaderRun as an optional last argument.
-func (r *filtered) publish(category, priority string, run ...string) {
+// next makes the next status. It takes the value of status.HeaderRun as an optional last argument.
+func (r *filtered) next(category, priority string, run ...string) *topic.Message {
 	r.seq++
-	r.topic.Take(newMessage(&nats.Msg{Subject: "status.c1." + category, Header: nats.Header{
+	return newMessage(&nats.Msg{Subject: "status.c1." + category, Header: nats.Header{
 		"Nats-Sequence": {fmt.Sprint(r.seq)}, status.HeaderPriority: {priority}, status.HeaderRun: run,
-	}}))
+	}})
+}
+
+func (r *filtered) publish(category, priority string, run ...string) {
+	r.topic.Take(r.next(category, priority, run...))
 }
 
 func (r *filtered) expect(t *testing.T, want ...uint64) {
@@ -95,6 +99,50 @@ func TestConflationKeepsTheNewestAndLetsErrorsOvertake(t *testing.T) {
 		r.publish("engine", "low")
 		r.expect(t, 1, 6, 7, 4, 8, 9)
 	})
+}
+
+func TestConflationSendsTheFirstStatusOfABatchAtOnce(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		r := newFiltered(t, filter.Filter{Conflate: time.Second})
+		r.topic.Take(r.next("engine", ""), r.next("engine", ""), r.next("error", ""))
+		r.expect(t, 1, 3)
+		time.Sleep(time.Second)
+		r.expect(t, 1, 3, 2)
+	})
+}
+
+// Live statuses arrive in batches when the server is busy, which a client must not notice.
+func TestConflationDoesNotDependOnBatching(t *testing.T) {
+	for seed := range uint64(100) {
+		synctest.Test(t, func(t *testing.T) {
+			random := rand.New(rand.NewPCG(seed, 0))
+			f := filter.Filter{MinPriority: status.PriorityNormal, Conflate: time.Second}
+			single, batched := newFiltered(t, f), newFiltered(t, f)
+			for range 20 {
+				var batch []*topic.Message
+				for range 1 + random.IntN(5) {
+					category := []string{"engine", "engine", "tool", "error"}[random.IntN(4)]
+					priority := []string{"", "", "", "low", "urgent"}[random.IntN(5)]
+					run := [][]string{nil, nil, nil, nil, {status.RunHeaderDelta}, {status.RunHeaderEvent}}[random.IntN(6)]
+					single.publish(category, priority, run...)
+					batch = append(batch, batched.next(category, priority, run...))
+				}
+				batched.topic.Take(batch...)
+				time.Sleep(time.Duration(random.IntN(2500)) * time.Millisecond)
+				synctest.Wait()
+			}
+			time.Sleep(2 * time.Second)
+			synctest.Wait()
+			batched.expect(t, single.got...)
+			for i, p := range batched.places {
+				for _, subject := range []string{"status.c1.engine", "status.c1.tool", "status.c1.error"} {
+					if got, want := p.At(subject), single.places[i].At(subject); got != want {
+						t.Fatalf("seed %d: status %d resumes %s after %d, want %d", seed, batched.got[i], subject, got, want)
+					}
+				}
+			}
+		})
+	}
 }
 
 func TestConflationDoesNotOverflowAClientThatIsBehind(t *testing.T) {
