@@ -103,6 +103,10 @@ func (ch *channel) commit(a addition, subs []*clientconn.Subscription) *failure 
 		}
 	}
 	ch.joined, ch.categories = true, slices.Concat(ch.categories, a.added)
+	if a.feed != nil {
+		// Before the reply: from then on, lost access must wait for what was stored earlier.
+		ch.upstream.Store(a.feed.up)
+	}
 	s.replyOK(a.request, ch.responseLocked(a))
 	switch {
 	case a.present != nil:
@@ -115,7 +119,6 @@ func (ch *channel) commit(a addition, subs []*clientconn.Subscription) *failure 
 	case a.feed != nil:
 		ch.feed, ch.prepaid = a.feed, false
 		ch.params.from = cursor.Request{} // later categories start when they are subscribed
-		ch.upstream.Store(a.feed.up)
 		a.feed.release()
 	case ch.feed != nil:
 		ch.feed.set(ch.categories)
