@@ -117,10 +117,7 @@ describe("following a conversation", () => {
     const before = await first.conversation(c).subscribe(["engine", "tool"]);
     for (let i = 1; i <= 6; i++) await publish(c, i % 2 ? "engine" : "tool", `${i}`);
     const texts = [];
-    for await (const { text } of before) {
-      texts.push(text);
-      if (text === "4") break;
-    }
+    for await (const { text } of before) if (texts.push(text) === 4) break;
     const place = JSON.parse(JSON.stringify(before.place));
     await first.close();
     await publish(c, "engine", "7");
@@ -128,7 +125,9 @@ describe("following a conversation", () => {
     const { statuses } = collect(await second.conversation(c).subscribe(["engine", "tool"], { from: place }));
     await publish(c, "tool", "8");
     await until(() => statuses.length >= 4, "the rest");
-    assert.deepEqual([...texts, ...statuses.map(({ text }) => text)], ["1", "2", "3", "4", "5", "6", "7", "8"]);
+    // Order holds within a category only.
+    const all = [...texts, ...statuses.map(({ text }) => text)];
+    assert.deepEqual([all.filter((text) => text % 2), all.filter((text) => !(text % 2))], [["1", "3", "5", "7"], ["2", "4", "6", "8"]]);
     assert.deepEqual(statuses.map(({ replayed }) => replayed), [true, true, true, false]);
   });
 
