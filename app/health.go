@@ -151,6 +151,12 @@ func (a *App) startStorage(ctx context.Context) error {
 	if err := a.storage.Start(ctx); err != nil {
 		return err
 	}
-	a.steps.add("stop watching the storage", a.storage.Stop)
+	a.steps.add("stop watching the storage", func(ctx context.Context) error {
+		err := a.storage.Stop(ctx)
+		if a.engine.Down() {
+			a.engine.HangUp() // the restart will not finish, so no later step may wait for the server
+		}
+		return err
+	})
 	return nil
 }

@@ -242,14 +242,17 @@ func TestDisksThatAreFullAgainAndAgainCostNobodyAnAcknowledgedStatus(t *testing.
 	})
 }
 
-func TestAServerThatCannotBeStartedAnewEndsTheProcessAndItsLiveness(t *testing.T) {
+// startUnrestartable starts an app whose streams are then removed, and whose NATS server
+// cannot be restarted. Its cleanup checks that Stop does not wait for that server.
+func startUnrestartable(t *testing.T, storage watchdog.Options) *app.App {
+	t.Helper()
 	dir := t.TempDir()
 	t.Chdir(dir) // what is included is looked for there
 	const included = "more.conf"
 	if err := os.WriteFile(included, []byte("max_traced_msg_len: 100\n"), 0o600); err != nil {
 		t.Fatal(err)
 	}
-	opts := app.Options{DataDir: dir, Storage: watchdog.Options{GiveUpAfter: time.Millisecond, FirstWait: 10 * time.Millisecond}}
+	opts := app.Options{DataDir: dir, Storage: storage}
 	opts.Engine.Config = append(engine.DefaultOptions().Config, "\ninclude '"+included+"'\n"...)
 	opts.HTTP, opts.Engine.Listen = "127.0.0.1:0", "127.0.0.1:0"
 	a, err := app.New(opts)
@@ -271,6 +274,19 @@ func TestAServerThatCannotBeStartedAnewEndsTheProcessAndItsLiveness(t *testing.T
 	if err := os.RemoveAll(filepath.Join(dir, "streams")); err != nil {
 		t.Fatal(err)
 	}
+	return a
+}
+
+func TestStopDoesNotWaitForAnUnfinishedRestart(t *testing.T) {
+	a := startUnrestartable(t, watchdog.Options{GiveUpAfter: time.Hour})
+	readiness(t, a, "the NATS server is not running")
+	if err := a.Alive(); err != nil {
+		t.Errorf("it gave up: %v", err)
+	}
+}
+
+func TestAServerThatCannotBeStartedAnewEndsTheProcessAndItsLiveness(t *testing.T) {
+	a := startUnrestartable(t, watchdog.Options{GiveUpAfter: time.Millisecond, FirstWait: 10 * time.Millisecond})
 	select {
 	case <-a.Dead():
 	case <-time.After(time.Minute):

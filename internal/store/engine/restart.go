@@ -128,6 +128,13 @@ func (e *Engine) bringBack(ctx context.Context) {
 	}
 }
 
+// Down reports whether a restart has ended the server and no new one is running yet.
+func (e *Engine) Down() bool {
+	e.mu.Lock()
+	defer e.mu.Unlock()
+	return e.state == stateDown
+}
+
 // HangUp closes the connections that Connect gave out: when there will be no server
 // any more, whoever stops need not wait for its answers.
 func (e *Engine) HangUp() {
