@@ -39,3 +39,6 @@ var ProxyHeader = proxyHeader
 
 // FaultOf is what a stream's health says together with its folder.
 var FaultOf = faultOf
+
+// StreamHealth asks the server about one stream.
+var StreamHealth = streamHealth

@@ -128,7 +128,9 @@ func faultOf(health *server.HealthStatus, folder string) watchdog.Fault {
 	case healthSkipped(health): // as on a busy machine: the next look tells
 		return watchdog.Fault{}
 	case health.StatusCode != http.StatusNotFound:
-		return watchdog.Fault{Cause: "the NATS server reports it as unhealthy", Detail: health.Error, Stays: true}
+		// The folder exists without its stream for a moment while a stream is created or deleted.
+		gone := strings.Contains(health.Error, "could not be recovered")
+		return watchdog.Fault{Cause: "the NATS server reports it as unhealthy", Detail: health.Error, Stays: true, Gone: gone}
 	}
 	if _, err := os.ReadDir(filepath.Dir(folder)); err != nil {
 		return watchdog.Fault{Cause: watchdog.Cause(err.Error()), Detail: err.Error()}

@@ -62,6 +62,20 @@ func TestAServerThatHadNoTimeToLookIsNotTakenForOneThatFails(t *testing.T) {
 	}
 }
 
+// The watchdog restarts the server for a missing stream only if a later check confirms it.
+func TestAFolderWithoutItsStreamCountsAsAMissingStream(t *testing.T) {
+	t.Parallel()
+	e := enginetest.Start(t, enginetest.Options(t))
+	folder := filepath.Join(e.Server().JetStreamConfig().StoreDir, natsconf.AccountStatus, "streams", "CREATING")
+	if err := os.Mkdir(folder, 0o700); err != nil {
+		t.Fatal(err)
+	}
+	h := engine.StreamHealth(e.Server(), natsconf.AccountStatus, "CREATING", false)
+	if fault := engine.FaultOf(h, folder); !fault.Stays || !fault.Gone {
+		t.Errorf("health %+v gives the fault %+v", h, fault)
+	}
+}
+
 func TestAFailedWriteShowsAndOnlyARestartEndsIt(t *testing.T) {
 	if !storagetest.Alone(t) {
 		return

@@ -11,7 +11,7 @@ import { until } from "../until.mjs";
 async function publishAgainIfTold(service, conversation, text) {
   const stored = () =>
     service.publish(conversation, "engine", text).catch((error) => {
-      if (!error.message.includes("it no longer exists: publish again")) throw error;
+      if (!/(it no longer exists|reports it as unhealthy): publish again/.test(error.message)) throw error;
     });
   await until(stored, `the stream to take "${text}"`);
 }
