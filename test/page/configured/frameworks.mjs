@@ -58,7 +58,7 @@ describe("a timeline", () => {
   for (const [name, source] of Object.entries(sources)) {
     test(`in ${name} has a filter, progress, who is present, and the connection`, { timeout }, async (t) => {
       const { page } = await open(t, name);
-      await useTimeline(page, service.publish, name, { persists: name !== "plain" });
+      await useTimeline(page, async (...status) => (await service.publish(...status)).seq, name, { persists: name !== "plain" });
       assert.deepEqual(await refused(), []);
 
       const shown = (await readFile(join(root, "client", "README.md"), "utf8")).includes(await readFile(join(root, "examples", name, source), "utf8"));
