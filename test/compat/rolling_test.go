@@ -78,6 +78,7 @@ func TestClusterOfFormat1IsMovedByBackup(t *testing.T) {
 	p := startPublisher(t, nodes)
 	eventually(t, "an acknowledged status", func() bool { return p.count() > 0 })
 	acked := p.stop()
+	awaitConversation(t, nodes[0], token)
 	epoch := epochOf(t, nodes[0], token)
 	for _, n := range nodes {
 		n.terminate(t) // exits with 1 if the node that held the audit has stopped first
@@ -102,6 +103,23 @@ func TestClusterOfFormat1IsMovedByBackup(t *testing.T) {
 	if got := epochOf(t, single, token); got != epoch {
 		t.Errorf("the epoch is %q, want %q", got, epoch)
 	}
+}
+
+// awaitConversation waits until the node lets the user join c1. Any node may have handled its
+// creation, and the other nodes of eef58af reject it until their directory watch catches up.
+func awaitConversation(t *testing.T, n *node, token string) {
+	t.Helper()
+	eventually(t, "the node to know the conversation", func() bool {
+		ctx, rejected := context.WithTimeout(t.Context(), patience)
+		defer rejected()
+		nc, err := n.dial(token, nats.ErrorHandler(func(*nats.Conn, *nats.Subscription, error) { rejected() }))
+		must(t, err)
+		defer nc.Close()
+		if _, err = nc.RequestWithContext(ctx, "edge.c1.join", nil); err != nil {
+			time.Sleep(500 * time.Millisecond) // stay below the connection limits
+		}
+		return err == nil
+	})
 }
 
 // startCluster starts three nodes of a release, each with a copy of its nats.conf. It returns
