@@ -1,0 +1,53 @@
+// Package testkit has the helpers that all tests share: failing on an error, and waiting
+// for a condition. It imports nothing of this module, so any test may use it.
+package testkit
+
+import (
+	"testing"
+	"time"
+)
+
+// WaitLimit bounds every wait for something that must happen. It only decides how soon a
+// broken test fails, so it is long enough for a leader election on an overloaded machine.
+const WaitLimit = 2 * time.Minute
+
+// Polling slows down from minPoll to maxPoll: most conditions hold almost at once, and
+// the others should not take CPU time from what they wait for.
+const (
+	minPoll = time.Millisecond
+	maxPoll = 20 * time.Millisecond
+)
+
+// Must fails the test if err is not nil.
+func Must(t testing.TB, err error) {
+	t.Helper()
+	if err != nil {
+		t.Fatal(err)
+	}
+}
+
+// Eventually waits until condition returns true, and fails the test after WaitLimit.
+// The failure message includes what.
+func Eventually(t testing.TB, what string, condition func() bool) {
+	t.Helper()
+	if !Poll(condition) {
+		t.Fatalf("timed out after %v: %s", WaitLimit, what)
+	}
+}
+
+// Poll reports whether condition returned true within WaitLimit. It is for callers that
+// write their own failure message, or that run outside the test's goroutine.
+func Poll(condition func() bool) bool {
+	deadline := time.Now().Add(WaitLimit)
+	for pause := minPoll; ; pause = min(2*pause, maxPoll) {
+		// Read the clock first, so that a stalled process gets one more attempt.
+		expired := time.Now().After(deadline)
+		if condition() {
+			return true
+		}
+		if expired {
+			return false
+		}
+		time.Sleep(pause)
+	}
+}
