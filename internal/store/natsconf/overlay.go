@@ -19,6 +19,8 @@ var (
 	releasedEEF58AF []byte
 	//go:embed released/3b1b47a.conf
 	released3B1B47A []byte
+	//go:embed released/db59649.conf
+	releasedDB59649 []byte
 )
 
 // original is a file that an operator may have copied.
@@ -31,9 +33,11 @@ type original struct {
 
 var builtIn = parseOnce(statuswire.DefaultNATSConfig())
 
-// originals has the newest first.
+// originals has the newest first. The first wins a tie, so a release whose file equals the
+// built-in one causes no warning.
 var originals = []original{
 	{tree: builtIn},
+	{release: "db59649", tree: parseOnce(releasedDB59649)},
 	{release: "3b1b47a", tree: parseOnce(released3B1B47A)},
 	{release: "eef58af", tree: parseOnce(releasedEEF58AF), upgrade: (*upgrader).fromEEF58AF},
 }
