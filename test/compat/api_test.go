@@ -14,6 +14,8 @@ import (
 	"testing"
 
 	"golang.org/x/exp/apidiff"
+
+	"github.com/statuswire/statuswire/internal/testutil/testkit"
 )
 
 func TestGoAPIOfEachReleaseIsKept(t *testing.T) {
@@ -77,9 +79,9 @@ func sampleAPI(t *testing.T, internalPath, internalSource, publicSource string) 
 	check := func(path, source string, imported *types.Package) *types.Package {
 		files := token.NewFileSet()
 		file, err := parser.ParseFile(files, "sample.go", source, 0)
-		must(t, err)
+		testkit.Must(t, err)
 		p, err := (&types.Config{Importer: onlyImport{imported}}).Check(modulePath+"/"+path, files, []*ast.File{file}, nil)
-		must(t, err)
+		testkit.Must(t, err)
 		return p
 	}
 	inner := check(internalPath, "package inner; "+internalSource, nil)

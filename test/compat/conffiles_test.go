@@ -9,6 +9,7 @@ import (
 	"github.com/nats-io/nats.go/jetstream"
 
 	"github.com/statuswire/statuswire/internal/testutil/addresstest"
+	"github.com/statuswire/statuswire/internal/testutil/testkit"
 )
 
 // An operator keeps edited copies of the release's two files. They must load, and the
@@ -26,7 +27,7 @@ func TestConfigurationFilesOfEachReleaseLoad(t *testing.T) {
 		n.stop(t)
 
 		_, err := output(n.dir, currentBinary(t), append([]string{"check"}, flags...)...)
-		must(t, err)
+		testkit.Must(t, err)
 		n.start(t, currentBinary(t), flags...)
 		service := n.connect(t, "service")
 		if nc := service.Conn(); nc.ConnectedServerName() != "edited" || nc.MaxPayload() != 2<<20 {
@@ -37,14 +38,14 @@ func TestConfigurationFilesOfEachReleaseLoad(t *testing.T) {
 		awaitText(t, sub, "hello")
 
 		stream, err := n.operator(t).Stream(t.Context(), "STATUS")
-		must(t, err)
+		testkit.Must(t, err)
 		if limit := stream.CachedInfo().Config.MaxMsgsPerSubject; limit != 77 {
 			t.Errorf("statuswire.conf is not in effect: max_per_subject is %d", limit)
 		}
 		// Features that the release did not have need no change to its files.
 		n.cli(t, "key", "create", "ci", "--role", "service", "--conversation", "c")
 		worker, err := stream.CreateConsumer(t.Context(), jetstream.ConsumerConfig{Durable: "worker", AckPolicy: jetstream.AckExplicitPolicy})
-		must(t, err)
+		testkit.Must(t, err)
 		ackNext(t, worker, "hello")
 		checkRuns(t, n)
 	})

@@ -11,12 +11,12 @@ import (
 	"slices"
 	"strings"
 	"testing"
-	"time"
 
 	"github.com/nats-io/nats.go"
 	"github.com/nats-io/nats.go/jetstream"
 
 	"github.com/statuswire/statuswire/internal/store/datadir"
+	"github.com/statuswire/statuswire/internal/testutil/testkit"
 )
 
 const (
@@ -94,25 +94,25 @@ func populate(t *testing.T, r *release, n *node) *fixture {
 	publishText(t, service, "status.deleted.engine", "leaves a sequence gap")
 	n.cli(t, "conversation", "delete", "deleted")
 	_, err := service.Publish(t.Context(), "status.c1.deploy", []byte(`{"text":"größer <b>","priority":"urgent","id":"step-1","metadata":{"progress":0.5},"extra":[1]}`))
-	must(t, err)
+	testkit.Must(t, err)
 
 	tab, sub := n.subscribe(t, f.tokens["alice"], "status.c1.engine", nats.Name(tabName))
 	publishText(t, service, "status.c1.engine", "seen")
 	awaitText(t, sub, "seen")
 	tab.Close()
-	eventually(t, "the session to end", func() bool { return n.cli(t, "session", "list", "--json") == "" })
+	testkit.Eventually(t, "the session to end", func() bool { return n.cli(t, "session", "list", "--json") == "" })
 	publishText(t, service, "status.c1.engine", "missed")
 
 	operator := n.operator(t)
 	if r.Format == 1 {
 		worker, err := operator.CreateConsumer(t.Context(), "STATUS", jetstream.ConsumerConfig{Durable: "worker", FilterSubject: "status.c1.*", AckPolicy: jetstream.AckExplicitPolicy})
-		must(t, err)
+		testkit.Must(t, err)
 		ackNext(t, worker, "first")
 	}
 	if _, err := n.dial("forged"); err == nil {
 		t.Fatal("a forged token logs in")
 	}
-	eventually(t, "the failed login in the audit", func() bool {
+	testkit.Eventually(t, "the failed login in the audit", func() bool {
 		f.audit = auditRecords(t, operator, r.Format)
 		return slices.ContainsFunc(f.audit, func(record string) bool { return strings.Contains(record, `"denied"`) })
 	})
@@ -182,8 +182,8 @@ func checkSameRecords(t *testing.T, name, got, want string) {
 	}
 	for i := range wantLines {
 		var gotFields, wantFields map[string]any
-		must(t, json.Unmarshal([]byte(gotLines[i]), &gotFields))
-		must(t, json.Unmarshal([]byte(wantLines[i]), &wantFields))
+		testkit.Must(t, json.Unmarshal([]byte(gotLines[i]), &gotFields))
+		testkit.Must(t, json.Unmarshal([]byte(wantLines[i]), &wantFields))
 		for field, value := range wantFields {
 			if !reflect.DeepEqual(gotFields[field], value) {
 				t.Errorf("%s list: the field %q is lost or has changed:\n%s\nwant:\n%s", name, field, gotLines[i], wantLines[i])
@@ -194,8 +194,8 @@ func checkSameRecords(t *testing.T, name, got, want string) {
 
 func (f *fixture) checkResume(t *testing.T, n *node) {
 	_, sub := n.subscribe(t, f.tokens["alice"], "status.c1.engine", nats.Name(tabName))
-	m, err := sub.NextMsg(patience)
-	must(t, err)
+	m, err := sub.NextMsg(testkit.WaitLimit)
+	testkit.Must(t, err)
 	switch text := textOf(m.Data); text {
 	case "missed":
 	case "seen": // delivery is at least once
@@ -207,10 +207,10 @@ func (f *fixture) checkResume(t *testing.T, n *node) {
 
 func checkDurableConsumer(t *testing.T, n *node) {
 	worker, err := n.operator(t).Consumer(t.Context(), "STATUS", "worker")
-	must(t, err)
+	testkit.Must(t, err)
 	ackNext(t, worker, "größer <b>")
 	info, err := worker.Info(t.Context())
-	must(t, err)
+	testkit.Must(t, err)
 	if info.NumAckPending != 0 || info.Config.Durable != "worker" || info.Config.InactiveThreshold != 0 {
 		t.Errorf("after an acknowledgement the consumer is %+v", info)
 	}
@@ -219,12 +219,12 @@ func checkDurableConsumer(t *testing.T, n *node) {
 // ackNext acknowledges the consumer's next status, which must have the text.
 func ackNext(t *testing.T, c jetstream.Consumer, text string) {
 	t.Helper()
-	m, err := c.Next(jetstream.FetchMaxWait(10 * time.Second))
-	must(t, err)
+	m, err := c.Next(jetstream.FetchMaxWait(testkit.WaitLimit))
+	testkit.Must(t, err)
 	if textOf(m.Data()) != text {
 		t.Fatalf("the consumer delivers %s, want the text %q", m.Data(), text)
 	}
-	must(t, m.DoubleAck(t.Context()))
+	testkit.Must(t, m.DoubleAck(t.Context()))
 }
 
 func checkLatin1Member(t *testing.T, n *node) {
@@ -241,7 +241,7 @@ func checkLatin1Member(t *testing.T, n *node) {
 // checkDemo does what the page does: it takes a token from demo.json and subscribes.
 func checkDemo(t *testing.T, n *node) {
 	res, err := http.Get("http://" + n.httpAddr + "/demo.json")
-	must(t, err)
+	testkit.Must(t, err)
 	defer res.Body.Close()
 	var demo struct{ Users []struct{ Token string } }
 	if err := json.NewDecoder(res.Body).Decode(&demo); err != nil || len(demo.Users) == 0 {
@@ -270,11 +270,11 @@ func auditRecords(t *testing.T, operator jetstream.JetStream, format int) []stri
 func epochOf(t *testing.T, n *node, token string) string {
 	t.Helper()
 	nc, err := n.dial(token)
-	must(t, err)
+	testkit.Must(t, err)
 	defer nc.Close()
-	m, err := nc.Request("edge.c1.join", nil, patience)
-	must(t, err)
+	m, err := nc.Request("edge.c1.join", nil, testkit.WaitLimit)
+	testkit.Must(t, err)
 	var welcome struct{ Epoch string }
-	must(t, json.Unmarshal(m.Data, &welcome))
+	testkit.Must(t, json.Unmarshal(m.Data, &welcome))
 	return welcome.Epoch
 }

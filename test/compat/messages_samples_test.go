@@ -18,6 +18,7 @@ import (
 	"github.com/statuswire/statuswire/internal/platform/limit"
 	"github.com/statuswire/statuswire/internal/protocol/clienterr"
 	"github.com/statuswire/statuswire/internal/protocol/natsproto"
+	"github.com/statuswire/statuswire/internal/testutil/testkit"
 	"github.com/statuswire/statuswire/status"
 )
 
@@ -158,7 +159,7 @@ func tokenReasons(t *testing.T) map[string]string {
 		"blocked": clienterr.ReasonBlocked("see [no_token]"), "external": "the authorization service refused this login",
 	}
 	tree, err := parser.ParseFile(token.NewFileSet(), "../../internal/auth/identity/errors.go", nil, parser.SkipObjectResolution)
-	must(t, err)
+	testkit.Must(t, err)
 	name := ""
 	for node := range ast.Preorder(tree) {
 		switch n := node.(type) {
@@ -176,7 +177,7 @@ func tokenReasons(t *testing.T) map[string]string {
 // fanoutReason reads from a file of the fan-out why it ends a subscription.
 func fanoutReason(t *testing.T, file string) string {
 	source, err := os.ReadFile("../../internal/delivery/fanout/" + file)
-	must(t, err)
+	testkit.Must(t, err)
 	found := regexp.MustCompile(`Sprintf\("([^"]*%q[^"]*: subscribe again[^"]*)"`).FindSubmatch(source)
 	if found == nil {
 		t.Fatalf("%s no longer has a message for subscribers", file)

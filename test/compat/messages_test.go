@@ -18,6 +18,8 @@ import (
 	"time"
 
 	"github.com/nats-io/nats.go"
+
+	"github.com/statuswire/statuswire/internal/testutil/testkit"
 )
 
 // messagePair is a message as 3b1b47a sent it and as it is sent now.
@@ -31,9 +33,9 @@ type messagePair struct {
 // is paired with itself without the code.
 func messagePairs(t *testing.T) []messagePair {
 	data, err := os.ReadFile("testdata/messages-3b1b47a.json")
-	must(t, err)
+	testkit.Must(t, err)
 	var recorded map[string]wireMessage
-	must(t, json.Unmarshal(data, &recorded))
+	testkit.Must(t, json.Unmarshal(data, &recorded))
 	samples := messageSamples(t)
 	var pairs []messagePair
 	for _, name := range slices.Sorted(maps.Keys(samples)) {
@@ -49,15 +51,15 @@ func messagePairs(t *testing.T) []messagePair {
 func TestReleasedClientsClassifyEveryMessageAsBefore(t *testing.T) {
 	t.Parallel()
 	data, err := json.Marshal(messagePairs(t))
-	must(t, err)
+	testkit.Must(t, err)
 	file := filepath.Join(t.TempDir(), "messages.json")
-	must(t, os.WriteFile(file, data, 0o600))
+	testkit.Must(t, os.WriteFile(file, data, 0o600))
 	args := []string{"messages.mjs", file}
 	for _, r := range releases {
 		args = append(args, r.Source(t))
 	}
 	_, err = output(".", "node", args...)
-	must(t, err)
+	testkit.Must(t, err)
 }
 
 func TestNATSGoReactsToEveryErrLineAsBefore(t *testing.T) {
@@ -107,10 +109,10 @@ func natsGoReaction(t *testing.T, line string) string {
 	}()
 	nc, err := nats.Connect("nats://127.0.0.1:1", nats.SetCustomDialer(dialer), nats.ReconnectWait(time.Hour), nats.Timeout(time.Minute),
 		nats.PermissionErrOnSubscribe(true), nats.ErrorHandler(func(*nats.Conn, *nats.Subscription, error) {}))
-	must(t, err)
+	testkit.Must(t, err)
 	defer nc.Close()
 	sub, err := nc.QueueSubscribeSync("status.c1.*", "q")
-	must(t, err)
+	testkit.Must(t, err)
 	<-handled
 	_, err = sub.NextMsg(time.Nanosecond)
 	return fmt.Sprintf("%v, subscription refused: %v, login refused: %v", nc.Status(),

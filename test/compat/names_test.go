@@ -9,6 +9,8 @@ import (
 	"slices"
 	"strings"
 	"testing"
+
+	"github.com/statuswire/statuswire/internal/testutil/testkit"
 )
 
 // A release's statuswire.conf has every setting, as a test of package config ensures;
@@ -17,7 +19,7 @@ func TestSettingsOfEachReleaseAreAccepted(t *testing.T) {
 	t.Parallel()
 	forEachRelease(t, func(t *testing.T, r *release) {
 		extra, err := filepath.Abs(filepath.Join("testdata", "settings", r.Name+".conf"))
-		must(t, err)
+		testkit.Must(t, err)
 		for _, file := range []string{filepath.Join(r.Source(t), "statuswire.conf"), extra} {
 			for _, bin := range []string{r.Binary(t), currentBinary(t)} {
 				if _, err := output(t.TempDir(), bin, "check", "--config", file); err != nil {
@@ -41,14 +43,14 @@ func TestCommandsAndFlagsOfEachReleaseExist(t *testing.T) {
 			return output(dir, bin, append(strings.Fields(command), "--help")...)
 		}
 		overview, err := help(r.Binary(t), "")
-		must(t, err)
+		testkit.Must(t, err)
 		commands := matches(helpCommand, overview)
 		if !slices.Contains(commands, "conversation category add") {
 			t.Fatalf("found only the commands %q in:\n%s", commands, overview)
 		}
 		for _, command := range commands {
 			before, err := help(r.Binary(t), command)
-			must(t, err)
+			testkit.Must(t, err)
 			now, err := help(currentBinary(t), command)
 			if err != nil {
 				t.Errorf("the command %q is gone: %v", command, err)
@@ -111,7 +113,7 @@ func metricFacts(t *testing.T, source string) []string {
 	if os.IsNotExist(err) { // where eef58af and 3b1b47a have it
 		page, err = os.ReadFile(filepath.Join(source, "docs", "metrics.md"))
 	}
-	must(t, err)
+	testkit.Must(t, err)
 	var facts []string
 	for _, row := range metricRow.FindAllStringSubmatch(string(page), -1) {
 		facts = append(facts, row[2]+" "+row[1])

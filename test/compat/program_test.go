@@ -9,6 +9,8 @@ import (
 	"path/filepath"
 	"strings"
 	"testing"
+
+	"github.com/statuswire/statuswire/internal/testutil/testkit"
 )
 
 var againstRelease = flag.Bool("against-release", false, "build each outside program against its own release, to check a new program")
@@ -24,18 +26,18 @@ func TestGoProgramOfEachReleaseRuns(t *testing.T) {
 			library = r.Source(t)
 		}
 		dir := t.TempDir()
-		must(t, os.CopyFS(dir, os.DirFS(filepath.Join("testdata", "programs", r.Name))))
-		must(t, os.CopyFS(dir, os.DirFS(filepath.Join("testdata", "programs", "shared"))))
+		testkit.Must(t, os.CopyFS(dir, os.DirFS(filepath.Join("testdata", "programs", r.Name))))
+		testkit.Must(t, os.CopyFS(dir, os.DirFS(filepath.Join("testdata", "programs", "shared"))))
 		// With the library's own requirements nothing is downloaded or compiled again.
 		for _, name := range []string{"go.mod", "go.sum"} {
 			text, err := os.ReadFile(filepath.Join(library, name))
-			must(t, err)
-			must(t, os.WriteFile(filepath.Join(dir, name), text, 0o600))
+			testkit.Must(t, err)
+			testkit.Must(t, os.WriteFile(filepath.Join(dir, name), text, 0o600))
 		}
 		_, err := output(dir, "go", "mod", "edit", "-module=example.com/outside", "-require="+modulePath+"@v0.0.0", fmt.Sprintf("-replace=%s=%s", modulePath, library))
-		must(t, err)
+		testkit.Must(t, err)
 		out, err := output(dir, "go", "run", ".", t.TempDir())
-		must(t, err)
+		testkit.Must(t, err)
 		if strings.TrimSpace(out) != "ok" {
 			t.Errorf("the program printed %q, want ok", out)
 		}

@@ -11,6 +11,8 @@ import (
 	"strings"
 	"sync"
 	"testing"
+
+	"github.com/statuswire/statuswire/internal/testutil/testkit"
 )
 
 // releases is the list of released commits, oldest first.
@@ -83,9 +85,9 @@ func (r *release) cached(t testing.TB, name string, build func(path string) erro
 	if _, err := os.Stat(path); err == nil {
 		return path
 	}
-	must(t, os.MkdirAll(dir, 0o755))
+	testkit.Must(t, os.MkdirAll(dir, 0o755))
 	tmp, err := os.MkdirTemp(dir, "tmp-")
-	must(t, err)
+	testkit.Must(t, err)
 	defer os.RemoveAll(tmp)
 	if err := build(filepath.Join(tmp, name)); err != nil {
 		t.Fatalf("release %s: cannot build %s: %v", r.Name, name, err)
@@ -102,7 +104,7 @@ func (r *release) cached(t testing.TB, name string, build func(path string) erro
 func repoRoot(t testing.TB) string {
 	t.Helper()
 	root, err := filepath.Abs(filepath.Join("..", ".."))
-	must(t, err)
+	testkit.Must(t, err)
 	return root
 }
 
@@ -115,7 +117,7 @@ func currentBinary(t testing.TB) string {
 		bin = filepath.Join(repoRoot(t), "bin", "statuswire")
 	}
 	bin, err := filepath.Abs(bin)
-	must(t, err)
+	testkit.Must(t, err)
 	if _, err := os.Stat(bin); err != nil {
 		t.Fatalf("%v: run `make test-compat`, or set STATUSWIRE_BIN", err)
 	}
@@ -134,19 +136,12 @@ func output(dir, program string, args ...string) (string, error) {
 	return stdout.String(), nil
 }
 
-func must(t testing.TB, err error) {
-	t.Helper()
-	if err != nil {
-		t.Fatal(err)
-	}
-}
-
 func TestReleasesBuild(t *testing.T) {
 	t.Parallel()
 	forEachRelease(t, func(t *testing.T, r *release) {
 		for _, bin := range []string{r.Binary(t), currentBinary(t)} {
 			help, err := output(t.TempDir(), bin, "--help")
-			must(t, err)
+			testkit.Must(t, err)
 			if !strings.Contains(help, "serve") {
 				t.Errorf("%s --help does not list the command serve:\n%s", bin, help)
 			}

@@ -21,6 +21,7 @@ import (
 
 	"github.com/statuswire/statuswire/internal/platform/keys"
 	"github.com/statuswire/statuswire/internal/testutil/addresstest"
+	"github.com/statuswire/statuswire/internal/testutil/testkit"
 )
 
 const rollingSubject = "status.c1.engine"
@@ -60,7 +61,7 @@ func TestRollingUpgradeLosesNothing(t *testing.T) {
 		}
 	}
 	for i, s := range subscribers {
-		eventually(t, fmt.Sprintf("subscriber %d to receive all statuses", i), func() bool { return s.count() == len(acked) })
+		testkit.Eventually(t, fmt.Sprintf("subscriber %d to receive all statuses", i), func() bool { return s.count() == len(acked) })
 		if s.nc.Stats().Reconnects == 0 {
 			t.Errorf("subscriber %d never had to reconnect", i)
 		}
@@ -76,7 +77,7 @@ func TestClusterOfFormat1IsMovedByBackup(t *testing.T) {
 	nodes[0].cli(t, "conversation", "create", "c1", "--owner", "alice")
 	token := nodes[0].token(t, "alice")
 	p := startPublisher(t, nodes)
-	eventually(t, "an acknowledged status", func() bool { return p.count() > 0 })
+	testkit.Eventually(t, "an acknowledged status", func() bool { return p.count() > 0 })
 	acked := p.stop()
 	awaitConversation(t, nodes[0], token)
 	epoch := epochOf(t, nodes[0], token)
@@ -85,15 +86,15 @@ func TestClusterOfFormat1IsMovedByBackup(t *testing.T) {
 	}
 
 	nodes[0].launch(t, currentBinary(t), flags[0]...)
-	eventually(t, "the start in place to be refused", func() bool { return nodes[0].log.Count("a cluster cannot be migrated in place") > 0 })
+	testkit.Eventually(t, "the start in place to be refused", func() bool { return nodes[0].log.Count("a cluster cannot be migrated in place") > 0 })
 
 	single := newNode(t)
 	single.copyKeys(t, nodes[0])
 	streams := filepath.Join("streams", "jetstream", "STATUS", "streams")
-	must(t, os.MkdirAll(filepath.Join(single.dir, streams), 0o700))
+	testkit.Must(t, os.MkdirAll(filepath.Join(single.dir, streams), 0o700))
 	for _, n := range nodes {
 		if _, err := os.Stat(filepath.Join(n.dir, streams)); err == nil { // a node may hold none
-			must(t, os.CopyFS(filepath.Join(single.dir, streams), os.DirFS(filepath.Join(n.dir, streams))))
+			testkit.Must(t, os.CopyFS(filepath.Join(single.dir, streams), os.DirFS(filepath.Join(n.dir, streams))))
 		}
 	}
 	single.start(t, currentBinary(t)).cli(t, "backup", filepath.Join(t.TempDir(), "backup"))
@@ -109,11 +110,11 @@ func TestClusterOfFormat1IsMovedByBackup(t *testing.T) {
 // creation, and the other nodes of eef58af reject it until their directory watch catches up.
 func awaitConversation(t *testing.T, n *node, token string) {
 	t.Helper()
-	eventually(t, "the node to know the conversation", func() bool {
-		ctx, rejected := context.WithTimeout(t.Context(), patience)
+	testkit.Eventually(t, "the node to know the conversation", func() bool {
+		ctx, rejected := context.WithTimeout(t.Context(), testkit.WaitLimit)
 		defer rejected()
 		nc, err := n.dial(token, nats.ErrorHandler(func(*nats.Conn, *nats.Subscription, error) { rejected() }))
-		must(t, err)
+		testkit.Must(t, err)
 		defer nc.Close()
 		if _, err = nc.RequestWithContext(ctx, "edge.c1.join", nil); err != nil {
 			time.Sleep(500 * time.Millisecond) // stay below the connection limits
@@ -130,7 +131,7 @@ func startCluster(t *testing.T, r *release) (nodes []*node, flags [][]string) {
 		n := newNode(t)
 		if i == 0 {
 			_, err := keys.Load(n.dir)
-			must(t, err)
+			testkit.Must(t, err)
 		} else {
 			n.copyKeys(t, nodes[0])
 		}
@@ -160,9 +161,9 @@ func checkNodesCooperate(t *testing.T, nodes []*node, id string) {
 		users, conns = append(users, user), append(conns, nc)
 	}
 	for i, nc := range conns {
-		eventually(t, fmt.Sprintf("node %d to see the users of all nodes", i+1), func() bool {
-			m, err := nc.Request("edge."+id+".presence", nil, patience)
-			must(t, err)
+		testkit.Eventually(t, fmt.Sprintf("node %d to see the users of all nodes", i+1), func() bool {
+			m, err := nc.Request("edge."+id+".presence", nil, testkit.WaitLimit)
+			testkit.Must(t, err)
 			missing := slices.ContainsFunc(users, func(user string) bool { return !strings.Contains(string(m.Data), user) })
 			if missing {
 				time.Sleep(200 * time.Millisecond) // stay below the request limits
@@ -220,7 +221,7 @@ func (p *publisher) count() int {
 func (p *publisher) awaitProgress(t *testing.T) {
 	t.Helper()
 	target := p.count() + 30
-	eventually(t, "statuses to be acknowledged", func() bool { return p.count() >= target })
+	testkit.Eventually(t, "statuses to be acknowledged", func() bool { return p.count() >= target })
 }
 
 // stop finishes the status in flight and returns the sequences of all.
@@ -245,7 +246,7 @@ func newSubscriber(t *testing.T, nodes []*node, token string) *subscriber {
 		servers = append(servers, "ws://"+n.httpAddr)
 	}
 	nc, err := nats.Connect(strings.Join(servers, ","), nats.DontRandomize(), nats.Token(token), nats.Name(nuid.Next()), reconnectForever)
-	must(t, err)
+	testkit.Must(t, err)
 	t.Cleanup(nc.Close)
 	s := &subscriber{nc: nc, texts: map[string]bool{}}
 	_, err = nc.Subscribe(rollingSubject, func(m *nats.Msg) {
@@ -253,8 +254,8 @@ func newSubscriber(t *testing.T, nodes []*node, token string) *subscriber {
 		defer s.mu.Unlock()
 		s.texts[textOf(m.Data)] = true
 	})
-	must(t, err)
-	must(t, nc.Flush())
+	testkit.Must(t, err)
+	testkit.Must(t, nc.Flush())
 	return s
 }
 

@@ -6,6 +6,8 @@ import (
 	"path/filepath"
 	"strings"
 	"testing"
+
+	"github.com/statuswire/statuswire/internal/testutil/testkit"
 )
 
 // checkRuns uses a run in the conversation c1, and restores it from a backup.
@@ -14,8 +16,8 @@ func checkRuns(t *testing.T, n *node) {
 	service := n.connect(t, "service").Conn()
 	request := func(subject, body, want string) {
 		t.Helper()
-		m, err := service.Request(subject, []byte(body), patience)
-		must(t, err)
+		m, err := service.Request(subject, []byte(body), testkit.WaitLimit)
+		testkit.Must(t, err)
 		if !strings.Contains(string(m.Data), want) {
 			t.Fatalf("%s: got %s, want %s", body, m.Data, want)
 		}

@@ -21,11 +21,9 @@ import (
 
 	"github.com/statuswire/statuswire/internal/testutil/addresstest"
 	"github.com/statuswire/statuswire/internal/testutil/logtest"
+	"github.com/statuswire/statuswire/internal/testutil/testkit"
 	"github.com/statuswire/statuswire/status"
 )
-
-// patience bounds every wait. It is long because other tests share the machine.
-const patience = 60 * time.Second
 
 // node is a data directory and its addresses, served by one binary at a time.
 type node struct {
@@ -61,7 +59,7 @@ func (n *node) launch(t *testing.T, bin string, flags ...string) {
 	log, exited := &logtest.Log{}, make(chan struct{})
 	cmd := exec.CommandContext(ctx, bin, append([]string{"serve", "--data", n.dir, "--http", n.httpAddr, "--nats-listen", n.natsAddr}, flags...)...)
 	cmd.Dir, cmd.Stdout, cmd.Stderr = t.TempDir(), log, log
-	must(t, cmd.Start())
+	testkit.Must(t, cmd.Start())
 	go func() {
 		_ = cmd.Wait() // stop looks at the exit code
 		close(exited)
@@ -77,7 +75,7 @@ func (n *node) launch(t *testing.T, bin string, flags ...string) {
 
 func (n *node) awaitReady(t *testing.T) {
 	t.Helper()
-	eventually(t, "the server to be ready", func() bool {
+	testkit.Eventually(t, "the server to be ready", func() bool {
 		select {
 		case <-n.exited:
 			t.Fatalf("%s: %s", n.cmd, n.cmd.ProcessState)
@@ -105,10 +103,10 @@ func (n *node) stop(t *testing.T) {
 // terminate shuts the process down as a service manager does.
 func (n *node) terminate(t *testing.T) {
 	t.Helper()
-	must(t, n.cmd.Process.Signal(syscall.SIGTERM))
+	testkit.Must(t, n.cmd.Process.Signal(syscall.SIGTERM))
 	select {
 	case <-n.exited:
-	case <-time.After(patience):
+	case <-time.After(testkit.WaitLimit):
 		t.Fatalf("%s ignores SIGTERM", n.cmd)
 	}
 }
@@ -117,7 +115,7 @@ func (n *node) terminate(t *testing.T) {
 func (n *node) cli(t *testing.T, args ...string) string {
 	t.Helper()
 	out, err := output(n.dir, n.bin, append(args, "--data", n.dir)...)
-	must(t, err)
+	testkit.Must(t, err)
 	return strings.TrimSpace(out)
 }
 
@@ -130,7 +128,7 @@ func (n *node) token(t *testing.T, user string) string {
 func (n *node) copyKeys(t *testing.T, from *node) {
 	t.Helper()
 	_, err := output(n.dir, "cp", "-Rp", filepath.Join(from.dir, "keys"), ".")
-	must(t, err)
+	testkit.Must(t, err)
 }
 
 // connect logs in over NATS with a key in the data directory.
@@ -142,12 +140,12 @@ func (n *node) connect(t *testing.T, key string, opts ...nats.Option) jetstream.
 func connectTo(t *testing.T, servers, dir, key string, opts ...nats.Option) jetstream.JetStream {
 	t.Helper()
 	login, err := nats.NkeyOptionFromSeed(filepath.Join(dir, "keys", key+".nk"))
-	must(t, err)
-	nc, err := nats.Connect(servers, append([]nats.Option{login, nats.NoReconnect(), nats.Timeout(patience)}, opts...)...)
-	must(t, err)
+	testkit.Must(t, err)
+	nc, err := nats.Connect(servers, append([]nats.Option{login, nats.NoReconnect(), nats.Timeout(testkit.WaitLimit)}, opts...)...)
+	testkit.Must(t, err)
 	t.Cleanup(nc.Close)
 	js, err := jetstream.New(nc)
-	must(t, err)
+	testkit.Must(t, err)
 	return js
 }
 
@@ -158,18 +156,18 @@ func (n *node) operator(t *testing.T) jetstream.JetStream {
 
 // dial logs in over WebSocket, as a browser does.
 func (n *node) dial(token string, opts ...nats.Option) (*nats.Conn, error) {
-	return nats.Connect("ws://"+n.httpAddr, append([]nats.Option{nats.Token(token), nats.NoReconnect(), nats.Timeout(patience)}, opts...)...)
+	return nats.Connect("ws://"+n.httpAddr, append([]nats.Option{nats.Token(token), nats.NoReconnect(), nats.Timeout(testkit.WaitLimit)}, opts...)...)
 }
 
 // subscribe opens a WebSocket connection with one subscription.
 func (n *node) subscribe(t *testing.T, token, subject string, opts ...nats.Option) (*nats.Conn, *nats.Subscription) {
 	t.Helper()
 	nc, err := n.dial(token, opts...)
-	must(t, err)
+	testkit.Must(t, err)
 	t.Cleanup(nc.Close)
 	sub, err := nc.SubscribeSync(subject)
-	must(t, err)
-	must(t, nc.Flush())
+	testkit.Must(t, err)
+	testkit.Must(t, nc.Flush())
 	return nc, sub
 }
 
@@ -177,7 +175,7 @@ func (n *node) subscribe(t *testing.T, token, subject string, opts ...nats.Optio
 func publishText(t *testing.T, js jetstream.JetStream, subject, text string, opts ...jetstream.PublishOpt) uint64 {
 	t.Helper()
 	ack, err := js.Publish(t.Context(), subject, fmt.Appendf(nil, `{"text":%q}`, text), opts...)
-	must(t, err)
+	testkit.Must(t, err)
 	return ack.Sequence
 }
 
@@ -192,7 +190,7 @@ func textOf(data []byte) string {
 func awaitText(t *testing.T, sub *nats.Subscription, text string) {
 	t.Helper()
 	for {
-		m, err := sub.NextMsg(patience)
+		m, err := sub.NextMsg(testkit.WaitLimit)
 		if err != nil {
 			t.Fatalf("waiting for %q on %s: %v", text, sub.Subject, err)
 		}
@@ -206,7 +204,7 @@ func awaitText(t *testing.T, sub *nats.Subscription, text string) {
 func storedMessages(t *testing.T, js jetstream.JetStream, name string) []*jetstream.RawStreamMsg {
 	t.Helper()
 	stream, err := js.Stream(t.Context(), name)
-	must(t, err)
+	testkit.Must(t, err)
 	var all []*jetstream.RawStreamMsg
 	state := stream.CachedInfo().State
 	for seq := state.FirstSeq; uint64(len(all)) < state.Msgs; seq++ {
@@ -214,26 +212,17 @@ func storedMessages(t *testing.T, js jetstream.JetStream, name string) []*jetstr
 		if errors.Is(err, jetstream.ErrMsgNotFound) && seq < state.LastSeq {
 			continue
 		}
-		must(t, err)
+		testkit.Must(t, err)
 		all = append(all, m)
 	}
 	return all
-}
-
-func eventually(t *testing.T, what string, done func() bool) {
-	t.Helper()
-	for deadline := time.Now().Add(patience); !done(); time.Sleep(20 * time.Millisecond) {
-		if time.Now().After(deadline) {
-			t.Fatalf("timed out waiting for %s", what)
-		}
-	}
 }
 
 // tempFile writes a file that only its owner can read and returns its path.
 func tempFile(t *testing.T, name, text string) string {
 	t.Helper()
 	path := filepath.Join(t.TempDir(), name)
-	must(t, os.WriteFile(path, []byte(text), 0o600))
+	testkit.Must(t, os.WriteFile(path, []byte(text), 0o600))
 	return path
 }
 
@@ -241,6 +230,6 @@ func tempFile(t *testing.T, name, text string) string {
 func (r *release) file(t *testing.T, name string) string {
 	t.Helper()
 	text, err := os.ReadFile(filepath.Join(r.Source(t), name))
-	must(t, err)
+	testkit.Must(t, err)
 	return string(text)
 }
