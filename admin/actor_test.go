@@ -9,6 +9,7 @@ import (
 	"github.com/nats-io/nats.go"
 
 	"github.com/statuswire/statuswire/admin"
+	"github.com/statuswire/statuswire/internal/testutil/testkit"
 )
 
 // The operator's own key is not every operator: it asks in its own name only,
@@ -35,7 +36,7 @@ func TestNobodyAsksInTheNameOfAnother(t *testing.T) {
 		forged.Header.Set(name, `{"acc":"STATUS","user":"bob"}`)
 	}
 	_, err := h.nc.RequestMsg(forged, 5*time.Second)
-	must(t, err)
+	testkit.Must(t, err)
 	if got := strings.Join(heard.reasons(), "|"); got != "conversation_created by operator: c2 alice conversation created" {
 		t.Errorf("recorded %q, want it by operator", got)
 	}

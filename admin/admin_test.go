@@ -19,6 +19,7 @@ import (
 	"github.com/statuswire/statuswire/admin/adminclient"
 	"github.com/statuswire/statuswire/internal/auth/directory"
 	"github.com/statuswire/statuswire/internal/store/natsconf"
+	"github.com/statuswire/statuswire/internal/testutil/testkit"
 	"github.com/statuswire/statuswire/status"
 )
 
@@ -27,7 +28,7 @@ func TestAConversationFromCreateToDelete(t *testing.T) {
 	h := start(t, admin.Options{})
 	ctx := t.Context()
 	c, err := h.client.Create(ctx, admin.CreateRequest{ID: "c1", Owner: "alice", Members: []status.UserID{"bob"}, Categories: []status.Category{"render"}})
-	must(t, err)
+	testkit.Must(t, err)
 	want := directory.Conversation{ID: "c1", Owner: "alice", Members: []status.UserID{"bob"}, Categories: []status.Category{"render"}}
 	if !c.Equal(want) || c.Created.IsZero() {
 		t.Errorf("created %+v", c)
@@ -36,33 +37,33 @@ func TestAConversationFromCreateToDelete(t *testing.T) {
 		t.Errorf("the directory has %+v, %v", known, err)
 	}
 	shown, err := h.client.Show(ctx, "c1")
-	must(t, err)
+	testkit.Must(t, err)
 	if !shown.Equal(want) || !shown.Created.Equal(c.Created) {
 		t.Errorf("shown %+v", shown)
 	}
 	for range 2 {
 		c, err = h.client.Add(ctx, "c1", "Zoë <z@example.com>")
-		must(t, err)
+		testkit.Must(t, err)
 		if !c.Admits("Zoë <z@example.com>") || len(c.Members) != 2 {
 			t.Errorf("added: %+v", c)
 		}
 	}
 	for range 2 {
 		c, err = h.client.Remove(ctx, "c1", "bob")
-		must(t, err)
+		testkit.Must(t, err)
 		if c.Admits("bob") || len(c.Members) != 1 {
 			t.Errorf("removed: %+v", c)
 		}
 	}
 	list, err := h.client.List(ctx, "alice")
-	must(t, err)
+	testkit.Must(t, err)
 	if len(list) != 1 || !list[0].Equal(c) {
 		t.Errorf("listed %+v", list)
 	}
 	h.store(t, "c1", 7)
 	h.store(t, "c2", 3)
 	purged, err := h.client.Delete(ctx, "c1")
-	must(t, err)
+	testkit.Must(t, err)
 	if purged != 7 || h.stored(t, "c1") != 0 || h.stored(t, "c2") != 3 {
 		t.Errorf("purged %d; left of c1 %d, of c2 %d", purged, h.stored(t, "c1"), h.stored(t, "c2"))
 	}
@@ -75,7 +76,7 @@ func TestEachRefusalHasItsCodeAndSaysWhatToDo(t *testing.T) {
 	t.Parallel()
 	h := start(t, admin.Options{})
 	_, err := h.client.Create(t.Context(), admin.CreateRequest{ID: "c1", Owner: "alice"})
-	must(t, err)
+	testkit.Must(t, err)
 	tests := []struct {
 		name, verb, request string
 		want                *status.Error
@@ -105,7 +106,7 @@ func TestEachRefusalHasItsCodeAndSaysWhatToDo(t *testing.T) {
 	for _, tt := range tests {
 		t.Run(tt.name, func(t *testing.T) {
 			m, err := h.nc.Request("admin.conversation."+tt.verb, []byte(tt.request), 5*time.Second)
-			must(t, err)
+			testkit.Must(t, err)
 			var body struct {
 				Error *status.Error `json:"error"`
 			}
@@ -129,9 +130,9 @@ func TestDeleteReachesStatusesThatWereOnTheirWay(t *testing.T) {
 	t.Parallel()
 	h := start(t, admin.Options{Settle: 2 * time.Second, Timeout: time.Minute}) // the way is long on a busy machine
 	_, err := h.client.Create(t.Context(), admin.CreateRequest{ID: "c1", Owner: "alice"})
-	must(t, err)
+	testkit.Must(t, err)
 	js, err := jetstream.New(h.part(t, natsconf.PartBroadcaster))
-	must(t, err)
+	testkit.Must(t, err)
 	// Publishers that look up and then store, with a delay in between.
 	var stored atomic.Int64
 	var publishers sync.WaitGroup
@@ -156,7 +157,7 @@ func TestDeleteReachesStatusesThatWereOnTheirWay(t *testing.T) {
 		time.Sleep(time.Millisecond)
 	}
 	purged, err := h.client.Delete(t.Context(), "c1")
-	must(t, err)
+	testkit.Must(t, err)
 	publishers.Wait()
 	if left := h.stored(t, "c1"); left != 0 || int64(purged) != stored.Load() {
 		t.Errorf("stored %d, purged %d, left %d", stored.Load(), purged, left)
@@ -177,16 +178,16 @@ func TestAnIdThatIsUsedAgainStartsWithoutTheOldStatuses(t *testing.T) {
 		},
 	} {
 		_, err := h.client.Create(t.Context(), admin.CreateRequest{ID: "c1", Owner: "alice"})
-		must(t, err)
+		testkit.Must(t, err)
 		_, err = h.client.Delete(t.Context(), "c1")
-		must(t, err)
+		testkit.Must(t, err)
 		h.store(t, "c1", 3) // far too late
-		must(t, again("c1"))
+		testkit.Must(t, again("c1"))
 		if left := h.stored(t, "c1"); left != 0 {
 			t.Errorf("bob sees %d statuses of alice", left)
 		}
 		_, err = h.client.Delete(t.Context(), "c1")
-		must(t, err)
+		testkit.Must(t, err)
 	}
 }
 
@@ -194,9 +195,9 @@ func TestADeleteThatWasNotFinishedCanBeSentAgain(t *testing.T) {
 	t.Parallel()
 	h := start(t, admin.Options{})
 	_, err := h.client.Create(t.Context(), admin.CreateRequest{ID: "c1", Owner: "alice"})
-	must(t, err)
+	testkit.Must(t, err)
 	h.store(t, "c1", 3)
-	must(t, h.dir.Delete(t.Context(), "c1")) // as if the purge had failed
+	testkit.Must(t, h.dir.Delete(t.Context(), "c1")) // as if the purge had failed
 	purged, err := h.client.Delete(t.Context(), "c1")
 	if err != nil || purged != 3 {
 		t.Errorf("purged %d, %v", purged, err)
@@ -210,9 +211,9 @@ func TestImportTellsEachLine(t *testing.T) {
 	t.Parallel()
 	h := start(t, admin.Options{})
 	_, err := h.client.Create(t.Context(), admin.CreateRequest{ID: "same", Owner: "alice"})
-	must(t, err)
+	testkit.Must(t, err)
 	_, err = h.client.Create(t.Context(), admin.CreateRequest{ID: "other", Owner: "alice"})
-	must(t, err)
+	testkit.Must(t, err)
 	file := "\ufeff" + strings.Join([]string{
 		`{"id":"new","owner":"alice","members":["bob"],"categories":["render"],"created":"2024-01-19T12:00:00Z"}`,
 		``,
@@ -225,7 +226,7 @@ func TestImportTellsEachLine(t *testing.T) {
 		`{"id":"last","owner":"alice"}`,
 	}, "\n")
 	sum, err := h.client.Import(t.Context(), strings.NewReader(file), nil)
-	must(t, err)
+	testkit.Must(t, err)
 	if sum.Lines != 9 || sum.Created != 2 || sum.Unchanged != 1 || sum.Updated != 1 || sum.Failed != 3 {
 		t.Errorf("sum is %+v", sum)
 	}
@@ -242,7 +243,7 @@ func TestImportTellsEachLine(t *testing.T) {
 		}
 	}
 	c, err := h.client.Show(t.Context(), "new")
-	must(t, err)
+	testkit.Must(t, err)
 	if !c.Admits("bob") || !c.Created.Equal(time.Date(2024, 1, 19, 12, 0, 0, 0, time.UTC)) {
 		t.Errorf("imported %+v", c)
 	}
@@ -263,7 +264,7 @@ func TestAnImportOfManyRequestsCountsLinesThroughout(t *testing.T) {
 	}
 	var calls int
 	sum, err := h.client.Import(t.Context(), strings.NewReader(file.String()), func(soFar admin.ImportResponse) { calls++ })
-	must(t, err)
+	testkit.Must(t, err)
 	if sum.Lines != n || sum.Created != n-2 || sum.Failed != 2 || len(sum.Errors) != 2 || sum.Errors[0].Line != 3_000 || sum.Errors[1].Line != 11_999 {
 		t.Errorf("sum is %+v", sum)
 	}
@@ -271,17 +272,17 @@ func TestAnImportOfManyRequestsCountsLinesThroughout(t *testing.T) {
 		t.Errorf("%d requests", calls)
 	}
 	list, err := h.client.List(t.Context(), "")
-	must(t, err)
+	testkit.Must(t, err)
 	if len(list) != n-2 || !slices.IsSortedFunc(list, func(a, b directory.Conversation) int { return strings.Compare(string(a.ID), string(b.ID)) }) {
 		t.Errorf("the list has %d", len(list))
 	}
 	mine, err := h.client.List(t.Context(), "user7")
-	must(t, err)
+	testkit.Must(t, err)
 	if len(mine) != n/100 {
 		t.Errorf("user7 owns %d", len(mine))
 	}
 	sum, err = h.client.Import(t.Context(), strings.NewReader(file.String()), nil)
-	must(t, err)
+	testkit.Must(t, err)
 	if sum.Unchanged != n-2 || sum.Created != 0 {
 		t.Errorf("the second time: %+v", sum)
 	}
@@ -296,10 +297,10 @@ func TestConversationsOfTheGreatestSizeAreListed(t *testing.T) {
 			r.Members = append(r.Members, status.UserID(fmt.Sprintf("%04d%s", m, strings.Repeat(`"`, 252))))
 		}
 		_, err := h.client.Create(t.Context(), r)
-		must(t, err)
+		testkit.Must(t, err)
 	}
 	list, err := h.client.List(t.Context(), "")
-	must(t, err)
+	testkit.Must(t, err)
 	if len(list) != 4 || len(list[3].Members) != directory.MaxMembers {
 		t.Errorf("the list has %d", len(list))
 	}
@@ -309,7 +310,7 @@ func TestWritersAtTheSameTimeLoseNothing(t *testing.T) {
 	t.Parallel()
 	h := start(t, admin.Options{})
 	_, err := h.client.Create(t.Context(), admin.CreateRequest{ID: "c1", Owner: "alice"})
-	must(t, err)
+	testkit.Must(t, err)
 	var writers sync.WaitGroup
 	for i := range 50 {
 		writers.Go(func() {
@@ -320,7 +321,7 @@ func TestWritersAtTheSameTimeLoseNothing(t *testing.T) {
 	}
 	writers.Wait()
 	c, err := h.client.Show(t.Context(), "c1")
-	must(t, err)
+	testkit.Must(t, err)
 	if len(c.Members) != 50 {
 		t.Errorf("%d members", len(c.Members))
 	}
@@ -330,9 +331,9 @@ func TestTheServiceIsFoundAsAMicroService(t *testing.T) {
 	t.Parallel()
 	h := start(t, admin.Options{Version: "1.2.3", Fleet: alone(t, &sessions{})})
 	m, err := h.nc.Request("$SRV.INFO.admin", nil, 5*time.Second)
-	must(t, err)
+	testkit.Must(t, err)
 	var info micro.Info
-	must(t, json.Unmarshal(m.Data, &info))
+	testkit.Must(t, json.Unmarshal(m.Data, &info))
 	var subjects []string
 	for _, e := range info.Endpoints {
 		subjects = append(subjects, e.Subject)
@@ -369,7 +370,7 @@ func TestWhatIsDownIsUnavailableAndItsCauseIsOnlyLogged(t *testing.T) {
 	t.Parallel()
 	var log strings.Builder
 	h := start(t, admin.Options{Logger: slog.New(slog.NewTextHandler(&log, nil))})
-	must(t, h.dir.Stop(t.Context()))
+	testkit.Must(t, h.dir.Stop(t.Context()))
 	_, err := h.client.Create(t.Context(), admin.CreateRequest{ID: "c1", Owner: "alice"})
 	var answer *status.Error
 	if !errors.As(err, &answer) || !errors.Is(err, admin.ErrUnavailable) || answer.Description != admin.ErrUnavailable.Description {
@@ -379,7 +380,7 @@ func TestWhatIsDownIsUnavailableAndItsCauseIsOnlyLogged(t *testing.T) {
 	if err != nil || sum.Failed != 1 || !errors.Is(sum.Errors[0], admin.ErrUnavailable) {
 		t.Errorf("import: %+v, %v", sum, err)
 	}
-	must(t, h.service.Stop(t.Context()))
+	testkit.Must(t, h.service.Stop(t.Context()))
 	if !strings.Contains(log.String(), "it is not running") {
 		t.Errorf("the log is %s", log.String())
 	}
@@ -389,7 +390,7 @@ func TestStopWaitsForTheRequestUnderWayAndThenNobodyAnswers(t *testing.T) {
 	t.Parallel()
 	h := start(t, admin.Options{Settle: 300 * time.Millisecond})
 	_, err := h.client.Create(t.Context(), admin.CreateRequest{ID: "c1", Owner: "alice"})
-	must(t, err)
+	testkit.Must(t, err)
 	h.store(t, "c1", 2)
 	type result struct {
 		purged uint64
@@ -406,8 +407,8 @@ func TestStopWaitsForTheRequestUnderWayAndThenNobodyAnswers(t *testing.T) {
 		}
 		time.Sleep(time.Millisecond)
 	}
-	must(t, h.service.Stop(t.Context()))
-	must(t, h.service.Stop(t.Context()))
+	testkit.Must(t, h.service.Stop(t.Context()))
+	testkit.Must(t, h.service.Stop(t.Context()))
 	if r := <-done; r.err != nil || r.purged != 2 {
 		t.Errorf("the delete under way: %+v", r)
 	}
@@ -446,5 +447,5 @@ func TestBadOptionsAreRefused(t *testing.T) {
 			t.Errorf("%s: no error", name)
 		}
 	}
-	must(t, admin.DefaultOptions().Validate())
+	testkit.Must(t, admin.DefaultOptions().Validate())
 }

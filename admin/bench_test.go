@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/statuswire/statuswire/admin"
+	"github.com/statuswire/statuswire/internal/testutil/testkit"
 )
 
 // A file of 100,000 lines through the client, and the whole list back.
@@ -22,14 +23,14 @@ func BenchmarkImportAndList(b *testing.B) {
 		b.StartTimer()
 		begin := time.Now()
 		sum, err := h.client.Import(b.Context(), strings.NewReader(file.String()), nil)
-		must(b, err)
+		testkit.Must(b, err)
 		if sum.Created != many {
 			b.Fatalf("%+v", sum)
 		}
 		b.ReportMetric(float64(time.Since(begin).Milliseconds()), "ms/import")
 		begin = time.Now()
 		list, err := h.client.List(b.Context(), "")
-		must(b, err)
+		testkit.Must(b, err)
 		if len(list) != many {
 			b.Fatal(len(list))
 		}

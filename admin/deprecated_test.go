@@ -12,6 +12,7 @@ import (
 	"github.com/statuswire/statuswire/admin"
 	"github.com/statuswire/statuswire/admin/adminclient"
 	"github.com/statuswire/statuswire/internal/auth/session"
+	"github.com/statuswire/statuswire/internal/testutil/testkit"
 )
 
 func threeSessions() *sessions {
@@ -31,7 +32,7 @@ func TestSessionListAcceptsEveryFormOfAfter(t *testing.T) {
 		`-1`: "", `1.5`: "", `"x"`: "", `[1]`: "", `true`: "", `{"n1":"x"}`: "",
 	} {
 		m, err := h.nc.Request("admin.session.list", []byte(`{"user":"bob","after":`+after+`}`), 5*time.Second)
-		must(t, err)
+		testkit.Must(t, err)
 		if want == "" {
 			if !strings.Contains(string(m.Data), `field \"after\" must be`) {
 				t.Errorf("after %s: got %s, want an error that names the field", after, m.Data)
@@ -39,7 +40,7 @@ func TestSessionListAcceptsEveryFormOfAfter(t *testing.T) {
 			continue
 		}
 		var page admin.SessionsResponse
-		must(t, json.Unmarshal(m.Data, &page))
+		testkit.Must(t, json.Unmarshal(m.Data, &page))
 		var ids []session.ID
 		for _, s := range page.Sessions {
 			ids = append(ids, s.ID)
@@ -49,7 +50,7 @@ func TestSessionListAcceptsEveryFormOfAfter(t *testing.T) {
 		}
 	}
 	m, err := h.nc.Request("admin.session.list", []byte(`{"user":5}`), 5*time.Second)
-	must(t, err)
+	testkit.Must(t, err)
 	if !strings.Contains(string(m.Data), `field \"user\" cannot be`) {
 		t.Errorf("got %s, want an error that names the field user", m.Data)
 	}
@@ -63,7 +64,7 @@ func TestDeprecatedClientWorksWithTheDefaultInboxPrefix(t *testing.T) {
 	c := admin.NewClient(nc)
 
 	_, err := c.Create(ctx, admin.CreateRequest{ID: "c1", Owner: "alice"})
-	must(t, err)
+	testkit.Must(t, err)
 	if _, err := c.Show(ctx, "c2"); !errors.Is(err, admin.ErrNotFound) {
 		t.Errorf("Show of a missing conversation: %v", err)
 	}

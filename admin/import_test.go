@@ -10,6 +10,7 @@ import (
 
 	"github.com/statuswire/statuswire/admin"
 	"github.com/statuswire/statuswire/internal/auth/directory"
+	"github.com/statuswire/statuswire/internal/testutil/testkit"
 )
 
 func TestALineBeyondTheGreatestPayloadIsNamedAndTheOthersAreImported(t *testing.T) {
@@ -26,7 +27,7 @@ func TestALineBeyondTheGreatestPayloadIsNamedAndTheOthersAreImported(t *testing.
 		long + "x", // without an end
 	}, "\n")
 	sum, err := h.client.Import(t.Context(), strings.NewReader(file), nil)
-	must(t, err)
+	testkit.Must(t, err)
 	if sum.Lines != 7 || sum.Created != 3 || sum.Failed != 4 {
 		t.Errorf("sum is %+v", sum)
 	}
@@ -41,7 +42,7 @@ func TestALineBeyondTheGreatestPayloadIsNamedAndTheOthersAreImported(t *testing.
 		t.Errorf("errors are %v", sum.Errors)
 	}
 	list, err := h.client.List(t.Context(), "")
-	must(t, err)
+	testkit.Must(t, err)
 	if len(list) != 3 {
 		t.Errorf("there are %v", list)
 	}
@@ -61,7 +62,7 @@ func TestALineThatIsNotUTF8IsRefusedWithItsColumn(t *testing.T) {
 	}, "\n")
 	file = strings.Replace(file, `\xe8`, "\xe8", 1)
 	sum, err := h.client.Import(t.Context(), strings.NewReader(file), nil)
-	must(t, err)
+	testkit.Must(t, err)
 	if sum.Created != 1 || sum.Failed != 5 || len(sum.Errors) != 5 {
 		t.Fatalf("sum is %+v", sum)
 	}
@@ -86,7 +87,7 @@ func TestARequestThatIsNotUTF8IsRefused(t *testing.T) {
 	h := start(t, admin.Options{})
 	for _, body := range []string{"{\"id\":\"c1\",\n\"owner\":\"caf\xe9\"}", "{\"id\":\"c1\",\n \"owner\":\"a\"}\xe9"} {
 		m, err := h.nc.Request("admin.conversation.create", []byte(body), 5*time.Second)
-		must(t, err)
+		testkit.Must(t, err)
 		if !strings.Contains(string(m.Data), "line 2, column 1") || !strings.Contains(string(m.Data), "byte 0xe9 is not UTF-8") {
 			t.Errorf("%q: %s", body, m.Data)
 		}
@@ -100,7 +101,7 @@ func TestTheTimesOfAnImportAreRFC3339(t *testing.T) {
 		fmt.Fprintf(&file, `{"id":"c%d","owner":"alice","created":%s}`+"\n", i, created)
 	}
 	sum, err := h.client.Import(t.Context(), strings.NewReader(file.String()), nil)
-	must(t, err)
+	testkit.Must(t, err)
 	if sum.Created != 4 || sum.Failed != 3 {
 		t.Fatalf("sum is %+v", sum)
 	}
@@ -110,7 +111,7 @@ func TestTheTimesOfAnImportAreRFC3339(t *testing.T) {
 		}
 	}
 	list, err := h.client.List(t.Context(), "")
-	must(t, err)
+	testkit.Must(t, err)
 	for i, want := range []time.Time{
 		time.Date(2024, 1, 19, 12, 0, 0, 0, time.UTC),
 		time.Date(2017, 1, 1, 0, 0, 0, 0, time.UTC),

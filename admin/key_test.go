@@ -13,6 +13,7 @@ import (
 	"github.com/statuswire/statuswire/admin"
 	"github.com/statuswire/statuswire/internal/auth/keyring"
 	"github.com/statuswire/statuswire/internal/store/natsconf"
+	"github.com/statuswire/statuswire/internal/testutil/testkit"
 	"github.com/statuswire/statuswire/status"
 )
 
@@ -20,10 +21,10 @@ import (
 func withKeys(t testing.TB) func(*house, *admin.Options) {
 	return func(h *house, opts *admin.Options) {
 		ring := keyring.New(h.part(t, natsconf.PartKeys), keyring.Options{})
-		must(t, ring.Start(t.Context()))
+		testkit.Must(t, ring.Start(t.Context()))
 		t.Cleanup(func() { stop(t, ring.Stop) })
 		public, err := h.keys.Operator.PublicKey()
-		must(t, err)
+		testkit.Must(t, err)
 		opts.Keyring = ring
 		opts.BuiltInKeys = []admin.BuiltInKey{{Name: "operator", Role: "operator", Public: public}, {Name: "service", Role: "service", Public: newPublic(t)}}
 	}
@@ -32,9 +33,9 @@ func withKeys(t testing.TB) func(*house, *admin.Options) {
 func newPublic(t testing.TB) string {
 	t.Helper()
 	kp, err := nkeys.CreateUser()
-	must(t, err)
+	testkit.Must(t, err)
 	public, err := kp.PublicKey()
-	must(t, err)
+	testkit.Must(t, err)
 	return public
 }
 
@@ -45,7 +46,7 @@ func TestKeysAreMadeListedAndEnded(t *testing.T) {
 	ctx := t.Context()
 	ci := admin.CreateKeyRequest{Name: "ci", Role: "service", Categories: []status.Category{"tool", "engine"}, Public: newPublic(t)}
 	made, err := h.client.CreateKey(ctx, ci)
-	must(t, err)
+	testkit.Must(t, err)
 	if made.Name != "ci" || made.Role != "service" || fmt.Sprint(made.Categories) != "[engine tool]" || made.Public != ci.Public || made.Created.IsZero() {
 		t.Errorf("made %+v", made)
 	}
@@ -53,17 +54,17 @@ func TestKeysAreMadeListedAndEnded(t *testing.T) {
 		t.Errorf("asked again: %+v, %v; want the same", again, err)
 	}
 	list, err := h.client.Keys(ctx)
-	must(t, err)
+	testkit.Must(t, err)
 	if len(list) != 3 || list[0].Name != "operator" || !list[0].BuiltIn || list[2].Name != "ci" || list[2].BuiltIn {
 		t.Errorf("listed %+v", list)
 	}
 	ended, err := h.client.EndKey(ctx, "ci")
-	must(t, err)
+	testkit.Must(t, err)
 	if ended.Public != ci.Public {
 		t.Errorf("ended %+v", ended)
 	}
 	list, err = h.client.Keys(ctx)
-	must(t, err)
+	testkit.Must(t, err)
 	if len(list) != 2 {
 		t.Errorf("after the end there are %+v", list)
 	}
@@ -79,10 +80,10 @@ func TestManyKeysAreListedInPages(t *testing.T) {
 	const n = 1205
 	for i := range n {
 		_, err := h.client.CreateKey(t.Context(), admin.CreateKeyRequest{Name: fmt.Sprintf("k%04d", i), Role: "viewer", Public: newPublic(t)})
-		must(t, err)
+		testkit.Must(t, err)
 	}
 	list, err := h.client.Keys(t.Context())
-	must(t, err)
+	testkit.Must(t, err)
 	if len(list) != n+2 || list[2].Name != "k0000" || list[n+1].Name != "k1204" {
 		t.Errorf("there are %d, want %d", len(list), n+2)
 	}
@@ -92,8 +93,8 @@ func TestManyKeysAreListedInPages(t *testing.T) {
 			More bool
 		}
 		m, err := h.nc.Request("admin.key.list", fmt.Appendf(nil, `{"limit":%d}`, limit), 5*time.Second)
-		must(t, err)
-		must(t, json.Unmarshal(m.Data, &page))
+		testkit.Must(t, err)
+		testkit.Must(t, json.Unmarshal(m.Data, &page))
 		var names []string
 		for _, k := range page.Keys {
 			names = append(names, k.Name)
@@ -114,11 +115,11 @@ func TestKeysThatCannotBeAreRefusedWithTheirReason(t *testing.T) {
 		return nil
 	}}, withKeys(t))
 	operator, err := h.keys.Operator.PublicKey()
-	must(t, err)
+	testkit.Must(t, err)
 	seed, err := h.keys.Operator.Seed()
-	must(t, err)
+	testkit.Must(t, err)
 	_, err = h.client.CreateKey(t.Context(), admin.CreateKeyRequest{Name: "taken", Role: "viewer", Public: newPublic(t)})
-	must(t, err)
+	testkit.Must(t, err)
 	for _, c := range []struct {
 		name    string
 		request admin.CreateKeyRequest

@@ -17,6 +17,7 @@ import (
 	"github.com/statuswire/statuswire/internal/platform/keys"
 	"github.com/statuswire/statuswire/internal/store/engine"
 	"github.com/statuswire/statuswire/internal/store/natsconf"
+	"github.com/statuswire/statuswire/internal/testutil/testkit"
 	"github.com/statuswire/statuswire/status"
 )
 
@@ -37,21 +38,21 @@ func start(t testing.TB, opts admin.Options, prepare ...func(*house, *admin.Opti
 	t.Helper()
 	folder := t.TempDir()
 	set, err := keys.Load(folder)
-	must(t, err)
+	testkit.Must(t, err)
 	e, err := engine.New(engine.Options{Listen: "127.0.0.1:0", StoreDir: folder, Keys: set})
-	must(t, err)
-	must(t, e.Start(t.Context()))
+	testkit.Must(t, err)
+	testkit.Must(t, e.Start(t.Context()))
 	t.Cleanup(func() { stop(t, e.Stop) })
 	h := &house{engine: e, keys: set}
 	h.dir = kv.New(h.part(t, natsconf.PartDirectory), kv.Options{WriteTimeout: opts.Timeout})
-	must(t, h.dir.Start(t.Context()))
+	testkit.Must(t, h.dir.Start(t.Context()))
 	t.Cleanup(func() { stop(t, h.dir.Stop) })
 	for _, p := range prepare {
 		p(h, &opts)
 	}
 	h.service, err = admin.New(h.part(t, natsconf.PartAdmin), h.dir, opts)
-	must(t, err)
-	must(t, h.service.Start(t.Context()))
+	testkit.Must(t, err)
+	testkit.Must(t, h.service.Start(t.Context()))
 	t.Cleanup(func() { stop(t, h.service.Stop) })
 	h.nc = h.dial(t, set.Operator, nats.CustomInboxPrefix(status.InboxOperator))
 	h.client = adminclient.New(h.nc, admin.OperatorName)
@@ -69,7 +70,7 @@ func stop(t testing.TB, f func(context.Context) error) {
 func (h *house) part(t testing.TB, part natsconf.Part) *nats.Conn {
 	t.Helper()
 	nc, err := h.engine.Connect(part)
-	must(t, err)
+	testkit.Must(t, err)
 	t.Cleanup(nc.Close)
 	return nc
 }
@@ -77,9 +78,9 @@ func (h *house) part(t testing.TB, part natsconf.Part) *nats.Conn {
 func (h *house) dial(t testing.TB, key nkeys.KeyPair, opts ...nats.Option) *nats.Conn {
 	t.Helper()
 	public, err := key.PublicKey()
-	must(t, err)
+	testkit.Must(t, err)
 	nc, err := nats.Connect(h.engine.ClientURL(), append(opts, nats.Nkey(public, key.Sign))...)
-	must(t, err)
+	testkit.Must(t, err)
 	t.Cleanup(nc.Close)
 	return nc
 }
@@ -88,10 +89,10 @@ func (h *house) dial(t testing.TB, key nkeys.KeyPair, opts ...nats.Option) *nats
 func (h *house) store(t testing.TB, id status.ConversationID, n int) {
 	t.Helper()
 	js, err := jetstream.New(h.part(t, natsconf.PartBroadcaster))
-	must(t, err)
+	testkit.Must(t, err)
 	for i := range n {
 		_, err := js.Publish(t.Context(), status.IngestSubject(id, "engine"), fmt.Appendf(nil, `{"text":"%d"}`, i))
-		must(t, err)
+		testkit.Must(t, err)
 	}
 }
 
@@ -99,20 +100,13 @@ func (h *house) store(t testing.TB, id status.ConversationID, n int) {
 func (h *house) stored(t testing.TB, id status.ConversationID) (n uint64) {
 	t.Helper()
 	js, err := jetstream.New(h.nc)
-	must(t, err)
+	testkit.Must(t, err)
 	stream, err := js.Stream(t.Context(), "STATUS")
-	must(t, err)
+	testkit.Must(t, err)
 	info, err := stream.Info(t.Context(), jetstream.WithSubjectFilter(status.ConversationSubjects(id)))
-	must(t, err)
+	testkit.Must(t, err)
 	for _, count := range info.State.Subjects {
 		n += count
 	}
 	return n
-}
-
-func must(t testing.TB, err error) {
-	t.Helper()
-	if err != nil {
-		t.Fatal(err)
-	}
 }

@@ -16,6 +16,7 @@ import (
 	"github.com/statuswire/statuswire/internal/cluster/peers"
 	"github.com/statuswire/statuswire/internal/observability/audit"
 	"github.com/statuswire/statuswire/internal/ops/clusteradmin"
+	"github.com/statuswire/statuswire/internal/testutil/testkit"
 	"github.com/statuswire/statuswire/status"
 )
 
@@ -64,7 +65,7 @@ func (s *sessions) Explain(_ context.Context, q session.Question) (session.Expla
 func alone(t *testing.T, n clusteradmin.Node) *clusteradmin.Fleet {
 	t.Helper()
 	p, err := peers.New(nil, peers.Node{Name: "n1"}, peers.Options{})
-	must(t, err)
+	testkit.Must(t, err)
 	return clusteradmin.New(p, n)
 }
 
@@ -104,20 +105,20 @@ func TestSessionsAreListedInAsManyPagesAsTheyNeed(t *testing.T) {
 	h := start(t, admin.Options{Fleet: alone(t, gw)})
 	for user, want := range map[status.UserID]int{"": n, "alice": n / 2, "carol": 0} {
 		got, _, err := h.client.Sessions(t.Context(), user)
-		must(t, err)
+		testkit.Must(t, err)
 		if len(got) != want || !slices.IsSortedFunc(got, func(a, b session.Info) int { return int(a.ID.Number) - int(b.ID.Number) }) {
 			t.Errorf("of %q there are %d sessions, want %d by id", user, len(got), want)
 		}
 	}
 	got, _, err := h.client.Sessions(t.Context(), "bob")
-	must(t, err)
+	testkit.Must(t, err)
 	if first := got[0]; first.ID.String() != "n1/2" || first.Address != "192.0.2.7" || first.Subscriptions[0].Delivered != 1 || !first.ConnectedAt.Equal(gw.list[1].ConnectedAt) {
 		t.Errorf("the first is %+v", first)
 	}
 	m, err := h.nc.Request("admin.session.list", []byte(`{"limit":1}`), 5*time.Second)
-	must(t, err)
+	testkit.Must(t, err)
 	var page map[string]any
-	must(t, json.Unmarshal(m.Data, &page))
+	testkit.Must(t, json.Unmarshal(m.Data, &page))
 	if page["more"] != true || len(page["sessions"].([]any)) != 1 {
 		t.Errorf("a page of one is %s", m.Data)
 	}
@@ -129,18 +130,18 @@ func TestEachChangeAndEachKickIsAudited(t *testing.T) {
 	h := start(t, admin.Options{Fleet: alone(t, gw), Audit: heard})
 	ctx := t.Context()
 	_, err := h.client.Create(ctx, admin.CreateRequest{ID: "c1", Owner: "alice", Members: []status.UserID{"carol", "dave"}})
-	must(t, err)
+	testkit.Must(t, err)
 	_, err = h.client.Add(ctx, "c1", "bob")
-	must(t, err)
+	testkit.Must(t, err)
 	_, err = h.client.Remove(ctx, "c1", "bob")
-	must(t, err)
+	testkit.Must(t, err)
 	c, err := h.client.AddCategory(ctx, "c1", "deploy")
-	must(t, err)
+	testkit.Must(t, err)
 	if !slices.Equal(c.Categories, []status.Category{"deploy"}) {
 		t.Errorf("with a category more it is %+v", c)
 	}
 	c, err = h.client.RetireCategory(ctx, "c1", "deploy")
-	must(t, err)
+	testkit.Must(t, err)
 	if len(c.Categories) != 0 {
 		t.Errorf("with the category retired it is %+v", c)
 	}
@@ -148,18 +149,18 @@ func TestEachChangeAndEachKickIsAudited(t *testing.T) {
 		t.Errorf("retiring a default category: %v", err)
 	}
 	n, err := h.client.Kick(ctx, "bob", "go home")
-	must(t, err)
+	testkit.Must(t, err)
 	gw.mu.Lock()
 	if n.Kicked != 1 || len(gw.kicked) != 1 || gw.kicked[0] != (admin.KickRequest{User: "bob", Reason: "go home"}) || gw.by != "operator" {
 		t.Errorf("kicked %+v: %+v by %q", n, gw.kicked, gw.by)
 	}
 	gw.mu.Unlock()
 	_, err = h.client.Import(ctx, strings.NewReader(`{"id":"c2","owner":"alice","subscribers":{"users":3}}`), nil)
-	must(t, err)
+	testkit.Must(t, err)
 	_, err = h.client.Import(ctx, strings.NewReader(`{"id":"c2","owner":"alice","members":["erin"]}`), nil)
-	must(t, err)
+	testkit.Must(t, err)
 	_, err = h.client.Delete(ctx, "c1")
-	must(t, err)
+	testkit.Must(t, err)
 	want := []string{
 		"conversation_created by operator: c1 alice conversation created, members: carol dave",
 		"member_added by operator: c1 bob member added",
@@ -180,9 +181,9 @@ func TestShowSaysWhoListens(t *testing.T) {
 	t.Parallel()
 	h := start(t, admin.Options{Fleet: alone(t, &sessions{})})
 	_, err := h.client.Create(t.Context(), admin.CreateRequest{ID: "c1", Owner: "alice"})
-	must(t, err)
+	testkit.Must(t, err)
 	shown, err := h.client.Subscribers(t.Context(), "c1")
-	must(t, err)
+	testkit.Must(t, err)
 	if use := shown.Subscribers; shown.Conversation.Owner != "alice" || use == nil || use.Connections != 2 || use.Users != 1 || use.Categories["engine"] != 2 {
 		t.Errorf("shown %+v with %+v", shown.Conversation, shown.Subscribers)
 	}
@@ -192,7 +193,7 @@ func TestWhyRefusesWhatNoBrowserCanAsk(t *testing.T) {
 	t.Parallel()
 	h := start(t, admin.Options{Fleet: alone(t, &sessions{})})
 	x, err := h.client.Why(t.Context(), session.Question{User: "alice", Subject: "status.c1.engine"})
-	must(t, err)
+	testkit.Must(t, err)
 	if !x.Allowed || x.User != "alice" || x.Subject != "status.c1.engine" || len(x.Steps) != 1 || x.Steps[0].Found != "allowed" {
 		t.Errorf("explained %+v", x)
 	}
@@ -216,7 +217,7 @@ func TestWhyRefusesWhatNoBrowserCanAsk(t *testing.T) {
 	} {
 		t.Run(tt.name, func(t *testing.T) {
 			m, err := h.nc.Request("admin."+tt.subject, []byte(tt.request), 5*time.Second)
-			must(t, err)
+			testkit.Must(t, err)
 			var body struct {
 				Error *status.Error `json:"error"`
 			}

@@ -18,6 +18,7 @@ import (
 	"github.com/statuswire/statuswire/internal/observability/audit"
 	"github.com/statuswire/statuswire/internal/ops/adminhttp"
 	"github.com/statuswire/statuswire/internal/ops/clusteradmin"
+	"github.com/statuswire/statuswire/internal/testutil/testkit"
 	"github.com/statuswire/statuswire/status"
 )
 
@@ -33,7 +34,7 @@ func decodedReply[T any](t *testing.T, c adminCaller, path string) (reply T) {
 // await repeats a GET until the reply contains part.
 func (c adminCaller) await(t *testing.T, path, part string) {
 	t.Helper()
-	until(t, path+" has "+part, func() bool {
+	testkit.Eventually(t, path+" has "+part, func() bool {
 		_, reply := c.do(t, "GET "+path, "")
 		return strings.Contains(reply, part)
 	})
@@ -127,7 +128,7 @@ func TestAdminAPIInspection(t *testing.T) {
 		operator.want(t, "POST /conversations/c/statuses", "\ufeff"+`{"category":"tool","text":"<b>"}`+"\r\n", 200, `"seq":`)
 		operator.want(t, "POST /conversations/c/statuses", `{"category":"tool"}`, 400, "text")
 		viewer.await(t, "/overview", `"statuses":1,"rejected":1,"deliveries":2`)
-		until(t, "the overview has the delivery's latency", func() bool {
+		testkit.Eventually(t, "the overview has the delivery's latency", func() bool {
 			return slices.Max(decodedReply[clusteradmin.Overview](t, viewer, "/overview").Nodes[0].Counters.Latency) > 0
 		})
 		o := decodedReply[clusteradmin.Overview](t, viewer, "/overview")

@@ -22,6 +22,7 @@ import (
 	"github.com/statuswire/statuswire/internal/platform/keys"
 	"github.com/statuswire/statuswire/internal/store/engine"
 	"github.com/statuswire/statuswire/internal/testutil/logtest"
+	"github.com/statuswire/statuswire/internal/testutil/testkit"
 	"github.com/statuswire/statuswire/status"
 )
 
@@ -61,12 +62,6 @@ func TestAFloodOfRefusedOriginsHidesNoActOfAnAdministrator(t *testing.T) {
 		Gateway: gateway.Options{TrustedProxies: loopback},
 	})
 	start(t, a)
-	must := func(err error) {
-		t.Helper()
-		if err != nil {
-			t.Fatal(err)
-		}
-	}
 	operator := connectOperator(t, a, dir)
 	client := adminclient.New(operator, admin.OperatorName)
 
@@ -84,28 +79,28 @@ func TestAFloodOfRefusedOriginsHidesNoActOfAnAdministrator(t *testing.T) {
 		})
 	}
 	_, err := client.Create(t.Context(), admin.CreateRequest{ID: "c1", Owner: "alice"})
-	must(err)
+	testkit.Must(t, err)
 	secret, err := keys.ReadTokenSecret(dir)
-	must(err)
+	testkit.Must(t, err)
 	lost := make(chan error, 100)
 	for i := range changes {
 		user := status.UserID(fmt.Sprint("user", i))
 		_, err := client.Add(t.Context(), "c1", user)
-		must(err)
+		testkit.Must(t, err)
 		if i >= 2 {
 			continue
 		}
 		token, err := identity.Issue(secret, user, time.Hour, time.Now())
-		must(err)
+		testkit.Must(t, err)
 		nc := connectAs(t, a.Endpoints().WS, nats.Token(token), nats.ErrorHandler(func(_ *nats.Conn, _ *nats.Subscription, err error) { lost <- err }))
 		_, err = nc.SubscribeSync("status.c1.*")
-		must(err)
-		must(nc.Flush())
+		testkit.Must(t, err)
+		testkit.Must(t, nc.Flush())
 	}
 	_, err = client.Kick(t.Context(), "user0", "please log in again")
-	must(err)
+	testkit.Must(t, err)
 	_, err = client.Remove(t.Context(), "c1", "user1")
-	must(err)
+	testkit.Must(t, err)
 	for !strings.Contains(fmt.Sprint(<-lost), `access to conversation "c1" has ended`) {
 	}
 	flood.Wait()

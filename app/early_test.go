@@ -16,6 +16,7 @@ import (
 	"github.com/statuswire/statuswire/internal/platform/keys"
 	"github.com/statuswire/statuswire/internal/store/engine"
 	"github.com/statuswire/statuswire/internal/testutil/addresstest"
+	"github.com/statuswire/statuswire/internal/testutil/testkit"
 	"github.com/statuswire/statuswire/status"
 )
 
@@ -52,14 +53,14 @@ func TestAServerThatWaitsForItsClusterSaysSo(t *testing.T) {
 	}()
 
 	const waits = "not ready: waiting for servers: 127.0.0.1:1 (connection refused), 127.0.0.1:2 (connection refused); 1 of 3 reachable, 2 needed; the first start needs all 3"
-	until(t, "it listens", func() bool {
+	testkit.Eventually(t, "it listens", func() bool {
 		conn, err := net.Dial("tcp", http1)
 		if err == nil {
 			conn.Close()
 		}
 		return err == nil
 	})
-	until(t, waits, func() bool {
+	testkit.Eventually(t, waits, func() bool {
 		_, body := get(t, "http://"+http1+"/readyz")
 		return strings.Contains(body, waits)
 	})

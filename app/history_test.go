@@ -17,6 +17,7 @@ import (
 	"github.com/statuswire/statuswire/internal/auth/identity"
 	"github.com/statuswire/statuswire/internal/ops/demo"
 	"github.com/statuswire/statuswire/internal/platform/keys"
+	"github.com/statuswire/statuswire/internal/testutil/testkit"
 	"github.com/statuswire/statuswire/status"
 )
 
@@ -83,51 +84,35 @@ func connectOperator(t *testing.T, a *app.App, dir string) *nats.Conn {
 	return connectAs(t, a.Endpoints().NATS, key, nats.CustomInboxPrefix(status.InboxOperator))
 }
 
-// until waits for a condition.
-func until(t *testing.T, what string, is func() bool) {
-	t.Helper()
-	for deadline := time.Now().Add(time.Minute); !is(); time.Sleep(5 * time.Millisecond) {
-		if time.Now().After(deadline) {
-			t.Fatalf("not after a minute: %s", what)
-		}
-	}
-}
-
 // All parts together: a browser that stops in the middle of 8 MiB of history leaves
 // the rest of it in the stream, and gets it when it reads on.
 func TestABrowserThatStopsReadingLeavesItsHistoryInTheStream(t *testing.T) {
 	dir := t.TempDir()
 	a := newApp(t, app.Options{DataDir: dir, Demo: true})
 	start(t, a)
-	must := func(err error) {
-		t.Helper()
-		if err != nil {
-			t.Fatal(err)
-		}
-	}
 	service, err := nats.NkeyOptionFromSeed(keys.ServiceFile(dir))
-	must(err)
+	testkit.Must(t, err)
 	publisher, err := broadcaster.NewPublisher(connectAs(t, a.Endpoints().NATS, service), broadcaster.PublisherOptions{})
-	must(err)
+	testkit.Must(t, err)
 	text := strings.Repeat("x", 60<<10)
 	for range 150 { // the demo has no urgent status, and in this category none of a run, which would pass the filter
 		_, err := publisher.Publish(t.Context(), demo.Conversation, status.Message{Category: "tool", Text: text, Priority: status.PriorityUrgent})
-		must(err)
+		testkit.Must(t, err)
 	}
 
 	secret, err := keys.ReadTokenSecret(dir)
-	must(err)
+	testkit.Must(t, err)
 	token, err := identity.Issue(secret, demo.Owner, time.Hour, time.Now())
-	must(err)
+	testkit.Must(t, err)
 	v := &valve{}
 	browser := connectAs(t, a.Endpoints().WS, nats.Token(token), nats.SetCustomDialer(v))
 	inbox := browser.NewInbox()
 	got := make(chan *nats.Msg, 1000)
 	_, err = browser.ChanSubscribe(inbox, got)
-	must(err)
-	must(browser.Flush())
+	testkit.Must(t, err)
+	testkit.Must(t, browser.Flush())
 	v.mu.Lock()
-	must(browser.PublishRequest(status.EdgeSubject(demo.Conversation, status.EdgeHistory), inbox, []byte(`{"categories":["tool"],"min_priority":"urgent","limit":10000}`)))
+	testkit.Must(t, browser.PublishRequest(status.EdgeSubject(demo.Conversation, status.EdgeHistory), inbox, []byte(`{"categories":["tool"],"min_priority":"urgent","limit":10000}`)))
 
 	most, begun := 0.0, time.Now()
 	var since time.Time // when the queue began to stand

@@ -17,6 +17,7 @@ import (
 	"github.com/statuswire/statuswire/internal/ops/demo"
 	"github.com/statuswire/statuswire/internal/platform/keys"
 	"github.com/statuswire/statuswire/internal/platform/limit"
+	"github.com/statuswire/statuswire/internal/testutil/testkit"
 	"github.com/statuswire/statuswire/status"
 )
 
@@ -25,12 +26,6 @@ import (
 // the time that an HTTP request may take does not end it.
 func TestAStreamOutlivesTheBoundsOfItsRequest(t *testing.T) {
 	t.Parallel()
-	must := func(err error) {
-		t.Helper()
-		if err != nil {
-			t.Fatal(err)
-		}
-	}
 	dir := t.TempDir()
 	const headTimeout = time.Second
 	a := newApp(t, app.Options{DataDir: dir, Demo: true, ProxyProtocol: true, Gateway: gateway.Options{
@@ -39,13 +34,13 @@ func TestAStreamOutlivesTheBoundsOfItsRequest(t *testing.T) {
 	}})
 	start(t, a)
 	secret, err := keys.ReadTokenSecret(dir)
-	must(err)
+	testkit.Must(t, err)
 	token, err := identity.Issue(secret, demo.Owner, time.Hour, time.Now())
-	must(err)
+	testkit.Must(t, err)
 	request := headerV2([4]byte{192, 0, 2, 7}) + fmt.Sprintf("GET /v1/conversations/%s/events?categories=error HTTP/1.1\r\nHost: x\r\nAuthorization: Bearer %s\r\n\r\n", demo.Conversation, token)
 	conn := call(t, a, request)
 	resp, err := http.ReadResponse(bufio.NewReader(conn), nil)
-	must(err)
+	testkit.Must(t, err)
 	if resp.StatusCode != http.StatusOK {
 		t.Fatal(resp.Status)
 	}
@@ -55,15 +50,15 @@ func TestAStreamOutlivesTheBoundsOfItsRequest(t *testing.T) {
 	time.Sleep(headTimeout + 5500*time.Millisecond) // more than the server's ReadTimeout
 
 	key, err := nats.NkeyOptionFromSeed(keys.ServiceFile(dir))
-	must(err)
+	testkit.Must(t, err)
 	publisher, err := broadcaster.NewPublisher(connectAs(t, a.Endpoints().NATS, key), broadcaster.PublisherOptions{})
-	must(err)
+	testkit.Must(t, err)
 	_, err = publisher.Publish(t.Context(), demo.Conversation, status.Message{Category: "error", Text: "still here"})
-	must(err)
-	must(conn.SetReadDeadline(time.Now().Add(10 * time.Second)))
+	testkit.Must(t, err)
+	testkit.Must(t, conn.SetReadDeadline(time.Now().Add(10*time.Second)))
 	for in := bufio.NewReader(resp.Body); ; {
 		text, err := in.ReadString('\n')
-		must(err)
+		testkit.Must(t, err)
 		if strings.Contains(text, `"text":"still here"`) {
 			return
 		}

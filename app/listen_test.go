@@ -17,6 +17,7 @@ import (
 	"github.com/statuswire/statuswire/internal/platform/limit"
 	"github.com/statuswire/statuswire/internal/store/engine"
 	"github.com/statuswire/statuswire/internal/testutil/logtest"
+	"github.com/statuswire/statuswire/internal/testutil/testkit"
 )
 
 func engineOnFreePort() engine.Options { return engine.Options{Listen: "127.0.0.1:0"} }
@@ -185,7 +186,7 @@ func TestAnAddressHasSoManyConnectionsWhateverTheyDo(t *testing.T) {
 		t.Fatal(got)
 	}
 	var third net.Conn
-	until(t, "the idle one gives way to a third socket", func() bool { // the server has to notice first that it is idle
+	testkit.Eventually(t, "the idle one gives way to a third socket", func() bool { // the server has to notice first that it is idle
 		third = call(t, a, upgrade)
 		return answered(t, third) == "101"
 	})
@@ -202,8 +203,8 @@ func TestAnAddressHasSoManyConnectionsWhateverTheyDo(t *testing.T) {
 		t.Errorf("a health check beside them: %q", got)
 	}
 	_ = third.Close()
-	until(t, "what is closed does not count any more", func() bool { return answered(t, call(t, a, upgrade)) == "101" })
-	until(t, "the metrics count three", func() bool { // what was refused ends a moment later
+	testkit.Eventually(t, "what is closed does not count any more", func() bool { return answered(t, call(t, a, upgrade)) == "101" })
+	testkit.Eventually(t, "the metrics count three", func() bool { // what was refused ends a moment later
 		_, metrics := get(t, a.Endpoints().Metrics)
 		return strings.Contains(metrics, "\nstatuswire_http_connections 3\n")
 	})

@@ -14,6 +14,7 @@ import (
 	"github.com/statuswire/statuswire/app"
 	"github.com/statuswire/statuswire/internal/auth/identity"
 	"github.com/statuswire/statuswire/internal/platform/keys"
+	"github.com/statuswire/statuswire/internal/testutil/testkit"
 	"github.com/statuswire/statuswire/status"
 )
 
@@ -93,7 +94,7 @@ func TestRunsOverHTTP(t *testing.T) {
 		service.want(t, "PUT /c/runs/newer", "{}", 200, "")
 		alice.want(t, "GET /c/runs?limit=1", "", 200, `{"runs":[{"id":"newer"`)
 		service.want(t, "GET /c/runs?state=cancelled,failed", "", 200, `{"runs":[{"id":"r"`)
-		until(t, "the cancel and the answer are audited", func() bool {
+		testkit.Eventually(t, "the cancel and the answer are audited", func() bool {
 			_, admin := s.operator.do(t, "GET /audit", "")
 			_, security := s.operator.do(t, "GET /audit?stream=security", "")
 			return strings.Contains(admin+security, "requested cancellation of run r") && strings.Contains(admin+security, "answered question q of run r")

@@ -18,49 +18,44 @@ import (
 	"github.com/statuswire/statuswire/broadcaster"
 	"github.com/statuswire/statuswire/internal/auth/identity"
 	"github.com/statuswire/statuswire/internal/platform/keys"
+	"github.com/statuswire/statuswire/internal/testutil/testkit"
 	"github.com/statuswire/statuswire/status"
 )
 
 func TestRunLibrary(t *testing.T) {
-	must := func(t *testing.T, err error) {
-		t.Helper()
-		if err != nil {
-			t.Fatal(err)
-		}
-	}
 	opts := app.Options{DataDir: t.TempDir()}
 	opts.Runs.TextBytes = 200_000
 	a := newApp(t, opts)
 	start(t, a)
 	key, err := nats.NkeyOptionFromSeed(keys.ServiceFile(opts.DataDir))
-	must(t, err)
+	testkit.Must(t, err)
 	secret, err := keys.ReadTokenSecret(opts.DataDir)
-	must(t, err)
+	testkit.Must(t, err)
 	token, err := identity.Issue(secret, "alice", time.Hour, time.Now())
-	must(t, err)
+	testkit.Must(t, err)
 	operator := adminclient.New(connectOperator(t, a, opts.DataDir), admin.OperatorName)
 	_, err = operator.Create(t.Context(), admin.CreateRequest{ID: "c", Owner: "alice"})
-	must(t, err)
+	testkit.Must(t, err)
 	service, err := nats.Connect(a.Endpoints().NATS, key, nats.Timeout(time.Minute), nats.ReconnectWait(10*time.Millisecond))
-	must(t, err)
+	testkit.Must(t, err)
 	defer service.Close()
 	user := connectAs(t, a.Endpoints().WS, nats.Token(token))
 	publisher, err := broadcaster.NewPublisher(service, broadcaster.PublisherOptions{})
-	must(t, err)
+	testkit.Must(t, err)
 
 	begin := func(t *testing.T, id string, opts broadcaster.RunOptions) *broadcaster.Run {
 		run, err := publisher.StartRun(t.Context(), "c", id, opts)
-		must(t, err)
+		testkit.Must(t, err)
 		return run
 	}
 	page := func(t *testing.T, format string, args ...any) (run status.Run) {
 		t.Helper()
 		m, err := user.Request("edge.c.run", fmt.Appendf(nil, format, args...), time.Minute)
-		must(t, err)
+		testkit.Must(t, err)
 		if bad := status.ErrorOf(m.Data); bad != nil {
 			t.Fatal(bad)
 		}
-		must(t, json.Unmarshal(m.Data, &run))
+		testkit.Must(t, json.Unmarshal(m.Data, &run))
 		return run
 	}
 	read := func(t *testing.T, id string) status.Run {
@@ -80,9 +75,9 @@ func TestRunLibrary(t *testing.T) {
 			answer, err = run.AskQuestion(t.Context(), broadcaster.Question{ID: "q", Text: "Go?", Options: []string{"yes", "no"}})
 			failed <- err
 		}()
-		until(t, "the run waits", func() bool { return read(t, id).State == status.RunWaiting })
+		testkit.Eventually(t, "the run waits", func() bool { return read(t, id).State == status.RunWaiting })
 		return func() (status.Answer, error) {
-			until(t, "Ask returns", func() bool { return len(failed) > 0 })
+			testkit.Eventually(t, "Ask returns", func() bool { return len(failed) > 0 })
 			return answer, <-failed
 		}
 	}
@@ -95,7 +90,7 @@ func TestRunLibrary(t *testing.T) {
 				t.Fatalf("wrote %d of %d bytes: %v", n, len(piece), err)
 			}
 		}
-		must(t, run.End(t.Context(), map[string]int{"n": 1}, nil))
+		testkit.Must(t, run.End(t.Context(), map[string]int{"n": 1}, nil))
 		if got := read(t, "text"); got.Parts["a"] != "€ "+large+"\ufffd!\ufffd" || string(got.Result) != `{"n":1}` {
 			t.Errorf("%d bytes, result %s", len(got.Parts["a"]), got.Result)
 		}
@@ -127,14 +122,14 @@ func TestRunLibrary(t *testing.T) {
 	t.Run("an answer arrives across a reconnect", func(t *testing.T) {
 		run := begin(t, "ask", broadcaster.RunOptions{})
 		result := ask(t, "ask", run)
-		must(t, service.ForceReconnect())
+		testkit.Must(t, service.ForceReconnect())
 		page(t, `{"op":"answer","run":"ask","question":"q","value":"yes"}`)
 		_, err := io.WriteString(run.Part("a"), "once")
-		must(t, err)
+		testkit.Must(t, err)
 		if answer, err := result(); err != nil || answer.User != "alice" || string(answer.Value) != `"yes"` {
 			t.Errorf("%+v, %v", answer, err)
 		}
-		must(t, run.End(t.Context(), nil, errors.New("no luck")))
+		testkit.Must(t, run.End(t.Context(), nil, errors.New("no luck")))
 		if got := read(t, "ask"); string(got.Error) != `"no luck"` || got.Parts["a"] != "once" {
 			t.Errorf("%+v", got)
 		}
@@ -148,8 +143,8 @@ func TestRunLibrary(t *testing.T) {
 			t.Errorf("Ask returned %v, the context has %v", err, context.Cause(run.Context()))
 		}
 		_, err := io.WriteString(run.Part("a"), "Stopped.")
-		must(t, err)
-		must(t, run.End(run.Context(), nil, run.Context().Err()))
+		testkit.Must(t, err)
+		testkit.Must(t, run.End(run.Context(), nil, run.Context().Err()))
 		if got := read(t, "cancel"); got.State != status.RunCancelled || got.Parts["a"] != "Stopped." {
 			t.Errorf("%+v", got)
 		}
@@ -164,13 +159,13 @@ func TestRunLibrary(t *testing.T) {
 			alive, silent := fmt.Sprint("alive", timeout), fmt.Sprint("silent", timeout)
 			for _, opts := range []broadcaster.RunOptions{{Timeout: timeout}, {}} { // the second start continues it
 				if _, err := publisher.StartRun(ctx, "c", alive, opts); !errors.Is(err, status.ErrRunEnded) {
-					must(t, err)
+					testkit.Must(t, err)
 				}
 			}
 			_, err := service.Request("status.c._run", fmt.Appendf(nil, `{"op":"start","run":%q,"timeout":%q}`, silent, timeout+500*time.Millisecond), time.Minute)
-			must(t, err)
+			testkit.Must(t, err)
 			m, err := service.Request("status.c._run", fmt.Appendf(nil, `{"op":"get","run":%q,"rev":1,"wait":"60s"}`, silent), 2*time.Minute)
-			must(t, err)
+			testkit.Must(t, err)
 			if !strings.Contains(string(m.Data), `"timed_out"`) {
 				t.Fatalf("without heartbeats: %s", m.Data)
 			}
@@ -184,7 +179,7 @@ func TestRunLibrary(t *testing.T) {
 	t.Run("deleting the conversation ends the context", func(t *testing.T) {
 		run := begin(t, "deleted", broadcaster.RunOptions{})
 		_, err := operator.Delete(t.Context(), "c")
-		must(t, err)
-		until(t, "the context ends", func() bool { return run.Context().Err() != nil })
+		testkit.Must(t, err)
+		testkit.Eventually(t, "the context ends", func() bool { return run.Context().Err() != nil })
 	})
 }

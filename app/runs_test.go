@@ -16,16 +16,11 @@ import (
 	"github.com/statuswire/statuswire/broadcaster"
 	"github.com/statuswire/statuswire/internal/auth/identity"
 	"github.com/statuswire/statuswire/internal/platform/keys"
+	"github.com/statuswire/statuswire/internal/testutil/testkit"
 	"github.com/statuswire/statuswire/status"
 )
 
 func TestRunLifecycleSurvivesRetentionAndRestart(t *testing.T) {
-	must := func(err error) {
-		t.Helper()
-		if err != nil {
-			t.Fatal(err)
-		}
-	}
 	opts := app.Options{DataDir: t.TempDir()}
 	opts.Engine.Retention.MaxPerSubject = 20
 	var a *app.App
@@ -35,17 +30,17 @@ func TestRunLifecycleSurvivesRetentionAndRestart(t *testing.T) {
 		a = newApp(t, opts)
 		start(t, a)
 		key, err := nats.NkeyOptionFromSeed(keys.ServiceFile(opts.DataDir))
-		must(err)
+		testkit.Must(t, err)
 		secret, err := keys.ReadTokenSecret(opts.DataDir)
-		must(err)
+		testkit.Must(t, err)
 		token, err := identity.Issue(secret, "alice", time.Hour, time.Now())
-		must(err)
+		testkit.Must(t, err)
 		service, user = connectAs(t, a.Endpoints().NATS, key), connectAs(t, a.Endpoints().WS, nats.Token(token))
 		operator = adminclient.New(connectOperator(t, a, opts.DataDir), admin.OperatorName)
 	}
 	create := func() {
 		_, err := operator.Create(t.Context(), admin.CreateRequest{ID: "c", Owner: "alice"})
-		must(err)
+		testkit.Must(t, err)
 	}
 	const worker, page, engine = "status.c._run", "edge.c.run", "status.c.engine"
 	send := func(subject, body string, want *status.Error) (run status.Run) {
@@ -55,12 +50,12 @@ func TestRunLifecycleSurvivesRetentionAndRestart(t *testing.T) {
 			nc = user
 		}
 		m, err := nc.Request(subject, []byte(body), 15*time.Second)
-		must(err)
+		testkit.Must(t, err)
 		if got := status.ErrorOf(m.Data); (got == nil) != (want == nil) || got != nil && !got.Is(want) {
 			t.Fatalf("%.100s: got %.300s, want error %v", body, m.Data, want)
 		}
 		if want == nil {
-			must(json.Unmarshal(m.Data, &run))
+			testkit.Must(t, json.Unmarshal(m.Data, &run))
 		}
 		return run
 	}
@@ -106,34 +101,34 @@ func TestRunLifecycleSurvivesRetentionAndRestart(t *testing.T) {
 	}
 
 	events, err := service.SubscribeSync("status.c.workflow")
-	must(err)
+	testkit.Must(t, err)
 	send(worker, `{"op":"start","run":"silent","timeout":"100ms"}`, nil)
 	for _, state := range []string{"running", "timed_out"} {
 		m, err := events.NextMsg(15 * time.Second)
-		must(err)
+		testkit.Must(t, err)
 		if !strings.Contains(string(m.Data), `"state":"`+state+`"`) {
 			t.Errorf("got %s, want the state %s", m.Data, state)
 		}
 	}
 
 	publisher, err := broadcaster.NewPublisher(service, broadcaster.PublisherOptions{})
-	must(err)
+	testkit.Must(t, err)
 	run, err := publisher.StartRun(t.Context(), "c", "go", broadcaster.RunOptions{})
-	must(err)
+	testkit.Must(t, err)
 	long := strings.Repeat("€", 25_000)
 	for _, piece := range []string{long[:1], long[1:]} {
 		_, err := run.Part("a").Write([]byte(piece))
-		must(err)
+		testkit.Must(t, err)
 	}
 	send(page, `{"op":"cancel","run":"go"}`, nil)
-	until(t, "the cancel reaches the worker", func() bool { return run.Context().Err() != nil })
-	must(run.End(t.Context(), nil, run.Context().Err()))
+	testkit.Eventually(t, "the cancel reaches the worker", func() bool { return run.Context().Err() != nil })
+	testkit.Must(t, run.End(t.Context(), nil, run.Context().Err()))
 	if ended := send(page, `{"op":"get","run":"go"}`, nil); ended.State != status.RunCancelled || ended.Parts["a"] != long {
 		t.Errorf("the run is %s with %d bytes", ended.State, len(ended.Parts["a"]))
 	}
 
 	_, err = operator.Delete(t.Context(), "c")
-	must(err)
+	testkit.Must(t, err)
 	create()
 	send(worker, `{"op":"get","run":"r"}`, status.ErrRunNotFound)
 }

@@ -23,6 +23,7 @@ import (
 	"github.com/statuswire/statuswire/internal/ops/demo"
 	"github.com/statuswire/statuswire/internal/platform/keys"
 	"github.com/statuswire/statuswire/internal/platform/limit"
+	"github.com/statuswire/statuswire/internal/testutil/testkit"
 	"github.com/statuswire/statuswire/status"
 )
 
@@ -86,30 +87,24 @@ type line struct {
 
 func newLine(t testing.TB, a *app.App, dir string) line {
 	t.Helper()
-	must := func(err error) {
-		t.Helper()
-		if err != nil {
-			t.Fatal(err)
-		}
-	}
 	key, err := nats.NkeyOptionFromSeed(keys.ServiceFile(dir))
-	must(err)
+	testkit.Must(t, err)
 	service, err := nats.Connect(a.Endpoints().NATS, key)
-	must(err)
+	testkit.Must(t, err)
 	t.Cleanup(service.Close)
 	publisher, err := broadcaster.NewPublisher(service, broadcaster.PublisherOptions{})
-	must(err)
+	testkit.Must(t, err)
 	secret, err := keys.ReadTokenSecret(dir)
-	must(err)
+	testkit.Must(t, err)
 	token, err := identity.Issue(secret, demo.Owner, time.Hour, time.Now())
-	must(err)
+	testkit.Must(t, err)
 	browser, err := nats.Connect(a.Endpoints().WS, nats.Token(token), nats.NoReconnect())
-	must(err)
+	testkit.Must(t, err)
 	t.Cleanup(browser.Close)
 	got := make(chan *nats.Msg, 1024)
 	_, err = browser.ChanSubscribe(status.Subject(demo.Conversation, "tool"), got)
-	must(err)
-	must(browser.Flush())
+	testkit.Must(t, err)
+	testkit.Must(t, browser.Flush())
 	return line{publisher, got}
 }
 

@@ -17,6 +17,7 @@ import (
 	"github.com/statuswire/statuswire/internal/platform/limit"
 	"github.com/statuswire/statuswire/internal/testutil/certificatetest"
 	"github.com/statuswire/statuswire/internal/testutil/logtest"
+	"github.com/statuswire/statuswire/internal/testutil/testkit"
 )
 
 // secured starts an app with a certificate of the authority, in dir.
@@ -112,7 +113,7 @@ func TestHalfHandshakesAreBoundedAsHalfRequestsAre(t *testing.T) {
 	for range 20 {
 		open = append(open, plainly(t, a, hello))
 	}
-	until(t, "the metrics count what an address may have, and what is kept to answer the rest", func() bool {
+	testkit.Eventually(t, "the metrics count what an address may have, and what is kept to answer the rest", func() bool {
 		_, metrics := get(t, a.Endpoints().Metrics)
 		return strings.Contains(metrics, "\nstatuswire_http_connections 7\n")
 	})
@@ -129,7 +130,7 @@ func TestHalfHandshakesAreBoundedAsHalfRequestsAre(t *testing.T) {
 	for _, conn := range open {
 		_ = conn.Close()
 	}
-	until(t, "all are gone", func() bool {
+	testkit.Eventually(t, "all are gone", func() bool {
 		_, metrics := get(t, a.Endpoints().Metrics)
 		return strings.Contains(metrics, "\nstatuswire_http_connections 0\n")
 	})

@@ -13,6 +13,7 @@ import (
 	"github.com/statuswire/statuswire/internal/auth/session"
 	"github.com/statuswire/statuswire/internal/store/natsconf"
 	"github.com/statuswire/statuswire/internal/testutil/enginetest"
+	"github.com/statuswire/statuswire/internal/testutil/testkit"
 )
 
 // startCluster starts the servers of one.
@@ -51,7 +52,7 @@ func TestInAClusterEachCalloutAnswersItsOwnServer(t *testing.T) {
 	}
 	// The other callout hears a request once the servers know its subscription.
 	fields := map[string]string{"auth_token": token(t, "alice", time.Hour)}
-	waitFor(t, "the servers to know both callouts", func() bool {
+	testkit.Eventually(t, "the servers to know both callouts", func() bool {
 		nodes[0].connect(t, session.Ask{}, fields)
 		nodes[1].connect(t, session.Ask{}, fields)
 		return nodes[0].service.Stats().Foreign > 0 && nodes[1].service.Stats().Foreign > 0
@@ -69,7 +70,7 @@ func TestInAClusterEachCalloutAnswersItsOwnServer(t *testing.T) {
 	}
 	clients.Wait()
 	for _, n := range nodes {
-		waitFor(t, "the other's requests to be passed over", func() bool { return n.service.Stats().Foreign >= 20 })
+		testkit.Eventually(t, "the other's requests to be passed over", func() bool { return n.service.Stats().Foreign >= 20 })
 		if s := n.service.Stats(); len(s.Denied) != 0 {
 			t.Errorf("stats %+v: want grants only", s)
 		}
@@ -90,7 +91,7 @@ func TestInAClusterAKeyEndsOnEveryNode(t *testing.T) {
 	}
 	closed := make([]atomic.Bool, len(nodes))
 	for i, n := range nodes {
-		waitFor(t, "the node to know the key", func() bool { _, ok := n.ring.ByPublic(public); return ok })
+		testkit.Eventually(t, "the node to know the key", func() bool { _, ok := n.ring.ByPublic(public); return ok })
 		if _, err := n.login(t, kp, nats.ClosedHandler(func(*nats.Conn) { closed[i].Store(true) })); err != nil {
 			t.Fatalf("node %d: %v", i, err)
 		}
@@ -99,7 +100,7 @@ func TestInAClusterAKeyEndsOnEveryNode(t *testing.T) {
 		t.Fatal(err)
 	}
 	for i, n := range nodes {
-		waitFor(t, "its connections to be closed", closed[i].Load)
+		testkit.Eventually(t, "its connections to be closed", closed[i].Load)
 		if _, err := n.login(t, kp); err == nil {
 			t.Errorf("node %d: the ended key logs in", i)
 		}

@@ -9,6 +9,7 @@ import (
 
 	"github.com/statuswire/statuswire/authcallout"
 	"github.com/statuswire/statuswire/internal/auth/session"
+	"github.com/statuswire/statuswire/internal/testutil/testkit"
 	"github.com/statuswire/statuswire/status"
 )
 
@@ -52,7 +53,7 @@ func TestDecideGrantsWhatALinkIsGranted(t *testing.T) {
 				if err != nil || err2 != nil {
 					t.Fatalf("screened %v: %v, by a link %v", screened, err, err2)
 				}
-				if d := got.Expires.Sub(want.Expires).Abs(); d > soon {
+				if d := got.Expires.Sub(want.Expires).Abs(); d > 30*time.Second {
 					t.Errorf("it ends %v apart", d)
 				}
 				got.Expires = want.Expires
@@ -85,7 +86,7 @@ func TestAVerdictInTheProcessIsToldAsAnyOther(t *testing.T) {
 		if (err != nil) != denied {
 			t.Errorf("%s: %v", join, err)
 		}
-		waitFor(t, "it to be told", func() bool { return len(heard.all()) > before })
+		testkit.Eventually(t, "it to be told", func() bool { return len(heard.all()) > before })
 		v := heard.all()[before]
 		if v.User != "alice" || v.Address != "203.0.113.9" || (v.Denial != nil) != denied || (v.Cause == authcallout.CauseConversation) != denied ||
 			denied == (len(v.Conversations) == 1) || denied != v.Expires.IsZero() {
@@ -109,7 +110,7 @@ func TestWhoGivesUpIsNotDecidedFor(t *testing.T) {
 	if err := <-outcome; !errors.Is(err, context.Canceled) {
 		t.Errorf("got %v", err)
 	}
-	waitFor(t, "it to be counted", func() bool { return r.service.Stats().Denied[authcallout.CauseGivenUp] == 1 })
+	testkit.Eventually(t, "it to be counted", func() bool { return r.service.Stats().Denied[authcallout.CauseGivenUp] == 1 })
 	close(g.open) // and the worker is free
 	if _, err := r.service.Decide(t.Context(), session.Login{Token: token(t, "alice", time.Hour)}, session.Ask{}); err != nil {
 		t.Errorf("the next one: %v", err)

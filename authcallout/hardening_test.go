@@ -14,6 +14,7 @@ import (
 	"github.com/statuswire/statuswire/authcallout"
 	"github.com/statuswire/statuswire/internal/auth/session"
 	"github.com/statuswire/statuswire/internal/testutil/addresstest"
+	"github.com/statuswire/statuswire/internal/testutil/testkit"
 	"github.com/statuswire/statuswire/status"
 )
 
@@ -30,7 +31,7 @@ func TestABrowsersTokenIsUselessOnTheTCPPort(t *testing.T) {
 		if said := r.tcp(t, map[string]string{field: good}); said != violation && said != "closed" {
 			t.Errorf("%s: server says %q", field, said)
 		}
-		if took := time.Since(begun); took > soon {
+		if took := time.Since(begun); took > testkit.WaitLimit {
 			t.Errorf("%s: denied after %v, want at once", field, took)
 		}
 	}
@@ -75,10 +76,10 @@ func TestALinkWithoutASessionIsDeniedAtOnce(t *testing.T) {
 	defer conn.Close()
 	begun := time.Now()
 	said, err := handshake(conn, map[string]string{"auth_token": token(t, "alice", time.Hour)})
-	if err != nil || said != violation || time.Since(begun) > soon {
+	if err != nil || said != violation || time.Since(begun) > testkit.WaitLimit {
 		t.Errorf("server says %q, %v, after %v", said, err, time.Since(begun))
 	}
-	waitFor(t, "the denial to be counted", func() bool { return r.service.Stats().Denied[authcallout.CauseNoLink] == 1 })
+	testkit.Eventually(t, "the denial to be counted", func() bool { return r.service.Stats().Denied[authcallout.CauseNoLink] == 1 })
 }
 
 func TestTheServerHoldsALinkToItsGrant(t *testing.T) {
@@ -232,7 +233,7 @@ func TestOnlyRequestsOfTheOwnServerAreAnswered(t *testing.T) {
 	defer link.Close()
 	stranger, strangerID := serverKey(t)
 
-	if got := c.ask(t, c.request(t), c.server, soon); got == "silence" || got == "empty" {
+	if got := c.ask(t, c.request(t), c.server, testkit.WaitLimit); got == "silence" || got == "empty" {
 		t.Fatalf("a good request: %s", got)
 	}
 	foreign := c.request(t)
@@ -240,18 +241,18 @@ func TestOnlyRequestsOfTheOwnServerAreAnswered(t *testing.T) {
 	if got := c.ask(t, foreign, stranger, brief); got != "silence" {
 		t.Errorf("another server's request: %s, want silence", got)
 	}
-	waitFor(t, "the request to be passed over", func() bool { return c.service.Stats().Foreign == 1 })
-	if got := c.ask(t, c.request(t), stranger, soon); got != "empty" {
+	testkit.Eventually(t, "the request to be passed over", func() bool { return c.service.Stats().Foreign == 1 })
+	if got := c.ask(t, c.request(t), stranger, testkit.WaitLimit); got != "empty" {
 		t.Errorf("our server's id, signed by another: %s, want an empty denial", got)
 	}
 	audience := c.request(t)
 	audience.Audience = "something-else"
-	if got := c.ask(t, audience, c.server, soon); got != "empty" {
+	if got := c.ask(t, audience, c.server, testkit.WaitLimit); got != "empty" {
 		t.Errorf("another audience: %s, want an empty denial", got)
 	}
 	user := c.request(t)
 	user.UserNkey = strangerID
-	if got := c.ask(t, user, c.server, soon); got != "empty" {
+	if got := c.ask(t, user, c.server, testkit.WaitLimit); got != "empty" {
 		t.Errorf("a user key that is none: %s, want an empty denial", got)
 	}
 	for _, junk := range []string{"", "x", "a.b.c", "eyJhbGciOiJub25lIn0.e30."} {
@@ -264,7 +265,7 @@ func TestOnlyRequestsOfTheOwnServerAreAnswered(t *testing.T) {
 	if got := c.send(t, sealed, []byte("x"), brief); got != "silence" {
 		t.Errorf("an encrypted request without an xkey: %s, want silence", got)
 	}
-	if got := c.ask(t, c.request(t), c.server, soon); got == "silence" || got == "empty" {
+	if got := c.ask(t, c.request(t), c.server, testkit.WaitLimit); got == "silence" || got == "empty" {
 		t.Errorf("a good request after all that: %s", got)
 	}
 }
@@ -315,10 +316,10 @@ func TestWithAnXKeyPlainAndForeignRequestsAreNotAnswered(t *testing.T) {
 	if got := c.ask(t, c.request(t), c.server, brief); got != "silence" {
 		t.Errorf("a request that is not encrypted: %s, want silence", got)
 	}
-	if got := sealedBy(other, ownPublic, soon); got != "empty" {
+	if got := sealedBy(other, ownPublic, testkit.WaitLimit); got != "empty" {
 		t.Errorf("encrypted by somebody else than the server: %s, want an empty denial", got)
 	}
-	got := sealedBy(own, ownPublic, soon)
+	got := sealedBy(own, ownPublic, testkit.WaitLimit)
 	if got == "silence" || got == "empty" || strings.HasPrefix(got, "eyJ") {
 		t.Errorf("a good request: %q, want an encrypted answer", got)
 	}
@@ -367,7 +368,7 @@ func TestTheNativeWebSocketIsClosedUnlessTheOptionOpensIt(t *testing.T) {
 				if user != "" {
 					option = nats.UserInfo(user, token(t, "bob", time.Hour))
 				}
-				nc, err := nats.Connect("ws://"+addr, option, nats.MaxReconnects(0), nats.Timeout(soon))
+				nc, err := nats.Connect("ws://"+addr, option, nats.MaxReconnects(0), nats.Timeout(testkit.WaitLimit))
 				if err == nil {
 					nc.Close()
 				}
@@ -394,7 +395,7 @@ func testOwnInbox(t *testing.T, user status.UserID) {
 	addr := addresstest.Free(t)
 	start(t, setup{native: addr, opts: authcallout.Options{NativeWebSocket: true}})
 	refused := make(chan error, 10)
-	nc, err := nats.Connect("ws://"+addr, nats.Token(token(t, user, time.Hour)), nats.Timeout(soon),
+	nc, err := nats.Connect("ws://"+addr, nats.Token(token(t, user, time.Hour)), nats.Timeout(testkit.WaitLimit),
 		nats.ErrorHandler(func(_ *nats.Conn, _ *nats.Subscription, err error) { refused <- err }))
 	if err != nil {
 		t.Fatal(err)
@@ -427,7 +428,7 @@ func TestOnTheNativeListenerNobodyJoinsAGroupOfServices(t *testing.T) {
 	t.Parallel()
 	addr := addresstest.Free(t)
 	start(t, setup{native: addr, opts: authcallout.Options{NativeWebSocket: true}})
-	nc, err := nats.Connect("ws://"+addr, nats.Token(token(t, "bob", time.Hour)), nats.Timeout(soon))
+	nc, err := nats.Connect("ws://"+addr, nats.Token(token(t, "bob", time.Hour)), nats.Timeout(testkit.WaitLimit))
 	if err != nil {
 		t.Fatal(err)
 	}

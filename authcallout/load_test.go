@@ -12,6 +12,7 @@ import (
 	"github.com/statuswire/statuswire/internal/auth/identity"
 	"github.com/statuswire/statuswire/internal/auth/session"
 	"github.com/statuswire/statuswire/internal/store/natsconf"
+	"github.com/statuswire/statuswire/internal/testutil/testkit"
 	"github.com/statuswire/statuswire/status"
 )
 
@@ -50,13 +51,13 @@ func TestAFullQueueDeniesAtOnceAndNotFinally(t *testing.T) {
 	go connect() // the worker's; ends when the gate opens
 	<-g.entered
 	go connect() // the queue's; the same
-	waitFor(t, "one in the queue", func() bool { return r.service.Stats().Queued == 1 })
+	testkit.Eventually(t, "one in the queue", func() bool { return r.service.Stats().Queued == 1 })
 
 	l := r.connect(t, session.Ask{Join: "c1"}, fields)
 	if l.said != violation || l.denial == nil || l.denial.Final || l.denial.Reason != "too many logins at the moment: try again" {
 		t.Errorf("server says %q, %+v", l.said, l.denial)
 	}
-	if l.took > soon {
+	if l.took > testkit.WaitLimit {
 		t.Errorf("denied after %v, want at once", l.took)
 	}
 	close(g.open)
@@ -79,7 +80,7 @@ func TestTimeInTheQueueCounts(t *testing.T) {
 	for range 5 {
 		clients.Go(func() {
 			l, err := r.dial(session.Ask{Join: "c1"}, fields)
-			if err != nil || l.denial == nil || l.denial.Final || l.took > soon {
+			if err != nil || l.denial == nil || l.denial.Final || l.took > testkit.WaitLimit {
 				t.Errorf("%v, denial %v after %v: want a passing one, soon", err, l.denial, l.took)
 			}
 		})

@@ -25,6 +25,7 @@ import (
 	"github.com/statuswire/statuswire/internal/platform/keys"
 	"github.com/statuswire/statuswire/internal/store/engine"
 	"github.com/statuswire/statuswire/internal/store/natsconf"
+	"github.com/statuswire/statuswire/internal/testutil/testkit"
 	"github.com/statuswire/statuswire/status"
 )
 
@@ -98,11 +99,10 @@ func start(tb testing.TB, s setup) *rig {
 
 // On a busy machine two seconds are little. The server of the tests waits
 // serverTimeout for the callout, which takes calloutTimeout unless a test says
-// otherwise; what has to be at once is done within soon.
+// otherwise; what has to be at once is done within testkit.WaitLimit.
 const (
-	serverTimeout  = 60 * time.Second
-	calloutTimeout = 45 * time.Second
-	soon           = 30 * time.Second
+	serverTimeout  = 3 * testkit.WaitLimit
+	calloutTimeout = 2 * testkit.WaitLimit
 )
 
 func patient(natsConf string) string {
@@ -151,7 +151,7 @@ func verifier(tb testing.TB) authcallout.Verifier {
 
 func stop(tb testing.TB, stop func(context.Context) error) {
 	tb.Helper()
-	ctx, cancel := context.WithTimeout(context.Background(), soon)
+	ctx, cancel := context.WithTimeout(context.Background(), testkit.WaitLimit)
 	defer cancel()
 	if err := stop(ctx); err != nil {
 		tb.Error(err)
@@ -280,7 +280,7 @@ func converse(conn net.Conn, fields map[string]string, commands []string) ([]str
 	if err != nil {
 		return nil, err
 	}
-	if err := conn.SetDeadline(time.Now().Add(serverTimeout + soon)); err != nil {
+	if err := conn.SetDeadline(time.Now().Add(serverTimeout + testkit.WaitLimit)); err != nil {
 		return nil, err
 	}
 	defer conn.Close()
@@ -353,16 +353,6 @@ func (v *verdicts) all() []authcallout.Verdict {
 	v.mu.Lock()
 	defer v.mu.Unlock()
 	return slices.Clone(v.list)
-}
-
-// waitFor waits until the condition holds.
-func waitFor(tb testing.TB, what string, condition func() bool) {
-	tb.Helper()
-	for end := time.Now().Add(soon); !condition(); time.Sleep(time.Millisecond) {
-		if time.Now().After(end) {
-			tb.Fatalf("waited %v for %s", soon, what)
-		}
-	}
 }
 
 // serverKey makes a key like a server's.

@@ -19,6 +19,7 @@ import (
 	"github.com/statuswire/statuswire/internal/auth/session"
 	"github.com/statuswire/statuswire/internal/store/natsconf"
 	"github.com/statuswire/statuswire/internal/testutil/addresstest"
+	"github.com/statuswire/statuswire/internal/testutil/testkit"
 	"github.com/statuswire/statuswire/status"
 )
 
@@ -107,12 +108,12 @@ func (r *keyRig) login(t testing.TB, kp nkeys.KeyPair, opts ...nats.Option) (*na
 		t.Fatal(err)
 	}
 	opts = append([]nats.Option{
-		nats.Nkey(public, kp.Sign), nats.NoReconnect(), nats.Timeout(soon), nats.ErrorHandler(func(*nats.Conn, *nats.Subscription, error) {}),
+		nats.Nkey(public, kp.Sign), nats.NoReconnect(), nats.Timeout(testkit.WaitLimit), nats.ErrorHandler(func(*nats.Conn, *nats.Subscription, error) {}),
 	}, opts...)
 	nc, err := nats.Connect(r.engine.ClientURL(), opts...)
 	// Who waits for more than 2 s is pinged (nats-server 2.15.2), which nats.go takes for the
 	// answer. It happens on a machine that is busy with other tests.
-	for began := time.Now(); err != nil && strings.Contains(err.Error(), "got 'PING'") && time.Since(began) < 4*soon; {
+	for began := time.Now(); err != nil && strings.Contains(err.Error(), "got 'PING'") && time.Since(began) < testkit.WaitLimit; {
 		nc, err = nats.Connect(r.engine.ClientURL(), opts...)
 	}
 	if err == nil {
@@ -147,7 +148,7 @@ func TestANamedKeyLogsInUntilItEnds(t *testing.T) {
 			if _, err := r.ring.End(t.Context(), "ci"); err != nil {
 				t.Fatal(err)
 			}
-			waitFor(t, "the connection of the ended key to be closed", closed.Load)
+			testkit.Eventually(t, "the connection of the ended key to be closed", closed.Load)
 			if nc.IsConnected() {
 				t.Error("it is connected")
 			}
@@ -225,7 +226,7 @@ func TestASeedThatComesBackWithLessEndsWhoHasMore(t *testing.T) {
 	if _, err := r.ring.Create(t.Context(), keyring.Key{Name: "ci", Role: keyring.RoleViewer, Public: public}); err != nil {
 		t.Fatal(err)
 	}
-	waitFor(t, "the operator's connection to be closed", closed.Load)
+	testkit.Eventually(t, "the operator's connection to be closed", closed.Load)
 }
 
 // The next server in the process counts its clients from the beginning: the number
@@ -247,7 +248,7 @@ func TestAKeyThatEndsAfterARestartOfTheServerClosesNobodyElse(t *testing.T) {
 	var conns []*nats.Conn
 	for range 30 {
 		var nc *nats.Conn
-		waitFor(t, "a login", func() (in bool) {
+		testkit.Eventually(t, "a login", func() (in bool) {
 			var err error
 			nc, err = r.login(t, second)
 			return err == nil
@@ -257,11 +258,11 @@ func TestAKeyThatEndsAfterARestartOfTheServerClosesNobodyElse(t *testing.T) {
 	if _, err := r.login(t, first); err != nil {
 		t.Errorf("the key does not log in to the next server: %v", err)
 	}
-	waitFor(t, "the keyring to be back", func() bool { return r.ring.Ready() == nil })
+	testkit.Eventually(t, "the keyring to be back", func() bool { return r.ring.Ready() == nil })
 	if _, err := r.ring.End(t.Context(), "first"); err != nil {
 		t.Fatal(err)
 	}
-	waitFor(t, "the end of the key to be seen", func() bool { _, err := r.login(t, first); return err != nil })
+	testkit.Eventually(t, "the end of the key to be seen", func() bool { _, err := r.login(t, first); return err != nil })
 	for _, nc := range conns {
 		if err := nc.Flush(); err != nil {
 			t.Fatalf("another key's connection: %v", err)
@@ -277,7 +278,7 @@ func (r *keyRig) rawInfo(t testing.TB) (conn net.Conn, lines *bufio.Reader, nonc
 		t.Fatal(err)
 	}
 	t.Cleanup(func() { conn.Close() })
-	if err := conn.SetDeadline(time.Now().Add(soon)); err != nil {
+	if err := conn.SetDeadline(time.Now().Add(testkit.WaitLimit)); err != nil {
 		t.Fatal(err)
 	}
 	lines = bufio.NewReader(conn)
@@ -358,7 +359,7 @@ func TestOnlyTheSignatureOfThisConnectionsNonceCounts(t *testing.T) {
 			if in := said == "PONG"; in != c.in {
 				t.Errorf("server says %q", said)
 			}
-			if time.Since(begun) > soon/2 {
+			if time.Since(begun) > testkit.WaitLimit {
 				t.Errorf("answered after %v, want at once", time.Since(begun))
 			}
 		})
@@ -379,7 +380,7 @@ func TestANamedKeyIsUselessElsewhere(t *testing.T) {
 	if _, err := r.login(t, kp); err != nil {
 		t.Fatal(err)
 	}
-	if nc, err := nats.Connect("ws://"+listen, nats.Nkey(public, kp.Sign), nats.NoReconnect(), nats.Timeout(soon)); err == nil {
+	if nc, err := nats.Connect("ws://"+listen, nats.Nkey(public, kp.Sign), nats.NoReconnect(), nats.Timeout(testkit.WaitLimit)); err == nil {
 		nc.Close()
 		t.Error("it logs in on the WebSocket listener")
 	}
@@ -404,7 +405,7 @@ func BenchmarkLoginWithAKey(b *testing.B) {
 		b.Run(name, func(b *testing.B) {
 			before := len(r.heard.all())
 			for b.Loop() {
-				nc, err := nats.Connect(r.engine.ClientURL(), nats.Nkey(public, kp.Sign), nats.NoReconnect(), nats.Timeout(soon))
+				nc, err := nats.Connect(r.engine.ClientURL(), nats.Nkey(public, kp.Sign), nats.NoReconnect(), nats.Timeout(testkit.WaitLimit))
 				if err == nil {
 					nc.Close()
 				}

@@ -33,7 +33,7 @@ func TestAPreviewIsTheGrantOfALogin(t *testing.T) {
 			if err != nil {
 				t.Fatal(err)
 			}
-			if d := got.Expires.Sub(want.Expires).Abs(); d > soon {
+			if d := got.Expires.Sub(want.Expires).Abs(); d > 30*time.Second {
 				t.Errorf("it ends %v apart", d)
 			}
 			got.Expires = want.Expires

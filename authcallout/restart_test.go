@@ -8,6 +8,7 @@ import (
 
 	"github.com/statuswire/statuswire/internal/auth/keyring"
 	"github.com/statuswire/statuswire/internal/auth/session"
+	"github.com/statuswire/statuswire/internal/testutil/testkit"
 )
 
 // Another server takes the place of the first in the process: it has another id, and
@@ -73,7 +74,7 @@ func TestTheEndOfAKeyHitsNobodyOfTheNextServer(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
-	waitFor(t, "the connection of the key that ended last to be closed", ends.IsClosed)
+	testkit.Eventually(t, "the connection of the key that ended last to be closed", ends.IsClosed)
 	if err := stays.Flush(); err != nil || !stays.IsConnected() {
 		t.Errorf("the connection of another key with the number %d was closed: %v", number, err)
 	}

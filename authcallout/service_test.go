@@ -10,6 +10,7 @@ import (
 	"github.com/statuswire/statuswire/authcallout"
 	"github.com/statuswire/statuswire/internal/auth/identity"
 	"github.com/statuswire/statuswire/internal/auth/session"
+	"github.com/statuswire/statuswire/internal/testutil/testkit"
 	"github.com/statuswire/statuswire/status"
 )
 
@@ -153,7 +154,7 @@ func TestDenials(t *testing.T) {
 			if l.denial.Reason != c.reason || l.denial.Final != c.final {
 				t.Errorf("denial %q final %v, want %q final %v", l.denial.Reason, l.denial.Final, c.reason, c.final)
 			}
-			if l.took > soon {
+			if l.took > testkit.WaitLimit {
 				t.Errorf("took %v: the link must not wait for the server's timeout", l.took)
 			}
 		})
@@ -179,7 +180,7 @@ func TestOnVerdictHearsOfGrantsAndDenials(t *testing.T) {
 	r := start(t, setup{opts: authcallout.Options{OnVerdict: heard.add}})
 	r.connect(t, session.Ask{Join: "c1"}, map[string]string{"auth_token": token(t, "alice", time.Hour)})
 	r.connect(t, session.Ask{Join: "c1"}, map[string]string{"auth_token": token(t, "bob", time.Hour)})
-	waitFor(t, "two verdicts", func() bool { return len(heard.all()) == 2 })
+	testkit.Eventually(t, "two verdicts", func() bool { return len(heard.all()) == 2 })
 
 	granted, denied := heard.all()[0], heard.all()[1]
 	if granted.Denial != nil || granted.User != "alice" || len(granted.Conversations) != 1 || granted.Address != "203.0.113.9" || granted.Duration <= 0 {

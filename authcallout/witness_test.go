@@ -9,6 +9,7 @@ import (
 
 	"github.com/statuswire/statuswire/authcallout"
 	"github.com/statuswire/statuswire/internal/auth/session"
+	"github.com/statuswire/statuswire/internal/testutil/testkit"
 )
 
 // A witness leaves what the server would take, and passes over all else.
@@ -58,7 +59,7 @@ func TestAWitnessHearsWhatTheServiceAnswersToOurServer(t *testing.T) {
 				c.witnessed(t, last, c.server, issuer, func(r *jwt.AuthorizationResponseClaims) { r.Jwt = "the last" }, false)
 				v.want = "the last"
 			}
-			waitFor(t, "a verdict", func() bool { return len(heard.all()) > before })
+			testkit.Eventually(t, "a verdict", func() bool { return len(heard.all()) > before })
 			userJWT, denial := link.Verdict()
 			switch {
 			case v.want == "refused":
@@ -105,7 +106,7 @@ func (c *callouts) witnessed(t *testing.T, req *jwt.AuthorizationRequestClaims, 
 	if err := c.nc.Publish(reply, answer); err != nil {
 		t.Fatal(err)
 	}
-	if err := c.nc.FlushTimeout(soon); err != nil {
+	if err := c.nc.FlushTimeout(testkit.WaitLimit); err != nil {
 		t.Fatal(err)
 	}
 }

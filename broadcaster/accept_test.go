@@ -12,6 +12,7 @@ import (
 
 	"github.com/statuswire/statuswire"
 	"github.com/statuswire/statuswire/broadcaster"
+	"github.com/statuswire/statuswire/internal/testutil/testkit"
 	"github.com/statuswire/statuswire/status"
 )
 
@@ -20,17 +21,17 @@ func TestAnAcknowledgementCarriesStreamAndSequence(t *testing.T) {
 	h := open(t)
 	nc := h.service(t)
 	js, err := jetstream.New(nc)
-	check(t, err)
+	testkit.Must(t, err)
 	legacy, err := nc.JetStream()
-	check(t, err)
+	testkit.Must(t, err)
 	for want := uint64(1); want <= 3; want += 2 {
-		ack, err := js.Publish(soon(t), "status.c1.engine", []byte(`{"text":"hi"}`))
-		check(t, err)
+		ack, err := js.Publish(waitContext(t), "status.c1.engine", []byte(`{"text":"hi"}`))
+		testkit.Must(t, err)
 		if ack.Stream != "STATUS" || ack.Sequence != want || ack.Duplicate {
 			t.Errorf("jetstream: got %+v, want sequence %d", ack, want)
 		}
 		old, err := legacy.Publish("status.c1.deploy", []byte(`{"text":"hi"}`))
-		check(t, err)
+		testkit.Must(t, err)
 		if old.Stream != "STATUS" || old.Sequence != want+1 {
 			t.Errorf("legacy: got %+v, want sequence %d", old, want+1)
 		}
@@ -43,16 +44,16 @@ func TestADeliveredStatusIsCompleteAndCarriesItsHeaders(t *testing.T) {
 	nc := h.service(t)
 	listener := h.listen(t, "status.c1.*")
 	js, err := jetstream.New(nc)
-	check(t, err)
+	testkit.Must(t, err)
 	before := time.Now().Add(-time.Second)
-	ack, err := js.PublishMsg(soon(t), &nats.Msg{
+	ack, err := js.PublishMsg(waitContext(t), &nats.Msg{
 		Subject: "status.c1.engine",
 		Header:  nats.Header{"X-Build": {"7", "8"}, "traceparent": {"00-0af7651916cd43dd8448eb211c80319c-b7ad6b7169203331-01"}},
 		Data:    []byte(`{"text":"h\u0069", "unknown":[1], "id":"job-7","priority":"high"}`),
 	})
-	check(t, err)
+	testkit.Must(t, err)
 	m, err := listener.NextMsg(10 * time.Second)
-	check(t, err)
+	testkit.Must(t, err)
 	for name, want := range map[string]string{
 		"Nats-Sequence": fmt.Sprint(ack.Sequence), "Nats-Msg-Id": "c1.engine.job-7",
 		"Status-Id": "job-7", "Status-Priority": "high", "X-Build": "7",
@@ -69,7 +70,7 @@ func TestADeliveredStatusIsCompleteAndCarriesItsHeaders(t *testing.T) {
 		t.Errorf("what was published did not stay byte for byte: %s", m.Data)
 	}
 	var got status.Message
-	check(t, json.Unmarshal(m.Data, &got))
+	testkit.Must(t, json.Unmarshal(m.Data, &got))
 	if got.Category != "engine" || got.Text != "hi" || got.Timestamp.Before(before) || got.Timestamp.After(time.Now().Add(time.Second)) {
 		t.Errorf("got %+v", got)
 	}
@@ -83,9 +84,9 @@ func TestAStatusWithoutReplyIsStored(t *testing.T) {
 	h := open(t)
 	nc := h.service(t)
 	listener := h.listen(t, "status.c1.*")
-	check(t, nc.Publish("status.c1.engine", []byte(`{"text":"hi"}`)))
+	testkit.Must(t, nc.Publish("status.c1.engine", []byte(`{"text":"hi"}`)))
 	m, err := listener.NextMsg(10 * time.Second)
-	check(t, err)
+	testkit.Must(t, err)
 	if m.Header.Get("Nats-Sequence") != "1" {
 		t.Errorf("got %v", m.Header)
 	}
@@ -95,26 +96,26 @@ func TestTheLargestStatusWithTheLargestHeadersIsStored(t *testing.T) {
 	t.Parallel()
 	h := open(t)
 	js, err := jetstream.New(h.service(t))
-	check(t, err)
+	testkit.Must(t, err)
 	id := strings.Repeat("i", status.MaxIDBytes)
 	header := nats.Header{"X": {strings.Repeat("x", status.MaxHeaderBytes-5)}}
 	tail := `","priority":"urgent","id":"` + id + `"}`
 	payload := `{"text":"` + strings.Repeat("x", status.MaxMessageBytes-9-len(tail)) + tail
 	long := status.ConversationID(strings.Repeat("c", status.MaxConversationIDBytes))
 	h.dir.put(long)
-	_, err = js.PublishMsg(soon(t), &nats.Msg{Subject: status.Subject(long, "workflow"), Header: header, Data: []byte(payload)})
-	check(t, err)
+	_, err = js.PublishMsg(waitContext(t), &nats.Msg{Subject: status.Subject(long, "workflow"), Header: header, Data: []byte(payload)})
+	testkit.Must(t, err)
 }
 
 func TestEqualIDsAreDuplicatesOnOneSubjectOnly(t *testing.T) {
 	t.Parallel()
 	h := open(t)
 	js, err := jetstream.New(h.service(t))
-	check(t, err)
+	testkit.Must(t, err)
 	publish := func(subject, payload string, opts ...jetstream.PublishOpt) *jetstream.PubAck {
 		t.Helper()
-		ack, err := js.Publish(soon(t), subject, []byte(payload), opts...)
-		check(t, err)
+		ack, err := js.Publish(waitContext(t), subject, []byte(payload), opts...)
+		testkit.Must(t, err)
 		return ack
 	}
 	first := publish("status.c1.engine", `{"text":"hi"}`, jetstream.WithMsgID("7"))
@@ -137,23 +138,23 @@ func TestTheOrderOfEachSubjectIsKept(t *testing.T) {
 	h := open(t)
 	nc := h.service(t)
 	listener := h.listen(t, "status.>")
-	check(t, listener.SetPendingLimits(-1, -1))
+	testkit.Must(t, listener.SetPendingLimits(-1, -1))
 	js, err := jetstream.New(nc)
-	check(t, err)
+	testkit.Must(t, err)
 	subjects := []string{"status.c1.engine", "status.c1.tool", "status.c2.engine", "status.c2.tool", "status.c3.engine"}
 	h.dir.put("c3")
 	const each = 400
 	for i := range each {
 		for _, subject := range subjects {
 			_, err := js.PublishAsync(subject, fmt.Appendf(nil, `{"text":"%d"}`, i), jetstream.WithStallWait(10*time.Second))
-			check(t, err)
+			testkit.Must(t, err)
 		}
 	}
 	<-js.PublishAsyncComplete()
 	next := map[string]int{}
 	for range each * len(subjects) {
 		m, err := listener.NextMsg(10 * time.Second)
-		check(t, err)
+		testkit.Must(t, err)
 		if want := fmt.Sprintf(`"text":"%d"`, next[m.Subject]); !strings.Contains(string(m.Data), want) {
 			t.Fatalf("%s: got %s, want %s", m.Subject, m.Data, want)
 		}
@@ -184,15 +185,15 @@ func TestAPublisherInAnotherAccountGetsItsAnswer(t *testing.T) {
 	replace("auth_users: [\n", "auth_users: [\n      other\n")
 	h := openConfigured(t, broadcaster.Options{}, []byte(config))
 	nc, err := nats.Connect(h.engine.ClientURL(), nats.UserInfo("other", "other"))
-	check(t, err)
+	testkit.Must(t, err)
 	t.Cleanup(nc.Close)
 	for i, c := range []struct{ name, subject, want string }{
 		{"stored", "status.c1.engine", `"seq":1`},
 		{"refused", "status.c1.enginee", `"err_code":20003`},
 		{"stored again", "status.c2.engine", `"seq":2`},
 	} {
-		answer, err := nc.RequestWithContext(soon(t), c.subject, fmt.Appendf(nil, `{"text":"%d"}`, i))
-		check(t, err)
+		answer, err := nc.RequestWithContext(waitContext(t), c.subject, fmt.Appendf(nil, `{"text":"%d"}`, i))
+		testkit.Must(t, err)
 		if !strings.Contains(string(answer.Data), c.want) {
 			t.Errorf("%s: got %s, want %s", c.name, answer.Data, c.want)
 		}

@@ -10,6 +10,7 @@ import (
 
 	"github.com/statuswire/statuswire/broadcaster"
 	"github.com/statuswire/statuswire/internal/store/natsconf"
+	"github.com/statuswire/statuswire/internal/testutil/testkit"
 	"github.com/statuswire/statuswire/status"
 )
 
@@ -22,7 +23,7 @@ func BenchmarkBroadcaster(b *testing.B) {
 	b.Run("floor", func(b *testing.B) {
 		h := open(b)
 		nc, err := h.engine.Connect(natsconf.PartBroadcaster)
-		check(b, err)
+		testkit.Must(b, err)
 		b.Cleanup(nc.Close)
 		pump(b, nc, "ingest")
 	})
@@ -36,7 +37,7 @@ func BenchmarkBroadcaster(b *testing.B) {
 
 func pump(b *testing.B, nc *nats.Conn, root string) {
 	js, err := jetstream.New(nc, jetstream.WithPublishAsyncMaxPending(1000))
-	check(b, err)
+	testkit.Must(b, err)
 	subjects := [8]string{}
 	for i := range subjects {
 		subjects[i] = fmt.Sprintf("%s.c%d.%s", root, 1+i%2, status.DefaultCategories()[i/2])
@@ -45,7 +46,7 @@ func pump(b *testing.B, nc *nats.Conn, root string) {
 	b.ReportAllocs()
 	for i := 0; b.Loop(); i++ {
 		_, err = js.PublishAsync(subjects[i%len(subjects)], []byte(benchPayload), jetstream.WithStallWait(10*time.Second))
-		check(b, err)
+		testkit.Must(b, err)
 	}
 	<-js.PublishAsyncComplete()
 	b.ReportMetric(float64(b.N)/b.Elapsed().Seconds(), "statuses/s")
@@ -56,13 +57,13 @@ func pump(b *testing.B, nc *nats.Conn, root string) {
 func BenchmarkPublisher(b *testing.B) {
 	h := open(b)
 	p, err := broadcaster.NewPublisher(h.service(b), broadcaster.PublisherOptions{})
-	check(b, err)
+	testkit.Must(b, err)
 	m := status.Message{Category: "engine", Text: "Processing query…"}
 	b.Run("one by one", func(b *testing.B) {
 		b.ReportAllocs()
 		for b.Loop() {
 			_, err := p.Publish(b.Context(), "c1", m)
-			check(b, err)
+			testkit.Must(b, err)
 		}
 	})
 	b.Run("batches of 1000", func(b *testing.B) {
@@ -73,7 +74,7 @@ func BenchmarkPublisher(b *testing.B) {
 		b.ReportAllocs()
 		for b.Loop() {
 			_, err := p.PublishBatch(b.Context(), batch)
-			check(b, err)
+			testkit.Must(b, err)
 		}
 		b.ReportMetric(float64(b.N*len(batch))/b.Elapsed().Seconds(), "statuses/s")
 	})

@@ -12,6 +12,7 @@ import (
 	"github.com/statuswire/statuswire/internal/auth/directory"
 	"github.com/statuswire/statuswire/internal/store/natsconf"
 	"github.com/statuswire/statuswire/internal/testutil/enginetest"
+	"github.com/statuswire/statuswire/internal/testutil/testkit"
 	"github.com/statuswire/statuswire/status"
 )
 
@@ -23,22 +24,22 @@ func TestAServicesStatusesAreStoredInOrderByItsOwnNode(t *testing.T) {
 	var broadcasters []*broadcaster.Broadcaster
 	for _, e := range engines {
 		b, err := broadcaster.New(enginetest.Connect(t, e, natsconf.PartBroadcaster), e.Node(), dir, broadcaster.Options{})
-		check(t, err)
-		check(t, b.Start(soon(t)))
-		t.Cleanup(func() { check(t, b.Stop(soon(t))) })
+		testkit.Must(t, err)
+		testkit.Must(t, b.Start(waitContext(t)))
+		t.Cleanup(func() { testkit.Must(t, b.Stop(waitContext(t))) })
 		broadcasters = append(broadcasters, b)
 	}
 	const each = 500
 	for i, e := range engines {
 		js, err := jetstream.New(enginetest.Dial(t, e, options[i].Keys.Service))
-		check(t, err)
+		testkit.Must(t, err)
 		for n := range each {
 			_, err := js.PublishAsync("status.c1.engine", fmt.Appendf(nil, `{"text":"%d"}`, i*each+n))
-			check(t, err)
+			testkit.Must(t, err)
 		}
 		select {
 		case <-js.PublishAsyncComplete():
-		case <-soon(t).Done():
+		case <-waitContext(t).Done():
 			t.Fatalf("the statuses of %s are not acknowledged", e.Node())
 		}
 	}
@@ -48,12 +49,12 @@ func TestAServicesStatusesAreStoredInOrderByItsOwnNode(t *testing.T) {
 		}
 	}
 	operator, err := jetstream.New(enginetest.Dial(t, engines[0], options[0].Keys.Operator, nats.CustomInboxPrefix(status.InboxOperator)))
-	check(t, err)
-	stream, err := operator.Stream(soon(t), "STATUS")
-	check(t, err)
+	testkit.Must(t, err)
+	stream, err := operator.Stream(waitContext(t), "STATUS")
+	testkit.Must(t, err)
 	for n := range each * len(engines) {
-		m, err := stream.GetMsg(soon(t), uint64(n+1))
-		check(t, err)
+		m, err := stream.GetMsg(waitContext(t), uint64(n+1))
+		testkit.Must(t, err)
 		if want := fmt.Sprintf(`"text":"%d"`, n); !strings.Contains(string(m.Data), want) {
 			t.Fatalf("sequence %d has the status %s, want one with %s", m.Sequence, m.Data, want)
 		}

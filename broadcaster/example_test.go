@@ -155,40 +155,40 @@ func ExampleBroadcaster_Stats() {
 
 // serve is a server with the conversation c1, and a service's connection to it.
 func serve() (*nats.Conn, func()) {
-	must := func(err error) {
+	exitOnError := func(err error) {
 		if err != nil {
 			log.Fatal(err)
 		}
 	}
 	ctx := context.Background()
 	dir, err := os.MkdirTemp("", "statuswire")
-	must(err)
+	exitOnError(err)
 	set, err := keys.Load(dir)
-	must(err)
+	exitOnError(err)
 	e, err := engine.New(engine.Options{Listen: "127.0.0.1:0", StoreDir: dir, Keys: set})
-	must(err)
-	must(e.Start(ctx))
+	exitOnError(err)
+	exitOnError(e.Start(ctx))
 	part, err := e.Connect(natsconf.PartBroadcaster)
-	must(err)
+	exitOnError(err)
 	state, err := e.Connect(natsconf.PartRuns)
-	must(err)
+	exitOnError(err)
 	service := runs.New(runs.Deps{
 		Ingest: part, Reads: part, State: state, Leads: e.LeadsStatus, Logger: slog.New(slog.DiscardHandler),
 		Storable: func() error { return nil }, Disturbed: func() bool { return false }, Audit: func(audit.Event) {},
 	}, runs.Options{})
-	must(service.Start(ctx))
+	exitOnError(service.Start(ctx))
 	b, err := broadcaster.New(part, e.Node(), &memory{conversations: map[status.ConversationID]directory.Conversation{"c1": {ID: "c1", Owner: "ann"}}}, broadcaster.Options{Runs: service})
-	must(err)
-	must(b.Start(ctx))
+	exitOnError(err)
+	exitOnError(b.Start(ctx))
 	public, err := set.Service.PublicKey()
-	must(err)
+	exitOnError(err)
 	nc, err := nats.Connect(e.ClientURL(), nats.Nkey(public, set.Service.Sign))
-	must(err)
+	exitOnError(err)
 	return nc, func() {
 		nc.Close()
-		must(b.Stop(ctx))
-		must(service.Stop(ctx))
-		must(e.Stop(ctx))
-		must(os.RemoveAll(dir))
+		exitOnError(b.Stop(ctx))
+		exitOnError(service.Stop(ctx))
+		exitOnError(e.Stop(ctx))
+		exitOnError(os.RemoveAll(dir))
 	}
 }

@@ -9,6 +9,7 @@ import (
 	"github.com/nats-io/nats.go"
 	"github.com/nats-io/nats.go/jetstream"
 
+	"github.com/statuswire/statuswire/internal/testutil/testkit"
 	"github.com/statuswire/statuswire/status"
 )
 
@@ -31,8 +32,8 @@ func TestAStatusWhoseHeadersCannotBeReadIsRefusedAndNotStoredWithoutThem(t *test
 	t.Parallel()
 	h := open(t)
 	js, err := jetstream.New(h.service(t, nats.SetCustomDialer(&spoiler{})))
-	check(t, err)
-	_, err = js.PublishMsg(soon(t), &nats.Msg{
+	testkit.Must(t, err)
+	_, err = js.PublishMsg(waitContext(t), &nats.Msg{
 		Subject: "status.c1.engine", Data: []byte(`{"text":"hi"}`), Header: nats.Header{"Nats-Msg-Id": {"7"}, "Spoilt": {"x"}},
 	})
 	var api *jetstream.APIError

@@ -16,6 +16,7 @@ import (
 	"github.com/statuswire/statuswire/broadcaster"
 	"github.com/statuswire/statuswire/internal/store/engine"
 	"github.com/statuswire/statuswire/internal/store/natsconf"
+	"github.com/statuswire/statuswire/internal/testutil/testkit"
 	"github.com/statuswire/statuswire/status"
 )
 
@@ -23,26 +24,26 @@ func TestStopFinishesWhatHasArrived(t *testing.T) {
 	t.Parallel()
 	h := open(t)
 	js, err := jetstream.New(h.service(t))
-	check(t, err)
+	testkit.Must(t, err)
 	var futures []jetstream.PubAckFuture
 	for i := range 2000 {
 		f, err := js.PublishAsync("status.c1.engine", fmt.Appendf(nil, `{"text":"%d"}`, i), jetstream.WithStallWait(10*time.Second))
-		check(t, err)
+		testkit.Must(t, err)
 		futures = append(futures, f)
 	}
-	check(t, h.broadcaster.Stop(soon(t)))
+	testkit.Must(t, h.broadcaster.Stop(waitContext(t)))
 	stats := h.broadcaster.Stats()
 	if stats.Received != stats.Forwarded || stats.Dropped != 0 {
 		t.Errorf("received %d, forwarded %d, dropped %d", stats.Received, stats.Forwarded, stats.Dropped)
 	}
 	// What it has forwarded is acknowledged, the rest was never taken.
 	stored := map[string]bool{}
-	eventually(t, "what was forwarded is stored", func() bool { return h.count(t) == stats.Forwarded })
+	testkit.Eventually(t, "what was forwarded is stored", func() bool { return h.count(t) == stats.Forwarded })
 	listener, err := h.operator(t).JetStream()
-	check(t, err)
+	testkit.Must(t, err)
 	for seq := uint64(1); seq <= stats.Forwarded; seq++ {
 		m, err := listener.GetMsg("STATUS", seq)
-		check(t, err)
+		testkit.Must(t, err)
 		stored[string(m.Data)] = true
 	}
 	if uint64(len(stored)) != stats.Forwarded {
@@ -70,9 +71,9 @@ func TestStopFinishesWhatHasArrived(t *testing.T) {
 func (h *house) count(t testing.TB) uint64 {
 	t.Helper()
 	js, err := jetstream.New(h.operator(t))
-	check(t, err)
-	s, err := js.Stream(soon(t), engine.StreamStatus)
-	check(t, err)
+	testkit.Must(t, err)
+	s, err := js.Stream(waitContext(t), engine.StreamStatus)
+	testkit.Must(t, err)
 	return s.CachedInfo().State.Msgs
 }
 
@@ -80,48 +81,48 @@ func TestStopAndStartInAnyOrder(t *testing.T) {
 	t.Parallel()
 	h := open(t)
 	nc, err := h.engine.Connect(natsconf.PartBroadcaster)
-	check(t, err)
+	testkit.Must(t, err)
 	t.Cleanup(nc.Close)
 	t.Run("stop without start", func(t *testing.T) {
 		b, err := broadcaster.New(nc, h.engine.Node(), h.dir, broadcaster.Options{})
-		check(t, err)
-		check(t, b.Stop(soon(t)))
-		check(t, b.Stop(soon(t)))
-		if err := b.Start(soon(t)); err == nil {
+		testkit.Must(t, err)
+		testkit.Must(t, b.Stop(waitContext(t)))
+		testkit.Must(t, b.Stop(waitContext(t)))
+		if err := b.Start(waitContext(t)); err == nil {
 			t.Error("started after Stop")
 		}
 	})
 	t.Run("start twice, stop twice", func(t *testing.T) {
 		b, err := broadcaster.New(nc, h.engine.Node(), h.dir, broadcaster.Options{})
-		check(t, err)
-		check(t, b.Start(soon(t)))
-		if err := b.Start(soon(t)); err == nil {
+		testkit.Must(t, err)
+		testkit.Must(t, b.Start(waitContext(t)))
+		if err := b.Start(waitContext(t)); err == nil {
 			t.Error("started twice")
 		}
-		check(t, b.Stop(soon(t)))
-		check(t, b.Stop(soon(t)))
+		testkit.Must(t, b.Stop(waitContext(t)))
+		testkit.Must(t, b.Stop(waitContext(t)))
 	})
 	t.Run("stop when the connection is closed", func(t *testing.T) {
 		nc, err := h.engine.Connect(natsconf.PartBroadcaster)
-		check(t, err)
+		testkit.Must(t, err)
 		b, err := broadcaster.New(nc, h.engine.Node(), h.dir, broadcaster.Options{})
-		check(t, err)
-		check(t, b.Start(soon(t)))
+		testkit.Must(t, err)
+		testkit.Must(t, b.Start(waitContext(t)))
 		nc.Close()
-		if err := b.Stop(soon(t)); err == nil {
+		if err := b.Stop(waitContext(t)); err == nil {
 			t.Error("it says that all was finished")
 		}
 	})
 	t.Run("start with a closed connection", func(t *testing.T) {
 		nc, err := h.engine.Connect(natsconf.PartBroadcaster)
-		check(t, err)
+		testkit.Must(t, err)
 		nc.Close()
 		b, err := broadcaster.New(nc, h.engine.Node(), h.dir, broadcaster.Options{})
-		check(t, err)
-		if err := b.Start(soon(t)); err == nil {
+		testkit.Must(t, err)
+		if err := b.Start(waitContext(t)); err == nil {
 			t.Error("started")
 		}
-		check(t, b.Stop(soon(t)))
+		testkit.Must(t, b.Stop(waitContext(t)))
 	})
 }
 
@@ -137,9 +138,9 @@ func TestStopGivesUpWhenItsContextEnds(t *testing.T) {
 	h.dir.mu.Unlock()
 	nc := h.service(t)
 	for range 10 {
-		check(t, nc.Publish("status.c1.engine", []byte(`{"text":"hi"}`)))
+		testkit.Must(t, nc.Publish("status.c1.engine", []byte(`{"text":"hi"}`)))
 	}
-	check(t, nc.Flush())
+	testkit.Must(t, nc.Flush())
 	<-entered
 	ctx, cancel := context.WithTimeout(t.Context(), 50*time.Millisecond)
 	defer cancel()
@@ -156,7 +157,7 @@ func TestOptionsRefuseWhatCannotBeUsed(t *testing.T) {
 			t.Errorf("got %v, want it to say %q", err, want)
 		}
 	}
-	check(t, broadcaster.DefaultOptions().Validate())
+	testkit.Must(t, broadcaster.DefaultOptions().Validate())
 	_, err = broadcaster.NewPublisher(nil, broadcaster.PublisherOptions{})
 	if err == nil {
 		t.Error("a publisher without a connection")
@@ -167,7 +168,7 @@ func TestOptionsRefuseWhatCannotBeUsed(t *testing.T) {
 			t.Errorf("got %v, want it to say %q", err, want)
 		}
 	}
-	check(t, broadcaster.DefaultPublisherOptions().Validate())
+	testkit.Must(t, broadcaster.DefaultPublisherOptions().Validate())
 }
 
 // The broadcaster is replaced again and again while services publish: every
@@ -176,10 +177,10 @@ func TestPublishersSurviveRestartsOfTheBroadcaster(t *testing.T) {
 	t.Parallel()
 	h := open(t)
 	nc, err := h.engine.Connect(natsconf.PartBroadcaster)
-	check(t, err)
+	testkit.Must(t, err)
 	t.Cleanup(nc.Close)
 	p, err := broadcaster.NewPublisher(h.service(t), broadcaster.PublisherOptions{AttemptTimeout: 300 * time.Millisecond, RetryWait: 5 * time.Millisecond})
-	check(t, err)
+	testkit.Must(t, err)
 
 	const publishers, each = 4, 100
 	var publishing sync.WaitGroup
@@ -217,17 +218,17 @@ func TestPublishersSurviveRestartsOfTheBroadcaster(t *testing.T) {
 	}
 	current := h.broadcaster
 	for ; ; restarts.Add(1) {
-		eventually(t, "it has some work to do", func() bool { return finished() || current.Stats().Received > 50 })
+		testkit.Eventually(t, "it has some work to do", func() bool { return finished() || current.Stats().Received > 50 })
 		if finished() {
-			check(t, current.Stop(soon(t)))
+			testkit.Must(t, current.Stop(waitContext(t)))
 			if n, want := h.count(t), published.Load()+uint64(len(batch)); n != want {
 				t.Errorf("%d statuses are stored after %d restarts, want %d", n, restarts.Load(), want)
 			}
 			return
 		}
-		check(t, current.Stop(soon(t)))
+		testkit.Must(t, current.Stop(waitContext(t)))
 		current, err = broadcaster.New(nc, h.engine.Node(), h.dir, broadcaster.Options{Logger: slog.New(slog.DiscardHandler)})
-		check(t, err)
-		check(t, current.Start(t.Context()))
+		testkit.Must(t, err)
+		testkit.Must(t, current.Start(t.Context()))
 	}
 }

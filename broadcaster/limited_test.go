@@ -10,6 +10,7 @@ import (
 
 	"github.com/statuswire/statuswire"
 	"github.com/statuswire/statuswire/broadcaster"
+	"github.com/statuswire/statuswire/internal/testutil/testkit"
 	"github.com/statuswire/statuswire/status"
 )
 
@@ -31,7 +32,7 @@ func openLimited(t testing.TB, submissions string) (*house, *nats.Conn) {
 	h := openConfigured(t, broadcaster.Options{}, []byte(config))
 	nc, err := nats.Connect(h.engine.ClientURL(), nats.UserInfo("some", "some"), nats.CustomInboxPrefix("_INBOX_key.some"),
 		nats.ErrorHandler(func(*nats.Conn, *nats.Subscription, error) {}))
-	check(t, err)
+	testkit.Must(t, err)
 	t.Cleanup(nc.Close)
 	return h, nc
 }
@@ -41,20 +42,20 @@ func TestAStatusOfALimitedServiceArrivesInEveryConversation(t *testing.T) {
 	t.Parallel()
 	h, nc := openLimited(t, "submit.*.*.*.>")
 	js, err := jetstream.New(nc)
-	check(t, err)
+	testkit.Must(t, err)
 	listener := h.listen(t, "status.>")
 	for i, id := range []string{
 		"a", "-", "_", "ab", "--", "a-", "-a", "--a", "a--b", "a-b-c", "---a---", "A_1", "0",
 		strings.Repeat("-", status.MaxConversationIDBytes), strings.Repeat("x-", status.MaxConversationIDBytes/2),
 	} {
 		h.dir.put(status.ConversationID(id))
-		ack, err := js.Publish(soon(t), "status."+id+".engine", []byte(`{"text":"hi"}`))
-		check(t, err)
+		ack, err := js.Publish(waitContext(t), "status."+id+".engine", []byte(`{"text":"hi"}`))
+		testkit.Must(t, err)
 		if ack.Stream != "STATUS" || ack.Sequence != uint64(i+1) {
 			t.Errorf("the status of %q is acknowledged with %+v", id, ack)
 		}
 		m, err := listener.NextMsg(10 * time.Second)
-		check(t, err)
+		testkit.Must(t, err)
 		if m.Subject != "status."+id+".engine" {
 			t.Errorf("the status of %q arrives on %s", id, m.Subject)
 		}
@@ -66,9 +67,9 @@ func TestAStatusOfALimitedServiceWithoutReplyIsStored(t *testing.T) {
 	t.Parallel()
 	h, nc := openLimited(t, "submit.*.*.*.>")
 	listener := h.listen(t, "status.>")
-	check(t, nc.Publish("status.c1.engine", []byte(`{"text":"hi"}`)))
+	testkit.Must(t, nc.Publish("status.c1.engine", []byte(`{"text":"hi"}`)))
 	m, err := listener.NextMsg(10 * time.Second)
-	check(t, err)
+	testkit.Must(t, err)
 	if len(m.Header.Values("Nats-Request-Info")) > 0 {
 		t.Errorf("it is delivered with who published it: %v", m.Header)
 	}
@@ -80,15 +81,15 @@ func TestALieAboutTheConversationIsRefused(t *testing.T) {
 	t.Parallel()
 	h, nc := openLimited(t, "submit.*.*.*.c.1.>")
 	for _, subject := range []string{"c2.engine.c.1.x", "c1.engine.c.1.x", "c1x.engine.c.1.x.x"} {
-		answer, err := nc.RequestWithContext(soon(t), "submit."+h.engine.Node()+"."+subject, []byte(`{"text":"hi"}`))
-		check(t, err)
+		answer, err := nc.RequestWithContext(waitContext(t), "submit."+h.engine.Node()+"."+subject, []byte(`{"text":"hi"}`))
+		testkit.Must(t, err)
 		if text := string(answer.Data); !strings.Contains(text, `"err_code":20001`) || !strings.Contains(text, "publish to status.") {
 			t.Errorf("%s: %s", subject, text)
 		}
 	}
 	h.dir.put("c1x")
-	answer, err := nc.RequestWithContext(soon(t), "status.c1x.engine", []byte(`{"text":"hi"}`))
-	check(t, err)
+	answer, err := nc.RequestWithContext(waitContext(t), "status.c1x.engine", []byte(`{"text":"hi"}`))
+	testkit.Must(t, err)
 	if !strings.Contains(string(answer.Data), `"seq":1`) {
 		t.Errorf("the truth: %s; want it to be the first that is stored", answer.Data)
 	}

@@ -14,6 +14,7 @@ import (
 	"github.com/statuswire/statuswire/broadcaster"
 	"github.com/statuswire/statuswire/internal/auth/directory"
 	"github.com/statuswire/statuswire/internal/protocol/ingest"
+	"github.com/statuswire/statuswire/internal/testutil/testkit"
 	"github.com/statuswire/statuswire/status"
 )
 
@@ -66,16 +67,16 @@ func TestACategoryThatAnotherNodeJustAddedIsAccepted(t *testing.T) {
 	h := open(t)
 	nc, sink := h.service(t), h.broadcaster.Local()
 	answers, err := nc.SubscribeSync(nc.NewInbox())
-	check(t, err)
+	testkit.Must(t, err)
 	for _, cat := range []string{"never", "engine", "late", "never", "engine"} {
-		check(t, nc.PublishRequest("status.c2."+cat, answers.Subject, []byte(`{"text":"a"}`)))
+		testkit.Must(t, nc.PublishRequest("status.c2."+cat, answers.Subject, []byte(`{"text":"a"}`)))
 	}
 	stored := 0
 	for range 5 {
-		m, err := answers.NextMsgWithContext(soon(t))
-		check(t, err)
+		m, err := answers.NextMsgWithContext(waitContext(t))
+		testkit.Must(t, err)
 		var r reply
-		check(t, json.Unmarshal(m.Data, &r))
+		testkit.Must(t, json.Unmarshal(m.Data, &r))
 		if r.Error == nil {
 			stored++
 		} else if !r.Error.Is(status.ErrUnknownCategory) || !strings.Contains(r.Error.Description, `"never"`) {

@@ -5,7 +5,6 @@ import (
 	"log/slog"
 	"sync"
 	"testing"
-	"time"
 
 	"github.com/nats-io/nats.go"
 	"github.com/nats-io/nkeys"
@@ -17,6 +16,7 @@ import (
 	"github.com/statuswire/statuswire/internal/platform/keys"
 	"github.com/statuswire/statuswire/internal/store/engine"
 	"github.com/statuswire/statuswire/internal/store/natsconf"
+	"github.com/statuswire/statuswire/internal/testutil/testkit"
 	"github.com/statuswire/statuswire/status"
 )
 
@@ -102,25 +102,25 @@ func openConfigured(t testing.TB, opts broadcaster.Options, config []byte) *hous
 	t.Helper()
 	dir := t.TempDir()
 	set, err := keys.Load(dir)
-	check(t, err)
+	testkit.Must(t, err)
 	h := &house{keys: set, log: &lines{}, dir: &memory{conversations: map[status.ConversationID]directory.Conversation{
 		"c1": {ID: "c1", Owner: "ann", Categories: []status.Category{"deploy"}},
 		"c2": {ID: "c2", Owner: "ben"},
 	}}}
 	h.engine, err = engine.New(engine.Options{Listen: "127.0.0.1:0", StoreDir: dir, Keys: set, Config: config})
-	check(t, err)
-	check(t, h.engine.Start(t.Context()))
-	t.Cleanup(func() { check(t, h.engine.Stop(soon(t))) })
+	testkit.Must(t, err)
+	testkit.Must(t, h.engine.Start(t.Context()))
+	t.Cleanup(func() { testkit.Must(t, h.engine.Stop(waitContext(t))) })
 	nc, err := h.engine.Connect(natsconf.PartBroadcaster)
-	check(t, err)
+	testkit.Must(t, err)
 	t.Cleanup(nc.Close)
 	h.nc = nc
 	// As in the process: what a publisher that has run wild writes is bounded there.
 	opts.Logger = slog.New(loglimit.New(slog.NewTextHandler(h.log, nil), loglimit.Options{}))
 	h.broadcaster, err = broadcaster.New(nc, h.engine.Node(), h.dir, opts)
-	check(t, err)
-	check(t, h.broadcaster.Start(t.Context()))
-	t.Cleanup(func() { check(t, h.broadcaster.Stop(soon(t))) })
+	testkit.Must(t, err)
+	testkit.Must(t, h.broadcaster.Start(t.Context()))
+	t.Cleanup(func() { testkit.Must(t, h.broadcaster.Stop(waitContext(t))) })
 	return h
 }
 
@@ -140,17 +140,17 @@ func (h *house) listen(t testing.TB, subject string) *nats.Subscription {
 	t.Helper()
 	nc := h.operator(t)
 	sub, err := nc.SubscribeSync(subject)
-	check(t, err)
-	check(t, nc.Flush())
+	testkit.Must(t, err)
+	testkit.Must(t, nc.Flush())
 	return sub
 }
 
 func (h *house) dial(t testing.TB, kp nkeys.KeyPair, opts ...nats.Option) *nats.Conn {
 	t.Helper()
 	public, err := kp.PublicKey()
-	check(t, err)
+	testkit.Must(t, err)
 	nc, err := nats.Connect(h.engine.ClientURL(), append([]nats.Option{nats.Nkey(public, kp.Sign)}, opts...)...)
-	check(t, err)
+	testkit.Must(t, err)
 	t.Cleanup(nc.Close)
 	return nc
 }
@@ -174,28 +174,9 @@ func (l *lines) String() string {
 	return string(l.text)
 }
 
-func check(t testing.TB, err error) {
+func waitContext(t testing.TB) context.Context {
 	t.Helper()
-	if err != nil {
-		t.Fatal(err)
-	}
-}
-
-func soon(t testing.TB) context.Context {
-	t.Helper()
-	ctx, cancel := context.WithTimeout(context.Background(), 20*time.Second)
+	ctx, cancel := context.WithTimeout(context.Background(), testkit.WaitLimit)
 	t.Cleanup(cancel)
 	return ctx
-}
-
-// eventually waits until the condition holds.
-func eventually(t testing.TB, what string, condition func() bool) {
-	t.Helper()
-	deadline := time.Now().Add(10 * time.Second)
-	for !condition() {
-		if time.Now().After(deadline) {
-			t.Fatalf("did not happen within 10 s: %s", what)
-		}
-		time.Sleep(2 * time.Millisecond)
-	}
 }

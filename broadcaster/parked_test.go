@@ -10,6 +10,7 @@ import (
 
 	"github.com/statuswire/statuswire/broadcaster"
 	"github.com/statuswire/statuswire/internal/auth/directory"
+	"github.com/statuswire/statuswire/internal/testutil/testkit"
 	"github.com/statuswire/statuswire/status"
 )
 
@@ -36,15 +37,15 @@ func TestAConversationThatIsLookedUpHoldsUpNoOther(t *testing.T) {
 			nc := h.service(t)
 			inbox := nc.NewInbox()
 			answers, err := nc.SubscribeSync(inbox + ".*")
-			check(t, err)
+			testkit.Must(t, err)
 			for i := range 4 {
-				check(t, nc.PublishRequest("status.c1.engine", fmt.Sprint(inbox, ".", i), []byte(`{"text":"hi"}`)))
+				testkit.Must(t, nc.PublishRequest("status.c1.engine", fmt.Sprint(inbox, ".", i), []byte(`{"text":"hi"}`)))
 			}
 			next := func(who string) (r reply) {
 				t.Helper()
-				m, err := answers.NextMsgWithContext(soon(t))
-				check(t, err)
-				check(t, json.Unmarshal(m.Data, &r))
+				m, err := answers.NextMsgWithContext(waitContext(t))
+				testkit.Must(t, err)
+				testkit.Must(t, json.Unmarshal(m.Data, &r))
 				if m.Subject != inbox+"."+who {
 					t.Fatalf("answered is %s, want %s", m.Subject, who)
 				}
@@ -53,7 +54,7 @@ func TestAConversationThatIsLookedUpHoldsUpNoOther(t *testing.T) {
 			if r := next("3"); r.Error == nil || r.Error.ErrCode != status.ErrOverloaded.ErrCode {
 				t.Errorf("one more than may wait: %+v", r)
 			}
-			check(t, nc.PublishMsg(&nats.Msg{Subject: "status.c2.engine", Reply: inbox + ".other", Data: []byte(`{"text":"hi"}`)}))
+			testkit.Must(t, nc.PublishMsg(&nats.Msg{Subject: "status.c2.engine", Reply: inbox + ".other", Data: []byte(`{"text":"hi"}`)}))
 			if r := next("other"); r.Sequence != 1 {
 				t.Errorf("the other conversation: %+v", r)
 			}

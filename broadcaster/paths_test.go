@@ -12,6 +12,7 @@ import (
 
 	"github.com/statuswire/statuswire/broadcaster"
 	"github.com/statuswire/statuswire/internal/store/natsconf"
+	"github.com/statuswire/statuswire/internal/testutil/testkit"
 	"github.com/statuswire/statuswire/status"
 )
 
@@ -31,12 +32,12 @@ func (detour) Submit(status.ConversationID, status.Category, *nats.Msg) (bool, *
 func TestEveryPathStoresTheSameInOrder(t *testing.T) {
 	t.Parallel()
 	h := open(t)
-	check(t, h.broadcaster.Stop(soon(t)))
+	testkit.Must(t, h.broadcaster.Stop(waitContext(t)))
 	untapped, err := h.engine.Connect(natsconf.PartBroadcaster, func(o *nats.Options) error {
 		o.InProcessServer = struct{ nats.InProcessConnProvider }{o.InProcessServer}
 		return nil
 	})
-	check(t, err)
+	testkit.Must(t, err)
 	t.Cleanup(untapped.Close)
 	service, listener := h.service(t), h.listen(t, "status.*.*")
 	for round, c := range []struct {
@@ -44,9 +45,9 @@ func TestEveryPathStoresTheSameInOrder(t *testing.T) {
 		dir broadcaster.Directory
 	}{{h.nc, h.dir}, {untapped, h.dir}, {h.nc, struct{ broadcaster.Directory }{h.dir}}} {
 		b, err := broadcaster.New(c.nc, h.engine.Node(), c.dir, broadcaster.Options{Runs: detour{}, QueueLength: 4096})
-		check(t, err)
-		t.Cleanup(func() { check(t, b.Stop(soon(t))) })
-		check(t, b.Start(soon(t)))
+		testkit.Must(t, err)
+		t.Cleanup(func() { testkit.Must(t, b.Stop(waitContext(t))) })
+		testkit.Must(t, b.Start(waitContext(t)))
 		random, sent := rand.New(rand.NewPCG(1, uint64(round))), map[string][]string{}
 		const n = 2000
 		for i := range n {
@@ -62,19 +63,19 @@ func TestEveryPathStoresTheSameInOrder(t *testing.T) {
 				h.dir.unheard = map[status.ConversationID]bool{"c1": random.IntN(4) == 0}
 				h.dir.mu.Unlock()
 			case 6, 7, 8, 9, 10, 11:
-				check(t, service.FlushWithContext(soon(t))) // lets the workers become idle
+				testkit.Must(t, service.FlushWithContext(waitContext(t))) // lets the workers become idle
 			}
 			sent[subject] = append(sent[subject], id)
-			check(t, service.PublishMsg(&nats.Msg{
+			testkit.Must(t, service.PublishMsg(&nats.Msg{
 				Subject: subject, Header: nats.Header{"Own": {"a: b", id}},
 				Data: fmt.Appendf(nil, `{"id":%q,"priority":"high","text":%q}`, id, text),
 			}))
 		}
 		for range n {
-			m, err := listener.NextMsgWithContext(soon(t))
-			check(t, err)
+			m, err := listener.NextMsgWithContext(waitContext(t))
+			testkit.Must(t, err)
 			var got status.Message
-			check(t, json.Unmarshal(m.Data, &got))
+			testkit.Must(t, json.Unmarshal(m.Data, &got))
 			id := sent[m.Subject][0]
 			sent[m.Subject] = sent[m.Subject][1:]
 			header := fmt.Sprint(m.Header["Own"], m.Header[status.HeaderMsgID], m.Header[status.HeaderID], m.Header[status.HeaderPriority])
@@ -83,6 +84,6 @@ func TestEveryPathStoresTheSameInOrder(t *testing.T) {
 				t.Fatalf("round %d: got %s with %s, want %s with %s", round, got.ID, header, id, want)
 			}
 		}
-		check(t, b.Stop(soon(t)))
+		testkit.Must(t, b.Stop(waitContext(t)))
 	}
 }

@@ -13,13 +13,14 @@ import (
 	"github.com/nats-io/nats.go"
 
 	"github.com/statuswire/statuswire/broadcaster"
+	"github.com/statuswire/statuswire/internal/testutil/testkit"
 	"github.com/statuswire/statuswire/status"
 )
 
 func publisher(t testing.TB, h *house, opts broadcaster.PublisherOptions) *broadcaster.Publisher {
 	t.Helper()
 	p, err := broadcaster.NewPublisher(h.service(t), opts)
-	check(t, err)
+	testkit.Must(t, err)
 	return p
 }
 
@@ -33,17 +34,17 @@ func TestPublisherStoresTheWholeMessage(t *testing.T) {
 		Timestamp: at, Priority: status.PriorityHigh, ID: "job-7",
 	}
 	ack, err := publisher(t, h, broadcaster.PublisherOptions{}).Publish(t.Context(), "c1", sent)
-	check(t, err)
+	testkit.Must(t, err)
 	if ack != (broadcaster.Ack{Stream: "STATUS", Sequence: 1, ID: "job-7"}) {
 		t.Errorf("got %+v", ack)
 	}
 	m, err := listener.NextMsg(10 * time.Second)
-	check(t, err)
+	testkit.Must(t, err)
 	if !strings.Contains(string(m.Data), `"a < b & c`) {
 		t.Errorf("HTML was escaped: %s", m.Data)
 	}
 	var got status.Message
-	check(t, json.Unmarshal(m.Data, &got))
+	testkit.Must(t, json.Unmarshal(m.Data, &got))
 	if !got.Timestamp.Equal(at) || got.Timestamp.Location() != time.UTC {
 		t.Errorf("timestamp: got %v, want %v", got.Timestamp, at)
 	}
@@ -109,9 +110,9 @@ func TestPublisherRepeatsUntilSomebodyAnswers(t *testing.T) {
 		}
 		failed <- err
 	}()
-	eventually(t, "three attempts were refused", func() bool { return h.broadcaster.Stats().Refused["unavailable"] >= 3 })
+	testkit.Eventually(t, "three attempts were refused", func() bool { return h.broadcaster.Stats().Refused["unavailable"] >= 3 })
 	h.dir.fail(nil)
-	check(t, <-failed)
+	testkit.Must(t, <-failed)
 }
 
 // An acknowledgement that is lost leads to a second attempt, which must not
@@ -128,7 +129,7 @@ func TestAnAttemptWhoseAcknowledgementIsLostIsNotStoredTwice(t *testing.T) {
 	h.dir.mu.Unlock()
 	p := publisher(t, h, broadcaster.PublisherOptions{AttemptTimeout: 200 * time.Millisecond, RetryWait: time.Millisecond})
 	ack, err := p.Publish(t.Context(), "c1", status.Message{Category: "engine", Text: "hi"})
-	check(t, err)
+	testkit.Must(t, err)
 	if !ack.Duplicate || ack.Sequence != 1 {
 		t.Errorf("got %+v, want the duplicate of sequence 1", ack)
 	}
@@ -140,9 +141,9 @@ func TestAnAttemptWhoseAcknowledgementIsLostIsNotStoredTwice(t *testing.T) {
 func TestPublisherGivesUpWithItsContext(t *testing.T) {
 	t.Parallel()
 	h := open(t)
-	check(t, h.broadcaster.Stop(soon(t)))
+	testkit.Must(t, h.broadcaster.Stop(waitContext(t)))
 	p := publisher(t, h, broadcaster.PublisherOptions{RetryWait: 10 * time.Millisecond})
-	eventually(t, "it tells what happened before", func() bool { // on a busy machine nothing may have
+	testkit.Eventually(t, "it tells what happened before", func() bool { // on a busy machine nothing may have
 		ctx, cancel := context.WithTimeout(t.Context(), 100*time.Millisecond)
 		defer cancel()
 		_, err := p.Publish(ctx, "c1", status.Message{Category: "engine", Text: "hi"})
@@ -210,7 +211,7 @@ func TestABatchHasAResultForEachStatus(t *testing.T) {
 	t.Run("a batch on a closed connection", func(t *testing.T) {
 		nc := h.service(t)
 		closed, err := broadcaster.NewPublisher(nc, broadcaster.PublisherOptions{})
-		check(t, err)
+		testkit.Must(t, err)
 		nc.Close()
 		if _, err := closed.PublishBatch(t.Context(), batch); !errors.Is(err, nats.ErrConnectionClosed) {
 			t.Errorf("got %v", err)
@@ -224,7 +225,7 @@ func TestABatchHasAResultForEachStatus(t *testing.T) {
 func TestServicesDoNotBringTheServerAlong(t *testing.T) {
 	t.Parallel()
 	out, err := exec.Command("go", "list", "-deps", ".", "../status").Output()
-	check(t, err)
+	testkit.Must(t, err)
 	for dependency := range strings.Lines(string(out)) {
 		if strings.HasPrefix(dependency, "github.com/nats-io/nats-server") {
 			t.Errorf("it depends on %s", dependency)

@@ -13,6 +13,7 @@ import (
 	"github.com/nats-io/nats.go/jetstream"
 
 	"github.com/statuswire/statuswire/broadcaster"
+	"github.com/statuswire/statuswire/internal/testutil/testkit"
 	"github.com/statuswire/statuswire/status"
 )
 
@@ -56,24 +57,24 @@ func TestEachRefusalIsAnAPIErrorAndReachesNobody(t *testing.T) {
 	h := open(t)
 	nc := h.service(t)
 	js, err := jetstream.New(nc)
-	check(t, err)
+	testkit.Must(t, err)
 	legacy, err := nc.JetStream()
-	check(t, err)
+	testkit.Must(t, err)
 	listener := h.listen(t, "status.>")
-	check(t, nc.Flush())
+	testkit.Must(t, nc.Flush())
 	for _, c := range refusalCases() {
 		t.Run(c.name, func(t *testing.T) {
 			message := func() *nats.Msg {
 				return &nats.Msg{Subject: c.subject, Header: c.header, Data: []byte(c.payload)}
 			}
-			_, err := js.PublishMsg(soon(t), message())
+			_, err := js.PublishMsg(waitContext(t), message())
 			var api *jetstream.APIError
 			if !errors.As(err, &api) {
 				t.Fatalf("jetstream: got %v, want an API error", err)
 			}
 			compare(t, c, api.Code, int(api.ErrorCode), api.Description)
 
-			_, err = legacy.PublishMsg(message(), nats.Context(soon(t)))
+			_, err = legacy.PublishMsg(message(), nats.Context(waitContext(t)))
 			var legacyAPI *nats.APIError
 			if !errors.As(err, &legacyAPI) {
 				t.Fatalf("legacy: got %v, want an API error", err)
@@ -81,7 +82,7 @@ func TestEachRefusalIsAnAPIErrorAndReachesNobody(t *testing.T) {
 			compare(t, c, legacyAPI.Code, int(legacyAPI.ErrorCode), legacyAPI.Description)
 
 			future, err := js.PublishMsgAsync(message())
-			check(t, err)
+			testkit.Must(t, err)
 			select {
 			case <-future.Ok():
 				t.Error("async: got an acknowledgement")
@@ -95,13 +96,13 @@ func TestEachRefusalIsAnAPIErrorAndReachesNobody(t *testing.T) {
 		})
 	}
 	// A good one behind them: the first that arrives, and the first stored.
-	ack, err := js.Publish(soon(t), "status.c1.engine", []byte(`{"text":"good"}`))
-	check(t, err)
+	ack, err := js.Publish(waitContext(t), "status.c1.engine", []byte(`{"text":"good"}`))
+	testkit.Must(t, err)
 	if ack.Sequence != 1 {
 		t.Errorf("the first good status has the sequence %d: a refused one was stored", ack.Sequence)
 	}
 	m, err := listener.NextMsg(10 * time.Second)
-	check(t, err)
+	testkit.Must(t, err)
 	if !strings.Contains(string(m.Data), `"text":"good"`) {
 		t.Errorf("a refused status was delivered: %s", m.Data)
 	}
@@ -140,20 +141,20 @@ func TestAnAnswerGoesToAnInboxAndNowhereElse(t *testing.T) {
 	}
 	for _, reply := range replies {
 		for _, payload := range []string{`{"text":"hi"}`, `no JSON`} {
-			check(t, nc.PublishMsg(&nats.Msg{Subject: "status.c1.engine", Reply: reply, Data: []byte(payload)}))
+			testkit.Must(t, nc.PublishMsg(&nats.Msg{Subject: "status.c1.engine", Reply: reply, Data: []byte(payload)}))
 		}
 	}
 	want := uint64(2 * len(replies))
-	eventually(t, "all are refused", func() bool { return h.broadcaster.Stats().Refused["bad_reply"] == want })
+	testkit.Eventually(t, "all are refused", func() bool { return h.broadcaster.Stats().Refused["bad_reply"] == want })
 	js, err := jetstream.New(nc)
-	check(t, err)
-	ack, err := js.Publish(soon(t), "status.c1.engine", []byte(`{"text":"good"}`))
-	check(t, err)
+	testkit.Must(t, err)
+	ack, err := js.Publish(waitContext(t), "status.c1.engine", []byte(`{"text":"good"}`))
+	testkit.Must(t, err)
 	if ack.Sequence != 1 {
 		t.Errorf("the first good status has the sequence %d", ack.Sequence)
 	}
 	m, err := listener.NextMsg(10 * time.Second)
-	check(t, err)
+	testkit.Must(t, err)
 	if !strings.Contains(string(m.Data), `"text":"good"`) {
 		t.Errorf("delivered on %s: %s", m.Subject, m.Data)
 	}
@@ -167,9 +168,9 @@ func TestARefusalWithoutReplyIsLoggedWithoutItsPayload(t *testing.T) {
 	h := open(t)
 	nc := h.service(t)
 	for range 1000 {
-		check(t, nc.Publish("status.nobody.engine", []byte(`{"text":"password=hunter2"}`)))
+		testkit.Must(t, nc.Publish("status.nobody.engine", []byte(`{"text":"password=hunter2"}`)))
 	}
-	eventually(t, "all are refused", func() bool { return h.broadcaster.Stats().Refused["unknown_conversation"] == 1000 })
+	testkit.Eventually(t, "all are refused", func() bool { return h.broadcaster.Stats().Refused["unknown_conversation"] == 1000 })
 	text := h.log.String()
 	for _, want := range []string{" subject=status.nobody.engine ", "unknown conversation", "err_code=20002"} {
 		if !strings.Contains(text, want) {
@@ -189,8 +190,8 @@ func TestADirectoryThatFailsIsPassing(t *testing.T) {
 	h := open(t)
 	h.dir.fail(errors.New("secret details"))
 	js, err := jetstream.New(h.service(t))
-	check(t, err)
-	_, err = js.Publish(soon(t), "status.c1.engine", []byte(`{"text":"hi"}`))
+	testkit.Must(t, err)
+	_, err = js.Publish(waitContext(t), "status.c1.engine", []byte(`{"text":"hi"}`))
 	var api *jetstream.APIError
 	if !errors.As(err, &api) || api.Code != 503 || int(api.ErrorCode) != status.ErrUnavailable.ErrCode {
 		t.Fatalf("got %v, want 503/%d", err, status.ErrUnavailable.ErrCode)
@@ -216,20 +217,20 @@ func TestTooManyPendingAreRefusedNotDropped(t *testing.T) {
 	answers := make(chan *nats.Msg, 1000)
 	inbox := nc.NewInbox()
 	_, err := nc.ChanSubscribe(inbox+".*", answers)
-	check(t, err)
+	testkit.Must(t, err)
 	const n = 60 // of 130 bytes: more than 4 KiB, less than twice that
 	payload := []byte(`{"text":"` + strings.Repeat("x", 119) + `"}`)
 	for i := range n {
-		check(t, nc.PublishMsg(&nats.Msg{Subject: "status.c1.engine", Reply: inbox + "." + strconv.Itoa(i), Data: payload}))
+		testkit.Must(t, nc.PublishMsg(&nats.Msg{Subject: "status.c1.engine", Reply: inbox + "." + strconv.Itoa(i), Data: payload}))
 	}
-	eventually(t, "all have arrived", func() bool { return h.nc.Stats().InMsgs >= n })
+	testkit.Eventually(t, "all have arrived", func() bool { return h.nc.Stats().InMsgs >= n })
 	close(release)
 	stored, overloaded := 0, 0
 	for range n {
 		select {
 		case m := <-answers:
 			var answer struct{ Error *status.Error }
-			check(t, json.Unmarshal(m.Data, &answer))
+			testkit.Must(t, json.Unmarshal(m.Data, &answer))
 			switch {
 			case answer.Error == nil:
 				stored++
@@ -253,10 +254,10 @@ func TestOneInboxForManyPublishesGetsEveryRefusal(t *testing.T) {
 	nc := h.service(t)
 	inbox := nc.NewInbox()
 	answers, err := nc.SubscribeSync(inbox)
-	check(t, err)
+	testkit.Must(t, err)
 	const n = 100
 	for range n {
-		check(t, nc.PublishRequest("status.c1.engine", inbox, []byte(`{"text":7}`)))
+		testkit.Must(t, nc.PublishRequest("status.c1.engine", inbox, []byte(`{"text":7}`)))
 	}
 	for i := range n {
 		if _, err := answers.NextMsg(10 * time.Second); err != nil {

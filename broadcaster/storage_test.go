@@ -11,6 +11,7 @@ import (
 	"github.com/nats-io/nats.go/jetstream"
 
 	"github.com/statuswire/statuswire/broadcaster"
+	"github.com/statuswire/statuswire/internal/testutil/testkit"
 	"github.com/statuswire/statuswire/status"
 )
 
@@ -24,10 +25,10 @@ func TestWhileTheStreamCannotStoreAStatusIsRefusedAtOnceWithTheReason(t *testing
 		return nil
 	}})
 	js, err := jetstream.New(h.service(t))
-	check(t, err)
+	testkit.Must(t, err)
 	publish := func(payload string) *jetstream.APIError {
 		t.Helper()
-		_, err := js.Publish(soon(t), "status.c1.engine", []byte(payload))
+		_, err := js.Publish(waitContext(t), "status.c1.engine", []byte(payload))
 		var api *jetstream.APIError
 		if err != nil && !errors.As(err, &api) {
 			t.Fatal(err)
@@ -55,20 +56,20 @@ func TestWhoWaitsForAStreamThatHasFailedIsAnswered(t *testing.T) {
 	before := time.Now()
 	inbox := nc.NewRespInbox()
 	answers, err := nc.SubscribeSync(inbox)
-	check(t, err)
+	testkit.Must(t, err)
 	ask := func() string {
 		t.Helper()
 		m, err := answers.NextMsg(10 * time.Second)
-		check(t, err)
+		testkit.Must(t, err)
 		return string(m.Data)
 	}
-	check(t, nc.PublishMsg(&nats.Msg{Subject: "status.c1.engine", Reply: inbox, Data: []byte(`{"text":"hi"}`)}))
+	testkit.Must(t, nc.PublishMsg(&nats.Msg{Subject: "status.c1.engine", Reply: inbox, Data: []byte(`{"text":"hi"}`)}))
 	if got := ask(); !strings.Contains(got, `"seq":1`) {
 		t.Fatalf("got %s", got)
 	}
 	h.broadcaster.StreamFailed(time.Now().Add(time.Hour)) // all was well until after it
 	h.broadcaster.StreamFailed(before)
-	check(t, nc.PublishMsg(&nats.Msg{Subject: "status.c1.engine", Reply: inbox, Data: []byte(`{"text":"hi"}`)}))
+	testkit.Must(t, nc.PublishMsg(&nats.Msg{Subject: "status.c1.engine", Reply: inbox, Data: []byte(`{"text":"hi"}`)}))
 	if got := ask(); !strings.Contains(got, `"seq":2`) {
 		t.Errorf("told twice, or too early: %s", got)
 	}
@@ -77,7 +78,7 @@ func TestWhoWaitsForAStreamThatHasFailedIsAnswered(t *testing.T) {
 		t.Errorf("got %s", got)
 	}
 
-	check(t, nc.PublishMsg(&nats.Msg{Subject: "status.c1.engine", Reply: inbox, Data: []byte(`{"text":"hi"}`)}))
+	testkit.Must(t, nc.PublishMsg(&nats.Msg{Subject: "status.c1.engine", Reply: inbox, Data: []byte(`{"text":"hi"}`)}))
 	if got := ask(); !strings.Contains(got, `"seq":3`) {
 		t.Errorf("got %s", got)
 	}

@@ -14,6 +14,7 @@ import (
 	"github.com/statuswire/statuswire/edge"
 	"github.com/statuswire/statuswire/internal/auth/directory"
 	"github.com/statuswire/statuswire/internal/store/history"
+	"github.com/statuswire/statuswire/internal/testutil/testkit"
 	"github.com/statuswire/statuswire/status"
 )
 
@@ -25,7 +26,7 @@ const moment = 100 * time.Millisecond
 func (a teller) batch(t testing.TB) (parts []*nats.Msg, flow string) {
 	t.Helper()
 	for {
-		m := a.next(t, soon)
+		m := a.next(t, testkit.WaitLimit)
 		if m == nil || m.Header.Get(status.HeaderSubject) == "" {
 			t.Fatalf("the answer ends after %d parts of a batch: %v", len(parts), m)
 		}
@@ -125,7 +126,7 @@ func TestAHistoryThatIsPacedAwayEnds(t *testing.T) {
 			a := tell(t, r.gateway, aliceAsks, `{"limit":10000}`)
 			got := 0
 			for {
-				m := a.next(t, soon)
+				m := a.next(t, testkit.WaitLimit)
 				if m == nil {
 					t.Fatal("it does not end")
 				}
@@ -261,7 +262,7 @@ func TestAHistoryEndsWhenItsReaderHasGone(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
-	last := a.next(t, soon)
+	last := a.next(t, testkit.WaitLimit)
 	if last == nil || last.Header.Get(status.HeaderMore) != "true" || number(last, status.HeaderCount) != uint64(len(parts)) {
 		t.Fatalf("after %d statuses: %v", len(parts), last)
 	}
@@ -316,7 +317,7 @@ func TestAHistoryDoesNotWaitForeverForItsPlace(t *testing.T) {
 		want *status.Error
 	}{
 		{"none in time", 50 * time.Millisecond, false, status.ErrOverloaded},
-		{"the edge stops", soon, true, status.ErrUnavailable},
+		{"the edge stops", testkit.WaitLimit, true, status.ErrUnavailable},
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			d := stuck{entered: make(chan struct{}, 1), open: make(chan struct{})}
@@ -365,7 +366,7 @@ func TestBatchesOfDifferentRequestsTakeTurns(t *testing.T) {
 		var m *nats.Msg
 		select {
 		case m = <-all:
-		case <-time.After(soon):
+		case <-time.After(testkit.WaitLimit):
 			t.Fatalf("nothing more; %d have ended", ended)
 		}
 		who := m.Subject[len(inbox)+1:]
@@ -409,7 +410,7 @@ func TestStopEndsAHistoryWithWhereToGoOn(t *testing.T) {
 	r.fill(t, 500, `{"text":"x"}`)
 	paced := tell(t, r.gateway, aliceAsks, "")
 	parts, _ := paced.batch(t)
-	ctx, cancel := context.WithTimeout(t.Context(), soon)
+	ctx, cancel := context.WithTimeout(t.Context(), testkit.WaitLimit)
 	defer cancel()
 	begun := time.Now()
 	if err := r.service.Stop(ctx); err != nil {
@@ -418,7 +419,7 @@ func TestStopEndsAHistoryWithWhereToGoOn(t *testing.T) {
 	if took := time.Since(begun); took > 5*time.Second {
 		t.Errorf("Stop took %v: it waited for the browser", took)
 	}
-	last := paced.next(t, soon)
+	last := paced.next(t, testkit.WaitLimit)
 	if last == nil || last.Header.Get(status.HeaderMore) != "true" || number(last, status.HeaderNextAfter) != number(parts[len(parts)-1], status.HeaderSequence) {
 		t.Errorf("last message %v", last)
 	}

@@ -14,6 +14,7 @@ import (
 
 	"github.com/statuswire/statuswire/edge"
 	"github.com/statuswire/statuswire/internal/store/natsconf"
+	"github.com/statuswire/statuswire/internal/testutil/testkit"
 	"github.com/statuswire/statuswire/status"
 )
 
@@ -77,7 +78,7 @@ func (a teller) rest(t testing.TB) told {
 	t.Helper()
 	var all told
 	for {
-		m := a.next(t, soon)
+		m := a.next(t, testkit.WaitLimit)
 		if m == nil {
 			t.Fatalf("no last message after %d parts", len(all.parts))
 		}
@@ -137,7 +138,7 @@ func TestHistoryIsEachStatusAsItIsStored(t *testing.T) {
 	m.Header.Set("traceparent", "00-ab-cd-01")
 	m.Header.Set(status.HeaderPriority, "high")
 	m.Data = []byte(`{"text":"<b>one</b>"}`)
-	if _, err := r.store.RequestMsg(m, soon); err != nil {
+	if _, err := r.store.RequestMsg(m, testkit.WaitLimit); err != nil {
 		t.Fatal(err)
 	}
 	r.ingest(t, "c2", "engine", `{"text":"another's"}`)
@@ -193,7 +194,7 @@ func TestHistoryOfWhatIsAskedFor(t *testing.T) {
 			m.Header.Set(status.HeaderPriority, priorities[i])
 		}
 		m.Data = []byte(`{"text":"x"}`)
-		if _, err := r.store.RequestMsg(m, soon); err != nil {
+		if _, err := r.store.RequestMsg(m, testkit.WaitLimit); err != nil {
 			t.Fatal(err)
 		}
 	}
@@ -416,7 +417,7 @@ func TestHistoryTellsWhatRetentionHasDropped(t *testing.T) {
 	t.Parallel()
 	r := start(t, setup{})
 	r.fill(t, 10, `{"text":"x"}`)
-	m, err := connect(t, r.engine, natsconf.PartAdmin).Request("$JS.API.STREAM.PURGE.STATUS", []byte(`{"seq":6}`), soon)
+	m, err := connect(t, r.engine, natsconf.PartAdmin).Request("$JS.API.STREAM.PURGE.STATUS", []byte(`{"seq":6}`), testkit.WaitLimit)
 	if err != nil || !strings.Contains(string(m.Data), `"purged":5`) {
 		t.Fatalf("purge: %s, %v", m.Data, err)
 	}
@@ -447,7 +448,7 @@ func TestTheFirstStatusBehindAGapSaysSoHoweverFarItIs(t *testing.T) {
 	r := start(t, setup{})
 	r.fill(t, 600, `{"text":"not wanted"}`) // more than one batch
 	want := []uint64{r.ingest(t, "c1", "tool", `{"text":"x"}`), r.ingest(t, "c1", "info", `{"text":"x"}`)}
-	m, err := connect(t, r.engine, natsconf.PartAdmin).Request("$JS.API.STREAM.PURGE.STATUS", []byte(`{"seq":6}`), soon)
+	m, err := connect(t, r.engine, natsconf.PartAdmin).Request("$JS.API.STREAM.PURGE.STATUS", []byte(`{"seq":6}`), testkit.WaitLimit)
 	if err != nil || !strings.Contains(string(m.Data), `"purged":5`) {
 		t.Fatalf("purge: %s, %v", m.Data, err)
 	}

@@ -12,6 +12,7 @@ import (
 	"github.com/nats-io/nats.go"
 
 	"github.com/statuswire/statuswire/edge"
+	"github.com/statuswire/statuswire/internal/testutil/testkit"
 	"github.com/statuswire/statuswire/status"
 )
 
@@ -60,7 +61,7 @@ func TestJoinAnswersCategoriesLimitsAndSnapshot(t *testing.T) {
 func TestJoinOfAConversationWithoutStatuses(t *testing.T) {
 	t.Parallel()
 	r := start(t, setup{})
-	m, err := r.gateway.Request(status.AskedBy(status.EdgeSubject("c2", status.EdgeJoin), "carol@example.com", r.engine.Node()), nil, soon)
+	m, err := r.gateway.Request(status.AskedBy(status.EdgeSubject("c2", status.EdgeJoin), "carol@example.com", r.engine.Node()), nil, testkit.WaitLimit)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -239,7 +240,7 @@ func BenchmarkJoin(b *testing.B) {
 			subject := status.AskedBy(status.EdgeSubject("c1", status.EdgeJoin), "alice", r.engine.Node())
 			b.ReportAllocs()
 			for b.Loop() {
-				if m, err := r.gateway.Request(subject, nil, soon); err != nil || len(m.Data) < 6*size {
+				if m, err := r.gateway.Request(subject, nil, testkit.WaitLimit); err != nil || len(m.Data) < 6*size {
 					b.Fatal(m, err)
 				}
 			}

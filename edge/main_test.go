@@ -17,13 +17,11 @@ import (
 	"github.com/statuswire/statuswire/internal/store/engine"
 	"github.com/statuswire/statuswire/internal/store/history"
 	"github.com/statuswire/statuswire/internal/store/natsconf"
+	"github.com/statuswire/statuswire/internal/testutil/testkit"
 	"github.com/statuswire/statuswire/status"
 )
 
 func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }
-
-// soon bounds what a test waits for.
-const soon = 30 * time.Second
 
 // rig is a real server with the edge, a directory and the stream, as app wires them.
 type rig struct {
@@ -97,7 +95,7 @@ func (r *rig) startEdge(tb testing.TB, s setup) {
 		deps.History = history.NewReader(nc)
 	}
 	if s.opts.Timeout == 0 {
-		s.opts.Timeout = soon // two seconds are little on a busy machine
+		s.opts.Timeout = testkit.WaitLimit // two seconds are little on a busy machine
 	}
 	if s.opts.History.MaxAge == 0 {
 		s.opts.History.MaxAge = 10 * time.Minute // and a long answer is cut there
@@ -138,7 +136,7 @@ func (r *rig) dialOperator(tb testing.TB) *nats.Conn {
 
 func stop(tb testing.TB, stop func(context.Context) error) {
 	tb.Helper()
-	ctx, cancel := context.WithTimeout(context.Background(), soon)
+	ctx, cancel := context.WithTimeout(context.Background(), testkit.WaitLimit)
 	defer cancel()
 	if err := stop(ctx); err != nil {
 		tb.Error(err)
@@ -148,7 +146,7 @@ func stop(tb testing.TB, stop func(context.Context) error) {
 // ingest stores one status as the broadcaster does, and returns its sequence.
 func (r *rig) ingest(tb testing.TB, c status.ConversationID, cat status.Category, data string) uint64 {
 	tb.Helper()
-	m, err := r.store.Request(status.IngestSubject(c, cat), []byte(data), soon)
+	m, err := r.store.Request(status.IngestSubject(c, cat), []byte(data), testkit.WaitLimit)
 	if err != nil {
 		tb.Fatal(err)
 	}
@@ -165,7 +163,7 @@ func (r *rig) ingest(tb testing.TB, c status.ConversationID, cat status.Category
 // ask sends a request and returns the answer, taken apart.
 func ask(tb testing.TB, nc *nats.Conn, subject string) (edge.Welcome, *status.Error, nats.Header) {
 	tb.Helper()
-	w, refusal, header, err := request(nc, subject, soon)
+	w, refusal, header, err := request(nc, subject, testkit.WaitLimit)
 	if err != nil {
 		tb.Fatalf("%s: %v", subject, err)
 	}

@@ -14,6 +14,7 @@ import (
 	"github.com/statuswire/statuswire/edge"
 	"github.com/statuswire/statuswire/internal/delivery/presence"
 	"github.com/statuswire/statuswire/internal/store/natsconf"
+	"github.com/statuswire/statuswire/internal/testutil/testkit"
 	"github.com/statuswire/statuswire/status"
 )
 
@@ -37,7 +38,7 @@ func (n crowd) List(c status.ConversationID) (list []presence.Member) {
 // who asks for a conversation's presence.
 func who(t *testing.T, nc *nats.Conn, subject string) (edge.Present, *status.Error, string) {
 	t.Helper()
-	m, err := nc.Request(subject, nil, soon)
+	m, err := nc.Request(subject, nil, testkit.WaitLimit)
 	if err != nil {
 		t.Fatalf("%s: %v", subject, err)
 	}

@@ -15,6 +15,7 @@ import (
 	"github.com/statuswire/statuswire/edge"
 	"github.com/statuswire/statuswire/internal/auth/directory"
 	"github.com/statuswire/statuswire/internal/store/history"
+	"github.com/statuswire/statuswire/internal/testutil/testkit"
 	"github.com/statuswire/statuswire/status"
 )
 
@@ -93,7 +94,7 @@ func TestRequestsAreAnsweredAtTheSameTimeUpToABound(t *testing.T) {
 	answers := make(chan error, 3)
 	wait := func() {
 		waiting.Go(func() {
-			m, err := r.operator.Request("edge.c1.join", nil, soon)
+			m, err := r.operator.Request("edge.c1.join", nil, testkit.WaitLimit)
 			if err == nil && m.Header.Get(micro.ErrorHeader) != "" {
 				err = errors.New(m.Header.Get(micro.ErrorHeader))
 			}
@@ -137,7 +138,7 @@ func TestStopAnswersWhoWaits(t *testing.T) {
 	r := start(t, setup{history: g})
 	answer := make(chan error, 1)
 	go func() { // ends when the gate opens
-		_, refusal, _, err := request(r.operator, "edge.c1.join", soon)
+		_, refusal, _, err := request(r.operator, "edge.c1.join", testkit.WaitLimit)
 		if refusal != nil {
 			err = refusal
 		}
@@ -158,7 +159,7 @@ func TestStopAnswersWhoWaits(t *testing.T) {
 	if err := <-answer; err != nil {
 		t.Errorf("who waited: %v", err)
 	}
-	if _, err := r.operator.Request("edge.c1.join", nil, soon); !errors.Is(err, nats.ErrNoResponders) {
+	if _, err := r.operator.Request("edge.c1.join", nil, testkit.WaitLimit); !errors.Is(err, nats.ErrNoResponders) {
 		t.Errorf("after Stop: %v, want no responders", err)
 	}
 	if err := r.service.Stop(context.Background()); err != nil {
@@ -175,7 +176,7 @@ func TestStopWithoutTimeRefusesWhoWaits(t *testing.T) {
 	r := start(t, setup{history: g})
 	answer := make(chan *status.Error, 1)
 	go func() { // ends with the refusal
-		_, refusal, _, err := request(r.operator, "edge.c1.join", soon)
+		_, refusal, _, err := request(r.operator, "edge.c1.join", testkit.WaitLimit)
 		if err != nil {
 			t.Error(err)
 		}
@@ -196,7 +197,7 @@ func TestItIsAMicroService(t *testing.T) {
 	t.Parallel()
 	r := start(t, setup{})
 	ask(t, r.operator, "edge.c1.join")
-	m, err := r.operator.Request("$SRV.STATS.edge", nil, soon)
+	m, err := r.operator.Request("$SRV.STATS.edge", nil, testkit.WaitLimit)
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -15,6 +15,7 @@ import (
 
 	"github.com/statuswire/statuswire/edge"
 	"github.com/statuswire/statuswire/internal/store/history"
+	"github.com/statuswire/statuswire/internal/testutil/testkit"
 	"github.com/statuswire/statuswire/status"
 )
 
@@ -115,7 +116,7 @@ func TestJoinsOfOneUserHoldUpNobodyElses(t *testing.T) {
 			if e := errorOf(t, m); !errors.Is(e, status.ErrTooManyRequests) || !e.Retryable() {
 				t.Fatalf("got %s", m.Data)
 			}
-		case <-time.After(soon):
+		case <-time.After(testkit.WaitLimit):
 			t.Fatal("the flood is not bounded")
 		}
 	}
@@ -138,7 +139,7 @@ func TestJoinsOfOneUserHoldUpNobodyElses(t *testing.T) {
 			if e := errorOf(t, m); e != nil {
 				t.Errorf("one that waited: %v", e)
 			}
-		case <-time.After(soon):
+		case <-time.After(testkit.WaitLimit):
 			t.Fatal("one that waited has no answer")
 		}
 	}

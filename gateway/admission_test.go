@@ -20,6 +20,7 @@ import (
 	"github.com/statuswire/statuswire/gateway"
 	"github.com/statuswire/statuswire/internal/auth/session"
 	"github.com/statuswire/statuswire/internal/platform/limit"
+	"github.com/statuswire/statuswire/internal/testutil/testkit"
 	"github.com/statuswire/statuswire/status"
 )
 
@@ -42,13 +43,13 @@ func (r *rig) open(address string) (*browser, *http.Response) {
 			refused.Body = io.NopCloser(strings.NewReader(string(body)))
 		}
 	}
-	ctx, cancel := context.WithTimeout(r.t.Context(), patience)
+	ctx, cancel := context.WithTimeout(r.t.Context(), testkit.WaitLimit)
 	defer cancel()
 	conn, br, _, err := d.Dial(ctx, r.url)
 	if refused != nil {
 		return nil, refused
 	}
-	must(r.t, err)
+	testkit.Must(r.t, err)
 	if br == nil {
 		br = bufio.NewReader(conn)
 	}
@@ -109,7 +110,7 @@ func (h *hits) String() string {
 
 func (r *rig) nothingHeld() {
 	r.t.Helper()
-	eventually(r.t, "nothing is held", func() bool {
+	testkit.Eventually(r.t, "nothing is held", func() bool {
 		return r.gateway.Stats().Sockets == 0 && r.gateway.Held() == gateway.Held{}
 	})
 }
@@ -130,7 +131,7 @@ func TestConnectionsPerAddressAreCountedAndGivenBack(t *testing.T) {
 	}
 	_ = a.conn.Close()
 	var g *browser
-	eventually(t, "the place is free again", func() bool {
+	testkit.Eventually(t, "the place is free again", func() bool {
 		var refused *http.Response
 		g, refused = r.open("192.0.2.1")
 		return refused == nil
@@ -156,7 +157,7 @@ func TestConnectionsPerUserEndTheLoginPlainly(t *testing.T) {
 	}
 	bob := r.login("bob")
 	_ = a.conn.Close()
-	eventually(t, "the place is free again", func() bool { return r.gateway.Stats().Sockets == 2 })
+	testkit.Eventually(t, "the place is free again", func() bool { return r.gateway.Stats().Sockets == 2 })
 	d := r.login("alice/4")
 	for _, x := range []*browser{b, d, bob} {
 		_ = x.conn.Close()
@@ -216,7 +217,7 @@ func TestHandshakesAreBounded(t *testing.T) {
 	for _, b := range silent {
 		b.expectClosed(1013)
 	}
-	eventually(t, "the handshakes are over", func() bool { return r.gateway.Held().Handshakes == 0 })
+	testkit.Eventually(t, "the handshakes are over", func() bool { return r.gateway.Held().Handshakes == 0 })
 	r.mustOpen("192.0.2.4")
 }
 

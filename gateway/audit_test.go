@@ -20,31 +20,32 @@ import (
 	"github.com/statuswire/statuswire/internal/observability/audit"
 	"github.com/statuswire/statuswire/internal/platform/limit"
 	"github.com/statuswire/statuswire/internal/store/engine"
+	"github.com/statuswire/statuswire/internal/testutil/testkit"
 	"github.com/statuswire/statuswire/status"
 )
 
 // records stops the recorder, which writes what waits, and reads both streams.
 func (r *rig) records() []audit.Record {
 	r.t.Helper()
-	ctx, cancel := context.WithTimeout(context.Background(), patience)
+	ctx, cancel := context.WithTimeout(context.Background(), testkit.WaitLimit)
 	defer cancel()
-	must(r.t, r.audit.Stop(ctx))
+	testkit.Must(r.t, r.audit.Stop(ctx))
 	public, err := r.keys.Operator.PublicKey()
-	must(r.t, err)
+	testkit.Must(r.t, err)
 	nc, err := nats.Connect(r.engine.ClientURL(), nats.Nkey(public, r.keys.Operator.Sign), nats.CustomInboxPrefix(status.InboxOperator))
-	must(r.t, err)
+	testkit.Must(r.t, err)
 	defer nc.Close()
 	js, err := jetstream.New(nc)
-	must(r.t, err)
+	testkit.Must(r.t, err)
 	var all []audit.Record
 	for _, name := range []string{engine.StreamAudit, engine.StreamAuditAdmin} {
 		stream, err := js.Stream(ctx, name)
-		must(r.t, err)
+		testkit.Must(r.t, err)
 		for seq := uint64(1); seq <= stream.CachedInfo().State.LastSeq; seq++ {
 			m, err := stream.GetMsg(ctx, seq)
-			must(r.t, err)
+			testkit.Must(r.t, err)
 			var rec audit.Record
-			must(r.t, json.Unmarshal(m.Data, &rec))
+			testkit.Must(r.t, json.Unmarshal(m.Data, &rec))
 			all = append(all, rec)
 		}
 	}
@@ -121,7 +122,7 @@ func TestEachDenialLeavesOneRecord(t *testing.T) {
 	b.send("garbage")
 	b.expectClosed(1008)
 	expect(audit.KindClosed, "alice", "Unknown Protocol Operation")
-	eventually(t, "the sockets are gone", func() bool { return r.gateway.Stats().Sockets == 0 })
+	testkit.Eventually(t, "the sockets are gone", func() bool { return r.gateway.Stats().Sockets == 0 })
 
 	got := map[string]int{}
 	for _, rec := range r.records() {
@@ -209,7 +210,7 @@ func TestOnlyAKickIsAKick(t *testing.T) {
 		{"the grant expires", shortLife, func(*rig) {}, nil},
 		{"the server is replaced", time.Hour, func(r *rig) {
 			_, err := r.engine.Restart(r.t.Context())
-			must(r.t, err)
+			testkit.Must(r.t, err)
 		}, nil},
 	} {
 		t.Run(tt.name, func(t *testing.T) {
@@ -220,7 +221,7 @@ func TestOnlyAKickIsAKick(t *testing.T) {
 			for b.line() != "" {
 			}
 			_ = b.conn.Close()
-			eventually(t, "the socket is gone", func() bool { return r.gateway.Stats().Sockets == 0 })
+			testkit.Eventually(t, "the socket is gone", func() bool { return r.gateway.Stats().Sockets == 0 })
 			var got []audit.Kind
 			for _, rec := range r.records() {
 				got = append(got, rec.Kind)
@@ -236,13 +237,13 @@ func TestOnlyAKickIsAKick(t *testing.T) {
 func (r *rig) kickAll() {
 	r.t.Helper()
 	public, err := r.keys.System.PublicKey()
-	must(r.t, err)
+	testkit.Must(r.t, err)
 	nc, err := nats.Connect(r.engine.ClientURL(), nats.Nkey(public, r.keys.System.Sign), nats.CustomInboxPrefix(status.InboxSystem))
-	must(r.t, err)
+	testkit.Must(r.t, err)
 	defer nc.Close()
 	server := "$SYS.REQ.SERVER." + r.engine.ServerID()
-	m, err := nc.Request(server+".CONNZ", []byte(`{"auth":true}`), patience)
-	must(r.t, err)
+	m, err := nc.Request(server+".CONNZ", []byte(`{"auth":true}`), testkit.WaitLimit)
+	testkit.Must(r.t, err)
 	var report struct {
 		Data struct {
 			Connections []struct {
@@ -251,11 +252,11 @@ func (r *rig) kickAll() {
 			} `json:"connections"`
 		} `json:"data"`
 	}
-	must(r.t, json.Unmarshal(m.Data, &report))
+	testkit.Must(r.t, json.Unmarshal(m.Data, &report))
 	for _, c := range report.Data.Connections {
 		if c.User == "alice" {
-			_, err := nc.Request(server+".KICK", fmt.Appendf(nil, `{"cid":%d}`, c.ID), patience)
-			must(r.t, err)
+			_, err := nc.Request(server+".KICK", fmt.Appendf(nil, `{"cid":%d}`, c.ID), testkit.WaitLimit)
+			testkit.Must(r.t, err)
 		}
 	}
 }

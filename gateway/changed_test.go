@@ -14,6 +14,7 @@ import (
 	"github.com/statuswire/statuswire/internal/observability/audit"
 	"github.com/statuswire/statuswire/internal/platform/limit"
 	"github.com/statuswire/statuswire/internal/protocol/webhook"
+	"github.com/statuswire/statuswire/internal/testutil/testkit"
 )
 
 // teamSecret signs the changes of these tests.
@@ -40,7 +41,7 @@ func hears(heard chan<- string) func(*gateway.Deps) {
 func (r *rig) post(method, body string, by webhook.Secrets) (*http.Response, string) {
 	r.t.Helper()
 	req, err := http.NewRequestWithContext(r.t.Context(), method, r.base()+"/v1/directory/changed", strings.NewReader(body))
-	must(r.t, err)
+	testkit.Must(r.t, err)
 	if by != nil {
 		by.Sign(req.Header, rand.Text(), time.Now(), []byte(body))
 	}
@@ -50,10 +51,10 @@ func (r *rig) post(method, body string, by webhook.Secrets) (*http.Response, str
 func (r *rig) send(req *http.Request) (*http.Response, string) {
 	r.t.Helper()
 	resp, err := (&http.Client{Transport: &http.Transport{DisableKeepAlives: true}}).Do(req)
-	must(r.t, err)
+	testkit.Must(r.t, err)
 	defer resp.Body.Close()
 	text, err := io.ReadAll(resp.Body)
-	must(r.t, err)
+	testkit.Must(r.t, err)
 	return resp, string(text)
 }
 

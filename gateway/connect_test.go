@@ -9,13 +9,14 @@ import (
 
 	"github.com/statuswire/statuswire/gateway"
 	"github.com/statuswire/statuswire/internal/auth/session"
+	"github.com/statuswire/statuswire/internal/testutil/testkit"
 )
 
 func TestInfoTellsNothingOfTheServerInside(t *testing.T) {
 	t.Parallel()
 	r := newRig(t, gateway.Options{})
 	conn, br, _, err := ws.Dialer{}.Dial(t.Context(), r.url)
-	must(t, err)
+	testkit.Must(t, err)
 	defer conn.Close()
 	b := &browser{t: t, conn: conn, in: br}
 	if br == nil {
@@ -62,7 +63,7 @@ func TestTheSameTokenInThreeSocketsCostsOneCallout(t *testing.T) {
 	_ = a.conn.Close()
 	_ = b.conn.Close()
 	_ = c.conn.Close()
-	eventually(t, "the sockets are gone", func() bool { return r.gateway.Stats().Sockets == 0 })
+	testkit.Eventually(t, "the sockets are gone", func() bool { return r.gateway.Stats().Sockets == 0 })
 	r.login("alice").sub("status.c1.engine", "1")
 	if got := r.callout.count(); got != 2 {
 		t.Fatalf("%d callouts after the reload", got)
@@ -84,7 +85,7 @@ func TestSocketsThatComeAtOnceWithOneTokenCostOneCallout(t *testing.T) {
 		b.send(`CONNECT {"auth_token":"alice"}`, "PING")
 		all = append(all, b)
 	}
-	eventually(t, "a callout", func() bool { return r.callout.count() == 1 })
+	testkit.Eventually(t, "a callout", func() bool { return r.callout.count() == 1 })
 	close(hold)
 	for _, b := range all {
 		b.expect("PONG")
@@ -130,7 +131,7 @@ func TestDenials(t *testing.T) {
 			}
 		})
 	}
-	eventually(t, "nothing is left", func() bool { st := r.gateway.Stats(); return st.Sockets == 0 })
+	testkit.Eventually(t, "nothing is left", func() bool { st := r.gateway.Stats(); return st.Sockets == 0 })
 }
 
 func TestAControlLineThatIsTooLongLaterClosesWithTheReason(t *testing.T) {
@@ -157,7 +158,7 @@ func TestACookieMayCarryTheToken(t *testing.T) {
 	t.Parallel()
 	r := newRig(t, gateway.Options{TokenCookie: "session"})
 	conn, br, _, err := ws.Dialer{Header: ws.HandshakeHeaderString("Cookie: a=b; session=alice\r\n")}.Dial(t.Context(), r.url)
-	must(t, err)
+	testkit.Must(t, err)
 	defer conn.Close()
 	b := &browser{t: t, conn: conn, in: br}
 	if br == nil {
@@ -176,7 +177,7 @@ func TestWhatFollowsConnectWaitsForTheVerdict(t *testing.T) {
 	r.callout.set(func(c *callout) { c.hold = hold })
 	b := r.dial()
 	b.send(`CONNECT {"auth_token":"alice","user":"c1"}`, "SUB status.c1.engine 1", "PING")
-	eventually(t, "the callout", func() bool { return r.callout.count() == 1 })
+	testkit.Eventually(t, "the callout", func() bool { return r.callout.count() == 1 })
 	close(hold)
 	b.expect("PONG")
 	r.store("c1", "engine", "hello")

@@ -14,6 +14,7 @@ import (
 	"github.com/statuswire/statuswire/internal/auth/directory"
 	"github.com/statuswire/statuswire/internal/auth/session"
 	"github.com/statuswire/statuswire/internal/platform/limit"
+	"github.com/statuswire/statuswire/internal/testutil/testkit"
 	"github.com/statuswire/statuswire/status"
 )
 
@@ -47,7 +48,7 @@ func (r *rig) evidence() gateway.Evidence {
 func (r *rig) explain(user status.UserID, subject string) session.Explanation {
 	r.t.Helper()
 	x, err := r.gateway.Explain(r.t.Context(), session.Question{User: user, Subject: subject}, r.evidence())
-	must(r.t, err)
+	testkit.Must(r.t, err)
 	return withoutCodes(r.t, x)
 }
 
@@ -169,12 +170,12 @@ func TestWhyTellsWhatIsTakenBack(t *testing.T) {
 		return nil
 	}
 	x, err := r.gateway.Explain(t.Context(), session.Question{User: "mallory", Subject: "status.c1.engine"}, ev)
-	must(t, err)
+	testkit.Must(t, err)
 	if x.Allowed || x.Answer != "Authorization Violation: user blocked (spam) [user_blocked]" || !strings.Contains(x.Steps[0].Found, `"mallory" is blocked`) {
 		t.Errorf("who is blocked: %+v", x)
 	}
 	x, err = r.gateway.Explain(t.Context(), session.Question{User: "alice", Subject: "status.c1.engine"}, ev)
-	must(t, err)
+	testkit.Must(t, err)
 	if !x.Allowed || !strings.Contains(x.Steps[0].Found, "issued before 2026-01-02T03:04:05Z are revoked") {
 		t.Errorf("whose tokens are revoked: %+v", x)
 	}

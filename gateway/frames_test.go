@@ -9,12 +9,13 @@ import (
 
 	"github.com/statuswire/statuswire/gateway"
 	"github.com/statuswire/statuswire/internal/platform/limit"
+	"github.com/statuswire/statuswire/internal/testutil/testkit"
 )
 
 // A payload of 64 KiB was collected from whoever had opened a socket.
 func TestAPublishBeforeConnectIsRefusedBeforeItsPayloadComes(t *testing.T) {
 	t.Parallel()
-	r := newRig(t, gateway.Options{ConnectTimeout: patience})
+	r := newRig(t, gateway.Options{ConnectTimeout: testkit.WaitLimit})
 	for name, begun := range map[string]string{
 		"a PUB of 64 KiB of which nothing comes": "PUB a 65536\r\n",
 		"a PUB without a line end":               "PUB status.c1.engine ",
@@ -68,7 +69,7 @@ func TestFramesThatBringNoOperationAreBounded(t *testing.T) {
 			}
 			var flood bytes.Buffer
 			for i := range 2000 { // at five a second, minutes
-				must(t, ws.WriteFrame(&flood, ws.MaskFrame(tt.frame(i))))
+				testkit.Must(t, ws.WriteFrame(&flood, ws.MaskFrame(tt.frame(i))))
 			}
 			_, _ = b.conn.Write(flood.Bytes()) // it may be closed meanwhile
 			errs := b.expectFlooded(1008)
@@ -77,7 +78,7 @@ func TestFramesThatBringNoOperationAreBounded(t *testing.T) {
 			}
 		})
 	}
-	eventually(t, "nothing is left", func() bool { return r.gateway.Stats().Sockets == 0 })
+	testkit.Eventually(t, "nothing is left", func() bool { return r.gateway.Stats().Sockets == 0 })
 }
 
 // expectFlooded is expectClosed behind any number of pongs.
@@ -111,7 +112,7 @@ func TestOperationsDoNotCountAsFramesWithout(t *testing.T) {
 		if i > 0 {
 			op = ws.OpContinuation
 		}
-		must(t, ws.WriteFrame(b.conn, ws.MaskFrame(ws.NewFrame(op, i == 4, []byte(piece)))))
+		testkit.Must(t, ws.WriteFrame(b.conn, ws.MaskFrame(ws.NewFrame(op, i == 4, []byte(piece)))))
 	}
 	b.expect("PONG")
 }
@@ -123,7 +124,7 @@ func TestFramesInDryRunAreCountedAndPass(t *testing.T) {
 	r := newRig(t, gateway.Options{Limits: o})
 	b := r.login("alice")
 	for range 100 {
-		must(t, ws.WriteFrame(b.conn, ws.MaskFrame(ws.NewPingFrame(nil))))
+		testkit.Must(t, ws.WriteFrame(b.conn, ws.MaskFrame(ws.NewPingFrame(nil))))
 		if got := b.line(); got != "ws pong " {
 			t.Fatalf("got %q", got)
 		}

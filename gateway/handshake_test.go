@@ -16,6 +16,7 @@ import (
 	"github.com/gobwas/ws"
 
 	"github.com/statuswire/statuswire/gateway"
+	"github.com/statuswire/statuswire/internal/testutil/testkit"
 )
 
 // shake sends the head of a request, lines without their ends, and returns the
@@ -23,11 +24,11 @@ import (
 func (r *rig) shake(lines ...string) (*http.Response, string, net.Conn, *bufio.Reader) {
 	r.t.Helper()
 	conn, err := net.Dial("tcp", strings.TrimPrefix(r.url, "ws://"))
-	must(r.t, err)
+	testkit.Must(r.t, err)
 	r.t.Cleanup(func() { _ = conn.Close() })
-	must(r.t, conn.SetDeadline(time.Now().Add(patience)))
+	testkit.Must(r.t, conn.SetDeadline(time.Now().Add(testkit.WaitLimit)))
 	_, err = io.WriteString(conn, strings.Join(lines, "\r\n")+"\r\n\r\n")
-	must(r.t, err)
+	testkit.Must(r.t, err)
 	in := bufio.NewReader(conn)
 	resp, err := http.ReadResponse(in, nil)
 	if err != nil {
@@ -37,7 +38,7 @@ func (r *rig) shake(lines ...string) (*http.Response, string, net.Conn, *bufio.R
 		return resp, "", conn, in
 	}
 	body, err := io.ReadAll(resp.Body)
-	must(r.t, err)
+	testkit.Must(r.t, err)
 	return resp, strings.TrimSpace(string(body)), conn, in
 }
 
@@ -160,14 +161,14 @@ func TestWhatComesWithTheHandshakeIsRead(t *testing.T) {
 	t.Parallel()
 	r := newRig(t, gateway.Options{})
 	var early bytes.Buffer
-	must(t, ws.WriteFrame(&early, ws.MaskFrame(ws.NewBinaryFrame([]byte("CONNECT {\"auth_token\":\"alice\"}\r\nPING\r\n")))))
+	testkit.Must(t, ws.WriteFrame(&early, ws.MaskFrame(ws.NewBinaryFrame([]byte("CONNECT {\"auth_token\":\"alice\"}\r\nPING\r\n")))))
 	conn, err := net.Dial("tcp", strings.TrimPrefix(r.url, "ws://"))
-	must(t, err)
+	testkit.Must(t, err)
 	t.Cleanup(func() { _ = conn.Close() })
 	fmt.Fprintf(conn, "GET / HTTP/1.1\r\nHost: x\r\nUpgrade: websocket\r\nConnection: Upgrade\r\nSec-WebSocket-Version: 13\r\n%s\r\n\r\n%s", exampleKey, early.Bytes())
 	in := bufio.NewReader(conn)
 	resp, err := http.ReadResponse(in, nil)
-	must(t, err)
+	testkit.Must(t, err)
 	if resp.StatusCode != 101 {
 		t.Fatal(resp.Status)
 	}

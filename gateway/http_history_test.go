@@ -22,6 +22,7 @@ import (
 	"github.com/statuswire/statuswire/gateway"
 	"github.com/statuswire/statuswire/internal/store/history"
 	"github.com/statuswire/statuswire/internal/store/natsconf"
+	"github.com/statuswire/statuswire/internal/testutil/testkit"
 	"github.com/statuswire/statuswire/status"
 )
 
@@ -29,16 +30,16 @@ import (
 func newRigWithEdge(t *testing.T, opts gateway.Options, bounds edge.HistoryOptions) *rig {
 	r := newRig(t, opts)
 	nc, err := r.engine.Connect(natsconf.PartEdge)
-	must(t, err)
+	testkit.Must(t, err)
 	t.Cleanup(nc.Close)
 	bounds.MaxAge = 10 * time.Minute // on a busy machine a long answer is cut by the default
-	e, err := edge.New(nc, r.engine.Node(), edge.Deps{Directory: r.members, History: history.NewReader(nc)}, edge.Options{History: bounds, Timeout: patience})
-	must(t, err)
-	must(t, e.Start(t.Context()))
+	e, err := edge.New(nc, r.engine.Node(), edge.Deps{Directory: r.members, History: history.NewReader(nc)}, edge.Options{History: bounds, Timeout: testkit.WaitLimit})
+	testkit.Must(t, err)
+	testkit.Must(t, e.Start(t.Context()))
 	t.Cleanup(func() {
-		ctx, cancel := context.WithTimeout(context.Background(), patience)
+		ctx, cancel := context.WithTimeout(context.Background(), testkit.WaitLimit)
 		defer cancel()
-		must(t, e.Stop(ctx))
+		testkit.Must(t, e.Stop(ctx))
 	})
 	return r
 }
@@ -75,7 +76,7 @@ func readLines(t testing.TB, in io.Reader) (statuses []line, last line) {
 			statuses = append(statuses, l)
 		}
 	}
-	must(t, lines.Err())
+	testkit.Must(t, lines.Err())
 	if last.Error == nil && (last.End == nil || last.End.More == nil || last.End.Count != len(statuses)) {
 		t.Fatalf("the last of %d lines is %+v", len(statuses), last)
 	}
@@ -139,7 +140,7 @@ func TestTheHistoryIsReadLineByLine(t *testing.T) {
 	if some, last := r.history("c1/history?after=1", bearer("alice")); !slices.Equal(sequences(some), []int{4, 5, 6}) || last.End.Truncated != 4 {
 		t.Errorf("got %v and %+v", sequences(some), last.End)
 	}
-	eventually(t, "nothing is held", func() bool { return r.gateway.Held() == gateway.Held{} && r.gateway.Stats().Sockets == 0 })
+	testkit.Eventually(t, "nothing is held", func() bool { return r.gateway.Held() == gateway.Held{} && r.gateway.Stats().Sockets == 0 })
 }
 
 func TestAHistoryThatCannotBeReadIsAStatus(t *testing.T) {
@@ -207,13 +208,13 @@ func TestAHistoryWaitsForItsReader(t *testing.T) {
 	r.members.set("c1", "alice", true)
 	total := r.storeMany()
 	conn := r.rawStream(historyRequest)
-	eventually(t, "it waits", func() bool { return r.gateway.Stats().Sheltered > 64<<10 })
+	testkit.Eventually(t, "it waits", func() bool { return r.gateway.Stats().Sheltered > 64<<10 })
 	r.mustRefuseHTTP("c1/history", 429, 20122, "1 history requests in progress, which is the limit", bearer("alice"))
 	if waits := r.gateway.Stats().Sheltered; waits > 1<<20 {
 		t.Errorf("%d bytes wait", waits)
 	}
 	resp, err := http.ReadResponse(bufio.NewReader(conn), nil)
-	must(t, err)
+	testkit.Must(t, err)
 	all, last := readLines(t, resp.Body)
 	if len(all) != total || *last.End.More || r.gateway.Stats().SlowCloses != 0 {
 		t.Errorf("%d of %d came, then %+v", len(all), total, last.End)
@@ -237,16 +238,16 @@ func TestAHistoryIsWholeForAReaderThatPausesBeforeItsEnd(t *testing.T) {
 	}
 	server := httptest.NewUnstartedServer(r.gateway.API())
 	server.Config.ConnContext = func(ctx context.Context, conn net.Conn) context.Context {
-		must(t, conn.(*net.TCPConn).SetWriteBuffer(16<<10)) // little fits into the kernel
+		testkit.Must(t, conn.(*net.TCPConn).SetWriteBuffer(16<<10)) // little fits into the kernel
 		return ctx
 	}
 	server.Start()
 	t.Cleanup(server.Close)
 	r.url = "ws" + strings.TrimPrefix(server.URL, "http")
 	conn := r.rawStream(historyRequest)
-	must(t, conn.(*net.TCPConn).SetReadBuffer(16<<10))
-	eventually(t, "it waits", func() bool { return r.gateway.Stats().Sheltered > 64<<10 })
-	eventually(t, "all is read from the stream", func() bool {
+	testkit.Must(t, conn.(*net.TCPConn).SetReadBuffer(16<<10))
+	testkit.Eventually(t, "it waits", func() bool { return r.gateway.Stats().Sheltered > 64<<10 })
+	testkit.Eventually(t, "all is read from the stream", func() bool {
 		return r.get("c1/history?limit=1", bearer("alice")).StatusCode == http.StatusOK
 	})
 	time.Sleep(1500 * time.Millisecond)
@@ -254,11 +255,11 @@ func TestAHistoryIsWholeForAReaderThatPausesBeforeItsEnd(t *testing.T) {
 		t.Error("nothing waits any more")
 	}
 	resp, err := http.ReadResponse(bufio.NewReader(conn), nil)
-	must(t, err)
+	testkit.Must(t, err)
 	if all, last := readLines(t, resp.Body); len(all) != total || *last.End.More {
 		t.Errorf("%d of %d came, then %+v", len(all), total, last.End)
 	}
-	eventually(t, "nothing is held", func() bool { return r.gateway.Held() == gateway.Held{} && r.gateway.Stats().Sockets == 0 })
+	testkit.Eventually(t, "nothing is held", func() bool { return r.gateway.Held() == gateway.Held{} && r.gateway.Stats().Sockets == 0 })
 }
 
 func TestAHistoryEndsInWordsWhenItMayNotGoOn(t *testing.T) {
@@ -276,16 +277,16 @@ func TestAHistoryEndsInWordsWhenItMayNotGoOn(t *testing.T) {
 			r.members.set("c1", "alice", true)
 			total := r.storeMany()
 			conn := r.rawStream(historyRequest)
-			eventually(t, "it waits", func() bool { return r.gateway.Stats().Sheltered > 64<<10 })
+			testkit.Eventually(t, "it waits", func() bool { return r.gateway.Stats().Sheltered > 64<<10 })
 			tt.do(r)
 			resp, err := http.ReadResponse(bufio.NewReader(conn), nil)
-			must(t, err)
+			testkit.Must(t, err)
 			got, last := readLines(t, resp.Body)
 			if len(got) == 0 || len(got) == total || last.Error == nil {
 				t.Fatalf("%d of %d came, then %+v", len(got), total, last)
 			}
 			checkWire(t, string(last.Error.Response()), tt.code, tt.errCode, tt.text)
-			eventually(t, "nothing is held", func() bool { return r.gateway.Held() == gateway.Held{} && r.gateway.Stats().Sockets == 0 })
+			testkit.Eventually(t, "nothing is held", func() bool { return r.gateway.Held() == gateway.Held{} && r.gateway.Stats().Sockets == 0 })
 		})
 	}
 }
@@ -299,15 +300,15 @@ func TestAHistoryIsWholeForAReaderThatHasShutDownItsSide(t *testing.T) {
 	for _, when := range []string{"at once", "within the answer"} {
 		conn := r.rawStream(historyRequest)
 		if when == "within the answer" {
-			eventually(t, "it waits", func() bool { return r.gateway.Stats().Sheltered > 64<<10 })
+			testkit.Eventually(t, "it waits", func() bool { return r.gateway.Stats().Sheltered > 64<<10 })
 		}
-		must(t, conn.(*net.TCPConn).CloseWrite())
+		testkit.Must(t, conn.(*net.TCPConn).CloseWrite())
 		resp, err := http.ReadResponse(bufio.NewReader(conn), nil)
-		must(t, err)
+		testkit.Must(t, err)
 		if all, last := readLines(t, resp.Body); len(all) != total || *last.End.More {
 			t.Errorf("%s: %d of %d came, then %+v", when, len(all), total, last.End)
 		}
-		eventually(t, "nothing is held", func() bool { return r.gateway.Held() == gateway.Held{} && r.gateway.Stats().Sockets == 0 })
+		testkit.Eventually(t, "nothing is held", func() bool { return r.gateway.Held() == gateway.Held{} && r.gateway.Stats().Sockets == 0 })
 	}
 }
 
@@ -317,10 +318,10 @@ func TestAReaderThatShutsDownItsSideAndGoesEndsItsHistory(t *testing.T) {
 	r.members.set("c1", "alice", true)
 	r.storeMany()
 	conn := r.rawStream(historyRequest)
-	eventually(t, "it waits", func() bool { return r.gateway.Stats().Sheltered > 64<<10 })
-	must(t, conn.(*net.TCPConn).CloseWrite())
+	testkit.Eventually(t, "it waits", func() bool { return r.gateway.Stats().Sheltered > 64<<10 })
+	testkit.Must(t, conn.(*net.TCPConn).CloseWrite())
 	_ = conn.Close()
-	eventually(t, "nothing is held", func() bool { return r.gateway.Held() == gateway.Held{} && r.gateway.Stats().Sockets == 0 })
+	testkit.Eventually(t, "nothing is held", func() bool { return r.gateway.Held() == gateway.Held{} && r.gateway.Stats().Sockets == 0 })
 }
 
 // With no more than a first part, all of it is in the kernel: nobody waits to write.
@@ -332,9 +333,9 @@ func TestAReaderThatShutDownItsSideAndGoesShowsAtTheNextPart(t *testing.T) {
 	r.answerHistory(func(m *nats.Msg) { r.part(m, 1, "{}", ""); asked <- m })
 	conn := r.rawStream(historyRequest)
 	m := <-asked
-	must(t, conn.(*net.TCPConn).CloseWrite())
+	testkit.Must(t, conn.(*net.TCPConn).CloseWrite())
 	_ = conn.Close()
-	eventually(t, "nothing is held", func() bool {
+	testkit.Eventually(t, "nothing is held", func() bool {
 		r.part(m, 2, "{}", "")
 		return r.gateway.Held() == gateway.Held{} && r.gateway.Stats().Sockets == 0
 	})
@@ -346,11 +347,11 @@ func TestAReaderThatGoesEndsItsHistory(t *testing.T) {
 	r.members.set("c1", "alice", true)
 	r.storeMany()
 	conn := r.rawStream(historyRequest)
-	eventually(t, "it waits", func() bool { return r.gateway.Stats().Sheltered > 64<<10 })
+	testkit.Eventually(t, "it waits", func() bool { return r.gateway.Stats().Sheltered > 64<<10 })
 	_ = conn.Close()
-	eventually(t, "nothing is held", func() bool { return r.gateway.Held() == gateway.Held{} && r.gateway.Stats().Sockets == 0 })
+	testkit.Eventually(t, "nothing is held", func() bool { return r.gateway.Held() == gateway.Held{} && r.gateway.Stats().Sockets == 0 })
 	// Its user may read the next one.
-	eventually(t, "the edge has ended it", func() bool {
+	testkit.Eventually(t, "the edge has ended it", func() bool {
 		return r.get("c1/history?limit=1", bearer("alice")).StatusCode == http.StatusOK
 	})
 }

@@ -14,6 +14,7 @@ import (
 
 	"github.com/statuswire/statuswire/edge"
 	"github.com/statuswire/statuswire/gateway"
+	"github.com/statuswire/statuswire/internal/testutil/testkit"
 )
 
 func TestAConversationSaysOverHTTPHowItStands(t *testing.T) {
@@ -25,7 +26,7 @@ func TestAConversationSaysOverHTTPHowItStands(t *testing.T) {
 	}
 	resp := r.get("c1", bearer("alice"))
 	body, err := io.ReadAll(resp.Body)
-	must(t, err)
+	testkit.Must(t, err)
 	var got struct {
 		Conversation, Epoch string
 		Categories          []string
@@ -34,7 +35,7 @@ func TestAConversationSaysOverHTTPHowItStands(t *testing.T) {
 			Statuses []struct{ Status struct{ Text string } }
 		}
 	}
-	must(t, json.Unmarshal(body, &got))
+	testkit.Must(t, json.Unmarshal(body, &got))
 	if resp.StatusCode != http.StatusOK || resp.Header.Get("Content-Type") != "application/json" || got.Conversation != "c1" || got.Epoch == "" ||
 		!slices.Contains(got.Categories, "engine") || got.Snapshot.UpTo != 2 || len(got.Snapshot.Statuses) != 1 || got.Snapshot.Statuses[0].Status.Text != "last" {
 		t.Errorf("got %s %s", resp.Status, body)
@@ -42,7 +43,7 @@ func TestAConversationSaysOverHTTPHowItStands(t *testing.T) {
 	r.mustRefuseHTTP("c9", 404, 20102, `conversation "c9" is not found or not yours`, bearer("alice"))
 	r.mustRefuseHTTP("c1", 401, 20201, "no token")
 	r.mustRefuseHTTP("c1?token=alice", 400, 20101, "send the token in the Authorization header", bearer("alice"))
-	eventually(t, "nothing is held", func() bool { return r.gateway.Held() == gateway.Held{} && r.gateway.Stats().Sockets == 0 })
+	testkit.Eventually(t, "nothing is held", func() bool { return r.gateway.Held() == gateway.Held{} && r.gateway.Stats().Sockets == 0 })
 }
 
 // Who may see a single category hears over HTTP of no other one, as on a socket.
@@ -60,7 +61,7 @@ func TestAConversationTellsOverHTTPOnlyWhatIsGranted(t *testing.T) {
 	})
 	r.answers(&nats.Msg{Data: []byte(wholeWelcome)})
 	body, err := io.ReadAll(r.get("c1", bearer("alice")).Body)
-	must(t, err)
+	testkit.Must(t, err)
 	if !strings.Contains(string(body), `"status.c1.engine"`) || strings.Contains(string(body), "secret") || strings.Contains(string(body), "status.c1.tool") {
 		t.Errorf("got %s", body)
 	}

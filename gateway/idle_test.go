@@ -6,6 +6,7 @@ import (
 
 	"github.com/statuswire/statuswire/gateway"
 	"github.com/statuswire/statuswire/internal/auth/access"
+	"github.com/statuswire/statuswire/internal/testutil/testkit"
 )
 
 // comeAndGo logs in with the token and leaves again.
@@ -13,8 +14,8 @@ func (r *rig) comeAndGo(token string) {
 	r.t.Helper()
 	before := r.gateway.Stats().Sockets
 	b := r.login(token)
-	must(r.t, b.conn.Close())
-	eventually(r.t, "the socket has left", func() bool { return r.gateway.Stats().Sockets == before })
+	testkit.Must(r.t, b.conn.Close())
+	testkit.Eventually(r.t, "the socket has left", func() bool { return r.gateway.Stats().Sockets == before })
 }
 
 // costs is how many login decisions there are while do runs.
@@ -80,8 +81,8 @@ func TestIdleGrantsAreBoundedByWhatTheyTake(t *testing.T) {
 				for c := range 50 {
 					b.sub(fmt.Sprintf("presence.c%d", c), fmt.Sprint(c))
 				}
-				must(t, b.conn.Close())
-				eventually(t, "the socket has left", func() bool { return r.gateway.Stats().Sockets == 0 })
+				testkit.Must(t, b.conn.Close())
+				testkit.Eventually(t, "the socket has left", func() bool { return r.gateway.Stats().Sockets == 0 })
 				if st := r.gateway.Stats(); st.IdleBytes > 8<<10 || st.IdleGrants == 0 {
 					t.Fatalf("%d grants of %d bytes are kept", st.IdleGrants, st.IdleBytes)
 				}

@@ -10,6 +10,7 @@ import (
 
 	"github.com/statuswire/statuswire/gateway"
 	"github.com/statuswire/statuswire/internal/auth/session"
+	"github.com/statuswire/statuswire/internal/testutil/testkit"
 	"github.com/statuswire/statuswire/status"
 )
 
@@ -56,7 +57,7 @@ func TestSessionsSayWhatEachConnectionHas(t *testing.T) {
 		t.Errorf("the first is %+v", page)
 	}
 	_ = b.conn.Close()
-	eventually(t, "bob's connection is gone", func() bool { return len(r.gateway.Sessions(session.Filter{User: "bob"})) == 0 })
+	testkit.Eventually(t, "bob's connection is gone", func() bool { return len(r.gateway.Sessions(session.Filter{User: "bob"})) == 0 })
 }
 
 func TestUseCountsConnectionsByCategory(t *testing.T) {
@@ -103,7 +104,7 @@ func TestAKickClosesPlainlyAndTheNextLoginIsDecidedAnew(t *testing.T) {
 		t.Fatalf("the callout was asked %d times for the login after the kick", n-before)
 	}
 	again.sub("status.c1.*", "1")
-	eventually(t, "what was kicked is gone", func() bool { return r.gateway.Stats().Sockets == 2 && r.gateway.Stats().Credentials == 2 })
+	testkit.Eventually(t, "what was kicked is gone", func() bool { return r.gateway.Stats().Sockets == 2 && r.gateway.Stats().Credentials == 2 })
 	if n := r.gateway.Kick("nobody", "", "operator"); n != 0 {
 		t.Errorf("kicked %d of nobody's", n)
 	}
@@ -128,7 +129,7 @@ func TestAKickedGrantThatNoSocketHoldsIsForgotten(t *testing.T) {
 	r := newRig(t, gateway.Options{})
 	a := r.login("alice")
 	_ = a.conn.Close()
-	eventually(t, "alice is gone", func() bool { return r.gateway.Stats().Sockets == 0 })
+	testkit.Eventually(t, "alice is gone", func() bool { return r.gateway.Stats().Sockets == 0 })
 	before := r.callout.count()
 	r.gateway.Kick("alice", "", "operator")
 	r.login("alice")
@@ -145,14 +146,14 @@ func TestTheRoundTripOfAPingIsTold(t *testing.T) {
 		t.Errorf("before any ping it is %v ms", rtt)
 	}
 	h, err := ws.ReadHeader(b.in)
-	must(t, err)
+	testkit.Must(t, err)
 	if h.OpCode != ws.OpPing {
 		t.Fatalf("got opcode %d", h.OpCode)
 	}
 	const late = 30 * time.Millisecond
 	time.Sleep(late) // a slow answer
-	must(t, ws.WriteFrame(b.conn, ws.MaskFrame(ws.NewPongFrame(nil))))
-	eventually(t, "the round trip is known", func() bool {
+	testkit.Must(t, ws.WriteFrame(b.conn, ws.MaskFrame(ws.NewPongFrame(nil))))
+	testkit.Eventually(t, "the round trip is known", func() bool {
 		rtt := r.gateway.Sessions(session.Filter{})[0].RTTMilliseconds
 		return rtt >= float64(late.Milliseconds())
 	})

@@ -17,6 +17,7 @@ import (
 	"github.com/statuswire/statuswire/gateway"
 	"github.com/statuswire/statuswire/internal/auth/session"
 	"github.com/statuswire/statuswire/internal/observability/audit"
+	"github.com/statuswire/statuswire/internal/testutil/testkit"
 )
 
 func TestAnExpiredGrantIsAPlainCloseAfterWhichTheClientComesBack(t *testing.T) {
@@ -58,7 +59,7 @@ func TestAFreshTokenRenewsInPlace(t *testing.T) {
 		}
 	}
 	_, body, _ := strings.Cut(b.expectMsg("_INBOX.a 1 "), "\t")
-	must(t, json.Unmarshal([]byte(body), &answer))
+	testkit.Must(t, json.Unmarshal([]byte(body), &answer))
 	if left := time.Until(answer.Expires); left < 50*time.Minute {
 		t.Fatalf("expires in %v: %s", left, body)
 	}
@@ -112,11 +113,11 @@ func TestAKeptLinkLivesAndDiesWithItsSocket(t *testing.T) {
 		t.Fatalf("%+v: one for each socket", st)
 	}
 	b.sub("status.c1.engine", "1") // a regrant replaces the link
-	eventually(t, "two links again", func() bool { return r.links.Stats().Kept == 2 })
+	testkit.Eventually(t, "two links again", func() bool { return r.links.Stats().Kept == 2 })
 	a.send("PING")
 	a.expect("PONG")
 	_ = a.conn.Close()
-	eventually(t, "the link has gone with its socket", func() bool { return r.links.Stats().Kept == 1 })
+	testkit.Eventually(t, "the link has gone with its socket", func() bool { return r.links.Stats().Kept == 1 })
 }
 
 // A grant was on its way that nobody had asked for who was still there: its link stayed until
@@ -133,14 +134,14 @@ func TestALinkThatComesWhenItsSocketHasGoneIsClosed(t *testing.T) {
 	r.callout.mu.Unlock()
 	r.members.set("c1", "alice", false)
 	r.gateway.AccessChanged("c1")
-	eventually(t, "another grant is asked for", func() bool { return r.links.Stats().Opened > opened })
+	testkit.Eventually(t, "another grant is asked for", func() bool { return r.links.Stats().Opened > opened })
 	_ = a.conn.Close()
-	eventually(t, "the socket has gone", func() bool { return r.gateway.Stats().Sockets == 0 })
+	testkit.Eventually(t, "the socket has gone", func() bool { return r.gateway.Stats().Sockets == 0 })
 	close(hold)
-	eventually(t, "its links are closed", func() bool { return r.links.Stats().Kept == 0 })
-	ctx, cancel := context.WithTimeout(t.Context(), patience)
+	testkit.Eventually(t, "its links are closed", func() bool { return r.links.Stats().Kept == 0 })
+	ctx, cancel := context.WithTimeout(t.Context(), testkit.WaitLimit)
 	defer cancel()
-	must(t, r.gateway.Stop(ctx)) // when the grant has come
+	testkit.Must(t, r.gateway.Stop(ctx)) // when the grant has come
 	if n := r.links.Stats().Kept; n != 0 {
 		t.Errorf("%d links are left", n)
 	}
@@ -187,7 +188,7 @@ func TestAWebSocketPingFindsTheDeadAndSparesTheIdle(t *testing.T) {
 	dead.pong = false
 	go alive.answerPings() // ends with the socket
 	dead.expectClosed(1001)
-	eventually(t, "only the idle one is left", func() bool { return r.gateway.Stats().Sockets == 1 })
+	testkit.Eventually(t, "only the idle one is left", func() bool { return r.gateway.Stats().Sockets == 1 })
 
 }
 
@@ -195,7 +196,7 @@ func TestStopTellsBrowsersToComeBack(t *testing.T) {
 	t.Parallel()
 	r := newRig(t, gateway.Options{})
 	a, b := r.login("alice"), r.login("bob")
-	ctx, cancel := context.WithTimeout(t.Context(), patience)
+	ctx, cancel := context.WithTimeout(t.Context(), testkit.WaitLimit)
 	defer cancel()
 	done := make(chan error, 1)
 	go func() { done <- r.gateway.Stop(ctx) }()
@@ -203,10 +204,10 @@ func TestStopTellsBrowsersToComeBack(t *testing.T) {
 	b.expectClosed(ws.StatusGoingAway)
 	_ = a.conn.Close()
 	_ = b.conn.Close()
-	must(t, <-done)
-	must(t, r.gateway.Stop(ctx))
+	testkit.Must(t, <-done)
+	testkit.Must(t, r.gateway.Stop(ctx))
 	resp, err := http.Get("http" + strings.TrimPrefix(r.url, "ws"))
-	must(t, err)
+	testkit.Must(t, err)
 	defer resp.Body.Close()
 	if resp.StatusCode != http.StatusServiceUnavailable || resp.Header.Get("Retry-After") == "" {
 		t.Fatalf("got %s", resp.Status)
@@ -218,7 +219,7 @@ func TestAStoppedReaderDelaysNobodyAndIsClosedAtItsBound(t *testing.T) {
 	r := newRig(t, gateway.Options{MaxQueueBytes: 256 << 10})
 	r.members.set("c1", "alice", true)
 	stopped, good := r.login("alice"), r.login("alice")
-	must(t, stopped.conn.(*net.TCPConn).SetReadBuffer(4096))
+	testkit.Must(t, stopped.conn.(*net.TCPConn).SetReadBuffer(4096))
 	stopped.sub("status.c1.engine", "1")
 	good.sub("status.c1.engine", "1")
 	text := strings.Repeat("x", 32<<10)
@@ -229,7 +230,7 @@ func TestAStoppedReaderDelaysNobodyAndIsClosedAtItsBound(t *testing.T) {
 		r.store("c1", "engine", text)
 		good.expectMsg("status.c1.engine 1 ")
 	}
-	eventually(t, "only the good one is left", func() bool { return r.gateway.Stats().Sockets == 1 })
+	testkit.Eventually(t, "only the good one is left", func() bool { return r.gateway.Stats().Sockets == 1 })
 	r.store("c1", "engine", "bye")
 	good.expectMsg("status.c1.engine 1 ")
 }
@@ -244,13 +245,13 @@ func TestASlowReaderThatCatchesUpMissesNothing(t *testing.T) {
 	for i := range 400 {
 		r.store("c1", "engine", fmt.Sprintf("%d %s", i, text))
 	}
-	eventually(t, "some of them wait", func() bool { return r.gateway.Stats().Sheltered > 0 })
+	testkit.Eventually(t, "some of them wait", func() bool { return r.gateway.Stats().Sheltered > 0 })
 	for i := range 400 {
 		if got := slow.expectMsg("status.c1.engine 1 "); !strings.Contains(got, fmt.Sprintf(`"text":"%d `, i)) {
 			t.Fatalf("place %d has %.80q", i, got)
 		}
 	}
-	eventually(t, "the queue is empty", func() bool { return r.gateway.Stats().Sheltered == 0 })
+	testkit.Eventually(t, "the queue is empty", func() bool { return r.gateway.Stats().Sheltered == 0 })
 }
 
 func TestASlowReaderIsSparedWhatIsLow(t *testing.T) {
@@ -258,7 +259,7 @@ func TestASlowReaderIsSparedWhatIsLow(t *testing.T) {
 	r := newRig(t, gateway.Options{MaxQueueBytes: 24 << 20})
 	r.members.set("c1", "alice", true)
 	slow := r.login("alice")
-	must(t, slow.conn.(*net.TCPConn).SetReadBuffer(64<<10)) // the kernel is to hold little
+	testkit.Must(t, slow.conn.(*net.TCPConn).SetReadBuffer(64<<10)) // the kernel is to hold little
 	slow.sub("status.c1.*", "1")
 	text := strings.Repeat("x", 32<<10)
 	publish := func(category string, low bool, i int) {
@@ -267,8 +268,8 @@ func TestASlowReaderIsSparedWhatIsLow(t *testing.T) {
 		if low {
 			m.Header.Set("Status-Priority", "low")
 		}
-		_, err := r.ingest.RequestMsg(m, patience)
-		must(t, err)
+		_, err := r.ingest.RequestMsg(m, testkit.WaitLimit)
+		testkit.Must(t, err)
 	}
 	sent := 0
 	// Until the queue is more than half full, by more than the kernel takes of it
@@ -280,7 +281,7 @@ func TestASlowReaderIsSparedWhatIsLow(t *testing.T) {
 		publish("progress", true, i) // left out
 		publish("engine", false, sent+i)
 	}
-	eventually(t, "50 are left out", func() bool { return r.gateway.Stats().Shed == 50 })
+	testkit.Eventually(t, "50 are left out", func() bool { return r.gateway.Stats().Shed == 50 })
 	if got := r.gateway.Stats().SlowCloses; got != 0 {
 		t.Fatal("the slow one was closed")
 	}
@@ -289,7 +290,7 @@ func TestASlowReaderIsSparedWhatIsLow(t *testing.T) {
 			t.Fatalf("place %d has %.80q", i, got)
 		}
 	}
-	eventually(t, "the queue is empty", func() bool { return r.gateway.Stats().Sheltered == 0 })
+	testkit.Eventually(t, "the queue is empty", func() bool { return r.gateway.Stats().Sheltered == 0 })
 	publish("progress", true, 99) // and now it comes again
 	slow.expectMsg("status.c1.progress 1")
 }
@@ -303,7 +304,7 @@ func TestAThousandBrowsersLeaveNothingBehind(t *testing.T) {
 	r.store("c1", "engine", "warm")
 	first.expectMsg("status.c1.engine 1")
 	_ = first.conn.Close()
-	eventually(t, "the first one is gone", func() bool { return r.gateway.Stats().Sockets == 0 })
+	testkit.Eventually(t, "the first one is gone", func() bool { return r.gateway.Stats().Sockets == 0 })
 	goroutines := runtime.NumGoroutine()
 	subs := r.upstream.NumSubscriptions()
 	heap := heapInUse()
@@ -331,12 +332,12 @@ func TestAThousandBrowsersLeaveNothingBehind(t *testing.T) {
 	for _, b := range all {
 		_ = b.conn.Close()
 	}
-	eventually(t, "sockets are gone", func() bool { return r.gateway.Stats().Sockets == 0 })
-	eventually(t, "upstream subscriptions are gone", func() bool { return r.upstream.NumSubscriptions() == subs })
+	testkit.Eventually(t, "sockets are gone", func() bool { return r.gateway.Stats().Sockets == 0 })
+	testkit.Eventually(t, "upstream subscriptions are gone", func() bool { return r.upstream.NumSubscriptions() == subs })
 	clear(all)
 	// The test's own side of each connection lives until its end, and maps do not shrink.
-	eventually(t, "memory is back", func() bool { return heapInUse() < heap+held/4 })
-	eventually(t, fmt.Sprintf("goroutines are %d again", goroutines), func() bool { return runtime.NumGoroutine() <= goroutines })
+	testkit.Eventually(t, "memory is back", func() bool { return heapInUse() < heap+held/4 })
+	testkit.Eventually(t, fmt.Sprintf("goroutines are %d again", goroutines), func() bool { return runtime.NumGoroutine() <= goroutines })
 }
 
 // heapInUse is what the heap holds after a collection, in bytes.

@@ -8,6 +8,7 @@ import (
 
 	"github.com/statuswire/statuswire/gateway"
 	"github.com/statuswire/statuswire/internal/delivery/fanout"
+	"github.com/statuswire/statuswire/internal/testutil/testkit"
 )
 
 // slowReader is a member of a topic that holds up the delivery to those behind it.
@@ -28,8 +29,8 @@ func (r *rig) holdUp(subject string) (reached <-chan struct{}, release func()) {
 	r.t.Helper()
 	slow := slowReader{make(chan struct{}, 1), make(chan struct{})}
 	up, err := r.fanout.Subscribe(r.t.Context(), subject, "", "slow", slow)
-	must(r.t, err)
-	must(r.t, r.upstream.Flush())
+	testkit.Must(r.t, err)
+	testkit.Must(r.t, r.upstream.Flush())
 	release = sync.OnceFunc(func() { close(slow.release) })
 	r.t.Cleanup(func() {
 		release()
@@ -41,7 +42,7 @@ func (r *rig) holdUp(subject string) (reached <-chan struct{}, release func()) {
 // untilRefused asks until that is refused; nothing else comes meanwhile.
 func (b *browser) untilRefused(subject string) {
 	b.t.Helper()
-	eventually(b.t, "a request is refused", func() bool {
+	testkit.Eventually(b.t, "a request is refused", func() bool {
 		b.send("PUB "+subject+" 0", "", "PING")
 		line := b.line()
 		if line == "PONG" {
@@ -59,7 +60,7 @@ const lostC1 = `-ERR 'Permissions Violation for Subscription to "status.c1.engin
 
 func TestWhatWasStoredBeforeAccessIsLostArrivesBeforeTheEnd(t *testing.T) {
 	t.Parallel()
-	r := newRig(t, gateway.Options{SettleTimeout: patience})
+	r := newRig(t, gateway.Options{SettleTimeout: testkit.WaitLimit})
 	r.members.set("c1", "alice", true)
 	reached, release := r.holdUp("status.c1.engine")
 	b := r.login("alice")
@@ -98,7 +99,7 @@ func TestAccessThatIsLostEndsAlthoughADeliveryHangs(t *testing.T) {
 
 func TestABrowserMayUnsubscribeFromWhatItIsLosing(t *testing.T) {
 	t.Parallel()
-	r := newRig(t, gateway.Options{SettleTimeout: patience})
+	r := newRig(t, gateway.Options{SettleTimeout: testkit.WaitLimit})
 	r.members.set("c1", "alice", true)
 	reached, release := r.holdUp("status.c1.engine")
 	b := r.login("alice")
@@ -117,7 +118,7 @@ func TestABrowserMayUnsubscribeFromWhatItIsLosing(t *testing.T) {
 
 func TestAStreamGetsWhatWasStoredBeforeItsAccessIsLost(t *testing.T) {
 	t.Parallel()
-	r := newRig(t, gateway.Options{SettleTimeout: patience})
+	r := newRig(t, gateway.Options{SettleTimeout: testkit.WaitLimit})
 	r.members.set("c1", "alice", true)
 	reached, release := r.holdUp("status.c1.*")
 	stream := r.listen("c1/events?categories=engine,tool", bearer("alice"))

@@ -38,15 +38,13 @@ import (
 	"github.com/statuswire/statuswire/internal/store/history"
 	"github.com/statuswire/statuswire/internal/store/natsconf"
 	"github.com/statuswire/statuswire/internal/testutil/logtest"
+	"github.com/statuswire/statuswire/internal/testutil/testkit"
 	"github.com/statuswire/statuswire/status"
 )
 
 func TestMain(m *testing.M) {
 	goleak.VerifyTestMain(m, goleak.IgnoreAnyFunction("net/http/httptest.(*Server).goServe.func1"))
 }
-
-// patience bounds every wait of these tests.
-const patience = 30 * time.Second
 
 // shortLife is that of a token or a grant whose end a test waits for. A JWT's end is cut to
 // the second, and a login on a busy machine takes seconds of the rest.
@@ -76,45 +74,45 @@ type rig struct {
 }
 
 // patientConfig allows more time for a login: the default 2 s are little on a busy machine.
-var patientConfig = fmt.Appendf(nil, "authorization { timeout: %.0f }\n", patience.Seconds())
+var patientConfig = fmt.Appendf(nil, "authorization { timeout: %.0f }\n", testkit.WaitLimit.Seconds())
 
 func newRig(t testing.TB, opts gateway.Options, change ...func(*gateway.Deps)) *rig {
 	t.Helper()
 	dir := t.TempDir()
 	set, err := keys.Load(dir)
-	must(t, err)
+	testkit.Must(t, err)
 	e, err := engine.New(engine.Options{Config: patientConfig, LineBytes: calloutconn.LineBytes(cmp.Or(opts.MaxControlLineBytes, gateway.DefaultOptions().MaxControlLineBytes), false), StoreDir: dir, Listen: "127.0.0.1:0", Keys: set})
-	must(t, err)
-	must(t, e.Start(t.Context()))
+	testkit.Must(t, err)
+	testkit.Must(t, e.Start(t.Context()))
 	t.Cleanup(func() { _ = e.Stop(context.Background()) })
 	connect := func(p natsconf.Part) *nats.Conn {
 		nc, err := e.Connect(p)
-		must(t, err)
+		testkit.Must(t, err)
 		return nc
 	}
 	r := &rig{t: t, engine: e, log: &logtest.Log{}, ingest: connect(natsconf.PartBroadcaster), edge: connect(natsconf.PartEdge)}
 	r.members = &members{of: map[status.ConversationID]map[status.UserID]bool{}}
 	r.attendance = &attendance{}
 	r.keys = set
-	r.audit, err = audit.New(connect(natsconf.PartAudit), audit.Options{Window: 10 * time.Millisecond, FlushTimeout: patience})
-	must(t, err)
-	must(t, r.audit.Start(t.Context()))
+	r.audit, err = audit.New(connect(natsconf.PartAudit), audit.Options{Window: 10 * time.Millisecond, FlushTimeout: testkit.WaitLimit})
+	testkit.Must(t, err)
+	testkit.Must(t, r.audit.Start(t.Context()))
 	t.Cleanup(func() { _ = r.audit.Stop(context.Background()) })
 	registry := session.NewRegistry()
 	r.sessions = registry
 	issuer, err := set.Issuer.PublicKey()
-	must(t, err)
+	testkit.Must(t, err)
 	r.links = calloutconn.New(e, registry, calloutconn.Options{From: session.Authority{Issuer: issuer, Account: natsconf.AccountStatus}})
 	r.callout = newCallout(t, connect(natsconf.PartCallout), set, registry, r.members)
 	r.upstream = connect(natsconf.PartFanout)
 	reader := history.NewReader(connect(natsconf.PartFanout))
 	r.reads = &repair{Repair: historyadapter.Repair{Reader: reader, Replays: reader}}
 	r.fanout = fanout.New(r.upstream, r.reads, fanout.Options{Patience: time.Second}) // the default would take long
-	must(t, r.fanout.Start(t.Context()))
-	t.Cleanup(func() { must(t, r.fanout.Stop(context.Background())) })
+	testkit.Must(t, r.fanout.Start(t.Context()))
+	t.Cleanup(func() { testkit.Must(t, r.fanout.Stop(context.Background())) })
 	opts.Limits = generous(opts.Limits)
 	if opts.VerdictTimeout == 0 {
-		opts.VerdictTimeout = patience // the default is little on a busy machine
+		opts.VerdictTimeout = testkit.WaitLimit // the default is little on a busy machine
 	}
 	if opts.PingInterval == 0 {
 		opts.PingInterval = time.Hour // a test's browser answers only while it is read
@@ -124,7 +122,7 @@ func newRig(t testing.TB, opts gateway.Options, change ...func(*gateway.Deps)) *
 	}
 	opts.Logger = slog.New(slog.NewTextHandler(r.log, &slog.HandlerOptions{Level: slog.LevelDebug}))
 	r.marks, err = checkpoint.New(checkpoint.Options{})
-	must(t, err)
+	testkit.Must(t, err)
 	deps := gateway.Deps{
 		Verdicts: r.callout, Links: r.links, Directory: r.members, Fanout: r.fanout, Requests: connect(natsconf.PartGateway), Node: r.engine.Node(),
 		Presence: r.attendance, Audit: r.audit, Marks: r.marks,
@@ -133,8 +131,8 @@ func newRig(t testing.TB, opts gateway.Options, change ...func(*gateway.Deps)) *
 		f(&deps)
 	}
 	r.gateway, err = gateway.New(deps, opts)
-	must(t, err)
-	must(t, r.gateway.Start(t.Context()))
+	testkit.Must(t, err)
+	testkit.Must(t, r.gateway.Start(t.Context()))
 	routes := http.NewServeMux()
 	routes.Handle("/", r.gateway)
 	routes.Handle("/v1/", r.gateway.API())
@@ -142,9 +140,9 @@ func newRig(t testing.TB, opts gateway.Options, change ...func(*gateway.Deps)) *
 	r.url = "ws" + strings.TrimPrefix(server.URL, "http")
 	t.Cleanup(func() {
 		server.Close()
-		ctx, cancel := context.WithTimeout(context.Background(), patience)
+		ctx, cancel := context.WithTimeout(context.Background(), testkit.WaitLimit)
 		defer cancel()
-		must(t, r.gateway.Stop(ctx))
+		testkit.Must(t, r.gateway.Stop(ctx))
 	})
 	return r
 }
@@ -164,28 +162,28 @@ func generous(o limit.Options) limit.Options {
 // store puts a status into the stream.
 func (r *rig) store(conversation, category, text string) {
 	r.t.Helper()
-	_, err := r.ingest.Request("ingest."+conversation+"."+category, fmt.Appendf(nil, `{"text":%q}`, text), patience)
-	must(r.t, err)
+	_, err := r.ingest.Request("ingest."+conversation+"."+category, fmt.Appendf(nil, `{"text":%q}`, text), testkit.WaitLimit)
+	testkit.Must(r.t, err)
 }
 
 // storeUnheard stores a status that the stream does not republish, as it may happen.
 func (r *rig) storeUnheard(conversation, category, text string) {
 	r.t.Helper()
 	nc, err := r.engine.Connect(natsconf.PartStreams)
-	must(r.t, err)
+	testkit.Must(r.t, err)
 	defer nc.Close()
 	js, err := jetstream.New(nc)
-	must(r.t, err)
+	testkit.Must(r.t, err)
 	stream, err := js.Stream(r.t.Context(), engine.StreamStatus)
-	must(r.t, err)
+	testkit.Must(r.t, err)
 	config := stream.CachedInfo().Config
 	silent := config
 	silent.RePublish = nil
 	_, err = js.UpdateStream(r.t.Context(), silent)
-	must(r.t, err)
+	testkit.Must(r.t, err)
 	r.store(conversation, category, text)
 	_, err = js.UpdateStream(r.t.Context(), config)
-	must(r.t, err)
+	testkit.Must(r.t, err)
 }
 
 // answerJoin serves edge.<c>.join.<user>.<node> with the user token.
@@ -194,8 +192,8 @@ func (r *rig) answerJoin() {
 	_, err := r.edge.Subscribe("edge.*.*.*.*", func(m *nats.Msg) {
 		_ = m.Respond([]byte(strings.Split(m.Subject, ".")[3]))
 	})
-	must(r.t, err)
-	must(r.t, r.edge.Flush())
+	testkit.Must(r.t, err)
+	testkit.Must(r.t, r.edge.Flush())
 }
 
 // repair reads the stream, unless the test has it fail.
@@ -307,9 +305,9 @@ func newCallout(t testing.TB, nc *nats.Conn, set *keys.Set, registry *session.Re
 	t.Helper()
 	c := &callout{lifetime: time.Hour, keys: set, members: m}
 	user, err := nkeys.CreateUser()
-	must(t, err)
+	testkit.Must(t, err)
 	c.subject, err = user.PublicKey()
-	must(t, err)
+	testkit.Must(t, err)
 	_, err = nc.Subscribe("$SYS.REQ.USER.AUTH", func(msg *nats.Msg) {
 		c.mu.Lock()
 		silent := c.silent
@@ -342,8 +340,8 @@ func newCallout(t testing.TB, nc *nats.Conn, set *keys.Set, registry *session.Re
 			}
 		}()
 	})
-	must(t, err)
-	must(t, nc.Flush())
+	testkit.Must(t, err)
+	testkit.Must(t, nc.Flush())
 	return c
 }
 
@@ -433,10 +431,10 @@ type browser struct {
 
 func (r *rig) dial() *browser {
 	r.t.Helper()
-	ctx, cancel := context.WithTimeout(r.t.Context(), patience)
+	ctx, cancel := context.WithTimeout(r.t.Context(), testkit.WaitLimit)
 	defer cancel()
 	conn, br, _, err := ws.Dialer{}.Dial(ctx, r.url)
-	must(r.t, err)
+	testkit.Must(r.t, err)
 	if br == nil {
 		br = bufio.NewReader(conn)
 	}
@@ -461,7 +459,7 @@ func (b *browser) connect(extra map[string]any) {
 		o[k] = v
 	}
 	body, err := json.Marshal(o)
-	must(b.t, err)
+	testkit.Must(b.t, err)
 	b.send("CONNECT " + string(body))
 	b.send("PING")
 	b.expect("PONG")
@@ -475,7 +473,7 @@ func (b *browser) send(lines ...string) {
 
 func (b *browser) raw(p []byte) {
 	b.t.Helper()
-	must(b.t, ws.WriteFrame(b.conn, ws.MaskFrame(ws.NewBinaryFrame(append([]byte(nil), p...)))))
+	testkit.Must(b.t, ws.WriteFrame(b.conn, ws.MaskFrame(ws.NewBinaryFrame(append([]byte(nil), p...)))))
 }
 
 // line returns the next protocol line; a message's payload is appended to it
@@ -486,15 +484,15 @@ func (b *browser) line() string {
 		if line, ok := b.take(); ok {
 			return line
 		}
-		must(b.t, b.conn.SetReadDeadline(time.Now().Add(patience)))
+		testkit.Must(b.t, b.conn.SetReadDeadline(time.Now().Add(testkit.WaitLimit)))
 		h, err := ws.ReadHeader(b.in)
 		if err == io.EOF || err != nil && strings.Contains(err.Error(), "reset") {
 			return ""
 		}
-		must(b.t, err)
+		testkit.Must(b.t, err)
 		body := make([]byte, h.Length)
 		_, err = io.ReadFull(b.in, body)
-		must(b.t, err)
+		testkit.Must(b.t, err)
 		switch h.OpCode {
 		case ws.OpClose:
 			b.code, b.why = ws.ParseCloseFrameData(body)
@@ -504,7 +502,7 @@ func (b *browser) line() string {
 			return ""
 		case ws.OpPing:
 			if b.pong {
-				must(b.t, ws.WriteFrame(b.conn, ws.MaskFrame(ws.NewPongFrame(body))))
+				testkit.Must(b.t, ws.WriteFrame(b.conn, ws.MaskFrame(ws.NewPongFrame(body))))
 			}
 		case ws.OpPong:
 			return "ws pong " + string(body)
@@ -544,7 +542,7 @@ func (b *browser) take() (string, bool) {
 		fields := strings.Fields(line)
 		n := 0
 		_, err := fmt.Sscan(fields[len(fields)-1], &n)
-		must(b.t, err)
+		testkit.Must(b.t, err)
 		if len(all) < size+n+2 {
 			b.t.Fatalf("half an operation on the wire: %q", all)
 		}
@@ -602,25 +600,6 @@ func (b *browser) sub(subject, sid string) {
 	b.t.Helper()
 	b.send("SUB "+subject+" "+sid, "PING")
 	b.expect("PONG")
-}
-
-// eventually waits for a condition.
-func eventually(t testing.TB, what string, ok func() bool) {
-	t.Helper()
-	deadline := time.Now().Add(patience)
-	for !ok() {
-		if time.Now().After(deadline) {
-			t.Fatalf("not within %v: %s", patience, what)
-		}
-		time.Sleep(2 * time.Millisecond)
-	}
-}
-
-func must(t testing.TB, err error) {
-	t.Helper()
-	if err != nil {
-		t.Fatal(err)
-	}
 }
 
 func newReader(c net.Conn) *bufio.Reader { return bufio.NewReader(c) }

@@ -12,6 +12,7 @@ import (
 
 	"github.com/statuswire/statuswire/gateway"
 	"github.com/statuswire/statuswire/internal/platform/limit"
+	"github.com/statuswire/statuswire/internal/testutil/testkit"
 	"github.com/statuswire/statuswire/status"
 )
 
@@ -56,7 +57,7 @@ func TestAWildcardGrowsWithTheConversation(t *testing.T) {
 	r.members.categories = append(status.DefaultCategories(), "deploy")
 	r.members.mu.Unlock()
 	r.gateway.AccessChanged("c1")
-	eventually(t, "the new category counts", func() bool {
+	testkit.Eventually(t, "the new category counts", func() bool {
 		b.send("SUB _INBOX.a 9", "PUB gateway.subscriptions _INBOX.a 0", "", "UNSUB 9", "PING")
 		used := listed(t, b).Limits["categories"].Used
 		b.expect("PONG")
@@ -80,7 +81,7 @@ func listed(t *testing.T, b *browser) listing {
 	t.Helper()
 	_, body, _ := strings.Cut(b.expectMsg("_INBOX.a "), "\t")
 	var l listing
-	must(t, json.Unmarshal([]byte(body), &l))
+	testkit.Must(t, json.Unmarshal([]byte(body), &l))
 	return l
 }
 
@@ -182,7 +183,7 @@ func TestTheSameSetAfterAReconnectIsFree(t *testing.T) {
 		b.sub("status.c1.engine", "1")
 		b.sub("status.c2.engine", "2")
 		_ = b.conn.Close()
-		eventually(t, "the socket is gone", func() bool { return r.gateway.Stats().Sockets == 0 })
+		testkit.Eventually(t, "the socket is gone", func() bool { return r.gateway.Stats().Sockets == 0 })
 	}
 	b := r.login("alice")
 	b.sub("status.c1.engine", "1")
@@ -212,7 +213,7 @@ func TestACategoryThatComesWhileAWildcardIsAdmittedCounts(t *testing.T) {
 	r.callout.set(func(c *callout) { c.hold = hold })
 	calls := r.callout.count()
 	b.send("SUB status.c1.* 1", "PING")
-	eventually(t, "the login is decided", func() bool { return r.callout.count() > calls })
+	testkit.Eventually(t, "the login is decided", func() bool { return r.callout.count() > calls })
 	r.members.mu.Lock()
 	r.members.categories = append(status.DefaultCategories(), "deploy")
 	r.members.mu.Unlock()
@@ -321,7 +322,7 @@ func TestPresenceHearsOfTheFirstAndTheLastSubscription(t *testing.T) {
 		t.Fatalf("got %s, want %s", got, want)
 	}
 	_ = b.conn.Close()
-	eventually(t, "the end is a leave", func() bool { return strings.HasSuffix(r.attendance.all(), ", leave c2 alice 1") })
+	testkit.Eventually(t, "the end is a leave", func() bool { return strings.HasSuffix(r.attendance.all(), ", leave c2 alice 1") })
 }
 
 func TestLostAccessIsALeave(t *testing.T) {
@@ -333,5 +334,5 @@ func TestLostAccessIsALeave(t *testing.T) {
 	r.members.set("c1", "alice", false)
 	r.gateway.AccessChanged("c1")
 	b.expect("-ERR")
-	eventually(t, "a leave", func() bool { return strings.HasSuffix(r.attendance.all(), "leave c1 alice 1") })
+	testkit.Eventually(t, "a leave", func() bool { return strings.HasSuffix(r.attendance.all(), "leave c1 alice 1") })
 }

@@ -7,6 +7,7 @@ import (
 
 	"github.com/nats-io/nats.go"
 
+	"github.com/statuswire/statuswire/internal/testutil/testkit"
 	"github.com/statuswire/statuswire/status"
 )
 
@@ -23,8 +24,8 @@ func (r *rig) storeUrgent(category, text string) {
 	_, err := r.ingest.RequestMsg(&nats.Msg{
 		Subject: "ingest.c1." + category, Header: nats.Header{status.HeaderPriority: {"urgent"}},
 		Data: fmt.Appendf(nil, `{"text":%q}`, text),
-	}, patience)
-	must(r.t, err)
+	}, testkit.WaitLimit)
+	testkit.Must(r.t, err)
 }
 
 func TestInvalidOptionsChangeNothing(t *testing.T) {

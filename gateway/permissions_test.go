@@ -12,6 +12,7 @@ import (
 	"github.com/nats-io/nats-server/v2/server"
 
 	"github.com/statuswire/statuswire/gateway"
+	"github.com/statuswire/statuswire/internal/testutil/testkit"
 )
 
 // grants are the permission lists of the table below.
@@ -155,10 +156,10 @@ func newPlainServer(t *testing.T) *plainServer {
 		}})
 	}
 	srv, err := server.NewServer(&server.Options{Host: "127.0.0.1", Port: server.RANDOM_PORT, NoSigs: true, NoLog: true, Users: users})
-	must(t, err)
+	testkit.Must(t, err)
 	srv.Start()
 	t.Cleanup(func() { srv.Shutdown(); srv.WaitForShutdown() })
-	if !srv.ReadyForConnections(patience) {
+	if !srv.ReadyForConnections(testkit.WaitLimit) {
 		t.Fatal("the plain server does not start")
 	}
 	return &plainServer{srv}
@@ -172,7 +173,7 @@ type plainClient struct {
 func (s *plainServer) login(t *testing.T, user string) *plainClient {
 	t.Helper()
 	conn, err := net.Dial("tcp", s.srv.Addr().String())
-	must(t, err)
+	testkit.Must(t, err)
 	t.Cleanup(func() { _ = conn.Close() })
 	c := &plainClient{conn, bufio.NewReader(conn)}
 	next := c.try(t, fmt.Sprintf(`CONNECT {"user":%q,"pass":"x","headers":true,"no_responders":true,"protocol":1}`, user))
@@ -184,9 +185,9 @@ func (s *plainServer) login(t *testing.T, user string) *plainClient {
 
 func (c *plainClient) try(t *testing.T, line string) func() string {
 	t.Helper()
-	must(t, c.conn.SetDeadline(time.Now().Add(patience)))
+	testkit.Must(t, c.conn.SetDeadline(time.Now().Add(testkit.WaitLimit)))
 	_, err := c.conn.Write([]byte(line + "\r\nPING\r\n"))
-	must(t, err)
+	testkit.Must(t, err)
 	return func() string {
 		got, _ := c.in.ReadString('\n')
 		return strings.TrimSpace(got)
@@ -207,7 +208,7 @@ func TestADenyListIsHeldAtTheDeliveryToo(t *testing.T) {
 	r.store("c1", "error", "secret")
 	r.store("c1", "engine", "open")
 	b.expectMsg("status.c1.engine 1")
-	eventually(t, "one is delivered", func() bool { return r.fanout.Stats().Delivered == 1 })
+	testkit.Eventually(t, "one is delivered", func() bool { return r.fanout.Stats().Delivered == 1 })
 }
 
 func TestEvenAGrantOfEverythingReachesNothingInside(t *testing.T) {

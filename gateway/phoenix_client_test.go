@@ -16,6 +16,7 @@ import (
 	"github.com/gobwas/ws/wsutil"
 
 	"github.com/statuswire/statuswire/gateway"
+	"github.com/statuswire/statuswire/internal/testutil/testkit"
 	"github.com/statuswire/statuswire/internal/testutil/wstest"
 )
 
@@ -50,11 +51,11 @@ func (r phoenixRig) connect(token string) *phoenixSocket { return r.connectWith(
 
 func (r phoenixRig) connectWith(query, token string) *phoenixSocket {
 	r.t.Helper()
-	ctx, cancel := context.WithTimeout(r.t.Context(), patience)
+	ctx, cancel := context.WithTimeout(r.t.Context(), testkit.WaitLimit)
 	defer cancel()
 	dialer := ws.Dialer{Protocols: []string{"phoenix", tokenProtocol(token)}}
 	conn, buffered, hs, err := dialer.Dial(ctx, "ws"+strings.TrimPrefix(r.endpoint, "http")+"/websocket"+query)
-	must(r.t, err)
+	testkit.Must(r.t, err)
 	r.t.Cleanup(func() { _ = conn.Close() })
 	if hs.Protocol != "phoenix" {
 		r.t.Fatalf("the subprotocol is %q", hs.Protocol)
@@ -68,14 +69,14 @@ func (r phoenixRig) connectWith(query, token string) *phoenixSocket {
 
 func (s *phoenixSocket) send(format string, args ...any) {
 	s.t.Helper()
-	must(s.t, wsutil.WriteClientText(s.conn, fmt.Appendf(nil, format, args...)))
+	testkit.Must(s.t, wsutil.WriteClientText(s.conn, fmt.Appendf(nil, format, args...)))
 }
 
 func (s *phoenixSocket) read() ws.Frame {
 	s.t.Helper()
-	must(s.t, s.conn.SetReadDeadline(time.Now().Add(patience)))
+	testkit.Must(s.t, s.conn.SetReadDeadline(time.Now().Add(testkit.WaitLimit)))
 	f, err := wstest.ReadFrame(s.in)
-	must(s.t, err)
+	testkit.Must(s.t, err)
 	return f
 }
 

@@ -22,6 +22,7 @@ import (
 	"github.com/statuswire/statuswire/internal/observability/audit"
 	"github.com/statuswire/statuswire/internal/platform/limit"
 	"github.com/statuswire/statuswire/internal/store/natsconf"
+	"github.com/statuswire/statuswire/internal/testutil/testkit"
 	"github.com/statuswire/statuswire/status"
 )
 
@@ -55,13 +56,13 @@ func TestPhoenixHandshake(t *testing.T) {
 		{"/longpoll", "Upgrade", "", 404, "longPollFallbackMs"},
 	} {
 		req, err := http.NewRequestWithContext(t.Context(), http.MethodGet, r.endpoint+tt.path, nil)
-		must(t, err)
+		testkit.Must(t, err)
 		for name, value := range map[string]string{"Connection": "Upgrade", "Upgrade": "websocket", "Sec-WebSocket-Version": "13", "Sec-WebSocket-Key": "AAAAAAAAAAAAAAAAAAAAAA=="} {
 			req.Header.Set(name, value)
 		}
 		req.Header.Set(tt.header, tt.value)
 		resp, err := http.DefaultClient.Do(req)
-		must(t, err)
+		testkit.Must(t, err)
 		var body []byte
 		if resp.StatusCode != http.StatusSwitchingProtocols {
 			body, _ = io.ReadAll(resp.Body)
@@ -112,13 +113,13 @@ func TestPhoenixCategories(t *testing.T) {
 	} {
 		s.push(tt[0], tt[1], `{"status":"error","response":{"reason":`+tt[2], `"message":"`)
 	}
-	must(t, wsutil.WriteClientBinary(s.conn, []byte("\x00\x01\x01\x09\x1412status:c1subscribe_categories\xff")))
+	testkit.Must(t, wsutil.WriteClientBinary(s.conn, []byte("\x00\x01\x01\x09\x1412status:c1subscribe_categories\xff")))
 	s.expect(`["1","2","status:c1","phx_reply"`, "invalid_payload")
 	s.push("get_subscriptions", `{}`, `{"subscribed_categories":["tool","info"]}`)
 
 	r.store("c1", "engine", "unwanted")
-	_, err := r.ingest.Request("ingest.c1.tool", []byte(`{"text":"<one>","event_id":"mine","priority":"high"}`), patience)
-	must(t, err)
+	_, err := r.ingest.Request("ingest.c1.tool", []byte(`{"text":"<one>","event_id":"mine","priority":"high"}`), testkit.WaitLimit)
+	testkit.Must(t, err)
 	s.expect(`{"category":"tool","event_id":"2-`, `","metadata":{},"priority":"high","text":"<one>"}]`)
 	s.push("unsubscribe_categories", `{"categories":["tool","engine"]}`, `{"subscribed":["info"]}`)
 	r.store("c1", "tool", "unwanted")
@@ -197,7 +198,7 @@ func TestPhoenixChannelLifecycle(t *testing.T) {
 	old.send(`{"topic":"status:c1","event":"phx_leave","payload":{},"ref":8}`)
 	old.expect(`"phx_reply"`, `"ref":8}`)
 	old.expect(`"phx_close"`, `"ref":7}`)
-	must(t, wsutil.WriteClientMessage(old.conn, ws.OpClose, ws.NewCloseFrameBody(ws.StatusNormalClosure, "")))
+	testkit.Must(t, wsutil.WriteClientMessage(old.conn, ws.OpClose, ws.NewCloseFrameBody(ws.StatusNormalClosure, "")))
 	old.expectClosed(ws.StatusGoingAway, "")
 
 	large := r.connect("alice")
@@ -209,7 +210,7 @@ func TestPhoenixChannelLifecycle(t *testing.T) {
 	stopped := make(chan error)
 	go func() { stopped <- r.gateway.Stop(t.Context()) }()
 	last.expectClosed(1012, "[server_stopping]")
-	must(t, <-stopped)
+	testkit.Must(t, <-stopped)
 }
 
 func TestPhoenixResumeAndFilters(t *testing.T) {
@@ -248,8 +249,8 @@ func TestPhoenixResumeAndFilters(t *testing.T) {
 		_ = m.Respond([]byte(`{"snapshot":{"up_to_seq":2,"statuses":[{"seq":1,"subject":"status.c1.tool","status":{"text":"one"}},
 			{"seq":2,"subject":"status.c1.info","status":{"text":"two"}}]}}`))
 	})
-	must(t, err)
-	must(t, r.edge.Flush())
+	testkit.Must(t, err)
+	testkit.Must(t, r.edge.Flush())
 	s = r.connect("alice")
 	s.join(`{"categories":["info","error"],"snapshot":true}`)
 	s.expectStatus("two")
@@ -287,7 +288,7 @@ func TestPhoenixFailedReplayMakesTheClientRejoin(t *testing.T) {
 
 func TestPhoenixLostAccessClosesOnlyTheChannel(t *testing.T) {
 	t.Parallel()
-	r := newPhoenixRig(t, gateway.Options{SettleTimeout: patience})
+	r := newPhoenixRig(t, gateway.Options{SettleTimeout: testkit.WaitLimit})
 	reached, release := r.holdUp("status.c1.*")
 	idle, s := r.connect("alice"), r.connect("alice")
 	idle.join(`{}`)
@@ -375,7 +376,7 @@ func TestPhoenixRateLimits(t *testing.T) {
 	r := newPhoenixRig(t, gateway.Options{Limits: limits})
 	s := r.connect("alice")
 	s.join(`{}`)
-	eventually(t, "a change is refused", func() bool {
+	testkit.Eventually(t, "a change is refused", func() bool {
 		reply := s.push("subscribe_categories", `{"categories":["tool"]}`)
 		s.push("unsubscribe_categories", `{"categories":["tool"]}`, `{"subscribed":[]}`)
 		return strings.Contains(reply, `"reason":"rate_limited","code":"too_many_subscription_changes"`) && strings.Contains(reply, `"retry_after":`)
@@ -429,8 +430,8 @@ func TestPhoenixPresenceFollowsAnnouncements(t *testing.T) {
 	members = []presence.Member{members[0], {User: "bob", Connections: 1, Since: since}}
 	mu.Unlock()
 	announcer, err := r.engine.Connect(natsconf.PartPresence)
-	must(t, err)
+	testkit.Must(t, err)
 	defer announcer.Close()
-	must(t, announcer.Publish("presence.c1", []byte("{}")))
+	testkit.Must(t, announcer.Publish("presence.c1", []byte("{}")))
 	s.expect(`[null,null,"status:c1","presence_diff",{"joins":{},"leaves":{"bob":{"metas":[` + second + `]}}}]`)
 }

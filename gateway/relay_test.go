@@ -14,6 +14,7 @@ import (
 	"github.com/nats-io/nats.go"
 
 	"github.com/statuswire/statuswire/gateway"
+	"github.com/statuswire/statuswire/internal/testutil/testkit"
 	"github.com/statuswire/statuswire/status"
 )
 
@@ -21,8 +22,8 @@ import (
 func (r *rig) answerHistory(tell func(m *nats.Msg)) {
 	r.t.Helper()
 	_, err := r.edge.Subscribe("edge.*.history.*.*", tell)
-	must(r.t, err)
-	must(r.t, r.edge.Flush())
+	testkit.Must(r.t, err)
+	testkit.Must(r.t, r.edge.Flush())
 }
 
 // part is one status of an answer, with a subject to tell that there is room on.
@@ -36,7 +37,7 @@ func (r *rig) part(to *nats.Msg, seq int, data, flow string) {
 // reply publishes an answer. One that is under way when the test ends is for nobody.
 func (r *rig) reply(m *nats.Msg) {
 	if err := r.edge.PublishMsg(m); !errors.Is(err, nats.ErrConnectionClosed) {
-		must(r.t, err)
+		testkit.Must(r.t, err)
 	}
 }
 
@@ -106,7 +107,7 @@ func TestAHistoryBringsOnlyWhatIsGranted(t *testing.T) {
 	b.send("SUB _INBOX.a 1", "PUB edge.c1.history _INBOX.a 0", "")
 	m := <-asked
 	for i, category := range []string{"secret", "engine", "tool", "engine"} {
-		must(t, r.edge.PublishMsg(&nats.Msg{Subject: m.Reply, Data: []byte(category), Header: nats.Header{
+		testkit.Must(t, r.edge.PublishMsg(&nats.Msg{Subject: m.Reply, Data: []byte(category), Header: nats.Header{
 			status.HeaderSequence: {fmt.Sprint(i)}, status.HeaderSubject: {"status.c1." + category},
 		}}))
 	}
@@ -132,8 +133,8 @@ func TestTheGatewayTellsThatThereIsRoomAndNothingElse(t *testing.T) {
 			told <- m
 		}
 	})
-	must(t, err)
-	must(t, r.edge.Flush())
+	testkit.Must(t, err)
+	testkit.Must(t, r.edge.Flush())
 	b := r.login("alice")
 	b.send("SUB _INBOX.a 1", "PUB edge.c1.history _INBOX.a 0", "")
 	m := <-asked
@@ -171,7 +172,7 @@ func (r *rig) pacedHistory(batches, size int) *atomic.Int64 {
 		}
 		room <- struct{}{}
 	})
-	must(r.t, err)
+	testkit.Must(r.t, err)
 	data := strings.Repeat("x", size/10)
 	r.answerHistory(func(m *nats.Msg) {
 		go func() { // ends with the last batch, with the request, or with the test
@@ -209,7 +210,7 @@ func TestABrowserThatStopsReadingStopsItsHistory(t *testing.T) {
 
 	// It stands when nothing more is sent although the queue is not empty.
 	var before int64
-	eventually(t, "the history stands", func() bool {
+	testkit.Eventually(t, "the history stands", func() bool {
 		time.Sleep(100 * time.Millisecond)
 		now := sent.Load()
 		stands := now == before && r.gateway.Stats().Sheltered > 256<<10
@@ -245,11 +246,11 @@ func TestASocketThatGoesWhileItsHistoryWaitsLeavesNothing(t *testing.T) {
 	r.members.set("c1", "alice", true)
 	r.pacedHistory(400, 128<<10)
 	b := r.login("alice")
-	must(t, b.conn.(*net.TCPConn).SetReadBuffer(4096))
+	testkit.Must(t, b.conn.(*net.TCPConn).SetReadBuffer(4096))
 	b.send("SUB _INBOX.a 1", "PUB edge.c1.history _INBOX.a 0", "")
-	eventually(t, "the history waits", func() bool { return r.gateway.Stats().Sheltered > 256<<10 })
-	must(t, b.conn.(*net.TCPConn).SetLinger(0))
-	must(t, b.conn.Close())
-	eventually(t, "the socket is gone", func() bool { return r.gateway.Stats().Sockets == 0 })
+	testkit.Eventually(t, "the history waits", func() bool { return r.gateway.Stats().Sheltered > 256<<10 })
+	testkit.Must(t, b.conn.(*net.TCPConn).SetLinger(0))
+	testkit.Must(t, b.conn.Close())
+	testkit.Eventually(t, "the socket is gone", func() bool { return r.gateway.Stats().Sockets == 0 })
 	// TestMain sees whether a goroutine is left.
 }

@@ -10,6 +10,7 @@ import (
 	"github.com/nats-io/nats.go"
 
 	"github.com/statuswire/statuswire/gateway"
+	"github.com/statuswire/statuswire/internal/testutil/testkit"
 )
 
 func TestARequestCarriesTheUserAndTheAnswerStaysInTheSocket(t *testing.T) {
@@ -52,7 +53,7 @@ func TestABrowserPublishesNothingButRequests(t *testing.T) {
 	r.members.set("c1", "alice", true)
 	heard := make(chan string, 100)
 	_, err := r.ingest.Subscribe("submit.>", func(m *nats.Msg) { heard <- m.Subject })
-	must(t, err)
+	testkit.Must(t, err)
 	b := r.login("alice")
 	b.sub("status.c1.engine", "1")
 	for _, subject := range []string{
@@ -65,7 +66,7 @@ func TestABrowserPublishesNothingButRequests(t *testing.T) {
 	}
 	b.send("PING")
 	b.expect("PONG")
-	must(t, r.ingest.Flush())
+	testkit.Must(t, r.ingest.Flush())
 	if len(heard) > 0 {
 		t.Fatalf("a service heard %q", <-heard)
 	}
@@ -92,12 +93,12 @@ func TestRequestsWithoutAnAnswerAreBounded(t *testing.T) {
 	r := newRig(t, gateway.Options{MaxRequests: 2, RequestTimeout: time.Second})
 	r.members.set("c1", "alice", true)
 	_, err := r.edge.Subscribe("edge.*.*.*.*", func(*nats.Msg) {}) // never answers
-	must(t, err)
-	must(t, r.edge.Flush())
+	testkit.Must(t, err)
+	testkit.Must(t, r.edge.Flush())
 	b := r.login("alice")
 	b.send("SUB _INBOX.a 1", "PUB edge.c1.join _INBOX.a 0", "", "PUB edge.c1.join _INBOX.a 0", "", "PUB edge.c1.join _INBOX.a 0", "")
 	b.expect(`-ERR 'Permissions Violation for Publish to "edge.c1.join": 2 requests wait`)
-	eventually(t, "the old ones are given up", func() bool {
+	testkit.Eventually(t, "the old ones are given up", func() bool {
 		b.send("PUB edge.c1.join _INBOX.a 0", "", "PING")
 		line := b.line()
 		if line == "PONG" {

@@ -19,6 +19,7 @@ import (
 	"github.com/statuswire/statuswire/internal/delivery/checkpoint"
 	"github.com/statuswire/statuswire/internal/platform/limit"
 	"github.com/statuswire/statuswire/internal/protocol/streampos"
+	"github.com/statuswire/statuswire/internal/testutil/testkit"
 )
 
 // tabName is a unique id, as a page makes one for each tab.
@@ -44,9 +45,9 @@ func (r *rig) tab(token, name string) *browser {
 func (r *rig) cut(b *browser) {
 	r.t.Helper()
 	open := r.gateway.Stats().Sockets
-	must(r.t, b.conn.(*net.TCPConn).SetLinger(0))
-	must(r.t, b.conn.Close())
-	eventually(r.t, "the gateway has seen the cut", func() bool { return r.gateway.Stats().Sockets < open })
+	testkit.Must(r.t, b.conn.(*net.TCPConn).SetLinger(0))
+	testkit.Must(r.t, b.conn.Close())
+	testkit.Eventually(r.t, "the gateway has seen the cut", func() bool { return r.gateway.Stats().Sockets < open })
 }
 
 // storeAll stores statuses with the texts.
@@ -107,7 +108,7 @@ func TestANewSocketOfTheSameNameGoesOnFromTheLastReceipt(t *testing.T) {
 	b.expectTexts("7", "3", "4", "5")
 	r.storeAll("engine", "6")
 	b.expectTexts("7", "6")
-	eventually(t, "one is resumed", func() bool { return r.gateway.Stats().Resumed == 1 })
+	testkit.Eventually(t, "one is resumed", func() bool { return r.gateway.Stats().Resumed == 1 })
 }
 
 func TestAReceiptDoesNotConfirmWhatWasWrittenBehindThePing(t *testing.T) {
@@ -234,7 +235,7 @@ func TestAnEndedSubscriptionIsForgotten(t *testing.T) {
 			b.expect("PONG")
 			r.storeAll("engine", "2")
 			b.expectTexts("1", "2")
-			eventually(r.t, "it has ended behind the last one", func() bool {
+			testkit.Eventually(r.t, "it has ended behind the last one", func() bool {
 				return len(r.gateway.Sessions(session.Filter{})[0].Subscriptions) == 0
 			})
 		}},
@@ -290,7 +291,7 @@ func TestASubjectThatWasLostIsRefusedAndNotReplayed(t *testing.T) {
 	r.storeAll("engine", "1")
 	r.members.set("c1", "alice", false)
 	r.gateway.AccessChanged("c1")
-	eventually(t, "the grant is gone", func() bool { return r.gateway.Stats().Credentials == 0 })
+	testkit.Eventually(t, "the grant is gone", func() bool { return r.gateway.Stats().Credentials == 0 })
 	b = r.tab("alice", tabName)
 	b.send("SUB status.c1.engine 1", "PING")
 	b.expect(`-ERR 'Permissions Violation for Subscription to "status.c1.engine": conversation "c1" is not found or not yours`)
@@ -372,7 +373,7 @@ func TestABrowserWhoseReplayFailsIsClosedAndMissesNothingWhenItIsBack(t *testing
 	if errs := b.expectClosed(1013); len(errs) > 0 {
 		t.Errorf("it was told %q", errs)
 	}
-	eventually(t, "it is no subscription any more", func() bool { return r.fanout.Stats().Topics == 0 })
+	testkit.Eventually(t, "it is no subscription any more", func() bool { return r.fanout.Stats().Topics == 0 })
 	r.reads.fail(nil)
 	b = r.tab("alice", tabName)
 	b.send("SUB status.c1.engine 1")
@@ -427,9 +428,9 @@ func TestAfterStopTheMarksAreAway(t *testing.T) {
 	r := newResumeRig(t)
 	b := r.tab("alice", tabName)
 	b.sub("status.c1.engine", "1")
-	ctx, cancel := context.WithTimeout(t.Context(), patience)
+	ctx, cancel := context.WithTimeout(t.Context(), testkit.WaitLimit)
 	defer cancel()
-	must(t, r.gateway.Stop(ctx))
+	testkit.Must(t, r.gateway.Stop(ctx))
 	if st := r.marks.Stats(); st.Keys != 1 || st.Away != 1 {
 		t.Fatalf("%+v", st)
 	}
@@ -494,7 +495,7 @@ func place(t testing.TB, line string) (subject string, seq int) {
 		t.Fatalf("no sequence in %q", line)
 	}
 	_, err := fmt.Sscan(rest, &seq)
-	must(t, err)
+	testkit.Must(t, err)
 	return fields[1], seq
 }
 

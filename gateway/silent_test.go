@@ -6,6 +6,7 @@ import (
 	"testing"
 
 	"github.com/statuswire/statuswire/gateway"
+	"github.com/statuswire/statuswire/internal/testutil/testkit"
 )
 
 // A socket that waits for its browser kept a stack of 16 KiB, most of what it took. The
@@ -19,7 +20,7 @@ func TestASilentSocketHasASmallStack(t *testing.T) {
 		r.login("alice").sub("status.c1.engine", "1")
 	}
 	each := func() int { return int(stacks()-before) / sockets }
-	eventually(t, "the stacks are small", func() bool { return each() <= most })
+	testkit.Eventually(t, "the stacks are small", func() bool { return each() <= most })
 	t.Logf("%d bytes each", each())
 }
 

@@ -11,6 +11,7 @@ import (
 
 	"github.com/statuswire/statuswire/edge"
 	"github.com/statuswire/statuswire/gateway"
+	"github.com/statuswire/statuswire/internal/testutil/testkit"
 	"github.com/statuswire/statuswire/status"
 )
 
@@ -65,7 +66,7 @@ func TestOpeningIDOfSharedTopicRepeatsNothing(t *testing.T) {
 	r.store("c1", "tool", "before")
 	first.expect("before")
 	opening, err := readEvent(bufio.NewReader(r.get("c1/events?position=true", bearer("alice")).Body))
-	must(t, err)
+	testkit.Must(t, err)
 	if opening.name != "position" || opening.data != "{}" {
 		t.Fatalf("the stream opens with %+v, want the event position", opening)
 	}
@@ -90,7 +91,7 @@ func TestHistoryOverHTTPReturnsTheLastStatuses(t *testing.T) {
 		var got []uint64
 		for lines := json.NewDecoder(r.get("c1/history?"+query, bearer("alice")).Body); lines.More(); {
 			var line struct{ Seq uint64 }
-			must(t, lines.Decode(&line))
+			testkit.Must(t, lines.Decode(&line))
 			if line.Seq > 0 {
 				got = append(got, line.Seq)
 			}

@@ -15,6 +15,7 @@ import (
 	"github.com/statuswire/statuswire/edge"
 	"github.com/statuswire/statuswire/gateway"
 	"github.com/statuswire/statuswire/internal/store/natsconf"
+	"github.com/statuswire/statuswire/internal/testutil/testkit"
 )
 
 func TestAStreamGoesOnBehindTheLastEvent(t *testing.T) {
@@ -77,10 +78,10 @@ func TestNothingIsLostOverManyCuts(t *testing.T) {
 func (r *rig) purge(before uint64) {
 	r.t.Helper()
 	nc, err := r.engine.Connect(natsconf.PartAdmin)
-	must(r.t, err)
+	testkit.Must(r.t, err)
 	defer nc.Close()
-	m, err := nc.Request("$JS.API.STREAM.PURGE.STATUS", fmt.Appendf(nil, `{"seq":%d}`, before), patience)
-	must(r.t, err)
+	m, err := nc.Request("$JS.API.STREAM.PURGE.STATUS", fmt.Appendf(nil, `{"seq":%d}`, before), testkit.WaitLimit)
+	testkit.Must(r.t, err)
 	var answer struct{ Success bool }
 	if err := json.Unmarshal(m.Data, &answer); err != nil || !answer.Success {
 		r.t.Fatalf("purge: %s", m.Data)
@@ -143,17 +144,17 @@ func TestAReplayWaitsForAStreamThatDoesNotRead(t *testing.T) {
 	}
 	conn := r.rawStream("GET /v1/conversations/c1/events HTTP/1.1\r\nHost: x\r\nAuthorization: Bearer alice\r\nLast-Event-ID: 0\r\n\r\n")
 	full := func() int { return r.gateway.Stats().Sheltered }
-	eventually(t, "the replay waits", func() bool { return full() > 0 })
+	testkit.Eventually(t, "the replay waits", func() bool { return full() > 0 })
 	if got := full(); got > 256<<10 {
 		t.Fatalf("%d bytes wait", got)
 	}
 	in := bufio.NewReader(conn)
 	for i := 0; i < total; {
 		line, err := in.ReadString('\n')
-		must(t, err)
+		testkit.Must(t, err)
 		if data, ok := strings.CutPrefix(line, "data: "); ok {
 			var m struct{ Text string }
-			must(t, json.Unmarshal([]byte(data), &m))
+			testkit.Must(t, json.Unmarshal([]byte(data), &m))
 			if m.Text != strconv.Itoa(i)+text {
 				t.Fatalf("got %.20q at %d", m.Text, i)
 			}
@@ -183,7 +184,7 @@ func TestWhatWasNotFoundBeforeTheCutComesAfterIt(t *testing.T) {
 	r.store("c1", "engine", "1")
 	id := r.losesOne(l)
 	l.close()
-	eventually(t, "nobody listens", func() bool { return r.fanout.Stats().Topics == 0 })
+	testkit.Eventually(t, "nobody listens", func() bool { return r.fanout.Stats().Topics == 0 })
 	r.store("c1", "tool", "4")
 	for range 2 { // the second one is not misled by the first
 		l = r.listen("c1/events", bearer("alice"), "Last-Event-ID: "+id)
@@ -191,7 +192,7 @@ func TestWhatWasNotFoundBeforeTheCutComesAfterIt(t *testing.T) {
 			l.expect(text)
 		}
 		l.close()
-		eventually(t, "nobody listens", func() bool { return r.fanout.Stats().Topics == 0 })
+		testkit.Eventually(t, "nobody listens", func() bool { return r.fanout.Stats().Topics == 0 })
 	}
 	// Who is somewhere else is not touched.
 	l = r.listen("c1/events", bearer("alice"), "Last-Event-ID: 4")
@@ -212,10 +213,10 @@ func TestWhatWasFoundButNotReadBeforeTheCutComesAfterIt(t *testing.T) {
 			l.expect("1")
 			id := l.expect("3").id
 			r.store("c1", "engine", "4")
-			eventually(t, "all are sent", func() bool { return r.fanout.Stats().Delivered == 4 })
+			testkit.Eventually(t, "all are sent", func() bool { return r.fanout.Stats().Delivered == 4 })
 			if ends {
 				l.close()
-				eventually(t, "nobody listens", func() bool { return r.fanout.Stats().Topics == 0 })
+				testkit.Eventually(t, "nobody listens", func() bool { return r.fanout.Stats().Topics == 0 })
 			}
 			l = r.listen("c1/events", bearer("alice"), "Last-Event-ID: "+id)
 			l.expect("2")
@@ -346,8 +347,8 @@ func TestASnapshotThatCannotBeHadIsAStatus(t *testing.T) {
 	r.members.set("c1", "alice", true)
 	r.mustRefuseHTTP("c1/events?snapshot=true", 503, 20030, "not available just now", bearer("alice"))
 	_, err := r.edge.Subscribe("edge.*.join.*.*", func(*nats.Msg) {})
-	must(t, err)
-	must(t, r.edge.Flush())
+	testkit.Must(t, err)
+	testkit.Must(t, r.edge.Flush())
 	r.mustRefuseHTTP("c1/events?snapshot=true", 503, 20030, "not available just now", bearer("alice"))
 	if r.fanout.Stats().Topics != 0 || r.attendance.all() != "" {
 		t.Errorf("%+v, and presence heard %q", r.fanout.Stats(), r.attendance.all())
@@ -369,11 +370,11 @@ func TestWhoBeganInTheMiddleGoesOnThere(t *testing.T) {
 		r.store("c1", "info", "seen")
 		id := l.expect("seen").id
 		l.close()
-		eventually(t, "one listens", func() bool { return r.gateway.Stats().Sockets == 1 })
+		testkit.Eventually(t, "one listens", func() bool { return r.gateway.Stats().Sockets == 1 })
 		r.store("c1", "engine", "missed")
 		l = r.listen("c1/events", bearer("alice"), "Last-Event-ID: "+id)
 		l.expect("missed")
 		l.close()
-		eventually(t, "one listens", func() bool { return r.gateway.Stats().Sockets == 1 })
+		testkit.Eventually(t, "one listens", func() bool { return r.gateway.Stats().Sockets == 1 })
 	}
 }

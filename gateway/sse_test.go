@@ -20,6 +20,7 @@ import (
 	"github.com/statuswire/statuswire/gateway"
 	"github.com/statuswire/statuswire/internal/auth/session"
 	"github.com/statuswire/statuswire/internal/platform/limit"
+	"github.com/statuswire/statuswire/internal/testutil/testkit"
 	"github.com/statuswire/statuswire/status"
 )
 
@@ -41,15 +42,15 @@ func (r *rig) get(path string, fields ...string) *http.Response {
 	r.t.Helper()
 	ctx, cancel := context.WithCancel(context.Background())
 	req, err := http.NewRequestWithContext(ctx, http.MethodGet, r.base()+"/v1/conversations/"+path, nil)
-	must(r.t, err)
+	testkit.Must(r.t, err)
 	for _, f := range fields {
 		name, value, _ := strings.Cut(f, ": ")
 		req.Header.Add(name, value)
 	}
-	begun := time.AfterFunc(patience, cancel)
+	begun := time.AfterFunc(testkit.WaitLimit, cancel)
 	client := &http.Client{Transport: &http.Transport{DisableKeepAlives: true}}
 	resp, err := client.Do(req)
-	must(r.t, err)
+	testkit.Must(r.t, err)
 	begun.Stop()
 	r.t.Cleanup(func() { cancel(); _ = resp.Body.Close() })
 	return resp
@@ -129,7 +130,7 @@ func (l *listener) next() event {
 	select {
 	case e := <-l.events:
 		return e
-	case <-time.After(patience):
+	case <-time.After(testkit.WaitLimit):
 		l.t.Fatal("nothing came")
 		return event{}
 	}
@@ -178,7 +179,7 @@ func (r *rig) mustRefuseHTTP(path string, code, errCode int, text string, fields
 	r.t.Helper()
 	resp := r.get(path, fields...)
 	body, err := io.ReadAll(resp.Body)
-	must(r.t, err)
+	testkit.Must(r.t, err)
 	if resp.StatusCode != code || resp.Header.Get("Content-Type") != "application/json" || resp.Header.Get("Cache-Control") != "no-store" {
 		r.t.Fatalf("%s: %s %v %s, want %d", path, resp.Status, resp.Header, body, code)
 	}
@@ -207,8 +208,8 @@ func TestStatusesArriveAsEvents(t *testing.T) {
 	r.store("c1", "tool", "two")
 	r.store("c2", "tool", "another's")
 	// JSON may have line ends between its tokens.
-	_, err := r.ingest.Request("ingest.c1.info", []byte("{\r\n \"text\": \"three\\n\",\n \"metadata\": {}}"), patience)
-	must(t, err)
+	_, err := r.ingest.Request("ingest.c1.info", []byte("{\r\n \"text\": \"three\\n\",\n \"metadata\": {}}"), testkit.WaitLimit)
+	testkit.Must(t, err)
 	first, second := l.expect("one"), l.expect("two")
 	if first.seq() != "1" || second.seq() != "2" {
 		t.Fatalf("ids are %q and %q, want the sequences", first.id, second.id)
@@ -246,7 +247,7 @@ func TestCategoriesAreFilteredAndCounted(t *testing.T) {
 		t.Errorf("got %+v", e)
 	}
 	one.expect("tool")
-	eventually(t, "six are delivered", func() bool { return r.fanout.Stats().Delivered == 2+1+3 })
+	testkit.Eventually(t, "six are delivered", func() bool { return r.fanout.Stats().Delivered == 2+1+3 })
 
 	var got [][]session.Subscription
 	for _, s := range r.gateway.Sessions(session.Filter{User: "alice"}) {
@@ -280,9 +281,9 @@ func TestAStreamIsAConnectionForPresence(t *testing.T) {
 		t.Fatalf("presence heard %s", got)
 	}
 	l.close()
-	eventually(t, "the end is a leave", func() bool { return r.attendance.all() == "join c1 alice 1, leave c1 alice 1" })
+	testkit.Eventually(t, "the end is a leave", func() bool { return r.attendance.all() == "join c1 alice 1, leave c1 alice 1" })
 	if r.gateway.Stats().Sockets != 0 || r.fanout.Stats().Topics != 0 {
-		eventually(t, "nothing is held", func() bool { return r.gateway.Stats().Sockets == 0 && r.fanout.Stats().Topics == 0 })
+		testkit.Eventually(t, "nothing is held", func() bool { return r.gateway.Stats().Sockets == 0 && r.fanout.Stats().Topics == 0 })
 	}
 	if held := r.gateway.Held(); held != (gateway.Held{}) {
 		t.Fatalf("%+v is held", held)
@@ -329,7 +330,7 @@ func TestAStrangersConversationLooksLikeOneThatIsNotThere(t *testing.T) {
 	answer := func(c string) string {
 		resp := r.get(c+"/events", bearer("alice"))
 		body, err := io.ReadAll(resp.Body)
-		must(t, err)
+		testkit.Must(t, err)
 		resp.Header.Del("Date")
 		return strings.ReplaceAll(fmt.Sprintf("%s %v %s", resp.Status, resp.Header, body), c, "X")
 	}
@@ -414,13 +415,13 @@ func TestABrowserMayAskWhatItMaySend(t *testing.T) {
 	r := newRig(t, gateway.Options{AllowedOrigins: []string{"https://app.example.com"}})
 	ask := func(method, origin string) *http.Response {
 		req, err := http.NewRequestWithContext(t.Context(), method, r.base()+"/v1/conversations/c1/events", nil)
-		must(t, err)
+		testkit.Must(t, err)
 		req.Header.Set("Origin", origin)
 		req.Header.Set("Access-Control-Request-Method", "GET")
 		req.Header.Set("Access-Control-Request-Headers", "authorization")
 		client := &http.Client{Transport: &http.Transport{DisableKeepAlives: true}}
 		resp, err := client.Do(req)
-		must(t, err)
+		testkit.Must(t, err)
 		_ = resp.Body.Close()
 		return resp
 	}
@@ -485,7 +486,7 @@ func TestLimitsOnStreamsAreExact(t *testing.T) {
 			t.Errorf("Retry-After %q", resp.Header.Get("Retry-After"))
 		}
 		second.close()
-		eventually(t, "room", func() bool { return r.get("c1/events", bearer("alice")).StatusCode == 200 })
+		testkit.Eventually(t, "room", func() bool { return r.get("c1/events", bearer("alice")).StatusCode == 200 })
 	})
 	t.Run("connections of an address", func(t *testing.T) {
 		r := newRig(t, gateway.Options{Limits: limit.Options{ConnectionsPerAddress: limit.Rule{Value: 2}}})
@@ -576,7 +577,7 @@ func TestAKickReachesAStreamThatHasNotBegun(t *testing.T) {
 	}
 	resp := <-answer
 	body, err := io.ReadAll(resp.Body)
-	must(t, err)
+	testkit.Must(t, err)
 	close(hold)
 	if resp.StatusCode != 503 {
 		t.Fatalf("%s %s", resp.Status, body)
@@ -589,7 +590,7 @@ func TestStopEndsStreamsWithAHint(t *testing.T) {
 	r := newRig(t, gateway.Options{})
 	r.members.set("c1", "alice", true)
 	a, b := r.listen("c1/events", bearer("alice")), r.listen("c1/events", bearer("alice"))
-	ctx, cancel := context.WithTimeout(t.Context(), patience)
+	ctx, cancel := context.WithTimeout(t.Context(), testkit.WaitLimit)
 	defer cancel()
 	done := make(chan error, 1)
 	go func() { done <- r.gateway.Stop(ctx) }()
@@ -599,7 +600,7 @@ func TestStopEndsStreamsWithAHint(t *testing.T) {
 			t.Errorf("retry is %q, want 1 to 3 s", e.retry)
 		}
 	}
-	must(t, <-done)
+	testkit.Must(t, <-done)
 	resp := r.mustRefuseHTTP("c1/events", 503, 20030, "stopping", bearer("alice"))
 	if resp.Header.Get("Retry-After") != "2" {
 		t.Errorf("Retry-After %q", resp.Header.Get("Retry-After"))
@@ -620,17 +621,17 @@ func TestAnIdleStreamHasAHeartbeat(t *testing.T) {
 		t.Errorf("three heartbeats within %v", took)
 	}
 	r.store("c1", "engine", "between")
-	eventually(t, "the status", func() bool { return l.next().name == "status" })
+	testkit.Eventually(t, "the status", func() bool { return l.next().name == "status" })
 }
 
 // rawStream asks by hand, so that the test sees the bytes and decides what to read.
 func (r *rig) rawStream(request string) net.Conn {
 	r.t.Helper()
 	conn, err := net.Dial("tcp", strings.TrimPrefix(r.url, "ws://"))
-	must(r.t, err)
+	testkit.Must(r.t, err)
 	r.t.Cleanup(func() { _ = conn.Close() })
 	_, err = conn.Write([]byte(request))
-	must(r.t, err)
+	testkit.Must(r.t, err)
 	return conn
 }
 
@@ -641,14 +642,14 @@ func TestWhoSendsIntoAStreamIsShownOut(t *testing.T) {
 	conn := r.rawStream("GET /v1/conversations/c1/events HTTP/1.1\r\nHost: x\r\nAuthorization: Bearer alice\r\n\r\n")
 	in := bufio.NewReader(conn)
 	line, err := in.ReadString('\n')
-	must(t, err)
+	testkit.Must(t, err)
 	if line != "HTTP/1.1 200 OK\r\n" {
 		t.Fatalf("got %q", line)
 	}
 	_, err = conn.Write([]byte("GET / HTTP/1.1\r\n\r\n"))
-	must(t, err)
+	testkit.Must(t, err)
 	all, err := io.ReadAll(in)
-	must(t, err)
+	testkit.Must(t, err)
 	if !strings.Contains(string(all), "event: error\ndata: {\"error\":{\"code\":400,\"err_code\":20101,\"description\":\"a stream takes no input") {
 		t.Fatalf("it ends so: %s", all)
 	}
@@ -660,14 +661,14 @@ func TestAnOldClientIsServed(t *testing.T) {
 	r.members.set("c1", "alice", true)
 	conn := r.rawStream("GET /v1/conversations/c1/events HTTP/1.0\r\nAuthorization: Bearer alice\r\n\r\n")
 	resp, err := http.ReadResponse(bufio.NewReader(conn), nil)
-	must(t, err)
+	testkit.Must(t, err)
 	defer resp.Body.Close()
 	in := bufio.NewReader(resp.Body)
 	first, err := readEvent(in)
-	must(t, err)
+	testkit.Must(t, err)
 	r.store("c1", "engine", "one")
 	e, err := readEvent(in)
-	must(t, err)
+	testkit.Must(t, err)
 	if resp.StatusCode != 200 || first.retry == "" || e.seq() != "1" {
 		t.Fatalf("%s %+v %+v", resp.Status, first, e)
 	}
@@ -685,7 +686,7 @@ func TestWhatCannotBeServedIsSaidInWords(t *testing.T) {
 	r.url = "ws" + strings.TrimPrefix(server.URL, "http")
 	resp := r.get("c1/events", bearer("alice"))
 	body, err := io.ReadAll(resp.Body)
-	must(t, err)
+	testkit.Must(t, err)
 	if resp.StatusCode != 505 {
 		t.Fatalf("%s %s", resp.Status, body)
 	}
@@ -698,16 +699,16 @@ func TestASlowStreamIsClosedAndTheOthersGoOn(t *testing.T) {
 	r.members.set("c1", "alice", true)
 	r.members.set("c1", "bob", true)
 	slow := r.rawStream("GET /v1/conversations/c1/events HTTP/1.1\r\nHost: x\r\nAuthorization: Bearer alice\r\n\r\n")
-	must(t, slow.(*net.TCPConn).SetReadBuffer(4096))
+	testkit.Must(t, slow.(*net.TCPConn).SetReadBuffer(4096))
 	quick := r.listen("c1/events", bearer("bob"))
-	eventually(t, "both are there", func() bool { return r.gateway.ConversationUse("c1").Connections == 2 })
+	testkit.Eventually(t, "both are there", func() bool { return r.gateway.ConversationUse("c1").Connections == 2 })
 	text := strings.Repeat("x", 32<<10)
-	eventually(t, "the slow one is closed", func() bool {
+	testkit.Eventually(t, "the slow one is closed", func() bool {
 		r.store("c1", "engine", text)
 		quick.expect(text) // before the next one, or a busy machine makes it slow as well
 		return r.gateway.Stats().SlowCloses == 1
 	})
-	eventually(t, "it is gone", func() bool { return r.gateway.ConversationUse("c1").Connections == 1 })
+	testkit.Eventually(t, "it is gone", func() bool { return r.gateway.ConversationUse("c1").Connections == 1 })
 }
 
 func TestASlowStreamIsSparedWhatIsLow(t *testing.T) {
@@ -715,14 +716,14 @@ func TestASlowStreamIsSparedWhatIsLow(t *testing.T) {
 	r := newRig(t, gateway.Options{MaxQueueBytes: 256 << 10})
 	r.members.set("c1", "alice", true)
 	slow := r.rawStream("GET /v1/conversations/c1/events HTTP/1.1\r\nHost: x\r\nAuthorization: Bearer alice\r\n\r\n")
-	must(t, slow.(*net.TCPConn).SetReadBuffer(4096))
-	eventually(t, "it is there", func() bool { return r.gateway.ConversationUse("c1").Connections == 1 })
+	testkit.Must(t, slow.(*net.TCPConn).SetReadBuffer(4096))
+	testkit.Eventually(t, "it is there", func() bool { return r.gateway.ConversationUse("c1").Connections == 1 })
 	m := nats.NewMsg("ingest.c1.progress")
 	m.Header.Set(status.HeaderPriority, "low")
 	m.Data = fmt.Appendf(nil, `{"text":%q}`, strings.Repeat("x", 32<<10))
-	eventually(t, "some are left out", func() bool {
-		_, err := r.ingest.RequestMsg(m, patience)
-		must(t, err)
+	testkit.Eventually(t, "some are left out", func() bool {
+		_, err := r.ingest.RequestMsg(m, testkit.WaitLimit)
+		testkit.Must(t, err)
 		now := r.gateway.Stats()
 		if now.SlowCloses > 0 {
 			t.Fatal("it is closed")
@@ -790,7 +791,7 @@ func TestRefusalsOfStreamsLeaveOneRecordEach(t *testing.T) {
 	r.mustRefuseHTTP("c9/events", 404, 20102, "", token)
 	r.mustRefuseHTTP("c1/events?categories=a,b,c,d,e,f,g", 400, 20205, "", token)
 	r.mustRefuseHTTP("c1/events?secret-token", 400, 20101, "", token) // no denial
-	eventually(t, "what was refused holds no place", func() bool { return r.gateway.Stats().Sockets == 0 })
+	testkit.Eventually(t, "what was refused holds no place", func() bool { return r.gateway.Stats().Sockets == 0 })
 	one := r.listen("c1/events?categories=engine", token)
 	two := r.listen("c1/events?categories=tool", token)
 	r.mustRefuseHTTP("c1/events", 429, 20206, "", token)

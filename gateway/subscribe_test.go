@@ -10,6 +10,7 @@ import (
 
 	"github.com/statuswire/statuswire/gateway"
 	"github.com/statuswire/statuswire/internal/auth/session"
+	"github.com/statuswire/statuswire/internal/testutil/testkit"
 )
 
 func TestSubIsTheJoin(t *testing.T) {
@@ -101,7 +102,7 @@ func TestUnsubStopsAtOnceAndAfterItsMaximum(t *testing.T) {
 	b.expectMsg("status.c1.engine 2")
 	b.send("PING")
 	b.expect("PONG")
-	eventually(t, "no topic is left", func() bool { return r.fanout.Stats().Topics == 0 })
+	testkit.Eventually(t, "no topic is left", func() bool { return r.fanout.Stats().Topics == 0 })
 }
 
 func TestASidIsTakenOnce(t *testing.T) {
@@ -168,8 +169,8 @@ func TestOneUsersCopiesOfASubscriptionAreBoundedOnAllConnections(t *testing.T) {
 	if copies() == "PONG" {
 		t.Error("there is room for one only")
 	}
-	must(t, first.conn.Close())
-	eventually(t, "the copies of a connection end with it", func() bool { return copies() == "PONG" })
+	testkit.Must(t, first.conn.Close())
+	testkit.Eventually(t, "the copies of a connection end with it", func() bool { return copies() == "PONG" })
 }
 
 func TestLostAccessEndsItsSubscriptionsAndNothingElse(t *testing.T) {
@@ -220,10 +221,10 @@ func TestAGrantWithoutASocketIsForgottenWhenAccessChanges(t *testing.T) {
 	b := r.login("alice")
 	b.sub("status.c1.engine", "1")
 	_ = b.conn.Close()
-	eventually(t, "the socket is gone", func() bool { return r.gateway.Stats().Sockets == 0 })
+	testkit.Eventually(t, "the socket is gone", func() bool { return r.gateway.Stats().Sockets == 0 })
 	r.members.set("c1", "alice", false)
 	r.gateway.AccessChanged("c1")
-	eventually(t, "the grant is gone", func() bool { return r.gateway.Stats().Credentials == 0 })
+	testkit.Eventually(t, "the grant is gone", func() bool { return r.gateway.Stats().Credentials == 0 })
 	again := r.login("alice")
 	again.send("SUB status.c1.engine 1")
 	again.expect("-ERR")
@@ -309,7 +310,7 @@ func TestAUserWhoseAccessChangesAllTheTimeIsThrottled(t *testing.T) {
 		if line := a.line(); strings.HasPrefix(line, "-ERR") {
 			break
 		}
-		if time.Since(lost) > patience {
+		if time.Since(lost) > testkit.WaitLimit {
 			t.Fatal("access was lost and goes on")
 		}
 	}

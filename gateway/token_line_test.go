@@ -11,13 +11,14 @@ import (
 	"github.com/gobwas/ws"
 
 	"github.com/statuswire/statuswire/gateway"
+	"github.com/statuswire/statuswire/internal/testutil/testkit"
 )
 
 // openWithCookie upgrades with the token in the cookie "session".
 func (r *rig) openWithCookie(token string) *browser {
 	r.t.Helper()
 	conn, in, _, err := ws.Dialer{Header: ws.HandshakeHeaderString("Cookie: session=" + token + "\r\n")}.Dial(r.t.Context(), r.url)
-	must(r.t, err)
+	testkit.Must(r.t, err)
 	if in == nil {
 		in = bufio.NewReader(conn)
 	}
@@ -37,7 +38,7 @@ func TestATokenThatIsLetPassFitsTheLink(t *testing.T) {
 			name := strings.Repeat("\x01", 3000)
 			line := func(pad int) string {
 				connect, err := json.Marshal(map[string]string{"auth_token": "alice/" + strings.Repeat("x", pad)})
-				must(t, err)
+				testkit.Must(t, err)
 				return "CONNECT " + string(connect)
 			}
 			exact := most - (len(line(0)) - len("CONNECT "))

@@ -9,6 +9,7 @@ import (
 
 	"github.com/statuswire/statuswire/gateway"
 	"github.com/statuswire/statuswire/internal/platform/limit"
+	"github.com/statuswire/statuswire/internal/testutil/testkit"
 	"github.com/statuswire/statuswire/status"
 )
 
@@ -107,17 +108,17 @@ func TestAConversationInUseIsNeverLeftOutOfTheGrant(t *testing.T) {
 	r.many("alice", 130)
 	history := make(chan *nats.Msg, 1)
 	_, err := r.edge.ChanSubscribe("edge.c1.history.*.*", history)
-	must(t, err)
+	testkit.Must(t, err)
 	part := func(m *nats.Msg, text string) {
 		p := nats.NewMsg(m.Reply)
 		p.Header.Set(status.HeaderSequence, "1")
 		p.Header.Set(status.HeaderSubject, "status.c1.engine")
 		p.Data = []byte(text)
-		must(t, m.RespondMsg(p))
+		testkit.Must(t, m.RespondMsg(p))
 	}
 	_, err = r.edge.Subscribe("edge.*.presence.*.*", func(m *nats.Msg) { _ = m.Respond([]byte("present")) })
-	must(t, err)
-	must(t, r.edge.Flush())
+	testkit.Must(t, err)
+	testkit.Must(t, r.edge.Flush())
 	b := r.login("alice")
 	b.sub("status.c0.*", "1")
 	b.sub("_INBOX.a", "2")
@@ -134,7 +135,7 @@ func TestAConversationInUseIsNeverLeftOutOfTheGrant(t *testing.T) {
 	r.store("c0", "engine", "still here")
 	b.expectMsg("status.c0.engine 1")
 	part(asked, "second")
-	must(t, asked.Respond([]byte("end")))
+	testkit.Must(t, asked.Respond([]byte("end")))
 	if line := b.expectMsg("_INBOX.h 3"); !strings.HasSuffix(line, "second") {
 		t.Fatalf("the history has a hole: %q", line)
 	}
@@ -171,8 +172,8 @@ func TestPresenceSubscriptionsAreCountedAsChanges(t *testing.T) {
 	b.send("SUB presence.c3 3", "PING")
 	b.expect(`-ERR 'Permissions Violation for Subscription to "presence.c3": more than 3 subscription changes within a minute: try again in `)
 	b.expect("PONG")
-	must(t, b.conn.Close())
-	eventually(t, "the first socket has left", func() bool { return r.gateway.Stats().Sockets == 0 })
+	testkit.Must(t, b.conn.Close())
+	testkit.Eventually(t, "the first socket has left", func() bool { return r.gateway.Stats().Sockets == 0 })
 	b = r.login("alice")
 	for i := range 3 { // free after a reconnect
 		b.sub(fmt.Sprintf("presence.c%d", i), fmt.Sprint(i))
@@ -187,8 +188,8 @@ func TestWhatIsRestoredAfterAReconnectIsNoChangeOfTheGrant(t *testing.T) {
 	for i := range 3 {
 		b.sub(fmt.Sprintf("status.c%d.engine", i), fmt.Sprint(i))
 	}
-	must(t, b.conn.Close())
-	eventually(t, "the first socket has left", func() bool { return r.gateway.Stats().Sockets == 0 })
+	testkit.Must(t, b.conn.Close())
+	testkit.Eventually(t, "the first socket has left", func() bool { return r.gateway.Stats().Sockets == 0 })
 	b = r.login("alice/fresh")
 	for i := range 3 {
 		b.sub(fmt.Sprintf("status.c%d.engine", i), fmt.Sprint(i))

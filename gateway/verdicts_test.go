@@ -20,6 +20,7 @@ import (
 	"github.com/statuswire/statuswire/internal/observability/audit"
 	"github.com/statuswire/statuswire/internal/platform/limit"
 	"github.com/statuswire/statuswire/internal/store/natsconf"
+	"github.com/statuswire/statuswire/internal/testutil/testkit"
 	"github.com/statuswire/statuswire/status"
 )
 
@@ -87,18 +88,18 @@ func (s screening) Screen(ctx context.Context, token string) (session.Proof, *se
 func (c *court) serve(opts authcallout.Options) {
 	c.t.Helper()
 	nc, err := c.engine.Connect(natsconf.PartCallout)
-	must(c.t, err)
+	testkit.Must(c.t, err)
 	verifier, err := identity.New(identity.SharedSecret(courtSecret))
-	must(c.t, err)
+	testkit.Must(c.t, err)
 	c.service, err = authcallout.New(nc, authcallout.Deps{
 		ServerID: c.engine.ServerID, Issuer: c.keys.Issuer, Sessions: c.sessions, Verifier: verifier, Directory: c.book,
 	}, opts)
-	must(c.t, err)
-	must(c.t, c.service.Start(c.t.Context()))
+	testkit.Must(c.t, err)
+	testkit.Must(c.t, c.service.Start(c.t.Context()))
 	c.t.Cleanup(func() {
-		ctx, cancel := context.WithTimeout(context.Background(), patience)
+		ctx, cancel := context.WithTimeout(context.Background(), testkit.WaitLimit)
 		defer cancel()
-		must(c.t, c.service.Stop(ctx))
+		testkit.Must(c.t, c.service.Stop(ctx))
 		nc.Close()
 	})
 }
@@ -108,7 +109,7 @@ var courtSecret = []byte("a secret of tests, 32 bytes long")
 func (c *court) token(user status.UserID, ttl time.Duration) string {
 	c.t.Helper()
 	token, err := identity.Issue(courtSecret, user, ttl, time.Now())
-	must(c.t, err)
+	testkit.Must(c.t, err)
 	return token
 }
 
@@ -120,7 +121,7 @@ func (c *court) refused(connect map[string]any, code ws.StatusCode) string {
 	c.t.Helper()
 	b := c.dial()
 	body, err := json.Marshal(connect)
-	must(c.t, err)
+	testkit.Must(c.t, err)
 	b.send("CONNECT " + string(body))
 	return strings.Join(b.expectClosed(code), "") + b.why
 }
@@ -217,9 +218,9 @@ func TestADenialIsTheSameInEachWay(t *testing.T) {
 	t.Parallel()
 	inEachWay(t, gateway.Options{Limits: limit.Options{FailedLogins: limit.Rule{Value: 1}}}, authcallout.Options{}, func(t *testing.T, c *court) {
 		forged, err := identity.Issue([]byte("another secret that is 32 bytes!"), "alice", time.Hour, time.Now())
-		must(t, err)
+		testkit.Must(t, err)
 		expired, err := identity.Issue(courtSecret, "alice", time.Minute, time.Now().Add(-time.Hour))
-		must(t, err)
+		testkit.Must(t, err)
 		for _, d := range []struct {
 			connect map[string]any
 			code    ws.StatusCode
@@ -264,7 +265,7 @@ func TestAVerdictLooksAtATokenThatNobodyHasScreened(t *testing.T) {
 			return err
 		}
 		good := c.token("alice", time.Hour)
-		must(t, ask(good))
+		testkit.Must(t, ask(good))
 		denial, ok := ask("letmein").(*session.Denial)
 		if !ok || !denial.Final || !denial.BadToken {
 			t.Errorf("got %v", denial)
@@ -317,7 +318,7 @@ func TestADirectoryThatDoesNotAnswerIsPassingInEachWay(t *testing.T) {
 
 func TestAFullQueueTurnsLoginsAwayInEachWay(t *testing.T) {
 	t.Parallel()
-	inEachWay(t, gateway.Options{}, authcallout.Options{Workers: 1, QueueLength: 1, Timeout: patience}, func(t *testing.T, c *court) {
+	inEachWay(t, gateway.Options{}, authcallout.Options{Workers: 1, QueueLength: 1, Timeout: testkit.WaitLimit}, func(t *testing.T, c *court) {
 		held, open := make(chan struct{}, 8), make(chan struct{})
 		answer := sync.OnceFunc(func() { close(open) })
 		t.Cleanup(answer) // else the callout would never stop
@@ -332,7 +333,7 @@ func TestAFullQueueTurnsLoginsAwayInEachWay(t *testing.T) {
 		working := login()
 		<-held
 		waiting := login()
-		eventually(t, "one waits", func() bool { return c.service.Stats().Queued == 1 })
+		testkit.Eventually(t, "one waits", func() bool { return c.service.Stats().Queued == 1 })
 		if errs := login().expectClosed(1013); len(errs) > 0 {
 			t.Errorf("who finds the queue full is told %q", errs)
 		}
@@ -457,7 +458,7 @@ func TestWhatIsExplainedIsWhatComesInEachWay(t *testing.T) {
 				Blocked:     func(status.UserID) *session.Denial { return nil },
 				TokensSince: func(status.UserID) time.Time { return time.Time{} },
 			})
-			must(t, err)
+			testkit.Must(t, err)
 			return x
 		}
 		for i, subject := range []string{"status.c1.engine", "status.c1.*", "status.c3.engine", "$SYS.>", "presence.c2"} {
@@ -475,7 +476,7 @@ func TestWhatIsExplainedIsWhatComesInEachWay(t *testing.T) {
 				}
 			}
 			_ = b.conn.Close()
-			eventually(t, "it has gone", func() bool { return len(c.gateway.Sessions(session.Filter{User: "alice"})) == 0 })
+			testkit.Eventually(t, "it has gone", func() bool { return len(c.gateway.Sessions(session.Filter{User: "alice"})) == 0 })
 		}
 	})
 }
@@ -483,7 +484,7 @@ func TestWhatIsExplainedIsWhatComesInEachWay(t *testing.T) {
 func TestNobodyLogsInWhileNoServerRunsInEachWay(t *testing.T) {
 	t.Parallel()
 	inEachWay(t, gateway.Options{}, authcallout.Options{}, func(t *testing.T, c *court) {
-		must(t, c.engine.Stop(t.Context()))
+		testkit.Must(t, c.engine.Stop(t.Context()))
 		if got := c.refused(map[string]any{"auth_token": c.token("alice", time.Hour)}, 1013); strings.Contains(got, "-ERR") {
 			t.Errorf("it is told %q, and may give up for good", got)
 		}
@@ -494,8 +495,8 @@ func TestEachServerThatRunsMayDecideInEachWay(t *testing.T) {
 	t.Parallel()
 	inEachWay(t, gateway.Options{}, authcallout.Options{}, func(t *testing.T, c *court) {
 		_, err := c.engine.Restart(t.Context())
-		must(t, err)
-		eventually(t, "the callout is at the new server", func() bool {
+		testkit.Must(t, err)
+		testkit.Eventually(t, "the callout is at the new server", func() bool {
 			b := c.dial()
 			b.send(fmt.Sprintf(`CONNECT {"auth_token":%q}`, c.token("alice", time.Hour)), "PING")
 			return b.line() == "PONG"

@@ -12,6 +12,7 @@ import (
 	"github.com/nats-io/nats.go/micro"
 
 	"github.com/statuswire/statuswire/gateway"
+	"github.com/statuswire/statuswire/internal/testutil/testkit"
 )
 
 const wholeWelcome = `{"conversation":"c1","categories":["engine","tool"],"presence":[{"user":"alice"}],"added_later":"<&>","snapshot":{"up_to_seq":5,"statuses":[` +
@@ -21,8 +22,8 @@ const wholeWelcome = `{"conversation":"c1","categories":["engine","tool"],"prese
 func (r *rig) answers(answer *nats.Msg) {
 	r.t.Helper()
 	_, err := r.edge.Subscribe("edge.*.join.*.*", func(m *nats.Msg) { _ = m.RespondMsg(answer) })
-	must(r.t, err)
-	must(r.t, r.edge.Flush())
+	testkit.Must(r.t, err)
+	testkit.Must(r.t, r.edge.Flush())
 }
 
 // A login decision of somebody's own may grant single categories: a join tells the
@@ -77,7 +78,7 @@ func TestAWelcomeHasOnlyWhatIsGranted(t *testing.T) {
 					}
 				}
 			}
-			must(t, json.Unmarshal([]byte(body), &got))
+			testkit.Must(t, json.Unmarshal([]byte(body), &got))
 			has := []string{}
 			for _, st := range got.Snapshot.Statuses {
 				has = append(has, st.Subject)

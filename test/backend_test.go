@@ -18,6 +18,7 @@ import (
 	standardwebhooks "github.com/standard-webhooks/standard-webhooks/libraries/go"
 
 	"github.com/statuswire/statuswire/internal/testutil/logtest"
+	"github.com/statuswire/statuswire/internal/testutil/testkit"
 )
 
 const backEndSecret = "whsec_+/8Aa/v/AGv7/wBr+/8Aa/v/AGv7/wBr+/8Aa/v/AGs="
@@ -161,7 +162,7 @@ func TestSignatureSnippetsMatchTheStandardWebhooksLibrary(t *testing.T) {
 				resp.Body.Close()
 				return resp.StatusCode
 			}
-			soon(t, "the back end rejects a wrong signature", func() bool { return ask("{}") == http.StatusUnauthorized })
+			testkit.Eventually(t, "the back end rejects a wrong signature", func() bool { return ask("{}") == http.StatusUnauthorized })
 			if got := ask(body); got != http.StatusOK {
 				t.Errorf("%s, %s: the library's signature gets %d", language, secret, got)
 			}
@@ -180,12 +181,12 @@ func testBackEnd(t *testing.T, language string) {
 	config := filepath.Join(dir, "statuswire.conf")
 	b.s = startStatuswire(t, "--config", config) // nobody is there yet
 	b.up("c1/alice c2/alice c3/bob")
-	soon(t, "the check is content", func() bool { return commandLine(t, b.s.Bin, "", "check", "--connect", "--config", config).code == 0 })
+	testkit.Eventually(t, "the check is content", func() bool { return commandLine(t, b.s.Bin, "", "check", "--connect", "--config", config).code == 0 })
 
 	d := team{t: t, s: b.s}
 	alice := d.visitor("alice")
 	for _, subject := range []string{"status.c1.engine", "status.c2.engine"} {
-		soon(t, "she is let in", func() bool { return alice.sub(subject) == "" })
+		testkit.Eventually(t, "she is let in", func() bool { return alice.sub(subject) == "" })
 		d.hears(alice, subject)
 	}
 	wantIn(t, "a stranger's", alice.sub("status.c3.tool"), `"c3" is not found or not yours`)
@@ -205,10 +206,10 @@ func testBackEnd(t *testing.T, language string) {
 	bob.send(t, "SUB status.c3.tool 0\r\n") // waits until it can be asked
 	d.hears(alice, "status.c2.engine")
 	// One that is back before the server has asked was not away, as far as anybody can tell.
-	soon(t, "it is seen to be away", func() bool { return strings.Contains(metricsText(t, b.s), "\nstatuswire_directory_up 0\n") })
+	testkit.Eventually(t, "it is seen to be away", func() bool { return strings.Contains(metricsText(t, b.s), "\nstatuswire_directory_up 0\n") })
 	b.up("c2/alice c3/bob") // nobody tells that alice is out of c3
 	alice.told(`Subscription to "status.c3.tool"`, `your access to conversation "c3" has ended`)
-	soon(t, "it is asked again", func() bool { return bob.sub("status.c3.tool") == "" })
+	testkit.Eventually(t, "it is asked again", func() bool { return bob.sub("status.c3.tool") == "" })
 	d.hears(alice, "status.c2.engine")
 	if log := b.s.Log(); strings.Contains(log, backEndSecret) {
 		t.Error("the log has the secret")

@@ -14,6 +14,8 @@ import (
 	"time"
 
 	"github.com/nats-io/nats.go/jetstream"
+
+	"github.com/statuswire/statuswire/internal/testutil/testkit"
 )
 
 // load publishes numbered statuses, and remembers which were acknowledged.
@@ -25,7 +27,7 @@ type load struct {
 
 func startLoad(t *testing.T, s *statuswire, what string) *load {
 	t.Helper()
-	js, err := jetstream.New(connectAs(t, s, "service"), jetstream.WithDefaultTimeout(startTimeout))
+	js, err := jetstream.New(connectAs(t, s, "service"), jetstream.WithDefaultTimeout(testkit.WaitLimit))
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -150,7 +152,7 @@ func resumes(t *testing.T, s *statuswire, token, seen, ahead string) {
 // knows waits until the server has heard of the conversation: another node was told.
 func (s *statuswire) knows(t *testing.T, token string) {
 	t.Helper()
-	for deadline := time.Now().Add(startTimeout); time.Now().Before(deadline); time.Sleep(20 * time.Millisecond) {
+	for deadline := time.Now().Add(testkit.WaitLimit); time.Now().Before(deadline); time.Sleep(20 * time.Millisecond) {
 		req, err := http.NewRequestWithContext(t.Context(), http.MethodGet, s.HTTP+"/v1/conversations/c1/history?limit=1", nil)
 		if err != nil {
 			t.Fatal(err)
@@ -192,7 +194,7 @@ func (c *cluster) replace(t *testing.T, gone *clusterNode) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	for deadline := time.Now().Add(startTimeout); ; time.Sleep(50 * time.Millisecond) {
+	for deadline := time.Now().Add(testkit.WaitLimit); ; time.Sleep(50 * time.Millisecond) {
 		stream, err := js.Stream(t.Context(), "STATUS")
 		isCurrent := func(p *jetstream.PeerInfo) bool { return p.Name == fresh.Name && p.Current }
 		if err == nil && (stream.CachedInfo().Cluster.Leader == fresh.Name || slices.ContainsFunc(stream.CachedInfo().Cluster.Replicas, isCurrent)) {

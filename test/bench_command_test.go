@@ -13,6 +13,7 @@ import (
 	"testing"
 
 	"github.com/statuswire/statuswire/internal/ops/loadtest"
+	"github.com/statuswire/statuswire/internal/testutil/testkit"
 )
 
 func TestBenchLoadsAServerAndLeavesNothingBehind(t *testing.T) {
@@ -94,7 +95,7 @@ func TestBenchLoadsAServerAndLeavesNothingBehind(t *testing.T) {
 			t.Fatal(err)
 		}
 		startWithHangUp(t, cmd)
-		soon(t, "the conversations exist", func() bool { return strings.Contains(s.run(t, "conversation", "list"), "bench-") })
+		testkit.Eventually(t, "the conversations exist", func() bool { return strings.Contains(s.run(t, "conversation", "list"), "bench-") })
 		stderr.Close() // as when the signal also ends `tee`
 		if err := cmd.Process.Signal(sig); err != nil {
 			t.Fatal(err)

@@ -13,9 +13,9 @@ import (
 
 	"github.com/gobwas/ws"
 	"github.com/gobwas/ws/wsutil"
-)
 
-const browserTimeout = time.Minute // of one read
+	"github.com/statuswire/statuswire/internal/testutil/testkit"
+)
 
 // browser speaks the NATS protocol over a raw WebSocket, for what no client
 // library lets through.
@@ -76,7 +76,7 @@ func (b *browser) send(t testing.TB, text string) {
 // line reads the next line of the protocol, without its end.
 func (b *browser) line(t testing.TB) string {
 	t.Helper()
-	if err := b.conn.SetReadDeadline(time.Now().Add(browserTimeout)); err != nil {
+	if err := b.conn.SetReadDeadline(time.Now().Add(testkit.WaitLimit)); err != nil {
 		t.Fatal(err)
 	}
 	line, err := b.lines.ReadString('\n')

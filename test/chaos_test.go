@@ -14,6 +14,8 @@ import (
 	"sync"
 	"testing"
 	"time"
+
+	"github.com/statuswire/statuswire/internal/testutil/testkit"
 )
 
 var (
@@ -125,7 +127,7 @@ func runChaos(t *testing.T, form chaosForm) {
 	}
 	t.Logf("seed %d; the same again: -chaos.seed %d", seed, seed)
 	c := newChaos(t, form, seed)
-	c.waitUntil("every client is subscribed", startTimeout, c.log.allReady)
+	c.waitUntil("every client is subscribed", testkit.WaitLimit, c.log.allReady)
 	c.breakEverything()
 	c.compare()
 }

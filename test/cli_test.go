@@ -13,9 +13,9 @@ import (
 	"strings"
 	"testing"
 	"time"
-)
 
-const cliTimeout = 90 * time.Second // of one nats command
+	"github.com/statuswire/statuswire/internal/testutil/testkit"
+)
 
 // natsCLI is the nats command line with the contexts in a server's data folder.
 type natsCLI struct {
@@ -57,7 +57,7 @@ func (c natsCLI) run(t *testing.T, args ...string) string {
 
 func (c natsCLI) try(t *testing.T, args ...string) (string, error) {
 	t.Helper()
-	ctx, cancel := context.WithTimeout(t.Context(), cliTimeout)
+	ctx, cancel := context.WithTimeout(t.Context(), testkit.WaitLimit)
 	defer cancel()
 	out, err := c.command(ctx, args...).CombinedOutput()
 	return string(out), err
@@ -76,7 +76,7 @@ func wantIn(t *testing.T, what, text string, wants ...string) {
 // subscribing before it does: so the message is made again until it has one.
 func (c natsCLI) hears(t *testing.T, subject string, message func()) string {
 	t.Helper()
-	ctx, cancel := context.WithTimeout(t.Context(), cliTimeout)
+	ctx, cancel := context.WithTimeout(t.Context(), testkit.WaitLimit)
 	defer cancel()
 	sub := c.command(ctx, "sub", "--count=1", subject)
 	stderr, err := sub.StderrPipe()
@@ -142,7 +142,7 @@ func TestTheNATSCommandLineWorksWithTheContextsInTheDataFolder(t *testing.T) {
 	})
 
 	t.Run("the operator sees the services and asks them", func(t *testing.T) {
-		eventually(t, "nats micro ls lists both services", func() bool { // it leaves out one that replies late
+		testkit.Eventually(t, "nats micro ls lists both services", func() bool { // it leaves out one that replies late
 			list := cli.run(t, "micro", "ls")
 			return strings.Contains(list, "edge") && strings.Contains(list, "admin")
 		})
@@ -163,7 +163,7 @@ func TestTheNATSCommandLineWorksWithTheContextsInTheDataFolder(t *testing.T) {
 		} {
 			// Some commands succeed after they have shown the violation, and wait for their
 			// timeout. A slow machine may not even connect within it.
-			eventually(t, "nats "+strings.Join(args, " ")+" reports a permissions violation", func() bool {
+			testkit.Eventually(t, "nats "+strings.Join(args, " ")+" reports a permissions violation", func() bool {
 				out, _ := cli.try(t, append(args, "--timeout=1s")...)
 				t.Log(out)
 				return strings.Contains(strings.ToLower(out), "permissions violation")
@@ -178,7 +178,7 @@ func viewStream(t *testing.T, cli natsCLI, stream string) string {
 	if _, err := exec.LookPath("script"); err != nil {
 		t.Fatal("script (util-linux) is not installed: nats stream view wants a terminal")
 	}
-	ctx, cancel := context.WithTimeout(t.Context(), cliTimeout)
+	ctx, cancel := context.WithTimeout(t.Context(), testkit.WaitLimit)
 	defer cancel()
 	cmd := cli.command(ctx)
 	cmd.Path, _ = exec.LookPath("script")
@@ -230,7 +230,7 @@ func TestTheNATSCommandLineReportsAndKicksBrowsersWithLinksKept(t *testing.T) {
 	}
 
 	out := cli.run(t, "--context", "system", "server", "request", "kick", found[0].CID, serverID(t, cli))
-	if err := b.conn.SetReadDeadline(time.Now().Add(browserTimeout)); err != nil {
+	if err := b.conn.SetReadDeadline(time.Now().Add(testkit.WaitLimit)); err != nil {
 		t.Fatal(err)
 	}
 	for {
@@ -239,7 +239,7 @@ func TestTheNATSCommandLineReportsAndKicksBrowsersWithLinksKept(t *testing.T) {
 		}
 	}
 	if ne, ok := err.(net.Error); ok && ne.Timeout() {
-		t.Errorf("the socket is open %v after the kick, which said %s", browserTimeout, out)
+		t.Errorf("the socket is open %v after the kick, which said %s", testkit.WaitLimit, out)
 	}
 }
 

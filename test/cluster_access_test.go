@@ -10,6 +10,8 @@ import (
 	"time"
 
 	"github.com/nats-io/nats.go"
+
+	"github.com/statuswire/statuswire/internal/testutil/testkit"
 )
 
 // tab is a browser of the user on the node.
@@ -24,7 +26,7 @@ func (n *clusterNode) tab(t *testing.T, user string) *browser {
 // askUntilDecided is ask, repeated while the node cannot reach a busy leader.
 func (b *browser) askUntilDecided(t *testing.T, operation string) (why string) {
 	t.Helper()
-	eventually(t, operation+" is decided", func() bool {
+	testkit.Eventually(t, operation+" is decided", func() bool {
 		why = b.ask(t, operation)
 		return !strings.Contains(why, "try again")
 	})
@@ -44,7 +46,7 @@ func testNewConversationsAreKnownEverywhere(t *testing.T, c *cluster) {
 	refused := 0
 	for i := range conversations {
 		id, here, there := fmt.Sprint("new-", i), i%len(tabs), (i+1)%len(tabs)
-		m, err := operators[here].Request("admin.conversation.create", fmt.Appendf(nil, `{"id":%q,"owner":"alice"}`, id), startTimeout)
+		m, err := operators[here].Request("admin.conversation.create", fmt.Appendf(nil, `{"id":%q,"owner":"alice"}`, id), testkit.WaitLimit)
 		if err != nil || m.Header.Get("Nats-Service-Error") != "" {
 			t.Fatalf("%s is not made: %v, %v", id, err, m)
 		}
@@ -104,13 +106,13 @@ func testStandstill(t *testing.T, c *cluster) {
 
 	thaw := still.freeze(t)
 	wake := time.Now().Add(3500 * time.Millisecond)
-	eventually(t, "it is named, and nobody else", func() bool {
+	testkit.Eventually(t, "it is named, and nobody else", func() bool {
 		began := time.Now()
 		names := silent()
 		t.Logf("silent are %v, after %v", names, time.Since(began))
 		return slices.Equal(names, []string{still.Name})
 	})
-	waitFor(t, "carol is removed", func() bool {
+	testkit.Eventually(t, "carol is removed", func() bool {
 		return leader.command(t, "", "conversation", "remove", "c3", "--member", "carol").code == 0
 	})
 	time.Sleep(time.Until(wake))
@@ -118,6 +120,6 @@ func testStandstill(t *testing.T, c *cluster) {
 	if why := carol.ask(t, "SUB status.c3.engine 1"); why == "" {
 		t.Error("who was removed meanwhile is let in")
 	}
-	eventually(t, "it lets in who may see", func() bool { return alice.ask(t, "SUB status.c3.engine 1") == "" })
-	eventually(t, "it is named no more", func() bool { return len(silent()) == 0 })
+	testkit.Eventually(t, "it lets in who may see", func() bool { return alice.ask(t, "SUB status.c3.engine 1") == "" })
+	testkit.Eventually(t, "it is named no more", func() bool { return len(silent()) == 0 })
 }

@@ -11,6 +11,7 @@ import (
 	"testing"
 
 	"github.com/statuswire/statuswire/internal/ops/clusteradmin"
+	"github.com/statuswire/statuswire/internal/testutil/testkit"
 )
 
 // askAdmin sends a request such as "GET /overview" to the node's admin API.
@@ -52,7 +53,7 @@ func TestTheAdminAPICoversAClusterWithAnEdge(t *testing.T) {
 				t.Logf("the last reply was %s", reply)
 			}
 		}()
-		eventually(t, n.Name+" answers "+request+" with "+strings.Join(parts, " and "), func() bool {
+		testkit.Eventually(t, n.Name+" answers "+request+" with "+strings.Join(parts, " and "), func() bool {
 			reply = n.askAdmin(t, key.Token, request, body)
 			return !slices.ContainsFunc(parts, func(part string) bool { return !strings.Contains(reply, part) })
 		})
@@ -71,7 +72,7 @@ func TestTheAdminAPICoversAClusterWithAnEdge(t *testing.T) {
 	}
 
 	var o clusteradmin.Overview
-	eventually(t, "the edge knows all nodes, and the leader and replicas of STATUS", func() bool {
+	testkit.Eventually(t, "the edge knows all nodes, and the leader and replicas of STATUS", func() bool {
 		o = clusteradmin.Overview{}
 		err := json.Unmarshal([]byte(await(edge, "GET /overview", "", `"ready":true`)), &o)
 		return err == nil && len(o.Nodes) == 4 && o.MetaLeader != "" &&

@@ -12,6 +12,7 @@ import (
 	"github.com/nats-io/nats.go/jetstream"
 
 	"github.com/statuswire/statuswire/internal/platform/keys"
+	"github.com/statuswire/statuswire/internal/testutil/testkit"
 	"github.com/statuswire/statuswire/status"
 )
 
@@ -78,7 +79,7 @@ func (c *severable) heal(node int) {
 func (n *clusterNode) insist(t *testing.T, done *status.Error, args ...string) {
 	t.Helper()
 	tries := 0
-	waitFor(t, strings.Join(args, " "), func() bool {
+	testkit.Eventually(t, strings.Join(args, " "), func() bool {
 		r := n.command(t, "", args...)
 		tries++
 		return r.code == 0 || tries > 1 && strings.Contains(r.err, fmt.Sprint("err_code ", done.ErrCode))
@@ -98,32 +99,32 @@ func TestWhatWasDeletedWhileANodeWasCutOffIsNotServedFromItsMemory(t *testing.T)
 	token := here.run(t, "token", "--user", "alice")
 	tab := hearNumbers(t, []*clusterNode{there}, token)
 	js := here.service(t)
-	waitFor(t, "another conversation has something older", func() bool {
+	testkit.Eventually(t, "another conversation has something older", func() bool {
 		_, err := js.Publish(t.Context(), "status.c0.engine", []byte(`{"text":"other"}`), jetstream.WithMsgID("other"))
 		return err == nil
 	})
 	publish := func(n int) {
-		waitFor(t, fmt.Sprint(n, " is stored"), func() bool { return here.publish(t, js, fmt.Sprint("kept ", n)) == nil })
+		testkit.Eventually(t, fmt.Sprint(n, " is stored"), func() bool { return here.publish(t, js, fmt.Sprint("kept ", n)) == nil })
 	}
 	for n := range 5 {
 		publish(n)
 	}
-	waitFor(t, "all are heard", func() bool { return tab.missing(0, 5) == 0 })
+	testkit.Eventually(t, "all are heard", func() bool { return tab.missing(0, 5) == 0 })
 	c.cut(away, other)
 	here.insist(t, status.ErrConversationNotFound, "conversation", "delete", "c1")
 	here.insist(t, status.ErrConversationExists, "conversation", "create", "c1", "--owner", "alice")
 	c.heal(away)
 	// A tab that comes before the node has learned of the deletion loses its subscription.
 	fresh := 0
-	waitFor(t, "a new tab hears a new status", func() bool {
+	testkit.Eventually(t, "a new tab hears a new status", func() bool {
 		tab, n := hearNumbers(t, []*clusterNode{there}, token), 5+fresh
 		publish(n)
 		fresh++
-		waitFor(t, fmt.Sprint(n, " is heard or refused"), func() bool { return tab.missing(n, n+1) == 0 || tab.isRefused() })
+		testkit.Eventually(t, fmt.Sprint(n, " is heard or refused"), func() bool { return tab.missing(n, n+1) == 0 || tab.isRefused() })
 		return tab.missing(n, n+1) == 0
 	})
-	waitFor(t, "its copy has what is left", func() bool { return there.holds(t) == float64(1+fresh) })
-	waitFor(t, "nothing else is served", func() bool {
+	testkit.Eventually(t, "its copy has what is left", func() bool { return there.holds(t) == float64(1+fresh) })
+	testkit.Eventually(t, "nothing else is served", func() bool {
 		code, body := there.get(t, "/v1/conversations/c1/history?categories=engine&after=2", token)
 		return code == http.StatusOK && strings.Count(body, `"text"`) == fresh
 	})
@@ -140,23 +141,23 @@ func TestWhoLosesAccessWhileANodeIsCutOffReadsNothingThatIsNewer(t *testing.T) {
 	token := here.run(t, "token", "--user", "bob")
 	js := here.service(t)
 	publish := func(text string) {
-		waitFor(t, text+" is stored", func() bool { return here.publish(t, js, text) == nil })
+		testkit.Eventually(t, text+" is stored", func() bool { return here.publish(t, js, text) == nil })
 	}
 	reads := func() (code int, body string) {
 		return there.get(t, "/v1/conversations/c1/history", token)
 	}
 	readsIt := func() bool { _, body := reads(); return strings.Contains(body, `"kept before"`) }
 	publish("kept before")
-	waitFor(t, "bob reads it", readsIt)
+	testkit.Eventually(t, "bob reads it", readsIt)
 
 	c.cut(2, 0)
 	c.cut(2, 1)
-	waitFor(t, "it misses the others", func() bool { return strings.Count(there.run(t, "node", "list"), "unreachable") == 2 })
-	waitFor(t, "bob is removed", func() bool { return here.command(t, "", "conversation", "remove", "c1", "--member", "bob").code == 0 })
+	testkit.Eventually(t, "it misses the others", func() bool { return strings.Count(there.run(t, "node", "list"), "unreachable") == 2 })
+	testkit.Eventually(t, "bob is removed", func() bool { return here.command(t, "", "conversation", "remove", "c1", "--member", "bob").code == 0 })
 	publish("kept after")
-	waitFor(t, "alone it serves what it has", readsIt)
+	testkit.Eventually(t, "alone it serves what it has", readsIt)
 	c.heal(2)
-	waitFor(t, "bob is refused", func() bool {
+	testkit.Eventually(t, "bob is refused", func() bool {
 		code, body := reads()
 		if strings.Contains(body, `"kept after"`) {
 			t.Fatalf("bob has read what was published when he was removed: %s", body)
@@ -181,17 +182,17 @@ func TestAnEdgeThatReachesOneServerAgainHandsOnNothingThatIsNewer(t *testing.T) 
 	misses := func(servers int) func() bool {
 		return func() bool { return strings.Count(edge.run(t, "node", "list"), "unreachable") == servers }
 	}
-	waitFor(t, "the first is stored", func() bool { return here.publish(t, js, "kept before") == nil })
-	waitFor(t, "bob reads it", func() bool { return reads(bob, "kept before") })
+	testkit.Eventually(t, "the first is stored", func() bool { return here.publish(t, js, "kept before") == nil })
+	testkit.Eventually(t, "bob reads it", func() bool { return reads(bob, "kept before") })
 
 	for server := range 3 {
 		c.cut(3, server)
 	}
-	waitFor(t, "it misses the others", misses(3))
-	waitFor(t, "bob is removed", func() bool { return here.command(t, "", "conversation", "remove", "c1", "--member", "bob").code == 0 })
-	waitFor(t, "the second is stored", func() bool { return here.publish(t, js, "kept after") == nil })
+	testkit.Eventually(t, "it misses the others", misses(3))
+	testkit.Eventually(t, "bob is removed", func() bool { return here.command(t, "", "conversation", "remove", "c1", "--member", "bob").code == 0 })
+	testkit.Eventually(t, "the second is stored", func() bool { return here.publish(t, js, "kept after") == nil })
 	c.heal(0)
-	waitFor(t, "it hears one of them", misses(2))
+	testkit.Eventually(t, "it hears one of them", misses(2))
 	if code, body := edge.get(t, "/v1/conversations/c1/history", bob); code == http.StatusOK {
 		t.Fatalf("bob, who was removed, reads %s", body)
 	}
@@ -199,7 +200,7 @@ func TestAnEdgeThatReachesOneServerAgainHandsOnNothingThatIsNewer(t *testing.T) 
 		t.Errorf("it cannot know whether alice may, and answers %d %s", code, body)
 	}
 	c.heal(3)
-	waitFor(t, "alice reads it", func() bool { return reads(alice, "kept after") })
+	testkit.Eventually(t, "alice reads it", func() bool { return reads(alice, "kept after") })
 	if reads(bob, "kept") {
 		t.Error("bob reads it too")
 	}

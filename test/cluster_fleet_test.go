@@ -9,17 +9,9 @@ import (
 	"strings"
 	"testing"
 	"time"
-)
 
-// eventually waits until holds is true.
-func eventually(t testing.TB, what string, holds func() bool) {
-	t.Helper()
-	for deadline := time.Now().Add(startTimeout); !holds(); time.Sleep(20 * time.Millisecond) {
-		if time.Now().After(deadline) {
-			t.Fatalf("not within %v: %s", startTimeout, what)
-		}
-	}
-}
+	"github.com/statuswire/statuswire/internal/testutil/testkit"
+)
 
 // nodes is what `node list` says, asked on the node: name, role, and how it is.
 func (n *clusterNode) nodes(t testing.TB) (all []string) {
@@ -54,7 +46,7 @@ func TestNodesActAsOne(t *testing.T) {
 	t.Parallel()
 	c := startCluster(t, 3, "--config", writeConfig(t, `
 limits { connections_per_user: 20, failed_logins: 20, operations: 100000, subscription_changes: 10000, grant_changes: 10000 }`))
-	eventually(t, "each node knows the others", func() bool {
+	testkit.Eventually(t, "each node knows the others", func() bool {
 		return !slices.ContainsFunc(c.Nodes, func(n *clusterNode) bool { return len(n.nodes(t)) != 3 })
 	})
 	for _, part := range []struct {
@@ -79,7 +71,7 @@ func testSessionsOfAllNodes(t *testing.T, c *cluster) {
 	}
 	// A node that is busy may be late, and is named in place of its part.
 	for _, n := range c.Nodes {
-		eventually(t, n.Name+" lists the sessions of all", func() bool {
+		testkit.Eventually(t, n.Name+" lists the sessions of all", func() bool {
 			var where []string
 			for _, s := range n.sessions(t) {
 				node, _, _ := strings.Cut(s.ID, "/")
@@ -87,17 +79,17 @@ func testSessionsOfAllNodes(t *testing.T, c *cluster) {
 			}
 			return slices.Equal(where, []string{"n1", "n2", "n3"})
 		})
-		eventually(t, n.Name+" lists all nodes, with their addresses", func() bool {
+		testkit.Eventually(t, n.Name+" lists all nodes, with their addresses", func() bool {
 			return slices.Equal(n.nodes(t), []string{"n1 stream 1", "n2 stream 1", "n3 stream 1"})
 		})
-		eventually(t, n.Name+" counts who listens on all", func() bool {
+		testkit.Eventually(t, n.Name+" counts who listens on all", func() bool {
 			return strings.Contains(n.run(t, "conversation", "show", "c1"), "3 connections of 1 users")
 		})
-		eventually(t, n.Name+" explains what holds on all", func() bool {
+		testkit.Eventually(t, n.Name+" explains what holds on all", func() bool {
 			return strings.Contains(n.run(t, "why", "--user", "alice", "--subject", "status.c1.engine"), "allowed on all nodes")
 		})
 	}
-	eventually(t, "all sessions are ended", func() bool {
+	testkit.Eventually(t, "all sessions are ended", func() bool {
 		r := c.Nodes[1].command(t, "", "session", "kick", "--user", "alice")
 		t.Logf("%s%s", r.out, r.err)
 		return r.code == 0

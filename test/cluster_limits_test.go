@@ -8,11 +8,13 @@ import (
 	"testing"
 
 	"github.com/nats-io/nats.go"
+
+	"github.com/statuswire/statuswire/internal/testutil/testkit"
 )
 
 // comes connects to the node as a browser does.
 func (n *clusterNode) comes(token string) (*nats.Conn, error) {
-	return nats.Connect(n.WS, nats.Token(token), nats.MaxReconnects(0), nats.Timeout(startTimeout))
+	return nats.Connect(n.WS, nats.Token(token), nats.MaxReconnects(0), nats.Timeout(testkit.WaitLimit))
 }
 
 // roundTheNodes tries on one node after the other until all have refused in a row, and
@@ -45,7 +47,7 @@ func testLimitsHoldForAllNodes(t *testing.T, c *cluster) {
 		t.Cleanup(nc.Close)
 	}
 	for _, n := range c.Nodes {
-		eventually(t, n.Name+" refuses one more connection", func() bool {
+		testkit.Eventually(t, n.Name+" refuses one more connection", func() bool {
 			nc, err := n.comes(token)
 			if err == nil {
 				nc.Close()

@@ -18,25 +18,9 @@ import (
 	"github.com/nats-io/nats.go/jetstream"
 
 	"github.com/statuswire/statuswire/internal/ops/readiness"
+	"github.com/statuswire/statuswire/internal/testutil/testkit"
 	"github.com/statuswire/statuswire/status"
 )
-
-// lossTimeout bounds what takes a quiet machine some seconds, or 15 s.
-const lossTimeout = 90 * time.Second
-
-// waitFor waits for a condition, and logs how long it took.
-func waitFor(t testing.TB, what string, is func() bool) {
-	t.Helper()
-	for began := time.Now(); ; time.Sleep(50 * time.Millisecond) {
-		if is() {
-			t.Logf("%s: after %.1f s", what, time.Since(began).Seconds())
-			return
-		}
-		if time.Since(began) > lossTimeout {
-			t.Fatalf("not after %v: %s", lossTimeout, what)
-		}
-	}
-}
 
 // get returns what the server answers, "" when it does not.
 func (n *clusterNode) get(t testing.TB, path, token string) (code int, body string) {
@@ -66,7 +50,7 @@ func (n *clusterNode) get(t testing.TB, path, token string) (code int, body stri
 func (n *clusterNode) wantHistory(t testing.TB, want int) {
 	t.Helper()
 	token := n.run(t, "token", "--user", "alice")
-	waitFor(t, fmt.Sprintf("%s has all %d statuses", n.Name, want), func() bool {
+	testkit.Eventually(t, fmt.Sprintf("%s has all %d statuses", n.Name, want), func() bool {
 		code, body := n.get(t, "/v1/conversations/c1/history?limit=10000", token)
 		return code == http.StatusOK && strings.Count(body, `"text":"kept `) == want
 	})
@@ -104,7 +88,7 @@ func (c *cluster) rollOver(t *testing.T) (acked int) {
 	}
 	browser := hearNumbers(t, append([]*clusterNode{edge}, nodes...), edge.run(t, "token", "--user", "alice"))
 	from := p.sofar() + 1 // one may be on its way
-	waitFor(t, "the edge's browser hears what is published", func() bool { return browser.missing(from, from+20) == 0 })
+	testkit.Eventually(t, "the edge's browser hears what is published", func() bool { return browser.missing(from, from+20) == 0 })
 
 	first := c.leader(t, "STATUS")
 	for _, n := range append([]*clusterNode{edge, first}, c.others(first)...) {
@@ -116,7 +100,7 @@ func (c *cluster) rollOver(t *testing.T) (acked int) {
 	stop()
 	publishing.Wait()
 	t.Logf("restarted one by one: %d acknowledged, the slowest after %v, refused %v", p.acked, p.slowest, p.errors)
-	waitFor(t, "the edge's browser has them all", func() bool { return browser.missing(from, p.acked) == 0 })
+	testkit.Eventually(t, "the edge's browser has them all", func() bool { return browser.missing(from, p.acked) == 0 })
 	t.Logf("it was silent for %v, and told %q", browser.silent, browser.wrong)
 	return p.acked
 }
@@ -132,7 +116,7 @@ func TestAClusterLosesItsServersAndNothingElse(t *testing.T) {
 	dead := c.leader(t, "STATUS")
 	dead.Kill()
 	asked := c.others(dead)[0]
-	waitFor(t, "a backup is taken", func() bool {
+	testkit.Eventually(t, "a backup is taken", func() bool {
 		began := time.Now()
 		r := asked.command(t, "", "backup", filepath.Join(t.TempDir(), "election.backup"))
 		if r.code != 0 && time.Since(began) < readiness.ElectionTime { // split votes can outlast its patience
@@ -155,10 +139,10 @@ func TestAClusterLosesItsServersAndNothingElse(t *testing.T) {
 	backup := make(chan result, 1)
 	take := func() result { return left.command(t, "", "backup", filepath.Join(t.TempDir(), "alone.backup")) }
 	go func() { backup <- take() }() // gives up after 20 s
-	waitFor(t, "a status is refused with the code that says so", refused)
-	waitFor(t, "one more is refused", refused)
+	testkit.Eventually(t, "a status is refused with the code that says so", refused)
+	testkit.Eventually(t, "one more is refused", refused)
 	left.wantHistory(t, kept)
-	waitFor(t, "/readyz says so", func() bool {
+	testkit.Eventually(t, "/readyz says so", func() bool {
 		code, body := left.get(t, "/readyz", "")
 		return code == http.StatusServiceUnavailable && strings.Contains(body, "nothing has been stored for") && strings.Contains(body, "1 of 3 reachable, 2 needed")
 	})
@@ -166,7 +150,7 @@ func TestAClusterLosesItsServersAndNothingElse(t *testing.T) {
 		t.Error("the metrics do not say so")
 	}
 	r := <-backup
-	waitFor(t, "there is no backup any more", func() bool {
+	testkit.Eventually(t, "there is no backup any more", func() bool {
 		if r.code == 0 { // it led all streams, and goes on for some seconds
 			r = take()
 		}

@@ -9,6 +9,8 @@ import (
 	"time"
 
 	"github.com/nats-io/nats.go/jetstream"
+
+	"github.com/statuswire/statuswire/internal/testutil/testkit"
 )
 
 // What was published meanwhile reaches a server that stood still at once, and what the others
@@ -30,26 +32,26 @@ func TestWhoLosesAccessWhileANodeStandsStillGetsNothingMore(t *testing.T) {
 		t.Fatal(err)
 	}
 	publish := func(n int) {
-		waitFor(t, fmt.Sprint(n, " is stored"), func() bool { return here.publish(t, js, fmt.Sprint("kept ", n)) == nil })
+		testkit.Eventually(t, fmt.Sprint(n, " is stored"), func() bool { return here.publish(t, js, fmt.Sprint("kept ", n)) == nil })
 	}
 	publish(0)
 	for user, tab := range tabs {
-		waitFor(t, user+" hears", func() bool { return tab.missing(0, 1) == 0 })
+		testkit.Eventually(t, user+" hears", func() bool { return tab.missing(0, 1) == 0 })
 	}
 
 	thaw, began := there.freeze(t), time.Now()
-	waitFor(t, "it is no mere pause", func() bool { return time.Since(began) > 4*time.Second })
+	testkit.Eventually(t, "it is no mere pause", func() bool { return time.Since(began) > 4*time.Second })
 	for _, args := range [][]string{{"conversation", "remove", "c1", "--member", "bob"}, {"user", "block", "carl"}} {
-		waitFor(t, strings.Join(args, " "), func() bool { return here.command(t, "", args...).code == 0 })
+		testkit.Eventually(t, strings.Join(args, " "), func() bool { return here.command(t, "", args...).code == 0 })
 	}
 	const all = 50
 	for n := 1; n < all; n++ {
 		publish(n)
 	}
 	thaw()
-	waitFor(t, "alice has everything", func() bool { return tabs["alice"].missing(0, all) == 0 })
+	testkit.Eventually(t, "alice has everything", func() bool { return tabs["alice"].missing(0, all) == 0 })
 	for _, user := range []string{"bob", "carl"} {
-		waitFor(t, user+" is told", tabs[user].isRefused)
+		testkit.Eventually(t, user+" is told", tabs[user].isRefused)
 		if got := all - 1 - tabs[user].missing(1, all); got > 0 {
 			t.Errorf("%s got %d statuses that were published later", user, got)
 		}

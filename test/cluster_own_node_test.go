@@ -14,6 +14,7 @@ import (
 	"github.com/nats-io/nats.go/jetstream"
 	"github.com/nats-io/nats.go/micro"
 
+	"github.com/statuswire/statuswire/internal/testutil/testkit"
 	"github.com/statuswire/statuswire/status"
 )
 
@@ -36,7 +37,7 @@ func TestEachNodeTakesWhatComesToIt(t *testing.T) {
 func (n *clusterNode) awaitConversation(t *testing.T, c string) {
 	t.Helper()
 	js := n.service(t)
-	for deadline := time.Now().Add(startTimeout); ; time.Sleep(50 * time.Millisecond) {
+	for deadline := time.Now().Add(testkit.WaitLimit); ; time.Sleep(50 * time.Millisecond) {
 		_, err := js.Publish(t.Context(), "status."+c+".info", []byte(`{"text":"ready?"}`))
 		if err == nil {
 			return
@@ -91,7 +92,7 @@ func staysInOrder(t *testing.T, c *cluster) {
 			continue
 		}
 		for ; next <= n; next++ {
-			m, err := heard.NextMsg(startTimeout)
+			m, err := heard.NextMsg(testkit.WaitLimit)
 			if err != nil {
 				t.Fatalf("status %d: %v", n, err)
 			}
@@ -116,20 +117,20 @@ func staysInOrder(t *testing.T, c *cluster) {
 func answersItsOwn(t *testing.T, c *cluster) {
 	const each = 50
 	for _, n := range c.Nodes {
-		nc, err := nats.Connect(n.WS, nats.Token(n.run(t, "token", "--user", "alice")), nats.Timeout(startTimeout))
+		nc, err := nats.Connect(n.WS, nats.Token(n.run(t, "token", "--user", "alice")), nats.Timeout(testkit.WaitLimit))
 		if err != nil {
 			t.Fatal(err)
 		}
 		defer nc.Close()
 		for range each {
-			m, err := nc.Request("edge.c1.join", nil, startTimeout)
+			m, err := nc.Request("edge.c1.join", nil, testkit.WaitLimit)
 			if err != nil || m.Header.Get(micro.ErrorHeader) != "" {
 				t.Fatalf("%s: %v, %v", n.Name, m, err)
 			}
 		}
 	}
 	var counts map[string]int
-	eventually(t, "all joins are counted", func() bool { // a count may follow its reply
+	testkit.Eventually(t, "all joins are counted", func() bool { // a count may follow its reply
 		counts = joinsAnswered(t, c)
 		return counts["n1"]+counts["n2"]+counts["n3"] >= 3*each
 	})
@@ -154,7 +155,7 @@ func joinsAnswered(t *testing.T, c *cluster) map[string]int {
 	}
 	all := map[string]int{}
 	for range c.Nodes {
-		m, err := answers.NextMsg(startTimeout)
+		m, err := answers.NextMsg(testkit.WaitLimit)
 		if err != nil {
 			t.Fatalf("the edge of some node does not say what it has done: %v", err)
 		}
@@ -194,7 +195,7 @@ func publishesBesideAFrozenNode(t *testing.T, c *cluster) {
 	defer tick.Stop()
 	for end := time.Now().Add(6 * time.Second); time.Now().Before(end) || len(took) < 100; <-tick.C {
 		begun := time.Now()
-		eventually(t, "a status is stored", func() bool { // a busy machine may cause an election
+		testkit.Eventually(t, "a status is stored", func() bool { // a busy machine may cause an election
 			_, err := js.Publish(t.Context(), "status.c1.engine", []byte(`{"text":"hi"}`), jetstream.WithRetryAttempts(0))
 			if !errors.Is(err, jetstream.ErrNoStreamResponse) {
 				want++
@@ -203,7 +204,7 @@ func publishesBesideAFrozenNode(t *testing.T, c *cluster) {
 		})
 		took = append(took, time.Since(begun))
 	}
-	eventually(t, through.Name+" has taken every attempt itself", func() bool { return submissions() >= want })
+	testkit.Eventually(t, through.Name+" has taken every attempt itself", func() bool { return submissions() >= want })
 	slices.Sort(took)
 	median := took[len(took)/2]
 	t.Logf("%d publishes: p50 %v, p99 %v, longest %v", len(took), median, took[len(took)*99/100], took[len(took)-1])

@@ -15,6 +15,8 @@ import (
 	"github.com/nats-io/nats.go"
 	"github.com/nats-io/nats.go/jetstream"
 	"github.com/nats-io/nuid"
+
+	"github.com/statuswire/statuswire/internal/testutil/testkit"
 )
 
 // steady is a service that knows all nodes, and publishes one status after the other, each
@@ -88,7 +90,7 @@ func hearNumbers(t *testing.T, nodes []*clusterNode, token string) *numbers {
 		addresses = append(addresses, n.WS)
 	}
 	nc, err := nats.Connect(strings.Join(addresses, ","), nats.DontRandomize(), nats.Token(token), nats.Name(nuid.Next()),
-		nats.MaxReconnects(-1), nats.ReconnectWait(100*time.Millisecond), nats.ReconnectJitter(0, 0), nats.Timeout(browserTimeout),
+		nats.MaxReconnects(-1), nats.ReconnectWait(100*time.Millisecond), nats.ReconnectJitter(0, 0), nats.Timeout(testkit.WaitLimit),
 		nats.ErrorHandler(func(_ *nats.Conn, _ *nats.Subscription, err error) {
 			h.mu.Lock()
 			defer h.mu.Unlock()

@@ -7,6 +7,8 @@ import (
 	"path/filepath"
 	"strings"
 	"testing"
+
+	"github.com/statuswire/statuswire/internal/testutil/testkit"
 )
 
 // A file of one's own needs only the lines that differ.
@@ -24,7 +26,7 @@ func TestAServerThatLeavesOutDefaultsIsAsOneThatNamesThem(t *testing.T) {
 		if err := n.ready(); err != nil {
 			t.Fatal(err)
 		}
-		waitFor(t, name+" is heard", func() bool { return strings.Contains(first.Log(), `msg="discovered a node" node=`+name) })
+		testkit.Eventually(t, name+" is heard", func() bool { return strings.Contains(first.Log(), `msg="discovered a node" node=`+name) })
 	}
 	join("same", "keepalive { ping_interval: \"20s\" }\n")
 	if strings.Contains(first.Log(), "another node has a different version or settings") {

@@ -15,6 +15,7 @@ import (
 	"github.com/nats-io/nats.go"
 	"github.com/nats-io/nuid"
 
+	"github.com/statuswire/statuswire/internal/testutil/testkit"
 	"github.com/statuswire/statuswire/status"
 )
 
@@ -222,7 +223,7 @@ func startRoaming(t *testing.T) *roaming {
 	r.publisher = newChaosPublisher(t, c.Nodes[0].statuswire, strings.Join(services, ","), subjects)
 	r.publisher.rate = publishedASecond / float64(len(ids))
 	r.tabs, r.log = startRoamers(t, c, "alice", ids...)
-	r.wait("every tab is subscribed", startTimeout, r.log.allReady)
+	r.wait("every tab is subscribed", testkit.WaitLimit, r.log.allReady)
 	return r
 }
 

@@ -11,12 +11,14 @@ import (
 
 	"github.com/nats-io/nats.go"
 	"github.com/nats-io/nats.go/jetstream"
+
+	"github.com/statuswire/statuswire/internal/testutil/testkit"
 )
 
 // leader is the node that leads a stream of account STATUS.
 func (c *cluster) leader(t testing.TB, stream string) *clusterNode {
 	t.Helper()
-	for deadline := time.Now().Add(startTimeout); time.Now().Before(deadline); time.Sleep(100 * time.Millisecond) {
+	for deadline := time.Now().Add(testkit.WaitLimit); time.Now().Before(deadline); time.Sleep(100 * time.Millisecond) {
 		for _, n := range c.Nodes {
 			name, err := n.leaderOf(t, stream)
 			if err != nil {
@@ -64,7 +66,7 @@ func (c *cluster) create(t testing.TB, id string) {
 	c.Nodes[0].run(t, "conversation", "create", id, "--owner", "alice")
 	token := c.Nodes[0].run(t, "token", "--user", "alice")
 	for _, n := range c.Nodes {
-		waitFor(t, n.Name+" knows "+id, func() bool {
+		testkit.Eventually(t, n.Name+" knows "+id, func() bool {
 			ask, err := http.NewRequestWithContext(t.Context(), http.MethodGet, n.HTTP+"/v1/conversations/"+id+"/history", nil)
 			if err != nil {
 				t.Fatal(err)
@@ -83,7 +85,7 @@ func (c *cluster) create(t testing.TB, id string) {
 // listen subscribes as a browser of the node does.
 func (n *clusterNode) listen(t testing.TB, user, subject string) *nats.Subscription {
 	t.Helper()
-	nc, err := nats.Connect(n.WS, nats.Token(n.run(t, "token", "--user", user)), nats.MaxReconnects(0), nats.Timeout(startTimeout))
+	nc, err := nats.Connect(n.WS, nats.Token(n.run(t, "token", "--user", user)), nats.MaxReconnects(0), nats.Timeout(testkit.WaitLimit))
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -102,7 +104,7 @@ func (n *clusterNode) listen(t testing.TB, user, subject string) *nats.Subscript
 func wantNext(t testing.TB, whose string, sub *nats.Subscription, texts ...string) {
 	t.Helper()
 	for _, text := range texts {
-		m, err := sub.NextMsg(startTimeout)
+		m, err := sub.NextMsg(testkit.WaitLimit)
 		if err != nil || !strings.Contains(string(m.Data), `"`+text+`"`) {
 			t.Fatalf("%s: got %v, %v in place of %q", whose, m, err, text)
 		}
@@ -127,7 +129,7 @@ func TestBrowsersOfEveryNodeHearWhatAnyNodeTakes(t *testing.T) {
 			t.Fatal(err)
 		}
 		for _, text := range texts {
-			waitFor(t, text+" is stored", func() bool { return on.publish(t, js, text) == nil })
+			testkit.Eventually(t, text+" is stored", func() bool { return on.publish(t, js, text) == nil })
 		}
 		published = append(published, texts...)
 	}
@@ -170,7 +172,7 @@ func (n *clusterNode) stored(t testing.TB) int {
 		t.Fatal(err)
 	}
 	var s jetstream.Stream
-	waitFor(t, "the stream has a leader", func() bool {
+	testkit.Eventually(t, "the stream has a leader", func() bool {
 		s, err = js.Stream(t.Context(), "STATUS")
 		return err == nil && s.CachedInfo().Cluster.Leader != ""
 	})

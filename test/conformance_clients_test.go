@@ -25,6 +25,7 @@ import (
 	"github.com/gobwas/ws"
 	"github.com/gobwas/ws/wsutil"
 
+	"github.com/statuswire/statuswire/internal/testutil/testkit"
 	"github.com/statuswire/statuswire/internal/testutil/wstest"
 )
 
@@ -127,7 +128,7 @@ func receiveFrom[T any](t *testing.T, c <-chan T) (v T) {
 	t.Helper()
 	select {
 	case v = <-c:
-	case <-time.After(browserTimeout):
+	case <-time.After(testkit.WaitLimit):
 		t.Fatal("timed out waiting for the server")
 	}
 	return v

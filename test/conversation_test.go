@@ -15,6 +15,8 @@ import (
 	"time"
 
 	"github.com/nats-io/nats.go"
+
+	"github.com/statuswire/statuswire/internal/testutil/testkit"
 )
 
 // result is what one run of the command line left.
@@ -166,12 +168,12 @@ func serviceJetStream(t *testing.T, s *statuswire) nats.JetStreamContext {
 	if err != nil {
 		t.Fatal(err)
 	}
-	nc, err := nats.Connect(s.NATS, key, nats.Timeout(startTimeout))
+	nc, err := nats.Connect(s.NATS, key, nats.Timeout(testkit.WaitLimit))
 	if err != nil {
 		t.Fatal(err)
 	}
 	t.Cleanup(nc.Close)
-	js, err := nc.JetStream(nats.MaxWait(startTimeout))
+	js, err := nc.JetStream(nats.MaxWait(testkit.WaitLimit))
 	if err != nil {
 		t.Fatal(err)
 	}

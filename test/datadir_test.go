@@ -10,6 +10,8 @@ import (
 	"strings"
 	"testing"
 	"time"
+
+	"github.com/statuswire/statuswire/internal/testutil/testkit"
 )
 
 func TestDataDirectoryOfANewerFormatIsRefusedUntouched(t *testing.T) {
@@ -38,7 +40,7 @@ func TestNodeIsNotReadyWithoutItsCopy(t *testing.T) {
 	fresh := c.join(t, "n4", c.routes[2])
 	var code int
 	var body string
-	for deadline := time.Now().Add(startTimeout); !strings.Contains(body, "is missing"); time.Sleep(100 * time.Millisecond) {
+	for deadline := time.Now().Add(testkit.WaitLimit); !strings.Contains(body, "is missing"); time.Sleep(100 * time.Millisecond) {
 		if code == http.StatusOK || time.Now().After(deadline) {
 			t.Fatalf("/readyz without a copy: %d %s", code, body)
 		}
@@ -50,7 +52,7 @@ func TestNodeIsNotReadyWithoutItsCopy(t *testing.T) {
 		t.Errorf("/readyz: %d %s", code, body)
 	}
 	for _, n := range c.Nodes[:2] {
-		waitFor(t, n.Name+", which has its copies, is ready", func() bool {
+		testkit.Eventually(t, n.Name+", which has its copies, is ready", func() bool {
 			code, _ := n.get(t, "/readyz", "")
 			return code == http.StatusOK
 		})

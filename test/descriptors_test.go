@@ -16,6 +16,8 @@ import (
 
 	"github.com/gobwas/ws"
 	"github.com/nats-io/nats.go/jetstream"
+
+	"github.com/statuswire/statuswire/internal/testutil/testkit"
 )
 
 // launchWithDescriptors is launch of a server that may open so many files.
@@ -186,7 +188,7 @@ limits { connections_per_address: 100000, connections_per_user: 100000, upgrades
 	for _, b := range c.in {
 		b.conn.Close()
 	}
-	for deadline := time.Now().Add(startTimeout); ; time.Sleep(20 * time.Millisecond) {
+	for deadline := time.Now().Add(testkit.WaitLimit); ; time.Sleep(20 * time.Millisecond) {
 		var again crowd
 		again.one(t, s, token)
 		if len(again.in) == 1 {

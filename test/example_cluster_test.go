@@ -15,6 +15,8 @@ import (
 	"syscall"
 	"testing"
 	"time"
+
+	"github.com/statuswire/statuswire/internal/testutil/testkit"
 )
 
 // TestAKeyKillsANodeOfTheExample has examples/cluster kill a node and bring it back, as
@@ -48,7 +50,7 @@ func TestAKeyKillsANodeOfTheExample(t *testing.T) {
 	}()
 	await := func(want string) {
 		t.Helper()
-		deadline := time.After(3 * startTimeout)
+		deadline := time.After(3 * testkit.WaitLimit)
 		for {
 			select {
 			case line, more := <-lines:
@@ -92,10 +94,10 @@ func TestAKeyKillsANodeOfTheExample(t *testing.T) {
 	if answers(2) {
 		t.Error("n2 still answers")
 	}
-	eventually(t, "n4 is ready", func() bool { return answers(4) })
+	testkit.Eventually(t, "n4 is ready", func() bool { return answers(4) })
 	press("2")
 	await("n2 restarted")
-	eventually(t, "n2 is ready", func() bool { return answers(2) })
+	testkit.Eventually(t, "n2 is ready", func() bool { return answers(2) })
 }
 
 // freePorts is the first of so many that are free one after the other.

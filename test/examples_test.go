@@ -14,6 +14,7 @@ import (
 	"github.com/statuswire/statuswire/internal/testutil/addresstest"
 	"github.com/statuswire/statuswire/internal/testutil/logtest"
 	"github.com/statuswire/statuswire/internal/testutil/pgtest"
+	"github.com/statuswire/statuswire/internal/testutil/testkit"
 )
 
 // TestExamplesDoWhatTheySay sets up each back end of examples/ by the commands of its
@@ -62,7 +63,7 @@ func (e example) try(t *testing.T, pg *pgtest.Server) {
 	s := launchBy(t, append([]string{"env"}, pg.Env()...), filepath.Join(dir, "data"), "--config", filepath.Join(dir, "statuswire.conf")).whenReady(t)
 	e.start(t, dir, append(env, "LISTEN="+address, "STATUSWIRE_URL="+s.WS, "NATS_URL="+s.NATS))
 	url := "http://" + address
-	soon(t, "the page asks who one is", func() bool {
+	testkit.Eventually(t, "the page asks who one is", func() bool {
 		res, err := http.Get(url + "/statuswire")
 		if err != nil {
 			return false

@@ -20,6 +20,7 @@ import (
 	"github.com/nats-io/nkeys"
 
 	shipped "github.com/statuswire/statuswire"
+	"github.com/statuswire/statuswire/internal/testutil/testkit"
 )
 
 // authorizer is an authorization service of a team's own, as docs/how-to/external-auth-callout.md
@@ -181,7 +182,7 @@ func denied(t *testing.T, s *statuswire, connect string) (code int, said string)
 // ended reads to the end.
 func (b *browser) ended(t *testing.T) (code int, said string) {
 	t.Helper()
-	if err := b.conn.SetReadDeadline(time.Now().Add(browserTimeout)); err != nil {
+	if err := b.conn.SetReadDeadline(time.Now().Add(testkit.WaitLimit)); err != nil {
 		t.Fatal(err)
 	}
 	for {

@@ -7,6 +7,8 @@ import (
 	"strings"
 	"testing"
 	"time"
+
+	"github.com/statuswire/statuswire/internal/testutil/testkit"
 )
 
 // TestTheFiguresAgreeWithAScriptedSession compares /metrics and the audit with
@@ -136,7 +138,7 @@ func TestTheFiguresAgreeWithAScriptedSession(t *testing.T) {
 		}
 		return true
 	}
-	for end := time.Now().Add(browserTimeout); !agrees() && time.Now().Before(end); {
+	for end := time.Now().Add(testkit.WaitLimit); !agrees() && time.Now().Before(end); {
 		time.Sleep(50 * time.Millisecond) // those who were closed are about to be counted out
 	}
 	wantFigures(t, got, want)
@@ -146,7 +148,7 @@ func TestTheFiguresAgreeWithAScriptedSession(t *testing.T) {
 	third.conn.Close()
 	want["statuswire_connections"], want["statuswire_connection_duration_seconds_count"] = 0, 6
 	want["statuswire_fanout_topics_kept"] = 4 // for who comes back
-	for end := time.Now().Add(browserTimeout); !agrees() && time.Now().Before(end); {
+	for end := time.Now().Add(testkit.WaitLimit); !agrees() && time.Now().Before(end); {
 		time.Sleep(50 * time.Millisecond)
 	}
 	wantFigures(t, got, want)

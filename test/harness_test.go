@@ -22,11 +22,7 @@ import (
 	"time"
 
 	"github.com/statuswire/statuswire/internal/testutil/logtest"
-)
-
-const (
-	startTimeout = 90 * time.Second // until /readyz, which takes a killed cluster 10 s, with other tests beside it
-	stopTimeout  = 30 * time.Second // from SIGTERM to the end
+	"github.com/statuswire/statuswire/internal/testutil/testkit"
 )
 
 func TestMain(m *testing.M) {
@@ -156,7 +152,7 @@ func launchBy(t testing.TB, by []string, dataDir string, flags ...string) *statu
 
 // ready waits for endpoints.json and /readyz.
 func (s *statuswire) ready() error {
-	deadline := time.Now().Add(startTimeout)
+	deadline := time.Now().Add(testkit.WaitLimit)
 	for time.Now().Before(deadline) {
 		select {
 		case <-s.ended:
@@ -179,7 +175,7 @@ func (s *statuswire) ready() error {
 			return nil
 		}
 	}
-	return fmt.Errorf("statuswire serve was not ready after %v\n%s", startTimeout, s.log)
+	return fmt.Errorf("statuswire serve was not ready after %v\n%s", testkit.WaitLimit, s.log)
 }
 
 // client asks the server by HTTP, and believes its certificate. Each has connections of
@@ -207,9 +203,9 @@ func (s *statuswire) Stop() error {
 	select {
 	case <-s.ended:
 		return s.err
-	case <-time.After(stopTimeout):
+	case <-time.After(testkit.WaitLimit):
 		s.Kill()
-		return fmt.Errorf("statuswire serve did not end within %v of SIGTERM", stopTimeout)
+		return fmt.Errorf("statuswire serve did not end within %v of SIGTERM", testkit.WaitLimit)
 	}
 }
 

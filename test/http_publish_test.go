@@ -20,6 +20,7 @@ import (
 
 	root "github.com/statuswire/statuswire"
 	"github.com/statuswire/statuswire/internal/platform/keys"
+	"github.com/statuswire/statuswire/internal/testutil/testkit"
 )
 
 const ndjsonType = "Content-Type: application/x-ndjson"
@@ -191,7 +192,7 @@ func (p httpPublisher) wantTexts(t *testing.T, want ...string) {
 
 func (p httpPublisher) awaitSequence(t *testing.T, least uint64) {
 	t.Helper()
-	for deadline := time.Now().Add(startTimeout); ; time.Sleep(50 * time.Millisecond) {
+	for deadline := time.Now().Add(testkit.WaitLimit); ; time.Sleep(50 * time.Millisecond) {
 		if _, seq, _ := p.texts(t); seq >= least {
 			return
 		} else if time.Now().After(deadline) {

@@ -22,6 +22,7 @@ import (
 
 	"github.com/statuswire/statuswire/internal/auth/jwk"
 	"github.com/statuswire/statuswire/internal/testutil/jwktest"
+	"github.com/statuswire/statuswire/internal/testutil/testkit"
 )
 
 // application signs tokens for the browsers of logins.mjs, and keeps the settings and
@@ -114,7 +115,7 @@ func (a *application) read(from io.Reader) error {
 func (a *application) come(n int64) {
 	a.t.Helper()
 	want := a.in.Load() + n
-	soon(a.t, fmt.Sprintf("%d more logins", n), func() bool { return a.in.Load() >= want })
+	testkit.Eventually(a.t, fmt.Sprintf("%d more logins", n), func() bool { return a.in.Load() >= want })
 }
 
 // fresh is a token of one of the signer's users.
@@ -158,7 +159,7 @@ limits { connections_per_address: 1000 }
 		for name, text := range files {
 			a.write(name, text)
 		}
-		soon(t, "line in the log about the change", func() bool {
+		testkit.Eventually(t, "line in the log about the change", func() bool {
 			return strings.Count(s.Log(), "reloaded a token key file") == want
 		})
 	}
@@ -231,15 +232,15 @@ token {
 		t.Errorf("check --connect: %v\n%s", err, out)
 	}
 	a.browsers(s, 1, 0, true) // comes again and again
-	soon(t, "second try", func() bool { return strings.Count(s.Log(), "the token cannot be checked at the moment") > 2 })
+	testkit.Eventually(t, "second try", func() bool { return strings.Count(s.Log(), "the token cannot be checked at the moment") > 2 })
 	publish(key)
 	<-a.up
 	if out, err := check(); err != nil || !strings.Contains(out, `1 keys: "first" for [ES256]`) {
 		t.Errorf("check --connect: %v\n%s", err, out)
 	}
 	publish(next)
-	soon(t, "login with the new key", func() bool { return stream(fresh(t, next)).StatusCode == http.StatusNotFound })
-	soon(t, "end of the old key", func() bool { return stream(fresh(t, key)).StatusCode == http.StatusUnauthorized })
+	testkit.Eventually(t, "login with the new key", func() bool { return stream(fresh(t, next)).StatusCode == http.StatusNotFound })
+	testkit.Eventually(t, "end of the old key", func() bool { return stream(fresh(t, key)).StatusCode == http.StatusUnauthorized })
 	if a.lost.Load() > 0 {
 		t.Error("the one that is connected was closed")
 	}

@@ -20,6 +20,8 @@ import (
 	"github.com/nats-io/nats.go"
 	"github.com/nats-io/nats.go/jetstream"
 	"github.com/nats-io/nkeys"
+
+	"github.com/statuswire/statuswire/internal/testutil/testkit"
 )
 
 // connectNamed connects as the named key's client does: with its inbox prefix.
@@ -63,7 +65,7 @@ func lets(t testing.TB, nc *nats.Conn, what string) bool {
 // so that is short, and the command is repeated if the timeout came before the denial.
 func (c natsCLI) isDenied(t *testing.T, key string, args ...string) {
 	t.Helper()
-	soon(t, fmt.Sprintf("nats %v is denied", args), func() bool {
+	testkit.Eventually(t, fmt.Sprintf("nats %v is denied", args), func() bool {
 		out, _ := c.try(t, append([]string{"--context", key, "--timeout", "500ms"}, args...)...)
 		return strings.Contains(strings.ToLower(out), "permissions violation")
 	})
@@ -174,7 +176,7 @@ func TestAServiceOfOneCategoryPublishesThatOnly(t *testing.T) {
 	if _, err := js.Publish(t.Context(), "status.nowhere.engine", []byte(`{"text":"hi"}`)); err == nil || !strings.Contains(err.Error(), "nowhere") {
 		t.Errorf("a conversation that is none: %v, want the reason in the answer", err)
 	}
-	if m, err := statuses.NextMsg(cliTimeout); err != nil || m.Subject != "status.c1.engine" {
+	if m, err := statuses.NextMsg(testkit.WaitLimit); err != nil || m.Subject != "status.c1.engine" {
 		t.Errorf("it hears %v, %v", m, err)
 	}
 	if err := nc.Publish("status.c1.tool", []byte(`{"text":"hi"}`)); err != nil {
@@ -216,7 +218,7 @@ func TestAServiceOfSomeConversationsPublishesToThoseOnly(t *testing.T) {
 		t.Errorf("another conversation: %v", err)
 	}
 	// Spelled as one of its own, the other one passes the server, and no further.
-	if m, err := nc.Request("submit.statuswire.acmecorp-1.engine.a.c.m.e.-.1", []byte(`{"text":"hi"}`), cliTimeout); err != nil || !strings.Contains(string(m.Data), `"err_code":20001`) {
+	if m, err := nc.Request("submit.statuswire.acmecorp-1.engine.a.c.m.e.-.1", []byte(`{"text":"hi"}`), testkit.WaitLimit); err != nil || !strings.Contains(string(m.Data), `"err_code":20001`) {
 		t.Errorf("a lie: %v, %v", m, err)
 	}
 
@@ -250,7 +252,7 @@ func TestAKeyEndsWhileItsClientIsConnected(t *testing.T) {
 	wantIn(t, "key revoke", out, "revoked ci", file)
 	select {
 	case <-closed:
-	case <-time.After(cliTimeout):
+	case <-time.After(testkit.WaitLimit):
 		t.Error("its connection stays")
 	}
 	if err := stays.Flush(); err != nil {
@@ -270,7 +272,7 @@ func TestAKeyEndsWhileItsClientIsConnected(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	if again, err := nats.Connect(s.NATS, option, nats.MaxReconnects(0), nats.Timeout(startTimeout)); !errors.Is(err, nats.ErrAuthorization) {
+	if again, err := nats.Connect(s.NATS, option, nats.MaxReconnects(0), nats.Timeout(testkit.WaitLimit)); !errors.Is(err, nats.ErrAuthorization) {
 		t.Errorf("the seed logs in: %v, %v", again, err)
 	}
 	s.wantAct(t, `"reason":"key ended: ci"`)
@@ -387,7 +389,7 @@ func TestAViewerIsToldAtOnceWhatItMayNotDo(t *testing.T) {
 		if r.code != 1 || !strings.Contains(r.err, "permission denied for key: eye") {
 			t.Errorf("%v: %+v", args, r)
 		}
-		if took := time.Since(begun); took > cliTimeout {
+		if took := time.Since(begun); took > testkit.WaitLimit {
 			t.Errorf("%v: it took %v", args, took)
 		}
 	}
@@ -460,7 +462,7 @@ func rawLogin(t *testing.T, s *statuswire, name string) (net.Conn, *bufio.Reader
 		t.Fatal(err)
 	}
 	t.Cleanup(func() { conn.Close() })
-	if err := conn.SetDeadline(time.Now().Add(cliTimeout)); err != nil {
+	if err := conn.SetDeadline(time.Now().Add(testkit.WaitLimit)); err != nil {
 		t.Fatal(err)
 	}
 	lines := bufio.NewReader(conn)
@@ -513,7 +515,7 @@ func TestAViewerLooksInsideWithTheNATSCommandLine(t *testing.T) {
 		`"sessions":[]`:        {"req", "admin.session.list.eye", "{}", "--raw"},
 	} {
 		// Audit records are written asynchronously, and micro ls does not wait for a slow service.
-		soon(t, fmt.Sprintf("nats %v prints %s", args, what), func() bool {
+		testkit.Eventually(t, fmt.Sprintf("nats %v prints %s", args, what), func() bool {
 			return strings.Contains(cli.run(t, append([]string{"--context", "eye"}, args...)...), what)
 		})
 	}

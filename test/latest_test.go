@@ -15,6 +15,8 @@ import (
 
 	"github.com/golang-jwt/jwt/v5"
 	"github.com/nats-io/nats.go"
+
+	"github.com/statuswire/statuswire/internal/testutil/testkit"
 )
 
 // latestFeed is a client of the latest feed. Its events are summaries like "status c1 text".
@@ -77,7 +79,7 @@ func latestOverSSE(t *testing.T, s *statuswire, user, query string) latestFeed {
 
 func latestOverNATS(t *testing.T, s *statuswire, user, subject string) latestFeed {
 	t.Helper()
-	nc, err := nats.Connect(s.WS, nats.Token(signedToken(t, s, jwt.MapClaims{"sub": user})), nats.Timeout(startTimeout))
+	nc, err := nats.Connect(s.WS, nats.Token(signedToken(t, s, jwt.MapClaims{"sub": user})), nats.Timeout(testkit.WaitLimit))
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -104,7 +106,7 @@ func (f latestFeed) next() string {
 	select {
 	case e := <-f.events:
 		return e
-	case <-time.After(streamTimeout):
+	case <-time.After(testkit.WaitLimit):
 		f.t.Fatal("no event arrived")
 		return ""
 	}
@@ -171,7 +173,7 @@ func TestLatestFeed(t *testing.T) {
 			case 6:
 				priority = "urgent"
 			}
-			if _, err := nc.Request(subject, fmt.Appendf(nil, `{"text":"%d","priority":%q}`, i, priority), streamTimeout); err != nil {
+			if _, err := nc.Request(subject, fmt.Appendf(nil, `{"text":"%d","priority":%q}`, i, priority), testkit.WaitLimit); err != nil {
 				t.Fatal(err)
 			}
 		}

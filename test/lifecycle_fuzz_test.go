@@ -107,7 +107,7 @@ func (l *life) create(conv int) {
 			}
 		}
 		_, err := l.app.admin.Create(context.Background(), r)
-		l.must(err)
+		l.dumpOnError(err)
 		c.exists, c.changed = true, l.round
 		c.forgetOwn(l.round)
 	})
@@ -117,7 +117,7 @@ func (l *life) remove(conv int) {
 	l.log("delete %d", conv)
 	l.change(conv, func(c *lifeConv) {
 		_, err := l.app.admin.Delete(context.Background(), c.id)
-		l.must(err)
+		l.dumpOnError(err)
 		c.exists, c.changed = false, l.round
 		c.forgetOwn(l.round)
 	})
@@ -224,7 +224,7 @@ func (l *life) connectForAMoment(slot int) {
 
 func (l *life) open(slot, user, token int, join string, headers bool) *lifeTab {
 	raw, err := dialTab(l.app.ws)
-	l.must(err)
+	l.dumpOnError(err)
 	l.app.dialed++
 	b := &lifeTab{
 		tab: raw, user: user, token: token, headers: headers, open: true, name: fmt.Sprintf("t%d-%d", slot, l.app.dialed),
@@ -409,11 +409,11 @@ func (l *life) publish() {
 		m.Data = fmt.Appendf(nil, `{"text":%q}`, text)
 		var err error
 		s.ack, err = l.app.js.PublishMsgAsync(m)
-		l.must(err)
+		l.dumpOnError(err)
 		l.unacked = append(l.unacked, s)
 		if n == 3 { // a retry of the same status changes nothing
 			again, err := l.app.js.PublishMsgAsync(m)
-			l.must(err)
+			l.dumpOnError(err)
 			_ = again
 		}
 	}
@@ -511,7 +511,7 @@ func (l *life) kick() {
 	user := l.in.next() % 3
 	l.log("kick user %d", user)
 	_, err := l.app.admin.Kick(context.Background(), l.users[user].id, "")
-	l.must(err)
+	l.dumpOnError(err)
 	for _, b := range l.tabs {
 		if b != nil && b.user == user {
 			l.kicked(b, b.confirmed)
@@ -550,7 +550,7 @@ func (l *life) kickLink(slot int) {
 		return
 	}
 	found, err := l.app.kickLink(b.name)
-	l.must(err)
+	l.dumpOnError(err)
 	l.log("tab %d: its link is kicked", slot)
 	if !found {
 		l.fatal("tab %d has no link on the server", slot)
@@ -572,7 +572,7 @@ func (l *life) toggleCategory() {
 		change = l.app.admin.RetireCategory
 	}
 	_, err := change(context.Background(), c.id, status.Category(ownCategory(own)))
-	l.must(err)
+	l.dumpOnError(err)
 	c.own[own].exists, c.own[own].changed = !c.own[own].exists, l.round
 	for _, s := range l.unacked {
 		if s.subject == "status."+string(c.id)+"."+ownCategory(own) {
@@ -597,7 +597,7 @@ func (l *life) toggleMember() {
 		} else {
 			_, err = l.app.admin.Add(context.Background(), c.id, l.users[user].id)
 		}
-		l.must(err)
+		l.dumpOnError(err)
 		c.members[user] = !c.members[user]
 	})
 }
@@ -679,15 +679,15 @@ func (l *life) finish() {
 		if !c.exists {
 			continue
 		}
-		l.eventually(func() (bool, string) {
+		l.awaitOrDump(func() (bool, string) {
 			got, err := l.app.present(c.id)
-			l.must(err)
+			l.dumpOnError(err)
 			return len(got) == 0, fmt.Sprintf("nobody is present: %v", got)
 		})
 	}
-	l.eventually(func() (bool, string) {
+	l.awaitOrDump(func() (bool, string) {
 		got, err := l.app.figures()
-		l.must(err)
+		l.dumpOnError(err)
 		for _, name := range []string{
 			"statuswire_connections", "statuswire_links", "statuswire_queued_bytes",
 			"statuswire_callout_queued", "statuswire_fanout_holes_failed_total", "statuswire_slow_closes_total",
@@ -705,7 +705,7 @@ func (l *life) finish() {
 		}
 		return true, ""
 	})
-	l.eventually(func() (bool, string) {
+	l.awaitOrDump(func() (bool, string) {
 		n := runtime.NumGoroutine()
 		all := l.app.all
 		if all.goroutines == 0 {

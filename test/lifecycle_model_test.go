@@ -12,6 +12,7 @@ import (
 	"github.com/nats-io/nats.go"
 
 	"github.com/statuswire/statuswire/internal/protocol/natsproto"
+	"github.com/statuswire/statuswire/internal/testutil/testkit"
 	"github.com/statuswire/statuswire/status"
 )
 
@@ -232,26 +233,25 @@ func (l *life) fatal(format string, args ...any) {
 	l.t.Fatalf("%s\n\nafter\n%s\n\nerrors\n%s", fmt.Sprintf(format, args...), strings.Join(l.trace, "\n"), strings.Join(errs, "\n"))
 }
 
-func (l *life) must(err error) {
+func (l *life) dumpOnError(err error) {
 	l.t.Helper()
 	if err != nil {
 		l.fatal("%v", err)
 	}
 }
 
-// eventually waits for a condition that no single tab shows.
-func (l *life) eventually(ok func() (bool, string)) {
+// awaitOrDump waits for a condition that no single tab shows, and prints the trace on failure.
+func (l *life) awaitOrDump(ok func() (bool, string)) {
 	l.t.Helper()
 	deadline := time.Now().Add(lifePatience)
-	for {
-		met, what := ok()
-		if met {
-			return
-		}
-		if time.Now().After(deadline) {
-			l.fatal("not within %v: %s", lifePatience, what)
-		}
-		time.Sleep(2 * time.Millisecond)
+	var met bool
+	var what string
+	testkit.Poll(func() bool {
+		met, what = ok()
+		return met || time.Now().After(deadline)
+	})
+	if !met {
+		l.fatal("not within %v: %s", lifePatience, what)
 	}
 }
 
@@ -577,7 +577,7 @@ func (l *life) list(b *lifeTab) (answer listing) {
 		l.judge(b)
 		l.fatal("a tab was closed instead of an answer to gateway.subscriptions: %q %d %q", last(b.from(0)), b.code, b.why)
 	}
-	l.must(json.Unmarshal(b.from(answer.line)[0].body, &answer))
+	l.dumpOnError(json.Unmarshal(b.from(answer.line)[0].body, &answer))
 	return answer
 }
 
@@ -589,7 +589,7 @@ func (b *lifeTab) reply() string {
 // compare holds the model against what the gateway lists for the tab.
 func (l *life) compare(i int, b *lifeTab) {
 	var got listing
-	l.eventually(func() (bool, string) {
+	l.awaitOrDump(func() (bool, string) {
 		got = l.list(b)
 		for _, s := range got.Subscriptions {
 			w := b.want(s.SID)
@@ -597,7 +597,7 @@ func (l *life) compare(i int, b *lifeTab) {
 				continue
 			}
 			if w.conv >= 0 && !l.convs[w.conv].admits(b.user) {
-				if lost := l.convs[w.conv].lost[b.user]; time.Since(lost) > lifePatience/2 {
+				if lost := l.convs[w.conv].lost[b.user]; time.Since(lost) > min(lifePatience/2, 30*time.Second) {
 					l.fatal("tab %d: %v after access was lost it has the subscription %+v", i, time.Since(lost), s)
 				}
 				return false, fmt.Sprintf("tab %d loses the subscription %+v", i, s)
@@ -658,7 +658,7 @@ func (l *life) compare(i int, b *lifeTab) {
 // cover, and that no more were let in than may be. What a conversation has been given
 // since counts too.
 func (l *life) compareCategories(i int, b *lifeTab, got listing) {
-	l.eventually(func() (bool, string) {
+	l.awaitOrDump(func() (bool, string) {
 		all, notOwn := map[string]bool{}, map[string]bool{}
 		for _, s := range got.Subscriptions {
 			w := b.want(s.SID)
@@ -713,7 +713,7 @@ func (l *life) delivered() {
 	})
 	for q, subjects := range l.stableQueues() {
 		for _, s := range subjects {
-			l.eventually(func() (bool, string) {
+			l.awaitOrDump(func() (bool, string) {
 				for _, b := range l.tabs {
 					if b != nil && b.open {
 						l.judge(b)
@@ -828,7 +828,7 @@ func (l *life) judgeMsg(b *lifeTab, line wireLine, n int) {
 	w.gotN++
 	if strings.HasPrefix(line.subject, "presence.") {
 		var a struct{ Version uint64 }
-		l.must(json.Unmarshal(line.body, &a))
+		l.dumpOnError(json.Unmarshal(line.body, &a))
 		if a.Version <= w.version {
 			l.fatal("presence of version %d after %d on %s", a.Version, w.version, line.subject)
 		}
@@ -836,7 +836,7 @@ func (l *life) judgeMsg(b *lifeTab, line wireLine, n int) {
 		return
 	}
 	var m struct{ Text string }
-	l.must(json.Unmarshal(line.body, &m))
+	l.dumpOnError(json.Unmarshal(line.body, &m))
 	s := l.texts[m.Text]
 	switch {
 	case s == nil || s.subject != line.subject || s.refused:
@@ -882,7 +882,7 @@ func (l *life) judgeAnswer(b *lifeTab, line wireLine) {
 	}
 	a.answered = true
 	var answer struct{ Error json.RawMessage }
-	l.must(json.Unmarshal(line.body, &answer))
+	l.dumpOnError(json.Unmarshal(line.body, &answer))
 	if failed := answer.Error != nil; failed && a.works || !failed && a.fails {
 		l.fatal("answer to %s: %.300q", a.subject, line.body)
 	}
@@ -931,7 +931,7 @@ func (l *life) compareErrs() {
 				most[w.key()]++
 			}
 		}
-		l.eventually(func() (bool, string) {
+		l.awaitOrDump(func() (bool, string) {
 			l.judge(b)
 			for key, n := range least {
 				if b.subErrs[key] < n {
@@ -963,9 +963,9 @@ func (l *life) comparePresence() {
 				present[l.users[b.user].id]++
 			}
 		}
-		l.eventually(func() (bool, string) {
+		l.awaitOrDump(func() (bool, string) {
 			got, err := l.app.present(c.id)
-			l.must(err)
+			l.dumpOnError(err)
 			for u, user := range l.users {
 				if got[user.id] != present[user.id] && !c.shaky(u) {
 					return false, fmt.Sprintf("presence of %s is %v, subscribed are %v", c.id, got, present)

@@ -15,10 +15,12 @@ import (
 	"time"
 
 	"github.com/gobwas/ws"
+
+	"github.com/statuswire/statuswire/internal/testutil/testkit"
 )
 
 // lifePatience bounds every wait of the life-cycle tests. FuzzLifecycle lowers it while fuzzing.
-var lifePatience = time.Minute
+var lifePatience = testkit.WaitLimit
 
 // wireLine is one operation from the gateway.
 type wireLine struct {

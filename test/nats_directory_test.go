@@ -14,6 +14,8 @@ import (
 
 	"github.com/golang-jwt/jwt/v5"
 	"github.com/nats-io/nats.go"
+
+	"github.com/statuswire/statuswire/internal/testutil/testkit"
 )
 
 // people are the members of conversations, for which a service answers over NATS.
@@ -97,7 +99,7 @@ func TestAServiceOverNATSIsTheAccess(t *testing.T) {
 
 	d.s.run(t, "key", "create", "app", "--role", "responder")
 	stop := startResponder(t, program, d.s, "app")
-	soon(t, "the page's program decides", func() bool { return alice.sub("status.c1.engine") == "" })
+	testkit.Eventually(t, "the page's program decides", func() bool { return alice.sub("status.c1.engine") == "" })
 	d.hears(alice, "status.c1.engine")
 	wantIn(t, "a stranger's", mallory.sub("status.c1.engine"), `"c1" is not found or not yours`)
 	stop()
@@ -108,12 +110,12 @@ func TestAServiceOverNATSIsTheAccess(t *testing.T) {
 	if _, err := nc.Subscribe("directory.check", p.answer); err != nil {
 		t.Fatal(err)
 	}
-	soon(t, "another one answers", func() bool { return alice.sub("status.c2.engine") == "" })
+	testkit.Eventually(t, "another one answers", func() bool { return alice.sub("status.c2.engine") == "" })
 	wantIn(t, "a stranger's", alice.sub("status.c3.tool"), `"c3" is not found or not yours`)
 	p.change("c1")
 	alice.told(`Subscription to "status.c1.engine"`, `your access to conversation "c1" has ended`)
 	d.hears(alice, "status.c2.engine") // the socket has stayed
 	p.change("c3", "bob", "alice")
-	soon(t, "who is let in passes", func() bool { return alice.sub("status.c3.tool") == "" })
+	testkit.Eventually(t, "who is let in passes", func() bool { return alice.sub("status.c3.tool") == "" })
 	d.hears(alice, "status.c3.tool")
 }

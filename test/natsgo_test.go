@@ -8,6 +8,8 @@ import (
 	"testing"
 
 	"github.com/nats-io/nats.go"
+
+	"github.com/statuswire/statuswire/internal/testutil/testkit"
 )
 
 // TestRefusalsFindTheirSubscriptionInNatsGo is about nats.go over WebSocket: the
@@ -19,7 +21,7 @@ func TestRefusalsFindTheirSubscriptionInNatsGo(t *testing.T) {
 	s.run(t, "conversation", "create", "c2", "--owner", "bob", "--member", "alice")
 	s.run(t, "conversation", "create", "c3", "--owner", "bob")
 	token := s.run(t, "token", "--user", "alice")
-	nc, err := nats.Connect(s.WS, nats.Token(token), nats.PermissionErrOnSubscribe(true), nats.MaxReconnects(0), nats.Timeout(startTimeout))
+	nc, err := nats.Connect(s.WS, nats.Token(token), nats.PermissionErrOnSubscribe(true), nats.MaxReconnects(0), nats.Timeout(testkit.WaitLimit))
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -37,7 +39,7 @@ func TestRefusalsFindTheirSubscriptionInNatsGo(t *testing.T) {
 	}
 	refused := func(sub *nats.Subscription, reason string) {
 		t.Helper()
-		_, err := sub.NextMsg(streamTimeout)
+		_, err := sub.NextMsg(testkit.WaitLimit)
 		if !errors.Is(err, nats.ErrPermissionViolation) || !strings.Contains(err.Error(), `Subscription to "`+sub.Subject+`"`) || !strings.Contains(err.Error(), reason) {
 			t.Errorf("%s: got %v, want %q", sub.Subject, err, reason)
 		}
@@ -55,7 +57,7 @@ func TestRefusalsFindTheirSubscriptionInNatsGo(t *testing.T) {
 	if _, err := serviceJetStream(t, s).Publish("status.c1.deploy", []byte(`{"text":"still"}`)); err != nil {
 		t.Fatal(err)
 	}
-	if m, err := kept.NextMsg(streamTimeout); err != nil || !strings.Contains(string(m.Data), "still") {
+	if m, err := kept.NextMsg(testkit.WaitLimit); err != nil || !strings.Contains(string(m.Data), "still") {
 		t.Errorf("what goes on got %v, %v", m, err)
 	}
 	if !nc.IsConnected() {

@@ -22,6 +22,7 @@ import (
 
 	"github.com/statuswire/statuswire/internal/auth/keyring"
 	"github.com/statuswire/statuswire/internal/protocol/webhook"
+	"github.com/statuswire/statuswire/internal/testutil/testkit"
 )
 
 // Who may call a route: names of callers, which are the roles, "user", "revoked" and "nobody".
@@ -219,7 +220,7 @@ func (row routeRow) request(t *testing.T, s *statuswire, who routeCaller, body [
 	if strings.HasPrefix(path, "/v1/admin/") {
 		base = s.Admin
 	}
-	ctx, cancel := context.WithTimeout(t.Context(), startTimeout)
+	ctx, cancel := context.WithTimeout(t.Context(), testkit.WaitLimit)
 	t.Cleanup(cancel)
 	req, err := http.NewRequestWithContext(ctx, method, base+strings.ReplaceAll(cmp.Or(row.url, path), "WHO", who.name), bytes.NewReader(body))
 	if err != nil {

@@ -12,6 +12,8 @@ import (
 	"syscall"
 	"testing"
 	"time"
+
+	"github.com/statuswire/statuswire/internal/testutil/testkit"
 )
 
 // endWithTests has the kernel kill the process when the thread that starts it ends,
@@ -56,7 +58,7 @@ func TestAServerEndsWithATestThatTimesOut(t *testing.T) {
 	if ended := cmd.Wait(); err != nil || ended == nil {
 		t.Fatalf("the other process has said %d %q (%v) and ended with %v", pid, url, err, ended)
 	}
-	for deadline := time.Now().Add(stopTimeout); ; time.Sleep(20 * time.Millisecond) {
+	for deadline := time.Now().Add(testkit.WaitLimit); ; time.Sleep(20 * time.Millisecond) {
 		res, err := http.Get(url + "/healthz")
 		if err != nil {
 			return

@@ -11,11 +11,12 @@ import (
 	"github.com/jackc/pgx/v5"
 
 	"github.com/statuswire/statuswire/internal/testutil/pgtest"
+	"github.com/statuswire/statuswire/internal/testutil/testkit"
 )
 
 func (v *visitor) mustSub(subject string) {
 	v.t.Helper()
-	soon(v.t, "SUB "+subject+" succeeds", func() bool { return v.sub(subject) == "" })
+	testkit.Eventually(v.t, "SUB "+subject+" succeeds", func() bool { return v.sub(subject) == "" })
 }
 
 func TestRemovalReachesEverySpellingOfAnID(t *testing.T) {
@@ -35,7 +36,7 @@ func TestRemovalReachesEverySpellingOfAnID(t *testing.T) {
 			pg.Exec(t, c.name, "create extension citext; create table members ("+c.columns+"); insert into members values ("+c.row+");"+function+
 				"create trigger statuswire after update or delete on members for each row execute function statuswire_changed("+c.notify+")")
 			d := team{t: t, s: startStatuswire(t, "--config", filepath.Join(dir, "statuswire.conf"))}
-			soon(t, "notifications arrive", func() bool { return strings.Contains(metricsText(t, d.s), "\nstatuswire_directory_polling 0\n") })
+			testkit.Eventually(t, "notifications arrive", func() bool { return strings.Contains(metricsText(t, d.s), "\nstatuswire_directory_polling 0\n") })
 			subject := "status." + c.conversation + ".engine"
 			wantIn(t, "another user", d.visitor("mallory").sub(subject), "not found or not yours")
 			member := d.visitor(c.user)
@@ -80,5 +81,5 @@ func TestPgBouncerInTransactionMode(t *testing.T) {
 	alice.told(`your access to conversation "c1" has ended`)
 	t.Logf("the subscription ended after %v", time.Since(removed))
 	wantIn(t, "metrics", metricsText(t, d.s), "\nstatuswire_directory_polling 1\n")
-	soon(t, "the log names the pooler", func() bool { return strings.Contains(d.s.Log(), "pooler in transaction mode") })
+	testkit.Eventually(t, "the log names the pooler", func() bool { return strings.Contains(d.s.Log(), "pooler in transaction mode") })
 }

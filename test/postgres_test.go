@@ -12,6 +12,7 @@ import (
 	"github.com/golang-jwt/jwt/v5"
 
 	"github.com/statuswire/statuswire/internal/testutil/pgtest"
+	"github.com/statuswire/statuswire/internal/testutil/testkit"
 )
 
 // teamTables are those that the settings and the trigger of docs/how-to/external-directory.md are for.
@@ -150,7 +151,7 @@ func TestRowsOfATeamsDatabaseAreTheAccess(t *testing.T) {
 	wantIn(t, "a stranger's", alice.sub("status.c3.tool"), `Subscription to "status.c3.tool"`, `"c3" is not found or not yours`)
 
 	d.exec("insert into members values ('c3', 'alice')")
-	soon(t, "a row that comes lets the next SUB pass", func() bool { return alice.sub("status.c3.tool") == "" })
+	testkit.Eventually(t, "a row that comes lets the next SUB pass", func() bool { return alice.sub("status.c3.tool") == "" })
 	d.hears(alice, "status.c3.tool")
 	d.exec("delete from members where conversation = 'c1' and user_id = 'alice'")
 	alice.told(`Subscription to "status.c1.render"`, `your access to conversation "c1" has ended`)
@@ -165,7 +166,7 @@ func TestRowsOfATeamsDatabaseAreTheAccess(t *testing.T) {
 	d.exec("delete from members where conversation = 'c2' and user_id = 'alice'")
 	alice.told(`Subscription to "status.c2.engine"`, `your access to conversation "c2" has ended`)
 	d.exec("insert into members values ('c1', 'bob')")
-	soon(t, "the database is asked again", func() bool { return bob.sub("status.c1.engine") == "" })
+	testkit.Eventually(t, "the database is asked again", func() bool { return bob.sub("status.c1.engine") == "" })
 	d.hears(alice, "status.c3.tool")
 	if _, err := serviceJetStream(t, d.s).Publish("status.c9.engine", []byte(`{"text":"hi"}`)); err == nil || !strings.Contains(err.Error(), "c9") {
 		t.Errorf("published where no row is: %v", err)

@@ -14,6 +14,8 @@ import (
 	"time"
 
 	"github.com/golang-jwt/jwt/v5"
+
+	"github.com/statuswire/statuswire/internal/testutil/testkit"
 )
 
 // attendant is a browser that follows who is present. It reads all the time, as a
@@ -141,7 +143,7 @@ func (a *attendant) list(t *testing.T) map[string]int {
 		if err := json.Unmarshal([]byte(answer), &list); err != nil {
 			t.Fatalf("%v: %s", err, answer)
 		}
-	case <-time.After(browserTimeout):
+	case <-time.After(testkit.WaitLimit):
 		t.Fatal("nobody says who is present")
 	}
 	found := map[string]int{}
@@ -155,7 +157,7 @@ func (a *attendant) list(t *testing.T) map[string]int {
 // are as wanted.
 func converge(t *testing.T, what string, want map[string]int, watchers ...*attendant) {
 	t.Helper()
-	deadline := time.Now().Add(startTimeout)
+	deadline := time.Now().Add(testkit.WaitLimit)
 	for _, w := range watchers {
 		for {
 			list := w.list(t)

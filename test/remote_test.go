@@ -13,6 +13,7 @@ import (
 
 	"github.com/statuswire/statuswire/internal/platform/keys"
 	"github.com/statuswire/statuswire/internal/testutil/certificatetest"
+	"github.com/statuswire/statuswire/internal/testutil/testkit"
 )
 
 // remote runs commands that know only the admin URL and a token file.
@@ -113,7 +114,7 @@ func TestCommandsReachARemoteServer(t *testing.T) {
 
 	manager.want(t, "conversation list", 1, "rejected the token")
 	s.wantAudit(t, "unknown, revoked or rotated")
-	eventually(t, "failed_logins is reached", func() bool {
+	testkit.Eventually(t, "failed_logins is reached", func() bool {
 		return strings.Contains(manager.command(t, "", "conversation list").err, "failed logins")
 	})
 	operator.want(t, "node list", 0, "ready")
@@ -132,8 +133,8 @@ func TestTokensHoldOnEveryNode(t *testing.T) {
 	fresh := first.want(t, "key rotate operator", 0, "swk_operator_")
 	other.with(t, fresh).want(t, "key list", 0, "eye")
 	stale.want(t, "key list", 1, "rejected the token")
-	eventually(t, "the other node has rewritten its token file", func() bool { return other.command(t, "", "key list").code == 0 })
+	testkit.Eventually(t, "the other node has rewritten its token file", func() bool { return other.command(t, "", "key list").code == 0 })
 	viewer.want(t, "key list", 0, "eye")
 	first.want(t, "key revoke eye", 0, "revoked eye")
-	eventually(t, "the other node rejects the revoked key", func() bool { return viewer.command(t, "", "key list").code == 1 })
+	testkit.Eventually(t, "the other node rejects the revoked key", func() bool { return viewer.command(t, "", "key list").code == 1 })
 }

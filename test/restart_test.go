@@ -9,6 +9,7 @@ import (
 
 	"github.com/nats-io/nats.go"
 	"github.com/nats-io/nats.go/jetstream"
+	"github.com/statuswire/statuswire/internal/testutil/testkit"
 	"github.com/statuswire/statuswire/status"
 )
 
@@ -20,7 +21,7 @@ func connectAs(t testing.TB, s *statuswire, name string, opts ...nats.Option) *n
 	if err != nil {
 		t.Fatal(err)
 	}
-	nc, err := nats.Connect(s.NATS, append([]nats.Option{key, nats.CustomInboxPrefix(inboxOf(name)), nats.MaxReconnects(0), nats.Timeout(startTimeout)}, opts...)...)
+	nc, err := nats.Connect(s.NATS, append([]nats.Option{key, nats.CustomInboxPrefix(inboxOf(name)), nats.MaxReconnects(0), nats.Timeout(testkit.WaitLimit)}, opts...)...)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -29,7 +30,7 @@ func connectAs(t testing.TB, s *statuswire, name string, opts ...nats.Option) *n
 }
 
 // patientJetStream replaces the client's default timeout of 5 s.
-var patientJetStream = jetstream.WithDefaultTimeout(startTimeout)
+var patientJetStream = jetstream.WithDefaultTimeout(testkit.WaitLimit)
 
 // inboxOf is the prefix of the inboxes that a key may hear.
 func inboxOf(key string) string {

@@ -11,6 +11,8 @@ import (
 	"time"
 
 	"github.com/nats-io/nats.go/jetstream"
+
+	"github.com/statuswire/statuswire/internal/testutil/testkit"
 )
 
 // stored is the number of statuses in the stream, as an operator sees it.
@@ -65,7 +67,7 @@ func TestALowerRetentionDropsStatusesOnlyWhenToldTo(t *testing.T) {
 	refused := launch(t, dir, "--config", keep(29))
 	select {
 	case <-refused.ended:
-	case <-time.After(startTimeout):
+	case <-time.After(testkit.WaitLimit):
 		refused.Kill()
 		t.Fatal("it started")
 	}

@@ -16,6 +16,8 @@ import (
 
 	"github.com/golang-jwt/jwt/v5"
 	"github.com/nats-io/nats.go"
+
+	"github.com/statuswire/statuswire/internal/testutil/testkit"
 )
 
 // signedToken is a token as an application would sign it.
@@ -77,7 +79,7 @@ func (c comer) request(t *testing.T, subject, body string) string {
 // isRefused is the answer to a login.
 func isRefused(t *testing.T, s *statuswire, token, want string) {
 	t.Helper()
-	nc, err := nats.Connect(s.WS, nats.Token(token), nats.NoReconnect(), nats.Timeout(startTimeout))
+	nc, err := nats.Connect(s.WS, nats.Token(token), nats.NoReconnect(), nats.Timeout(testkit.WaitLimit))
 	if err == nil {
 		nc.Close()
 	}
@@ -120,7 +122,7 @@ func TestABlockedUserIsOutUntilUnblocked(t *testing.T) {
 // soonAudited waits for a record of what was done.
 func soonAudited(t *testing.T, s *statuswire, kind, user string) {
 	t.Helper()
-	soon(t, "the audit has "+kind, func() bool {
+	testkit.Eventually(t, "the audit has "+kind, func() bool {
 		return slices.ContainsFunc(auditOf(t, s), func(r auditRecord) bool {
 			return r.Kind == kind && r.User == user && r.Actor == "operator"
 		})
@@ -200,7 +202,7 @@ func TestNobodyWhoIsTakenBackComesThroughALoginUnderWay(t *testing.T) {
 		open := make(chan *nats.Conn, 1000)
 		done := make(chan struct{})
 		logIn := func() (*nats.Conn, error) {
-			return nats.Connect(s.WS, nats.Token(token), nats.NoReconnect(), nats.Timeout(startTimeout))
+			return nats.Connect(s.WS, nats.Token(token), nats.NoReconnect(), nats.Timeout(testkit.WaitLimit))
 		}
 		go func() { // ends when the logins are refused
 			defer close(done)
@@ -236,7 +238,7 @@ func TestNobodyWhoIsTakenBackComesThroughALoginUnderWay(t *testing.T) {
 		<-done
 		close(open)
 		for nc := range open {
-			soon(t, "who came while the user was blocked is gone", nc.IsClosed)
+			testkit.Eventually(t, "who came while the user was blocked is gone", nc.IsClosed)
 		}
 	}
 }

@@ -17,6 +17,7 @@ import (
 	"github.com/nats-io/nats.go/jetstream"
 
 	"github.com/statuswire/statuswire/broadcaster"
+	"github.com/statuswire/statuswire/internal/testutil/testkit"
 	"github.com/statuswire/statuswire/status"
 )
 
@@ -42,7 +43,7 @@ func (p httpPublisher) runCall(ctx context.Context, method, path, body string) (
 // runRetried is runCall until the reply is final. retried means that an earlier attempt may have
 // taken effect.
 func (p httpPublisher) runRetried(ctx context.Context, method, path, body string) (code int, reply []byte, retried bool) {
-	ctx, cancel := context.WithTimeout(ctx, lossTimeout)
+	ctx, cancel := context.WithTimeout(ctx, testkit.WaitLimit)
 	defer cancel()
 	for ; ; retried = true {
 		if code, reply = p.runCall(ctx, method, path, body); code != 0 && code != http.StatusServiceUnavailable || ctx.Err() != nil {
@@ -157,7 +158,7 @@ func runEvents(t *testing.T, n *clusterNode) map[string][]string {
 	t.Helper()
 	token, events := n.run(t, "token", "--user", "alice"), map[string][]string{}
 	var body string
-	waitFor(t, "the history is readable", func() bool {
+	testkit.Eventually(t, "the history is readable", func() bool {
 		var code int
 		code, body = n.get(t, "/v1/conversations/c1/history?categories=workflow", token)
 		return code == http.StatusOK
@@ -226,7 +227,7 @@ func TestRunsSurviveTheLossOfTheLeader(t *testing.T) {
 
 	// The owner rejects the second status after the edge has sent the third.
 	forged := `{"category":"workflow","text":"x","run":"text","metadata":{"state":"completed"}}`
-	waitFor(t, "the edge reaches the owner", func() bool {
+	testkit.Eventually(t, "the edge reaches the owner", func() bool {
 		r := p.post(t, deltaOf("text", "first")+"\n"+forged+"\n"+deltaOf("text", "never")+"\n", ndjsonType, "Idempotency-Key: k")
 		return r.Code != 503 && r.want(t, "400 run_reserved line 2 stored 1").Code == 400
 	})
@@ -246,7 +247,7 @@ func TestRunsSurviveTheLossOfTheLeader(t *testing.T) {
 	workers.Go(func() {
 		for i := 0; working.Err() == nil; i++ {
 			text := fmt.Sprint(" ", i)
-			for deadline := time.Now().Add(lossTimeout); ; time.Sleep(20 * time.Millisecond) {
+			for deadline := time.Now().Add(testkit.WaitLimit); ; time.Sleep(20 * time.Millisecond) {
 				ctx, cancel := context.WithTimeout(context.Background(), time.Second)
 				_, err := js.Publish(ctx, "status.c1.tool", []byte(deltaOf("text", text)), jetstream.WithMsgID(fmt.Sprint(i)))
 				if cancel(); err == nil {
@@ -260,14 +261,14 @@ func TestRunsSurviveTheLossOfTheLeader(t *testing.T) {
 			time.Sleep(5 * time.Millisecond)
 		}
 	})
-	waitFor(t, "text arrives", func() bool { return len(p.mustRun(t, "GET", "text", "").Parts["a"]) > 100 })
+	testkit.Eventually(t, "text arrives", func() bool { return len(p.mustRun(t, "GET", "text", "").Parts["a"]) > 100 })
 	p.mustRun(t, "PUT", "alive", timeout)
 	p.mustRun(t, "PUT", "silent", timeout)
 
 	judgeEnd := contest(t, services, "end/end", `{"state":%q}`, "completed", "failed", "cancelled")
 	leader.Kill()
 	judgeAnswer := contest(t, users, "question/questions/q/answer", `{"value":%q}`, "a", "b", "c")
-	waitFor(t, "the silent run times out", func() bool { return p.mustRun(t, "GET", "silent?wait=5s", "").State == status.RunTimedOut })
+	testkit.Eventually(t, "the silent run times out", func() bool { return p.mustRun(t, "GET", "silent?wait=5s", "").State == status.RunTimedOut })
 	if got := p.mustRun(t, "GET", "alive?wait=1s", ""); got.State != status.RunRunning {
 		t.Errorf("the run with heartbeats is %s", got.State)
 	}

@@ -9,6 +9,7 @@ import (
 	"testing"
 
 	"github.com/statuswire/statuswire/internal/platform/keys"
+	"github.com/statuswire/statuswire/internal/testutil/testkit"
 )
 
 // wantRunReply sends a request such as "GET runs/r" for the conversation c1, and retries while
@@ -22,7 +23,7 @@ func (s *statuswire) wantRunReply(t *testing.T, token, request, body, part strin
 		}
 	}
 	method, path, _ := strings.Cut(request, " ")
-	waitFor(t, request, func() bool {
+	testkit.Eventually(t, request, func() bool {
 		req, err := http.NewRequestWithContext(t.Context(), method, s.HTTP+"/v1/conversations/c1/"+path, strings.NewReader(body))
 		if err != nil {
 			t.Fatal(err)

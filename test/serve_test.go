@@ -14,6 +14,8 @@ import (
 	"syscall"
 	"testing"
 	"time"
+
+	"github.com/statuswire/statuswire/internal/testutil/testkit"
 )
 
 func TestServeEndsCleanlyOnASignal(t *testing.T) {
@@ -25,7 +27,7 @@ func TestServeEndsCleanlyOnASignal(t *testing.T) {
 		}
 		select {
 		case <-s.ended:
-		case <-time.After(stopTimeout):
+		case <-time.After(testkit.WaitLimit):
 			t.Fatalf("%v: it goes on", signal)
 		}
 		if s.err != nil {
@@ -50,7 +52,7 @@ func TestASecondSignalEndsServeAtOnce(t *testing.T) {
 	if err := s.cmd.Process.Signal(syscall.SIGTERM); err != nil {
 		t.Fatal(err)
 	}
-	deadline := time.Now().Add(startTimeout)
+	deadline := time.Now().Add(testkit.WaitLimit)
 	for !strings.Contains(s.Log(), "stopping") {
 		if time.Now().After(deadline) {
 			t.Fatal("the first signal does nothing")
@@ -67,7 +69,7 @@ func TestASecondSignalEndsServeAtOnce(t *testing.T) {
 	}
 	select {
 	case <-s.ended:
-	case <-time.After(startTimeout):
+	case <-time.After(testkit.WaitLimit):
 		t.Fatal("the second signal does nothing")
 	}
 }
@@ -79,7 +81,7 @@ func TestTheDemosSnippetRuns(t *testing.T) {
 	t.Parallel()
 	s := startStatuswire(t, "--demo")
 	var snippet string // printed when all is ready, which /readyz says before
-	for deadline := time.Now().Add(startTimeout); snippet == ""; time.Sleep(20 * time.Millisecond) {
+	for deadline := time.Now().Add(testkit.WaitLimit); snippet == ""; time.Sleep(20 * time.Millisecond) {
 		if time.Now().After(deadline) {
 			t.Fatalf("no snippet in\n%s", s.Log())
 		}
@@ -117,7 +119,7 @@ func TestTheDemosSnippetRuns(t *testing.T) {
 		if !strings.HasPrefix(line, "status.demo.") || !strings.Contains(line, `"text":`) {
 			t.Errorf("the snippet printed %q", line)
 		}
-	case <-time.After(startTimeout):
+	case <-time.After(testkit.WaitLimit):
 		t.Error("the snippet printed nothing")
 	}
 }

@@ -11,6 +11,8 @@ import (
 	"time"
 
 	"github.com/gobwas/ws/wsutil"
+
+	"github.com/statuswire/statuswire/internal/testutil/testkit"
 )
 
 // sessionInfo is what `session list --json` prints.
@@ -104,7 +106,7 @@ func TestSessionsAreListedAndKicked(t *testing.T) {
 // closed reads to the close frame.
 func (b *browser) closed(t *testing.T) wsutil.ClosedError {
 	t.Helper()
-	if err := b.conn.SetReadDeadline(time.Now().Add(browserTimeout)); err != nil {
+	if err := b.conn.SetReadDeadline(time.Now().Add(testkit.WaitLimit)); err != nil {
 		t.Fatal(err)
 	}
 	for {
@@ -141,7 +143,7 @@ func (s *statuswire) record(t *testing.T, stream, text string) string {
 	t.Helper()
 	nc := connectAs(t, s, "operator")
 	var records []string
-	for deadline := time.Now().Add(browserTimeout); time.Now().Before(deadline); {
+	for deadline := time.Now().Add(testkit.WaitLimit); time.Now().Before(deadline); {
 		m, err := nc.Request("$JS.API.DIRECT.GET."+stream, fmt.Appendf(nil, `{"seq":%d}`, len(records)+1), time.Second)
 		if err != nil || m.Header.Get("Status") != "" {
 			time.Sleep(50 * time.Millisecond) // it is on its way, or waits for more of its kind

@@ -14,6 +14,8 @@ import (
 	"github.com/gobwas/ws/wsutil"
 	"github.com/nats-io/nats.go"
 	"github.com/nats-io/nats.go/jetstream"
+
+	"github.com/statuswire/statuswire/internal/testutil/testkit"
 )
 
 // acked is what publishers were promised: the text by its sequence.
@@ -96,7 +98,7 @@ func checkStored(t *testing.T, s *statuswire, a *acked) {
 
 // closeCode reads to the end and returns the code of the close frame, 0 without one.
 func (b *browser) closeCode() int {
-	if err := b.conn.SetReadDeadline(time.Now().Add(stopTimeout)); err != nil {
+	if err := b.conn.SetReadDeadline(time.Now().Add(testkit.WaitLimit)); err != nil {
 		return 0
 	}
 	for {

@@ -14,6 +14,7 @@ import (
 	"time"
 
 	"github.com/statuswire/statuswire/internal/testutil/logtest"
+	"github.com/statuswire/statuswire/internal/testutil/testkit"
 )
 
 // TestServeOutlivesTheReadersOfItsOutput closes the far end of stdout, of stderr and
@@ -65,7 +66,7 @@ func TestServeOutlivesTheReadersOfItsOutput(t *testing.T) {
 			}
 			select {
 			case <-s.ended:
-			case <-time.After(stopTimeout):
+			case <-time.After(testkit.WaitLimit):
 				t.Fatal("it does not end")
 			}
 			if s.err != nil {

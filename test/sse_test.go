@@ -20,6 +20,7 @@ import (
 
 	"github.com/statuswire/statuswire/internal/auth/identity"
 	"github.com/statuswire/statuswire/internal/platform/keys"
+	"github.com/statuswire/statuswire/internal/testutil/testkit"
 )
 
 // curl is a curl that reads a stream of events.
@@ -38,8 +39,6 @@ func (e curlEvent) text() string {
 	_ = json.Unmarshal([]byte(e["data"]), &m) // then it is none
 	return m.Text
 }
-
-const streamTimeout = time.Minute
 
 // startCurl opens a stream of events, which has to begin.
 func startCurl(t *testing.T, s *statuswire, path, token string, args ...string) *curl {
@@ -80,7 +79,7 @@ func (c *curl) next() curlEvent {
 	select {
 	case e := <-c.events:
 		return e
-	case <-time.After(streamTimeout):
+	case <-time.After(testkit.WaitLimit):
 		c.t.Fatalf("nothing came: %s", &c.stderr)
 		return nil
 	}
@@ -271,7 +270,7 @@ limits {
 	first := startCurl(t, s, "c1/events?categories=engine,tool,info", alice)
 	dropped := startCurl(t, s, "c1/events?categories=engine,error", alice)
 	_ = dropped.cmd.Process.Kill()
-	for deadline := time.Now().Add(browserTimeout); len(s.sessions(t, "--user", "alice")) > 1; time.Sleep(20 * time.Millisecond) {
+	for deadline := time.Now().Add(testkit.WaitLimit); len(s.sessions(t, "--user", "alice")) > 1; time.Sleep(20 * time.Millisecond) {
 		if time.Now().After(deadline) {
 			t.Fatal("the stream that was dropped is still there")
 		}
@@ -305,7 +304,7 @@ limits {
 	first.expect("still")
 
 	var metrics string
-	soon(t, "bob's stream is no longer counted", func() bool {
+	testkit.Eventually(t, "bob's stream is no longer counted", func() bool {
 		metrics = metricsText(t, s)
 		return figures(t, metrics)["statuswire_connections"] <= 2
 	})
@@ -350,7 +349,7 @@ func TestASlowStreamIsReset(t *testing.T) {
 		publishTexts(t, s, "status.c1.engine", text)
 		quick.expect(text) // at once: far ahead of it, it would be slow too
 	}
-	soon(t, "only the quick one is listed", func() bool { return len(s.sessions(t)) == 1 })
+	testkit.Eventually(t, "only the quick one is listed", func() bool { return len(s.sessions(t)) == 1 })
 	if _, err := io.Copy(io.Discard, conn); err == nil {
 		t.Error("the slow one ended as if all were well")
 	}

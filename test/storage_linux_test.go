@@ -25,6 +25,7 @@ import (
 
 	"github.com/statuswire/statuswire/internal/auth/identity"
 	"github.com/statuswire/statuswire/internal/platform/keys"
+	"github.com/statuswire/statuswire/internal/testutil/testkit"
 	"github.com/statuswire/statuswire/status"
 )
 
@@ -113,7 +114,7 @@ func (s *statuswire) says(t *testing.T, path, want string) {
 	_ = s.cmd.Process.Signal(syscall.SIGQUIT) // what it does goes into its log
 	select {
 	case <-s.ended:
-	case <-time.After(stopTimeout):
+	case <-time.After(testkit.WaitLimit):
 	}
 	t.Fatalf("%s says %q, want %q", path, body, want)
 }
@@ -162,7 +163,7 @@ func (p *longService) publish(text string, bytes int) error {
 	return err
 }
 
-func (p *longService) must(texts ...string) {
+func (p *longService) mustPublish(texts ...string) {
 	p.t.Helper()
 	for _, text := range texts {
 		if err := p.publish(text, 0); err != nil {
@@ -305,7 +306,7 @@ func TestAfterAFullDiskNothingCouldBePublishedUntilARestart(t *testing.T) {
 		browsers = append(browsers, follow(t, s, s.WS, client, []string{tabID, "another-tab-6d1c1a9c7e21"}[i], "status.c1.*"))
 	}
 	service := newLongService(t, s)
-	service.must(numbered("before", 20)...)
+	service.mustPublish(numbered("before", 20)...)
 
 	free := s.fillDisk(t)
 	service.untilRefused(32<<10, browsers...)
@@ -335,7 +336,7 @@ func TestAfterAFullDiskNothingCouldBePublishedUntilARestart(t *testing.T) {
 
 	free()
 	s.says(t, "/readyz", "ready\n")
-	service.must(numbered("after", 20)...)
+	service.mustPublish(numbered("after", 20)...)
 	s.run(t, "conversation", "create", "c2", "--owner", "alice")
 	if got := s.history(t); !service.told(got) {
 		t.Errorf("of %d acknowledged statuses %d are stored", len(service.acked), len(got))
@@ -379,7 +380,7 @@ func TestAfterALackOfDescriptorsNothingCouldBePublishedUntilARestart(t *testing.
 	s.run(t, "conversation", "create", "c1", "--owner", "alice")
 	browser := follow(t, s, s.WS, unmodified[0], tabID, "status.c1.*")
 	service := newLongService(t, s)
-	service.must(numbered("before", 20)...)
+	service.mustPublish(numbered("before", 20)...)
 
 	free := s.holdDescriptors(t)
 	// A stream opens a file when a block is full, at the latest.
@@ -390,7 +391,7 @@ func TestAfterALackOfDescriptorsNothingCouldBePublishedUntilARestart(t *testing.
 
 	free()
 	s.says(t, "/readyz", "ready\n")
-	service.must(numbered("after", 20)...)
+	service.mustPublish(numbered("after", 20)...)
 	browser.exactly(service)
 	if got := s.history(t); !service.told(got) {
 		t.Errorf("of %d acknowledged statuses %d are stored", len(service.acked), len(got))
@@ -407,7 +408,7 @@ func TestAFolderOfStreamsThatIsRemovedIsMadeAnewAndToldAsAReset(t *testing.T) {
 	token := aliceToken(t, s)
 	events := startCurl(t, s, "c1/events", token)
 	service := newLongService(t, s)
-	service.must(numbered("old", 20)...)
+	service.mustPublish(numbered("old", 20)...)
 	id := events.expect(numbered("old", 20)...)
 
 	if err := os.RemoveAll(filepath.Join(s.DataDir, "streams")); err != nil {
@@ -419,7 +420,7 @@ func TestAFolderOfStreamsThatIsRemovedIsMadeAnewAndToldAsAReset(t *testing.T) {
 		t.Errorf("the conversation is now %q", got)
 	}
 	service.acked = nil
-	service.must(numbered("new", 20)...)
+	service.mustPublish(numbered("new", 20)...)
 	startCurl(t, s, "c1/events", token, "-H", "Last-Event-ID: "+id).expectReset(numbered("new", 20)...)
 	if log := s.Log(); !strings.Contains(log, "its stored data is lost") {
 		t.Error("the log does not say that something is gone")
@@ -447,7 +448,7 @@ func TestSocketsThatTakeAllDescriptorsCouldEndTheStreams(t *testing.T) {
 	s := launchBy(t, []string{"prlimit", "--nofile=128:128"}, dir).whenReady(t)
 	s.run(t, "conversation", "create", "c1", "--owner", "alice")
 	service := newLongService(t, s)
-	service.must(numbered("before", 20)...)
+	service.mustPublish(numbered("before", 20)...)
 	var sockets []net.Conn
 	push := func(address string, n int) {
 		for range n {
@@ -476,7 +477,7 @@ func TestSocketsThatTakeAllDescriptorsCouldEndTheStreams(t *testing.T) {
 		_ = conn.Close()
 	}
 	s.says(t, "/readyz", "ready\n")
-	service.must(numbered("after", 20)...)
+	service.mustPublish(numbered("after", 20)...)
 	s.run(t, "conversation", "create", "c2", "--owner", "alice")
 	if got := s.history(t); !service.told(got) {
 		t.Errorf("of %d acknowledged statuses %d are stored", len(service.acked), len(got))
@@ -492,7 +493,7 @@ func TestAVolumeThatIsNotMountedIsWaitedForAndNotMadeAnew(t *testing.T) {
 	s.run(t, "conversation", "create", "c1", "--owner", "alice")
 	browser := follow(t, s, s.WS, unmodified[0], tabID, "status.c1.*")
 	service := newLongService(t, s)
-	service.must(numbered("before", 20)...)
+	service.mustPublish(numbered("before", 20)...)
 
 	s.inNamespace(t, "umount", "-l", filepath.Join(s.DataDir, "streams"))
 	s.says(t, "/readyz", "it no longer exists")
@@ -508,7 +509,7 @@ func TestAVolumeThatIsNotMountedIsWaitedForAndNotMadeAnew(t *testing.T) {
 
 	s.inNamespace(t, "mount", "--bind", filepath.Join(s.DataDir, "disk"), filepath.Join(s.DataDir, "streams"))
 	s.says(t, "/readyz", "ready\n")
-	service.must(numbered("after", 20)...)
+	service.mustPublish(numbered("after", 20)...)
 	browser.exactly(service)
 	if got := s.history(t); !service.told(got) {
 		t.Errorf("of %d acknowledged statuses %d are stored", len(service.acked), len(got))
@@ -535,15 +536,15 @@ func TestAFullDiskOfOneServerRefusesNobodyWhileTheOthersStore(t *testing.T) {
 	n.by = smallDisk(t, n.DataDir, 32)
 	n.restart(t)
 	service := newLongService(t, n.statuswire)
-	service.must("before")
+	service.mustPublish("before")
 	free := n.fillDisk(t)
 	for i := range 5 { // it has no room for these, and one may be refused before that is known
 		_ = service.publish(fmt.Sprint("on the edge ", i), 50_000)
 	}
 	n.says(t, "/readyz", "stream STATUS is not writable")
-	service.must("full 1", "full 2")
+	service.mustPublish("full 1", "full 2")
 	n.run(t, "conversation", "add", "c1", "--member", "bob")
 	free()
 	n.says(t, "/readyz", "ready\n")
-	service.must("after")
+	service.mustPublish("after")
 }

@@ -17,6 +17,7 @@ import (
 	"github.com/nats-io/nats.go"
 
 	"github.com/statuswire/statuswire/internal/testutil/certificatetest"
+	"github.com/statuswire/statuswire/internal/testutil/testkit"
 )
 
 // startWithTLS starts a server with a certificate, whose files are in dir.
@@ -51,7 +52,7 @@ func TestUnmodifiedBrowserClientsOverTLS(t *testing.T) {
 
 // connectOverTLS is a browser that takes certificates of the authority alone.
 func connectOverTLS(s *statuswire, token string) (*nats.Conn, error) {
-	return nats.Connect(s.WS, nats.Token(token), nats.RootCAs(s.CA), nats.NoReconnect(), nats.Timeout(startTimeout))
+	return nats.Connect(s.WS, nats.Token(token), nats.RootCAs(s.CA), nats.NoReconnect(), nats.Timeout(testkit.WaitLimit))
 }
 
 // serial is the certificate that a handshake gets.
@@ -63,16 +64,6 @@ func serial(t *testing.T, s *statuswire) string {
 	}
 	defer conn.Close()
 	return conn.ConnectionState().PeerCertificates[0].SerialNumber.String()
-}
-
-// soon waits for a condition.
-func soon(t *testing.T, what string, is func() bool) {
-	t.Helper()
-	for deadline := time.Now().Add(startTimeout); !is(); time.Sleep(20 * time.Millisecond) {
-		if time.Now().After(deadline) {
-			t.Fatalf("not within %v: %s", startTimeout, what)
-		}
-	}
 }
 
 // TestTheCertificateChangesWhileBrowsersComeAndStay: 200 are connected, others come all
@@ -127,13 +118,13 @@ func TestTheCertificateChangesWhileBrowsersComeAndStay(t *testing.T) {
 	for round := range 3 {
 		before, since := serial(t, s), came.Load()
 		ca.Write(t, dir, "127.0.0.1", "localhost")
-		soon(t, "the new certificate is in force, and others have come", func() bool {
+		testkit.Eventually(t, "the new certificate is in force, and others have come", func() bool {
 			return serial(t, s) != before && came.Load() > since
 		})
 		if err := service.Publish("status.tls.engine", fmt.Appendf(nil, `{"text":"round %d"}`, round)); err != nil {
 			t.Fatal(err)
 		}
-		soon(t, "everybody who stayed has the status", func() bool { return got.Load() == int64(stay*(round+1)) })
+		testkit.Eventually(t, "everybody who stayed has the status", func() bool { return got.Load() == int64(stay*(round+1)) })
 	}
 	close(stop)
 	coming.Wait()
@@ -163,7 +154,7 @@ func TestOverTLSASlowReaderIsClosedAndOthersGoOn(t *testing.T) {
 		t.Fatal(err)
 	}
 	frozen := &stopReading{}
-	slow, err := nats.Connect(s.WS, nats.Token(token), nats.RootCAs(s.CA), nats.NoReconnect(), nats.SetCustomDialer(frozen), nats.Timeout(startTimeout))
+	slow, err := nats.Connect(s.WS, nats.Token(token), nats.RootCAs(s.CA), nats.NoReconnect(), nats.SetCustomDialer(frozen), nats.Timeout(testkit.WaitLimit))
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -177,7 +168,7 @@ func TestOverTLSASlowReaderIsClosedAndOthersGoOn(t *testing.T) {
 		}
 	}
 	frozen.stop.Store(true)
-	js, err := connectAs(t, s, "service").JetStream(nats.MaxWait(startTimeout))
+	js, err := connectAs(t, s, "service").JetStream(nats.MaxWait(testkit.WaitLimit))
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -188,7 +179,7 @@ func TestOverTLSASlowReaderIsClosedAndOthersGoOn(t *testing.T) {
 			t.Fatal(err)
 		}
 		// At once: far ahead of who reads, that one would be slow too.
-		soon(t, "who reads has everything", func() bool { return got.Load() == sent+1 })
+		testkit.Eventually(t, "who reads has everything", func() bool { return got.Load() == sent+1 })
 	}
 	if sent == 2000 {
 		t.Error("who does not read was never closed")

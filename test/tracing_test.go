@@ -16,6 +16,7 @@ import (
 
 	"github.com/statuswire/statuswire/internal/platform/keys"
 	"github.com/statuswire/statuswire/internal/testutil/otlptest"
+	"github.com/statuswire/statuswire/internal/testutil/testkit"
 	"github.com/statuswire/statuswire/status"
 )
 
@@ -68,7 +69,7 @@ func TestTraceContinuesAcrossNodes(t *testing.T) {
 
 	// request retries while the cluster settles.
 	request := func(subject, body string, header nats.Header) (refusal *status.Error) {
-		waitFor(t, "a final reply to "+body, func() bool {
+		testkit.Eventually(t, "a final reply to "+body, func() bool {
 			reply, err := service.RequestMsg(&nats.Msg{Subject: subject, Header: header, Data: []byte(body)}, 10*time.Second)
 			if err != nil {
 				return false
@@ -88,9 +89,9 @@ func TestTraceContinuesAcrossNodes(t *testing.T) {
 	arrives := func(name, traceparent string) (trace string) {
 		t.Helper()
 		for _, tab := range tabs {
-			m, err := tab.NextMsg(startTimeout)
+			m, err := tab.NextMsg(testkit.WaitLimit)
 			for err == nil && m.Subject != "status.c1.engine" { // a run's events
-				m, err = tab.NextMsg(startTimeout)
+				m, err = tab.NextMsg(testkit.WaitLimit)
 			}
 			if err != nil || m.Header.Get(name) != traceparent {
 				t.Fatalf("got %v, %v; want %s: %s", m, err, name, traceparent)
@@ -125,7 +126,7 @@ func TestTraceContinuesAcrossNodes(t *testing.T) {
 	continues(4, "validate n1 bad_priority")
 
 	var reply publishReply
-	waitFor(t, "an HTTP publish", func() bool {
+	testkit.Eventually(t, "an HTTP publish", func() bool {
 		reply = httpPublisher{n1.statuswire, token, "c1"}.post(t, `{"category":"engine","text":"private","id":"http"}`,
 			"Content-Type: application/json", "Traceparent: "+traceparentOf(5, "01"))
 		return reply.Code != 503
@@ -167,7 +168,7 @@ func TestTraceContinuesAcrossNodes(t *testing.T) {
 			got = spanTree(collector.Spans(), want.trace, want.parent)
 			return strings.Contains(strings.ReplaceAll(got, " unavailable (", " ("), want.tree)
 		}
-		for deadline := time.Now().Add(startTimeout); !matches(); time.Sleep(50 * time.Millisecond) {
+		for deadline := time.Now().Add(testkit.WaitLimit); !matches(); time.Sleep(50 * time.Millisecond) {
 			if time.Now().After(deadline) {
 				t.Fatalf("trace %s:\n got %s\nwant %s", want.trace, got, want.tree)
 			}

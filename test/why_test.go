@@ -13,6 +13,7 @@ import (
 	"time"
 
 	"github.com/statuswire/statuswire/internal/platform/limit"
+	"github.com/statuswire/statuswire/internal/testutil/testkit"
 )
 
 // explanation is what `why --json` prints.
@@ -72,7 +73,7 @@ func (b *browser) ask(t *testing.T, operation string) string {
 // noSessions waits until the user has none, so that the next case is by itself.
 func (s *statuswire) noSessions(t *testing.T, user string) {
 	t.Helper()
-	for deadline := time.Now().Add(browserTimeout); s.run(t, "session", "list", "--user", user) != "no sessions"; {
+	for deadline := time.Now().Add(testkit.WaitLimit); s.run(t, "session", "list", "--user", user) != "no sessions"; {
 		if time.Now().After(deadline) {
 			t.Fatalf("%s is still connected", user)
 		}

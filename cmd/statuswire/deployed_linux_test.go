@@ -19,44 +19,38 @@ import (
 	"github.com/statuswire/statuswire/internal/platform/keys"
 	"github.com/statuswire/statuswire/internal/testutil/certificatetest"
 	"github.com/statuswire/statuswire/internal/testutil/logtest"
+	"github.com/statuswire/statuswire/internal/testutil/testkit"
 )
-
-func must(t *testing.T, err error) {
-	t.Helper()
-	if err != nil {
-		t.Fatal(err)
-	}
-}
 
 // mount replaces the files of a volume as the kubelet does, with fsGroup and defaultMode 0440.
 func mount(t *testing.T, volume, version string, files map[string][]byte) {
 	t.Helper()
-	must(t, os.MkdirAll(filepath.Join(volume, version), 0o755))
-	must(t, os.Chmod(volume, 0o777|os.ModeSticky|os.ModeSetgid))
+	testkit.Must(t, os.MkdirAll(filepath.Join(volume, version), 0o755))
+	testkit.Must(t, os.Chmod(volume, 0o777|os.ModeSticky|os.ModeSetgid))
 	old, _ := os.Readlink(filepath.Join(volume, "..data"))
 	for name, text := range files {
-		must(t, os.WriteFile(filepath.Join(volume, version, name), text, 0o440))
+		testkit.Must(t, os.WriteFile(filepath.Join(volume, version, name), text, 0o440))
 		if old == "" {
-			must(t, os.Symlink("..data/"+name, filepath.Join(volume, name)))
+			testkit.Must(t, os.Symlink("..data/"+name, filepath.Join(volume, name)))
 		}
 	}
-	must(t, os.Symlink(version, filepath.Join(volume, "..data_tmp")))
-	must(t, os.Rename(filepath.Join(volume, "..data_tmp"), filepath.Join(volume, "..data")))
+	testkit.Must(t, os.Symlink(version, filepath.Join(volume, "..data_tmp")))
+	testkit.Must(t, os.Rename(filepath.Join(volume, "..data_tmp"), filepath.Join(volume, "..data")))
 	if old != "" {
-		must(t, os.RemoveAll(filepath.Join(volume, old)))
+		testkit.Must(t, os.RemoveAll(filepath.Join(volume, old)))
 	}
 }
 
 func TestServeInAContainer(t *testing.T) {
 	dir := t.TempDir()
 	data, volume := filepath.Join(dir, "volume"), filepath.Join(dir, "secret")
-	must(t, os.MkdirAll(filepath.Join(data, "lost+found"), 0o700))
-	must(t, os.Chmod(filepath.Join(data, "lost+found"), 0))
-	must(t, os.Chmod(data, 0o775|os.ModeSetgid))
+	testkit.Must(t, os.MkdirAll(filepath.Join(data, "lost+found"), 0o700))
+	testkit.Must(t, os.Chmod(filepath.Join(data, "lost+found"), 0))
+	testkit.Must(t, os.Chmod(data, 0o775|os.ModeSetgid))
 	_, err := keys.Load(dir)
-	must(t, err)
+	testkit.Must(t, err)
 	files, err := keys.Export(keys.Dir(dir))
-	must(t, err)
+	testkit.Must(t, err)
 	ca := certificatetest.New(t, dir)
 	files["tls.crt"], files["tls.key"] = ca.Issue(t, time.Now().AddDate(1, 0, 0), "old.example.com")
 	files["main.conf"] = []byte("include tls.conf\nproxy_protocol: true\ntrusted_proxies: [\"127.0.0.1\"]\n")
@@ -65,11 +59,11 @@ func TestServeInAContainer(t *testing.T) {
 
 	socket := fmt.Sprintf("@statuswire-test-%d", os.Getpid())
 	manager, err := net.ListenPacket("unixgram", socket)
-	must(t, err)
+	testkit.Must(t, err)
 	defer manager.Close()
 	expect := func(state string) {
 		t.Helper()
-		must(t, manager.SetReadDeadline(time.Now().Add(time.Minute)))
+		testkit.Must(t, manager.SetReadDeadline(time.Now().Add(time.Minute)))
 		buf := make([]byte, 64)
 		if n, _, err := manager.ReadFrom(buf); string(buf[:n]) != state {
 			t.Fatalf("got %q, %v; want %s", buf[:n], err, state)
@@ -92,21 +86,21 @@ func TestServeInAContainer(t *testing.T) {
 	server := command(serve + " --keys secret --config secret/main.conf --log-format json --log-level debug")
 	server.Stdout, server.Stderr = &log, &log
 	nohup, err := exec.LookPath("nohup")
-	must(t, err)
+	testkit.Must(t, err)
 	server.Path, server.Args = nohup, append([]string{"nohup", server.Path}, server.Args[1:]...)
-	must(t, server.Start())
+	testkit.Must(t, server.Start())
 	expect("READY=1")
-	must(t, server.Process.Signal(syscall.SIGHUP)) // which nohup makes harmless
+	testkit.Must(t, server.Process.Signal(syscall.SIGHUP)) // which nohup makes harmless
 	succeeds("health")
 	succeeds("health --live")
 	endpoints, err := readEndpoints(data)
-	must(t, err)
+	testkit.Must(t, err)
 	succeeds("health --http " + strings.Replace(endpoints.HTTP, "https://127.0.0.1", "0.0.0.0", 1))
 
 	// A killed server's endpoints.json names a port that another server has taken.
 	stale := t.TempDir()
-	must(t, endpoints.Write(stale))
-	must(t, os.WriteFile(filepath.Join(stale, "lock"), nil, 0o600))
+	testkit.Must(t, endpoints.Write(stale))
+	testkit.Must(t, os.WriteFile(filepath.Join(stale, "lock"), nil, 0o600))
 	check := command("health --data " + stale)
 	if out, _ := check.CombinedOutput(); check.ProcessState.ExitCode() != exitFailed {
 		t.Errorf("health with a stale endpoints.json: %s", out)
@@ -115,7 +109,7 @@ func TestServeInAContainer(t *testing.T) {
 	// A server is starting, and another one has its configured address.
 	starting := t.TempDir()
 	unlock, err := datalock.Lock(starting)
-	must(t, err)
+	testkit.Must(t, err)
 	defer unlock()
 	check = command("health --data " + starting)
 	check.Env = append(check.Env, "STATUSWIRE_HTTP="+strings.TrimPrefix(endpoints.HTTP, "https://"))
@@ -126,11 +120,11 @@ func TestServeInAContainer(t *testing.T) {
 	files["tls.crt"], files["tls.key"] = ca.Issue(t, time.Now().AddDate(1, 0, 0), "new.example.com")
 	mount(t, volume, "..2", files)
 	succeeds("token --user alice")
-	must(t, os.WriteFile(filepath.Join(dir, "c.csv"), []byte("id,owner\nc1,alice\n"), 0o600))
+	testkit.Must(t, os.WriteFile(filepath.Join(dir, "c.csv"), []byte("id,owner\nc1,alice\n"), 0o600))
 	for _, tt := range [][2]string{{"conversation import c.csv", "\rimporting"}, {"backup b.zip", "\rbacking up"}, {"restore --replace b.zip", "\ruploading"}} {
 		cmd := command(tt[0])
 		terminal, err := pty.Start(cmd)
-		must(t, err)
+		testkit.Must(t, err)
 		out, _ := io.ReadAll(terminal) // ends with EIO
 		terminal.Close()
 		if err := cmd.Wait(); err != nil || !strings.Contains(string(out), tt[1]) {
@@ -149,9 +143,9 @@ func TestServeInAContainer(t *testing.T) {
 		}
 	}
 
-	must(t, server.Process.Signal(os.Interrupt))
+	testkit.Must(t, server.Process.Signal(os.Interrupt))
 	expect("STOPPING=1")
-	must(t, server.Wait())
+	testkit.Must(t, server.Wait())
 	for line := range strings.Lines(log.String()) {
 		if !json.Valid([]byte(line)) {
 			t.Errorf("not JSON: %s", line)
@@ -170,7 +164,7 @@ func TestServeInAContainer(t *testing.T) {
 
 func TestShellsComplete(t *testing.T) {
 	dir := t.TempDir()
-	must(t, os.WriteFile(filepath.Join(dir, "my.conf"), nil, 0o600))
+	testkit.Must(t, os.WriteFile(filepath.Join(dir, "my.conf"), nil, 0o600))
 	for shell, script := range map[string]string{
 		"bash": `source <(statuswire completion bash); COMP_WORDS=($LINE); COMP_CWORD=$((${#COMP_WORDS[@]}-1)); _statuswire; echo "${COMPREPLY[@]}"`,
 		"fish": `statuswire completion fish | source; complete -C $LINE`,
@@ -184,7 +178,7 @@ func TestShellsComplete(t *testing.T) {
 		} {
 			cmd := exec.Command(shell, "-c", script)
 			cmd.Dir, cmd.Env = dir, append(os.Environ(), "LINE=statuswire "+line, "HOME="+dir, "TERM=xterm")
-			must(t, os.MkdirAll(filepath.Join(dir, ".local/share/fish/generated_completions"), 0o700))
+			testkit.Must(t, os.MkdirAll(filepath.Join(dir, ".local/share/fish/generated_completions"), 0o700))
 			if out, err := cmd.CombinedOutput(); err != nil || !strings.Contains(string(out), want) {
 				t.Errorf("%s, %q: %v: %q, want %s", shell, line, err, out, want)
 			}

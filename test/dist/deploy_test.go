@@ -10,6 +10,8 @@ import (
 
 	"github.com/nats-io/nkeys"
 	"go.yaml.in/yaml/v3"
+
+	"github.com/statuswire/statuswire/internal/testutil/testkit"
 )
 
 func TestChartRendersValidConfigurationAndKeys(t *testing.T) {
@@ -105,7 +107,7 @@ func TestCompose(t *testing.T) {
 			Services map[string]struct{ Ports []struct{ Target int } }
 			Configs  map[string]struct{ Content string }
 		}
-		must(t, yaml.Unmarshal([]byte(run(t, append(args, "config")...)), &project))
+		testkit.Must(t, yaml.Unmarshal([]byte(run(t, append(args, "config")...)), &project))
 		var names []string
 		for name, service := range project.Services {
 			names = append(names, name)

@@ -13,6 +13,8 @@ import (
 	"testing"
 
 	"go.yaml.in/yaml/v3"
+
+	"github.com/statuswire/statuswire/internal/testutil/testkit"
 )
 
 const chart = "../../deploy/helm"
@@ -39,24 +41,17 @@ func rejected(t *testing.T, reason string, args ...string) {
 	}
 }
 
-func must(t *testing.T, err error) {
-	t.Helper()
-	if err != nil {
-		t.Fatal(err)
-	}
-}
-
 func read(t *testing.T, path string) string {
 	t.Helper()
 	text, err := os.ReadFile(path)
-	must(t, err)
+	testkit.Must(t, err)
 	return string(text)
 }
 
 func write(t *testing.T, path, text string) string {
 	t.Helper()
-	must(t, os.MkdirAll(filepath.Dir(path), 0o755))
-	must(t, os.WriteFile(path, []byte(text), 0o640))
+	testkit.Must(t, os.MkdirAll(filepath.Dir(path), 0o755))
+	testkit.Must(t, os.WriteFile(path, []byte(text), 0o640))
 	return path
 }
 
@@ -88,7 +83,7 @@ func render(t *testing.T, release string, flags ...string) map[string]object {
 		if errors.Is(err, io.EOF) {
 			return objects
 		}
-		must(t, err)
+		testkit.Must(t, err)
 		objects[o.Kind] = o
 	}
 }
@@ -98,9 +93,9 @@ func mountKeys(t *testing.T, secret object) string {
 	dir := t.TempDir()
 	for name, encoded := range secret.Data {
 		key, err := base64.StdEncoding.DecodeString(encoded)
-		must(t, err)
+		testkit.Must(t, err)
 		write(t, filepath.Join(dir, "..data", name), string(key))
-		must(t, os.Symlink(filepath.Join("..data", name), filepath.Join(dir, name)))
+		testkit.Must(t, os.Symlink(filepath.Join("..data", name), filepath.Join(dir, name)))
 	}
 	return dir
 }

@@ -15,12 +15,13 @@ import (
 	"testing"
 
 	"github.com/statuswire/statuswire/internal/testutil/addresstest"
+	"github.com/statuswire/statuswire/internal/testutil/testkit"
 )
 
 func artifact(t *testing.T, pattern string) string {
 	t.Helper()
 	dir, err := filepath.Abs("../../dist")
-	must(t, err)
+	testkit.Must(t, err)
 	found, _ := filepath.Glob(filepath.Join(dir, pattern))
 	if len(found) != 1 {
 		t.Fatalf("dist/%s matches %v", pattern, found)
@@ -34,12 +35,12 @@ func serves(t *testing.T, data string, program ...string) {
 	t.Helper()
 	with := func(args ...string) []string { return slices.Concat(program, args) }
 	start(t, with("serve", "--http", "127.0.0.1:0", "--nats-listen", addresstest.Free(t))...)
-	eventually(t, "test", "-e", data+"/endpoints.json")
-	eventually(t, with("health")...)
+	retryCommand(t, "test", "-e", data+"/endpoints.json")
+	retryCommand(t, with("health")...)
 	var at struct{ HTTP, WS, NATS string }
-	must(t, json.Unmarshal([]byte(read(t, data+"/endpoints.json")), &at))
+	testkit.Must(t, json.Unmarshal([]byte(read(t, data+"/endpoints.json")), &at))
 	res, err := http.Get(at.HTTP)
-	must(t, err)
+	testkit.Must(t, err)
 	defer res.Body.Close()
 	if page, _ := io.ReadAll(res.Body); res.StatusCode != http.StatusOK || !strings.Contains(string(page), "assets/") {
 		t.Errorf("the page is %s: %s", res.Status, page)
@@ -89,19 +90,19 @@ func TestImage(t *testing.T) {
 	run(t, "bash", "-o", "pipefail", "-c", `crane export - - <"$0" | tar -xp --numeric-owner -C "$1" && chmod 755 "$1"`, image, root)
 	run(t, "tar", "-xf", image, "-C", layout)
 	var manifest []struct{ Config string }
-	must(t, json.Unmarshal([]byte(read(t, layout+"/manifest.json")), &manifest))
+	testkit.Must(t, json.Unmarshal([]byte(read(t, layout+"/manifest.json")), &manifest))
 	var c struct {
 		Config struct {
 			User            string
 			Env, Entrypoint []string
 		}
 	}
-	must(t, json.Unmarshal([]byte(read(t, filepath.Join(layout, manifest[0].Config))), &c))
+	testkit.Must(t, json.Unmarshal([]byte(read(t, filepath.Join(layout, manifest[0].Config))), &c))
 	if c.Config.User != "65532:65532" || !strings.Contains(read(t, root+"/etc/ssl/certs/ca-certificates.crt"), "BEGIN CERTIFICATE") {
 		t.Fatalf("the image runs as %q, or lacks CA certificates", c.Config.User)
 	}
 	chroot, err := exec.LookPath("chroot")
-	must(t, err)
+	testkit.Must(t, err)
 	serves(t, root+"/var/lib/statuswire", slices.Concat([]string{"env", "-i"}, c.Config.Env, []string{chroot, "--userspec", c.Config.User, root}, c.Config.Entrypoint)...)
 }
 

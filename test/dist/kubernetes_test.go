@@ -12,6 +12,7 @@ import (
 	"testing"
 
 	"github.com/statuswire/statuswire/internal/testutil/addresstest"
+	"github.com/statuswire/statuswire/internal/testutil/testkit"
 )
 
 func TestChartOnAPIServer(t *testing.T) {
@@ -32,7 +33,7 @@ func TestChartOnAPIServer(t *testing.T) {
 	kubectl := func(args ...string) string {
 		return run(t, append([]string{"kubectl", config, "--cache-dir", dir, "--warnings-as-errors"}, args...)...)
 	}
-	eventually(t, "kubectl", config, "get", "--raw", "/readyz")
+	retryCommand(t, "kubectl", config, "get", "--raw", "/readyz")
 	kubectl("create", "namespace", "test")
 	kubectl("label", "namespace", "test", "pod-security.kubernetes.io/enforce=restricted", "pod-security.kubernetes.io/warn=restricted")
 
@@ -66,22 +67,22 @@ func TestRenderedClusterForms(t *testing.T) {
 		}
 		local, dir := strings.NewReplacer(pairs...), t.TempDir()
 		data = append(data, dir+"/data")
-		must(t, os.MkdirAll(dir+"/data/lost+found", 0o770))
+		testkit.Must(t, os.MkdirAll(dir+"/data/lost+found", 0o770))
 		start(t, "env", fmt.Sprintf("HOSTNAME=statuswire-%d", i), binary(), "serve", "--data", data[i], "--keys", keys,
 			"--config", write(t, dir+"/statuswire.conf", local.Replace(files["statuswire.conf"])),
 			"--nats", write(t, dir+"/nats.conf", local.Replace(files["nats-"+role+".conf"])))
 	}
 	for _, dir := range data {
-		eventually(t, "test", "-e", dir+"/endpoints.json")
-		eventually(t, binary(), "health", "--data", dir)
+		retryCommand(t, "test", "-e", dir+"/endpoints.json")
+		retryCommand(t, binary(), "health", "--data", dir)
 	}
-	eventually(t, "sh", "-c", `test "$("$0" node list --json --data "$1" | wc -l)" = 4`, binary(), data[3])
+	retryCommand(t, "sh", "-c", `test "$("$0" node list --json --data "$1" | wc -l)" = 4`, binary(), data[3])
 
 	// As in the how-to: a token from one node works on another, here the edge node.
 	var edge struct{ HTTP, Admin string }
-	must(t, json.Unmarshal([]byte(read(t, data[3]+"/endpoints.json")), &edge))
+	testkit.Must(t, json.Unmarshal([]byte(read(t, data[3]+"/endpoints.json")), &edge))
 	run(t, binary(), "conversation", "create", "demo", "--owner", "alice", "--server", edge.Admin, "--token-file", data[0]+"/keys/operator.token")
 	var key struct{ Token string }
-	must(t, json.Unmarshal([]byte(run(t, binary(), "key", "create", "ci", "--role", "service", "--bearer", "--json", "--data", data[0])), &key))
+	testkit.Must(t, json.Unmarshal([]byte(run(t, binary(), "key", "create", "ci", "--role", "service", "--bearer", "--json", "--data", data[0])), &key))
 	run(t, "curl", "--fail-with-body", "-H", "Authorization: Bearer "+key.Token, "-d", `{"category":"engine","text":"hello"}`, edge.HTTP+"/v1/conversations/demo/statuses")
 }

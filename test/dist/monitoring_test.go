@@ -19,6 +19,7 @@ import (
 
 	"github.com/statuswire/statuswire/internal/platform/keys"
 	"github.com/statuswire/statuswire/internal/testutil/addresstest"
+	"github.com/statuswire/statuswire/internal/testutil/testkit"
 )
 
 const (
@@ -47,7 +48,7 @@ func TestAlertsPassTheirUnitTests(t *testing.T) {
 func TestEveryAlertHasATestARunbookEntryAndKnownMetrics(t *testing.T) {
 	t.Parallel()
 	var alerts ruleFile
-	must(t, yaml.Unmarshal([]byte(read(t, alertsFile)), &alerts))
+	testkit.Must(t, yaml.Unmarshal([]byte(read(t, alertsFile)), &alerts))
 	const page = "docs/how-to/troubleshoot.md"
 	// A test of package metrics keeps the reference equal to what is served.
 	runbook, reference, tests := read(t, "../../"+page), read(t, "../../docs/reference/metrics.md"), read(t, alertTestsFile)
@@ -81,8 +82,8 @@ func TestChartOffersAlertsAndDashboard(t *testing.T) {
 
 	var source ruleFile
 	var rendered struct{ Spec ruleFile }
-	must(t, yaml.Unmarshal([]byte(read(t, alertsFile)), &source))
-	must(t, yaml.Unmarshal(template("prometheusrule.yaml"), &rendered))
+	testkit.Must(t, yaml.Unmarshal([]byte(read(t, alertsFile)), &source))
+	testkit.Must(t, yaml.Unmarshal(template("prometheusrule.yaml"), &rendered))
 	const release = `namespace="n", job="a-statuswire-internal"`
 	if got, want := fmt.Sprint(rendered.Spec), strings.ReplaceAll(fmt.Sprint(source), `job!=""`, release); got != want {
 		t.Errorf("the chart has\n%s\nwant\n%s", got, want)
@@ -98,7 +99,7 @@ func TestChartOffersAlertsAndDashboard(t *testing.T) {
 		t.Errorf("no service has the job's name:\n%s", services)
 	}
 	var dashboard object
-	must(t, yaml.Unmarshal(template("dashboard.yaml"), &dashboard))
+	testkit.Must(t, yaml.Unmarshal(template("dashboard.yaml"), &dashboard))
 	if strings.TrimSpace(dashboard.Data["statuswire.json"]) != strings.TrimSpace(read(t, dashboardFile)) {
 		t.Error("the chart's dashboard differs from the file")
 	}
@@ -108,20 +109,20 @@ func TestEveryDashboardQueryReturnsDataFromTheDemo(t *testing.T) {
 	t.Parallel()
 	data := t.TempDir()
 	start(t, binary(), "serve", "--demo", "--data", data, "--http", "127.0.0.1:0", "--nats-listen", addresstest.Free(t))
-	eventually(t, "test", "-e", data+"/endpoints.json")
+	retryCommand(t, "test", "-e", data+"/endpoints.json")
 	var at struct{ WS, NATS, Metrics string }
-	must(t, json.Unmarshal([]byte(read(t, data+"/endpoints.json")), &at))
+	testkit.Must(t, json.Unmarshal([]byte(read(t, data+"/endpoints.json")), &at))
 	metrics, err := url.Parse(at.Metrics)
-	must(t, err)
+	testkit.Must(t, err)
 	config := write(t, filepath.Join(t.TempDir(), "prometheus.yml"), fmt.Sprintf(
 		"scrape_configs: [{job_name: demo, scrape_interval: 2s, static_configs: [{targets: [%q]}]}]\n", metrics.Host))
 	prometheus := addresstest.Free(t)
 	start(t, "prometheus", "--config.file", config, "--storage.tsdb.path", t.TempDir(), "--web.listen-address", prometheus)
 
 	key, err := nats.NkeyOptionFromSeed(keys.ServiceFile(data))
-	must(t, err)
+	testkit.Must(t, err)
 	service, err := nats.Connect(at.NATS, key, nats.Timeout(time.Minute))
-	must(t, err)
+	testkit.Must(t, err)
 	defer service.Close()
 	missing := dashboardQueries(t)
 	for deadline := time.Now().Add(3 * time.Minute); len(missing) > 0; time.Sleep(time.Second) {
@@ -150,7 +151,7 @@ func dashboardQueries(t *testing.T) (queries []string) {
 			}
 		}
 	}
-	must(t, json.Unmarshal([]byte(read(t, dashboardFile)), &dashboard))
+	testkit.Must(t, json.Unmarshal([]byte(read(t, dashboardFile)), &dashboard))
 	variables := strings.NewReplacer("$job", "demo", "$instance", ".+", "$__rate_interval", "5m")
 	labelValues := regexp.MustCompile(`^label_values\((.+), (\w+)\)$`)
 	for _, v := range dashboard.Templating.List {

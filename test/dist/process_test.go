@@ -6,9 +6,9 @@ import (
 	"os/exec"
 	"syscall"
 	"testing"
-	"time"
 
 	"github.com/statuswire/statuswire/internal/testutil/logtest"
+	"github.com/statuswire/statuswire/internal/testutil/testkit"
 )
 
 // start runs a process until the test ends.
@@ -18,7 +18,7 @@ func start(t *testing.T, args ...string) {
 	cmd := exec.Command(args[0], args[1:]...)
 	cmd.Dir, cmd.Stdout, cmd.Stderr = t.TempDir(), log, log
 	cmd.SysProcAttr = &syscall.SysProcAttr{Pdeathsig: syscall.SIGKILL}
-	must(t, cmd.Start())
+	testkit.Must(t, cmd.Start())
 	t.Cleanup(func() {
 		_ = cmd.Process.Kill()
 		_ = cmd.Wait()
@@ -28,16 +28,15 @@ func start(t *testing.T, args ...string) {
 	})
 }
 
-// eventually repeats a command until it succeeds.
-func eventually(t *testing.T, args ...string) {
+// retryCommand runs a command until it succeeds.
+func retryCommand(t *testing.T, args ...string) {
 	t.Helper()
-	for deadline := time.Now().Add(90 * time.Second); ; time.Sleep(500 * time.Millisecond) {
-		out, err := exec.Command(args[0], args[1:]...).CombinedOutput()
-		if err == nil {
-			return
-		}
-		if time.Now().After(deadline) {
-			t.Fatalf("%q: %v\n%s", args, err, out)
-		}
+	var out []byte
+	var err error
+	if !testkit.Poll(func() bool {
+		out, err = exec.Command(args[0], args[1:]...).CombinedOutput()
+		return err == nil
+	}) {
+		t.Fatalf("%q: %v\n%s", args, err, out)
 	}
 }

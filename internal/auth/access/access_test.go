@@ -15,6 +15,7 @@ import (
 	"github.com/statuswire/statuswire/internal/auth/session"
 	"github.com/statuswire/statuswire/internal/platform/limit"
 	"github.com/statuswire/statuswire/internal/protocol/clienterr"
+	"github.com/statuswire/statuswire/internal/testutil/testkit"
 	"github.com/statuswire/statuswire/status"
 )
 
@@ -35,11 +36,11 @@ func TestBrowsersOfOneTokenShareItsGrant(t *testing.T) {
 	if n := r.verdicts(); n != 1 {
 		t.Fatalf("%d verdicts for one token", n)
 	}
-	must(t, browsers[0].join("c1"))
+	testkit.Must(t, browsers[0].join("c1"))
 	if !browsers[7].covers("c1") {
 		t.Error("the grant has grown for the one that asked alone")
 	}
-	if must(t, r.in(9, "alice/other").join("c1")); r.verdicts() != 4 {
+	if testkit.Must(t, r.in(9, "alice/other").join("c1")); r.verdicts() != 4 {
 		t.Errorf("%d verdicts, want one for each login and join of another token", r.verdicts())
 	}
 }
@@ -73,7 +74,7 @@ func TestAGrantIsRenewedBeforeItsEndOrEndsItsBrowsers(t *testing.T) {
 		r.member("c1", "alice", true)
 		r.lifetime = time.Minute
 		b := r.in(1, "alice")
-		must(t, b.join("c1"))
+		testkit.Must(t, b.join("c1"))
 		before := r.verdicts()
 		time.Sleep(54 * time.Second)
 		synctest.Wait()
@@ -107,8 +108,8 @@ func TestWhoLosesAccessGetsAnotherGrantAndKeepsTheRest(t *testing.T) {
 		for _, c := range []status.ConversationID{"c1", "c2"} {
 			r.member(c, "alice", true)
 			r.member(c, "bob", true)
-			must(t, b.join(c))
-			must(t, other.join(c))
+			testkit.Must(t, b.join(c))
+			testkit.Must(t, other.join(c))
 		}
 		before := r.verdicts()
 		r.Changed("c1") // nobody loses anything
@@ -145,10 +146,10 @@ func TestAccessOfOneUserAndOfAllIsReviewed(t *testing.T) {
 				for i := range 100 { // more than are looked at at once
 					id := status.ConversationID(fmt.Sprintf("c%d", i))
 					r.member(id, "alice", true)
-					must(t, b.join(id))
+					testkit.Must(t, b.join(id))
 				}
 				r.member("c5", "bob", true)
-				must(t, other.join("c5"))
+				testkit.Must(t, other.join("c5"))
 				changes := r.Changes()
 				r.member("c5", "alice", false)
 				r.member("c99", "alice", false)
@@ -175,7 +176,7 @@ func TestASlowConversationHoldsUpNoOther(t *testing.T) {
 		b := r.in(1, "alice")
 		for _, c := range []status.ConversationID{"slow", "c2"} {
 			r.member(c, "alice", true)
-			must(t, b.join(c))
+			testkit.Must(t, b.join(c))
 		}
 		r.slow("slow", 3*time.Second)
 		r.Changed("slow")
@@ -210,8 +211,8 @@ func TestAReviewThatGetsNoGrantTakesWhatIsLost(t *testing.T) {
 				r.member("c1", "alice", true)
 				r.member("c2", "alice", true)
 				b := r.in(1, "alice")
-				must(t, b.join("c1"))
-				must(t, b.join("c2"))
+				testkit.Must(t, b.join("c1"))
+				testkit.Must(t, b.join("c2"))
 				r.member("c1", "alice", false)
 				r.set(func() { c.set(r) })
 				r.ChangedAll()
@@ -244,10 +245,10 @@ func TestADirectoryThatDoesNotAnswerClosesNobody(t *testing.T) {
 			r.member(c, "alice", true)
 		}
 		b := r.in(1, "alice")
-		must(t, b.join("c1"))
-		must(t, b.join("c2"))
+		testkit.Must(t, b.join("c1"))
+		testkit.Must(t, b.join("c2"))
 		idle := r.in(2, "alice/idle")
-		must(t, idle.join("c1"))
+		testkit.Must(t, idle.join("c1"))
 		idle.cred.Detach(idle)
 		before := r.verdicts()
 		r.set(func() { r.broken = fmt.Errorf("%w: nobody there", directory.ErrUnavailable) })
@@ -277,7 +278,7 @@ func TestWhatAUserHasLostWhileTheDirectoryIsAwayIsTakenLater(t *testing.T) {
 		r := newRig(t)
 		r.member("c1", "alice", true)
 		b := r.in(1, "alice")
-		must(t, b.join("c1"))
+		testkit.Must(t, b.join("c1"))
 		r.set(func() { r.broken = fmt.Errorf("%w: nobody there", directory.ErrUnavailable) })
 		r.ChangedOf("alice")
 		time.Sleep(time.Second)
@@ -297,7 +298,7 @@ func TestAGrantThatHasLostSomethingDoesNotWaitForABrowser(t *testing.T) {
 		r := newRig(t)
 		r.member("c1", "alice", true)
 		b := r.in(1, "alice")
-		must(t, b.join("c1"))
+		testkit.Must(t, b.join("c1"))
 		b.cred.Detach(b)
 		r.member("c1", "alice", false)
 		r.ChangedOf("alice")
@@ -338,7 +339,7 @@ func TestAccessThatChangesWhileTheCalloutDecidesIsReviewedAfterwards(t *testing.
 		r.set(func() {
 			r.deciding = func() { once.Do(func() { r.Changed("c1"); synctest.Wait() }) }
 		})
-		must(t, b.join("c1"))
+		testkit.Must(t, b.join("c1"))
 		r.member("c1", "alice", false)
 		time.Sleep(time.Second)
 		synctest.Wait()
@@ -356,7 +357,7 @@ func TestWhatIsLostDuringALoginIsNotHeldForTheNext(t *testing.T) {
 		r.member("c1", "alice", true)
 		b := r.browser(1, "alice")
 		cred, err := r.Login(b.ctx, b, 1, b, b.Login(), "c1")
-		must(t, err)
+		testkit.Must(t, err)
 		r.member("c1", "alice", false)
 		r.Changed("c1")
 		time.Sleep(time.Second)
@@ -380,10 +381,10 @@ func TestTheConversationLeastRecentlyUsedMakesRoom(t *testing.T) {
 		r.member(name(i), "alice", true)
 	}
 	for i := range session.MaxConversations {
-		must(t, b.join(name(i)))
+		testkit.Must(t, b.join(name(i)))
 	}
 	b.cred.Touch(name(0))
-	must(t, b.join(name(session.MaxConversations)))
+	testkit.Must(t, b.join(name(session.MaxConversations)))
 	if !b.covers(name(0)) || b.covers(name(1)) || !b.covers(name(2)) {
 		t.Errorf("covered: %v %v %v, want the second one to be left out", b.covers(name(0)), b.covers(name(1)), b.covers(name(2)))
 	}
@@ -438,7 +439,7 @@ func TestAskingForStrangersConversationsCostsTheDirectoryNoMoreThanTheLimit(t *t
 	})
 	r.member("c1", "alice", true)
 	b := r.in(1, "alice")
-	must(t, b.join("c1"))
+	testkit.Must(t, b.join("c1"))
 	for name, ask := range map[string]func(i int) error{
 		"by SUB": func(i int) error { return b.join(status.ConversationID(fmt.Sprint("x", i))) },
 		"by login": func(i int) error {
@@ -512,7 +513,7 @@ func TestAFreshTokenTakesTheBrowserAlong(t *testing.T) {
 	r := newRig(t)
 	r.member("c1", "alice", true)
 	b := r.in(1, "alice/old")
-	must(t, b.join("c1"))
+	testkit.Must(t, b.join("c1"))
 	b.use("c1")
 	fresh := func(token string) (*access.Credential, error) {
 		return r.Switch(b.ctx, b, 1, b, b.cred, "alice", session.Login{Token: token})
@@ -528,7 +529,7 @@ func TestAFreshTokenTakesTheBrowserAlong(t *testing.T) {
 		t.Errorf("the same one: %v, %v", same == b.cred, err)
 	}
 	next, err := fresh("alice/new")
-	must(t, err)
+	testkit.Must(t, err)
 	if want := r.lastAsk().Want; len(want) != 1 || want[0] != "c1" {
 		t.Errorf("asked for %v, want what is in use", want)
 	}
@@ -545,7 +546,7 @@ func TestAFreshTokenTakesTheBrowserAlong(t *testing.T) {
 
 func TestTheLongestTokenMayLogIn(t *testing.T) {
 	r := newRig(t)
-	must(t, r.browser(1, strings.Repeat("x", 100)).login(""))
+	testkit.Must(t, r.browser(1, strings.Repeat("x", 100)).login(""))
 	if err := r.browser(2, strings.Repeat("x", 101)).login(""); err == nil {
 		t.Error("a longer one may as well")
 	}
@@ -618,13 +619,13 @@ func TestAVerdictAtTheLoginCoversWhereTheBrowserGoesOn(t *testing.T) {
 	}
 	b := r.browser(1, "alice")
 	b.likely = []status.ConversationID{"c2"}
-	must(t, b.login("c1"))
+	testkit.Must(t, b.login("c1"))
 	if !b.covers("c1") || !b.covers("c2") || r.verdicts() != 1 {
 		t.Errorf("c1 %v, c2 %v after %d verdicts", b.covers("c1"), b.covers("c2"), r.verdicts())
 	}
 	again := r.browser(2, "alice")
 	again.likely = []status.ConversationID{"c3"}
-	if must(t, again.login("")); r.verdicts() != 1 {
+	if testkit.Must(t, again.login("")); r.verdicts() != 1 {
 		t.Error("what is only likely costs a verdict")
 	}
 }

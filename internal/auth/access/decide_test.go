@@ -10,6 +10,7 @@ import (
 	"github.com/statuswire/statuswire/internal/auth/session"
 	"github.com/statuswire/statuswire/internal/observability/metrics"
 	"github.com/statuswire/statuswire/internal/protocol/clienterr"
+	"github.com/statuswire/statuswire/internal/testutil/testkit"
 )
 
 // grant is one of these permissions; none for publish means none.
@@ -20,7 +21,7 @@ func grant(t *testing.T, sub, pub []string) *session.Grant {
 	claims.Sub.Allow.Add(sub...)
 	claims.Pub.Allow.Add(append(pub, "nothing.else")...)
 	g, err := session.GrantOf(claims)
-	must(t, err)
+	testkit.Must(t, err)
 	return g
 }
 

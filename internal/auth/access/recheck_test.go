@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/statuswire/statuswire/internal/auth/access"
+	"github.com/statuswire/statuswire/internal/testutil/testkit"
 )
 
 func TestWhoHasLostSomethingUnnoticedIsClosedBeforeAnythingElseIsHandedOver(t *testing.T) {
@@ -18,8 +19,8 @@ func TestWhoHasLostSomethingUnnoticedIsClosedBeforeAnythingElseIsHandedOver(t *t
 		}
 		began := time.Now()
 		alice, bob, carol := r.in(1, "alice"), r.in(2, "bob"), r.in(3, "carol")
-		must(t, alice.join("c1"))
-		must(t, bob.join("c1"))
+		testkit.Must(t, alice.join("c1"))
+		testkit.Must(t, bob.join("c1"))
 		r.member("c1", "bob", false)
 		screen.user.Store(userOf("carol"))
 		r.LookAgain(began, false)
@@ -44,7 +45,7 @@ func TestWhoHasLostSomethingByAReviewMeanwhileIsClosedAsWell(t *testing.T) {
 		}
 		alice, bob, carol := r.in(1, "alice"), r.in(2, "bob"), r.in(3, "carol")
 		for _, b := range []*browser{alice, bob, carol} {
-			must(t, b.join("c1"))
+			testkit.Must(t, b.join("c1"))
 		}
 		loses := func(user string) {
 			r.member("c1", user, false)

@@ -18,6 +18,7 @@ import (
 	"github.com/statuswire/statuswire/internal/auth/session"
 	"github.com/statuswire/statuswire/internal/platform/limit"
 	"github.com/statuswire/statuswire/internal/protocol/clienterr"
+	"github.com/statuswire/statuswire/internal/testutil/testkit"
 	"github.com/statuswire/statuswire/status"
 )
 
@@ -197,7 +198,7 @@ func (b *browser) attach(cred *access.Credential) {
 func (r *rig) in(id uint64, token string) *browser {
 	r.t.Helper()
 	b := r.browser(id, token)
-	must(r.t, b.login(""))
+	testkit.Must(r.t, b.login(""))
 	return b
 }
 
@@ -277,10 +278,3 @@ func (b *browser) MayFail() limit.Verdict { return b.fails }
 
 // Failed implements access.Tries.
 func (b *browser) Failed() { b.failed++ }
-
-func must(t *testing.T, err error) {
-	t.Helper()
-	if err != nil {
-		t.Fatal(err)
-	}
-}

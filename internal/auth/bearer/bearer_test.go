@@ -19,16 +19,10 @@ import (
 	"github.com/statuswire/statuswire/internal/store/engine"
 	"github.com/statuswire/statuswire/internal/store/natsconf"
 	"github.com/statuswire/statuswire/internal/testutil/enginetest"
+	"github.com/statuswire/statuswire/internal/testutil/testkit"
 )
 
 func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }
-
-func must(t *testing.T, err error) {
-	t.Helper()
-	if err != nil {
-		t.Fatal(err)
-	}
-}
 
 // store is what the nodes of a cluster share.
 type store struct {
@@ -38,7 +32,7 @@ type store struct {
 
 func newStore(t *testing.T) store {
 	set, err := keys.Create(t.TempDir() + "/keys")
-	must(t, err)
+	testkit.Must(t, err)
 	return store{enginetest.Start(t, enginetest.In(t, t.TempDir())), set}
 }
 
@@ -52,9 +46,9 @@ func (s store) node(t *testing.T, dir, readOnlyDir string) node {
 	t.Helper()
 	ring := keyring.New(enginetest.Connect(t, s.engine, natsconf.PartKeys), keyring.Options{})
 	a := bearer.New(ring, bearer.Options{Keys: s.keys, Dir: dir, ReadOnlyDir: readOnlyDir})
-	must(t, ring.Start(t.Context()))
-	t.Cleanup(func() { must(t, ring.Stop(context.Background())) })
-	must(t, a.Start(t.Context()))
+	testkit.Must(t, ring.Start(t.Context()))
+	t.Cleanup(func() { testkit.Must(t, ring.Stop(context.Background())) })
+	testkit.Must(t, a.Start(t.Context()))
 	return node{a, ring, dir}
 }
 
@@ -82,7 +76,7 @@ func (n node) watch(t *testing.T, token string) (wantEnded func()) {
 	}
 	ctx, cancel := n.WhileValid(t.Context(), id)
 	t.Cleanup(cancel)
-	must(t, ctx.Err())
+	testkit.Must(t, ctx.Err())
 	return func() {
 		t.Helper()
 		select {
@@ -98,7 +92,7 @@ func (n node) watch(t *testing.T, token string) (wantEnded func()) {
 func tokenIn(t *testing.T, dir, name string) string {
 	t.Helper()
 	token, err := keys.ReadToken(dir, name)
-	must(t, err)
+	testkit.Must(t, err)
 	return token
 }
 
@@ -116,7 +110,7 @@ func TestNodesShareBuiltInTokensAndTheirRotation(t *testing.T) {
 		}
 		wantEnded := b.watch(t, old)
 		_, fresh, err := a.Rotate(t.Context(), keyring.Name(name))
-		must(t, err)
+		testkit.Must(t, err)
 		wantEnded()
 		if !b.accepts(fresh) || a.accepts(old) || tokenIn(t, a.dir, name) != fresh {
 			t.Errorf("%s: the rotation is not in effect", name)
@@ -140,17 +134,17 @@ func TestNamedTokenEndsWithRotationAndRevocation(t *testing.T) {
 	a, b := s.node(t, t.TempDir(), ""), s.node(t, t.TempDir(), "")
 	token := keys.NewToken("my_ci")
 	_, err := a.ring.Create(t.Context(), keyring.Key{Name: "my_ci", Role: keyring.RoleService, Conversations: []keyring.Prefix{"acme-"}, TokenHash: keys.HashToken(token)})
-	must(t, err)
+	testkit.Must(t, err)
 	wantEnded := b.watch(t, token)
 	_, token, err = a.Rotate(t.Context(), "my_ci")
-	must(t, err)
+	testkit.Must(t, err)
 	wantEnded()
 	if id, _ := b.present("Bearer " + token); !id.Key.MayPublish("acme-1", "engine") || id.Key.MayPublish("other", "engine") {
 		t.Errorf("the limits after a rotation: %+v", id.Key)
 	}
 	wantEnded = b.watch(t, token)
 	_, err = a.ring.End(t.Context(), "my_ci")
-	must(t, err)
+	testkit.Must(t, err)
 	wantEnded()
 	if _, _, err := a.Rotate(t.Context(), "my_ci"); !errors.Is(err, keyring.ErrNotFound) {
 		t.Errorf("rotating a revoked key: %v", err)
@@ -189,13 +183,13 @@ func TestTokenFilesAsPeopleSaveThem(t *testing.T) {
 	t.Parallel()
 	s := newStore(t)
 	first, err := s.keys.Token("service", 0)
-	must(t, err)
+	testkit.Must(t, err)
 	rotated, err := s.keys.Token("service", 7)
-	must(t, err)
+	testkit.Must(t, err)
 	own, mounted := t.TempDir(), t.TempDir()
 	saved := "\ufeff" + rotated + "\r\n"
-	must(t, os.WriteFile(keys.TokenFile(mounted, "service"), []byte(saved), 0o400))
-	must(t, os.WriteFile(keys.TokenFile(own, "operator"), []byte("my own password\n"), 0o600))
+	testkit.Must(t, os.WriteFile(keys.TokenFile(mounted, "service"), []byte(saved), 0o400))
+	testkit.Must(t, os.WriteFile(keys.TokenFile(own, "operator"), []byte("my own password\n"), 0o600))
 	n := s.node(t, own, mounted)
 	if !n.accepts(rotated) || n.accepts(first) {
 		t.Error("a token file with a byte order mark and CRLF was not read")
@@ -207,7 +201,7 @@ func TestTokenFilesAsPeopleSaveThem(t *testing.T) {
 		t.Errorf("a current token was copied out of the read-only directory: %v", err)
 	}
 	_, fresh, err := n.Rotate(t.Context(), "service")
-	must(t, err)
+	testkit.Must(t, err)
 	if text, _ := os.ReadFile(keys.TokenFile(mounted, "service")); string(text) != saved || tokenIn(t, own, "service") != fresh {
 		t.Error("the rotated token belongs in the node's own directory")
 	}

@@ -17,6 +17,7 @@ import (
 	"github.com/statuswire/statuswire/internal/auth/identity"
 	"github.com/statuswire/statuswire/internal/auth/jwk"
 	"github.com/statuswire/statuswire/internal/testutil/jwktest"
+	"github.com/statuswire/statuswire/internal/testutil/testkit"
 )
 
 // publisher is an issuer's HTTPS server, and the issuer as settings have it.
@@ -149,17 +150,12 @@ func TestARotationUnderLoadLosesNoLogin(t *testing.T) {
 			}
 		})
 	}
-	until := func(done func() bool) {
-		for !done() && !t.Failed() {
-			time.Sleep(time.Millisecond)
-		}
-	}
 	for _, id := range []string{"second", "third", "fourth"} {
-		until(func() bool { return time.Since(time.Unix(0, fetched.Load())) > identity.MinCooldown && good.Load() > 0 })
+		testkit.Eventually(t, "the cooldown has passed", func() bool { return time.Since(time.Unix(0, fetched.Load())) > identity.MinCooldown && good.Load() > 0 })
 		fresh := jwktest.New(t, jwk.ES256, id)
 		begin, before := time.Now().UnixNano(), good.Load()
 		now.Store(&state{fresh, jwktest.Set(t, fresh.JWK(t), now.Load().signer.JWK(t))})
-		until(func() bool { return fetched.Load() > begin && good.Load() > before+100 })
+		testkit.Eventually(t, "tokens are verified after another fetch", func() bool { return fetched.Load() > begin && good.Load() > before+100 })
 	}
 	stop()
 	logins.Wait()

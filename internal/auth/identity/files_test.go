@@ -17,6 +17,7 @@ import (
 	"github.com/statuswire/statuswire/internal/auth/jwk"
 	"github.com/statuswire/statuswire/internal/testutil/jwktest"
 	"github.com/statuswire/statuswire/internal/testutil/logtest"
+	"github.com/statuswire/statuswire/internal/testutil/testkit"
 )
 
 // files is a folder with the keys of a verifier that runs.
@@ -53,15 +54,8 @@ func (f *files) path(name string) string { return filepath.Join(f.dir, name) }
 // write replaces a file in one step.
 func (f *files) write(name string, text []byte) {
 	f.t.Helper()
-	must(f.t, os.WriteFile(f.path(".new"), text, 0o600))
-	must(f.t, os.Rename(f.path(".new"), f.path(name)))
-}
-
-func must(t testing.TB, err error) {
-	t.Helper()
-	if err != nil {
-		t.Fatal(err)
-	}
+	testkit.Must(f.t, os.WriteFile(f.path(".new"), text, 0o600))
+	testkit.Must(f.t, os.Rename(f.path(".new"), f.path(name)))
 }
 
 // accepted says of whose signers a fresh token is good.
@@ -127,9 +121,9 @@ func TestAFileThatCannotBeUsedLeavesTheKeysAsTheyWere(t *testing.T) {
 			f.logged("key file is invalid", times)
 		}
 		f.write("s", secretOf(b))
-		must(t, os.Chmod(f.path("s"), 0o644))
+		testkit.Must(t, os.Chmod(f.path("s"), 0o644))
 		f.expect("open to all", []string{"a"}, a, b)
-		must(t, os.Chmod(f.path("s"), 0o600))
+		testkit.Must(t, os.Chmod(f.path("s"), 0o600))
 		f.expect("open to its owner alone", []string{"b"}, a, b)
 	})
 }
@@ -141,14 +135,14 @@ func TestAFileIsTakenWhenItHasComeToRest(t *testing.T) {
 		f := watching(t, identity.Issuer{Algorithms: hs256, SecretFiles: []string{"s"}}, map[string][]byte{"s": secretOf(a)})
 		whole := secretOf(b)
 		for n := 33; n < len(whole); n++ { // each of them long enough for a secret
-			must(t, os.WriteFile(f.path("s"), whole[:n], 0o600))
+			testkit.Must(t, os.WriteFile(f.path("s"), whole[:n], 0o600))
 			time.Sleep(300 * time.Millisecond)
 			synctest.Wait()
 			if got := f.accepted(a); len(got) != 1 {
 				t.Fatalf("with %d bytes of the new one the old one is refused", n)
 			}
 		}
-		must(t, os.WriteFile(f.path("s"), whole, 0o600))
+		testkit.Must(t, os.WriteFile(f.path("s"), whole, 0o600))
 		f.expect("whole", []string{"b"}, a, b)
 	})
 }
@@ -157,12 +151,12 @@ func TestAFileThatIsTakenAwayTakesItsKeysAlongUnlessTheyAreTheLast(t *testing.T)
 	synctest.Test(t, func(t *testing.T) {
 		a, b := jwktest.New(t, jwk.HS256, "a"), jwktest.New(t, jwk.HS256, "b")
 		f := watching(t, identity.Issuer{Algorithms: hs256, SecretFiles: []string{"new", "old"}}, map[string][]byte{"new": secretOf(b), "old": secretOf(a)})
-		must(t, os.Remove(f.path("old")))
+		testkit.Must(t, os.Remove(f.path("old")))
 		f.expect("just after", []string{"a", "b"}, a, b)
 		time.Sleep(5 * time.Second)
 		f.expect("a while later", []string{"b"}, a, b)
 		f.logged("is missing; its keys are no longer accepted", 1)
-		must(t, os.Remove(f.path("new")))
+		testkit.Must(t, os.Remove(f.path("new")))
 		time.Sleep(time.Minute)
 		f.expect("without any file", []string{"b"}, a, b)
 		f.logged("the issuer's only token key file", 1)
@@ -177,16 +171,16 @@ func TestALinkThatIsTurnedOverIsAChange(t *testing.T) {
 		a, b := jwktest.New(t, jwk.HS256, "a"), jwktest.New(t, jwk.HS256, "b")
 		dir := t.TempDir()
 		for name, s := range map[string]jwktest.Signer{"..v1": a, "..v2": b} {
-			must(t, os.Mkdir(filepath.Join(dir, name), 0o700))
-			must(t, os.WriteFile(filepath.Join(dir, name, "s"), secretOf(s), 0o600))
+			testkit.Must(t, os.Mkdir(filepath.Join(dir, name), 0o700))
+			testkit.Must(t, os.WriteFile(filepath.Join(dir, name, "s"), secretOf(s), 0o600))
 		}
-		must(t, os.Symlink("..v1", filepath.Join(dir, "..data")))
-		must(t, os.Symlink(filepath.Join("..data", "s"), filepath.Join(dir, "s")))
+		testkit.Must(t, os.Symlink("..v1", filepath.Join(dir, "..data")))
+		testkit.Must(t, os.Symlink(filepath.Join("..data", "s"), filepath.Join(dir, "s")))
 		f := watching(t, identity.Issuer{Algorithms: hs256, SecretFiles: []string{filepath.Join("..", filepath.Base(dir), "s")}}, nil)
 		f.expect("at first", []string{"a"}, a, b)
-		must(t, os.Symlink("..v2", filepath.Join(dir, "..tmp")))
-		must(t, os.Rename(filepath.Join(dir, "..tmp"), filepath.Join(dir, "..data")))
-		must(t, os.RemoveAll(filepath.Join(dir, "..v1")))
+		testkit.Must(t, os.Symlink("..v2", filepath.Join(dir, "..tmp")))
+		testkit.Must(t, os.Rename(filepath.Join(dir, "..tmp"), filepath.Join(dir, "..data")))
+		testkit.Must(t, os.RemoveAll(filepath.Join(dir, "..v1")))
 		f.expect("then", []string{"b"}, a, b)
 	})
 }
@@ -227,7 +221,7 @@ func TestTheLastFileBesideAKeySetMayGo(t *testing.T) {
 				t.Errorf("%s: %v", s.ID, err)
 			}
 		}
-		must(t, os.Remove(path))
+		testkit.Must(t, os.Remove(path))
 		time.Sleep(10 * time.Second)
 		synctest.Wait()
 		if _, err := v.Verify(t.Context(), a.Sign(t, forever, nil)); err == nil {

@@ -10,6 +10,7 @@ import (
 	"github.com/nats-io/nats.go/jetstream"
 
 	"github.com/statuswire/statuswire/internal/auth/keyring"
+	"github.com/statuswire/statuswire/internal/testutil/testkit"
 	"github.com/statuswire/statuswire/status"
 )
 
@@ -29,8 +30,8 @@ func TestEveryNodeHasAKeyUntilItEnds(t *testing.T) {
 	if k, ok := here.ByPublic(p); !ok || !k.Equal(made) {
 		t.Errorf("here: %+v, %v", k, ok)
 	}
-	eventually(t, "the other node has the key", func() bool { k, ok := there.ByPublic(p); return ok && k.Equal(made) })
-	eventually(t, "the other node is told", func() bool { return told.Load() == 1 })
+	testkit.Eventually(t, "the other node has the key", func() bool { k, ok := there.ByPublic(p); return ok && k.Equal(made) })
+	testkit.Eventually(t, "the other node is told", func() bool { return told.Load() == 1 })
 
 	ended, err := there.End(t.Context(), "ci")
 	if err != nil || !ended.Equal(made) {
@@ -39,7 +40,7 @@ func TestEveryNodeHasAKeyUntilItEnds(t *testing.T) {
 	if _, ok := there.ByPublic(p); ok {
 		t.Error("the key is still there where it was ended")
 	}
-	eventually(t, "it ends on the other node", func() bool { _, ok := here.ByPublic(p); return !ok })
+	testkit.Eventually(t, "it ends on the other node", func() bool { _, ok := here.ByPublic(p); return !ok })
 	if _, err := here.End(t.Context(), "ci"); !errors.Is(err, keyring.ErrNotFound) {
 		t.Errorf("ended twice: %v", err)
 	}

@@ -11,6 +11,7 @@ import (
 	"github.com/nats-io/nats.go/jetstream"
 
 	"github.com/statuswire/statuswire/internal/auth/revocation"
+	"github.com/statuswire/statuswire/internal/testutil/testkit"
 	"github.com/statuswire/statuswire/status"
 )
 
@@ -32,7 +33,7 @@ func TestEveryNodeKnowsWhatIsTakenBackUntilItIsGivenBack(t *testing.T) {
 	take(t, here, revocation.Entry{User: "bob", Before: now, Until: later})
 	take(t, here, revocation.Entry{TokenID: "a.b*c", Until: later})
 	for name, l := range map[string]*revocation.List{"here": here, "there": there} {
-		eventually(t, name+" has all", func() bool { return len(l.Revocations(revocation.Entry{}, 10)) == 2 })
+		testkit.Eventually(t, name+" has all", func() bool { return len(l.Revocations(revocation.Entry{}, 10)) == 2 })
 		if b, blocked := l.Blocked(ann); !blocked || b.Reason != "left us" || b.By != "operator" {
 			t.Errorf("%s: ann: %+v, %v", name, b, blocked)
 		}
@@ -70,11 +71,11 @@ func TestEveryNodeKnowsWhatIsTakenBackUntilItIsGivenBack(t *testing.T) {
 			t.Errorf("given back again %+v: %v, %v", of, was, err)
 		}
 	}
-	eventually(t, "it is given back here too", func() bool {
+	testkit.Eventually(t, "it is given back here too", func() bool {
 		_, blocked := here.Blocked(ann)
 		return !blocked && !here.Revoked("bob", "a.b*c", time.Time{})
 	})
-	eventually(t, "all was told there", func() bool { mu.Lock(); defer mu.Unlock(); return len(told) == 6 })
+	testkit.Eventually(t, "all was told there", func() bool { mu.Lock(); defer mu.Unlock(); return len(told) == 6 })
 	if got, want := strings.Join(told, " "), "ann@example.com bob  ann@example.com bob "; got != want {
 		t.Errorf("told %q, want %q", got, want)
 	}
@@ -158,7 +159,7 @@ func TestWhatIsOverIsOfNoEffectAndIsTakenOut(t *testing.T) {
 	take(t, l, revocation.Entry{TokenID: "t", Until: soon})
 	take(t, l, revocation.Entry{User: "bob", Before: soon, Until: soon})
 	take(t, l, revocation.Entry{User: "ann"})
-	eventually(t, "both are over", func() bool { return !l.Revoked("bob", "t", time.Time{}) })
+	testkit.Eventually(t, "both are over", func() bool { return !l.Revoked("bob", "t", time.Time{}) })
 	if list := l.Revocations(revocation.Entry{}, 10); len(list) != 0 {
 		t.Errorf("what is over is listed: %+v", list)
 	}
@@ -167,7 +168,7 @@ func TestWhatIsOverIsOfNoEffectAndIsTakenOut(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	eventually(t, "two are marked as deleted", func() bool {
+	testkit.Eventually(t, "two are marked as deleted", func() bool {
 		s, err := js.Stream(t.Context(), "KV_revocations")
 		return err == nil && s.CachedInfo().State.LastSeq == 5 // three, and two markers
 	})

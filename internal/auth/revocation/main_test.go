@@ -60,12 +60,3 @@ func take(t testing.TB, l *revocation.List, e revocation.Entry) revocation.Entry
 	}
 	return taken
 }
-
-func eventually(t testing.TB, what string, condition func() bool) {
-	t.Helper()
-	for deadline := time.Now().Add(15 * time.Second); !condition(); time.Sleep(time.Millisecond) {
-		if time.Now().After(deadline) {
-			t.Fatalf("%s: not within 15 s", what)
-		}
-	}
-}

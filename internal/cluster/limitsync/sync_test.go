@@ -18,6 +18,7 @@ import (
 	"github.com/statuswire/statuswire/internal/store/engine"
 	"github.com/statuswire/statuswire/internal/store/natsconf"
 	"github.com/statuswire/statuswire/internal/testutil/enginetest"
+	"github.com/statuswire/statuswire/internal/testutil/testkit"
 	"github.com/statuswire/statuswire/status"
 )
 
@@ -81,19 +82,10 @@ func (n *node) close(u status.UserID) {
 	n.Connections(u)
 }
 
-func eventually(t *testing.T, what string, holds func() bool) {
-	t.Helper()
-	for deadline := time.Now().Add(30 * time.Second); !holds(); time.Sleep(time.Millisecond) {
-		if time.Now().After(deadline) {
-			t.Fatalf("not within 30 s: %s", what)
-		}
-	}
-}
-
 // used waits until the node counts so many connections of the user, on all nodes.
 func (n *node) used(t *testing.T, u status.UserID, want int) {
 	t.Helper()
-	eventually(t, fmt.Sprintf("%s has %d connections", u, want), func() bool { return n.users.Usage(u).Used == want })
+	testkit.Eventually(t, fmt.Sprintf("%s has %d connections", u, want), func() bool { return n.users.Usage(u).Used == want })
 }
 
 func TestConnectionsOfAUserCountOnAllNodes(t *testing.T) {
@@ -150,8 +142,8 @@ func TestFailedLoginsAndChangesCountOnAllNodes(t *testing.T) {
 		n1.Failed(from)
 		n1.Changed("alice")
 	}
-	eventually(t, "the address has to wait on the other node", func() bool { return n2.failures.Check(time.Now(), from).Refused() })
-	eventually(t, "the changes count on the other node", func() bool { return n2.changes.Load() == 20 })
+	testkit.Eventually(t, "the address has to wait on the other node", func() bool { return n2.failures.Check(time.Now(), from).Refused() })
+	testkit.Eventually(t, "the changes count on the other node", func() bool { return n2.changes.Load() == 20 })
 	if n1.failures.Usage(time.Now(), from).Used != 20 || n1.changes.Load() != 0 {
 		t.Error("what a node tells comes back to it")
 	}

@@ -17,12 +17,10 @@ import (
 	"github.com/statuswire/statuswire/internal/store/natsconf"
 	"github.com/statuswire/statuswire/internal/testutil/enginetest"
 	"github.com/statuswire/statuswire/internal/testutil/logtest"
+	"github.com/statuswire/statuswire/internal/testutil/testkit"
 )
 
 func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }
-
-// soon bounds what a test waits for.
-const soon = 20 * time.Second
 
 // node starts one node's Peers. They share a server, which to them is as a cluster.
 func node(t *testing.T, e *engine.Engine, self peers.Node, opts peers.Options, prepare func(*peers.Peers)) *peers.Peers {
@@ -43,19 +41,10 @@ func node(t *testing.T, e *engine.Engine, self peers.Node, opts peers.Options, p
 
 func stop(t *testing.T, p *peers.Peers) {
 	t.Helper()
-	ctx, cancel := context.WithTimeout(context.Background(), soon)
+	ctx, cancel := context.WithTimeout(context.Background(), testkit.WaitLimit)
 	defer cancel()
 	if err := p.Stop(ctx); err != nil {
 		t.Error(err)
-	}
-}
-
-func eventually(t *testing.T, what string, holds func() bool) {
-	t.Helper()
-	for deadline := time.Now().Add(soon); !holds(); time.Sleep(5 * time.Millisecond) {
-		if time.Now().After(deadline) {
-			t.Fatalf("not within %v: %s", soon, what)
-		}
 	}
 }
 
@@ -72,7 +61,7 @@ func names(p *peers.Peers) (all []string) {
 
 func knows(t *testing.T, p *peers.Peers, want ...string) {
 	t.Helper()
-	eventually(t, strings.Join(want, ", ")+" are known", func() bool { return slices.Equal(names(p), want) })
+	testkit.Eventually(t, strings.Join(want, ", ")+" are known", func() bool { return slices.Equal(names(p), want) })
 }
 
 type number struct {
@@ -93,7 +82,7 @@ func answerWith(times int) func(*peers.Peers) {
 
 func TestNodesKnowEachOtherAndAnswer(t *testing.T) {
 	e := enginetest.Start(t, enginetest.Options(t))
-	n1 := node(t, e, peers.Node{Name: "n1", Address: "a:1"}, peers.Options{Patience: soon}, nil)
+	n1 := node(t, e, peers.Node{Name: "n1", Address: "a:1"}, peers.Options{Patience: testkit.WaitLimit}, nil)
 	n2 := node(t, e, peers.Node{Name: "n2"}, peers.Options{}, answerWith(2))
 	n3 := node(t, e, peers.Node{Name: "n3"}, peers.Options{}, answerWith(3))
 	knows(t, n1, "n2", "n3")
@@ -115,7 +104,7 @@ func TestNodesKnowEachOtherAndAnswer(t *testing.T) {
 	if replies, silent := peers.Ask[number](t.Context(), n1, "width", "abc"); len(replies) != 0 || !slices.Equal(silent, []string{"n2", "n3"}) {
 		t.Errorf("answers %v, silent %v", replies, silent)
 	}
-	if took := time.Since(began); took >= soon {
+	if took := time.Since(began); took >= testkit.WaitLimit {
 		t.Errorf("it took %v to hear that there is no answer", took)
 	}
 
@@ -133,7 +122,7 @@ func TestAFrozenNodeIsNamedAndNobodyWaitsForItAgain(t *testing.T) {
 	if err := frozen.Publish("peers.tell.hello.n3", []byte(`{"node":"n3","since":"2024-01-19T12:00:00Z"}`)); err != nil {
 		t.Fatal(err)
 	}
-	eventually(t, "n3 is known", func() bool { return len(n1.Others()) == 2 })
+	testkit.Eventually(t, "n3 is known", func() bool { return len(n1.Others()) == 2 })
 
 	replies, silent := peers.Ask[number](t.Context(), n1, "length", "abc")
 	if len(replies) != 1 || !slices.Equal(silent, []string{"n3"}) {
@@ -198,7 +187,7 @@ func TestANodeOfOtherSettingsIsWarnedOfOnce(t *testing.T) {
 	if got := <-met; got != "n2" {
 		t.Errorf("met %s", got)
 	}
-	eventually(t, "it is warned of", func() bool { return log.Count(`differ="version, limits"`) > 0 })
+	testkit.Eventually(t, "it is warned of", func() bool { return log.Count(`differ="version, limits"`) > 0 })
 	for range 3 { // as it does once a second
 		old.Tell("hello", second)
 	}
@@ -221,7 +210,7 @@ func TestANodeWhoseClockDiffersIsWarnedOf(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	eventually(t, "it is warned of", func() bool {
+	testkit.Eventually(t, "it is warned of", func() bool {
 		slow.Tell("hello", map[string]any{"node": "n2", "now": time.Now().Add(-time.Minute)})
 		return log.Count("msg=\"clock skew with another node") > 0
 	})
@@ -244,7 +233,7 @@ func TestTwoNodesOfOneNameAreToldAndARestartIsNot(t *testing.T) {
 	says := func(n peers.Node) {
 		t.Helper()
 		edge.Tell("hello", n)
-		eventually(t, n.Address+" is known", func() bool { all := n1.Others(); return len(all) == 1 && all[0].Address == n.Address })
+		testkit.Eventually(t, n.Address+" is known", func() bool { all := n1.Others(); return len(all) == 1 && all[0].Address == n.Address })
 	}
 	says(first)
 	says(second)

@@ -8,6 +8,7 @@ import (
 	"github.com/statuswire/statuswire/internal/cluster/peers"
 	"github.com/statuswire/statuswire/internal/store/natsconf"
 	"github.com/statuswire/statuswire/internal/testutil/enginetest"
+	"github.com/statuswire/statuswire/internal/testutil/testkit"
 )
 
 // routes are those of one node.
@@ -59,15 +60,15 @@ func TestANodeKnowsWhetherItHearsMostOfThoseThatStore(t *testing.T) {
 	}
 	hello("n2")
 	hello("n3")
-	eventually(t, "all are known", func() bool { return len(n1.Others()) == 3 })
+	testkit.Eventually(t, "all are known", func() bool { return len(n1.Others()) == 3 })
 	if got := reach(began, "edge"); got != "alone" {
 		t.Errorf("connected to an edge only: %v", got)
 	}
-	eventually(t, "the others are silent", func() bool { return reach(began, "n2", "n3") == "linked" })
+	testkit.Eventually(t, "the others are silent", func() bool { return reach(began, "n2", "n3") == "linked" })
 	if got := reach(time.Now(), "n2"); got != "heard" {
 		t.Errorf("one of them is back, and not heard yet: %v", got)
 	}
-	eventually(t, "one of them is heard", func() bool { hello("n2"); return reach(began, "n2") == "heard" })
+	testkit.Eventually(t, "one of them is heard", func() bool { hello("n2"); return reach(began, "n2") == "heard" })
 }
 
 func TestWhoReachesOneOfThreeIsAloneOnlyIfThatOneIs(t *testing.T) {
@@ -79,7 +80,7 @@ func TestWhoReachesOneOfThreeIsAloneOnlyIfThatOneIs(t *testing.T) {
 	for name, r := range map[string]*routes{"n1": &ofN1, "n2": {}, "n3": {}} {
 		node(t, e, peers.Node{Name: name, Stores: true}, r.options(), nil)
 	}
-	eventually(t, "both are alone", func() bool { return len(edge.Others()) == 3 && reachOf(edge) == "alone" })
+	testkit.Eventually(t, "both are alone", func() bool { return len(edge.Others()) == 3 && reachOf(edge) == "alone" })
 	for _, node := range []string{"n1", "unknown"} {
 		ofEdge.set(time.Now().Add(time.Hour), node)
 		if got := reachOf(edge); got != "linked" {
@@ -88,5 +89,5 @@ func TestWhoReachesOneOfThreeIsAloneOnlyIfThatOneIs(t *testing.T) {
 	}
 	ofEdge.set(began, "n1")
 	ofN1.set(began, "n2")
-	eventually(t, "the other one is not alone any more", func() bool { return reachOf(edge) == "linked" })
+	testkit.Eventually(t, "the other one is not alone any more", func() bool { return reachOf(edge) == "linked" })
 }

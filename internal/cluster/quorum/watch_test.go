@@ -12,10 +12,8 @@ import (
 	"github.com/statuswire/statuswire/internal/store/engine"
 	"github.com/statuswire/statuswire/internal/store/natsconf"
 	"github.com/statuswire/statuswire/internal/testutil/enginetest"
+	"github.com/statuswire/statuswire/internal/testutil/testkit"
 )
-
-// patience bounds what takes some seconds.
-const patience = 90 * time.Second
 
 // watched is a Watch, and what it tells.
 type watched struct {
@@ -42,7 +40,7 @@ func watch(t *testing.T, e *engine.Engine) watched {
 // wantFault waits until the fault holds the words; "" is for none.
 func (w watched) wantFault(t *testing.T, whose, words string) {
 	t.Helper()
-	for deadline := time.Now().Add(patience); ; time.Sleep(20 * time.Millisecond) {
+	for deadline := time.Now().Add(testkit.WaitLimit); ; time.Sleep(20 * time.Millisecond) {
 		err := w.Fault()
 		if words == "" && err == nil || words != "" && strings.Contains(fmt.Sprint(err), words) {
 			return
@@ -80,7 +78,7 @@ func TestANodeHearsThatNothingIsStoredAndThatItIsAgain(t *testing.T) {
 	for name, w := range watches {
 		select {
 		case <-w.elected:
-		case <-time.After(patience):
+		case <-time.After(testkit.WaitLimit):
 			t.Fatalf("%s does not hear of the new leader", name)
 		}
 		if err := w.FaultOf("KV_directory"); err != nil {
@@ -102,7 +100,7 @@ func TestANodeHearsThatNothingIsStoredAndThatItIsAgain(t *testing.T) {
 			if until.After(time.Now()) {
 				t.Errorf("%s: stored until %v", name, until)
 			}
-		case <-time.After(patience):
+		case <-time.After(testkit.WaitLimit):
 			t.Fatalf("%s: nobody was told", name)
 		}
 	}

@@ -9,6 +9,7 @@ import (
 	"github.com/nats-io/nats.go"
 
 	"github.com/statuswire/statuswire/internal/delivery/checkpoint"
+	"github.com/statuswire/statuswire/internal/testutil/testkit"
 )
 
 // leftBehind is what a node writes when the tab has left it at place 100, and its clock is
@@ -34,7 +35,7 @@ func TestATabGoesOnThatComesFromANodeWhoseClockIsWrong(t *testing.T) {
 			if err := n1.PublishMsg(leftBehind("marks.n1.now", ahead)); err != nil {
 				t.Fatal(err)
 			}
-			eventually(t, "the other node is heard", func() bool { return store.Stats().Keys > 0 })
+			testkit.Eventually(t, "the other node is heard", func() bool { return store.Stats().Keys > 0 })
 			wantTaken(t, open(t, store, tab), engineOf(1), 100)
 		})
 	}
@@ -45,7 +46,7 @@ func TestWhatANodeHasStoredWhoseClockIsWrongIsReadBack(t *testing.T) {
 	for name, ahead := range clocks {
 		t.Run(name, func(t *testing.T) {
 			s := newServer(t)
-			if _, err := s.connect().RequestMsg(leftBehind("marks.n2", ahead), patience); err != nil {
+			if _, err := s.connect().RequestMsg(leftBehind("marks.n2", ahead), testkit.WaitLimit); err != nil {
 				t.Fatal(err)
 			}
 			store, _ := s.process(checkpoint.Options{})

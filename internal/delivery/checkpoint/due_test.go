@@ -11,6 +11,7 @@ import (
 
 	"github.com/statuswire/statuswire/internal/delivery/checkpoint"
 	"github.com/statuswire/statuswire/internal/testutil/logtest"
+	"github.com/statuswire/statuswire/internal/testutil/testkit"
 )
 
 // Each record that is written again without need is one more of the stream's bytes.
@@ -156,18 +157,18 @@ func TestAnOperatorHearsOfAStreamThatTakesNothingOnce(t *testing.T) {
 		before := k.Stats().Failures
 		refuse(t, s, true)
 		set(h, engineOf(1), uint64(5+i))
-		eventually(t, "some failures", func() bool { return k.Stats().Failures >= before+4 })
+		testkit.Eventually(t, "some failures", func() bool { return k.Stats().Failures >= before+4 })
 		gone := open(t, store, key("alice", "2")) // nothing of it is left to be written
 		set(gone, engineOf(1), 5)
 		gone.Set(map[string]checkpoint.Mark{engineOf(1): {}})
 		gone.Close()
-		eventually(t, "more failures", func() bool { return k.Stats().Failures >= before+12 })
+		testkit.Eventually(t, "more failures", func() bool { return k.Stats().Failures >= before+12 })
 		if n := log.Count(text); n != i+1 {
 			t.Errorf("outage %d: it was logged %d times", i+1, n)
 		}
 		written := k.Stats().Written
 		refuse(t, s, false)
-		eventually(t, "it is written", func() bool { return k.Stats().Written > written })
+		testkit.Eventually(t, "it is written", func() bool { return k.Stats().Written > written })
 	}
 }
 

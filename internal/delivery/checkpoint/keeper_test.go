@@ -14,10 +14,8 @@ import (
 	"github.com/statuswire/statuswire/internal/protocol/streampos"
 	"github.com/statuswire/statuswire/internal/store/engine"
 	"github.com/statuswire/statuswire/internal/store/natsconf"
+	"github.com/statuswire/statuswire/internal/testutil/testkit"
 )
-
-// patience bounds every wait of these tests.
-const patience = 10 * time.Second
 
 // server is a real server with the stream MARKS.
 type server struct {
@@ -88,15 +86,6 @@ func stop(t testing.TB, k *checkpoint.Keeper) {
 	}
 }
 
-func eventually(t testing.TB, what string, ok func() bool) {
-	t.Helper()
-	for deadline := time.Now().Add(patience); !ok(); time.Sleep(2 * time.Millisecond) {
-		if time.Now().After(deadline) {
-			t.Fatalf("not within %v: %s", patience, what)
-		}
-	}
-}
-
 func TestMarksOutliveTheProcess(t *testing.T) {
 	t.Parallel()
 	s := newServer(t)
@@ -144,7 +133,7 @@ func TestAKilledProcessLosesOnlyWhatItDidNotWrite(t *testing.T) {
 	wrote := func(what string) {
 		t.Helper()
 		before := k.Stats().Written
-		eventually(t, what+" is written", func() bool { return k.Stats().Written > before })
+		testkit.Eventually(t, what+" is written", func() bool { return k.Stats().Written > before })
 	}
 	a, b := open(t, store, key("alice", "1")), open(t, store, key("alice", "2"))
 	set(a, engineOf(1), 5)
@@ -162,7 +151,7 @@ func TestAKilledProcessLosesOnlyWhatItDidNotWrite(t *testing.T) {
 	c.Set(map[string]checkpoint.Mark{engineOf(1): {}})
 	c.Close()
 	wrote("that nothing of it is left")
-	eventually(t, "it is forgotten", func() bool { return store.Stats().Keys == 2 })
+	testkit.Eventually(t, "it is forgotten", func() bool { return store.Stats().Keys == 2 })
 
 	// The next process starts while this one has said nothing of its end.
 	next, _ := s.process(checkpoint.Options{})
@@ -182,7 +171,7 @@ func TestWhatDoesNotChangeIsWrittenAgain(t *testing.T) {
 	open(t, store, key("alice", "nothing to write"))
 	h := open(t, store, key("alice", "1"))
 	set(h, engineOf(1), 5)
-	eventually(t, "five times", func() bool { return k.Stats().Written >= 5 })
+	testkit.Eventually(t, "five times", func() bool { return k.Stats().Written >= 5 })
 }
 
 func TestWhatTheStreamDoesNotTakeIsWrittenLater(t *testing.T) {
@@ -193,12 +182,12 @@ func TestWhatTheStreamDoesNotTakeIsWrittenLater(t *testing.T) {
 	refuse(t, s, true)
 	h := open(t, store, key("alice", "1"))
 	set(h, engineOf(1), 5)
-	eventually(t, "a failure", func() bool { return k.Stats().Failures > 1 })
+	testkit.Eventually(t, "a failure", func() bool { return k.Stats().Failures > 1 })
 	if got := k.Stats().Written; got != 0 {
 		t.Fatalf("%d written", got)
 	}
 	refuse(t, s, false)
-	eventually(t, "it is written", func() bool { return k.Stats().Written == 1 })
+	testkit.Eventually(t, "it is written", func() bool { return k.Stats().Written == 1 })
 	info, err := stream.Info(t.Context())
 	if err != nil || info.State.Msgs != 1 {
 		t.Fatalf("%+v %v", info, err)
@@ -284,7 +273,7 @@ func TestTheFirstMarkOfASubjectIsWrittenSoon(t *testing.T) {
 	store, k := s.process(checkpoint.Options{}) // writes nothing else
 	written := func(keys uint64) {
 		t.Helper()
-		eventually(t, "it is written", func() bool { return k.Stats().Written == keys })
+		testkit.Eventually(t, "it is written", func() bool { return k.Stats().Written == keys })
 	}
 	h := open(t, store, key("alice", "1"))
 	set(h, engineOf(1), 5)
@@ -301,7 +290,7 @@ func TestTheFirstMarkOfASubjectIsWrittenSoon(t *testing.T) {
 		set(h, engineOf(i+1), 9) // was known before
 	}
 	set(open(t, next, key("alice", "2")), engineOf(1), 1)
-	eventually(t, "it is written", func() bool { return again.Stats().Written > 0 })
+	testkit.Eventually(t, "it is written", func() bool { return again.Stats().Written > 0 })
 	if n := again.Stats().Written; n != 1 {
 		t.Errorf("%d keys were written", n)
 	}

@@ -11,6 +11,7 @@ import (
 
 	"github.com/statuswire/statuswire/internal/delivery/checkpoint"
 	"github.com/statuswire/statuswire/internal/store/engine"
+	"github.com/statuswire/statuswire/internal/testutil/testkit"
 )
 
 // plainServer is a nats-server without users, with JetStream in the folder or without it.
@@ -22,7 +23,7 @@ func plainServer(t *testing.T, dir string, stores bool) (*natsserver.Server, *na
 	}
 	srv.Start()
 	t.Cleanup(srv.Shutdown)
-	if !srv.ReadyForConnections(patience) {
+	if !srv.ReadyForConnections(testkit.WaitLimit) {
 		t.Fatal("the server does not start")
 	}
 	nc, err := nats.Connect(srv.ClientURL())
@@ -69,7 +70,7 @@ func TestMarksAreReadBackAsSoonAsTheStreamAnswers(t *testing.T) {
 		stream, err := js.Stream(t.Context(), engine.StreamMarks)
 		return err == nil && stream.CachedInfo().State.Msgs > 0
 	}
-	eventually(t, "the mark is written", written)
+	testkit.Eventually(t, "the mark is written", written)
 	nc.Close()
 	first.Shutdown()
 
@@ -79,7 +80,7 @@ func TestMarksAreReadBackAsSoonAsTheStreamAnswers(t *testing.T) {
 		t.Fatal(err)
 	}
 	store, started = startKeeper(t, nc)
-	if _, err := questions.NextMsg(patience); err != nil {
+	if _, err := questions.NextMsg(testkit.WaitLimit); err != nil {
 		t.Fatal(err)
 	}
 	if err := second.EnableJetStream(&natsserver.JetStreamConfig{StoreDir: dir}); err != nil {

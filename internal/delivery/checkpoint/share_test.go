@@ -8,6 +8,7 @@ import (
 	"github.com/nats-io/nats.go"
 
 	"github.com/statuswire/statuswire/internal/delivery/checkpoint"
+	"github.com/statuswire/statuswire/internal/testutil/testkit"
 )
 
 // clusterServer is a server of a cluster that stores nothing.
@@ -19,7 +20,7 @@ func clusterServer(t *testing.T) *natsserver.Server {
 	}
 	s.Start()
 	t.Cleanup(func() { s.Shutdown(); s.WaitForShutdown() })
-	if !s.ReadyForConnections(patience) {
+	if !s.ReadyForConnections(testkit.WaitLimit) {
 		t.Fatal("the server does not start")
 	}
 	return s
@@ -64,6 +65,6 @@ func TestATabGoesOnOnAnotherNodeWhileNothingIsStored(t *testing.T) {
 	h := open(t, n1, tab)
 	set(h, engineOf(1), 100)
 	h.Close()
-	eventually(t, "the other node knows where it was", func() bool { return len(n2.Subjects(tab)) > 0 })
+	testkit.Eventually(t, "the other node knows where it was", func() bool { return len(n2.Subjects(tab)) > 0 })
 	wantTaken(t, open(t, n2, tab), engineOf(1), 100)
 }

@@ -7,6 +7,7 @@ import (
 
 	"github.com/statuswire/statuswire/internal/delivery/fanout"
 	"github.com/statuswire/statuswire/internal/protocol/streampos"
+	"github.com/statuswire/statuswire/internal/testutil/testkit"
 )
 
 // What is missing is read from the stream, where it may have been stored when somebody had
@@ -29,7 +30,7 @@ func TestNothingIsHandedOverBeforeItIsKnownWhoMayHaveIt(t *testing.T) {
 	r.subscribe("status.c1.engine", "", live)
 	r.subscribeAfter("status.c1.*", back, streampos.Position{})
 	r.store("c1", "engine", "after")
-	eventually(t, "both ways wait", func() bool { return asked.Load() >= 2 })
+	testkit.Eventually(t, "both ways wait", func() bool { return asked.Load() >= 2 })
 	if len(live.has())+len(back.has()) != 0 {
 		t.Errorf("live came %v, and of what was missed %v", live.has(), back.has())
 	}

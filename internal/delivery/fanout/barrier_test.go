@@ -11,6 +11,7 @@ import (
 
 	"github.com/statuswire/statuswire/internal/delivery/fanout"
 	"github.com/statuswire/statuswire/internal/protocol/streampos"
+	"github.com/statuswire/statuswire/internal/testutil/testkit"
 )
 
 func (r *rig) settle(s *fanout.Subscription) {
@@ -68,7 +69,7 @@ func TestSettlingWaitsForAHoleToBeMended(t *testing.T) {
 	r.store("c1", "engine", "3")
 	settled := make(chan error, 1)
 	go func() { settled <- r.fanout.Settle(t.Context(), s) }()
-	eventually(t, "an attempt at mending", func() bool { return r.repair.called() > 0 })
+	testkit.Eventually(t, "an attempt at mending", func() bool { return r.repair.called() > 0 })
 	select {
 	case err := <-settled:
 		t.Fatalf("settled with %v while a status is missing", err)

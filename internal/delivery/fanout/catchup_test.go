@@ -12,6 +12,7 @@ import (
 
 	"github.com/statuswire/statuswire/internal/delivery/fanout"
 	"github.com/statuswire/statuswire/internal/protocol/streampos"
+	"github.com/statuswire/statuswire/internal/testutil/testkit"
 	"github.com/statuswire/statuswire/status"
 )
 
@@ -33,7 +34,7 @@ func (r *rig) waitLive(s *fanout.Subscription) {
 			r.t.Logf("not live; the fan-out is at %+v", r.fanout.Stats())
 		}
 	}()
-	eventually(r.t, "live", func() bool { return s.Live() })
+	testkit.Eventually(r.t, "live", func() bool { return s.Live() })
 }
 
 func numbers(from, to uint64) []uint64 {
@@ -71,7 +72,7 @@ func TestWhoWasAwayGetsWhatWasMissedAndThenWhatIsLive(t *testing.T) {
 			t.Errorf("%d says that something is missing", m.Sequence)
 		}
 	}
-	eventually(t, "the last one is counted", func() bool { return r.fanout.Stats().Delivered >= 21 })
+	testkit.Eventually(t, "the last one is counted", func() bool { return r.fanout.Stats().Delivered >= 21 })
 	if got := r.fanout.Stats(); got.Replayed != 20 || got.Delivered != 21 {
 		t.Errorf("%+v", got)
 	}
@@ -234,7 +235,7 @@ func TestUnsubscribeEndsAReplay(t *testing.T) {
 	g.open <- nil // to read
 	g.open <- nil // to hand the first piece over
 	first := g.waitFor(t, replayPiece)
-	eventually(t, "the place is noted", func() bool { p, _ := r.fanout.Place(s); return p.After == first[len(first)-1] })
+	testkit.Eventually(t, "the place is noted", func() bool { p, _ := r.fanout.Place(s); return p.After == first[len(first)-1] })
 	r.fanout.Unsubscribe(s)
 	if got := r.fanout.Stats().Topics; got != 0 {
 		t.Fatalf("%d topics are left", got)
@@ -263,7 +264,7 @@ func TestAReplayThatFailsForAWhileGoesOn(t *testing.T) {
 	g.waitFor(t, replayPiece)
 	r.repair.fail(errors.New("the stream is away"))
 	close(g.open)
-	eventually(t, "a second try", func() bool { return r.repair.tried() >= 3 })
+	testkit.Eventually(t, "a second try", func() bool { return r.repair.tried() >= 3 })
 	r.repair.fail(nil)
 	r.waitLive(s)
 	if got := g.waitFor(t, 19); !slices.Equal(got, numbers(2, 20)) {
@@ -412,7 +413,7 @@ func TestManyWhoComeBackAtOnceAllGetEverythingOnce(t *testing.T) {
 			t.Fatalf("the one after %d got %v", i, got)
 		}
 	}
-	eventually(t, "the place is that of the last one", func() bool {
+	testkit.Eventually(t, "the place is that of the last one", func() bool {
 		p, _ := r.fanout.Place(subs[0])
 		return len(p.Seen) > 0 && slices.Max(slices.Collect(maps.Values(p.Seen))) == before+meanwhile+after
 	})
@@ -441,7 +442,7 @@ func TestAPlaceMovesWithWhatIsHandedOver(t *testing.T) {
 	want(2, nil)
 	r.store("c1", "tool", "3")
 	c.waitFor(t, 1)
-	eventually(t, "the place of it", func() bool { p, _ := r.fanout.Place(s); return p.Seen != nil })
+	testkit.Eventually(t, "the place of it", func() bool { p, _ := r.fanout.Place(s); return p.Seen != nil })
 	want(2, map[string]uint64{"status.c1.tool": 3})
 	if _, ok := r.fanout.Place(r.subscribe("status.c1.*", "q", newCollector())); ok {
 		t.Fatal("a queue group has a place")

@@ -12,6 +12,7 @@ import (
 
 	"github.com/statuswire/statuswire/internal/delivery/fanout"
 	"github.com/statuswire/statuswire/internal/protocol/streampos"
+	"github.com/statuswire/statuswire/internal/testutil/testkit"
 )
 
 // never is longer than any test: no check comes by its turn.
@@ -133,7 +134,7 @@ func TestWhatIsDroppedAfterACheckHasStoppedWaitingForRoomIsFetched(t *testing.T)
 	for n := 2; n <= stored; n++ {
 		r.store("c1", "engine", fmt.Sprint(n))
 		if n == 10 {
-			eventually(t, "the check asks", func() bool { return r.repair.checked(subject) > before })
+			testkit.Eventually(t, "the check asks", func() bool { return r.repair.checked(subject) > before })
 		}
 	}
 	if err := r.live.Flush(); err != nil { // the last one is dropped too
@@ -178,7 +179,7 @@ func TestWhatDidNotFitBehindAHoleIsFetched(t *testing.T) {
 	for i := range 10 {
 		r.store("c1", "engine", fmt.Sprint(i+3))
 	}
-	eventually(t, "an attempt at mending", func() bool { return r.repair.called() > 0 })
+	testkit.Eventually(t, "an attempt at mending", func() bool { return r.repair.called() > 0 })
 	r.repair.fail(nil)
 	if got := c.waitFor(t, 12); !slices.Equal(got, numbers(1, 12)) {
 		t.Fatalf("got %v", got)
@@ -229,7 +230,7 @@ func TestACheckThatFailsIsMadeAgain(t *testing.T) {
 	r.repair.fails(errors.New("the stream is away"))
 	before := r.repair.checked("status.c1.*")
 	r.fanout.CheckAll()
-	eventually(t, "a check", func() bool { return r.repair.checked("status.c1.*") > before })
+	testkit.Eventually(t, "a check", func() bool { return r.repair.checked("status.c1.*") > before })
 	r.repair.fails(nil)
 	if got := c.waitFor(t, 1); !slices.Equal(got, []uint64{1}) {
 		t.Fatalf("got %v", got)
@@ -245,8 +246,8 @@ func TestWhoComesBackFurtherThanTheTopicGoesOnWithIt(t *testing.T) {
 	r.store("c1", "engine", "1")
 	r.store("c2", "engine", "2")
 	s := r.subscribeAfter("status.c1.*", newCollector(), streampos.Position{Epoch: r.epoch(), After: 2})
-	eventually(t, "it catches up", func() bool { return r.fanout.Stats().Misses == 1 })
-	eventually(t, "it has caught up", func() bool { return r.fanout.Stats().CatchingUp == 0 })
+	testkit.Eventually(t, "it catches up", func() bool { return r.fanout.Stats().Misses == 1 })
+	testkit.Eventually(t, "it has caught up", func() bool { return r.fanout.Stats().CatchingUp == 0 })
 	r.store("c2", "engine", "3")
 	r.fanout.CheckAll()
 	r.waitLive(s)
@@ -298,7 +299,7 @@ func TestAnIdleTopicIsKnownUpToItsLastCheck(t *testing.T) {
 	for range 10 {
 		r.store("c2", "engine", "x")
 	}
-	eventually(t, "the check", func() bool { p, _ := r.fanout.Place(idle); return p.After == 10 && p.Seen == nil })
+	testkit.Eventually(t, "the check", func() bool { p, _ := r.fanout.Place(idle); return p.After == 10 && p.Seen == nil })
 }
 
 func TestManyTopicsAreCheckedAFewAtATime(t *testing.T) {
@@ -313,7 +314,7 @@ func TestManyTopicsAreCheckedAFewAtATime(t *testing.T) {
 		t.Fatal(err)
 	}
 	for i := range topics {
-		eventually(t, "a check", func() bool { return r.repair.checked(fmt.Sprintf("status.c%d.engine", i)) >= 2 })
+		testkit.Eventually(t, "a check", func() bool { return r.repair.checked(fmt.Sprintf("status.c%d.engine", i)) >= 2 })
 	}
 	if r.repair.mostAsking > fanout.ChecksAtOnce {
 		t.Fatalf("%d asked at once", r.repair.mostAsking)

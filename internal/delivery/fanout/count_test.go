@@ -7,6 +7,7 @@ import (
 
 	"github.com/statuswire/statuswire/internal/delivery/fanout"
 	"github.com/statuswire/statuswire/internal/protocol/streampos"
+	"github.com/statuswire/statuswire/internal/testutil/testkit"
 )
 
 // fussy is a collector that declines what it is handed of one category.
@@ -56,7 +57,7 @@ func TestWhatAReceiverDeclinesIsNoDelivery(t *testing.T) {
 	for _, c := range []*collector{runs.collector, one.collector, two.collector, all} {
 		c.waitFor(t, 2*each+1)
 	}
-	eventually(t, "the count", func() bool {
+	testkit.Eventually(t, "the count", func() bool {
 		return r.fanout.Stats().Delivered == (each+1)*4+each*2 && tools.Load() == each*2
 	})
 }
@@ -78,7 +79,7 @@ func TestWhatIsDeclinedWhileFollowingIsNoDelivery(t *testing.T) {
 	for _, c := range []*collector{one.collector, two.collector, all, behind.collector} {
 		c.wait(t, "the second status", func(c *collector) bool { return len(c.seqs) > 0 && c.seqs[len(c.seqs)-1] == 2 })
 	}
-	eventually(t, "the count", func() bool { return r.fanout.Stats().Delivered == before+1 })
+	testkit.Eventually(t, "the count", func() bool { return r.fanout.Stats().Delivered == before+1 })
 }
 
 func TestWhatAQueueGroupDeclinesIsNoDelivery(t *testing.T) {
@@ -89,5 +90,5 @@ func TestWhatAQueueGroupDeclinesIsNoDelivery(t *testing.T) {
 	r.store("c1", "tool", "declined")
 	r.store("c1", "engine", "taken")
 	c.waitFor(t, 2)
-	eventually(t, "the count", func() bool { return r.fanout.Stats().Delivered == 1 })
+	testkit.Eventually(t, "the count", func() bool { return r.fanout.Stats().Delivered == 1 })
 }

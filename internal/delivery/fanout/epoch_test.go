@@ -9,6 +9,7 @@ import (
 
 	"github.com/statuswire/statuswire/internal/delivery/fanout"
 	"github.com/statuswire/statuswire/internal/protocol/streampos"
+	"github.com/statuswire/statuswire/internal/testutil/testkit"
 	"github.com/statuswire/statuswire/status"
 )
 
@@ -51,7 +52,7 @@ func TestAPlaceOfAnotherEpochIsNoPlace(t *testing.T) {
 		if told := c.all[0].Header.Get(status.HeaderTruncated); told != "1" || c.all[1].Header.Get(status.HeaderTruncated) != "" {
 			t.Errorf("after %+v the first one tells %q, the second %q", place, told, c.all[1].Header.Get(status.HeaderTruncated))
 		}
-		eventually(t, "it is live", s.Live)
+		testkit.Eventually(t, "it is live", s.Live)
 		if at, ok := r.fanout.Place(s); !ok || at.Epoch != r.epoch() {
 			t.Errorf("it is at %+v, the epoch is %s", at, r.epoch())
 		}
@@ -70,7 +71,7 @@ func TestEveryStatusSaysItsEpoch(t *testing.T) {
 	}
 	r.flush()
 	c.waitFor(t, 1)
-	eventually(t, "it is live", s.Live)
+	testkit.Eventually(t, "it is live", s.Live)
 	r.store("c1", "engine", "live")
 	r.without("status.c1.*", func() { r.store("c1", "engine", "missing") })
 	r.store("c1", "engine", "live again")
@@ -105,7 +106,7 @@ func TestAStreamThatIsMadeAnewEndsWhatIsOfTheOldOne(t *testing.T) {
 		c.wait(t, subjects[i]+" ends", func(c *collector) bool { return len(c.ended) == 1 && strings.Contains(c.ended[0], "reset") })
 	}
 	behind.wait(t, "what was still reading ends", func(c *collector) bool { return len(c.ended) == 1 })
-	eventually(t, "nothing of it is left upstream", func() bool { return r.live.NumSubscriptions() <= live-2 })
+	testkit.Eventually(t, "nothing of it is left upstream", func() bool { return r.live.NumSubscriptions() <= live-2 })
 	if n := len(presence.ended); n != 0 {
 		t.Error("presence is in no stream, and ended")
 	}

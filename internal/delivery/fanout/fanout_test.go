@@ -13,6 +13,7 @@ import (
 
 	"github.com/statuswire/statuswire/internal/delivery/fanout"
 	"github.com/statuswire/statuswire/internal/protocol/streampos"
+	"github.com/statuswire/statuswire/internal/testutil/testkit"
 )
 
 func TestAThousandReceiversShareOneUpstreamSubscription(t *testing.T) {
@@ -194,7 +195,7 @@ func (r *rig) losesWhileAway(subject string, last int) (*collector, *fanout.Subs
 // what is below first.
 func (r *rig) dropWhatIsMissing(first uint64) {
 	r.t.Helper()
-	eventually(r.t, "an attempt at mending", func() bool { return r.repair.called() > 0 })
+	testkit.Eventually(r.t, "an attempt at mending", func() bool { return r.repair.called() > 0 })
 	r.dropBelow(first)
 	r.repair.fail(nil)
 }
@@ -261,7 +262,7 @@ func TestAReplicaThatLagsBehindIsAskedAgain(t *testing.T) {
 		return m
 	}
 	r.replay(ahead("3", "2"))
-	eventually(t, "an attempt at mending", func() bool { return r.repair.called() > 0 })
+	testkit.Eventually(t, "an attempt at mending", func() bool { return r.repair.called() > 0 })
 	r.without("status.c1.engine", func() {
 		r.store("c1", "engine", "2")
 		r.store("c1", "engine", "3")

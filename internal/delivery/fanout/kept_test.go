@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/statuswire/statuswire/internal/delivery/fanout"
+	"github.com/statuswire/statuswire/internal/testutil/testkit"
 )
 
 func TestATopicThatNobodyComesBackToEnds(t *testing.T) {
@@ -16,7 +17,7 @@ func TestATopicThatNobodyComesBackToEnds(t *testing.T) {
 	s := r.subscribe("status.c1.engine", "", newCollector())
 	r.leave("status.c2.engine")
 	r.fanout.Unsubscribe(r.subscribe("presence.c1", "", newCollector())) // not stored, and so not kept
-	eventually(t, "the one that was left ends", func() bool { return r.fanout.Stats().Topics == 1 })
+	testkit.Eventually(t, "the one that was left ends", func() bool { return r.fanout.Stats().Topics == 1 })
 	if got := r.live.NumSubscriptions(); got != before+1 {
 		t.Errorf("%d upstream subscriptions, %d before", got, before)
 	}

@@ -17,6 +17,7 @@ import (
 	"github.com/statuswire/statuswire/internal/delivery/fanout/topic"
 	"github.com/statuswire/statuswire/internal/protocol/natsproto"
 	"github.com/statuswire/statuswire/internal/protocol/streampos"
+	"github.com/statuswire/statuswire/internal/testutil/testkit"
 	"github.com/statuswire/statuswire/status"
 )
 
@@ -564,7 +565,7 @@ func (l *lives) end() {
 	for _, w := range l.here {
 		for i, subject := range livesSubjects {
 			if natsproto.Matches(w.pattern, subject) {
-				eventually(l.t, fmt.Sprintf("the last of %s for one on %s; it has %v", subject, w.pattern, w.received()), func() bool {
+				testkit.Eventually(l.t, fmt.Sprintf("the last of %s for one on %s; it has %v", subject, w.pattern, w.received()), func() bool {
 					l.fanout.CheckAll()
 					return w.has(last[i])
 				})

@@ -20,14 +20,11 @@ import (
 	"github.com/statuswire/statuswire/internal/store/engine"
 	"github.com/statuswire/statuswire/internal/store/history"
 	"github.com/statuswire/statuswire/internal/store/natsconf"
+	"github.com/statuswire/statuswire/internal/testutil/testkit"
 	"github.com/statuswire/statuswire/status"
 )
 
 func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }
-
-// patience is how long a test waits for what is to come: on a busy machine, with the race
-// detector, fifty who catch up at once take half a minute.
-const patience = 2 * time.Minute
 
 // rig is a fan-out on a real server, and a way to store statuses.
 type rig struct {
@@ -426,7 +423,7 @@ func (c *collector) wake() {
 // wait returns the sequences once there are n, or fails.
 func (c *collector) wait(t testing.TB, what string, done func(*collector) bool) {
 	t.Helper()
-	deadline := time.After(patience)
+	deadline := time.After(testkit.WaitLimit)
 	for {
 		c.mu.Lock()
 		ok := done(c)
@@ -439,7 +436,7 @@ func (c *collector) wait(t testing.TB, what string, done func(*collector) bool) 
 		case <-deadline:
 			c.mu.Lock()
 			defer c.mu.Unlock()
-			t.Fatalf("%s: not within %v; got %v, ended %q", what, patience, c.seqs, c.ended)
+			t.Fatalf("%s: not within %v; got %v, ended %q", what, testkit.WaitLimit, c.seqs, c.ended)
 		}
 	}
 }
@@ -475,14 +472,4 @@ func (s *stream) tried() int {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	return s.replays
-}
-
-// eventually waits for a condition.
-func eventually(t testing.TB, what string, done func() bool) {
-	t.Helper()
-	for deadline := time.Now().Add(patience); !done(); time.Sleep(time.Millisecond) {
-		if time.Now().After(deadline) {
-			t.Fatalf("%s: not within %v", what, patience)
-		}
-	}
 }

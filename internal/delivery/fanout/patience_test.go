@@ -8,6 +8,7 @@ import (
 
 	"github.com/statuswire/statuswire/internal/delivery/fanout"
 	"github.com/statuswire/statuswire/internal/protocol/streampos"
+	"github.com/statuswire/statuswire/internal/testutil/testkit"
 )
 
 // A stream that has lost its leader says nothing of itself until it has another one.
@@ -24,7 +25,7 @@ func TestWhoSubscribesBeforeTheStreamHasALeaderWaits(t *testing.T) {
 		done <- err
 	}()
 	asked := r.repair.questions()
-	eventually(t, "the stream is asked again and again", func() bool { return r.repair.questions() >= asked+1 })
+	testkit.Eventually(t, "the stream is asked again and again", func() bool { return r.repair.questions() >= asked+1 })
 	r.subscribe("presence.c1", "", presence) // is in no stream
 	select {
 	case err := <-done:

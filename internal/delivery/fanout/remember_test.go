@@ -13,6 +13,7 @@ import (
 	"github.com/statuswire/statuswire/internal/delivery/fanout"
 	"github.com/statuswire/statuswire/internal/protocol/streampos"
 	"github.com/statuswire/statuswire/internal/testutil/logtest"
+	"github.com/statuswire/statuswire/internal/testutil/testkit"
 )
 
 // keep has topics kept for as long as a test may take.
@@ -45,7 +46,7 @@ func (r *rig) fromMemory(do func()) bool {
 	tried := r.repair.tried()
 	do()
 	var after fanout.Stats
-	eventually(r.t, "somebody was served", func() bool {
+	testkit.Eventually(r.t, "somebody was served", func() bool {
 		after = r.fanout.Stats()
 		return after.Hits > before.Hits || after.Misses > before.Misses && r.repair.tried() > tried
 	})
@@ -321,7 +322,7 @@ func TestWhatIsDeletedIsNotServedFromMemory(t *testing.T) {
 				t.Fatalf("%s %v", answer.Data, err)
 			}
 			r.flush() // behind the order
-			eventually(t, "the order is heard", func() bool { return r.fanout.Stats().Tail.Statuses == 0 })
+			testkit.Eventually(t, "the order is heard", func() bool { return r.fanout.Stats().Tail.Statuses == 0 })
 			got := newCollector()
 			s := r.subscribeAfter("status.c1.*", got, place)
 			r.settle(s) // it has what is left
@@ -332,7 +333,7 @@ func TestWhatIsDeletedIsNotServedFromMemory(t *testing.T) {
 			}
 			// It remembers again what comes behind it.
 			r.fanout.Unsubscribe(s)
-			eventually(t, "it is served from memory again", func() bool {
+			testkit.Eventually(t, "it is served from memory again", func() bool {
 				p := r.leave("status.c1.*")
 				r.store("c1", "engine", "later")
 				r.settled("status.c1.*")
@@ -366,7 +367,7 @@ func TestAnOperatorsPurgeIsHeard(t *testing.T) {
 	if answer, err := r.operator().Request(purge, nil, 5*time.Second); err != nil || !strings.Contains(string(answer.Data), `"success":true`) {
 		t.Fatalf("%v %v", answer, err)
 	}
-	eventually(t, "the order is heard", func() bool { return r.fanout.Stats().Tail.Statuses == 0 })
+	testkit.Eventually(t, "the order is heard", func() bool { return r.fanout.Stats().Tail.Statuses == 0 })
 	r.store("c1", "engine", "2")
 	c := newCollector()
 	r.subscribeAfter("status.c1.engine", c, place)
@@ -381,7 +382,7 @@ func TestWithoutEarsForWhatIsDeletedNobodyIsServedFromMemory(t *testing.T) {
 	opts := keep()
 	opts.Logger = slog.New(slog.NewTextHandler(log, nil))
 	r := newRigOn(t, opts, `"$JS.API.STREAM.PURGE.STATUS", "$JS.API.STREAM.MSG.DELETE.STATUS"] } } }`, `"$JS.API.STREAM.PURGE.STATUS"] } } }`)
-	eventually(t, "it is told", func() bool { return log.Count("the fan-out cannot observe deletions") == 1 })
+	testkit.Eventually(t, "it is told", func() bool { return log.Count("the fan-out cannot observe deletions") == 1 })
 	place := r.leave("status.c1.engine")
 	r.store("c1", "engine", "1")
 	r.settled("status.c1.engine")
@@ -403,7 +404,7 @@ func TestAPurgeLeavesOtherConversationsInMemory(t *testing.T) {
 	if _, err := r.admin.Request("$JS.API.STREAM.PURGE.STATUS", []byte(`{"filter":"status.c2.*"}`), 5*time.Second); err != nil {
 		t.Fatal(err)
 	}
-	eventually(t, "the order is heard", func() bool { return r.fanout.Stats().Tail.Statuses == 1 })
+	testkit.Eventually(t, "the order is heard", func() bool { return r.fanout.Stats().Tail.Statuses == 1 })
 	c := newCollector()
 	if !r.fromMemory(func() { r.subscribeAfter("status.c1.engine", c, place) }) {
 		t.Error("from the stream")
@@ -417,7 +418,7 @@ func TestAPurgeThatWasDroppedUntoldLeavesNothingInMemory(t *testing.T) {
 	r.leave("status.c1.engine")
 	r.leave("status.c2.engine")
 	r.store("c1", "engine", "1")
-	eventually(t, "it is remembered", func() bool { return r.fanout.Stats().Tail.Statuses == 1 })
+	testkit.Eventually(t, "it is remembered", func() bool { return r.fanout.Stats().Tail.Statuses == 1 })
 	r.live.SetErrorHandler(nil) // as for each one that is dropped behind the first
 	fanout.Hold(r.fanout.Topic("status.c2.engine"), func() {
 		for _, c := range append(slices.Repeat([]string{"c2"}, 100), "c1") {
@@ -427,7 +428,7 @@ func TestAPurgeThatWasDroppedUntoldLeavesNothingInMemory(t *testing.T) {
 		}
 		r.flush()
 	})
-	eventually(t, "it is forgotten", func() bool { return r.fanout.Stats().Tail.Statuses == 0 })
+	testkit.Eventually(t, "it is forgotten", func() bool { return r.fanout.Stats().Tail.Statuses == 0 })
 }
 
 func TestNothingIsRememberedOverALostConnection(t *testing.T) {
@@ -440,7 +441,7 @@ func TestNothingIsRememberedOverALostConnection(t *testing.T) {
 		t.Fatal(err)
 	}
 	// An order that was given meanwhile would not have been heard.
-	eventually(t, "it is forgotten", func() bool { return r.fanout.Stats().Tail.Statuses == 0 })
+	testkit.Eventually(t, "it is forgotten", func() bool { return r.fanout.Stats().Tail.Statuses == 0 })
 	c := newCollector()
 	if r.fromMemory(func() { r.subscribeAfter("status.c1.engine", c, place); c.waitFor(t, 1) }) {
 		t.Error("from memory")

@@ -10,6 +10,7 @@ import (
 
 	"github.com/statuswire/statuswire/internal/delivery/fanout"
 	"github.com/statuswire/statuswire/internal/protocol/streampos"
+	"github.com/statuswire/statuswire/internal/testutil/testkit"
 )
 
 // restart has another fan-out take the place of the rig's.
@@ -129,7 +130,7 @@ func TestWhoComesWhileItIsReadBackWaitsForThat(t *testing.T) {
 			t.Error(err)
 		}
 	})
-	eventually(t, "it is subscribed upstream", func() bool { return r.fanout.Stats().Topics == 1 })
+	testkit.Eventually(t, "it is subscribed upstream", func() bool { return r.fanout.Stats().Topics == 1 })
 	c := newCollector()
 	var back sync.WaitGroup
 	back.Go(func() {
@@ -137,7 +138,7 @@ func TestWhoComesWhileItIsReadBackWaitsForThat(t *testing.T) {
 			t.Error(err)
 		}
 	})
-	eventually(t, "the stream is being read", func() bool { return r.repair.ranging() })
+	testkit.Eventually(t, "the stream is being read", func() bool { return r.repair.ranging() })
 	r.store("c1", "engine", "2")
 	close(hold)
 	restoring.Wait()
@@ -159,7 +160,7 @@ func TestWhatCannotBeReadBackIsOpenedAllTheSame(t *testing.T) {
 	}
 	r.repair.refuse(nil)
 	c := newCollector()
-	eventually(t, "somebody can subscribe", func() bool {
+	testkit.Eventually(t, "somebody can subscribe", func() bool {
 		_, err := r.fanout.SubscribeAfter(t.Context(), "status.c1.engine", "1", c, place)
 		return err == nil
 	})
@@ -189,7 +190,7 @@ func TestManyThatAreOpenedAtOnceAreAskedForTogether(t *testing.T) {
 			}
 		})
 	}
-	eventually(t, "all wait", func() bool { return r.fanout.Stats().Topics == topics })
+	testkit.Eventually(t, "all wait", func() bool { return r.fanout.Stats().Topics == topics })
 	close(hold)
 	all.Wait()
 	if n := r.repair.questions() - before; n > topics/4 {

@@ -10,6 +10,7 @@ import (
 
 	"github.com/statuswire/statuswire/internal/delivery/fanout"
 	"github.com/statuswire/statuswire/internal/protocol/streampos"
+	"github.com/statuswire/statuswire/internal/testutil/testkit"
 )
 
 // runner takes runs. Its first message waits until it is let go.
@@ -94,7 +95,7 @@ func TestWhatWaitedTogetherIsDeliveredTogether(t *testing.T) {
 			if c.most > 1 && total != waiting {
 				t.Errorf("%d in runs of %v", total, runs.runs)
 			}
-			eventually(t, "the count", func() bool { return r.fanout.Stats().Delivered == 2*(waiting+1) })
+			testkit.Eventually(t, "the count", func() bool { return r.fanout.Stats().Delivered == 2*(waiting+1) })
 		})
 	}
 }
@@ -128,7 +129,7 @@ func TestAPlaceWithinARunHasWhatCameBeforeInIt(t *testing.T) {
 	for _, category := range categories {
 		r.store("c1", category, "x")
 	}
-	eventually(t, "they wait together", func() bool { return r.live.Stats().InMsgs >= before+3 })
+	testkit.Eventually(t, "they wait together", func() bool { return r.live.Stats().InMsgs >= before+3 })
 	if err := r.live.Flush(); err != nil { // behind the last of them
 		t.Fatal(err)
 	}

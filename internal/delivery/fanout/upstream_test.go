@@ -15,6 +15,7 @@ import (
 
 	"github.com/statuswire/statuswire/internal/delivery/fanout"
 	"github.com/statuswire/statuswire/internal/testutil/logtest"
+	"github.com/statuswire/statuswire/internal/testutil/testkit"
 )
 
 const (
@@ -158,7 +159,7 @@ func TestTheServerIsAskedAgainWhatItHasRefused(t *testing.T) {
 				t.Fatal(err)
 			}
 			r.flush()
-			eventually(t, "it was asked as often as it may be", func() bool { return asked.Load() == c.asked })
+			testkit.Eventually(t, "it was asked as often as it may be", func() bool { return asked.Load() == c.asked })
 			if c.found {
 				here.wait(t, "the end", func(c *collector) bool { return len(c.ended) == 1 })
 				return

@@ -20,10 +20,9 @@ import (
 
 	"github.com/statuswire/statuswire/internal/delivery/latest"
 	"github.com/statuswire/statuswire/internal/store/history"
+	"github.com/statuswire/statuswire/internal/testutil/testkit"
 	"github.com/statuswire/statuswire/status"
 )
-
-const mayHang = time.Minute
 
 // world is a stream and an external directory that a test controls, so that it can lose
 // statuses and delay answers. A user owns the listed conversations that start with their name.
@@ -49,7 +48,7 @@ func newWorld(t testing.TB, listed ...status.ConversationID) *world {
 	s.Start()
 	t.Cleanup(s.Shutdown)
 	w := &world{t: t, epoch: "first", listed: listed, denied: map[status.ConversationID]bool{}}
-	if w.nc, err = nats.Connect("", nats.InProcessServer(s), nats.Timeout(mayHang)); err != nil {
+	if w.nc, err = nats.Connect("", nats.InProcessServer(s), nats.Timeout(testkit.WaitLimit)); err != nil {
 		t.Fatal(err)
 	}
 	t.Cleanup(w.nc.Close)
@@ -128,16 +127,7 @@ func (w *world) publish(subject, text string, run ...string) {
 func (w *world) dispatched() {
 	w.publish("other.info", "marker")
 	state, _ := w.State(context.Background())
-	w.until("statuses are dispatched", func() bool { return w.hub.Heard() >= state.Last })
-}
-
-func (w *world) until(what string, ok func() bool) {
-	w.t.Helper()
-	for deadline := time.Now().Add(mayHang); !ok(); time.Sleep(time.Millisecond) {
-		if time.Now().After(deadline) {
-			w.t.Fatalf("timed out until %s", what)
-		}
-	}
+	testkit.Eventually(w.t, "statuses are dispatched", func() bool { return w.hub.Heard() >= state.Last })
 }
 
 type client struct {
@@ -186,7 +176,7 @@ func (c *client) expect(events ...string) {
 			if got != want {
 				c.t.Fatalf("got %q, want %q", got, want)
 			}
-		case <-time.After(mayHang):
+		case <-time.After(testkit.WaitLimit):
 			c.t.Fatalf("timed out waiting for %q", want)
 		}
 	}
@@ -325,7 +315,7 @@ func TestTheUpstreamSubscriptionEndsWithTheLastFeed(t *testing.T) {
 	}
 	first.Close()
 	second.Close()
-	w.until("it has ended", func() bool { return w.nc.NumSubscriptions() == 0 })
+	testkit.Eventually(w.t, "it has ended", func() bool { return w.nc.NumSubscriptions() == 0 })
 }
 
 // BenchmarkFeedMemory reports the heap and stack of a user's feed of 200 conversations.

@@ -15,6 +15,7 @@ import (
 
 	"github.com/statuswire/statuswire/internal/delivery/presence"
 	"github.com/statuswire/statuswire/internal/store/natsconf"
+	"github.com/statuswire/statuswire/internal/testutil/testkit"
 	"github.com/statuswire/statuswire/status"
 )
 
@@ -246,7 +247,7 @@ func TestTwoNodesOnOneServer(t *testing.T) {
 	p := startTracker(t, connect(t, e, natsconf.PartPresence), opts)
 	opts.Node = "n2"
 	q := startTracker(t, connect(t, e, natsconf.PartPresence), opts)
-	eventually(t, "both are ready", func() bool {
+	testkit.Eventually(t, "both are ready", func() bool {
 		return p.Stats().Ready && q.Stats().Ready && p.Stats().Nodes == 2 && q.Stats().Nodes == 2
 	})
 	fan := connect(t, e, natsconf.PartFanout)
@@ -268,9 +269,9 @@ func TestTwoNodesOnOneServer(t *testing.T) {
 		t.Helper()
 		for c, w := range watches {
 			for i, x := range running {
-				eventually(t, fmt.Sprintf("n%d lists %s in %s", i+1, want, c), func() bool { return fmt.Sprint(users(x.List(c))) == want })
+				testkit.Eventually(t, fmt.Sprintf("n%d lists %s in %s", i+1, want, c), func() bool { return fmt.Sprint(users(x.List(c))) == want })
 			}
-			eventually(t, fmt.Sprintf("the watcher of %s sees %s", c, want), func() bool {
+			testkit.Eventually(t, fmt.Sprintf("the watcher of %s sees %s", c, want), func() bool {
 				for {
 					m, err := subs[c].NextMsg(time.Millisecond)
 					if err != nil {
@@ -321,11 +322,11 @@ func TestARestartedNodeReplacesItsOldMembersAtOnce(t *testing.T) {
 	nc := connect(t, e, natsconf.PartPresence)
 	q := startTracker(t, nc, opts)
 	q.Join("c1", "alice", 1)
-	eventually(t, "alice is seen", func() bool { return len(p.List("c1")) == 1 })
+	testkit.Eventually(t, "alice is seen", func() bool { return len(p.List("c1")) == 1 })
 	nc.Close() // as if the process had been killed
 	startTracker(t, connect(t, e, natsconf.PartPresence), opts)
-	eventually(t, "alice is not seen any more", func() bool { return len(p.List("c1")) == 0 })
-	ctx, cancel := context.WithTimeout(t.Context(), soon)
+	testkit.Eventually(t, "alice is not seen any more", func() bool { return len(p.List("c1")) == 0 })
+	ctx, cancel := context.WithTimeout(t.Context(), testkit.WaitLimit)
 	defer cancel()
 	if err := q.Stop(ctx); err == nil {
 		t.Error("a closed connection stopped without an error")
@@ -351,7 +352,7 @@ func TestNonsenseOnTheWireIsCountedAndLeftAlone(t *testing.T) {
 		publish("snapshot", fmt.Sprintf(`{"node":"x%d","incarnation":1,"seq":0,"ready":false}`, i))
 	}
 	p.Join("c1", "alice", 1)
-	eventually(t, "all is received", func() bool { s := p.Stats(); return s.Invalid == 3 && s.Overflow == 7 })
+	testkit.Eventually(t, "all is received", func() bool { s := p.Stats(); return s.Invalid == 3 && s.Overflow == 7 })
 	if s := p.Stats(); s.Nodes != 4 || s.Members != 1 {
 		t.Errorf("stats %+v", s)
 	}
@@ -379,7 +380,7 @@ func TestServicesHearAnnouncementsButNotTheNodes(t *testing.T) {
 	}
 	p := startTracker(t, connect(t, e, natsconf.PartPresence), presence.Options{Node: "n1", Settle: time.Millisecond})
 	p.Join("node", "alice", 1) // a conversation like any other
-	m, err := sub.NextMsg(soon)
+	m, err := sub.NextMsg(testkit.WaitLimit)
 	if err != nil {
 		t.Fatal(err)
 	}

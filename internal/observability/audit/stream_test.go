@@ -17,11 +17,9 @@ import (
 	"github.com/statuswire/statuswire/internal/platform/keys"
 	"github.com/statuswire/statuswire/internal/store/engine"
 	"github.com/statuswire/statuswire/internal/store/natsconf"
+	"github.com/statuswire/statuswire/internal/testutil/testkit"
 	"github.com/statuswire/statuswire/status"
 )
-
-// patience bounds the writing or reading of some hundred records, one after the other.
-const patience = 2 * time.Minute
 
 // site is a real server, and the operator who reads the stream over TCP, as the
 // nats CLI does.
@@ -78,7 +76,7 @@ func (s site) recorder(t testing.TB, opts audit.Options) *audit.Recorder {
 // recorderOn starts one that has time to write what waits, however busy the machine is.
 func recorderOn(t testing.TB, nc *nats.Conn, opts audit.Options) *audit.Recorder {
 	t.Helper()
-	opts.FlushTimeout = cmp.Or(opts.FlushTimeout, patience)
+	opts.FlushTimeout = cmp.Or(opts.FlushTimeout, testkit.WaitLimit)
 	r, err := audit.New(nc, opts)
 	if err != nil {
 		t.Fatal(err)
@@ -98,7 +96,7 @@ func (s site) stored(t testing.TB, n int) (subjects, texts []string) {
 
 func (s site) storedIn(t testing.TB, name string, n int) (subjects, texts []string) {
 	t.Helper()
-	ctx, cancel := context.WithTimeout(t.Context(), patience)
+	ctx, cancel := context.WithTimeout(t.Context(), testkit.WaitLimit)
 	defer cancel()
 	for len(texts) < n {
 		stream, err := s.operator.Stream(ctx, name)

@@ -13,6 +13,7 @@ import (
 	"github.com/statuswire/statuswire/internal/protocol/webhook"
 	"github.com/statuswire/statuswire/internal/store/natsconf"
 	"github.com/statuswire/statuswire/internal/testutil/enginetest"
+	"github.com/statuswire/statuswire/internal/testutil/testkit"
 )
 
 func TestAChangeThatOneNodeIsToldReachesAll(t *testing.T) {
@@ -31,7 +32,7 @@ func TestAChangeThatOneNodeIsToldReachesAll(t *testing.T) {
 			}
 		}
 	}()
-	eventually(t, "n1 knows n2", func() bool { return len(p1.Others()) == 1 })
+	testkit.Eventually(t, "n1 knows n2", func() bool { return len(p1.Others()) == 1 })
 	want := directory.Change{Conversation: "c1", User: "alice"}
 	post := mine.Posted(func(http.Header, []byte) error { return nil })
 	if err := post(nil, []byte(`{"conversation":"c1","user":"alice"}`)); err != nil {
@@ -46,7 +47,7 @@ func TestAChangeThatOneNodeIsToldReachesAll(t *testing.T) {
 		if got != want {
 			t.Errorf("n2 hears %+v", got)
 		}
-	case <-time.After(soon):
+	case <-time.After(testkit.WaitLimit):
 		t.Fatal("n2 hears nothing")
 	}
 
@@ -63,11 +64,11 @@ func TestAChangeThatOneNodeIsToldReachesAll(t *testing.T) {
 		}
 	}
 	hello()
-	eventually(t, "n1 knows n3, which is silent", func() bool { return len(p1.Others()) == 2 && p1.Others()[1].Silent })
+	testkit.Eventually(t, "n1 knows n3, which is silent", func() bool { return len(p1.Others()) == 2 && p1.Others()[1].Silent })
 	mine.Tell(want)
 	hello()
 	for {
-		m, err := asked.NextMsg(soon)
+		m, err := asked.NextMsg(testkit.WaitLimit)
 		if err != nil {
 			t.Fatalf("n3 is not told that it missed something: %v", err)
 		}

@@ -7,7 +7,6 @@ import (
 	"slices"
 	"strings"
 	"testing"
-	"time"
 
 	"github.com/nats-io/nats.go"
 	"go.uber.org/goleak"
@@ -18,13 +17,11 @@ import (
 	"github.com/statuswire/statuswire/internal/store/engine"
 	"github.com/statuswire/statuswire/internal/store/natsconf"
 	"github.com/statuswire/statuswire/internal/testutil/enginetest"
+	"github.com/statuswire/statuswire/internal/testutil/testkit"
 	"github.com/statuswire/statuswire/status"
 )
 
 func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }
-
-// soon bounds what a test waits for.
-const soon = 20 * time.Second
 
 // gateway stands for one node's: the users who are connected there, in order.
 type gateway struct {
@@ -73,7 +70,7 @@ func (g *gateway) State() clusteradmin.State {
 // join makes the gateway's node one of those that share the server.
 func join(t *testing.T, e *engine.Engine, g *gateway) (*clusteradmin.Fleet, *peers.Peers) {
 	t.Helper()
-	p, err := peers.New(enginetest.Connect(t, e, natsconf.PartPeers, nats.NoEcho()), peers.Node{Name: g.node, Version: "1.0"}, peers.Options{Patience: soon})
+	p, err := peers.New(enginetest.Connect(t, e, natsconf.PartPeers, nats.NoEcho()), peers.Node{Name: g.node, Version: "1.0"}, peers.Options{Patience: testkit.WaitLimit})
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -82,7 +79,7 @@ func join(t *testing.T, e *engine.Engine, g *gateway) (*clusteradmin.Fleet, *pee
 		t.Fatal(err)
 	}
 	t.Cleanup(func() {
-		ctx, cancel := context.WithTimeout(context.Background(), soon)
+		ctx, cancel := context.WithTimeout(context.Background(), testkit.WaitLimit)
 		defer cancel()
 		if err := p.Stop(ctx); err != nil {
 			t.Error(err)
@@ -103,20 +100,11 @@ func start(t *testing.T, all ...*gateway) *clusteradmin.Fleet {
 	if err := frozen.Publish("peers.tell.hello.n4", []byte(`{"node":"n4","address":"d:8080","since":"2024-01-19T12:00:00Z"}`)); err != nil {
 		t.Fatal(err)
 	}
-	eventually(t, "it knows all, and waits for n4 no more", func() bool {
+	testkit.Eventually(t, "it knows all, and waits for n4 no more", func() bool {
 		others := p.Others()
 		return len(others) == len(all) && others[len(others)-1].Silent
 	})
 	return f
-}
-
-func eventually(t *testing.T, what string, holds func() bool) {
-	t.Helper()
-	for deadline := time.Now().Add(soon); !holds(); time.Sleep(time.Millisecond) {
-		if time.Now().After(deadline) {
-			t.Fatalf("not within %v: %s", soon, what)
-		}
-	}
 }
 
 var silent = []string{"n4"}

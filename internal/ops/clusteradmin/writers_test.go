@@ -7,6 +7,7 @@ import (
 	"github.com/statuswire/statuswire/internal/cluster/peers"
 	"github.com/statuswire/statuswire/internal/ops/clusteradmin"
 	"github.com/statuswire/statuswire/internal/testutil/enginetest"
+	"github.com/statuswire/statuswire/internal/testutil/testkit"
 )
 
 func TestNodesTellEachOtherWhatTheyWrite(t *testing.T) {
@@ -28,7 +29,7 @@ func TestNodesTellEachOtherWhatTheyWrite(t *testing.T) {
 		if revision != 7 {
 			t.Errorf("revision %d", revision)
 		}
-	case <-time.After(soon):
+	case <-time.After(testkit.WaitLimit):
 		t.Error("nothing is heard")
 	}
 	alone, err := peers.New(nil, peers.Node{Name: "n1"}, peers.Options{})

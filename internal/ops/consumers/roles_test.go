@@ -15,6 +15,7 @@ import (
 	"github.com/statuswire/statuswire/internal/store/engine"
 	"github.com/statuswire/statuswire/internal/store/natsconf"
 	"github.com/statuswire/statuswire/internal/testutil/enginetest"
+	"github.com/statuswire/statuswire/internal/testutil/testkit"
 	"github.com/statuswire/statuswire/status"
 )
 
@@ -30,10 +31,10 @@ func connectViewer(t *testing.T, e *engine.Engine, opts engine.Options) *nats.Co
 		text, _ := answer.Encode(opts.Keys.Issuer)
 		_ = m.Respond([]byte(text)) // any failure here fails the login
 	})
-	must(t, err)
-	must(t, callout.Flush())
+	testkit.Must(t, err)
+	testkit.Must(t, callout.Flush())
 	nc, err := nats.Connect(e.ClientURL(), nats.UserInfo("viewer", ""))
-	must(t, err)
+	testkit.Must(t, err)
 	t.Cleanup(nc.Close)
 	return nc
 }
@@ -43,14 +44,14 @@ func TestOperatorsAcknowledgeAndViewersChangeOnlyTheirOwnConsumers(t *testing.T)
 	ctx, opts := t.Context(), enginetest.Options(t)
 	e := enginetest.Start(t, opts)
 	s, err := consumers.New(enginetest.Connect(t, e, natsconf.PartStateConsumers), engine.StreamAuditAdmin, consumers.Options{Timeout: 20 * time.Second})
-	must(t, err)
-	must(t, s.Start(ctx))
+	testkit.Must(t, err)
+	testkit.Must(t, s.Start(ctx))
 	t.Cleanup(func() { stop(t, s.Stop) })
 	operator := enginetest.Dial(t, e, opts.Keys.Operator, nats.CustomInboxPrefix(status.InboxOperator))
 	audit := enginetest.Connect(t, e, natsconf.PartAudit)
 	for i := range 3 {
 		_, err := audit.Request("audit.admin.member_added", fmt.Append(nil, i), 20*time.Second)
-		must(t, err)
+		testkit.Must(t, err)
 	}
 	next := func(c jetstream.Consumer, want string) jetstream.Msg {
 		t.Helper()
@@ -62,17 +63,17 @@ func TestOperatorsAcknowledgeAndViewersChangeOnlyTheirOwnConsumers(t *testing.T)
 	}
 
 	js, err := jetstream.New(operator)
-	must(t, err)
+	testkit.Must(t, err)
 	durable := jetstream.ConsumerConfig{Durable: "d", AckPolicy: jetstream.AckExplicitPolicy, MaxAckPending: 1, AckWait: time.Hour}
 	d, err := js.CreateConsumer(ctx, "AUDIT_ADMIN", durable)
-	must(t, err)
-	must(t, next(d, "0").Nak())
-	must(t, next(d, "0").DoubleAck(ctx))
+	testkit.Must(t, err)
+	testkit.Must(t, next(d, "0").Nak())
+	testkit.Must(t, next(d, "0").DoubleAck(ctx))
 	pending := next(d, "1")
 
 	viewer := connectViewer(t, e, opts)
 	view, err := jetstream.New(viewer)
-	must(t, err)
+	testkit.Must(t, err)
 	_, permanent := view.CreateConsumer(ctx, "AUDIT_ADMIN", jetstream.ConsumerConfig{Durable: "v"})
 	if permanent == nil || !strings.Contains(permanent.Error(), "must be temporary") {
 		t.Errorf("a viewer's permanent consumer: %v", permanent)
@@ -85,10 +86,10 @@ func TestOperatorsAcknowledgeAndViewersChangeOnlyTheirOwnConsumers(t *testing.T)
 	}
 	durable.Durable = "v"
 	v, err := view.CreateConsumer(ctx, "AUDIT_ADMIN", durable)
-	must(t, err)
-	must(t, next(v, "0").Ack())
-	must(t, next(v, "1").DoubleAck(ctx))
-	must(t, view.DeleteConsumer(ctx, "AUDIT_ADMIN", "v"))
+	testkit.Must(t, err)
+	testkit.Must(t, next(v, "0").Ack())
+	testkit.Must(t, next(v, "1").DoubleAck(ctx))
+	testkit.Must(t, view.DeleteConsumer(ctx, "AUDIT_ADMIN", "v"))
 
 	if m, err := operator.Request(pending.Reply(), []byte("+NXT"), 20*time.Second); err != nil || string(m.Data) != "2" {
 		t.Errorf("+NXT: %v, %v", m, err)
@@ -101,9 +102,9 @@ func TestOperatorsAcknowledgeAndViewersChangeOnlyTheirOwnConsumers(t *testing.T)
 	for role, nc := range map[string]*nats.Conn{"operator": operator, "viewer": viewer} {
 		for config, valid := range map[string]bool{`"ack_wait":0,"idle_heartbeat":0`: true, `"idle_heartbeat":1000000000`: false, `"name":"a b"`: false} {
 			m, err := nc.Request("$JS.API.CONSUMER.CREATE.AUDIT_ADMIN", []byte(`{"stream_name":"AUDIT_ADMIN","config":{`+config+`}}`), 20*time.Second)
-			must(t, err)
+			testkit.Must(t, err)
 			var a made
-			must(t, json.Unmarshal(m.Data, &a))
+			testkit.Must(t, json.Unmarshal(m.Data, &a))
 			if valid && (a.Name == "" || a.Config["inactive_threshold"] == nil) || !valid && (a.Error == nil || a.Error.ErrCode != status.ErrBadRequest.ErrCode) {
 				t.Errorf("%s, %s: %s", role, config, m.Data)
 			}

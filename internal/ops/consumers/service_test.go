@@ -16,6 +16,7 @@ import (
 	"github.com/statuswire/statuswire/internal/store/engine"
 	"github.com/statuswire/statuswire/internal/store/natsconf"
 	"github.com/statuswire/statuswire/internal/testutil/enginetest"
+	"github.com/statuswire/statuswire/internal/testutil/testkit"
 	"github.com/statuswire/statuswire/status"
 )
 
@@ -70,18 +71,11 @@ func create(t *testing.T, nc *nats.Conn, tail, body string) made {
 func TestADurableConsumerIsCreatedAsAsked(t *testing.T) {
 	t.Parallel()
 	js, err := jetstream.New(serve(t, consumers.Options{}))
-	must(t, err)
+	testkit.Must(t, err)
 	c, err := js.CreateConsumer(t.Context(), "AUDIT", jetstream.ConsumerConfig{Durable: "d", AckPolicy: jetstream.AckExplicitPolicy, MaxDeliver: 7})
-	must(t, err)
+	testkit.Must(t, err)
 	if got := c.CachedInfo().Config; got.Durable != "d" || got.AckPolicy != jetstream.AckExplicitPolicy || got.MaxDeliver != 7 || got.MemoryStorage || got.InactiveThreshold != 0 {
 		t.Errorf("%+v", got)
-	}
-}
-
-func must(t *testing.T, err error) {
-	t.Helper()
-	if err != nil {
-		t.Fatal(err)
 	}
 }
 

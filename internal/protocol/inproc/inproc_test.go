@@ -16,31 +16,23 @@ import (
 
 	"github.com/statuswire/statuswire/internal/protocol/inproc"
 	"github.com/statuswire/statuswire/internal/protocol/natsproto"
+	"github.com/statuswire/statuswire/internal/testutil/testkit"
 )
 
-const mayHang = time.Minute
-
-func check(t *testing.T, err error) {
-	t.Helper()
-	if err != nil {
-		t.Fatal(err)
-	}
-}
-
 func startServer(t *testing.T) *server.Server {
-	s, err := server.NewServer(&server.Options{DontListen: true, NoSigs: true, NoLog: true, MaxPayload: 512 << 10, WriteDeadline: mayHang})
-	check(t, err)
+	s, err := server.NewServer(&server.Options{DontListen: true, NoSigs: true, NoLog: true, MaxPayload: 512 << 10, WriteDeadline: testkit.WaitLimit})
+	testkit.Must(t, err)
 	s.Start()
 	t.Cleanup(s.Shutdown)
-	if !s.ReadyForConnections(mayHang) {
+	if !s.ReadyForConnections(testkit.WaitLimit) {
 		t.Fatal("the server did not start")
 	}
 	return s
 }
 
 func connect(t *testing.T, to nats.InProcessConnProvider, opts ...nats.Option) *nats.Conn {
-	nc, err := nats.Connect("", append(opts, nats.InProcessServer(to), nats.Timeout(mayHang), nats.ReconnectWait(time.Millisecond))...)
-	check(t, err)
+	nc, err := nats.Connect("", append(opts, nats.InProcessServer(to), nats.Timeout(testkit.WaitLimit), nats.ReconnectWait(time.Millisecond))...)
+	testkit.Must(t, err)
 	t.Cleanup(nc.Close)
 	return nc
 }
@@ -60,7 +52,7 @@ func receive[T any](t *testing.T, from <-chan T) (v T) {
 	t.Helper()
 	select {
 	case v = <-from:
-	case <-time.After(mayHang):
+	case <-time.After(testkit.WaitLimit):
 		t.Fatal("nothing arrived")
 	}
 	return v
@@ -77,9 +69,9 @@ func TestAgreesWithNATSGo(t *testing.T) {
 			h, _ := natsproto.ParseHeader(m.Header)
 			ours <- describe(string(m.Subject), string(m.Reply), h.Map(), m.Data)
 		}})
-		check(t, err)
+		testkit.Must(t, err)
 		_, err = nc.ChanSubscribe("a.*", theirs)
-		check(t, err)
+		testkit.Must(t, err)
 		random, w := rand.New(rand.NewPCG(1, 2)), inproc.NewWriter(nc)
 		var sent []string
 		for i := range n {
@@ -95,17 +87,17 @@ func TestAgreesWithNATSGo(t *testing.T) {
 			}
 			sent = append(sent, describe(m.Subject, m.Reply, m.Header, m.Data))
 			if random.IntN(20) > 0 {
-				check(t, w.Publish(m.Subject, m.Reply, natsproto.AppendFields(nil, m.Header), m.Data))
+				testkit.Must(t, w.Publish(m.Subject, m.Reply, natsproto.AppendFields(nil, m.Header), m.Data))
 				continue
 			}
-			check(t, w.Flush())
-			check(t, nc.PublishMsg(m))
+			testkit.Must(t, w.Flush())
+			testkit.Must(t, nc.PublishMsg(m))
 			if random.IntN(2) == 0 {
-				check(t, nc.FlushTimeout(mayHang))
+				testkit.Must(t, nc.FlushTimeout(testkit.WaitLimit))
 			}
 		}
-		check(t, w.Flush())
-		check(t, nc.FlushTimeout(mayHang))
+		testkit.Must(t, w.Flush())
+		testkit.Must(t, nc.FlushTimeout(testkit.WaitLimit))
 		if inproc.Tapped(nc) && len(ours) != n {
 			t.Fatalf("%d of %d messages were handled when Flush returned", len(ours), n)
 		}
@@ -132,18 +124,18 @@ func TestHandlerRepliesAcrossAReconnect(t *testing.T) {
 			Idle:    func() { _ = w.Flush() },
 			Closed:  func() { closed <- true },
 		})
-		check(t, err)
+		testkit.Must(t, err)
 		client, replies := connect(t, s), make(chan *nats.Msg, 2000)
 		_, err = client.ChanSubscribe("reply", replies)
-		check(t, err)
+		testkit.Must(t, err)
 		for round := range 2 {
-			check(t, nc.FlushTimeout(mayHang))
+			testkit.Must(t, nc.FlushTimeout(testkit.WaitLimit))
 			for i := range cap(replies) {
-				check(t, client.PublishRequest("echo", "reply", []byte(strconv.Itoa(i))))
+				testkit.Must(t, client.PublishRequest("echo", "reply", []byte(strconv.Itoa(i))))
 			}
 			if round == 1 {
-				check(t, client.FlushTimeout(mayHang))
-				check(t, sub.Drain())
+				testkit.Must(t, client.FlushTimeout(testkit.WaitLimit))
+				testkit.Must(t, sub.Drain())
 				receive(t, closed)
 			}
 			for i := range cap(replies) {
@@ -153,8 +145,8 @@ func TestHandlerRepliesAcrossAReconnect(t *testing.T) {
 			}
 			if round == 0 {
 				id, err := nc.GetClientID()
-				check(t, err)
-				check(t, s.DisconnectClientByID(id))
+				testkit.Must(t, err)
+				testkit.Must(t, s.DisconnectClientByID(id))
 				receive(t, back)
 			}
 		}
@@ -174,7 +166,7 @@ func TestNoMessageIsFasterThanSubscribe(t *testing.T) {
 				_ = nc.Publish(subject, nil) // wakes the flusher, which may send the SUB early
 				got := make(chan bool, 2)
 				sub, err := inproc.Subscribe(nc, subject, "", inproc.Handler{Message: func(*inproc.Msg) { got <- true }})
-				if err = errors.Join(err, nc.Publish(subject, nil), nc.FlushTimeout(mayHang), sub.Unsubscribe()); err != nil || len(got) != 1 {
+				if err = errors.Join(err, nc.Publish(subject, nil), nc.FlushTimeout(testkit.WaitLimit), sub.Unsubscribe()); err != nil || len(got) != 1 {
 					t.Errorf("%d messages, %v", len(got), err)
 					return
 				}

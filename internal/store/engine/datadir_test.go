@@ -10,6 +10,7 @@ import (
 	"github.com/statuswire/statuswire/internal/store/engine"
 	"github.com/statuswire/statuswire/internal/store/natsconf"
 	"github.com/statuswire/statuswire/internal/testutil/enginetest"
+	"github.com/statuswire/statuswire/internal/testutil/testkit"
 )
 
 // A restore in a cluster failed now and then with "error creating store for stream": the
@@ -27,7 +28,7 @@ func TestTheFolderOfAnAccountOutlastsItsLastStream(t *testing.T) {
 	}
 	for _, o := range options[:3] {
 		streams := filepath.Join(o.StoreDir, "jetstream", natsconf.AccountStatus, "streams")
-		until(t, "one file is all that is left in "+streams, func() bool {
+		testkit.Eventually(t, "one file is all that is left in "+streams, func() bool {
 			left, _ := os.ReadDir(streams)
 			return len(left) == 1 && !left[0].IsDir()
 		})
@@ -50,7 +51,7 @@ func TestAServerThatStartsAgainKeepsOnePin(t *testing.T) {
 	}
 	enginetest.Stop(t, engines[2])
 	enginetest.Start(t, options[2])
-	until(t, "a new pin has taken the place of the old one", func() bool {
+	testkit.Eventually(t, "a new pin has taken the place of the old one", func() bool {
 		now := pins()
 		return len(now) == 1 && now[0] != before[0]
 	})

@@ -19,14 +19,8 @@ import (
 	"github.com/statuswire/statuswire/internal/store/engine"
 	"github.com/statuswire/statuswire/internal/store/natsconf"
 	"github.com/statuswire/statuswire/internal/testutil/enginetest"
+	"github.com/statuswire/statuswire/internal/testutil/testkit"
 )
-
-func must(t *testing.T, err error) {
-	t.Helper()
-	if err != nil {
-		t.Fatal(err)
-	}
-}
 
 // withJetStream is the shipped nats.conf with more settings in the block jetstream.
 func withJetStream(settings string) []byte {
@@ -40,18 +34,18 @@ func writeFormat1(t *testing.T, o *server.Options, statusBytes int64) (dir strin
 	o.DontListen, o.NoSigs, o.JetStream, o.StoreDir, o.JetStreamMaxStore = true, true, true, t.TempDir(), 1<<40
 	o.Accounts, o.Users = []*server.Account{account}, []*server.User{{Username: "u", Password: "p", Account: account}}
 	srv, err := server.NewServer(o)
-	must(t, err)
+	testkit.Must(t, err)
 	srv.Start()
 	defer srv.WaitForShutdown()
 	defer srv.Shutdown()
 	account, err = srv.LookupAccount(natsconf.AccountStatus)
-	must(t, err)
-	must(t, account.EnableJetStream(nil, nil))
-	nc, err := nats.Connect("", nats.InProcessServer(srv), nats.UserInfo("u", "p"), nats.Timeout(patience))
-	must(t, err)
+	testkit.Must(t, err)
+	testkit.Must(t, account.EnableJetStream(nil, nil))
+	nc, err := nats.Connect("", nats.InProcessServer(srv), nats.UserInfo("u", "p"), nats.Timeout(testkit.WaitLimit))
+	testkit.Must(t, err)
 	defer nc.Close()
-	js, err := jetstream.New(nc, jetstream.WithDefaultTimeout(patience))
-	must(t, err)
+	js, err := jetstream.New(nc, jetstream.WithDefaultTimeout(testkit.WaitLimit))
+	testkit.Must(t, err)
 	const public = "status.{{wildcard(1)}}.{{wildcard(2)}}"
 	for _, config := range []jetstream.StreamConfig{
 		{
@@ -63,12 +57,12 @@ func writeFormat1(t *testing.T, o *server.Options, statusBytes int64) (dir strin
 		{Name: "MARKS", Subjects: []string{"marks.*"}, Compression: jetstream.S2Compression},
 	} {
 		_, err := js.CreateStream(t.Context(), config)
-		must(t, err)
+		testkit.Must(t, err)
 	}
 	_, err = js.CreateKeyValue(t.Context(), jetstream.KeyValueConfig{Bucket: "directory"})
-	must(t, err)
+	testkit.Must(t, err)
 	_, err = js.CreateConsumer(t.Context(), "AUDIT", jetstream.ConsumerConfig{Durable: "export"})
-	must(t, err)
+	testkit.Must(t, err)
 	for _, subject := range []string{"ingest.c1.engine", "audit.admin", "marks.node", "$KV.directory.c1"} {
 		publish(t, nc, subject, `"old"`)
 	}
@@ -81,10 +75,10 @@ func wantMigrated(t *testing.T, opts engine.Options) {
 	e := enginetest.Start(t, opts)
 	defer enginetest.Stop(t, e)
 	js, err := jetstream.New(enginetest.Connect(t, e, natsconf.PartStateStreams))
-	must(t, err)
+	testkit.Must(t, err)
 	for name, want := range map[string]uint64{"AUDIT": 1, "MARKS": 1, "KV_directory": 1, "AUDIT_ADMIN": 0} {
 		s, err := js.Stream(t.Context(), name)
-		must(t, err)
+		testkit.Must(t, err)
 		if state := s.CachedInfo().State; state.Msgs != want || name == "AUDIT" && state.Consumers != 1 {
 			t.Errorf("%s has %d messages and %d consumers", name, state.Msgs, state.Consumers)
 		}
@@ -103,7 +97,7 @@ func wantMigrated(t *testing.T, opts engine.Options) {
 func copyOf(t *testing.T, dir string) string {
 	t.Helper()
 	to := t.TempDir()
-	must(t, os.CopyFS(to, os.DirFS(dir)))
+	testkit.Must(t, os.CopyFS(to, os.DirFS(dir)))
 	return to
 }
 
@@ -111,7 +105,7 @@ func copyOf(t *testing.T, dir string) string {
 func contents(t *testing.T, dir string) map[string]string {
 	t.Helper()
 	all := map[string]string{}
-	must(t, filepath.WalkDir(dir, func(path string, entry fs.DirEntry, err error) error {
+	testkit.Must(t, filepath.WalkDir(dir, func(path string, entry fs.DirEntry, err error) error {
 		var text []byte
 		if err == nil && !entry.IsDir() {
 			text, err = os.ReadFile(path)
@@ -128,7 +122,7 @@ func wantRefused(t *testing.T, opts engine.Options, words ...string) {
 	before := contents(t, opts.StoreDir)
 	e, started := begin(t, opts)
 	var err error
-	until(t, "the start is refused", func() bool {
+	testkit.Eventually(t, "the start is refused", func() bool {
 		select {
 		case err = <-started:
 			return true
@@ -174,9 +168,9 @@ func TestMigrationContinuesAfterAKillAtEachStep(t *testing.T) {
 		order := []string{"AUDIT", "MARKS", "KV_directory"}
 		for moved := range len(order) + 1 { // all moved is also what a failed start of 3b1b47a leaves
 			opts.StoreDir = copyOf(t, old)
-			must(t, os.MkdirAll(streams("STATE"), 0o700))
+			testkit.Must(t, os.MkdirAll(streams("STATE"), 0o700))
 			for _, name := range order[:moved] {
-				must(t, os.Rename(filepath.Join(streams("STATUS"), name), filepath.Join(streams("STATE"), name)))
+				testkit.Must(t, os.Rename(filepath.Join(streams("STATUS"), name), filepath.Join(streams("STATE"), name)))
 			}
 			if moved < len(order) || o.JetStreamKey == "" {
 				wantMigrated(t, opts)
@@ -184,11 +178,11 @@ func TestMigrationContinuesAfterAKillAtEachStep(t *testing.T) {
 			}
 			// A directory in place of its temporary file stops the migration at the last key file.
 			obstacle := filepath.Join(streams("STATE"), "AUDIT", ".meta.key.new")
-			must(t, os.Mkdir(obstacle, 0o700))
+			testkit.Must(t, os.Mkdir(obstacle, 0o700))
 			if err := doesNotStart(t, opts); !strings.Contains(err.Error(), "cannot migrate") {
 				t.Error(err)
 			}
-			must(t, os.Remove(obstacle))
+			testkit.Must(t, os.Remove(obstacle))
 			wantMigrated(t, opts)
 		}
 	}
@@ -209,7 +203,7 @@ func TestEncryptedFormat1IsMigratedWhileItsKeyIsReplaced(t *testing.T) {
 func TestStreamsOfANewerFormatAreRefusedUntouched(t *testing.T) {
 	t.Parallel()
 	opts := filled(t)
-	must(t, datadir.WriteStore(opts.StoreDir, datadir.Store{Format: datadir.Format + 1}))
+	testkit.Must(t, datadir.WriteStore(opts.StoreDir, datadir.Store{Format: datadir.Format + 1}))
 	wantRefused(t, opts, datadir.ErrNewer.Error())
 }
 
@@ -234,12 +228,12 @@ func TestChangedStoreDirIsRefusedUntilTheStreamsAreMoved(t *testing.T) {
 	e := enginetest.Start(t, opts)
 	fill(t, e, 2, "c1.engine")
 	enginetest.Stop(t, e)
-	must(t, errors.Join(os.Remove(filepath.Join(opts.DataDir, datadir.DirFile)), os.Remove(filepath.Join(opts.StoreDir, datadir.StoreFile))))
+	testkit.Must(t, errors.Join(os.Remove(filepath.Join(opts.DataDir, datadir.DirFile)), os.Remove(filepath.Join(opts.StoreDir, datadir.StoreFile))))
 	for range 2 { // first without the markers, then with them
 		last := opts.StoreDir
 		opts.StoreDir = t.TempDir()
 		wantRefused(t, opts, "are in "+last, "store_dir")
-		must(t, os.Rename(filepath.Join(last, "jetstream"), filepath.Join(opts.StoreDir, "jetstream")))
+		testkit.Must(t, os.Rename(filepath.Join(last, "jetstream"), filepath.Join(opts.StoreDir, "jetstream")))
 		e := enginetest.Start(t, opts)
 		if n := stored(t, e).Msgs; n != 2 {
 			t.Errorf("%d statuses are left of 2", n)

@@ -10,6 +10,7 @@ import (
 	"github.com/statuswire/statuswire/internal/store/datadir"
 	"github.com/statuswire/statuswire/internal/store/engine"
 	"github.com/statuswire/statuswire/internal/testutil/enginetest"
+	"github.com/statuswire/statuswire/internal/testutil/testkit"
 )
 
 // edited is opts with one text of nats.conf replaced.
@@ -48,7 +49,7 @@ func TestNodeWithAnotherIdentityIsRefusedAndLosesNothing(t *testing.T) {
 
 	// The releases wrote no marker.
 	marker := filepath.Join(n0.StoreDir, datadir.StoreFile)
-	must(t, os.Remove(marker))
+	testkit.Must(t, os.Remove(marker))
 	wantRefused(t, renamed, "belong to one of the nodes", `"pod-7"`)
 	wantRefused(t, otherCluster, `belong to the cluster "c", not "d"`)
 	wantRefused(t, edge, "JetStream is disabled")
@@ -64,7 +65,7 @@ func TestNodeWithAnotherIdentityIsRefusedAndLosesNothing(t *testing.T) {
 	}
 
 	// A marker that names no member is outdated: a release has refilled the directory since.
-	must(t, datadir.WriteStore(options[1].StoreDir, datadir.Store{Format: datadir.Format, Identity: datadir.Identity{ServerName: "gone", Cluster: "c"}}))
+	testkit.Must(t, datadir.WriteStore(options[1].StoreDir, datadir.Store{Format: datadir.Format, Identity: datadir.Identity{ServerName: "gone", Cluster: "c"}}))
 	if n := stored(t, enginetest.StartAll(t, options)[0]).Msgs; n != 3 {
 		t.Errorf("%d statuses are left of 3", n)
 	}

@@ -16,6 +16,7 @@ import (
 	"github.com/statuswire/statuswire/internal/store/engine"
 	"github.com/statuswire/statuswire/internal/store/natsconf"
 	"github.com/statuswire/statuswire/internal/testutil/enginetest"
+	"github.com/statuswire/statuswire/internal/testutil/testkit"
 )
 
 // begin starts a server that will have to wait; the channel has the end of that.
@@ -220,7 +221,7 @@ func TestAServerWaitsWhileAnotherHasItsName(t *testing.T) {
 	engines, options := enginetest.StartCluster(t)
 	enginetest.Stop(t, engines[2])
 	twin := options[2]
-	must(t, os.Remove(filepath.Join(twin.StoreDir, datadir.StoreFile))) // with the marker it is refused at once
+	testkit.Must(t, os.Remove(filepath.Join(twin.StoreDir, datadir.StoreFile))) // with the marker it is refused at once
 	twin.Config = bytes.Replace(twin.Config, []byte("server_name: n2"), []byte("server_name: n1"), 1)
 	e, started := begin(t, twin)
 	wantWaits(t, e, `it is also named "n1"`)

@@ -18,6 +18,7 @@ import (
 	"github.com/statuswire/statuswire/internal/store/engine"
 	"github.com/statuswire/statuswire/internal/store/natsconf"
 	"github.com/statuswire/statuswire/internal/testutil/enginetest"
+	"github.com/statuswire/statuswire/internal/testutil/testkit"
 )
 
 var browser = netip.MustParseAddrPort("203.0.113.9:51000")
@@ -192,7 +193,7 @@ func TestALinkEndsWithTheServer(t *testing.T) {
 	}()
 	select {
 	case <-ended:
-	case <-time.After(patience):
+	case <-time.After(testkit.WaitLimit):
 		t.Error("the link is open after Stop")
 	}
 }

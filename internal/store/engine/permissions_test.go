@@ -16,6 +16,7 @@ import (
 	"github.com/statuswire/statuswire/internal/store/engine"
 	"github.com/statuswire/statuswire/internal/store/natsconf"
 	"github.com/statuswire/statuswire/internal/testutil/enginetest"
+	"github.com/statuswire/statuswire/internal/testutil/testkit"
 	"github.com/statuswire/statuswire/status"
 )
 
@@ -197,7 +198,7 @@ func carries(hearer *nats.Conn, pattern string, speaker *nats.Conn, subject stri
 	if err := speaker.Flush(); err != nil {
 		return err
 	}
-	deadline := time.Now().Add(patience)
+	deadline := time.Now().Add(testkit.WaitLimit)
 	for {
 		m, err := sub.NextMsg(time.Until(deadline))
 		if err != nil {
@@ -497,7 +498,7 @@ func wantViolation(t *testing.T, nc *nats.Conn, violations chan error, what, sub
 		if !errors.Is(err, nats.ErrPermissionViolation) {
 			t.Errorf("%s on %s: %v", what, subject, err)
 		}
-	case <-time.After(patience):
+	case <-time.After(testkit.WaitLimit):
 		t.Errorf("%s on %s is allowed", what, subject)
 	}
 }
@@ -507,7 +508,7 @@ func TestNobodyButTheServerReloads(t *testing.T) {
 	w := startWitnessed(t)
 	// The table above denies it to each user. Even to one without limits in SYS the
 	// server answers that it has no file to reload.
-	m, err := w.witness["SYS"].Request("$SYS.REQ.SERVER."+w.ServerID()+".RELOAD", nil, patience)
+	m, err := w.witness["SYS"].Request("$SYS.REQ.SERVER."+w.ServerID()+".RELOAD", nil, testkit.WaitLimit)
 	if err != nil {
 		t.Fatal(err)
 	}

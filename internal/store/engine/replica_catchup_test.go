@@ -10,31 +10,27 @@ import (
 	"github.com/nats-io/nats-server/v2/server"
 	"github.com/nats-io/nats.go"
 	"github.com/nats-io/nats.go/jetstream"
+
+	"github.com/statuswire/statuswire/internal/testutil/testkit"
 )
 
 // startBareServer is a server with the empty stream S, and what stores one message there.
 func startBareServer(t *testing.T) (srv *server.Server, store func()) {
 	t.Helper()
-	must := func(err error) {
-		t.Helper()
-		if err != nil {
-			t.Fatal(err)
-		}
-	}
 	srv, err := server.NewServer(&server.Options{Host: "127.0.0.1", Port: server.RANDOM_PORT, NoSigs: true, JetStream: true, StoreDir: t.TempDir()})
-	must(err)
+	testkit.Must(t, err)
 	srv.Start()
 	t.Cleanup(srv.Shutdown)
 	nc, err := nats.Connect("", nats.InProcessServer(srv), nats.Timeout(time.Minute))
-	must(err)
+	testkit.Must(t, err)
 	t.Cleanup(nc.Close)
 	js, err := jetstream.New(nc, jetstream.WithDefaultTimeout(time.Minute))
-	must(err)
+	testkit.Must(t, err)
 	_, err = js.CreateStream(t.Context(), jetstream.StreamConfig{Name: "S"})
-	must(err)
+	testkit.Must(t, err)
 	return srv, func() {
 		_, err := js.Publish(t.Context(), "S", nil)
-		must(err)
+		testkit.Must(t, err)
 	}
 }
 

@@ -25,6 +25,7 @@ import (
 	"github.com/statuswire/statuswire/internal/store/watchdog"
 	"github.com/statuswire/statuswire/internal/testutil/enginetest"
 	"github.com/statuswire/statuswire/internal/testutil/storagetest"
+	"github.com/statuswire/statuswire/internal/testutil/testkit"
 )
 
 // ingest publishes as the broadcaster does.
@@ -216,7 +217,7 @@ func TestAJetStreamThatHasShutDownShowsAndComesBack(t *testing.T) {
 	if err := e.Server().ShutdownJetStream(); err != nil { // as it does when a write is not permitted
 		t.Fatal(err)
 	}
-	until(t, "every stream is missed", func() bool { return len(e.Inspect()) == len(e.Streams()) })
+	testkit.Eventually(t, "every stream is missed", func() bool { return len(e.Inspect()) == len(e.Streams()) })
 	if anew, err := e.Restart(t.Context()); err != nil || len(anew) != 0 {
 		t.Fatalf("began anew: %v, %v", anew, err)
 	}
@@ -237,7 +238,7 @@ func TestServicesComeBackToARestartedEngine(t *testing.T) {
 	if _, err := e.Restart(t.Context()); err != nil {
 		t.Fatal(err)
 	}
-	until(t, "the service is back", func() bool { return service.ConnectedServerId() == e.ServerID() })
+	testkit.Eventually(t, "the service is back", func() bool { return service.ConnectedServerId() == e.ServerID() })
 	if err := service.Flush(); err != nil {
 		t.Fatal(err)
 	}
@@ -322,7 +323,7 @@ func TestStopDuringARestartEndsEverything(t *testing.T) {
 			if err != nil && !errors.Is(err, engine.ErrNotRunning) {
 				t.Errorf("stopped after %v: Restart returned %v, want nil or ErrNotRunning", delay, err)
 			}
-		case <-time.After(patience):
+		case <-time.After(testkit.WaitLimit):
 			t.Fatalf("stopped after %v: Restart has not returned", delay)
 		}
 	}

@@ -12,6 +12,7 @@ import (
 	"github.com/statuswire/statuswire/internal/store/natsconf"
 	"github.com/statuswire/statuswire/internal/store/streams"
 	"github.com/statuswire/statuswire/internal/testutil/enginetest"
+	"github.com/statuswire/statuswire/internal/testutil/testkit"
 )
 
 func publish(t *testing.T, nc *nats.Conn, subject, text string) *jetstream.PubAck {
@@ -41,7 +42,7 @@ func subscribe(t *testing.T, nc *nats.Conn, subject string) *nats.Subscription {
 
 func next(t *testing.T, sub *nats.Subscription) *nats.Msg {
 	t.Helper()
-	m, err := sub.NextMsg(patience)
+	m, err := sub.NextMsg(testkit.WaitLimit)
 	if err != nil {
 		t.Fatalf("on %s: %v", sub.Subject, err)
 	}
@@ -179,7 +180,7 @@ func TestTheDirectoryPartReadsWritesAndWatches(t *testing.T) {
 			if string(got.Value()) != want {
 				t.Errorf("watched %q, want %q", got.Value(), want)
 			}
-		case <-time.After(patience):
+		case <-time.After(testkit.WaitLimit):
 			t.Fatalf("%q is not watched", want)
 		}
 	}

@@ -18,12 +18,11 @@ import (
 	"github.com/statuswire/statuswire/internal/store/natsconf"
 	"github.com/statuswire/statuswire/internal/store/runs"
 	"github.com/statuswire/statuswire/internal/store/streams"
+	"github.com/statuswire/statuswire/internal/testutil/testkit"
 	"github.com/statuswire/statuswire/status"
 )
 
 func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }
-
-const patience = time.Minute
 
 // server is a NATS server with a run service that a test can replace.
 type server struct {
@@ -43,10 +42,11 @@ func newServer(t *testing.T, retention streams.Retention, opts runs.Options) *se
 	s := &server{t: t, c: "c", opts: opts}
 	dir := t.TempDir()
 	set, err := keys.Load(dir)
-	s.must(err)
-	s.engine, err = engine.New(engine.Options{Listen: "127.0.0.1:0", StoreDir: dir, Keys: set, Retention: retention})
-	s.must(err)
-	s.must(s.engine.Start(t.Context()))
+	testkit.Must(s.t, err)
+	config := []byte(`write_deadline: "1h"`) // some tests block a connection's read loop
+	s.engine, err = engine.New(engine.Options{Config: config, Listen: "127.0.0.1:0", StoreDir: dir, Keys: set, Retention: retention})
+	testkit.Must(s.t, err)
+	testkit.Must(s.t, s.engine.Start(t.Context()))
 	s.client, s.state = s.connect(natsconf.PartBroadcaster), s.connect(natsconf.PartRuns)
 	s.deps = runs.Deps{
 		Ingest: s.connect(natsconf.PartBroadcaster), Reads: s.client, State: s.state,
@@ -56,29 +56,22 @@ func newServer(t *testing.T, retention streams.Retention, opts runs.Options) *se
 				(*f)(e)
 			}
 		},
-		Logger: slog.New(slog.DiscardHandler),
+		Logger: slog.New(slog.NewTextHandler(t.Output(), nil)),
 	}
 	s.restart()
 	t.Cleanup(func() {
-		s.must(s.Stop(context.Background()))
+		testkit.Must(s.t, s.Stop(context.Background()))
 		for _, nc := range []*nats.Conn{s.client, s.state, s.deps.Ingest} {
 			nc.Close()
 		}
-		s.must(s.engine.Stop(context.Background()))
+		testkit.Must(s.t, s.engine.Stop(context.Background()))
 	})
 	return s
 }
 
-func (s *server) must(err error) {
-	s.t.Helper()
-	if err != nil {
-		s.t.Fatal(err)
-	}
-}
-
 func (s *server) connect(part natsconf.Part) *nats.Conn {
 	nc, err := s.engine.Connect(part)
-	s.must(err)
+	testkit.Must(s.t, err)
 	return nc
 }
 
@@ -86,19 +79,10 @@ func (s *server) connect(part natsconf.Part) *nats.Conn {
 func (s *server) restart() {
 	if s.Service != nil {
 		s.Crash()
-		s.must(runs.Settle(s.t.Context(), s.deps)) // a killed process has no writes in progress
+		testkit.Must(s.t, runs.Settle(s.t.Context(), s.deps)) // a killed process has no writes in progress
 	}
 	s.Service = runs.New(s.deps, s.opts)
-	s.must(s.Start(s.t.Context()))
-}
-
-func (s *server) until(what string, is func() bool) {
-	s.t.Helper()
-	for deadline := time.Now().Add(patience); !is(); time.Sleep(2 * time.Millisecond) {
-		if time.Now().After(deadline) {
-			s.t.Fatalf("timed out until %s", what)
-		}
-	}
+	testkit.Must(s.t, s.Start(s.t.Context()))
 }
 
 // try sends a request as the user, or as a service if user is empty.
@@ -122,7 +106,7 @@ func (s *server) do(user status.UserID, want *status.Error, format string, args 
 	body := fmt.Sprintf(format, args...)
 	data, bad := s.try(user, body)
 	if s.check(body, bad, want); bad == nil {
-		s.must(json.Unmarshal(data, &run))
+		testkit.Must(s.t, json.Unmarshal(data, &run))
 	}
 	return run
 }
@@ -143,21 +127,21 @@ func (s *server) get(id string) status.Run {
 // submit passes a status on as the broadcaster does.
 func (s *server) submit(cat status.Category, payload, reply string) *status.Error {
 	n, err := status.Normalize([]byte(payload), cat, time.Now())
-	s.must(err)
+	testkit.Must(s.t, err)
 	header, err := status.NormalizeHeader(nil, n, s.c, cat)
-	s.must(err)
+	testkit.Must(s.t, err)
 	m := &nats.Msg{Subject: status.IngestSubject(s.c, cat), Reply: reply, Header: header, Data: n.Data}
 	taken, bad := s.Submit(s.c, cat, m)
 	if !taken && bad == nil {
-		s.must(s.deps.Ingest.PublishMsg(m))
+		testkit.Must(s.t, s.deps.Ingest.PublishMsg(m))
 	}
 	return bad
 }
 
 func (s *server) inbox() *nats.Subscription {
 	sub, err := s.client.SubscribeSync(s.client.NewInbox())
-	s.must(err)
-	s.must(s.client.Flush())
+	testkit.Must(s.t, err)
+	testkit.Must(s.t, s.client.Flush())
 	return sub
 }
 
@@ -167,8 +151,8 @@ func (s *server) publish(cat status.Category, payload string) *status.Error {
 	if bad := s.submit(cat, payload, sub.Subject); bad != nil {
 		return bad
 	}
-	m, err := sub.NextMsg(patience)
-	s.must(err)
+	m, err := sub.NextMsg(testkit.WaitLimit)
+	testkit.Must(s.t, err)
 	return status.ErrorOf(m.Data)
 }
 
@@ -194,7 +178,7 @@ type storedStatus struct {
 }
 
 func (s *server) stored(run string) (all []storedStatus) {
-	s.must(runs.Scan(s.t.Context(), s.client, "STATUS", status.ConversationSubjects(s.c), func(seq uint64, h nats.Header, data []byte) bool {
+	testkit.Must(s.t, runs.Scan(s.t.Context(), s.client, "STATUS", status.ConversationSubjects(s.c), func(seq uint64, h nats.Header, data []byte) bool {
 		if m := (storedStatus{seq: seq}); h.Get(status.HeaderRun) != "" && json.Unmarshal(data, &m) == nil && m.Run == run {
 			all = append(all, m)
 		}
@@ -205,6 +189,6 @@ func (s *server) stored(run string) (all []storedStatus) {
 
 // inRuns counts the messages of the stream RUNS.
 func (s *server) inRuns() (n int) {
-	s.must(runs.Scan(s.t.Context(), s.state, "RUNS", "run.>", func(uint64, nats.Header, []byte) bool { n++; return true }))
+	testkit.Must(s.t, runs.Scan(s.t.Context(), s.state, "RUNS", "run.>", func(uint64, nats.Header, []byte) bool { n++; return true }))
 	return n
 }

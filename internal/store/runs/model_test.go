@@ -11,6 +11,7 @@ import (
 
 	"github.com/statuswire/statuswire/internal/store/runs"
 	"github.com/statuswire/statuswire/internal/store/streams"
+	"github.com/statuswire/statuswire/internal/testutil/testkit"
 	"github.com/statuswire/statuswire/status"
 )
 
@@ -174,7 +175,7 @@ func (x *trial) elapse() {
 	x.archived = true
 	for _, m := range x.runs {
 		if m.impatient && m.state == status.RunRunning {
-			x.until(m.id+" ends", func() bool {
+			testkit.Eventually(x.t, m.id+" ends", func() bool {
 				if x.do("", nil, `{"op":"get","run":%q,"wait":"3s","rev":%d}`, m.id, len(m.events)).State.Ended() {
 					return true
 				}
@@ -238,7 +239,7 @@ func TestRandomOperationsMatchAModel(t *testing.T) {
 		for _, m := range x.runs {
 			x.compare(m)
 		}
-		s.must(s.Delete(t.Context(), s.c))
+		testkit.Must(s.t, s.Delete(t.Context(), s.c))
 	}
 	if n := s.inRuns(); n != 0 {
 		t.Errorf("%d messages are left of deleted runs", n)

@@ -14,6 +14,7 @@ import (
 	"github.com/statuswire/statuswire/internal/observability/audit"
 	"github.com/statuswire/statuswire/internal/store/runs"
 	"github.com/statuswire/statuswire/internal/store/streams"
+	"github.com/statuswire/statuswire/internal/testutil/testkit"
 	"github.com/statuswire/statuswire/status"
 )
 
@@ -60,8 +61,8 @@ func TestARetryAppendsWhatADeposedOwnerStoredLate(t *testing.T) {
 	s.do("", nil, `{"op":"start","run":"r"}`)
 	_, err := s.client.RequestMsg(&nats.Msg{Subject: "ingest.c.engine", Data: []byte(delta("r", "a", "1", "late")), Header: nats.Header{
 		status.HeaderRun: {status.RunHeaderDelta}, status.HeaderMsgID: {s.ScopedID("c", "r", "1")},
-	}}, patience)
-	s.must(err)
+	}}, testkit.WaitLimit)
+	testkit.Must(s.t, err)
 	s.append(nil, "r", "b", "2", "other")
 	for range 2 {
 		s.append(nil, "r", "a", "1", "late")
@@ -262,12 +263,12 @@ func TestADisturbanceIsNotSilence(t *testing.T) {
 		t.Fatalf("the run is %s", got.State)
 	}
 	s.disturbed.Store(false)
-	s.until("the run times out", func() bool {
+	testkit.Eventually(s.t, "the run times out", func() bool {
 		s.Elapse(time.Hour)
 		return s.get("r").State == status.RunTimedOut
 	})
 	s.do("", nil, `{"op":"ask","run":"asking","question":"brief","text":"Go?","timeout":"100ms"}`)
-	s.until("the question expires", func() bool { return s.get("asking").Questions["brief"].State == status.QuestionExpired })
+	testkit.Eventually(s.t, "the question expires", func() bool { return s.get("asking").Questions["brief"].State == status.QuestionExpired })
 	if got := s.get("asking"); got.State != status.RunWaiting {
 		t.Errorf("with an open question, the run is %s", got.State)
 	}
@@ -282,7 +283,7 @@ func (s *server) list(fields string) (ids []string) {
 			Runs []status.Run
 			Next string
 		}
-		s.must(json.Unmarshal(data, &page))
+		testkit.Must(s.t, json.Unmarshal(data, &page))
 		for _, run := range page.Runs {
 			ids = append(ids, run.ID)
 		}
@@ -327,7 +328,7 @@ func TestEndedRunsExpireWithRetention(t *testing.T) {
 	s.do("", nil, `{"op":"start","run":"open"}`)
 	s.append(nil, "open", "a", "1", "kept")
 	s.complete("r", "old")
-	s.until("the run expires", func() bool { return s.inRuns() == 2 })
+	testkit.Eventually(s.t, "the run expires", func() bool { return s.inRuns() == 2 })
 	s.do("", status.ErrRunNotFound, `{"op":"get","run":"r"}`)
 	s.do("", nil, `{"op":"start","run":"r"}`)
 	s.append(nil, "r", "a", "1", "new")
@@ -343,7 +344,7 @@ func TestFullStorageDeletesTheOldestEndedRuns(t *testing.T) {
 	for _, id := range []string{"a", "b", "c", "d"} {
 		s.complete(id, text)
 	}
-	s.until("a is deleted", func() bool { return slices.Equal(s.list(""), []string{"d", "c", "b"}) })
+	testkit.Eventually(s.t, "a is deleted", func() bool { return slices.Equal(s.list(""), []string{"d", "c", "b"}) })
 	s.opts.StorageBytes = 30_000
 	s.restart()
 	s.do("", nil, `{"op":"start","run":"e"}`)

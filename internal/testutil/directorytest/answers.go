@@ -5,9 +5,9 @@ import (
 	"errors"
 	"slices"
 	"testing"
-	"time"
 
 	"github.com/statuswire/statuswire/internal/auth/directory"
+	"github.com/statuswire/statuswire/internal/testutil/testkit"
 	"github.com/statuswire/statuswire/status"
 )
 
@@ -44,7 +44,7 @@ func RunAnswers(t *testing.T, open func(t *testing.T) (Answers, Content)) {
 			r.wantAdmits("c1", odd, false)
 		}
 		content.Admit("c1", "Zoë <z@x>")
-		r.eventually("a user with an odd name is let in", r.admits("c1", "Zoë <z@x>", true))
+		testkit.Eventually(r.t, "a user with an odd name is let in", r.admits("c1", "Zoë <z@x>", true))
 		all, err := r.Categories(t.Context(), "c1")
 		if want := append(status.DefaultCategories(), "render"); err != nil || !slices.Equal(all, want) {
 			t.Errorf("categories are %v, %v, want %v", all, err, want)
@@ -67,18 +67,18 @@ func RunAnswers(t *testing.T, open func(t *testing.T) (Answers, Content)) {
 			r.wantAdmits("c1", "bob", true)
 			r.wantAdmits("c1", "carol", false)
 			content.Expel("c1", "bob")
-			r.eventually("who is taken out is out", r.admits("c1", "bob", false))
+			testkit.Eventually(r.t, "who is taken out is out", r.admits("c1", "bob", false))
 			content.Admit("c1", "carol")
-			r.eventually("who is let in is in", r.admits("c1", "carol", true))
+			testkit.Eventually(r.t, "who is let in is in", r.admits("c1", "carol", true))
 			content.Expel("c1", "carol")
 			content.Admit("c1", "bob")
-			r.eventually("and back", func() bool { return r.admits("c1", "bob", true)() && r.admits("c1", "carol", false)() })
+			testkit.Eventually(r.t, "and back", func() bool { return r.admits("c1", "bob", true)() && r.admits("c1", "carol", false)() })
 		}
 		if _, err := r.Categories(t.Context(), "c2"); err != nil {
 			t.Error(err)
 		}
 		content.Delete("c2")
-		r.eventually("a conversation that is deleted is gone", func() bool {
+		testkit.Eventually(r.t, "a conversation that is deleted is gone", func() bool {
 			_, err := r.Categories(t.Context(), "c2")
 			return errors.Is(err, directory.ErrNotFound)
 		})
@@ -118,14 +118,5 @@ func (r answers) unavailable(c status.ConversationID, u status.UserID) func() bo
 	return func() bool {
 		_, err := r.Admits(r.t.Context(), c, u)
 		return errors.Is(err, directory.ErrUnavailable)
-	}
-}
-
-func (r answers) eventually(what string, condition func() bool) {
-	r.t.Helper()
-	for deadline := time.Now().Add(time.Minute); !condition(); time.Sleep(time.Millisecond) {
-		if time.Now().After(deadline) {
-			r.t.Fatalf("%s: not within a minute", what)
-		}
 	}
 }

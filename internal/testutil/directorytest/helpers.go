@@ -6,9 +6,9 @@ import (
 	"fmt"
 	"slices"
 	"testing"
-	"time"
 
 	"github.com/statuswire/statuswire/internal/auth/directory"
+	"github.com/statuswire/statuswire/internal/testutil/testkit"
 	"github.com/statuswire/statuswire/status"
 )
 
@@ -39,19 +39,12 @@ func started(t *testing.T, open func(*testing.T) Directory) Directory {
 
 func start(t *testing.T, d Directory) {
 	t.Helper()
-	must(t, d.Start(t.Context()))
+	testkit.Must(t, d.Start(t.Context()))
 	t.Cleanup(func() {
 		if err := d.Stop(context.Background()); err != nil {
 			t.Error(err)
 		}
 	})
-}
-
-func must(t *testing.T, err error) {
-	t.Helper()
-	if err != nil {
-		t.Fatal(err)
-	}
 }
 
 func wantErr(t *testing.T, err, want error) {
@@ -85,21 +78,12 @@ func wantOfUser(t *testing.T, d Directory, user status.UserID, want ...status.Co
 func wantList(t *testing.T, d Directory, owner status.UserID, want ...status.ConversationID) {
 	t.Helper()
 	list, err := d.List(t.Context(), owner)
-	must(t, err)
+	testkit.Must(t, err)
 	var ids []status.ConversationID
 	for _, c := range list {
 		ids = append(ids, c.ID)
 	}
 	if !slices.Equal(ids, want) {
 		t.Errorf("list of %q is %v, want %v", owner, ids, want)
-	}
-}
-
-func eventually(t *testing.T, condition func() bool) {
-	t.Helper()
-	for deadline := time.Now().Add(10 * time.Second); !condition(); time.Sleep(time.Millisecond) {
-		if time.Now().After(deadline) {
-			t.Fatal("it did not come to pass within 10 s")
-		}
 	}
 }

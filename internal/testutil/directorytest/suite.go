@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"github.com/statuswire/statuswire/internal/auth/directory"
+	"github.com/statuswire/statuswire/internal/testutil/testkit"
 	"github.com/statuswire/statuswire/status"
 )
 
@@ -42,9 +43,9 @@ func Run(t *testing.T, open func(t *testing.T) Directory) {
 		d := started(t, open)
 		for i := range 50 {
 			c := conversation(i)
-			must(t, d.Create(t.Context(), c))
+			testkit.Must(t, d.Create(t.Context(), c))
 			got, err := d.Conversation(t.Context(), c.ID)
-			must(t, err)
+			testkit.Must(t, err)
 			if !got.Equal(c.Normalized()) {
 				t.Fatalf("got %+v, want %+v", got, c)
 			}
@@ -55,7 +56,7 @@ func Run(t *testing.T, open func(t *testing.T) Directory) {
 	})
 	t.Run("a conversation is created once", func(t *testing.T) {
 		d := started(t, open)
-		must(t, d.Create(t.Context(), directory.Conversation{ID: "c1", Owner: "alice"}))
+		testkit.Must(t, d.Create(t.Context(), directory.Conversation{ID: "c1", Owner: "alice"}))
 		wantErr(t, d.Create(t.Context(), directory.Conversation{ID: "c1", Owner: "mallory"}), directory.ErrExists)
 		wantOwner(t, d, "c1", "alice")
 	})
@@ -63,7 +64,7 @@ func Run(t *testing.T, open func(t *testing.T) Directory) {
 		d := started(t, open)
 		wantErr(t, d.Create(t.Context(), directory.Conversation{ID: "c1"}), directory.ErrInvalid)
 		wantErr(t, d.Create(t.Context(), directory.Conversation{ID: "c.1", Owner: "alice"}), directory.ErrInvalid)
-		must(t, d.Create(t.Context(), directory.Conversation{ID: "c1", Owner: "alice"}))
+		testkit.Must(t, d.Create(t.Context(), directory.Conversation{ID: "c1", Owner: "alice"}))
 		_, err := d.AddMember(t.Context(), "c1", "")
 		wantErr(t, err, directory.ErrInvalid)
 		_, err = d.AddMember(t.Context(), "c.*", "bob")
@@ -84,18 +85,18 @@ func Run(t *testing.T, open func(t *testing.T) Directory) {
 	})
 	t.Run("members come and go, twice is once", func(t *testing.T) {
 		d := started(t, open)
-		must(t, d.Create(t.Context(), directory.Conversation{ID: "c1", Owner: "alice"}))
+		testkit.Must(t, d.Create(t.Context(), directory.Conversation{ID: "c1", Owner: "alice"}))
 		for range 2 {
 			c, err := d.AddMember(t.Context(), "c1", "bob")
-			must(t, err)
+			testkit.Must(t, err)
 			wantMembers(t, c, "bob")
 		}
 		_, err := d.AddMember(t.Context(), "c1", "alice")
-		must(t, err)
+		testkit.Must(t, err)
 		wantOfUser(t, d, "bob", "c1")
 		for range 2 {
 			c, err := d.RemoveMember(t.Context(), "c1", "bob")
-			must(t, err)
+			testkit.Must(t, err)
 			wantMembers(t, c)
 		}
 		wantOfUser(t, d, "bob")
@@ -105,12 +106,12 @@ func Run(t *testing.T, open func(t *testing.T) Directory) {
 	})
 	t.Run("categories come and go, twice is once, the default ones stay", func(t *testing.T) {
 		d := started(t, open)
-		must(t, d.Create(t.Context(), directory.Conversation{ID: "c1", Owner: "alice", Categories: []status.Category{"render"}}))
+		testkit.Must(t, d.Create(t.Context(), directory.Conversation{ID: "c1", Owner: "alice", Categories: []status.Category{"render"}}))
 		wantCategories := func(c directory.Conversation, err error, want ...status.Category) {
 			t.Helper()
-			must(t, err)
+			testkit.Must(t, err)
 			known, err := d.Conversation(t.Context(), "c1")
-			must(t, err)
+			testkit.Must(t, err)
 			if !slices.Equal(c.Categories, want) || !known.Equal(c) {
 				t.Fatalf("categories are %v, known %v, want %v", c.Categories, known.Categories, want)
 			}
@@ -135,7 +136,7 @@ func Run(t *testing.T, open func(t *testing.T) Directory) {
 		}
 		for i := 1; i < directory.MaxOwnCategories; i++ {
 			_, err := d.AddCategory(t.Context(), "c1", status.Category(fmt.Sprintf("more%d", i)))
-			must(t, err)
+			testkit.Must(t, err)
 		}
 		_, err = d.AddCategory(t.Context(), "c1", "toomany")
 		wantErr(t, err, directory.ErrInvalid)
@@ -146,11 +147,11 @@ func Run(t *testing.T, open func(t *testing.T) Directory) {
 		for i := range directory.MaxMembers {
 			c.Members = append(c.Members, longUser(i))
 		}
-		must(t, d.Create(t.Context(), c))
+		testkit.Must(t, d.Create(t.Context(), c))
 		_, err := d.AddMember(t.Context(), "c1", "bob")
 		wantErr(t, err, directory.ErrInvalid)
 		got, err := d.Conversation(t.Context(), "c1")
-		must(t, err)
+		testkit.Must(t, err)
 		if len(got.Members) != directory.MaxMembers {
 			t.Errorf("%d members", len(got.Members))
 		}
@@ -159,9 +160,9 @@ func Run(t *testing.T, open func(t *testing.T) Directory) {
 		d := started(t, open)
 		for i := range 3 {
 			owner := status.UserID(fmt.Sprintf("owner%d", i))
-			must(t, d.Create(t.Context(), directory.Conversation{ID: "c1", Owner: owner, Members: []status.UserID{"bob"}}))
+			testkit.Must(t, d.Create(t.Context(), directory.Conversation{ID: "c1", Owner: owner, Members: []status.UserID{"bob"}}))
 			wantOwner(t, d, "c1", owner)
-			must(t, d.Delete(t.Context(), "c1"))
+			testkit.Must(t, d.Delete(t.Context(), "c1"))
 			_, err := d.Conversation(t.Context(), "c1")
 			wantErr(t, err, directory.ErrNotFound)
 			wantOfUser(t, d, owner)
@@ -175,25 +176,25 @@ func Run(t *testing.T, open func(t *testing.T) Directory) {
 	t.Run("lists are sorted and by owner, of a user by owner and member", func(t *testing.T) {
 		d := started(t, open)
 		for _, id := range []status.ConversationID{"b", "a", "C", "d_1", "c"} {
-			must(t, d.Create(t.Context(), directory.Conversation{ID: id, Owner: "alice"}))
+			testkit.Must(t, d.Create(t.Context(), directory.Conversation{ID: id, Owner: "alice"}))
 		}
-		must(t, d.Create(t.Context(), directory.Conversation{ID: "aa", Owner: "bob", Members: []status.UserID{"alice"}}))
+		testkit.Must(t, d.Create(t.Context(), directory.Conversation{ID: "aa", Owner: "bob", Members: []status.UserID{"alice"}}))
 		wantList(t, d, "", "C", "a", "aa", "b", "c", "d_1")
 		wantList(t, d, "alice", "C", "a", "b", "c", "d_1")
 		wantList(t, d, "bob", "aa")
 		wantList(t, d, "nobody")
 		wantOfUser(t, d, "alice", "C", "a", "aa", "b", "c", "d_1")
 		ids, err := d.OfUser(t.Context(), "alice", 2)
-		must(t, err)
+		testkit.Must(t, err)
 		if !slices.Equal(ids, []status.ConversationID{"C", "a"}) {
 			t.Errorf("the first two are %v", ids)
 		}
-		must(t, d.Delete(t.Context(), "b"))
+		testkit.Must(t, d.Delete(t.Context(), "b"))
 		wantList(t, d, "", "C", "a", "aa", "c", "d_1")
 		var paged []status.ConversationID
 		for after := status.ConversationID(""); ; {
 			page, err := d.Page(t.Context(), "", after, 2)
-			must(t, err)
+			testkit.Must(t, err)
 			if len(page) == 0 {
 				break
 			}
@@ -209,10 +210,10 @@ func Run(t *testing.T, open func(t *testing.T) Directory) {
 	t.Run("an import creates, updates, leaves alone and says which", func(t *testing.T) {
 		d := started(t, open)
 		created := time.Date(2024, 1, 19, 12, 0, 0, 0, time.UTC)
-		must(t, d.Create(t.Context(), directory.Conversation{ID: "same", Owner: "alice", Members: []status.UserID{"bob", "carol"}, Created: created}))
-		must(t, d.Create(t.Context(), directory.Conversation{ID: "other", Owner: "alice", Created: created}))
-		must(t, d.Create(t.Context(), directory.Conversation{ID: "was", Owner: "alice"}))
-		must(t, d.Delete(t.Context(), "was"))
+		testkit.Must(t, d.Create(t.Context(), directory.Conversation{ID: "same", Owner: "alice", Members: []status.UserID{"bob", "carol"}, Created: created}))
+		testkit.Must(t, d.Create(t.Context(), directory.Conversation{ID: "other", Owner: "alice", Created: created}))
+		testkit.Must(t, d.Create(t.Context(), directory.Conversation{ID: "was", Owner: "alice"}))
+		testkit.Must(t, d.Delete(t.Context(), "was"))
 		outcomes := d.Import(t.Context(), []directory.Conversation{
 			{ID: "new", Owner: "alice"},
 			{ID: "same", Owner: "alice", Members: []status.UserID{"carol", "bob"}},
@@ -232,7 +233,7 @@ func Run(t *testing.T, open func(t *testing.T) Directory) {
 		wantOwner(t, d, "new", "carol")
 		wantOwner(t, d, "was", "bob")
 		c, err := d.Conversation(t.Context(), "other")
-		must(t, err)
+		testkit.Must(t, err)
 		if c.Owner != "bob" || !c.Created.Equal(created) {
 			t.Errorf("other is %+v", c)
 		}
@@ -243,8 +244,8 @@ func Run(t *testing.T, open func(t *testing.T) Directory) {
 		d, e := open(t), open(t)
 		start(t, d)
 		start(t, e)
-		must(t, d.Create(t.Context(), directory.Conversation{ID: "c1", Owner: "alice"}))
-		eventually(t, func() bool { _, err := e.Conversation(t.Context(), "c1"); return err == nil })
+		testkit.Must(t, d.Create(t.Context(), directory.Conversation{ID: "c1", Owner: "alice"}))
+		testkit.Eventually(t, "the conversation exists", func() bool { _, err := e.Conversation(t.Context(), "c1"); return err == nil })
 		var writers sync.WaitGroup
 		for i := range 20 {
 			for n, to := range []Directory{d, e} {
@@ -256,7 +257,7 @@ func Run(t *testing.T, open func(t *testing.T) Directory) {
 			}
 		}
 		writers.Wait()
-		eventually(t, func() bool {
+		testkit.Eventually(t, "both instances have all members", func() bool {
 			a, _ := d.Conversation(t.Context(), "c1")
 			b, _ := e.Conversation(t.Context(), "c1")
 			return len(a.Members) == 40 && a.Equal(b)
@@ -282,7 +283,7 @@ func Run(t *testing.T, open func(t *testing.T) Directory) {
 	t.Run("changes are told in order, and the directory shows them already", func(t *testing.T) {
 		d, e := open(t), open(t)
 		start(t, d)
-		must(t, d.Create(t.Context(), directory.Conversation{ID: "before", Owner: "alice"}))
+		testkit.Must(t, d.Create(t.Context(), directory.Conversation{ID: "before", Owner: "alice"}))
 		var mu sync.Mutex
 		var told []status.ConversationID
 		seen := map[status.ConversationID]bool{}
@@ -294,15 +295,15 @@ func Run(t *testing.T, open func(t *testing.T) Directory) {
 			seen[c.Conversation] = err == nil
 		})
 		start(t, e)
-		must(t, d.Create(t.Context(), directory.Conversation{ID: "c1", Owner: "alice"}))
-		must(t, d.Create(t.Context(), directory.Conversation{ID: "c2", Owner: "alice"}))
+		testkit.Must(t, d.Create(t.Context(), directory.Conversation{ID: "c1", Owner: "alice"}))
+		testkit.Must(t, d.Create(t.Context(), directory.Conversation{ID: "c2", Owner: "alice"}))
 		_, err := d.AddMember(t.Context(), "c1", "bob")
-		must(t, err)
+		testkit.Must(t, err)
 		_, err = d.AddMember(t.Context(), "c1", "bob")
-		must(t, err)
-		must(t, d.Delete(t.Context(), "c2"))
-		must(t, d.Create(t.Context(), directory.Conversation{ID: "last", Owner: "alice"}))
-		eventually(t, func() bool {
+		testkit.Must(t, err)
+		testkit.Must(t, d.Delete(t.Context(), "c2"))
+		testkit.Must(t, d.Create(t.Context(), directory.Conversation{ID: "last", Owner: "alice"}))
+		testkit.Eventually(t, "the last change is reported", func() bool {
 			mu.Lock()
 			defer mu.Unlock()
 			return len(told) > 0 && told[len(told)-1] == "last"
@@ -325,20 +326,20 @@ func Run(t *testing.T, open func(t *testing.T) Directory) {
 			}
 		})
 		start(t, d)
-		must(t, d.Create(t.Context(), directory.Conversation{ID: "c1", Owner: "alice"}))
-		must(t, <-done)
+		testkit.Must(t, d.Create(t.Context(), directory.Conversation{ID: "c1", Owner: "alice"}))
+		testkit.Must(t, <-done)
 	})
 	t.Run("what was written is there after a restart", func(t *testing.T) {
 		d := started(t, open)
-		must(t, d.Create(t.Context(), directory.Conversation{ID: "c1", Owner: "alice", Members: []status.UserID{"Zoë <z@x>"}, Categories: []status.Category{"render"}}))
-		must(t, d.Create(t.Context(), directory.Conversation{ID: "c2", Owner: "alice"}))
-		must(t, d.Delete(t.Context(), "c2"))
+		testkit.Must(t, d.Create(t.Context(), directory.Conversation{ID: "c1", Owner: "alice", Members: []status.UserID{"Zoë <z@x>"}, Categories: []status.Category{"render"}}))
+		testkit.Must(t, d.Create(t.Context(), directory.Conversation{ID: "c2", Owner: "alice"}))
+		testkit.Must(t, d.Delete(t.Context(), "c2"))
 		before, err := d.Conversation(t.Context(), "c1")
-		must(t, err)
-		must(t, d.Stop(t.Context()))
+		testkit.Must(t, err)
+		testkit.Must(t, d.Stop(t.Context()))
 		e := started(t, open)
 		after, err := e.Conversation(t.Context(), "c1")
-		must(t, err)
+		testkit.Must(t, err)
 		if !after.Equal(before) || !after.Created.Equal(before.Created) {
 			t.Errorf("before %+v, after %+v", before, after)
 		}
@@ -346,11 +347,11 @@ func Run(t *testing.T, open func(t *testing.T) Directory) {
 	})
 	t.Run("stopping twice, or without a start, is fine; writing then is not", func(t *testing.T) {
 		never := open(t)
-		must(t, never.Stop(t.Context()))
+		testkit.Must(t, never.Stop(t.Context()))
 		wantErr(t, never.Create(t.Context(), directory.Conversation{ID: "c1", Owner: "alice"}), directory.ErrUnavailable)
 		d := started(t, open)
-		must(t, d.Stop(t.Context()))
-		must(t, d.Stop(t.Context()))
+		testkit.Must(t, d.Stop(t.Context()))
+		testkit.Must(t, d.Stop(t.Context()))
 		wantErr(t, d.Create(t.Context(), directory.Conversation{ID: "c1", Owner: "alice"}), directory.ErrUnavailable)
 	})
 	t.Run("a write whose context has ended fails", func(t *testing.T) {

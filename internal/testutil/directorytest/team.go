@@ -7,6 +7,7 @@ import (
 
 	"github.com/statuswire/statuswire/internal/auth/directory"
 	"github.com/statuswire/statuswire/internal/auth/directory/cache"
+	"github.com/statuswire/statuswire/internal/testutil/testkit"
 	"github.com/statuswire/statuswire/status"
 )
 
@@ -87,30 +88,30 @@ func RunTeam(t *testing.T, tellers Tellers, open func(t *testing.T) Team) {
 			t.Fatal(err)
 		}
 		r.team.Down()
-		r.eventually("a new question is refused as passing", r.unavailable("c2", "alice"))
+		testkit.Eventually(r.t, "a new question is refused as passing", r.unavailable("c2", "alice"))
 		if _, err := r.Categories(t.Context(), "c1"); err != nil {
 			t.Errorf("a service cannot publish any more to what was there a moment ago: %v", err)
 		}
 		r.team.Up(func() { r.team.Expel("c1", "bob") })
-		r.eventually("the change of meanwhile is in force", r.admits("c1", "bob", false))
-		r.eventually("it answers again", r.admits("c2", "alice", true))
+		testkit.Eventually(r.t, "the change of meanwhile is in force", r.admits("c1", "bob", false))
+		testkit.Eventually(r.t, "it answers again", r.admits("c2", "alice", true))
 		r.team.Admit("c2", "bob")
-		r.eventually("and tells of changes again", r.admits("c2", "bob", true))
+		testkit.Eventually(r.t, "and tells of changes again", r.admits("c2", "bob", true))
 	})
 	t.Run("away from the start it is waited for", func(t *testing.T) {
 		team := open(t)
 		team.Down()
 		r := begin(t, team, cache.Options{})
-		r.eventually("a question is refused as passing", r.unavailable("c1", "bob"))
+		testkit.Eventually(r.t, "a question is refused as passing", r.unavailable("c1", "bob"))
 		team.Up(func() { fill(team) })
 		r.heard()
-		r.eventually("it answers", r.admits("c1", "bob", true))
+		testkit.Eventually(r.t, "it answers", r.admits("c1", "bob", true))
 	})
 	t.Run("who could see it lately still can while it is away, if the settings say so", func(t *testing.T) {
 		r := ask(t, open(t), cache.Options{LastGood: time.Hour, Heard: time.Nanosecond, Unheard: time.Nanosecond})
 		r.wantAdmits("c1", "bob", true)
 		r.team.Down()
-		r.eventually("a new question is refused as passing", r.unavailable("c2", "alice"))
+		testkit.Eventually(r.t, "a new question is refused as passing", r.unavailable("c2", "alice"))
 		r.wantAdmits("c1", "bob", true)
 		r.team.Up(func() {})
 	})
@@ -133,12 +134,12 @@ func RunTeam(t *testing.T, tellers Tellers, open func(t *testing.T) Team) {
 				r.heard()
 				continue
 			}
-			must(t, r.team.Tell(`{"user":"nobody"}`)) // changes are told in order
+			testkit.Must(t, r.team.Tell(`{"user":"nobody"}`)) // changes are told in order
 			if c := r.next(); c.User != "nobody" {
 				t.Errorf("%s is refused, and changes %+v", text, c)
 			}
 		}
-		must(t, r.team.Tell(`{}`))
+		testkit.Must(t, r.team.Tell(`{}`))
 		r.heard()
 		r.wantAdmits("c1", "bob", true)
 		r.wantAdmits("c2", "bob", false)
@@ -146,8 +147,8 @@ func RunTeam(t *testing.T, tellers Tellers, open func(t *testing.T) Team) {
 	t.Run("stopping twice, or without a start, is fine", func(t *testing.T) {
 		team := open(t)
 		never := team.Source(t)
-		must(t, never.Stop(t.Context()))
-		must(t, never.Stop(t.Context()))
+		testkit.Must(t, never.Stop(t.Context()))
+		testkit.Must(t, never.Stop(t.Context()))
 	})
 }
 
@@ -173,14 +174,14 @@ func begin(t *testing.T, team Team, opts cache.Options) *asked {
 	opts.Negative, opts.Timeout = time.Hour, 20*time.Second
 	source := team.Source(t)
 	d, err := cache.New(source, opts)
-	must(t, err)
+	testkit.Must(t, err)
 	r := &asked{answers: answers{d, t}, team: team, changes: make(chan directory.Change, 10_000)}
 	d.OnChange(func(c directory.Change) { r.changes <- c })
-	must(t, source.Start(t.Context(), d))
+	testkit.Must(t, source.Start(t.Context(), d))
 	t.Cleanup(func() {
-		must(t, d.Stop(context.Background()))
-		must(t, source.Stop(context.Background()))
-		must(t, source.Stop(context.Background()))
+		testkit.Must(t, d.Stop(context.Background()))
+		testkit.Must(t, source.Stop(context.Background()))
+		testkit.Must(t, source.Stop(context.Background()))
 	})
 	return r
 }

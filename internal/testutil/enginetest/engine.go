@@ -4,7 +4,6 @@ package enginetest
 import (
 	"context"
 	"testing"
-	"time"
 
 	"github.com/nats-io/nats.go"
 	"github.com/nats-io/nkeys"
@@ -12,10 +11,8 @@ import (
 	"github.com/statuswire/statuswire/internal/platform/keys"
 	"github.com/statuswire/statuswire/internal/store/engine"
 	"github.com/statuswire/statuswire/internal/store/natsconf"
+	"github.com/statuswire/statuswire/internal/testutil/testkit"
 )
-
-// stopTimeout bounds Stop.
-const stopTimeout = time.Minute
 
 // Options for an engine of its own in a temporary folder, on a free port.
 func Options(t testing.TB) engine.Options {
@@ -50,7 +47,7 @@ func Start(t testing.TB, opts engine.Options) *engine.Engine {
 // Stop stops it, as the end of the test would.
 func Stop(t testing.TB, e *engine.Engine) {
 	t.Helper()
-	ctx, cancel := context.WithTimeout(context.Background(), stopTimeout)
+	ctx, cancel := context.WithTimeout(context.Background(), testkit.WaitLimit)
 	defer cancel()
 	if err := e.Stop(ctx); err != nil {
 		t.Error(err)

@@ -20,6 +20,7 @@ import (
 	"github.com/jackc/pgx/v5"
 
 	"github.com/statuswire/statuswire/internal/testutil/addresstest"
+	"github.com/statuswire/statuswire/internal/testutil/testkit"
 )
 
 // Password is that of the server's only user. It must turn up in no log.
@@ -42,15 +43,15 @@ func Start(tb testing.TB) *Server {
 	tb.Helper()
 	s := &Server{tb: tb, bin: folder(tb), user: nobody(tb)}
 	data, err := os.MkdirTemp("", "pgtest")
-	s.must(err)
+	testkit.Must(s.tb, err)
 	s.data = data
 	tb.Cleanup(func() { os.RemoveAll(data) })
 	password := filepath.Join(data, "password")
-	s.must(os.WriteFile(password, []byte(Password), 0o600))
+	testkit.Must(s.tb, os.WriteFile(password, []byte(Password), 0o600))
 	if s.user != nil {
 		uid, gid := ids(tb, s.user)
-		s.must(os.Chown(data, uid, gid))
-		s.must(os.Chown(password, uid, gid))
+		testkit.Must(s.tb, os.Chown(data, uid, gid))
+		testkit.Must(s.tb, os.Chown(password, uid, gid))
 	}
 	s.data = filepath.Join(data, "data")
 	initdb := s.command("initdb", "-D", s.data, "-U", "statuswire", "--pwfile", password, "--auth", "scram-sha-256", "--no-sync", "-E", "UTF8", "--locale", "C")
@@ -113,24 +114,17 @@ func freePort(tb testing.TB) int {
 	return address.Port
 }
 
-func (s *Server) must(err error) {
-	s.tb.Helper()
-	if err != nil {
-		s.tb.Fatal(err)
-	}
-}
-
 // Up starts the server and returns when it answers.
 func (s *Server) Up() {
 	s.tb.Helper()
 	s.cmd = s.command("postgres", "-D", s.data, "-p", strconv.Itoa(s.port), "-c", "listen_addresses=127.0.0.1",
 		"-c", "unix_socket_directories=", "-c", "fsync=off", "-c", "max_connections=40")
 	s.cmd.Stdout, s.cmd.Stderr = &s.out, &s.out
-	s.must(s.cmd.Start())
+	testkit.Must(s.tb, s.cmd.Start())
 	for deadline := time.Now().Add(time.Minute); ; time.Sleep(20 * time.Millisecond) {
 		conn, err := s.dial("postgres")
 		if err == nil {
-			s.must(conn.Close(context.Background()))
+			testkit.Must(s.tb, conn.Close(context.Background()))
 			return
 		}
 		if time.Now().After(deadline) {

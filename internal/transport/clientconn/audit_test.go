@@ -17,26 +17,27 @@ import (
 	"github.com/statuswire/statuswire/internal/protocol/clienterr"
 	"github.com/statuswire/statuswire/internal/store/engine"
 	"github.com/statuswire/statuswire/internal/testutil/enginetest"
+	"github.com/statuswire/statuswire/internal/testutil/testkit"
 	"github.com/statuswire/statuswire/status"
 )
 
 // records stops the recorder, which writes what waits, and reads both streams.
 func (r *rig) records() (all []string) {
 	r.t.Helper()
-	ctx, cancel := context.WithTimeout(context.Background(), patience)
+	ctx, cancel := context.WithTimeout(context.Background(), testkit.WaitLimit)
 	defer cancel()
-	must(r.t, r.audit.Stop(ctx))
+	testkit.Must(r.t, r.audit.Stop(ctx))
 	operator := enginetest.Dial(r.t, r.engine, r.operator, nats.CustomInboxPrefix(status.InboxOperator))
 	js, err := jetstream.New(operator)
-	must(r.t, err)
+	testkit.Must(r.t, err)
 	for _, name := range []string{engine.StreamAudit, engine.StreamAuditAdmin} {
 		stream, err := js.Stream(ctx, name)
-		must(r.t, err)
+		testkit.Must(r.t, err)
 		for seq := uint64(1); seq <= stream.CachedInfo().State.LastSeq; seq++ {
 			m, err := stream.GetMsg(ctx, seq)
-			must(r.t, err)
+			testkit.Must(r.t, err)
 			var rec audit.Record
-			must(r.t, json.Unmarshal(m.Data, &rec))
+			testkit.Must(r.t, json.Unmarshal(m.Data, &rec))
 			all = append(all, fmt.Sprintf("%s %d %s %s [%s] %s %s %d %s", rec.Kind, rec.Count, rec.User, rec.Conversation, rec.Subject, rec.Limit, rec.Reason, rec.Code, rec.Actor))
 		}
 	}
@@ -70,7 +71,7 @@ func TestWhatIsRefusedAndWhoWasClosedIsInTheAudit(t *testing.T) {
 		t.Errorf("a fourth category: %+v", refused)
 	}
 	r.removed("alice", "c1")
-	eventually(t, "both have ended", func() bool { return len(s.endings()) == 2 })
+	testkit.Eventually(t, "both have ended", func() bool { return len(s.endings()) == 2 })
 	if n := r.hub.Kick("alice", "go away", "operator"); n != 1 {
 		t.Errorf("%d were closed", n)
 	}
@@ -80,7 +81,7 @@ func TestWhatIsRefusedAndWhoWasClosedIsInTheAudit(t *testing.T) {
 	fast := r.in("carol")
 	fast.Close(why)
 	for _, s := range []*speaker{denied, s, plain, fast} {
-		eventually(t, "it has left", s.hasLeft)
+		testkit.Eventually(t, "it has left", s.hasLeft)
 	}
 	limited := clienterr.By(limit.Verdict{Name: limit.Categories, Limit: 1, Used: 1, Wanted: 1}).Reason
 	want := []string{

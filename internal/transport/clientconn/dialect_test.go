@@ -17,6 +17,7 @@ import (
 	"github.com/statuswire/statuswire/internal/delivery/fanout"
 	"github.com/statuswire/statuswire/internal/platform/limit"
 	"github.com/statuswire/statuswire/internal/protocol/clienterr"
+	"github.com/statuswire/statuswire/internal/testutil/testkit"
 	"github.com/statuswire/statuswire/internal/transport/clientconn"
 	"github.com/statuswire/statuswire/status"
 )
@@ -80,12 +81,12 @@ func (r *rig) connect(read bool) *speaker { return r.staying(read, nil) }
 func (r *rig) staying(read bool, stay chan struct{}) *speaker {
 	r.t.Helper()
 	listener, err := net.Listen("tcp", "127.0.0.1:0")
-	must(r.t, err)
+	testkit.Must(r.t, err)
 	defer listener.Close()
 	far, err := net.Dial("tcp", listener.Addr().String())
-	must(r.t, err)
+	testkit.Must(r.t, err)
 	near, err := listener.Accept()
-	must(r.t, err)
+	testkit.Must(r.t, err)
 	s := &speaker{rig: r, far: far, runs: make(chan struct{}), gone: make(chan struct{}), stay: stay}
 	s.Init(r.hub, near, netip.MustParseAddrPort("192.0.2.7:1234"), &s.place, s)
 	if !r.hub.Serve(&s.Browser) {
@@ -109,7 +110,7 @@ func (r *rig) in(user string) *speaker {
 func (r *rig) named(user, name string) *speaker {
 	r.t.Helper()
 	s := r.connect(true)
-	must(r.t, s.LogIn(session.Login{Token: user, Name: name}, ""))
+	testkit.Must(r.t, s.LogIn(session.Login{Token: user, Name: name}, ""))
 	s.BeginResumption(func() { s.Outbox().Put([]byte("PING\n")) })
 	return s
 }
@@ -150,7 +151,7 @@ func (s *speaker) pings() (n int) {
 func (s *speaker) hears(lines ...string) {
 	s.rig.t.Helper()
 	want := strings.Join(lines, "\n")
-	eventually(s.rig.t, fmt.Sprintf("the browser hears %q", want), func() bool {
+	testkit.Eventually(s.rig.t, fmt.Sprintf("the browser hears %q", want), func() bool {
 		got := strings.Join(s.heard(), "\n")
 		if !strings.HasPrefix(want, got) {
 			s.rig.t.Fatalf("the browser has heard %q, want %q", got, want)
@@ -169,7 +170,7 @@ func (s *speaker) endings() []string {
 func (s *speaker) hangUp() {
 	s.rig.t.Helper()
 	close(s.gone)
-	eventually(s.rig.t, "the browser has left", s.hasLeft)
+	testkit.Eventually(s.rig.t, "the browser has left", s.hasLeft)
 }
 
 // subscribe has a subscription be made and returns why not.
@@ -241,7 +242,7 @@ func (a answers) NoAnswer()                       { a <- "none" }
 
 func (a answers) next(t *testing.T) string {
 	t.Helper()
-	ctx, cancel := context.WithTimeout(t.Context(), patience)
+	ctx, cancel := context.WithTimeout(t.Context(), testkit.WaitLimit)
 	defer cancel()
 	select {
 	case got := <-a:

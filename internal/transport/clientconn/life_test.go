@@ -11,6 +11,7 @@ import (
 	"github.com/statuswire/statuswire/internal/auth/session"
 	"github.com/statuswire/statuswire/internal/platform/limit"
 	"github.com/statuswire/statuswire/internal/protocol/clienterr"
+	"github.com/statuswire/statuswire/internal/testutil/testkit"
 	"github.com/statuswire/statuswire/internal/transport/clientconn"
 )
 
@@ -29,9 +30,9 @@ func TestTheFirstReasonToCloseCountsAndIsSaidLast(t *testing.T) {
 	if !s.IsClosing() || s.Context().Err() == nil {
 		t.Error("it goes on")
 	}
-	eventually(t, "it has left", s.hasLeft)
+	testkit.Eventually(t, "it has left", s.hasLeft)
 	s.hears("MSG 1 a", "END first")
-	eventually(t, "the hub has let it go", func() bool { return r.hub.Stats().Browsers == 0 })
+	testkit.Eventually(t, "the hub has let it go", func() bool { return r.hub.Stats().Browsers == 0 })
 	if st := r.access.Stats(); st.Credentials != st.IdleGrants {
 		t.Errorf("its credential is in use: %+v", st)
 	}
@@ -43,7 +44,7 @@ func TestAHubThatStopsTellsEveryBrowserAndTakesNoMore(t *testing.T) {
 	if r.hub.IsStopping() || r.hub.Stats().Browsers != 3 {
 		t.Fatalf("%+v", r.hub.Stats())
 	}
-	must(t, r.hub.Stop(t.Context()))
+	testkit.Must(t, r.hub.Stop(t.Context()))
 	for _, s := range all {
 		s.hears("END " + clienterr.CloseStopping().Reason)
 	}
@@ -59,12 +60,12 @@ func TestAHubGivesUpOnABrowserThatStays(t *testing.T) {
 	r := newRig(t)
 	stay := make(chan struct{})
 	s := r.staying(true, stay)
-	must(t, s.LogIn(session.Login{Token: "alice"}, ""))
+	testkit.Must(t, s.LogIn(session.Login{Token: "alice"}, ""))
 	ctx, cancel := context.WithCancel(t.Context())
 	cancel()
 	done := make(chan error, 1)
 	go func() { done <- r.hub.Stop(ctx) }()
-	eventually(t, "it is told", s.IsClosing)
+	testkit.Eventually(t, "it is told", s.IsClosing)
 	if n := r.hub.Stats().Browsers; n != 1 || len(r.hub.LoggedIn("")) != 0 {
 		t.Errorf("of %d browsers %d are logged in, while the last one is closing", n, len(r.hub.LoggedIn("")))
 	}
@@ -78,7 +79,7 @@ func TestASlowBrowserIsClosed(t *testing.T) {
 	r := newRig(t, func(o *clientconn.Options, _ *clientconn.Deps) { o.MaxQueueBytes = 10_000 })
 	r.member("alice", "c1")
 	s := r.connect(false)
-	must(t, s.LogIn(session.Login{Token: "alice"}, ""))
+	testkit.Must(t, s.LogIn(session.Login{Token: "alice"}, ""))
 	s.hearing("status.c1.*", "1")
 	text := strings.Repeat("x", 60_000)
 	for range 1000 {
@@ -87,8 +88,8 @@ func TestASlowBrowserIsClosed(t *testing.T) {
 		}
 		r.store("c1", "engine", text)
 	}
-	eventually(t, "it has left", s.hasLeft)
-	eventually(t, "the hub has let it go", func() bool { return r.hub.Stats().Browsers == 0 })
+	testkit.Eventually(t, "it has left", s.hasLeft)
+	testkit.Eventually(t, "the hub has let it go", func() bool { return r.hub.Stats().Browsers == 0 })
 	if st := r.hub.Stats(); st.SlowCloses != 1 || st.Sheltered != 0 {
 		t.Errorf("%+v", st)
 	}
@@ -127,7 +128,7 @@ func TestALoginMayJoinAtOnce(t *testing.T) {
 	r := newRig(t)
 	r.member("alice", "c1")
 	s := r.connect(true)
-	must(t, s.LogIn(session.Login{Token: "alice"}, "c1"))
+	testkit.Must(t, s.LogIn(session.Login{Token: "alice"}, "c1"))
 	if !s.Grant().Covers("c1") || r.asked() != 1 {
 		t.Errorf("after %d verdicts it covers c1: %v", r.asked(), s.Grant().Covers("c1"))
 	}
@@ -240,12 +241,12 @@ func TestWhoIsBeingClosedIsNotThereForOperators(t *testing.T) {
 	r := newRig(t)
 	stay := make(chan struct{})
 	s := r.staying(true, stay)
-	must(t, s.LogIn(session.Login{Token: "alice"}, ""))
+	testkit.Must(t, s.LogIn(session.Login{Token: "alice"}, ""))
 	for i, want := range []int{1, 0} {
 		if n := r.hub.Kick("alice", "go away", "operator"); n != want {
 			t.Errorf("kick %d closed %d", i+1, n)
 		}
 	}
 	close(stay)
-	eventually(t, "it has left", s.hasLeft)
+	testkit.Eventually(t, "it has left", s.hasLeft)
 }

@@ -28,15 +28,13 @@ import (
 	"github.com/statuswire/statuswire/internal/store/natsconf"
 	"github.com/statuswire/statuswire/internal/testutil/enginetest"
 	"github.com/statuswire/statuswire/internal/testutil/logtest"
+	"github.com/statuswire/statuswire/internal/testutil/testkit"
 	"github.com/statuswire/statuswire/internal/transport/clientconn"
 	"github.com/statuswire/statuswire/internal/transport/relay"
 	"github.com/statuswire/statuswire/status"
 )
 
 func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }
-
-// patience bounds every wait of these tests.
-const patience = 20 * time.Second
 
 // rig is a hub on a real server, whose verdicts and whose directory the test steers. A
 // token is the user's name, with anything behind a slash.
@@ -85,33 +83,33 @@ func newRig(t testing.TB, change ...func(*clientconn.Options, *clientconn.Deps))
 	logger := slog.New(slog.NewTextHandler(r.log, nil))
 
 	r.access = access.New(access.Deps{Verdicts: r, Directory: r}, access.Options{
-		MaxTokenBytes: 100, VerdictTimeout: patience, LoginTimeout: patience, MaxVerdicts: 4,
+		MaxTokenBytes: 100, VerdictTimeout: testkit.WaitLimit, LoginTimeout: testkit.WaitLimit, MaxVerdicts: 4,
 		GrantChanges: limit.Rule{Value: 1000}, Idle: access.IdleOptions{}.WithDefaults(), Logger: logger,
 	})
 	r.access.Start()
 	t.Cleanup(func() { r.access.Stop(context.Background()) })
 	reader := history.NewReader(connect(natsconf.PartFanout))
 	f := fanout.New(connect(natsconf.PartFanout), repair{historyadapter.Repair{Reader: reader, Replays: reader}, r}, fanout.Options{})
-	must(t, f.Start(t.Context()))
-	t.Cleanup(func() { must(t, f.Stop(context.Background())) })
-	requests := relay.New(connect(natsconf.PartGateway), r.engine.Node(), patience, logger)
-	must(t, requests.Start())
-	t.Cleanup(func() { must(t, requests.Stop()) })
+	testkit.Must(t, f.Start(t.Context()))
+	t.Cleanup(func() { testkit.Must(t, f.Stop(context.Background())) })
+	requests := relay.New(connect(natsconf.PartGateway), r.engine.Node(), testkit.WaitLimit, logger)
+	testkit.Must(t, requests.Start())
+	t.Cleanup(func() { testkit.Must(t, requests.Stop()) })
 	var err error
 	r.marks, err = checkpoint.New(checkpoint.Options{})
-	must(t, err)
+	testkit.Must(t, err)
 
-	r.audit, err = audit.New(connect(natsconf.PartAudit), audit.Options{Window: 10 * time.Millisecond, FlushTimeout: patience})
-	must(t, err)
-	must(t, r.audit.Start(t.Context()))
+	r.audit, err = audit.New(connect(natsconf.PartAudit), audit.Options{Window: 10 * time.Millisecond, FlushTimeout: testkit.WaitLimit})
+	testkit.Must(t, err)
+	testkit.Must(t, r.audit.Start(t.Context()))
 	t.Cleanup(func() { _ = r.audit.Stop(context.Background()) })
 
 	deps := clientconn.Deps{Access: r.access, Fanout: f, Relay: requests, Marks: r.marks, Presence: r, Audit: r.audit}
 	limits := limit.DefaultOptions()
 	limits.Categories.Value = 50 // a test that is not about them has none too few
 	opts := clientconn.Options{
-		Limits: limits, MaxQueueBytes: 1 << 20, Stall: patience, MaxRequests: 2,
-		SettleTimeout: patience, ReceiptInterval: time.Millisecond, CloseSpread: time.Millisecond, Logger: logger,
+		Limits: limits, MaxQueueBytes: 1 << 20, Stall: testkit.WaitLimit, MaxRequests: 2,
+		SettleTimeout: testkit.WaitLimit, ReceiptInterval: time.Millisecond, CloseSpread: time.Millisecond, Logger: logger,
 	}
 	for _, f := range change {
 		f(&opts, &deps)
@@ -119,9 +117,9 @@ func newRig(t testing.TB, change ...func(*clientconn.Options, *clientconn.Deps))
 	r.hub = clientconn.NewHub(deps, opts)
 	r.hub.Start()
 	t.Cleanup(func() {
-		ctx, cancel := context.WithTimeout(context.Background(), patience)
+		ctx, cancel := context.WithTimeout(context.Background(), testkit.WaitLimit)
 		defer cancel()
-		must(t, r.hub.Stop(ctx))
+		testkit.Must(t, r.hub.Stop(ctx))
 	})
 	return r
 }
@@ -168,8 +166,8 @@ func (r *rig) attendance() []string {
 // store puts a status into the stream.
 func (r *rig) store(conversation, category, text string) {
 	r.t.Helper()
-	_, err := r.ingest.Request("ingest."+conversation+"."+category, []byte(text), patience)
-	must(r.t, err)
+	_, err := r.ingest.Request("ingest."+conversation+"."+category, []byte(text), testkit.WaitLimit)
+	testkit.Must(r.t, err)
 }
 
 // Admits implements access.Directory.
@@ -223,20 +221,4 @@ func (r *rig) Leave(c status.ConversationID, u status.UserID, id uint64) { r.not
 
 func (r *rig) note(what string, c status.ConversationID, u status.UserID, id uint64) {
 	r.set(func() { r.present = append(r.present, fmt.Sprintf("%s %s %s %d", what, c, u, id)) })
-}
-
-func must(t testing.TB, err error) {
-	t.Helper()
-	if err != nil {
-		t.Fatal(err)
-	}
-}
-
-func eventually(t testing.TB, what string, ok func() bool) {
-	t.Helper()
-	for end := time.Now().Add(patience); !ok(); time.Sleep(time.Millisecond) {
-		if time.Now().After(end) {
-			t.Fatalf("never: %s", what)
-		}
-	}
 }

@@ -13,6 +13,7 @@ import (
 	"github.com/statuswire/statuswire/internal/platform/limit"
 	"github.com/statuswire/statuswire/internal/store/natsconf"
 	"github.com/statuswire/statuswire/internal/testutil/enginetest"
+	"github.com/statuswire/statuswire/internal/testutil/testkit"
 	"github.com/statuswire/statuswire/internal/transport/clientconn"
 	"github.com/statuswire/statuswire/status"
 )
@@ -23,8 +24,8 @@ func TestARequestGoesOutInTheUsersNameAndItsAnswerComesBack(t *testing.T) {
 	asked := make(chan *nats.Msg, 2)
 	edge := enginetest.Connect(t, r.engine, natsconf.PartEdge)
 	_, err := edge.Subscribe("edge.*.*.*.*", func(m *nats.Msg) { asked <- m })
-	must(t, err)
-	must(t, edge.Flush())
+	testkit.Must(t, err)
+	testkit.Must(t, edge.Flush())
 	s := r.in("alice")
 	if refused := s.MayPublish("edge.c1.join"); refused.Is() || !s.Grant().Covers("c1") {
 		t.Fatalf("a request is no join: %+v", refused)
@@ -37,7 +38,7 @@ func TestARequestGoesOutInTheUsersNameAndItsAnswerComesBack(t *testing.T) {
 		if refused := s.MayAsk(); refused.Is() {
 			t.Fatalf("refused: %+v", refused)
 		}
-		must(t, s.Forward("edge.c1.join", []byte("{}"), got))
+		testkit.Must(t, s.Forward("edge.c1.join", []byte("{}"), got))
 	}
 	if refused := s.MayAsk(); refused.Why != metrics.RefusalRequests {
 		t.Errorf("the third one: %+v", refused)
@@ -50,14 +51,14 @@ func TestARequestGoesOutInTheUsersNameAndItsAnswerComesBack(t *testing.T) {
 	if m.Subject != status.AskedBy("edge.c1.join", "alice", r.engine.Node()) {
 		t.Errorf("the edge is asked %s", m.Subject)
 	}
-	must(t, m.Respond([]byte("welcome")))
+	testkit.Must(t, m.Respond([]byte("welcome")))
 	if answer := got.next(t); answer != "last welcome" {
 		t.Errorf("the answer is %q", answer)
 	}
 	if refused := s.MayAsk(); refused.Is() {
 		t.Errorf("after an answer: %+v", refused)
 	}
-	must(t, (<-asked).Respond([]byte("again")))
+	testkit.Must(t, (<-asked).Respond([]byte("again")))
 	got.next(t)
 	clear(used)
 	if s.AddUsed(used); len(used) != 0 {
@@ -85,7 +86,7 @@ func TestWhatWouldBeDecidedIsWhatIsDecided(t *testing.T) {
 		t.Helper()
 		q := session.Question{User: "alice", Subject: subject, Action: action}
 		o, err := r.hub.Would(t.Context(), q, s.Grant(), b, sign)
-		must(t, err)
+		testkit.Must(t, err)
 		return o
 	}
 	before := r.asked()
@@ -143,7 +144,7 @@ func TestWhatWouldBeDecidedIsWhatIsDecided(t *testing.T) {
 
 	broken := errors.New("no verdict")
 	_, err := r.hub.Would(t.Context(), session.Question{User: "alice", Subject: "status.c2.engine", Action: session.Publish}, s.Grant(), nil, nil)
-	must(t, err)
+	testkit.Must(t, err)
 	_, err = r.hub.Would(t.Context(), session.Question{User: "alice", Subject: "edge.c2.join", Action: session.Publish}, s.Grant(), nil,
 		func(context.Context, status.UserID, session.Ask) (*session.Grant, error) { return nil, broken })
 	if !errors.Is(err, broken) {

@@ -8,6 +8,7 @@ import (
 	"github.com/statuswire/statuswire/internal/delivery/checkpoint"
 	"github.com/statuswire/statuswire/internal/delivery/fanout"
 	"github.com/statuswire/statuswire/internal/platform/limit"
+	"github.com/statuswire/statuswire/internal/testutil/testkit"
 	"github.com/statuswire/statuswire/internal/transport/clientconn"
 	"github.com/statuswire/statuswire/status"
 )
@@ -24,13 +25,13 @@ func TestWhatAPongHasConfirmedDoesNotComeAgain(t *testing.T) {
 	s.hearing("status.c1.*", "1")
 	r.store("c1", "engine", "a")
 	s.hears("MSG 1 a")
-	eventually(t, "it is asked for a receipt", func() bool { return s.pings() == 1 })
+	testkit.Eventually(t, "it is asked for a receipt", func() bool { return s.pings() == 1 })
 	if !s.Receipted() {
 		t.Error("the receipt was not asked for")
 	}
 	r.store("c1", "tool", "b")
 	s.hears("MSG 1 a", "MSG 1 b")
-	eventually(t, "it is asked again", func() bool { return s.pings() == 2 })
+	testkit.Eventually(t, "it is asked again", func() bool { return s.pings() == 2 })
 	s.hangUp()
 	r.store("c1", "engine", "c")
 
@@ -67,7 +68,7 @@ func TestWhatATabHasMissedIsConfirmedAtOnce(t *testing.T) {
 			s = r.named("alice", tab)
 			s.hearing("status.c1.*", "1")
 			s.hears("MSG 1 a")
-			eventually(t, "it is asked for a receipt", func() bool { return s.pings() == 1 })
+			testkit.Eventually(t, "it is asked for a receipt", func() bool { return s.pings() == 1 })
 			s.Receipted()
 			s.hangUp()
 			r.store("c1", "engine", "b")
@@ -108,7 +109,7 @@ func TestWithoutADeliveryNobodyIsAsked(t *testing.T) {
 	}
 	for i := range 3 { // so often are both looked at
 		r.store("c1", "engine", "x")
-		eventually(t, "the other one is asked", func() bool { return busy.pings() == i+1 })
+		testkit.Eventually(t, "the other one is asked", func() bool { return busy.pings() == i+1 })
 		if i < 2 && !busy.Receipted() {
 			t.Error("no receipt was asked for")
 		}
@@ -122,7 +123,7 @@ func TestWithoutADeliveryNobodyIsAsked(t *testing.T) {
 	idle.hearing("status.c1.info", "2")
 	for i := range 2 { // so often is the other one looked at meanwhile
 		r.store("c1", "info", "z")
-		eventually(t, "this one is asked now", func() bool { return idle.pings() == i+1 })
+		testkit.Eventually(t, "this one is asked now", func() bool { return idle.pings() == i+1 })
 		idle.Receipted()
 	}
 	if n := busy.pings(); n != 3 {

@@ -10,6 +10,7 @@ import (
 
 	"github.com/statuswire/statuswire/internal/observability/metrics"
 	"github.com/statuswire/statuswire/internal/platform/limit"
+	"github.com/statuswire/statuswire/internal/testutil/testkit"
 	"github.com/statuswire/statuswire/internal/transport/clientconn"
 )
 
@@ -43,7 +44,7 @@ func TestASubscriptionEndsWithTheMessageThatIsItsLast(t *testing.T) {
 	for _, text := range []string{"a", "b", "c"} {
 		r.store("c1", "engine", text)
 	}
-	eventually(t, "it has ended", func() bool { return s.Sub("1") == nil })
+	testkit.Eventually(t, "it has ended", func() bool { return s.Sub("1") == nil })
 	s.hearing("status.c1.engine", "2")
 	r.store("c1", "engine", "d")
 	s.hears("MSG 1 a", "MSG 1 b", "MSG 2 d")
@@ -250,7 +251,7 @@ func TestAWildcardCountsTheCategoriesOfNow(t *testing.T) {
 	s.counts("the default ones", 1, 6, 0)
 	r.set(func() { r.categories = append(slices.Clone(r.categories), "render") })
 	r.access.Changed("c1")
-	eventually(t, "one more is counted", func() bool { return meters(s)["categories"] == 7 })
+	testkit.Eventually(t, "one more is counted", func() bool { return meters(s)["categories"] == 7 })
 	s.hearing("status.c1.render", "2")
 	s.holds("one that it covers", 2, 7)
 	s.Unsubscribe(s.Sub("1"), 0)
@@ -290,8 +291,8 @@ func TestWhoLosesAccessGetsWhatWasStoredAndKeepsTheRest(t *testing.T) {
 		r.store("c1", "engine", "x")
 	}
 	r.removed("alice", "c1")
-	eventually(t, "the subscription has ended", func() bool { return s.Sub("1") == nil })
-	eventually(t, "it is told", func() bool { return len(s.endings()) == 1 })
+	testkit.Eventually(t, "the subscription has ended", func() bool { return s.Sub("1") == nil })
+	testkit.Eventually(t, "it is told", func() bool { return len(s.endings()) == 1 })
 	if got := s.endings()[0]; !strings.HasPrefix(got, "1 ") || !strings.Contains(got, "c1") {
 		t.Errorf("it is told %q", got)
 	}
@@ -331,7 +332,7 @@ func TestTheUpstreamThatFailsClosesTheBrowserWhichComesBack(t *testing.T) {
 	r := newRig(t)
 	r.member("alice", "c1")
 	s := r.in("alice")
-	must(t, r.hub.Deps().Fanout.Stop(t.Context()))
+	testkit.Must(t, r.hub.Deps().Fanout.Stop(t.Context()))
 	refused := s.subscribe("status.c1.*", "1")
 	if refused.Is() || s.Sub("1") != nil {
 		t.Errorf("it is %+v", refused)

@@ -18,12 +18,11 @@ import (
 	"go.uber.org/goleak"
 
 	"github.com/statuswire/statuswire/internal/platform/limit"
+	"github.com/statuswire/statuswire/internal/testutil/testkit"
 	"github.com/statuswire/statuswire/internal/transport/httpconn"
 )
 
 func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }
-
-const patience = 10 * time.Second
 
 // rig is a real HTTP server whose connections are counted. /ok answers, /last
 // does and closes, /wait answers once released, /take has its connection taken over.
@@ -141,7 +140,7 @@ func (c *client) ask(path string) {
 
 // answer is the body, "closed" when there is none, and whether the connection ends.
 func (c *client) answer() (body string, last bool) {
-	_ = c.conn.SetReadDeadline(time.Now().Add(patience))
+	_ = c.conn.SetReadDeadline(time.Now().Add(testkit.WaitLimit))
 	resp, err := http.ReadResponse(c.in, nil)
 	if errors.Is(err, os.ErrDeadlineExceeded) {
 		c.t.Helper()
@@ -183,24 +182,15 @@ func (c *client) isClosed(wait time.Duration) bool {
 	return err != nil && !errors.Is(err, os.ErrDeadlineExceeded)
 }
 
-func (r *rig) eventually(what string, ok func() bool) {
-	r.t.Helper()
-	for deadline := time.Now().Add(patience); !ok(); time.Sleep(time.Millisecond) {
-		if time.Now().After(deadline) {
-			r.t.Fatalf("not so: %s", what)
-		}
-	}
-}
-
 // idles waits until so many connections are idle.
 func (r *rig) idles(n int) {
 	r.t.Helper()
-	r.eventually(fmt.Sprint(n, " are idle"), func() bool { _, idle, _ := r.counter.Held(); return idle == n })
+	testkit.Eventually(r.t, fmt.Sprint(n, " are idle"), func() bool { _, idle, _ := r.counter.Held(); return idle == n })
 }
 
 func (r *rig) nothingLeft() {
 	r.t.Helper()
-	r.eventually("nothing is left", func() bool {
+	testkit.Eventually(r.t, "nothing is left", func() bool {
 		conns, idle, networks := r.counter.Held()
 		return conns+idle+networks+r.counter.Usage().Used+r.addresses.Len() == 0
 	})
@@ -226,7 +216,7 @@ func TestThreeHundredIdleConnectionsOfOneAddressAreNoMoreThanItMayHave(t *testin
 		all = append(all, c)
 	}
 	for i, c := range all { // the newest are those that are left
-		if closed := i < 280; closed && !c.isClosed(patience) {
+		if closed := i < 280; closed && !c.isClosed(testkit.WaitLimit) {
 			t.Fatalf("connection %d of 300 is open", i)
 		}
 		if i >= 280 {
@@ -249,7 +239,7 @@ func TestAnAddressHasSoManyConnectionsAtWork(t *testing.T) {
 		c := r.dial()
 		c.ask("/wait")
 		all = append(all, c)
-		r.eventually("it is there", func() bool { return r.counter.Usage().Used == i+1 })
+		testkit.Eventually(r.t, "it is there", func() bool { return r.counter.Usage().Used == i+1 })
 	}
 	if got, _ := r.dial().get("/ok"); got != "closed" {
 		t.Errorf("one more: %q", got)
@@ -270,9 +260,9 @@ func TestOneAboveTheLimitCountsOnceThereIsRoom(t *testing.T) {
 	r := newRig(t, options{perAddress: 1})
 	first := r.dial()
 	first.ask("/wait")
-	r.eventually("it is there", func() bool { return r.counter.Usage().Used == 1 })
+	testkit.Eventually(r.t, "it is there", func() bool { return r.counter.Usage().Used == 1 })
 	second := r.dial()
-	r.eventually("the second too", func() bool { _, _, networks := r.counter.Held(); return networks == 1 })
+	testkit.Eventually(r.t, "the second too", func() bool { _, _, networks := r.counter.Held(); return networks == 1 })
 	if got, last := r.dial().get("/counts"); got != "false" || !last {
 		t.Errorf("a third one beside one at work counts: %s, the last answer: %v", got, last)
 	}
@@ -282,7 +272,7 @@ func TestOneAboveTheLimitCountsOnceThereIsRoom(t *testing.T) {
 	if got, _ := second.get("/counts"); got != "true" {
 		t.Errorf("the second one counts: %s", got)
 	}
-	if !first.isClosed(patience) {
+	if !first.isClosed(testkit.WaitLimit) {
 		t.Error("the first one, which is idle, has not given way")
 	}
 }
@@ -292,7 +282,7 @@ func TestSilentConnectionsCountFromTheirBeginning(t *testing.T) {
 	for range 3 + httpconn.SparePerAddress {
 		r.dial()
 	}
-	if !r.dial().isClosed(patience) {
+	if !r.dial().isClosed(testkit.WaitLimit) {
 		t.Error("one more is open")
 	}
 }
@@ -308,7 +298,7 @@ func TestWhatWasTakenOverCountsUntilItHasEnded(t *testing.T) {
 	if got, last := c.get("/room"); got != "connections" || !last {
 		t.Errorf("a third one: no room because of %q, closed: %v", got, last)
 	}
-	r.eventually("it has gone", func() bool { return r.counter.Usage().Used == 2 })
+	testkit.Eventually(r.t, "it has gone", func() bool { return r.counter.Usage().Used == 2 })
 	ends[0]()
 	c = r.dial()
 	if got, last := c.get("/room"); got != "" || last {
@@ -327,21 +317,21 @@ func TestAllTogetherAreBounded(t *testing.T) {
 	for range 3 {
 		r.dial().ask("/wait")
 	}
-	if !idle.isClosed(patience) {
+	if !idle.isClosed(testkit.WaitLimit) {
 		t.Fatal("the idle one did not give way")
 	}
-	r.eventually("three are at work", func() bool { return r.counter.Usage().Used == 3 })
+	testkit.Eventually(r.t, "three are at work", func() bool { return r.counter.Usage().Used == 3 })
 	for range 2 { // who comes above it is answered and closed
 		if got, last := r.dial().get("/room"); got != "connections" || !last {
 			t.Errorf("no room because of %q, closed: %v", got, last)
 		}
 	}
-	r.eventually("they are gone", func() bool { return r.counter.Usage().Used == 3 })
+	testkit.Eventually(r.t, "they are gone", func() bool { return r.counter.Usage().Used == 3 })
 	for range 2 {
 		r.dial()
 	}
-	r.eventually("five are there", func() bool { return r.counter.Usage().Used == 5 })
-	if !r.dial().isClosed(patience) {
+	testkit.Eventually(r.t, "five are there", func() bool { return r.counter.Usage().Used == 5 })
+	if !r.dial().isClosed(testkit.WaitLimit) {
 		t.Error("a sixth is open")
 	}
 	if got := r.heard(); got != "connections 5/3 dry=false" {
@@ -361,7 +351,7 @@ func TestInDryRunNobodyIsClosed(t *testing.T) {
 			}
 		}()
 	}
-	r.eventually("all are counted", func() bool { return r.counter.Usage().Used == 10 })
+	testkit.Eventually(r.t, "all are counted", func() bool { return r.counter.Usage().Used == 10 })
 	if got := r.heard(); !strings.Contains(got, "connections 1/1 dry=true") || !strings.Contains(got, "connections_per_address 1/1 dry=true") {
 		t.Errorf("heard %q", got)
 	}
@@ -421,12 +411,12 @@ func TestAnAddressThatIsToldLaterCountsBeforeAnyRequest(t *testing.T) {
 	for range 2 + httpconn.SparePerAddress {
 		say("192.0.2.1")
 	}
-	r.eventually("the address is counted", func() bool {
+	testkit.Eventually(r.t, "the address is counted", func() bool {
 		return r.addresses.Usage(limit.Network(netip.MustParseAddr("192.0.2.1"))).Used == 2
 	})
 	say("192.0.2.2").mustGet("/ok", "ok")
 	// Which of the silent ones came last is the server's to know.
-	r.eventually("one more is closed", func() bool { return say("192.0.2.1").isClosed(50 * time.Millisecond) })
+	testkit.Eventually(r.t, "one more is closed", func() bool { return say("192.0.2.1").isClosed(50 * time.Millisecond) })
 }
 
 // What had been read together with the PROXY header was handled although its connection was
@@ -434,7 +424,7 @@ func TestAnAddressThatIsToldLaterCountsBeforeAnyRequest(t *testing.T) {
 func TestTheRequestOfWhoIsClosedAtTheLimitIsNotHandled(t *testing.T) {
 	const taken, closed = 1 + httpconn.SparePerAddress, 3
 	r := newRig(t, options{perAddress: 1, wrap: func(l net.Listener, c *httpconn.Counter) net.Listener {
-		return c.Listener(httpconn.BehindProxy(l, patience, netip.Addr.IsLoopback), nil)
+		return c.Listener(httpconn.BehindProxy(l, testkit.WaitLimit, netip.Addr.IsLoopback), nil)
 	}})
 	var all []*client
 	for range taken + closed {
@@ -442,7 +432,7 @@ func TestTheRequestOfWhoIsClosedAtTheLimitIsNotHandled(t *testing.T) {
 		_, _ = io.WriteString(c.conn, "PROXY TCP4 192.0.2.1 192.0.2.2 1 80\r\nGET /wait HTTP/1.1\r\nHost: h\r\n\r\n")
 		all = append(all, c)
 	}
-	r.eventually("those above the limit are closed", func() bool {
+	testkit.Eventually(r.t, "those above the limit are closed", func() bool {
 		r.mu.Lock()
 		defer r.mu.Unlock()
 		return len(r.hits) == closed
@@ -498,7 +488,7 @@ func TestNothingIsLeftAfterAStorm(t *testing.T) {
 			}
 		}
 	}()
-	r.eventually("all are accepted, as one behind them is", func() bool {
+	testkit.Eventually(r.t, "all are accepted, as one behind them is", func() bool {
 		resp, err := http.Get("http://" + r.addr + "/ok")
 		return err == nil && resp.Body.Close() == nil
 	})

@@ -6,6 +6,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/statuswire/statuswire/internal/testutil/testkit"
 	"github.com/statuswire/statuswire/internal/transport/httpconn"
 )
 
@@ -34,7 +35,7 @@ func TestWhoStaysAfterTheLastAnswerIsLeftBehind(t *testing.T) {
 
 func TestWhoHasTheLastAnswerMayComeAgainAtOnce(t *testing.T) {
 	r := newRig(t, options{perAddress: 1, together: 100, wrap: linger})
-	r.eventually("it counts for its address no more while it is there", func() bool {
+	testkit.Eventually(r.t, "it counts for its address no more while it is there", func() bool {
 		r.dial().mustGet("/last", "last")
 		for r.counter.Usage().Used > 0 {
 			if r.addresses.Len() == 0 && r.counter.Usage().Used > 0 {
@@ -51,10 +52,10 @@ func TestIdleConnectionsDoNotHoldUpTheShutdown(t *testing.T) {
 		r.dial().mustGet("/ok", "ok")
 	}
 	r.idles(50)
-	ctx, cancel := context.WithTimeout(t.Context(), patience)
+	ctx, cancel := context.WithTimeout(t.Context(), testkit.WaitLimit)
 	defer cancel()
 	began := time.Now()
-	if err := r.server.Shutdown(ctx); err != nil || time.Since(began) > patience {
+	if err := r.server.Shutdown(ctx); err != nil || time.Since(began) > testkit.WaitLimit {
 		t.Errorf("%v after %v", err, time.Since(began))
 	}
 }
@@ -64,10 +65,10 @@ func TestOneAboveThoseWhoAreAnsweredWaitsUntilOneHasGone(t *testing.T) {
 	for range 2 {
 		r.dial().ask("/wait")
 	}
-	r.eventually("they are there", func() bool { return r.counter.Usage().Used == 2 })
+	testkit.Eventually(r.t, "they are there", func() bool { return r.counter.Usage().Used == 2 })
 	c := r.dial()
 	c.ask("/ok")
-	r.eventually("one more has come", func() bool { return r.counter.Usage().Used == 3 })
+	testkit.Eventually(r.t, "one more has come", func() bool { return r.counter.Usage().Used == 3 })
 	close(r.release)
 	c.mustAnswer("ok")
 	if got := r.heard(); got != "" {
@@ -80,14 +81,14 @@ func TestSilentConnectionsHoldUpTheListenerOnce(t *testing.T) {
 	for range 2 {
 		r.dial()
 	}
-	r.eventually("they are there", func() bool { return r.counter.Usage().Used == 2 })
+	testkit.Eventually(r.t, "they are there", func() bool { return r.counter.Usage().Used == 2 })
 	began := time.Now()
 	for range 20 {
-		if !r.dial().isClosed(patience) {
+		if !r.dial().isClosed(testkit.WaitLimit) {
 			t.Fatal("one more is open")
 		}
 	}
-	if took := time.Since(began); took > patience {
+	if took := time.Since(began); took > testkit.WaitLimit {
 		t.Errorf("twenty were closed after %v", took)
 	}
 }

@@ -5,6 +5,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/statuswire/statuswire/internal/testutil/testkit"
 	"github.com/statuswire/statuswire/internal/transport/httpconn"
 )
 
@@ -53,11 +54,11 @@ func TestWhoIsRefusedWaitsForNoTurn(t *testing.T) {
 	const turns = 50
 	r := newRig(t, options{perAddress: 1, turns: turns, wrap: linger})
 	r.dial().ask("/wait")
-	r.eventually("it is there", func() bool { return r.addresses.Len() == 1 })
+	testkit.Eventually(r.t, "it is there", func() bool { return r.addresses.Len() == 1 })
 	for range 4 * turns {
 		r.dial()
 	}
-	r.eventually("those above the limit have gone", func() bool { return r.counter.Usage().Used <= 1+httpconn.SparePerAddress })
+	testkit.Eventually(r.t, "those above the limit have gone", func() bool { return r.counter.Usage().Used <= 1+httpconn.SparePerAddress })
 	if n := r.counter.Waits(); n != 0 {
 		t.Errorf("%d have waited", n)
 	}

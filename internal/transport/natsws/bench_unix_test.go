@@ -10,6 +10,7 @@ import (
 	"testing"
 
 	"github.com/statuswire/statuswire/internal/delivery/fanout"
+	"github.com/statuswire/statuswire/internal/testutil/testkit"
 	"github.com/statuswire/statuswire/internal/transport/natsws"
 )
 
@@ -75,14 +76,14 @@ func reportDeliveries(b *testing.B, sockets int) {
 // openTCP makes pairs of sockets on loopback and reads the other ends.
 func openTCP(b *testing.B, n int) []net.Conn {
 	listener, err := net.Listen("tcp", "127.0.0.1:0")
-	must(b, err)
+	testkit.Must(b, err)
 	defer listener.Close()
 	var conns []net.Conn
 	for range n {
 		far, err := net.Dial("tcp", listener.Addr().String())
-		must(b, err)
+		testkit.Must(b, err)
 		near, err := listener.Accept()
-		must(b, err)
+		testkit.Must(b, err)
 		conns = append(conns, near)
 		done := make(chan struct{})
 		go func() {
@@ -101,12 +102,12 @@ func openTCP(b *testing.B, n int) []net.Conn {
 // openDrop makes sockets that send to one that never reads.
 func openDrop(b *testing.B, n int) []net.Conn {
 	sink, err := net.ListenPacket("udp", "127.0.0.1:0")
-	must(b, err)
+	testkit.Must(b, err)
 	b.Cleanup(func() { _ = sink.Close() })
 	var conns []net.Conn
 	for range n {
 		conn, err := net.Dial("udp", sink.LocalAddr().String())
-		must(b, err)
+		testkit.Must(b, err)
 		b.Cleanup(func() { _ = conn.Close() })
 		conns = append(conns, conn)
 	}
@@ -115,7 +116,7 @@ func openDrop(b *testing.B, n int) []net.Conn {
 
 func fdOf(b *testing.B, conn net.Conn) (fd int) {
 	raw, err := conn.(syscall.Conn).SyscallConn()
-	must(b, err)
-	must(b, raw.Control(func(f uintptr) { fd = int(f) }))
+	testkit.Must(b, err)
+	testkit.Must(b, raw.Control(func(f uintptr) { fd = int(f) }))
 	return fd
 }

@@ -15,6 +15,7 @@ import (
 
 	"github.com/statuswire/statuswire/internal/delivery/fanout"
 	"github.com/statuswire/statuswire/internal/protocol/clienterr"
+	"github.com/statuswire/statuswire/internal/testutil/testkit"
 	"github.com/statuswire/statuswire/internal/testutil/wstest"
 	"github.com/statuswire/statuswire/internal/transport/natsws"
 	"github.com/statuswire/statuswire/internal/transport/readbuf"
@@ -106,14 +107,14 @@ func TestAStatusIsCompressedOnceForAllSids(t *testing.T) {
 	var want [sids][]byte
 	for i := range sids {
 		plain, err := wstest.ReadFrame(bytes.NewReader(natsws.Shared(m, strconv.Itoa(i), false)))
-		must(t, err)
+		testkit.Must(t, err)
 		want[i] = plain.Payload
 	}
 	for i := range sids {
 		f, err := wstest.ReadFrame(bytes.NewReader(natsws.Shared(m, strconv.Itoa(i), true)))
-		must(t, err)
+		testkit.Must(t, err)
 		got, err := io.ReadAll(flate.NewReader(strings.NewReader(string(f.Payload) + "\x00\x00\xff\xff\x01\x00\x00\xff\xff")))
-		must(t, err)
+		testkit.Must(t, err)
 		if !f.Header.Rsv1() || len(f.Payload) > len(m.Data)/4 || !bytes.Equal(got, want[i]) {
 			t.Fatalf("sid %d: %d bytes that inflate to %q", i, len(f.Payload), got)
 		}

@@ -10,6 +10,7 @@ import (
 	"github.com/nats-io/jwt/v2"
 
 	"github.com/statuswire/statuswire/internal/delivery/fanout"
+	"github.com/statuswire/statuswire/internal/testutil/testkit"
 	"github.com/statuswire/statuswire/internal/transport/natsws"
 	"github.com/statuswire/statuswire/internal/transport/sendqueue"
 )
@@ -49,15 +50,15 @@ func TestARunIsWrittenAtOnceButForWhatTheBrowserMayNotHave(t *testing.T) {
 			})
 			r.Outbox().Limit(r.Tally(), c.most)
 			r.DeliverRun(run, nil)
-			must(t, browser.SetReadDeadline(time.Now().Add(patience)))
+			testkit.Must(t, browser.SetReadDeadline(time.Now().Add(testkit.WaitLimit)))
 			want := bytes.Join(c.want, nil)
 			got := make([]byte, len(want))
 			_, err := io.ReadFull(browser, got)
-			must(t, err)
+			testkit.Must(t, err)
 			if !bytes.Equal(got, want) {
 				t.Fatalf("got %q, want %q", got, want)
 			}
-			eventually(t, "nothing else waits", func() bool { return r.Outbox().Backlog() == 0 })
+			testkit.Eventually(t, "nothing else waits", func() bool { return r.Outbox().Backlog() == 0 })
 		})
 	}
 }

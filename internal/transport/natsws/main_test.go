@@ -16,6 +16,7 @@ import (
 	"github.com/statuswire/statuswire/internal/auth/session"
 	"github.com/statuswire/statuswire/internal/delivery/fanout"
 	"github.com/statuswire/statuswire/internal/platform/limit"
+	"github.com/statuswire/statuswire/internal/testutil/testkit"
 	"github.com/statuswire/statuswire/internal/transport/clientconn"
 	"github.com/statuswire/statuswire/internal/transport/natsws"
 	"github.com/statuswire/statuswire/internal/transport/readbuf"
@@ -24,9 +25,6 @@ import (
 )
 
 func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }
-
-// patience bounds every wait; nothing here takes nearly as long.
-const patience = 20 * time.Second
 
 // judge grants everybody the same, who may see nothing else.
 type judge struct{ sub jwt.Permission }
@@ -60,7 +58,7 @@ func newEndpoint(tb testing.TB, j judge) *natsws.Endpoint {
 	limits := limit.DefaultOptions()
 	logger := slog.New(slog.DiscardHandler)
 	a := access.New(access.Deps{Verdicts: j, Directory: j}, access.Options{
-		MaxTokenBytes: 4096, VerdictTimeout: patience, LoginTimeout: patience, MaxVerdicts: 1,
+		MaxTokenBytes: 4096, VerdictTimeout: testkit.WaitLimit, LoginTimeout: testkit.WaitLimit, MaxVerdicts: 1,
 		GrantChanges: limits.GrantChanges, Idle: access.IdleOptions{}.WithDefaults(), Logger: logger,
 	})
 	hub := clientconn.NewHub(clientconn.Deps{Access: a}, clientconn.Options{
@@ -125,19 +123,3 @@ func (c *deafConn) Write(p []byte) (int, error)      { return len(p), nil }
 func (c *deafConn) Close() error                     { return nil }
 func (c *deafConn) SetReadDeadline(time.Time) error  { return nil }
 func (c *deafConn) SetWriteDeadline(time.Time) error { return nil }
-
-func eventually(t *testing.T, what string, ok func() bool) {
-	t.Helper()
-	for end := time.Now().Add(patience); !ok(); time.Sleep(2 * time.Millisecond) {
-		if time.Now().After(end) {
-			t.Fatalf("not in time: %s", what)
-		}
-	}
-}
-
-func must(t testing.TB, err error) {
-	t.Helper()
-	if err != nil {
-		t.Fatal(err)
-	}
-}

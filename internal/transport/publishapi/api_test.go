@@ -25,6 +25,7 @@ import (
 	"github.com/statuswire/statuswire/internal/protocol/ingest"
 	"github.com/statuswire/statuswire/internal/store/natsconf"
 	"github.com/statuswire/statuswire/internal/testutil/enginetest"
+	"github.com/statuswire/statuswire/internal/testutil/testkit"
 	"github.com/statuswire/statuswire/status"
 )
 
@@ -87,24 +88,17 @@ func (s *memory) Newest(_ context.Context, _ status.ConversationID, n int, visit
 	return nil
 }
 
-func must(t *testing.T, err error) {
-	t.Helper()
-	if err != nil {
-		t.Fatal(err)
-	}
-}
-
 func TestAPI(t *testing.T) {
 	dir := t.TempDir()
 	set, err := keys.Create(dir + "/keys")
-	must(t, err)
+	testkit.Must(t, err)
 	ring := keyring.New(enginetest.Connect(t, enginetest.Start(t, enginetest.In(t, t.TempDir())), natsconf.PartKeys), keyring.Options{})
 	auth := bearer.New(ring, bearer.Options{Keys: set, Dir: dir})
-	must(t, ring.Start(t.Context()))
-	t.Cleanup(func() { must(t, ring.Stop(context.Background())) })
-	must(t, auth.Start(t.Context()))
+	testkit.Must(t, ring.Start(t.Context()))
+	t.Cleanup(func() { testkit.Must(t, ring.Stop(context.Background())) })
+	testkit.Must(t, auth.Start(t.Context()))
 	token, err := keys.ReadToken(dir, "service")
-	must(t, err)
+	testkit.Must(t, err)
 
 	const listenerTimeout = 300 * time.Millisecond
 	// post sends a request to a server of its own, and checks parts of the response.
@@ -123,15 +117,15 @@ func TestAPI(t *testing.T) {
 		defer func() { clientEnd.Close(); <-closed }()
 		go server.Serve(&singleListener{serverEnd}) // returns after it has accepted the connection
 		req, err := http.NewRequest(http.MethodPost, "http://statuswire/v1/conversations/c1/statuses", body)
-		must(t, err)
+		testkit.Must(t, err)
 		req.Header = header.Clone()
 		req.Header.Set("Authorization", "Bearer "+token)
 		go req.Write(clientEnd) // fails if the server stops reading
 		resp, err := http.ReadResponse(bufio.NewReader(clientEnd), req)
-		must(t, err)
+		testkit.Must(t, err)
 		defer resp.Body.Close()
 		content, err := io.ReadAll(resp.Body)
-		must(t, err)
+		testkit.Must(t, err)
 		got := fmt.Sprintf("%s, Retry-After %s, %s", resp.Status, resp.Header.Get("Retry-After"), content)
 		for _, part := range want {
 			if !strings.Contains(got, part) || !json.Valid(content) {

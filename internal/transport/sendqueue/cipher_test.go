@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"github.com/statuswire/statuswire/internal/testutil/certificatetest"
+	"github.com/statuswire/statuswire/internal/testutil/testkit"
 	"github.com/statuswire/statuswire/internal/transport/sendqueue"
 	"github.com/statuswire/statuswire/internal/transport/tlsconn"
 )
@@ -115,7 +116,7 @@ func TestOverTLSManyDeliverToAReaderThatStops(t *testing.T) {
 		next[w]++
 	}
 	all.Wait()
-	eventually(t, "nothing waits", func() bool { return out.Backlog() == 0 })
+	testkit.Eventually(t, "nothing waits", func() bool { return out.Backlog() == 0 })
 }
 
 func TestOverTLSWhatIsHeldComesAfterTheFirst(t *testing.T) {

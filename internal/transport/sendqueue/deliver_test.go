@@ -8,6 +8,7 @@ import (
 	"testing/synctest"
 	"time"
 
+	"github.com/statuswire/statuswire/internal/testutil/testkit"
 	"github.com/statuswire/statuswire/internal/transport/sendqueue"
 )
 
@@ -306,9 +307,9 @@ func TestASocketThatTakesItGetsItAtOnce(t *testing.T) {
 func TestASocketThatIsGoneTakesNothing(t *testing.T) {
 	conn, browser := tcpPair(t)
 	out := newOutbox(conn, 1<<20, time.Minute)
-	must(t, browser.(*net.TCPConn).SetLinger(0))
-	must(t, browser.Close()) // a reset
-	eventually(t, "the socket is seen to be gone", func() bool {
+	testkit.Must(t, browser.(*net.TCPConn).SetLinger(0))
+	testkit.Must(t, browser.Close()) // a reset
+	testkit.Eventually(t, "the socket is seen to be gone", func() bool {
 		out.Put([]byte("x"))
 		select {
 		case <-out.Finished():
@@ -325,12 +326,12 @@ func TestASocketThatIsGoneTakesNothing(t *testing.T) {
 func tcpPair(t testing.TB) (conn, browser net.Conn) {
 	t.Helper()
 	listener, err := net.Listen("tcp", "127.0.0.1:0")
-	must(t, err)
+	testkit.Must(t, err)
 	defer listener.Close()
 	browser, err = net.Dial("tcp", listener.Addr().String())
-	must(t, err)
+	testkit.Must(t, err)
 	conn, err = listener.Accept()
-	must(t, err)
+	testkit.Must(t, err)
 	t.Cleanup(func() { conn.Close(); browser.Close() })
 	return conn, browser
 }
@@ -345,6 +346,6 @@ func closed(t *testing.T, out *sendqueue.Outbox, conn, browser net.Conn, last st
 		all <- got
 	}()
 	<-finished
-	must(t, conn.Close())
+	testkit.Must(t, conn.Close())
 	return <-all
 }

@@ -7,17 +7,19 @@ import (
 	"syscall"
 	"testing"
 	"time"
+
+	"github.com/statuswire/statuswire/internal/testutil/testkit"
 )
 
 // The queue was written, and the kernel had no room for one byte more.
 func TestASocketThatIsFullIsNotGivenUp(t *testing.T) {
 	conn, browser := tcpPair(t)
 	raw, err := conn.(syscall.Conn).SyscallConn()
-	must(t, err)
+	testkit.Must(t, err)
 	out := newOutbox(conn, 1<<20, time.Minute)
 	much := make([]byte, 64<<10)
-	eventually(t, "the kernel takes nothing", func() bool {
-		must(t, raw.Control(func(fd uintptr) {
+	testkit.Eventually(t, "the kernel takes nothing", func() bool {
+		testkit.Must(t, raw.Control(func(fd uintptr) {
 			for err == nil {
 				_, err = syscall.Write(int(fd), much)
 			}

@@ -7,6 +7,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/statuswire/statuswire/internal/testutil/testkit"
 	"github.com/statuswire/statuswire/internal/transport/sendqueue"
 )
 
@@ -14,7 +15,7 @@ func TestAQueuedFrameSurvivesTheReuseOfItsBuffer(t *testing.T) {
 	conn, browser := net.Pipe()
 	defer conn.Close()
 	defer browser.Close()
-	out := newOutbox(conn, 1<<20, patience)
+	out := newOutbox(conn, 1<<20, testkit.WaitLimit)
 	var tally sendqueue.Tally
 	var want []byte
 	for i := range 100 {
@@ -26,10 +27,10 @@ func TestAQueuedFrameSurvivesTheReuseOfItsBuffer(t *testing.T) {
 			t.Fatal("the run was not taken")
 		}
 	}
-	must(t, browser.SetReadDeadline(time.Now().Add(patience)))
+	testkit.Must(t, browser.SetReadDeadline(time.Now().Add(testkit.WaitLimit)))
 	got := make([]byte, len(want))
 	_, err := io.ReadFull(browser, got)
-	must(t, err)
+	testkit.Must(t, err)
 	if delivered, _ := out.Counts(&tally); string(got) != string(want) || delivered != 100 {
 		t.Errorf("%d delivered: %s", delivered, got)
 	}

@@ -11,15 +11,9 @@ import (
 	"github.com/statuswire/statuswire/internal/auth/directory/external"
 	"github.com/statuswire/statuswire/internal/auth/directory/postgres"
 	"github.com/statuswire/statuswire/internal/testutil/pgtest"
+	"github.com/statuswire/statuswire/internal/testutil/testkit"
 	"github.com/statuswire/statuswire/status"
 )
-
-func must(t *testing.T, err error) {
-	t.Helper()
-	if err != nil {
-		t.Fatal(err)
-	}
-}
 
 func TestOperatorsLookAndDoNotChange(t *testing.T) {
 	server := pgtest.Start(t)
@@ -32,10 +26,10 @@ func TestOperatorsLookAndDoNotChange(t *testing.T) {
 		ConversationsOf: "select c from members where u = $1 order by c desc",
 	}}
 	d, err := external.New(opts, slog.New(slog.DiscardHandler))
-	must(t, err)
-	must(t, d.Check(t.Context()))
-	must(t, d.Start(t.Context()))
-	defer func() { must(t, d.Stop(t.Context())) }()
+	testkit.Must(t, err)
+	testkit.Must(t, d.Check(t.Context()))
+	testkit.Must(t, d.Start(t.Context()))
+	defer func() { testkit.Must(t, d.Stop(t.Context())) }()
 
 	c, err := d.Conversation(t.Context(), "c1")
 	if err != nil || c.ID != "c1" || c.Owner != "" || !slices.Equal(c.Categories, []status.Category{"render"}) {
@@ -46,7 +40,7 @@ func TestOperatorsLookAndDoNotChange(t *testing.T) {
 	}
 	for after, want := range map[status.ConversationID][]status.ConversationID{"": {"c5", "c4"}, "c4": {"c3", "c2"}, "c2": {"c1"}, "c1": nil} {
 		list, err := d.Page(t.Context(), "alice", after, 2)
-		must(t, err)
+		testkit.Must(t, err)
 		var ids []status.ConversationID
 		for _, c := range list {
 			ids = append(ids, c.ID)
@@ -68,7 +62,7 @@ func TestOperatorsLookAndDoNotChange(t *testing.T) {
 		}
 	}
 	server.Exec(t, "team", "delete from members where c = 'c1'")
-	must(t, d.Delete(t.Context(), "c1")) // what the team has deleted may go here
+	testkit.Must(t, d.Delete(t.Context(), "c1")) // what the team has deleted may go here
 	server.Down()
 	if err := d.Delete(t.Context(), "c2"); !errors.Is(err, directory.ErrUnavailable) {
 		t.Errorf("nobody can say whether c2 is there: %v", err)
@@ -80,8 +74,8 @@ func TestOperatorsLookAndDoNotChange(t *testing.T) {
 
 func TestWithoutItsQueryAListSaysWhatIsMissing(t *testing.T) {
 	d, err := external.New(external.Options{Kind: external.Postgres, Postgres: postgres.Options{URL: "postgres://x@127.0.0.1:1/x", Access: "select 1"}}, nil)
-	must(t, err)
-	defer func() { must(t, d.Stop(t.Context())) }()
+	testkit.Must(t, err)
+	defer func() { testkit.Must(t, d.Stop(t.Context())) }()
 	if _, err := d.Page(t.Context(), "alice", "", 2); !errors.Is(err, status.ErrBadRequest) || !strings.Contains(err.Error(), "conversations_of is not set") {
 		t.Errorf("got %v", err)
 	}

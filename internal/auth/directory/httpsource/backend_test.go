@@ -7,6 +7,7 @@ import (
 	"testing"
 
 	"github.com/statuswire/statuswire/internal/auth/directory"
+	"github.com/statuswire/statuswire/internal/testutil/testkit"
 )
 
 func fails(w http.ResponseWriter, _ *http.Request) { w.WriteHeader(http.StatusInternalServerError) }
@@ -20,7 +21,7 @@ func TestABackEndThatIsDownIsLeftAloneAndEverythingLookedAtWhenItIsBack(t *testi
 	}
 	for range 2 {
 		b.answers(fails)
-		eventually(t, "it is taken for down", func() bool { _, _ = s.Ask(t.Context(), bobC1); return s.Stats().Down })
+		testkit.Eventually(t, "it is taken for down", func() bool { _, _ = s.Ask(t.Context(), bobC1); return s.Stats().Down })
 		before := 0
 		b.set(func() { before = strings.Count(strings.Join(b.asked, " "), "carol") })
 		for range 1000 {
@@ -83,7 +84,7 @@ func TestABackEndIsUpAgainWhenItAnswersWhatSomebodyAsks(t *testing.T) {
 		t.Fatal(err)
 	}
 	b.answers(fails)
-	eventually(t, "it is taken for down", func() bool { _, _ = s.Ask(t.Context(), aliceC1); return s.Stats().Down })
+	testkit.Eventually(t, "it is taken for down", func() bool { _, _ = s.Ask(t.Context(), aliceC1); return s.Stats().Down })
 	b.answers(func(w http.ResponseWriter, r *http.Request) {
 		if body, _ := io.ReadAll(r.Body); !strings.Contains(string(body), "carol") {
 			fails(w, r)
@@ -91,7 +92,7 @@ func TestABackEndIsUpAgainWhenItAnswersWhatSomebodyAsks(t *testing.T) {
 		}
 		_, _ = io.WriteString(w, `{"allowed":true}`)
 	})
-	eventually(t, "carol is let in", func() bool {
+	testkit.Eventually(t, "carol is let in", func() bool {
 		a, err := s.Ask(t.Context(), directory.Question{Conversation: "c1", User: "carol"})
 		return err == nil && a.Yes
 	})
@@ -103,8 +104,8 @@ func TestABackEndThatIsAwayAtTheStartIsWaitedFor(t *testing.T) {
 	b := newTeam(t)
 	b.answers(fails)
 	s, heard := b.source(), make(changes, 100)
-	must(t, s.Start(t.Context(), heard))
-	eventually(t, "it is taken for down", func() bool { return s.Stats().Down })
+	testkit.Must(t, s.Start(t.Context(), heard))
+	testkit.Eventually(t, "it is taken for down", func() bool { return s.Stats().Down })
 	b.answers(nil)
 	heard.want(t, directory.Change{})
 	if a, err := s.Ask(t.Context(), aliceC1); err != nil || !a.Yes {

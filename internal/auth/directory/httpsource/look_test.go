@@ -7,6 +7,7 @@ import (
 
 	"github.com/statuswire/statuswire/internal/auth/directory"
 	"github.com/statuswire/statuswire/internal/auth/directory/httpsource"
+	"github.com/statuswire/statuswire/internal/testutil/testkit"
 )
 
 func TestWhoComesAndGoesIsAskedForEverythingLessAndLessOften(t *testing.T) {
@@ -57,7 +58,7 @@ func TestABackEndThatFlapsCausesNoStormOfQuestionsAndNothingIsMissed(t *testing.
 	began := time.Now()
 	asked := func(more int) {
 		t.Helper()
-		eventually(t, "it is tried", func() (yes bool) { b.set(func() { yes = len(b.asked) > more }); return yes })
+		testkit.Eventually(t, "it is tried", func() (yes bool) { b.set(func() { yes = len(b.asked) > more }); return yes })
 	}
 	for range 30 {
 		b.Down()

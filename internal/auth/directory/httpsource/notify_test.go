@@ -13,13 +13,14 @@ import (
 	"github.com/statuswire/statuswire/internal/auth/directory"
 	"github.com/statuswire/statuswire/internal/auth/directory/httpsource"
 	"github.com/statuswire/statuswire/internal/protocol/webhook"
+	"github.com/statuswire/statuswire/internal/testutil/testkit"
 )
 
 // change is a signed one.
 func change(t testing.TB, by, id, body string) http.Header {
 	t.Helper()
 	s, err := webhook.ParseSecrets([]byte(by))
-	must(t, err)
+	testkit.Must(t, err)
 	h := http.Header{}
 	s.Sign(h, id, time.Now(), []byte(body))
 	return h
@@ -33,7 +34,7 @@ func TestASignedChangeIsTold(t *testing.T) {
 		`{"user":"alice"}`:      {User: "alice"},
 		`{}`:                    {},
 	} {
-		must(t, s.Hear(change(t, secret, body[:len(body)-1], body), []byte(body)))
+		testkit.Must(t, s.Hear(change(t, secret, body[:len(body)-1], body), []byte(body)))
 		heard.want(t, want)
 	}
 	const slip = `{"conversation_id":"c1"}`
@@ -51,7 +52,7 @@ func TestWhatIsNotSignedOrWasHereIsNotTold(t *testing.T) {
 	s, heard := b.started()
 	const body = `{"conversation":"c1"}`
 	once := change(t, secret, "m1", body)
-	must(t, s.Hear(once, []byte(body)))
+	testkit.Must(t, s.Hear(once, []byte(body)))
 	heard.want(t, directory.Change{Conversation: "c1"})
 	var question http.Header
 	b.answers(func(_ http.ResponseWriter, r *http.Request) { b.set(func() { question = r.Header.Clone() }) })
@@ -92,7 +93,7 @@ func TestASecretIsReplacedWhileItRuns(t *testing.T) {
 	}
 	asked()
 	b.write("secret", another+"\n"+secret)
-	eventually(t, "the new one is believed", func() bool { return known(another) })
+	testkit.Eventually(t, "the new one is believed", func() bool { return known(another) })
 	if !known(secret) {
 		t.Error("the old one is not believed any more")
 	}
@@ -100,15 +101,15 @@ func TestASecretIsReplacedWhileItRuns(t *testing.T) {
 	b.knows(another)
 	asked()
 	path := b.write("secret", another[:10])
-	eventually(t, "the log says what is wrong", func() bool { return b.log.Count("has 10 bytes") == 1 })
+	testkit.Eventually(t, "the log says what is wrong", func() bool { return b.log.Count("has 10 bytes") == 1 })
 	b.write("secret", another)
-	must(t, os.Chmod(path, 0o644))
-	eventually(t, "the log says who may read it", func() bool { return b.log.Count("accessible to every user") == 1 })
+	testkit.Must(t, os.Chmod(path, 0o644))
+	testkit.Eventually(t, "the log says who may read it", func() bool { return b.log.Count("accessible to every user") == 1 })
 	if !known(secret) || !known(another) {
 		t.Error("a file that cannot be used took the secrets of before along")
 	}
-	must(t, os.Chmod(path, 0o600))
-	eventually(t, "the old one is refused", func() bool { return !known(secret) })
+	testkit.Must(t, os.Chmod(path, 0o600))
+	testkit.Eventually(t, "the old one is refused", func() bool { return !known(secret) })
 	asked()
 }
 
@@ -121,15 +122,15 @@ func TestAnAuthorityIsReplacedWhileItRuns(t *testing.T) {
 	}
 	b.certified()
 	b.server.CloseClientConnections()
-	eventually(t, "the new authority is believed", func() bool { a, err := s.Ask(t.Context(), aliceC1); return err == nil && a.Yes })
+	testkit.Eventually(t, "the new authority is believed", func() bool { a, err := s.Ask(t.Context(), aliceC1); return err == nil && a.Yes })
 }
 
 // Whatever a stranger posts changes nothing; whatever the team signs is read or refused.
 func FuzzHear(f *testing.F) {
 	path := filepath.Join(f.TempDir(), "secret")
-	must(f, os.WriteFile(path, []byte(secret), 0o600))
+	testkit.Must(f, os.WriteFile(path, []byte(secret), 0o600))
 	s, err := httpsource.New(httpsource.Options{URL: "https://app.example.com", SecretFile: path})
-	must(f, err)
+	testkit.Must(f, err)
 	f.Add("m1", "1700000000", "v1,", `{"conversation":"c1"}`)
 	f.Add("ask_1", "0", "v1,AAAA v1,BBBB", `{"user":7}`)
 	f.Add("m.1", "-1", " ", `{}`)

@@ -16,6 +16,7 @@ import (
 	"github.com/statuswire/statuswire/internal/auth/directory"
 	"github.com/statuswire/statuswire/internal/auth/directory/httpsource"
 	"github.com/statuswire/statuswire/internal/auth/directory/wire"
+	"github.com/statuswire/statuswire/internal/testutil/testkit"
 	"github.com/statuswire/statuswire/status"
 )
 
@@ -41,7 +42,7 @@ func TestTheBackEndDecides(t *testing.T) {
 	if ids, err := s.OfUser(t.Context(), "alice", 10); err != nil || !reflect.DeepEqual(ids, []status.ConversationID{"c1"}) {
 		t.Errorf("alice has %v, %v", ids, err)
 	}
-	must(t, s.Check(t.Context()))
+	testkit.Must(t, s.Check(t.Context()))
 	if b.opened != 1 {
 		t.Errorf("it took %d connections", b.opened)
 	}
@@ -173,7 +174,7 @@ func TestNoMoreQuestionsAreUnderWayThanIsSaid(t *testing.T) {
 	for range 3 {
 		asks.Go(func() { _, _ = s.Ask(t.Context(), aliceC1) })
 	}
-	eventually(t, "three wait", func() bool { return b.questions() == 53 })
+	testkit.Eventually(t, "three wait", func() bool { return b.questions() == 53 })
 	ctx, cancel := context.WithTimeout(t.Context(), 10*time.Millisecond)
 	defer cancel()
 	if _, err := s.Ask(ctx, bobC1); !errors.Is(err, context.DeadlineExceeded) || !strings.Contains(err.Error(), "3 requests are already in flight") {
@@ -207,13 +208,13 @@ func TestBadOptionsAreRefused(t *testing.T) {
 		"use https, or set plain_http":             func(o *httpsource.Options) { o.URL = "http://app.example.com/hidden" },
 		"secret_file is missing":                   func(o *httpsource.Options) { o.SecretFile = "" },
 		"none: it cannot be read (no such":         func(o *httpsource.Options) { o.SecretFile = "none" },
-		"accessible to every user of this machine": func(o *httpsource.Options) { must(t, os.Chmod(o.SecretFile, 0o644)) },
+		"accessible to every user of this machine": func(o *httpsource.Options) { testkit.Must(t, os.Chmod(o.SecretFile, 0o644)) },
 		"ca_file: none cannot be read":             func(o *httpsource.Options) { o.CAFile = "none" },
 		"timeouts are -1ns":                        func(o *httpsource.Options) { o.Timeout = -1 },
 		"connections is -1: it must not be n":      func(o *httpsource.Options) { o.Connections = -1 },
 	} {
 		b.write("secret", secret)
-		must(t, os.Chmod(b.options().SecretFile, 0o600))
+		testkit.Must(t, os.Chmod(b.options().SecretFile, 0o600))
 		opts := b.options()
 		change(&opts)
 		if _, err := httpsource.New(opts); err == nil || !strings.Contains(err.Error(), want) || strings.Contains(err.Error(), "hidden") {

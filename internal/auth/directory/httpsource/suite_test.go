@@ -8,6 +8,7 @@ import (
 
 	"github.com/statuswire/statuswire/internal/auth/directory/httpsource"
 	"github.com/statuswire/statuswire/internal/testutil/directorytest"
+	"github.com/statuswire/statuswire/internal/testutil/testkit"
 	"github.com/statuswire/statuswire/status"
 )
 
@@ -32,7 +33,7 @@ func (b *team) change(id status.ConversationID, change func()) {
 	down := false
 	b.set(func() { change(); down = b.answer != nil })
 	if !down {
-		must(b.t, b.Tell(`{"conversation":"`+string(id)+`"}`))
+		testkit.Must(b.t, b.Tell(`{"conversation":"`+string(id)+`"}`))
 	}
 }
 
@@ -70,7 +71,7 @@ func (b *team) Down() {
 // Up waits until that was noticed: the suite asks less, so one of these was a trial.
 func (b *team) Up(meanwhile func()) {
 	b.t.Helper()
-	eventually(b.t, "it is asked again and again", func() (noticed bool) { b.set(func() { noticed = len(b.asked) > 5 }); return noticed })
+	testkit.Eventually(b.t, "it is asked again and again", func() (noticed bool) { b.set(func() { noticed = len(b.asked) > 5 }); return noticed })
 	meanwhile()
 	b.answers(nil)
 }

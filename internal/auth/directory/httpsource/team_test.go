@@ -26,13 +26,11 @@ import (
 	"github.com/statuswire/statuswire/internal/testutil/certificatetest"
 	"github.com/statuswire/statuswire/internal/testutil/directorytest"
 	"github.com/statuswire/statuswire/internal/testutil/logtest"
+	"github.com/statuswire/statuswire/internal/testutil/testkit"
 	"github.com/statuswire/statuswire/status"
 )
 
 func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }
-
-// patience bounds the wait for what is sure to come.
-const patience = 30 * time.Second
 
 const (
 	secret  = "the secret of the team, long enough"
@@ -91,14 +89,14 @@ func newTeam(t *testing.T) *team {
 func (b *team) certified() {
 	b.t.Helper()
 	pair, err := tls.LoadX509KeyPair(certificatetest.New(b.t, b.dir).Write(b.t, b.t.TempDir(), "127.0.0.1"))
-	must(b.t, err)
+	testkit.Must(b.t, err)
 	b.set(func() { b.pair = pair })
 }
 
 func (b *team) write(name, text string) string {
 	b.t.Helper()
 	path := filepath.Join(b.dir, name)
-	must(b.t, os.WriteFile(path, []byte(text), 0o600))
+	testkit.Must(b.t, os.WriteFile(path, []byte(text), 0o600))
 	return path
 }
 
@@ -111,7 +109,7 @@ func (b *team) set(change func()) {
 // knows has the team believe these secrets.
 func (b *team) knows(text string) {
 	s, err := webhook.ParseSecrets([]byte(text))
-	must(b.t, err)
+	testkit.Must(b.t, err)
 	b.set(func() { b.secrets = s })
 }
 
@@ -148,7 +146,7 @@ func (b *team) serve(w http.ResponseWriter, r *http.Request) {
 		return
 	}
 	var q question
-	must(b.t, json.Unmarshal(body, &q))
+	testkit.Must(b.t, json.Unmarshal(body, &q))
 	if q.Conversation == directorytest.Slow {
 		time.Sleep(directorytest.SlowFor)
 	}
@@ -187,7 +185,7 @@ func (b *team) says(q question) any {
 func (b *team) options() httpsource.Options {
 	return httpsource.Options{
 		URL: b.server.URL + "/private?key=hidden", SecretFile: filepath.Join(b.dir, "secret"), CAFile: filepath.Join(b.dir, "ca.pem"),
-		Timeout: patience, Retry: 10 * time.Millisecond, Logger: slog.New(slog.NewTextHandler(b.log, nil)),
+		Timeout: testkit.WaitLimit, Retry: 10 * time.Millisecond, Logger: slog.New(slog.NewTextHandler(b.log, nil)),
 	}
 }
 
@@ -205,10 +203,10 @@ func (b *team) source(change ...func(*httpsource.Options)) *httpsource.Source {
 		f(&opts)
 	}
 	s, err := httpsource.New(opts)
-	must(b.t, err)
+	testkit.Must(b.t, err)
 	b.t.Cleanup(func() {
-		must(b.t, s.Stop(context.Background()))
-		must(b.t, s.Stop(context.Background()))
+		testkit.Must(b.t, s.Stop(context.Background()))
+		testkit.Must(b.t, s.Stop(context.Background()))
 		for _, private := range []string{secret, another, "private", "hidden"} {
 			if strings.Contains(b.log.String(), private) {
 				b.t.Errorf("the log has %q: %s", private, b.log)
@@ -221,7 +219,7 @@ func (b *team) source(change ...func(*httpsource.Options)) *httpsource.Source {
 func (b *team) started(change ...func(*httpsource.Options)) (*httpsource.Source, changes) {
 	b.t.Helper()
 	s, heard := b.source(change...), make(changes, 100)
-	must(b.t, s.Start(b.t.Context(), heard))
+	testkit.Must(b.t, s.Start(b.t.Context(), heard))
 	heard.want(b.t, directory.Change{}) // of the first answer
 	return s, heard
 }
@@ -233,23 +231,7 @@ func (c changes) want(t *testing.T, want directory.Change) {
 		if got != want {
 			t.Errorf("the change is %+v, want %+v", got, want)
 		}
-	case <-time.After(patience):
-		t.Fatalf("no change %+v within %v", want, patience)
-	}
-}
-
-func must(t testing.TB, err error) {
-	t.Helper()
-	if err != nil {
-		t.Fatal(err)
-	}
-}
-
-func eventually(t *testing.T, what string, condition func() bool) {
-	t.Helper()
-	for deadline := time.Now().Add(patience); !condition(); time.Sleep(time.Millisecond) {
-		if time.Now().After(deadline) {
-			t.Fatalf("%s: not within %v", what, patience)
-		}
+	case <-time.After(testkit.WaitLimit):
+		t.Fatalf("no change %+v within %v", want, testkit.WaitLimit)
 	}
 }

@@ -15,6 +15,7 @@ import (
 	"github.com/statuswire/statuswire/internal/auth/directory"
 	"github.com/statuswire/statuswire/internal/auth/directory/kv"
 	"github.com/statuswire/statuswire/internal/store/natsconf"
+	"github.com/statuswire/statuswire/internal/testutil/testkit"
 	"github.com/statuswire/statuswire/status"
 )
 
@@ -121,7 +122,7 @@ func TestNothingIsMissedWhileWatchesAreTornAway(t *testing.T) {
 	for i, d := range nodes {
 		// A write that failed as unavailable can still arrive after the reconnect, so each
 		// attempt compares everything with the bucket as it is now.
-		eventually(t, "the node, its index of owners and its listener agree with the bucket", func() bool {
+		testkit.Eventually(t, "the node, its index of owners and its listener agree with the bucket", func() bool {
 			want, err := fresh.List(t.Context(), "")
 			if err != nil {
 				t.Fatal(err)
@@ -133,7 +134,7 @@ func TestNothingIsMissedWhileWatchesAreTornAway(t *testing.T) {
 			})
 			return slices.EqualFunc(got, want, directory.Conversation.Equal) && !unindexed && followers[i].agrees(want)
 		})
-		eventually(t, "the nodes are ready", func() bool { return d.Ready() == nil })
+		testkit.Eventually(t, "the nodes are ready", func() bool { return d.Ready() == nil })
 	}
 }
 

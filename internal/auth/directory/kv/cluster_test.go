@@ -14,6 +14,7 @@ import (
 	"github.com/statuswire/statuswire/internal/auth/directory"
 	"github.com/statuswire/statuswire/internal/auth/directory/kv"
 	"github.com/statuswire/statuswire/internal/store/kvcache"
+	"github.com/statuswire/statuswire/internal/testutil/testkit"
 	"github.com/statuswire/statuswire/status"
 )
 
@@ -40,13 +41,13 @@ func startCluster(t *testing.T) []*server.Server {
 		}
 		s.Start()
 		t.Cleanup(func() { s.Shutdown(); s.WaitForShutdown() })
-		eventually(t, "routes are open", func() bool { return s.ClusterAddr() != nil })
+		testkit.Eventually(t, "routes are open", func() bool { return s.ClusterAddr() != nil })
 		if seed == nil {
 			seed = &url.URL{Scheme: "nats-route", Host: s.ClusterAddr().String()}
 		}
 		servers = append(servers, s)
 	}
-	eventually(t, "the cluster has a leader", func() bool {
+	testkit.Eventually(t, "the cluster has a leader", func() bool {
 		return servers[0].JetStreamIsLeader() || servers[1].JetStreamIsLeader() || servers[2].JetStreamIsLeader()
 	})
 	makeBucket(t, servers[0], 3)
@@ -60,7 +61,7 @@ func makeBucket(t *testing.T, s *server.Server, replicas int) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	eventually(t, "the bucket is made", func() bool {
+	testkit.Eventually(t, "the bucket is made", func() bool {
 		ctx, cancel := context.WithTimeout(t.Context(), 2*time.Second)
 		defer cancel()
 		_, err := js.CreateOrUpdateKeyValue(ctx, jetstream.KeyValueConfig{Bucket: "directory", Replicas: replicas})
@@ -113,11 +114,11 @@ func TestInAClusterNothingIsLostWhenAnyNodeGoes(t *testing.T) {
 				t.Fatal(err)
 			}
 			t.Logf("the first write took %v", time.Since(begin))
-			eventually(t, "the other node sees it", func() bool { return knows(left[1], "c2") })
+			testkit.Eventually(t, "the other node sees it", func() bool { return knows(left[1], "c2") })
 			t.Logf("the other node saw it after %v", time.Since(begin))
 			addFromAll(t, left, "c2", 10)
 			for _, d := range left {
-				eventually(t, "it is ready", func() bool { return d.Ready() == nil })
+				testkit.Eventually(t, "it is ready", func() bool { return d.Ready() == nil })
 			}
 		})
 	}
@@ -167,7 +168,7 @@ func addFromAll(t *testing.T, nodes []*kv.Directory, id status.ConversationID, n
 	}
 	writers.Wait()
 	for _, d := range nodes {
-		eventually(t, "all members are seen", func() bool {
+		testkit.Eventually(t, "all members are seen", func() bool {
 			c, _ := d.Conversation(t.Context(), id)
 			return len(c.Members) == n*len(nodes)
 		})

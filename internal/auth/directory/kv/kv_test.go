@@ -20,6 +20,7 @@ import (
 	"github.com/statuswire/statuswire/internal/store/engine"
 	"github.com/statuswire/statuswire/internal/store/natsconf"
 	"github.com/statuswire/statuswire/internal/testutil/logtest"
+	"github.com/statuswire/statuswire/internal/testutil/testkit"
 	"github.com/statuswire/statuswire/status"
 )
 
@@ -97,7 +98,7 @@ func TestABrokenEntryIsMendedByDeletingIt(t *testing.T) {
 	d := startDirectory(t, e, kv.Options{})
 	create(t, d, "c1")
 	put(t, connect(t, e, natsconf.PartDirectory), "c1", `{"id":"c1","owner":""}`)
-	eventually(t, "a broken value takes the conversation away", func() bool { return !knows(d, "c1") })
+	testkit.Eventually(t, "a broken value takes the conversation away", func() bool { return !knows(d, "c1") })
 	if ids, _ := d.OfUser(t.Context(), "alice", 10); len(ids) != 0 {
 		t.Errorf("alice still has %v", ids)
 	}
@@ -187,7 +188,7 @@ func TestAWatchWhoseConsumerIsDeletedComesBackWithNothingMissed(t *testing.T) {
 	other := startDirectory(t, e, kv.Options{})
 	create(t, other, "kept")
 	create(t, other, "gone")
-	eventually(t, "both are seen", func() bool { return knows(d, "gone") })
+	testkit.Eventually(t, "both are seen", func() bool { return knows(d, "gone") })
 	for _, name := range consumers(t, e) {
 		api(t, e, "CONSUMER.DELETE.KV_directory."+name, nil)
 	}
@@ -199,9 +200,9 @@ func TestAWatchWhoseConsumerIsDeletedComesBackWithNothingMissed(t *testing.T) {
 	if !knows(other, "new") || knows(other, "gone") {
 		t.Error("the writer does not see its own writes")
 	}
-	eventually(t, "the new one is seen", func() bool { return knows(d, "new") })
-	eventually(t, "the deleted one is gone", func() bool { return !knows(d, "gone") })
-	eventually(t, "all of it is told", func() bool {
+	testkit.Eventually(t, "the new one is seen", func() bool { return knows(d, "new") })
+	testkit.Eventually(t, "the deleted one is gone", func() bool { return !knows(d, "gone") })
+	testkit.Eventually(t, "all of it is told", func() bool {
 		mu.Lock()
 		defer mu.Unlock()
 		return told["new"] >= 1 && told["gone"] >= 2 && told["kept"] == 1
@@ -225,7 +226,7 @@ func TestABucketMadeAnewIsLoadedAnew(t *testing.T) {
 	if err := js.DeleteKeyValue(t.Context(), "directory"); err != nil {
 		t.Fatal(err)
 	}
-	eventually(t, "it says that it is not up to date", func() bool { return d.Ready() != nil })
+	testkit.Eventually(t, "it says that it is not up to date", func() bool { return d.Ready() != nil })
 	if !knows(d, "old0") {
 		t.Error("the old view no longer serves")
 	}
@@ -236,7 +237,7 @@ func TestABucketMadeAnewIsLoadedAnew(t *testing.T) {
 	if _, err := bucket.PutString(t.Context(), "old1", `{"id":"old1","owner":"carol","created":"2024-01-19T12:00:00Z"}`); err != nil {
 		t.Fatal(err)
 	}
-	eventually(t, "the new content is seen", func() bool {
+	testkit.Eventually(t, "the new content is seen", func() bool {
 		c, err := d.Conversation(t.Context(), "old1")
 		return err == nil && c.Owner == "carol" && !knows(d, "old0")
 	})
@@ -271,7 +272,7 @@ func TestABucketThatBeganAnewIsWrittenFromMemory(t *testing.T) {
 	if anew, err := e.Restart(t.Context()); err != nil || len(anew) == 0 {
 		t.Fatalf("began anew: %v, %v", anew, err)
 	}
-	eventually(t, "it is up to date", func() bool { return d.Ready() == nil })
+	testkit.Eventually(t, "it is up to date", func() bool { return d.Ready() == nil })
 	failing.Store(false)
 	other := startDirectory(t, e, kv.Options{}) // reads what is stored
 	list, err := other.List(t.Context(), "")
@@ -313,7 +314,7 @@ func TestAConnectionThatWasLostIsFollowedByAWholeLoad(t *testing.T) {
 			}
 		}
 	}
-	eventually(t, "all are seen", func() bool {
+	testkit.Eventually(t, "all are seen", func() bool {
 		list, _ := d.List(t.Context(), "")
 		return len(list) == 20
 	})

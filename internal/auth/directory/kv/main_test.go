@@ -84,12 +84,3 @@ func startDirectory(t testing.TB, e *engine.Engine, opts kv.Options) *kv.Directo
 	})
 	return d
 }
-
-func eventually(t testing.TB, what string, condition func() bool) {
-	t.Helper()
-	for deadline := time.Now().Add(time.Minute); !condition(); time.Sleep(time.Millisecond) {
-		if time.Now().After(deadline) {
-			t.Fatalf("%s: not within a minute", what)
-		}
-	}
-}

@@ -8,6 +8,7 @@ import (
 	"github.com/statuswire/statuswire/internal/store/engine"
 	"github.com/statuswire/statuswire/internal/store/natsconf"
 	"github.com/statuswire/statuswire/internal/testutil/directorytest"
+	"github.com/statuswire/statuswire/internal/testutil/testkit"
 	"github.com/statuswire/statuswire/status"
 )
 
@@ -37,28 +38,23 @@ type content struct {
 }
 
 func (c content) Put(id status.ConversationID, categories ...string) {
-	c.must(c.Create(c.t.Context(), directory.Conversation{ID: id, Owner: "nobody"}))
+	testkit.Must(c.t, c.Create(c.t.Context(), directory.Conversation{ID: id, Owner: "nobody"}))
 	for _, name := range categories {
 		_, err := c.AddCategory(c.t.Context(), id, status.Category(name))
-		c.must(err)
+		testkit.Must(c.t, err)
 	}
 }
 
-func (c content) Delete(id status.ConversationID) { c.must(c.Directory.Delete(c.t.Context(), id)) }
+func (c content) Delete(id status.ConversationID) {
+	testkit.Must(c.t, c.Directory.Delete(c.t.Context(), id))
+}
 
 func (c content) Admit(id status.ConversationID, user status.UserID) {
 	_, err := c.AddMember(c.t.Context(), id, user)
-	c.must(err)
+	testkit.Must(c.t, err)
 }
 
 func (c content) Expel(id status.ConversationID, user status.UserID) {
 	_, err := c.RemoveMember(c.t.Context(), id, user)
-	c.must(err)
-}
-
-func (c content) must(err error) {
-	c.t.Helper()
-	if err != nil {
-		c.t.Fatal(err)
-	}
+	testkit.Must(c.t, err)
 }

@@ -19,28 +19,22 @@ import (
 	"github.com/statuswire/statuswire/internal/auth/directory"
 	"github.com/statuswire/statuswire/internal/auth/directory/natssource"
 	"github.com/statuswire/statuswire/internal/testutil/directorytest"
+	"github.com/statuswire/statuswire/internal/testutil/testkit"
 	"github.com/statuswire/statuswire/status"
 )
 
 func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }
 
-func must(t *testing.T, err error) {
-	t.Helper()
-	if err != nil {
-		t.Fatal(err)
-	}
-}
-
 // connections returns two to a server of their own: that of the source and the team's.
 func connections(t *testing.T) (ours, theirs *nats.Conn) {
 	t.Helper()
 	s, err := server.NewServer(&server.Options{DontListen: true, NoSigs: true, NoLog: true})
-	must(t, err)
+	testkit.Must(t, err)
 	s.Start()
 	t.Cleanup(func() { s.Shutdown(); s.WaitForShutdown() })
 	connect := func() *nats.Conn {
 		nc, err := nats.Connect("", nats.InProcessServer(s))
-		must(t, err)
+		testkit.Must(t, err)
 		t.Cleanup(nc.Close)
 		return nc
 	}
@@ -74,7 +68,7 @@ func newService(t *testing.T) *service {
 
 func (s *service) Source(t *testing.T) directorytest.Source {
 	source, err := natssource.New(natssource.Options{Conn: s.ours, Timeout: 3 * time.Second, Silence: 100 * time.Millisecond})
-	must(t, err)
+	testkit.Must(t, err)
 	return source
 }
 
@@ -89,10 +83,10 @@ func (s *service) Up(meanwhile func()) {
 				_ = m.Respond(data) // or the test has ended
 			}()
 		})
-		must(s.t, err)
+		testkit.Must(s.t, err)
 		s.answers = append(s.answers, sub)
 	}
-	must(s.t, s.theirs.Flush())
+	testkit.Must(s.t, s.theirs.Flush())
 	ctx, cancel := context.WithCancel(context.Background())
 	var beating sync.WaitGroup
 	beating.Go(func() {
@@ -112,9 +106,9 @@ func (s *service) Down() {
 	}
 	s.stop()
 	for _, sub := range s.answers {
-		must(s.t, sub.Unsubscribe())
+		testkit.Must(s.t, sub.Unsubscribe())
 	}
-	must(s.t, s.theirs.Flush())
+	testkit.Must(s.t, s.theirs.Flush())
 	s.answers = nil
 }
 
@@ -166,7 +160,7 @@ func (s *service) change(id status.ConversationID, change func()) {
 	defer s.mu.Unlock()
 	change()
 	if s.answers != nil {
-		must(s.t, s.theirs.Publish("directory.changed", []byte(`{"conversation":"`+string(id)+`"}`)))
+		testkit.Must(s.t, s.theirs.Publish("directory.changed", []byte(`{"conversation":"`+string(id)+`"}`)))
 	}
 }
 
@@ -187,7 +181,7 @@ func (s *service) Expel(id status.ConversationID, user status.UserID) {
 }
 
 func (s *service) Tell(text string) error {
-	must(s.t, s.theirs.Publish("directory.changed", []byte(text)))
+	testkit.Must(s.t, s.theirs.Publish("directory.changed", []byte(text)))
 	return nil
 }
 
@@ -201,11 +195,11 @@ func answering(t *testing.T, say func(*nats.Msg)) *natssource.Source {
 	t.Helper()
 	ours, theirs := connections(t)
 	_, err := theirs.Subscribe("directory.check", say)
-	must(t, err)
-	must(t, theirs.Flush())
+	testkit.Must(t, err)
+	testkit.Must(t, theirs.Flush())
 	source, err := natssource.New(natssource.Options{Conn: ours, Timeout: 2 * time.Second})
-	must(t, err)
-	t.Cleanup(func() { must(t, source.Stop(context.Background())) })
+	testkit.Must(t, err)
+	t.Cleanup(func() { testkit.Must(t, source.Stop(context.Background())) })
 	return source
 }
 
@@ -242,7 +236,7 @@ func TestAServiceThatStartsAnewIsWaitedForAMoment(t *testing.T) {
 	s.Put("c1")
 	s.Admit("c1", "alice")
 	source := s.Source(t)
-	defer func() { must(t, source.Stop(t.Context())) }()
+	defer func() { testkit.Must(t, source.Stop(t.Context())) }()
 	s.Down()
 	answered := make(chan error, 1)
 	go func() {
@@ -256,7 +250,7 @@ func TestAServiceThatStartsAnewIsWaitedForAMoment(t *testing.T) {
 		time.Sleep(time.Millisecond) // nobody is there yet when it is asked
 	}
 	s.Up(func() {})
-	must(t, <-answered)
+	testkit.Must(t, <-answered)
 }
 
 func TestWithoutThatSubjectNobodyKnowsTheConversationsOfAUser(t *testing.T) {
@@ -274,21 +268,21 @@ func TestASubjectOfOnesOwnIsAsked(t *testing.T) {
 	}
 	ours, theirs := connections(t)
 	_, err := theirs.Subscribe("acl.check", func(m *nats.Msg) { _ = m.Respond([]byte(`{"allowed":true}`)) })
-	must(t, err)
-	must(t, theirs.Flush())
+	testkit.Must(t, err)
+	testkit.Must(t, theirs.Flush())
 	source, err := natssource.New(natssource.Options{Conn: ours, Subject: "acl"})
-	must(t, err)
+	testkit.Must(t, err)
 	if a, err := source.Ask(t.Context(), directory.Question{Conversation: "c1", User: "alice"}); err != nil || !a.Yes {
 		t.Errorf("got %+v, %v", a, err)
 	}
 	told := make(heard, 10)
-	must(t, source.Start(t.Context(), told))
-	must(t, ours.Flush())
-	must(t, theirs.Publish("acl.changed", []byte(`{"conversation":"c1"}`)))
+	testkit.Must(t, source.Start(t.Context(), told))
+	testkit.Must(t, ours.Flush())
+	testkit.Must(t, theirs.Publish("acl.changed", []byte(`{"conversation":"c1"}`)))
 	if got := <-told; got != "changed c1" {
 		t.Errorf("told %q", got)
 	}
-	must(t, source.Stop(t.Context()))
+	testkit.Must(t, source.Stop(t.Context()))
 }
 
 // heard is what a source tells.
@@ -325,11 +319,11 @@ func TestChangesCountAsHeardWhileSomebodySaysThatTheyAreTold(t *testing.T) {
 	ours, theirs := connections(t)
 	var log bytes.Buffer
 	source, err := natssource.New(natssource.Options{Conn: ours, Silence: 200 * time.Millisecond, Logger: slog.New(slog.NewTextHandler(&log, nil))})
-	must(t, err)
+	testkit.Must(t, err)
 	h := make(heard, 100)
-	must(t, source.Start(t.Context(), h))
-	must(t, ours.Flush())
-	tell := func(text string) { t.Helper(); must(t, theirs.Publish("directory.changed", []byte(text))) }
+	testkit.Must(t, source.Start(t.Context(), h))
+	testkit.Must(t, ours.Flush())
+	tell := func(text string) { t.Helper(); testkit.Must(t, theirs.Publish("directory.changed", []byte(text))) }
 
 	tell(`{"conversation":"c1"}`)
 	h.want(t, "changed c1", "not hearing")
@@ -341,7 +335,7 @@ func TestChangesCountAsHeardWhileSomebodySaysThatTheyAreTold(t *testing.T) {
 		tell(`{"user":"carol"}`)
 		h.want(t, "changed bob", "changed carol", "not hearing")
 	}
-	must(t, source.Stop(t.Context()))
+	testkit.Must(t, source.Stop(t.Context()))
 	if n := strings.Count(log.String(), "no directory heartbeat received"); n != 3 {
 		t.Errorf("the silence is told %d times:\n%s", n, log.String())
 	}
@@ -353,19 +347,19 @@ func TestACutConnectionHasEverythingLookedAtAgain(t *testing.T) {
 	t.Parallel()
 	ours, theirs := connections(t)
 	source, err := natssource.New(natssource.Options{Conn: ours, Silence: time.Hour})
-	must(t, err)
+	testkit.Must(t, err)
 	h := make(heard, 100)
-	must(t, source.Start(t.Context(), h))
-	defer func() { must(t, source.Stop(context.Background())) }()
-	must(t, ours.Flush())
-	must(t, theirs.Publish("directory.changed", nil))
+	testkit.Must(t, source.Start(t.Context(), h))
+	defer func() { testkit.Must(t, source.Stop(context.Background())) }()
+	testkit.Must(t, ours.Flush())
+	testkit.Must(t, theirs.Publish("directory.changed", nil))
 	h.want(t, "hearing", "changed ")
-	must(t, ours.ForceReconnect())
+	testkit.Must(t, ours.ForceReconnect())
 	for !ours.IsConnected() || ours.Stats().Reconnects == 0 {
 		time.Sleep(time.Millisecond)
 	}
-	must(t, ours.Flush())
-	must(t, theirs.Publish("directory.changed", nil))
+	testkit.Must(t, ours.Flush())
+	testkit.Must(t, theirs.Publish("directory.changed", nil))
 	h.want(t, "changed ")
 }
 

@@ -9,6 +9,7 @@ import (
 	"github.com/statuswire/statuswire/internal/auth/directory"
 	"github.com/statuswire/statuswire/internal/auth/directory/postgres"
 	"github.com/statuswire/statuswire/internal/testutil/pgtest"
+	"github.com/statuswire/statuswire/internal/testutil/testkit"
 )
 
 // open returns a source that is not started, and its log.
@@ -17,8 +18,8 @@ func open(t *testing.T, opts postgres.Options) (*postgres.Source, *lines) {
 	log := &lines{}
 	opts.Logger = slog.New(slog.NewTextHandler(log, nil))
 	source, err := postgres.New(opts)
-	must(t, err)
-	t.Cleanup(func() { must(t, source.Stop(context.Background())) })
+	testkit.Must(t, err)
+	t.Cleanup(func() { testkit.Must(t, source.Stop(context.Background())) })
 	return source, log
 }
 
@@ -73,7 +74,7 @@ func TestQueriesAdmitMembersOnly(t *testing.T) {
 					t.Errorf("%s: %+v: got %v, %v", access, q, got.Yes, err)
 				}
 			}
-			must(t, source.Stop(t.Context()))
+			testkit.Must(t, source.Stop(t.Context()))
 		}
 	}
 	const exists = " from conversations where id = $1"

@@ -13,13 +13,14 @@ import (
 	"github.com/statuswire/statuswire/internal/auth/directory/cache"
 	"github.com/statuswire/statuswire/internal/auth/directory/postgres"
 	"github.com/statuswire/statuswire/internal/testutil/pgtest"
+	"github.com/statuswire/statuswire/internal/testutil/testkit"
 )
 
 // put replaces the file in one step.
 func put(t *testing.T, path, text string) {
 	t.Helper()
-	must(t, os.WriteFile(path+".new", []byte(text), 0o600))
-	must(t, os.Rename(path+".new", path))
+	testkit.Must(t, os.WriteFile(path+".new", []byte(text), 0o600))
+	testkit.Must(t, os.Rename(path+".new", path))
 }
 
 func TestAChangedPasswordNeedsNoRestart(t *testing.T) {
@@ -33,10 +34,10 @@ func TestAChangedPasswordNeedsNoRestart(t *testing.T) {
 	r.exec("create role app login password 'next-" + pgtest.Password + "'")
 	r.exec("grant select on all tables in schema public to app")
 	monitor, err := pgx.Connect(t.Context(), url)
-	must(t, err)
+	testkit.Must(t, err)
 	defer monitor.Close(t.Context())
 	connections := func(role, state string) (n int) {
-		must(t, monitor.QueryRow(t.Context(), `select count(*) from pg_stat_activity
+		testkit.Must(t, monitor.QueryRow(t.Context(), `select count(*) from pg_stat_activity
 			where application_name = 'statuswire' and usename = $1 and state = $2`, role, state).Scan(&n))
 		return n
 	}
@@ -46,9 +47,9 @@ func TestAChangedPasswordNeedsNoRestart(t *testing.T) {
 		admitted, err := r.Admits(t.Context(), "slow", "alice")
 		slow <- admitted && err == nil
 	}()
-	eventually(t, "the slow query runs", func() bool { return connections("statuswire", "active") > 0 })
+	testkit.Eventually(t, "the slow query runs", func() bool { return connections("statuswire", "active") > 0 })
 	put(t, file, "postgres://app:"+pgtest.Password+"@host:port/x")
-	eventually(t, "what cannot be used is told", func() bool { return strings.Contains(r.log.String(), "URL file is invalid") })
+	testkit.Eventually(t, "what cannot be used is told", func() bool { return strings.Contains(r.log.String(), "URL file is invalid") })
 	r.wantAdmits("c1", "alice", true)
 
 	put(t, file, strings.Replace(url, "statuswire:"+pgtest.Password, "app:next-"+pgtest.Password, 1))
@@ -57,7 +58,7 @@ func TestAChangedPasswordNeedsNoRestart(t *testing.T) {
 	if !<-slow {
 		t.Error("the query that ran was cut off")
 	}
-	eventually(t, "nobody is there by the old password", func() bool { return connections("statuswire", "idle") == 0 })
+	testkit.Eventually(t, "nobody is there by the old password", func() bool { return connections("statuswire", "idle") == 0 })
 	r.exec("delete from members where user_id = 'bob'")
 	r.wantChange(directory.Change{Conversation: "c1"})
 	r.wantAdmits("c1", "bob", false)
@@ -73,25 +74,16 @@ func TestPollsWhenQueriesMoveAwayFromTheListenURL(t *testing.T) {
 	next := r.server.Database(t, "next")
 	r.server.Exec(t, "next", schema)
 	put(t, file, next)
-	eventually(t, "the lost test notification is logged", func() bool { return strings.Contains(r.log.String(), "sent and not received") })
+	testkit.Eventually(t, "the lost test notification is logged", func() bool { return strings.Contains(r.log.String(), "sent and not received") })
 	if polling, _ := r.source.Polling(); !polling {
 		t.Error("it relies on notifications from the previous database")
 	}
 	r.wantAdmits("c1", "bob", true)
 	r.server.Exec(t, "next", "delete from members where user_id = 'bob'")
-	eventually(t, "bob loses access", func() bool {
+	testkit.Eventually(t, "bob loses access", func() bool {
 		admitted, err := r.Admits(t.Context(), "c1", "bob")
 		return err == nil && !admitted
 	})
-}
-
-func eventually(t *testing.T, what string, condition func() bool) {
-	t.Helper()
-	for deadline := time.Now().Add(30 * time.Second); !condition(); time.Sleep(time.Millisecond) {
-		if time.Now().After(deadline) {
-			t.Fatalf("%s: not within 30 s", what)
-		}
-	}
 }
 
 func urlFile(t *testing.T, text string) string {

@@ -12,6 +12,7 @@ import (
 	"github.com/statuswire/statuswire/internal/auth/directory/cache"
 	"github.com/statuswire/statuswire/internal/auth/directory/postgres"
 	"github.com/statuswire/statuswire/internal/testutil/pgtest"
+	"github.com/statuswire/statuswire/internal/testutil/testkit"
 	"github.com/statuswire/statuswire/status"
 )
 
@@ -39,14 +40,14 @@ func TestPoolersAndReplicas(t *testing.T) {
 		}
 		asking.Wait()
 		r.wantAdmits("c1", "bob", true)
-		eventually(t, "the pooler is named", func() bool { return strings.Contains(r.log.String(), "pooler in transaction mode") })
+		testkit.Eventually(t, "the pooler is named", func() bool { return strings.Contains(r.log.String(), "pooler in transaction mode") })
 		r.wantPolling(true)
 
 		app, err := pgx.Connect(t.Context(), url+"&default_query_exec_mode=simple_protocol")
-		must(t, err)
+		testkit.Must(t, err)
 		defer app.Close(t.Context())
 		var state string
-		must(t, app.QueryRow(t.Context(), `select concat_ws(' ', current_setting('transaction_read_only'), current_setting('statement_timeout'),
+		testkit.Must(t, app.QueryRow(t.Context(), `select concat_ws(' ', current_setting('transaction_read_only'), current_setting('statement_timeout'),
 			current_setting('search_path'), nullif(current_setting('app.user', true), ''),
 			(select count(*) from pg_prepared_statements), (select count(*) from pg_listening_channels()))`).Scan(&state))
 		if want := `off 0 "$user", public 0 0`; state != want {
@@ -56,7 +57,7 @@ func TestPoolersAndReplicas(t *testing.T) {
 			<-r.changes
 		}
 		_, err = app.Exec(t.Context(), "delete from members where user_id = 'bob'")
-		must(t, err)
+		testkit.Must(t, err)
 		r.wantChange(directory.Change{})
 		r.wantAdmits("c1", "bob", false)
 	})
@@ -66,7 +67,7 @@ func TestPoolersAndReplicas(t *testing.T) {
 			o.ListenURLFile = urlFile(t, "DATABASE_URL=postgres://127.0.0.1:1/x\nDIRECT_URL="+o.URL)
 			o.URL = server.Pooler(t, "both", "pool_mode = transaction")
 		})
-		eventually(t, "it listens", func() bool { polling, _ := r.source.Polling(); return !polling })
+		testkit.Eventually(t, "it listens", func() bool { polling, _ := r.source.Polling(); return !polling })
 		r.wantAdmits("c1", "bob", true)
 		r.exec("delete from members where user_id = 'bob'")
 		r.wantChange(directory.Change{Conversation: "c1"})
@@ -79,7 +80,7 @@ func TestPoolersAndReplicas(t *testing.T) {
 			replica = server.Replica(t)
 			o.ListenURLFile, o.URL = urlFile(t, o.URL), replica.URL("lagging")
 		})
-		eventually(t, "a notification arrives", func() bool {
+		testkit.Eventually(t, "a notification arrives", func() bool {
 			r.exec(`notify statuswire, '{"user":"nobody"}'`)
 			return len(r.changes) > 0 && (<-r.changes).User == "nobody"
 		})
@@ -90,7 +91,7 @@ func TestPoolersAndReplicas(t *testing.T) {
 		r.wantAdmits("c1", "bob", true)
 		r.wantPolling(true)
 		replica.Exec(t, r.name, "select pg_wal_replay_resume()")
-		eventually(t, "the removal takes effect", func() bool {
+		testkit.Eventually(t, "the removal takes effect", func() bool {
 			admitted, err := r.Admits(t.Context(), "c1", "bob")
 			return err == nil && !admitted
 		})

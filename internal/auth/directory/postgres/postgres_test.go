@@ -16,6 +16,7 @@ import (
 	"github.com/statuswire/statuswire/internal/auth/directory/cache"
 	"github.com/statuswire/statuswire/internal/auth/directory/postgres"
 	"github.com/statuswire/statuswire/internal/testutil/pgtest"
+	"github.com/statuswire/statuswire/internal/testutil/testkit"
 	"github.com/statuswire/statuswire/status"
 )
 
@@ -105,26 +106,19 @@ func startOn(t *testing.T, server *pgtest.Server, name string, change ...func(*p
 	}
 	var err error
 	r.source, err = postgres.New(opts)
-	must(t, err)
+	testkit.Must(t, err)
 	t.Cleanup(func() {
-		must(t, r.source.Stop(context.Background()))
+		testkit.Must(t, r.source.Stop(context.Background()))
 		if strings.Contains(r.log.String(), pgtest.Password) {
 			t.Error("the password is in the log")
 		}
 	})
 	r.Directory, err = cache.New(r.source, cacheOpts)
-	must(t, err)
-	t.Cleanup(func() { must(t, r.Directory.Stop(context.Background())) })
+	testkit.Must(t, err)
+	t.Cleanup(func() { testkit.Must(t, r.Directory.Stop(context.Background())) })
 	r.OnChange(func(c directory.Change) { r.changes <- c })
-	must(t, r.source.Start(t.Context(), r.Directory))
+	testkit.Must(t, r.source.Start(t.Context(), r.Directory))
 	return r
-}
-
-func must(t *testing.T, err error) {
-	t.Helper()
-	if err != nil {
-		t.Fatal(err)
-	}
 }
 
 func (r *rig) exec(sql string, args ...any) {
@@ -243,8 +237,8 @@ func TestQueriesAreCheckedAtTheStart(t *testing.T) {
 			opts := options(url)
 			c.change(&opts)
 			source, err := postgres.New(opts)
-			must(t, err)
-			defer func() { must(t, source.Stop(t.Context())) }()
+			testkit.Must(t, err)
+			defer func() { testkit.Must(t, source.Stop(t.Context())) }()
 			if err := source.Check(t.Context()); err == nil || !strings.Contains(err.Error(), c.want) {
 				t.Errorf("got %v, want %q", err, c.want)
 			}

@@ -7,6 +7,7 @@ import (
 	"github.com/statuswire/statuswire/internal/auth/directory/postgres"
 	"github.com/statuswire/statuswire/internal/testutil/directorytest"
 	"github.com/statuswire/statuswire/internal/testutil/pgtest"
+	"github.com/statuswire/statuswire/internal/testutil/testkit"
 	"github.com/statuswire/statuswire/status"
 )
 
@@ -38,7 +39,7 @@ func (d tables) exec(sql string, args ...any) {
 
 func (d tables) Source(t *testing.T) directorytest.Source {
 	source, err := postgres.New(options(d.url))
-	must(t, err)
+	testkit.Must(t, err)
 	return source
 }
 
