@@ -82,3 +82,14 @@ func Settle(ctx context.Context, deps Deps) error {
 	_, err2 := barrier(ctx, deps.State, "run._._._")
 	return errors.Join(err1, err2)
 }
+
+// AckTimeout is how long a status may wait while STATUS makes no progress.
+const AckTimeout = ackTimeout
+
+// LoseAcknowledgements makes the owner ignore the acknowledgements that it is waiting for.
+func (s *Service) LoseAcknowledgements() {
+	o := s.owner.Load()
+	o.mu.Lock()
+	defer o.mu.Unlock()
+	clear(o.flights)
+}

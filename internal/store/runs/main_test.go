@@ -18,6 +18,7 @@ import (
 	"github.com/statuswire/statuswire/internal/store/natsconf"
 	"github.com/statuswire/statuswire/internal/store/runs"
 	"github.com/statuswire/statuswire/internal/store/streams"
+	"github.com/statuswire/statuswire/internal/testutil/logtest"
 	"github.com/statuswire/statuswire/internal/testutil/testkit"
 	"github.com/statuswire/statuswire/status"
 )
@@ -48,6 +49,7 @@ func newServer(t *testing.T, retention streams.Retention, opts runs.Options) *se
 	testkit.Must(s.t, err)
 	testkit.Must(s.t, s.engine.Start(t.Context()))
 	s.client, s.state = s.connect(natsconf.PartBroadcaster), s.connect(natsconf.PartRuns)
+	var log logtest.Log
 	s.deps = runs.Deps{
 		Ingest: s.connect(natsconf.PartBroadcaster), Reads: s.client, State: s.state,
 		Leads: func() bool { return true }, Storable: func() error { return nil }, Disturbed: s.disturbed.Load,
@@ -56,10 +58,13 @@ func newServer(t *testing.T, retention streams.Retention, opts runs.Options) *se
 				(*f)(e)
 			}
 		},
-		Logger: slog.New(slog.NewTextHandler(t.Output(), nil)),
+		Logger: slog.New(slog.NewTextHandler(&log, nil)),
 	}
 	s.restart()
 	t.Cleanup(func() {
+		if t.Failed() {
+			t.Logf("log of the run service:\n%s", &log)
+		}
 		testkit.Must(s.t, s.Stop(context.Background()))
 		for _, nc := range []*nats.Conn{s.client, s.state, s.deps.Ingest} {
 			nc.Close()

@@ -2,7 +2,6 @@ package runs
 
 import (
 	"context"
-	"errors"
 	"slices"
 	"sync"
 	"sync/atomic"
@@ -12,10 +11,6 @@ import (
 
 	"github.com/statuswire/statuswire/status"
 )
-
-const ackTimeout = 5 * time.Second
-
-var errNoAck = errors.New("the stream STATUS does not acknowledge")
 
 // owner holds the runs for one term of leadership.
 type owner struct {
@@ -36,10 +31,9 @@ type owner struct {
 	index
 	clock
 	retention
+	backlog
 	flights  map[uint64]*flight
-	token    uint64 // of the last flight
-	stored   uint64 // token of the last flight that STATUS has stored
-	storedAt time.Time
+	token    uint64                 // of the last flight
 	lastSeq  uint64                 // highest known sequence of STATUS
 	busy     map[*run]*conversation // may have statuses in flight, or unsaved text
 	sweeping bool                   // expire is at work
@@ -138,9 +132,10 @@ func (o *owner) tick() {
 	now := time.Now()
 	o.advance(now, disturbed)
 	for r := range o.busy {
+		if len(r.queue) > 0 {
+			o.checkFlight(r.queue[0], now)
+		}
 		switch {
-		case len(r.queue) > 0 && o.lost(r.queue[0], now):
-			o.fail(errNoAck)
 		case len(r.unsaved) > 0 && now.Sub(r.unsaved[0].since) >= saveAfter:
 			o.attend(r)
 		case len(r.queue) == 0 && len(r.unsaved) == 0 && r.turn.TryLock(): // no write is in progress
@@ -158,11 +153,6 @@ func (o *owner) tick() {
 		o.retention.read = now
 		go func() { _, _ = o.readRetention() }()
 	}
-}
-
-// lost reports whether the acknowledgement will not come. A backlog or a stall only delays it.
-func (o *owner) lost(f *flight, now time.Time) bool {
-	return now.Sub(f.sent) > ackTimeout && now.Sub(o.stalledAt) > time.Second && (o.stored > f.token || now.Sub(o.storedAt) > ackTimeout)
 }
 
 // attend saves the run's text and applies its timeouts in the background. mu is held.

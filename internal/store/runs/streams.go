@@ -143,18 +143,25 @@ func batch(ctx context.Context, nc *nats.Conn, stream string, q query) (all []*n
 // barrier returns the last sequence that a stream has accepted, after all that was sent to it
 // before. It publishes a message that fails a precondition, and the rejection names the sequence.
 func barrier(ctx context.Context, nc *nats.Conn, subject string) (uint64, error) {
-	m := &nats.Msg{Subject: subject, Header: nats.Header{jetstream.ExpectedLastSeqHeader: {strconv.FormatUint(1<<62, 10)}}}
-	return leader.Outlast(ctx, maxStall, func(ctx context.Context) (seq uint64, err error) {
-		reply, err := nc.RequestMsgWithContext(ctx, m)
+	return leader.Outlast(ctx, maxStall, func(ctx context.Context) (uint64, error) {
+		reply, err := nc.RequestMsgWithContext(ctx, barrierMessage(subject))
 		if err != nil {
 			return 0, err
 		}
-		bad := cmp.Or(parseAck(reply.Data).Error, status.ErrInternal)
-		if _, err := fmt.Sscanf(bad.Description, "wrong last sequence: %d", &seq); err != nil {
-			return 0, bad
-		}
-		return seq, nil
+		return parseBarrier(reply.Data)
 	})
+}
+
+func barrierMessage(subject string) *nats.Msg {
+	return &nats.Msg{Subject: subject, Header: nats.Header{jetstream.ExpectedLastSeqHeader: {strconv.FormatUint(1<<62, 10)}}}
+}
+
+func parseBarrier(reply []byte) (seq uint64, err error) {
+	bad := cmp.Or(parseAck(reply).Error, status.ErrInternal)
+	if _, err := fmt.Sscanf(bad.Description, "wrong last sequence: %d", &seq); err != nil {
+		return 0, bad
+	}
+	return seq, nil
 }
 
 // write stores a value in RUNS if the subject's last sequence is still last. After an error the

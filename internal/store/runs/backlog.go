@@ -1,0 +1,84 @@
+package runs
+
+import (
+	"errors"
+	"math"
+	"time"
+
+	"github.com/statuswire/statuswire/internal/platform/pause"
+	"github.com/statuswire/statuswire/status"
+)
+
+// A lost acknowledgement ends the term, which makes all runs unavailable until they are
+// recovered. A late one must not. Silence alone does not tell them apart: a stream stores all
+// its queued messages before it acknowledges the first of them (nats-server 2.15.2).
+
+const (
+	// ackTimeout is how long a status may wait while STATUS makes no progress towards it.
+	ackTimeout = 5 * time.Second
+	// probeEvery is how often the progress of STATUS is read while it sends no acknowledgements.
+	probeEvery = ackTimeout / 5
+)
+
+var errNoAck = errors.New("the stream STATUS does not acknowledge")
+
+// backlog is what the owner knows of the progress of STATUS. It is guarded by owner.mu.
+type backlog struct {
+	stored   uint64    // token of the last flight that STATUS has stored
+	storedAt time.Time // when it last stored a flight, or a message ahead of one
+	probed   uint64    // token of the last flight before the latest probe
+	probing  bool
+}
+
+// checkFlight ends the term if the flight's acknowledgement will not come. mu is held.
+func (o *owner) checkFlight(f *flight, now time.Time) {
+	waited, silence := now.Sub(f.sent), now.Sub(o.storedAt)
+	switch {
+	case waited > ackTimeout && now.Sub(o.stalledAt) > time.Second && (o.stored > f.token || silence > ackTimeout):
+		o.fail(errNoAck)
+	case min(waited, silence) > probeEvery && !o.probing && f.token > o.probed:
+		o.probing, o.probed = true, o.token
+		go func() {
+			if err := o.probe(); err != nil {
+				o.fail(err)
+			}
+			o.mu.Lock()
+			defer o.mu.Unlock()
+			o.probing = false
+		}()
+	}
+}
+
+// probe records the progress of STATUS until it has stored all that was sent before, or the term
+// ends. A barrier marks that point, so later statuses cannot hide a loss.
+func (o *owner) probe() error {
+	m := barrierMessage(status.IngestSubject("_", "_"))
+	m.Reply = o.deps.Ingest.NewInbox()
+	replies, err := o.deps.Ingest.SubscribeSync(m.Reply)
+	if err != nil {
+		return err
+	}
+	defer replies.Unsubscribe()
+	var end, previous uint64 = math.MaxUint64, math.MaxUint64
+	for {
+		info, err := o.readRetention()
+		if err != nil || info.State.LastSeq >= end {
+			return err
+		}
+		if info.State.LastSeq > previous {
+			o.mu.Lock()
+			o.storedAt = time.Now()
+			o.mu.Unlock()
+		}
+		previous = info.State.LastSeq
+		// A barrier can be lost too, so each round sends one.
+		if err := o.deps.Ingest.PublishMsg(m); err != nil || !pause.For(o.ctx.Done(), probeEvery) {
+			return err
+		}
+		if reply, err := replies.NextMsg(0); err == nil {
+			if seq, err := parseBarrier(reply.Data); err == nil {
+				end = min(end, seq)
+			}
+		}
+	}
+}
