@@ -2,7 +2,6 @@ package conffile
 
 import (
 	"fmt"
-	"regexp"
 	"strconv"
 	"strings"
 	"time"
@@ -12,13 +11,14 @@ import (
 // each line's place; a built-in value has that of the nearest enclosing value of a file.
 // A Variable is written as $NAME.
 func Format(root *Node) (string, []Place) {
-	var w writer
+	w := writer{step: "  "}
 	w.entries(root.Block(), "", root.Place)
 	return w.text.String(), w.places
 }
 
 // FormatForParser is Format for nats-server's parser, which accepts an unknown key only if
 // the text uses it as a variable. The result has a reference to each Referenced key.
+// It is not indented, because the parser allocates for every space (nats-server 2.15.2).
 func FormatForParser(root *Node) (string, []Place) {
 	w := writer{references: true}
 	w.entries(root.Block(), "", root.Place)
@@ -27,12 +27,14 @@ func FormatForParser(root *Node) (string, []Place) {
 
 type writer struct {
 	references bool
+	step       string // indentation per level
 	text       strings.Builder
 	places     []Place
 }
 
 func (w *writer) line(text string, at Place) {
-	w.text.WriteString(text + "\n")
+	w.text.WriteString(text)
+	w.text.WriteByte('\n')
 	for range 1 + strings.Count(text, "\n") {
 		w.places = append(w.places, at)
 	}
@@ -63,7 +65,7 @@ func (w *writer) value(label string, n *Node, indent string, at Place) {
 	switch data := n.Data.(type) {
 	case Block:
 		w.line(indent+label+"{", at)
-		w.entries(data, indent+"  ", at)
+		w.entries(data, indent+w.step, at)
 		w.line(indent+"}", at)
 	case List:
 		if len(data) == 0 {
@@ -72,7 +74,7 @@ func (w *writer) value(label string, n *Node, indent string, at Place) {
 		}
 		w.line(indent+label+"[", at)
 		for _, inner := range data {
-			w.value("", inner, indent+"  ", at)
+			w.value("", inner, indent+w.step, at)
 		}
 		w.line(indent+"]", at)
 	default:
@@ -97,25 +99,36 @@ func scalar(data any) string {
 	return fmt.Sprint(data)
 }
 
-var (
-	bareKey     = regexp.MustCompile(`^[A-Za-z_][A-Za-z0-9_]*$`)
-	needsEscape = regexp.MustCompile(`[\x00-\x1f\x7f"\\]`)
-)
-
 // quote writes a string with the escapes that the parser knows.
 func quote(s string) string {
-	return `"` + needsEscape.ReplaceAllStringFunc(s, func(c string) string {
-		if c == `"` || c == `\` {
-			return `\` + c
+	quoted := append(make([]byte, 0, len(s)+2), '"')
+	for _, c := range []byte(s) {
+		switch {
+		case c == '"' || c == '\\':
+			quoted = append(quoted, '\\', c)
+		case c < ' ' || c == 0x7f:
+			quoted = fmt.Appendf(quoted, `\x%02x`, c)
+		default:
+			quoted = append(quoted, c)
 		}
-		return fmt.Sprintf(`\x%02x`, c)
-	}) + `"`
+	}
+	return string(append(quoted, '"'))
+}
+
+// isBareKey reports whether the key is an ASCII identifier, which needs no quotes.
+func isBareKey(key string) bool {
+	for i, c := range key {
+		if !(c == '_' || 'a' <= c && c <= 'z' || 'A' <= c && c <= 'Z' || i > 0 && '0' <= c && c <= '9') {
+			return false
+		}
+	}
+	return key != ""
 }
 
 // quoteKey writes a key. Keys have no escapes.
 func quoteKey(key string) string {
 	switch {
-	case bareKey.MatchString(key):
+	case isBareKey(key):
 		return key
 	case !strings.Contains(key, `"`):
 		return `"` + key + `"`

@@ -30,9 +30,14 @@ type Variable string
 
 // Keys returns the keys in the order of the file.
 func (b Block) Keys() []string {
-	return slices.SortedFunc(maps.Keys(b), func(x, y string) int {
+	if len(b) == 0 {
+		return nil
+	}
+	keys := slices.AppendSeq(make([]string, 0, len(b)), maps.Keys(b))
+	slices.SortFunc(keys, func(x, y string) int {
 		return cmp.Or(cmp.Compare(b[x].order, b[y].order), cmp.Compare(x, y))
 	})
+	return keys
 }
 
 // Block returns the node's block; nil if the node is nil or holds something else.

@@ -50,8 +50,13 @@ func parseOnce(text []byte) func() *conffile.Node {
 			panic(fmt.Sprintf("natsconf: an embedded file is invalid: %v", err))
 		}
 		normalize(tree)
-		return tree.Map(func(n *conffile.Node) { n.Place = conffile.Place{} })
+		return tree
 	})
+}
+
+// withoutPlaces copies an embedded file for a merge, where errors must point at the operator's file.
+func withoutPlaces(tree *conffile.Node) *conffile.Node {
+	return tree.Map(func(n *conffile.Node) { n.Place = conffile.Place{} })
 }
 
 // Effective returns the built-in configuration with the file of opts applied to it. The
@@ -65,18 +70,18 @@ func Effective(opts Options) (*conffile.Node, error) {
 }
 
 func apply(opts Options) (*conffile.Node, error) {
+	if bytes.Equal(opts.Text, statuswire.DefaultNATSConfig()) { // nothing to parse or merge
+		return builtIn().Map(func(n *conffile.Node) { n.File = opts.Name }), nil
+	}
 	file, err := conffile.Parse(opts.Text, conffile.Options{Name: opts.Name, Variables: variableNames(), Logger: opts.Logger})
 	if err != nil {
 		return nil, err
 	}
 	normalize(file)
-	if bytes.Equal(opts.Text, statuswire.DefaultNATSConfig()) {
-		return file, nil // nothing to merge
-	}
 	if err := checkUserLists(file); err != nil {
 		return nil, err
 	}
-	base := builtIn().Clone()
+	base := withoutPlaces(builtIn())
 	if on := file.Get("jetstream"); on.Value() == true || strings.HasPrefix(strings.ToLower(on.Text()), "enable") {
 		on.Data = conffile.Block{}
 	}
@@ -89,7 +94,7 @@ func apply(opts Options) (*conffile.Node, error) {
 	}
 
 	from := nearestOriginal(file)
-	copied := from.tree().Clone()
+	copied := withoutPlaces(from.tree())
 	if from.upgrade != nil {
 		if err := upgrade(from, copied, file, opts); err != nil {
 			return nil, err

@@ -18,7 +18,7 @@ import (
 )
 
 // defaults read the shipped file, with the keys of an installation of their own.
-func defaults(t *testing.T) (natsconf.Options, *natsconf.Variables) {
+func defaults(t testing.TB) (natsconf.Options, *natsconf.Variables) {
 	t.Helper()
 	dir := t.TempDir()
 	set, err := keys.Load(dir)

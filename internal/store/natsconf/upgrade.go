@@ -25,8 +25,9 @@ func upgrade(from original, copied, file *conffile.Node, opts Options) error {
 	if err != nil {
 		return err
 	}
-	from.upgrade(&upgrader{root: copied, original: from.tree(), node: node(name), log: slog.New(slog.DiscardHandler)})
-	from.upgrade(&upgrader{root: file, original: from.tree(), node: node(name), log: opts.Logger})
+	released := withoutPlaces(from.tree())
+	from.upgrade(&upgrader{root: copied, original: released, node: node(name), log: slog.New(slog.DiscardHandler)})
+	from.upgrade(&upgrader{root: file, original: released, node: node(name), log: opts.Logger})
 	return nil
 }
 
