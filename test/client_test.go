@@ -7,6 +7,7 @@ import (
 	"net/http"
 	"net/http/httptest"
 	"os"
+	"strings"
 	"testing"
 )
 
@@ -16,10 +17,13 @@ func TestClient(t *testing.T) {
 	t.Parallel() // it mostly waits
 	needClient(t)
 	// One subtest per file, so that no long test is left running alone at the end.
-	for _, file := range []string{"create", "follow", "filter", "stores", "recover", "refusal", "token", "presence", "testing", "http", "latest", "runs"} {
-		t.Run(file, func(t *testing.T) {
+	for _, file := range []string{
+		"create.mjs", "follow.mjs", "filter.mjs", "stores.mjs", "recover.mjs", "refusal.mjs",
+		"token.mjs", "presence.mjs", "testing.mjs", "http.mjs", "latest.mjs", "runs.mjs",
+	} {
+		t.Run(strings.TrimSuffix(file, ".mjs"), func(t *testing.T) {
 			t.Parallel()
-			runNodeTests(t, "node", []string{"STATUSWIRE_BIN=" + binary(t)}, "client/"+file+".mjs")
+			runNodeTests(t, "node", []string{"STATUSWIRE_BIN=" + binary(t)}, "client/"+file)
 		})
 	}
 }

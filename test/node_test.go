@@ -17,7 +17,21 @@ import (
 // published, with nothing but `servers` and `token`.
 func TestUnmodifiedBrowserClients(t *testing.T) {
 	t.Parallel()
-	nodeTestsWithLedger(t, startStatuswire(t))
+	nodeTestsWithLedger(t, startStatuswire(t), fileNames(t, "node/*.test.mjs")...)
+}
+
+// fileNames returns the base names of the files that match the pattern. `make test-changed`
+// finds the Go test of a Node test by such a pattern, or by the file's name.
+func fileNames(t *testing.T, pattern string) []string {
+	t.Helper()
+	files, err := filepath.Glob(pattern)
+	if err != nil || len(files) == 0 {
+		t.Fatalf("no file matches %s: %v", pattern, err)
+	}
+	for i, file := range files {
+		files[i] = filepath.Base(file)
+	}
+	return files
 }
 
 // nodeTestsWithLedger runs the tests of node/, and compares what they provoked

@@ -18,7 +18,7 @@ func TestPageInChromium(t *testing.T) {
 		t.Fatal(err)
 	}
 	s := startStatuswire(t, "--demo", "--config", config)
-	runNodeTests(t, "page", nodeEnv(t, s))
+	runNodeTests(t, "page", nodeEnv(t, s), fileNames(t, "page/*.test.mjs")...)
 }
 
 // TestPageInTrouble runs page/configured/trouble.mjs: what a person sees when the server,

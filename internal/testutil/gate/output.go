@@ -1,0 +1,76 @@
+package main
+
+import (
+	"fmt"
+	"regexp"
+	"slices"
+	"strings"
+)
+
+const modulePrefix = "github.com/statuswire/statuswire/"
+
+// Lines of `go test`, and of `node --test` with the spec or TAP reporter.
+var (
+	goTestFailed    = regexp.MustCompile(`^\s*--- FAIL: (\S+)`)
+	goTestTimedOut  = regexp.MustCompile(`^\t\t((?:Test|Fuzz)\S*) \([0-9hms.]+\)$`)
+	goPackageFailed = regexp.MustCompile(`^FAIL\t(\S+)( \[.*\])?`)
+	nodeTestFailed  = regexp.MustCompile(`^\s*(?:✖ (.+) \([0-9.]+ms\)|not ok \d+ - (.+))$`)
+	noFailure       = regexp.MustCompile(`^(ok  \t|\?   \t|=== |\s*(--- PASS|✔ ))`)
+)
+
+// failedTests lists the failures in the output of test runners. Go tests follow the name of
+// their package, which stands alone if it failed outside a test.
+func failedTests(output string) []string {
+	var all, pending []string // pending are those whose package is not known yet
+	add := func(name string) {
+		pending = append(slices.DeleteFunc(pending, func(other string) bool {
+			return other == name || strings.HasPrefix(name, other+"/") // a subtest replaces its parent
+		}), name)
+	}
+	for line := range strings.SplitSeq(output, "\n") {
+		if m := goTestFailed.FindStringSubmatch(line); m != nil {
+			add(m[1])
+		} else if m := goTestTimedOut.FindStringSubmatch(line); m != nil {
+			add(m[1] + " (timed out)")
+		} else if m := nodeTestFailed.FindStringSubmatch(line); m != nil {
+			add(m[1] + m[2])
+		} else if m := goPackageFailed.FindStringSubmatch(line); m != nil {
+			pkg := strings.TrimPrefix(m[1], modulePrefix)
+			if len(pending) == 0 {
+				all = append(all, pkg+m[2])
+			}
+			for _, name := range pending {
+				all = append(all, pkg+": "+name)
+			}
+			pending = nil
+		}
+	}
+	return append(all, pending...)
+}
+
+// excerptLines is how many lines an excerpt has of the start of the output, of each failure,
+// and of the end.
+const excerptLines = 100
+
+// excerpt shortens output so that one test's long log does not hide the other failures.
+func excerpt(output string) string {
+	lines := slices.DeleteFunc(strings.Split(strings.TrimRight(output, "\n"), "\n"), noFailure.MatchString)
+	var text strings.Builder
+	showUntil, omitted := excerptLines, 0
+	for i, line := range lines {
+		if goTestFailed.MatchString(line) || goPackageFailed.MatchString(line) || nodeTestFailed.MatchString(line) ||
+			strings.HasPrefix(line, "panic: ") || line == "WARNING: DATA RACE" {
+			showUntil = i + excerptLines
+		}
+		if i >= showUntil && i < len(lines)-excerptLines {
+			omitted++
+			continue
+		}
+		if omitted > 0 {
+			fmt.Fprintf(&text, "… %d lines omitted\n", omitted)
+			omitted = 0
+		}
+		text.WriteString(line + "\n")
+	}
+	return text.String()
+}

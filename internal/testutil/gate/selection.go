@@ -1,0 +1,157 @@
+package main
+
+import (
+	"context"
+	"fmt"
+	"go/build"
+	"maps"
+	"os"
+	"path"
+	"regexp"
+	"slices"
+	"strings"
+)
+
+// buildTags are those of the tests that `make test-changed` has the prerequisites for.
+var buildTags = []string{"e2e", "compat"}
+
+var (
+	// npmTest matches the tests that `npm test` runs, and captures the directory of their package.
+	npmTest = regexp.MustCompile(`^([^/]+)/test/.*\.m?[jt]sx?$`)
+	// testInput matches the other files that Go tests run or read.
+	testInput = regexp.MustCompile(`^test/.*\.m?[jt]s$|(^|/)testdata/`)
+)
+
+// selection is what has changed since a commit, uncommitted work included.
+type selection struct {
+	suites  []*suite // those with edited tests first
+	omitted []string // changed, but not repeated; each with the reason
+}
+
+func selectChanged(ctx context.Context, since string, skip *regexp.Regexp) (*selection, error) {
+	edited, err := gitFiles(ctx, "diff", "-z", "--name-only", "--no-renames", since, "--")
+	if err != nil {
+		return nil, fmt.Errorf("cannot compare with %q; set SINCE to a commit: %w", since, err)
+	}
+	added, err := gitFiles(ctx, "ls-files", "-z", "--others", "--exclude-standard")
+	if err != nil {
+		return nil, err
+	}
+	packages, err := loadTests(ctx)
+	if err != nil {
+		return nil, err
+	}
+
+	var s selection
+	changed := slices.Concat(edited, added)
+	before := map[string]bool{} // by directory and tokens, so a move within a package is no change
+	inputs := map[string]bool{} // true once a test mentions the file
+	for _, file := range changed {
+		if strings.HasSuffix(file, "_test.go") {
+			// If the file was missing or invalid, all its declarations are new.
+			source, _ := command(ctx, "git", "show", since+":"+file).Output()
+			old, _ := parseDeclarations(file, source)
+			for _, d := range old {
+				before[path.Dir(file)+" "+d.tokens] = true
+			}
+		} else if _, err := os.Stat(file); err != nil {
+			continue // deleted
+		} else if m := npmTest.FindStringSubmatch(file); m != nil {
+			if !slices.ContainsFunc(s.suites, func(other *suite) bool { return other.dir == m[1] }) {
+				s.suites = append(s.suites, &suite{dir: m[1], npm: true, tests: []string{npmTestName}})
+			}
+		} else if testInput.MatchString(file) {
+			inputs[file] = false
+		}
+	}
+
+	var later []*suite
+	for _, dir := range slices.Sorted(maps.Keys(packages)) {
+		direct, indirect := affectedTests(packages[dir], func(d declaration) bool {
+			isChanged := slices.Contains(changed, d.file) && !before[dir+" "+d.tokens]
+			for file := range inputs {
+				if topDirectory(file) == topDirectory(dir) && d.mentions(file) {
+					inputs[file], isChanged = true, true
+				}
+			}
+			return isChanged
+		})
+		s.suites = append(s.suites, s.goSuites(dir, direct, skip)...)
+		later = append(later, s.goSuites(dir, indirect, skip)...)
+	}
+	s.suites = append(s.suites, later...)
+	for _, file := range slices.Sorted(maps.Keys(inputs)) {
+		if !inputs[file] {
+			s.omitted = append(s.omitted, file+": no Go test names this file")
+		}
+	}
+	return &s, nil
+}
+
+func topDirectory(file string) string {
+	top, _, _ := strings.Cut(file, "/")
+	return top
+}
+
+// goSuites groups tests by how they are built. Unit tests get the race detector unless their
+// file excludes it. End-to-end tests do not: the server is another process.
+func (s *selection) goSuites(dir string, tests []declaration, skip *regexp.Regexp) []*suite {
+	raced, plain := &suite{dir: dir, race: true}, &suite{dir: dir}
+	for _, d := range tests {
+		switch name := d.names[0]; {
+		case skip.MatchString(name):
+			s.omitted = append(s.omitted, dir+": "+name+" belongs to make test-release")
+		case builds(d.file, "race"):
+			raced.tests = append(raced.tests, name)
+		case builds(d.file, buildTags...):
+			plain.tests = append(plain.tests, name)
+		default:
+			s.omitted = append(s.omitted, dir+": "+name+" needs another build tag or platform")
+		}
+	}
+	return slices.DeleteFunc([]*suite{raced, plain}, func(s *suite) bool { return len(s.tests) == 0 })
+}
+
+// builds reports whether the file's build constraints hold on this platform with the tags.
+func builds(file string, tags ...string) bool {
+	with := build.Default
+	with.BuildTags = tags
+	ok, err := with.MatchFile(path.Split(file))
+	return ok && err == nil
+}
+
+// loadTests returns the declarations of all Go test files, by directory.
+func loadTests(ctx context.Context) (map[string][]declaration, error) {
+	files, err := gitFiles(ctx, "ls-files", "-z", "--cached", "--others", "--exclude-standard", "*_test.go", ":!*testdata/*")
+	if err != nil {
+		return nil, err
+	}
+	packages := map[string][]declaration{}
+	for _, file := range files {
+		source, err := os.ReadFile(file)
+		if os.IsNotExist(err) {
+			continue // deleted, but not committed yet
+		}
+		if err != nil {
+			return nil, err
+		}
+		declarations, err := parseDeclarations(file, source)
+		if err != nil {
+			return nil, err
+		}
+		packages[path.Dir(file)] = append(packages[path.Dir(file)], declarations...)
+	}
+	return packages, nil
+}
+
+// gitFiles runs a git command that prints file names, separated by NUL.
+func gitFiles(ctx context.Context, args ...string) ([]string, error) {
+	var stderr strings.Builder
+	cmd := command(ctx, append([]string{"git"}, args...)...)
+	cmd.Stderr = &stderr
+	out, err := cmd.Output()
+	if err != nil {
+		return nil, fmt.Errorf("git %s: %w: %s", args[0], err, strings.TrimSpace(stderr.String()))
+	}
+	return strings.FieldsFunc(string(out), func(r rune) bool { return r == 0 }), nil
+}

@@ -1,0 +1,120 @@
+package main
+
+import (
+	"context"
+	"errors"
+	"flag"
+	"fmt"
+	"io"
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+	"sync"
+	"text/tabwriter"
+	"time"
+)
+
+// The results of a stage.
+const (
+	passed      = "passed"
+	failed      = "FAILED"
+	interrupted = "interrupted"
+	notRun      = "not run"
+)
+
+// stage is a make target and its result.
+type stage struct {
+	target       string
+	result       string
+	elapsed, cpu time.Duration
+	failedTests  []string
+}
+
+// runStages runs every target, whatever the results of the others. The word "then" waits for
+// all targets before it.
+func runStages(ctx context.Context, args []string, out io.Writer) error {
+	flags := flag.NewFlagSet("stages", flag.ContinueOnError)
+	logs := flags.String("logs", "bin/logs", "directory for the output of each stage")
+	jobs := flags.Int("jobs", 1, "stages that run at once")
+	if flags.Parse(args) != nil || flags.NArg() == 0 || *jobs < 1 {
+		return errUsage
+	}
+	if err := os.MkdirAll(*logs, 0o755); err != nil {
+		return err
+	}
+	phases := [][]*stage{nil}
+	for _, arg := range flags.Args() {
+		if last := len(phases) - 1; arg == "then" {
+			phases = append(phases, nil)
+		} else {
+			phases[last] = append(phases[last], &stage{target: arg, result: notRun})
+		}
+	}
+	all := slices.Concat(phases...)
+	fmt.Fprintf(out, "running %d stages; their output is in %s\n", len(all), *logs)
+
+	start := time.Now()
+	var printing sync.Mutex // guards out
+	for _, phase := range phases {
+		forEach(ctx, *jobs, phase, func(s *stage) {
+			details := s.run(ctx, filepath.Join(*logs, s.target+".log"))
+			printing.Lock()
+			defer printing.Unlock()
+			fmt.Fprintf(out, "[%s] %s %s\n%s", minutes(time.Since(start)), s.target, s.result, details)
+		})
+	}
+	return summarize(out, all, time.Since(start))
+}
+
+// run runs the stage. If it fails, the result is what to show of its output.
+func (s *stage) run(ctx context.Context, logPath string) string {
+	s.result = failed
+	log, err := os.Create(logPath)
+	if err != nil {
+		return err.Error() + "\n"
+	}
+	defer log.Close()
+	cmd := command(ctx, "make", "--keep-going", s.target)
+	cmd.Stdout, cmd.Stderr = log, log
+	start := time.Now()
+	err = cmd.Run()
+	s.elapsed = time.Since(start)
+	if state := cmd.ProcessState; state != nil {
+		s.cpu = state.UserTime() + state.SystemTime()
+	}
+	if err == nil {
+		s.result = passed
+		return ""
+	}
+	output, readErr := os.ReadFile(logPath)
+	s.failedTests = failedTests(string(output))
+	if ctx.Err() != nil {
+		s.result = interrupted
+		return ""
+	}
+	return fmt.Sprintf("%s%v; the full output is in %s\n", excerpt(string(output)), errors.Join(err, readErr), logPath)
+}
+
+// summarize prints the table, and returns an error unless every stage passed.
+func summarize(out io.Writer, stages []*stage, elapsed time.Duration) error {
+	table := tabwriter.NewWriter(out, 0, 0, 2, ' ', 0)
+	fmt.Fprintln(table, "\nstage\tresult\ttime\tCPU\tfailed tests")
+	var cpu time.Duration
+	var err error
+	result := passed
+	for _, s := range stages {
+		fmt.Fprintf(table, "%s\t%s\t%s\t%s\t%s\n", s.target, s.result, minutes(s.elapsed), minutes(s.cpu), strings.Join(s.failedTests, "\n\t\t\t\t"))
+		cpu += s.cpu
+		if s.result != passed {
+			result, err = failed, errors.New("not every stage passed; repeat one with: make STAGE")
+		}
+	}
+	fmt.Fprintf(table, "total\t%s\t%s\t%s\t\n", result, minutes(elapsed), minutes(cpu))
+	return errors.Join(err, table.Flush())
+}
+
+func minutes(d time.Duration) string {
+	seconds := int(d.Round(time.Second).Seconds())
+	return fmt.Sprintf("%2d:%02d", seconds/60, seconds%60)
+}
