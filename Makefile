@@ -15,45 +15,58 @@ STATICCHECK_VERSION := v0.8.2
 CENTRIFUGO_VERSION  := v6.9.1
 
 GO_SOURCE := $(wildcard $(shell git ls-files --cached --others --exclude-standard '*.go' 2>/dev/null))
-GO_FILES  := $(GO_SOURCE) go.mod go.sum nats.conf statuswire.conf $(wildcard internal/store/natsconf/released/*)
 # For `statuswire version`. A source archive has no git, and carries its commit in the source.
 COMMIT     = $(if $(wildcard .git),$(shell git describe --always --dirty --abbrev=40 --exclude '*' 2>/dev/null))
 BUILDINFO := github.com/statuswire/statuswire/internal/platform/buildinfo
 CLIENT_FILES := $(shell git ls-files client/src client/scripts 2>/dev/null) client/package.json $(wildcard client/tsconfig*.json) LICENSE
 E2E_TAG   := e2e
+ALL_TAGS  := $(E2E_TAG),compat,deploy,dist,slow
 # Tests spend much of their time waiting, so more of them run at once than there are cores:
-# end-to-end tests, unit test packages, and tests within one package.
-E2E_PARALLEL  ?= 4
+# stages of `make test`, end-to-end tests, unit test packages, and tests within one package.
+STAGE_JOBS    ?= 2
+E2E_PARALLEL  ?= 5
 UNIT_PACKAGES ?= 3
-UNIT_PARALLEL ?= 2
+UNIT_PARALLEL ?= 4
 # test-quick leaves out the tests of these packages. The first line needs PostgreSQL; the rest are slow.
 NOT_QUICK := bench docs internal/auth/directory/external internal/auth/directory/postgres \
 	admin app authcallout cmd/statuswire edge gateway internal/auth/directory/kv internal/cluster/quorum \
 	internal/delivery/fanout internal/ops/backup internal/store/engine internal/store/history internal/store/streams
-# Platforms that lint checks in addition to this one; see docs/reference/platforms.md.
+# Platforms that lint-systems checks in addition to this one; see docs/reference/platforms.md.
 SYSTEMS   := linux-arm64 darwin-arm64 windows-amd64 freebsd-amd64
 # The race detector skips Ed25519 arithmetic and the nats.conf parser. Both are third-party
 # code without shared state, and instrumenting them slows every test that starts a server.
 RACE      := -race $(patsubst %,-gcflags=%=-race=false,crypto/internal/fips140/edwards25519/... github.com/nats-io/nats-server/v2/conf)
-# test-go uses the race detector only on these packages, because it triples the time.
+# `make test` uses the race detector only on these packages, because it triples the time.
 # test-race uses it everywhere.
-RACED     := ./broadcaster ./internal/transport/... ./internal/auth/access \
-	$(addprefix ./internal/delivery/,checkpoint fanout/topic latest presence)
+RACED     := ./broadcaster $(addprefix ./internal/,store/runs store/kvcache delivery/fanout/... delivery/checkpoint \
+	delivery/latest delivery/presence cluster/... transport/... auth/access protocol/inproc)
 # End-to-end tests that need the machine to themselves. test-stress runs them.
-STRESS    := ^Test(AccessChangesUnderLoad|RowsChangeUnderLoad|GoodBrowsersGoOnBeside|TwoThousandBrowsers|ChaosWithLittleRetention|ClusterChaos)
+STRESS    := ^Test(Stress|AccessChangesUnderLoad|RowsChangeUnderLoad|GoodBrowsersGoOnBeside|TwoThousandBrowsers|ChaosWithLittleRetention|ClusterChaos)
 # End-to-end tests that spend minutes in compilers and bundlers. test-frameworks runs them.
 BUNDLING  := ^Test(ExamplesOfFrameworks|ClientPackage)$$
 FUZZTIME  ?= 30s
 LOAD_RUNS ?= 10
 CHAOS_TIME ?= 5m
+# test-changed compares with this commit: where the branch left its upstream, or else the one before the last.
+SINCE     ?= $(or $(shell git merge-base HEAD '@{upstream}' 2>/dev/null),HEAD~1)
 # The examples that have npm dependencies.
-EXAMPLES  := go node plain react svelte vue
+BACK_ENDS  := go node
+FRAMEWORKS := plain react svelte vue
 # Compilers and linters use less CPU when they collect garbage less often. Not for tests.
 LESS_GC   := GOGC=400 GOMEMLIMIT=3GiB
+# -vet=off because lint runs vet. -count=1 because Go's result cache does not see what a test's child processes read.
+GO_TEST   := go test -vet=off -count=1 -toolexec 'env $(LESS_GC)'
+E2E_ENV   := STATUSWIRE_BIN=$(CURDIR)/$(BIN) NATS_CLI=$(TOOLS)/nats
+GATE      := go run ./internal/testutil/gate
+# Without --prefer-offline, npm asks the registry about every package. With it, a cached list of versions may be too old.
+NPM_CI    := { npm ci --silent --prefer-offline --no-audit --no-fund || npm ci --no-audit --no-fund; }
 
-# $(call apt-install,PACKAGE) installs a Debian package, with sudo unless run as root.
-apt-install = as=; test "$$(id -u)" = 0 || as=sudo; \
-	$$as apt-get update -qq && DEBIAN_FRONTEND=noninteractive $$as apt-get install -y -qq --no-install-recommends $(1) >/dev/null
+# What the tests need; see test/prerequisites.sh. The race detector needs a C compiler.
+REQUIRE       := test/prerequisites.sh
+UNIT_NEEDS    := go gcc libc6-dev postgresql pgbouncer
+E2E_NEEDS     := node namespaces chromium python3 curl openssl
+TEST_NEEDS    := $(UNIT_NEEDS) $(E2E_NEEDS) history prometheus
+RELEASE_NEEDS := $(TEST_NEEDS) elixir zsh fish systemd uidmap conda
 
 .PHONY: help
 help: ## list the targets
@@ -87,32 +100,28 @@ check-page: $(STAMP)/web $(STAMP)/console ## fail if web/dist or console/dist is
 		diff -rq $$site/dist "$$fresh/$$site" || { echo "$$site/dist is stale: run make page and commit the result"; exit 1; }; \
 	done
 
-# The idle time of the end-to-end tests goes to the Go linters and to compiling the unit
-# tests. The unit tests run alone: they fill two cores, and more load makes them time out.
+# The longest stages come first, so that the others fill their idle time.
 .PHONY: test
-test: ## run the linters and all tests: unit, page, client, end-to-end and compatibility
-	@$(MAKE) --jobs=2 system-deps $(TOOLS)/nats node-deps build lint-js check-page
-	@$(MAKE) --jobs=2 test-e2e background-checks
-	@$(MAKE) test-go
-	@$(MAKE) test-compat test-client test-web test-deploy
-	@echo "all tests passed"
+test: system-deps ## run what must pass before a merge: linters, and unit, client, end-to-end and compatibility tests
+	@$(GATE) stages -jobs $(STAGE_JOBS) setup-go node-deps then \
+		test-e2e test-unit test-unit-race test-compat test-monitoring test-client test-web lint-go lint-js check-page
 
-# One at a time, because apt takes a lock.
+# One stage at a time, because test-stress and test-bench measure time.
+.PHONY: test-release
+test-release: ## run what must also pass before a release: other platforms, stress, frameworks, packages, the full race run
+	@$(REQUIRE) $(RELEASE_NEEDS)
+	@$(GATE) stages lint-systems test-slow test-bench test-deploy test-stress test-frameworks test-dist test-race
+
+.PHONY: test-changed
+test-changed: system-deps setup-go node-deps ## repeat the tests that were added or edited since SINCE=commit, on busy cores, for at most 5 minutes
+	@$(E2E_ENV) $(GATE) changed -since '$(SINCE)' -race-flags '$(RACE)' -skip '$(STRESS)|$(BUNDLING)'
+
 .PHONY: system-deps
 system-deps:
-	@$(MAKE) chromium
-	@$(MAKE) postgresql
-	@$(MAKE) python
-	@$(MAKE) elixir
-	@$(MAKE) curl
-	@$(MAKE) shells
+	@$(REQUIRE) $(TEST_NEEDS)
 
-# Lints, then compiles for test-go, at the lowest priority so that running tests are not delayed.
-BACKGROUND_NICE ?= 19
-.PHONY: background-checks
-background-checks:
-	@nice -n $(BACKGROUND_NICE) $(MAKE) lint-go
-	$(LESS_GC) nice -n $(BACKGROUND_NICE) go list $(RACE) -test -export $(RACED) >/dev/null
+.PHONY: setup-go
+setup-go: build $(TOOLS)/nats
 
 .PHONY: test-quick
 test-quick: ## run go vet and the fast unit tests; needs only Go (about 90 seconds)
@@ -121,7 +130,7 @@ test-quick: ## run go vet and the fast unit tests; needs only Go (about 90 secon
 		go test -vet=off -count=1 -short -p 6 -parallel 6 -timeout 5m $$(grep -vxF $(NOT_QUICK:%=-e $$module/%) <<<"$$all")
 
 .PHONY: lint
-lint: lint-js lint-go ## run all linters
+lint: lint-js lint-go lint-systems ## run all linters
 
 .PHONY: lint-js
 lint-js: $(STAMP)/test-lint $(STAMP)/web $(STAMP)/console $(STAMP)/client ## run oxlint and the TypeScript compiler
@@ -131,26 +140,41 @@ lint-js: $(STAMP)/test-lint $(STAMP)/web $(STAMP)/console $(STAMP)/client ## run
 	cd client && npm run --silent check
 
 .PHONY: lint-go
-lint-go: $(TOOLS)/staticcheck $(STAMP)/systems ## run gofmt, go vet for every platform, and staticcheck
+lint-go: $(TOOLS)/staticcheck ## run gofmt, go vet and staticcheck
 	@out=$$(gofmt -l $(GO_SOURCE) </dev/null) && test -z "$$out" || { echo "not formatted, run gofmt -w on:"; echo "$$out"; exit 1; }
-	$(LESS_GC) go vet -tags $(E2E_TAG),compat,deploy,dist ./...
-	$(LESS_GC) $(TOOLS)/staticcheck -tags $(E2E_TAG),compat,deploy,dist ./...
+	$(LESS_GC) go vet -tags $(ALL_TAGS) ./...
+	$(LESS_GC) $(TOOLS)/staticcheck -tags $(ALL_TAGS) ./...
 
-# Type-checks and vets the code for the other platforms, whenever a Go file has changed.
-$(STAMP)/systems: $(GO_FILES)
+.PHONY: lint-systems
+lint-systems: ## run go vet for the other platforms
 	$(LESS_GC) go run ./test/systems $(SYSTEMS)
-	@mkdir -p $(STAMP) && touch $@
 
-# -vet=off because lint runs vet.
-UNIT_FLAGS = -vet=off -p $(UNIT_PACKAGES) -parallel $(UNIT_PARALLEL) -timeout 20m
+UNIT_TEST = $(GO_TEST) -p $(UNIT_PACKAGES) -parallel $(UNIT_PARALLEL) -timeout 20m
 .PHONY: test-go
-test-go: postgresql shells ## run the unit tests; needs Go, PostgreSQL and PgBouncer
-	raced=$$(go list $(RACED)) && all=$$(go list ./...) && go test $(UNIT_FLAGS) $$(grep -vxF "$$raced" <<<"$$all")
-	go test $(RACE) $(UNIT_FLAGS) $(RACED)
+test-go: test-unit test-unit-race ## run the unit tests, some with the race detector; needs Go, PostgreSQL and PgBouncer
+
+.PHONY: test-unit
+test-unit: postgresql
+	others=$$(go list -e $(RACED) ./bench/...) && all=$$(go list -e ./...) && $(UNIT_TEST) $$(grep -vxF "$$others" <<<"$$all")
+
+.PHONY: test-unit-race
+test-unit-race: gcc libc6-dev
+	$(UNIT_TEST) $(RACE) $(RACED)
 
 .PHONY: test-race
-test-race: postgresql shells ## run all unit tests with the race detector (about 15 minutes)
-	go test $(RACE) $(UNIT_FLAGS) ./...
+test-race: UNIT_PARALLEL = 2
+test-race: gcc libc6-dev postgresql ## run all unit tests with the race detector (about 15 minutes)
+	$(UNIT_TEST) $(RACE) ./...
+
+.PHONY: test-bench
+test-bench: postgresql ## test the benchmark programs
+	$(GO_TEST) ./bench/...
+
+SLOW_FILES = $(shell grep -lE '^//go:build (.* )?slow( |$$)' $(GO_SOURCE) </dev/null)
+.PHONY: test-slow
+test-slow: e2e-deps elixir shells ## run the tests with the build tag slow: shell completion and the manual's Elixir code
+	@names=$$(grep -hoE '^func Test\w+' $(SLOW_FILES) </dev/null | cut -c6- | paste -sd'|' -) && set -x && \
+		$(E2E_ENV) $(GO_TEST) -tags $(E2E_TAG),slow -v -timeout 25m -run "^($$names)$$" $(addprefix ./,$(sort $(dir $(SLOW_FILES))))
 
 .PHONY: test-web
 test-web: $(STAMP)/web ## run the page's unit tests
@@ -160,17 +184,21 @@ test-web: $(STAMP)/web ## run the page's unit tests
 test-client: $(STAMP)/client ## run the npm client's unit tests and check its size
 	cd client && npm test --silent
 
+.PHONY: e2e-deps
+e2e-deps: setup-go node-deps postgresql
+	@$(REQUIRE) $(E2E_NEEDS)
+
 .PHONY: test-e2e
-test-e2e: build node-deps chromium postgresql python elixir curl $(TOOLS)/nats ## test the built binary with real clients, Chromium and the nats CLI
-	STATUSWIRE_BIN=$(CURDIR)/$(BIN) NATS_CLI=$(TOOLS)/nats go test -tags $(E2E_TAG) -vet=off -count=1 -timeout 25m -run '^Test' -skip '$(STRESS)|$(BUNDLING)' -parallel $(E2E_PARALLEL) ./test/...
+test-e2e: e2e-deps ## test the built binary with real clients, Chromium and the nats CLI
+	$(E2E_ENV) $(GO_TEST) -tags $(E2E_TAG) -timeout 25m -run '^Test' -skip '$(STRESS)|$(BUNDLING)' -parallel $(E2E_PARALLEL) ./test/...
 
 .PHONY: test-stress
 test-stress: build node-deps postgresql ## run the end-to-end tests under load, floods and short chaos (about 4 minutes)
-	STATUSWIRE_BIN=$(CURDIR)/$(BIN) go test -tags $(E2E_TAG) -vet=off -count=1 -timeout 15m -run '$(STRESS)' ./test
+	$(E2E_ENV) $(GO_TEST) -tags $(E2E_TAG) -timeout 15m -run '$(STRESS)' ./test
 
 .PHONY: test-compat
 test-compat: build node-deps $(TOOLS)/nats ## test against each release: data, configuration, clients, Go API; needs the git history
-	STATUSWIRE_BIN=$(CURDIR)/$(BIN) NATS_CLI=$(TOOLS)/nats go test -tags compat -vet=off -count=1 -timeout 15m -parallel $(E2E_PARALLEL) ./test/compat
+	$(E2E_ENV) $(GO_TEST) -tags compat -timeout 15m -parallel $(E2E_PARALLEL) ./test/compat
 
 .PHONY: test-load
 test-load: build node-deps chromium postgresql ## repeat make test on busy cores, LOAD_RUNS=10 times (hours)
@@ -183,24 +211,24 @@ test-stalls: postgresql ## run the unit tests while pausing their processes repe
 
 .PHONY: test-chaos
 test-chaos: build node-deps ## cut connections, kill servers and retry publishes for 5 minutes
-	STATUSWIRE_BIN=$(CURDIR)/$(BIN) go test -tags $(E2E_TAG) -count=1 -v -timeout 15m -run "^TestChaos|^TestTabsMissNothing" ./test -chaos.full
+	$(E2E_ENV) go test -tags $(E2E_TAG) -count=1 -v -timeout 15m -run "^TestChaos|^TestTabsMissNothing" ./test -chaos.full
 
 .PHONY: test-chaos-cluster
 test-chaos-cluster: build node-deps ## run the chaos test on three nodes and an edge, for CHAOS_TIME=5m
-	STATUSWIRE_BIN=$(CURDIR)/$(BIN) go test -tags $(E2E_TAG) -count=1 -v -timeout 0 -run "^TestClusterChaos" ./test -chaos.full -chaos.time $(CHAOS_TIME)
+	$(E2E_ENV) go test -tags $(E2E_TAG) -count=1 -v -timeout 0 -run "^TestClusterChaos" ./test -chaos.full -chaos.time $(CHAOS_TIME)
 
 .PHONY: test-frameworks
-test-frameworks: build node-deps client chromium ## test the framework examples, and the packed client in new React, Vue, Svelte, Next.js, Node and Jest projects (about 5 minutes)
-	STATUSWIRE_BIN=$(CURDIR)/$(BIN) go test -tags $(E2E_TAG) -vet=off -count=1 -timeout 15m -run '$(BUNDLING)' ./test
+test-frameworks: build node-deps $(FRAMEWORKS:%=$(STAMP)/example-%) client chromium ## test the framework examples, and the packed client in new React, Vue, Svelte, Next.js, Node and Jest projects (about 5 minutes)
+	$(E2E_ENV) $(GO_TEST) -tags $(E2E_TAG) -timeout 15m -run '$(BUNDLING)' ./test
 	cd test/page && STATUSWIRE_BIN=$(CURDIR)/$(BIN) node --test --test-force-exit --test-reporter=spec packed.mjs
 
 .PHONY: pictures
 pictures: build node-deps chromium ## save screenshots of the page, in normal and error states, to bin/pictures
-	STATUSWIRE_SHOTS=$(CURDIR)/bin/pictures STATUSWIRE_BIN=$(CURDIR)/$(BIN) go test -tags $(E2E_TAG) -count=1 -run '^TestPage' ./test
+	STATUSWIRE_SHOTS=$(CURDIR)/bin/pictures $(E2E_ENV) go test -tags $(E2E_TAG) -count=1 -run '^TestPage' ./test
 
 .PHONY: test-console
 test-console: build node-deps chromium ## check every view of the console in light, dark and phone size; saves screenshots to bin/pictures
-	STATUSWIRE_SHOTS=$(CURDIR)/bin/pictures STATUSWIRE_BIN=$(CURDIR)/$(BIN) go test -tags $(E2E_TAG) -count=1 -run '^TestConsoleInChromium' ./test
+	STATUSWIRE_SHOTS=$(CURDIR)/bin/pictures $(E2E_ENV) go test -tags $(E2E_TAG) -count=1 -run '^TestConsoleInChromium' ./test
 
 .PHONY: bench
 bench: ## run the comparison with Centrifugo and the large stores, three rounds each (about 10 minutes)
@@ -297,76 +325,46 @@ client: $(STAMP)/client ## pack the npm client as bin/statuswire-client-VERSION.
 	@cd client && npm pack --silent --pack-destination $(CURDIR)/$(dir $(BIN))
 
 .PHONY: node-deps
-node-deps: $(STAMP)/web $(STAMP)/test-node $(STAMP)/test-page $(EXAMPLES:%=$(STAMP)/example-%) client/dist/mod.js ## install the npm dependencies of the page, tests and examples, and build the client
+node-deps: $(STAMP)/web $(STAMP)/console $(STAMP)/test-node $(STAMP)/test-page $(BACK_ENDS:%=$(STAMP)/example-%) client/dist/mod.js ## install the npm dependencies of the page, console, tests and example back ends, and build the client
 
 client/dist/mod.js: $(CLIENT_FILES) $(STAMP)/client
 	cd client && npm run --silent build
 
 $(STAMP)/client: client/package-lock.json
-	cd client && npm ci --silent
+	cd client && $(NPM_CI)
 	@mkdir -p $(STAMP) && touch $@
 
 $(STAMP)/web: web/package-lock.json
-	cd web && npm ci --silent
+	cd web && $(NPM_CI)
 	@mkdir -p $(STAMP) && touch $@
 
 $(STAMP)/console: console/package-lock.json
-	cd console && npm ci --silent
+	cd console && $(NPM_CI)
 	@mkdir -p $(STAMP) && touch $@
 
 $(STAMP)/test-%: test/%/package-lock.json
-	cd test/$* && npm ci --silent
+	cd test/$* && $(NPM_CI)
 	@mkdir -p $(STAMP) && touch $@
 
 $(STAMP)/example-%: examples/%/package-lock.json
-	cd examples/$* && npm ci --silent
+	cd examples/$* && $(NPM_CI)
 	@mkdir -p $(STAMP) && touch $@
 
-.PHONY: chromium
-chromium: ## install Debian's Chromium if it is missing
-	@command -v chromium >/dev/null || { $(call apt-install,chromium); }
-
-.PHONY: postgresql
-postgresql: pgbouncer ## install Debian's PostgreSQL and PgBouncer if they are missing
-	@ls /usr/lib/postgresql/*/bin/initdb >/dev/null 2>&1 || command -v initdb >/dev/null || { $(call apt-install,postgresql); }
-
-# The Debian package starts a service. It is disabled because the tests start their own.
-.PHONY: pgbouncer
-pgbouncer:
-	@test -x /usr/sbin/pgbouncer || command -v pgbouncer >/dev/null || { $(call apt-install,pgbouncer) && \
-		{ $$as systemctl disable --now pgbouncer >/dev/null 2>&1 || true; }; }
-
-# Only for Centrifugo in the benchmarks, which start their own.
-.PHONY: redis
-redis:
-	@command -v redis-server >/dev/null || { $(call apt-install,redis-server) && \
-		{ $$as systemctl disable --now redis-server >/dev/null 2>&1 || true; }; }
-
-# For the tests of the completion scripts.
-.PHONY: shells
-shells:
-	@command -v zsh >/dev/null && command -v fish >/dev/null || { $(call apt-install,zsh fish); }
-
-# For the Python snippets in the docs.
-.PHONY: python
-python:
-	@command -v python3 >/dev/null || { $(call apt-install,python3); }
-
-# For the shell snippets in the docs.
-.PHONY: curl
-curl:
-	@command -v curl >/dev/null || { $(call apt-install,curl); }
-
-# For the Elixir snippets in the docs.
-.PHONY: elixir
-elixir:
-	@command -v elixir >/dev/null || { $(call apt-install,elixir); }
+# Each of these targets installs the Debian package of its name, if it is missing.
+DEBIAN := chromium curl elixir fish gcc libc6-dev pgbouncer postgresql prometheus python3 redis-server systemd uidmap zsh
+.PHONY: $(DEBIAN) python redis shells
+$(DEBIAN):
+	@$(REQUIRE) $@
+postgresql: pgbouncer
+python: python3
+redis: redis-server
+shells: zsh fish
 
 $(TOOLS)/nats:
-	$(LESS_GC) GOBIN=$(TOOLS) go install github.com/nats-io/natscli/nats@$(NATS_CLI_VERSION)
+	$(LESS_GC) GOBIN=$(TOOLS) go install -ldflags=-w github.com/nats-io/natscli/nats@$(NATS_CLI_VERSION)
 
 $(TOOLS)/staticcheck:
-	$(LESS_GC) GOBIN=$(TOOLS) go install honnef.co/go/tools/cmd/staticcheck@$(STATICCHECK_VERSION)
+	$(LESS_GC) GOBIN=$(TOOLS) go install -ldflags=-w honnef.co/go/tools/cmd/staticcheck@$(STATICCHECK_VERSION)
 
 # Only for comparison in the benchmarks. It takes a few minutes to build.
 $(TOOLS)/centrifugo:

@@ -8,8 +8,7 @@ DIST_TOOLS      := $(CURDIR)/.tools/dist
 DIST_TEST_TOOLS := $(CURDIR)/.tools/dist-test
 
 # $(call conda-install,DIR,PACKAGES) installs conda-forge packages into DIR.
-conda-install = conda=$$(command -v micromamba || command -v mamba || command -v conda) || \
-	{ echo "this target needs micromamba, mamba or conda on PATH, to install from conda-forge: $(2)" >&2; exit 1; }; \
+conda-install = $(REQUIRE) conda && conda=$$(command -v micromamba || command -v mamba || command -v conda) && \
 	rm -rf $(1) && "$$conda" create --quiet --yes --override-channels --channel conda-forge --prefix $(1) $(2) >/dev/null
 
 $(DEPLOY_TOOLS)/bin/helm:
@@ -22,31 +21,20 @@ $(DIST_TOOLS)/bin/goreleaser:
 $(DIST_TEST_TOOLS)/bin/kube-apiserver:
 	@$(call conda-install,$(DIST_TEST_TOOLS),kubernetes-server=1.34 kubernetes-client=1.34 etcd crane rpm-tools)
 
-.PHONY: systemd
-systemd:
-	@command -v systemd-analyze >/dev/null || { $(call apt-install,systemd); }
-
-# The Debian package starts a service. It is disabled because the tests start their own.
-.PHONY: prometheus
-prometheus:
-	@command -v prometheus >/dev/null || { $(call apt-install,prometheus) && \
-		{ $$as systemctl disable --now prometheus >/dev/null 2>&1 || $$as service prometheus stop >/dev/null 2>&1 || true; }; }
-	@command -v promtool >/dev/null || { $(call apt-install,promtool); }
-
-# Without root, buildah needs newuidmap to give files to the image's user.
-.PHONY: uidmap
-uidmap:
-	@test "$$(id -u)" = 0 || command -v newuidmap >/dev/null || { $(call apt-install,uidmap); }
-
 .PHONY: dist
 dist: client uidmap $(DIST_TOOLS)/bin/goreleaser $(DEPLOY_TOOLS)/bin/helm ## write archives, packages, images, the chart, the npm client, checksums and SBOMs to dist/
 	PATH="$$PATH:$(DIST_TOOLS)/bin:$(DEPLOY_TOOLS)/bin" DIST_TOOLS=$(DIST_TOOLS) VERSION=$(VERSION) deploy/dist.sh
 
-DEPLOY_TEST := STATUSWIRE_BIN=$(CURDIR)/$(BIN) PATH="$(DEPLOY_TOOLS)/bin:$$PATH:/usr/sbin:/sbin:$(DIST_TEST_TOOLS)/bin" go test -vet=off -count=1
+DEPLOY_TEST := STATUSWIRE_BIN=$(CURDIR)/$(BIN) PATH="$(DEPLOY_TOOLS)/bin:$$PATH:/usr/sbin:/sbin:$(DIST_TEST_TOOLS)/bin" $(GO_TEST)
+
+.PHONY: test-monitoring
+test-monitoring: build prometheus ## check the alerts and the dashboard with Prometheus
+	$(DEPLOY_TEST) -tags deploy -run 'Alert|Dashboard' -skip '^TestChart' ./test/dist
 
 .PHONY: test-deploy
 test-deploy: build systemd prometheus $(DEPLOY_TOOLS)/bin/helm ## check the Helm chart, the Compose file, the systemd unit, the alerts and the dashboard
 	$(DEPLOY_TEST) -tags deploy ./test/dist
+	$(DEPLOY_TEST) -tags compat,deploy -run '^TestHelm' ./test/compat
 
 # The tests change root and user, so they run as root of a user namespace unless they are root already.
 .PHONY: test-dist

@@ -15,6 +15,7 @@ import (
 //	<!-- file: watch.mjs -->         its text goes into a file of that name
 //	<!-- run -->                     it is a shell script that succeeds
 //	<!-- run, fails -->              … that fails; other words may follow as well
+//	<!-- run, needs Elixir -->       … that only `make test-slow` runs
 //	<!-- run in the background -->   … that goes on while the page does
 //
 // A block marked ```text that follows is what the script prints: each of its lines
@@ -27,6 +28,8 @@ type snippet struct {
 	text string
 	want []string // lines, for what is run
 }
+
+func (s snippet) needsElixir() bool { return strings.Contains(s.mark, "needs Elixir") }
 
 var (
 	markLine  = regexp.MustCompile(`^<!-- (.+) -->$`)

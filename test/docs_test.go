@@ -30,6 +30,14 @@ const docsTimeout = 5 * time.Minute
 // `make run`: bin/statuswire, data/, and the npm packages that the page names.
 func TestPagesDoWhatTheySay(t *testing.T) {
 	t.Parallel()
+	found := runPages(t, func(all []snippet) []snippet { return slices.DeleteFunc(all, snippet.needsElixir) })
+	if found < 50 {
+		t.Errorf("only %d marked snippets were found: have pages moved or lost their marks?", found)
+	}
+}
+
+// runPages runs the snippets that choose returns for each page, and returns their number.
+func runPages(t *testing.T, choose func([]snippet) []snippet) int {
 	var pages []string
 	err := filepath.WalkDir("../docs", func(path string, _ fs.DirEntry, err error) error {
 		if filepath.Ext(path) == ".md" {
@@ -42,7 +50,7 @@ func TestPagesDoWhatTheySay(t *testing.T) {
 	}
 	found := 0
 	for _, page := range append([]string{"../README.md", "../client/README.md"}, pages...) {
-		snippets := readSnippets(t, page)
+		snippets := choose(readSnippets(t, page))
 		found += len(snippets)
 		if len(snippets) == 0 {
 			continue
@@ -57,9 +65,7 @@ func TestPagesDoWhatTheySay(t *testing.T) {
 			}
 		})
 	}
-	if found < 50 {
-		t.Errorf("only %d marked snippets were found: have pages moved or lost their marks?", found)
-	}
+	return found
 }
 
 // The page that follows with nats-core alone goes on when the server's data was reset.

@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
 # Runs `make test` repeatedly on a fully loaded machine, to find tests that depend on timing.
-# A busy loop on each core takes all idle CPU time, and Go's test result cache is not used.
+# A busy loop on each core takes all idle CPU time.
 #
 #   test/load.sh RUNS DIR    # saves the output of each run in DIR
 #
@@ -21,7 +21,7 @@ done
 
 for ((run = 1; run <= runs; run++)); do
 	log=$dir/$run.log began=$SECONDS result=passed
-	GOFLAGS="${GOFLAGS:-} -count=1" make --keep-going test BACKGROUND_NICE=0 UNIT_PACKAGES=$((3 * cores)) >"$log" 2>&1 || result=failed failed=1
+	make test UNIT_PACKAGES=$((3 * cores)) >"$log" 2>&1 || result=failed failed=1
 	echo "run $run of $runs: $result, $((SECONDS - began)) s, $(uptime | grep -o 'load av.*'), $log"
 	grep -E '^ *--- FAIL|^FAIL.|^make.*\*\*\*' "$log" || true
 done

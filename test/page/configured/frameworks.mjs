@@ -39,7 +39,7 @@ describe("a timeline", () => {
     cpSync(example, folder, { recursive: true, filter: (path) => !path.includes("node_modules") });
     symlinkSync(join(example, "node_modules"), join(folder, "node_modules"));
     const vite = await import(join(example, "node_modules", "vite", "dist", "node", "index.js")).catch(() => {
-      throw new Error(`the packages of examples/${name} are not installed: run \`make node-deps\``);
+      throw new Error(`the packages of examples/${name} are not installed: run \`make test-frameworks\``);
     });
     const proxy = Object.fromEntries(["/ws", "/demo.json"].map((path) => [path, { target: http }]));
     const server = await vite.createServer({

@@ -1,7 +1,7 @@
 // The code of docs/how-to/migrate-from-phoenix.md, with the unmodified npm phoenix clients.
 import assert from "node:assert/strict";
 import { execFile } from "node:child_process";
-import { randomBytes } from "node:crypto";
+import { createHmac, randomBytes } from "node:crypto";
 import { mkdtemp, readFile, rm, writeFile } from "node:fs/promises";
 import { createRequire } from "node:module";
 import { tmpdir } from "node:os";
@@ -60,6 +60,23 @@ const runtimes = {
   },
 };
 
+/** Each returns a token per user, signed with app.secret in the folder. */
+const signers = {
+  async elixir(users, folder) {
+    const script = `${blocks("elixir")[0]}\nfor user <- ${JSON.stringify(users)}, do: IO.puts(MyApp.StatusToken.sign(user))`;
+    const { stdout } = await promisify(execFile)("elixir", ["-e", script], { cwd: folder });
+    return stdout.trim().split("\n");
+  },
+  async node(users, folder) {
+    const secret = (await readFile(join(folder, "app.secret"), "utf8")).trim();
+    return users.map((sub) => {
+      const parts = [{ alg: "HS256", typ: "JWT" }, { sub, exp: Math.floor(Date.now() / 1000) + 3600 }];
+      const signed = parts.map((part) => Buffer.from(JSON.stringify(part)).toString("base64url")).join(".");
+      return `${signed}.${createHmac("sha256", secret).update(signed).digest("base64url")}`;
+    });
+  },
+};
+
 test("front ends written for a Phoenix Channel", { timeout: 600_000 }, async (t) => {
   const folder = await mkdtemp(join(tmpdir(), "statuswire-phoenix-"));
   t.after(() => rm(folder, { recursive: true }));
@@ -68,13 +85,12 @@ test("front ends written for a Phoenix Channel", { timeout: 600_000 }, async (t)
     .replace('"app.secret"', JSON.stringify(join(folder, "app.secret")))
     .replace("enabled: true", "enabled: true, query_token: true");
   const users = ["node-1.7", "node-1.8", "chromium-1.7", "chromium-1.8", "sse"];
-  const signing = `${blocks("elixir")[0]}\nfor user <- ${JSON.stringify(users)}, do: IO.puts(MyApp.StatusToken.sign(user))`;
-  const [server, browser, { stdout }] = await Promise.all([
+  const [server, browser, signed] = await Promise.all([
     Server.start(t, `${config}compression: true\n`),
     launch().then((launched) => (t.after(() => launched.close()), launched)),
-    promisify(execFile)("elixir", ["-e", signing], { cwd: folder }),
+    signers[process.env.TOKEN_SIGNER ?? "node"](users, folder),
   ]);
-  const tokens = Object.fromEntries(stdout.trim().split("\n").map((token, i) => [users[i], token]));
+  const tokens = Object.fromEntries(signed.map((token, i) => [users[i], token]));
   const shared = await server.newConversation("sse", ...users.slice(0, -1).flatMap((user) => ["--member", user]));
   const publish = await server.publisher();
 

@@ -1,0 +1,86 @@
+#!/usr/bin/env bash
+# Checks what tests need, and installs the Debian packages that are missing.
+#
+#   test/prerequisites.sh NAME...
+#
+# A name is a Debian package, or one of go, node, history, namespaces and conda, which the
+# script cannot install. It reports every problem before it installs anything.
+set -euo pipefail
+cd "$(dirname "$0")/.."
+
+node_version=20.19
+problems=() packages=()
+
+has() { PATH=$PATH:/usr/sbin:/sbin command -v "$1" >/dev/null; }
+
+at_least() { [[ $(printf '%s\n' "$1" "$2" | sort -V | sed -n 1p) == "$2" ]]; }
+
+installed() {
+	case $1 in
+	libc6-dev) gcc -E -include stdlib.h -xc /dev/null &>/dev/null ;;
+	postgresql) has initdb || compgen -G '/usr/lib/postgresql/*/bin/initdb' >/dev/null ;;
+	prometheus) has prometheus && has promtool ;;
+	systemd) has systemd-analyze ;;
+	# Without root, buildah needs newuidmap to give files to the image's user.
+	uidmap) ((EUID == 0)) || has newuidmap ;;
+	*) has "$1" ;;
+	esac
+}
+
+for name; do
+	case $name in
+	go)
+		want=$(sed -n 's/^go //p' go.mod) found=$(go env GOVERSION 2>/dev/null) || true
+		at_least "${found#go}" "$want" || problems+=("Go $want or later is required; found: ${found:-none}")
+		;;
+	node)
+		found=$(node --version 2>/dev/null) || true
+		at_least "${found#v}" $node_version || problems+=("Node.js $node_version or later is required; found: ${found:-none}")
+		has npm || problems+=("npm is required")
+		;;
+	history)
+		[[ -e .git && $(git rev-parse --is-shallow-repository 2>/dev/null) == false ]] ||
+			problems+=("the releases are built from git history: use a full clone, or run git fetch --unshallow")
+		;;
+	namespaces)
+		[[ $OSTYPE != linux* ]] || unshare --user --map-root-user --mount true 2>/dev/null ||
+			problems+=("the full-disk tests need user namespaces, but this fails: unshare --user --map-root-user --mount true")
+		;;
+	conda)
+		has micromamba || has mamba || has conda ||
+			problems+=("micromamba, mamba or conda is required, to install Helm and the packaging tools from conda-forge")
+		;;
+	*) installed "$name" || packages+=("$name") ;;
+	esac
+done
+
+as_root=(env)
+((EUID == 0)) || as_root=(sudo env)
+if ((${#packages[@]})) && ! { has apt-get && has "${as_root[0]}"; }; then
+	problems+=("install the equivalent of these Debian packages (make needs apt-get, and root or sudo, to do it): ${packages[*]}")
+fi
+if ((${#problems[@]})); then
+	printf 'missing prerequisite: %s\n' "${problems[@]}" >&2
+	exit 1
+fi
+((${#packages[@]})) || exit 0
+
+echo "will install with apt-get: ${packages[*]}"
+if has flock; then # make may run several of these scripts, and apt-get fails if another one runs
+	exec 9<test/prerequisites.sh
+	flock 9
+fi
+{
+	"${as_root[@]}" apt-get update -qq
+	if [[ ${packages[*]} == *prometheus* && -n $(apt-cache madison promtool) ]]; then
+		packages+=(promtool) # newer Debian releases package it separately
+	fi
+	"${as_root[@]}" DEBIAN_FRONTEND=noninteractive apt-get install -y -qq --no-install-recommends "${packages[@]}" >/dev/null
+} 9<&-
+for name in "${packages[@]}"; do
+	case $name in
+	pgbouncer | prometheus | redis-server) # their packages start a service, but the tests start their own
+		"${as_root[@]}" systemctl disable --now "$name" &>/dev/null || "${as_root[@]}" service "$name" stop &>/dev/null || true
+		;;
+	esac
+done
