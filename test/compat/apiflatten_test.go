@@ -6,9 +6,6 @@ import (
 	"go/token"
 	"go/types"
 	"strings"
-	"testing"
-
-	"golang.org/x/tools/go/packages"
 )
 
 const (
@@ -27,33 +24,6 @@ const (
 type flatAPI struct {
 	pkg    *types.Package
 	copies map[string]*types.Named
-}
-
-// loadAPI returns the flattened API of the module in dir.
-func loadAPI(t *testing.T, dir string) *types.Package {
-	t.Helper()
-	all, err := packages.Load(&packages.Config{Dir: dir, Mode: packages.NeedName}, "./...")
-	if err != nil {
-		t.Fatal(err)
-	}
-	var paths []string
-	for _, p := range all {
-		if isPublic(p.PkgPath) && p.Name != "main" {
-			paths = append(paths, p.PkgPath)
-		}
-	}
-	public, err := packages.Load(&packages.Config{Dir: dir, Mode: packages.NeedName | packages.NeedTypes}, paths...)
-	if err != nil {
-		t.Fatal(err)
-	}
-	var loaded []*types.Package
-	for _, p := range public {
-		if len(p.Errors) > 0 {
-			t.Fatalf("load %s: %v", p.PkgPath, p.Errors)
-		}
-		loaded = append(loaded, p.Types)
-	}
-	return flatten(loaded)
 }
 
 // isPublic reports whether another module can import the package.

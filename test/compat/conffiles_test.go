@@ -12,12 +12,21 @@ import (
 	"github.com/statuswire/statuswire/internal/testutil/testkit"
 )
 
+func TestNATSConfOfEachReleaseIsEmbedded(t *testing.T) {
+	t.Parallel()
+	forEachRelease(t, func(t *testing.T, r *release) {
+		if path := "internal/store/natsconf/released/" + r.Name + ".conf"; readFile(t, repoRoot(t), path) != r.file(t, "nats.conf") {
+			t.Errorf("%s differs from the release's nats.conf", path)
+		}
+	})
+}
+
 // An operator keeps edited copies of the release's two files. They must load, and the
 // edits must stay in effect.
 func TestConfigurationFilesOfEachReleaseLoad(t *testing.T) {
 	t.Parallel()
 	forEachRelease(t, func(t *testing.T, r *release) {
-		settings := strings.NewReplacer("max_per_subject: 10000", "max_per_subject: 77", "127.0.0.1:9464", addresstest.Free(t)).Replace(r.file(t, "statuswire.conf"))
+		settings := strings.NewReplacer("max_per_subject: 10000", "max_per_subject: 77", "127.0.0.1:9464", addresstest.Free(t), "127.0.0.1:8081", addresstest.Free(t)).Replace(r.file(t, "statuswire.conf"))
 		flags := []string{
 			"--config", tempFile(t, "statuswire.conf", settings),
 			"--nats", tempFile(t, "nats.conf", r.file(t, "nats.conf")+"\nserver_name: edited\nmax_payload: 2MB\n"),
@@ -29,6 +38,9 @@ func TestConfigurationFilesOfEachReleaseLoad(t *testing.T) {
 		_, err := output(n.dir, currentBinary(t), append([]string{"check"}, flags...)...)
 		testkit.Must(t, err)
 		n.start(t, currentBinary(t), flags...)
+		if r.file(t, "nats.conf") == readFile(t, repoRoot(t), "nats.conf") && n.log.Count("copy from an earlier release") > 0 {
+			t.Error("a copy of the built-in nats.conf is reported as outdated")
+		}
 		service := n.connect(t, "service")
 		if nc := service.Conn(); nc.ConnectedServerName() != "edited" || nc.MaxPayload() != 2<<20 {
 			t.Errorf("nats.conf is not in effect: server_name %q, max_payload %d", nc.ConnectedServerName(), nc.MaxPayload())

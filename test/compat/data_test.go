@@ -35,6 +35,10 @@ type fixture struct {
 	audit    []string
 	epoch    string
 	backup   string // a file; format 1 has no backups
+
+	// Since db59649.
+	bearer bearerKeys
+	runs   storedRuns
 }
 
 func TestDataOfEachReleaseOpens(t *testing.T) {
@@ -43,6 +47,7 @@ func TestDataOfEachReleaseOpens(t *testing.T) {
 		n := newNode(t).start(t, r.Binary(t), "--demo")
 		f := populate(t, r, n)
 		n.stop(t)
+		backedUp := *f // checkContents continues the runs
 
 		n.start(t, currentBinary(t), "--demo") // as `make run` does
 		t.Run("resume", func(t *testing.T) { f.checkResume(t, n) })
@@ -61,7 +66,7 @@ func TestDataOfEachReleaseOpens(t *testing.T) {
 				empty := newNode(t)
 				empty.copyKeys(t, n)
 				empty.start(t, currentBinary(t)).cli(t, "restore", f.backup)
-				f.checkContents(t, empty)
+				backedUp.checkContents(t, empty)
 			})
 		}
 	})
@@ -87,6 +92,10 @@ func populate(t *testing.T, r *release, n *node) *fixture {
 		n.cli(t, "token", "revoke", "--user", "revoked")
 		n.cli(t, "token", "revoke", "--jti", "leaked.1")
 		lists = append(lists, "key", "user", "token")
+	}
+	if r.atLeast("db59649") {
+		f.bearer = populateBearerKeys(t, n)
+		f.runs = populateRuns(t, n, f.bearer["service"], f.tokens)
 	}
 
 	service := n.connect(t, "service")
@@ -169,6 +178,10 @@ func (f *fixture) checkContents(t *testing.T, n *node) {
 			nc.Close()
 			t.Errorf("the user %s can log in", user)
 		}
+	}
+	if f.release.atLeast("db59649") {
+		f.bearer.check(t, n)
+		f.runs = f.runs.checkAndContinue(t, n, f.bearer["service"], f.tokens)
 	}
 }
 

@@ -43,8 +43,10 @@ function otherPatternsIn(tree) {
 const summary = ({ name, kind, limit, retryable, retryAfterMillis, operation, subject, queue } = {}) =>
   ({ name, kind, limit, retryable, retryAfterMillis, operation, subject, queue });
 
+const clients = new Map();
 for (const tree of releases) {
   const [classify, patterns] = [await clientIn(tree), otherPatternsIn(tree)];
+  clients.set(tree, classify);
   const judge = (message) => [summary(classify(message)), ...patterns.map((matches) => matches(message))];
   for (const { name, before, now } of pairs) assert.deepEqual({ name, tree, is: judge(now) }, { name, tree, is: judge(before) });
 }
@@ -59,11 +61,11 @@ function reworded({ line, reason, json, ...rest }) {
   return { ...rest, line: reword(line), reason: reword(reason), json: json && JSON.stringify({ error: { ...JSON.parse(json).error, description: "other words" } }) };
 }
 
-const [latest, current] = [await clientIn(releases.at(-1)), await clientIn(root)];
-for (const { name, before, now } of pairs) {
+const current = await clientIn(root);
+for (const { name, source, before, now } of pairs) {
   const error = current(reworded(now));
   assert.ok(error.code, `${name} has no code`);
-  const expected = { ...summary(latest(before)), ...(error.code === "token_not_yet_valid" && { retryable: true }) };
+  const expected = { ...summary(clients.get(source)(before)), ...(error.code === "token_not_yet_valid" && { retryable: true }) };
   assert.deepEqual([name, summary(error)], [name, expected], `${name}, by its code`);
   assert.deepEqual([name, summary(current(before))], [name, expected], `${name}, from an older server`);
 }

@@ -6,6 +6,7 @@ import (
 	"bufio"
 	"encoding/json"
 	"errors"
+	"flag"
 	"fmt"
 	"io"
 	"maps"
@@ -22,30 +23,55 @@ import (
 	"github.com/statuswire/statuswire/internal/testutil/testkit"
 )
 
-// messagePair is a message as 3b1b47a sent it and as it is sent now.
+var recordMessages = flag.String("record-messages", "", "record the current messages as those of the named release")
+
+// messagePair is a message as a release sent it and as it is sent now.
 type messagePair struct {
 	Name   string      `json:"name"`
+	Source string      `json:"source"` // the release's source tree
 	Before wireMessage `json:"before"`
 	Now    wireMessage `json:"now"`
 }
 
-// messagePairs pairs each sample with its recording. A message that 3b1b47a did not have
-// is paired with itself without the code.
+// messagePairs pairs each sample with its recording from each release. A message that a
+// release did not have is paired with itself without the code.
 func messagePairs(t *testing.T) []messagePair {
-	data, err := os.ReadFile("testdata/messages-3b1b47a.json")
-	testkit.Must(t, err)
-	var recorded map[string]wireMessage
-	testkit.Must(t, json.Unmarshal(data, &recorded))
 	samples := messageSamples(t)
 	var pairs []messagePair
-	for _, name := range slices.Sorted(maps.Keys(samples)) {
-		before, ok := recorded[name]
-		if !ok {
-			before = samples[name].plain
+	for _, r := range releasesSince("3b1b47a") {
+		var recorded map[string]wireMessage
+		testkit.Must(t, json.Unmarshal([]byte(readFile(t, recordingOf(r))), &recorded))
+		source := r.Source(t)
+		for _, name := range slices.Sorted(maps.Keys(samples)) {
+			before, ok := recorded[name]
+			if !ok {
+				before = samples[name].plain
+			}
+			pairs = append(pairs, messagePair{r.Name + " " + name, source, before, samples[name].sent})
 		}
-		pairs = append(pairs, messagePair{name, before, samples[name].sent})
 	}
 	return pairs
+}
+
+func recordingOf(r *release) string { return "testdata/messages-" + r.Name + ".json" }
+
+// Not parallel, because it may write what the other tests read.
+func TestMessagesOfEachReleaseAreRecorded(t *testing.T) {
+	for _, r := range releasesSince("3b1b47a") {
+		if r.Name == *recordMessages {
+			var lines []string
+			for name, sample := range messageSamples(t) {
+				data, err := json.Marshal(sample.sent)
+				testkit.Must(t, err)
+				lines = append(lines, fmt.Sprintf("%q: %s", name, data))
+			}
+			slices.Sort(lines)
+			testkit.Must(t, os.WriteFile(recordingOf(r), []byte("{\n"+strings.Join(lines, ",\n")+"\n}\n"), 0o644))
+		}
+		if _, err := os.Stat(recordingOf(r)); err != nil {
+			t.Errorf("%v\nBefore any message changes, run: go test -tags compat ./test/compat -run %s -record-messages %s", err, t.Name(), r.Name)
+		}
+	}
 }
 
 func TestReleasedClientsClassifyEveryMessageAsBefore(t *testing.T) {

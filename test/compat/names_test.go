@@ -37,11 +37,14 @@ var (
 
 func TestCommandsAndFlagsOfEachReleaseExist(t *testing.T) {
 	t.Parallel()
-	forEachRelease(t, func(t *testing.T, r *release) {
-		dir := t.TempDir()
-		help := func(bin, command string) (string, error) {
+	dir := t.TempDir()
+	var pages memo[string]
+	help := func(bin, command string) (string, error) {
+		return pages.get(bin+" "+command, func() (string, error) {
 			return output(dir, bin, append(strings.Fields(command), "--help")...)
-		}
+		})
+	}
+	forEachRelease(t, func(t *testing.T, r *release) {
 		overview, err := help(r.Binary(t), "")
 		testkit.Must(t, err)
 		commands := matches(helpCommand, overview)

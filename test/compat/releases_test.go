@@ -8,8 +8,9 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"runtime"
+	"slices"
 	"strings"
-	"sync"
 	"testing"
 
 	"github.com/statuswire/statuswire/internal/testutil/testkit"
@@ -19,6 +20,7 @@ import (
 var releases = []*release{
 	{Name: "eef58af", Commit: "eef58af1228b155b11c6037047414acf439047bc", Format: 1},
 	{Name: "3b1b47a", Commit: "3b1b47a12654c2e2b884fa0d7e237d5e8ec63b2d", Format: 2},
+	{Name: "db59649", Commit: "db59649bc8e1ba7302775a2699a0dfffbf7edd05", Format: 2},
 }
 
 // release is a released commit.
@@ -28,9 +30,22 @@ type release struct {
 	Format int    // the data format that it writes
 }
 
+// releasesSince returns the named release and all later ones.
+func releasesSince(first string) []*release {
+	return releases[slices.IndexFunc(releases, func(r *release) bool { return r.Name == first }):]
+}
+
+// atLeast reports whether r is the named release or a later one.
+func (r *release) atLeast(name string) bool { return slices.Contains(releasesSince(name), r) }
+
 // forEachRelease runs check for each release, as parallel subtests.
 func forEachRelease(t *testing.T, check func(*testing.T, *release)) {
-	for _, r := range releases {
+	forEachReleaseSince(t, releases[0].Name, check)
+}
+
+// forEachReleaseSince is forEachRelease for a feature that the named release introduced.
+func forEachReleaseSince(t *testing.T, first string, check func(*testing.T, *release)) {
+	for _, r := range releasesSince(first) {
 		t.Run(r.Name, func(t *testing.T) {
 			t.Parallel()
 			check(t, r)
@@ -57,47 +72,17 @@ func (r *release) Source(t testing.TB) string {
 	})
 }
 
-// Binary returns the path of the release's program, built without the page.
+// Binary returns the path of the release's program.
 func (r *release) Binary(t testing.TB) string {
 	t.Helper()
 	src := r.Source(t)
-	return r.cached(t, "statuswire", func(path string) error {
+	name := strings.Join([]string{"statuswire", runtime.Version(), runtime.GOOS, runtime.GOARCH}, "-")
+	return r.cached(t, name, func(path string) error {
 		// No flag that affects compilation, so the dependencies come from the build cache.
-		// The version control stamp would describe the enclosing clone.
-		_, err := output(src, "go", "build", "-buildvcs=false", "-o", path, "./cmd/statuswire")
+		// The version control stamp would describe an enclosing clone.
+		_, err := output(src, "go", "build", "-buildvcs=false", "-ldflags=-s -w", "-o", path, "./cmd/statuswire")
 		return err
 	})
-}
-
-// cacheLocks has a *sync.Mutex for each path in the cache, held while it is built.
-var cacheLocks sync.Map
-
-// cached returns the path of a file or directory in the release's cache. If it is missing,
-// build creates it at a temporary path, so an interrupted run leaves nothing half built.
-// The go command and the linters skip the cache because .tools starts with a dot.
-func (r *release) cached(t testing.TB, name string, build func(path string) error) string {
-	t.Helper()
-	dir := filepath.Join(repoRoot(t), ".tools", "compat", r.Commit)
-	path := filepath.Join(dir, name)
-	lock, _ := cacheLocks.LoadOrStore(path, new(sync.Mutex))
-	lock.(*sync.Mutex).Lock()
-	defer lock.(*sync.Mutex).Unlock()
-	if _, err := os.Stat(path); err == nil {
-		return path
-	}
-	testkit.Must(t, os.MkdirAll(dir, 0o755))
-	tmp, err := os.MkdirTemp(dir, "tmp-")
-	testkit.Must(t, err)
-	defer os.RemoveAll(tmp)
-	if err := build(filepath.Join(tmp, name)); err != nil {
-		t.Fatalf("release %s: cannot build %s: %v", r.Name, name, err)
-	}
-	if err := os.Rename(filepath.Join(tmp, name), path); err != nil {
-		if _, missing := os.Stat(path); missing != nil { // otherwise another run was faster
-			t.Fatal(err)
-		}
-	}
-	return path
 }
 
 // repoRoot returns the root of the current source tree.
@@ -124,12 +109,18 @@ func currentBinary(t testing.TB) string {
 	return bin
 }
 
+// lessGC saves CPU time in the go command, the compiler and the linker.
+const lessGC = "GOGC=400"
+
 // output runs a program in dir and returns its standard output. The error of a failed run
 // includes everything that it printed.
 func output(dir, program string, args ...string) (string, error) {
 	var stdout, stderr bytes.Buffer
 	cmd := exec.Command(program, args...)
 	cmd.Dir, cmd.Stdout, cmd.Stderr = dir, &stdout, &stderr
+	if program == "go" {
+		cmd.Env = append(cmd.Environ(), lessGC)
+	}
 	if err := cmd.Run(); err != nil {
 		return stdout.String(), fmt.Errorf("%s %s: %w\n%s%s", program, strings.Join(args, " "), err, &stdout, &stderr)
 	}

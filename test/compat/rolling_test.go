@@ -26,10 +26,13 @@ import (
 
 const rollingSubject = "status.c1.engine"
 
-// Rolling upgrades are supported from the latest release.
+// Rolling upgrades are supported from every release of data format 2.
 func TestRollingUpgradeLosesNothing(t *testing.T) {
 	t.Parallel()
-	r := releases[len(releases)-1]
+	forEachReleaseSince(t, "3b1b47a", checkRollingUpgrade)
+}
+
+func checkRollingUpgrade(t *testing.T, r *release) {
 	nodes, flags := startCluster(t, r)
 	nodes[0].cli(t, "conversation", "create", "c1", "--owner", "alice")
 	token := nodes[0].token(t, "alice")
@@ -255,7 +258,7 @@ func newSubscriber(t *testing.T, nodes []*node, token string) *subscriber {
 		s.texts[textOf(m.Data)] = true
 	})
 	testkit.Must(t, err)
-	testkit.Must(t, nc.Flush())
+	testkit.Must(t, nc.FlushTimeout(testkit.WaitLimit))
 	return s
 }
 

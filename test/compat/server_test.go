@@ -11,6 +11,7 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"slices"
 	"strings"
 	"syscall"
 	"testing"
@@ -56,6 +57,9 @@ func (n *node) launch(t *testing.T, bin string, flags ...string) {
 		ctx, cancel = context.WithDeadline(ctx, deadline.Add(-5*time.Second))
 		t.Cleanup(cancel)
 	}
+	if !slices.Contains(flags, "--config") {
+		flags = append([]string{"--config", tempFile(t, "statuswire.conf", freeListeners(bin))}, flags...)
+	}
 	log, exited := &logtest.Log{}, make(chan struct{})
 	cmd := exec.CommandContext(ctx, bin, append([]string{"serve", "--data", n.dir, "--http", n.httpAddr, "--nats-listen", n.natsAddr}, flags...)...)
 	cmd.Dir, cmd.Stdout, cmd.Stderr = t.TempDir(), log, log
@@ -71,6 +75,19 @@ func (n *node) launch(t *testing.T, bin string, flags ...string) {
 			t.Logf("log of %s:\n%s", cmd, log)
 		}
 	})
+}
+
+// freeListeners returns the settings that move a binary's private listeners to free ports.
+func freeListeners(bin string) string {
+	const metrics, admin = "metrics: \"127.0.0.1:0\"\n", "admin_http: \"127.0.0.1:0\"\n"
+	i := slices.IndexFunc(releases, func(r *release) bool { return filepath.Base(filepath.Dir(bin)) == r.Commit })
+	switch {
+	case i < 0 || releases[i].atLeast("db59649"):
+		return metrics + admin
+	case releases[i].atLeast("3b1b47a"):
+		return metrics
+	}
+	return "\n"
 }
 
 func (n *node) awaitReady(t *testing.T) {
@@ -144,7 +161,7 @@ func connectTo(t *testing.T, servers, dir, key string, opts ...nats.Option) jets
 	nc, err := nats.Connect(servers, append([]nats.Option{login, nats.NoReconnect(), nats.Timeout(testkit.WaitLimit)}, opts...)...)
 	testkit.Must(t, err)
 	t.Cleanup(nc.Close)
-	js, err := jetstream.New(nc)
+	js, err := jetstream.New(nc, jetstream.WithDefaultTimeout(testkit.WaitLimit))
 	testkit.Must(t, err)
 	return js
 }
@@ -167,7 +184,7 @@ func (n *node) subscribe(t *testing.T, token, subject string, opts ...nats.Optio
 	t.Cleanup(nc.Close)
 	sub, err := nc.SubscribeSync(subject)
 	testkit.Must(t, err)
-	testkit.Must(t, nc.Flush())
+	testkit.Must(t, nc.FlushTimeout(testkit.WaitLimit))
 	return nc, sub
 }
 
@@ -229,7 +246,12 @@ func tempFile(t *testing.T, name, text string) string {
 // file returns a file of the release's source tree.
 func (r *release) file(t *testing.T, name string) string {
 	t.Helper()
-	text, err := os.ReadFile(filepath.Join(r.Source(t), name))
+	return readFile(t, r.Source(t), name)
+}
+
+func readFile(t *testing.T, path ...string) string {
+	t.Helper()
+	text, err := os.ReadFile(filepath.Join(path...))
 	testkit.Must(t, err)
 	return string(text)
 }

@@ -16,13 +16,13 @@ describe("a client and a server of different releases", { timeout: 180_000 }, ()
   let server;
   let publish;
   before(async () => {
-    server = await Server.start(undefined, "limits { connections_per_user: 2, categories: 10 }\n");
+    server = await Server.start(undefined, `${process.env.COMPAT_SETTINGS}limits { connections_per_user: 2, categories: 10 }\n`);
     publish = await server.publisher(30_000);
   });
   after(() => server.close());
 
   async function connect(t, options) {
-    const client = await statuswire.connect({ servers: server.ws, WebSocket, reconnect: { firstMillis: 50, lastMillis: 200 }, ...options });
+    const client = await statuswire.connect({ servers: server.ws, WebSocket, timeoutMillis: 60_000, reconnect: { firstMillis: 50, lastMillis: 200 }, ...options });
     t.after(() => client.close());
     return client;
   }
