@@ -35,7 +35,7 @@ func TestNobodyAsksInTheNameOfAnother(t *testing.T) {
 	for _, name := range []string{"Nats-Request-Info", "Actor", "Statuswire-Actor"} {
 		forged.Header.Set(name, `{"acc":"STATUS","user":"bob"}`)
 	}
-	_, err := h.nc.RequestMsg(forged, 5*time.Second)
+	_, err := h.nc.RequestMsg(forged, testkit.WaitLimit)
 	testkit.Must(t, err)
 	if got := strings.Join(heard.reasons(), "|"); got != "conversation_created by operator: c2 alice conversation created" {
 		t.Errorf("recorded %q, want it by operator", got)

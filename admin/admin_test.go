@@ -105,7 +105,7 @@ func TestEachRefusalHasItsCodeAndSaysWhatToDo(t *testing.T) {
 	}
 	for _, tt := range tests {
 		t.Run(tt.name, func(t *testing.T) {
-			m, err := h.nc.Request("admin.conversation."+tt.verb, []byte(tt.request), 5*time.Second)
+			m, err := h.nc.Request("admin.conversation."+tt.verb, []byte(tt.request), testkit.WaitLimit)
 			testkit.Must(t, err)
 			var body struct {
 				Error *status.Error `json:"error"`
@@ -131,7 +131,7 @@ func TestDeleteReachesStatusesThatWereOnTheirWay(t *testing.T) {
 	h := start(t, admin.Options{Settle: 2 * time.Second, Timeout: time.Minute}) // the way is long on a busy machine
 	_, err := h.client.Create(t.Context(), admin.CreateRequest{ID: "c1", Owner: "alice"})
 	testkit.Must(t, err)
-	js, err := jetstream.New(h.part(t, natsconf.PartBroadcaster))
+	js, err := jetstream.New(h.part(t, natsconf.PartBroadcaster), jetstream.WithDefaultTimeout(testkit.WaitLimit))
 	testkit.Must(t, err)
 	// Publishers that look up and then store, with a delay in between.
 	var stored atomic.Int64
@@ -330,7 +330,7 @@ func TestWritersAtTheSameTimeLoseNothing(t *testing.T) {
 func TestTheServiceIsFoundAsAMicroService(t *testing.T) {
 	t.Parallel()
 	h := start(t, admin.Options{Version: "1.2.3", Fleet: alone(t, &sessions{})})
-	m, err := h.nc.Request("$SRV.INFO.admin", nil, 5*time.Second)
+	m, err := h.nc.Request("$SRV.INFO.admin", nil, testkit.WaitLimit)
 	testkit.Must(t, err)
 	var info micro.Info
 	testkit.Must(t, json.Unmarshal(m.Data, &info))

@@ -7,7 +7,6 @@ import (
 	"slices"
 	"strings"
 	"testing"
-	"time"
 
 	"github.com/statuswire/statuswire/admin"
 	"github.com/statuswire/statuswire/admin/adminclient"
@@ -31,7 +30,7 @@ func TestSessionListAcceptsEveryFormOfAfter(t *testing.T) {
 		`"n1/2"`: "[n1/3]", `{"n1":2}`: "[n1/3]", `{"n2":2}`: "[n1/1 n1/2 n1/3]",
 		`-1`: "", `1.5`: "", `"x"`: "", `[1]`: "", `true`: "", `{"n1":"x"}`: "",
 	} {
-		m, err := h.nc.Request("admin.session.list", []byte(`{"user":"bob","after":`+after+`}`), 5*time.Second)
+		m, err := h.nc.Request("admin.session.list", []byte(`{"user":"bob","after":`+after+`}`), testkit.WaitLimit)
 		testkit.Must(t, err)
 		if want == "" {
 			if !strings.Contains(string(m.Data), `field \"after\" must be`) {
@@ -49,7 +48,7 @@ func TestSessionListAcceptsEveryFormOfAfter(t *testing.T) {
 			t.Errorf("after %s: got %s, want %s", after, m.Data, want)
 		}
 	}
-	m, err := h.nc.Request("admin.session.list", []byte(`{"user":5}`), 5*time.Second)
+	m, err := h.nc.Request("admin.session.list", []byte(`{"user":5}`), testkit.WaitLimit)
 	testkit.Must(t, err)
 	if !strings.Contains(string(m.Data), `field \"user\" cannot be`) {
 		t.Errorf("got %s, want an error that names the field user", m.Data)

@@ -86,7 +86,7 @@ func TestARequestThatIsNotUTF8IsRefused(t *testing.T) {
 	t.Parallel()
 	h := start(t, admin.Options{})
 	for _, body := range []string{"{\"id\":\"c1\",\n\"owner\":\"caf\xe9\"}", "{\"id\":\"c1\",\n \"owner\":\"a\"}\xe9"} {
-		m, err := h.nc.Request("admin.conversation.create", []byte(body), 5*time.Second)
+		m, err := h.nc.Request("admin.conversation.create", []byte(body), testkit.WaitLimit)
 		testkit.Must(t, err)
 		if !strings.Contains(string(m.Data), "line 2, column 1") || !strings.Contains(string(m.Data), "byte 0xe9 is not UTF-8") {
 			t.Errorf("%q: %s", body, m.Data)

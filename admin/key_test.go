@@ -6,7 +6,6 @@ import (
 	"fmt"
 	"strings"
 	"testing"
-	"time"
 
 	"github.com/nats-io/nkeys"
 
@@ -92,7 +91,7 @@ func TestManyKeysAreListedInPages(t *testing.T) {
 			Keys []admin.KeyInfo
 			More bool
 		}
-		m, err := h.nc.Request("admin.key.list", fmt.Appendf(nil, `{"limit":%d}`, limit), 5*time.Second)
+		m, err := h.nc.Request("admin.key.list", fmt.Appendf(nil, `{"limit":%d}`, limit), testkit.WaitLimit)
 		testkit.Must(t, err)
 		testkit.Must(t, json.Unmarshal(m.Data, &page))
 		var names []string

@@ -79,7 +79,7 @@ func (h *house) dial(t testing.TB, key nkeys.KeyPair, opts ...nats.Option) *nats
 	t.Helper()
 	public, err := key.PublicKey()
 	testkit.Must(t, err)
-	nc, err := nats.Connect(h.engine.ClientURL(), append(opts, nats.Nkey(public, key.Sign))...)
+	nc, err := nats.Connect(h.engine.ClientURL(), append(opts, nats.Nkey(public, key.Sign), nats.Timeout(testkit.WaitLimit))...)
 	testkit.Must(t, err)
 	t.Cleanup(nc.Close)
 	return nc
@@ -88,7 +88,7 @@ func (h *house) dial(t testing.TB, key nkeys.KeyPair, opts ...nats.Option) *nats
 // store puts n statuses of the conversation into the stream, as the broadcaster does.
 func (h *house) store(t testing.TB, id status.ConversationID, n int) {
 	t.Helper()
-	js, err := jetstream.New(h.part(t, natsconf.PartBroadcaster))
+	js, err := jetstream.New(h.part(t, natsconf.PartBroadcaster), jetstream.WithDefaultTimeout(testkit.WaitLimit))
 	testkit.Must(t, err)
 	for i := range n {
 		_, err := js.Publish(t.Context(), status.IngestSubject(id, "engine"), fmt.Appendf(nil, `{"text":"%d"}`, i))
@@ -99,7 +99,7 @@ func (h *house) store(t testing.TB, id status.ConversationID, n int) {
 // stored is the number of statuses of the conversation in the stream.
 func (h *house) stored(t testing.TB, id status.ConversationID) (n uint64) {
 	t.Helper()
-	js, err := jetstream.New(h.nc)
+	js, err := jetstream.New(h.nc, jetstream.WithDefaultTimeout(testkit.WaitLimit))
 	testkit.Must(t, err)
 	stream, err := js.Stream(t.Context(), "STATUS")
 	testkit.Must(t, err)

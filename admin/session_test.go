@@ -115,7 +115,7 @@ func TestSessionsAreListedInAsManyPagesAsTheyNeed(t *testing.T) {
 	if first := got[0]; first.ID.String() != "n1/2" || first.Address != "192.0.2.7" || first.Subscriptions[0].Delivered != 1 || !first.ConnectedAt.Equal(gw.list[1].ConnectedAt) {
 		t.Errorf("the first is %+v", first)
 	}
-	m, err := h.nc.Request("admin.session.list", []byte(`{"limit":1}`), 5*time.Second)
+	m, err := h.nc.Request("admin.session.list", []byte(`{"limit":1}`), testkit.WaitLimit)
 	testkit.Must(t, err)
 	var page map[string]any
 	testkit.Must(t, json.Unmarshal(m.Data, &page))
@@ -216,7 +216,7 @@ func TestWhyRefusesWhatNoBrowserCanAsk(t *testing.T) {
 		{"a category that is none", "category.add", `{"id":"c1","category":"Deploy"}`, admin.ErrInvalid, "bad category"},
 	} {
 		t.Run(tt.name, func(t *testing.T) {
-			m, err := h.nc.Request("admin."+tt.subject, []byte(tt.request), 5*time.Second)
+			m, err := h.nc.Request("admin."+tt.subject, []byte(tt.request), testkit.WaitLimit)
 			testkit.Must(t, err)
 			var body struct {
 				Error *status.Error `json:"error"`

@@ -27,6 +27,7 @@ import (
 	"github.com/statuswire/statuswire/internal/delivery/checkpoint"
 	"github.com/statuswire/statuswire/internal/platform/keys"
 	"github.com/statuswire/statuswire/internal/store/engine"
+	"github.com/statuswire/statuswire/internal/testutil/testkit"
 	"github.com/statuswire/statuswire/status"
 )
 
@@ -68,7 +69,7 @@ func startSite(t *testing.T) *site {
 	s.operator = s.dial(t, set.Operator, status.InboxOperator)
 	s.system = s.dial(t, set.System, status.InboxSystem)
 	s.serverID = s.operator.ConnectedServerId()
-	if s.js, err = jetstream.New(s.operator); err != nil {
+	if s.js, err = jetstream.New(s.operator, jetstream.WithDefaultTimeout(testkit.WaitLimit)); err != nil {
 		t.Fatal(err)
 	}
 	s.admin = adminclient.New(s.operator, admin.OperatorName)
@@ -128,7 +129,7 @@ func (s *site) dial(t *testing.T, key nkeys.KeyPair, inbox string) *nats.Conn {
 	if err != nil {
 		t.Fatal(err)
 	}
-	nc, err := nats.Connect(s.app.Endpoints().NATS, nats.Nkey(public, key.Sign), nats.CustomInboxPrefix(inbox),
+	nc, err := nats.Connect(s.app.Endpoints().NATS, nats.Nkey(public, key.Sign), nats.CustomInboxPrefix(inbox), nats.Timeout(testkit.WaitLimit),
 		nats.ErrorHandler(func(*nats.Conn, *nats.Subscription, error) {})) // violations are what is wanted
 	if err != nil {
 		t.Fatal(err)
@@ -140,7 +141,7 @@ func (s *site) dial(t *testing.T, key nkeys.KeyPair, inbox string) *nats.Conn {
 // mayPublish asks the server what the connection may.
 func (s *site) mayPublish(t *testing.T, nc *nats.Conn) []string {
 	t.Helper()
-	m, err := nc.Request("$SYS.REQ.USER.INFO", nil, 5*time.Second)
+	m, err := nc.Request("$SYS.REQ.USER.INFO", nil, testkit.WaitLimit)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -165,11 +166,11 @@ func (s *site) fill(t *testing.T, set *keys.Set) {
 			t.Fatal(err)
 		}
 	}
-	js, err := jetstream.New(s.dial(t, set.Service, status.ReplyDefault))
+	js, err := jetstream.New(s.dial(t, set.Service, status.ReplyDefault), jetstream.WithDefaultTimeout(testkit.WaitLimit))
 	if err != nil {
 		t.Fatal(err)
 	}
-	if nc, err := nats.Connect(s.app.Endpoints().WS, nats.Token("no token")); err == nil {
+	if nc, err := nats.Connect(s.app.Endpoints().WS, nats.Token("no token"), nats.Timeout(testkit.WaitLimit)); err == nil {
 		nc.Close()
 		t.Fatal("a browser without a good token is let in")
 	}
@@ -193,7 +194,7 @@ func (s *site) fill(t *testing.T, set *keys.Set) {
 func (s *site) mark(t *testing.T) {
 	t.Helper()
 	before := s.state(t, "MARKS").State.LastSeq
-	browser, err := nats.Connect(s.app.Endpoints().WS, nats.Token(s.token), nats.Name(nuid.Next()))
+	browser, err := nats.Connect(s.app.Endpoints().WS, nats.Token(s.token), nats.Name(nuid.Next()), nats.Timeout(testkit.WaitLimit))
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -240,7 +241,7 @@ func (s *site) picture(t *testing.T) map[string]string {
 		}
 		h := sha256.New()
 		for seq := max(1, info.State.FirstSeq); seq <= info.State.LastSeq; seq++ {
-			m, err := s.operator.Request("$JS.API.DIRECT.GET."+name, fmt.Appendf(nil, `{"seq":%d}`, seq), 5*time.Second)
+			m, err := s.operator.Request("$JS.API.DIRECT.GET."+name, fmt.Appendf(nil, `{"seq":%d}`, seq), testkit.WaitLimit)
 			if err != nil {
 				t.Fatal(err)
 			}
@@ -258,7 +259,7 @@ func (s *site) picture(t *testing.T) map[string]string {
 	}
 	all["conversations"], all["keys"] = fmt.Sprintf("%+v", conversations), fmt.Sprintf("%+v", named)
 	for _, id := range []string{"c1", "c2"} {
-		m, err := s.operator.Request("$JS.API.DIRECT.GET.KV_directory.$KV.directory."+id, nil, 5*time.Second)
+		m, err := s.operator.Request("$JS.API.DIRECT.GET.KV_directory.$KV.directory."+id, nil, testkit.WaitLimit)
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -288,7 +289,7 @@ func (s *site) settled(t *testing.T) {
 	t.Helper()
 	for range 3 {
 		for deadline := time.Now().Add(time.Minute); ; {
-			m, err := s.system.Request("$SYS.REQ.SERVER."+s.serverID+".JSZ", nil, 5*time.Second)
+			m, err := s.system.Request("$SYS.REQ.SERVER."+s.serverID+".JSZ", nil, testkit.WaitLimit)
 			if err != nil {
 				t.Fatal(err)
 			}

@@ -16,6 +16,8 @@ import (
 	"go.uber.org/goleak"
 
 	"github.com/statuswire/statuswire/app"
+	"github.com/statuswire/statuswire/gateway"
+	"github.com/statuswire/statuswire/internal/testutil/testkit"
 )
 
 func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }
@@ -114,7 +116,11 @@ func TestALifeIsOnceStartedAndStoppedAsOftenAsYouLike(t *testing.T) {
 
 func TestConnectionsThatSayNothingDoNotHoldUpTheStop(t *testing.T) {
 	t.Parallel()
-	a := newApp(t, app.Options{DrainTimeout: 2 * time.Second}) // less than they have for a request
+	testStopWithSilentConnections(t, testkit.WaitLimit)
+}
+
+func testStopWithSilentConnections(t *testing.T, drainTimeout time.Duration) {
+	a := newApp(t, app.Options{DrainTimeout: drainTimeout, Gateway: gateway.Options{ConnectTimeout: time.Hour}})
 	start(t, a)
 	for _, begin := range []string{"", "GET /ws HTTP/1.1\r\nHost: x\r\nX-"} {
 		conn, err := net.Dial("tcp", strings.TrimPrefix(a.Endpoints().HTTP, "http://"))

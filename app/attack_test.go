@@ -29,7 +29,7 @@ import (
 // recordsIn reads a stream of the audit from its beginning.
 func recordsIn(t *testing.T, nc *nats.Conn, name string) (records []audit.Record) {
 	t.Helper()
-	js, err := jetstream.New(nc)
+	js, err := jetstream.New(nc, jetstream.WithDefaultTimeout(testkit.WaitLimit))
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -84,7 +84,7 @@ func TestAServerThatWaitsForItsClusterSaysSo(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	js, err := jetstream.New(connectAs(t, "nats://"+nats1, login))
+	js, err := jetstream.New(connectAs(t, "nats://"+nats1, login), jetstream.WithDefaultTimeout(testkit.WaitLimit))
 	if err != nil {
 		t.Fatal(err)
 	}

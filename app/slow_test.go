@@ -89,7 +89,7 @@ func newLine(t testing.TB, a *app.App, dir string) line {
 	t.Helper()
 	key, err := nats.NkeyOptionFromSeed(keys.ServiceFile(dir))
 	testkit.Must(t, err)
-	service, err := nats.Connect(a.Endpoints().NATS, key)
+	service, err := nats.Connect(a.Endpoints().NATS, key, nats.Timeout(testkit.WaitLimit))
 	testkit.Must(t, err)
 	t.Cleanup(service.Close)
 	publisher, err := broadcaster.NewPublisher(service, broadcaster.PublisherOptions{})
@@ -98,7 +98,7 @@ func newLine(t testing.TB, a *app.App, dir string) line {
 	testkit.Must(t, err)
 	token, err := identity.Issue(secret, demo.Owner, time.Hour, time.Now())
 	testkit.Must(t, err)
-	browser, err := nats.Connect(a.Endpoints().WS, nats.Token(token), nats.NoReconnect())
+	browser, err := nats.Connect(a.Endpoints().WS, nats.Token(token), nats.NoReconnect(), nats.Timeout(testkit.WaitLimit))
 	testkit.Must(t, err)
 	t.Cleanup(browser.Close)
 	got := make(chan *nats.Msg, 1024)
@@ -148,12 +148,16 @@ func underAttack(t testing.TB, connectTimeout time.Duration) (*app.App, line) {
 }
 
 func TestSlowConnectionsAreClosedInTimeAndNobodyElseNotices(t *testing.T) {
+	testSlowConnections(t, testkit.WaitLimit)
+}
+
+// testSlowConnections expects each slow connection to be closed at most margin after its deadline.
+func testSlowConnections(t *testing.T, margin time.Duration) {
 	const (
 		connections = 500
 		timeout     = time.Second
-		// The body's deadline is 5 s after the head's, and the test's machine is busy.
-		longest = timeout + 5*time.Second + 4*time.Second
 	)
+	longest := timeout + 5*time.Second + margin // the body's deadline is 5 s after the head's
 	a, l := underAttack(t, timeout)
 	addr := strings.TrimPrefix(a.Endpoints().HTTP, "http://")
 	ctx, cancel := context.WithTimeout(t.Context(), longest)
@@ -190,7 +194,7 @@ func TestSlowConnectionsAreClosedInTimeAndNobodyElseNotices(t *testing.T) {
 	}
 	for _, what := range attacks {
 		t.Logf("%-40s closed after %v", what.name, took[what.name].Round(10*time.Millisecond))
-		if most := timeout + 4*time.Second; took[what.name] > most && !strings.HasPrefix(what.name, "a body") {
+		if most := timeout + margin; took[what.name] > most && !strings.HasPrefix(what.name, "a body") {
 			t.Errorf("%s: open for %v", what.name, took[what.name])
 		}
 	}

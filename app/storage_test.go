@@ -28,6 +28,7 @@ import (
 	"github.com/statuswire/statuswire/internal/store/engine"
 	"github.com/statuswire/statuswire/internal/store/watchdog"
 	"github.com/statuswire/statuswire/internal/testutil/storagetest"
+	"github.com/statuswire/statuswire/internal/testutil/testkit"
 	"github.com/statuswire/statuswire/status"
 )
 
@@ -62,7 +63,7 @@ func newStorageCase(t *testing.T) *storageCase {
 	if err != nil {
 		t.Fatal(err)
 	}
-	nc, err := nats.Connect(c.app.Endpoints().NATS, login, nats.MaxReconnects(-1), nats.ReconnectWait(20*time.Millisecond))
+	nc, err := nats.Connect(c.app.Endpoints().NATS, login, nats.MaxReconnects(-1), nats.ReconnectWait(20*time.Millisecond), nats.Timeout(testkit.WaitLimit))
 	if err != nil {
 		t.Fatal(err)
 	}

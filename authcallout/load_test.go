@@ -113,7 +113,11 @@ func TestAVerifierThatFailsIsNotTheBrowsersFault(t *testing.T) {
 		{"slow", nil, "the authorization took too long: try again"},
 	} {
 		t.Run(c.name, func(t *testing.T) {
-			r := start(t, setup{verifier: failing{c.err}, opts: authcallout.Options{Timeout: time.Second}})
+			s := setup{verifier: failing{c.err}}
+			if c.err == nil {
+				s.opts.Timeout = time.Second // waited out
+			}
+			r := start(t, s)
 			l := r.connect(t, session.Ask{}, map[string]string{"auth_token": "x"})
 			if l.denial == nil || l.denial.Final || l.denial.Reason != c.reason {
 				t.Errorf("denial %+v, want %q", l.denial, c.reason)
@@ -283,7 +287,7 @@ func BenchmarkCallout(b *testing.B) {
 	b.ReportAllocs()
 	before := cpu()
 	for b.Loop() {
-		if _, err := c.nc.Request("$SYS.REQ.USER.AUTH", []byte(data), time.Second); err != nil {
+		if _, err := c.nc.Request("$SYS.REQ.USER.AUTH", []byte(data), testkit.WaitLimit); err != nil {
 			b.Fatal(err)
 		}
 	}

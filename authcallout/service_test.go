@@ -113,7 +113,7 @@ func TestExpiryIsTheEarlierOfTokenAndLifetime(t *testing.T) {
 
 func TestDenials(t *testing.T) {
 	t.Parallel()
-	r := start(t, setup{opts: authcallout.Options{Timeout: time.Second}})
+	r := start(t, setup{})
 	good := token(t, "alice", time.Hour)
 	forged, err := identity.Issue([]byte("another secret that is 32 bytes!"), "alice", time.Hour, time.Now())
 	if err != nil {
@@ -144,6 +144,13 @@ func TestDenials(t *testing.T) {
 		{"a directory that panics", good, session.Ask{Join: "panic"}, "the authorization failed: try again", false},
 	} {
 		t.Run(c.name, func(t *testing.T) {
+			r := r
+			if c.ask.Join == "slow" { // only this case waits out the timeout
+				r = start(t, setup{opts: authcallout.Options{Timeout: time.Second}})
+				defer testkit.Eventually(t, "a login succeeds after the timeout", func() bool {
+					return r.connect(t, session.Ask{Join: "c1"}, map[string]string{"auth_token": good}).said == "PONG"
+				})
+			}
 			l := r.connect(t, c.ask, map[string]string{"auth_token": c.token})
 			if l.said != "-ERR 'Authorization Violation'" {
 				t.Errorf("server says %q", l.said)

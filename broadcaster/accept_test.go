@@ -20,9 +20,9 @@ func TestAnAcknowledgementCarriesStreamAndSequence(t *testing.T) {
 	t.Parallel()
 	h := open(t)
 	nc := h.service(t)
-	js, err := jetstream.New(nc)
+	js, err := jetstream.New(nc, jetstream.WithDefaultTimeout(testkit.WaitLimit))
 	testkit.Must(t, err)
-	legacy, err := nc.JetStream()
+	legacy, err := nc.JetStream(nats.MaxWait(testkit.WaitLimit))
 	testkit.Must(t, err)
 	for want := uint64(1); want <= 3; want += 2 {
 		ack, err := js.Publish(waitContext(t), "status.c1.engine", []byte(`{"text":"hi"}`))
@@ -43,7 +43,7 @@ func TestADeliveredStatusIsCompleteAndCarriesItsHeaders(t *testing.T) {
 	h := open(t)
 	nc := h.service(t)
 	listener := h.listen(t, "status.c1.*")
-	js, err := jetstream.New(nc)
+	js, err := jetstream.New(nc, jetstream.WithDefaultTimeout(testkit.WaitLimit))
 	testkit.Must(t, err)
 	before := time.Now().Add(-time.Second)
 	ack, err := js.PublishMsg(waitContext(t), &nats.Msg{
@@ -95,7 +95,7 @@ func TestAStatusWithoutReplyIsStored(t *testing.T) {
 func TestTheLargestStatusWithTheLargestHeadersIsStored(t *testing.T) {
 	t.Parallel()
 	h := open(t)
-	js, err := jetstream.New(h.service(t))
+	js, err := jetstream.New(h.service(t), jetstream.WithDefaultTimeout(testkit.WaitLimit))
 	testkit.Must(t, err)
 	id := strings.Repeat("i", status.MaxIDBytes)
 	header := nats.Header{"X": {strings.Repeat("x", status.MaxHeaderBytes-5)}}
@@ -110,7 +110,7 @@ func TestTheLargestStatusWithTheLargestHeadersIsStored(t *testing.T) {
 func TestEqualIDsAreDuplicatesOnOneSubjectOnly(t *testing.T) {
 	t.Parallel()
 	h := open(t)
-	js, err := jetstream.New(h.service(t))
+	js, err := jetstream.New(h.service(t), jetstream.WithDefaultTimeout(testkit.WaitLimit))
 	testkit.Must(t, err)
 	publish := func(subject, payload string, opts ...jetstream.PublishOpt) *jetstream.PubAck {
 		t.Helper()
@@ -139,7 +139,7 @@ func TestTheOrderOfEachSubjectIsKept(t *testing.T) {
 	nc := h.service(t)
 	listener := h.listen(t, "status.>")
 	testkit.Must(t, listener.SetPendingLimits(-1, -1))
-	js, err := jetstream.New(nc)
+	js, err := jetstream.New(nc, jetstream.WithDefaultTimeout(testkit.WaitLimit))
 	testkit.Must(t, err)
 	subjects := []string{"status.c1.engine", "status.c1.tool", "status.c2.engine", "status.c2.tool", "status.c3.engine"}
 	h.dir.put("c3")
@@ -184,7 +184,7 @@ func TestAPublisherInAnotherAccountGetsItsAnswer(t *testing.T) {
 	replace("    exports: [\n", "    exports: [\n      { service: \"submit.*.*.*\", accounts: [OTHER] }\n")
 	replace("auth_users: [\n", "auth_users: [\n      other\n")
 	h := openConfigured(t, broadcaster.Options{}, []byte(config))
-	nc, err := nats.Connect(h.engine.ClientURL(), nats.UserInfo("other", "other"))
+	nc, err := nats.Connect(h.engine.ClientURL(), nats.UserInfo("other", "other"), nats.Timeout(testkit.WaitLimit))
 	testkit.Must(t, err)
 	t.Cleanup(nc.Close)
 	for i, c := range []struct{ name, subject, want string }{

@@ -31,7 +31,7 @@ func (c spoilt) Write(p []byte) (int, error) {
 func TestAStatusWhoseHeadersCannotBeReadIsRefusedAndNotStoredWithoutThem(t *testing.T) {
 	t.Parallel()
 	h := open(t)
-	js, err := jetstream.New(h.service(t, nats.SetCustomDialer(&spoiler{})))
+	js, err := jetstream.New(h.service(t, nats.SetCustomDialer(&spoiler{})), jetstream.WithDefaultTimeout(testkit.WaitLimit))
 	testkit.Must(t, err)
 	_, err = js.PublishMsg(waitContext(t), &nats.Msg{
 		Subject: "status.c1.engine", Data: []byte(`{"text":"hi"}`), Header: nats.Header{"Nats-Msg-Id": {"7"}, "Spoilt": {"x"}},

@@ -11,6 +11,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/nats-io/nats.go"
 	"github.com/nats-io/nats.go/jetstream"
 
 	"github.com/statuswire/statuswire/broadcaster"
@@ -23,7 +24,7 @@ import (
 func TestStopFinishesWhatHasArrived(t *testing.T) {
 	t.Parallel()
 	h := open(t)
-	js, err := jetstream.New(h.service(t))
+	js, err := jetstream.New(h.service(t), jetstream.WithDefaultTimeout(testkit.WaitLimit))
 	testkit.Must(t, err)
 	var futures []jetstream.PubAckFuture
 	for i := range 2000 {
@@ -39,7 +40,7 @@ func TestStopFinishesWhatHasArrived(t *testing.T) {
 	// What it has forwarded is acknowledged, the rest was never taken.
 	stored := map[string]bool{}
 	testkit.Eventually(t, "what was forwarded is stored", func() bool { return h.count(t) == stats.Forwarded })
-	listener, err := h.operator(t).JetStream()
+	listener, err := h.operator(t).JetStream(nats.MaxWait(testkit.WaitLimit))
 	testkit.Must(t, err)
 	for seq := uint64(1); seq <= stats.Forwarded; seq++ {
 		m, err := listener.GetMsg("STATUS", seq)
@@ -70,7 +71,7 @@ func TestStopFinishesWhatHasArrived(t *testing.T) {
 // count is how many statuses the stream holds.
 func (h *house) count(t testing.TB) uint64 {
 	t.Helper()
-	js, err := jetstream.New(h.operator(t))
+	js, err := jetstream.New(h.operator(t), jetstream.WithDefaultTimeout(testkit.WaitLimit))
 	testkit.Must(t, err)
 	s, err := js.Stream(waitContext(t), engine.StreamStatus)
 	testkit.Must(t, err)

@@ -30,7 +30,7 @@ func openLimited(t testing.TB, submissions string) (*house, *nats.Conn) {
 		config = strings.Replace(config, old, by, 1)
 	}
 	h := openConfigured(t, broadcaster.Options{}, []byte(config))
-	nc, err := nats.Connect(h.engine.ClientURL(), nats.UserInfo("some", "some"), nats.CustomInboxPrefix("_INBOX_key.some"),
+	nc, err := nats.Connect(h.engine.ClientURL(), nats.UserInfo("some", "some"), nats.CustomInboxPrefix("_INBOX_key.some"), nats.Timeout(testkit.WaitLimit),
 		nats.ErrorHandler(func(*nats.Conn, *nats.Subscription, error) {}))
 	testkit.Must(t, err)
 	t.Cleanup(nc.Close)
@@ -41,7 +41,7 @@ func openLimited(t testing.TB, submissions string) (*house, *nats.Conn) {
 func TestAStatusOfALimitedServiceArrivesInEveryConversation(t *testing.T) {
 	t.Parallel()
 	h, nc := openLimited(t, "submit.*.*.*.>")
-	js, err := jetstream.New(nc)
+	js, err := jetstream.New(nc, jetstream.WithDefaultTimeout(testkit.WaitLimit))
 	testkit.Must(t, err)
 	listener := h.listen(t, "status.>")
 	for i, id := range []string{

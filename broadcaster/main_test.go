@@ -149,7 +149,7 @@ func (h *house) dial(t testing.TB, kp nkeys.KeyPair, opts ...nats.Option) *nats.
 	t.Helper()
 	public, err := kp.PublicKey()
 	testkit.Must(t, err)
-	nc, err := nats.Connect(h.engine.ClientURL(), append([]nats.Option{nats.Nkey(public, kp.Sign)}, opts...)...)
+	nc, err := nats.Connect(h.engine.ClientURL(), append([]nats.Option{nats.Timeout(testkit.WaitLimit), nats.Nkey(public, kp.Sign)}, opts...)...)
 	testkit.Must(t, err)
 	t.Cleanup(nc.Close)
 	return nc

@@ -216,7 +216,7 @@ func TestHistoriesAtOnceAreBoundedForEachUserAndForAll(t *testing.T) {
 // Browsers that do not read leave their places to those that do.
 func TestWhoDoesNotReadHoldsUpNobody(t *testing.T) {
 	t.Parallel()
-	r := start(t, setup{opts: edge.Options{History: edge.HistoryOptions{AtOnce: 2, WaitTimeout: 5 * time.Second}}})
+	r := start(t, setup{opts: edge.Options{History: edge.HistoryOptions{AtOnce: 2, WaitTimeout: testkit.WaitLimit, FlowTimeout: time.Hour}}})
 	r.fill(t, 300, `{"text":"x"}`)
 	var asleep []teller
 	var flows []string
@@ -406,19 +406,15 @@ func TestBatchesOfDifferentRequestsTakeTurns(t *testing.T) {
 }
 
 func TestStopEndsAHistoryWithWhereToGoOn(t *testing.T) {
-	r := start(t, setup{})
+	// If Stop waited for the client, its context would expire first.
+	r := start(t, setup{opts: edge.Options{History: edge.HistoryOptions{FlowTimeout: time.Hour}}})
 	r.fill(t, 500, `{"text":"x"}`)
 	paced := tell(t, r.gateway, aliceAsks, "")
 	parts, _ := paced.batch(t)
 	ctx, cancel := context.WithTimeout(t.Context(), testkit.WaitLimit)
 	defer cancel()
-	begun := time.Now()
-	if err := r.service.Stop(ctx); err != nil {
-		t.Fatal(err)
-	}
-	if took := time.Since(begun); took > 5*time.Second {
-		t.Errorf("Stop took %v: it waited for the browser", took)
-	}
+	testkit.Must(t, r.service.Stop(ctx))
+	testkit.Must(t, ctx.Err())
 	last := paced.next(t, testkit.WaitLimit)
 	if last == nil || last.Header.Get(status.HeaderMore) != "true" || number(last, status.HeaderNextAfter) != number(parts[len(parts)-1], status.HeaderSequence) {
 		t.Errorf("last message %v", last)

@@ -126,7 +126,7 @@ func (r *rig) dialOperator(tb testing.TB) *nats.Conn {
 	if err != nil {
 		tb.Fatal(err)
 	}
-	nc, err := nats.Connect(r.engine.ClientURL(), nats.Nkey(public, r.keys.Operator.Sign), nats.CustomInboxPrefix(status.InboxOperator))
+	nc, err := nats.Connect(r.engine.ClientURL(), nats.Nkey(public, r.keys.Operator.Sign), nats.CustomInboxPrefix(status.InboxOperator), nats.Timeout(testkit.WaitLimit))
 	if err != nil {
 		tb.Fatal(err)
 	}

@@ -110,9 +110,10 @@ func TestRequestsAreAnsweredAtTheSameTimeUpToABound(t *testing.T) {
 	// One more is refused; that it is not the queued one shows the order: first
 	// come, first served.
 	var refusal *status.Error
-	for end := time.Now().Add(5 * time.Second); refusal == nil && time.Now().Before(end); {
+	testkit.Eventually(t, "a request is rejected", func() bool {
 		_, refusal, _, _ = request(r.operator, "edge.c1.join", 100*time.Millisecond)
-	}
+		return refusal != nil
+	})
 	if !errors.Is(refusal, status.ErrOverloaded) {
 		t.Errorf("refusal %+v, want overloaded", refusal)
 	}

@@ -32,10 +32,10 @@ func (r *rig) records() []audit.Record {
 	testkit.Must(r.t, r.audit.Stop(ctx))
 	public, err := r.keys.Operator.PublicKey()
 	testkit.Must(r.t, err)
-	nc, err := nats.Connect(r.engine.ClientURL(), nats.Nkey(public, r.keys.Operator.Sign), nats.CustomInboxPrefix(status.InboxOperator))
+	nc, err := nats.Connect(r.engine.ClientURL(), nats.Nkey(public, r.keys.Operator.Sign), nats.CustomInboxPrefix(status.InboxOperator), nats.Timeout(testkit.WaitLimit))
 	testkit.Must(r.t, err)
 	defer nc.Close()
-	js, err := jetstream.New(nc)
+	js, err := jetstream.New(nc, jetstream.WithDefaultTimeout(testkit.WaitLimit))
 	testkit.Must(r.t, err)
 	var all []audit.Record
 	for _, name := range []string{engine.StreamAudit, engine.StreamAuditAdmin} {
@@ -238,7 +238,7 @@ func (r *rig) kickAll() {
 	r.t.Helper()
 	public, err := r.keys.System.PublicKey()
 	testkit.Must(r.t, err)
-	nc, err := nats.Connect(r.engine.ClientURL(), nats.Nkey(public, r.keys.System.Sign), nats.CustomInboxPrefix(status.InboxSystem))
+	nc, err := nats.Connect(r.engine.ClientURL(), nats.Nkey(public, r.keys.System.Sign), nats.CustomInboxPrefix(status.InboxSystem), nats.Timeout(testkit.WaitLimit))
 	testkit.Must(r.t, err)
 	defer nc.Close()
 	server := "$SYS.REQ.SERVER." + r.engine.ServerID()

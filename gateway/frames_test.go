@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/gobwas/ws"
 
@@ -15,7 +16,7 @@ import (
 // A payload of 64 KiB was collected from whoever had opened a socket.
 func TestAPublishBeforeConnectIsRefusedBeforeItsPayloadComes(t *testing.T) {
 	t.Parallel()
-	r := newRig(t, gateway.Options{ConnectTimeout: testkit.WaitLimit})
+	r := newRig(t, gateway.Options{ConnectTimeout: time.Hour})
 	for name, begun := range map[string]string{
 		"a PUB of 64 KiB of which nothing comes": "PUB a 65536\r\n",
 		"a PUB without a line end":               "PUB status.c1.engine ",

@@ -60,7 +60,7 @@ const lostC1 = `-ERR 'Permissions Violation for Subscription to "status.c1.engin
 
 func TestWhatWasStoredBeforeAccessIsLostArrivesBeforeTheEnd(t *testing.T) {
 	t.Parallel()
-	r := newRig(t, gateway.Options{SettleTimeout: testkit.WaitLimit})
+	r := newRig(t, gateway.Options{SettleTimeout: time.Hour})
 	r.members.set("c1", "alice", true)
 	reached, release := r.holdUp("status.c1.engine")
 	b := r.login("alice")
@@ -99,7 +99,7 @@ func TestAccessThatIsLostEndsAlthoughADeliveryHangs(t *testing.T) {
 
 func TestABrowserMayUnsubscribeFromWhatItIsLosing(t *testing.T) {
 	t.Parallel()
-	r := newRig(t, gateway.Options{SettleTimeout: testkit.WaitLimit})
+	r := newRig(t, gateway.Options{SettleTimeout: time.Hour})
 	r.members.set("c1", "alice", true)
 	reached, release := r.holdUp("status.c1.engine")
 	b := r.login("alice")
@@ -118,7 +118,7 @@ func TestABrowserMayUnsubscribeFromWhatItIsLosing(t *testing.T) {
 
 func TestAStreamGetsWhatWasStoredBeforeItsAccessIsLost(t *testing.T) {
 	t.Parallel()
-	r := newRig(t, gateway.Options{SettleTimeout: testkit.WaitLimit})
+	r := newRig(t, gateway.Options{SettleTimeout: time.Hour})
 	r.members.set("c1", "alice", true)
 	reached, release := r.holdUp("status.c1.*")
 	stream := r.listen("c1/events?categories=engine,tool", bearer("alice"))

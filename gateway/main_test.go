@@ -107,12 +107,16 @@ func newRig(t testing.TB, opts gateway.Options, change ...func(*gateway.Deps)) *
 	r.upstream = connect(natsconf.PartFanout)
 	reader := history.NewReader(connect(natsconf.PartFanout))
 	r.reads = &repair{Repair: historyadapter.Repair{Reader: reader, Replays: reader}}
-	r.fanout = fanout.New(r.upstream, r.reads, fanout.Options{Patience: time.Second}) // the default would take long
+	// The default Patience would take long, and a periodic check would hide a lost delivery.
+	r.fanout = fanout.New(r.upstream, r.reads, fanout.Options{Patience: time.Second, CheckEvery: time.Hour})
 	testkit.Must(t, r.fanout.Start(t.Context()))
 	t.Cleanup(func() { testkit.Must(t, r.fanout.Stop(context.Background())) })
 	opts.Limits = generous(opts.Limits)
 	if opts.VerdictTimeout == 0 {
 		opts.VerdictTimeout = testkit.WaitLimit // the default is little on a busy machine
+	}
+	if opts.RequestTimeout == 0 {
+		opts.RequestTimeout = time.Hour // the default would end a stuck request within the wait limit
 	}
 	if opts.PingInterval == 0 {
 		opts.PingInterval = time.Hour // a test's browser answers only while it is read
@@ -172,7 +176,7 @@ func (r *rig) storeUnheard(conversation, category, text string) {
 	nc, err := r.engine.Connect(natsconf.PartStreams)
 	testkit.Must(r.t, err)
 	defer nc.Close()
-	js, err := jetstream.New(nc)
+	js, err := jetstream.New(nc, jetstream.WithDefaultTimeout(testkit.WaitLimit))
 	testkit.Must(r.t, err)
 	stream, err := js.Stream(r.t.Context(), engine.StreamStatus)
 	testkit.Must(r.t, err)

@@ -288,7 +288,7 @@ func TestPhoenixFailedReplayMakesTheClientRejoin(t *testing.T) {
 
 func TestPhoenixLostAccessClosesOnlyTheChannel(t *testing.T) {
 	t.Parallel()
-	r := newPhoenixRig(t, gateway.Options{SettleTimeout: testkit.WaitLimit})
+	r := newPhoenixRig(t, gateway.Options{SettleTimeout: time.Hour})
 	reached, release := r.holdUp("status.c1.*")
 	idle, s := r.connect("alice"), r.connect("alice")
 	idle.join(`{}`)

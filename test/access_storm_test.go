@@ -21,6 +21,7 @@ import (
 	"github.com/statuswire/statuswire/admin"
 	"github.com/statuswire/statuswire/admin/adminclient"
 	"github.com/statuswire/statuswire/internal/auth/directory"
+	"github.com/statuswire/statuswire/internal/testutil/testkit"
 	"github.com/statuswire/statuswire/status"
 )
 
@@ -156,7 +157,7 @@ func accessStormOn(t *testing.T, s *statuswire, client accessWriter) {
 		// nats.go hands an error that names a subscription to NextMsg alone, and to
 		// the handler without its subscription; a browser here has one of a subject.
 		var bySubject sync.Map // subject → *stormSub
-		nc, err := nats.Connect(s.WS, nats.Token(token), nats.MaxReconnects(0),
+		nc, err := nats.Connect(s.WS, nats.Token(token), nats.MaxReconnects(0), nats.Timeout(testkit.WaitLimit),
 			nats.DisconnectErrHandler(func(_ *nats.Conn, err error) {
 				if err != nil && !ending.Load() {
 					t.Errorf("a browser was disconnected: %v", err)

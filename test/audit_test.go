@@ -19,6 +19,8 @@ import (
 	"testing"
 
 	"github.com/nats-io/nats.go/jetstream"
+
+	"github.com/statuswire/statuswire/internal/testutil/testkit"
 )
 
 // auditRecord is one record of the streams AUDIT and AUDIT_ADMIN, as docs/reference/audit.md
@@ -41,7 +43,7 @@ type auditRecord struct {
 // auditOf reads the streams AUDIT and AUDIT_ADMIN with the operator's key.
 func auditOf(t *testing.T, s *statuswire) []auditRecord {
 	t.Helper()
-	js, err := jetstream.New(connectAs(t, s, "operator"))
+	js, err := jetstream.New(connectAs(t, s, "operator"), jetstream.WithDefaultTimeout(testkit.WaitLimit))
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -181,8 +181,8 @@ func joinsAnswered(t *testing.T, c *cluster) map[string]int {
 }
 
 // publishesBesideAFrozenNode: with a queue group over all nodes one publish of three
-// waited for the frozen one.
-func publishesBesideAFrozenNode(t *testing.T, c *cluster) {
+// waited for the frozen one. It returns the median time of a publish.
+func publishesBesideAFrozenNode(t *testing.T, c *cluster) time.Duration {
 	leader := c.leader(t, "STATUS")
 	frozen := c.others(leader)[0]
 	through := slices.DeleteFunc(c.others(leader), func(n *clusterNode) bool { return n == frozen })[0]
@@ -208,7 +208,16 @@ func publishesBesideAFrozenNode(t *testing.T, c *cluster) {
 	slices.Sort(took)
 	median := took[len(took)/2]
 	t.Logf("%d publishes: p50 %v, p99 %v, longest %v", len(took), median, took[len(took)*99/100], took[len(took)-1])
-	if median > time.Second {
+	return median
+}
+
+func TestStressFrozenNodeDoesNotSlowPublishing(t *testing.T) {
+	c := startCluster(t, 3)
+	c.Nodes[0].run(t, "conversation", "create", "c1", "--owner", "alice")
+	for _, n := range c.Nodes {
+		n.awaitConversation(t, "c1")
+	}
+	if median := publishesBesideAFrozenNode(t, c); median > time.Second {
 		t.Errorf("half of the publishes took %v or more", median)
 	}
 }

@@ -161,7 +161,7 @@ limits { connections_per_address: 100000, connections_per_user: 100000, upgrades
 			}
 		}
 	}
-	js, err := jetstream.New(connectAs(t, s, "operator"))
+	js, err := jetstream.New(connectAs(t, s, "operator"), jetstream.WithDefaultTimeout(testkit.WaitLimit))
 	if err != nil {
 		t.Fatal(err)
 	}

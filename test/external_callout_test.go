@@ -89,7 +89,7 @@ func publicKey(t *testing.T, kp nkeys.KeyPair) string {
 func (a *authorizer) serve(t *testing.T, s *statuswire) {
 	t.Helper()
 	var err error
-	if a.nc, err = nats.Connect(s.NATS, nats.Nkey(publicKey(t, a.user), a.user.Sign)); err != nil {
+	if a.nc, err = nats.Connect(s.NATS, nats.Nkey(publicKey(t, a.user), a.user.Sign), nats.Timeout(testkit.WaitLimit)); err != nil {
 		t.Fatal(err)
 	}
 	t.Cleanup(a.nc.Close)

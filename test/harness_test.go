@@ -25,6 +25,10 @@ import (
 	"github.com/statuswire/statuswire/internal/testutil/testkit"
 )
 
+// stopTimeout is how long the server may take from SIGTERM to its exit. It is a requirement,
+// not a wait limit: a supervisor would kill a slower server.
+const stopTimeout = 30 * time.Second
+
 func TestMain(m *testing.M) {
 	code := m.Run()
 	if built != "" {
@@ -203,9 +207,9 @@ func (s *statuswire) Stop() error {
 	select {
 	case <-s.ended:
 		return s.err
-	case <-time.After(testkit.WaitLimit):
+	case <-time.After(stopTimeout):
 		s.Kill()
-		return fmt.Errorf("statuswire serve did not end within %v of SIGTERM", testkit.WaitLimit)
+		return fmt.Errorf("statuswire serve did not end within %v of SIGTERM", stopTimeout)
 	}
 }
 

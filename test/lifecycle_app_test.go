@@ -21,6 +21,7 @@ import (
 	"github.com/statuswire/statuswire/internal/auth/identity"
 	"github.com/statuswire/statuswire/internal/platform/keys"
 	"github.com/statuswire/statuswire/internal/platform/limit"
+	"github.com/statuswire/statuswire/internal/testutil/testkit"
 	"github.com/statuswire/statuswire/status"
 )
 
@@ -89,7 +90,7 @@ func startLifeApp(dir string, keepLinks bool) (*lifeApp, error) {
 	if a.service, err = connectWithKey(e.NATS, keys.ServiceFile(dir)); err != nil {
 		return nil, err
 	}
-	if a.js, err = a.service.JetStream(); err != nil {
+	if a.js, err = a.service.JetStream(nats.MaxWait(testkit.WaitLimit)); err != nil {
 		return nil, err
 	}
 	if a.operator, err = connectWithKey(e.NATS, keys.OperatorFile(dir), nats.CustomInboxPrefix(status.InboxOperator)); err != nil {
@@ -107,7 +108,7 @@ func connectWithKey(url, file string, opts ...nats.Option) (*nats.Conn, error) {
 	if err != nil {
 		return nil, err
 	}
-	return nats.Connect(url, append(opts, key)...)
+	return nats.Connect(url, append(opts, key, nats.Timeout(testkit.WaitLimit))...)
 }
 
 func (a *lifeApp) stop() error {
@@ -126,19 +127,19 @@ type lifeApps struct {
 	goroutines int // of the process when nobody was connected; 0 for not yet counted
 }
 
-func newLifeApps(f *testing.F) *lifeApps {
+func newLifeApps(t testing.TB) *lifeApps {
 	dir, err := os.MkdirTemp("", "statuswire-life-")
 	if err != nil {
-		f.Fatal(err)
+		t.Fatal(err)
 	}
 	all := &lifeApps{dir: dir}
-	f.Cleanup(func() {
+	t.Cleanup(func() {
 		for _, a := range all.apps {
 			if a == nil {
 				continue
 			}
 			if err := a.stop(); err != nil {
-				f.Error(err)
+				t.Error(err)
 			}
 		}
 		_ = os.RemoveAll(dir)

@@ -24,7 +24,7 @@ import (
 // each quiet point, and at the end, everything is compared with a model:
 //
 //   - what comes is in order on each subject, without doubles and without holes
-//   - nothing comes that the user may not see, but for a second after a change
+//   - nothing comes that the user may not see, but for grantLag after a change
 //   - who stays subscribed gets everything
 //   - who loses access gets what was acknowledged before
 //   - who is in a queue group lets nothing get lost to it
@@ -35,20 +35,23 @@ import (
 func FuzzLifecycle(f *testing.F) {
 	if flag.Lookup("test.fuzz").Value.String() != "" {
 		lifePatience = 8 * time.Second // the fuzzing engine takes a run for hung after 10 s
+		grantLag = time.Second
 	}
 	apps := newLifeApps(f)
 	for _, seed := range lifeSeeds() {
 		f.Add(seed)
 	}
-	f.Fuzz(func(t *testing.T, input []byte) {
-		in := &script{rest: input}
-		l := newLife(t, apps.get(t, in.next()%4 == 3), in)
-		for n := 0; n < maxLifeOps && !in.done(); n++ {
-			l.step()
-		}
-		l.quiet()
-		l.finish()
-	})
+	f.Fuzz(func(t *testing.T, input []byte) { playLife(t, apps, input) })
+}
+
+func playLife(t *testing.T, apps *lifeApps, input []byte) {
+	in := &script{rest: input}
+	l := newLife(t, apps.get(t, in.next()%4 == 3), in)
+	for n := 0; n < maxLifeOps && !in.done(); n++ {
+		l.step()
+	}
+	l.quiet()
+	l.finish()
 }
 
 // maxLifeOps bounds a run.

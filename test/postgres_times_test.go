@@ -9,14 +9,12 @@ import (
 	"time"
 )
 
-// TestATeamsDatabaseIsFeltSoonAndItsSlowQueriesAreNot is about time, as browsers see it.
-func TestATeamsDatabaseIsFeltSoonAndItsSlowQueriesAreNot(t *testing.T) {
+// TestStressPostgresLatency measures the delays that clients see with a PostgreSQL directory.
+func TestStressPostgresLatency(t *testing.T) {
 	const slowQuery = 3 * time.Second
 	d := newTeam(t,
 		"directory {", "directory {\n  timeout: \"5s\"",
-		"conversation = $2", fmt.Sprintf("conversation = $2 and (user_id <> 'slow' or pg_sleep(%g) is not null)", slowQuery.Seconds()),
-		// Each query about "busy" takes a new advisory lock, which outlives the rollback.
-		"select 1 from conversations where", "select id <> 'busy' or pg_try_advisory_lock((random() * 1e18)::bigint) from conversations where")
+		"conversation = $2", fmt.Sprintf("conversation = $2 and (user_id <> 'slow' or pg_sleep(%g) is not null)", slowQuery.Seconds()))
 
 	t.Run("a row that is deleted or updated ends its subscription within a second", func(t *testing.T) {
 		d := d.in(t)
@@ -78,28 +76,30 @@ func TestATeamsDatabaseIsFeltSoonAndItsSlowQueriesAreNot(t *testing.T) {
 		}
 		d.hears(slow, "status.all.engine")
 	})
+}
 
-	t.Run("a status that is published costs no query", func(t *testing.T) {
-		d := d.in(t)
-		d.exec("insert into conversations values ('busy')")
-		// The insert's notification invalidates the cache, so it must arrive before the first
-		// publish. Notifications arrive in commit order: wait for the effect of a later one.
-		d.exec("insert into conversations values ('later')")
-		d.exec("insert into members values ('later', 'dave')")
-		dave := d.visitor("dave")
-		if refused := dave.sub("status.later.engine"); refused != "" {
-			t.Fatal(refused)
-		}
-		d.exec("delete from members where conversation = 'later'")
-		dave.told(`Subscription to "status.later.engine"`, "has ended")
+func TestPublishingCostsNoPostgresQuery(t *testing.T) {
+	t.Parallel()
+	// Each query about "busy" takes a new advisory lock, which outlives the rollback.
+	d := newTeam(t, "select 1 from conversations where", "select id <> 'busy' or pg_try_advisory_lock((random() * 1e18)::bigint) from conversations where")
+	d.exec("insert into conversations values ('busy')")
+	// The insert's notification invalidates the cache, so it must arrive before the first
+	// publish. Notifications arrive in commit order: wait for the effect of a later one.
+	d.exec("insert into conversations values ('later')")
+	d.exec("insert into members values ('later', 'dave')")
+	dave := d.visitor("dave")
+	if refused := dave.sub("status.later.engine"); refused != "" {
+		t.Fatal(refused)
+	}
+	d.exec("delete from members where conversation = 'later'")
+	dave.told(`Subscription to "status.later.engine"`, "has ended")
 
-		publishTexts(t, d.s, "status.busy.engine", numbered("status", 200)...)
-		var asked int
-		if err := d.pg.Connect(t, "team").QueryRow(t.Context(), "select count(*) from pg_locks where locktype = 'advisory'").Scan(&asked); err != nil {
-			t.Fatal(err)
-		}
-		if asked != 1 {
-			t.Errorf("for 200 statuses of one conversation the database was asked %d times about it, want once", asked)
-		}
-	})
+	publishTexts(t, d.s, "status.busy.engine", numbered("status", 200)...)
+	var asked int
+	if err := d.pg.Connect(t, "team").QueryRow(t.Context(), "select count(*) from pg_locks where locktype = 'advisory'").Scan(&asked); err != nil {
+		t.Fatal(err)
+	}
+	if asked != 1 {
+		t.Errorf("for 200 statuses of one conversation the database was asked %d times about it, want once", asked)
+	}
 }

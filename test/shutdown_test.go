@@ -38,7 +38,7 @@ func publishUntil(t *testing.T, s *statuswire, total int, enough func()) *acked 
 	a := &acked{texts: map[uint64]string{}}
 	gone := make(chan struct{})
 	nc := connectAs(t, s, "service", nats.NoReconnect(), nats.ClosedHandler(func(*nats.Conn) { close(gone) }))
-	js, err := jetstream.New(nc, jetstream.WithPublishAsyncMaxPending(64))
+	js, err := jetstream.New(nc, jetstream.WithPublishAsyncMaxPending(64), jetstream.WithDefaultTimeout(testkit.WaitLimit))
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -498,10 +498,8 @@ func TestAVolumeThatIsNotMountedIsWaitedForAndNotMadeAnew(t *testing.T) {
 	s.inNamespace(t, "umount", "-l", filepath.Join(s.DataDir, "streams"))
 	s.says(t, "/readyz", "it no longer exists")
 	service.untilRefused(0)
-	for deadline := time.Now().Add(time.Minute); !strings.Contains(s.Log(), "on a different volume than at startup"); time.Sleep(20 * time.Millisecond) {
-		if time.Now().After(deadline) {
-			t.Fatal("the log does not say what is waited for")
-		}
+	if !testkit.Poll(func() bool { return strings.Contains(s.Log(), "on a different volume than at startup") }) {
+		t.Fatal("the log does not say what is waited for")
 	}
 	if left, err := os.ReadDir(s.streams()); err != nil || len(left) > 0 {
 		t.Errorf("where the volume was there is now %v, %v", left, err)

@@ -168,10 +168,8 @@ func TestTraceContinuesAcrossNodes(t *testing.T) {
 			got = spanTree(collector.Spans(), want.trace, want.parent)
 			return strings.Contains(strings.ReplaceAll(got, " unavailable (", " ("), want.tree)
 		}
-		for deadline := time.Now().Add(testkit.WaitLimit); !matches(); time.Sleep(50 * time.Millisecond) {
-			if time.Now().After(deadline) {
-				t.Fatalf("trace %s:\n got %s\nwant %s", want.trace, got, want.tree)
-			}
+		if !testkit.Poll(func() bool { return matches() }) {
+			t.Fatalf("trace %s:\n got %s\nwant %s", want.trace, got, want.tree)
 		}
 	}
 	for _, s := range collector.Spans() {

@@ -176,7 +176,7 @@ func dashboardQueries(t *testing.T) (queries []string) {
 
 // visit logs in as a browser and receives a status.
 func visit(service *nats.Conn, address, token string) error {
-	browser, err := nats.Connect(address, nats.Token(token))
+	browser, err := nats.Connect(address, nats.Token(token), nats.Timeout(testkit.WaitLimit))
 	if err != nil {
 		return err
 	}

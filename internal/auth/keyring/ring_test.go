@@ -88,7 +88,7 @@ func TestNamesAndPublicKeysAreTakenOnce(t *testing.T) {
 func TestWhatCannotBeReadIsNoKeyAndCanBeEnded(t *testing.T) {
 	t.Parallel()
 	e := startEngine(t, t.TempDir())
-	js, err := jetstream.New(connect(t, e))
+	js, err := jetstream.New(connect(t, e), jetstream.WithDefaultTimeout(testkit.WaitLimit))
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -164,7 +164,7 @@ func TestWhatIsOverIsOfNoEffectAndIsTakenOut(t *testing.T) {
 		t.Errorf("what is over is listed: %+v", list)
 	}
 	startList(t, e, nil) // looks when it starts
-	js, err := jetstream.New(connect(t, e))
+	js, err := jetstream.New(connect(t, e), jetstream.WithDefaultTimeout(testkit.WaitLimit))
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -180,7 +180,7 @@ func TestWhatIsOverIsOfNoEffectAndIsTakenOut(t *testing.T) {
 func TestWhatCannotBeReadIsInForceUntilItIsGivenBack(t *testing.T) {
 	t.Parallel()
 	e := startEngine(t, t.TempDir())
-	js, err := jetstream.New(connect(t, e))
+	js, err := jetstream.New(connect(t, e), jetstream.WithDefaultTimeout(testkit.WaitLimit))
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -205,7 +205,7 @@ func TestWhatCannotBeReadIsInForceUntilItIsGivenBack(t *testing.T) {
 func TestEntriesOfOtherVersionsLoad(t *testing.T) {
 	t.Parallel()
 	e := startEngine(t, t.TempDir())
-	js, err := jetstream.New(connect(t, e))
+	js, err := jetstream.New(connect(t, e), jetstream.WithDefaultTimeout(testkit.WaitLimit))
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -11,6 +11,7 @@ import (
 	"go.uber.org/goleak"
 
 	"github.com/statuswire/statuswire/internal/cluster/leader"
+	"github.com/statuswire/statuswire/internal/testutil/testkit"
 	"github.com/statuswire/statuswire/status"
 )
 
@@ -27,7 +28,7 @@ func connect(t *testing.T) *nats.Conn {
 		s.Shutdown()
 		s.WaitForShutdown()
 	})
-	nc, err := nats.Connect("", nats.InProcessServer(s))
+	nc, err := nats.Connect("", nats.InProcessServer(s), nats.Timeout(testkit.WaitLimit))
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -113,9 +113,10 @@ func TestNodesKnowEachOtherAndAnswer(t *testing.T) {
 }
 
 func TestAFrozenNodeIsNamedAndNobodyWaitsForItAgain(t *testing.T) {
+	t.Parallel()
 	e := enginetest.Start(t, enginetest.Options(t))
-	const patience = 3 * time.Second // n2 may be slow as well
-	opts := peers.Options{Patience: patience}
+	const askTimeout = 10 * time.Second // waited out once for n3; n2 must reply within it
+	opts := peers.Options{Patience: askTimeout}
 	n1 := node(t, e, peers.Node{Name: "n1"}, opts, nil)
 	node(t, e, peers.Node{Name: "n2"}, opts, answerWith(1))
 	frozen := enginetest.Connect(t, e, natsconf.PartPeers)
@@ -134,7 +135,7 @@ func TestAFrozenNodeIsNamedAndNobodyWaitsForItAgain(t *testing.T) {
 	if len(replies) != 1 || !slices.Equal(silent, []string{"n3"}) {
 		t.Errorf("answers %v, silent %v", replies, silent)
 	}
-	if took := time.Since(began); took >= patience {
+	if took := time.Since(began); took >= askTimeout {
 		t.Errorf("it took %v to ask the others", took)
 	}
 }

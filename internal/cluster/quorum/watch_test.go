@@ -53,7 +53,7 @@ func (w watched) wantFault(t *testing.T, whose, words string) {
 
 func leader(t *testing.T, e *engine.Engine) (i int) {
 	t.Helper()
-	js, err := jetstream.New(enginetest.Connect(t, e, natsconf.PartStreams))
+	js, err := jetstream.New(enginetest.Connect(t, e, natsconf.PartStreams), jetstream.WithDefaultTimeout(testkit.WaitLimit))
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -181,7 +181,7 @@ func TestAnOperatorHearsOfMarksThatCannotBeRead(t *testing.T) {
 	if n := quiet.Count("level=WARN"); n != 0 {
 		t.Errorf("nothing is wrong, and it was logged %d times", n)
 	}
-	js, err := jetstream.New(s.connect())
+	js, err := jetstream.New(s.connect(), jetstream.WithDefaultTimeout(testkit.WaitLimit))
 	if err != nil {
 		t.Fatal(err)
 	}

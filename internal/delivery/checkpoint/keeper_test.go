@@ -64,6 +64,9 @@ func (s *server) connect() *nats.Conn {
 // process is a store and its keeper: what a process of ours has.
 func (s *server) process(opts checkpoint.Options) (*checkpoint.Store, *checkpoint.Keeper) {
 	s.t.Helper()
+	if opts.RewriteEvery == 0 {
+		opts.RewriteEvery = time.Hour // a periodic rewrite would hide a missed write
+	}
 	if opts.WriteEvery == 0 {
 		opts.WriteEvery = time.Hour // only when it ends
 	}
@@ -237,7 +240,7 @@ func operator(t testing.TB, s *server) jetstream.JetStream {
 		t.Fatal(err)
 	}
 	t.Cleanup(nc.Close)
-	js, err := jetstream.New(nc)
+	js, err := jetstream.New(nc, jetstream.WithDefaultTimeout(testkit.WaitLimit))
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -26,7 +26,7 @@ func plainServer(t *testing.T, dir string, stores bool) (*natsserver.Server, *na
 	if !srv.ReadyForConnections(testkit.WaitLimit) {
 		t.Fatal("the server does not start")
 	}
-	nc, err := nats.Connect(srv.ClientURL())
+	nc, err := nats.Connect(srv.ClientURL(), nats.Timeout(testkit.WaitLimit))
 	if err != nil {
 		t.Fatal(err)
 	}

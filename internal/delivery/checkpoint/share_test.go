@@ -28,7 +28,7 @@ func clusterServer(t *testing.T) *natsserver.Server {
 
 func connect(t *testing.T, s *natsserver.Server) *nats.Conn {
 	t.Helper()
-	nc, err := nats.Connect(s.ClientURL())
+	nc, err := nats.Connect(s.ClientURL(), nats.Timeout(testkit.WaitLimit))
 	if err != nil {
 		t.Fatal(err)
 	}

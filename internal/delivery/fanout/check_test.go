@@ -64,7 +64,7 @@ func TestADuplicatePublishWhoseRepublishWasLostIsFound(t *testing.T) {
 		m := nats.NewMsg("ingest.c1.engine")
 		m.Header.Set("Nats-Msg-Id", "c1.engine.x")
 		m.Data = []byte(`{"text":"the last one"}`)
-		ack, err := r.ingest.RequestMsg(m, 5*time.Second)
+		ack, err := r.ingest.RequestMsg(m, testkit.WaitLimit)
 		if err != nil {
 			t.Fatal(err)
 		}

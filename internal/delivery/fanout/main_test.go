@@ -82,7 +82,7 @@ func newRigOn(t testing.TB, opts fanout.Options, pieces ...string) *rig {
 		if err != nil {
 			t.Fatal(err)
 		}
-		nc, err := nats.Connect(e.ClientURL(), key, nats.CustomInboxPrefix(status.InboxOperator))
+		nc, err := nats.Connect(e.ClientURL(), key, nats.CustomInboxPrefix(status.InboxOperator), nats.Timeout(testkit.WaitLimit))
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -118,7 +118,7 @@ func newRigOn(t testing.TB, opts fanout.Options, pieces ...string) *rig {
 // store puts a status into the stream and returns when it is acknowledged.
 func (r *rig) store(conversation, category, text string) {
 	r.t.Helper()
-	ack, err := r.ingest.Request("ingest."+conversation+"."+category, fmt.Appendf(nil, `{"text":%q}`, text), 5*time.Second)
+	ack, err := r.ingest.Request("ingest."+conversation+"."+category, fmt.Appendf(nil, `{"text":%q}`, text), testkit.WaitLimit)
 	if err != nil {
 		r.t.Fatal(err)
 	}
@@ -130,7 +130,7 @@ func (r *rig) store(conversation, category, text string) {
 // dropBelow takes away what has a lower sequence, as retention does.
 func (r *rig) dropBelow(seq uint64) {
 	r.t.Helper()
-	answer, err := r.admin.Request("$JS.API.STREAM.PURGE.STATUS", fmt.Appendf(nil, `{"seq":%d}`, seq), 5*time.Second)
+	answer, err := r.admin.Request("$JS.API.STREAM.PURGE.STATUS", fmt.Appendf(nil, `{"seq":%d}`, seq), testkit.WaitLimit)
 	if err != nil || !strings.Contains(string(answer.Data), `"success":true`) {
 		r.t.Fatal(answer, err)
 	}

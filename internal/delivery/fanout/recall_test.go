@@ -5,7 +5,6 @@ import (
 	"math/rand/v2"
 	"reflect"
 	"testing"
-	"time"
 
 	"github.com/nats-io/nats.go"
 
@@ -13,6 +12,7 @@ import (
 	"github.com/statuswire/statuswire/internal/delivery/fanout/historyadapter"
 	"github.com/statuswire/statuswire/internal/protocol/streampos"
 	"github.com/statuswire/statuswire/internal/store/history"
+	"github.com/statuswire/statuswire/internal/testutil/testkit"
 	"github.com/statuswire/statuswire/status"
 )
 
@@ -55,7 +55,7 @@ func TestAHistoryFromMemoryIsTheOneOfTheStream(t *testing.T) {
 				m.Header.Set("Own-Header", "a: b")
 				m.Header.Add("Own-Header", fmt.Sprint(i))
 				m.Header.Set(status.HeaderPriority, []string{"low", "high"}[i%2])
-				if _, err := r.ingest.RequestMsg(m, 5*time.Second); err != nil {
+				if _, err := r.ingest.RequestMsg(m, testkit.WaitLimit); err != nil {
 					t.Fatal(err)
 				}
 				r.store("c2", "engine", "of others")

@@ -317,7 +317,7 @@ func TestWhatIsDeletedIsNotServedFromMemory(t *testing.T) {
 			}
 			r.settled("status.c1.*")
 			verb, body := c.request(r)
-			answer, err := r.admin.Request("$JS.API.STREAM."+verb+".STATUS", []byte(body), 5*time.Second)
+			answer, err := r.admin.Request("$JS.API.STREAM."+verb+".STATUS", []byte(body), testkit.WaitLimit)
 			if err != nil || !strings.Contains(string(answer.Data), `"success":true`) {
 				t.Fatalf("%s %v", answer.Data, err)
 			}
@@ -364,7 +364,7 @@ func TestAnOperatorsPurgeIsHeard(t *testing.T) {
 	place := r.leave("status.c1.engine")
 	r.store("c1", "engine", "1")
 	r.settled("status.c1.engine")
-	if answer, err := r.operator().Request(purge, nil, 5*time.Second); err != nil || !strings.Contains(string(answer.Data), `"success":true`) {
+	if answer, err := r.operator().Request(purge, nil, testkit.WaitLimit); err != nil || !strings.Contains(string(answer.Data), `"success":true`) {
 		t.Fatalf("%v %v", answer, err)
 	}
 	testkit.Eventually(t, "the order is heard", func() bool { return r.fanout.Stats().Tail.Statuses == 0 })
@@ -401,7 +401,7 @@ func TestAPurgeLeavesOtherConversationsInMemory(t *testing.T) {
 	r.store("c2", "engine", "2")
 	r.settled("status.c1.engine")
 	r.settled("status.c2.engine")
-	if _, err := r.admin.Request("$JS.API.STREAM.PURGE.STATUS", []byte(`{"filter":"status.c2.*"}`), 5*time.Second); err != nil {
+	if _, err := r.admin.Request("$JS.API.STREAM.PURGE.STATUS", []byte(`{"filter":"status.c2.*"}`), testkit.WaitLimit); err != nil {
 		t.Fatal(err)
 	}
 	testkit.Eventually(t, "the order is heard", func() bool { return r.fanout.Stats().Tail.Statuses == 1 })
@@ -422,7 +422,7 @@ func TestAPurgeThatWasDroppedUntoldLeavesNothingInMemory(t *testing.T) {
 	r.live.SetErrorHandler(nil) // as for each one that is dropped behind the first
 	fanout.Hold(r.fanout.Topic("status.c2.engine"), func() {
 		for _, c := range append(slices.Repeat([]string{"c2"}, 100), "c1") {
-			if _, err := r.admin.Request("$JS.API.STREAM.PURGE.STATUS", fmt.Appendf(nil, `{"filter":"status.%s.*"}`, c), 5*time.Second); err != nil {
+			if _, err := r.admin.Request("$JS.API.STREAM.PURGE.STATUS", fmt.Appendf(nil, `{"filter":"status.%s.*"}`, c), testkit.WaitLimit); err != nil {
 				t.Fatal(err)
 			}
 		}

@@ -36,6 +36,7 @@ func connect(t *testing.T, e *engine.Engine, part natsconf.Part) *nats.Conn {
 
 func startTracker(t *testing.T, nc *nats.Conn, opts presence.Options) *presence.Tracker {
 	t.Helper()
+	opts.ConfirmAfter = time.Hour // the repeated list would hide a lost update
 	p, err := presence.New(nc, opts)
 	if err != nil {
 		t.Fatal(err)

@@ -315,7 +315,7 @@ func countsOf(w *watcher) map[status.UserID]int {
 func TestARestartedNodeReplacesItsOldMembersAtOnce(t *testing.T) {
 	t.Parallel()
 	e, _ := startEngine(t)
-	opts := presence.Options{Settle: 50 * time.Millisecond, Grace: time.Minute}
+	opts := presence.Options{Settle: 50 * time.Millisecond, Grace: time.Hour}
 	opts.Node = "n1"
 	p := startTracker(t, connect(t, e, natsconf.PartPresence), opts)
 	opts.Node = "n2"
@@ -366,7 +366,7 @@ func TestServicesHearAnnouncementsButNotTheNodes(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	service, err := nats.Connect(e.ClientURL(), nats.Nkey(public, set.Service.Sign))
+	service, err := nats.Connect(e.ClientURL(), nats.Nkey(public, set.Service.Sign), nats.Timeout(testkit.WaitLimit))
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -52,12 +52,12 @@ func operator(t testing.TB, e *engine.Engine, kp nkeys.KeyPair) jetstream.JetStr
 	if err != nil {
 		t.Fatal(err)
 	}
-	nc, err := nats.Connect(e.ClientURL(), nats.Nkey(public, kp.Sign), nats.CustomInboxPrefix(status.InboxOperator))
+	nc, err := nats.Connect(e.ClientURL(), nats.Nkey(public, kp.Sign), nats.CustomInboxPrefix(status.InboxOperator), nats.Timeout(testkit.WaitLimit))
 	if err != nil {
 		t.Fatal(err)
 	}
 	t.Cleanup(nc.Close)
-	js, err := jetstream.New(nc)
+	js, err := jetstream.New(nc, jetstream.WithDefaultTimeout(testkit.WaitLimit))
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -8,10 +8,10 @@ import (
 	"os"
 	"path/filepath"
 	"testing"
-	"time"
 
 	"github.com/statuswire/statuswire/internal/ops/backup"
 	"github.com/statuswire/statuswire/internal/store/engine"
+	"github.com/statuswire/statuswire/internal/testutil/testkit"
 )
 
 func silent(string, int64) {}
@@ -53,10 +53,8 @@ func TestWhoInterruptsARestoreIsToldWhatBecomesOfIt(t *testing.T) {
 	if err := to.client.Restore(ctx, bytes.NewReader(file), int64(len(file)), false, silent); err != nil && !errors.Is(err, backup.ErrGoesOn) {
 		t.Errorf("while it was put back: %v", err)
 	}
-	for deadline := time.Now().Add(20 * time.Second); len(to.audit.all()) == 0; time.Sleep(10 * time.Millisecond) {
-		if time.Now().After(deadline) {
-			t.Fatal("the server did not go on")
-		}
+	if !testkit.Poll(func() bool { return len(to.audit.all()) != 0 }) {
+		t.Fatal("the server did not go on")
 	}
 	if all := to.messages(t, engine.StreamStatus); len(all) != 100 {
 		t.Errorf("%d of 100 statuses were put back", len(all))

@@ -20,6 +20,7 @@ import (
 	"github.com/statuswire/statuswire/internal/store/history"
 	"github.com/statuswire/statuswire/internal/store/natsconf"
 	"github.com/statuswire/statuswire/internal/testutil/enginetest"
+	"github.com/statuswire/statuswire/internal/testutil/testkit"
 	"github.com/statuswire/statuswire/status"
 )
 
@@ -103,7 +104,7 @@ func makeKeys(t *testing.T) *keys.Set {
 // store has the part publish, and returns when it is stored.
 func (i installation) store(t *testing.T, part natsconf.Part, m *nats.Msg) {
 	t.Helper()
-	js, err := jetstream.New(enginetest.Connect(t, i.Engine, part))
+	js, err := jetstream.New(enginetest.Connect(t, i.Engine, part), jetstream.WithDefaultTimeout(testkit.WaitLimit))
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -115,7 +116,7 @@ func (i installation) store(t *testing.T, part natsconf.Part, m *nats.Msg) {
 // publish stores statuses, so many.
 func (i installation) publish(t *testing.T, n int) {
 	t.Helper()
-	js, err := jetstream.New(enginetest.Connect(t, i.Engine, natsconf.PartBroadcaster))
+	js, err := jetstream.New(enginetest.Connect(t, i.Engine, natsconf.PartBroadcaster), jetstream.WithDefaultTimeout(testkit.WaitLimit))
 	if err != nil {
 		t.Fatal(err)
 	}

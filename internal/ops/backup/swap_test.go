@@ -20,11 +20,12 @@ import (
 	"github.com/statuswire/statuswire/internal/store/natsconf"
 	"github.com/statuswire/statuswire/internal/store/snapshot"
 	"github.com/statuswire/statuswire/internal/testutil/enginetest"
+	"github.com/statuswire/statuswire/internal/testutil/testkit"
 )
 
 func publish(t *testing.T, e *engine.Engine, texts ...string) {
 	t.Helper()
-	js, err := jetstream.New(enginetest.Connect(t, e, natsconf.PartBroadcaster))
+	js, err := jetstream.New(enginetest.Connect(t, e, natsconf.PartBroadcaster), jetstream.WithDefaultTimeout(testkit.WaitLimit))
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -33,7 +33,7 @@ func connectViewer(t *testing.T, e *engine.Engine, opts engine.Options) *nats.Co
 	})
 	testkit.Must(t, err)
 	testkit.Must(t, callout.Flush())
-	nc, err := nats.Connect(e.ClientURL(), nats.UserInfo("viewer", ""))
+	nc, err := nats.Connect(e.ClientURL(), nats.UserInfo("viewer", ""), nats.Timeout(testkit.WaitLimit))
 	testkit.Must(t, err)
 	t.Cleanup(nc.Close)
 	return nc
@@ -62,7 +62,7 @@ func TestOperatorsAcknowledgeAndViewersChangeOnlyTheirOwnConsumers(t *testing.T)
 		return m
 	}
 
-	js, err := jetstream.New(operator)
+	js, err := jetstream.New(operator, jetstream.WithDefaultTimeout(testkit.WaitLimit))
 	testkit.Must(t, err)
 	durable := jetstream.ConsumerConfig{Durable: "d", AckPolicy: jetstream.AckExplicitPolicy, MaxAckPending: 1, AckWait: time.Hour}
 	d, err := js.CreateConsumer(ctx, "AUDIT_ADMIN", durable)
@@ -72,7 +72,7 @@ func TestOperatorsAcknowledgeAndViewersChangeOnlyTheirOwnConsumers(t *testing.T)
 	pending := next(d, "1")
 
 	viewer := connectViewer(t, e, opts)
-	view, err := jetstream.New(viewer)
+	view, err := jetstream.New(viewer, jetstream.WithDefaultTimeout(testkit.WaitLimit))
 	testkit.Must(t, err)
 	_, permanent := view.CreateConsumer(ctx, "AUDIT_ADMIN", jetstream.ConsumerConfig{Durable: "v"})
 	if permanent == nil || !strings.Contains(permanent.Error(), "must be temporary") {

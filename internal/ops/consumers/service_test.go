@@ -70,7 +70,7 @@ func create(t *testing.T, nc *nats.Conn, tail, body string) made {
 
 func TestADurableConsumerIsCreatedAsAsked(t *testing.T) {
 	t.Parallel()
-	js, err := jetstream.New(serve(t, consumers.Options{}))
+	js, err := jetstream.New(serve(t, consumers.Options{}), jetstream.WithDefaultTimeout(testkit.WaitLimit))
 	testkit.Must(t, err)
 	c, err := js.CreateConsumer(t.Context(), "AUDIT", jetstream.ConsumerConfig{Durable: "d", AckPolicy: jetstream.AckExplicitPolicy, MaxDeliver: 7})
 	testkit.Must(t, err)
@@ -107,7 +107,7 @@ func TestAConsumerThatPushesIsRefused(t *testing.T) {
 			t.Errorf("%s: %+v", name, a)
 		}
 	}
-	m, err := operator.Request("$JS.API.CONSUMER.INFO.AUDIT.x", nil, 5*time.Second)
+	m, err := operator.Request("$JS.API.CONSUMER.INFO.AUDIT.x", nil, testkit.WaitLimit)
 	if err != nil || !strings.Contains(string(m.Data), "consumer not found") {
 		t.Errorf("one was made all the same: %s, %v", m.Data, err)
 	}

@@ -11,6 +11,7 @@ import (
 
 	"github.com/statuswire/statuswire/internal/ops/natscli"
 	"github.com/statuswire/statuswire/internal/testutil/enginetest"
+	"github.com/statuswire/statuswire/internal/testutil/testkit"
 )
 
 // The CLI itself runs in test/cli_test.go; this is what it would read.
@@ -46,7 +47,7 @@ func TestContextsOfTheNATSCommandLineConnect(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		nc, err := nats.Connect(c.URL, option)
+		nc, err := nats.Connect(c.URL, option, nats.Timeout(testkit.WaitLimit))
 		if err != nil {
 			t.Fatalf("%s: %v", name, err)
 		}

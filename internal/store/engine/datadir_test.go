@@ -19,7 +19,7 @@ func TestTheFolderOfAnAccountOutlastsItsLastStream(t *testing.T) {
 	t.Parallel()
 	options := enginetest.Cluster(t, 1)
 	engines := enginetest.StartAll(t, options)
-	js, err := jetstream.New(enginetest.Connect(t, engines[0], natsconf.PartBackup))
+	js, err := jetstream.New(enginetest.Connect(t, engines[0], natsconf.PartBackup), jetstream.WithDefaultTimeout(testkit.WaitLimit))
 	if err != nil {
 		t.Fatal(err)
 	}

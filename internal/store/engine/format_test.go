@@ -74,7 +74,7 @@ func wantMigrated(t *testing.T, opts engine.Options) {
 	t.Helper()
 	e := enginetest.Start(t, opts)
 	defer enginetest.Stop(t, e)
-	js, err := jetstream.New(enginetest.Connect(t, e, natsconf.PartStateStreams))
+	js, err := jetstream.New(enginetest.Connect(t, e, natsconf.PartStateStreams), jetstream.WithDefaultTimeout(testkit.WaitLimit))
 	testkit.Must(t, err)
 	for name, want := range map[string]uint64{"AUDIT": 1, "MARKS": 1, "KV_directory": 1, "AUDIT_ADMIN": 0} {
 		s, err := js.Stream(t.Context(), name)

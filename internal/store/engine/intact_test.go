@@ -13,6 +13,7 @@ import (
 	"github.com/statuswire/statuswire/internal/store/engine"
 	"github.com/statuswire/statuswire/internal/store/natsconf"
 	"github.com/statuswire/statuswire/internal/testutil/enginetest"
+	"github.com/statuswire/statuswire/internal/testutil/testkit"
 )
 
 // conversations is how many there are in the bucket of a server with the options.
@@ -20,7 +21,7 @@ func conversations(t *testing.T, opts engine.Options) uint64 {
 	t.Helper()
 	e := enginetest.Start(t, opts)
 	defer enginetest.Stop(t, e)
-	js, err := jetstream.New(enginetest.Connect(t, e, natsconf.PartStateStreams))
+	js, err := jetstream.New(enginetest.Connect(t, e, natsconf.PartStateStreams), jetstream.WithDefaultTimeout(testkit.WaitLimit))
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -130,7 +130,7 @@ func TestServersOfAClusterComeAndGo(t *testing.T) {
 
 	whole := t // the server goes on behind the part
 	t.Run("one that has lost consumers with its memory has started all the same", func(t *testing.T) {
-		js, err := jetstream.New(enginetest.Connect(t, n0, natsconf.PartConsumers))
+		js, err := jetstream.New(enginetest.Connect(t, n0, natsconf.PartConsumers), jetstream.WithDefaultTimeout(testkit.WaitLimit))
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -174,7 +174,7 @@ func TestServersOfAClusterComeAndGo(t *testing.T) {
 	})
 
 	t.Run("a stream on too few servers is on all once they are there", func(t *testing.T) {
-		js, err := jetstream.New(enginetest.Connect(t, n0, natsconf.PartStreams))
+		js, err := jetstream.New(enginetest.Connect(t, n0, natsconf.PartStreams), jetstream.WithDefaultTimeout(testkit.WaitLimit))
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -185,10 +185,8 @@ func TestServersOfAClusterComeAndGo(t *testing.T) {
 		}
 		enginetest.Stop(t, n1)
 		n1 = enginetest.Start(t, options[1])
-		for deadline := time.Now().Add(90 * time.Second); replicas(t, n1) != 3; time.Sleep(50 * time.Millisecond) {
-			if time.Now().After(deadline) {
-				t.Fatalf("it is on %d", replicas(t, n1))
-			}
+		if !testkit.Poll(func() bool { return replicas(t, n1) == 3 }) {
+			t.Fatalf("it is on %d", replicas(t, n1))
 		}
 	})
 

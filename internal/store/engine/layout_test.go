@@ -14,6 +14,7 @@ import (
 	"github.com/statuswire/statuswire/internal/store/engine"
 	"github.com/statuswire/statuswire/internal/store/natsconf"
 	"github.com/statuswire/statuswire/internal/testutil/enginetest"
+	"github.com/statuswire/statuswire/internal/testutil/testkit"
 )
 
 // layOutAsBefore moves the streams of a stopped server's account STATE to STATUS,
@@ -72,7 +73,7 @@ func TestAnOldDataFolderLosesNothingToTheNewAccounts(t *testing.T) {
 	var log bytes.Buffer
 	opts.Logger = slog.New(slog.NewTextHandler(&log, nil))
 	e := enginetest.Start(t, opts)
-	js, err := jetstream.New(enginetest.Connect(t, e, natsconf.PartStateStreams))
+	js, err := jetstream.New(enginetest.Connect(t, e, natsconf.PartStateStreams), jetstream.WithDefaultTimeout(testkit.WaitLimit))
 	if err != nil {
 		t.Fatal(err)
 	}

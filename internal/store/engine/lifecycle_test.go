@@ -18,6 +18,7 @@ import (
 	"github.com/statuswire/statuswire/internal/store/natsconf"
 	"github.com/statuswire/statuswire/internal/testutil/enginetest"
 	"github.com/statuswire/statuswire/internal/testutil/logtest"
+	"github.com/statuswire/statuswire/internal/testutil/testkit"
 )
 
 func TestStopTwiceIsFine(t *testing.T) {
@@ -228,7 +229,7 @@ func TestTheLogHasNoTokenAndNoLineForADeniedLogin(t *testing.T) {
 	}
 	const token = "c2VjcmV0LXRva2Vu"
 	for _, login := range []nats.Option{nats.Token(token), nats.UserInfo("alice", token)} {
-		if _, err := nats.Connect(e.ClientURL(), login); !errors.Is(err, nats.ErrAuthorization) {
+		if _, err := nats.Connect(e.ClientURL(), login, nats.Timeout(testkit.WaitLimit)); !errors.Is(err, nats.ErrAuthorization) {
 			t.Errorf("login: %v", err)
 		}
 	}
@@ -266,7 +267,7 @@ func TestTheLogHasNoTokenAndNoLineForADeniedLogin(t *testing.T) {
 // statusStream is the stream STATUS as an operator sees it.
 func statusStream(t *testing.T, e *engine.Engine) jetstream.Stream {
 	t.Helper()
-	js, err := jetstream.New(dialOperator(t, e))
+	js, err := jetstream.New(dialOperator(t, e), jetstream.WithDefaultTimeout(testkit.WaitLimit))
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -3,7 +3,9 @@ package engine_test
 import (
 	"errors"
 	"fmt"
+	"io"
 	"maps"
+	"net"
 	"slices"
 	"strings"
 	"testing"
@@ -30,6 +32,7 @@ type witnessed struct {
 func startWitnessed(t *testing.T) witnessed {
 	t.Helper()
 	opts := enginetest.Options(t)
+	opts.Config = []byte("authorization { timeout: 3600 }\n") // only the callout's reply ends a login
 	w := witnessed{Engine: enginetest.Start(t, opts), witness: map[string]*nats.Conn{}}
 	callout := enginetest.Connect(t, w.Engine, natsconf.PartCallout)
 	sub, err := callout.Subscribe("$SYS.REQ.USER.AUTH", func(m *nats.Msg) { admitWitness(t, opts.Keys.Issuer, m) })
@@ -40,7 +43,7 @@ func startWitnessed(t *testing.T) witnessed {
 		t.Fatal(err)
 	}
 	for _, account := range w.ServerOptions().Accounts {
-		nc, err := nats.Connect(w.ClientURL(), nats.UserInfo(account.Name, ""))
+		nc, err := nats.Connect(w.ClientURL(), nats.UserInfo(account.Name, ""), nats.Timeout(testkit.WaitLimit))
 		if err != nil {
 			t.Fatalf("a witness in %s: %v", account.Name, err)
 		}
@@ -226,13 +229,15 @@ func (w witnessed) hearLogin(t *testing.T, nc *nats.Conn, subject string) {
 	if err := nc.Flush(); err != nil {
 		t.Fatal(err)
 	}
-	begun := time.Now()
-	_, err = nats.Connect(w.ClientURL(), nats.Token("a browser's token"))
-	if !errors.Is(err, nats.ErrAuthorization) {
-		t.Errorf("login with a token: %v, want an authorization violation", err)
-	}
-	if took := time.Since(begun); took > time.Second {
-		t.Errorf("the denial took %v: the answer of the callout did not arrive", took)
+	// A plain socket, because nats.go gives up when the server pings during a slow login.
+	conn, err := net.Dial("tcp", strings.TrimPrefix(w.ClientURL(), "nats://"))
+	testkit.Must(t, err)
+	defer conn.Close()
+	testkit.Must(t, conn.SetDeadline(time.Now().Add(testkit.WaitLimit)))
+	_, err = io.WriteString(conn, `CONNECT {"auth_token":"a browser's token"}`+"\r\n")
+	testkit.Must(t, err)
+	if got, err := io.ReadAll(conn); !strings.Contains(string(got), "-ERR 'Authorization Violation'") {
+		t.Errorf("login with a token: %q, %v, want an authorization violation", got, err)
 	}
 	select {
 	case <-asked:
@@ -481,7 +486,7 @@ func TestNobodyButTheFanOutIsInAQueueGroupOfBrowsers(t *testing.T) {
 			t.Fatal(err)
 		}
 		for what, sub := range map[string]*nats.Subscription{"alone": plain, "in a group": group, "in a group, a literal": literal} {
-			if _, err := sub.NextMsg(5 * time.Second); err != nil {
+			if _, err := sub.NextMsg(testkit.WaitLimit); err != nil {
 				t.Errorf("%s hears nothing %s: %v%s", variable, what, err, pending(violations))
 			}
 		}

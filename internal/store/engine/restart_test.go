@@ -84,7 +84,7 @@ func TestAFailedWriteShowsAndOnlyARestartEndsIt(t *testing.T) {
 	e := enginetest.Start(t, enginetest.Options(t))
 	nc := enginetest.Connect(t, e, natsconf.PartBroadcaster)
 	for i := range 100 {
-		if err := ingest(t, nc, 5*time.Second, fmt.Sprintf(`{"text":"%d"}`, i)); err != nil {
+		if err := ingest(t, nc, testkit.WaitLimit, fmt.Sprintf(`{"text":"%d"}`, i)); err != nil {
 			t.Fatal(err)
 		}
 	}
@@ -133,7 +133,7 @@ func TestAFailedWriteShowsAndOnlyARestartEndsIt(t *testing.T) {
 	if got := stored(t, e).Msgs; got != 100 {
 		t.Errorf("%d of 100 acknowledged statuses are left", got)
 	}
-	if err := ingest(t, nc, 5*time.Second, `{}`); err != nil {
+	if err := ingest(t, nc, testkit.WaitLimit, `{}`); err != nil {
 		t.Errorf("publishing after the restart: %v", err)
 	}
 }
@@ -162,7 +162,7 @@ func TestStreamsWhoseFolderHasGoneBeginAnew(t *testing.T) {
 	opts.StoreDir = filepath.Join(opts.StoreDir, "streams")
 	e := enginetest.Start(t, opts)
 	nc := enginetest.Connect(t, e, natsconf.PartBroadcaster)
-	if err := ingest(t, nc, 5*time.Second, `{}`); err != nil {
+	if err := ingest(t, nc, testkit.WaitLimit, `{}`); err != nil {
 		t.Fatal(err)
 	}
 	if err := os.RemoveAll(opts.StoreDir); err != nil {
@@ -181,7 +181,7 @@ func TestStreamsWhoseFolderHasGoneBeginAnew(t *testing.T) {
 	if err != nil || len(anew) != len(e.Streams()) {
 		t.Fatalf("began anew: %v, %v", anew, err)
 	}
-	if err := ingest(t, nc, 5*time.Second, `{}`); err != nil || stored(t, e).Msgs != 1 {
+	if err := ingest(t, nc, testkit.WaitLimit, `{}`); err != nil || stored(t, e).Msgs != 1 {
 		t.Errorf("publishing after the restart: %v, %d are stored", err, stored(t, e).Msgs)
 	}
 }
@@ -192,7 +192,7 @@ func TestAStreamThatWasDeletedIsMissedAndMadeAnew(t *testing.T) {
 	const may = `"$JS.API.STREAM.UPDATE.*"`
 	opts.Config = bytes.ReplaceAll(engine.DefaultOptions().Config, []byte(may), []byte(may+`, "$JS.API.STREAM.DELETE.*"`))
 	e := enginetest.Start(t, opts)
-	js, err := jetstream.New(enginetest.Connect(t, e, natsconf.PartStateStreams))
+	js, err := jetstream.New(enginetest.Connect(t, e, natsconf.PartStateStreams), jetstream.WithDefaultTimeout(testkit.WaitLimit))
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -242,7 +242,7 @@ func TestServicesComeBackToARestartedEngine(t *testing.T) {
 	if err := service.Flush(); err != nil {
 		t.Fatal(err)
 	}
-	if err := ingest(t, enginetest.Connect(t, e, natsconf.PartBroadcaster), 5*time.Second, `{}`); err != nil {
+	if err := ingest(t, enginetest.Connect(t, e, natsconf.PartBroadcaster), testkit.WaitLimit, `{}`); err != nil {
 		t.Fatal(err)
 	}
 	if _, err := sub.NextMsg(10 * time.Second); err != nil {
@@ -268,7 +268,7 @@ func TestARestartThatCannotBeIsTriedAgain(t *testing.T) {
 	opts.StoreDir = filepath.Join(opts.StoreDir, "streams")
 	e := enginetest.Start(t, opts)
 	nc := enginetest.Connect(t, e, natsconf.PartBroadcaster)
-	if err := ingest(t, nc, 5*time.Second, `{}`); err != nil {
+	if err := ingest(t, nc, testkit.WaitLimit, `{}`); err != nil {
 		t.Fatal(err)
 	}
 	short, cancel := context.WithCancel(t.Context())

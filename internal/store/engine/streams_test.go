@@ -17,7 +17,7 @@ import (
 
 func publish(t *testing.T, nc *nats.Conn, subject, text string) *jetstream.PubAck {
 	t.Helper()
-	js, err := jetstream.New(nc)
+	js, err := jetstream.New(nc, jetstream.WithDefaultTimeout(testkit.WaitLimit))
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -107,7 +107,7 @@ func TestTheStreamsAreAsDesigned(t *testing.T) {
 		t.Errorf("STATUS: %+v", c)
 	}
 
-	js, err := jetstream.New(dialOperator(t, e))
+	js, err := jetstream.New(dialOperator(t, e), jetstream.WithDefaultTimeout(testkit.WaitLimit))
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -157,7 +157,7 @@ func TestAuditEventsAreStored(t *testing.T) {
 func TestTheDirectoryPartReadsWritesAndWatches(t *testing.T) {
 	t.Parallel()
 	e := enginetest.Start(t, enginetest.Options(t))
-	js, err := jetstream.New(enginetest.Connect(t, e, natsconf.PartDirectory))
+	js, err := jetstream.New(enginetest.Connect(t, e, natsconf.PartDirectory), jetstream.WithDefaultTimeout(testkit.WaitLimit))
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -205,14 +205,14 @@ func TestTheAdminPartPurgesOneConversation(t *testing.T) {
 	broadcaster := enginetest.Connect(t, e, natsconf.PartBroadcaster)
 	publish(t, broadcaster, "ingest.c1.engine", "{}")
 	publish(t, broadcaster, "ingest.c2.engine", "{}")
-	answer, err := enginetest.Connect(t, e, natsconf.PartAdmin).Request("$JS.API.STREAM.PURGE.STATUS", []byte(`{"filter":"status.c1.*"}`), 5*time.Second)
+	answer, err := enginetest.Connect(t, e, natsconf.PartAdmin).Request("$JS.API.STREAM.PURGE.STATUS", []byte(`{"filter":"status.c1.*"}`), testkit.WaitLimit)
 	if err != nil {
 		t.Fatal(err)
 	}
 	if !strings.Contains(string(answer.Data), `"purged":1`) {
 		t.Errorf("answered %s", answer.Data)
 	}
-	js, err := jetstream.New(enginetest.Connect(t, e, natsconf.PartStreams))
+	js, err := jetstream.New(enginetest.Connect(t, e, natsconf.PartStreams), jetstream.WithDefaultTimeout(testkit.WaitLimit))
 	if err != nil {
 		t.Fatal(err)
 	}

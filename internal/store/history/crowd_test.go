@@ -13,6 +13,7 @@ import (
 
 	"github.com/statuswire/statuswire/internal/protocol/streampos"
 	"github.com/statuswire/statuswire/internal/store/history"
+	"github.com/statuswire/statuswire/internal/testutil/testkit"
 	"github.com/statuswire/statuswire/status"
 )
 
@@ -111,7 +112,7 @@ func testACrowd(t *testing.T, perSubject, most int64) {
 
 func limit(t *testing.T, nc *nats.Conn, st jetstream.Stream, perSubject, most int64) {
 	t.Helper()
-	js, err := jetstream.New(nc)
+	js, err := jetstream.New(nc, jetstream.WithDefaultTimeout(testkit.WaitLimit))
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -144,7 +145,7 @@ func TestACrowdOnAStreamThatMoves(t *testing.T) {
 			if c.age > 0 {
 				cfg := st.CachedInfo().Config
 				cfg.MaxAge, cfg.Duplicates = c.age, c.age
-				js, err := jetstream.New(nc)
+				js, err := jetstream.New(nc, jetstream.WithDefaultTimeout(testkit.WaitLimit))
 				if err != nil {
 					t.Fatal(err)
 				}

@@ -12,12 +12,13 @@ import (
 
 	"github.com/statuswire/statuswire/internal/protocol/streampos"
 	"github.com/statuswire/statuswire/internal/store/history"
+	"github.com/statuswire/statuswire/internal/testutil/testkit"
 )
 
 // anew deletes the stream and makes it again.
 func anew(t *testing.T, nc *nats.Conn) {
 	t.Helper()
-	js, err := jetstream.New(nc)
+	js, err := jetstream.New(nc, jetstream.WithDefaultTimeout(testkit.WaitLimit))
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -148,7 +149,7 @@ func TestTheEpochOutlivesTheServerAndItsConfiguration(t *testing.T) {
 		}
 		nc := connectTo(t, s)
 		defer nc.Close()
-		js, err := jetstream.New(nc)
+		js, err := jetstream.New(nc, jetstream.WithDefaultTimeout(testkit.WaitLimit))
 		if err != nil {
 			t.Fatal(err)
 		}

@@ -61,8 +61,9 @@ func TestAReadThatADyingServerLeavesUnansweredIsAskedAgain(t *testing.T) {
 			if err := read(history.NewReader(nc)); err != nil {
 				t.Fatalf("after %v: %v", time.Since(begun), err)
 			}
-			if took := time.Since(begun); took >= history.DefaultTimeout {
-				t.Errorf("it took %v", took)
+			// Without a second request, the read fails at history.DefaultTimeout.
+			if n := s.asked.Load(); n < 2 {
+				t.Errorf("sent %d requests, want at least 2", n)
 			}
 		})
 	}

@@ -10,6 +10,8 @@ import (
 	"github.com/nats-io/nats.go"
 	"github.com/nats-io/nats.go/jetstream"
 	"go.uber.org/goleak"
+
+	"github.com/statuswire/statuswire/internal/testutil/testkit"
 )
 
 func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }
@@ -47,7 +49,7 @@ func startServerOf(tb testing.TB, jetStream bool, cluster string) (*nats.Conn, *
 
 func connectTo(tb testing.TB, s *server.Server) *nats.Conn {
 	tb.Helper()
-	nc, err := nats.Connect("", nats.InProcessServer(s))
+	nc, err := nats.Connect("", nats.InProcessServer(s), nats.Timeout(testkit.WaitLimit))
 	if err != nil {
 		tb.Fatal(err)
 	}
@@ -65,7 +67,7 @@ func startStream(tb testing.TB) (*nats.Conn, jetstream.Stream) {
 
 func addStream(tb testing.TB, nc *nats.Conn) jetstream.Stream {
 	tb.Helper()
-	js, err := jetstream.New(nc)
+	js, err := jetstream.New(nc, jetstream.WithDefaultTimeout(testkit.WaitLimit))
 	if err != nil {
 		tb.Fatal(err)
 	}
@@ -90,7 +92,7 @@ func store(tb testing.TB, nc *nats.Conn, subjects ...string) uint64 {
 
 func storeMsg(tb testing.TB, nc *nats.Conn, m *nats.Msg) uint64 {
 	tb.Helper()
-	js, err := jetstream.New(nc)
+	js, err := jetstream.New(nc, jetstream.WithDefaultTimeout(testkit.WaitLimit))
 	if err != nil {
 		tb.Fatal(err)
 	}

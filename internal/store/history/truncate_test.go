@@ -8,6 +8,7 @@ import (
 	"github.com/nats-io/nats.go/jetstream"
 
 	"github.com/statuswire/statuswire/internal/store/history"
+	"github.com/statuswire/statuswire/internal/testutil/testkit"
 	"github.com/statuswire/statuswire/status"
 )
 
@@ -89,7 +90,7 @@ func TestTruncatedByTheLimitPerSubject(t *testing.T) {
 	nc, st := startStream(t)
 	cfg := st.CachedInfo().Config
 	cfg.MaxMsgsPerSubject = 3
-	js, err := jetstream.New(nc)
+	js, err := jetstream.New(nc, jetstream.WithDefaultTimeout(testkit.WaitLimit))
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -185,7 +186,7 @@ func TestTruncatedByAgeAndBySize(t *testing.T) {
 			nc, st := startStream(t)
 			cfg := st.CachedInfo().Config
 			c.limit(&cfg)
-			js, err := jetstream.New(nc)
+			js, err := jetstream.New(nc, jetstream.WithDefaultTimeout(testkit.WaitLimit))
 			if err != nil {
 				t.Fatal(err)
 			}

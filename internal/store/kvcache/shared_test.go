@@ -18,6 +18,7 @@ import (
 	"github.com/statuswire/statuswire/internal/store/kvcache"
 	"github.com/statuswire/statuswire/internal/store/natsconf"
 	"github.com/statuswire/statuswire/internal/testutil/enginetest"
+	"github.com/statuswire/statuswire/internal/testutil/testkit"
 )
 
 var texts = kvcache.Values[string]{
@@ -75,7 +76,7 @@ func stopWatches(t *testing.T, e *engine.Engine) {
 	t.Helper()
 	admin := enginetest.Connect(t, e, natsconf.PartStateStreams) // of start
 	var list struct{ Consumers []string }
-	answer, err := admin.Request("$JS.API.CONSUMER.NAMES.KV_directory", nil, 5*time.Second)
+	answer, err := admin.Request("$JS.API.CONSUMER.NAMES.KV_directory", nil, testkit.WaitLimit)
 	if err == nil {
 		err = json.Unmarshal(answer.Data, &list)
 	}
@@ -84,7 +85,7 @@ func stopWatches(t *testing.T, e *engine.Engine) {
 	}
 	until := fmt.Appendf(nil, `{"pause_until":%q}`, time.Now().Add(time.Hour).Format(time.RFC3339))
 	for _, name := range list.Consumers {
-		if _, err := admin.Request("$JS.API.CONSUMER.PAUSE.KV_directory."+name, until, 5*time.Second); err != nil {
+		if _, err := admin.Request("$JS.API.CONSUMER.PAUSE.KV_directory."+name, until, testkit.WaitLimit); err != nil {
 			t.Fatal(err)
 		}
 	}

@@ -11,11 +11,12 @@ import (
 	"github.com/statuswire/statuswire/internal/store/natsconf"
 	"github.com/statuswire/statuswire/internal/store/streams"
 	"github.com/statuswire/statuswire/internal/testutil/enginetest"
+	"github.com/statuswire/statuswire/internal/testutil/testkit"
 )
 
 func TestACluster(t *testing.T) {
 	engines, _ := enginetest.StartCluster(t)
-	js, err := jetstream.New(enginetest.Connect(t, engines[0], natsconf.PartStreams))
+	js, err := jetstream.New(enginetest.Connect(t, engines[0], natsconf.PartStreams), jetstream.WithDefaultTimeout(testkit.WaitLimit))
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -2,6 +2,7 @@ package directorytest
 
 import (
 	"context"
+	"sync"
 	"testing"
 	"time"
 
@@ -31,13 +32,12 @@ type Team interface {
 	// changes is there then, and may not have been told.
 	Down()
 	Up(meanwhile func())
+	// HoldSlow blocks the access checks for Slow until release is called.
+	HoldSlow() (release func())
 }
 
-// Slow is a conversation for which a team takes SlowFor to say who may see it.
-const (
-	Slow    status.ConversationID = "slow"
-	SlowFor                       = 3 * time.Second
-)
+// Slow is the conversation whose access checks Team.HoldSlow blocks.
+const Slow status.ConversationID = "slow"
 
 // Tellers says what becomes of a change that cannot be read. It is the one thing in which
 // directories of a team's own differ.
@@ -65,6 +65,8 @@ func RunTeam(t *testing.T, tellers Tellers, open func(t *testing.T) Team) {
 		r := ask(t, open(t), cache.Options{})
 		r.team.Put(Slow)
 		r.team.Admit(Slow, "alice")
+		release := sync.OnceFunc(r.team.HoldSlow())
+		defer release()
 		slow := make(chan error, 1)
 		go func() {
 			_, err := r.Admits(context.Background(), Slow, "alice")
@@ -76,10 +78,11 @@ func RunTeam(t *testing.T, tellers Tellers, open func(t *testing.T) Team) {
 		r.wantAdmits("c1", "bob", true)
 		select {
 		case err := <-slow:
-			t.Errorf("the slow one was there first: %v", err)
+			t.Fatalf("the slow one was there first: %v", err)
 		default:
 		}
-		<-slow
+		release()
+		testkit.Must(t, <-slow)
 	})
 	t.Run("away it lets in nobody new, and nothing is missed when it is back", func(t *testing.T) {
 		r := ask(t, open(t), cache.Options{})

@@ -73,7 +73,7 @@ func Dial(t testing.TB, e *engine.Engine, kp nkeys.KeyPair, opts ...nats.Option)
 	if err != nil {
 		t.Fatal(err)
 	}
-	nc, err := nats.Connect(e.ClientURL(), append([]nats.Option{nats.Nkey(public, kp.Sign)}, opts...)...)
+	nc, err := nats.Connect(e.ClientURL(), append([]nats.Option{nats.Timeout(testkit.WaitLimit), nats.Nkey(public, kp.Sign)}, opts...)...)
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -145,7 +145,7 @@ func (s *Server) Down() {
 }
 
 func (s *Server) dial(database string) (*pgx.Conn, error) {
-	ctx, cancel := context.WithTimeout(context.Background(), 5*time.Second)
+	ctx, cancel := context.WithTimeout(context.Background(), testkit.WaitLimit)
 	defer cancel()
 	return pgx.Connect(ctx, s.url(database))
 }

@@ -28,7 +28,7 @@ func (r *rig) records() (all []string) {
 	defer cancel()
 	testkit.Must(r.t, r.audit.Stop(ctx))
 	operator := enginetest.Dial(r.t, r.engine, r.operator, nats.CustomInboxPrefix(status.InboxOperator))
-	js, err := jetstream.New(operator)
+	js, err := jetstream.New(operator, jetstream.WithDefaultTimeout(testkit.WaitLimit))
 	testkit.Must(r.t, err)
 	for _, name := range []string{engine.StreamAudit, engine.StreamAuditAdmin} {
 		stream, err := js.Stream(ctx, name)

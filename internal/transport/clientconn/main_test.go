@@ -89,7 +89,7 @@ func newRig(t testing.TB, change ...func(*clientconn.Options, *clientconn.Deps))
 	r.access.Start()
 	t.Cleanup(func() { r.access.Stop(context.Background()) })
 	reader := history.NewReader(connect(natsconf.PartFanout))
-	f := fanout.New(connect(natsconf.PartFanout), repair{historyadapter.Repair{Reader: reader, Replays: reader}, r}, fanout.Options{})
+	f := fanout.New(connect(natsconf.PartFanout), repair{historyadapter.Repair{Reader: reader, Replays: reader}, r}, fanout.Options{CheckEvery: time.Hour})
 	testkit.Must(t, f.Start(t.Context()))
 	t.Cleanup(func() { testkit.Must(t, f.Stop(context.Background())) })
 	requests := relay.New(connect(natsconf.PartGateway), r.engine.Node(), testkit.WaitLimit, logger)
@@ -109,7 +109,7 @@ func newRig(t testing.TB, change ...func(*clientconn.Options, *clientconn.Deps))
 	limits.Categories.Value = 50 // a test that is not about them has none too few
 	opts := clientconn.Options{
 		Limits: limits, MaxQueueBytes: 1 << 20, Stall: testkit.WaitLimit, MaxRequests: 2,
-		SettleTimeout: testkit.WaitLimit, ReceiptInterval: time.Millisecond, CloseSpread: time.Millisecond, Logger: logger,
+		SettleTimeout: time.Hour, ReceiptInterval: time.Millisecond, CloseSpread: time.Millisecond, Logger: logger,
 	}
 	for _, f := range change {
 		f(&opts, &deps)

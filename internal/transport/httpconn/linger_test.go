@@ -55,7 +55,7 @@ func TestIdleConnectionsDoNotHoldUpTheShutdown(t *testing.T) {
 	ctx, cancel := context.WithTimeout(t.Context(), testkit.WaitLimit)
 	defer cancel()
 	began := time.Now()
-	if err := r.server.Shutdown(ctx); err != nil || time.Since(began) > testkit.WaitLimit {
+	if err := r.server.Shutdown(ctx); err != nil || time.Since(began) > 25*time.Second { // lingering on each takes 50 s
 		t.Errorf("%v after %v", err, time.Since(began))
 	}
 }
@@ -88,7 +88,7 @@ func TestSilentConnectionsHoldUpTheListenerOnce(t *testing.T) {
 			t.Fatal("one more is open")
 		}
 	}
-	if took := time.Since(began); took > testkit.WaitLimit {
+	if took := time.Since(began); took > 15*time.Second { // waiting for each takes 20 s
 		t.Errorf("twenty were closed after %v", took)
 	}
 }

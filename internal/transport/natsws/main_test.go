@@ -62,12 +62,12 @@ func newEndpoint(tb testing.TB, j judge) *natsws.Endpoint {
 		GrantChanges: limits.GrantChanges, Idle: access.IdleOptions{}.WithDefaults(), Logger: logger,
 	})
 	hub := clientconn.NewHub(clientconn.Deps{Access: a}, clientconn.Options{
-		Limits: limits, MaxQueueBytes: 1 << 20, Stall: time.Minute, ReceiptInterval: time.Second, Logger: logger,
+		Limits: limits, MaxQueueBytes: 1 << 20, Stall: time.Hour, ReceiptInterval: time.Second, Logger: logger,
 	})
 	limits.Frames.Value = limit.Unlimited // it is by the clock, and the same input is to have the same end
 	e, err := natsws.New(hub, natsws.Options{
 		MaxControlLineBytes: 4096, MaxPayloadBytes: 64 << 10, Operations: limits.Operations, Frames: limits.Frames,
-		ConnectTimeout: time.Minute, PingInterval: time.Minute, PongTimeout: time.Minute, Logger: logger,
+		ConnectTimeout: time.Hour, PingInterval: time.Hour, PongTimeout: time.Hour, Logger: logger,
 	})
 	if err != nil {
 		tb.Fatal(err)

@@ -141,7 +141,7 @@ func TestOverTLSMoreThanTheBoundEndsIt(t *testing.T) {
 	conn, _ := tlsPair(t)
 	var told counting
 	var out sendqueue.Outbox
-	out.Init(conn, sendqueue.Bounds{MaxBytes: 1 << 20, Stall: time.Minute}, &told)
+	out.Init(conn, sendqueue.Bounds{MaxBytes: 1 << 20, Stall: time.Hour}, &told)
 	for range 1000 {
 		out.Put(make([]byte, 64<<10))
 	}

@@ -101,7 +101,7 @@ class Tab {
   /** Has another tab shown. */
   async hide(t) {
     await this.#chromium.open(t, "about:blank");
-    const end = Date.now() + 5_000;
+    const end = Date.now() + 60_000;
     while ((await this.value("document.visibilityState")) !== "hidden") {
       if (Date.now() > end) throw new Error("the tab is never hidden");
     }

@@ -63,6 +63,11 @@ func (b *team) Tell(text string) error {
 }
 
 // Down is what a proxy says when the application behind it is gone.
+func (b *team) HoldSlow() func() {
+	b.slow.Lock()
+	return b.slow.Unlock
+}
+
 func (b *team) Down() {
 	b.set(func() { b.asked = nil })
 	b.answers(func(w http.ResponseWriter, _ *http.Request) { w.WriteHeader(http.StatusBadGateway) })

@@ -44,6 +44,7 @@ type team struct {
 	server *httptest.Server
 	dir    string
 	log    *logtest.Log
+	slow   sync.RWMutex // write-locked to block the checks for directorytest.Slow
 
 	mu      sync.Mutex // guards what follows
 	rows    map[status.ConversationID]*row
@@ -148,7 +149,8 @@ func (b *team) serve(w http.ResponseWriter, r *http.Request) {
 	var q question
 	testkit.Must(b.t, json.Unmarshal(body, &q))
 	if q.Conversation == directorytest.Slow {
-		time.Sleep(directorytest.SlowFor)
+		b.slow.RLock()
+		defer b.slow.RUnlock()
 	}
 	var said any
 	b.set(func() { said = b.says(q) })

@@ -26,7 +26,7 @@ import (
 
 func put(t testing.TB, nc *nats.Conn, key, value string) {
 	t.Helper()
-	js, err := jetstream.New(nc)
+	js, err := jetstream.New(nc, jetstream.WithDefaultTimeout(testkit.WaitLimit))
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -147,7 +147,7 @@ func purge(t testing.TB, e *engine.Engine, key string) {
 func api(t testing.TB, e *engine.Engine, verb string, request []byte) {
 	t.Helper()
 	nc := superuser(t, e)
-	m, err := nc.Request("$JS.API."+verb, request, 5*time.Second)
+	m, err := nc.Request("$JS.API."+verb, request, testkit.WaitLimit)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -158,7 +158,7 @@ func api(t testing.TB, e *engine.Engine, verb string, request []byte) {
 
 func consumers(t testing.TB, e *engine.Engine) []string {
 	t.Helper()
-	m, err := superuser(t, e).Request("$JS.API.CONSUMER.NAMES.KV_directory", nil, 5*time.Second)
+	m, err := superuser(t, e).Request("$JS.API.CONSUMER.NAMES.KV_directory", nil, testkit.WaitLimit)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -219,7 +219,7 @@ func TestABucketMadeAnewIsLoadedAnew(t *testing.T) {
 	for i := range 20 {
 		create(t, d, status.ConversationID(fmt.Sprintf("old%d", i)))
 	}
-	js, err := jetstream.New(superuser(t, e))
+	js, err := jetstream.New(superuser(t, e), jetstream.WithDefaultTimeout(testkit.WaitLimit))
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -33,7 +33,7 @@ func connections(t *testing.T) (ours, theirs *nats.Conn) {
 	s.Start()
 	t.Cleanup(func() { s.Shutdown(); s.WaitForShutdown() })
 	connect := func() *nats.Conn {
-		nc, err := nats.Connect("", nats.InProcessServer(s))
+		nc, err := nats.Connect("", nats.InProcessServer(s), nats.Timeout(testkit.WaitLimit))
 		testkit.Must(t, err)
 		t.Cleanup(nc.Close)
 		return nc
@@ -46,6 +46,7 @@ func connections(t *testing.T) (ours, theirs *nats.Conn) {
 type service struct {
 	t            *testing.T
 	ours, theirs *nats.Conn
+	slow         sync.RWMutex // write-locked to block the checks for directorytest.Slow
 
 	mu      sync.Mutex // guards what follows
 	rows    map[status.ConversationID]*row
@@ -67,7 +68,11 @@ func newService(t *testing.T) *service {
 }
 
 func (s *service) Source(t *testing.T) directorytest.Source {
-	source, err := natssource.New(natssource.Options{Conn: s.ours, Timeout: 3 * time.Second, Silence: 100 * time.Millisecond})
+	timeout := testkit.WaitLimit
+	if strings.Contains(t.Name(), "away") { // these cases wait out the timeout
+		timeout = 3 * time.Second
+	}
+	source, err := natssource.New(natssource.Options{Conn: s.ours, Timeout: timeout, Silence: 100 * time.Millisecond})
 	testkit.Must(t, err)
 	return source
 }
@@ -98,6 +103,11 @@ func (s *service) Up(meanwhile func()) {
 	s.stop = func() { cancel(); beating.Wait() }
 }
 
+func (s *service) HoldSlow() func() {
+	s.slow.Lock()
+	return s.slow.Unlock
+}
+
 func (s *service) Down() {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -124,7 +134,8 @@ func (s *service) check(data []byte) any {
 		return err.Error()
 	}
 	if q.Conversation == directorytest.Slow {
-		time.Sleep(directorytest.SlowFor)
+		s.slow.RLock()
+		defer s.slow.RUnlock()
 	}
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -191,13 +202,13 @@ func TestATeamsServiceIsADirectory(t *testing.T) {
 }
 
 // answering has the service say the same to every question.
-func answering(t *testing.T, say func(*nats.Msg)) *natssource.Source {
+func answering(t *testing.T, timeout time.Duration, say func(*nats.Msg)) *natssource.Source {
 	t.Helper()
 	ours, theirs := connections(t)
 	_, err := theirs.Subscribe("directory.check", say)
 	testkit.Must(t, err)
 	testkit.Must(t, theirs.Flush())
-	source, err := natssource.New(natssource.Options{Conn: ours, Timeout: 2 * time.Second})
+	source, err := natssource.New(natssource.Options{Conn: ours, Timeout: timeout})
 	testkit.Must(t, err)
 	t.Cleanup(func() { testkit.Must(t, source.Stop(context.Background())) })
 	return source
@@ -218,7 +229,11 @@ func TestWhatIsNoAnswerLetsNobodyIn(t *testing.T) {
 		"silence": {func(*nats.Msg) {}, "deadline exceeded"},
 	} {
 		t.Run(name, func(t *testing.T) {
-			source := answering(t, c.say)
+			timeout := testkit.WaitLimit
+			if name == "silence" {
+				timeout = 100 * time.Millisecond // waited out
+			}
+			source := answering(t, timeout, c.say)
 			a, err := source.Ask(t.Context(), directory.Question{Conversation: "c1", User: "alice"})
 			if a.Yes || err == nil || !strings.Contains(err.Error(), c.want) {
 				t.Errorf("got %+v, %v, want %q", a, err, c.want)
@@ -255,7 +270,7 @@ func TestAServiceThatStartsAnewIsWaitedForAMoment(t *testing.T) {
 
 func TestWithoutThatSubjectNobodyKnowsTheConversationsOfAUser(t *testing.T) {
 	t.Parallel()
-	source := answering(t, func(*nats.Msg) {})
+	source := answering(t, testkit.WaitLimit, func(*nats.Msg) {})
 	if ids, err := source.OfUser(t.Context(), "alice", 10); !errors.Is(err, directory.ErrElsewhere) || !strings.Contains(err.Error(), "no responder on directory.conversations") {
 		t.Errorf("got %v, %v", ids, err)
 	}

@@ -27,7 +27,7 @@ func TestAChangedPasswordNeedsNoRestart(t *testing.T) {
 	file := filepath.Join(t.TempDir(), "pg.url")
 	var url string
 	r := start(t, func(o *postgres.Options, c *cache.Options) {
-		c.Timeout = o.Timeout
+		c.Timeout, o.Timeout = testkit.WaitLimit, testkit.WaitLimit
 		url, o.URL, o.URLFile = o.URL, "", file
 		put(t, file, url+"\n")
 	})
@@ -42,6 +42,7 @@ func TestAChangedPasswordNeedsNoRestart(t *testing.T) {
 		return n
 	}
 
+	release := holdSlow(t, r.server, r.name)
 	slow := make(chan bool)
 	go func() {
 		admitted, err := r.Admits(t.Context(), "slow", "alice")
@@ -55,6 +56,7 @@ func TestAChangedPasswordNeedsNoRestart(t *testing.T) {
 	put(t, file, strings.Replace(url, "statuswire:"+pgtest.Password, "app:next-"+pgtest.Password, 1))
 	r.wantChange(directory.Change{}) // it listens again
 	r.wantAdmits("c1", "bob", true)
+	release()
 	if !<-slow {
 		t.Error("the query that ran was cut off")
 	}

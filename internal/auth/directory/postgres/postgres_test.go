@@ -21,7 +21,7 @@ import (
 )
 
 // schema is a team's, with the trigger that docs/how-to/external-directory.md shows. A conversation
-// called slow takes three seconds.
+// called slow waits for holdSlow.
 const schema = `
 create table conversations (id text primary key, owner text not null, created timestamptz not null default now());
 create table members (conversation text not null references conversations on delete cascade, user_id text not null, primary key (conversation, user_id));
@@ -50,11 +50,20 @@ func options(url string) postgres.Options {
 	return postgres.Options{
 		URL: url, Listen: "statuswire", Timeout: 10 * time.Second,
 		Access: `select c.id from members m join conversations c on c.id = m.conversation
-			where m.user_id = $1 and c.id = $2 and (c.id <> 'slow' or pg_sleep(3) is not null)`,
+			where m.user_id = $1 and c.id = $2 and (c.id <> 'slow' or pg_advisory_xact_lock_shared(1) is not null)`,
 		Conversation:    "select 1 from conversations where id = $1",
 		Categories:      "select name from categories where conversation = $1 order by name",
 		ConversationsOf: "select m.conversation from members m where m.user_id = $1 order by m.conversation desc",
 	}
+}
+
+// holdSlow blocks the access queries for the conversation "slow" until release is called.
+func holdSlow(t *testing.T, server *pgtest.Server, database string) (release func()) {
+	t.Helper()
+	conn := server.Connect(t, database)
+	_, err := conn.Exec(t.Context(), "select pg_advisory_lock(1)")
+	testkit.Must(t, err)
+	return func() { testkit.Must(t, conn.Close(t.Context())) }
 }
 
 // rig is a directory in a database of the test's.
@@ -200,6 +209,7 @@ func TestANotificationThatCannotBeReadIsAboutEverything(t *testing.T) {
 func TestMoreSlowQueriesThanConnectionsArePassing(t *testing.T) {
 	t.Parallel()
 	r := start(t, func(o *postgres.Options, _ *cache.Options) { o.Connections, o.Timeout = 2, time.Second })
+	defer holdSlow(t, r.server, r.name)()
 	answers := make(chan error, 3)
 	for i := range 3 { // one more than there are connections
 		r.exec("insert into members values ('slow', $1)", fmt.Sprint("s", i))

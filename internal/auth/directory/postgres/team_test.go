@@ -67,6 +67,8 @@ func (d tables) Tell(text string) error {
 	return nil
 }
 
+func (d tables) HoldSlow() func() { return holdSlow(d.t, d.server, d.name) }
+
 func (d tables) Down() { d.server.Down() }
 
 func (d tables) Up(meanwhile func()) {

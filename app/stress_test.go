@@ -1,0 +1,20 @@
+//go:build e2e
+
+package app_test
+
+import (
+	"testing"
+	"time"
+)
+
+// These tests measure real time, so the build tag keeps them out of the unit tests.
+
+// With this margin, a slow head cannot be left to the body's deadline.
+func TestStressSlowConnectionsAreClosedOnTime(t *testing.T) {
+	testSlowConnections(t, 4*time.Second)
+}
+
+// During a shutdown, net/http closes such connections by itself once they are 5 s old.
+func TestStressSilentConnectionsDoNotDelayTheStop(t *testing.T) {
+	testStopWithSilentConnections(t, 2*time.Second)
+}
