@@ -5,7 +5,6 @@ package compat
 import (
 	"fmt"
 	"go/types"
-	"os"
 	"slices"
 	"strings"
 	"testing"
@@ -41,7 +40,7 @@ func publicPackages(t *testing.T, dir string) []*types.Package {
 
 // loadTypes loads packages of the module in dir. Unexported types need packages.NeedSyntax.
 func loadTypes(dir string, mode packages.LoadMode, paths []string) ([]*types.Package, error) {
-	all, err := packages.Load(&packages.Config{Dir: dir, Mode: mode | packages.NeedName | packages.NeedTypes, Env: append(os.Environ(), lessGC)}, paths...)
+	all, err := packages.Load(&packages.Config{Dir: dir, Mode: mode | packages.NeedName | packages.NeedTypes}, paths...)
 	if err != nil {
 		return nil, err
 	}

@@ -1,12 +1,11 @@
-// node exports.mjs RELEASE=PACKAGE_DIR...
+// node exports.mjs PACKAGE_DIR
 //
-// Fails if the built client lacks an entry point, a value, a type or a member of a type that
-// a released package has, through `import` or `require`. Run by npm_test.go.
-import assert from "node:assert/strict";
+// Prints a line for each entry point, value, type and member of a type that a built client
+// offers through `import` or `require`. Run by npm_test.go.
 import { readFileSync } from "node:fs";
 import { createRequire } from "node:module";
 import { join } from "node:path";
-import { fileURLToPath, pathToFileURL } from "node:url";
+import { pathToFileURL } from "node:url";
 
 // TypeScript 7, which builds the client, does not have this API.
 const require = createRequire(new URL("../node/", import.meta.url));
@@ -68,16 +67,4 @@ async function exportsOf(dir) {
   return found;
 }
 
-const current = await exportsOf(fileURLToPath(new URL("../../client", import.meta.url)));
-for (const argument of process.argv.slice(2)) {
-  const [release, dir] = argument.split(/=(.*)/);
-  const released = await exportsOf(dir);
-  for (const known of ["value connect", "declaration of connect", "type Status", "member Status.text"]) {
-    assert.ok(released.has(`import ".": ${known}`), `${release}: did not find the ${known}`);
-  }
-  for (const name of released) {
-    if (current.has(name)) continue;
-    console.error(`${release}: ${name} is gone; keep it and mark it deprecated`);
-    process.exitCode = 1;
-  }
-}
+console.log([...(await exportsOf(process.argv[2]))].join("\n"));

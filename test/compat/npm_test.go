@@ -3,10 +3,14 @@
 package compat
 
 import (
+	"crypto/sha256"
+	"fmt"
 	"os"
 	"os/exec"
 	"path/filepath"
 	"runtime"
+	"slices"
+	"strings"
 	"testing"
 
 	"github.com/statuswire/statuswire/internal/testutil/testkit"
@@ -29,12 +33,32 @@ func TestClientsAndServersOfDifferentReleasesWorkTogether(t *testing.T) {
 
 func TestNPMExportsOfEachReleaseExist(t *testing.T) {
 	t.Parallel()
-	args := []string{"exports.mjs"}
-	for _, r := range releases {
-		args = append(args, r.Name+"="+r.client(t))
-	}
-	_, err := output(".", "node", args...)
+	current, err := output(".", "node", "exports.mjs", filepath.Join(repoRoot(t), "client"))
 	testkit.Must(t, err)
+	forEachRelease(t, func(t *testing.T, r *release) {
+		released := r.clientExports(t)
+		for _, known := range []string{"value connect", "declaration of connect", "type Status", "member Status.text"} {
+			if !slices.Contains(released, `import ".": `+known) {
+				t.Fatalf("did not find the %s in %q", known, released)
+			}
+		}
+		for _, name := range missingFrom(strings.Split(current, "\n"), released) {
+			t.Errorf("%s is gone: keep it and mark it deprecated", name)
+		}
+	})
+}
+
+// clientExports returns the lines that exports.mjs prints for the release.
+func (r *release) clientExports(t *testing.T) []string {
+	t.Helper()
+	client, script := r.client(t), sha256.Sum256([]byte(readFile(t, "exports.mjs")))
+	return strings.Split(readFile(t, r.cached(t, fmt.Sprintf("exports-%x", script[:8]), func(path string) error {
+		list, err := output(".", "node", "exports.mjs", client)
+		if err != nil {
+			return err
+		}
+		return os.WriteFile(path, []byte(list), 0o644)
+	})), "\n")
 }
 
 // client returns the directory of the release's npm package, built with its own lock file.

@@ -15,31 +15,57 @@ import (
 
 var againstRelease = flag.Bool("against-release", false, "build each outside program against its own release, to check a new program")
 
-// TestGoProgramOfEachReleaseRuns builds testdata/programs/<release> as a module of its own,
-// which cannot import internal packages, and runs it. A program is never edited to make it
+// TestGoProgramOfEachReleaseRuns builds testdata/programs/<release> in another module, which
+// cannot import internal packages, and runs it. A program is never edited to make it
 // pass: it stands for the programs that users have written.
 func TestGoProgramOfEachReleaseRuns(t *testing.T) {
 	t.Parallel()
+	var all string
+	if !*againstRelease {
+		all = buildPrograms(t, repoRoot(t), releases...)
+	}
 	forEachRelease(t, func(t *testing.T, r *release) {
-		library := repoRoot(t)
+		bin := all
 		if *againstRelease {
-			library = r.Source(t)
+			bin = buildPrograms(t, r.Source(t), r)
 		}
-		dir := t.TempDir()
-		testkit.Must(t, os.CopyFS(dir, os.DirFS(filepath.Join("testdata", "programs", r.Name))))
-		testkit.Must(t, os.CopyFS(dir, os.DirFS(filepath.Join("testdata", "programs", "shared"))))
-		// With the library's own requirements nothing is downloaded or compiled again.
-		for _, name := range []string{"go.mod", "go.sum"} {
-			text, err := os.ReadFile(filepath.Join(library, name))
-			testkit.Must(t, err)
-			testkit.Must(t, os.WriteFile(filepath.Join(dir, name), text, 0o600))
-		}
-		_, err := output(dir, "go", "mod", "edit", "-module=example.com/outside", "-require="+modulePath+"@v0.0.0", fmt.Sprintf("-replace=%s=%s", modulePath, library))
-		testkit.Must(t, err)
-		out, err := output(dir, "go", "run", ".", t.TempDir())
+		out, err := output(t.TempDir(), bin, t.TempDir(), r.Name)
 		testkit.Must(t, err)
 		if strings.TrimSpace(out) != "ok" {
 			t.Errorf("the program printed %q, want ok", out)
 		}
 	})
+}
+
+// buildPrograms builds the releases' programs against a source tree. To link only once,
+// each becomes a package of one binary, whose second argument names the release.
+func buildPrograms(t *testing.T, library string, of ...*release) string {
+	dir := t.TempDir()
+	write := func(name, text string) {
+		path := filepath.Join(dir, name)
+		testkit.Must(t, os.MkdirAll(filepath.Dir(path), 0o700))
+		testkit.Must(t, os.WriteFile(path, []byte(text), 0o600))
+	}
+	write("main.go", `package main; import "os"; var programs = map[string]func(){}; func main() { programs[os.Args[2]]() }`)
+	asPackage := strings.NewReplacer("package main", "package program", "func main()", "func Main()")
+	for _, r := range of {
+		write(r.Name+".go", fmt.Sprintf(`package main; import "example.com/outside/%s"; func init() { programs[%[1]q] = program.Main }`, r.Name))
+		for _, source := range []string{r.Name, "shared"} {
+			files, err := filepath.Glob(filepath.Join("testdata", "programs", source, "*.go"))
+			testkit.Must(t, err)
+			for _, file := range files {
+				write(filepath.Join(r.Name, filepath.Base(file)), asPackage.Replace(readFile(t, file)))
+			}
+		}
+	}
+	// With the library's own requirements nothing is downloaded or compiled again.
+	for _, name := range []string{"go.mod", "go.sum"} {
+		write(name, readFile(t, library, name))
+	}
+	_, err := output(dir, "go", "mod", "edit", "-module=example.com/outside", "-require="+modulePath+"@v0.0.0", fmt.Sprintf("-replace=%s=%s", modulePath, library))
+	testkit.Must(t, err)
+	// Only the programs themselves are compiled without optimization, which is faster.
+	_, err = output(dir, "go", "build", "-buildvcs=false", "-gcflags=./...=-N -l -dwarf=false", "-ldflags=-s -w", "-o", "programs", ".")
+	testkit.Must(t, err)
+	return filepath.Join(dir, "programs")
 }

@@ -109,18 +109,12 @@ func currentBinary(t testing.TB) string {
 	return bin
 }
 
-// lessGC saves CPU time in the go command, the compiler and the linker.
-const lessGC = "GOGC=400"
-
 // output runs a program in dir and returns its standard output. The error of a failed run
 // includes everything that it printed.
 func output(dir, program string, args ...string) (string, error) {
 	var stdout, stderr bytes.Buffer
 	cmd := exec.Command(program, args...)
 	cmd.Dir, cmd.Stdout, cmd.Stderr = dir, &stdout, &stderr
-	if program == "go" {
-		cmd.Env = append(cmd.Environ(), lessGC)
-	}
 	if err := cmd.Run(); err != nil {
 		return stdout.String(), fmt.Errorf("%s %s: %w\n%s%s", program, strings.Join(args, " "), err, &stdout, &stderr)
 	}
