@@ -41,9 +41,10 @@ func TestAnExpiredGrantIsAPlainCloseAfterWhichTheClientComesBack(t *testing.T) {
 }
 
 func TestAFreshTokenRenewsInPlace(t *testing.T) {
+	t.Parallel()
 	r := newRig(t, gateway.Options{})
 	r.members.set("c1", "alice", true)
-	r.callout.set(func(c *callout) { c.lifetime = shortLife })
+	r.callout.set(func(c *callout) { c.lifetime = 10 * time.Minute })
 	b := r.login("alice/old")
 	b.sub("_INBOX.a", "1")
 	b.sub("status.c1.engine", "2")
@@ -69,8 +70,7 @@ func TestAFreshTokenRenewsInPlace(t *testing.T) {
 	if got := r.callout.count() - calls; got != 1 {
 		t.Fatalf("%d callouts: what the socket uses is asked for at once", got)
 	}
-	// Past the old end the socket and its subscription are there.
-	time.Sleep(shortLife + 500*time.Millisecond)
+	// The tests of natsws go on past the end of the old token.
 	r.store("c1", "engine", "still here")
 	b.expectMsg("status.c1.engine 2 ")
 }

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"testing"
 	"time"
 
@@ -291,20 +292,20 @@ func TestADirectoryThatDoesNotAnswerIsPassingInEachWay(t *testing.T) {
 		"panic": func(context.Context) error { panic("no such table") },
 	} {
 		t.Run(name, func(t *testing.T) {
-			inEachWay(t, gateway.Options{LoginTimeout: 2 * time.Second}, authcallout.Options{Timeout: time.Second}, func(t *testing.T, c *court) {
-				inside, patient := c.alice(), c.alice()
-				c.book.set(look)
+			t.Parallel()
+			inEachWay(t, gateway.Options{LoginTimeout: testkit.WaitLimit}, authcallout.Options{Timeout: time.Second}, func(t *testing.T, c *court) {
+				patient := c.alice()
+				var lookups atomic.Int32
+				c.book.set(func(ctx context.Context) error { lookups.Add(1); return look(ctx) })
 				// A plain close: after an -ERR clients would give up for good.
 				got := c.refused(map[string]any{"auth_token": c.token("alice", time.Hour), "user": "c1"}, 1013)
 				if strings.Contains(got, "-ERR") || strings.Contains(got, "10.0.0.7") {
 					t.Errorf("a login is told %q", got)
 				}
-				// Nobody sends a SUB again that was refused; after a close all come again.
-				inside.send("SUB status.c1.engine 1")
-				if errs := inside.expectClosed(1013); len(errs) > 0 || !strings.Contains(inside.why, "not available just now: try again") {
-					t.Errorf("a SUB is told %q, %q", errs, inside.why)
-				}
+				// A SUB is retried. The tests of natsws cover the close after LoginTimeout.
+				lookups.Store(0)
 				patient.send("SUB status.c1.engine 1", "PING")
+				testkit.Eventually(t, "the SUB is retried", func() bool { return lookups.Load() >= 2 })
 				c.book.set(nil)
 				patient.expect("PONG") // and the callout goes on
 				c.store("c1", "engine", "hello")
@@ -313,6 +314,21 @@ func TestADirectoryThatDoesNotAnswerIsPassingInEachWay(t *testing.T) {
 				b.connect(map[string]any{"auth_token": c.token("alice", time.Hour), "user": "c1"})
 			})
 		})
+	}
+}
+
+func TestLoginTimeoutEndsALoginWithoutADecision(t *testing.T) {
+	t.Parallel()
+	r := newRig(t, gateway.Options{LoginTimeout: 50 * time.Millisecond, VerdictTimeout: time.Hour}, func(d *gateway.Deps) {
+		d.Verdicts = verdicts(func(ctx context.Context, _ session.Login, _ session.Ask) (*session.Grant, error) {
+			<-ctx.Done()
+			return nil, ctx.Err()
+		})
+	})
+	b := r.dial()
+	b.send(`CONNECT {"auth_token":"alice"}`)
+	if errs := b.expectClosed(1013); len(errs) > 0 {
+		t.Errorf("got %q", errs)
 	}
 }
 
@@ -426,8 +442,9 @@ func TestAGrantEndsWithItsTokenInEachWay(t *testing.T) {
 }
 
 func TestAFreshTokenGoesOnInEachWay(t *testing.T) {
+	t.Parallel()
 	inEachWay(t, gateway.Options{}, authcallout.Options{}, func(t *testing.T, c *court) {
-		b := c.login(c.token("alice", shortLife))
+		b := c.login(c.token("alice", 10*time.Minute))
 		b.sub("_INBOX.a", "1")
 		b.sub("status.c1.engine", "2")
 		for _, f := range []struct{ token, want string }{

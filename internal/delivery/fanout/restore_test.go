@@ -7,6 +7,7 @@ import (
 	"slices"
 	"sync"
 	"testing"
+	"time"
 
 	"github.com/statuswire/statuswire/internal/delivery/fanout"
 	"github.com/statuswire/statuswire/internal/protocol/streampos"
@@ -153,7 +154,7 @@ func TestWhatCannotBeReadBackIsOpenedAllTheSame(t *testing.T) {
 	r := newRig(t, keep())
 	place := r.leave("status.c1.engine")
 	r.store("c1", "engine", "1")
-	r.restart(keep())
+	r.restart(fanout.Options{Keep: never, Patience: time.Second})
 	r.repair.refuse(errors.New("the stream is away"))
 	if err := r.fanout.Restore(t.Context(), map[string]streampos.Position{"status.c1.engine": place}); err == nil {
 		t.Error("no error")

@@ -20,6 +20,7 @@ import (
 	"github.com/statuswire/statuswire/internal/transport/clientconn"
 	"github.com/statuswire/statuswire/internal/transport/natsws"
 	"github.com/statuswire/statuswire/internal/transport/readbuf"
+	"github.com/statuswire/statuswire/internal/transport/relay"
 	"github.com/statuswire/statuswire/internal/transport/websocket"
 	"github.com/statuswire/statuswire/status"
 )
@@ -55,25 +56,36 @@ func (noSlot) Leave()                               {}
 
 // newEndpoint is one without anything behind it.
 func newEndpoint(tb testing.TB, j judge) *natsws.Endpoint {
+	e, _ := newEndpointWith(tb, access.Deps{Verdicts: j, Directory: j})
+	return e
+}
+
+const (
+	loginTimeout = testkit.WaitLimit
+	pingInterval = time.Hour
+	pongTimeout  = time.Hour
+)
+
+func newEndpointWith(tb testing.TB, deps access.Deps) (*natsws.Endpoint, *clientconn.Hub) {
 	limits := limit.DefaultOptions()
 	logger := slog.New(slog.DiscardHandler)
-	a := access.New(access.Deps{Verdicts: j, Directory: j}, access.Options{
-		MaxTokenBytes: 4096, VerdictTimeout: testkit.WaitLimit, LoginTimeout: testkit.WaitLimit, MaxVerdicts: 1,
+	a := access.New(deps, access.Options{
+		MaxTokenBytes: 4096, VerdictTimeout: testkit.WaitLimit, LoginTimeout: loginTimeout, MaxVerdicts: 1,
 		GrantChanges: limits.GrantChanges, Idle: access.IdleOptions{}.WithDefaults(), Logger: logger,
 	})
-	hub := clientconn.NewHub(clientconn.Deps{Access: a}, clientconn.Options{
+	hub := clientconn.NewHub(clientconn.Deps{Access: a, Relay: new(relay.Relay)}, clientconn.Options{
 		Limits: limits, MaxQueueBytes: 1 << 20, Stall: time.Hour, ReceiptInterval: time.Second, Logger: logger,
 	})
 	limits.Frames.Value = limit.Unlimited // it is by the clock, and the same input is to have the same end
 	e, err := natsws.New(hub, natsws.Options{
 		MaxControlLineBytes: 4096, MaxPayloadBytes: 64 << 10, Operations: limits.Operations, Frames: limits.Frames,
-		ConnectTimeout: time.Hour, PingInterval: time.Hour, PongTimeout: time.Hour, Logger: logger,
+		ConnectTimeout: time.Hour, PingInterval: pingInterval, PongTimeout: pongTimeout, Logger: logger,
 	})
 	if err != nil {
 		tb.Fatal(err)
 	}
 	tb.Cleanup(func() { a.Stop(context.Background()) })
-	return e
+	return e, hub
 }
 
 // readFrames reads the pieces as one socket's input and says how the socket ends.
