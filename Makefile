@@ -44,6 +44,8 @@ RACED     := ./broadcaster $(addprefix ./internal/,store/runs store/kvcache deli
 STRESS    := ^Test(Stress|AccessChangesUnderLoad|RowsChangeUnderLoad|GoodBrowsersGoOnBeside|TwoThousandBrowsers|ChaosWithLittleRetention|ClusterChaos)
 # End-to-end tests that spend minutes in compilers and bundlers. test-frameworks runs them.
 BUNDLING  := ^Test(ExamplesOfFrameworks|ClientPackage)$$
+# End-to-end tests that drive a browser.
+IN_BROWSER := InChromium$$|^Test(PageInTrouble|TabsShareAConnection|Hooks|Compression|PhoenixClients|ExamplesDoWhatTheySay)$$
 FUZZTIME  ?= 30s
 LOAD_RUNS ?= 10
 CHAOS_TIME ?= 5m
@@ -64,7 +66,7 @@ NPM_CI    := { npm ci --silent --prefer-offline --no-audit --no-fund || npm ci -
 # What the tests need; see test/prerequisites.sh. The race detector needs a C compiler.
 REQUIRE       := test/prerequisites.sh
 UNIT_NEEDS    := go gcc libc6-dev postgresql pgbouncer
-E2E_NEEDS     := node namespaces chromium python3 curl openssl
+E2E_NEEDS     := node namespaces chromium chromium-headless-shell python3 curl openssl
 TEST_NEEDS    := $(UNIT_NEEDS) $(E2E_NEEDS) history prometheus
 RELEASE_NEEDS := $(TEST_NEEDS) elixir zsh fish systemd uidmap conda
 
@@ -110,7 +112,7 @@ test: system-deps ## run what must pass before a merge: linters, and unit, clien
 .PHONY: test-release
 test-release: ## run what must also pass before a release: other platforms, stress, frameworks, packages, the full race run
 	@$(REQUIRE) $(RELEASE_NEEDS)
-	@$(GATE) stages lint-systems test-slow test-bench test-deploy test-stress test-frameworks test-dist test-race
+	@$(GATE) stages lint-systems test-slow test-bench test-deploy test-stress test-browser test-frameworks test-dist test-race
 
 .PHONY: test-changed
 test-changed: system-deps setup-go node-deps ## repeat the tests that were added or edited since SINCE=commit, on busy cores, for at most 5 minutes
@@ -193,11 +195,11 @@ test-e2e: e2e-deps ## test the built binary with real clients, Chromium and the 
 	$(E2E_ENV) $(GO_TEST) -tags $(E2E_TAG) -timeout 25m -run '^Test' -skip '$(STRESS)|$(BUNDLING)' -parallel $(E2E_PARALLEL) ./test/...
 
 .PHONY: test-stress
-test-stress: build node-deps postgresql ## run the end-to-end tests under load, floods and short chaos (about 4 minutes)
-	$(E2E_ENV) $(GO_TEST) -tags $(E2E_TAG) -timeout 15m -run '$(STRESS)' ./test
+test-stress: build node-deps postgresql curl ## run the end-to-end tests under load, floods and short chaos (about 4 minutes)
+	$(E2E_ENV) $(GO_TEST) -tags $(E2E_TAG) -timeout 15m -p 1 -run '$(STRESS)' ./app ./test
 
 .PHONY: test-compat
-test-compat: build node-deps $(TOOLS)/nats ## test against each release: data, configuration, clients, Go API; needs the git history
+test-compat: build client/dist/mod.js $(STAMP)/test-node ## test against each release: data, configuration, clients, Go API; needs the git history
 	$(E2E_ENV) $(GO_TEST) -tags compat -timeout 15m -parallel $(E2E_PARALLEL) ./test/compat
 
 .PHONY: test-load
@@ -216,6 +218,14 @@ test-chaos: build node-deps ## cut connections, kill servers and retry publishes
 .PHONY: test-chaos-cluster
 test-chaos-cluster: build node-deps ## run the chaos test on three nodes and an edge, for CHAOS_TIME=5m
 	$(E2E_ENV) go test -tags $(E2E_TAG) -count=1 -v -timeout 0 -run "^TestClusterChaos" ./test -chaos.full -chaos.time $(CHAOS_TIME)
+
+# test-e2e uses Chromium's headless shell without animations, which takes half the CPU time.
+test-browser test-frameworks: export CHROMIUM ?= /usr/bin/chromium
+test-browser test-frameworks: export MOTION ?= no-preference
+
+.PHONY: test-browser
+test-browser: e2e-deps ## repeat the browser tests of test-e2e in the full Chromium, with animations
+	$(E2E_ENV) $(GO_TEST) -tags $(E2E_TAG) -timeout 15m -run '$(IN_BROWSER)' -parallel 3 ./test
 
 .PHONY: test-frameworks
 test-frameworks: build node-deps $(FRAMEWORKS:%=$(STAMP)/example-%) client chromium ## test the framework examples, and the packed client in new React, Vue, Svelte, Next.js, Node and Jest projects (about 5 minutes)
@@ -351,10 +361,11 @@ $(STAMP)/example-%: examples/%/package-lock.json
 	@mkdir -p $(STAMP) && touch $@
 
 # Each of these targets installs the Debian package of its name, if it is missing.
-DEBIAN := chromium curl elixir fish gcc libc6-dev pgbouncer postgresql prometheus python3 redis-server systemd uidmap zsh
+DEBIAN := chromium chromium-headless-shell curl elixir fish gcc libc6-dev pgbouncer postgresql prometheus python3 redis-server systemd uidmap zsh
 .PHONY: $(DEBIAN) python redis shells
 $(DEBIAN):
 	@$(REQUIRE) $@
+chromium: chromium-headless-shell
 postgresql: pgbouncer
 python: python3
 redis: redis-server

@@ -8,8 +8,8 @@ export const MAY_HANG = { timeout: 120_000 };
 /** Waits until it holds; fails with what `what` says. Both may be asynchronous, and `what` a text. */
 export async function until(holds, what, patienceMillis = 60_000) {
   const end = Date.now() + patienceMillis;
-  while (!(await holds())) {
+  for (let pause = 10; !(await holds()); pause = Math.min(pause + 5, 100)) {
     if (Date.now() > end) throw new Error(`waited ${patienceMillis} ms for ${typeof what === "function" ? await what() : what}`);
-    await sleep(10);
+    await sleep(pause);
   }
 }

@@ -8,6 +8,8 @@ import { chromium } from "playwright-core";
 import { MAY_HANG, until } from "../node/until.mjs";
 
 const executablePath = process.env.CHROMIUM ?? "/usr/bin/chromium";
+// The same engine without the browser's user interface, which costs CPU time for every new context.
+const headlessShell = process.env.CHROMIUM ?? "/usr/bin/chromium-headless-shell";
 const quiet = [
   "--no-sandbox",
   "--disable-gpu",
@@ -21,7 +23,7 @@ const quiet = [
 /** The server that all tests of a file share; those with servers of their own have none. */
 export const http = process.env.STATUSWIRE_HTTP;
 
-export const launch = () => chromium.launch({ executablePath, headless: true, args: quiet });
+export const launch = () => chromium.launch({ executablePath: headlessShell, headless: true, args: quiet });
 
 /** A browser window whose tabs can be frozen, which Playwright's focus emulation prevents. It closes with the test. */
 export async function launchFreezable(t) {
@@ -42,7 +44,8 @@ export async function launchFreezable(t) {
 
 /** A window with cookies and storage of its own. */
 export async function newContext(browser, options) {
-  const context = await browser.newContext(options);
+  // Without a GPU, an endless animation keeps a core busy.
+  const context = await browser.newContext({ reducedMotion: process.env.MOTION ?? "reduce", ...options });
   context.setDefaultTimeout(MAY_HANG.timeout);
   return context;
 }
@@ -76,10 +79,10 @@ export const link = (page) => page.locator("#link-text");
 export async function shows(locator, pattern, timeout = 90_000) {
   const end = Date.now() + timeout;
   let text = "";
-  while (Date.now() < end) {
+  for (let pause = 25; Date.now() < end; pause = Math.min(pause + 5, 100)) {
     text = (await locator.allTextContents()).join("\n");
     if (pattern.test(text)) return;
-    await new Promise((resolve) => setTimeout(resolve, 25));
+    await new Promise((resolve) => setTimeout(resolve, pause));
   }
   throw new Error(`waited ${timeout} ms for ${pattern}; it shows ${JSON.stringify(text)}`);
 }

@@ -26,7 +26,7 @@ async function watchOwn(t, options) {
 }
 
 test("the demo is live on opening", async (t) => {
-  const page = await openPage(t, browser);
+  const page = await openPage(t, browser, { reducedMotion: "no-preference" });
   await shows(link(page), /^Live$/);
   const drawn = await entries(page).count();
   await page.waitForFunction((n) => document.querySelectorAll("#entries > li").length > n, drawn);
