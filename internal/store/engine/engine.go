@@ -31,6 +31,8 @@ type Engine struct {
 	conf   *natsconf.Config // as New has read it
 	vars   *natsconf.Variables
 
+	confUsed atomic.Bool // a server has been created from conf
+
 	mu          sync.Mutex // guards the fields down to conns
 	state       state
 	srv         *server.Server // of now; nil before Start, and while another takes its place

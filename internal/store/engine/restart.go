@@ -179,8 +179,12 @@ func (e *Engine) settle(srv *server.Server) {
 	e.ports = p
 }
 
-// next are the options of the next server, read anew: see natsconf.Config.
+// next returns the options of the next server. A natsconf.Config serves only one, so a restart
+// parses the configuration again.
 func (e *Engine) next() (*server.Options, error) {
+	if !e.confUsed.Swap(true) {
+		return e.conf.Server.Clone(), nil // the server changes its options
+	}
 	e.mu.Lock()
 	p := e.ports
 	e.mu.Unlock()
