@@ -19,6 +19,7 @@ import (
 	"github.com/statuswire/statuswire/internal/auth/session"
 	"github.com/statuswire/statuswire/internal/testutil/logtest"
 	"github.com/statuswire/statuswire/internal/testutil/testkit"
+	"github.com/statuswire/statuswire/internal/testutil/wstest"
 	"github.com/statuswire/statuswire/internal/transport/readbuf"
 	"github.com/statuswire/statuswire/internal/transport/websocket"
 	"github.com/statuswire/statuswire/status"
@@ -84,7 +85,7 @@ func dialPipe(t *testing.T, lookUp func(context.Context) error) *pipeClient {
 func (c *pipeClient) read() {
 	defer close(c.closed)
 	for {
-		f, err := ws.ReadFrame(c.conn)
+		f, err := wstest.ReadFrame(c.conn)
 		switch {
 		case err != nil:
 			return
