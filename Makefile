@@ -5,6 +5,8 @@ SHELL := /bin/bash
 .DELETE_ON_ERROR:
 .DEFAULT_GOAL := help
 MAKEFLAGS += --no-print-directory
+# Without -trimpath, Go's build cache is of no use to a clone in another directory.
+export GOFLAGS := $(filter-out -trimpath,$(shell go env GOFLAGS 2>/dev/null)) -trimpath
 
 BIN   := bin/statuswire
 TOOLS := $(CURDIR)/.tools/bin
@@ -54,7 +56,7 @@ SINCE     ?= $(or $(shell git merge-base HEAD '@{upstream}' 2>/dev/null),HEAD~1)
 # The examples that have npm dependencies.
 BACK_ENDS  := go node
 FRAMEWORKS := plain react svelte vue
-# Compilers and linters use less CPU when they collect garbage less often. Not for tests.
+# Compilers and linters use less CPU when they collect garbage less often.
 LESS_GC   := GOGC=400 GOMEMLIMIT=3GiB
 # -vet=off because lint runs vet. -count=1 because Go's result cache does not see what a test's child processes read.
 GO_TEST   := go test -vet=off -count=1 -toolexec 'env $(LESS_GC)'
@@ -111,15 +113,17 @@ test: system-deps ## run what must pass before a merge: linters, and unit, clien
 # One stage at a time, because test-stress and test-bench measure time.
 .PHONY: test-release
 test-release: ## run what must also pass before a release: other platforms, stress, frameworks, packages, the full race run
+	@test -d $(DIST_TEST_TOOLS) || echo "will install into this clone: npm packages, the nats CLI, and Helm and packaging tools from conda-forge"
 	@$(REQUIRE) $(RELEASE_NEEDS)
 	@$(GATE) stages lint-systems test-slow test-bench test-deploy test-stress test-browser test-frameworks test-dist test-race
 
 .PHONY: test-changed
 test-changed: system-deps setup-go node-deps ## repeat the tests that were added or edited since SINCE=commit, on busy cores, for at most 5 minutes
-	@$(E2E_ENV) $(GATE) changed -since '$(SINCE)' -race-flags '$(RACE)' -skip '$(STRESS)|$(BUNDLING)'
+	@$(E2E_ENV) $(GATE) changed -limit 4m40s -since '$(SINCE)' -race-flags '$(RACE)' -skip '$(STRESS)|$(BUNDLING)'
 
 .PHONY: system-deps
 system-deps:
+	@test -d $(STAMP) || echo "will install into this clone: npm packages, the nats CLI and staticcheck"
 	@$(REQUIRE) $(TEST_NEEDS)
 
 .PHONY: setup-go
@@ -152,16 +156,20 @@ lint-systems: ## run go vet for the other platforms
 	$(LESS_GC) go run ./test/systems $(SYSTEMS)
 
 UNIT_TEST = $(GO_TEST) -p $(UNIT_PACKAGES) -parallel $(UNIT_PARALLEL) -timeout 20m
+# The unit tests start over a thousand servers. That takes less CPU with fewer collections, and with
+# files in memory if there is room. The end-to-end tests and test-race keep the defaults.
+UNIT_TMPDIR ?= $(shell findmnt -bno AVAIL,OPTIONS /dev/shm 2>/dev/null | awk 'END { if ($$1 > 8e9 && $$2 !~ /noexec/) print "/dev/shm" }')
+LESS_CPU = -exec 'env GOGC=400 $(UNIT_TMPDIR:%=TMPDIR=%)'
 .PHONY: test-go
 test-go: test-unit test-unit-race ## run the unit tests, some with the race detector; needs Go, PostgreSQL and PgBouncer
 
 .PHONY: test-unit
 test-unit: postgresql
-	others=$$(go list -e $(RACED) ./bench/...) && all=$$(go list -e ./...) && $(UNIT_TEST) $$(grep -vxF "$$others" <<<"$$all")
+	others=$$(go list -e $(RACED) ./bench/...) && all=$$(go list -e ./...) && $(UNIT_TEST) $(LESS_CPU) $$(grep -vxF "$$others" <<<"$$all")
 
 .PHONY: test-unit-race
 test-unit-race: gcc libc6-dev
-	$(UNIT_TEST) $(RACE) $(RACED)
+	$(UNIT_TEST) $(LESS_CPU) $(RACE) $(RACED)
 
 .PHONY: test-race
 test-race: UNIT_PARALLEL = 2
