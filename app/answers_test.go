@@ -1,5 +1,5 @@
 // A quarter of a million messages are too much for the race detector: `make test` runs this
-// by itself, without it.
+// package without it.
 
 //go:build !race
 
