@@ -1,0 +1,58 @@
+package main
+
+import (
+	"os"
+	"os/exec"
+	"path/filepath"
+	"strings"
+	"testing"
+
+	"github.com/statuswire/statuswire/internal/testutil/testkit"
+)
+
+// require runs test/prerequisites.sh on a PATH that has little more than these shell scripts.
+func require(t *testing.T, programs files, names ...string) (string, error) {
+	t.Helper()
+	bin := t.TempDir()
+	for _, name := range []string{"bash", "dirname", "env", "sed", "sort"} {
+		path, err := exec.LookPath(name)
+		testkit.Must(t, err)
+		testkit.Must(t, os.Symlink(path, filepath.Join(bin, name)))
+	}
+	for name, script := range programs {
+		testkit.Must(t, os.WriteFile(filepath.Join(bin, name), []byte("#!/bin/sh\n"+script), 0o755))
+	}
+	cmd := exec.Command("../../../test/prerequisites.sh", names...)
+	cmd.Env = []string{"PATH=" + bin}
+	out, err := cmd.CombinedOutput()
+	return string(out), err
+}
+
+const (
+	fakeAptGet = `echo "ran apt-get $*" >&2`
+	fakeSudo   = `exec "$@"`
+)
+
+func TestAllMissingPrerequisitesAreReportedBeforeAnyIsInstalled(t *testing.T) {
+	out, err := require(t, files{"node": "echo v20.9.0", "git": "echo true", "apt-get": fakeAptGet, "sudo": fakeSudo},
+		"package-a", "go", "node", "history", "namespaces")
+	if err == nil || strings.Contains(out, "ran apt-get") {
+		t.Errorf("error %v, output:\n%s", err, out)
+	}
+	expectLines(t, out, "Go .* found: none", "Node.js .* found: v20.9.0", "npm is required", "--unshallow", "user namespaces")
+}
+
+func TestOnlyMissingPackagesAreInstalled(t *testing.T) {
+	programs := files{"node": "echo v100.0.0", "npm": "", "package-b": "", "apt-get": fakeAptGet, "sudo": fakeSudo}
+	out, err := require(t, programs, "node", "package-a", "package-b", "package-c")
+	testkit.Must(t, err)
+	expectLines(t, out, `\Awill install with apt-get: package-a package-c$`, "^ran apt-get install .* package-a package-c$")
+
+	if out, err := require(t, programs, "node", "package-b"); err != nil || out != "" {
+		t.Errorf("with nothing missing: error %v, output %q", err, out)
+	}
+	programs["apt-get"] = "exit 100"
+	if _, err := require(t, programs, "package-a"); err == nil {
+		t.Error("a failed installation passed")
+	}
+}
