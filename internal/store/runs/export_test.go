@@ -16,6 +16,12 @@ func (s *Service) Crash() {
 	s.running.Wait()
 }
 
+// Recovered reports whether an owner serves the runs.
+func (s *Service) Recovered() bool {
+	o := s.owner.Load()
+	return o != nil && o.active()
+}
+
 // Elapse lets time pass for timeouts and for ended runs in memory.
 func (s *Service) Elapse(d time.Duration) {
 	o := s.owner.Load()

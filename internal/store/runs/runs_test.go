@@ -46,6 +46,8 @@ func TestAReloadWaitsForStatusesInFlight(t *testing.T) {
 		s.check("a delta", s.submit("engine", delta("r", "a", strconv.Itoa(i), strconv.Itoa(i)), ""), nil)
 	}
 	s.Reload()
+	// On a busy machine, storing and replaying the deltas takes longer than a request waits.
+	testkit.Eventually(t, "the runs are recovered", s.Recovered)
 	var want strings.Builder
 	got := s.get("r")
 	for _, m := range s.stored("r")[1:] {
@@ -53,6 +55,16 @@ func TestAReloadWaitsForStatusesInFlight(t *testing.T) {
 	}
 	if got.Parts["a"] != want.String() || !strings.HasSuffix(want.String(), "2999") {
 		t.Errorf("the text has %d bytes, and the stream %d", len(got.Parts["a"]), want.Len())
+	}
+}
+
+func TestARequestWaitsForAReload(t *testing.T) {
+	s := newServer(t, streams.Retention{}, runs.Options{})
+	s.do("", nil, `{"op":"start","run":"r"}`)
+	s.append(nil, "r", "a", "1", "kept")
+	s.Reload()
+	if text := s.get("r").Parts["a"]; text != "kept" {
+		t.Errorf("the run has %q", text)
 	}
 }
 
