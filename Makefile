@@ -108,7 +108,7 @@ check-page: $(STAMP)/web $(STAMP)/console ## fail if web/dist or console/dist is
 .PHONY: test
 test: system-deps ## run what must pass before a merge: linters, and unit, client, end-to-end and compatibility tests
 	@$(GATE) stages -jobs $(STAGE_JOBS) setup-go node-deps then \
-		test-e2e test-unit test-unit-race test-compat test-monitoring test-client test-web lint-go lint-js check-page
+		test-e2e test-unit-race test-unit test-compat test-client test-monitoring lint-go test-web lint-js check-page
 
 # One stage at a time, because test-stress and test-bench measure time.
 .PHONY: test-release
@@ -156,23 +156,26 @@ lint-systems: ## run go vet for the other platforms
 	$(LESS_GC) go run ./test/systems $(SYSTEMS)
 
 UNIT_TEST = $(GO_TEST) -p $(UNIT_PACKAGES) -parallel $(UNIT_PARALLEL) -timeout 20m
-# The unit tests start over a thousand servers. That takes less CPU with fewer collections, and with
-# files in memory if there is room. The end-to-end tests and test-race keep the defaults.
-UNIT_TMPDIR ?= $(shell findmnt -bno AVAIL,OPTIONS /dev/shm 2>/dev/null | awk 'END { if ($$1 > 8e9 && $$2 !~ /noexec/) print "/dev/shm" }')
-LESS_CPU = -exec 'env GOGC=400 $(UNIT_TMPDIR:%=TMPDIR=%)'
+# Most tests start a server. That takes less CPU with their files in memory, if there is room,
+# and in unit tests with fewer collections. test-compat and test-release use the disk.
+MEMORY_DIR = $(shell findmnt -bno AVAIL,OPTIONS /dev/shm 2>/dev/null | awk 'END { if ($$1 > 8e9 && $$2 !~ /noexec/) print "/dev/shm" }')
+test-unit test-unit-race test-e2e: export TMPDIR ?= $(or $(MEMORY_DIR),/tmp)
+test-unit test-unit-race: export GOGC ?= 400
+# With the race detector, tests compute more than they wait.
+test-unit-race test-race: UNIT_PARALLEL = 2
+
 .PHONY: test-go
 test-go: test-unit test-unit-race ## run the unit tests, some with the race detector; needs Go, PostgreSQL and PgBouncer
 
 .PHONY: test-unit
 test-unit: postgresql
-	others=$$(go list -e $(RACED) ./bench/...) && all=$$(go list -e ./...) && $(UNIT_TEST) $(LESS_CPU) $$(grep -vxF "$$others" <<<"$$all")
+	others=$$(go list -e $(RACED) ./bench/...) && all=$$(go list -e ./...) && $(UNIT_TEST) $$(grep -vxF "$$others" <<<"$$all")
 
 .PHONY: test-unit-race
 test-unit-race: gcc libc6-dev
-	$(UNIT_TEST) $(LESS_CPU) $(RACE) $(RACED)
+	$(UNIT_TEST) $(RACE) $(RACED)
 
 .PHONY: test-race
-test-race: UNIT_PARALLEL = 2
 test-race: gcc libc6-dev postgresql ## run all unit tests with the race detector (about 15 minutes)
 	$(UNIT_TEST) $(RACE) ./...
 
