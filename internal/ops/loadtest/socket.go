@@ -60,7 +60,13 @@ func (s *socket) open(again bool) error {
 	}
 	l.connected.Store(true)
 	s.nc = nc
-	if _, err := nc.Subscribe(status.Subject(s.conversation.ID, category), s.take); err != nil {
+	live := s.take
+	if again {
+		// Publishing has ended, so the history has every status. The last ones may still arrive
+		// live, ahead of the history, and would make the earlier ones count as lost.
+		live = func(*nats.Msg) {}
+	}
+	if _, err := nc.Subscribe(status.Subject(s.conversation.ID, category), live); err != nil {
 		return err
 	}
 	if err := cmp.Or(nc.FlushTimeout(patience), nc.LastError()); err != nil {
