@@ -230,7 +230,7 @@ test-chaos: build node-deps ## cut connections, kill servers and retry publishes
 test-chaos-cluster: build node-deps ## run the chaos test on three nodes and an edge, for CHAOS_TIME=5m
 	$(E2E_ENV) go test -tags $(E2E_TAG) -count=1 -v -timeout 0 -run "^TestClusterChaos" ./test -chaos.full -chaos.time $(CHAOS_TIME)
 
-# test-e2e uses Chromium's headless shell without animations, which takes half the CPU time.
+# test-e2e uses Chromium's headless shell without animations, which takes less CPU time.
 test-browser test-frameworks: export CHROMIUM ?= /usr/bin/chromium
 test-browser test-frameworks: export MOTION ?= no-preference
 

@@ -91,7 +91,7 @@ func RunTeam(t *testing.T, tellers Tellers, open func(t *testing.T) Team) {
 			t.Fatal(err)
 		}
 		r.team.Down()
-		testkit.Eventually(r.t, "a new question is refused as passing", r.unavailable("c2", "alice"))
+		testkit.Eventually(r.t, "a new request gets a temporary error", r.unavailable("c2", "alice"))
 		if _, err := r.Categories(t.Context(), "c1"); err != nil {
 			t.Errorf("a service cannot publish any more to what was there a moment ago: %v", err)
 		}
@@ -105,7 +105,7 @@ func RunTeam(t *testing.T, tellers Tellers, open func(t *testing.T) Team) {
 		team := open(t)
 		team.Down()
 		r := begin(t, team, cache.Options{})
-		testkit.Eventually(r.t, "a question is refused as passing", r.unavailable("c1", "bob"))
+		testkit.Eventually(r.t, "a request gets a temporary error", r.unavailable("c1", "bob"))
 		team.Up(func() { fill(team) })
 		r.heard()
 		testkit.Eventually(r.t, "it answers", r.admits("c1", "bob", true))
@@ -114,7 +114,7 @@ func RunTeam(t *testing.T, tellers Tellers, open func(t *testing.T) Team) {
 		r := ask(t, open(t), cache.Options{LastGood: time.Hour, Heard: time.Nanosecond, Unheard: time.Nanosecond})
 		r.wantAdmits("c1", "bob", true)
 		r.team.Down()
-		testkit.Eventually(r.t, "a new question is refused as passing", r.unavailable("c2", "alice"))
+		testkit.Eventually(r.t, "a new request gets a temporary error", r.unavailable("c2", "alice"))
 		r.wantAdmits("c1", "bob", true)
 		r.team.Up(func() {})
 	})
