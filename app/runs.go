@@ -16,9 +16,9 @@ import (
 func (a *App) startRuns(ctx context.Context, ingest *nats.Conn) (err error) {
 	deps := runs.Deps{
 		Ingest: ingest, Clustered: a.engine.Clustered(), Leads: a.engine.LeadsStatus, Disturbed: a.disturbed(),
-		Storable: a.storable(engine.StreamStatus),
-		HasOwner: func() bool { return a.engine.HasSubscriber(runs.StatusSubject) },
-		Audit:    a.audit.Record, Logger: a.log,
+		Storable:  a.storable(engine.StreamStatus),
+		HasOwner:  func() bool { return a.engine.HasSubscriber(runs.StatusSubject) },
+		Authorize: a.authorizeRun, Audit: a.audit.Record, Logger: a.log,
 	}
 	if deps.Reads, err = a.connect(natsconf.PartBroadcaster); err != nil {
 		return err
@@ -54,7 +54,7 @@ func (a *App) askRuns(ctx context.Context, c status.ConversationID, user status.
 	if user == "" {
 		role = runs.RoleOperator
 	}
-	reply, refusal := a.runs.Do(ctx, c, role, user, body)
+	reply, refusal := a.runs.Do(ctx, c, runs.Sender{Role: role, User: user}, body)
 	if refusal != nil {
 		return nil, refusal
 	}

@@ -17,7 +17,7 @@ func (a *App) newRunsAPI(users http.Handler) *runsapi.API {
 			if refusal := a.broadcaster.AdmitRunRequest(ctx, c); refusal != nil {
 				return nil, refusal
 			}
-			return a.runs.Do(ctx, c, runs.RoleService, "", body)
+			return a.runs.Do(ctx, c, runs.Sender{Role: runs.RoleService}, body)
 		},
 	})
 }

@@ -13,7 +13,7 @@ import (
 
 // commit stores an event and publishes it. Once it is stored commit succeeds, because the next
 // owner publishes what this one could not. turn is held.
-func (o *owner) commit(r *run, e event) error {
+func (o *owner) commit(r *run, e event, may permit) error {
 	e.At, e.Rev = time.Now().UTC(), r.rec.Rev+1
 	next := r.rec.apply(e)
 	if next.State != r.rec.State {
@@ -23,6 +23,12 @@ func (o *owner) commit(r *run, e event) error {
 	if _, err := r.message(e); err != nil { // STATUS would never take it
 		return err
 	}
+	if _, err := o.save(r); err != nil { // it may wait for an election, so it comes before the check
+		return err
+	}
+	if bad := may.check(); bad != nil {
+		return bad
+	}
 	if e.Kind == eventEnded {
 		o.mu.Lock()
 		r.closing = true
@@ -31,7 +37,7 @@ func (o *owner) commit(r *run, e event) error {
 			return err
 		}
 	}
-	if err := o.writeRecord(r, &next); err != nil {
+	if err := o.writeRecord(r, &next, may); err != nil {
 		return err
 	}
 	o.audit(r, e)
@@ -70,7 +76,7 @@ func (r *run) message(e event) (*nats.Msg, error) {
 }
 
 // writeRecord saves the run's text, then stores the record. turn is held.
-func (o *owner) writeRecord(r *run, rec *record) (err error) {
+func (o *owner) writeRecord(r *run, rec *record, may permit) (err error) {
 	if rec.Seq, err = o.save(r); err != nil {
 		return err
 	}
@@ -78,7 +84,7 @@ func (o *owner) writeRecord(r *run, rec *record) (err error) {
 	rec.ChunkBytes, rec.Progress = r.chunkBytes, r.progress
 	o.mu.Unlock()
 	var size int
-	if r.stateSeq, size, err = o.write(runSubject(r.c, r.id, kindState), r.stateSeq, rec); err != nil {
+	if r.stateSeq, size, err = o.write(runSubject(r.c, r.id, kindState), r.stateSeq, rec, may); err != nil {
 		return err
 	}
 	o.mu.Lock()
@@ -114,7 +120,7 @@ func (o *owner) announce(r *run, rec record) (err error) {
 	if bad := parseAck(response).Error; m != nil && bad != nil {
 		return bad
 	}
-	return o.writeRecord(r, &rec)
+	return o.writeRecord(r, &rec, nil)
 }
 
 // replace changes the run's record in memory. turn and mu are held.

@@ -5,6 +5,7 @@ import (
 	"encoding/json"
 	"fmt"
 	"log/slog"
+	"sync"
 	"sync/atomic"
 	"testing"
 	"time"
@@ -35,6 +36,7 @@ type server struct {
 	deps          runs.Deps
 	client, state *nats.Conn
 	disturbed     atomic.Bool
+	removed       sync.Map // users without access; "" is the service
 	audited       atomic.Pointer[func(audit.Event)]
 }
 
@@ -53,6 +55,12 @@ func newServer(t *testing.T, retention streams.Retention, opts runs.Options) *se
 	s.deps = runs.Deps{
 		Ingest: s.connect(natsconf.PartBroadcaster), Reads: s.client, State: s.state,
 		Leads: func() bool { return true }, Storable: func() error { return nil }, Disturbed: s.disturbed.Load,
+		Authorize: func(_ context.Context, _ status.ConversationID, sender runs.Sender) *status.Error {
+			if _, removed := s.removed.Load(sender.User); removed {
+				return status.ErrNotTheirs
+			}
+			return nil
+		},
 		Audit: func(e audit.Event) {
 			if f := s.audited.Load(); f != nil {
 				(*f)(e)
@@ -96,7 +104,7 @@ func (s *server) try(user status.UserID, body string) ([]byte, *status.Error) {
 	if user == "" {
 		role = runs.RoleService
 	}
-	return s.Do(s.t.Context(), s.c, role, user, []byte(body))
+	return s.Do(s.t.Context(), s.c, runs.Sender{Role: role, User: user}, []byte(body))
 }
 
 func (s *server) check(what string, got, want *status.Error) {

@@ -47,7 +47,7 @@ func (o *owner) execute(ctx context.Context, c call) (any, error) {
 	}
 	e, err := decide(r.rec, c, o.opts.Questions)
 	if e != nil {
-		err = o.commit(r, *e)
+		err = o.commit(r, *e, o.permitFor(ctx, c))
 	}
 	return o.view(r, c), err
 }
@@ -141,10 +141,13 @@ func (o *owner) start(ctx context.Context, c call) (any, error) {
 	r.turn.Lock()
 	defer r.turn.Unlock()
 	if rec := r.rec; rec.Rev == 0 {
-		err = o.commit(r, event{Kind: eventStarted, Title: rec.Title, Cancelable: &rec.Cancelable})
+		err = o.commit(r, event{Kind: eventStarted, Title: rec.Title, Cancelable: &rec.Cancelable}, o.permitFor(ctx, c))
 	}
 	o.mu.Lock()
 	defer o.mu.Unlock()
+	if r.rec.Rev == 0 && !r.gone { // it was denied
+		o.remove(r.entry)
+	}
 	o.hear(r, time.Now())
 	return r.rec.viewFor(c), err
 }

@@ -174,7 +174,7 @@ func (o *owner) attend(r *run) {
 			if e == nil {
 				return
 			}
-			err = o.commit(r, *e)
+			err = o.commit(r, *e, nil)
 		}
 	}()
 }

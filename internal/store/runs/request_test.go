@@ -22,7 +22,7 @@ func FuzzRequest(f *testing.F) {
 			return
 		}
 		rec := record{Run: status.Run{ID: request.Run, Conversation: "c", State: status.RunRunning}}
-		e, err := decide(rec, call{Role: RoleService, Request: request}, 1)
+		e, err := decide(rec, call{Sender: Sender{Role: RoleService}, Request: request}, 1)
 		if err != nil {
 			t.Fatal(err)
 		}

@@ -248,7 +248,7 @@ func TestLimits(t *testing.T) {
 }
 
 func TestAWrongTypeIsExplained(t *testing.T) {
-	_, bad := runs.New(runs.Deps{}, runs.Options{}).Do(t.Context(), "c", runs.RoleService, "", []byte(`{"op":"start","run":"r","timeout":30}`))
+	_, bad := runs.New(runs.Deps{}, runs.Options{}).Do(t.Context(), "c", runs.Sender{Role: runs.RoleService}, []byte(`{"op":"start","run":"r","timeout":30}`))
 	if want := `timeout has the wrong type: use a duration such as "30s"`; bad == nil || bad.Description != want {
 		t.Errorf("got %v, want %s", bad, want)
 	}

@@ -71,6 +71,9 @@ type Deps struct {
 	Storable func() error
 	// Disturbed reports whether heartbeats may be failing for reasons of the server's own.
 	Disturbed func() bool
+	// Authorize returns why the sender may not write to the conversation now, if so. The owner
+	// calls it just before it stores the event of a request, and before each retry of that write.
+	Authorize func(context.Context, status.ConversationID, Sender) *status.Error
 	Audit     func(audit.Event)
 	Logger    *slog.Logger
 }
@@ -191,25 +194,6 @@ func (s *Service) takeOver() {
 	pause.For(s.ctx.Done(), 5*tickEvery)
 }
 
-// Role says who sends a request.
-type Role string
-
-// The roles.
-const (
-	RoleService  Role = "service"
-	RoleUser     Role = "user"
-	RoleOperator Role = "operator" // may only read
-	roleAdmin    Role = "admin"    // deletes a conversation's runs
-)
-
-// call is a request with its authenticated sender.
-type call struct {
-	Conversation status.ConversationID `json:"conversation"`
-	Role         Role                  `json:"role"`
-	User         status.UserID         `json:"user,omitempty"`
-	Request      status.RunRequest     `json:"request"`
-}
-
 var (
 	errUnavailable = status.ErrUnavailable.Withf("runs are not available at the moment: retry, and publish with the same id")
 	// errNotOwner means that the request was not executed.
@@ -217,18 +201,18 @@ var (
 )
 
 // Do executes a status.RunRequest. The caller has checked access to the conversation.
-func (s *Service) Do(ctx context.Context, c status.ConversationID, role Role, user status.UserID, body []byte) ([]byte, *status.Error) {
-	request, bad := parseRequest(body, role)
+func (s *Service) Do(ctx context.Context, c status.ConversationID, sender Sender, body []byte) ([]byte, *status.Error) {
+	request, bad := parseRequest(body, sender.Role)
 	if bad != nil {
 		return nil, bad
 	}
-	return s.do(ctx, call{c, role, user, request})
+	return s.do(ctx, call{c, sender, request})
 }
 
 // Request is Do for a service's NATS request. It returns at once and calls reply later.
 func (s *Service) Request(c status.ConversationID, body []byte, reply func([]byte)) {
 	body = bytes.Clone(body)
-	s.spawn(reply, func() ([]byte, *status.Error) { return s.Do(s.ctx, c, RoleService, "", body) })
+	s.spawn(reply, func() ([]byte, *status.Error) { return s.Do(s.ctx, c, Sender{Role: RoleService}, body) })
 }
 
 func (s *Service) spawn(reply func([]byte), work func() ([]byte, *status.Error)) {
@@ -256,7 +240,7 @@ func (s *Service) Delete(ctx context.Context, c status.ConversationID) error {
 			return err
 		}
 	}
-	if _, bad := s.do(ctx, call{Conversation: c, Role: roleAdmin}); bad != nil {
+	if _, bad := s.do(ctx, call{Conversation: c, Sender: Sender{Role: roleAdmin}}); bad != nil {
 		return bad
 	}
 	return nil

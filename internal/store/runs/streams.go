@@ -166,7 +166,7 @@ func parseBarrier(reply []byte) (seq uint64, err error) {
 
 // write stores a value in RUNS if the subject's last sequence is still last. After an error the
 // outcome is unknown, so the owner resigns.
-func (o *owner) write(subject string, last uint64, value any) (seq uint64, size int, err error) {
+func (o *owner) write(subject string, last uint64, value any, may permit) (seq uint64, size int, err error) {
 	data, err := strictjson.Encode(value)
 	if err != nil {
 		o.fail(err)
@@ -181,7 +181,14 @@ func (o *owner) write(subject string, last uint64, value any) (seq uint64, size 
 	}
 	ctx, cancel := context.WithTimeout(o.ctx, 2*requestTimeout)
 	defer cancel()
+	retry := false
 	a, err := leader.Outlast(ctx, maxStall, func(ctx context.Context) (a ack, err error) {
+		if retry {
+			if bad := may.check(); bad != nil {
+				return a, bad
+			}
+		}
+		retry = true
 		reply, err := o.deps.State.RequestMsgWithContext(ctx, m)
 		if err != nil {
 			return a, err

@@ -141,7 +141,7 @@ func (o *owner) save(r *run) (seq uint64, err error) {
 			c.Parts[part] = string(text)
 		}
 		var n int
-		if r.textSeq, n, err = o.write(runSubject(r.c, r.id, kindText), r.textSeq, c); err != nil {
+		if r.textSeq, n, err = o.write(runSubject(r.c, r.id, kindText), r.textSeq, c, nil); err != nil {
 			break
 		}
 		size, count, progress = size+n+chunkOverhead, count+d.count, nil
