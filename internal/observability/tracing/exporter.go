@@ -2,7 +2,10 @@ package tracing
 
 import (
 	"context"
+	"errors"
 	"log/slog"
+	"net/http"
+	"net/url"
 	"strings"
 
 	"go.opentelemetry.io/otel/exporters/otlp/otlptrace/otlptracegrpc"
@@ -31,13 +34,22 @@ func newExporter(ctx context.Context, s *Settings, log *slog.Logger) (*exporter,
 	if s.protocol == protocolGRPC {
 		e.SpanExporter, err = otlptracegrpc.New(ctx)
 	} else {
-		e.SpanExporter, err = otlptracehttp.New(ctx)
+		e.SpanExporter, err = otlptracehttp.New(ctx, otlptracehttp.WithProxy(refuseDowngrade))
 	}
 	if err != nil {
 		return nil, err
 	}
 	e.aborted, e.abort = context.WithCancel(context.Background())
 	return e, nil
+}
+
+// refuseDowngrade fails a redirect from https to http, which would resend spans and headers in plain
+// text. The proxy function is the SDK's only per-request hook that keeps its TLS and timeout settings.
+func refuseDowngrade(r *http.Request) (*url.URL, error) {
+	if r.Response != nil && r.Response.Request.URL.Scheme == "https" && r.URL.Scheme != "https" {
+		return nil, errors.New("refused a redirect from https to http")
+	}
+	return http.ProxyFromEnvironment(r)
 }
 
 // ExportSpans returns no error, because the SDK would print it to stderr.

@@ -32,6 +32,8 @@ type Settings struct {
 	secrets   []string // to remove from errors
 	// rewritten has the variables whose value the SDK cannot read, in a form that it can.
 	rewritten map[string]string
+	// ignored names the certificate variables that an http:// endpoint overrides.
+	ignored []string
 }
 
 // FromEnvironment returns nil if tracing is off, and also with an error, which has a line for each
@@ -62,7 +64,23 @@ func FromEnvironment() (*Settings, error) {
 	if err := errors.Join(append(errs, err)...); err != nil {
 		return nil, err
 	}
+	s.ignoreCertificatesWithoutTLS()
 	return s, nil
+}
+
+// ignoreCertificatesWithoutTLS lets the scheme decide. Given a certificate and an http:// endpoint,
+// the SDK would use TLS for gRPC, and fail for HTTP.
+func (s *Settings) ignoreCertificatesWithoutTLS() {
+	if !strings.HasPrefix(cmp.Or(keyword(otlpTracesPrefix+"ENDPOINT"), keyword(otlpPrefix+"ENDPOINT")), "http://") {
+		return
+	}
+	for _, prefix := range []string{otlpPrefix, otlpTracesPrefix} {
+		for _, name := range []string{prefix + "CERTIFICATE", prefix + "CLIENT_CERTIFICATE", prefix + "CLIENT_KEY"} {
+			if variable(name) != "" {
+				s.rewritten[name], s.ignored = "", append(s.ignored, name)
+			}
+		}
+	}
 }
 
 func variable(name string) string { return strings.TrimSpace(os.Getenv(name)) }

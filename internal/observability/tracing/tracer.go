@@ -59,6 +59,9 @@ func Start(ctx context.Context, s *Settings, node string, log *slog.Logger) (*Tr
 		sdktrace.WithBatcher(t.exporter),
 	)
 	t.spans = t.provider.Tracer("github.com/statuswire/statuswire")
+	if len(s.ignored) > 0 {
+		log.Warn("traces are exported without TLS because the endpoint begins with http://", "collector", s.collector, "ignored", s.ignored)
+	}
 	log.Info("exporting traces", "collector", s.collector, "protocol", s.protocol)
 	return t, nil
 }

@@ -3,6 +3,7 @@ package otlptest
 
 import (
 	"context"
+	"crypto/tls"
 	"encoding/hex"
 	"fmt"
 	"io"
@@ -17,6 +18,8 @@ import (
 	collect "go.opentelemetry.io/proto/otlp/collector/trace/v1"
 	common "go.opentelemetry.io/proto/otlp/common/v1"
 	"google.golang.org/grpc"
+	"google.golang.org/grpc/credentials"
+	"google.golang.org/grpc/credentials/insecure"
 	"google.golang.org/grpc/metadata"
 	"google.golang.org/protobuf/proto"
 )
@@ -44,6 +47,12 @@ type Collector struct {
 // Start starts a collector on loopback. It stops with the test.
 func Start(t testing.TB) *Collector {
 	t.Helper()
+	return StartTLS(t, nil)
+}
+
+// StartTLS is Start for a collector that requires TLS, unless config is nil.
+func StartTLS(t testing.TB, config *tls.Config) *Collector {
+	t.Helper()
 	c := &Collector{}
 	mux := http.NewServeMux()
 	mux.HandleFunc("POST /v1/traces", func(w http.ResponseWriter, r *http.Request) {
@@ -55,17 +64,24 @@ func Start(t testing.TB) *Collector {
 		}
 		c.add(&request, r.Header.Get("Authorization"))
 	})
-	web := httptest.NewServer(mux)
+	web := httptest.NewUnstartedServer(mux)
+	scheme, security := "http://", insecure.NewCredentials()
+	if web.TLS = config; config == nil {
+		web.Start()
+	} else {
+		web.StartTLS()
+		scheme, security = "https://", credentials.NewTLS(config)
+	}
 	t.Cleanup(web.Close)
 	listener, err := net.Listen("tcp", "127.0.0.1:0")
 	if err != nil {
 		t.Fatal(err)
 	}
-	server := grpc.NewServer()
+	server := grpc.NewServer(grpc.Creds(security))
 	collect.RegisterTraceServiceServer(server, service{collector: c})
 	go server.Serve(listener) // ends with Stop
 	t.Cleanup(server.Stop)
-	c.HTTP, c.GRPC = web.URL, "http://"+listener.Addr().String()
+	c.HTTP, c.GRPC = web.URL, scheme+listener.Addr().String()
 	return c
 }
 
