@@ -12,7 +12,7 @@ func (e *Engine) folder() storeDir {
 	f := storeDir{
 		Dir: o.StoreDir, DataDir: e.opts.DataDir,
 		Status: natsconf.AccountStatus, State: natsconf.AccountState, System: natsconf.AccountSystem, StateStreams: stateStreams(),
-		Clustered: e.conf.Clustered(), Edge: !e.Stores(), Key: o.JetStreamKey, PreviousKey: o.JetStreamOldKey,
+		Clustered: e.conf.Clustered(), Edge: !e.Stores(), Key: o.JetStreamKey, PreviousKey: o.JetStreamOldKey, Cipher: o.JetStreamCipher,
 	}
 	if f.Clustered {
 		f.Identity = datadir.Identity{ServerName: o.ServerName, Cluster: o.Cluster.Name, Domain: o.JetStreamDomain}
@@ -42,16 +42,5 @@ func (e *Engine) readyFolder(ctx context.Context) (first bool, err error) {
 func (e *Engine) markFolder() {
 	if err := e.folder().Record(); err != nil {
 		e.logger.Warn("cannot record the data format and the identity of this node; retrying at the next start", "error", err)
-	}
-}
-
-// pinFolder pins what a server of a cluster stores in. A failure, as of a full disk, is no
-// reason not to serve.
-func (e *Engine) pinFolder() {
-	if !e.conf.Clustered() || !e.Stores() {
-		return
-	}
-	if err := e.folder().Pin(); err != nil {
-		e.logger.Warn("cannot write to the stream directory; a restore may fail until the next start", "error", err)
 	}
 }

@@ -28,31 +28,17 @@ func TestTheFolderOfAnAccountOutlastsItsLastStream(t *testing.T) {
 	}
 	for _, o := range options[:3] {
 		streams := filepath.Join(o.StoreDir, "jetstream", natsconf.AccountStatus, "streams")
-		testkit.Eventually(t, "one file is all that is left in "+streams, func() bool {
-			left, _ := os.ReadDir(streams)
-			return len(left) == 1 && !left[0].IsDir()
+		testkit.Eventually(t, streams+" is empty", func() bool {
+			left, err := os.ReadDir(streams)
+			return err == nil && len(left) == 0
 		})
+	}
+	for i, o := range options[:3] {
+		enginetest.Stop(t, engines[i])
+		_, err := os.Stat(filepath.Join(o.StoreDir, "jetstream", natsconf.AccountStatus, "streams"))
+		testkit.Must(t, err)
 	}
 	if left, err := os.ReadDir(options[3].StoreDir); err != nil || len(left) > 0 {
 		t.Errorf("an edge, which stores nothing, has %v: %v", left, err)
 	}
-}
-
-func TestAServerThatStartsAgainKeepsOnePin(t *testing.T) {
-	t.Parallel()
-	engines, options := enginetest.StartCluster(t)
-	pins := func() []string {
-		found, _ := filepath.Glob(filepath.Join(options[2].StoreDir, "jetstream", natsconf.AccountStatus, "streams", ".pin-*"))
-		return found
-	}
-	before := pins()
-	if len(before) != 1 {
-		t.Fatalf("there are %q", before)
-	}
-	enginetest.Stop(t, engines[2])
-	enginetest.Start(t, options[2])
-	testkit.Eventually(t, "a new pin has taken the place of the old one", func() bool {
-		now := pins()
-		return len(now) == 1 && now[0] != before[0]
-	})
 }

@@ -77,6 +77,9 @@ func (e *Engine) Inspect() (faults []watchdog.Fault) {
 			if said := log.writeError(s.name); said != "" && !fault.Stays {
 				fault = watchdog.Fault{Cause: watchdog.Cause(said), Detail: said, Stays: true}
 			}
+			if err := log.load.err(); err != nil && !fault.Stays {
+				fault = watchdog.Fault{Cause: "stored data could not be read", Detail: err.Error(), Stays: true}
+			}
 		}
 		if fault.Cause == "" {
 			continue
@@ -113,7 +116,7 @@ func inspect(srv *server.Server, s stream) watchdog.Fault {
 // faultOf is what health and a look at the stream's folder say together.
 func faultOf(health *server.HealthStatus, folder string) watchdog.Fault {
 	// Health lists the folder, and takes one that it cannot list for one that is not
-	// there (nats-server 2.15.2). This look needs no file descriptor.
+	// there (nats-server 2.15.3). This look needs no file descriptor.
 	switch _, err := os.Stat(folder); {
 	case errors.Is(err, fs.ErrNotExist) && health.Status != "ok":
 		return watchdog.Fault{Cause: "it no longer exists", Detail: "missing: " + folder, Stays: true, Gone: true}

@@ -73,7 +73,7 @@ func (e *Engine) begin(ctx context.Context) error {
 		return err
 	}
 	e.opts.OnBoot()
-	if err := e.join(ctx, srv, first); err != nil {
+	if err := e.whileLoading(ctx, func(ctx context.Context) error { return e.join(ctx, srv, first) }); err != nil {
 		return err
 	}
 	e.markFolder()
@@ -85,7 +85,11 @@ func (e *Engine) boot(ctx context.Context) (*server.Server, error) {
 	if err := e.folder().CheckFiles(ctx, e.refused); err != nil {
 		return nil, err
 	}
-	log := newServerLog(e.logger, e.troubled)
+	load, err := e.folder().watchLoad()
+	if err != nil {
+		return nil, err
+	}
+	log := newServerLog(e.logger, e.troubled, load)
 	options, err := e.next()
 	if err != nil {
 		return nil, err
@@ -97,6 +101,7 @@ func (e *Engine) boot(ctx context.Context) (*server.Server, error) {
 	if err != nil {
 		return nil, err
 	}
+	load.srv = srv
 	srv.SetLoggerV2(log, e.conf.Server.Debug, false, false)
 	booted, ok := e.launch(srv, log)
 	if !ok {
@@ -105,10 +110,9 @@ func (e *Engine) boot(ctx context.Context) (*server.Server, error) {
 	if err := e.ready(ctx, srv, booted, log); err != nil {
 		return nil, err
 	}
-	if err := log.sealed(); err != nil {
+	if err := load.check(); err != nil {
 		return nil, err
 	}
-	e.pinFolder()
 	e.settle(srv)
 	return srv, e.as(natsconf.PartPrimer, func(nc *nats.Conn) error {
 		return warmup.Accounts(nc, natsconf.Primed()...)
@@ -143,7 +147,7 @@ func (e *Engine) ready(ctx context.Context, srv *server.Server, booted <-chan st
 		return fmt.Errorf("not ready in time: %w", err)
 	}
 	for {
-		if err := log.fatal(); err != nil {
+		if err := cmp.Or(log.load.err(), log.fatal()); err != nil {
 			return err
 		}
 		if srv.ReadyForConnections(20 * time.Millisecond) {
@@ -204,7 +208,7 @@ func (e *Engine) retire() (ending <-chan struct{}) {
 	if e.srv == nil {
 		return e.ending
 	}
-	srv, booted, stopMending, ended := e.srv, e.booted, e.stopMending, make(chan struct{})
+	srv, load, booted, stopMending, ended := e.srv, e.log.load, e.booted, e.stopMending, make(chan struct{})
 	e.srv, e.log, e.booted, e.stopMending, e.ending = nil, nil, nil, nil, ended
 	go func() { // ends with the server
 		defer close(ended)
@@ -212,6 +216,7 @@ func (e *Engine) retire() (ending <-chan struct{}) {
 		<-booted
 		srv.Shutdown()
 		srv.WaitForShutdown()
+		load.finish()
 	}()
 	return ended
 }

@@ -17,16 +17,16 @@ import (
 type serverLog struct {
 	logger   *slog.Logger
 	troubled chan<- struct{}
+	load     *loadWatch
 
 	mu     sync.Mutex // guards what follows
 	first  error
 	writes map[string]string // streams that store nothing any more, and what their stores have said
 	write  string            // what a store has said last, or what the servers agree on by
-	locked bool              // a stream was left aside, as this key does not open it
 }
 
-func newServerLog(logger *slog.Logger, troubled chan<- struct{}) *serverLog {
-	return &serverLog{logger: logger.With("from", "nats-server"), troubled: troubled, writes: map[string]string{}}
+func newServerLog(logger *slog.Logger, troubled chan<- struct{}, load *loadWatch) *serverLog {
+	return &serverLog{logger: logger.With("from", "nats-server"), troubled: troubled, load: load, writes: map[string]string{}}
 }
 
 // fatal returns the first line that would have ended nats-server's own program.
@@ -38,7 +38,7 @@ func (l *serverLog) fatal() error {
 
 // writeError is what the stream's store has said when it failed to write, "" if it has
 // not. That stays until the next server, and the stream's health shows it only when
-// something is to be stored again (nats-server 2.15.2, setWriteErr of filestore.go).
+// something is to be stored again (nats-server 2.15.3, setWriteErr of filestore.go).
 func (l *serverLog) writeError(stream string) string {
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -51,19 +51,6 @@ func (l *serverLog) lastWriteError() string {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	return l.write
-}
-
-// sealed is an error when the server has left a stream aside that is encrypted with another
-// key than that of nats.conf. It would delete its files when it is told to make it
-// (nats-server 2.15.2).
-func (l *serverLog) sealed() error {
-	l.mu.Lock()
-	defer l.mu.Unlock()
-	if !l.locked {
-		return nil
-	}
-	return errors.New("the stored data is encrypted with a key that nats.conf does not have: nothing was touched. " +
-		"Set `key` in the jetstream block to the original key. To rotate it, set the new one as `key` and the old one as prev_encryption_key")
 }
 
 func (l *serverLog) noteWriteError(text string) {
@@ -103,6 +90,7 @@ func (l *serverLog) Warnf(format string, args ...any) {
 }
 
 func (l *serverLog) Noticef(format string, args ...any) {
+	l.load.notice(format)
 	l.say(slog.LevelDebug, format, args)
 }
 
@@ -116,12 +104,10 @@ func (l *serverLog) Tracef(string, ...any) {}
 func (l *serverLog) say(level slog.Level, format string, args []any) {
 	level, text := tame(level, fmt.Sprintf(format, args...))
 	l.noteWriteError(text)
-	if strings.Contains(text, "Error decrypting our stream metafile") {
-		l.mu.Lock()
-		l.locked = true
-		l.mu.Unlock()
+	if level >= slog.LevelWarn {
+		l.load.warning(text)
 	}
-	if level >= slog.LevelError {
+	if level >= slog.LevelError || level >= slog.LevelWarn && l.load.err() != nil {
 		select {
 		case l.troubled <- struct{}{}:
 		default: // told already
@@ -132,7 +118,7 @@ func (l *serverLog) say(level slog.Level, format string, args []any) {
 
 // likeOf tells noise which lines are like this one, and whose it is. The server puts
 // a connection's address, number and name into its formats (client.go of nats-server
-// 2.15.2, String and format): those lines are all of a kind. Other formats are
+// 2.15.3, String and format): those lines are all of a kind. Other formats are
 // constant.
 func likeOf(format, text string) (kind string, from netip.Addr) {
 	who, _, found := strings.Cut(text, " - ")
@@ -151,7 +137,7 @@ func likeOf(format, text string) (kind string, from netip.Addr) {
 const ofConnection = "NATS server connection"
 
 // tame gives a line of the server the weight that it has here, and takes out what a
-// client sent. The texts are those of nats-server 2.15.2.
+// client sent. The texts are those of nats-server 2.15.3.
 //
 //   - A denied login makes two lines. It is everyday, and the audit has it: Debug.
 //   - Other faults of one client are its own: at most Warn.

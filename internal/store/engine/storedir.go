@@ -13,7 +13,7 @@ import (
 
 // storeDir is the directory in which nats-server keeps its streams, and how that server is
 // configured. Its methods reject a configuration under which nats-server would delete or ignore
-// stored data, and migrate earlier data formats. File names and encodings are those of 2.15.2.
+// stored data, and migrate earlier data formats. File names and encodings are those of 2.15.3.
 type storeDir struct {
 	Dir                   string // store_dir of nats.conf
 	DataDir               string // the data directory that uses it; "" for none
@@ -27,6 +27,7 @@ type storeDir struct {
 	Identity datadir.Identity
 	// Key and PreviousKey are the encryption keys of JetStream; "" for none.
 	Key, PreviousKey string
+	Cipher           server.StoreCipher
 }
 
 func (f storeDir) stream(account, name string) string { return filepath.Join(f.streams(account), name) }
@@ -43,7 +44,7 @@ func (f storeDir) hasStreams() (bool, error) {
 			return false, unreadable(f.Dir, err)
 		}
 		for _, entry := range entries {
-			if entry.Name()[0] != '.' { // a pin, or a deleted stream
+			if entry.Name()[0] != '.' { // a deleted stream, or a placeholder of an earlier release
 				return true, nil
 			}
 		}

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"io"
 	"io/fs"
 	"os"
 	"path/filepath"
@@ -13,11 +14,10 @@ import (
 	"github.com/statuswire/statuswire/internal/platform/pause"
 )
 
-// CheckFiles wants every file of the streams open to this process, and every folder. Of a
-// stream that it cannot read back nats-server deletes all files, and one that is empty would
-// be made in its place (2.15.2, addStream): one block that belongs to root, after a single
-// start with sudo, costs all conversations. It must run before the server. On a full disk
-// it tells so, again and again, and waits for room until the context ends.
+// CheckFiles verifies that this process can read and write every file and directory of the streams
+// and Raft logs. It must run before the server, which treats some unreadable files as missing and
+// overwrites them (nats-server 2.15.3). On a full disk it calls full every second, and waits for
+// space until the context ends.
 func (f storeDir) CheckFiles(ctx context.Context, full func(error)) error {
 	for {
 		err := f.checkFiles()
@@ -32,8 +32,8 @@ func (f storeDir) CheckFiles(ctx context.Context, full func(error)) error {
 }
 
 func (f storeDir) checkFiles() error {
-	for _, account := range []string{f.Status, f.State} {
-		if err := filepath.WalkDir(f.streams(account), checkEntry); err != nil {
+	for _, dir := range []string{f.streams(f.Status), f.streams(f.State), f.groups()} {
+		if err := filepath.WalkDir(dir, checkEntry); err != nil {
 			return unreadable(f.Dir, err)
 		}
 	}
@@ -63,11 +63,30 @@ func checkEntry(path string, entry fs.DirEntry, err error) error {
 	}
 	file, err := os.OpenFile(path, os.O_RDWR, 0)
 	if err == nil {
-		return file.Close()
+		return errors.Join(probeFile(file), file.Close())
 	}
 	if _, gone := os.Lstat(path); errors.Is(gone, fs.ErrNotExist) {
 		return nil // and no link that leads nowhere
 	}
+	return err
+}
+
+// probeFile reads a file. Of a block it reads only both ends, so that a start does not read the
+// whole history.
+func probeFile(file *os.File) error {
+	info, err := file.Stat()
+	if err != nil || !info.Mode().IsRegular() {
+		return err
+	}
+	if filepath.Ext(file.Name()) != ".blk" {
+		_, err := io.Copy(io.Discard, file)
+		return err
+	}
+	end := make([]byte, min(info.Size(), 8))
+	if _, err := io.ReadFull(file, end); err != nil {
+		return err
+	}
+	_, err = file.ReadAt(end, info.Size()-int64(len(end)))
 	return err
 }
 

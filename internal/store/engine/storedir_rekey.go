@@ -9,11 +9,9 @@ import (
 	"io/fs"
 	"os"
 	"path/filepath"
-	"slices"
 	"strings"
 
 	"github.com/nats-io/nats-server/v2/server"
-	"golang.org/x/crypto/chacha20poly1305"
 
 	"github.com/statuswire/statuswire/internal/store/datadir"
 )
@@ -78,22 +76,14 @@ func (f storeDir) rekeyFile(path, context string) error {
 }
 
 // resealed is the key file for account STATE, sealed with the current key; nil if it is not one
-// of account STATUS. Cipher and nonce must stay: the messages are encrypted with them too.
+// of account STATUS.
 func (f storeDir) resealed(text []byte, context string) []byte {
 	if f.Key == "" {
 		return nil
 	}
 	for _, key := range []string{f.Key, f.PreviousKey} {
-		for _, newCipher := range []func([]byte) (cipher.AEAD, error){chacha20poly1305.NewX, newAES} {
-			from, errFrom := newCipher(deriveKey(key, f.Status+context))
-			to, errTo := newCipher(deriveKey(f.Key, f.State+context))
-			if errFrom != nil || errTo != nil || len(text) < from.NonceSize() {
-				continue // a cipher that FIPS mode forbids, or a damaged file
-			}
-			nonce, sealed := text[:from.NonceSize()], text[from.NonceSize():]
-			if own, err := from.Open(nil, nonce, sealed, nil); err == nil {
-				return to.Seal(slices.Clone(nonce), nonce, own, nil)
-			}
+		if moved, _ := reseal(text, deriveKey(key, f.Status+context), deriveKey(f.Key, f.State+context)); moved != nil {
+			return moved
 		}
 	}
 	return nil

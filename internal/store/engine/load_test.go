@@ -1,0 +1,247 @@
+package engine_test
+
+import (
+	"bytes"
+	"fmt"
+	"log/slog"
+	"maps"
+	"os"
+	"path/filepath"
+	"strings"
+	"sync"
+	"testing"
+
+	"github.com/nats-io/nats-server/v2/server"
+
+	"github.com/statuswire/statuswire/internal/store/engine"
+	"github.com/statuswire/statuswire/internal/store/natsconf"
+	"github.com/statuswire/statuswire/internal/testutil/enginetest"
+	"github.com/statuswire/statuswire/internal/testutil/testkit"
+)
+
+const statusDir = "jetstream/STATUS/streams/STATUS"
+
+// lateFault makes a file unreadable once nats-server is starting, after the engine's own checks.
+// The file becomes a link to itself, which not even root can open.
+type lateFault struct {
+	t *testing.T
+
+	mu         sync.Mutex // guards what follows
+	path, away string
+}
+
+func newLateFault(t *testing.T, opts *engine.Options) *lateFault {
+	f := &lateFault{t: t}
+	opts.Logger = slog.New(slog.NewTextHandler(f, &slog.HandlerOptions{Level: slog.LevelDebug}))
+	return f
+}
+
+func (f *lateFault) arm(path string) {
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	f.path, f.away = path, filepath.Join(f.t.TempDir(), "away")
+}
+
+func (f *lateFault) Write(line []byte) (int, error) {
+	if bytes.Contains(line, []byte("Starting nats-server")) {
+		f.inject()
+	}
+	return len(line), nil
+}
+
+func (f *lateFault) inject() {
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	if f.path == "" {
+		return
+	}
+	if err := os.Rename(f.path, f.away); err != nil {
+		f.t.Error(err)
+	}
+	target := f.path
+	if filepath.Ext(f.path) == ".key" {
+		target = filepath.Dir(f.away) // as with a bad sector, stat succeeds and read fails
+	}
+	if err := os.Symlink(target, f.path); err != nil {
+		f.t.Error(err)
+	}
+}
+
+// heal ends the fault. It does not bring back a file that the server has deleted or replaced.
+func (f *lateFault) heal() {
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	if _, err := os.Readlink(f.path); err == nil {
+		testkit.Must(f.t, os.Remove(f.path))
+		testkit.Must(f.t, os.Rename(f.away, f.path))
+	}
+	f.path = ""
+}
+
+// storeStatuses stores statuses of 60 kB. Forty fill more than one encrypted block.
+func storeStatuses(t *testing.T, e *engine.Engine, n int) {
+	t.Helper()
+	nc := enginetest.Connect(t, e, natsconf.PartBroadcaster)
+	for range n {
+		testkit.Must(t, ingest(t, nc, testkit.WaitLimit, strings.Repeat("x", 60_000)))
+	}
+}
+
+func wantLoadError(t *testing.T, err error) {
+	t.Helper()
+	if !strings.Contains(fmt.Sprint(err), "cannot load the stored data") {
+		t.Errorf("got %v, want a load error", err)
+	}
+}
+
+func TestReadErrorInsideNATSServerRefusesTheStart(t *testing.T) {
+	t.Parallel()
+	for settings, files := range map[string][]string{
+		"":          {"msgs/1.blk", "msgs", "meta.inf", "meta.sum"},
+		`key: "k1"`: {"msgs/1.blk", "msgs/2.blk", "msgs/1.key", "msgs/2.key", "meta.key"},
+	} {
+		original := enginetest.Options(t)
+		original.Config = withJetStream(settings)
+		e := enginetest.Start(t, original)
+		storeStatuses(t, e, 40)
+		created := statusStream(t, e).CachedInfo().Created
+		enginetest.Stop(t, e)
+		for _, file := range files {
+			for _, indexed := range []bool{true, false} {
+				t.Run(fmt.Sprint(settings, " ", file, " indexed=", indexed), func(t *testing.T) {
+					opts := original
+					opts.StoreDir = copyOf(t, original.StoreDir)
+					dir := filepath.Join(opts.StoreDir, statusDir)
+					index := filepath.Join(dir, "msgs", "index.db")
+					if !indexed { // as after a kill
+						testkit.Must(t, os.Remove(index))
+					}
+					before, fault := contents(t, dir), newLateFault(t, &opts)
+					fault.arm(filepath.Join(dir, file))
+					wantLoadError(t, doesNotStart(t, opts))
+					fault.heal()
+					after := contents(t, dir)
+					for path, content := range before {
+						if path != index && !strings.HasPrefix(filepath.Base(path), "meta.") && after[path] != content {
+							t.Errorf("%s has changed", path)
+						}
+					}
+					info := statusStream(t, enginetest.Start(t, opts)).CachedInfo()
+					if info.State.Msgs != 40 || !info.Created.Equal(created) {
+						t.Errorf("%d of 40 statuses in a stream created at %v, want %v", info.State.Msgs, info.Created, created)
+					}
+				})
+			}
+		}
+	}
+}
+
+func TestReadErrorFailsARestartUntilItEnds(t *testing.T) {
+	t.Parallel()
+	opts := enginetest.Options(t)
+	fault := newLateFault(t, &opts)
+	e := enginetest.Start(t, opts)
+	storeStatuses(t, e, 2)
+	fault.arm(filepath.Join(opts.StoreDir, statusDir, "msgs/1.blk"))
+	_, err := e.Restart(t.Context())
+	wantLoadError(t, err)
+	fault.heal()
+	if recreated, err := e.Restart(t.Context()); err != nil || len(recreated) > 0 || stored(t, e).Msgs != 2 {
+		t.Errorf("the next restart re-created %v, or lost statuses: %v", recreated, err)
+	}
+}
+
+func TestClusterNodeWithAReadErrorDoesNotJoin(t *testing.T) {
+	t.Parallel()
+	engines, options := enginetest.StartCluster(t)
+	storeStatuses(t, engines[0], 2)
+	testkit.Eventually(t, "the statuses are replicated", func() bool { return ownCopy(t, engines[2]).Msgs == 2 })
+	enginetest.Stop(t, engines[2])
+	opts := options[2]
+	raft := filepath.Join(opts.StoreDir, "jetstream", natsconf.AccountSystem, "_js_")
+	before, fault := contents(t, raft), newLateFault(t, &opts)
+	fault.arm(filepath.Join(opts.StoreDir, statusDir, "msgs/1.blk"))
+	wantLoadError(t, doesNotStart(t, opts))
+	fault.heal()
+	if !maps.Equal(before, contents(t, raft)) {
+		t.Error("the Raft logs have changed")
+	}
+
+	logs, _ := filepath.Glob(filepath.Join(raft, "S-*", "msgs", "*.blk"))
+	fault.arm(logs[0])
+	wantLoadError(t, doesNotStart(t, opts))
+	fault.heal()
+	if n := ownCopy(t, enginetest.Start(t, opts)).Msgs; n != 2 {
+		t.Errorf("%d of 2 statuses are left", n)
+	}
+}
+
+// Some streams are empty, and one has a consumer.
+func TestEncryptionCanBeEnabledAndChanged(t *testing.T) {
+	t.Parallel()
+	opts := enginetest.Options(t)
+	opts.StoreDir = writeFormat1(t, &server.Options{}, 1<<30)
+	var first map[string]string
+	for _, settings := range []string{
+		"", `key: "k1"`, `key: "k2", prev_encryption_key: "k1"`, `key: "k2"`,
+		`key: "k3", prev_encryption_key: "k2", cipher: aes`, `key: "k3", cipher: aes`, `key: "k3"`,
+	} {
+		opts.Config = withJetStream(settings)
+		e := enginetest.Start(t, opts)
+		info, err := e.Server().Jsz(&server.JSzOptions{Accounts: true, Streams: true})
+		testkit.Must(t, err)
+		now := map[string]string{}
+		for _, account := range info.AccountDetails {
+			for _, s := range account.Streams {
+				now[s.Name] = fmt.Sprint(s.Created, s.State.Msgs, s.State.LastSeq, s.State.Consumers)
+			}
+		}
+		delete(now, engine.StreamMarks) // its message may expire
+		if first == nil {
+			first = now
+		} else if !maps.Equal(now, first) {
+			t.Errorf("with %s:\n got %v\nwant %v", settings, now, first)
+		}
+		enginetest.Stop(t, e)
+	}
+}
+
+func TestInterruptedKeyRotationNeedsBothKeys(t *testing.T) {
+	t.Parallel()
+	const both = `key: "k2", prev_encryption_key: "k1"`
+	opts := enginetest.Options(t)
+	with := func(settings string) engine.Options {
+		opts.Config = withJetStream(settings)
+		return opts
+	}
+	e := enginetest.Start(t, with(`key: "k1"`))
+	storeStatuses(t, e, 1)
+	enginetest.Stop(t, e)
+	rotated := with(both)
+	rotated.StoreDir = copyOf(t, opts.StoreDir)
+	enginetest.Stop(t, enginetest.Start(t, rotated))
+	const key = statusDir + "/msgs/1.key"
+	testkit.Must(t, os.Rename(filepath.Join(rotated.StoreDir, key), filepath.Join(opts.StoreDir, key)))
+
+	wantRefused(t, with(`key: "k1"`), "1.key", "prev_encryption_key")
+	wantRefused(t, with(`key: "k2"`), "prev_encryption_key")
+	if n := stored(t, enginetest.Start(t, with(both))).Msgs; n != 1 {
+		t.Errorf("%d of 1 statuses are left", n)
+	}
+}
+
+func TestClusterNodeRotatesItsEncryptionKey(t *testing.T) {
+	t.Parallel()
+	const setting = "sync_interval: 1s"
+	options := enginetest.Cluster(t, 0)
+	options[2] = edited(t, options[2], setting, setting+`, key: "k1"`)
+	e := enginetest.StartAll(t, options)[2]
+	storeStatuses(t, e, 2)
+	for _, keys := range []string{`key: "k2", prev_encryption_key: "k1"`, `key: "k2"`} {
+		enginetest.Stop(t, e)
+		e = enginetest.Start(t, edited(t, options[2], `key: "k1"`, keys))
+		if n := ownCopy(t, e).Msgs; n != 2 {
+			t.Errorf("with %s, %d of 2 statuses are left", keys, n)
+		}
+	}
+}

@@ -1,0 +1,219 @@
+package engine
+
+import (
+	"crypto/cipher"
+	"errors"
+	"fmt"
+	"io"
+	"io/fs"
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+
+	"github.com/nats-io/nats-server/v2/server"
+	"golang.org/x/crypto/chacha20poly1305"
+
+	"github.com/statuswire/statuswire/internal/store/datadir"
+)
+
+// minKeyFileBytes is the size below which nats-server treats a key file as a torn write.
+const minKeyFileBytes = 64
+
+var ciphers = map[server.StoreCipher]func([]byte) (cipher.AEAD, error){server.ChaCha: chacha20poly1305.NewX, server.AES: newAES}
+
+// fileStore is the directory of one stream or Raft log.
+type fileStore struct {
+	dir, account, name string
+	raft               bool
+}
+
+// fileStores lists the streams of all accounts, and the Raft logs.
+func (f storeDir) fileStores() (all []fileStore, err error) {
+	if f.Edge {
+		return nil, nil
+	}
+	accounts, err := subdirectories(filepath.Join(f.Dir, server.JetStreamStoreDir))
+	if err != nil {
+		return nil, err
+	}
+	for _, account := range accounts {
+		parent := f.streams(account)
+		if account == f.System {
+			parent = f.groups()
+		}
+		names, err := subdirectories(parent)
+		if err != nil {
+			return nil, err
+		}
+		for _, name := range names {
+			all = append(all, fileStore{filepath.Join(parent, name), account, name, account == f.System})
+		}
+	}
+	return all, nil
+}
+
+// subdirectories omits deleted streams, whose names begin with a dot, and the lost+found of a
+// mounted volume.
+func subdirectories(dir string) (names []string, err error) {
+	entries, err := os.ReadDir(dir)
+	for _, entry := range entries {
+		if name := entry.Name(); !entry.Type().IsRegular() && name[0] != '.' && name != "lost+found" {
+			names = append(names, name)
+		}
+	}
+	return names, ignoreMissing(err)
+}
+
+func ignoreMissing(err error) error {
+	if errors.Is(err, fs.ErrNotExist) {
+		return nil
+	}
+	return err
+}
+
+// blocks returns the files in the store's block directory that have the suffix, without it.
+func (s fileStore) blocks(suffix string) (paths []string, err error) {
+	dir := filepath.Join(s.dir, "msgs")
+	entries, err := os.ReadDir(dir)
+	for _, entry := range entries {
+		if number, ok := strings.CutSuffix(entry.Name(), suffix); ok {
+			paths = append(paths, filepath.Join(dir, number))
+		}
+	}
+	return paths, ignoreMissing(err)
+}
+
+// readHead returns the first bytes of a file, enough to tell encrypted blocks apart.
+func readHead(path string) ([]byte, error) {
+	file, err := os.Open(path)
+	if err != nil {
+		return nil, err
+	}
+	defer file.Close()
+	return io.ReadAll(io.LimitReader(file, 32))
+}
+
+// keyFile is a key file as described in storedir_rekey.go.
+type keyFile struct {
+	path    string
+	size    int  // 0 if it is missing
+	opens   bool // with the current or the previous key
+	cipher  server.StoreCipher
+	rotated []byte // its content under the current key; nil unless the previous key opens it
+}
+
+// readKey reads the key file of a store (part ""), of a block (":1") or of a consumer (".name").
+func (f storeDir) readKey(s fileStore, path, part string) (keyFile, error) {
+	context := s.account + s.name + part
+	if s.raft {
+		context = s.name + s.name + part
+	}
+	text, err := os.ReadFile(path)
+	k := keyFile{path: path, size: len(text)}
+	if err != nil {
+		return k, ignoreMissing(err)
+	}
+	if same, kind := reseal(text, deriveKey(f.Key, context), deriveKey(f.Key, context)); same != nil {
+		k.opens, k.cipher = true, kind
+		return k, nil
+	}
+	k.rotated, k.cipher = reseal(text, deriveKey(f.PreviousKey, context), deriveKey(f.Key, context))
+	k.opens = k.rotated != nil
+	return k, nil
+}
+
+// reseal returns a key file sealed with another key, or nil if fromKey does not open it. Cipher and
+// nonce must stay, because the messages are encrypted with them too.
+func reseal(text, fromKey, toKey []byte) ([]byte, server.StoreCipher) {
+	for kind, newCipher := range ciphers {
+		from, errFrom := newCipher(fromKey)
+		to, errTo := newCipher(toKey)
+		if errFrom != nil || errTo != nil || len(text) < from.NonceSize() {
+			continue // a cipher that FIPS mode forbids, or a damaged file
+		}
+		nonce, sealed := text[:from.NonceSize()], text[from.NonceSize():]
+		if own, err := from.Open(nil, nonce, sealed, nil); err == nil {
+			return to.Seal(slices.Clone(nonce), nonce, own, nil), kind
+		}
+	}
+	return nil, server.NoCipher
+}
+
+// keyChanges is what ApplyKey has to do.
+type keyChanges struct {
+	keys        []keyFile
+	emptyBlocks []string
+	locked      string // the key file of a block that no configured key opens
+}
+
+// ApplyKey prepares the files for a new encryption key or cipher. It must run before the server.
+//
+// nats-server 2.15.3 cannot convert an empty block, does not apply the previous key to consumers
+// and Raft logs, and empties a block if a read fails during the conversion. So key files are
+// resealed here, each atomically, and empty blocks that need a conversion are removed.
+func (f storeDir) ApplyKey(stores []fileStore) error {
+	if f.Key == "" {
+		return nil
+	}
+	var changes keyChanges
+	for _, s := range stores {
+		if err := f.planKeyChanges(s, &changes); err != nil {
+			return unreadable(f.Dir, err)
+		}
+	}
+	if changes.locked != "" { // nats-server would delete the block
+		return fmt.Errorf("%s is damaged, or %w", changes.locked, errWrongKey)
+	}
+	for _, path := range changes.emptyBlocks {
+		if err := os.Remove(path); err != nil {
+			return fmt.Errorf("cannot prepare the stored data for encryption: %w", err)
+		}
+	}
+	for _, k := range changes.keys {
+		if k.rotated == nil {
+			continue
+		}
+		if err := datadir.ReplaceFile(k.path, k.rotated); err != nil {
+			return fmt.Errorf("cannot rotate the encryption key; start again with both keys to continue: %w", err)
+		}
+	}
+	return nil
+}
+
+func (f storeDir) planKeyChanges(s fileStore, changes *keyChanges) error {
+	meta, err := f.readKey(s, filepath.Join(s.dir, server.JetStreamMetaFileKey), "")
+	if err != nil || meta.size > 0 && !meta.opens {
+		return err // nats-server reports such a store and leaves it alone
+	}
+	blocks, err := s.blocks(".blk")
+	if err != nil {
+		return err
+	}
+	for _, block := range blocks {
+		k, errKey := f.readKey(s, block+".key", ":"+filepath.Base(block))
+		head, errHead := readHead(block + ".blk")
+		switch err := errors.Join(errKey, errHead); {
+		case err != nil:
+			return err
+		case len(head) == 0 && (!k.opens || k.cipher != f.Cipher):
+			changes.emptyBlocks = append(changes.emptyBlocks, block+".blk")
+		case !k.opens && k.size >= minKeyFileBytes:
+			changes.locked = k.path
+		}
+		changes.keys = append(changes.keys, k)
+	}
+	consumers, err := subdirectories(filepath.Join(s.dir, "obs"))
+	if err != nil {
+		return err
+	}
+	for _, name := range consumers {
+		k, err := f.readKey(s, filepath.Join(s.dir, "obs", name, server.JetStreamMetaFileKey), "."+name)
+		if err != nil {
+			return err
+		}
+		changes.keys = append(changes.keys, k)
+	}
+	changes.keys = append(changes.keys, meta)
+	return nil
+}
