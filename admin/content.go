@@ -11,6 +11,7 @@ import (
 
 	"github.com/statuswire/statuswire/internal/delivery/presence"
 	"github.com/statuswire/statuswire/internal/observability/audit"
+	"github.com/statuswire/statuswire/internal/platform/permit"
 	"github.com/statuswire/statuswire/internal/protocol/ingest"
 	"github.com/statuswire/statuswire/status"
 )
@@ -120,7 +121,12 @@ func (s *Service) publish(ctx context.Context, data []byte) (any, error) {
 		s.opts.Statuses.Rejected(refusal)
 		return nil, refusal
 	}
-	acks, refusal := s.opts.Statuses.Store([]*nats.Msg{m})
+	acks, refusal := s.opts.Statuses.StoreIf([]*nats.Msg{m}, func() (denied *status.Error) {
+		if err := permit.Check(ctx); err != nil {
+			denied, _ = told(err)
+		}
+		return denied
+	})
 	if refusal != nil {
 		if refusal.Code >= 500 {
 			s.changed(ctx, audit.KindStatusPublished, r.ID, "", fmt.Sprintf("category %s, not acknowledged: it may have been stored", category))

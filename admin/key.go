@@ -160,6 +160,7 @@ func (s *Service) rotateKey(ctx context.Context, data []byte) (any, error) {
 		return nil, err
 	}
 	s.changed(ctx, audit.KindKeyRotated, "", "", "token rotated: "+string(k.Name))
+	s.enforce(ctx, k.Name)
 	if i >= 0 {
 		return KeyTokenResponse{s.opts.BuiltInKeys[i].info(), token}, nil
 	}
@@ -181,6 +182,7 @@ func (s *Service) endKey(ctx context.Context, data []byte) (any, error) {
 		return nil, err
 	}
 	s.changed(ctx, audit.KindKeyEnded, "", "", "key ended: "+string(k.Name))
+	s.enforce(ctx, k.Name)
 	return KeyResponse{infoOf(k)}, nil
 }
 

@@ -7,6 +7,7 @@ import (
 	"log/slog"
 	"time"
 
+	"github.com/statuswire/statuswire/internal/auth/keyguard"
 	"github.com/statuswire/statuswire/internal/auth/keyring"
 	"github.com/statuswire/statuswire/internal/delivery/presence"
 	"github.com/statuswire/statuswire/internal/observability/audit"
@@ -35,6 +36,8 @@ type Options struct {
 	Keyring Keyring
 	// KeyTokens rotates bearer tokens. Default: there is no such endpoint.
 	KeyTokens KeyTokens
+	// KeyGuard stops the requests of a key that is revoked while they wait. Default: they proceed.
+	KeyGuard *keyguard.Guard
 	// Revocations are the users who are blocked and the tokens that count no more.
 	// Default: there are no such endpoints.
 	Revocations Revocations

@@ -253,6 +253,11 @@ func (s *Service) handler(e endpoint) micro.Handler {
 			s.refuse(r, e, ErrBadRequest.Withf("the subject does not end with the name of a key"))
 			return
 		}
+		ctx, err := s.authorize(ctx, e, r)
+		if err != nil {
+			s.refuse(r, e, err)
+			return
+		}
 		answer, err := e.handle(ctx, r.Data())
 		if err != nil {
 			s.refuse(r, e, err)

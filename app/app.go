@@ -23,6 +23,7 @@ import (
 	"github.com/statuswire/statuswire/internal/auth/directory/external"
 	"github.com/statuswire/statuswire/internal/auth/directory/kv"
 	"github.com/statuswire/statuswire/internal/auth/identity"
+	"github.com/statuswire/statuswire/internal/auth/keyguard"
 	"github.com/statuswire/statuswire/internal/auth/keyring"
 	"github.com/statuswire/statuswire/internal/auth/revocation"
 	"github.com/statuswire/statuswire/internal/auth/session"
@@ -91,6 +92,7 @@ type App struct {
 	conversations *kv.Directory       // the directory, when it is in the server; else nil
 	elsewhere     *external.Directory // the directory, when it is a team's own; else nil
 	keyring       *keyring.Ring
+	keyGuard      *keyguard.Guard
 	bearer        *bearer.Authenticator
 	revocations   *revocation.List
 	sessions      *session.Registry
@@ -323,7 +325,7 @@ func (a *App) startBroadcaster(ctx context.Context) error {
 	if err := a.startRuns(ctx, nc); err != nil {
 		return err
 	}
-	opts.Runs = a.runs
+	opts.Runs, opts.Hold = a.runs, a.keyGuard.Hold
 	a.early.takeStatuses()
 	if a.broadcaster, err = broadcaster.New(nc, a.engine.Node(), a.directory, opts); err != nil {
 		return err
@@ -346,7 +348,7 @@ func (a *App) startAdmin(ctx context.Context) error {
 	}
 	service, err := admin.New(nc, a.directory, admin.Options{
 		Revocations: a.revocations, TokensAreOurs: !a.opts.ExternalCallout, Tokens: tokenExplainer{a},
-		Keyring: a.keyring, KeyTokens: a.bearer, BuiltInKeys: builtIn, KeyAvailable: a.keyAvailable,
+		Keyring: a.keyring, KeyTokens: a.bearer, KeyGuard: a.keyGuard, BuiltInKeys: builtIn, KeyAvailable: a.keyAvailable,
 		Fleet:      clusteradmin.New(a.peers, node{a.gateway, a, a.evidence()}),
 		Members:    a.engine,
 		DeleteRuns: a.runs.Delete,

@@ -31,10 +31,14 @@ func (a *App) makeStorage() (err error) {
 // others do while the disk of this server is full.
 func (a *App) storable(stream string) func() error {
 	return func() error {
-		if a.quorum != nil {
-			return cmp.Or(a.storage.Replaced(stream), a.quorum.FaultOf(stream))
+		if a.quorum == nil {
+			return a.storage.Fault(stream)
 		}
-		return a.storage.Fault(stream)
+		err := cmp.Or(a.storage.Replaced(stream), a.quorum.FaultOf(stream))
+		if err == nil && stream == engine.StreamStatus {
+			return a.keyGuard.Fault()
+		}
+		return err
 	}
 }
 

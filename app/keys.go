@@ -23,22 +23,19 @@ func (a *App) startKeyring(ctx context.Context) error {
 	a.keyring = keyring.New(nc, keyring.Options{
 		Storable: a.storable(engine.BucketStream(engine.BucketKeys)), Others: clusteradmin.Writers(a.peers, engine.BucketKeys), Logger: a.log,
 	})
-	a.keyring.OnChange(func() {
-		if a.calloutUp.Load() { // before it, or with somebody else's callout, nobody has logged in with one
-			a.callout.KeysChanged()
-		}
-	})
 	a.bearer = a.newBearer()
+	a.keyGuard = a.newKeyGuard()
 	if err := a.keyring.Start(ctx); err != nil {
 		return err
 	}
 	a.steps.add("stop the keyring", a.keyring.Stop)
+	a.startKeyGuard()
 	return a.bearer.Start(ctx)
 }
 
 // namedKeys is what the callout needs to decide about them.
 func (a *App) namedKeys() *authcallout.NamedKeys {
-	named := &authcallout.NamedKeys{Keyring: a.keyring, Connections: a.engine, Patterns: map[string]authcallout.Pattern{}}
+	named := &authcallout.NamedKeys{Keyring: a.keyGuard, Connections: a.engine, Patterns: map[string]authcallout.Pattern{}}
 	for _, name := range keyring.Patterns() {
 		account, permissions, err := a.engine.Pattern(name)
 		if err != nil {

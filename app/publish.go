@@ -27,6 +27,7 @@ func (a *App) newPublishAPI() (*publishapi.API, error) {
 	return publishapi.New(a.bearer, a.broadcaster.Local(), publishHistory{reader}, publishapi.Options{
 		Permits:        a.publishPermissions(),
 		CheckRun:       a.runs.Check,
+		AwaitKeys:      a.awaitKeys,
 		KeptPerSubject: a.engine.Retention().MaxPerSubject,
 	}), nil
 }

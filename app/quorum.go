@@ -48,7 +48,7 @@ func (a *App) guard(opts *fanout.Options) {
 	if a.conversations != nil {
 		views = append(views, a.conversations)
 	}
-	g := fence.Start(fence.Deps{Views: views, Others: a.peers.Reach, Logger: a.log, LookAgain: func(since time.Time) {
+	g := fence.Start(fence.Deps{Views: views, Others: a.peers.Reach, OnDoubt: a.keyGuard.Doubt, Logger: a.log, LookAgain: func(since time.Time) {
 		if a.gatewayUp.Load() { // before it, nobody has logged in
 			a.gateway.LookAgain(since, a.conversations != nil)
 		}

@@ -6,6 +6,7 @@ import (
 
 	"github.com/nats-io/nats.go"
 
+	"github.com/statuswire/statuswire/internal/protocol/credential"
 	"github.com/statuswire/statuswire/internal/store/engine"
 	"github.com/statuswire/statuswire/internal/store/natsconf"
 	"github.com/statuswire/statuswire/internal/store/runs"
@@ -16,9 +17,10 @@ import (
 func (a *App) startRuns(ctx context.Context, ingest *nats.Conn) (err error) {
 	deps := runs.Deps{
 		Ingest: ingest, Clustered: a.engine.Clustered(), Leads: a.engine.LeadsStatus, Disturbed: a.disturbed(),
-		Storable:  a.storable(engine.StreamStatus),
-		HasOwner:  func() bool { return a.engine.HasSubscriber(runs.StatusSubject) },
-		Authorize: a.authorizeRun, Audit: a.audit.Record, Logger: a.log,
+		Storable:   a.storable(engine.StreamStatus),
+		HasOwner:   func() bool { return a.engine.HasSubscriber(runs.StatusSubject) },
+		Publishers: a.keyGuard.Publishers,
+		Authorize:  a.authorizeRun, Audit: a.audit.Record, Logger: a.log,
 	}
 	if deps.Reads, err = a.connect(natsconf.PartBroadcaster); err != nil {
 		return err
@@ -54,7 +56,7 @@ func (a *App) askRuns(ctx context.Context, c status.ConversationID, user status.
 	if user == "" {
 		role = runs.RoleOperator
 	}
-	reply, refusal := a.runs.Do(ctx, c, runs.Sender{Role: role, User: user}, body)
+	reply, refusal := a.runs.Do(ctx, c, runs.Sender{Role: role, User: user, Token: credential.From[credential.Token](ctx)}, body)
 	if refusal != nil {
 		return nil, refusal
 	}

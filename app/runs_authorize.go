@@ -2,21 +2,99 @@ package app
 
 import (
 	"context"
+	"errors"
+	"slices"
+	"time"
 
+	"github.com/statuswire/statuswire/internal/auth/bearer"
+	"github.com/statuswire/statuswire/internal/auth/directory"
+	"github.com/statuswire/statuswire/internal/auth/keyguard"
+	"github.com/statuswire/statuswire/internal/protocol/clienterr"
 	"github.com/statuswire/statuswire/internal/store/runs"
 	"github.com/statuswire/statuswire/status"
 )
 
-// authorizeRun implements runs.Deps.Authorize.
+// maxConfirmTime is how long confirming the views may take before the first of them counts as stale.
+const maxConfirmTime = time.Second
+
+var errAccessUndecided = status.ErrUnavailable.Withf("access cannot be checked at the moment: retry")
+
+// authorizeRun implements runs.Deps.Authorize. It sees every loss of access that was acknowledged
+// before the call, on any node.
 func (a *App) authorizeRun(ctx context.Context, c status.ConversationID, sender runs.Sender) *status.Error {
-	if sender.Role != runs.RoleUser {
+	if sender.Role != runs.RoleUser && sender.Role != runs.RoleService {
 		return nil
 	}
-	switch admitted, err := a.directory.Admits(ctx, c, sender.User); {
+	for {
+		began := time.Now()
+		if a.confirmViews(ctx, c, sender) != nil {
+			return errAccessUndecided
+		}
+		if time.Since(began) < maxConfirmTime {
+			break
+		}
+	}
+	if sender.Role == runs.RoleUser {
+		return a.authorizeUser(ctx, c, sender)
+	}
+	return a.authorizeService(ctx, c, sender)
+}
+
+// confirmViews brings up to date what this node knows of the conversation and the sender.
+func (a *App) confirmViews(ctx context.Context, c status.ConversationID, sender runs.Sender) error {
+	if a.conversations != nil {
+		if err := a.conversations.Confirm(ctx, c); err != nil {
+			return err
+		}
+	}
+	switch {
+	case sender.Key != nil:
+		return a.keyGuard.Confirm(ctx, *sender.Key)
+	case sender.Role == runs.RoleService:
+		return a.keyGuard.Confirm(ctx, sender.PossibleKeys...)
+	case sender.Token != nil:
+		return a.revocations.Confirm(ctx, sender.User, sender.Token.ID)
+	}
+	return a.revocations.Confirm(ctx, sender.User, "")
+}
+
+func (a *App) authorizeUser(ctx context.Context, c status.ConversationID, sender runs.Sender) *status.Error {
+	admitted, err := a.admitsNow(ctx, c, sender.User) // first, because it may wait
+	if denial := a.blocked(sender.User); denial != nil {
+		return status.ErrUnauthorized.Withf("%s", denial.Reason)
+	}
+	switch t := sender.Token; {
+	case t != nil && !a.opts.ExternalCallout && a.revocations.Revoked(sender.User, t.ID, t.Issued):
+		return status.ErrUnauthorized.Withf("%s", clienterr.ReasonRevoked)
 	case err != nil:
-		return status.ErrUnavailable.Withf("access cannot be checked at the moment: retry")
+		return errAccessUndecided
 	case !admitted:
 		return status.ErrNotTheirs.Withf("%s", status.NotTheirs(string(c)))
+	}
+	return nil
+}
+
+func (a *App) admitsNow(ctx context.Context, c status.ConversationID, user status.UserID) (bool, error) {
+	if a.conversations == nil {
+		return a.elsewhere.AdmitsNow(ctx, c, user)
+	}
+	owner, members := a.conversations.CachedUsers(c)
+	return user == owner || slices.Contains(members, user), nil
+}
+
+// authorizeService accepts an external directory's cached answer, as publishing does, so that
+// workers outlast its outages.
+func (a *App) authorizeService(ctx context.Context, c status.ConversationID, sender runs.Sender) *status.Error {
+	_, err := a.directory.Categories(ctx, c)
+	switch {
+	case sender.Key != nil && !a.keyGuard.Valid(*sender.Key):
+		return bearer.ErrRevoked
+	case !a.keyGuard.Valid(sender.PossibleKeys...):
+		return keyguard.ErrSenderUnknown
+	case errors.Is(err, directory.ErrNotFound):
+		return status.ErrUnknownConversation.Withf("unknown conversation %q: create it first", c)
+	case err != nil:
+		return errAccessUndecided
 	}
 	return nil
 }

@@ -4,6 +4,7 @@ import (
 	"context"
 	"net/http"
 
+	"github.com/statuswire/statuswire/internal/protocol/credential"
 	"github.com/statuswire/statuswire/internal/store/runs"
 	"github.com/statuswire/statuswire/internal/transport/runsapi"
 	"github.com/statuswire/statuswire/status"
@@ -17,7 +18,7 @@ func (a *App) newRunsAPI(users http.Handler) *runsapi.API {
 			if refusal := a.broadcaster.AdmitRunRequest(ctx, c); refusal != nil {
 				return nil, refusal
 			}
-			return a.runs.Do(ctx, c, runs.Sender{Role: runs.RoleService}, body)
+			return a.runs.Do(ctx, c, runs.Sender{Role: runs.RoleService, Key: credential.From[credential.Key](ctx)}, body)
 		},
 	})
 }

@@ -69,8 +69,12 @@ func (l local) Rejected(refusal *status.Error) {
 }
 
 func (l local) Store(msgs []*nats.Msg) ([]ingest.Ack, *status.Error) {
+	return l.StoreIf(msgs, func() *status.Error { return nil })
+}
+
+func (l local) StoreIf(msgs []*nats.Msg, authorize func() *status.Error) ([]ingest.Ack, *status.Error) {
 	deadline := time.Now().Add(longestWait)
-	outcomes := l.send(msgs, deadline)
+	outcomes := l.send(msgs, deadline, authorize)
 	for {
 		// A retry that overlaps the original request: wait until that one's statuses are stored.
 		var again []*nats.Msg
@@ -82,7 +86,7 @@ func (l local) Store(msgs []*nats.Msg) ([]ingest.Ack, *status.Error) {
 		if len(again) == 0 || time.Now().After(deadline) || !pause.For(l.b.ctx.Done(), inProcessWait) {
 			break
 		}
-		repeated := l.send(again, deadline)
+		repeated := l.send(again, deadline, authorize)
 		for i, o := range outcomes {
 			if o.inProcess() {
 				outcomes[i], repeated = repeated[0], repeated[1:]
@@ -102,7 +106,7 @@ func (l local) Store(msgs []*nats.Msg) ([]ingest.Ack, *status.Error) {
 func (o outcome) inProcess() bool { return o.err != nil && errors.Is(o.err, errInProcess) }
 
 // send forwards messages until one fails, and returns an outcome for every message.
-func (l local) send(msgs []*nats.Msg, deadline time.Time) []outcome {
+func (l local) send(msgs []*nats.Msg, deadline time.Time, authorize func() *status.Error) []outcome {
 	timeout := time.NewTimer(time.Until(deadline))
 	defer timeout.Stop()
 	w := l.b.acks.expect(len(msgs), timeout.C)
@@ -110,6 +114,11 @@ func (l local) send(msgs []*nats.Msg, deadline time.Time) []outcome {
 		refusal := status.ErrOverloaded.Withf("too many statuses at the moment: publish again with the same id")
 		l.Rejected(refusal)
 		return slices.Repeat([]outcome{{err: refusal}}, len(msgs))
+	}
+	if refusal := authorize(); refusal != nil {
+		l.Rejected(refusal)
+		l.b.acks.failFrom(w, 0, refusal)
+		return l.b.acks.finish(w)
 	}
 	for i, m := range msgs {
 		l.b.counts.received.Add(1)

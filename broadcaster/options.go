@@ -6,6 +6,7 @@ import (
 	"log/slog"
 
 	"github.com/statuswire/statuswire/internal/observability/span"
+	"github.com/statuswire/statuswire/status"
 )
 
 // Options configures a Broadcaster. A zero field selects its default.
@@ -22,6 +23,10 @@ type Options struct {
 	// Storable returns an error, which is sent to the publisher, if the stream cannot store. It is
 	// called for every status and must not block. Default: always nil.
 	Storable func() error
+	// Hold is called when a NATS message begins to wait for the directory. The function that it
+	// returns is called after the wait, and rejects the message if its publisher may have lost
+	// access meanwhile. Neither may block. Default: no check.
+	Hold func(status.ConversationID, status.Category) func() *status.Error
 	// Runs handles runs. Default: there are none.
 	Runs Runs
 	// Tracer records the validation and storage of sampled statuses. Default: no tracing.

@@ -26,9 +26,22 @@ const (
 //
 // Each worker has its own, which nobody else touches.
 type parked struct {
-	lines         map[status.ConversationID][]submission
+	lines         map[status.ConversationID][]held
 	number, bytes int // of the statuses in all lines
 	answers       chan answer
+}
+
+// held is a submission in a line.
+type held struct {
+	submission
+	release func() *status.Error // from Options.Hold
+}
+
+func (b *Broadcaster) hold(m submission, id status.ConversationID, cat status.Category) held {
+	if b.opts.Hold == nil {
+		return held{m, func() *status.Error { return nil }}
+	}
+	return held{m, b.opts.Hold(id, cat)}
 }
 
 // answer is what the directory says of a conversation.
@@ -40,7 +53,7 @@ type answer struct {
 }
 
 func newParked() *parked {
-	return &parked{lines: map[status.ConversationID][]submission{}, answers: make(chan answer)}
+	return &parked{lines: map[status.ConversationID][]held{}, answers: make(chan answer)}
 }
 
 // take processes a submission, or has it wait in its conversation's line.
@@ -55,7 +68,7 @@ func (b *Broadcaster) take(p *parked, m submission) {
 		b.refuse(m.Subject, m.Reply, status.ErrOverloaded.Withf("too many statuses are waiting for a directory lookup: publish again with the same id"))
 		return
 	}
-	p.lines[id] = append(line, m)
+	p.lines[id] = append(line, b.hold(m, id, cat))
 	p.number++
 	p.bytes += m.size
 	if !waits {
@@ -98,7 +111,11 @@ func (b *Broadcaster) answered(p *parked, a answer) {
 		}
 		p.number--
 		p.bytes -= m.size
-		b.process(m, func(context.Context, status.ConversationID) ([]status.Category, error) { return a.categories, a.err })
+		if refusal := m.release(); refusal != nil {
+			b.refuse(m.Subject, m.Reply, refusal)
+			continue
+		}
+		b.process(m.submission, func(context.Context, status.ConversationID) ([]status.Category, error) { return a.categories, a.err })
 	}
 	delete(p.lines, a.id)
 }

@@ -12,6 +12,7 @@ import (
 	"github.com/nats-io/nats.go/micro"
 
 	"github.com/statuswire/statuswire/internal/platform/fairqueue"
+	"github.com/statuswire/statuswire/internal/protocol/credential"
 	"github.com/statuswire/statuswire/status"
 )
 
@@ -38,7 +39,7 @@ func (s *Service) receive(h handler) func(*endpointStats) micro.HandlerFunc {
 			if !canAnswer(j) {
 				return
 			}
-			if err := s.enqueue(j, m.Data()); err != nil {
+			if err := s.enqueue(j, m); err != nil {
 				s.refuse(j, refusalOf(err))
 			}
 		}
@@ -55,12 +56,12 @@ func canAnswer(j job) bool {
 	return status.CanReply(j.reply, status.ReplyImport, status.ReplyUser)
 }
 
-func (s *Service) enqueue(j job, body []byte) error {
+func (s *Service) enqueue(j job, m micro.Request) error {
 	var err error
 	if j.request, err = parseRequest(j.subject); err != nil {
 		return err
 	}
-	j.request.body = body
+	j.request.body, j.request.token = m.Data(), credential.DecodeToken(m.Headers().Get(credential.HeaderToken))
 	s.gate.RLock()
 	defer s.gate.RUnlock()
 	if s.closed {

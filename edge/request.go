@@ -7,6 +7,7 @@ import (
 	"strings"
 
 	"github.com/statuswire/statuswire/internal/auth/directory"
+	"github.com/statuswire/statuswire/internal/protocol/credential"
 	"github.com/statuswire/statuswire/status"
 )
 
@@ -15,8 +16,9 @@ type request struct {
 	conversation status.ConversationID
 	verb         string
 	// user is empty for operators, who may ask about every conversation.
-	user status.UserID
-	body []byte
+	user  status.UserID
+	token *credential.Token // of the user, in a run request; may be nil
+	body  []byte
 }
 
 // parseRequest takes edge.<c>.<verb> and edge.<c>.<verb>.<user>.<node> apart.

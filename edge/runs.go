@@ -1,6 +1,10 @@
 package edge
 
-import "context"
+import (
+	"context"
+
+	"github.com/statuswire/statuswire/internal/protocol/credential"
+)
 
 // run passes a request about runs on, for a user or an operator who may see the conversation.
 func (s *Service) run(ctx context.Context, r request) ([]byte, error) {
@@ -8,7 +12,7 @@ func (s *Service) run(ctx context.Context, r request) ([]byte, error) {
 	if err != nil {
 		return nil, err
 	}
-	reply, err := s.deps.Runs(ctx, r.conversation, r.user, r.body)
+	reply, err := s.deps.Runs(credential.With(ctx, r.token), r.conversation, r.user, r.body)
 	if err != nil {
 		return nil, err
 	}

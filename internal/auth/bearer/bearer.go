@@ -13,11 +13,13 @@ import (
 	"net/http"
 	"strings"
 	"sync"
+	"time"
 
 	"github.com/statuswire/statuswire/internal/auth/keyring"
 	"github.com/statuswire/statuswire/internal/platform/keys"
 	"github.com/statuswire/statuswire/internal/platform/limit"
 	"github.com/statuswire/statuswire/internal/protocol/clienterr"
+	"github.com/statuswire/statuswire/internal/protocol/credential"
 	"github.com/statuswire/statuswire/status"
 )
 
@@ -33,6 +35,9 @@ var (
 	errMalformed = status.ErrUnauthorized.Withf("the key token is malformed: check that it was copied completely")
 	errUnknown   = status.ErrUnauthorized.Withf("the key token is unknown, revoked or rotated")
 )
+
+// confirmTimeout outlasts an election.
+const confirmTimeout = 10 * time.Second
 
 // Failures counts and audits rejected requests by client address.
 type Failures interface {
@@ -65,6 +70,11 @@ type Identity struct {
 	Key keyring.Key
 
 	hash string // of the token that was presented
+}
+
+// Credential identifies the token, for a later call of Valid on any node.
+func (id Identity) Credential() credential.Key {
+	return credential.Key{Name: string(id.Key.Name), TokenHash: id.hash}
 }
 
 // Refusal is the HTTP error for a request. The status code is Err.Code.
@@ -198,6 +208,23 @@ func (a *Authenticator) Check(ctx context.Context, id Identity) error {
 		return ErrRevoked
 	}
 	return nil
+}
+
+// Confirm is Check that also sees a revocation which has not reached this node yet. In a cluster it
+// needs a quorum.
+func (a *Authenticator) Confirm(ctx context.Context, id Identity) error {
+	ctx, cancel := context.WithTimeout(ctx, confirmTimeout)
+	defer cancel()
+	if a.ring.Confirm(ctx, string(id.Key.Name)) != nil {
+		return ErrUndecided
+	}
+	return a.Check(ctx, id)
+}
+
+// Valid reports whether the token is valid, as far as this node knows.
+func (a *Authenticator) Valid(c credential.Key) bool {
+	_, ok := a.lookUp(keyring.Name(c.Name), c.TokenHash)
+	return ok
 }
 
 type watch struct {

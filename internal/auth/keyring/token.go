@@ -32,6 +32,18 @@ func (r *Ring) Refresh(ctx context.Context, name Name) error {
 	return nil
 }
 
+// Confirm returns when the ring shows every acknowledged change of the named keys, or of all keys
+// if none is named. It needs a quorum.
+func (r *Ring) Confirm(ctx context.Context, names ...string) error {
+	return r.bucket.Confirm(ctx, names...)
+}
+
+// WasRevoked reports whether there was a key of that name, and is none now.
+func (r *Ring) WasRevoked(name Name) bool {
+	e := r.bucket.Get(string(name))
+	return e.State == kvcache.Absent && e.Revision > 0 && !HasBuiltInToken(name)
+}
+
 // SetTokenHash replaces the token of a bearer key.
 // Errors: ErrInvalid, ErrNotFound, ErrUnavailable.
 func (r *Ring) SetTokenHash(ctx context.Context, name Name, hash string) (Key, error) {

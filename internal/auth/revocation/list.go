@@ -112,6 +112,16 @@ func (l *List) Current(ctx context.Context) error {
 	return nil
 }
 
+// Confirm returns when Blocked and Revoked show every acknowledged change for the user and the
+// token id, which may be empty. It needs a quorum.
+func (l *List) Confirm(ctx context.Context, user status.UserID, tokenID string) error {
+	keys := []string{Block(user).key(), tokensOf(user).key()}
+	if tokenID != "" && len(tokenID) <= MaxTokenIDBytes {
+		keys = append(keys, Entry{TokenID: tokenID}.key())
+	}
+	return l.bucket.Confirm(ctx, keys...)
+}
+
 // OnChange has f called when something was taken back or given back, on whatever node:
 // in order, from one goroutine. user is whose it is, "" for one token: nobody knows
 // whose that is. The list shows the change already. Call it before Start.

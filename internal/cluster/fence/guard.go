@@ -48,7 +48,10 @@ type Deps struct {
 	// LookAgain returns when nobody who is here is given more than the views allow. All was
 	// known until since.
 	LookAgain func(since time.Time)
-	Logger    *slog.Logger
+	// OnDoubt is called after a stall, and when contact with the majority is lost or restored. It
+	// must not block, and may be nil.
+	OnDoubt func(inContact bool)
+	Logger  *slog.Logger
 }
 
 // Guard knows whether this server may have missed something. Safe for concurrent use.
@@ -141,6 +144,9 @@ func (g *Guard) look() {
 	heard, linked := g.deps.Others()
 	if stood || heard != g.heard {
 		g.doubtLocked(previous, stood)
+		if g.deps.OnDoubt != nil && g.ctx.Err() == nil {
+			g.deps.OnDoubt(heard)
+		}
 	}
 	g.heard = heard
 	if heard {

@@ -15,6 +15,9 @@ import (
 // noAnswer is the header of who cannot answer: the log there says why.
 const noAnswer = "Peers-No-Answer"
 
+// answerFailed is the value of noAnswer from a node that knows the kind of request.
+const answerFailed = "failed"
+
 // Reply is what one node answers.
 type Reply[A any] struct {
 	Node string
@@ -147,7 +150,7 @@ func (p *Peers) answer(m *nats.Msg, kind string, f func(context.Context, []byte)
 	if err != nil {
 		p.opts.Logger.Warn("failed to reply to another node", "kind", kind, "took", time.Since(began), "error", err)
 		out.Data = nil
-		out.Header.Set(noAnswer, "failed")
+		out.Header.Set(noAnswer, answerFailed)
 	}
 	if err := p.nc.PublishMsg(out); err != nil && !errors.Is(err, nats.ErrConnectionClosed) {
 		p.opts.Logger.Warn("failed to reply to another node", "kind", kind, "error", err)

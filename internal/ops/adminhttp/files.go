@@ -38,7 +38,7 @@ func importFile(c *call) error {
 	if err != nil {
 		return status.ErrBadRequest.Withf("%v", err)
 	}
-	summary, err := c.api.deps.Import(c.r.Context(), c.key(), bytes.NewReader(file))
+	summary, err := c.api.deps.Import(c.withKey(c.r.Context()), c.key(), bytes.NewReader(file))
 	if err != nil {
 		return err
 	}
@@ -120,7 +120,11 @@ func (u *upload) Read(p []byte) (int, error) {
 	if c.bodyRead = errors.Is(err, io.EOF); err != nil && !c.bodyRead {
 		return 0, c.readError(err)
 	}
-	if revoked := c.stillValid(); revoked != nil {
+	check := c.api.deps.Auth.Check
+	if c.bodyRead { // the restore begins next
+		check = c.api.deps.Auth.Confirm
+	}
+	if revoked := check(c.r.Context(), c.identity); revoked != nil {
 		return 0, revoked
 	}
 	return n, err

@@ -15,6 +15,7 @@ import (
 	"github.com/statuswire/statuswire/internal/auth/directory"
 	"github.com/statuswire/statuswire/internal/ops/adminrpc"
 	"github.com/statuswire/statuswire/internal/platform/textenc"
+	"github.com/statuswire/statuswire/internal/protocol/credential"
 	"github.com/statuswire/statuswire/internal/protocol/strictjson"
 	"github.com/statuswire/statuswire/status"
 )
@@ -24,6 +25,11 @@ const serviceTimeout = 30 * time.Second
 
 // fields are those of a request to the admin service.
 type fields map[string]any
+
+// withKey returns the context for requests to the admin service.
+func (c *call) withKey(ctx context.Context) context.Context {
+	return credential.With(ctx, new(c.identity.Credential()))
+}
 
 // send makes one request to the admin service under the key's name, and decodes the reply.
 func (c *call) send(operation string, request []byte, reply any) error {
@@ -35,7 +41,7 @@ func (c *call) send(operation string, request []byte, reply any) error {
 	case <-ctx.Done():
 		return status.ErrUnavailable.Withf("too many admin requests are in progress: try again")
 	}
-	err := adminrpc.Caller{Conn: c.api.deps.Conn, Name: c.key()}.Send(ctx, operation, request, reply)
+	err := adminrpc.Caller{Conn: c.api.deps.Conn, Name: c.key()}.Send(c.withKey(ctx), operation, request, reply)
 	if errors.Is(err, nats.ErrMaxPayload) {
 		return tooLarge(c.api.deps.Conn.MaxPayload())
 	}

@@ -17,6 +17,7 @@ import (
 	"github.com/nats-io/nats.go/micro"
 	"github.com/nats-io/nuid"
 
+	"github.com/statuswire/statuswire/internal/protocol/credential"
 	"github.com/statuswire/statuswire/status"
 )
 
@@ -92,9 +93,18 @@ func (c Caller) exchange(ctx context.Context, subject string, body []byte) ([]by
 	return m.Data, nil
 }
 
+// headerOf identifies the bearer token that ctx carries, if any, so that the admin service notices
+// when it is revoked while the request waits.
+func headerOf(ctx context.Context) nats.Header {
+	if key := credential.From[credential.Key](ctx); key != nil {
+		return nats.Header{credential.HeaderTokenHash: {key.TokenHash}}
+	}
+	return nil
+}
+
 func (c Caller) request(ctx context.Context, subject string, body []byte) (*nats.Msg, error) {
 	if c.InboxPrefix == "" {
-		return c.Conn.RequestWithContext(ctx, subject, body)
+		return c.Conn.RequestMsgWithContext(ctx, &nats.Msg{Subject: subject, Header: headerOf(ctx), Data: body})
 	}
 	inbox, err := c.Conn.SubscribeSync(c.InboxPrefix + "." + nuid.Next())
 	if err != nil {

@@ -15,6 +15,9 @@ import (
 
 // Deps are what a Service works with. All are required.
 type Deps struct {
+	// Permit is called with the name of the key that begins a restore. The check that it returns
+	// must pass before the first stream is replaced. It may be nil.
+	Permit func(key string) func(context.Context) error
 	// Status and State are connections of the engine's PartBackup and PartStateBackup.
 	Status, State *nats.Conn
 	// Issuer signs what is written and tells whether this installation has written what is

@@ -25,6 +25,7 @@ type upload struct {
 	replace bool
 	bytes   int64 // of the file, as was said
 	file    *os.File
+	permit  func(context.Context) error // from Deps.Permit; may be nil
 
 	// Of the requests, which come one after the other:
 	number int // of the last piece
@@ -46,7 +47,11 @@ func newUpload(j *job, r beginRequest) (*upload, error) {
 	if err != nil {
 		return nil, err
 	}
-	return &upload{job: j, replace: r.Replace, bytes: r.Bytes, file: file}, nil
+	u := &upload{job: j, replace: r.Replace, bytes: r.Bytes, file: file}
+	if permit := j.service.deps.Permit; permit != nil {
+		u.permit = permit(j.who)
+	}
+	return u, nil
 }
 
 func (u *upload) answer(m *nats.Msg) (*nats.Msg, bool) {
@@ -108,6 +113,11 @@ func (u *upload) run(ctx context.Context) error {
 	}
 	if err == nil && !u.replace { // somebody may have been quicker
 		err = s.conns().refuseOccupied(ctx)
+	}
+	if err == nil && u.permit != nil {
+		limited, cancel := context.WithTimeout(ctx, s.opts.Idle)
+		err = u.permit(limited)
+		cancel()
 	}
 	if err != nil {
 		return err

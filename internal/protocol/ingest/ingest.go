@@ -40,6 +40,9 @@ type Sink interface {
 	// Store sends checked messages to the stream in order and waits for it. It returns the
 	// acknowledgements up to the first failure. Messages after that may be stored too.
 	Store([]*nats.Msg) ([]Ack, *status.Error)
+	// StoreIf is Store for a publisher that can lose access. It calls authorize after each wait,
+	// just before it sends, and fails with its error.
+	StoreIf(msgs []*nats.Msg, authorize func() *status.Error) ([]Ack, *status.Error)
 	// Rejected counts a status that was refused before Store.
 	Rejected(*status.Error)
 }

@@ -5,6 +5,8 @@ import (
 	"time"
 
 	"github.com/nats-io/nats.go/jetstream"
+
+	"github.com/statuswire/statuswire/internal/platform/permit"
 )
 
 // EditMany is Edit for many keys; the writes are pipelined. decide gets the index of
@@ -83,7 +85,7 @@ func (b *Bucket[T]) editWave(ctx context.Context, keys []string, wave []int, dec
 			}
 			continue
 		}
-		ack, err := b.send(keys[i], e, what)
+		ack, err := b.send(ctx, keys[i], e, what)
 		if err != nil {
 			errs[i] = unavailable(err)
 			continue
@@ -107,12 +109,15 @@ func (b *Bucket[T]) editWave(ctx context.Context, keys []string, wave []int, dec
 	}
 }
 
-func (b *Bucket[T]) send(key string, e *Entry[T], what Decision[T]) (jetstream.PubAckFuture, error) {
+func (b *Bucket[T]) send(ctx context.Context, key string, e *Entry[T], what Decision[T]) (jetstream.PubAckFuture, error) {
 	if err := b.values.Key(key); err != nil {
 		return nil, err
 	}
 	msg, err := b.message(key, e, what, e.Revision)
 	if err != nil {
+		return nil, err
+	}
+	if err := permit.Check(ctx); err != nil {
 		return nil, err
 	}
 	return b.js.PublishMsgAsync(msg)

@@ -58,7 +58,7 @@ func (b *Bucket[T]) rescue(ctx context.Context) error {
 			}
 			flying = flying[1:]
 		}
-		ack, err := b.send(key, &Entry[T]{unknown: e.unknown}, Decision[T]{Write: true, Next: e.Value})
+		ack, err := b.send(ctx, key, &Entry[T]{unknown: e.unknown}, Decision[T]{Write: true, Next: e.Value})
 		if err != nil {
 			return err
 		}

@@ -1,6 +1,7 @@
 package kvcache
 
 import (
+	"bytes"
 	"context"
 	"errors"
 	"fmt"
@@ -13,6 +14,7 @@ import (
 	"github.com/nats-io/nuid"
 
 	"github.com/statuswire/statuswire/internal/cluster/leader"
+	"github.com/statuswire/statuswire/internal/platform/permit"
 	"github.com/statuswire/statuswire/internal/protocol/strictjson"
 	"github.com/statuswire/statuswire/status"
 )
@@ -42,7 +44,7 @@ type Decision[T any] struct {
 // returns Next when the view shows it. That nothing is to be written is decided on what
 // the leader says, as another server may have written a moment ago. decide may be called
 // more than once; its error is returned as it is, others wrap ErrConflict or
-// ErrUnavailable.
+// ErrUnavailable. The permit in ctx, if any, is checked before each attempt.
 func (b *Bucket[T]) Edit(ctx context.Context, key string, decide func(*Entry[T]) (Decision[T], error)) (T, error) {
 	var none T
 	if err := b.values.Key(key); err != nil { // a wildcard must never become part of a subject
@@ -100,9 +102,17 @@ func (b *Bucket[T]) Edit(ctx context.Context, key string, decide func(*Entry[T])
 // the first.
 func (b *Bucket[T]) store(ctx context.Context, msg *nats.Msg) (revision uint64, err error) {
 	msg.Header.Set(jetstream.MsgIDHeader, nuid.Next())
-	for {
+	for sent := false; ; sent = true {
+		if denied := permit.Check(ctx); denied != nil {
+			if sent { // the write may be the one that revoked its own key
+				if revision := b.revisionOf(ctx, msg); revision > 0 {
+					return revision, nil
+				}
+			}
+			return 0, denied
+		}
 		attempt, cancel := context.WithTimeout(ctx, ackTimeout)
-		ack, err := b.js.PublishMsg(attempt, msg)
+		ack, err := b.js.PublishMsg(attempt, msg, jetstream.WithRetryAttempts(0))
 		cancel()
 		if err == nil {
 			return ack.Sequence, nil
@@ -119,6 +129,20 @@ func (b *Bucket[T]) store(ctx context.Context, msg *nats.Msg) (revision uint64, 
 			return 0, err
 		}
 	}
+}
+
+// revisionOf returns the revision of an unacknowledged write, or 0 if it is not known to be stored.
+func (b *Bucket[T]) revisionOf(ctx context.Context, msg *nats.Msg) uint64 {
+	if b.leader == nil {
+		return 0
+	}
+	ctx, cancel := context.WithTimeout(ctx, lookTimeout)
+	defer cancel()
+	m, err := b.leader.last(ctx, msg.Subject)
+	if err != nil || !bytes.Contains(m.Header, []byte(msg.Header.Get(jetstream.MsgIDHeader))) {
+		return 0
+	}
+	return m.Sequence
 }
 
 // passing tells whether a write may work in a moment: the stream has no leader,

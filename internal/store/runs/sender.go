@@ -3,6 +3,7 @@ package runs
 import (
 	"context"
 
+	"github.com/statuswire/statuswire/internal/protocol/credential"
 	"github.com/statuswire/statuswire/status"
 )
 
@@ -22,6 +23,11 @@ const (
 type Sender struct {
 	Role Role          `json:"role"`
 	User status.UserID `json:"user,omitempty"`
+	// Token is the user's, and Key that of a service's HTTP request. A NATS request does not name
+	// its sender, so it has all the named keys that could have sent it.
+	Token        *credential.Token `json:"token,omitempty"`
+	Key          *credential.Key   `json:"key,omitempty"`
+	PossibleKeys []credential.Key  `json:"possible_keys,omitempty"`
 }
 
 // call is a request with its sender.
@@ -29,6 +35,21 @@ type call struct {
 	Conversation status.ConversationID `json:"conversation"`
 	Sender
 	Request status.RunRequest `json:"request"`
+}
+
+// remoteAgain forwards a request that has waited for an owner. A write is authorized here too,
+// because an owner of db59649 does not do that.
+func (s *Service) remoteAgain(ctx context.Context, c call) ([]byte, *status.Error) {
+	switch c.Request.Op {
+	case "start", "end", "ask", "cancel", "answer":
+		if !s.deps.HasOwner() {
+			return nil, errNotOwner
+		}
+		if bad := s.deps.Authorize(ctx, c.Conversation, c.Sender); bad != nil {
+			return nil, bad
+		}
+	}
+	return s.remote(ctx, c)
 }
 
 // permit returns why a write may not be made now, if so. The server's own writes have none.

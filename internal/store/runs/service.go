@@ -23,6 +23,7 @@ import (
 
 	"github.com/statuswire/statuswire/internal/observability/audit"
 	"github.com/statuswire/statuswire/internal/platform/pause"
+	"github.com/statuswire/statuswire/internal/protocol/credential"
 	"github.com/statuswire/statuswire/internal/protocol/strictjson"
 	"github.com/statuswire/statuswire/status"
 )
@@ -74,8 +75,10 @@ type Deps struct {
 	// Authorize returns why the sender may not write to the conversation now, if so. The owner
 	// calls it just before it stores the event of a request, and before each retry of that write.
 	Authorize func(context.Context, status.ConversationID, Sender) *status.Error
-	Audit     func(audit.Event)
-	Logger    *slog.Logger
+	// Publishers returns Sender.PossibleKeys for a NATS request that arrives now. It may be nil.
+	Publishers func(status.ConversationID, status.Category) []credential.Key
+	Audit      func(audit.Event)
+	Logger     *slog.Logger
 }
 
 // Service serves runs on one node. It is safe for concurrent use.
@@ -212,7 +215,11 @@ func (s *Service) Do(ctx context.Context, c status.ConversationID, sender Sender
 // Request is Do for a service's NATS request. It returns at once and calls reply later.
 func (s *Service) Request(c status.ConversationID, body []byte, reply func([]byte)) {
 	body = bytes.Clone(body)
-	s.spawn(reply, func() ([]byte, *status.Error) { return s.Do(s.ctx, c, Sender{Role: RoleService}, body) })
+	sender := Sender{Role: RoleService}
+	if s.deps.Publishers != nil {
+		sender.PossibleKeys = s.deps.Publishers(c, status.RunRequests)
+	}
+	s.spawn(reply, func() ([]byte, *status.Error) { return s.Do(s.ctx, c, sender, body) })
 }
 
 func (s *Service) spawn(reply func([]byte), work func() ([]byte, *status.Error)) {
@@ -250,10 +257,10 @@ func (s *Service) do(ctx context.Context, c call) ([]byte, *status.Error) {
 	wait, _ := parseWait(c.Request.Wait)
 	ctx, cancel := context.WithTimeout(ctx, requestTimeout+wait)
 	defer cancel()
-	for {
+	for forward := s.remote; ; forward = s.remoteAgain {
 		data, bad := s.local(ctx, c)
 		if bad == errNotOwner && s.deps.Clustered {
-			data, bad = s.remote(ctx, c)
+			data, bad = forward(ctx, c)
 		}
 		if bad != errNotOwner || s.ctx.Err() != nil || !pause.For(ctx.Done(), tickEvery/2) {
 			return data, bad

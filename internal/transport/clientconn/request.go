@@ -1,10 +1,16 @@
 package clientconn
 
 import (
+	"strings"
+
+	"github.com/nats-io/nats.go"
+
 	"github.com/statuswire/statuswire/internal/auth/access"
+	"github.com/statuswire/statuswire/internal/auth/identity"
 	"github.com/statuswire/statuswire/internal/auth/session"
 	"github.com/statuswire/statuswire/internal/observability/metrics"
 	"github.com/statuswire/statuswire/internal/protocol/clienterr"
+	"github.com/statuswire/statuswire/internal/protocol/credential"
 	"github.com/statuswire/statuswire/internal/transport/relay"
 	"github.com/statuswire/statuswire/status"
 )
@@ -30,11 +36,23 @@ func (b *Browser) MayAsk() clienterr.Refusal {
 // Forward sends a request, edge.<c>.<verb>, that was let pass to the edge, with the
 // user's name. The answer is for to, or for nobody if that is nil.
 func (b *Browser) Forward(subject string, body []byte, to relay.Receiver) error {
-	err := b.hub.deps.Relay.Forward(b, b.Grant().User, subject, body, to)
+	err := b.hub.deps.Relay.Forward(b, b.Grant().User, subject, b.headerFor(subject), body, to)
 	if err != nil {
 		b.hub.opts.Logger.Error("failed to forward request", "subject", subject, "error", err)
 	}
 	return err
+}
+
+// headerFor identifies the token in a run request, which is authorized again when it commits.
+func (b *Browser) headerFor(subject string) nats.Header {
+	if !strings.HasSuffix(subject, "."+status.EdgeRun) {
+		return nil
+	}
+	claims := identity.RevocableClaims(b.Login().Token)
+	if claims == nil {
+		return nil
+	}
+	return nats.Header{credential.HeaderToken: {claims.Encode()}}
 }
 
 // Asking implements relay.Asker.

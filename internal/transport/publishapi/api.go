@@ -51,6 +51,9 @@ type Options struct {
 	// CheckRun returns the error with which a run would reject the content of a normalized status.
 	// It is called before any status of an array is stored. Default: none.
 	CheckRun func(context.Context, status.ConversationID, status.Category, []byte) *status.Error
+	// AwaitKeys returns an error if this node may have missed a revocation. It is called before
+	// each burst. Default: it misses none.
+	AwaitKeys func(context.Context) *status.Error
 	// KeptPerSubject is the stream's retention limit per subject. Default: no limit.
 	KeptPerSubject int64
 	// BodyTimeout limits the time for a JSON body, or for one line of a stream. Default 20 s.

@@ -51,6 +51,13 @@ func (*memory) Check(_ context.Context, s ingest.Submission) (*nats.Msg, *status
 	return m, nil
 }
 
+func (s *memory) StoreIf(msgs []*nats.Msg, authorize func() *status.Error) ([]ingest.Ack, *status.Error) {
+	if refusal := authorize(); refusal != nil {
+		return nil, refusal
+	}
+	return s.Store(msgs)
+}
+
 func (s *memory) Store(msgs []*nats.Msg) (acks []ingest.Ack, _ *status.Error) {
 	s.mu.Lock()
 	defer s.mu.Unlock()

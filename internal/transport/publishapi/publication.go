@@ -152,23 +152,33 @@ func (p *publication) add(payload []byte, position int) *status.Error {
 	return nil
 }
 
+// authorize checks that the key is still valid.
+func (p *publication) authorize() *status.Error {
+	var stale *status.Error
+	if await := p.api.opts.AwaitKeys; await != nil {
+		stale = await(p.ctx)
+	}
+	if stale != nil && p.ctx.Err() == nil { // otherwise the key may be known to be revoked
+		return stale
+	}
+	if err := p.api.auth.Check(p.ctx, p.identity); err != nil {
+		return asStatusError(err)
+	}
+	return stale
+}
+
 // flush stores the queued statuses, one burst after the other.
 func (p *publication) flush() *failure {
 	pending, positions := p.pending, p.positions
 	p.pending, p.positions = pending[:0], positions[:0]
 	defer clear(pending)
-	if len(pending) > 0 {
-		if err := p.api.auth.Check(p.ctx, p.identity); err != nil {
-			return p.reject(asStatusError(err), positions[0])
-		}
-	}
 	for len(pending) > 0 {
 		n := 0
 		for size := 0; n < min(len(pending), p.api.burst) && size < maxBurstBytes; n++ {
 			size += len(pending[n].Data)
 		}
 		p.markProgress(pending[:n])
-		acks, err := p.api.sink.Store(pending[:n])
+		acks, err := p.api.sink.StoreIf(pending[:n], p.authorize)
 		for _, ack := range acks {
 			p.stored, p.sequence = p.stored+1, ack.Sequence
 			if ack.Duplicate {

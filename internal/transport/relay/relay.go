@@ -125,8 +125,8 @@ func (r *Relay) Stop() error {
 
 // Forward sends a request, edge.<c>.<verb>, on behalf of the asker, who is the user.
 // The answer is for to, or for nobody if that is nil.
-func (r *Relay) Forward(a Asker, u status.UserID, subject string, body []byte, to Receiver) error {
-	m := &nats.Msg{Subject: status.AskedBy(subject, u, r.node), Data: body}
+func (r *Relay) Forward(a Asker, u status.UserID, subject string, header nats.Header, body []byte, to Receiver) error {
+	m := &nats.Msg{Subject: status.AskedBy(subject, u, r.node), Header: header, Data: body}
 	if to != nil {
 		c, _ := status.ConversationOf(subject)
 		m.Reply = r.await(a, c, to)

@@ -13,6 +13,7 @@ import (
 	"github.com/statuswire/statuswire/internal/auth/keyring"
 	"github.com/statuswire/statuswire/internal/platform/httpbody"
 	"github.com/statuswire/statuswire/internal/protocol/clienterr"
+	"github.com/statuswire/statuswire/internal/protocol/credential"
 	"github.com/statuswire/statuswire/internal/transport/sse"
 	"github.com/statuswire/statuswire/status"
 )
@@ -140,7 +141,7 @@ func (a *API) authorize(r *http.Request, op Operation) (bearer.Identity, *bearer
 // execute runs the request while the key is valid. Only a long poll ends with the client's
 // context, which is also canceled when the client has merely closed its sending side.
 func (a *API) execute(client context.Context, id bearer.Identity, req Request) ([]byte, error) {
-	ctx, cancel := a.deps.Auth.WhileValid(a.running, id)
+	ctx, cancel := a.deps.Auth.WhileValid(credential.With(a.running, new(id.Credential())), id)
 	defer cancel()
 	if req.waits {
 		defer context.AfterFunc(client, cancel)()

@@ -106,6 +106,27 @@ func (d *Directory) Admits(ctx context.Context, id status.ConversationID, user s
 	return a.Yes, err
 }
 
+// AdmitsNow is Admits without the cache, and without joining a question that was asked earlier.
+// Options.LastGood still applies if the source fails.
+func (d *Directory) AdmitsNow(ctx context.Context, id status.ConversationID, user status.UserID) (bool, error) {
+	if user == "" {
+		return false, nil
+	}
+	ctx, cancel := context.WithTimeout(ctx, d.opts.Timeout)
+	defer cancel()
+	q := directory.Question{Conversation: id, User: user}
+	a, err := d.source.Ask(ctx, q)
+	switch {
+	case err != nil && d.stillGood(q):
+		return true, nil
+	case err != nil:
+		return false, unavailable(err)
+	case !a.Yes:
+		d.Changed(directory.Change{User: user}) // a cached yes is wrong
+	}
+	return a.Yes, nil
+}
+
 // Categories returns the categories that the conversation has: the default ones, then
 // its own. The error wraps directory.ErrNotFound or directory.ErrUnavailable.
 func (d *Directory) Categories(ctx context.Context, id status.ConversationID) ([]status.Category, error) {

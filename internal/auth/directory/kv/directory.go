@@ -86,6 +86,12 @@ func (d *Directory) Trust() { d.bucket.Trust() }
 // kvcache.ErrUnavailable.
 func (d *Directory) Current(ctx context.Context) error { return d.bucket.Current(ctx) }
 
+// Confirm returns when this node knows every acknowledged change of the conversation. It needs a
+// quorum.
+func (d *Directory) Confirm(ctx context.Context, id status.ConversationID) error {
+	return d.bucket.Confirm(ctx, string(id))
+}
+
 // Admits tells whether the user owns the conversation or is a member of it. One that
 // is not there admits nobody. The error wraps directory.ErrUnavailable.
 func (d *Directory) Admits(ctx context.Context, id status.ConversationID, user status.UserID) (bool, error) {

@@ -1,0 +1,53 @@
+package app
+
+import (
+	"cmp"
+	"context"
+	"strings"
+	"time"
+
+	"github.com/statuswire/statuswire/internal/auth/keyguard"
+	"github.com/statuswire/statuswire/internal/auth/keyring"
+	"github.com/statuswire/statuswire/internal/cluster/peers"
+	"github.com/statuswire/statuswire/status"
+)
+
+const (
+	kindKeyRevoked = "key-revoked"
+	// enforceTimeout is longer than a silent node takes to count as cut off.
+	enforceTimeout = 6 * time.Second
+)
+
+func (a *App) newKeyGuard() *keyguard.Guard {
+	return keyguard.New(keyguard.Deps{
+		Ring: a.keyring, Bearer: a.bearer,
+		Disconnect: func() {
+			if a.calloutUp.Load() { // before it, or with an external callout, no named key has logged in
+				a.callout.KeysChanged()
+			}
+		},
+		ApplyElsewhere: func(ctx context.Context, name keyring.Name) {
+			ctx, cancel := context.WithTimeout(ctx, enforceTimeout)
+			defer cancel()
+			if pending := a.peers.Barrier(ctx, kindKeyRevoked, name); len(pending) > 0 {
+				a.log.Warn("some nodes have not confirmed the revocation of a key", "key", string(name), "nodes", strings.Join(pending, ", "))
+			}
+		},
+	})
+}
+
+// startKeyGuard needs a started keyring.
+func (a *App) startKeyGuard() {
+	peers.Answer(a.peers, kindKeyRevoked, func(ctx context.Context, name keyring.Name) (struct{}, error) {
+		return struct{}{}, a.keyGuard.Apply(ctx, name)
+	})
+	a.steps.add("stop the key guard", a.keyGuard.Stop)
+}
+
+// awaitKeys implements publishapi.Options.AwaitKeys.
+func (a *App) awaitKeys(ctx context.Context) *status.Error {
+	if err := a.keyGuard.Await(ctx); err != nil {
+		return status.ErrUnavailable.Withf("%v: publish again with the same id", cmp.Or(a.quorum.Fault(), err))
+	}
+	return nil
+}

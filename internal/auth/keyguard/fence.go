@@ -1,0 +1,80 @@
+package keyguard
+
+import (
+	"context"
+	"errors"
+	"time"
+
+	"github.com/statuswire/statuswire/internal/platform/pause"
+	"github.com/statuswire/statuswire/status"
+)
+
+const (
+	retryDelay = 50 * time.Millisecond
+	maxWait    = 5 * time.Second
+)
+
+var (
+	errStale  = errors.New("this node was stalled or partitioned and has not reloaded the keys yet")
+	errFenced = status.ErrUnavailable.Withf("%v: publish again with the same id", errStale)
+)
+
+// doubt is a period in which this node may not know of a revocation.
+type doubt struct {
+	inContact bool
+	ctx       context.Context // ends when the doubt is resolved or replaced
+	cancel    context.CancelFunc
+}
+
+// Doubt reports that this node may have missed a revocation. If it is in contact with a majority,
+// it catches up in the background. Otherwise it waits for the next call. Doubt does not block.
+func (g *Guard) Doubt(inContact bool) {
+	d := &doubt{inContact: inContact}
+	d.ctx, d.cancel = context.WithCancel(g.ctx)
+	if previous := g.doubt.Swap(d); previous != nil {
+		previous.cancel()
+	}
+	if inContact {
+		g.running.Go(func() { g.catchUp(d) })
+	}
+}
+
+func (g *Guard) catchUp(d *doubt) {
+	defer d.cancel()
+	for g.deps.Ring.Confirm(d.ctx) != nil {
+		if !pause.For(d.ctx.Done(), retryDelay) {
+			return
+		}
+	}
+	g.sweep()
+	g.doubt.CompareAndSwap(d, nil)
+}
+
+// Fault returns an error while a revoked key may still be publishing to this node over NATS.
+// Ordinarily it costs one atomic load.
+func (g *Guard) Fault() error {
+	if g.doubt.Load() != nil && len(*g.publishers.Load()) > 0 {
+		return errStale
+	}
+	return nil
+}
+
+// Await returns nil when this node has missed no revocation. It waits for a node that is catching
+// up, but not for one that is cut off.
+func (g *Guard) Await(ctx context.Context) error {
+	d := g.doubt.Load()
+	if d == nil {
+		return nil
+	}
+	if d.inContact {
+		select {
+		case <-d.ctx.Done():
+		case <-ctx.Done():
+		case <-time.After(maxWait):
+		}
+	}
+	if g.doubt.Load() != nil {
+		return errStale
+	}
+	return nil
+}

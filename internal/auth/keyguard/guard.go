@@ -1,0 +1,156 @@
+// Package keyguard keeps a revoked key from writing. A key is checked when it connects or sends a
+// request, but its write may commit much later, or through a node that missed the revocation.
+//
+//   - A write that waits keeps a credential.Key, which is checked again before it commits.
+//   - A NATS message does not name its sender. One that waits keeps all the named keys that could
+//     have sent it, and fails with a temporary error if one of them is revoked (logins.go).
+//   - An ordinary status is not checked. Instead, a node that was cut off or stalled accepts none
+//     until it has caught up with the keys (fence.go), and a revocation is acknowledged only when
+//     every node has applied it or is cut off (Guard.Enforce).
+package keyguard
+
+import (
+	"context"
+	"crypto/sha256"
+	"encoding/hex"
+	"errors"
+	"fmt"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"github.com/statuswire/statuswire/internal/auth/bearer"
+	"github.com/statuswire/statuswire/internal/auth/keyring"
+	"github.com/statuswire/statuswire/internal/protocol/credential"
+	"github.com/statuswire/statuswire/status"
+)
+
+// confirmedFor is how long the writes of one request share a confirmation by the leader.
+const confirmedFor = 100 * time.Millisecond
+
+// Deps are what a Guard works with. All are required.
+type Deps struct {
+	Ring   *keyring.Ring
+	Bearer *bearer.Authenticator
+	// Disconnect closes this node's NATS connections of keys that are no longer in Ring.
+	Disconnect func()
+	// ApplyElsewhere returns when every other node has called Apply or is cut off.
+	ApplyElsewhere func(context.Context, keyring.Name)
+}
+
+// Guard checks the keys of writes on one node. It is safe for concurrent use.
+type Guard struct {
+	deps Deps
+
+	ctx     context.Context // ends with Stop
+	cancel  context.CancelFunc
+	running sync.WaitGroup
+
+	sweeping   sync.Mutex // held by sweep
+	publishers atomic.Pointer[[]publisher]
+	doubt      atomic.Pointer[doubt] // nil while no revocation can have been missed
+
+	mu     sync.Mutex                      // guards logins, and changes of publishers
+	logins map[keyring.Name]credential.Key // the last key that logged in under each name
+}
+
+// New returns a Guard for a ring that has not been started yet.
+func New(deps Deps) *Guard {
+	g := &Guard{deps: deps, logins: map[keyring.Name]credential.Key{}}
+	g.ctx, g.cancel = context.WithCancel(context.Background())
+	g.publishers.Store(new([]publisher))
+	deps.Ring.OnChange(g.sweep)
+	return g
+}
+
+// Stop ends the work that Doubt has started. Doubt must not be called any more.
+func (g *Guard) Stop(context.Context) error {
+	g.cancel()
+	g.running.Wait()
+	return nil
+}
+
+// credentialOf covers the fields that keyring.Key.Equal compares.
+func credentialOf(k keyring.Key) credential.Key {
+	sum := sha256.Sum256(fmt.Appendln(nil, k.Role, k.Public, k.TokenHash, k.Categories, k.Conversations))
+	return credential.Key{Name: string(k.Name), Fingerprint: hex.EncodeToString(sum[:12])}
+}
+
+// Valid reports whether none of the keys is revoked, as far as this node knows.
+func (g *Guard) Valid(keys ...credential.Key) bool {
+	for _, c := range keys {
+		if c.TokenHash != "" {
+			if !g.deps.Bearer.Valid(c) {
+				return false
+			}
+		} else if k, ok := g.deps.Ring.Get(keyring.Name(c.Name)); !ok || credentialOf(k) != c {
+			return false
+		}
+	}
+	return true
+}
+
+// Confirm returns when Valid knows of every revocation of the keys that was acknowledged before.
+// The error is a temporary *status.Error.
+func (g *Guard) Confirm(ctx context.Context, keys ...credential.Key) error {
+	if len(keys) == 0 {
+		return nil
+	}
+	names := make([]string, len(keys))
+	for i, k := range keys {
+		names[i] = k.Name
+	}
+	err := g.deps.Ring.Confirm(ctx, names...)
+	if err == nil {
+		return nil
+	}
+	if reason, ok := errors.AsType[*status.Error](err); ok {
+		return reason
+	}
+	return bearer.ErrUndecided
+}
+
+// Permit returns the check for the writes of one request. It fails with bearer.ErrRevoked or a
+// temporary error, and is not safe for concurrent use.
+func (g *Guard) Permit(key credential.Key) func(context.Context) error {
+	var confirmed time.Time
+	return func(ctx context.Context) error {
+		if time.Since(confirmed) > confirmedFor {
+			if err := g.Confirm(ctx, key); err != nil {
+				return err
+			}
+			confirmed = time.Now()
+		}
+		if !g.Valid(key) {
+			return bearer.ErrRevoked
+		}
+		return nil
+	}
+}
+
+// PermitNamed is Permit for a request that may have come through another node, of which only the
+// key's name is known. A name that the ring never had is a built-in key or a user in nats.conf.
+func (g *Guard) PermitNamed(name string) func(context.Context) error {
+	if k, ok := g.deps.Ring.Get(keyring.Name(name)); ok {
+		return g.Permit(credentialOf(k))
+	}
+	return func(context.Context) error {
+		if g.deps.Ring.WasRevoked(keyring.Name(name)) {
+			return bearer.ErrRevoked
+		}
+		return nil
+	}
+}
+
+// Enforce returns when no node accepts a key any more that this node has just revoked or rotated.
+func (g *Guard) Enforce(ctx context.Context, name keyring.Name) {
+	g.sweep()
+	g.deps.ApplyElsewhere(ctx, name)
+}
+
+// Apply is this node's part of another node's Enforce.
+func (g *Guard) Apply(ctx context.Context, name keyring.Name) error {
+	err := g.deps.Ring.Confirm(ctx, string(name))
+	g.sweep()
+	return err
+}

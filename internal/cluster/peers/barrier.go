@@ -1,0 +1,46 @@
+package peers
+
+import (
+	"context"
+	"maps"
+	"time"
+
+	"github.com/nats-io/nats.go"
+
+	"github.com/statuswire/statuswire/internal/platform/pause"
+)
+
+// Barrier repeats a request until every other node has answered it, does not know its kind, or is
+// cut off. A node is cut off when it has been silent for so long that it has noticed that itself,
+// and its routes are closed with whatever was in transit on them. Barrier returns the nodes for
+// which none of this was true when ctx ended.
+func (p *Peers) Barrier(ctx context.Context, kind string, request any) (pending []string) {
+	done := map[string]bool{}
+	for {
+		pending = nil
+		waiting, linked := map[string]bool{}, p.opts.Linked()
+		for _, k := range p.Others() {
+			cutOff := time.Since(k.Heard) > p.opts.missed()+p.opts.Hello && linked[k.Name].IsZero()
+			if !done[k.Name] && !cutOff {
+				pending, waiting[k.Name] = append(pending, k.Name), true
+			}
+		}
+		if len(pending) == 0 || ctx.Err() != nil {
+			return pending
+		}
+		failed := maps.Clone(waiting)
+		attempt, cancel := context.WithTimeout(ctx, p.opts.Patience)
+		_ = p.collect(attempt, kind, request, func(node string, m *nats.Msg) bool { // an error is like silence
+			if m.Header.Get(noAnswer) != answerFailed {
+				done[node] = true
+				delete(failed, node)
+			}
+			delete(waiting, node)
+			return len(waiting) > 0
+		})
+		cancel()
+		if len(failed) > 0 {
+			pause.For(ctx.Done(), p.opts.Hello/10)
+		}
+	}
+}
