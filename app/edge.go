@@ -36,6 +36,7 @@ func (a *App) startEdge(ctx context.Context) error {
 	}
 	reader := history.NewReader(reads...)
 	reader.UseRecent(historyadapter.Recent(a.fanout))
+	reader.OnSequence(a.engine.SawSequence)
 	reader.UseHeard(a.fanout.Newest)
 	if a.edge, err = edge.New(nc, a.engine.Node(), edge.Deps{Directory: a.directory, History: reader, Presence: a.presence, Known: a.known, Runs: a.askRuns}, opts); err != nil {
 		return err

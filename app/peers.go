@@ -24,10 +24,11 @@ func (a *App) startPeers(ctx context.Context) (err error) {
 			return err
 		}
 	}
-	self := peers.Node{Name: a.engine.Node(), Version: serviceVersion(), Stores: a.engine.Stores(), Since: time.Now().UTC(), Settings: a.shared()}
+	self := peers.Node{Name: a.engine.Node(), Version: serviceVersion(), Stores: a.engine.Stores(), Durable: true, Since: time.Now().UTC(), Settings: a.shared()}
 	if a.peers, err = peers.New(nc, self, peers.Options{Linked: a.engine.Linked, Logger: a.log}); err != nil {
 		return err
 	}
+	a.engine.AnswerPowerCut(a.peers)
 	if err = a.peers.Start(ctx); err == nil {
 		a.steps.add("stop peer messaging", a.peers.Stop)
 	}

@@ -5,7 +5,6 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"os"
 	"os/signal"
 	"path/filepath"
 	"strings"
@@ -20,6 +19,7 @@ import (
 	"github.com/statuswire/statuswire/internal/platform/keys"
 	"github.com/statuswire/statuswire/internal/platform/memory"
 	"github.com/statuswire/statuswire/internal/store/datadir"
+	"github.com/statuswire/statuswire/internal/store/powercut"
 	natsstreams "github.com/statuswire/statuswire/internal/store/streams"
 )
 
@@ -57,7 +57,7 @@ func (c *serveCommand) Run(ctx context.Context, std streams) error {
 		return err
 	}
 	defer unlock()
-	_ = os.Remove(filepath.Join(opts.DataDir, app.EndpointsFile)) // left by a server that was killed
+	powercut.RemoveEndpoints(filepath.Join(opts.DataDir, app.EndpointsFile))
 	if err := keys.Use(opts.DataDir, c.Keys); err != nil {
 		return err
 	}

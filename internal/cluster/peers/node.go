@@ -20,6 +20,8 @@ type Node struct {
 	Address string `json:"address,omitempty"`
 	// Stores is true when it holds streams.
 	Stores bool `json:"stores,omitempty"`
+	// Durable is true for versions that sync a stream on request and detect power cuts.
+	Durable bool `json:"durable,omitempty"`
 	// Since is when its process began, UTC.
 	Since time.Time `json:"since"`
 	// Settings are digests of those that should be the same on all nodes, by the name

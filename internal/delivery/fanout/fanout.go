@@ -73,6 +73,9 @@ type Options struct {
 	// there. It is asked when the server has refused a subscription, to find out which.
 	// Default: nobody can say, and such a topic is found to get nothing by its checks.
 	Interest func(clientID uint64) ([]Interest, error)
+	// OnSequence is called with the highest sequence of each batch before it is delivered. It
+	// must not block. Default: nothing.
+	OnSequence func(uint64)
 	// Routes are the ids of the server's connections to others of its cluster. Who has just
 	// begun to follow a subject, and everybody after a new one, may have missed what came by
 	// these, and asks the stream. Default: the server is alone.

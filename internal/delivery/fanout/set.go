@@ -122,6 +122,9 @@ func (s *feedSet) begin(do func()) bool {
 }
 
 func (s *feedSet) heard(seq uint64) {
+	if s.opts.OnSequence != nil {
+		s.opts.OnSequence(seq)
+	}
 	for was := s.newest.Load(); seq > was && !s.newest.CompareAndSwap(was, seq); was = s.newest.Load() {
 	}
 }

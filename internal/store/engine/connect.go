@@ -34,6 +34,9 @@ func (e *Engine) Connect(part natsconf.Part, opts ...nats.Option) (*nats.Conn, e
 		return nil, fmt.Errorf("cannot connect component %s: %w", part, err)
 	}
 	var pipes nats.InProcessConnProvider = current{e}
+	if part == natsconf.PartBroadcaster {
+		pipes = ingestPipes{current{e}}
+	}
 	if part == natsconf.PartBroadcaster || part == natsconf.PartFanout { // every status passes these
 		pipes = inproc.NewTap(pipes)
 	}

@@ -21,6 +21,7 @@ import (
 	"github.com/nats-io/nats.go"
 
 	"github.com/statuswire/statuswire/internal/store/natsconf"
+	"github.com/statuswire/statuswire/internal/store/powercut"
 )
 
 // Engine is one embedded NATS server. New makes it, Start and Stop are its one
@@ -30,6 +31,8 @@ type Engine struct {
 	logger *slog.Logger
 	conf   *natsconf.Config // as New has read it
 	vars   *natsconf.Variables
+	power  *powercut.Guard
+	files  map[string]*streamFiles // by stream
 
 	confUsed atomic.Bool // a server has been created from conf
 
@@ -86,6 +89,7 @@ func New(opts Options) (*Engine, error) {
 		opts: opts, logger: opts.Logger, conf: conf, vars: vars,
 		troubled: make(chan struct{}, 1), ended: make(chan struct{}),
 	}
+	e.power, e.files = e.newPowerGuard(), newStreamFiles()
 	e.life, e.endLife = context.WithCancel(context.Background())
 	return e, nil
 }

@@ -65,6 +65,11 @@ func (e *Engine) begin(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
+	if e.Stores() {
+		if err := e.power.Inspect(); err != nil {
+			return err
+		}
+	}
 	if err := e.awaitName(ctx); err != nil {
 		return err
 	}
@@ -175,7 +180,7 @@ func (e *Engine) enter(next state) bool {
 // the context has; a later call waits again. Without Start it does nothing.
 func (e *Engine) Stop(ctx context.Context) error {
 	e.mu.Lock()
-	first := e.state != stateStopped
+	first, wasRunning := e.state != stateStopped, e.state == stateRunning
 	e.state = stateStopped
 	conns := e.conns
 	e.conns = nil
@@ -185,6 +190,7 @@ func (e *Engine) Stop(ctx context.Context) error {
 		e.endLife()
 		go func() { // ends with the server
 			defer close(e.ended)
+			defer e.power.Close(wasRunning)
 			defer e.tasks.Wait()
 			for _, nc := range conns {
 				nc.Close()

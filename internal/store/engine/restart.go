@@ -52,6 +52,9 @@ func (e *Engine) Restart(ctx context.Context) (anew []string, err error) {
 	if err == nil && !e.conf.Clustered() {
 		err = e.makeStreams(ctx)
 	}
+	if err == nil && !e.conf.Clustered() {
+		err = e.power.Recheck(ctx)
+	}
 	if e.life.Err() != nil {
 		return nil, ErrNotRunning // Stop interrupted the restart, and ends the server
 	} else if err != nil {

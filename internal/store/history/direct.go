@@ -56,6 +56,9 @@ func (r *Reader) get(ctx context.Context, req request) (page, error) {
 		begun := time.Now()
 		p, err := collect(ctx, answers, multi)
 		p.took = time.Since(begun)
+		if n := len(p.messages); n > 0 {
+			r.saw(max(p.upTo, p.messages[n-1].Sequence))
+		}
 		return p, err
 	})
 }

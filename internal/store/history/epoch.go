@@ -7,8 +7,8 @@ import (
 	"time"
 )
 
-// EpochKey is where the metadata of a stream that was put back from a backup say the epoch
-// that it goes on with.
+// EpochKey is the metadata key that overrides a stream's epoch: to keep it in a restore, or to
+// change it after a power cut.
 const EpochKey = "statuswire_epoch"
 
 // EpochOf names a life of the stream by when it was made. Sequences of two lives

@@ -32,6 +32,7 @@ type Reader struct {
 	segments  *segments
 	recent    Recent        // nil for none
 	heard     func() uint64 // nil: of nothing
+	saw       func(uint64)
 
 	sharedNews  *coalescer[newsQuery, Snapshot]
 	sharedState *coalescer[struct{}, retained]
@@ -52,13 +53,17 @@ func (r *Reader) UseRecent(recent Recent) { r.recent = recent }
 // statuses that came live: who has had those must not be told less. Before the first read.
 func (r *Reader) UseHeard(newest func() uint64) { r.heard = newest }
 
+// OnSequence passes the highest sequence of each answer to saw before the read returns. Call it
+// before the first read.
+func (r *Reader) OnSequence(saw func(uint64)) { r.saw = saw }
+
 // NewReader returns a reader over one connection or more. Each must be allowed
 // to publish $JS.API.DIRECT.GET.STATUS and $JS.API.STREAM.INFO.STATUS and to
 // subscribe to its own inbox. The server runs a read in the read loop of the
 // connection, so they should carry nothing that must not wait. NewReader starts
 // nothing and has nothing to stop.
 func NewReader(conns ...*nats.Conn) *Reader {
-	r := &Reader{batches: newPool(1, conns), questions: newPool(questionsPerConn, conns)}
+	r := &Reader{batches: newPool(1, conns), questions: newPool(questionsPerConn, conns), saw: func(uint64) {}}
 	r.segments = newSegments(r)
 	r.wideRange, r.sparseGap = wideRange, sparseGap
 	r.sharedNews = newCoalescer(r.readNews)

@@ -115,6 +115,7 @@ func (r *Reader) retained(ctx context.Context, subjects string) (retained, error
 		leaderless:    a.Cluster != nil && a.Cluster.Leader == "",
 	}
 	r.segments.note(kept)
+	r.saw(kept.last)
 	return kept, nil
 }
 

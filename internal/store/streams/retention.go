@@ -50,13 +50,23 @@ func (m *Maker) Status(ctx context.Context, js jetstream.JetStream, reads *nats.
 		if lost, err = m.losses(ctx, js, reads, there, next); err != nil {
 			return Made{}, fmt.Errorf("stream %s: %w", config.Name, err)
 		}
-		config.Metadata = there.Config.Metadata // from a backup: which life it goes on with
 	}
 	config.MaxAge, config.MaxBytes, config.MaxMsgsPerSubject = next.MaxAge, next.MaxBytes, next.MaxPerSubject
 	if next.MaxAge > 0 {
 		config.Duplicates = min(config.Duplicates, next.MaxAge)
 	}
-	made, err := m.Stream(ctx, js, config)
+	made, err := m.ensure(ctx, js, config.Name, func(ctx context.Context, replicas int) error {
+		// The metadata has the epoch, which another node may change between two attempts.
+		now, err := find(ctx, js, config.Name)
+		if err != nil {
+			return err
+		}
+		if config.Replicas = replicas; now != nil {
+			config.Metadata = now.Config.Metadata
+		}
+		_, err = js.CreateOrUpdateStream(ctx, config)
+		return err
+	})
 	if err != nil {
 		return made, err
 	}

@@ -1,0 +1,136 @@
+package durable
+
+import (
+	"context"
+	"fmt"
+	"slices"
+	"time"
+
+	"github.com/statuswire/statuswire/internal/cluster/peers"
+	"github.com/statuswire/statuswire/internal/platform/pause"
+)
+
+const (
+	syncKind = "sync"
+	// syncTimeout is long enough for an election.
+	syncTimeout = 10 * time.Second
+	// The pause between two rounds doubles from firstRetry to maxRetry.
+	firstRetry = 2 * time.Millisecond
+	maxRetry   = 250 * time.Millisecond
+)
+
+// Replica is a node's Raft state for a stream, read just before the node synced its files. It is
+// zero on a node that has no replica.
+type Replica struct {
+	Leader    bool   `json:"leader,omitempty"`
+	Quorum    int    `json:"quorum,omitempty"`
+	Term      uint64 `json:"term,omitempty"`
+	Committed uint64 `json:"committed,omitempty"`
+	LastTerm  uint64 `json:"last_term,omitempty"` // of the last entry in its log
+	LastIndex uint64 `json:"last_index,omitempty"`
+}
+
+// Node is the local server.
+type Node interface {
+	Clustered() bool
+	// SyncReplica syncs this node's files of a stream.
+	SyncReplica(stream string) (Replica, error)
+}
+
+// Streams syncs streams wherever they are stored. Safe for concurrent use.
+type Streams struct {
+	node  Node
+	peers *peers.Peers
+}
+
+// NewStreams also answers the requests of other nodes. Call it before p starts.
+func NewStreams(node Node, p *peers.Peers) *Streams {
+	peers.Answer(p, syncKind, func(_ context.Context, stream string) (Replica, error) { return node.SyncReplica(stream) })
+	return &Streams{node, p}
+}
+
+// Sync returns when every write to the stream that was acknowledged before the call is on disk: in
+// a cluster, in the Raft log of a majority that includes the leader. While nodes of a version that
+// cannot sync are running, it is enough that all the other nodes have synced.
+func (s *Streams) Sync(ctx context.Context, stream string) error {
+	ctx, cancel := context.WithTimeout(ctx, syncTimeout)
+	defer cancel()
+	var count tally
+	for wait := firstRetry; ; wait = min(2*wait, maxRetry) {
+		own, err := s.syncLocal(ctx, stream)
+		if !s.node.Clustered() {
+			return err
+		}
+		done := err == nil && count.add("", own)
+		pending, mixed := s.others()
+		if !done {
+			peers.AskEach(ctx, s.peers, syncKind, stream, func(node string, r Replica) bool {
+				pending = slices.DeleteFunc(pending, func(name string) bool { return name == node })
+				done = count.add(node, r)
+				return !done
+			})
+		}
+		if done || mixed && err == nil && len(pending) == 0 {
+			return nil
+		}
+		if !pause.For(ctx.Done(), wait) {
+			return fmt.Errorf("stream %s was not synced on a majority of its replicas: %w", stream, ctx.Err())
+		}
+	}
+}
+
+// syncLocal does not wait beyond ctx for a disk that hangs.
+func (s *Streams) syncLocal(ctx context.Context, stream string) (Replica, error) {
+	var own Replica
+	result := make(chan error, 1)
+	go func() { // ends with the system call
+		var err error
+		own, err = s.node.SyncReplica(stream)
+		result <- err
+	}()
+	select {
+	case err := <-result:
+		return own, err
+	case <-ctx.Done():
+		return Replica{}, fmt.Errorf("sync stream %s: %w", stream, ctx.Err())
+	}
+}
+
+// others lists the running nodes that store data and can sync it. mixed is true if another cannot.
+func (s *Streams) others() (able []string, mixed bool) {
+	for _, other := range s.peers.Others() {
+		switch {
+		case other.Silent || !other.Stores:
+		case other.Durable:
+			able = append(able, other.Name)
+		default:
+			mixed = true
+		}
+	}
+	return able, mixed
+}
+
+// tally collects the replies to one Sync.
+type tally struct {
+	leader Replica // the first reply of the newest leader, so the target does not move under load
+	synced map[string]Replica
+}
+
+// add reports whether a majority has synced all that the leader had committed. Logs that end in
+// the same term are prefixes of one another, and a deposed leader finds no majority in its term.
+func (t *tally) add(node string, r Replica) bool {
+	if t.synced == nil {
+		t.synced = map[string]Replica{}
+	}
+	t.synced[node] = r
+	if r.Leader && (!t.leader.Leader || r.Term > t.leader.Term) {
+		t.leader = r
+	}
+	n := 0
+	for _, r := range t.synced {
+		if r.Term == t.leader.Term && r.LastTerm >= t.leader.LastTerm && r.LastIndex >= t.leader.Committed {
+			n++
+		}
+	}
+	return t.leader.Leader && n >= t.leader.Quorum
+}

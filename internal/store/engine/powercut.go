@@ -1,0 +1,123 @@
+package engine
+
+import (
+	"cmp"
+	"context"
+	"net"
+
+	"github.com/nats-io/nats.go"
+	"github.com/nats-io/nats.go/jetstream"
+
+	"github.com/statuswire/statuswire/internal/cluster/peers"
+	"github.com/statuswire/statuswire/internal/store/history"
+	"github.com/statuswire/statuswire/internal/store/natsconf"
+	"github.com/statuswire/statuswire/internal/store/powercut"
+	"github.com/statuswire/statuswire/internal/store/streams"
+	"github.com/statuswire/statuswire/status"
+)
+
+func (e *Engine) newPowerGuard() *powercut.Guard {
+	f := e.folder()
+	return powercut.New(powercut.Options{
+		Stream: guardedStream{e}, DataDir: cmp.Or(f.DataDir, f.Dir), StoreDir: f.Dir, StreamDir: f.stream(f.Status, StreamStatus),
+		Node: e.Node(), Clustered: e.Clustered(), SyncAlways: e.conf.Server.SyncAlways, Logger: e.logger,
+	})
+}
+
+// AnswerPowerCut answers the CheckPowerCut of other nodes. Call it before p starts.
+func (e *Engine) AnswerPowerCut(p *peers.Peers) { e.power.Answer(p) }
+
+// CheckPowerCut gives the status stream a new epoch if acknowledged writes may have been lost
+// since the previous run. Call it once, after Start and before anything uses the stream.
+func (e *Engine) CheckPowerCut(ctx context.Context, p *peers.Peers) error {
+	if !e.Stores() {
+		return nil
+	}
+	if !e.Clustered() {
+		var cancel context.CancelFunc
+		ctx, cancel = context.WithTimeout(ctx, e.opts.ReadyTimeout)
+		defer cancel()
+	}
+	if err := e.power.Check(ctx, p); err != nil {
+		return err
+	}
+	e.spawn(func() { e.power.Run(e.life) })
+	return nil
+}
+
+// SawSequence records a sequence of the status stream that a client is about to learn.
+func (e *Engine) SawSequence(sequence uint64) { e.power.Saw(sequence) }
+
+// guardedStream implements powercut.Stream.
+type guardedStream struct{ e *Engine }
+
+func (g guardedStream) SyncStore() error { return g.e.syncStore() }
+
+func (g guardedStream) Local() (powercut.State, bool) {
+	srv := g.e.running()
+	if srv == nil {
+		return powercut.State{}, false
+	}
+	own, ok := detailOf(srv, stream{account: natsconf.AccountStatus, name: StreamStatus})
+	if !ok || own.Config == nil {
+		return powercut.State{}, false
+	}
+	return powercut.State{Created: own.Created, Metadata: own.Config.Metadata, Last: own.State.LastSeq, LastTime: own.State.LastTime}, true
+}
+
+func (g guardedStream) Current(ctx context.Context) (s powercut.State, err error) {
+	err = g.manage(func(js jetstream.JetStream) error {
+		info, err := streams.Current(ctx, js, StreamStatus)
+		if err != nil {
+			return err
+		}
+		s = powercut.State{Created: info.Created, Metadata: info.Config.Metadata, Last: info.State.LastSeq, LastTime: info.State.LastTime}
+		if info.Cluster != nil {
+			s.Replicas = []string{status.SafeToken(info.Cluster.Leader)}
+			for _, peer := range info.Cluster.Replicas {
+				s.Replicas = append(s.Replicas, status.SafeToken(peer.Name))
+			}
+		}
+		return nil
+	})
+	return s, err
+}
+
+func (g guardedStream) Annotate(ctx context.Context, epoch string, metadata map[string]string) error {
+	return g.manage(func(js jetstream.JetStream) error {
+		return streams.Annotate(ctx, js, StreamStatus, metadata, func(info *jetstream.StreamInfo) bool {
+			return history.EpochOf(info.Created, info.Config.Metadata) == epoch
+		})
+	})
+}
+
+func (g guardedStream) manage(do func(jetstream.JetStream) error) error {
+	return g.e.as(natsconf.PartStreams, func(nc *nats.Conn) error {
+		js, err := jetstream.New(nc)
+		if err != nil {
+			return err
+		}
+		return do(js)
+	})
+}
+
+// ingestPipes are the broadcaster's connections, whose writes are reported to the guard.
+type ingestPipes struct{ current }
+
+func (p ingestPipes) InProcessConn() (net.Conn, error) {
+	pipe, err := p.current.InProcessConn()
+	if err != nil {
+		return nil, err
+	}
+	return ingestPipe{pipe, p.engine.power}, nil
+}
+
+type ingestPipe struct {
+	net.Conn
+	guard *powercut.Guard
+}
+
+func (p ingestPipe) Write(data []byte) (int, error) {
+	defer p.guard.Writing()
+	return p.Conn.Write(data)
+}

@@ -1,0 +1,71 @@
+package engine
+
+import (
+	"fmt"
+	"path/filepath"
+	"time"
+
+	"github.com/nats-io/nats-server/v2/server"
+
+	"github.com/statuswire/statuswire/internal/store/durable"
+	"github.com/statuswire/statuswire/internal/store/natsconf"
+)
+
+// writebackAge is the age at which the operating system has long written a file by itself. Linux
+// does so after 30 s.
+const writebackAge = 10 * time.Minute
+
+// streamFiles are this node's files of one stream.
+type streamFiles struct {
+	account     string
+	log, blocks durable.Files
+}
+
+// newStreamFiles returns the files of every stream, by its name.
+func newStreamFiles() map[string]*streamFiles {
+	all := map[string]*streamFiles{StreamStatus: {account: natsconf.AccountStatus}}
+	for _, name := range stateStreams() {
+		all[name] = &streamFiles{account: natsconf.AccountState}
+	}
+	return all
+}
+
+// SyncReplica implements durable.Node. It relies on nats-server writing a message to its file
+// before the acknowledgement: to the stream's block, or with replicas to the Raft log.
+func (e *Engine) SyncReplica(name string) (r durable.Replica, err error) {
+	srv, files := e.running(), e.files[name]
+	if srv == nil {
+		return r, ErrNotRunning
+	} else if files == nil {
+		return r, fmt.Errorf("unknown stream %q", name)
+	}
+	if e.Clustered() {
+		own, ok := detailOf(srv, stream{account: files.account, name: name})
+		if !ok {
+			return r, nil
+		}
+		r = durable.Replica{Leader: srv.JetStreamIsStreamLeader(files.account, name), Quorum: 1}
+		if own.Config == nil || own.Config.Replicas > 1 {
+			group, ok := (*srv.Raftz(&server.RaftzOptions{AccountFilter: files.account, GroupFilter: own.RaftGroup}))[files.account][own.RaftGroup]
+			if !ok {
+				return durable.Replica{}, nil
+			}
+			r = durable.Replica{
+				Leader: r.Leader && group.State == server.Leader.String(), Quorum: group.QuorumNeeded,
+				Term: group.Term, Committed: group.Committed, LastTerm: group.PTerm, LastIndex: group.PIndex,
+			}
+			// The log comes first: an entry leaves it only after it was written to a block.
+			if err := files.log.Sync(filepath.Join(e.folder().groups(), own.RaftGroup)); err != nil {
+				return durable.Replica{}, err
+			}
+		}
+	}
+	return r, files.blocks.Sync(e.folder().stream(files.account, name))
+}
+
+// syncStore syncs all streams. nats-server never syncs their configuration, nor their blocks when
+// it stops, nor the blocks that a killed process left.
+func (e *Engine) syncStore() error {
+	files := durable.Files{Since: time.Now().Add(-writebackAge)}
+	return files.Sync(filepath.Join(e.folder().Dir, server.JetStreamStoreDir))
+}

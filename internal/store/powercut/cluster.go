@@ -1,0 +1,81 @@
+package powercut
+
+import (
+	"context"
+	"slices"
+	"time"
+
+	"github.com/statuswire/statuswire/internal/cluster/peers"
+	"github.com/statuswire/statuswire/internal/platform/pause"
+	"github.com/statuswire/statuswire/internal/store/history"
+)
+
+const (
+	intactKind = "intact"
+	// peerTimeout is how long a node that may have lost writes waits for the other replicas.
+	peerTimeout = 10 * time.Second
+	askEvery    = 250 * time.Millisecond
+)
+
+// Answer tells other nodes whether this one has kept its writes. Call it before p starts.
+func (g *Guard) Answer(p *peers.Peers) {
+	peers.Answer(p, intactKind, func(context.Context, struct{}) (bool, error) { return !g.suspect.Load(), nil })
+}
+
+// clusterLoss returns why the cluster as a whole may have lost writes, or "". An acknowledged write
+// reached a majority of the replicas, so it survives unless a majority may have lost writes.
+func (g *Guard) clusterLoss(ctx context.Context, p *peers.Peers) (reason string, s State, err error) {
+	if s, ok := g.opts.Stream.Local(); ok && g.doubt == "" && !g.seen.beyond(s) {
+		return "", s, nil
+	}
+	intact, wasShort := map[string]bool{}, false
+	for end := time.Now().Add(peerTimeout); ; {
+		if g.doubt != "" {
+			intact = askIntact(ctx, p)
+			intact[g.opts.Node] = false
+		}
+		// After the answers: a node calls itself intact once it has changed the epoch.
+		if s, err = g.opts.Stream.Current(ctx); err != nil {
+			return "", s, err
+		}
+		lost, unknown := countReplicas(s.Replicas, intact)
+		majority := len(s.Replicas)/2 + 1
+		switch short := g.seen.beyond(s); {
+		case short && wasShort:
+			return reasonShort, s, nil
+		case short: // a follower may answer in the moment of an election
+			wasShort = true
+		case g.doubt == "" || history.WritesLostAt(s.Metadata).After(g.handled) || lost+unknown < majority:
+			return "", s, nil
+		case lost >= majority || time.Now().After(end):
+			return g.doubt + ", and too few other replicas are known to be complete", s, nil
+		}
+		if !pause.For(ctx.Done(), askEvery) {
+			return "", s, ctx.Err()
+		}
+	}
+}
+
+// askIntact returns the answers by node. A running node of a version that cannot answer is intact.
+func askIntact(ctx context.Context, p *peers.Peers) map[string]bool {
+	intact := map[string]bool{}
+	replies, _ := peers.Ask[bool](ctx, p, intactKind, struct{}{})
+	for _, reply := range replies {
+		intact[reply.Node] = reply.Says
+	}
+	for _, old := range slices.DeleteFunc(p.Others(), func(n peers.Known) bool { return n.Silent || n.Durable || !n.Stores }) {
+		intact[old.Name] = true
+	}
+	return intact
+}
+
+func countReplicas(replicas []string, intact map[string]bool) (lost, unknown int) {
+	for _, node := range replicas {
+		if ok, answered := intact[node]; !answered {
+			unknown++
+		} else if !ok {
+			lost++
+		}
+	}
+	return lost, unknown
+}

@@ -1,0 +1,74 @@
+package powercut
+
+import (
+	"context"
+	"time"
+
+	"github.com/statuswire/statuswire/internal/platform/pause"
+	"github.com/statuswire/statuswire/internal/store/history"
+)
+
+const (
+	// The stream is sampled every sampleEvery, and storeDelay after each of the first
+	// samplesPerTick writes in between.
+	sampleEvery    = time.Second
+	storeDelay     = time.Millisecond
+	samplesPerTick = 16
+
+	annotateTimeout = 5 * time.Second
+)
+
+// Saw records a sequence of the stream. Call it before a client learns of the sequence.
+func (g *Guard) Saw(sequence uint64) { g.witness.raise(sequence) }
+
+// Writing says that statuses were sent to the stream. nats-server acknowledges them directly to
+// a NATS publisher, so nobody may call Saw for them. It does not block.
+func (g *Guard) Writing() {
+	select {
+	case g.writing <- struct{}{}:
+	default:
+	}
+}
+
+// Run keeps the files up to date until ctx ends.
+func (g *Guard) Run(ctx context.Context) {
+	tick := time.NewTicker(sampleEvery)
+	defer tick.Stop()
+	for writing, samples := g.writing, 0; ; {
+		select {
+		case <-ctx.Done():
+			return
+		case <-tick.C:
+			writing, samples = g.writing, 0
+		case <-writing:
+			if samples++; samples == samplesPerTick {
+				writing = nil
+			}
+			pause.For(ctx.Done(), storeDelay)
+		}
+		g.sample(ctx)
+	}
+}
+
+func (g *Guard) sample(ctx context.Context) {
+	g.mu.Lock()
+	defer g.mu.Unlock()
+	s, ok := g.opts.Stream.Local()
+	if !ok || !g.checked {
+		return
+	}
+	g.witness.follow(s)
+	// Stream updates are not conditional, so a node that was starting at the same time may have
+	// written the old metadata back. A restore of the old epoch has another creation time.
+	if old := g.change.from; s.Created.Equal(old.Created) && s.epoch() == old.epoch() {
+		ctx, cancel := context.WithTimeout(ctx, annotateTimeout)
+		defer cancel()
+		_ = g.opts.Stream.Annotate(ctx, old.epoch(), g.change.metadata) // retried with the next sample
+	}
+	if at := history.WritesLostAt(s.Metadata); at.After(g.handled) {
+		g.handled, g.marked = at, false
+	}
+	if !g.marked {
+		_ = g.mark() // retried with the next sample
+	}
+}

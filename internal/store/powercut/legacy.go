@@ -1,0 +1,77 @@
+package powercut
+
+import (
+	"encoding/binary"
+	"fmt"
+	"os"
+	"path/filepath"
+	"time"
+
+	"github.com/statuswire/statuswire/internal/store/datadir"
+)
+
+// Releases that write no marker leave other evidence. It can show a loss, but cannot rule one out.
+
+const (
+	// leftoverFile is, in the data directory, the endpoints file of a server that was running
+	// when the machine stopped.
+	leftoverFile = ".endpoints.before-boot"
+	// writeDelay bounds the time from a timestamp of nats-server to the write that it belongs to.
+	writeDelay = 500 * time.Millisecond
+	// tombstoneBytes is the size of the record that nats-server appends for a deletion.
+	tombstoneBytes = 30
+)
+
+// RemoveEndpoints removes the endpoints file that a server leaves when it does not stop cleanly.
+// One from before the machine booted is set aside for the Guard.
+func RemoveEndpoints(path string) {
+	if at := modified(path); !at.IsZero() && at.Before(bootTime()) {
+		_ = datadir.Rename(path, filepath.Join(filepath.Dir(path), leftoverFile))
+	}
+	_ = os.Remove(path)
+}
+
+// modified is zero if the file does not exist.
+func modified(path string) time.Time {
+	info, err := os.Stat(path)
+	if err != nil {
+		return time.Time{}
+	}
+	return info.ModTime()
+}
+
+// blockTimes are modification times in a stream's directory. Zero is no evidence.
+type blockTimes struct {
+	lastBlock time.Time
+	consumers time.Time // of a directory that is created with the stream; later in a copy
+}
+
+// readBlockTimes returns evidence only if the last write to the stream appended a status, and no
+// clean stop followed, which writes the index.
+func readBlockTimes(streamDir string) blockTimes {
+	entries, _ := os.ReadDir(filepath.Join(streamDir, "msgs"))
+	last := 0
+	for _, entry := range entries {
+		var n int
+		if _, err := fmt.Sscanf(entry.Name(), "%d.blk", &n); err == nil {
+			last = max(last, n)
+		}
+	}
+	of := func(name string) time.Time { return modified(filepath.Join(streamDir, name)) }
+	block := fmt.Sprintf("msgs/%d.blk", last)
+	at, encrypted := of(block), !of("meta.key").IsZero()
+	if encrypted || !at.After(of("msgs/index.db")) || at.Sub(of("meta.inf")) < writeDelay {
+		return blockTimes{}
+	}
+	data, err := os.ReadFile(filepath.Join(streamDir, block))
+	if err != nil || len(data) >= tombstoneBytes && binary.LittleEndian.Uint32(data[len(data)-tombstoneBytes:]) == tombstoneBytes {
+		return blockTimes{}
+	}
+	return blockTimes{at, of("obs")}
+}
+
+// beyond reports whether the last block was written to after the last status that it still has.
+func (b blockTimes) beyond(s State) bool {
+	known := !s.LastTime.IsZero() || s.Last == 0
+	return known && b.consumers.Sub(s.Created).Abs() < writeDelay && b.lastBlock.Sub(s.LastTime) > writeDelay
+}

@@ -1,0 +1,67 @@
+package powercut
+
+import (
+	"encoding/json"
+	"errors"
+	"io/fs"
+	"os"
+	"time"
+
+	"github.com/statuswire/statuswire/internal/store/datadir"
+)
+
+const markerFile = "running.json"
+
+// marker says that a server is using the store directory, or did not stop cleanly.
+type marker struct {
+	Boot string `json:"boot_id"`
+	// SyncAlways is true if every write was synced before its acknowledgement.
+	SyncAlways bool `json:"sync_always,omitempty"`
+	// Handled is the latest history.WritesLostAt that the server saw.
+	Handled time.Time `json:"writes_lost_at,omitzero"`
+	// File and Modified describe the marker's own file. They differ in a copy of the directory,
+	// after which the server may have stored more.
+	File     string    `json:"file"`
+	Modified time.Time `json:"modified"`
+}
+
+// readMarker returns nil if there is no marker. doubt is why writes may have been lost, or "".
+func readMarker(path string) (m *marker, doubt string, err error) {
+	info, err := os.Stat(path)
+	if errors.Is(err, fs.ErrNotExist) {
+		return nil, "", nil
+	} else if err != nil {
+		return nil, "", err
+	}
+	text, err := os.ReadFile(path)
+	if err != nil {
+		return nil, "", err
+	}
+	m = &marker{}
+	switch {
+	case json.Unmarshal(text, m) != nil:
+		return &marker{Handled: info.ModTime()}, markerFile + " is damaged", nil
+	case !m.SyncAlways && (m.Boot == "" || m.Boot != bootID()):
+		return m, doubtReboot, nil
+	case m.File != fileID(path) || !m.Modified.Equal(info.ModTime()):
+		return m, "the data is a copy from a server that had not stopped cleanly", nil
+	}
+	return m, "", nil
+}
+
+// write replaces the file atomically and syncs it.
+func (m marker) write(path string) error {
+	temporary := path + ".new"
+	file, err := os.OpenFile(temporary, os.O_WRONLY|os.O_CREATE|os.O_TRUNC, 0o600)
+	if err != nil {
+		return err
+	}
+	// A time that every file system can store, and that no later write can produce.
+	m.File, m.Modified = fileID(temporary), time.Now().UTC().Add(-time.Second).Truncate(2*time.Second)
+	err = errors.Join(json.NewEncoder(file).Encode(m), os.Chtimes(temporary, m.Modified, m.Modified), file.Sync(), file.Close())
+	if err != nil {
+		_ = os.Remove(temporary) // the first error says more
+		return err
+	}
+	return datadir.Rename(temporary, path)
+}
