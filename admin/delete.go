@@ -53,7 +53,11 @@ func (s *Service) clear(ctx context.Context, id status.ConversationID) error {
 	if err != nil || !before {
 		return err
 	}
-	if _, err := s.purge(ctx, id); err != nil {
+	purged, err := s.purge(ctx, id)
+	if err == nil && purged > 0 {
+		err = s.syncPurges(ctx)
+	}
+	if err != nil {
 		s.opts.Logger.Error("admin: failed to purge statuses of a deleted conversation with the same id", "conversation", id, "error", err)
 		return ErrUnavailable
 	}
@@ -77,7 +81,14 @@ func (s *Service) purgeAll(ctx context.Context, id status.ConversationID) (sum u
 			return sum, ctx.Err()
 		}
 	}
-	return sum, nil
+	return sum, s.syncPurges(ctx)
+}
+
+func (s *Service) syncPurges(ctx context.Context) error {
+	if s.opts.SyncPurges == nil {
+		return nil
+	}
+	return s.opts.SyncPurges(ctx)
 }
 
 // purge removes the statuses of one conversation from the stream and returns how

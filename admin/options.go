@@ -20,6 +20,9 @@ import (
 type Options struct {
 	// DeleteRuns removes the runs of a conversation whose statuses are purged. Default: nothing.
 	DeleteRuns func(context.Context, status.ConversationID) error
+	// SyncPurges returns when purged statuses and runs cannot return after a power cut. Default:
+	// nothing.
+	SyncPurges func(context.Context) error
 	// Timeout bounds each request. Default 10s.
 	Timeout time.Duration
 	// Settle is how long delete waits for statuses that are on the way before it

@@ -46,6 +46,7 @@ import (
 	"github.com/statuswire/statuswire/internal/platform/keys"
 	"github.com/statuswire/statuswire/internal/platform/limit"
 	"github.com/statuswire/statuswire/internal/store/datadir"
+	"github.com/statuswire/statuswire/internal/store/durable"
 	"github.com/statuswire/statuswire/internal/store/engine"
 	"github.com/statuswire/statuswire/internal/store/history"
 	"github.com/statuswire/statuswire/internal/store/natsconf"
@@ -91,6 +92,7 @@ type App struct {
 	directory     keeper
 	conversations *kv.Directory       // the directory, when it is in the server; else nil
 	elsewhere     *external.Directory // the directory, when it is a team's own; else nil
+	durable       *durable.Streams
 	keyring       *keyring.Ring
 	keyGuard      *keyguard.Guard
 	bearer        *bearer.Authenticator
@@ -210,6 +212,7 @@ func (a *App) Start(ctx context.Context) error {
 		{"tracing", a.startTracing},
 		{"recovery of an interrupted restore", a.resumeRestore},
 		{"peer messaging", a.startPeers},
+		{"check for lost writes", a.checkPowerCut},
 		{"directory", a.startDirectory},
 		{"keyring", a.startKeyring},
 		{"revocations", a.startRevocations},
@@ -218,6 +221,7 @@ func (a *App) Start(ctx context.Context) error {
 		{"fan-out", a.startFanout},
 		{"presence", a.startPresence},
 		{"broadcaster", a.startBroadcaster},
+		{"recovery of runs after lost writes", a.reloadRunsAfterPowerCut},
 		{"edge", a.startEdge},
 		{"checkpoint store", a.startMarks},
 		{"gateway", a.startGateway},
@@ -300,8 +304,11 @@ func (a *App) startFanout(ctx context.Context) error {
 		}
 	}
 	read := historyadapter.Repair{Reader: history.NewReader(reads), Replays: history.NewReader(replays[:]...)}
+	read.Reader.OnSequence(a.engine.SawSequence)
+	read.Replays.OnSequence(a.engine.SawSequence)
 	opts := a.opts.Fanout
 	opts.Logger = a.log
+	opts.OnSequence = a.engine.SawSequence
 	opts.OnDelivered = a.traceDeliveries(a.onDelivered)
 	opts.MaxSubscriptions, opts.Interest, opts.Routes = a.engine.MaxSubscriptions(), a.interest, a.engine.Routes
 	opts.Keep = cmp.Or(a.opts.Marks.Keep, checkpoint.DefaultOptions().Keep) // as long as a browser may come back
@@ -351,6 +358,7 @@ func (a *App) startAdmin(ctx context.Context) error {
 		Keyring: a.keyring, KeyTokens: a.bearer, KeyGuard: a.keyGuard, BuiltInKeys: builtIn, KeyAvailable: a.keyAvailable,
 		Fleet:      clusteradmin.New(a.peers, node{a.gateway, a, a.evidence()}),
 		Members:    a.engine,
+		SyncPurges: a.syncPurges,
 		DeleteRuns: a.runs.Delete,
 		ReadRuns:   a.readRuns,
 		Presence:   a.presence.List,

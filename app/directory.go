@@ -47,6 +47,7 @@ func (a *App) startDirectory(ctx context.Context) error {
 	}
 	a.conversations = kv.New(nc, kv.Options{
 		Storable: a.storable(engine.BucketStream(engine.BucketDirectory)),
+		Sync:     a.durable.Sync,
 		Others:   clusteradmin.Writers(a.peers, engine.BucketDirectory),
 		Logger:   a.log,
 	})

@@ -21,6 +21,7 @@ func (a *App) startKeyring(ctx context.Context) error {
 		return err
 	}
 	a.keyring = keyring.New(nc, keyring.Options{
+		Sync:     a.durable.Sync,
 		Storable: a.storable(engine.BucketStream(engine.BucketKeys)), Others: clusteradmin.Writers(a.peers, engine.BucketKeys), Logger: a.log,
 	})
 	a.bearer = a.newBearer()

@@ -12,6 +12,7 @@ import (
 	"github.com/statuswire/statuswire/internal/cluster/peers"
 	"github.com/statuswire/statuswire/internal/ops/clusteradmin"
 	"github.com/statuswire/statuswire/internal/platform/limit"
+	"github.com/statuswire/statuswire/internal/store/durable"
 	"github.com/statuswire/statuswire/internal/store/natsconf"
 )
 
@@ -28,6 +29,7 @@ func (a *App) startPeers(ctx context.Context) (err error) {
 	if a.peers, err = peers.New(nc, self, peers.Options{Linked: a.engine.Linked, Logger: a.log}); err != nil {
 		return err
 	}
+	a.durable = durable.NewStreams(a.engine, a.peers)
 	a.engine.AnswerPowerCut(a.peers)
 	if err = a.peers.Start(ctx); err == nil {
 		a.steps.add("stop peer messaging", a.peers.Stop)

@@ -25,6 +25,7 @@ func (a *App) newPublishAPI() (*publishapi.API, error) {
 	reader := history.NewReader(reads)
 	reader.UseHeard(a.fanout.Newest)
 	return publishapi.New(a.bearer, a.broadcaster.Local(), publishHistory{reader}, publishapi.Options{
+		OnSequence:     a.engine.SawSequence,
 		Permits:        a.publishPermissions(),
 		CheckRun:       a.runs.Check,
 		AwaitKeys:      a.awaitKeys,

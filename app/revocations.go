@@ -19,6 +19,7 @@ func (a *App) startRevocations(ctx context.Context) error {
 		return err
 	}
 	a.revocations = revocation.New(nc, revocation.Options{
+		Sync:     a.durable.Sync,
 		Storable: a.storable(engine.BucketStream(engine.BucketRevoked)), Others: clusteradmin.Writers(a.peers, engine.BucketRevoked), Logger: a.log,
 	})
 	a.revocations.OnChange(func(user status.UserID) {

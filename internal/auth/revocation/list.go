@@ -293,7 +293,7 @@ func (l *List) sweep(ctx context.Context) {
 			}
 			_, err := l.edit(ctx, e.key(), func(had *entry) (decision, error) {
 				over := had.State == kvcache.Live && had.Value.over(time.Now())
-				return decision{Write: over, Delete: over, Next: had.Value}, nil
+				return decision{Write: over, Delete: over, Next: had.Value, SkipSync: true}, nil
 			})
 			if err != nil {
 				return // the next sweep takes it

@@ -30,6 +30,8 @@ type Deps struct {
 	// Restored is called when streams were put back, whether all were or not: what is kept
 	// in memory of them may be of before.
 	Restored func(context.Context)
+	// Sync returns when the acknowledged writes to a stream are on disk. It may be nil.
+	Sync func(ctx context.Context, stream string) error
 }
 
 // Recorder takes security events. It does not wait.

@@ -128,6 +128,11 @@ func (u *upload) run(ctx context.Context) error {
 	}
 	err = r.run(ctx)
 	s.deps.Restored(ctx)
+	for _, k := range all() {
+		if err == nil && s.deps.Sync != nil {
+			err = s.deps.Sync(ctx, k.name)
+		}
+	}
 	reason := "the backup of " + f.Manifest.Time.Format(time.RFC3339)
 	if err != nil {
 		reason += ", incomplete: " + err.Error()

@@ -45,6 +45,9 @@ func (e *Engine) CheckPowerCut(ctx context.Context, p *peers.Peers) error {
 	return nil
 }
 
+// ChangedEpoch reports whether this process has changed the epoch because of lost writes.
+func (e *Engine) ChangedEpoch() bool { return e.power.ChangedEpoch() }
+
 // SawSequence records a sequence of the status stream that a client is about to learn.
 func (e *Engine) SawSequence(sequence uint64) { e.power.Saw(sequence) }
 

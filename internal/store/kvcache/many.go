@@ -9,11 +9,8 @@ import (
 	"github.com/statuswire/statuswire/internal/platform/permit"
 )
 
-// EditMany is Edit for many keys; the writes are pipelined. decide gets the index of
-// its key and may be called more than once, the later of two with the same key
-// after the earlier one is done. The error at i is of keys[i]. It returns when the
-// view shows all.
-func (b *Bucket[T]) EditMany(ctx context.Context, keys []string, decide func(i int, e *Entry[T]) (Decision[T], error)) []error {
+// editMany is EditMany without the sync. It returns when the view shows all writes.
+func (b *Bucket[T]) editMany(ctx context.Context, keys []string, decide func(i int, e *Entry[T]) (Decision[T], error)) []error {
 	errs := make([]error, len(keys))
 	if err := b.writable(); err != nil {
 		for i := range errs {
@@ -98,7 +95,7 @@ func (b *Bucket[T]) editWave(ctx context.Context, keys []string, wave []int, dec
 	// The view may be behind what it was decided on, or the stream had no leader:
 	// one by one, with retries.
 	for _, i := range again {
-		_, errs[i] = b.Edit(ctx, keys[i], func(e *Entry[T]) (Decision[T], error) { return decide(i, e) })
+		_, errs[i] = b.edit(ctx, keys[i], func(e *Entry[T]) (Decision[T], error) { return decide(i, e) })
 	}
 	if err := b.shown(ctx, revision); err != nil {
 		for _, i := range wave {

@@ -1,6 +1,7 @@
 package kvcache
 
 import (
+	"context"
 	"errors"
 	"fmt"
 	"log/slog"
@@ -27,6 +28,8 @@ type Options struct {
 	// of a write, so it answers from memory; its error is told to who writes.
 	// Default: it can.
 	Storable func() error
+	// Sync returns when the acknowledged writes to a stream are on disk. Default: no sync.
+	Sync func(ctx context.Context, stream string) error
 	// Logger takes broken entries and broken watches. Default: discard.
 	Logger *slog.Logger
 }

@@ -38,14 +38,15 @@ type Decision[T any] struct {
 	Write  bool // false: nothing is to be done
 	Delete bool
 	Next   T
+	// SkipSync leaves the write to the periodic sync. It is for frequent changes that take no
+	// access away.
+	SkipSync bool
 }
 
-// Edit decides on what the view shows, writes if nobody else was quicker, and
-// returns Next when the view shows it. That nothing is to be written is decided on what
-// the leader says, as another server may have written a moment ago. decide may be called
-// more than once; its error is returned as it is, others wrap ErrConflict or
-// ErrUnavailable. The permit in ctx, if any, is checked before each attempt.
-func (b *Bucket[T]) Edit(ctx context.Context, key string, decide func(*Entry[T]) (Decision[T], error)) (T, error) {
+// edit is Edit without the sync. That nothing is to be written is decided on what the leader
+// says, as another server may have written a moment ago. The permit in ctx, if any, is checked
+// before each attempt.
+func (b *Bucket[T]) edit(ctx context.Context, key string, decide func(*Entry[T]) (Decision[T], error)) (T, error) {
 	var none T
 	if err := b.values.Key(key); err != nil { // a wildcard must never become part of a subject
 		return none, err

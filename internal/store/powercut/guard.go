@@ -145,6 +145,13 @@ func (g *Guard) Recheck(ctx context.Context) error {
 	return g.Check(ctx, nil)
 }
 
+// ChangedEpoch reports whether Check has changed the epoch.
+func (g *Guard) ChangedEpoch() bool {
+	g.mu.Lock()
+	defer g.mu.Unlock()
+	return g.change.metadata != nil
+}
+
 // loss returns why writes may have been lost, or "".
 func (g *Guard) loss(ctx context.Context, p *peers.Peers) (reason string, s State, err error) {
 	if g.opts.Clustered {

@@ -45,6 +45,8 @@ type History interface {
 
 // Options configure an API. A zero field selects its default.
 type Options struct {
+	// OnSequence is called with a sequence before a response names it. Default: nothing.
+	OnSequence func(uint64)
 	// Permits reports whether nats.conf lets keys of this kind publish to a subject. The
 	// key's own limits apply in addition. Default: always.
 	Permits func(keyring.Key, status.ConversationID, status.Category) bool

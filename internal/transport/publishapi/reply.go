@@ -58,6 +58,9 @@ func forHTTP(e *status.Error) *status.Error {
 
 // result is the body of a successful response.
 func (p *publication) result() []byte {
+	if saw := p.api.opts.OnSequence; saw != nil {
+		saw(p.sequence)
+	}
 	out := append(make([]byte, 0, 112), `{"seq":`...)
 	out = strconv.AppendUint(out, p.sequence, 10)
 	out = append(out, `,"epoch":`...)

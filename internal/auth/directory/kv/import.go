@@ -38,7 +38,7 @@ func importDecision(c directory.Conversation, e *entry) (decision, directory.Res
 		return decision{}, directory.Failed, err
 	}
 	if e.State != kvcache.Live {
-		return decision{Write: true, Next: stamped(c)}, directory.Created, nil
+		return decision{Write: true, Next: stamped(c), SkipSync: true}, directory.Created, nil
 	}
 	if c.Created.IsZero() {
 		c.Created = e.Value.Created

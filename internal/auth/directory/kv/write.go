@@ -25,7 +25,7 @@ func (d *Directory) Create(ctx context.Context, c directory.Conversation) error 
 		if e.State == kvcache.Live {
 			return decision{}, fmt.Errorf("%w: %q", directory.ErrExists, c.ID)
 		}
-		return decision{Write: true, Next: c}, unbroken(c.ID, e)
+		return decision{Write: true, Next: c, SkipSync: true}, unbroken(c.ID, e)
 	})
 	return err
 }
@@ -37,7 +37,7 @@ func (d *Directory) AddMember(ctx context.Context, id status.ConversationID, use
 	if err := validate(users, status.ParseUserID); err != nil {
 		return directory.Conversation{}, err
 	}
-	return d.amend(ctx, id, forEach(users, func(c directory.Conversation, user status.UserID) (directory.Conversation, error) {
+	return d.amend(ctx, id, addsAccess, forEach(users, func(c directory.Conversation, user status.UserID) (directory.Conversation, error) {
 		return c.WithMember(user), nil
 	}))
 }
@@ -46,7 +46,7 @@ func (d *Directory) AddMember(ctx context.Context, id status.ConversationID, use
 // changes nothing; the owner cannot be removed (directory.ErrOwner). A stored member can
 // be removed even if its id is invalid as new input. Errors otherwise as AddMember.
 func (d *Directory) RemoveMember(ctx context.Context, id status.ConversationID, users ...status.UserID) (directory.Conversation, error) {
-	return d.amend(ctx, id, forEach(users, func(c directory.Conversation, user status.UserID) (directory.Conversation, error) {
+	return d.amend(ctx, id, removesAccess, forEach(users, func(c directory.Conversation, user status.UserID) (directory.Conversation, error) {
 		if _, err := status.ParseUserID(string(user)); err != nil && !c.Admits(user) {
 			return c, fmt.Errorf("%w: %w", directory.ErrInvalid, err)
 		}
@@ -63,7 +63,7 @@ func (d *Directory) AddCategory(ctx context.Context, id status.ConversationID, n
 	if err := validate(names, status.ParseCategory); err != nil {
 		return directory.Conversation{}, err
 	}
-	return d.amend(ctx, id, forEach(names, func(c directory.Conversation, name status.Category) (directory.Conversation, error) {
+	return d.amend(ctx, id, addsAccess, forEach(names, func(c directory.Conversation, name status.Category) (directory.Conversation, error) {
 		return c.WithCategory(name), nil
 	}))
 }
@@ -75,7 +75,7 @@ func (d *Directory) RetireCategory(ctx context.Context, id status.ConversationID
 	if err := validate(names, status.ParseCategory); err != nil {
 		return directory.Conversation{}, err
 	}
-	return d.amend(ctx, id, forEach(names, func(c directory.Conversation, name status.Category) (directory.Conversation, error) {
+	return d.amend(ctx, id, removesAccess, forEach(names, func(c directory.Conversation, name status.Category) (directory.Conversation, error) {
 		if slices.Contains(status.DefaultCategories(), name) {
 			return c, fmt.Errorf("%w: %q is a default category that every conversation has: it cannot be retired", directory.ErrInvalid, name)
 		}
@@ -120,8 +120,16 @@ func (d *Directory) Delete(ctx context.Context, id status.ConversationID) error 
 	return err
 }
 
+// effect says whether a change can take access away, and so has to be synced.
+type effect int
+
+const (
+	addsAccess effect = iota
+	removesAccess
+)
+
 // amend changes a conversation that is there.
-func (d *Directory) amend(ctx context.Context, id status.ConversationID, change func(directory.Conversation) (directory.Conversation, error)) (directory.Conversation, error) {
+func (d *Directory) amend(ctx context.Context, id status.ConversationID, does effect, change func(directory.Conversation) (directory.Conversation, error)) (directory.Conversation, error) {
 	if _, err := status.ParseConversationID(string(id)); err != nil {
 		return directory.Conversation{}, fmt.Errorf("%w: %w", directory.ErrInvalid, err)
 	}
@@ -134,9 +142,9 @@ func (d *Directory) amend(ctx context.Context, id status.ConversationID, change 
 		}
 		next, err := change(e.Value)
 		if err != nil || next.Equal(e.Value) {
-			return decision{Next: next}, err
+			return decision{Next: next, SkipSync: does == addsAccess}, err
 		}
-		return decision{Write: true, Next: next}, next.ValidateChange(e.Value)
+		return decision{Write: true, Next: next, SkipSync: does == addsAccess}, next.ValidateChange(e.Value)
 	})
 }
 

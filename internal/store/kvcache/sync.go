@@ -1,0 +1,60 @@
+package kvcache
+
+import (
+	"context"
+	"errors"
+	"sync"
+
+	"github.com/statuswire/statuswire/status"
+)
+
+// Edit decides on what the view shows, writes if nobody else was quicker, and returns Next when
+// the view shows it and it is on disk. A decision to write nothing is synced too, because it may
+// be the retry of a write that is not on disk yet. decide may be called more than once; its error
+// is returned as it is, others wrap ErrConflict or ErrUnavailable.
+func (b *Bucket[T]) Edit(ctx context.Context, key string, decide func(*Entry[T]) (Decision[T], error)) (T, error) {
+	needed := false
+	next, err := b.edit(ctx, key, func(e *Entry[T]) (Decision[T], error) {
+		what, err := decide(e)
+		// "Not found" is the answer to a repeated deletion.
+		needed = !what.SkipSync && (err == nil || e.State == Absent && e.Revision > 0)
+		return what, err
+	})
+	if needed && !errors.Is(err, ErrUnavailable) && !errors.Is(err, ErrConflict) {
+		if err := b.sync(ctx); err != nil {
+			var none T
+			return none, err
+		}
+	}
+	return next, err
+}
+
+// EditMany is Edit for many keys, with pipelined writes and at most one sync. decide gets the index
+// of its key; the later of two with the same key is decided after the earlier one is written. The
+// error at i belongs to keys[i].
+func (b *Bucket[T]) EditMany(ctx context.Context, keys []string, decide func(i int, e *Entry[T]) (Decision[T], error)) []error {
+	skip := make([]bool, len(keys))
+	errs := b.editMany(ctx, keys, func(i int, e *Entry[T]) (Decision[T], error) {
+		what, err := decide(i, e)
+		skip[i] = what.SkipSync
+		return what, err
+	})
+	synced := sync.OnceValue(func() error { return b.sync(ctx) })
+	for i := range errs {
+		if errs[i] == nil && !skip[i] {
+			errs[i] = synced()
+		}
+	}
+	return errs
+}
+
+func (b *Bucket[T]) sync(ctx context.Context) error {
+	if b.opts.Sync == nil {
+		return nil
+	}
+	if err := b.opts.Sync(ctx, b.stream); err != nil {
+		b.opts.Logger.Error("bucket: cannot sync a change to disk", "bucket", b.name, "error", err)
+		return unavailable(status.ErrUnavailable.Withf("the change is in effect but could not be written to disk: try again"))
+	}
+	return nil
+}
