@@ -18,6 +18,7 @@ func (a *App) startRuns(ctx context.Context, ingest *nats.Conn) (err error) {
 	deps := runs.Deps{
 		Ingest: ingest, Clustered: a.engine.Clustered(), Leads: a.engine.LeadsStatus, Disturbed: a.disturbed(),
 		Storable:   a.storable(engine.StreamStatus),
+		OnSequence: a.engine.SawSequence,
 		HasOwner:   func() bool { return a.engine.HasSubscriber(runs.StatusSubject) },
 		Publishers: a.keyGuard.Publishers,
 		Authorize:  a.authorizeRun, Audit: a.audit.Record, Logger: a.log,

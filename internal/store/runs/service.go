@@ -68,6 +68,8 @@ type Deps struct {
 	// Leads reports whether this node leads STATUS, and HasOwner whether any node subscribes
 	// to StatusSubject.
 	Leads, HasOwner func() bool
+	// OnSequence, if set, is called with the sequence of a status before it is acknowledged.
+	OnSequence func(uint64)
 	// Storable returns why STATUS cannot store, if so. It must not block.
 	Storable func() error
 	// Disturbed reports whether heartbeats may be failing for reasons of the server's own.

@@ -172,6 +172,9 @@ func (o *owner) acknowledged(m *inproc.Msg) {
 			return
 		}
 		r.queue[0], r.queue = nil, r.queue[1:]
+		if o.deps.OnSequence != nil {
+			o.deps.OnSequence(a.Seq)
+		}
 		// A duplicate that the run does not know was stored late, by a deposed owner.
 		if a.Error == nil && (a.Seq > r.seq || a.Seq > r.ids.forgotten && r.ids.seq(f.id) == 0) {
 			r.append(f, a.Seq)
