@@ -61,14 +61,13 @@ func (e *Engine) begin(ctx context.Context) error {
 	if err := e.conf.CheckPlace(ctx); err != nil {
 		return err
 	}
-	first, err := e.readyFolder(ctx)
-	if err != nil {
-		return err
+	var inspectErr error
+	if e.Stores() { // before a migration changes the evidence
+		inspectErr = e.power.Inspect()
 	}
-	if e.Stores() {
-		if err := e.power.Inspect(); err != nil {
-			return err
-		}
+	first, err := e.readyFolder(ctx)
+	if err := cmp.Or(err, inspectErr); err != nil {
+		return err
 	}
 	if err := e.awaitName(ctx); err != nil {
 		return err
