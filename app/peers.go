@@ -9,6 +9,7 @@ import (
 
 	"github.com/statuswire/statuswire/gateway"
 	"github.com/statuswire/statuswire/internal/auth/session"
+	"github.com/statuswire/statuswire/internal/cluster/mesh"
 	"github.com/statuswire/statuswire/internal/cluster/peers"
 	"github.com/statuswire/statuswire/internal/ops/clusteradmin"
 	"github.com/statuswire/statuswire/internal/platform/limit"
@@ -26,15 +27,20 @@ func (a *App) startPeers(ctx context.Context) (err error) {
 		}
 	}
 	self := peers.Node{Name: a.engine.Node(), Version: serviceVersion(), Stores: a.engine.Stores(), Durable: true, Since: time.Now().UTC(), Settings: a.shared()}
+	self.Route = a.engine.RouteAddress()
 	if a.peers, err = peers.New(nc, self, peers.Options{Linked: a.engine.Linked, Logger: a.log}); err != nil {
 		return err
 	}
 	a.durable = durable.NewStreams(a.engine, a.peers)
 	a.engine.AnswerPowerCut(a.peers)
-	if err = a.peers.Start(ctx); err == nil {
-		a.steps.add("stop peer messaging", a.peers.Stop)
+	if err = a.peers.Start(ctx); err != nil {
+		return err
 	}
-	return err
+	a.steps.add("stop peer messaging", a.peers.Stop)
+	if a.engine.Clustered() {
+		a.steps.add("stop repairing routes", mesh.Start(a.peers, a.engine, a.log).Stop)
+	}
+	return nil
 }
 
 // shared are digests of the settings that should be the same on all nodes, by their names

@@ -46,11 +46,16 @@ type gate struct {
 
 func startNetwork(t testing.TB) *network {
 	t.Helper()
-	l, err := net.ListenTCP("tcp", &net.TCPAddr{IP: net.IPv4(127, 0, 0, 1)})
+	return startNetworkAt(t, &net.TCPAddr{IP: net.IPv4(127, 0, 0, 1)})
+}
+
+func startNetworkAt(t testing.TB, address *net.TCPAddr, targets ...string) *network {
+	t.Helper()
+	l, err := net.ListenTCP("tcp", address)
 	if err != nil {
 		t.Fatal(err)
 	}
-	n := &network{listener: l}
+	n := &network{listener: l, targets: targets}
 	n.group.Go(n.accept)
 	t.Cleanup(n.close)
 	return n

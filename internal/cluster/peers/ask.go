@@ -56,6 +56,11 @@ func (p *Peers) ask(ctx context.Context, kind string, question any) (said map[st
 			waiting[k.Name] = true
 		}
 	}
+	for _, node := range p.Reported() {
+		if !slices.Contains(silent, node) {
+			silent = append(silent, node)
+		}
+	}
 	said = map[string][]byte{}
 	ctx, cancel := context.WithTimeout(ctx, p.opts.Patience)
 	defer cancel()

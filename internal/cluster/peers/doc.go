@@ -10,7 +10,8 @@
 //
 // Each node sends hello once a second and whenever it discovers a node, and bye when it stops. A
 // node that disappears without bye is listed as silent for an hour, so that operators see its
-// name. Requests do not wait for it.
+// name. Requests do not wait for it. Data nodes also report which nodes they hear, so a running
+// node counts as silent however long it has been unreachable from here.
 //
 //	          hello                  bye, or an hour of silence
 //	unknown ─────────▶ alive ◀─────────────────────────────────▶ forgotten

@@ -18,6 +18,8 @@ type Node struct {
 	Version string `json:"version,omitempty"`
 	// Address is that of its HTTP listener; "" until there is one.
 	Address string `json:"address,omitempty"`
+	// Route is where it accepts routes, as host:port. The host is empty unless it advertises one.
+	Route string `json:"route,omitempty"`
 	// Stores is true when it holds streams.
 	Stores bool `json:"stores,omitempty"`
 	// Durable is true for versions that sync a stream on request and detect power cuts.
@@ -55,6 +57,7 @@ type member struct {
 	before time.Time // Since of the process that it is taken for the next one of
 	twins  bool      // there are two of this name
 	clock  clock
+	hears  []string // from its last hello
 }
 
 // follows makes it the next sign of life of m, which may be nil. One process after another is
@@ -160,7 +163,7 @@ func (p *Peers) greeted(g greeting) {
 	}
 	isNew := m == nil || !m.Since.Equal(n.Since) || p.silentLocked(m, now)
 	warn := m == nil || !slices.Equal(p.self.differences(m.Node), p.self.differences(n))
-	next := &member{Node: n, heard: now}
+	next := &member{Node: n, heard: now, hears: g.Hears}
 	if g.Apart {
 		next.apart = now
 	}
@@ -207,11 +210,19 @@ func (p *Peers) left(node string) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	delete(p.others, node)
+	p.departed[node] = time.Now()
 }
 
-// forget drops those that have been silent for long.
+// forget drops those that have been silent for long, unless they are known to be running. An
+// isolated node cannot tell, and keeps them all.
 func (p *Peers) forget() {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	maps.DeleteFunc(p.others, func(_ string, m *member) bool { return time.Since(m.heard) > p.opts.Remember })
+	now := time.Now()
+	maps.DeleteFunc(p.departed, func(_ string, at time.Time) bool { return now.Sub(at) > p.opts.missed() })
+	if p.isolatedLocked(now) {
+		return
+	}
+	reported := p.reportedLocked(now)
+	maps.DeleteFunc(p.others, func(name string, m *member) bool { return !reported[name] && now.Sub(m.heard) > p.opts.Remember })
 }

@@ -44,6 +44,7 @@ type Peers struct {
 	mu        sync.Mutex // guards what follows
 	self      Node
 	others    map[string]*member
+	departed  map[string]time.Time // nodes that have just said bye, which others may still report
 	met       []func(string)
 	hearers   map[string][]func(node string, data []byte)
 	answerers map[string]func(context.Context, []byte) (any, error)
@@ -62,6 +63,7 @@ func New(nc *nats.Conn, self Node, opts Options) (*Peers, error) {
 	}
 	p := &Peers{
 		nc: nc, opts: opts.withDefaults(), self: self, others: map[string]*member{},
+		departed:  map[string]time.Time{},
 		hearers:   map[string][]func(string, []byte){},
 		answerers: map[string]func(context.Context, []byte) (any, error){},
 	}
@@ -148,11 +150,13 @@ type greeting struct {
 	Now time.Time `json:"now"` // by the clock of who says it
 	// Apart: it is not connected to most of those that store.
 	Apart bool `json:"apart,omitempty"`
+	// Hears are the nodes that a data node hears.
+	Hears []string `json:"hears,omitempty"`
 }
 
 func (p *Peers) hello() {
 	c := p.count()
-	p.Tell(kindHello, greeting{Node: p.Self(), Now: time.Now(), Apart: !c.most(c.linked)})
+	p.Tell(kindHello, greeting{Node: p.Self(), Now: time.Now(), Apart: !c.most(c.linked), Hears: p.hears()})
 }
 
 // Tell says something to all other nodes. Who does not hear it just now never will. It does

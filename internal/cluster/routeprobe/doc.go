@@ -7,4 +7,5 @@
 //	PONG, or -ERR 'Authorization Violation' ◀──
 //
 // internal/store/engine uses it because nats-server does not report why a route fails.
+// Caller.Gossip uses the same protocol to make this node's server dial another node.
 package routeprobe

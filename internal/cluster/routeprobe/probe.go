@@ -121,15 +121,10 @@ func (c Caller) namesake() error {
 }
 
 func (c Caller) introduce(conn net.Conn, as *url.Userinfo) (self bool, err error) {
-	lines := bufio.NewReader(io.LimitReader(conn, maxInfoBytes))
-	line, err := lines.ReadString('\n')
+	lines := bufio.NewReaderSize(io.LimitReader(conn, maxInfoBytes), maxInfoBytes)
+	other, err := readInfo(lines)
 	if err != nil {
 		return false, err
-	}
-	var other info
-	text, isInfo := strings.CutPrefix(line, "INFO ")
-	if !isInfo || json.Unmarshal([]byte(text), &other) != nil {
-		return false, refusal("not a NATS route port")
 	}
 	switch {
 	case other.ID == c.ID:

@@ -15,10 +15,14 @@ import (
 // start runs a server whose routes want a password, and returns the address of those.
 func start(t *testing.T) (s *server.Server, routes string) {
 	t.Helper()
-	s, err := server.NewServer(&server.Options{
-		ServerName: "b", Host: "127.0.0.1", Port: server.RANDOM_PORT, NoLog: true, NoSigs: true,
-		Cluster: server.ClusterOpts{Name: "c", Host: "127.0.0.1", Port: server.RANDOM_PORT, Username: "u", Password: "right"},
-	})
+	s = startWith(t, "b", server.ClusterOpts{})
+	return s, s.ClusterAddr().String()
+}
+
+func startWith(t *testing.T, name string, cluster server.ClusterOpts) *server.Server {
+	t.Helper()
+	cluster.Name, cluster.Host, cluster.Port, cluster.Username, cluster.Password = "c", "127.0.0.1", server.RANDOM_PORT, "u", "right"
+	s, err := server.NewServer(&server.Options{ServerName: name, Host: "127.0.0.1", Port: server.RANDOM_PORT, NoLog: true, NoSigs: true, Cluster: cluster})
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -27,7 +31,7 @@ func start(t *testing.T) (s *server.Server, routes string) {
 	if !s.ReadyForConnections(20 * time.Second) {
 		t.Fatal("the server does not start")
 	}
-	return s, s.ClusterAddr().String()
+	return s
 }
 
 func TestEachServerSaysWhatItHasAgainstTheCaller(t *testing.T) {

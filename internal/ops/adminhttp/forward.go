@@ -235,6 +235,8 @@ func rpc(c *call) error {
 	}
 	var reply json.RawMessage
 	switch err := c.send(c.operation, request, &reply); {
+	case errors.Is(err, nats.ErrMaxPayload): // with its header
+		return tooLarge(c.api.deps.Conn.MaxPayload())
 	case errors.Is(err, adminrpc.ErrNoService):
 		return unknown
 	case err != nil:

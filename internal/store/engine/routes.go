@@ -1,10 +1,12 @@
 package engine
 
 import (
+	"slices"
 	"time"
 
 	"github.com/nats-io/nats-server/v2/server"
 
+	"github.com/statuswire/statuswire/internal/cluster/routeprobe"
 	"github.com/statuswire/statuswire/status"
 )
 
@@ -33,7 +35,7 @@ func linkedTo(srv *server.Server) map[string]time.Time {
 func routesOf(srv *server.Server) []*server.RouteInfo {
 	if srv != nil && srv.NumRoutes() > 0 {
 		if report, err := srv.Routez(nil); err == nil {
-			return report.Routes
+			return slices.DeleteFunc(report.Routes, func(r *server.RouteInfo) bool { return r.RemoteName == routeprobe.GossipName })
 		}
 	}
 	return nil

@@ -1,0 +1,154 @@
+// Package mesh restores the routes that nats-server learned by gossip, such as those between edge
+// nodes. nats-server dials them once after they fail. Its connect_retries setting would either give
+// up during a long partition, or dial every node that ever left for as long as the process runs.
+//
+// Here a node is dialed for exactly as long as a data node hears it. One that no data node hears
+// needs no help: when it reconnects to its configured routes, the gossip starts again.
+package mesh
+
+import (
+	"context"
+	"log/slog"
+	"net"
+	"slices"
+	"sync"
+	"time"
+
+	"github.com/statuswire/statuswire/internal/cluster/peers"
+	"github.com/statuswire/statuswire/internal/platform/pause"
+)
+
+const (
+	kindAddresses = "route-addresses"
+	interval      = time.Second
+
+	// These count the consecutive rounds in which a route was missing.
+	dialFrom     = 2 // before that, nats-server may be dialing
+	warnAt       = 5
+	refreshEvery = 10 // the node's address
+)
+
+// Link is the route to another node, which consists of several connections.
+type Link struct {
+	IP       string // of the other node
+	Complete bool   // no connection is missing
+}
+
+// Server is this node's NATS server.
+type Server interface {
+	// Links returns the routes by node name.
+	Links() map[string]Link
+	// AddRoute makes the server connect to the node, if that answers at the address.
+	AddRoute(ctx context.Context, node, address string) error
+}
+
+// Mesh keeps one node connected to all others.
+type Mesh struct {
+	peers   *peers.Peers
+	server  Server
+	logger  *slog.Logger
+	missing map[string]*outage // used only by repair
+
+	cancel  context.CancelFunc
+	running sync.WaitGroup
+}
+
+type outage struct {
+	rounds  int
+	address string
+	err     error // of the last attempt
+}
+
+// Start returns a Mesh that works until Stop.
+func Start(p *peers.Peers, server Server, logger *slog.Logger) *Mesh {
+	ctx, cancel := context.WithCancel(context.Background())
+	m := &Mesh{peers: p, server: server, logger: logger, cancel: cancel}
+	peers.Answer(p, kindAddresses, m.addresses)
+	m.running.Go(func() {
+		for pause.For(ctx.Done(), interval) {
+			m.repair(ctx)
+		}
+	})
+	return m
+}
+
+// Stop returns when the work has ended.
+func (m *Mesh) Stop(context.Context) error {
+	m.cancel()
+	m.running.Wait()
+	return nil
+}
+
+// addresses returns the addresses that this node would gossip for the named nodes.
+func (m *Mesh) addresses(_ context.Context, nodes []string) (map[string]string, error) {
+	found, links := map[string]string{}, m.server.Links()
+	for _, k := range m.peers.Others() {
+		link, linked := links[k.Name]
+		host, port, err := net.SplitHostPort(k.Route)
+		if err != nil || !linked || !slices.Contains(nodes, k.Name) {
+			continue
+		}
+		if host == "" {
+			host = link.IP
+		}
+		found[k.Name] = net.JoinHostPort(host, port)
+	}
+	return found, nil
+}
+
+func (m *Mesh) repair(ctx context.Context) {
+	m.findMissing()
+	m.findAddresses(ctx)
+	var dials sync.WaitGroup
+	for node, o := range m.missing {
+		if o.rounds == warnAt {
+			m.logger.Warn("no route to a running node; retrying until there is one", "node", node, "address", o.address, "error", o.err)
+		}
+		if o.address != "" {
+			dials.Go(func() { o.err = m.server.AddRoute(ctx, node, o.address) })
+		}
+	}
+	dials.Wait()
+}
+
+func (m *Mesh) findMissing() {
+	missing, links := map[string]*outage{}, m.server.Links()
+	for _, node := range m.peers.Reported() {
+		o := m.missing[node]
+		switch {
+		case !links[node].Complete:
+			if o == nil {
+				o = &outage{}
+			}
+			o.rounds++
+			missing[node] = o
+		case o != nil && o.rounds >= warnAt:
+			m.logger.Info("the route to a node is restored", "node", node)
+		}
+	}
+	m.missing = missing
+}
+
+func (m *Mesh) findAddresses(ctx context.Context) {
+	var nodes []string
+	for node, o := range m.missing {
+		if o.rounds%refreshEvery == dialFrom {
+			nodes = append(nodes, node)
+		}
+	}
+	if len(nodes) == 0 {
+		return
+	}
+	replies, _ := peers.Ask[map[string]string](ctx, m.peers, kindAddresses, nodes)
+	for _, node := range nodes {
+		var known []string
+		for _, reply := range replies {
+			if address := reply.Says[node]; address != "" {
+				known = append(known, address)
+			}
+		}
+		if o := m.missing[node]; len(known) > 0 { // nodes may see it at different addresses
+			o.address = known[o.rounds/refreshEvery%len(known)]
+		}
+	}
+}

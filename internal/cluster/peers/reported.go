@@ -1,0 +1,56 @@
+package peers
+
+import (
+	"maps"
+	"slices"
+	"time"
+)
+
+// hears returns the names for greeting.Hears. Only data nodes report them: every node has a
+// configured route to those.
+func (p *Peers) hears() (names []string) {
+	if !p.Self().Stores {
+		return nil
+	}
+	linked := p.opts.Linked()
+	for _, k := range p.Others() {
+		if !k.Silent && !linked[k.Name].IsZero() {
+			names = append(names, k.Name)
+		}
+	}
+	return names
+}
+
+// Reported returns the other nodes that a data node hears, by name. They are running, whether or
+// not this node can reach them or has ever heard them.
+func (p *Peers) Reported() []string {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	return slices.Sorted(maps.Keys(p.reportedLocked(time.Now())))
+}
+
+func (p *Peers) reportedLocked(now time.Time) map[string]bool {
+	names := map[string]bool{}
+	for _, m := range p.others {
+		if p.silentLocked(m, now) {
+			continue
+		}
+		for _, name := range m.hears {
+			if _, left := p.departed[name]; !left && name != p.self.Name {
+				names[name] = true
+			}
+		}
+	}
+	return names
+}
+
+// isolatedLocked reports whether this node knows of other data nodes and hears none of them.
+func (p *Peers) isolatedLocked(now time.Time) (isolated bool) {
+	for _, m := range p.others {
+		if m.Stores && !p.silentLocked(m, now) {
+			return false
+		}
+		isolated = isolated || m.Stores
+	}
+	return isolated
+}

@@ -1,0 +1,150 @@
+package routeprobe
+
+import (
+	"bufio"
+	"bytes"
+	"context"
+	"crypto/tls"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"net"
+	"net/url"
+	"slices"
+	"strconv"
+	"strings"
+
+	"github.com/nats-io/nuid"
+)
+
+// gossipDisabled is the gossip_mode of a route that the server must not announce to others.
+const gossipDisabled = 1
+
+// routeInfo is the INFO that servers send each other, about themselves or a third one.
+type routeInfo struct {
+	info
+	Headers      bool   `json:"headers"`
+	Host         string `json:"host,omitempty"`
+	Port         int    `json:"port,omitempty"`
+	URL          string `json:"ip,omitempty"`
+	AuthRequired bool   `json:"auth_required,omitempty"`
+	PoolSize     int    `json:"route_pool_size,omitempty"`
+	Account      string `json:"route_account,omitempty"`
+	GossipMode   int    `json:"gossip_mode"`
+}
+
+// NameAt returns the name of the server that accepts routes at the address. The answer is not
+// authenticated, and no password is sent: nats-server does both when it makes the route.
+func (c Caller) NameAt(ctx context.Context, address string) (name string, err error) {
+	err = c.talk(ctx, address, nil, func(_ net.Conn, _ *bufio.Reader, other info) error {
+		name = other.Name
+		return nil
+	})
+	return name, err
+}
+
+// Gossip makes the caller's own server, whose route listener and password are in own, connect to
+// the server at the address. nats-server has no call for that, so Gossip briefly joins it as a
+// peer and announces the address. pinned are the accounts that have a route of their own; there
+// are none only if routes are not pooled. The server drops connections that it has already.
+func (c Caller) Gossip(ctx context.Context, own *url.URL, pinned []string, address string) error {
+	script, err := c.gossipScript(own.User, pinned, address)
+	if err != nil {
+		return err
+	}
+	return c.talk(ctx, own.Host, c.verifyOwn, func(conn net.Conn, lines *bufio.Reader, other info) error {
+		if other.ID != c.ID {
+			return fmt.Errorf("another server listens at %s", own.Host)
+		}
+		if _, err := conn.Write(script); err != nil {
+			return err
+		}
+		for { // skips the server's subscriptions
+			line, err := lines.ReadString('\n')
+			switch {
+			case err != nil, strings.HasPrefix(line, "PONG"):
+				return err
+			case strings.HasPrefix(line, "-ERR"):
+				return refusal(strings.TrimSpace(line))
+			}
+		}
+	})
+}
+
+func (c Caller) gossipScript(as *url.Userinfo, pinned []string, address string) ([]byte, error) {
+	// With a new id, the server also dials a peer to which it has only some of its connections.
+	target := routeInfo{info: info{ID: nuid.Next()}, URL: "nats-route://" + address + "/", AuthRequired: true, GossipMode: gossipDisabled}
+	host, port, err := net.SplitHostPort(address)
+	if err != nil {
+		return nil, err
+	}
+	target.Host = host
+	if target.Port, err = strconv.Atoi(port); err != nil {
+		return nil, err
+	}
+	self := routeInfo{info: info{ID: nuid.Next(), Name: GossipName, Cluster: c.Cluster}, Headers: true, GossipMode: gossipDisabled}
+	if len(pinned) > 0 { // such a route does not count as a member of the cluster
+		self.PoolSize, self.Account = 1, pinned[len(pinned)-1]
+	}
+	var script []byte
+	add := func(verb string, argument any) {
+		data, _ := json.Marshal(argument) // only strings, numbers and booleans
+		script = fmt.Appendf(script, "%s %s\r\n", verb, data)
+	}
+	password, _ := as.Password()
+	add("CONNECT", map[string]any{"user": as.Username(), "pass": password, "cluster": c.Cluster, "name": self.ID, "verbose": false})
+	add("INFO", self)
+	for _, target.Account = range append([]string{""}, pinned...) {
+		add("INFO", target)
+	}
+	return append(script, "PING\r\n"...), nil
+}
+
+// GossipName is the server name on the short-lived route that Gossip makes.
+const GossipName = "statuswire/gossip"
+
+// verifyOwn accepts only the caller's own certificate, which need not name the local address.
+func (c Caller) verifyOwn(s tls.ConnectionState) error {
+	if !slices.ContainsFunc(c.TLS.Certificates, func(own tls.Certificate) bool { return bytes.Equal(own.Certificate[0], s.PeerCertificates[0].Raw) }) {
+		return errors.New("the certificate is not this node's")
+	}
+	return nil
+}
+
+// talk connects to a route listener and calls f after its INFO. verify replaces the usual check
+// of the certificate.
+func (c Caller) talk(ctx context.Context, address string, verify func(tls.ConnectionState) error, f func(net.Conn, *bufio.Reader, info) error) error {
+	ctx, cancel := context.WithTimeout(ctx, 2*answerTimeout)
+	defer cancel()
+	raw, err := new(net.Dialer).DialContext(ctx, "tcp", address)
+	if err != nil {
+		return err
+	}
+	defer raw.Close()
+	defer context.AfterFunc(ctx, func() { raw.Close() })()
+	conn := raw
+	if c.TLS != nil {
+		config := c.TLS.Clone()
+		config.InsecureSkipVerify, config.VerifyConnection = true, verify
+		conn = tls.Client(raw, config)
+	}
+	lines := bufio.NewReaderSize(conn, maxInfoBytes)
+	other, err := readInfo(lines)
+	if err != nil {
+		return err
+	}
+	return f(conn, lines, other)
+}
+
+// readInfo reads a server's first line, which must fit the reader's buffer.
+func readInfo(lines *bufio.Reader) (other info, err error) {
+	line, err := lines.ReadSlice('\n')
+	if err != nil {
+		return other, err
+	}
+	text, isInfo := bytes.CutPrefix(line, []byte("INFO "))
+	if !isInfo || json.Unmarshal(text, &other) != nil {
+		return other, refusal("not a NATS route port")
+	}
+	return other, nil
+}
