@@ -41,6 +41,9 @@ func (a *App) startKeyGuard() {
 	peers.Answer(a.peers, kindKeyRevoked, func(ctx context.Context, name keyring.Name) (struct{}, error) {
 		return struct{}{}, a.keyGuard.Apply(ctx, name)
 	})
+	if a.engine.Clustered() {
+		a.keyGuard.Watch(a.peers.PartlyCut)
+	}
 	a.steps.add("stop the key guard", a.keyGuard.Stop)
 }
 

@@ -10,8 +10,10 @@ import (
 )
 
 const (
-	retryDelay = 50 * time.Millisecond
-	maxWait    = 5 * time.Second
+	retryDelay   = 50 * time.Millisecond
+	maxWait      = 5 * time.Second
+	probeEvery   = 200 * time.Millisecond
+	probeTimeout = 700 * time.Millisecond
 )
 
 var (
@@ -29,14 +31,43 @@ type doubt struct {
 // Doubt reports that this node may have missed a revocation. If it is in contact with a majority,
 // it catches up in the background. Otherwise it waits for the next call. Doubt does not block.
 func (g *Guard) Doubt(inContact bool) {
-	d := &doubt{inContact: inContact}
-	d.ctx, d.cancel = context.WithCancel(g.ctx)
+	d := g.newDoubt(inContact)
 	if previous := g.doubt.Swap(d); previous != nil {
 		previous.cancel()
 	}
 	if inContact {
 		g.running.Go(func() { g.catchUp(d) })
 	}
+}
+
+func (g *Guard) newDoubt(inContact bool) *doubt {
+	d := &doubt{inContact: inContact}
+	d.ctx, d.cancel = context.WithCancel(g.ctx)
+	return d
+}
+
+// Watch covers a node that reaches a majority, but not the leader of the keys. partlyCut reports
+// whether a running data node is unreachable. An ordinary election does not stop publishers,
+// because nothing can be revoked during one. Watch returns at once, and works until Stop.
+func (g *Guard) Watch(partlyCut func() bool) {
+	g.running.Go(func() {
+		for pause.For(g.ctx.Done(), probeEvery) {
+			if !partlyCut() || g.reachesLeader() || !partlyCut() {
+				continue
+			}
+			d := g.newDoubt(true)
+			if g.doubt.CompareAndSwap(nil, d) {
+				g.catchUp(d)
+			}
+			d.cancel()
+		}
+	})
+}
+
+func (g *Guard) reachesLeader() bool {
+	ctx, cancel := context.WithTimeout(g.ctx, probeTimeout)
+	defer cancel()
+	return g.deps.Ring.Confirm(ctx) == nil
 }
 
 func (g *Guard) catchUp(d *doubt) {

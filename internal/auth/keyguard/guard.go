@@ -63,7 +63,7 @@ func New(deps Deps) *Guard {
 	return g
 }
 
-// Stop ends the work that Doubt has started. Doubt must not be called any more.
+// Stop ends the work of Doubt and Watch, which must not be called any more.
 func (g *Guard) Stop(context.Context) error {
 	g.cancel()
 	g.running.Wait()

@@ -44,6 +44,19 @@ func (p *Peers) reportedLocked(now time.Time) map[string]bool {
 	return names
 }
 
+// PartlyCut reports whether a data node is silent here, although another one hears it.
+func (p *Peers) PartlyCut() bool {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	now := time.Now()
+	for name, m := range p.others {
+		if m.Stores && p.silentLocked(m, now) && p.reportedLocked(now)[name] {
+			return true
+		}
+	}
+	return false
+}
+
 // isolatedLocked reports whether this node knows of other data nodes and hears none of them.
 func (p *Peers) isolatedLocked(now time.Time) (isolated bool) {
 	for _, m := range p.others {
