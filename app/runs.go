@@ -1,11 +1,13 @@
 package app
 
 import (
+	"cmp"
 	"context"
 	"time"
 
 	"github.com/nats-io/nats.go"
 
+	"github.com/statuswire/statuswire/internal/ops/readiness"
 	"github.com/statuswire/statuswire/internal/protocol/credential"
 	"github.com/statuswire/statuswire/internal/store/engine"
 	"github.com/statuswire/statuswire/internal/store/natsconf"
@@ -15,9 +17,11 @@ import (
 
 // startRuns starts the run service on the broadcaster's connection.
 func (a *App) startRuns(ctx context.Context, ingest *nats.Conn) (err error) {
+	storable := a.storable(engine.StreamStatus)
 	deps := runs.Deps{
 		Ingest: ingest, Clustered: a.engine.Clustered(), Leads: a.engine.LeadsStatus, Disturbed: a.disturbed(),
-		Storable:   a.storable(engine.StreamStatus),
+		Storable:   func() error { return cmp.Or(storable(), a.storage.Replaced(engine.StreamRuns)) },
+		MayPublish: a.mayPublish(), ReaderOf: a.readerOf,
 		OnSequence: a.engine.SawSequence,
 		HasOwner:   func() bool { return a.engine.HasSubscriber(runs.StatusSubject) },
 		Publishers: a.keyGuard.Publishers,
@@ -36,18 +40,31 @@ func (a *App) startRuns(ctx context.Context, ingest *nats.Conn) (err error) {
 	return err
 }
 
+const (
+	// A node that has been silent for nodeLate has missed a heartbeat, and may be partitioned.
+	nodeLate = 1500 * time.Millisecond
+	// Workers may still be sent to it until nodeAbandoned: it stays ready for ElectionTime, and
+	// then a load balancer must notice, and requests in progress must time out.
+	nodeAbandoned = readiness.ElectionTime + 10*time.Second
+)
+
 // disturbed returns a check for times in which a worker's heartbeats may not arrive: the server
 // starts or stops, storage or the directory fails, or a node has just been lost.
-func (a *App) disturbed() func() bool {
+func (a *App) disturbed() func() (bool, time.Time) {
 	storable, nodes := a.storable(engine.StreamStatus), 0
 	var looked time.Time
-	return func() bool {
-		lost := false
+	return func() (lost bool, contact time.Time) {
 		if a.engine.Clustered() && time.Since(looked) > time.Second/4 {
 			now := len(a.engine.Linked())
 			lost, nodes, looked = now < nodes, now, time.Now()
 		}
-		return lost || !a.readiness.IsServing() || storable() != nil || a.viewsReady() != nil
+		for _, node := range a.peers.Others() {
+			if time.Since(node.Heard) < nodeAbandoned && (contact.IsZero() || node.Heard.Before(contact)) {
+				contact = node.Heard
+			}
+		}
+		lost = lost || !contact.IsZero() && time.Since(contact) > nodeLate
+		return lost || !a.readiness.IsServing() || storable() != nil || a.viewsReady() != nil, contact
 	}
 }
 

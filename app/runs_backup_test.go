@@ -3,6 +3,7 @@ package app_test
 import (
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/statuswire/statuswire/app"
 	"github.com/statuswire/statuswire/internal/ops/backup"
@@ -37,7 +38,7 @@ func TestRestoreReplacesRuns(t *testing.T) {
 	service.want(t, "POST /c/runs/open/end", `{"state":"failed"}`, 200, "")
 	service.want(t, "PUT /c/runs/later", "", 200, "")
 
-	s.operator.want(t, "POST /restore?replace=true", withRuns, 200, "")
+	s.operator.want(t, "POST /restore?replace=true&keep_runs_open=true", withRuns, 200, "")
 	service.want(t, "GET /c/runs/later", "", 404, "20301")
 	service.want(t, "GET /c/runs/done", "", 200, `"result":7`)
 	s.alice.want(t, "POST /c/runs/open/questions/q/answer", `{"value":true}`, 200, `"state":"running"`)
@@ -55,6 +56,7 @@ func TestRunLimitsAndMetrics(t *testing.T) {
 	t.Parallel()
 	opts := app.Options{Metrics: app.MetricsOnHTTP}
 	opts.Runs.Open, opts.Runs.Parts, opts.Runs.Questions, opts.Runs.TextBytes = 1, 1, 1, 1024
+	opts.Engine.Retention.MaxAge = time.Hour
 	s := startRunsServer(t, opts)
 	delta := func(part string, n int) string {
 		return `{"category":"engine","run":"r","append":"` + part + `","text":"` + strings.Repeat("x", n) + `"}`
@@ -71,7 +73,7 @@ func TestRunLimitsAndMetrics(t *testing.T) {
 	s.service.want(t, "POST /c/runs/r/end", `{"state":"failed"}`, 200, "")
 	s.service.want(t, "PUT /c/runs/second", "", 200, "")
 	_, scraped := get(t, s.app.Endpoints().HTTP+"/metrics")
-	for _, line := range []string{"statuswire_runs_open 1", `statuswire_runs_ended_total{state="failed"} 1`, `statuswire_runs_ended_total{state="timed_out"} 0`} {
+	for _, line := range []string{`statuswire_nats_stream_max_age_seconds{stream="STATUS"} 3600`, "statuswire_runs_open 1", `statuswire_runs_ended_total{state="failed"} 1`, `statuswire_runs_ended_total{state="timed_out"} 0`} {
 		if !strings.Contains(scraped, line+"\n") {
 			t.Errorf("the metrics lack %s", line)
 		}

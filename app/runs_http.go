@@ -18,7 +18,8 @@ func (a *App) newRunsAPI(users http.Handler) *runsapi.API {
 			if refusal := a.broadcaster.AdmitRunRequest(ctx, c); refusal != nil {
 				return nil, refusal
 			}
-			return a.runs.Do(ctx, c, runs.Sender{Role: runs.RoleService, Key: credential.From[credential.Key](ctx)}, body)
+			key := credential.From[credential.Key](ctx)
+			return a.runs.Do(ctx, c, runs.Sender{Role: runs.RoleService, Key: key, Reader: key.Name}, body)
 		},
 	})
 }

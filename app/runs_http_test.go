@@ -80,7 +80,8 @@ func TestRunsOverHTTP(t *testing.T) {
 		eve.want(t, "GET /c/runs", "", 404, "20102")
 		alice.want(t, "POST /c/runs/r/questions/q/answer", `{"value":"no"}`, 400, "20307")
 		alice.want(t, "POST /c/runs/r/questions/q/answer", `{"value":"yes"}`, 200, `"user":"alice"`)
-		alice.want(t, "POST /c/runs/r/questions/q/answer", `{"value":"yes"}`, 409, "20305")
+		alice.want(t, "POST /c/runs/r/questions/q/answer", `{"value":"yes"}`, 200, `"rev":3`)
+		alice.want(t, "POST /c/runs/r/questions/q/answer", `{"value":"no"}`, 409, "20305")
 		polled := poll(t, service, "/c/runs/r?wait=60s&rev=3&parts=false")
 		alice.want(t, "POST /c/runs/r/cancel", "", 200, `"cancelled_by":"alice"`)
 		if got := <-polled; !strings.Contains(got, `"cancel_requested":true`) {

@@ -81,7 +81,7 @@ func TestRunLifecycleSurvivesRetentionAndRestart(t *testing.T) {
 	send(page, `{"op":"end","run":"r","state":"failed"}`, status.ErrNotGranted)
 	send(page, `{"op":"answer","run":"r","question":"q","value":"no"}`, status.ErrBadAnswer)
 	send(page, `{"op":"answer","run":"r","question":"q","value":"yes"}`, nil)
-	send(page, `{"op":"answer","run":"r","question":"q","value":"yes"}`, status.ErrQuestionClosed)
+	send(page, `{"op":"answer","run":"r","question":"q","value":"no"}`, status.ErrQuestionClosed)
 	send(page, `{"op":"cancel","run":"r"}`, nil)
 	if run := send(worker, `{"op":"get","run":"r","wait":"10s","rev":3,"parts":false}`, nil); !run.CancelRequested || run.Questions["q"].Answer.User != "alice" {
 		t.Errorf("the worker sees %+v", run)

@@ -22,6 +22,11 @@ type Runs interface {
 	Request(c status.ConversationID, body []byte, reply func([]byte))
 }
 
+// msgRequester is an optional method of Runs, for replies that depend on who receives them.
+type msgRequester interface {
+	RequestMsg(c status.ConversationID, m *nats.Msg, reply func([]byte))
+}
+
 // parse is status.ParseSubmitSubject that also accepts status.RunRequests as the category.
 func (b *Broadcaster) parse(subject string) (status.ConversationID, status.Category, error) {
 	c, cat, err := status.ParseSubmitSubject(subject)
@@ -41,11 +46,16 @@ func (b *Broadcaster) request(m *nats.Msg, of categories, c status.ConversationI
 	if refusal := b.admit(of, c, status.RunRequests); refusal != nil {
 		return refusal
 	}
-	b.opts.Runs.Request(c, m.Data, func(reply []byte) {
+	respond := func(reply []byte) {
 		if m.Reply != "" {
 			_ = b.nc.Publish(m.Reply, reply) // without it, the service retries
 		}
-	})
+	}
+	if runs, ok := b.opts.Runs.(msgRequester); ok {
+		runs.RequestMsg(c, m, respond)
+	} else {
+		b.opts.Runs.Request(c, m.Data, respond)
+	}
 	return nil
 }
 

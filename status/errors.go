@@ -160,6 +160,7 @@ func Errors() []ErrorInfo {
 		{"bad_answer", ErrBadAnswer, "send one of the options as `value`"},
 		{"run_limit", ErrRunLimit, "end runs, or start another; the description names the limit"},
 		{"run_reserved", ErrRunReserved, "rename `metadata.state` and `metadata.run_event`"},
+		{"run_id_reused", ErrRunIDReused, "use a new id, or a new `Idempotency-Key`, for new content"},
 	}
 }
 

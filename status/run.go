@@ -58,7 +58,7 @@ const (
 	QuestionOpen     = "open"
 	QuestionAnswered = "answered"
 	QuestionExpired  = "expired" // its timeout passed
-	QuestionClosed   = "closed"  // the run ended first
+	QuestionClosed   = "closed"  // the run was cancelled or ended first
 )
 
 // Errors of runs.
@@ -72,6 +72,7 @@ var (
 	ErrBadAnswer        = &Error{400, 20307, "answer is invalid"}
 	ErrRunLimit         = &Error{400, 20308, "a limit on runs is reached"}
 	ErrRunReserved      = &Error{400, 20309, "only the server reports a run's state"}
+	ErrRunIDReused      = &Error{409, 20310, "another status of the run has this id"}
 )
 
 // RunRequest is an operation on a run. Op is start, heartbeat, end, ask, cancel, answer, get or

@@ -184,11 +184,11 @@ func runEvents(t *testing.T, n *clusterNode) map[string][]string {
 // contest sends conflicting requests at once, one through each node. It returns a function that
 // waits for them, then reads the winning value, and checks that only its request succeeded.
 func contest(t *testing.T, nodes []httpPublisher, path, body string, values ...string) (judge func(read func() string)) {
-	codes, retried := make([]int, len(values)), make([]bool, len(values))
+	codes := make([]int, len(values))
 	var requests sync.WaitGroup
 	for i, value := range values {
 		requests.Go(func() {
-			codes[i], _, retried[i] = nodes[i].runRetried(t.Context(), "POST", path, fmt.Sprintf(body, value))
+			codes[i], _, _ = nodes[i].runRetried(t.Context(), "POST", path, fmt.Sprintf(body, value))
 		})
 	}
 	return func(read func() string) {
@@ -196,8 +196,7 @@ func contest(t *testing.T, nodes []httpPublisher, path, body string, values ...s
 		requests.Wait()
 		winner := read()
 		for i, value := range values {
-			// The retry of a winning answer is rejected like any later answer.
-			if won := value == winner; codes[i] != map[bool]int{true: 200, false: 409}[won] && (!won || !retried[i] || codes[i] != 409) {
+			if won := value == winner; codes[i] != map[bool]int{true: 200, false: 409}[won] {
 				t.Errorf("%s with %s got %d, and %q won", path, value, codes[i], winner)
 			}
 		}

@@ -72,8 +72,9 @@ func isTerminalFile(stream any) bool {
 
 type restoreCommand struct {
 	adminFlags
-	File    string `arg:"" help:"A file written by statuswire backup, or - for standard input."`
-	Replace bool   `help:"Replace the existing statuses and conversations."`
+	File         string `arg:"" help:"A file written by statuswire backup, or - for standard input."`
+	Replace      bool   `help:"Replace the existing statuses and conversations."`
+	KeepRunsOpen bool   `help:"Keep open runs open instead of ending them as failed. Only for a planned move, with the workers stopped before the backup."`
 }
 
 // Run restores one.
@@ -88,7 +89,7 @@ func (c *restoreCommand) Run(ctx context.Context, std streams) error {
 	defer stop()
 	return c.call(func(caller *caller) error {
 		line := newProgress(std.err)
-		err := caller.backups().Restore(ctx, saved, saved.Bytes, c.Replace, line.restoring(saved.Bytes))
+		err := caller.backups().Restore(ctx, saved, saved.Bytes, backup.RestoreOptions{Replace: c.Replace, KeepRunsOpen: c.KeepRunsOpen}, line.restoring(saved.Bytes))
 		line.clear()
 		if err != nil {
 			return err

@@ -80,7 +80,7 @@ func readKeyToken(path string) (token, name string, err error) {
 // backups takes and restores backups.
 type backups interface {
 	Take(ctx context.Context, w io.Writer, say backup.Progress) error
-	Restore(ctx context.Context, r io.Reader, bytes int64, replace bool, say backup.Progress) error
+	Restore(ctx context.Context, r io.Reader, bytes int64, opts backup.RestoreOptions, say backup.Progress) error
 }
 
 func (c *caller) backups() backups {

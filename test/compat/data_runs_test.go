@@ -139,3 +139,18 @@ func (runs storedRuns) checkAndContinue(t *testing.T, n *node, service string, u
 	next.check(t, w)
 	return next
 }
+
+// checkPartCategories reads text with limited keys. The chunks of db59649 name no categories.
+func checkPartCategories(t *testing.T, n *node) {
+	for category, reads := range map[string]bool{"engine": true, "tool": false} {
+		var key struct{ Token string }
+		out := n.cli(t, "key", "create", category, "--role", "service", "--category", "workflow", "--category", category, "--bearer", "--json")
+		testkit.Must(t, json.Unmarshal([]byte(out), &key))
+		for _, run := range []string{"open", "completed"} {
+			if text, ok := (worker{t, n, key.Token}).get(run)[".parts.answer"]; ok != reads {
+				t.Errorf("a key for %s reads %q of the run %s", category, text, run)
+			}
+		}
+		n.cli(t, "key", "revoke", category)
+	}
+}

@@ -51,6 +51,9 @@ func TestDataOfEachReleaseOpens(t *testing.T) {
 
 		n.start(t, currentBinary(t), "--demo") // as `make run` does
 		t.Run("resume", func(t *testing.T) { f.checkResume(t, n) })
+		if f.runs != nil {
+			t.Run("categories of parts", func(t *testing.T) { checkPartCategories(t, n) })
+		}
 		t.Run("contents", func(t *testing.T) { f.checkContents(t, n) })
 		if r.Format == 1 { // format 2 turned durable consumers into temporary ones
 			t.Run("durable consumer", func(t *testing.T) { checkDurableConsumer(t, n) })
@@ -65,7 +68,7 @@ func TestDataOfEachReleaseOpens(t *testing.T) {
 			t.Run("backup", func(t *testing.T) {
 				empty := newNode(t)
 				empty.copyKeys(t, n)
-				empty.start(t, currentBinary(t)).cli(t, "restore", f.backup)
+				empty.start(t, currentBinary(t)).cli(t, "restore", f.backup, "--keep-runs-open")
 				backedUp.checkContents(t, empty)
 			})
 		}

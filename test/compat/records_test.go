@@ -22,6 +22,7 @@ import (
 var storedRecords = map[string][]string{
 	"run":             {"internal/store/runs.record"},
 	"run text":        {"internal/store/runs.chunk"},
+	"run journal":     {"internal/store/runs.journalEntry"},
 	"conversation":    {"internal/auth/directory.Conversation"},
 	"key":             {"internal/auth/keyring.Key"},
 	"revocation":      {"internal/auth/revocation.Entry"},

@@ -242,6 +242,9 @@ func (f *figures) server(to emit, s ServerStats) {
 	for _, st := range s.Streams {
 		to.figure(f.streamMessages, float64(st.Messages), st.Name)
 		to.figure(f.streamBytes, float64(st.Bytes), st.Name)
+		to.figure(f.streamMaxBytes, float64(st.MaxBytes), st.Name)
+		to.figure(f.streamMaxAge, st.MaxAge.Seconds(), st.Name)
+		to.figure(f.streamAge, st.OldestAge.Seconds(), st.Name)
 		to.figure(f.streamSubjects, float64(st.Subjects), st.Name)
 		to.figure(f.streamStored, float64(st.LastSequence), st.Name)
 	}

@@ -21,6 +21,8 @@ type figures struct {
 	marksKept, markBytes, marksForgotten, marksRefused, marksWritten, markBytesWritten, markFailures figure
 
 	runsOpen, runBytes, runsStarted, runsEnded figure
+	runBytesLimit, runsRefused, runsEvicted    figure
+	streamMaxBytes, streamMaxAge, streamAge    figure
 
 	logOmitted figure
 
@@ -48,13 +50,13 @@ func (f *figures) all() []figure {
 		f.auditEvents, f.auditLost, f.auditOverflowed, f.auditRecords, f.auditRetries, f.auditOpen,
 		f.actEvents, f.actRecords, f.actsLost, f.actRetries, f.actsWaiting,
 		f.marksKept, f.markBytes, f.marksForgotten, f.marksRefused, f.marksWritten, f.markBytesWritten, f.markFailures,
-		f.runsOpen, f.runBytes, f.runsStarted, f.runsEnded,
+		f.runsOpen, f.runBytes, f.runsStarted, f.runsEnded, f.runBytesLimit, f.runsRefused, f.runsEvicted,
 		f.logOmitted,
 		f.certificateEnd, f.nodeUp,
 		f.directoryUp, f.directoryQuestions, f.directoryPolling,
 		f.natsUp, f.natsConnections, f.natsConnected, f.natsSubscriptions, f.natsMessages, f.natsBytes,
 		f.natsSlowConsumers, f.natsMemory, f.storeBytes, f.storeMemory, f.apiRequests, f.apiErrors,
-		f.streamMessages, f.streamBytes, f.streamSubjects, f.streamStored,
+		f.streamMessages, f.streamBytes, f.streamSubjects, f.streamStored, f.streamMaxBytes, f.streamMaxAge, f.streamAge,
 		f.streamHealthy, f.natsRestarts,
 	}
 }
@@ -121,10 +123,13 @@ func newFigures() figures {
 		markBytesWritten: counter("statuswire_marks_written_bytes_total", "Bytes of checkpoint messages stored in MARKS."),
 		markFailures:     counter("statuswire_marks_write_failures_total", "Unacknowledged writes to MARKS; their records are retried."),
 
-		runsOpen:    gauge("statuswire_runs_open", "Runs that are running or waiting; 0 except on the leader of STATUS."),
-		runBytes:    gauge("statuswire_runs_bytes", "Size of all runs, at most runs.storage; 0 except on the leader of STATUS."),
-		runsStarted: counter("statuswire_runs_started_total", "Started runs."),
-		runsEnded:   counter("statuswire_runs_ended_total", "Ended runs, by final state.", "state"),
+		runsOpen:      gauge("statuswire_runs_open", "Runs that are running or waiting; 0 except on the leader of STATUS."),
+		runBytes:      gauge("statuswire_runs_bytes", "Size of all runs, at most runs.storage; 0 except on the leader of STATUS."),
+		runBytesLimit: gauge("statuswire_runs_bytes_limit", "The setting runs.storage."),
+		runsRefused:   counter("statuswire_runs_storage_refusals_total", "Starts, deltas and questions that were refused for lack of run storage."),
+		runsEvicted:   counter("statuswire_runs_evicted_total", "Ended runs that were deleted early for lack of run storage."),
+		runsStarted:   counter("statuswire_runs_started_total", "Started runs."),
+		runsEnded:     counter("statuswire_runs_ended_total", "Ended runs, by final state.", "state"),
 
 		logOmitted: counter("statuswire_log_lines_omitted_total", "Log lines suppressed by rate limiting."),
 
@@ -151,6 +156,9 @@ func newFigures() figures {
 		natsRestarts:      counter("statuswire_nats_restarts_total", "Attempted restarts of the embedded NATS server after storage failures."),
 		streamMessages:    gauge("statuswire_nats_stream_messages", "Messages in the stream.", "stream"),
 		streamBytes:       gauge("statuswire_nats_stream_bytes", "Bytes in the stream.", "stream"),
+		streamMaxBytes:    gauge("statuswire_nats_stream_bytes_limit", "Size above which the stream drops its oldest messages; 0 means unlimited.", "stream"),
+		streamMaxAge:      gauge("statuswire_nats_stream_max_age_seconds", "Age at which the stream drops a message; 0 means unlimited.", "stream"),
+		streamAge:         gauge("statuswire_nats_stream_oldest_age_seconds", "Age of the oldest message in the stream; 0 if it is empty.", "stream"),
 		streamSubjects:    gauge("statuswire_nats_stream_subjects", "Subjects with at least one message in the stream.", "stream"),
 		streamStored:      counter("statuswire_nats_stream_stored_total", "Messages ever stored in the stream (its last sequence).", "stream"),
 	}

@@ -49,7 +49,7 @@ func allSources() metrics.Sources {
 			return metrics.MarkStats{Keys: 50, Away: 1, Bytes: 51, Forgotten: 52, Refused: 53, Written: 54, WrittenBytes: 55, WriteFailures: 56}
 		},
 		Runs: func() metrics.RunStats {
-			return metrics.RunStats{Open: 71, Bytes: 72, Started: 74, Ended: map[status.RunState]uint64{"failed": 73}}
+			return metrics.RunStats{Open: 71, Bytes: 72, Limit: 75, Refused: 76, Evicted: 77, Started: 74, Ended: map[status.RunState]uint64{"failed": 73}}
 		},
 		LogOmitted: func() uint64 { return 57 },
 		Storage: func() metrics.StorageStats {
@@ -65,7 +65,7 @@ func allSources() metrics.Sources {
 			return metrics.ServerStats{
 				Connections: 31, TotalConnections: 32, Subscriptions: 33, InMsgs: 34, OutMsgs: 35, InBytes: 36, OutBytes: 37,
 				SlowConsumers: 38, MemoryBytes: 39, StoreBytes: 40, StoreMemoryBytes: 41, APIRequests: 42, APIErrors: 43,
-				Streams: []metrics.StreamStats{{Name: "STATUS", Messages: 44, Bytes: 45, Subjects: 46, LastSequence: 47}},
+				Streams: []metrics.StreamStats{{Name: "STATUS", Messages: 44, Bytes: 45, Subjects: 46, LastSequence: 47, MaxBytes: 78, MaxAge: 79 * time.Second, OldestAge: 80 * time.Second}},
 			}, nil
 		},
 	}

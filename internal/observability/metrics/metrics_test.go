@@ -120,6 +120,8 @@ func TestEverySourceIsAskedAtEachScrape(t *testing.T) {
 		`statuswire_slow_closes_total 4`, `statuswire_shed_total 6`, `statuswire_queued_bytes 5`, `statuswire_resumed_subscriptions_total 48`,
 		`statuswire_marks{state="open"} 49`, `statuswire_marks{state="ended"} 1`, `statuswire_marks_bytes 51`,
 		`statuswire_runs_open 71`, `statuswire_runs_bytes 72`, `statuswire_runs_started_total 74`, `statuswire_runs_ended_total{state="failed"} 73`,
+		`statuswire_runs_bytes_limit 75`, `statuswire_runs_storage_refusals_total 76`, `statuswire_runs_evicted_total 77`,
+		`statuswire_nats_stream_bytes_limit{stream="STATUS"} 78`, `statuswire_nats_stream_max_age_seconds{stream="STATUS"} 79`, `statuswire_nats_stream_oldest_age_seconds{stream="STATUS"} 80`,
 		`statuswire_marks_forgotten_total 52`, `statuswire_marks_refused_total 53`, `statuswire_marks_written_total 54`,
 		`statuswire_marks_written_bytes_total 55`, `statuswire_marks_write_failures_total 56`, `statuswire_log_lines_omitted_total 57`,
 		`statuswire_certificate_end_timestamp_seconds 1.800000063e+09`,

@@ -154,4 +154,7 @@ type StreamStats struct {
 	Bytes        uint64
 	Subjects     int // that have at least one message
 	LastSequence uint64
+	MaxBytes     int64         // 0: no limit
+	MaxAge       time.Duration // 0: no limit
+	OldestAge    time.Duration // 0: no message
 }

@@ -78,10 +78,14 @@ func (d *download) Write(p []byte) (int, error) {
 }
 
 func restore(c *call) error {
-	replace, set := c.query["replace"]
+	var opts backup.RestoreOptions
+	for name, option := range map[string]*bool{"replace": &opts.Replace, "keep_runs_open": &opts.KeepRunsOpen} {
+		value, set := c.query[name]
+		if *option = value == "true"; set && value != "true" && value != "false" {
+			return status.ErrBadRequest.Withf("parameter %s is %s: use true or false", name, status.Quote(value))
+		}
+	}
 	switch {
-	case set && replace != "true" && replace != "false":
-		return status.ErrBadRequest.Withf("parameter replace is %s: use true or false", status.Quote(replace))
 	case c.r.ContentLength < 0:
 		return httpError(http.StatusLengthRequired, "a restore needs the header Content-Length: send a file, as curl -T does")
 	case c.r.ContentLength == 0:
@@ -91,7 +95,7 @@ func restore(c *call) error {
 		return err
 	}
 	client := backup.NewClient(c.api.deps.Conn, c.key())
-	if err := client.Restore(c.r.Context(), &upload{call: c}, c.r.ContentLength, replace == "true", noProgress); err != nil {
+	if err := client.Restore(c.r.Context(), &upload{call: c}, c.r.ContentLength, opts, noProgress); err != nil {
 		return backup.ForHTTP(err)
 	}
 	return c.reply(http.StatusOK, fields{"restored": true})

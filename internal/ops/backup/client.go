@@ -67,10 +67,10 @@ func (c *Client) download(ctx context.Context, job string, w io.Writer, say Prog
 	}
 }
 
-// Restore has the server put back what the file of that many bytes holds. With replace,
-// what is there may go. When ctx ends the error is ErrNotBegun, or ErrGoesOn.
-func (c *Client) Restore(ctx context.Context, r io.Reader, bytes int64, replace bool, say Progress) error {
-	job, err := c.begin(ctx, beginRequest{Restore: true, Replace: replace, Bytes: bytes})
+// Restore has the server put back what the file of that many bytes holds.
+// When ctx ends the error is ErrNotBegun, or ErrGoesOn.
+func (c *Client) Restore(ctx context.Context, r io.Reader, bytes int64, opts RestoreOptions, say Progress) error {
+	job, err := c.begin(ctx, beginRequest{Restore: true, RestoreOptions: opts, Bytes: bytes})
 	if err != nil {
 		return err
 	}

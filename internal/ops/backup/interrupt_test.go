@@ -37,7 +37,7 @@ func TestWhoInterruptsARestoreIsToldWhatBecomesOfIt(t *testing.T) {
 
 	to := install(t, set)
 	ctx, press := context.WithCancel(t.Context())
-	err := to.client.Restore(ctx, interrupted{bytes.NewReader(file), press}, int64(len(file)), false, silent)
+	err := to.client.Restore(ctx, interrupted{bytes.NewReader(file), press}, int64(len(file)), backup.RestoreOptions{}, silent)
 	if !errors.Is(err, backup.ErrNotBegun) {
 		t.Errorf("while the file was sent: %v", err)
 	}
@@ -50,7 +50,7 @@ func TestWhoInterruptsARestoreIsToldWhatBecomesOfIt(t *testing.T) {
 		<-to.replacing
 		press()
 	}()
-	if err := to.client.Restore(ctx, bytes.NewReader(file), int64(len(file)), false, silent); err != nil && !errors.Is(err, backup.ErrGoesOn) {
+	if err := to.client.Restore(ctx, bytes.NewReader(file), int64(len(file)), backup.RestoreOptions{}, silent); err != nil && !errors.Is(err, backup.ErrGoesOn) {
 		t.Errorf("while it was put back: %v", err)
 	}
 	if !testkit.Poll(func() bool { return len(to.audit.all()) != 0 }) {

@@ -143,7 +143,7 @@ func (i installation) take(t *testing.T) []byte {
 
 func (i installation) restore(t *testing.T, file []byte, replace bool) error {
 	t.Helper()
-	return i.client.Restore(t.Context(), bytes.NewReader(file), int64(len(file)), replace, func(string, int64) {})
+	return i.client.Restore(t.Context(), bytes.NewReader(file), int64(len(file)), backup.RestoreOptions{Replace: replace}, func(string, int64) {})
 }
 
 // reader reads the statuses.

@@ -27,6 +27,8 @@ type Deps struct {
 	Audit Recorder
 	// Replacing is told of a stream that nothing can be stored in until it is told "".
 	Replacing func(stream string)
+	// UnloadRuns makes the owner of the runs discard its memory. It may be nil.
+	UnloadRuns func()
 	// Restored is called when streams were put back, whether all were or not: what is kept
 	// in memory of them may be of before.
 	Restored func(context.Context)

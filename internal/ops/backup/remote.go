@@ -31,9 +31,13 @@ func (c RemoteClient) Take(ctx context.Context, w io.Writer, say Progress) error
 }
 
 // Restore is Client.Restore.
-func (c RemoteClient) Restore(ctx context.Context, r io.Reader, bytes int64, replace bool, say Progress) error {
+func (c RemoteClient) Restore(ctx context.Context, r io.Reader, bytes int64, opts RestoreOptions, say Progress) error {
 	file := &counted{r: r, say: say}
-	reply, err := c.Remote.Do(ctx, http.MethodPost, "/restore?replace="+strconv.FormatBool(replace), "application/octet-stream", file, bytes)
+	path := "/restore?replace=" + strconv.FormatBool(opts.Replace)
+	if opts.KeepRunsOpen { // older servers reject the parameter
+		path += "&keep_runs_open=true"
+	}
+	reply, err := c.Remote.Do(ctx, http.MethodPost, path, "application/octet-stream", file, bytes)
 	sent := file.stop()
 	switch {
 	case err == nil:

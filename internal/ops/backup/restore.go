@@ -32,7 +32,7 @@ func all() []kept {
 		{engine.BucketStream(engine.BucketDirectory), (*restorer).rewritten},
 		{engine.StreamAudit, (*restorer).continued},
 		{engine.StreamAuditAdmin, (*restorer).continued},
-		{engine.StreamStatus, (*restorer).replaced},
+		{engine.StreamStatus, (*restorer).statuses},
 		// After STATUS, from which open runs are completed: the present one has later deltas.
 		{engine.StreamRuns, (*restorer).runs},
 	}
@@ -46,6 +46,10 @@ type restorer struct {
 	say   func(stream string)
 	// replacing is Deps.Replacing.
 	replacing func(stream string)
+
+	unloadRuns   func() // Deps.UnloadRuns
+	keepRunsOpen bool
+	closedRuns   *swap // nil unless RUNS is to be replaced
 }
 
 // conns are the connections into the accounts that have the streams.
@@ -180,18 +184,13 @@ func (r *restorer) swapped(ctx context.Context, name string, put func(*swap, sna
 	if err != nil {
 		return err
 	}
-	return r.swapping(ctx, name, func(sw *swap) error { return put(sw, state) })
-}
-
-// swapping closes the stream and has put replace it.
-func (r *restorer) swapping(ctx context.Context, name string, put func(*swap) error) error {
 	r.replacing(name)
 	defer r.replacing("")
 	sw, err := beginSwap(ctx, r.conns.of(name), name, r.dir)
 	if err != nil {
 		return err
 	}
-	return errors.Join(put(sw), sw.End())
+	return errors.Join(put(sw, state), sw.End())
 }
 
 // replaced puts the stream of statuses in the place of the one that there is.

@@ -7,6 +7,7 @@ import (
 	"github.com/nats-io/nats.go/jetstream"
 
 	"github.com/statuswire/statuswire/internal/store/engine"
+	"github.com/statuswire/statuswire/internal/store/runs"
 	"github.com/statuswire/statuswire/internal/store/snapshot"
 )
 
@@ -20,18 +21,55 @@ func (c conns) hasRuns(ctx context.Context) (bool, error) {
 	return err == nil && info.State.Msgs > 0, err
 }
 
-// runs replaces RUNS with the file's, or empties it if the file has none.
-func (r *restorer) runs(ctx context.Context, s Stream) error {
-	if s.Name != "" {
-		return r.swapped(ctx, s.Name, func(sw *swap, state snapshot.State) error {
-			return sw.Put(ctx, "", state, func(w *snapshot.Writer) error { return r.each(s.Name, w.Write) })
-		})
-	}
-	if stale, err := r.conns.hasRuns(ctx); !stale {
+// statuses replaces STATUS while RUNS is closed, which it stays until runs has replaced it too.
+// Runs have no owner meanwhile, so nothing that an owner remembers gets into the restored streams.
+func (r *restorer) statuses(ctx context.Context, s Stream) error {
+	stale, err := r.conns.hasRuns(ctx)
+	if err != nil {
 		return err
 	}
-	return r.swapping(ctx, engine.StreamRuns, func(sw *swap) error {
+	if !stale && r.file.entry(engine.StreamRuns).Name == "" {
+		return r.replaced(ctx, s)
+	}
+	r.replacing(engine.StreamRuns)
+	defer r.replacing("")
+	if r.closedRuns, err = beginSwap(ctx, r.conns.state, engine.StreamRuns, r.dir); err != nil {
+		return err
+	}
+	if r.unloadRuns != nil {
+		r.unloadRuns()
+	}
+	if err := r.replaced(ctx, s); err != nil {
+		return errors.Join(err, r.closedRuns.reopen(ctx), r.closedRuns.End())
+	}
+	return nil
+}
+
+// runs replaces RUNS with the file's, or empties it if the file has none.
+func (r *restorer) runs(ctx context.Context, s Stream) error {
+	if r.closedRuns == nil {
+		return nil
+	}
+	r.replacing(engine.StreamRuns)
+	defer r.replacing("")
+	return errors.Join(r.putRuns(ctx, r.closedRuns, s), r.closedRuns.End())
+}
+
+func (r *restorer) putRuns(ctx context.Context, sw *swap, s Stream) error {
+	if s.Name == "" {
 		empty := snapshot.State{First: sw.State.Last + 1, Last: sw.State.Last}
 		return sw.Put(ctx, "", empty, func(*snapshot.Writer) error { return nil })
+	}
+	state, err := r.stateOf(s.Name)
+	if err != nil {
+		return errors.Join(err, sw.reopen(ctx))
+	}
+	return sw.Put(ctx, "", state, func(w *snapshot.Writer) error {
+		return r.each(s.Name, func(m snapshot.Message) (err error) {
+			if m.Data, err = runs.MarkRestored(m.Subject, m.Data, r.keepRunsOpen); err != nil {
+				return err
+			}
+			return w.Write(m)
+		})
 	})
 }

@@ -21,11 +21,11 @@ const progressEvery = time.Second
 // upload is the work of a restore. The whole file has to be here before anything is
 // touched.
 type upload struct {
-	job     *job
-	replace bool
-	bytes   int64 // of the file, as was said
-	file    *os.File
-	permit  func(context.Context) error // from Deps.Permit; may be nil
+	job    *job
+	opts   RestoreOptions
+	bytes  int64 // of the file, as was said
+	file   *os.File
+	permit func(context.Context) error // from Deps.Permit; may be nil
 
 	// Of the requests, which come one after the other:
 	number int // of the last piece
@@ -47,7 +47,7 @@ func newUpload(j *job, r beginRequest) (*upload, error) {
 	if err != nil {
 		return nil, err
 	}
-	u := &upload{job: j, replace: r.Replace, bytes: r.Bytes, file: file}
+	u := &upload{job: j, opts: r.RestoreOptions, bytes: r.Bytes, file: file}
 	if permit := j.service.deps.Permit; permit != nil {
 		u.permit = permit(j.who)
 	}
@@ -111,7 +111,7 @@ func (u *upload) run(ctx context.Context) error {
 	if err == nil {
 		err = roomFor(s.opts.Dir, f.Manifest.stored())
 	}
-	if err == nil && !u.replace { // somebody may have been quicker
+	if err == nil && !u.opts.Replace { // somebody may have been quicker
 		err = s.conns().refuseOccupied(ctx)
 	}
 	if err == nil && u.permit != nil {
@@ -125,6 +125,7 @@ func (u *upload) run(ctx context.Context) error {
 	r := &restorer{
 		conns: s.conns(), dir: s.opts.Dir, file: f,
 		say: func(stream string) { u.stream.Store(&stream) }, replacing: s.deps.Replacing,
+		unloadRuns: s.deps.UnloadRuns, keepRunsOpen: u.opts.KeepRunsOpen,
 	}
 	err = r.run(ctx)
 	s.deps.Restored(ctx)

@@ -20,11 +20,20 @@ const (
 // pieceBytes is how much one message brings, far below any max_payload.
 const pieceBytes = 128 << 10
 
+// RestoreOptions are an operator's choices for one restore.
+type RestoreOptions struct {
+	// Replace allows overwriting existing data.
+	Replace bool `json:"replace,omitempty"`
+	// KeepRunsOpen lets the backup's open runs continue instead of failing. That is safe only if
+	// nothing has written to them since the backup began.
+	KeepRunsOpen bool `json:"keep_runs_open,omitempty"`
+}
+
 // beginRequest asks for a job.
 type beginRequest struct {
-	Restore bool  `json:"restore,omitempty"`
-	Replace bool  `json:"replace,omitempty"` // what is there may go
-	Bytes   int64 `json:"bytes,omitempty"`   // of the file that is to come
+	Restore bool `json:"restore,omitempty"`
+	RestoreOptions
+	Bytes int64 `json:"bytes,omitempty"` // of the file that is to come
 }
 
 type beginResponse struct {

@@ -13,6 +13,10 @@ import (
 // MaxBurst is the most statuses that one call of Sink.Store takes.
 const MaxBurst = 256
 
+// HeaderKey names the key that published a delta of a run. A transport that knows the key adds it
+// to the checked message, and the run service removes it. No publisher can send it.
+const HeaderKey = "Status-Key"
+
 // Submission is a status as its publisher sent it.
 type Submission struct {
 	Conversation status.ConversationID

@@ -255,7 +255,7 @@ paths:
     post:
       operationId: cancelRun
       summary: Ask the worker to cancel a run
-      description: With the cookie, the request needs an allowed `Origin`.
+      description: Closes its questions. With the cookie, the request needs an allowed `Origin`.
       tags: [runs]
       security: [{userToken: []}, {userCookie: []}]
       parameters: [*inConversation, *inRun]
@@ -269,7 +269,7 @@ paths:
     put:
       operationId: askQuestion
       summary: Ask the run's users a question
-      description: Repeating the same text and options succeeds.
+      description: Repeating the same text, options and metadata succeeds.
       tags: [runs]
       security: [{keyToken: []}]
       x-roles: [service]
@@ -285,7 +285,7 @@ paths:
     post:
       operationId: answerQuestion
       summary: Answer a question
-      description: The first valid answer wins. With the cookie, the request needs an allowed `Origin`.
+      description: The first valid answer wins, and its user may repeat it. With the cookie, the request needs an allowed `Origin`.
       tags: [runs]
       security: [{userToken: []}, {userCookie: []}]
       parameters: [*inConversation, *inRun, *inQuestion]
@@ -987,6 +987,7 @@ paths:
       x-roles: [operator]
       parameters:
         - {name: replace, in: query, description: "Overwrite existing data.", schema: *boolean}
+        - {name: keep_runs_open, in: query, description: "Keep open runs open instead of ending them as failed. Only for a planned move, with the workers stopped before the backup.", schema: *boolean}
       requestBody: {required: true, content: *file}
       responses:
         <<: *errors

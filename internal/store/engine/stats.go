@@ -2,6 +2,7 @@ package engine
 
 import (
 	"errors"
+	"time"
 
 	"github.com/nats-io/nats-server/v2/server"
 )
@@ -32,6 +33,9 @@ type StreamStats struct {
 	Bytes        uint64
 	Subjects     int // that have at least one message
 	LastSequence uint64
+	MaxBytes     int64         // 0: no limit
+	MaxAge       time.Duration // 0: no limit
+	OldestAge    time.Duration // 0: no message
 }
 
 // Stats asks the server; it takes some 0.1 ms.
@@ -41,7 +45,7 @@ func (e *Engine) Stats() (Stats, error) {
 		return Stats{}, err
 	}
 	v, varErr := srv.Varz(nil)
-	j, jsErr := srv.Jsz(&server.JSzOptions{Streams: true})
+	j, jsErr := srv.Jsz(&server.JSzOptions{Streams: true, Config: true})
 	if err := errors.Join(varErr, jsErr); err != nil {
 		return Stats{}, err
 	}
@@ -53,10 +57,17 @@ func (e *Engine) Stats() (Stats, error) {
 	}
 	for _, account := range j.AccountDetails {
 		for _, st := range account.Streams {
-			s.Streams = append(s.Streams, StreamStats{
+			stats := StreamStats{
 				Name: st.Name, Messages: st.State.Msgs, Bytes: st.State.Bytes,
 				Subjects: st.State.NumSubjects, LastSequence: st.State.LastSeq,
-			})
+			}
+			if st.Config != nil {
+				stats.MaxBytes, stats.MaxAge = max(st.Config.MaxBytes, 0), st.Config.MaxAge
+			}
+			if st.State.Msgs > 0 {
+				stats.OldestAge = time.Since(st.State.FirstTime)
+			}
+			s.Streams = append(s.Streams, stats)
 		}
 	}
 	return s, nil

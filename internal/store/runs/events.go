@@ -14,7 +14,7 @@ import (
 // commit stores an event and publishes it. Once it is stored commit succeeds, because the next
 // owner publishes what this one could not. turn is held.
 func (o *owner) commit(r *run, e event, may permit) error {
-	e.At, e.Rev = time.Now().UTC(), r.rec.Rev+1
+	e.At, e.Rev = time.Now().UTC(), max(e.Rev, r.rec.Rev+1)
 	next := r.rec.apply(e)
 	if next.State != r.rec.State {
 		e.State = next.State
@@ -89,7 +89,7 @@ func (o *owner) writeRecord(r *run, rec *record, may permit) (err error) {
 	}
 	o.mu.Lock()
 	defer o.mu.Unlock()
-	o.resize(r.entry, size-r.recordBytes)
+	o.resizeRecord(r.entry, size-r.recordBytes)
 	r.recordBytes = size
 	return nil
 }
@@ -127,7 +127,8 @@ func (o *owner) announce(r *run, rec record) (err error) {
 func (o *owner) replace(r *run, rec record) {
 	before := r.state
 	close(r.changed)
-	r.rec, r.state, r.changed = rec, rec.State, make(chan struct{})
+	r.rec, r.changed = rec, make(chan struct{})
+	o.update(r.entry, func() { r.state = rec.State })
 	if r.state != before && o.ticked.Load() != 0 { // after recovery, every run has a grace period
 		o.hear(r, time.Now())
 	}
@@ -138,7 +139,7 @@ func (o *owner) replace(r *run, rec record) {
 		return
 	}
 	for _, f := range r.held {
-		if seq := r.ids.seq(f.id); seq != 0 {
+		if seq, _ := r.ids.retryOf(f); seq != 0 {
 			o.finish(f, duplicateAck(seq))
 		} else {
 			o.finish(f, hasEnded(r.id).Response())

@@ -31,18 +31,34 @@ func (s *Service) Elapse(d time.Duration) {
 	o.archive(time.Now().Add(d))
 }
 
-// PostponeSaves keeps the text that is unsaved now from being saved for its age.
-func (s *Service) PostponeSaves() {
+// PostponeCheckpoints leaves the text of this term in the journal.
+func (s *Service) PostponeCheckpoints() {
 	o := s.owner.Load()
 	o.mu.Lock()
 	defer o.mu.Unlock()
-	for r := range o.busy {
-		for _, d := range r.unsaved {
-			d.since = time.Now().Add(time.Hour)
-			r.unsavedSince = d.since
-		}
-	}
+	o.journal.checkpointedAt = time.Now().Add(time.Hour)
 }
+
+// Checkpoint moves the journal into chunks.
+func (s *Service) Checkpoint() error { return s.owner.Load().checkpoint() }
+
+// HoldJournal delays writes to the journal until resume is called.
+func (s *Service) HoldJournal() (resume func()) {
+	j := &s.owner.Load().journal
+	j.writing.Lock()
+	return j.writing.Unlock
+}
+
+// Victims counts the runs that an eviction would take now.
+func (s *Service) Victims() int {
+	o := s.owner.Load()
+	o.mu.Lock()
+	defer o.mu.Unlock()
+	return len(o.victims())
+}
+
+// Purge removes messages from RUNS.
+var Purge = purge
 
 // HoldWrites delays the run's writes to RUNS until resume is called.
 func (s *Service) HoldWrites(c status.ConversationID, run string) (resume func()) {

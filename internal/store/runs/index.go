@@ -27,15 +27,21 @@ type entry struct {
 	state          status.RunState // empty until it has started
 	started, ended int64           // Unix nanoseconds
 	size           int64           // in RUNS, plus runOverhead
+	textSize       int64           // the part of size that is text, including what is not saved yet
 	run            *run            // nil once archived
 	gone           bool            // deleted
+	evicted        bool            // see record.Evicted
+	old            bool            // it ended more than retryWindow ago
 }
+
+// age is the time since the run ended.
+func (e *entry) age(now time.Time) time.Duration { return now.Sub(time.Unix(0, e.ended)) }
 
 type conversation struct {
 	runs  map[string]*entry
 	order []*entry // by start
 	open  int
-	checkpoints
+	usage
 }
 
 // index has the runs that exist.
@@ -44,8 +50,10 @@ type index struct {
 	open          map[*run]struct{}
 	ended         []*entry // by end
 	recent        []*entry // the ended runs that are not archived
+	young         []*entry // the ended runs that are not old
 	lastStart     int64
-	bytes, limit  int64
+	usage
+	limit int64
 }
 
 func (x *index) lookup(c status.ConversationID, id string) *entry {
@@ -57,13 +65,13 @@ func (x *index) lookup(c status.ConversationID, id string) *entry {
 
 func newRun(e *entry, rec record) *run {
 	return &run{
-		entry: e, rec: rec, seq: rec.Seq, text: text{progress: rec.Progress}, changed: make(chan struct{}),
+		entry: e, rec: rec, seq: rec.Seq, text: text{parts: parts{}, progress: rec.Progress}, changed: make(chan struct{}),
 		timeout: durationOr(rec.Timeout, defaultTimeout), scope: fmt.Sprintf(":%s:%x", e.id, e.started),
 	}
 }
 
 func newEntry(rec record) *entry {
-	return &entry{c: rec.Conversation, id: rec.ID, state: rec.State, started: rec.StartedAt.UnixNano(), ended: rec.EndedAt.UnixNano()}
+	return &entry{c: rec.Conversation, id: rec.ID, state: rec.State, started: rec.StartedAt.UnixNano(), ended: rec.EndedAt.UnixNano(), evicted: rec.Evicted}
 }
 
 // add indexes a run that started after all others.
@@ -74,9 +82,11 @@ func (x *index) add(e *entry) {
 		x.conversations[e.c] = in
 	}
 	in.runs[e.id], in.order = e, append(in.order, e)
-	x.lastStart, x.bytes = e.started, x.bytes+e.size
+	x.lastStart = e.started
+	x.usage.add(e.usage(), 1)
+	in.add(e.usage(), 1)
 	if e.state.Ended() {
-		x.ended = append(x.ended, e)
+		x.ended, x.young = append(x.ended, e), append(x.young, e)
 		return
 	}
 	x.open[e.run] = struct{}{}
@@ -88,19 +98,17 @@ func (x *index) retire(r *run) {
 	delete(x.open, r)
 	x.conversations[r.c].open--
 	r.ended, r.parts = r.rec.EndedAt.UnixNano(), nil
-	x.ended, x.recent = append(x.ended, r.entry), append(x.recent, r.entry)
+	x.ended, x.young, x.recent = append(x.ended, r.entry), append(x.young, r.entry), append(x.recent, r.entry)
 }
 
 func (x *index) archive(now time.Time) {
-	for len(x.recent) > 0 && now.Sub(time.Unix(0, x.recent[0].ended)) > archiveAfter {
+	for len(x.recent) > 0 && x.recent[0].age(now) > archiveAfter {
 		x.recent[0].run = nil
 		x.recent[0], x.recent = nil, x.recent[1:]
 	}
-}
-
-func (x *index) resize(e *entry, by int) {
-	if !e.gone {
-		e.size, x.bytes = e.size+int64(by), x.bytes+int64(by)
+	for len(x.young) > 0 && x.young[0].age(now) > retryWindow {
+		x.update(x.young[0], func() { x.young[0].old = true })
+		x.young[0], x.young = nil, x.young[1:]
 	}
 }
 
@@ -112,8 +120,7 @@ func (in *conversation) before(started int64) []*entry {
 
 // remove forgets a run. mu is held.
 func (o *owner) remove(e *entry) {
-	o.resize(e, -int(e.size))
-	e.gone = true
+	o.update(e, func() { e.gone = true })
 	in := o.conversations[e.c]
 	if r := e.run; r != nil {
 		o.abandon(r, status.ErrRunEnded.Withf("run %q was deleted", e.id))
@@ -122,7 +129,7 @@ func (o *owner) remove(e *entry) {
 			delete(o.open, r)
 			in.open--
 		}
-		o.markIdle(r)
+		delete(o.busy, r)
 		e.run = nil
 	}
 	if i := slices.Index(in.order, e); i == 0 { // the usual case
@@ -151,78 +158,7 @@ func (o *owner) load(ctx context.Context, e *entry) (*run, error) {
 	if json.Unmarshal(m.Data, &rec) != nil || rec.StartedAt.UnixNano() != e.started || !rec.State.Ended() { // deleted meanwhile
 		return nil, notFound(e.id)
 	}
-	return newRun(e, rec), nil
-}
-
-// storageError is nil if there is room for more. mu is held.
-func (o *owner) storageError() *status.Error {
-	switch {
-	case o.bytes <= o.limit:
-		return nil
-	case len(o.ended) > 0:
-		return status.ErrUnavailable.Withf("the storage for runs is full until ended runs are deleted: retry")
-	}
-	return status.ErrRunLimit.Withf("open runs fill the storage for runs (%d bytes): end some", o.limit)
-}
-
-// expired returns the run that ended first if it is due for deletion. mu is held.
-func (o *owner) expired(now time.Time) *entry {
-	for len(o.ended) > 0 && o.ended[0].gone {
-		o.ended[0], o.ended = nil, o.ended[1:]
-	}
-	if o.limit > o.opts.StorageBytes && o.bytes < o.opts.StorageBytes/10*9 {
-		o.limit = o.opts.StorageBytes
-	}
-	if len(o.ended) > 0 && (now.Sub(time.Unix(0, o.ended[0].ended)) > o.maxAge || o.bytes > o.limit/10*9) {
-		return o.ended[0]
-	}
-	return nil
-}
-
-// expire deletes the runs that are due.
-func (o *owner) expire() {
-	for more := true; more && o.active(); {
-		o.deleting.Lock()
-		o.mu.Lock()
-		e := o.expired(time.Now())
-		more = e != nil
-		o.sweeping = more
-		o.mu.Unlock()
-		if more {
-			_ = o.delete([]*entry{e}, runSubject(e.c, e.id, "*")) // a failure ends the term
-		}
-		o.deleting.Unlock()
-	}
-}
-
-func (o *owner) deleteAll(c status.ConversationID) error {
-	o.deleting.Lock()
-	defer o.deleting.Unlock()
-	var all []*entry
-	o.mu.Lock()
-	if in := o.conversations[c]; in != nil {
-		all = slices.Clone(in.order)
-	}
-	o.mu.Unlock()
-	return o.delete(all, runSubject(c, "*", "*"))
-}
-
-// delete removes runs from memory, and their subjects from RUNS. deleting is held.
-func (o *owner) delete(entries []*entry, subjects string) error {
-	for _, e := range entries {
-		o.mu.Lock()
-		if r := e.run; r != nil { // wait for its writes
-			o.mu.Unlock()
-			r.turn.Lock()
-			defer r.turn.Unlock()
-			o.mu.Lock()
-		}
-		o.remove(e)
-		o.mu.Unlock()
-	}
-	err := purge(o.ctx, o.deps.State, subjects)
-	if err != nil {
-		o.fail(err)
-	}
-	return err
+	r = newRun(e, rec)
+	r.stateSeq, r.recordBytes = m.Seq, len(m.Data)
+	return r, nil
 }

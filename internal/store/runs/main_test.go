@@ -32,10 +32,12 @@ type server struct {
 	t             *testing.T
 	c             status.ConversationID
 	opts          runs.Options
+	keys          *keys.Set
 	engine        *engine.Engine
 	deps          runs.Deps
 	client, state *nats.Conn
 	disturbed     atomic.Bool
+	contact       atomic.Value
 	removed       sync.Map // users without access; "" is the service
 	audited       atomic.Pointer[func(audit.Event)]
 }
@@ -46,6 +48,7 @@ func newServer(t *testing.T, retention streams.Retention, opts runs.Options) *se
 	dir := t.TempDir()
 	set, err := keys.Load(dir)
 	testkit.Must(s.t, err)
+	s.keys = set
 	config := []byte(`write_deadline: "1h"`) // some tests block a connection's read loop
 	s.engine, err = engine.New(engine.Options{Config: config, Listen: "127.0.0.1:0", StoreDir: dir, Keys: set, Retention: retention})
 	testkit.Must(s.t, err)
@@ -54,7 +57,12 @@ func newServer(t *testing.T, retention streams.Retention, opts runs.Options) *se
 	var log logtest.Log
 	s.deps = runs.Deps{
 		Ingest: s.connect(natsconf.PartBroadcaster), Reads: s.client, State: s.state,
-		Leads: func() bool { return true }, Storable: func() error { return nil }, Disturbed: s.disturbed.Load,
+		Leads: func() bool { return true }, Storable: func() error { return nil },
+		Disturbed: func() (bool, time.Time) {
+			contact, _ := s.contact.Load().(time.Time)
+			return s.disturbed.Load(), contact
+		},
+		MayPublish: func(string, status.ConversationID, status.Category, status.Category) bool { return true },
 		Authorize: func(_ context.Context, _ status.ConversationID, sender runs.Sender) *status.Error {
 			if _, removed := s.removed.Load(sender.User); removed {
 				return status.ErrNotTheirs
@@ -201,7 +209,9 @@ func (s *server) stored(run string) (all []storedStatus) {
 }
 
 // inRuns counts the messages of the stream RUNS.
-func (s *server) inRuns() (n int) {
-	testkit.Must(s.t, runs.Scan(s.t.Context(), s.state, "RUNS", "run.>", func(uint64, nats.Header, []byte) bool { n++; return true }))
+func (s *server) inRuns() int { return s.count("run.>") }
+
+func (s *server) count(filter string) (n int) {
+	testkit.Must(s.t, runs.Scan(s.t.Context(), s.state, "RUNS", filter, func(uint64, nats.Header, []byte) bool { n++; return true }))
 	return n
 }

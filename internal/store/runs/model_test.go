@@ -22,19 +22,27 @@ type modelRun struct {
 	state     status.RunState
 	cancelled status.UserID
 	parts     map[string]string
-	ids       map[string]bool
+	ids       map[string]modelDelta
+	rev       uint64
+	restored  bool                     // a restore has ended it
 	questions map[string]status.UserID // who answered; empty while open
-	events    []string                 // the kind of each, and the state if it changed
+
+	// What STATUS has.
+	retained map[string]string
+	behind   bool     // retention has removed its last delta
+	events   []string // the kind of each, and the state if it changed
 }
 
+type modelDelta struct{ part, text string }
+
 func (m *modelRun) event(kind string, state status.RunState) {
-	if !state.Ended() && slices.Contains(slices.Collect(maps.Values(m.questions)), "") {
+	if !state.Ended() && m.cancelled == "" && slices.Contains(slices.Collect(maps.Values(m.questions)), "") {
 		state = status.RunWaiting
 	}
 	if state != m.state {
 		kind += " " + string(state)
 	}
-	m.state, m.events = state, append(m.events, kind)
+	m.state, m.rev, m.events = state, m.rev+1, append(m.events, kind)
 }
 
 // refusal is the error for an operation that needs an open run.
@@ -54,38 +62,38 @@ type trial struct {
 	random   *rand.Rand
 	runs     []*modelRun
 	archived bool // ended runs may have forgotten their ids
+	backups  *backups
+	file     []byte      // the latest backup
+	saved    []*modelRun // the runs in it
 }
 
 // interrupted sometimes crashes the service while the operation is in progress, and then retries
-// it as a client would. It reports whether it did.
-func (x *trial) interrupted(op func() *status.Error) (bad *status.Error, retried bool) {
+// it as a client would.
+func (x *trial) interrupted(op func() *status.Error) *status.Error {
 	if x.random.IntN(5) > 0 {
-		return op(), false
+		return op()
 	}
 	service, crashed := x.Service, make(chan struct{})
 	time.AfterFunc(time.Duration(x.random.IntN(600))*time.Microsecond, func() {
 		service.Crash()
 		close(crashed)
 	})
-	bad = op()
+	bad := op()
 	<-crashed
 	x.restart()
 	if bad != nil && bad.Retryable() {
-		return op(), true
+		return op()
 	}
-	return bad, false
+	return bad
 }
 
 func (x *trial) request(user status.UserID, want *status.Error, format string, args ...any) {
 	x.t.Helper()
 	body := fmt.Sprintf(format, args...)
-	bad, retried := x.interrupted(func() *status.Error {
+	bad := x.interrupted(func() *status.Error {
 		_, bad := x.try(user, body)
 		return bad
 	})
-	if retried && want == nil && bad != nil && bad.Is(status.ErrQuestionClosed) {
-		return // the first attempt won, as compare will confirm
-	}
 	x.check(body, bad, want)
 }
 
@@ -95,15 +103,21 @@ func (x *trial) step() {
 	q := "q" + strconv.Itoa(x.random.IntN(3))
 	winner, asked := m.questions[q]
 	want := m.refusal()
-	switch n := x.random.IntN(100); {
+	switch n := x.random.IntN(108); {
 	case n < 12:
 		x.request("", nil, `{"op":"start","run":%q,"timeout":%q}`, m.id, map[bool]string{true: "30m", false: "168h"}[m.impatient])
 		if m.state == "" {
 			m.event("started", status.RunRunning)
 		}
-	case n < 55:
+	case n < 58:
 		x.appendTo(m)
 	case n < 62:
+		switch m.cancelled {
+		case user:
+			want = nil
+		case "":
+			want = x.permitted(user, want)
+		}
 		x.request(user, want, `{"op":"cancel","run":%q}`, m.id)
 		if want == nil && m.cancelled == "" {
 			m.cancelled = user
@@ -123,17 +137,21 @@ func (x *trial) step() {
 		case m.state == "":
 		case !asked:
 			want = status.ErrQuestionNotFound
-		case winner != "" || m.state.Ended():
+		case winner == user:
+			want = nil
+		case winner != "" || m.state.Ended() || m.cancelled != "":
 			want = status.ErrQuestionClosed
+		default:
+			want = x.permitted(user, nil)
 		}
 		x.request(user, want, `{"op":"answer","run":%q,"question":%q,"value":%q}`, m.id, q, user)
-		if want == nil {
+		if want == nil && winner == "" {
 			m.questions[q] = user
 			m.event("answered", status.RunRunning)
 		}
 	case n < 88:
 		state := []status.RunState{status.RunCompleted, status.RunFailed, status.RunCancelled}[x.random.IntN(3)]
-		if state == m.state {
+		if state == m.state && !m.restored {
 			want = nil
 		}
 		x.request("", want, `{"op":"end","run":%q,"state":%q}`, m.id, state)
@@ -144,29 +162,96 @@ func (x *trial) step() {
 		x.elapse()
 	case n < 94:
 		x.restart()
+	case n < 97:
+		x.outage()
+	case n < 98:
+		x.backUpOrRestore()
+	case n < 102:
+		if _, removed := x.removed.LoadOrStore(user, true); removed {
+			x.removed.Delete(user)
+		}
 	default:
 		x.compare(m)
 	}
 }
 
+// permitted is the outcome of a user's request that changes a run unless it fails with want.
+func (x *trial) permitted(user status.UserID, want *status.Error) *status.Error {
+	if _, removed := x.removed.Load(user); removed && want == nil {
+		return status.ErrNotTheirs
+	}
+	return want
+}
+
 func (x *trial) appendTo(m *modelRun) {
-	part, id := "p"+strconv.Itoa(x.random.IntN(2)), strconv.Itoa(x.random.IntN(40))
-	text := []string{" ", "\n", "é😀", `"<\`, "word" + id}[x.random.IntN(5)]
+	d := modelDelta{"p" + strconv.Itoa(x.random.IntN(2)), []string{" ", "\n", "é😀", `"<\`, "word"}[x.random.IntN(5)]}
+	id := strconv.Itoa(x.random.IntN(20))
+	earlier, used := m.ids[id]
+	if used && x.random.IntN(3) > 0 {
+		d = earlier
+	}
 	if m.state == "" {
 		id = m.id + id // the publisher's own data
 	}
-	bad, _ := x.interrupted(func() *status.Error { return x.publish("engine", delta(m.id, part, id, text)) })
+	publish := func() *status.Error { return x.publish("engine", delta(m.id, d.part, id, d.text)) }
+	var bad *status.Error
+	if m.behind { // a crash now would fail the run, as in TestARunWithAGapFails
+		bad = publish()
+	} else {
+		bad = x.interrupted(publish)
+	}
 	switch {
-	case m.state.Ended() && !m.ids[id]:
+	case m.state.Ended() && d != earlier:
 		x.check("a delta after the end", bad, status.ErrRunEnded)
 	case m.state.Ended() && x.archived && bad != nil:
 		x.check("a late retry", bad, status.ErrRunEnded)
+	case used && d != earlier:
+		x.check("a reused id", bad, status.ErrRunIDReused)
 	default:
 		x.check("a delta", bad, nil)
 	}
-	if m.refusal() == nil && !m.ids[id] {
-		m.ids[id] = true
-		m.parts[part] += text
+	if m.refusal() == nil && !used {
+		m.ids[id], m.behind = d, false
+		m.parts[d.part] += d.text
+		m.retained[d.part] += d.text
+	}
+}
+
+// outage lasts longer than retention keeps statuses.
+func (x *trial) outage() {
+	x.Crash()
+	x.dropHistory()
+	x.restart()
+	for _, m := range x.runs {
+		m.events, m.retained, m.behind = nil, map[string]string{}, true
+	}
+}
+
+// backUpOrRestore takes a backup, or restores the one that it took before.
+func (x *trial) backUpOrRestore() {
+	if x.file != nil {
+		x.backups.restore(x.file, false)
+		for i, m := range x.saved {
+			if m.refusal() != nil {
+				continue
+			}
+			m.event("ended", status.RunFailed)
+			if m.rev, m.restored = x.get(m.id).Rev, true; m.rev <= x.runs[i].rev {
+				x.t.Fatalf("%s: the rev of %s went from %d to %d", x.c, m.id, x.runs[i].rev, m.rev)
+			}
+		}
+		x.runs, x.file = x.saved, nil
+		return
+	}
+	x.file, x.saved = x.backups.take(), nil
+	for _, m := range x.runs {
+		saved := *m
+		saved.parts, saved.retained, saved.ids = maps.Clone(m.parts), maps.Clone(m.retained), maps.Clone(m.ids)
+		saved.questions, saved.events = maps.Clone(m.questions), slices.Clone(m.events)
+		x.saved = append(x.saved, &saved)
+	}
+	if x.random.IntN(2) == 0 { // a planned move
+		x.backups.restore(x.file, true)
 	}
 }
 
@@ -176,7 +261,7 @@ func (x *trial) elapse() {
 	for _, m := range x.runs {
 		if m.impatient && m.state == status.RunRunning {
 			testkit.Eventually(x.t, m.id+" ends", func() bool {
-				if x.do("", nil, `{"op":"get","run":%q,"wait":"3s","rev":%d}`, m.id, len(m.events)).State.Ended() {
+				if x.do("", nil, `{"op":"get","run":%q,"wait":"3s","rev":%d}`, m.id, m.rev).State.Ended() {
 					return true
 				}
 				x.Elapse(time.Hour) // a stall of the test has restarted the timeout
@@ -200,7 +285,7 @@ func (x *trial) compare(m *modelRun) {
 			winners[id] = q.Answer.User
 		}
 	}
-	if got.State != m.state || got.CancelledBy != m.cancelled || !maps.Equal(got.Parts, m.parts) || !maps.Equal(winners, m.questions) || int(got.Rev) != len(m.events) {
+	if got.State != m.state || got.CancelledBy != m.cancelled || !maps.Equal(got.Parts, m.parts) || !maps.Equal(winners, m.questions) || got.Rev != m.rev {
 		x.t.Fatalf("%s:\n got %+v\nwant %+v", x.c, got, m)
 	}
 	var events []string
@@ -217,20 +302,21 @@ func (x *trial) compare(m *modelRun) {
 			events = append(events, s.Metadata.Event)
 		}
 	}
-	if !slices.Equal(events, m.events) || !maps.Equal(parts, m.parts) {
+	if !slices.Equal(events, m.events) || !maps.Equal(parts, m.retained) {
 		x.t.Fatalf("%s: the stream has %q and %q, want %+v", x.c, events, parts, m)
 	}
 }
 
 func TestRandomOperationsMatchAModel(t *testing.T) {
 	s := newServer(t, streams.Retention{}, runs.Options{})
+	backups := s.startBackups()
 	for seed := range uint64(8) {
 		s.c = status.ConversationID(fmt.Sprint("seed", seed))
-		x := &trial{server: s, random: rand.New(rand.NewPCG(seed, 0))}
+		x := &trial{server: s, backups: backups, random: rand.New(rand.NewPCG(seed, 0))}
 		for i := range 4 {
 			x.runs = append(x.runs, &modelRun{
 				id: fmt.Sprint("r", i), impatient: i%2 == 0,
-				parts: map[string]string{}, ids: map[string]bool{}, questions: map[string]status.UserID{},
+				parts: map[string]string{}, retained: map[string]string{}, ids: map[string]modelDelta{}, questions: map[string]status.UserID{},
 			})
 		}
 		for range 150 {

@@ -38,14 +38,29 @@ func (o *owner) execute(ctx context.Context, c call) (any, error) {
 	case c.Request.Op == "heartbeat":
 		return o.view(r, c), nil
 	case c.Request.Op == "get":
-		return o.get(ctx, r, c)
+		v, err := o.get(ctx, r, c)
+		if err == nil {
+			err = o.redact(ctx, r, c, &v)
+		}
+		return v, err
 	}
 	r.turn.Lock()
 	defer r.turn.Unlock()
 	if o.ctx.Err() != nil { // the record in memory may be outdated
 		return nil, errUnavailable
 	}
+	if err := o.failIfInterrupted(r); err != nil {
+		return nil, err
+	}
 	e, err := decide(r.rec, c, o.opts.Questions)
+	if e != nil && e.Kind == eventAsked {
+		o.mu.Lock()
+		bad := o.admit(r.c, len(e.Text)+len(e.Metadata))
+		o.mu.Unlock()
+		if bad != nil {
+			return nil, bad
+		}
+	}
 	if e != nil {
 		err = o.commit(r, *e, o.permitFor(ctx, c))
 	}
@@ -80,6 +95,8 @@ func decide(rec record, c call, maxQuestions int) (*event, error) {
 		return nil, status.ErrNotTheirs.Withf("%s", status.NotTheirs(string(c.Conversation)))
 	}
 	switch {
+	case rec.repeats(c):
+		return nil, nil
 	case req.Op == "answer" && !asked:
 		return nil, status.ErrQuestionNotFound.Withf("run %q has no question %q", rec.ID, req.Question)
 	case req.Op == "answer" && q.State != status.QuestionOpen:
@@ -89,9 +106,6 @@ func decide(rec record, c call, maxQuestions int) (*event, error) {
 			return nil, status.ErrBadAnswer.Withf("value is missing, or not one of the question's options")
 		}
 		return &event{Kind: eventAnswered, Question: req.Question, User: c.User, Value: req.Value}, nil
-	case req.Op == "end" && req.State == rec.State && sameJSON(req.Error, rec.Error) && sameJSON(req.Result, rec.Result),
-		req.Op == "ask" && asked && q.Text == req.Text && slices.Equal(q.Options, req.Options):
-		return nil, nil
 	case rec.State.Ended():
 		return nil, hasEnded(rec.ID)
 	case req.Op == "end":
@@ -114,6 +128,22 @@ func decide(rec record, c call, maxQuestions int) (*event, error) {
 	}
 	expires := time.Now().UTC().Add(durationOr(req.Timeout, defaultQuestionTimeout))
 	return &event{Kind: eventAsked, Question: req.Question, Text: req.Text, Options: req.Options, Metadata: req.Metadata, ExpiresAt: expires}, nil
+}
+
+// repeats reports whether the request has taken effect already. The same id is not enough: an
+// answer counts only for the question that the user saw.
+func (r record) repeats(c call) bool {
+	req := c.Request
+	q, asked := r.Questions[req.Question]
+	switch req.Op {
+	case "ask":
+		return asked && q.Text == req.Text && slices.Equal(q.Options, req.Options) && sameJSON(q.Metadata, req.Metadata)
+	case "answer":
+		return q.Answer != nil && q.Answer.User == c.User && sameJSON(q.Answer.Value, req.Value)
+	case "cancel":
+		return r.CancelRequested && r.CancelledBy == c.User
+	}
+	return req.State == r.State && sameJSON(req.Error, r.Error) && sameJSON(req.Result, r.Result)
 }
 
 // sameJSON ignores the order of fields and how strings are escaped, which may differ in a retry.
@@ -145,7 +175,10 @@ func (o *owner) start(ctx context.Context, c call) (any, error) {
 	}
 	o.mu.Lock()
 	defer o.mu.Unlock()
-	if r.rec.Rev == 0 && !r.gone { // it was denied
+	switch {
+	case r.gone: // a concurrent start was denied
+		return nil, errUnavailable
+	case r.rec.Rev == 0:
 		o.remove(r.entry)
 	}
 	o.hear(r, time.Now())
@@ -162,7 +195,7 @@ func (o *owner) findOrAdd(c call) (*entry, *status.Error) {
 	if in := o.conversations[c.Conversation]; in != nil && in.open >= o.opts.Open {
 		return nil, status.ErrRunLimit.Withf("conversation %q has %d open runs, which is the limit (runs.open): end one", c.Conversation, in.open)
 	}
-	if bad := o.storageError(); bad != nil {
+	if bad := o.admit(c.Conversation, runOverhead); bad != nil {
 		return nil, bad
 	}
 	rec := record{Seq: o.lastSeq, Run: status.Run{

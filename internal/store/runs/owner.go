@@ -20,10 +20,12 @@ type owner struct {
 	subs   []*nats.Subscription
 	inbox  string // prefix of acknowledgements
 	epoch  string
+	// writesLostAt is when a start last found that unsynced writes were lost.
+	writesLostAt time.Time
 	// ticked is when the loop last ran, in nanoseconds since Service.began; 0 during recovery.
-	ticked atomic.Int64
-	bursts failedBursts
-	filter busyFilter
+	ticked  atomic.Int64
+	bursts  failedBursts
+	journal journal
 
 	deleting sync.RWMutex // held for writing while runs are deleted, for reading by start
 
@@ -32,11 +34,12 @@ type owner struct {
 	clock
 	retention
 	backlog
-	flights  map[uint64]*flight
-	token    uint64                 // of the last flight
-	lastSeq  uint64                 // highest known sequence of STATUS
-	busy     map[*run]*conversation // may have statuses in flight, or unsaved text
-	sweeping bool                   // expire is at work
+	sweeps
+	flights    map[uint64]*flight
+	token      uint64            // of the last flight
+	lastSeq    uint64            // highest known sequence of STATUS
+	busy       map[*run]struct{} // may have statuses in flight, or unsaved text
+	endedParts map[*entry]parts  // cached by partsOf
 }
 
 // run is an open or recently ended run, or a temporary copy of an older one.
@@ -53,6 +56,7 @@ type run struct {
 	heard             time.Duration // on owner.clock
 	changed           chan struct{} // closed by the next event
 	attended          bool          // attend is waiting for its turn
+	interruption      string        // why it must end as failed, if so
 
 	text
 	queue   []*flight // sent to STATUS, in order
@@ -62,9 +66,10 @@ type run struct {
 
 func newOwner(s *Service) *owner {
 	o := &owner{
-		Service: s, inbox: s.deps.Ingest.NewInbox() + ".", flights: map[uint64]*flight{}, busy: map[*run]*conversation{},
+		Service: s, inbox: s.deps.Ingest.NewInbox() + ".", flights: map[uint64]*flight{}, busy: map[*run]struct{}{},
 		index: index{conversations: map[status.ConversationID]*conversation{}, open: map[*run]struct{}{}, limit: s.opts.StorageBytes},
 	}
+	o.journal.wake = make(chan struct{}, 1)
 	o.ctx, o.resign = context.WithCancel(s.ctx)
 	return o
 }
@@ -99,8 +104,13 @@ func (o *owner) close() {
 	for _, sub := range o.subs {
 		_ = sub.Unsubscribe()
 	}
+	o.journal.running.Wait()
 	o.mu.Lock()
 	defer o.mu.Unlock()
+	for _, f := range o.journal.waiting {
+		o.finish(f, errUnavailable.Response())
+	}
+	o.journal.waiting = nil
 	for r := range o.open {
 		o.abandon(r, errUnavailable)
 	}
@@ -108,11 +118,11 @@ func (o *owner) close() {
 
 // abandon rejects the run's statuses that have no reply yet. mu is held.
 func (o *owner) abandon(r *run, why *status.Error) {
-	for _, f := range slices.Concat(r.queue, r.held, r.unanswered) {
+	for _, f := range slices.Concat(r.queue, r.held) {
 		delete(o.flights, f.token)
 		o.finish(f, why.Response())
 	}
-	r.queue, r.held, r.unanswered = nil, nil, nil
+	r.queue, r.held = nil, nil
 }
 
 // subscribe uses no queue group, because a frozen predecessor would get a share of the messages.
@@ -126,7 +136,7 @@ func (o *owner) subscribe(nc *nats.Conn, subject string, h nats.MsgHandler) erro
 
 // tick starts the work that is due. The goroutines end with the term at the latest.
 func (o *owner) tick() {
-	disturbed := o.deps.Disturbed()
+	disturbed, contact := o.deps.Disturbed()
 	o.mu.Lock()
 	defer o.mu.Unlock()
 	now := time.Now()
@@ -135,27 +145,22 @@ func (o *owner) tick() {
 		if len(r.queue) > 0 {
 			o.checkFlight(r.queue[0], now)
 		}
-		switch {
-		case len(r.unsaved) > 0 && now.Sub(r.unsaved[0].since) >= saveAfter:
-			o.attend(r)
-		case len(r.queue) == 0 && len(r.unsaved) == 0 && r.turn.TryLock(): // no write is in progress
+		if len(r.queue) == 0 && len(r.unsaved) == 0 && r.turn.TryLock() { // no write is in progress
 			r.turn.Unlock()
-			o.markIdle(r)
+			delete(o.busy, r)
 		}
 	}
-	o.checkTimeouts()
+	o.startCheckpoint(now)
+	o.checkTimeouts(contact)
 	o.archive(now)
-	if !o.sweeping && o.expired(now) != nil {
-		o.sweeping = true
-		go o.expire()
-	}
+	o.startSweep(now)
 	if o.deps.Clustered && now.Sub(o.retention.read) > time.Minute { // another node may change it
 		o.retention.read = now
 		go func() { _, _ = o.readRetention() }()
 	}
 }
 
-// attend saves the run's text and applies its timeouts in the background. mu is held.
+// attend saves the run's text and applies its interruption and timeouts in the background. mu is held.
 func (o *owner) attend(r *run) {
 	if r.attended {
 		return
@@ -167,7 +172,11 @@ func (o *owner) attend(r *run) {
 		o.mu.Lock()
 		r.attended = false
 		o.mu.Unlock()
-		for _, err := o.save(r); err == nil; { // a failure has ended the term
+		_, err := o.save(r)
+		if err == nil {
+			err = o.failIfInterrupted(r)
+		}
+		for err == nil { // a failure has ended the term
 			o.mu.Lock()
 			e := o.due(r)
 			o.mu.Unlock()
@@ -177,18 +186,4 @@ func (o *owner) attend(r *run) {
 			err = o.commit(r, *e, nil)
 		}
 	}()
-}
-
-// saveAll saves what is only in STATUS, within maxStall.
-func (o *owner) saveAll() {
-	var unsaved []*run
-	o.mu.Lock()
-	for r := range o.busy {
-		unsaved = append(unsaved, r)
-	}
-	o.mu.Unlock()
-	defer time.AfterFunc(maxStall, o.resign).Stop()
-	for _, r := range unsaved {
-		o.flush(r)
-	}
 }

@@ -56,11 +56,11 @@ func (o *owner) await(ctx context.Context, r *run, req status.RunRequest) {
 	}
 }
 
-func (o *owner) get(ctx context.Context, r *run, c call) (any, error) {
+func (o *owner) get(ctx context.Context, r *run, c call) (status.Run, error) {
 	if cursor := c.Request.Cursor; cursor != "" {
 		var after, upTo uint64
 		if _, err := fmt.Sscanf(cursor, "%d-%d", &after, &upTo); err != nil {
-			return nil, status.ErrBadRequest.Withf("cursor %s is not the more of a reply", status.Quote(cursor))
+			return status.Run{}, status.ErrBadRequest.Withf("cursor %s is not the more of a reply", status.Quote(cursor))
 		}
 		var err error
 		v := o.summary(r, c)
@@ -84,10 +84,12 @@ func (o *owner) get(ctx context.Context, r *run, c call) (any, error) {
 func (o *owner) snapshot(ctx context.Context, r *run, c call, withText bool) (v status.Run, lastChunk uint64, err error) {
 	r.turn.Lock()
 	defer r.turn.Unlock()
-	// An idle run's own last status may be gone, and resuming from it would report a gap.
-	var last stored
-	if withText {
-		if last, err = fetch(ctx, o.deps.Reads, streamStatus, query{Last: status.ConversationSubjects(r.c)}); err == nil {
+	if withText && r.rec.Evicted {
+		return v, 0, status.ErrRunNotFound.Withf("run %q was deleted to free storage (runs.storage)", r.id)
+	}
+	var last uint64
+	if withText || c.Request.Wait == "" { // a worker's long poll needs no position
+		if last, err = o.position(ctx, r.c); err == nil {
 			err = o.drain(r)
 		}
 	}
@@ -98,14 +100,28 @@ func (o *owner) snapshot(ctx context.Context, r *run, c call, withText bool) (v 
 	if err == nil && withText && r.textSeq == 0 && r.rec.ChunkBytes > 0 { // it is archived
 		var m stored
 		m, err = fetch(ctx, o.deps.State, streamRuns, query{Last: runSubject(r.c, r.id, kindText)})
-		r.textSeq = m.Seq
+		if r.textSeq = m.Seq; err == nil && m.Seq == 0 { // evicted meanwhile
+			err = notFound(r.id)
+		}
 	}
 	o.mu.Lock()
 	defer o.mu.Unlock()
 	v = r.rec.viewFor(c)
 	// An ended run may be older than STATUS, if that was re-created.
-	v.Progress, v.UpToSeq, v.Epoch = r.progress, max(min(seq, o.lastSeq), last.Seq), o.epoch
+	v.Progress, v.UpToSeq, v.Epoch = r.progress, max(min(seq, o.lastSeq), last), o.epoch
 	return v, r.textSeq, err
+}
+
+// position returns a sequence after which the conversation has no status, and from which a
+// subscriber can resume without a gap. A run's own last status will not do: retention may have
+// removed it, and all others of the conversation.
+func (o *owner) position(ctx context.Context, c status.ConversationID) (uint64, error) {
+	last, err := fetch(ctx, o.deps.Reads, streamStatus, query{Last: status.ConversationSubjects(c)})
+	if err != nil || last.Seq != 0 {
+		return last.Seq, err
+	}
+	info, err := o.readRetention()
+	return info.State.LastSeq, err
 }
 
 // listing is the reply to list.
@@ -168,7 +184,7 @@ func (o *owner) newest(c status.ConversationID, before int64, states []status.Ru
 		if len(found) == n {
 			break
 		}
-		if e.state != "" && (states == nil || slices.Contains(states, e.state)) {
+		if e.state != "" && !e.evicted && (states == nil || slices.Contains(states, e.state)) {
 			found = append(found, e)
 		}
 	}

@@ -17,6 +17,12 @@ type record struct {
 	Pending *event `json:"pending,omitempty"`
 	// ChunkBytes is the size of the earlier chunks.
 	ChunkBytes int `json:"chunk_bytes"`
+	// Restored means that the run was open in a backup, and must end as failed.
+	Restored bool `json:"restored,omitempty"`
+	// KeptAt is when a restore kept it open instead. This server's earlier power cuts do not affect it.
+	KeptAt time.Time `json:"kept_at,omitzero"`
+	// Evicted means that the text was deleted to free storage. The record only serves retries.
+	Evicted bool `json:"evicted,omitempty"`
 }
 
 // chunk is a message on run.<c>.<run>.text: what was appended since the previous one.
@@ -27,6 +33,10 @@ type chunk struct {
 	// IDs holds the hash and sequence of each delta with a message id, 8 bytes each. After a
 	// restart, STATUS deduplicates only the messages that retention has left.
 	IDs []byte `json:"ids,omitempty"`
+	// Sums holds the hashes of their contents, 4 bytes each. Chunks of db59649 have neither
+	// Sums nor Categories.
+	Sums       []byte `json:"sums,omitempty"`
+	Categories parts  `json:"categories,omitempty"`
 }
 
 // Kinds of event.
@@ -62,7 +72,7 @@ type event struct {
 func (r record) apply(e event) record {
 	questions := map[string]status.Question{}
 	maps.Copy(questions, r.Questions)
-	r.Rev, r.Questions, r.State = r.Rev+1, questions, status.RunRunning
+	r.Rev, r.Questions, r.State = e.Rev, questions, status.RunRunning
 	q := questions[e.Question]
 	switch e.Kind {
 	case eventCancel:
@@ -82,7 +92,7 @@ func (r record) apply(e event) record {
 	for id, q := range questions {
 		switch {
 		case q.State != status.QuestionOpen:
-		case r.State.Ended():
+		case r.State.Ended(), r.CancelRequested:
 			q.State = status.QuestionClosed
 			questions[id] = q
 		default:

@@ -12,6 +12,7 @@ import (
 	"github.com/nats-io/nats.go"
 	"github.com/nats-io/nats.go/jetstream"
 
+	"github.com/statuswire/statuswire/internal/protocol/ingest"
 	"github.com/statuswire/statuswire/status"
 )
 
@@ -66,31 +67,33 @@ type submission struct {
 	cat    status.Category
 	fields status.RunFields
 	claims []string // the runs whose events it resembles
+	key    string   // the name of its key; empty if it is not known
 	m      *nats.Msg
 }
 
 func newSubmission(c status.ConversationID, cat status.Category, m *nats.Msg) submission {
 	fields := status.RunFieldsOf(m.Data)
-	return submission{c, cat, fields, fields.Impersonates(cat), m}
+	key := strings.Join(m.Header[ingest.HeaderKey], "")
+	delete(m.Header, ingest.HeaderKey)
+	return submission{c, cat, fields, fields.Impersonates(cat), key, m}
 }
 
 func (s *submission) namesRun() bool { return s.fields.Run != "" || s.claims != nil }
 
 // Wants is false if the caller may store the status without Submit. It allocates nothing for a
-// status without a run, unless that begins a checkpoint.
+// status without a run.
 func (s *Service) Wants(c status.ConversationID, cat status.Category, payload []byte) bool {
 	fields := status.RunFieldsOf(payload)
-	return fields.Run != "" || fields.Impersonates(cat) != nil || s.routes.follow(c, false) || !s.countPlain(c, false)
+	return fields.Run != "" || fields.Impersonates(cat) != nil || s.routes.follow(c, false)
 }
 
 // Submit takes a validated status for ingest.<c>.<cat>. If it returns false and no error, the
 // caller stores the status itself. Otherwise the publisher gets its reply from here. Submit may
 // change m's reply subject and headers, but keeps no reference to m, which may be submitted again.
-// It waits while the conversation is too far ahead of its last checkpoint.
+// It waits while storage is far behind the run.
 func (s *Service) Submit(c status.ConversationID, cat status.Category, m *nats.Msg) (bool, *status.Error) {
 	sub := newSubmission(c, cat, m)
 	if !sub.namesRun() && !s.routes.follow(c, false) {
-		s.countPlain(c, true)
 		return false, nil
 	}
 	if err := s.deps.Storable(); err != nil {
@@ -104,6 +107,9 @@ func (s *Service) Submit(c status.ConversationID, cat status.Category, m *nats.M
 	}
 	s.routes.follow(c, sub.namesRun())
 	header := nats.Header{headerSubject: {status.Subject(c, cat)}, headerReply: {m.Reply}}
+	if sub.key != "" { // not in a header of its own, which an owner of db59649 would store
+		header.Add(headerSubject, sub.key)
+	}
 	maps.Copy(header, m.Header)
 	if s.deps.Ingest.PublishMsg(&nats.Msg{Subject: StatusSubject, Header: header, Data: m.Data}) != nil {
 		return false, errUnavailable
@@ -127,7 +133,8 @@ func (s *Service) withoutOwner(sub *submission) *status.Error {
 	ctx, cancel := context.WithTimeout(s.ctx, lookupTimeout)
 	defer cancel()
 	m, err := fetch(ctx, s.deps.State, streamRuns, query{Last: runSubject(sub.c, run, kindState)})
-	if err == nil && m.Seq == 0 || hasCode(err, jetstream.JSErrCodeStreamNotFound) {
+	// RUNS is missing if all storage nodes are older than runs, but also during a restore.
+	if err == nil && m.Seq == 0 || hasCode(err, jetstream.JSErrCodeStreamNotFound) && !s.hadOwner.Load() {
 		return nil
 	}
 	if err != nil {
@@ -144,6 +151,7 @@ func (o *owner) routed(m *nats.Msg) {
 	}
 	reply := m.Header.Get(headerReply)
 	out := &nats.Msg{Subject: status.IngestSubject(c, cat), Reply: reply, Header: m.Header, Data: m.Data}
+	m.Header[ingest.HeaderKey] = m.Header[headerSubject][1:]
 	delete(m.Header, headerSubject)
 	delete(m.Header, headerReply)
 	sub, taken, bad := newSubmission(c, cat, out), false, o.bursts.failure(reply)

@@ -101,50 +101,6 @@ func TestShortRetentionLosesNoAcknowledgedDelta(t *testing.T) {
 	}
 }
 
-func TestOtherStatusesDoNotDisplaceUnsavedText(t *testing.T) {
-	const kept = 10_000 // by retention
-	s := newServer(t, streams.Retention{}, runs.Options{})
-	s.do("", nil, `{"op":"start","run":"slow"}`)
-	s.do("", nil, `{"op":"start","run":"fast"}`)
-	want := ""
-	for i, other := range []string{`{"text":"plain"}`, `{"run":"fast","append":"a","text":"x"}`} {
-		s.append(nil, "slow", "a", strconv.Itoa(i), "kept")
-		s.PostponeSaves()
-		for range kept {
-			s.check(other, s.submit("engine", other, ""), nil)
-		}
-		s.check(other, s.publish("engine", other), nil)
-		s.restart()
-		if want += "kept"; s.get("slow").Parts["a"] != want {
-			t.Errorf("after %s, the slow run has %q", other, s.get("slow").Parts["a"])
-		}
-	}
-	if fast := s.get("fast").Parts["a"]; len(fast) != kept+1 {
-		t.Errorf("the fast run has %d bytes", len(fast))
-	}
-}
-
-func TestStatusesWaitForALateCheckpoint(t *testing.T) {
-	const kept = 100
-	s := newServer(t, streams.Retention{MaxPerSubject: kept}, runs.Options{})
-	s.do("", nil, `{"op":"start","run":"r"}`)
-	resume := s.HoldWrites("c", "r")
-	s.check("a delta", s.submit("engine", delta("r", "a", "1", "kept"), ""), nil)
-	plain, passed := []byte(`{"text":"plain"}`), 0
-	for passed < kept && !s.Wants("c", "engine", plain) {
-		passed++
-	}
-	other := s.Wants("other", "engine", plain)
-	resume()
-	if passed == kept || other {
-		t.Errorf("%d statuses passed without a checkpoint; another conversation waits: %v", passed, other)
-	}
-	s.check("a status", s.publish("engine", string(plain)), nil)
-	if n := s.inRuns(); n != 2 {
-		t.Errorf("RUNS has %d messages, want the record and a chunk", n)
-	}
-}
-
 // The largest record and the largest page together exceed the max_payload of NATS.
 func TestALargeRecordAndTextAreNotSentInOneMessage(t *testing.T) {
 	s := newServer(t, streams.Retention{}, runs.Options{})
@@ -350,18 +306,37 @@ func TestEndedRunsExpireWithRetention(t *testing.T) {
 	}
 }
 
-func TestFullStorageDeletesTheOldestEndedRuns(t *testing.T) {
-	s := newServer(t, streams.Retention{}, runs.Options{StorageBytes: 100_000})
-	text := strings.Repeat("x", 18_000)
-	for _, id := range []string{"a", "b", "c", "d"} {
-		s.complete(id, text)
+func TestAccessIsCheckedAfterARequestHasWaited(t *testing.T) {
+	s := newServer(t, streams.Retention{}, runs.Options{})
+	s.do("", nil, `{"op":"start","run":"r"}`)
+	s.do("", nil, `{"op":"ask","run":"r","question":"q","text":"Go?"}`)
+	resume, result := s.HoldWrites("c", "r"), make(chan *status.Error)
+	go func() {
+		_, bad := s.try("bob", `{"op":"answer","run":"r","question":"q","value":true}`)
+		result <- bad
+	}()
+	s.removed.Store(status.UserID("bob"), true)
+	resume()
+	s.check("the answer", <-result, status.ErrNotTheirs)
+
+	s.removed.Store(status.UserID(""), true)
+	s.do("", status.ErrNotTheirs, `{"op":"start","run":"denied"}`)
+	s.do("", status.ErrNotTheirs, `{"op":"end","run":"r","state":"failed"}`)
+	s.append(nil, "r", "a", "1", "another key still writes")
+	if got := s.get("r"); got.State != status.RunWaiting || s.Stats().Open != 1 {
+		t.Errorf("the run is %s, and %d are open", got.State, s.Stats().Open)
 	}
-	testkit.Eventually(s.t, "a is deleted", func() bool { return slices.Equal(s.list(""), []string{"d", "c", "b"}) })
-	s.opts.StorageBytes = 30_000
-	s.restart()
-	s.do("", nil, `{"op":"start","run":"e"}`)
-	s.do("", nil, `{"op":"get","run":"e","wait":"300ms"}`)
-	if got := s.list(""); len(got) != 4 {
-		t.Errorf("a lower setting left %v", got)
+}
+
+func TestATimeoutWaitsUntilAllNodesWereHeardAfterIt(t *testing.T) {
+	s := newServer(t, streams.Retention{}, runs.Options{})
+	s.contact.Store(time.Now())
+	s.do("", nil, `{"op":"start","run":"r","timeout":"100ms"}`)
+	if got := s.do("", nil, `{"op":"get","run":"r","wait":"500ms"}`); got.State != status.RunRunning {
+		t.Fatalf("the run is %s", got.State)
 	}
+	testkit.Eventually(t, "the run times out", func() bool {
+		s.contact.Store(time.Now())
+		return s.get("r").State == status.RunTimedOut
+	})
 }

@@ -28,6 +28,8 @@ type Sender struct {
 	Token        *credential.Token `json:"token,omitempty"`
 	Key          *credential.Key   `json:"key,omitempty"`
 	PossibleKeys []credential.Key  `json:"possible_keys,omitempty"`
+	// Reader is the name of the key that gets a service's reply. It is empty if that is not known.
+	Reader string `json:"reader,omitempty"`
 }
 
 // call is a request with its sender.

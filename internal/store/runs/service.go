@@ -1,7 +1,7 @@
 // Package runs keeps the state and text of runs. The node that leads the stream STATUS owns all
 // runs; other nodes pass their requests and statuses to it, which gives each run one order.
 //
-//	delta ─▶ owner ─▶ STATUS ─▶ acknowledgement      text is copied to RUNS in chunks
+//	delta ─▶ owner ─▶ STATUS ─▶ RUNS (journal) ─▶ acknowledgement
 //	event ─▶ owner ─▶ RUNS (pending) ─▶ STATUS ─▶ RUNS
 //
 // An owner that cannot tell whether a write succeeded discards its memory and recovers from the
@@ -51,7 +51,7 @@ type Options struct {
 	Parts        int   // per run; default 256
 	Questions    int   // per run; default 64
 	TextBytes    int   // per run; default 4 MiB
-	StorageBytes int64 // of all runs, above which the oldest ended ones are deleted; default 1 GiB
+	StorageBytes int64 // of all runs (see quota.go); default 1 GiB
 }
 
 // DefaultOptions returns the default limits.
@@ -72,8 +72,14 @@ type Deps struct {
 	OnSequence func(uint64)
 	// Storable returns why STATUS cannot store, if so. It must not block.
 	Storable func() error
-	// Disturbed reports whether heartbeats may be failing for reasons of the server's own.
-	Disturbed func() bool
+	// Disturbed reports whether heartbeats may be failing for reasons of the server's own, and
+	// when all other nodes were last known to be connected. That is zero without other nodes.
+	Disturbed func() (disturbed bool, contact time.Time)
+	// MayPublish reports whether a key that has published to the category used may also publish
+	// to other. Without a name, that must hold for every such key. It must not block.
+	MayPublish func(key string, c status.ConversationID, used, other status.Category) bool
+	// ReaderOf returns Sender.Reader for a NATS request.
+	ReaderOf func(*nats.Msg) string
 	// Authorize returns why the sender may not write to the conversation now, if so. The owner
 	// calls it just before it stores the event of a request, and before each retry of that write.
 	Authorize func(context.Context, status.ConversationID, Sender) *status.Error
@@ -94,6 +100,7 @@ type Service struct {
 	owner    atomic.Pointer[owner] // nil unless this node owns the runs and has recovered them
 	latest   atomic.Pointer[owner] // also during recovery
 	noLookup atomic.Int64          // until when withoutOwner does not read RUNS, in nanoseconds since began
+	hadOwner atomic.Bool           // on any node
 	counts   counts
 	began    time.Time
 	slots    chan struct{} // one value per request in progress
@@ -130,10 +137,11 @@ func (s *Service) Start(context.Context) error {
 	return nil
 }
 
-// Stop saves the text that is only in STATUS and ends all work.
+// Stop moves the journal into chunks, for a successor of db59649, and ends all work.
 func (s *Service) Stop(context.Context) error {
 	if o := s.owner.Load(); o != nil {
-		o.saveAll()
+		defer time.AfterFunc(maxStall, o.resign).Stop()
+		_ = o.checkpoint() // after a failure, the next owner reads the journal
 	}
 	s.cancel()
 	s.running.Wait()
@@ -162,6 +170,9 @@ func (s *Service) loop() {
 	for pause.For(s.ctx.Done(), tickEvery) {
 		o := s.owner.Load()
 		if o == nil {
+			if s.deps.Clustered && !s.hadOwner.Load() && s.deps.HasOwner() {
+				s.hadOwner.Store(true)
+			}
 			if s.deps.Leads() {
 				s.takeOver()
 			}
@@ -186,6 +197,7 @@ func (s *Service) takeOver() {
 	if err == nil {
 		o.ticked.Store(int64(time.Since(s.began)))
 		s.owner.Store(o)
+		s.hadOwner.Store(true)
 		if s.deps.Clustered {
 			err = o.subscribe(s.deps.State, requestSubject, o.serve)
 		}
@@ -216,8 +228,12 @@ func (s *Service) Do(ctx context.Context, c status.ConversationID, sender Sender
 
 // Request is Do for a service's NATS request. It returns at once and calls reply later.
 func (s *Service) Request(c status.ConversationID, body []byte, reply func([]byte)) {
-	body = bytes.Clone(body)
-	sender := Sender{Role: RoleService}
+	s.RequestMsg(c, &nats.Msg{Data: body}, reply)
+}
+
+// RequestMsg is Request with the whole message, which shows whose reply it is.
+func (s *Service) RequestMsg(c status.ConversationID, m *nats.Msg, reply func([]byte)) {
+	body, sender := bytes.Clone(m.Data), Sender{Role: RoleService, Reader: s.deps.ReaderOf(m)}
 	if s.deps.Publishers != nil {
 		sender.PossibleKeys = s.deps.Publishers(c, status.RunRequests)
 	}

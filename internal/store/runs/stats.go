@@ -3,6 +3,7 @@ package runs
 import (
 	"maps"
 	"sync"
+	"sync/atomic"
 
 	"github.com/statuswire/statuswire/status"
 )
@@ -12,12 +13,16 @@ type Stats struct {
 	// Open and Bytes are 0 on a node that does not own the runs.
 	Open  int
 	Bytes int64 // counted towards Options.StorageBytes
-	// Started and Ended count since the process started.
-	Started uint64
-	Ended   map[status.RunState]uint64
+	Limit int64 // Options.StorageBytes
+	// The rest counts since the process started.
+	Refused, Evicted uint64 // writes and ended runs, for lack of storage
+	Started          uint64
+	Ended            map[status.RunState]uint64
 }
 
 type counts struct {
+	refused, evicted atomic.Uint64
+
 	mu      sync.Mutex // guards what follows
 	started uint64
 	ended   map[status.RunState]uint64
@@ -39,6 +44,7 @@ func (s *Service) Stats() Stats {
 	s.counts.mu.Lock()
 	stats := Stats{Started: s.counts.started, Ended: maps.Clone(s.counts.ended)}
 	s.counts.mu.Unlock()
+	stats.Limit, stats.Refused, stats.Evicted = s.opts.StorageBytes, s.counts.refused.Load(), s.counts.evicted.Load()
 	if o := s.owner.Load(); o != nil {
 		o.mu.Lock()
 		defer o.mu.Unlock()

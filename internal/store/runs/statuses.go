@@ -3,7 +3,6 @@ package runs
 import (
 	"bytes"
 	"fmt"
-	"hash/fnv"
 	"strconv"
 	"strings"
 	"time"
@@ -29,9 +28,13 @@ var errReserved = status.ErrRunReserved.Withf("metadata.state and metadata.run_e
 type flight struct {
 	run        *run
 	token      uint64
+	category   status.Category
 	part, text string
 	progress   []byte
 	id         uint64 // hash of the message id; 0 for none
+	sum        uint32 // hash of the content, if it has an id
+	appendedAt uint64 // sequence of a delta that was appended
+	offset     int    // where in the run's text
 	size       int
 	sent       time.Time
 	reply      string        // the publisher's subject
@@ -40,13 +43,9 @@ type flight struct {
 }
 
 func newFlight(cat status.Category, fields status.RunFields, id string, data []byte) (f *flight, bad *status.Error) {
-	f = &flight{size: len(data)}
-	if id != "" {
-		h := fnv.New64a()
-		h.Write([]byte(id))
-		f.id = h.Sum64()
-	}
+	f = &flight{category: cat, size: len(data)}
 	f.part, f.text, bad = fields.Delta()
+	f.identify(id, data)
 	if cat == "progress" && f.part == "" && len(data) <= maxProgressBytes {
 		f.progress = bytes.Clone(data)
 	}
@@ -57,7 +56,7 @@ func newFlight(cat status.Category, fields status.RunFields, id string, data []b
 func (o *owner) submit(s *submission) (bool, *status.Error) {
 	o.mu.Lock()
 	defer o.mu.Unlock()
-	o.pace(s.c)
+	o.pace(s.c, s.fields.Run)
 	e := o.lookup(s.c, s.fields.Run)
 	if e == nil || !e.state.Ended() {
 		for _, id := range s.claims {
@@ -83,19 +82,28 @@ func (o *owner) submit(s *submission) (bool, *status.Error) {
 	f, bad := newFlight(s.cat, s.fields, id, m.Data)
 	f.reply, f.sent = m.Reply, time.Now()
 	o.hear(r, f.sent)
-	switch seq := r.ids.seq(f.id); {
+	switch seq, reused := r.ids.retryOf(f); {
 	case seq != 0:
 		o.answer(r, f, duplicateAck(seq))
 		return true, nil
-	case e.state.Ended():
+	case e.state.Ended(), r.interruption != "":
 		return false, hasEnded(e.id)
 	case bad != nil:
 		return false, bad
+	case reused != nil:
+		return false, reused
 	case r.closing:
 		r.held = append(r.held, f)
 		return true, nil
 	}
+	if bad = o.checkPart(r, f, s.key); bad != nil {
+		return false, bad
+	}
 	if bad = o.checkLimits(r, f); bad != nil {
+		if f.reply == "" { // the worker cannot know, and would continue after the gap
+			r.interrupt(reasonRejected + bad.Description)
+			o.attend(r)
+		}
 		return false, bad
 	}
 	if m.Header == nil {
@@ -107,7 +115,8 @@ func (o *owner) submit(s *submission) (bool, *status.Error) {
 	if id != "" {
 		m.Header[status.HeaderMsgID] = []string{id}
 	}
-	r.reserve(f)
+	r.ids.add(f.id, usedID{sum: f.sum})
+	o.reserve(r, f)
 	o.send(r, f, m)
 	return true, nil
 }
@@ -121,7 +130,7 @@ func (o *owner) checkLimits(r *run, f *flight) *status.Error {
 	case r.textBytes+len(f.text) > o.opts.TextBytes:
 		return status.ErrRunLimit.Withf("the text of run %q would exceed %d bytes (runs.text)", r.id, o.opts.TextBytes)
 	}
-	return o.storageError()
+	return o.admit(r.c, len(f.text))
 }
 
 func duplicateAck(seq uint64) []byte {
@@ -133,7 +142,7 @@ func (o *owner) send(r *run, f *flight, m *nats.Msg) {
 	o.token++
 	f.run, f.token = r, o.token
 	if len(r.queue) == 0 && !r.gone {
-		o.markBusy(r)
+		o.busy[r] = struct{}{}
 	}
 	o.flights[f.token], r.queue = f, append(r.queue, f)
 	m.Reply = o.inbox + strconv.FormatUint(f.token, 10)
@@ -160,7 +169,7 @@ func (o *owner) acknowledged(m *inproc.Msg) {
 	o.mu.Lock()
 	defer o.mu.Unlock()
 	f := o.flights[token]
-	if f == nil || !active { // a deposed owner must not acknowledge
+	if f == nil || !active || o.ctx.Err() != nil { // a deposed owner must not acknowledge
 		return
 	}
 	delete(o.flights, token)
@@ -176,30 +185,20 @@ func (o *owner) acknowledged(m *inproc.Msg) {
 			o.deps.OnSequence(a.Seq)
 		}
 		// A duplicate that the run does not know was stored late, by a deposed owner.
-		if a.Error == nil && (a.Seq > r.seq || a.Seq > r.ids.forgotten && r.ids.seq(f.id) == 0) {
+		if a.Error == nil && (a.Seq > r.seq || a.Seq > r.ids.forgotten && r.ids.get(f.id).seq == 0) {
 			r.append(f, a.Seq)
 			if a.Seq > o.lastSeq {
 				o.lastSeq, o.stored, o.storedAt = a.Seq, f.token, o.tickedAt
 			}
 		} else {
-			r.textBytes -= len(f.text)
+			o.release(r, f)
+		}
+		if len(r.unsaved) > 1 { // a chunk is complete
+			o.attend(r)
 		}
 		f.settle()
 		o.answer(r, f, f.response)
 	}
-}
-
-// answer replies once the run's text is safe from retention. mu is held.
-func (o *owner) answer(r *run, f *flight, response []byte) {
-	switch risk := o.atRisk(r); {
-	case risk && f.reply != "":
-		f.response, r.unanswered = response, append(r.unanswered, f)
-		o.attend(r)
-		return
-	case risk || len(r.unsaved) > 1:
-		o.attend(r)
-	}
-	o.finish(f, response)
 }
 
 func (f *flight) settle() {

@@ -5,7 +5,6 @@ import (
 	"encoding/binary"
 	"encoding/json"
 	"strconv"
-	"time"
 
 	"github.com/nats-io/nats.go"
 
@@ -19,74 +18,45 @@ const (
 	pageBytes = 2 * chunkBytes
 	// chunkOverhead is about what a stream stores beside a message's data.
 	chunkOverhead = 160
-	// saveAfter is when an incomplete chunk is stored.
-	saveAfter = 250 * time.Millisecond
-	// With more than maxUnsaved deltas that RUNS lacks, or one older than maxUnsavedAge,
-	// acknowledgements wait for it. STATUS keeps ten times as many.
-	maxUnsaved    = 1000
-	maxUnsavedAge = 2 * time.Second
-	// keptIDs is the least number of recent message ids that a run remembers.
-	keptIDs = 1 << 16
 )
 
 // text is the state of a run's parts.
 type text struct {
-	parts       map[string]struct{} // names, including those in flight
-	textBytes   int                 // including what is in flight
-	chunkBytes  int                 // in RUNS
+	parts       parts // including those in flight
+	textBytes   int   // including what is in flight
+	length      int   // of the text that STATUS has stored
+	chunkBytes  int   // in RUNS
 	progress    json.RawMessage
 	newProgress bool // no chunk has it yet
 	ids         recentIDs
 
-	unsaved      []*draft
-	unsavedCount int       // deltas in unsaved, and those being saved
-	unsavedSince time.Time // of the oldest of them
-	unanswered   []*flight // acknowledged by STATUS, and waiting for RUNS
+	unsaved    []*draft
+	unanswered int // statuses that wait for the journal
 }
 
 // draft is a chunk that is not stored yet.
 type draft struct {
-	parts       map[string][]byte
-	ids         []byte
-	seq         uint64
-	size, count int
-	since       time.Time
-}
-
-// recentIDs maps the hashes of message ids to sequences, in two generations.
-type recentIDs struct {
-	now, before map[uint64]uint64
-	forgotten   uint64 // highest sequence whose id is no longer known
-}
-
-func (r *recentIDs) add(id, seq uint64) {
-	if r.now == nil || len(r.now) >= keptIDs {
-		for _, seq := range r.before {
-			r.forgotten = max(r.forgotten, seq)
-		}
-		r.now, r.before = map[uint64]uint64{}, r.now
-	}
-	r.now[id] = seq
-}
-
-func (r *recentIDs) seq(id uint64) uint64 { return max(r.now[id], r.before[id]) }
-
-func (r *recentIDs) load(pairs []byte) {
-	for ; len(pairs) >= 16; pairs = pairs[16:] {
-		r.add(binary.BigEndian.Uint64(pairs), binary.BigEndian.Uint64(pairs[8:]))
-	}
+	parts      map[string][]byte
+	categories parts
+	ids, sums  []byte
+	seq        uint64
+	size       int
 }
 
 // reserve counts a delta towards the limits. mu is held.
-func (r *run) reserve(f *flight) {
-	if f.part == "" {
-		return
+func (o *owner) reserve(r *run, f *flight) {
+	if f.part != "" {
+		r.parts.add(f.part, f.category)
+		r.textBytes += len(f.text)
+		o.resizeText(r.entry, len(f.text))
 	}
-	if r.parts == nil {
-		r.parts = map[string]struct{}{}
-	}
-	r.parts[f.part] = struct{}{}
-	r.textBytes += len(f.text)
+}
+
+// release undoes reserve for a status that was not stored. mu is held.
+func (o *owner) release(r *run, f *flight) {
+	r.ids.release(f.id)
+	r.textBytes -= len(f.text)
+	o.resizeText(r.entry, -len(f.text))
 }
 
 // append applies a status that STATUS has stored. mu is held.
@@ -95,29 +65,22 @@ func (r *run) append(f *flight, seq uint64) {
 	if f.progress != nil {
 		r.progress, r.newProgress = f.progress, true
 	}
-	if f.id != 0 {
-		r.ids.add(f.id, seq)
-	}
+	r.ids.add(f.id, usedID{seq, f.sum})
 	if f.part == "" {
 		return
 	}
 	if n := len(r.unsaved); n == 0 || r.unsaved[n-1].size >= chunkBytes {
-		r.unsaved = append(r.unsaved, &draft{parts: map[string][]byte{}, since: time.Now()})
+		r.unsaved = append(r.unsaved, &draft{parts: map[string][]byte{}, categories: parts{}})
 	}
 	d := r.unsaved[len(r.unsaved)-1]
-	if r.unsavedCount++; r.unsavedCount == 1 {
-		r.unsavedSince = d.since
-	}
-	d.seq, d.size, d.count = r.seq, d.size+f.size, d.count+1
+	f.appendedAt, f.offset, r.length = seq, r.length, r.length+len(f.text)
+	d.seq, d.size = r.seq, d.size+f.size
+	d.categories.add(f.part, f.category)
 	d.parts[f.part] = append(d.parts[f.part], f.text...)
 	if f.id != 0 {
 		d.ids = binary.BigEndian.AppendUint64(binary.BigEndian.AppendUint64(d.ids, f.id), seq)
+		d.sums = binary.BigEndian.AppendUint32(d.sums, f.sum)
 	}
-}
-
-// atRisk reports whether retention could remove a delta before RUNS has it. mu is held.
-func (o *owner) atRisk(r *run) bool {
-	return r.unsavedCount > 0 && (o.writeThrough || r.unsavedCount > maxUnsaved || o.tickedAt.Sub(r.unsavedSince) > maxUnsavedAge)
 }
 
 // save copies the unsaved text to RUNS, which then has exactly the deltas up to the returned
@@ -125,8 +88,8 @@ func (o *owner) atRisk(r *run) bool {
 func (o *owner) save(r *run) (seq uint64, err error) {
 	var progress json.RawMessage
 	o.mu.Lock()
-	drafts, waiting, seq, gone := r.unsaved, r.unanswered, r.seq, r.gone
-	r.unsaved, r.unanswered = nil, nil
+	drafts, seq, gone := r.unsaved, r.seq, r.gone
+	r.unsaved = nil
 	if len(drafts) > 0 && r.newProgress {
 		progress, r.newProgress = r.progress, false
 	}
@@ -134,33 +97,24 @@ func (o *owner) save(r *run) (seq uint64, err error) {
 	if gone {
 		return 0, notFound(r.id)
 	}
-	size, count := 0, 0
+	size, reserved := 0, 0
 	for _, d := range drafts {
-		c := chunk{Parts: map[string]string{}, Seq: d.seq, Progress: progress, IDs: d.ids}
+		c := chunk{Parts: map[string]string{}, Seq: d.seq, Progress: progress, IDs: d.ids, Sums: d.sums, Categories: d.categories}
 		for part, text := range d.parts {
-			c.Parts[part] = string(text)
+			c.Parts[part], reserved = string(text), reserved+len(text)
 		}
 		var n int
 		if r.textSeq, n, err = o.write(runSubject(r.c, r.id, kindText), r.textSeq, c, nil); err != nil {
 			break
 		}
-		size, count, progress = size+n+chunkOverhead, count+d.count, nil
+		size, progress = size+n+chunkOverhead, nil
 	}
 	o.mu.Lock()
 	defer o.mu.Unlock()
-	o.resize(r.entry, size)
-	r.chunkBytes, r.unsavedCount = r.chunkBytes+size, r.unsavedCount-count
+	o.resizeText(r.entry, size-reserved)
+	r.chunkBytes += size
 	if err == nil && o.ctx.Err() != nil { // an earlier save may have failed
 		err = errUnavailable
-	}
-	if err == nil && len(r.unsaved) > 0 {
-		r.unsavedSince = r.unsaved[0].since
-	}
-	for _, f := range waiting {
-		if err != nil {
-			f.response = errUnavailable.Response()
-		}
-		o.finish(f, f.response)
 	}
 	return seq, err
 }
@@ -186,10 +140,11 @@ func (o *owner) chunks(ctx context.Context, r *run, after uint64, f func(seq uin
 // loadText restores what a run keeps in memory about its chunks. Nobody else uses the run yet.
 func (o *owner) loadText(r *run) error {
 	err := o.chunks(o.ctx, r, 0, func(seq uint64, c chunk, size int) bool {
-		for part, text := range c.Parts {
-			r.reserve(&flight{part: part, text: text})
+		r.parts.addChunk(c)
+		for _, text := range c.Parts {
+			r.length += len(text)
 		}
-		r.ids.load(c.IDs)
+		r.ids.load(c.IDs, c.Sums)
 		r.textSeq, r.chunkBytes = seq, r.chunkBytes+size+chunkOverhead
 		if seq > r.stateSeq {
 			if r.seq = max(r.seq, c.Seq); c.Progress != nil {
@@ -198,11 +153,16 @@ func (o *owner) loadText(r *run) error {
 		}
 		return true
 	})
+	if err == nil && !r.state.Ended() {
+		err = o.findCategories(o.ctx, r, r.parts)
+	}
 	o.mu.Lock()
 	defer o.mu.Unlock()
-	o.resize(r.entry, r.chunkBytes-r.rec.ChunkBytes)
-	if err == status.ErrInternal { // one damaged run must not hide the others
-		return nil
+	r.textBytes = r.length
+	o.resizeText(r.entry, r.chunkBytes-r.rec.ChunkBytes)
+	if err == status.ErrInternal || err == nil && r.chunkBytes < r.rec.ChunkBytes {
+		r.interrupt(reasonDamaged)
+		return nil // one damaged run must not hide the others
 	}
 	return err
 }
@@ -219,7 +179,7 @@ func (o *owner) page(ctx context.Context, r *run, after, upTo uint64, room int) 
 			for part, text := range c.Parts {
 				texts[part] = append(texts[part], text...)
 			}
-			after, total = seq, total+size-len(c.IDs)-len(c.Progress)
+			after, total = seq, total+size-len(c.IDs)-len(c.Sums)-len(c.Progress)
 			return total < room && seq < upTo
 		})
 	}

@@ -22,8 +22,11 @@ type clock struct {
 	tickedAt  time.Time
 	resumed   time.Duration // end of the latest disturbance
 	resumedAt time.Time
-	stalledAt time.Time     // end of the latest stall
-	nextScan  time.Duration // no timeout passes before it
+	stalledAt time.Time // end of the latest stall
+	// lag is how long before the last tick all nodes were last known to be connected. A timeout
+	// since then is not applied yet, because a partition may be its cause.
+	lag      time.Duration
+	nextScan time.Duration // no timeout passes before it
 }
 
 func (c *clock) at(now time.Time) time.Duration {
@@ -71,7 +74,7 @@ var timedOut = event{Kind: eventEnded, State: status.RunTimedOut}
 
 // due returns the event of a timeout that had passed at the last tick, if any.
 func (c *clock) due(r *run) *event {
-	if left, e := c.remaining(r); left < 0 {
+	if left, e := c.remaining(r); left+c.lag < 0 {
 		return e
 	}
 	return nil
@@ -84,7 +87,10 @@ func (c *clock) hear(r *run, now time.Time) {
 }
 
 // checkTimeouts has the timeouts that have passed applied. mu is held.
-func (o *owner) checkTimeouts() {
+func (o *owner) checkTimeouts(contact time.Time) {
+	if o.lag = 0; !contact.IsZero() {
+		o.lag = max(o.tickedAt.Sub(contact), 0)
+	}
 	if o.elapsed < o.nextScan {
 		return
 	}
@@ -92,7 +98,7 @@ func (o *owner) checkTimeouts() {
 	for r := range o.open {
 		switch left, e := o.remaining(r); {
 		case e == nil:
-		case left < 0:
+		case left+o.lag < 0:
 			o.attend(r)
 		default:
 			next = min(next, left)

@@ -72,6 +72,7 @@ func (p *publication) markProgress(burst []*nats.Msg) {
 type progress struct {
 	stored    int            // the first so many statuses are stored
 	sequences map[int]uint64 // by ordinal, for those that were found
+	sums      map[int]string // their headerRunSum
 }
 
 // findProgress looks for statuses of earlier attempts with the same key.
@@ -81,7 +82,7 @@ func (p *publication) findProgress() (progress, *status.Error) {
 	}
 	ctx, cancel := context.WithTimeout(p.ctx, searchTimeout)
 	defer cancel()
-	found, prefix := progress{sequences: map[int]uint64{}}, p.key+"."
+	found, prefix := progress{sequences: map[int]uint64{}, sums: map[int]string{}}, p.key+"."
 	anyStored := false
 	visit := func(s Stored) {
 		anyStored = true
@@ -94,6 +95,7 @@ func (p *publication) findProgress() (progress, *status.Error) {
 		acknowledged, err2 := strconv.Atoi(second)
 		if err1 == nil && err2 == nil {
 			found.sequences[ordinal], found.stored = s.Sequence, max(found.stored, acknowledged)
+			found.sums[ordinal] = s.Header.Get(headerRunSum)
 		}
 	}
 	// Most requests are not retries, so the search, which is expensive, needs a reason.
@@ -110,13 +112,14 @@ func (p *publication) findProgress() (progress, *status.Error) {
 	return found, nil
 }
 
-// skip counts the next status as a duplicate if an earlier attempt has stored it.
-func (p *publication) skip(earlier progress) bool {
-	if p.stored >= earlier.stored {
-		return false
+// skip counts the next status as a duplicate of the one that an earlier attempt has stored.
+func (p *publication) skip(earlier progress, runSum string) *status.Error {
+	if stored := earlier.sums[p.stored]; stored != "" && stored != runSum {
+		p.stored, p.duplicates, p.sequence = 0, 0, 0 // the difference may be anywhere before
+		return errOtherContent
 	}
 	p.sequence = earlier.sequences[p.stored]
 	p.stored++
 	p.duplicates++
-	return true
+	return nil
 }

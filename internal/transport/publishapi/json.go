@@ -75,7 +75,10 @@ func (p *publication) readArray(r *bufio.Reader) *failure {
 		if refusal != nil {
 			return p.reject(refusal, nowhere)
 		}
-		for len(p.pending) > 0 && p.skip(earlier) {
+		for len(p.pending) > 0 && p.stored < earlier.stored {
+			if refusal := p.skip(earlier, p.pending[0].Header.Get(headerRunSum)); refusal != nil {
+				return p.reject(refusal, p.positions[0])
+			}
 			p.pending, p.positions = p.pending[1:], p.positions[1:]
 		}
 	}

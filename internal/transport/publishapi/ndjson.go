@@ -83,12 +83,12 @@ func (p *publication) addLine(text []byte, line int, earlier progress) *status.E
 	if p.stored >= earlier.stored {
 		return p.explain(p.add(text, line), text)
 	}
-	if _, err := status.CategoryOf(text); err != nil { // it cannot be the line that was stored
+	category, err := status.CategoryOf(text)
+	if err != nil { // it cannot be the line that was stored
 		return p.explain(asStatusError(err), text)
 	}
-	p.skip(earlier)
 	p.taken++
-	return nil
+	return p.skip(earlier, p.runSumOf(text, category))
 }
 
 // explain replaces the refusal of a payload that holds several statuses with one that names the

@@ -40,6 +40,7 @@ type publication struct {
 	epoch        string
 
 	taken     int         // statuses read so far
+	runSum    uint32      // of those that name a run
 	pending   []*nats.Msg // checked, but not sent yet
 	positions []int       // of pending
 
@@ -147,6 +148,7 @@ func (p *publication) add(payload []byte, position int) *status.Error {
 			return refusal
 		}
 	}
+	p.markRun(m)
 	p.taken++
 	p.pending, p.positions = append(p.pending, m), append(p.positions, position)
 	return nil

@@ -1,0 +1,58 @@
+package app
+
+import (
+	"encoding/json"
+	"slices"
+	"strings"
+
+	"github.com/nats-io/nats-server/v2/server"
+	"github.com/nats-io/nats.go"
+
+	"github.com/statuswire/statuswire/internal/auth/keyring"
+	"github.com/statuswire/statuswire/internal/store/runs"
+	"github.com/statuswire/statuswire/status"
+)
+
+// builtInService is the name of the key in DIR/keys/service.*.
+const builtInService = string(keyring.RoleService)
+
+// mayPublish returns runs.Deps.MayPublish.
+func (a *App) mayPublish() func(string, status.ConversationID, status.Category, status.Category) bool {
+	permits := a.publishPermissions()
+	return func(name string, c status.ConversationID, used, other status.Category) bool {
+		may := func(k keyring.Key, cat status.Category) bool {
+			return k.MayPublish(c, cat) && (cat == runs.AnyCategory || permits(k, c, cat))
+		}
+		switch builtIn := (keyring.Key{Role: keyring.RoleService}); name {
+		case builtInService:
+			return may(builtIn, other)
+		case "":
+			all := append(a.keyring.Page("", keyring.MaxKeys), builtIn)
+			return !slices.ContainsFunc(all, func(k keyring.Key) bool { return may(k, used) && !may(k, other) })
+		}
+		k, ok := a.keyring.Get(keyring.Name(name))
+		return ok && may(k, other)
+	}
+}
+
+// readerOf implements runs.Deps.ReaderOf. A client can name any reply subject, but it receives
+// only those in its own inbox. For a request from another account, nats-server names the client.
+func (a *App) readerOf(m *nats.Msg) string {
+	root, rest, _ := strings.Cut(m.Reply, ".")
+	switch root {
+	case status.ReplyDefault:
+		return builtInService
+	case status.ReplyKey:
+		name, _, _ := strings.Cut(rest, ".")
+		return name
+	}
+	var client server.ClientInfo
+	if info := m.Header.Values(server.ClientInfoHdr); len(info) != 1 || json.Unmarshal([]byte(info[0]), &client) != nil {
+		return ""
+	}
+	if k, ok := a.keyring.ByPublic(client.User); ok {
+		return string(k.Name)
+	}
+	k, _ := a.keyring.Get(keyring.Name(client.User))
+	return string(k.Name)
+}

@@ -1,0 +1,136 @@
+package runs
+
+import (
+	"slices"
+	"time"
+
+	"github.com/statuswire/statuswire/status"
+)
+
+// sweeps is the state of expiry and eviction. It is guarded by owner.mu.
+type sweeps struct {
+	sweeping                      bool
+	nextEviction                  time.Time // after a search that found nothing to evict
+	refusalLogged, evictionLogged time.Time
+}
+
+// startSweep deletes the runs that are due, in the background. mu is held.
+func (o *owner) startSweep(now time.Time) {
+	if o.sweeping {
+		return
+	}
+	if o.limit > o.opts.StorageBytes && o.bytes < o.opts.StorageBytes*evictAbove/100 {
+		o.limit = o.opts.StorageBytes
+	}
+	due, evicting := o.expired(now), false
+	if due == nil && o.bytes > o.percent(evictAbove) && now.After(o.nextEviction) {
+		if due, evicting = o.victims(), true; due == nil {
+			o.nextEviction = now.Add(time.Second)
+		}
+	}
+	if due == nil {
+		return
+	}
+	if evicting && now.Sub(o.evictionLogged) > logEvery {
+		o.evictionLogged = now
+		o.deps.Logger.Warn("run storage is nearly full; deleting ended runs before retention.max_age: raise runs.storage to keep them",
+			"conversation", string(due[0].c), "bytes", o.bytes, "limit", o.limit)
+	}
+	o.sweeping = true
+	go func() { // ends with the term at the latest
+		for _, e := range due {
+			if err := o.sweep(e, evicting); err != nil {
+				o.fail(err)
+				return
+			}
+		}
+		o.mu.Lock()
+		defer o.mu.Unlock()
+		o.sweeping = false
+	}()
+}
+
+// expired takes the runs that ended more than retention.max_age ago. mu is held.
+func (o *owner) expired(now time.Time) (due []*entry) {
+	for len(o.ended) > 0 && o.ended[0].age(now) > o.maxAge {
+		due = append(due, o.ended[0])
+		o.ended[0], o.ended = nil, o.ended[1:]
+	}
+	return due
+}
+
+// sweep deletes an ended run. Within retryWindow, an eviction deletes only its text.
+func (o *owner) sweep(e *entry, evicting bool) error {
+	o.deleting.Lock()
+	defer o.deleting.Unlock()
+	o.mu.Lock()
+	was := *e
+	o.mu.Unlock()
+	if !o.active() || was.gone {
+		return o.ctx.Err()
+	}
+	if evicting && !was.evicted {
+		o.counts.evicted.Add(1)
+	}
+	if evicting && !was.old {
+		return o.evictText(e)
+	}
+	return o.delete([]*entry{e}, runSubject(e.c, e.id, "*"))
+}
+
+// evictText marks the record first, so that the run never looks complete without its text. After
+// a crash in between, the text is purged with the record. deleting is held.
+func (o *owner) evictText(e *entry) error {
+	r, err := o.load(o.ctx, e)
+	if err != nil {
+		return err
+	}
+	r.turn.Lock()
+	defer r.turn.Unlock()
+	o.mu.Lock()
+	r.rec.Evicted, e.evicted, r.chunkBytes = true, true, 0
+	o.resizeText(e, -int(e.textSize))
+	rec := r.rec
+	o.mu.Unlock()
+	if err := o.writeRecord(r, &rec, nil); err != nil {
+		return err
+	}
+	return purge(o.ctx, o.deps.State, runSubject(e.c, e.id, kindText))
+}
+
+func (o *owner) deleteAll(c status.ConversationID) error {
+	o.deleting.Lock()
+	var all []*entry
+	o.mu.Lock()
+	if in := o.conversations[c]; in != nil {
+		all = slices.Clone(in.order)
+	}
+	inJournal := slices.ContainsFunc(all, func(e *entry) bool { return e.run != nil })
+	o.mu.Unlock()
+	err := o.delete(all, runSubject(c, "*", "*"))
+	o.deleting.Unlock()
+	if err == nil && inJournal {
+		err = o.checkpoint()
+	}
+	return err
+}
+
+// delete removes runs from memory, and their subjects from RUNS. deleting is held.
+func (o *owner) delete(entries []*entry, subjects string) error {
+	for _, e := range entries {
+		o.mu.Lock()
+		if r := e.run; r != nil { // wait for its writes
+			o.mu.Unlock()
+			r.turn.Lock()
+			defer r.turn.Unlock()
+			o.mu.Lock()
+		}
+		o.remove(e)
+		o.mu.Unlock()
+	}
+	err := purge(o.ctx, o.deps.State, subjects)
+	if err != nil {
+		o.fail(err)
+	}
+	return err
+}

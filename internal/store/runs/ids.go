@@ -1,0 +1,97 @@
+package runs
+
+import (
+	"encoding/binary"
+	"encoding/json"
+	"hash/crc32"
+	"hash/fnv"
+
+	"github.com/statuswire/statuswire/status"
+)
+
+// keptIDs is the least number of recent message ids that a run remembers.
+const keptIDs = 1 << 16
+
+var errIDReused = status.ErrRunIDReused.Withf("the run has another status with this id: use a new id for new content")
+
+// usedID is the status that a message id belongs to.
+type usedID struct {
+	seq uint64 // 0 until it is stored
+	sum uint32 // of its content; 0 if db59649 stored it
+}
+
+// recentIDs maps the hashes of message ids to their statuses, in two generations.
+type recentIDs struct {
+	now, before map[uint64]usedID
+	forgotten   uint64 // highest sequence whose id is no longer known
+}
+
+func (r *recentIDs) add(id uint64, used usedID) {
+	if id == 0 {
+		return
+	}
+	if r.now == nil || len(r.now) >= keptIDs {
+		for _, old := range r.before {
+			r.forgotten = max(r.forgotten, old.seq)
+		}
+		r.now, r.before = map[uint64]usedID{}, r.now
+	}
+	r.now[id] = used
+}
+
+func (r *recentIDs) get(id uint64) usedID {
+	if used, ok := r.now[id]; ok {
+		return used
+	}
+	return r.before[id]
+}
+
+// retryOf returns the sequence of the stored status that f repeats, or 0. It fails if the id
+// belongs to other content.
+func (r *recentIDs) retryOf(f *flight) (uint64, *status.Error) {
+	used := r.get(f.id)
+	if used.sum != 0 && used.sum != f.sum {
+		return 0, errIDReused
+	}
+	return used.seq, nil
+}
+
+// release frees the id of a status that was not stored.
+func (r *recentIDs) release(id uint64) {
+	if r.get(id).seq == 0 {
+		delete(r.now, id)
+		delete(r.before, id)
+	}
+}
+
+// load adds chunk.IDs with chunk.Sums.
+func (r *recentIDs) load(pairs, sums []byte) {
+	for ; len(pairs) >= 16; pairs = pairs[16:] {
+		used := usedID{seq: binary.BigEndian.Uint64(pairs[8:])}
+		if len(sums) >= 4 {
+			used.sum, sums = binary.BigEndian.Uint32(sums), sums[4:]
+		}
+		r.add(binary.BigEndian.Uint64(pairs), used)
+	}
+}
+
+// identify sets the hashes of the message id and of the content. That is the part and text of a
+// delta, and the text and metadata of another status. A retry may differ in its timestamp, the
+// order of its fields and its escapes.
+func (f *flight) identify(id string, payload []byte) {
+	if id == "" {
+		return
+	}
+	h := fnv.New64a()
+	h.Write([]byte(id))
+	content := []byte(f.part + " " + f.text)
+	if f.part == "" {
+		var s struct {
+			Text     string
+			Metadata map[string]any `json:",omitempty"`
+		}
+		_ = json.Unmarshal(payload, &s) // it was validated
+		content, _ = json.Marshal(s)
+	}
+	f.id, f.sum = h.Sum64(), max(crc32.ChecksumIEEE(content), 1)
+}

@@ -1,0 +1,59 @@
+package runs
+
+import (
+	"cmp"
+	"encoding/json"
+	"strings"
+	"time"
+
+	"github.com/statuswire/statuswire/internal/protocol/strictjson"
+	"github.com/statuswire/statuswire/status"
+)
+
+// An open run that may lack something its worker has written must not go on: it could complete
+// with a gap in its text, or take a second answer. The server ends it as failed, with one of these
+// as its error.
+const (
+	reasonRestored = "the run was interrupted by a restore from a backup"
+	reasonPowerCut = "the server lost recent writes, as in a power cut, so the run may be incomplete"
+	reasonExpired  = "retention removed statuses of the run before they were saved"
+	reasonDamaged  = "stored text of the run is missing or unreadable"
+	reasonRejected = "a delta that was published without a reply subject was rejected: "
+)
+
+// lostRevs is added to the rev of an interrupted run, and exceeds the number of events that a run
+// can have. Workers ignore a rev that they have seen, and viewers reload a run whose rev jumps.
+const lostRevs = 1 << 20
+
+// interrupt makes the run fail at its next turn. mu is held.
+func (r *run) interrupt(reason string) { r.interruption = cmp.Or(r.interruption, reason) }
+
+// failIfInterrupted ends the run if interrupt was called. turn is held.
+func (o *owner) failIfInterrupted(r *run) error {
+	o.mu.Lock()
+	reason := r.interruption
+	o.mu.Unlock()
+	if reason == "" || r.rec.State.Ended() {
+		return nil
+	}
+	o.deps.Logger.Warn("ending a run as failed", "conversation", string(r.c), "run", r.id, "reason", reason)
+	text, err := strictjson.Encode(reason)
+	if err != nil {
+		return err
+	}
+	return o.commit(r, event{Kind: eventEnded, Rev: r.rec.Rev + lostRevs, State: status.RunFailed, Error: text}, nil)
+}
+
+// MarkRestored returns a message of RUNS from a backup as a restore stores it: the record of an
+// open run gets a mark that makes the next owner end it, unless keepOpen is set. Other messages
+// are unchanged.
+func MarkRestored(subject string, data []byte, keepOpen bool) ([]byte, error) {
+	var rec record
+	if !strings.HasSuffix(subject, "."+kindState) || json.Unmarshal(data, &rec) != nil || rec.ID == "" || rec.State.Ended() || rec.Restored {
+		return data, nil
+	}
+	if rec.Restored = !keepOpen; keepOpen {
+		rec.KeptAt = time.Now().UTC()
+	}
+	return strictjson.Encode(rec)
+}

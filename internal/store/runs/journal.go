@@ -1,0 +1,241 @@
+package runs
+
+import (
+	"context"
+	"encoding/json"
+	"maps"
+	"slices"
+	"sync"
+	"time"
+
+	"github.com/nats-io/nats.go"
+	"golang.org/x/sync/errgroup"
+
+	"github.com/statuswire/statuswire/internal/platform/pause"
+	"github.com/statuswire/statuswire/status"
+)
+
+// Retention can remove a delta from STATUS at any time, also while no node owns the runs. So a
+// delta is acknowledged only when RUNS has it too. The journal makes that one write for the
+// waiting deltas of all runs. A checkpoint moves them into their runs' chunks.
+
+const (
+	// journalSubject cannot be a run's, because "~" is not valid in an id.
+	journalSubject = "run.~.~.journal"
+	// batchBytes is the size at which a message of the journal is complete.
+	batchBytes = 256 << 10
+	// With batchingRuns or more streaming, writes are batchWindow apart, so that each has more
+	// deltas. Fewer runs would only wait.
+	batchingRuns = 16
+	batchWindow  = time.Millisecond
+
+	checkpointEvery = 2 * time.Second
+	// maxInFlight is how many statuses of a run may wait for storage before the next one waits.
+	maxInFlight = 8000
+)
+
+// journalEntry is a delta. A message of the journal is an array of them.
+type journalEntry struct {
+	Conversation status.ConversationID `json:"c"`
+	Run          string                `json:"run"`
+	Started      int64                 `json:"started"` // distinguishes runs with the same id
+	Offset       int                   `json:"offset"`  // bytes of the run's text before it
+	Category     status.Category       `json:"category"`
+	Part         string                `json:"part"`
+	Text         string                `json:"text"`
+	Seq          uint64                `json:"seq"`
+	ID           uint64                `json:"id,omitempty"`
+	Sum          uint32                `json:"sum,omitempty"`
+}
+
+// entryOverhead bounds what an entry has beyond the payload of its status.
+const entryOverhead = 300
+
+type journal struct {
+	wake    chan struct{}
+	running sync.WaitGroup
+
+	writing sync.Mutex // held during a write or a purge, and guards last; taken before owner.mu
+	last    uint64     // sequence in RUNS; 0 if the journal is empty
+
+	// Guarded by owner.mu.
+	waiting        []*flight // deltas, and the replies that must not overtake them
+	dirty          bool      // it was written after the latest checkpoint began
+	checkpointing  bool
+	checkpointedAt time.Time
+}
+
+// answer replies once RUNS has the run's text so far. mu is held.
+func (o *owner) answer(r *run, f *flight, response []byte) {
+	if f.appendedAt == 0 && r.unanswered == 0 {
+		o.finish(f, response)
+		return
+	}
+	f.run, f.response = r, response
+	r.unanswered++
+	o.journal.waiting = append(o.journal.waiting, f)
+	select {
+	case o.journal.wake <- struct{}{}:
+	default:
+	}
+}
+
+// writeJournal works until the term ends.
+func (o *owner) writeJournal() {
+	for o.ctx.Err() == nil {
+		began := time.Now()
+		switch left, streaming := o.writeBatch(); {
+		case left:
+			continue
+		case streaming >= batchingRuns:
+			time.Sleep(batchWindow - time.Since(began))
+		}
+		select {
+		case <-o.journal.wake:
+		case <-o.ctx.Done():
+		}
+	}
+}
+
+// writeBatch stores waiting deltas and replies to their publishers. It reports whether some did
+// not fit, and how many runs are streaming.
+func (o *owner) writeBatch() (left bool, streaming int) {
+	j := &o.journal
+	j.writing.Lock()
+	defer j.writing.Unlock()
+	batch, entries, left := o.nextBatch()
+	if len(entries) > 0 {
+		j.last, _, _ = o.write(journalSubject, j.last, entries, nil) // a failure ends the term
+	}
+	active := o.active()
+	o.mu.Lock()
+	defer o.mu.Unlock()
+	j.dirty = j.dirty || len(entries) > 0
+	for _, f := range batch {
+		if f.run.unanswered--; !active {
+			f.response = errUnavailable.Response()
+		}
+		o.finish(f, f.response)
+	}
+	return left, len(o.busy)
+}
+
+func (o *owner) nextBatch() (batch []*flight, entries []journalEntry, left bool) {
+	o.mu.Lock()
+	defer o.mu.Unlock()
+	batch, o.journal.waiting = o.journal.waiting, nil
+	size := 0
+	for i, f := range batch {
+		if size >= batchBytes {
+			o.journal.waiting = batch[i:]
+			return batch[:i], entries, true
+		}
+		if r := f.run; f.appendedAt != 0 && !r.gone {
+			entries = append(entries, journalEntry{r.c, r.id, r.started, f.offset, f.category, f.part, f.text, f.appendedAt, f.id, f.sum})
+			size += f.size + entryOverhead
+		}
+	}
+	return batch, entries, false
+}
+
+// pace waits while storage is far behind a run, as it gets with a publisher that does not wait for
+// acknowledgements. mu is held, and released meanwhile.
+func (o *owner) pace(c status.ConversationID, id string) {
+	for o.ctx.Err() == nil {
+		e := o.lookup(c, id)
+		if e == nil || e.run == nil || len(e.run.queue)+e.run.unanswered < maxInFlight {
+			return
+		}
+		o.mu.Unlock()
+		pause.For(o.ctx.Done(), batchWindow)
+		o.mu.Lock()
+	}
+}
+
+// startCheckpoint begins one in the background if it is due. mu is held.
+func (o *owner) startCheckpoint(now time.Time) {
+	j := &o.journal
+	if !j.dirty || j.checkpointing || now.Sub(j.checkpointedAt) < checkpointEvery {
+		return
+	}
+	j.dirty, j.checkpointing = false, true
+	j.running.Go(func() {
+		_ = o.checkpoint() // a failure has ended the term
+		o.mu.Lock()
+		defer o.mu.Unlock()
+		j.checkpointing, j.checkpointedAt = false, time.Now()
+	})
+}
+
+// checkpoint saves the text of all runs, and purges the journal up to where it ended before.
+func (o *owner) checkpoint() error {
+	j := &o.journal
+	j.writing.Lock()
+	upTo := j.last
+	j.writing.Unlock()
+	o.mu.Lock()
+	busy := slices.Collect(maps.Keys(o.busy))
+	o.mu.Unlock()
+	var saves errgroup.Group
+	saves.SetLimit(workers)
+	for _, r := range busy {
+		saves.Go(func() error {
+			r.turn.Lock()
+			defer r.turn.Unlock()
+			_, _ = o.save(r) // a failure ends the term, unless the run was deleted
+			return nil
+		})
+	}
+	_ = saves.Wait()
+	j.writing.Lock()
+	defer j.writing.Unlock()
+	if !o.active() || upTo == 0 {
+		return o.ctx.Err()
+	}
+	err := api(o.ctx, o.deps.State, "PURGE."+streamRuns, map[string]any{"filter": journalSubject, "seq": upTo + 1}, nil)
+	if err != nil {
+		o.fail(err)
+	} else if j.last <= upTo {
+		j.last = 0
+	}
+	return err
+}
+
+// readJournal returns the entries of the runs in memory. It is part of recovery.
+func (o *owner) readJournal(ctx context.Context) (map[*run][]journalEntry, error) {
+	all := map[*run][]journalEntry{}
+	err := scan(ctx, o.deps.State, streamRuns, journalSubject, 0, func(seq uint64, _ nats.Header, data []byte) bool {
+		var entries []journalEntry
+		if json.Unmarshal(data, &entries) != nil {
+			o.deps.Logger.Error("skipping an unreadable message of the run journal", "sequence", seq)
+		}
+		o.mu.Lock()
+		defer o.mu.Unlock()
+		o.journal.last, o.journal.dirty = seq, true
+		for _, delta := range entries {
+			if e := o.lookup(delta.Conversation, delta.Run); e != nil && e.started == delta.Started && !e.state.Ended() {
+				all[e.run] = append(all[e.run], delta)
+			}
+		}
+		return true
+	})
+	return all, err
+}
+
+// applyJournal appends the entries that the run's chunks lack.
+func (o *owner) applyJournal(r *run, entries []journalEntry) {
+	o.mu.Lock()
+	defer o.mu.Unlock()
+	for _, e := range entries {
+		switch {
+		case e.Offset > r.length:
+			r.interrupt(reasonDamaged)
+			return
+		case e.Offset == r.length:
+			// The size as JSON is not known here. An escape takes at most six bytes.
+			f := &flight{category: e.Category, part: e.Part, text: e.Text, id: e.ID, sum: e.Sum, size: 6*len(e.Text) + entryOverhead}
+			o.reserve(r, f)
+			r.append(f, e.Seq)
+		}
+	}
+}

@@ -1,0 +1,174 @@
+package runs
+
+import (
+	"container/heap"
+	"slices"
+	"time"
+
+	"github.com/statuswire/statuswire/status"
+)
+
+// All conversations share Options.StorageBytes. When it runs short, those that hold the most are
+// refused first, and lose their ended runs first.
+
+// Shares of the limit, in percent.
+const (
+	refuseAbove = 80
+	evictAbove  = 90
+	evictDownTo = 89
+	// Above lagAbove, eviction is not keeping up.
+	lagAbove = 95
+	// If eviction can free less than worthEvicting, the shortage is caused by open runs, and
+	// small conversations keep their ended ones.
+	worthEvicting = 20
+)
+
+const (
+	// minShare is what every conversation may hold until the storage is full.
+	minShare = 32 << 10
+	// retryWindow is how long eviction leaves the record of an ended run, so that a retried
+	// request neither fails nor starts the run again.
+	retryWindow = 10 * time.Minute
+	logEvery    = time.Minute
+)
+
+// usage is the storage that some runs take.
+type usage struct {
+	bytes  int64
+	pinned int64 // the part that eviction cannot free
+}
+
+func (u *usage) add(other usage, sign int64) {
+	u.bytes, u.pinned = u.bytes+sign*other.bytes, u.pinned+sign*other.pinned
+}
+
+func (e *entry) usage() usage {
+	switch {
+	case e.gone:
+		return usage{}
+	case !e.state.Ended(), !e.old && e.textSize < runOverhead:
+		return usage{e.size, e.size}
+	case !e.old:
+		return usage{e.size, e.size - e.textSize}
+	}
+	return usage{e.size, 0}
+}
+
+// update changes an entry, and the totals with it.
+func (x *index) update(e *entry, change func()) {
+	before := e.usage()
+	change()
+	difference := e.usage()
+	if difference.add(before, -1); difference != (usage{}) {
+		x.usage.add(difference, 1)
+		x.conversations[e.c].add(difference, 1)
+	}
+}
+
+func (x *index) resizeRecord(e *entry, by int) {
+	x.update(e, func() { e.size += int64(by) })
+}
+
+func (x *index) resizeText(e *entry, by int) {
+	x.update(e, func() { e.size, e.textSize = e.size+int64(by), e.textSize+int64(by) })
+}
+
+func (x *index) percent(n int64) int64 { return x.limit * n / 100 }
+
+func (x *index) mean() int64 { return x.bytes / int64(max(len(x.conversations), 1)) }
+
+// share is what one conversation may hold when so many bytes are in use: a tenth of the limit at
+// 80 %, and a fortieth at 90 %. It shrinks faster than the free space, so that a series of large
+// conversations leaves room for small ones.
+func (x *index) share(used int64) int64 {
+	free := float64(max(x.limit-used, 0))
+	return max(int64(2.5*free*free/float64(x.limit)), minShare)
+}
+
+// admit returns an error unless the conversation may store so many more bytes. mu is held.
+func (o *owner) admit(c status.ConversationID, bytes int) *status.Error {
+	used, holds := o.bytes+int64(bytes), int64(0)
+	if used <= o.percent(refuseAbove) {
+		return nil
+	}
+	if in := o.conversations[c]; in != nil {
+		if holds = in.pinned; used > o.percent(lagAbove) && in.bytes >= o.mean() {
+			holds = in.bytes
+		}
+	}
+	if used <= o.limit && holds+int64(bytes) <= o.share(used) {
+		return nil
+	}
+	o.counts.refused.Add(1)
+	if time.Since(o.refusalLogged) > logEvery {
+		o.refusalLogged = time.Now()
+		o.deps.Logger.Warn("run storage is nearly full; refusing writes of the conversations that hold the most: end runs, or raise runs.storage",
+			"conversation", string(c), "conversation_bytes", holds, "bytes", o.bytes, "limit", o.limit)
+	}
+	return status.ErrUnavailable.Withf("the storage for runs is full (runs.storage), and conversation %q holds %d bytes: end its runs, or retry later with the same id", c, holds)
+}
+
+// holder is a conversation while an eviction is planned.
+type holder struct {
+	bytes int64
+	runs  []*entry // those not considered yet, by start
+}
+
+// holders is a heap with the largest first.
+type holders []holder
+
+func (h holders) Len() int           { return len(h) }
+func (h holders) Less(i, j int) bool { return h[i].bytes > h[j].bytes }
+func (h holders) Swap(i, j int)      { h[i], h[j] = h[j], h[i] }
+func (h *holders) Push(v any)        { *h = append(*h, v.(holder)) }
+
+func (h *holders) Pop() any {
+	last := (*h)[len(*h)-1]
+	*h = (*h)[:len(*h)-1]
+	return last
+}
+
+// victims returns the ended runs to evict: each is the oldest of the conversation that holds the
+// most at that point. Users may still be reading a run that has just ended, so it comes after all
+// older ones, unless its conversation exceeds its share.
+func (x *index) victims() []*entry {
+	excess := x.bytes - x.percent(evictDownTo)
+	var spared int64 // conversations below this size
+	if x.bytes-x.pinned < x.percent(worthEvicting) && x.limit-x.bytes > minShare {
+		spared = x.mean()
+	}
+	var h holders
+	for _, in := range x.conversations {
+		if in.bytes > in.pinned && in.bytes >= spared {
+			h = append(h, holder{in.bytes, in.order})
+		}
+	}
+	heap.Init(&h)
+	var chosen, recent []*entry
+	choose := func(e *entry) (freed int64) {
+		u := e.usage()
+		chosen, excess = append(chosen, e), excess-u.bytes+u.pinned
+		return u.bytes - u.pinned
+	}
+	for len(h) > 0 && excess > 0 {
+		if len(h[0].runs) == 0 {
+			heap.Pop(&h)
+			continue
+		}
+		e := h[0].runs[0]
+		h[0].runs = h[0].runs[1:]
+		switch u := e.usage(); {
+		case u.bytes == u.pinned:
+		case e.old || h[0].bytes > x.share(x.percent(evictAbove)):
+			h[0].bytes -= choose(e)
+			heap.Fix(&h, 0)
+		default:
+			recent = append(recent, e)
+		}
+	}
+	for ; len(recent) > 0 && excess > 0; recent = recent[1:] {
+		choose(recent[0])
+	}
+	x.ended = slices.DeleteFunc(x.ended, func(e *entry) bool { return e.gone }) // by earlier evictions
+	return chosen
+}

@@ -1,0 +1,157 @@
+package runs
+
+import (
+	"encoding/json"
+	"slices"
+
+	"github.com/nats-io/nats.go"
+	"github.com/nats-io/nats.go/jetstream"
+
+	"github.com/statuswire/statuswire/status"
+)
+
+// replay brings one run up to date during recovery. STATUS is ahead of RUNS by the statuses that
+// were in flight at a crash, by what an owner of db59649 had not copied yet, and in a backup,
+// which copies RUNS first.
+type replay struct {
+	*run
+	record  record
+	changed bool   // the record has to be written again
+	after   uint64 // sequence of STATUS up to which the record and the chunks are complete
+	found   []replayed
+}
+
+// replayed is a stored status of a run.
+type replayed struct {
+	*flight
+	seq   uint64
+	event *event // nil for a publisher's status
+}
+
+// catchUp applies the journal and what STATUS has beyond RUNS, up to its sequence last. It
+// publishes the pending events that STATUS lacks, and ends the runs that cannot go on.
+func (o *owner) catchUp(c status.ConversationID, runs map[string]*run, journal map[*run][]journalEntry, last uint64) error {
+	from, replays := last, map[string]*replay{}
+	for id, r := range runs {
+		if err := o.loadText(r); err != nil {
+			return err
+		}
+		if r.rec.State.Ended() && r.rec.Pending == nil {
+			continue
+		}
+		p := &replay{run: r, record: r.rec, after: min(r.seq, last)}
+		o.applyJournal(r, journal[r])
+		p.changed = r.seq > last || r.rec.Pending != nil // STATUS was re-created, or is from a backup
+		r.seq = min(r.seq, last)
+		if e := r.rec.Pending; e != nil {
+			o.audit(r, *e) // at least once
+		}
+		replays[id], from = p, min(from, p.after)
+	}
+	if from < last {
+		err := scan(o.ctx, o.deps.Reads, streamStatus, status.ConversationSubjects(c), from, func(seq uint64, h nats.Header, data []byte) bool {
+			if h.Get(status.HeaderRun) != "" {
+				fields := status.RunFieldsOf(data)
+				if p := replays[fields.Run]; p != nil && seq > p.after {
+					p.add(fields, seq, h, data)
+				}
+			}
+			return seq < last
+		})
+		if err != nil {
+			return err
+		}
+	}
+	for _, p := range replays {
+		if err := o.finishReplay(p); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+func (p *replay) add(fields status.RunFields, seq uint64, h nats.Header, data []byte) {
+	if h.Get(status.HeaderRun) == status.RunHeaderEvent {
+		var m struct{ Metadata *event }
+		if json.Unmarshal(data, &m) == nil {
+			p.found = append(p.found, replayed{&flight{}, seq, m.Metadata})
+		}
+		return
+	}
+	cat, _ := status.CategoryOf(data)
+	if f, _ := newFlight(cat, fields, h.Get(status.HeaderMsgID), data); f.part == "" || seq > p.seq { // else the journal had it
+		p.found = append(p.found, replayed{f, seq, nil})
+	}
+}
+
+func (o *owner) finishReplay(p *replay) error {
+	gap, err := o.mayHaveGap(p)
+	if err != nil {
+		return err
+	}
+	o.mu.Lock()
+	switch {
+	case p.record.Restored:
+		p.interrupt(reasonRestored)
+	case p.record.StartedAt.Before(o.writesLostAt) && p.record.KeptAt.Before(o.writesLostAt):
+		p.interrupt(reasonPowerCut)
+	case gap:
+		p.interrupt(reasonExpired)
+	}
+	for _, m := range p.found {
+		o.applyReplayed(p, m, gap)
+	}
+	o.mu.Unlock()
+	if _, err = o.save(p.run); err == nil && p.changed {
+		err = o.announce(p.run, p.record)
+	}
+	if err != nil {
+		return err
+	}
+	return o.failIfInterrupted(p.run)
+}
+
+// applyReplayed applies a status, unless it would continue the run after a gap. mu is held.
+func (o *owner) applyReplayed(p *replay, m replayed, gap bool) {
+	switch e := m.event; {
+	case e != nil && e.Rev == p.record.Rev:
+		p.record.Pending = nil
+	case gap, m.part != "" && p.record.State.Ended(): // the latter is a late write of a deposed owner
+		return
+	case e != nil && e.Rev == p.record.Rev+1:
+		p.record.Pending = nil
+		p.record, p.changed = p.record.apply(*e), true
+	}
+	o.reserve(p.run, m.flight)
+	p.append(m.flight, m.seq)
+}
+
+// mayHaveGap reports whether STATUS continues the run, but retention has removed statuses between
+// that and what RUNS has. Nothing shows whether they were the run's.
+func (o *owner) mayHaveGap(p *replay) (bool, error) {
+	var subjects []string // of the deltas
+	events := false
+	for _, m := range p.found {
+		events = events || m.event != nil && m.event.Rev > p.record.Rev
+		if subject := status.Subject(p.c, m.category); m.part != "" && !slices.Contains(subjects, subject) {
+			subjects = append(subjects, subject)
+		}
+	}
+	if subjects == nil && !events {
+		return false, nil
+	}
+	var info jetstream.StreamInfo
+	err := api(o.ctx, o.deps.Reads, "INFO."+streamStatus, map[string]string{"subjects_filter": status.ConversationSubjects(p.c)}, &info)
+	if err != nil || info.State.FirstSeq > p.seq+1 {
+		return true, err
+	}
+	for subject, count := range info.State.Subjects {
+		if limit := info.Config.MaxMsgsPerSubject; limit <= 0 || count < uint64(limit) || !events && !slices.Contains(subjects, subject) {
+			continue
+		}
+		if oldest, err := fetch(o.ctx, o.deps.Reads, streamStatus, query{Seq: 1, Next: subject}); err != nil || oldest.Seq > p.seq+1 {
+			return true, err
+		}
+	}
+	return false, nil
+}

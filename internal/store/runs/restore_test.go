@@ -1,0 +1,78 @@
+package runs_test
+
+import (
+	"bytes"
+	"context"
+	"testing"
+
+	"github.com/nats-io/nats.go"
+
+	"github.com/statuswire/statuswire/internal/observability/audit"
+	"github.com/statuswire/statuswire/internal/ops/backup"
+	"github.com/statuswire/statuswire/internal/store/natsconf"
+	"github.com/statuswire/statuswire/internal/store/runs"
+	"github.com/statuswire/statuswire/internal/store/streams"
+	"github.com/statuswire/statuswire/internal/testutil/enginetest"
+	"github.com/statuswire/statuswire/internal/testutil/testkit"
+	"github.com/statuswire/statuswire/status"
+)
+
+// backups takes and restores the backups of a server.
+type backups struct {
+	s      *server
+	client *backup.Client
+	// replaced, if set, is called when the streams are replaced, before the service is told.
+	replaced func()
+}
+
+func (*backups) Record(audit.Event) {}
+
+func (s *server) startBackups() *backups {
+	t := s.t
+	b := &backups{s: s}
+	service, err := backup.New(backup.Deps{
+		Status: enginetest.Connect(t, s.engine, natsconf.PartBackup), State: enginetest.Connect(t, s.engine, natsconf.PartStateBackup),
+		Issuer: s.keys.Issuer, Audit: b, Replacing: func(string) {}, UnloadRuns: func() { s.Reload() },
+		Restored: func(context.Context) {
+			if b.replaced != nil {
+				b.replaced()
+			}
+			s.Reload()
+		},
+	}, backup.Options{Dir: t.TempDir(), Version: "1.2.3"})
+	testkit.Must(t, err)
+	testkit.Must(t, service.Start(t.Context()))
+	t.Cleanup(func() { testkit.Must(t, service.Stop(context.Background())) })
+	b.client = backup.NewClient(enginetest.Dial(t, s.engine, s.keys.Operator, nats.CustomInboxPrefix(status.InboxOperator)), "operator")
+	return b
+}
+
+func (b *backups) take() []byte {
+	var file bytes.Buffer
+	testkit.Must(b.s.t, b.client.Take(b.s.t.Context(), &file, func(string, int64) {}))
+	return file.Bytes()
+}
+
+func (b *backups) restore(file []byte, keepOpen bool) {
+	t, opts := b.s.t, backup.RestoreOptions{Replace: true, KeepRunsOpen: keepOpen}
+	testkit.Must(t, b.client.Restore(t.Context(), bytes.NewReader(file), int64(len(file)), opts, func(string, int64) {}))
+	testkit.Eventually(t, "the runs are recovered", b.s.Recovered)
+}
+
+func TestAWorkerCannotCompleteARunDuringARestore(t *testing.T) {
+	s := newServer(t, streams.Retention{}, runs.Options{})
+	b := s.startBackups()
+	s.do("", nil, `{"op":"start","run":"r"}`)
+	s.append(nil, "r", "a", "1", "Do ")
+	testkit.Must(t, s.Checkpoint())
+	file := b.take()
+	s.append(nil, "r", "a", "2", "NOT ")
+	testkit.Must(t, s.Checkpoint())
+	b.replaced = func() {
+		if _, bad := s.try("", `{"op":"end","run":"r","state":"completed"}`); bad == nil {
+			t.Error("the run was completed")
+		}
+	}
+	b.restore(file, false)
+	s.wantFailed("r", "Do ", "restore")
+}
