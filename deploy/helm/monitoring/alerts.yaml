@@ -82,6 +82,25 @@ groups:
           summary: "Over 10% of the runs on {{ $labels.instance }} time out."
           runbook_url: https://github.com/statuswire/statuswire/blob/main/docs/how-to/troubleshoot.md#statuswirerunstimingout
 
+      - alert: StatuswireRunStorageFull
+        expr: >-
+          increase(statuswire_runs_storage_refusals_total{job!=""}[10m]) > 0
+          or increase(statuswire_runs_evicted_total{job!=""}[10m]) > 0
+        labels: { severity: warning }
+        annotations:
+          summary: "{{ $labels.instance }} refuses or deletes runs for lack of storage."
+          runbook_url: https://github.com/statuswire/statuswire/blob/main/docs/how-to/troubleshoot.md#statuswirerunstoragefull
+
+      - alert: StatuswireHistoryCutShort
+        expr: >-
+          statuswire_nats_stream_oldest_age_seconds{job!="", stream="STATUS"} < 0.5 * statuswire_nats_stream_max_age_seconds{job!=""}
+          and statuswire_nats_stream_bytes{job!=""} > 0.9 * (statuswire_nats_stream_bytes_limit{job!=""} > 0)
+        for: 10m
+        labels: { severity: warning }
+        annotations:
+          summary: "On {{ $labels.instance }}, retention.max_bytes keeps less than half of retention.max_age."
+          runbook_url: https://github.com/statuswire/statuswire/blob/main/docs/how-to/troubleshoot.md#statuswirehistorycutshort
+
       - alert: StatuswireConnectionsNearLimit
         expr: statuswire_http_connections{job!=""} / (statuswire_http_connections_limit{job!=""} > 0) > 0.8
         for: 10m

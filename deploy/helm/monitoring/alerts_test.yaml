@@ -136,6 +136,47 @@ tests:
 
   - interval: 1m
     input_series:
+      - { series: 'statuswire_runs_storage_refusals_total{job="j", instance="refusing"}', values: 0+1x30 }
+      - { series: 'statuswire_runs_evicted_total{job="j", instance="evicting"}', values: 0+1x30 }
+      - { series: 'statuswire_runs_storage_refusals_total{job="j", instance="good"}', values: 5x30 }
+    alert_rule_test:
+      - alertname: StatuswireRunStorageFull
+        eval_time: 20m
+        exp_alerts:
+          - exp_labels: { severity: warning, job: j, instance: refusing }
+            exp_annotations:
+              summary: refusing refuses or deletes runs for lack of storage.
+              runbook_url: https://github.com/statuswire/statuswire/blob/main/docs/how-to/troubleshoot.md#statuswirerunstoragefull
+          - exp_labels: { severity: warning, job: j, instance: evicting }
+            exp_annotations:
+              summary: evicting refuses or deletes runs for lack of storage.
+              runbook_url: https://github.com/statuswire/statuswire/blob/main/docs/how-to/troubleshoot.md#statuswirerunstoragefull
+
+  - interval: 1m
+    input_series:
+      - { series: 'statuswire_nats_stream_oldest_age_seconds{job="j", instance="bad", stream="STATUS"}', values: 40x30 }
+      - { series: 'statuswire_nats_stream_max_age_seconds{job="j", instance="bad", stream="STATUS"}', values: 100x30 }
+      - { series: 'statuswire_nats_stream_bytes{job="j", instance="bad", stream="STATUS"}', values: 99x30 }
+      - { series: 'statuswire_nats_stream_bytes_limit{job="j", instance="bad", stream="STATUS"}', values: 100x30 }
+      - { series: 'statuswire_nats_stream_oldest_age_seconds{job="j", instance="long", stream="STATUS"}', values: 60x30 }
+      - { series: 'statuswire_nats_stream_max_age_seconds{job="j", instance="long", stream="STATUS"}', values: 100x30 }
+      - { series: 'statuswire_nats_stream_bytes{job="j", instance="long", stream="STATUS"}', values: 99x30 }
+      - { series: 'statuswire_nats_stream_bytes_limit{job="j", instance="long", stream="STATUS"}', values: 100x30 }
+      - { series: 'statuswire_nats_stream_oldest_age_seconds{job="j", instance="new", stream="STATUS"}', values: 1x30 }
+      - { series: 'statuswire_nats_stream_max_age_seconds{job="j", instance="new", stream="STATUS"}', values: 100x30 }
+      - { series: 'statuswire_nats_stream_bytes{job="j", instance="new", stream="STATUS"}', values: 10x30 }
+      - { series: 'statuswire_nats_stream_bytes_limit{job="j", instance="new", stream="STATUS"}', values: 100x30 }
+    alert_rule_test:
+      - alertname: StatuswireHistoryCutShort
+        eval_time: 20m
+        exp_alerts:
+          - exp_labels: { severity: warning, job: j, instance: bad, stream: STATUS }
+            exp_annotations:
+              summary: On bad, retention.max_bytes keeps less than half of retention.max_age.
+              runbook_url: https://github.com/statuswire/statuswire/blob/main/docs/how-to/troubleshoot.md#statuswirehistorycutshort
+
+  - interval: 1m
+    input_series:
       - { series: 'statuswire_http_connections{job="j", instance="bad"}', values: 81x30 }
       - { series: 'statuswire_http_connections_limit{job="j", instance="bad"}', values: 100x30 }
       - { series: 'statuswire_http_connections{job="j", instance="good"}', values: 80x30 }
