@@ -82,6 +82,22 @@ test("a run is followed from its stored text to its end, with one get", MAY_HANG
   assert.deepEqual(stored.error, { code: 503, description: "the model is down" });
 });
 
+test("a cancel closes open and later questions, and a winning answer may be repeated", MAY_HANG, async (t) => {
+  const { server, runs } = begin(t);
+  const worker = server.startRun("c", "r");
+  for (const id of ["answered", "open"]) worker.ask(id, "Send?");
+  const live = runs.follow("r");
+  await until(() => live.current.state === "live");
+  await live.current.answer("answered", "yes");
+  await live.current.cancel();
+  await live.current.answer("answered", "yes");
+  worker.ask("late", "Anything else?");
+  await until(() => live.current.run?.questions.late !== undefined);
+  for (const run of [live.current.run!, await runs.get("r")]) {
+    assert.deepEqual([run.state, ...Object.values(run.questions).map(({ state }) => state)], ["running", "answered", "closed", "closed"]);
+  }
+});
+
 test("an ended run needs no subscription", MAY_HANG, async (t) => {
   const { server, runs, sent } = begin(t);
   server.startRun("c", "r").end("completed", { result: 1 });

@@ -128,6 +128,8 @@ const readAnswer = ({ user, value, at }: Metadata): Answer => ({ user: textOf(us
 export const revOf = ({ category, run, metadata }: Status): number | undefined =>
   category === "workflow" && run !== undefined && typeof metadata.run_event === "string" && typeof metadata.rev === "number" ? metadata.rev : undefined;
 
+const closed = (questions: Run["questions"]): Run["questions"] => mapValues(questions, (question): Question => (question.state === "open" ? { ...question, state: "closed" } : question));
+
 /** The run after its next event, given as the metadata of the event's status. */
 export function afterEvent(before: Run, event: Metadata): Run {
   const run = { ...before, rev: before.rev + 1, state: (event.state as RunState | undefined) ?? before.state };
@@ -136,17 +138,15 @@ export function afterEvent(before: Run, event: Metadata): Run {
   const withQuestion = (question: Question | undefined): Run => (question ? { ...run, questions: { ...run.questions, [id]: question } } : run);
   switch (event.run_event) {
     case "cancel_requested":
-      return { ...run, cancelRequested: true, cancelledBy: textOf(event.user) };
+      return { ...run, cancelRequested: true, cancelledBy: textOf(event.user), questions: run.state === "waiting" ? run.questions : closed(run.questions) }; // an older server keeps waiting
     case "asked":
-      return withQuestion(readQuestion({ ...event, state: "open", asked_at: event.at }, id));
+      return withQuestion(readQuestion({ ...event, state: run.cancelRequested && run.state !== "waiting" ? "closed" : "open", asked_at: event.at }, id));
     case "answered":
       return withQuestion(asked && { ...asked, state: "answered", answer: readAnswer(event) });
     case "question_expired":
       return withQuestion(asked && { ...asked, state: "expired" });
-    case "ended": {
-      const questions = mapValues(run.questions, (question): Question => (question.state === "open" ? { ...question, state: "closed" } : question));
-      return { ...run, questions, endedAt: dateOf(event.at), error: event.error, result: event.result };
-    }
+    case "ended":
+      return { ...run, questions: closed(run.questions), endedAt: dateOf(event.at), error: event.error, result: event.result };
     default:
       return run;
   }

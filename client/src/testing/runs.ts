@@ -126,9 +126,9 @@ class MemoryRun implements TestRun {
     if (this.#questions.has(question)) throw new Error(`run ${JSON.stringify(this.id)} already has the question ${JSON.stringify(question)}`);
     const at = new Date();
     const asked = { text, options, expires_at: new Date(at.getTime() + dayMillis) };
-    const stored = { ...asked, asked_at: at, state: "open" };
+    const stored = { ...asked, asked_at: at, state: this.cancelRequested ? "closed" : "open" };
     this.#questions.set(question, stored);
-    this.#announce("asked", text, { question, ...asked, at, ...this.#enter("waiting") });
+    this.#announce("asked", text, { question, ...asked, at, ...this.#enter(this.cancelRequested ? "running" : "waiting") });
   }
 
   answerTo(question: string): StoredQuestion["answer"] {
@@ -138,7 +138,7 @@ class MemoryRun implements TestRun {
   end(state: RunState, outcome: { readonly error?: unknown; readonly result?: unknown } = {}): void {
     this.#checkOpen();
     this.#outcome = { ...outcome, ended_at: new Date() };
-    for (const question of this.#questions.values()) if (question.state === "open") question.state = "closed";
+    this.#closeQuestions();
     this.#announce("ended", `Run ${state.replace("_", " ")}`, { ...outcome, at: this.#outcome.ended_at, ...this.#enter(state) });
   }
 
@@ -148,11 +148,13 @@ class MemoryRun implements TestRun {
 
   /** Returns the refusal, if there is one. */
   cancel(user: string): object | undefined {
+    if (this.#cancelledBy === user) return undefined;
     if (this.#outcome) return refusal(409, 20302, `run ${JSON.stringify(this.id)} has ended`);
     if (!this.#options.cancelable) return refusal(409, 20303, `run ${JSON.stringify(this.id)} cannot be cancelled`);
     if (this.cancelRequested) return undefined;
     this.#cancelledBy = user;
-    this.#announce("cancel_requested", "Cancellation requested", { user });
+    this.#closeQuestions();
+    this.#announce("cancel_requested", "Cancellation requested", { user, ...this.#enter("running") });
     return undefined;
   }
 
@@ -160,6 +162,7 @@ class MemoryRun implements TestRun {
   answer(user: string, id: string, value: unknown): object | undefined {
     const question = this.#questions.get(id);
     if (!question) return refusal(404, 20304, `run ${JSON.stringify(this.id)} has no question ${JSON.stringify(id)}`);
+    if (question.answer?.user === user && JSON.stringify(question.answer.value) === JSON.stringify(value)) return undefined;
     if (question.state !== "open") return refusal(409, 20305, `question ${JSON.stringify(id)} is ${question.state}`);
     if (question.options?.length && !question.options.includes(value as string)) return refusal(400, 20307, "value is missing, or not one of the question's options");
     question.state = "answered";
@@ -190,6 +193,10 @@ class MemoryRun implements TestRun {
 
   #announce(event: string, text: string, fields: object): number {
     return this.#publisher.publish(this.conversation, "workflow", text, { metadata: { run_event: event, rev: ++this.#rev, at: new Date(), ...fields } }, { run: this.id });
+  }
+
+  #closeQuestions(): void {
+    for (const question of this.#questions.values()) if (question.state === "open") question.state = "closed";
   }
 
   #checkOpen(): void {
