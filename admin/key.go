@@ -3,6 +3,7 @@ package admin
 import (
 	"context"
 	"encoding/json"
+	"errors"
 	"slices"
 	"time"
 
@@ -178,6 +179,9 @@ func (s *Service) endKey(ctx context.Context, data []byte) (any, error) {
 		}
 	}
 	k, err := s.opts.Keyring.End(ctx, keyring.Name(r.Name))
+	if errors.Is(err, keyring.ErrNotFound) { // it may be the retry of a revocation
+		s.enforce(ctx, keyring.Name(r.Name))
+	}
 	if err != nil {
 		return nil, err
 	}
