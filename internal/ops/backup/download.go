@@ -7,6 +7,7 @@ import (
 	"io"
 	"slices"
 	"strconv"
+	"strings"
 	"sync/atomic"
 	"time"
 
@@ -111,5 +112,20 @@ func (d *download) add(ctx context.Context, w *writer, name string) error {
 		}
 		entry.Epoch = history.EpochOf(info.Created, info.Config.Metadata)
 	}
-	return w.stream(entry, func(to io.Writer) (snapshot.State, error) { return snapshot.Take(ctx, nc, name, to) })
+	return w.stream(entry, func(to io.Writer) (snapshot.State, error) { return d.take(ctx, nc, name, to) })
+}
+
+// take writes a snapshot that includes the records which change meanwhile.
+func (d *download) take(ctx context.Context, nc *nats.Conn, name string, to io.Writer) (snapshot.State, error) {
+	switch openRuns := d.job.service.deps.OpenRuns; {
+	case strings.HasPrefix(name, engine.BucketStream("")):
+		return snapshot.TakeBucket(ctx, nc, name, to)
+	case name == engine.StreamRuns && openRuns != nil:
+		open, err := openRuns(ctx)
+		if err != nil {
+			return snapshot.State{}, err
+		}
+		return snapshot.TakeWith(ctx, nc, name, open, to)
+	}
+	return snapshot.Take(ctx, nc, name, to)
 }

@@ -61,7 +61,7 @@ func openBucket(ctx context.Context, nc *nats.Conn, stream string) (*bucket, err
 	}
 	out, in := io.Pipe()
 	go func() { // ends with the pipe
-		_, err := snapshot.Take(ctx, nc, stream, in)
+		_, err := snapshot.TakeBucket(ctx, nc, stream, in)
 		in.CloseWithError(err)
 	}()
 	defer out.Close()

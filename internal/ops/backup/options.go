@@ -11,6 +11,7 @@ import (
 	"github.com/nats-io/nkeys"
 
 	"github.com/statuswire/statuswire/internal/observability/audit"
+	"github.com/statuswire/statuswire/internal/store/snapshot"
 )
 
 // Deps are what a Service works with. All are required.
@@ -27,6 +28,8 @@ type Deps struct {
 	Audit Recorder
 	// Replacing is told of a stream that nothing can be stored in until it is told "".
 	Replacing func(stream string)
+	// OpenRuns returns the messages of RUNS that may be replaced during a backup. It may be nil.
+	OpenRuns func(context.Context) ([]snapshot.Message, error)
 	// UnloadRuns makes the owner of the runs discard its memory. It may be nil.
 	UnloadRuns func()
 	// Restored is called when streams were put back, whether all were or not: what is kept

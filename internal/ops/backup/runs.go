@@ -65,11 +65,6 @@ func (r *restorer) putRuns(ctx context.Context, sw *swap, s Stream) error {
 		return errors.Join(err, sw.reopen(ctx))
 	}
 	return sw.Put(ctx, "", state, func(w *snapshot.Writer) error {
-		return r.each(s.Name, func(m snapshot.Message) (err error) {
-			if m.Data, err = runs.MarkRestored(m.Subject, m.Data, r.keepRunsOpen); err != nil {
-				return err
-			}
-			return w.Write(m)
-		})
+		return runs.Restore(func(f func(snapshot.Message) error) error { return r.each(s.Name, f) }, r.keepRunsOpen, w.Write)
 	})
 }

@@ -2,9 +2,6 @@ package runs
 
 import (
 	"cmp"
-	"encoding/json"
-	"strings"
-	"time"
 
 	"github.com/statuswire/statuswire/internal/protocol/strictjson"
 	"github.com/statuswire/statuswire/status"
@@ -42,18 +39,4 @@ func (o *owner) failIfInterrupted(r *run) error {
 		return err
 	}
 	return o.commit(r, event{Kind: eventEnded, Rev: r.rec.Rev + lostRevs, State: status.RunFailed, Error: text}, nil)
-}
-
-// MarkRestored returns a message of RUNS from a backup as a restore stores it: the record of an
-// open run gets a mark that makes the next owner end it, unless keepOpen is set. Other messages
-// are unchanged.
-func MarkRestored(subject string, data []byte, keepOpen bool) ([]byte, error) {
-	var rec record
-	if !strings.HasSuffix(subject, "."+kindState) || json.Unmarshal(data, &rec) != nil || rec.ID == "" || rec.State.Ended() || rec.Restored {
-		return data, nil
-	}
-	if rec.Restored = !keepOpen; keepOpen {
-		rec.KeptAt = time.Now().UTC()
-	}
-	return strictjson.Encode(rec)
 }

@@ -222,20 +222,18 @@ func (o *owner) readJournal(ctx context.Context) (map[*run][]journalEntry, error
 	return all, err
 }
 
-// applyJournal appends the entries that the run's chunks lack.
-func (o *owner) applyJournal(r *run, entries []journalEntry) {
+// applyJournal appends the entries that the run's chunks lack, up to the first that does not
+// continue its text. It returns the length that the text had after the last entry.
+func (o *owner) applyJournal(r *run, entries []journalEntry) (length int) {
 	o.mu.Lock()
 	defer o.mu.Unlock()
 	for _, e := range entries {
-		switch {
-		case e.Offset > r.length:
-			r.interrupt(reasonDamaged)
-			return
-		case e.Offset == r.length:
+		if length = e.Offset + len(e.Text); e.Offset == r.length {
 			// The size as JSON is not known here. An escape takes at most six bytes.
 			f := &flight{category: e.Category, part: e.Part, text: e.Text, id: e.ID, sum: e.Sum, size: 6*len(e.Text) + entryOverhead}
 			o.reserve(r, f)
 			r.append(f, e.Seq)
 		}
 	}
+	return length
 }

@@ -25,6 +25,11 @@ type record struct {
 	Evicted bool `json:"evicted,omitempty"`
 }
 
+func decodeRecord(data []byte) (rec record, ok bool) {
+	ok = json.Unmarshal(data, &rec) == nil && status.ValidRunID(rec.ID) && status.ValidRunID(string(rec.Conversation))
+	return rec, ok
+}
+
 // chunk is a message on run.<c>.<run>.text: what was appended since the previous one.
 type chunk struct {
 	Parts    map[string]string `json:"parts"`

@@ -3,7 +3,6 @@ package runs
 import (
 	"cmp"
 	"context"
-	"encoding/json"
 	"errors"
 	"fmt"
 	"maps"
@@ -130,10 +129,10 @@ func (o *owner) recover(first bool) error {
 
 // loadRecords fills the index. It returns the runs that stay in memory.
 func (o *owner) loadRecords() (map[status.ConversationID]map[string]*run, error) {
-	entries := map[string]*entry{} // a lagging replica may return a record that was replaced
+	entries := map[string]*entry{} // a lagging replica, or a backup, may have a record that was replaced
 	err := scan(o.ctx, o.deps.State, streamRuns, runSubject("*", "*", kindState), 0, func(seq uint64, _ nats.Header, data []byte) bool {
-		var rec record
-		if err := json.Unmarshal(data, &rec); err != nil || !status.ValidRunID(rec.ID) || !status.ValidRunID(string(rec.Conversation)) {
+		rec, ok := decodeRecord(data)
+		if !ok {
 			o.deps.Logger.Warn("skipping an unreadable run record", "sequence", seq)
 			return true
 		}

@@ -18,6 +18,7 @@ type replay struct {
 	record  record
 	changed bool   // the record has to be written again
 	after   uint64 // sequence of STATUS up to which the record and the chunks are complete
+	missing int    // bytes of acknowledged text that were not found so far
 	found   []replayed
 }
 
@@ -40,7 +41,7 @@ func (o *owner) catchUp(c status.ConversationID, runs map[string]*run, journal m
 			continue
 		}
 		p := &replay{run: r, record: r.rec, after: min(r.seq, last)}
-		o.applyJournal(r, journal[r])
+		p.missing = o.applyJournal(r, journal[r]) - r.length
 		p.changed = r.seq > last || r.rec.Pending != nil // STATUS was re-created, or is from a backup
 		r.seq = min(r.seq, last)
 		if e := r.rec.Pending; e != nil {
@@ -80,7 +81,7 @@ func (p *replay) add(fields status.RunFields, seq uint64, h nats.Header, data []
 	}
 	cat, _ := status.CategoryOf(data)
 	if f, _ := newFlight(cat, fields, h.Get(status.HeaderMsgID), data); f.part == "" || seq > p.seq { // else the journal had it
-		p.found = append(p.found, replayed{f, seq, nil})
+		p.found, p.missing = append(p.found, replayed{f, seq, nil}), p.missing-len(f.text)
 	}
 }
 
@@ -90,16 +91,19 @@ func (o *owner) finishReplay(p *replay) error {
 		return err
 	}
 	o.mu.Lock()
+	damaged := p.missing > 0 || p.interruption != "" // by loadText
 	switch {
 	case p.record.Restored:
 		p.interrupt(reasonRestored)
 	case p.record.StartedAt.Before(o.writesLostAt) && p.record.KeptAt.Before(o.writesLostAt):
 		p.interrupt(reasonPowerCut)
+	case damaged:
+		p.interrupt(reasonDamaged)
 	case gap:
 		p.interrupt(reasonExpired)
 	}
 	for _, m := range p.found {
-		o.applyReplayed(p, m, gap)
+		o.applyReplayed(p, m, gap || damaged)
 	}
 	o.mu.Unlock()
 	if _, err = o.save(p.run); err == nil && p.changed {

@@ -11,6 +11,7 @@ import (
 	"github.com/statuswire/statuswire/internal/ops/backup"
 	"github.com/statuswire/statuswire/internal/store/natsconf"
 	"github.com/statuswire/statuswire/internal/store/runs"
+	"github.com/statuswire/statuswire/internal/store/snapshot"
 	"github.com/statuswire/statuswire/internal/store/streams"
 	"github.com/statuswire/statuswire/internal/testutil/enginetest"
 	"github.com/statuswire/statuswire/internal/testutil/testkit"
@@ -33,6 +34,7 @@ func (s *server) startBackups() *backups {
 	service, err := backup.New(backup.Deps{
 		Status: enginetest.Connect(t, s.engine, natsconf.PartBackup), State: enginetest.Connect(t, s.engine, natsconf.PartStateBackup),
 		Issuer: s.keys.Issuer, Audit: b, Replacing: func(string) {}, UnloadRuns: func() { s.Reload() },
+		OpenRuns: func(ctx context.Context) ([]snapshot.Message, error) { return s.OpenRecords(ctx) },
 		Restored: func(context.Context) {
 			if b.replaced != nil {
 				b.replaced()
@@ -75,4 +77,16 @@ func TestAWorkerCannotCompleteARunDuringARestore(t *testing.T) {
 	}
 	b.restore(file, false)
 	s.wantFailed("r", "Do ", "restore")
+}
+
+func TestARestoreLeavesOutTextWithoutARecord(t *testing.T) {
+	s := newServer(t, streams.Retention{}, runs.Options{})
+	b := s.startBackups()
+	s.complete("r", "old")
+	testkit.Must(t, runs.Purge(t.Context(), s.state, "run.c.r.state"))
+	b.restore(b.take(), false)
+	s.complete("r", "new")
+	if got := s.get("r").Parts["a"]; got != "new" {
+		t.Errorf("the text is %q", got)
+	}
 }

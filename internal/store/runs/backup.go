@@ -1,0 +1,62 @@
+package runs
+
+import (
+	"context"
+	"strings"
+	"time"
+
+	"github.com/nats-io/nats.go"
+
+	"github.com/statuswire/statuswire/internal/protocol/strictjson"
+	"github.com/statuswire/statuswire/internal/store/snapshot"
+)
+
+// OpenRecords returns the records that events may still replace. A backup reads them before its
+// snapshot of RUNS, which would miss a run that has an event meanwhile.
+func (s *Service) OpenRecords(ctx context.Context) (open []snapshot.Message, err error) {
+	err = scan(ctx, s.deps.State, streamRuns, runSubject("*", "*", kindState), 0, func(seq uint64, _ nats.Header, data []byte) bool {
+		if rec, ok := decodeRecord(data); ok && (!rec.State.Ended() || rec.Pending != nil) {
+			open = append(open, snapshot.Message{Subject: runSubject(rec.Conversation, rec.ID, kindState), Sequence: seq, Time: rec.StartedAt, Data: data})
+		}
+		return true
+	})
+	return open, err
+}
+
+// Restore writes the messages of RUNS in a backup, which each visits. The records of open runs get
+// a mark that makes the next owner end them, unless keepOpen is set. Text without a record is left
+// out, or a new run with the same id would begin with it.
+func Restore(each func(func(snapshot.Message) error) error, keepOpen bool, write func(snapshot.Message) error) error {
+	recorded := map[string]bool{}
+	err := each(func(m snapshot.Message) error {
+		if run, ok := strings.CutSuffix(m.Subject, "."+kindState); ok {
+			recorded[run] = true
+		}
+		return nil
+	})
+	if err != nil {
+		return err
+	}
+	return each(func(m snapshot.Message) (err error) {
+		if run, ok := strings.CutSuffix(m.Subject, "."+kindText); ok && !recorded[run] {
+			return nil
+		}
+		if strings.HasSuffix(m.Subject, "."+kindState) {
+			if m.Data, err = markRestored(m.Data, keepOpen); err != nil {
+				return err
+			}
+		}
+		return write(m)
+	})
+}
+
+func markRestored(data []byte, keepOpen bool) ([]byte, error) {
+	rec, ok := decodeRecord(data)
+	if !ok || rec.State.Ended() || rec.Restored {
+		return data, nil
+	}
+	if rec.Restored = !keepOpen; keepOpen {
+		rec.KeptAt = time.Now().UTC()
+	}
+	return strictjson.Encode(rec)
+}
