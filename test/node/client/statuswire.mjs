@@ -2,7 +2,7 @@
 // the client needs beside it. The client is the one that was built into client/dist.
 import { execFile, spawn } from "node:child_process";
 import { createHmac, randomBytes } from "node:crypto";
-import { readdir, readFile, rm } from "node:fs/promises";
+import { readdir, readFile, rm, stat, truncate } from "node:fs/promises";
 import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
@@ -99,6 +99,13 @@ export class Server {
     const paths = (await readdir(this.#data, { recursive: true })).filter((path) => path.endsWith(`streams/${stream}`));
     if (paths.length !== 1) throw new Error(`the files of ${stream} are not in one place: ${paths}`);
     await rm(join(this.#data, paths[0]), { recursive: true });
+  }
+
+  /** Returns a function that cuts the status stream back to what it has now. */
+  async losingLaterStatuses() {
+    const block = join(this.#data, "streams/jetstream/STATUS/streams/STATUS/msgs/1.blk");
+    const { size } = await stat(block);
+    return () => truncate(block, size);
   }
 
   async close() {

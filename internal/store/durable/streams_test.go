@@ -1,0 +1,33 @@
+package durable
+
+import (
+	"strconv"
+	"testing"
+)
+
+func TestOnlyLogsThatHaveTheWriteCountTowardsTheMajority(t *testing.T) {
+	leader := Replica{Leader: true, Quorum: 2, Term: 3, Committed: 10, LastTerm: 3, LastIndex: 11}
+	current := Replica{Term: 3, LastTerm: 3, LastIndex: 10}
+	for name, c := range map[string]struct {
+		replies []Replica
+		want    bool
+	}{
+		"leader first":      {[]Replica{leader, current}, true},
+		"follower first":    {[]Replica{current, leader}, true},
+		"no replicas":       {[]Replica{{}, {Leader: true, Quorum: 1}}, true},
+		"leader and edge":   {[]Replica{leader, {}}, false},
+		"no leader":         {[]Replica{current, current}, false},
+		"follower behind":   {[]Replica{leader, {Term: 3, LastTerm: 3, LastIndex: 9}}, false},
+		"follower diverged": {[]Replica{leader, {Term: 3, LastTerm: 2, LastIndex: 20}}, false},
+		"leader deposed":    {[]Replica{leader, {Term: 4, LastTerm: 4, LastIndex: 20}}, false},
+	} {
+		var count tally
+		var got bool
+		for i, r := range c.replies {
+			got = count.add(strconv.Itoa(i), r)
+		}
+		if got != c.want {
+			t.Errorf("%s: got %t, want %t", name, got, c.want)
+		}
+	}
+}

@@ -1,0 +1,87 @@
+package powercut
+
+import (
+	"context"
+	"errors"
+	"log/slog"
+	"os"
+	"testing"
+	"time"
+
+	"github.com/statuswire/statuswire/internal/testutil/testkit"
+)
+
+// fakeStream provides faults that test/powercut_linux_test.go cannot time on a real server.
+type fakeStream struct {
+	state   State
+	syncErr error
+}
+
+func (f *fakeStream) Local() (State, bool)                   { return f.state, true }
+func (f *fakeStream) Current(context.Context) (State, error) { return f.state, nil }
+func (f *fakeStream) SyncStore() error                       { return f.syncErr }
+
+func (f *fakeStream) Annotate(_ context.Context, _ string, metadata map[string]string) error {
+	f.state.Metadata = metadata
+	return nil
+}
+
+// newStore returns a stream of five statuses and a function that starts a server on it.
+func newStore(t *testing.T) (*fakeStream, func() (*Guard, error)) {
+	stream, dir := &fakeStream{state: State{Created: time.Now().Add(-time.Hour), Last: 5}}, t.TempDir()
+	return stream, func() (*Guard, error) {
+		g := New(Options{Stream: stream, DataDir: dir, StoreDir: dir, StreamDir: dir, Logger: slog.New(slog.DiscardHandler)})
+		t.Cleanup(func() { g.Close(false) })
+		testkit.Must(t, g.Inspect())
+		return g, g.Check(t.Context(), nil)
+	}
+}
+
+func TestAFailedStartKeepsTheEvidence(t *testing.T) {
+	stream, start := newStore(t)
+	g, err := start()
+	testkit.Must(t, err)
+	g.Saw(6)
+	stream.syncErr = errors.New("disk failure")
+	if g, err = start(); err == nil {
+		t.Fatal("started with an epoch that is not on disk")
+	}
+	stream.syncErr, stream.state.Metadata = nil, nil
+	g.Close(true)
+	if g, err = start(); err != nil || !g.ChangedEpoch() {
+		t.Fatalf("the next start kept the epoch: %v", err)
+	}
+}
+
+func TestAnEpochThatWasWrittenBackIsChangedAgain(t *testing.T) {
+	stream, start := newStore(t)
+	g, err := start()
+	testkit.Must(t, err)
+	old := stream.state.epoch()
+	g.Saw(6)
+	testkit.Must(t, g.Recheck(t.Context()))
+	want := stream.state.epoch()
+	stream.state.Metadata = nil
+	g.sample(t.Context())
+	if got := stream.state.epoch(); got != want || got == old {
+		t.Errorf("the epoch went from %s to %s to %s", old, want, got)
+	}
+}
+
+func TestATruncatedWitnessDoesNotCrashTheServer(t *testing.T) {
+	_, start := newStore(t)
+	g, err := start()
+	testkit.Must(t, err)
+	testkit.Must(t, os.Truncate(g.path(witnessFile), 0))
+	g.Saw(6)
+	g.Saw(7)
+}
+
+func BenchmarkSaw(b *testing.B) {
+	var w witness
+	testkit.Must(b, w.open(b.TempDir()+"/witness"))
+	defer w.close()
+	for sequence := uint64(1); b.Loop(); sequence++ {
+		w.raise(sequence)
+	}
+}

@@ -1,0 +1,67 @@
+//go:build compat
+
+package compat
+
+import (
+	"os"
+	"os/exec"
+	"path/filepath"
+	"testing"
+	"time"
+
+	"github.com/statuswire/statuswire/internal/store/history"
+	"github.com/statuswire/statuswire/internal/testutil/testkit"
+)
+
+func TestAPowerCutUnderAReleaseIsNoticed(t *testing.T) {
+	t.Parallel()
+	forEachRelease(t, func(t *testing.T, r *release) {
+		for name, lost := range map[string]bool{"kill": false, "deletion and kill": false, "block cut": true, "reboot": true} {
+			t.Run(name, func(t *testing.T) {
+				n := newNode(t).start(t, r.Binary(t))
+				js := n.connect(t, "service")
+				for _, c := range []string{"c1", "c2"} {
+					n.cli(t, "conversation", "create", c, "--owner", "alice")
+					publishText(t, js, "status."+c+".engine", "synced")
+				}
+				block := filepath.Join(n.dir, "streams/jetstream/STATUS/streams/STATUS/msgs/1.blk")
+				synced, err := os.Stat(block)
+				testkit.Must(t, err)
+				testkit.Eventually(t, "sync_interval to pass", func() bool { return time.Since(synced.ModTime()) > time.Second })
+				if name == "deletion and kill" {
+					n.cli(t, "conversation", "delete", "c2")
+				} else {
+					publishText(t, js, "status.c1.engine", "unsynced")
+				}
+				testkit.Must(t, n.cmd.Process.Kill())
+				<-n.exited
+				switch name {
+				case "block cut":
+					testkit.Must(t, os.Truncate(block, synced.Size()))
+				case "reboot":
+					testkit.Must(t, os.Chtimes(filepath.Join(n.dir, "endpoints.json"), time.Unix(1e9, 0), time.Unix(1e9, 0)))
+				}
+				stream, err := n.start(t, currentBinary(t)).operator(t).Stream(t.Context(), "STATUS")
+				testkit.Must(t, err)
+				if m := stream.CachedInfo().Config.Metadata; (m[history.EpochKey] != "") != lost || history.WritesLostAt(m).IsZero() == lost {
+					t.Errorf("the metadata is %v, want a new epoch: %t", m, lost)
+				}
+			})
+		}
+	})
+}
+
+func TestEveryClientIsToldOfAPowerCut(t *testing.T) {
+	t.Parallel()
+	check := func(t *testing.T, client string) {
+		cmd := exec.CommandContext(t.Context(), "node", "--test", "--test-reporter=spec", "--test-force-exit", "client/compat-powercut.mjs")
+		cmd.Dir = filepath.Join(repoRoot(t), "test", "node")
+		cmd.Env = append(os.Environ(), "STATUSWIRE_BIN="+currentBinary(t), "STATUSWIRE_CLIENT="+filepath.Join(client, "dist", "mod.js"),
+			"COMPAT_SETTINGS="+freeListeners(currentBinary(t)))
+		if out, err := cmd.CombinedOutput(); err != nil {
+			t.Fatalf("%v\n%s", err, out)
+		}
+	}
+	check(t, filepath.Join(repoRoot(t), "client"))
+	forEachRelease(t, func(t *testing.T, r *release) { check(t, r.client(t)) })
+}
