@@ -23,9 +23,9 @@ var errWrongKey = errors.New("the stored data is encrypted with a key that nats.
 // Log texts of nats-server 2.15.3. It indents the lines about the streams that it loads.
 var (
 	readFailure = regexp.MustCompile(`\b(open|read|readdirent|stat) .*jetstream[/\\]|storage directory not readable`)
-	// After these, creating the stream adopts its blocks: a crash tore its configuration, or there
-	// was no space for it.
-	adoptable = regexp.MustCompile(`Missing stream (metafile|checksum)|checksums do not match|insufficient storage|` + syscall.ENOSPC.Error())
+	// After these, creating the stream adopts its blocks: a crash tore its configuration, there was
+	// no space for it, or it is a replica that now runs standalone.
+	adoptable = regexp.MustCompile(`Missing stream (metafile|checksum)|checksums do not match|insufficient storage|replicas > 1 not supported|` + syscall.ENOSPC.Error())
 )
 
 const clusterStartLine = "Starting JetStream cluster"

@@ -78,7 +78,7 @@ func (f *lateFault) heal() {
 	f.path = ""
 }
 
-// storeStatuses stores statuses of 60 kB. Forty fill more than one encrypted block.
+// storeStatuses stores statuses of 60 kB. 150 fill more than one block.
 func storeStatuses(t *testing.T, e *engine.Engine, n int) {
 	t.Helper()
 	nc := enginetest.Connect(t, e, natsconf.PartBroadcaster)
@@ -103,7 +103,7 @@ func TestReadErrorInsideNATSServerRefusesTheStart(t *testing.T) {
 		original := enginetest.Options(t)
 		original.Config = withJetStream(settings)
 		e := enginetest.Start(t, original)
-		storeStatuses(t, e, 40)
+		storeStatuses(t, e, 150)
 		created := statusStream(t, e).CachedInfo().Created
 		enginetest.Stop(t, e)
 		for _, file := range files {
@@ -127,8 +127,8 @@ func TestReadErrorInsideNATSServerRefusesTheStart(t *testing.T) {
 						}
 					}
 					info := statusStream(t, enginetest.Start(t, opts)).CachedInfo()
-					if info.State.Msgs != 40 || !info.Created.Equal(created) {
-						t.Errorf("%d of 40 statuses in a stream created at %v, want %v", info.State.Msgs, info.Created, created)
+					if info.State.Msgs != 150 || !info.Created.Equal(created) {
+						t.Errorf("%d of 150 statuses in a stream created at %v, want %v", info.State.Msgs, info.Created, created)
 					}
 				})
 			}

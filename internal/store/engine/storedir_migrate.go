@@ -58,8 +58,8 @@ func (f storeDir) hasFormat1() (bool, error) {
 		if old, err := exists(f.stream(f.Status, stream)); err != nil || old {
 			return old, err
 		}
-		if f.encryptedForStatus(stream) {
-			return true, nil
+		if old, err := f.encryptedForStatus(stream); err != nil || old {
+			return old, err
 		}
 	}
 	return f.Clustered && !f.Edge && f.inFormat1Cluster(), nil
@@ -111,10 +111,12 @@ func (f storeDir) moveToState() error {
 		}
 	}
 	for _, stream := range f.StateStreams {
-		if f.encryptedForStatus(stream) {
-			if err := f.rekey(stream); err != nil {
-				return err
-			}
+		old, err := f.encryptedForStatus(stream)
+		if old {
+			err = f.rekey(stream)
+		}
+		if err != nil {
+			return err
 		}
 	}
 	return nil

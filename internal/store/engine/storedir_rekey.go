@@ -22,9 +22,9 @@ import (
 // has no call for that.
 
 // encryptedForStatus reports whether a stream in account STATE still has the key of STATUS.
-func (f storeDir) encryptedForStatus(stream string) bool {
+func (f storeDir) encryptedForStatus(stream string) (bool, error) {
 	text, err := os.ReadFile(filepath.Join(f.stream(f.State, stream), server.JetStreamMetaFileKey))
-	return err == nil && f.resealed(text, stream) != nil
+	return err == nil && f.resealed(text, stream) != nil, ignoreMissing(err)
 }
 
 // rekey seals the key files of a stream for account STATE. That of the stream itself comes last,
