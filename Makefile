@@ -68,7 +68,7 @@ NPM_CI    := { npm ci --silent --prefer-offline --no-audit --no-fund || npm ci -
 # What the tests need; see test/prerequisites.sh. The race detector needs a C compiler.
 REQUIRE       := test/prerequisites.sh
 UNIT_NEEDS    := go gcc libc6-dev postgresql pgbouncer
-E2E_NEEDS     := node namespaces chromium chromium-headless-shell python3 curl openssl
+E2E_NEEDS     := node namespaces chromium chromium-headless-shell python3 curl openssl strace
 TEST_NEEDS    := $(UNIT_NEEDS) $(E2E_NEEDS) history prometheus
 RELEASE_NEEDS := $(TEST_NEEDS) elixir zsh fish systemd uidmap conda
 
@@ -198,7 +198,7 @@ test-client: $(STAMP)/client ## run the npm client's unit tests and check its si
 	cd client && npm test --silent
 
 .PHONY: e2e-deps
-e2e-deps: setup-go node-deps postgresql
+e2e-deps: setup-go node-deps postgresql strace
 	@$(REQUIRE) $(E2E_NEEDS)
 
 .PHONY: test-e2e
@@ -372,7 +372,7 @@ $(STAMP)/example-%: examples/%/package-lock.json
 	@mkdir -p $(STAMP) && touch $@
 
 # Each of these targets installs the Debian package of its name, if it is missing.
-DEBIAN := chromium chromium-headless-shell curl elixir fish gcc libc6-dev pgbouncer postgresql prometheus python3 redis-server systemd uidmap zsh
+DEBIAN := chromium chromium-headless-shell curl elixir fish gcc libc6-dev pgbouncer postgresql prometheus python3 redis-server strace systemd uidmap zsh
 .PHONY: $(DEBIAN) python redis shells
 $(DEBIAN):
 	@$(REQUIRE) $@

@@ -20,6 +20,7 @@ installed() {
 	libc6-dev) gcc -E -include stdlib.h -xc /dev/null &>/dev/null ;;
 	postgresql) has initdb || compgen -G '/usr/lib/postgresql/*/bin/initdb' >/dev/null ;;
 	prometheus) has prometheus && has promtool ;;
+	strace) [[ $OSTYPE != linux* ]] || has strace ;;
 	systemd) has systemd-analyze ;;
 	# Without root, buildah needs newuidmap to give files to the image's user.
 	uidmap) ((EUID == 0)) || has newuidmap ;;
