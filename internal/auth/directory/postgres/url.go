@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"errors"
 	"fmt"
+	"net"
 	"net/url"
 	"slices"
 	"strings"
@@ -149,7 +150,33 @@ func libpqURL(rest string) (string, error) {
 	if given.Get("sslaccept") == "strict" && kept.Get("sslmode") != "disable" {
 		kept.Set("sslmode", "verify-full")
 	}
-	return "postgres://" + address + "?" + kept.Encode(), nil
+	// Like libpq, pgx does not read + as a space.
+	return "postgres://" + libpqAuthority(host) + address[len(host):] + "?" + strings.ReplaceAll(kept.Encode(), "+", "%20"), nil
+}
+
+// libpqAuthority keeps the meaning that released versions gave to user:password@hosts, where
+// libpq's differs: the password ends at the last @, and a single port applies to every host.
+func libpqAuthority(authority string) string {
+	user := ""
+	if at := strings.LastIndex(authority, "@"); at >= 0 {
+		user, authority = strings.ReplaceAll(authority[:at], "@", "%40")+"@", authority[at+1:]
+	}
+	hosts := strings.Split(authority, ",")
+	var ports []string
+	var portless []int
+	for i, host := range hosts {
+		if _, port, err := net.SplitHostPort(host); err == nil {
+			ports = append(ports, port)
+		} else {
+			portless = append(portless, i)
+		}
+	}
+	if len(ports) == 1 {
+		for _, i := range portless {
+			hosts[i] += ":" + ports[0]
+		}
+	}
+	return user + strings.Join(hosts, ",")
 }
 
 // sslMode translates the TLS modes of other drivers.
