@@ -36,11 +36,14 @@ func TestNATSLogsAFailedRaftWrite(t *testing.T) {
 	t.Parallel()
 	var log logtest.Log
 	options := enginetest.Cluster(t, 0)
-	options[2].Logger = slog.New(slog.NewTextHandler(&log, nil))
+	for i := range options {
+		options[i].Logger = slog.New(slog.NewTextHandler(&log, nil))
+	}
 	engines := enginetest.StartAll(t, options)
-	logs, _ := filepath.Glob(filepath.Join(options[2].StoreDir, "jetstream", natsconf.AccountSystem, "_js_", "S-*", "msgs"))
-	nc := enginetest.Connect(t, engines[0], natsconf.PartBroadcaster)
-	defer func() { t.Log(engines[2].Inspect(), "\n", log.String()) }()
+	leader := leaderOfStatus(t, engines)
+	follower := (leader + 1) % len(engines) // only a follower logs the line about the WAL
+	logs, _ := filepath.Glob(filepath.Join(options[follower].StoreDir, "jetstream", natsconf.AccountSystem, "_js_", "S-*", "msgs"))
+	nc := enginetest.Connect(t, engines[leader], natsconf.PartBroadcaster)
 	testkit.Eventually(t, "the node reports the failed write", func() bool {
 		for _, dir := range logs { // each time, because a snapshot replaces the directory
 			if index := filepath.Join(dir, "index.db"); os.Mkdir(index, 0o700) != nil {
@@ -50,7 +53,7 @@ func TestNATSLogsAFailedRaftWrite(t *testing.T) {
 			}
 		}
 		testkit.Must(t, nc.Publish("ingest.c1.engine", nil))
-		faults := engines[2].Inspect()
+		faults := engines[follower].Inspect()
 		return log.Count("] Error storing entry to WAL: ") > 0 && len(faults) > 0 && strings.Contains(faults[0].Detail, "is a directory")
 	})
 }
