@@ -53,6 +53,10 @@ func readURL(path string, variables []string) (target, error) {
 	return parseURL(string(content), variables)
 }
 
+// keepBackslashes keeps Windows paths in key=value strings working. Released versions unescape
+// only \\ and \', whereas libpq drops a backslash before any character.
+var keepBackslashes = strings.NewReplacer(`\\`, `\\`, `\'`, `\'`, `\`, `\\\`)
+
 func parseURL(text string, variables []string) (target, error) {
 	s, err := findURL(text, variables)
 	if err != nil {
@@ -62,6 +66,8 @@ func parseURL(text string, variables []string) (target, error) {
 		if s, err = libpqURL(s[len(scheme):]); err != nil {
 			return target{}, err
 		}
+	} else {
+		s = keepBackslashes.Replace(s)
 	}
 	config, err := pgxpool.ParseConfig(s)
 	if err != nil {

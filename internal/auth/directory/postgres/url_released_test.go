@@ -13,4 +13,10 @@ func TestURLKeepsItsReleasedMeaning(t *testing.T) {
 	if name := c.RuntimeParams["application_name"]; c.User != "app@corp" || c.Password != "p@s+s" || c.Host != "h1" || c.Port != 6543 || name != "a b c+d" {
 		t.Errorf("got user %q, password %q, host %s:%d, application %q", c.User, c.Password, c.Host, c.Port, name)
 	}
+	if got, err = parseURL(`host=h1 password=a\b\\c\'d`, queryVariables); err != nil {
+		t.Fatal(err)
+	}
+	if password := got.ConnConfig.Password; password != `a\b\c'd` {
+		t.Errorf("got password %q", password)
+	}
 }
