@@ -157,11 +157,12 @@ func libpqURL(rest string) (string, error) {
 		kept.Set("sslmode", "verify-full")
 	}
 	// Like libpq, pgx does not read + as a space.
-	return "postgres://" + libpqAuthority(host) + address[len(host):] + "?" + strings.ReplaceAll(kept.Encode(), "+", "%20"), nil
+	return "postgres://" + libpqAuthority(host) + strings.ReplaceAll(address[len(host):], " ", "%20") + "?" + strings.ReplaceAll(kept.Encode(), "+", "%20"), nil
 }
 
 // libpqAuthority keeps the meaning that released versions gave to user:password@hosts, where
-// libpq's differs: the password ends at the last @, and a single port applies to every host.
+// libpq's differs: the password ends at the last @, a single port applies to every host, and an
+// IPv6 address without a port needs no brackets.
 func libpqAuthority(authority string) string {
 	user := ""
 	if at := strings.LastIndex(authority, "@"); at >= 0 {
@@ -171,6 +172,9 @@ func libpqAuthority(authority string) string {
 	var ports []string
 	var portless []int
 	for i, host := range hosts {
+		if strings.Contains(host, ":") && net.ParseIP(host) != nil {
+			hosts[i] = "[" + host + "]"
+		}
 		if _, port, err := net.SplitHostPort(host); err == nil {
 			ports = append(ports, port)
 		} else {

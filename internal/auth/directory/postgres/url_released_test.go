@@ -13,6 +13,12 @@ func TestURLKeepsItsReleasedMeaning(t *testing.T) {
 	if name := c.RuntimeParams["application_name"]; c.User != "app@corp" || c.Password != "p@s+s" || c.Host != "h1" || c.Port != 6543 || name != "a b c+d" {
 		t.Errorf("got user %q, password %q, host %s:%d, application %q", c.User, c.Password, c.Host, c.Port, name)
 	}
+	if got, err = parseURL("postgres://app@::1/my shop?sslmode=disable", queryVariables); err != nil {
+		t.Fatal(err)
+	}
+	if c = got.ConnConfig; c.Host != "::1" || c.Database != "my shop" {
+		t.Errorf("got host %q, database %q", c.Host, c.Database)
+	}
 	if got, err = parseURL(`host=h1 password=a\b\\c\'d`, queryVariables); err != nil {
 		t.Fatal(err)
 	}
