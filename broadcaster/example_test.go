@@ -174,7 +174,10 @@ func serve() (*nats.Conn, func()) {
 	exitOnError(err)
 	service := runs.New(runs.Deps{
 		Ingest: part, Reads: part, State: state, Leads: e.LeadsStatus, Logger: slog.New(slog.DiscardHandler),
-		Storable: func() error { return nil }, Disturbed: func() bool { return false }, Audit: func(audit.Event) {},
+		Storable: func() error { return nil }, Disturbed: func() (bool, time.Time) { return false, time.Time{} }, Audit: func(audit.Event) {},
+		Authorize:  func(context.Context, status.ConversationID, runs.Sender) *status.Error { return nil },
+		MayPublish: func(string, status.ConversationID, status.Category, status.Category) bool { return true },
+		ReaderOf:   func(*nats.Msg) string { return "service" },
 	}, runs.Options{})
 	exitOnError(service.Start(ctx))
 	b, err := broadcaster.New(part, e.Node(), &memory{conversations: map[status.ConversationID]directory.Conversation{"c1": {ID: "c1", Owner: "ann"}}}, broadcaster.Options{Runs: service})

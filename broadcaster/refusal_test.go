@@ -136,7 +136,7 @@ func TestAnAnswerGoesToAnInboxAndNowhereElse(t *testing.T) {
 	replies := []string{
 		"ingest.c2.engine", "status.c2.engine", "submit.statuswire.c2.engine", "edge.c1.join", "presence.c1", "presence.node.diff",
 		"marks.x", "audit.x", "audit.admin", "admin.conversation.delete", "directory.changed.c1", "gateway.token",
-		"$JS.API.STREAM.PURGE.STATUS", "$KV.directory.c1", "$SRV.PING", "consumer.create.STATUS.x", "anything.else",
+		"$KV.directory.c1", "$SRV.PING", "consumer.create.STATUS.x", "anything.else",
 		"_INBOX_gateway.abc.1", "_INBOX_edge.abc.1", "_INBOX_operator.abc.1", "_INBOX_user.alice.1", "_INBOX", "_INBOX.*", "_INBOX.a.>", "_INBOXES.a", "_R_x.a",
 	}
 	for _, reply := range replies {
@@ -144,6 +144,9 @@ func TestAnAnswerGoesToAnInboxAndNowhereElse(t *testing.T) {
 			testkit.Must(t, nc.PublishMsg(&nats.Msg{Subject: "status.c1.engine", Reply: reply, Data: []byte(payload)}))
 		}
 	}
+	// nats-server rejects this one itself.
+	testkit.Must(t, nc.PublishRequest("status.c1.engine", "$JS.API.STREAM.PURGE.STATUS", []byte(`{"text":"hi"}`)))
+	testkit.Eventually(t, "the server rejects a reply to its API", func() bool { return errors.Is(nc.LastError(), nats.ErrPermissionViolation) })
 	want := uint64(2 * len(replies))
 	testkit.Eventually(t, "all are refused", func() bool { return h.broadcaster.Stats().Refused["bad_reply"] == want })
 	js, err := jetstream.New(nc, jetstream.WithDefaultTimeout(testkit.WaitLimit))

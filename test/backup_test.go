@@ -96,7 +96,7 @@ func TestAnInstallationMovesToThreeNodesAndBack(t *testing.T) {
 	}
 
 	three := startClusterOf(t, one.DataDir, 3)
-	three.Nodes[0].run(t, "restore", file)
+	three.Nodes[0].run(t, "restore", file, "--keep-runs-open")
 	for _, n := range three.Nodes {
 		resumes(t, n.statuswire, token, seen, ahead)
 	}
@@ -113,7 +113,7 @@ func TestAnInstallationMovesToThreeNodesAndBack(t *testing.T) {
 	back := t.TempDir()
 	copyKeys(t, one.DataDir, back)
 	again := startStatuswireIn(t, back)
-	again.run(t, "restore", file)
+	again.run(t, "restore", file, "--keep-runs-open")
 	resumes(t, again, token, seen, ahead)
 	again.Kill()
 	again = startStatuswireIn(t, back)
