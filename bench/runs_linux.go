@@ -17,7 +17,7 @@ import (
 const (
 	runsPerConversation = 100 // the default of runs.open
 	// textSaved is long enough for the server to copy a run's text, which is part of its cost.
-	textSaved = 400 * time.Millisecond
+	textSaved = 2300 * time.Millisecond
 	// unpaced is a rate that no server reaches.
 	unpaced = 10_000_000
 )
