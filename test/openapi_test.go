@@ -93,7 +93,7 @@ var routeRows = []routeRow{
 	{route: "POST " + runRoute + "/heartbeat", allowed: forService, want: 200, url: runURL + "/heartbeat"},
 	{route: "PUT " + runRoute + "/questions/{question}", allowed: forService, want: 200, url: runURL + "/questions/q1", body: `{"text":"Go?","options":["yes"],"metadata":{"a":1}}`},
 	{route: "POST " + runRoute + "/questions/{question}/answer", allowed: forUser, want: 200, url: runURL + "/questions/q1/answer", body: `{"value":"yes"}`},
-	{route: "POST " + runRoute + "/questions/{question}/answer", allowed: forUser, want: 409, url: runURL + "/questions/q1/answer", body: `{"value":"yes"}`},
+	{route: "POST " + runRoute + "/questions/{question}/answer", allowed: forUser, want: 409, url: runURL + "/questions/q1/answer", body: `{"value":"no"}`},
 	{route: "POST " + runRoute + "/cancel", allowed: forUser, want: 200, url: runURL + "/cancel"},
 	{route: "GET " + runRoute, allowed: forBoth, want: 200, url: runURL},
 	{route: "POST " + runRoute + "/end", allowed: forService, want: 200, url: runURL + "/end", body: `{"state":"cancelled","error":"stopped","result":{"steps":[1]}}`},

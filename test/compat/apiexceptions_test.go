@@ -12,6 +12,11 @@ type apiException struct {
 // no outside program could use what changed, or two releases conflict and the later one
 // wins, which docs/how-to/upgrade.md then says. An exception that matches no change fails the test.
 var apiExceptions = map[string][]apiException{
+	"db59649": {
+		{"unusable: implementing a Sink needs types of its internal package", []string{
+			"internal/protocol/ingest.Sink.StoreIf: added",
+		}},
+	},
 	"3b1b47a": {
 		adminDirectoryMethods,
 		{"unusable: only a fan-out passes these messages, which only internal packages create, and App does not expose its own", []string{
@@ -68,7 +73,9 @@ var apiExceptions = map[string][]apiException{
 		{"unusable: a working Gateway needs a session registry and a fan-out, which only internal packages create, and App does not expose its own", []string{
 			"(*gateway.Gateway).Hit: removed",
 			"(*internal/fanout.Message).Encoded: changed",
+			"gateway.Deps.Directory: changed",
 			"gateway.Deps.Engine: removed",
+			"gateway.Deps.Presence: changed",
 			"gateway.Deps.Sessions: removed",
 			"gateway.Deps: old is comparable, new is not",
 			"gateway.Directory: removed",
