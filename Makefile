@@ -300,7 +300,7 @@ bench-publish: build $(TOOLS)/centrifugo ## compare HTTP publishing with Centrif
 	go run ./bench/cmd/publish -statuswire $(BIN) -centrifugo $(TOOLS)/centrifugo
 
 .PHONY: bench-runs
-bench-runs: build ## measure deltas, cancels and idle runs; BEFORE=path also compares plain statuses (about 80 seconds)
+bench-runs: build ## measure deltas, cancels and idle runs; BEFORE=path also compares plain statuses (about 2 minutes)
 	go run ./bench/cmd/runs -statuswire $(BIN) -before "$(BEFORE)"
 
 .PHONY: bench-tracing
