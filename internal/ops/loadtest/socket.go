@@ -77,6 +77,8 @@ func (s *socket) open(again bool) error {
 
 func (s *socket) close() {
 	if s.nc != nil {
+		// nats.go sends the close frame first, and reports a disconnect if the server answers quickly.
+		s.nc.SetDisconnectErrHandler(nil)
 		s.nc.Close()
 		s.nc = nil
 	}
