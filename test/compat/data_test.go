@@ -292,5 +292,8 @@ func epochOf(t *testing.T, n *node, token string) string {
 	testkit.Must(t, err)
 	var welcome struct{ Epoch string }
 	testkit.Must(t, json.Unmarshal(m.Data, &welcome))
+	if welcome.Epoch == "" {
+		t.Fatalf("the reply to a join has no epoch: %s", m.Data)
+	}
 	return welcome.Epoch
 }

@@ -82,7 +82,9 @@ func TestClusterOfFormat1IsMovedByBackup(t *testing.T) {
 	p := startPublisher(t, nodes)
 	testkit.Eventually(t, "an acknowledged status", func() bool { return p.count() > 0 })
 	acked := p.stop()
-	awaitConversation(t, nodes[0], token)
+	for _, n := range nodes { // in eef58af, any of them may answer a join
+		awaitConversation(t, n, token)
+	}
 	epoch := epochOf(t, nodes[0], token)
 	for _, n := range nodes {
 		n.terminate(t) // exits with 1 if the node that held the audit has stopped first
@@ -119,10 +121,12 @@ func awaitConversation(t *testing.T, n *node, token string) {
 		nc, err := n.dial(token, nats.ErrorHandler(func(*nats.Conn, *nats.Subscription, error) { rejected() }))
 		testkit.Must(t, err)
 		defer nc.Close()
-		if _, err = nc.RequestWithContext(ctx, "edge.c1.join", nil); err != nil {
+		m, err := nc.RequestWithContext(ctx, "edge.c1.join", nil)
+		joined := err == nil && m.Header.Get("Nats-Service-Error") == ""
+		if !joined {
 			time.Sleep(500 * time.Millisecond) // stay below the connection limits
 		}
-		return err == nil
+		return joined
 	})
 }
 
