@@ -1,4 +1,4 @@
-// Package pause provides a cancellable sleep.
+// Package pause provides a cancellable sleep and an exponential backoff.
 package pause
 
 import "time"
