@@ -12,6 +12,7 @@ import (
 	"github.com/statuswire/statuswire/internal/delivery/presence"
 	"github.com/statuswire/statuswire/internal/observability/audit"
 	"github.com/statuswire/statuswire/internal/ops/clusteradmin"
+	"github.com/statuswire/statuswire/internal/platform/options"
 	"github.com/statuswire/statuswire/internal/protocol/ingest"
 	"github.com/statuswire/statuswire/status"
 )
@@ -95,28 +96,8 @@ func (o Options) Validate() error {
 
 func (o Options) withDefaults() Options {
 	d := DefaultOptions()
-	if o.Timeout == 0 {
-		o.Timeout = d.Timeout
-	}
-	if o.Settle == 0 {
-		o.Settle = d.Settle
-	}
-	if o.Stream == "" {
-		o.Stream = d.Stream
-	}
-	if o.Version == "" {
-		o.Version = d.Version
-	}
-	if o.KeyAvailable == nil {
-		o.KeyAvailable = func(keyring.Key) error { return nil }
-	}
-	if o.Audit == nil {
-		o.Audit = nobody{}
-	}
-	if o.Logger == nil {
-		o.Logger = d.Logger
-	}
-	return o
+	d.KeyAvailable, d.Audit = func(keyring.Key) error { return nil }, nobody{}
+	return options.Fill(o, d)
 }
 
 // nobody hears events.

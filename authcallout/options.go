@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/statuswire/statuswire/internal/platform/limit"
+	"github.com/statuswire/statuswire/internal/platform/options"
 )
 
 // Options of a Service. Zero means the default everywhere.
@@ -71,26 +72,16 @@ func DefaultOptions() Options {
 
 // Validate reports every value that cannot be used.
 func (o Options) Validate() error {
-	var errs []error
-	for _, n := range []struct {
-		name  string
-		value int
-	}{
-		{"workers", o.Workers},
-		{"queue length", o.QueueLength},
-		{"max subscriptions", o.MaxSubscriptions},
-		{"max payload bytes", o.MaxPayloadBytes},
-		{"max categories", o.MaxCategories},
-		{"max categories per conversation", o.MaxCategoriesPerConversation},
-		{"changes per minute", o.ChangesPerMinute},
-		{"max conversations", o.MaxConversations},
-	} {
-		if n.value < 0 {
-			errs = append(errs, fmt.Errorf("authcallout: %s %d is negative: omit it to use the default", n.name, n.value))
-		}
-	}
-	if o.Timeout < 0 {
-		errs = append(errs, fmt.Errorf("authcallout: timeout %v is negative: omit it to use the default", o.Timeout))
+	errs := []error{
+		options.NotNegative("authcallout: workers", o.Workers),
+		options.NotNegative("authcallout: queue length", o.QueueLength),
+		options.NotNegative("authcallout: max subscriptions", o.MaxSubscriptions),
+		options.NotNegative("authcallout: max payload bytes", o.MaxPayloadBytes),
+		options.NotNegative("authcallout: max categories", o.MaxCategories),
+		options.NotNegative("authcallout: max categories per conversation", o.MaxCategoriesPerConversation),
+		options.NotNegative("authcallout: changes per minute", o.ChangesPerMinute),
+		options.NotNegative("authcallout: max conversations", o.MaxConversations),
+		options.NotNegative("authcallout: timeout", o.Timeout),
 	}
 	if o.GrantLifetime != 0 && o.GrantLifetime < time.Second {
 		errs = append(errs, fmt.Errorf("authcallout: grant lifetime %v is too short: at least 1s", o.GrantLifetime))
@@ -107,32 +98,4 @@ func (o Options) CategoriesPerConversation() int {
 		return limit.DefaultPerConversation
 	}
 	return limit.PerConversation(limit.DefaultPerConversation, o.MaxCategories)
-}
-
-func (o Options) withDefaults() Options {
-	d := DefaultOptions()
-	setDefault(&o.Account, d.Account)
-	setDefault(&o.Workers, d.Workers)
-	setDefault(&o.QueueLength, d.QueueLength)
-	setDefault(&o.Timeout, d.Timeout)
-	setDefault(&o.GrantLifetime, d.GrantLifetime)
-	setDefault(&o.MaxSubscriptions, d.MaxSubscriptions)
-	setDefault(&o.MaxPayloadBytes, d.MaxPayloadBytes)
-	setDefault(&o.MaxCategories, d.MaxCategories)
-	setDefault(&o.ChangesPerMinute, d.ChangesPerMinute)
-	setDefault(&o.MaxConversations, d.MaxConversations)
-	if o.OnVerdict == nil {
-		o.OnVerdict = d.OnVerdict
-	}
-	if o.Logger == nil {
-		o.Logger = d.Logger
-	}
-	return o
-}
-
-func setDefault[T comparable](value *T, d T) {
-	var zero T
-	if *value == zero {
-		*value = d
-	}
 }

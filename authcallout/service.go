@@ -12,6 +12,7 @@ import (
 	"github.com/nats-io/nkeys"
 
 	"github.com/statuswire/statuswire/internal/auth/session"
+	"github.com/statuswire/statuswire/internal/platform/options"
 )
 
 // Service answers the authorization requests of one server. New makes it, Start
@@ -74,7 +75,7 @@ func New(nc *nats.Conn, deps Deps, opts Options) (*Service, error) {
 	if err != nil {
 		return nil, fmt.Errorf("authcallout: %w", err)
 	}
-	opts = opts.withDefaults()
+	opts = options.Fill(opts, DefaultOptions())
 	return &Service{
 		nc: nc, deps: deps, opts: opts, signer: signer, subject: subject,
 		authority: session.Authority{Issuer: signer.public, Account: opts.Account},

@@ -10,6 +10,7 @@ import (
 
 	"github.com/nats-io/nats.go"
 
+	"github.com/statuswire/statuswire/internal/platform/options"
 	"github.com/statuswire/statuswire/internal/protocol/inproc"
 	"github.com/statuswire/statuswire/status"
 )
@@ -68,7 +69,7 @@ func New(nc *nats.Conn, node string, dir Directory, opts Options) (*Broadcaster,
 	if err := opts.Validate(); err != nil {
 		return nil, err
 	}
-	opts = opts.withDefaults()
+	opts = options.Fill(opts, DefaultOptions())
 	b := &Broadcaster{
 		nc: nc, node: node, dir: dir, opts: opts,
 		counts:  newCounts(),

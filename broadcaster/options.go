@@ -2,10 +2,10 @@ package broadcaster
 
 import (
 	"errors"
-	"fmt"
 	"log/slog"
 
 	"github.com/statuswire/statuswire/internal/observability/span"
+	"github.com/statuswire/statuswire/internal/platform/options"
 	"github.com/statuswire/statuswire/status"
 )
 
@@ -49,34 +49,9 @@ func DefaultOptions() Options {
 
 // Validate returns an error that lists every invalid value.
 func (o Options) Validate() error {
-	var errs []error
-	atLeastOne := func(name string, value int) {
-		if value < 0 {
-			errs = append(errs, fmt.Errorf("broadcaster: %s is %d: it must be at least 1, or 0 for the default", name, value))
-		}
-	}
-	atLeastOne("workers", o.Workers)
-	atLeastOne("queue length", o.QueueLength)
-	atLeastOne("max pending bytes", o.MaxPendingBytes)
-	return errors.Join(errs...)
-}
-
-func (o Options) withDefaults() Options {
-	d := DefaultOptions()
-	if o.Workers == 0 {
-		o.Workers = d.Workers
-	}
-	if o.QueueLength == 0 {
-		o.QueueLength = d.QueueLength
-	}
-	if o.MaxPendingBytes == 0 {
-		o.MaxPendingBytes = d.MaxPendingBytes
-	}
-	if o.Storable == nil {
-		o.Storable = d.Storable
-	}
-	if o.Logger == nil {
-		o.Logger = d.Logger
-	}
-	return o
+	return errors.Join(
+		options.ZeroOrAtLeast("broadcaster: workers", o.Workers, 1),
+		options.ZeroOrAtLeast("broadcaster: queue length", o.QueueLength, 1),
+		options.ZeroOrAtLeast("broadcaster: max pending bytes", o.MaxPendingBytes, 1),
+	)
 }

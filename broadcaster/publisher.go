@@ -12,6 +12,7 @@ import (
 	"github.com/nats-io/nats.go"
 	"github.com/nats-io/nuid"
 
+	"github.com/statuswire/statuswire/internal/platform/options"
 	"github.com/statuswire/statuswire/internal/platform/pause"
 	"github.com/statuswire/statuswire/status"
 )
@@ -62,27 +63,8 @@ func (o PublisherOptions) Validate() error {
 	if o.Timeout > maxPublishTimeout {
 		errs = append(errs, fmt.Errorf("publisher: timeout is %v: it must be at most %v, or a status could be stored twice", o.Timeout, maxPublishTimeout))
 	}
-	if o.MaxInFlight < 0 {
-		errs = append(errs, fmt.Errorf("publisher: max in flight is %d: it must be at least 1, or 0 for the default", o.MaxInFlight))
-	}
+	errs = append(errs, options.ZeroOrAtLeast("publisher: max in flight", o.MaxInFlight, 1))
 	return errors.Join(errs...)
-}
-
-func (o PublisherOptions) withDefaults() PublisherOptions {
-	d := DefaultPublisherOptions()
-	if o.Timeout == 0 {
-		o.Timeout = d.Timeout
-	}
-	if o.AttemptTimeout == 0 {
-		o.AttemptTimeout = d.AttemptTimeout
-	}
-	if o.RetryWait == 0 {
-		o.RetryWait = d.RetryWait
-	}
-	if o.MaxInFlight == 0 {
-		o.MaxInFlight = d.MaxInFlight
-	}
-	return o
 }
 
 // Ack confirms that a status was stored.
@@ -112,7 +94,7 @@ func NewPublisher(nc *nats.Conn, opts PublisherOptions) (*Publisher, error) {
 	if err := opts.Validate(); err != nil {
 		return nil, err
 	}
-	return &Publisher{nc: nc, opts: opts.withDefaults()}, nil
+	return &Publisher{nc: nc, opts: options.Fill(opts, DefaultPublisherOptions())}, nil
 }
 
 // Publish sends a status to conversation c and returns once it is stored. m needs a Category

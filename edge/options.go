@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/statuswire/statuswire/internal/platform/limit"
+	"github.com/statuswire/statuswire/internal/platform/options"
 )
 
 // Options of a Service. Zero means the default everywhere.
@@ -128,87 +129,50 @@ func DefaultOptions() Options {
 
 // Validate reports every value that cannot be used.
 func (o Options) Validate() error {
-	var errs []error
-	for _, n := range []struct {
-		name  string
-		value int
-	}{
-		{"workers", o.Workers},
-		{"queue length", o.QueueLength},
-		{"concurrent requests", o.AtOnce},
-		{"concurrent requests per user", o.UserAtOnce},
-		{"queued requests", o.Waiting},
-		{"queued requests per user", o.UserWaiting},
-		{"max reply bytes", o.MaxAnswerBytes},
-		{"reply bytes per user per second", o.UserBytesPerSecond},
-		{"sustained reply bytes per user per second", o.UserSteadyBytesPerSecond},
-		{"reply burst bytes per user", o.UserBurstBytes},
-		{"history: max statuses", o.History.MaxStatuses},
-		{"history: max bytes", o.History.MaxBytes},
-		{"history: requests per user", o.History.PerUser},
-		{"history: sustained bytes per user per second", o.History.UserSteadyBytesPerSecond},
-		{"history: concurrent requests", o.History.AtOnce},
-		{"history: queued requests", o.History.Waiting},
-		{"limit of categories", o.Limits.Categories},
-		{"limit of categories per conversation", o.Limits.CategoriesPerConversation},
-		{"limit of changes per minute", o.Limits.ChangesPerMinute},
-		{"limit of subscriptions", o.Limits.Subscriptions},
-		{"limit of payload bytes", o.Limits.PayloadBytes},
-	} {
-		if n.value < 0 {
-			errs = append(errs, fmt.Errorf("edge: %s %d is negative: use 0 for the default", n.name, n.value))
-		}
+	return errors.Join(
+		notNegative("workers", o.Workers),
+		notNegative("queue length", o.QueueLength),
+		notNegative("concurrent requests", o.AtOnce),
+		notNegative("concurrent requests per user", o.UserAtOnce),
+		notNegative("queued requests", o.Waiting),
+		notNegative("queued requests per user", o.UserWaiting),
+		notNegative("max reply bytes", o.MaxAnswerBytes),
+		notNegative("reply bytes per user per second", o.UserBytesPerSecond),
+		notNegative("sustained reply bytes per user per second", o.UserSteadyBytesPerSecond),
+		notNegative("reply burst bytes per user", o.UserBurstBytes),
+		notNegative("history: max statuses", o.History.MaxStatuses),
+		notNegative("history: max bytes", o.History.MaxBytes),
+		notNegative("history: requests per user", o.History.PerUser),
+		notNegative("history: sustained bytes per user per second", o.History.UserSteadyBytesPerSecond),
+		notNegative("history: concurrent requests", o.History.AtOnce),
+		notNegative("history: queued requests", o.History.Waiting),
+		notNegative("limit of categories", o.Limits.Categories),
+		notNegative("limit of categories per conversation", o.Limits.CategoriesPerConversation),
+		notNegative("limit of changes per minute", o.Limits.ChangesPerMinute),
+		notNegative("limit of subscriptions", o.Limits.Subscriptions),
+		notNegative("limit of payload bytes", o.Limits.PayloadBytes),
+		notNegative("timeout", o.Timeout),
+		notNegative("history: max age", o.History.MaxAge),
+		notNegative("history: flow timeout", o.History.FlowTimeout),
+		notNegative("history: wait timeout", o.History.WaitTimeout),
+	)
+}
+
+func notNegative[T options.Number](name string, value T) error {
+	if value < 0 {
+		return fmt.Errorf("edge: %s %v is negative: use 0 for the default", name, value)
 	}
-	for _, d := range []struct {
-		name  string
-		value time.Duration
-	}{
-		{"timeout", o.Timeout},
-		{"history: max age", o.History.MaxAge},
-		{"history: flow timeout", o.History.FlowTimeout},
-		{"history: wait timeout", o.History.WaitTimeout},
-	} {
-		if d.value < 0 {
-			errs = append(errs, fmt.Errorf("edge: %s %v is negative: use 0 for the default", d.name, d.value))
-		}
-	}
-	return errors.Join(errs...)
+	return nil
 }
 
 func (o Options) withDefaults() Options {
 	d := DefaultOptions()
-	setDefault(&o.Workers, d.Workers)
-	setDefault(&o.QueueLength, d.QueueLength)
-	if o.AtOnce == 0 || o.AtOnce == d.AtOnce {
+	o = options.Fill(o, d)
+	if o.AtOnce == d.AtOnce {
 		o.AtOnce = o.Workers
 	}
-	if o.Waiting == 0 || o.Waiting == d.Waiting {
+	if o.Waiting == d.Waiting {
 		o.Waiting = o.QueueLength
-	}
-	setDefault(&o.UserAtOnce, d.UserAtOnce)
-	setDefault(&o.UserWaiting, d.UserWaiting)
-	setDefault(&o.MaxAnswerBytes, d.MaxAnswerBytes)
-	setDefault(&o.UserBytesPerSecond, d.UserBytesPerSecond)
-	setDefault(&o.UserSteadyBytesPerSecond, d.UserSteadyBytesPerSecond)
-	setDefault(&o.UserBurstBytes, d.UserBurstBytes)
-	setDefault(&o.Timeout, d.Timeout)
-	setDefault(&o.History.MaxStatuses, d.History.MaxStatuses)
-	setDefault(&o.History.MaxBytes, d.History.MaxBytes)
-	setDefault(&o.History.MaxAge, d.History.MaxAge)
-	setDefault(&o.History.FlowTimeout, d.History.FlowTimeout)
-	setDefault(&o.History.PerUser, d.History.PerUser)
-	setDefault(&o.History.UserSteadyBytesPerSecond, d.History.UserSteadyBytesPerSecond)
-	setDefault(&o.History.AtOnce, d.History.AtOnce)
-	setDefault(&o.History.Waiting, d.History.Waiting)
-	setDefault(&o.History.WaitTimeout, d.History.WaitTimeout)
-	setDefault(&o.Limits.Categories, d.Limits.Categories)
-	setDefault(&o.Limits.CategoriesPerConversation, d.Limits.CategoriesPerConversation)
-	setDefault(&o.Limits.ChangesPerMinute, d.Limits.ChangesPerMinute)
-	setDefault(&o.Limits.Subscriptions, d.Limits.Subscriptions)
-	setDefault(&o.Limits.PayloadBytes, d.Limits.PayloadBytes)
-	setDefault(&o.Version, d.Version)
-	if o.Logger == nil {
-		o.Logger = d.Logger
 	}
 	return o
 }
@@ -217,11 +181,4 @@ func (o Options) withDefaults() Options {
 // second in the long run.
 func (o Options) pace(steady int) limit.Pace {
 	return limit.Pace{Peak: o.UserBytesPerSecond, Steady: steady, Burst: o.UserBurstBytes}
-}
-
-func setDefault[T comparable](value *T, d T) {
-	var zero T
-	if *value == zero {
-		*value = d
-	}
 }

@@ -1,15 +1,14 @@
 package gateway
 
 import (
-	"cmp"
 	"errors"
-	"fmt"
 	"log/slog"
 	"net/netip"
 	"time"
 
 	"github.com/statuswire/statuswire/internal/auth/access"
 	"github.com/statuswire/statuswire/internal/platform/limit"
+	"github.com/statuswire/statuswire/internal/platform/options"
 	"github.com/statuswire/statuswire/internal/transport/clientconn"
 	"github.com/statuswire/statuswire/internal/transport/natsws"
 	"github.com/statuswire/statuswire/internal/transport/sse"
@@ -176,27 +175,11 @@ func (o Options) MinQueueBytes() int {
 func (o Options) withDefaults() Options {
 	d := DefaultOptions()
 	o.Limits = o.Limits.WithDefaults()
-	o.MaxControlLineBytes = min(cmp.Or(o.MaxControlLineBytes, d.MaxControlLineBytes), MaxLineBytes)
-	o.MaxPayloadBytes = cmp.Or(o.MaxPayloadBytes, d.MaxPayloadBytes)
-	o.MaxQueueBytes = cmp.Or(o.MaxQueueBytes, d.MaxQueueBytes)
-	o.MaxRequests = cmp.Or(o.MaxRequests, d.MaxRequests)
-	o.MaxLatest = cmp.Or(o.MaxLatest, d.MaxLatest)
-	o.RequestTimeout = cmp.Or(o.RequestTimeout, d.RequestTimeout)
-	o.ConnectTimeout = cmp.Or(o.ConnectTimeout, d.ConnectTimeout)
-	o.VerdictTimeout = cmp.Or(o.VerdictTimeout, d.VerdictTimeout)
-	o.LoginTimeout = cmp.Or(o.LoginTimeout, d.LoginTimeout)
-	o.MaxLinks = cmp.Or(o.MaxLinks, d.MaxLinks)
-	if o.MaxVerdicts == 0 || o.MaxVerdicts == d.MaxVerdicts {
+	o = options.Fill(o, d)
+	o.MaxControlLineBytes = min(o.MaxControlLineBytes, MaxLineBytes)
+	if o.MaxVerdicts == d.MaxVerdicts {
 		o.MaxVerdicts = o.MaxLinks
 	}
-	o.Phoenix.Path = cmp.Or(o.Phoenix.Path, d.Phoenix.Path)
-	o.Idle = o.Idle.WithDefaults()
-	o.PingInterval = cmp.Or(o.PingInterval, d.PingInterval)
-	o.PongTimeout = cmp.Or(o.PongTimeout, d.PongTimeout)
-	o.SettleTimeout = cmp.Or(o.SettleTimeout, d.SettleTimeout)
-	o.ReceiptInterval = cmp.Or(o.ReceiptInterval, d.ReceiptInterval)
-	o.CloseSpread = cmp.Or(o.CloseSpread, d.CloseSpread)
-	o.Logger = cmp.Or(o.Logger, d.Logger)
 	return o
 }
 
@@ -252,36 +235,29 @@ func (o Options) streams() sse.Options {
 // Validate reports every setting that is out of its range.
 func (o Options) Validate() error {
 	o = o.withDefaults()
-	errs := []error{o.Limits.Validate(), o.validatePhoenix()}
-	atLeast := func(name string, got, least int) {
-		if got < least {
-			errs = append(errs, fmt.Errorf("%s is %d: it must be at least %d", name, got, least))
-		}
+	errs := []error{
+		o.Limits.Validate(),
+		o.validatePhoenix(),
+		options.AtLeast("MaxControlLineBytes", o.MaxControlLineBytes, 512),
+		options.AtLeast("MaxPayloadBytes", o.MaxPayloadBytes, 1),
+		options.AtLeast("MaxQueueBytes", o.MaxQueueBytes, o.MinQueueBytes()),
+		options.AtLeast("MaxRequests", o.MaxRequests, 1),
+		options.AtLeast("MaxLatest", o.MaxLatest, 1),
+		options.AtLeast("RequestTimeout", o.RequestTimeout, time.Millisecond),
+		options.AtLeast("ConnectTimeout", o.ConnectTimeout, time.Millisecond),
+		options.AtLeast("VerdictTimeout", o.VerdictTimeout, time.Millisecond),
+		options.AtLeast("LoginTimeout", o.LoginTimeout, time.Millisecond),
+		options.AtLeast("MaxLinks", o.MaxLinks, 1),
+		options.AtLeast("MaxVerdicts", o.MaxVerdicts, 1),
+		options.AtLeast("Idle.Grants", o.Idle.Grants, 1),
+		options.AtLeast("Idle.Bytes", o.Idle.Bytes, 1),
+		options.AtLeast("Idle.PerUser", o.Idle.PerUser, 1),
+		options.AtLeast("Idle.BytesPerUser", o.Idle.BytesPerUser, 1),
+		options.AtLeast("PingInterval", o.PingInterval, time.Millisecond),
+		options.AtLeast("PongTimeout", o.PongTimeout, time.Millisecond),
+		options.AtLeast("SettleTimeout", o.SettleTimeout, time.Millisecond),
+		options.AtLeast("ReceiptInterval", o.ReceiptInterval, time.Millisecond),
 	}
-	positive := func(name string, got time.Duration) {
-		if got < time.Millisecond {
-			errs = append(errs, fmt.Errorf("%s is %v: it must be at least 1ms", name, got))
-		}
-	}
-	atLeast("MaxControlLineBytes", o.MaxControlLineBytes, 512)
-	atLeast("MaxPayloadBytes", o.MaxPayloadBytes, 1)
-	atLeast("MaxQueueBytes", o.MaxQueueBytes, o.MinQueueBytes())
-	atLeast("MaxRequests", o.MaxRequests, 1)
-	atLeast("MaxLatest", o.MaxLatest, 1)
-	positive("RequestTimeout", o.RequestTimeout)
-	positive("ConnectTimeout", o.ConnectTimeout)
-	positive("VerdictTimeout", o.VerdictTimeout)
-	positive("LoginTimeout", o.LoginTimeout)
-	atLeast("MaxLinks", o.MaxLinks, 1)
-	atLeast("MaxVerdicts", o.MaxVerdicts, 1)
-	atLeast("Idle.Grants", o.Idle.Grants, 1)
-	atLeast("Idle.Bytes", o.Idle.Bytes, 1)
-	atLeast("Idle.PerUser", o.Idle.PerUser, 1)
-	atLeast("Idle.BytesPerUser", o.Idle.BytesPerUser, 1)
-	positive("PingInterval", o.PingInterval)
-	positive("PongTimeout", o.PongTimeout)
-	positive("SettleTimeout", o.SettleTimeout)
-	positive("ReceiptInterval", o.ReceiptInterval)
 	for _, p := range o.TrustedProxies {
 		if !p.IsValid() {
 			errs = append(errs, errors.New("TrustedProxies contains an invalid prefix"))

@@ -1,9 +1,9 @@
 package access
 
 import (
-	"cmp"
 	"container/list"
 
+	"github.com/statuswire/statuswire/internal/platform/options"
 	"github.com/statuswire/statuswire/status"
 )
 
@@ -19,18 +19,9 @@ type IdleOptions struct {
 	BytesPerUser int
 }
 
-func defaultIdle() IdleOptions {
-	return IdleOptions{Grants: 10_000, Bytes: 32 << 20, PerUser: 20, BytesPerUser: 1 << 20}
-}
-
 // WithDefaults fills the zero fields.
 func (o IdleOptions) WithDefaults() IdleOptions {
-	d := defaultIdle()
-	o.Grants = cmp.Or(o.Grants, d.Grants)
-	o.Bytes = cmp.Or(o.Bytes, d.Bytes)
-	o.PerUser = cmp.Or(o.PerUser, d.PerUser)
-	o.BytesPerUser = cmp.Or(o.BytesPerUser, d.BytesPerUser)
-	return o
+	return options.Fill(o, IdleOptions{Grants: 10_000, Bytes: 32 << 20, PerUser: 20, BytesPerUser: 1 << 20})
 }
 
 // bytesOfCredential is what a credential takes beside its grant: its table entries and

@@ -10,6 +10,7 @@ import (
 
 	"github.com/statuswire/statuswire/internal/auth/jwk"
 	"github.com/statuswire/statuswire/internal/platform/httpclient"
+	"github.com/statuswire/statuswire/internal/platform/options"
 	"github.com/statuswire/statuswire/internal/platform/redact"
 )
 
@@ -127,13 +128,7 @@ func SharedSecret(secret []byte) Options {
 }
 
 func (o Options) withDefaults() Options {
-	o = o.ApplyDeprecated()
-	if o.CacheBytes == 0 {
-		o.CacheBytes = 16 << 20
-	}
-	if o.Logger == nil {
-		o.Logger = slog.New(slog.DiscardHandler)
-	}
+	o = options.Fill(o.ApplyDeprecated(), Options{CacheBytes: 16 << 20, Logger: slog.New(slog.DiscardHandler)})
 	o.Issuers = slices.Clone(o.Issuers)
 	for i, is := range o.Issuers {
 		o.Issuers[i] = is.withDefaults()
@@ -185,12 +180,7 @@ func (is Issuer) audiences() []string {
 }
 
 func (is Issuer) withDefaults() Issuer {
-	if is.UserClaim == "" {
-		is.UserClaim = "sub"
-	}
-	if is.AudienceClaim == "" {
-		is.AudienceClaim = "aud"
-	}
+	is = options.Fill(is, Issuer{UserClaim: "sub", AudienceClaim: "aud"})
 	if is.JWKS.Discovery && len(is.Algorithms) == 0 {
 		is.Algorithms = slices.DeleteFunc(jwk.Algorithms(), jwk.Algorithm.Symmetric)
 	}
@@ -199,15 +189,7 @@ func (is Issuer) withDefaults() Issuer {
 }
 
 func (j JWKS) withDefaults() JWKS {
-	for _, d := range []struct {
-		set  *time.Duration
-		when time.Duration
-	}{{&j.Refresh, 15 * time.Minute}, {&j.Cooldown, 10 * time.Second}, {&j.MaxStale, 24 * time.Hour}} {
-		if *d.set == 0 {
-			*d.set = d.when
-		}
-	}
-	return j
+	return options.Fill(j, JWKS{Refresh: 15 * time.Minute, Cooldown: 10 * time.Second, MaxStale: 24 * time.Hour})
 }
 
 // Validate says what is wrong with the options; it reads no file and never quotes a

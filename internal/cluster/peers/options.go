@@ -1,7 +1,6 @@
 package peers
 
 import (
-	"cmp"
 	"errors"
 	"log/slog"
 	"time"
@@ -26,7 +25,13 @@ type Options struct {
 }
 
 // DefaultOptions returns the defaults.
-func DefaultOptions() Options { return Options{}.withDefaults() }
+func DefaultOptions() Options {
+	return Options{
+		Hello: time.Second, Patience: 900 * time.Millisecond, Remember: time.Hour, MaxNodes: 256,
+		Linked: func() map[string]time.Time { return nil },
+		Logger: slog.New(slog.DiscardHandler),
+	}
+}
 
 // Validate says what is wrong with the options.
 func (o Options) Validate() error {
@@ -34,20 +39,6 @@ func (o Options) Validate() error {
 		return errors.New("peers: durations and counts must not be negative")
 	}
 	return nil
-}
-
-func (o Options) withDefaults() Options {
-	o.Hello = cmp.Or(o.Hello, time.Second)
-	o.Patience = cmp.Or(o.Patience, 900*time.Millisecond)
-	o.Remember = cmp.Or(o.Remember, time.Hour)
-	o.MaxNodes = cmp.Or(o.MaxNodes, 256)
-	if o.Linked == nil {
-		o.Linked = func() map[string]time.Time { return nil }
-	}
-	if o.Logger == nil {
-		o.Logger = slog.New(slog.DiscardHandler)
-	}
-	return o
 }
 
 // missed is the silence after which nobody waits for a node.

@@ -11,6 +11,7 @@ import (
 
 	"github.com/nats-io/nats.go"
 
+	"github.com/statuswire/statuswire/internal/platform/options"
 	"github.com/statuswire/statuswire/status"
 )
 
@@ -62,7 +63,7 @@ func New(nc *nats.Conn, self Node, opts Options) (*Peers, error) {
 		return nil, fmt.Errorf("peers: node name %s is not a valid subject token", status.Quote(self.Name))
 	}
 	p := &Peers{
-		nc: nc, opts: opts.withDefaults(), self: self, others: map[string]*member{},
+		nc: nc, opts: options.Fill(opts, DefaultOptions()), self: self, others: map[string]*member{},
 		departed:  map[string]time.Time{},
 		hearers:   map[string][]func(string, []byte){},
 		answerers: map[string]func(context.Context, []byte) (any, error){},

@@ -12,6 +12,8 @@ import (
 	"time"
 
 	"github.com/nats-io/nats.go"
+
+	"github.com/statuswire/statuswire/internal/platform/options"
 )
 
 // ErrStarted is returned by a second Start, also after Stop.
@@ -40,25 +42,14 @@ type Options struct {
 }
 
 func (o Options) withDefaults() Options {
-	if o.Every == 0 {
-		o.Every = 500 * time.Millisecond
-	}
-	if o.After == 0 {
-		o.After = 4 * time.Second
-	}
-	if o.OnLost == nil {
-		o.OnLost = func(time.Time) {}
-	}
-	if o.OnElected == nil {
-		o.OnElected = func() {}
-	}
-	if o.Missing == nil {
-		o.Missing = func(context.Context) (string, bool) { return "", true }
-	}
-	if o.Logger == nil {
-		o.Logger = slog.New(slog.DiscardHandler)
-	}
-	return o
+	return options.Fill(o, Options{
+		Every:     500 * time.Millisecond,
+		After:     4 * time.Second,
+		OnLost:    func(time.Time) {},
+		OnElected: func() {},
+		Missing:   func(context.Context) (string, bool) { return "", true },
+		Logger:    slog.New(slog.DiscardHandler),
+	})
 }
 
 // Watch watches one stream of a cluster for all of them: the same servers hold them. New

@@ -1,11 +1,11 @@
 package checkpoint
 
 import (
-	"cmp"
 	"errors"
-	"fmt"
 	"log/slog"
 	"time"
+
+	"github.com/statuswire/statuswire/internal/platform/options"
 )
 
 // Options of a Store and its Keeper. Zero means the default everywhere.
@@ -52,41 +52,17 @@ func DefaultOptions() Options {
 	}
 }
 
-func (o Options) withDefaults() Options {
-	d := DefaultOptions()
-	o.Keep = cmp.Or(o.Keep, d.Keep)
-	o.MaxKeys = cmp.Or(o.MaxKeys, d.MaxKeys)
-	o.MaxBytes = cmp.Or(o.MaxBytes, d.MaxBytes)
-	o.MaxAwayPerUser = cmp.Or(o.MaxAwayPerUser, d.MaxAwayPerUser)
-	o.WriteEvery = cmp.Or(o.WriteEvery, d.WriteEvery)
-	o.RewriteEvery = cmp.Or(o.RewriteEvery, d.RewriteEvery)
-	o.MaxWriteRate = cmp.Or(o.MaxWriteRate, d.MaxWriteRate)
-	o.Timeout = cmp.Or(o.Timeout, d.Timeout)
-	o.Logger = cmp.Or(o.Logger, d.Logger)
-	return o
-}
-
 // Validate reports every value that cannot be used.
 func (o Options) Validate() error {
-	o = o.withDefaults()
-	var errs []error
-	atLeast := func(name string, got, least int) {
-		if got < least {
-			errs = append(errs, fmt.Errorf("checkpoint: %s is %d: it must be at least %d", name, got, least))
-		}
-	}
-	positive := func(name string, got time.Duration) {
-		if got < time.Millisecond {
-			errs = append(errs, fmt.Errorf("checkpoint: %s is %v: it must be at least 1ms", name, got))
-		}
-	}
-	positive("Keep", o.Keep)
-	atLeast("MaxKeys", o.MaxKeys, 1)
-	atLeast("MaxBytes", o.MaxBytes, 1)
-	atLeast("MaxAwayPerUser", o.MaxAwayPerUser, 2)
-	positive("WriteEvery", o.WriteEvery)
-	positive("RewriteEvery", o.RewriteEvery)
-	atLeast("MaxWriteRate", o.MaxWriteRate, 1)
-	positive("Timeout", o.Timeout)
-	return errors.Join(errs...)
+	o = options.Fill(o, DefaultOptions())
+	return errors.Join(
+		options.AtLeast("checkpoint: Keep", o.Keep, time.Millisecond),
+		options.AtLeast("checkpoint: MaxKeys", o.MaxKeys, 1),
+		options.AtLeast("checkpoint: MaxBytes", o.MaxBytes, 1),
+		options.AtLeast("checkpoint: MaxAwayPerUser", o.MaxAwayPerUser, 2),
+		options.AtLeast("checkpoint: WriteEvery", o.WriteEvery, time.Millisecond),
+		options.AtLeast("checkpoint: RewriteEvery", o.RewriteEvery, time.Millisecond),
+		options.AtLeast("checkpoint: MaxWriteRate", o.MaxWriteRate, 1),
+		options.AtLeast("checkpoint: Timeout", o.Timeout, time.Millisecond),
+	)
 }

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/statuswire/statuswire/internal/delivery/filter"
+	"github.com/statuswire/statuswire/internal/platform/options"
 	"github.com/statuswire/statuswire/internal/protocol/streampos"
 	"github.com/statuswire/statuswire/status"
 )
@@ -115,7 +116,7 @@ func New(opts Options) (*Store, error) {
 		return nil, err
 	}
 	return &Store{
-		opts:    opts.withDefaults(),
+		opts:    options.Fill(opts, DefaultOptions()),
 		entries: map[Key]*entry{},
 		away:    list.New(),
 		users:   map[status.UserID]map[*entry]struct{}{},

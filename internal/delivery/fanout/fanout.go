@@ -13,6 +13,7 @@ import (
 
 	"github.com/statuswire/statuswire/internal/delivery/fanout/topic"
 	"github.com/statuswire/statuswire/internal/delivery/replaycache"
+	"github.com/statuswire/statuswire/internal/platform/options"
 	"github.com/statuswire/statuswire/internal/protocol/inproc"
 	"github.com/statuswire/statuswire/internal/protocol/streampos"
 )
@@ -116,27 +117,9 @@ func DefaultOptions() Options {
 
 // withDefaults fills the fields that are not positive.
 func (o Options) withDefaults() Options {
-	d := DefaultOptions()
-	positive(&o.Shards, d.Shards)
-	positive(&o.ShardQueue, d.ShardQueue)
-	positive(&o.MaxWaiting, d.MaxWaiting)
-	positive(&o.MaxHeld, d.MaxHeld)
-	positive(&o.MaxHeldBytes, d.MaxHeldBytes)
-	positive(&o.ReplayTimeout, d.ReplayTimeout)
-	positive(&o.RepairTimeout, d.RepairTimeout)
-	positive(&o.RepairAttempts, d.RepairAttempts)
-	positive(&o.Patience, d.Patience)
-	positive(&o.RetryWait, d.RetryWait)
-	positive(&o.CheckEvery, d.CheckEvery)
-	positive(&o.MaxKept, d.MaxKept)
-	o.TailBytes = cmp.Or(o.TailBytes, d.TailBytes)
-	positive(&o.MaxTail, d.MaxTail)
-	positive(&o.MaxTailBytes, d.MaxTailBytes)
-	if o.Routes == nil {
-		o.Routes = d.Routes
-	}
-	o.Logger = cmp.Or(o.Logger, d.Logger)
-	return o
+	filled := options.FillNonPositive(o, DefaultOptions())
+	filled.TailBytes = cmp.Or(o.TailBytes, filled.TailBytes) // negative disables the replay cache
+	return filled
 }
 
 // topicOptions returns the options that apply to each topic.
@@ -146,13 +129,6 @@ func (o Options) topicOptions() topic.Options {
 		RepairTimeout: o.RepairTimeout, ReplayTimeout: o.ReplayTimeout,
 		RepairAttempts: o.RepairAttempts, Patience: o.Patience, RetryWait: o.RetryWait,
 		OnDelivered: o.OnDelivered, Logger: o.Logger,
-	}
-}
-
-// positive sets the value to d unless it is positive.
-func positive[T int | time.Duration](value *T, d T) {
-	if *value <= 0 {
-		*value = d
 	}
 }
 

@@ -8,6 +8,7 @@ import (
 
 	"github.com/nats-io/nats.go"
 
+	"github.com/statuswire/statuswire/internal/platform/options"
 	"github.com/statuswire/statuswire/status"
 )
 
@@ -88,7 +89,7 @@ type Packet struct {
 type Node struct{ m *machine }
 
 func NewNode(name string, born uint64, opts Options) *Node {
-	return &Node{newMachine(name, born, opts.withDefaults())}
+	return &Node{newMachine(name, born, options.Fill(opts, DefaultOptions()))}
 }
 
 func (n *Node) Start(now time.Time) { n.m.start(now) }

@@ -5,6 +5,8 @@ import (
 	"fmt"
 	"log/slog"
 	"time"
+
+	"github.com/statuswire/statuswire/internal/platform/options"
 )
 
 // Options of a Tracker. Zero means the default everywhere.
@@ -60,17 +62,13 @@ func DefaultOptions() Options {
 
 // Validate reports every value that cannot be used.
 func (o Options) Validate() error {
-	var errs []error
-	for _, d := range []struct {
-		name  string
-		value time.Duration
-	}{
-		{"grace", o.Grace}, {"snapshot interval", o.SnapshotInterval}, {"settle", o.Settle},
-		{"spacing", o.Spacing}, {"confirmation delay", o.ConfirmAfter}, {"repeat interval", o.RepeatEvery},
-	} {
-		if d.value != 0 && d.value < time.Millisecond {
-			errs = append(errs, fmt.Errorf("presence: %s is %v: it must be at least 1ms, or 0 for the default", d.name, d.value))
-		}
+	errs := []error{
+		options.ZeroOrAtLeast("presence: grace", o.Grace, time.Millisecond),
+		options.ZeroOrAtLeast("presence: snapshot interval", o.SnapshotInterval, time.Millisecond),
+		options.ZeroOrAtLeast("presence: settle", o.Settle, time.Millisecond),
+		options.ZeroOrAtLeast("presence: spacing", o.Spacing, time.Millisecond),
+		options.ZeroOrAtLeast("presence: confirmation delay", o.ConfirmAfter, time.Millisecond),
+		options.ZeroOrAtLeast("presence: repeat interval", o.RepeatEvery, time.Millisecond),
 	}
 	if o.MaxMembers < 0 || o.MaxNodes < 0 || o.MaxNodes > maxLost {
 		errs = append(errs, fmt.Errorf("presence: max members is %d and max nodes is %d: neither may be negative, and max nodes must not exceed %d", o.MaxMembers, o.MaxNodes, maxLost))
@@ -79,29 +77,6 @@ func (o Options) Validate() error {
 		errs = append(errs, fmt.Errorf("presence: node %.200q: use at most %d bytes of UTF-8 without control characters", o.Node, maxNodeBytes))
 	}
 	return errors.Join(errs...)
-}
-
-func (o Options) withDefaults() Options {
-	d := DefaultOptions()
-	setDefault(&o.Grace, d.Grace)
-	setDefault(&o.SnapshotInterval, d.SnapshotInterval)
-	setDefault(&o.Settle, d.Settle)
-	setDefault(&o.Spacing, d.Spacing)
-	setDefault(&o.ConfirmAfter, d.ConfirmAfter)
-	setDefault(&o.RepeatEvery, d.RepeatEvery)
-	setDefault(&o.MaxMembers, d.MaxMembers)
-	setDefault(&o.MaxNodes, d.MaxNodes)
-	if o.Logger == nil {
-		o.Logger = d.Logger
-	}
-	return o
-}
-
-func setDefault[T comparable](value *T, d T) {
-	var zero T
-	if *value == zero {
-		*value = d
-	}
 }
 
 // missed is the silence after which a node is gone.

@@ -9,6 +9,7 @@ import (
 
 	"github.com/nats-io/nats.go"
 
+	"github.com/statuswire/statuswire/internal/platform/options"
 	"github.com/statuswire/statuswire/status"
 )
 
@@ -55,7 +56,7 @@ func newTracker(w wire, opts Options) (*Tracker, error) {
 	if opts.Node == "" {
 		return nil, errors.New("presence: the node name is required")
 	}
-	opts = opts.withDefaults()
+	opts = options.Fill(opts, DefaultOptions())
 	return &Tracker{
 		opts: opts, wire: w,
 		wake:  make(chan struct{}, 1),

@@ -6,6 +6,8 @@ import (
 	"log/slog"
 	"math"
 	"time"
+
+	"github.com/statuswire/statuswire/internal/platform/options"
 )
 
 // Options of a Recorder. Zero means the default everywhere.
@@ -86,53 +88,24 @@ func (o Options) Validate() error {
 	if d := o.withDefaults(); d.MaxWindow < d.Window {
 		errs = append(errs, fmt.Errorf("audit: max window %v is shorter than the window %v: increase it", d.MaxWindow, d.Window))
 	}
-	for _, n := range []struct {
-		name  string
-		value int
-	}{
-		{"max open records", o.MaxOpen}, {"records per user or network", o.Share.Records}, {"max queued action bytes", o.MaxActBytes},
-		{"burst for unauthenticated clients", o.Strangers.Burst}, {"burst for users", o.Users.Burst},
-		{"bytes per second for unauthenticated clients", int(math.Floor(o.Strangers.PerSecond))}, {"bytes per second for users", int(math.Floor(o.Users.PerSecond))},
-	} {
-		if n.value < 0 {
-			errs = append(errs, fmt.Errorf("audit: %s %d is negative: omit it to use the default", n.name, n.value))
-		}
-	}
-	for _, d := range []struct {
-		name  string
-		value time.Duration
-	}{{"record interval per user or network", o.Share.Every}, {"write timeout", o.WriteTimeout}, {"retry wait", o.RetryWait}, {"flush timeout", o.FlushTimeout}} {
-		if d.value < 0 {
-			errs = append(errs, fmt.Errorf("audit: %s %v is negative: omit it to use the default", d.name, d.value))
-		}
-	}
+	errs = append(errs,
+		options.NotNegative("audit: max open records", o.MaxOpen),
+		options.NotNegative("audit: records per user or network", o.Share.Records),
+		options.NotNegative("audit: max queued action bytes", o.MaxActBytes),
+		options.NotNegative("audit: burst for unauthenticated clients", o.Strangers.Burst),
+		options.NotNegative("audit: burst for users", o.Users.Burst),
+		options.NotNegative("audit: bytes per second for unauthenticated clients", int(math.Floor(o.Strangers.PerSecond))),
+		options.NotNegative("audit: bytes per second for users", int(math.Floor(o.Users.PerSecond))),
+		options.NotNegative("audit: record interval per user or network", o.Share.Every),
+		options.NotNegative("audit: write timeout", o.WriteTimeout),
+		options.NotNegative("audit: retry wait", o.RetryWait),
+		options.NotNegative("audit: flush timeout", o.FlushTimeout),
+	)
 	return errors.Join(errs...)
 }
 
 func (o Options) withDefaults() Options {
 	d := DefaultOptions()
-	setDefault(&o.Window, d.Window)
-	setDefault(&o.MaxWindow, max(d.MaxWindow, o.Window))
-	setDefault(&o.MaxOpen, d.MaxOpen)
-	setDefault(&o.Share.Records, d.Share.Records)
-	setDefault(&o.Share.Every, d.Share.Every)
-	setDefault(&o.Strangers.Burst, d.Strangers.Burst)
-	setDefault(&o.Strangers.PerSecond, d.Strangers.PerSecond)
-	setDefault(&o.Users.Burst, d.Users.Burst)
-	setDefault(&o.Users.PerSecond, d.Users.PerSecond)
-	setDefault(&o.MaxActBytes, d.MaxActBytes)
-	setDefault(&o.WriteTimeout, d.WriteTimeout)
-	setDefault(&o.RetryWait, d.RetryWait)
-	setDefault(&o.FlushTimeout, d.FlushTimeout)
-	if o.Logger == nil {
-		o.Logger = d.Logger
-	}
-	return o
-}
-
-func setDefault[T comparable](value *T, d T) {
-	var zero T
-	if *value == zero {
-		*value = d
-	}
+	d.MaxWindow = max(d.MaxWindow, o.Window)
+	return options.Fill(o, d)
 }

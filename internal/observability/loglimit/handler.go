@@ -5,6 +5,8 @@ import (
 	"fmt"
 	"log/slog"
 	"net/netip"
+
+	"github.com/statuswire/statuswire/internal/platform/options"
 )
 
 // Handler hands records on, with bounded values and at a bounded rate. What is
@@ -18,7 +20,7 @@ type Handler struct {
 
 // New returns a Handler in front of next. Close ends it.
 func New(next slog.Handler, opts Options) *Handler {
-	return &Handler{next: next, lines: newLines(next, opts.withDefaults())}
+	return &Handler{next: next, lines: newLines(next, options.FillNonPositive(opts, DefaultOptions()))}
 }
 
 // Close writes the sums that wait. Lines that come later are handed on as before,

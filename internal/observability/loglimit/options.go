@@ -39,27 +39,3 @@ func DefaultOptions() Options {
 		Network: func(a netip.Addr) netip.Prefix { return netip.PrefixFrom(a, a.BitLen()) },
 	}
 }
-
-func (o Options) withDefaults() Options {
-	d := DefaultOptions()
-	setDefault(&o.PerSecond, d.PerSecond)
-	setDefault(&o.Burst, d.Burst)
-	setDefault(&o.NetworkPerSecond, d.NetworkPerSecond)
-	setDefault(&o.NetworkBurst, d.NetworkBurst)
-	setDefault(&o.SumEvery, d.SumEvery)
-	setDefault(&o.MaxKinds, d.MaxKinds)
-	setDefault(&o.MaxNetworks, d.MaxNetworks)
-	setDefault(&o.MaxValueBytes, d.MaxValueBytes)
-	setDefault(&o.MaxTextBytes, d.MaxTextBytes)
-	setDefault(&o.MaxStackBytes, d.MaxStackBytes)
-	if o.Network == nil {
-		o.Network = d.Network
-	}
-	return o
-}
-
-func setDefault[T int | float64 | time.Duration](value *T, d T) {
-	if *value <= 0 {
-		*value = d
-	}
-}

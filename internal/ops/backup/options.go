@@ -3,7 +3,6 @@ package backup
 import (
 	"context"
 	"errors"
-	"fmt"
 	"log/slog"
 	"time"
 
@@ -11,6 +10,7 @@ import (
 	"github.com/nats-io/nkeys"
 
 	"github.com/statuswire/statuswire/internal/observability/audit"
+	"github.com/statuswire/statuswire/internal/platform/options"
 	"github.com/statuswire/statuswire/internal/store/snapshot"
 )
 
@@ -66,19 +66,6 @@ func (o Options) Validate() error {
 	if o.Dir == "" {
 		errs = append(errs, errors.New("backup: the working directory is not set"))
 	}
-	if o.Idle < 0 {
-		errs = append(errs, fmt.Errorf("backup: idle time %v is negative: omit it to use the default", o.Idle))
-	}
+	errs = append(errs, options.NotNegative("backup: idle time", o.Idle))
 	return errors.Join(errs...)
-}
-
-func (o Options) withDefaults() Options {
-	d := DefaultOptions()
-	if o.Idle == 0 {
-		o.Idle = d.Idle
-	}
-	if o.Logger == nil {
-		o.Logger = d.Logger
-	}
-	return o
 }

@@ -12,6 +12,7 @@ import (
 	"github.com/nats-io/nats.go"
 	"github.com/nats-io/nuid"
 
+	"github.com/statuswire/statuswire/internal/platform/options"
 	"github.com/statuswire/statuswire/status"
 )
 
@@ -48,7 +49,7 @@ func New(deps Deps, opts Options) (*Service, error) {
 	if err := opts.Validate(); err != nil {
 		return nil, err
 	}
-	s := &Service{deps: deps, opts: opts.withDefaults(), jobs: map[*job]bool{}}
+	s := &Service{deps: deps, opts: options.Fill(opts, DefaultOptions()), jobs: map[*job]bool{}}
 	s.ctx, s.cancel = context.WithCancel(context.Background())
 	return s, nil
 }

@@ -2,9 +2,10 @@ package consumers
 
 import (
 	"errors"
-	"fmt"
 	"log/slog"
 	"time"
+
+	"github.com/statuswire/statuswire/internal/platform/options"
 )
 
 // Options of a Service. Zero means the default everywhere.
@@ -24,26 +25,8 @@ func DefaultOptions() Options {
 
 // Validate reports every value that cannot be used.
 func (o Options) Validate() error {
-	var errs []error
-	if o.MaxConsumers < 0 {
-		errs = append(errs, fmt.Errorf("consumers: max consumers %d is negative: omit it to use the default", o.MaxConsumers))
-	}
-	if o.Timeout < 0 {
-		errs = append(errs, fmt.Errorf("consumers: timeout %v is negative: omit it to use the default", o.Timeout))
-	}
-	return errors.Join(errs...)
-}
-
-func (o Options) withDefaults() Options {
-	d := DefaultOptions()
-	if o.MaxConsumers == 0 {
-		o.MaxConsumers = d.MaxConsumers
-	}
-	if o.Timeout == 0 {
-		o.Timeout = d.Timeout
-	}
-	if o.Logger == nil {
-		o.Logger = d.Logger
-	}
-	return o
+	return errors.Join(
+		options.NotNegative("consumers: max consumers", o.MaxConsumers),
+		options.NotNegative("consumers: timeout", o.Timeout),
+	)
 }

@@ -10,6 +10,7 @@ import (
 
 	"github.com/nats-io/nats.go"
 
+	"github.com/statuswire/statuswire/internal/platform/options"
 	"github.com/statuswire/statuswire/status"
 )
 
@@ -44,7 +45,7 @@ func New(nc *nats.Conn, stream string, opts Options) (*Service, error) {
 	if err := opts.Validate(); err != nil {
 		return nil, err
 	}
-	s := &Service{nc: nc, stream: stream, opts: opts.withDefaults(), ended: make(chan struct{})}
+	s := &Service{nc: nc, stream: stream, opts: options.Fill(opts, DefaultOptions()), ended: make(chan struct{})}
 	s.ctx, s.cancel = context.WithCancel(context.Background())
 	return s, nil
 }

@@ -8,6 +8,7 @@ import (
 
 	"github.com/statuswire/statuswire"
 	"github.com/statuswire/statuswire/internal/platform/keys"
+	"github.com/statuswire/statuswire/internal/platform/options"
 	"github.com/statuswire/statuswire/internal/store/natsconf"
 	"github.com/statuswire/statuswire/internal/store/streams"
 )
@@ -80,35 +81,10 @@ func DefaultOptions() Options {
 }
 
 func (o Options) withDefaults() Options {
-	d := DefaultOptions()
 	if len(o.Config) == 0 {
-		o.Config = d.Config
+		o.Config = nil // an empty text also means the default
 	}
-	if o.ConfigName == "" {
-		o.ConfigName = d.ConfigName
-	}
-	if o.Retention.MaxAge == 0 {
-		o.Retention.MaxAge = d.Retention.MaxAge
-	}
-	if o.Retention.MaxBytes == 0 {
-		o.Retention.MaxBytes = d.Retention.MaxBytes
-	}
-	if o.Retention.MaxPerSubject == 0 {
-		o.Retention.MaxPerSubject = d.Retention.MaxPerSubject
-	}
-	if o.Replicas == 0 {
-		o.Replicas = d.Replicas
-	}
-	if o.ReadyTimeout == 0 {
-		o.ReadyTimeout = d.ReadyTimeout
-	}
-	if o.OnBoot == nil {
-		o.OnBoot = d.OnBoot
-	}
-	if o.Logger == nil {
-		o.Logger = d.Logger
-	}
-	return o
+	return options.Fill(o, DefaultOptions())
 }
 
 // conf is what of it says how nats.conf is read.

@@ -11,6 +11,7 @@ import (
 	"github.com/nats-io/nats.go/jetstream"
 
 	"github.com/statuswire/statuswire/internal/cluster/fence"
+	"github.com/statuswire/statuswire/internal/platform/options"
 )
 
 // Bucket is a key-value bucket in memory. Safe for concurrent use.
@@ -48,7 +49,7 @@ type Bucket[T any] struct {
 // write. It starts nothing. The connection stays the caller's. newIndex makes what
 // is kept beside the entries; nil: nothing is.
 func New[T any](nc *nats.Conn, name string, values Values[T], newIndex func() Index[T], opts Options) *Bucket[T] {
-	opts = opts.withDefaults()
+	opts = options.Fill(opts, DefaultOptions())
 	b := &Bucket[T]{
 		nc: nc, name: name, values: values, opts: opts,
 		stream: "KV_" + name,

@@ -6,6 +6,8 @@ import (
 	"fmt"
 	"log/slog"
 	"time"
+
+	"github.com/statuswire/statuswire/internal/platform/options"
 )
 
 // Options are the settings of a Bucket. Zero means the default.
@@ -55,7 +57,7 @@ func DefaultOptions() Options {
 
 // Validate says what is wrong with the options.
 func (o Options) Validate() error {
-	o = o.withDefaults()
+	o = options.Fill(o, DefaultOptions())
 	switch {
 	case o.LoadTimeout < 0 || o.WriteTimeout < 0:
 		return errors.New("load timeout and write timeout must not be negative")
@@ -65,27 +67,4 @@ func (o Options) Validate() error {
 		return fmt.Errorf("heartbeat %v is out of range: use 500ms to 10s", o.Heartbeat)
 	}
 	return nil
-}
-
-func (o Options) withDefaults() Options {
-	d := DefaultOptions()
-	if o.LoadTimeout == 0 {
-		o.LoadTimeout = d.LoadTimeout
-	}
-	if o.WriteTimeout == 0 {
-		o.WriteTimeout = d.WriteTimeout
-	}
-	if o.Window == 0 {
-		o.Window = d.Window
-	}
-	if o.Heartbeat == 0 {
-		o.Heartbeat = d.Heartbeat
-	}
-	if o.Storable == nil {
-		o.Storable = d.Storable
-	}
-	if o.Logger == nil {
-		o.Logger = d.Logger
-	}
-	return o
 }

@@ -2,9 +2,10 @@ package watchdog
 
 import (
 	"errors"
-	"fmt"
 	"log/slog"
 	"time"
+
+	"github.com/statuswire/statuswire/internal/platform/options"
 )
 
 // Options of a Watch. Zero means the default everywhere.
@@ -60,52 +61,22 @@ func DefaultOptions() Options {
 
 // Validate reports every value that cannot be used.
 func (o Options) Validate() error {
-	var errs []error
-	for _, d := range []struct {
-		name  string
-		value time.Duration
-	}{
-		{"every", o.Every}, {"answer timeout", o.AnswerTimeout}, {"stuck after", o.StuckAfter},
-		{"restart timeout", o.RestartTimeout}, {"first wait", o.FirstWait}, {"longest wait", o.LongestWait},
-		{"calm", o.Calm}, {"give up after", o.GiveUpAfter},
-	} {
-		if d.value < 0 {
-			errs = append(errs, fmt.Errorf("storage: %s %v is negative: omit it to use the default", d.name, d.value))
-		}
-	}
-	if o.ProbeBytes < 0 {
-		errs = append(errs, fmt.Errorf("storage: probe bytes %d is negative: omit it to use the default", o.ProbeBytes))
-	}
-	if o.ProbeFiles < 0 {
-		errs = append(errs, fmt.Errorf("storage: probe files %d is negative: omit it to use the default", o.ProbeFiles))
-	}
-	return errors.Join(errs...)
+	return errors.Join(
+		options.NotNegative("storage: every", o.Every),
+		options.NotNegative("storage: answer timeout", o.AnswerTimeout),
+		options.NotNegative("storage: stuck after", o.StuckAfter),
+		options.NotNegative("storage: restart timeout", o.RestartTimeout),
+		options.NotNegative("storage: first wait", o.FirstWait),
+		options.NotNegative("storage: longest wait", o.LongestWait),
+		options.NotNegative("storage: calm", o.Calm),
+		options.NotNegative("storage: give up after", o.GiveUpAfter),
+		options.NotNegative("storage: probe bytes", o.ProbeBytes),
+		options.NotNegative("storage: probe files", o.ProbeFiles),
+	)
 }
 
 func (o Options) withDefaults() Options {
 	d := DefaultOptions()
-	setDefault(&o.Every, d.Every)
-	setDefault(&o.AnswerTimeout, d.AnswerTimeout)
-	setDefault(&o.StuckAfter, d.StuckAfter)
-	setDefault(&o.ProbeBytes, d.ProbeBytes)
-	setDefault(&o.ProbeFiles, d.ProbeFiles)
-	setDefault(&o.RestartTimeout, d.RestartTimeout)
-	setDefault(&o.FirstWait, d.FirstWait)
-	setDefault(&o.LongestWait, max(d.LongestWait, o.FirstWait))
-	setDefault(&o.Calm, d.Calm)
-	setDefault(&o.GiveUpAfter, d.GiveUpAfter)
-	if o.OnChange == nil {
-		o.OnChange = d.OnChange
-	}
-	if o.Logger == nil {
-		o.Logger = d.Logger
-	}
-	return o
-}
-
-func setDefault[T comparable](value *T, d T) {
-	var zero T
-	if *value == zero {
-		*value = d
-	}
+	d.LongestWait = max(d.LongestWait, o.FirstWait)
+	return options.Fill(o, d)
 }

@@ -1,7 +1,6 @@
 package httpconn
 
 import (
-	"cmp"
 	"container/list"
 	"context"
 	"net"
@@ -12,6 +11,7 @@ import (
 	"time"
 
 	"github.com/statuswire/statuswire/internal/platform/limit"
+	"github.com/statuswire/statuswire/internal/platform/options"
 )
 
 // Defaults of Options, and what an address may have beyond its limit.
@@ -46,21 +46,15 @@ type Options struct {
 }
 
 func (o Options) withDefaults() Options {
-	if o.Addresses == nil {
-		o.Addresses = limit.NewCounters[netip.Prefix](limit.ConnectionsPerAddress, limit.Rule{Value: limit.Unlimited})
-	}
-	o.Together.Value = cmp.Or(o.Together.Value, limit.Unlimited)
-	o.Spare = cmp.Or(o.Spare, DefaultSpare)
-	if o.Turns == nil {
-		o.Turns = limit.NewRates[netip.Prefix](limit.UpgradesPerAddress, limit.Rule{Value: limit.Unlimited})
-	}
-	if o.Exempt == nil {
-		o.Exempt = func(netip.Addr) bool { return false }
-	}
-	if o.OnHit == nil {
-		o.OnHit = func(limit.Verdict, netip.AddrPort) {}
-	}
-	return o
+	unlimited := limit.Rule{Value: limit.Unlimited}
+	return options.Fill(o, Options{
+		Addresses: limit.NewCounters[netip.Prefix](limit.ConnectionsPerAddress, unlimited),
+		Together:  unlimited,
+		Spare:     DefaultSpare,
+		Turns:     limit.NewRates[netip.Prefix](limit.UpgradesPerAddress, unlimited),
+		Exempt:    func(netip.Addr) bool { return false },
+		OnHit:     func(limit.Verdict, netip.AddrPort) {},
+	})
 }
 
 // Counter counts the connections of an http.Server: its State, Context and Handler

@@ -1,9 +1,10 @@
 package cache
 
 import (
-	"cmp"
 	"fmt"
 	"time"
+
+	"github.com/statuswire/statuswire/internal/platform/options"
 )
 
 // Options are the settings of a Directory. Zero means the default.
@@ -47,12 +48,8 @@ func (o Options) Validate() error {
 }
 
 func (o Options) withDefaults() Options {
-	o.Timeout = cmp.Or(o.Timeout, 2*time.Second)
-	o.Heard = cmp.Or(o.Heard, 10*time.Minute)
-	o.Unheard = cmp.Or(o.Unheard, 5*time.Second)
-	o.Negative = cmp.Or(o.Negative, time.Second)
-	o.Known = cmp.Or(o.Known, time.Hour)
-	o.MaxAnswers = cmp.Or(o.MaxAnswers, 100_000)
-	o.MaxNegatives = cmp.Or(o.MaxNegatives, 10_000)
-	return o
+	return options.Fill(o, Options{
+		Timeout: 2 * time.Second, Heard: 10 * time.Minute, Unheard: 5 * time.Second, Negative: time.Second, Known: time.Hour,
+		MaxAnswers: 100_000, MaxNegatives: 10_000,
+	})
 }

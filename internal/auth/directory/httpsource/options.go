@@ -1,7 +1,6 @@
 package httpsource
 
 import (
-	"cmp"
 	"errors"
 	"fmt"
 	"log/slog"
@@ -63,13 +62,9 @@ func (o Options) Validate() error {
 }
 
 // DefaultOptions are what the settings that may be left out are then.
-func DefaultOptions() Options { return Options{}.withDefaults() }
-
-func (o Options) withDefaults() Options {
-	o.Timeout = cmp.Or(o.Timeout, time.Second)
-	o.Connections = cmp.Or(o.Connections, 32)
-	o.Retry = cmp.Or(o.Retry, 100*time.Millisecond)
-	o.Alive = cmp.Or(o.Alive, 10*time.Second)
-	o.Logger = cmp.Or(o.Logger, slog.New(slog.DiscardHandler))
-	return o
+func DefaultOptions() Options {
+	return Options{
+		Timeout: time.Second, Connections: 32, Retry: 100 * time.Millisecond, Alive: 10 * time.Second,
+		Logger: slog.New(slog.DiscardHandler),
+	}
 }

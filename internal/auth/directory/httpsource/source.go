@@ -11,6 +11,7 @@ import (
 	"github.com/statuswire/statuswire/internal/auth/directory"
 	"github.com/statuswire/statuswire/internal/auth/directory/wire"
 	"github.com/statuswire/statuswire/internal/platform/filewatch"
+	"github.com/statuswire/statuswire/internal/platform/options"
 	"github.com/statuswire/statuswire/internal/protocol/webhook"
 	"github.com/statuswire/statuswire/status"
 )
@@ -37,7 +38,7 @@ func New(opts Options) (*Source, error) {
 	if err := opts.Validate(); err != nil {
 		return nil, fmt.Errorf("directory by HTTP: %w", err)
 	}
-	opts = opts.withDefaults()
+	opts = options.Fill(opts, DefaultOptions())
 	files := opts.watched()
 	held, err := opts.readTrust()
 	if err != nil {

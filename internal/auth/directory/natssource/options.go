@@ -46,16 +46,8 @@ func (o Options) Validate() error {
 }
 
 // DefaultOptions are what the settings that may be left out are then.
-func DefaultOptions() Options { return Options{}.withDefaults() }
-
-func (o Options) withDefaults() Options {
-	o.Subject = cmp.Or(o.Subject, defaultSubject)
-	o.Timeout = cmp.Or(o.Timeout, time.Second)
-	o.Silence = cmp.Or(o.Silence, 15*time.Second)
-	if o.Logger == nil {
-		o.Logger = slog.New(slog.DiscardHandler)
-	}
-	return o
+func DefaultOptions() Options {
+	return Options{Subject: defaultSubject, Timeout: time.Second, Silence: 15 * time.Second, Logger: slog.New(slog.DiscardHandler)}
 }
 
 // IsSubject is true for what Options.Subject may be.

@@ -12,6 +12,7 @@ import (
 
 	"github.com/statuswire/statuswire/internal/auth/directory"
 	"github.com/statuswire/statuswire/internal/auth/directory/wire"
+	"github.com/statuswire/statuswire/internal/platform/options"
 	"github.com/statuswire/statuswire/internal/platform/pause"
 	"github.com/statuswire/statuswire/status"
 )
@@ -41,7 +42,7 @@ func New(opts Options) (*Source, error) {
 	if err := opts.Validate(); err != nil {
 		return nil, fmt.Errorf("directory over NATS: %w", err)
 	}
-	s := &Source{opts: opts.withDefaults()}
+	s := &Source{opts: options.Fill(opts, DefaultOptions())}
 	s.ctx, s.cancel = context.WithCancel(context.Background())
 	return s, nil
 }

@@ -1,7 +1,6 @@
 package postgres
 
 import (
-	"cmp"
 	"errors"
 	"fmt"
 	"log/slog"
@@ -65,16 +64,8 @@ func (o Options) Validate() error {
 }
 
 // DefaultOptions are what the settings that may be left out are then.
-func DefaultOptions() Options { return Options{}.withDefaults() }
-
-func (o Options) withDefaults() Options {
-	o.Timeout = cmp.Or(o.Timeout, time.Second)
-	o.Connections = cmp.Or(o.Connections, 8)
-	o.Retry = cmp.Or(o.Retry, 100*time.Millisecond)
-	if o.Logger == nil {
-		o.Logger = slog.New(slog.DiscardHandler)
-	}
-	return o
+func DefaultOptions() Options {
+	return Options{Timeout: time.Second, Connections: 8, Retry: 100 * time.Millisecond, Logger: slog.New(slog.DiscardHandler)}
 }
 
 // query is one of the team's, by the name that it has in the settings.

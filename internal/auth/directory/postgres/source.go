@@ -13,6 +13,7 @@ import (
 
 	"github.com/statuswire/statuswire/internal/auth/directory"
 	"github.com/statuswire/statuswire/internal/platform/filewatch"
+	"github.com/statuswire/statuswire/internal/platform/options"
 	"github.com/statuswire/statuswire/status"
 )
 
@@ -34,7 +35,7 @@ type Source struct {
 
 // New checks the options and reads the URL files. It does not connect.
 func New(opts Options) (_ *Source, err error) {
-	s := &Source{opts: opts.withDefaults()}
+	s := &Source{opts: options.Fill(opts, DefaultOptions())}
 	s.ctx, s.cancel = context.WithCancel(context.Background())
 	defer func() {
 		if err != nil {
