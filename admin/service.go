@@ -13,8 +13,10 @@ import (
 
 	"github.com/nats-io/nats.go"
 	"github.com/nats-io/nats.go/micro"
+
 	"github.com/statuswire/statuswire/internal/auth/directory"
 	"github.com/statuswire/statuswire/internal/observability/audit"
+	"github.com/statuswire/statuswire/internal/platform/lifecycle"
 	"github.com/statuswire/statuswire/status"
 )
 
@@ -48,12 +50,10 @@ type Service struct {
 	opts  Options
 	reads *audit.Reads
 
-	mu      sync.Mutex // guards the fields below
-	micro   micro.Service
-	stopped bool
-	running sync.WaitGroup     // requests under way; joined only while not stopped
-	cancel  context.CancelFunc // ends the requests under way
-	ctx     context.Context
+	tasks lifecycle.Group // requests in progress
+
+	mu    sync.Mutex // guards micro
+	micro micro.Service
 }
 
 // New returns the service on a connection that may subscribe to admin.> and
@@ -157,7 +157,7 @@ func (s *Service) endpoints() []endpoint {
 func (s *Service) Start(ctx context.Context) error {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	if s.micro != nil || s.stopped {
+	if s.micro != nil || s.tasks.Closed() {
 		return errors.New("admin service was already started or stopped: create a new one")
 	}
 	service, err := micro.AddService(s.nc, micro.Config{
@@ -171,7 +171,6 @@ func (s *Service) Start(ctx context.Context) error {
 	if err != nil {
 		return fmt.Errorf("admin: %w", err)
 	}
-	s.ctx, s.cancel = context.WithCancel(context.Background())
 	group := service.AddGroup("admin")
 	for _, e := range s.endpoints() {
 		err := group.AddEndpoint(e.name(), s.handler(e),
@@ -179,12 +178,10 @@ func (s *Service) Start(ctx context.Context) error {
 			micro.WithEndpointMetadata(map[string]string{"request": e.request, "response": e.response}),
 			micro.WithEndpointPendingLimits(pendingRequests, pendingBytes))
 		if err != nil {
-			s.cancel()
 			return errors.Join(fmt.Errorf("admin endpoint %s: %w", e.subject(), err), service.Stop())
 		}
 	}
 	if err := flush(ctx, s.nc, s.opts.Timeout); err != nil {
-		s.cancel()
 		return errors.Join(fmt.Errorf("admin: %w", err), service.Stop())
 	}
 	s.micro = service
@@ -194,41 +191,19 @@ func (s *Service) Start(ctx context.Context) error {
 // Stop takes no more requests and waits for those under way; when ctx ends they
 // are broken off. Stopping twice or without Start is fine.
 func (s *Service) Stop(ctx context.Context) error {
+	s.tasks.Close()
 	s.mu.Lock()
-	service, cancel := s.micro, s.cancel
-	s.stopped = true
+	service := s.micro
 	s.mu.Unlock()
-	if service == nil {
-		return nil
+	if service != nil {
+		if err := service.Stop(); err != nil && !errors.Is(err, nats.ErrConnectionClosed) {
+			s.opts.Logger.Warn("admin: service did not stop cleanly", "error", err)
+		}
 	}
-	defer cancel()
-	if err := service.Stop(); err != nil && !errors.Is(err, nats.ErrConnectionClosed) {
-		s.opts.Logger.Warn("admin: service did not stop cleanly", "error", err)
+	if err := s.tasks.Drain(ctx); err != nil {
+		return fmt.Errorf("admin: requests in progress were canceled: %w", err)
 	}
-	ended := make(chan struct{})
-	go func() { // ends with the last request, which ends soon once it is cancelled
-		s.running.Wait()
-		close(ended)
-	}()
-	select {
-	case <-ended:
-		return nil
-	case <-ctx.Done():
-		cancel()
-		<-ended
-		return fmt.Errorf("admin: requests in progress were canceled: %w", ctx.Err())
-	}
-}
-
-// enter joins the requests under way, unless the service is stopped.
-func (s *Service) enter() bool {
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	if s.stopped {
-		return false
-	}
-	s.running.Add(1)
-	return true
+	return nil
 }
 
 func (s *Service) handler(e endpoint) micro.Handler {
@@ -241,12 +216,12 @@ func (s *Service) handler(e endpoint) micro.Handler {
 		if !s.isAsked(r) {
 			return
 		}
-		if !s.enter() {
+		if !s.tasks.Enter() {
 			s.refuse(r, e, ErrUnavailable)
 			return
 		}
-		defer s.running.Done()
-		ctx, cancel := context.WithTimeout(s.ctx, s.opts.Timeout)
+		defer s.tasks.Leave()
+		ctx, cancel := context.WithTimeout(s.tasks.Context(), s.opts.Timeout)
 		defer cancel()
 		ctx, known := withActor(ctx, r.Subject())
 		if !known {

@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"sync"
 
 	"github.com/nats-io/nats.go"
 
@@ -12,6 +11,7 @@ import (
 	"github.com/statuswire/statuswire/internal/auth/directory"
 	"github.com/statuswire/statuswire/internal/ops/demo"
 	"github.com/statuswire/statuswire/internal/platform/keys"
+	"github.com/statuswire/statuswire/internal/platform/lifecycle"
 	"github.com/statuswire/statuswire/internal/store/engine"
 	"github.com/statuswire/statuswire/status"
 )
@@ -19,10 +19,9 @@ import (
 // demoRun is the conversation with a simulated agent run in it. Its statuses take
 // the way of every service: a TCP connection with the service key.
 type demoRun struct {
-	app     *App
-	nc      *nats.Conn
-	cancel  context.CancelFunc
-	running sync.WaitGroup
+	app   *App
+	nc    *nats.Conn
+	tasks lifecycle.Group
 }
 
 func newDemo(a *App) *demoRun { return &demoRun{app: a} }
@@ -48,12 +47,12 @@ func (d *demoRun) start(ctx context.Context) error {
 		nc.Close()
 		return err
 	}
-	runCtx, cancel := context.WithCancel(context.Background())
-	d.nc, d.cancel = nc, cancel
-	d.running.Go(func() {
+	d.nc = nc
+	runCtx := d.tasks.Context()
+	d.tasks.Go(func() {
 		playReplies(runCtx, publisher, func(err error) { d.app.log.Warn("the demo's run failed", "error", err) })
 	})
-	d.running.Go(func() {
+	d.tasks.Go(func() {
 		demo.Run(runCtx, func(ctx context.Context, m status.Message) {
 			if _, err := publisher.Publish(ctx, demo.Conversation, m); err != nil && ctx.Err() == nil {
 				d.app.log.Warn("the demo could not publish", "error", err)
@@ -65,8 +64,7 @@ func (d *demoRun) start(ctx context.Context) error {
 
 // stop ends the run and waits for its last status.
 func (d *demoRun) stop(context.Context) error {
-	d.cancel()
-	d.running.Wait()
+	d.tasks.Stop()
 	d.nc.Close()
 	return nil
 }

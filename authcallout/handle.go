@@ -71,7 +71,7 @@ func (s *Service) work(ctx context.Context) {
 		select {
 		case j := <-s.queue:
 			s.handle(ctx, j)
-		case <-s.stopping:
+		case <-s.tasks.Closing():
 			if len(s.queue) == 0 {
 				return
 			}

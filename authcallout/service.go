@@ -1,6 +1,7 @@
 package authcallout
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -12,6 +13,7 @@ import (
 	"github.com/nats-io/nkeys"
 
 	"github.com/statuswire/statuswire/internal/auth/session"
+	"github.com/statuswire/statuswire/internal/platform/lifecycle"
 	"github.com/statuswire/statuswire/internal/platform/options"
 )
 
@@ -31,17 +33,13 @@ type Service struct {
 	authority session.Authority
 
 	queue    chan job
-	stopping chan struct{} // closed when nothing more comes into the queue
-	workers  sync.WaitGroup
-	ended    chan struct{}      // closed when no worker is left
-	cancel   context.CancelFunc // ends requests that Stop has no time for
+	tasks    lifecycle.Group // the workers; closed when nothing more comes into the queue
+	ended    chan struct{}   // closed when no worker is left
 	counters counters
 	seal     atomic.Pointer[seal] // our server's, once seen in a verified request
 	live     live                 // clients with a named key
 
-	mu      sync.Mutex // guards what follows
-	started bool
-	stopped bool
+	mu      sync.Mutex         // guards what follows
 	sub     *nats.Subscription // nil before Start
 	drained chan struct{}      // closed when the subscription has handed over its last request
 }
@@ -81,7 +79,6 @@ func New(nc *nats.Conn, deps Deps, opts Options) (*Service, error) {
 		authority: session.Authority{Issuer: signer.public, Account: opts.Account},
 		ended:     make(chan struct{}),
 		queue:     make(chan job, opts.QueueLength),
-		stopping:  make(chan struct{}),
 		drained:   make(chan struct{}),
 	}, nil
 }
@@ -93,7 +90,7 @@ const flushTimeout = 5 * time.Second
 func (s *Service) Start(ctx context.Context) error {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	if s.started || s.stopped {
+	if s.sub != nil || s.tasks.Closed() {
 		return ErrStarted
 	}
 	sub, err := s.nc.Subscribe(requestSubject, s.receive)
@@ -106,10 +103,9 @@ func (s *Service) Start(ctx context.Context) error {
 	if err := s.nc.FlushWithContext(flush); err != nil {
 		return errors.Join(fmt.Errorf("authcallout: subscribe: %w", err), sub.Unsubscribe())
 	}
-	requests, cancel := context.WithCancel(context.Background())
-	s.started, s.sub, s.cancel = true, sub, cancel
+	s.sub = sub
 	for range s.opts.Workers {
-		s.workers.Go(func() { s.work(requests) }) // ends with s.stopping
+		s.tasks.Go(func() { s.work(s.tasks.Context()) })
 	}
 	return nil
 }
@@ -120,13 +116,12 @@ func (s *Service) Start(ctx context.Context) error {
 func (s *Service) Stop(ctx context.Context) error {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	again := s.stopped
-	s.stopped = true
-	if again {
+	if s.tasks.Closed() {
 		return nil
 	}
 	defer close(s.ended)
 	if s.sub == nil {
+		s.tasks.Stop()
 		return nil // not started
 	}
 	return s.drain(ctx, s.sub)
@@ -141,14 +136,7 @@ func (s *Service) drain(ctx context.Context, sub *nats.Subscription) error {
 			err = ctx.Err()
 		}
 	} // else the connection is closed and hands over nothing
-	close(s.stopping)
-	stop := context.AfterFunc(ctx, s.cancel)
-	s.workers.Wait()
-	if !stop() && err == nil {
-		err = ctx.Err()
-	}
-	s.cancel()
-	if err != nil {
+	if err = cmp.Or(err, s.tasks.Drain(ctx)); err != nil {
 		return fmt.Errorf("authcallout: stop: %w", err)
 	}
 	return nil

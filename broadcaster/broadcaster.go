@@ -10,6 +10,7 @@ import (
 
 	"github.com/nats-io/nats.go"
 
+	"github.com/statuswire/statuswire/internal/platform/lifecycle"
 	"github.com/statuswire/statuswire/internal/platform/options"
 	"github.com/statuswire/statuswire/internal/protocol/inproc"
 	"github.com/statuswire/statuswire/status"
@@ -47,20 +48,16 @@ type Broadcaster struct {
 
 	lookups chan struct{} // holds a value for each question to the directory that is waited for
 
-	ctx     context.Context // of the directory's answers; ends with Stop
-	cancel  context.CancelFunc
 	intake  intake
 	workers []*worker
-	pending atomic.Int64 // bytes in the workers' queues
-	working sync.WaitGroup
+	pending atomic.Int64    // bytes in the workers' queues
+	tasks   lifecycle.Group // the workers; its context bounds directory lookups
 
 	handed chan struct{} // closed when sub has handed over its last message
 	ended  chan struct{} // closed when Stop has ended everything
 
-	mu      sync.Mutex // guards what follows
-	started bool
-	stopped bool
-	sub     *nats.Subscription
+	mu  sync.Mutex // guards sub
+	sub *nats.Subscription
 }
 
 // New creates the Broadcaster for the named node without starting it. nc needs the
@@ -83,7 +80,6 @@ func New(nc *nats.Conn, node string, dir Directory, opts Options) (*Broadcaster,
 	}
 	b.acks.traced = b.tracedAck
 	b.intake.b, b.intake.forwarder = b, newForwarder(b)
-	b.ctx, b.cancel = context.WithCancel(context.Background())
 	for i := range b.workers {
 		b.workers[i] = newWorker(b)
 	}
@@ -94,7 +90,7 @@ func New(nc *nats.Conn, node string, dir Directory, opts Options) (*Broadcaster,
 func (b *Broadcaster) Start(ctx context.Context) error {
 	b.mu.Lock()
 	defer b.mu.Unlock()
-	if b.started || b.stopped {
+	if b.sub != nil || b.tasks.Closed() {
 		return errors.New("broadcaster: already started or stopped: create a new one")
 	}
 	if err := b.relay.start(); err != nil {
@@ -114,9 +110,9 @@ func (b *Broadcaster) Start(ctx context.Context) error {
 		b.relay.stop()
 		return fmt.Errorf("broadcaster: subscribe to submissions: %w", err)
 	}
-	b.started, b.sub = true, sub
+	b.sub = sub
 	for _, w := range b.workers {
-		b.working.Go(w.run) // ends when drain closes the queue
+		b.tasks.Go(w.run) // ends when drain closes the queue
 	}
 	if err := b.flush(ctx); err != nil {
 		return fmt.Errorf("broadcaster: subscribe to submissions: %w", err)
@@ -128,8 +124,7 @@ func (b *Broadcaster) Start(ctx context.Context) error {
 // server. If ctx ends first, the rest are dropped; none of them was acknowledged.
 func (b *Broadcaster) Stop(ctx context.Context) error {
 	b.mu.Lock()
-	first, running := !b.stopped, b.started
-	b.stopped = true
+	first, running := b.tasks.Close(), b.sub != nil
 	b.mu.Unlock()
 	if !first {
 		select {
@@ -140,7 +135,7 @@ func (b *Broadcaster) Stop(ctx context.Context) error {
 		}
 	}
 	defer close(b.ended)
-	defer b.cancel()
+	defer b.tasks.Stop()
 	if !running {
 		return nil
 	}
@@ -154,7 +149,7 @@ func (b *Broadcaster) Stop(ctx context.Context) error {
 }
 
 func (b *Broadcaster) drain(ctx context.Context) error {
-	stopDirectory := context.AfterFunc(ctx, b.cancel)
+	stopDirectory := context.AfterFunc(ctx, func() { b.tasks.Cancel() })
 	if err := b.sub.Drain(); err != nil { // the connection is closed
 		_ = b.sub.Unsubscribe()
 	}
@@ -170,7 +165,7 @@ func (b *Broadcaster) drain(ctx context.Context) error {
 	for _, w := range b.workers {
 		w.queue.close()
 	}
-	b.working.Wait()
+	_ = b.tasks.Wait(context.Background())
 	if !stopDirectory() { // lookups were broken off, and a flush can succeed all the same
 		err = ctx.Err()
 	}

@@ -83,7 +83,7 @@ func (l local) StoreIf(msgs []*nats.Msg, authorize func() *status.Error) ([]inge
 				again = append(again, msgs[i])
 			}
 		}
-		if len(again) == 0 || time.Now().After(deadline) || !pause.For(l.b.ctx.Done(), inProcessWait) {
+		if len(again) == 0 || time.Now().After(deadline) || !pause.For(l.b.tasks.Done(), inProcessWait) {
 			break
 		}
 		repeated := l.send(again, deadline, authorize)
@@ -133,7 +133,7 @@ func (l local) send(msgs []*nats.Msg, deadline time.Time, authorize func() *stat
 	select {
 	case <-w.done:
 	case <-timeout.C:
-	case <-l.b.ctx.Done():
+	case <-l.b.tasks.Done():
 	}
 	return l.b.acks.finish(w)
 }

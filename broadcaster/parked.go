@@ -123,7 +123,7 @@ func (b *Broadcaster) answered(p *parked, a answer) {
 // lookUp asks the directory when it is the conversation's turn. The wanted categories are
 // those for which mayFind is true.
 func (b *Broadcaster) lookUp(id status.ConversationID, wanted ...status.Category) answer {
-	ctx, cancel := context.WithTimeout(b.ctx, longestLookup)
+	ctx, cancel := context.WithTimeout(b.tasks.Context(), longestLookup)
 	defer cancel()
 	select {
 	case b.lookups <- struct{}{}:

@@ -83,7 +83,7 @@ func (b *Broadcaster) validate(s ingest.Submission, of categories) (*nats.Msg, *
 
 // admit says whether the conversation has the category.
 func (b *Broadcaster) admit(of categories, c status.ConversationID, cat status.Category) *status.Error {
-	all, err := of(b.ctx, c)
+	all, err := of(b.tasks.Context(), c)
 	switch {
 	case errors.Is(err, directory.ErrNotFound):
 		return status.ErrUnknownConversation.Withf("unknown conversation %q: create it first", c)

@@ -34,7 +34,7 @@ func (b *Broadcaster) StreamFailed(since time.Time) {
 // first.
 func (b *Broadcaster) LeaderElected() {
 	sent := b.recent.takeSince(time.Now().Add(-longestWait))
-	if pause.For(b.ctx.Done(), ackTime) {
+	if pause.For(b.tasks.Done(), ackTime) {
 		b.doubt(sent, "the status may not be stored, because the stream leader changed: publish again with the same id")
 	}
 }

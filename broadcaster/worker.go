@@ -44,7 +44,7 @@ func (w *worker) process(c *chunk) {
 	for i := range c.items {
 		r := &c.items[i]
 		switch {
-		case b.ctx.Err() != nil: // Stop has run out of time
+		case b.tasks.Context().Err() != nil: // Stop has run out of time
 		case b.pending.Load() > int64(b.opts.MaxPendingBytes):
 			b.refuse(r.subject, string(r.reply), status.ErrOverloaded.Withf("too many statuses at the moment: publish again with the same id"))
 		case w.parked.lines[r.conversation] == nil && w.forwarder.try(r):

@@ -62,18 +62,17 @@ func (s *Service) enqueue(j job, m micro.Request) error {
 		return err
 	}
 	j.request.body, j.request.token = m.Data(), credential.DecodeToken(m.Headers().Get(credential.HeaderToken))
-	s.gate.RLock()
-	defer s.gate.RUnlock()
-	if s.closed {
+	if !s.tasks.Enter() {
 		return status.ErrUnavailable.Withf("the edge is stopping: try again")
 	}
 	switch s.answers.Enter(j.request.user) {
 	case fairqueue.OfUser:
+		s.tasks.Leave()
 		return status.ErrTooManyRequests.Withf("%d of your requests are pending, which is the limit: wait for their replies, then try again", s.answers.Bounds().UserEntered)
 	case fairqueue.OfAll:
+		s.tasks.Leave()
 		return status.ErrOverloaded.Withf("too many requests at the moment: try again")
 	}
-	s.answering.Add(1) // until answered
 	s.answers.Await(j.request.user, func() { go s.answerInTurn(j) })
 	return nil
 }
@@ -81,7 +80,7 @@ func (s *Service) enqueue(j job, m micro.Request) error {
 // answerInTurn answers a request whose turn it is, and its user then rests. Who has the
 // answer may ask again at once.
 func (s *Service) answerInTurn(j job) {
-	defer s.answering.Done()
+	defer s.tasks.Leave()
 	begun := time.Now()
 	m := s.answerOf(j)
 	s.answers.End(j.request.user, s.restAfter(j.request.user, time.Since(begun), len(m.Data)))
@@ -106,7 +105,7 @@ func (s *Service) answerOf(j job) (m *nats.Msg) {
 			m = refused(j, refusalOf(errors.New("panic")))
 		}
 	}()
-	ctx, cancel := context.WithDeadline(s.requests, j.arrived.Add(s.opts.Timeout))
+	ctx, cancel := context.WithDeadline(s.tasks.Context(), j.arrived.Add(s.opts.Timeout))
 	defer cancel()
 	data, err := answer(ctx, j)
 	if err != nil {

@@ -54,15 +54,17 @@ func (s *Service) ServeLocal(subject, reply string, body []byte, deliver func([]
 
 func (s *Service) startReplay(j job, body []byte) error {
 	r := j.request
-	s.gate.RLock()
-	defer s.gate.RUnlock()
-	if s.closed {
+	if !s.tasks.Enter() {
 		return status.ErrUnavailable.Withf("the edge is stopping: try again")
 	}
 	if err := s.replays.enter(r.user); err != nil {
+		s.tasks.Leave()
 		return err
 	}
-	s.replays.running.Go(func() { s.replay(j, r, body) }) // ends with the answer, at the latest after MaxAge
+	go func() { // ends with the answer, at the latest after MaxAge
+		defer s.tasks.Leave()
+		s.replay(j, r, body)
+	}()
 	return nil
 }
 
@@ -116,7 +118,7 @@ func (a *answering) parts(body []byte) (err error) {
 			err = errors.New("panic")
 		}
 	}()
-	ctx, cancel := context.WithDeadline(s.requests, j.arrived.Add(s.opts.History.MaxAge))
+	ctx, cancel := context.WithDeadline(s.tasks.Context(), j.arrived.Add(s.opts.History.MaxAge))
 	defer cancel()
 	asked, err := parseHistoryRequest(body, s.opts.History.MaxStatuses)
 	if err != nil {
@@ -131,7 +133,7 @@ func (a *answering) parts(body []byte) (err error) {
 
 // take waits for a place to read; give it back with give.
 func (a *answering) take(ctx context.Context) error {
-	err := a.service.replays.begin(ctx, a.request.user, a.service.stopping)
+	err := a.service.replays.begin(ctx, a.request.user, a.service.tasks.Closing())
 	a.placed = err == nil
 	return err
 }
@@ -234,12 +236,12 @@ const keepPlace = 250 * time.Millisecond
 // Who reads slowly gives its place back meanwhile, and holds up nobody.
 func (a *answering) mayGoOn(ctx context.Context) bool {
 	s, patience := a.service, a.service.opts.History.FlowTimeout
-	if a.flow.wait(ctx, min(keepPlace, patience), s.stopping) {
+	if a.flow.wait(ctx, min(keepPlace, patience), s.tasks.Closing()) {
 		a.heard = time.Now()
 		return true
 	}
 	a.give()
-	if !a.flow.wait(ctx, patience-keepPlace, s.stopping) {
+	if !a.flow.wait(ctx, patience-keepPlace, s.tasks.Closing()) {
 		return false
 	}
 	a.heard = time.Now()
@@ -272,7 +274,7 @@ func (a *answering) goesOn(ctx context.Context) bool {
 	select {
 	case <-ctx.Done():
 		return false
-	case <-a.service.stopping:
+	case <-a.service.tasks.Closing():
 		return false
 	default:
 		return a.hasRoom()

@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"math"
-	"sync"
 	"time"
 
 	"github.com/statuswire/statuswire/internal/platform/fairqueue"
@@ -23,7 +22,6 @@ const longestRest = 20 * time.Millisecond
 // batch, for which its user takes turns again.
 type replays struct {
 	patience time.Duration // of those that wait
-	running  sync.WaitGroup
 	reading  *fairqueue.Turns[status.UserID]
 	batches  *fairqueue.Turns[status.UserID]
 	bytes    *limit.Allowance[status.UserID]

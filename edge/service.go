@@ -11,6 +11,7 @@ import (
 	"github.com/nats-io/nats.go/micro"
 
 	"github.com/statuswire/statuswire/internal/platform/fairqueue"
+	"github.com/statuswire/statuswire/internal/platform/lifecycle"
 	"github.com/statuswire/statuswire/internal/platform/limit"
 	"github.com/statuswire/statuswire/status"
 )
@@ -24,20 +25,14 @@ type Service struct {
 	opts  Options
 	stats map[string]*endpointStats // by the endpoint's name; not changed after New
 
-	stopping  chan struct{} // closed when nothing more is taken
-	gate      sync.RWMutex  // guards closed; held while a request enters
-	closed    bool
-	answers   *fairqueue.Turns[status.UserID] // operators count as one
-	answering sync.WaitGroup                  // requests without an answer yet, those that wait included
-	replays   *replays
-	flows     *flows
-	bytes     *limit.Allowance[status.UserID] // of the answers; histories have one of their own
+	answers *fairqueue.Turns[status.UserID] // operators count as one
+	replays *replays
+	flows   *flows
+	bytes   *limit.Allowance[status.UserID] // of the answers; histories have one of their own
 
-	requests context.Context    // every request's; set by Start
-	cancel   context.CancelFunc // ends requests that Stop has no time for
+	tasks lifecycle.Group // unanswered requests and histories, including those that wait
 
 	mu      sync.Mutex // guards what follows
-	used    bool       // Start or Stop was called
 	service micro.Service
 	flowSub *nats.Subscription
 }
@@ -92,10 +87,9 @@ func New(nc *nats.Conn, node string, deps Deps, opts Options) (*Service, error) 
 			Places: opts.AtOnce, UserPlaces: opts.UserAtOnce,
 			Entered: opts.AtOnce + opts.Waiting, UserEntered: opts.UserAtOnce + opts.UserWaiting,
 		}),
-		bytes:    limit.NewAllowance[status.UserID](opts.pace(opts.UserSteadyBytesPerSecond)),
-		stopping: make(chan struct{}),
-		replays:  newReplays(opts.History, limit.NewAllowance[status.UserID](opts.pace(opts.History.UserSteadyBytesPerSecond))),
-		flows:    newFlows(node),
+		bytes:   limit.NewAllowance[status.UserID](opts.pace(opts.UserSteadyBytesPerSecond)),
+		replays: newReplays(opts.History, limit.NewAllowance[status.UserID](opts.pace(opts.History.UserSteadyBytesPerSecond))),
+		flows:   newFlows(node),
 	}
 	for _, e := range s.endpoints() {
 		s.stats[e.name] = &endpointStats{}
@@ -111,10 +105,9 @@ const flushTimeout = 5 * time.Second
 func (s *Service) Start(ctx context.Context) error {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	if s.used {
+	if !s.tasks.Start() {
 		return ErrStarted
 	}
-	s.used = true
 	service, err := micro.AddService(s.nc, micro.Config{
 		Name:         "edge",
 		Version:      s.opts.Version,
@@ -128,9 +121,8 @@ func (s *Service) Start(ctx context.Context) error {
 	if err != nil {
 		return fmt.Errorf("edge: %w", err)
 	}
-	s.requests, s.cancel = context.WithCancel(context.Background())
 	if err := s.listen(ctx, service); err != nil {
-		s.cancel()
+		s.tasks.Cancel()
 		return errors.Join(fmt.Errorf("edge: %w", err), service.Stop(), s.unlisten())
 	}
 	s.service = service
@@ -162,8 +154,8 @@ func (s *Service) listen(ctx context.Context, service micro.Service) error {
 func (s *Service) Stop(ctx context.Context) error {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	s.used = true
 	if s.service == nil {
+		s.tasks.Close()
 		return nil // never started, or stopped already
 	}
 	err := s.service.Stop()
@@ -171,19 +163,7 @@ func (s *Service) Stop(ctx context.Context) error {
 	if !s.nc.IsClosed() { // what the server has sent before it heard of the end is then here
 		err = errors.Join(err, s.flush(ctx))
 	}
-	s.gate.Lock()
-	s.closed = true
-	s.gate.Unlock()
-	close(s.stopping)
-	stop := context.AfterFunc(ctx, s.cancel)
-	s.answering.Wait()
-	s.replays.running.Wait()
-	if !stop() {
-		err = errors.Join(err, ctx.Err())
-	}
-	s.cancel()
-	err = errors.Join(err, s.unlisten())
-	if err != nil {
+	if err = errors.Join(err, s.tasks.Drain(ctx), s.unlisten()); err != nil {
 		return fmt.Errorf("edge: stop: %w", err)
 	}
 	return nil

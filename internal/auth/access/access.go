@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/statuswire/statuswire/internal/auth/session"
+	"github.com/statuswire/statuswire/internal/platform/lifecycle"
 	"github.com/statuswire/statuswire/internal/platform/limit"
 	"github.com/statuswire/statuswire/internal/protocol/clienterr"
 	"github.com/statuswire/statuswire/status"
@@ -93,12 +94,8 @@ type Access struct {
 	credentials map[key]*Credential
 	idle        *idleGrants
 
-	ctx     context.Context // ends when Stop gives up waiting
-	cancel  context.CancelFunc
-	running sync.WaitGroup // reviews, and links that are kept
+	tasks lifecycle.Group // reviews, and links that are kept
 
-	life    sync.Mutex // guards stopped
-	stopped bool       // nothing is begun any more
 }
 
 // Stats counts what is held now, and what was asked for so far.
@@ -121,39 +118,21 @@ func New(deps Deps, opts Options) *Access {
 	}
 	a.reviews = newReviews(a)
 	a.recalls = newRecalls(a)
-	a.ctx, a.cancel = context.WithCancel(context.Background())
 	return a
 }
 
 // Start begins to review, and to recall.
 func (a *Access) Start() {
-	a.goes(a.reviews.run)
-	a.goes(a.recalls.run)
+	a.tasks.Go(a.reviews.run)
+	a.tasks.Go(a.recalls.run)
 }
 
 // Stop forgets all that is held, when nothing is under way any more, at the latest when
 // ctx ends. The browsers must have gone, or be about to. Stopping twice, or without
 // Start, is fine.
 func (a *Access) Stop(ctx context.Context) {
-	a.reviews.stop()
-	a.recalls.stop()
-	a.life.Lock()
-	a.stopped = true
-	a.life.Unlock()
-	stop := context.AfterFunc(ctx, a.cancel)
-	a.running.Wait()
-	stop()
-	a.cancel()
+	_ = a.tasks.Drain(ctx)
 	a.forgetAll()
-}
-
-// goes runs f unless it is too late for that.
-func (a *Access) goes(f func()) {
-	a.life.Lock()
-	defer a.life.Unlock()
-	if !a.stopped {
-		a.running.Go(f)
-	}
 }
 
 // Stats returns the counts of now.

@@ -192,7 +192,7 @@ func (c *Credential) Attach(b Browser) {
 	}
 	if c.access.recalls.count.Load() != c.looked.Load() {
 		// Something was taken back while it logged in.
-		c.access.goes(c.recall) // ends with the look
+		c.access.tasks.Go(c.recall) // ends with the look
 	}
 }
 

@@ -17,8 +17,6 @@ import (
 type recalls struct {
 	access *Access
 	wake   chan struct{}
-	done   chan struct{}
-	once   sync.Once
 	count  atomic.Uint64 // calls of add
 
 	mu      sync.Mutex // guards what follows
@@ -27,7 +25,7 @@ type recalls struct {
 }
 
 func newRecalls(a *Access) *recalls {
-	return &recalls{access: a, wake: make(chan struct{}, 1), done: make(chan struct{}), users: map[status.UserID]struct{}{}}
+	return &recalls{access: a, wake: make(chan struct{}, 1), users: map[status.UserID]struct{}{}}
 }
 
 // Recall tells that the user is blocked, or tokens of the user count no more; "" is for a
@@ -67,7 +65,7 @@ const recallEvery = 250 * time.Millisecond
 func (r *recalls) run() {
 	for {
 		select {
-		case <-r.done:
+		case <-r.access.tasks.Closing():
 			return
 		case <-r.wake:
 		}
@@ -81,13 +79,11 @@ func (r *recalls) run() {
 				c.recall()
 			}
 		}
-		if anybody && !pause.For(r.done, recallEvery) {
+		if anybody && !pause.For(r.access.tasks.Closing(), recallEvery) {
 			return
 		}
 	}
 }
-
-func (r *recalls) stop() { r.once.Do(func() { close(r.done) }) }
 
 // screened notes that the token was good at a moment when so much had been taken back.
 func (c *Credential) screened(count uint64) {
@@ -109,7 +105,7 @@ func (c *Credential) recall() {
 	}
 	denial := a.blocked(c.Grant())
 	if denial == nil && a.deps.Screen != nil {
-		ctx, cancel := context.WithTimeout(a.ctx, a.opts.VerdictTimeout)
+		ctx, cancel := context.WithTimeout(a.tasks.Context(), a.opts.VerdictTimeout)
 		defer cancel()
 		_, denial = a.deps.Screen.Screen(ctx, browsers[0].Login().Token)
 	}

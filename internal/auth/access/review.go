@@ -22,9 +22,7 @@ import (
 type reviews struct {
 	access  *Access
 	wake    chan struct{}
-	done    chan struct{}
 	slots   chan struct{} // holds a value for each regrant under way
-	once    sync.Once
 	changes atomic.Uint64 // counts what Access.Changes counts
 
 	spellings spellings
@@ -40,7 +38,6 @@ func newReviews(a *Access) *reviews {
 	return &reviews{
 		access:  a,
 		wake:    make(chan struct{}, 1),
-		done:    make(chan struct{}),
 		slots:   make(chan struct{}, reviewsAtOnce),
 		pending: map[status.ConversationID]struct{}{},
 		busy:    map[status.ConversationID]struct{}{},
@@ -185,12 +182,12 @@ const reviewEvery = 250 * time.Millisecond
 func (r *reviews) run() {
 	for {
 		select {
-		case <-r.done:
+		case <-r.access.tasks.Closing():
 			return
 		case <-r.wake:
 		}
 		for _, id := range r.take() {
-			r.access.goes(func() { // ends when the directory has answered, or with stop
+			r.access.tasks.Go(func() { // ends when the directory has answered, or with stop
 				defer r.looked(id)
 				r.look(id)
 			})
@@ -213,7 +210,7 @@ func (r *reviews) look(id status.ConversationID) {
 	var asks sync.WaitGroup
 	defer asks.Wait()
 	asks.Go(func() {
-		all, err := r.access.deps.Directory.Categories(r.access.ctx, id)
+		all, err := r.access.deps.Directory.Categories(r.access.tasks.Context(), id)
 		if errors.Is(err, directory.ErrUnavailable) {
 			r.again([]status.ConversationID{id})
 			return
@@ -255,19 +252,19 @@ func (c *Credential) reviewSoon(ids []status.ConversationID) {
 		return
 	}
 	wait := max(0, reviewEvery-time.Since(c.reviewed))
-	c.access.goes(func() { c.reviewDue(wait) }) // ends with the review, or with stop
+	c.access.tasks.Go(func() { c.reviewDue(wait) }) // ends with the review, or with stop
 }
 
 // reviewDue waits, and reviews what is due then.
 func (c *Credential) reviewDue(wait time.Duration) {
 	r := c.access.reviews
-	if !pause.For(r.done, wait) {
+	if !pause.For(r.access.tasks.Closing(), wait) {
 		return
 	}
 	select {
 	case r.slots <- struct{}{}:
 		defer func() { <-r.slots }()
-	case <-r.done:
+	case <-r.access.tasks.Closing():
 		return
 	}
 	c.mu.Lock()
@@ -276,8 +273,6 @@ func (c *Credential) reviewDue(wait time.Duration) {
 	c.mu.Unlock()
 	c.review(ids)
 }
-
-func (r *reviews) stop() { r.once.Do(func() { close(r.done) }) }
 
 // resize tells the browsers which categories a conversation has now.
 func (c *Credential) resize(id status.ConversationID, covered []string) {
@@ -323,7 +318,7 @@ func (c *Credential) takeBack() {
 // without it then, whoever else does not answer. About those that are unanswered nobody
 // can tell just now.
 func (c *Credential) lost(covered []status.ConversationID) (lost bool, unanswered []status.ConversationID) {
-	ctx, cancel := context.WithTimeout(c.access.ctx, c.access.opts.VerdictTimeout)
+	ctx, cancel := context.WithTimeout(c.access.tasks.Context(), c.access.opts.VerdictTimeout)
 	defer cancel()
 	g := c.Grant()
 	if g == nil {

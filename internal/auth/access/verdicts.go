@@ -51,7 +51,7 @@ func (c *Credential) keepLink(l *calloutconn.Kept) {
 	if old != nil {
 		old.Close()
 	}
-	c.access.goes(func() { // ends with the link, which ends with the credential
+	c.access.tasks.Go(func() { // ends with the link, which ends with the credential
 		if end := l.Serve(); !end.Ours {
 			c.linkEnded(clienterr.CloseLinkEnded(end.Last, end.ServerRuns))
 		}

@@ -7,10 +7,10 @@ import (
 	"encoding/json"
 	"slices"
 	"strings"
-	"sync"
 	"time"
 
 	"github.com/statuswire/statuswire/internal/auth/jwk"
+	"github.com/statuswire/statuswire/internal/platform/lifecycle"
 	"github.com/statuswire/statuswire/internal/protocol/strictjson"
 	"github.com/statuswire/statuswire/status"
 )
@@ -33,8 +33,7 @@ type Verifier struct {
 	claims   []string // the names that any issuer reads
 	verified *verified
 
-	cancel  context.CancelFunc
-	running sync.WaitGroup
+	tasks lifecycle.Group
 }
 
 // New reads the files that the options name, and starts nothing. An error names the
@@ -44,7 +43,7 @@ func New(opts Options) (*Verifier, error) {
 		return nil, err
 	}
 	opts = opts.withDefaults()
-	v := &Verifier{verified: newVerified(opts.CacheBytes), cancel: func() {}}
+	v := &Verifier{verified: newVerified(opts.CacheBytes)}
 	for _, o := range opts.Issuers {
 		is, err := newIssuer(o, opts)
 		if err != nil {
@@ -62,22 +61,20 @@ func New(opts Options) (*Verifier, error) {
 // Start begins to look whether files change and to fetch key sets. It waits for none: who
 // needs one that is not there yet is told to try again.
 func (v *Verifier) Start() {
-	ctx, cancel := context.WithCancel(context.Background())
-	v.cancel = cancel
+	ctx := v.tasks.Context()
 	for _, is := range v.issuers {
 		if len(is.files) > 0 {
-			v.running.Go(func() { is.watch(ctx) })
+			v.tasks.Go(func() { is.watch(ctx) })
 		}
 		if is.remote != nil {
-			v.running.Go(func() { is.remote.run(ctx) })
+			v.tasks.Go(func() { is.remote.run(ctx) })
 		}
 	}
 }
 
 // Stop ends what Start began. Stopping twice, or without Start, is fine.
 func (v *Verifier) Stop(context.Context) error {
-	v.cancel()
-	v.running.Wait()
+	v.tasks.Stop()
 	return nil
 }
 

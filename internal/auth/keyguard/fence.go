@@ -36,13 +36,13 @@ func (g *Guard) Doubt(inContact bool) {
 		previous.cancel()
 	}
 	if inContact {
-		g.running.Go(func() { g.catchUp(d) })
+		g.tasks.Go(func() { g.catchUp(d) })
 	}
 }
 
 func (g *Guard) newDoubt(inContact bool) *doubt {
 	d := &doubt{inContact: inContact}
-	d.ctx, d.cancel = context.WithCancel(g.ctx)
+	d.ctx, d.cancel = context.WithCancel(g.tasks.Context())
 	return d
 }
 
@@ -50,8 +50,8 @@ func (g *Guard) newDoubt(inContact bool) *doubt {
 // whether a running data node is unreachable. An ordinary election does not stop publishers,
 // because nothing can be revoked during one. Watch returns at once, and works until Stop.
 func (g *Guard) Watch(partlyCut func() bool) {
-	g.running.Go(func() {
-		for pause.For(g.ctx.Done(), probeEvery) {
+	g.tasks.Go(func() {
+		for pause.For(g.tasks.Done(), probeEvery) {
 			if !partlyCut() || g.reachesLeader() || !partlyCut() {
 				continue
 			}
@@ -65,7 +65,7 @@ func (g *Guard) Watch(partlyCut func() bool) {
 }
 
 func (g *Guard) reachesLeader() bool {
-	ctx, cancel := context.WithTimeout(g.ctx, probeTimeout)
+	ctx, cancel := context.WithTimeout(g.tasks.Context(), probeTimeout)
 	defer cancel()
 	return g.deps.Ring.Confirm(ctx) == nil
 }

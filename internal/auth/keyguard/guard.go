@@ -21,6 +21,7 @@ import (
 
 	"github.com/statuswire/statuswire/internal/auth/bearer"
 	"github.com/statuswire/statuswire/internal/auth/keyring"
+	"github.com/statuswire/statuswire/internal/platform/lifecycle"
 	"github.com/statuswire/statuswire/internal/protocol/credential"
 	"github.com/statuswire/statuswire/status"
 )
@@ -42,9 +43,7 @@ type Deps struct {
 type Guard struct {
 	deps Deps
 
-	ctx     context.Context // ends with Stop
-	cancel  context.CancelFunc
-	running sync.WaitGroup
+	tasks lifecycle.Group
 
 	sweeping   sync.Mutex // held by sweep
 	publishers atomic.Pointer[[]publisher]
@@ -57,7 +56,6 @@ type Guard struct {
 // New returns a Guard for a ring that has not been started yet.
 func New(deps Deps) *Guard {
 	g := &Guard{deps: deps, logins: map[keyring.Name]credential.Key{}}
-	g.ctx, g.cancel = context.WithCancel(context.Background())
 	g.publishers.Store(new([]publisher))
 	deps.Ring.OnChange(g.sweep)
 	return g
@@ -65,8 +63,7 @@ func New(deps Deps) *Guard {
 
 // Stop ends the work of Doubt and Watch, which must not be called any more.
 func (g *Guard) Stop(context.Context) error {
-	g.cancel()
-	g.running.Wait()
+	g.tasks.Stop()
 	return nil
 }
 

@@ -100,7 +100,7 @@ func (g *Guard) sweep() {
 	if len(revoked) == 0 {
 		return
 	}
-	pause.For(g.ctx.Done(), drainTime)
+	pause.For(g.tasks.Done(), drainTime)
 	g.mu.Lock()
 	defer g.mu.Unlock()
 	rest := slices.DeleteFunc(slices.Clone(*g.publishers.Load()), func(p publisher) bool {

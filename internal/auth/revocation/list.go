@@ -5,11 +5,11 @@ import (
 	"errors"
 	"fmt"
 	"strings"
-	"sync"
 	"time"
 
 	"github.com/nats-io/nats.go"
 
+	"github.com/statuswire/statuswire/internal/platform/lifecycle"
 	"github.com/statuswire/statuswire/internal/store/kvcache"
 	"github.com/statuswire/statuswire/status"
 )
@@ -31,8 +31,7 @@ type Options = kvcache.Options
 // List is what is taken back. Safe for concurrent use.
 type List struct {
 	bucket *kvcache.Bucket[Entry]
-	cancel context.CancelFunc // nil before Start
-	swept  sync.WaitGroup
+	tasks  lifecycle.Group
 }
 
 type (
@@ -70,19 +69,14 @@ func (l *List) Start(ctx context.Context) error {
 	if err := l.bucket.Start(ctx); err != nil {
 		return fmt.Errorf("revocations: %w", err)
 	}
-	var running context.Context
-	running, l.cancel = context.WithCancel(context.WithoutCancel(ctx))
-	l.swept.Go(func() { l.sweepUntil(running) }) // ends with Stop
+	l.tasks.Go(func() { l.sweepUntil(l.tasks.Context()) }) // ends with Stop
 	return nil
 }
 
 // Stop ends the watch, the notices and the sweeps. Stopping twice or without Start is
 // fine. Look-ups go on to answer from what was last known.
 func (l *List) Stop(ctx context.Context) error {
-	if l.cancel != nil {
-		l.cancel()
-	}
-	l.swept.Wait()
+	l.tasks.Stop()
 	if err := l.bucket.Stop(ctx); err != nil {
 		return fmt.Errorf("revocations: %w", err)
 	}

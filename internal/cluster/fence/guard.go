@@ -16,6 +16,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/statuswire/statuswire/internal/platform/lifecycle"
 	"github.com/statuswire/statuswire/internal/platform/pause"
 )
 
@@ -71,29 +72,22 @@ type Guard struct {
 	since    time.Time     // when all was known last, if it is not
 	doubts   uint64        // so far
 
-	ctx     context.Context // ends with Stop
-	cancel  context.CancelFunc
-	running sync.WaitGroup
+	tasks lifecycle.Group
 }
 
 // Start returns a guard that looks until Stop. The views are loaded by now.
 func Start(deps Deps) *Guard {
 	g := &Guard{deps: deps, born: time.Now(), stalls: NewStallDetector(0), heard: true}
-	g.ctx, g.cancel = context.WithCancel(context.Background())
-	g.running.Go(func() { // ends with Stop
-		for pause.For(g.ctx.Done(), soon) {
-			g.look()
-		}
-	})
+	g.tasks.Every(soon, g.look)
 	return g
 }
 
 // Stop lets go who waits, and returns when nothing is under way.
 func (g *Guard) Stop(context.Context) error {
 	g.mu.Lock() // nobody is about to begin something
-	g.cancel()
+	g.tasks.Cancel()
 	g.mu.Unlock()
-	g.running.Wait()
+	g.tasks.Stop()
 	return nil
 }
 
@@ -123,8 +117,8 @@ func (g *Guard) Known(ctx context.Context) (doubts uint64, err error) {
 		}
 		select {
 		case <-known:
-		case <-g.ctx.Done():
-			return 0, g.ctx.Err()
+		case <-g.tasks.Done():
+			return 0, g.tasks.Context().Err()
 		case <-ctx.Done():
 			return 0, ctx.Err()
 		}
@@ -144,7 +138,7 @@ func (g *Guard) look() {
 	heard, linked := g.deps.Others()
 	if stood || heard != g.heard {
 		g.doubtLocked(previous, stood)
-		if g.deps.OnDoubt != nil && g.ctx.Err() == nil {
+		if g.deps.OnDoubt != nil && g.tasks.Context().Err() == nil {
 			g.deps.OnDoubt(heard)
 		}
 	}
@@ -181,9 +175,8 @@ func (g *Guard) tellLocked() {
 }
 
 func (g *Guard) clearUpLocked() {
-	if g.known != nil && !g.clearing && g.ctx.Err() == nil {
-		g.clearing = true
-		g.running.Go(g.clearUp) // ends when all is known, the others are gone again, or with Stop
+	if g.known != nil && !g.clearing {
+		g.clearing = g.tasks.Go(g.clearUp) // ends when all is known, the others are gone again, or with Stop
 	}
 }
 
@@ -199,8 +192,8 @@ func (g *Guard) clearUp() {
 			v.Doubt()
 		}
 		for _, v := range g.deps.Views {
-			for v.Current(g.ctx) != nil {
-				if g.givesUp() || !pause.For(g.ctx.Done(), againAfter) {
+			for v.Current(g.tasks.Context()) != nil {
+				if g.givesUp() || !pause.For(g.tasks.Done(), againAfter) {
 					return
 				}
 			}

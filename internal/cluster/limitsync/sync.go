@@ -1,13 +1,13 @@
 package limitsync
 
 import (
-	"context"
 	"maps"
 	"net/netip"
 	"sync"
 	"time"
 
 	"github.com/statuswire/statuswire/internal/cluster/peers"
+	"github.com/statuswire/statuswire/internal/platform/lifecycle"
 	"github.com/statuswire/statuswire/internal/platform/limit"
 	"github.com/statuswire/statuswire/status"
 )
@@ -43,10 +43,8 @@ type Tally struct {
 
 	silence time.Duration // after which the connections of a node do not count any more
 
-	wake   chan struct{}
-	ctx    context.Context // ends with Stop
-	cancel context.CancelFunc
-	done   sync.WaitGroup
+	wake  chan struct{}
+	tasks lifecycle.Group
 
 	number uint64 // of the last message; the teller's own
 
@@ -63,13 +61,11 @@ func New(p *peers.Peers, limits Limits) *Tally {
 	if p == nil || p.Alone() {
 		return nil
 	}
-	t := &Tally{
+	return &Tally{
 		peers: p, limits: limits, began: time.Now().UnixNano(), silence: 3 * period, wake: make(chan struct{}, 1),
 		moved: map[status.UserID]struct{}{}, failures: map[netip.Prefix]int{}, changes: map[status.UserID]int{},
 		others: map[string]*other{},
 	}
-	t.ctx, t.cancel = context.WithCancel(context.Background())
-	return t
 }
 
 // Start begins to tell and to hear.
@@ -79,14 +75,13 @@ func (t *Tally) Start() {
 	}
 	peers.Hear(t.peers, kindTally, t.hear)
 	peers.Hear(t.peers, kindMissed, t.again)
-	t.done.Go(t.run) // ends with Stop
+	t.tasks.Go(t.run) // ends with Stop
 }
 
 // Stop ends it. Stopping twice, or without Start, is fine.
 func (t *Tally) Stop() {
 	if t != nil {
-		t.cancel()
-		t.done.Wait()
+		t.tasks.Stop()
 	}
 }
 
@@ -148,13 +143,13 @@ func (t *Tally) run() {
 			rest.Reset(pause)
 			select {
 			case <-rest.C:
-			case <-t.ctx.Done():
+			case <-t.tasks.Done():
 				return
 			}
 		case <-every.C:
 			t.tell(true)
 			t.review()
-		case <-t.ctx.Done():
+		case <-t.tasks.Done():
 			return
 		}
 	}

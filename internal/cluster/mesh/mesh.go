@@ -15,7 +15,7 @@ import (
 	"time"
 
 	"github.com/statuswire/statuswire/internal/cluster/peers"
-	"github.com/statuswire/statuswire/internal/platform/pause"
+	"github.com/statuswire/statuswire/internal/platform/lifecycle"
 )
 
 const (
@@ -49,8 +49,7 @@ type Mesh struct {
 	logger  *slog.Logger
 	missing map[string]*outage // used only by repair
 
-	cancel  context.CancelFunc
-	running sync.WaitGroup
+	tasks lifecycle.Group
 }
 
 type outage struct {
@@ -61,21 +60,15 @@ type outage struct {
 
 // Start returns a Mesh that works until Stop.
 func Start(p *peers.Peers, server Server, logger *slog.Logger) *Mesh {
-	ctx, cancel := context.WithCancel(context.Background())
-	m := &Mesh{peers: p, server: server, logger: logger, cancel: cancel}
+	m := &Mesh{peers: p, server: server, logger: logger}
 	peers.Answer(p, kindAddresses, m.addresses)
-	m.running.Go(func() {
-		for pause.For(ctx.Done(), interval) {
-			m.repair(ctx)
-		}
-	})
+	m.tasks.Every(interval, func() { m.repair(m.tasks.Context()) })
 	return m
 }
 
 // Stop returns when the work has ended.
 func (m *Mesh) Stop(context.Context) error {
-	m.cancel()
-	m.running.Wait()
+	m.tasks.Stop()
 	return nil
 }
 

@@ -130,13 +130,11 @@ func (p *Peers) asked(m *nats.Msg) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	f := p.answerers[kind]
-	if !p.stopped {
-		p.done.Go(func() { p.answer(m, kind, f) }) // ends with the answer, soon after Stop
-	}
+	p.tasks.Go(func() { p.answer(m, kind, f) }) // ends with the answer, soon after Stop
 }
 
 func (p *Peers) answer(m *nats.Msg, kind string, f func(context.Context, []byte) (any, error)) {
-	ctx, cancel := context.WithTimeout(p.ctx, p.opts.Patience)
+	ctx, cancel := context.WithTimeout(p.tasks.Context(), p.opts.Patience)
 	defer cancel()
 	began := time.Now()
 	out := &nats.Msg{Subject: m.Reply + "." + p.self.Name, Header: nats.Header{}}

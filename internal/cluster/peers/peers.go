@@ -11,6 +11,7 @@ import (
 
 	"github.com/nats-io/nats.go"
 
+	"github.com/statuswire/statuswire/internal/platform/lifecycle"
 	"github.com/statuswire/statuswire/internal/platform/options"
 	"github.com/statuswire/statuswire/status"
 )
@@ -38,9 +39,7 @@ type Peers struct {
 	nc   *nats.Conn // nil: the node is alone
 	opts Options
 
-	ctx    context.Context // of what is answered; ends with Stop
-	cancel context.CancelFunc
-	done   sync.WaitGroup // hellos, and answers under way
+	tasks lifecycle.Group // hellos, and answers under way
 
 	mu        sync.Mutex // guards what follows
 	self      Node
@@ -50,7 +49,6 @@ type Peers struct {
 	hearers   map[string][]func(node string, data []byte)
 	answerers map[string]func(context.Context, []byte) (any, error)
 	subs      []*nats.Subscription
-	stopped   bool
 }
 
 // New returns the Peers of this node. nc is a connection of PartPeers that does not echo;
@@ -62,14 +60,12 @@ func New(nc *nats.Conn, self Node, opts Options) (*Peers, error) {
 	if self.Name == "" || strings.ContainsAny(self.Name, ".*> \t\r\n") {
 		return nil, fmt.Errorf("peers: node name %s is not a valid subject token", status.Quote(self.Name))
 	}
-	p := &Peers{
+	return &Peers{
 		nc: nc, opts: options.Fill(opts, DefaultOptions()), self: self, others: map[string]*member{},
 		departed:  map[string]time.Time{},
 		hearers:   map[string][]func(string, []byte){},
 		answerers: map[string]func(context.Context, []byte) (any, error){},
-	}
-	p.ctx, p.cancel = context.WithCancel(context.Background())
-	return p, nil
+	}, nil
 }
 
 // Alone is true for a node of no cluster: nobody hears it, nobody is heard.
@@ -83,7 +79,7 @@ func (p *Peers) Start(ctx context.Context) error {
 	}
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	if p.subs != nil || p.stopped {
+	if p.subs != nil || p.tasks.Closed() {
 		return errors.New("peers: already started or stopped; create a new instance")
 	}
 	for _, in := range []struct {
@@ -101,7 +97,7 @@ func (p *Peers) Start(ctx context.Context) error {
 	if err := p.nc.FlushWithContext(ctx); err != nil {
 		return fmt.Errorf("peers: %w", err)
 	}
-	p.done.Go(p.greet) // ends with Stop
+	p.tasks.Go(p.greet) // ends with Stop
 	return nil
 }
 
@@ -109,18 +105,16 @@ func (p *Peers) Start(ctx context.Context) error {
 // Start, is fine.
 func (p *Peers) Stop(ctx context.Context) error {
 	p.mu.Lock()
-	subs, first := p.subs, !p.stopped
-	p.stopped = true
+	subs, first := p.subs, p.tasks.Cancel()
 	p.mu.Unlock()
-	p.cancel()
 	if subs == nil || !first {
-		p.done.Wait()
+		p.tasks.Stop()
 		return nil
 	}
 	for _, sub := range subs {
 		_ = sub.Unsubscribe() // the connection closes soon in any case
 	}
-	p.done.Wait()
+	p.tasks.Stop()
 	p.Tell(kindBye, struct{}{})
 	ctx, cancel := context.WithTimeout(ctx, startTimeout)
 	defer cancel()
@@ -139,7 +133,7 @@ func (p *Peers) greet() {
 		select {
 		case <-every.C:
 			p.forget()
-		case <-p.ctx.Done():
+		case <-p.tasks.Done():
 			return
 		}
 	}

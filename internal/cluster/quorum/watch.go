@@ -7,12 +7,12 @@ import (
 	"log/slog"
 	"strconv"
 	"strings"
-	"sync"
 	"sync/atomic"
 	"time"
 
 	"github.com/nats-io/nats.go"
 
+	"github.com/statuswire/statuswire/internal/platform/lifecycle"
 	"github.com/statuswire/statuswire/internal/platform/options"
 )
 
@@ -60,11 +60,7 @@ type Watch struct {
 
 	loss atomic.Pointer[loss] // nil: it stores
 
-	mu      sync.Mutex // guards started
-	started bool
-	ctx     context.Context
-	cancel  context.CancelFunc
-	running sync.WaitGroup
+	tasks lifecycle.Group
 
 	nc      *nats.Conn
 	inbox   string // answers come to inbox.<when it was asked, in Unix nanoseconds>
@@ -76,17 +72,13 @@ type Watch struct {
 // New makes a Watch and starts nothing. Who asks it before it is started hears that all
 // is stored.
 func New(stream string, opts Options) *Watch {
-	w := &Watch{stream: stream, opts: opts.withDefaults(), answers: make(chan *nats.Msg, 16), elected: make(chan *nats.Msg, 16)}
-	w.ctx, w.cancel = context.WithCancel(context.Background())
-	return w
+	return &Watch{stream: stream, opts: opts.withDefaults(), answers: make(chan *nats.Msg, 16), elected: make(chan *nats.Msg, 16)}
 }
 
 // Start begins to watch, and asks on nc, which may ask for the stream's info, and hear of its
 // elections. The cluster stores by now.
 func (w *Watch) Start(nc *nats.Conn) error {
-	w.mu.Lock()
-	defer w.mu.Unlock()
-	if w.started || w.ctx.Err() != nil {
+	if !w.tasks.Start() {
 		return ErrStarted
 	}
 	w.nc, w.inbox = nc, nc.NewInbox()
@@ -100,17 +92,13 @@ func (w *Watch) Start(nc *nats.Conn) error {
 		}
 		w.subs = append(w.subs, sub)
 	}
-	w.started = true
-	w.running.Go(w.run) // ends with Stop
+	w.tasks.Go(w.run) // ends with Stop
 	return nil
 }
 
 // Stop ends the watch. It returns when its goroutines have ended, within a moment.
 func (w *Watch) Stop(context.Context) error {
-	w.mu.Lock()
-	w.cancel()
-	w.mu.Unlock()
-	w.running.Wait()
+	w.tasks.Stop()
 	return nil
 }
 
@@ -172,7 +160,7 @@ func (w *Watch) run() {
 			}
 		case <-w.elected:
 			w.opts.OnElected()
-		case <-w.ctx.Done():
+		case <-w.tasks.Done():
 			return
 		}
 		w.tell(good, time.Since(good) > w.opts.After)
@@ -199,11 +187,11 @@ func (w *Watch) tell(good time.Time, lost bool) {
 	switch {
 	case lost && l == nil:
 		l = &loss{since: good}
-		ctx, end := context.WithCancel(w.ctx)
+		ctx, end := context.WithCancel(w.tasks.Context())
 		l.end = end
 		w.loss.Store(l)
 		w.opts.Logger.Warn("writes are unavailable: the cluster is electing a leader or has no quorum", "since", good)
-		w.running.Go(func() { l.ask(ctx, w.opts) }) // ends with the loss
+		w.tasks.Go(func() { l.ask(ctx, w.opts) }) // ends with the loss
 		w.opts.OnLost(good)
 	case !lost && l != nil:
 		w.loss.Store(nil)

@@ -10,6 +10,7 @@ import (
 	"github.com/nats-io/nats.go"
 	"github.com/nats-io/nats.go/jetstream"
 
+	"github.com/statuswire/statuswire/internal/platform/lifecycle"
 	"github.com/statuswire/statuswire/internal/platform/pause"
 )
 
@@ -26,13 +27,11 @@ type Keeper struct {
 	node   string               // this one
 	hears  []*nats.Subscription // to other nodes
 
-	mu      sync.Mutex // guards started, stopped
+	mu      sync.Mutex // guards started
 	started bool
-	stopped bool
 
-	halt    chan struct{}  // closed by Stop
-	done    chan struct{}  // closed when run has ended
-	running sync.WaitGroup // who tells other nodes
+	tasks   lifecycle.Group // run
+	running sync.WaitGroup  // who tells other nodes
 
 	written, failures, bytes atomic.Uint64
 	restored                 atomic.Uint64
@@ -54,10 +53,7 @@ func NewKeeper(nc *nats.Conn, stream, node string, store *Store) (*Keeper, error
 	if err != nil {
 		return nil, fmt.Errorf("checkpoint: %w", err)
 	}
-	return &Keeper{
-		store: store, opts: store.opts, nc: nc, js: js, stream: stream, node: node,
-		halt: make(chan struct{}), done: make(chan struct{}),
-	}, nil
+	return &Keeper{store: store, opts: store.opts, nc: nc, js: js, stream: stream, node: node}, nil
 }
 
 // Start reads back what an earlier process has left, and begins to write. What
@@ -65,7 +61,7 @@ func NewKeeper(nc *nats.Conn, stream, node string, store *Store) (*Keeper, error
 func (k *Keeper) Start(ctx context.Context) error {
 	k.mu.Lock()
 	defer k.mu.Unlock()
-	if k.started || k.stopped {
+	if k.started || k.tasks.Closed() {
 		return ErrStarted
 	}
 	k.started = true
@@ -77,7 +73,7 @@ func (k *Keeper) Start(ctx context.Context) error {
 	if err := k.readBack(ctx); err != nil {
 		k.opts.Logger.Warn("failed to load checkpoints; reconnecting clients will receive only new statuses", "error", err)
 	}
-	go k.run() // ends with Stop
+	k.tasks.Go(k.run) // ends with Stop
 	return nil
 }
 
@@ -85,12 +81,8 @@ func (k *Keeper) Start(ctx context.Context) error {
 // allows. Connections should have ended by then.
 func (k *Keeper) Stop(ctx context.Context) error {
 	k.mu.Lock()
-	started, first := k.started, !k.stopped
-	k.stopped = true
+	started, first := k.started, k.tasks.Cancel()
 	k.mu.Unlock()
-	if first {
-		close(k.halt)
-	}
 	if !started {
 		return nil
 	}
@@ -98,10 +90,8 @@ func (k *Keeper) Stop(ctx context.Context) error {
 	if first {
 		k.endSharing()
 	}
-	select {
-	case <-k.done:
-	case <-ctx.Done():
-		return fmt.Errorf("checkpoint: stop: %w", ctx.Err())
+	if err := k.tasks.Wait(ctx); err != nil {
+		return fmt.Errorf("checkpoint: stop: %w", err)
 	}
 	if !first {
 		return nil
@@ -127,9 +117,6 @@ func (k *Keeper) Stats() KeeperStats {
 // run writes from time to time until Stop, and a mark that is the first of its
 // subject soon.
 func (k *Keeper) run() {
-	defer close(k.done)
-	ctx, cancel := context.WithCancel(context.Background())
-	defer cancel()
 	timer := time.NewTimer(k.opts.WriteEvery)
 	defer timer.Stop()
 	failing := false
@@ -137,7 +124,7 @@ func (k *Keeper) run() {
 		if len(keys) == 0 {
 			return 0 // which tells nothing of the stream
 		}
-		size, err := k.write(ctx, keys)
+		size, err := k.write(context.Background(), keys)
 		if err != nil && !failing {
 			k.opts.Logger.Warn("failed to write checkpoints; retrying", "error", err)
 		}
@@ -150,10 +137,10 @@ func (k *Keeper) run() {
 		case <-timer.C:
 			timer.Reset(max(k.opts.WriteEvery, write(k.store.due())))
 		case <-k.store.begins:
-			if !pause.For(k.halt, beginWait) || !pause.For(k.halt, write(k.store.begunKeys())) {
+			if !pause.For(k.tasks.Done(), beginWait) || !pause.For(k.tasks.Done(), write(k.store.begunKeys())) {
 				return
 			}
-		case <-k.halt:
+		case <-k.tasks.Done():
 			return
 		}
 	}

@@ -32,7 +32,7 @@ func (k *Keeper) share() error {
 			select {
 			case <-k.store.tells:
 				k.tell()
-			case <-k.halt:
+			case <-k.tasks.Done():
 				return
 			}
 		}

@@ -57,7 +57,7 @@ func (f *Fanout) watch() error {
 		subs = append(subs, sub)
 	}
 	connected := f.nc.StatusChanged(nats.CONNECTED)
-	f.set.begin(func() {
+	f.set.tasks.Go(func() {
 		defer func() { // fails when the connection is closed
 			for _, sub := range subs {
 				_ = sub.Unsubscribe()
@@ -88,11 +88,11 @@ func (f *Fanout) watch() error {
 			}
 		}
 	})
-	f.set.begin(f.watchEpoch)
-	f.set.begin(f.set.watchRoutes)
-	f.set.begin(f.findRefused)
+	f.set.tasks.Go(f.watchEpoch)
+	f.set.tasks.Go(f.set.watchRoutes)
+	f.set.tasks.Go(f.findRefused)
 	for range checksAtOnce {
-		f.set.begin(f.check)
+		f.set.tasks.Go(f.check)
 	}
 	return nil
 }

@@ -222,7 +222,7 @@ func (f *Fanout) SubscribeAfter(ctx context.Context, subject, sid string, r Rece
 			if err != nil {
 				return nil, err
 			}
-		case catchUp != nil && !f.set.begin(catchUp):
+		case catchUp != nil && !f.set.tasks.Go(catchUp):
 			s.Unsubscribe()
 			return nil, ErrStopped
 		default:

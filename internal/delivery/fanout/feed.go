@@ -128,7 +128,7 @@ func (s *feedSet) find(subject string) *feed {
 func (s *feedSet) acquire(k key, u status.UserID) (f *feed, created bool, err error) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	if s.stopped {
+	if s.tasks.Closed() {
 		return nil, false, ErrStopped
 	}
 	f = s.feeds[k]

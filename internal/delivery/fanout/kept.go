@@ -8,7 +8,7 @@ import "time"
 
 // keepLocked is false when the topic is not to be kept; feedSet.mu is held.
 func (s *feedSet) keepLocked(f *feed) bool {
-	if s.opts.Keep <= 0 || s.stopped || !f.IsWhole() {
+	if s.opts.Keep <= 0 || s.tasks.Closed() || !f.IsWhole() {
 		return false
 	}
 	if !f.IsOpen() || f.openErr != nil {

@@ -64,7 +64,7 @@ func (s *feedSet) openSoon(o opening) {
 	}
 	q.mu.Unlock()
 	work := func() { s.openWaiting(q) }
-	if worker && !s.begin(work) {
+	if worker && !s.tasks.Go(work) {
 		work() // fails, as it has stopped
 	}
 }
@@ -85,7 +85,7 @@ func (s *feedSet) openWaiting(q *opener) {
 		left, err := s.openTogether(all)
 		for _, o := range left {
 			// By itself: what is wrong need not be wrong with all of them.
-			if again := func() { s.openAgain(o, err) }; !s.begin(again) {
+			if again := func() { s.openAgain(o, err) }; !s.tasks.Go(again) {
 				again()
 			}
 		}

@@ -14,6 +14,7 @@ import (
 	"github.com/statuswire/statuswire/internal/delivery/fanout/topic"
 	"github.com/statuswire/statuswire/internal/delivery/recovery"
 	"github.com/statuswire/statuswire/internal/delivery/replaycache"
+	"github.com/statuswire/statuswire/internal/platform/lifecycle"
 )
 
 // ErrStopped is returned by Subscribe and SubscribeAfter after Stop.
@@ -30,13 +31,12 @@ type feedSet struct {
 	// due says which feeds are to be checked.
 	due *dueQueue
 
-	mu      sync.Mutex // guards what follows
-	feeds   map[key]*feed
-	groups  map[groupKey]*group
-	begun   map[member]int // of the groups, by who has begun them
-	kept    *list.List     // of *feed, who left first in front
-	purged  map[*feed]bool // remember nothing until their stream is known again: true in the next turn
-	stopped bool
+	mu     sync.Mutex // guards what follows
+	feeds  map[key]*feed
+	groups map[groupKey]*group
+	begun  map[member]int // of the groups, by who has begun them
+	kept   *list.List     // of *feed, who left first in front
+	purged map[*feed]bool // remember nothing until their stream is known again: true in the next turn
 
 	marks   sync.Map // *topic.Message → waiterOf: no messages, see barrier.go
 	stream  streamState
@@ -47,21 +47,20 @@ type feedSet struct {
 	room    room
 	routed  atomic.Bool // the server has routes to others
 
-	cancel  context.CancelFunc // of what the topics share
-	running sync.WaitGroup     // shards, menders, who catches up, and what else was begun
+	tasks lifecycle.Group // shards, menders, who catches up, and what else was begun
 }
 
 // newFeedSet makes an empty set on the connection nc. It starts nothing.
 func newFeedSet(nc *nats.Conn, repair recovery.Repair, opts Options) *feedSet {
-	ctx, cancel := context.WithCancel(context.Background())
 	s := &feedSet{
-		opts: opts, nc: nc, seed: maphash.MakeSeed(), cancel: cancel, due: newDueQueue(turnsIn(opts.CheckEvery)),
+		opts: opts, nc: nc, seed: maphash.MakeSeed(), due: newDueQueue(turnsIn(opts.CheckEvery)),
 		feeds: map[key]*feed{}, groups: map[groupKey]*group{}, begun: map[member]int{}, kept: list.New(), purged: map[*feed]bool{},
 		room: room{nc: nc, max: max(0, opts.MaxSubscriptions)},
 	}
+	ctx := s.tasks.Context()
 	s.shared = &topic.Shared{
 		Options: opts.topicOptions(), Context: ctx, Repair: awaited(ctx, repair, opts.Await),
-		Replays: topic.NewReplays(), Begin: s.begin, State: s.recallable, MakeRoom: s.makeRoom,
+		Replays: topic.NewReplays(), Begin: s.tasks.Go, State: s.recallable, MakeRoom: s.makeRoom,
 	}
 	if opts.TailBytes > 0 {
 		s.shared.Tails = replaycache.NewStore(replaycache.Limits{Bytes: opts.TailBytes, TopicBytes: opts.MaxTailBytes, TopicStatuses: opts.MaxTail})
@@ -75,7 +74,7 @@ func newFeedSet(nc *nats.Conn, repair recovery.Repair, opts Options) *feedSet {
 // start begins to deliver.
 func (s *feedSet) start() {
 	for _, shard := range s.shards {
-		s.running.Go(func() { s.serve(shard) })
+		s.tasks.Go(func() { s.serve(shard) })
 	}
 }
 
@@ -89,36 +88,21 @@ func (s *feedSet) counts() *topic.Counts { return &s.shared.Counts }
 // twice, or without Start, is fine.
 func (s *feedSet) stop(ctx context.Context) error {
 	s.mu.Lock()
-	s.stopped = true
+	s.tasks.Close()
 	topics := s.feeds
 	s.feeds = map[key]*feed{}
 	for _, f := range topics {
 		s.unkeepLocked(f)
 	}
 	s.mu.Unlock()
-	s.cancel() // what is about to open gives up
+	s.tasks.Cancel() // what is about to open gives up
 	for _, f := range topics {
 		s.release(f, false)
 	}
-	done := make(chan struct{})
-	go func() { s.running.Wait(); close(done) }()
-	select {
-	case <-done:
-		return nil
-	case <-ctx.Done():
-		return fmt.Errorf("stop the fan-out: %w", ctx.Err())
+	if err := s.tasks.Wait(ctx); err != nil {
+		return fmt.Errorf("stop the fan-out: %w", err)
 	}
-}
-
-// begin runs do beside, unless the fan-out has stopped.
-func (s *feedSet) begin(do func()) bool {
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	if s.stopped {
-		return false
-	}
-	s.running.Go(do)
-	return true
+	return nil
 }
 
 func (s *feedSet) heard(seq uint64) {

@@ -76,7 +76,7 @@ func newFeed(h *Hub, req Request, to Sink) *Feed {
 		hub: h, req: req, sink: to, started: make(chan struct{}), wake: make(chan struct{}, 1),
 		entries: map[status.ConversationID]*entry{}, waiting: map[*entry]struct{}{},
 	}
-	f.ctx, f.cancel = context.WithCancel(h.ctx)
+	f.ctx, f.cancel = context.WithCancel(h.tasks.Context())
 	return f
 }
 

@@ -10,6 +10,7 @@ import (
 
 	"github.com/nats-io/nats.go"
 
+	"github.com/statuswire/statuswire/internal/platform/lifecycle"
 	"github.com/statuswire/statuswire/internal/store/history"
 	"github.com/statuswire/statuswire/status"
 )
@@ -70,11 +71,8 @@ type Hub struct {
 	feeds   index[string, *Feed]
 	entries index[status.ConversationID, *entry]
 	byKey   index[string, *entry] // empty without Deps.Key
-	stopped bool
 
-	ctx     context.Context // ends with Stop
-	cancel  context.CancelFunc
-	running sync.WaitGroup
+	tasks lifecycle.Group
 }
 
 // New returns a hub. It starts nothing.
@@ -82,21 +80,15 @@ func New(deps Deps) *Hub {
 	if deps.Await == nil {
 		deps.Await = func(context.Context) error { return nil }
 	}
-	h := &Hub{
+	return &Hub{
 		deps: deps, opening: make(semaphore, 1), lists: make(semaphore, directoryCalls), checks: make(semaphore, directoryCalls),
 		feeds: index[string, *Feed]{}, entries: index[status.ConversationID, *entry]{}, byKey: index[string, *entry]{},
 	}
-	h.ctx, h.cancel = context.WithCancel(context.Background())
-	return h
 }
 
 // Stop closes all feeds and returns when their goroutines have ended. It may be called twice.
 func (h *Hub) Stop(context.Context) error {
-	h.mu.Lock()
-	h.stopped = true
-	h.mu.Unlock()
-	h.cancel()
-	h.running.Wait()
+	h.tasks.Stop()
 	return nil
 }
 
@@ -117,12 +109,11 @@ func (h *Hub) Open(ctx context.Context, req Request, to Sink) (*Feed, error) {
 	f := newFeed(h, req, to)
 	opened := make(chan error, 1)
 	h.mu.Lock()
-	if h.stopped {
+	if !h.tasks.Go(func() { f.run(opened) }) { // ends with Close or Stop
 		h.mu.Unlock()
 		return nil, errStopped
 	}
 	h.feeds.add(h.key(string(req.User)), f)
-	h.running.Go(func() { f.run(opened) }) // ends with Close or Stop
 	h.mu.Unlock()
 
 	stop := context.AfterFunc(ctx, f.Close)

@@ -80,7 +80,7 @@ func openUpstream(ctx context.Context, h *Hub) (*upstream, error) {
 	}
 	h.heard.Store(state.Last)
 	u := &upstream{hub: h, done: make(chan struct{}), epoch: state.Epoch, complete: state.Last}
-	ctx, u.cancel = context.WithCancel(h.ctx)
+	ctx, u.cancel = context.WithCancel(h.tasks.Context())
 	go func() { // release waits for it
 		defer close(u.done)
 		u.run(ctx, live)

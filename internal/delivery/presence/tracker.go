@@ -9,6 +9,7 @@ import (
 
 	"github.com/nats-io/nats.go"
 
+	"github.com/statuswire/statuswire/internal/platform/lifecycle"
 	"github.com/statuswire/statuswire/internal/platform/options"
 	"github.com/statuswire/statuswire/status"
 )
@@ -16,17 +17,14 @@ import (
 // Tracker is the presence of one node. New makes it, Start and Stop are its one
 // life. Safe for concurrent use.
 type Tracker struct {
-	opts Options
-	wire wire
-	wake chan struct{} // something changed that step should see
-	halt chan struct{} // closed by Stop
-	done chan struct{} // closed when run has ended
+	opts  Options
+	wire  wire
+	wake  chan struct{} // something changed that step should see
+	tasks lifecycle.Group
 
 	mu       sync.Mutex // guards what follows
 	state    *machine
-	used     bool // Start or Stop was called
 	started  bool
-	stopped  bool
 	received uint64
 	invalid  uint64
 }
@@ -60,8 +58,6 @@ func newTracker(w wire, opts Options) (*Tracker, error) {
 	return &Tracker{
 		opts: opts, wire: w,
 		wake:  make(chan struct{}, 1),
-		halt:  make(chan struct{}),
-		done:  make(chan struct{}),
 		state: newMachine(opts.Node, uint64(time.Now().UnixMicro()), opts),
 	}, nil
 }
@@ -71,10 +67,9 @@ func newTracker(w wire, opts Options) (*Tracker, error) {
 func (t *Tracker) Start(ctx context.Context) error {
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	if t.used {
+	if !t.tasks.Start() {
 		return ErrStarted
 	}
-	t.used = true
 	in, unlisten, err := t.wire.listen(nodeSubjects)
 	if err != nil {
 		return fmt.Errorf("presence: subscribe to %s: %w", nodeSubjects, err)
@@ -84,7 +79,7 @@ func (t *Tracker) Start(ctx context.Context) error {
 	}
 	t.state.start(time.Now())
 	t.started = true
-	go t.run(in, unlisten) // ends with t.halt
+	t.tasks.Go(func() { t.run(in, unlisten) })
 	return nil
 }
 
@@ -93,21 +88,12 @@ func (t *Tracker) Start(ctx context.Context) error {
 // nobody is present any more; of others the members count until the grace is over.
 func (t *Tracker) Stop(ctx context.Context) error {
 	t.mu.Lock()
-	started, first := t.started, !t.stopped
-	t.used, t.stopped = true, true
+	started, first := t.started, t.tasks.Cancel()
 	t.mu.Unlock()
-	if first {
-		close(t.halt)
+	if err := t.tasks.Wait(ctx); err != nil {
+		return fmt.Errorf("presence: stop: %w", err)
 	}
-	if !started {
-		return nil
-	}
-	select {
-	case <-t.done:
-	case <-ctx.Done():
-		return fmt.Errorf("presence: stop: %w", ctx.Err())
-	}
-	if !first {
+	if !started || !first {
 		return nil
 	}
 	t.mu.Lock()
@@ -136,7 +122,7 @@ func (t *Tracker) Leave(c status.ConversationID, u status.UserID, conn uint64) {
 
 func (t *Tracker) change(do func(now time.Time)) {
 	t.mu.Lock()
-	if !t.stopped {
+	if !t.tasks.Closed() {
 		do(time.Now())
 	}
 	t.mu.Unlock()
@@ -195,7 +181,6 @@ func (t *Tracker) Stats() Stats {
 
 // run receives, and does what is due, until Stop.
 func (t *Tracker) run(in <-chan *nats.Msg, unlisten func() error) {
-	defer close(t.done)
 	defer func() {
 		if err := unlisten(); err != nil {
 			t.opts.Logger.Warn("presence: failed to unsubscribe", "error", err)
@@ -205,7 +190,7 @@ func (t *Tracker) run(in <-chan *nats.Msg, unlisten func() error) {
 	defer timer.Stop()
 	for {
 		select {
-		case <-t.halt:
+		case <-t.tasks.Done():
 			return
 		case m := <-in:
 			t.receive(m)

@@ -9,6 +9,8 @@ import (
 
 	"github.com/nats-io/nats.go"
 	"github.com/nats-io/nats.go/jetstream"
+
+	"github.com/statuswire/statuswire/internal/platform/lifecycle"
 )
 
 // Stats counts events unless it says records: Recorded is at any time what was
@@ -37,14 +39,9 @@ type Recorder struct {
 	next             time.Time // when the goroutine looks again; zero: when it is woken
 	outgoing         int       // records taken from the table and not written yet
 	stats            Stats
-	started          bool
-	stopped          bool
 
-	wake   chan struct{} // a record is due before next
-	flush  chan struct{} // closed by Stop
-	ctx    context.Context
-	cancel context.CancelFunc // gives up what is being written
-	ended  chan struct{}      // closed when both goroutines have ended
+	wake  chan struct{}   // a record is due before next
+	tasks lifecycle.Group // closed under mu; canceling it abandons the writes in progress
 }
 
 // New makes a Recorder that writes on nc, a connection of the engine's PartAudit.
@@ -62,12 +59,10 @@ func New(nc *nats.Conn, opts Options) (*Recorder, error) {
 
 func newRecorder(write writer, opts Options) *Recorder {
 	opts = opts.withDefaults()
-	ctx, cancel := context.WithCancel(context.Background())
 	return &Recorder{
 		opts: opts, write: write, acts: newActs(write, opts),
 		strangers: newTable("records_of_strangers", opts.Strangers, opts), users: newTable("records_of_users", opts.Users, opts),
-		wake: make(chan struct{}, 1), flush: make(chan struct{}),
-		ctx: ctx, cancel: cancel, ended: make(chan struct{}),
+		wake: make(chan struct{}, 1),
 	}
 }
 
@@ -86,7 +81,7 @@ func (r *Recorder) Record(e Event) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	r.stats.Recorded += uint64(e.Count)
-	if r.stopped {
+	if r.tasks.Closed() {
 		r.stats.Lost += uint64(e.Count)
 		r.opts.Logger.Warn("security event received after the audit recorder stopped", "kind", string(e.Kind), "reason", e.Reason)
 		return
@@ -122,17 +117,11 @@ func (r *Recorder) Stats() Stats {
 func (r *Recorder) Start(context.Context) error {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	if r.started || r.stopped {
+	if !r.tasks.Start() {
 		return ErrStarted
 	}
-	r.started = true
-	var running sync.WaitGroup // ends with Stop, which waits for it
-	running.Go(r.run)
-	running.Go(func() { r.acts.run(r.ctx) })
-	go func() {
-		running.Wait()
-		close(r.ended)
-	}()
+	r.tasks.Go(r.run)
+	r.tasks.Go(func() { r.acts.run(r.tasks.Context()) })
 	return nil
 }
 
@@ -140,28 +129,17 @@ func (r *Recorder) Start(context.Context) error {
 // allow, and ends. What could not be written is counted in the error, and logged.
 func (r *Recorder) Stop(ctx context.Context) error {
 	r.mu.Lock()
-	first := !r.stopped
-	r.stopped = true
-	started := r.started
+	neverStarted := r.tasks.Start()
+	first := r.tasks.Close()
 	r.mu.Unlock()
-	if first {
-		close(r.flush)
-		r.acts.stop()
-		if !started {
-			r.giveUp(r.takeAll())
-			r.acts.giveUp()
-			close(r.ended)
-		}
+	r.acts.stop()
+	if neverStarted {
+		r.giveUp(r.takeAll())
+		r.acts.giveUp()
 	}
 	ctx, cancel := context.WithTimeout(ctx, r.opts.FlushTimeout)
 	defer cancel()
-	select {
-	case <-r.ended:
-	case <-ctx.Done():
-		r.cancel()
-		<-r.ended // at once: whatever it waits for has ended
-	}
-	r.cancel()
+	_ = r.tasks.Drain(ctx) // lost records are reported below
 	if s := r.Stats(); first && s.Lost+s.Acts.Lost > 0 {
 		return fmt.Errorf("audit: %d events and %d administrative actions could not be written", s.Lost, s.Acts.Lost)
 	}
@@ -175,7 +153,7 @@ func (r *Recorder) run() {
 		select {
 		case <-timer.C:
 		case <-r.wake:
-		case <-r.flush:
+		case <-r.tasks.Closing():
 			timer.Stop()
 			r.writeAll(r.takeAll())
 			return

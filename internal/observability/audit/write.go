@@ -50,7 +50,7 @@ func (r *Recorder) writeOne(record Record) error {
 	if err != nil {
 		return err
 	}
-	return deliver(r.ctx, r.write, r.opts, record.Kind.subject(), data, func(attempt int, err error) {
+	return deliver(r.tasks.Context(), r.write, r.opts, record.Kind.subject(), data, func(attempt int, err error) {
 		if attempt == 1 {
 			r.opts.Logger.Warn("the stream AUDIT does not acknowledge writes; retrying", "error", err)
 		}

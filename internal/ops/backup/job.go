@@ -36,9 +36,7 @@ func (j *job) listen() error {
 		return err
 	}
 	j.idle = time.AfterFunc(j.service.opts.Idle, j.cancel)
-	j.service.running.Add(1)
-	go func() { // ends with the job
-		defer j.service.running.Done()
+	j.service.tasks.Go(func() { // ends with the job
 		<-j.ctx.Done()
 		_ = sub.Unsubscribe() // fails when the connection is closed
 		j.work.end()
@@ -48,7 +46,7 @@ func (j *job) listen() error {
 			j.service.answer(last[0], last[1])
 		default:
 		}
-	}()
+	})
 	return nc.Flush()
 }
 

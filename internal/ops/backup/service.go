@@ -12,6 +12,7 @@ import (
 	"github.com/nats-io/nats.go"
 	"github.com/nats-io/nuid"
 
+	"github.com/statuswire/statuswire/internal/platform/lifecycle"
 	"github.com/statuswire/statuswire/internal/platform/options"
 	"github.com/statuswire/statuswire/status"
 )
@@ -30,18 +31,13 @@ const (
 // Service answers admin.backup.>. New makes it, Start and Stop are its one life. Safe for
 // concurrent use.
 type Service struct {
-	deps Deps
-	opts Options
+	deps  Deps
+	opts  Options
+	tasks lifecycle.Group // the jobs; closed under mu
 
-	ctx    context.Context // of the jobs; ends with Stop
-	cancel context.CancelFunc
-
-	mu      sync.Mutex // guards what follows
-	used    bool       // Start or Stop was called
-	stopped bool
-	sub     *nats.Subscription
-	jobs    map[*job]bool // true: it restores
-	running sync.WaitGroup
+	mu   sync.Mutex // guards what follows
+	sub  *nats.Subscription
+	jobs map[*job]bool // true: it restores
 }
 
 // New returns a Service and starts nothing. The connections stay the caller's.
@@ -49,19 +45,16 @@ func New(deps Deps, opts Options) (*Service, error) {
 	if err := opts.Validate(); err != nil {
 		return nil, err
 	}
-	s := &Service{deps: deps, opts: options.Fill(opts, DefaultOptions()), jobs: map[*job]bool{}}
-	s.ctx, s.cancel = context.WithCancel(context.Background())
-	return s, nil
+	return &Service{deps: deps, opts: options.Fill(opts, DefaultOptions()), jobs: map[*job]bool{}}, nil
 }
 
 // Start returns when requests are answered.
 func (s *Service) Start(ctx context.Context) error {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	if s.used {
+	if !s.tasks.Start() {
 		return errStarted
 	}
-	s.used = true
 	if err := os.MkdirAll(s.opts.Dir, 0o700); err != nil {
 		return fmt.Errorf("backup: %w", err)
 	}
@@ -82,28 +75,20 @@ func (s *Service) Start(ctx context.Context) error {
 // returns. Stopping twice or without Start is fine.
 func (s *Service) Stop(ctx context.Context) error {
 	s.mu.Lock()
-	s.used, s.stopped = true, true
+	s.tasks.Cancel()
 	sub := s.sub
 	s.sub = nil
 	s.mu.Unlock()
-	s.cancel()
 	var err error
 	if sub != nil {
 		if err = sub.Unsubscribe(); errors.Is(err, nats.ErrConnectionClosed) || errors.Is(err, nats.ErrBadSubscription) {
 			err = nil
 		}
 	}
-	ended := make(chan struct{})
-	go func() { // ends with the jobs
-		s.running.Wait()
-		close(ended)
-	}()
-	select {
-	case <-ended:
-		return err
-	case <-ctx.Done():
-		return errors.Join(err, fmt.Errorf("backup: a stream is still being restored: %w", ctx.Err()))
+	if late := s.tasks.Wait(ctx); late != nil {
+		return errors.Join(err, fmt.Errorf("backup: a stream is still being restored: %w", late))
 	}
+	return err
 }
 
 // begin answers who wants a job.
@@ -148,7 +133,7 @@ func (s *Service) told(err error) *status.Error {
 // take makes the job that is asked for.
 func (s *Service) take(who string, r beginRequest) (id string, err error) {
 	if r.Restore && !r.Replace {
-		ctx, cancel := context.WithTimeout(s.ctx, s.opts.Idle)
+		ctx, cancel := context.WithTimeout(s.tasks.Context(), s.opts.Idle)
 		defer cancel()
 		if err := s.conns().refuseOccupied(ctx); err != nil { // before anything is sent
 			return "", err
@@ -156,7 +141,7 @@ func (s *Service) take(who string, r beginRequest) (id string, err error) {
 	}
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	if s.stopped {
+	if s.tasks.Closed() {
 		return "", status.ErrUnavailable.Withf("the server is stopping: try again")
 	}
 	restoring := false
@@ -167,7 +152,7 @@ func (s *Service) take(who string, r beginRequest) (id string, err error) {
 		return "", status.ErrOverloaded.Withf("another backup or restore is in progress: retry when it has finished; an abandoned one expires after %v", s.opts.Idle)
 	}
 	j := &job{service: s, id: nuid.Next(), who: who, final: make(chan [2]*nats.Msg, 1)}
-	j.ctx, j.cancel = context.WithCancel(s.ctx)
+	j.ctx, j.cancel = context.WithCancel(s.tasks.Context())
 	if r.Restore {
 		j.work, err = newUpload(j, r)
 	} else {

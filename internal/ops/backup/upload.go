@@ -78,7 +78,7 @@ func (u *upload) putBack() (*nats.Msg, bool) {
 		u.done = make(chan struct{})
 		go func() { // end waits for it
 			defer close(u.done)
-			u.err = u.run(u.job.service.ctx) // who has asked may go: it is finished all the same
+			u.err = u.run(u.job.service.tasks.Context()) // who has asked may go: it is finished all the same
 		}()
 	}
 	late := time.NewTimer(progressEvery)

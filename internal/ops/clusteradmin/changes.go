@@ -11,6 +11,7 @@ import (
 	"github.com/statuswire/statuswire/internal/auth/directory"
 	"github.com/statuswire/statuswire/internal/auth/directory/wire"
 	"github.com/statuswire/statuswire/internal/cluster/peers"
+	"github.com/statuswire/statuswire/internal/platform/lifecycle"
 )
 
 const (
@@ -26,9 +27,7 @@ const againAfter = time.Second
 type Changes struct {
 	peers *peers.Peers
 
-	ctx    context.Context // ends with Stop
-	cancel context.CancelFunc
-	done   sync.WaitGroup
+	tasks lifecycle.Group
 
 	mu      sync.Mutex          // guards what follows
 	missed  map[string]struct{} // nodes that were silent when there was a change
@@ -38,7 +37,6 @@ type Changes struct {
 // NewChanges has take called for what other nodes are told. It must not wait.
 func NewChanges(p *peers.Peers, take func(directory.Change)) *Changes {
 	c := &Changes{peers: p, missed: map[string]struct{}{}}
-	c.ctx, c.cancel = context.WithCancel(context.Background())
 	peers.Answer(p, kindChanged, func(_ context.Context, change directory.Change) (struct{}, error) {
 		take(change)
 		return struct{}{}, nil
@@ -55,15 +53,14 @@ func NewChanges(p *peers.Peers, take func(directory.Change)) *Changes {
 // Tell returns when all other nodes have heard the change, or after a second. One that is
 // silent looks at everything again when it is back.
 func (c *Changes) Tell(change directory.Change) {
-	_, silent := peers.Ask[struct{}](c.ctx, c.peers, kindChanged, change)
+	_, silent := peers.Ask[struct{}](c.tasks.Context(), c.peers, kindChanged, change)
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	for _, node := range silent {
 		c.missed[node] = struct{}{}
 	}
-	if len(silent) > 0 && !c.telling && c.ctx.Err() == nil {
-		c.telling = true
-		c.done.Go(c.tellAgain) // ends with Stop, or when nobody has missed anything
+	if len(silent) > 0 && !c.telling {
+		c.telling = c.tasks.Go(c.tellAgain) // ends with Stop, or when nobody has missed anything
 	}
 }
 
@@ -83,14 +80,14 @@ func (c *Changes) tellAgain() {
 	for {
 		select {
 		case <-time.After(againAfter):
-		case <-c.ctx.Done():
+		case <-c.tasks.Done():
 			return
 		}
 		c.mu.Lock()
 		asked := slices.Collect(maps.Keys(c.missed))
 		clear(c.missed) // who misses a change from now on is told of it once more
 		c.mu.Unlock()
-		_, silent := peers.Ask[struct{}](c.ctx, c.peers, kindChangedMissed, asked)
+		_, silent := peers.Ask[struct{}](c.tasks.Context(), c.peers, kindChangedMissed, asked)
 		c.mu.Lock()
 		for _, node := range silent { // those that are known still
 			if slices.Contains(asked, node) {
@@ -108,9 +105,6 @@ func (c *Changes) tellAgain() {
 
 // Stop ends it. Stopping twice is fine.
 func (c *Changes) Stop(context.Context) error {
-	c.mu.Lock()
-	c.cancel()
-	c.mu.Unlock()
-	c.done.Wait()
+	c.tasks.Stop()
 	return nil
 }

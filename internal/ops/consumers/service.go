@@ -10,6 +10,7 @@ import (
 
 	"github.com/nats-io/nats.go"
 
+	"github.com/statuswire/statuswire/internal/platform/lifecycle"
 	"github.com/statuswire/statuswire/internal/platform/options"
 	"github.com/statuswire/statuswire/status"
 )
@@ -30,13 +31,10 @@ type Service struct {
 	stream string
 	opts   Options
 
-	ctx    context.Context // of the requests; ends with Stop
-	cancel context.CancelFunc
-	ended  chan struct{} // closed when the last request is answered
+	tasks lifecycle.Group // the subscription, until it has answered its last request
 
-	mu   sync.Mutex // guards what follows
-	used bool       // Start or Stop was called
-	sub  *nats.Subscription
+	mu  sync.Mutex // guards sub
+	sub *nats.Subscription
 }
 
 // New returns a Service on a connection of the engine's PartConsumers or
@@ -45,24 +43,22 @@ func New(nc *nats.Conn, stream string, opts Options) (*Service, error) {
 	if err := opts.Validate(); err != nil {
 		return nil, err
 	}
-	s := &Service{nc: nc, stream: stream, opts: options.Fill(opts, DefaultOptions()), ended: make(chan struct{})}
-	s.ctx, s.cancel = context.WithCancel(context.Background())
-	return s, nil
+	return &Service{nc: nc, stream: stream, opts: options.Fill(opts, DefaultOptions())}, nil
 }
 
 // Start returns when requests are answered.
 func (s *Service) Start(ctx context.Context) error {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	if s.used {
+	if !s.tasks.Start() {
 		return ErrStarted
 	}
-	s.used = true
 	sub, err := s.nc.QueueSubscribe("consumer.*."+s.stream+".>", queueGroup, s.answer)
 	if err != nil {
 		return fmt.Errorf("consumers: %w", err)
 	}
-	sub.SetClosedHandler(func(string) { close(s.ended) })
+	s.tasks.Enter() // succeeds: Stop closes the group under mu
+	sub.SetClosedHandler(func(string) { s.tasks.Leave() })
 	s.sub = sub
 	err = sub.SetPendingLimits(pendingRequests, pendingBytes)
 	if err == nil {
@@ -80,11 +76,10 @@ func (s *Service) Start(ctx context.Context) error {
 // given up. Stopping twice or without Start is fine.
 func (s *Service) Stop(ctx context.Context) error {
 	s.mu.Lock()
-	s.used = true
+	s.tasks.Close()
 	sub := s.sub
 	s.sub = nil
 	s.mu.Unlock()
-	defer s.cancel()
 	if sub == nil {
 		return nil
 	}
@@ -92,14 +87,7 @@ func (s *Service) Stop(ctx context.Context) error {
 	if errors.Is(err, nats.ErrConnectionClosed) || errors.Is(err, nats.ErrBadSubscription) {
 		err = nil
 	}
-	select {
-	case <-s.ended:
-	case <-ctx.Done():
-		err = errors.Join(err, ctx.Err())
-		s.cancel()
-		<-s.ended // at once: what it asks is given up
-	}
-	if err != nil {
+	if err = errors.Join(err, s.tasks.Drain(ctx)); err != nil {
 		return fmt.Errorf("consumers: %w", err)
 	}
 	return nil
@@ -112,7 +100,7 @@ func (s *Service) answer(m *nats.Msg) {
 	if !status.CanReply(m.Reply, status.ReplyImport) && (m.Reply != "" || !isAck) {
 		return
 	}
-	ctx, cancel := context.WithTimeout(s.ctx, s.opts.Timeout)
+	ctx, cancel := context.WithTimeout(s.tasks.Context(), s.opts.Timeout)
 	defer cancel()
 	answer, err := s.handle(ctx, m)
 	if err != nil {

@@ -4,12 +4,11 @@ import (
 	"context"
 	"crypto/tls"
 	"log/slog"
-	"sync"
 	"sync/atomic"
 	"time"
 
 	"github.com/statuswire/statuswire/internal/platform/filewatch"
-	"github.com/statuswire/statuswire/internal/platform/pause"
+	"github.com/statuswire/statuswire/internal/platform/lifecycle"
 )
 
 // Store has the pair of the files that is in force. Safe for concurrent use.
@@ -19,8 +18,7 @@ type Store struct {
 	log   *slog.Logger
 	now   atomic.Pointer[Pair]
 
-	cancel context.CancelFunc
-	done   sync.WaitGroup
+	tasks lifecycle.Group
 }
 
 // Open reads the files, which must hold a pair.
@@ -36,20 +34,10 @@ func Open(f Files, log *slog.Logger) (*Store, error) {
 }
 
 // Start follows the files until Stop.
-func (s *Store) Start(ctx context.Context) {
-	ctx, s.cancel = context.WithCancel(context.WithoutCancel(ctx))
-	s.done.Go(func() {
-		for pause.For(ctx.Done(), filewatch.Every) {
-			s.look()
-		}
-	})
-}
+func (s *Store) Start(context.Context) { s.tasks.Every(filewatch.Every, s.look) }
 
 // Stop returns when the files are read no more.
-func (s *Store) Stop() {
-	s.cancel()
-	s.done.Wait()
-}
+func (s *Store) Stop() { s.tasks.Stop() }
 
 // look takes the pair of files that have changed. Without one the pair in force stays.
 func (s *Store) look() {

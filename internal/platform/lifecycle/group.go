@@ -15,10 +15,11 @@ import (
 //
 // The zero value is ready to use. A Group is safe for concurrent use and must not be copied.
 type Group struct {
-	once   sync.Once // creates ctx, cancel and idle
-	ctx    context.Context
-	cancel context.CancelFunc
-	idle   chan struct{} // closed when the group is closed and has no task
+	once    sync.Once // creates the four fields below
+	ctx     context.Context
+	cancel  context.CancelFunc
+	closing chan struct{} // closed when the group is closed
+	idle    chan struct{} // closed when the group is closed and has no task
 
 	mu              sync.Mutex // guards the fields below
 	started, closed bool
@@ -29,7 +30,7 @@ type Group struct {
 func (g *Group) Context() context.Context {
 	g.once.Do(func() {
 		g.ctx, g.cancel = context.WithCancel(context.Background())
-		g.idle = make(chan struct{})
+		g.closing, g.idle = make(chan struct{}), make(chan struct{})
 	})
 	return g.ctx
 }
@@ -93,12 +94,22 @@ func (g *Group) Close() bool {
 	g.Context()
 	g.mu.Lock()
 	defer g.mu.Unlock()
-	wasOpen := !g.closed
+	if g.closed {
+		return false
+	}
 	g.closed = true
-	if wasOpen && g.tasks == 0 {
+	close(g.closing)
+	if g.tasks == 0 {
 		close(g.idle)
 	}
-	return wasOpen
+	return true
+}
+
+// Closing returns a channel that is closed when the group is. It tells tasks to finish their work,
+// whereas Done tells them to abandon it.
+func (g *Group) Closing() <-chan struct{} {
+	g.Context()
+	return g.closing
 }
 
 // Closed reports whether the group is closed.

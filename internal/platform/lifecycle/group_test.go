@@ -77,6 +77,20 @@ func TestGroupWaitsForItsTasks(t *testing.T) {
 	}
 }
 
+func TestGroupSignalsClosingBeforeItCancels(t *testing.T) {
+	t.Parallel()
+	var g lifecycle.Group
+	g.Go(func() {
+		<-g.Closing()
+		if g.Context().Err() != nil {
+			t.Error("the task was canceled")
+		}
+	})
+	if err := g.Drain(t.Context()); err != nil {
+		t.Error(err)
+	}
+}
+
 func TestGroupEveryRepeatsUntilStop(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {

@@ -44,13 +44,13 @@ func (e *Engine) watchCopies(ctx context.Context, all []stream, patience time.Du
 	e.copies.Store(watch)
 	for end := time.Now().Add(patience); ; {
 		watch.Look(ctx)
-		if watch.Err() == nil || time.Now().After(end) || e.life.Err() != nil || !pause.For(ctx.Done(), compareSoon) {
+		if watch.Err() == nil || time.Now().After(end) || e.tasks.Context().Err() != nil || !pause.For(ctx.Done(), compareSoon) {
 			break
 		}
 	}
-	e.spawn(func() { // Stop closes the connections too
+	e.tasks.Go(func() { // Stop closes the connections too
 		defer hangUp()
-		for failed := false; ; watch.Look(e.life) {
+		for failed := false; ; watch.Look(e.tasks.Context()) {
 			err := watch.Err()
 			switch {
 			case err != nil && !failed:
@@ -59,7 +59,7 @@ func (e *Engine) watchCopies(ctx context.Context, all []stream, patience time.Du
 				e.logger.Info("all stream replicas on this node are up to date")
 			}
 			failed = err != nil
-			if !pause.For(e.life.Done(), compareEvery) {
+			if !pause.For(e.tasks.Done(), compareEvery) {
 				return
 			}
 		}

@@ -20,6 +20,7 @@ import (
 	"github.com/nats-io/nats-server/v2/server"
 	"github.com/nats-io/nats.go"
 
+	"github.com/statuswire/statuswire/internal/platform/lifecycle"
 	"github.com/statuswire/statuswire/internal/store/natsconf"
 	"github.com/statuswire/statuswire/internal/store/powercut"
 )
@@ -47,11 +48,9 @@ type Engine struct {
 	made        []stream       // what makeStreams has made
 	conns       []*nats.Conn   // given out by Connect, closed by Stop
 
-	waits   atomic.Pointer[string]       // for what, as Waits says
-	copies  atomic.Pointer[replicaWatch] // nil unless this server stores for a cluster
-	life    context.Context              // ends when Stop begins
-	endLife context.CancelFunc
-	tasks   sync.WaitGroup // of goroutines that end with life
+	waits  atomic.Pointer[string]       // for what, as Waits says
+	copies atomic.Pointer[replicaWatch] // nil unless this server stores for a cluster
+	tasks  lifecycle.Group              // canceled when Stop begins
 
 	troubled chan struct{} // signalled when the server has logged an error
 	ended    chan struct{} // closed when Stop has ended everything
@@ -90,7 +89,6 @@ func New(opts Options) (*Engine, error) {
 		troubled: make(chan struct{}, 1), ended: make(chan struct{}),
 	}
 	e.power, e.files = e.newPowerGuard(), newStreamFiles()
-	e.life, e.endLife = context.WithCancel(context.Background())
 	return e, nil
 }
 
@@ -199,15 +197,6 @@ func (e *Engine) dialable() (*server.Server, error) {
 		return nil, ErrNotRunning
 	}
 	return e.srv, nil
-}
-
-// spawn runs a task that ends with e.life, unless Stop, which waits for the tasks, has begun.
-func (e *Engine) spawn(task func()) {
-	e.mu.Lock()
-	defer e.mu.Unlock()
-	if e.state != stateStopped {
-		e.tasks.Go(task)
-	}
 }
 
 // wait returns when done is closed or the context has ended.

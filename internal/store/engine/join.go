@@ -78,7 +78,7 @@ func (e *Engine) Missing(ctx context.Context) (words string, enough bool) {
 func (e *Engine) awaitName(ctx context.Context) error {
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
-	defer context.AfterFunc(e.life, cancel)() // Stop does not wait for the other server
+	defer context.AfterFunc(e.tasks.Context(), cancel)() // Stop does not wait for the other server
 	o := e.conf.Server
 	caller := routeprobe.Caller{Name: o.ServerName, Cluster: o.Cluster.Name, TLS: o.Cluster.TLSConfig}
 	for {

@@ -47,7 +47,7 @@ func (e *Engine) Start(ctx context.Context) error {
 	e.warnOfOpenListener()
 	if e.Stores() {
 		dir := e.folder().stream(natsconf.AccountStatus, StreamStatus)
-		e.spawn(func() { writeback.Run(e.life, dir) })
+		e.tasks.Go(func() { writeback.Run(e.tasks.Context(), dir) })
 	}
 	return nil
 }
@@ -157,7 +157,7 @@ func (e *Engine) ready(ctx context.Context, srv *server.Server, booted <-chan st
 		if srv.ReadyForConnections(20 * time.Millisecond) {
 			return nil
 		}
-		if err := cmp.Or(ctx.Err(), e.life.Err()); err != nil {
+		if err := cmp.Or(ctx.Err(), e.tasks.Context().Err()); err != nil {
 			return fmt.Errorf("not ready in time: %w", err)
 		}
 	}
@@ -186,11 +186,11 @@ func (e *Engine) Stop(ctx context.Context) error {
 	e.mu.Unlock()
 
 	if first {
-		e.endLife()
+		e.tasks.Cancel()
 		go func() { // ends with the server
 			defer close(e.ended)
 			defer e.power.Close(wasRunning)
-			defer e.tasks.Wait()
+			defer e.tasks.Stop()
 			for _, nc := range conns {
 				nc.Close()
 			}

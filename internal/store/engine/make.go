@@ -29,14 +29,14 @@ func (e *Engine) makeStreams(ctx context.Context) error {
 	if err != nil || !again {
 		return err
 	}
-	e.spawn(e.makeAgain)
+	e.tasks.Go(e.makeAgain)
 	return nil
 }
 
 // makeAgain goes on until each stream is as it is to be: on so many servers.
 func (e *Engine) makeAgain() {
-	for pause.For(e.life.Done(), againEvery) {
-		again, err := e.ensureStreams(e.life, slog.New(slog.DiscardHandler)) // it was said once
+	for pause.For(e.tasks.Done(), againEvery) {
+		again, err := e.ensureStreams(e.tasks.Context(), slog.New(slog.DiscardHandler)) // it was said once
 		if err == nil && !again {
 			e.logger.Info("all streams have the configured replicas", "servers", e.conf.Replicas())
 			return

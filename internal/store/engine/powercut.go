@@ -41,7 +41,7 @@ func (e *Engine) CheckPowerCut(ctx context.Context, p *peers.Peers) error {
 	if err := e.power.Check(ctx, p); err != nil {
 		return err
 	}
-	e.spawn(func() { e.power.Run(e.life) })
+	e.tasks.Go(func() { e.power.Run(e.tasks.Context()) })
 	return nil
 }
 

@@ -55,7 +55,7 @@ func (e *Engine) Restart(ctx context.Context) (anew []string, err error) {
 	if err == nil && !e.conf.Clustered() {
 		err = e.power.Recheck(ctx)
 	}
-	if e.life.Err() != nil {
+	if e.tasks.Context().Err() != nil {
 		return nil, ErrNotRunning // Stop interrupted the restart, and ends the server
 	} else if err != nil {
 		e.retire()

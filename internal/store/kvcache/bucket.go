@@ -11,6 +11,7 @@ import (
 	"github.com/nats-io/nats.go/jetstream"
 
 	"github.com/statuswire/statuswire/internal/cluster/fence"
+	"github.com/statuswire/statuswire/internal/platform/lifecycle"
 	"github.com/statuswire/statuswire/internal/platform/options"
 )
 
@@ -29,12 +30,10 @@ type Bucket[T any] struct {
 	notify *notifier
 	locks  stripes
 	stalls *fence.StallDetector
+	tasks  lifecycle.Group
 
-	mu      sync.Mutex // guards the fields below
-	started bool
-	running context.Context // ends with Stop
-	stop    context.CancelFunc
-	ended   sync.WaitGroup
+	mu      sync.Mutex              // guards the fields below
+	running bool                    // Start has succeeded
 	resync  context.CancelCauseFunc // breaks the watch that is being followed
 	missed  error                   // why a watch is to be broken that is not followed yet
 	broken  error                   // why the watch is broken, nil when it is not
@@ -74,14 +73,9 @@ func (b *Bucket[T]) Start(ctx context.Context) error {
 	if err := b.opts.Validate(); err != nil {
 		return fmt.Errorf("bucket %s: options: %w", b.name, err)
 	}
-	b.mu.Lock()
-	if b.started {
-		b.mu.Unlock()
+	if !b.tasks.Start() {
 		return fmt.Errorf("bucket %s was already started; create a new one", b.name)
 	}
-	b.started = true
-	b.mu.Unlock()
-
 	js, err := jetstream.New(b.nc,
 		jetstream.WithPublishAsyncMaxPending(2*b.opts.Window),
 		jetstream.WithPublishAsyncTimeout(2*ackTimeout))
@@ -89,29 +83,28 @@ func (b *Bucket[T]) Start(ctx context.Context) error {
 		return fmt.Errorf("bucket %s: %w", b.name, err)
 	}
 	b.js = js
-	running, stop := context.WithCancel(context.Background())
+	running := b.tasks.Context()
 	changes := b.nc.StatusChanged(nats.CONNECTED)
-	b.ended.Go(func() { b.watchConnection(running, changes) }) // ends with running, as the two below
+	b.tasks.Go(func() { b.watchConnection(running, changes) }) // ends with running, as the two below
 
 	loading, cancel := context.WithTimeout(ctx, b.opts.LoadTimeout)
 	defer cancel()
 	w, t, err := b.loadUntil(loading)
 	if err != nil {
-		stop()
-		b.ended.Wait()
+		b.tasks.Stop()
 		return fmt.Errorf("bucket %s: %w", b.name, err)
 	}
 	b.view.replace(t)
 	b.setLoaded(w)
-	b.ended.Go(func() { b.run(running, w) })
-	b.ended.Go(func() { b.notify.run(running) })
+	b.tasks.Go(func() { b.run(running, w) })
+	b.tasks.Go(func() { b.notify.run(running) })
 	if b.leader != nil {
 		b.stalls.Reset(time.Now())
-		b.ended.Go(func() { b.beatUntil(running) })
+		b.tasks.Go(func() { b.beatUntil(running) })
 	}
 	b.mu.Lock()
 	defer b.mu.Unlock()
-	b.running, b.stop = running, stop
+	b.running = true
 	return nil
 }
 
@@ -120,25 +113,18 @@ func (b *Bucket[T]) Start(ctx context.Context) error {
 // Look-ups go on to answer from what was last known; Ready says so.
 func (b *Bucket[T]) Stop(ctx context.Context) error {
 	b.mu.Lock()
-	stop := b.stop
+	running := b.running
 	b.mu.Unlock()
-	if stop == nil {
+	if !running {
 		return nil
 	}
-	stop()
+	b.tasks.Cancel()
 	b.setBroken(errStopped)
-	ended := make(chan struct{})
-	go func() { // ends with the others
-		b.ended.Wait()
-		b.js.CleanupPublisher()
-		close(ended)
-	}()
-	select {
-	case <-ended:
-		return nil
-	case <-ctx.Done():
-		return fmt.Errorf("bucket %s: %w", b.name, ctx.Err())
+	defer b.js.CleanupPublisher()
+	if err := b.tasks.Wait(ctx); err != nil {
+		return fmt.Errorf("bucket %s: %w", b.name, err)
 	}
+	return nil
 }
 
 var errStopped = errors.New("stopped")

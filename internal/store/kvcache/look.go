@@ -2,7 +2,6 @@ package kvcache
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"time"
 
@@ -93,14 +92,14 @@ func (b *Bucket[T]) written(ctx context.Context, key string, revision uint64) er
 func (b *Bucket[T]) heard(key string, revision uint64) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
-	if b.running == nil || errors.Is(b.broken, errStopped) {
+	if !b.running {
 		return
 	}
-	b.ended.Go(func() { // ends with Stop, or soon
-		ctx, cancel := context.WithTimeout(b.running, seen)
+	b.tasks.Go(func() { // ends with Stop, or soon
+		ctx, cancel := context.WithTimeout(b.tasks.Context(), seen)
 		defer cancel()
 		b.expect(ctx, key, revision)
-		if b.view.await(ctx, revision) != nil && b.running.Err() == nil {
+		if b.view.await(ctx, revision) != nil && b.tasks.Context().Err() == nil {
 			b.breakWatch(errBehind)
 		}
 	})

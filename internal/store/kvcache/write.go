@@ -217,7 +217,7 @@ func (b *Bucket[T]) shown(ctx context.Context, revision uint64) error {
 func (b *Bucket[T]) writable() error {
 	b.mu.Lock()
 	defer b.mu.Unlock()
-	if b.stop == nil || errors.Is(b.broken, errStopped) {
+	if !b.running || errors.Is(b.broken, errStopped) {
 		return fmt.Errorf("%w: it is not running", ErrUnavailable)
 	}
 	if err := b.storable(); err != nil {

@@ -6,9 +6,10 @@ import (
 	"fmt"
 	"slices"
 	"strings"
-	"sync"
 	"sync/atomic"
 	"time"
+
+	"github.com/statuswire/statuswire/internal/platform/lifecycle"
 )
 
 // ErrStarted is returned by a second Start, also after Stop.
@@ -70,12 +71,7 @@ type Watch struct {
 	known  bool         // device is
 	waits  string       // for what, as was logged
 
-	mu      sync.Mutex // guards what follows
-	started bool
-	stopped bool
-	running sync.WaitGroup
-	ctx     context.Context
-	cancel  context.CancelFunc
+	tasks lifecycle.Group
 }
 
 // finding is what one look has found.
@@ -91,43 +87,28 @@ func New(engine Engine, opts Options) (*Watch, error) {
 		return nil, err
 	}
 	opts = opts.withDefaults()
-	w := &Watch{engine: engine, opts: opts, pace: pace{opts: opts}, dead: make(chan struct{})}
-	w.ctx, w.cancel = context.WithCancel(context.Background())
-	return w, nil
+	return &Watch{engine: engine, opts: opts, pace: pace{opts: opts}, dead: make(chan struct{})}, nil
 }
 
 // Start begins to watch; the engine runs by now.
 func (w *Watch) Start(context.Context) error {
-	w.mu.Lock()
-	defer w.mu.Unlock()
-	if w.started || w.stopped {
+	if !w.tasks.Start() {
 		return ErrStarted
 	}
-	w.started = true
 	w.device, w.known = volumeOf(w.engine.StoreDir())
 	w.good = time.Now()
-	w.running.Go(w.run) // ends with Stop
+	w.tasks.Go(w.run) // ends with Stop
 	return nil
 }
 
 // Stop ends the watch, and a restart that is under way. It returns when every
 // goroutine has ended or the context has.
 func (w *Watch) Stop(ctx context.Context) error {
-	w.mu.Lock()
-	w.stopped = true
-	w.mu.Unlock()
-	w.cancel()
-	ended := make(chan struct{})
-	go func() { // ends with the others
-		w.running.Wait()
-		close(ended)
-	}()
-	select {
-	case <-ended:
-		return nil
-	case <-ctx.Done():
-		return fmt.Errorf("storage: the disk is not responding: %w", ctx.Err())
+	w.tasks.Cancel()
+	if err := w.tasks.Wait(ctx); err != nil {
+		return fmt.Errorf("storage: the disk is not responding: %w", err)
 	}
+	return nil
 }
 
 // Fault is nil when the stream stores, else the Fault. It never waits.
@@ -192,13 +173,13 @@ func (w *Watch) run() {
 			w.once(false)
 		case <-w.dead:
 			return
-		case <-w.ctx.Done():
+		case <-w.tasks.Done():
 			return
 		}
 		rest := time.NewTimer(w.opts.Every / troubledPerLook)
 		select {
 		case <-rest.C:
-		case <-w.ctx.Done():
+		case <-w.tasks.Done():
 			rest.Stop()
 			return
 		}
@@ -234,7 +215,7 @@ func (w *Watch) ask(mayRestart bool) (finding, bool) {
 		look := make(chan finding, 1)
 		w.look = look
 		w.asked.Store(time.Now().UnixNano())
-		w.running.Go(func() { look <- w.find(mayRestart) }) // ends when the disk has answered
+		w.tasks.Go(func() { look <- w.find(mayRestart) }) // ends when the disk has answered
 	}
 	late := time.NewTimer(w.opts.AnswerTimeout)
 	defer late.Stop()
@@ -245,7 +226,7 @@ func (w *Watch) ask(mayRestart bool) (finding, bool) {
 		return found, true
 	case <-late.C:
 		return finding{faults: w.all("the disk is not responding")}, true
-	case <-w.ctx.Done():
+	case <-w.tasks.Done():
 		return finding{}, false
 	}
 }
@@ -348,10 +329,10 @@ func (w *Watch) restart() {
 	meanwhile := w.all("the NATS server is restarting")
 	w.faults.Store(&meanwhile)
 	w.opts.Logger.Warn("restarting the embedded NATS server because its streams are not writable")
-	ctx, cancel := context.WithTimeout(w.ctx, w.opts.RestartTimeout)
+	ctx, cancel := context.WithTimeout(w.tasks.Context(), w.opts.RestartTimeout)
 	anew, err := w.engine.Restart(ctx)
 	cancel()
-	if w.ctx.Err() != nil {
+	if w.tasks.Context().Err() != nil {
 		return
 	}
 	w.restarts.Add(1)

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/statuswire/statuswire/internal/auth/directory"
+	"github.com/statuswire/statuswire/internal/platform/lifecycle"
 	"github.com/statuswire/statuswire/status"
 )
 
@@ -27,13 +28,10 @@ type Directory struct {
 	source Source
 	opts   Options
 
-	ctx     context.Context // of questions under way; ends with Stop
-	cancel  context.CancelFunc
-	asking  sync.WaitGroup
+	tasks   lifecycle.Group // requests to the source
 	changed []func(directory.Change)
 
 	mu      sync.Mutex // guards what follows
-	stopped bool
 	hearing bool
 	answers answers
 	flights map[directory.Question]*flight
@@ -53,19 +51,13 @@ func New(source Source, opts Options) (*Directory, error) {
 		return nil, fmt.Errorf("directory: %w", err)
 	}
 	opts = opts.withDefaults()
-	d := &Directory{source: source, opts: opts, answers: newAnswers(opts), flights: map[directory.Question]*flight{}}
-	d.ctx, d.cancel = context.WithCancel(context.Background())
-	return d, nil
+	return &Directory{source: source, opts: opts, answers: newAnswers(opts), flights: map[directory.Question]*flight{}}, nil
 }
 
 // Stop ends the questions under way and returns when they have ended. What is asked
 // then is answered with directory.ErrUnavailable. Stopping twice is fine.
 func (d *Directory) Stop(context.Context) error {
-	d.mu.Lock()
-	d.stopped = true
-	d.mu.Unlock()
-	d.cancel()
-	d.asking.Wait()
+	d.tasks.Stop()
 	return nil
 }
 
@@ -255,18 +247,17 @@ func (d *Directory) flight(q directory.Question) *flight {
 	if f := d.flights[q]; f != nil {
 		return f
 	}
-	if d.stopped {
+	f := &flight{keys: keysOf(q), done: make(chan struct{})}
+	if !d.tasks.Go(func() { d.fly(q, f) }) { // ends with the answer, or with Stop
 		return nil
 	}
-	f := &flight{keys: keysOf(q), done: make(chan struct{})}
 	d.flights[q] = f
-	d.asking.Go(func() { d.fly(q, f) }) // ends with the answer, or with Stop
 	return f
 }
 
 // fly asks the source. The answer is remembered unless a change came in between.
 func (d *Directory) fly(q directory.Question, f *flight) {
-	ctx, cancel := context.WithTimeout(d.ctx, d.opts.Timeout)
+	ctx, cancel := context.WithTimeout(d.tasks.Context(), d.opts.Timeout)
 	defer cancel()
 	said := time.Now()
 	f.answer, f.err = d.source.Ask(ctx, q)

@@ -112,7 +112,7 @@ func (s *Source) Stats() Stats {
 
 // watch has the back end on trial now and then, until Stop: it may be away while nobody asks.
 func (s *Source) watch() {
-	for more := true; more; more = pause.For(s.ctx.Done(), s.opts.Alive) {
+	for more := true; more; more = pause.For(s.tasks.Done(), s.opts.Alive) {
 		s.doubt(directory.Question{Conversation: checked})
 	}
 }
@@ -124,11 +124,9 @@ func (s *Source) doubt(q directory.Question) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	b.wanted, b.suspect = q, q
-	if b.onTrial || s.ctx.Err() != nil {
-		return
+	if !b.onTrial {
+		b.onTrial = s.tasks.Go(s.try) // ends with an answer, or with Stop
 	}
-	b.onTrial = true
-	s.work.Go(s.try) // ends with an answer, or with Stop
 }
 
 // try asks until there is an answer.
@@ -141,7 +139,7 @@ func (s *Source) try() {
 		if s.back.silent() {
 			s.opts.Logger.Warn("directory backend is not responding; no new access is granted until it recovers", "host", httpclient.Host(s.opts.URL), "error", err)
 		}
-		if !pause.For(s.ctx.Done(), wait) {
+		if !pause.For(s.tasks.Done(), wait) {
 			return
 		}
 	}
@@ -167,7 +165,7 @@ func (s *Source) triedOnce() (err error) {
 		if q.Conversation == "" {
 			continue // there was none yet
 		}
-		if _, err = s.ask(s.ctx, q); err == nil {
+		if _, err = s.ask(s.tasks.Context(), q); err == nil {
 			b.mu.Lock()
 			b.good = q
 			b.mu.Unlock()

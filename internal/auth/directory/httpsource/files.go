@@ -50,7 +50,7 @@ func (o Options) watched() *filewatch.Files {
 
 // follow reads the files again when one has changed, until Stop.
 func (s *Source) follow() {
-	for pause.For(s.ctx.Done(), filewatch.Every) {
+	for pause.For(s.tasks.Done(), filewatch.Every) {
 		var now trust
 		var err error
 		found := s.files.Look(func() { now, err = s.opts.readTrust() })

@@ -42,13 +42,13 @@ func (s *Source) lookAgain() {
 	b := &s.back
 	b.mu.Lock()
 	defer b.mu.Unlock()
-	if !b.missed || b.looks.due || s.ctx.Err() != nil {
+	if !b.missed || b.looks.due {
 		return
 	}
 	b.looks.due = true
 	wait := b.looks.next(time.Now())
-	s.work.Go(func() { // ends with the look, or with Stop
-		if pause.For(s.ctx.Done(), wait) && b.look() {
+	s.tasks.Go(func() { // ends with the look, or with Stop
+		if pause.For(s.tasks.Done(), wait) && b.look() {
 			s.tell(directory.Change{})
 		}
 	})

@@ -11,6 +11,7 @@ import (
 	"github.com/statuswire/statuswire/internal/auth/directory"
 	"github.com/statuswire/statuswire/internal/auth/directory/wire"
 	"github.com/statuswire/statuswire/internal/platform/filewatch"
+	"github.com/statuswire/statuswire/internal/platform/lifecycle"
 	"github.com/statuswire/statuswire/internal/platform/options"
 	"github.com/statuswire/statuswire/internal/protocol/webhook"
 	"github.com/statuswire/statuswire/status"
@@ -25,9 +26,7 @@ type Source struct {
 	back  backEnd
 	inbox webhook.Inbox
 
-	ctx    context.Context // ends with Stop
-	cancel context.CancelFunc
-	work   sync.WaitGroup
+	tasks lifecycle.Group
 
 	telling sync.Mutex // held while a change is told; guards to
 	to      directory.Heard
@@ -45,7 +44,6 @@ func New(opts Options) (*Source, error) {
 		return nil, fmt.Errorf("directory by HTTP: %w", err)
 	}
 	s := &Source{opts: opts, files: files, slots: make(chan struct{}, opts.Connections)}
-	s.ctx, s.cancel = context.WithCancel(context.Background())
 	s.take(held)
 	return s, nil
 }
@@ -78,19 +76,16 @@ func (s *Source) Start(_ context.Context, to directory.Heard) error {
 	s.telling.Lock()
 	s.to = to
 	s.telling.Unlock()
-	s.work.Go(s.follow) // ends with Stop
+	s.tasks.Go(s.follow) // ends with Stop
 	s.back.begin()
-	s.work.Go(s.watch) // likewise
+	s.tasks.Go(s.watch) // likewise
 	return nil
 }
 
 // Stop ends what is under way and closes the connections. Stopping twice, or without
 // Start, is fine.
 func (s *Source) Stop(context.Context) error {
-	s.back.mu.Lock()
-	s.cancel() // from now on nothing begins
-	s.back.mu.Unlock()
-	s.work.Wait()
+	s.tasks.Stop()
 	s.trust.Load().client.CloseIdleConnections()
 	return nil
 }

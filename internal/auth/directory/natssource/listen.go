@@ -16,11 +16,11 @@ func (s *Source) listen(sub *nats.Subscription, to directory.Heard) {
 	defer func() { _ = sub.Unsubscribe() }() // it ends with the connection in any case
 	e := ear{to: to, opts: s.opts, connection: s.opts.Conn.Stats().Reconnects, silent: time.Now().Add(s.opts.Silence)}
 	for {
-		ctx, cancel := context.WithDeadline(s.ctx, e.silent)
+		ctx, cancel := context.WithDeadline(s.tasks.Context(), e.silent)
 		m, err := sub.NextMsgWithContext(ctx)
 		cancel()
 		switch {
-		case s.ctx.Err() != nil:
+		case s.tasks.Context().Err() != nil:
 			return
 		case errors.Is(err, context.DeadlineExceeded):
 			e.silence()

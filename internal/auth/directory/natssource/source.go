@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"sync"
 	"time"
 
 	"github.com/nats-io/nats.go"
@@ -12,6 +11,7 @@ import (
 
 	"github.com/statuswire/statuswire/internal/auth/directory"
 	"github.com/statuswire/statuswire/internal/auth/directory/wire"
+	"github.com/statuswire/statuswire/internal/platform/lifecycle"
 	"github.com/statuswire/statuswire/internal/platform/options"
 	"github.com/statuswire/statuswire/internal/platform/pause"
 	"github.com/statuswire/statuswire/status"
@@ -32,9 +32,7 @@ const askAgain = 100 * time.Millisecond
 type Source struct {
 	opts Options
 
-	ctx       context.Context // ends with Stop
-	cancel    context.CancelFunc
-	listening sync.WaitGroup
+	tasks lifecycle.Group
 }
 
 // New checks the options and asks nothing.
@@ -42,9 +40,7 @@ func New(opts Options) (*Source, error) {
 	if err := opts.Validate(); err != nil {
 		return nil, fmt.Errorf("directory over NATS: %w", err)
 	}
-	s := &Source{opts: options.Fill(opts, DefaultOptions())}
-	s.ctx, s.cancel = context.WithCancel(context.Background())
-	return s, nil
+	return &Source{opts: options.Fill(opts, DefaultOptions())}, nil
 }
 
 // Check has the service answer a question. The error wraps directory.ErrUnavailable.
@@ -62,14 +58,13 @@ func (s *Source) Start(_ context.Context, to directory.Heard) error {
 	if err != nil {
 		return fmt.Errorf("directory over NATS: %w", err)
 	}
-	s.listening.Go(func() { s.listen(sub, to) }) // ends with Stop
+	s.tasks.Go(func() { s.listen(sub, to) }) // ends with Stop
 	return nil
 }
 
 // Stop ends what is under way. Stopping twice, or without Start, is fine.
 func (s *Source) Stop(context.Context) error {
-	s.cancel()
-	s.listening.Wait()
+	s.tasks.Stop()
 	return nil
 }
 

@@ -43,7 +43,7 @@ var (
 func (s *Source) listen(to directory.Heard) {
 	wait := s.opts.Retry
 	var warned error
-	for s.ctx.Err() == nil {
+	for s.tasks.Context().Err() == nil {
 		at := s.notifications.Load()
 		// A new URL for the queries may lead to another database, so it needs a new test too.
 		ctx, cancel := context.WithCancel(at.ctx)

@@ -84,7 +84,7 @@ func (a *address) beforeConnect(_ context.Context, c *pgx.ConnConfig) error {
 // follow reads the URL file again when it has changed, until Stop. Idle connections are
 // closed then, and busy ones when their query has ended.
 func (s *Source) follow(a *address) {
-	for pause.For(s.ctx.Done(), filewatch.Every) {
+	for pause.For(s.tasks.Done(), filewatch.Every) {
 		var t target
 		var err error
 		found := a.file.Look(func() { t, err = a.read("") })
@@ -95,7 +95,7 @@ func (s *Source) follow(a *address) {
 		case err != nil:
 			s.opts.Logger.Error("changed directory database URL file is invalid; keeping the last URL", "file", a.path, "error", err)
 		default:
-			before := a.set(s.ctx, t, s.opts.Timeout)
+			before := a.set(s.tasks.Context(), t, s.opts.Timeout)
 			if a == s.queries {
 				s.pool.Reset()
 			}

@@ -29,11 +29,11 @@ func (s *Source) onReplica() bool {
 
 // poll reports a change of everything at intervals while that is needed, until Stop.
 func (s *Source) poll(to directory.Heard) {
-	for pause.For(s.ctx.Done(), pollEvery) {
+	for pause.For(s.tasks.Done(), pollEvery) {
 		if polling, _ := s.Polling(); !polling {
 			continue
 		}
-		if s.run(s.ctx) == nil { // a database that is down cannot answer the checks
+		if s.run(s.tasks.Context()) == nil { // a database that is down cannot answer the checks
 			to.Changed(directory.Change{})
 		}
 	}

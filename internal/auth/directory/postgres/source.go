@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"sync"
 	"sync/atomic"
 	"time"
 
@@ -13,6 +12,7 @@ import (
 
 	"github.com/statuswire/statuswire/internal/auth/directory"
 	"github.com/statuswire/statuswire/internal/platform/filewatch"
+	"github.com/statuswire/statuswire/internal/platform/lifecycle"
 	"github.com/statuswire/statuswire/internal/platform/options"
 	"github.com/statuswire/statuswire/status"
 )
@@ -28,18 +28,15 @@ type Source struct {
 	replicaSeen   atomic.Pointer[time.Time] // when a query last ran on a replica
 	warnedOfFalse atomic.Bool
 
-	ctx     context.Context // ends with Stop
-	cancel  context.CancelFunc
-	running sync.WaitGroup
+	tasks lifecycle.Group
 }
 
 // New checks the options and reads the URL files. It does not connect.
 func New(opts Options) (_ *Source, err error) {
 	s := &Source{opts: options.Fill(opts, DefaultOptions())}
-	s.ctx, s.cancel = context.WithCancel(context.Background())
 	defer func() {
 		if err != nil {
-			s.cancel()
+			s.tasks.Stop()
 			err = fmt.Errorf("directory in PostgreSQL: %w", err)
 		}
 	}()
@@ -55,13 +52,13 @@ func New(opts Options) (_ *Source, err error) {
 		if err != nil {
 			return nil, fmt.Errorf("%s: %w", a.setting, err)
 		}
-		a.set(s.ctx, t, s.opts.Timeout)
+		a.set(s.tasks.Context(), t, s.opts.Timeout)
 	}
 	s.queries, s.notifications = all[0], all[len(all)-1]
 	config := s.queries.Load().Copy()
 	config.MaxConns = int32(s.opts.Connections)
 	config.BeforeConnect = s.queries.beforeConnect
-	if s.pool, err = pgxpool.NewWithConfig(s.ctx, config); err != nil {
+	if s.pool, err = pgxpool.NewWithConfig(s.tasks.Context(), config); err != nil {
 		return nil, err
 	}
 	return s, nil
@@ -82,14 +79,14 @@ func (s *Source) Start(ctx context.Context, to directory.Heard) error {
 	}
 	// The goroutines end with Stop.
 	if s.queries.file != nil {
-		s.running.Go(func() { s.follow(s.queries) })
+		s.tasks.Go(func() { s.follow(s.queries) })
 	}
 	if s.notifications != s.queries {
-		s.running.Go(func() { s.follow(s.notifications) })
+		s.tasks.Go(func() { s.follow(s.notifications) })
 	}
 	if s.opts.Listen != "" {
-		s.running.Go(func() { s.listen(to) })
-		s.running.Go(func() { s.poll(to) })
+		s.tasks.Go(func() { s.listen(to) })
+		s.tasks.Go(func() { s.poll(to) })
 	}
 	return nil
 }
@@ -97,8 +94,7 @@ func (s *Source) Start(ctx context.Context, to directory.Heard) error {
 // Stop ends what is under way and closes the connections. Stopping twice, or without
 // Start, is fine.
 func (s *Source) Stop(context.Context) error {
-	s.cancel()
-	s.running.Wait()
+	s.tasks.Stop()
 	s.pool.Close()
 	return nil
 }
