@@ -9,6 +9,7 @@ import (
 	"sync/atomic"
 
 	"github.com/nats-io/nats.go"
+	"golang.org/x/sync/semaphore"
 
 	"github.com/statuswire/statuswire/internal/platform/lifecycle"
 	"github.com/statuswire/statuswire/internal/store/history"
@@ -60,10 +61,10 @@ const directoryCalls = 4
 // Hub holds the feeds of a node. It does nothing while there are none. Safe for concurrent use.
 type Hub struct {
 	deps          Deps
-	lists, checks semaphore
+	lists, checks *semaphore.Weighted
 	heard         atomic.Uint64
 
-	opening  semaphore // guards upstream and users; held while the stream is asked
+	opening  *semaphore.Weighted // guards upstream and users; held while the stream is asked
 	upstream *upstream
 	users    int
 
@@ -81,7 +82,8 @@ func New(deps Deps) *Hub {
 		deps.Await = func(context.Context) error { return nil }
 	}
 	return &Hub{
-		deps: deps, opening: make(semaphore, 1), lists: make(semaphore, directoryCalls), checks: make(semaphore, directoryCalls),
+		deps: deps, opening: semaphore.NewWeighted(1),
+		lists: semaphore.NewWeighted(directoryCalls), checks: semaphore.NewWeighted(directoryCalls),
 		feeds: index[string, *Feed]{}, entries: index[status.ConversationID, *entry]{}, byKey: index[string, *entry]{},
 	}
 }
@@ -254,16 +256,3 @@ func (x index[K, V]) remove(k K, v V) {
 		delete(x, k)
 	}
 }
-
-type semaphore chan struct{}
-
-func (s semaphore) acquire(ctx context.Context) error {
-	select {
-	case s <- struct{}{}:
-		return nil
-	case <-ctx.Done():
-		return ctx.Err()
-	}
-}
-
-func (s semaphore) release() { <-s }

@@ -9,6 +9,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/statuswire/statuswire/internal/platform/pause"
 	"github.com/statuswire/statuswire/internal/store/history"
 	"github.com/statuswire/statuswire/status"
 )
@@ -62,7 +63,7 @@ func (f *Feed) clear() {
 func (f *Feed) refresh() {
 	timer := time.NewTimer(listInterval)
 	defer timer.Stop()
-	listed, retry := time.Now(), firstRetry
+	listed, retry := time.Now(), pause.Backoff{First: firstRetry, Max: lastRetry}
 	for f.ctx.Err() == nil {
 		err := f.check()
 		if f.untilList(listed) <= 0 {
@@ -74,13 +75,13 @@ func (f *Feed) refresh() {
 		switch err = errors.Join(err, loadErr); {
 		case err != nil && f.ctx.Err() == nil:
 			f.hub.deps.Logger.Warn("failed to update a latest feed; retrying", "error", err)
-			wait, retry = retry, min(2*retry, lastRetry)
+			wait = retry.Next()
 		case more && f.sink.HasRoom():
 			continue
 		case more:
 			wait = roomRetry
 		case wait > listPause: // no list is outstanding
-			retry = firstRetry
+			retry.Reset()
 		}
 		timer.Reset(wait)
 		select {
@@ -106,7 +107,7 @@ func (f *Feed) untilList(listed time.Time) time.Duration {
 
 // list makes the entries match the directory's list. New ones are held until checked.
 func (f *Feed) list() error {
-	if err := f.hub.lists.acquire(f.ctx); err != nil {
+	if err := f.hub.lists.Acquire(f.ctx, 1); err != nil {
 		return err
 	}
 	f.mu.Lock()
@@ -114,7 +115,7 @@ func (f *Feed) list() error {
 	f.mu.Unlock()
 	most := 2*f.req.Limit + 1 // a query may return a conversation twice, for owner and member
 	ids, err := f.hub.deps.Directory.OfUser(f.ctx, f.req.User, most)
-	f.hub.lists.release()
+	f.hub.lists.Release(1)
 	if err != nil {
 		f.mu.Lock()
 		f.relist = true
@@ -177,11 +178,11 @@ func (f *Feed) check() error {
 	var asking sync.WaitGroup
 	var failed atomic.Pointer[error]
 	for _, e := range append(urgent, rest...) {
-		if failed.Load() != nil || f.hub.checks.acquire(f.ctx) != nil {
+		if failed.Load() != nil || f.hub.checks.Acquire(f.ctx, 1) != nil {
 			break
 		}
 		asking.Go(func() {
-			defer f.hub.checks.release()
+			defer f.hub.checks.Release(1)
 			if err := f.checkOne(e); err != nil {
 				failed.Store(&err)
 			}

@@ -37,10 +37,10 @@ type upstream struct {
 
 // retain opens the upstream subscription for the first feed. Call release after success.
 func (h *Hub) retain(ctx context.Context) error {
-	if err := h.opening.acquire(ctx); err != nil {
+	if err := h.opening.Acquire(ctx, 1); err != nil {
 		return err
 	}
-	defer h.opening.release()
+	defer h.opening.Release(1)
 	if h.users == 0 {
 		var err error
 		if h.upstream, err = openUpstream(ctx, h); err != nil {
@@ -53,8 +53,8 @@ func (h *Hub) retain(ctx context.Context) error {
 
 // release closes the upstream subscription after the last feed.
 func (h *Hub) release() {
-	h.opening <- struct{}{}
-	defer h.opening.release()
+	_ = h.opening.Acquire(context.Background(), 1) // fails only if the context ends
+	defer h.opening.Release(1)
 	if h.users--; h.users == 0 {
 		h.upstream.cancel()
 		<-h.upstream.done
