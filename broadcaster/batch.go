@@ -9,7 +9,6 @@ import (
 
 	"github.com/nats-io/nats.go"
 
-	"github.com/statuswire/statuswire/internal/platform/pause"
 	"github.com/statuswire/statuswire/status"
 )
 
@@ -39,18 +38,17 @@ func (p *Publisher) PublishBatch(ctx context.Context, batch []Outgoing) ([]Resul
 		return nil, err
 	}
 	defer run.close()
-	delay := p.opts.RetryWait
+	backoff := p.backoff()
 	for {
 		again := run.round(ctx)
 		if len(again) == 0 {
 			break
 		}
 		run.todo = again
-		if !pause.For(ctx.Done(), delay) {
+		if !backoff.Wait(ctx.Done()) {
 			run.giveUp(ctx)
 			break
 		}
-		delay = min(2*delay, maxRetryWait)
 	}
 	return run.results, run.err()
 }

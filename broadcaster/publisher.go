@@ -113,20 +113,23 @@ func (p *Publisher) Publish(ctx context.Context, c status.ConversationID, m stat
 	return p.send(ctx, out)
 }
 
+func (p *Publisher) backoff() pause.Backoff {
+	return pause.Backoff{First: p.opts.RetryWait, Max: maxRetryWait}
+}
+
 func (p *Publisher) send(ctx context.Context, out *outgoing) (Ack, error) {
 	ctx, cancel := context.WithTimeout(ctx, p.opts.Timeout)
 	defer cancel()
-	delay := p.opts.RetryWait
+	backoff := p.backoff()
 	for {
 		ack, err := p.attempt(ctx, out)
 		if err == nil || !retryable(err) {
 			return ack, err
 		}
 		out.last = err
-		if !pause.For(ctx.Done(), delay) {
+		if !backoff.Wait(ctx.Done()) {
 			return Ack{}, out.gaveUp(ctx)
 		}
-		delay = min(2*delay, maxRetryWait)
 	}
 }
 

@@ -181,7 +181,8 @@ func (r *Run) call(ctx context.Context, request status.RunRequest, wait time.Dur
 	}
 	ctx, cancel := context.WithTimeout(ctx, r.p.opts.Timeout+wait)
 	defer cancel()
-	for delay := r.p.opts.RetryWait; ; delay = min(2*delay, maxRetryWait) {
+	backoff := r.p.backoff()
+	for {
 		attempt, cancel := context.WithTimeout(ctx, r.p.opts.AttemptTimeout+wait)
 		m, err := r.p.nc.RequestWithContext(attempt, status.Subject(r.c, status.RunRequests), body)
 		cancel()
@@ -193,7 +194,7 @@ func (r *Run) call(ctx context.Context, request status.RunRequest, wait time.Dur
 			}
 			err = refusal
 		}
-		if !retryable(err) || !pause.For(ctx.Done(), delay) {
+		if !retryable(err) || !backoff.Wait(ctx.Done()) {
 			return state, fmt.Errorf("run %q: %s: %w", r.id, request.Op, err)
 		}
 	}

@@ -25,9 +25,10 @@ const (
 func (a *Access) Persist(ctx context.Context, decide func() (*session.Grant, clienterr.Refusal)) (*session.Grant, clienterr.Refusal) {
 	ctx, cancel := a.Patience(ctx)
 	defer cancel()
-	for wait := firstWait; ; wait = min(2*wait, longestWait) {
+	backoff := pause.Backoff{First: firstWait, Max: longestWait}
+	for {
 		g, r := decide()
-		if !r.Passing() || !pause.For(ctx.Done(), wait/2+rand.N(wait)) {
+		if wait := backoff.Next(); !r.Passing() || !pause.For(ctx.Done(), wait/2+rand.N(wait)) {
 			return g, r
 		}
 	}

@@ -31,7 +31,7 @@ type reviews struct {
 	pending map[status.ConversationID]struct{}
 	busy    map[status.ConversationID]struct{} // that are looked at now
 	open    map[status.ConversationID]struct{} // about which the directory has not answered
-	pause   time.Duration                      // until those are looked at again
+	backoff pause.Backoff                      // until those are looked at again
 }
 
 func newReviews(a *Access) *reviews {
@@ -42,7 +42,7 @@ func newReviews(a *Access) *reviews {
 		pending: map[status.ConversationID]struct{}{},
 		busy:    map[status.ConversationID]struct{}{},
 		open:    map[status.ConversationID]struct{}{},
-		pause:   leastPause,
+		backoff: pause.Backoff{First: leastPause, Max: mostPause},
 	}
 }
 
@@ -140,8 +140,7 @@ func (r *reviews) again(unanswered []status.ConversationID) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	if len(r.open) == 0 {
-		time.AfterFunc(r.pause, r.askAgain)
-		r.pause = min(2*r.pause, mostPause)
+		time.AfterFunc(r.backoff.Next(), r.askAgain)
 	}
 	for _, id := range unanswered {
 		r.open[id] = struct{}{}
@@ -160,7 +159,7 @@ func (r *reviews) askAgain() {
 func (r *reviews) answered() {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	r.pause = leastPause
+	r.backoff.Reset()
 }
 
 // lookedAtOnce bounds the conversations that are looked at, asksAtOnce what the

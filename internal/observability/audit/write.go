@@ -25,7 +25,7 @@ func streamWriter(js jetstream.JetStream) writer {
 // acknowledgement may get lost: the id keeps the record from being stored twice, for
 // as long as the stream remembers ids. retry hears of each attempt that failed.
 func deliver(ctx context.Context, write writer, o Options, subject string, data []byte, retry func(attempt int, err error)) error {
-	id, delay := nuid.Next(), o.RetryWait
+	id, backoff := nuid.Next(), pause.Backoff{First: o.RetryWait, Max: 16 * o.RetryWait}
 	for attempt := 1; ; attempt++ {
 		try, cancel := context.WithTimeout(ctx, o.WriteTimeout)
 		err := write(try, subject, id, data)
@@ -37,10 +37,9 @@ func deliver(ctx context.Context, write writer, o Options, subject string, data 
 			return err
 		}
 		retry(attempt, err)
-		if !pause.For(ctx.Done(), delay) {
+		if !backoff.Wait(ctx.Done()) {
 			return err
 		}
-		delay = min(2*delay, 16*o.RetryWait)
 	}
 }
 

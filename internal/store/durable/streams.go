@@ -56,7 +56,8 @@ func (s *Streams) Sync(ctx context.Context, stream string) error {
 	ctx, cancel := context.WithTimeout(ctx, syncTimeout)
 	defer cancel()
 	var count tally
-	for wait := firstRetry; ; wait = min(2*wait, maxRetry) {
+	backoff := pause.Backoff{First: firstRetry, Max: maxRetry}
+	for {
 		own, err := s.syncLocal(ctx, stream)
 		if !s.node.Clustered() {
 			return err
@@ -73,7 +74,7 @@ func (s *Streams) Sync(ctx context.Context, stream string) error {
 		if done || mixed && err == nil && len(pending) == 0 {
 			return nil
 		}
-		if !pause.For(ctx.Done(), wait) {
+		if !backoff.Wait(ctx.Done()) {
 			return fmt.Errorf("stream %s was not synced on a majority of its replicas: %w", stream, ctx.Err())
 		}
 	}

@@ -2,7 +2,8 @@ package kvcache
 
 import (
 	"context"
-	"time"
+
+	"github.com/statuswire/statuswire/internal/platform/pause"
 )
 
 // The folder of the streams can be removed while the server runs. The bucket is then
@@ -11,7 +12,8 @@ import (
 
 // loadOrRescue is loadUntil, but what the view has goes into a bucket that is new.
 func (b *Bucket[T]) loadOrRescue(ctx context.Context) (*watch, *table[T], error) {
-	for pause := firstRetry; ; pause = min(2*pause, longestRetry) {
+	backoff := pause.Backoff{First: firstRetry, Max: longestRetry}
+	for {
 		w, t, err := b.loadUntil(ctx)
 		if err != nil || !b.isNew(w) {
 			return w, t, err
@@ -19,12 +21,11 @@ func (b *Bucket[T]) loadOrRescue(ctx context.Context) (*watch, *table[T], error)
 		b.closeWatch(w)
 		err = b.rescue(ctx)
 		if err == nil {
-			continue // it is not new any more
+			backoff.Next() // a successful attempt also lengthens the next delay
+			continue       // it is not new any more
 		}
 		b.opts.Logger.Warn("bucket: cannot write the cached entries to the re-created bucket; retrying", "bucket", b.name, "error", err)
-		select {
-		case <-time.After(pause):
-		case <-ctx.Done():
+		if !backoff.Wait(ctx.Done()) {
 			return nil, nil, err
 		}
 	}

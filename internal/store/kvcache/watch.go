@@ -9,6 +9,8 @@ import (
 
 	"github.com/nats-io/nats.go"
 	"github.com/nats-io/nats.go/jetstream"
+
+	"github.com/statuswire/statuswire/internal/platform/pause"
 	"github.com/statuswire/statuswire/status"
 )
 
@@ -180,15 +182,13 @@ func (b *Bucket[T]) longestPause() time.Duration {
 
 // loadUntil tries to load until it works, ctx ends, or trying is no use.
 func (b *Bucket[T]) loadUntil(ctx context.Context) (*watch, *table[T], error) {
-	for pause := firstRetry; ; pause = min(2*pause, b.longestPause()) {
+	for backoff := (pause.Backoff{First: firstRetry}); ; backoff.Max = b.longestPause() {
 		w, t, err := b.load(ctx)
 		if err == nil || ctx.Err() != nil || b.nc.IsClosed() {
 			return w, t, err
 		}
 		b.opts.Logger.Warn("bucket: load failed; retrying", "bucket", b.name, "error", err)
-		select {
-		case <-time.After(pause):
-		case <-ctx.Done():
+		if !backoff.Wait(ctx.Done()) {
 			return nil, nil, err
 		}
 	}

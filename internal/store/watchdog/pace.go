@@ -1,6 +1,10 @@
 package watchdog
 
-import "time"
+import (
+	"time"
+
+	"github.com/statuswire/statuswire/internal/platform/pause"
+)
 
 // pace says when a new server may be started. It is pure: the caller has the clock.
 //
@@ -23,11 +27,11 @@ func (p *pace) next() time.Time {
 	if p.last.IsZero() {
 		return time.Time{}
 	}
-	wait := p.opts.FirstWait
+	backoff := pause.Backoff{First: p.opts.FirstWait, Max: p.opts.LongestWait}
 	for range p.relapses {
-		wait = min(2*wait, p.opts.LongestWait)
+		backoff.Next()
 	}
-	return p.last.Add(wait)
+	return p.last.Add(backoff.Next())
 }
 
 // room is how many bytes the probe asks for.

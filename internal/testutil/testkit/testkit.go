@@ -5,6 +5,8 @@ package testkit
 import (
 	"testing"
 	"time"
+
+	"github.com/statuswire/statuswire/internal/platform/pause"
 )
 
 // WaitLimit bounds every wait for something that must happen. It only decides how soon a
@@ -39,7 +41,8 @@ func Eventually(t testing.TB, what string, condition func() bool) {
 // write their own failure message, or that run outside the test's goroutine.
 func Poll(condition func() bool) bool {
 	deadline := time.Now().Add(WaitLimit)
-	for pause := minPoll; ; pause = min(2*pause, maxPoll) {
+	backoff := pause.Backoff{First: minPoll, Max: maxPoll}
+	for {
 		// Read the clock first, so that a stalled process gets one more attempt.
 		expired := time.Now().After(deadline)
 		if condition() {
@@ -48,6 +51,6 @@ func Poll(condition func() bool) bool {
 		if expired {
 			return false
 		}
-		time.Sleep(pause)
+		time.Sleep(backoff.Next())
 	}
 }

@@ -131,7 +131,8 @@ func (s *Source) doubt(q directory.Question) {
 
 // try asks until there is an answer.
 func (s *Source) try() {
-	for wait := s.opts.Retry; ; wait = min(2*wait, maxRetry) {
+	backoff := pause.Backoff{First: s.opts.Retry, Max: maxRetry}
+	for {
 		err := s.triedOnce()
 		if err == nil {
 			break
@@ -139,7 +140,7 @@ func (s *Source) try() {
 		if s.back.silent() {
 			s.opts.Logger.Warn("directory backend is not responding; no new access is granted until it recovers", "host", httpclient.Host(s.opts.URL), "error", err)
 		}
-		if !pause.For(s.tasks.Done(), wait) {
+		if !backoff.Wait(s.tasks.Done()) {
 			return
 		}
 	}

@@ -41,7 +41,7 @@ var (
 
 // listen receives changes until Stop, over as many connections as it takes.
 func (s *Source) listen(to directory.Heard) {
-	wait := s.opts.Retry
+	backoff := pause.Backoff{First: s.opts.Retry, Max: maxRetry}
 	var warned error
 	for s.tasks.Context().Err() == nil {
 		at := s.notifications.Load()
@@ -52,7 +52,8 @@ func (s *Source) listen(to directory.Heard) {
 		s.listening.Store(false)
 		to.Hearing(false)
 		if worked {
-			wait, warned = s.opts.Retry, nil
+			backoff.Reset()
+			warned = nil
 		}
 		switch {
 		case ctx.Err() != nil: // stopped, or a URL has changed
@@ -64,8 +65,7 @@ func (s *Source) listen(to directory.Heard) {
 			pause.For(ctx.Done(), unsuitedRetry)
 		default:
 			s.opts.Logger.Warn("cannot listen for changes in the directory's database: polling, and retrying", "error", err)
-			pause.For(ctx.Done(), wait)
-			wait = min(2*wait, maxRetry)
+			backoff.Wait(ctx.Done())
 		}
 		stop()
 		cancel()
