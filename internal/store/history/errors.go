@@ -2,7 +2,8 @@ package history
 
 import (
 	"errors"
-	"fmt"
+
+	"github.com/statuswire/statuswire/internal/store/directget"
 )
 
 var (
@@ -23,7 +24,7 @@ var (
 	// sequences say.
 	ErrOtherEpoch error = otherEpoch{}
 	// ErrBadAnswer: the answer is not what ADR-31 describes.
-	ErrBadAnswer = errors.New("invalid reply from the stream")
+	ErrBadAnswer = directget.ErrBadReply
 )
 
 // otherEpoch is ErrOtherEpoch.
@@ -37,12 +38,4 @@ func (otherEpoch) Is(target error) bool { return target == ErrAheadOfStream }
 
 // RefusedError is the server's own refusal of a direct get, for example 408 Bad
 // Request.
-type RefusedError struct {
-	Code        int
-	Description string
-}
-
-// Error implements error.
-func (e *RefusedError) Error() string {
-	return fmt.Sprintf("the stream rejected the request: %d %s", e.Code, e.Description)
-}
+type RefusedError = directget.StatusError

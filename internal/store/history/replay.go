@@ -203,8 +203,7 @@ func (p *Replay) findFloor(ctx context.Context) error {
 	if p.filter.since.IsZero() || p.floor > 0 {
 		return nil
 	}
-	since := p.filter.since
-	first, found, err := p.r.one(ctx, request{StartTime: &since, NextFor: ">"})
+	first, found, err := p.r.one(ctx, request{StartTime: p.filter.since, NextFor: ">"})
 	if err != nil {
 		return err
 	}

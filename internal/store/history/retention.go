@@ -3,7 +3,6 @@ package history
 import (
 	"context"
 	"encoding/json"
-	"errors"
 	"fmt"
 	"time"
 
@@ -80,19 +79,9 @@ func (r *Reader) retained(ctx context.Context, subjects string) (retained, error
 	if err != nil {
 		return retained{}, fmt.Errorf("read the stream's state: %w", err)
 	}
-	nc, err := r.questions.take(ctx)
-	if err != nil {
-		return retained{}, fmt.Errorf("read the stream's state: %w", err)
-	}
-	defer r.questions.give(nc)
-	ctx, cancel := context.WithTimeout(ctx, DefaultTimeout)
-	defer cancel()
-	m, err := again(ctx, &r.pace, nc, func(ctx context.Context) (*nats.Msg, error) {
+	m, err := ask(ctx, r, r.questions, func(ctx context.Context, nc *nats.Conn) (*nats.Msg, error) {
 		return nc.RequestWithContext(ctx, streamInfo, body)
 	})
-	if errors.Is(err, nats.ErrNoResponders) {
-		err = ErrUnavailable
-	}
 	if err != nil {
 		return retained{}, fmt.Errorf("read the stream's state: %w", err)
 	}

@@ -14,6 +14,7 @@ import (
 
 	"github.com/statuswire/statuswire/internal/cluster/leader"
 	"github.com/statuswire/statuswire/internal/protocol/strictjson"
+	"github.com/statuswire/statuswire/internal/store/directget"
 	"github.com/statuswire/statuswire/status"
 )
 
@@ -65,11 +66,9 @@ type stored struct {
 }
 
 type query struct {
-	Seq      uint64 `json:"seq,omitempty"`
-	Next     string `json:"next_by_subj,omitempty"`
-	Last     string `json:"last_by_subj,omitempty"`
-	Batch    int    `json:"batch,omitempty"`
-	MaxBytes int    `json:"max_bytes,omitempty"`
+	Seq  uint64 `json:"seq,omitempty"`
+	Next string `json:"next_by_subj,omitempty"`
+	Last string `json:"last_by_subj,omitempty"`
 }
 
 // fetch asks the leader for one message. Its Seq is 0 if there is none.
@@ -102,11 +101,8 @@ func scan(ctx context.Context, nc *nats.Conn, stream, filter string, after uint6
 		if after = m.Seq; !f(m.Seq, header, m.Data) {
 			return nil
 		}
-		for _, m := range batch(ctx, nc, stream, query{Seq: after + 1, Next: filter, Batch: 200, MaxBytes: 256 << 10}) {
-			if after, err = strconv.ParseUint(m.Header.Get(status.HeaderSequence), 10, 64); err != nil {
-				return err
-			}
-			if !f(after, m.Header, m.Data) {
+		for _, m := range batch(ctx, nc, stream, filter, after) {
+			if after = m.Sequence; !f(after, m.Header, m.Data) {
 				return nil
 			}
 		}
@@ -114,30 +110,13 @@ func scan(ctx context.Context, nc *nats.Conn, stream, filter string, after uint6
 }
 
 // batch returns the messages of a direct get that arrive promptly.
-func batch(ctx context.Context, nc *nats.Conn, stream string, q query) (all []*nats.Msg) {
+func batch(ctx context.Context, nc *nats.Conn, stream, filter string, after uint64) (all []directget.Message) {
 	ctx, cancel := context.WithTimeout(ctx, 5*tickEvery)
 	defer cancel()
-	replies := make(chan *nats.Msg, q.Batch+1)
-	sub, err := nc.ChanSubscribe(nc.NewInbox(), replies)
-	if err != nil {
-		return nil
-	}
-	defer sub.Unsubscribe()
-	body, err := json.Marshal(q)
-	if err != nil || nc.PublishRequest("$JS.API.DIRECT.GET."+stream, sub.Subject, body) != nil {
-		return nil
-	}
-	for {
-		select {
-		case m := <-replies:
-			if len(m.Data) == 0 {
-				return all
-			}
-			all = append(all, m)
-		case <-ctx.Done():
-			return all
-		}
-	}
+	req := directget.Request{Seq: after + 1, NextFor: filter, Batch: 200, MaxBytes: 256 << 10}
+	// After an error, scan continues with the leader.
+	_, _ = directget.Get(ctx, nc, stream, req, func(m directget.Message) { all = append(all, m) })
+	return all
 }
 
 // barrier returns the last sequence that a stream has accepted, after all that was sent to it

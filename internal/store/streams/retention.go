@@ -2,14 +2,14 @@ package streams
 
 import (
 	"context"
-	"encoding/json"
 	"fmt"
-	"strconv"
 	"strings"
 	"time"
 
 	"github.com/nats-io/nats.go"
 	"github.com/nats-io/nats.go/jetstream"
+
+	"github.com/statuswire/statuswire/internal/store/directget"
 )
 
 // Retention bounds what the stream of statuses keeps; the oldest goes first.
@@ -181,23 +181,10 @@ func lossOfAge(s jetstream.StreamState, limit time.Duration, kept uint64) string
 }
 
 // countSince is the number of stored statuses that are newer than the cutoff.
-func countSince(ctx context.Context, reads *nats.Conn, stream string, cutoff time.Time) (uint64, error) {
-	ask, err := json.Marshal(map[string]any{"start_time": cutoff.Add(1).UTC(), "next_by_subj": ">", "batch": 1})
-	if err != nil {
-		return 0, err
-	}
-	first, err := reads.RequestWithContext(ctx, "$JS.API.DIRECT.GET."+stream, ask)
-	if err != nil {
-		return 0, err
-	}
-	switch first.Header.Get("Status") {
-	case "":
-		after, err := strconv.ParseUint(first.Header.Get("Nats-Num-Pending"), 10, 64)
-		return after + 1, err
-	case "404":
-		return 0, nil
-	}
-	return 0, fmt.Errorf("reading the stream %s: %s %s", stream, first.Header.Get("Status"), first.Header.Get("Description"))
+func countSince(ctx context.Context, reads *nats.Conn, stream string, cutoff time.Time) (n uint64, err error) {
+	req := directget.Request{StartTime: cutoff.Add(1).UTC(), NextFor: ">", Batch: 1}
+	end, err := directget.Get(ctx, reads, stream, req, func(directget.Message) { n++ })
+	return n + end.Pending, err
 }
 
 // logDropped says how much went; the update has dropped it before it is answered,
