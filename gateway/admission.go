@@ -1,7 +1,6 @@
 package gateway
 
 import (
-	"net/http"
 	"net/netip"
 	"time"
 
@@ -94,11 +93,8 @@ func (a *admission) enter(now time.Time, from netip.AddrPort, conn *httpconn.Con
 func (g *Gateway) limitedConnection(v limit.Verdict, s *slot, user status.UserID) {
 	g.deps.Metrics.Refused(metrics.Refusal(v.Name), v.Dry)
 	why := clienterr.UpgradeLimited(v)
-	if text := clienterr.LoginLimited(v); text != "" {
-		why = &clienterr.Upgrade{Code: int(clienterr.TryAgainLater), Text: text}
-		if s.stream {
-			why.Code = http.StatusTooManyRequests
-		}
+	if limit.Lookup(v.Name).AtLogin && !s.stream {
+		why.Code = int(clienterr.TryAgainLater)
 	}
 	g.deps.Audit.Record(audit.Event{
 		Kind: audit.KindLimited, Limit: string(v.Name), DryRun: v.Dry,

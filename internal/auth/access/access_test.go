@@ -487,7 +487,7 @@ func TestABadTokenCostsNoVerdict(t *testing.T) {
 		counted     int
 	}{
 		{"a forged one is counted", "forged", "", limit.Verdict{}, "forged", 1},
-		{"a forged one too many has to wait", "forged", "", full, clienterr.LoginLimited(full), 0},
+		{"a forged one too many has to wait", "forged", "", full, clienterr.ReasonLimited(full), 0},
 		{"an expired one is not counted", "expired", "", full, "expired", 0},
 		{"one that is too long", strings.Repeat("x", 101), "", limit.Verdict{}, clienterr.ReasonTokenTooLong(100), 1},
 		{"one with control characters", "alice\n", "", limit.Verdict{}, clienterr.ReasonTokenBytes, 1},

@@ -15,12 +15,7 @@ var ErrGrantFull = errors.New("the requested and active conversations exceed wha
 // limit.FailedLogins, which is noted already, or limit.GrantChanges.
 type LimitedError struct{ limit.Verdict }
 
-func (l *LimitedError) Error() string {
-	if text := clienterr.LoginLimited(l.Verdict); text != "" {
-		return text
-	}
-	return clienterr.By(l.Verdict).Reason
-}
+func (l *LimitedError) Error() string { return clienterr.ReasonLimited(l.Verdict) }
 
 // Refusal is the refusal that an error of this package is; none for a denial, and for
 // what is passing.
@@ -28,9 +23,7 @@ func Refusal(err error) clienterr.Refusal {
 	var limited *LimitedError
 	switch {
 	case errors.As(err, &limited):
-		r := clienterr.By(limited.Verdict)
-		r.Reason = limited.Error()
-		return r
+		return clienterr.By(limited.Verdict)
 	case errors.Is(err, ErrGrantFull):
 		return clienterr.GrantFull(session.MaxConversations)
 	}

@@ -1,7 +1,8 @@
-// Package limit implements rate and concurrency limiters.
+// Package limit declares the limits on clients (table.go) and implements rate and concurrency
+// limiters.
 //
-// They do no I/O and read no clock: each takes an event and the time and returns a Verdict. The
-// gateway turns a rejection into a client error (internal/protocol/clienterr).
+// The limiters do no I/O and read no clock: each takes an event and the time and returns a Verdict.
+// The gateway turns a rejection into a client error (internal/protocol/clienterr).
 //
 //	Meter       per connection: subscriptions, categories, operations per second
 //	FrameMeter  per connection: WebSocket frames without an operation, per second

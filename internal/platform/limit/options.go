@@ -1,8 +1,10 @@
 package limit
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
+	"slices"
 	"time"
 )
 
@@ -38,43 +40,43 @@ func (r Rule) check(name Name, used, wanted int) Verdict {
 	return Verdict{Name: name, Limit: r.Value, Used: used, Wanted: wanted, Dry: r.DryRun}
 }
 
-// MeterRules are the limits of one connection.
-type MeterRules struct {
-	Categories    Rule
-	Subscriptions Rule
-	Operations    Rule
-	// CategoriesPerConversation bounds Categories within each conversation. 0 sets no limit.
-	CategoriesPerConversation Rule
+// Setting describes one limit.
+type Setting struct {
+	Name    Name
+	Default int
+	// Min and Max are the range that Options.Validate accepts.
+	Min, Max int
+	Kind     Kind
+	// AtLogin is true if the limit rejects a login, rather than an upgrade or an operation.
+	AtLogin bool
+	// Code is the error code that a client gets. Limits on the whole node use "overloaded".
+	Code string
+	// Message is the error text. $limit, $used and $wait (in seconds) come from the Verdict. The
+	// words before the first colon or comma must identify the Code.
+	Message string
+
+	rule func(*Options) *Rule
 }
 
-// Options are the settings of all limits. A Value of 0 means the default that
-// Settings names.
-type Options struct {
-	// MeterRules are the limits of a connection; its grant may say otherwise.
-	MeterRules
-	// Frames of a connection that bring no operation, a second: pings, pongs,
-	// empty ones and pieces of messages.
-	Frames Rule
-	// SubscriptionChanges of a user in any 60 s; the grant may say otherwise.
-	SubscriptionChanges Rule
-	// GrantChanges of a user in any 60 s: login decisions beside the logins, for
-	// conversations that a grant does not cover yet and for fresh tokens.
-	GrantChanges Rule
-	// ConnectionsPerUser and ConnectionsPerAddress are at once. An IPv6 address counts
-	// with its /64.
-	ConnectionsPerUser    Rule
-	ConnectionsPerAddress Rule
-	// FailedLogins of an address in any 60 s.
-	FailedLogins Rule
-	// UpgradesPerAddress of an address a second; as many may come at once.
-	UpgradesPerAddress Rule
-	// Upgrades of this node a second; as many may come at once.
-	Upgrades Rule
-	// Handshakes of this node at once: connections that have not logged in yet.
-	Handshakes Rule
-	// Connections of this node at once, whatever they do. 0 stays 0: whoever opens
-	// the listener knows what the descriptors allow, which is the default.
-	Connections Rule
+// Kind says what a limit counts, which decides when a client should retry.
+type Kind int
+
+// The kinds of limit.
+const (
+	Concurrent Kind = iota + 1 // what is held at once: retry after something is released
+	PerSecond                  // retry with backoff
+	PerMinute                  // retry after Verdict.RetryAfter
+)
+
+// Settings lists every limit.
+func Settings() []Setting { return slices.Clone(table) }
+
+// Lookup returns the limit of that name, or the zero Setting if there is none.
+func Lookup(name Name) Setting {
+	if i := slices.IndexFunc(table, func(s Setting) bool { return s.Name == name }); i >= 0 {
+		return table[i]
+	}
+	return Setting{}
 }
 
 // DefaultOptions returns the defaults, nothing in dry-run.
@@ -82,11 +84,8 @@ func DefaultOptions() Options { return Options{}.WithDefaults() }
 
 // WithDefaults returns the options with every Value of 0 set to its default.
 func (o Options) WithDefaults() Options {
-	rules := o.rules()
-	for i, s := range Settings() {
-		if rules[i].Value == 0 {
-			rules[i].Value = s.Default
-		}
+	for _, s := range table {
+		s.rule(&o).Value = cmp.Or(s.rule(&o).Value, s.Default)
 	}
 	return o
 }
@@ -94,9 +93,8 @@ func (o Options) WithDefaults() Options {
 // Validate reports every setting that is out of its range.
 func (o Options) Validate() error {
 	var errs []error
-	rules := o.rules()
-	for i, s := range Settings() {
-		if v := rules[i].Value; v != 0 && (v < s.Min || v > s.Max) {
+	for _, s := range table {
+		if v := s.rule(&o).Value; v != 0 && (v < s.Min || v > s.Max) {
 			errs = append(errs, fmt.Errorf("%s is %d: it must be between %d and %d", s.Name, v, s.Min, s.Max))
 		}
 	}
@@ -106,31 +104,17 @@ func (o Options) Validate() error {
 // Rule points at the rule of the limit, for those who go through Settings; nil
 // when there is no such limit.
 func (o *Options) Rule(name Name) *Rule {
-	rules := o.rules()
-	for i, s := range Settings() {
-		if s.Name == name {
-			return rules[i]
-		}
+	if s := Lookup(name); s.rule != nil {
+		return s.rule(o)
 	}
 	return nil
 }
 
-// rules points at the rules in the order of Settings.
-func (o *Options) rules() []*Rule {
-	return []*Rule{
-		&o.Categories,
-		&o.CategoriesPerConversation,
-		&o.Subscriptions,
-		&o.Operations,
-		&o.Frames,
-		&o.SubscriptionChanges,
-		&o.GrantChanges,
-		&o.ConnectionsPerUser,
-		&o.ConnectionsPerAddress,
-		&o.FailedLogins,
-		&o.UpgradesPerAddress,
-		&o.Upgrades,
-		&o.Handshakes,
-		&o.Connections,
+// PerConversation returns the limit per conversation for someone who sets only the limit per
+// connection (0 if not): all of those categories may be in one conversation.
+func PerConversation(otherwise, perConnection int) int {
+	if otherwise < 0 || perConnection < 0 {
+		return Unlimited
 	}
+	return max(otherwise, perConnection)
 }

@@ -16,7 +16,7 @@ import (
 )
 
 // Closing is why a socket ends: what goes out as -ERR, if anything, and as the
-// close frame. Every way to end one stands in this file.
+// close frame. Every way to end one stands in this file, or in limits.go.
 type Closing struct {
 	Err    string // text of a last -ERR; "" for none
 	Code   ws.StatusCode
@@ -174,31 +174,6 @@ func CloseLongFrame(limit int64) Closing {
 	c := CloseTooLarge(natsproto.ErrPayloadTooLarge, 0)
 	c.Err = fmt.Sprintf("%v: at most %d bytes in a frame", natsproto.ErrPayloadTooLarge, limit)
 	return c
-}
-
-// CloseTooFast ends a socket that sends more operations than are allowed.
-func CloseTooFast(limited int) Closing {
-	return Closing{
-		Err:       fmt.Sprintf("too many operations: at most %d a second", limited),
-		Code:      ws.StatusPolicyViolation,
-		Reason:    "too many operations",
-		ErrorCode: codeTooManyOperations,
-		Why:       metrics.Refusal(limit.Operations),
-		Kind:      audit.KindLimited,
-	}
-}
-
-// CloseTooManyFrames ends a socket that sends more frames without an operation
-// than are allowed.
-func CloseTooManyFrames(limited int) Closing {
-	return Closing{
-		Err:       fmt.Sprintf("too many frames: at most %d a second without an operation", limited),
-		Code:      ws.StatusPolicyViolation,
-		Reason:    "too many frames",
-		ErrorCode: codeTooManyFrames,
-		Why:       metrics.Refusal(limit.Frames),
-		Kind:      audit.KindLimited,
-	}
 }
 
 // CloseLimited ends a login that a limit refuses, plainly: who is told an

@@ -26,20 +26,19 @@ const (
 
 // The codes that this package assigns by name. All others are assigned by message.
 const (
-	codeUnauthorized      Code = "unauthorized"
-	codeUnavailable       Code = "unavailable"
-	codeLimited           Code = "limited"
-	codeKicked            Code = "kicked"
-	codeProtocol          Code = "protocol"
-	codeTooLarge          Code = "too_large"
-	codeBadHandshake      Code = "bad_handshake"
-	codeNotTheirs         Code = "not_theirs"
-	codeAccessEnded       Code = "access_ended"
-	codeCannotList        Code = "cannot_list"
-	codeBadRequest        Code = "bad_request"
-	codeConnectTimeout    Code = "connect_timeout"
-	codeTooManyOperations Code = "too_many_operations"
-	codeTooManyFrames     Code = "too_many_frames"
+	codeUnauthorized   Code = "unauthorized"
+	codeUnavailable    Code = "unavailable"
+	codeLimited        Code = "limited"
+	codeKicked         Code = "kicked"
+	codeProtocol       Code = "protocol"
+	codeTooLarge       Code = "too_large"
+	codeBadHandshake   Code = "bad_handshake"
+	codeNotTheirs      Code = "not_theirs"
+	codeAccessEnded    Code = "access_ended"
+	codeCannotList     Code = "cannot_list"
+	codeBadRequest     Code = "bad_request"
+	codeConnectTimeout Code = "connect_timeout"
+	codeOverloaded     Code = "overloaded"
 )
 
 // CodeInfo is one row of the table of codes.
@@ -51,10 +50,11 @@ type CodeInfo struct {
 	// name. Reasons arrive here as text, from the token verifier, the auth callout and
 	// the fan-out. Their first words are fixed, because released clients match them.
 	message *regexp.Regexp
+	start   string // the pattern of message
 }
 
 func row(code Code, retry Retry, start string) CodeInfo {
-	info := CodeInfo{Code: code, Retry: retry}
+	info := CodeInfo{Code: code, Retry: retry, start: start}
 	if start != "" {
 		info.message = regexp.MustCompile("^(?:" + start + ")")
 	}
@@ -62,7 +62,7 @@ func row(code Code, retry Retry, start string) CodeInfo {
 }
 
 // codes is the table of codes for every transport.
-var codes = withAPIErrors([]CodeInfo{
+var codes = withAPIErrors(withLimits([]CodeInfo{
 	// Logins and tokens.
 	row("no_token", RetryNewToken, `no token(:| given)`),
 	row("token_too_long", RetryNewToken, `token too long`),
@@ -95,19 +95,11 @@ var codes = withAPIErrors([]CodeInfo{
 	row("stream_reset", RetryBackoff, `statuses of .* are missing, as the server's data was reset`),
 	row("statuses_missing", RetryBackoff, `statuses of .* are missing|what was stored on`),
 
-	// Limits. "too_many_" is followed by the name of the limit.
-	row("too_many_categories", RetryRelease, `this connection has \d+ categories|it covers \d+ more|a stream may have`),
+	// Limits, besides the codes and messages that withLimits adds.
+	row("too_many_categories", RetryRelease, `it covers \d+ more|a stream may have`),
 	row("too_many_subscriptions", RetryRelease, `this connection has \d+ subscriptions|your connections have|you have \d+ queue groups`),
 	row("too_many_conversations", RetryRelease, `this login has subscriptions`),
 	row("too_many_requests", RetryBackoff, `\d+ requests wait`),
-	row("too_many_subscription_changes", RetryDelay, `more than \d+ subscription changes`),
-	row("too_many_grant_changes", RetryDelay, `more than \d+ grant changes`),
-	row("too_many_failed_logins", RetryDelay, `\d+ failed logins`),
-	row("too_many_connections_per_user", RetryRelease, `this user has \d+ connections`),
-	row("too_many_connections_per_address", RetryRelease, `this address has \d+ connections`),
-	row("too_many_upgrades_per_address", RetryBackoff, `this address opens`),
-	row(codeTooManyOperations, RetryBackoff, ""),
-	row(codeTooManyFrames, RetryBackoff, ""),
 
 	// Closed connections and refused upgrades.
 	row("expired", RetryNewToken, `grant expired`),
@@ -119,9 +111,9 @@ var codes = withAPIErrors([]CodeInfo{
 	row(codeProtocol, RetryNever, `CONNECT (is not valid JSON|must come first)|a connection is authenticated once`),
 	row(codeBadHandshake, RetryNever, ""),
 	row("origin_not_allowed", RetryNever, `this origin is not allowed`),
-	row("overloaded", RetryBackoff, `this server has all|too many (logins|connections)`),
+	row(codeOverloaded, RetryBackoff, `too many logins`),
 	row(codeUnavailable, RetryBackoff, `the service is not available|the server (is starting|follows)|statuses cannot be delivered`),
-})
+}))
 
 // withAPIErrors appends the names of status.Errors that have no row yet.
 func withAPIErrors(table []CodeInfo) []CodeInfo {

@@ -4,38 +4,8 @@ import (
 	"cmp"
 	"fmt"
 
-	"github.com/statuswire/statuswire/internal/platform/limit"
 	"github.com/statuswire/statuswire/status"
 )
-
-// reasonLimited says which limit was hit, and what to do.
-func reasonLimited(v limit.Verdict) string {
-	switch v.Name {
-	case limit.Categories:
-		return reasonTooManyCategories(v)
-	case limit.CategoriesPerConversation:
-		return reasonTooManyCategories(v) + " (limit per conversation)"
-	case limit.SubscriptionChanges:
-		return reasonTooManyChanges(v)
-	case limit.Subscriptions:
-		return reasonTooManySubs(v)
-	case limit.GrantChanges:
-		return reasonTooManyGrantChanges(v)
-	}
-	return ""
-}
-
-// LoginLimited is what a login is told that the limit ends; "" when it is none on
-// logins.
-func LoginLimited(v limit.Verdict) string {
-	switch v.Name {
-	case limit.FailedLogins:
-		return ReasonFailedLogins(v)
-	case limit.ConnectionsPerUser:
-		return ReasonUserConnections(v)
-	}
-	return ""
-}
 
 // ReasonRevoked is of a token that was taken back.
 const ReasonRevoked = "token revoked: get a fresh one"
@@ -54,16 +24,6 @@ func ReasonBlocked(said string) string {
 // ReasonTokenTooLong is of a token of more than most bytes.
 func ReasonTokenTooLong(most int) string {
 	return fmt.Sprintf("token too long: at most %d bytes are allowed", most)
-}
-
-// ReasonFailedLogins is of an address that has tried too many bad tokens.
-func ReasonFailedLogins(v limit.Verdict) string {
-	return fmt.Sprintf("%d failed logins from this address within a minute: try again in %d s", v.Limit, v.RetryAfterSeconds())
-}
-
-// ReasonUserConnections is of a user with as many connections as one may have.
-func ReasonUserConnections(v limit.Verdict) string {
-	return fmt.Sprintf("this user has %d connections, which is the limit: close one first", v.Limit)
 }
 
 // Texts of -ERR that leave the connection open. The first words are nats-server's:
@@ -96,27 +56,15 @@ func ReasonLostAccess(c status.ConversationID) string {
 	return fmt.Sprintf("your access to conversation %q has ended", c)
 }
 
-func reasonTooManySubs(v limit.Verdict) string {
-	if v.Copies {
-		return fmt.Sprintf("your connections have %d duplicate subscriptions, which is the limit: reuse an existing subscription", v.Limit)
-	}
-	return fmt.Sprintf("this connection has %d subscriptions, which is its limit: unsubscribe from one first", v.Limit)
-}
-
-func reasonTooManyCategories(v limit.Verdict) string {
-	if v.Wanted > 1 {
-		return fmt.Sprintf("it covers %d more categories, and this connection has %d of %d: subscribe to single ones, or unsubscribe first", v.Wanted, v.Used, v.Limit)
-	}
-	return fmt.Sprintf("this connection has %d categories of %d: unsubscribe from one first", v.Used, v.Limit)
-}
+// Formats that replace the message of a limit in special cases; see ReasonLimited.
+const (
+	reasonDuplicates = "your connections have %d duplicate subscriptions, which is the limit: reuse an existing subscription"
+	reasonWildcard   = "it covers %d more categories, and this connection has %d of %d: subscribe to single ones, or unsubscribe first"
+)
 
 // ReasonTooManyInStream is of a stream over HTTP that asks for more categories than it may have.
 func ReasonTooManyInStream(most int) string {
 	return fmt.Sprintf("a stream may have %d categories: name fewer in the parameter categories", most)
-}
-
-func reasonTooManyChanges(v limit.Verdict) string {
-	return fmt.Sprintf("more than %d subscription changes within a minute: try again in %d s", v.Limit, v.RetryAfterSeconds())
 }
 
 func reasonTooManyConversations(limit int) string {
@@ -125,11 +73,6 @@ func reasonTooManyConversations(limit int) string {
 
 func reasonTooManyGroups(limit int) string {
 	return fmt.Sprintf("you have %d queue groups in this conversation, which is the limit: leave one first", limit)
-}
-
-// reasonTooManyGrantChanges is of a user who has caused too many login decisions.
-func reasonTooManyGrantChanges(v limit.Verdict) string {
-	return fmt.Sprintf("more than %d grant changes within a minute: try again in %d s", v.Limit, v.RetryAfterSeconds())
 }
 
 // ReasonTooManyRequests is of a connection whose requests are not answered yet.

@@ -39,11 +39,6 @@ func (r Refusal) InWords() Refusal {
 	return r
 }
 
-// By is a refusal by a limit.
-func By(v limit.Verdict) Refusal {
-	return Refusal{Why: metrics.Refusal(v.Name), Limit: v.Name, Reason: reasonLimited(v), RetryAfter: v.RetryAfterSeconds()}
-}
-
 // GrantFull is a refusal of one more conversation than a grant may cover.
 func GrantFull(most int) Refusal {
 	return Refusal{Why: metrics.RefusalConversations, Reason: reasonTooManyConversations(most)}

@@ -41,10 +41,10 @@ func TestEachCloseFitsIntoItsFrame(t *testing.T) {
 		"too large":       clienterr.CloseTooLarge(natsproto.ErrPayloadTooLarge, 1<<20),
 		"not UTF-8":       clienterr.CloseNotUTF8(),
 		"long frame":      clienterr.CloseLongFrame(1 << 40),
-		"too fast":        clienterr.CloseTooFast(1_000_000),
-		"too many frames": clienterr.CloseTooManyFrames(1_000_000),
-		"failed logins":   clienterr.CloseLimited(clienterr.ReasonFailedLogins(verdict(limit.FailedLogins)), 60),
-		"connections":     clienterr.CloseLimited(clienterr.ReasonUserConnections(verdict(limit.ConnectionsPerUser)), 60),
+		"too fast":        clienterr.CloseOverLimit(limit.Verdict{Name: limit.Operations, Limit: 1_000_000}),
+		"too many frames": clienterr.CloseOverLimit(limit.Verdict{Name: limit.Frames, Limit: 1_000_000}),
+		"failed logins":   clienterr.CloseLimited(clienterr.ReasonLimited(verdict(limit.FailedLogins)), 60),
+		"connections":     clienterr.CloseLimited(clienterr.ReasonLimited(verdict(limit.ConnectionsPerUser)), 60),
 	} {
 		sent := c.TaggedReason()
 		if len(sent) > maxReasonBytes || !utf8.ValidString(sent) {
@@ -91,15 +91,16 @@ func TestAClientFindsTheSubscriptionThatIsRefused(t *testing.T) {
 	}
 }
 
-func TestALimitOfEachKindHasItsWords(t *testing.T) {
-	for _, name := range []limit.Name{limit.Categories, limit.Subscriptions, limit.SubscriptionChanges, limit.GrantChanges} {
-		if r := clienterr.By(verdict(name)); r.Reason == "" || r.Limit != name || !r.Is() {
-			t.Errorf("%s: %+v", name, r)
-		}
-	}
-	for _, name := range []limit.Name{limit.FailedLogins, limit.ConnectionsPerUser} {
-		if clienterr.LoginLimited(verdict(name)) == "" {
-			t.Errorf("%s: a login is not told", name)
+func TestEveryLimitHasAMessageThatYieldsItsCode(t *testing.T) {
+	for _, s := range limit.Settings() {
+		for _, v := range []limit.Verdict{verdict(s.Name), {Name: s.Name, Wanted: 1}, {Name: s.Name, Copies: true}} {
+			r := clienterr.By(v)
+			if clienterr.CodeOf(r.Reason) != clienterr.Code(s.Code) || strings.Contains(r.Reason, "$") || r.Limit != s.Name || !r.Is() {
+				t.Errorf("%s: %+v has the code %q", s.Name, r, clienterr.CodeOf(r.Reason))
+			}
+			if c := clienterr.CloseOverLimit(v); !strings.HasPrefix(c.TaggedReason(), c.Reason+" ["+s.Code) {
+				t.Errorf("%s: the close frame cuts %q short", s.Name, c.Reason)
+			}
 		}
 	}
 }

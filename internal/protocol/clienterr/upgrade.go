@@ -1,11 +1,6 @@
 package clienterr
 
-import (
-	"fmt"
-	"net/http"
-
-	"github.com/statuswire/statuswire/internal/platform/limit"
-)
+import "net/http"
 
 // Upgrade is the answer to a request that gets no socket.
 type Upgrade struct {
@@ -82,20 +77,3 @@ func UpgradeBody() *Upgrade {
 // RetryAfterOthers is how many seconds to wait, at least, for what ends when
 // somebody else is done.
 const RetryAfterOthers = 5
-
-// UpgradeLimited is the answer to one that a limit refuses.
-func UpgradeLimited(v limit.Verdict) *Upgrade {
-	switch v.Name {
-	case limit.UpgradesPerAddress:
-		return &Upgrade{http.StatusTooManyRequests, max(1, v.RetryAfterSeconds()),
-			fmt.Sprintf("this address opens more than %d connections a second, which is its limit: try again", v.Limit)}
-	case limit.ConnectionsPerAddress:
-		return &Upgrade{http.StatusTooManyRequests, RetryAfterOthers,
-			fmt.Sprintf("this address has %d connections, which is its limit: close one first", v.Limit)}
-	case limit.Connections:
-		return &Upgrade{http.StatusServiceUnavailable, RetryAfterOthers, "this server has all its connection slots in use: try again"}
-	case limit.Handshakes:
-		return &Upgrade{http.StatusServiceUnavailable, RetryAfterOthers, "too many logins are under way: try again"}
-	}
-	return &Upgrade{http.StatusServiceUnavailable, max(1, v.RetryAfterSeconds()), "too many connections are being opened: try again"}
-}

@@ -77,7 +77,7 @@ func TestWhatIsRefusedAndWhoWasClosedIsInTheAudit(t *testing.T) {
 	}
 	plain := r.in("bob")
 	plain.Close(clienterr.CloseDone()) // is no event
-	why := clienterr.CloseTooFast(100)
+	why := clienterr.CloseOverLimit(limit.Verdict{Name: limit.Operations, Limit: 100})
 	fast := r.in("carol")
 	fast.Close(why)
 	for _, s := range []*speaker{denied, s, plain, fast} {

@@ -25,7 +25,7 @@ func (b *Browser) LogIn(login session.Login, join status.ConversationID) error {
 		return clienterr.End(clienterr.ClosePassing(clienterr.ReasonUnavailable))
 	}
 	if v := b.slot.LoggedIn(b.Grant().User); v.Refused() {
-		return clienterr.End(clienterr.CloseLimited(clienterr.ReasonUserConnections(v), clienterr.RetryAfterOthers))
+		return clienterr.End(clienterr.CloseLimited(clienterr.ReasonLimited(v), clienterr.RetryAfterOthers))
 	}
 	b.startMeters()
 	return nil

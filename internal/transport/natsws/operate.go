@@ -22,7 +22,7 @@ func (s *Socket) operate(op *natsproto.Operation) error {
 		return nil // we have asked for it
 	}
 	if v := s.Operation(); v.Refused() {
-		return clienterr.End(clienterr.CloseTooFast(v.Limit))
+		return clienterr.End(clienterr.CloseOverLimit(v))
 	}
 	switch op.Kind {
 	case natsproto.Ping:

@@ -60,7 +60,7 @@ func (s *Socket) pace() error {
 	}
 	for ; v.Refused(); v = s.Operation() {
 		if s.throttle.count > maxThrottled || v.RetryAfter <= 0 {
-			return clienterr.End(clienterr.CloseTooFast(v.Limit))
+			return clienterr.End(clienterr.CloseOverLimit(v))
 		}
 		if !pause.For(s.Context().Done(), v.RetryAfter) {
 			break

@@ -128,7 +128,7 @@ func (c *Conn) idleFrame() error {
 	v := c.idle.Take(time.Now(), c.opts.Frames)
 	switch {
 	case v.Refused():
-		return clienterr.End(clienterr.CloseTooManyFrames(v.Limit))
+		return clienterr.End(clienterr.CloseOverLimit(v))
 	case v.Hit():
 		c.client.Limited(v, "", "")
 	}
