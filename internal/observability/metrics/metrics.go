@@ -57,7 +57,7 @@ func New(opts Options) *Metrics {
 	m.shared = &shared{from: m.registry, interval: cmp.Or(opts.Interval, time.Second)}
 	m.makePushed()
 	m.registry.MustRegister(
-		newCollector(opts.Sources),
+		&collector{opts.Sources},
 		buildInfo(opts),
 		collectors.NewGoCollector(),
 		collectors.NewProcessCollector(collectors.ProcessCollectorOpts{}),
