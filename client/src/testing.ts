@@ -3,26 +3,15 @@
 
 import { checkCategories } from "./checks.ts";
 import type { ClientOptions, WebSocketConstructor } from "./options.ts";
-import { isConversationId, type Metadata, type Priority } from "./status.ts";
+import { isConversationId } from "./status.ts";
 import { Crowd } from "./testing/crowd.ts";
+import type { PublishOptions } from "./testing/options.ts";
 import { MemoryRuns, type TestRun, type TestRunOptions } from "./testing/runs.ts";
 import { blockedReason, type House, type Room, Session } from "./testing/session.ts";
 import { MemorySocket } from "./testing/socket.ts";
 import { Stream } from "./testing/stream.ts";
 
-export type { TestRun, TestRunOptions };
-
-/** What a publisher may add to a text. */
-export interface PublishOptions {
-  readonly metadata?: Metadata;
-  readonly priority?: Priority;
-  /** A second one with the same id is not stored. */
-  readonly id?: string;
-  /** Default now. */
-  readonly timestamp?: Date;
-  /** `traceparent` for instance. */
-  readonly headers?: Readonly<Record<string, string>>;
-}
+export type { PublishOptions, TestRun, TestRunOptions };
 
 export interface TestServer {
   /**

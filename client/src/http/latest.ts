@@ -4,7 +4,14 @@ import { pause } from "../deferred.ts";
 import { FeedChanges } from "../peer/latest.ts";
 import { eventsOf } from "./lines.ts";
 import { type HttpRequests, type Refused, refusedBy } from "./requests.ts";
-import type { Memory } from "./session.ts";
+
+/** What the sessions with one server have learned about proxies that buffer responses. */
+export interface Buffering {
+  /** Responses arrive only when complete, so streams do not work. */
+  isHeldBack: boolean;
+  /** How long a stream may take to start. */
+  readonly patienceMillis: number;
+}
 
 export interface FeedTakers {
   event(payload: string): void;
@@ -21,14 +28,14 @@ const grantExpired = 20202;
 export class HttpFeed {
   readonly #requests: HttpRequests;
   readonly #categories: readonly string[];
-  readonly #memory: Memory;
+  readonly #memory: Buffering;
   readonly #takers: FeedTakers;
   readonly #changes: FeedChanges;
   #current = new AbortController();
   /** When something last arrived, by this machine's clock. */
   heardAt = Date.now();
 
-  constructor(requests: HttpRequests, categories: readonly string[], memory: Memory, takers: FeedTakers) {
+  constructor(requests: HttpRequests, categories: readonly string[], memory: Buffering, takers: FeedTakers) {
     this.#requests = requests;
     this.#categories = categories;
     this.#memory = memory;

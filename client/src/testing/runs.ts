@@ -2,7 +2,7 @@
 
 import type { RunState } from "../runs/run.ts";
 import { fieldsOf, isConversationId, type Metadata } from "../status.ts";
-import type { PublishOptions } from "../testing.ts";
+import type { PublishOptions } from "./options.ts";
 import type { Stream } from "./stream.ts";
 
 export interface TestRunOptions {
