@@ -1,6 +1,7 @@
 // Requests to the admin HTTP API. The token travels only in the Authorization header.
 
 import { type Params, queryString } from "../router.ts";
+import type { ErrorReply } from "./types.ts";
 
 /** A request that failed. The code is the HTTP status, or 0 without a reply. */
 export class ApiError extends Error {
@@ -60,7 +61,7 @@ export class Client {
     });
     if (response.ok) return response;
     if (response.status === 401 && token === this.#token) this.#onRejected();
-    const reply: { error?: { description?: string } } | null = await response.json().catch(() => null);
+    const reply: Partial<ErrorReply> | null = await response.json().catch(() => null);
     throw new ApiError(response.status, reply?.error?.description ?? `the server replied with status ${response.status}`);
   }
 }

@@ -54,14 +54,14 @@ export function useFeed<Reply extends Feed, Item>(url: string, params: Params, i
     if (!following || !page) return;
     const request = new AbortController();
     const poll = async (): Promise<void> => {
-      const from = positionRef.current?.page === page ? positionRef.current : { page, after: page.up_to_seq, arrivals: [] };
+      const from = positionRef.current?.page === page ? positionRef.current : { page, after: page.up_to_seq ?? 0, arrivals: [] };
       let stale = false;
       let next: Tail<Item>;
       try {
         const reply = await api.get<Reply>(`${pollUrl}&after=${from.after}`, request.signal);
         const arrivals = [...itemsOf(reply).toReversed(), ...from.arrivals];
         stale = arrivals.length >= maxArrivals;
-        next = stale ? from : { page, after: reply.up_to_seq, arrivals };
+        next = stale ? from : { page, after: reply.up_to_seq ?? from.after, arrivals };
       } catch (thrown) {
         const error = toApiError(thrown);
         stale = !isTemporary(error); // For example, a backup was restored.

@@ -2,7 +2,7 @@ import type { VNode } from "preact";
 import { useState } from "preact/hooks";
 import { useFeed } from "../api/feed.ts";
 import { useResource } from "../api/hooks.ts";
-import type { AuditRecord, Feed } from "../api/types.ts";
+import type { AuditKinds, AuditPage, AuditRecord } from "../api/types.ts";
 import { href } from "../router.ts";
 import { LiveSwitch, NoMatch, periodFields, periodOf } from "../ui/feed.tsx";
 import { count } from "../ui/format.ts";
@@ -18,11 +18,11 @@ const streams = {
   security: { name: "Refusals", path: "audit/security", empty: "Rejected logins, denied subscriptions and exceeded limits appear here as they happen." },
 };
 
-const recordsOf = (reply: Feed & { records: readonly AuditRecord[] }): readonly AuditRecord[] => reply.records;
+const recordsOf = (reply: AuditPage): readonly AuditRecord[] => reply.records;
 
 export function Audit({ tab, query }: { tab: string | undefined; query: URLSearchParams }): VNode {
   const stream = tab === "security" ? tab : "admin";
-  const kinds = useResource<Record<Stream, readonly string[]>>("/audit/kinds");
+  const kinds = useResource<AuditKinds>("/audit/kinds");
   const kept = Object.fromEntries([...query].filter(([name]) => name !== "kind" && name !== "actor"));
   return (
     <Page title="Audit" lead="What keys did, and what clients were denied.">

@@ -4,7 +4,7 @@ import type { VNode } from "preact";
 import { useEffect } from "preact/hooks";
 import { path } from "../api/client.ts";
 import { refreshMillis, useResource } from "../api/hooks.ts";
-import type { ConversationReply } from "../api/types.ts";
+import type { Categories, ConversationReply } from "../api/types.ts";
 import { conversationHref, href, navigate } from "../router.ts";
 import { useSession } from "../session.ts";
 import { plural } from "../ui/format.ts";
@@ -28,7 +28,7 @@ interface Props {
 export function ConversationView({ id, tab = "", run, query }: Props): VNode {
   const { may } = useSession();
   const reply = useResource<ConversationReply>(path`/conversations/${id}`, refreshMillis);
-  const categories = useResource<{ categories: readonly string[] }>(path`/conversations/${id}/categories`);
+  const categories = useResource<Categories>(path`/conversations/${id}/categories`);
   const { conversation, subscribers } = reply.data ?? {};
   const { reload: reloadCategories } = categories;
   const ownCategories = conversation && (conversation.categories ?? []).join();

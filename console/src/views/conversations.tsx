@@ -1,6 +1,6 @@
 import type { VNode } from "preact";
 import { usePaged } from "../api/hooks.ts";
-import type { Conversation, List } from "../api/types.ts";
+import type { ConversationPage } from "../api/types.ts";
 import { conversationHref, navigate } from "../router.ts";
 import { useSession } from "../session.ts";
 import { count } from "../ui/format.ts";
@@ -13,7 +13,7 @@ export function Conversations({ query }: { query: URLSearchParams }): VNode {
   const { may } = useSession();
   const q = query.get("q") ?? "";
   const member = query.get("member") ?? "";
-  const list = usePaged<List & { conversations: readonly Conversation[] }>("/conversations", { q, member });
+  const list = usePaged<ConversationPage>("/conversations", { q, member });
   return (
     <Page title="Conversations" actions={may.manage && <Create />}>
       <div class="card">

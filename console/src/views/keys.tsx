@@ -2,7 +2,7 @@ import type { VNode } from "preact";
 import { useState } from "preact/hooks";
 import { path } from "../api/client.ts";
 import { usePaged } from "../api/hooks.ts";
-import type { Key, List } from "../api/types.ts";
+import type { Key, KeyPage, KeyReply } from "../api/types.ts";
 import { href } from "../router.ts";
 import { storeToken, useSession } from "../session.ts";
 import { ActionButton, Dialog, Field, splitList, type Values } from "../ui/forms.tsx";
@@ -10,10 +10,8 @@ import { Page, Pager, Table } from "../ui/layout.tsx";
 import { Loaded } from "../ui/states.tsx";
 import { Tag, Time } from "../ui/values.tsx";
 
-interface Issued {
-  readonly key: Key;
-  readonly token: string;
-}
+/** The console only creates and rotates keys with a bearer token, so the reply has one. */
+type Issued = Required<KeyReply>;
 
 const roles = [
   ["viewer", "viewer: reads everything"],
@@ -24,7 +22,7 @@ const roles = [
 
 export function Keys(): VNode {
   const { api, key: own, may } = useSession();
-  const list = usePaged<List & { keys: readonly Key[] }>("/keys", {});
+  const list = usePaged<KeyPage>("/keys", {});
   const [issued, setIssued] = useState<Issued>();
   const create = async (value: Values): Promise<string> => {
     const limits = ["categories", "conversations"].filter(value).map((name) => [name, splitList(value(name))]);

@@ -3,7 +3,7 @@
 import type { VNode } from "preact";
 import { path } from "../api/client.ts";
 import { refreshMillis, usePaged, useSlice } from "../api/hooks.ts";
-import type { Conversation, List, Presence } from "../api/types.ts";
+import type { Conversation, PresencePage } from "../api/types.ts";
 import { href } from "../router.ts";
 import { useSession } from "../session.ts";
 import { count, plural } from "../ui/format.ts";
@@ -14,7 +14,7 @@ import { Tag, Time, UserLink } from "../ui/values.tsx";
 
 export function Members({ conversation: { id, owner, members = [] }, onChange }: { conversation: Conversation; onChange: () => void }): VNode {
   const { api, may } = useSession();
-  const all = [owner, ...members].filter(Boolean);
+  const all = owner ? [owner, ...members] : members;
   const list = useSlice("members", all);
   const add = async (value: Values): Promise<string> => {
     await api.send("POST", path`/conversations/${id}/members`, { member: value("user") });
@@ -64,7 +64,7 @@ export function Members({ conversation: { id, owner, members = [] }, onChange }:
 }
 
 function Present({ conversation }: { conversation: string }): VNode {
-  const list = usePaged<List & { members: readonly Presence[]; total: number }>(path`/conversations/${conversation}/presence`, {}, refreshMillis);
+  const list = usePaged<PresencePage>(path`/conversations/${conversation}/presence`, {}, refreshMillis);
   return (
     <Card title="Presence" lead={list.data && `${plural(list.data.total, "user")} connected now.`}>
       <Loaded from={list}>

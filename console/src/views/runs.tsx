@@ -3,7 +3,7 @@
 import type { VNode } from "preact";
 import { path } from "../api/client.ts";
 import { refreshMillis, usePaged, useResource } from "../api/hooks.ts";
-import type { List, Question, Run } from "../api/types.ts";
+import type { Question, Run, RunPage } from "../api/types.ts";
 import { conversationHref, href } from "../router.ts";
 import { Filters } from "../ui/forms.tsx";
 import { Card, Facts, Pager, Table } from "../ui/layout.tsx";
@@ -23,7 +23,7 @@ function State({ run }: { run: Run }): VNode {
 
 export function Runs({ conversation, query }: { conversation: string; query: URLSearchParams }): VNode {
   const state = query.get("state") ?? "";
-  const list = usePaged<List & { runs: readonly Run[] }>(path`/conversations/${conversation}/runs`, { state }, refreshMillis);
+  const list = usePaged<RunPage>(path`/conversations/${conversation}/runs`, { state }, refreshMillis);
   return (
     <Card title="Runs" lead="Newest first. Reading runs is recorded in the audit log.">
       <Filters path={`conversations/${conversation}/runs`} query={query} fields={[

@@ -5,7 +5,7 @@ import { useRef, useState } from "preact/hooks";
 import { ApiError, path } from "../api/client.ts";
 import { useFeed } from "../api/feed.ts";
 import { useAction } from "../api/hooks.ts";
-import type { Feed, StoredStatus } from "../api/types.ts";
+import type { StatusPage, StoredStatus, TestPublished } from "../api/types.ts";
 import { conversationHref } from "../router.ts";
 import { useSession } from "../session.ts";
 import { LiveSwitch, NoMatch, periodFields, periodOf } from "../ui/feed.tsx";
@@ -19,7 +19,7 @@ interface Props {
   readonly categories: readonly string[];
 }
 
-const statusesOf = (reply: Feed & { statuses: readonly StoredStatus[] }): readonly StoredStatus[] => reply.statuses;
+const statusesOf = (reply: StatusPage): readonly StoredStatus[] => reply.statuses;
 const audited = "Newest first. Reading statuses is recorded in the audit log.";
 /** A longer text is cut in the list; the details have all of it. */
 const maxShownText = 600;
@@ -67,6 +67,7 @@ function Statuses({ conversation, statuses }: { conversation: string; statuses: 
 
 function Status({ conversation, stored: { seq, time, category, status } }: { conversation: string; stored: StoredStatus }): VNode {
   const [open, setOpen] = useState(false);
+  // A service with direct access to the stream can store any JSON, including null.
   const field = (name: string): string => (typeof status?.[name] === "string" ? status[name] : "");
   const [text, priority, run] = [field("text"), field("priority"), field("run")];
   return (
@@ -103,7 +104,7 @@ function Publish({ conversation, categories }: Props): VNode {
     const status = { category: value("category"), text: value("text"), priority: value("priority"), metadata: parseMetadata(value("metadata")) };
     const content = JSON.stringify(status);
     if (attemptRef.current?.content !== content) attemptRef.current = { content, id: `console-${crypto.getRandomValues(new Uint32Array(2)).join("-")}` };
-    const { seq } = await api.send<{ seq: number }>("POST", path`/conversations/${conversation}/statuses`, { ...status, id: attemptRef.current.id });
+    const { seq } = await api.send<TestPublished>("POST", path`/conversations/${conversation}/statuses`, { ...status, id: attemptRef.current.id });
     attemptRef.current = undefined;
     notify(`Published status #${seq}.`);
   });

@@ -3,7 +3,7 @@
 import type { VNode } from "preact";
 import { path, withQuery } from "../api/client.ts";
 import { refreshMillis, usePaged, useResource } from "../api/hooks.ts";
-import type { ClientSession, Conversation, List, UserAccess } from "../api/types.ts";
+import type { ConversationPage, Kicked, SessionPage, UserAccess } from "../api/types.ts";
 import { href } from "../router.ts";
 import { useSession } from "../session.ts";
 import { plural } from "../ui/format.ts";
@@ -16,7 +16,7 @@ import { SessionTable } from "./sessions.tsx";
 export function UserView({ user }: { user: string }): VNode {
   const { may } = useSession();
   const access = useResource<UserAccess>(path`/users/${user}`, refreshMillis);
-  const list = usePaged<List & { sessions: readonly ClientSession[] }>("/sessions", { user }, refreshMillis);
+  const list = usePaged<SessionPage>("/sessions", { user }, refreshMillis);
   const reload = (): void => {
     access.reload();
     list.reload();
@@ -51,7 +51,7 @@ export function Restrictions({ access: { block, tokens_revoked_before } }: { acc
 }
 
 function Memberships({ user }: { user: string }): VNode {
-  const list = usePaged<List & { conversations: readonly Conversation[] }>("/conversations", { member: user });
+  const list = usePaged<ConversationPage>("/conversations", { member: user });
   return (
     <Card title="Conversations" actions={<a class="button small" href={href("why", { user })}>Explain access</a>}>
       <Loaded from={list}>
@@ -75,7 +75,7 @@ function Memberships({ user }: { user: string }): VNode {
 function Actions({ user, blocked, onDone }: { user: string; blocked: boolean; onDone: () => void }): VNode {
   const { api } = useSession();
   const kick = async (value: Values): Promise<string> => {
-    const { kicked, silent } = await api.send<List & { kicked: number }>("DELETE", withQuery(path`/users/${user}/sessions`, { reason: value("reason") }));
+    const { kicked, silent } = await api.send<Kicked>("DELETE", withQuery(path`/users/${user}/sessions`, { reason: value("reason") }));
     return `Closed ${plural(kicked, "session")}.${silent?.length ? ` No reply from ${silent.join(", ")}, where sessions may remain.` : ""}`;
   };
   const revoke = async (): Promise<string> => {

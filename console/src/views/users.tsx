@@ -3,7 +3,7 @@
 import type { VNode } from "preact";
 import { path } from "../api/client.ts";
 import { refreshMillis, usePaged } from "../api/hooks.ts";
-import type { ClientSession, List, Revocation } from "../api/types.ts";
+import type { Revocation, RevocationPage, SessionPage } from "../api/types.ts";
 import { href, userHref } from "../router.ts";
 import { useSession } from "../session.ts";
 import { ActionButton, Field, Filters, type Values } from "../ui/forms.tsx";
@@ -12,8 +12,6 @@ import { Empty, Loaded, Silent } from "../ui/states.tsx";
 import { Time, UserLink } from "../ui/values.tsx";
 import { SessionTable } from "./sessions.tsx";
 import { Unblock } from "./user.tsx";
-
-type Revocations = List & { readonly revocations: readonly Revocation[] };
 
 export function Users({ tab, query }: { tab: string | undefined; query: URLSearchParams }): VNode {
   return (
@@ -31,7 +29,7 @@ export function Users({ tab, query }: { tab: string | undefined; query: URLSearc
 function Sessions({ query }: { query: URLSearchParams }): VNode {
   const q = query.get("q") ?? "";
   const conversation = query.get("conversation") ?? "";
-  const list = usePaged<List & { sessions: readonly ClientSession[] }>("/sessions", { q, conversation }, refreshMillis);
+  const list = usePaged<SessionPage>("/sessions", { q, conversation }, refreshMillis);
   return (
     <>
       <Filters path="users" query={query} fields={[
@@ -53,7 +51,7 @@ function Sessions({ query }: { query: URLSearchParams }): VNode {
 
 function Blocked(): VNode {
   const { may } = useSession();
-  const list = usePaged<Revocations>("/users", {}, refreshMillis);
+  const list = usePaged<RevocationPage>("/users", {}, refreshMillis);
   return (
     <>
       <Loaded from={list}>
@@ -79,7 +77,7 @@ function Blocked(): VNode {
 
 function Revoked(): VNode {
   const { api, may } = useSession();
-  const list = usePaged<Revocations>("/revocations", {}, refreshMillis);
+  const list = usePaged<RevocationPage>("/revocations", {}, refreshMillis);
   const revoke = async (value: Values): Promise<string> => {
     await api.send("POST", "/revocations", { jti: value("jti") });
     return "Revoked the token.";
