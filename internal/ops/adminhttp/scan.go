@@ -2,15 +2,14 @@ package adminhttp
 
 import (
 	"context"
-	"encoding/json"
 	"fmt"
 	"slices"
-	"strconv"
 	"time"
 
 	"github.com/nats-io/nats.go"
 
 	"github.com/statuswire/statuswire/internal/cluster/leader"
+	"github.com/statuswire/statuswire/internal/store/directget"
 )
 
 const (
@@ -33,16 +32,6 @@ type message struct {
 	data    []byte
 }
 
-// directQuery is a request to the direct get API.
-type directQuery struct {
-	Seq      uint64    `json:"seq,omitempty"`
-	Since    time.Time `json:"start_time,omitzero"` // excludes Seq
-	Next     string    `json:"next_by_subj,omitempty"`
-	Last     string    `json:"last_by_subj,omitempty"`
-	Batch    int       `json:"batch,omitempty"`
-	MaxBytes int       `json:"max_bytes,omitempty"`
-}
-
 // scan reads the messages of a subject that were stored within a period.
 type scan struct {
 	conn            *nats.Conn
@@ -63,7 +52,7 @@ func (s scan) forward(ctx context.Context, after uint64, visit func(message) boo
 	for scanned, pending := 0, true; pending; {
 		q := s.batch(after + 1)
 		if after == 0 && !s.since.IsZero() {
-			q.Seq, q.Since = 0, s.since
+			q.Seq, q.StartTime = 0, s.since
 		}
 		var batch []message
 		if batch, pending, err = s.fetch(ctx, q); err != nil {
@@ -125,81 +114,34 @@ func (s scan) backward(ctx context.Context, before uint64, visit func(message) b
 // newest returns a sequence that no message of the period exceeds, or 0 if there are none.
 func (s scan) newest(ctx context.Context) (uint64, error) {
 	if !s.until.IsZero() {
-		switch later, _, err := s.fetch(ctx, directQuery{Next: s.subject, Since: s.until.Add(1)}); {
+		switch later, _, err := s.fetch(ctx, directget.Request{NextFor: s.subject, StartTime: s.until.Add(1)}); {
 		case err != nil:
 			return 0, err
 		case len(later) > 0:
 			return later[0].seq - 1, nil
 		}
 	}
-	last, _, err := s.fetch(ctx, directQuery{Last: s.subject})
+	last, _, err := s.fetch(ctx, directget.Request{LastFor: s.subject})
 	if len(last) == 0 {
 		return 0, err
 	}
 	return last[0].seq, nil
 }
 
-func (s scan) batch(from uint64) directQuery {
-	return directQuery{Seq: from, Next: s.subject, Batch: scanBatch, MaxBytes: scanBatchBytes}
+func (s scan) batch(from uint64) directget.Request {
+	return directget.Request{Seq: from, NextFor: s.subject, Batch: scanBatch, MaxBytes: scanBatchBytes}
 }
 
 // fetch makes one direct get. pending is true if it returns messages and more follow them.
-func (s scan) fetch(ctx context.Context, q directQuery) (batch []message, pending bool, err error) {
-	request, err := json.Marshal(q)
-	if err != nil {
-		return nil, false, err
-	}
-	pending, err = leader.Outlast(ctx, fetchTimeout, func(ctx context.Context) (bool, error) {
+func (s scan) fetch(ctx context.Context, q directget.Request) (batch []message, pending bool, err error) {
+	end, err := leader.Outlast(ctx, fetchTimeout, func(ctx context.Context) (directget.End, error) {
 		batch = nil
-		replies := make(chan *nats.Msg, q.Batch+1)
-		inbox, err := s.conn.ChanSubscribe(s.conn.NewInbox(), replies)
-		if err != nil {
-			return false, err
-		}
-		defer func() { _ = inbox.Unsubscribe() }() // fails only on a closed connection
-		if err := s.conn.PublishRequest(directGet+s.stream, inbox.Subject, request); err != nil {
-			return false, err
-		}
-		for q.Batch > 0 || len(batch) == 0 {
-			select {
-			case <-ctx.Done():
-				return false, ctx.Err()
-			case reply := <-replies:
-				m, ok := messageOf(reply)
-				if !ok {
-					return endOfBatch(reply.Header)
-				}
-				batch = append(batch, m)
-			}
-		}
-		return false, nil
+		return directget.Get(ctx, s.conn, s.stream, q, func(m directget.Message) {
+			batch = append(batch, message{m.Sequence, m.Time, m.Subject, m.Header, m.Data})
+		})
 	})
 	if err != nil {
 		return nil, false, fmt.Errorf("read %s: %w", s.stream, err)
 	}
-	return batch, pending && len(batch) > 0, nil
-}
-
-// messageOf is false for a reply that is not a stored message.
-func messageOf(reply *nats.Msg) (message, bool) {
-	header := func(name string) string { // the server's value follows any of the publisher's
-		values := append([]string{""}, reply.Header[name]...)
-		return values[len(values)-1]
-	}
-	seq, seqErr := strconv.ParseUint(header(nats.JSSequence), 10, 64)
-	stored, timeErr := time.Parse(time.RFC3339Nano, header(nats.JSTimeStamp))
-	return message{seq, stored, header(nats.JSSubject), reply.Header, reply.Data}, seqErr == nil && timeErr == nil
-}
-
-func endOfBatch(h nats.Header) (pending bool, err error) {
-	switch code := h.Get("Status"); code {
-	case "204":
-		return h.Get("Nats-Num-Pending") != "0", nil
-	case "404":
-		return false, nil
-	case "503":
-		return false, nats.ErrNoResponders
-	default:
-		return false, fmt.Errorf("unexpected reply with status %q: %s", code, h.Get("Description"))
-	}
+	return batch, end.Pending > 0 && len(batch) > 0, nil
 }
