@@ -5,12 +5,12 @@ import (
 	"cmp"
 	"encoding/json"
 	"errors"
-	"maps"
 	"slices"
 	"strconv"
 	"strings"
 	"time"
 
+	"github.com/statuswire/statuswire/internal/protocol/runop"
 	"github.com/statuswire/statuswire/internal/protocol/strictjson"
 	"github.com/statuswire/statuswire/status"
 )
@@ -21,21 +21,6 @@ const (
 	maxWait        = time.Minute
 	maxAnswerBytes = 4 << 10
 )
-
-// operations lists who may send each operation, and its fields.
-var operations = map[string]struct {
-	role   Role // "" for all
-	fields []string
-}{
-	"start":     {RoleService, []string{"run", "title", "timeout", "cancelable", "controllers", "metadata"}},
-	"heartbeat": {RoleService, []string{"run"}},
-	"end":       {RoleService, []string{"run", "state", "error", "result"}},
-	"ask":       {RoleService, []string{"run", "question", "text", "options", "timeout", "metadata"}},
-	"cancel":    {RoleUser, []string{"run"}},
-	"answer":    {RoleUser, []string{"run", "question", "value"}},
-	"get":       {"", []string{"run", "parts", "wait", "rev", "cursor"}},
-	"list":      {"", []string{"state", "limit", "cursor"}},
-}
 
 // fieldTypes describes the fields that are neither plain strings nor any JSON value.
 var fieldTypes = map[string]string{
@@ -61,22 +46,22 @@ func parseRequest(body []byte, role Role) (r status.RunRequest, bad *status.Erro
 	if err != nil {
 		return r, status.ErrBadRequest.Withf("request is invalid: %v", err)
 	}
-	op, ok := operations[r.Op]
+	op, ok := runop.Find(r.Op)
 	switch {
 	case !ok:
-		return r, status.ErrBadRequest.Withf("op is %s: use one of %s", status.Quote(r.Op), strings.Join(slices.Sorted(maps.Keys(operations)), ", "))
-	case op.role != "" && op.role != role:
-		return r, status.ErrNotGranted.Withf("only a %s may send %s", op.role, r.Op)
+		return r, status.ErrBadRequest.Withf("op is %s: use one of %s", status.Quote(r.Op), strings.Join(runop.Names(), ", "))
+	case !op.Allows(string(role)):
+		return r, status.ErrNotGranted.Withf("only a %s may send %s", op.Role, r.Op)
 	case r.Wait != "" && role != RoleService:
 		return r, status.ErrBadRequest.Withf("only a service may use wait: subscribe instead")
 	}
 	for name := range fields {
-		if name != "op" && !slices.Contains(op.fields, name) {
-			return r, status.ErrBadRequest.Withf("unknown field %s: %s takes %s", status.Quote(name), r.Op, strings.Join(op.fields, ", "))
+		if name != "op" && !slices.Contains(op.Fields, name) {
+			return r, status.ErrBadRequest.Withf("unknown field %s: %s takes %s", status.Quote(name), r.Op, strings.Join(op.Fields, ", "))
 		}
 	}
 	for name, id := range map[string]string{"run": r.Run, "question": r.Question} {
-		if slices.Contains(op.fields, name) && !status.ValidRunID(id) {
+		if slices.Contains(op.Fields, name) && !status.ValidRunID(id) {
 			return r, status.ErrBadRequest.Withf("%s is %s: use 1 to 128 characters from A-Z a-z 0-9 _ -", name, status.Quote(id))
 		}
 	}
@@ -96,7 +81,7 @@ func parseRequest(body []byte, role Role) (r status.RunRequest, bad *status.Erro
 
 func checkValues(r status.RunRequest, optionBytes int) *status.Error {
 	metadataBytes := 16 << 10
-	if r.Op == "start" {
+	if r.Op == runop.Start {
 		metadataBytes = 1 << 10
 	}
 	for _, l := range []struct {
@@ -127,9 +112,9 @@ func checkValues(r status.RunRequest, optionBytes int) *status.Error {
 		return status.ErrBadRequest.Withf(`wait is %s: use a duration such as "25s"`, status.Quote(r.Wait))
 	case r.Metadata != nil && r.Metadata[0] != '{':
 		return status.ErrBadMetadata.Withf("metadata is not an object: make it one or leave it out")
-	case r.Op == "end" && (!r.State.Ended() || r.State == status.RunTimedOut):
+	case r.Op == runop.End && (!r.State.Ended() || r.State == status.RunTimedOut):
 		return status.ErrBadRequest.Withf("state is %s: use completed, failed or cancelled", status.Quote(string(r.State)))
-	case r.Op == "ask" && r.Text == "":
+	case r.Op == runop.Ask && r.Text == "":
 		return status.ErrNoText.Withf(`text is missing: put the question into "text"`)
 	}
 	return nil

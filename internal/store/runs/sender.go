@@ -4,6 +4,7 @@ import (
 	"context"
 
 	"github.com/statuswire/statuswire/internal/protocol/credential"
+	"github.com/statuswire/statuswire/internal/protocol/runop"
 	"github.com/statuswire/statuswire/status"
 )
 
@@ -39,11 +40,16 @@ type call struct {
 	Request status.RunRequest `json:"request"`
 }
 
+// has reports whether the call is a request with the given effect.
+func (c call) has(effect runop.Effect) bool {
+	op, ok := runop.Find(c.Request.Op)
+	return ok && op.Effect == effect
+}
+
 // remoteAgain forwards a request that has waited for an owner. A write is authorized here too,
 // because an owner of db59649 does not do that.
 func (s *Service) remoteAgain(ctx context.Context, c call) ([]byte, *status.Error) {
-	switch c.Request.Op {
-	case "start", "end", "ask", "cancel", "answer":
+	if c.has(runop.Writes) {
 		if !s.deps.HasOwner() {
 			return nil, errNotOwner
 		}

@@ -24,6 +24,7 @@ import (
 	"github.com/statuswire/statuswire/internal/observability/audit"
 	"github.com/statuswire/statuswire/internal/platform/pause"
 	"github.com/statuswire/statuswire/internal/protocol/credential"
+	"github.com/statuswire/statuswire/internal/protocol/runop"
 	"github.com/statuswire/statuswire/internal/protocol/strictjson"
 	"github.com/statuswire/statuswire/status"
 )
@@ -300,7 +301,7 @@ func (s *Service) local(ctx context.Context, c call) ([]byte, *status.Error) {
 	if err != nil && (!errors.As(err, &bad) || bad.ErrCode < 20000) { // lower codes are JetStream's
 		bad = errUnavailable
 	}
-	if op := c.Request.Op; bad == errUnavailable && o.ctx.Err() != nil && (op == "get" || op == "list") && c.Request.Wait == "" {
+	if bad == errUnavailable && o.ctx.Err() != nil && c.has(runop.Reads) && c.Request.Wait == "" {
 		bad = errNotOwner // the next owner can repeat it
 	}
 	return data, bad

@@ -1,0 +1,25 @@
+package runs
+
+import (
+	"errors"
+	"testing"
+
+	"github.com/statuswire/statuswire/internal/protocol/runop"
+	"github.com/statuswire/statuswire/status"
+)
+
+func TestDecideHandlesEveryWritingOperation(t *testing.T) {
+	t.Parallel()
+	supported := func(op string) bool {
+		_, err := decide(record{}, call{Request: status.RunRequest{Op: op}}, 1)
+		return !errors.Is(err, status.ErrUnavailable)
+	}
+	for _, op := range runop.All {
+		if op.Effect == runop.Writes && op.Name != runop.Start && !supported(op.Name) {
+			t.Errorf("decide has no case for %s", op.Name)
+		}
+	}
+	if supported("pause") {
+		t.Error("an unknown operation was accepted")
+	}
+}
