@@ -12,11 +12,10 @@ import (
 	"github.com/statuswire/statuswire/internal/ops/adminhttp"
 	"github.com/statuswire/statuswire/internal/platform/certificate"
 	"github.com/statuswire/statuswire/internal/platform/limit"
+	"github.com/statuswire/statuswire/internal/protocol/httpapi"
 	"github.com/statuswire/statuswire/internal/protocol/openapi"
 	"github.com/statuswire/statuswire/internal/store/natsconf"
 	"github.com/statuswire/statuswire/internal/transport/httpconn"
-	"github.com/statuswire/statuswire/internal/transport/sse"
-	"github.com/statuswire/statuswire/status"
 )
 
 // DefaultAdminHTTP is the default of Options.AdminHTTP.
@@ -72,8 +71,8 @@ func (a *App) startAdminHTTP(ctx context.Context) error {
 // serveAdmin serves the admin listener. It uses no http.ServeMux, which would redirect paths
 // that contain ids such as "a//b".
 func (a *App) serveAdmin(w http.ResponseWriter, r *http.Request) {
-	if r.URL.Path == "/v1/openapi.json" && (r.Method == http.MethodGet || r.Method == http.MethodHead) {
-		openapi.Serve(w, r)
+	if r.URL.Path == "/v1/openapi.json" {
+		httpapi.GetOnly(http.HandlerFunc(openapi.Serve)).ServeHTTP(w, r)
 		return
 	}
 	if console.Handles(r.URL.Path) {
@@ -88,9 +87,7 @@ func (a *App) adminOnHTTP() http.Handler {
 	if a.opts.AdminHTTP == AdminOnHTTP {
 		return a.adminAPI
 	}
-	absent := *status.ErrBadRequest.Withf("the admin API is not served at this address: see the admin_http setting")
-	absent.Code = http.StatusNotFound
-	return http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) { sse.Refuse(w, absent.Code, 0, &absent) })
+	return httpapi.NotFound("the admin API is not served at this address: see the admin_http setting")
 }
 
 // adminURL returns Endpoints.Admin, given Endpoints.HTTP.

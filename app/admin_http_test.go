@@ -184,7 +184,7 @@ func TestAdminAPI(t *testing.T) {
 			{"GET /conversations?after=c1", "", 400, "unknown parameter"},
 			{"GET /audit?kind=%3E", "", 400, "parameter kind"},
 			{"GET /conversations/", "", 404, "no route"},
-			{"PATCH /conversations/c1", "{}", 405, "GET, PUT, DELETE"},
+			{"PATCH /conversations/c1", "{}", 405, "GET or PUT or DELETE"},
 			{"POST /rpc/conversation.nothing", "", 404, "unknown operation"},
 			{"POST /rpc/conversation.list.other", "", 404, "unknown operation"},
 			{"POST /rpc/backup.begin", "", 404, "unknown operation"},

@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"net"
-	"net/http"
 	"net/netip"
 	"time"
 
@@ -40,9 +39,7 @@ func (a *App) startEarly(context.Context) error {
 		return err
 	}
 	a.httpAddr, a.early.address = l.Addr(), httpconn.Lent{TCPListener: l}
-	mux := http.NewServeMux()
-	mux.HandleFunc("GET /healthz", a.healthz)
-	mux.HandleFunc("GET /readyz", a.readyz)
+	mux := a.healthRoutes()
 	mux.Handle("/", gateway.Starting())
 	a.early.stop = a.serveHTTP(a.early.address, httpconn.New(httpconn.Options{
 		Addresses: limit.NewCounters[netip.Prefix](limit.ConnectionsPerAddress, limit.Rule{Value: earlyPerAddress}),

@@ -12,6 +12,7 @@ import (
 	"github.com/statuswire/statuswire/gateway"
 	"github.com/statuswire/statuswire/internal/observability/loglimit"
 	"github.com/statuswire/statuswire/internal/ops/demo"
+	"github.com/statuswire/statuswire/internal/protocol/httpapi"
 	"github.com/statuswire/statuswire/internal/protocol/openapi"
 	"github.com/statuswire/statuswire/internal/transport/httpconn"
 	"github.com/statuswire/statuswire/internal/transport/publishapi"
@@ -84,19 +85,18 @@ func (a *App) trusts(from netip.Addr) bool {
 	return gateway.Trusts(a.opts.Gateway.TrustedProxies, from)
 }
 
-func (a *App) routes(publish http.Handler, runs *runsapi.API) http.Handler {
+func (a *App) routes(publish *publishapi.API, runs *runsapi.API) http.Handler {
+	api := &httpapi.Router{NotFound: a.gateway.API()}
+	publish.Mount(api)
+	runs.Mount(api)
 	page := web.Handler()
-	mux := http.NewServeMux()
-	mux.HandleFunc("GET /healthz", a.healthz)
-	mux.HandleFunc("GET /readyz", a.readyz)
-	mux.Handle("GET /metrics", a.metricsOnHTTP())
-	mux.HandleFunc("GET /v1/openapi.json", openapi.Serve)
+	mux := a.healthRoutes()
+	mux.Handle("/metrics", httpapi.GetOnly(a.metricsOnHTTP()))
+	mux.Handle("/v1/openapi.json", httpapi.GetOnly(http.HandlerFunc(openapi.Serve)))
 	mux.Handle("/v1/admin/", a.adminOnHTTP())
-	mux.Handle("/v1/", a.gateway.API())
-	mux.Handle(publishapi.Pattern, publish)
-	runs.Mount(mux)
+	mux.Handle("/v1/", api)
 	if a.demo != nil {
-		mux.Handle("GET /demo.json", localOnly(demo.Tokens(a.keys.TokenSecret, a.opts.DataDir)))
+		mux.Handle("/demo.json", httpapi.GetOnly(localOnly(demo.Tokens(a.keys.TokenSecret, a.opts.DataDir))))
 	}
 	mux.Handle("/ws", a.gateway)
 	a.gateway.MountPhoenix(mux)
@@ -107,6 +107,14 @@ func (a *App) routes(publish http.Handler, runs *runsapi.API) http.Handler {
 		}
 		page.ServeHTTP(w, r)
 	})
+	return mux
+}
+
+// healthRoutes returns a mux with the routes that are also served during startup.
+func (a *App) healthRoutes() *http.ServeMux {
+	mux := http.NewServeMux()
+	mux.Handle("/healthz", httpapi.GetOnly(http.HandlerFunc(a.healthz)))
+	mux.Handle("/readyz", httpapi.GetOnly(http.HandlerFunc(a.readyz)))
 	return mux
 }
 

@@ -5,6 +5,9 @@ import (
 	"net/http"
 	"net/netip"
 	"strings"
+
+	"github.com/statuswire/statuswire/internal/protocol/httpapi"
+	"github.com/statuswire/statuswire/status"
 )
 
 // localOnly rejects requests whose Host header does not name this machine. Without it, any
@@ -13,8 +16,7 @@ import (
 func localOnly(next http.Handler) http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		if !namesThisMachine(r.Host) {
-			w.Header().Set("Cache-Control", "no-store")
-			http.Error(w, "this endpoint is local only: use localhost or 127.0.0.1 as the host name", http.StatusForbidden)
+			httpapi.Fail(w, r, status.ErrOriginNotAllowed.Withf("this endpoint is local only: use localhost or 127.0.0.1 as the host name"))
 			return
 		}
 		next.ServeHTTP(w, r)

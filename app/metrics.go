@@ -7,6 +7,7 @@ import (
 	"net/http"
 
 	"github.com/statuswire/statuswire/internal/platform/limit"
+	"github.com/statuswire/statuswire/internal/protocol/httpapi"
 	"github.com/statuswire/statuswire/internal/transport/httpconn"
 )
 
@@ -38,10 +39,8 @@ func (a *App) startMetrics(context.Context) error {
 		handler = localOnly(handler)
 	}
 	mux := http.NewServeMux()
-	mux.Handle("GET /metrics", handler)
-	mux.HandleFunc("/", func(w http.ResponseWriter, _ *http.Request) {
-		answer(w, http.StatusNotFound, "not found: this address serves only /metrics")
-	})
+	mux.Handle("/metrics", httpapi.GetOnly(handler))
+	mux.Handle("/", httpapi.NotFound("not found: this address serves only /metrics"))
 	connections := httpconn.New(httpconn.Options{Together: limit.Rule{Value: maxMetricsConns}, Spare: 1})
 	stop := httpconn.Serve(listener, a.httpServer(mux, maxHeadBytes), connections, func(err error) { a.log.Error("the metrics listener failed", "error", err) })
 	a.steps.add("close the metrics listener", soon(stop))
@@ -78,7 +77,5 @@ func (a *App) metricsOnHTTP() http.Handler {
 	if a.opts.Metrics == MetricsOnHTTP {
 		return a.metrics.Handler()
 	}
-	return http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
-		answer(w, http.StatusNotFound, "metrics are not served at this address: see the metrics setting")
-	})
+	return httpapi.NotFound("metrics are not served at this address: see the metrics setting")
 }

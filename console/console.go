@@ -12,7 +12,7 @@ import (
 	"strings"
 	"sync"
 
-	"github.com/statuswire/statuswire/internal/platform/staticfiles"
+	"github.com/statuswire/statuswire/internal/protocol/staticfiles"
 )
 
 // Prefix is the URL path below which the console is served.

@@ -15,6 +15,7 @@ import (
 	"github.com/statuswire/statuswire/internal/platform/limit"
 	"github.com/statuswire/statuswire/internal/protocol/webhook"
 	"github.com/statuswire/statuswire/internal/testutil/testkit"
+	"github.com/statuswire/statuswire/status"
 )
 
 // teamSecret signs the changes of these tests.
@@ -66,7 +67,7 @@ func TestAChangeThatIsSignedIsTakenAndNoOther(t *testing.T) {
 		t.Errorf("a good one: %s %s", resp.Status, text)
 	}
 	wrong := webhook.Secrets{[]byte("the secret of another, long enough")}
-	const unsaid = "the request signature is missing or invalid\n"
+	const unsaid = "the request signature is missing or invalid"
 	for name, tt := range map[string]struct {
 		method, body string
 		by           webhook.Secrets
@@ -75,11 +76,12 @@ func TestAChangeThatIsSignedIsTakenAndNoOther(t *testing.T) {
 	}{
 		"not signed":       {"POST", `{}`, nil, 401, unsaid},
 		"signed by others": {"POST", `{}`, wrong, 401, unsaid},
-		"a slip":           {"POST", "slip", teamSecret, 400, "a slip of the team's\n"},
-		"too long":         {"POST", strings.Repeat(" ", 4097), teamSecret, 413, "the request body must be at most 4096 bytes\n"},
-		"another method":   {"GET", "", teamSecret, 405, "Method Not Allowed\n"},
+		"a slip":           {"POST", "slip", teamSecret, 400, "a slip of the team's"},
+		"too long":         {"POST", strings.Repeat(" ", 4097), teamSecret, 413, "the body is too large: shorten it to at most 4096 bytes"},
+		"another method":   {"GET", "", teamSecret, 405, `method "GET" is not allowed: use POST`},
 	} {
-		if resp, text := r.post(tt.method, tt.body, tt.by); resp.StatusCode != tt.code || text != tt.want {
+		resp, text := r.post(tt.method, tt.body, tt.by)
+		if e := status.ErrorOf([]byte(text)); resp.StatusCode != tt.code || e == nil || e.Code != tt.code || e.Description != tt.want {
 			t.Errorf("%s: %s %q, want %d %q", name, resp.Status, text, tt.code, tt.want)
 		}
 	}
@@ -94,7 +96,7 @@ func TestAChangeThatIsSignedIsTakenAndNoOther(t *testing.T) {
 	told := 0
 	for _, rec := range r.records() {
 		told += rec.Count
-		if rec.Kind != audit.KindDenied || rec.Reason+"\n" != unsaid || rec.Code != 401 || rec.Address != "127.0.0.1" {
+		if rec.Kind != audit.KindDenied || rec.Reason != unsaid || rec.Code != 401 || rec.Address != "127.0.0.1" {
 			t.Errorf("the audit has %+v", rec)
 		}
 	}

@@ -1,6 +1,11 @@
 package gateway
 
-import "net/http"
+import (
+	"net/http"
+
+	"github.com/statuswire/statuswire/internal/protocol/clienterr"
+	"github.com/statuswire/statuswire/internal/protocol/httpapi"
+)
 
 // allow says in an answer that the page may read it (W3C CORS).
 func (p page) allow(h http.Header) {
@@ -15,16 +20,33 @@ func (p page) allow(h http.Header) {
 	}
 }
 
-// preflight answers a browser that asks before it sends a page's request.
-func preflight(w http.ResponseWriter, method string) {
-	h := w.Header()
-	h.Set("Allow", method+", OPTIONS")
-	h.Set("Access-Control-Allow-Methods", method)
+// checkOrigin rejects a request from a page that is not allowed, and sets the CORS headers.
+func (g *Gateway) checkOrigin(r *httpapi.Request) error {
+	page, ok := g.pageOf(r.Request)
+	if ok {
+		page.allow(r.Writer.Header())
+		return nil
+	}
+	g.refuseOrigin(r.Request, g.clientAddress(r.Request))
+	if r.Method == http.MethodGet {
+		r.Writer.Header().Set("Access-Control-Allow-Origin", "*") // the page learns only why it was rejected
+	}
+	return httpError(clienterr.UpgradeOrigin())
+}
+
+// preflight returns the handler for the CORS preflight of a route with the given method.
+func preflight(method string) httpapi.Handler {
 	headers := "Authorization, Cache-Control, Last-Event-ID"
 	if method != http.MethodGet {
 		headers = "Authorization, Content-Type"
 	}
-	h.Set("Access-Control-Allow-Headers", headers)
-	h.Set("Access-Control-Max-Age", "600") // seconds
-	w.WriteHeader(http.StatusNoContent)
+	return func(r *httpapi.Request) error {
+		h := r.Writer.Header()
+		h.Set("Allow", method+", OPTIONS")
+		h.Set("Access-Control-Allow-Methods", method)
+		h.Set("Access-Control-Allow-Headers", headers)
+		h.Set("Access-Control-Max-Age", "600") // seconds
+		r.Writer.WriteHeader(http.StatusNoContent)
+		return nil
+	}
 }

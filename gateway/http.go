@@ -8,142 +8,150 @@ import (
 
 	"github.com/statuswire/statuswire/internal/observability/metrics"
 	"github.com/statuswire/statuswire/internal/protocol/clienterr"
+	"github.com/statuswire/statuswire/internal/protocol/httpapi"
+	"github.com/statuswire/statuswire/internal/protocol/runop"
 	"github.com/statuswire/statuswire/internal/transport/httpconn"
 	"github.com/statuswire/statuswire/internal/transport/sse"
+	"github.com/statuswire/statuswire/internal/transport/userapi"
 	"github.com/statuswire/statuswire/status"
 )
 
-// API serves those who speak HTTP alone, as curl and EventSource do:
+var errNoOrigin = status.ErrOriginNotAllowed.Withf("a POST with the cookie needs an Origin header: send one, or send the token in the Authorization header")
+
+// API serves clients that use plain HTTP, such as curl and EventSource:
 //
-//	GET /v1/conversations/{conversation}           who is there, and how things stand
+//	GET /v1/conversations/{conversation}           categories, presence and last statuses
 //	GET /v1/conversations/{conversation}/events    server-sent events
 //	GET /v1/conversations/{conversation}/history   JSON lines
 //	GET /v1/latest                                 the last status of each of the user's conversations
 //	GET, POST /v1/conversations/{conversation}/runs…  read, cancel and answer runs
-//	POST /v1/directory/changed                     from a team's back end, if Deps.Hear
+//	POST /v1/directory/changed                     from an external directory, if Deps.Hear is set
 //
-// Each answer of a GET is a connection like a WebSocket: it passes the same admission, has
-// the same grant and the same limits, and ends with them. A refusal before the
-// answer has begun is an HTTP status with the error as JSON, a later one is the
-// last that is sent.
+// A user's request is a session, like a WebSocket: it has the same admission, grant and limits.
+// An error before the response begins is an HTTP status with a JSON body. A later one is the last
+// item of the response.
 func (g *Gateway) API() http.Handler {
-	mux := http.NewServeMux()
-	for path, parse := range map[string]parseQuery{
-		"/v1/conversations/{conversation}":         sse.Join,
-		"/v1/conversations/{conversation}/events":  sse.Events,
-		"/v1/conversations/{conversation}/history": sse.History,
-		"/v1/latest": sse.Latest,
-	} {
-		mux.HandleFunc(path, func(w http.ResponseWriter, r *http.Request) { g.answer(w, r, parse) })
+	router := &httpapi.Router{}
+	forUsers := func(pattern string, h httpapi.Handler) {
+		method, path, _ := strings.Cut(pattern, " ")
+		router.Handle(pattern, h)
+		router.Handle(http.MethodOptions+" "+path, preflight(method))
 	}
-	g.mountRuns(mux)
-	if g.deps.Hear != nil {
-		mux.HandleFunc("POST /v1/directory/changed", g.changed)
-	}
-	return mux
-}
-
-// parseQuery reads the query of a request and makes what answers it, or says what
-// is wrong with it.
-type parseQuery func(r *http.Request) (sse.Body, error)
-
-// answer serves a request. It returns at once; the stream goes on by itself.
-func (g *Gateway) answer(w http.ResponseWriter, r *http.Request, parse parseQuery) {
-	if page, ok := g.admitPage(w, r, http.MethodGet); ok {
-		g.stream(w, r, page, parse)
-	}
-}
-
-// admitPage checks the origin and the method. If it returns false, it has answered the request.
-func (g *Gateway) admitPage(w http.ResponseWriter, r *http.Request, method string) (page, bool) {
-	page, ok := g.pageOf(r)
-	if !ok {
-		g.refuseOrigin(r, g.clientAddress(r))
-		if r.Method == http.MethodGet {
-			w.Header().Set("Access-Control-Allow-Origin", "*") // the page may learn why, and nothing else is said
+	forUsers("GET /v1/conversations/{conversation}", g.plainRequest(userapi.State))
+	forUsers("GET /v1/conversations/{conversation}/history", g.plainRequest(userapi.History))
+	forUsers("GET /v1/conversations/{conversation}/events", g.eventStream(sse.Events))
+	forUsers("GET /v1/latest", g.eventStream(sse.Latest))
+	for _, op := range runop.All {
+		if op.Allows("user") {
+			forUsers(op.Method+" "+op.Path, g.plainRequest(userapi.Run(op)))
 		}
-		sse.Refuse(w, http.StatusForbidden, 0, status.ErrOriginNotAllowed.Withf("%s", clienterr.UpgradeOrigin().Text))
-		return page, false
 	}
-	page.allow(w.Header())
-	switch r.Method {
-	case method:
-		return page, true
-	case http.MethodOptions:
-		preflight(w, method)
-	default:
-		w.Header().Set("Allow", method+", OPTIONS")
-		sse.Refuse(w, http.StatusMethodNotAllowed, 0, status.ErrBadRequest.Withf("method %s is not allowed: use %s", status.Quote(r.Method), method))
+	// The origin is checked before the route, so that a page can read a 404 or 405. Clients also
+	// rely on this order to find out whether their origin is the cause of a failure.
+	users := httpapi.Handler(func(r *httpapi.Request) error {
+		err := g.checkOrigin(r)
+		if err == nil {
+			router.ServeHTTP(r.Writer, r.Request)
+		}
+		return err
+	})
+	if g.deps.Hear == nil {
+		return users
 	}
-	return page, false
+	backEnds := &httpapi.Router{NotFound: users}
+	backEnds.Handle("POST /v1/directory/changed", g.changed)
+	return backEnds
 }
 
-// stream admits the request as a connection, and starts its stream.
-func (g *Gateway) stream(w http.ResponseWriter, r *http.Request, page page, parse parseQuery) {
-	remote := g.clientAddress(r)
+// plainRequest returns the handler for a request with a finite reply.
+func (g *Gateway) plainRequest(op userapi.Operation) httpapi.Handler {
+	endpoint := userapi.Endpoint{Hub: g.browsers, Logger: g.opts.Logger}
+	return func(r *httpapi.Request) error {
+		client, err := g.admitRequest(r)
+		if err != nil {
+			return err
+		}
+		return endpoint.Serve(r, client.remote, client.slot, client.token, op)
+	}
+}
+
+// eventStream returns the handler for a stream of server-sent events. The handler takes over the
+// connection and returns at once, which frees its goroutine and buffers while the stream is open.
+func (g *Gateway) eventStream(parse func(*httpapi.Request) (sse.Source, error)) httpapi.Handler {
+	return func(r *httpapi.Request) error {
+		client, err := g.admitRequest(r)
+		if err != nil {
+			return err
+		}
+		source, err := parse(r)
+		if err == nil {
+			err = g.streams.Serve(r, client.remote, client.slot, client.token, source)
+		}
+		if err != nil {
+			client.slot.Leave()
+		}
+		return err
+	}
+}
+
+// admittedClient is the sender of a request that has passed the connection limits.
+// Its token is not verified yet, and may be empty.
+type admittedClient struct {
+	remote netip.AddrPort
+	slot   *slot
+	token  string
+}
+
+func (g *Gateway) admitRequest(r *httpapi.Request) (admittedClient, error) {
+	page, _ := g.pageOf(r.Request) // checkOrigin has accepted it
+	remote := g.clientAddress(r.Request)
+	token, inHeader, badHeader := httpapi.BearerToken(r.Request)
+	if !inHeader && page.cookies {
+		token = g.cookieToken(r.Request)
+		// A write that relies on the cookie must show which page sent it, or it could be forged.
+		if token != "" && r.Method != http.MethodGet && page.origin == "" && r.Header.Get("Sec-Fetch-Site") != "same-origin" {
+			g.refuseOrigin(r.Request, remote)
+			return admittedClient{}, errNoOrigin
+		}
+	}
 	if g.browsers.IsStopping() {
 		g.deps.Metrics.Refused(metrics.RefusalStopping, false)
-		sse.Refuse(w, clienterr.UpgradeStopping().Code, clienterr.UpgradeStopping().RetryAfter, status.ErrUnavailable.Withf("%s", clienterr.UpgradeStopping().Text))
-		return
+		return admittedClient{}, httpError(clienterr.UpgradeStopping())
 	}
-	slot, v := g.admission.enter(time.Now(), remote, httpconn.From(r.Context()))
-	if v.Refused() {
-		why := clienterr.UpgradeLimited(v)
-		wire := status.ErrUnavailable
-		if why.Code == http.StatusTooManyRequests {
-			wire = status.ErrLimited
-		}
-		sse.Refuse(w, why.Code, why.RetryAfter, wire.Withf("%s", why.Text))
-		return
+	slot, result := g.admission.enter(time.Now(), remote, httpconn.From(r.Context()))
+	if result.Refused() {
+		return admittedClient{}, httpError(clienterr.UpgradeLimited(result))
+	}
+	if badHeader != nil {
+		slot.Leave()
+		return admittedClient{}, status.ErrBadRequest.Withf("%v", badHeader)
 	}
 	slot.stream = true
-	s, refused := g.newStream(w, r, remote, slot, page, parse)
-	if refused != nil {
-		slot.Leave()
-		sse.Refuse(w, refused.code, 0, refused.wire)
-		return
-	}
-	if !g.browsers.Serve(&s.Browser) {
-		slot.Leave()
-		_ = s.Conn().Close()
-	}
+	return admittedClient{remote, slot, token}, nil
 }
 
-// refusedRequest is why a request gets no stream. The HTTP status may say more
-// than the class of the error.
-type refusedRequest struct {
-	code int
-	wire *status.Error
+// httpError returns the reason for refusing a connection as an API error.
+func httpError(why *clienterr.Upgrade) *httpapi.Error {
+	e := status.ErrBadRequest
+	switch why.Code {
+	case http.StatusForbidden:
+		e = status.ErrOriginNotAllowed
+	case http.StatusTooManyRequests:
+		e = status.ErrLimited
+	case http.StatusServiceUnavailable:
+		e = status.ErrUnavailable
+	}
+	return &httpapi.Error{Err: httpapi.WithCode(why.Code, e.Withf("%s", why.Text)), RetryAfter: why.RetryAfter}
 }
 
-func badRequest(err error) *refusedRequest {
-	return &refusedRequest{http.StatusBadRequest, status.ErrBadRequest.Withf("%v", err)}
-}
-
-// newStream reads the request and takes its connection over.
-func (g *Gateway) newStream(w http.ResponseWriter, r *http.Request, remote netip.AddrPort, slot *slot, page page, parse parseQuery) (*sse.Stream, *refusedRequest) {
-	conversation, err := status.ParseConversationID(r.PathValue("conversation"))
-	if err != nil && strings.Contains(r.Pattern, "{conversation}") {
-		return nil, badRequest(err)
+// cookieToken reads the token from the cookie, if one is configured.
+func (g *Gateway) cookieToken(r *http.Request) string {
+	if g.opts.TokenCookie == "" {
+		return ""
 	}
-	body, err := parse(r)
+	c, err := r.Cookie(g.opts.TokenCookie)
 	if err != nil {
-		return nil, badRequest(err)
+		return ""
 	}
-	token, err := g.requestToken(r, page)
-	if err != nil {
-		return nil, badRequest(err)
-	}
-	hijacker, ok := w.(http.Hijacker)
-	if !ok {
-		return nil, &refusedRequest{http.StatusHTTPVersionNotSupported,
-			status.ErrBadRequest.Withf("%s is not supported: configure the proxy to use HTTP/1.1", r.Proto)}
-	}
-	conn, _, err := hijacker.Hijack()
-	if err != nil {
-		return nil, &refusedRequest{http.StatusServiceUnavailable, status.ErrUnavailable.Withf("%s", clienterr.ReasonUnavailable)}
-	}
-	conn = httpconn.Unwrapped(conn)
-	_ = conn.SetDeadline(time.Time{})
-	return g.streams.Stream(conn, remote, slot, conversation, token, w.Header().Clone(), body), nil
+	return c.Value
 }

@@ -10,6 +10,7 @@ import (
 	"strings"
 
 	"github.com/statuswire/statuswire/internal/observability/metrics"
+	"github.com/statuswire/statuswire/internal/protocol/httpapi"
 	"github.com/statuswire/statuswire/internal/transport/phoenix"
 	"github.com/statuswire/statuswire/status"
 )
@@ -61,10 +62,10 @@ func (g *Gateway) MountPhoenix(mux *http.ServeMux) {
 		Frames: g.opts.Limits.Frames, PingInterval: g.opts.PingInterval, PongTimeout: g.opts.PongTimeout,
 	})
 	mux.HandleFunc(o.Path+"/websocket", func(w http.ResponseWriter, r *http.Request) { g.servePhoenix(w, r, endpoint) })
-	mux.HandleFunc(o.Path+"/longpoll", func(w http.ResponseWriter, _ *http.Request) {
+	mux.Handle(o.Path+"/longpoll", httpapi.GetOnly(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
 		// Plain text: a JSON body would stall the client.
 		http.Error(w, "long polling is not supported: remove the socket option longPollFallbackMs", http.StatusNotFound)
-	})
+	})))
 }
 
 // servePhoenix is ServeHTTP for a Phoenix client. The socket logs in before it upgrades.
@@ -76,7 +77,7 @@ func (g *Gateway) servePhoenix(w http.ResponseWriter, r *http.Request, endpoint 
 	hs, wrong := endpoint.Check(r, cookie)
 	if wrong != nil {
 		g.deps.Metrics.Refused(metrics.RefusalProtocol, false)
-		refuseUpgrade(w, wrong)
+		refuseUpgrade(w, r, wrong)
 		return
 	}
 	if t, ok := g.takeOver(w, r, remote); ok {

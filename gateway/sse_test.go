@@ -183,11 +183,7 @@ func (r *rig) mustRefuseHTTP(path string, code, errCode int, text string, fields
 	if resp.StatusCode != code || resp.Header.Get("Content-Type") != "application/json" || resp.Header.Get("Cache-Control") != "no-store" {
 		r.t.Fatalf("%s: %s %v %s, want %d", path, resp.Status, resp.Header, body, code)
 	}
-	wireCode := code
-	if code == http.StatusMethodNotAllowed {
-		wireCode = 400
-	}
-	checkWire(r.t, string(body), wireCode, errCode, text)
+	checkWire(r.t, string(body), code, errCode, text)
 	return resp
 }
 
@@ -687,7 +683,7 @@ func TestWhatCannotBeServedIsSaidInWords(t *testing.T) {
 	if resp.StatusCode != 505 {
 		t.Fatalf("%s %s", resp.Status, body)
 	}
-	checkWire(t, string(body), 400, 20101, "use HTTP/1.1")
+	checkWire(t, string(body), 505, 20101, "use HTTP/1.1")
 }
 
 func TestASlowStreamIsClosedAndTheOthersGoOn(t *testing.T) {

@@ -10,6 +10,7 @@ import (
 	"github.com/statuswire/statuswire/internal/observability/audit"
 	"github.com/statuswire/statuswire/internal/observability/metrics"
 	"github.com/statuswire/statuswire/internal/protocol/clienterr"
+	"github.com/statuswire/statuswire/internal/protocol/httpapi"
 	"github.com/statuswire/statuswire/internal/transport/clientconn"
 	"github.com/statuswire/statuswire/internal/transport/httpconn"
 	"github.com/statuswire/statuswire/internal/transport/readbuf"
@@ -27,7 +28,7 @@ func (g *Gateway) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	hs, wrong := websocket.Check(r, g.opts.Compression)
 	if wrong != nil {
 		g.deps.Metrics.Refused(metrics.RefusalProtocol, false)
-		refuseUpgrade(w, wrong)
+		refuseUpgrade(w, r, wrong)
 		return
 	}
 	if t, ok := g.takeOver(w, r, remote); ok {
@@ -42,14 +43,14 @@ func (g *Gateway) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 func (g *Gateway) screenUpgrade(w http.ResponseWriter, r *http.Request) (remote netip.AddrPort, cookie string, ok bool) {
 	if g.browsers.IsStopping() {
 		g.deps.Metrics.Refused(metrics.RefusalStopping, false)
-		refuseUpgrade(w, clienterr.UpgradeStopping())
+		refuseUpgrade(w, r, clienterr.UpgradeStopping())
 		return remote, "", false
 	}
 	remote = g.clientAddress(r)
 	page, ok := g.pageOf(r)
 	if !ok {
 		g.refuseOrigin(r, remote)
-		refuseUpgrade(w, clienterr.UpgradeOrigin())
+		refuseUpgrade(w, r, clienterr.UpgradeOrigin())
 		return remote, "", false
 	}
 	if page.cookies {
@@ -69,13 +70,13 @@ type takenOver struct {
 func (g *Gateway) takeOver(w http.ResponseWriter, r *http.Request, remote netip.AddrPort) (takenOver, bool) {
 	slot, v := g.admission.enter(time.Now(), remote, httpconn.From(r.Context()))
 	if v.Refused() {
-		refuseUpgrade(w, clienterr.UpgradeLimited(v))
+		refuseUpgrade(w, r, clienterr.UpgradeLimited(v))
 		return takenOver{}, false
 	}
 	conn, in, wrong := websocket.TakeOver(w)
 	if wrong != nil {
 		slot.Leave()
-		refuseUpgrade(w, wrong)
+		refuseUpgrade(w, r, wrong)
 		return takenOver{}, false
 	}
 	return takenOver{conn, in, slot}, true
@@ -107,20 +108,27 @@ func (g *Gateway) refuseOrigin(r *http.Request, remote netip.AddrPort) {
 	})
 }
 
-// refuseUpgrade answers, and closes the connection: who is refused keeps nothing.
-func refuseUpgrade(w http.ResponseWriter, why *clienterr.Upgrade) {
-	if why.RetryAfter > 0 {
-		w.Header().Set("Retry-After", strconv.Itoa(why.RetryAfter))
-	}
+// refuseUpgrade rejects a request to a WebSocket route and closes its connection. A WebSocket
+// client gets the reason as text, which released clients match. Any other client gets JSON.
+func refuseUpgrade(w http.ResponseWriter, r *http.Request, why *clienterr.Upgrade) {
 	h := w.Header()
-	h.Set("Connection", "close")
 	switch why.Code {
 	case http.StatusMethodNotAllowed:
 		h.Set("Allow", http.MethodGet)
 	case http.StatusUpgradeRequired: // RFC 9110, section 15.5.22; RFC 6455, section 4.4
-		h.Add("Connection", "Upgrade")
+		h.Set("Connection", "Upgrade")
 		h.Set("Upgrade", "websocket")
 		h.Set("Sec-WebSocket-Version", websocket.Version)
 	}
+	if !websocket.IsUpgrade(r) {
+		e := httpError(why)
+		e.Err.Description = why.Tagged()
+		httpapi.Fail(w, r, e)
+		return
+	}
+	if why.RetryAfter > 0 {
+		h.Set("Retry-After", strconv.Itoa(why.RetryAfter))
+	}
+	httpapi.CloseConnection(h)
 	http.Error(w, why.Tagged(), why.Code)
 }

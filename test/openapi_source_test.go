@@ -16,6 +16,7 @@ import (
 	"testing"
 
 	"github.com/statuswire/statuswire/internal/ops/adminhttp"
+	"github.com/statuswire/statuswire/internal/protocol/runop"
 )
 
 // anyText stands for the part of a route pattern that is computed at run time.
@@ -27,13 +28,16 @@ var (
 )
 
 // serverRoutes returns the server's route patterns, each with where it was found: the admin
-// API's table, every pattern passed to a Handle or HandleFunc, and every literal that
+// API's table, the run operations, every pattern passed to a Handle or HandleFunc, and every literal that
 // names a route below /v1/.
 func serverRoutes(t *testing.T) map[string]string {
 	t.Helper()
 	routes := map[string]string{}
 	for _, r := range adminhttp.Routes() {
 		routes[r.Method+" "+r.Path] = "adminhttp.Routes"
+	}
+	for _, op := range runop.All {
+		routes[op.Method+" "+op.Path] = "runop.All"
 	}
 	for _, dir := range []string{"../app", "../gateway", "../internal/transport"} {
 		err := filepath.WalkDir(dir, func(path string, _ fs.DirEntry, err error) error {

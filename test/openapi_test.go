@@ -286,6 +286,9 @@ func TestOpenAPI(t *testing.T) {
 	t.Run("the document has every route", func(t *testing.T) { testDocumentHasEveryRoute(t, c) })
 	t.Run("every route has a row with its roles", func(t *testing.T) { testEveryRouteHasARow(t, c) })
 	t.Run("directory notifications", func(t *testing.T) { testDirectoryRoute(t, c) })
+	t.Run("errors are JSON on every route", func(t *testing.T) {
+		testErrorsAreJSON(t, s, c, callers, func(route string) bool { return route != directoryRoute })
+	})
 	t.Run("every caller on every route", func(t *testing.T) {
 		var backup []byte
 		for _, row := range routeRows {
@@ -349,6 +352,7 @@ func testDirectoryRoute(t *testing.T, c contract) {
 			t.Errorf("unsigned, as %s: status %d, want 401: %s", who.name, got, reply)
 		}
 	}
+	testErrorsAreJSON(t, s, c, nil, func(route string) bool { return route == directoryRoute })
 	req := row.request(t, s, routeCaller{}, change)
 	secrets.Sign(req.Header, "change-1", time.Now(), change)
 	c.validateRequest(t, row.route, req, change)

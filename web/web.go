@@ -14,7 +14,7 @@ import (
 	"path"
 	"regexp"
 
-	"github.com/statuswire/statuswire/internal/platform/staticfiles"
+	"github.com/statuswire/statuswire/internal/protocol/staticfiles"
 )
 
 //go:embed all:dist

@@ -20,6 +20,7 @@ import (
 	"github.com/statuswire/statuswire/internal/platform/limit"
 	"github.com/statuswire/statuswire/internal/protocol/clienterr"
 	"github.com/statuswire/statuswire/internal/protocol/credential"
+	"github.com/statuswire/statuswire/internal/protocol/httpapi"
 	"github.com/statuswire/statuswire/status"
 )
 
@@ -30,7 +31,7 @@ var (
 	ErrUndecided = status.ErrUnavailable.Withf("the keys are not available at the moment: try again")
 
 	errMissing   = status.ErrUnauthorized.Withf("no key token: send the header Authorization: Bearer %s…", keys.TokenPrefix)
-	errRepeated  = status.ErrUnauthorized.Withf("the Authorization header appears more than once")
+	errRepeated  = status.ErrUnauthorized.Withf("%v", httpapi.ErrRepeatedAuthorization)
 	errNotAKey   = status.ErrUnauthorized.Withf("this is not a key's token, which starts with %s: a user's token is not accepted here", keys.TokenPrefix)
 	errMalformed = status.ErrUnauthorized.Withf("the key token is malformed: check that it was copied completely")
 	errUnknown   = status.ErrUnauthorized.Withf("the key token is unknown, revoked or rotated")
@@ -77,12 +78,6 @@ func (id Identity) Credential() credential.Key {
 	return credential.Key{Name: string(id.Key.Name), TokenHash: id.hash}
 }
 
-// Refusal is the HTTP error for a request. The status code is Err.Code.
-type Refusal struct {
-	Err        *status.Error
-	RetryAfter int // seconds; 0 for none
-}
-
 // Authenticator maps tokens to keys. Safe for concurrent use.
 type Authenticator struct {
 	ring    *keyring.Ring
@@ -114,14 +109,9 @@ func New(ring *keyring.Ring, opts Options) *Authenticator {
 }
 
 // IsKeyToken reports whether the request presents a token that starts like a key's.
-func IsKeyToken(r *http.Request) bool { return strings.HasPrefix(tokenOf(r), keys.TokenPrefix) }
-
-func tokenOf(r *http.Request) string {
-	scheme, token, _ := strings.Cut(r.Header.Get("Authorization"), " ")
-	if !strings.EqualFold(scheme, "Bearer") {
-		return ""
-	}
-	return strings.Trim(token, " \t\ufeff") // $(cat FILE) keeps a byte order mark
+func IsKeyToken(r *http.Request) bool {
+	token, _, _ := httpapi.BearerToken(r)
+	return strings.HasPrefix(token, keys.TokenPrefix)
 }
 
 // Authenticate returns the key of the request's token, or a refusal: 401, 429 for an invalid
@@ -130,21 +120,21 @@ func tokenOf(r *http.Request) string {
 // A valid token passes whatever else its address has sent, so one misconfigured client cannot
 // lock out the services behind the same address. That leaves guessing unthrottled, which is
 // harmless: every token has at least 256 random bits, and nobody can choose one.
-func (a *Authenticator) Authenticate(r *http.Request) (Identity, *Refusal) {
-	token := tokenOf(r)
+func (a *Authenticator) Authenticate(r *http.Request) (Identity, *httpapi.Error) {
+	token, _, repeated := httpapi.BearerToken(r)
 	name, wellFormed := keys.TokenName(token)
 	switch {
-	case len(r.Header["Authorization"]) > 1:
+	case repeated != nil:
 		return Identity{}, a.deny(r, errRepeated)
 	case token == "":
 		a.opts.Failures.Denied(r, errMissing.Description, false)
-		return Identity{}, &Refusal{Err: errMissing}
+		return Identity{}, &httpapi.Error{Err: errMissing}
 	case !strings.HasPrefix(token, keys.TokenPrefix):
 		return Identity{}, a.deny(r, errNotAKey)
 	case !wellFormed:
 		return Identity{}, a.deny(r, errMalformed)
 	}
-	undecided := &Refusal{Err: ErrUndecided, RetryAfter: 1}
+	undecided := &httpapi.Error{Err: ErrUndecided, RetryAfter: 1}
 	if a.ring.Current(r.Context()) != nil {
 		return Identity{}, undecided
 	}
@@ -162,7 +152,7 @@ func (a *Authenticator) Authenticate(r *http.Request) (Identity, *Refusal) {
 		return id, nil
 	}
 	a.opts.Failures.Denied(r, errUnknown.Description, true)
-	return Identity{}, &Refusal{Err: errUnknown}
+	return Identity{}, &httpapi.Error{Err: errUnknown}
 }
 
 func (a *Authenticator) lookUp(name keyring.Name, hash string) (Identity, bool) {
@@ -174,26 +164,26 @@ func (a *Authenticator) lookUp(name keyring.Name, hash string) (Identity, bool) 
 	return Identity{key, hash}, ok && keys.SameHash(key.TokenHash, hash)
 }
 
-func (a *Authenticator) limited(r *http.Request) *Refusal {
+func (a *Authenticator) limited(r *http.Request) *httpapi.Error {
 	v := a.opts.Failures.MayFail(r)
 	if !v.Refused() {
 		return nil
 	}
-	return &Refusal{status.ErrLimited.Withf("%s", clienterr.ReasonFailedLogins(v)), max(1, v.RetryAfterSeconds())}
+	return &httpapi.Error{Err: status.ErrLimited.Withf("%s", clienterr.ReasonFailedLogins(v)), RetryAfter: max(1, v.RetryAfterSeconds())}
 }
 
-func (a *Authenticator) deny(r *http.Request, why *status.Error) *Refusal {
+func (a *Authenticator) deny(r *http.Request, why *status.Error) *httpapi.Error {
 	if refusal := a.limited(r); refusal != nil {
 		return refusal
 	}
 	a.opts.Failures.Denied(r, why.Description, true)
-	return &Refusal{Err: why}
+	return &httpapi.Error{Err: why}
 }
 
 // Forbid audits that a valid key lacks the right to a request, and returns the 403.
-func (a *Authenticator) Forbid(r *http.Request, id Identity, reason string) *Refusal {
+func (a *Authenticator) Forbid(r *http.Request, id Identity, reason string) *httpapi.Error {
 	a.opts.Failures.Forbidden(r, string(id.Key.Name), reason)
-	return &Refusal{Err: status.ErrNotGranted.Withf("%s", reason)}
+	return &httpapi.Error{Err: status.ErrNotGranted.Withf("%s", reason)}
 }
 
 // Check returns nil if the identity's token is still valid, ErrRevoked or ErrUndecided.

@@ -16,6 +16,7 @@ import (
 	"github.com/statuswire/statuswire/internal/auth/bearer"
 	"github.com/statuswire/statuswire/internal/auth/keyring"
 	"github.com/statuswire/statuswire/internal/platform/keys"
+	"github.com/statuswire/statuswire/internal/protocol/httpapi"
 	"github.com/statuswire/statuswire/internal/store/engine"
 	"github.com/statuswire/statuswire/internal/store/natsconf"
 	"github.com/statuswire/statuswire/internal/testutil/enginetest"
@@ -52,7 +53,7 @@ func (s store) node(t *testing.T, dir, readOnlyDir string) node {
 	return node{a, ring, dir}
 }
 
-func (n node) present(headers ...string) (bearer.Identity, *bearer.Refusal) {
+func (n node) present(headers ...string) (bearer.Identity, *httpapi.Error) {
 	r := httptest.NewRequest(http.MethodGet, "/", nil)
 	r.Header["Authorization"] = headers
 	return n.Authenticate(r)

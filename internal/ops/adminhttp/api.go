@@ -9,12 +9,11 @@ import (
 	"context"
 	"io"
 	"log/slog"
+	"maps"
 	"net/http"
-	"net/url"
 	"slices"
 	"strings"
 	"time"
-	"unicode/utf8"
 
 	"github.com/nats-io/jwt/v2"
 	"github.com/nats-io/nats.go"
@@ -22,9 +21,9 @@ import (
 	"github.com/statuswire/statuswire/internal/auth/bearer"
 	"github.com/statuswire/statuswire/internal/auth/keyring"
 	"github.com/statuswire/statuswire/internal/observability/audit"
+	"github.com/statuswire/statuswire/internal/protocol/httpapi"
 	"github.com/statuswire/statuswire/internal/protocol/natsproto"
 	"github.com/statuswire/statuswire/internal/store/history"
-	"github.com/statuswire/statuswire/status"
 )
 
 // Prefix begins the path of every route.
@@ -60,7 +59,7 @@ type Options struct {
 type API struct {
 	deps    Deps
 	opts    Options
-	routes  []route
+	router  httpapi.Router
 	history *history.Reader
 	reads   *audit.Reads
 	pending chan struct{} // holds a value for each request to the admin service
@@ -68,97 +67,56 @@ type API struct {
 
 // New returns the handler.
 func New(deps Deps, opts Options) *API {
-	opts.ClientTimeout = cmp.Or(opts.ClientTimeout, 20*time.Second)
+	opts.ClientTimeout = cmp.Or(opts.ClientTimeout, httpapi.DefaultTimeout)
 	opts.Logger = cmp.Or(opts.Logger, slog.New(slog.DiscardHandler))
 	if opts.Audit == nil {
 		opts.Audit = func(audit.Event) {}
 	}
-	return &API{
-		deps: deps, opts: opts, routes: routes(), history: history.NewReader(deps.Conn),
+	a := &API{
+		deps: deps, opts: opts, history: history.NewReader(deps.Conn),
 		reads: audit.NewReads(opts.Audit), pending: make(chan struct{}, maxPending),
 	}
+	a.router.Authenticate = func(r *httpapi.Request) error { return (&call{api: a, r: r}).authenticate() }
+	for _, rt := range routes() {
+		a.router.Handle(rt.Method+" "+rt.Path, func(r *httpapi.Request) error {
+			c := &call{api: a, r: r, route: rt, operation: rt.Operation}
+			return c.forClient(c.serve())
+		})
+	}
+	return a
 }
 
 // ServeHTTP implements http.Handler.
 func (a *API) ServeHTTP(w http.ResponseWriter, r *http.Request) {
-	c := &call{api: a, w: w, r: r}
-	w.Header().Set("Cache-Control", "no-store")
-	w.Header().Set("X-Content-Type-Options", "nosniff")
-	if err := c.serve(); err != nil {
-		c.refuse(err)
+	if r.URL.Path != Prefix && !strings.HasPrefix(r.URL.Path, Prefix+"/") {
+		httpapi.Fail(w, r, httpapi.Errorf(http.StatusNotFound, "not found: the admin API is below %s/", Prefix))
+		return
 	}
+	a.router.ServeHTTP(w, r)
 }
 
-func (c *call) serve() error {
-	// Not http.ServeMux: it redirects paths with dots or double slashes, does not match an id
-	// that is one slash, and reports 404 and 405 as plain text.
-	path := cmp.Or(c.r.URL.RawPath, c.r.URL.EscapedPath())
-	if path != Prefix && !strings.HasPrefix(path, Prefix+"/") {
-		return httpError(http.StatusNotFound, "not found: the admin API is below %s/", Prefix)
+func (c *call) authenticate() error {
+	c.r.Timeout = c.api.opts.ClientTimeout
+	var denied *httpapi.Error
+	if c.identity, denied = c.api.deps.Auth.Authenticate(c.r.Request); denied != nil {
+		return denied
 	}
-	var denied *bearer.Refusal
-	if c.identity, denied = c.api.deps.Auth.Authenticate(c.r); denied != nil {
-		c.retryAfter = denied.RetryAfter
-		return denied.Err
-	}
-	rt, err := c.find(path)
-	if err != nil {
-		return err
-	}
-	if err := c.permit(rt.Operation); err != nil {
-		return err
-	}
-	if err := c.parseQuery(rt.query); err != nil {
-		return err
-	}
-	c.operation = rt.Operation
-	return rt.handle(c)
+	c.r.Authenticated = true
+	return nil
 }
 
-// find returns the route of the request and sets c.path.
-func (c *call) find(path string) (route, error) {
-	segments := strings.Split(path, "/")
-	for i, escaped := range segments {
-		var err error
-		if segments[i], err = url.PathUnescape(escaped); err != nil || !utf8.ValidString(segments[i]) {
-			return route{}, status.ErrBadRequest.Withf("the path is not percent-encoded UTF-8")
-		}
+func (c *call) serve() (err error) {
+	if err := c.authenticate(); err != nil {
+		return err
 	}
-	var allowed []string
-	for _, rt := range c.api.routes {
-		values, ok := match(rt.Path, segments)
-		if !ok {
-			continue
-		}
-		if rt.Method == c.r.Method {
-			c.path = values
-			return rt, nil
-		}
-		allowed = append(allowed, rt.Method)
+	if err := c.permit(c.operation); err != nil {
+		return err
 	}
-	if allowed == nil {
-		return route{}, httpError(http.StatusNotFound, "no route matches %s: check the path, and percent-encode the ids in it", status.Quote(path))
+	if c.query, err = httpapi.ParseQuery(c.r.URL.RawQuery, c.route.query...); err != nil {
+		return err
 	}
-	list := strings.Join(allowed, ", ")
-	c.w.Header().Set("Allow", list)
-	return route{}, httpError(http.StatusMethodNotAllowed, "method %s is not allowed here: use %s", status.Quote(c.r.Method), list)
-}
-
-// match returns the values of a pattern's {wildcards}, none of which may be empty.
-func match(pattern string, segments []string) (map[string]string, bool) {
-	parts := strings.Split(pattern, "/")
-	if len(parts) != len(segments) {
-		return nil, false
-	}
-	values := map[string]string{}
-	for i, part := range parts {
-		if strings.HasPrefix(part, "{") && segments[i] != "" {
-			values[strings.Trim(part, "{}")] = segments[i]
-		} else if part != segments[i] {
-			return nil, false
-		}
-	}
-	return values, true
+	maps.DeleteFunc(c.query, func(_, value string) bool { return value == "" }) // as forms send an unused field
+	return c.route.handle(c)
 }
 
 // permit returns an audited 403 unless the key could make the same request over NATS. An
@@ -185,5 +143,5 @@ func (c *call) permit(operation string) error {
 }
 
 func (c *call) forbid(what string) error {
-	return c.api.deps.Auth.Forbid(c.r, c.identity, "a key with the role "+string(c.identity.Key.Role)+" may not "+what).Err
+	return c.api.deps.Auth.Forbid(c.r.Request, c.identity, "a key with the role "+string(c.identity.Key.Role)+" may not "+what)
 }

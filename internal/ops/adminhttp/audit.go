@@ -9,6 +9,7 @@ import (
 	"strings"
 
 	"github.com/statuswire/statuswire/internal/observability/audit"
+	"github.com/statuswire/statuswire/internal/protocol/httpapi"
 	"github.com/statuswire/statuswire/status"
 )
 
@@ -43,7 +44,7 @@ func readAudit(c *call) error {
 	if err != nil {
 		return err
 	}
-	position, err := decodeCursor[uint64](w.list(stream), c.query["cursor"])
+	position, err := httpapi.DecodeCursor[uint64](w.list(stream), c.query)
 	if err != nil {
 		return err
 	}
@@ -76,17 +77,17 @@ func readAudit(c *call) error {
 		reply["up_to_seq"] = next
 	}
 	if err == nil && more {
-		reply["next_cursor"], err = encodeCursor(w.list(stream), next)
+		reply["next_cursor"], err = httpapi.EncodeCursor(w.list(stream), next)
 	}
 	if err != nil {
 		return err
 	}
 	reply["records"] = records
-	return c.reply(http.StatusOK, reply)
+	return c.r.Reply(http.StatusOK, reply)
 }
 
 func listAuditKinds(c *call) error {
-	return c.reply(http.StatusOK, fields{"admin": audit.AdminKinds(), "security": audit.Kinds()})
+	return c.r.Reply(http.StatusOK, fields{"admin": audit.AdminKinds(), "security": audit.Kinds()})
 }
 
 // auditSource returns the stream and the subjects to read. A kind implies its stream. The

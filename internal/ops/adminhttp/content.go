@@ -5,9 +5,10 @@ import (
 	"encoding/json"
 	"fmt"
 	"net/http"
-	"strconv"
 
 	"github.com/statuswire/statuswire/internal/platform/textenc"
+	"github.com/statuswire/statuswire/internal/protocol/httpapi"
+	"github.com/statuswire/statuswire/internal/protocol/runop"
 	"github.com/statuswire/statuswire/status"
 )
 
@@ -16,47 +17,41 @@ const defaultRuns, maxRuns = 50, 100
 
 func listRuns(c *call) (err error) {
 	request := c.urlFields()
-	if request["limit"], err = c.number("limit", defaultRuns, maxRuns); err != nil {
+	if request["limit"], err = c.query.Count("limit", defaultRuns, maxRuns); err != nil {
 		return err
 	}
-	var page struct {
-		Runs json.RawMessage
-		Next string
-	}
+	var page json.RawMessage
 	if err := c.ask(c.operation, request, &page); err != nil {
 		return err
 	}
-	reply := fields{"runs": page.Runs}
-	if page.Next != "" {
-		reply["next_cursor"] = page.Next
+	if page, err = httpapi.WithNextCursor(page); err != nil {
+		return err
 	}
-	return c.reply(http.StatusOK, reply)
+	return c.r.ReplyRaw(http.StatusOK, page)
 }
 
 // showRun returns a run with its whole text, which the service sends in pages.
 func showRun(c *call) (err error) {
 	request := c.urlFields()
-	if text, ok := c.query["parts"]; ok {
-		if request["parts"], err = strconv.ParseBool(text); err != nil {
-			return status.ErrBadRequest.Withf("parameter parts is %s: use true or false", status.Quote(text))
-		}
-	}
-	var run status.Run
-	if err := c.ask(c.operation, request, &run); err != nil {
+	if request["parts"], err = c.query.Bool("parts", true); err != nil {
 		return err
 	}
-	for run.More != "" {
-		var page status.Run
-		request["cursor"] = run.More
-		if err := c.ask(c.operation, request, &page); err != nil {
-			return err
-		}
-		for name, text := range page.Parts {
-			run.Parts[name] += text
-		}
-		run.More = page.More
+	fetch := func() ([]byte, error) {
+		var page json.RawMessage
+		err := c.ask(c.operation, request, &page)
+		return page, err
 	}
-	return c.reply(http.StatusOK, run)
+	run, err := fetch()
+	if err == nil {
+		run, err = runop.JoinPages(run, func(cursor string) ([]byte, error) {
+			request["cursor"] = cursor
+			return fetch()
+		})
+	}
+	if err != nil {
+		return err
+	}
+	return c.r.ReplyRaw(http.StatusOK, run)
 }
 
 // publishStatus passes the body on byte for byte, so that it is validated as it was sent.
@@ -71,7 +66,7 @@ func publishStatus(c *call) error {
 		}
 		return status.ErrBadRequest.Withf("the body is not valid JSON")
 	}
-	id, err := json.Marshal(c.path["id"])
+	id, err := json.Marshal(c.r.PathValue("id"))
 	if err != nil {
 		return err
 	}
@@ -79,6 +74,5 @@ func publishStatus(c *call) error {
 	if err := c.send(c.operation, fmt.Appendf(nil, `{"id":%s,"status":%s}`, id, body), &reply); err != nil {
 		return err
 	}
-	c.write(http.StatusOK, reply)
-	return nil
+	return c.r.ReplyRaw(http.StatusOK, reply)
 }

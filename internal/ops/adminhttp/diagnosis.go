@@ -88,7 +88,7 @@ func diagnose(c *call) error {
 	if d.Finding, d.Summary = d.conclude(); len(d.Silent) > 0 {
 		d.Summary += " Connections on " + strings.Join(d.Silent, ", ") + " are unknown, because there was no answer."
 	}
-	return c.reply(http.StatusOK, d)
+	return c.r.Reply(http.StatusOK, d)
 }
 
 func (c *call) diagnosedSubject() (status.ConversationID, string, error) {

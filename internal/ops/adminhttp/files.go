@@ -9,6 +9,7 @@ import (
 
 	"github.com/statuswire/statuswire/internal/ops/backup"
 	"github.com/statuswire/statuswire/internal/ops/importfile"
+	"github.com/statuswire/statuswire/internal/protocol/httpapi"
 	"github.com/statuswire/statuswire/status"
 )
 
@@ -25,7 +26,7 @@ func importFile(c *call) error {
 		return err
 	}
 	records := 0
-	tooMany := httpError(http.StatusRequestEntityTooLarge, "the file has more than %d conversations: split it", maxImportRecords)
+	tooMany := httpapi.Errorf(http.StatusRequestEntityTooLarge, "the file has more than %d conversations: split it", maxImportRecords)
 	_, err = importfile.Read(bytes.NewReader(file), int(c.api.deps.Conn.MaxPayload()), func(importfile.Record) error {
 		if records++; records > maxImportRecords {
 			return tooMany
@@ -42,7 +43,7 @@ func importFile(c *call) error {
 	if err != nil {
 		return err
 	}
-	return c.reply(http.StatusOK, summary)
+	return c.r.Reply(http.StatusOK, summary)
 }
 
 func noProgress(string, int64) {}
@@ -71,34 +72,34 @@ type download struct {
 func (d *download) Write(p []byte) (int, error) {
 	if !d.started {
 		d.started = true
-		d.call.w.Header().Set("Content-Type", "application/octet-stream")
+		httpapi.SetContentHeaders(d.call.r.Writer.Header(), "application/octet-stream")
+		d.call.r.EndReads()
 	}
-	d.call.extendWrite()
-	return d.call.w.Write(p)
+	d.call.r.SetWriteTimeout(d.call.r.Timeout)
+	return d.call.r.Writer.Write(p)
 }
 
-func restore(c *call) error {
+func restore(c *call) (err error) {
 	var opts backup.RestoreOptions
 	for name, option := range map[string]*bool{"replace": &opts.Replace, "keep_runs_open": &opts.KeepRunsOpen} {
-		value, set := c.query[name]
-		if *option = value == "true"; set && value != "true" && value != "false" {
-			return status.ErrBadRequest.Withf("parameter %s is %s: use true or false", name, status.Quote(value))
+		if *option, err = c.query.Bool(name, false); err != nil {
+			return err
 		}
 	}
 	switch {
 	case c.r.ContentLength < 0:
-		return httpError(http.StatusLengthRequired, "a restore needs the header Content-Length: send a file, as curl -T does")
+		return httpapi.Errorf(http.StatusLengthRequired, "a restore needs the header Content-Length: send a file, as curl -T does")
 	case c.r.ContentLength == 0:
 		return status.ErrBadRequest.Withf("the body is empty: send a backup file")
 	}
-	if err := c.checkEncoding(); err != nil {
+	if err := c.r.CheckEncoding(); err != nil {
 		return err
 	}
 	client := backup.NewClient(c.api.deps.Conn, c.key())
 	if err := client.Restore(c.r.Context(), &upload{call: c}, c.r.ContentLength, opts, noProgress); err != nil {
 		return backup.ForHTTP(err)
 	}
-	return c.reply(http.StatusOK, fields{"restored": true})
+	return c.r.Reply(http.StatusOK, fields{"restored": true})
 }
 
 // uploadStepBytes is how much of a backup must arrive within each Options.ClientTimeout.
@@ -106,26 +107,27 @@ const uploadStepBytes = 128 << 10
 
 // upload reads a body that may take any time while the client keeps sending.
 type upload struct {
-	call *call
-	due  int // bytes that must arrive before the deadline is extended
+	call  *call
+	ended bool
+	due   int // bytes that must arrive before the deadline is extended
 }
 
 func (u *upload) Read(p []byte) (int, error) {
 	c := u.call
-	if c.bodyRead {
+	if u.ended {
 		return 0, io.EOF
 	}
 	if u.due <= 0 {
 		u.due = uploadStepBytes
-		c.extendRead()
+		c.r.SetReadTimeout(c.r.Timeout)
 	}
-	n, err := c.r.Body.Read(p)
+	n, err := c.r.Read(p)
 	u.due -= n
-	if c.bodyRead = errors.Is(err, io.EOF); err != nil && !c.bodyRead {
-		return 0, c.readError(err)
+	if u.ended = errors.Is(err, io.EOF); err != nil && !u.ended {
+		return 0, err
 	}
 	check := c.api.deps.Auth.Check
-	if c.bodyRead { // the restore begins next
+	if u.ended { // the restore begins next
 		check = c.api.deps.Auth.Confirm
 	}
 	if revoked := check(c.r.Context(), c.identity); revoked != nil {

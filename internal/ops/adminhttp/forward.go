@@ -1,7 +1,6 @@
 package adminhttp
 
 import (
-	"bytes"
 	"context"
 	"encoding/json"
 	"errors"
@@ -16,6 +15,7 @@ import (
 	"github.com/statuswire/statuswire/internal/ops/adminrpc"
 	"github.com/statuswire/statuswire/internal/platform/textenc"
 	"github.com/statuswire/statuswire/internal/protocol/credential"
+	"github.com/statuswire/statuswire/internal/protocol/httpapi"
 	"github.com/statuswire/statuswire/internal/protocol/strictjson"
 	"github.com/statuswire/statuswire/status"
 )
@@ -43,7 +43,7 @@ func (c *call) send(operation string, request []byte, reply any) error {
 	}
 	err := adminrpc.Caller{Conn: c.api.deps.Conn, Name: c.key()}.Send(c.withKey(ctx), operation, request, reply)
 	if errors.Is(err, nats.ErrMaxPayload) {
-		return tooLarge(c.api.deps.Conn.MaxPayload())
+		return httpapi.TooLarge(c.api.deps.Conn.MaxPayload())
 	}
 	return err
 }
@@ -62,14 +62,13 @@ func (c *call) relay(code int, request fields) error {
 	if err := c.ask(c.operation, request, &reply); err != nil {
 		return err
 	}
-	c.write(code, reply)
-	return nil
+	return c.r.ReplyRaw(code, reply)
 }
 
 // urlFields returns the values of the path and the query.
 func (c *call) urlFields() fields {
 	f := fields{}
-	for _, values := range []map[string]string{c.query, c.path} {
+	for _, values := range []map[string]string{c.query, c.pathValues()} {
 		for name, value := range values {
 			f[name] = value
 		}
@@ -84,12 +83,12 @@ func (c *call) bodyFields() (fields, error) {
 	if err != nil {
 		return nil, err
 	}
-	return mergeBody(data, c.path)
+	return mergeBody(data, c.pathValues())
 }
 
 func mergeBody(data []byte, path map[string]string) (fields, error) {
 	var object map[string]json.RawMessage
-	if data = bytes.TrimSpace(bytes.TrimPrefix(data, []byte(textenc.BOM))); len(data) > 0 {
+	if data = httpapi.TrimJSON(data); len(data) > 0 {
 		if fault := textenc.Check(data); fault != nil {
 			return nil, status.ErrBadRequest.Withf("invalid request: %v: write it as UTF-8", fault)
 		}
@@ -148,7 +147,7 @@ func withBody(code int) func(*call) error {
 }
 
 func whoami(c *call) error {
-	return c.reply(http.StatusOK, fields{"name": c.key(), "role": c.identity.Key.Role, "max_payload": c.api.deps.Conn.MaxPayload()})
+	return c.r.Reply(http.StatusOK, fields{"name": c.key(), "role": c.identity.Key.Role, "max_payload": c.api.deps.Conn.MaxPayload()})
 }
 
 func putConversation(c *call) error {
@@ -164,19 +163,19 @@ func putConversation(c *call) error {
 		return err
 	}
 	if reply.Result == "created" {
-		return c.reply(http.StatusCreated, reply)
+		return c.r.Reply(http.StatusCreated, reply)
 	}
-	return c.reply(http.StatusOK, reply)
+	return c.r.Reply(http.StatusOK, reply)
 }
 
 func changeMember(c *call) error {
-	return c.relay(http.StatusOK, fields{"id": c.path["id"], "member": c.path["user"]})
+	return c.relay(http.StatusOK, fields{"id": c.r.PathValue("id"), "member": c.r.PathValue("user")})
 }
 
 // conversation returns the one that the path names.
 func (c *call) conversation() (directory.Conversation, error) {
 	var reply struct{ Conversation directory.Conversation }
-	err := c.ask("conversation.show", fields{"id": c.path["id"], "brief": true}, &reply)
+	err := c.ask("conversation.show", fields{"id": c.r.PathValue("id"), "brief": true}, &reply)
 	return reply.Conversation, err
 }
 
@@ -188,7 +187,7 @@ func listMembers(c *call) error {
 	if conversation.Owner == "" {
 		return status.ErrBadRequest.Withf("members are managed in an external directory: list them there")
 	}
-	return c.reply(http.StatusOK, fields{"owner": conversation.Owner, "members": append([]status.UserID{}, conversation.Members...)})
+	return c.r.Reply(http.StatusOK, fields{"owner": conversation.Owner, "members": append([]status.UserID{}, conversation.Members...)})
 }
 
 func listCategories(c *call) error {
@@ -196,7 +195,7 @@ func listCategories(c *call) error {
 	if err != nil {
 		return err
 	}
-	return c.reply(http.StatusOK, fields{"categories": append(status.DefaultCategories(), conversation.Categories...)})
+	return c.r.Reply(http.StatusOK, fields{"categories": append(status.DefaultCategories(), conversation.Categories...)})
 }
 
 // createKey creates a bearer key unless the body has a public nkey.
@@ -221,8 +220,8 @@ var operationPattern = regexp.MustCompile(`^(why|(conversation|category|session|
 
 // rpc passes a request and its reply on unchanged.
 func rpc(c *call) error {
-	c.operation = c.path["operation"]
-	unknown := httpError(http.StatusNotFound, "unknown operation %s", status.Quote(c.operation))
+	c.operation = c.r.PathValue("operation")
+	unknown := httpapi.Errorf(http.StatusNotFound, "unknown operation %s", status.Quote(c.operation))
 	if !operationPattern.MatchString(c.operation) {
 		return unknown
 	}
@@ -236,12 +235,11 @@ func rpc(c *call) error {
 	var reply json.RawMessage
 	switch err := c.send(c.operation, request, &reply); {
 	case errors.Is(err, nats.ErrMaxPayload): // with its header
-		return tooLarge(c.api.deps.Conn.MaxPayload())
+		return httpapi.TooLarge(c.api.deps.Conn.MaxPayload())
 	case errors.Is(err, adminrpc.ErrNoService):
 		return unknown
 	case err != nil:
 		return err
 	}
-	c.write(http.StatusOK, reply)
-	return nil
+	return c.r.ReplyRaw(http.StatusOK, reply)
 }

@@ -10,6 +10,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/statuswire/statuswire/internal/protocol/httpapi"
 	"github.com/statuswire/statuswire/internal/store/history"
 	"github.com/statuswire/statuswire/status"
 )
@@ -60,8 +61,8 @@ func readHistory(c *call) error {
 	if err != nil {
 		return err
 	}
-	list := h.list("history." + c.path["id"])
-	position, err := decodeCursor[historyPosition](list, c.query["cursor"])
+	list := h.list("history." + c.r.PathValue("id"))
+	position, err := httpapi.DecodeCursor[historyPosition](list, c.query)
 	if err != nil {
 		return err
 	}
@@ -79,13 +80,13 @@ func readHistory(c *call) error {
 		return status.ErrAheadOfStream
 	}
 	if err == nil && next > 0 {
-		h.page.NextCursor, err = encodeCursor(list, historyPosition{h.page.Epoch, next})
+		h.page.NextCursor, err = httpapi.EncodeCursor(list, historyPosition{h.page.Epoch, next})
 	}
 	if err != nil {
 		return err
 	}
 	c.api.reads.Note(c.key(), h.query.Conversation, "history")
-	return c.reply(http.StatusOK, h.page)
+	return c.r.Reply(http.StatusOK, h.page)
 }
 
 func (c *call) historyRead() (*historyRead, error) {
@@ -95,23 +96,16 @@ func (c *call) historyRead() (*historyRead, error) {
 	}
 	h := &historyRead{window: w, run: c.query["run"], text: strings.ToLower(c.query["q"]), page: historyPage{Statuses: []storedStatus{}}}
 	q := &h.query
-	q.Conversation, q.Since = status.ConversationID(c.path["id"]), w.since
+	q.Conversation, q.Since = status.ConversationID(c.r.PathValue("id")), w.since
 	q.Place.After, q.Place.Epoch = w.after, c.query["epoch"]
-	if names, ok := c.query["categories"]; ok {
-		for name := range strings.SplitSeq(names, ",") {
-			category, err := status.ParseCategory(name)
-			if err != nil {
-				return nil, status.ErrBadRequest.Withf("parameter categories must be a list like engine,tool: %v", err)
-			}
-			q.Categories = append(q.Categories, category)
-		}
-		slices.Sort(q.Categories)
-		q.Categories = slices.Compact(q.Categories)
+	if q.Categories, err = c.query.Categories(); err != nil {
+		return nil, err
 	}
+	slices.Sort(q.Categories)
 	if q.MinPriority = status.Priority(strings.ToLower(c.query["min_priority"])); q.MinPriority != "" && !q.MinPriority.Known() {
-		return nil, status.ErrBadRequest.Withf("parameter min_priority is %s: use low, normal, high or urgent", status.Quote(c.query["min_priority"]))
+		return nil, c.query.Invalid("min_priority", "use low, normal, high or urgent")
 	}
-	if q.Last, err = c.number("last", 0, maxLast); err != nil {
+	if q.Last, err = c.query.Count("last", 0, maxLast); err != nil {
 		return nil, err
 	}
 	if q.Last > 0 && (w.newest || !w.until.IsZero() || h.run != "" || h.text != "") {

@@ -1,40 +1,15 @@
 package adminhttp
 
 import (
-	"encoding/base64"
 	"encoding/json"
 	"net/http"
 
 	"github.com/statuswire/statuswire/internal/auth/session"
-	"github.com/statuswire/statuswire/status"
+	"github.com/statuswire/statuswire/internal/protocol/httpapi"
 )
 
 // maxPage is the largest and the default number of items in a page.
 const maxPage = 1000
-
-// cursor is a position in a list. Clients see it as base64url text.
-type cursor[T any] struct {
-	List  string `json:"list"`
-	After T      `json:"after"`
-}
-
-func encodeCursor[T any](list string, after T) (string, error) {
-	data, err := json.Marshal(cursor[T]{list, after})
-	return base64.RawURLEncoding.EncodeToString(data), err
-}
-
-// decodeCursor returns the zero value for an empty text.
-func decodeCursor[T any](list, text string) (T, error) {
-	var c cursor[T]
-	if text == "" {
-		return c.After, nil
-	}
-	data, err := base64.RawURLEncoding.DecodeString(text)
-	if err != nil || json.Unmarshal(data, &c) != nil || c.List != list {
-		return c.After, status.ErrBadRequest.Withf("parameter cursor is not a next_cursor of this list")
-	}
-	return c.After, nil
-}
 
 // nextAfter computes the field "after" for the next page from the current one and its items.
 type nextAfter func(after json.RawMessage, items []json.RawMessage) (any, error)
@@ -42,11 +17,11 @@ type nextAfter func(after json.RawMessage, items []json.RawMessage) (any, error)
 // paged handles a list of the admin service, whose reply has its items in the named field.
 func paged(field string, next nextAfter) func(*call) error {
 	return func(c *call) error {
-		limit, err := c.number("limit", maxPage, maxPage)
+		limit, err := c.query.Count("limit", maxPage, maxPage)
 		if err != nil {
 			return err
 		}
-		after, err := decodeCursor[json.RawMessage](c.operation, c.query["cursor"])
+		after, err := httpapi.DecodeCursor[json.RawMessage](c.operation, c.query)
 		if err != nil {
 			return err
 		}
@@ -77,11 +52,11 @@ func paged(field string, next nextAfter) func(*call) error {
 			if err != nil {
 				return err
 			}
-			if reply["next_cursor"], err = encodeCursor(c.operation, position); err != nil {
+			if reply["next_cursor"], err = httpapi.EncodeCursor(c.operation, position); err != nil {
 				return err
 			}
 		}
-		return c.reply(http.StatusOK, reply)
+		return c.r.Reply(http.StatusOK, reply)
 	}
 }
 

@@ -1,6 +1,7 @@
 package adminhttp
 
 import (
+	"cmp"
 	"strconv"
 	"strings"
 
@@ -16,21 +17,19 @@ type window struct {
 }
 
 func (c *call) window() (w window, err error) {
-	if w.limit, err = c.number("limit", maxPage, maxPage); err != nil {
+	var errs [3]error
+	w.limit, errs[0] = c.query.Count("limit", maxPage, maxPage)
+	w.since, errs[1] = c.query.Time("since")
+	w.until, errs[2] = c.query.Time("until")
+	if err := cmp.Or(errs[:]...); err != nil {
 		return w, err
 	}
-	if w.since, err = c.timestamp("since"); err != nil {
-		return w, err
-	}
-	if w.until, err = c.timestamp("until"); err != nil {
-		return w, err
-	}
-	switch order := c.query["order"]; strings.ToLower(order) {
+	switch strings.ToLower(c.query["order"]) {
 	case "", "oldest":
 	case "newest":
 		w.newest = true
 	default:
-		return w, status.ErrBadRequest.Withf("parameter order is %s: use oldest or newest", status.Quote(order))
+		return w, c.query.Invalid("order", "use oldest or newest")
 	}
 	text, ok := c.query["after"]
 	if !ok {
@@ -40,7 +39,7 @@ func (c *call) window() (w window, err error) {
 		return w, status.ErrBadRequest.Withf("parameter after reads oldest first: omit order")
 	}
 	if w.after, err = strconv.ParseUint(text, 10, 63); err != nil {
-		return w, status.ErrBadRequest.Withf("parameter after is %s: use a sequence number, such as up_to_seq of the last reply", status.Quote(text))
+		return w, c.query.Invalid("after", "use a sequence number, such as up_to_seq of the last reply")
 	}
 	return w, nil
 }

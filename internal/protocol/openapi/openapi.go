@@ -13,6 +13,8 @@ import (
 	"time"
 
 	"go.yaml.in/yaml/v3"
+
+	"github.com/statuswire/statuswire/internal/protocol/httpapi"
 )
 
 //go:embed openapi.yaml
@@ -44,7 +46,7 @@ var load = sync.OnceValues(func() (document, error) {
 func Serve(w http.ResponseWriter, r *http.Request) {
 	doc, err := load()
 	if err != nil {
-		http.Error(w, err.Error(), http.StatusInternalServerError)
+		httpapi.Fail(w, r, err)
 		return
 	}
 	h := w.Header()

@@ -48,6 +48,7 @@ x-anchors:
   - &customCategories {<<: *categories, description: The custom categories.}
   - &silent {<<: *strings, description: Nodes that did not reply. The result may be incomplete.}
   - &nextCursor {type: string, description: Present while there is more. Send it as `cursor`.}
+  - &next {type: string, description: The same as `next_cursor`.}
   - &file {application/octet-stream: {}}
   - &cursor {name: cursor, in: query, description: The `next_cursor` of the previous page., schema: *string}
   - &limit {name: limit, in: query, description: The most items per page., schema: {type: integer, minimum: 1, maximum: 1000}}
@@ -64,7 +65,7 @@ x-anchors:
   - &run {description: The run., content: {application/json: {schema: {$ref: "#/components/schemas/Run"}}}}
   - &socketResponses
     "101": {description: The WebSocket is open.}
-    default: {description: The upgrade was refused; the text says why., content: *text}
+    default: {description: "Refused. A WebSocket handshake gets the reason as text, any other request as JSON.", content: {<<: [*text, *error]}}
 
 tags:
   - {name: publish, description: "For services, with a key's token."}
@@ -183,7 +184,7 @@ paths:
         - *inConversation
         - {name: state, in: query, explode: false, description: "Comma-separated. Default: all.", schema: {type: array, items: {$ref: "#/components/schemas/RunState"}}}
         - {name: limit, in: query, schema: {type: integer, minimum: 1, maximum: 100, default: 50}}
-        - {name: cursor, in: query, description: The `next` of the previous page., schema: *string}
+        - *cursor
       responses:
         <<: *errors
         "200": {description: A page of runs., content: {application/json: {schema: {$ref: "#/components/schemas/RunList"}}}}
@@ -366,10 +367,11 @@ paths:
                 user: {type: [string, integer, "null"]}
       responses:
         "204": {description: Accepted.}
-        "400": {description: The change is malformed., content: *text}
-        "401": {description: "The signature is missing, invalid or already used.", content: *text}
-        "413": {description: "The body exceeds 4,096 bytes.", content: *text}
-        "429": {description: Too many invalid signatures., headers: *retryAfter, content: *text}
+        "400": {description: The change is malformed., content: *error}
+        "401": {description: "The signature is missing, invalid or already used.", content: *error}
+        "413": {description: "The body exceeds 4,096 bytes.", content: *error}
+        "429": {description: Too many invalid signatures., headers: *retryAfter, content: *error}
+        default: {$ref: "#/components/responses/Error"}
 
   /v1/openapi.json:
     get:
@@ -406,7 +408,7 @@ paths:
       description: Served on the listener that the `metrics` setting names.
       responses:
         "200": {description: The metrics., content: *text}
-        "404": {description: This listener does not serve metrics., content: *text}
+        "404": {description: This listener does not serve metrics., content: *error}
 
   /demo.json:
     get:
@@ -430,7 +432,7 @@ paths:
                       type: object
                       required: [user, token, conversations]
                       properties: {user: *userID, token: *string, conversations: {type: array, items: *conversationID}}
-        default: {description: "The demo is off, or the request is not local.", content: *text}
+        default: {description: "The demo is off, or the request is not local.", content: *error}
 
   /:
     get:
@@ -1233,7 +1235,8 @@ components:
       required: [runs]
       properties:
         runs: {type: array, description: "Without questions, parts, error and result.", items: {$ref: "#/components/schemas/Run"}}
-        next: *nextCursor
+        next_cursor: *nextCursor
+        next: *next
 
     Role: {type: string, enum: [operator, viewer, manager, service, responder]}
     Caller:
@@ -1328,6 +1331,7 @@ components:
       properties:
         runs: {type: array, items: {$ref: "#/components/schemas/Run"}}
         next_cursor: *nextCursor
+        next: *next
     ImportResult:
       type: object
       required: [lines, created, updated, unchanged, failed]

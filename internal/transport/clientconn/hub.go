@@ -151,13 +151,25 @@ func (h *Hub) closeSpread(ctx context.Context, open []*Browser) {
 // server's, with its stack and buffers, is gone meanwhile. It is false, and the browser
 // is the caller's still, when the hub is not serving.
 func (h *Hub) Serve(b *Browser) bool {
+	if !h.register(b) {
+		return false
+	}
+	go func() { // ends with the session
+		defer h.running.Done()
+		b.serve()
+	}()
+	return true
+}
+
+// register adds a session to the hub and to h.running, unless the hub is stopping.
+func (h *Hub) register(b *Browser) bool {
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	if h.stopping {
 		return false
 	}
 	h.browsers[b] = struct{}{}
-	h.running.Go(b.serve)
+	h.running.Add(1)
 	return true
 }
 

@@ -19,12 +19,10 @@ import (
 
 	"github.com/statuswire/statuswire/internal/auth/bearer"
 	"github.com/statuswire/statuswire/internal/auth/keyring"
+	"github.com/statuswire/statuswire/internal/protocol/httpapi"
 	"github.com/statuswire/statuswire/internal/protocol/ingest"
 	"github.com/statuswire/statuswire/status"
 )
-
-// Pattern is the route, for an http.ServeMux. The API answers every method.
-const Pattern = "/v1/conversations/{conversation}/statuses"
 
 // Stored is a status that is in the stream.
 type Stored struct {
@@ -105,32 +103,30 @@ func (a *API) Authenticated(r *http.Request) bool {
 	return ok && key.Role == keyring.RoleService
 }
 
-// ServeHTTP publishes the statuses of a request.
-func (a *API) ServeHTTP(w http.ResponseWriter, r *http.Request) {
-	b := &body{source: r.Body, control: http.NewResponseController(w), ended: r.ContentLength == 0}
-	if r.Method != http.MethodPost {
-		w.Header().Set("Allow", http.MethodPost)
-		refuseStranger(w, b, withCode(http.StatusMethodNotAllowed, status.ErrBadRequest.Withf("method %s is not allowed: use POST", status.Quote(r.Method))), 0)
-		return
+// Mount adds the route to router.
+func (a *API) Mount(router *httpapi.Router) {
+	router.Handle("POST /v1/conversations/{conversation}/statuses", a.publish)
+}
+
+func (a *API) publish(r *httpapi.Request) error {
+	id, denied := a.auth.Authenticate(r.Request)
+	if denied != nil {
+		return denied
 	}
-	id, refusal := a.auth.Authenticate(r)
-	if refusal == nil && id.Key.Role != keyring.RoleService {
-		refusal = a.auth.Forbid(r, id, "a key with the role "+string(id.Key.Role)+" may not publish: use a key with the role service")
+	if id.Key.Role != keyring.RoleService {
+		return a.auth.Forbid(r.Request, id, "a key with the role "+string(id.Key.Role)+" may not publish: use a key with the role service")
 	}
-	if refusal != nil {
-		refuseStranger(w, b, refusal.Err, refusal.RetryAfter)
-		return
-	}
+	r.Authenticated = true
 	// Not r.Context: the count in the reply must also be true for a client that has closed
 	// its sending side.
 	ctx, cancel := a.auth.WhileValid(a.running, id)
 	defer cancel()
-	defer b.watch(ctx)()
+	r.CancelReadsWith(ctx)
 
 	p := &publication{api: a, ctx: ctx, request: r, identity: id}
-	if f := p.run(b); f != nil {
-		p.refuse(w, b, f)
-		return
+	if f := p.run(); f != nil {
+		r.Fail(p.httpError(f)) // before cancel, which would cut short the reading of the remaining body
+		return nil
 	}
-	b.reply(w, http.StatusOK, p.result())
+	return r.ReplyRaw(http.StatusOK, p.result())
 }

@@ -22,6 +22,7 @@ import (
 	"github.com/statuswire/statuswire/internal/auth/bearer"
 	"github.com/statuswire/statuswire/internal/auth/keyring"
 	"github.com/statuswire/statuswire/internal/platform/keys"
+	"github.com/statuswire/statuswire/internal/protocol/httpapi"
 	"github.com/statuswire/statuswire/internal/protocol/ingest"
 	"github.com/statuswire/statuswire/internal/store/natsconf"
 	"github.com/statuswire/statuswire/internal/testutil/enginetest"
@@ -111,8 +112,8 @@ func TestAPI(t *testing.T) {
 	// post sends a request to a server of its own, and checks parts of the response.
 	post := func(t *testing.T, stream *memory, opts Options, body io.Reader, header http.Header, want ...string) {
 		t.Helper()
-		mux := http.NewServeMux()
-		mux.Handle(Pattern, New(auth, stream, stream, opts))
+		mux := &httpapi.Router{}
+		New(auth, stream, stream, opts).Mount(mux)
 		server := &http.Server{Handler: mux, ReadHeaderTimeout: time.Minute, ReadTimeout: listenerTimeout, WriteTimeout: listenerTimeout}
 		serverEnd, clientEnd := net.Pipe()
 		closed := make(chan struct{})

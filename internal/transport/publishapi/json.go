@@ -5,8 +5,9 @@ import (
 	"bytes"
 	"io"
 	"sync"
-	"time"
 
+	"github.com/statuswire/statuswire/internal/platform/textenc"
+	"github.com/statuswire/statuswire/internal/protocol/httpapi"
 	"github.com/statuswire/statuswire/status"
 )
 
@@ -26,19 +27,19 @@ var (
 var readers = sync.Pool{New: func() any { return bufio.NewReader(nil) }}
 
 // readJSON publishes a body that is one status or an array of them.
-func (p *publication) readJSON(b *body) *failure {
+func (p *publication) readJSON() *failure {
 	if p.request.ContentLength > maxArrayBytes {
 		return p.reject(errBodyTooLarge, nowhere)
 	}
-	b.until(time.Now().Add(p.api.opts.BodyTimeout))
+	p.request.SetReadTimeout(p.api.opts.BodyTimeout)
 	r := readers.Get().(*bufio.Reader)
-	r.Reset(&capped{b, maxArrayBytes})
+	r.Reset(&capped{p.request, maxArrayBytes})
 	defer func() {
 		r.Reset(nil)
 		readers.Put(r)
 	}()
-	start, err := r.Peek(len(byteOrderMark))
-	if string(start) == byteOrderMark {
+	start, err := r.Peek(len(textenc.BOM))
+	if string(start) == textenc.BOM {
 		_, _ = r.Discard(len(start))
 	}
 	var first byte
@@ -57,7 +58,7 @@ func (p *publication) readJSON(b *body) *failure {
 		return p.reject(asStatusError(err), nowhere)
 	}
 	if len(payload) <= maxLineBytes {
-		payload = trim(payload)
+		payload = httpapi.TrimJSON(payload)
 	}
 	if refusal := p.add(payload, nowhere); refusal != nil {
 		return p.reject(p.explain(refusal, payload), nowhere)

@@ -4,8 +4,8 @@ import (
 	"bytes"
 	"encoding/json"
 	"io"
-	"time"
 
+	"github.com/statuswire/statuswire/internal/protocol/httpapi"
 	"github.com/statuswire/statuswire/status"
 )
 
@@ -16,28 +16,23 @@ const (
 	minBufferBytes = 4 << 10
 	maxBufferBytes = 128 << 10
 
-	byteOrderMark = "\ufeff"
-	whiteSpace    = " \t\r\n"
+	whiteSpace = " \t\r\n"
 )
 
 var errStatusTooLarge = status.ErrTooLarge.Withf("status has more than %d bytes: shorten it", status.MaxMessageBytes)
 
-func trim(payload []byte) []byte {
-	return bytes.Trim(bytes.TrimPrefix(payload, []byte(byteOrderMark)), whiteSpace)
-}
-
 // readStream publishes the lines of the body as they arrive.
-func (p *publication) readStream(b *body) *failure {
+func (p *publication) readStream() *failure {
 	earlier, refusal := p.findProgress()
 	if refusal != nil {
 		return p.reject(refusal, nowhere)
 	}
 	buf := make([]byte, 0, minBufferBytes) // the beginning of a line
 	line := 1
-	b.until(time.Now().Add(p.api.opts.IdleTimeout))
+	p.request.SetReadTimeout(p.api.opts.IdleTimeout)
 	for {
 		begun, firstLine := len(buf), line
-		n, err := b.Read(buf[begun:cap(buf)])
+		n, err := p.request.Read(buf[begun:cap(buf)])
 		buf = buf[:begun+n]
 		complete := 0
 		if err == io.EOF { // only then is a line without a line feed known to be whole
@@ -65,9 +60,9 @@ func (p *publication) readStream(b *body) *failure {
 		case len(rest) > maxLineBytes:
 			return p.reject(p.explain(errStatusTooLarge, rest), line)
 		case len(rest) == 0:
-			b.until(time.Now().Add(p.api.opts.IdleTimeout))
+			p.request.SetReadTimeout(p.api.opts.IdleTimeout)
 		case begun == 0 || line > firstLine: // a new line has begun
-			b.until(time.Now().Add(p.api.opts.BodyTimeout))
+			p.request.SetReadTimeout(p.api.opts.BodyTimeout)
 		}
 		if len(buf) == cap(buf) && cap(buf) < maxBufferBytes {
 			buf = make([]byte, 0, 2*cap(buf))
@@ -77,7 +72,7 @@ func (p *publication) readStream(b *body) *failure {
 }
 
 func (p *publication) addLine(text []byte, line int, earlier progress) *status.Error {
-	if text = trim(text); len(text) == 0 {
+	if text = httpapi.TrimJSON(text); len(text) == 0 {
 		return nil
 	}
 	if p.stored >= earlier.stored {
@@ -99,7 +94,7 @@ func (p *publication) explain(refusal *status.Error, payload []byte) *status.Err
 	}
 	var first json.RawMessage
 	values := json.NewDecoder(bytes.NewReader(payload))
-	if values.Decode(&first) != nil || first[0] != '{' || !bytes.HasPrefix(trim(payload[values.InputOffset():]), []byte("{")) {
+	if values.Decode(&first) != nil || first[0] != '{' || !bytes.HasPrefix(httpapi.TrimJSON(payload[values.InputOffset():]), []byte("{")) {
 		return refusal
 	}
 	if p.form == stream {

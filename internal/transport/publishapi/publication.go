@@ -3,12 +3,12 @@ package publishapi
 import (
 	"context"
 	"mime"
-	"net/http"
 	"strings"
 
 	"github.com/nats-io/nats.go"
 
 	"github.com/statuswire/statuswire/internal/auth/bearer"
+	"github.com/statuswire/statuswire/internal/protocol/httpapi"
 	"github.com/statuswire/statuswire/internal/protocol/ingest"
 	"github.com/statuswire/statuswire/status"
 )
@@ -29,7 +29,7 @@ const (
 type publication struct {
 	api      *API
 	ctx      context.Context // ends on revocation and shutdown
-	request  *http.Request
+	request  *httpapi.Request
 	identity bearer.Identity
 
 	form         form
@@ -49,7 +49,7 @@ type publication struct {
 	sequence   uint64 // of the last one stored
 }
 
-func (p *publication) run(b *body) *failure {
+func (p *publication) run() *failure {
 	if isNDJSON(p.request.Header.Get("Content-Type")) {
 		p.form = stream
 	}
@@ -60,7 +60,7 @@ func (p *publication) run(b *body) *failure {
 	if p.form == stream {
 		read = p.readStream
 	}
-	if f := read(b); f != nil || p.sequence > 0 {
+	if f := read(); f != nil || p.sequence > 0 {
 		return f
 	}
 	if p.stored > 0 { // all were skipped, and the earlier request went on long after them
@@ -85,14 +85,14 @@ func isNDJSON(contentType string) bool {
 func (p *publication) begin() *status.Error {
 	r := p.request
 	var err error
-	if p.conversation, err = status.ParseConversationID(r.PathValue("conversation")); err != nil {
-		return status.ErrBadRequest.Withf("%v", err)
+	if p.conversation, err = r.Conversation(); err != nil {
+		return asStatusError(err)
 	}
 	if !p.identity.Key.CoversConversation(p.conversation) {
 		return p.forbid("conversation " + status.Quote(string(p.conversation)))
 	}
-	if encoding := r.Header.Get("Content-Encoding"); encoding != "" && !strings.EqualFold(encoding, "identity") {
-		return withCode(http.StatusUnsupportedMediaType, status.ErrBadRequest.Withf("Content-Encoding %s is not supported: send the body uncompressed", status.Quote(encoding)))
+	if err := r.CheckEncoding(); err != nil {
+		return asStatusError(err)
 	}
 	var refusal *status.Error
 	if p.key, refusal = idempotencyKey(r.Header, p.identity.Key.Name); refusal != nil {
@@ -112,7 +112,7 @@ func (p *publication) begin() *status.Error {
 }
 
 func (p *publication) forbid(what string) *status.Error {
-	return p.api.auth.Forbid(p.request, p.identity, "the key may not publish to "+what).Err
+	return p.api.auth.Forbid(p.request.Request, p.identity, "the key may not publish to "+what).Err
 }
 
 // reject counts a failure that the sink has not seen.

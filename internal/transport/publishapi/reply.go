@@ -1,25 +1,15 @@
 package publishapi
 
 import (
-	"context"
 	"errors"
 	"fmt"
-	"math"
-	"net/http"
 	"strconv"
-	"time"
 
-	"github.com/statuswire/statuswire/internal/protocol/clienterr"
-	"github.com/statuswire/statuswire/internal/transport/sse"
+	"github.com/statuswire/statuswire/internal/protocol/httpapi"
 	"github.com/statuswire/statuswire/status"
 )
 
-// How much of a refused body is still read.
-const (
-	discardTime   = 5 * time.Second        // from a valid key
-	briefDiscard  = 500 * time.Millisecond // after revocation or shutdown, and without a valid key
-	strangerBytes = 8 << 20                // without a valid key
-)
+var errStopping = status.ErrUnavailable.Withf("the server is shutting down: publish again with the same Idempotency-Key")
 
 // nowhere is the position of a failure that concerns the whole request.
 const nowhere = -1
@@ -30,30 +20,11 @@ type failure struct {
 	position int // an array's index or a stream's line, or nowhere
 }
 
-func withCode(code int, e *status.Error) *status.Error {
-	changed := *e
-	changed.Code = code
-	return &changed
-}
-
 func asStatusError(err error) *status.Error {
 	if e, ok := errors.AsType[*status.Error](err); ok {
 		return e
 	}
 	return status.ErrUnavailable.Withf("the status stream is not available at the moment: publish again with the same Idempotency-Key")
-}
-
-// forHTTP gives an error of the NATS protocol its HTTP status.
-func forHTTP(e *status.Error) *status.Error {
-	switch {
-	case e.ErrCode == status.ErrUnknownConversation.ErrCode:
-		return withCode(http.StatusNotFound, e)
-	case e.ErrCode == status.ErrTooLarge.ErrCode:
-		return withCode(http.StatusRequestEntityTooLarge, e)
-	case e.ErrCode < status.ErrBadSubject.ErrCode: // JetStream's
-		return status.ErrUnavailable.Withf("the stream did not store the status: %s", e.Description)
-	}
-	return e
 }
 
 // result is the body of a successful response.
@@ -70,12 +41,19 @@ func (p *publication) result() []byte {
 	if p.form != single {
 		out = fmt.Appendf(out, `,"stored":%d,"duplicates":%d`, p.stored, p.duplicates)
 	}
-	return append(out, "}\n"...)
+	return append(out, '}')
 }
 
-// refuse answers an authenticated request that failed.
-func (p *publication) refuse(w http.ResponseWriter, b *body, f *failure) {
-	e, fields := forHTTP(f.err), ""
+// httpError returns the error for a failed request, with its position and the number of statuses
+// that were stored before it.
+func (p *publication) httpError(f *failure) *httpapi.Error {
+	e, fields := httpapi.FromNATS(f.err), ""
+	switch {
+	case e.ErrCode < status.ErrBadSubject.ErrCode: // lower codes are JetStream's
+		e = status.ErrUnavailable.Withf("the stream did not store the status: %s", e.Description)
+	case e == httpapi.ErrBodyTooSlow:
+		e = e.Withf("%s, and keep an idle stream open with empty lines", e.Description)
+	}
 	switch {
 	case f.position == nowhere:
 	case p.form == array:
@@ -86,27 +64,5 @@ func (p *publication) refuse(w http.ResponseWriter, b *body, f *failure) {
 	if p.form != single {
 		fields += fmt.Sprintf(`,"stored":%d`, p.stored)
 	}
-	writeError(w, b, e, 0, fields)
-	if p.ctx.Err() != nil {
-		b.discard(context.Background(), briefDiscard, math.MaxInt64)
-		return
-	}
-	b.discard(p.ctx, discardTime, math.MaxInt64)
-}
-
-// refuseStranger answers a request without a valid service key, and closes its connection.
-func refuseStranger(w http.ResponseWriter, b *body, e *status.Error, retryAfter int) {
-	w.Header().Set("Connection", "close")
-	writeError(w, b, e, retryAfter, "")
-	b.discard(context.Background(), briefDiscard, strangerBytes)
-}
-
-// writeError sends the usual error object with further fields, each preceded by a comma.
-func writeError(w http.ResponseWriter, b *body, e *status.Error, retryAfter int, fields string) {
-	if e.Retryable() {
-		retryAfter = max(retryAfter, 1)
-	}
-	sse.SetRefusal(w.Header(), retryAfter, e)
-	content := clienterr.JSON(e, retryAfter)
-	b.reply(w, e.Code, append(content[:len(content)-len("}}")], fields+"}}\n"...))
+	return &httpapi.Error{Err: e, Fields: fields}
 }

@@ -82,6 +82,14 @@ func (o *Outbox) Init(conn net.Conn, bounds Bounds, owner Owner) {
 	o.try = func(fd uintptr) { o.n, o.err = sendNow(fd, o.buf) }
 }
 
+// LimitUnsent limits the kernel's send buffer as Init does, for a socket that an Outbox writes to
+// only through a wrapper.
+func LimitUnsent(conn syscall.Conn) {
+	if raw, err := conn.SyscallConn(); err == nil {
+		boundUnsent(raw)
+	}
+}
+
 // Hold has everything wait in the queue until Begin, or Close. Before anything
 // is written.
 func (o *Outbox) Hold() { o.writing, o.held = true, true }

@@ -1,12 +1,12 @@
 package sse
 
 import (
-	"bytes"
 	"slices"
 	"strconv"
 	"time"
 
 	"github.com/statuswire/statuswire/internal/delivery/fanout"
+	"github.com/statuswire/statuswire/internal/protocol/strictjson"
 	"github.com/statuswire/statuswire/internal/transport/cursor"
 	"github.com/statuswire/statuswire/status"
 )
@@ -35,7 +35,7 @@ func encodeEvent(dst []byte, m *fanout.Message, _ string, _ uint8) []byte {
 
 func appendStatus(b []byte, id cursor.ID, data []byte) []byte {
 	b = id.Append(append(b, "id: "...))
-	return appendEvent(append(b, '\n'), "status", oneLine(data))
+	return appendEvent(append(b, '\n'), "status", strictjson.OneLine(data))
 }
 
 // encodeTruncated is encodeEvent for a stream that does not want the status.
@@ -76,18 +76,4 @@ func appendOpening(b []byte, wait time.Duration, id cursor.ID, asEvent bool) []b
 		return appendEvent(b, "position", []byte("{}"))
 	}
 	return append(b, '\n')
-}
-
-// oneLine is JSON without line ends, which can only stand between its tokens.
-func oneLine(data []byte) []byte {
-	if bytes.IndexByte(data, '\n') < 0 && bytes.IndexByte(data, '\r') < 0 {
-		return data
-	}
-	line := bytes.Clone(data)
-	for i, c := range line {
-		if c == '\n' || c == '\r' {
-			line[i] = ' '
-		}
-	}
-	return line
 }

@@ -3,13 +3,13 @@ package sse
 import (
 	"context"
 	"math/rand/v2"
-	"net/http"
 	"time"
 
 	"github.com/statuswire/statuswire/internal/delivery/fanout"
 	"github.com/statuswire/statuswire/internal/observability/metrics"
 	"github.com/statuswire/statuswire/internal/platform/limit"
 	"github.com/statuswire/statuswire/internal/protocol/clienterr"
+	"github.com/statuswire/statuswire/internal/protocol/httpapi"
 	"github.com/statuswire/statuswire/internal/transport/clientconn"
 	"github.com/statuswire/statuswire/internal/transport/cursor"
 	"github.com/statuswire/statuswire/status"
@@ -22,37 +22,32 @@ import (
 // browser has everything; categories are filtered here. Each counts as a
 // subscription of its own.
 type events struct {
-	eventStream
-	stream *Stream
-	query  eventsQuery
-	subs   []*clientconn.Subscription // set by open, before anything is delivered
-	all    *clientconn.Subscription   // the one for all categories, or nil
-	up     *fanout.Subscription
+	conversation status.ConversationID
+	stream       *Stream
+	query        eventsQuery
+	subs         []*clientconn.Subscription // set by open, before anything is delivered
+	all          *clientconn.Subscription   // the one for all categories, or nil
+	up           *fanout.Subscription
 }
 
-// Events reads what a request for events asks for, or says what is wrong with it.
-func Events(r *http.Request) (Body, error) {
-	q, err := parseEventsQuery(r)
+// Events parses a request for a conversation's events.
+func Events(r *httpapi.Request) (Source, error) {
+	c, err := r.Conversation()
 	if err != nil {
 		return nil, err
 	}
-	return &events{query: q}, nil
+	q, err := parseEventsQuery(r.Request)
+	return &events{conversation: c, query: q}, err
 }
 
-// eventStream is the part of Body that all streams of server-sent events share.
-type eventStream struct{}
-
-func (eventStream) name() string        { return "sse" }
-func (eventStream) contentType() string { return "text/event-stream" }
-
-// open implements Body: it returns when everything new arrives.
+// open implements Source: it returns when everything new arrives.
 func (e *events) open(s *Stream) error {
 	e.stream = s
 	if r := e.admit(); r.Is() {
 		s.Note(e.wanted(), r)
 		return clienterr.End(clienterr.CloseRefused(r))
 	}
-	start, err := cursor.Begin(&s.Browser, s.conversation, e.query.from)
+	start, err := cursor.Begin(&s.Browser, e.conversation, e.query.from)
 	if err != nil {
 		return err
 	}
@@ -62,7 +57,7 @@ func (e *events) open(s *Stream) error {
 	for _, sub := range e.subs {
 		sub.ListenBy(e.up) // when one ends, all do
 		if !s.Keep(sub) {
-			r := clienterr.LostAccess(s.conversation)
+			r := clienterr.LostAccess(e.conversation)
 			s.Note(sub.Subject(), r)
 			return clienterr.End(clienterr.CloseRefused(r))
 		}
@@ -71,10 +66,7 @@ func (e *events) open(s *Stream) error {
 	for _, st := range start.Snapshot(e.wants, e.query.filter) {
 		opening = appendStatus(opening, st.ID, st.Data)
 	}
-	if !s.answer(opening) {
-		return clienterr.End(clienterr.CloseDone())
-	}
-	return nil
+	return s.begin(opening)
 }
 
 // subject is what is subscribed to upstream.
@@ -82,11 +74,11 @@ func (e *events) subject() string {
 	if len(e.subs) == 1 {
 		return e.subs[0].Subject() // in the order of the stream all the same
 	}
-	return status.ConversationSubjects(e.stream.conversation)
+	return status.ConversationSubjects(e.conversation)
 }
 
-// shut implements Body.
-func (e *events) shut(s *Stream) {
+// release implements Source.
+func (e *events) release(s *Stream) {
 	if e.up != nil {
 		s.endpoint.fanout.Unsubscribe(e.up)
 	}
@@ -95,9 +87,9 @@ func (e *events) shut(s *Stream) {
 // wanted is the subject that stands for all that is asked for, in the audit.
 func (e *events) wanted() string {
 	if len(e.query.categories) == 1 {
-		return status.Subject(e.stream.conversation, e.query.categories[0])
+		return status.Subject(e.conversation, e.query.categories[0])
 	}
-	return status.ConversationSubjects(e.stream.conversation)
+	return status.ConversationSubjects(e.conversation)
 }
 
 // admit decides which subscriptions the stream has, and counts them.
@@ -106,14 +98,14 @@ func (e *events) admit() clienterr.Refusal {
 	if len(e.query.categories) > 0 {
 		return e.take(e.query.categories)
 	}
-	e.all = s.subscription(status.ConversationSubjects(s.conversation), "")
+	e.all = s.subscription(status.ConversationSubjects(e.conversation), "")
 	e.subs = []*clientconn.Subscription{e.all}
 	r := s.Admit(e.subs...)
 	if r != (clienterr.Refusal{Why: metrics.RefusalPermission}) {
 		return e.inWords(r)
 	}
 	// A login decision of somebody's own may grant single categories.
-	if granted := s.granted(); len(granted) > 0 {
+	if granted := s.GrantedCategories(e.conversation); len(granted) > 0 {
 		e.all = nil
 		return e.take(granted)
 	}
@@ -125,7 +117,7 @@ func (e *events) take(categories []status.Category) clienterr.Refusal {
 	s := e.stream
 	e.subs = make([]*clientconn.Subscription, len(categories))
 	for i, c := range categories {
-		subject := status.Subject(s.conversation, c)
+		subject := status.Subject(e.conversation, c)
 		e.subs[i] = s.subscription(subject, string(c))
 	}
 	return e.inWords(s.Admit(e.subs...))
@@ -144,8 +136,11 @@ func (e *events) inWords(r clienterr.Refusal) clienterr.Refusal {
 	return r.InWords()
 }
 
-// serve implements Body.
-func (eventStream) serve(s *Stream) clienterr.Closing {
+// serve implements Source.
+func (*events) serve(s *Stream) clienterr.Closing { return s.sendHeartbeats() }
+
+// sendHeartbeats sends a comment at intervals until the stream ends, and returns why it ended.
+func (s *Stream) sendHeartbeats() clienterr.Closing {
 	for {
 		// Comments show a proxy that the stream lives, and the kernel, by what is not
 		// acknowledged, that the browser does not: see giveUpAfter.
@@ -157,21 +152,11 @@ func (eventStream) serve(s *Stream) clienterr.Closing {
 		if s.IsClosing() {
 			return clienterr.CloseDone() // the deadline just set would have undone close's
 		}
-		if why, over := s.listen(); over {
+		if why, ended := s.awaitInput(); ended {
 			return why
 		}
 		s.Outbox().Put(heartbeat)
 	}
-}
-
-// farewell implements Body: why, and when to come back, which EventSource does by
-// itself. It then hears what is final as an HTTP status.
-func (eventStream) farewell(why clienterr.Closing) []byte {
-	if why.Wire == nil {
-		return nil
-	}
-	wait := reconnectAfter() + time.Duration(why.RetryAfter)*time.Second
-	return appendEvent(appendRetry(nil, wait), "error", clienterr.JSON(why.Wire, why.RetryAfter))
 }
 
 // reconnectAfter is how long a browser is to wait before it comes back: not all

@@ -2,10 +2,11 @@ package sse
 
 import (
 	"context"
-	"net/http"
 
 	"github.com/statuswire/statuswire/internal/delivery/latest"
 	"github.com/statuswire/statuswire/internal/protocol/clienterr"
+	"github.com/statuswire/statuswire/internal/protocol/httpapi"
+	"github.com/statuswire/statuswire/internal/protocol/strictjson"
 	"github.com/statuswire/statuswire/internal/transport/clientconn"
 	"github.com/statuswire/statuswire/status"
 )
@@ -13,19 +14,18 @@ import (
 // latestEvents answers a request with the user's latest feed. Its events have no ids,
 // because every connection starts with the whole state.
 type latestEvents struct {
-	eventStream
 	*clientconn.Subscription
 	categories string        // the end of the subject: "" or ".engine,tool"
 	complete   chan struct{} // closed by the first ready event; nil when following
 }
 
 // Latest parses a request for the latest feed.
-func Latest(r *http.Request) (Body, error) {
-	q, err := QueryValues(r.URL.RawQuery, "categories", "follow")
+func Latest(r *httpapi.Request) (Source, error) {
+	q, err := httpapi.ParseQuery(r.URL.RawQuery, "categories", "follow")
 	if err != nil {
 		return nil, err
 	}
-	categories, err := parseCategories(q)
+	categories, err := q.Categories()
 	if err != nil {
 		return nil, err
 	}
@@ -33,14 +33,14 @@ func Latest(r *http.Request) (Body, error) {
 	if len(categories) > 0 {
 		l.categories = "." + q["categories"]
 	}
-	follow, err := parseFlag(q, "follow")
-	if _, set := q["follow"]; set && !follow {
+	follow, err := q.Bool("follow", true)
+	if !follow {
 		l.complete = make(chan struct{})
 	}
 	return l, err
 }
 
-// open implements Body.
+// open implements Source.
 func (l *latestEvents) open(s *Stream) error {
 	subject := status.LatestSubject(s.Grant().User) + l.categories
 	l.Subscription = s.subscription(subject, "")
@@ -49,17 +49,17 @@ func (l *latestEvents) open(s *Stream) error {
 		s.Note(subject, r)
 		return clienterr.End(clienterr.CloseRefused(r))
 	}
-	if !s.answer(append(appendRetry(nil, reconnectAfter()), '\n')) {
-		return clienterr.End(clienterr.CloseDone())
+	if err := s.begin(append(appendRetry(nil, reconnectAfter()), '\n')); err != nil {
+		return err
 	}
 	feed.Start()
 	return nil
 }
 
-// serve implements Body.
+// serve implements Source.
 func (l *latestEvents) serve(s *Stream) clienterr.Closing {
 	if l.complete == nil {
-		return l.eventStream.serve(s)
+		return s.sendHeartbeats()
 	}
 	ctx, cancel := context.WithTimeout(s.Context(), s.endpoint.opts.PingInterval+s.endpoint.opts.PongTimeout)
 	defer cancel()
@@ -72,12 +72,12 @@ func (l *latestEvents) serve(s *Stream) clienterr.Closing {
 	}
 }
 
-// shut implements Body: the feed ends with its subscription.
-func (*latestEvents) shut(*Stream) {}
+// release implements Source: the feed ends with its subscription.
+func (*latestEvents) release(*Stream) {}
 
 // Send implements latest.Sink.
 func (l *latestEvents) Send(e latest.Event) {
-	l.Outbox().Deliver(l.Tally(), appendEvent(make([]byte, 0, len(e.JSON)+32), e.Type, oneLine(e.JSON)), false)
+	l.Outbox().Deliver(l.Tally(), appendEvent(make([]byte, 0, len(e.JSON)+32), e.Type, strictjson.OneLine(e.JSON)), false)
 	if e.Type == latest.TypeReady && l.complete != nil {
 		l.Drop() // the feed sends nothing more
 		close(l.complete)

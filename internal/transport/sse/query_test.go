@@ -1,9 +1,6 @@
 package sse_test
 
 import (
-	"bytes"
-	"encoding/json"
-	"math/big"
 	"net/http"
 	"net/url"
 	"reflect"
@@ -11,7 +8,6 @@ import (
 	"strconv"
 	"strings"
 	"testing"
-	"unicode/utf8"
 
 	"github.com/statuswire/statuswire/internal/transport/sse"
 	"github.com/statuswire/statuswire/status"
@@ -76,57 +72,6 @@ func FuzzEventsQuery(f *testing.F) {
 		}
 		if strings.Trim(epoch, "0123456789abcdefghijklmnopqrstuvwxyz") != "" || len(epoch) > 32 || dashed && epoch == "" {
 			t.Fatalf("%q and %q give the epoch %q", query, id, epoch)
-		}
-	})
-}
-
-// FuzzHistoryQuery holds that the edge is asked exactly what the query says, in a
-// JSON object with no other fields.
-func FuzzHistoryQuery(f *testing.F) {
-	for _, seed := range []string{
-		"", "categories=engine,tool&after=120&since=2026-01-19T12:00:00Z&limit=1000&min_priority=normal",
-		"limit=-1", "limit=1e3", "after=18446744073709551616", `since="}`, "min_priority=%22%2C%22after%22%3A1", "limit=&after=", "seen=1", "limit=0", "after=0", "epoch=d9fdx0sj3k3z&after=7", "epoch=%22",
-	} {
-		f.Add(seed)
-	}
-	f.Fuzz(func(t *testing.T, query string) {
-		r := &http.Request{URL: &url.URL{RawQuery: query}}
-		ask, err := sse.HistoryQuery(r)
-		if err != nil {
-			if len(err.Error()) > 400 {
-				t.Fatalf("an error of %d bytes: %s", len(err.Error()), err)
-			}
-			return
-		}
-		var got map[string]any
-		d := json.NewDecoder(bytes.NewReader(ask))
-		d.UseNumber()
-		if err := d.Decode(&got); err != nil {
-			t.Fatalf("%q asks %q: %v", query, ask, err)
-		}
-		values := r.URL.Query()
-		for name := range got {
-			if !values.Has(name) {
-				t.Fatalf("%q asks %q", query, ask)
-			}
-		}
-		for name := range values {
-			given := values.Get(name)
-			switch v := got[name].(type) {
-			case string:
-				if utf8.ValidString(given) && v != given {
-					t.Fatalf("%q asks %q", query, ask)
-				}
-			case json.Number:
-				if n, ok := new(big.Int).SetString(given, 10); !ok || n.String() != v.String() {
-					t.Fatalf("%q asks %q", query, ask)
-				}
-			case []any:
-			default:
-				if name != "after" || strings.Trim(given, "0") != "" {
-					t.Fatalf("%q asks %q, without %s", query, ask, name)
-				}
-			}
 		}
 	})
 }

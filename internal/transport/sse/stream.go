@@ -1,20 +1,21 @@
 package sse
 
 import (
+	"bytes"
 	"errors"
-	"io"
+	"fmt"
 	"log/slog"
-	"net"
 	"net/http"
 	"net/netip"
 	"os"
 	"strconv"
 	"time"
 
-	"github.com/statuswire/statuswire/internal/auth/session"
 	"github.com/statuswire/statuswire/internal/delivery/fanout"
 	"github.com/statuswire/statuswire/internal/protocol/clienterr"
+	"github.com/statuswire/statuswire/internal/protocol/httpapi"
 	"github.com/statuswire/statuswire/internal/transport/clientconn"
+	"github.com/statuswire/statuswire/internal/transport/httpconn"
 	"github.com/statuswire/statuswire/status"
 )
 
@@ -37,124 +38,117 @@ func New(hub *clientconn.Hub, f *fanout.Fanout, opts Options) *Endpoint {
 	return &Endpoint{hub: hub, fanout: f, opts: opts}
 }
 
-// Stream is a browser's connection that answers one GET request, and ends with that. The
-// connection is the HTTP server's no more, so a stream has the queue of a
-// browser, its bounds and its end, and a kick or a change of access reaches it from the moment
-// that it logs in.
+// Stream is a session that serves one request for events. It owns its connection, which net/http
+// has handed over.
 type Stream struct {
 	clientconn.Browser
-	endpoint     *Endpoint
-	conversation status.ConversationID
-	token        string      // "" for none
-	header       http.Header // of whatever the answer is
-	body         Body
-	saidAll      bool // the browser has closed its side, see listen; its goroutine's
+	clientconn.HTTPTransport
+	endpoint *Endpoint
+	token    string      // "" for none
+	header   http.Header // for the response, successful or not
+	source   Source
 }
 
-// Body is what a stream answers with. All but farewell belong to the stream's
-// goroutine.
-type Body interface {
-	// name is what operators see as the client's language.
-	name() string
-	contentType() string
-	// open decides whether there is an answer, when the user has logged in, and
-	// begins it. The error is made by clienterr.End.
+// Source produces the events of a stream. Its methods run on the stream's goroutine.
+type Source interface {
+	// open authorizes the logged-in user and begins the response. The error is made by
+	// clienterr.End.
 	open(s *Stream) error
-	// serve goes on until the end, and says why. It is called after open alone.
+	// serve runs after a successful open until the stream ends, and returns why it ended.
 	serve(s *Stream) clienterr.Closing
-	// shut lets go of what open took, if it was called.
-	shut(s *Stream)
-	// farewell is what is written last once the answer has begun.
-	farewell(why clienterr.Closing) []byte
+	// release frees what open acquired. It is also called if open failed or never ran.
+	release(s *Stream)
 }
 
-// Stream makes a stream of a connection whose request was read. token is "" for none;
-// header is of whatever the answer is.
-func (e *Endpoint) Stream(conn net.Conn, remote netip.AddrPort, slot clientconn.Slot, c status.ConversationID, token string, header http.Header, b Body) *Stream {
-	s := &Stream{endpoint: e, conversation: c, token: token, header: header, body: b}
+// Serve takes over the request's connection and starts a stream on it. token may be empty. If
+// Serve returns an error, the caller must release slot.
+func (e *Endpoint) Serve(r *httpapi.Request, remote netip.AddrPort, slot clientconn.Slot, token string, source Source) error {
+	hijacker, ok := r.Writer.(http.Hijacker)
+	if !ok {
+		return httpapi.Errorf(http.StatusHTTPVersionNotSupported, "%s is not supported: configure the proxy to use HTTP/1.1", r.Proto)
+	}
+	conn, _, err := hijacker.Hijack()
+	if err != nil {
+		return status.ErrUnavailable.Withf("%s", clienterr.ReasonUnavailable)
+	}
+	conn = httpconn.Unwrapped(conn)
+	_ = conn.SetDeadline(time.Time{})
+	s := &Stream{endpoint: e, token: token, header: r.Writer.Header().Clone(), source: source}
 	s.Init(e.hub, conn, remote, slot, s)
 	s.Outbox().Hold()
 	giveUpAfter(conn, e.opts.PingInterval+e.opts.PongTimeout)
-	return s
+	if !e.hub.Serve(&s.Browser) {
+		slot.Leave()
+		_ = conn.Close()
+	}
+	return nil
 }
 
 // Run implements clientconn.Dialect.
 func (s *Stream) Run() *clienterr.Closing {
-	defer s.body.shut(s)
-	why := clienterr.CloseDone()
-	var end *clienterr.EndError
-	switch err := s.open(); {
-	case err == nil:
-		why = s.body.serve(s)
-	case errors.As(err, &end):
-		why = end.Closing
+	defer s.source.release(s)
+	err := s.LogInWithBearer(s.token, "sse")
+	if err == nil {
+		err = s.source.open(s)
 	}
-	return &why
+	if err != nil {
+		return new(clientconn.ClosingFor(err))
+	}
+	return new(s.source.serve(s))
 }
 
-// open logs in and has the answer begin.
-func (s *Stream) open() error {
-	if s.token == "" {
-		return clienterr.End(clienterr.CloseDenied(clienterr.ReasonNoBearer))
-	}
-	if err := s.LogIn(session.Login{Token: s.token, Lang: s.body.name()}, ""); err != nil {
-		return err
-	}
-	return s.body.open(s)
-}
-
-// answer begins the answer; what was written before goes out behind first. It is
-// false when the stream has ended meanwhile. Safe from any goroutine.
-func (s *Stream) answer(first []byte) bool {
+// begin starts the response with first, followed by the events that are already queued. It fails
+// if the stream has ended meanwhile.
+func (s *Stream) begin(first []byte) error {
 	h := s.header.Clone()
-	h.Set("Content-Type", s.body.contentType())
-	h.Set("Cache-Control", "no-store, no-transform")
-	h.Set("X-Content-Type-Options", "nosniff")
-	h.Set("X-Accel-Buffering", "no") // nginx would keep it until it has some more
-	return s.Outbox().Begin(rawAnswer(http.StatusOK, h, first))
+	httpapi.SetStreamHeaders(h, "text/event-stream")
+	if !s.Outbox().Begin(rawResponse(http.StatusOK, h, first)) {
+		return clienterr.End(clienterr.CloseDone())
+	}
+	return nil
 }
 
-// Last implements clientconn.Dialect: the whole answer, if none has begun.
+// Last implements clientconn.Dialect. It returns a whole error response if none has begun, and
+// otherwise an error event with a delay. EventSource reconnects after that delay, and then gets a
+// permanent error as an HTTP status.
 func (s *Stream) Last(why clienterr.Closing) []byte {
-	if s.Outbox().Seal() {
-		return s.body.farewell(why)
-	}
+	begun := s.Outbox().Seal()
 	if why.Wire == nil {
 		return nil
 	}
-	h := s.header.Clone()
-	body := refusalBody(why.Wire, why.RetryAfter)
-	SetRefusal(h, why.RetryAfter, why.Wire)
-	h.Set("Content-Length", strconv.Itoa(len(body)))
-	return rawAnswer(why.Wire.Code, h, body)
-}
-
-// Transport implements clientconn.Dialect.
-func (*Stream) Transport() string { return "sse" }
-
-// Told implements clientconn.Dialect.
-func (s *Stream) Told(why clienterr.Closing) (reason string, code int) {
-	if why.Wire == nil {
-		return why.Reason, 0
+	if begun {
+		delay := reconnectAfter() + time.Duration(why.RetryAfter)*time.Second
+		return appendEvent(appendRetry(nil, delay), "error", clienterr.JSON(why.Wire, why.RetryAfter))
 	}
-	return why.Wire.Description, why.Wire.Code
+	h := s.header.Clone()
+	body := append((&httpapi.Error{Err: why.Wire, RetryAfter: why.RetryAfter}).Encode(h), '\n')
+	h.Set("Content-Length", strconv.Itoa(len(body)))
+	return rawResponse(why.Wire.Code, h, body)
 }
 
-// LastWait implements clientconn.Dialect: nothing is said to the last words.
-func (*Stream) LastWait() time.Duration { return 0 }
+// rawResponse encodes an HTTP/1.1 response that ends with its connection. body may be only the
+// beginning of the body.
+func rawResponse(code int, h http.Header, body []byte) []byte {
+	h.Set("Connection", "close")
+	h.Set("Date", time.Now().UTC().Format(http.TimeFormat))
+	var b bytes.Buffer
+	fmt.Fprintf(&b, "HTTP/1.1 %d %s\r\n", code, http.StatusText(code))
+	_ = h.Write(&b) // writing to a buffer cannot fail
+	b.WriteString("\r\n")
+	b.Write(body)
+	return b.Bytes()
+}
 
 // SubEnded implements clientconn.Dialect: without it there is nothing to stay for.
 func (s *Stream) SubEnded(_ *clientconn.Subscription, r clienterr.Refusal) {
 	s.Close(clienterr.CloseRefused(r))
 }
 
-// listen waits for the browser, until the read deadline or wake. It is over when the
-// browser has gone, or has said something, or the stream is closed. One that has
-// gone looks like one that reads on and has closed its own side alone: it saidAll.
-func (s *Stream) listen() (why clienterr.Closing, over bool) {
-	var scrap [512]byte
-	n, err := s.Conn().Read(scrap[:])
-	s.saidAll = errors.Is(err, io.EOF)
+// awaitInput reads until the read deadline. ended is true if the client has closed the connection
+// or sent something, or if the stream was closed.
+func (s *Stream) awaitInput() (why clienterr.Closing, ended bool) {
+	var buf [512]byte
+	n, err := s.Conn().Read(buf[:])
 	switch {
 	case n > 0:
 		return clienterr.CloseInput(), true
@@ -164,9 +158,6 @@ func (s *Stream) listen() (why clienterr.Closing, over bool) {
 	return clienterr.Closing{}, false
 }
 
-// wake has listen return, now and from now on. Safe from any goroutine.
-func (s *Stream) wake() { _ = s.Conn().SetReadDeadline(time.Now()) }
-
 // Rest implements clientconn.Dialect.
 func (s *Stream) Rest(scrap []byte) (int, error) { return s.Conn().Read(scrap) }
 
@@ -175,16 +166,4 @@ func (s *Stream) subscription(subject, sid string) *clientconn.Subscription {
 	sub := &clientconn.Subscription{}
 	sub.Init(&s.Browser, subject, "", sid)
 	return sub
-}
-
-// granted is the categories of the conversation that the grant lets be subscribed
-// to one by one.
-func (s *Stream) granted() (all []status.Category) {
-	g := s.Grant()
-	for _, name := range s.Categories(s.conversation) {
-		if c := status.Category(name); g.CanSubscribe(status.Subject(s.conversation, c), "") {
-			all = append(all, c)
-		}
-	}
-	return all
 }

@@ -13,6 +13,8 @@ import (
 	"path"
 	"strings"
 	"time"
+
+	"github.com/statuswire/statuswire/internal/protocol/httpapi"
 )
 
 // A file of the site, ready to send.
@@ -52,13 +54,12 @@ func (s Site) AddAll(files fs.FS) error {
 func (s Site) Serve(w http.ResponseWriter, r *http.Request, urlPath, policy, notFound string) {
 	setSecurityHeaders(w.Header(), policy)
 	if r.Method != http.MethodGet && r.Method != http.MethodHead {
-		w.Header().Set("Allow", "GET, HEAD")
-		http.Error(w, "method not allowed; use GET or HEAD", http.StatusMethodNotAllowed)
+		httpapi.MethodNotAllowed(w, r, http.MethodGet, http.MethodHead)
 		return
 	}
 	f, ok := s[urlPath]
 	if !ok {
-		http.Error(w, notFound, http.StatusNotFound)
+		httpapi.NotFound(notFound).ServeHTTP(w, r)
 		return
 	}
 	w.Header().Set("Content-Type", f.contentType)

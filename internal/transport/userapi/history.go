@@ -1,0 +1,180 @@
+package userapi
+
+import (
+	"cmp"
+	"encoding/json"
+	"strconv"
+
+	"github.com/nats-io/nats.go"
+
+	"github.com/statuswire/statuswire/internal/observability/metrics"
+	"github.com/statuswire/statuswire/internal/protocol/clienterr"
+	"github.com/statuswire/statuswire/internal/protocol/httpapi"
+	"github.com/statuswire/statuswire/internal/protocol/strictjson"
+	"github.com/statuswire/statuswire/internal/transport/relay"
+	"github.com/statuswire/statuswire/status"
+)
+
+// History replies with stored statuses, one JSON object per line, and a last line with the
+// outcome. It sends edge.<c>.history as a WebSocket client does, so the same limits and flow
+// control apply.
+func History(s *Session) error {
+	c, err := s.request.Conversation()
+	if err != nil {
+		return err
+	}
+	query, err := parseHistoryQuery(s.request.URL.RawQuery)
+	if err != nil {
+		return err
+	}
+	subject := status.EdgeSubject(c, status.EdgeHistory)
+	if r := query.authorize(s, c, subject); r.Is() {
+		s.Note(subject, r)
+		return clienterr.End(clienterr.CloseRefused(r))
+	}
+	body, err := json.Marshal(query)
+	if err != nil {
+		return err
+	}
+	s.response.describe("application/x-ndjson", unknownLength)
+	h := &historyWriter{session: s, ended: make(chan clienterr.Closing, 1)}
+	if err := s.Ask(subject, body, h); err != nil {
+		return err
+	}
+	// The request's context is of no use here: it also ends when a client closes only its sending
+	// side. A client that has gone is noticed at the next write.
+	select {
+	case why := <-h.ended:
+		// Closing waits only a second for queued data, and the client may need longer.
+		s.Outbox().Drained(s.Context())
+		return clienterr.End(why)
+	case <-s.Outbox().Finished():
+	case <-s.Context().Done():
+	}
+	return nil
+}
+
+// historyQuery is the payload of edge.<c>.history. The edge validates the values.
+type historyQuery struct {
+	Categories   []status.Category `json:"categories,omitempty"` // none: all
+	Epoch        string            `json:"epoch,omitempty"`
+	After        uint64            `json:"after,omitempty"`
+	Since        string            `json:"since,omitempty"`
+	Limit        *int64            `json:"limit,omitempty"`
+	Last         *int64            `json:"last,omitempty"`
+	MaxAgeMillis *int64            `json:"max_age_ms,omitempty"`
+	MinPriority  string            `json:"min_priority,omitempty"`
+}
+
+func parseHistoryQuery(raw string) (historyQuery, error) {
+	q, err := httpapi.ParseQuery(raw, "categories", "epoch", "after", "since", "limit", "min_priority", "last", "max_age_ms")
+	if err != nil {
+		return historyQuery{}, err
+	}
+	for name, value := range q {
+		if value == "" {
+			return historyQuery{}, status.ErrBadRequest.Withf("parameter %s is empty: set a value or omit it", name)
+		}
+	}
+	h := historyQuery{Epoch: q["epoch"], Since: q["since"], MinPriority: q["min_priority"]}
+	var errs [5]error
+	h.Categories, errs[0] = q.Categories()
+	h.After, errs[1] = q.Sequence("after")
+	h.Limit, errs[2] = q.Int("limit")
+	h.Last, errs[3] = q.Int("last")
+	h.MaxAgeMillis, errs[4] = q.Int("max_age_ms")
+	return h, cmp.Or(errs[:]...)
+}
+
+// authorize checks the request as a PUB, and each category as a SUB. A query for all categories
+// is narrowed to those granted, because an external auth callout may grant single categories.
+func (q *historyQuery) authorize(s *Session, c status.ConversationID, subject string) clienterr.Refusal {
+	if r := s.MayPublish(subject).InWords(); r.Is() {
+		return r
+	}
+	grant := s.Grant()
+	notGranted := clienterr.Refusal{Why: metrics.RefusalPermission}.InWords()
+	if len(q.Categories) == 0 && !grant.CanSubscribe(status.ConversationSubjects(c), "") {
+		if q.Categories = s.GrantedCategories(c); len(q.Categories) == 0 {
+			return notGranted
+		}
+	}
+	for _, category := range q.Categories {
+		if !grant.CanSubscribe(status.Subject(c, category), "") {
+			return notGranted
+		}
+	}
+	return clienterr.Refusal{}
+}
+
+// historyWriter writes the edge's reply as lines. It implements relay.Receiver.
+type historyWriter struct {
+	session *Session
+	ended   chan clienterr.Closing // receives one value
+	lines   int
+}
+
+// Part implements relay.Receiver.
+func (h *historyWriter) Part(header nats.Header, data []byte) {
+	s, subject := h.session, header.Get(status.HeaderSubject)
+	s.begin()
+	if g := s.Grant(); g.Filters() && !g.CanReceive(subject, "") {
+		return
+	}
+	if !status.WellFormed(data) { // it was written to the stream without the broadcaster
+		s.logger.Error("stored status is not valid JSON", "subject", subject)
+		return
+	}
+	h.lines++
+	s.Outbox().Put(historyLine(header.Get(status.HeaderSequence), subject, header.Get(status.HeaderTimeStamp), data))
+}
+
+// Last implements relay.Receiver.
+func (h *historyWriter) Last(header nats.Header, data []byte) {
+	switch failure := relay.RefusedBy(header, data); {
+	case relay.IsNobody(header):
+		h.NoAnswer()
+	case failure != nil:
+		h.ended <- clienterr.CloseError(failure)
+	default:
+		h.session.begin()
+		h.ended <- clienterr.CloseAnswered(historyEnd(h.lines, header))
+	}
+}
+
+// NoAnswer implements relay.Receiver.
+func (h *historyWriter) NoAnswer() { h.ended <- clienterr.ClosePassing(clienterr.ReasonUnavailable) }
+
+// historyLine is one status:
+//
+//	{"seq":53,"subject":"status.demo.engine","time":"2026-01-19T12:00:00Z","status":{"category":"engine",…}}
+func historyLine(seq, subject, stored string, data []byte) []byte {
+	b := make([]byte, 0, len(data)+len(subject)+len(stored)+64)
+	b = append(b, `{"seq":`...)
+	b = append(b, seq...)
+	b = append(b, `,"subject":"`...)
+	b = append(b, subject...)
+	b = append(b, `","time":"`...)
+	b = append(b, stored...)
+	b = append(b, `","status":`...)
+	b = append(b, strictjson.OneLine(data)...)
+	return append(b, "}\n"...)
+}
+
+// historyEnd is the last line:
+//
+//	{"end":{"count":1,"next_after":53,"epoch":"d9fdx0sj3k3z","more":false,"truncated":6}}
+func historyEnd(count int, header nats.Header) []byte {
+	b := strconv.AppendInt([]byte(`{"end":{"count":`), int64(count), 10)
+	b = append(b, `,"next_after":`...)
+	b = append(b, header.Get(status.HeaderNextAfter)...)
+	b = append(b, `,"epoch":"`...)
+	b = append(b, header.Get(status.HeaderEpoch)...)
+	b = append(b, `","more":`...)
+	b = strconv.AppendBool(b, header.Get(status.HeaderMore) == "true")
+	if first := header.Get(status.HeaderTruncated); first != "" {
+		b = append(b, `,"truncated":`...)
+		b = append(b, first...)
+	}
+	return append(b, "}}\n"...)
+}

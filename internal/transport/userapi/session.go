@@ -1,0 +1,115 @@
+// Package userapi serves the HTTP requests of users that have a finite reply: a conversation's
+// state, its history and its runs. Package gateway routes and admits them; package sse serves the
+// requests that stream events.
+//
+// While a request is in progress it is a client session, so it has the login, grant, limits and
+// audit of a WebSocket, and a kick or a revocation ends it. The connection stays with net/http and
+// can carry the next request.
+package userapi
+
+import (
+	"cmp"
+	"io"
+	"log/slog"
+	"net/netip"
+	"slices"
+	"sync/atomic"
+
+	"github.com/statuswire/statuswire/internal/protocol/clienterr"
+	"github.com/statuswire/statuswire/internal/protocol/httpapi"
+	"github.com/statuswire/statuswire/internal/transport/clientconn"
+	"github.com/statuswire/statuswire/status"
+)
+
+// chunkBytes is how much of a reply is queued at a time. A whole reply may exceed the send queue.
+const chunkBytes = 32 << 10
+
+// Operation serves a request whose user has logged in. It returns an error for the client, or one
+// made by clienterr.End.
+type Operation func(*Session) error
+
+// Endpoint serves requests as sessions of a hub.
+type Endpoint struct {
+	Hub    *clientconn.Hub
+	Logger *slog.Logger
+}
+
+// Session is the client session of one request. It implements clientconn.Dialect.
+type Session struct {
+	clientconn.Browser
+	clientconn.HTTPTransport
+	request   *httpapi.Request
+	token     string
+	operation Operation
+	logger    *slog.Logger
+	response  *response
+	began     atomic.Bool
+	failure   error // the reply, if none has begun; set by Last
+}
+
+// Serve logs the user in with token, which may be empty, and runs the operation. It releases slot.
+func (e Endpoint) Serve(r *httpapi.Request, remote netip.AddrPort, slot clientconn.Slot, token string, op Operation) error {
+	s := &Session{request: r, token: token, operation: op, logger: e.Logger, response: newResponse(r), failure: errInterrupted}
+	s.Init(e.Hub, s.response, remote, slot, s)
+	s.Outbox().Hold()
+	if !e.Hub.ServeAndWait(&s.Browser) {
+		slot.Leave()
+		return &httpapi.Error{Err: clienterr.CloseStopping().Wire, RetryAfter: clienterr.UpgradeStopping().RetryAfter}
+	}
+	if s.response.hasStarted() {
+		return nil
+	}
+	return s.failure
+}
+
+// Run implements clientconn.Dialect.
+func (s *Session) Run() *clienterr.Closing {
+	err := s.LogInWithBearer(s.token, "http")
+	if err == nil {
+		s.request.Authenticated = true
+		err = s.operation(s)
+	}
+	return new(clientconn.ClosingFor(err))
+}
+
+// begin starts a successful response, unless one has begun or the session has ended. It is safe
+// to call from any goroutine.
+func (s *Session) begin() {
+	if !s.began.Swap(true) {
+		s.Outbox().Begin(nil)
+	}
+}
+
+// reply sends a JSON text, and returns when it is written or the session has ended.
+func (s *Session) reply(content []byte) error {
+	content = append(content, '\n')
+	s.response.describe("application/json", len(content))
+	for chunk := range slices.Chunk(content, chunkBytes) {
+		s.Outbox().Put(chunk)
+		s.begin()
+		if s.Outbox().Drained(s.Context()); s.Context().Err() != nil {
+			break // Content-Length shows that the reply is incomplete
+		}
+	}
+	return nil
+}
+
+// Last implements clientconn.Dialect. It returns the last line of a history that has begun.
+func (s *Session) Last(why clienterr.Closing) []byte {
+	s.failure = &httpapi.Error{Err: cmp.Or(why.Wire, errInterrupted), RetryAfter: why.RetryAfter}
+	switch {
+	case !s.Outbox().Seal() || s.response.hasLength():
+		return nil
+	case why.Wire != nil:
+		return append(clienterr.JSON(why.Wire, why.RetryAfter), '\n')
+	}
+	return why.Tail
+}
+
+var errInterrupted = status.ErrUnavailable.Withf("%s", clienterr.ReasonUnavailable)
+
+// SubEnded implements clientconn.Dialect. A request has no subscriptions.
+func (*Session) SubEnded(*clientconn.Subscription, clienterr.Refusal) {}
+
+// Rest implements clientconn.Dialect. Further input belongs to net/http.
+func (*Session) Rest([]byte) (int, error) { return 0, io.EOF }
