@@ -25,15 +25,13 @@ func (s *Service) find(ctx context.Context, id status.ConversationID) error {
 	return err
 }
 
-func (s *Service) listPresence(ctx context.Context, data []byte) (any, error) {
-	var r struct {
-		ID    status.ConversationID `json:"id"`
-		After status.UserID         `json:"after"`
-		Limit int                   `json:"limit"`
-	}
-	if err := parse(data, &r); err != nil {
-		return nil, err
-	}
+type presenceRequest struct {
+	ID    status.ConversationID `json:"id"`
+	After status.UserID         `json:"after"`
+	Limit int                   `json:"limit"`
+}
+
+func (s *Service) listPresence(ctx context.Context, r presenceRequest) (any, error) {
 	limit, err := pageLimit(r.Limit)
 	if err != nil {
 		return nil, err
@@ -55,29 +53,25 @@ func (s *Service) listPresence(ctx context.Context, data []byte) (any, error) {
 	return reply, err
 }
 
-func (s *Service) listRuns(ctx context.Context, data []byte) (any, error) {
-	var r struct {
-		ID     status.ConversationID `json:"id"`
-		State  status.RunState       `json:"state"`
-		Limit  int                   `json:"limit"`
-		Cursor string                `json:"cursor"`
-	}
-	if err := parse(data, &r); err != nil {
-		return nil, err
-	}
+type runsRequest struct {
+	ID     status.ConversationID `json:"id"`
+	State  status.RunState       `json:"state"`
+	Limit  int                   `json:"limit"`
+	Cursor string                `json:"cursor"`
+}
+
+func (s *Service) listRuns(ctx context.Context, r runsRequest) (any, error) {
 	return s.readRuns(ctx, r.ID, "runs", status.RunRequest{Op: "list", State: r.State, Limit: r.Limit, Cursor: r.Cursor})
 }
 
-func (s *Service) showRun(ctx context.Context, data []byte) (any, error) {
-	var r struct {
-		ID     status.ConversationID `json:"id"`
-		Run    string                `json:"run"`
-		Parts  *bool                 `json:"parts"`
-		Cursor string                `json:"cursor"`
-	}
-	if err := parse(data, &r); err != nil {
-		return nil, err
-	}
+type showRunRequest struct {
+	ID     status.ConversationID `json:"id"`
+	Run    string                `json:"run"`
+	Parts  *bool                 `json:"parts"`
+	Cursor string                `json:"cursor"`
+}
+
+func (s *Service) showRun(ctx context.Context, r showRunRequest) (any, error) {
 	return s.readRuns(ctx, r.ID, "run "+r.Run, status.RunRequest{Op: "get", Run: r.Run, Parts: r.Parts, Cursor: r.Cursor})
 }
 
@@ -98,15 +92,13 @@ func (s *Service) readRuns(ctx context.Context, id status.ConversationID, what s
 	return encoded(reply), nil
 }
 
+type publishRequest struct {
+	ID     status.ConversationID `json:"id"`
+	Status json.RawMessage       `json:"status"`
+}
+
 // publish validates and stores a status like one from a service.
-func (s *Service) publish(ctx context.Context, data []byte) (any, error) {
-	var r struct {
-		ID     status.ConversationID `json:"id"`
-		Status json.RawMessage       `json:"status"`
-	}
-	if err := parse(data, &r); err != nil {
-		return nil, err
-	}
+func (s *Service) publish(ctx context.Context, r publishRequest) (any, error) {
 	if err := s.find(ctx, r.ID); err != nil {
 		return nil, err
 	}

@@ -15,11 +15,7 @@ import (
 // one page.
 const maxPage = 1000
 
-func (s *Service) create(ctx context.Context, data []byte) (any, error) {
-	var r CreateRequest
-	if err := parse(data, &r); err != nil {
-		return nil, err
-	}
+func (s *Service) create(ctx context.Context, r CreateRequest) (any, error) {
 	c := directory.Conversation{ID: r.ID, Owner: r.Owner, Members: r.Members, Categories: r.Categories}
 	if err := c.Validate(); err != nil {
 		return nil, err
@@ -50,14 +46,12 @@ func withMembers(members []status.UserID) string {
 	return ", members:" + text
 }
 
-func (s *Service) show(ctx context.Context, data []byte) (any, error) {
-	var r struct {
-		ShowRequest
-		Brief bool `json:"brief"` // without subscribers, so that no other node is asked
-	}
-	if err := parse(data, &r); err != nil {
-		return nil, err
-	}
+type showRequest struct {
+	ShowRequest
+	Brief bool `json:"brief"` // without subscribers, so that no other node is asked
+}
+
+func (s *Service) show(ctx context.Context, r showRequest) (any, error) {
 	if _, err := status.ParseConversationID(string(r.ID)); err != nil {
 		return nil, ErrInvalid.Withf("%s", err)
 	}
@@ -156,11 +150,7 @@ type rawPage struct {
 	More          bool              `json:"more,omitempty"`
 }
 
-func (s *Service) list(ctx context.Context, data []byte) (any, error) {
-	var r searchRequest
-	if err := parse(data, &r); err != nil {
-		return nil, err
-	}
+func (s *Service) list(ctx context.Context, r searchRequest) (any, error) {
 	limit, err := pageLimit(r.Limit)
 	if err != nil {
 		return nil, err

@@ -16,11 +16,7 @@ import (
 // maxPurges bounds how often delete purges while statuses still come in.
 const maxPurges = 10
 
-func (s *Service) delete(ctx context.Context, data []byte) (any, error) {
-	var r DeleteRequest
-	if err := parse(data, &r); err != nil {
-		return nil, err
-	}
+func (s *Service) delete(ctx context.Context, r DeleteRequest) (any, error) {
 	gone := s.dir.Delete(ctx, r.ID)
 	if gone != nil && !s.goOn(ctx, r.ID, gone) {
 		return nil, gone

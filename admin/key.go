@@ -106,11 +106,7 @@ type KeysResponse struct {
 	More bool      `json:"more,omitempty"`
 }
 
-func (s *Service) createKey(ctx context.Context, data []byte) (any, error) {
-	var r CreateKeyRequest
-	if err := parse(data, &r); err != nil {
-		return nil, err
-	}
+func (s *Service) createKey(ctx context.Context, r CreateKeyRequest) (any, error) {
 	role, err := keyring.ParseRole(r.Role)
 	if err != nil {
 		return nil, err
@@ -146,11 +142,7 @@ func (s *Service) createKey(ctx context.Context, data []byte) (any, error) {
 	return KeyResponse{infoOf(k)}, nil
 }
 
-func (s *Service) rotateKey(ctx context.Context, data []byte) (any, error) {
-	var r RotateKeyRequest
-	if err := parse(data, &r); err != nil {
-		return nil, err
-	}
+func (s *Service) rotateKey(ctx context.Context, r RotateKeyRequest) (any, error) {
 	name := keyring.Name(r.Name)
 	i := slices.IndexFunc(s.opts.BuiltInKeys, func(b BuiltInKey) bool { return b.Name == r.Name })
 	if i >= 0 && !keyring.HasBuiltInToken(name) {
@@ -168,11 +160,7 @@ func (s *Service) rotateKey(ctx context.Context, data []byte) (any, error) {
 	return KeyTokenResponse{infoOf(k), token}, nil
 }
 
-func (s *Service) endKey(ctx context.Context, data []byte) (any, error) {
-	var r EndKeyRequest
-	if err := parse(data, &r); err != nil {
-		return nil, err
-	}
+func (s *Service) endKey(ctx context.Context, r EndKeyRequest) (any, error) {
 	for _, b := range s.opts.BuiltInKeys {
 		if b.Name == r.Name {
 			return nil, ErrKeyBuiltIn.Withf("%s is a built-in key: to replace it, stop the server, remove DIR/keys/%s.nk and restart, which generates a new one", b.Name, b.Name)
@@ -196,11 +184,7 @@ type rawKeys struct {
 	More bool              `json:"more,omitempty"`
 }
 
-func (s *Service) listKeys(_ context.Context, data []byte) (any, error) {
-	var r KeysRequest
-	if err := parse(data, &r); err != nil {
-		return nil, err
-	}
+func (s *Service) listKeys(_ context.Context, r KeysRequest) (any, error) {
 	limit, err := pageLimit(r.Limit)
 	if err != nil {
 		return nil, err

@@ -14,11 +14,7 @@ type Members interface {
 	RemoveMember(ctx context.Context, name string) error
 }
 
-func (s *Service) removeNode(ctx context.Context, data []byte) (any, error) {
-	var r NodeRequest
-	if err := parse(data, &r); err != nil {
-		return nil, err
-	}
+func (s *Service) removeNode(ctx context.Context, r NodeRequest) (any, error) {
 	err := s.opts.Members.RemoveMember(ctx, r.Name)
 	for _, mistake := range []error{engine.ErrNoMembers, engine.ErrNoMember, engine.ErrMemberRuns, engine.ErrNoQuorum} {
 		if errors.Is(err, mistake) {

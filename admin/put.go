@@ -15,15 +15,13 @@ type putResponse struct {
 	Result       string                 `json:"result"` // created, updated or unchanged
 }
 
+type putRequest struct {
+	CreateRequest
+	Created json.RawMessage `json:"created"` // ignored, so that a shown conversation can be sent back
+}
+
 // put creates a conversation, or replaces its owner, members and categories in one write.
-func (s *Service) put(ctx context.Context, data []byte) (any, error) {
-	var r struct {
-		CreateRequest
-		Created json.RawMessage `json:"created"` // ignored, so that a shown conversation can be sent back
-	}
-	if err := parse(data, &r); err != nil {
-		return nil, err
-	}
+func (s *Service) put(ctx context.Context, r putRequest) (any, error) {
 	if _, err := status.ParseConversationID(string(r.ID)); err != nil {
 		return nil, ErrInvalid.Withf("%s", err)
 	}

@@ -49,11 +49,7 @@ type RevocationsResponse struct {
 	More        bool               `json:"more,omitempty"`
 }
 
-func (s *Service) blockUser(ctx context.Context, data []byte) (any, error) {
-	var r BlockRequest
-	if err := parse(data, &r); err != nil {
-		return nil, err
-	}
+func (s *Service) blockUser(ctx context.Context, r BlockRequest) (any, error) {
 	e, err := s.opts.Revocations.Take(ctx, revocation.Entry{User: r.User, Reason: r.Reason, By: actorOf(ctx)})
 	if err != nil {
 		return nil, err
@@ -62,11 +58,7 @@ func (s *Service) blockUser(ctx context.Context, data []byte) (any, error) {
 	return RevocationResponse{e}, nil
 }
 
-func (s *Service) unblockUser(ctx context.Context, data []byte) (any, error) {
-	var r BlockRequest
-	if err := parse(data, &r); err != nil {
-		return nil, err
-	}
+func (s *Service) unblockUser(ctx context.Context, r BlockRequest) (any, error) {
 	if _, err := status.ParseUserID(string(r.User)); err != nil {
 		return nil, ErrBadRequest.Withf("%s", err)
 	}
@@ -77,11 +69,7 @@ func (s *Service) unblockUser(ctx context.Context, data []byte) (any, error) {
 	return GivenBackResponse{was}, err
 }
 
-func (s *Service) revokeToken(ctx context.Context, data []byte) (any, error) {
-	var r revocation.Request
-	if err := parse(data, &r); err != nil {
-		return nil, err
-	}
+func (s *Service) revokeToken(ctx context.Context, r revocation.Request) (any, error) {
 	if !s.opts.TokensAreOurs {
 		return nil, ErrBadRequest.Withf("only the authorization service can revoke its tokens, because callout { external: true } is set; you can block the user instead")
 	}
@@ -100,11 +88,7 @@ func (s *Service) revokeToken(ctx context.Context, data []byte) (any, error) {
 	return RevocationResponse{e}, nil
 }
 
-func (s *Service) restoreToken(ctx context.Context, data []byte) (any, error) {
-	var which revocation.Tokens
-	if err := parse(data, &which); err != nil {
-		return nil, err
-	}
+func (s *Service) restoreToken(ctx context.Context, which revocation.Tokens) (any, error) {
 	e, err := which.Entry()
 	if err != nil {
 		return nil, err
@@ -120,19 +104,15 @@ func (s *Service) restoreToken(ctx context.Context, data []byte) (any, error) {
 	return GivenBackResponse{was}, err
 }
 
-func (s *Service) listBlocked(_ context.Context, data []byte) (any, error) {
-	return s.revocations(data, s.opts.Revocations.Users)
+func (s *Service) listBlocked(_ context.Context, r RevocationsRequest) (any, error) {
+	return s.revocations(r, s.opts.Revocations.Users)
 }
 
-func (s *Service) listRevoked(_ context.Context, data []byte) (any, error) {
-	return s.revocations(data, s.opts.Revocations.Revocations)
+func (s *Service) listRevoked(_ context.Context, r RevocationsRequest) (any, error) {
+	return s.revocations(r, s.opts.Revocations.Revocations)
 }
 
-func (s *Service) revocations(data []byte, pageAfter func(revocation.Entry, int) []revocation.Entry) (any, error) {
-	var r RevocationsRequest
-	if err := parse(data, &r); err != nil {
-		return nil, err
-	}
+func (s *Service) revocations(r RevocationsRequest, pageAfter func(revocation.Entry, int) []revocation.Entry) (any, error) {
 	limit, err := pageLimit(r.Limit)
 	if err != nil {
 		return nil, err

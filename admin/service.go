@@ -75,6 +75,17 @@ type endpoint struct {
 	response   string
 }
 
+// withRequest adapts a handler that takes its request as a value of type R.
+func withRequest[R any](handle func(context.Context, R) (any, error)) func(context.Context, []byte) (any, error) {
+	return func(ctx context.Context, data []byte) (any, error) {
+		var r R
+		if err := parse(data, &r); err != nil {
+			return nil, err
+		}
+		return handle(ctx, r)
+	}
+}
+
 // name is what micro calls the endpoint; those of conversations are the oldest
 // and have their verb alone.
 func (e endpoint) name() string {
@@ -93,62 +104,62 @@ func (e endpoint) subject() string { return strings.TrimSuffix(e.noun+"."+e.verb
 func (s *Service) endpoints() []endpoint {
 	const one = `{"conversation":{"id","owner","members","categories","created"}}`
 	list := []endpoint{
-		{"conversation", "create", s.create, `{"id","owner","members","categories"}`, one},
-		{"conversation", "put", s.put, `{"id","owner","members","categories"}`, `{"conversation":{…},"result"}`},
-		{"conversation", "show", s.show, `{"id","brief"}`, `{"conversation":{…},"subscribers":{"connections","users","categories"},"silent"}`},
+		{"conversation", "create", withRequest(s.create), `{"id","owner","members","categories"}`, one},
+		{"conversation", "put", withRequest(s.put), `{"id","owner","members","categories"}`, `{"conversation":{…},"result"}`},
+		{"conversation", "show", withRequest(s.show), `{"id","brief"}`, `{"conversation":{…},"subscribers":{"connections","users","categories"},"silent"}`},
 		{"conversation", "add", s.add, `{"id","member","members"}`, one},
 		{"conversation", "remove", s.remove, `{"id","member","members"}`, one},
-		{"conversation", "list", s.list, `{"owner","member","q","after","limit"}`, `{"conversations":[],"more"}`},
-		{"conversation", "delete", s.delete, `{"id"}`, `{"id","purged"}`},
+		{"conversation", "list", withRequest(s.list), `{"owner","member","q","after","limit"}`, `{"conversations":[],"more"}`},
+		{"conversation", "delete", withRequest(s.delete), `{"id"}`, `{"id","purged"}`},
 		{"conversation", "import", s.importLines, `JSON lines of {"id","owner","members","categories","created"}`, `{"lines","created","updated","unchanged","failed","errors":[{"line","error"}]}`},
 		{"category", "add", s.addCategory, `{"id","category","categories"}`, one},
 		{"category", "retire", s.retireCategory, `{"id","category","categories"}`, one},
 	}
 	if s.opts.Fleet != nil {
 		list = append(list,
-			endpoint{"session", "list", s.listSessions, `{"user","q","conversation","after","limit"}`, `{"sessions":[],"more","silent"}`},
-			endpoint{"session", "kick", s.kick, `{"user","reason"}`, `{"user","kicked","silent"}`},
-			endpoint{"node", "list", s.listNodes, `{}`, `{"nodes":[{"node","version","address","since","role","not_ready","browsers","silent_since"}]}`},
-			endpoint{"node", "overview", s.overview, `{}`, `{"time","node","ready","latency_bounds","nodes":[],"meta_leader","streams":[],"silent"}`},
-			endpoint{"why", "", s.why, `{"user","subject","queue","action","token"}`, `{"user","subject","action","steps":[{"step","found","from","node"}],"allowed","answer","sessions":[{"id","allowed","answer"}],"silent"}`})
+			endpoint{"session", "list", withRequest(s.listSessions), `{"user","q","conversation","after","limit"}`, `{"sessions":[],"more","silent"}`},
+			endpoint{"session", "kick", withRequest(s.kick), `{"user","reason"}`, `{"user","kicked","silent"}`},
+			endpoint{"node", "list", withRequest(s.listNodes), `{}`, `{"nodes":[{"node","version","address","since","role","not_ready","browsers","silent_since"}]}`},
+			endpoint{"node", "overview", withRequest(s.overview), `{}`, `{"time","node","ready","latency_bounds","nodes":[],"meta_leader","streams":[],"silent"}`},
+			endpoint{"why", "", withRequest(s.why), `{"user","subject","queue","action","token"}`, `{"user","subject","action","steps":[{"step","found","from","node"}],"allowed","answer","sessions":[{"id","allowed","answer"}],"silent"}`})
 	}
 	if s.opts.Keyring != nil {
 		const key = `"key":{"name","role","categories","conversations","public","bearer","created"}`
 		const one, withToken = `{` + key + `}`, `{` + key + `,"token"}`
 		list = append(list,
-			endpoint{"key", "create", s.createKey, `{"name","role","categories","conversations","public","bearer"}`, withToken},
-			endpoint{"key", "list", s.listKeys, `{"after","limit"}`, `{"keys":[],"more"}`},
-			endpoint{"key", "end", s.endKey, `{"name"}`, one})
+			endpoint{"key", "create", withRequest(s.createKey), `{"name","role","categories","conversations","public","bearer"}`, withToken},
+			endpoint{"key", "list", withRequest(s.listKeys), `{"after","limit"}`, `{"keys":[],"more"}`},
+			endpoint{"key", "end", withRequest(s.endKey), `{"name"}`, one})
 		if s.opts.KeyTokens != nil {
-			list = append(list, endpoint{"key", "rotate", s.rotateKey, `{"name"}`, withToken})
+			list = append(list, endpoint{"key", "rotate", withRequest(s.rotateKey), `{"name"}`, withToken})
 		}
 	}
 	if s.opts.Revocations != nil {
 		const one, some = `{"revocation":{"user","jti","before","reason","by","created","until"}}`, `{"revocations":[],"more"}`
 		list = append(list,
-			endpoint{"user", "block", s.blockUser, `{"user","reason"}`, one},
-			endpoint{"user", "unblock", s.unblockUser, `{"user"}`, `{"was"}`},
-			endpoint{"user", "list", s.listBlocked, `{"after","limit"}`, some},
-			endpoint{"token", "revoke", s.revokeToken, `{"user","jti","before","until"}`, one},
-			endpoint{"token", "restore", s.restoreToken, `{"user","jti"}`, `{"was"}`},
-			endpoint{"token", "list", s.listRevoked, `{"after","limit"}`, some})
+			endpoint{"user", "block", withRequest(s.blockUser), `{"user","reason"}`, one},
+			endpoint{"user", "unblock", withRequest(s.unblockUser), `{"user"}`, `{"was"}`},
+			endpoint{"user", "list", withRequest(s.listBlocked), `{"after","limit"}`, some},
+			endpoint{"token", "revoke", withRequest(s.revokeToken), `{"user","jti","before","until"}`, one},
+			endpoint{"token", "restore", withRequest(s.restoreToken), `{"user","jti"}`, `{"was"}`},
+			endpoint{"token", "list", withRequest(s.listRevoked), `{"after","limit"}`, some})
 	}
 	if users, ok := s.opts.Revocations.(userLookup); ok {
 		list = append(list, endpoint{"user", "show", showUser(users), `{"user"}`, `{"user","block","tokens_revoked_before"}`})
 	}
 	if s.opts.Presence != nil && s.opts.Fleet != nil {
-		list = append(list, endpoint{"session", "presence", s.listPresence, `{"id","after","limit"}`, `{"members":[{"user","connections","since"}],"total","more","silent"}`})
+		list = append(list, endpoint{"session", "presence", withRequest(s.listPresence), `{"id","after","limit"}`, `{"members":[{"user","connections","since"}],"total","more","silent"}`})
 	}
 	if s.opts.ReadRuns != nil {
 		list = append(list,
-			endpoint{"run", "list", s.listRuns, `{"id","state","limit","cursor"}`, `{"runs":[],"next"}`},
-			endpoint{"run", "show", s.showRun, `{"id","run","parts","cursor"}`, `{"id","state","title","questions","parts","more",…}`})
+			endpoint{"run", "list", withRequest(s.listRuns), `{"id","state","limit","cursor"}`, `{"runs":[],"next"}`},
+			endpoint{"run", "show", withRequest(s.showRun), `{"id","run","parts","cursor"}`, `{"id","state","title","questions","parts","more",…}`})
 	}
 	if s.opts.Statuses != nil {
-		list = append(list, endpoint{"status", "publish", s.publish, `{"id","status"}`, `{"seq","duplicate"}`})
+		list = append(list, endpoint{"status", "publish", withRequest(s.publish), `{"id","status"}`, `{"seq","duplicate"}`})
 	}
 	if s.opts.Members != nil {
-		list = append(list, endpoint{"node", "remove", s.removeNode, `{"name"}`, `{"name"}`})
+		list = append(list, endpoint{"node", "remove", withRequest(s.removeNode), `{"name"}`, `{"name"}`})
 	}
 	return list
 }

@@ -42,18 +42,17 @@ type rawSessions struct {
 	Silent []string `json:"silent,omitempty"`
 }
 
-func (s *Service) listSessions(ctx context.Context, data []byte) (any, error) {
-	var r struct { // a SessionsRequest with filters and more forms of After
-		User  status.UserID `json:"user"`
-		After sessionCursor `json:"after"`
-		Limit int           `json:"limit"`
+// sessionsRequest is a SessionsRequest with filters and more forms of After.
+type sessionsRequest struct {
+	User  status.UserID `json:"user"`
+	After sessionCursor `json:"after"`
+	Limit int           `json:"limit"`
 
-		Query        string                `json:"q"`
-		Conversation status.ConversationID `json:"conversation"`
-	}
-	if err := parse(data, &r); err != nil {
-		return nil, err
-	}
+	Query        string                `json:"q"`
+	Conversation status.ConversationID `json:"conversation"`
+}
+
+func (s *Service) listSessions(ctx context.Context, r sessionsRequest) (any, error) {
 	limit, err := pageLimit(r.Limit)
 	if err != nil {
 		return nil, err
@@ -68,25 +67,15 @@ func (s *Service) listSessions(ctx context.Context, data []byte) (any, error) {
 	return rawSessions{page, silent}, err
 }
 
-func (s *Service) listNodes(ctx context.Context, data []byte) (any, error) {
-	if err := parse(data, &struct{}{}); err != nil {
-		return nil, err
-	}
+func (s *Service) listNodes(ctx context.Context, _ struct{}) (any, error) {
 	return NodesResponse{s.opts.Fleet.Nodes(ctx)}, nil
 }
 
-func (s *Service) overview(ctx context.Context, data []byte) (any, error) {
-	if err := parse(data, &struct{}{}); err != nil {
-		return nil, err
-	}
+func (s *Service) overview(ctx context.Context, _ struct{}) (any, error) {
 	return s.opts.Fleet.Overview(ctx), nil
 }
 
-func (s *Service) kick(ctx context.Context, data []byte) (any, error) {
-	var r KickRequest
-	if err := parse(data, &r); err != nil {
-		return nil, err
-	}
+func (s *Service) kick(ctx context.Context, r KickRequest) (any, error) {
 	if _, err := status.ParseUserID(string(r.User)); err != nil {
 		return nil, ErrBadRequest.Withf("%s", err)
 	}
@@ -105,11 +94,7 @@ func (s *Service) kick(ctx context.Context, data []byte) (any, error) {
 	return KickResponse{User: r.User, Kicked: n, Silent: silent}, nil
 }
 
-func (s *Service) why(ctx context.Context, data []byte) (any, error) {
-	var r whyRequest
-	if err := parse(data, &r); err != nil {
-		return nil, err
-	}
+func (s *Service) why(ctx context.Context, r whyRequest) (any, error) {
 	if r.Token != "" {
 		return s.whyToken(ctx, r)
 	}

@@ -40,15 +40,12 @@ func (c *Client) Show(ctx context.Context, id status.ConversationID) (directory.
 // Subscribers returns a conversation and who listens in it; nil when the node that
 // answers has no gateway.
 func (c *Client) Subscribers(ctx context.Context, id status.ConversationID) (admin.ConversationResponse, error) {
-	var answer admin.ConversationResponse
-	err := c.ask(ctx, "conversation.show", admin.ShowRequest{ID: id}, &answer)
-	return answer, err
+	return ask[admin.ConversationResponse](ctx, c, "conversation.show", admin.ShowRequest{ID: id})
 }
 
 // Nodes returns all nodes that are known, the silent ones too, by name.
 func (c *Client) Nodes(ctx context.Context) ([]clusteradmin.Member, error) {
-	var answer admin.NodesResponse
-	err := c.ask(ctx, "node.list", struct{}{}, &answer)
+	answer, err := ask[admin.NodesResponse](ctx, c, "node.list", struct{}{})
 	return answer.Nodes, err
 }
 
@@ -71,44 +68,34 @@ func (c *Client) Sessions(ctx context.Context, user status.UserID) (list []sessi
 
 // Kick ends the sessions of the user on all nodes that answer.
 func (c *Client) Kick(ctx context.Context, user status.UserID, reason string) (admin.KickResponse, error) {
-	var answer admin.KickResponse
-	err := c.ask(ctx, "session.kick", admin.KickRequest{User: user, Reason: reason}, &answer)
-	return answer, err
+	return ask[admin.KickResponse](ctx, c, "session.kick", admin.KickRequest{User: user, Reason: reason})
 }
 
 // Why explains what would be decided now.
 func (c *Client) Why(ctx context.Context, q session.Question) (session.Explanation, error) {
-	var answer session.Explanation
-	err := c.ask(ctx, "why", q, &answer)
-	return answer, err
+	return ask[session.Explanation](ctx, c, "why", q)
 }
 
 // CreateKey makes a named key of a public key. Doing it twice is fine.
 func (c *Client) CreateKey(ctx context.Context, r admin.CreateKeyRequest) (admin.KeyInfo, error) {
-	var answer admin.KeyResponse
-	err := c.ask(ctx, "key.create", r, &answer)
+	answer, err := ask[admin.KeyResponse](ctx, c, "key.create", r)
 	return answer.Key, err
 }
 
 // CreateBearerKey creates a named key with a bearer token, which the server does not keep.
 func (c *Client) CreateBearerKey(ctx context.Context, r admin.CreateKeyRequest) (admin.KeyTokenResponse, error) {
 	r.Bearer = true
-	var answer admin.KeyTokenResponse
-	err := c.ask(ctx, "key.create", r, &answer)
-	return answer, err
+	return ask[admin.KeyTokenResponse](ctx, c, "key.create", r)
 }
 
 // RotateKey replaces the bearer token of a named or built-in key on all nodes.
 func (c *Client) RotateKey(ctx context.Context, name string) (admin.KeyTokenResponse, error) {
-	var answer admin.KeyTokenResponse
-	err := c.ask(ctx, "key.rotate", admin.RotateKeyRequest{Name: name}, &answer)
-	return answer, err
+	return ask[admin.KeyTokenResponse](ctx, c, "key.rotate", admin.RotateKeyRequest{Name: name})
 }
 
 // EndKey ends a named key: its connections are closed, on all nodes.
 func (c *Client) EndKey(ctx context.Context, name string) (admin.KeyInfo, error) {
-	var answer admin.KeyResponse
-	err := c.ask(ctx, "key.end", admin.EndKeyRequest{Name: name}, &answer)
+	answer, err := ask[admin.KeyResponse](ctx, c, "key.end", admin.EndKeyRequest{Name: name})
 	return answer.Key, err
 }
 
@@ -119,7 +106,7 @@ func (c *Client) Keys(ctx context.Context) ([]admin.KeyInfo, error) {
 	r := admin.KeysRequest{}
 	for {
 		var page admin.KeysResponse
-		if err := c.ask(ctx, "key.list", r, &page); err != nil {
+		if err := c.caller.Call(ctx, "key.list", r, &page); err != nil {
 			return nil, err
 		}
 		list = append(list, page.Keys...)
@@ -142,8 +129,7 @@ func (c *Client) Remove(ctx context.Context, id status.ConversationID, member st
 
 // Delete removes a conversation and its statuses, and returns how many those were.
 func (c *Client) Delete(ctx context.Context, id status.ConversationID) (purged uint64, err error) {
-	var answer admin.DeleteResponse
-	err = c.ask(ctx, "conversation.delete", admin.DeleteRequest{ID: id}, &answer)
+	answer, err := ask[admin.DeleteResponse](ctx, c, "conversation.delete", admin.DeleteRequest{ID: id})
 	return answer.Purged, err
 }
 
@@ -154,13 +140,13 @@ func (c *Client) List(ctx context.Context, owner status.UserID) ([]directory.Con
 }
 
 func (c *Client) one(ctx context.Context, subject string, request any) (directory.Conversation, error) {
-	var answer admin.ConversationResponse
-	err := c.ask(ctx, subject, request, &answer)
+	answer, err := ask[admin.ConversationResponse](ctx, c, subject, request)
 	return answer.Conversation, err
 }
 
-func (c *Client) ask(ctx context.Context, subject string, request, answer any) error {
-	return c.caller.Call(ctx, subject, request, answer)
+func ask[A any](ctx context.Context, c *Client, subject string, request any) (answer A, err error) {
+	err = c.caller.Call(ctx, subject, request, &answer)
+	return answer, err
 }
 
 // ErrNoService is what Client returns when nobody answers.

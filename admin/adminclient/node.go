@@ -9,5 +9,5 @@ import (
 // RemoveNode has the cluster forget a node that is gone for good.
 func (c *Client) RemoveNode(ctx context.Context, name string) error {
 	var answer admin.NodeRequest
-	return c.ask(ctx, "node.remove", admin.NodeRequest{Name: name}, &answer)
+	return c.caller.Call(ctx, "node.remove", admin.NodeRequest{Name: name}, &answer)
 }

@@ -11,30 +11,26 @@ import (
 // Block blocks the user, on all nodes: connections are closed with the reason and logins
 // are refused until Unblock.
 func (c *Client) Block(ctx context.Context, user status.UserID, reason string) (revocation.Entry, error) {
-	var answer admin.RevocationResponse
-	err := c.ask(ctx, "user.block", admin.BlockRequest{User: user, Reason: reason}, &answer)
+	answer, err := ask[admin.RevocationResponse](ctx, c, "user.block", admin.BlockRequest{User: user, Reason: reason})
 	return answer.Revocation, err
 }
 
 // Unblock ends that. It is false for a user who was not blocked.
 func (c *Client) Unblock(ctx context.Context, user status.UserID) (bool, error) {
-	var answer admin.GivenBackResponse
-	err := c.ask(ctx, "user.unblock", admin.BlockRequest{User: user}, &answer)
+	answer, err := ask[admin.GivenBackResponse](ctx, c, "user.unblock", admin.BlockRequest{User: user})
 	return answer.Was, err
 }
 
 // Revoke has tokens count no more, on all nodes: connections that have logged in with
 // them are closed.
 func (c *Client) Revoke(ctx context.Context, r revocation.Request) (revocation.Entry, error) {
-	var answer admin.RevocationResponse
-	err := c.ask(ctx, "token.revoke", r, &answer)
+	answer, err := ask[admin.RevocationResponse](ctx, c, "token.revoke", r)
 	return answer.Revocation, err
 }
 
 // Restore undoes that. It is false when there is nothing to undo.
 func (c *Client) Restore(ctx context.Context, which revocation.Tokens) (bool, error) {
-	var answer admin.GivenBackResponse
-	err := c.ask(ctx, "token.restore", which, &answer)
+	answer, err := ask[admin.GivenBackResponse](ctx, c, "token.restore", which)
 	return answer.Was, err
 }
 
@@ -53,7 +49,7 @@ func (c *Client) revocations(ctx context.Context, verb string) ([]revocation.Ent
 	r := admin.RevocationsRequest{}
 	for {
 		var page admin.RevocationsResponse
-		if err := c.ask(ctx, verb, r, &page); err != nil {
+		if err := c.caller.Call(ctx, verb, r, &page); err != nil {
 			return nil, err
 		}
 		list = append(list, page.Revocations...)

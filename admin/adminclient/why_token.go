@@ -8,7 +8,5 @@ import (
 
 // WhyToken explains why a login with the token would be accepted or refused now.
 func (c *Client) WhyToken(ctx context.Context, token string) (session.Explanation, error) {
-	var answer session.Explanation
-	err := c.ask(ctx, "why", map[string]string{"token": token}, &answer)
-	return answer, err
+	return ask[session.Explanation](ctx, c, "why", map[string]string{"token": token})
 }

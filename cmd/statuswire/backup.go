@@ -2,7 +2,6 @@ package main
 
 import (
 	"context"
-	"fmt"
 	"io"
 	"os"
 
@@ -114,9 +113,5 @@ func (c *restoreCommand) load(ctx context.Context, stdin io.Reader) (saved *back
 
 // report says what is in the backup.
 func (a adminFlags) report(w io.Writer, what string, m backup.Manifest) error {
-	if a.JSON {
-		return printJSON(w, m)
-	}
-	_, err := fmt.Fprintf(w, "%s, taken %s\n", what, m)
-	return err
+	return a.printResult(w, m, "%s, taken %s\n", what, m)
 }

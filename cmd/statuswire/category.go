@@ -2,7 +2,6 @@ package main
 
 import (
 	"context"
-	"fmt"
 	"io"
 
 	"github.com/statuswire/statuswire/admin/adminclient"
@@ -54,9 +53,5 @@ func (a adminFlags) changeCategories(ctx context.Context, out io.Writer, id idAr
 	if err != nil {
 		return err
 	}
-	if a.JSON {
-		return printJSON(out, now)
-	}
-	_, err = fmt.Fprintf(out, "changed %s: categories %s\n", now.ID, listed(now.AllCategories()))
-	return err
+	return a.printResult(out, now, "changed %s: categories %s\n", now.ID, listed(now.AllCategories()))
 }

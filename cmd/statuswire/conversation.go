@@ -110,11 +110,7 @@ func (c *deleteCommand) Run(ctx context.Context, std streams) error {
 		if err != nil {
 			return err
 		}
-		if c.JSON {
-			return printJSON(std.out, admin.DeleteResponse{ID: status.ConversationID(c.ID), Purged: purged})
-		}
-		_, err = fmt.Fprintf(std.out, "deleted %s and its statuses (%d)\n", c.ID, purged)
-		return err
+		return c.printResult(std.out, admin.DeleteResponse{ID: status.ConversationID(c.ID), Purged: purged}, "deleted %s and its statuses (%d)\n", c.ID, purged)
 	})
 }
 
@@ -239,9 +235,5 @@ func (c *importCommand) Run(ctx context.Context, std streams) error {
 }
 
 func (c *importCommand) printSum(out io.Writer, sum admin.ImportResponse) error {
-	if c.JSON {
-		return printJSON(out, sum)
-	}
-	_, err := fmt.Fprintf(out, "created %d, updated %d, unchanged %d, failed %d\n", sum.Created, sum.Updated, sum.Unchanged, sum.Failed)
-	return err
+	return c.printResult(out, sum, "created %d, updated %d, unchanged %d, failed %d\n", sum.Created, sum.Updated, sum.Unchanged, sum.Failed)
 }

@@ -60,10 +60,6 @@ func (c *nodeRemoveCommand) Run(ctx context.Context, std streams) error {
 		if err := client.RemoveNode(ctx, c.Name); err != nil {
 			return err
 		}
-		if c.JSON {
-			return printJSON(std.out, admin.NodeRequest{Name: c.Name})
-		}
-		_, err := fmt.Fprintf(std.out, "removed %s: the next node to join takes over its replicas; the name cannot be reused for 5 minutes\n", plain(c.Name))
-		return err
+		return c.printResult(std.out, admin.NodeRequest{Name: c.Name}, "removed %s: the next node to join takes over its replicas; the name cannot be reused for 5 minutes\n", plain(c.Name))
 	})
 }

@@ -19,10 +19,15 @@ import (
 
 // changed prints a conversation that a command has just made or changed.
 func (a adminFlags) changed(w io.Writer, what string, c directory.Conversation) error {
-	if a.JSON {
-		return printJSON(w, c)
+	return a.printResult(w, c, "%s %s: owner %s, members %s\n", what, c.ID, plain(c.Owner), listed(c.Members))
+}
+
+// printResult prints the result of a command: the value with --json, and otherwise the formatted text.
+func (s serverFlags) printResult(w io.Writer, value any, format string, args ...any) error {
+	if s.JSON {
+		return printJSON(w, value)
 	}
-	_, err := fmt.Fprintf(w, "%s %s: owner %s, members %s\n", what, c.ID, plain(c.Owner), listed(c.Members))
+	_, err := fmt.Fprintf(w, format, args...)
 	return err
 }
 

@@ -105,11 +105,7 @@ func (c *kickCommand) Run(ctx context.Context, std streams) error {
 		if err != nil {
 			return err
 		}
-		if c.JSON {
-			err = printJSON(std.out, kicked)
-		} else {
-			_, err = fmt.Fprintf(std.out, "closed the connections of %s (%d)\n", plain(c.User), kicked.Kicked)
-		}
+		err = c.printResult(std.out, kicked, "closed the connections of %s (%d)\n", plain(c.User), kicked.Kicked)
 		if len(kicked.Silent) > 0 {
 			err = errors.Join(err, fmt.Errorf("no reply from %s: %s may still be connected there; try again", strings.Join(kicked.Silent, ", "), plain(c.User)))
 		}

@@ -47,11 +47,7 @@ func (c *tokenRevokeCommand) Run(ctx context.Context, std streams) error {
 		if err != nil {
 			return err
 		}
-		if c.JSON {
-			return printJSON(std.out, e)
-		}
-		_, err = fmt.Fprintf(std.out, "revoked %s, in effect until %s\n", whichOf(e), e.Until.Format(time.RFC3339))
-		return err
+		return c.printResult(std.out, e, "revoked %s, in effect until %s\n", whichOf(e), e.Until.Format(time.RFC3339))
 	})
 }
 

@@ -35,11 +35,7 @@ func (c *userBlockCommand) Run(ctx context.Context, std streams) error {
 		if err != nil {
 			return err
 		}
-		if c.JSON {
-			return printJSON(std.out, e)
-		}
-		_, err = fmt.Fprintf(std.out, "blocked %s\n", plain(c.ID))
-		return err
+		return c.printResult(std.out, e, "blocked %s\n", plain(c.ID))
 	})
 }
 
