@@ -266,10 +266,9 @@ func (a *App) undo(ctx context.Context) error {
 }
 
 func (a *App) startEngine(ctx context.Context) error {
-	if err := a.engine.Start(ctx); err != nil {
+	if err := a.steps.start(ctx, a.engine, "stop the NATS server"); err != nil {
 		return err
 	}
-	a.steps.add("stop the NATS server", a.engine.Stop)
 	return natscli.WriteContexts(a.opts.DataDir, a.engine.ClientURL())
 }
 
@@ -315,10 +314,7 @@ func (a *App) startFanout(ctx context.Context) error {
 	a.guard(&opts)
 	a.startLatest(live, replays[:], opts.Await)
 	a.fanout = fanout.New(live, read, opts)
-	if err = a.fanout.Start(ctx); err == nil {
-		a.steps.add("stop the fan-out", a.fanout.Stop)
-	}
-	return err
+	return a.steps.start(ctx, a.fanout, "stop the fan-out")
 }
 
 func (a *App) startBroadcaster(ctx context.Context) error {
@@ -337,11 +333,7 @@ func (a *App) startBroadcaster(ctx context.Context) error {
 	if a.broadcaster, err = broadcaster.New(nc, a.engine.Node(), a.directory, opts); err != nil {
 		return err
 	}
-	if err := a.broadcaster.Start(ctx); err != nil {
-		return err
-	}
-	a.steps.add("drain the broadcaster", a.broadcaster.Stop)
-	return nil
+	return a.steps.start(ctx, a.broadcaster, "drain the broadcaster")
 }
 
 func (a *App) startAdmin(ctx context.Context) error {
@@ -370,11 +362,7 @@ func (a *App) startAdmin(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	if err := service.Start(ctx); err != nil {
-		return err
-	}
-	a.steps.add("drain the admin service", service.Stop)
-	return nil
+	return a.steps.start(ctx, service, "drain the admin service")
 }
 
 func (a *App) startGateway(ctx context.Context) error {

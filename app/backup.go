@@ -38,11 +38,7 @@ func (a *App) startBackup(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	if err := service.Start(ctx); err != nil {
-		return err
-	}
-	a.steps.add("stop the backup service", service.Stop)
-	return nil
+	return a.steps.start(ctx, service, "stop the backup service")
 }
 
 // restored has the parts of this node look at the streams again; those of others do so

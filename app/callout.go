@@ -45,11 +45,7 @@ func (a *App) startCallout(ctx context.Context) error {
 		return err
 	}
 	a.calloutUp.Store(true)
-	if err := a.callout.Start(ctx); err != nil {
-		return err
-	}
-	a.steps.add("drain the callout", a.callout.Stop)
-	return nil
+	return a.steps.start(ctx, a.callout, "drain the callout")
 }
 
 // startWitness has the verdicts of somebody else's callout heard.
@@ -62,9 +58,5 @@ func (a *App) startWitness(ctx context.Context) error {
 		ServerID: a.engine.ServerID, Issuer: a.engine.CalloutIssuer(), Answers: natsconf.CalloutAnswers,
 		Sessions: a.sessions, OnVerdict: a.onVerdict,
 	})
-	if err := a.witness.Start(ctx); err != nil {
-		return err
-	}
-	a.steps.add("stop observing the external callout", a.witness.Stop)
-	return nil
+	return a.steps.start(ctx, a.witness, "stop observing the external callout")
 }

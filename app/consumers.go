@@ -27,10 +27,9 @@ func (a *App) startConsumers(ctx context.Context) error {
 		if err != nil {
 			return err
 		}
-		if err := service.Start(ctx); err != nil {
+		if err := a.steps.start(ctx, service, "stop the consumer service for "+s.stream); err != nil {
 			return err
 		}
-		a.steps.add("stop the consumer service for "+s.stream, service.Stop)
 	}
 	return nil
 }

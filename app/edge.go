@@ -41,8 +41,5 @@ func (a *App) startEdge(ctx context.Context) error {
 	if a.edge, err = edge.New(nc, a.engine.Node(), edge.Deps{Directory: a.directory, History: reader, Presence: a.presence, Known: a.known, Runs: a.askRuns}, opts); err != nil {
 		return err
 	}
-	if err = a.edge.Start(ctx); err == nil {
-		a.steps.add("drain the edge", a.edge.Stop)
-	}
-	return err
+	return a.steps.start(ctx, a.edge, "drain the edge")
 }

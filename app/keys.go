@@ -26,10 +26,9 @@ func (a *App) startKeyring(ctx context.Context) error {
 	})
 	a.bearer = a.newBearer()
 	a.keyGuard = a.newKeyGuard()
-	if err := a.keyring.Start(ctx); err != nil {
+	if err := a.steps.start(ctx, a.keyring, "stop the keyring"); err != nil {
 		return err
 	}
-	a.steps.add("stop the keyring", a.keyring.Stop)
 	a.startKeyGuard()
 	return a.bearer.Start(ctx)
 }

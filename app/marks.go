@@ -23,10 +23,9 @@ func (a *App) startMarks(ctx context.Context) error {
 	if a.markKeeper, err = checkpoint.NewKeeper(nc, engine.StreamMarks, a.engine.Node(), a.marks); err != nil {
 		return err
 	}
-	if err := a.markKeeper.Start(ctx); err != nil {
+	if err := a.steps.start(ctx, a.markKeeper, "write checkpoints"); err != nil {
 		return err
 	}
-	a.steps.add("write checkpoints", a.markKeeper.Stop)
 	a.expectBack(ctx)
 	return nil
 }

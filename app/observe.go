@@ -29,11 +29,7 @@ func (a *App) startAudit(ctx context.Context) error {
 	if a.audit, err = audit.New(nc, opts); err != nil {
 		return err
 	}
-	if err := a.audit.Start(ctx); err != nil {
-		return err
-	}
-	a.steps.add("flush the audit", a.audit.Stop)
-	return nil
+	return a.steps.start(ctx, a.audit, "flush the audit")
 }
 
 func (a *App) startPresence(ctx context.Context) error {
@@ -46,11 +42,7 @@ func (a *App) startPresence(ctx context.Context) error {
 	if a.presence, err = presence.New(nc, opts); err != nil {
 		return err
 	}
-	if err := a.presence.Start(ctx); err != nil {
-		return err
-	}
-	a.steps.add("stop presence tracking", a.presence.Stop)
-	return nil
+	return a.steps.start(ctx, a.presence, "stop presence tracking")
 }
 
 // makeMetrics makes the registry; what it asks for exists by the time that

@@ -33,10 +33,9 @@ func (a *App) startPeers(ctx context.Context) (err error) {
 	}
 	a.durable = durable.NewStreams(a.engine, a.peers)
 	a.engine.AnswerPowerCut(a.peers)
-	if err = a.peers.Start(ctx); err != nil {
+	if err := a.steps.start(ctx, a.peers, "stop peer messaging"); err != nil {
 		return err
 	}
-	a.steps.add("stop peer messaging", a.peers.Stop)
 	if a.engine.Clustered() {
 		a.steps.add("stop repairing routes", mesh.Start(a.peers, a.engine, a.log).Stop)
 	}

@@ -27,11 +27,7 @@ func (a *App) startRevocations(ctx context.Context) error {
 			a.gateway.Recall(user)
 		}
 	})
-	if err := a.revocations.Start(ctx); err != nil {
-		return err
-	}
-	a.steps.add("stop the revocations", a.revocations.Stop)
-	return nil
+	return a.steps.start(ctx, a.revocations, "stop the revocations")
 }
 
 // blocked is the denial of a user who is blocked.

@@ -21,6 +21,20 @@ func (s *steps) add(name string, stop func(context.Context) error) {
 	*s = append(*s, step{name, stop})
 }
 
+type component interface {
+	Start(context.Context) error
+	Stop(context.Context) error
+}
+
+// start starts c and, if that succeeds, adds its Stop as the step with the given name.
+func (s *steps) start(ctx context.Context, c component, name string) error {
+	if err := c.Start(ctx); err != nil {
+		return err
+	}
+	s.add(name, c.Stop)
+	return nil
+}
+
 // run undoes everything, the last first, each step for at most bound. It goes
 // on behind errors and joins them.
 func (s *steps) run(ctx context.Context, bound time.Duration, log *slog.Logger) error {
