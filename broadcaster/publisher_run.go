@@ -107,14 +107,7 @@ func durationOrNone(d time.Duration) string {
 }
 
 func (r *Run) sendHeartbeats(every time.Duration) {
-	ticker := time.NewTicker(every)
-	defer ticker.Stop()
-	for {
-		select {
-		case <-r.life.Done():
-			return
-		case <-ticker.C:
-		}
+	for range pause.Ticks(r.life.Done(), every) {
 		ctx, cancel := context.WithTimeout(r.life, every)
 		r.observe(r.call(ctx, status.RunRequest{Op: "heartbeat"}, 0))
 		cancel()

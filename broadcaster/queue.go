@@ -1,6 +1,10 @@
 package broadcaster
 
-import "sync"
+import (
+	"sync"
+
+	"github.com/statuswire/statuswire/internal/platform/pause"
+)
 
 // chunkBytes is the capacity of a chunk, unless one submission needs more.
 const chunkBytes = 32 << 10
@@ -95,8 +99,5 @@ func (q *queue) close() {
 }
 
 func (q *queue) signal() {
-	select {
-	case q.ready <- struct{}{}:
-	default:
-	}
+	pause.Wake(q.ready)
 }

@@ -9,6 +9,7 @@ import (
 	"github.com/nats-io/nats.go"
 	"github.com/nats-io/nuid"
 
+	"github.com/statuswire/statuswire/internal/platform/pause"
 	"github.com/statuswire/statuswire/status"
 )
 
@@ -58,10 +59,7 @@ func (f *flows) heard(m *nats.Msg) {
 		close(fl.gone)
 		return
 	}
-	select {
-	case fl.room <- struct{}{}:
-	default:
-	}
+	pause.Wake(fl.room)
 }
 
 // wait returns true when there is room for the next batch; false when there is

@@ -43,10 +43,7 @@ func (r *recalls) add(user status.UserID) {
 		r.users[user] = struct{}{}
 	}
 	r.mu.Unlock()
-	select {
-	case r.wake <- struct{}{}:
-	default: // it will take this one along
-	}
+	pause.Wake(r.wake)
 }
 
 func (r *recalls) take() (users map[status.UserID]struct{}, anybody bool) {

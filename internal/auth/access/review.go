@@ -90,10 +90,7 @@ func (r *reviews) add(changed ...status.ConversationID) {
 }
 
 func (r *reviews) awake() {
-	select {
-	case r.wake <- struct{}{}:
-	default: // it will take this one along
-	}
+	pause.Wake(r.wake)
 }
 
 // take returns what is to be looked at now, and says that it is: nothing that is

@@ -10,6 +10,7 @@ import (
 
 	"github.com/statuswire/statuswire/internal/auth/jwk"
 	"github.com/statuswire/statuswire/internal/platform/httpclient"
+	"github.com/statuswire/statuswire/internal/platform/pause"
 )
 
 // Why a token cannot be judged just now.
@@ -183,10 +184,7 @@ func (r *remote) ask(hurried bool) (*round, bool) {
 	}
 	if soon.Before(r.due) {
 		r.due = soon
-		select {
-		case r.kick <- struct{}{}:
-		default:
-		}
+		pause.Wake(r.kick)
 	}
 	if soon.After(now) {
 		return nil, false

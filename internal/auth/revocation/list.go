@@ -10,6 +10,7 @@ import (
 	"github.com/nats-io/nats.go"
 
 	"github.com/statuswire/statuswire/internal/platform/lifecycle"
+	"github.com/statuswire/statuswire/internal/platform/pause"
 	"github.com/statuswire/statuswire/internal/store/kvcache"
 	"github.com/statuswire/statuswire/status"
 )
@@ -265,15 +266,9 @@ func (l *List) edit(ctx context.Context, key string, decide func(*entry) (decisi
 // sweepUntil takes out what is over, until ctx ends. Each node does; what another has
 // taken out is not there any more.
 func (l *List) sweepUntil(ctx context.Context) {
-	tick := time.NewTicker(sweepEvery)
-	defer tick.Stop()
-	for {
+	l.sweep(ctx)
+	for range pause.Ticks(ctx.Done(), sweepEvery) {
 		l.sweep(ctx)
-		select {
-		case <-ctx.Done():
-			return
-		case <-tick.C:
-		}
 	}
 }
 

@@ -13,6 +13,7 @@ import (
 
 	"github.com/statuswire/statuswire/internal/platform/lifecycle"
 	"github.com/statuswire/statuswire/internal/platform/options"
+	"github.com/statuswire/statuswire/internal/platform/pause"
 	"github.com/statuswire/statuswire/status"
 )
 
@@ -126,16 +127,10 @@ func (p *Peers) Stop(ctx context.Context) error {
 
 // greet says hello until Stop.
 func (p *Peers) greet() {
-	every := time.NewTicker(p.opts.Hello)
-	defer every.Stop()
-	for {
+	p.hello()
+	for range pause.Ticks(p.tasks.Done(), p.opts.Hello) {
+		p.forget()
 		p.hello()
-		select {
-		case <-every.C:
-			p.forget()
-		case <-p.tasks.Done():
-			return
-		}
 	}
 }
 

@@ -4,6 +4,8 @@ import (
 	"maps"
 	"slices"
 	"time"
+
+	"github.com/statuswire/statuswire/internal/platform/pause"
 )
 
 // due returns the keys that the stream does not have as they are, or had so long
@@ -26,10 +28,7 @@ func (s *Store) due() []Key {
 // of it, it would begin from now after a kill, and what came meanwhile be missing.
 func (s *Store) beginLocked(e *entry) {
 	s.begun[e.key] = struct{}{}
-	select {
-	case s.begins <- struct{}{}:
-	default:
-	}
+	pause.Wake(s.begins)
 }
 
 // begunKeys returns the keys that have a subscription of which nothing was written.

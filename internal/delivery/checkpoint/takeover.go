@@ -7,6 +7,7 @@ import (
 	"strconv"
 	"time"
 
+	"github.com/statuswire/statuswire/internal/platform/pause"
 	"github.com/statuswire/statuswire/internal/protocol/streampos"
 )
 
@@ -232,10 +233,7 @@ func (s *Store) tellLocked(e *entry, over ...string) {
 		return
 	}
 	s.telling[e.key] = append(s.telling[e.key], over...)
-	select {
-	case s.tells <- struct{}{}:
-	default:
-	}
+	pause.Wake(s.tells)
 }
 
 // recordLocked is what the stream and other nodes are told of the key. A node alone need not

@@ -37,10 +37,7 @@ func (f *Fanout) watch() error {
 			f.set.forgetPurged("") // which order it was nobody knows
 		case isServerRefusal(err):
 			f.noteUnheard(err)
-			select {
-			case f.refused <- struct{}{}:
-			default: // it will take this one along
-			}
+			pause.Wake(f.refused)
 		}
 		if logging != nil {
 			logging(nc, sub, err)

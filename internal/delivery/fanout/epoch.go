@@ -3,6 +3,8 @@ package fanout
 import (
 	"fmt"
 	"time"
+
+	"github.com/statuswire/statuswire/internal/platform/pause"
 )
 
 // The stream can be made anew while the fan-out runs: deleted, and made by another
@@ -12,15 +14,8 @@ import (
 
 // watchEpoch looks at the stream's epoch until Stop, as often as checks have a turn.
 func (f *Fanout) watchEpoch() {
-	ticker := time.NewTicker(f.opts.CheckEvery / time.Duration(f.set.due.Turns()))
-	defer ticker.Stop()
-	for {
-		select {
-		case <-ticker.C:
-			f.CheckEpoch()
-		case <-f.set.ctx().Done():
-			return
-		}
+	for range pause.Ticks(f.set.ctx().Done(), f.opts.CheckEvery/time.Duration(f.set.due.Turns())) {
+		f.CheckEpoch()
 	}
 }
 

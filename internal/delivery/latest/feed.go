@@ -7,6 +7,7 @@ import (
 	"sync"
 	"time"
 
+	"github.com/statuswire/statuswire/internal/platform/pause"
 	"github.com/statuswire/statuswire/status"
 )
 
@@ -144,10 +145,7 @@ func (f *Feed) reset() {
 }
 
 func (f *Feed) signal() {
-	select {
-	case f.wake <- struct{}{}:
-	default:
-	}
+	pause.Wake(f.wake)
 }
 
 func (f *Feed) wants(u *update) bool {

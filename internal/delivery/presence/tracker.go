@@ -11,6 +11,7 @@ import (
 
 	"github.com/statuswire/statuswire/internal/platform/lifecycle"
 	"github.com/statuswire/statuswire/internal/platform/options"
+	"github.com/statuswire/statuswire/internal/platform/pause"
 	"github.com/statuswire/statuswire/status"
 )
 
@@ -126,10 +127,7 @@ func (t *Tracker) change(do func(now time.Time)) {
 		do(time.Now())
 	}
 	t.mu.Unlock()
-	select {
-	case t.wake <- struct{}{}:
-	default: // it will see this one too
-	}
+	pause.Wake(t.wake)
 }
 
 // List returns who is present in the conversation, on all nodes, in the order of

@@ -6,6 +6,7 @@ import (
 	"sync"
 
 	"github.com/statuswire/statuswire/internal/observability/loglimit"
+	"github.com/statuswire/statuswire/internal/platform/pause"
 )
 
 // ActStats counts the acts of administrators, each of them a record.
@@ -64,10 +65,7 @@ func (a *acts) record(e Event) {
 		a.loseLocked("the queue for the stream AUDIT_ADMIN is full", act{e.Kind, data})
 	default:
 		a.waiting, a.bytes = append(a.waiting, act{e.Kind, data}), a.bytes+len(data)
-		select {
-		case a.wake <- struct{}{}:
-		default: // it is awake already
-		}
+		pause.Wake(a.wake)
 	}
 }
 

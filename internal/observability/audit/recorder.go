@@ -11,6 +11,7 @@ import (
 	"github.com/nats-io/nats.go/jetstream"
 
 	"github.com/statuswire/statuswire/internal/platform/lifecycle"
+	"github.com/statuswire/statuswire/internal/platform/pause"
 )
 
 // Stats counts events unless it says records: Recorded is at any time what was
@@ -96,10 +97,7 @@ func (r *Recorder) Record(e Event) {
 	}
 	if r.next.IsZero() || due.Before(r.next) {
 		r.next = due
-		select {
-		case r.wake <- struct{}{}:
-		default: // it is awake already
-		}
+		pause.Wake(r.wake)
 	}
 }
 

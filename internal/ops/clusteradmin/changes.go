@@ -12,6 +12,7 @@ import (
 	"github.com/statuswire/statuswire/internal/auth/directory/wire"
 	"github.com/statuswire/statuswire/internal/cluster/peers"
 	"github.com/statuswire/statuswire/internal/platform/lifecycle"
+	"github.com/statuswire/statuswire/internal/platform/pause"
 )
 
 const (
@@ -77,12 +78,7 @@ func (c *Changes) Posted(hear func(http.Header, []byte) error) func(http.Header,
 }
 
 func (c *Changes) tellAgain() {
-	for {
-		select {
-		case <-time.After(againAfter):
-		case <-c.tasks.Done():
-			return
-		}
+	for pause.For(c.tasks.Done(), againAfter) {
 		c.mu.Lock()
 		asked := slices.Collect(maps.Keys(c.missed))
 		clear(c.missed) // who misses a change from now on is told of it once more

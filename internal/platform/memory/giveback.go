@@ -6,6 +6,8 @@ import (
 	"runtime/debug"
 	"runtime/metrics"
 	"time"
+
+	"github.com/statuswire/statuswire/internal/platform/pause"
 )
 
 // After a storm of logins, or of anything, the runtime holds what that has left until
@@ -33,22 +35,15 @@ type heap struct {
 // GiveBack returns memory to the system when the process has become quiet, until the
 // context ends.
 func GiveBack(ctx context.Context) {
-	tick := time.NewTicker(giveBackEvery)
-	defer tick.Stop()
 	w := &heapWatch{}
-	for {
-		select {
-		case <-tick.C:
-			if w.isWorthIt(readHeap()) {
-				// Each collection halves the stacks that were deep and are not any more:
-				// those of a login are 16 to 32 KiB, and 4 are enough for who waits.
-				runtime.GC()
-				runtime.GC()
-				debug.FreeOSMemory()
-				w.given(readHeap())
-			}
-		case <-ctx.Done():
-			return
+	for range pause.Ticks(ctx.Done(), giveBackEvery) {
+		if w.isWorthIt(readHeap()) {
+			// Each collection halves the stacks that were deep and are not any more:
+			// those of a login are 16 to 32 KiB, and 4 are enough for who waits.
+			runtime.GC()
+			runtime.GC()
+			debug.FreeOSMemory()
+			w.given(readHeap())
 		}
 	}
 }

@@ -5,6 +5,8 @@ import (
 	"os"
 	"runtime/debug"
 	"time"
+
+	"github.com/statuswire/statuswire/internal/platform/pause"
 )
 
 // The runtime collects whenever as much was allocated as lives. A server with few browsers
@@ -37,18 +39,11 @@ func Pace(ctx context.Context) {
 		return
 	}
 	defer debug.SetGCPercent(usualPercent)
-	tick := time.NewTicker(paceEvery)
-	defer tick.Stop()
 	p, set := &pacer{last: readHeap()}, usualPercent
-	for {
-		select {
-		case <-tick.C:
-			if percent := p.percent(readHeap()); percent != set {
-				debug.SetGCPercent(percent)
-				set = percent
-			}
-		case <-ctx.Done():
-			return
+	for range pause.Ticks(ctx.Done(), paceEvery) {
+		if percent := p.percent(readHeap()); percent != set {
+			debug.SetGCPercent(percent)
+			set = percent
 		}
 	}
 }

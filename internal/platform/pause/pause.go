@@ -1,4 +1,5 @@
-// Package pause provides a cancellable sleep and an exponential backoff.
+// Package pause provides the ways in which goroutines wait: a cancellable sleep, a ticker loop, a
+// wake-up signal and an exponential backoff.
 package pause
 
 import "time"
@@ -18,5 +19,33 @@ func For(done <-chan struct{}, d time.Duration) bool {
 		return false
 	default:
 		return true
+	}
+}
+
+// Ticks returns an iterator that yields at each tick of a time.Ticker until done is closed. Unlike
+// a loop around For, it does not drift by the time that the loop body takes.
+func Ticks(done <-chan struct{}, interval time.Duration) func(yield func() bool) {
+	return func(yield func() bool) {
+		ticker := time.NewTicker(interval)
+		defer ticker.Stop()
+		for {
+			select {
+			case <-ticker.C:
+				if !yield() {
+					return
+				}
+			case <-done:
+				return
+			}
+		}
+	}
+}
+
+// Wake signals the goroutine that receives from wake, a channel with a buffer of one. It never
+// blocks: if a signal is already pending, that one stands for both.
+func Wake(wake chan<- struct{}) {
+	select {
+	case wake <- struct{}{}:
+	default:
 	}
 }

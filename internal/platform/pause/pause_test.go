@@ -2,6 +2,7 @@ package pause_test
 
 import (
 	"context"
+	"slices"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -35,5 +36,33 @@ func TestFor(t *testing.T) {
 				}
 			})
 		})
+	}
+}
+
+func TestTicksKeepsItsRhythmUntilDone(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		ctx, cancel := context.WithTimeout(t.Context(), 3900*time.Millisecond)
+		defer cancel()
+		began := time.Now()
+		var got []time.Duration
+		for range pause.Ticks(ctx.Done(), time.Second) {
+			got = append(got, time.Since(began))
+			time.Sleep(time.Second / 2)
+		}
+		if want := []time.Duration{time.Second, 2 * time.Second, 3 * time.Second}; !slices.Equal(got, want) {
+			t.Errorf("got %v, want %v", got, want)
+		}
+		for range pause.Ticks(nil, time.Second) {
+			break // the iterator must return, or the test panics
+		}
+	})
+}
+
+func TestWakeCoalescesSignals(t *testing.T) {
+	wake := make(chan struct{}, 1)
+	pause.Wake(wake)
+	pause.Wake(wake)
+	if len(wake) != 1 {
+		t.Errorf("got %d pending signals, want 1", len(wake))
 	}
 }

@@ -9,6 +9,7 @@ import (
 	"sync"
 
 	"github.com/statuswire/statuswire/internal/observability/loglimit"
+	"github.com/statuswire/statuswire/internal/platform/pause"
 )
 
 // serverLog hands the server's lines to slog and keeps the first fatal one: the
@@ -108,10 +109,7 @@ func (l *serverLog) say(level slog.Level, format string, args []any) {
 		l.load.warning(text)
 	}
 	if level >= slog.LevelError || level >= slog.LevelWarn && l.load.err() != nil {
-		select {
-		case l.troubled <- struct{}{}:
-		default: // told already
-		}
+		pause.Wake(l.troubled)
 	}
 	l.logger.Log(loglimit.Context(likeOf(format, text)), level, text)
 }

@@ -4,6 +4,8 @@ import (
 	"context"
 	"slices"
 	"sync"
+
+	"github.com/statuswire/statuswire/internal/platform/pause"
 )
 
 // notifier calls the listeners in order from one goroutine of its own, so that a
@@ -34,10 +36,7 @@ func (n *notifier) announce(keys ...string) {
 		n.queue = append(n.queue, keys...)
 	}
 	n.mu.Unlock()
-	select {
-	case n.wake <- struct{}{}:
-	default:
-	}
+	pause.Wake(n.wake)
 }
 
 // run calls the listeners until ctx ends; what is queued then is dropped.

@@ -9,6 +9,7 @@ import (
 
 	"github.com/statuswire/statuswire/internal/cluster/fence"
 	"github.com/statuswire/statuswire/internal/cluster/quorum"
+	"github.com/statuswire/statuswire/internal/platform/pause"
 )
 
 // A server of a cluster that stood still (the process was stopped, the machine was busy
@@ -30,15 +31,8 @@ var (
 
 // beatUntil notices that the process stood still, until ctx ends.
 func (b *Bucket[T]) beatUntil(ctx context.Context) {
-	every := time.NewTicker(beat)
-	defer every.Stop()
-	for {
-		select {
-		case <-every.C:
-			b.awake()
-		case <-ctx.Done():
-			return
-		}
+	for range pause.Ticks(ctx.Done(), beat) {
+		b.awake()
 	}
 }
 

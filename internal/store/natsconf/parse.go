@@ -88,9 +88,6 @@ func applyOptions(o *server.Options, opts Options, vars map[string]string) error
 	return nil
 }
 
-// LeavesProcess reports whether what one server asks can reach another.
-func (c *Config) LeavesProcess() bool { return leavesProcess(c.Server) }
-
 func leavesProcess(o *server.Options) bool {
 	return o.Cluster.Port != 0 || o.LeafNode.Port != 0 || len(o.LeafNode.Remotes) > 0 || o.Gateway.Name != ""
 }

@@ -24,10 +24,7 @@ func (g *Guard) Saw(sequence uint64) { g.witness.raise(sequence) }
 // Writing says that statuses were sent to the stream. nats-server acknowledges them directly to
 // a NATS publisher, so nobody may call Saw for them. It does not block.
 func (g *Guard) Writing() {
-	select {
-	case g.writing <- struct{}{}:
-	default:
-	}
+	pause.Wake(g.writing)
 }
 
 // Run keeps the files up to date until ctx ends.

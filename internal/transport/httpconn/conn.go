@@ -6,6 +6,7 @@ import (
 	"net/netip"
 
 	"github.com/statuswire/statuswire/internal/platform/limit"
+	"github.com/statuswire/statuswire/internal/platform/pause"
 )
 
 // Conn is one connection. A nil one counts for nothing. Safe for concurrent use.
@@ -163,10 +164,7 @@ func (c *Conn) goneLocked() {
 	if !c.takenOver {
 		delete(c.counter.conns, c.conn)
 	}
-	select {
-	case c.counter.left <- struct{}{}:
-	default: // it is known already that one has
-	}
+	pause.Wake(c.counter.left)
 }
 
 // leaveAddressLocked gives back what it takes of its address.
