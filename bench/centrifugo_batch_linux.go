@@ -15,7 +15,7 @@ const maxBatch = 500
 // batchedCentrifugo publishes with the batch API. One request is in flight, which keeps the
 // order, and the statuses that are due meanwhile form the next.
 type batchedCentrifugo struct {
-	*crowdCentrifugo
+	*centrifugoTarget
 	commands []byte
 	count    int
 }
@@ -32,8 +32,8 @@ func (s *batchedCentrifugo) publish(number int, payload []byte) error {
 }
 
 // pausing implements batcher.
-func (s *batchedCentrifugo) pausing(ctx context.Context) error {
-	if len(s.free) < s.conns {
+func (s *batchedCentrifugo) beforeWait(ctx context.Context) error {
+	if len(s.idle) < s.conns {
 		return nil
 	}
 	return s.send(ctx)

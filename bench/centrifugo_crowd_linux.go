@@ -7,15 +7,15 @@ import (
 )
 
 // crowdCentrifugo is Centrifugo with a crowd. Each status is one request to its HTTP API.
-type crowdCentrifugo struct {
+type centrifugoTarget struct {
 	*centrifugoServer
 	*requestPool
 	subjects int
 }
 
-func startCentrifugo(opts Options, dir string) (*crowdCentrifugo, error) {
-	s := &crowdCentrifugo{centrifugoServer: newCentrifugo(opts.Centrifugo, dir), requestPool: newRequestPool(), subjects: opts.Row.Subjects}
-	s.sealed = opts.TLS
+func startCentrifugo(opts Options, dir string) (*centrifugoTarget, error) {
+	s := &centrifugoTarget{centrifugoServer: newCentrifugo(opts.Centrifugo, dir), requestPool: newRequestPool(), subjects: opts.Row.Subjects}
+	s.useTLS = opts.TLS
 	if opts.variant == CentrifugoRedis {
 		s.redis = opts.Redis
 	}
@@ -29,24 +29,24 @@ func startCentrifugo(opts Options, dir string) (*crowdCentrifugo, error) {
 	return s, nil
 }
 
-func (s *crowdCentrifugo) order(row Row) (crowdOrder, error) {
-	tokens, err := tokensOf([]byte(s.secret), crowdUsers(row))
-	return crowdOrder{Server: Centrifugo, Address: s.address, Row: row, Tokens: tokens}, err
+func (s *centrifugoTarget) socketSpec(row Row) (socketSpec, error) {
+	tokens, err := tokensOf([]byte(s.secret), socketUsers(row))
+	return socketSpec{Server: Centrifugo, Address: s.address, Row: row, Tokens: tokens}, err
 }
 
-func (s *crowdCentrifugo) open(ctx context.Context, row Row, begun time.Time) (*crowd, error) {
-	order, err := s.order(row)
+func (s *centrifugoTarget) open(ctx context.Context, row Row, begun time.Time) (*socketSet, error) {
+	order, err := s.socketSpec(row)
 	if err != nil {
 		return nil, err
 	}
 	return order.open(ctx, begun)
 }
 
-func (s *crowdCentrifugo) publish(number int, payload []byte) error {
+func (s *centrifugoTarget) publish(number int, payload []byte) error {
 	return s.post("/api/publish", "X-API-Key: "+s.key, fmt.Appendf(nil, `{"channel":%q,"data":%s}`, conversationOf(number%s.subjects), payload))
 }
 
-func (s *crowdCentrifugo) close() {
+func (s *centrifugoTarget) close() {
 	s.centrifugoServer.close() // fails the pending requests
-	s.hangUp()
+	s.closeConns()
 }

@@ -21,7 +21,7 @@ type centrifugoServer struct {
 	redis       string // path of redis-server; "" for the memory engine
 	child       *process
 	address     string
-	sealed      bool    // it speaks TLS, and address is the tunnel's
+	useTLS      bool    // it speaks TLS, and address is the tunnel's
 	tunnel      *tunnel // nil without TLS
 }
 
@@ -56,7 +56,7 @@ func (s *centrifugoServer) launch(log io.Writer) error {
 		engine = map[string]any{"type": "redis", "redis": map[string]any{"address": at}}
 	}
 	endpoint := map[string]any{"address": "127.0.0.1", "port": netip.MustParseAddrPort(address).Port()}
-	if s.sealed {
+	if s.useTLS {
 		cert, err := newCertificate(s.dir)
 		if err != nil {
 			return err
@@ -97,7 +97,7 @@ func (s *centrifugoServer) launch(log io.Writer) error {
 			fmt.Fprintln(log, s.child.lines.Text())
 		}
 	}()
-	for deadline := time.Now().Add(stormTimeout); ; time.Sleep(5 * time.Millisecond) {
+	for deadline := time.Now().Add(reconnectTimeout); ; time.Sleep(5 * time.Millisecond) {
 		r, err := http.Get("http://" + s.address + "/health")
 		if err == nil {
 			_ = r.Body.Close()

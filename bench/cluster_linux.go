@@ -96,7 +96,7 @@ func (n nodes) deliveries(ctx context.Context, opts ClusterOptions) (same, other
 		}); err != nil {
 			return same, other, err
 		}
-		if err := nc.FlushTimeout(junkTimeout); err != nil {
+		if err := nc.FlushTimeout(requestTimeout); err != nil {
 			return same, other, err
 		}
 	}
@@ -122,7 +122,7 @@ func (n nodes) deliveries(ctx context.Context, opts ClusterOptions) (same, other
 			select {
 			case d := <-arrived[i]:
 				took[min(i, 1)] = append(took[min(i, 1)], d)
-			case <-time.After(junkTimeout):
+			case <-time.After(requestTimeout):
 				return same, other, fmt.Errorf("a client of node %d received only %d of %d statuses", i+1, len(took[min(i, 1)])%count, count)
 			}
 		}
@@ -162,7 +162,7 @@ func (n nodes) acknowledged(ctx context.Context, d time.Duration, outstanding in
 		if outstanding == 1 {
 			_, err = js.Publish(ctx, subjectOf(1), payload)
 		} else {
-			_, err = js.PublishAsync(subjectOf(1), payload, jetstream.WithStallWait(junkTimeout))
+			_, err = js.PublishAsync(subjectOf(1), payload, jetstream.WithStallWait(requestTimeout))
 		}
 		if err != nil {
 			return 0, err
@@ -190,7 +190,7 @@ func (s *statuswireServer) browser() (*nats.Conn, error) {
 	if err != nil {
 		return nil, err
 	}
-	return nats.Connect(s.endpoints.WS, nats.Token(tokens[clusterUser]), nats.NoReconnect(), nats.Timeout(junkTimeout))
+	return nats.Connect(s.endpoints.WS, nats.Token(tokens[clusterUser]), nats.NoReconnect(), nats.Timeout(requestTimeout))
 }
 
 const clusterUser = "reader"

@@ -8,7 +8,7 @@ import (
 	"github.com/statuswire/statuswire/bench"
 )
 
-func TestAClusterIsMeasuredBesideOneNode(t *testing.T) {
+func TestRunClusterMeasuresClusterAndSingleNode(t *testing.T) {
 	if testing.Short() {
 		t.Skip("builds the binary and takes some seconds")
 	}

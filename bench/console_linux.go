@@ -31,7 +31,7 @@ func RunConsole(ctx context.Context, opts ConsoleOptions) (report ConsoleReport,
 	}
 	defer remove(&err)
 	s := &statuswireServer{dir: dir, binary: opts.Statuswire, subjects: opts.Conversations}
-	if err := s.configureCrowd(ctx); err != nil {
+	if err := s.configureForLoad(ctx); err != nil {
 		return report, err
 	}
 	if err := s.launch(cmp.Or(opts.Log, io.Discard)); err != nil {

@@ -57,7 +57,7 @@ func personOf(conversation, users int) string { return fmt.Sprintf("person%d", c
 
 // fillServer imports the conversations, and stops the server again.
 func fillServer(ctx context.Context, opts DirectoryOptions, s *statuswireServer) error {
-	if err := s.configureCrowd(ctx); err != nil {
+	if err := s.configureForLoad(ctx); err != nil {
 		return err
 	}
 	if err := s.launch(opts.Log); err != nil {
@@ -105,7 +105,7 @@ func fillPostgres(ctx context.Context, opts DirectoryOptions, s *statuswireServe
 	if _, err := db.Exec(ctx, "alter table statuswire_bench.members add primary key (conversation, user_id); analyze statuswire_bench.members"); err != nil {
 		return err
 	}
-	if err := s.configure(limitsBlock(crowdedLimits()) + directorySettings); err != nil {
+	if err := s.configure(limitsBlock(raisedLimits()) + directorySettings); err != nil {
 		return err
 	}
 	return os.WriteFile(filepath.Join(s.dir, "pg.url"), []byte(opts.Postgres), 0o600)
@@ -168,7 +168,7 @@ func measureDirectory(ctx context.Context, opts DirectoryOptions, s *statuswireS
 
 // firstSub logs in, subscribes, and leaves. It returns how long the SUB took.
 func firstSub(url, token, subject string) (time.Duration, error) {
-	nc, err := nats.Connect(url, nats.Token(token), nats.NoReconnect(), nats.Timeout(junkTimeout), nats.PermissionErrOnSubscribe(true))
+	nc, err := nats.Connect(url, nats.Token(token), nats.NoReconnect(), nats.Timeout(requestTimeout), nats.PermissionErrOnSubscribe(true))
 	if err != nil {
 		return 0, err
 	}
@@ -178,7 +178,7 @@ func firstSub(url, token, subject string) (time.Duration, error) {
 		return 0, err
 	}
 	began := time.Now()
-	if err := nc.FlushTimeout(junkTimeout); err != nil {
+	if err := nc.FlushTimeout(requestTimeout); err != nil {
 		return 0, err
 	}
 	took := time.Since(began)

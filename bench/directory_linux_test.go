@@ -8,7 +8,7 @@ import (
 	"github.com/statuswire/statuswire/internal/testutil/pgtest"
 )
 
-func TestADatabaseIsMeasuredBesideTheServersOwnDirectory(t *testing.T) {
+func TestRunDirectoryMeasuresBuiltInAndPostgres(t *testing.T) {
 	if testing.Short() {
 		t.Skip("builds the binary and takes some seconds")
 	}

@@ -1,4 +1,4 @@
 package bench
 
 // The tests check that memory is measured, not how precisely, so it need not settle.
-func init() { settle = 0 }
+func init() { settleTime = 0 }

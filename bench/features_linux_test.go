@@ -8,7 +8,7 @@ import (
 	"github.com/statuswire/statuswire/bench"
 )
 
-func TestPhoenixDeliveryAndHTTPPublishingAreMeasured(t *testing.T) {
+func TestRunMeasuresPhoenixDeliveryAndHTTPPublishing(t *testing.T) {
 	if testing.Short() {
 		t.Skip("builds the binary and takes some seconds")
 	}
@@ -38,7 +38,7 @@ func TestPhoenixDeliveryAndHTTPPublishingAreMeasured(t *testing.T) {
 	}
 }
 
-func TestFeedMemoryIsMeasured(t *testing.T) {
+func TestRunFeedMeasuresMemory(t *testing.T) {
 	if testing.Short() {
 		t.Skip("builds the binary and takes some seconds")
 	}

@@ -26,7 +26,7 @@ func RunFeed(ctx context.Context, opts FeedOptions) (report FeedReport, err erro
 	defer remove(&err)
 	log, users := cmp.Or(opts.Log, io.Discard), stormUsers(opts.Users)
 	s := &statuswireServer{dir: dir, binary: opts.Statuswire, subjects: opts.Users * opts.Conversations}
-	if err := s.configureCrowd(ctx); err != nil {
+	if err := s.configureForLoad(ctx); err != nil {
 		return report, err
 	}
 	if err := s.launch(log); err != nil {

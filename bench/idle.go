@@ -51,14 +51,14 @@ func DefaultIdle() IdleOptions {
 	return IdleOptions{Rows: IdleRows(), Rounds: 3, Servers: []string{Centrifugo, Statuswire}}
 }
 
-func (r IdleRow) traffic() Row {
+func (r IdleRow) workload() Row {
 	return Row{Name: r.Name, Sockets: r.Sockets, Subjects: r.Subjects, Rate: 1}
 }
 
 // Validate says what is missing or out of range.
 func (o IdleOptions) Validate() error {
 	for _, row := range o.Rows {
-		if err := row.traffic().Validate(); err != nil {
+		if err := row.workload().Validate(); err != nil {
 			return fmt.Errorf("%s: %w", row.Name, err)
 		}
 		for _, d := range []time.Duration{row.Hold, row.After} {
@@ -134,7 +134,7 @@ func (r IdleReport) Print(w io.Writer) error {
 		socket := of(func(m IdleMeasurement) float64 { return float64(m.Held-m.Before) / float64(c.Row.Sockets) / 1024 })
 		fmt.Fprintf(t, "| %s\t| %d\t| %d\t| %.0f\t| %s\t| %.1f (%.1f-%.1f)\t| %.0f\t| %.0f\t| %.0f\t| %.0f\t| %.2f\t| %.1f %%\t|\n",
 			c.Row.Name, c.Row.Sockets, c.Row.Subjects, c.Row.Hold.Seconds(), c.Server,
-			socket.median, socket.least, socket.most,
+			socket.median, socket.min, socket.max,
 			mebibytes(func(m IdleMeasurement) int { return m.Before }),
 			mebibytes(func(m IdleMeasurement) int { return m.Held }),
 			mebibytes(func(m IdleMeasurement) int { return m.After }),
@@ -169,7 +169,7 @@ func (r IdleReport) printRatios(w io.Writer) error {
 }
 
 // crowdOf is where the round of the row and the server is entered.
-func (r *IdleReport) crowdOf(row IdleRow, server string) *IdleCrowd {
+func (r *IdleReport) entry(row IdleRow, server string) *IdleCrowd {
 	i := slices.IndexFunc(r.Crowds, func(c IdleCrowd) bool { return c.Row.Name == row.Name && c.Server == server })
 	if i < 0 {
 		i = len(r.Crowds)

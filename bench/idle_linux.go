@@ -61,7 +61,7 @@ func (r *IdleReport) round(ctx context.Context, opts IdleOptions, row IdleRow, r
 			continue
 		}
 		fmt.Fprintf(opts.Log, "round %d %s %-10s %+v\n", round+1, row.Name, name, o.m)
-		c := r.crowdOf(row, name)
+		c := r.entry(row, name)
 		c.Rounds = append(c.Rounds, o.m)
 	}
 	return errors.Join(errs...)
@@ -70,7 +70,7 @@ func (r *IdleReport) round(ctx context.Context, opts IdleOptions, row IdleRow, r
 // host is a server that can be told of as a place for a crowd.
 type host interface {
 	process() *process
-	order(row Row) (crowdOrder, error)
+	socketSpec(row Row) (socketSpec, error)
 	close()
 }
 
@@ -86,16 +86,16 @@ func startHost(ctx context.Context, opts IdleOptions, row Row, name, dir string)
 
 // holdCrowd is one round of one server.
 func holdCrowd(ctx context.Context, opts IdleOptions, row IdleRow, name, dir string) (m IdleMeasurement, err error) {
-	server, err := startHost(ctx, opts, row.traffic(), name, dir)
+	server, err := startHost(ctx, opts, row.workload(), name, dir)
 	if err != nil {
 		return m, err
 	}
 	defer server.close()
-	order, err := server.order(row.traffic())
+	order, err := server.socketSpec(row.workload())
 	if err != nil {
 		return m, err
 	}
-	if err := sleep(ctx, settle); err != nil {
+	if err := sleep(ctx, settleTime); err != nil {
 		return m, err
 	}
 	if m.Before, err = server.process().rss(); err != nil {
@@ -105,7 +105,7 @@ func holdCrowd(ctx context.Context, opts IdleOptions, row IdleRow, name, dir str
 	if err != nil {
 		return m, err
 	}
-	crowd, err := startCrowd(ctx, opts, order)
+	crowd, err := startSocketProcess(ctx, opts, order)
 	if err != nil {
 		return m, err
 	}

@@ -35,10 +35,10 @@ func (r Report) PrintLatency(w io.Writer) error {
 		cost, _, _ := r.Ratios(s)
 		fmt.Fprintf(t, "| %s\t| %.2f\t| %.2f (%.2f-%.2f)\t| %.2f\t| %.1f\t| %.2f (%.2f-%.2f)\t| %.1f\t| %.2f\t| %.0f\t| %.0f %%\t|\n", s.Name,
 			of(func(m Measurement) float64 { return micros(m.P50) / 1000 }).median,
-			tail.median, tail.least, tail.most,
+			tail.median, tail.min, tail.max,
 			of(func(m Measurement) float64 { return micros(m.P999) / 1000 }).median,
 			of(func(m Measurement) float64 { return micros(m.Max) / 1000 }).median,
-			ratio.median, ratio.least, ratio.most,
+			ratio.median, ratio.min, ratio.max,
 			of(func(m Measurement) float64 { return micros(m.PerDelivery) }).median, cost,
 			of(func(m Measurement) float64 { return m.Rate }).median,
 			of(func(m Measurement) float64 { return 100 * (m.Others + m.Stolen) }).median)

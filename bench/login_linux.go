@@ -11,24 +11,24 @@ import (
 
 // login upgrades the socket (RFC 6455, section 4.1), sends hello, and returns
 // when the server has answered all of it: then the subscription stands.
-func (m *member) login(host, path, headers string, hello []byte) error {
+func (m *socket) login(host, path, headers string, hello []byte) error {
 	request := "GET " + path + " HTTP/1.1\r\nHost: " + host + "\r\nConnection: Upgrade\r\nUpgrade: websocket\r\n" +
 		"Sec-WebSocket-Version: 13\r\nSec-WebSocket-Key: dGhlIHNhbXBsZSBub25jZQ==\r\n" + headers + "\r\n"
 	if _, err := unix.Write(m.fd, []byte(request)); err != nil {
 		return err
 	}
-	answer, err := m.readAnswer()
+	reply, err := m.readUpgradeResponse()
 	if err != nil {
 		return err
 	}
 	if err := m.write(hello); err != nil {
 		return err
 	}
-	if err := m.hand(answer); err != nil {
+	if err := m.feedLocked(reply); err != nil {
 		return err
 	}
 	buf := make([]byte, 4096)
-	for !m.ponged {
+	for !m.subscribed {
 		n, err := unix.Read(m.fd, buf)
 		switch {
 		case errors.Is(err, unix.EINTR):
@@ -38,7 +38,7 @@ func (m *member) login(host, path, headers string, hello []byte) error {
 		case n == 0:
 			return errors.New("the server closed the socket during login")
 		}
-		if err := m.hand(buf[:n]); err != nil {
+		if err := m.feedLocked(buf[:n]); err != nil {
 			return err
 		}
 	}
@@ -46,14 +46,14 @@ func (m *member) login(host, path, headers string, hello []byte) error {
 }
 
 // hand gives feed what was read, as the crowd's loop does, which goes on with it.
-func (m *member) hand(b []byte) error {
-	m.crowd.mu.Lock()
-	defer m.crowd.mu.Unlock()
+func (m *socket) feedLocked(b []byte) error {
+	m.set.mu.Lock()
+	defer m.set.mu.Unlock()
 	return m.feed(b)
 }
 
 // readAnswer reads the answer to the upgrade and returns what came behind it.
-func (m *member) readAnswer() ([]byte, error) {
+func (m *socket) readUpgradeResponse() ([]byte, error) {
 	var all []byte
 	buf := make([]byte, 4096)
 	for {

@@ -21,7 +21,7 @@ func BenchmarkReadBlock(b *testing.B) {
 		b.Fatal(err)
 	}
 	defer file.Close()
-	take := func() []byte {
+	allocate := func() []byte {
 		memory, err := syscall.Mmap(-1, 0, size, syscall.PROT_READ|syscall.PROT_WRITE, syscall.MAP_ANON|syscall.MAP_PRIVATE)
 		if err != nil {
 			b.Fatal(err)
@@ -41,7 +41,7 @@ func BenchmarkReadBlock(b *testing.B) {
 	b.Run("fresh", func(b *testing.B) {
 		for b.Loop() {
 			b.StopTimer()
-			memory := take()
+			memory := allocate()
 			b.StartTimer()
 			read(memory)
 			b.StopTimer()
@@ -50,7 +50,7 @@ func BenchmarkReadBlock(b *testing.B) {
 		}
 	})
 	b.Run("used", func(b *testing.B) {
-		memory := take()
+		memory := allocate()
 		defer free(memory)
 		read(memory)
 		for b.Loop() {

@@ -7,7 +7,7 @@ import (
 	"github.com/statuswire/statuswire/bench"
 )
 
-func TestOptionsThatCannotBeMeasuredAreRefused(t *testing.T) {
+func TestOptionsRejectInvalidValues(t *testing.T) {
 	good := bench.Options{Row: bench.Rows()[0], Statuswire: "x", Self: "y", Duration: time.Second, Rounds: 1}
 	if err := good.Validate(); err != nil {
 		t.Fatal(err)
@@ -31,7 +31,7 @@ func TestOptionsThatCannotBeMeasuredAreRefused(t *testing.T) {
 	}
 }
 
-func TestIdleOptionsThatCannotBeMeasuredAreRefused(t *testing.T) {
+func TestIdleOptionsRejectInvalidValues(t *testing.T) {
 	good := func() bench.IdleOptions {
 		o := bench.DefaultIdle()
 		o.Statuswire, o.Centrifugo, o.Self = "x", "y", "z"
@@ -63,7 +63,7 @@ func TestIdleOptionsThatCannotBeMeasuredAreRefused(t *testing.T) {
 	}
 }
 
-func TestLatencyIsMeasuredBesideCentrifugoOnlyIfItIsThere(t *testing.T) {
+func TestLatencyOptionsRequireCentrifugoBinary(t *testing.T) {
 	o := bench.DefaultLatency()
 	o.Statuswire = "x"
 	if o.Validate() == nil {
@@ -78,7 +78,7 @@ func TestLatencyIsMeasuredBesideCentrifugoOnlyIfItIsThere(t *testing.T) {
 	}
 }
 
-func TestReplayOptionsThatCannotBeMeasuredAreRefused(t *testing.T) {
+func TestReplayOptionsRejectInvalidValues(t *testing.T) {
 	good := bench.DefaultReplayOptions()
 	good.Statuswire = "x"
 	if err := good.Validate(); err != nil {
@@ -105,7 +105,7 @@ func TestReplayOptionsThatCannotBeMeasuredAreRefused(t *testing.T) {
 	}
 }
 
-func TestClustersThatCannotBeMeasuredAreRefused(t *testing.T) {
+func TestClusterOptionsRejectInvalidValues(t *testing.T) {
 	if err := bench.DefaultCluster().Validate(); err != nil {
 		t.Fatal(err)
 	}

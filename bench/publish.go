@@ -31,7 +31,7 @@ func (r Report) PrintPublish(w io.Writer) error {
 		of := func(figure func(Measurement) float64) spread { return spreadOf(figuresOf(s.Rounds, figure)) }
 		cost := of(func(m Measurement) float64 { return micros(m.PerDelivery) })
 		ratio, least, most := r.Ratios(s)
-		fmt.Fprintf(t, "| %s\t| %.1f (%.1f-%.1f)\t| %.2f (%.2f-%.2f)\t| %.0f\t| %.0f %%\t|\n", s.Name, cost.median, cost.least, cost.most, ratio, least, most,
+		fmt.Fprintf(t, "| %s\t| %.1f (%.1f-%.1f)\t| %.2f (%.2f-%.2f)\t| %.0f\t| %.0f %%\t|\n", s.Name, cost.median, cost.min, cost.max, ratio, least, most,
 			of(func(m Measurement) float64 { return m.Rate }).median, of(func(m Measurement) float64 { return 100 * (m.Others + m.Stolen) }).median)
 	}
 	return t.Flush()

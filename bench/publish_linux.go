@@ -23,7 +23,7 @@ func RunPublish(ctx context.Context, opts Options) (Report, error) {
 		return Report{}, err
 	}
 	opts.Log = cmp.Or(opts.Log, io.Discard)
-	return withServers(ctx, opts, func(bouts []*bout, report *Report) error {
+	return withServers(ctx, opts, func(bouts []*target, report *Report) error {
 		return inTurns(bouts, opts.Rounds, func(i, round int) error {
 			duration := opts.Duration
 			if round < 0 {
@@ -38,9 +38,9 @@ func RunPublish(ctx context.Context, opts Options) (Report, error) {
 	})
 }
 
-func (b *bout) measurePublish(ctx context.Context, duration time.Duration, rate int) (Measurement, error) {
+func (b *target) measurePublish(ctx context.Context, duration time.Duration, rate int) (Measurement, error) {
 	messages := max(1, int(float64(rate)*duration.Seconds()))
-	ctx, cancel := context.WithTimeout(ctx, 2*duration+arrival)
+	ctx, cancel := context.WithTimeout(ctx, 2*duration+deliveryTimeout)
 	defer cancel()
 	watch, err := newWatch(b.server.process())
 	if err != nil {
@@ -103,7 +103,7 @@ func (s *httpPublisher) flush(ctx context.Context) error { return s.pool.flush(c
 
 func (s *httpPublisher) close() {
 	s.statuswireServer.close() // fails the pending requests
-	s.pool.hangUp()
+	s.pool.closeConns()
 }
 
 // ndjsonPublisher keeps one request open per conversation until flush, and writes each
@@ -156,7 +156,7 @@ func (s *ndjsonStream) finish(ctx context.Context) error {
 	if _, err := io.WriteString(s.conn, "0\r\n\r\n"); err != nil {
 		return err
 	}
-	text, err := readPublished(bufio.NewReader(s.conn))
+	text, err := readPublishResponse(bufio.NewReader(s.conn))
 	if err != nil {
 		return err
 	}

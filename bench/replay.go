@@ -109,7 +109,7 @@ func (r ReplayReport) Print(w io.Writer) error {
 		}
 		millis := func(of func(Delivery) time.Duration) string {
 			s := column(func(d Delivery) float64 { return micros(of(d)) / 1000 })
-			return fmt.Sprintf("%.2f (%.2f-%.2f)", s.median, s.least, s.most)
+			return fmt.Sprintf("%.2f (%.2f-%.2f)", s.median, s.min, s.max)
 		}
 		fmt.Fprintf(t, "| %s\t| %s\t| %s\t| %s\t| %.0f %%\t|\n", line.name,
 			millis(func(d Delivery) time.Duration { return d.P50 }),
@@ -135,7 +135,7 @@ func (r ReplayReport) Print(w io.Writer) error {
 		"%d replays, all complete and in order, %.2f s each (%.2f-%.2f), %.0f statuses per second\n"+
 		"server memory: %d MiB before, at most %d MiB while replays ran, %d MiB after\n",
 		spreadOf(ratios).median, inOrder.String(),
-		len(took), seconds.median, seconds.least, seconds.most, float64(o.Replayed)/seconds.median,
+		len(took), seconds.median, seconds.min, seconds.max, float64(o.Replayed)/seconds.median,
 		r.Before>>20, r.Peak>>20, r.After>>20)
 	return err
 }

@@ -22,7 +22,7 @@ import (
 const (
 	replayedConversation = "replayed"
 	replayUser           = "reader"
-	fillers              = 200 // conversations that hold the rest of the stream
+	fillerConversations  = 200 // conversations that hold the rest of the stream
 	// memoryInterval is how often the server's memory is looked at.
 	memoryInterval = 20 * time.Millisecond
 )
@@ -44,12 +44,12 @@ func Replay(ctx context.Context, opts ReplayOptions) (report ReplayReport, err e
 	if err != nil {
 		return report, err
 	}
-	b := &bout{name: Statuswire, server: s, begun: time.Now()}
+	b := &target{name: Statuswire, server: s, start: time.Now()}
 	defer b.close()
 	if err := s.fill(ctx, opts); err != nil {
 		return report, fmt.Errorf("fill the stream: %w", err)
 	}
-	if b.crowd, err = s.open(ctx, opts.Live, b.begun); err != nil {
+	if b.sockets, err = s.open(ctx, opts.Live, b.start); err != nil {
 		return report, err
 	}
 	report.Options = opts
@@ -64,7 +64,7 @@ func Replay(ctx context.Context, opts ReplayOptions) (report ReplayReport, err e
 // and in four categories.
 func (s *statuswireServer) fill(ctx context.Context, opts ReplayOptions) error {
 	all := []directory.Conversation{{ID: replayedConversation, Owner: replayUser}}
-	for i := range fillers {
+	for i := range fillerConversations {
 		all = append(all, directory.Conversation{ID: status.ConversationID(fillerOf(i)), Owner: "owner"})
 	}
 	if err := s.importConversations(ctx, all); err != nil {
@@ -73,14 +73,14 @@ func (s *statuswireServer) fill(ctx context.Context, opts ReplayOptions) error {
 	categories := status.DefaultCategories()[:4]
 	replayed := 0
 	for i := range opts.Stream {
-		subject := status.Subject(status.ConversationID(fillerOf(i%fillers)), status.DefaultCategories()[0])
+		subject := status.Subject(status.ConversationID(fillerOf(i%fillerConversations)), status.DefaultCategories()[0])
 		number := i
 		// The next one is due when its share of the stream has passed.
 		if i*opts.Replayed >= replayed*opts.Stream && replayed < opts.Replayed {
 			subject, number = status.Subject(replayedConversation, categories[replayed%len(categories)]), replayed
 			replayed++
 		}
-		if err := s.publishOn(subject, appendFill(subject, number)); err != nil {
+		if err := s.publishOn(subject, fillerStatus(subject, number)); err != nil {
 			return err
 		}
 		if i%100_000 == 0 {
@@ -96,7 +96,7 @@ func (s *statuswireServer) fill(ctx context.Context, opts ReplayOptions) error {
 func fillerOf(i int) string { return "filler" + strconv.Itoa(i) }
 
 // appendFill is a status as appendStatus makes it, of the subject's category.
-func appendFill(subject string, number int) []byte {
+func fillerStatus(subject string, number int) []byte {
 	_, category, err := status.ParseSubject(subject)
 	if err != nil {
 		panic(err) // it is our own
@@ -106,8 +106,8 @@ func appendFill(subject string, number int) []byte {
 }
 
 // rounds measures without the readers and with them, in turn.
-func (r *ReplayReport) rounds(ctx context.Context, b *bout, s *statuswireServer) error {
-	readers := make([]*replayReader, r.Options.Readers)
+func (r *ReplayReport) rounds(ctx context.Context, b *target, s *statuswireServer) error {
+	readers := make([]*historyReader, r.Options.Readers)
 	for i := range readers {
 		var err error
 		if readers[i], err = s.openReader(replayUser, replayedConversation, r.Options.Replayed); err != nil {
@@ -137,9 +137,9 @@ func (r *ReplayReport) rounds(ctx context.Context, b *bout, s *statuswireServer)
 }
 
 // live publishes for the duration and measures the delivery.
-func (r *ReplayReport) live(ctx context.Context, b *bout) (Delivery, error) {
+func (r *ReplayReport) live(ctx context.Context, b *target) (Delivery, error) {
 	o := r.Options
-	ctx, cancel := context.WithTimeout(ctx, 2*o.Duration+arrival)
+	ctx, cancel := context.WithTimeout(ctx, 2*o.Duration+deliveryTimeout)
 	defer cancel()
 	watch, err := newWatch(b.server.process())
 	if err != nil {
@@ -149,14 +149,14 @@ func (r *ReplayReport) live(ctx context.Context, b *bout) (Delivery, error) {
 	if err := b.publish(ctx, messages, o.Live.Rate); err != nil {
 		return Delivery{}, err
 	}
-	if err := b.crowd.waitFor(ctx, int64(b.sent)*int64(o.Live.deliveries())); err != nil {
+	if err := b.sockets.waitFor(ctx, int64(b.sent)*int64(o.Live.deliveries())); err != nil {
 		return Delivery{}, err
 	}
 	took, err := watch.stop()
 	if err != nil {
 		return Delivery{}, err
 	}
-	latencies, _, err := b.crowd.measured()
+	latencies, _, err := b.sockets.takeResults()
 	if err != nil {
 		return Delivery{}, err
 	}
@@ -170,7 +170,7 @@ func (r *ReplayReport) live(ctx context.Context, b *bout) (Delivery, error) {
 }
 
 // beside is live while the readers read.
-func (r *ReplayReport) beside(ctx context.Context, b *bout, s *statuswireServer, readers []*replayReader) (Delivery, []time.Duration, error) {
+func (r *ReplayReport) beside(ctx context.Context, b *target, s *statuswireServer, readers []*historyReader) (Delivery, []time.Duration, error) {
 	var (
 		running sync.WaitGroup
 		mu      sync.Mutex // guards what follows
@@ -227,14 +227,14 @@ func closed(c <-chan struct{}) bool {
 }
 
 // replayReader is a browser that reads the whole history.
-type replayReader struct {
+type historyReader struct {
 	nc           *nats.Conn
 	conversation status.ConversationID
 	total        int
 }
 
 // openReader logs in over WebSocket as a browser does.
-func (s *statuswireServer) openReader(user string, c status.ConversationID, total int) (*replayReader, error) {
+func (s *statuswireServer) openReader(user string, c status.ConversationID, total int) (*historyReader, error) {
 	secret, err := keys.ReadTokenSecret(s.dir)
 	if err != nil {
 		return nil, err
@@ -244,11 +244,11 @@ func (s *statuswireServer) openReader(user string, c status.ConversationID, tota
 		return nil, err
 	}
 	nc, err := nats.Connect(s.endpoints.WS, nats.Token(token))
-	return &replayReader{nc, c, total}, err
+	return &historyReader{nc, c, total}, err
 }
 
 // read reads once and holds that each status comes once and in order.
-func (r *replayReader) read() (time.Duration, error) {
+func (r *historyReader) read() (time.Duration, error) {
 	begun := time.Now()
 	inbox := r.nc.NewInbox()
 	sub, err := r.nc.SubscribeSync(inbox)
@@ -275,10 +275,10 @@ func (r *replayReader) read() (time.Duration, error) {
 		_, number, err := parseStatus(m.Data)
 		seq, _ := strconv.ParseUint(m.Header.Get(status.HeaderSequence), 10, 64)
 		if err != nil || number != n || seq <= last {
-			return 0, fmt.Errorf("status %d with sequence %d arrived as number %d after %d: %w", number, seq, n, last, errors.Join(err, errOrder))
+			return 0, fmt.Errorf("status %d with sequence %d arrived as number %d after %d: %w", number, seq, n, last, errors.Join(err, errOutOfOrder))
 		}
 		last = seq
 	}
 }
 
-var errOrder = errors.New("out of order")
+var errOutOfOrder = errors.New("out of order")

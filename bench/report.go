@@ -35,7 +35,7 @@ type Measurement struct {
 }
 
 // spread is the median of some figures and their range.
-type spread struct{ median, least, most float64 }
+type spread struct{ median, min, max float64 }
 
 func spreadOf(figures []float64) spread {
 	s := slices.Sorted(slices.Values(figures))
@@ -66,7 +66,7 @@ func (r Report) Ratios(s ServerReport) (ofMedians, least, most float64) {
 		pairs = append(pairs, own[i]/floor[i])
 	}
 	all := spreadOf(pairs)
-	return spreadOf(own).median / spreadOf(floor).median, all.least, all.most
+	return spreadOf(own).median / spreadOf(floor).median, all.min, all.max
 }
 
 // Print writes the report as a table of Markdown.
@@ -83,7 +83,7 @@ func (r Report) Print(w io.Writer) error {
 		rate := spreadOf(figuresOf(s.Rounds, func(m Measurement) float64 { return m.Rate }))
 		others := spreadOf(figuresOf(s.Rounds, func(m Measurement) float64 { return 100 * (m.Others + m.Stolen) }))
 		fmt.Fprintf(t, "| %s\t| %.2f (%.2f-%.2f)\t| %.2f (%.2f-%.2f)\t| %.1f\t| %.1f\t| %d\t| %d\t| %.0f\t| %.0f %%\t|\n",
-			s.Name, cost.median, cost.least, cost.most, ratio, least, most, p50.median, p99.median,
+			s.Name, cost.median, cost.min, cost.max, ratio, least, most, p50.median, p99.median,
 			s.Bytes, s.SocketBytes>>10, rate.median, others.median)
 	}
 	return t.Flush()

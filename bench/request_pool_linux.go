@@ -17,7 +17,7 @@ import (
 type requestPool struct {
 	host    string
 	conns   int
-	free    chan *pooledConn // idle connections
+	idle    chan *pooledConn // idle connections
 	readers sync.WaitGroup
 
 	mu  sync.Mutex // guards err
@@ -33,7 +33,7 @@ type pooledConn struct {
 	sent    chan struct{} // one for each request
 }
 
-func newRequestPool() *requestPool { return &requestPool{free: make(chan *pooledConn, poolSize)} }
+func newRequestPool() *requestPool { return &requestPool{idle: make(chan *pooledConn, poolSize)} }
 
 // dial opens the connections.
 func (s *requestPool) dial(address string) error {
@@ -46,14 +46,14 @@ func (s *requestPool) dial(address string) error {
 		c := &pooledConn{conn: conn, sent: make(chan struct{}, 1)}
 		s.conns++
 		s.readers.Go(func() { s.read(c) }) // ends with hangUp
-		s.free <- c
+		s.idle <- c
 	}
 	return nil
 }
 
 // post sends a JSON body. credentials is a header line without its CRLF.
 func (s *requestPool) post(path, credentials string, body []byte) error {
-	c := <-s.free
+	c := <-s.idle
 	c.request = fmt.Appendf(c.request[:0], "POST %s HTTP/1.1\r\nHost: %s\r\n%s\r\nContent-Type: application/json\r\nContent-Length: %d\r\n\r\n%s",
 		path, s.host, credentials, len(body), body)
 	_, err := c.conn.Write(c.request)
@@ -65,28 +65,28 @@ func (s *requestPool) post(path, credentials string, body []byte) error {
 func (s *requestPool) read(c *pooledConn) {
 	in := bufio.NewReader(c.conn)
 	for range c.sent {
-		if _, err := readPublished(in); err != nil {
+		if _, err := readPublishResponse(in); err != nil {
 			s.mu.Lock()
 			if s.err == nil {
 				s.err = err
 			}
 			s.mu.Unlock()
 		}
-		s.free <- c
+		s.idle <- c
 	}
 }
 
 // readPublished returns the body of the next response, and an error if it is a refusal.
-func readPublished(in *bufio.Reader) ([]byte, error) {
-	answer, err := http.ReadResponse(in, nil)
+func readPublishResponse(in *bufio.Reader) ([]byte, error) {
+	reply, err := http.ReadResponse(in, nil)
 	if err != nil {
 		return nil, err
 	}
-	text, err := io.ReadAll(answer.Body)
+	text, err := io.ReadAll(reply.Body)
 	if err != nil {
 		return nil, err
 	}
-	return text, publishRefused(answer, text)
+	return text, publishRefused(reply, text)
 }
 
 // flush waits for the answers.
@@ -94,15 +94,15 @@ func (s *requestPool) flush(ctx context.Context) error {
 	var all []*pooledConn
 	defer func() {
 		for _, c := range all {
-			s.free <- c
+			s.idle <- c
 		}
 	}()
 	for len(all) < s.conns {
 		select {
-		case c := <-s.free:
+		case c := <-s.idle:
 			all = append(all, c)
 		case <-ctx.Done():
-			return errors.Join(errOutOfTime, fmt.Errorf("the server did not reply to every publish: %w", ctx.Err()))
+			return errors.Join(errTooSlow, fmt.Errorf("the server did not reply to every publish: %w", ctx.Err()))
 		}
 	}
 	s.mu.Lock()
@@ -111,9 +111,9 @@ func (s *requestPool) flush(ctx context.Context) error {
 }
 
 // hangUp closes the connections: each one's reader gives it back.
-func (s *requestPool) hangUp() {
+func (s *requestPool) closeConns() {
 	for range s.conns {
-		c := <-s.free
+		c := <-s.idle
 		_ = c.conn.Close()
 		close(c.sent)
 	}
@@ -121,16 +121,16 @@ func (s *requestPool) hangUp() {
 }
 
 // publishRefused says whether an answer of the HTTP API tells of an error.
-func publishRefused(answer *http.Response, text []byte) error {
-	if answer.StatusCode != http.StatusOK || bytes.Contains(text, []byte(`"error"`)) {
-		return fmt.Errorf("the server rejected a publish: %s: %.300s", answer.Status, text)
+func publishRefused(reply *http.Response, text []byte) error {
+	if reply.StatusCode != http.StatusOK || bytes.Contains(text, []byte(`"error"`)) {
+		return fmt.Errorf("the server rejected a publish: %s: %.300s", reply.Status, text)
 	}
 	return nil
 }
 
 // redial replaces the connections, which the server may have closed while they were idle.
 func (s *requestPool) redial() error {
-	s.hangUp()
+	s.closeConns()
 	s.conns = 0
 	return s.dial(s.host)
 }

@@ -12,18 +12,18 @@ import (
 )
 
 // settle is how long a server rests before its memory is read. Tests shorten it.
-var settle = 3 * time.Second
+var settleTime = 3 * time.Second
 
 // arrival is how long the last messages of a round may take.
-const arrival = 15 * time.Second
+const deliveryTimeout = 15 * time.Second
 
 // bout is one server and its crowd.
-type bout struct {
+type target struct {
 	name        string
 	server      server
-	crowd       *crowd
+	sockets     *socketSet
 	sent        int // messages so far
-	begun       time.Time
+	start       time.Time
 	statusBytes int // see Row
 }
 
@@ -34,7 +34,7 @@ func Run(ctx context.Context, opts Options) (Report, error) {
 		return Report{}, err
 	}
 	opts.Log = cmp.Or(opts.Log, io.Discard)
-	return withServers(ctx, opts, func(bouts []*bout, report *Report) error {
+	return withServers(ctx, opts, func(bouts []*target, report *Report) error {
 		memory, err := openAll(ctx, bouts, opts)
 		if err != nil {
 			return err
@@ -47,7 +47,7 @@ func Run(ctx context.Context, opts Options) (Report, error) {
 }
 
 // withServers starts the servers, lets measure fill in their report, and stops them.
-func withServers(ctx context.Context, opts Options, measure func([]*bout, *Report) error) (report Report, err error) {
+func withServers(ctx context.Context, opts Options, measure func([]*target, *Report) error) (report Report, err error) {
 	dir, remove, err := scratch()
 	if err != nil {
 		return report, err
@@ -55,14 +55,14 @@ func withServers(ctx context.Context, opts Options, measure func([]*bout, *Repor
 	defer remove(&err)
 
 	report = Report{Row: opts.Row, Rounds: opts.Rounds, Duration: opts.Duration}
-	var bouts []*bout
+	var bouts []*target
 	begun := time.Now()
 	for _, name := range opts.servers() {
 		s, err := startServer(ctx, name, opts, filepath.Join(dir, name))
 		if err != nil {
 			return report, fmt.Errorf("%s: %w", name, err)
 		}
-		b := &bout{name: name, server: s, begun: begun, statusBytes: opts.Row.StatusBytes}
+		b := &target{name: name, server: s, start: begun, statusBytes: opts.Row.StatusBytes}
 		defer b.close()
 		bouts = append(bouts, b)
 		report.Servers = append(report.Servers, ServerReport{Name: name})
@@ -72,7 +72,7 @@ func withServers(ctx context.Context, opts Options, measure func([]*bout, *Repor
 }
 
 // inTurns calls measure for each server in each round, rotating the order. Round -1 is the warm-up.
-func inTurns(bouts []*bout, rounds int, measure func(server, round int) error) error {
+func inTurns(bouts []*target, rounds int, measure func(server, round int) error) error {
 	for round := -1; round < rounds; round++ {
 		for i := range bouts {
 			i = (i + max(0, round)) % len(bouts)
@@ -85,7 +85,7 @@ func inTurns(bouts []*bout, rounds int, measure func(server, round int) error) e
 }
 
 // openAll opens the crowds and returns how much memory each server took for its.
-func openAll(ctx context.Context, bouts []*bout, opts Options) ([]int, error) {
+func openAll(ctx context.Context, bouts []*target, opts Options) ([]int, error) {
 	memory := make([]int, len(bouts))
 	for i, b := range bouts {
 		before, err := b.server.process().rss()
@@ -93,12 +93,12 @@ func openAll(ctx context.Context, bouts []*bout, opts Options) ([]int, error) {
 			return nil, err
 		}
 		fmt.Fprintf(opts.Log, "%s: opening %d sockets\n", b.name, opts.Row.Sockets)
-		if b.crowd, err = b.server.open(ctx, opts.Row, b.begun); err != nil {
+		if b.sockets, err = b.server.open(ctx, opts.Row, b.start); err != nil {
 			return nil, fmt.Errorf("%s: %w", b.name, err)
 		}
 		memory[i] = -before
 	}
-	if err := sleep(ctx, settle); err != nil {
+	if err := sleep(ctx, settleTime); err != nil {
 		return nil, err
 	}
 	for i, b := range bouts {
@@ -112,7 +112,7 @@ func openAll(ctx context.Context, bouts []*bout, opts Options) ([]int, error) {
 }
 
 // measure is one round of one server; a negative round is not entered.
-func (r *Report) measure(ctx context.Context, b *bout, server, round int, opts Options) error {
+func (r *Report) measure(ctx context.Context, b *target, server, round int, opts Options) error {
 	duration := opts.Duration
 	if round < 0 {
 		duration = opts.WarmUp
@@ -127,7 +127,7 @@ func (r *Report) measure(ctx context.Context, b *bout, server, round int, opts O
 		}
 	}
 	runtime.GC() // not in the middle of it
-	ctx, cancel := context.WithTimeout(ctx, 2*duration+arrival)
+	ctx, cancel := context.WithTimeout(ctx, 2*duration+deliveryTimeout)
 	defer cancel()
 	watch, err := newWatch(b.server.process())
 	if err != nil {
@@ -136,14 +136,14 @@ func (r *Report) measure(ctx context.Context, b *bout, server, round int, opts O
 	if err := b.publish(ctx, messages, opts.Row.Rate); err != nil {
 		return err
 	}
-	if err := b.crowd.waitFor(ctx, int64(b.sent)*int64(opts.Row.deliveries())); err != nil {
+	if err := b.sockets.waitFor(ctx, int64(b.sent)*int64(opts.Row.deliveries())); err != nil {
 		return err
 	}
 	took, err := watch.stop()
 	if err != nil {
 		return err
 	}
-	latencies, size, err := b.crowd.measured()
+	latencies, size, err := b.sockets.takeResults()
 	if err != nil || round < 0 {
 		return err
 	}
@@ -163,22 +163,22 @@ func (r *Report) measure(ctx context.Context, b *bout, server, round int, opts O
 }
 
 // publish sends the messages at the rate. One that is late is sent at once.
-func (b *bout) publish(ctx context.Context, messages, rate int) error {
+func (b *target) publish(ctx context.Context, messages, rate int) error {
 	start := time.Now()
 	for i := range messages {
 		due := start.Add(time.Duration(i) * time.Second / time.Duration(rate))
 		if time.Until(due) > 0 {
 			if batches, ok := b.server.(batcher); ok {
-				if err := batches.pausing(ctx); err != nil {
+				if err := batches.beforeWait(ctx); err != nil {
 					return err
 				}
 			}
 			time.Sleep(time.Until(due))
 		}
 		if err := ctx.Err(); err != nil {
-			return fmt.Errorf("after %d of %d messages: %w", i, messages, errors.Join(errOutOfTime, err))
+			return fmt.Errorf("after %d of %d messages: %w", i, messages, errors.Join(errTooSlow, err))
 		}
-		if err := b.server.publish(b.sent, padded(appendStatus(nil, time.Since(b.begun), b.sent), b.statusBytes, b.sent)); err != nil {
+		if err := b.server.publish(b.sent, padStatus(appendStatus(nil, time.Since(b.start), b.sent), b.statusBytes, b.sent)); err != nil {
 			return err
 		}
 		b.sent++
@@ -186,9 +186,9 @@ func (b *bout) publish(ctx context.Context, messages, rate int) error {
 	return b.server.flush(ctx)
 }
 
-func (b *bout) close() {
-	if b.crowd != nil {
-		b.crowd.close()
+func (b *target) close() {
+	if b.sockets != nil {
+		b.sockets.close()
 	}
 	b.server.close()
 }

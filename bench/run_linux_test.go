@@ -27,7 +27,7 @@ func TestMain(m *testing.M) {
 	os.Exit(code)
 }
 
-func TestEveryServerIsMeasuredAndLosesNothing(t *testing.T) {
+func TestRunMeasuresDefaultServersWithoutLoss(t *testing.T) {
 	if testing.Short() {
 		t.Skip("builds the binary and takes some seconds")
 	}
@@ -62,7 +62,7 @@ func TestEveryServerIsMeasuredAndLosesNothing(t *testing.T) {
 	}
 }
 
-func TestTheLatencyOfLoneMessagesIsMeasured(t *testing.T) {
+func TestRunMeasuresLatencyWithAndWithoutTLS(t *testing.T) {
 	if testing.Short() {
 		t.Skip("builds the binary and takes some seconds")
 	}
@@ -71,10 +71,10 @@ func TestTheLatencyOfLoneMessagesIsMeasured(t *testing.T) {
 	opts.Statuswire, opts.Servers, opts.Log = build(t), []string{bench.Statuswire}, t.Output()
 	opts.Row.Sockets, opts.Row.Subjects, opts.Row.Rate = 20, 20, 200
 	opts.Duration, opts.WarmUp, opts.Rounds = 200*time.Millisecond, 100*time.Millisecond, 2
-	for name, sealed := range map[string]bool{"plain": false, "by TLS": true} {
+	for name, useTLS := range map[string]bool{"plain": false, "by TLS": true} {
 		t.Run(name, func(t *testing.T) {
 			opts := opts
-			opts.TLS = sealed
+			opts.TLS = useTLS
 			report, err := bench.Run(t.Context(), opts)
 			if err != nil {
 				t.Fatal(err)
@@ -92,7 +92,7 @@ func TestTheLatencyOfLoneMessagesIsMeasured(t *testing.T) {
 	}
 }
 
-func TestSocketsAreHeldAndTheirMemoryIsMeasured(t *testing.T) {
+func TestRunIdleMeasuresSocketMemory(t *testing.T) {
 	if testing.Short() {
 		t.Skip("builds the binary and takes some seconds")
 	}
@@ -147,7 +147,7 @@ func build(t *testing.T) string {
 	return binary
 }
 
-func TestReplaysAreWholeAndTheDeliveryBesideThemIsMeasured(t *testing.T) {
+func TestReplayMeasuresLiveDeliveryDuringHistoryReads(t *testing.T) {
 	if testing.Short() {
 		t.Skip("builds the binary and takes some seconds")
 	}

@@ -17,9 +17,9 @@ import (
 const (
 	runsPerConversation = 100 // the default of runs.open
 	// textSaved is long enough for the server to copy a run's text, which is part of its cost.
-	textSaved = 2300 * time.Millisecond
+	textSaveDelay = 2300 * time.Millisecond
 	// unpaced is a rate that no server reaches.
-	unpaced = 10_000_000
+	unlimitedRate = 10_000_000
 )
 
 // RunRuns measures the cost of deltas, the latency of a cancel and the cost of idle runs. All
@@ -67,7 +67,7 @@ type tokenPublisher struct {
 func (p *tokenPublisher) publish(int, []byte) error { return p.publishOn(subjectOf(0), p.payload) }
 
 func (p *tokenPublisher) flush(ctx context.Context) error {
-	return errors.Join(p.statuswireServer.flush(ctx), sleep(ctx, textSaved))
+	return errors.Join(p.statuswireServer.flush(ctx), sleep(ctx, textSaveDelay))
 }
 
 // appendTo starts a run and makes the following statuses its deltas.
@@ -77,7 +77,7 @@ func (p *tokenPublisher) appendTo(ctx context.Context, run string) error {
 }
 
 func (s *statuswireServer) startRun(ctx context.Context, conversation int, run string) error {
-	ctx, cancel := context.WithTimeout(ctx, arrival)
+	ctx, cancel := context.WithTimeout(ctx, deliveryTimeout)
 	defer cancel()
 	subject := status.Subject(status.ConversationID(conversationOf(conversation)), status.RunRequests)
 	reply, err := s.nc.RequestWithContext(ctx, subject, fmt.Appendf(nil, `{"op":"start","run":%q,"timeout":"1h"}`, run))
@@ -95,9 +95,9 @@ func (s *statuswireServer) startRun(ctx context.Context, conversation int, run s
 func measureDeltas(ctx context.Context, s, before *statuswireServer, opts RunsOptions) (Report, error) {
 	plain := []byte(`{"text":" token","job":"run0","member":"answer"}`) // as long as a delta
 	short, long := &tokenPublisher{statuswireServer: s}, &tokenPublisher{statuswireServer: s}
-	bouts := []*bout{{name: plainStatus, server: &tokenPublisher{s, plain}}, {name: shortDelta, server: short}, {name: longDelta, server: long}}
+	bouts := []*target{{name: plainStatus, server: &tokenPublisher{s, plain}}, {name: shortDelta, server: short}, {name: longDelta, server: long}}
 	if before != nil {
-		bouts = append(bouts, &bout{name: Before, server: &tokenPublisher{before, plain}})
+		bouts = append(bouts, &target{name: Before, server: &tokenPublisher{before, plain}})
 	}
 	report := Report{Row: Row{Name: "runs", Subjects: 1, Rate: opts.Rate}, Rounds: opts.Rounds, Duration: opts.Duration}
 	for _, b := range bouts {
@@ -116,12 +116,12 @@ func measureDeltas(ctx context.Context, s, before *statuswireServer, opts RunsOp
 		}
 		if round < 0 {
 			if b.name == longDelta || b.name == Before { // both servers store equally many
-				return b.publish(ctx, 10*perTurn, unpaced)
+				return b.publish(ctx, 10*perTurn, unlimitedRate)
 			}
-			return b.publish(ctx, perTurn, unpaced)
+			return b.publish(ctx, perTurn, unlimitedRate)
 		}
 		m, err := b.measurePublish(ctx, opts.Duration, opts.Rate)
-		m.Rate = 1 / (1/m.Rate - textSaved.Seconds()/float64(perTurn)) // without the final wait
+		m.Rate = 1 / (1/m.Rate - textSaveDelay.Seconds()/float64(perTurn)) // without the final wait
 		report.Servers[i].Rounds = append(report.Servers[i].Rounds, m)
 		return err
 	})
@@ -149,7 +149,7 @@ func measureCancels(ctx context.Context, s *statuswireServer, n int) (p50, p99 t
 }
 
 func timeCancel(ctx context.Context, publisher *broadcaster.Publisher, base, token, id string) (time.Duration, error) {
-	ctx, cancel := context.WithTimeout(ctx, arrival)
+	ctx, cancel := context.WithTimeout(ctx, deliveryTimeout)
 	defer cancel()
 	run, err := publisher.StartRun(ctx, status.ConversationID(conversationOf(0)), id, broadcaster.RunOptions{})
 	if err != nil {

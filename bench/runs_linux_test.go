@@ -8,7 +8,7 @@ import (
 	"github.com/statuswire/statuswire/bench"
 )
 
-func TestRunsAreMeasured(t *testing.T) {
+func TestRunRunsMeasuresDeltasAndCancels(t *testing.T) {
 	t.Parallel()
 	report, err := bench.RunRuns(t.Context(), bench.RunsOptions{
 		Statuswire: build(t), Rate: 200, Duration: 50 * time.Millisecond, Rounds: 1, Cancels: 2, OpenRuns: 3, Idle: 50 * time.Millisecond, Log: t.Output(),

@@ -16,7 +16,7 @@ import (
 type server interface {
 	process() *process
 	// open opens the sockets of the row.
-	open(ctx context.Context, row Row, begun time.Time) (*crowd, error)
+	open(ctx context.Context, row Row, begun time.Time) (*socketSet, error)
 	// publish sends the status with the number to its subject and does not wait.
 	publish(number int, payload []byte) error
 	// flush returns when the server has taken all that was published.
@@ -27,7 +27,7 @@ type server interface {
 // batcher is a server whose publisher collects statuses.
 type batcher interface {
 	// pausing is called before the publisher waits for the next status to be due.
-	pausing(ctx context.Context) error
+	beforeWait(ctx context.Context) error
 }
 
 // Serve is what Options.Self does when it is called with "serve" and these
@@ -38,16 +38,16 @@ func Serve(args []string) error {
 		if _, err := fmt.Sscan(args[1], &subjects); err != nil {
 			return fmt.Errorf("subjects: %w", err)
 		}
-		return serveFloor(subjects, os.Stdin, os.Stdout)
+		return serveBaseline(subjects, os.Stdin, os.Stdout)
 	}
 	if len(args) == 1 && args[0] == RawNATS {
 		return serveNATS(os.Stdin, os.Stdout)
 	}
 	if len(args) == 1 && args[0] == "crowd" {
-		return serveCrowd(os.Stdin, os.Stdout)
+		return serveSockets(os.Stdin, os.Stdout)
 	}
 	if len(args) == 1 && args[0] == "strangers" {
-		return serveStrangers(context.Background(), os.Stdin, os.Stdout)
+		return serveHostile(context.Background(), os.Stdin, os.Stdout)
 	}
 	return fmt.Errorf("unknown mode %q", args)
 }
@@ -55,7 +55,7 @@ func Serve(args []string) error {
 func startServer(ctx context.Context, name string, opts Options, dir string) (server, error) {
 	switch name {
 	case Floor:
-		return startFloor(opts)
+		return startBaseline(opts)
 	case RawNATS:
 		return startNATS(opts)
 	case Centrifugo, CentrifugoRedis:
@@ -63,7 +63,7 @@ func startServer(ctx context.Context, name string, opts Options, dir string) (se
 		s, err := startCentrifugo(opts, dir)
 		// With few subjects, concurrent requests would change the order of a subject's statuses.
 		if err == nil && (opts.Row.Rate >= batchRate || opts.Row.Subjects < poolSize && opts.Row.Sockets > opts.Row.Subjects) {
-			return &batchedCentrifugo{crowdCentrifugo: s}, nil
+			return &batchedCentrifugo{centrifugoTarget: s}, nil
 		}
 		return s, err
 	case HTTP:
@@ -80,27 +80,27 @@ func startServer(ctx context.Context, name string, opts Options, dir string) (se
 	return startStatuswire(ctx, opts, binary, dir)
 }
 
-type floorServer struct {
+type baselineServer struct {
 	child    *process
 	addr     string
 	subjects int
-	orders   net.Conn
+	control  net.Conn
 	frame    []byte
 }
 
-func startFloor(opts Options) (*floorServer, error) {
+func startBaseline(opts Options) (*baselineServer, error) {
 	p, err := start(opts.Log, opts.Self, "serve", Floor, fmt.Sprint(opts.Row.Subjects))
 	if err != nil {
 		return nil, err
 	}
-	s := &floorServer{child: p, subjects: opts.Row.Subjects}
+	s := &baselineServer{child: p, subjects: opts.Row.Subjects}
 	addr, err := p.line()
 	if err == nil {
 		s.addr = addr
 		addr, err = p.line()
 	}
 	if err == nil {
-		s.orders, err = net.Dial("tcp", addr)
+		s.control, err = net.Dial("tcp", addr)
 	}
 	if err != nil {
 		p.stop()
@@ -109,10 +109,10 @@ func startFloor(opts Options) (*floorServer, error) {
 	return s, nil
 }
 
-func (s *floorServer) process() *process { return s.child }
+func (s *baselineServer) process() *process { return s.child }
 
-func (s *floorServer) open(ctx context.Context, row Row, begun time.Time) (*crowd, error) {
-	c, err := openCrowd(ctx, s.addr, row, begun, tongue{feed: natsFeed})
+func (s *baselineServer) open(ctx context.Context, row Row, begun time.Time) (*socketSet, error) {
+	c, err := openSockets(ctx, s.addr, row, begun, protocol{feed: natsFeed})
 	if err != nil {
 		return nil, err
 	}
@@ -125,42 +125,42 @@ func (s *floorServer) open(ctx context.Context, row Row, begun time.Time) (*crow
 	return c, nil
 }
 
-func (s *floorServer) count(ctx context.Context) (int, error) {
+func (s *baselineServer) count(ctx context.Context) (int, error) {
 	if err := ctx.Err(); err != nil {
 		return 0, err
 	}
 	if deadline, ok := ctx.Deadline(); ok {
-		_ = s.orders.SetDeadline(deadline) // the floor may be far behind
+		_ = s.control.SetDeadline(deadline) // the floor may be far behind
 	}
-	if _, err := s.orders.Write(make([]byte, orderBytes)); err != nil {
+	if _, err := s.control.Write(make([]byte, commandHeaderBytes)); err != nil {
 		return 0, err
 	}
 	var n uint32
-	err := binary.Read(s.orders, binary.LittleEndian, &n)
-	_ = s.orders.SetDeadline(time.Time{})
+	err := binary.Read(s.control, binary.LittleEndian, &n)
+	_ = s.control.SetDeadline(time.Time{})
 	if err != nil {
-		err = fmt.Errorf("%w: the baseline server did not reply: %w", errOutOfTime, err)
+		err = fmt.Errorf("%w: the baseline server did not reply: %w", errTooSlow, err)
 	}
 	return int(n), err
 }
 
-func (s *floorServer) publish(number int, payload []byte) error {
+func (s *baselineServer) publish(number int, payload []byte) error {
 	subject := number % s.subjects
-	sequence, last := sequences(number, s.subjects)
-	s.frame = appendFrame(append(s.frame[:0], make([]byte, orderBytes)...), subjectOf(subject), "1", sequence, last, payload)
+	sequence, last := sequenceHeaders(number, s.subjects)
+	s.frame = appendFrame(append(s.frame[:0], make([]byte, commandHeaderBytes)...), subjectOf(subject), "1", sequence, last, payload)
 	binary.LittleEndian.PutUint32(s.frame, uint32(subject))
-	binary.LittleEndian.PutUint32(s.frame[4:], uint32(len(s.frame)-orderBytes))
-	_, err := s.orders.Write(s.frame)
+	binary.LittleEndian.PutUint32(s.frame[4:], uint32(len(s.frame)-commandHeaderBytes))
+	_, err := s.control.Write(s.frame)
 	return err
 }
 
-func (s *floorServer) flush(ctx context.Context) error {
+func (s *baselineServer) flush(ctx context.Context) error {
 	_, err := s.count(ctx)
 	return err
 }
 
-func (s *floorServer) close() {
-	_ = s.orders.Close()
+func (s *baselineServer) close() {
+	_ = s.control.Close()
 	s.child.stop()
 }
 
@@ -193,14 +193,14 @@ func startNATS(opts Options) (*natsServer, error) {
 
 func (s *natsServer) process() *process { return s.child }
 
-func (s *natsServer) open(ctx context.Context, row Row, begun time.Time) (*crowd, error) {
-	return openCrowd(ctx, s.ws, row, begun, natsTongue(nil, row))
+func (s *natsServer) open(ctx context.Context, row Row, begun time.Time) (*socketSet, error) {
+	return openSockets(ctx, s.ws, row, begun, natsProtocol(nil, row))
 }
 
 // publish adds the headers that a stored status has, so that the bytes are the same.
 func (s *natsServer) publish(number int, payload []byte) error {
 	m := nats.NewMsg(subjectOf(number % s.subjects))
-	sequence, last := sequences(number, s.subjects)
+	sequence, last := sequenceHeaders(number, s.subjects)
 	m.Header["Nats-Last-Sequence"] = []string{last}
 	m.Header["Nats-Sequence"] = []string{sequence}
 	m.Data = payload

@@ -9,19 +9,19 @@ import (
 )
 
 // order is what strangers are told: one line of JSON.
-type order struct {
+type hostileSpec struct {
 	WS             string  // the address of the WebSocket
 	Pinger, Joiner string  // tokens of the members among them
-	Junk           string  // a token that does not verify
+	Forged         string  // a token that does not verify
 	Hostile        Hostile // what to do, and how much of it
 }
 
 // serveStrangers does what the first line of in orders, until in ends, and writes to out
 // what was tried: how often, by what it was and how it ended, as one line of JSON.
-func serveStrangers(ctx context.Context, in io.Reader, out io.Writer) error {
+func serveHostile(ctx context.Context, in io.Reader, out io.Writer) error {
 	ctx, lift := context.WithCancel(ctx)
 	defer lift()
-	var o order
+	var o hostileSpec
 	if err := json.NewDecoder(in).Decode(&o); err != nil {
 		return fmt.Errorf("read hostile-load instructions: %w", err)
 	}
@@ -29,7 +29,7 @@ func serveStrangers(ctx context.Context, in io.Reader, out io.Writer) error {
 		defer lift()
 		_, _ = io.Copy(io.Discard, in)
 	}()
-	return json.NewEncoder(out).Encode(newStrangers(o).besiege(ctx))
+	return json.NewEncoder(out).Encode(newStrangers(o).run(ctx))
 }
 
 // besieging is a siege under way.
@@ -40,7 +40,7 @@ type besieging struct {
 
 // besiege begins what the strangers do: in a process of their own if there is a program
 // for it, so that what they have to wait for delays nobody who measures.
-func (s *siege) besiege(ctx context.Context) (*besieging, error) {
+func (s *hostileRun) besiege(ctx context.Context) (*besieging, error) {
 	o, err := s.order()
 	if err != nil {
 		return nil, err
@@ -62,7 +62,7 @@ func strangersHere(ctx context.Context) *besieging {
 	in, told := io.Pipe()
 	var out bytes.Buffer
 	ended := make(chan error, 1)
-	go func() { ended <- serveStrangers(ctx, in, &out) }() // ends with told
+	go func() { ended <- serveHostile(ctx, in, &out) }() // ends with told
 	return &besieging{told, func() ([]byte, error) {
 		err := <-ended
 		return out.Bytes(), err

@@ -18,8 +18,8 @@ const (
 		`"metadata":{"step":2,"total_steps":3,"sent":"%016d","number":"%010d"}}`
 	sentDigits   = 16
 	numberDigits = 10
-	between      = `","number":"`
-	tail         = `"}}`
+	numberPrefix = `","number":"`
+	statusSuffix = `"}}`
 )
 
 func appendStatus(dst []byte, sent time.Duration, number int) []byte {
@@ -28,7 +28,7 @@ func appendStatus(dst []byte, sent time.Duration, number int) []byte {
 
 // padded returns the status with a longer text, so that it has size bytes. The text is like
 // a build log, and differs from one status to the next.
-func padded(status []byte, size, number int) []byte {
+func padStatus(status []byte, size, number int) []byte {
 	missing := size - len(status)
 	if missing <= 0 {
 		return status
@@ -44,20 +44,20 @@ func padded(status []byte, size, number int) []byte {
 
 // parseStatus reads what appendStatus wrote.
 func parseStatus(b []byte) (sent time.Duration, number int, err error) {
-	const size = sentDigits + len(between) + numberDigits + len(tail)
-	if len(b) < size || !bytes.HasSuffix(b, []byte(tail)) {
+	const size = sentDigits + len(numberPrefix) + numberDigits + len(statusSuffix)
+	if len(b) < size || !bytes.HasSuffix(b, []byte(statusSuffix)) {
 		return 0, 0, fmt.Errorf("not one of our statuses: %q", b)
 	}
 	b = b[len(b)-size:]
-	n := digits(b[:sentDigits])
-	m := digits(b[sentDigits+len(between) : size-len(tail)])
+	n := parseDigits(b[:sentDigits])
+	m := parseDigits(b[sentDigits+len(numberPrefix) : size-len(statusSuffix)])
 	if n < 0 || m < 0 {
 		return 0, 0, fmt.Errorf("not one of our statuses: it ends in %q", b)
 	}
 	return time.Duration(n), int(m), nil
 }
 
-func digits(b []byte) (n int64) {
+func parseDigits(b []byte) (n int64) {
 	for _, c := range b {
 		if c < '0' || c > '9' {
 			return -1
@@ -73,13 +73,13 @@ func subjectOf(i int) string { return "status." + conversationOf(i) + ".engine" 
 func conversationOf(i int) string { return "bench" + strconv.Itoa(i) }
 
 // sidOf is what socket i calls its subscription. Clients count theirs from 1.
-func sidOf(i int) string { return strconv.Itoa(1 + i%sids) }
+func sidOf(i int) string { return strconv.Itoa(1 + i%distinctSIDs) }
 
-const sids = 4
+const distinctSIDs = 4
 
 // sequences are the headers that a stored status has: number starts at 0, and
 // the stream's sequence at 1.
-func sequences(number, subjects int) (sequence, last string) {
+func sequenceHeaders(number, subjects int) (sequence, last string) {
 	return strconv.Itoa(number + 1), strconv.Itoa(max(0, number+1-subjects))
 }
 

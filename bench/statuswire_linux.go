@@ -38,12 +38,12 @@ type statuswireServer struct {
 	nc        *nats.Conn
 	js        jetstream.JetStream
 	refused   atomic.Pointer[error] // the first that was not acknowledged
-	sealed    certificate           // the zero one without TLS
+	cert      certificate           // the zero one without TLS
 	tunnel    *tunnel               // nil without TLS
 }
 
 // crowdedLimits let a crowd come from one address; all else is the default.
-func crowdedLimits() []string {
+func raisedLimits() []string {
 	return []string{"connections_per_address: 1000000", "connections_per_user: 100000", "upgrades: 1000000", "upgrades_per_address: 1000000"}
 }
 
@@ -51,8 +51,8 @@ func limitsBlock(limits []string) string { return "limits { " + strings.Join(lim
 
 // configureCrowd makes the data folder, with the limits that the binary knows: the one
 // of before a change may not know all.
-func (s *statuswireServer) configureCrowd(ctx context.Context) error {
-	known, err := s.knownLimits(ctx, crowdedLimits())
+func (s *statuswireServer) configureForLoad(ctx context.Context) error {
+	known, err := s.supportedLimits(ctx, raisedLimits())
 	if err != nil {
 		return err
 	}
@@ -63,14 +63,14 @@ func (s *statuswireServer) configureCrowd(ctx context.Context) error {
 	case Phoenix:
 		settings += "phoenix { enabled: true }\n"
 	}
-	if s.sealed.certFile != "" {
-		settings += fmt.Sprintf("tls { cert_file: %q, key_file: %q }\n", s.sealed.certFile, s.sealed.keyFile)
+	if s.cert.certFile != "" {
+		settings += fmt.Sprintf("tls { cert_file: %q, key_file: %q }\n", s.cert.certFile, s.cert.keyFile)
 	}
 	return s.configure(settings)
 }
 
 // knownLimits returns the limits that the binary accepts. It tries all at once first.
-func (s *statuswireServer) knownLimits(ctx context.Context, limits []string) (known []string, err error) {
+func (s *statuswireServer) supportedLimits(ctx context.Context, limits []string) (known []string, err error) {
 	if err := s.configure(limitsBlock(limits)); err != nil {
 		return nil, err
 	}
@@ -81,7 +81,7 @@ func (s *statuswireServer) knownLimits(ctx context.Context, limits []string) (kn
 		return nil, nil
 	}
 	for _, limit := range limits {
-		one, err := s.knownLimits(ctx, []string{limit})
+		one, err := s.supportedLimits(ctx, []string{limit})
 		if err != nil {
 			return nil, err
 		}
@@ -93,18 +93,18 @@ func (s *statuswireServer) knownLimits(ctx context.Context, limits []string) (kn
 func startStatuswire(ctx context.Context, opts Options, binary, dir string) (_ *statuswireServer, err error) {
 	s := &statuswireServer{dir: dir, binary: binary, subjects: opts.Row.Subjects, variant: opts.variant}
 	if opts.TLS {
-		if s.sealed, err = newCertificate(dir); err != nil {
+		if s.cert, err = newCertificate(dir); err != nil {
 			return nil, err
 		}
 	}
-	if err := s.configureCrowd(ctx); err != nil {
+	if err := s.configureForLoad(ctx); err != nil {
 		return nil, err
 	}
 	if err = s.launch(opts.Log); err != nil {
 		return nil, err
 	}
 	if opts.TLS {
-		if s.tunnel, err = openTunnel(strings.TrimPrefix(s.endpoints.WS, "wss://"), s.sealed.roots); err != nil {
+		if s.tunnel, err = openTunnel(strings.TrimPrefix(s.endpoints.WS, "wss://"), s.cert.roots); err != nil {
 			s.close()
 			return nil, err
 		}
@@ -206,17 +206,17 @@ func (s *statuswireServer) connect() error {
 
 func (s *statuswireServer) process() *process { return s.child }
 
-func (s *statuswireServer) order(row Row) (crowdOrder, error) {
-	tokens, err := s.tokens(crowdUsers(row))
+func (s *statuswireServer) socketSpec(row Row) (socketSpec, error) {
+	tokens, err := s.tokens(socketUsers(row))
 	address := strings.TrimPrefix(s.endpoints.WS, "ws://")
 	if s.tunnel != nil {
 		address = s.tunnel.address()
 	}
-	return crowdOrder{Server: cmp.Or(s.variant, Statuswire), Address: address, Row: row, Tokens: tokens}, err
+	return socketSpec{Server: cmp.Or(s.variant, Statuswire), Address: address, Row: row, Tokens: tokens}, err
 }
 
-func (s *statuswireServer) open(ctx context.Context, row Row, begun time.Time) (*crowd, error) {
-	order, err := s.order(row)
+func (s *statuswireServer) open(ctx context.Context, row Row, begun time.Time) (*socketSet, error) {
+	order, err := s.socketSpec(row)
 	if err != nil {
 		return nil, err
 	}
@@ -274,4 +274,4 @@ func (s *statuswireServer) close() {
 	s.child.stop()
 }
 
-var errOutOfTime = errors.New("the server is too slow for this rate")
+var errTooSlow = errors.New("the server is too slow for this rate")

@@ -48,7 +48,7 @@ func RunStore(ctx context.Context, opts StoreOptions) (report StoreReport, err e
 			fmt.Fprintf(opts.Log, "%d conversations, round %d: %+v\n", n, round+1, m)
 			row.Rounds = append(row.Rounds, m)
 		}
-		if row.Bytes, err = sizeOf(s.dir); err != nil {
+		if row.Bytes, err = dirSize(s.dir); err != nil {
 			return nil, err
 		}
 		report = append(report, row)
@@ -67,7 +67,7 @@ func (s *statuswireServer) makeStore(ctx context.Context, conversations int, log
 	if _, err := os.Stat(s.dir); err == nil {
 		return fmt.Errorf("%s is not a complete store: remove it", s.dir)
 	}
-	if err := s.configureCrowd(ctx); err != nil {
+	if err := s.configureForLoad(ctx); err != nil {
 		return err
 	}
 	if err := s.launch(log); err != nil {
@@ -86,7 +86,7 @@ func (s *statuswireServer) makeStore(ctx context.Context, conversations int, log
 		for _, c := range all {
 			for i := range storeBurstSize {
 				subject := status.Subject(c.ID, categories[i%len(categories)])
-				if err := s.publishOn(subject, appendFill(subject, burst*storeBurstSize+i)); err != nil {
+				if err := s.publishOn(subject, fillerStatus(subject, burst*storeBurstSize+i)); err != nil {
 					return err
 				}
 			}
@@ -148,7 +148,7 @@ func (s *statuswireServer) readConversation(ctx context.Context, i int) (join, h
 	return join, history, err
 }
 
-func sizeOf(dir string) (bytes int64, err error) {
+func dirSize(dir string) (bytes int64, err error) {
 	err = filepath.WalkDir(dir, func(_ string, entry fs.DirEntry, err error) error {
 		if err != nil || entry.IsDir() {
 			return err

@@ -53,9 +53,9 @@ func newCertificate(dir string) (c certificate, err error) {
 // need not speak it. What that costs is the load program's, not the server's.
 type tunnel struct {
 	listener net.Listener
-	to       string
+	target   string
 	config   *tls.Config
-	copying  sync.WaitGroup
+	wg       sync.WaitGroup
 
 	mu    sync.Mutex // guards conns
 	conns []net.Conn
@@ -66,8 +66,8 @@ func openTunnel(to string, roots *x509.CertPool) (*tunnel, error) {
 	if err != nil {
 		return nil, err
 	}
-	t := &tunnel{listener: listener, to: to, config: &tls.Config{RootCAs: roots}}
-	t.copying.Go(t.accept) // ends with close
+	t := &tunnel{listener: listener, target: to, config: &tls.Config{RootCAs: roots}}
+	t.wg.Go(t.accept) // ends with close
 	return t, nil
 }
 
@@ -79,25 +79,25 @@ func (t *tunnel) accept() {
 		if err != nil {
 			return
 		}
-		t.copying.Go(func() { t.pass(plain) }) // ends with either side, or with close
+		t.wg.Go(func() { t.forward(plain) }) // ends with either side, or with close
 	}
 }
 
-func (t *tunnel) pass(plain net.Conn) {
+func (t *tunnel) forward(plain net.Conn) {
 	defer plain.Close()
-	sealed, err := tls.Dial("tcp", t.to, t.config)
+	secure, err := tls.Dial("tcp", t.target, t.config)
 	if err != nil {
 		return // the crowd sees its connection end
 	}
-	defer sealed.Close()
+	defer secure.Close()
 	t.mu.Lock()
-	t.conns = append(t.conns, plain, sealed)
+	t.conns = append(t.conns, plain, secure)
 	t.mu.Unlock()
-	t.copying.Go(func() { // ends with pass
-		_, _ = io.Copy(sealed, plain)
-		_ = sealed.Close()
+	t.wg.Go(func() { // ends with pass
+		_, _ = io.Copy(secure, plain)
+		_ = secure.Close()
 	})
-	_, _ = io.Copy(plain, sealed)
+	_, _ = io.Copy(plain, secure)
 }
 
 // close ends every connection and returns when nothing is copied any more.
@@ -108,5 +108,5 @@ func (t *tunnel) close() {
 		_ = c.Close()
 	}
 	t.mu.Unlock()
-	t.copying.Wait()
+	t.wg.Wait()
 }

@@ -54,7 +54,7 @@ func RunTracing(ctx context.Context, opts Options) (_ TracingReport, err error) 
 	defer collector.Close()
 
 	report := TracingReport{Row: opts.Row, Statuses: opts.Rounds * int(float64(opts.Row.Rate)*opts.Duration.Seconds())}
-	var bouts []*bout
+	var bouts []*target
 	var costs []*time.Duration
 	closeAll := func() {
 		for _, b := range bouts {
@@ -78,7 +78,7 @@ func RunTracing(ctx context.Context, opts Options) (_ TracingReport, err error) 
 		if err != nil {
 			return report, fmt.Errorf("%s: %w", v.name, err)
 		}
-		bouts, costs = append(bouts, &bout{name: v.name, server: tracedPublisher{s}, begun: time.Now()}), append(costs, v.cost)
+		bouts, costs = append(bouts, &target{name: v.name, server: tracedPublisher{s}, start: time.Now()}), append(costs, v.cost)
 	}
 	total, err := totalCPU(ctx, bouts, opts)
 	if err != nil {
@@ -112,7 +112,7 @@ func startExporting(ctx context.Context, opts Options, binary, dir, collector st
 }
 
 // totalCPU runs all rounds and returns each server's CPU time from the end of the warm-up.
-func totalCPU(ctx context.Context, bouts []*bout, opts Options) ([]time.Duration, error) {
+func totalCPU(ctx context.Context, bouts []*target, opts Options) ([]time.Duration, error) {
 	if _, err := openAll(ctx, bouts, opts); err != nil {
 		return nil, err
 	}

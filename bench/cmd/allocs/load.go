@@ -31,19 +31,19 @@ const (
 	// inFlight is how many statuses may be published but not yet acknowledged and delivered.
 	inFlight = 64
 	// patience is how long the load waits for any progress.
-	patience = 30 * time.Second
+	progressTimeout = 30 * time.Second
 	// marker is in every payload, and nowhere else in what a socket receives.
 	marker = "Processing the query"
 )
 
 // form is a kind of status.
-type form struct {
+type statusKind struct {
 	name   string
 	header string
 	fields func(n int) string
 }
 
-var forms = []form{
+var statusKinds = []statusKind{
 	{"plain status", "", func(int) string { return "" }},
 	{
 		"status with id, priority and traceparent",
@@ -72,12 +72,12 @@ func (l *load) close() {
 	}
 }
 
-func (l *load) connect(ctx context.Context, at app.Endpoints, dir string, sockets int) error {
+func (l *load) connect(ctx context.Context, endpoints app.Endpoints, dir string, sockets int) error {
 	key, err := nats.NkeyOptionFromSeed(keys.OperatorFile(dir))
 	if err != nil {
 		return err
 	}
-	operator, err := nats.Connect(at.NATS, key, nats.CustomInboxPrefix(status.InboxOperator))
+	operator, err := nats.Connect(endpoints.NATS, key, nats.CustomInboxPrefix(status.InboxOperator))
 	if err != nil {
 		return err
 	}
@@ -100,21 +100,21 @@ func (l *load) connect(ctx context.Context, at app.Endpoints, dir string, socket
 		if err != nil {
 			return err
 		}
-		if err := l.openSocket(ctx, at.WS, token, status.ConversationSubjects(c)); err != nil {
+		if err := l.openSocket(ctx, endpoints.WS, token, status.ConversationSubjects(c)); err != nil {
 			return fmt.Errorf("socket %d: %w", i, err)
 		}
 		l.subjects = append(l.subjects, status.Subject(c, "engine"))
 	}
-	return l.openPublisher(strings.TrimPrefix(at.NATS, "nats://"), set)
+	return l.openPublisher(strings.TrimPrefix(endpoints.NATS, "nats://"), set)
 }
 
 func (l *load) openSocket(ctx context.Context, url, token, subject string) error {
-	conn, early, _, err := ws.Dial(ctx, url)
+	conn, buffered, _, err := ws.Dial(ctx, url)
 	if err != nil {
 		return err
 	}
 	l.conns = append(l.conns, conn)
-	in := early
+	in := buffered
 	if in == nil {
 		in = bufio.NewReader(conn)
 	}
@@ -193,16 +193,16 @@ func (l *load) openPublisher(address string, set *keys.Set) (err error) {
 }
 
 // publish returns when n more statuses are acknowledged and delivered.
-func (l *load) publish(ctx context.Context, f form, n int) error {
-	stuck := time.NewTimer(patience)
-	defer stuck.Stop()
+func (l *load) publish(ctx context.Context, f statusKind, n int) error {
+	timeout := time.NewTimer(progressTimeout)
+	defer timeout.Stop()
 	for i := range n + inFlight {
 		if i >= inFlight {
-			stuck.Reset(patience)
+			timeout.Reset(progressTimeout)
 			for step, done := range [...]chan struct{}{l.acked, l.delivered} {
 				select {
 				case <-done:
-				case <-stuck.C:
+				case <-timeout.C:
 					return fmt.Errorf("only %d of %d statuses were %s", i-inFlight, n, [...]string{"acknowledged", "delivered"}[step])
 				case <-ctx.Done():
 					return ctx.Err()

@@ -60,15 +60,15 @@ func run(ctx context.Context, args []string) (err error) {
 	}
 	runtime.MemProfileRate = 1
 	defer func() { runtime.MemProfileRate = 0 }()
-	for _, form := range forms {
-		if err := measure(ctx, l, form, *statuses); err != nil {
+	for _, kind := range statusKinds {
+		if err := measure(ctx, l, kind, *statuses); err != nil {
 			return err
 		}
 	}
 	return nil
 }
 
-func measure(ctx context.Context, l *load, f form, statuses int) error {
+func measure(ctx context.Context, l *load, f statusKind, statuses int) error {
 	if err := l.publish(ctx, f, max(5*len(l.subjects), 5000)); err != nil { // fills caches and buffers
 		return err
 	}
@@ -76,9 +76,9 @@ func measure(ctx context.Context, l *load, f form, statuses int) error {
 	if err := l.publish(ctx, f, statuses); err != nil {
 		return err
 	}
-	ours := takeProfile().report(os.Stdout, f.name, before, statuses)
-	if ours > target {
-		return fmt.Errorf("%s: %.2f allocations per status, the target is at most %d", f.name, ours, target)
+	perStatus := takeProfile().report(os.Stdout, f.name, before, statuses)
+	if perStatus > target {
+		return fmt.Errorf("%s: %.2f allocations per status, the target is at most %d", f.name, perStatus, target)
 	}
 	return nil
 }

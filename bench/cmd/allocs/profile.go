@@ -59,20 +59,20 @@ func ownerOf(stack []uintptr) (owner string) {
 }
 
 // report prints the allocations per status since before, and returns Statuswire's.
-func (p profile) report(w io.Writer, name string, before profile, statuses int) (ours float64) {
-	each := map[string]float64{}
+func (p profile) report(w io.Writer, name string, before profile, statuses int) (total float64) {
+	perStatus := map[string]float64{}
 	for owner, n := range p {
 		if owner != natsServer && owner != generator {
-			each[owner] = float64(n-before[owner]) / float64(statuses)
-			ours += each[owner]
+			perStatus[owner] = float64(n-before[owner]) / float64(statuses)
+			total += perStatus[owner]
 		}
 	}
 	fmt.Fprintf(w, "%s: %.2f allocations per status (target: at most %d); nats-server makes %.1f\n",
-		name, ours, target, float64(p[natsServer]-before[natsServer])/float64(statuses))
-	for _, owner := range slices.SortedFunc(maps.Keys(each), func(a, b string) int { return cmp.Compare(each[b], each[a]) }) {
-		if each[owner] >= 0.01 {
-			fmt.Fprintf(w, "  %5.2f  %s\n", each[owner], owner)
+		name, total, target, float64(p[natsServer]-before[natsServer])/float64(statuses))
+	for _, owner := range slices.SortedFunc(maps.Keys(perStatus), func(a, b string) int { return cmp.Compare(perStatus[b], perStatus[a]) }) {
+		if perStatus[owner] >= 0.01 {
+			fmt.Fprintf(w, "  %5.2f  %s\n", perStatus[owner], owner)
 		}
 	}
-	return ours
+	return total
 }

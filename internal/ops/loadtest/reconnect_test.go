@@ -11,7 +11,7 @@ import (
 	"github.com/statuswire/statuswire/status"
 )
 
-func TestALiveStatusAheadOfTheHistoryIsNotReportedAsALoss(t *testing.T) {
+func TestReconnectIgnoresLiveStatusAheadOfHistory(t *testing.T) {
 	srv, err := server.NewServer(&server.Options{DontListen: true, NoSigs: true})
 	testkit.Must(t, err)
 	srv.Start()

@@ -68,16 +68,16 @@ type latencies struct {
 	micros *hdrhistogram.Histogram
 }
 
-const longestLatency = time.Hour
+const maxLatency = time.Hour
 
 func newLatencies() *latencies {
-	return &latencies{micros: hdrhistogram.New(1, longestLatency.Microseconds(), 3)}
+	return &latencies{micros: hdrhistogram.New(1, maxLatency.Microseconds(), 3)}
 }
 
 func (l *latencies) record(d time.Duration) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	_ = l.micros.RecordValue(min(max(d, time.Microsecond), longestLatency).Microseconds()) // it is in range
+	_ = l.micros.RecordValue(min(max(d, time.Microsecond), maxLatency).Microseconds()) // it is in range
 }
 
 func (l *latencies) percentiles() Latency {

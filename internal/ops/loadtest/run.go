@@ -18,9 +18,9 @@ import (
 
 const (
 	// setUpAtOnce bounds concurrent requests and logins outside the measurement.
-	setUpAtOnce = 8
+	setUpConcurrency = 8
 	// patience is how long an acknowledgement, a reply or the next delivery may take.
-	patience = 15 * time.Second
+	replyTimeout = 15 * time.Second
 	// missedStatuses is how many statuses each socket misses in Reconnect.
 	missedStatuses = 10
 )
@@ -48,7 +48,7 @@ type span struct{ from, to int }
 type load struct {
 	opts   Options
 	target Target
-	begun  time.Time // statuses carry times relative to it
+	start  time.Time // statuses carry times relative to it
 
 	conversations []*conversation
 	sockets       []*socket
@@ -57,7 +57,7 @@ type load struct {
 	published, failed, delivered, duplicates, disconnected atomic.Int64
 	connected                                              atomic.Bool // a socket has logged in
 	firstError                                             atomic.Pointer[error]
-	showing                                                sync.Mutex // serializes Options.Progress
+	progressMu                                             sync.Mutex // serializes Options.Progress
 }
 
 // Run creates the conversations, applies the load and deletes the conversations, also after an
@@ -68,29 +68,29 @@ func Run(ctx context.Context, target Target, opts Options) (report Report, measu
 	}
 	l := newLoad(target, opts)
 	defer func() { err = errors.Join(err, l.cleanUp(context.WithoutCancel(ctx))) }()
-	took, err := l.apply(ctx)
+	elapsed, err := l.run(ctx)
 	if ctx.Err() != nil { // also without an error, because acknowledgements may be uncounted
 		return report, false, fmt.Errorf("stopped: %w", context.Cause(ctx))
 	}
 	if err != nil {
 		return report, false, err
 	}
-	return l.report(took), true, nil
+	return l.report(elapsed), true, nil
 }
 
 // apply sets the load up and runs its scenario. It returns the measured time.
-func (l *load) apply(ctx context.Context) (time.Duration, error) {
+func (l *load) run(ctx context.Context) (time.Duration, error) {
 	if err := l.setUp(ctx); err != nil {
 		return 0, err
 	}
 	if l.opts.Scenario == Reconnect {
-		return l.reconnect(ctx)
+		return l.runReconnect(ctx)
 	}
-	return l.steady(ctx)
+	return l.runSteady(ctx)
 }
 
 func newLoad(target Target, opts Options) *load {
-	l := &load{opts: opts, target: target, begun: time.Now(), latencies: newLatencies()}
+	l := &load{opts: opts, target: target, start: time.Now(), latencies: newLatencies()}
 	users := target.Users[:min(len(target.Users), opts.Users())]
 	for i := range opts.Sockets {
 		user := users[i%len(users)]
@@ -108,18 +108,18 @@ func newLoad(target Target, opts Options) *load {
 }
 
 func (l *load) setUp(ctx context.Context) error {
-	err := l.each(ctx, "creating conversations", len(l.conversations), setUpAtOnce, func(ctx context.Context, i int) error {
+	err := l.forEach(ctx, "creating conversations", len(l.conversations), setUpConcurrency, func(ctx context.Context, i int) error {
 		c := l.conversations[i]
 		// Not interrupted, so that the clean-up knows whether it exists.
 		err := l.target.Create(context.WithoutCancel(ctx), c.Conversation)
-		var refusal *status.Error
-		c.created = !errors.As(err, &refusal) || refusal.Retryable()
+		var serverErr *status.Error
+		c.created = !errors.As(err, &serverErr) || serverErr.Retryable()
 		return err
 	})
 	if err != nil {
 		return fmt.Errorf("cannot create a conversation: %w", err)
 	}
-	return l.each(ctx, "connecting", len(l.sockets), setUpAtOnce, func(_ context.Context, i int) error {
+	return l.forEach(ctx, "connecting", len(l.sockets), setUpConcurrency, func(_ context.Context, i int) error {
 		if err := l.sockets[i].open(false); err != nil {
 			return fmt.Errorf("socket %d of %d: %w", i+1, len(l.sockets), err)
 		}
@@ -131,7 +131,7 @@ func (l *load) cleanUp(ctx context.Context) error {
 	for _, s := range l.sockets {
 		s.close()
 	}
-	err := l.each(ctx, "deleting conversations", len(l.conversations), setUpAtOnce, func(_ context.Context, i int) error {
+	err := l.forEach(ctx, "deleting conversations", len(l.conversations), setUpConcurrency, func(_ context.Context, i int) error {
 		if !l.conversations[i].created {
 			return nil
 		}
@@ -147,11 +147,11 @@ func (l *load) cleanUp(ctx context.Context) error {
 func (l *load) delete(ctx context.Context, id status.ConversationID) error {
 	for delay := 10 * time.Millisecond; ; delay *= 2 {
 		err := l.target.Delete(ctx, id)
-		var refusal *status.Error
+		var serverErr *status.Error
 		switch {
 		case errors.Is(err, status.ErrUnknownConversation):
 			return nil
-		case !errors.As(err, &refusal) || !refusal.Retryable() || delay > patience:
+		case !errors.As(err, &serverErr) || !serverErr.Retryable() || delay > replyTimeout:
 			return err
 		}
 		pause.For(ctx.Done(), delay)
@@ -159,13 +159,13 @@ func (l *load) delete(ctx context.Context, id status.ConversationID) error {
 }
 
 // each calls do for 0 to n-1, and stops at the first error.
-func (l *load) each(ctx context.Context, what string, n, atOnce int, do func(context.Context, int) error) error {
+func (l *load) forEach(ctx context.Context, label string, n, limit int, do func(context.Context, int) error) error {
 	group, running := errgroup.WithContext(ctx)
-	group.SetLimit(atOnce)
+	group.SetLimit(limit)
 	var done atomic.Int64
 	for i := 0; i < n && running.Err() == nil; i++ {
 		group.Go(func() error {
-			defer func() { l.show("%s: %d of %d", what, done.Add(1), n) }()
+			defer func() { l.reportProgress("%s: %d of %d", label, done.Add(1), n) }()
 			return do(running, i)
 		})
 	}
@@ -176,10 +176,10 @@ func (l *load) each(ctx context.Context, what string, n, atOnce int, do func(con
 }
 
 // steady is the scenarios Broadcast and Private.
-func (l *load) steady(ctx context.Context) (time.Duration, error) {
+func (l *load) runSteady(ctx context.Context) (time.Duration, error) {
 	start := time.Now()
 	statuses := max(1, int(float64(l.opts.Rate)*l.opts.Duration.Seconds()))
-	if err := l.publish(ctx, statuses, time.Second/time.Duration(l.opts.Rate), l.opts.Duration+patience); err != nil {
+	if err := l.publish(ctx, statuses, time.Second/time.Duration(l.opts.Rate), l.opts.Duration+replyTimeout); err != nil {
 		return 0, err
 	}
 	last, err := l.awaitDeliveries(ctx)
@@ -187,9 +187,9 @@ func (l *load) steady(ctx context.Context) (time.Duration, error) {
 }
 
 // reconnect is the scenario Reconnect.
-func (l *load) reconnect(ctx context.Context) (time.Duration, error) {
+func (l *load) runReconnect(ctx context.Context) (time.Duration, error) {
 	// A first status gives each socket a position to continue from.
-	if err := l.publish(ctx, len(l.conversations), 0, 4*patience); err != nil {
+	if err := l.publish(ctx, len(l.conversations), 0, 4*replyTimeout); err != nil {
 		return 0, err
 	}
 	if _, err := l.awaitDeliveries(ctx); err != nil {
@@ -198,14 +198,14 @@ func (l *load) reconnect(ctx context.Context) (time.Duration, error) {
 	for _, s := range l.sockets {
 		s.close()
 	}
-	if err := l.publish(ctx, missedStatuses*len(l.conversations), 0, 4*patience); err != nil {
+	if err := l.publish(ctx, missedStatuses*len(l.conversations), 0, 4*replyTimeout); err != nil {
 		return 0, err
 	}
 	start := time.Now()
-	err := l.each(ctx, "reconnecting", len(l.sockets), len(l.sockets), func(ctx context.Context, i int) error {
+	err := l.forEach(ctx, "reconnecting", len(l.sockets), len(l.sockets), func(ctx context.Context, i int) error {
 		if err := l.sockets[i].catchUp(ctx); err != nil {
 			l.disconnected.Add(1)
-			l.note(err)
+			l.recordError(err)
 			return nil
 		}
 		l.latencies.record(time.Since(start))
@@ -218,8 +218,8 @@ func (l *load) reconnect(ctx context.Context) (time.Duration, error) {
 // time of the last delivery.
 func (l *load) awaitDeliveries(ctx context.Context) (last time.Time, err error) {
 	last, seen := time.Now(), l.delivered.Load()
-	for l.missing() > 0 && time.Since(last) < patience {
-		l.show("waiting for %d deliveries", l.missing())
+	for l.missing() > 0 && time.Since(last) < replyTimeout {
+		l.reportProgress("waiting for %d deliveries", l.missing())
 		if !pause.For(ctx.Done(), 10*time.Millisecond) {
 			return last, ctx.Err()
 		}
@@ -237,9 +237,9 @@ func (l *load) missing() (n int64) {
 	return n
 }
 
-func (l *load) report(took time.Duration) Report {
+func (l *load) report(elapsed time.Duration) Report {
 	r := Report{
-		Scenario: l.opts.Scenario, Sockets: len(l.sockets), Conversations: len(l.conversations), Seconds: took.Seconds(),
+		Scenario: l.opts.Scenario, Sockets: len(l.sockets), Conversations: len(l.conversations), Seconds: elapsed.Seconds(),
 		Published: l.published.Load(), Failed: l.failed.Load(), Delivered: l.delivered.Load(),
 		Lost: l.missing(), Duplicates: l.duplicates.Load(), Disconnected: l.disconnected.Load(),
 		Latency: l.latencies.percentiles(),
@@ -254,13 +254,13 @@ func (l *load) report(took time.Duration) Report {
 	return r
 }
 
-func (l *load) note(err error) { l.firstError.CompareAndSwap(nil, &err) }
+func (l *load) recordError(err error) { l.firstError.CompareAndSwap(nil, &err) }
 
-func (l *load) show(format string, args ...any) {
+func (l *load) reportProgress(format string, args ...any) {
 	if l.opts.Progress == nil {
 		return
 	}
-	l.showing.Lock()
-	defer l.showing.Unlock()
+	l.progressMu.Lock()
+	defer l.progressMu.Unlock()
 	l.opts.Progress(fmt.Sprintf(format, args...))
 }

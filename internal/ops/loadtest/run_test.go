@@ -10,16 +10,16 @@ import (
 	"github.com/statuswire/statuswire/status"
 )
 
-func TestCleanUpRetriesTemporaryErrorsAndNamesWhatIsLeft(t *testing.T) {
-	var asked []status.ConversationID
+func TestCleanUpRetriesAndReportsLeftoverConversations(t *testing.T) {
+	var deleted []status.ConversationID
 	replies := []error{&status.Error{Code: 503}, nil, errors.New("connection closed")}
 	l := newLoad(Target{Users: []User{{ID: "alice"}}, Delete: func(_ context.Context, id status.ConversationID) error {
-		asked = append(asked, id)
-		return replies[len(asked)-1]
+		deleted = append(deleted, id)
+		return replies[len(deleted)-1]
 	}}, Options{Scenario: Private, Sockets: 2, Prefix: "bench-x-"})
 	l.conversations[1].created = true
-	if err := l.cleanUp(t.Context()); err != nil || !slices.Equal(asked, []status.ConversationID{"bench-x-1", "bench-x-1"}) {
-		t.Errorf("deleted %v: %v", asked, err)
+	if err := l.cleanUp(t.Context()); err != nil || !slices.Equal(deleted, []status.ConversationID{"bench-x-1", "bench-x-1"}) {
+		t.Errorf("deleted %v: %v", deleted, err)
 	}
 	if err := l.cleanUp(t.Context()); err == nil || !strings.Contains(err.Error(), "bench-x- may be left") {
 		t.Errorf("with the server gone: %v", err)

@@ -35,15 +35,15 @@ type socket struct {
 const limitsHint = "all sockets come from one address, so check limits.connections_per_address and limits.upgrades_per_address, and `ulimit -n`"
 
 // open logs in and subscribes. With again, a closed connection is the caller's to report.
-func (s *socket) open(again bool) error {
+func (s *socket) open(reconnecting bool) error {
 	l := s.load
 	options := append([]nats.Option{
-		nats.Token(s.user.Token), nats.NoReconnect(), nats.Timeout(patience), nats.NoCallbacksAfterClientClose(),
-		nats.ErrorHandler(func(_ *nats.Conn, _ *nats.Subscription, err error) { l.note(err) }),
+		nats.Token(s.user.Token), nats.NoReconnect(), nats.Timeout(replyTimeout), nats.NoCallbacksAfterClientClose(),
+		nats.ErrorHandler(func(_ *nats.Conn, _ *nats.Subscription, err error) { l.recordError(err) }),
 		nats.DisconnectErrHandler(func(_ *nats.Conn, err error) {
-			if !again {
+			if !reconnecting {
 				l.disconnected.Add(1)
-				l.note(fmt.Errorf("a socket was closed: %w", cmp.Or(err, nats.ErrConnectionClosed)))
+				l.recordError(fmt.Errorf("a socket was closed: %w", cmp.Or(err, nats.ErrConnectionClosed)))
 			}
 		}),
 	}, l.target.Dial...)
@@ -60,8 +60,8 @@ func (s *socket) open(again bool) error {
 	}
 	l.connected.Store(true)
 	s.nc = nc
-	live := s.take
-	if again {
+	live := s.handleStatus
+	if reconnecting {
 		// Publishing has ended, so the history has every status. The last ones may still arrive
 		// live, ahead of the history, and would make the earlier ones count as lost.
 		live = func(*nats.Msg) {}
@@ -69,7 +69,7 @@ func (s *socket) open(again bool) error {
 	if _, err := nc.Subscribe(status.Subject(s.conversation.ID, category), live); err != nil {
 		return err
 	}
-	if err := cmp.Or(nc.FlushTimeout(patience), nc.LastError()); err != nil {
+	if err := cmp.Or(nc.FlushTimeout(replyTimeout), nc.LastError()); err != nil {
 		return fmt.Errorf("cannot subscribe: %w", err)
 	}
 	return nil
@@ -85,10 +85,10 @@ func (s *socket) close() {
 }
 
 // take counts a status. One that arrives after a later one counts as a duplicate, and stays lost.
-func (s *socket) take(m *nats.Msg) {
+func (s *socket) handleStatus(m *nats.Msg) {
 	l := s.load
-	arrived := time.Since(l.begun)
-	var got struct{ Metadata stamp }
+	arrived := time.Since(l.start)
+	var got struct{ Metadata statusMetadata }
 	if json.Unmarshal(m.Data, &got) != nil || got.Metadata.Number == 0 {
 		return // someone else's
 	}
@@ -124,7 +124,7 @@ func (s *socket) missing() int {
 // catchUp reconnects and requests what was missed. Like @statuswire/client, it retries with
 // a growing delay.
 func (s *socket) catchUp(ctx context.Context) (err error) {
-	for delay := 250 * time.Millisecond; delay < patience; delay *= 2 {
+	for delay := 250 * time.Millisecond; delay < replyTimeout; delay *= 2 {
 		if err = s.open(true); err == nil {
 			err = s.readHistory()
 		}
@@ -151,7 +151,7 @@ func (s *socket) readHistory() error {
 	if err := s.nc.PublishRequest(status.EdgeSubject(s.conversation.ID, status.EdgeHistory), inbox, request); err != nil {
 		return err
 	}
-	for timeout := time.After(patience); ; {
+	for timeout := time.After(replyTimeout); ; {
 		select {
 		case <-timeout:
 			return errors.New("history: no reply")
@@ -162,7 +162,7 @@ func (s *socket) readHistory() error {
 			case len(m.Data) == 0:
 				return nil
 			}
-			s.take(m)
+			s.handleStatus(m)
 		}
 	}
 }

@@ -39,7 +39,7 @@ func DefaultStorm() StormOptions {
 }
 
 // maxTabs is how many clients may be one user's: the default limits let them be.
-const maxTabs = 10
+const maxClientsPerUser = 10
 
 // Validate says what is missing or out of range.
 func (o StormOptions) Validate() error {
@@ -52,8 +52,8 @@ func (o StormOptions) Validate() error {
 		return errNoCentrifugo
 	case o.Clients < 1 || o.Clients > 10_000:
 		return fmt.Errorf("%d clients: use 1 to 10000", o.Clients)
-	case o.Subjects < 1 || o.Subjects > o.Clients || o.Clients > maxTabs*o.Subjects:
-		return fmt.Errorf("%d subjects for %d clients: use 1 to %d clients for each", o.Subjects, o.Clients, maxTabs)
+	case o.Subjects < 1 || o.Subjects > o.Clients || o.Clients > maxClientsPerUser*o.Subjects:
+		return fmt.Errorf("%d subjects for %d clients: use 1 to %d clients for each", o.Subjects, o.Clients, maxClientsPerUser)
 	case o.Missed < 1 || o.Missed > 1000:
 		return fmt.Errorf("%d missed statuses: use 1 to 1000", o.Missed)
 	case o.Live < 0 || o.Live > 10_000:
@@ -148,12 +148,12 @@ func (r StormReport) Print(w io.Writer) error {
 		all := ms(func(m StormMeasurement) time.Duration { return m.All })
 		cpu := ms(func(m StormMeasurement) time.Duration { return m.CPU })
 		fmt.Fprintf(t, "| %s\t| %s\t| %s\t| %.0f\t| %.0f (%.0f-%.0f)\t| %.0f\t| %.0f\t| %.0f\t| %.0f (%.0f-%.0f)\t| %.2f\t| %.0f\t| %.0f %%\t|\n",
-			row.Contender.Server, row.Contender.Recovery, row.Calamity, caught.least,
-			all.median, all.least, all.most,
+			row.Contender.Server, row.Contender.Recovery, row.Calamity, caught.min,
+			all.median, all.min, all.max,
 			ms(func(m StormMeasurement) time.Duration { return m.P50 }).median,
 			ms(func(m StormMeasurement) time.Duration { return m.P99 }).median,
 			ms(func(m StormMeasurement) time.Duration { return m.Slowest }).median,
-			cpu.median, cpu.least, cpu.most, cpu.median/float64(o.Clients),
+			cpu.median, cpu.min, cpu.max, cpu.median/float64(o.Clients),
 			of(func(m StormMeasurement) float64 { return float64(m.Doubles) }).median,
 			of(func(m StormMeasurement) float64 { return 100 * (m.Others + m.Stolen) }).median)
 	}

@@ -26,26 +26,26 @@ import (
 
 const (
 	// perConversation is how many good browsers share one.
-	perConversation = 10
+	clientsPerConversation = 10
 	// Users of the siege.
-	visitor     = "visitor" // each good login is another one, of conversation 0
-	guest       = "guest"   // whose access changes
-	inviting    = "inviting"
-	pinger      = "pinger"
-	joiner      = "joiner"
-	joined      = "joined"
-	manyLogins  = 1000 // users that a good login may be
-	loginBound  = 20 * time.Second
-	joinedBytes = 48 << 10 // of one status of the conversation that is joined
+	visitor            = "visitor" // each good login is another one, of conversation 0
+	guest              = "guest"   // whose access changes
+	accessConversation = "inviting"
+	pingUser           = "pinger"
+	joinUser           = "joiner"
+	joinConversation   = "joined"
+	loginUsers         = 1000 // users that a good login may be
+	loginTimeout       = 20 * time.Second
+	joinStatusBytes    = 48 << 10 // of one status of the conversation that is joined
 )
 
 // from is a connection's other end, as the server is told of it.
-type from netip.Addr
+type proxyDialer netip.Addr
 
 // Dial connects and says where the connection comes from (PROXY protocol, version 2).
 // It is nats.CustomDialer.
-func (f from) Dial(network, address string) (net.Conn, error) {
-	conn, err := net.DialTimeout(network, address, loginBound)
+func (f proxyDialer) Dial(network, address string) (net.Conn, error) {
+	conn, err := net.DialTimeout(network, address, loginTimeout)
 	if err != nil {
 		return nil, err
 	}
@@ -61,36 +61,36 @@ func (f from) Dial(network, address string) (net.Conn, error) {
 }
 
 // goodAddress is where good browser i is: ten share an address.
-func goodAddress(i int) from {
-	return from(netip.AddrFrom4([4]byte{198, 51, 100, byte(i / 10)}))
+func legitAddress(i int) proxyDialer {
+	return proxyDialer(netip.AddrFrom4([4]byte{198, 51, 100, byte(i / 10)}))
 }
 
 // populate makes the conversations of all who take part.
-func (s *siege) populate(ctx context.Context) error {
-	s.sent = make([]int, (s.opts.Browsers+perConversation-1)/perConversation)
+func (s *hostileRun) populate(ctx context.Context) error {
+	s.sent = make([]int, (s.opts.Browsers+clientsPerConversation-1)/clientsPerConversation)
 	all := []directory.Conversation{
-		{ID: joined, Owner: joiner},
-		{ID: inviting, Owner: "owner"},
+		{ID: joinConversation, Owner: joinUser},
+		{ID: accessConversation, Owner: "owner"},
 	}
 	for c := range s.sent {
 		conversation := directory.Conversation{ID: status.ConversationID(conversationOf(c)), Owner: "owner"}
-		for i := c * perConversation; i < min((c+1)*perConversation, s.opts.Browsers); i++ {
-			conversation.Members = append(conversation.Members, status.UserID(goodUser(i)))
+		for i := c * clientsPerConversation; i < min((c+1)*clientsPerConversation, s.opts.Browsers); i++ {
+			conversation.Members = append(conversation.Members, status.UserID(legitUser(i)))
 		}
 		all = append(all, conversation)
 	}
 	// The directory bounds the members of one conversation.
-	for v := range manyLogins {
-		all = append(all, directory.Conversation{ID: status.ConversationID(visited(v)), Owner: status.UserID(visitorOf(v))})
+	for v := range loginUsers {
+		all = append(all, directory.Conversation{ID: status.ConversationID(visitorConversation(v)), Owner: status.UserID(visitorOf(v))})
 	}
 	if err := s.server.importConversations(ctx, all); err != nil {
 		return err
 	}
 	if s.opts.Hostile.Joiners > 0 {
-		text := strings.Repeat("x", joinedBytes)
+		text := strings.Repeat("x", joinStatusBytes)
 		for _, category := range status.DefaultCategories() {
 			payload := fmt.Appendf(nil, `{"category":%q,"text":%q}`, category, text)
-			if err := s.server.publishOn(status.Subject(joined, category), payload); err != nil {
+			if err := s.server.publishOn(status.Subject(joinConversation, category), payload); err != nil {
 				return err
 			}
 		}
@@ -98,19 +98,19 @@ func (s *siege) populate(ctx context.Context) error {
 	return s.server.flush(ctx)
 }
 
-func goodUser(i int) string  { return fmt.Sprintf("good%d", i) }
-func visitorOf(v int) string { return fmt.Sprintf("%s%d", visitor, v) }
-func visited(v int) string   { return fmt.Sprintf("visited%d", v) }
+func legitUser(i int) string           { return fmt.Sprintf("good%d", i) }
+func visitorOf(v int) string           { return fmt.Sprintf("%s%d", visitor, v) }
+func visitorConversation(v int) string { return fmt.Sprintf("visited%d", v) }
 
 // goodBrowsers are the ones whose deliveries are looked at.
-type goodBrowsers struct {
-	all         []*goodBrowser
+type legitClients struct {
+	all         []*legitClient
 	disconnects atomic.Int64
-	ending      atomic.Bool
+	closing     atomic.Bool
 }
 
 // goodBrowser is an unmodified client with one subscription.
-type goodBrowser struct {
+type legitClient struct {
 	nc           *nats.Conn
 	conversation int
 	next         atomic.Int64 // the number of the status that comes next
@@ -118,11 +118,11 @@ type goodBrowser struct {
 	mu        sync.Mutex // guards what follows
 	before    int        // statuses of the conversation before begin
 	latencies []time.Duration
-	wrong     error
+	err       error
 }
 
-func (s *siege) openGood() (_ *goodBrowsers, err error) {
-	good := &goodBrowsers{}
+func (s *hostileRun) openLegitClients() (_ *legitClients, err error) {
+	good := &legitClients{}
 	defer func() {
 		if err != nil {
 			good.close()
@@ -130,17 +130,17 @@ func (s *siege) openGood() (_ *goodBrowsers, err error) {
 	}()
 	var users []string
 	for i := range s.opts.Browsers {
-		users = append(users, goodUser(i))
+		users = append(users, legitUser(i))
 	}
 	tokens, err := s.server.tokens(users)
 	if err != nil {
 		return nil, err
 	}
 	for i, user := range users {
-		b := &goodBrowser{conversation: i / perConversation}
-		b.nc, err = nats.Connect(s.server.endpoints.WS, nats.Token(tokens[user]), nats.SetCustomDialer(goodAddress(i)),
+		b := &legitClient{conversation: i / clientsPerConversation}
+		b.nc, err = nats.Connect(s.server.endpoints.WS, nats.Token(tokens[user]), nats.SetCustomDialer(legitAddress(i)),
 			nats.DisconnectErrHandler(func(_ *nats.Conn, err error) {
-				if !good.ending.Load() {
+				if !good.closing.Load() {
 					good.disconnects.Add(1)
 					fmt.Fprintf(s.opts.Log, "a legitimate client was disconnected: %v\n", err)
 				}
@@ -149,7 +149,7 @@ func (s *siege) openGood() (_ *goodBrowsers, err error) {
 			return nil, fmt.Errorf("legitimate client %d: %w", i, err)
 		}
 		good.all = append(good.all, b)
-		if _, err = b.nc.Subscribe(subjectOf(b.conversation), func(m *nats.Msg) { b.take(m, time.Since(s.begun)) }); err != nil {
+		if _, err = b.nc.Subscribe(subjectOf(b.conversation), func(m *nats.Msg) { b.handleStatus(m, time.Since(s.start)) }); err != nil {
 			return nil, err
 		}
 		if err = b.nc.Flush(); err != nil {
@@ -160,15 +160,15 @@ func (s *siege) openGood() (_ *goodBrowsers, err error) {
 }
 
 // take looks at one delivery.
-func (b *goodBrowser) take(m *nats.Msg, at time.Duration) {
+func (b *legitClient) handleStatus(m *nats.Msg, at time.Duration) {
 	sent, number, err := parseStatus(m.Data)
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	if next := b.next.Load(); err == nil && int64(number) < next {
-		err = fmt.Errorf("received number %d, expected %d: %w", number, next, errOrder)
+		err = fmt.Errorf("received number %d, expected %d: %w", number, next, errOutOfOrder)
 	}
 	if err != nil {
-		b.wrong = errors.Join(b.wrong, err)
+		b.err = errors.Join(b.err, err)
 		return
 	}
 	b.latencies = append(b.latencies, at-sent)
@@ -176,7 +176,7 @@ func (b *goodBrowser) take(m *nats.Msg, at time.Duration) {
 }
 
 // begin forgets what was measured: so much was sent before.
-func (g *goodBrowsers) begin(sent []int) {
+func (g *legitClients) reset(sent []int) {
 	for _, b := range g.all {
 		b.mu.Lock()
 		b.latencies, b.before = nil, sent[b.conversation]
@@ -187,8 +187,8 @@ func (g *goodBrowsers) begin(sent []int) {
 
 // await waits until all have what was sent, as long as it may take, and returns how
 // many statuses are missing. One that a later one has overtaken is missing as well.
-func (g *goodBrowsers) await(ctx context.Context, sent []int) (missing int) {
-	deadline := time.Now().Add(arrival)
+func (g *legitClients) await(ctx context.Context, sent []int) (missing int) {
+	deadline := time.Now().Add(deliveryTimeout)
 	for _, b := range g.all {
 		for int(b.next.Load()) < sent[b.conversation] && time.Now().Before(deadline) && ctx.Err() == nil {
 			time.Sleep(5 * time.Millisecond)
@@ -203,17 +203,17 @@ func (g *goodBrowsers) await(ctx context.Context, sent []int) (missing int) {
 }
 
 // measured returns the latencies since begin.
-func (g *goodBrowsers) measured() (latencies []time.Duration, disconnects int, err error) {
+func (g *legitClients) results() (latencies []time.Duration, disconnects int, err error) {
 	for _, b := range g.all {
 		b.mu.Lock()
-		latencies, err = append(latencies, b.latencies...), errors.Join(err, b.wrong)
+		latencies, err = append(latencies, b.latencies...), errors.Join(err, b.err)
 		b.mu.Unlock()
 	}
 	return latencies, int(g.disconnects.Load()), err
 }
 
-func (g *goodBrowsers) close() {
-	g.ending.Store(true)
+func (g *legitClients) close() {
+	g.closing.Store(true)
 	for _, b := range g.all {
 		b.nc.Close()
 	}
@@ -221,7 +221,7 @@ func (g *goodBrowsers) close() {
 
 // goodLogins come, subscribe, and go.
 type goodLogins struct {
-	siege   *siege
+	siege   *hostileRun
 	took    []time.Duration
 	refused []string
 }
@@ -233,7 +233,7 @@ func (l *goodLogins) run(ctx context.Context) error {
 		return nil
 	}
 	var users []string
-	for v := range manyLogins {
+	for v := range loginUsers {
 		users = append(users, visitorOf(v))
 	}
 	tokens, err := s.server.tokens(users)
@@ -256,8 +256,8 @@ func (l *goodLogins) run(ctx context.Context) error {
 		case <-ctx.Done():
 			return nil
 		}
-		v := s.visitors % manyLogins
-		s.visitors++
+		v := s.loginCount % loginUsers
+		s.loginCount++
 		running.Go(func() {
 			took, err := s.login(v, tokens[visitorOf(v)])
 			mu.Lock()
@@ -272,10 +272,10 @@ func (l *goodLogins) run(ctx context.Context) error {
 }
 
 // login is a whole one, from dialling until the subscription stands.
-func (s *siege) login(v int, token string) (time.Duration, error) {
+func (s *hostileRun) login(v int, token string) (time.Duration, error) {
 	began := time.Now()
-	address := from(netip.AddrFrom4([4]byte{192, 0, 2, byte(v)}))
-	nc, err := nats.Connect(s.server.endpoints.WS, nats.Token(token), nats.SetCustomDialer(address), nats.NoReconnect(), nats.Timeout(loginBound))
+	address := proxyDialer(netip.AddrFrom4([4]byte{192, 0, 2, byte(v)}))
+	nc, err := nats.Connect(s.server.endpoints.WS, nats.Token(token), nats.SetCustomDialer(address), nats.NoReconnect(), nats.Timeout(loginTimeout))
 	if err != nil {
 		return 0, err
 	}
@@ -287,10 +287,10 @@ func (s *siege) login(v int, token string) (time.Duration, error) {
 		default:
 		}
 	})
-	if _, err := nc.SubscribeSync(status.Subject(status.ConversationID(visited(v)), status.DefaultCategories()[0])); err != nil {
+	if _, err := nc.SubscribeSync(status.Subject(status.ConversationID(visitorConversation(v)), status.DefaultCategories()[0])); err != nil {
 		return 0, err
 	}
-	if err := nc.FlushTimeout(loginBound); err != nil {
+	if err := nc.FlushTimeout(loginTimeout); err != nil {
 		return 0, err
 	}
 	took := time.Since(began)
@@ -303,7 +303,7 @@ func (s *siege) login(v int, token string) (time.Duration, error) {
 }
 
 // changes are the administrator's, spread over the siege.
-func (s *siege) changes(ctx context.Context) error {
+func (s *hostileRun) changeAccess(ctx context.Context) error {
 	if s.opts.Changes == 0 {
 		return nil
 	}
@@ -315,7 +315,7 @@ func (s *siege) changes(ctx context.Context) error {
 		case <-ctx.Done():
 			return ctx.Err()
 		}
-		if err := run(ctx, s.opts.Statuswire, "conversation", "add", inviting, "--member", guestOf(n), "--data", s.server.dir); err != nil {
+		if err := run(ctx, s.opts.Statuswire, "conversation", "add", accessConversation, "--member", guestOf(n), "--data", s.server.dir); err != nil {
 			return err
 		}
 	}
@@ -325,12 +325,12 @@ func (s *siege) changes(ctx context.Context) error {
 func guestOf(n int) string { return fmt.Sprintf("%s%d", guest, n) }
 
 // recordedBound is how long a record may take until it can be read.
-const recordedBound = 10 * time.Second
+const auditTimeout = 10 * time.Second
 
 // recorded counts the changes of access that have a record of their own, as an
 // operator reads them.
-func (s *siege) recorded(ctx context.Context) (int, error) {
-	ctx, cancel := context.WithTimeout(ctx, 2*recordedBound)
+func (s *hostileRun) countAuditRecords(ctx context.Context) (int, error) {
+	ctx, cancel := context.WithTimeout(ctx, 2*auditTimeout)
 	defer cancel()
 	login, err := nats.NkeyOptionFromSeed(filepath.Join(s.server.dir, "keys", "operator.nk"))
 	if err != nil {
@@ -354,7 +354,7 @@ func (s *siege) recorded(ctx context.Context) (int, error) {
 		wanted[status.UserID(guestOf(n))] = true
 	}
 	next := uint64(1)
-	for deadline := time.Now().Add(recordedBound); len(wanted) > 0 && time.Now().Before(deadline); time.Sleep(50 * time.Millisecond) {
+	for deadline := time.Now().Add(auditTimeout); len(wanted) > 0 && time.Now().Before(deadline); time.Sleep(50 * time.Millisecond) {
 		info, err := stream.Info(ctx)
 		if err != nil {
 			return 0, err
@@ -368,7 +368,7 @@ func (s *siege) recorded(ctx context.Context) (int, error) {
 			if err := json.Unmarshal(m.Data, &record); err != nil {
 				return 0, err
 			}
-			if record.Kind == audit.KindMemberAdded && record.Count == 1 && record.Conversation == inviting {
+			if record.Kind == audit.KindMemberAdded && record.Count == 1 && record.Conversation == accessConversation {
 				delete(wanted, record.User)
 			}
 		}

@@ -12,15 +12,15 @@ import (
 	"github.com/statuswire/statuswire/status"
 )
 
-func newStormServer(c Contender, opts StormOptions, dir string) stormServer {
+func newStormServer(c Contender, opts StormOptions, dir string) reconnectServer {
 	if c == CentrifugoRecovery {
-		return &stormCentrifugo{centrifugoServer: newCentrifugo(opts.Centrifugo, dir), subjects: opts.Subjects}
+		return &reconnectCentrifugo{centrifugoServer: newCentrifugo(opts.Centrifugo, dir), subjects: opts.Subjects}
 	}
 	binary := opts.Statuswire
 	if c.Server == Before {
 		binary = opts.Before
 	}
-	return &stormStatuswire{
+	return &reconnectStatuswire{
 		statuswireServer: &statuswireServer{binary: binary, dir: dir, subjects: opts.Subjects},
 		history:          c.Recovery == StatuswireHistory.Recovery,
 	}
@@ -45,14 +45,14 @@ func inOrder(tokens map[string]string, users []string) []string {
 }
 
 // stormStatuswire is the binary with its defaults, but for the crowd.
-type stormStatuswire struct {
+type reconnectStatuswire struct {
 	*statuswireServer
 	history bool
 }
 
-func (s *stormStatuswire) launch(log io.Writer) error {
+func (s *reconnectStatuswire) launch(log io.Writer) error {
 	if _, err := os.Stat(s.configFile()); err != nil { // the first time
-		if err := s.configureCrowd(context.Background()); err != nil {
+		if err := s.configureForLoad(context.Background()); err != nil {
 			return err
 		}
 	}
@@ -60,7 +60,7 @@ func (s *stormStatuswire) launch(log io.Writer) error {
 }
 
 // populate makes the conversations.
-func (s *stormStatuswire) populate(ctx context.Context, subjects int) error {
+func (s *reconnectStatuswire) populate(ctx context.Context, subjects int) error {
 	var all []directory.Conversation
 	for i, u := range stormUsers(subjects) {
 		all = append(all, directory.Conversation{ID: status.ConversationID(conversationOf(i)), Owner: status.UserID(u)})
@@ -68,20 +68,20 @@ func (s *stormStatuswire) populate(ctx context.Context, subjects int) error {
 	return s.importConversations(ctx, all)
 }
 
-func (s *stormStatuswire) publish(subject int, payload []byte, _ bool) error {
+func (s *reconnectStatuswire) publish(subject int, payload []byte, _ bool) error {
 	return s.statuswireServer.publish(subject, payload)
 }
 
-func (s *stormStatuswire) url() string { return s.endpoints.WS }
+func (s *reconnectStatuswire) url() string { return s.endpoints.WS }
 
-func (s *stormStatuswire) dialect() (dialect, error) {
+func (s *reconnectStatuswire) recoveryProtocol() (recoveryProtocol, error) {
 	users := stormUsers(s.subjects)
 	tokens, err := s.tokens(users)
-	return &natsDialect{tokens: inOrder(tokens, users), history: s.history}, err
+	return &natsRecovery{tokens: inOrder(tokens, users), history: s.history}, err
 }
 
 // stormCentrifugo is Centrifugo, told of many statuses by one request.
-type stormCentrifugo struct {
+type reconnectCentrifugo struct {
 	*centrifugoServer
 	subjects int
 	client   http.Client
@@ -91,15 +91,15 @@ type stormCentrifugo struct {
 // centrifugoBatchBytes is how much goes into one request.
 const centrifugoBatchBytes = 32 << 10
 
-func (s *stormCentrifugo) url() string { return "ws://" + s.address + centrifugoPath }
+func (s *reconnectCentrifugo) url() string { return "ws://" + s.address + centrifugoPath }
 
-func (s *stormCentrifugo) dialect() (dialect, error) {
+func (s *reconnectCentrifugo) recoveryProtocol() (recoveryProtocol, error) {
 	users := stormUsers(s.subjects)
 	tokens, err := tokensOf([]byte(s.secret), users)
-	return &centrifugoDialect{tokens: inOrder(tokens, users)}, err
+	return &centrifugoRecovery{tokens: inOrder(tokens, users)}, err
 }
 
-func (s *stormCentrifugo) publish(subject int, payload []byte, more bool) error {
+func (s *reconnectCentrifugo) publish(subject int, payload []byte, more bool) error {
 	if s.batch.Len() == 0 {
 		s.batch.WriteString(`{"commands":[`)
 	} else {
@@ -112,7 +112,7 @@ func (s *stormCentrifugo) publish(subject int, payload []byte, more bool) error 
 	return s.flush(context.Background())
 }
 
-func (s *stormCentrifugo) flush(ctx context.Context) error {
+func (s *reconnectCentrifugo) flush(ctx context.Context) error {
 	if s.batch.Len() == 0 {
 		return nil
 	}
@@ -122,20 +122,20 @@ func (s *stormCentrifugo) flush(ctx context.Context) error {
 		return err
 	}
 	r.Header.Set("X-API-Key", s.key)
-	answer, err := s.client.Do(r)
+	reply, err := s.client.Do(r)
 	if err != nil {
 		return err
 	}
-	defer answer.Body.Close()
+	defer reply.Body.Close()
 	s.batch.Reset()
-	text, err := io.ReadAll(answer.Body)
+	text, err := io.ReadAll(reply.Body)
 	if err != nil {
 		return err
 	}
-	return publishRefused(answer, text)
+	return publishRefused(reply, text)
 }
 
-func (s *stormCentrifugo) close() {
+func (s *reconnectCentrifugo) close() {
 	s.client.CloseIdleConnections()
 	s.centrifugoServer.close()
 }

@@ -20,10 +20,10 @@ import (
 
 // junkProxy has this machine be a proxy in front, so that logins come from addresses
 // of their own; all else is the default but for the crowd.
-const junkProxy = "trusted_proxies: [\"127.0.0.1\"]\n"
+const proxySettings = "trusted_proxies: [\"127.0.0.1\"]\n"
 
 // junkTimeout bounds one login.
-const junkTimeout = 30 * time.Second
+const requestTimeout = 30 * time.Second
 
 // RunJunk has the kinds of logins take turns and returns what they cost. Everything
 // that it starts has ended when it returns.
@@ -39,7 +39,7 @@ func RunJunk(ctx context.Context, opts JunkOptions) (_ JunkReport, err error) {
 	}
 	defer remove(&err)
 	s := &statuswireServer{dir: dir, binary: opts.Statuswire, subjects: 1}
-	if err := s.configure(junkProxy + limitsBlock(crowdedLimits())); err != nil {
+	if err := s.configure(proxySettings + limitsBlock(raisedLimits())); err != nil {
 		return report, err
 	}
 	if err := s.launch(log); err != nil {
@@ -50,15 +50,15 @@ func RunJunk(ctx context.Context, opts JunkOptions) (_ JunkReport, err error) {
 	if err != nil {
 		return report, err
 	}
-	c := junkClient{host: strings.TrimPrefix(s.endpoints.WS, "ws://"), token: tokens["alice"]}
-	for _, kind := range junkKinds() {
+	c := loginClient{host: strings.TrimPrefix(s.endpoints.WS, "ws://"), token: tokens["alice"]}
+	for _, kind := range loginKinds() {
 		report.Kinds = append(report.Kinds, JunkRow{Kind: kind.name})
 		if err := c.warmUp(kind); err != nil {
 			return report, fmt.Errorf("%s: %w", kind.name, err)
 		}
 	}
 	for round := range opts.Rounds {
-		for i, kind := range junkKinds() {
+		for i, kind := range loginKinds() {
 			turn, err := c.turn(ctx, s.process(), kind, opts)
 			if err != nil {
 				return report, fmt.Errorf("%s, round %d: %w", kind.name, round+1, err)
@@ -71,18 +71,18 @@ func RunJunk(ctx context.Context, opts JunkOptions) (_ JunkReport, err error) {
 }
 
 // junkClient logs in.
-type junkClient struct {
+type loginClient struct {
 	host, token string
 	forgeries   atomic.Uint64
 	next        atomic.Uint64 // of the addresses
 }
 
 // warmUp logs in once so that the grant is held, and as often as the address may fail.
-func (c *junkClient) warmUp(kind junkKind) error {
+func (c *loginClient) warmUp(kind loginKind) error {
 	times := 1
 	if kind.addresses == 1 {
 		times = 20
-		kind.code = 1008
+		kind.closeCode = 1008
 	}
 	for range times {
 		if err := c.login(kind); err != nil {
@@ -93,7 +93,7 @@ func (c *junkClient) warmUp(kind junkKind) error {
 }
 
 // turn measures the logins of one kind.
-func (c *junkClient) turn(ctx context.Context, p *process, kind junkKind, opts JunkOptions) (JunkTurn, error) {
+func (c *loginClient) turn(ctx context.Context, p *process, kind loginKind, opts JunkOptions) (JunkTurn, error) {
 	w, err := newWatch(p)
 	if err != nil {
 		return JunkTurn{}, err
@@ -130,13 +130,13 @@ func (c *junkClient) turn(ctx context.Context, p *process, kind junkKind, opts J
 }
 
 // login opens a socket, logs in, reads to the end of what it is told, and closes.
-func (c *junkClient) login(kind junkKind) error {
-	conn, err := net.DialTimeout("tcp", c.host, junkTimeout)
+func (c *loginClient) login(kind loginKind) error {
+	conn, err := net.DialTimeout("tcp", c.host, requestTimeout)
 	if err != nil {
 		return err
 	}
 	defer conn.Close()
-	if err := conn.SetDeadline(time.Now().Add(junkTimeout)); err != nil {
+	if err := conn.SetDeadline(time.Now().Add(requestTimeout)); err != nil {
 		return err
 	}
 	address := c.next.Add(1) % uint64(kind.addresses)
@@ -146,9 +146,9 @@ func (c *junkClient) login(kind junkKind) error {
 		return err
 	}
 	in := bufio.NewReader(conn)
-	answer, err := http.ReadResponse(in, nil)
-	if err != nil || answer.StatusCode != http.StatusSwitchingProtocols {
-		return fmt.Errorf("the upgrade was rejected: %v %w", answer, err)
+	reply, err := http.ReadResponse(in, nil)
+	if err != nil || reply.StatusCode != http.StatusSwitchingProtocols {
+		return fmt.Errorf("the upgrade was rejected: %v %w", reply, err)
 	}
 	connect := fmt.Sprintf("CONNECT {\"auth_token\":%q,\"protocol\":1}\r\nPING\r\n", c.tokenOf(kind))
 	if err := ws.WriteFrame(conn, ws.MaskFrame(ws.NewBinaryFrame([]byte(connect)))); err != nil {
@@ -158,7 +158,7 @@ func (c *junkClient) login(kind junkKind) error {
 }
 
 // tokenOf is the token, or another forgery of it.
-func (c *junkClient) tokenOf(kind junkKind) string {
+func (c *loginClient) tokenOf(kind loginKind) string {
 	if !kind.forged {
 		return c.token
 	}
@@ -171,7 +171,7 @@ func (c *junkClient) tokenOf(kind junkKind) string {
 const maxLoginFrame = 64 << 10
 
 // readLogin reads until the login is decided as it should be, and the socket's end.
-func readLogin(conn net.Conn, in *bufio.Reader, kind junkKind) error {
+func readLogin(conn net.Conn, in *bufio.Reader, kind loginKind) error {
 	for {
 		header, err := ws.ReadHeader(in)
 		if err != nil {
@@ -187,12 +187,12 @@ func readLogin(conn net.Conn, in *bufio.Reader, kind junkKind) error {
 		switch {
 		case header.OpCode == ws.OpClose:
 			code, reason := ws.ParseCloseFrameData(payload)
-			if uint16(code) != kind.code && kind.code != 0 || kind.code == 0 && code != ws.StatusNormalClosure {
+			if uint16(code) != kind.closeCode && kind.closeCode != 0 || kind.closeCode == 0 && code != ws.StatusNormalClosure {
 				return fmt.Errorf("closed with %d %s", code, reason)
 			}
 			return nil
 		case bytes.Contains(payload, []byte("PONG\r\n")):
-			if kind.code != 0 {
+			if kind.closeCode != 0 {
 				return errors.New("a forged token was accepted")
 			}
 			if err := ws.WriteFrame(conn, ws.MaskFrame(ws.NewCloseFrame(ws.NewCloseFrameBody(ws.StatusNormalClosure, "")))); err != nil {

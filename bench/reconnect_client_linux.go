@@ -14,26 +14,26 @@ import (
 )
 
 // tabs are the browsers of a storm on one server.
-type tabs struct {
-	list      []*tab
-	dialect   dialect
+type clientGroup struct {
+	list      []*reconnectClient
+	protocol  recoveryProtocol
 	connected sync.WaitGroup // connections that have not ended
-	mayEnd    atomic.Bool    // the connections may end
+	closing   atomic.Bool    // the connections may end
 
 	mu  sync.Mutex // guards what follows
 	err error      // the first that went wrong
 }
 
 // dialect is how the clients of a server log in and go on.
-type dialect interface {
+type recoveryProtocol interface {
 	// open returns what t sends once its socket is upgraded, and what takes what
 	// comes then.
-	open(t *tab) (hello []byte, feed func([]byte) error)
+	open(t *reconnectClient) (hello []byte, feed func([]byte) error)
 }
 
 // tab is one browser: it outlives its connections.
-type tab struct {
-	tabs    *tabs
+type reconnectClient struct {
+	group   *clientGroup
 	index   int
 	subject int
 	name    string // unique, as an unmodified client can have it
@@ -43,37 +43,37 @@ type tab struct {
 
 	// Where the server said that the newest status stands, and in what that counts
 	// (Centrifugo's epoch); of the goroutine that reads the connection.
-	last uint64
-	mark string
+	position uint64
+	epoch    string
 
-	next    atomic.Int64 // number of the status that comes next; -1: any
-	doubles atomic.Int64
+	next       atomic.Int64 // number of the status that comes next; -1: any
+	duplicates atomic.Int64
 
 	// Of one storm.
-	missed   int64 // what has a lower number was sent before
-	dialed   time.Time
-	caughtUp atomic.Int64 // nanoseconds after dialed; 0: not yet
-	lost     atomic.Bool  // what it has missed cannot be had any more
+	backlogEnd int64 // what has a lower number was sent before
+	dialedAt   time.Time
+	caughtUp   atomic.Int64 // nanoseconds after dialed; 0: not yet
+	lost       atomic.Bool  // what it has missed cannot be had any more
 }
 
-func newTabs(n, subjects int, d dialect) *tabs {
-	all := &tabs{dialect: d}
+func newClientGroup(n, subjects int, d recoveryProtocol) *clientGroup {
+	all := &clientGroup{protocol: d}
 	for i := range n {
-		all.list = append(all.list, &tab{tabs: all, index: i, subject: i % subjects, name: rand.Text()})
+		all.list = append(all.list, &reconnectClient{group: all, index: i, subject: i % subjects, name: rand.Text()})
 	}
 	return all
 }
 
 // connect opens the connections of all, at once. sent is how many statuses each
 // subject has had.
-func (all *tabs) connect(ctx context.Context, url string, sent int) {
-	all.mayEnd.Store(false)
+func (all *clientGroup) connect(ctx context.Context, url string, sent int) {
+	all.closing.Store(false)
 	for _, t := range all.list {
-		t.missed = int64(sent)
+		t.backlogEnd = int64(sent)
 		t.caughtUp.Store(0)
 		t.lost.Store(false)
 		all.connected.Go(func() { // ends with its connection
-			if err := t.live(ctx, url); !all.mayEnd.Load() {
+			if err := t.runConn(ctx, url); !all.closing.Load() {
 				all.fail(fmt.Errorf("client %d: %w", t.index, err))
 			}
 		})
@@ -81,15 +81,15 @@ func (all *tabs) connect(ctx context.Context, url string, sent int) {
 }
 
 // cut resets every connection and returns when all have ended.
-func (all *tabs) cut() {
-	all.mayEnd.Store(true)
+func (all *clientGroup) disconnect() {
+	all.closing.Store(true)
 	for _, t := range all.list {
 		t.reset()
 	}
 	all.connected.Wait()
 }
 
-func (t *tab) reset() {
+func (t *reconnectClient) reset() {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	if tcp, ok := t.conn.(*net.TCPConn); ok {
@@ -98,7 +98,7 @@ func (t *tab) reset() {
 	}
 }
 
-func (all *tabs) fail(err error) {
+func (all *clientGroup) fail(err error) {
 	all.mu.Lock()
 	defer all.mu.Unlock()
 	if all.err == nil {
@@ -106,14 +106,14 @@ func (all *tabs) fail(err error) {
 	}
 }
 
-func (all *tabs) failed() error {
+func (all *clientGroup) failed() error {
 	all.mu.Lock()
 	defer all.mu.Unlock()
 	return all.err
 }
 
 // wait returns when ok holds for every tab.
-func (all *tabs) wait(ctx context.Context, what string, ok func(*tab) bool) error {
+func (all *clientGroup) wait(ctx context.Context, what string, ok func(*reconnectClient) bool) error {
 	for {
 		if err := all.failed(); err != nil {
 			return err
@@ -136,9 +136,9 @@ func (all *tabs) wait(ctx context.Context, what string, ok func(*tab) bool) erro
 }
 
 // live is one connection, from dialing to its end.
-func (t *tab) live(ctx context.Context, url string) error {
-	t.dialed = time.Now()
-	conn, early, _, err := ws.Dialer{Timeout: stormTimeout}.Dial(ctx, url)
+func (t *reconnectClient) runConn(ctx context.Context, url string) error {
+	t.dialedAt = time.Now()
+	conn, early, _, err := ws.Dialer{Timeout: reconnectTimeout}.Dial(ctx, url)
 	if err != nil {
 		return err
 	}
@@ -146,7 +146,7 @@ func (t *tab) live(ctx context.Context, url string) error {
 	t.mu.Lock()
 	t.conn = conn
 	t.mu.Unlock()
-	hello, feed := t.tabs.dialect.open(t)
+	hello, feed := t.group.protocol.open(t)
 	if err := t.send(hello); err != nil {
 		return err
 	}
@@ -155,7 +155,7 @@ func (t *tab) live(ctx context.Context, url string) error {
 		in = early
 	}
 	buf := make([]byte, 16<<10)
-	for !t.tabs.mayEnd.Load() {
+	for !t.group.closing.Load() {
 		n, err := in.Read(buf)
 		if err == nil {
 			err = feed(buf[:n])
@@ -168,9 +168,9 @@ func (t *tab) live(ctx context.Context, url string) error {
 }
 
 // send writes one frame.
-func (t *tab) send(text []byte) error { return t.sendFrame(ws.OpText, text) }
+func (t *reconnectClient) send(text []byte) error { return t.sendFrame(ws.OpText, text) }
 
-func (t *tab) sendFrame(op ws.OpCode, body []byte) error {
+func (t *reconnectClient) sendFrame(op ws.OpCode, body []byte) error {
 	t.mu.Lock()
 	conn := t.conn
 	t.mu.Unlock()
@@ -179,32 +179,32 @@ func (t *tab) sendFrame(op ws.OpCode, body []byte) error {
 }
 
 // status takes one. It may come twice across a reconnect; none may be missing.
-func (t *tab) status(body []byte) error {
+func (t *reconnectClient) countStatus(body []byte) error {
 	_, number, err := parseStatus(body)
 	if err != nil {
 		return err
 	}
 	switch next := t.next.Load(); {
 	case next >= 0 && int64(number) < next:
-		t.doubles.Add(1)
+		t.duplicates.Add(1)
 		return nil
 	case next >= 0 && int64(number) > next:
 		return fmt.Errorf("received status %d, expected %d", number, next)
 	}
 	t.next.Store(int64(number) + 1)
-	t.reached(int64(number) + 1)
+	t.checkCaughtUp(int64(number) + 1)
 	return nil
 }
 
 // reached notes when the tab has all that it had missed.
-func (t *tab) reached(next int64) {
-	if next >= t.missed && t.caughtUp.Load() == 0 && !t.lost.Load() {
-		t.caughtUp.Store(int64(max(1, time.Since(t.dialed))))
+func (t *reconnectClient) checkCaughtUp(next int64) {
+	if next >= t.backlogEnd && t.caughtUp.Load() == 0 && !t.lost.Load() {
+		t.caughtUp.Store(int64(max(1, time.Since(t.dialedAt))))
 	}
 }
 
 // goOn gives up what was missed: the next status may be any.
-func (t *tab) goOn() {
+func (t *reconnectClient) skipMissed() {
 	t.lost.Store(true)
 	t.next.Store(-1)
 }

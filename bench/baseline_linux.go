@@ -17,18 +17,18 @@ import (
 
 // The floor's orders, over one connection: the index of a subject, the length of
 // the frame, the frame. Length 0 asks how many sockets there are.
-const orderBytes = 8
+const commandHeaderBytes = 8
 
 // serveFloor is the floor: it accepts sockets, never reads them, and writes each
 // frame that it is told to all sockets of the subject, one write(2) each. It
 // ends with its standard input.
-func serveFloor(subjects int, stdin io.Reader, stdout io.Writer) error {
+func serveBaseline(subjects int, stdin io.Reader, stdout io.Writer) error {
 	control, err := net.Listen("tcp", "127.0.0.1:0")
 	if err != nil {
 		return err
 	}
-	f := &floor{sockets: make([][]int, subjects)}
-	fd, addr, err := listenBare()
+	f := &baseline{sockets: make([][]int, subjects)}
+	fd, addr, err := listenRaw()
 	if err != nil {
 		return err
 	}
@@ -43,17 +43,17 @@ func serveFloor(subjects int, stdin io.Reader, stdout io.Writer) error {
 	if err != nil {
 		return err
 	}
-	return f.obey(conn)
+	return f.runCommands(conn)
 }
 
-type floor struct {
+type baseline struct {
 	mu      sync.Mutex // guards what follows
 	sockets [][]int    // by subject
 	count   int
 }
 
 // listenBare listens without Go's poller, which would be told of every ack.
-func listenBare() (fd int, addr string, err error) {
+func listenRaw() (fd int, addr string, err error) {
 	if fd, err = unix.Socket(unix.AF_INET, unix.SOCK_STREAM|unix.SOCK_CLOEXEC, 0); err != nil {
 		return 0, "", err
 	}
@@ -71,7 +71,7 @@ func listenBare() (fd int, addr string, err error) {
 }
 
 // accept deals the sockets out to the subjects in turn, as the crowd does.
-func (f *floor) accept(listener int) {
+func (f *baseline) accept(listener int) {
 	for {
 		fd, _, err := unix.Accept4(listener, unix.SOCK_CLOEXEC|unix.SOCK_NONBLOCK)
 		if err != nil {
@@ -86,11 +86,11 @@ func (f *floor) accept(listener int) {
 	}
 }
 
-func (f *floor) obey(conn net.Conn) error {
+func (f *baseline) runCommands(conn net.Conn) error {
 	in := bufio.NewReaderSize(conn, 64<<10)
 	frame := make([]byte, 0, 4096)
 	for {
-		var order [orderBytes]byte
+		var order [commandHeaderBytes]byte
 		if _, err := io.ReadFull(in, order[:]); errors.Is(err, io.EOF) {
 			return nil // no more orders
 		} else if err != nil {
@@ -114,7 +114,7 @@ func (f *floor) obey(conn net.Conn) error {
 		sockets := f.sockets[subject]
 		f.mu.Unlock()
 		for _, fd := range sockets {
-			if err := writeBare(fd, frame); err != nil {
+			if err := writeRaw(fd, frame); err != nil {
 				return err
 			}
 		}
@@ -122,7 +122,7 @@ func (f *floor) obey(conn net.Conn) error {
 }
 
 // writeBare is write(2) without Go's scheduler around it. A full socket is waited for.
-func writeBare(fd int, b []byte) error {
+func writeRaw(fd int, b []byte) error {
 	for len(b) > 0 {
 		n, _, errno := syscall.RawSyscall(syscall.SYS_WRITE, uintptr(fd), uintptr(unsafe.Pointer(&b[0])), uintptr(len(b)))
 		switch errno {

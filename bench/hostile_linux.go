@@ -13,17 +13,17 @@ import (
 
 // siegeConfig has every connection say where it comes from, as behind a proxy, so
 // that one machine is many networks. All else is the default.
-const siegeConfig = "trusted_proxies: [\"127.0.0.1\"]\nproxy_protocol: true\n"
+const proxyProtocolSettings = "trusted_proxies: [\"127.0.0.1\"]\nproxy_protocol: true\n"
 
 // siege is one run.
-type siege struct {
+type hostileRun struct {
 	opts   SiegeOptions
 	server *statuswireServer
 	log    *countingLog
-	begun  time.Time
+	start  time.Time
 	sent   []int // statuses of each conversation
 
-	visitors int // good logins so far
+	loginCount int // good logins so far
 }
 
 // RunSiege measures the good browsers alone and besieged, and returns what it has
@@ -39,7 +39,7 @@ func RunSiege(ctx context.Context, opts SiegeOptions) (report SiegeReport, err e
 	}
 	defer remove(&err)
 
-	s, err := newSiege(ctx, opts, filepath.Join(dir, Statuswire))
+	s, err := newHostileRun(ctx, opts, filepath.Join(dir, Statuswire))
 	if err != nil {
 		return report, err
 	}
@@ -49,10 +49,10 @@ func RunSiege(ctx context.Context, opts SiegeOptions) (report SiegeReport, err e
 }
 
 // newSiege starts a server in dir that has all the users who come.
-func newSiege(ctx context.Context, opts SiegeOptions, dir string) (*siege, error) {
-	s := &siege{opts: opts, log: &countingLog{to: opts.Log}, begun: time.Now()}
+func newHostileRun(ctx context.Context, opts SiegeOptions, dir string) (*hostileRun, error) {
+	s := &hostileRun{opts: opts, log: &countingLog{to: opts.Log}, start: time.Now()}
 	s.server = &statuswireServer{binary: opts.Statuswire, dir: dir}
-	if err := s.server.configure(siegeConfig); err != nil {
+	if err := s.server.configure(proxyProtocolSettings); err != nil {
 		return nil, err
 	}
 	if err := s.server.launch(s.log); err != nil {
@@ -67,8 +67,8 @@ func newSiege(ctx context.Context, opts SiegeOptions, dir string) (*siege, error
 
 // run is the calm, the siege, the rest, and the siege of a neighbour in the directory of
 // that name.
-func (s *siege) run(ctx context.Context, report *SiegeReport, neighbour string) error {
-	good, err := s.openGood()
+func (s *hostileRun) run(ctx context.Context, report *SiegeReport, neighbour string) error {
+	good, err := s.openLegitClients()
 	if err != nil {
 		return err
 	}
@@ -88,7 +88,7 @@ func (s *siege) run(ctx context.Context, report *SiegeReport, neighbour string) 
 	}
 	besieged, lift := context.WithCancel(ctx)
 	peak := s.watchMemory(besieged)
-	report.Siege, err = s.phase(ctx, good, s.changes)
+	report.Siege, err = s.phase(ctx, good, s.changeAccess)
 	lift()
 	report.Peak = <-peak
 	attempts, ended := strangers.lift()
@@ -105,7 +105,7 @@ func (s *siege) run(ctx context.Context, report *SiegeReport, neighbour string) 
 	if report.After, err = s.server.child.rss(); err != nil {
 		return err
 	}
-	if report.Recorded, err = s.recorded(ctx); err != nil {
+	if report.Recorded, err = s.countAuditRecords(ctx); err != nil {
 		return err
 	}
 	report.Neighbour, err = s.besideNeighbour(ctx, good, neighbour)
@@ -115,8 +115,8 @@ func (s *siege) run(ctx context.Context, report *SiegeReport, neighbour string) 
 // besideNeighbour measures the good browsers while the strangers besiege another server
 // of this machine: what they lose then is what two servers and the strangers' own
 // process take of its cores, and no server's fault.
-func (s *siege) besideNeighbour(ctx context.Context, good *goodBrowsers, dir string) (p SiegePhase, err error) {
-	neighbour, err := newSiege(ctx, s.opts, dir)
+func (s *hostileRun) besideNeighbour(ctx context.Context, good *legitClients, dir string) (p SiegePhase, err error) {
+	neighbour, err := newHostileRun(ctx, s.opts, dir)
 	if err != nil {
 		return p, err
 	}
@@ -132,8 +132,8 @@ func (s *siege) besideNeighbour(ctx context.Context, good *goodBrowsers, dir str
 }
 
 // phase is one time of good browsers. meanwhile, if there is one, runs beside them.
-func (s *siege) phase(ctx context.Context, good *goodBrowsers, meanwhile func(context.Context) error) (p SiegePhase, err error) {
-	ctx, cancel := context.WithTimeout(ctx, s.opts.Duration+2*arrival)
+func (s *hostileRun) phase(ctx context.Context, good *legitClients, meanwhile func(context.Context) error) (p SiegePhase, err error) {
+	ctx, cancel := context.WithTimeout(ctx, s.opts.Duration+2*deliveryTimeout)
 	defer cancel()
 	w, err := newWatch(s.server.process())
 	if err != nil {
@@ -151,7 +151,7 @@ func (s *siege) phase(ctx context.Context, good *goodBrowsers, meanwhile func(co
 		}
 		side <- meanwhile(ctx)
 	}()
-	good.begin(s.sent)
+	good.reset(s.sent)
 	err = s.publish(ending)
 	err = errors.Join(err, <-side, <-side)
 	if err != nil {
@@ -165,7 +165,7 @@ func (s *siege) phase(ctx context.Context, good *goodBrowsers, meanwhile func(co
 	if err != nil {
 		return p, err
 	}
-	latencies, disconnects, err := good.measured()
+	latencies, disconnects, err := good.results()
 	if err != nil {
 		return p, err
 	}
@@ -185,7 +185,7 @@ func (s *siege) phase(ctx context.Context, good *goodBrowsers, meanwhile func(co
 }
 
 // publish sends statuses to the conversations in turn, at the rate, until the context ends.
-func (s *siege) publish(ctx context.Context) error {
+func (s *hostileRun) publish(ctx context.Context) error {
 	start := time.Now()
 	for n := 0; ; n++ {
 		select {
@@ -194,7 +194,7 @@ func (s *siege) publish(ctx context.Context) error {
 			return nil
 		}
 		c := n % len(s.sent)
-		if err := s.server.publishOn(subjectOf(c), appendStatus(nil, time.Since(s.begun), s.sent[c])); err != nil {
+		if err := s.server.publishOn(subjectOf(c), appendStatus(nil, time.Since(s.start), s.sent[c])); err != nil {
 			return err
 		}
 		s.sent[c]++
@@ -202,7 +202,7 @@ func (s *siege) publish(ctx context.Context) error {
 }
 
 // watchMemory looks at the server's memory until the context ends, and sends the most.
-func (s *siege) watchMemory(ctx context.Context) <-chan int {
+func (s *hostileRun) watchMemory(ctx context.Context) <-chan int {
 	peak := make(chan int, 1)
 	go func() { // ends with the context
 		most := 0

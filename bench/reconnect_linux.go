@@ -12,15 +12,15 @@ import (
 )
 
 // stormTimeout is how long the clients of one server may take to be all back.
-const stormTimeout = 60 * time.Second
+const reconnectTimeout = 60 * time.Second
 
 // stormServer is a server that a storm goes over. Its data outlives a restart, as
 // far as it keeps any.
-type stormServer interface {
+type reconnectServer interface {
 	launch(log io.Writer) error
 	process() *process
 	url() string
-	dialect() (dialect, error)
+	recoveryProtocol() (recoveryProtocol, error)
 	// publish sends a status and does not wait for an answer; when more follow it may
 	// wait for those. flush returns when the server has taken all that was published.
 	publish(subject int, payload []byte, more bool) error
@@ -29,11 +29,11 @@ type stormServer interface {
 }
 
 // stormBout is one server and its clients.
-type stormBout struct {
+type reconnectTarget struct {
 	contender Contender
-	server    stormServer
+	server    reconnectServer
 	running   bool
-	tabs      *tabs
+	clients   *clientGroup
 	sent      int // statuses of each subject
 	opts      StormOptions
 	log       io.Writer
@@ -53,14 +53,14 @@ func RunStorm(ctx context.Context, opts StormOptions) (_ StormReport, err error)
 	defer remove(&err)
 
 	report := StormReport{Options: opts}
-	var bouts []*stormBout
+	var bouts []*reconnectTarget
 	defer func() {
 		for _, b := range bouts {
 			b.close()
 		}
 	}()
 	for _, c := range opts.contenders() {
-		b := &stormBout{contender: c, opts: opts, log: log}
+		b := &reconnectTarget{contender: c, opts: opts, log: log}
 		bouts = append(bouts, b)
 		if err := b.begin(ctx, filepath.Join(dir, c.Server+"-"+c.Recovery)); err != nil {
 			return report, fmt.Errorf("%s, %s: %w", c.Server, c.Recovery, err)
@@ -89,50 +89,50 @@ func RunStorm(ctx context.Context, opts StormOptions) (_ StormReport, err error)
 }
 
 // begin starts the server and connects the clients, and each gets a first status.
-func (b *stormBout) begin(ctx context.Context, dir string) (err error) {
-	ctx, cancel := context.WithTimeout(ctx, 2*stormTimeout)
+func (b *reconnectTarget) begin(ctx context.Context, dir string) (err error) {
+	ctx, cancel := context.WithTimeout(ctx, 2*reconnectTimeout)
 	defer cancel()
 	b.server = newStormServer(b.contender, b.opts, dir)
 	if err := b.launch(); err != nil {
 		return err
 	}
-	if s, ok := b.server.(*stormStatuswire); ok {
+	if s, ok := b.server.(*reconnectStatuswire); ok {
 		if err := s.populate(ctx, b.opts.Subjects); err != nil {
 			return err
 		}
 	}
-	d, err := b.server.dialect()
+	d, err := b.server.recoveryProtocol()
 	if err != nil {
 		return err
 	}
-	b.tabs = newTabs(b.opts.Clients, b.opts.Subjects, d)
-	b.tabs.connect(context.WithoutCancel(ctx), b.server.url(), 0)
-	if err := b.tabs.wait(ctx, "are connected", (*tab).isBack); err != nil {
+	b.clients = newClientGroup(b.opts.Clients, b.opts.Subjects, d)
+	b.clients.connect(context.WithoutCancel(ctx), b.server.url(), 0)
+	if err := b.clients.wait(ctx, "are connected", (*reconnectClient).hasReconnected); err != nil {
 		return err
 	}
 	return b.publishAll(ctx, 1)
 }
 
-func (b *stormBout) launch() error {
+func (b *reconnectTarget) launch() error {
 	err := b.server.launch(b.log)
 	b.running = err == nil
 	return err
 }
 
 // storm is one of them.
-func (b *stormBout) storm(ctx context.Context, calamity Calamity) (m StormMeasurement, err error) {
+func (b *reconnectTarget) storm(ctx context.Context, calamity Calamity) (m StormMeasurement, err error) {
 	if err := sleep(ctx, b.opts.Rest); err != nil {
 		return m, err
 	}
 	whole := context.WithoutCancel(ctx)
-	ctx, cancel := context.WithTimeout(ctx, 2*stormTimeout)
+	ctx, cancel := context.WithTimeout(ctx, 2*reconnectTimeout)
 	defer cancel()
 	if calamity == Restart {
-		b.tabs.mayEnd.Store(true)
+		b.clients.closing.Store(true)
 		b.server.close()
 		b.running = false
 	}
-	b.tabs.cut()
+	b.clients.disconnect()
 	if calamity == Restart {
 		if err := b.launch(); err != nil {
 			return m, err
@@ -141,14 +141,14 @@ func (b *stormBout) storm(ctx context.Context, calamity Calamity) (m StormMeasur
 	if err := b.publish(ctx, b.opts.Missed); err != nil {
 		return m, err
 	}
-	doubles := b.tabs.doubles()
+	doubles := b.clients.duplicates()
 
 	w, err := newWatch(b.server.process())
 	if err != nil {
 		return m, err
 	}
-	b.tabs.connect(whole, b.server.url(), b.sent)
-	published, err := b.publishUntil(ctx, b.tabs)
+	b.clients.connect(whole, b.server.url(), b.sent)
+	published, err := b.publishUntil(ctx, b.clients)
 	if err != nil {
 		return m, err
 	}
@@ -156,7 +156,7 @@ func (b *stormBout) storm(ctx context.Context, calamity Calamity) (m StormMeasur
 	if err != nil {
 		return m, err
 	}
-	m = b.tabs.measured()
+	m = b.clients.measured()
 	m.All, m.CPU, m.Others, m.Stolen = took.wall, took.server, took.others, took.stolen
 
 	// What came meanwhile has reached everybody, and the next ones do.
@@ -172,19 +172,19 @@ func (b *stormBout) storm(ctx context.Context, calamity Calamity) (m StormMeasur
 	if err := b.server.flush(ctx); err != nil {
 		return m, err
 	}
-	if err := b.tabs.wait(ctx, "have caught up", b.hasAll); err != nil {
+	if err := b.clients.wait(ctx, "have caught up", b.hasAll); err != nil {
 		return m, err
 	}
-	m.Doubles = b.tabs.doubles() - doubles
+	m.Doubles = b.clients.duplicates() - doubles
 	return m, nil
 }
 
 // publishUntil sends statuses at the rate to the subjects in turn until all clients
 // are back, and returns how many each subject got.
-func (b *stormBout) publishUntil(ctx context.Context, all *tabs) ([]int, error) {
+func (b *reconnectTarget) publishUntil(ctx context.Context, all *clientGroup) ([]int, error) {
 	published := make([]int, b.opts.Subjects)
 	done := make(chan error, 1)
-	go func() { done <- all.wait(ctx, "have reconnected", (*tab).isBack) }()
+	go func() { done <- all.wait(ctx, "have reconnected", (*reconnectClient).hasReconnected) }()
 	start := time.Now()
 	for n := 0; ; n++ {
 		var due <-chan time.Time
@@ -205,7 +205,7 @@ func (b *stormBout) publishUntil(ctx context.Context, all *tabs) ([]int, error) 
 }
 
 // publish sends n statuses to each subject.
-func (b *stormBout) publish(ctx context.Context, n int) error {
+func (b *reconnectTarget) publish(ctx context.Context, n int) error {
 	for range n {
 		for s := range b.opts.Subjects {
 			if err := b.publishOne(s, b.sent, true); err != nil {
@@ -218,39 +218,39 @@ func (b *stormBout) publish(ctx context.Context, n int) error {
 }
 
 // publishAll is publish, and waits until the clients have them.
-func (b *stormBout) publishAll(ctx context.Context, n int) error {
+func (b *reconnectTarget) publishAll(ctx context.Context, n int) error {
 	if err := b.publish(ctx, n); err != nil {
 		return err
 	}
-	return b.tabs.wait(ctx, "have the first status", b.hasAll)
+	return b.clients.wait(ctx, "have the first status", b.hasAll)
 }
 
-func (b *stormBout) hasAll(t *tab) bool { return t.next.Load() == int64(b.sent) }
+func (b *reconnectTarget) hasAll(t *reconnectClient) bool { return t.next.Load() == int64(b.sent) }
 
-func (b *stormBout) publishOne(subject, number int, more bool) error {
+func (b *reconnectTarget) publishOne(subject, number int, more bool) error {
 	return b.server.publish(subject, appendStatus(nil, 0, number), more)
 }
 
-func (b *stormBout) close() {
-	if b.tabs != nil {
-		b.tabs.cut()
+func (b *reconnectTarget) close() {
+	if b.clients != nil {
+		b.clients.disconnect()
 	}
 	if b.running {
 		b.server.close()
 	}
 }
 
-func (t *tab) isBack() bool { return t.caughtUp.Load() > 0 || t.lost.Load() }
+func (t *reconnectClient) hasReconnected() bool { return t.caughtUp.Load() > 0 || t.lost.Load() }
 
-func (all *tabs) doubles() (n int) {
+func (all *clientGroup) duplicates() (n int) {
 	for _, t := range all.list {
-		n += int(t.doubles.Load())
+		n += int(t.duplicates.Load())
 	}
 	return n
 }
 
 // measured is what the single clients saw of the storm.
-func (all *tabs) measured() (m StormMeasurement) {
+func (all *clientGroup) measured() (m StormMeasurement) {
 	var times []time.Duration
 	for _, t := range all.list {
 		if d := t.caughtUp.Load(); d > 0 {

@@ -6,7 +6,7 @@ import (
 )
 
 // tongue is how the sockets of a crowd speak with their server.
-type tongue struct {
+type protocol struct {
 	path string // of the upgrade
 	// headers, if set, returns more lines for socket i's upgrade request, each with its CRLF.
 	headers func(i int) string
@@ -14,13 +14,13 @@ type tongue struct {
 	// Nil: there is neither upgrade nor login.
 	hello func(i int) []byte
 	// feed returns what takes the bytes that m reads.
-	feed func(m *member) func([]byte) error
+	feed func(m *socket) func([]byte) error
 }
 
 // natsTongue is that of NATS clients over WebSocket, with a token for each user or,
 // when there are none, without.
-func natsTongue(tokens map[string]string, row Row) tongue {
-	return tongue{
+func natsProtocol(tokens map[string]string, row Row) protocol {
+	return protocol{
 		path: "/",
 		hello: func(i int) []byte {
 			login := `"verbose":false`
@@ -34,18 +34,18 @@ func natsTongue(tokens map[string]string, row Row) tongue {
 }
 
 // compressedTongue is natsTongue with permessage-deflate.
-func compressedTongue(tokens map[string]string, row Row) tongue {
-	t, known := natsTongue(tokens, row), inflater{}
+func compressedProtocol(tokens map[string]string, row Row) protocol {
+	t, known := natsProtocol(tokens, row), inflater{}
 	t.headers = func(int) string { return "Sec-WebSocket-Extensions: permessage-deflate\r\n" }
-	t.feed = func(m *member) func([]byte) error {
-		s := &stream{frames{inflater: known}}
+	t.feed = func(m *socket) func([]byte) error {
+		s := &natsReader{frameReader{inflater: known}}
 		return func(b []byte) error { return s.feed(b, m) }
 	}
 	return t
 }
 
-func natsFeed(m *member) func([]byte) error {
-	s := &stream{}
+func natsFeed(m *socket) func([]byte) error {
+	s := &natsReader{}
 	return func(b []byte) error { return s.feed(b, m) }
 }
 
@@ -57,8 +57,8 @@ func hello(fields string, row Row, i int) []byte {
 
 // centrifugoTongue is that of Centrifugo's clients, in JSON. Its channels are the
 // conversations.
-func centrifugoTongue(tokens map[string]string, row Row) tongue {
-	return tongue{
+func centrifugoProtocol(tokens map[string]string, row Row) protocol {
+	return protocol{
 		path: centrifugoPath,
 		hello: func(i int) []byte {
 			return appendMasked(nil, opText, fmt.Appendf(nil, `{"id":1,"connect":{"token":%q,"name":"bench"}}`+"\n"+`{"id":2,"subscribe":{"channel":%q}}`,
@@ -68,15 +68,15 @@ func centrifugoTongue(tokens map[string]string, row Row) tongue {
 	}
 }
 
-func centrifugoFeed(m *member) func([]byte) error { return textFeed(m, m.centrifugoReply) }
+func centrifugoFeed(m *socket) func([]byte) error { return textFeed(m, m.centrifugoReply) }
 
 // textFeed passes each line of each message to handle, and answers pings.
-func textFeed(m *member, handle func(line []byte) error) func([]byte) error {
-	f := &frames{}
+func textFeed(m *socket, handle func(line []byte) error) func([]byte) error {
+	f := &frameReader{}
 	return func(b []byte) error {
 		return f.feed(b, func(op byte, body []byte) error {
 			switch op {
-			case opEnd:
+			case opClose:
 				return fmt.Errorf("the server closed the socket: %q", body)
 			case opPing:
 				return m.framePing(body)
@@ -93,7 +93,7 @@ func textFeed(m *member, handle func(line []byte) error) func([]byte) error {
 
 // centrifugoReply takes one line. It looks for what is in it in place of decoding
 // it, so that reading takes little from who is measured.
-func (m *member) centrifugoReply(text []byte) error {
+func (m *socket) centrifugoReply(text []byte) error {
 	switch {
 	case len(text) == 0:
 		return nil
@@ -101,15 +101,15 @@ func (m *member) centrifugoReply(text []byte) error {
 		return m.send(opText, text)
 	case bytes.HasPrefix(text, []byte(`{"push":`)):
 		_, data, ok := bytes.Cut(text, []byte(`"pub":{"data":`))
-		end := bytes.Index(data, []byte(tail))
+		end := bytes.Index(data, []byte(statusSuffix))
 		if !ok || end < 0 {
 			return fmt.Errorf("no status in %q", text)
 		}
-		return m.message(nil, data[:end+len(tail)])
+		return m.message(nil, data[:end+len(statusSuffix)])
 	case bytes.Contains(text, []byte(`"error":`)):
 		return fmt.Errorf("server error: %s", text)
 	case bytes.HasPrefix(text, []byte(`{"id":2,`)):
-		m.ponged = true
+		m.subscribed = true
 	}
 	return nil
 }

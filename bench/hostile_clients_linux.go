@@ -28,31 +28,31 @@ const (
 	// server is slow, a stranger waits.
 	hostileWorkers = 32
 	// hostileBound is how long one try may take.
-	hostileBound = 10 * time.Second
+	hostileTimeout = 10 * time.Second
 	// hostileOpening is how many connections a second are opened to be held.
-	hostileOpening = 200
+	hostileDialRate = 200
 	// pingingSockets is how many sockets send the pings.
 	pingingSockets = 4
 	// lastLook is how long a connection that is held is looked at after the end.
-	lastLook = time.Second
+	finalReadTimeout = time.Second
 	// originBytes is how long the name of a foreign page is.
 	originBytes = 2 << 10
 )
 
 // strangers are all of one /64 but for the member who pings and the one who joins.
-type strangers struct {
-	order
+type hostileClients struct {
+	hostileSpec
 	host     string // of the HTTP address
 	outcomes *outcomes
 }
 
-func newStrangers(o order) *strangers {
-	return &strangers{order: o, host: strings.TrimPrefix(o.WS, "ws://"), outcomes: &outcomes{count: map[string]int{}}}
+func newStrangers(o hostileSpec) *hostileClients {
+	return &hostileClients{hostileSpec: o, host: strings.TrimPrefix(o.WS, "ws://"), outcomes: &outcomes{count: map[string]int{}}}
 }
 
 // order is what the strangers have to do. Their junk is signed with another secret.
-func (s *siege) order() (o order, err error) {
-	tokens, err := s.server.tokens([]string{pinger, joiner})
+func (s *hostileRun) order() (o hostileSpec, err error) {
+	tokens, err := s.server.tokens([]string{pingUser, joinUser})
 	if err != nil {
 		return o, err
 	}
@@ -60,37 +60,37 @@ func (s *siege) order() (o order, err error) {
 	if err != nil {
 		return o, err
 	}
-	return order{
-		WS: s.server.endpoints.WS, Pinger: tokens[pinger], Joiner: tokens[joiner], Junk: junk[visitorOf(0)],
+	return hostileSpec{
+		WS: s.server.endpoints.WS, Pinger: tokens[pingUser], Joiner: tokens[joinUser], Forged: junk[visitorOf(0)],
 		Hostile: s.opts.Hostile,
 	}, nil
 }
 
 // hostileAddress is somewhere in the /64, another one at each call.
-func hostileAddress() from {
+func hostileAddress() proxyDialer {
 	a := [16]byte{0x20, 0x01, 0x0d, 0xb8, 0x0b, 0xad}
 	_, _ = rand.Read(a[8:])
-	return from(netip.AddrFrom16(a))
+	return proxyDialer(netip.AddrFrom16(a))
 }
 
 // besiege does it all until the context ends, and returns what was tried.
-func (g *strangers) besiege(ctx context.Context) map[string]int {
+func (g *hostileClients) run(ctx context.Context) map[string]int {
 	h := g.Hostile
 	var all sync.WaitGroup
 	paced := func(what string, perSecond int, try func(context.Context) string) {
 		if perSecond > 0 {
-			all.Go(func() { g.paced(ctx, what, perSecond, try) })
+			all.Go(func() { g.repeatAtRate(ctx, what, perSecond, try) })
 		}
 	}
 	held := func(what string, n int, hold func(context.Context) string) {
 		if n > 0 {
-			all.Go(func() { g.held(ctx, what, n, hold) })
+			all.Go(func() { g.keepOpen(ctx, what, n, hold) })
 		}
 	}
 	paced("junk token", h.JunkTokens, g.tryToken)
 	paced("foreign origin", h.Origins, g.tryOrigin)
 	held("idle connection", h.Idle, g.holdIdle)
-	held("half a request", h.HalfRequests, g.holdHalf)
+	held("half a request", h.HalfRequests, g.holdIncomplete)
 	if h.Pings > 0 {
 		held("pinging socket", pingingSockets, g.holdPinging)
 	}
@@ -100,7 +100,7 @@ func (g *strangers) besiege(ctx context.Context) map[string]int {
 }
 
 // paced tries so often a second, as long as the server keeps up.
-func (g *strangers) paced(ctx context.Context, what string, perSecond int, try func(context.Context) string) {
+func (g *hostileClients) repeatAtRate(ctx context.Context, what string, perSecond int, try func(context.Context) string) {
 	var running sync.WaitGroup
 	defer running.Wait()
 	turns := make(chan struct{})
@@ -108,7 +108,7 @@ func (g *strangers) paced(ctx context.Context, what string, perSecond int, try f
 	for range hostileWorkers {
 		running.Go(func() {
 			for range turns {
-				bounded, cancel := context.WithTimeout(ctx, hostileBound)
+				bounded, cancel := context.WithTimeout(ctx, hostileTimeout)
 				g.outcomes.add(what, try(bounded))
 				cancel()
 			}
@@ -130,14 +130,14 @@ func (g *strangers) paced(ctx context.Context, what string, perSecond int, try f
 }
 
 // held keeps n of them up: what ends is begun again.
-func (g *strangers) held(ctx context.Context, what string, n int, hold func(context.Context) string) {
+func (g *hostileClients) keepOpen(ctx context.Context, what string, n int, hold func(context.Context) string) {
 	var running sync.WaitGroup
 	defer running.Wait()
 	free := make(chan struct{}, n)
 	for range n {
 		free <- struct{}{}
 	}
-	tick := time.NewTicker(time.Second / hostileOpening)
+	tick := time.NewTicker(time.Second / hostileDialRate)
 	defer tick.Stop()
 	for {
 		select {
@@ -158,13 +158,13 @@ func (g *strangers) held(ctx context.Context, what string, n int, hold func(cont
 }
 
 // tryToken logs in with a token that does not verify.
-func (g *strangers) tryToken(ctx context.Context) string {
+func (g *hostileClients) tryToken(ctx context.Context) string {
 	conn, _, outcome := g.upgrade(ctx, hostileAddress())
 	if conn == nil {
 		return outcome
 	}
 	defer conn.Close()
-	if err := wsutil.WriteClientBinary(conn, connectLine(g.Junk)); err != nil {
+	if err := wsutil.WriteClientBinary(conn, connectLine(g.Forged)); err != nil {
 		return "broken"
 	}
 	text, err := io.ReadAll(io.LimitReader(conn, 64<<10))
@@ -183,13 +183,13 @@ func connectLine(token string) []byte {
 }
 
 // upgrade opens a WebSocket; a nil connection says in the outcome why not.
-func (g *strangers) upgrade(ctx context.Context, address from) (net.Conn, *bufio.Reader, string) {
+func (g *hostileClients) upgrade(ctx context.Context, address proxyDialer) (net.Conn, *bufio.Reader, string) {
 	dialer := ws.Dialer{NetDial: func(_ context.Context, network, addr string) (net.Conn, error) {
 		conn, err := address.Dial(network, addr)
 		if err != nil {
 			return nil, err
 		}
-		return conn, conn.SetDeadline(time.Now().Add(hostileBound))
+		return conn, conn.SetDeadline(time.Now().Add(hostileTimeout))
 	}}
 	conn, rest, _, err := dialer.Dial(ctx, g.WS)
 	if err != nil {
@@ -203,48 +203,48 @@ func (g *strangers) upgrade(ctx context.Context, address from) (net.Conn, *bufio
 }
 
 // tryOrigin is a page of somebody else's, with a long name.
-func (g *strangers) tryOrigin(ctx context.Context) string {
+func (g *hostileClients) tryOrigin(ctx context.Context) string {
 	return g.request(ctx, "GET / HTTP/1.1\r\nHost: "+g.host+"\r\nConnection: Upgrade\r\nUpgrade: websocket\r\n"+
 		"Sec-WebSocket-Version: 13\r\nSec-WebSocket-Key: dGhlIHNhbXBsZSBub25jZQ==\r\nOrigin: https://"+strings.Repeat("x", originBytes)+".example\r\n\r\n")
 }
 
-func (g *strangers) request(_ context.Context, text string) string {
+func (g *hostileClients) request(_ context.Context, text string) string {
 	conn, err := hostileAddress().Dial("tcp", g.host)
 	if err != nil {
 		return "not accepted"
 	}
 	defer conn.Close()
-	_ = conn.SetDeadline(time.Now().Add(hostileBound))
+	_ = conn.SetDeadline(time.Now().Add(hostileTimeout))
 	if _, err := io.WriteString(conn, text); err != nil {
 		return "closed"
 	}
-	answer, err := http.ReadResponse(bufio.NewReader(conn), nil)
+	reply, err := http.ReadResponse(bufio.NewReader(conn), nil)
 	if err != nil {
 		return "closed"
 	}
-	_ = answer.Body.Close()
-	return fmt.Sprintf("HTTP %d", answer.StatusCode)
+	_ = reply.Body.Close()
+	return fmt.Sprintf("HTTP %d", reply.StatusCode)
 }
 
 // holdIdle asks once, and keeps the connection.
-func (g *strangers) holdIdle(ctx context.Context) string {
+func (g *hostileClients) holdIdle(ctx context.Context) string {
 	return g.hold(ctx, "GET /healthz HTTP/1.1\r\nHost: "+g.host+"\r\n\r\n")
 }
 
 // holdHalf begins a request and does not end it.
-func (g *strangers) holdHalf(ctx context.Context) string {
+func (g *hostileClients) holdIncomplete(ctx context.Context) string {
 	return g.hold(ctx, "GET / HTTP/1.1\r\nHost: "+g.host+"\r\nX-Half: ")
 }
 
 // hold keeps a connection until the server ends it. At the end it looks once more: what
 // the server has closed by then is not held.
-func (g *strangers) hold(ctx context.Context, text string) string {
+func (g *hostileClients) hold(ctx context.Context, text string) string {
 	conn, err := hostileAddress().Dial("tcp", g.host)
 	if err != nil {
 		return "not accepted"
 	}
 	defer conn.Close()
-	defer context.AfterFunc(ctx, func() { _ = conn.SetReadDeadline(time.Now().Add(lastLook)) })()
+	defer context.AfterFunc(ctx, func() { _ = conn.SetReadDeadline(time.Now().Add(finalReadTimeout)) })()
 	if _, err := io.WriteString(conn, text); err == nil {
 		_, err = io.Copy(io.Discard, conn)
 		if errors.Is(err, os.ErrDeadlineExceeded) {
@@ -255,7 +255,7 @@ func (g *strangers) hold(ctx context.Context, text string) string {
 }
 
 // holdPinging is a member's socket that pings without a pause.
-func (g *strangers) holdPinging(ctx context.Context) string {
+func (g *hostileClients) holdPinging(ctx context.Context) string {
 	conn, _, outcome := g.upgrade(ctx, hostileAddress())
 	if conn == nil {
 		return outcome
@@ -298,22 +298,22 @@ func (g *strangers) holdPinging(ctx context.Context) string {
 }
 
 // holdJoining is a member's socket that joins, and once it has the answer again.
-func (g *strangers) holdJoining(ctx context.Context) string {
-	nc, err := nats.Connect(g.WS, nats.Token(g.Joiner), nats.SetCustomDialer(hostileAddress()), nats.NoReconnect(), nats.Timeout(hostileBound))
+func (g *hostileClients) holdJoining(ctx context.Context) string {
+	nc, err := nats.Connect(g.WS, nats.Token(g.Joiner), nats.SetCustomDialer(hostileAddress()), nats.NoReconnect(), nats.Timeout(hostileTimeout))
 	if err != nil {
 		return "not accepted"
 	}
 	defer nc.Close()
 	for ctx.Err() == nil {
-		bounded, cancel := context.WithTimeout(ctx, hostileBound)
-		answer, err := nc.RequestWithContext(bounded, status.EdgeSubject(joined, status.EdgeJoin), nil)
+		bounded, cancel := context.WithTimeout(ctx, hostileTimeout)
+		reply, err := nc.RequestWithContext(bounded, status.EdgeSubject(joinConversation, status.EdgeJoin), nil)
 		cancel()
 		switch {
 		case nc.IsClosed():
 			return "closed by the server"
 		case err != nil:
 			g.outcomes.add("join", "no answer")
-		case len(answer.Data) > joinedBytes:
+		case len(reply.Data) > joinStatusBytes:
 			g.outcomes.add("join", "answered")
 		default:
 			g.outcomes.add("join", "refused")

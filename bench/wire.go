@@ -9,11 +9,11 @@ import (
 
 // stream cuts what a server sends on one socket into operations of the NATS
 // protocol: whole operations in each frame.
-type stream struct{ frames frames }
+type natsReader struct{ frames frameReader }
 
 // frames cuts what a server sends on one socket into WebSocket frames that are not
 // masked (RFC 6455, section 5.2).
-type frames struct {
+type frameReader struct {
 	rest     []byte   // the beginning of a frame that is not whole yet
 	inflater inflater // nil without compression
 }
@@ -22,13 +22,13 @@ type frames struct {
 const (
 	opText   = 1
 	opBinary = 2
-	opEnd    = 8
+	opClose  = 8
 	opPing   = 9
 	opPong   = 10
 )
 
 // events are called for what is in the frames.
-type events interface {
+type natsHandler interface {
 	// message takes the line, MSG or HMSG, and what follows it: headers and payload.
 	message(line, body []byte) error
 	framePing(body []byte) error
@@ -37,26 +37,26 @@ type events interface {
 }
 
 // feed takes bytes as they come.
-func (s *stream) feed(b []byte, to events) error {
+func (s *natsReader) feed(b []byte, to natsHandler) error {
 	return s.frames.feed(b, func(op byte, body []byte) error {
 		switch op {
-		case opEnd:
+		case opClose:
 			return fmt.Errorf("the server closed the socket: %q", body)
 		case opPing:
 			return to.framePing(body)
 		}
-		return operations(body, to)
+		return parseOperations(body, to)
 	})
 }
 
 // feed takes bytes as they come and hands on each whole frame.
-func (f *frames) feed(b []byte, to func(op byte, body []byte) error) error {
+func (f *frameReader) feed(b []byte, to func(op byte, body []byte) error) error {
 	if len(f.rest) > 0 {
 		f.rest = append(f.rest, b...)
 		b = f.rest
 	}
 	for {
-		op, body, size := frame(b)
+		op, body, size := parseFrame(b)
 		if size == 0 {
 			f.rest = append(f.rest[:0], b...)
 			return nil
@@ -75,7 +75,7 @@ func (f *frames) feed(b []byte, to func(op byte, body []byte) error) error {
 }
 
 // frame returns the first frame and its size, 0 when it is not whole.
-func frame(b []byte) (op byte, body []byte, size int) {
+func parseFrame(b []byte) (op byte, body []byte, size int) {
 	if len(b) < 2 {
 		return 0, nil, 0
 	}
@@ -118,7 +118,7 @@ var (
 	errorLine = []byte("-ERR")
 )
 
-func operations(b []byte, to events) error {
+func parseOperations(b []byte, to natsHandler) error {
 	for len(b) > 0 {
 		end := bytes.Index(b, lineEnd)
 		if end < 0 {
@@ -130,7 +130,7 @@ func operations(b []byte, to events) error {
 		switch {
 		case bytes.HasPrefix(line, []byte("HMSG ")), bytes.HasPrefix(line, []byte("MSG ")):
 			var size int
-			if size, err = lastNumber(line); err == nil && len(b) < size+len(lineEnd) {
+			if size, err = parseSize(line); err == nil && len(b) < size+len(lineEnd) {
 				err = errors.New("incomplete message in a frame")
 			}
 			if err == nil {
@@ -151,8 +151,8 @@ func operations(b []byte, to events) error {
 	return nil
 }
 
-func lastNumber(line []byte) (int, error) {
-	n := digits(line[bytes.LastIndexByte(line, ' ')+1:])
+func parseSize(line []byte) (int, error) {
+	n := parseDigits(line[bytes.LastIndexByte(line, ' ')+1:])
 	if n < 0 {
 		return 0, fmt.Errorf("no size in %q", line)
 	}

@@ -18,23 +18,23 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-func TestASocketOfCentrifugoIsFedWhatComes(t *testing.T) {
-	ours, theirs := socketPair(t)
-	m := &member{crowd: &crowd{subjects: 5, begun: time.Now().Add(-time.Second)}, fd: ours, next: 7}
+func TestSocketHandlesCentrifugoReplies(t *testing.T) {
+	local, remote := socketPair(t)
+	m := &socket{set: &socketSet{subjects: 5, start: time.Now().Add(-time.Second)}, fd: local, next: 7}
 	m.feed = centrifugoFeed(m)
 	feed := func(lines ...string) error { return m.feed(serverFrame(strings.Join(lines, "\n"))) }
 
-	if err := feed(`{"id":1,"connect":{"client":"x","ping":25,"pong":true}}`); err != nil || m.ponged {
-		t.Fatalf("%v, subscribed: %v", err, m.ponged)
+	if err := feed(`{"id":1,"connect":{"client":"x","ping":25,"pong":true}}`); err != nil || m.subscribed {
+		t.Fatalf("%v, subscribed: %v", err, m.subscribed)
 	}
-	if err := feed(`{"id":2,"subscribe":{"epoch":"xy"}}`); err != nil || !m.ponged {
-		t.Fatalf("%v, subscribed: %v", err, m.ponged)
+	if err := feed(`{"id":2,"subscribe":{"epoch":"xy"}}`); err != nil || !m.subscribed {
+		t.Fatalf("%v, subscribed: %v", err, m.subscribed)
 	}
 	push := func(number int) string {
 		return fmt.Sprintf(`{"push":{"channel":"bench2","pub":{"data":%s,"offset":3}}}`, appendStatus(nil, 400*time.Millisecond, number))
 	}
-	if err := feed(push(7), push(12)); err != nil || m.next != 17 || len(m.crowd.latencies) != 2 || m.crowd.latencies[0] < 600*time.Millisecond {
-		t.Fatalf("%v, %d is next, latencies %v", err, m.next, m.crowd.latencies)
+	if err := feed(push(7), push(12)); err != nil || m.next != 17 || len(m.set.latencies) != 2 || m.set.latencies[0] < 600*time.Millisecond {
+		t.Fatalf("%v, %d is next, latencies %v", err, m.next, m.set.latencies)
 	}
 	if err := feed(push(22)); err == nil {
 		t.Fatal("a message is missing, and there is no error")
@@ -42,9 +42,9 @@ func TestASocketOfCentrifugoIsFedWhatComes(t *testing.T) {
 	if err := feed("{}"); err != nil {
 		t.Fatal(err)
 	}
-	answer := make([]byte, 64)
-	if n, err := unix.Read(theirs, answer); err != nil || string(answer[:n]) != string(appendMasked(nil, opText, []byte("{}"))) {
-		t.Fatalf("a ping is answered by %q, %v", answer[:n], err)
+	reply := make([]byte, 64)
+	if n, err := unix.Read(remote, reply); err != nil || string(reply[:n]) != string(appendMasked(nil, opText, []byte("{}"))) {
+		t.Fatalf("a ping is answered by %q, %v", reply[:n], err)
 	}
 	for _, bad := range []string{`{"id":2,"error":{"code":103,"message":"permission denied"}}`, `{"push":{"channel":"bench2","pub":{"data":{}}}}`} {
 		if feed(bad) == nil {
@@ -56,7 +56,7 @@ func TestASocketOfCentrifugoIsFedWhatComes(t *testing.T) {
 	}
 }
 
-func TestCentrifugoIsToldOfEachStatusAndARefusalIsAnError(t *testing.T) {
+func TestCentrifugoPublisherPostsEachStatusAndReportsErrors(t *testing.T) {
 	got := make(chan string, 100)
 	refuse := atomic.Bool{}
 	server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
@@ -69,14 +69,14 @@ func TestCentrifugoIsToldOfEachStatusAndARefusalIsAnError(t *testing.T) {
 		_, _ = io.WriteString(w, `{"result":{}}`)
 	}))
 	defer server.Close()
-	s := &crowdCentrifugo{
+	s := &centrifugoTarget{
 		centrifugoServer: &centrifugoServer{address: server.Listener.Addr().String(), key: "key"},
 		subjects:         2, requestPool: newRequestPool(),
 	}
 	if err := s.dial(s.address); err != nil {
 		t.Fatal(err)
 	}
-	defer s.hangUp()
+	defer s.closeConns()
 	for n := range 40 {
 		if err := s.publish(n, []byte(`{"a":1}`)); err != nil {
 			t.Fatal(err)
@@ -103,7 +103,7 @@ func TestCentrifugoIsToldOfEachStatusAndARefusalIsAnError(t *testing.T) {
 	}
 }
 
-func socketPair(t *testing.T) (ours, theirs int) {
+func socketPair(t *testing.T) (local, remote int) {
 	t.Helper()
 	pair, err := unix.Socketpair(unix.AF_UNIX, unix.SOCK_STREAM|unix.SOCK_CLOEXEC, 0)
 	if err != nil {
@@ -113,17 +113,17 @@ func socketPair(t *testing.T) (ours, theirs int) {
 	return pair[0], pair[1]
 }
 
-func TestACrowdInAProcessOfItsOwnSaysWhyItCannotBe(t *testing.T) {
-	for name, order := range map[string]string{
+func TestServeSocketsPrintsStartupErrors(t *testing.T) {
+	for name, spec := range map[string]string{
 		"nothing":    "",
 		"no order":   "{\n",
 		"no address": `{"Server":"statuswire","Row":{"Sockets":1,"Subjects":1}}` + "\n",
 		"nobody there": fmt.Sprintf(`{"Server":"centrifugo","Address":%q,"Row":{"Sockets":1,"Subjects":1}}`+"\n",
 			closedAddress(t)),
 	} {
-		var said strings.Builder
-		if err := serveCrowd(strings.NewReader(order), &said); err == nil || !strings.Contains(said.String(), err.Error()) {
-			t.Errorf("%s: %v, and it says %q", name, err, said.String())
+		var output strings.Builder
+		if err := serveSockets(strings.NewReader(spec), &output); err == nil || !strings.Contains(output.String(), err.Error()) {
+			t.Errorf("%s: %v, and it says %q", name, err, output.String())
 		}
 	}
 }
@@ -136,16 +136,16 @@ func closedAddress(t *testing.T) string {
 }
 
 // A socket that the server closes while it is held makes the run fail.
-func TestACrowdTellsOfASocketThatWasClosed(t *testing.T) {
+func TestSocketSetReportsClosedSocket(t *testing.T) {
 	l := listen(t)
 	closed := make(chan struct{})
 	go func() { // ends with the test
 		defer close(closed)
-		if conn := loggedIn(l); conn != nil {
+		if conn := acceptLogin(l); conn != nil {
 			_ = conn.Close()
 		}
 	}()
-	c, err := crowdOrder{Server: Statuswire, Address: l.Addr().String(), Row: Row{Sockets: 1, Subjects: 1, Rate: 1}}.open(t.Context(), time.Now())
+	c, err := socketSpec{Server: Statuswire, Address: l.Addr().String(), Row: Row{Sockets: 1, Subjects: 1, Rate: 1}}.open(t.Context(), time.Now())
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -159,10 +159,10 @@ func TestACrowdTellsOfASocketThatWasClosed(t *testing.T) {
 }
 
 // A server is killed when the thread that started it ends, and that can be any thread.
-func TestClosingACrowdKillsNoServer(t *testing.T) {
+func TestSocketSetCloseKeepsThreadsAlive(t *testing.T) {
 	var threads []string
 	for range 3 {
-		c, err := openCrowd(t.Context(), "127.0.0.1:0", Row{Subjects: 1}, time.Now(), tongue{feed: natsFeed})
+		c, err := openSockets(t.Context(), "127.0.0.1:0", Row{Subjects: 1}, time.Now(), protocol{feed: natsFeed})
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -178,12 +178,12 @@ func TestClosingACrowdKillsNoServer(t *testing.T) {
 }
 
 // A large crowd lost its first sockets while the last ones were opened.
-func TestACrowdAnswersPingsWhileItIsOpened(t *testing.T) {
+func TestSocketSetAnswersPingsWhileOpening(t *testing.T) {
 	l := listen(t)
 	served := make(chan error, 1)
 	go func() { // ends with the test
 		served <- func() error {
-			first := loggedIn(l)
+			first := acceptLogin(l)
 			if first == nil {
 				return errors.New("the first socket did not log in")
 			}
@@ -200,11 +200,11 @@ func TestACrowdAnswersPingsWhileItIsOpened(t *testing.T) {
 			if _, err := io.ReadFull(first, make([]byte, len(appendMasked(nil, opPong, nil)))); err != nil {
 				return fmt.Errorf("no pong: %w", err)
 			}
-			answerLogin(second)
+			replyToLogin(second)
 			return nil
 		}()
 	}()
-	c, err := crowdOrder{Server: Statuswire, Address: l.Addr().String(), Row: Row{Sockets: 2, Subjects: 1, Rate: 1}}.open(t.Context(), time.Now())
+	c, err := socketSpec{Server: Statuswire, Address: l.Addr().String(), Row: Row{Sockets: 2, Subjects: 1, Rate: 1}}.open(t.Context(), time.Now())
 	if served := <-served; served != nil || err != nil {
 		t.Fatal(served, err)
 	}
@@ -223,16 +223,16 @@ func listen(t *testing.T) net.Listener {
 
 // loggedIn takes a socket and answers its login, as a server would. It is nil when none
 // comes.
-func loggedIn(l net.Listener) net.Conn {
+func acceptLogin(l net.Listener) net.Conn {
 	conn, err := l.Accept()
 	if err != nil {
 		return nil
 	}
-	answerLogin(conn)
+	replyToLogin(conn)
 	return conn
 }
 
-func answerLogin(conn net.Conn) {
+func replyToLogin(conn net.Conn) {
 	buf := make([]byte, 4096)
 	_, _ = conn.Read(buf)
 	_, _ = io.WriteString(conn, "HTTP/1.1 101 Switching Protocols\r\n\r\n")

@@ -7,7 +7,7 @@ import (
 	"github.com/statuswire/statuswire/bench"
 )
 
-func TestLoginsOfEachKindAreMeasuredAndEndAsTheyShould(t *testing.T) {
+func TestRunJunkMeasuresValidAndForgedLogins(t *testing.T) {
 	if testing.Short() {
 		t.Skip("builds the binary and takes some seconds")
 	}

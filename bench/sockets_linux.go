@@ -17,30 +17,30 @@ import (
 // crowd is the sockets of one server, read by one epoll loop on a thread of its
 // own. They are not in Go's poller: it would be woken as well, by the server's
 // write, on the server's time.
-type crowd struct {
+type socketSet struct {
 	subjects int
-	begun    time.Time // what statuses' times of sending count from
+	start    time.Time // what statuses' times of sending count from
 	epoll    int
 
 	received atomic.Int64
-	ended    chan struct{} // closed when the loop has ended
+	done     chan struct{} // closed when the loop has ended
 	stopping atomic.Bool
 
 	mu        sync.Mutex        // guards what follows
-	members   map[int32]*member // by file descriptor
-	list      []*member
+	byFD      map[int32]*socket // by file descriptor
+	list      []*socket
 	err       error // the first that went wrong
 	latencies []time.Duration
 	bytes     int64
 }
 
 // member is one socket.
-type member struct {
-	crowd  *crowd
-	fd     int
-	feed   func([]byte) error // takes what is read
-	next   int                // the number of the message that comes next
-	ponged bool
+type socket struct {
+	set        *socketSet
+	fd         int
+	feed       func([]byte) error // takes what is read
+	next       int                // the number of the message that comes next
+	subscribed bool
 }
 
 // maxPerAddress is how many sockets come from one address, and maxPerUser from
@@ -53,7 +53,7 @@ const (
 func userOf(i int) string { return fmt.Sprintf("user%d", i/maxPerUser) }
 
 // crowdUsers are those of the row's sockets.
-func crowdUsers(row Row) (users []string) {
+func socketUsers(row Row) (users []string) {
 	for i := 0; i < row.Sockets; i += maxPerUser {
 		users = append(users, userOf(i))
 	}
@@ -61,7 +61,7 @@ func crowdUsers(row Row) (users []string) {
 }
 
 // openCrowd opens the sockets one after the other and logs each in.
-func openCrowd(ctx context.Context, addr string, row Row, begun time.Time, speech tongue) (*crowd, error) {
+func openSockets(ctx context.Context, addr string, row Row, begun time.Time, speech protocol) (*socketSet, error) {
 	to, err := netip.ParseAddrPort(addr)
 	if err != nil {
 		return nil, err
@@ -70,18 +70,18 @@ func openCrowd(ctx context.Context, addr string, row Row, begun time.Time, speec
 	if err != nil {
 		return nil, err
 	}
-	c := &crowd{subjects: row.Subjects, begun: begun, epoll: epoll, members: map[int32]*member{}, ended: make(chan struct{})}
+	c := &socketSet{subjects: row.Subjects, start: begun, epoll: epoll, byFD: map[int32]*socket{}, done: make(chan struct{})}
 	go c.read() // ends with close; those that are open are pinged while others are opened
 	for i := range row.Sockets {
 		if err = ctx.Err(); err != nil {
 			break
 		}
-		m := &member{crowd: c, next: i % row.Subjects}
+		m := &socket{set: c, next: i % row.Subjects}
 		m.feed = speech.feed(m)
 		if m.fd, err = dial(to, i); err != nil {
 			break
 		}
-		c.enter(m)
+		c.add(m)
 		if speech.hello != nil {
 			headers := ""
 			if speech.headers != nil {
@@ -103,10 +103,10 @@ func openCrowd(ctx context.Context, addr string, row Row, begun time.Time, speec
 	return c, nil
 }
 
-func (c *crowd) enter(m *member) {
+func (c *socketSet) add(m *socket) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	c.members[int32(m.fd)] = m
+	c.byFD[int32(m.fd)] = m
 	c.list = append(c.list, m)
 }
 
@@ -135,7 +135,7 @@ func dial(to netip.AddrPort, i int) (fd int, err error) {
 	return fd, err
 }
 
-func (c *crowd) watch(m *member) error {
+func (c *socketSet) watch(m *socket) error {
 	if err := unix.SetNonblock(m.fd, true); err != nil {
 		return err
 	}
@@ -143,8 +143,8 @@ func (c *crowd) watch(m *member) error {
 }
 
 // read is the loop.
-func (c *crowd) read() {
-	defer close(c.ended)
+func (c *socketSet) read() {
+	defer close(c.done)
 	runtime.LockOSThread()
 	defer runtime.UnlockOSThread() // if the thread ended, Pdeathsig would kill the servers that it started
 	events := make([]unix.EpollEvent, 256)
@@ -157,8 +157,8 @@ func (c *crowd) read() {
 		}
 		c.mu.Lock()
 		for _, e := range events[:max(0, n)] {
-			m := c.members[e.Fd]
-			if err := m.take(buf); err != nil {
+			m := c.byFD[e.Fd]
+			if err := m.readOnce(buf); err != nil {
 				if c.err == nil {
 					c.err = fmt.Errorf("one of %d sockets: %w", len(c.list), err)
 				}
@@ -170,7 +170,7 @@ func (c *crowd) read() {
 }
 
 // take reads once; mu is held.
-func (m *member) take(buf []byte) error {
+func (m *socket) readOnce(buf []byte) error {
 	n, err := unix.Read(m.fd, buf)
 	switch {
 	case errors.Is(err, unix.EAGAIN), errors.Is(err, unix.EINTR):
@@ -180,11 +180,11 @@ func (m *member) take(buf []byte) error {
 	case n == 0:
 		return errors.New("the server closed the socket without a reason")
 	}
-	m.crowd.bytes += int64(n)
+	m.set.bytes += int64(n)
 	return m.feed(buf[:n])
 }
 
-func (m *member) message(_, body []byte) error {
+func (m *socket) message(_, body []byte) error {
 	sent, number, err := parseStatus(body)
 	if err != nil {
 		return err
@@ -192,25 +192,25 @@ func (m *member) message(_, body []byte) error {
 	if number != m.next {
 		return fmt.Errorf("received message %d, expected %d", number, m.next)
 	}
-	c := m.crowd
+	c := m.set
 	m.next += c.subjects
-	c.latencies = append(c.latencies, time.Since(c.begun)-sent)
+	c.latencies = append(c.latencies, time.Since(c.start)-sent)
 	c.received.Add(1)
 	return nil
 }
 
-func (m *member) framePing(body []byte) error { return m.send(opPong, body) }
+func (m *socket) framePing(body []byte) error { return m.send(opPong, body) }
 
-func (m *member) ping() error { return m.send(opBinary, []byte("PONG\r\n")) }
+func (m *socket) ping() error { return m.send(opBinary, []byte("PONG\r\n")) }
 
-func (m *member) pong() { m.ponged = true }
+func (m *socket) pong() { m.subscribed = true }
 
 // send writes one frame.
-func (m *member) send(op byte, payload []byte) error {
+func (m *socket) send(op byte, payload []byte) error {
 	return m.write(appendMasked(nil, op, payload))
 }
 
-func (m *member) write(b []byte) error {
+func (m *socket) write(b []byte) error {
 	n, err := unix.Write(m.fd, b)
 	if err == nil && n < len(b) {
 		err = fmt.Errorf("short write: %d of %d bytes", n, len(b))
@@ -219,7 +219,7 @@ func (m *member) write(b []byte) error {
 }
 
 // measured returns what was measured since the last call.
-func (c *crowd) measured() (latencies []time.Duration, bytes int64, err error) {
+func (c *socketSet) takeResults() (latencies []time.Duration, bytes int64, err error) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	latencies, bytes = c.latencies, c.bytes
@@ -227,7 +227,7 @@ func (c *crowd) measured() (latencies []time.Duration, bytes int64, err error) {
 	return latencies, bytes, c.err
 }
 
-func (c *crowd) fail(err error) {
+func (c *socketSet) fail(err error) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	if c.err == nil {
@@ -236,7 +236,7 @@ func (c *crowd) fail(err error) {
 }
 
 // waitFor returns when the sockets have got so many messages in all.
-func (c *crowd) waitFor(ctx context.Context, messages int64) error {
+func (c *socketSet) waitFor(ctx context.Context, messages int64) error {
 	for c.received.Load() < messages {
 		c.mu.Lock()
 		err := c.err
@@ -253,13 +253,13 @@ func (c *crowd) waitFor(ctx context.Context, messages int64) error {
 	return nil
 }
 
-func (c *crowd) close() {
+func (c *socketSet) close() {
 	c.stopping.Store(true)
-	<-c.ended
+	<-c.done
 	c.closeSockets()
 }
 
-func (c *crowd) closeSockets() {
+func (c *socketSet) closeSockets() {
 	for _, m := range c.list {
 		_ = unix.Close(m.fd)
 	}

@@ -40,20 +40,20 @@ func (o JunkOptions) Validate() error {
 }
 
 // junkKind is a kind of login; junkKinds has those that RunJunk measures.
-type junkKind struct {
+type loginKind struct {
 	name   string
 	forged bool
 	// addresses is how many the logins come from.
 	addresses int
 	// code is the close code of the last words; 0 when it is let in.
-	code uint16
+	closeCode uint16
 }
 
 // maxAddresses is so many that none has more than its failed logins.
 const maxAddresses = 30_000
 
-func junkKinds() []junkKind {
-	return []junkKind{
+func loginKinds() []loginKind {
+	return []loginKind{
 		{"valid token, cached grant", false, maxAddresses, 0},
 		{"forged token", true, maxAddresses, 1008},
 		{"forged token, rate-limited address", true, 1, 1013},
@@ -96,7 +96,7 @@ func (r JunkReport) Print(w io.Writer) error {
 		}
 		ms, ratio := spreadOf(each), spreadOf(ratios)
 		fmt.Fprintf(t, "| %s\t| %.3f (%.3f-%.3f)\t| %.2f (%.2f-%.2f)\t| %.0f\t| %.0f %%\t|\n", row.Kind,
-			ms.median, ms.least, ms.most, ratio.median, ratio.least, ratio.most, spreadOf(rates).median, spreadOf(others).median)
+			ms.median, ms.min, ms.max, ratio.median, ratio.min, ratio.max, spreadOf(rates).median, spreadOf(others).median)
 	}
 	return t.Flush()
 }
