@@ -1,6 +1,6 @@
-// Package loadtest implements `statuswire bench`: it loads a running server with real clients, in
-// conversations of its own, and reports throughput, latency and losses. Package bench, in
-// contrast, starts its own servers to compare them.
+// Package loadtest implements `statuswire bench`: it loads a running server with real clients in
+// temporary conversations, and reports throughput, latency and losses. Package bench, which
+// starts its own servers to compare them, shares Schedule, ForEach and FirstError.
 package loadtest
 
 import (
@@ -23,20 +23,20 @@ type Scenario string
 const (
 	Broadcast Scenario = "broadcast" // all sockets follow one conversation
 	Private   Scenario = "private"   // each socket follows its own conversation
-	Reconnect Scenario = "reconnect" // as Private; all sockets disconnect, miss statuses and return at once
+	Reconnect Scenario = "reconnect" // like Private, but all sockets disconnect, miss statuses and reconnect at once
 )
 
 // Options describe the load.
 type Options struct {
 	Scenario Scenario
 	Sockets  int
-	// Prefix begins the ids of the conversations. It comes from NewPrefix.
+	// Prefix is the prefix of all conversation ids. It comes from NewPrefix.
 	Prefix string
 	// Rate is the number of statuses published per second, in total. Reconnect ignores it.
 	Rate int
 	// Duration is how long statuses are published. Reconnect ignores it.
 	Duration time.Duration
-	// Progress receives a short text now and then, from one goroutine at a time. It may be nil.
+	// Progress is called with short progress messages, never concurrently. It may be nil.
 	Progress func(text string)
 }
 
@@ -49,7 +49,7 @@ const (
 	maxSockets     = socketsPerUser * directory.MaxMembers
 )
 
-// Validate reports a value that is out of range, under the name of its flag.
+// Validate reports the first value that is out of range, naming its command-line flag.
 func (o Options) Validate() error {
 	switch {
 	case o.Scenario != Broadcast && o.Scenario != Private && o.Scenario != Reconnect:
@@ -64,7 +64,7 @@ func (o Options) Validate() error {
 	return nil
 }
 
-// Users is how many users the load is spread over, if that many are available.
+// Users returns the number of users that the load needs. With fewer, sockets share users.
 func (o Options) Users() int {
 	if o.Scenario == Broadcast {
 		return (o.Sockets + socketsPerUser - 1) / socketsPerUser
@@ -85,9 +85,9 @@ type Target struct {
 	Delete func(context.Context, status.ConversationID) error
 	// Service is a connection that may publish statuses.
 	Service *nats.Conn
-	// WebSocket is the URL for the sockets, and Dial has further options for them.
+	// WebSocket is the URL that the sockets connect to, with the additional options in Dial.
 	WebSocket string
 	Dial      []nats.Option
-	// Users are assigned to the sockets in turn. At least one is required.
+	// Users are assigned to the sockets round-robin. At least one is required.
 	Users []User
 }

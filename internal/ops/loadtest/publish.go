@@ -2,13 +2,13 @@ package loadtest
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"sync"
 	"time"
 
 	"github.com/nats-io/nats.go/jetstream"
 
-	"github.com/statuswire/statuswire/internal/platform/pause"
 	"github.com/statuswire/statuswire/status"
 )
 
@@ -18,10 +18,10 @@ const (
 	maxUnacknowledged = 2000
 )
 
-// stamp is the metadata of a status.
+// statusMetadata is the metadata field of a published status.
 type statusMetadata struct {
-	Number int           `json:"number"` // within its conversation, from 1
-	Due    time.Duration `json:"due"`    // since load.begun
+	Number int           `json:"number"` // position in its conversation, starting at 1
+	Due    time.Duration `json:"due"`    // relative to load.start
 }
 
 type pendingAck struct {
@@ -30,30 +30,26 @@ type pendingAck struct {
 	number       int
 }
 
-// publish sends statuses to the conversations in turn, one per interval, and waits for the
-// acknowledgements. A status carries the time at which it was due, so a server that slows the
-// publisher down does not improve its latency. Publishing stops early after atMost.
-func (l *load) publish(ctx context.Context, statuses int, interval, maxDuration time.Duration) error {
+// publish sends statuses to the conversations round-robin, at rate per second or unpaced if rate
+// is 0, and waits for the acknowledgements. A status carries the time at which it was due, so a
+// server cannot improve its latency by slowing the publisher down. Publishing stops early after
+// maxDuration.
+func (l *load) publish(ctx context.Context, statuses, rate int, maxDuration time.Duration) error {
 	js, err := jetstream.New(l.target.Service, jetstream.WithPublishAsyncMaxPending(2*maxUnacknowledged), jetstream.WithPublishAsyncTimeout(replyTimeout))
 	if err != nil {
 		return err
 	}
 	defer js.CleanupPublisher()
 	pending := make(chan pendingAck, maxUnacknowledged)
-	var collecting sync.WaitGroup
-	collecting.Go(func() { l.countAcks(ctx, pending) })
-	defer collecting.Wait()
+	var wg sync.WaitGroup
+	wg.Go(func() { l.countAcks(ctx, pending) })
+	defer wg.Wait()
 	defer close(pending)
 
-	start, lastProgress := time.Now(), time.Time{}
-	for i := 0; i < statuses && time.Since(start) < maxDuration; i++ {
-		due := start.Add(time.Duration(i) * interval)
-		if wait := time.Until(due); wait > 0 {
-			pause.For(ctx.Done(), wait)
-		}
-		if err := ctx.Err(); err != nil {
-			return err
-		}
+	scheduleCtx, cancel := context.WithTimeout(ctx, maxDuration)
+	defer cancel()
+	var lastProgress time.Time
+	err = Schedule{Count: statuses, Rate: rate}.Run(scheduleCtx, func(i int, due time.Time) error {
 		c := l.conversations[i%len(l.conversations)]
 		c.sent++
 		ack, err := js.PublishAsync(status.Subject(c.ID, category),
@@ -66,11 +62,15 @@ func (l *load) publish(ctx context.Context, statuses int, interval, maxDuration 
 			lastProgress = time.Now()
 			l.reportProgress("published %d of %d, delivered %d", i+1, statuses, l.delivered.Load())
 		}
+		return nil
+	})
+	if errors.Is(err, context.DeadlineExceeded) {
+		return ctx.Err() // nil if only maxDuration has passed
 	}
-	return nil
+	return err
 }
 
-// collect counts the acknowledgements until pending is closed.
+// countAcks counts the acknowledgements until pending is closed.
 func (l *load) countAcks(ctx context.Context, pending <-chan pendingAck) {
 	for p := range pending {
 		select {
@@ -79,7 +79,7 @@ func (l *load) countAcks(ctx context.Context, pending <-chan pendingAck) {
 		case err := <-p.ack.Err():
 			p.conversation.failed = append(p.conversation.failed, p.number)
 			l.failed.Add(1)
-			l.recordError(fmt.Errorf("publish: %w", err))
+			l.firstError.Record(fmt.Errorf("publish: %w", err))
 		case <-ctx.Done():
 		}
 	}

@@ -26,7 +26,7 @@ func TestReconnectIgnoresLiveStatusAheadOfHistory(t *testing.T) {
 	numbered := func(n int) []byte { return fmt.Appendf(nil, `{"metadata":{"number":%d}}`, n) }
 	_, err = s.nc.Subscribe(status.EdgeSubject(c.ID, status.EdgeHistory), func(m *nats.Msg) {
 		for _, reply := range [][]byte{numbered(1), numbered(2), numbered(3), nil} {
-			_ = m.Respond(reply) // without it, readHistory fails
+			_ = m.Respond(reply) // a failed reply makes readHistory fail
 		}
 	})
 	testkit.Must(t, err)

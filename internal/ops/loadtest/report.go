@@ -16,8 +16,8 @@ type Report struct {
 	Conversations int      `json:"conversations"`
 	Seconds       float64  `json:"seconds"`
 
-	Published int64 `json:"published"` // and acknowledged
-	Failed    int64 `json:"failed"`    // refused, or not acknowledged in time
+	Published int64 `json:"published"` // counts only acknowledged statuses
+	Failed    int64 `json:"failed"`    // rejected, or not acknowledged in time
 	Delivered int64 `json:"delivered"`
 	// Lost counts acknowledged statuses that a socket did not receive in order.
 	Lost         int64 `json:"lost"`
@@ -26,11 +26,11 @@ type Report struct {
 
 	PublishedPerSecond float64 `json:"published_per_second"`
 	DeliveredPerSecond float64 `json:"delivered_per_second"`
-	// Latency runs from when a status was due to its arrival, or for Reconnect from the
-	// beginning of the reconnect until a socket has caught up.
+	// Latency is the time from when a status was due until it arrived. For Reconnect, it is the
+	// time from the start of the reconnect until a socket has caught up.
 	Latency Latency `json:"latency_ms"`
 
-	// FirstError explains the first failed publish or closed socket.
+	// FirstError is the error of the first failed publish or closed socket.
 	FirstError string `json:"first_error,omitempty"`
 }
 
@@ -46,7 +46,7 @@ type Latency struct {
 // Clean reports whether every status was stored and delivered.
 func (r Report) Clean() bool { return r.Failed == 0 && r.Lost == 0 && r.Disconnected == 0 }
 
-// Print writes the report for people.
+// Print writes the report as human-readable text.
 func (r Report) Print(w io.Writer) error {
 	latency, rate := "latency", fmt.Sprintf(" (%.0f/s)", r.PublishedPerSecond)
 	if r.Scenario == Reconnect {
@@ -77,7 +77,7 @@ func newLatencies() *latencies {
 func (l *latencies) record(d time.Duration) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	_ = l.micros.RecordValue(min(max(d, time.Microsecond), maxLatency).Microseconds()) // it is in range
+	_ = l.micros.RecordValue(min(max(d, time.Microsecond), maxLatency).Microseconds()) // cannot fail: the value is clamped to the range
 }
 
 func (l *latencies) percentiles() Latency {

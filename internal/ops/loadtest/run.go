@@ -9,59 +9,57 @@ import (
 	"sync/atomic"
 	"time"
 
-	"golang.org/x/sync/errgroup"
-
 	"github.com/statuswire/statuswire/internal/auth/directory"
 	"github.com/statuswire/statuswire/internal/platform/pause"
 	"github.com/statuswire/statuswire/status"
 )
 
 const (
-	// setUpAtOnce bounds concurrent requests and logins outside the measurement.
+	// setUpConcurrency limits concurrent requests and logins outside the measurement.
 	setUpConcurrency = 8
-	// patience is how long an acknowledgement, a reply or the next delivery may take.
+	// replyTimeout is how long an acknowledgement, a reply or the next delivery may take.
 	replyTimeout = 15 * time.Second
 	// missedStatuses is how many statuses each socket misses in Reconnect.
 	missedStatuses = 10
 )
 
-// conversation is one of the test's own.
+// conversation is a conversation that the load test creates and deletes.
 type conversation struct {
 	directory.Conversation
-	created bool // or perhaps created
+	created bool // also true if the outcome of the request is unknown
 	// The fields below may be read only while nothing is being published.
 	sent   int
-	failed []int // the numbers that were not acknowledged, in ascending order
+	failed []int // status numbers that were not acknowledged, ascending
 }
 
-// acknowledged counts the acknowledged statuses among the numbers of s.
+// acknowledged returns how many of the statuses in s were acknowledged.
 func (c *conversation) acknowledged(s span) int {
 	from, _ := slices.BinarySearch(c.failed, s.from)
 	to, _ := slices.BinarySearch(c.failed, s.to)
 	return max(0, s.to-s.from-(to-from))
 }
 
-// span is the status numbers from from up to, but not including, to.
+// span is the half-open range [from, to) of status numbers.
 type span struct{ from, to int }
 
-// load is one run.
+// load holds the state of one load test.
 type load struct {
 	opts   Options
 	target Target
-	start  time.Time // statuses carry times relative to it
+	start  time.Time // timestamps in statuses are relative to this
 
 	conversations []*conversation
 	sockets       []*socket
 
 	latencies                                              *latencies
 	published, failed, delivered, duplicates, disconnected atomic.Int64
-	connected                                              atomic.Bool // a socket has logged in
-	firstError                                             atomic.Pointer[error]
+	connected                                              atomic.Bool // at least one socket has logged in
+	firstError                                             FirstError
 	progressMu                                             sync.Mutex // serializes Options.Progress
 }
 
-// Run creates the conversations, applies the load and deletes the conversations, also after an
-// error or when ctx ends. The report is valid if measured is true.
+// Run creates the conversations, applies the load and deletes the conversations, even after an
+// error or a cancellation. The report is valid only if measured is true.
 func Run(ctx context.Context, target Target, opts Options) (report Report, measured bool, err error) {
 	if err := opts.Validate(); err != nil {
 		return report, false, err
@@ -69,7 +67,7 @@ func Run(ctx context.Context, target Target, opts Options) (report Report, measu
 	l := newLoad(target, opts)
 	defer func() { err = errors.Join(err, l.cleanUp(context.WithoutCancel(ctx))) }()
 	elapsed, err := l.run(ctx)
-	if ctx.Err() != nil { // also without an error, because acknowledgements may be uncounted
+	if ctx.Err() != nil { // even if err is nil: some acknowledgements may not have been counted
 		return report, false, fmt.Errorf("stopped: %w", context.Cause(ctx))
 	}
 	if err != nil {
@@ -78,7 +76,7 @@ func Run(ctx context.Context, target Target, opts Options) (report Report, measu
 	return l.report(elapsed), true, nil
 }
 
-// apply sets the load up and runs its scenario. It returns the measured time.
+// run sets up the load and runs its scenario. It returns the measured time.
 func (l *load) run(ctx context.Context) (time.Duration, error) {
 	if err := l.setUp(ctx); err != nil {
 		return 0, err
@@ -110,7 +108,7 @@ func newLoad(target Target, opts Options) *load {
 func (l *load) setUp(ctx context.Context) error {
 	err := l.forEach(ctx, "creating conversations", len(l.conversations), setUpConcurrency, func(ctx context.Context, i int) error {
 		c := l.conversations[i]
-		// Not interrupted, so that the clean-up knows whether it exists.
+		// The request is not cancelled, so that cleanUp knows whether the conversation exists.
 		err := l.target.Create(context.WithoutCancel(ctx), c.Conversation)
 		var serverErr *status.Error
 		c.created = !errors.As(err, &serverErr) || serverErr.Retryable()
@@ -158,35 +156,27 @@ func (l *load) delete(ctx context.Context, id status.ConversationID) error {
 	}
 }
 
-// each calls do for 0 to n-1, and stops at the first error.
+// forEach is ForEach with progress reports under the given label.
 func (l *load) forEach(ctx context.Context, label string, n, limit int, do func(context.Context, int) error) error {
-	group, running := errgroup.WithContext(ctx)
-	group.SetLimit(limit)
 	var done atomic.Int64
-	for i := 0; i < n && running.Err() == nil; i++ {
-		group.Go(func() error {
-			defer func() { l.reportProgress("%s: %d of %d", label, done.Add(1), n) }()
-			return do(running, i)
-		})
-	}
-	if err := group.Wait(); err != nil {
-		return err
-	}
-	return ctx.Err()
+	return ForEach(ctx, n, limit, func(ctx context.Context, i int) error {
+		defer func() { l.reportProgress("%s: %d of %d", label, done.Add(1), n) }()
+		return do(ctx, i)
+	})
 }
 
-// steady is the scenarios Broadcast and Private.
+// runSteady runs the Broadcast or Private scenario.
 func (l *load) runSteady(ctx context.Context) (time.Duration, error) {
 	start := time.Now()
 	statuses := max(1, int(float64(l.opts.Rate)*l.opts.Duration.Seconds()))
-	if err := l.publish(ctx, statuses, time.Second/time.Duration(l.opts.Rate), l.opts.Duration+replyTimeout); err != nil {
+	if err := l.publish(ctx, statuses, l.opts.Rate, l.opts.Duration+replyTimeout); err != nil {
 		return 0, err
 	}
 	last, err := l.awaitDeliveries(ctx)
 	return max(last.Sub(start), l.opts.Duration), err
 }
 
-// reconnect is the scenario Reconnect.
+// runReconnect runs the Reconnect scenario.
 func (l *load) runReconnect(ctx context.Context) (time.Duration, error) {
 	// A first status gives each socket a position to continue from.
 	if err := l.publish(ctx, len(l.conversations), 0, 4*replyTimeout); err != nil {
@@ -205,7 +195,7 @@ func (l *load) runReconnect(ctx context.Context) (time.Duration, error) {
 	err := l.forEach(ctx, "reconnecting", len(l.sockets), len(l.sockets), func(ctx context.Context, i int) error {
 		if err := l.sockets[i].catchUp(ctx); err != nil {
 			l.disconnected.Add(1)
-			l.recordError(err)
+			l.firstError.Record(err)
 			return nil
 		}
 		l.latencies.record(time.Since(start))
@@ -214,8 +204,8 @@ func (l *load) runReconnect(ctx context.Context) (time.Duration, error) {
 	return time.Since(start), err
 }
 
-// awaitDeliveries waits until nothing is missing or nothing arrives any more. It returns the
-// time of the last delivery.
+// awaitDeliveries waits until all statuses are delivered, or none has arrived for replyTimeout.
+// It returns the time of the last delivery.
 func (l *load) awaitDeliveries(ctx context.Context) (last time.Time, err error) {
 	last, seen := time.Now(), l.delivered.Load()
 	for l.missing() > 0 && time.Since(last) < replyTimeout {
@@ -245,16 +235,14 @@ func (l *load) report(elapsed time.Duration) Report {
 		Latency: l.latencies.percentiles(),
 	}
 	r.PublishedPerSecond, r.DeliveredPerSecond = float64(r.Published)/r.Seconds, float64(r.Delivered)/r.Seconds
-	if r.Scenario == Reconnect { // its time covers only the reconnects
+	if r.Scenario == Reconnect { // the measured time covers only the reconnects
 		r.PublishedPerSecond, r.DeliveredPerSecond = 0, float64(max(0, r.Delivered-int64(r.Sockets)))/r.Seconds
 	}
-	if err := l.firstError.Load(); err != nil {
-		r.FirstError = (*err).Error()
+	if err := l.firstError.Err(); err != nil {
+		r.FirstError = err.Error()
 	}
 	return r
 }
-
-func (l *load) recordError(err error) { l.firstError.CompareAndSwap(nil, &err) }
 
 func (l *load) reportProgress(format string, args ...any) {
 	if l.opts.Progress == nil {

@@ -24,26 +24,26 @@ type socket struct {
 	load         *load
 	user         User
 	conversation *conversation
-	nc           *nats.Conn // nil while it is closed
+	nc           *nats.Conn // nil while the socket is closed
 
 	mu       sync.Mutex // guards the fields below
-	number   int        // of the last status received
-	sequence uint64     // likewise
-	gaps     []span     // the numbers that were skipped
+	number   int        // number of the last status received
+	sequence uint64     // stream sequence of that status
+	gaps     []span     // status numbers that were skipped
 }
 
 const limitsHint = "all sockets come from one address, so check limits.connections_per_address and limits.upgrades_per_address, and `ulimit -n`"
 
-// open logs in and subscribes. With again, a closed connection is the caller's to report.
+// open logs in and subscribes. If reconnecting is true, the caller reports a closed connection.
 func (s *socket) open(reconnecting bool) error {
 	l := s.load
 	options := append([]nats.Option{
 		nats.Token(s.user.Token), nats.NoReconnect(), nats.Timeout(replyTimeout), nats.NoCallbacksAfterClientClose(),
-		nats.ErrorHandler(func(_ *nats.Conn, _ *nats.Subscription, err error) { l.recordError(err) }),
+		nats.ErrorHandler(func(_ *nats.Conn, _ *nats.Subscription, err error) { l.firstError.Record(err) }),
 		nats.DisconnectErrHandler(func(_ *nats.Conn, err error) {
 			if !reconnecting {
 				l.disconnected.Add(1)
-				l.recordError(fmt.Errorf("a socket was closed: %w", cmp.Or(err, nats.ErrConnectionClosed)))
+				l.firstError.Record(fmt.Errorf("a socket was closed: %w", cmp.Or(err, nats.ErrConnectionClosed)))
 			}
 		}),
 	}, l.target.Dial...)
@@ -84,13 +84,14 @@ func (s *socket) close() {
 	}
 }
 
-// take counts a status. One that arrives after a later one counts as a duplicate, and stays lost.
+// handleStatus counts a status. A status that arrives after a later one counts both as a
+// duplicate and as lost.
 func (s *socket) handleStatus(m *nats.Msg) {
 	l := s.load
 	arrived := time.Since(l.start)
 	var got struct{ Metadata statusMetadata }
 	if json.Unmarshal(m.Data, &got) != nil || got.Metadata.Number == 0 {
-		return // someone else's
+		return // not published by this load test
 	}
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -109,8 +110,8 @@ func (s *socket) handleStatus(m *nats.Msg) {
 	l.delivered.Add(1)
 }
 
-// missing counts the acknowledged statuses that the socket has not received. A status that was
-// stored but not acknowledged does not make up for one of them.
+// missing counts the acknowledged statuses that the socket has not received. Receiving a status
+// that was stored but not acknowledged does not reduce the count.
 func (s *socket) missing() int {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -121,8 +122,8 @@ func (s *socket) missing() int {
 	return n
 }
 
-// catchUp reconnects and requests what was missed. Like @statuswire/client, it retries with
-// a growing delay.
+// catchUp reconnects and requests the missed statuses. Like @statuswire/client, it retries with
+// exponential backoff.
 func (s *socket) catchUp(ctx context.Context) (err error) {
 	for delay := 250 * time.Millisecond; delay < replyTimeout; delay *= 2 {
 		if err = s.open(true); err == nil {
@@ -141,7 +142,7 @@ func (s *socket) catchUp(ctx context.Context) (err error) {
 
 func (s *socket) readHistory() error {
 	inbox := s.nc.NewInbox()
-	replies := make(chan *nats.Msg, missedStatuses+2) // also the first status, if it was lost, and the end
+	replies := make(chan *nats.Msg, missedStatuses+2) // plus the first status, if it was lost, and the end marker
 	if _, err := s.nc.ChanSubscribe(inbox, replies); err != nil {
 		return err
 	}
