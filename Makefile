@@ -255,7 +255,7 @@ test-console: build node-deps chromium ## check every view of the console in lig
 bench: ## run the comparison with Centrifugo and the large stores, three rounds each (about 10 minutes)
 	@$(MAKE) bench-private bench-broadcast bench-reconnect bench-store
 
-COMPARE = go run ./bench/cmd/latency -statuswire $(BIN) -centrifugo $(TOOLS)/centrifugo -rounds 3 -duration 5s -warm-up 2s
+COMPARE = go run ./bench/cmd latency -statuswire $(BIN) -centrifugo $(TOOLS)/centrifugo -rounds 3 -duration 5s -warm-up 2s
 
 .PHONY: bench-private
 bench-private: build $(TOOLS)/centrifugo redis ## compare one subject per socket with Centrifugo, at 20,000 and 1,000 msg/s (about 2 minutes)
@@ -269,65 +269,65 @@ bench-broadcast: build $(TOOLS)/centrifugo ## compare one subject for all socket
 
 .PHONY: bench-store
 bench-store: build ## measure joins, history and memory with 10,000 and 100,000 conversations (about 2 minutes)
-	go run ./bench/cmd/store -statuswire $(BIN)
+	go run ./bench/cmd store -statuswire $(BIN)
 
 .PHONY: bench-deliver
 bench-deliver: build ## compare CPU per delivery with write(2) and nats-server (about 10 minutes)
-	go run ./bench/cmd/deliver -statuswire $(BIN)
+	go run ./bench/cmd deliver -statuswire $(BIN)
 
 .PHONY: bench-allocs
 bench-allocs: ## count allocations per status from publisher to socket (about 30 seconds)
-	go run ./bench/cmd/allocs
+	go run ./bench/cmd allocs
 
 .PHONY: bench-phoenix
 bench-phoenix: build ## compare CPU per delivery of the Phoenix and NATS transports (about 1 minute)
-	go run ./bench/cmd/deliver -statuswire $(BIN) -row fanout -servers statuswire,phoenix -rounds 4 -duration 5s
+	go run ./bench/cmd deliver -statuswire $(BIN) -row fanout -servers statuswire,phoenix -rounds 4 -duration 5s
 
 .PHONY: bench-compression
 bench-compression: build ## compare CPU per delivery of 2 kB statuses with and without compression (about 1 minute)
-	go run ./bench/cmd/deliver -statuswire $(BIN) -row fanout -bytes 2000 -servers statuswire,compressed -rounds 4 -duration 5s
+	go run ./bench/cmd deliver -statuswire $(BIN) -row fanout -bytes 2000 -servers statuswire,compressed -rounds 4 -duration 5s
 
 .PHONY: bench-feed
 bench-feed: build ## measure memory per user of the latest feed (about 1 minute)
-	go run ./bench/cmd/feed -statuswire $(BIN)
+	go run ./bench/cmd feed -statuswire $(BIN)
 
 .PHONY: bench-console
 bench-console: build ## time the admin lists and searches with 100,000 conversations and 2,000 sessions (about 1 minute)
-	go run ./bench/cmd/console -statuswire $(BIN)
+	go run ./bench/cmd console -statuswire $(BIN)
 
 .PHONY: bench-publish
 bench-publish: build $(TOOLS)/centrifugo ## compare HTTP publishing with Centrifugo and with NATS (about 2 minutes)
-	go run ./bench/cmd/publish -statuswire $(BIN) -centrifugo $(TOOLS)/centrifugo
+	go run ./bench/cmd publish -statuswire $(BIN) -centrifugo $(TOOLS)/centrifugo
 
 .PHONY: bench-runs
 bench-runs: build ## measure deltas, cancels and idle runs; BEFORE=path also compares plain statuses (about 2 minutes)
-	go run ./bench/cmd/runs -statuswire $(BIN) -before "$(BEFORE)"
+	go run ./bench/cmd runs -statuswire $(BIN) -before "$(BEFORE)"
 
 .PHONY: bench-tracing
 bench-tracing: build ## compare CPU per status at 1 % sampling, with tracing off, and with the optional binary BEFORE=path (about 80 seconds)
-	go run ./bench/cmd/tracing -statuswire $(BIN) -before "$(BEFORE)"
+	go run ./bench/cmd tracing -statuswire $(BIN) -before "$(BEFORE)"
 
 .PHONY: bench-baseline
 bench-baseline: build ## compare delivery and idle memory with the binary BEFORE=path (about 4 minutes)
 	@test -n "$(BEFORE)" || { echo "set BEFORE to the path of an older statuswire binary" >&2; exit 2; }
-	go run ./bench/cmd/deliver -statuswire $(BIN) -before "$(BEFORE)" -row fanout -servers statuswire
-	go run ./bench/cmd/idle -statuswire $(BIN) -before "$(BEFORE)" -row one -only statuswire -after 1s
+	go run ./bench/cmd deliver -statuswire $(BIN) -before "$(BEFORE)" -row fanout -servers statuswire
+	go run ./bench/cmd idle -statuswire $(BIN) -before "$(BEFORE)" -row one -only statuswire -after 1s
 
 .PHONY: bench-reconnect
 bench-reconnect: build $(TOOLS)/centrifugo ## compare 2,000 simultaneous reconnects with Centrifugo (about 6 minutes)
-	go run ./bench/cmd/reconnect -statuswire $(BIN) -centrifugo $(TOOLS)/centrifugo
+	go run ./bench/cmd reconnect -statuswire $(BIN) -centrifugo $(TOOLS)/centrifugo
 
 .PHONY: bench-idle
 bench-idle: build $(TOOLS)/centrifugo ## compare memory for 2,000 and 10,000 idle connections with Centrifugo (about 11 minutes)
-	go run ./bench/cmd/idle -statuswire $(BIN) -centrifugo $(TOOLS)/centrifugo
+	go run ./bench/cmd idle -statuswire $(BIN) -centrifugo $(TOOLS)/centrifugo
 
 .PHONY: bench-latency
 bench-latency: build $(TOOLS)/centrifugo ## compare single-message latency with Centrifugo (about 2 minutes)
-	go run ./bench/cmd/latency -statuswire $(BIN) -centrifugo $(TOOLS)/centrifugo
+	go run ./bench/cmd latency -statuswire $(BIN) -centrifugo $(TOOLS)/centrifugo
 
 .PHONY: bench-cluster
 bench-cluster: build ## compare deliveries and acknowledgements on three nodes and on one (about 2 minutes)
-	go run ./bench/cmd/cluster -statuswire $(BIN)
+	go run ./bench/cmd cluster -statuswire $(BIN)
 
 # By default Go spends up to a minute minimizing each new input, which would leave a slow
 # target no time for fuzzing.

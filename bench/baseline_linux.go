@@ -2,57 +2,60 @@ package bench
 
 import (
 	"bufio"
+	"context"
 	"encoding/binary"
 	"errors"
 	"fmt"
 	"io"
 	"net"
 	"os"
+	"strconv"
 	"sync"
 	"syscall"
+	"time"
 	"unsafe"
 
 	"golang.org/x/sys/unix"
 )
 
-// The floor's orders, over one connection: the index of a subject, the length of
-// the frame, the frame. Length 0 asks how many sockets there are.
+// The baseline server takes commands over one control connection. A command is a header with the
+// subject index and the frame length, followed by the frame. Length 0 requests the number of
+// accepted sockets.
 const commandHeaderBytes = 8
 
-// serveFloor is the floor: it accepts sockets, never reads them, and writes each
-// frame that it is told to all sockets of the subject, one write(2) each. It
-// ends with its standard input.
+// serveBaseline runs the baseline server until stdin is closed. It accepts sockets, never reads
+// them, and writes each frame to all sockets of its subject, with one write(2) per socket.
 func serveBaseline(subjects int, stdin io.Reader, stdout io.Writer) error {
 	control, err := net.Listen("tcp", "127.0.0.1:0")
 	if err != nil {
 		return err
 	}
-	f := &baseline{sockets: make([][]int, subjects)}
+	b := &baseline{sockets: make([][]int, subjects)}
 	fd, addr, err := listenRaw()
 	if err != nil {
 		return err
 	}
 	fmt.Fprintln(stdout, addr)
 	fmt.Fprintln(stdout, control.Addr())
-	go func() { // the process ends with its standard input
-		_, _ = io.Copy(io.Discard, stdin)
+	go func() {
+		waitForEOF(stdin)
 		os.Exit(0)
 	}()
-	go f.accept(fd)
+	go b.accept(fd)
 	conn, err := control.Accept()
 	if err != nil {
 		return err
 	}
-	return f.runCommands(conn)
+	return b.runCommands(conn)
 }
 
 type baseline struct {
-	mu      sync.Mutex // guards what follows
-	sockets [][]int    // by subject
+	mu      sync.Mutex // guards the fields below
+	sockets [][]int    // file descriptors by subject
 	count   int
 }
 
-// listenBare listens without Go's poller, which would be told of every ack.
+// listenRaw listens without Go's poller, which would be woken by every TCP acknowledgement.
 func listenRaw() (fd int, addr string, err error) {
 	if fd, err = unix.Socket(unix.AF_INET, unix.SOCK_STREAM|unix.SOCK_CLOEXEC, 0); err != nil {
 		return 0, "", err
@@ -70,37 +73,37 @@ func listenRaw() (fd int, addr string, err error) {
 	return fd, fmt.Sprintf("127.0.0.1:%d", name.(*unix.SockaddrInet4).Port), nil
 }
 
-// accept deals the sockets out to the subjects in turn, as the crowd does.
-func (f *baseline) accept(listener int) {
+// accept assigns the sockets to the subjects round-robin, as socketSet does.
+func (b *baseline) accept(listener int) {
 	for {
 		fd, _, err := unix.Accept4(listener, unix.SOCK_CLOEXEC|unix.SOCK_NONBLOCK)
 		if err != nil {
 			return
 		}
 		_ = unix.SetsockoptInt(fd, unix.IPPROTO_TCP, unix.TCP_NODELAY, 1)
-		f.mu.Lock()
-		s := f.count % len(f.sockets)
-		f.sockets[s] = append(f.sockets[s], fd)
-		f.count++
-		f.mu.Unlock()
+		b.mu.Lock()
+		s := b.count % len(b.sockets)
+		b.sockets[s] = append(b.sockets[s], fd)
+		b.count++
+		b.mu.Unlock()
 	}
 }
 
-func (f *baseline) runCommands(conn net.Conn) error {
+func (b *baseline) runCommands(conn net.Conn) error {
 	in := bufio.NewReaderSize(conn, 64<<10)
 	frame := make([]byte, 0, 4096)
 	for {
-		var order [commandHeaderBytes]byte
-		if _, err := io.ReadFull(in, order[:]); errors.Is(err, io.EOF) {
-			return nil // no more orders
+		var header [commandHeaderBytes]byte
+		if _, err := io.ReadFull(in, header[:]); errors.Is(err, io.EOF) {
+			return nil
 		} else if err != nil {
 			return err
 		}
-		subject, length := binary.LittleEndian.Uint32(order[:]), binary.LittleEndian.Uint32(order[4:])
+		subject, length := binary.LittleEndian.Uint32(header[:]), binary.LittleEndian.Uint32(header[4:])
 		if length == 0 {
-			f.mu.Lock()
-			n := f.count
-			f.mu.Unlock()
+			b.mu.Lock()
+			n := b.count
+			b.mu.Unlock()
 			if err := binary.Write(conn, binary.LittleEndian, uint32(n)); err != nil {
 				return err
 			}
@@ -110,9 +113,9 @@ func (f *baseline) runCommands(conn net.Conn) error {
 		if _, err := io.ReadFull(in, frame); err != nil {
 			return err
 		}
-		f.mu.Lock()
-		sockets := f.sockets[subject]
-		f.mu.Unlock()
+		b.mu.Lock()
+		sockets := b.sockets[subject]
+		b.mu.Unlock()
 		for _, fd := range sockets {
 			if err := writeRaw(fd, frame); err != nil {
 				return err
@@ -121,7 +124,7 @@ func (f *baseline) runCommands(conn net.Conn) error {
 	}
 }
 
-// writeBare is write(2) without Go's scheduler around it. A full socket is waited for.
+// writeRaw calls write(2) without notifying Go's scheduler. If the socket is full, it waits.
 func writeRaw(fd int, b []byte) error {
 	for len(b) > 0 {
 		n, _, errno := syscall.RawSyscall(syscall.SYS_WRITE, uintptr(fd), uintptr(unsafe.Pointer(&b[0])), uintptr(len(b)))
@@ -139,3 +142,63 @@ func writeRaw(fd int, b []byte) error {
 	}
 	return nil
 }
+
+// baselineServer is the publisher's side of serveBaseline.
+type baselineServer struct {
+	child    *process
+	address  string
+	subjects int
+	control  net.Conn
+	command  []byte // reused buffer
+}
+
+func (e *env) startBaseline(opts Options) (server, error) {
+	p, address, controlAddress, err := e.startServerProcess(opts.Self, Floor, strconv.Itoa(opts.Row.Subjects))
+	if err != nil {
+		return nil, err
+	}
+	control, err := net.Dial("tcp", controlAddress)
+	if err != nil {
+		return nil, err
+	}
+	e.onStop(func() { _ = control.Close() })
+	return &baselineServer{child: p, address: address, subjects: opts.Row.Subjects, control: control}, nil
+}
+
+func (s *baselineServer) process() *process { return s.child }
+
+func (s *baselineServer) socketSpec(row Row) (socketSpec, error) {
+	return socketSpec{Server: Floor, Address: s.address, Row: row}, nil
+}
+
+// awaitSockets waits until the server has executed all commands and accepted at least n sockets.
+func (s *baselineServer) awaitSockets(ctx context.Context, n int) error {
+	deadline, _ := ctx.Deadline()
+	_ = s.control.SetDeadline(deadline) // the server may have a long backlog
+	defer s.control.SetDeadline(time.Time{})
+	for ctx.Err() == nil {
+		if _, err := s.control.Write(make([]byte, commandHeaderBytes)); err != nil {
+			return err
+		}
+		var accepted uint32
+		if err := binary.Read(s.control, binary.LittleEndian, &accepted); err != nil {
+			return fmt.Errorf("%w: the baseline server did not reply: %w", errTooSlow, err)
+		}
+		if int(accepted) >= n {
+			return nil
+		}
+	}
+	return ctx.Err()
+}
+
+func (s *baselineServer) publish(number int, payload []byte) error {
+	subject := number % s.subjects
+	sequence, last := sequenceHeaders(number, s.subjects)
+	s.command = appendFrame(append(s.command[:0], make([]byte, commandHeaderBytes)...), subjectOf(subject), "1", sequence, last, payload)
+	binary.LittleEndian.PutUint32(s.command, uint32(subject))
+	binary.LittleEndian.PutUint32(s.command[4:], uint32(len(s.command)-commandHeaderBytes))
+	_, err := s.control.Write(s.command)
+	return err
+}
+
+func (s *baselineServer) flush(ctx context.Context) error { return s.awaitSockets(ctx, 0) }

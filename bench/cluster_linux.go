@@ -4,202 +4,182 @@ import (
 	"cmp"
 	"context"
 	"encoding/json"
-	"errors"
 	"fmt"
-	"io"
+	"os"
 	"path/filepath"
-	"slices"
+	"strings"
 	"sync/atomic"
 	"time"
 
 	"github.com/nats-io/nats.go"
 	"github.com/nats-io/nats.go/jetstream"
 
-	"github.com/statuswire/statuswire/internal/auth/directory"
-	"github.com/statuswire/statuswire/status"
+	root "github.com/statuswire/statuswire"
+	"github.com/statuswire/statuswire/internal/ops/loadtest"
+	"github.com/statuswire/statuswire/internal/platform/keys"
 )
 
-// RunCluster measures one node, and a cluster on the same machine, in turn. Everything
-// that it starts has ended when it returns.
-func RunCluster(ctx context.Context, opts ClusterOptions) (_ ClusterReport, err error) {
-	report := ClusterReport{Options: opts}
-	if err := opts.Validate(); err != nil {
-		return report, err
-	}
-	opts.Log = cmp.Or(opts.Log, io.Discard)
-	dir, remove, err := scratch()
+const (
+	clusterUser = "reader"
+	// propagationDelay is enough time for a subscription to reach all nodes.
+	propagationDelay = 500 * time.Millisecond
+)
+
+// RunCluster alternately measures a single node and a cluster on the same machine.
+func RunCluster(ctx context.Context, opts ClusterOptions) (report ClusterReport, err error) {
+	report.Options = opts
+	e, err := newEnv(opts.Validate, opts.Log)
 	if err != nil {
 		return report, err
 	}
-	defer remove(&err)
-	one, err := startNodes(ctx, opts, filepath.Join(dir, "one"), 1)
-	if err != nil {
-		return report, fmt.Errorf("one node: %w", err)
+	defer e.close(&err)
+	var setups [2]cluster
+	for i, size := range []int{1, opts.Nodes} {
+		if setups[i], err = e.startCluster(ctx, opts.Statuswire, size); err != nil {
+			return report, fmt.Errorf("%d nodes: %w", size, err)
+		}
 	}
-	defer one.close()
-	all, err := startNodes(ctx, opts, filepath.Join(dir, "all"), opts.Nodes)
-	if err != nil {
-		return report, fmt.Errorf("%d nodes: %w", opts.Nodes, err)
-	}
-	defer all.close()
 	for range opts.Rounds {
-		for _, measured := range []struct {
-			nodes  nodes
-			rounds *[]ClusterRound
-		}{{one, &report.One}, {all, &report.Cluster}} {
-			round, err := measured.nodes.measure(ctx, opts)
+		for i, rounds := range []*[]ClusterRound{&report.One, &report.Cluster} {
+			round, err := setups[i].measure(ctx, opts)
 			if err != nil {
-				return report, fmt.Errorf("%d nodes: %w", len(measured.nodes), err)
+				return report, fmt.Errorf("%d nodes: %w", len(setups[i]), err)
 			}
-			*measured.rounds = append(*measured.rounds, round)
+			*rounds = append(*rounds, round)
 		}
 	}
 	return report, nil
 }
 
-// measure has the first node take statuses, each alone on its way, that browsers of all
-// nodes hear; and then as many as it acknowledges.
-func (n nodes) measure(ctx context.Context, opts ClusterOptions) (round ClusterRound, err error) {
-	if round.Same, round.Other, err = n.deliveries(ctx, opts); err != nil {
-		return round, err
-	}
-	for _, outstanding := range opts.Outstanding {
-		rate, err := n.acknowledged(ctx, opts.Duration, outstanding)
-		if err != nil {
-			return round, err
+// cluster is one or more nodes. The publisher uses the first.
+type cluster []*statuswireServer
+
+// startCluster starts nodes with the shipped nats.conf and the same keys. It creates conversation
+// 0 for measuring latency and conversation 1 for measuring throughput.
+func (e *env) startCluster(ctx context.Context, binary string, size int) (_ cluster, err error) {
+	nodes, routes := make(cluster, size), make([]string, size)
+	for i := range nodes {
+		nodes[i] = e.newStatuswire(fmt.Sprintf("node%d-of-%d", i+1, size), binary, 2)
+		if routes[i], err = freeAddress(); err != nil {
+			return nil, err
 		}
-		round.Rates = append(round.Rates, rate)
 	}
-	return round, nil
+	for i, s := range nodes {
+		if err := s.configure(""); err != nil {
+			return nil, err
+		}
+		if i == 0 {
+			_, err = keys.Load(s.dir)
+		} else {
+			err = copyKeys(keys.Dir(nodes[0].dir), keys.Dir(s.dir))
+		}
+		if err == nil && size > 1 {
+			s.natsConf = filepath.Join(s.dir, "nats.conf")
+			err = os.WriteFile(s.natsConf, fmt.Appendf(root.DefaultNATSConfig(), "\nserver_name: n%d\ncluster { name: bench, listen: %q, routes: [\"nats://%s\"] }\n",
+				i+1, routes[i], strings.Join(routes, `", "nats://`)), 0o600)
+		}
+		if err != nil {
+			return nil, err
+		}
+	}
+	// A new cluster becomes ready only when all nodes are running.
+	if err := loadtest.ForEach(ctx, size, size, func(_ context.Context, i int) error { return nodes[i].launch() }); err != nil {
+		return nil, err
+	}
+	return nodes, nodes[0].importConversations(ctx, conversations(2, func(int) []string { return []string{clusterUser} }))
 }
 
-// deliveries are the times to the browser of the first node, and to those of the others.
-func (n nodes) deliveries(ctx context.Context, opts ClusterOptions) (same, other Percentiles, err error) {
+// copyKeys copies the files of a directory into a new one that only the owner can read.
+func copyKeys(from, to string) error {
+	files, err := os.ReadDir(from)
+	err = cmp.Or(err, os.Mkdir(to, 0o700))
+	for _, f := range files {
+		text, readErr := os.ReadFile(filepath.Join(from, f.Name()))
+		err = cmp.Or(err, readErr, os.WriteFile(filepath.Join(to, f.Name()), text, 0o600))
+	}
+	return err
+}
+
+func (c cluster) measure(ctx context.Context, opts ClusterOptions) (round ClusterRound, err error) {
+	if round.Same, round.Other, err = c.measureLatency(ctx, opts); err != nil {
+		return round, err
+	}
+	round.Rates = make([]float64, len(opts.Outstanding))
+	for i, outstanding := range opts.Outstanding {
+		if round.Rates[i], err = c.measureThroughput(ctx, opts.Duration, outstanding); err != nil {
+			break
+		}
+	}
+	return round, err
+}
+
+// measureLatency returns the latency to a client of the first node, and to clients of the others.
+func (c cluster) measureLatency(ctx context.Context, opts ClusterOptions) (same, other Percentiles, err error) {
 	count := int(opts.Duration.Seconds() * float64(opts.Rate))
-	began := time.Now()
-	sent := make([]atomic.Int64, count) // since began
-	arrived := make([]chan time.Duration, len(n))
-	for i, node := range n {
-		arrived[i] = make(chan time.Duration, 2*count) // a browser may get one twice
-		nc, err := node.browser()
+	start := time.Now()
+	sentAt := make([]atomic.Int64, count) // relative to start
+	arrived := make([]chan time.Duration, len(c))
+	for i, node := range c {
+		arrived[i] = make(chan time.Duration, 2*count) // a client may receive a status twice
+		nc, err := node.connectAs(clusterUser, nats.NoReconnect(), nats.Timeout(requestTimeout))
 		if err != nil {
 			return same, other, err
 		}
 		defer nc.Close()
-		if _, err = nc.Subscribe(subjectOf(0), func(m *nats.Msg) {
-			var s struct {
-				Metadata struct{ Number int }
-			}
+		_, err = nc.Subscribe(subjectOf(0), func(m *nats.Msg) {
+			var s struct{ Metadata struct{ Number int } }
 			if json.Unmarshal(m.Data, &s) == nil && len(arrived[i]) < cap(arrived[i]) {
-				arrived[i] <- time.Since(began) - time.Duration(sent[s.Metadata.Number].Load())
+				arrived[i] <- time.Since(start) - time.Duration(sentAt[s.Metadata.Number].Load())
 			}
-		}); err != nil {
-			return same, other, err
-		}
-		if err := nc.FlushTimeout(requestTimeout); err != nil {
+		})
+		if err = cmp.Or(err, nc.FlushTimeout(requestTimeout)); err != nil {
 			return same, other, err
 		}
 	}
-	if err := sleep(ctx, settleCluster); err != nil { // the nodes tell each other who listens
+	if err := sleep(ctx, propagationDelay); err != nil {
 		return same, other, err
 	}
-	tick := time.NewTicker(time.Second / time.Duration(opts.Rate))
-	defer tick.Stop()
-	for i := range count {
-		select {
-		case <-tick.C:
-		case <-ctx.Done():
-			return same, other, ctx.Err()
-		}
-		sent[i].Store(int64(time.Since(began)))
-		if err := n[0].publishOn(subjectOf(0), fmt.Appendf(nil, `{"text":"lone","metadata":{"Number":%d}}`, i)); err != nil {
-			return same, other, err
-		}
+	err = onTicks(ctx, time.Second/time.Duration(opts.Rate), count, func(i int) error {
+		sentAt[i].Store(int64(time.Since(start)))
+		return c[0].publishOn(subjectOf(0), fmt.Appendf(nil, `{"text":"lone","metadata":{"Number":%d}}`, i))
+	})
+	if err != nil {
+		return same, other, err
 	}
-	var took [2][]time.Duration // on the same node, on others
-	for i := range n {
-		for range count {
+	var latencies []time.Duration // those of the first node come first
+	for i := range c {
+		for received := range count {
 			select {
 			case d := <-arrived[i]:
-				took[min(i, 1)] = append(took[min(i, 1)], d)
+				latencies = append(latencies, d)
 			case <-time.After(requestTimeout):
-				return same, other, fmt.Errorf("a client of node %d received only %d of %d statuses", i+1, len(took[min(i, 1)])%count, count)
+				return same, other, fmt.Errorf("a client of node %d received only %d of %d statuses", i+1, received, count)
 			}
 		}
 	}
-	return percentilesOf(took[0]), percentilesOf(took[1]), nil
+	local, remote := summarize(latencies[:count]), summarize(latencies[count:])
+	return Percentiles{local.p50, local.p99}, Percentiles{remote.p50, remote.p99}, nil
 }
 
-// settleCluster is more than nodes need to tell each other of a subscription.
-const settleCluster = 500 * time.Millisecond
-
-func percentilesOf(took []time.Duration) Percentiles {
-	if len(took) == 0 {
-		return Percentiles{}
-	}
-	slices.Sort(took)
-	return Percentiles{P50: took[len(took)/2], P99: took[len(took)*99/100]}
-}
-
-// acknowledged is how many statuses a second the stream acknowledges to one publisher of
-// the first node that has so many on their way.
-func (n nodes) acknowledged(ctx context.Context, d time.Duration, outstanding int) (rate float64, err error) {
-	failed := make(chan error, 1)
-	js, err := jetstream.New(n[0].nc, jetstream.WithPublishAsyncMaxPending(outstanding),
-		jetstream.WithPublishAsyncErrHandler(func(_ jetstream.JetStream, _ *nats.Msg, err error) {
-			select {
-			case failed <- err:
-			default: // one is enough
-			}
-		}))
+// measureThroughput returns the acknowledged statuses per second of one publisher that keeps
+// the given number of statuses in flight.
+func (c cluster) measureThroughput(ctx context.Context, d time.Duration, outstanding int) (rate float64, err error) {
+	p, err := newAsyncPublisher(c[0].nc, outstanding)
 	if err != nil {
 		return 0, err
 	}
 	payload := []byte(`{"text":"one of many","timestamp":"2024-01-19T12:00:00Z"}`)
-	published := 0
-	began := time.Now()
-	for ; time.Since(began) < d && ctx.Err() == nil; published++ {
+	published, start := 0, time.Now()
+	for ; time.Since(start) < d && ctx.Err() == nil; published++ {
 		if outstanding == 1 {
-			_, err = js.Publish(ctx, subjectOf(1), payload)
+			_, err = p.js.Publish(ctx, subjectOf(1), payload)
 		} else {
-			_, err = js.PublishAsync(subjectOf(1), payload, jetstream.WithStallWait(requestTimeout))
+			_, err = p.js.PublishAsync(subjectOf(1), payload, jetstream.WithStallWait(requestTimeout))
 		}
 		if err != nil {
 			return 0, err
 		}
 	}
-	select {
-	case <-js.PublishAsyncComplete():
-	case err := <-failed:
-		return 0, fmt.Errorf("a status was not acknowledged: %w", err)
-	case <-ctx.Done():
-		return 0, ctx.Err()
-	}
-	took := time.Since(began)
-	select {
-	case err := <-failed:
-		return 0, fmt.Errorf("a status was not acknowledged: %w", err)
-	default:
-		return float64(published) / took.Seconds(), nil
-	}
-}
-
-// browser connects as one of the node does.
-func (s *statuswireServer) browser() (*nats.Conn, error) {
-	tokens, err := s.tokens([]string{clusterUser})
-	if err != nil {
-		return nil, err
-	}
-	return nats.Connect(s.endpoints.WS, nats.Token(tokens[clusterUser]), nats.NoReconnect(), nats.Timeout(requestTimeout))
-}
-
-const clusterUser = "reader"
-
-// makeClusterConversations makes one for lone statuses, and one for many.
-func (s *statuswireServer) makeClusterConversations(ctx context.Context) error {
-	var all []directory.Conversation
-	for i := range 2 {
-		all = append(all, directory.Conversation{ID: status.ConversationID(conversationOf(i)), Owner: clusterUser})
-	}
-	return errors.Join(ctx.Err(), s.importConversations(ctx, all))
+	err = p.flush(ctx)
+	return float64(published) / time.Since(start).Seconds(), err
 }

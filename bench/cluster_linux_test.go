@@ -24,7 +24,7 @@ func TestRunClusterMeasuresClusterAndSingleNode(t *testing.T) {
 		}
 	}
 	if report.Cluster[0].Other.P50 <= 0 || report.One[0].Other.P50 != 0 {
-		t.Errorf("to other nodes: %+v with three, %+v with one", report.Cluster[0].Other, report.One[0].Other)
+		t.Errorf("latency to other nodes: %+v with three nodes, %+v with one", report.Cluster[0].Other, report.One[0].Other)
 	}
 	var text strings.Builder
 	if err := report.Print(&text); err != nil || strings.Count(text.String(), "\n| ") != 2 {

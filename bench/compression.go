@@ -7,12 +7,12 @@ import (
 	"slices"
 )
 
-// inflater inflates the messages of one crowd. Its sockets get the same few messages, so it
-// remembers them, and takes little CPU from the server.
+// inflater decompresses the messages of one socketSet. All sockets receive the same few
+// messages, so it caches the results to leave the CPU to the server.
 type inflater map[string][]byte
 
-func (known inflater) inflate(message []byte) ([]byte, error) {
-	if content, ok := known[string(message)]; ok {
+func (cache inflater) inflate(message []byte) ([]byte, error) {
+	if content, ok := cache[string(message)]; ok {
 		return content, nil
 	}
 	const end = "\x00\x00\xff\xff\x01\x00\x00\xff\xff" // RFC 7692, section 7.2.2, and a final block
@@ -20,9 +20,9 @@ func (known inflater) inflate(message []byte) ([]byte, error) {
 	if err != nil {
 		return nil, err
 	}
-	if len(known) >= 1024 {
-		clear(known)
+	if len(cache) >= 1024 {
+		clear(cache)
 	}
-	known[string(message)] = content
+	cache[string(message)] = content
 	return content, nil
 }

@@ -1,4 +1,4 @@
 package bench
 
-// The tests check that memory is measured, not how precisely, so it need not settle.
+// The tests only check that memory is measured, so they need not wait for it to settle.
 func init() { settleTime = 0 }

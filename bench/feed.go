@@ -1,13 +1,12 @@
 package bench
 
 import (
-	"errors"
-	"fmt"
+	"cmp"
 	"io"
 	"time"
 )
 
-// FeedOptions are the settings of RunFeed.
+// FeedOptions configure RunFeed.
 type FeedOptions struct {
 	// Statuswire is the path of the binary.
 	Statuswire string
@@ -20,17 +19,9 @@ type FeedOptions struct {
 	Log io.Writer
 }
 
-// Validate reports a missing or out-of-range option.
+// Validate reports the first option that is missing or out of range.
 func (o FeedOptions) Validate() error {
-	switch {
-	case o.Statuswire == "":
-		return errors.New("no binary to measure: build it with `make build`")
-	case o.Users < 1 || o.Users > 1000:
-		return fmt.Errorf("%d users: use 1 to 1000", o.Users)
-	case o.Conversations < 1 || o.Conversations > 200:
-		return fmt.Errorf("%d conversations: use 1 to 200", o.Conversations)
-	}
-	return nil
+	return cmp.Or(requireStatuswire(o.Statuswire != ""), checkRange(o.Users, "users", 1, 1000), checkRange(o.Conversations, "conversations", 1, 200))
 }
 
 // FeedReport is the result of RunFeed.
@@ -43,7 +34,7 @@ type FeedReport struct {
 
 // Print writes the report as a Markdown table.
 func (r FeedReport) Print(w io.Writer) error {
-	_, err := fmt.Fprintf(w, "| feeds | conversations each | KiB per user | MiB before | MiB after opening | MiB held |\n|---|---|---|---|---|---|\n| %d | %d | %d | %d | %d | %d |\n",
-		r.Options.Users, r.Options.Conversations, (r.Held-r.Before)/r.Options.Users/1024, r.Before>>20, r.Opened>>20, r.Held>>20)
-	return err
+	t := newTable(w, "feeds | conversations each | KiB per user | MiB before | MiB after opening | MiB held")
+	t.row("%d | %d | %d | %d | %d | %d", r.Options.Users, r.Options.Conversations, (r.Held-r.Before)/r.Options.Users/1024, r.Before>>20, r.Opened>>20, r.Held>>20)
+	return t.Flush()
 }

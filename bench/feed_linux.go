@@ -2,82 +2,56 @@ package bench
 
 import (
 	"bufio"
-	"cmp"
 	"context"
 	"fmt"
 	"io"
 	"net/http"
-
-	"github.com/statuswire/statuswire/internal/auth/directory"
-	"github.com/statuswire/statuswire/status"
 )
 
 // RunFeed measures how much the server's resident memory grows when each user opens the
 // latest feed over SSE. Users share no conversation, and each conversation has one status.
 func RunFeed(ctx context.Context, opts FeedOptions) (report FeedReport, err error) {
 	report.Options = opts
-	if err := opts.Validate(); err != nil {
-		return report, err
-	}
-	dir, remove, err := scratch()
+	e, err := newEnv(opts.Validate, opts.Log)
 	if err != nil {
 		return report, err
 	}
-	defer remove(&err)
-	log, users := cmp.Or(opts.Log, io.Discard), stormUsers(opts.Users)
-	s := &statuswireServer{dir: dir, binary: opts.Statuswire, subjects: opts.Users * opts.Conversations}
-	if err := s.configureForLoad(ctx); err != nil {
+	defer e.close(&err)
+	s := e.newStatuswire(Statuswire, opts.Statuswire, opts.Users*opts.Conversations)
+	if err := s.populateFeeds(ctx, opts.Users); err != nil {
 		return report, err
 	}
-	if err := s.launch(log); err != nil {
+	if err := s.launch(); err != nil { // a restart, or the import's garbage would hide the growth
 		return report, err
 	}
-	err = s.populateFeeds(ctx, users)
-	s.close() // restart, or the import's garbage would hide the growth
-	if err != nil {
+	if report.Before, err = s.child.rssAfter(ctx, opts.Settle); err != nil {
 		return report, err
 	}
-	if err := s.launch(log); err != nil {
-		return report, err
-	}
-	defer s.close()
-	tokens, err := s.tokens(users)
-	if err != nil {
-		return report, err
-	}
-	settled := func() (int, error) {
-		if err := sleep(ctx, opts.Settle); err != nil {
-			return 0, err
-		}
-		return s.process().rss()
-	}
-	if report.Before, err = settled(); err != nil {
-		return report, err
-	}
-	for _, user := range users {
-		feed, err := openFeed(ctx, s.endpoints.HTTP, tokens[user], opts.Conversations)
+	for i := range opts.Users {
+		feed, err := s.openFeed(ctx, userName(i), opts.Conversations)
 		if err != nil {
-			return report, fmt.Errorf("feed of %s: %w", user, err)
+			return report, fmt.Errorf("feed of %s: %w", userName(i), err)
 		}
 		defer feed.Close()
 	}
-	if report.Opened, err = s.process().rss(); err != nil {
+	if report.Opened, err = s.child.rss(); err != nil {
 		return report, err
 	}
-	report.Held, err = settled()
+	report.Held, err = s.child.rssAfter(ctx, opts.Settle)
 	return report, err
 }
 
-// populateFeeds divides the conversations among the users and publishes a status to each.
-func (s *statuswireServer) populateFeeds(ctx context.Context, users []string) error {
-	all := make([]directory.Conversation, s.subjects)
-	for i := range all {
-		all[i] = directory.Conversation{ID: status.ConversationID(conversationOf(i)), Owner: status.UserID(users[i%len(users)])}
-	}
-	if err := s.importConversations(ctx, all); err != nil {
+// populateFeeds starts the server, divides the conversations among the users, publishes a status
+// to each and stops the server.
+func (s *statuswireServer) populateFeeds(ctx context.Context, users int) error {
+	if err := s.startForLoad(ctx, ""); err != nil {
 		return err
 	}
-	for i := range all {
+	defer s.close()
+	if err := s.importConversations(ctx, privateConversations(s.subjects, users)); err != nil {
+		return err
+	}
+	for i := range s.subjects {
 		if err := s.publish(i, appendStatus(nil, 0, i)); err != nil {
 			return err
 		}
@@ -86,25 +60,24 @@ func (s *statuswireServer) populateFeeds(ctx context.Context, users []string) er
 }
 
 // openFeed returns the open response once the feed has sent its initial statuses.
-func openFeed(ctx context.Context, base, token string, want int) (io.Closer, error) {
-	request, err := http.NewRequestWithContext(ctx, http.MethodGet, base+"/v1/latest", nil)
+func (s *statuswireServer) openFeed(ctx context.Context, user string, want int) (io.Closer, error) {
+	token, err := s.token(user)
 	if err != nil {
 		return nil, err
 	}
-	request.Header.Set("Authorization", "Bearer "+token)
-	response, err := http.DefaultClient.Do(request)
+	feed, err := sendRequest(ctx, http.MethodGet, s.endpoints.HTTP+"/v1/latest", bearer(token), nil)
 	if err != nil {
 		return nil, err
 	}
 	statuses, line := 0, ""
-	for lines := bufio.NewScanner(response.Body); line != "event: ready" && lines.Scan(); {
+	for lines := bufio.NewScanner(feed); line != "event: ready" && lines.Scan(); {
 		if line = lines.Text(); line == "event: status" {
 			statuses++
 		}
 	}
 	if line != "event: ready" || statuses != want {
-		_ = response.Body.Close()
-		return nil, fmt.Errorf("%s with %d of %d statuses, ending in %q", response.Status, statuses, want, line)
+		_ = feed.Close()
+		return nil, fmt.Errorf("received %d of %d statuses, ending in %q", statuses, want, line)
 	}
-	return response.Body, nil
+	return feed, nil
 }

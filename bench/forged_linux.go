@@ -10,175 +10,136 @@ import (
 	"io"
 	"net"
 	"net/http"
-	"strings"
-	"sync"
 	"sync/atomic"
 	"time"
 
 	"github.com/gobwas/ws"
+
+	"github.com/statuswire/statuswire/internal/ops/loadtest"
 )
 
-// junkProxy has this machine be a proxy in front, so that logins come from addresses
-// of their own; all else is the default but for the crowd.
-const proxySettings = "trusted_proxies: [\"127.0.0.1\"]\n"
+const (
+	// trustLoopback makes the server treat the load generator as a proxy, so that connections can
+	// claim different client addresses.
+	trustLoopback = "trusted_proxies: [\"127.0.0.1\"]\n"
+	// manyAddresses is large enough that no address reaches its limit of failed logins.
+	manyAddresses = 30_000
+	// failedLoginLimit is the number of failed logins after which an address is rate-limited.
+	failedLoginLimit = 20
+	// maxLoginFrame limits the size of a server frame during a login.
+	maxLoginFrame = 64 << 10
 
-// junkTimeout bounds one login.
-const requestTimeout = 30 * time.Second
+	closeUnauthorized ws.StatusCode = 1008
+	closeRateLimited  ws.StatusCode = 1013
+)
 
-// RunJunk has the kinds of logins take turns and returns what they cost. Everything
-// that it starts has ended when it returns.
-func RunJunk(ctx context.Context, opts JunkOptions) (_ JunkReport, err error) {
-	report := JunkReport{Options: opts}
-	if err := opts.Validate(); err != nil {
-		return report, err
+type loginKind struct {
+	name      string
+	forged    bool
+	addresses int           // number of client addresses that the logins rotate through
+	closeCode ws.StatusCode // expected from the server
+}
+
+func loginKinds() []loginKind {
+	return []loginKind{
+		{"valid token, cached grant", false, manyAddresses, ws.StatusNormalClosure},
+		{"forged token", true, manyAddresses, closeUnauthorized},
+		{"forged token, rate-limited address", true, 1, closeRateLimited},
 	}
-	log := cmp.Or(opts.Log, io.Discard)
-	dir, remove, err := scratch()
+}
+
+// RunJunk compares the server's CPU time for logins with valid and with forged tokens.
+func RunJunk(ctx context.Context, opts JunkOptions) (report JunkReport, err error) {
+	report.Options = opts
+	e, err := newEnv(opts.Validate, opts.Log)
 	if err != nil {
 		return report, err
 	}
-	defer remove(&err)
-	s := &statuswireServer{dir: dir, binary: opts.Statuswire, subjects: 1}
-	if err := s.configure(proxySettings + limitsBlock(raisedLimits())); err != nil {
+	defer e.close(&err)
+	s := e.newStatuswire(Statuswire, opts.Statuswire, 1)
+	if err := s.start(trustLoopback + limitsBlock(raisedLimits())); err != nil {
 		return report, err
 	}
-	if err := s.launch(log); err != nil {
+	c := loginClient{host: s.wsAddress()}
+	if c.token, err = s.token("alice"); err != nil {
 		return report, err
 	}
-	defer s.close()
-	tokens, err := s.tokens([]string{"alice"})
-	if err != nil {
-		return report, err
-	}
-	c := loginClient{host: strings.TrimPrefix(s.endpoints.WS, "ws://"), token: tokens["alice"]}
 	for _, kind := range loginKinds() {
 		report.Kinds = append(report.Kinds, JunkRow{Kind: kind.name})
-		if err := c.warmUp(kind); err != nil {
+		if err := c.warmUp(ctx, kind); err != nil {
 			return report, fmt.Errorf("%s: %w", kind.name, err)
 		}
 	}
 	for round := range opts.Rounds {
 		for i, kind := range loginKinds() {
-			turn, err := c.turn(ctx, s.process(), kind, opts)
+			used, err := s.child.measure(func() error { return c.repeatLogin(ctx, kind, opts.Logins, opts.AtOnce) })
 			if err != nil {
 				return report, fmt.Errorf("%s, round %d: %w", kind.name, round+1, err)
 			}
-			fmt.Fprintf(log, "round %d, %s: %v each, %.0f per second, others %.0f %%\n", round+1, kind.name, turn.PerLogin, turn.Rate, 100*turn.Others)
-			report.Kinds[i].Rounds = append(report.Kinds[i].Rounds, turn)
+			m := JunkTurn{used.cpu / time.Duration(opts.Logins), float64(opts.Logins) / used.wall.Seconds(), used.others + used.stolen}
+			e.logf("round %d, %s: %v each, %.0f per second, others %.0f %%", round+1, kind.name, m.PerLogin, m.Rate, 100*m.Others)
+			report.Kinds[i].Rounds = append(report.Kinds[i].Rounds, m)
 		}
 	}
 	return report, nil
 }
 
-// junkClient logs in.
 type loginClient struct {
 	host, token string
-	forgeries   atomic.Uint64
-	next        atomic.Uint64 // of the addresses
+	forgeries   atomic.Uint32
+	logins      atomic.Uint64 // selects the next client address
 }
 
-// warmUp logs in once so that the grant is held, and as often as the address may fail.
-func (c *loginClient) warmUp(kind loginKind) error {
-	times := 1
-	if kind.addresses == 1 {
-		times = 20
-		kind.closeCode = 1008
+// warmUp logs in once, which caches the grant of a valid token. For the rate-limited kind, it
+// uses up the failed logins of the address instead.
+func (c *loginClient) warmUp(ctx context.Context, kind loginKind) error {
+	if kind.closeCode != closeRateLimited {
+		return c.login(kind)
 	}
-	for range times {
-		if err := c.login(kind); err != nil {
-			return err
-		}
-	}
-	return nil
+	kind.closeCode = closeUnauthorized
+	return c.repeatLogin(ctx, kind, failedLoginLimit, 1)
 }
 
-// turn measures the logins of one kind.
-func (c *loginClient) turn(ctx context.Context, p *process, kind loginKind, opts JunkOptions) (JunkTurn, error) {
-	w, err := newWatch(p)
-	if err != nil {
-		return JunkTurn{}, err
-	}
-	var left atomic.Int64
-	left.Store(int64(opts.Logins))
-	errs := make(chan error, opts.AtOnce)
-	var all sync.WaitGroup
-	for range opts.AtOnce {
-		all.Go(func() {
-			for left.Add(-1) >= 0 && ctx.Err() == nil {
-				if err := c.login(kind); err != nil {
-					errs <- err
-					return
-				}
-			}
-		})
-	}
-	all.Wait()
-	took, err := w.stop()
-	if err != nil {
-		return JunkTurn{}, err
-	}
-	select {
-	case err = <-errs:
-	default:
-		err = ctx.Err()
-	}
-	return JunkTurn{
-		PerLogin: took.server / time.Duration(opts.Logins),
-		Rate:     float64(opts.Logins) / took.wall.Seconds(),
-		Others:   took.others + took.stolen,
-	}, err
+func (c *loginClient) repeatLogin(ctx context.Context, kind loginKind, n, concurrency int) error {
+	return loadtest.ForEach(ctx, n, concurrency, func(context.Context, int) error { return c.login(kind) })
 }
 
-// login opens a socket, logs in, reads to the end of what it is told, and closes.
+// login opens a socket, logs in, and checks the outcome.
 func (c *loginClient) login(kind loginKind) error {
 	conn, err := net.DialTimeout("tcp", c.host, requestTimeout)
 	if err != nil {
 		return err
 	}
 	defer conn.Close()
-	if err := conn.SetDeadline(time.Now().Add(requestTimeout)); err != nil {
-		return err
-	}
-	address := c.next.Add(1) % uint64(kind.addresses)
-	_, err = fmt.Fprintf(conn, "GET / HTTP/1.1\r\nHost: %s\r\nConnection: Upgrade\r\nUpgrade: websocket\r\nX-Forwarded-For: 198.18.%d.%d\r\n"+
-		"Sec-WebSocket-Version: 13\r\nSec-WebSocket-Key: dGhlIHNhbXBsZSBub25jZQ==\r\n\r\n", c.host, address>>8, address&255)
-	if err != nil {
+	_ = conn.SetDeadline(time.Now().Add(requestTimeout))
+	address := c.logins.Add(1) % uint64(kind.addresses)
+	if _, err := io.WriteString(conn, upgradeRequest(c.host, "/", fmt.Sprintf("X-Forwarded-For: 198.18.%d.%d\r\n", address>>8, address&255))); err != nil {
 		return err
 	}
 	in := bufio.NewReader(conn)
-	reply, err := http.ReadResponse(in, nil)
-	if err != nil || reply.StatusCode != http.StatusSwitchingProtocols {
-		return fmt.Errorf("the upgrade was rejected: %v %w", reply, err)
+	response, err := http.ReadResponse(in, nil)
+	if err != nil || response.StatusCode != http.StatusSwitchingProtocols {
+		return fmt.Errorf("the upgrade was rejected: %v %w", response, err)
 	}
-	connect := fmt.Sprintf("CONNECT {\"auth_token\":%q,\"protocol\":1}\r\nPING\r\n", c.tokenOf(kind))
-	if err := ws.WriteFrame(conn, ws.MaskFrame(ws.NewBinaryFrame([]byte(connect)))); err != nil {
+	token := c.token
+	if kind.forged { // keeps the last characters, because not every character can end a signature
+		end := len(token) - 4
+		token = fmt.Sprintf("%s%08x%s", token[:end-8], c.forgeries.Add(1), token[end:])
+	}
+	connect := fmt.Appendf(nil, "CONNECT {\"auth_token\":%q,\"protocol\":1}\r\nPING\r\n", token)
+	if err := ws.WriteFrame(conn, ws.MaskFrame(ws.NewBinaryFrame(connect))); err != nil {
 		return err
 	}
-	return readLogin(conn, in, kind)
+	return readLoginResult(conn, in, kind)
 }
 
-// tokenOf is the token, or another forgery of it.
-func (c *loginClient) tokenOf(kind loginKind) string {
-	if !kind.forged {
-		return c.token
-	}
-	// The last letters stay: not every one of them can end a signature.
-	end := len(c.token) - 4
-	return fmt.Sprintf("%s%08x%s", c.token[:end-8], uint32(c.forgeries.Add(1)), c.token[end:])
-}
-
-// maxLoginFrame bounds what a server says at once during a login.
-const maxLoginFrame = 64 << 10
-
-// readLogin reads until the login is decided as it should be, and the socket's end.
-func readLogin(conn net.Conn, in *bufio.Reader, kind loginKind) error {
+// readLoginResult reads up to the server's close frame and checks its code. After a successful
+// login, the client starts the closing handshake.
+func readLoginResult(conn net.Conn, in *bufio.Reader, kind loginKind) error {
 	for {
 		header, err := ws.ReadHeader(in)
-		if err != nil {
+		if err = cmp.Or(err, require(header.Length <= maxLoginFrame, "unexpected frame of %d bytes during login", header.Length)); err != nil {
 			return err
-		}
-		if header.Length > maxLoginFrame {
-			return fmt.Errorf("unexpected frame of %d bytes during login", header.Length)
 		}
 		payload := make([]byte, header.Length)
 		if _, err := io.ReadFull(in, payload); err != nil {
@@ -187,12 +148,9 @@ func readLogin(conn net.Conn, in *bufio.Reader, kind loginKind) error {
 		switch {
 		case header.OpCode == ws.OpClose:
 			code, reason := ws.ParseCloseFrameData(payload)
-			if uint16(code) != kind.closeCode && kind.closeCode != 0 || kind.closeCode == 0 && code != ws.StatusNormalClosure {
-				return fmt.Errorf("closed with %d %s", code, reason)
-			}
-			return nil
+			return require(code == kind.closeCode, "closed with %d %s", code, reason)
 		case bytes.Contains(payload, []byte("PONG\r\n")):
-			if kind.closeCode != 0 {
+			if kind.forged {
 				return errors.New("a forged token was accepted")
 			}
 			if err := ws.WriteFrame(conn, ws.MaskFrame(ws.NewCloseFrame(ws.NewCloseFrameBody(ws.StatusNormalClosure, "")))); err != nil {

@@ -7,7 +7,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"maps"
+	"math"
 	"net"
 	"net/http"
 	"net/netip"
@@ -19,154 +19,139 @@ import (
 	"github.com/gobwas/ws"
 	"github.com/gobwas/ws/wsutil"
 	"github.com/nats-io/nats.go"
+	"golang.org/x/sync/errgroup"
 
+	"github.com/statuswire/statuswire/internal/ops/loadtest"
+	"github.com/statuswire/statuswire/internal/platform/pause"
 	"github.com/statuswire/statuswire/status"
 )
 
 const (
-	// hostileWorkers is how many tries of one kind may be under way at once: where the
-	// server is slow, a stranger waits.
+	// hostileWorkers limits the concurrent attempts of one kind, so a slow server lowers the rate.
 	hostileWorkers = 32
-	// hostileBound is how long one try may take.
+	// hostileTimeout limits one attempt.
 	hostileTimeout = 10 * time.Second
-	// hostileOpening is how many connections a second are opened to be held.
+	// hostileDialRate is how many long-lived connections of one kind are opened per second.
 	hostileDialRate = 200
-	// pingingSockets is how many sockets send the pings.
+	// pingingSockets is the number of sockets that send the pings.
 	pingingSockets = 4
-	// lastLook is how long a connection that is held is looked at after the end.
+	// finalReadTimeout is how long a connection is still read after the load has ended.
 	finalReadTimeout = time.Second
-	// originBytes is how long the name of a foreign page is.
+	// originBytes is the length of the disallowed origin's host name.
 	originBytes = 2 << 10
+
+	pingUser         = "pinger"
+	joinUser         = "joiner"
+	joinConversation = "joined"
+	joinStatusBytes  = 48 << 10 // size of each status in joinConversation
 )
 
-// strangers are all of one /64 but for the member who pings and the one who joins.
+// hostileSpec describes the hostile load. It is sent to the client process as JSON.
+type hostileSpec struct {
+	Host           string // address of the server's HTTP and WebSocket listener
+	Pinger, Joiner string // valid tokens of pingUser and joinUser
+	Forged         string // a token signed with another secret
+	Hostile        Hostile
+}
+
+func (r *hostileRun) hostileSpec() (hostileSpec, error) {
+	pinger, pingerErr := r.server.token(pingUser)
+	joiner, joinerErr := r.server.token(joinUser)
+	forged, err := signToken([]byte(rand.Text()+rand.Text()), visitorName(0))
+	return hostileSpec{r.server.wsAddress(), pinger, joiner, forged, r.opts.Hostile}, errors.Join(pingerErr, joinerErr, err)
+}
+
+// hostileClients generate the hostile load. All their connections come from one IPv6 /64.
 type hostileClients struct {
 	hostileSpec
-	host     string // of the HTTP address
-	outcomes *outcomes
+	running sync.WaitGroup
+
+	mu       sync.Mutex     // guards attempts
+	attempts map[string]int // see SiegeReport.Attempts
 }
 
-func newStrangers(o hostileSpec) *hostileClients {
-	return &hostileClients{hostileSpec: o, host: strings.TrimPrefix(o.WS, "ws://"), outcomes: &outcomes{count: map[string]int{}}}
-}
+// attempt makes one hostile request or holds one connection, and returns the outcome.
+type attempt func(context.Context) (outcome string)
 
-// order is what the strangers have to do. Their junk is signed with another secret.
-func (s *hostileRun) order() (o hostileSpec, err error) {
-	tokens, err := s.server.tokens([]string{pingUser, joinUser})
-	if err != nil {
-		return o, err
-	}
-	junk, err := tokensOf([]byte(rand.Text()+rand.Text()), []string{visitorOf(0)})
-	if err != nil {
-		return o, err
-	}
-	return hostileSpec{
-		WS: s.server.endpoints.WS, Pinger: tokens[pingUser], Joiner: tokens[joinUser], Forged: junk[visitorOf(0)],
-		Hostile: s.opts.Hostile,
-	}, nil
-}
-
-// hostileAddress is somewhere in the /64, another one at each call.
+// hostileAddress returns a dialer for a random address in the hostile /64.
 func hostileAddress() proxyDialer {
 	a := [16]byte{0x20, 0x01, 0x0d, 0xb8, 0x0b, 0xad}
 	_, _ = rand.Read(a[8:])
 	return proxyDialer(netip.AddrFrom16(a))
 }
 
-// besiege does it all until the context ends, and returns what was tried.
-func (g *hostileClients) run(ctx context.Context) map[string]int {
-	h := g.Hostile
-	var all sync.WaitGroup
-	paced := func(what string, perSecond int, try func(context.Context) string) {
-		if perSecond > 0 {
-			all.Go(func() { g.repeatAtRate(ctx, what, perSecond, try) })
-		}
+// start starts the load. The returned function stops it and returns the counts of the attempts.
+func (spec hostileSpec) start(ctx context.Context) (stop func() map[string]int) {
+	ctx, cancel := context.WithCancel(ctx)
+	g, load := &hostileClients{hostileSpec: spec, attempts: map[string]int{}}, spec.Hostile
+	g.repeatAtRate(ctx, "junk token", load.JunkTokens, g.tryToken)
+	g.repeatAtRate(ctx, "foreign origin", load.Origins, g.tryOrigin)
+	g.keepOpen(ctx, "idle connection", load.Idle, g.holdIdle)
+	g.keepOpen(ctx, "half a request", load.HalfRequests, g.holdIncomplete)
+	if load.Pings > 0 {
+		g.keepOpen(ctx, "pinging socket", pingingSockets, g.holdPinging)
 	}
-	held := func(what string, n int, hold func(context.Context) string) {
-		if n > 0 {
-			all.Go(func() { g.keepOpen(ctx, what, n, hold) })
-		}
+	g.keepOpen(ctx, "joining socket", load.Joiners, g.holdJoining)
+	return func() map[string]int {
+		cancel()
+		g.running.Wait()
+		return g.attempts
 	}
-	paced("junk token", h.JunkTokens, g.tryToken)
-	paced("foreign origin", h.Origins, g.tryOrigin)
-	held("idle connection", h.Idle, g.holdIdle)
-	held("half a request", h.HalfRequests, g.holdIncomplete)
-	if h.Pings > 0 {
-		held("pinging socket", pingingSockets, g.holdPinging)
-	}
-	held("joining socket", h.Joiners, g.holdJoining)
-	all.Wait()
-	return g.outcomes.all()
 }
 
-// paced tries so often a second, as long as the server keeps up.
-func (g *hostileClients) repeatAtRate(ctx context.Context, what string, perSecond int, try func(context.Context) string) {
-	var running sync.WaitGroup
-	defer running.Wait()
-	turns := make(chan struct{})
-	defer close(turns)
-	for range hostileWorkers {
-		running.Go(func() {
-			for range turns {
-				bounded, cancel := context.WithTimeout(ctx, hostileTimeout)
-				g.outcomes.add(what, try(bounded))
-				cancel()
+func (g *hostileClients) count(kind, outcome string) {
+	g.mu.Lock()
+	defer g.mu.Unlock()
+	g.attempts[kind+": "+outcome]++
+}
+
+// repeatAtRate makes rate attempts per second in the background, or fewer if the server does not
+// keep up, until ctx is done.
+func (g *hostileClients) repeatAtRate(ctx context.Context, kind string, rate int, try attempt) {
+	if rate == 0 {
+		return
+	}
+	g.running.Go(func() {
+		var workers errgroup.Group
+		workers.SetLimit(hostileWorkers)
+		_ = loadtest.Schedule{Count: math.MaxInt, Rate: rate}.Run(ctx, func(int, time.Time) error { // fails only when ctx is done
+			workers.Go(func() error {
+				ctx, cancel := context.WithTimeout(ctx, hostileTimeout)
+				defer cancel()
+				g.count(kind, try(ctx))
+				return nil
+			})
+			return nil
+		})
+		_ = workers.Wait()
+	})
+}
+
+// keepOpen keeps n connections open in the background until ctx is done. It replaces those that
+// the server closes, at hostileDialRate.
+func (g *hostileClients) keepOpen(ctx context.Context, kind string, n int, hold attempt) {
+	tick := time.NewTicker(time.Second / hostileDialRate)
+	context.AfterFunc(ctx, tick.Stop)
+	for range n {
+		g.running.Go(func() {
+			for ctx.Err() == nil {
+				select {
+				case <-tick.C:
+					g.count(kind, hold(ctx))
+				case <-ctx.Done():
+				}
 			}
 		})
 	}
-	start := time.Now()
-	for n := 0; ; n++ {
-		select {
-		case <-time.After(time.Until(start.Add(time.Duration(n) * time.Second / time.Duration(perSecond)))):
-		case <-ctx.Done():
-			return
-		}
-		select {
-		case turns <- struct{}{}:
-		case <-ctx.Done():
-			return
-		}
-	}
 }
 
-// held keeps n of them up: what ends is begun again.
-func (g *hostileClients) keepOpen(ctx context.Context, what string, n int, hold func(context.Context) string) {
-	var running sync.WaitGroup
-	defer running.Wait()
-	free := make(chan struct{}, n)
-	for range n {
-		free <- struct{}{}
-	}
-	tick := time.NewTicker(time.Second / hostileDialRate)
-	defer tick.Stop()
-	for {
-		select {
-		case <-free:
-		case <-ctx.Done():
-			return
-		}
-		select {
-		case <-tick.C:
-		case <-ctx.Done():
-			return
-		}
-		running.Go(func() {
-			g.outcomes.add(what, hold(ctx))
-			free <- struct{}{}
-		})
-	}
-}
-
-// tryToken logs in with a token that does not verify.
+// tryToken logs in with the forged token.
 func (g *hostileClients) tryToken(ctx context.Context) string {
-	conn, _, outcome := g.upgrade(ctx, hostileAddress())
+	conn, outcome := g.login(ctx, g.Forged)
 	if conn == nil {
 		return outcome
 	}
 	defer conn.Close()
-	if err := wsutil.WriteClientBinary(conn, connectLine(g.Forged)); err != nil {
-		return "broken"
-	}
 	text, err := io.ReadAll(io.LimitReader(conn, 64<<10))
 	switch {
 	case strings.Contains(string(text), "Authorization Violation"):
@@ -178,68 +163,62 @@ func (g *hostileClients) tryToken(ctx context.Context) string {
 	}
 }
 
-func connectLine(token string) []byte {
-	return fmt.Appendf(nil, "CONNECT {\"verbose\":false,\"protocol\":1,\"headers\":true,\"no_responders\":true,\"lang\":\"bench\",\"version\":\"1\",\"auth_token\":%q}\r\nPING\r\n", token)
-}
-
-// upgrade opens a WebSocket; a nil connection says in the outcome why not.
-func (g *hostileClients) upgrade(ctx context.Context, address proxyDialer) (net.Conn, *bufio.Reader, string) {
+// login opens a WebSocket and sends CONNECT and PING. On failure it returns nil and the outcome.
+func (g *hostileClients) login(ctx context.Context, token string) (conn net.Conn, outcome string) {
 	dialer := ws.Dialer{NetDial: func(_ context.Context, network, addr string) (net.Conn, error) {
-		conn, err := address.Dial(network, addr)
+		conn, err := hostileAddress().Dial(network, addr)
 		if err != nil {
 			return nil, err
 		}
 		return conn, conn.SetDeadline(time.Now().Add(hostileTimeout))
 	}}
-	conn, rest, _, err := dialer.Dial(ctx, g.WS)
-	if err != nil {
-		var refused ws.StatusError
-		if errors.As(err, &refused) {
-			return nil, nil, fmt.Sprintf("HTTP %d", int(refused))
-		}
-		return nil, nil, "not accepted"
+	conn, _, _, err := dialer.Dial(ctx, "ws://"+g.Host)
+	if code, rejected := errors.AsType[ws.StatusError](err); rejected {
+		return nil, fmt.Sprintf("HTTP %d", int(code))
+	} else if err != nil {
+		return nil, "not accepted"
 	}
-	return conn, rest, ""
+	if wsutil.WriteClientBinary(conn, append(connectLine(fmt.Sprintf(`"verbose":false,"auth_token":%q`, token)), "PING\r\n"...)) != nil {
+		_ = conn.Close()
+		return nil, "broken"
+	}
+	return conn, ""
 }
 
-// tryOrigin is a page of somebody else's, with a long name.
-func (g *hostileClients) tryOrigin(ctx context.Context) string {
-	return g.request(ctx, "GET / HTTP/1.1\r\nHost: "+g.host+"\r\nConnection: Upgrade\r\nUpgrade: websocket\r\n"+
-		"Sec-WebSocket-Version: 13\r\nSec-WebSocket-Key: dGhlIHNhbXBsZSBub25jZQ==\r\nOrigin: https://"+strings.Repeat("x", originBytes)+".example\r\n\r\n")
-}
-
-func (g *hostileClients) request(_ context.Context, text string) string {
-	conn, err := hostileAddress().Dial("tcp", g.host)
+// tryOrigin requests an upgrade from a disallowed origin with a long name.
+func (g *hostileClients) tryOrigin(context.Context) string {
+	conn, err := hostileAddress().Dial("tcp", g.Host)
 	if err != nil {
 		return "not accepted"
 	}
 	defer conn.Close()
 	_ = conn.SetDeadline(time.Now().Add(hostileTimeout))
-	if _, err := io.WriteString(conn, text); err != nil {
+	if _, err := io.WriteString(conn, upgradeRequest(g.Host, "/", "Origin: https://"+strings.Repeat("x", originBytes)+".example\r\n")); err != nil {
 		return "closed"
 	}
-	reply, err := http.ReadResponse(bufio.NewReader(conn), nil)
+	response, err := http.ReadResponse(bufio.NewReader(conn), nil)
 	if err != nil {
 		return "closed"
 	}
-	_ = reply.Body.Close()
-	return fmt.Sprintf("HTTP %d", reply.StatusCode)
+	_ = response.Body.Close()
+	return fmt.Sprintf("HTTP %d", response.StatusCode)
 }
 
-// holdIdle asks once, and keeps the connection.
+// holdIdle sends one request and keeps the connection open.
 func (g *hostileClients) holdIdle(ctx context.Context) string {
-	return g.hold(ctx, "GET /healthz HTTP/1.1\r\nHost: "+g.host+"\r\n\r\n")
+	return g.hold(ctx, "GET /healthz HTTP/1.1\r\nHost: "+g.Host+"\r\n\r\n")
 }
 
-// holdHalf begins a request and does not end it.
+// holdIncomplete sends an incomplete request and keeps the connection open.
 func (g *hostileClients) holdIncomplete(ctx context.Context) string {
-	return g.hold(ctx, "GET / HTTP/1.1\r\nHost: "+g.host+"\r\nX-Half: ")
+	return g.hold(ctx, "GET / HTTP/1.1\r\nHost: "+g.Host+"\r\nX-Half: ")
 }
 
-// hold keeps a connection until the server ends it. At the end it looks once more: what
-// the server has closed by then is not held.
+// hold sends text and keeps the connection open until the server closes it. When ctx is done it
+// reads a little longer, so that a connection the server has already closed does not count as
+// held.
 func (g *hostileClients) hold(ctx context.Context, text string) string {
-	conn, err := hostileAddress().Dial("tcp", g.host)
+	conn, err := hostileAddress().Dial("tcp", g.Host)
 	if err != nil {
 		return "not accepted"
 	}
@@ -254,24 +233,21 @@ func (g *hostileClients) hold(ctx context.Context, text string) string {
 	return "closed by the server"
 }
 
-// holdPinging is a member's socket that pings without a pause.
+// holdPinging logs in with a valid token and sends WebSocket pings continuously.
 func (g *hostileClients) holdPinging(ctx context.Context) string {
-	conn, _, outcome := g.upgrade(ctx, hostileAddress())
+	conn, outcome := g.login(ctx, g.Pinger)
 	if conn == nil {
 		return outcome
 	}
 	defer conn.Close()
 	defer context.AfterFunc(ctx, func() { _ = conn.Close() })()
 	_ = conn.SetDeadline(time.Time{})
-	if err := wsutil.WriteClientBinary(conn, connectLine(g.Pinger)); err != nil {
-		return "broken"
-	}
-	gone := make(chan struct{})
-	go func() { // ends with the connection
-		defer close(gone)
+	closed := make(chan struct{})
+	go func() { // returns when the connection is closed
+		defer close(closed)
 		_, _ = io.Copy(io.Discard, conn)
 	}()
-	// Ten at a time: what one write can carry is cheap for who sends it.
+	// Each write carries ten pings, because an attacker can batch them at no extra cost.
 	burst := make([]byte, 0, 10*(ws.MaxControlFramePayloadSize+8))
 	for range 10 {
 		frame, err := ws.CompileFrame(ws.MaskFrame(ws.NewPingFrame(make([]byte, ws.MaxControlFramePayloadSize))))
@@ -288,7 +264,7 @@ func (g *hostileClients) holdPinging(ctx context.Context) string {
 			if _, err := conn.Write(burst); err != nil && ctx.Err() == nil {
 				return "closed by the server"
 			}
-		case <-gone:
+		case <-closed:
 			if ctx.Err() == nil {
 				return "closed by the server"
 			}
@@ -297,49 +273,28 @@ func (g *hostileClients) holdPinging(ctx context.Context) string {
 	}
 }
 
-// holdJoining is a member's socket that joins, and once it has the answer again.
+// holdJoining logs in with a valid token and sends join requests, one after the other.
 func (g *hostileClients) holdJoining(ctx context.Context) string {
-	nc, err := nats.Connect(g.WS, nats.Token(g.Joiner), nats.SetCustomDialer(hostileAddress()), nats.NoReconnect(), nats.Timeout(hostileTimeout))
+	nc, err := nats.Connect("ws://"+g.Host, nats.Token(g.Joiner), nats.SetCustomDialer(hostileAddress()), nats.NoReconnect(), nats.Timeout(hostileTimeout))
 	if err != nil {
 		return "not accepted"
 	}
 	defer nc.Close()
 	for ctx.Err() == nil {
-		bounded, cancel := context.WithTimeout(ctx, hostileTimeout)
-		reply, err := nc.RequestWithContext(bounded, status.EdgeSubject(joinConversation, status.EdgeJoin), nil)
+		requestCtx, cancel := context.WithTimeout(ctx, hostileTimeout)
+		reply, err := nc.RequestWithContext(requestCtx, status.EdgeSubject(joinConversation, status.EdgeJoin), nil)
 		cancel()
 		switch {
 		case nc.IsClosed():
 			return "closed by the server"
 		case err != nil:
-			g.outcomes.add("join", "no answer")
+			g.count("join", "no answer")
 		case len(reply.Data) > joinStatusBytes:
-			g.outcomes.add("join", "answered")
+			g.count("join", "answered")
 		default:
-			g.outcomes.add("join", "refused")
-			select { // nobody can be refused more often than this
-			case <-time.After(20 * time.Millisecond):
-			case <-ctx.Done():
-			}
+			g.count("join", "refused")
+			pause.For(ctx.Done(), 20*time.Millisecond) // limits the rate of rejected joins
 		}
 	}
 	return "held to the end"
-}
-
-// outcomes counts what the strangers tried.
-type outcomes struct {
-	mu    sync.Mutex // guards count
-	count map[string]int
-}
-
-func (o *outcomes) add(what, outcome string) {
-	o.mu.Lock()
-	defer o.mu.Unlock()
-	o.count[what+": "+outcome]++
-}
-
-func (o *outcomes) all() map[string]int {
-	o.mu.Lock()
-	defer o.mu.Unlock()
-	return maps.Clone(o.count)
 }

@@ -1,14 +1,15 @@
 package bench
 
 import (
+	"cmp"
 	"context"
 	"encoding/json"
 	"errors"
 	"fmt"
+	"math"
 	"net"
 	"net/netip"
-	"path/filepath"
-	"slices"
+	"strconv"
 	"strings"
 	"sync"
 	"sync/atomic"
@@ -20,38 +21,34 @@ import (
 
 	"github.com/statuswire/statuswire/internal/auth/directory"
 	"github.com/statuswire/statuswire/internal/observability/audit"
+	"github.com/statuswire/statuswire/internal/ops/loadtest"
 	"github.com/statuswire/statuswire/internal/store/engine"
 	"github.com/statuswire/statuswire/status"
 )
 
 const (
-	// perConversation is how many good browsers share one.
 	clientsPerConversation = 10
-	// Users of the siege.
-	visitor            = "visitor" // each good login is another one, of conversation 0
-	guest              = "guest"   // whose access changes
+	// loginUsers is the number of users that the legitimate logins rotate through.
+	loginUsers   = 1000
+	loginTimeout = 20 * time.Second
+	// auditTimeout is how long an audit record may take to become readable.
+	auditTimeout = 10 * time.Second
+	// accessConversation is the conversation to which the administrator adds members.
 	accessConversation = "inviting"
-	pingUser           = "pinger"
-	joinUser           = "joiner"
-	joinConversation   = "joined"
-	loginUsers         = 1000 // users that a good login may be
-	loginTimeout       = 20 * time.Second
-	joinStatusBytes    = 48 << 10 // of one status of the conversation that is joined
 )
 
-// from is a connection's other end, as the server is told of it.
+// proxyDialer is a nats.CustomDialer whose connections claim to come from its address.
 type proxyDialer netip.Addr
 
-// Dial connects and says where the connection comes from (PROXY protocol, version 2).
-// It is nats.CustomDialer.
-func (f proxyDialer) Dial(network, address string) (net.Conn, error) {
+// Dial connects and sends the client address in a PROXY protocol version 2 header.
+func (d proxyDialer) Dial(network, address string) (net.Conn, error) {
 	conn, err := net.DialTimeout(network, address, loginTimeout)
 	if err != nil {
 		return nil, err
 	}
-	source := net.TCPAddrFromAddrPort(netip.AddrPortFrom(netip.Addr(f), 40000))
+	source := net.TCPAddrFromAddrPort(netip.AddrPortFrom(netip.Addr(d), 40000))
 	target := &net.TCPAddr{IP: net.ParseIP("203.0.113.1"), Port: 443}
-	if netip.Addr(f).Is6() {
+	if netip.Addr(d).Is6() {
 		target.IP = net.ParseIP("2001:db8::1")
 	}
 	if _, err := proxyproto.HeaderProxyFromAddrs(2, source, target).WriteTo(conn); err != nil {
@@ -60,283 +57,184 @@ func (f proxyDialer) Dial(network, address string) (net.Conn, error) {
 	return conn, nil
 }
 
-// goodAddress is where good browser i is: ten share an address.
-func legitAddress(i int) proxyDialer {
-	return proxyDialer(netip.AddrFrom4([4]byte{198, 51, 100, byte(i / 10)}))
+func fromAddress(address [4]byte) nats.Option {
+	return nats.SetCustomDialer(proxyDialer(netip.AddrFrom4(address)))
 }
 
-// populate makes the conversations of all who take part.
-func (s *hostileRun) populate(ctx context.Context) error {
-	s.sent = make([]int, (s.opts.Browsers+clientsPerConversation-1)/clientsPerConversation)
-	all := []directory.Conversation{
-		{ID: joinConversation, Owner: joinUser},
-		{ID: accessConversation, Owner: "owner"},
-	}
-	for c := range s.sent {
-		conversation := directory.Conversation{ID: status.ConversationID(conversationOf(c)), Owner: "owner"}
-		for i := c * clientsPerConversation; i < min((c+1)*clientsPerConversation, s.opts.Browsers); i++ {
-			conversation.Members = append(conversation.Members, status.UserID(legitUser(i)))
+// populate creates the conversations of the legitimate and the hostile users.
+func (r *hostileRun) populate(ctx context.Context) error {
+	r.sent = make([]int, (r.opts.Browsers+clientsPerConversation-1)/clientsPerConversation)
+	all := []directory.Conversation{newConversation(joinConversation, joinUser), newConversation(accessConversation, "owner")}
+	all = append(all, conversations(len(r.sent), func(c int) []string {
+		users := []string{"owner"}
+		for i := c * clientsPerConversation; i < min((c+1)*clientsPerConversation, r.opts.Browsers); i++ {
+			users = append(users, userName(i))
 		}
-		all = append(all, conversation)
+		return users
+	})...)
+	for i := range loginUsers { // one conversation each, because the number of members is limited
+		all = append(all, newConversation(visitorConversation(i), visitorName(i)))
 	}
-	// The directory bounds the members of one conversation.
-	for v := range loginUsers {
-		all = append(all, directory.Conversation{ID: status.ConversationID(visitorConversation(v)), Owner: status.UserID(visitorOf(v))})
-	}
-	if err := s.server.importConversations(ctx, all); err != nil {
+	if err := r.server.importConversations(ctx, all); err != nil {
 		return err
 	}
-	if s.opts.Hostile.Joiners > 0 {
+	if r.opts.Hostile.Joiners > 0 {
 		text := strings.Repeat("x", joinStatusBytes)
 		for _, category := range status.DefaultCategories() {
 			payload := fmt.Appendf(nil, `{"category":%q,"text":%q}`, category, text)
-			if err := s.server.publishOn(status.Subject(joinConversation, category), payload); err != nil {
+			if err := r.server.publishOn(status.Subject(joinConversation, category), payload); err != nil {
 				return err
 			}
 		}
 	}
-	return s.server.flush(ctx)
+	return r.server.flush(ctx)
 }
 
-func legitUser(i int) string           { return fmt.Sprintf("good%d", i) }
-func visitorOf(v int) string           { return fmt.Sprintf("%s%d", visitor, v) }
-func visitorConversation(v int) string { return fmt.Sprintf("visited%d", v) }
+func visitorName(i int) string         { return "visitor" + strconv.Itoa(i) }
+func visitorConversation(i int) string { return "visited" + strconv.Itoa(i) }
+func guestName(i int) string           { return "guest" + strconv.Itoa(i) }
 
-// goodBrowsers are the ones whose deliveries are looked at.
+// legitClients are the legitimate clients whose deliveries are measured.
 type legitClients struct {
 	all         []*legitClient
 	disconnects atomic.Int64
 	closing     atomic.Bool
+	failure     loadtest.FirstError
 }
 
-// goodBrowser is an unmodified client with one subscription.
+// legitClient is an unmodified NATS client with one subscription.
 type legitClient struct {
-	nc           *nats.Conn
 	conversation int
-	next         atomic.Int64 // the number of the status that comes next
+	next         atomic.Int64 // number of the next expected status
 
-	mu        sync.Mutex // guards what follows
-	before    int        // statuses of the conversation before begin
-	latencies []time.Duration
-	err       error
+	mu         sync.Mutex // guards the fields below
+	sentBefore int        // statuses published to the conversation before the current phase
+	latencies  []time.Duration
 }
 
-func (s *hostileRun) openLegitClients() (_ *legitClients, err error) {
-	good := &legitClients{}
-	defer func() {
-		if err != nil {
-			good.close()
-		}
-	}()
-	var users []string
-	for i := range s.opts.Browsers {
-		users = append(users, legitUser(i))
-	}
-	tokens, err := s.server.tokens(users)
-	if err != nil {
-		return nil, err
-	}
-	for i, user := range users {
-		b := &legitClient{conversation: i / clientsPerConversation}
-		b.nc, err = nats.Connect(s.server.endpoints.WS, nats.Token(tokens[user]), nats.SetCustomDialer(legitAddress(i)),
-			nats.DisconnectErrHandler(func(_ *nats.Conn, err error) {
-				if !good.closing.Load() {
-					good.disconnects.Add(1)
-					fmt.Fprintf(s.opts.Log, "a legitimate client was disconnected: %v\n", err)
-				}
-			}))
-		if err != nil {
-			return nil, fmt.Errorf("legitimate client %d: %w", i, err)
-		}
-		good.all = append(good.all, b)
-		if _, err = b.nc.Subscribe(subjectOf(b.conversation), func(m *nats.Msg) { b.handleStatus(m, time.Since(s.start)) }); err != nil {
-			return nil, err
-		}
-		if err = b.nc.Flush(); err != nil {
-			return nil, err
-		}
-	}
-	return good, nil
-}
-
-// take looks at one delivery.
-func (b *legitClient) handleStatus(m *nats.Msg, at time.Duration) {
-	sent, number, err := parseStatus(m.Data)
-	b.mu.Lock()
-	defer b.mu.Unlock()
-	if next := b.next.Load(); err == nil && int64(number) < next {
-		err = fmt.Errorf("received number %d, expected %d: %w", number, next, errOutOfOrder)
-	}
-	if err != nil {
-		b.err = errors.Join(b.err, err)
-		return
-	}
-	b.latencies = append(b.latencies, at-sent)
-	b.next.Store(int64(number) + 1)
-}
-
-// begin forgets what was measured: so much was sent before.
-func (g *legitClients) reset(sent []int) {
-	for _, b := range g.all {
-		b.mu.Lock()
-		b.latencies, b.before = nil, sent[b.conversation]
-		b.mu.Unlock()
-	}
-	g.disconnects.Store(0)
-}
-
-// await waits until all have what was sent, as long as it may take, and returns how
-// many statuses are missing. One that a later one has overtaken is missing as well.
-func (g *legitClients) await(ctx context.Context, sent []int) (missing int) {
-	deadline := time.Now().Add(deliveryTimeout)
-	for _, b := range g.all {
-		for int(b.next.Load()) < sent[b.conversation] && time.Now().Before(deadline) && ctx.Err() == nil {
-			time.Sleep(5 * time.Millisecond)
-		}
-	}
-	for _, b := range g.all {
-		b.mu.Lock()
-		missing += sent[b.conversation] - b.before - len(b.latencies)
-		b.mu.Unlock()
-	}
-	return missing
-}
-
-// measured returns the latencies since begin.
-func (g *legitClients) results() (latencies []time.Duration, disconnects int, err error) {
-	for _, b := range g.all {
-		b.mu.Lock()
-		latencies, err = append(latencies, b.latencies...), errors.Join(err, b.err)
-		b.mu.Unlock()
-	}
-	return latencies, int(g.disconnects.Load()), err
-}
-
-func (g *legitClients) close() {
-	g.closing.Store(true)
-	for _, b := range g.all {
-		b.nc.Close()
-	}
-}
-
-// goodLogins come, subscribe, and go.
-type goodLogins struct {
-	siege   *hostileRun
-	took    []time.Duration
-	refused []string
-}
-
-// run logs in at the rate until the context ends, each time as another user.
-func (l *goodLogins) run(ctx context.Context) error {
-	s := l.siege
-	if s.opts.Logins == 0 {
-		return nil
-	}
-	var users []string
-	for v := range loginUsers {
-		users = append(users, visitorOf(v))
-	}
-	tokens, err := s.server.tokens(users)
-	if err != nil {
-		return err
-	}
-	var (
-		mu      sync.Mutex // guards l
-		running sync.WaitGroup
-	)
-	tick := time.NewTicker(time.Second / time.Duration(s.opts.Logins))
-	defer tick.Stop()
-	defer func() {
-		running.Wait()
-		slices.Sort(l.took)
-	}()
-	for {
-		select {
-		case <-tick.C:
-		case <-ctx.Done():
-			return nil
-		}
-		v := s.loginCount % loginUsers
-		s.loginCount++
-		running.Go(func() {
-			took, err := s.login(v, tokens[visitorOf(v)])
-			mu.Lock()
-			defer mu.Unlock()
-			if err != nil {
-				l.refused = append(l.refused, err.Error())
-				return
-			}
-			l.took = append(l.took, took)
-		})
-	}
-}
-
-// login is a whole one, from dialling until the subscription stands.
-func (s *hostileRun) login(v int, token string) (time.Duration, error) {
-	began := time.Now()
-	address := proxyDialer(netip.AddrFrom4([4]byte{192, 0, 2, byte(v)}))
-	nc, err := nats.Connect(s.server.endpoints.WS, nats.Token(token), nats.SetCustomDialer(address), nats.NoReconnect(), nats.Timeout(loginTimeout))
-	if err != nil {
-		return 0, err
-	}
-	defer nc.Close()
-	refused := make(chan error, 1)
-	nc.SetErrorHandler(func(_ *nats.Conn, _ *nats.Subscription, err error) {
-		select {
-		case refused <- err:
-		default:
+// openLegitClients connects the clients, ten from each address.
+func (r *hostileRun) openLegitClients() error {
+	g := &legitClients{}
+	r.clients = g
+	onDisconnect := nats.DisconnectErrHandler(func(_ *nats.Conn, err error) {
+		if !g.closing.Load() {
+			g.disconnects.Add(1)
+			r.env.logf("a legitimate client was disconnected: %v", err)
 		}
 	})
-	if _, err := nc.SubscribeSync(status.Subject(status.ConversationID(visitorConversation(v)), status.DefaultCategories()[0])); err != nil {
-		return 0, err
-	}
-	if err := nc.FlushTimeout(loginTimeout); err != nil {
-		return 0, err
-	}
-	took := time.Since(began)
-	select {
-	case err := <-refused:
-		return 0, err
-	default:
-		return took, nil
-	}
-}
-
-// changes are the administrator's, spread over the siege.
-func (s *hostileRun) changeAccess(ctx context.Context) error {
-	if s.opts.Changes == 0 {
-		return nil
-	}
-	tick := time.NewTicker(s.opts.Duration / time.Duration(s.opts.Changes+1))
-	defer tick.Stop()
-	for n := range s.opts.Changes {
-		select {
-		case <-tick.C:
-		case <-ctx.Done():
-			return ctx.Err()
+	for i := range r.opts.Browsers {
+		nc, err := r.server.connectAs(userName(i), fromAddress([4]byte{198, 51, 100, byte(i / 10)}), onDisconnect)
+		if err != nil {
+			return fmt.Errorf("legitimate client %d: %w", i, err)
 		}
-		if err := run(ctx, s.opts.Statuswire, "conversation", "add", accessConversation, "--member", guestOf(n), "--data", s.server.dir); err != nil {
+		r.env.onStop(func() { g.closing.Store(true); nc.Close() })
+		c := &legitClient{conversation: i / clientsPerConversation}
+		g.all = append(g.all, c)
+		_, err = nc.Subscribe(subjectOf(c.conversation), func(m *nats.Msg) { g.failure.Record(c.handleStatus(m, time.Since(r.start))) })
+		if err = cmp.Or(err, nc.Flush()); err != nil {
 			return err
 		}
 	}
 	return nil
 }
 
-func guestOf(n int) string { return fmt.Sprintf("%s%d", guest, n) }
+func (c *legitClient) handleStatus(m *nats.Msg, arrived time.Duration) error {
+	sent, number, err := parseStatus(m.Data)
+	if err != nil {
+		return err
+	}
+	if next := c.next.Load(); int64(number) < next {
+		return fmt.Errorf("received number %d, expected %d: %w", number, next, errOutOfOrder)
+	}
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	c.latencies = append(c.latencies, arrived-sent)
+	c.next.Store(int64(number) + 1)
+	return nil
+}
 
-// recordedBound is how long a record may take until it can be read.
-const auditTimeout = 10 * time.Second
+// reset starts a new phase. sent is the number of statuses published so far, by conversation.
+func (g *legitClients) reset(sent []int) {
+	for _, c := range g.all {
+		c.mu.Lock()
+		c.latencies, c.sentBefore = nil, sent[c.conversation]
+		c.mu.Unlock()
+	}
+	g.disconnects.Store(0)
+}
 
-// recorded counts the changes of access that have a record of their own, as an
-// operator reads them.
-func (s *hostileRun) countAuditRecords(ctx context.Context) (int, error) {
+// awaitDeliveries waits up to deliveryTimeout for every client to receive its last status.
+func (g *legitClients) awaitDeliveries(ctx context.Context, sent []int) {
+	deadline := time.Now().Add(deliveryTimeout)
+	for _, c := range g.all {
+		for int(c.next.Load()) < sent[c.conversation] && time.Now().Before(deadline) && ctx.Err() == nil {
+			time.Sleep(5 * time.Millisecond)
+		}
+	}
+}
+
+// results returns the latencies since reset, and the number of statuses that were skipped or
+// have not arrived.
+func (g *legitClients) results(sent []int) (latencies []time.Duration, missing int) {
+	for _, c := range g.all {
+		c.mu.Lock()
+		latencies = append(latencies, c.latencies...)
+		missing += sent[c.conversation] - c.sentBefore - len(c.latencies)
+		c.mu.Unlock()
+	}
+	return latencies, missing
+}
+
+// measureLogins logs in at the configured rate until ctx is done, as a different user each time.
+// It fills in the login fields of p.
+func (r *hostileRun) measureLogins(ctx context.Context, p *SiegePhase) error {
+	if r.opts.Logins == 0 {
+		return nil
+	}
+	tokens, err := issueTokens(r.server.token, loginUsers, visitorName)
+	if err != nil {
+		return err
+	}
+	var (
+		running   sync.WaitGroup
+		mu        sync.Mutex // guards durations and p.Refused
+		durations []time.Duration
+	)
+	err = onTicks(ctx, time.Second/time.Duration(r.opts.Logins), math.MaxInt, func(int) error {
+		user := r.loginCount % loginUsers
+		r.loginCount++
+		running.Go(func() {
+			subject := status.Subject(status.ConversationID(visitorConversation(user)), status.DefaultCategories()[0])
+			d, _, err := r.server.timeLogin(tokens[user], subject, loginTimeout, fromAddress([4]byte{192, 0, 2, byte(user)}))
+			mu.Lock()
+			defer mu.Unlock()
+			if err != nil {
+				p.Refused = append(p.Refused, err.Error())
+			} else {
+				durations = append(durations, d)
+			}
+		})
+		return nil
+	})
+	running.Wait()
+	summary := summarize(durations)
+	p.Logins, p.LoginP50, p.LoginMax = len(durations), summary.p50, summary.max
+	return ignoreDone(ctx, err)
+}
+
+// changeAccess adds n members with the command-line tool, spread evenly over one phase.
+func (r *hostileRun) changeAccess(ctx context.Context, n int) error {
+	return onTicks(ctx, r.opts.Duration/time.Duration(n+1), n, func(i int) error {
+		return runProgram(ctx, r.opts.Statuswire, "conversation", "add", accessConversation, "--member", guestName(i), "--data", r.server.dir)
+	})
+}
+
+// countAuditRecords returns how many access changes have their own audit record. It reads the
+// audit stream with the operator key.
+func (r *hostileRun) countAuditRecords(ctx context.Context) (int, error) {
 	ctx, cancel := context.WithTimeout(ctx, 2*auditTimeout)
 	defer cancel()
-	login, err := nats.NkeyOptionFromSeed(filepath.Join(s.server.dir, "keys", "operator.nk"))
-	if err != nil {
-		return 0, err
-	}
-	nc, err := nats.Connect(s.server.endpoints.NATS, login, nats.CustomInboxPrefix("_INBOX_operator"))
+	nc, err := r.server.connectWithKey("operator", nats.CustomInboxPrefix(status.InboxOperator))
 	if err != nil {
 		return 0, err
 	}
@@ -350,8 +248,8 @@ func (s *hostileRun) countAuditRecords(ctx context.Context) (int, error) {
 		return 0, err
 	}
 	wanted := map[status.UserID]bool{}
-	for n := range s.opts.Changes {
-		wanted[status.UserID(guestOf(n))] = true
+	for n := range r.opts.Changes {
+		wanted[status.UserID(guestName(n))] = true
 	}
 	next := uint64(1)
 	for deadline := time.Now().Add(auditTimeout); len(wanted) > 0 && time.Now().Before(deadline); time.Sleep(50 * time.Millisecond) {
@@ -373,5 +271,5 @@ func (s *hostileRun) countAuditRecords(ctx context.Context) (int, error) {
 			}
 		}
 	}
-	return s.opts.Changes - len(wanted), nil
+	return r.opts.Changes - len(wanted), nil
 }

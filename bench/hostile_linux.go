@@ -3,227 +3,162 @@ package bench
 import (
 	"cmp"
 	"context"
+	"encoding/json"
 	"errors"
-	"fmt"
 	"io"
-	"path/filepath"
 	"sync/atomic"
 	"time"
+
+	"golang.org/x/sync/errgroup"
 )
 
-// siegeConfig has every connection say where it comes from, as behind a proxy, so
-// that one machine is many networks. All else is the default.
-const proxyProtocolSettings = "trusted_proxies: [\"127.0.0.1\"]\nproxy_protocol: true\n"
-
-// siege is one run.
+// hostileRun is one server of the hostile-load benchmark, with its legitimate clients.
 type hostileRun struct {
-	opts   SiegeOptions
-	server *statuswireServer
-	log    *countingLog
-	start  time.Time
-	sent   []int // statuses of each conversation
-
-	loginCount int // good logins so far
+	opts       SiegeOptions
+	env        *env
+	server     *statuswireServer
+	log        *countingLog
+	clients    *legitClients
+	start      time.Time // timestamps in statuses are relative to this
+	sent       []int     // statuses published so far, by conversation
+	loginCount int       // legitimate logins so far
 }
 
-// RunSiege measures the good browsers alone and besieged, and returns what it has
-// found. Everything that it starts has ended when it returns.
+// RunSiege measures legitimate clients without hostile load, with it, and while it goes to a
+// second server.
 func RunSiege(ctx context.Context, opts SiegeOptions) (report SiegeReport, err error) {
-	if err := opts.Validate(); err != nil {
-		return report, err
-	}
-	opts.Log = cmp.Or(opts.Log, io.Discard)
-	dir, remove, err := scratch()
-	if err != nil {
-		return report, err
-	}
-	defer remove(&err)
-
-	s, err := newHostileRun(ctx, opts, filepath.Join(dir, Statuswire))
-	if err != nil {
-		return report, err
-	}
-	defer s.server.close()
 	report.Options = opts
-	return report, s.run(ctx, &report, filepath.Join(dir, "neighbour"))
+	e, err := newEnv(opts.Validate, opts.Log)
+	if err != nil {
+		return report, err
+	}
+	defer e.close(&err)
+	r, err := e.startHostileRun(ctx, Statuswire, opts)
+	if err != nil {
+		return report, err
+	}
+	if err := r.openLegitClients(); err != nil {
+		return report, err
+	}
+	if report.Calm, err = r.measurePhase(ctx, "no hostile load", 0); err != nil {
+		return report, err
+	}
+	if err := r.measureUnderLoad(ctx, &report); err != nil {
+		return report, err
+	}
+	second, err := e.startHostileRun(ctx, "second", opts)
+	if err != nil {
+		return report, err
+	}
+	_, err = second.withHostileLoad(ctx, func() (err error) {
+		report.Neighbour, err = r.measurePhase(ctx, "load on another server", 0)
+		return err
+	})
+	return report, err
 }
 
-// newSiege starts a server in dir that has all the users who come.
-func newHostileRun(ctx context.Context, opts SiegeOptions, dir string) (*hostileRun, error) {
-	s := &hostileRun{opts: opts, log: &countingLog{to: opts.Log}, start: time.Now()}
-	s.server = &statuswireServer{binary: opts.Statuswire, dir: dir}
-	if err := s.server.configure(proxyProtocolSettings); err != nil {
+// startHostileRun starts a server and creates its conversations. The server has the default
+// limits, and expects PROXY headers so that one machine can simulate many networks.
+func (e *env) startHostileRun(ctx context.Context, name string, opts SiegeOptions) (*hostileRun, error) {
+	r := &hostileRun{opts: opts, env: e, server: e.newStatuswire(name, opts.Statuswire, 0), log: &countingLog{out: e.log}, start: time.Now()}
+	r.server.log = r.log
+	if err := r.server.start(trustLoopback + "proxy_protocol: true\n"); err != nil {
 		return nil, err
 	}
-	if err := s.server.launch(s.log); err != nil {
-		return nil, err
-	}
-	if err := s.populate(ctx); err != nil {
-		s.server.close()
-		return nil, err
-	}
-	return s, nil
+	return r, r.populate(ctx)
 }
 
-// run is the calm, the siege, the rest, and the siege of a neighbour in the directory of
-// that name.
-func (s *hostileRun) run(ctx context.Context, report *SiegeReport, neighbour string) error {
-	good, err := s.openLegitClients()
+// measureUnderLoad runs the phase with hostile load, and measures its effect on the server's
+// memory, log and audit records.
+func (r *hostileRun) measureUnderLoad(ctx context.Context, report *SiegeReport) (err error) {
+	if report.Before, err = r.server.child.rss(); err != nil {
+		return err
+	}
+	logged := r.log.bytes.Load()
+	report.Attempts, err = r.withHostileLoad(ctx, func() (err error) {
+		report.Peak, err = r.server.child.peakRSS(func() (err error) {
+			report.Siege, err = r.measurePhase(ctx, "hostile load", r.opts.Changes)
+			return err
+		})
+		return err
+	})
 	if err != nil {
 		return err
 	}
-	defer good.close()
-	if report.Calm, err = s.phase(ctx, good, nil); err != nil {
+	if report.After, err = r.server.child.rssAfter(ctx, r.opts.Rest); err != nil {
 		return err
 	}
-	fmt.Fprintf(s.opts.Log, "no hostile load: %+v\n", report.Calm)
-	if report.Before, err = s.server.child.rss(); err != nil {
-		return err
-	}
-
-	logged := s.log.bytes.Load()
-	strangers, err := s.besiege(ctx)
-	if err != nil {
-		return err
-	}
-	besieged, lift := context.WithCancel(ctx)
-	peak := s.watchMemory(besieged)
-	report.Siege, err = s.phase(ctx, good, s.changeAccess)
-	lift()
-	report.Peak = <-peak
-	attempts, ended := strangers.lift()
-	if err := errors.Join(err, ended); err != nil {
-		return err
-	}
-	report.Attempts = attempts
-	fmt.Fprintf(s.opts.Log, "hostile load: %+v\n", report.Siege)
-
-	if err := sleep(ctx, s.opts.Rest); err != nil {
-		return err
-	}
-	report.LogBytes = int(s.log.bytes.Load() - logged)
-	if report.After, err = s.server.child.rss(); err != nil {
-		return err
-	}
-	if report.Recorded, err = s.countAuditRecords(ctx); err != nil {
-		return err
-	}
-	report.Neighbour, err = s.besideNeighbour(ctx, good, neighbour)
+	report.LogBytes = int(r.log.bytes.Load() - logged)
+	report.Recorded, err = r.countAuditRecords(ctx)
 	return err
 }
 
-// besideNeighbour measures the good browsers while the strangers besiege another server
-// of this machine: what they lose then is what two servers and the strangers' own
-// process take of its cores, and no server's fault.
-func (s *hostileRun) besideNeighbour(ctx context.Context, good *legitClients, dir string) (p SiegePhase, err error) {
-	neighbour, err := newHostileRun(ctx, s.opts, dir)
+// withHostileLoad sends hostile load to the server while work runs, and returns the counts of
+// the attempts. With SiegeOptions.Self the load comes from a separate process, so that it does
+// not delay the goroutines that measure.
+func (r *hostileRun) withHostileLoad(ctx context.Context, work func() error) (attempts map[string]int, err error) {
+	spec, err := r.hostileSpec()
 	if err != nil {
-		return p, err
+		return nil, err
 	}
-	defer neighbour.server.close()
-	strangers, err := neighbour.besiege(ctx)
+	if r.opts.Self == "" {
+		stop := spec.start(ctx)
+		err = work()
+		return stop(), err
+	}
+	// Real attackers have their own machines. SCHED_IDLE (see sched(7)) gives the process only
+	// spare CPU time and preempts it as soon as another wakes. With nice 19 it could finish its
+	// time slice, which is longer than a delivery.
+	p, err := r.env.startClientProcess(spec, "chrt", "--idle", "0", r.opts.Self, "serve", hostileMode)
 	if err != nil {
-		return p, err
+		return nil, err
 	}
-	p, err = s.phase(ctx, good, nil)
-	_, ended := strangers.lift()
-	fmt.Fprintf(s.opts.Log, "load on another server: %+v\n", p)
-	return p, errors.Join(err, ended)
+	if err := work(); err != nil {
+		return nil, err
+	}
+	line, err := p.finish()
+	err = cmp.Or(err, json.Unmarshal([]byte(line), &attempts))
+	return attempts, err
 }
 
-// phase is one time of good browsers. meanwhile, if there is one, runs beside them.
-func (s *hostileRun) phase(ctx context.Context, good *legitClients, meanwhile func(context.Context) error) (p SiegePhase, err error) {
-	ctx, cancel := context.WithTimeout(ctx, s.opts.Duration+2*deliveryTimeout)
+// measurePhase publishes and logs in for one phase, and makes the given number of access changes.
+func (r *hostileRun) measurePhase(ctx context.Context, name string, changes int) (p SiegePhase, err error) {
+	ctx, cancel := context.WithTimeout(ctx, r.opts.Duration+2*deliveryTimeout)
 	defer cancel()
-	w, err := newWatch(s.server.process())
-	if err != nil {
-		return p, err
-	}
-	side := make(chan error, 2)
-	logins := &goodLogins{siege: s}
-	ending, end := context.WithTimeout(ctx, s.opts.Duration)
-	defer end()
-	go func() { side <- logins.run(ending) }()
-	go func() {
-		if meanwhile == nil {
-			side <- nil
-			return
+	used, err := r.server.child.measure(func() error {
+		phaseCtx, cancel := context.WithTimeout(ctx, r.opts.Duration)
+		defer cancel()
+		var background errgroup.Group
+		background.Go(func() error { return r.measureLogins(phaseCtx, &p) })
+		background.Go(func() error { return r.changeAccess(ctx, changes) })
+		r.clients.reset(r.sent)
+		err := publishUntilDone(phaseCtx, r.opts.Rate, r.sent, func(conversation, number int) error {
+			return r.server.publishOn(subjectOf(conversation), appendStatus(nil, time.Since(r.start), number))
+		})
+		if err := errors.Join(err, background.Wait(), r.server.flush(ctx)); err != nil {
+			return err
 		}
-		side <- meanwhile(ctx)
-	}()
-	good.reset(s.sent)
-	err = s.publish(ending)
-	err = errors.Join(err, <-side, <-side)
+		r.clients.awaitDeliveries(ctx, r.sent)
+		return r.clients.failure.Err()
+	})
 	if err != nil {
 		return p, err
 	}
-	if err := s.server.flush(ctx); err != nil {
-		return p, err
-	}
-	p.Missing = good.await(ctx, s.sent)
-	took, err := w.stop()
-	if err != nil {
-		return p, err
-	}
-	latencies, disconnects, err := good.results()
-	if err != nil {
-		return p, err
-	}
-	p.Deliveries, p.Disconnects = len(latencies), disconnects
-	p.Delivery.Others = took.others + took.stolen
-	p.Delivery.P50, p.Delivery.P99 = percentiles(latencies)
-	if len(latencies) > 0 {
-		p.Delivery.Max = latencies[len(latencies)-1]
-	}
-	p.CPU = took.server
-	p.Logins, p.Refused = len(logins.took), logins.refused
-	p.LoginP50, _ = percentiles(logins.took)
-	if len(logins.took) > 0 {
-		p.LoginMax = logins.took[len(logins.took)-1]
-	}
+	latencies, missing := r.clients.results(r.sent)
+	summary := summarize(latencies)
+	p.Delivery = Delivery{summary.p50, summary.p99, summary.max, used.others + used.stolen}
+	p.Deliveries, p.Missing, p.Disconnects, p.CPU = len(latencies), missing, int(r.clients.disconnects.Load()), used.cpu
+	r.env.logf("%s: %+v", name, p)
 	return p, nil
 }
 
-// publish sends statuses to the conversations in turn, at the rate, until the context ends.
-func (s *hostileRun) publish(ctx context.Context) error {
-	start := time.Now()
-	for n := 0; ; n++ {
-		select {
-		case <-time.After(time.Until(start.Add(time.Duration(n) * time.Second / time.Duration(s.opts.Rate)))):
-		case <-ctx.Done():
-			return nil
-		}
-		c := n % len(s.sent)
-		if err := s.server.publishOn(subjectOf(c), appendStatus(nil, time.Since(s.start), s.sent[c])); err != nil {
-			return err
-		}
-		s.sent[c]++
-	}
-}
-
-// watchMemory looks at the server's memory until the context ends, and sends the most.
-func (s *hostileRun) watchMemory(ctx context.Context) <-chan int {
-	peak := make(chan int, 1)
-	go func() { // ends with the context
-		most := 0
-		for ctx.Err() == nil {
-			if rss, err := s.server.child.rss(); err == nil {
-				most = max(most, rss)
-			}
-			time.Sleep(memoryInterval)
-		}
-		peak <- most
-	}()
-	return peak
-}
-
-// countingLog counts what the server logs.
+// countingLog counts the bytes that the server logs.
 type countingLog struct {
-	to    io.Writer
+	out   io.Writer
 	bytes atomic.Int64
 }
 
 func (l *countingLog) Write(p []byte) (int, error) {
 	l.bytes.Add(int64(len(p)))
-	return l.to.Write(p)
+	return l.out.Write(p)
 }

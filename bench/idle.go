@@ -1,43 +1,42 @@
 package bench
 
 import (
-	"errors"
+	"cmp"
 	"fmt"
 	"io"
 	"slices"
-	"text/tabwriter"
 	"time"
 )
 
-// IdleOptions are the settings of a run that holds sockets on which nothing happens.
+// IdleOptions configure RunIdle.
 type IdleOptions struct {
-	// Rows are the crowds that are held, each by servers that were started for it.
+	// Rows are the workloads. The servers are restarted for each row and round.
 	Rows []IdleRow
-	// Rounds is how often.
+	// Rounds is the number of measurements of each row.
 	Rounds int
-	// Servers are those that hold them, in the order of the report, beside Before:
-	// Centrifugo, Statuswire, or both.
+	// Servers lists the servers to measure in addition to Before, in the order of the report:
+	// Centrifugo, Statuswire or both.
 	Servers []string
-	// Statuswire and Centrifugo are the paths of the binaries, Before that of another
-	// one of Statuswire, measured as well; "" for none.
+	// Statuswire and Centrifugo are the paths of the binaries. Before is the optional path of a
+	// second Statuswire binary to compare with.
 	Statuswire, Centrifugo, Before string
-	// Self is the program that becomes a crowd when it is called with the arguments
-	// "serve" and "crowd", and answers them by calling Serve.
+	// Self is the path of a program that passes the arguments after "serve" to Serve. It is run
+	// as "serve crowd" to hold the sockets.
 	Self string
-	// Log takes what is going on, and what the servers say. Nil discards it.
+	// Log receives progress and the server logs. Nil discards them.
 	Log io.Writer
 }
 
-// IdleRow is one crowd.
+// IdleRow is a workload of idle sockets.
 type IdleRow struct {
 	Name              string
-	Sockets, Subjects int // each socket has one subject, and each subject as many sockets as the others
-	// Hold is how long the sockets stay, and After how long after their end the memory
-	// is looked at.
+	Sockets, Subjects int // the sockets are divided evenly among the subjects
+	// Hold is how long the sockets stay open. After is the delay between closing them and the
+	// last memory reading.
 	Hold, After time.Duration
 }
 
-// IdleRows are the crowds that docs/reference/benchmarks.md shows.
+// IdleRows returns the workloads shown in docs/reference/benchmarks.md.
 func IdleRows() []IdleRow {
 	return []IdleRow{
 		{Name: "one", Sockets: 2000, Subjects: 1, Hold: 30 * time.Second, After: 10 * time.Second},
@@ -46,7 +45,7 @@ func IdleRows() []IdleRow {
 	}
 }
 
-// DefaultIdle is what docs/reference/benchmarks.md shows.
+// DefaultIdle returns the options used for docs/reference/benchmarks.md.
 func DefaultIdle() IdleOptions {
 	return IdleOptions{Rows: IdleRows(), Rounds: 3, Servers: []string{Centrifugo, Statuswire}}
 }
@@ -55,16 +54,11 @@ func (r IdleRow) workload() Row {
 	return Row{Name: r.Name, Sockets: r.Sockets, Subjects: r.Subjects, Rate: 1}
 }
 
-// Validate says what is missing or out of range.
+// Validate reports the first option that is missing or out of range.
 func (o IdleOptions) Validate() error {
 	for _, row := range o.Rows {
-		if err := row.workload().Validate(); err != nil {
+		if err := cmp.Or(row.workload().Validate(), checkDuration("hold", row.Hold, 0), checkDuration("after", row.After, 0)); err != nil {
 			return fmt.Errorf("%s: %w", row.Name, err)
-		}
-		for _, d := range []time.Duration{row.Hold, row.After} {
-			if d < 0 || d > time.Hour {
-				return fmt.Errorf("%s: %v: use 0s to 1h", row.Name, d)
-			}
 		}
 	}
 	for _, name := range o.Servers {
@@ -72,108 +66,62 @@ func (o IdleOptions) Validate() error {
 			return fmt.Errorf("unknown server %q: use %s or %s", name, Statuswire, Centrifugo)
 		}
 	}
-	switch {
-	case len(o.Rows) == 0:
-		return errors.New("no workload selected")
-	case len(o.Servers) == 0:
-		return errors.New("no server selected")
-	case o.Statuswire == "" && slices.Contains(o.Servers, Statuswire):
-		return errors.New("no binary to measure: build it with `make build`")
-	case o.Centrifugo == "" && slices.Contains(o.Servers, Centrifugo):
-		return errNoCentrifugo
-	case o.Self == "":
-		return errors.New("no executable for the client process (Self is empty)")
-	case o.Rounds < 1 || o.Rounds > 1000:
-		return fmt.Errorf("%d rounds: use 1 to 1000", o.Rounds)
-	}
-	return nil
+	return cmp.Or(
+		require(len(o.Rows) > 0, "no workload selected"),
+		require(len(o.Servers) > 0, "no server selected"),
+		requireStatuswire(o.Statuswire != "" || !slices.Contains(o.Servers, Statuswire)),
+		requireCentrifugo(o.Centrifugo != "" || !slices.Contains(o.Servers, Centrifugo)),
+		require(o.Self != "", "no executable for the client process (Self is empty)"),
+		checkRounds(o.Rounds))
 }
 
-func (o IdleOptions) servers() []string {
-	if o.Before == "" {
-		return o.Servers
-	}
-	return append(slices.Clone(o.Servers), Before)
-}
-
-// IdleReport is what a run has found.
+// IdleReport is the result of RunIdle.
 type IdleReport struct {
 	Options IdleOptions
 	Crowds  []IdleCrowd
 }
 
-// IdleCrowd is what one row took of one server.
+// IdleCrowd holds the results of one workload on one server.
 type IdleCrowd struct {
 	Row    IdleRow
 	Server string
 	Rounds []IdleMeasurement
 }
 
-// IdleMeasurement is one round.
+// IdleMeasurement is the result of one round.
 type IdleMeasurement struct {
-	// Resident memory of the server in bytes: before the first socket came, when all
-	// had been there for a while, and some time after they were gone.
+	// Resident memory of the server in bytes: before the sockets are opened, at the end of
+	// IdleRow.Hold, and at the end of IdleRow.After.
 	Before, Held, After int
-	PerLogin            time.Duration // CPU time of the server's process for one socket that comes
-	Busy                float64       // CPU time while nothing happens, 1 is a whole processor
+	PerLogin            time.Duration // the server's CPU time per opened socket
+	Busy                float64       // the server's CPU usage while the sockets are idle; 1 is one core
 }
 
-// Print writes the report as a table of Markdown.
+func (m IdleMeasurement) heldMiB() float64   { return float64(m.Held) / (1 << 20) }
+func (m IdleMeasurement) growthKiB() float64 { return float64(m.Held-m.Before) / 1024 }
+
+// Print writes the report as a Markdown table. It then compares the two Statuswire binaries, if
+// both were measured.
 func (r IdleReport) Print(w io.Writer) error {
 	fmt.Fprintf(w, "idle sockets (%d rounds)\n\n", r.Options.Rounds)
-	t := tabwriter.NewWriter(w, 0, 0, 1, ' ', 0)
-	fmt.Fprintln(t, "| row\t| sockets\t| subjects\t| held s\t| server\t| KiB per socket\t| MiB before\t| MiB held\t| MiB after\t| s after\t| ms CPU per login\t| CPU while held\t|")
-	fmt.Fprintln(t, "|---\t|---\t|---\t|---\t|---\t|---\t|---\t|---\t|---\t|---\t|---\t|---\t|")
+	t := newTable(w, "row | sockets | subjects | held s | server | KiB per socket | MiB before | MiB held | MiB after | s after | ms CPU per login | CPU while held")
 	for _, c := range r.Crowds {
-		of := func(figure func(IdleMeasurement) float64) spread {
-			return spreadOf(figuresOf(c.Rounds, figure))
-		}
-		mebibytes := func(figure func(IdleMeasurement) int) float64 {
-			return of(func(m IdleMeasurement) float64 { return float64(figure(m)) / (1 << 20) }).median
-		}
-		socket := of(func(m IdleMeasurement) float64 { return float64(m.Held-m.Before) / float64(c.Row.Sockets) / 1024 })
-		fmt.Fprintf(t, "| %s\t| %d\t| %d\t| %.0f\t| %s\t| %.1f (%.1f-%.1f)\t| %.0f\t| %.0f\t| %.0f\t| %.0f\t| %.2f\t| %.1f %%\t|\n",
-			c.Row.Name, c.Row.Sockets, c.Row.Subjects, c.Row.Hold.Seconds(), c.Server,
-			socket.median, socket.min, socket.max,
-			mebibytes(func(m IdleMeasurement) int { return m.Before }),
-			mebibytes(func(m IdleMeasurement) int { return m.Held }),
-			mebibytes(func(m IdleMeasurement) int { return m.After }),
-			c.Row.After.Seconds(),
-			of(func(m IdleMeasurement) float64 { return micros(m.PerLogin) / 1000 }).median,
-			100*of(func(m IdleMeasurement) float64 { return m.Busy }).median)
+		t.row("%s | %d | %d | %.0f | %s | %s | %.0f | %.0f | %.0f | %.0f | %.2f | %.1f %%", c.Row.Name, c.Row.Sockets, c.Row.Subjects, c.Row.Hold.Seconds(), c.Server,
+			spreadOf(c.Rounds, func(m IdleMeasurement) float64 { return m.growthKiB() / float64(c.Row.Sockets) }).format(1),
+			medianOf(c.Rounds, func(m IdleMeasurement) float64 { return float64(m.Before) / (1 << 20) }),
+			medianOf(c.Rounds, IdleMeasurement.heldMiB),
+			medianOf(c.Rounds, func(m IdleMeasurement) float64 { return float64(m.After) / (1 << 20) }), c.Row.After.Seconds(),
+			medianOf(c.Rounds, func(m IdleMeasurement) float64 { return millis(m.PerLogin) }),
+			medianOf(c.Rounds, func(m IdleMeasurement) float64 { return 100 * m.Busy }))
 	}
-	if err := t.Flush(); err != nil {
-		return err
-	}
-	return r.printRatios(w)
-}
-
-// printRatios compares the two Statuswire binaries, if both were measured.
-func (r IdleReport) printRatios(w io.Writer) error {
 	for _, before := range r.Crowds {
 		for _, now := range r.Crowds {
-			if before.Server != Before || now.Server != Statuswire || before.Row != now.Row {
-				continue
-			}
-			ratio := func(bytes func(IdleMeasurement) float64) float64 {
-				return spreadOf(figuresOf(now.Rounds, bytes)).median / spreadOf(figuresOf(before.Rounds, bytes)).median
-			}
-			if _, err := fmt.Fprintf(w, "\n%s: %.2f × before per socket, %.2f × before in total\n", now.Row.Name,
-				ratio(func(m IdleMeasurement) float64 { return float64(m.Held - m.Before) }),
-				ratio(func(m IdleMeasurement) float64 { return float64(m.Held) })); err != nil {
-				return err
+			if before.Server == Before && now.Server == Statuswire && before.Row == now.Row {
+				fmt.Fprintf(t, "\n%s: %.2f × before per socket, %.2f × before in total\n", now.Row.Name,
+					medianOf(now.Rounds, IdleMeasurement.growthKiB)/medianOf(before.Rounds, IdleMeasurement.growthKiB),
+					medianOf(now.Rounds, IdleMeasurement.heldMiB)/medianOf(before.Rounds, IdleMeasurement.heldMiB))
 			}
 		}
 	}
-	return nil
-}
-
-// crowdOf is where the round of the row and the server is entered.
-func (r *IdleReport) entry(row IdleRow, server string) *IdleCrowd {
-	i := slices.IndexFunc(r.Crowds, func(c IdleCrowd) bool { return c.Row.Name == row.Name && c.Server == server })
-	if i < 0 {
-		i = len(r.Crowds)
-		r.Crowds = append(r.Crowds, IdleCrowd{Row: row, Server: server})
-	}
-	return &r.Crowds[i]
+	return t.Flush()
 }

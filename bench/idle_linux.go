@@ -3,137 +3,85 @@ package bench
 import (
 	"cmp"
 	"context"
-	"errors"
 	"fmt"
 	"io"
-	"path/filepath"
 	"time"
+
+	"github.com/statuswire/statuswire/internal/ops/loadtest"
 )
 
-// RunIdle holds the crowds and returns what they took. Everything that it starts has
-// ended when it returns. The servers hold theirs at the same time: what is measured
-// is memory, and each one's own CPU time.
+// RunIdle measures the memory and CPU time of idle sockets. The servers run at the same time,
+// because neither figure depends on the other servers.
 func RunIdle(ctx context.Context, opts IdleOptions) (report IdleReport, err error) {
 	report.Options = opts
 	if err := opts.Validate(); err != nil {
 		return report, err
 	}
-	opts.Log = cmp.Or(opts.Log, io.Discard)
-	dir, remove, err := scratch()
-	if err != nil {
-		return report, err
-	}
-	defer remove(&err)
+	names := Options{Servers: opts.Servers, Before: opts.Before}.servers()
 	for _, row := range opts.Rows {
+		results := make([]IdleCrowd, len(names))
 		for round := range opts.Rounds {
-			if err := report.round(ctx, opts, row, round, filepath.Join(dir, fmt.Sprint(row.Name, round))); err != nil {
-				return report, fmt.Errorf("%s, round %d: %w", row.Name, round+1, err)
+			err := loadtest.ForEach(ctx, len(names), len(names), func(ctx context.Context, i int) error {
+				m, err := measureIdle(ctx, opts, row, names[i])
+				if err != nil {
+					return fmt.Errorf("%s, round %d: %s: %w", row.Name, round+1, names[i], err)
+				}
+				results[i] = IdleCrowd{row, names[i], append(results[i].Rounds, m)}
+				return nil
+			})
+			if err != nil {
+				return report, err
+			}
+			for _, result := range results {
+				fmt.Fprintf(cmp.Or(opts.Log, io.Discard), "round %d %s %-10s %+v\n", round+1, row.Name, result.Server, result.Rounds[round])
 			}
 		}
+		report.Crowds = append(report.Crowds, results...)
 	}
 	return report, nil
 }
 
-func (r *IdleReport) round(ctx context.Context, opts IdleOptions, row IdleRow, round int, dir string) error {
-	ctx, cancel := context.WithCancel(ctx)
-	defer cancel()
-	type outcome struct {
-		m   IdleMeasurement
-		err error
+// measureIdle runs one round on a new process of the named server.
+func measureIdle(ctx context.Context, opts IdleOptions, row IdleRow, name string) (m IdleMeasurement, err error) {
+	e, err := newEnv(opts.Validate, opts.Log)
+	if err != nil {
+		return m, err
 	}
-	names := opts.servers()
-	outcomes := make([]chan outcome, len(names))
-	for i, name := range names {
-		outcomes[i] = make(chan outcome, 1)
-		go func() { // ends with the row
-			m, err := holdCrowd(ctx, opts, row, name, filepath.Join(dir, name))
-			if err != nil {
-				cancel() // there is no use in the others
-			}
-			outcomes[i] <- outcome{m, err}
-		}()
+	defer e.close(&err)
+	s, err := e.startServer(ctx, name, Options{Row: row.workload(), Statuswire: opts.Statuswire, Centrifugo: opts.Centrifugo, Before: opts.Before})
+	if err != nil {
+		return m, err
 	}
-	var errs []error
-	for i, name := range names {
-		o := <-outcomes[i]
-		if o.err != nil {
-			errs = append(errs, fmt.Errorf("%s: %w", name, o.err))
-			continue
+	spec, err := s.socketSpec(row.workload())
+	if err != nil {
+		return m, err
+	}
+	if m.Before, err = s.process().rssAfter(ctx, settleTime); err != nil {
+		return m, err
+	}
+	var clients *process
+	opening, err := s.process().measure(func() (err error) {
+		if clients, err = e.startClientProcess(spec, opts.Self, "serve", socketsMode); err != nil {
+			return err
 		}
-		fmt.Fprintf(opts.Log, "round %d %s %-10s %+v\n", round+1, row.Name, name, o.m)
-		c := r.entry(row, name)
-		c.Rounds = append(c.Rounds, o.m)
-	}
-	return errors.Join(errs...)
-}
-
-// host is a server that can be told of as a place for a crowd.
-type host interface {
-	process() *process
-	socketSpec(row Row) (socketSpec, error)
-	close()
-}
-
-func startHost(ctx context.Context, opts IdleOptions, row Row, name, dir string) (host, error) {
-	s, err := startServer(ctx, name, Options{
-		Row: row, Statuswire: opts.Statuswire, Centrifugo: opts.Centrifugo, Before: opts.Before, Log: opts.Log,
-	}, dir)
-	if err != nil {
-		return nil, err
-	}
-	return s.(host), nil // IdleOptions.Validate lets no others through
-}
-
-// holdCrowd is one round of one server.
-func holdCrowd(ctx context.Context, opts IdleOptions, row IdleRow, name, dir string) (m IdleMeasurement, err error) {
-	server, err := startHost(ctx, opts, row.workload(), name, dir)
+		defer context.AfterFunc(ctx, func() { _ = clients.cmd.Process.Kill() })()
+		line, err := clients.line()
+		return cmp.Or(ctx.Err(), err, require(line == socketsOpened, "client process: %s", line))
+	})
 	if err != nil {
 		return m, err
 	}
-	defer server.close()
-	order, err := server.socketSpec(row.workload())
+	holding, err := s.process().measure(func() (err error) {
+		m.Held, err = s.process().rssAfter(ctx, row.Hold)
+		return err
+	})
 	if err != nil {
 		return m, err
 	}
-	if err := sleep(ctx, settleTime); err != nil {
-		return m, err
+	m.PerLogin, m.Busy = opening.cpu/time.Duration(row.Sockets), holding.cores()
+	if line, err := clients.finish(); line != socketsClosed {
+		return m, cmp.Or(err, fmt.Errorf("client process: %s", line))
 	}
-	if m.Before, err = server.process().rss(); err != nil {
-		return m, err
-	}
-	w, err := newWatch(server.process())
-	if err != nil {
-		return m, err
-	}
-	crowd, err := startSocketProcess(ctx, opts, order)
-	if err != nil {
-		return m, err
-	}
-	defer crowd.stop()
-	took, err := w.stop()
-	if err != nil {
-		return m, err
-	}
-	m.PerLogin = took.server / time.Duration(row.Sockets)
-	if w, err = newWatch(server.process()); err != nil {
-		return m, err
-	}
-	if err := sleep(ctx, row.Hold); err != nil {
-		return m, err
-	}
-	if m.Held, err = server.process().rss(); err != nil {
-		return m, err
-	}
-	if took, err = w.stop(); err != nil {
-		return m, err
-	}
-	m.Busy = float64(took.server) / float64(took.wall)
-	if err := crowd.leave(); err != nil {
-		return m, err
-	}
-	if err := sleep(ctx, row.After); err != nil {
-		return m, err
-	}
-	m.After, err = server.process().rss()
+	m.After, err = s.process().rssAfter(ctx, row.After)
 	return m, err
 }

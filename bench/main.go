@@ -10,16 +10,16 @@ import (
 	"syscall"
 )
 
-// Main is the main function of the command with the name: it runs until it is done
-// or interrupted.
+// Main calls run with the command-line arguments and a context that SIGINT and SIGTERM cancel.
+// It then exits as Exit does.
 func Main(name string, run func(ctx context.Context, args []string) error) {
 	ctx, stop := signal.NotifyContext(context.Background(), syscall.SIGINT, syscall.SIGTERM)
 	defer stop()
 	Exit(name, run(ctx, os.Args[1:]))
 }
 
-// Exit ends the command with the name: with 1 and the error, if there is one. To ask
-// for help is none.
+// Exit prints err with the command's name and exits with status 1. If err is nil or
+// flag.ErrHelp, it exits with status 0.
 func Exit(name string, err error) {
 	if err != nil && !errors.Is(err, flag.ErrHelp) {
 		fmt.Fprintln(os.Stderr, name+":", err)

@@ -7,9 +7,9 @@ import (
 	"testing"
 )
 
-// BenchmarkReadBlock reads a file of the size of a block of nats-server's store,
-// which it reads in one piece, into memory that the process has not used before
-// and into memory that it has: what the first replay pays to this machine.
+// BenchmarkReadBlock reads a file the size of a nats-server store block, which nats-server reads
+// in one call. It compares newly mapped memory with memory that was used before. The difference
+// is the extra cost of the first replay on this machine.
 func BenchmarkReadBlock(b *testing.B) {
 	const size = 8 << 20
 	path := filepath.Join(b.TempDir(), "block")

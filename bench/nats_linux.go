@@ -1,16 +1,18 @@
 package bench
 
 import (
+	"context"
 	"fmt"
 	"io"
 	"strings"
 	"time"
 
 	natsserver "github.com/nats-io/nats-server/v2/server"
+	"github.com/nats-io/nats.go"
 )
 
-// serveNATS is a nats-server with nothing but its WebSocket listener: no login, no
-// store, no TLS, no compression.
+// serveNATS runs a plain nats-server with a WebSocket listener, without authentication, storage,
+// TLS or compression.
 func serveNATS(stdin io.Reader, stdout io.Writer) error {
 	srv, err := natsserver.NewServer(&natsserver.Options{
 		Host:      "127.0.0.1",
@@ -24,12 +26,49 @@ func serveNATS(stdin io.Reader, stdout io.Writer) error {
 	}
 	srv.Start()
 	defer srv.Shutdown()
-	const patience = 10 * time.Second
-	if !srv.ReadyForConnections(patience) {
-		return fmt.Errorf("nats-server is not ready after %v", patience)
+	const timeout = 10 * time.Second
+	if !srv.ReadyForConnections(timeout) {
+		return fmt.Errorf("nats-server is not ready after %v", timeout)
 	}
-	fmt.Fprintln(stdout, srv.ClientURL())
 	fmt.Fprintln(stdout, strings.TrimPrefix(srv.WebsocketURL(), "ws://"))
-	waitForEnd(stdin)
+	fmt.Fprintln(stdout, srv.ClientURL())
+	waitForEOF(stdin)
 	return nil
 }
+
+// natsServer is the publisher's side of serveNATS.
+type natsServer struct {
+	child    *process
+	address  string
+	subjects int
+	nc       *nats.Conn
+}
+
+func (e *env) startNATS(opts Options) (server, error) {
+	p, address, url, err := e.startServerProcess(opts.Self, RawNATS)
+	if err != nil {
+		return nil, err
+	}
+	nc, err := nats.Connect(url)
+	if err != nil {
+		return nil, err
+	}
+	e.onStop(nc.Close)
+	return &natsServer{p, address, opts.Row.Subjects, nc}, nil
+}
+
+func (s *natsServer) process() *process { return s.child }
+
+func (s *natsServer) socketSpec(row Row) (socketSpec, error) {
+	return socketSpec{Server: RawNATS, Address: s.address, Row: row}, nil
+}
+
+// publish adds the headers of a stored status, so that clients receive the same bytes as from
+// Statuswire.
+func (s *natsServer) publish(number int, payload []byte) error {
+	sequence, last := sequenceHeaders(number, s.subjects)
+	header := nats.Header{"Nats-Last-Sequence": {last}, "Nats-Sequence": {sequence}}
+	return s.nc.PublishMsg(&nats.Msg{Subject: subjectOf(number % s.subjects), Header: header, Data: payload})
+}
+
+func (s *natsServer) flush(ctx context.Context) error { return s.nc.FlushWithContext(ctx) }

@@ -1,19 +1,19 @@
 package bench
 
 import (
-	"errors"
+	"cmp"
 	"fmt"
 	"io"
 	"slices"
 	"time"
 )
 
-// Names of the servers, in the order of the report.
+// Server names, for Options.Servers and in reports.
 const (
-	Floor           = "floor"
+	Floor           = "floor" // the baseline: only write(2) of the same bytes
 	RawNATS         = "nats"
 	Statuswire      = "statuswire"
-	Before          = "before" // another binary of Statuswire
+	Before          = "before" // a second Statuswire binary
 	Centrifugo      = "centrifugo"
 	CentrifugoRedis = "centrifugo-redis"
 	Compressed      = "compressed" // Statuswire with permessage-deflate
@@ -22,16 +22,16 @@ const (
 	NDJSON          = "ndjson"     // Statuswire, published to with NDJSON streams
 )
 
-// Row is one kind of traffic.
+// Row is a workload.
 type Row struct {
 	Name        string
 	Sockets     int
-	Subjects    int // a message goes to one of them in turn; each socket has one
-	Rate        int // messages a second, all subjects together
+	Subjects    int // messages go to the subjects round-robin; each socket subscribes to one
+	Rate        int // total messages per second
 	StatusBytes int // statuses are padded to this size; 0 leaves them at 185 bytes
 }
 
-// Rows are the kinds of traffic that docs/reference/benchmarks.md shows.
+// Rows returns the delivery workloads shown in docs/reference/benchmarks.md.
 func Rows() []Row {
 	return []Row{
 		{Name: "fanout", Sockets: 1000, Subjects: 1, Rate: 50},
@@ -40,8 +40,11 @@ func Rows() []Row {
 	}
 }
 
-// deliveries is how many sockets get one message. Validate keeps it whole.
-func (r Row) deliveries() int { return r.Sockets / r.Subjects }
+// socketsPerSubject is also the number of deliveries per message. Validate ensures that the
+// division has no remainder.
+func (r Row) socketsPerSubject() int { return r.Sockets / r.Subjects }
+
+func (r Row) messagesIn(d time.Duration) int { return int(float64(r.Rate) * d.Seconds()) }
 
 func (r Row) String() string {
 	if r.Subjects == 1 {
@@ -50,59 +53,56 @@ func (r Row) String() string {
 	return fmt.Sprintf("%s: %d msg/s on %d subjects, %d sockets", r.Name, r.Rate, r.Subjects, r.Sockets)
 }
 
-// Validate says what is out of range.
+// Validate reports the first value that is out of range.
 func (r Row) Validate() error {
-	switch {
-	case r.Sockets < 1 || r.Sockets > 10_000:
-		return fmt.Errorf("%d sockets: use 1 to 10000", r.Sockets)
-	case r.Subjects < 1 || r.Sockets%r.Subjects != 0:
-		return fmt.Errorf("%d subjects for %d sockets: the sockets must divide evenly among the subjects", r.Subjects, r.Sockets)
-	case r.StatusBytes < 0 || r.StatusBytes > 4096:
-		return fmt.Errorf("statuses of %d bytes: use at most 4096", r.StatusBytes)
-	case r.Rate < 1 || r.Rate > 100_000:
-		return fmt.Errorf("%d messages per second: use 1 to 100000", r.Rate)
-	}
-	return nil
+	return cmp.Or(
+		checkRange(r.Sockets, "sockets", 1, 10_000),
+		require(r.Subjects >= 1 && r.Sockets%r.Subjects == 0, "%d subjects for %d sockets: the sockets must divide evenly among the subjects", r.Subjects, r.Sockets),
+		checkRange(r.StatusBytes, "bytes per status", 0, 4096),
+		checkRange(r.Rate, "messages per second", 1, 100_000))
 }
 
-// Options are the settings of one run.
+// Options configure Run, RunPublish and RunTracing.
 type Options struct {
-	// Row is the traffic.
+	// Row is the workload.
 	Row Row
-	// Servers are those that are measured, in the order of the report, beside Before.
-	// None: Floor, RawNATS and Statuswire.
+	// Servers lists the servers to measure in addition to Before, in the order of the report.
+	// The default is Floor, RawNATS and Statuswire.
 	Servers []string
-	// Statuswire is the path of the binary that is measured.
+	// Statuswire is the path of the binary to measure.
 	Statuswire string
-	// Before is the path of another binary of Statuswire, measured as well; "" for
-	// none.
+	// Before is the optional path of a second Statuswire binary to compare with.
 	Before string
-	// Centrifugo is the path of its binary.
+	// Centrifugo is the path of the Centrifugo binary.
 	Centrifugo string
 	// Redis is the path of redis-server, for CentrifugoRedis.
 	Redis string
-	// TLS has the crowd come by TLS, which Statuswire and Centrifugo end themselves.
+	// TLS makes the clients connect over TLS, which Statuswire and Centrifugo terminate.
 	TLS bool
-	// Self is the program that becomes a floor or a nats-server when it is called
-	// with the arguments "serve" and a name, and answers them by calling Serve. Only
-	// these two need it.
+	// Self is the path of a program that passes the arguments after "serve" to Serve. Only Floor
+	// and RawNATS need it.
 	Self string
 	// Duration is how long each server is measured in each round.
 	Duration time.Duration
 	// WarmUp is how long each server gets the same traffic before the first round.
 	WarmUp time.Duration
-	// Rounds is how often each server is measured.
+	// Rounds is the number of measurements of each server.
 	Rounds int
-	// Log takes what is going on, and what the servers say. Nil discards it.
+	// Log receives progress and the server logs. Nil discards them.
 	Log io.Writer
-
-	variant string // the server's name, or "" for the defaults
 }
 
-// errNoCentrifugo is for a run that measures it.
-var errNoCentrifugo = errors.New("no Centrifugo binary: build it with `make .tools/bin/centrifugo`")
+// DefaultLatency returns the options of the latency benchmark in docs/reference/benchmarks.md.
+// Each subject has one socket, and the rate is too low for messages to be batched.
+func DefaultLatency() Options {
+	return Options{
+		Row:      Row{Name: "latency", Sockets: 1000, Subjects: 1000, Rate: 1000},
+		Servers:  []string{Centrifugo, Statuswire},
+		Duration: 10 * time.Second, WarmUp: 3 * time.Second, Rounds: 5,
+	}
+}
 
-// servers are all that are measured.
+// servers returns the names of all servers to measure.
 func (o Options) servers() []string {
 	names := o.Servers
 	if len(names) == 0 {
@@ -114,39 +114,37 @@ func (o Options) servers() []string {
 	return names
 }
 
-// Validate says what is missing or out of range.
+// binary returns the path of the Statuswire binary for the named server.
+func (o Options) binary(server string) string {
+	if server == Before {
+		return o.Before
+	}
+	return o.Statuswire
+}
+
+// Validate reports the first option that is missing or out of range.
 func (o Options) Validate() error {
 	return o.validate(Floor, RawNATS, Statuswire, Before, Centrifugo, CentrifugoRedis, Compressed, Phoenix)
 }
 
-// validate is Validate for a benchmark that supports the known servers.
-func (o Options) validate(known ...string) error {
-	if err := o.Row.Validate(); err != nil {
-		return err
-	}
+// validate is Validate for a benchmark that supports only the given servers.
+func (o Options) validate(supported ...string) error {
 	servers := o.servers()
 	for _, name := range servers {
-		if !slices.Contains(known, name) {
+		if !slices.Contains(supported, name) {
 			return fmt.Errorf("unknown server %q", name)
 		}
 	}
-	switch {
-	case o.TLS && (slices.Contains(servers, Floor) || slices.Contains(servers, RawNATS)):
-		return errors.New("only statuswire and centrifugo are measured over TLS")
-	case o.Statuswire == "":
-		return errors.New("no binary to measure: build it with `make build`")
-	case o.Centrifugo == "" && (slices.Contains(servers, Centrifugo) || slices.Contains(servers, CentrifugoRedis)):
-		return errNoCentrifugo
-	case o.Redis == "" && slices.Contains(servers, CentrifugoRedis):
-		return errors.New("no redis-server: install it with `make redis`")
-	case o.Self == "" && (slices.Contains(servers, Floor) || slices.Contains(servers, RawNATS)):
-		return errors.New("no executable for the baseline servers (Self is empty)")
-	case o.Duration < 100*time.Millisecond || o.Duration > time.Hour:
-		return fmt.Errorf("duration %v: use 100ms to 1h", o.Duration)
-	case o.WarmUp < 0 || o.WarmUp > time.Hour:
-		return fmt.Errorf("warm-up %v: use 0s to 1h", o.WarmUp)
-	case o.Rounds < 1 || o.Rounds > 1000:
-		return fmt.Errorf("%d rounds: use 1 to 1000", o.Rounds)
-	}
-	return nil
+	hasBaseline := slices.Contains(servers, Floor) || slices.Contains(servers, RawNATS)
+	hasRedis := slices.Contains(servers, CentrifugoRedis)
+	return cmp.Or(
+		o.Row.Validate(),
+		require(!o.TLS || !hasBaseline, "only statuswire and centrifugo are measured over TLS"),
+		requireStatuswire(o.Statuswire != ""),
+		requireCentrifugo(o.Centrifugo != "" || !hasRedis && !slices.Contains(servers, Centrifugo)),
+		require(o.Redis != "" || !hasRedis, "no redis-server: install it with `make redis`"),
+		require(o.Self != "" || !hasBaseline, "no executable for the baseline servers (Self is empty)"),
+		checkDuration("duration", o.Duration, 100*time.Millisecond),
+		checkDuration("warm-up", o.WarmUp, 0),
+		checkRounds(o.Rounds))
 }

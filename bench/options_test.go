@@ -13,13 +13,13 @@ func TestOptionsRejectInvalidValues(t *testing.T) {
 		t.Fatal(err)
 	}
 	for name, change := range map[string]func(*bench.Options){
-		"no sockets":              func(o *bench.Options) { o.Row.Sockets = 0 },
-		"subjects without socket": func(o *bench.Options) { o.Row.Subjects = 3 },
-		"no rate":                 func(o *bench.Options) { o.Row.Rate = 0 },
-		"no binary":               func(o *bench.Options) { o.Statuswire = "" },
-		"no program":              func(o *bench.Options) { o.Self = "" },
-		"no time":                 func(o *bench.Options) { o.Duration = 0 },
-		"no rounds":               func(o *bench.Options) { o.Rounds = 0 },
+		"no sockets":        func(o *bench.Options) { o.Row.Sockets = 0 },
+		"uneven subjects":   func(o *bench.Options) { o.Row.Subjects = 3 },
+		"no rate":           func(o *bench.Options) { o.Row.Rate = 0 },
+		"no binary":         func(o *bench.Options) { o.Statuswire = "" },
+		"no helper program": func(o *bench.Options) { o.Self = "" },
+		"zero duration":     func(o *bench.Options) { o.Duration = 0 },
+		"no rounds":         func(o *bench.Options) { o.Rounds = 0 },
 	} {
 		t.Run(name, func(t *testing.T) {
 			o := good
@@ -41,17 +41,17 @@ func TestIdleOptionsRejectInvalidValues(t *testing.T) {
 		t.Fatal(err)
 	}
 	for name, change := range map[string]func(*bench.IdleOptions){
-		"no rows":                 func(o *bench.IdleOptions) { o.Rows = nil },
-		"no sockets":              func(o *bench.IdleOptions) { o.Rows[1].Sockets = 0 },
-		"subjects without socket": func(o *bench.IdleOptions) { o.Rows[2].Subjects = 3 },
-		"held for no time":        func(o *bench.IdleOptions) { o.Rows[0].Hold = -1 },
-		"held for ever":           func(o *bench.IdleOptions) { o.Rows[0].After = 2 * time.Hour },
-		"nobody":                  func(o *bench.IdleOptions) { o.Servers = nil },
-		"a floor":                 func(o *bench.IdleOptions) { o.Servers = []string{bench.Floor} },
-		"no binary":               func(o *bench.IdleOptions) { o.Statuswire = "" },
-		"no rival":                func(o *bench.IdleOptions) { o.Centrifugo = "" },
-		"no program":              func(o *bench.IdleOptions) { o.Self = "" },
-		"no rounds":               func(o *bench.IdleOptions) { o.Rounds = 0 },
+		"no rows":              func(o *bench.IdleOptions) { o.Rows = nil },
+		"no sockets":           func(o *bench.IdleOptions) { o.Rows[1].Sockets = 0 },
+		"uneven subjects":      func(o *bench.IdleOptions) { o.Rows[2].Subjects = 3 },
+		"negative hold":        func(o *bench.IdleOptions) { o.Rows[0].Hold = -1 },
+		"delay above one hour": func(o *bench.IdleOptions) { o.Rows[0].After = 2 * time.Hour },
+		"no servers":           func(o *bench.IdleOptions) { o.Servers = nil },
+		"baseline server":      func(o *bench.IdleOptions) { o.Servers = []string{bench.Floor} },
+		"no binary":            func(o *bench.IdleOptions) { o.Statuswire = "" },
+		"no Centrifugo binary": func(o *bench.IdleOptions) { o.Centrifugo = "" },
+		"no helper program":    func(o *bench.IdleOptions) { o.Self = "" },
+		"no rounds":            func(o *bench.IdleOptions) { o.Rounds = 0 },
 	} {
 		t.Run(name, func(t *testing.T) {
 			o := good()
@@ -74,7 +74,7 @@ func TestLatencyOptionsRequireCentrifugoBinary(t *testing.T) {
 		t.Fatal(err)
 	}
 	if o.Servers = []string{"redis"}; o.Validate() == nil {
-		t.Fatal("no error for a server that is not known")
+		t.Fatal("no error for an unknown server")
 	}
 }
 
@@ -85,15 +85,15 @@ func TestReplayOptionsRejectInvalidValues(t *testing.T) {
 		t.Fatal(err)
 	}
 	for name, change := range map[string]func(*bench.ReplayOptions){
-		"no binary":                  func(o *bench.ReplayOptions) { o.Statuswire = "" },
-		"no live sockets":            func(o *bench.ReplayOptions) { o.Live.Sockets = 0 },
-		"several live subjects":      func(o *bench.ReplayOptions) { o.Live.Subjects = 2 },
-		"nothing to read":            func(o *bench.ReplayOptions) { o.Replayed = 0 },
-		"more than a request brings": func(o *bench.ReplayOptions) { o.Replayed = 10_001 },
-		"more than there is":         func(o *bench.ReplayOptions) { o.Stream = o.Replayed - 1 },
-		"nobody who reads":           func(o *bench.ReplayOptions) { o.Readers = 0 },
-		"no time":                    func(o *bench.ReplayOptions) { o.Duration = 0 },
-		"no rounds":                  func(o *bench.ReplayOptions) { o.Rounds = 0 },
+		"no binary":                   func(o *bench.ReplayOptions) { o.Statuswire = "" },
+		"no live sockets":             func(o *bench.ReplayOptions) { o.Live.Sockets = 0 },
+		"several live subjects":       func(o *bench.ReplayOptions) { o.Live.Subjects = 2 },
+		"nothing to read":             func(o *bench.ReplayOptions) { o.Replayed = 0 },
+		"more than the history limit": func(o *bench.ReplayOptions) { o.Replayed = 10_001 },
+		"more than the stream holds":  func(o *bench.ReplayOptions) { o.Stream = o.Replayed - 1 },
+		"no readers":                  func(o *bench.ReplayOptions) { o.Readers = 0 },
+		"zero duration":               func(o *bench.ReplayOptions) { o.Duration = 0 },
+		"no rounds":                   func(o *bench.ReplayOptions) { o.Rounds = 0 },
 	} {
 		t.Run(name, func(t *testing.T) {
 			o := good
@@ -110,12 +110,12 @@ func TestClusterOptionsRejectInvalidValues(t *testing.T) {
 		t.Fatal(err)
 	}
 	for name, change := range map[string]func(*bench.ClusterOptions){
-		"two nodes":          func(o *bench.ClusterOptions) { o.Nodes = 2 },
-		"no rounds":          func(o *bench.ClusterOptions) { o.Rounds = 0 },
-		"no lone statuses":   func(o *bench.ClusterOptions) { o.Rate = 5000 },
-		"no time":            func(o *bench.ClusterOptions) { o.Duration = 0 },
-		"nothing on its way": func(o *bench.ClusterOptions) { o.Outstanding = []int{0} },
-		"no load":            func(o *bench.ClusterOptions) { o.Outstanding = nil },
+		"two nodes":               func(o *bench.ClusterOptions) { o.Nodes = 2 },
+		"no rounds":               func(o *bench.ClusterOptions) { o.Rounds = 0 },
+		"rate too high":           func(o *bench.ClusterOptions) { o.Rate = 5000 },
+		"zero duration":           func(o *bench.ClusterOptions) { o.Duration = 0 },
+		"zero statuses in flight": func(o *bench.ClusterOptions) { o.Outstanding = []int{0} },
+		"no in-flight counts":     func(o *bench.ClusterOptions) { o.Outstanding = nil },
 	} {
 		t.Run(name, func(t *testing.T) {
 			o := bench.DefaultCluster()

@@ -7,32 +7,28 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"os"
 	"os/exec"
 	"path/filepath"
-	"strconv"
 	"strings"
+	"sync"
 	"syscall"
 	"time"
-
-	"golang.org/x/sys/unix"
 )
 
-// stopTimeout is how long a server may take to end by itself.
+// stopTimeout is how long a process may take to exit before it is killed.
 const stopTimeout = 20 * time.Second
 
-// process is a server in a process of its own.
+// process is a child process, usually a server.
 type process struct {
-	cmd   *exec.Cmd
-	stdin io.WriteCloser
-	lines *bufio.Scanner // its standard output
-	ended chan struct{}  // closed when it has ended
-
-	helper *process // a server that it depends on, whose CPU time counts too; may be nil
+	cmd      *exec.Cmd
+	stdin    io.WriteCloser
+	lines    *bufio.Scanner // standard output
+	stopOnce sync.Once
+	backend  *process // a server that this one depends on, whose CPU time counts too; may be nil
 }
 
-// command runs the program outside the repository. There, Statuswire would load ./nats.conf,
-// which an older binary may not understand.
+// command returns a command that runs outside the repository. Inside it, Statuswire would load
+// ./nats.conf, which an older binary may not understand.
 func command(ctx context.Context, name string, args ...string) *exec.Cmd {
 	cmd := exec.CommandContext(ctx, name, args...)
 	if path, err := filepath.Abs(cmd.Path); err == nil {
@@ -41,8 +37,8 @@ func command(ctx context.Context, name string, args ...string) *exec.Cmd {
 	return cmd
 }
 
-// start runs the program. It ends with this process at the latest.
-func start(log io.Writer, name string, args ...string) (*process, error) {
+// startProcess starts a program. The kernel kills it when this process exits.
+func startProcess(log io.Writer, name string, args ...string) (*process, error) {
 	cmd := command(context.Background(), name, args...)
 	cmd.Stderr = log
 	cmd.SysProcAttr = &syscall.SysProcAttr{Pdeathsig: syscall.SIGKILL, Setpgid: true}
@@ -57,10 +53,10 @@ func start(log io.Writer, name string, args ...string) (*process, error) {
 	if err := cmd.Start(); err != nil {
 		return nil, fmt.Errorf("cannot start %s: %w", name, err)
 	}
-	return &process{cmd: cmd, stdin: stdin, lines: bufio.NewScanner(stdout), ended: make(chan struct{})}, nil
+	return &process{cmd: cmd, stdin: stdin, lines: bufio.NewScanner(stdout)}, nil
 }
 
-// line returns the next line of its standard output.
+// line returns the next line of the standard output.
 func (p *process) line() (string, error) {
 	if !p.lines.Scan() {
 		return "", fmt.Errorf("%s exited before it was ready: %w", p.cmd.Path, errors.Join(p.lines.Err(), io.ErrUnexpectedEOF))
@@ -68,86 +64,31 @@ func (p *process) line() (string, error) {
 	return p.lines.Text(), nil
 }
 
-// stop ends the process: by a signal, and if that does not help, for sure.
+// awaitLine skips the standard output up to the first line that satisfies match.
+func (p *process) awaitLine(match func(line string) bool) error {
+	for {
+		if line, err := p.line(); err != nil || match(line) {
+			return err
+		}
+	}
+}
+
+// stop sends SIGTERM, and SIGKILL after stopTimeout. It may be called twice, or on a nil process.
 func (p *process) stop() {
-	_ = p.stdin.Close()
-	_ = p.cmd.Process.Signal(syscall.SIGTERM)
-	kill := time.AfterFunc(stopTimeout, func() { _ = p.cmd.Process.Kill() })
-	defer kill.Stop()
-	_ = p.cmd.Wait()
-	if p.helper != nil {
-		p.helper.stop()
+	if p == nil {
+		return
 	}
+	p.stopOnce.Do(func() {
+		_ = p.stdin.Close()
+		_ = p.cmd.Process.Signal(syscall.SIGTERM)
+		kill := time.AfterFunc(stopTimeout, func() { _ = p.cmd.Process.Kill() })
+		defer kill.Stop()
+		_ = p.cmd.Wait()
+	})
 }
 
-// cpu is the CPU time that all threads of the process have had, user and system,
-// to the nanosecond: clock_getcpuclockid(3), as the C library makes it.
-func (p *process) cpu() (time.Duration, error) {
-	const perProcessScheduler = 2
-	var t unix.Timespec
-	if err := unix.ClockGettime(int32(^p.cmd.Process.Pid)<<3|perProcessScheduler, &t); err != nil {
-		return 0, fmt.Errorf("read CPU time of %s: %w", p.cmd.Path, err)
-	}
-	if p.helper != nil {
-		helped, err := p.helper.cpu()
-		return time.Duration(t.Nano()) + helped, err
-	}
-	return time.Duration(t.Nano()), nil
-}
-
-// rss is the memory of the process that is resident, in bytes.
-func (p *process) rss() (int, error) {
-	b, err := os.ReadFile(fmt.Sprintf("/proc/%d/statm", p.cmd.Process.Pid))
-	if err != nil {
-		return 0, err
-	}
-	fields := bytes.Fields(b)
-	if len(fields) < 2 {
-		return 0, fmt.Errorf("unexpected statm content %q", b)
-	}
-	pages, err := strconv.Atoi(string(fields[1]))
-	return pages * os.Getpagesize(), err
-}
-
-// machineBusy is the CPU time that anything on the machine has had, in steps of
-// 10 ms, and what the host took away.
-func machineBusy() (busy, stolen time.Duration, err error) {
-	b, err := os.ReadFile("/proc/stat")
-	if err != nil {
-		return 0, 0, err
-	}
-	line, _, _ := strings.Cut(string(b), "\n")
-	// cpu user nice system idle iowait irq softirq steal
-	fields := strings.Fields(line)
-	if len(fields) < 9 {
-		return 0, 0, fmt.Errorf("unexpected /proc/stat content %q", line)
-	}
-	const tick = 10 * time.Millisecond
-	for i, f := range fields[1:9] {
-		n, err := strconv.ParseInt(f, 10, 64)
-		if err != nil {
-			return 0, 0, err
-		}
-		switch i {
-		case 3, 4:
-		case 7:
-			stolen = time.Duration(n) * tick
-		default:
-			busy += time.Duration(n) * tick
-		}
-	}
-	return busy, stolen, nil
-}
-
-// ownCPU is the CPU time of this process: publisher and crowd.
-func ownCPU() time.Duration {
-	var t unix.Timespec
-	_ = unix.ClockGettime(unix.CLOCK_PROCESS_CPUTIME_ID, &t)
-	return time.Duration(t.Nano())
-}
-
-// run runs a program to its end.
-func run(ctx context.Context, name string, args ...string) error {
+// runProgram runs a program and waits for it to exit.
+func runProgram(ctx context.Context, name string, args ...string) error {
 	out, err := command(ctx, name, args...).CombinedOutput()
 	if err != nil {
 		return fmt.Errorf("%s %s: %w: %s", name, strings.Join(args, " "), err, bytes.TrimSpace(out))

@@ -2,55 +2,34 @@ package bench
 
 import (
 	"bufio"
-	"cmp"
 	"context"
 	"encoding/json"
 	"errors"
 	"fmt"
 	"io"
 	"net"
-	"path/filepath"
 	"strings"
-	"time"
 
 	"github.com/statuswire/statuswire/internal/platform/keys"
 )
 
 // RunPublish measures each server's CPU time per published status, without subscribers, and
-// reports it as Measurement.PerDelivery. All its processes have ended when it returns.
-func RunPublish(ctx context.Context, opts Options) (Report, error) {
-	if err := opts.validate(Statuswire, Before, Centrifugo, HTTP, NDJSON); err != nil {
-		return Report{}, err
-	}
-	opts.Log = cmp.Or(opts.Log, io.Discard)
-	return withServers(ctx, opts, func(bouts []*target, report *Report) error {
-		return inTurns(bouts, opts.Rounds, func(i, round int) error {
-			duration := opts.Duration
-			if round < 0 {
-				duration = opts.WarmUp
-			}
-			m, err := bouts[i].measurePublish(ctx, duration, opts.Row.Rate)
-			if round >= 0 {
-				report.Servers[i].Rounds = append(report.Servers[i].Rounds, m)
-			}
-			return err
-		})
-	})
-}
-
-func (b *target) measurePublish(ctx context.Context, duration time.Duration, rate int) (Measurement, error) {
-	messages := max(1, int(float64(rate)*duration.Seconds()))
-	ctx, cancel := context.WithTimeout(ctx, 2*duration+deliveryTimeout)
-	defer cancel()
-	watch, err := newWatch(b.server.process())
+// reports it as Measurement.PerDelivery.
+func RunPublish(ctx context.Context, opts Options) (report Report, err error) {
+	e, err := newEnv(func() error { return opts.validate(Statuswire, Before, Centrifugo, HTTP, NDJSON) }, opts.Log)
 	if err != nil {
-		return Measurement{}, err
+		return report, err
 	}
-	if err := b.publish(ctx, messages, rate); err != nil {
-		return Measurement{}, err
+	defer e.close(&err)
+	targets, err := e.startTargets(ctx, opts)
+	if err != nil {
+		return report, err
 	}
-	took, err := watch.stop()
-	return took.measurement(messages, messages), err
+	err = runRounds(targets, warmUpRound, opts.Rounds, func(t *target, round int) error {
+		_, err := t.measureRound(ctx, opts, round)
+		return err
+	})
+	return newReport(opts, targets), err
 }
 
 // httpTarget is a Statuswire server and the service's credentials for its HTTP API.
@@ -59,17 +38,28 @@ type httpTarget struct {
 	address, credentials string
 }
 
-func startHTTPTarget(ctx context.Context, opts Options, dir string) (httpTarget, error) {
-	s, err := startStatuswire(ctx, opts, opts.Statuswire, dir)
+// startHTTPPublisher starts Statuswire with the publisher for name, which is HTTP or NDJSON.
+func (e *env) startHTTPPublisher(ctx context.Context, name string, opts Options) (server, error) {
+	pool := e.newRequestPool()
+	s, err := e.startStatuswire(ctx, name, opts)
 	if err != nil {
-		return httpTarget{}, err
+		return nil, err
 	}
-	token, err := keys.ReadToken(filepath.Join(dir, "keys"), "service")
+	token, err := keys.ReadToken(keys.Dir(s.dir), "service")
 	if err != nil {
-		s.close()
-		return httpTarget{}, err
+		return nil, err
 	}
-	return httpTarget{s, strings.TrimPrefix(s.endpoints.HTTP, "http://"), "Authorization: Bearer " + token}, nil
+	api := httpTarget{s, strings.TrimPrefix(s.endpoints.HTTP, "http://"), bearer(token)}
+	if name == HTTP {
+		return &httpPublisher{api, pool}, pool.dial(api.address)
+	}
+	streams := map[int]*ndjsonStream{}
+	e.onStop(func() {
+		for _, stream := range streams {
+			_ = stream.conn.Close()
+		}
+	})
+	return &ndjsonPublisher{api, streams}, nil
 }
 
 func statusesPath(subject int) string {
@@ -82,29 +72,11 @@ type httpPublisher struct {
 	pool *requestPool
 }
 
-func startHTTPPublisher(ctx context.Context, opts Options, dir string) (*httpPublisher, error) {
-	target, err := startHTTPTarget(ctx, opts, dir)
-	if err != nil {
-		return nil, err
-	}
-	s := &httpPublisher{target, newRequestPool()}
-	if err := s.pool.dial(s.address); err != nil {
-		s.close()
-		return nil, err
-	}
-	return s, nil
-}
-
 func (s *httpPublisher) publish(number int, payload []byte) error {
 	return s.pool.post(statusesPath(number%s.subjects), s.credentials, payload)
 }
 
 func (s *httpPublisher) flush(ctx context.Context) error { return s.pool.flush(ctx) }
-
-func (s *httpPublisher) close() {
-	s.statuswireServer.close() // fails the pending requests
-	s.pool.closeConns()
-}
 
 // ndjsonPublisher keeps one request open per conversation until flush, and writes each
 // status as a chunk of its own.
@@ -116,11 +88,6 @@ type ndjsonPublisher struct {
 type ndjsonStream struct {
 	conn  net.Conn
 	lines int
-}
-
-func startNDJSONPublisher(ctx context.Context, opts Options, dir string) (*ndjsonPublisher, error) {
-	target, err := startHTTPTarget(ctx, opts, dir)
-	return &ndjsonPublisher{target, map[int]*ndjsonStream{}}, err
 }
 
 func (s *ndjsonPublisher) publish(number int, payload []byte) error {
@@ -165,11 +132,4 @@ func (s *ndjsonStream) finish(ctx context.Context) error {
 		return fmt.Errorf("sent %d lines, but the reply is %s", s.lines, text)
 	}
 	return nil
-}
-
-func (s *ndjsonPublisher) close() {
-	for _, stream := range s.streams {
-		_ = stream.conn.Close()
-	}
-	s.statuswireServer.close()
 }

@@ -11,200 +11,180 @@ import (
 	"time"
 
 	"github.com/gobwas/ws"
+
+	"github.com/statuswire/statuswire/internal/ops/loadtest"
 )
 
-// tabs are the browsers of a storm on one server.
+// clientGroup is the clients of one server in the reconnect benchmark.
 type clientGroup struct {
-	list      []*reconnectClient
-	protocol  recoveryProtocol
-	connected sync.WaitGroup // connections that have not ended
-	closing   atomic.Bool    // the connections may end
-
-	mu  sync.Mutex // guards what follows
-	err error      // the first that went wrong
+	list       []*reconnectClient
+	protocol   recoveryProtocol
+	connected  sync.WaitGroup // counts the open connections
+	closing    atomic.Bool    // while true, a closed connection is not an error
+	duplicates atomic.Int64
+	failure    loadtest.FirstError
 }
 
-// dialect is how the clients of a server log in and go on.
+// recoveryProtocol is how a server's clients log in and recover missed statuses.
 type recoveryProtocol interface {
-	// open returns what t sends once its socket is upgraded, and what takes what
-	// comes then.
-	open(t *reconnectClient) (hello []byte, feed func([]byte) error)
+	// open returns the first message of a new connection of c, and the parser for the replies.
+	open(c *reconnectClient) (hello []byte, parse parser)
 }
 
-// tab is one browser: it outlives its connections.
+// reconnectClient is a client that keeps its state across connections.
 type reconnectClient struct {
 	group   *clientGroup
-	index   int
 	subject int
-	name    string // unique, as an unmodified client can have it
+	name    string // unique connection name, which an unmodified NATS client can also set
 
 	mu   sync.Mutex // guards conn
 	conn net.Conn
 
-	// Where the server said that the newest status stands, and in what that counts
-	// (Centrifugo's epoch); of the goroutine that reads the connection.
+	// The stream sequence or Centrifugo offset of the newest status, and Centrifugo's epoch for
+	// that offset. Only the goroutine that reads the connection uses them.
 	position uint64
 	epoch    string
 
-	next       atomic.Int64 // number of the status that comes next; -1: any
-	duplicates atomic.Int64
+	next atomic.Int64 // number of the next expected status; -1 accepts any
 
-	// Of one storm.
-	backlogEnd int64 // what has a lower number was sent before
+	// The fields below are reset for each connection.
+	backlogEnd int64 // statuses with a lower number were published before the connection
 	dialedAt   time.Time
-	caughtUp   atomic.Int64 // nanoseconds after dialed; 0: not yet
-	lost       atomic.Bool  // what it has missed cannot be had any more
+	caughtUp   atomic.Int64 // nanoseconds from dialedAt until the backlog was received; 0 until then
+	lost       atomic.Bool  // the server cannot recover the missed statuses
 }
 
-func newClientGroup(n, subjects int, d recoveryProtocol) *clientGroup {
-	all := &clientGroup{protocol: d}
+func newClientGroup(n, subjects int, protocol recoveryProtocol) *clientGroup {
+	g := &clientGroup{protocol: protocol}
 	for i := range n {
-		all.list = append(all.list, &reconnectClient{group: all, index: i, subject: i % subjects, name: rand.Text()})
+		g.list = append(g.list, &reconnectClient{group: g, subject: i % subjects, name: rand.Text()})
 	}
-	return all
+	return g
 }
 
-// connect opens the connections of all, at once. sent is how many statuses each
-// subject has had.
-func (all *clientGroup) connect(ctx context.Context, url string, sent int) {
-	all.closing.Store(false)
-	for _, t := range all.list {
-		t.backlogEnd = int64(sent)
-		t.caughtUp.Store(0)
-		t.lost.Store(false)
-		all.connected.Go(func() { // ends with its connection
-			if err := t.runConn(ctx, url); !all.closing.Load() {
-				all.fail(fmt.Errorf("client %d: %w", t.index, err))
+// connect starts all connections at once. sent is the number of statuses published to each
+// subject so far.
+func (g *clientGroup) connect(ctx context.Context, url string, sent int) {
+	g.closing.Store(false)
+	for i, c := range g.list {
+		c.backlogEnd = int64(sent)
+		c.caughtUp.Store(0)
+		c.lost.Store(false)
+		g.connected.Go(func() {
+			if err := c.runConn(ctx, url); !g.closing.Load() {
+				g.failure.Record(fmt.Errorf("client %d: %w", i, err))
 			}
 		})
 	}
 }
 
-// cut resets every connection and returns when all have ended.
-func (all *clientGroup) disconnect() {
-	all.closing.Store(true)
-	for _, t := range all.list {
-		t.reset()
-	}
-	all.connected.Wait()
-}
-
-func (t *reconnectClient) reset() {
-	t.mu.Lock()
-	defer t.mu.Unlock()
-	if tcp, ok := t.conn.(*net.TCPConn); ok {
-		_ = tcp.SetLinger(0)
-		_ = tcp.Close()
-	}
-}
-
-func (all *clientGroup) fail(err error) {
-	all.mu.Lock()
-	defer all.mu.Unlock()
-	if all.err == nil {
-		all.err = err
-	}
-}
-
-func (all *clientGroup) failed() error {
-	all.mu.Lock()
-	defer all.mu.Unlock()
-	return all.err
-}
-
-// wait returns when ok holds for every tab.
-func (all *clientGroup) wait(ctx context.Context, what string, ok func(*reconnectClient) bool) error {
-	for {
-		if err := all.failed(); err != nil {
-			return err
+// disconnect resets every TCP connection and waits until their goroutines have returned.
+func (g *clientGroup) disconnect() {
+	g.closing.Store(true)
+	for _, c := range g.list {
+		if tcp, ok := c.currentConn().(*net.TCPConn); ok {
+			_ = tcp.SetLinger(0)
+			_ = tcp.Close()
 		}
+	}
+	g.connected.Wait()
+}
+
+// wait waits until ok is true for every client. condition describes ok in an error.
+func (g *clientGroup) wait(ctx context.Context, condition string, ok func(*reconnectClient) bool) error {
+	for {
 		done := 0
-		for _, t := range all.list {
-			if ok(t) {
+		for _, c := range g.list {
+			if ok(c) {
 				done++
 			}
 		}
-		if done == len(all.list) {
-			return nil
+		if err := g.failure.Err(); err != nil || done == len(g.list) {
+			return err
 		}
-		select {
-		case <-time.After(2 * time.Millisecond):
-		case <-ctx.Done():
-			return fmt.Errorf("%d of %d clients %s: %w", done, len(all.list), what, ctx.Err())
+		if err := sleep(ctx, 2*time.Millisecond); err != nil {
+			return fmt.Errorf("%d of %d clients %s: %w", done, len(g.list), condition, err)
 		}
 	}
 }
 
-// live is one connection, from dialing to its end.
-func (t *reconnectClient) runConn(ctx context.Context, url string) error {
-	t.dialedAt = time.Now()
-	conn, early, _, err := ws.Dialer{Timeout: reconnectTimeout}.Dial(ctx, url)
+// catchUpTimes returns the recovery time of each client that has caught up.
+func (g *clientGroup) catchUpTimes() (times []time.Duration) {
+	for _, c := range g.list {
+		if d := c.caughtUp.Load(); d > 0 {
+			times = append(times, time.Duration(d))
+		}
+	}
+	return times
+}
+
+// runConn dials, logs in and reads until the connection is closed.
+func (c *reconnectClient) runConn(ctx context.Context, url string) error {
+	c.dialedAt = time.Now()
+	conn, buffered, _, err := ws.Dialer{Timeout: reconnectTimeout}.Dial(ctx, url)
 	if err != nil {
 		return err
 	}
 	defer conn.Close()
-	t.mu.Lock()
-	t.conn = conn
-	t.mu.Unlock()
-	hello, feed := t.group.protocol.open(t)
-	if err := t.send(hello); err != nil {
-		return err
-	}
+	c.mu.Lock()
+	c.conn = conn
+	c.mu.Unlock()
+	hello, parse := c.group.protocol.open(c)
+	err = c.send(opText, hello)
 	in := io.Reader(conn)
-	if early != nil {
-		in = early
+	if buffered != nil {
+		in = buffered
 	}
 	buf := make([]byte, 16<<10)
-	for !t.group.closing.Load() {
-		n, err := in.Read(buf)
-		if err == nil {
-			err = feed(buf[:n])
-		}
-		if err != nil {
-			return err
+	for err == nil && !c.group.closing.Load() {
+		var n int
+		if n, err = in.Read(buf); err == nil {
+			err = parse(buf[:n])
 		}
 	}
-	return nil
-}
-
-// send writes one frame.
-func (t *reconnectClient) send(text []byte) error { return t.sendFrame(ws.OpText, text) }
-
-func (t *reconnectClient) sendFrame(op ws.OpCode, body []byte) error {
-	t.mu.Lock()
-	conn := t.conn
-	t.mu.Unlock()
-	_, err := conn.Write(appendMasked(nil, byte(op), body))
 	return err
 }
 
-// status takes one. It may come twice across a reconnect; none may be missing.
-func (t *reconnectClient) countStatus(body []byte) error {
+func (c *reconnectClient) currentConn() net.Conn {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	return c.conn
+}
+
+func (c *reconnectClient) send(op byte, payload []byte) error {
+	_, err := c.currentConn().Write(appendMasked(nil, op, payload))
+	return err
+}
+
+// countStatus records a status. A duplicate is allowed across a reconnect, but a gap is an error.
+func (c *reconnectClient) countStatus(body []byte) error {
 	_, number, err := parseStatus(body)
 	if err != nil {
 		return err
 	}
-	switch next := t.next.Load(); {
+	switch next := c.next.Load(); {
 	case next >= 0 && int64(number) < next:
-		t.duplicates.Add(1)
+		c.group.duplicates.Add(1)
 		return nil
 	case next >= 0 && int64(number) > next:
 		return fmt.Errorf("received status %d, expected %d", number, next)
 	}
-	t.next.Store(int64(number) + 1)
-	t.checkCaughtUp(int64(number) + 1)
+	c.next.Store(int64(number) + 1)
+	c.checkCaughtUp()
 	return nil
 }
 
-// reached notes when the tab has all that it had missed.
-func (t *reconnectClient) checkCaughtUp(next int64) {
-	if next >= t.backlogEnd && t.caughtUp.Load() == 0 && !t.lost.Load() {
-		t.caughtUp.Store(int64(max(1, time.Since(t.dialedAt))))
+// checkCaughtUp records the time at which the client first has all the statuses it missed.
+func (c *reconnectClient) checkCaughtUp() {
+	if c.next.Load() >= c.backlogEnd && !c.hasReconnected() {
+		c.caughtUp.Store(int64(max(1, time.Since(c.dialedAt))))
 	}
 }
 
-// goOn gives up what was missed: the next status may be any.
-func (t *reconnectClient) skipMissed() {
-	t.lost.Store(true)
-	t.next.Store(-1)
+// skipMissed gives up the missed statuses, so that the next status may have any number.
+func (c *reconnectClient) skipMissed() {
+	c.lost.Store(true)
+	c.next.Store(-1)
 }
+
+func (c *reconnectClient) hasReconnected() bool { return c.caughtUp.Load() > 0 || c.lost.Load() }

@@ -1,266 +1,169 @@
 package bench
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"fmt"
-	"io"
-	"path/filepath"
 	"slices"
 	"time"
+
+	"golang.org/x/sync/errgroup"
 )
 
-// stormTimeout is how long the clients of one server may take to be all back.
+// reconnectTimeout is how long the clients of one server may take to reconnect.
 const reconnectTimeout = 60 * time.Second
 
-// stormServer is a server that a storm goes over. Its data outlives a restart, as
-// far as it keeps any.
-type reconnectServer interface {
-	launch(log io.Writer) error
-	process() *process
-	url() string
-	recoveryProtocol() (recoveryProtocol, error)
-	// publish sends a status and does not wait for an answer; when more follow it may
-	// wait for those. flush returns when the server has taken all that was published.
-	publish(subject int, payload []byte, more bool) error
-	flush(ctx context.Context) error
-	close()
-}
-
-// stormBout is one server and its clients.
+// reconnectTarget is one server of the reconnect benchmark, with its clients.
 type reconnectTarget struct {
 	contender Contender
-	server    reconnectServer
-	running   bool
-	clients   *clientGroup
-	sent      int // statuses of each subject
 	opts      StormOptions
-	log       io.Writer
+	server    reconnectServer
+	clients   *clientGroup
+	sent      int // statuses published to each subject so far
 }
 
-// RunStorm puts the servers to it in turn and returns what it has found. Everything
-// that it starts has ended when it returns.
-func RunStorm(ctx context.Context, opts StormOptions) (_ StormReport, err error) {
-	if err := opts.Validate(); err != nil {
-		return StormReport{}, err
-	}
-	log := cmp.Or(opts.Log, io.Discard)
-	dir, remove, err := scratch()
-	if err != nil {
-		return StormReport{}, err
-	}
-	defer remove(&err)
+func (t *reconnectTarget) String() string { return t.contender.Server + "-" + t.contender.Recovery }
 
-	report := StormReport{Options: opts}
-	var bouts []*reconnectTarget
-	defer func() {
-		for _, b := range bouts {
-			b.close()
-		}
-	}()
-	for _, c := range opts.contenders() {
-		b := &reconnectTarget{contender: c, opts: opts, log: log}
-		bouts = append(bouts, b)
-		if err := b.begin(ctx, filepath.Join(dir, c.Server+"-"+c.Recovery)); err != nil {
-			return report, fmt.Errorf("%s, %s: %w", c.Server, c.Recovery, err)
-		}
+// RunStorm measures how long each server takes to deliver missed statuses when all its clients
+// reconnect at once.
+func RunStorm(ctx context.Context, opts StormOptions) (report StormReport, err error) {
+	report.Options = opts
+	e, err := newEnv(opts.Validate, opts.Log)
+	if err != nil {
+		return report, err
 	}
-	for _, calamity := range []Calamity{Cut, Restart} {
-		rows := make([]StormRow, len(bouts))
-		for round := range opts.Rounds {
-			for i := range bouts {
-				i = (i + round) % len(bouts)
-				b := bouts[i]
-				m, err := b.storm(ctx, calamity)
-				if err != nil {
-					return report, fmt.Errorf("%s, %s, %s, round %d: %w", b.contender.Server, b.contender.Recovery, calamity, round+1, err)
-				}
-				fmt.Fprintf(log, "round %d %s %-10s %-8s %d caught up, total %v, p50 %v, p99 %v, slowest %v, CPU %v, %d duplicates, others %.0f %%, stolen %.0f %%\n",
-					round+1, calamity, b.contender.Server, b.contender.Recovery, m.CaughtUp, m.All.Round(time.Millisecond), m.P50.Round(time.Millisecond),
-					m.P99.Round(time.Millisecond), m.Slowest.Round(time.Millisecond), m.CPU.Round(time.Millisecond), m.Doubles, 100*m.Others, 100*m.Stolen)
-				rows[i].Contender, rows[i].Calamity = b.contender, calamity
-				rows[i].Rounds = append(rows[i].Rounds, m)
-			}
+	defer e.close(&err)
+	var targets []*reconnectTarget
+	for _, c := range opts.contenders() {
+		t := &reconnectTarget{contender: c, opts: opts}
+		if err := t.start(ctx, e); err != nil {
+			return report, fmt.Errorf("%s: %w", t, err)
 		}
-		report.Rows = append(report.Rows, rows...)
+		targets = append(targets, t)
+	}
+	for _, outage := range []Calamity{Cut, Restart} {
+		rounds := map[*reconnectTarget][]StormMeasurement{}
+		err := runRounds(targets, 0, opts.Rounds, func(t *reconnectTarget, round int) error {
+			m, err := t.measure(ctx, outage)
+			if err == nil {
+				e.logf("round %d %s %-20s %+v", round+1, outage, t, m)
+				rounds[t] = append(rounds[t], m)
+			}
+			return err
+		})
+		if err != nil {
+			return report, fmt.Errorf("%s: %w", outage, err)
+		}
+		for _, t := range targets {
+			report.Rows = append(report.Rows, StormRow{t.contender, outage, rounds[t]})
+		}
 	}
 	return report, nil
 }
 
-// begin starts the server and connects the clients, and each gets a first status.
-func (b *reconnectTarget) begin(ctx context.Context, dir string) (err error) {
+// start starts the server, connects the clients and delivers a first status to each.
+func (t *reconnectTarget) start(ctx context.Context, e *env) (err error) {
 	ctx, cancel := context.WithTimeout(ctx, 2*reconnectTimeout)
 	defer cancel()
-	b.server = newStormServer(b.contender, b.opts, dir)
-	if err := b.launch(); err != nil {
+	var protocol recoveryProtocol
+	if t.server, protocol, err = e.startReconnectServer(ctx, t.String(), t.contender, t.opts); err != nil {
 		return err
 	}
-	if s, ok := b.server.(*reconnectStatuswire); ok {
-		if err := s.populate(ctx, b.opts.Subjects); err != nil {
-			return err
-		}
-	}
-	d, err := b.server.recoveryProtocol()
-	if err != nil {
+	t.clients = newClientGroup(t.opts.Clients, t.opts.Subjects, protocol)
+	e.onStop(t.clients.disconnect)
+	t.clients.connect(context.WithoutCancel(ctx), t.server.url(), 0)
+	if err := t.clients.wait(ctx, "are connected", (*reconnectClient).hasReconnected); err != nil {
 		return err
 	}
-	b.clients = newClientGroup(b.opts.Clients, b.opts.Subjects, d)
-	b.clients.connect(context.WithoutCancel(ctx), b.server.url(), 0)
-	if err := b.clients.wait(ctx, "are connected", (*reconnectClient).hasReconnected); err != nil {
+	if err := t.publishToAll(ctx, 1); err != nil {
 		return err
 	}
-	return b.publishAll(ctx, 1)
+	return t.clients.wait(ctx, "have the first status", t.hasAllStatuses)
 }
 
-func (b *reconnectTarget) launch() error {
-	err := b.server.launch(b.log)
-	b.running = err == nil
-	return err
-}
-
-// storm is one of them.
-func (b *reconnectTarget) storm(ctx context.Context, calamity Calamity) (m StormMeasurement, err error) {
-	if err := sleep(ctx, b.opts.Rest); err != nil {
+// measure causes one outage and measures the recovery.
+func (t *reconnectTarget) measure(ctx context.Context, outage Calamity) (m StormMeasurement, err error) {
+	if err := sleep(ctx, t.opts.Rest); err != nil {
 		return m, err
 	}
-	whole := context.WithoutCancel(ctx)
 	ctx, cancel := context.WithTimeout(ctx, 2*reconnectTimeout)
 	defer cancel()
-	if calamity == Restart {
-		b.clients.closing.Store(true)
-		b.server.close()
-		b.running = false
+	if outage == Restart {
+		t.clients.closing.Store(true)
+		t.server.close()
 	}
-	b.clients.disconnect()
-	if calamity == Restart {
-		if err := b.launch(); err != nil {
+	t.clients.disconnect()
+	if outage == Restart {
+		if err := t.server.launch(); err != nil {
 			return m, err
 		}
 	}
-	if err := b.publish(ctx, b.opts.Missed); err != nil {
+	if err := t.publishToAll(ctx, t.opts.Missed); err != nil {
 		return m, err
 	}
-	doubles := b.clients.duplicates()
+	t.clients.duplicates.Store(0)
 
-	w, err := newWatch(b.server.process())
+	published := make([]int, t.opts.Subjects)
+	used, err := t.server.process().measure(func() error {
+		t.clients.connect(context.WithoutCancel(ctx), t.server.url(), t.sent)
+		return t.publishUntilReconnected(ctx, published)
+	})
 	if err != nil {
 		return m, err
 	}
-	b.clients.connect(whole, b.server.url(), b.sent)
-	published, err := b.publishUntil(ctx, b.clients)
-	if err != nil {
-		return m, err
-	}
-	took, err := w.stop()
-	if err != nil {
-		return m, err
-	}
-	m = b.clients.measured()
-	m.All, m.CPU, m.Others, m.Stolen = took.wall, took.server, took.others, took.stolen
+	times := t.clients.catchUpTimes()
+	summary := summarize(times)
+	m = StormMeasurement{CaughtUp: len(times), All: used.wall, P50: summary.p50, P99: summary.p99, Slowest: summary.max, CPU: used.cpu, Others: used.others, Stolen: used.stolen}
 
-	// What came meanwhile has reached everybody, and the next ones do.
-	most := slices.Max(published) + 1
+	// Bring all subjects to the same count, with at least one more status each. This checks that
+	// the live statuses have arrived and that later ones still do.
+	count := slices.Max(published) + 1
 	for subject, n := range published {
-		for ; n < most; n++ {
-			if err := b.publishOne(subject, b.sent+n, true); err != nil {
+		for ; n < count; n++ {
+			if err := t.publish(subject, t.sent+n, true); err != nil {
 				return m, err
 			}
 		}
 	}
-	b.sent += most
-	if err := b.server.flush(ctx); err != nil {
+	t.sent += count
+	if err := t.server.flush(ctx); err != nil {
 		return m, err
 	}
-	if err := b.clients.wait(ctx, "have caught up", b.hasAll); err != nil {
-		return m, err
-	}
-	m.Doubles = b.clients.duplicates() - doubles
-	return m, nil
+	err = t.clients.wait(ctx, "have caught up", t.hasAllStatuses)
+	m.Doubles = int(t.clients.duplicates.Load())
+	return m, err
 }
 
-// publishUntil sends statuses at the rate to the subjects in turn until all clients
-// are back, and returns how many each subject got.
-func (b *reconnectTarget) publishUntil(ctx context.Context, all *clientGroup) ([]int, error) {
-	published := make([]int, b.opts.Subjects)
-	done := make(chan error, 1)
-	go func() { done <- all.wait(ctx, "have reconnected", (*reconnectClient).hasReconnected) }()
-	start := time.Now()
-	for n := 0; ; n++ {
-		var due <-chan time.Time
-		if b.opts.Live > 0 {
-			due = time.After(time.Until(start.Add(time.Duration(n) * time.Second / time.Duration(b.opts.Live))))
-		}
-		select {
-		case err := <-done:
-			return published, err
-		case <-due:
-		}
-		s := n % b.opts.Subjects
-		if err := b.publishOne(s, b.sent+published[s], false); err != nil {
-			return nil, errors.Join(err, <-done)
-		}
-		published[s]++
-	}
+// publishUntilReconnected publishes live statuses to the subjects round-robin until all clients
+// have reconnected. It counts them by subject in published.
+func (t *reconnectTarget) publishUntilReconnected(ctx context.Context, published []int) error {
+	liveCtx, stopLive := context.WithCancel(ctx)
+	var waiter errgroup.Group
+	waiter.Go(func() error {
+		defer stopLive()
+		return t.clients.wait(ctx, "have reconnected", (*reconnectClient).hasReconnected)
+	})
+	err := publishUntilDone(liveCtx, t.opts.Live, published, func(subject, number int) error { return t.publish(subject, t.sent+number, false) })
+	return errors.Join(err, waiter.Wait())
 }
 
-// publish sends n statuses to each subject.
-func (b *reconnectTarget) publish(ctx context.Context, n int) error {
+// publishToAll publishes n statuses to each subject.
+func (t *reconnectTarget) publishToAll(ctx context.Context, n int) error {
 	for range n {
-		for s := range b.opts.Subjects {
-			if err := b.publishOne(s, b.sent, true); err != nil {
+		for subject := range t.opts.Subjects {
+			if err := t.publish(subject, t.sent, true); err != nil {
 				return err
 			}
 		}
-		b.sent++
+		t.sent++
 	}
-	return b.server.flush(ctx)
+	return t.server.flush(ctx)
 }
 
-// publishAll is publish, and waits until the clients have them.
-func (b *reconnectTarget) publishAll(ctx context.Context, n int) error {
-	if err := b.publish(ctx, n); err != nil {
-		return err
-	}
-	return b.clients.wait(ctx, "have the first status", b.hasAll)
+func (t *reconnectTarget) publish(subject, number int, more bool) error {
+	return t.server.publishTo(subject, appendStatus(nil, 0, number), more)
 }
 
-func (b *reconnectTarget) hasAll(t *reconnectClient) bool { return t.next.Load() == int64(b.sent) }
-
-func (b *reconnectTarget) publishOne(subject, number int, more bool) error {
-	return b.server.publish(subject, appendStatus(nil, 0, number), more)
-}
-
-func (b *reconnectTarget) close() {
-	if b.clients != nil {
-		b.clients.disconnect()
-	}
-	if b.running {
-		b.server.close()
-	}
-}
-
-func (t *reconnectClient) hasReconnected() bool { return t.caughtUp.Load() > 0 || t.lost.Load() }
-
-func (all *clientGroup) duplicates() (n int) {
-	for _, t := range all.list {
-		n += int(t.duplicates.Load())
-	}
-	return n
-}
-
-// measured is what the single clients saw of the storm.
-func (all *clientGroup) measured() (m StormMeasurement) {
-	var times []time.Duration
-	for _, t := range all.list {
-		if d := t.caughtUp.Load(); d > 0 {
-			times = append(times, time.Duration(d))
-		}
-	}
-	m.CaughtUp = len(times)
-	m.P50, m.P99 = percentiles(times)
-	if len(times) > 0 {
-		m.Slowest = times[len(times)-1]
-	}
-	return m
+func (t *reconnectTarget) hasAllStatuses(c *reconnectClient) bool {
+	return c.next.Load() == int64(t.sent)
 }

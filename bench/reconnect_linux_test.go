@@ -8,13 +8,14 @@ import (
 	"time"
 )
 
-// told is a tab of a storm that is told what a server sends.
-func newTestClient(d recoveryProtocol, last uint64, next, missed int64) (*reconnectClient, func(frames ...string) error, string) {
-	t := newClientGroup(1, 1, d).list[0]
-	t.dialedAt, t.position, t.backlogEnd = time.Now(), last, missed
-	t.next.Store(next)
-	hello, feed := d.open(t)
-	return t, func(frames ...string) error {
+// newTestClient returns a client in the given state, a function that passes server frames to it,
+// and the first message that it sends.
+func newTestClient(protocol recoveryProtocol, position uint64, next, backlogEnd int64) (*reconnectClient, func(frames ...string) error, string) {
+	c := newClientGroup(1, 1, protocol).list[0]
+	c.dialedAt, c.position, c.backlogEnd = time.Now(), position, backlogEnd
+	c.next.Store(next)
+	hello, feed := protocol.open(c)
+	return c, func(frames ...string) error {
 		for _, f := range frames {
 			if err := feed(serverFrame(f)); err != nil {
 				return err
@@ -28,7 +29,7 @@ func serverFrame(body string) []byte {
 	return append([]byte{0x82, 126, byte(len(body) >> 8), byte(len(body))}, body...)
 }
 
-// hmsg is the status with the number, as Statuswire sends it.
+// hmsg returns the HMSG operation that Statuswire sends for the status with the given number.
 func hmsg(sid string, number int) string {
 	sequence, last := sequenceHeaders(number, 1)
 	header := "NATS/1.0\r\nNats-Last-Sequence: " + last + "\r\nNats-Sequence: " + sequence + "\r\n\r\n"
@@ -38,32 +39,32 @@ func hmsg(sid string, number int) string {
 
 func TestHistoryClientBuffersLiveStatusesUntilHistoryEnds(t *testing.T) {
 	end := "NATS/1.0 204 EOB\r\nStatus-Count: 2\r\n\r\n"
-	endOf := func(end string) string {
+	historyReply := func(end string) string {
 		return fmt.Sprintf("HMSG %s 2 %d %d\r\n%s\r\n", inbox, len(end), len(end), end)
 	}
 	client, feed, hello := newTestClient(&natsRecovery{tokens: []string{"t"}, history: true}, 3, 3, 5)
 	if !strings.Contains(hello, "\r\nPUB edge.bench0.history "+inbox+" ") || !strings.Contains(hello, `"after":3`) {
-		t.Fatalf("it sends %q", hello)
+		t.Fatalf("unexpected first message %q", hello)
 	}
 	if err := feed(hmsg("1", 5), hmsg("2", 3), hmsg("2", 4)); err != nil {
 		t.Fatal(err)
 	}
 	if client.next.Load() != 5 || !client.hasReconnected() {
-		t.Fatalf("status %d is next, back: %v", client.next.Load(), client.hasReconnected())
+		t.Fatalf("next status %d, reconnected: %v", client.next.Load(), client.hasReconnected())
 	}
-	if err := feed(hmsg("1", 6), endOf(end), hmsg("1", 7)); err != nil {
+	if err := feed(hmsg("1", 6), historyReply(end), hmsg("1", 7)); err != nil {
 		t.Fatal(err)
 	}
-	if client.next.Load() != 8 || client.duplicates.Load() != 0 || client.position != 8 {
-		t.Fatalf("status %d is next after sequence %d, %d doubles", client.next.Load(), client.position, client.duplicates.Load())
+	if client.next.Load() != 8 || client.group.duplicates.Load() != 0 || client.position != 8 {
+		t.Fatalf("next status %d after sequence %d, %d duplicates", client.next.Load(), client.position, client.group.duplicates.Load())
 	}
 	for name, line := range map[string]string{
 		"truncated": "NATS/1.0 204 EOB\r\nStatus-Truncated: 9\r\n\r\n",
 		"more":      "NATS/1.0 204 EOB\r\nStatus-More: true\r\n\r\n",
-		"refused":   "NATS/1.0\r\nNats-Service-Error: no\r\nNats-Service-Error-Code: 429\r\n\r\n",
+		"rejected":  "NATS/1.0\r\nNats-Service-Error: no\r\nNats-Service-Error-Code: 429\r\n\r\n",
 	} {
 		_, feed, _ := newTestClient(&natsRecovery{tokens: []string{"t"}, history: true}, 3, 3, 5)
-		if err := feed(endOf(line)); err == nil {
+		if err := feed(historyReply(line)); err == nil {
 			t.Errorf("%s: no error", name)
 		}
 	}
@@ -72,16 +73,16 @@ func TestHistoryClientBuffersLiveStatusesUntilHistoryEnds(t *testing.T) {
 func TestResumeClientKeepsNameAndCountsDuplicates(t *testing.T) {
 	client, feed, hello := newTestClient(&natsRecovery{tokens: []string{"t"}}, 3, 3, 5)
 	if strings.Contains(hello, "PUB") || !strings.Contains(hello, fmt.Sprintf(`"name":%q`, client.name)) || len(client.name) < 20 {
-		t.Fatalf("it sends %q", hello)
+		t.Fatalf("unexpected first message %q", hello)
 	}
 	if err := feed("PONG\r\n", hmsg("1", 2), hmsg("1", 3)); err != nil || client.hasReconnected() {
-		t.Fatalf("%v, back: %v", err, client.hasReconnected())
+		t.Fatalf("%v, reconnected: %v", err, client.hasReconnected())
 	}
-	if err := feed(hmsg("1", 4)); err != nil || !client.hasReconnected() || client.duplicates.Load() != 1 {
-		t.Fatalf("%v, back: %v, %d doubles", err, client.hasReconnected(), client.duplicates.Load())
+	if err := feed(hmsg("1", 4)); err != nil || !client.hasReconnected() || client.group.duplicates.Load() != 1 {
+		t.Fatalf("%v, reconnected: %v, %d duplicates", err, client.hasReconnected(), client.group.duplicates.Load())
 	}
 	if err := feed(hmsg("1", 6)); err == nil {
-		t.Fatal("a status was left out, and there is no error")
+		t.Fatal("no error for a skipped status")
 	}
 }
 
@@ -92,7 +93,7 @@ func TestCentrifugoClientRecoversMissedStatuses(t *testing.T) {
 	d := &centrifugoRecovery{tokens: []string{"t"}}
 	client, feed, hello := newTestClient(d, 0, 0, 0)
 	if strings.Contains(hello, "recover") {
-		t.Fatalf("it sends %q", hello)
+		t.Fatalf("unexpected first message %q", hello)
 	}
 	err := feed(`{"id":1,"connect":{"ping":25}}`+"\n"+`{"id":2,"subscribe":{"recoverable":true,"epoch":"xy"}}`, `{"push":{"channel":"bench0","pub":`+publication(0)+`}}`)
 	if err != nil || client.next.Load() != 1 || !client.hasReconnected() {
@@ -102,7 +103,7 @@ func TestCentrifugoClientRecoversMissedStatuses(t *testing.T) {
 	client.caughtUp.Store(0)
 	secondHello, feedAfterReconnect := d.open(client)
 	if !strings.Contains(string(secondHello), `"recover":true,"epoch":"xy","offset":1`) {
-		t.Fatalf("it sends %q", secondHello)
+		t.Fatalf("unexpected first message %q", secondHello)
 	}
 	reply := `{"id":2,"subscribe":{"epoch":"xy","offset":3,"was_recovering":true,"recovered":true,"publications":[` + publication(1) + "," + publication(2) + `]}}`
 	if err := feedAfterReconnect(serverFrame(reply)); err != nil || client.next.Load() != 3 || client.caughtUp.Load() == 0 {
@@ -125,15 +126,15 @@ func TestStormOptionsRejectInvalidValues(t *testing.T) {
 		t.Fatal(err)
 	}
 	for name, change := range map[string]func(*StormOptions){
-		"nobody":        func(o *StormOptions) { o.Contenders = nil },
-		"no binary":     func(o *StormOptions) { o.Statuswire = "" },
-		"no rival":      func(o *StormOptions) { o.Centrifugo = "" },
-		"no clients":    func(o *StormOptions) { o.Clients = 0 },
-		"too many tabs": func(o *StormOptions) { o.Subjects = 10 },
-		"nothing lost":  func(o *StormOptions) { o.Missed = 0 },
-		"no rounds":     func(o *StormOptions) { o.Rounds = 0 },
-		"no rest":       func(o *StormOptions) { o.Rest = -1 },
-		"no live":       func(o *StormOptions) { o.Live = -1 },
+		"no servers":                func(o *StormOptions) { o.Contenders = nil },
+		"no binary":                 func(o *StormOptions) { o.Statuswire = "" },
+		"no Centrifugo binary":      func(o *StormOptions) { o.Centrifugo = "" },
+		"no clients":                func(o *StormOptions) { o.Clients = 0 },
+		"too many clients per user": func(o *StormOptions) { o.Subjects = 10 },
+		"no missed statuses":        func(o *StormOptions) { o.Missed = 0 },
+		"no rounds":                 func(o *StormOptions) { o.Rounds = 0 },
+		"negative rest":             func(o *StormOptions) { o.Rest = -1 },
+		"negative live rate":        func(o *StormOptions) { o.Live = -1 },
 	} {
 		o := good
 		o.Contenders = slices.Clone(good.Contenders)

@@ -7,52 +7,47 @@ import (
 	"math/rand/v2"
 	"strconv"
 	"time"
-
-	"github.com/gobwas/ws"
 )
 
-// natsDialect is that of NATS clients over WebSocket.
+// natsRecovery is the recoveryProtocol of NATS clients over WebSocket.
 type natsRecovery struct {
 	tokens []string // by subject
-	// history: the client asks for what it has missed. Otherwise it does nothing but
-	// keep its name, as an unmodified one does.
+	// history makes the client request the missed statuses. Otherwise it only keeps its
+	// connection name, as an unmodified client does, and the server resumes the subscription.
 	history bool
 }
 
-// natsTab is one connection of a NATS client.
+// natsConn is one connection of a NATS client.
 type natsConn struct {
 	*reconnectClient
-	reader         natsReader
-	historyRequest []byte   // for the history; nil when it is not asked for
-	retries        int      // how often it was
-	buffered       [][]byte // statuses that came while the answer is not complete
+	historyRequest []byte   // the pending history request, or nil
+	retries        int      // how often the server has rejected it
+	buffered       [][]byte // live statuses that arrived before the end of the history
 }
 
-// firstPause is about how long a client waits before it asks again for a history that
-// the server had no place for; each time it is twice as long. So does our own client.
+// initialRetryDelay is the longest delay before the first retry of a history request that an
+// overloaded server rejected. It doubles with each retry, as in @statuswire/client.
 const initialRetryDelay = 500 * time.Millisecond
 
-// Names of the subscriptions.
+// The subscription ids, and the reply subject for the history.
 const (
 	sidStatus = "1"
 	sidInbox  = "2"
 	inbox     = "_INBOX.bench.1"
 )
 
-func (d *natsRecovery) open(t *reconnectClient) ([]byte, func([]byte) error) {
-	n := &natsConn{reconnectClient: t}
-	name := t.name
-	if d.history {
-		name = "bench" // too short to be resumed by
+func (r *natsRecovery) open(c *reconnectClient) ([]byte, parser) {
+	n, name := &natsConn{reconnectClient: c}, c.name
+	if r.history {
+		name = "bench" // too short for the server to resume by name
 	}
-	hello := fmt.Appendf(nil, "CONNECT {\"auth_token\":%q,\"name\":%q,\"protocol\":1,\"headers\":true,\"no_responders\":true,\"lang\":\"bench\",\"version\":\"1\"}\r\nSUB %s %s\r\n",
-		d.tokens[t.subject], name, subjectOf(t.subject), sidStatus)
-	if d.history && t.position > 0 {
-		query := fmt.Sprintf(`{"categories":["engine"],"after":%d}`, t.position)
-		n.historyRequest = fmt.Appendf(nil, "PUB edge.%s.history %s %d\r\n%s\r\n", conversationOf(t.subject), inbox, len(query), query)
+	hello := fmt.Appendf(connectLine(fmt.Sprintf(`"auth_token":%q,"name":%q`, r.tokens[c.subject], name)), "SUB %s %s\r\n", subjectOf(c.subject), sidStatus)
+	if r.history && c.position > 0 {
+		query := fmt.Sprintf(`{"categories":["engine"],"after":%d}`, c.position)
+		n.historyRequest = fmt.Appendf(nil, "PUB edge.%s.history %s %d\r\n%s\r\n", conversationOf(c.subject), inbox, len(query), query)
 		hello = fmt.Appendf(hello, "SUB %s %s\r\n%s", inbox, sidInbox, n.historyRequest)
 	}
-	return append(hello, "PING\r\n"...), func(b []byte) error { return n.reader.feed(b, n) }
+	return append(hello, "PING\r\n"...), natsParser(n, nil)
 }
 
 func (n *natsConn) message(line, body []byte) error {
@@ -69,7 +64,7 @@ func (n *natsConn) message(line, body []byte) error {
 	return n.handleStatus(body)
 }
 
-// answer takes one message of the answer to edge.<c>.history.
+// handleHistoryReply handles one message of the reply to edge.<c>.history.
 func (n *natsConn) handleHistoryReply(body []byte) error {
 	if !bytes.HasPrefix(body, []byte("NATS/1.0 204")) {
 		if bytes.Contains(body, []byte("\r\nNats-Service-Error-Code: 503\r\n")) {
@@ -88,91 +83,59 @@ func (n *natsConn) handleHistoryReply(body []byte) error {
 		return fmt.Errorf("the history does not fit in one reply: %q", body)
 	}
 	n.historyRequest = nil
-	held := n.buffered
-	n.buffered = nil
-	for _, body := range held {
+	for _, body := range n.buffered {
 		if err := n.handleStatus(body); err != nil {
 			return err
 		}
 	}
+	n.buffered = nil
 	return nil
 }
 
-// askAgain asks once more, in a while.
+// retryHistory schedules another history request.
 func (n *natsConn) retryHistory() {
-	pause := time.Duration((0.5 + rand.Float64()/2) * float64(initialRetryDelay<<min(n.retries, 5)))
+	delay := time.Duration((0.5 + rand.Float64()/2) * float64(initialRetryDelay<<min(n.retries, 5)))
 	n.retries++
-	ask := n.historyRequest
-	time.AfterFunc(pause, func() { _ = n.send(ask) }) // an error is the reader's as well
+	request := n.historyRequest
+	time.AfterFunc(delay, func() { _ = n.send(opText, request) }) // the reader also notices a broken connection
 }
 
 func (n *natsConn) handleStatus(body []byte) error {
-	sequence, err := sequenceOf(body)
+	_, value, _ := bytes.Cut(body, []byte("\r\nNats-Sequence: "))
+	value, _, _ = bytes.Cut(value, lineEnd)
+	sequence, err := strconv.ParseUint(string(value), 10, 64)
 	if err != nil {
-		return err
+		return fmt.Errorf("no sequence in %q", body)
 	}
 	n.position = max(n.position, sequence)
 	return n.countStatus(body)
 }
 
-// sequenceOf reads the header Nats-Sequence.
-func sequenceOf(body []byte) (uint64, error) {
-	_, value, ok := bytes.Cut(body, []byte("\r\nNats-Sequence: "))
-	value, _, found := bytes.Cut(value, lineEnd)
-	if !ok || !found {
-		return 0, fmt.Errorf("no sequence in %q", body)
-	}
-	return strconv.ParseUint(string(value), 10, 64)
-}
+func (n *natsConn) pong() { n.checkCaughtUp() }
 
-func (n *natsConn) framePing(body []byte) error { return n.sendFrame(ws.OpPong, body) }
-func (n *natsConn) ping() error                 { return n.send([]byte("PONG\r\n")) }
-func (n *natsConn) pong()                       { n.checkCaughtUp(n.next.Load()) }
-
-// centrifugoDialect is that of Centrifugo's clients, in JSON.
+// centrifugoRecovery is the recoveryProtocol of Centrifugo's JSON clients.
 type centrifugoRecovery struct{ tokens []string }
 
-func (d *centrifugoRecovery) open(t *reconnectClient) ([]byte, func([]byte) error) {
-	hello := fmt.Appendf(nil, `{"id":1,"connect":{"token":%q,"name":"bench"}}`+"\n", d.tokens[t.subject])
-	if t.epoch == "" {
-		hello = fmt.Appendf(hello, `{"id":2,"subscribe":{"channel":%q}}`, conversationOf(t.subject))
-	} else {
-		hello = fmt.Appendf(hello, `{"id":2,"subscribe":{"channel":%q,"recover":true,"epoch":%q,"offset":%d}}`, conversationOf(t.subject), t.epoch, t.position)
+func (r *centrifugoRecovery) open(c *reconnectClient) ([]byte, parser) {
+	recovery := ""
+	if c.epoch != "" {
+		recovery = fmt.Sprintf(`,"recover":true,"epoch":%q,"offset":%d`, c.epoch, c.position)
 	}
-	c := &centrifugoConn{reconnectClient: t}
-	return hello, func(b []byte) error { return c.frames.feed(b, c.frame) }
+	return centrifugoHello(r.tokens[c.subject], c.subject, recovery), lineParser(c, centrifugoConn{c}.handleReply)
 }
 
-// centrifugoTab is one connection of a Centrifugo client.
-type centrifugoConn struct {
-	*reconnectClient
-	frames frameReader
-}
+// centrifugoConn is one connection of a Centrifugo client.
+type centrifugoConn struct{ *reconnectClient }
 
-// publication is one status, as Centrifugo wraps it.
+// publication is a status in Centrifugo's envelope.
 type publication struct {
 	Offset uint64
 	Data   json.RawMessage
 }
 
-func (c *centrifugoConn) frame(op byte, body []byte) error {
-	switch op {
-	case opClose:
-		return fmt.Errorf("the server closed the socket: %q", body)
-	case opPing:
-		return c.sendFrame(ws.OpPong, body)
-	}
-	for reply := range bytes.SplitSeq(body, []byte("\n")) {
-		if err := c.handleReply(reply); err != nil {
-			return err
-		}
-	}
-	return nil
-}
-
-func (c *centrifugoConn) handleReply(text []byte) error {
+func (c centrifugoConn) handleReply(text []byte) error {
 	if string(text) == "{}" { // a ping
-		return c.send(text)
+		return c.send(opText, text)
 	}
 	var r struct {
 		Error     json.RawMessage
@@ -213,11 +176,11 @@ func (c *centrifugoConn) handleReply(text []byte) error {
 		}
 	}
 	c.position = sub.Offset
-	c.checkCaughtUp(c.next.Load())
+	c.checkCaughtUp()
 	return nil
 }
 
-func (c *centrifugoConn) handlePublication(p publication) error {
+func (c centrifugoConn) handlePublication(p publication) error {
 	c.position = p.Offset
 	return c.countStatus(p.Data)
 }

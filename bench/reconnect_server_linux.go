@@ -1,141 +1,72 @@
 package bench
 
 import (
-	"bytes"
+	"cmp"
 	"context"
-	"fmt"
-	"io"
 	"net/http"
-	"os"
-
-	"github.com/statuswire/statuswire/internal/auth/directory"
-	"github.com/statuswire/statuswire/status"
 )
 
-func newStormServer(c Contender, opts StormOptions, dir string) reconnectServer {
+// reconnectServer is a server that can be restarted. Any data that it stores survives a restart.
+type reconnectServer interface {
+	launch() error
+	close()
+	process() *process
+	url() string
+	// publishTo sends a status. If more is true, it may hold the status back to send it in a
+	// batch with the next ones.
+	publishTo(subject int, payload []byte, more bool) error
+	// flush waits until the server has accepted all published statuses.
+	flush(ctx context.Context) error
+}
+
+// startReconnectServer starts a server with one user per subject, and returns it with the
+// protocol for its clients.
+func (e *env) startReconnectServer(ctx context.Context, name string, c Contender, opts StormOptions) (reconnectServer, recoveryProtocol, error) {
 	if c == CentrifugoRecovery {
-		return &reconnectCentrifugo{centrifugoServer: newCentrifugo(opts.Centrifugo, dir), subjects: opts.Subjects}
+		s := e.newCentrifugo(name, opts.Centrifugo, opts.Subjects)
+		tokens, err := issueTokens(s.token, opts.Subjects, userName)
+		return &reconnectCentrifugo{centrifugoServer: s}, &centrifugoRecovery{tokens}, cmp.Or(err, s.launch())
 	}
-	binary := opts.Statuswire
-	if c.Server == Before {
-		binary = opts.Before
+	s := e.newStatuswire(name, Options{Statuswire: opts.Statuswire, Before: opts.Before}.binary(c.Server), opts.Subjects)
+	if err := s.startForLoad(ctx, ""); err != nil {
+		return nil, nil, err
 	}
-	return &reconnectStatuswire{
-		statuswireServer: &statuswireServer{binary: binary, dir: dir, subjects: opts.Subjects},
-		history:          c.Recovery == StatuswireHistory.Recovery,
-	}
+	tokens, err := issueTokens(s.token, opts.Subjects, userName)
+	err = cmp.Or(err, s.importConversations(ctx, privateConversations(opts.Subjects, opts.Subjects)))
+	return reconnectStatuswire{s}, &natsRecovery{tokens, c.Recovery == StatuswireHistory.Recovery}, err
 }
 
-// stormUsers has one user for each subject: all its clients are tabs of that one.
-func stormUsers(subjects int) []string {
-	users := make([]string, subjects)
-	for s := range users {
-		users[s] = fmt.Sprintf("user%d", s)
-	}
-	return users
+type reconnectStatuswire struct{ *statuswireServer }
+
+func (s reconnectStatuswire) url() string { return s.endpoints.WS }
+
+func (s reconnectStatuswire) publishTo(subject int, payload []byte, _ bool) error {
+	return s.publishOn(subjectOf(subject), payload)
 }
 
-// inOrder is the tokens by subject.
-func inOrder(tokens map[string]string, users []string) []string {
-	all := make([]string, len(users))
-	for i, u := range users {
-		all[i] = tokens[u]
-	}
-	return all
-}
-
-// stormStatuswire is the binary with its defaults, but for the crowd.
-type reconnectStatuswire struct {
-	*statuswireServer
-	history bool
-}
-
-func (s *reconnectStatuswire) launch(log io.Writer) error {
-	if _, err := os.Stat(s.configFile()); err != nil { // the first time
-		if err := s.configureForLoad(context.Background()); err != nil {
-			return err
-		}
-	}
-	return s.statuswireServer.launch(log)
-}
-
-// populate makes the conversations.
-func (s *reconnectStatuswire) populate(ctx context.Context, subjects int) error {
-	var all []directory.Conversation
-	for i, u := range stormUsers(subjects) {
-		all = append(all, directory.Conversation{ID: status.ConversationID(conversationOf(i)), Owner: status.UserID(u)})
-	}
-	return s.importConversations(ctx, all)
-}
-
-func (s *reconnectStatuswire) publish(subject int, payload []byte, _ bool) error {
-	return s.statuswireServer.publish(subject, payload)
-}
-
-func (s *reconnectStatuswire) url() string { return s.endpoints.WS }
-
-func (s *reconnectStatuswire) recoveryProtocol() (recoveryProtocol, error) {
-	users := stormUsers(s.subjects)
-	tokens, err := s.tokens(users)
-	return &natsRecovery{tokens: inOrder(tokens, users), history: s.history}, err
-}
-
-// stormCentrifugo is Centrifugo, told of many statuses by one request.
+// reconnectCentrifugo publishes with Centrifugo's batch API and waits for each response.
 type reconnectCentrifugo struct {
 	*centrifugoServer
-	subjects int
-	client   http.Client
-	batch    bytes.Buffer // commands that are not sent yet
+	batch publishBatch
 }
 
-// centrifugoBatchBytes is how much goes into one request.
+// centrifugoBatchBytes is the size at which a batch is sent.
 const centrifugoBatchBytes = 32 << 10
 
 func (s *reconnectCentrifugo) url() string { return "ws://" + s.address + centrifugoPath }
 
-func (s *reconnectCentrifugo) recoveryProtocol() (recoveryProtocol, error) {
-	users := stormUsers(s.subjects)
-	tokens, err := tokensOf([]byte(s.secret), users)
-	return &centrifugoRecovery{tokens: inOrder(tokens, users)}, err
-}
-
-func (s *reconnectCentrifugo) publish(subject int, payload []byte, more bool) error {
-	if s.batch.Len() == 0 {
-		s.batch.WriteString(`{"commands":[`)
-	} else {
-		s.batch.WriteByte(',')
-	}
-	fmt.Fprintf(&s.batch, `{"publish":{"channel":%q,"data":%s}}`, conversationOf(subject), payload)
-	if more && s.batch.Len() < centrifugoBatchBytes {
+func (s *reconnectCentrifugo) publishTo(subject int, payload []byte, more bool) error {
+	s.batch.add(subject, payload)
+	if more && len(s.batch.commands) < centrifugoBatchBytes {
 		return nil
 	}
 	return s.flush(context.Background())
 }
 
 func (s *reconnectCentrifugo) flush(ctx context.Context) error {
-	if s.batch.Len() == 0 {
+	if s.batch.count == 0 {
 		return nil
 	}
-	s.batch.WriteString("]}")
-	r, err := http.NewRequestWithContext(ctx, http.MethodPost, "http://"+s.address+"/api/batch", &s.batch)
-	if err != nil {
-		return err
-	}
-	r.Header.Set("X-API-Key", s.key)
-	reply, err := s.client.Do(r)
-	if err != nil {
-		return err
-	}
-	defer reply.Body.Close()
-	s.batch.Reset()
-	text, err := io.ReadAll(reply.Body)
-	if err != nil {
-		return err
-	}
-	return publishRefused(reply, text)
-}
-
-func (s *reconnectCentrifugo) close() {
-	s.client.CloseIdleConnections()
-	s.centrifugoServer.close()
+	body, err := fetch(ctx, http.MethodPost, "http://"+s.address+"/api/batch", s.credentials(), s.batch.take(false))
+	return cmp.Or(err, errorInBody(body))
 }

@@ -1,276 +1,151 @@
 package bench
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"fmt"
-	"io"
-	"path/filepath"
+	"slices"
 	"strconv"
-	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/nats-io/nats.go"
+	"golang.org/x/sync/errgroup"
 
 	"github.com/statuswire/statuswire/internal/auth/directory"
-	"github.com/statuswire/statuswire/internal/auth/identity"
-	"github.com/statuswire/statuswire/internal/platform/keys"
 	"github.com/statuswire/statuswire/status"
 )
 
 const (
 	replayedConversation = "replayed"
 	replayUser           = "reader"
-	fillerConversations  = 200 // conversations that hold the rest of the stream
-	// memoryInterval is how often the server's memory is looked at.
-	memoryInterval = 20 * time.Millisecond
+	fillerConversations  = 200 // these hold the rest of the stream
 )
 
-// Replay measures what reading a long history does to the server's memory and to
-// the delivery of what is published meanwhile. Everything that it starts has ended
-// when it returns.
+// Replay measures how reading a long history affects the server's memory and the latency of
+// live messages.
 func Replay(ctx context.Context, opts ReplayOptions) (report ReplayReport, err error) {
-	if err := opts.Validate(); err != nil {
-		return report, err
-	}
-	opts.Log = cmp.Or(opts.Log, io.Discard)
-	dir, remove, err := scratch()
+	report.Options = opts
+	e, err := newEnv(opts.Validate, opts.Log)
 	if err != nil {
 		return report, err
 	}
-	defer remove(&err)
-	s, err := startStatuswire(ctx, Options{Row: opts.Live, Log: opts.Log}, opts.Statuswire, filepath.Join(dir, Statuswire))
+	defer e.close(&err)
+	s, err := e.startStatuswire(ctx, Statuswire, Options{Row: opts.Live, Statuswire: opts.Statuswire})
 	if err != nil {
 		return report, err
 	}
-	b := &target{name: Statuswire, server: s, start: time.Now()}
-	defer b.close()
-	if err := s.fill(ctx, opts); err != nil {
+	if err := s.fillStream(ctx, opts); err != nil {
 		return report, fmt.Errorf("fill the stream: %w", err)
 	}
-	if b.sockets, err = s.open(ctx, opts.Live, b.start); err != nil {
+	live := newTarget(Statuswire, s, opts.Live)
+	if err := live.openSockets(ctx, e); err != nil {
 		return report, err
 	}
-	report.Options = opts
-	if err := report.rounds(ctx, b, s); err != nil {
+	readers := make([]*nats.Conn, opts.Readers)
+	for i := range readers {
+		if readers[i], err = s.connectAs(replayUser); err != nil {
+			return report, err
+		}
+		e.onStop(readers[i].Close)
+	}
+	if _, err := live.measure(ctx, opts.Duration); err != nil { // warm-up
 		return report, err
+	}
+	if report.Before, err = s.child.rss(); err != nil {
+		return report, err
+	}
+	for i := range opts.Rounds {
+		round, peak, err := measureReplayRound(ctx, live, readers, opts)
+		if err != nil {
+			return report, err
+		}
+		report.Rounds, report.Peak = append(report.Rounds, round), max(report.Peak, peak)
+		e.logf("round %d: p99 %v, with %d replays %v", i+1, round.Quiet.P99, len(round.Replays), round.Reading.P99)
 	}
 	report.After, err = s.child.rss()
 	return report, err
 }
 
-// fill stores the statuses, those of the replayed conversation evenly among them
-// and in four categories.
-func (s *statuswireServer) fill(ctx context.Context, opts ReplayOptions) error {
-	all := []directory.Conversation{{ID: replayedConversation, Owner: replayUser}}
+// fillStream stores opts.Stream statuses. Those of the replayed conversation are spread evenly
+// over the stream and over four categories.
+func (s *statuswireServer) fillStream(ctx context.Context, opts ReplayOptions) error {
+	all := []directory.Conversation{newConversation(replayedConversation, replayUser)}
 	for i := range fillerConversations {
-		all = append(all, directory.Conversation{ID: status.ConversationID(fillerOf(i)), Owner: "owner"})
+		all = append(all, newConversation("filler"+strconv.Itoa(i), "owner"))
 	}
 	if err := s.importConversations(ctx, all); err != nil {
 		return err
 	}
-	categories := status.DefaultCategories()[:4]
-	replayed := 0
+	fillers, categories, replayed := all[1:], status.DefaultCategories()[:4], 0
 	for i := range opts.Stream {
-		subject := status.Subject(status.ConversationID(fillerOf(i%fillerConversations)), status.DefaultCategories()[0])
-		number := i
-		// The next one is due when its share of the stream has passed.
+		id, category, number := fillers[i%len(fillers)].ID, categories[0], i
 		if i*opts.Replayed >= replayed*opts.Stream && replayed < opts.Replayed {
-			subject, number = status.Subject(replayedConversation, categories[replayed%len(categories)]), replayed
+			id, category, number = replayedConversation, categories[replayed%len(categories)], replayed
 			replayed++
 		}
-		if err := s.publishOn(subject, fillerStatus(subject, number)); err != nil {
+		if err := s.publishFiller(ctx, id, category, number); err != nil {
 			return err
 		}
 		if i%100_000 == 0 {
-			fmt.Fprintf(opts.Log, "%d of %d stored\n", i, opts.Stream)
-		}
-		if err := ctx.Err(); err != nil {
-			return err
+			fmt.Fprintf(s.log, "%d of %d stored\n", i, opts.Stream)
 		}
 	}
 	return s.flush(ctx)
 }
 
-func fillerOf(i int) string { return "filler" + strconv.Itoa(i) }
-
-// appendFill is a status as appendStatus makes it, of the subject's category.
-func fillerStatus(subject string, number int) []byte {
-	_, category, err := status.ParseSubject(subject)
-	if err != nil {
-		panic(err) // it is our own
-	}
-	return fmt.Appendf(nil, `{"category":%q,"text":"Processing the query, step 2 of 3","timestamp":"2024-01-19T12:00:00Z",`+
-		`"metadata":{"step":2,"total_steps":3,"sent":"%016d","number":"%010d"}}`, category, 0, number)
-}
-
-// rounds measures without the readers and with them, in turn.
-func (r *ReplayReport) rounds(ctx context.Context, b *target, s *statuswireServer) error {
-	readers := make([]*historyReader, r.Options.Readers)
-	for i := range readers {
-		var err error
-		if readers[i], err = s.openReader(replayUser, replayedConversation, r.Options.Replayed); err != nil {
-			return err
-		}
-		defer readers[i].nc.Close()
-	}
-	if _, err := r.live(ctx, b); err != nil { // warms up
+// measureReplayRound measures the live latency without and then with the readers. It also returns
+// the server's peak memory during the reads.
+func measureReplayRound(ctx context.Context, live *target, readers []*nats.Conn, opts ReplayOptions) (round ReplayRound, peak int, err error) {
+	measure := func(result *Delivery) error {
+		m, err := live.measure(ctx, opts.Duration)
+		*result = Delivery{m.P50, m.P99, m.Max, m.Others + m.Stolen}
 		return err
 	}
-	var err error
-	if r.Before, err = s.child.rss(); err != nil {
-		return err
+	if err := measure(&round.Quiet); err != nil {
+		return round, 0, err
 	}
-	for round := range r.Options.Rounds {
-		var both ReplayRound
-		if both.Quiet, err = r.live(ctx, b); err != nil {
-			return err
-		}
-		if both.Reading, both.Replays, err = r.beside(ctx, b, s, readers); err != nil {
-			return err
-		}
-		r.Rounds = append(r.Rounds, both)
-		fmt.Fprintf(r.Options.Log, "round %d: p99 %v, with %d replays %v\n", round+1, both.Quiet.P99, len(both.Replays), both.Reading.P99)
-	}
-	return nil
-}
-
-// live publishes for the duration and measures the delivery.
-func (r *ReplayReport) live(ctx context.Context, b *target) (Delivery, error) {
-	o := r.Options
-	ctx, cancel := context.WithTimeout(ctx, 2*o.Duration+deliveryTimeout)
-	defer cancel()
-	watch, err := newWatch(b.server.process())
-	if err != nil {
-		return Delivery{}, err
-	}
-	messages := max(1, int(float64(o.Live.Rate)*o.Duration.Seconds()))
-	if err := b.publish(ctx, messages, o.Live.Rate); err != nil {
-		return Delivery{}, err
-	}
-	if err := b.sockets.waitFor(ctx, int64(b.sent)*int64(o.Live.deliveries())); err != nil {
-		return Delivery{}, err
-	}
-	took, err := watch.stop()
-	if err != nil {
-		return Delivery{}, err
-	}
-	latencies, _, err := b.sockets.takeResults()
-	if err != nil {
-		return Delivery{}, err
-	}
-	if want := messages * o.Live.deliveries(); len(latencies) != want {
-		return Delivery{}, fmt.Errorf("%d deliveries, expected %d", len(latencies), want)
-	}
-	d := Delivery{Others: took.others + took.stolen}
-	d.P50, d.P99 = percentiles(latencies)
-	d.Max = latencies[len(latencies)-1]
-	return d, nil
-}
-
-// beside is live while the readers read.
-func (r *ReplayReport) beside(ctx context.Context, b *target, s *statuswireServer, readers []*historyReader) (Delivery, []time.Duration, error) {
-	var (
-		running sync.WaitGroup
-		mu      sync.Mutex // guards what follows
-		replays []time.Duration
-		failed  error
-	)
-	stop := make(chan struct{})
-	fail := func(err error) {
-		mu.Lock()
-		defer mu.Unlock()
-		failed = errors.Join(failed, err)
-	}
-	for _, reader := range readers {
-		running.Go(func() { // ends after the replay that is under way
-			for first := true; first || !closed(stop); first = false {
-				took, err := reader.read()
-				if err != nil {
-					fail(err)
-					return
+	var group errgroup.Group
+	var stop atomic.Bool
+	durations := make([][]time.Duration, len(readers))
+	for i, nc := range readers {
+		group.Go(func() error { // reads at least once, and finishes its current read after stop
+			for {
+				d, err := readHistory(nc, replayedConversation, opts.Replayed)
+				if durations[i] = append(durations[i], d); err != nil || stop.Load() {
+					return err
 				}
-				mu.Lock()
-				replays = append(replays, took)
-				mu.Unlock()
 			}
 		})
 	}
-	watched := make(chan struct{})
-	go func() { // ends with the readers
-		defer close(watched)
-		for !closed(stop) {
-			rss, err := s.child.rss()
-			if err != nil {
-				fail(err)
-				return
-			}
-			r.Peak = max(r.Peak, rss)
-			time.Sleep(memoryInterval)
-		}
-	}()
-	d, err := r.live(ctx, b)
-	close(stop)
-	running.Wait()
-	<-watched
-	return d, replays, errors.Join(err, failed)
+	peak, err = live.server.process().peakRSS(func() error { return measure(&round.Reading) })
+	stop.Store(true)
+	err = errors.Join(err, group.Wait())
+	round.Replays = slices.Concat(durations...)
+	return round, peak, err
 }
 
-func closed(c <-chan struct{}) bool {
-	select {
-	case <-c:
-		return true
-	default:
-		return false
-	}
-}
-
-// replayReader is a browser that reads the whole history.
-type historyReader struct {
-	nc           *nats.Conn
-	conversation status.ConversationID
-	total        int
-}
-
-// openReader logs in over WebSocket as a browser does.
-func (s *statuswireServer) openReader(user string, c status.ConversationID, total int) (*historyReader, error) {
-	secret, err := keys.ReadTokenSecret(s.dir)
-	if err != nil {
-		return nil, err
-	}
-	token, err := identity.Issue(secret, status.UserID(user), 24*time.Hour, time.Now())
-	if err != nil {
-		return nil, err
-	}
-	nc, err := nats.Connect(s.endpoints.WS, nats.Token(token))
-	return &historyReader{nc, c, total}, err
-}
-
-// read reads once and holds that each status comes once and in order.
-func (r *historyReader) read() (time.Duration, error) {
-	begun := time.Now()
-	inbox := r.nc.NewInbox()
-	sub, err := r.nc.SubscribeSync(inbox)
+// readHistory reads a conversation's whole history and returns how long that took. It fails
+// unless all total statuses arrive once and in order.
+func readHistory(nc *nats.Conn, c status.ConversationID, total int) (time.Duration, error) {
+	start, inbox := time.Now(), nc.NewInbox()
+	sub, err := nc.SubscribeSync(inbox)
 	if err != nil {
 		return 0, err
 	}
 	defer sub.Unsubscribe()
-	subject := status.EdgeSubject(r.conversation, status.EdgeHistory)
-	if err := r.nc.PublishRequest(subject, inbox, fmt.Appendf(nil, `{"limit":%d}`, maxReplayed)); err != nil {
+	if err := nc.PublishRequest(status.EdgeSubject(c, status.EdgeHistory), inbox, fmt.Appendf(nil, `{"limit":%d}`, maxReplayed)); err != nil {
 		return 0, err
 	}
 	var last uint64
 	for n := 0; ; n++ {
 		m, err := sub.NextMsg(time.Minute)
 		if err != nil {
-			return 0, fmt.Errorf("after %d of %d statuses: %w", n, r.total, err)
+			return 0, fmt.Errorf("after %d of %d statuses: %w", n, total, err)
 		}
 		if m.Header.Get(status.HeaderSubject) == "" {
-			if n != r.total || m.Header.Get(status.HeaderMore) != "" || m.Header.Get(status.HeaderTruncated) != "" {
-				return 0, fmt.Errorf("the history ended after %d of %d statuses with %v %s", n, r.total, m.Header, m.Data)
-			}
-			return time.Since(begun), nil
+			complete := n == total && m.Header.Get(status.HeaderMore) == "" && m.Header.Get(status.HeaderTruncated) == ""
+			return time.Since(start), require(complete, "the history ended after %d of %d statuses with %v %s", n, total, m.Header, m.Data)
 		}
 		_, number, err := parseStatus(m.Data)
 		seq, _ := strconv.ParseUint(m.Header.Get(status.HeaderSequence), 10, 64)
@@ -280,5 +155,3 @@ func (r *historyReader) read() (time.Duration, error) {
 		last = seq
 	}
 }
-
-var errOutOfOrder = errors.New("out of order")

@@ -3,90 +3,82 @@ package bench
 import (
 	"fmt"
 	"io"
-	"slices"
-	"text/tabwriter"
 	"time"
 )
 
-// Report is what a run has found.
+// Report is the result of Run or RunPublish.
 type Report struct {
 	Row      Row
 	Rounds   int
-	Duration time.Duration // of each server's turn
+	Duration time.Duration // measurement time per server and round
 	Servers  []ServerReport
 }
 
-// ServerReport is what was found of one server.
+// ServerReport holds the results of one server.
 type ServerReport struct {
 	Name        string
-	Bytes       int // that reached a socket for each delivery
-	SocketBytes int // resident memory that one idle socket took
+	Bytes       int // bytes received per delivery
+	SocketBytes int // resident memory per idle socket
 	Rounds      []Measurement
 }
 
-// Measurement is one server's turn in one round.
+// Measurement is the result of one server in one round.
 type Measurement struct {
-	PerDelivery time.Duration // CPU time of the server's process, user and system
-	P50, P99    time.Duration // from the publisher's call to the read
-	P999, Max   time.Duration // likewise
-	Rate        float64       // messages a second
-	Others      float64       // CPU time of all else on the machine, 1 is all of the machine
-	Stolen      float64       // CPU time that the host gave to others
+	PerDelivery time.Duration // user and system CPU time of the server
+	P50, P99    time.Duration // latency from the publish call to the client's read
+	P999, Max   time.Duration // 99.9th percentile and maximum of that latency
+	Rate        float64       // messages per second
+	Others      float64       // share of the machine's CPU time used by unrelated processes, 0 to 1
+	Stolen      float64       // share of the machine's CPU time stolen by the hypervisor, 0 to 1
 }
 
-// spread is the median of some figures and their range.
-type spread struct{ median, min, max float64 }
+func (m Measurement) cpuMicros() float64     { return micros(m.PerDelivery) }
+func (m Measurement) p50Millis() float64     { return millis(m.P50) }
+func (m Measurement) p99Millis() float64     { return millis(m.P99) }
+func (m Measurement) rate() float64          { return m.Rate }
+func (m Measurement) othersPercent() float64 { return 100 * (m.Others + m.Stolen) }
 
-func spreadOf(figures []float64) spread {
-	s := slices.Sorted(slices.Values(figures))
-	n := len(s)
-	if n == 0 {
-		return spread{}
-	}
-	return spread{(s[(n-1)/2] + s[n/2]) / 2, s[0], s[n-1]}
-}
-
-// figuresOf is one figure of each round.
-func figuresOf[Round any](rounds []Round, of func(Round) float64) []float64 {
-	out := make([]float64, len(rounds))
-	for i, m := range rounds {
-		out[i] = of(m)
-	}
-	return out
-}
-
-// Ratios are the server's CPU times over the first server's: of the medians, and the
-// range over the rounds.
+// Ratios compares the CPU time of s with that of the first server. It returns the ratio of the
+// medians, and the lowest and highest ratio of a single round.
 func (r Report) Ratios(s ServerReport) (ofMedians, least, most float64) {
-	cost := func(m Measurement) float64 { return float64(m.PerDelivery) }
-	floor := figuresOf(r.Servers[0].Rounds, cost)
-	own := figuresOf(s.Rounds, cost)
-	var pairs []float64
-	for i := range own {
-		pairs = append(pairs, own[i]/floor[i])
-	}
-	all := spreadOf(pairs)
-	return spreadOf(own).median / spreadOf(floor).median, all.min, all.max
+	ratio := r.cpuRatio(s)
+	return ratio.median, ratio.min, ratio.max
 }
 
-// Print writes the report as a table of Markdown.
+func (r Report) cpuRatio(s ServerReport) spread {
+	base := r.Servers[0].Rounds
+	ratio := ratiosOf(s.Rounds, base, Measurement.cpuMicros)
+	ratio.median = medianOf(s.Rounds, Measurement.cpuMicros) / medianOf(base, Measurement.cpuMicros)
+	return ratio
+}
+
+// Print writes the CPU time per delivery as a Markdown table.
 func (r Report) Print(w io.Writer) error {
 	fmt.Fprintf(w, "%s (%d rounds of %v)\n\n", r.Row, r.Rounds, r.Duration)
-	t := tabwriter.NewWriter(w, 0, 0, 1, ' ', 0)
-	fmt.Fprintf(t, "| server\t| µs CPU per delivery\t| × %s\t| p50 ms\t| p99 ms\t| bytes\t| KiB per socket\t| msg/s\t| others\t|\n", r.Servers[0].Name)
-	fmt.Fprintln(t, "|---\t|---\t|---\t|---\t|---\t|---\t|---\t|---\t|---\t|")
+	t := newTable(w, "server | µs CPU per delivery | × "+r.Servers[0].Name+" | p50 ms | p99 ms | bytes | KiB per socket | msg/s | others")
 	for _, s := range r.Servers {
-		cost := spreadOf(figuresOf(s.Rounds, func(m Measurement) float64 { return micros(m.PerDelivery) }))
-		ratio, least, most := r.Ratios(s)
-		p50 := spreadOf(figuresOf(s.Rounds, func(m Measurement) float64 { return micros(m.P50) / 1000 }))
-		p99 := spreadOf(figuresOf(s.Rounds, func(m Measurement) float64 { return micros(m.P99) / 1000 }))
-		rate := spreadOf(figuresOf(s.Rounds, func(m Measurement) float64 { return m.Rate }))
-		others := spreadOf(figuresOf(s.Rounds, func(m Measurement) float64 { return 100 * (m.Others + m.Stolen) }))
-		fmt.Fprintf(t, "| %s\t| %.2f (%.2f-%.2f)\t| %.2f (%.2f-%.2f)\t| %.1f\t| %.1f\t| %d\t| %d\t| %.0f\t| %.0f %%\t|\n",
-			s.Name, cost.median, cost.min, cost.max, ratio, least, most, p50.median, p99.median,
-			s.Bytes, s.SocketBytes>>10, rate.median, others.median)
+		t.row("%s | %s | %s | %.1f | %.1f | %d | %d | %.0f | %.0f %%", s.Name,
+			spreadOf(s.Rounds, Measurement.cpuMicros).format(2), r.cpuRatio(s).format(2),
+			medianOf(s.Rounds, Measurement.p50Millis), medianOf(s.Rounds, Measurement.p99Millis), s.Bytes, s.SocketBytes>>10,
+			medianOf(s.Rounds, Measurement.rate), medianOf(s.Rounds, Measurement.othersPercent))
 	}
 	return t.Flush()
 }
 
-func micros(d time.Duration) float64 { return float64(d) / float64(time.Microsecond) }
+// PrintLatency writes the latencies as a Markdown table. Each round's p99 is compared with the
+// first server's in the same round.
+func (r Report) PrintLatency(w io.Writer) error {
+	fmt.Fprintf(w, "%s (%d rounds of %v)\n\n", r.Row, r.Rounds, r.Duration)
+	base := r.Servers[0]
+	t := newTable(w, "server | p50 ms | p99 ms | p99.9 ms | max ms | p99 × "+base.Name+" | µs CPU per delivery | CPU × "+base.Name+" | msg/s | others")
+	for _, s := range r.Servers {
+		t.row("%s | %.2f | %s | %.2f | %.1f | %s | %.1f | %.2f | %.0f | %.0f %%", s.Name,
+			medianOf(s.Rounds, Measurement.p50Millis), spreadOf(s.Rounds, Measurement.p99Millis).format(2),
+			medianOf(s.Rounds, func(m Measurement) float64 { return millis(m.P999) }),
+			medianOf(s.Rounds, func(m Measurement) float64 { return millis(m.Max) }),
+			ratiosOf(s.Rounds, base.Rounds, Measurement.p99Millis).format(2),
+			medianOf(s.Rounds, Measurement.cpuMicros), r.cpuRatio(s).median,
+			medianOf(s.Rounds, Measurement.rate), medianOf(s.Rounds, Measurement.othersPercent))
+	}
+	return t.Flush()
+}

@@ -3,6 +3,7 @@ package bench
 import (
 	"bufio"
 	"bytes"
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -10,6 +11,8 @@ import (
 	"net"
 	"net/http"
 	"sync"
+
+	"github.com/statuswire/statuswire/internal/ops/loadtest"
 )
 
 // requestPool sends HTTP requests on kept-alive connections. The publisher writes each
@@ -17,11 +20,9 @@ import (
 type requestPool struct {
 	host    string
 	conns   int
-	idle    chan *pooledConn // idle connections
+	idle    chan *pooledConn // connections without a pending request
 	readers sync.WaitGroup
-
-	mu  sync.Mutex // guards err
-	err error      // the first failure
+	failure loadtest.FirstError
 }
 
 // poolSize is the number of connections, and so of pending requests.
@@ -30,107 +31,105 @@ const poolSize = 16
 type pooledConn struct {
 	conn    net.Conn
 	request []byte
-	sent    chan struct{} // one for each request
+	sent    chan struct{} // signalled after each request
 }
 
-func newRequestPool() *requestPool { return &requestPool{idle: make(chan *pooledConn, poolSize)} }
+// newRequestPool returns a pool that is closed when e is stopped. Create it before its server,
+// so that the server is stopped first, which fails any pending requests.
+func (e *env) newRequestPool() *requestPool {
+	pool := &requestPool{idle: make(chan *pooledConn, poolSize)}
+	e.onStop(pool.closeConns)
+	return pool
+}
 
-// dial opens the connections.
-func (s *requestPool) dial(address string) error {
-	s.host = address
+func (p *requestPool) dial(address string) error {
+	p.host = address
 	for range poolSize {
 		conn, err := net.Dial("tcp", address)
 		if err != nil {
 			return err
 		}
 		c := &pooledConn{conn: conn, sent: make(chan struct{}, 1)}
-		s.conns++
-		s.readers.Go(func() { s.read(c) }) // ends with hangUp
-		s.idle <- c
+		p.conns++
+		p.readers.Go(func() { p.read(c) }) // returns after closeConns
+		p.idle <- c
 	}
 	return nil
 }
 
 // post sends a JSON body. credentials is a header line without its CRLF.
-func (s *requestPool) post(path, credentials string, body []byte) error {
-	c := <-s.idle
+func (p *requestPool) post(path, credentials string, body []byte) error {
+	c := <-p.idle
 	c.request = fmt.Appendf(c.request[:0], "POST %s HTTP/1.1\r\nHost: %s\r\n%s\r\nContent-Type: application/json\r\nContent-Length: %d\r\n\r\n%s",
-		path, s.host, credentials, len(body), body)
+		path, p.host, credentials, len(body), body)
 	_, err := c.conn.Write(c.request)
 	c.sent <- struct{}{}
 	return err
 }
 
-// read takes the answers of one connection.
-func (s *requestPool) read(c *pooledConn) {
+// read reads the responses on one connection.
+func (p *requestPool) read(c *pooledConn) {
 	in := bufio.NewReader(c.conn)
 	for range c.sent {
-		if _, err := readPublishResponse(in); err != nil {
-			s.mu.Lock()
-			if s.err == nil {
-				s.err = err
-			}
-			s.mu.Unlock()
-		}
-		s.idle <- c
+		_, err := readPublishResponse(in)
+		p.failure.Record(err)
+		p.idle <- c
 	}
 }
 
-// readPublished returns the body of the next response, and an error if it is a refusal.
+// readPublishResponse returns the body of the next response, and an error if the server
+// rejected the publish.
 func readPublishResponse(in *bufio.Reader) ([]byte, error) {
-	reply, err := http.ReadResponse(in, nil)
+	response, err := http.ReadResponse(in, nil)
 	if err != nil {
 		return nil, err
 	}
-	text, err := io.ReadAll(reply.Body)
-	if err != nil {
-		return nil, err
+	body, err := io.ReadAll(response.Body)
+	if err == nil && response.StatusCode != http.StatusOK {
+		err = fmt.Errorf("the server rejected a publish: %s: %.300s", response.Status, body)
 	}
-	return text, publishRefused(reply, text)
+	return body, cmp.Or(err, errorInBody(body))
 }
 
-// flush waits for the answers.
-func (s *requestPool) flush(ctx context.Context) error {
+// flush waits for all responses and returns the first failure.
+func (p *requestPool) flush(ctx context.Context) error {
 	var all []*pooledConn
 	defer func() {
 		for _, c := range all {
-			s.idle <- c
+			p.idle <- c
 		}
 	}()
-	for len(all) < s.conns {
+	for len(all) < p.conns {
 		select {
-		case c := <-s.idle:
+		case c := <-p.idle:
 			all = append(all, c)
 		case <-ctx.Done():
 			return errors.Join(errTooSlow, fmt.Errorf("the server did not reply to every publish: %w", ctx.Err()))
 		}
 	}
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	return s.err
+	return p.failure.Err()
 }
 
-// hangUp closes the connections: each one's reader gives it back.
-func (s *requestPool) closeConns() {
-	for range s.conns {
-		c := <-s.idle
+// closeConns closes each connection as soon as it is idle.
+func (p *requestPool) closeConns() {
+	for ; p.conns > 0; p.conns-- {
+		c := <-p.idle
 		_ = c.conn.Close()
 		close(c.sent)
 	}
-	s.readers.Wait()
+	p.readers.Wait()
 }
 
-// publishRefused says whether an answer of the HTTP API tells of an error.
-func publishRefused(reply *http.Response, text []byte) error {
-	if reply.StatusCode != http.StatusOK || bytes.Contains(text, []byte(`"error"`)) {
-		return fmt.Errorf("the server rejected a publish: %s: %.300s", reply.Status, text)
+// errorInBody detects a rejected publish in a response with status 200, which Centrifugo sends.
+func errorInBody(body []byte) error {
+	if bytes.Contains(body, []byte(`"error"`)) {
+		return fmt.Errorf("the server rejected a publish: %.300s", body)
 	}
 	return nil
 }
 
 // redial replaces the connections, which the server may have closed while they were idle.
-func (s *requestPool) redial() error {
-	s.closeConns()
-	s.conns = 0
-	return s.dial(s.host)
+func (p *requestPool) redial() error {
+	p.closeConns()
+	return p.dial(p.host)
 }

@@ -13,7 +13,7 @@ import (
 	"github.com/statuswire/statuswire/bench"
 )
 
-// TestMain lets the test program be the servers, as cmd/deliver does.
+// TestMain lets the test binary act as the helper processes, as the bench command does.
 func TestMain(m *testing.M) {
 	if len(os.Args) > 1 && os.Args[1] == "serve" {
 		if err := bench.Serve(os.Args[2:]); err != nil {
@@ -39,7 +39,7 @@ func TestRunMeasuresDefaultServersWithoutLoss(t *testing.T) {
 	}
 	for _, row := range []bench.Row{
 		{Name: "one subject", Sockets: 12, Subjects: 1, Rate: 100},
-		{Name: "a subject each", Sockets: 12, Subjects: 12, Rate: 200},
+		{Name: "one subject per socket", Sockets: 12, Subjects: 12, Rate: 200},
 	} {
 		t.Run(row.Name, func(t *testing.T) {
 			report, err := bench.Run(t.Context(), bench.Options{
@@ -71,7 +71,7 @@ func TestRunMeasuresLatencyWithAndWithoutTLS(t *testing.T) {
 	opts.Statuswire, opts.Servers, opts.Log = build(t), []string{bench.Statuswire}, t.Output()
 	opts.Row.Sockets, opts.Row.Subjects, opts.Row.Rate = 20, 20, 200
 	opts.Duration, opts.WarmUp, opts.Rounds = 200*time.Millisecond, 100*time.Millisecond, 2
-	for name, useTLS := range map[string]bool{"plain": false, "by TLS": true} {
+	for name, useTLS := range map[string]bool{"plain": false, "TLS": true} {
 		t.Run(name, func(t *testing.T) {
 			opts := opts
 			opts.TLS = useTLS
@@ -123,7 +123,7 @@ func TestRunIdleMeasuresSocketMemory(t *testing.T) {
 	}
 }
 
-// buildDir holds the program that all tests share. TestMain removes it.
+// buildDir holds the Statuswire binary that all tests share. TestMain removes it.
 var buildDir string
 
 var buildOnce = sync.OnceValues(func() (binary string, err error) {
@@ -137,7 +137,7 @@ var buildOnce = sync.OnceValues(func() (binary string, err error) {
 	return binary, nil
 })
 
-// build returns the path of the program, built from here.
+// build returns the path of a Statuswire binary built from this checkout.
 func build(t *testing.T) string {
 	t.Helper()
 	binary, err := buildOnce()

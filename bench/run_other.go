@@ -9,44 +9,57 @@ import (
 
 var errLinuxOnly = errors.New("the benchmarks require Linux: they use epoll and another process's CPU clock")
 
-// Run is for Linux only.
+// Run requires Linux.
 func Run(context.Context, Options) (Report, error) { return Report{}, errLinuxOnly }
 
-// Replay is for Linux only.
+// Replay requires Linux.
 func Replay(context.Context, ReplayOptions) (ReplayReport, error) {
 	return ReplayReport{}, errLinuxOnly
 }
 
-// RunStore is for Linux only.
+// RunStore requires Linux.
 func RunStore(context.Context, StoreOptions) (StoreReport, error) { return nil, errLinuxOnly }
 
-// RunStorm is for Linux only.
+// RunStorm requires Linux.
 func RunStorm(context.Context, StormOptions) (StormReport, error) { return StormReport{}, errLinuxOnly }
 
-// RunIdle is for Linux only.
+// RunIdle requires Linux.
 func RunIdle(context.Context, IdleOptions) (IdleReport, error) { return IdleReport{}, errLinuxOnly }
 
-// RunJunk is for Linux only.
+// RunJunk requires Linux.
 func RunJunk(context.Context, JunkOptions) (JunkReport, error) { return JunkReport{}, errLinuxOnly }
 
-// RunPublish is for Linux only.
+// RunPublish requires Linux.
 func RunPublish(context.Context, Options) (Report, error) { return Report{}, errLinuxOnly }
 
-// RunFeed is for Linux only.
+// RunFeed requires Linux.
 func RunFeed(context.Context, FeedOptions) (FeedReport, error) { return FeedReport{}, errLinuxOnly }
 
-// Serve is for Linux only.
+// Serve requires Linux.
 func Serve([]string) error { return errLinuxOnly }
 
-// RunSiege is for Linux only.
+// RunSiege requires Linux.
 func RunSiege(context.Context, SiegeOptions) (SiegeReport, error) { return SiegeReport{}, errLinuxOnly }
 
-// RunDirectory is for Linux only.
+// RunDirectory requires Linux.
 func RunDirectory(context.Context, DirectoryOptions) (DirectoryReport, error) {
 	return DirectoryReport{}, errLinuxOnly
 }
 
-// RunCluster is for Linux only.
+// RunCluster requires Linux.
 func RunCluster(context.Context, ClusterOptions) (ClusterReport, error) {
 	return ClusterReport{}, errLinuxOnly
+}
+
+// RunConsole requires Linux.
+func RunConsole(context.Context, ConsoleOptions) (ConsoleReport, error) {
+	return ConsoleReport{}, errLinuxOnly
+}
+
+// RunRuns requires Linux.
+func RunRuns(context.Context, RunsOptions) (RunsReport, error) { return RunsReport{}, errLinuxOnly }
+
+// RunTracing requires Linux.
+func RunTracing(context.Context, Options) (TracingReport, error) {
+	return TracingReport{}, errLinuxOnly
 }

@@ -3,7 +3,6 @@ package bench
 import (
 	"fmt"
 	"io"
-	"text/tabwriter"
 	"time"
 )
 
@@ -12,15 +11,15 @@ type RunsOptions struct {
 	Statuswire string        // path of the binary
 	Before     string        // path of an older binary, to compare plain statuses
 	Rate       int           // statuses per second
-	Duration   time.Duration // of each turn; a short run lasts one turn
+	Duration   time.Duration // length of each measurement; a short run lasts for one
 	Rounds     int
-	Cancels    int           // how many are timed
-	OpenRuns   int           // while idle
+	Cancels    int           // number of cancel requests to time
+	OpenRuns   int           // number of open runs during the idle measurement
 	Idle       time.Duration // how long the idle server is measured
-	Log        io.Writer     // takes the server logs
+	Log        io.Writer     // receives the server logs
 }
 
-// Workloads of RunsReport.Statuses, beside Before.
+// The workloads in RunsReport.Statuses, in addition to Before.
 const (
 	plainStatus = "plain"
 	shortDelta  = "delta"
@@ -35,21 +34,21 @@ type RunsReport struct {
 	IdleCores            float64 // 1 is a whole core
 }
 
-// Print writes the figures, then each result beside its target, as Markdown tables.
+// Print writes two Markdown tables: the CPU time per status, and each result with its target.
 func (r RunsReport) Print(w io.Writer) error {
 	if err := r.Statuses.PrintPublish(w); err != nil {
 		return err
 	}
-	t := tabwriter.NewWriter(w, 0, 0, 1, ' ', 0)
-	fmt.Fprint(t, "\n| measure\t| result\t| target\t|\n|---\t|---\t|---\t|\n")
+	fmt.Fprintln(w)
+	t := newTable(w, "measure | result | target")
 	for _, s := range r.Statuses.Servers[1:] {
-		if ratio, _, _ := r.Statuses.Ratios(s); s.Name == Before {
-			fmt.Fprintf(t, "| plain ÷ before\t| %.2f\t| 1.03\t|\n", 1/ratio)
+		if ratio := r.Statuses.cpuRatio(s).median; s.Name == Before {
+			t.row("plain ÷ before | %.2f | 1.03", 1/ratio)
 		} else {
-			fmt.Fprintf(t, "| %s ÷ plain\t| %.2f\t| 1.3\t|\n", s.Name, ratio)
+			t.row("%s ÷ plain | %.2f | 1.3", s.Name, ratio)
 		}
 	}
-	fmt.Fprintf(t, "| cancel to worker, p99 (p50)\t| %.1f ms (%.1f)\t| 100 ms\t|\n", micros(r.CancelP99)/1000, micros(r.CancelP50)/1000)
-	fmt.Fprintf(t, "| idle CPU, %d open runs\t| %.2f %% of a core\t| 2 %%\t|\n", r.OpenRuns, 100*r.IdleCores)
+	t.row("cancel to worker, p99 (p50) | %.1f ms (%.1f) | 100 ms", millis(r.CancelP99), millis(r.CancelP50))
+	t.row("idle CPU, %d open runs | %.2f %% of a core | 2 %%", r.OpenRuns, 100*r.IdleCores)
 	return t.Flush()
 }

@@ -5,9 +5,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"io"
 	"net/http"
-	"path/filepath"
 	"time"
 
 	"github.com/statuswire/statuswire/broadcaster"
@@ -16,36 +14,31 @@ import (
 
 const (
 	runsPerConversation = 100 // the default of runs.open
-	// textSaved is long enough for the server to copy a run's text, which is part of its cost.
+	// textSaveDelay is long enough for the server to save a run's text, which is part of its
+	// cost.
 	textSaveDelay = 2300 * time.Millisecond
-	// unpaced is a rate that no server reaches.
-	unlimitedRate = 10_000_000
 )
 
-// RunRuns measures the cost of deltas, the latency of a cancel and the cost of idle runs. All
-// its processes have ended when it returns.
+// RunRuns measures the cost of deltas, the latency of a cancel and the cost of idle runs.
 func RunRuns(ctx context.Context, opts RunsOptions) (report RunsReport, err error) {
-	if opts.Rate < 1 || opts.Duration <= 0 || opts.Rounds < 1 || opts.Cancels < 1 || opts.OpenRuns < 1 || opts.Idle <= 0 {
-		return report, errors.New("the rate, the durations and the counts must be positive")
-	}
-	dir, remove, err := scratch()
+	e, err := newEnv(func() error {
+		return require(min(opts.Rate, opts.Rounds, opts.Cancels, opts.OpenRuns) > 0 && min(opts.Duration, opts.Idle) > 0, "the rate, the durations and the counts must be positive")
+	}, opts.Log)
 	if err != nil {
 		return report, err
 	}
-	defer remove(&err)
-	// Conversation 0 takes the statuses and the cancels; the others hold the idle runs.
-	serverOpts := Options{Row: Row{Subjects: 2 + opts.OpenRuns/runsPerConversation}, Log: cmp.Or(opts.Log, io.Discard)}
-	s, err := startStatuswire(ctx, serverOpts, opts.Statuswire, filepath.Join(dir, Statuswire))
+	defer e.close(&err)
+	// Conversation 0 is for the statuses and the cancels. The others hold the idle runs.
+	serverOpts := Options{Row: Row{Subjects: 2 + opts.OpenRuns/runsPerConversation}, Statuswire: opts.Statuswire, Before: opts.Before}
+	s, err := e.startStatuswire(ctx, Statuswire, serverOpts)
 	if err != nil {
 		return report, err
 	}
-	defer s.close()
 	var before *statuswireServer
 	if opts.Before != "" {
-		if before, err = startStatuswire(ctx, serverOpts, opts.Before, filepath.Join(dir, Before)); err != nil {
+		if before, err = e.startStatuswire(ctx, Before, serverOpts); err != nil {
 			return report, err
 		}
-		defer before.close()
 	}
 	if report.Statuses, err = measureDeltas(ctx, s, before, opts); err != nil {
 		return report, err
@@ -58,7 +51,7 @@ func RunRuns(ctx context.Context, opts RunsOptions) (report RunsReport, err erro
 	return report, err
 }
 
-// tokenPublisher publishes one small status over and over, as a model's answer does.
+// tokenPublisher repeats one small status, like a language model that streams its answer.
 type tokenPublisher struct {
 	*statuswireServer
 	payload []byte
@@ -84,48 +77,45 @@ func (s *statuswireServer) startRun(ctx context.Context, conversation int, run s
 	if err != nil {
 		return fmt.Errorf("start a run: %w", err)
 	}
-	if refusal := status.ErrorOf(reply.Data); refusal != nil {
-		return refusal
+	if serverErr := status.ErrorOf(reply.Data); serverErr != nil {
+		return serverErr
 	}
 	return nil
 }
 
-// measureDeltas publishes every workload to one subject, without subscribers. Each turn of short
-// deltas has a new run; the long run has had ten turns' worth before it is measured.
-func measureDeltas(ctx context.Context, s, before *statuswireServer, opts RunsOptions) (Report, error) {
+// measureDeltas publishes every workload to one subject, without subscribers. Short deltas get a
+// new run in each round. The long run receives ten rounds' worth of deltas before it is measured.
+func measureDeltas(ctx context.Context, s, before *statuswireServer, runsOpts RunsOptions) (Report, error) {
+	opts := Options{Row: Row{Name: "runs", Subjects: 1, Rate: runsOpts.Rate}, Rounds: runsOpts.Rounds, Duration: runsOpts.Duration}
 	plain := []byte(`{"text":" token","job":"run0","member":"answer"}`) // as long as a delta
 	short, long := &tokenPublisher{statuswireServer: s}, &tokenPublisher{statuswireServer: s}
-	bouts := []*target{{name: plainStatus, server: &tokenPublisher{s, plain}}, {name: shortDelta, server: short}, {name: longDelta, server: long}}
+	targets := []*target{newTarget(plainStatus, &tokenPublisher{s, plain}, opts.Row), newTarget(shortDelta, short, opts.Row), newTarget(longDelta, long, opts.Row)}
 	if before != nil {
-		bouts = append(bouts, &target{name: Before, server: &tokenPublisher{before, plain}})
-	}
-	report := Report{Row: Row{Name: "runs", Subjects: 1, Rate: opts.Rate}, Rounds: opts.Rounds, Duration: opts.Duration}
-	for _, b := range bouts {
-		report.Servers = append(report.Servers, ServerReport{Name: b.name})
+		targets = append(targets, newTarget(Before, &tokenPublisher{before, plain}, opts.Row))
 	}
 	if err := long.appendTo(ctx, "long"); err != nil {
-		return report, err
+		return Report{}, err
 	}
-	perTurn := max(1, int(float64(opts.Rate)*opts.Duration.Seconds()))
-	err := inTurns(bouts, opts.Rounds, func(i, round int) error {
-		b := bouts[i]
-		if b.name == shortDelta {
+	perRound := max(1, opts.Row.messagesIn(opts.Duration))
+	err := runRounds(targets, warmUpRound, opts.Rounds, func(t *target, round int) error {
+		name := t.result.Name
+		if name == shortDelta {
 			if err := short.appendTo(ctx, fmt.Sprint("run", round+1)); err != nil {
 				return err
 			}
 		}
-		if round < 0 {
-			if b.name == longDelta || b.name == Before { // both servers store equally many
-				return b.publish(ctx, 10*perTurn, unlimitedRate)
+		if round == warmUpRound {
+			if name == longDelta || name == Before { // so that both servers store about as many statuses
+				return t.publish(ctx, 10*perRound, 0)
 			}
-			return b.publish(ctx, perTurn, unlimitedRate)
+			return t.publish(ctx, perRound, 0)
 		}
-		m, err := b.measurePublish(ctx, opts.Duration, opts.Rate)
-		m.Rate = 1 / (1/m.Rate - textSaveDelay.Seconds()/float64(perTurn)) // without the final wait
-		report.Servers[i].Rounds = append(report.Servers[i].Rounds, m)
+		m, err := t.measure(ctx, opts.Duration)
+		m.Rate = 1 / (1/m.Rate - textSaveDelay.Seconds()/float64(perRound)) // excludes the wait in flush
+		t.result.Rounds = append(t.result.Rounds, m)
 		return err
 	})
-	return report, err
+	return newReport(opts, targets), err
 }
 
 // measureCancels times cancels from a user's HTTP request to the context of a Go worker.
@@ -134,18 +124,18 @@ func measureCancels(ctx context.Context, s *statuswireServer, n int) (p50, p99 t
 	if err != nil {
 		return 0, 0, err
 	}
-	tokens, err := s.tokens([]string{"owner"})
+	token, err := s.token("owner")
 	if err != nil {
 		return 0, 0, err
 	}
 	latencies := make([]time.Duration, n)
 	for i := range latencies {
-		if latencies[i], err = timeCancel(ctx, publisher, s.endpoints.HTTP, tokens["owner"], fmt.Sprint("cancel", i)); err != nil {
+		if latencies[i], err = timeCancel(ctx, publisher, s.endpoints.HTTP, token, fmt.Sprint("cancel", i)); err != nil {
 			return 0, 0, err
 		}
 	}
-	p50, p99 = percentiles(latencies)
-	return p50, p99, nil
+	summary := summarize(latencies)
+	return summary.p50, summary.p99, nil
 }
 
 func timeCancel(ctx context.Context, publisher *broadcaster.Publisher, base, token, id string) (time.Duration, error) {
@@ -155,45 +145,31 @@ func timeCancel(ctx context.Context, publisher *broadcaster.Publisher, base, tok
 	if err != nil {
 		return 0, err
 	}
-	request, err := http.NewRequestWithContext(ctx, http.MethodPost, base+"/v1/conversations/"+conversationOf(0)+"/runs/"+id+"/cancel", nil)
+	start, cancelled := time.Now(), make(chan time.Duration, 1)
+	context.AfterFunc(run.Context(), func() { cancelled <- time.Since(start) })
+	reply, err := sendRequest(ctx, http.MethodPost, base+"/v1/conversations/"+conversationOf(0)+"/runs/"+id+"/cancel", bearer(token), nil)
 	if err != nil {
 		return 0, err
 	}
-	request.Header.Set("Authorization", "Bearer "+token)
-	began, took := time.Now(), make(chan time.Duration, 1)
-	context.AfterFunc(run.Context(), func() { took <- time.Since(began) })
-	response, err := http.DefaultClient.Do(request)
-	if err != nil {
-		return 0, err
-	}
-	if _ = response.Body.Close(); response.StatusCode != http.StatusOK {
-		return 0, fmt.Errorf("the server replied %s", response.Status)
-	}
+	_ = reply.Close()
 	select {
-	case latency := <-took:
+	case latency := <-cancelled:
 		return latency, cmp.Or(ctx.Err(), run.End(ctx, nil, run.Context().Err()))
 	case <-ctx.Done():
 		return 0, ctx.Err()
 	}
 }
 
-// measureIdleRuns returns the share of a core that the whole server uses beside silent runs.
+// measureIdleRuns returns the share of a core that the server uses while all its runs are idle.
 func measureIdleRuns(ctx context.Context, s *statuswireServer, opts RunsOptions) (float64, error) {
 	for i := range opts.OpenRuns {
 		if err := s.startRun(ctx, 1+i/runsPerConversation, fmt.Sprint("idle", i)); err != nil {
 			return 0, err
 		}
 	}
-	if err := sleep(ctx, opts.Idle*3/2); err != nil { // until the server has returned the memory that the starts took
+	if err := sleep(ctx, opts.Idle*3/2); err != nil { // lets the server release the memory used to start the runs
 		return 0, err
 	}
-	watch, err := newWatch(s.process())
-	if err == nil {
-		err = sleep(ctx, opts.Idle)
-	}
-	if err != nil {
-		return 0, err
-	}
-	took, err := watch.stop()
-	return took.server.Seconds() / took.wall.Seconds(), err
+	used, err := s.child.measure(func() error { return sleep(ctx, opts.Idle) })
+	return used.cores(), err
 }

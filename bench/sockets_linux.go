@@ -1,68 +1,62 @@
 package bench
 
 import (
+	"bytes"
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
 	"net/netip"
 	"runtime"
-	"slices"
 	"sync"
 	"sync/atomic"
 	"time"
 
 	"golang.org/x/sys/unix"
+
+	"github.com/statuswire/statuswire/internal/ops/loadtest"
 )
 
-// crowd is the sockets of one server, read by one epoll loop on a thread of its
-// own. They are not in Go's poller: it would be woken as well, by the server's
-// write, on the server's time.
-type socketSet struct {
-	subjects int
-	start    time.Time // what statuses' times of sending count from
-	epoll    int
-
-	received atomic.Int64
-	done     chan struct{} // closed when the loop has ended
-	stopping atomic.Bool
-
-	mu        sync.Mutex        // guards what follows
-	byFD      map[int32]*socket // by file descriptor
-	list      []*socket
-	err       error // the first that went wrong
-	latencies []time.Duration
-	bytes     int64
-}
-
-// member is one socket.
-type socket struct {
-	set        *socketSet
-	fd         int
-	feed       func([]byte) error // takes what is read
-	next       int                // the number of the message that comes next
-	subscribed bool
-}
-
-// maxPerAddress is how many sockets come from one address, and maxPerUser from
-// one user: servers may bound both.
+// Servers may limit the connections per address and per user, so the sockets use several of each.
 const (
 	maxPerAddress = 100
 	maxPerUser    = 10
 )
 
-func userOf(i int) string { return fmt.Sprintf("user%d", i/maxPerUser) }
+func (r Row) users() int { return (r.Sockets + maxPerUser - 1) / maxPerUser }
 
-// crowdUsers are those of the row's sockets.
-func socketUsers(row Row) (users []string) {
-	for i := 0; i < row.Sockets; i += maxPerUser {
-		users = append(users, userOf(i))
-	}
-	return users
+// socketSet holds the client sockets of one server, and reads them in one epoll loop on a
+// dedicated thread. The sockets bypass Go's poller, because the server's writes would have to
+// wake it too, and that would count as the server's CPU time.
+type socketSet struct {
+	subjects int
+	start    time.Time // timestamps in statuses are relative to this
+	epoll    int
+
+	received atomic.Int64
+	failure  loadtest.FirstError
+	done     chan struct{} // closed when readLoop has returned
+	stopping atomic.Bool
+
+	mu        sync.Mutex // guards the fields below, and all parsing
+	byFD      map[int32]*socket
+	inflater  inflater
+	latencies []time.Duration
+	bytes     int64
 }
 
-// openCrowd opens the sockets one after the other and logs each in.
-func openSockets(ctx context.Context, addr string, row Row, begun time.Time, speech protocol) (*socketSet, error) {
-	to, err := netip.ParseAddrPort(addr)
+// socket is one client connection of a socketSet.
+type socket struct {
+	set        *socketSet
+	fd         int
+	parse      parser
+	next       int // number of the next expected message
+	subscribed bool
+}
+
+// open opens and logs in the sockets, one at a time.
+func (spec socketSpec) open(ctx context.Context, start time.Time) (*socketSet, error) {
+	address, err := netip.ParseAddrPort(spec.Address)
 	if err != nil {
 		return nil, err
 	}
@@ -70,207 +64,170 @@ func openSockets(ctx context.Context, addr string, row Row, begun time.Time, spe
 	if err != nil {
 		return nil, err
 	}
-	c := &socketSet{subjects: row.Subjects, start: begun, epoll: epoll, byFD: map[int32]*socket{}, done: make(chan struct{})}
-	go c.read() // ends with close; those that are open are pinged while others are opened
-	for i := range row.Sockets {
-		if err = ctx.Err(); err != nil {
-			break
-		}
-		m := &socket{set: c, next: i % row.Subjects}
-		m.feed = speech.feed(m)
-		if m.fd, err = dial(to, i); err != nil {
-			break
-		}
-		c.add(m)
-		if speech.hello != nil {
-			headers := ""
-			if speech.headers != nil {
-				headers = speech.headers(i)
-			}
-			if err = m.login(to.String(), speech.path, headers, speech.hello(i)); err != nil {
-				err = fmt.Errorf("socket %d: %w", i, err)
-				break
-			}
-		}
-		if err = c.watch(m); err != nil {
-			break
+	set := &socketSet{subjects: spec.Row.Subjects, start: start, epoll: epoll, byFD: map[int32]*socket{}, inflater: inflater{}, done: make(chan struct{})}
+	go set.readLoop() // starts now, because open sockets must reply to pings while others are opened
+	for i := range spec.Row.Sockets {
+		if err := cmp.Or(set.openSocket(spec, address, i), ctx.Err()); err != nil {
+			set.close()
+			return nil, fmt.Errorf("socket %d: %w", i, err)
 		}
 	}
+	return set, nil
+}
+
+// openSocket logs socket i in with blocking calls, and then passes it to readLoop.
+func (set *socketSet) openSocket(spec socketSpec, address netip.AddrPort, i int) error {
+	fd, err := unix.Socket(unix.AF_INET, unix.SOCK_STREAM|unix.SOCK_CLOEXEC, 0)
 	if err != nil {
-		c.close()
-		return nil, err
-	}
-	return c, nil
-}
-
-func (c *socketSet) add(m *socket) {
-	c.mu.Lock()
-	defer c.mu.Unlock()
-	c.byFD[int32(m.fd)] = m
-	c.list = append(c.list, m)
-}
-
-// dial opens a socket that blocks, from an address that it shares with few others.
-func dial(to netip.AddrPort, i int) (fd int, err error) {
-	if fd, err = unix.Socket(unix.AF_INET, unix.SOCK_STREAM|unix.SOCK_CLOEXEC, 0); err != nil {
-		return 0, err
-	}
-	defer func() {
-		if err != nil {
-			_ = unix.Close(fd)
-		}
-	}()
-	from := [4]byte{127, 0, 1, byte(1 + i/maxPerAddress)}
-	if err = unix.Bind(fd, &unix.SockaddrInet4{Addr: from}); err != nil {
-		return 0, err
-	}
-	limit := unix.NsecToTimeval(int64(10 * time.Second))
-	if err = unix.SetsockoptTimeval(fd, unix.SOL_SOCKET, unix.SO_RCVTIMEO, &limit); err != nil {
-		return 0, err
-	}
-	if err = unix.SetsockoptInt(fd, unix.IPPROTO_TCP, unix.TCP_NODELAY, 1); err != nil {
-		return 0, err
-	}
-	err = unix.Connect(fd, &unix.SockaddrInet4{Port: int(to.Port()), Addr: to.Addr().As4()})
-	return fd, err
-}
-
-func (c *socketSet) watch(m *socket) error {
-	if err := unix.SetNonblock(m.fd, true); err != nil {
 		return err
 	}
-	return unix.EpollCtl(c.epoll, unix.EPOLL_CTL_ADD, m.fd, &unix.EpollEvent{Events: unix.EPOLLIN, Fd: int32(m.fd)})
+	s := &socket{set: set, fd: fd, next: i % set.subjects}
+	var h handshake
+	h, s.parse = spec.protocol(s, i)
+	set.mu.Lock()
+	set.byFD[int32(fd)] = s // from here on, close closes it
+	set.mu.Unlock()
+	timeout := unix.NsecToTimeval(int64(10 * time.Second))
+	err = cmp.Or(
+		unix.Bind(fd, &unix.SockaddrInet4{Addr: [4]byte{127, 0, 1, byte(1 + i/maxPerAddress)}}),
+		unix.SetsockoptTimeval(fd, unix.SOL_SOCKET, unix.SO_RCVTIMEO, &timeout),
+		unix.SetsockoptInt(fd, unix.IPPROTO_TCP, unix.TCP_NODELAY, 1),
+		unix.Connect(fd, &unix.SockaddrInet4{Port: int(address.Port()), Addr: address.Addr().As4()}))
+	if err == nil && h.hello != nil {
+		err = s.login(spec.Address, h)
+	}
+	if err = cmp.Or(err, unix.SetNonblock(fd, true)); err != nil {
+		return err
+	}
+	return unix.EpollCtl(set.epoll, unix.EPOLL_CTL_ADD, fd, &unix.EpollEvent{Events: unix.EPOLLIN, Fd: int32(fd)})
 }
 
-// read is the loop.
-func (c *socketSet) read() {
-	defer close(c.done)
+// login performs the handshake and returns once the server has confirmed the subscription.
+func (s *socket) login(host string, h handshake) error {
+	if err := s.write([]byte(upgradeRequest(host, h.path, h.headers))); err != nil {
+		return err
+	}
+	buf, endOfHeaders := make([]byte, 4096), []byte("\r\n\r\n")
+	var response []byte
+	for !bytes.Contains(response, endOfHeaders) {
+		chunk, err := s.read(buf)
+		if err != nil {
+			return fmt.Errorf("no response to the upgrade: %w", err)
+		}
+		response = append(response, chunk...)
+	}
+	if !bytes.HasPrefix(response, []byte("HTTP/1.1 101 ")) {
+		return fmt.Errorf("the upgrade was rejected: %q", response)
+	}
+	_, chunk, _ := bytes.Cut(response, endOfHeaders)
+	for err := s.write(h.hello); ; chunk, err = s.read(buf) {
+		if err != nil {
+			return fmt.Errorf("no reply to the login: %w", err)
+		}
+		s.set.mu.Lock()
+		err = s.parse(chunk)
+		s.set.mu.Unlock()
+		if err != nil || s.subscribed {
+			return err
+		}
+	}
+}
+
+func (set *socketSet) readLoop() {
+	defer close(set.done)
 	runtime.LockOSThread()
-	defer runtime.UnlockOSThread() // if the thread ended, Pdeathsig would kill the servers that it started
+	defer runtime.UnlockOSThread() // if the thread exited, Pdeathsig would kill the servers that it started
 	events := make([]unix.EpollEvent, 256)
 	buf := make([]byte, 256<<10)
-	for !c.stopping.Load() {
-		n, err := unix.EpollWait(c.epoll, events, 100)
+	for !set.stopping.Load() {
+		n, err := unix.EpollWait(set.epoll, events, 100)
 		if err != nil && !errors.Is(err, unix.EINTR) {
-			c.fail(err)
+			set.failure.Record(err)
 			return
 		}
-		c.mu.Lock()
-		for _, e := range events[:max(0, n)] {
-			m := c.byFD[e.Fd]
-			if err := m.readOnce(buf); err != nil {
-				if c.err == nil {
-					c.err = fmt.Errorf("one of %d sockets: %w", len(c.list), err)
-				}
-				_ = unix.EpollCtl(c.epoll, unix.EPOLL_CTL_DEL, m.fd, nil)
+		set.mu.Lock()
+		for _, event := range events[:max(0, n)] {
+			s := set.byFD[event.Fd]
+			chunk, err := s.read(buf)
+			if err == nil {
+				set.bytes += int64(len(chunk))
+				err = s.parse(chunk)
+			} else if errors.Is(err, unix.EAGAIN) {
+				continue
+			}
+			if err != nil {
+				set.failure.Record(fmt.Errorf("one of %d sockets: %w", len(set.byFD), err))
+				_ = unix.EpollCtl(set.epoll, unix.EPOLL_CTL_DEL, s.fd, nil)
 			}
 		}
-		c.mu.Unlock()
+		set.mu.Unlock()
 	}
 }
 
-// take reads once; mu is held.
-func (m *socket) readOnce(buf []byte) error {
-	n, err := unix.Read(m.fd, buf)
+// read calls read(2) once and returns the filled part of buf, which is empty after a signal.
+func (s *socket) read(buf []byte) ([]byte, error) {
+	n, err := unix.Read(s.fd, buf)
 	switch {
-	case errors.Is(err, unix.EAGAIN), errors.Is(err, unix.EINTR):
-		return nil
+	case errors.Is(err, unix.EINTR):
+		return nil, nil
 	case err != nil:
-		return err
+		return nil, err
 	case n == 0:
-		return errors.New("the server closed the socket without a reason")
+		return nil, errors.New("the server closed the socket without a reason")
 	}
-	m.set.bytes += int64(n)
-	return m.feed(buf[:n])
+	return buf[:n], nil
 }
 
-func (m *socket) message(_, body []byte) error {
+func (s *socket) message(_, body []byte) error {
 	sent, number, err := parseStatus(body)
 	if err != nil {
 		return err
 	}
-	if number != m.next {
-		return fmt.Errorf("received message %d, expected %d", number, m.next)
+	if number != s.next {
+		return fmt.Errorf("received message %d, expected %d", number, s.next)
 	}
-	c := m.set
-	m.next += c.subjects
-	c.latencies = append(c.latencies, time.Since(c.start)-sent)
-	c.received.Add(1)
+	s.next += s.set.subjects
+	s.set.latencies = append(s.set.latencies, time.Since(s.set.start)-sent)
+	s.set.received.Add(1)
 	return nil
 }
 
-func (m *socket) framePing(body []byte) error { return m.send(opPong, body) }
+func (s *socket) pong() { s.subscribed = true }
 
-func (m *socket) ping() error { return m.send(opBinary, []byte("PONG\r\n")) }
+func (s *socket) send(op byte, payload []byte) error { return s.write(appendMasked(nil, op, payload)) }
 
-func (m *socket) pong() { m.subscribed = true }
-
-// send writes one frame.
-func (m *socket) send(op byte, payload []byte) error {
-	return m.write(appendMasked(nil, op, payload))
+func (s *socket) write(b []byte) error {
+	n, err := unix.Write(s.fd, b)
+	return cmp.Or(err, require(n == len(b), "short write: %d of %d bytes", n, len(b)))
 }
 
-func (m *socket) write(b []byte) error {
-	n, err := unix.Write(m.fd, b)
-	if err == nil && n < len(b) {
-		err = fmt.Errorf("short write: %d of %d bytes", n, len(b))
-	}
-	return err
+// takeResults returns the latencies and the bytes received since the last call.
+func (set *socketSet) takeResults() (latencies []time.Duration, size int64, err error) {
+	set.mu.Lock()
+	defer set.mu.Unlock()
+	latencies, size = set.latencies, set.bytes
+	set.latencies, set.bytes = make([]time.Duration, 0, cap(latencies)), 0
+	return latencies, size, set.failure.Err()
 }
 
-// measured returns what was measured since the last call.
-func (c *socketSet) takeResults() (latencies []time.Duration, bytes int64, err error) {
-	c.mu.Lock()
-	defer c.mu.Unlock()
-	latencies, bytes = c.latencies, c.bytes
-	c.latencies, c.bytes = make([]time.Duration, 0, cap(latencies)), 0
-	return latencies, bytes, c.err
-}
-
-func (c *socketSet) fail(err error) {
-	c.mu.Lock()
-	defer c.mu.Unlock()
-	if c.err == nil {
-		c.err = err
-	}
-}
-
-// waitFor returns when the sockets have got so many messages in all.
-func (c *socketSet) waitFor(ctx context.Context, messages int64) error {
-	for c.received.Load() < messages {
-		c.mu.Lock()
-		err := c.err
-		c.mu.Unlock()
-		if err != nil {
+// waitFor waits until the sockets have received the given number of messages in total.
+func (set *socketSet) waitFor(ctx context.Context, messages int64) error {
+	for set.received.Load() < messages {
+		if err := set.failure.Err(); err != nil {
 			return err
 		}
-		select {
-		case <-time.After(time.Millisecond):
-		case <-ctx.Done():
-			return fmt.Errorf("received %d of %d messages: %w", c.received.Load(), messages, ctx.Err())
+		if err := sleep(ctx, time.Millisecond); err != nil {
+			return fmt.Errorf("received %d of %d messages: %w", set.received.Load(), messages, err)
 		}
 	}
 	return nil
 }
 
-func (c *socketSet) close() {
-	c.stopping.Store(true)
-	<-c.done
-	c.closeSockets()
-}
-
-func (c *socketSet) closeSockets() {
-	for _, m := range c.list {
-		_ = unix.Close(m.fd)
+func (set *socketSet) close() {
+	set.stopping.Store(true)
+	<-set.done
+	for _, s := range set.byFD {
+		_ = unix.Close(s.fd)
 	}
-	_ = unix.Close(c.epoll)
-}
-
-// percentiles sorts the latencies.
-func percentiles(latencies []time.Duration) (p50, p99 time.Duration) {
-	if len(latencies) == 0 {
-		return 0, 0
-	}
-	slices.Sort(latencies)
-	return latencies[len(latencies)/2], latencies[len(latencies)*99/100]
+	_ = unix.Close(set.epoll)
 }

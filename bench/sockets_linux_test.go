@@ -20,63 +20,61 @@ import (
 
 func TestSocketHandlesCentrifugoReplies(t *testing.T) {
 	local, remote := socketPair(t)
-	m := &socket{set: &socketSet{subjects: 5, start: time.Now().Add(-time.Second)}, fd: local, next: 7}
-	m.feed = centrifugoFeed(m)
-	feed := func(lines ...string) error { return m.feed(serverFrame(strings.Join(lines, "\n"))) }
+	s := &socket{set: &socketSet{subjects: 5, start: time.Now().Add(-time.Second)}, fd: local, next: 7}
+	s.parse = lineParser(s, s.centrifugoReply)
+	feed := func(lines ...string) error { return s.parse(serverFrame(strings.Join(lines, "\n"))) }
 
-	if err := feed(`{"id":1,"connect":{"client":"x","ping":25,"pong":true}}`); err != nil || m.subscribed {
-		t.Fatalf("%v, subscribed: %v", err, m.subscribed)
+	if err := feed(`{"id":1,"connect":{"client":"x","ping":25,"pong":true}}`); err != nil || s.subscribed {
+		t.Fatalf("%v, subscribed: %v", err, s.subscribed)
 	}
-	if err := feed(`{"id":2,"subscribe":{"epoch":"xy"}}`); err != nil || !m.subscribed {
-		t.Fatalf("%v, subscribed: %v", err, m.subscribed)
+	if err := feed(`{"id":2,"subscribe":{"epoch":"xy"}}`); err != nil || !s.subscribed {
+		t.Fatalf("%v, subscribed: %v", err, s.subscribed)
 	}
 	push := func(number int) string {
 		return fmt.Sprintf(`{"push":{"channel":"bench2","pub":{"data":%s,"offset":3}}}`, appendStatus(nil, 400*time.Millisecond, number))
 	}
-	if err := feed(push(7), push(12)); err != nil || m.next != 17 || len(m.set.latencies) != 2 || m.set.latencies[0] < 600*time.Millisecond {
-		t.Fatalf("%v, %d is next, latencies %v", err, m.next, m.set.latencies)
+	if err := feed(push(7), push(12)); err != nil || s.next != 17 || len(s.set.latencies) != 2 || s.set.latencies[0] < 600*time.Millisecond {
+		t.Fatalf("%v, %d is next, latencies %v", err, s.next, s.set.latencies)
 	}
 	if err := feed(push(22)); err == nil {
-		t.Fatal("a message is missing, and there is no error")
+		t.Fatal("no error for a skipped message")
 	}
 	if err := feed("{}"); err != nil {
 		t.Fatal(err)
 	}
 	reply := make([]byte, 64)
 	if n, err := unix.Read(remote, reply); err != nil || string(reply[:n]) != string(appendMasked(nil, opText, []byte("{}"))) {
-		t.Fatalf("a ping is answered by %q, %v", reply[:n], err)
+		t.Fatalf("reply to a ping: %q, %v", reply[:n], err)
 	}
 	for _, bad := range []string{`{"id":2,"error":{"code":103,"message":"permission denied"}}`, `{"push":{"channel":"bench2","pub":{"data":{}}}}`} {
 		if feed(bad) == nil {
 			t.Errorf("%s: no error", bad)
 		}
 	}
-	if m.feed([]byte{0x88, 2, 3, 0xe8}) == nil {
-		t.Error("the end of the socket is no error")
+	if s.parse([]byte{0x88, 2, 3, 0xe8}) == nil {
+		t.Error("no error for a close frame")
 	}
 }
 
 func TestCentrifugoPublisherPostsEachStatusAndReportsErrors(t *testing.T) {
 	got := make(chan string, 100)
-	refuse := atomic.Bool{}
+	reject := atomic.Bool{}
 	server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		body, _ := io.ReadAll(r.Body)
 		got <- r.URL.Path + " " + r.Header.Get("X-API-Key") + " " + string(body)
-		if refuse.Load() {
+		if reject.Load() {
 			_, _ = io.WriteString(w, `{"error":{"code":107}}`)
 			return
 		}
 		_, _ = io.WriteString(w, `{"result":{}}`)
 	}))
 	defer server.Close()
-	s := &centrifugoTarget{
-		centrifugoServer: &centrifugoServer{address: server.Listener.Addr().String(), key: "key"},
-		subjects:         2, requestPool: newRequestPool(),
-	}
+	e := &env{}
+	s := &centrifugoPublisher{&centrifugoServer{address: server.Listener.Addr().String(), key: "key", subjects: 2}, e.newRequestPool()}
 	if err := s.dial(s.address); err != nil {
 		t.Fatal(err)
 	}
-	defer s.closeConns()
+	defer e.stop()
 	for n := range 40 {
 		if err := s.publish(n, []byte(`{"a":1}`)); err != nil {
 			t.Fatal(err)
@@ -94,12 +92,12 @@ func TestCentrifugoPublisherPostsEachStatusAndReportsErrors(t *testing.T) {
 			t.Errorf("%d times %s in %v", counts[want], want, counts)
 		}
 	}
-	refuse.Store(true)
+	reject.Store(true)
 	if err := s.publish(0, []byte("{}")); err != nil {
 		t.Fatal(err)
 	}
 	if err := s.flush(t.Context()); err == nil {
-		t.Fatal("no error where Centrifugo refuses")
+		t.Fatal("no error for a rejected publish")
 	}
 }
 
@@ -115,15 +113,15 @@ func socketPair(t *testing.T) (local, remote int) {
 
 func TestServeSocketsPrintsStartupErrors(t *testing.T) {
 	for name, spec := range map[string]string{
-		"nothing":    "",
-		"no order":   "{\n",
-		"no address": `{"Server":"statuswire","Row":{"Sockets":1,"Subjects":1}}` + "\n",
-		"nobody there": fmt.Sprintf(`{"Server":"centrifugo","Address":%q,"Row":{"Sockets":1,"Subjects":1}}`+"\n",
+		"empty input":  "",
+		"invalid JSON": "{\n",
+		"no address":   `{"Server":"statuswire","Row":{"Sockets":1,"Subjects":1}}` + "\n",
+		"connection refused": fmt.Sprintf(`{"Server":"centrifugo","Address":%q,"Row":{"Sockets":1,"Subjects":1}}`+"\n",
 			closedAddress(t)),
 	} {
 		var output strings.Builder
 		if err := serveSockets(strings.NewReader(spec), &output); err == nil || !strings.Contains(output.String(), err.Error()) {
-			t.Errorf("%s: %v, and it says %q", name, err, output.String())
+			t.Errorf("%s: got error %v and output %q", name, err, output.String())
 		}
 	}
 }
@@ -135,40 +133,41 @@ func closedAddress(t *testing.T) string {
 	return l.Addr().String()
 }
 
-// A socket that the server closes while it is held makes the run fail.
+// The benchmark must fail if the server closes an idle socket.
 func TestSocketSetReportsClosedSocket(t *testing.T) {
 	l := listen(t)
 	closed := make(chan struct{})
-	go func() { // ends with the test
+	go func() {
 		defer close(closed)
 		if conn := acceptLogin(l); conn != nil {
 			_ = conn.Close()
 		}
 	}()
-	c, err := socketSpec{Server: Statuswire, Address: l.Addr().String(), Row: Row{Sockets: 1, Subjects: 1, Rate: 1}}.open(t.Context(), time.Now())
+	set, err := socketSpec{Server: Statuswire, Address: l.Addr().String(), Row: Row{Sockets: 1, Subjects: 1, Rate: 1}}.open(t.Context(), time.Now())
 	if err != nil {
 		t.Fatal(err)
 	}
-	defer c.close()
+	defer set.close()
 	<-closed
 	ctx, cancel := context.WithTimeout(t.Context(), 10*time.Second)
 	defer cancel()
-	if err := c.waitFor(ctx, 1); err == nil || ctx.Err() != nil {
-		t.Fatalf("it says %v", err)
+	if err := set.waitFor(ctx, 1); err == nil || ctx.Err() != nil {
+		t.Fatalf("got %v, want an error for the closed socket", err)
 	}
 }
 
-// A server is killed when the thread that started it ends, and that can be any thread.
+// Pdeathsig kills a server when the thread that started it exits, and any thread may have
+// started it.
 func TestSocketSetCloseKeepsThreadsAlive(t *testing.T) {
 	var threads []string
 	for range 3 {
-		c, err := openSockets(t.Context(), "127.0.0.1:0", Row{Subjects: 1}, time.Now(), protocol{feed: natsFeed})
+		set, err := socketSpec{Server: Floor, Address: "127.0.0.1:0", Row: Row{Subjects: 1}}.open(t.Context(), time.Now())
 		if err != nil {
 			t.Fatal(err)
 		}
 		now, _ := filepath.Glob("/proc/self/task/*") // the pattern is valid
 		threads = append(threads, now...)
-		c.close()
+		set.close()
 	}
 	for _, thread := range threads {
 		if _, err := os.Stat(thread); err != nil {
@@ -177,18 +176,19 @@ func TestSocketSetCloseKeepsThreadsAlive(t *testing.T) {
 	}
 }
 
-// A large crowd lost its first sockets while the last ones were opened.
+// Opening many sockets takes long enough for the server to close the first ones if they ignore
+// its pings.
 func TestSocketSetAnswersPingsWhileOpening(t *testing.T) {
 	l := listen(t)
 	served := make(chan error, 1)
-	go func() { // ends with the test
+	go func() {
 		served <- func() error {
 			first := acceptLogin(l)
 			if first == nil {
 				return errors.New("the first socket did not log in")
 			}
 			defer first.Close()
-			second, err := l.Accept() // so the first one has all that its login waited for
+			second, err := l.Accept() // by now the first socket has finished its login
 			if err != nil {
 				return err
 			}
@@ -204,11 +204,11 @@ func TestSocketSetAnswersPingsWhileOpening(t *testing.T) {
 			return nil
 		}()
 	}()
-	c, err := socketSpec{Server: Statuswire, Address: l.Addr().String(), Row: Row{Sockets: 2, Subjects: 1, Rate: 1}}.open(t.Context(), time.Now())
+	set, err := socketSpec{Server: Statuswire, Address: l.Addr().String(), Row: Row{Sockets: 2, Subjects: 1, Rate: 1}}.open(t.Context(), time.Now())
 	if served := <-served; served != nil || err != nil {
 		t.Fatal(served, err)
 	}
-	c.close()
+	set.close()
 }
 
 func listen(t *testing.T) net.Listener {
@@ -221,8 +221,7 @@ func listen(t *testing.T) net.Listener {
 	return l
 }
 
-// loggedIn takes a socket and answers its login, as a server would. It is nil when none
-// comes.
+// acceptLogin accepts a socket and replies to its login. It returns nil if Accept fails.
 func acceptLogin(l net.Listener) net.Conn {
 	conn, err := l.Accept()
 	if err != nil {

@@ -9,12 +9,11 @@ import (
 	"time"
 )
 
-// A status as the bench publishes it: what a build or an agent says, with the
-// time of sending (nanoseconds since the run began) and the message's number, of
-// fixed width, at the end. Nothing is missing in it, so a server has nothing to
-// fill in.
+// The format of a published status. It resembles a progress report of a build or an agent, and
+// ends with two fixed-width fields: the send time in nanoseconds since the start of the run, and
+// the message number. It is complete, so the server has no fields to add.
 const (
-	statusFormat = `{"category":"engine","text":"Processing the query, step 2 of 3","timestamp":"2024-01-19T12:00:00Z",` +
+	statusFormat = `{"category":%q,"text":"Processing the query, step 2 of 3","timestamp":"2024-01-19T12:00:00Z",` +
 		`"metadata":{"step":2,"total_steps":3,"sent":"%016d","number":"%010d"}}`
 	sentDigits   = 16
 	numberDigits = 10
@@ -23,11 +22,11 @@ const (
 )
 
 func appendStatus(dst []byte, sent time.Duration, number int) []byte {
-	return fmt.Appendf(dst, statusFormat, int64(sent), number)
+	return fmt.Appendf(dst, statusFormat, "engine", int64(sent), number)
 }
 
-// padded returns the status with a longer text, so that it has size bytes. The text is like
-// a build log, and differs from one status to the next.
+// padStatus lengthens the text of a status until the status has size bytes. The padding
+// resembles a build log and differs for each number.
 func padStatus(status []byte, size, number int) []byte {
 	missing := size - len(status)
 	if missing <= 0 {
@@ -42,7 +41,7 @@ func padStatus(status []byte, size, number int) []byte {
 	return slices.Insert(status, bytes.Index(status, []byte(field))+len(field), text[:missing]...)
 }
 
-// parseStatus reads what appendStatus wrote.
+// parseStatus returns the send time and number that appendStatus wrote.
 func parseStatus(b []byte) (sent time.Duration, number int, err error) {
 	const size = sentDigits + len(numberPrefix) + numberDigits + len(statusSuffix)
 	if len(b) < size || !bytes.HasSuffix(b, []byte(statusSuffix)) {
@@ -57,6 +56,7 @@ func parseStatus(b []byte) (sent time.Duration, number int, err error) {
 	return time.Duration(n), int(m), nil
 }
 
+// parseDigits returns the decimal number in b, or -1 if b has another character.
 func parseDigits(b []byte) (n int64) {
 	for _, c := range b {
 		if c < '0' || c > '9' {
@@ -67,24 +67,26 @@ func parseDigits(b []byte) (n int64) {
 	return n
 }
 
-// subjectOf names a subject: each has a conversation of its own.
+// subjectOf returns the subject of conversation i.
 func subjectOf(i int) string { return "status." + conversationOf(i) + ".engine" }
 
 func conversationOf(i int) string { return "bench" + strconv.Itoa(i) }
 
-// sidOf is what socket i calls its subscription. Clients count theirs from 1.
+func userName(i int) string { return "user" + strconv.Itoa(i) }
+
+// sidOf returns the subscription id that socket i uses. Real clients count from 1.
 func sidOf(i int) string { return strconv.Itoa(1 + i%distinctSIDs) }
 
 const distinctSIDs = 4
 
-// sequences are the headers that a stored status has: number starts at 0, and
-// the stream's sequence at 1.
+// sequenceHeaders returns the values of the Nats-Sequence and Nats-Last-Sequence headers of a
+// stored status. Message numbers start at 0, stream sequences at 1.
 func sequenceHeaders(number, subjects int) (sequence, last string) {
 	return strconv.Itoa(number + 1), strconv.Itoa(max(0, number+1-subjects))
 }
 
-// appendFrame appends what a browser gets of a status: a WebSocket frame with one
-// HMSG. It is the same as the gateway's, by which the floor is held to the same bytes.
+// appendFrame appends a WebSocket frame with one HMSG. It matches what the gateway sends for a
+// status, so that the baseline server writes the same bytes.
 func appendFrame(dst []byte, subject, sid, sequence, last string, payload []byte) []byte {
 	header := "NATS/1.0\r\nNats-Last-Sequence: " + last + "\r\nNats-Sequence: " + sequence + "\r\n\r\n"
 	line := fmt.Sprintf("HMSG %s %s %d %d\r\n", subject, sid, len(header), len(header)+len(payload))

@@ -5,18 +5,15 @@ import (
 	"cmp"
 	"context"
 	"encoding/json"
-	"errors"
 	"fmt"
 	"io"
 	"os"
 	"path/filepath"
 	"slices"
 	"strings"
-	"sync/atomic"
 	"time"
 
 	"github.com/nats-io/nats.go"
-	"github.com/nats-io/nats.go/jetstream"
 
 	"github.com/statuswire/statuswire/app"
 	"github.com/statuswire/statuswire/internal/auth/directory"
@@ -25,150 +22,176 @@ import (
 	"github.com/statuswire/statuswire/status"
 )
 
-// statuswireServer is the binary with its defaults, but for the crowd, an empty data folder, and the
-// service's connection with its key.
+// statuswireServer is a Statuswire process with its own data directory, and a publisher that is
+// connected with the service key. It can be launched again after close.
 type statuswireServer struct {
-	child     *process
-	dir       string
+	*asyncPublisher
+	name      string // the server name, which selects the clients' protocol
 	binary    string
-	natsConf  string // the file; "" for what is built in
+	dir       string
+	natsConf  string // path of the NATS configuration; "" for the built-in one
 	subjects  int
-	variant   string // see Options
+	log       io.Writer
+	child     *process
 	endpoints app.Endpoints
+	secret    []byte // signs user tokens
 	nc        *nats.Conn
-	js        jetstream.JetStream
-	refused   atomic.Pointer[error] // the first that was not acknowledged
-	cert      certificate           // the zero one without TLS
-	tunnel    *tunnel               // nil without TLS
+	tunnel    *tunnel // nil without TLS
 }
 
-// crowdedLimits let a crowd come from one address; all else is the default.
+// newStatuswire returns a server that is not launched yet, and that is closed when e is stopped.
+func (e *env) newStatuswire(name, binary string, subjects int) *statuswireServer {
+	s := &statuswireServer{name: name, binary: binary, dir: filepath.Join(e.dir, name), subjects: subjects, log: e.log}
+	e.onStop(s.close)
+	return s
+}
+
+// startStatuswire starts the named server. It creates one conversation per subject of opts.Row,
+// with the users of that subject's sockets as members.
+func (e *env) startStatuswire(ctx context.Context, name string, opts Options) (_ *statuswireServer, err error) {
+	row := opts.Row
+	s := e.newStatuswire(name, opts.binary(name), row.Subjects)
+	settings := map[string]string{Compressed: "compression: true\n", Phoenix: "phoenix { enabled: true }\n"}[name]
+	var cert certificate
+	if opts.TLS {
+		if cert, err = newCertificate(s.dir); err != nil {
+			return nil, err
+		}
+		settings += fmt.Sprintf("tls { cert_file: %q, key_file: %q }\n", cert.certFile, cert.keyFile)
+	}
+	if err := s.startForLoad(ctx, settings); err != nil {
+		return nil, err
+	}
+	if opts.TLS {
+		if s.tunnel, err = openTunnel(strings.TrimPrefix(s.endpoints.WS, "wss://"), cert.roots); err != nil {
+			return nil, err
+		}
+	}
+	return s, s.importConversations(ctx, conversations(row.Subjects, func(c int) []string {
+		users := []string{"owner"}
+		for i := c; i < row.Sockets; i += row.Subjects {
+			users = append(users, userName(i/maxPerUser))
+		}
+		return slices.Compact(users)
+	}))
+}
+
+// raisedLimits returns the settings that let many clients connect from one address.
 func raisedLimits() []string {
 	return []string{"connections_per_address: 1000000", "connections_per_user: 100000", "upgrades: 1000000", "upgrades_per_address: 1000000"}
 }
 
 func limitsBlock(limits []string) string { return "limits { " + strings.Join(limits, ", ") + " }\n" }
 
-// configureCrowd makes the data folder, with the limits that the binary knows: the one
-// of before a change may not know all.
-func (s *statuswireServer) configureForLoad(ctx context.Context) error {
-	known, err := s.supportedLimits(ctx, raisedLimits())
-	if err != nil {
+// startForLoad launches the server with the settings and with those of raisedLimits that the
+// binary supports. An older binary may not support all of them.
+func (s *statuswireServer) startForLoad(ctx context.Context, settings string) error {
+	unsupported := func(limits ...string) bool {
+		return s.configure(limitsBlock(limits)) != nil || runProgram(ctx, s.binary, "check", "--config", s.configFile()) != nil
+	}
+	limits := raisedLimits()
+	if unsupported(limits...) {
+		limits = slices.DeleteFunc(limits, func(limit string) bool { return unsupported(limit) })
+	}
+	return s.start(limitsBlock(limits) + settings)
+}
+
+// start launches the server with the given settings.
+func (s *statuswireServer) start(settings string) error {
+	if err := s.configure(settings); err != nil {
 		return err
 	}
-	settings := limitsBlock(known)
-	switch s.variant {
-	case Compressed:
-		settings += "compression: true\n"
-	case Phoenix:
-		settings += "phoenix { enabled: true }\n"
-	}
-	if s.cert.certFile != "" {
-		settings += fmt.Sprintf("tls { cert_file: %q, key_file: %q }\n", s.cert.certFile, s.cert.keyFile)
-	}
-	return s.configure(settings)
+	return s.launch()
 }
 
-// knownLimits returns the limits that the binary accepts. It tries all at once first.
-func (s *statuswireServer) supportedLimits(ctx context.Context, limits []string) (known []string, err error) {
-	if err := s.configure(limitsBlock(limits)); err != nil {
-		return nil, err
-	}
-	if run(ctx, s.binary, "check", "--config", s.configFile()) == nil {
-		return limits, nil
-	}
-	if len(limits) == 1 {
-		return nil, nil
-	}
-	for _, limit := range limits {
-		one, err := s.supportedLimits(ctx, []string{limit})
-		if err != nil {
-			return nil, err
-		}
-		known = append(known, one...)
-	}
-	return known, nil
-}
-
-func startStatuswire(ctx context.Context, opts Options, binary, dir string) (_ *statuswireServer, err error) {
-	s := &statuswireServer{dir: dir, binary: binary, subjects: opts.Row.Subjects, variant: opts.variant}
-	if opts.TLS {
-		if s.cert, err = newCertificate(dir); err != nil {
-			return nil, err
-		}
-	}
-	if err := s.configureForLoad(ctx); err != nil {
-		return nil, err
-	}
-	if err = s.launch(opts.Log); err != nil {
-		return nil, err
-	}
-	if opts.TLS {
-		if s.tunnel, err = openTunnel(strings.TrimPrefix(s.endpoints.WS, "wss://"), s.cert.roots); err != nil {
-			s.close()
-			return nil, err
-		}
-	}
-	if err = s.makeConversations(ctx, opts.Row); err != nil {
-		s.close()
-		return nil, err
-	}
-	return s, nil
-}
-
-// configure makes the data folder, with the settings in it.
+// configure creates the data directory and writes the configuration file into it.
 func (s *statuswireServer) configure(settings string) error {
-	if err := os.MkdirAll(s.dir, 0o700); err != nil {
-		return err
-	}
-	return os.WriteFile(s.configFile(), []byte(settings), 0o600)
+	return cmp.Or(os.MkdirAll(s.dir, 0o700), os.WriteFile(s.configFile(), []byte(settings), 0o600))
 }
 
 func (s *statuswireServer) configFile() string { return filepath.Join(s.dir, "statuswire.conf") }
 
-// launch starts the binary on the data folder and connects the service.
-func (s *statuswireServer) launch(log io.Writer) (err error) {
+// launch starts the binary on the configured data directory and connects the publisher.
+func (s *statuswireServer) launch() (err error) {
 	args := []string{"serve", "--config", s.configFile(), "--data", s.dir, "--http", "127.0.0.1:0", "--nats-listen", "127.0.0.1:0"}
 	if s.natsConf != "" {
 		args = append(args, "--nats", s.natsConf)
 	}
-	s.child, err = start(log, s.binary, args...)
-	if err != nil {
+	if s.child, err = startProcess(s.log, s.binary, args...); err != nil {
 		return err
 	}
-	defer func() {
-		if err != nil {
-			s.close()
-		}
-	}()
-	for line := ""; line != "ready"; {
-		if line, err = s.child.line(); err != nil {
-			return err
-		}
+	if err := s.child.awaitLine(func(line string) bool { return line == "ready" }); err != nil {
+		return err
 	}
 	text, err := os.ReadFile(filepath.Join(s.dir, app.EndpointsFile))
-	if err != nil {
+	if err = cmp.Or(err, json.Unmarshal(text, &s.endpoints)); err != nil {
 		return err
 	}
-	if err = json.Unmarshal(text, &s.endpoints); err != nil {
+	if s.secret, err = keys.ReadTokenSecret(s.dir); err != nil {
 		return err
 	}
-	return s.connect()
+	if s.nc, err = s.connectWithKey("service"); err != nil {
+		return err
+	}
+	s.asyncPublisher, err = newAsyncPublisher(s.nc, maxUnacknowledged)
+	return err
 }
 
-// makeConversations makes one for each subject; its sockets' users are members.
-func (s *statuswireServer) makeConversations(ctx context.Context, row Row) error {
-	var all []directory.Conversation
-	for c := range row.Subjects {
-		var members []status.UserID
-		for i := c; i < row.Sockets; i += row.Subjects {
-			if u := status.UserID(userOf(i)); !slices.Contains(members, u) {
-				members = append(members, u)
-			}
-		}
-		all = append(all, directory.Conversation{ID: status.ConversationID(conversationOf(c)), Owner: "owner", Members: members})
+// connectWithKey connects to the NATS port with a built-in key.
+func (s *statuswireServer) connectWithKey(name string, options ...nats.Option) (*nats.Conn, error) {
+	login, err := nats.NkeyOptionFromSeed(keys.NamedFile(s.dir, name))
+	if err != nil {
+		return nil, err
 	}
-	return s.importConversations(ctx, all)
+	return nats.Connect(s.endpoints.NATS, append(options, login)...)
+}
+
+// connectAs connects to the WebSocket listener as a user.
+func (s *statuswireServer) connectAs(user string, options ...nats.Option) (*nats.Conn, error) {
+	token, err := s.token(user)
+	if err != nil {
+		return nil, err
+	}
+	return nats.Connect(s.endpoints.WS, append(options, nats.Token(token))...)
+}
+
+// timeLogin connects, subscribes and disconnects. It returns the time until the subscription was
+// confirmed, counted from the dial and from the SUB.
+func (s *statuswireServer) timeLogin(token, subject string, timeout time.Duration, options ...nats.Option) (sinceDial, sinceSub time.Duration, err error) {
+	dialedAt := time.Now()
+	nc, err := nats.Connect(s.endpoints.WS, append(options, nats.Token(token), nats.NoReconnect(), nats.Timeout(timeout))...)
+	if err != nil {
+		return 0, 0, err
+	}
+	defer nc.Close()
+	_, err = nc.SubscribeSync(subject)
+	subscribedAt := time.Now()
+	err = cmp.Or(err, nc.FlushTimeout(timeout), nc.LastError()) // a denied SUB is reported before the PONG
+	return time.Since(dialedAt), time.Since(subscribedAt), err
+}
+
+// newConversation returns a conversation of the users. The first is the owner.
+func newConversation(id string, users ...string) directory.Conversation {
+	c := directory.Conversation{ID: status.ConversationID(id), Owner: status.UserID(users[0])}
+	for _, member := range users[1:] {
+		c.Members = append(c.Members, status.UserID(member))
+	}
+	return c
+}
+
+// conversations returns conversations 0 to n-1. usersOf returns the owner, then the members.
+func conversations(n int, usersOf func(i int) []string) []directory.Conversation {
+	all := make([]directory.Conversation, n)
+	for i := range all {
+		all[i] = newConversation(conversationOf(i), usersOf(i)...)
+	}
+	return all
+}
+
+// privateConversations returns n conversations without members, owned round-robin by the given
+// number of users.
+func privateConversations(n, users int) []directory.Conversation {
+	return conversations(n, func(i int) []string { return []string{userName(i % users)} })
 }
 
 func (s *statuswireServer) importConversations(ctx context.Context, all []directory.Conversation) error {
@@ -183,95 +206,53 @@ func (s *statuswireServer) importConversations(ctx context.Context, all []direct
 	if err := os.WriteFile(file, lines.Bytes(), 0o600); err != nil {
 		return err
 	}
-	return run(ctx, s.binary, "conversation", "import", "--data", s.dir, file)
-}
-
-// connect is the service.
-func (s *statuswireServer) connect() error {
-	login, err := nats.NkeyOptionFromSeed(filepath.Join(s.dir, "keys", "service.nk"))
-	if err != nil {
-		return err
-	}
-	if s.nc, err = nats.Connect(s.endpoints.NATS, login); err != nil {
-		return err
-	}
-	s.js, err = jetstream.New(s.nc,
-		jetstream.WithPublishAsyncMaxPending(maxUnacknowledged),
-		jetstream.WithPublishAsyncErrHandler(func(_ jetstream.JetStream, m *nats.Msg, err error) {
-			err = fmt.Errorf("a status on %s was not acknowledged: %w", m.Subject, err)
-			s.refused.CompareAndSwap(nil, &err)
-		}))
-	return err
+	return runProgram(ctx, s.binary, "conversation", "import", "--data", s.dir, file)
 }
 
 func (s *statuswireServer) process() *process { return s.child }
 
-func (s *statuswireServer) socketSpec(row Row) (socketSpec, error) {
-	tokens, err := s.tokens(socketUsers(row))
-	address := strings.TrimPrefix(s.endpoints.WS, "ws://")
+// wsAddress returns the host and port to which clients connect without TLS.
+func (s *statuswireServer) wsAddress() string {
 	if s.tunnel != nil {
-		address = s.tunnel.address()
+		return s.tunnel.address()
 	}
-	return socketSpec{Server: cmp.Or(s.variant, Statuswire), Address: address, Row: row, Tokens: tokens}, err
+	return strings.TrimPrefix(s.endpoints.WS, "ws://")
 }
 
-func (s *statuswireServer) open(ctx context.Context, row Row, begun time.Time) (*socketSet, error) {
-	order, err := s.socketSpec(row)
-	if err != nil {
-		return nil, err
-	}
-	return order.open(ctx, begun)
+func (s *statuswireServer) socketSpec(row Row) (socketSpec, error) {
+	tokens, err := issueTokens(s.token, row.users(), userName)
+	return socketSpec{Server: s.name, Address: s.wsAddress(), Row: row, Tokens: tokens}, err
 }
 
-// tokens makes one for each of the users.
-func (s *statuswireServer) tokens(users []string) (map[string]string, error) {
-	secret, err := keys.ReadTokenSecret(s.dir)
-	if err != nil {
-		return nil, err
-	}
-	return tokensOf(secret, users)
+func (s *statuswireServer) token(user string) (string, error) { return signToken(s.secret, user) }
+
+func signToken(secret []byte, user string) (string, error) {
+	return identity.Issue(secret, status.UserID(user), 24*time.Hour, time.Now())
 }
 
-func tokensOf(secret []byte, users []string) (_ map[string]string, err error) {
-	all := map[string]string{}
-	for _, user := range users {
-		if all[user], err = identity.Issue(secret, status.UserID(user), 24*time.Hour, time.Now()); err != nil {
-			return nil, err
-		}
+// issueTokens returns the tokens of users 0 to n-1.
+func issueTokens(issue func(user string) (string, error), n int, nameOf func(int) string) (_ []string, err error) {
+	tokens := make([]string, n)
+	for i := 0; i < n && err == nil; i++ {
+		tokens[i], err = issue(nameOf(i))
 	}
-	return all, nil
+	return tokens, err
 }
 
 func (s *statuswireServer) publish(number int, payload []byte) error {
 	return s.publishOn(subjectOf(number%s.subjects), payload)
 }
 
-func (s *statuswireServer) publishOn(subject string, payload []byte) error {
-	_, err := s.js.PublishAsync(subject, payload, jetstream.WithStallWait(10*time.Second))
-	return err
+// publishFiller publishes a status without a send time, to fill the stream.
+func (s *statuswireServer) publishFiller(ctx context.Context, c status.ConversationID, category status.Category, number int) error {
+	return cmp.Or(s.publishOn(status.Subject(c, category), fmt.Appendf(nil, statusFormat, category, 0, number)), ctx.Err())
 }
 
-// flush waits for the acknowledgements.
-func (s *statuswireServer) flush(ctx context.Context) error {
-	select {
-	case <-s.js.PublishAsyncComplete():
-	case <-ctx.Done():
-		return fmt.Errorf("%d statuses were not acknowledged: %w", s.js.PublishAsyncPending(), ctx.Err())
-	}
-	if err := s.refused.Load(); err != nil {
-		return *err
-	}
-	return nil
-}
-
+// close stops the server, if it is running.
 func (s *statuswireServer) close() {
-	if s.tunnel != nil {
-		s.tunnel.close()
-	}
+	s.tunnel.close()
 	if s.nc != nil {
 		s.nc.Close()
 	}
 	s.child.stop()
 }
-
-var errTooSlow = errors.New("the server is too slow for this rate")

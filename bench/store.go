@@ -1,10 +1,8 @@
 package bench
 
 import (
-	"errors"
-	"fmt"
+	"cmp"
 	"io"
-	"text/tabwriter"
 	"time"
 )
 
@@ -32,25 +30,19 @@ const (
 	storeCategories = 4
 )
 
-// DefaultStore is what docs/reference/benchmarks.md shows.
+// DefaultStore returns the options used for docs/reference/benchmarks.md.
 func DefaultStore() StoreOptions {
 	return StoreOptions{Conversations: []int{10_000, 100_000}, Reads: 100, Rounds: 3}
 }
 
-// Validate reports what is missing or out of range.
+// Validate reports the first option that is missing or out of range.
 func (o StoreOptions) Validate() error {
 	for _, n := range o.Conversations {
-		if n < 1 || n > 200_000 { // more would exceed the default retention
-			return fmt.Errorf("%d conversations: use 1 to 200000", n)
+		if err := checkRange(n, "conversations", 1, 200_000); err != nil { // more would exceed the default retention
+			return err
 		}
 	}
-	switch {
-	case o.Statuswire == "":
-		return errors.New("no binary to measure: build it with `make build`")
-	case o.Reads < 1 || o.Rounds < 1:
-		return errors.New("reads and rounds must be at least 1")
-	}
-	return nil
+	return cmp.Or(requireStatuswire(o.Statuswire != ""), require(o.Reads >= 1 && o.Rounds >= 1, "reads and rounds must be at least 1"))
 }
 
 // StoreReport has one row for each store.
@@ -59,30 +51,27 @@ type StoreReport []StoreRow
 // StoreRow is the result for one store.
 type StoreRow struct {
 	Conversations int
-	Bytes         int64 // of the data directory
+	Bytes         int64 // size of the data directory
 	Rounds        []StoreRound
 }
 
-// StoreRound is one round.
+// StoreRound is the result of one round.
 type StoreRound struct {
-	Join, History time.Duration // medians
-	Slowest       time.Duration // history read
+	Join, History time.Duration // median latencies
+	Slowest       time.Duration // the slowest history read
 	Started, RSS  int           // resident bytes before and after the reads
 }
 
 // Print writes the medians of the rounds as a Markdown table.
 func (r StoreReport) Print(w io.Writer) error {
-	t := tabwriter.NewWriter(w, 0, 0, 1, ' ', 0)
-	fmt.Fprintln(t, "| conversations\t| store MiB\t| join p50 ms\t| history p50 ms\t| slowest history ms\t| RSS at start MiB\t| RSS after reads MiB\t|")
-	fmt.Fprintln(t, "|---\t|---\t|---\t|---\t|---\t|---\t|---\t|")
+	t := newTable(w, "conversations | store MiB | join p50 ms | history p50 ms | slowest history ms | RSS at start MiB | RSS after reads MiB")
 	for _, row := range r {
-		median := func(of func(StoreRound) float64) float64 { return spreadOf(figuresOf(row.Rounds, of)).median }
-		fmt.Fprintf(t, "| %d\t| %d\t| %.2f\t| %.2f\t| %.0f\t| %.0f\t| %.0f\t|\n", row.Conversations, row.Bytes>>20,
-			median(func(m StoreRound) float64 { return micros(m.Join) / 1000 }),
-			median(func(m StoreRound) float64 { return micros(m.History) / 1000 }),
-			median(func(m StoreRound) float64 { return micros(m.Slowest) / 1000 }),
-			median(func(m StoreRound) float64 { return float64(m.Started >> 20) }),
-			median(func(m StoreRound) float64 { return float64(m.RSS >> 20) }))
+		t.row("%d | %d | %.2f | %.2f | %.0f | %.0f | %.0f", row.Conversations, row.Bytes>>20,
+			medianOf(row.Rounds, func(m StoreRound) float64 { return millis(m.Join) }),
+			medianOf(row.Rounds, func(m StoreRound) float64 { return millis(m.History) }),
+			medianOf(row.Rounds, func(m StoreRound) float64 { return millis(m.Slowest) }),
+			medianOf(row.Rounds, func(m StoreRound) float64 { return float64(m.Started >> 20) }),
+			medianOf(row.Rounds, func(m StoreRound) float64 { return float64(m.RSS >> 20) }))
 	}
 	return t.Flush()
 }

@@ -1,110 +1,115 @@
 package bench
 
 import (
-	"bufio"
 	"context"
 	"encoding/json"
-	"errors"
 	"fmt"
 	"io"
+	"os"
+	"strconv"
+	"strings"
 	"time"
 )
 
-// crowdOrder tells of a server, and of the sockets that are wanted there.
-type socketSpec struct {
-	Server  string // the name of the server, which selects the protocol
-	Address string
-	Row     Row
-	Tokens  map[string]string // by user
-}
-
-func (o socketSpec) open(ctx context.Context, begun time.Time) (*socketSet, error) {
-	speech := natsProtocol
-	switch o.Server {
-	case Centrifugo:
-		speech = centrifugoProtocol
-	case Compressed:
-		speech = compressedProtocol
-	case Phoenix:
-		speech = phoenixProtocol
-	}
-	return openSockets(ctx, o.Address, o.Row, begun, speech(o.Tokens, o.Row))
-}
-
-// What a crowd in a process of its own says when all sockets are open, and when all
-// are closed.
+// The client modes of Serve. They are part of the API: see IdleOptions.Self and SiegeOptions.Self.
 const (
-	crowdOpen = "open"
-	crowdGone = "gone"
+	socketsMode = "crowd"
+	hostileMode = "strangers"
 )
 
-// crowdProcess holds sockets in a process of its own: one process may not have as
-// many as two servers are to hold.
-type socketProcess struct{ *process }
+// Serve runs a helper process of a benchmark: a baseline server or a group of clients. The
+// program in Options.Self must call it with the arguments that follow "serve". It returns when
+// the standard input is closed, or on an error.
+func Serve(args []string) error {
+	switch mode := strings.Join(args, " "); {
+	case len(args) == 2 && args[0] == Floor:
+		subjects, err := strconv.Atoi(args[1])
+		if err != nil {
+			return fmt.Errorf("subjects: %w", err)
+		}
+		return serveBaseline(subjects, os.Stdin, os.Stdout)
+	case mode == RawNATS:
+		return serveNATS(os.Stdin, os.Stdout)
+	case mode == socketsMode:
+		return serveSockets(os.Stdin, os.Stdout)
+	case mode == hostileMode:
+		return serveHostile(os.Stdin, os.Stdout)
+	}
+	return fmt.Errorf("unknown mode %q", args)
+}
 
-// startCrowd returns when all sockets are open and logged in.
-func startSocketProcess(ctx context.Context, opts IdleOptions, order socketSpec) (socketProcess, error) {
-	p, err := start(opts.Log, opts.Self, "serve", "crowd")
+// waitForEOF returns when the parent has closed the standard input or has exited.
+func waitForEOF(stdin io.Reader) { _, _ = io.Copy(io.Discard, stdin) }
+
+// startServerProcess starts a baseline server, which prints two addresses when it is ready: the
+// one for the clients and the one for the publisher.
+func (e *env) startServerProcess(self string, args ...string) (p *process, clients, publisher string, err error) {
+	if p, err = e.start(self, append([]string{"serve"}, args...)...); err != nil {
+		return nil, "", "", err
+	}
+	if clients, err = p.line(); err == nil {
+		publisher, err = p.line()
+	}
+	return p, clients, publisher, err
+}
+
+// startClientProcess starts a group of clients and sends it spec as JSON.
+func (e *env) startClientProcess(spec any, name string, args ...string) (*process, error) {
+	p, err := e.start(name, args...)
 	if err != nil {
-		return socketProcess{}, err
+		return nil, err
 	}
-	stop := context.AfterFunc(ctx, func() { _ = p.cmd.Process.Kill() })
-	defer stop()
-	c := socketProcess{p}
-	err = json.NewEncoder(p.stdin).Encode(order)
-	if err == nil {
-		err = c.expect(crowdOpen)
-	}
-	if err != nil {
-		p.stop()
-		return socketProcess{}, fmt.Errorf("client process: %w", errors.Join(ctx.Err(), err))
-	}
-	return c, nil
+	return p, json.NewEncoder(p.stdin).Encode(spec)
 }
 
-// leave closes the sockets, and says if one of them was closed before.
-func (c socketProcess) leave() error {
-	if _, err := io.WriteString(c.stdin, "\n"); err != nil {
-		return err
-	}
-	return c.expect(crowdGone)
+// finish stops a client process by closing its standard input, and returns its last line.
+func (p *process) finish() (string, error) {
+	defer p.stop()
+	_ = p.stdin.Close()
+	return p.line()
 }
 
-func (c socketProcess) expect(line string) error {
-	got, err := c.line()
-	if err == nil && got != line {
-		err = errors.New(got)
-	}
-	return err
-}
+// The lines that serveSockets prints. Any other line is an error message.
+const (
+	socketsOpened = "opened"
+	socketsClosed = "closed"
+)
 
-// serveCrowd holds the sockets that the first line of its standard input orders, until
-// there is another line or its end.
+// serveSockets opens the sockets of the socketSpec on stdin and holds them until stdin is closed.
+// It fails if the server closed one earlier. The sockets need their own process because one
+// process may not have enough file descriptors for the clients of two servers.
 func serveSockets(stdin io.Reader, stdout io.Writer) (err error) {
 	defer func() {
 		if err != nil {
 			fmt.Fprintln(stdout, err)
 		}
 	}()
-	in := bufio.NewReader(stdin)
-	line, err := in.ReadBytes('\n')
-	if err != nil {
+	var spec socketSpec
+	if err := json.NewDecoder(stdin).Decode(&spec); err != nil {
 		return fmt.Errorf("client process instructions: %w", err)
 	}
-	var order socketSpec
-	if err := json.Unmarshal(line, &order); err != nil {
-		return fmt.Errorf("client process instructions: %w", err)
-	}
-	c, err := order.open(context.Background(), time.Now())
+	set, err := spec.open(context.Background(), time.Now())
 	if err != nil {
 		return err
 	}
-	fmt.Fprintln(stdout, crowdOpen)
-	_, err = in.ReadBytes('\n')
-	_, _, lost := c.takeResults()
-	c.close()
-	if err = errors.Join(err, lost); err == nil {
-		fmt.Fprintln(stdout, crowdGone)
+	fmt.Fprintln(stdout, socketsOpened)
+	waitForEOF(stdin)
+	err = set.failure.Err()
+	set.close()
+	if err == nil {
+		fmt.Fprintln(stdout, socketsClosed)
 	}
 	return err
+}
+
+// serveHostile generates the load of the hostileSpec on stdin until stdin is closed. It then
+// prints the counts of its attempts as one line of JSON.
+func serveHostile(stdin io.Reader, stdout io.Writer) error {
+	var spec hostileSpec
+	if err := json.NewDecoder(stdin).Decode(&spec); err != nil {
+		return fmt.Errorf("read hostile-load instructions: %w", err)
+	}
+	stop := spec.start(context.Background())
+	waitForEOF(stdin)
+	return json.NewEncoder(stdout).Encode(stop())
 }

@@ -17,7 +17,7 @@ import (
 	"time"
 )
 
-// certificate is a pair that a server on loopback uses for the time of a run.
+// certificate is a self-signed certificate for a server on the loopback address.
 type certificate struct {
 	certFile, keyFile string
 	roots             *x509.CertPool
@@ -49,8 +49,8 @@ func newCertificate(dir string) (c certificate, err error) {
 		os.WriteFile(c.keyFile, pem.EncodeToMemory(&pem.Block{Type: "PRIVATE KEY", Bytes: private}), 0o600))
 }
 
-// tunnel passes connections on by TLS, so that a crowd, which reads its sockets itself,
-// need not speak it. What that costs is the load program's, not the server's.
+// tunnel forwards plain connections over TLS, because a socketSet reads raw sockets and cannot
+// speak TLS. Its CPU time counts as the load generator's, not the server's.
 type tunnel struct {
 	listener net.Listener
 	target   string
@@ -67,7 +67,7 @@ func openTunnel(to string, roots *x509.CertPool) (*tunnel, error) {
 		return nil, err
 	}
 	t := &tunnel{listener: listener, target: to, config: &tls.Config{RootCAs: roots}}
-	t.wg.Go(t.accept) // ends with close
+	t.wg.Go(t.accept) // returns when the listener is closed
 	return t, nil
 }
 
@@ -79,7 +79,7 @@ func (t *tunnel) accept() {
 		if err != nil {
 			return
 		}
-		t.wg.Go(func() { t.forward(plain) }) // ends with either side, or with close
+		t.wg.Go(func() { t.forward(plain) }) // returns when either side is closed
 	}
 }
 
@@ -87,21 +87,24 @@ func (t *tunnel) forward(plain net.Conn) {
 	defer plain.Close()
 	secure, err := tls.Dial("tcp", t.target, t.config)
 	if err != nil {
-		return // the crowd sees its connection end
+		return // the client sees its connection close
 	}
 	defer secure.Close()
 	t.mu.Lock()
 	t.conns = append(t.conns, plain, secure)
 	t.mu.Unlock()
-	t.wg.Go(func() { // ends with pass
+	t.wg.Go(func() { // returns when forward closes the connections
 		_, _ = io.Copy(secure, plain)
 		_ = secure.Close()
 	})
 	_, _ = io.Copy(plain, secure)
 }
 
-// close ends every connection and returns when nothing is copied any more.
+// close closes all connections and waits for the goroutines. It does nothing on a nil tunnel.
 func (t *tunnel) close() {
+	if t == nil {
+		return
+	}
 	_ = t.listener.Close()
 	t.mu.Lock()
 	for _, c := range t.conns {

@@ -10,7 +10,6 @@ import (
 	"net/http"
 	"net/http/httptest"
 	"os"
-	"path/filepath"
 	"strings"
 	"sync/atomic"
 	"time"
@@ -29,73 +28,50 @@ func (s tracedPublisher) publish(number int, payload []byte) error {
 	}
 	parent := fmt.Sprintf("00-%016x%016x-%016x-%02x", rand.Uint64(), rand.Uint64(), number+1, flags)
 	m := &nats.Msg{Subject: subjectOf(number % s.subjects), Header: nats.Header{"traceparent": {parent}}, Data: payload}
-	_, err := s.js.PublishMsgAsync(m, jetstream.WithStallWait(10*time.Second))
+	_, err := s.js.PublishMsgAsync(m, jetstream.WithStallWait(stallTimeout))
 	return err
 }
 
-// RunTracing measures the cost of tracing. The servers take turns, and each is charged all its
-// CPU time since the warm-up, because spans are exported after a turn has ended. It removes the
-// OTEL_* variables from this process.
-func RunTracing(ctx context.Context, opts Options) (_ TracingReport, err error) {
-	opts.Servers, opts.Log = []string{Statuswire}, cmp.Or(opts.Log, io.Discard)
-	if err := opts.Validate(); err != nil {
-		return TracingReport{}, err
-	}
-	dir, remove, err := scratch()
+// RunTracing measures the cost of tracing. Each server is charged all its CPU time since the
+// warm-up, because it still exports spans while the next server is measured. RunTracing removes
+// the OTEL_* variables from the environment of this process.
+func RunTracing(ctx context.Context, opts Options) (report TracingReport, err error) {
+	opts.Servers = []string{Statuswire}
+	e, err := newEnv(opts.Validate, opts.Log)
 	if err != nil {
-		return TracingReport{}, err
+		return report, err
 	}
-	defer remove(&err)
+	defer e.close(&err)
 	var exported atomic.Int64
 	collector := httptest.NewServer(http.HandlerFunc(func(_ http.ResponseWriter, r *http.Request) {
 		n, _ := io.Copy(io.Discard, r.Body)
 		exported.Add(n)
 	}))
-	defer collector.Close()
+	e.onStop(collector.Close)
 
-	report := TracingReport{Row: opts.Row, Statuses: opts.Rounds * int(float64(opts.Row.Rate)*opts.Duration.Seconds())}
-	var bouts []*target
-	var costs []*time.Duration
-	closeAll := func() {
-		for _, b := range bouts {
-			b.close()
-		}
-		bouts = nil
-	}
-	defer closeAll()
-	for _, v := range []struct {
-		name, binary, collector string
-		cost                    *time.Duration
-	}{
-		{Before, opts.Before, "", &report.Before},
-		{"off", opts.Statuswire, "", &report.Off},
-		{"sampled", opts.Statuswire, collector.URL, &report.Sampled},
-	} {
-		if v.binary == "" {
+	var targets []*target
+	collectors := map[string]string{"sampled": collector.URL}
+	for _, name := range []string{Before, "off", "sampled"} {
+		if opts.binary(name) == "" {
 			continue
 		}
-		s, err := startExporting(ctx, opts, v.binary, filepath.Join(dir, v.name), v.collector)
+		s, err := e.startWithCollector(ctx, name, opts, collectors[name])
 		if err != nil {
-			return report, fmt.Errorf("%s: %w", v.name, err)
+			return report, fmt.Errorf("%s: %w", name, err)
 		}
-		bouts, costs = append(bouts, &target{name: v.name, server: tracedPublisher{s}, start: time.Now()}), append(costs, v.cost)
+		targets = append(targets, newTarget(name, tracedPublisher{s}, opts.Row))
 	}
-	total, err := totalCPU(ctx, bouts, opts)
-	if err != nil {
-		return report, err
-	}
-	for i, cost := range costs {
-		*cost = total[i] / time.Duration(max(1, report.Statuses))
-	}
-	closeAll() // exports the rest
-	if report.ExportedBytes = exported.Load(); report.ExportedBytes == 0 {
-		return report, errors.New("the collector received no spans")
-	}
-	return report, nil
+	total, err := e.measureTotalCPU(ctx, targets, opts)
+	e.stop() // the servers export their remaining spans
+	report = TracingReport{Row: opts.Row, Statuses: opts.Rounds * opts.Row.messagesIn(opts.Duration), ExportedBytes: exported.Load()}
+	statuses := time.Duration(max(1, report.Statuses))
+	report.Before, report.Off, report.Sampled = total[Before]/statuses, total["off"]/statuses, total["sampled"]/statuses
+	return report, cmp.Or(err, require(report.ExportedBytes > 0, "the collector received no spans"))
 }
 
-// startExporting starts a server that exports to the collector, or with tracing off if that is "".
-func startExporting(ctx context.Context, opts Options, binary, dir, collector string) (*statuswireServer, error) {
+// startWithCollector starts a server that exports spans to the collector. If collector is "",
+// tracing is off.
+func (e *env) startWithCollector(ctx context.Context, serverName string, opts Options, collector string) (*statuswireServer, error) {
 	for _, entry := range os.Environ() {
 		if name, _, _ := strings.Cut(entry, "="); strings.HasPrefix(name, "OTEL_") {
 			os.Unsetenv(name)
@@ -108,33 +84,32 @@ func startExporting(ctx context.Context, opts Options, binary, dir, collector st
 		}
 		defer os.Unsetenv(name)
 	}
-	return startStatuswire(ctx, opts, binary, dir)
+	return e.startStatuswire(ctx, serverName, opts)
 }
 
-// totalCPU runs all rounds and returns each server's CPU time from the end of the warm-up.
-func totalCPU(ctx context.Context, bouts []*target, opts Options) ([]time.Duration, error) {
-	if _, err := openAll(ctx, bouts, opts); err != nil {
+// measureTotalCPU runs all rounds and returns each server's CPU time since the warm-up, by name.
+func (e *env) measureTotalCPU(ctx context.Context, targets []*target, opts Options) (map[string]time.Duration, error) {
+	if err := e.openAllSockets(ctx, targets); err != nil {
 		return nil, err
 	}
-	total := make([]time.Duration, len(bouts))
+	total := map[string]time.Duration{}
 	addCPU := func(sign time.Duration) error {
-		for i, b := range bouts {
-			cpu, err := b.server.process().cpu()
+		for _, t := range targets {
+			cpu, err := t.server.process().cpu()
 			if err != nil {
 				return err
 			}
-			total[i] += sign * cpu
+			total[t.result.Name] += sign * cpu
 		}
 		return nil
 	}
-	turns := Report{Servers: make([]ServerReport, len(bouts))}
-	err := inTurns(bouts, opts.Rounds, func(i, round int) error {
-		if i == 0 && round == 0 {
+	err := runRounds(targets, warmUpRound, opts.Rounds, func(t *target, round int) error {
+		if t == targets[0] && round == 0 {
 			if err := addCPU(-1); err != nil {
 				return err
 			}
 		}
-		return turns.measure(ctx, bouts[i], i, round, opts)
+		return e.measureDelivery(ctx, t, opts, round)
 	})
 	return total, errors.Join(err, addCPU(1))
 }

@@ -7,18 +7,7 @@ import (
 	"fmt"
 )
 
-// stream cuts what a server sends on one socket into operations of the NATS
-// protocol: whole operations in each frame.
-type natsReader struct{ frames frameReader }
-
-// frames cuts what a server sends on one socket into WebSocket frames that are not
-// masked (RFC 6455, section 5.2).
-type frameReader struct {
-	rest     []byte   // the beginning of a frame that is not whole yet
-	inflater inflater // nil without compression
-}
-
-// Opcodes of frames.
+// WebSocket opcodes (RFC 6455, section 5.2).
 const (
 	opText   = 1
 	opBinary = 2
@@ -27,54 +16,80 @@ const (
 	opPong   = 10
 )
 
-// events are called for what is in the frames.
+// parser consumes the bytes read from one socket, in chunks of any size.
+type parser func(chunk []byte) error
+
+// frameSender writes a WebSocket frame to the server.
+type frameSender interface {
+	send(op byte, payload []byte) error
+}
+
+// natsHandler receives the operations of the NATS protocol.
 type natsHandler interface {
-	// message takes the line, MSG or HMSG, and what follows it: headers and payload.
+	frameSender
+	// message receives the MSG or HMSG line, and the headers and payload that follow it.
 	message(line, body []byte) error
-	framePing(body []byte) error
-	ping() error
 	pong()
 }
 
-// feed takes bytes as they come.
-func (s *natsReader) feed(b []byte, to natsHandler) error {
-	return s.frames.feed(b, func(op byte, body []byte) error {
-		switch op {
-		case opClose:
-			return fmt.Errorf("the server closed the socket: %q", body)
-		case opPing:
-			return to.framePing(body)
+// frameParser passes the body of each data frame to handle. It replies to pings, and returns an
+// error for a close frame. cache is nil without compression.
+func frameParser(conn frameSender, cache inflater, handle func(body []byte) error) parser {
+	var partial []byte // the start of an incomplete frame
+	return func(b []byte) (err error) {
+		if len(partial) > 0 {
+			partial = append(partial, b...)
+			b = partial
 		}
-		return parseOperations(body, to)
-	})
+		for err == nil {
+			op, body, size := parseFrame(b)
+			switch {
+			case size == 0:
+				partial = append(partial[:0], b...)
+				return nil
+			case op == opClose:
+				return fmt.Errorf("the server closed the socket: %q", body)
+			case op == opPing:
+				err = conn.send(opPong, body)
+			case cache != nil && b[0]&0x40 != 0: // RSV1 marks a compressed message
+				if body, err = cache.inflate(body); err == nil {
+					err = handle(body)
+				}
+			default:
+				err = handle(body)
+			}
+			b = b[size:]
+		}
+		return err
+	}
 }
 
-// feed takes bytes as they come and hands on each whole frame.
-func (f *frameReader) feed(b []byte, to func(op byte, body []byte) error) error {
-	if len(f.rest) > 0 {
-		f.rest = append(f.rest, b...)
-		b = f.rest
-	}
-	for {
-		op, body, size := parseFrame(b)
-		if size == 0 {
-			f.rest = append(f.rest[:0], b...)
-			return nil
-		}
-		if compressed := b[0]&0x40 != 0; compressed && f.inflater != nil {
-			var err error
-			if body, err = f.inflater.inflate(body); err != nil {
+// natsParser parses NATS over WebSocket. Each frame must hold complete operations.
+func natsParser(h natsHandler, cache inflater) parser {
+	return frameParser(h, cache, func(body []byte) error { return parseOperations(body, h) })
+}
+
+// lineParser passes each line of each message to handle.
+func lineParser(conn frameSender, handle func(line []byte) error) parser {
+	return frameParser(conn, nil, func(body []byte) error {
+		for line := range bytes.SplitSeq(body, []byte("\n")) {
+			if err := handle(line); err != nil {
 				return err
 			}
 		}
-		b = b[size:]
-		if err := to(op, body); err != nil {
-			return err
-		}
-	}
+		return nil
+	})
 }
 
-// frame returns the first frame and its size, 0 when it is not whole.
+// upgradeRequest returns a WebSocket handshake (RFC 6455, section 4.1). Each line of headers
+// ends with CRLF.
+func upgradeRequest(host, path, headers string) string {
+	return "GET " + path + " HTTP/1.1\r\nHost: " + host + "\r\nConnection: Upgrade\r\nUpgrade: websocket\r\n" +
+		"Sec-WebSocket-Version: 13\r\nSec-WebSocket-Key: dGhlIHNhbXBsZSBub25jZQ==\r\n" + headers + "\r\n"
+}
+
+// parseFrame returns the first frame in b, which must be unmasked, and its size. The size is 0
+// if the frame is incomplete.
 func parseFrame(b []byte) (op byte, body []byte, size int) {
 	if len(b) < 2 {
 		return 0, nil, 0
@@ -100,8 +115,8 @@ func parseFrame(b []byte) (op byte, body []byte, size int) {
 	return b[0] & 15, b[start : start+length], start + length
 }
 
-// appendMasked appends a browser's frame of less than 64 KiB. With a mask of zeroes
-// the bytes stay as they are.
+// appendMasked appends a client frame of less than 64 KiB. Its mask is zero, which leaves the
+// payload unchanged.
 func appendMasked(dst []byte, op byte, payload []byte) []byte {
 	dst = append(dst, 0x80|op)
 	if len(payload) < 126 {
@@ -113,12 +128,9 @@ func appendMasked(dst []byte, op byte, payload []byte) []byte {
 	return append(dst, payload...)
 }
 
-var (
-	lineEnd   = []byte("\r\n")
-	errorLine = []byte("-ERR")
-)
+var lineEnd = []byte("\r\n")
 
-func parseOperations(b []byte, to natsHandler) error {
+func parseOperations(b []byte, h natsHandler) error {
 	for len(b) > 0 {
 		end := bytes.Index(b, lineEnd)
 		if end < 0 {
@@ -134,14 +146,14 @@ func parseOperations(b []byte, to natsHandler) error {
 				err = errors.New("incomplete message in a frame")
 			}
 			if err == nil {
-				err = to.message(line, b[:size])
+				err = h.message(line, b[:size])
 				b = b[size+len(lineEnd):]
 			}
 		case bytes.HasPrefix(line, []byte("PING")):
-			err = to.ping()
+			err = h.send(opBinary, []byte("PONG\r\n"))
 		case bytes.HasPrefix(line, []byte("PONG")):
-			to.pong()
-		case bytes.HasPrefix(line, errorLine):
+			h.pong()
+		case bytes.HasPrefix(line, []byte("-ERR")):
 			err = fmt.Errorf("server error: %s", line)
 		}
 		if err != nil {

@@ -1,4 +1,4 @@
-package main
+package allocs
 
 import (
 	"bufio"
@@ -30,13 +30,13 @@ import (
 const (
 	// inFlight is how many statuses may be published but not yet acknowledged and delivered.
 	inFlight = 64
-	// patience is how long the load waits for any progress.
+	// progressTimeout is how long publish waits for the next acknowledgement and delivery.
 	progressTimeout = 30 * time.Second
 	// marker is in every payload, and nowhere else in what a socket receives.
 	marker = "Processing the query"
 )
 
-// form is a kind of status.
+// statusKind is a variant of the published status.
 type statusKind struct {
 	name   string
 	header string
@@ -52,8 +52,8 @@ var statusKinds = []statusKind{
 	},
 }
 
-// load is a publisher and the sockets. They speak the protocol themselves, so that every
-// allocation of nats.go during a measurement is the server's.
+// load is a publisher and the sockets. They implement the protocol without nats.go, so that
+// every allocation in nats.go during a measurement is the server's.
 type load struct {
 	publisher        net.Conn
 	conns            []net.Conn
@@ -132,7 +132,7 @@ func (l *load) openSocket(ctx context.Context, url, token, subject string) error
 		}
 		subscribed = bytes.Contains(frame.Payload, []byte(natsproto.PongLine))
 	}
-	go func() { // ends when the socket is closed
+	go func() { // returns when the socket is closed
 		for frame, err := readFrame(in); err == nil; frame, err = readFrame(in) {
 			if frame.Header.OpCode == ws.OpPing {
 				_ = wsutil.WriteClientMessage(conn, ws.OpPong, frame.Payload)
@@ -176,7 +176,7 @@ func (l *load) openPublisher(address string, set *keys.Set) (err error) {
 			return errors.New("the publisher's login failed")
 		}
 	}
-	go func() { // ends when the connection is closed
+	go func() { // returns when the connection is closed
 		for lines.Scan() {
 			switch line := lines.Bytes(); {
 			case string(line) == "PING":
@@ -193,7 +193,7 @@ func (l *load) openPublisher(address string, set *keys.Set) (err error) {
 }
 
 // publish returns when n more statuses are acknowledged and delivered.
-func (l *load) publish(ctx context.Context, f statusKind, n int) error {
+func (l *load) publish(ctx context.Context, kind statusKind, n int) error {
 	timeout := time.NewTimer(progressTimeout)
 	defer timeout.Stop()
 	for i := range n + inFlight {
@@ -211,9 +211,9 @@ func (l *load) publish(ctx context.Context, f statusKind, n int) error {
 		}
 		if i < n {
 			l.sent++
-			payload := fmt.Appendf(nil, `{%s"text":%q,"metadata":{"step":3,"total_steps":12,"tool":"search"}}`, f.fields(l.sent), marker)
+			payload := fmt.Appendf(nil, `{%s"text":%q,"metadata":{"step":3,"total_steps":12,"tool":"search"}}`, kind.fields(l.sent), marker)
 			reply := fmt.Sprintf("_INBOX.load.%028d", l.sent)
-			if _, err := l.publisher.Write(natsproto.AppendPub(nil, l.subjects[l.sent%len(l.subjects)], reply, []byte(f.header), payload)); err != nil {
+			if _, err := l.publisher.Write(natsproto.AppendPub(nil, l.subjects[l.sent%len(l.subjects)], reply, []byte(kind.header), payload)); err != nil {
 				return err
 			}
 		}

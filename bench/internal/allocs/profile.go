@@ -1,4 +1,4 @@
-package main
+package allocs
 
 import (
 	"cmp"
@@ -18,8 +18,9 @@ const (
 
 const module = "github.com/statuswire/statuswire/"
 
-// profile has the allocations so far by owner: natsServer, generator, or else the function that
-// made them. The runtime counts pointer-free objects under 16 bytes once per 16-byte block.
+// profile counts the allocations so far by owner: natsServer, generator, or the Statuswire
+// function that made them. The runtime counts pointer-free objects under 16 bytes once per
+// 16-byte block.
 type profile map[string]int64
 
 func takeProfile() profile {
@@ -38,15 +39,16 @@ func takeProfile() profile {
 	return p
 }
 
-// ownerOf finds the load generator anywhere in the stack, or else the innermost frame of
-// nats-server or Statuswire. The rest, such as the read loops of nats.go, counts as Statuswire's.
+// ownerOf returns generator if the load generator is anywhere in the stack. Otherwise the
+// innermost frame of nats-server or Statuswire decides. All other allocations, such as those in
+// the read loops of nats.go, count as Statuswire's.
 func ownerOf(stack []uintptr) (owner string) {
 	frames := runtime.CallersFrames(stack)
 	for more := true; more; {
 		var frame runtime.Frame
 		frame, more = frames.Next()
 		switch name := frame.Function; {
-		case strings.HasPrefix(name, "main."):
+		case strings.HasPrefix(name, module+"bench/"):
 			return generator
 		case owner != "":
 		case strings.HasPrefix(name, "github.com/nats-io/nats-server/"):
@@ -58,7 +60,7 @@ func ownerOf(stack []uintptr) (owner string) {
 	return cmp.Or(owner, "nats.go and the runtime")
 }
 
-// report prints the allocations per status since before, and returns Statuswire's.
+// report prints the allocations per status since before, and returns Statuswire's total.
 func (p profile) report(w io.Writer, name string, before profile, statuses int) (total float64) {
 	perStatus := map[string]float64{}
 	for owner, n := range p {

@@ -1,0 +1,7 @@
+// Command cmd runs Statuswire's benchmarks: "go run ./bench/cmd" lists them. See
+// docs/how-to/run-benchmarks.md.
+package main
+
+import "github.com/statuswire/statuswire/bench/internal/cli"
+
+func main() { cli.Main() }
