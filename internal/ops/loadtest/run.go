@@ -143,8 +143,9 @@ func (l *load) cleanUp(ctx context.Context) error {
 
 // delete retries temporary errors, which a server is likely to return right after an overload.
 func (l *load) delete(ctx context.Context, id status.ConversationID) error {
-	for delay := 10 * time.Millisecond; ; delay *= 2 {
-		err := l.target.Delete(ctx, id)
+	backoff := pause.Backoff{First: 10 * time.Millisecond, Max: 2 * replyTimeout}
+	for {
+		err, delay := l.target.Delete(ctx, id), backoff.Next()
 		var serverErr *status.Error
 		switch {
 		case errors.Is(err, status.ErrUnknownConversation):

@@ -125,7 +125,8 @@ func (s *socket) missing() int {
 // catchUp reconnects and requests the missed statuses. Like @statuswire/client, it retries with
 // exponential backoff.
 func (s *socket) catchUp(ctx context.Context) (err error) {
-	for delay := 250 * time.Millisecond; delay < replyTimeout; delay *= 2 {
+	backoff := pause.Backoff{First: 250 * time.Millisecond, Max: replyTimeout}
+	for delay := backoff.Next(); delay < replyTimeout; delay = backoff.Next() {
 		if err = s.open(true); err == nil {
 			err = s.readHistory()
 		}
