@@ -12,8 +12,7 @@ import (
 
 // Crash ends the service without saving anything.
 func (s *Service) Crash() {
-	s.cancel()
-	s.running.Wait()
+	s.tasks.Stop()
 }
 
 // Recovered reports whether an owner serves the runs.

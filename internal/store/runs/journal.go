@@ -74,10 +74,7 @@ func (o *owner) answer(r *run, f *flight, response []byte) {
 	f.run, f.response = r, response
 	r.unanswered++
 	o.journal.waiting = append(o.journal.waiting, f)
-	select {
-	case o.journal.wake <- struct{}{}:
-	default:
-	}
+	pause.Wake(o.journal.wake)
 }
 
 // writeJournal works until the term ends.

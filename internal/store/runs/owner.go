@@ -70,7 +70,7 @@ func newOwner(s *Service) *owner {
 		index: index{conversations: map[status.ConversationID]*conversation{}, open: map[*run]struct{}{}, limit: s.opts.StorageBytes},
 	}
 	o.journal.wake = make(chan struct{}, 1)
-	o.ctx, o.resign = context.WithCancel(s.ctx)
+	o.ctx, o.resign = context.WithCancel(s.tasks.Context())
 	return o
 }
 

@@ -130,7 +130,7 @@ func (s *Service) withoutOwner(sub *submission) *status.Error {
 	if sub.claims != nil {
 		run = sub.claims[0]
 	}
-	ctx, cancel := context.WithTimeout(s.ctx, lookupTimeout)
+	ctx, cancel := context.WithTimeout(s.tasks.Context(), lookupTimeout)
 	defer cancel()
 	m, err := fetch(ctx, s.deps.State, streamRuns, query{Last: runSubject(sub.c, run, kindState)})
 	// RUNS is missing if all storage nodes are older than runs, but also during a restore.

@@ -10,7 +10,6 @@ package runs
 
 import (
 	"bytes"
-	"cmp"
 	"context"
 	"encoding/json"
 	"errors"
@@ -22,6 +21,8 @@ import (
 	"github.com/nats-io/nats.go"
 
 	"github.com/statuswire/statuswire/internal/observability/audit"
+	"github.com/statuswire/statuswire/internal/platform/lifecycle"
+	"github.com/statuswire/statuswire/internal/platform/options"
 	"github.com/statuswire/statuswire/internal/platform/pause"
 	"github.com/statuswire/statuswire/internal/protocol/credential"
 	"github.com/statuswire/statuswire/internal/protocol/runop"
@@ -95,9 +96,7 @@ type Service struct {
 	deps Deps
 	opts Options
 
-	ctx      context.Context
-	cancel   context.CancelFunc
-	running  sync.WaitGroup
+	tasks    lifecycle.Group
 	owner    atomic.Pointer[owner] // nil unless this node owns the runs and has recovered them
 	latest   atomic.Pointer[owner] // also during recovery
 	noLookup atomic.Int64          // until when withoutOwner does not read RUNS, in nanoseconds since began
@@ -114,14 +113,9 @@ type Service struct {
 
 // New creates a Service without starting it.
 func New(deps Deps, o Options) *Service {
-	d := DefaultOptions()
-	s := &Service{deps: deps, began: time.Now(), slots: make(chan struct{}, maxRequests), opts: Options{
-		Open: cmp.Or(o.Open, d.Open), Parts: cmp.Or(o.Parts, d.Parts), Questions: cmp.Or(o.Questions, d.Questions),
-		TextBytes: cmp.Or(o.TextBytes, d.TextBytes), StorageBytes: cmp.Or(o.StorageBytes, d.StorageBytes),
-	}}
+	s := &Service{deps: deps, began: time.Now(), slots: make(chan struct{}, maxRequests), opts: options.Fill(o, DefaultOptions())}
 	s.counts.ended = map[status.RunState]uint64{}
-	s.ctx, s.cancel = context.WithCancel(context.Background())
-	s.term, s.endTerm = context.WithCancel(s.ctx)
+	s.term, s.endTerm = context.WithCancel(s.tasks.Context())
 	return s
 }
 
@@ -134,7 +128,7 @@ func (s *Service) Start(context.Context) error {
 	if !s.deps.Clustered {
 		s.takeOver()
 	}
-	s.running.Go(s.loop)
+	s.tasks.Go(s.loop)
 	return nil
 }
 
@@ -144,8 +138,7 @@ func (s *Service) Stop(context.Context) error {
 		defer time.AfterFunc(maxStall, o.resign).Stop()
 		_ = o.checkpoint() // after a failure, the next owner reads the journal
 	}
-	s.cancel()
-	s.running.Wait()
+	s.tasks.Stop()
 	return nil
 }
 
@@ -164,11 +157,11 @@ func (s *Service) elected(*nats.Msg) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	s.endTerm()
-	s.term, s.endTerm = context.WithCancel(s.ctx)
+	s.term, s.endTerm = context.WithCancel(s.tasks.Context())
 }
 
 func (s *Service) loop() {
-	for pause.For(s.ctx.Done(), tickEvery) {
+	for pause.For(s.tasks.Done(), tickEvery) {
 		o := s.owner.Load()
 		if o == nil {
 			if s.deps.Clustered && !s.hadOwner.Load() && s.deps.HasOwner() {
@@ -209,7 +202,7 @@ func (s *Service) takeOver() {
 	s.owner.Store(nil)
 	o.fail(err)
 	o.close()
-	pause.For(s.ctx.Done(), 5*tickEvery)
+	pause.For(s.tasks.Done(), 5*tickEvery)
 }
 
 var (
@@ -238,7 +231,7 @@ func (s *Service) RequestMsg(c status.ConversationID, m *nats.Msg, reply func([]
 	if s.deps.Publishers != nil {
 		sender.PossibleKeys = s.deps.Publishers(c, status.RunRequests)
 	}
-	s.spawn(reply, func() ([]byte, *status.Error) { return s.Do(s.ctx, c, sender, body) })
+	s.spawn(reply, func() ([]byte, *status.Error) { return s.Do(s.tasks.Context(), c, sender, body) })
 }
 
 func (s *Service) spawn(reply func([]byte), work func() ([]byte, *status.Error)) {
@@ -281,7 +274,7 @@ func (s *Service) do(ctx context.Context, c call) ([]byte, *status.Error) {
 		if bad == errNotOwner && s.deps.Clustered {
 			data, bad = forward(ctx, c)
 		}
-		if bad != errNotOwner || s.ctx.Err() != nil || !pause.For(ctx.Done(), tickEvery/2) {
+		if bad != errNotOwner || s.tasks.Context().Err() != nil || !pause.For(ctx.Done(), tickEvery/2) {
 			return data, bad
 		}
 	}
@@ -342,6 +335,6 @@ func (o *owner) serve(m *nats.Msg) {
 		if err := json.Unmarshal(m.Data, &c); err != nil {
 			return nil, errUnavailable
 		}
-		return o.local(o.Service.ctx, c)
+		return o.local(o.Service.tasks.Context(), c)
 	})
 }
