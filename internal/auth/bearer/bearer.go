@@ -169,7 +169,7 @@ func (a *Authenticator) limited(r *http.Request) *httpapi.Error {
 	if !v.Refused() {
 		return nil
 	}
-	return &httpapi.Error{Err: status.ErrLimited.Withf("%s", clienterr.ReasonFailedLogins(v)), RetryAfter: max(1, v.RetryAfterSeconds())}
+	return &httpapi.Error{Err: status.ErrLimited.Withf("%s", clienterr.ReasonLimited(v)), RetryAfter: max(1, v.RetryAfterSeconds())}
 }
 
 func (a *Authenticator) deny(r *http.Request, why *status.Error) *httpapi.Error {

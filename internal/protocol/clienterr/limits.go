@@ -55,9 +55,6 @@ func ReasonLimited(v limit.Verdict) string {
 	})
 }
 
-// ReasonFailedLogins is of an address that has tried too many bad tokens.
-func ReasonFailedLogins(v limit.Verdict) string { return ReasonLimited(v) }
-
 // By is a refusal by a limit.
 func By(v limit.Verdict) Refusal {
 	return Refusal{Why: metrics.Refusal(v.Name), Limit: v.Name, Reason: ReasonLimited(v), RetryAfter: v.RetryAfterSeconds()}
