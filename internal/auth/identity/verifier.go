@@ -61,6 +61,7 @@ func New(opts Options) (*Verifier, error) {
 // Start begins to look whether files change and to fetch key sets. It waits for none: who
 // needs one that is not there yet is told to try again.
 func (v *Verifier) Start() {
+	v.tasks = lifecycle.Group{} // a Stop before Start has no effect
 	ctx := v.tasks.Context()
 	for _, is := range v.issuers {
 		if len(is.files) > 0 {

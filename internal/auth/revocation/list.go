@@ -70,6 +70,7 @@ func (l *List) Start(ctx context.Context) error {
 	if err := l.bucket.Start(ctx); err != nil {
 		return fmt.Errorf("revocations: %w", err)
 	}
+	l.tasks = lifecycle.Group{}                            // a Stop before Start has no effect
 	l.tasks.Go(func() { l.sweepUntil(l.tasks.Context()) }) // ends with Stop
 	return nil
 }
