@@ -54,12 +54,12 @@ var layers = map[string]int{
 }
 
 // beside are the packages that are not part of the product. They may import all of it.
-var beside = []string{"bench", "test", "docs", "examples"}
+var nonProductDirs = []string{"bench", "test", "docs", "examples"}
 
 // forbidden are dependencies that a package, or all but one, must not have.
 var forbidden = []struct {
 	dependency string
-	holds      func(pkg string) bool
+	appliesTo  func(pkg string) bool
 }{
 	// To be copied as they are.
 	{module, func(pkg string) bool { return strings.HasPrefix(pkg, "examples/") }},
@@ -67,10 +67,10 @@ var forbidden = []struct {
 	// Publishers import the broadcaster, and need no SDK for that.
 	{"go.opentelemetry.io/otel", func(pkg string) bool {
 		_, internal := areaOf(pkg)
-		return !internal && !isBeside(pkg) && layers[pkg] < layers["app"]
+		return !internal && !isNonProduct(pkg) && layers[pkg] < layers["app"]
 	}},
 	{"github.com/jackc/pgx/v5", func(pkg string) bool {
-		return pkg != "internal/auth/directory/postgres" && pkg != "internal/testutil/pgtest" && pkg != "internal/auth/directory/external" && pkg != "app" && pkg != "config" && pkg != "cmd/statuswire" && !isBeside(pkg)
+		return pkg != "internal/auth/directory/postgres" && pkg != "internal/testutil/pgtest" && pkg != "internal/auth/directory/external" && pkg != "app" && pkg != "config" && pkg != "cmd/statuswire" && !isNonProduct(pkg)
 	}},
 }
 
@@ -84,7 +84,7 @@ type goPackage struct {
 }
 
 // packages asks the go command, so that what is held here is what is built.
-func packages(t *testing.T) []goPackage {
+func listPackages(t *testing.T) []goPackage {
 	t.Helper()
 	out, err := exec.Command("go", "list", "-json=ImportPath,Doc,Imports,Deps,GoFiles,Dir", "./...").Output()
 	if err != nil {
@@ -112,25 +112,25 @@ func relative(importPath string) (string, bool) {
 	return strings.CutPrefix(importPath, module+"/")
 }
 
-func isBeside(name string) bool {
-	return slices.ContainsFunc(beside, func(b string) bool { return name == b || strings.HasPrefix(name, b+"/") })
+func isNonProduct(name string) bool {
+	return slices.ContainsFunc(nonProductDirs, func(b string) bool { return name == b || strings.HasPrefix(name, b+"/") })
 }
 
 // TestStructure checks the rules for packages in CONTRIBUTING.md and docs/explanation/architecture.md.
 func TestStructure(t *testing.T) {
-	all := packages(t)
+	all := listPackages(t)
 	for _, rule := range []struct {
-		name string
-		hold func(*testing.T, []goPackage)
+		name  string
+		check func(*testing.T, []goPackage)
 	}{
-		{"imports follow the tables", testImportsFollowTheTables},
-		{"the tables match the tree", testTablesMatchTheTree},
-		{"every package says what it is for", testEveryPackageSaysWhatItIsFor},
+		{"imports follow the tables", testImportRules},
+		{"the tables match the tree", testTablesMatchPackages},
+		{"every package says what it is for", testPackageComments},
 		{"nobody has a forbidden dependency", testForbiddenDependencies},
 		{"there is no init function", testNoInit},
 		{"lines of the log have constant texts", testLogTextsAreConstant},
 	} {
-		t.Run(rule.name, func(t *testing.T) { rule.hold(t, all) })
+		t.Run(rule.name, func(t *testing.T) { rule.check(t, all) })
 	}
 }
 
@@ -146,7 +146,7 @@ func mayImport(from, to string) bool {
 	fromArea, fromInternal := areaOf(from)
 	toArea, toInternal := areaOf(to)
 	switch {
-	case isBeside(to):
+	case isNonProduct(to):
 		return false
 	case fromInternal && toInternal:
 		return fromArea == toArea || slices.Contains(areas[fromArea], toArea)
@@ -177,21 +177,21 @@ func TestForbiddenImportsAreRecognized(t *testing.T) {
 	}
 }
 
-func testImportsFollowTheTables(t *testing.T, all []goPackage) {
+func testImportRules(t *testing.T, all []goPackage) {
 	for _, p := range all {
 		name, _ := relative(p.ImportPath)
-		if isBeside(name) {
+		if isNonProduct(name) {
 			continue
 		}
 		for _, imported := range p.Imports {
-			if other, ours := relative(imported); ours && !mayImport(name, other) {
+			if other, inModule := relative(imported); inModule && !mayImport(name, other) {
 				t.Errorf("%s must not import %s: see the tables areas and layers", name, other)
 			}
 		}
 	}
 }
 
-func testTablesMatchTheTree(t *testing.T, all []goPackage) {
+func testTablesMatchPackages(t *testing.T, all []goPackage) {
 	var have []string
 	for _, p := range all {
 		name, _ := relative(p.ImportPath)
@@ -201,7 +201,7 @@ func testTablesMatchTheTree(t *testing.T, all []goPackage) {
 			}
 			name = "internal/" + area
 		}
-		if !isBeside(name) {
+		if !isNonProduct(name) {
 			have = append(have, name)
 		}
 	}
@@ -216,7 +216,7 @@ func testTablesMatchTheTree(t *testing.T, all []goPackage) {
 	}
 }
 
-func testEveryPackageSaysWhatItIsFor(t *testing.T, all []goPackage) {
+func testPackageComments(t *testing.T, all []goPackage) {
 	for _, p := range all {
 		if len(p.GoFiles) > 0 && p.Doc == "" {
 			t.Errorf("%s has no package comment", p.ImportPath)
@@ -228,7 +228,7 @@ func testForbiddenDependencies(t *testing.T, all []goPackage) {
 	for _, p := range all {
 		name, _ := relative(p.ImportPath)
 		for _, f := range forbidden {
-			if !f.holds(name) {
+			if !f.appliesTo(name) {
 				continue
 			}
 			for _, dep := range p.Deps {
@@ -265,7 +265,7 @@ var variableLogTexts = []string{
 func testLogTextsAreConstant(t *testing.T, all []goPackage) {
 	for _, p := range all {
 		name, _ := relative(p.ImportPath)
-		if isBeside(name) {
+		if isNonProduct(name) {
 			continue
 		}
 		for _, f := range p.GoFiles {
@@ -278,7 +278,7 @@ func testLogTextsAreConstant(t *testing.T, all []goPackage) {
 				t.Fatal(err)
 			}
 			ast.Inspect(parsed, func(n ast.Node) bool {
-				if call, ok := n.(*ast.CallExpr); ok && writesLog(call) {
+				if call, ok := n.(*ast.CallExpr); ok && isLogCall(call) {
 					if text, ok := call.Args[0].(*ast.BasicLit); !ok || text.Kind != token.STRING {
 						t.Errorf("%s: the text of a line of the log is not constant: put what varies into an attribute", files.Position(call.Pos()))
 					}
@@ -290,16 +290,16 @@ func testLogTextsAreConstant(t *testing.T, all []goPackage) {
 }
 
 // writesLog is true for a call like s.opts.Logger.Warn(text, …).
-func writesLog(call *ast.CallExpr) bool {
+func isLogCall(call *ast.CallExpr) bool {
 	method, ok := call.Fun.(*ast.SelectorExpr)
 	if !ok || len(call.Args) == 0 || !slices.Contains([]string{"Debug", "Info", "Warn", "Error"}, method.Sel.Name) {
 		return false
 	}
-	switch on := method.X.(type) {
+	switch receiver := method.X.(type) {
 	case *ast.SelectorExpr:
-		return strings.HasSuffix(strings.ToLower(on.Sel.Name), "log") || strings.HasSuffix(strings.ToLower(on.Sel.Name), "logger")
+		return strings.HasSuffix(strings.ToLower(receiver.Sel.Name), "log") || strings.HasSuffix(strings.ToLower(receiver.Sel.Name), "logger")
 	case *ast.Ident:
-		return strings.HasSuffix(strings.ToLower(on.Name), "log") || strings.HasSuffix(strings.ToLower(on.Name), "logger")
+		return strings.HasSuffix(strings.ToLower(receiver.Name), "log") || strings.HasSuffix(strings.ToLower(receiver.Name), "logger")
 	}
 	return false
 }

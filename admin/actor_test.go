@@ -14,10 +14,10 @@ import (
 
 // The operator's own key is not every operator: it asks in its own name only,
 // whatever it writes into the subject or the header.
-func TestNobodyAsksInTheNameOfAnother(t *testing.T) {
+func TestActorCannotBeSpoofed(t *testing.T) {
 	t.Parallel()
-	heard := &events{}
-	h := start(t, admin.Options{Audit: heard})
+	recorded := &auditRecorder{}
+	h := start(t, admin.Options{Audit: recorded})
 	for _, subject := range []string{
 		"admin.conversation.create.bob", "admin.conversation.create.*", "admin.conversation.create.bob.operator", "admin.conversation.>",
 		"admin.why.bob", "admin.why.bob.operator", "admin.session.kick.system",
@@ -27,7 +27,7 @@ func TestNobodyAsksInTheNameOfAnother(t *testing.T) {
 			t.Errorf("%s: answered %v, %v", subject, m, err)
 		}
 	}
-	if got := heard.reasons(); len(got) != 0 {
+	if got := recorded.reasons(); len(got) != 0 {
 		t.Fatalf("recorded %q", got)
 	}
 	forged := nats.NewMsg("admin.conversation.create")
@@ -37,7 +37,7 @@ func TestNobodyAsksInTheNameOfAnother(t *testing.T) {
 	}
 	_, err := h.nc.RequestMsg(forged, testkit.WaitLimit)
 	testkit.Must(t, err)
-	if got := strings.Join(heard.reasons(), "|"); got != "conversation_created by operator: c2 alice conversation created" {
+	if got := strings.Join(recorded.reasons(), "|"); got != "conversation_created by operator: c2 alice conversation created" {
 		t.Errorf("recorded %q, want it by operator", got)
 	}
 }

@@ -23,7 +23,7 @@ import (
 	"github.com/statuswire/statuswire/status"
 )
 
-func TestAConversationFromCreateToDelete(t *testing.T) {
+func TestConversationLifecycle(t *testing.T) {
 	t.Parallel()
 	h := start(t, admin.Options{})
 	ctx := t.Context()
@@ -72,7 +72,7 @@ func TestAConversationFromCreateToDelete(t *testing.T) {
 	}
 }
 
-func TestEachRefusalHasItsCodeAndSaysWhatToDo(t *testing.T) {
+func TestErrorCodesAndDescriptions(t *testing.T) {
 	t.Parallel()
 	h := start(t, admin.Options{})
 	_, err := h.client.Create(t.Context(), admin.CreateRequest{ID: "c1", Owner: "alice"})
@@ -126,12 +126,12 @@ func TestEachRefusalHasItsCodeAndSaysWhatToDo(t *testing.T) {
 	}
 }
 
-func TestDeleteReachesStatusesThatWereOnTheirWay(t *testing.T) {
+func TestDeletePurgesInFlightStatuses(t *testing.T) {
 	t.Parallel()
 	h := start(t, admin.Options{Settle: 2 * time.Second, Timeout: time.Minute}) // the way is long on a busy machine
 	_, err := h.client.Create(t.Context(), admin.CreateRequest{ID: "c1", Owner: "alice"})
 	testkit.Must(t, err)
-	js, err := jetstream.New(h.part(t, natsconf.PartBroadcaster), jetstream.WithDefaultTimeout(testkit.WaitLimit))
+	js, err := jetstream.New(h.connectAs(t, natsconf.PartBroadcaster), jetstream.WithDefaultTimeout(testkit.WaitLimit))
 	testkit.Must(t, err)
 	// Publishers that look up and then store, with a delay in between.
 	var stored atomic.Int64
@@ -164,10 +164,10 @@ func TestDeleteReachesStatusesThatWereOnTheirWay(t *testing.T) {
 	}
 }
 
-func TestAnIdThatIsUsedAgainStartsWithoutTheOldStatuses(t *testing.T) {
+func TestReusedIDHasNoOldStatuses(t *testing.T) {
 	t.Parallel()
 	h := start(t, admin.Options{})
-	for _, again := range map[string]func(id status.ConversationID) error{
+	for _, recreate := range map[string]func(id status.ConversationID) error{
 		"by create": func(id status.ConversationID) error {
 			_, err := h.client.Create(t.Context(), admin.CreateRequest{ID: id, Owner: "bob"})
 			return err
@@ -182,7 +182,7 @@ func TestAnIdThatIsUsedAgainStartsWithoutTheOldStatuses(t *testing.T) {
 		_, err = h.client.Delete(t.Context(), "c1")
 		testkit.Must(t, err)
 		h.store(t, "c1", 3) // far too late
-		testkit.Must(t, again("c1"))
+		testkit.Must(t, recreate("c1"))
 		if left := h.stored(t, "c1"); left != 0 {
 			t.Errorf("bob sees %d statuses of alice", left)
 		}
@@ -191,7 +191,7 @@ func TestAnIdThatIsUsedAgainStartsWithoutTheOldStatuses(t *testing.T) {
 	}
 }
 
-func TestADeleteThatWasNotFinishedCanBeSentAgain(t *testing.T) {
+func TestIncompleteDeleteCanBeRetried(t *testing.T) {
 	t.Parallel()
 	h := start(t, admin.Options{})
 	_, err := h.client.Create(t.Context(), admin.CreateRequest{ID: "c1", Owner: "alice"})
@@ -207,7 +207,7 @@ func TestADeleteThatWasNotFinishedCanBeSentAgain(t *testing.T) {
 	}
 }
 
-func TestImportTellsEachLine(t *testing.T) {
+func TestImportReportsResultPerLine(t *testing.T) {
 	t.Parallel()
 	h := start(t, admin.Options{})
 	_, err := h.client.Create(t.Context(), admin.CreateRequest{ID: "same", Owner: "alice"})
@@ -249,7 +249,7 @@ func TestImportTellsEachLine(t *testing.T) {
 	}
 }
 
-func TestAnImportOfManyRequestsCountsLinesThroughout(t *testing.T) {
+func TestImportNumbersLinesAcrossRequests(t *testing.T) {
 	t.Parallel()
 	h := start(t, admin.Options{Timeout: time.Minute}) // a request has some 2,000 lines
 	var file strings.Builder
@@ -289,7 +289,7 @@ func TestAnImportOfManyRequestsCountsLinesThroughout(t *testing.T) {
 }
 
 // Not parallel: with the race detector each request takes seconds of CPU.
-func TestConversationsOfTheGreatestSizeAreListed(t *testing.T) {
+func TestListMaxSizeConversations(t *testing.T) {
 	h := start(t, admin.Options{Timeout: time.Minute})
 	for i := range 4 {
 		r := admin.CreateRequest{ID: status.ConversationID(fmt.Sprintf("c%d", i)), Owner: "alice"}
@@ -306,7 +306,7 @@ func TestConversationsOfTheGreatestSizeAreListed(t *testing.T) {
 	}
 }
 
-func TestWritersAtTheSameTimeLoseNothing(t *testing.T) {
+func TestConcurrentAddMemberLosesNoUpdates(t *testing.T) {
 	t.Parallel()
 	h := start(t, admin.Options{})
 	_, err := h.client.Create(t.Context(), admin.CreateRequest{ID: "c1", Owner: "alice"})
@@ -327,9 +327,9 @@ func TestWritersAtTheSameTimeLoseNothing(t *testing.T) {
 	}
 }
 
-func TestTheServiceIsFoundAsAMicroService(t *testing.T) {
+func TestMicroServiceDiscovery(t *testing.T) {
 	t.Parallel()
-	h := start(t, admin.Options{Version: "1.2.3", Fleet: alone(t, &sessions{})})
+	h := start(t, admin.Options{Version: "1.2.3", Fleet: singleNodeFleet(t, &fakeGateway{})})
 	m, err := h.nc.Request("$SRV.INFO.admin", nil, testkit.WaitLimit)
 	testkit.Must(t, err)
 	var info micro.Info
@@ -352,7 +352,7 @@ func TestTheServiceIsFoundAsAMicroService(t *testing.T) {
 	}
 }
 
-func TestAServicesKeyMayNotAsk(t *testing.T) {
+func TestServiceKeyCannotCallAdmin(t *testing.T) {
 	t.Parallel()
 	h := start(t, admin.Options{})
 	client := adminclient.New(h.dial(t, h.keys.Service), admin.OperatorName)
@@ -366,7 +366,7 @@ func TestAServicesKeyMayNotAsk(t *testing.T) {
 	}
 }
 
-func TestWhatIsDownIsUnavailableAndItsCauseIsOnlyLogged(t *testing.T) {
+func TestUnavailableErrorHidesAndLogsCause(t *testing.T) {
 	t.Parallel()
 	var log strings.Builder
 	h := start(t, admin.Options{Logger: slog.New(slog.NewTextHandler(&log, nil))})
@@ -386,7 +386,7 @@ func TestWhatIsDownIsUnavailableAndItsCauseIsOnlyLogged(t *testing.T) {
 	}
 }
 
-func TestStopWaitsForTheRequestUnderWayAndThenNobodyAnswers(t *testing.T) {
+func TestStopWaitsForInFlightRequest(t *testing.T) {
 	t.Parallel()
 	h := start(t, admin.Options{Settle: 300 * time.Millisecond})
 	_, err := h.client.Create(t.Context(), admin.CreateRequest{ID: "c1", Owner: "alice"})
@@ -420,7 +420,7 @@ func TestStopWaitsForTheRequestUnderWayAndThenNobodyAnswers(t *testing.T) {
 	}
 }
 
-func TestWhoGetsNoAnswerIsToldThatItMayHaveBeenDone(t *testing.T) {
+func TestTimeoutErrorWarnsWriteMayBeApplied(t *testing.T) {
 	t.Parallel()
 	h := start(t, admin.Options{})
 	ctx, cancel := context.WithDeadline(t.Context(), time.Now())
@@ -435,7 +435,7 @@ func TestWhoGetsNoAnswerIsToldThatItMayHaveBeenDone(t *testing.T) {
 	}
 }
 
-func TestBadOptionsAreRefused(t *testing.T) {
+func TestNewRejectsInvalidOptions(t *testing.T) {
 	t.Parallel()
 	for name, opts := range map[string]admin.Options{
 		"a timeout of an hour": {Timeout: time.Hour},

@@ -12,7 +12,7 @@ import (
 )
 
 // stores reports whether the endpoint changes stored data. The others work without a quorum.
-func (e endpoint) stores() bool {
+func (e endpoint) isWrite() bool {
 	switch e.verb {
 	case "", "show", "list", "overview", "presence", "kick":
 		return false
@@ -35,7 +35,7 @@ func (s *Service) authorize(ctx context.Context, e endpoint, r micro.Request) (c
 	switch {
 	case !revocable:
 		return ctx, nil
-	case e.stores():
+	case e.isWrite():
 		ctx = permit.With(ctx, guard.Permit(key))
 		return ctx, permit.Check(ctx)
 	case !guard.Valid(key):

@@ -17,7 +17,7 @@ import (
 )
 
 // find returns an error unless id names a conversation.
-func (s *Service) find(ctx context.Context, id status.ConversationID) error {
+func (s *Service) checkExists(ctx context.Context, id status.ConversationID) error {
 	if _, err := status.ParseConversationID(string(id)); err != nil {
 		return ErrInvalid.Withf("%s", err)
 	}
@@ -36,7 +36,7 @@ func (s *Service) listPresence(ctx context.Context, r presenceRequest) (any, err
 	if err != nil {
 		return nil, err
 	}
-	if err := s.find(ctx, r.ID); err != nil {
+	if err := s.checkExists(ctx, r.ID); err != nil {
 		return nil, err
 	}
 	var reply struct {
@@ -49,7 +49,7 @@ func (s *Service) listPresence(ctx context.Context, r presenceRequest) (any, err
 	reply.Total, reply.Silent = len(members), s.opts.Fleet.Silent()
 	members = slices.DeleteFunc(members, func(m presence.Member) bool { return m.User <= r.After })
 	slices.SortFunc(members, func(a, b presence.Member) int { return cmp.Compare(a.User, b.User) })
-	reply.Members, reply.More, err = page(members, limit, s.room())
+	reply.Members, reply.More, err = encodePage(members, limit, s.maxPageBytes())
 	return reply, err
 }
 
@@ -76,8 +76,8 @@ func (s *Service) showRun(ctx context.Context, r showRunRequest) (any, error) {
 }
 
 // readRuns passes a request to the run service and audits the read.
-func (s *Service) readRuns(ctx context.Context, id status.ConversationID, what string, r status.RunRequest) (any, error) {
-	if err := s.find(ctx, id); err != nil {
+func (s *Service) readRuns(ctx context.Context, id status.ConversationID, detail string, r status.RunRequest) (any, error) {
+	if err := s.checkExists(ctx, id); err != nil {
 		return nil, err
 	}
 	request, err := json.Marshal(r)
@@ -88,7 +88,7 @@ func (s *Service) readRuns(ctx context.Context, id status.ConversationID, what s
 	if err != nil {
 		return nil, err
 	}
-	s.reads.Note(actorOf(ctx), id, what)
+	s.reads.Record(actorOf(ctx), id, detail)
 	return encoded(reply), nil
 }
 
@@ -99,12 +99,12 @@ type publishRequest struct {
 
 // publish validates and stores a status like one from a service.
 func (s *Service) publish(ctx context.Context, r publishRequest) (any, error) {
-	if err := s.find(ctx, r.ID); err != nil {
+	if err := s.checkExists(ctx, r.ID); err != nil {
 		return nil, err
 	}
 	category, err := status.CategoryOf(r.Status)
 	if err != nil {
-		refusal, _ := told(err)
+		refusal, _ := toReplyError(err)
 		s.opts.Statuses.Rejected(refusal)
 		return nil, refusal
 	}
@@ -115,19 +115,19 @@ func (s *Service) publish(ctx context.Context, r publishRequest) (any, error) {
 	}
 	acks, refusal := s.opts.Statuses.StoreIf([]*nats.Msg{m}, func() (denied *status.Error) {
 		if err := permit.Check(ctx); err != nil {
-			denied, _ = told(err)
+			denied, _ = toReplyError(err)
 		}
 		return denied
 	})
 	if refusal != nil {
 		if refusal.Code >= 500 {
-			s.changed(ctx, audit.KindStatusPublished, r.ID, "", fmt.Sprintf("category %s, not acknowledged: it may have been stored", category))
+			s.recordChange(ctx, audit.KindStatusPublished, r.ID, "", fmt.Sprintf("category %s, not acknowledged: it may have been stored", category))
 		}
 		return nil, refusal
 	}
 	ack := acks[0]
 	if !ack.Duplicate {
-		s.changed(ctx, audit.KindStatusPublished, r.ID, "", fmt.Sprintf("category %s, sequence %d", category, ack.Sequence))
+		s.recordChange(ctx, audit.KindStatusPublished, r.ID, "", fmt.Sprintf("category %s, sequence %d", category, ack.Sequence))
 	}
 	return struct {
 		Sequence  uint64 `json:"seq"`

@@ -13,29 +13,29 @@ import (
 
 // maxPage is the greatest and the default number of conversations or sessions of
 // one page.
-const maxPage = 1000
+const maxPageSize = 1000
 
 func (s *Service) create(ctx context.Context, r CreateRequest) (any, error) {
 	c := directory.Conversation{ID: r.ID, Owner: r.Owner, Members: r.Members, Categories: r.Categories}
 	if err := c.Validate(); err != nil {
 		return nil, err
 	}
-	if err := s.clear(ctx, r.ID); err != nil {
+	if err := s.purgeLeftovers(ctx, r.ID); err != nil {
 		return nil, err
 	}
 	if err := s.dir.Create(ctx, c); err != nil {
 		return nil, err
 	}
-	s.changed(ctx, audit.KindConversationCreated, r.ID, r.Owner, "conversation created"+withMembers(r.Members))
+	s.recordChange(ctx, audit.KindConversationCreated, r.ID, r.Owner, "conversation created"+membersSuffix(r.Members))
 	return s.conversation(ctx, r.ID)
 }
 
 // withMembers is how a record goes on that tells who may see a conversation, beside
 // its owner.
-func withMembers(members []status.UserID) string {
+func membersSuffix(members []status.UserID) string {
 	text := ""
 	for _, m := range members {
-		if len(text) > maxReasonBytes {
+		if len(text) > maxAuditReasonBytes {
 			break // a record holds no more
 		}
 		text += " " + string(m)
@@ -59,12 +59,12 @@ func (s *Service) show(ctx context.Context, r showRequest) (any, error) {
 	if err != nil {
 		return nil, err
 	}
-	answer := ConversationResponse{Conversation: c}
+	reply := ConversationResponse{Conversation: c}
 	if s.opts.Fleet != nil && !r.Brief {
 		use, silent := s.opts.Fleet.ConversationUse(ctx, r.ID)
-		answer.Subscribers, answer.Silent = &use, silent
+		reply.Subscribers, reply.Silent = &use, silent
 	}
-	return answer, nil
+	return reply, nil
 }
 
 func (s *Service) conversation(ctx context.Context, id status.ConversationID) (any, error) {
@@ -73,14 +73,14 @@ func (s *Service) conversation(ctx context.Context, id status.ConversationID) (a
 }
 
 func (s *Service) add(ctx context.Context, data []byte) (any, error) {
-	return s.member(ctx, data, audit.KindMemberAdded, "member added", s.dir.AddMember)
+	return s.changeMembers(ctx, data, audit.KindMemberAdded, "member added", s.dir.AddMember)
 }
 
 func (s *Service) remove(ctx context.Context, data []byte) (any, error) {
-	return s.member(ctx, data, audit.KindMemberRemoved, "member removed", s.dir.RemoveMember)
+	return s.changeMembers(ctx, data, audit.KindMemberRemoved, "member removed", s.dir.RemoveMember)
 }
 
-func (s *Service) member(ctx context.Context, data []byte, kind audit.Kind, what string, change func(context.Context, status.ConversationID, ...status.UserID) (directory.Conversation, error)) (any, error) {
+func (s *Service) changeMembers(ctx context.Context, data []byte, kind audit.Kind, detail string, change func(context.Context, status.ConversationID, ...status.UserID) (directory.Conversation, error)) (any, error) {
 	var r struct {
 		MemberRequest
 		Members []status.UserID `json:"members"`
@@ -97,7 +97,7 @@ func (s *Service) member(ctx context.Context, data []byte, kind audit.Kind, what
 		return nil, err
 	}
 	for _, member := range members {
-		s.changed(ctx, kind, r.ID, member, what)
+		s.recordChange(ctx, kind, r.ID, member, detail)
 	}
 	return ConversationResponse{Conversation: c}, nil
 }
@@ -115,14 +115,14 @@ func oneOrMany[T ~string](one T, many []T) ([]T, error) {
 }
 
 func (s *Service) addCategory(ctx context.Context, data []byte) (any, error) {
-	return s.category(ctx, data, audit.KindCategoryAdded, "category added", s.dir.AddCategory)
+	return s.changeCategories(ctx, data, audit.KindCategoryAdded, "category added", s.dir.AddCategory)
 }
 
 func (s *Service) retireCategory(ctx context.Context, data []byte) (any, error) {
-	return s.category(ctx, data, audit.KindCategoryRetired, "category retired", s.dir.RetireCategory)
+	return s.changeCategories(ctx, data, audit.KindCategoryRetired, "category retired", s.dir.RetireCategory)
 }
 
-func (s *Service) category(ctx context.Context, data []byte, kind audit.Kind, what string, change func(context.Context, status.ConversationID, ...status.Category) (directory.Conversation, error)) (any, error) {
+func (s *Service) changeCategories(ctx context.Context, data []byte, kind audit.Kind, detail string, change func(context.Context, status.ConversationID, ...status.Category) (directory.Conversation, error)) (any, error) {
 	var r struct {
 		CategoryRequest
 		Categories []status.Category `json:"categories"`
@@ -139,7 +139,7 @@ func (s *Service) category(ctx context.Context, data []byte, kind audit.Kind, wh
 		return nil, err
 	}
 	for _, name := range names {
-		s.changed(ctx, kind, r.ID, "", fmt.Sprintf("%s: %s", what, name))
+		s.recordChange(ctx, kind, r.ID, "", fmt.Sprintf("%s: %s", detail, name))
 	}
 	return ConversationResponse{Conversation: c}, nil
 }
@@ -159,31 +159,31 @@ func (s *Service) list(ctx context.Context, r searchRequest) (any, error) {
 	if err != nil {
 		return nil, err
 	}
-	bodies, more, err := page(list, limit, s.room())
+	bodies, more, err := encodePage(list, limit, s.maxPageBytes())
 	return rawPage{Conversations: bodies, More: more}, err
 }
 
-func pageLimit(asked int) (int, error) {
-	if asked < 0 || asked > maxPage {
-		return 0, ErrBadRequest.Withf("limit %d is out of range: use 1 to %d", asked, maxPage)
+func pageLimit(requested int) (int, error) {
+	if requested < 0 || requested > maxPageSize {
+		return 0, ErrBadRequest.Withf("limit %d is out of range: use 1 to %d", requested, maxPageSize)
 	}
-	return cmp.Or(asked, maxPage), nil
+	return cmp.Or(requested, maxPageSize), nil
 }
 
 // room is how much of a message a page may fill.
-func (s *Service) room() int { return int(s.nc.MaxPayload() / 2) }
+func (s *Service) maxPageBytes() int { return int(s.nc.MaxPayload() / 2) }
 
 // page writes the first limit of the list as JSON: at least one, else as many as
 // there is room for. more is true when some are left.
-func page[T any](list []T, limit, room int) (bodies []json.RawMessage, more bool, err error) {
+func encodePage[T any](list []T, limit, maxBytes int) (bodies []json.RawMessage, more bool, err error) {
 	bodies = []json.RawMessage{}
 	for i, v := range list {
 		body, err := json.Marshal(v)
 		if err != nil {
 			return nil, false, err
 		}
-		room -= len(body) + 1
-		if i == limit || i > 0 && room < 0 {
+		maxBytes -= len(body) + 1
+		if i == limit || i > 0 && maxBytes < 0 {
 			return bodies, true, nil
 		}
 		bodies = append(bodies, body)

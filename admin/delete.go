@@ -17,36 +17,36 @@ import (
 const maxPurges = 10
 
 func (s *Service) delete(ctx context.Context, r DeleteRequest) (any, error) {
-	gone := s.dir.Delete(ctx, r.ID)
-	if gone != nil && !s.goOn(ctx, r.ID, gone) {
-		return nil, gone
+	deleteErr := s.dir.Delete(ctx, r.ID)
+	if deleteErr != nil && !s.isDeleteRetry(ctx, r.ID, deleteErr) {
+		return nil, deleteErr
 	}
 	purged, err := s.purgeAll(ctx, r.ID)
 	if err != nil {
 		s.opts.Logger.Error("admin: conversation deleted, but purging its statuses failed", "conversation", r.ID, "error", err)
-		s.changed(ctx, audit.KindConversationDeleted, r.ID, "", "conversation deleted, its statuses are not purged")
+		s.recordChange(ctx, audit.KindConversationDeleted, r.ID, "", "conversation deleted, its statuses are not purged")
 		return nil, ErrNotPurged
 	}
-	if gone != nil && purged == 0 {
-		return nil, gone
+	if deleteErr != nil && purged == 0 {
+		return nil, deleteErr
 	}
-	s.changed(ctx, audit.KindConversationDeleted, r.ID, "", fmt.Sprintf("conversation deleted, and its statuses (%d)", purged))
+	s.recordChange(ctx, audit.KindConversationDeleted, r.ID, "", fmt.Sprintf("conversation deleted, and its statuses (%d)", purged))
 	return DeleteResponse{ID: r.ID, Purged: purged}, nil
 }
 
 // goOn tells whether a delete that finds nothing is one that was not finished.
-func (s *Service) goOn(ctx context.Context, id status.ConversationID, err error) bool {
+func (s *Service) isDeleteRetry(ctx context.Context, id status.ConversationID, err error) bool {
 	if !errors.Is(err, directory.ErrNotFound) {
 		return false
 	}
-	before, err := s.dir.WasDeleted(ctx, id)
-	return err == nil && before
+	wasDeleted, err := s.dir.WasDeleted(ctx, id)
+	return err == nil && wasDeleted
 }
 
 // clear purges what an earlier conversation of that id may have left.
-func (s *Service) clear(ctx context.Context, id status.ConversationID) error {
-	before, err := s.dir.WasDeleted(ctx, id)
-	if err != nil || !before {
+func (s *Service) purgeLeftovers(ctx context.Context, id status.ConversationID) error {
+	wasDeleted, err := s.dir.WasDeleted(ctx, id)
+	if err != nil || !wasDeleted {
 		return err
 	}
 	purged, err := s.purge(ctx, id)
@@ -102,19 +102,19 @@ func (s *Service) purge(ctx context.Context, id status.ConversationID) (uint64, 
 	if err != nil {
 		return 0, err
 	}
-	answer, err := leader.Order(ctx, s.nc, "$JS.API.STREAM.PURGE."+s.opts.Stream, request)
+	reply, err := leader.Order(ctx, s.nc, "$JS.API.STREAM.PURGE."+s.opts.Stream, request)
 	if err != nil {
 		return 0, fmt.Errorf("purge %s: %w", s.opts.Stream, err)
 	}
-	var done struct {
+	var result struct {
 		Success bool   `json:"success"`
 		Purged  uint64 `json:"purged"`
 	}
-	if err := json.Unmarshal(answer, &done); err != nil {
+	if err := json.Unmarshal(reply, &result); err != nil {
 		return 0, fmt.Errorf("purge %s: %w", s.opts.Stream, err)
 	}
-	if !done.Success {
+	if !result.Success {
 		return 0, fmt.Errorf("purge %s: the server did not report success", s.opts.Stream)
 	}
-	return done.Purged, nil
+	return result.Purged, nil
 }

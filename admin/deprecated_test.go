@@ -14,8 +14,8 @@ import (
 	"github.com/statuswire/statuswire/internal/testutil/testkit"
 )
 
-func threeSessions() *sessions {
-	gw := &sessions{}
+func threeSessions() *fakeGateway {
+	gw := &fakeGateway{}
 	for n := range uint64(3) {
 		gw.list = append(gw.list, session.Info{ID: session.ID{Node: "n1", Number: n + 1}, User: "bob"})
 	}
@@ -24,7 +24,7 @@ func threeSessions() *sessions {
 
 func TestSessionListAcceptsEveryFormOfAfter(t *testing.T) {
 	t.Parallel()
-	h := start(t, admin.Options{Fleet: alone(t, threeSessions())})
+	h := start(t, admin.Options{Fleet: singleNodeFleet(t, threeSessions())})
 	for after, want := range map[string]string{
 		`0`: "[n1/1 n1/2 n1/3]", `null`: "[n1/1 n1/2 n1/3]", `1`: "[n1/2 n1/3]", `3`: "[]",
 		`"n1/2"`: "[n1/3]", `{"n1":2}`: "[n1/3]", `{"n2":2}`: "[n1/1 n1/2 n1/3]",
@@ -56,9 +56,9 @@ func TestSessionListAcceptsEveryFormOfAfter(t *testing.T) {
 }
 
 // The calls that need no session are also made by the outside program in test/compat.
-func TestDeprecatedClientWorksWithTheDefaultInboxPrefix(t *testing.T) {
+func TestDeprecatedClientWithDefaultInboxPrefix(t *testing.T) {
 	gw := threeSessions()
-	h := start(t, admin.Options{Fleet: alone(t, gw)})
+	h := start(t, admin.Options{Fleet: singleNodeFleet(t, gw)})
 	ctx, nc := t.Context(), h.dial(t, h.keys.Operator)
 	c := admin.NewClient(nc)
 

@@ -33,14 +33,14 @@ var (
 // told says what of an error crosses the wire. What the caller can mend is told
 // as it is; for the rest the text is fixed and hidden is true: the cause belongs
 // into the log.
-func told(err error) (answer *status.Error, hidden bool) {
-	var ours *status.Error
-	if errors.As(err, &ours) {
-		return ours.Withf("%s", clip(ours.Description)), ours.Code >= 500
+func toReplyError(err error) (replyErr *status.Error, hidden bool) {
+	var statusErr *status.Error
+	if errors.As(err, &statusErr) {
+		return statusErr.Withf("%s", truncate(statusErr.Description)), statusErr.Code >= 500
 	}
 	for _, row := range []struct {
-		of error
-		to *status.Error
+		from error
+		to   *status.Error
 	}{
 		{directory.ErrInvalid, ErrInvalid},
 		{directory.ErrNotFound, ErrNotFound},
@@ -55,8 +55,8 @@ func told(err error) (answer *status.Error, hidden bool) {
 		{revocation.ErrInvalid, ErrBadRequest},
 		{revocation.ErrTooMany, ErrBadRequest},
 	} {
-		if errors.Is(err, row.of) {
-			return row.to.Withf("%s", clip(err.Error())), false
+		if errors.Is(err, row.from) {
+			return row.to.Withf("%s", truncate(err.Error())), false
 		}
 	}
 	if errors.Is(err, directory.ErrUnavailable) || errors.Is(err, keyring.ErrUnavailable) || errors.Is(err, revocation.ErrUnavailable) {
@@ -68,7 +68,7 @@ func told(err error) (answer *status.Error, hidden bool) {
 // maxDescriptionBytes keeps answers small that quote what the caller sent.
 const maxDescriptionBytes = 1000
 
-func clip(s string) string {
+func truncate(s string) string {
 	if len(s) <= maxDescriptionBytes {
 		return s
 	}

@@ -27,7 +27,7 @@ type importLine struct {
 	Owner       importfile.ID     `json:"owner"`
 	Members     []importfile.ID   `json:"members"`
 	Categories  []status.Category `json:"categories"`
-	Created     moment            `json:"created"`
+	Created     importTime        `json:"created"`
 	Subscribers json.RawMessage   `json:"subscribers"`
 }
 
@@ -43,10 +43,10 @@ func (l importLine) conversation() directory.Conversation {
 }
 
 // moment is a time as people write it, see status.ParseTime.
-type moment struct{ time.Time }
+type importTime struct{ time.Time }
 
 // UnmarshalJSON implements json.Unmarshaler.
-func (m *moment) UnmarshalJSON(data []byte) (err error) {
+func (m *importTime) UnmarshalJSON(data []byte) (err error) {
 	var text *string
 	if json.Unmarshal(data, &text) != nil {
 		return fmt.Errorf("created is %s: write it as \"2024-01-19T12:00:00Z\"", status.Quote(string(data)))
@@ -65,7 +65,7 @@ func (s *Service) importLines(ctx context.Context, data []byte) (any, error) {
 	if len(lines) > maxLines {
 		return nil, ErrBadRequest.Withf("the request has %d lines: send at most %d at once", len(lines), maxLines)
 	}
-	answer := ImportResponse{Lines: len(lines)}
+	reply := ImportResponse{Lines: len(lines)}
 	var list []directory.Conversation
 	var numbers []int // line of each
 	failures := map[int]error{}
@@ -77,7 +77,7 @@ func (s *Service) importLines(ctx context.Context, data []byte) (any, error) {
 		err := parse(line, &l)
 		c := l.conversation()
 		if err == nil {
-			err = s.clear(ctx, c.ID)
+			err = s.purgeLeftovers(ctx, c.ID)
 		}
 		if err != nil {
 			failures[i+1] = err
@@ -88,22 +88,22 @@ func (s *Service) importLines(ctx context.Context, data []byte) (any, error) {
 	for i, o := range s.dir.Import(ctx, list) {
 		switch o.Result {
 		case directory.Created:
-			answer.Created++
-			s.changed(ctx, audit.KindConversationCreated, list[i].ID, list[i].Owner, "conversation imported: created"+withMembers(list[i].Members))
+			reply.Created++
+			s.recordChange(ctx, audit.KindConversationCreated, list[i].ID, list[i].Owner, "conversation imported: created"+membersSuffix(list[i].Members))
 		case directory.Updated:
-			answer.Updated++
-			s.changed(ctx, audit.KindConversationChanged, list[i].ID, list[i].Owner, "conversation imported: changed"+withMembers(list[i].Members))
+			reply.Updated++
+			s.recordChange(ctx, audit.KindConversationChanged, list[i].ID, list[i].Owner, "conversation imported: changed"+membersSuffix(list[i].Members))
 		case directory.Unchanged:
-			answer.Unchanged++
+			reply.Unchanged++
 		default:
 			failures[numbers[i]] = o.Err
 		}
 	}
-	answer.Failed = len(failures)
-	answer.Errors = s.lineErrors(failures, len(lines))
-	s.opts.Logger.Info("admin: conversations imported", "created", answer.Created,
-		"updated", answer.Updated, "unchanged", answer.Unchanged, "failed", answer.Failed)
-	return answer, nil
+	reply.Failed = len(failures)
+	reply.Errors = s.lineErrors(failures, len(lines))
+	s.opts.Logger.Info("admin: conversations imported", "created", reply.Created,
+		"updated", reply.Updated, "unchanged", reply.Unchanged, "failed", reply.Failed)
+	return reply, nil
 }
 
 // lineErrors are the first failures in the order of the lines.
@@ -113,11 +113,11 @@ func (s *Service) lineErrors(failures map[int]error, lines int) []LineError {
 		if failures[line] == nil {
 			continue
 		}
-		answer, hidden := told(failures[line])
+		replyErr, hidden := toReplyError(failures[line])
 		if hidden {
 			s.opts.Logger.Error("admin: failed to import line", "line", line, "error", failures[line])
 		}
-		list = append(list, LineError{Line: line, Err: answer})
+		list = append(list, LineError{Line: line, Err: replyErr})
 	}
 	return list
 }

@@ -13,7 +13,7 @@ import (
 	"github.com/statuswire/statuswire/internal/testutil/testkit"
 )
 
-func TestALineBeyondTheGreatestPayloadIsNamedAndTheOthersAreImported(t *testing.T) {
+func TestImportReportsOversizedLineAndContinues(t *testing.T) {
 	t.Parallel()
 	h := start(t, admin.Options{})
 	long := strings.Repeat("x", int(h.nc.MaxPayload()))
@@ -49,7 +49,7 @@ func TestALineBeyondTheGreatestPayloadIsNamedAndTheOthersAreImported(t *testing.
 }
 
 // Two users, caf\xe9 and caf\xe8 in Latin-1, were both made into caf\ufffd.
-func TestALineThatIsNotUTF8IsRefusedWithItsColumn(t *testing.T) {
+func TestImportReportsColumnOfInvalidUTF8(t *testing.T) {
 	t.Parallel()
 	h := start(t, admin.Options{})
 	file := strings.Join([]string{
@@ -82,7 +82,7 @@ func TestALineThatIsNotUTF8IsRefusedWithItsColumn(t *testing.T) {
 	}
 }
 
-func TestARequestThatIsNotUTF8IsRefused(t *testing.T) {
+func TestRequestWithInvalidUTF8IsRejected(t *testing.T) {
 	t.Parallel()
 	h := start(t, admin.Options{})
 	for _, body := range []string{"{\"id\":\"c1\",\n\"owner\":\"caf\xe9\"}", "{\"id\":\"c1\",\n \"owner\":\"a\"}\xe9"} {
@@ -94,7 +94,7 @@ func TestARequestThatIsNotUTF8IsRefused(t *testing.T) {
 	}
 }
 
-func TestTheTimesOfAnImportAreRFC3339(t *testing.T) {
+func TestImportRequiresRFC3339Times(t *testing.T) {
 	h := start(t, admin.Options{})
 	var file strings.Builder
 	for i, created := range []string{`"2024-01-19t12:00:00z"`, `"2016-12-31T23:59:60Z"`, `"2024-01-19T14:00:00.5+02:00"`, `null`, `"yesterday"`, `"2024-01-19 12:00:00Z"`, `1705665600`} {

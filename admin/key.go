@@ -135,7 +135,7 @@ func (s *Service) createKey(ctx context.Context, r CreateKeyRequest) (any, error
 	if err != nil {
 		return nil, err
 	}
-	s.changed(ctx, audit.KindKeyCreated, "", "", "key created: "+string(k.Name)+", "+k.Rights())
+	s.recordChange(ctx, audit.KindKeyCreated, "", "", "key created: "+string(k.Name)+", "+k.Rights())
 	if r.Bearer {
 		return KeyTokenResponse{infoOf(k), token}, nil
 	}
@@ -152,7 +152,7 @@ func (s *Service) rotateKey(ctx context.Context, r RotateKeyRequest) (any, error
 	if err != nil {
 		return nil, err
 	}
-	s.changed(ctx, audit.KindKeyRotated, "", "", "token rotated: "+string(k.Name))
+	s.recordChange(ctx, audit.KindKeyRotated, "", "", "token rotated: "+string(k.Name))
 	s.enforce(ctx, k.Name)
 	if i >= 0 {
 		return KeyTokenResponse{s.opts.BuiltInKeys[i].info(), token}, nil
@@ -160,7 +160,7 @@ func (s *Service) rotateKey(ctx context.Context, r RotateKeyRequest) (any, error
 	return KeyTokenResponse{infoOf(k), token}, nil
 }
 
-func (s *Service) endKey(ctx context.Context, r EndKeyRequest) (any, error) {
+func (s *Service) revokeKey(ctx context.Context, r EndKeyRequest) (any, error) {
 	for _, b := range s.opts.BuiltInKeys {
 		if b.Name == r.Name {
 			return nil, ErrKeyBuiltIn.Withf("%s is a built-in key: to replace it, stop the server, remove DIR/keys/%s.nk and restart, which generates a new one", b.Name, b.Name)
@@ -173,7 +173,7 @@ func (s *Service) endKey(ctx context.Context, r EndKeyRequest) (any, error) {
 	if err != nil {
 		return nil, err
 	}
-	s.changed(ctx, audit.KindKeyEnded, "", "", "key ended: "+string(k.Name))
+	s.recordChange(ctx, audit.KindKeyEnded, "", "", "key ended: "+string(k.Name))
 	s.enforce(ctx, k.Name)
 	return KeyResponse{infoOf(k)}, nil
 }
@@ -189,7 +189,7 @@ func (s *Service) listKeys(_ context.Context, r KeysRequest) (any, error) {
 	if err != nil {
 		return nil, err
 	}
-	bodies, more, err := page(s.keysAfter(r.After, limit+1), limit, s.room())
+	bodies, more, err := encodePage(s.keysAfter(r.After, limit+1), limit, s.maxPageBytes())
 	return rawKeys{Keys: bodies, More: more}, err
 }
 

@@ -17,19 +17,19 @@ import (
 )
 
 // withKeys gives the house a keyring and the key of DIR/keys.
-func withKeys(t testing.TB) func(*house, *admin.Options) {
-	return func(h *house, opts *admin.Options) {
-		ring := keyring.New(h.part(t, natsconf.PartKeys), keyring.Options{})
+func withKeys(t testing.TB) func(*fixture, *admin.Options) {
+	return func(h *fixture, opts *admin.Options) {
+		ring := keyring.New(h.connectAs(t, natsconf.PartKeys), keyring.Options{})
 		testkit.Must(t, ring.Start(t.Context()))
 		t.Cleanup(func() { stop(t, ring.Stop) })
 		public, err := h.keys.Operator.PublicKey()
 		testkit.Must(t, err)
 		opts.Keyring = ring
-		opts.BuiltInKeys = []admin.BuiltInKey{{Name: "operator", Role: "operator", Public: public}, {Name: "service", Role: "service", Public: newPublic(t)}}
+		opts.BuiltInKeys = []admin.BuiltInKey{{Name: "operator", Role: "operator", Public: public}, {Name: "service", Role: "service", Public: newPublicKey(t)}}
 	}
 }
 
-func newPublic(t testing.TB) string {
+func newPublicKey(t testing.TB) string {
 	t.Helper()
 	kp, err := nkeys.CreateUser()
 	testkit.Must(t, err)
@@ -38,18 +38,18 @@ func newPublic(t testing.TB) string {
 	return public
 }
 
-func TestKeysAreMadeListedAndEnded(t *testing.T) {
+func TestKeyCreateListRevoke(t *testing.T) {
 	t.Parallel()
-	heard := &events{}
-	h := start(t, admin.Options{Audit: heard}, withKeys(t))
+	recorded := &auditRecorder{}
+	h := start(t, admin.Options{Audit: recorded}, withKeys(t))
 	ctx := t.Context()
-	ci := admin.CreateKeyRequest{Name: "ci", Role: "service", Categories: []status.Category{"tool", "engine"}, Public: newPublic(t)}
-	made, err := h.client.CreateKey(ctx, ci)
+	ci := admin.CreateKeyRequest{Name: "ci", Role: "service", Categories: []status.Category{"tool", "engine"}, Public: newPublicKey(t)}
+	created, err := h.client.CreateKey(ctx, ci)
 	testkit.Must(t, err)
-	if made.Name != "ci" || made.Role != "service" || fmt.Sprint(made.Categories) != "[engine tool]" || made.Public != ci.Public || made.Created.IsZero() {
-		t.Errorf("made %+v", made)
+	if created.Name != "ci" || created.Role != "service" || fmt.Sprint(created.Categories) != "[engine tool]" || created.Public != ci.Public || created.Created.IsZero() {
+		t.Errorf("made %+v", created)
 	}
-	if again, err := h.client.CreateKey(ctx, ci); err != nil || !again.Created.Equal(made.Created) {
+	if again, err := h.client.CreateKey(ctx, ci); err != nil || !again.Created.Equal(created.Created) {
 		t.Errorf("asked again: %+v, %v; want the same", again, err)
 	}
 	list, err := h.client.Keys(ctx)
@@ -57,10 +57,10 @@ func TestKeysAreMadeListedAndEnded(t *testing.T) {
 	if len(list) != 3 || list[0].Name != "operator" || !list[0].BuiltIn || list[2].Name != "ci" || list[2].BuiltIn {
 		t.Errorf("listed %+v", list)
 	}
-	ended, err := h.client.EndKey(ctx, "ci")
+	revoked, err := h.client.EndKey(ctx, "ci")
 	testkit.Must(t, err)
-	if ended.Public != ci.Public {
-		t.Errorf("ended %+v", ended)
+	if revoked.Public != ci.Public {
+		t.Errorf("ended %+v", revoked)
 	}
 	list, err = h.client.Keys(ctx)
 	testkit.Must(t, err)
@@ -68,17 +68,17 @@ func TestKeysAreMadeListedAndEnded(t *testing.T) {
 		t.Errorf("after the end there are %+v", list)
 	}
 	want := "key_created by operator:   key created: ci, service of engine, tool|key_created by operator:   key created: ci, service of engine, tool|key_ended by operator:   key ended: ci"
-	if got := strings.Join(heard.reasons(), "|"); got != want {
+	if got := strings.Join(recorded.reasons(), "|"); got != want {
 		t.Errorf("recorded %q, want %q", got, want)
 	}
 }
 
-func TestManyKeysAreListedInPages(t *testing.T) {
+func TestKeyListPagination(t *testing.T) {
 	t.Parallel()
 	h := start(t, admin.Options{}, withKeys(t))
 	const n = 1205
 	for i := range n {
-		_, err := h.client.CreateKey(t.Context(), admin.CreateKeyRequest{Name: fmt.Sprintf("k%04d", i), Role: "viewer", Public: newPublic(t)})
+		_, err := h.client.CreateKey(t.Context(), admin.CreateKeyRequest{Name: fmt.Sprintf("k%04d", i), Role: "viewer", Public: newPublicKey(t)})
 		testkit.Must(t, err)
 	}
 	list, err := h.client.Keys(t.Context())
@@ -104,10 +104,10 @@ func TestManyKeysAreListedInPages(t *testing.T) {
 	}
 }
 
-func TestKeysThatCannotBeAreRefusedWithTheirReason(t *testing.T) {
+func TestInvalidKeyRequestsAreRejected(t *testing.T) {
 	t.Parallel()
-	heard := &events{}
-	h := start(t, admin.Options{Audit: heard, KeyAvailable: func(k keyring.Key) error {
+	recorded := &auditRecorder{}
+	h := start(t, admin.Options{Audit: recorded, KeyAvailable: func(k keyring.Key) error {
 		if k.Role == keyring.RoleOperator {
 			return errors.New("nats.conf has no such user")
 		}
@@ -117,7 +117,7 @@ func TestKeysThatCannotBeAreRefusedWithTheirReason(t *testing.T) {
 	testkit.Must(t, err)
 	seed, err := h.keys.Operator.Seed()
 	testkit.Must(t, err)
-	_, err = h.client.CreateKey(t.Context(), admin.CreateKeyRequest{Name: "taken", Role: "viewer", Public: newPublic(t)})
+	_, err = h.client.CreateKey(t.Context(), admin.CreateKeyRequest{Name: "taken", Role: "viewer", Public: newPublicKey(t)})
 	testkit.Must(t, err)
 	for _, c := range []struct {
 		name    string
@@ -125,17 +125,17 @@ func TestKeysThatCannotBeAreRefusedWithTheirReason(t *testing.T) {
 		want    error
 		text    string
 	}{
-		{"no name", admin.CreateKeyRequest{Role: "viewer", Public: newPublic(t)}, admin.ErrKeyInvalid, "a letter first"},
-		{"a wildcard for a name", admin.CreateKeyRequest{Name: "*", Role: "viewer", Public: newPublic(t)}, admin.ErrKeyInvalid, `"*"`},
-		{"a key of DIR/keys by name", admin.CreateKeyRequest{Name: "operator", Role: "viewer", Public: newPublic(t)}, admin.ErrKeyInvalid, "reserved for a built-in key"},
+		{"no name", admin.CreateKeyRequest{Role: "viewer", Public: newPublicKey(t)}, admin.ErrKeyInvalid, "a letter first"},
+		{"a wildcard for a name", admin.CreateKeyRequest{Name: "*", Role: "viewer", Public: newPublicKey(t)}, admin.ErrKeyInvalid, `"*"`},
+		{"a key of DIR/keys by name", admin.CreateKeyRequest{Name: "operator", Role: "viewer", Public: newPublicKey(t)}, admin.ErrKeyInvalid, "reserved for a built-in key"},
 		{"a key of DIR/keys by its public key", admin.CreateKeyRequest{Name: "me", Role: "viewer", Public: operator}, admin.ErrKeyExists, "operator"},
-		{"a role that is none", admin.CreateKeyRequest{Name: "a", Role: "root", Public: newPublic(t)}, admin.ErrKeyInvalid, `"root"`},
-		{"a role that nats.conf does not have", admin.CreateKeyRequest{Name: "a", Role: "operator", Public: newPublic(t)}, admin.ErrKeyInvalid, "no such user"},
+		{"a role that is none", admin.CreateKeyRequest{Name: "a", Role: "root", Public: newPublicKey(t)}, admin.ErrKeyInvalid, `"root"`},
+		{"a role that nats.conf does not have", admin.CreateKeyRequest{Name: "a", Role: "operator", Public: newPublicKey(t)}, admin.ErrKeyInvalid, "no such user"},
 		{"no public key", admin.CreateKeyRequest{Name: "a", Role: "viewer"}, admin.ErrKeyInvalid, "public key"},
 		{"a seed for a public key", admin.CreateKeyRequest{Name: "a", Role: "viewer", Public: string(seed)}, admin.ErrKeyInvalid, "public key"},
-		{"a viewer with categories", admin.CreateKeyRequest{Name: "a", Role: "viewer", Categories: []status.Category{"engine"}, Public: newPublic(t)}, admin.ErrKeyInvalid, "only service keys"},
-		{"a category that is none", admin.CreateKeyRequest{Name: "a", Role: "service", Categories: []status.Category{"*"}, Public: newPublic(t)}, admin.ErrKeyInvalid, `"*"`},
-		{"a name that is taken", admin.CreateKeyRequest{Name: "taken", Role: "viewer", Public: newPublic(t)}, admin.ErrKeyExists, `"taken"`},
+		{"a viewer with categories", admin.CreateKeyRequest{Name: "a", Role: "viewer", Categories: []status.Category{"engine"}, Public: newPublicKey(t)}, admin.ErrKeyInvalid, "only service keys"},
+		{"a category that is none", admin.CreateKeyRequest{Name: "a", Role: "service", Categories: []status.Category{"*"}, Public: newPublicKey(t)}, admin.ErrKeyInvalid, `"*"`},
+		{"a name that is taken", admin.CreateKeyRequest{Name: "taken", Role: "viewer", Public: newPublicKey(t)}, admin.ErrKeyExists, `"taken"`},
 	} {
 		_, err := h.client.CreateKey(t.Context(), c.request)
 		if !errors.Is(err, c.want) || !strings.Contains(fmt.Sprint(err), c.text) {
@@ -150,7 +150,7 @@ func TestKeysThatCannotBeAreRefusedWithTheirReason(t *testing.T) {
 			t.Errorf("end %q: error %v, want %v", name, err, want)
 		}
 	}
-	if got := heard.reasons(); len(got) != 1 {
+	if got := recorded.reasons(); len(got) != 1 {
 		t.Errorf("recorded %q, want the one that was made", got)
 	}
 }

@@ -24,7 +24,7 @@ import (
 func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }
 
 // house is a server with a directory and the admin service.
-type house struct {
+type fixture struct {
 	engine  *engine.Engine
 	keys    *keys.Set
 	dir     *kv.Directory
@@ -34,23 +34,23 @@ type house struct {
 }
 
 // start runs the house; prepare may add to the options what needs its server.
-func start(t testing.TB, opts admin.Options, prepare ...func(*house, *admin.Options)) *house {
+func start(t testing.TB, opts admin.Options, prepare ...func(*fixture, *admin.Options)) *fixture {
 	t.Helper()
-	folder := t.TempDir()
-	set, err := keys.Load(folder)
+	dataDir := t.TempDir()
+	set, err := keys.Load(dataDir)
 	testkit.Must(t, err)
-	e, err := engine.New(engine.Options{Listen: "127.0.0.1:0", StoreDir: folder, Keys: set})
+	e, err := engine.New(engine.Options{Listen: "127.0.0.1:0", StoreDir: dataDir, Keys: set})
 	testkit.Must(t, err)
 	testkit.Must(t, e.Start(t.Context()))
 	t.Cleanup(func() { stop(t, e.Stop) })
-	h := &house{engine: e, keys: set}
-	h.dir = kv.New(h.part(t, natsconf.PartDirectory), kv.Options{WriteTimeout: opts.Timeout})
+	h := &fixture{engine: e, keys: set}
+	h.dir = kv.New(h.connectAs(t, natsconf.PartDirectory), kv.Options{WriteTimeout: opts.Timeout})
 	testkit.Must(t, h.dir.Start(t.Context()))
 	t.Cleanup(func() { stop(t, h.dir.Stop) })
 	for _, p := range prepare {
 		p(h, &opts)
 	}
-	h.service, err = admin.New(h.part(t, natsconf.PartAdmin), h.dir, opts)
+	h.service, err = admin.New(h.connectAs(t, natsconf.PartAdmin), h.dir, opts)
 	testkit.Must(t, err)
 	testkit.Must(t, h.service.Start(t.Context()))
 	t.Cleanup(func() { stop(t, h.service.Stop) })
@@ -67,7 +67,7 @@ func stop(t testing.TB, f func(context.Context) error) {
 	}
 }
 
-func (h *house) part(t testing.TB, part natsconf.Part) *nats.Conn {
+func (h *fixture) connectAs(t testing.TB, part natsconf.Part) *nats.Conn {
 	t.Helper()
 	nc, err := h.engine.Connect(part)
 	testkit.Must(t, err)
@@ -75,7 +75,7 @@ func (h *house) part(t testing.TB, part natsconf.Part) *nats.Conn {
 	return nc
 }
 
-func (h *house) dial(t testing.TB, key nkeys.KeyPair, opts ...nats.Option) *nats.Conn {
+func (h *fixture) dial(t testing.TB, key nkeys.KeyPair, opts ...nats.Option) *nats.Conn {
 	t.Helper()
 	public, err := key.PublicKey()
 	testkit.Must(t, err)
@@ -86,9 +86,9 @@ func (h *house) dial(t testing.TB, key nkeys.KeyPair, opts ...nats.Option) *nats
 }
 
 // store puts n statuses of the conversation into the stream, as the broadcaster does.
-func (h *house) store(t testing.TB, id status.ConversationID, n int) {
+func (h *fixture) store(t testing.TB, id status.ConversationID, n int) {
 	t.Helper()
-	js, err := jetstream.New(h.part(t, natsconf.PartBroadcaster), jetstream.WithDefaultTimeout(testkit.WaitLimit))
+	js, err := jetstream.New(h.connectAs(t, natsconf.PartBroadcaster), jetstream.WithDefaultTimeout(testkit.WaitLimit))
 	testkit.Must(t, err)
 	for i := range n {
 		_, err := js.Publish(t.Context(), status.IngestSubject(id, "engine"), fmt.Appendf(nil, `{"text":"%d"}`, i))
@@ -97,7 +97,7 @@ func (h *house) store(t testing.TB, id status.ConversationID, n int) {
 }
 
 // stored is the number of statuses of the conversation in the stream.
-func (h *house) stored(t testing.TB, id status.ConversationID) (n uint64) {
+func (h *fixture) stored(t testing.TB, id status.ConversationID) (n uint64) {
 	t.Helper()
 	js, err := jetstream.New(h.nc, jetstream.WithDefaultTimeout(testkit.WaitLimit))
 	testkit.Must(t, err)

@@ -143,18 +143,18 @@ func parse(data []byte, v any) error {
 	if len(bytes.TrimSpace(data)) == 0 {
 		return nil
 	}
-	if fault := textenc.Check(data); fault != nil {
+	if encodingErr := textenc.Check(data); encodingErr != nil {
 		// encoding/json would read it as U+FFFD.
 		at := ""
-		if fault.Line > 1 {
-			at = fmt.Sprintf("line %d, ", fault.Line)
+		if encodingErr.Line > 1 {
+			at = fmt.Sprintf("line %d, ", encodingErr.Line)
 		}
-		return ErrBadRequest.Withf("invalid request: %s%v: write it as UTF-8", at, fault)
+		return ErrBadRequest.Withf("invalid request: %s%v: write it as UTF-8", at, encodingErr)
 	}
 	d := json.NewDecoder(bytes.NewReader(data))
 	d.DisallowUnknownFields()
 	if err := d.Decode(v); err != nil {
-		return ErrBadRequest.Withf("invalid request: %s", jsonFault(err))
+		return ErrBadRequest.Withf("invalid request: %s", describeJSONError(err))
 	}
 	if _, err := d.Token(); !errors.Is(err, io.EOF) {
 		return ErrBadRequest.Withf("invalid request: unexpected data after the JSON object")
@@ -166,13 +166,13 @@ func parse(data []byte, v any) error {
 var embeddedType = regexp.MustCompile(`\b[A-Z]\w*\.`)
 
 // jsonFault words an error of encoding/json for who wrote the JSON.
-func jsonFault(err error) string {
-	var kind *json.UnmarshalTypeError
+func describeJSONError(err error) string {
+	var typeErr *json.UnmarshalTypeError
 	switch {
-	case errors.As(err, &kind) && kind.Field == "":
+	case errors.As(err, &typeErr) && typeErr.Field == "":
 		return "it is not a JSON object"
-	case errors.As(err, &kind):
-		return fmt.Sprintf("field %q cannot be a JSON %s", embeddedType.ReplaceAllString(kind.Field, ""), kind.Value)
+	case errors.As(err, &typeErr):
+		return fmt.Sprintf("field %q cannot be a JSON %s", embeddedType.ReplaceAllString(typeErr.Field, ""), typeErr.Value)
 	case errors.Is(err, io.ErrUnexpectedEOF) || errors.Is(err, io.EOF):
 		return "unexpected end of JSON"
 	}

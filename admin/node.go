@@ -16,15 +16,15 @@ type Members interface {
 
 func (s *Service) removeNode(ctx context.Context, r NodeRequest) (any, error) {
 	err := s.opts.Members.RemoveMember(ctx, r.Name)
-	for _, mistake := range []error{engine.ErrNoMembers, engine.ErrNoMember, engine.ErrMemberRuns, engine.ErrNoQuorum} {
-		if errors.Is(err, mistake) {
-			return nil, ErrBadRequest.Withf("%s", clip(err.Error()))
+	for _, callerErr := range []error{engine.ErrNoMembers, engine.ErrNoMember, engine.ErrMemberRuns, engine.ErrNoQuorum} {
+		if errors.Is(err, callerErr) {
+			return nil, ErrBadRequest.Withf("%s", truncate(err.Error()))
 		}
 	}
 	if err != nil {
 		return nil, err
 	}
-	s.changed(ctx, audit.KindNodeRemoved, "", "", "node removed: "+r.Name)
+	s.recordChange(ctx, audit.KindNodeRemoved, "", "", "node removed: "+r.Name)
 	return r, nil
 }
 

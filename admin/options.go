@@ -96,11 +96,11 @@ func (o Options) Validate() error {
 
 func (o Options) withDefaults() Options {
 	d := DefaultOptions()
-	d.KeyAvailable, d.Audit = func(keyring.Key) error { return nil }, nobody{}
+	d.KeyAvailable, d.Audit = func(keyring.Key) error { return nil }, nopRecorder{}
 	return options.Fill(o, d)
 }
 
 // nobody hears events.
-type nobody struct{}
+type nopRecorder struct{}
 
-func (nobody) Record(audit.Event) {}
+func (nopRecorder) Record(audit.Event) {}

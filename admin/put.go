@@ -25,7 +25,7 @@ func (s *Service) put(ctx context.Context, r putRequest) (any, error) {
 	if _, err := status.ParseConversationID(string(r.ID)); err != nil {
 		return nil, ErrInvalid.Withf("%s", err)
 	}
-	if err := s.clear(ctx, r.ID); err != nil {
+	if err := s.purgeLeftovers(ctx, r.ID); err != nil {
 		return nil, err
 	}
 	c := directory.Conversation{ID: r.ID, Owner: r.Owner, Members: r.Members, Categories: r.Categories}
@@ -33,10 +33,10 @@ func (s *Service) put(ctx context.Context, r putRequest) (any, error) {
 	switch outcome := s.dir.Import(ctx, []directory.Conversation{c})[0]; outcome.Result {
 	case directory.Created:
 		reply.Result = "created"
-		s.changed(ctx, audit.KindConversationCreated, r.ID, r.Owner, "conversation created"+withMembers(r.Members))
+		s.recordChange(ctx, audit.KindConversationCreated, r.ID, r.Owner, "conversation created"+membersSuffix(r.Members))
 	case directory.Updated:
 		reply.Result = "updated"
-		s.changed(ctx, audit.KindConversationChanged, r.ID, r.Owner, "conversation replaced"+withMembers(r.Members))
+		s.recordChange(ctx, audit.KindConversationChanged, r.ID, r.Owner, "conversation replaced"+membersSuffix(r.Members))
 	case directory.Unchanged:
 		reply.Result = "unchanged"
 	default:

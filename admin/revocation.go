@@ -54,7 +54,7 @@ func (s *Service) blockUser(ctx context.Context, r BlockRequest) (any, error) {
 	if err != nil {
 		return nil, err
 	}
-	s.changed(ctx, audit.KindUserBlocked, "", e.User, cmp.Or(e.Reason, "no reason given"))
+	s.recordChange(ctx, audit.KindUserBlocked, "", e.User, cmp.Or(e.Reason, "no reason given"))
 	return RevocationResponse{e}, nil
 }
 
@@ -62,11 +62,11 @@ func (s *Service) unblockUser(ctx context.Context, r BlockRequest) (any, error) 
 	if _, err := status.ParseUserID(string(r.User)); err != nil {
 		return nil, ErrBadRequest.Withf("%s", err)
 	}
-	was, err := s.opts.Revocations.GiveBack(ctx, revocation.Block(r.User))
-	if err == nil && was {
-		s.changed(ctx, audit.KindUserUnblocked, "", r.User, "")
+	existed, err := s.opts.Revocations.GiveBack(ctx, revocation.Block(r.User))
+	if err == nil && existed {
+		s.recordChange(ctx, audit.KindUserUnblocked, "", r.User, "")
 	}
-	return GivenBackResponse{was}, err
+	return GivenBackResponse{existed}, err
 }
 
 func (s *Service) revokeToken(ctx context.Context, r revocation.Request) (any, error) {
@@ -80,28 +80,28 @@ func (s *Service) revokeToken(ctx context.Context, r revocation.Request) (any, e
 	if e, err = s.opts.Revocations.Take(ctx, e); err != nil {
 		return nil, err
 	}
-	what := "token " + status.Quote(e.TokenID)
+	detail := "token " + status.Quote(e.TokenID)
 	if e.User != "" {
-		what = "tokens issued before " + e.Before.Format(time.RFC3339)
+		detail = "tokens issued before " + e.Before.Format(time.RFC3339)
 	}
-	s.changed(ctx, audit.KindTokenRevoked, "", e.User, what+"; kept until "+e.Until.Format(time.RFC3339))
+	s.recordChange(ctx, audit.KindTokenRevoked, "", e.User, detail+"; kept until "+e.Until.Format(time.RFC3339))
 	return RevocationResponse{e}, nil
 }
 
-func (s *Service) restoreToken(ctx context.Context, which revocation.Tokens) (any, error) {
-	e, err := which.Entry()
+func (s *Service) restoreToken(ctx context.Context, tokens revocation.Tokens) (any, error) {
+	e, err := tokens.Entry()
 	if err != nil {
 		return nil, err
 	}
-	was, err := s.opts.Revocations.GiveBack(ctx, e)
-	if err == nil && was {
-		what := "all tokens"
-		if which.User == "" {
-			what = "token " + status.Quote(which.TokenID)
+	existed, err := s.opts.Revocations.GiveBack(ctx, e)
+	if err == nil && existed {
+		detail := "all tokens"
+		if tokens.User == "" {
+			detail = "token " + status.Quote(tokens.TokenID)
 		}
-		s.changed(ctx, audit.KindTokenRestored, "", which.User, what)
+		s.recordChange(ctx, audit.KindTokenRestored, "", tokens.User, detail)
 	}
-	return GivenBackResponse{was}, err
+	return GivenBackResponse{existed}, err
 }
 
 func (s *Service) listBlocked(_ context.Context, r RevocationsRequest) (any, error) {
@@ -117,7 +117,7 @@ func (s *Service) revocations(r RevocationsRequest, pageAfter func(revocation.En
 	if err != nil {
 		return nil, err
 	}
-	bodies, more, err := page(pageAfter(r.After, limit+1), limit, s.room())
+	bodies, more, err := encodePage(pageAfter(r.After, limit+1), limit, s.maxPageBytes())
 	return rawRevocations{bodies, more}, err
 }
 

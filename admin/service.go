@@ -22,8 +22,8 @@ import (
 
 // What waits at most for one endpoint; more is dropped and the caller times out.
 const (
-	pendingRequests = 256
-	pendingBytes    = 32 << 20
+	maxPendingRequests = 256
+	maxPendingBytes    = 32 << 20
 )
 
 // Directory is what the service needs of a directory.
@@ -129,7 +129,7 @@ func (s *Service) endpoints() []endpoint {
 		list = append(list,
 			endpoint{"key", "create", withRequest(s.createKey), `{"name","role","categories","conversations","public","bearer"}`, withToken},
 			endpoint{"key", "list", withRequest(s.listKeys), `{"after","limit"}`, `{"keys":[],"more"}`},
-			endpoint{"key", "end", withRequest(s.endKey), `{"name"}`, one})
+			endpoint{"key", "end", withRequest(s.revokeKey), `{"name"}`, one})
 		if s.opts.KeyTokens != nil {
 			list = append(list, endpoint{"key", "rotate", withRequest(s.rotateKey), `{"name"}`, withToken})
 		}
@@ -175,7 +175,7 @@ func (s *Service) Start(ctx context.Context) error {
 		Name:         "admin",
 		Version:      s.opts.Version,
 		Description:  "manages conversations, sessions, keys, revocations and nodes, and explains access decisions",
-		ErrorHandler: s.failed,
+		ErrorHandler: s.logError,
 
 		QueueGroupDisabled: true, // see isAsked
 	})
@@ -187,7 +187,7 @@ func (s *Service) Start(ctx context.Context) error {
 		err := group.AddEndpoint(e.name(), s.handler(e),
 			micro.WithEndpointSubject(e.subject()+".*"), // the last token is who asks
 			micro.WithEndpointMetadata(map[string]string{"request": e.request, "response": e.response}),
-			micro.WithEndpointPendingLimits(pendingRequests, pendingBytes))
+			micro.WithEndpointPendingLimits(maxPendingRequests, maxPendingBytes))
 		if err != nil {
 			return errors.Join(fmt.Errorf("admin endpoint %s: %w", e.subject(), err), service.Stop())
 		}
@@ -224,11 +224,11 @@ func (s *Service) handler(e endpoint) micro.Handler {
 			s.opts.Logger.Warn("admin: ignoring request whose reply subject is not an inbox", "request", e.subject(), "reply", status.Quote(r.Reply()))
 			return
 		}
-		if !s.isAsked(r) {
+		if !s.isLocalRequest(r) {
 			return
 		}
 		if !s.tasks.Enter() {
-			s.refuse(r, e, ErrUnavailable)
+			s.replyError(r, e, ErrUnavailable)
 			return
 		}
 		defer s.tasks.Leave()
@@ -236,25 +236,25 @@ func (s *Service) handler(e endpoint) micro.Handler {
 		defer cancel()
 		ctx, known := withActor(ctx, r.Subject())
 		if !known {
-			s.refuse(r, e, ErrBadRequest.Withf("the subject does not end with the name of a key"))
+			s.replyError(r, e, ErrBadRequest.Withf("the subject does not end with the name of a key"))
 			return
 		}
 		ctx, err := s.authorize(ctx, e, r)
 		if err != nil {
-			s.refuse(r, e, err)
+			s.replyError(r, e, err)
 			return
 		}
-		answer, err := e.handle(ctx, r.Data())
+		reply, err := e.handle(ctx, r.Data())
 		if err != nil {
-			s.refuse(r, e, err)
+			s.replyError(r, e, err)
 			return
 		}
-		body, err := encode(answer)
+		body, err := encode(reply)
 		if err == nil && int64(len(body)) > s.nc.MaxPayload() {
 			err = fmt.Errorf("the reply has %d bytes, the server's max_payload is %d", len(body), s.nc.MaxPayload())
 		}
 		if err != nil {
-			s.refuse(r, e, err)
+			s.replyError(r, e, err)
 			return
 		}
 		if err := r.Respond(body); err != nil {
@@ -276,8 +276,8 @@ func encode(reply any) ([]byte, error) {
 // isAsked is true on the node that the operator is connected to. Each node hears every
 // request: in a queue group the server might give it to one that stands still, as it
 // prefers none of a cluster (nats-server 2.15.2).
-func (s *Service) isAsked(r micro.Request) bool {
-	info := r.Headers().Values(requestInfo)
+func (s *Service) isLocalRequest(r micro.Request) bool {
+	info := r.Headers().Values(headerRequestInfo)
 	if len(info) == 0 {
 		return true // nats.conf does not share it, which natsconf allows a node alone
 	}
@@ -290,19 +290,19 @@ func (s *Service) isAsked(r micro.Request) bool {
 
 // requestInfo is the header in which nats-server says where a request of another account
 // comes from.
-const requestInfo = "Nats-Request-Info"
+const headerRequestInfo = "Nats-Request-Info"
 
-func (s *Service) refuse(r micro.Request, e endpoint, err error) {
-	answer, hidden := told(err)
+func (s *Service) replyError(r micro.Request, e endpoint, err error) {
+	replyErr, hidden := toReplyError(err)
 	if hidden {
 		s.opts.Logger.Error("admin: request failed", "request", e.subject(), "error", err)
 	}
-	if err := r.Error(strconv.Itoa(answer.Code), oneLine(answer.Description), answer.Response()); err != nil {
+	if err := r.Error(strconv.Itoa(replyErr.Code), oneLine(replyErr.Description), replyErr.Response()); err != nil {
 		s.opts.Logger.Warn("admin: failed to send reply", "request", e.subject(), "error", err)
 	}
 }
 
-func (s *Service) failed(_ micro.Service, err *micro.NATSError) {
+func (s *Service) logError(_ micro.Service, err *micro.NATSError) {
 	s.opts.Logger.Warn("admin: service error", "subject", err.Subject, "error", err.Description)
 }
 

@@ -18,22 +18,22 @@ const (
 	// (RFC 6455, section 5.5).
 	MaxReasonBytes = 123
 	// maxReasonBytes bounds what a record says of a change.
-	maxReasonBytes = 512
+	maxAuditReasonBytes = 512
 	// maxSubjectBytes bounds a subject or a queue group that is asked about.
 	maxSubjectBytes = 4096
 )
 
 // changed writes a change into the log and the audit.
-func (s *Service) changed(ctx context.Context, kind audit.Kind, id status.ConversationID, user status.UserID, what string) {
-	about := []any{"actor", actorOf(ctx)}
+func (s *Service) recordChange(ctx context.Context, kind audit.Kind, id status.ConversationID, user status.UserID, detail string) {
+	attrs := []any{"actor", actorOf(ctx)}
 	if id != "" {
-		about = append(about, "conversation", string(id))
+		attrs = append(attrs, "conversation", string(id))
 	}
 	if user != "" {
-		about = append(about, "user", string(user))
+		attrs = append(attrs, "user", string(user))
 	}
-	s.opts.Logger.Info("admin: "+strings.ReplaceAll(string(kind), "_", " "), append(about, "what", what)...)
-	s.opts.Audit.Record(audit.Event{Kind: kind, Actor: actorOf(ctx), Conversation: id, User: user, Reason: what})
+	s.opts.Logger.Info("admin: "+strings.ReplaceAll(string(kind), "_", " "), append(attrs, "what", detail)...)
+	s.opts.Audit.Record(audit.Event{Kind: kind, Actor: actorOf(ctx), Conversation: id, User: user, Reason: detail})
 }
 
 // rawSessions is a SessionsResponse whose sessions are JSON already.
@@ -62,7 +62,7 @@ func (s *Service) listSessions(ctx context.Context, r sessionsRequest) (any, err
 		return nil, err
 	}
 	page, silent, err := s.opts.Fleet.Sessions(ctx, clusteradmin.Page{
-		User: r.User, Text: text, Conversation: r.Conversation, After: r.After.perNode(s.opts.Fleet), Limit: limit, Bytes: s.room(),
+		User: r.User, Text: text, Conversation: r.Conversation, After: r.After.perNode(s.opts.Fleet), Limit: limit, Bytes: s.maxPageBytes(),
 	})
 	return rawSessions{page, silent}, err
 }
@@ -83,14 +83,14 @@ func (s *Service) kick(ctx context.Context, r KickRequest) (any, error) {
 		return nil, ErrBadRequest.Withf("reason has %d bytes: use one line of at most %d", len(r.Reason), MaxReasonBytes)
 	}
 	n, silent := s.opts.Fleet.Kick(ctx, r.User, r.Reason, actorOf(ctx))
-	what := fmt.Sprintf("sessions ended: %d", n)
+	detail := fmt.Sprintf("sessions ended: %d", n)
 	if len(silent) > 0 {
-		what += ", no reply from " + strings.Join(silent, ", ")
+		detail += ", no reply from " + strings.Join(silent, ", ")
 	}
 	if r.Reason != "" {
-		what += ": " + r.Reason
+		detail += ": " + r.Reason
 	}
-	s.changed(ctx, audit.KindSessionsEnded, "", r.User, what)
+	s.recordChange(ctx, audit.KindSessionsEnded, "", r.User, detail)
 	return KickResponse{User: r.User, Kicked: n, Silent: silent}, nil
 }
 
@@ -102,11 +102,11 @@ func (s *Service) why(ctx context.Context, r whyRequest) (any, error) {
 	if _, err := status.ParseUserID(string(q.User)); err != nil {
 		return nil, ErrBadRequest.Withf("%s", err)
 	}
-	if err := onTheWire("subject", q.Subject); err != nil {
+	if err := validateProtocolArg("subject", q.Subject); err != nil {
 		return nil, err
 	}
 	if q.Queue != "" {
-		if err := onTheWire("queue", q.Queue); err != nil {
+		if err := validateProtocolArg("queue", q.Queue); err != nil {
 			return nil, err
 		}
 	}
@@ -124,14 +124,14 @@ func (s *Service) why(ctx context.Context, r whyRequest) (any, error) {
 }
 
 // onTheWire refuses what no SUB or PUB can hold.
-func onTheWire(what, word string) error {
+func validateProtocolArg(field, value string) error {
 	switch {
-	case word == "":
-		return ErrBadRequest.Withf("%s is missing", what)
-	case len(word) > maxSubjectBytes:
-		return ErrBadRequest.Withf("%s has %d bytes: the maximum is %d", what, len(word), maxSubjectBytes)
-	case strings.ContainsFunc(word, func(r rune) bool { return unicode.IsSpace(r) || unicode.IsControl(r) }):
-		return ErrBadRequest.Withf("%s %s contains whitespace", what, status.Quote(word))
+	case value == "":
+		return ErrBadRequest.Withf("%s is missing", field)
+	case len(value) > maxSubjectBytes:
+		return ErrBadRequest.Withf("%s has %d bytes: the maximum is %d", field, len(value), maxSubjectBytes)
+	case strings.ContainsFunc(value, func(r rune) bool { return unicode.IsSpace(r) || unicode.IsControl(r) }):
+		return ErrBadRequest.Withf("%s %s contains whitespace", field, status.Quote(value))
 	}
 	return nil
 }

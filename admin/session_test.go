@@ -21,7 +21,7 @@ import (
 )
 
 // sessions stands for the gateway.
-type sessions struct {
+type fakeGateway struct {
 	list []session.Info
 
 	mu     sync.Mutex // guards kicked and by
@@ -29,7 +29,7 @@ type sessions struct {
 	by     string
 }
 
-func (s *sessions) Sessions(f session.Filter) []session.Info {
+func (s *fakeGateway) Sessions(f session.Filter) []session.Info {
 	var out []session.Info
 	for _, i := range s.list {
 		if i.ID.Number > f.After && (f.User == "" || f.User == i.User) && (f.Limit == 0 || len(out) < f.Limit) {
@@ -39,22 +39,22 @@ func (s *sessions) Sessions(f session.Filter) []session.Info {
 	return out
 }
 
-func (s *sessions) Kick(user status.UserID, reason, by string) int {
+func (s *fakeGateway) Kick(user status.UserID, reason, by string) int {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	s.kicked, s.by = append(s.kicked, admin.KickRequest{User: user, Reason: reason}), by
 	return len(s.Sessions(session.Filter{User: user}))
 }
 
-func (s *sessions) ConversationUse(c status.ConversationID) session.Use {
+func (s *fakeGateway) ConversationUse(c status.ConversationID) session.Use {
 	return session.Use{Connections: 2, Users: 1, Categories: map[status.Category]int{"engine": len(c)}}
 }
 
-func (s *sessions) State() clusteradmin.State {
+func (s *fakeGateway) State() clusteradmin.State {
 	return clusteradmin.State{Role: clusteradmin.RoleStream, Browsers: len(s.list)}
 }
 
-func (s *sessions) Explain(_ context.Context, q session.Question) (session.Explanation, error) {
+func (s *fakeGateway) Explain(_ context.Context, q session.Question) (session.Explanation, error) {
 	if q.User == "nobody-knows" {
 		return session.Explanation{}, &session.Denial{Reason: "access cannot be checked at the moment: try again"}
 	}
@@ -62,7 +62,7 @@ func (s *sessions) Explain(_ context.Context, q session.Question) (session.Expla
 }
 
 // alone is the fleet of one node.
-func alone(t *testing.T, n clusteradmin.Node) *clusteradmin.Fleet {
+func singleNodeFleet(t *testing.T, n clusteradmin.Node) *clusteradmin.Fleet {
 	t.Helper()
 	p, err := peers.New(nil, peers.Node{Name: "n1"}, peers.Options{})
 	testkit.Must(t, err)
@@ -70,18 +70,18 @@ func alone(t *testing.T, n clusteradmin.Node) *clusteradmin.Fleet {
 }
 
 // events takes what is recorded.
-type events struct {
+type auditRecorder struct {
 	mu  sync.Mutex
 	all []audit.Event
 }
 
-func (e *events) Record(event audit.Event) {
+func (e *auditRecorder) Record(event audit.Event) {
 	e.mu.Lock()
 	defer e.mu.Unlock()
 	e.all = append(e.all, event)
 }
 
-func (e *events) reasons() (list []string) {
+func (e *auditRecorder) reasons() (list []string) {
 	e.mu.Lock()
 	defer e.mu.Unlock()
 	for _, event := range e.all {
@@ -90,9 +90,9 @@ func (e *events) reasons() (list []string) {
 	return list
 }
 
-func TestSessionsAreListedInAsManyPagesAsTheyNeed(t *testing.T) {
+func TestSessionListPagination(t *testing.T) {
 	t.Parallel()
-	gw := &sessions{}
+	gw := &fakeGateway{}
 	const n = 2500
 	for i := range n {
 		user := status.UserID("alice")
@@ -102,7 +102,7 @@ func TestSessionsAreListedInAsManyPagesAsTheyNeed(t *testing.T) {
 		gw.list = append(gw.list, session.Info{ID: session.ID{Node: "n1", Number: uint64(i + 1)}, User: user, Address: "192.0.2.7", ConnectedAt: time.Unix(1700000000, 0).UTC(),
 			Name: strings.Repeat("n", 400), Conversations: []status.ConversationID{"c1"}, Subscriptions: []session.Subscription{{Subject: "status.c1.*", Delivered: i}}})
 	}
-	h := start(t, admin.Options{Fleet: alone(t, gw)})
+	h := start(t, admin.Options{Fleet: singleNodeFleet(t, gw)})
 	for user, want := range map[status.UserID]int{"": n, "alice": n / 2, "carol": 0} {
 		got, _, err := h.client.Sessions(t.Context(), user)
 		testkit.Must(t, err)
@@ -124,10 +124,10 @@ func TestSessionsAreListedInAsManyPagesAsTheyNeed(t *testing.T) {
 	}
 }
 
-func TestEachChangeAndEachKickIsAudited(t *testing.T) {
+func TestChangesAndKicksAreAudited(t *testing.T) {
 	t.Parallel()
-	gw, heard := &sessions{list: []session.Info{{ID: session.ID{Node: "n1", Number: 1}, User: "bob"}}}, &events{}
-	h := start(t, admin.Options{Fleet: alone(t, gw), Audit: heard})
+	gw, recorded := &fakeGateway{list: []session.Info{{ID: session.ID{Node: "n1", Number: 1}, User: "bob"}}}, &auditRecorder{}
+	h := start(t, admin.Options{Fleet: singleNodeFleet(t, gw), Audit: recorded})
 	ctx := t.Context()
 	_, err := h.client.Create(ctx, admin.CreateRequest{ID: "c1", Owner: "alice", Members: []status.UserID{"carol", "dave"}})
 	testkit.Must(t, err)
@@ -172,14 +172,14 @@ func TestEachChangeAndEachKickIsAudited(t *testing.T) {
 		"conversation_changed by operator: c2 alice conversation imported: changed, members: erin",
 		"conversation_deleted by operator: c1  conversation deleted, and its statuses (0)",
 	}
-	if got := heard.reasons(); !slices.Equal(got, want) {
+	if got := recorded.reasons(); !slices.Equal(got, want) {
 		t.Errorf("recorded\n%s\nwant\n%s", strings.Join(got, "\n"), strings.Join(want, "\n"))
 	}
 }
 
-func TestShowSaysWhoListens(t *testing.T) {
+func TestShowReportsSubscribers(t *testing.T) {
 	t.Parallel()
-	h := start(t, admin.Options{Fleet: alone(t, &sessions{})})
+	h := start(t, admin.Options{Fleet: singleNodeFleet(t, &fakeGateway{})})
 	_, err := h.client.Create(t.Context(), admin.CreateRequest{ID: "c1", Owner: "alice"})
 	testkit.Must(t, err)
 	shown, err := h.client.Subscribers(t.Context(), "c1")
@@ -189,9 +189,9 @@ func TestShowSaysWhoListens(t *testing.T) {
 	}
 }
 
-func TestWhyRefusesWhatNoBrowserCanAsk(t *testing.T) {
+func TestWhyAndSessionEndpointsRejectInvalidRequests(t *testing.T) {
 	t.Parallel()
-	h := start(t, admin.Options{Fleet: alone(t, &sessions{})})
+	h := start(t, admin.Options{Fleet: singleNodeFleet(t, &fakeGateway{})})
 	x, err := h.client.Why(t.Context(), session.Question{User: "alice", Subject: "status.c1.engine"})
 	testkit.Must(t, err)
 	if !x.Allowed || x.User != "alice" || x.Subject != "status.c1.engine" || len(x.Steps) != 1 || x.Steps[0].Found != "allowed" {
@@ -231,7 +231,7 @@ func TestWhyRefusesWhatNoBrowserCanAsk(t *testing.T) {
 	}
 }
 
-func TestWithoutAGatewayThereAreNoSessions(t *testing.T) {
+func TestSessionEndpointsRequireFleet(t *testing.T) {
 	t.Parallel()
 	h := start(t, admin.Options{})
 	if _, _, err := h.client.Sessions(t.Context(), ""); !errors.Is(err, adminclient.ErrNoService) {

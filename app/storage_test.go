@@ -125,7 +125,7 @@ func (c *storageCase) hears(t *testing.T, enough func([]string) bool) {
 }
 
 func TestAFullDiskIsToldAtOnceAndAllIsBackWhenThereIsRoom(t *testing.T) {
-	if !storagetest.Alone(t) {
+	if !storagetest.InSubprocess(t) {
 		return
 	}
 	c := newStorageCase(t)
@@ -190,7 +190,7 @@ func TestStreamsThatWereRemovedUnderTheServerBeginAnew(t *testing.T) {
 // A disk that is full again and again, with services that publish all the time: what
 // was acknowledged comes to a browser in order, each once, over every new server.
 func TestDisksThatAreFullAgainAndAgainCostNobodyAnAcknowledgedStatus(t *testing.T) {
-	if !storagetest.Alone(t) {
+	if !storagetest.InSubprocess(t) {
 		return
 	}
 	c := newStorageCase(t)

@@ -7,7 +7,7 @@ import (
 	"github.com/statuswire/statuswire/internal/platform/limit"
 )
 
-func TestLimitPerConversationAllowsWhatCategoriesAloneAllowed(t *testing.T) {
+func TestPerConversationLimitInheritsCategoriesLimit(t *testing.T) {
 	for text, want := range map[string]limit.Rule{
 		"":                        {Value: 10},
 		"categories: 3":           {Value: 10},

@@ -55,39 +55,39 @@ func TestBadNATSConf(t *testing.T) {
 // trim takes the line break off that ends every part of a txtar file.
 func trim(part []byte) string { return strings.TrimSuffix(string(part), "\n") }
 
-func TestTheShippedFilesAreRight(t *testing.T) {
+func TestDefaultFilesAreValid(t *testing.T) {
 	if _, err := config.Load(config.Files{Statuswire: "../statuswire.conf", NATS: "../nats.conf"}, nil); err != nil {
 		t.Error(err)
 	}
 }
 
-func TestACheckReportsBothFiles(t *testing.T) {
+func TestLoadReportsErrorsFromBothFiles(t *testing.T) {
 	dir := t.TempDir()
-	ours, nats := filepath.Join(dir, "statuswire.conf"), filepath.Join(dir, "nats.conf")
-	write(t, ours, "links: open\n")
+	confFile, nats := filepath.Join(dir, "statuswire.conf"), filepath.Join(dir, "nats.conf")
+	write(t, confFile, "links: open\n")
 	write(t, nats, strings.Replace(string(statuswire.DefaultNATSConfig()), "proxy_protocol: true", "proxy_protocol: false", 1))
-	_, err := config.Load(config.Files{Statuswire: ours, NATS: nats}, nil)
+	_, err := config.Load(config.Files{Statuswire: confFile, NATS: nats}, nil)
 	if err == nil {
 		t.Fatal("no error")
 	}
-	for _, want := range []string{ours + ":1: links", "proxy_protocol must be true"} {
+	for _, want := range []string{confFile + ":1: links", "proxy_protocol must be true"} {
 		if !strings.Contains(err.Error(), want) {
 			t.Errorf("the error does not have %q:\n%v", want, err)
 		}
 	}
 }
 
-func TestNativeWebSocketAllowsTheBlock(t *testing.T) {
+func TestNativeWebSocketAllowsWebsocketBlock(t *testing.T) {
 	dir := t.TempDir()
-	ours, nats := filepath.Join(dir, "statuswire.conf"), filepath.Join(dir, "nats.conf")
-	write(t, ours, "native_websocket: true\n")
+	confFile, nats := filepath.Join(dir, "statuswire.conf"), filepath.Join(dir, "nats.conf")
+	write(t, confFile, "native_websocket: true\n")
 	write(t, nats, string(statuswire.DefaultNATSConfig())+"\nwebsocket { listen: \"127.0.0.1:8443\", no_tls: true }\n")
-	if _, err := config.Load(config.Files{Statuswire: ours, NATS: nats}, nil); err != nil {
+	if _, err := config.Load(config.Files{Statuswire: confFile, NATS: nats}, nil); err != nil {
 		t.Error(err)
 	}
 }
 
-func TestAUserWhomTheCalloutDeniesIsAWarning(t *testing.T) {
+func TestLoadWarnsAboutUserDeniedByCallout(t *testing.T) {
 	file := filepath.Join(t.TempDir(), "nats.conf")
 	write(t, file, strings.Replace(string(statuswire.DefaultNATSConfig()),
 		"      # The gateway forwards", "      { user: svc, password: secret }\n      # The gateway forwards", 1))
@@ -100,7 +100,7 @@ func TestAUserWhomTheCalloutDeniesIsAWarning(t *testing.T) {
 	}
 }
 
-func TestALogOfTheNATSServerThatStaysEmptyIsAWarning(t *testing.T) {
+func TestLoadWarnsAboutUnusedNATSLogFile(t *testing.T) {
 	file := filepath.Join(t.TempDir(), "nats.conf")
 	write(t, file, string(statuswire.DefaultNATSConfig())+"\nlog_file: \"nats.log\"\n")
 	var warnings strings.Builder

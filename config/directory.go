@@ -31,7 +31,7 @@ func directoryKinds() []directoryKind {
 	}
 }
 
-func (k directoryKind) takes(name string) bool {
+func (k directoryKind) accepts(name string) bool {
 	return slices.Contains(k.required, name) || slices.Contains(k.optional, name)
 }
 
@@ -39,28 +39,28 @@ func (k directoryKind) takes(name string) bool {
 func directorySettings() []setting {
 	type o = app.Options
 	return []setting{
-		{"directory.kind", kindOfDirectory(func(o *o) *external.Kind { return &o.Directory.Kind })},
-		{"directory.url_file", followed(postgres.CheckURLFile, func(o *o) *string { return &o.Directory.Postgres.URLFile })},
+		{"directory.kind", directoryKindSetting(func(o *o) *external.Kind { return &o.Directory.Kind })},
+		{"directory.url_file", checkedFile(postgres.CheckURLFile, func(o *o) *string { return &o.Directory.Postgres.URLFile })},
 		{"directory.access", text(func(o *o) *string { return &o.Directory.Postgres.Access })},
 		{"directory.conversation", text(func(o *o) *string { return &o.Directory.Postgres.Conversation })},
 		{"directory.categories", text(func(o *o) *string { return &o.Directory.Postgres.Categories })},
 		{"directory.conversations_of", text(func(o *o) *string { return &o.Directory.Postgres.ConversationsOf })},
 		{"directory.listen", text(func(o *o) *string { return &o.Directory.Postgres.Listen })},
-		{"directory.listen_url_file", followed(postgres.CheckListenURLFile, func(o *o) *string { return &o.Directory.Postgres.ListenURLFile })},
+		{"directory.listen_url_file", checkedFile(postgres.CheckListenURLFile, func(o *o) *string { return &o.Directory.Postgres.ListenURLFile })},
 		{"directory.url", directoryURL()},
-		{"directory.secret_file", followed(func(path string) error {
+		{"directory.secret_file", checkedFile(func(path string) error {
 			_, err := httpsource.ReadSecrets(path)
 			return err
 		}, func(o *o) *string { return &o.Directory.HTTP.SecretFile })},
-		{"directory.ca_file", followed(func(path string) error {
+		{"directory.ca_file", checkedFile(func(path string) error {
 			_, err := httpclient.ReadCA(path)
 			return err
 		}, func(o *o) *string { return &o.Directory.HTTP.CAFile })},
-		{"directory.plain_http", yesNo(func(o *o) *bool { return &o.Directory.HTTP.PlainHTTP })},
+		{"directory.plain_http", boolean(func(o *o) *bool { return &o.Directory.HTTP.PlainHTTP })},
 		{"directory.subject", scalar("a subject without wildcards", func(v any) (string, error) {
 			subject, _ := v.(string)
 			if subject != "" && !natssource.IsSubject(subject) {
-				return "", errWant
+				return "", errInvalidValue
 			}
 			return subject, nil
 		}, func(o *o) *string { return &o.Directory.NATS.Subject })},
@@ -72,7 +72,7 @@ func directorySettings() []setting {
 			func(o *o) *int { return &o.Directory.Postgres.Connections },
 			func(o *o) *int { return &o.Directory.HTTP.Connections })},
 		{"directory.last_good", duration(0, day, func(o *o) *time.Duration { return &o.Directory.Cache.LastGood })},
-		{"directory.accept_unknown", yesNo(func(o *o) *bool { return &o.Directory.Cache.AcceptUnknown })},
+		{"directory.accept_unknown", boolean(func(o *o) *bool { return &o.Directory.Cache.AcceptUnknown })},
 	}
 }
 
@@ -85,39 +85,39 @@ func directoryURL() kind {
 }
 
 // databaseTogether checks the URL settings of the kind postgres.
-func (p *parser) databaseTogether() {
+func (p *parser) validatePostgres() {
 	d := &p.options.Directory
 	d.Postgres.URL, d.HTTP.URL = d.HTTP.URL, ""
 	url, file := p.seen["directory.url"], p.seen["directory.url_file"]
 	switch {
 	case !isSet(url) && !isSet(file):
-		p.wrong.add(p.seen["directory.kind"].place, "directory.kind is postgres: directory.url_file must be set, or directory.url")
+		p.errs.add(p.seen["directory.kind"].position, "directory.kind is postgres: directory.url_file must be set, or directory.url")
 	case isSet(url) && isSet(file):
-		p.wrong.add(url.place, "directory.url and directory.url_file are both set: remove one of them")
+		p.errs.add(url.position, "directory.url and directory.url_file are both set: remove one of them")
 	case d.Postgres.URL != "":
 		if err := postgres.CheckURL(d.Postgres.URL); err != nil {
-			p.wrong.add(url.place, "directory.url: %v", err)
+			p.errs.add(url.position, "directory.url: %v", err)
 		}
 	}
 	if listen := p.seen["directory.listen_url_file"]; isSet(listen) && d.Postgres.Listen == "" {
-		p.wrong.add(listen.place, "directory.listen_url_file is set: directory.listen must name the channel")
+		p.errs.add(listen.position, "directory.listen_url_file is set: directory.listen must name the channel")
 	}
 }
 
 // followed names a file that is read while the server runs, and now, to say what is wrong
 // with it.
-func followed(read func(path string) error, to field[string]) kind {
+func checkedFile(read func(path string) error, to field[string]) kind {
 	return kind{want: "the path of a file", set: func(o *app.Options, v value) error {
 		name, err := readText(v.data)
 		if err != nil || name == "" {
 			return err
 		}
-		*to(o) = beside(v.file, name)
+		*to(o) = resolvePath(v.file, name)
 		return read(*to(o))
 	}}
 }
 
-func kindOfDirectory(to field[external.Kind]) kind {
+func directoryKindSetting(to field[external.Kind]) kind {
 	var known []string
 	for _, k := range directoryKinds() {
 		known = append(known, string(k.kind))
@@ -126,14 +126,14 @@ func kindOfDirectory(to field[external.Kind]) kind {
 	return scalar(strings.Join(known[:last], ", ")+" or "+known[last], func(v any) (external.Kind, error) {
 		k, _ := v.(string)
 		if !slices.Contains(known, k) {
-			return "", errWant
+			return "", errInvalidValue
 		}
 		return external.Kind(k), nil
 	}, to)
 }
 
 // directoryTogether checks that the settings of the directory are those of its kind.
-func (p *parser) directoryTogether() {
+func (p *parser) validateDirectory() {
 	given := p.seen["directory.kind"]
 	if isSet(given) && p.options.Directory.Kind == "" {
 		return // it is none that is known, and that is said
@@ -144,30 +144,30 @@ func (p *parser) directoryTogether() {
 	})]
 	for _, name := range chosen.required {
 		if !isSet(p.seen["directory."+name]) {
-			p.wrong.add(given.place, "directory.kind is %s: directory.%s must be set", chosen.kind, name)
+			p.errs.add(given.position, "directory.kind is %s: directory.%s must be set", chosen.kind, name)
 		}
 	}
 	if chosen.kind == external.Postgres {
-		p.databaseTogether()
+		p.validatePostgres()
 	}
 	if chosen.kind == external.HTTP && isSet(p.seen["directory.url"]) && isSet(p.seen["directory.secret_file"]) {
 		if err := p.options.Directory.HTTP.Validate(); err != nil {
-			p.wrong.add(p.seen["directory.url"].place, "directory: %v", err)
+			p.errs.add(p.seen["directory.url"].position, "directory: %v", err)
 		}
 	}
 	for _, key := range p.known {
-		name, ours := strings.CutPrefix(key, "directory.")
-		if !ours || !isSet(p.seen[key]) || chosen.takes(name) {
+		name, isDirectoryKey := strings.CutPrefix(key, "directory.")
+		if !isDirectoryKey || !isSet(p.seen[key]) || chosen.accepts(name) {
 			continue
 		}
-		var takers []string
+		var acceptingKinds []string
 		for _, k := range kinds {
-			if k.takes(name) {
-				takers = append(takers, string(k.kind))
+			if k.accepts(name) {
+				acceptingKinds = append(acceptingKinds, string(k.kind))
 			}
 		}
-		if len(takers) > 0 {
-			p.wrong.add(p.seen[key].place, "%s is set, but directory.kind is %s: set kind: %s, or remove it", key, chosen.kind, strings.Join(takers, " or "))
+		if len(acceptingKinds) > 0 {
+			p.errs.add(p.seen[key].position, "%s is set, but directory.kind is %s: set kind: %s, or remove it", key, chosen.kind, strings.Join(acceptingKinds, " or "))
 		}
 	}
 }

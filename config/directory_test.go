@@ -7,7 +7,7 @@ import (
 	"github.com/statuswire/statuswire/config"
 )
 
-func TestDatabaseURLFromTheEnvironment(t *testing.T) {
+func TestDatabaseURLFromEnv(t *testing.T) {
 	parse := func(settings string) (string, error) {
 		o, err := config.Parse("a.conf", []byte("directory {\nkind: postgres\naccess: q\n"+settings+"\n}"))
 		return o.Directory.Postgres.URL, err

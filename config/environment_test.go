@@ -10,7 +10,7 @@ import (
 	"github.com/statuswire/statuswire/internal/platform/conffile"
 )
 
-func TestSecretFromTheEnvironmentIsLiteral(t *testing.T) {
+func TestSecretFromEnvIsLiteral(t *testing.T) {
 	dir := t.TempDir()
 	write(t, filepath.Join(dir, "inner.conf"), "token { secret: $SW_SECRET }")
 	long := strings.Repeat("7", 32)
@@ -33,7 +33,7 @@ func TestSecretFromTheEnvironmentIsLiteral(t *testing.T) {
 	}
 }
 
-func TestNATSPasswordFromTheEnvironmentIsLiteral(t *testing.T) {
+func TestNATSPasswordFromEnvIsLiteral(t *testing.T) {
 	for _, value := range []string{"true", "007", "5m", "a #b", "$HOME"} {
 		t.Setenv("SW_SECRET", value)
 		root, err := conffile.Parse([]byte("password: $SW_SECRET; routes: [$SW_SECRET]"), conffile.Options{Name: "nats.conf"})
@@ -43,7 +43,7 @@ func TestNATSPasswordFromTheEnvironmentIsLiteral(t *testing.T) {
 	}
 }
 
-func TestOtherSettingsFromTheEnvironmentAreParsed(t *testing.T) {
+func TestNonSecretSettingsFromEnvAreParsed(t *testing.T) {
 	for name, value := range map[string]string{"SW_N": "7", "SW_SIZE": "128KB", "SW_TIME": "90s", "SW_LIST": "[web, mobile]"} {
 		t.Setenv(name, value)
 	}
@@ -54,7 +54,7 @@ func TestOtherSettingsFromTheEnvironmentAreParsed(t *testing.T) {
 	}
 }
 
-func TestNoErrorQuotesTheEnvironment(t *testing.T) {
+func TestErrorsOmitEnvValues(t *testing.T) {
 	for value, text := range map[string]string{
 		"hunter": "links: $SW_SECRET", "$hunter {": "http: $SW_SECRET", "postgres://a:hunter@127.0.0.1/b": "directory { url_file: $SW_SECRET }",
 	} {

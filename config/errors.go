@@ -28,7 +28,7 @@ func (e *Error) Error() string {
 // problems collects what is wrong, to report it all at once.
 type problems []*Error
 
-func (p *problems) add(at place, format string, args ...any) {
+func (p *problems) add(at position, format string, args ...any) {
 	*p = append(*p, &Error{File: at.file, Line: at.line, Text: redact.Message(fmt.Sprintf(format, args...))})
 }
 

@@ -13,7 +13,7 @@ import (
 
 // bothFiles tries a text as statuswire.conf and behind nats.conf, each in the folder
 // where it looks for what it includes; check gets the error, without the folder.
-func bothFiles(t *testing.T, text string, others map[string]string, check func(t *testing.T, file string, err error)) {
+func testBothFiles(t *testing.T, text string, others map[string]string, check func(t *testing.T, file string, err error)) {
 	for _, file := range []string{"statuswire.conf", "nats.conf"} {
 		t.Run(file, func(t *testing.T) {
 			t.Chdir(t.TempDir())
@@ -36,7 +36,7 @@ func bothFiles(t *testing.T, text string, others map[string]string, check func(t
 }
 
 // says is a check that the error is one line with all of that.
-func says(words ...string) func(*testing.T, string, error) {
+func wantErrorContaining(words ...string) func(*testing.T, string, error) {
 	return func(t *testing.T, file string, err error) {
 		t.Helper()
 		if err == nil {
@@ -54,7 +54,7 @@ func says(words ...string) func(*testing.T, string, error) {
 }
 
 // It ended in a stack overflow with a gigabyte of memory.
-func TestAFileThatIncludesItselfIsAnError(t *testing.T) {
+func TestIncludeCycleIsRejected(t *testing.T) {
 	t.Run("by its name", func(t *testing.T) {
 		for _, file := range []string{"statuswire.conf", "nats.conf"} {
 			t.Chdir(t.TempDir())
@@ -64,43 +64,43 @@ func TestAFileThatIncludesItselfIsAnError(t *testing.T) {
 				files = config.Files{NATS: file}
 			}
 			_, err := config.Load(files, nil)
-			says(`FILE:2: included file "./FILE" includes itself: FILE:2`)(t, file, err)
+			wantErrorContaining(`FILE:2: included file "./FILE" includes itself: FILE:2`)(t, file, err)
 		}
 	})
 	t.Run("through others", func(t *testing.T) {
-		bothFiles(t, "include a.conf", map[string]string{"a.conf": "x {\n include 'sub/b.conf'\n}\n", "sub/b.conf": "\n\nInclude \"../sub/c.conf\"", "sub/c.conf": "{ include ../a.conf }"},
-			says(`sub/c.conf:1: included file "../a.conf" includes itself: FILE:`, ` → a.conf:2 → sub/b.conf:3 → sub/c.conf:1`))
+		testBothFiles(t, "include a.conf", map[string]string{"a.conf": "x {\n include 'sub/b.conf'\n}\n", "sub/b.conf": "\n\nInclude \"../sub/c.conf\"", "sub/c.conf": "{ include ../a.conf }"},
+			wantErrorContaining(`sub/c.conf:1: included file "../a.conf" includes itself: FILE:`, ` → a.conf:2 → sub/b.conf:3 → sub/c.conf:1`))
 	})
 	t.Run("by another name", func(t *testing.T) {
-		bothFiles(t, "include a.conf", map[string]string{"a.conf": "include sub/../a.conf", "sub/b.conf": ""}, says("a.conf:1: ", "includes itself"))
+		testBothFiles(t, "include a.conf", map[string]string{"a.conf": "include sub/../a.conf", "sub/b.conf": ""}, wantErrorContaining("a.conf:1: ", "includes itself"))
 	})
 }
 
-func TestFilesThatAreIncludedTooDeepAreAnError(t *testing.T) {
+func TestIncludeDepthLimit(t *testing.T) {
 	others := map[string]string{}
 	for i := range 17 {
 		others[fmt.Sprintf("f%d.conf", i)] = fmt.Sprintf("include f%d.conf", i+1)
 	}
 	others["f17.conf"] = ""
-	bothFiles(t, "include f0.conf", others, says(`f15.conf:1: included file "f16.conf" is nested too deeply: the limit is 16 levels`))
+	testBothFiles(t, "include f0.conf", others, wantErrorContaining(`f15.conf:1: included file "f16.conf" is nested too deeply: the limit is 16 levels`))
 }
 
 // Each includes the next one many times: few files are very many.
-func TestFilesThatAreIncludedTooOftenAreAnError(t *testing.T) {
+func TestIncludeCountLimit(t *testing.T) {
 	others := map[string]string{"f9.conf": ""}
 	for i := range 9 {
 		others[fmt.Sprintf("f%d.conf", i)] = strings.Repeat(fmt.Sprintf("include f%d.conf\n", i+1), 10)
 	}
-	bothFiles(t, "include f0.conf", others, says("exceeds the limit of 500 included files"))
+	testBothFiles(t, "include f0.conf", others, wantErrorContaining("exceeds the limit of 500 included files"))
 }
 
-func TestAnIncludedFileThatIsWrittenOtherwiseIsAnError(t *testing.T) {
-	bothFiles(t, "include a.conf", map[string]string{"a.conf": "# fine\n# caf\xe9\n"}, says("a.conf:2: column 6: byte 0xe9 is not UTF-8"))
-	bothFiles(t, "include a.conf", map[string]string{"a.conf": "\xff\xfe#"}, says("a.conf: ", "not valid UTF-16"))
-	bothFiles(t, "include a.conf", map[string]string{"a.conf": "# fine\n#\x00 \x00U\x00T\x00F\x00"}, says("a.conf:2: NUL byte: save the file as UTF-8"))
+func TestIncludeRejectsInvalidEncoding(t *testing.T) {
+	testBothFiles(t, "include a.conf", map[string]string{"a.conf": "# fine\n# caf\xe9\n"}, wantErrorContaining("a.conf:2: column 6: byte 0xe9 is not UTF-8"))
+	testBothFiles(t, "include a.conf", map[string]string{"a.conf": "\xff\xfe#"}, wantErrorContaining("a.conf: ", "not valid UTF-16"))
+	testBothFiles(t, "include a.conf", map[string]string{"a.conf": "# fine\n#\x00 \x00U\x00T\x00F\x00"}, wantErrorContaining("a.conf:2: NUL byte: save the file as UTF-8"))
 }
 
-func TestIncludesThatAreFineStayFine(t *testing.T) {
+func TestValidIncludes(t *testing.T) {
 	t.Chdir(t.TempDir())
 	write(t, "limits.conf", "include more.conf\nqueue: 2MB")
 	write(t, "more.conf", "categories: 7")

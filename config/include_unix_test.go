@@ -11,7 +11,7 @@ import (
 )
 
 // Reading it would wait for somebody who writes into it, for ever.
-func TestAnIncludedPipeIsAnError(t *testing.T) {
+func TestIncludeRejectsNonRegularFile(t *testing.T) {
 	t.Chdir(t.TempDir())
 	if err := syscall.Mkfifo("pipe.conf", 0o600); err != nil {
 		t.Fatal(err)
@@ -22,6 +22,6 @@ func TestAnIncludedPipeIsAnError(t *testing.T) {
 	for _, name := range []string{"pipe.conf", "zero.conf"} {
 		write(t, "statuswire.conf", "\ninclude "+name)
 		_, err := config.Load(config.Files{}, nil)
-		says(`FILE:2: included file "`+name+`" is not a regular file`)(t, "statuswire.conf", err)
+		wantErrorContaining(`FILE:2: included file "`+name+`" is not a regular file`)(t, "statuswire.conf", err)
 	}
 }

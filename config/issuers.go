@@ -28,14 +28,14 @@ func issuerSettings() []setting {
 			func(o *o, all []string) { o.Token.Issuers[0].SecretFiles = all })},
 		{block + "public_key_file", text(func(o *o) *string { return &o.Token.Issuers[0].PublicKeyFile })},
 		{block + "jwks_url", text(func(o *o) *string { return &jwks(o).URL })},
-		{block + "discovery", yesNo(func(o *o) *bool { return &jwks(o).Discovery })},
-		{block + "plain_http", yesNo(func(o *o) *bool { return &jwks(o).PlainHTTP })},
+		{block + "discovery", boolean(func(o *o) *bool { return &jwks(o).Discovery })},
+		{block + "plain_http", boolean(func(o *o) *bool { return &jwks(o).PlainHTTP })},
 		{block + "ca_file", text(func(o *o) *string { return &jwks(o).CAFile })},
 		{block + "jwks_refresh", duration(identity.MinRefresh, identity.MaxRefresh, func(o *o) *time.Duration { return &jwks(o).Refresh })},
 		{block + "jwks_cooldown", duration(identity.MinCooldown, identity.MaxCooldown, func(o *o) *time.Duration { return &jwks(o).Cooldown })},
 		{block + "jwks_max_stale", duration(identity.MinMaxStale, identity.MaxMaxStale, func(o *o) *time.Duration { return &jwks(o).MaxStale })},
 		{block + "user_claim", text(func(o *o) *string { return &o.Token.Issuers[0].UserClaim })},
-		{block + "user_claim_numbers", yesNo(func(o *o) *bool { return &o.Token.Issuers[0].UserClaimNumbers })},
+		{block + "user_claim_numbers", boolean(func(o *o) *bool { return &o.Token.Issuers[0].UserClaimNumbers })},
 	}
 }
 
@@ -56,7 +56,7 @@ func audience(key string, of func(*app.Options) *identity.Issuer) kind {
 		case !isList:
 			return one.set(o, v)
 		case len(items) == 0:
-			return errWant
+			return errInvalidValue
 		}
 		return several.set(o, v)
 	}}
@@ -74,16 +74,16 @@ func issuers() kind {
 	return kind{want: `a list of blocks like [{ issuer: "https://id.example.com", algorithms: ["RS256"], jwks_url: "https://…" }]`, set: func(o *app.Options, v value) error {
 		items, ok := v.data.([]any)
 		if !ok {
-			return errWant
+			return errInvalidValue
 		}
 		var all []identity.Issuer
-		var wrong problems
+		var errs problems
 		for _, item := range items {
-			is, found := issuer(unwrap(item, v.place))
-			all, wrong = append(all, is), append(wrong, found...)
+			iss, found := issuer(unwrap(item, v.position))
+			all, errs = append(all, iss), append(errs, found...)
 		}
-		if len(all) == 0 || len(wrong) > 0 {
-			return wrong.err()
+		if len(all) == 0 || len(errs) > 0 {
+			return errs.err()
 		}
 		o.Token.Issuers = all
 		return (identity.Options{Issuers: all}).Validate()
@@ -94,52 +94,52 @@ func issuers() kind {
 func issuer(v value) (identity.Issuer, problems) {
 	m, ok := v.data.(map[string]any)
 	if !ok {
-		var wrong problems
-		wrong.add(v.place, "token.issuers contains %v: each entry must be a block: { issuer: … }", v)
-		return identity.Issuer{}, wrong
+		var errs problems
+		errs.add(v.position, "token.issuers contains %v: each entry must be a block: { issuer: … }", v)
+		return identity.Issuer{}, errs
 	}
 	scratch := app.Options{Token: identity.Options{Issuers: make([]identity.Issuer, 1)}}
-	p := parserOf(&scratch, issuerSettings())
-	p.block("token.issuers.", m, v.place)
-	is := &scratch.Token.Issuers[0]
-	if len(p.wrong) > 0 {
-		return *is, p.wrong
+	p := newParserFor(&scratch, issuerSettings())
+	p.block("token.issuers.", m, v.position)
+	iss := &scratch.Token.Issuers[0]
+	if len(p.errs) > 0 {
+		return *iss, p.errs
 	}
-	if is.Name == "" {
-		p.wrong.add(v.place, "token.issuers contains a block without issuer: set it to the iss claim of its tokens")
-		return *is, p.wrong
+	if iss.Name == "" {
+		p.errs.add(v.position, "token.issuers contains a block without issuer: set it to the iss claim of its tokens")
+		return *iss, p.errs
 	}
-	if err := is.Validate(); err != nil {
-		p.wrong.add(v.place, "token.issuers: %v", err)
-		return *is, p.wrong
+	if err := iss.Validate(); err != nil {
+		p.errs.add(v.position, "token.issuers: %v", err)
+		return *iss, p.errs
 	}
-	p.issuerFiles(is)
-	return *is, p.wrong
+	p.checkIssuerFiles(iss)
+	return *iss, p.errs
 }
 
 // issuerFiles reads the files that the block names, to say what is wrong with them.
-func (p *parser) issuerFiles(is *identity.Issuer) {
+func (p *parser) checkIssuerFiles(iss *identity.Issuer) {
 	try := func(key string, path *string, read func(path string) error) {
 		if *path == "" {
 			return
 		}
-		at := p.seen["token.issuers."+key].place
-		*path = beside(at.file, *path)
+		at := p.seen["token.issuers."+key].position
+		*path = resolvePath(at.file, *path)
 		if err := read(*path); err != nil {
-			p.wrong.add(at, "token.issuers.%s has %q: %v", key, *path, err)
+			p.errs.add(at, "token.issuers.%s has %q: %v", key, *path, err)
 		}
 	}
-	for i := range is.SecretFiles {
-		try("secret_files", &is.SecretFiles[i], func(path string) error {
-			_, err := identity.ReadSecret(path, is.Algorithms)
+	for i := range iss.SecretFiles {
+		try("secret_files", &iss.SecretFiles[i], func(path string) error {
+			_, err := identity.ReadSecret(path, iss.Algorithms)
 			return err
 		})
 	}
-	try("public_key_file", &is.PublicKeyFile, func(path string) error {
-		_, err := identity.ReadPublicKeys(path, is.Algorithms)
+	try("public_key_file", &iss.PublicKeyFile, func(path string) error {
+		_, err := identity.ReadPublicKeys(path, iss.Algorithms)
 		return err
 	})
-	try("ca_file", &is.JWKS.CAFile, func(path string) error {
+	try("ca_file", &iss.JWKS.CAFile, func(path string) error {
 		_, err := httpclient.ReadCA(path)
 		return err
 	})

@@ -32,7 +32,7 @@ func parseIssuers(t *testing.T, dir, text string) ([]identity.Issuer, error) {
 	return o.Token.Issuers, err
 }
 
-func TestIssuersAreReadAsTheyAreWritten(t *testing.T) {
+func TestParseIssuers(t *testing.T) {
 	dir := keyFiles(t)
 	got, err := parseIssuers(t, dir, `token {
   issuers: [
@@ -60,7 +60,7 @@ func TestIssuersAreReadAsTheyAreWritten(t *testing.T) {
 	}
 }
 
-func TestWhatIsWrongWithAnIssuerIsSaidWithItsLine(t *testing.T) {
+func TestIssuerErrorsIncludeLineNumber(t *testing.T) {
 	dir := keyFiles(t)
 	write(t, filepath.Join(dir, "short.secret"), "short")
 	write(t, filepath.Join(dir, "open.secret"), strings.Repeat("o", 40))

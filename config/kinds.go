@@ -27,7 +27,7 @@ type kind struct {
 	show func(value) string
 }
 
-var errWant = errors.New("invalid value")
+var errInvalidValue = errors.New("invalid value")
 
 // field finds the place of a setting in the options.
 type field[T any] func(*app.Options) *T
@@ -48,18 +48,18 @@ func scalar[T any](want string, read func(any) (T, error), to ...field[T]) kind 
 
 type integer interface{ int | int64 }
 
-func number[T integer](least, most int64, to ...field[T]) kind {
-	return scalar(fmt.Sprintf("%d to %d", least, most), func(v any) (T, error) {
+func number[T integer](minValue, maxValue int64, to ...field[T]) kind {
+	return scalar(fmt.Sprintf("%d to %d", minValue, maxValue), func(v any) (T, error) {
 		n, ok := v.(int64)
-		return T(n), within(ok, n, least, most)
+		return T(n), checkRange(ok, n, minValue, maxValue)
 	}, to...)
 }
 
-func size[T integer](least, most int64, to ...field[T]) kind {
-	want := fmt.Sprintf("%s to %s", sizeText(least), sizeText(most))
+func size[T integer](minValue, maxValue int64, to ...field[T]) kind {
+	want := fmt.Sprintf("%s to %s", sizeText(minValue), sizeText(maxValue))
 	k := scalar(want, func(v any) (T, error) {
 		n, ok := readSize(v)
-		return T(n), within(ok, n, least, most)
+		return T(n), checkRange(ok, n, minValue, maxValue)
 	}, to...)
 	k.show = func(v value) string {
 		if n, ok := v.data.(int64); ok {
@@ -70,9 +70,9 @@ func size[T integer](least, most int64, to ...field[T]) kind {
 	return k
 }
 
-func within(ok bool, n, least, most int64) error {
-	if !ok || n < least || n > most {
-		return errWant
+func checkRange(ok bool, n, minValue, maxValue int64) error {
+	if !ok || n < minValue || n > maxValue {
+		return errInvalidValue
 	}
 	return nil
 }
@@ -116,18 +116,18 @@ func sizeText(n int64) string {
 	return strconv.FormatInt(n, 10)
 }
 
-func duration(least, most time.Duration, to ...field[time.Duration]) kind {
-	want := fmt.Sprintf("%s to %s", durationText(least), durationText(most))
+func duration(minValue, maxValue time.Duration, to ...field[time.Duration]) kind {
+	want := fmt.Sprintf("%s to %s", durationText(minValue), durationText(maxValue))
 	return scalar(want, func(v any) (time.Duration, error) {
 		d, err := readDuration(v)
-		if err == nil && (d < least || d > most) {
-			err = errWant
+		if err == nil && (d < minValue || d > maxValue) {
+			err = errInvalidValue
 		}
 		return d, err
 	}, to...)
 }
 
-var errNoDuration = errors.New(`write a duration like "90s", "5m" or "24h"`)
+var errNotDuration = errors.New(`write a duration like "90s", "5m" or "24h"`)
 
 // readDuration reads "1h30m" or, as nats.conf has it, a whole number of seconds.
 func readDuration(v any) (time.Duration, error) {
@@ -137,17 +137,17 @@ func readDuration(v any) (time.Duration, error) {
 			return 0, fmt.Errorf(`without quotes, m means million: put minutes in quotes: "%dm"`, v/1e6)
 		}
 		if v < 0 || v > math.MaxInt64/int64(time.Second) {
-			return 0, errWant
+			return 0, errInvalidValue
 		}
 		return time.Duration(v) * time.Second, nil
 	case string:
 		d, err := time.ParseDuration(v)
 		if err != nil {
-			return 0, errNoDuration
+			return 0, errNotDuration
 		}
 		return d, nil
 	}
-	return 0, errNoDuration
+	return 0, errNotDuration
 }
 
 // durationText writes a duration without the zeroes of its smaller units.
@@ -162,7 +162,7 @@ func durationText(d time.Duration) string {
 	return s
 }
 
-var errNoText = errors.New("it must be text: put it in quotes")
+var errNotText = errors.New("it must be text: put it in quotes")
 
 func text(to ...field[string]) kind {
 	return scalar("text", func(v any) (string, error) {
@@ -177,16 +177,16 @@ func text(to ...field[string]) kind {
 func readText(v any) (string, error) {
 	s, ok := v.(string)
 	if !ok {
-		return "", errNoText
+		return "", errNotText
 	}
 	return s, nil
 }
 
-func yesNo(to ...field[bool]) kind {
+func boolean(to ...field[bool]) kind {
 	return scalar("true or false", func(v any) (bool, error) {
 		b, ok := v.(bool)
 		if !ok {
-			return false, errWant
+			return false, errInvalidValue
 		}
 		return b, nil
 	}, to...)
@@ -196,7 +196,7 @@ func yesNo(to ...field[bool]) kind {
 func choice(no, yes string, to ...field[bool]) kind {
 	return scalar(no+" or "+yes, func(v any) (bool, error) {
 		if v != no && v != yes {
-			return false, errWant
+			return false, errInvalidValue
 		}
 		return v == yes, nil
 	}, to...)
@@ -206,7 +206,7 @@ func address(to ...field[string]) kind {
 	return scalar(`host:port, such as "127.0.0.1:8080"`, func(v any) (string, error) {
 		s, ok := v.(string)
 		if !ok || CheckAddress(s) != nil {
-			return "", errWant
+			return "", errInvalidValue
 		}
 		return s, nil
 	}, to...)

@@ -90,9 +90,9 @@ func parse(name string, data []byte, warnings *slog.Logger) (app.Options, error)
 		return o, err
 	}
 	p := newParser(&o)
-	p.block("", entriesOf(root.Block()), place{file: name})
-	p.together()
-	if err := p.wrong.err(); err != nil {
+	p.block("", entriesOf(root.Block()), position{file: name})
+	p.validateCombinations()
+	if err := p.errs.err(); err != nil {
 		return app.Options{}, err
 	}
 	o.Token = o.Token.FillDeprecated()
@@ -100,7 +100,7 @@ func parse(name string, data []byte, warnings *slog.Logger) (app.Options, error)
 }
 
 // isText is true when the file is there and has this text.
-func isText(name string, data []byte) bool {
+func fileHasContent(name string, data []byte) bool {
 	onDisk, err := os.ReadFile(name)
 	return err == nil && bytes.Equal(onDisk, data)
 }
@@ -108,7 +108,7 @@ func isText(name string, data []byte) bool {
 // parseTree reads the text of a statuswire.conf, with its keys in lower case.
 func parseTree(name string, data []byte, warnings *slog.Logger) (*conffile.Node, error) {
 	dir := "."
-	if isText(name, data) {
+	if fileHasContent(name, data) {
 		dir = filepath.Dir(name)
 	}
 	root, err := conffile.Parse(data, conffile.Options{Name: name, Dir: dir, Logger: warnings})

@@ -20,7 +20,7 @@ import (
 // get advice and, where the parser knows no line, the line.
 func checkNATS(o engine.Options, warnings *slog.Logger) error {
 	var err error
-	if o.Keys, err = passingKeys(); err != nil {
+	if o.Keys, err = temporaryKeys(); err != nil {
 		return err
 	}
 	o.StoreDir = "." // only named here, never opened
@@ -39,19 +39,19 @@ func checkNATS(o engine.Options, warnings *slog.Logger) error {
 
 // fileErrors turns the faults that conffile or natsconf report into values of type *Error.
 func fileErrors(err error, reword func(string) string) error {
-	var wrong problems
+	var errs problems
 	for _, e := range flatten(err) {
-		var fault *conffile.Error
-		if !errors.As(e, &fault) {
+		var confErr *conffile.Error
+		if !errors.As(e, &confErr) {
 			return err
 		}
-		wrong.add(place{fault.File, fault.Line}, "%s", reword(fault.Text))
+		errs.add(position{confErr.File, confErr.Line}, "%s", reword(confErr.Text))
 	}
-	return wrong.err()
+	return errs.err()
 }
 
 // passingKeys stand in for those of DIR/keys, which a check does not touch.
-func passingKeys() (*keys.Set, error) {
+func temporaryKeys() (*keys.Set, error) {
 	set := &keys.Set{}
 	for _, k := range []struct {
 		pair   *nkeys.KeyPair

@@ -19,7 +19,7 @@ import (
 )
 
 // place is where something stands in a configuration file.
-type place struct {
+type position struct {
 	file string
 	line int
 }
@@ -28,7 +28,7 @@ type place struct {
 // string, int64, float64, bool, time.Time, map[string]any or []any; what the
 // last two hold is to be unwrapped again.
 type value struct {
-	place
+	position
 	data any
 	env  string // the environment variable that it came from, if any
 }
@@ -53,12 +53,12 @@ func (v value) String() string {
 }
 
 // unwrap takes a parsed node apart. Anything else stands at outer.
-func unwrap(v any, outer place) value {
+func unwrap(v any, outer position) value {
 	switch t := v.(type) {
 	case value:
 		return t
 	case *conffile.Node:
-		unwrapped := value{place: place{t.File, t.Line}, data: t.Data, env: t.Env}
+		unwrapped := value{position: position{t.File, t.Line}, data: t.Data, env: t.Env}
 		switch data := t.Data.(type) {
 		case conffile.Block:
 			unwrapped.data = entriesOf(data)
@@ -71,7 +71,7 @@ func unwrap(v any, outer place) value {
 		}
 		return unwrapped
 	}
-	return value{place: outer, data: v}
+	return value{position: outer, data: v}
 }
 
 func entriesOf(block conffile.Block) map[string]any {
@@ -88,12 +88,12 @@ type parser struct {
 	settings map[string]setting
 	known    []string
 	seen     map[string]value // the settings that the file has
-	wrong    problems
+	errs     problems
 }
 
-func newParser(o *app.Options) *parser { return parserOf(o, settings()) }
+func newParser(o *app.Options) *parser { return newParserFor(o, settings()) }
 
-func parserOf(o *app.Options, all []setting) *parser {
+func newParserFor(o *app.Options, all []setting) *parser {
 	p := &parser{options: o, settings: map[string]setting{}, seen: map[string]value{}}
 	for _, s := range all {
 		p.settings[s.key] = s
@@ -103,7 +103,7 @@ func parserOf(o *app.Options, all []setting) *parser {
 }
 
 // block reads the settings of one block; prefix is "" or the block's name and a dot.
-func (p *parser) block(prefix string, m map[string]any, at place) {
+func (p *parser) block(prefix string, m map[string]any, at position) {
 	for name, raw := range m {
 		key, v := prefix+strings.ToLower(name), unwrap(raw, at)
 		s, known := p.settings[key]
@@ -112,12 +112,12 @@ func (p *parser) block(prefix string, m map[string]any, at place) {
 		case known:
 			p.set(s, v)
 		case p.isBlock(key) && isBlock:
-			p.block(key+".", inner, v.place)
+			p.block(key+".", inner, v.position)
 		case p.isBlock(key):
-			p.wrong.add(v.place, "%s is %v: it must be a block: %s { … }", key, v, key)
+			p.errs.add(v.position, "%s is %v: it must be a block: %s { … }", key, v, key)
 		case isVariable(raw): // defined here only to be used as $name elsewhere
 		default:
-			p.wrong.add(v.place, "unknown key %q: %s", key, adviseUnknown(key, p.known))
+			p.errs.add(v.position, "unknown key %q: %s", key, adviseUnknown(key, p.known))
 		}
 	}
 }
@@ -133,8 +133,8 @@ func isVariable(raw any) bool {
 
 func (p *parser) set(s setting, v value) {
 	p.seen[s.key] = v
-	if namesNoFile(s.key, v) {
-		p.wrong.add(v.place, "%s cannot be read (no such file or directory): it takes the path of a file, not the content; the value is not shown, because it may be a secret", s.key)
+	if mayBeSecret(s.key, v) {
+		p.errs.add(v.position, "%s cannot be read (no such file or directory): it takes the path of a file, not the content; the value is not shown, because it may be a secret", s.key)
 		return
 	}
 	err := s.kind.set(p.options, v)
@@ -142,20 +142,20 @@ func (p *parser) set(s setting, v value) {
 	if s.kind.show != nil {
 		shown = s.kind.show(v)
 	}
-	switch e, elsewhere := asProblems(err); {
+	switch e, hasPositions := asProblems(err); {
 	case err == nil:
-	case elsewhere:
-		p.wrong = append(p.wrong, e...)
-	case errors.Is(err, errWant):
-		p.wrong.add(v.place, "%s is %s: it must be %s", s.key, shown, s.kind.want)
+	case hasPositions:
+		p.errs = append(p.errs, e...)
+	case errors.Is(err, errInvalidValue):
+		p.errs.add(v.position, "%s is %s: it must be %s", s.key, shown, s.kind.want)
 	default:
-		p.wrong.add(v.place, "%s is %s: %v", s.key, shown, err)
+		p.errs.add(v.position, "%s is %s: %v", s.key, shown, err)
 	}
 }
 
 // namesNoFile reports whether a setting that takes file names has a value that may be a
 // secret instead.
-func namesNoFile(key string, v value) bool {
+func mayBeSecret(key string, v value) bool {
 	if !strings.HasSuffix(key, "_file") && !strings.HasSuffix(key, "_files") {
 		return false
 	}
@@ -165,7 +165,7 @@ func namesNoFile(key string, v value) bool {
 	case int64, float64:
 		return true
 	case []any:
-		return slices.ContainsFunc(d, func(item any) bool { return namesNoFile(key, unwrap(item, v.place)) })
+		return slices.ContainsFunc(d, func(item any) bool { return mayBeSecret(key, unwrap(item, v.position)) })
 	}
 	return false
 }
@@ -187,74 +187,74 @@ func asProblems(err error) (problems, bool) {
 }
 
 // together checks what the settings must be to one another.
-func (p *parser) together() {
-	p.directoryTogether()
+func (p *parser) validateCombinations() {
+	p.validateDirectory()
 	p.inheritCategoryLimit()
 	secret, file := p.seen["token.secret"], p.seen["token.secret_file"]
 	if isSet(secret) && isSet(file) {
-		p.wrong.add(file.place, "token.secret_file and token.secret are both set: remove one of them")
+		p.errs.add(file.position, "token.secret_file and token.secret are both set: remove one of them")
 	}
 	if list, _ := p.seen["token.issuers"].data.([]any); len(list) > 0 {
 		for _, key := range []string{"token.secret", "token.secret_file", "token.issuer", "token.audience"} {
 			if v := p.seen[key]; isSet(v) {
-				p.wrong.add(v.place, "%s cannot be combined with token.issuers: move it into an issuer block", key)
+				p.errs.add(v.position, "%s cannot be combined with token.issuers: move it into an issuer block", key)
 			}
 		}
 	}
 	if p.options.ProxyProtocol && len(p.options.Gateway.TrustedProxies) == 0 {
-		p.wrong.add(p.seen["proxy_protocol"].place, "proxy_protocol is true: trusted_proxies must list the proxies that send PROXY headers")
+		p.errs.add(p.seen["proxy_protocol"].position, "proxy_protocol is true: trusted_proxies must list the proxies that send PROXY headers")
 	}
 	if m := p.options.Metrics; m != "" && m == cmp.Or(p.options.HTTP, app.DefaultHTTP) && !strings.HasSuffix(m, ":0") {
-		p.wrong.add(p.seen["metrics"].place, "metrics is %s, the same address as http: set metrics: http to share the listener", m)
+		p.errs.add(p.seen["metrics"].position, "metrics is %s, the same address as http: set metrics: http to share the listener", m)
 	}
 	if a := p.options.AdminHTTP; strings.Contains(a, ":") && a != app.DefaultAdminHTTP && !strings.HasSuffix(a, ":0") {
 		switch a {
 		case cmp.Or(p.options.HTTP, app.DefaultHTTP):
-			p.wrong.add(p.seen["admin_http"].place, "admin_http is %s, the same address as http: set admin_http: http to share the listener", a)
+			p.errs.add(p.seen["admin_http"].position, "admin_http is %s, the same address as http: set admin_http: http to share the listener", a)
 		case p.options.Metrics:
-			p.wrong.add(p.seen["admin_http"].place, "admin_http is %s, the same address as metrics: choose another", a)
+			p.errs.add(p.seen["admin_http"].position, "admin_http is %s, the same address as metrics: choose another", a)
 		}
 	}
-	p.certificate("tls", p.options.TLS.Files, p.options.TLS.HSTS)
-	p.certificate("admin_tls", p.options.AdminTLS, 0)
+	p.validateCertificate("tls", p.options.TLS.Files, p.options.TLS.HSTS)
+	p.validateCertificate("admin_tls", p.options.AdminTLS, 0)
 	for _, o := range p.options.Gateway.AllowedOrigins {
 		if cookie := p.options.Gateway.TokenCookie; cookie != "" && (o == "*" || o == "null") {
-			p.wrong.add(p.seen["allowed_origins"].place, "allowed_origins contains %q and cookie is %q: any website could log in with a visitor's cookie; list the origins, or remove cookie", o, cookie)
+			p.errs.add(p.seen["allowed_origins"].position, "allowed_origins contains %q and cookie is %q: any website could log in with a visitor's cookie; list the origins, or remove cookie", o, cookie)
 		}
 	}
 	g := gateway.DefaultOptions()
 	queue := cmp.Or(p.options.Gateway.MaxQueueBytes, g.MaxQueueBytes)
-	least := p.options.Gateway.MinQueueBytes()
-	if queue < least {
-		at := cmp.Or(p.seen["limits.queue"].place, p.seen["limits.payload"].place, p.seen["limits.control_line"].place)
-		p.wrong.add(at, "limits.queue is %s: it must be at least the sum of limits.payload and limits.control_line, %s",
-			sizeText(int64(queue)), sizeText(int64(least)))
+	minQueue := p.options.Gateway.MinQueueBytes()
+	if queue < minQueue {
+		at := cmp.Or(p.seen["limits.queue"].position, p.seen["limits.payload"].position, p.seen["limits.control_line"].position)
+		p.errs.add(at, "limits.queue is %s: it must be at least the sum of limits.payload and limits.control_line, %s",
+			sizeText(int64(queue)), sizeText(int64(minQueue)))
 	}
 	drain := cmp.Or(p.options.DrainTimeout, app.DefaultDrainTimeout)
 	if spread := cmp.Or(p.options.Gateway.CloseSpread, g.CloseSpread); spread > drain {
-		at := cmp.Or(p.seen["shutdown.close_spread"].place, p.seen["shutdown.drain"].place)
-		p.wrong.add(at, "shutdown.close_spread is %s: it must not exceed shutdown.drain, %s", durationText(spread), durationText(drain))
+		at := cmp.Or(p.seen["shutdown.close_spread"].position, p.seen["shutdown.drain"].position)
+		p.errs.add(at, "shutdown.close_spread is %s: it must not exceed shutdown.drain, %s", durationText(spread), durationText(drain))
 	}
 }
 
 // certificate checks the pair of the block tls or admin_tls.
-func (p *parser) certificate(block string, files certificate.Files, maxAge time.Duration) {
+func (p *parser) validateCertificate(block string, files certificate.Files, maxAge time.Duration) {
 	cert, key, hsts := p.seen[block+".cert_file"], p.seen[block+".key_file"], p.seen["tls.hsts"]
 	switch {
 	case isSet(cert) != isSet(key):
-		p.wrong.add(cmp.Or(cert.place, key.place), "%s has only one of cert_file and key_file: set both", block)
-	case namesNoFile(block+".cert_file", cert) || namesNoFile(block+".key_file", key): // already reported
+		p.errs.add(cmp.Or(cert.position, key.position), "%s has only one of cert_file and key_file: set both", block)
+	case mayBeSecret(block+".cert_file", cert) || mayBeSecret(block+".key_file", key): // already reported
 	case files == certificate.Files{}:
 		if maxAge > 0 {
-			p.wrong.add(hsts.place, "tls.hsts is %v without cert_file and key_file: browsers would require HTTPS, which is not enabled", hsts)
+			p.errs.add(hsts.position, "tls.hsts is %v without cert_file and key_file: browsers would require HTTPS, which is not enabled", hsts)
 		}
 	default:
 		_, err := certificate.Read(files)
 		switch {
 		case errors.As(err, new(*keys.OpenError)):
-			p.wrong.add(key.place, "%s.key_file is %v: %v", block, key, tooOpen(err, "key"))
+			p.errs.add(key.position, "%s.key_file is %v: %v", block, key, permissionsError(err, "key"))
 		case err != nil:
-			p.wrong.add(cert.place, "%s: %v", block, err)
+			p.errs.add(cert.position, "%s: %v", block, err)
 		}
 	}
 }

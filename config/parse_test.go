@@ -71,7 +71,7 @@ func golden(t *testing.T, file, got string) {
 	}
 }
 
-func TestGoodSettings(t *testing.T) {
+func TestLoadValidSettings(t *testing.T) {
 	dir := t.TempDir()
 	secret := strings.Repeat("s", 40)
 	write(t, filepath.Join(dir, "token.secret"), secret+"\n")
@@ -149,7 +149,7 @@ shutdown { drain: "1m", close_spread: "0.5s" }
 	}
 }
 
-func TestAMissingFileIsAnErrorOnlyWhenItWasNamed(t *testing.T) {
+func TestMissingFileFailsOnlyIfExplicit(t *testing.T) {
 	t.Chdir(t.TempDir())
 	o, err := config.Load(config.Files{}, nil)
 	if err != nil {
@@ -223,7 +223,7 @@ func write(t *testing.T, file, text string) {
 	}
 }
 
-func TestACalloutOfOnesOwn(t *testing.T) {
+func TestExternalCallout(t *testing.T) {
 	o, err := config.Parse("statuswire.conf", []byte("callout { external: true }"))
 	if err != nil || !o.ExternalCallout {
 		t.Errorf("%v, %v", o.ExternalCallout, err)

@@ -9,7 +9,7 @@ func phoenixPath() kind {
 	return scalar("a URL path like /socket", func(v any) (string, error) {
 		s, err := readText(v)
 		if err != nil || s == "" {
-			return "", errWant
+			return "", errInvalidValue
 		}
 		return s, gateway.PhoenixOptions{Path: s}.Validate()
 	}, func(o *app.Options) *string { return &o.Gateway.Phoenix.Path })

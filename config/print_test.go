@@ -7,7 +7,7 @@ import (
 	"github.com/statuswire/statuswire/config"
 )
 
-func TestTheLastValueWinsInFilesAsEditorsSaveThem(t *testing.T) {
+func TestLastValueWinsAcrossFileEncodings(t *testing.T) {
 	t.Chdir(t.TempDir())
 	utf16 := func(s string) string { return "\xff\xfe" + strings.Join(strings.Split(s, ""), "\x00") + "\x00" }
 	write(t, "base.conf", utf16("http: \"127.0.0.1:1\"\r\n\r\nlimits { categories: 7 }\r\n"))

@@ -31,7 +31,7 @@ var misplacedSecrets = []string{
 	"-----BEGIN PRIVATE KEY-----\nhunter\n-----END PRIVATE KEY-----",
 }
 
-func TestNoErrorQuotesASecret(t *testing.T) {
+func TestErrorsOmitSecrets(t *testing.T) {
 	var settings []string
 	for _, key := range config.Keys() {
 		block, name, inBlock := strings.Cut(key, ".")
@@ -59,7 +59,7 @@ func TestNoErrorQuotesASecret(t *testing.T) {
 	}
 }
 
-func TestNoErrorOfNATSConfQuotesASecret(t *testing.T) {
+func TestNATSConfErrorsOmitSecrets(t *testing.T) {
 	file := filepath.Join(t.TempDir(), "nats.conf")
 	for _, secret := range misplacedSecrets {
 		for _, setting := range []string{
@@ -99,7 +99,7 @@ func utf16Of(order binary.AppendByteOrder, s string) string {
 }
 
 // savedForms are a text file as editors and shells save it.
-func savedForms(text string) map[string]string {
+func fileEncodings(text string) map[string]string {
 	crlf := strings.ReplaceAll(text+"\n", "\n", "\r\n")
 	return map[string]string{
 		"CRLF":               crlf,
@@ -139,13 +139,13 @@ func signedWith(t *testing.T, secret string) string {
 	return token
 }
 
-func TestKeyFilesWorkAsPeopleSaveThem(t *testing.T) {
+func TestKeyFilesAcceptCommonEncodings(t *testing.T) {
 	const secret = "a secret of more than thirty-two bytes: é"
-	for name, content := range savedForms(secret) {
+	for name, content := range fileEncodings(secret) {
 		t.Run("secret, "+name, func(t *testing.T) { mustAccept(t, "token { secret_file: key }", content, signedWith(t, secret)) })
 	}
 	signer := jwktest.New(t, jwk.ES256, "")
-	for name, content := range savedForms(string(signer.PEM(t))) {
+	for name, content := range fileEncodings(string(signer.PEM(t))) {
 		t.Run("public key, "+name, func(t *testing.T) {
 			mustAccept(t, "token { issuers: [{ issuer: a, algorithms: ES256, public_key_file: key }] }", content,
 				signer.Sign(t, `{"iss":"a","sub":"alice","exp":9999999999}`, nil))
@@ -153,16 +153,16 @@ func TestKeyFilesWorkAsPeopleSaveThem(t *testing.T) {
 	}
 }
 
-func TestBinarySecretKeepsItsMeaning(t *testing.T) {
+func TestBinarySecretIsNotDecoded(t *testing.T) {
 	random := strings.Repeat("\x8c\x4e\x91\x5a\x07\xd9", 6)
 	for _, start := range []string{"", "\xff\xfe", "\xfe\xff", "\xef\xbb\xbf", "a\x00b\x00", "\n ", "\xff\xfe\x00\x00"} {
 		mustAccept(t, "token { secret_file: key }", start+random, signedWith(t, start+random))
 	}
-	withMark := "\ufeff" + strings.Repeat("s", 32) // the application read the same file as bytes
-	mustAccept(t, "token { secret_file: key }", withMark+"\r\n", signedWith(t, withMark))
+	withBOM := "\ufeff" + strings.Repeat("s", 32) // the application read the same file as bytes
+	mustAccept(t, "token { secret_file: key }", withBOM+"\r\n", signedWith(t, withBOM))
 }
 
-func TestUnreadableSecretFileNamesTheCause(t *testing.T) {
+func TestUnreadableSecretFileReportsCause(t *testing.T) {
 	dir := t.TempDir()
 	for content, want := range map[string]string{
 		utf16Of(binary.LittleEndian, "\ufeff"+strings.Repeat("s", 40)) + "\n": "not valid UTF-16",

@@ -26,13 +26,13 @@ func settings() []setting {
 		{"metrics", listenerAddress(func(o *o) *string { return &o.Metrics })},
 		{"admin_http", listenerAddress(func(o *o) *string { return &o.AdminHTTP })},
 		{"trusted_proxies", networks("trusted_proxies", func(o *o) *[]netip.Prefix { return &o.Gateway.TrustedProxies })},
-		{"proxy_protocol", yesNo(func(o *o) *bool { return &o.ProxyProtocol })},
+		{"proxy_protocol", boolean(func(o *o) *bool { return &o.ProxyProtocol })},
 		{"allowed_origins", origins("allowed_origins", func(o *o) *[]string { return &o.Gateway.AllowedOrigins })},
 		{"cookie", cookieName(func(o *o) *string { return &o.Gateway.TokenCookie })},
-		{"compression", yesNo(func(o *o) *bool { return &o.Gateway.Compression })},
+		{"compression", boolean(func(o *o) *bool { return &o.Gateway.Compression })},
 		{"links", choice("close", "keep", func(o *o) *bool { return &o.Gateway.KeepLinks })},
 		{"grant_lifetime", duration(time.Minute, 30*day, func(o *o) *time.Duration { return &o.Callout.GrantLifetime })},
-		{"native_websocket", yesNo(
+		{"native_websocket", boolean(
 			func(o *o) *bool { return &o.Engine.NativeWebSocket },
 			func(o *o) *bool { return &o.Callout.NativeWebSocket })},
 
@@ -43,19 +43,19 @@ func settings() []setting {
 		{"admin_tls.cert_file", path(func(o *o) *string { return &o.AdminTLS.Cert })},
 		{"admin_tls.key_file", path(func(o *o) *string { return &o.AdminTLS.Key })},
 
-		{"phoenix.enabled", yesNo(func(o *o) *bool { return &o.Gateway.Phoenix.Enabled })},
+		{"phoenix.enabled", boolean(func(o *o) *bool { return &o.Gateway.Phoenix.Enabled })},
 		{"phoenix.path", phoenixPath()},
-		{"phoenix.query_token", yesNo(func(o *o) *bool { return &o.Gateway.Phoenix.QueryToken })},
+		{"phoenix.query_token", boolean(func(o *o) *bool { return &o.Gateway.Phoenix.QueryToken })},
 
 		{"token.secret", secret()},
 		{"token.secret_file", secretFile()},
-		{"token.issuer", soleText(func(is *identity.Issuer) *string { return &is.Name })},
-		{"token.audience", audience("token.audience", sole)},
+		{"token.issuer", implicitIssuerText(func(iss *identity.Issuer) *string { return &iss.Name })},
+		{"token.audience", audience("token.audience", implicitIssuer)},
 		{"token.issuers", issuers()},
 		{"token.leeway", duration(0, identity.MaxLeeway, func(o *o) *time.Duration { return &o.Token.Leeway })},
 	}, limitSettings(), []setting{
 		{"limits.latest", number(1, 1000, func(o *o) *int { return &o.Gateway.MaxLatest })},
-		{"limits.dry_run", limitNames("limits.dry_run", func(o *o) *limit.Options { return &o.Gateway.Limits })},
+		{"limits.dry_run", dryRunLimits("limits.dry_run", func(o *o) *limit.Options { return &o.Gateway.Limits })},
 		{"limits.control_line", size(512, mb, func(o *o) *int { return &o.Gateway.MaxControlLineBytes })},
 		{"limits.payload", size(kb, mb,
 			func(o *o) *int { return &o.Gateway.MaxPayloadBytes },
@@ -80,7 +80,7 @@ func settings() []setting {
 		{"runs.text", size(kb, 64*mb, func(o *o) *int { return &o.Runs.TextBytes })},
 		{"runs.storage", size(mb, 1024*gb, func(o *o) *int64 { return &o.Runs.StorageBytes })},
 
-		{"callout.external", yesNo(func(o *o) *bool { return &o.ExternalCallout })},
+		{"callout.external", boolean(func(o *o) *bool { return &o.ExternalCallout })},
 		{"callout.workers", number(0, 1024, func(o *o) *int { return &o.Callout.Workers })},
 		{"callout.queue", number(1, 1_000_000, func(o *o) *int { return &o.Callout.QueueLength })},
 

@@ -22,7 +22,7 @@ import (
 	"github.com/statuswire/statuswire/internal/store/runs"
 )
 
-func TestTheShippedFileSaysWhatIsSoWithoutIt(t *testing.T) {
+func TestDefaultFileMatchesDefaultOptions(t *testing.T) {
 	o, err := config.Parse("statuswire.conf", statuswire.DefaultConfig())
 	if err != nil {
 		t.Fatal(err)
@@ -41,15 +41,15 @@ func TestTheShippedFileSaysWhatIsSoWithoutIt(t *testing.T) {
 		Runs:         runs.DefaultOptions(),
 	}
 	defaults.Callout.MaxCategoriesPerConversation = defaults.Callout.CategoriesPerConversation()
-	sameWhereSet(t, "Options", reflect.ValueOf(o), reflect.ValueOf(defaults))
+	compareNonZero(t, "Options", reflect.ValueOf(o), reflect.ValueOf(defaults))
 }
 
 // sameWhereSet compares what is not zero in got, since zero means the default.
-func sameWhereSet(t *testing.T, path string, got, want reflect.Value) {
+func compareNonZero(t *testing.T, path string, got, want reflect.Value) {
 	t.Helper()
 	if got.Kind() == reflect.Struct {
 		for i := range got.NumField() {
-			sameWhereSet(t, path+"."+got.Type().Field(i).Name, got.Field(i), want.Field(i))
+			compareNonZero(t, path+"."+got.Type().Field(i).Name, got.Field(i), want.Field(i))
 		}
 		return
 	}
@@ -59,7 +59,7 @@ func sameWhereSet(t *testing.T, path string, got, want reflect.Value) {
 	}
 }
 
-func TestTheShippedFileHasEverySetting(t *testing.T) {
+func TestDefaultFileHasEverySetting(t *testing.T) {
 	m, err := conf.Parse(string(statuswire.DefaultConfig()))
 	if err != nil {
 		t.Fatal(err)

@@ -15,8 +15,8 @@ const natsKeys = " accounts authorization cluster debug gateway host include jet
 // adviseUnknown says what to write in place of an unknown key.
 func adviseUnknown(key string, known []string) string {
 	block, name, _ := cutLast(key)
-	here := namesIn(block, known)
-	if near := nearest(name, here); near != "" {
+	siblings := namesIn(block, known)
+	if near := nearest(name, siblings); near != "" {
 		return fmt.Sprintf("did you mean %q?", join(block, near))
 	}
 	if strings.Contains(natsKeys, " "+key+" ") {
@@ -27,7 +27,7 @@ func adviseUnknown(key string, known []string) string {
 			return fmt.Sprintf("did you mean %q?", k)
 		}
 	}
-	return "expected one of " + strings.Join(here, ", ")
+	return "expected one of " + strings.Join(siblings, ", ")
 }
 
 // namesIn lists the keys and blocks of a block, "" for the top, in the table's order.
@@ -47,10 +47,10 @@ func namesIn(block string, known []string) []string {
 
 // nearest finds the name that was most likely meant, or "".
 func nearest(name string, names []string) string {
-	best, least := "", len(name)/3+1
+	best, bestDistance := "", len(name)/3+1
 	for _, n := range names {
-		if d := distance(name, n); d < least || d == 0 {
-			best, least = n, d
+		if d := distance(name, n); d < bestDistance || d == 0 {
+			best, bestDistance = n, d
 		}
 	}
 	return best

@@ -13,21 +13,21 @@ import (
 )
 
 // sole is the one issuer that the block token itself describes, by its secret.
-func sole(o *app.Options) *identity.Issuer {
+func implicitIssuer(o *app.Options) *identity.Issuer {
 	if len(o.Token.Issuers) == 0 {
 		o.Token.Issuers = []identity.Issuer{{Algorithms: []jwk.Algorithm{jwk.HS256}}}
 	}
 	return &o.Token.Issuers[0]
 }
 
-func soleText(to func(*identity.Issuer) *string) kind {
+func implicitIssuerText(to func(*identity.Issuer) *string) kind {
 	var s string
 	k := text(func(*app.Options) *string { return &s })
 	read := k.set
 	k.set = func(o *app.Options, v value) error {
 		err := read(o, v)
 		if err == nil && s != "" {
-			*to(sole(o)) = s
+			*to(implicitIssuer(o)) = s
 		}
 		return err
 	}
@@ -45,14 +45,14 @@ func secret() kind {
 		if _, err := jwk.Secret([]byte(s), jwk.HS256); err != nil {
 			return err
 		}
-		sole(o).Secret = []byte(s)
-		return hidden(v.file, s)
+		implicitIssuer(o).Secret = []byte(s)
+		return checkSecretNotReadable(v.file, s)
 	}}
 }
 
 // hidden refuses a configuration file in which every user of the machine can read
 // the secret.
-func hidden(file, secret string) error {
+func checkSecretNotReadable(file, secret string) error {
 	text, err := os.ReadFile(file)
 	if err == nil {
 		text, err = utf.Decode(text)
@@ -74,11 +74,11 @@ func secretFile() kind {
 		if err != nil || name == "" {
 			return err
 		}
-		name = beside(v.file, name)
+		name = resolvePath(v.file, name)
 		if _, err := identity.ReadSecret(name, []jwk.Algorithm{jwk.HS256}); err != nil {
 			return err
 		}
-		sole(o).SecretFiles = []string{name}
+		implicitIssuer(o).SecretFiles = []string{name}
 		return nil
 	}}
 }

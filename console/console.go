@@ -49,8 +49,8 @@ func Handles(path string) bool {
 // index.html. The root and Prefix itself redirect to the console.
 func Serve(w http.ResponseWriter, r *http.Request) {
 	w.Header().Set("X-Frame-Options", "DENY")
-	name, below := strings.CutPrefix(r.URL.Path, Prefix)
-	if !below || name == "" {
+	name, hasPrefix := strings.CutPrefix(r.URL.Path, Prefix)
+	if !hasPrefix || name == "" {
 		http.Redirect(w, r, Prefix+"/", http.StatusFound)
 		return
 	}

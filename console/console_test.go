@@ -42,7 +42,7 @@ func TestPaths(t *testing.T) {
 	}
 }
 
-func TestIndexAndItsFilesHaveAStrictPolicy(t *testing.T) {
+func TestIndexAndAssetsHaveStrictCSP(t *testing.T) {
 	paths := []string{"/console/"}
 	for _, match := range regexp.MustCompile(`(?:src|href)="([^"]+)"`).FindAllStringSubmatch(request("GET", "/console/").Body.String(), -1) {
 		paths = append(paths, match[1])

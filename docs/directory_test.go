@@ -51,7 +51,7 @@ func (db *recipeDatabase) run(sql string) {
 }
 
 // notifies runs the SQL. A session gets its own notifications before the statement returns.
-func (db *recipeDatabase) notifies(sql, want string) {
+func (db *recipeDatabase) wantNotification(sql, want string) {
 	db.t.Helper()
 	db.payloads = nil
 	db.run(sql)
@@ -60,7 +60,7 @@ func (db *recipeDatabase) notifies(sql, want string) {
 	}
 }
 
-func TestTheQueriesAndTriggersOfEachApplicationWork(t *testing.T) {
+func TestDirectoryGuideQueriesAndTriggers(t *testing.T) {
 	text := func(path string) string {
 		content, err := os.ReadFile(path)
 		if err != nil {
@@ -94,7 +94,7 @@ func TestTheQueriesAndTriggersOfEachApplicationWork(t *testing.T) {
 		db.run(fmt.Sprintf("create table %s (%s %s, %s bigint)", table, userColumn, kind, idColumn))
 		db.run(fmt.Sprintf("create table users as select '%s'::%s as id, 'auth0|5f7c' as sub", user, kind))
 		db.run(triggers)
-		db.notifies("insert into "+table+" values ('"+user+"', 7)", `{"conversation":7}`)
+		db.wantNotification("insert into "+table+" values ('"+user+"', 7)", `{"conversation":7}`)
 		if strings.Contains(access, "users.sub") {
 			user = "auth0|5f7c"
 		}
@@ -104,16 +104,16 @@ func TestTheQueriesAndTriggersOfEachApplicationWork(t *testing.T) {
 			}
 		}
 		db.run(strings.NewReplacer("members", "users", "'conversation', 'conversation'", "'user', 'sub'").Replace(triggersOn("members")))
-		db.notifies("update users set sub = 'other'", `{"user":"auth0|5f7c"}`)
-		db.notifies("update "+table+" set "+userColumn+" = null", `{"conversation":7}`)
-		db.notifies("delete from "+table, `{"conversation":7}`)
-		db.notifies("truncate "+table, `{}`)
+		db.wantNotification("update users set sub = 'other'", `{"user":"auth0|5f7c"}`)
+		db.wantNotification("update "+table+" set "+userColumn+" = null", `{"conversation":7}`)
+		db.wantNotification("delete from "+table, `{"conversation":7}`)
+		db.wantNotification("truncate "+table, `{}`)
 	}
 	for _, example := range []string{"go", "node"} {
 		db := newRecipeDatabase(t, server, example)
 		db.run(text("../examples/" + example + "/schema.sql"))
-		db.notifies("update conversations set title = 'x'", `{"conversation":`)
-		db.notifies("delete from members where user_id = 'bob'", `{"conversation":`)
-		db.notifies("truncate members", `{}`)
+		db.wantNotification("update conversations set title = 'x'", `{"conversation":`)
+		db.wantNotification("delete from members where user_id = 'bob'", `{"conversation":`)
+		db.wantNotification("truncate members", `{}`)
 	}
 }

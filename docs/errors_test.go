@@ -11,7 +11,7 @@ import (
 // codeRow matches the first two cells of a row of errors.md: the code and whether to retry.
 var codeRow = regexp.MustCompile("(?m)^\\| `(\\w+)` \\| ([a-z ]+) \\|")
 
-func TestErrorsPageHasARowForEveryCode(t *testing.T) {
+func TestErrorReferenceListsEveryCode(t *testing.T) {
 	page, err := os.ReadFile("reference/errors.md")
 	if err != nil {
 		t.Fatal(err)

@@ -15,7 +15,7 @@ import (
 var settingsBlock = regexp.MustCompile("(?s)\n```\n(token \\{.*?)```")
 
 // TestTheSettingsOnTheIdentityPageAreGood has the program read what one is to copy.
-func TestTheSettingsOnTheIdentityPageAreGood(t *testing.T) {
+func TestTokenGuideSettingsParse(t *testing.T) {
 	page, err := os.ReadFile("how-to/configure-tokens.md")
 	if err != nil {
 		t.Fatal(err)

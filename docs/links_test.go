@@ -19,17 +19,17 @@ var (
 
 // TestEveryRelativeLinkLeadsSomewhere holds for every Markdown file of the
 // repository: the file that a link names is there, and so is its heading.
-func TestEveryRelativeLinkLeadsSomewhere(t *testing.T) {
+func TestRelativeLinksResolve(t *testing.T) {
 	links := 0
 	for _, page := range pages(t) {
-		for number, line := range prose(t, page) {
+		for number, line := range proseLines(t, page) {
 			for _, m := range link.FindAllStringSubmatch(code.ReplaceAllString(line, ""), -1) {
 				if strings.Contains(m[1], ":") {
 					continue // https: or mailto:
 				}
 				links++
-				if fault := follow(t, page, m[1]); fault != "" {
-					t.Errorf("%s:%d: link to %s: %s", page, number+1, m[1], fault)
+				if problem := checkLink(t, page, m[1]); problem != "" {
+					t.Errorf("%s:%d: link to %s: %s", page, number+1, m[1], problem)
 				}
 			}
 		}
@@ -56,7 +56,7 @@ func pages(t *testing.T) []string {
 }
 
 // prose is a page's lines; those of fenced blocks are empty.
-func prose(t *testing.T, page string) []string {
+func proseLines(t *testing.T, page string) []string {
 	t.Helper()
 	text, err := os.ReadFile(page)
 	if err != nil {
@@ -75,7 +75,7 @@ func prose(t *testing.T, page string) []string {
 }
 
 // follow says what is wrong with the link, or nothing.
-func follow(t *testing.T, page, to string) string {
+func checkLink(t *testing.T, page, to string) string {
 	t.Helper()
 	file, anchor, _ := strings.Cut(to, "#")
 	target := page
@@ -89,7 +89,7 @@ func follow(t *testing.T, page, to string) string {
 	if anchor == "" || info.IsDir() {
 		return ""
 	}
-	for _, line := range prose(t, target) {
+	for _, line := range proseLines(t, target) {
 		if m := heading.FindStringSubmatch(line); m != nil && anchorOf(m[1]) == anchor {
 			return ""
 		}
@@ -105,10 +105,10 @@ var path = regexp.MustCompile("`([a-z][a-zA-Z0-9_./-]*/[a-zA-Z0-9_.-]+\\.(?:go|c
 
 // TestEveryFileThatIsNamedExists holds for what stands in backquotes and looks
 // like a path of the repository.
-func TestEveryFileThatIsNamedExists(t *testing.T) {
+func TestReferencedFilesExist(t *testing.T) {
 	named := 0
 	for _, page := range pages(t) {
-		for number, line := range prose(t, page) {
+		for number, line := range proseLines(t, page) {
 			for _, m := range path.FindAllStringSubmatch(line, -1) {
 				named++
 				if _, err := os.Stat(filepath.Join("..", m[1])); err != nil {

@@ -16,11 +16,11 @@ var (
 
 // TestEveryTestThatIsNamedExists holds for what a page has in backquotes and looks like
 // the name of a test.
-func TestEveryTestThatIsNamedExists(t *testing.T) {
+func TestReferencedTestsExist(t *testing.T) {
 	defined := definedTests(t)
 	names := 0
 	for _, page := range pages(t) {
-		for number, line := range prose(t, page) {
+		for number, line := range proseLines(t, page) {
 			for _, m := range namedTest.FindAllStringSubmatch(line, -1) {
 				names++
 				if !defined[m[1]] {
@@ -57,7 +57,7 @@ func definedTests(t *testing.T) map[string]bool {
 
 // TestEachClaimHasItsTest holds that no threat of the page on security and no claim of
 // the one on the audit is without a test.
-func TestEachClaimHasItsTest(t *testing.T) {
+func TestSecurityClaimsCiteTests(t *testing.T) {
 	for _, table := range []struct {
 		page, from, to string
 		rows           int

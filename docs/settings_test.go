@@ -35,7 +35,7 @@ func TestConfigurationReferenceHasEverySetting(t *testing.T) {
 		if want, ok := shipped.byKey[key]; ok && value != want {
 			t.Errorf("configuration.md: the default of %s is %s, not %s", key, want, value)
 		}
-		if want := allowedBy(key); want != "" && want != allowed {
+		if want := allowedRange(key); want != "" && want != allowed {
 			t.Errorf("configuration.md: %s may be %q, not %q", key, want, allowed)
 		}
 	}
@@ -51,8 +51,8 @@ type shippedSettings struct {
 }
 
 var (
-	blockBegins = regexp.MustCompile(`^([a-z_]+) \{$`)
-	value       = regexp.MustCompile(`^ *([a-z_]+): (.+)$`)
+	blockStart = regexp.MustCompile(`^([a-z_]+) \{$`)
+	value      = regexp.MustCompile(`^ *([a-z_]+): (.+)$`)
 )
 
 // settings reads the shipped file line by line: its order is the table's.
@@ -65,7 +65,7 @@ func settings(t *testing.T) shippedSettings {
 	block := ""
 	for line := range strings.Lines(string(statuswire.DefaultConfig())) {
 		line = strings.TrimRight(line, "\n")
-		if m := blockBegins.FindStringSubmatch(line); m != nil {
+		if m := blockStart.FindStringSubmatch(line); m != nil {
 			block = m[1] + "."
 		} else if line == "}" {
 			block = ""
@@ -80,7 +80,7 @@ func settings(t *testing.T) shippedSettings {
 var mustBe = regexp.MustCompile(`it must be (\S+ to \S+|true or false|close or keep)$`)
 
 // allowedBy is what the program says a setting must be, "" when it says no range.
-func allowedBy(key string) string {
+func allowedRange(key string) string {
 	text := fmt.Sprintf("%s: -1", key)
 	if block, name, ok := strings.Cut(key, "."); ok {
 		text = fmt.Sprintf("%s { %s: -1 }", block, name)

@@ -21,7 +21,7 @@ import (
 
 // The time runs from the request that removes a member until the member's WebSocket
 // subscription and SSE streams have all ended.
-func TestStressLostAccessEndsWithinASecond(t *testing.T) {
+func TestStressAccessRemovalTakesUnderOneSecond(t *testing.T) {
 	const rounds = 10
 	s := startStatuswire(t)
 	operator := adminclient.New(connectAs(t, s, "operator"), admin.OperatorName)
@@ -31,15 +31,15 @@ func TestStressLostAccessEndsWithinASecond(t *testing.T) {
 		_, err := operator.Create(t.Context(), admin.CreateRequest{ID: status.ConversationID(id), Owner: "alice", Members: []status.UserID{user}})
 		testkit.Must(t, err)
 		token := signedToken(t, s, jwt.MapClaims{"sub": user})
-		socket := &visitor{browser: openBrowser(t, s), t: t}
+		socket := &userClient{rawClient: openRawClient(t, s), t: t}
 		socket.logIn(t, token, nil)
-		socket.mustSub("status." + id + ".engine")
+		socket.mustSubscribe("status." + id + ".engine")
 		all, filtered := startCurl(t, s, id+"/events", token), startCurl(t, s, id+"/events?categories=engine,tool", token)
 
 		start := time.Now()
 		_, err = operator.Remove(t.Context(), status.ConversationID(id), user)
 		testkit.Must(t, err)
-		socket.told("has ended")
+		socket.wantError("has ended")
 		all.expectEnd(20102, "has ended")
 		filtered.expectEnd(20102, "has ended")
 		slowest = max(slowest, time.Since(start))
@@ -55,9 +55,9 @@ func TestStressLostAccessEndsWithinASecond(t *testing.T) {
 func TestStressLifecycle(t *testing.T) {
 	defer func(lag time.Duration) { grantLag = lag }(grantLag)
 	grantLag = time.Second
-	apps := newLifeApps(t)
-	for i, seed := range lifeSeeds() {
-		t.Run(fmt.Sprint("seed", i), func(t *testing.T) { playLife(t, apps, seed) })
+	apps := newFuzzApps(t)
+	for i, seed := range lifecycleSeeds() {
+		t.Run(fmt.Sprint("seed", i), func(t *testing.T) { runLifecycle(t, apps, seed) })
 	}
 	const corpus = "testdata/fuzz/FuzzLifecycle"
 	files, err := os.ReadDir(corpus)
@@ -69,7 +69,7 @@ func TestStressLifecycle(t *testing.T) {
 			_, quoted, _ := strings.Cut(string(data), "[]byte(")
 			input, err := strconv.Unquote(strings.TrimRight(quoted, ")\n"))
 			testkit.Must(t, err)
-			playLife(t, apps, []byte(input))
+			runLifecycle(t, apps, []byte(input))
 		})
 	}
 }

@@ -12,7 +12,7 @@ import (
 )
 
 // refuseOrigin has a page of another origin turned away.
-func refuseOrigin(t *testing.T, s *statuswire, origin string) {
+func requestFromForeignOrigin(t *testing.T, s *statuswire, origin string) {
 	t.Helper()
 	req, err := http.NewRequestWithContext(t.Context(), http.MethodGet, s.HTTP+"/v1/conversations/c1/history", nil)
 	if err != nil {
@@ -45,24 +45,24 @@ func rawRecords(t *testing.T, cli natsCLI, stream, subjects string) (records []a
 	return records
 }
 
-func TestTheAuditIsReadWithTheNATSCommandLine(t *testing.T) {
+func TestAuditIsReadableWithNATSCLI(t *testing.T) {
 	t.Parallel()
 	s := startStatuswire(t)
 	cli := newNATSCLI(t, s)
 
 	t.Run("live", func(t *testing.T) {
-		heard := cli.hears(t, "audit.denied", func() { refuseOrigin(t, s, "https://evil.example") })
-		wantIn(t, "nats sub", heard, `"kind":"denied"`, `"origin":"https://evil.example"`, `"address":"127.0.0.1"`, `"code":403`)
+		received := cli.receiveOne(t, "audit.denied", func() { requestFromForeignOrigin(t, s, "https://evil.example") })
+		wantContains(t, "nats sub", received, `"kind":"denied"`, `"origin":"https://evil.example"`, `"address":"127.0.0.1"`, `"code":403`)
 	})
 
 	s.run(t, "conversation", "create", "c1", "--owner", "alice")
 	s.run(t, "conversation", "add", "c1", "--member", "bob")
 	s.run(t, "conversation", "add", "c1", "--member", "bob2")
 	s.run(t, "conversation", "remove", "c1", "--member", "bob")
-	s.wantAct(t, `"kind":"member_removed"`)
-	acts := rawRecords(t, cli, "AUDIT_ADMIN", "audit.admin.*")
+	s.wantAdminAudit(t, `"kind":"member_removed"`)
+	actions := rawRecords(t, cli, "AUDIT_ADMIN", "audit.admin.*")
 	var kinds []string
-	for _, r := range acts {
+	for _, r := range actions {
 		kinds = append(kinds, r.Kind)
 		if r.Count != 1 || r.Actor != "operator" || r.Reason == "" || !strings.Contains(r.text, `"conversation":"c1"`) {
 			t.Errorf("an act: %s", r.text)
@@ -78,9 +78,9 @@ func TestTheAuditIsReadWithTheNATSCommandLine(t *testing.T) {
 	if removed := rawRecords(t, cli, "AUDIT_ADMIN", "audit.admin.member_removed"); len(removed) != 1 || removed[0].User != "bob" {
 		t.Errorf("of one kind: %+v", removed)
 	}
-	wantIn(t, "nats stream view", viewStream(t, cli, "AUDIT_ADMIN"), "audit.admin.conversation_created", `"user":"bob"`)
-	wantIn(t, "nats stream info", cli.run(t, "stream", "info", "AUDIT_ADMIN"), "audit.admin.*")
-	wantIn(t, "nats stream get", cli.run(t, "stream", "get", "AUDIT_ADMIN", "1"), `"kind":"conversation_created"`)
+	wantContains(t, "nats stream view", viewStream(t, cli, "AUDIT_ADMIN"), "audit.admin.conversation_created", `"user":"bob"`)
+	wantContains(t, "nats stream info", cli.run(t, "stream", "info", "AUDIT_ADMIN"), "audit.admin.*")
+	wantContains(t, "nats stream get", cli.run(t, "stream", "get", "AUDIT_ADMIN", "1"), `"kind":"conversation_created"`)
 
 	t.Run("and nobody takes a record away", func(t *testing.T) {
 		var attempts sync.WaitGroup // each mostly waits for its timeout
@@ -100,31 +100,31 @@ func TestTheAuditIsReadWithTheNATSCommandLine(t *testing.T) {
 			}
 		}
 		attempts.Wait()
-		if again := rawRecords(t, cli, "AUDIT_ADMIN", "audit.admin.*"); !slices.Equal(again, acts) {
-			t.Errorf("the acts are %+v now, they were %+v", again, acts)
+		if again := rawRecords(t, cli, "AUDIT_ADMIN", "audit.admin.*"); !slices.Equal(again, actions) {
+			t.Errorf("the acts are %+v now, they were %+v", again, actions)
 		}
 		again := rawRecords(t, cli, "AUDIT", "audit.*")
 		if len(again) < len(denials) || !slices.Equal(again[:len(denials)], denials) {
 			t.Errorf("the denials are %+v now, they were %+v", again, denials)
 		}
 		s.run(t, "conversation", "delete", "c1")
-		s.wantAct(t, `"kind":"conversation_deleted"`) // they take more
+		s.wantAdminAudit(t, `"kind":"conversation_deleted"`) // they take more
 	})
 }
 
 // After a crash each record that was written is there, what waited is not, and the
 // counts are a lower bound.
-func TestAfterACrashTheAuditHasWhatWasWritten(t *testing.T) {
+func TestWrittenAuditRecordsSurviveCrash(t *testing.T) {
 	t.Parallel()
 	dir := t.TempDir()
 	s := startStatuswireIn(t, dir)
 	s.run(t, "conversation", "create", "c1", "--owner", "alice")
-	s.wantAct(t, `"kind":"conversation_created"`)
+	s.wantAdminAudit(t, `"kind":"conversation_created"`)
 	const each = 5
 	refuse := func(origin string) {
 		t.Helper()
 		for range each {
-			refuseOrigin(t, s, origin)
+			requestFromForeignOrigin(t, s, origin)
 		}
 	}
 	count := func(records []auditRecord) (n int) {
@@ -135,12 +135,12 @@ func TestAfterACrashTheAuditHasWhatWasWritten(t *testing.T) {
 	}
 	refuse("https://before.example")
 	s.wantAudit(t, `"origin":"https://before.example"`)
-	before := auditOf(t, s)
+	before := readAudit(t, s)
 	refuse("https://last.example")
 	s.Kill()
 
 	s = startStatuswireIn(t, dir)
-	after := auditOf(t, s)
+	after := readAudit(t, s)
 	for _, r := range before {
 		if !slices.Contains(after, r) {
 			t.Errorf("the crash has taken %s", r.text)

@@ -10,7 +10,7 @@ import (
 	"github.com/nats-io/nats.go"
 )
 
-func TestAuditAdminWorksAndDuplicatesNothingUntilItIsUsed(t *testing.T) {
+func TestLegacyAuditSubjectIsPublishedOnlyWhenSubscribed(t *testing.T) {
 	t.Parallel()
 	s := startStatuswire(t)
 	operator := connectAs(t, s, "operator")
@@ -33,7 +33,7 @@ func TestAuditAdminWorksAndDuplicatesNothingUntilItIsUsed(t *testing.T) {
 		s.run(t, "conversation", "create", id, "--owner", "alice")
 		next(all, "audit.admin.conversation_created", id)
 	}
-	s.wantAct(t, `"conversation":"second"`)
+	s.wantAdminAudit(t, `"conversation":"second"`)
 	legacy := subscribe("audit.admin")
 	s.run(t, "conversation", "create", "third", "--owner", "alice")
 	next(legacy, "audit.admin", "third")

@@ -41,17 +41,17 @@ type auditRecord struct {
 }
 
 // auditOf reads the streams AUDIT and AUDIT_ADMIN with the operator's key.
-func auditOf(t *testing.T, s *statuswire) []auditRecord {
+func readAudit(t *testing.T, s *statuswire) []auditRecord {
 	t.Helper()
 	js, err := jetstream.New(connectAs(t, s, "operator"), jetstream.WithDefaultTimeout(testkit.WaitLimit))
 	if err != nil {
 		t.Fatal(err)
 	}
-	return append(recordsIn(t, js, "AUDIT", "audit."), recordsIn(t, js, "AUDIT_ADMIN", "audit.admin.")...)
+	return append(readAuditStream(t, js, "AUDIT", "audit."), readAuditStream(t, js, "AUDIT_ADMIN", "audit.admin.")...)
 }
 
 // recordsIn reads one of them, whose subjects are the prefix and the kind.
-func recordsIn(t *testing.T, js jetstream.JetStream, name, prefix string) []auditRecord {
+func readAuditStream(t *testing.T, js jetstream.JetStream, name, prefix string) []auditRecord {
 	t.Helper()
 	stream, err := js.Stream(t.Context(), name)
 	if err != nil {
@@ -83,7 +83,7 @@ func flushedAudit(t *testing.T, s *statuswire) []auditRecord {
 	if err := s.Stop(); err != nil {
 		t.Errorf("the end: %v", err)
 	}
-	return auditOf(t, startStatuswireIn(t, s.DataDir))
+	return readAudit(t, startStatuswireIn(t, s.DataDir))
 }
 
 // ledger is what tests have provoked, and what the audit must hold because of it.
@@ -94,8 +94,8 @@ type ledger struct {
 
 // auditKey is what makes events one: who, and what.
 type auditKey struct {
-	who, kind, limit, subject string
-	dry                       bool
+	source, kind, limit, subject string
+	dry                          bool
 }
 
 func (k auditKey) String() string {
@@ -103,20 +103,20 @@ func (k auditKey) String() string {
 	if k.dry {
 		dry = " (dry run)"
 	}
-	return fmt.Sprintf("%s: %s %s %.80s%s", k.who, k.kind, k.limit, k.subject, dry)
+	return fmt.Sprintf("%s: %s %s %.80s%s", k.source, k.kind, k.limit, k.subject, dry)
 }
 
 // maxSubject is how much of a subject is compared: a record may cut a long one.
 const maxSubject = 400
 
-func keyOf(r auditRecord) auditKey {
+func auditKeyOf(r auditRecord) auditKey {
 	return auditKey{cmp.Or(r.User, r.Address), r.Kind, r.Limit, r.Subject[:min(len(r.Subject), maxSubject)], r.DryRun}
 }
 
 func newLedger() *ledger { return &ledger{want: map[auditKey]int{}} }
 
 // expect notes one event.
-func (l *ledger) expect(r auditRecord) { l.want[keyOf(r)] += max(1, r.Count) }
+func (l *ledger) expect(r auditRecord) { l.want[auditKeyOf(r)] += max(1, r.Count) }
 
 // ledgerFile is where the Node tests note what they provoke: test/node/ledger.mjs.
 func ledgerFile(t *testing.T) string { return filepath.Join(t.TempDir(), "ledger") }
@@ -150,12 +150,12 @@ func (l *ledger) check(t *testing.T, records []auditRecord) {
 	t.Helper()
 	known := map[string]bool{}
 	for k := range l.want {
-		known[k.who] = true
+		known[k.source] = true
 	}
 	got := map[auditKey]int{}
 	for _, r := range records {
-		k := keyOf(r)
-		if !known[k.who] || r.Actor != "" && r.Kind != "kicked" {
+		k := auditKeyOf(r)
+		if !known[k.source] || r.Actor != "" && r.Kind != "kicked" {
 			continue // what administrators did to them
 		}
 		if subjects := strings.Fields(r.Subject); r.Kind == "revoked" && len(subjects) == r.Count {
@@ -185,7 +185,7 @@ func (l *ledger) check(t *testing.T, records []auditRecord) {
 }
 
 // noSecretIn looks for tokens, seeds and the token secret, or pieces of them.
-func (l *ledger) noSecretIn(t *testing.T, s *statuswire, where, text string) {
+func (l *ledger) wantNoSecretIn(t *testing.T, s *statuswire, where, text string) {
 	t.Helper()
 	secrets := slices.Clone(l.secrets)
 	for _, pattern := range []string{"*.nk", "*.secret"} {
@@ -211,16 +211,16 @@ func (l *ledger) noSecretIn(t *testing.T, s *statuswire, where, text string) {
 }
 
 // noSecrets looks into the audit, the log and, while it runs, the metrics.
-func (l *ledger) noSecrets(t *testing.T, s *statuswire, metrics string, records []auditRecord) {
+func (l *ledger) wantNoSecrets(t *testing.T, s *statuswire, metrics string, records []auditRecord) {
 	t.Helper()
 	if len(l.secrets) == 0 {
 		t.Error("no token was noted")
 	}
 	for _, r := range records {
-		l.noSecretIn(t, s, "a record", r.text)
+		l.wantNoSecretIn(t, s, "a record", r.text)
 	}
-	l.noSecretIn(t, s, "the log", s.Log())
-	l.noSecretIn(t, s, "/metrics", metrics)
+	l.wantNoSecretIn(t, s, "the log", s.Log())
+	l.wantNoSecretIn(t, s, "/metrics", metrics)
 }
 
 // metricsText is what /metrics says.
@@ -239,7 +239,7 @@ func metricsText(t testing.TB, s *statuswire) string {
 }
 
 // figures reads the samples of a text by their names with labels, as written.
-func figures(t testing.TB, text string) map[string]float64 {
+func parseMetrics(t testing.TB, text string) map[string]float64 {
 	t.Helper()
 	all := map[string]float64{}
 	for lines := bufio.NewScanner(strings.NewReader(text)); lines.Scan(); {

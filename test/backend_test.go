@@ -21,7 +21,7 @@ import (
 	"github.com/statuswire/statuswire/internal/testutil/testkit"
 )
 
-const backEndSecret = "whsec_+/8Aa/v/AGv7/wBr+/8Aa/v/AGv7/wBr+/8Aa/v/AGs="
+const backendSecret = "whsec_+/8Aa/v/AGv7/wBr+/8Aa/v/AGv7/wBr+/8Aa/v/AGs="
 
 // goImports are those of the Go that docs/how-to/external-directory.md shows.
 const goImports = `package main
@@ -43,7 +43,7 @@ import (
 `
 
 // backEnd is a team's, in one of the languages of docs/how-to/external-directory.md.
-type backEnd struct {
+type exampleBackend struct {
 	t       *testing.T
 	s       *statuswire
 	secret  string
@@ -53,7 +53,7 @@ type backEnd struct {
 }
 
 // up starts it with these members.
-func (b *backEnd) up(members string) {
+func (b *exampleBackend) start(members string) {
 	b.t.Helper()
 	log := &logtest.Log{}
 	b.process = exec.Command(b.command[0], b.command[1:]...)
@@ -63,22 +63,22 @@ func (b *backEnd) up(members string) {
 		b.t.Fatal(err)
 	}
 	b.t.Cleanup(func() {
-		b.down()
+		b.stop()
 		if b.t.Failed() {
 			b.t.Logf("log of the back end:\n%s", log)
 		}
 	})
 }
 
-func (b *backEnd) down() {
+func (b *exampleBackend) stop() {
 	_ = b.process.Process.Kill() // again does nothing
 	_ = b.process.Wait()
 }
 
 // member has the back end let a user in, by PUT, or out, by DELETE, and tell of it.
-func (b *backEnd) member(method, who string) {
+func (b *exampleBackend) changeMember(method, member string) {
 	b.t.Helper()
-	req, err := http.NewRequestWithContext(b.t.Context(), method, "http://"+b.listen+"/members/"+who, nil)
+	req, err := http.NewRequestWithContext(b.t.Context(), method, "http://"+b.listen+"/members/"+member, nil)
 	if err != nil {
 		b.t.Fatal(err)
 	}
@@ -88,29 +88,29 @@ func (b *backEnd) member(method, who string) {
 	}
 	defer resp.Body.Close()
 	if text, _ := io.ReadAll(resp.Body); resp.StatusCode != http.StatusOK {
-		b.t.Fatalf("%s %s: %s %s", method, who, resp.Status, text)
+		b.t.Fatalf("%s %s: %s %s", method, member, resp.Status, text)
 	}
 }
 
 // What docs/how-to/external-directory.md shows in Go and in Node is what answers here, and tells.
-func TestATeamsBackEndIsTheAccess(t *testing.T) {
+func TestHTTPDirectoryControlsAccess(t *testing.T) {
 	t.Parallel()
 	for _, language := range []string{"go", "js"} {
-		t.Run(language, func(t *testing.T) { testBackEnd(t, language) })
+		t.Run(language, func(t *testing.T) { testExampleBackend(t, language) })
 	}
 }
 
 // newBackEnd builds one from the page's snippet in that language. It is not started.
-func newBackEnd(t *testing.T, language string) *backEnd {
-	b := &backEnd{t: t, listen: freeAddress(t), secret: backEndSecret}
+func newExampleBackend(t *testing.T, language string) *exampleBackend {
+	b := &exampleBackend{t: t, listen: freeAddress(t), secret: backendSecret}
 	dir := t.TempDir()
 	if err := os.CopyFS(dir, os.DirFS(filepath.Join("testdata", "backend"))); err != nil {
 		t.Fatal(err)
 	}
 	writePrivate(t, dir, map[string]string{
-		"signature.mjs": shown(t, "how-to/external-directory.md", "createHmac"),
-		"signature.py":  shown(t, "how-to/external-directory.md", "def is_signed"),
-		"signature.go":  goImports + shown(t, "how-to/external-directory.md", "hmac.New(sha256.New"),
+		"signature.mjs": docCodeBlock(t, "how-to/external-directory.md", "createHmac"),
+		"signature.py":  docCodeBlock(t, "how-to/external-directory.md", "def is_signed"),
+		"signature.go":  goImports + docCodeBlock(t, "how-to/external-directory.md", "hmac.New(sha256.New"),
 	})
 	switch language {
 	case "js":
@@ -128,12 +128,12 @@ func newBackEnd(t *testing.T, language string) *backEnd {
 	return b
 }
 
-func TestSignatureSnippetsMatchTheStandardWebhooksLibrary(t *testing.T) {
+func TestSignatureSnippetsMatchStandardWebhooks(t *testing.T) {
 	t.Parallel()
 	const raw = "a secret of the team's, long enough"
 	for _, language := range []string{"go", "js", "python"} {
-		b := newBackEnd(t, language)
-		for secret, encoded := range map[string]string{backEndSecret: backEndSecret, raw: base64.StdEncoding.EncodeToString([]byte(raw))} {
+		b := newExampleBackend(t, language)
+		for secret, encoded := range map[string]string{backendSecret: backendSecret, raw: base64.StdEncoding.EncodeToString([]byte(raw))} {
 			library, err := standardwebhooks.NewWebhook(encoded)
 			if err != nil {
 				t.Fatal(err)
@@ -148,9 +148,9 @@ func TestSignatureSnippetsMatchTheStandardWebhooksLibrary(t *testing.T) {
 			t.Cleanup(receiver.Close)
 			b.secret, b.listen, b.s = secret, freeAddress(t), &statuswire{}
 			b.s.HTTP = receiver.URL
-			b.up("c1/alice")
+			b.start("c1/alice")
 			const body = `{"conversation":"c1","user":"zoë"}`
-			ask := func(signed string) int {
+			send := func(signed string) int {
 				now := time.Now()
 				signature, _ := library.Sign("msg_1", now, []byte(signed))
 				req, _ := http.NewRequest("POST", "http://"+b.listen+"/statuswire", strings.NewReader(body))
@@ -162,63 +162,63 @@ func TestSignatureSnippetsMatchTheStandardWebhooksLibrary(t *testing.T) {
 				resp.Body.Close()
 				return resp.StatusCode
 			}
-			testkit.Eventually(t, "the back end rejects a wrong signature", func() bool { return ask("{}") == http.StatusUnauthorized })
-			if got := ask(body); got != http.StatusOK {
+			testkit.Eventually(t, "the back end rejects a wrong signature", func() bool { return send("{}") == http.StatusUnauthorized })
+			if got := send(body); got != http.StatusOK {
 				t.Errorf("%s, %s: the library's signature gets %d", language, secret, got)
 			}
-			b.member("PUT", "c1/bob")
-			b.down()
+			b.changeMember("PUT", "c1/bob")
+			b.stop()
 		}
 	}
 }
 
-func testBackEnd(t *testing.T, language string) {
-	b, dir := newBackEnd(t, language), t.TempDir()
+func testExampleBackend(t *testing.T, language string) {
+	b, dir := newExampleBackend(t, language), t.TempDir()
 	put := func(name, text string) { writePrivate(t, dir, map[string]string{name: text}) }
-	put("directory.secret", backEndSecret+"\n")
+	put("directory.secret", backendSecret+"\n")
 	put("statuswire.conf", strings.NewReplacer("https://app.example.com", "http://"+b.listen,
-		"kind: http", "kind: http\n  timeout: 10s").Replace(shown(t, "how-to/external-directory.md", "kind: http"))) // a busy machine takes its time
+		"kind: http", "kind: http\n  timeout: 10s").Replace(docCodeBlock(t, "how-to/external-directory.md", "kind: http"))) // a busy machine takes its time
 	config := filepath.Join(dir, "statuswire.conf")
 	b.s = startStatuswire(t, "--config", config) // nobody is there yet
-	b.up("c1/alice c2/alice c3/bob")
-	testkit.Eventually(t, "the check is content", func() bool { return commandLine(t, b.s.Bin, "", "check", "--connect", "--config", config).code == 0 })
+	b.start("c1/alice c2/alice c3/bob")
+	testkit.Eventually(t, "the check is content", func() bool { return runCLI(t, b.s.Bin, "", "check", "--connect", "--config", config).code == 0 })
 
-	d := team{t: t, s: b.s}
-	alice := d.visitor("alice")
+	d := directoryFixture{t: t, s: b.s}
+	alice := d.connect("alice")
 	for _, subject := range []string{"status.c1.engine", "status.c2.engine"} {
-		testkit.Eventually(t, "she is let in", func() bool { return alice.sub(subject) == "" })
-		d.hears(alice, subject)
+		testkit.Eventually(t, "she is let in", func() bool { return alice.subscribe(subject) == "" })
+		d.wantDelivery(alice, subject)
 	}
-	wantIn(t, "a stranger's", alice.sub("status.c3.tool"), `"c3" is not found or not yours`)
-	b.member("PUT", "c3/alice")
-	if refused := alice.sub("status.c3.tool"); refused != "" {
+	wantContains(t, "a stranger's", alice.subscribe("status.c3.tool"), `"c3" is not found or not yours`)
+	b.changeMember("PUT", "c3/alice")
+	if refused := alice.subscribe("status.c3.tool"); refused != "" {
 		t.Errorf("let in, and told: %s", refused)
 	}
 	// The back end's answers are cached for ten minutes, so only its notification can end this.
-	b.member("PUT", "c2/alice") // changes nothing
-	d.hears(alice, "status.c2.engine")
-	b.member("DELETE", "c1/alice")
-	alice.told(`Subscription to "status.c1.engine"`, `your access to conversation "c1" has ended`)
-	d.hears(alice, "status.c2.engine") // the socket has stayed
+	b.changeMember("PUT", "c2/alice") // changes nothing
+	d.wantDelivery(alice, "status.c2.engine")
+	b.changeMember("DELETE", "c1/alice")
+	alice.wantError(`Subscription to "status.c1.engine"`, `your access to conversation "c1" has ended`)
+	d.wantDelivery(alice, "status.c2.engine") // the socket has stayed
 
-	b.down()
-	bob := d.visitor("bob")
+	b.stop()
+	bob := d.connect("bob")
 	bob.send(t, "SUB status.c3.tool 0\r\n") // waits until it can be asked
-	d.hears(alice, "status.c2.engine")
+	d.wantDelivery(alice, "status.c2.engine")
 	// One that is back before the server has asked was not away, as far as anybody can tell.
 	testkit.Eventually(t, "it is seen to be away", func() bool { return strings.Contains(metricsText(t, b.s), "\nstatuswire_directory_up 0\n") })
-	b.up("c2/alice c3/bob") // nobody tells that alice is out of c3
-	alice.told(`Subscription to "status.c3.tool"`, `your access to conversation "c3" has ended`)
-	testkit.Eventually(t, "it is asked again", func() bool { return bob.sub("status.c3.tool") == "" })
-	d.hears(alice, "status.c2.engine")
-	if log := b.s.Log(); strings.Contains(log, backEndSecret) {
+	b.start("c2/alice c3/bob") // nobody tells that alice is out of c3
+	alice.wantError(`Subscription to "status.c3.tool"`, `your access to conversation "c3" has ended`)
+	testkit.Eventually(t, "it is asked again", func() bool { return bob.subscribe("status.c3.tool") == "" })
+	d.wantDelivery(alice, "status.c2.engine")
+	if log := b.s.Log(); strings.Contains(log, backendSecret) {
 		t.Error("the log has the secret")
 	}
-	wantIn(t, "who is not the team", post(t, b.s.HTTP+"/v1/directory/changed"), "401", "signature is missing or invalid")
+	wantContains(t, "who is not the team", postEmpty(t, b.s.HTTP+"/v1/directory/changed"), "401", "signature is missing or invalid")
 }
 
 // post is the answer to an empty request.
-func post(t *testing.T, url string) string {
+func postEmpty(t *testing.T, url string) string {
 	t.Helper()
 	resp, err := http.Post(url, "application/json", strings.NewReader("{}"))
 	if err != nil {

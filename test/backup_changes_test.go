@@ -37,7 +37,7 @@ func backUpWhile(t *testing.T, s *statuswire, change func()) (path string) {
 	return path
 }
 
-func TestABackupIncludesRunsThatChangeMeanwhile(t *testing.T) {
+func TestBackupIncludesConcurrentRunChanges(t *testing.T) {
 	t.Parallel()
 	s := startWithSettings(t, "runs { text: 64MB }\nretention { max_bytes: 1MB }")
 	p := newHTTPPublisher(t, s, "c1")

@@ -19,23 +19,23 @@ import (
 )
 
 // load publishes numbered statuses, and remembers which were acknowledged.
-type load struct {
+type backgroundLoad struct {
 	stop  context.CancelFunc
-	ended sync.WaitGroup
+	done  sync.WaitGroup
 	texts []string // of those, in order; to be read behind end
 }
 
-func startLoad(t *testing.T, s *statuswire, what string) *load {
+func startLoad(t *testing.T, s *statuswire, label string) *backgroundLoad {
 	t.Helper()
 	js, err := jetstream.New(connectAs(t, s, "service"), jetstream.WithDefaultTimeout(testkit.WaitLimit))
 	if err != nil {
 		t.Fatal(err)
 	}
 	ctx, stop := context.WithCancel(t.Context())
-	l := &load{stop: stop}
-	l.ended.Go(func() {
+	l := &backgroundLoad{stop: stop}
+	l.done.Go(func() {
 		for i := 0; ctx.Err() == nil; i++ {
-			text := fmt.Sprintf("%s %d", what, i)
+			text := fmt.Sprintf("%s %d", label, i)
 			if _, err := js.Publish(t.Context(), "status.c1.engine", fmt.Appendf(nil, `{"text":%q}`, text)); err != nil {
 				t.Errorf("%s: %v", text, err)
 				return
@@ -46,30 +46,30 @@ func startLoad(t *testing.T, s *statuswire, what string) *load {
 	return l
 }
 
-func (l *load) end() []string {
+func (l *backgroundLoad) finish() []string {
 	l.stop()
-	l.ended.Wait()
+	l.done.Wait()
 	return l.texts
 }
 
 // take takes a backup while statuses are published, and returns its file. tab has heard of
 // them: it returns the id of its last event that is in the backup, for sure, and that of the
 // last one that it has seen, which the backup has not.
-func takeUnderLoad(t *testing.T, s *statuswire, tab *curl, what string) (file, seen, ahead string) {
+func backupUnderLoad(t *testing.T, s *statuswire, tab *curl, label string) (file, seen, ahead string) {
 	t.Helper()
-	l := startLoad(t, s, what)
+	l := startLoad(t, s, label)
 	for range 50 {
 		seen = tab.next()["id"]
 	}
-	file = filepath.Join(t.TempDir(), what+".backup")
+	file = filepath.Join(t.TempDir(), label+".backup")
 	if out := s.run(t, "backup", file); !strings.HasPrefix(out, "wrote "+file) {
 		t.Errorf("backup says %q", out)
 	}
-	publishTexts(t, s, "status.c1.tool", "the last of "+what)
-	all := l.end()
+	publishTexts(t, s, "status.c1.tool", "the last of "+label)
+	all := l.finish()
 	for e := tab.next(); ; e = tab.next() {
 		ahead = e["id"]
-		if text := e.text(); text == "the last of "+what {
+		if text := e.text(); text == "the last of "+label {
 			break
 		}
 	}
@@ -84,28 +84,28 @@ func takeUnderLoad(t *testing.T, s *statuswire, tab *curl, what string) (file, s
 
 // TestAnInstallationMovesToThreeNodesAndBack by backups that are taken under load. Who comes
 // back goes on where it was.
-func TestAnInstallationMovesToThreeNodesAndBack(t *testing.T) {
+func TestMigrateToClusterAndBack(t *testing.T) {
 	t.Parallel()
 	one := startStatuswire(t)
 	one.run(t, "conversation", "create", "c1", "--owner", "alice")
 	token := one.run(t, "token", "--user", "alice")
 	one.appendToRun(t, token, "a", "a")
-	file, seen, ahead := takeUnderLoad(t, one, startCurl(t, one, "c1/events", token), "one")
+	file, seen, ahead := backupUnderLoad(t, one, startCurl(t, one, "c1/events", token), "one")
 	if err := one.Stop(); err != nil {
 		t.Fatal(err)
 	}
 
-	three := startClusterOf(t, one.DataDir, 3)
+	three := startClusterWithKeys(t, one.DataDir, 3)
 	three.Nodes[0].run(t, "restore", file, "--keep-runs-open")
 	for _, n := range three.Nodes {
-		resumes(t, n.statuswire, token, seen, ahead)
+		checkResumeAfterRestore(t, n.statuswire, token, seen, ahead)
 	}
 	three.replace(t, three.Nodes[2])
-	three.Nodes[2].knows(t, token)
+	three.Nodes[2].waitForConversation(t, token)
 	three.Nodes[2].appendToRun(t, token, "b", "ab")
 	leader := three.leader(t, "STATUS")
 	tab := startCurl(t, three.others(leader)[0].statuswire, "c1/events", token)
-	file, seen, ahead = takeUnderLoad(t, three.others(leader)[1].statuswire, tab, "three")
+	file, seen, ahead = backupUnderLoad(t, three.others(leader)[1].statuswire, tab, "three")
 	for _, n := range three.Nodes {
 		n.Kill()
 	}
@@ -114,18 +114,18 @@ func TestAnInstallationMovesToThreeNodesAndBack(t *testing.T) {
 	copyKeys(t, one.DataDir, back)
 	again := startStatuswireIn(t, back)
 	again.run(t, "restore", file, "--keep-runs-open")
-	resumes(t, again, token, seen, ahead)
+	checkResumeAfterRestore(t, again, token, seen, ahead)
 	again.Kill()
 	again = startStatuswireIn(t, back)
-	resumes(t, again, token, seen, ahead)
+	checkResumeAfterRestore(t, again, token, seen, ahead)
 	again.appendToRun(t, token, "c", "abc")
 }
 
 // resumes has two tabs come back: one that has seen a part of what the backup has, and one
 // that has seen more than that. Both get what is new, and the first one what it missed.
-func resumes(t *testing.T, s *statuswire, token, seen, ahead string) {
+func checkResumeAfterRestore(t *testing.T, s *statuswire, token, seen, ahead string) {
 	t.Helper()
-	s.knows(t, token)
+	s.waitForConversation(t, token)
 	behind := startCurl(t, s, "c1/events", token, "-H", "Last-Event-ID: "+seen)
 	before := startCurl(t, s, "c1/events", token, "-H", "Last-Event-ID: "+ahead)
 	text := "new " + time.Now().String()
@@ -150,7 +150,7 @@ func resumes(t *testing.T, s *statuswire, token, seen, ahead string) {
 }
 
 // knows waits until the server has heard of the conversation: another node was told.
-func (s *statuswire) knows(t *testing.T, token string) {
+func (s *statuswire) waitForConversation(t *testing.T, token string) {
 	t.Helper()
 	for deadline := time.Now().Add(testkit.WaitLimit); time.Now().Before(deadline); time.Sleep(20 * time.Millisecond) {
 		req, err := http.NewRequestWithContext(t.Context(), http.MethodGet, s.HTTP+"/v1/conversations/c1/history?limit=1", nil)
@@ -171,26 +171,26 @@ func (s *statuswire) knows(t *testing.T, token string) {
 }
 
 // replace has a node go for good, and an empty one with another name take its place.
-func (c *cluster) replace(t *testing.T, gone *clusterNode) {
+func (c *cluster) replace(t *testing.T, old *clusterNode) {
 	t.Helper()
-	by := c.others(gone)[0]
-	remove := func() result { return by.command(t, "", "node", "remove", gone.Name) }
-	if r := remove(); r.code != 1 || !strings.Contains(r.err, gone.Name+": the node is still running: shut it down") {
+	peer := c.others(old)[0]
+	remove := func() cliResult { return peer.command(t, "", "node", "remove", old.Name) }
+	if r := remove(); r.code != 1 || !strings.Contains(r.err, old.Name+": the node is still running: shut it down") {
 		t.Errorf("while it runs: %+v", r)
 	}
-	gone.Kill()
+	old.Kill()
 	for r := remove(); r.code != 0; r = remove() { // it is missed in a moment
 		if !strings.Contains(r.err, "is still running") {
 			t.Fatalf("when it is gone: %+v", r)
 		}
 	}
-	i := slices.Index(c.Nodes, gone)
+	i := slices.Index(c.Nodes, old)
 	c.Nodes = slices.Delete(c.Nodes, i, i+1)
-	fresh := c.join(t, gone.Name+"b", c.routes[i])
-	if err := fresh.ready(); err != nil {
+	fresh := c.join(t, old.Name+"b", c.routes[i])
+	if err := fresh.waitReady(); err != nil {
 		t.Fatal(err)
 	}
-	js, err := jetstream.New(connectAs(t, by.statuswire, "operator"))
+	js, err := jetstream.New(connectAs(t, peer.statuswire, "operator"))
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -28,26 +28,26 @@ func TestKeyCommandsCreateAndRotateTokens(t *testing.T) {
 	}
 	operator, service := fileToken("operator"), fileToken("service")
 
-	var made struct {
+	var created struct {
 		Name, Role, Token string
 		Categories        []string
 	}
 	out := s.run(t, "key", "create", "ci", "--role", "service", "--category", "engine", "--bearer", "--json")
-	if err := json.Unmarshal([]byte(out), &made); err != nil || made.Name != "ci" || len(made.Categories) != 1 || !strings.HasPrefix(made.Token, "swk_ci_") {
+	if err := json.Unmarshal([]byte(out), &created); err != nil || created.Name != "ci" || len(created.Categories) != 1 || !strings.HasPrefix(created.Token, "swk_ci_") {
 		t.Fatalf("key create --bearer --json: %s, %v", out, err)
 	}
 	if files, _ := filepath.Glob(filepath.Join(dir, "keys", "ci*")); len(files) > 0 {
 		t.Errorf("a bearer key has files: %v", files)
 	}
 	rotated := s.run(t, "key", "rotate", "ci")
-	if name, _ := keys.TokenName(rotated); name != "ci" || rotated == made.Token {
+	if name, _ := keys.TokenName(rotated); name != "ci" || rotated == created.Token {
 		t.Errorf("key rotate printed %q", rotated)
 	}
 	fresh := s.run(t, "key", "rotate", "service")
 	if fresh == service || fileToken("service") != fresh || fileToken("operator") != operator {
 		t.Error("key rotate service must replace service.token alone")
 	}
-	s.wantAct(t, "token rotated: service")
+	s.wantAdminAudit(t, "token rotated: service")
 
 	s.run(t, "key", "create", "backend", "--role", "manager")
 	s.run(t, "conversation", "create", "c1", "--owner", "alice", "--as", "backend")

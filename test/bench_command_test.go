@@ -16,7 +16,7 @@ import (
 	"github.com/statuswire/statuswire/internal/testutil/testkit"
 )
 
-func TestBenchLoadsAServerAndLeavesNothingBehind(t *testing.T) {
+func TestBenchRunsAndCleansUp(t *testing.T) {
 	t.Parallel()
 	config := filepath.Join(t.TempDir(), "statuswire.conf")
 	if err := os.WriteFile(config, []byte("limits { connections_per_address: 30 }"), 0o600); err != nil {
@@ -27,7 +27,7 @@ func TestBenchLoadsAServerAndLeavesNothingBehind(t *testing.T) {
 	command := func(args ...string) *exec.Cmd {
 		return exec.CommandContext(t.Context(), s.Bin, append([]string{"bench"}, args...)...)
 	}
-	onlyKeptIsLeft := func() {
+	wantCleanedUp := func() {
 		t.Helper()
 		if list := s.run(t, "conversation", "list", "--json"); strings.Count(list, `"id"`) != 1 || !strings.Contains(list, `"kept"`) {
 			t.Fatalf("conversations afterwards: %s", list)
@@ -72,21 +72,21 @@ func TestBenchLoadsAServerAndLeavesNothingBehind(t *testing.T) {
 		if r.Published != c.published || r.Delivered != c.delivered || !r.Clean() || r.Duplicates != 0 || r.Latency.P50 <= 0 || r.Latency.Max < r.Latency.P50 {
 			t.Errorf("%s: %s", c.scenario, out)
 		}
-		onlyKeptIsLeft()
+		wantCleanedUp()
 	}
 
 	out, err := command(append([]string{"--sockets", "40"}, local...)...).CombinedOutput()
 	if err == nil || !strings.Contains(string(out), "limits.connections_per_address") {
 		t.Errorf("more sockets than the server allows: %v: %s", err, out)
 	}
-	onlyKeptIsLeft()
+	wantCleanedUp()
 
 	long := []string{"--sockets", "2", "--rate", "10", "--duration", "1h"}
 	out, err = command(append(long, withKey("team", "team-")...)...).CombinedOutput()
 	if err == nil || !strings.Contains(string(out), "the service key may not publish") {
 		t.Errorf("a key for other conversations: %v: %s", err, out)
 	}
-	onlyKeptIsLeft()
+	wantCleanedUp()
 
 	for _, sig := range []os.Signal{os.Interrupt, syscall.SIGHUP} {
 		cmd := command(append(long, local...)...)
@@ -103,7 +103,7 @@ func TestBenchLoadsAServerAndLeavesNothingBehind(t *testing.T) {
 		if _ = cmd.Wait(); cmd.ProcessState.ExitCode() != 1 {
 			t.Errorf("after %v: %v", sig, cmd.ProcessState)
 		}
-		onlyKeptIsLeft()
+		wantCleanedUp()
 	}
 }
 

@@ -22,22 +22,22 @@ type chaosLog struct {
 	ready      map[string]bool
 	reconnects int
 
-	courses map[string]*course
-	latest  map[string]time.Time // client → its last status
-	silence time.Duration        // the longest of any client between two
+	timelines map[string]*timeline
+	latest    map[string]time.Time // client → its last status
+	silence   time.Duration        // the longest of any client between two
 }
 
 func newChaosLog(clients []*chaosClient) *chaosLog {
-	l := &chaosLog{clients: map[string]*chaosClient{}, newest: map[string]map[string]uint64{}, ready: map[string]bool{}, latest: map[string]time.Time{}, courses: map[string]*course{}}
+	l := &chaosLog{clients: map[string]*chaosClient{}, newest: map[string]map[string]uint64{}, ready: map[string]bool{}, latest: map[string]time.Time{}, timelines: map[string]*timeline{}}
 	for _, c := range clients {
 		c.got, c.gaps = map[string][]arrival{}, map[string]uint64{}
-		l.clients[c.name], l.newest[c.name], l.courses[c.name] = c, map[string]uint64{}, &course{}
+		l.clients[c.name], l.newest[c.name], l.timelines[c.name] = c, map[string]uint64{}, &timeline{}
 	}
 	return l
 }
 
 // said is one thing that a client tells: a status, a gap, or one of the rest.
-type said struct {
+type clientReport struct {
 	Client      string `json:"client"`
 	Subject     string `json:"subject"`
 	N           uint64 `json:"n"`
@@ -45,23 +45,23 @@ type said struct {
 	First       uint64 `json:"first"` // of a gap: the first sequence that can be had
 	Ready       bool   `json:"ready"`
 	Reconnected bool   `json:"reconnected"`
-	Wrong       string `json:"wrong"`
+	Violation   string `json:"wrong"`
 }
 
-func (l *chaosLog) add(s said) error {
+func (l *chaosLog) add(s clientReport) error {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	c := l.clients[s.Client]
 	switch {
 	case c == nil:
 		return fmt.Errorf("there is no client %q", s.Client)
-	case s.Wrong != "":
-		c.wrong = append(c.wrong, s.Wrong)
+	case s.Violation != "":
+		c.errors = append(c.errors, s.Violation)
 	case s.Ready:
 		l.ready[s.Client] = true
 	case s.Reconnected:
 		l.reconnects++
-		l.courses[s.Client].cameBack()
+		l.timelines[s.Client].addReconnect()
 	case s.First > 0:
 		c.gaps[s.Subject] = max(c.gaps[s.Subject], s.First)
 	default:
@@ -72,7 +72,7 @@ func (l *chaosLog) add(s said) error {
 		l.latest[s.Client] = now
 		c.got[s.Subject] = append(c.got[s.Subject], arrival{n: s.N, seq: s.Seq})
 		if newest := l.newest[s.Client][s.Subject]; s.N > newest+1 {
-			l.courses[s.Client].leapt(s.Subject, newest, s.N)
+			l.timelines[s.Client].addSkip(s.Subject, newest, s.N)
 		}
 		l.newest[s.Client][s.Subject] = max(l.newest[s.Client][s.Subject], s.N)
 	}
@@ -80,7 +80,7 @@ func (l *chaosLog) add(s said) error {
 }
 
 // restart begins to measure silence anew.
-func (l *chaosLog) restart() {
+func (l *chaosLog) resetSilence() {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	l.silence = 0
@@ -100,7 +100,7 @@ func (l *chaosLog) allReady() bool {
 
 // behind are the clients that have neither got the last status of each of their subjects
 // nor been told that it is gone, each with such a subject.
-func (l *chaosLog) behind(acked map[string][]uint64) (all []string) {
+func (l *chaosLog) lagging(acked map[string][]uint64) (all []string) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	for name, c := range l.clients {
@@ -116,11 +116,11 @@ func (l *chaosLog) behind(acked map[string][]uint64) (all []string) {
 }
 
 // wrong is what the clients have been told, of refusals for instance.
-func (l *chaosLog) wrong() (all []string) {
+func (l *chaosLog) clientErrors() (all []string) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	for name, c := range l.clients {
-		for _, text := range c.wrong {
+		for _, text := range c.errors {
 			all = append(all, name+": "+text)
 		}
 	}
@@ -157,7 +157,7 @@ func startNodeClients(t *testing.T, log *chaosLog, program, url string, clients 
 func readClients(from io.Reader, log *chaosLog) error {
 	lines := bufio.NewScanner(from)
 	for lines.Scan() {
-		var s said
+		var s clientReport
 		if err := json.Unmarshal(lines.Bytes(), &s); err != nil {
 			return fmt.Errorf("%q: %w", lines.Text(), err)
 		}

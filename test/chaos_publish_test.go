@@ -26,26 +26,26 @@ import (
 // subject from 1, publishes the next one only when the last is acknowledged, and
 // tries with the same Nats-Msg-Id until then.
 type chaosPublisher struct {
-	js       jetstream.JetStream
-	subjects map[string][]string // by conversation
-	rate     float64             // statuses a second of each conversation
-	again    float64             // share that is published twice on purpose
-	seed     uint64
-	padding  int // bytes that a status has besides
+	js          jetstream.JetStream
+	subjects    map[string][]string // by conversation
+	rate        float64             // statuses a second of each conversation
+	repeatRatio float64             // share that is published twice on purpose
+	seed        uint64
+	padding     int // bytes that a status has besides
 
 	published  atomic.Int64 // acknowledged statuses
 	retries    atomic.Int64 // publishes again because nothing came back
 	repeats    atomic.Int64 // publishes again on purpose
 	duplicates atomic.Int64 // acknowledgements that said so
 
-	mu    sync.Mutex          // guards what follows
-	acked map[string][]uint64 // the sequences of each subject, in the order of their numbers
-	wrong []string
-	took  []time.Duration // until an acknowledgement came, retries included
+	mu       sync.Mutex          // guards what follows
+	acked    map[string][]uint64 // the sequences of each subject, in the order of their numbers
+	faults   []string
+	ackTimes []time.Duration // until an acknowledgement came, retries included
 }
 
 // ackPatience is how long a publish waits for its acknowledgement.
-const ackPatience = time.Second
+const ackTimeout = time.Second
 
 func newChaosPublisher(t *testing.T, s *statuswire, url string, subjects map[string][]string) *chaosPublisher {
 	t.Helper()
@@ -70,30 +70,30 @@ func newChaosPublisher(t *testing.T, s *statuswire, url string, subjects map[str
 // run publishes at the rate until ctx ends, makes up for what an outage has held
 // up, and returns when everything is acknowledged; or when giveUp ends, with an
 // error.
-func (p *chaosPublisher) run(ctx, giveUp context.Context) error {
+func (p *chaosPublisher) run(ctx, abortCtx context.Context) error {
 	var all sync.WaitGroup
 	for i, conversation := range slices.Sorted(maps.Keys(p.subjects)) {
 		random := rand.New(rand.NewPCG(p.seed, uint64(i)))
-		all.Go(func() { p.publish(ctx, giveUp, random, p.subjects[conversation]) })
+		all.Go(func() { p.publish(ctx, abortCtx, random, p.subjects[conversation]) })
 	}
 	all.Wait()
-	return giveUp.Err()
+	return abortCtx.Err()
 }
 
 // publish is the publisher of one conversation.
-func (p *chaosPublisher) publish(ctx, giveUp context.Context, random *rand.Rand, subjects []string) {
+func (p *chaosPublisher) publish(ctx, abortCtx context.Context, random *rand.Rand, subjects []string) {
 	tick := time.NewTicker(time.Duration(float64(time.Second) / p.rate))
 	defer tick.Stop()
-	began := time.Now()
-	for made := 0; ; made++ {
-		for float64(made) >= time.Since(began).Seconds()*p.rate {
+	start := time.Now()
+	for count := 0; ; count++ {
+		for float64(count) >= time.Since(start).Seconds()*p.rate {
 			select {
 			case <-tick.C:
 			case <-ctx.Done():
 				return
 			}
 		}
-		if ctx.Err() != nil || !p.next(giveUp, random, subjects[random.IntN(len(subjects))]) {
+		if ctx.Err() != nil || !p.publishNext(abortCtx, random, subjects[random.IntN(len(subjects))]) {
 			return
 		}
 	}
@@ -101,43 +101,43 @@ func (p *chaosPublisher) publish(ctx, giveUp context.Context, random *rand.Rand,
 
 // next publishes one status of the subject until it is acknowledged. Some are
 // published twice: as if the first acknowledgement were lost, or by mistake.
-func (p *chaosPublisher) next(giveUp context.Context, random *rand.Rand, subject string) bool {
+func (p *chaosPublisher) publishNext(abortCtx context.Context, random *rand.Rand, subject string) bool {
 	p.mu.Lock()
 	n := len(p.acked[subject]) + 1
 	p.mu.Unlock()
-	twice, unheard := random.Float64() < p.again, random.IntN(2) == 0
+	twice, ackLost := random.Float64() < p.repeatRatio, random.IntN(2) == 0
 	if twice {
 		p.repeats.Add(1)
-		if unheard {
-			_ = p.js.Conn().PublishMsg(p.numbered(subject, n)) // the next attempt tells
+		if ackLost {
+			_ = p.js.Conn().PublishMsg(p.message(subject, n)) // the next attempt tells
 		}
 	}
-	begun := time.Now()
-	ack := p.once(giveUp, subject, n)
+	start := time.Now()
+	ack := p.tryPublish(abortCtx, subject, n)
 	for ack == nil {
-		if giveUp.Err() != nil {
+		if abortCtx.Err() != nil {
 			return false
 		}
 		p.retries.Add(1)
-		ack = p.once(giveUp, subject, n)
+		ack = p.tryPublish(abortCtx, subject, n)
 	}
 	p.mu.Lock()
-	p.took = append(p.took, time.Since(begun))
+	p.ackTimes = append(p.ackTimes, time.Since(start))
 	p.acked[subject] = append(p.acked[subject], ack.Sequence)
 	p.mu.Unlock()
 	p.published.Add(1)
 
-	if !twice || unheard {
+	if !twice || ackLost {
 		return true
 	}
-	if second := p.once(giveUp, subject, n); second != nil && (!second.Duplicate || second.Sequence != ack.Sequence) {
+	if second := p.tryPublish(abortCtx, subject, n); second != nil && (!second.Duplicate || second.Sequence != ack.Sequence) {
 		p.fault("%s %d was stored as %d and, with the same id, again as %d", subject, n, ack.Sequence, second.Sequence)
 	}
 	return true
 }
 
 // numbered is status n of a subject, with n as its Nats-Msg-Id.
-func (p *chaosPublisher) numbered(subject string, n int) *nats.Msg {
+func (p *chaosPublisher) message(subject string, n int) *nats.Msg {
 	m := nats.NewMsg(subject)
 	m.Header.Set(nats.MsgIdHdr, fmt.Sprint(n))
 	m.Data = fmt.Appendf(nil, `{"text":"step %d of something that takes a while","metadata":{"n":%d,"padding":%q}}`, n, n, strings.Repeat("-", p.padding))
@@ -147,15 +147,15 @@ func (p *chaosPublisher) numbered(subject string, n int) *nats.Msg {
 func (p *chaosPublisher) fault(format string, args ...any) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	p.wrong = append(p.wrong, fmt.Sprintf(format, args...))
+	p.faults = append(p.faults, fmt.Sprintf(format, args...))
 }
 
 // once publishes and is nil when no acknowledgement came. A refusal is wrong:
 // nothing that the publisher sends deserves one.
-func (p *chaosPublisher) once(giveUp context.Context, subject string, n int) *jetstream.PubAck {
-	ctx, cancel := context.WithTimeout(giveUp, ackPatience)
+func (p *chaosPublisher) tryPublish(abortCtx context.Context, subject string, n int) *jetstream.PubAck {
+	ctx, cancel := context.WithTimeout(abortCtx, ackTimeout)
 	defer cancel()
-	ack, err := p.js.PublishMsg(ctx, p.numbered(subject, n), jetstream.WithRetryAttempts(0))
+	ack, err := p.js.PublishMsg(ctx, p.message(subject, n), jetstream.WithRetryAttempts(0))
 	if err == nil {
 		if ack.Duplicate {
 			p.duplicates.Add(1)
@@ -171,32 +171,32 @@ func (p *chaosPublisher) once(giveUp context.Context, subject string, n int) *je
 		defer pause.Stop()
 		select {
 		case <-pause.C:
-		case <-giveUp.Done():
+		case <-abortCtx.Done():
 		}
 	}
 	return nil
 }
 
 // forgetTimes begins anew what times tells.
-func (p *chaosPublisher) forgetTimes() {
+func (p *chaosPublisher) resetAckTimes() {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	p.took = nil
+	p.ackTimes = nil
 }
 
 // times is within which time 99 of 100 statuses were acknowledged, and all.
-func (p *chaosPublisher) times() (usual, slowest time.Duration) {
+func (p *chaosPublisher) ackLatency() (p99, slowest time.Duration) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	if len(p.took) == 0 {
+	if len(p.ackTimes) == 0 {
 		return 0, 0
 	}
-	slices.Sort(p.took)
-	return p.took[len(p.took)*99/100].Round(time.Millisecond), p.took[len(p.took)-1].Round(time.Millisecond)
+	slices.Sort(p.ackTimes)
+	return p.ackTimes[len(p.ackTimes)*99/100].Round(time.Millisecond), p.ackTimes[len(p.ackTimes)-1].Round(time.Millisecond)
 }
 
 // log is a copy of what has been acknowledged so far.
-func (p *chaosPublisher) log() map[string][]uint64 {
+func (p *chaosPublisher) ackedSnapshot() map[string][]uint64 {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	acked := map[string][]uint64{}

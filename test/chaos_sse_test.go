@@ -21,10 +21,10 @@ type sseClient struct {
 	url          string // of the events
 	token        string
 	conversation string
-	silence      time.Duration // without a byte the connection is given up
+	idleTimeout  time.Duration // without a byte the connection is given up
 	log          *chaosLog
 	subjects     []string
-	forgetful    bool // the server does not keep everything
+	expectGaps   bool // the server does not keep everything
 
 	lastID string
 }
@@ -37,7 +37,7 @@ func (c *sseClient) run(ctx context.Context) {
 	c.lastID = "0" // from the beginning: the first connection may be cut before its first event
 	for first := true; ; first = false {
 		if !first {
-			c.tell(said{Reconnected: true})
+			c.report(clientReport{Reconnected: true})
 		}
 		c.connect(ctx)
 		pause := time.NewTimer(sseRetry)
@@ -54,11 +54,11 @@ func (c *sseClient) run(ctx context.Context) {
 func (c *sseClient) connect(ctx context.Context) {
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
-	quiet := time.AfterFunc(c.silence, cancel)
-	defer quiet.Stop()
+	idleTimer := time.AfterFunc(c.idleTimeout, cancel)
+	defer idleTimer.Stop()
 	req, err := http.NewRequestWithContext(ctx, http.MethodGet, c.url, nil)
 	if err != nil {
-		c.wrong("%v", err)
+		c.reportError("%v", err)
 		return
 	}
 	req.Header.Set("Authorization", "Bearer "+c.token)
@@ -72,14 +72,14 @@ func (c *sseClient) connect(ctx context.Context) {
 	defer res.Body.Close()
 	if res.StatusCode != http.StatusOK {
 		if res.StatusCode < http.StatusInternalServerError {
-			c.wrong("HTTP %s", res.Status)
+			c.reportError("HTTP %s", res.Status)
 		}
 		return
 	}
-	c.tell(said{Ready: true})
+	c.report(clientReport{Ready: true})
 	var id, event, data string
 	for lines := bufio.NewScanner(res.Body); lines.Scan(); {
-		quiet.Reset(c.silence)
+		idleTimer.Reset(c.idleTimeout)
 		field, value, _ := strings.Cut(lines.Text(), ":")
 		value = strings.TrimPrefix(value, " ")
 		switch field {
@@ -91,14 +91,14 @@ func (c *sseClient) connect(ctx context.Context) {
 			data = value
 		case "": // the end of an event, or a comment
 			if lines.Text() == "" && data != "" {
-				c.event(id, event, data)
+				c.handleEvent(id, event, data)
 				id, event, data = "", "", ""
 			}
 		}
 	}
 }
 
-func (c *sseClient) event(id, event, data string) {
+func (c *sseClient) handleEvent(id, event, data string) {
 	switch event {
 	case "status":
 		var s struct {
@@ -108,35 +108,35 @@ func (c *sseClient) event(id, event, data string) {
 		number, _, _ := strings.Cut(id, "-")
 		seq, err := strconv.ParseUint(number, 10, 64)
 		if err := cmp.Or(err, json.Unmarshal([]byte(data), &s)); err != nil {
-			c.wrong("event %q %s: %v", id, data, err)
+			c.reportError("event %q %s: %v", id, data, err)
 			return
 		}
 		c.lastID = id
-		c.tell(said{Subject: "status." + c.conversation + "." + s.Category, N: s.Metadata.N, Seq: seq})
+		c.report(clientReport{Subject: "status." + c.conversation + "." + s.Category, N: s.Metadata.N, Seq: seq})
 	case "truncated":
 		var gap struct {
 			First uint64 `json:"first_seq"`
 		}
-		if err := json.Unmarshal([]byte(data), &gap); err != nil || !c.forgetful {
-			c.wrong("truncated: %s", data)
+		if err := json.Unmarshal([]byte(data), &gap); err != nil || !c.expectGaps {
+			c.reportError("truncated: %s", data)
 			return
 		}
 		for _, subject := range c.subjects {
-			c.tell(said{Subject: subject, First: gap.First})
+			c.report(clientReport{Subject: subject, First: gap.First})
 		}
 	case "error":
 		var refusal struct{ Error struct{ Code int } }
 		if err := json.Unmarshal([]byte(data), &refusal); err != nil || refusal.Error.Code < http.StatusInternalServerError {
-			c.wrong("error: %s", data)
+			c.reportError("error: %s", data)
 		}
 	}
 }
 
-func (c *sseClient) wrong(format string, args ...any) {
-	c.tell(said{Wrong: fmt.Sprintf(format, args...)})
+func (c *sseClient) reportError(format string, args ...any) {
+	c.report(clientReport{Violation: fmt.Sprintf(format, args...)})
 }
 
-func (c *sseClient) tell(s said) {
+func (c *sseClient) report(s clientReport) {
 	s.Client = c.name
 	c.log.add(s) // the name is the log's own
 }

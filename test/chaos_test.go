@@ -26,45 +26,45 @@ var (
 )
 
 // chaosForm is how much of it there is.
-type chaosForm struct {
-	time                                 time.Duration // of the faults
-	conversations                        int
-	rate                                 float64 // statuses a second, of all conversations together
-	ours, core, ws, sse                  int     // clients of each kind
-	faultEvery, publisherEvery, endEvery time.Duration
-	stall                                time.Duration // the longest
-	settle                               time.Duration // until all must have everything
-	quick                                bool          // all our clients try sooner than by default; else every second one
-	padding                              int           // bytes that each status has besides
-	retention                            string        // the block of the configuration; "" keeps everything
-	keep                                 bool          // links: keep
-	resume                               string        // the same; "" is the default
-	nodes                                int           // of a cluster; 0 for one server alone
+type chaosProfile struct {
+	duration                                                     time.Duration // of the faults
+	conversations                                                int
+	rate                                                         float64 // statuses a second, of all conversations together
+	statuswireClients, coreClients, wsClients, sseClients        int     // clients of each kind
+	clientFaultInterval, publisherFaultInterval, restartInterval time.Duration
+	maxStall                                                     time.Duration // the longest
+	settleTimeout                                                time.Duration // until all must have everything
+	quick                                                        bool          // all our clients try sooner than by default; else every second one
+	padding                                                      int           // bytes that each status has besides
+	retention                                                    string        // the block of the configuration; "" keeps everything
+	keepLinks                                                    bool          // links: keep
+	resume                                                       string        // the same; "" is the default
+	nodes                                                        int           // of a cluster; 0 for one server alone
 }
 
 var (
-	chaosShort = chaosForm{
-		time: 20 * time.Second, conversations: 6, rate: 60, ours: 8, core: 4, ws: 4, sse: 3, quick: true,
-		faultEvery: 500 * time.Millisecond, publisherEvery: 2 * time.Second, endEvery: 6 * time.Second,
-		stall: 5 * time.Second, settle: 2 * time.Minute,
+	chaosShort = chaosProfile{
+		duration: 20 * time.Second, conversations: 6, rate: 60, statuswireClients: 8, coreClients: 4, wsClients: 4, sseClients: 3, quick: true,
+		clientFaultInterval: 500 * time.Millisecond, publisherFaultInterval: 2 * time.Second, restartInterval: 6 * time.Second,
+		maxStall: 5 * time.Second, settleTimeout: 2 * time.Minute,
 	}
 	// chaosForgetful keeps some four seconds of what is published, less than many a
 	// client is away.
-	chaosForgetful = chaosForm{
-		time: 20 * time.Second, conversations: 6, rate: 60, ours: 8, core: 4, ws: 4, sse: 3, quick: true,
-		faultEvery: 500 * time.Millisecond, publisherEvery: 2 * time.Second, endEvery: 8 * time.Second,
-		stall: 15 * time.Second, settle: 2 * time.Minute,
-		padding: 4 << 10, retention: "retention { max_bytes: 1MB }\n", keep: true,
+	chaosLowRetention = chaosProfile{
+		duration: 20 * time.Second, conversations: 6, rate: 60, statuswireClients: 8, coreClients: 4, wsClients: 4, sseClients: 3, quick: true,
+		clientFaultInterval: 500 * time.Millisecond, publisherFaultInterval: 2 * time.Second, restartInterval: 8 * time.Second,
+		maxStall: 15 * time.Second, settleTimeout: 2 * time.Minute,
+		padding: 4 << 10, retention: "retention { max_bytes: 1MB }\n", keepLinks: true,
 	}
-	chaosLong = chaosForm{
-		time: 5 * time.Minute, conversations: 20, rate: 200, ours: 50, core: 25, ws: 25, sse: 10,
-		faultEvery: 250 * time.Millisecond, publisherEvery: 5 * time.Second, endEvery: 25 * time.Second,
-		stall: 20 * time.Second, settle: 2 * time.Minute,
+	chaosLong = chaosProfile{
+		duration: 5 * time.Minute, conversations: 20, rate: 200, statuswireClients: 50, coreClients: 25, wsClients: 25, sseClients: 10,
+		clientFaultInterval: 250 * time.Millisecond, publisherFaultInterval: 5 * time.Second, restartInterval: 25 * time.Second,
+		maxStall: 20 * time.Second, settleTimeout: 2 * time.Minute,
 	}
 )
 
-func (f chaosForm) links() string {
-	if f.keep || *chaosKeep {
+func (f chaosProfile) links() string {
+	if f.keepLinks || *chaosKeep {
 		return "links: keep\n"
 	}
 	return ""
@@ -88,64 +88,64 @@ shutdown { drain: 15s, close_spread: 1s }
 
 // chaosSilence is how long a reader of events waits for a byte: two of the
 // keepalive's intervals and a little.
-const chaosSilence = 12 * time.Second
+const chaosIdleTimeout = 12 * time.Second
 
 // TestChaos breaks everything that can break between publishers and browsers, and
 // then compares what each browser got with what was acknowledged. `make test-chaos`
 // runs the long form.
 func TestChaos(t *testing.T) {
-	form := chaosShort
+	profile := chaosShort
 	if *chaosFull {
-		form = chaosLong
+		profile = chaosLong
 	}
-	runChaos(t, form)
+	runChaos(t, profile)
 }
 
 // TestChaosWithLittleRetention drops statuses while clients are away: what they do
 // not get, they must have been told of.
-func TestChaosWithLittleRetention(t *testing.T) { runChaos(t, chaosForgetful) }
+func TestChaosWithLittleRetention(t *testing.T) { runChaos(t, chaosLowRetention) }
 
 // TestChaosWithLittleMemory serves who comes back from memory now and then: of each
 // subject one or two statuses are in it at a time, or what all have fits for a moment.
-func TestChaosWithLittleMemory(t *testing.T) {
+func TestChaosWithSmallReplayCache(t *testing.T) {
 	t.Parallel()
-	for _, tail := range []string{"1KB", "24KB"} {
-		t.Run(tail, func(t *testing.T) {
-			form := chaosShort
-			form.time, form.resume = 10*time.Second, "\nresume { tail: "+tail+" }\n"
-			runChaos(t, form)
+	for _, cacheSize := range []string{"1KB", "24KB"} {
+		t.Run(cacheSize, func(t *testing.T) {
+			profile := chaosShort
+			profile.duration, profile.resume = 10*time.Second, "\nresume { tail: "+cacheSize+" }\n"
+			runChaos(t, profile)
 		})
 	}
 }
 
-func runChaos(t *testing.T, form chaosForm) {
+func runChaos(t *testing.T, profile chaosProfile) {
 	t.Parallel()
-	form.time = cmp.Or(*chaosTime, form.time)
+	profile.duration = cmp.Or(*chaosTime, profile.duration)
 	seed := *chaosSeed
 	for seed == 0 {
 		seed = rand.Uint64()
 	}
 	t.Logf("seed %d; the same again: -chaos.seed %d", seed, seed)
-	c := newChaos(t, form, seed)
+	c := newChaos(t, profile, seed)
 	c.waitUntil("every client is subscribed", testkit.WaitLimit, c.log.allReady)
-	c.breakEverything()
-	c.compare()
+	c.injectFaults()
+	c.verify()
 }
 
 // chaos is one run.
-type chaos struct {
-	t      *testing.T
-	form   chaosForm
-	seed   uint64
-	random *rand.Rand // the test's own goroutine alone
+type chaosRun struct {
+	t       *testing.T
+	profile chaosProfile
+	seed    uint64
+	random  *rand.Rand // the test's own goroutine alone
 
 	config, dataDir string
-	server          *statuswire // the one that runs; of a cluster the first one that ran
-	servers         int         // so far
-	cluster         *cluster    // nil for one server alone
-	routes          []*network  // one in front of each of its nodes
-	browsers        *network
-	services        *network
+	server          *statuswire   // the one that runs; of a cluster the first one that ran
+	servers         int           // so far
+	cluster         *cluster      // nil for one server alone
+	routes          []*faultProxy // one in front of each of its nodes
+	clientProxy     *faultProxy
+	serviceProxy    *faultProxy
 	publisher       *chaosPublisher
 	clients         []*chaosClient
 	kinds           map[string]int // of clients: how many
@@ -153,13 +153,13 @@ type chaos struct {
 
 	mu     sync.Mutex     // guards what follows
 	faults map[string]int // by kind
-	events []event        // what happened to the nodes of a cluster
+	events []chaosEvent   // what happened to the nodes of a cluster
 }
 
-func newChaos(t *testing.T, form chaosForm, seed uint64) *chaos {
-	c := &chaos{t: t, form: form, seed: seed, random: rand.New(rand.NewPCG(seed, 1<<32)), faults: map[string]int{}, kinds: map[string]int{},
-		config: writeConfig(t, chaosConfig+form.retention+form.resume+form.links()), dataDir: t.TempDir(), browsers: startNetwork(t), services: startNetwork(t)}
-	if form.nodes > 0 {
+func newChaos(t *testing.T, profile chaosProfile, seed uint64) *chaosRun {
+	c := &chaosRun{t: t, profile: profile, seed: seed, random: rand.New(rand.NewPCG(seed, 1<<32)), faults: map[string]int{}, kinds: map[string]int{},
+		config: writeConfig(t, chaosConfig+profile.retention+profile.resume+profile.links()), dataDir: t.TempDir(), clientProxy: startProxy(t), serviceProxy: startProxy(t)}
+	if profile.nodes > 0 {
 		c.startNodes()
 	} else {
 		c.startServer()
@@ -170,7 +170,7 @@ func newChaos(t *testing.T, form chaosForm, seed uint64) *chaos {
 	for i := range 10 {
 		users = append(users, fmt.Sprintf("user%d", i))
 	}
-	for i := range form.conversations {
+	for i := range profile.conversations {
 		id := fmt.Sprintf("c%d", i)
 		args := []string{"conversation", "create", id, "--owner", "owner"}
 		for _, user := range users {
@@ -181,17 +181,17 @@ func newChaos(t *testing.T, form chaosForm, seed uint64) *chaos {
 			subjects[id] = append(subjects[id], "status."+id+"."+category)
 		}
 	}
-	c.publisher = newChaosPublisher(t, c.server, "nats://"+c.services.address(), subjects)
-	c.publisher.rate = form.rate / float64(form.conversations)
-	c.publisher.again = 0.03
+	c.publisher = newChaosPublisher(t, c.server, "nats://"+c.serviceProxy.address(), subjects)
+	c.publisher.rate = profile.rate / float64(profile.conversations)
+	c.publisher.repeatRatio = 0.03
 	c.publisher.seed = seed
-	c.publisher.padding = form.padding
+	c.publisher.padding = profile.padding
 	c.startClients(users)
 	return c
 }
 
 // startServer starts the first server, or the next one.
-func (c *chaos) startServer() {
+func (c *chaosRun) startServer() {
 	s := launch(c.t, c.dataDir, "--config", c.config)
 	c.servers++
 	number := c.servers
@@ -202,38 +202,38 @@ func (c *chaos) startServer() {
 		}
 	})
 	c.server = s
-	if err := s.ready(); err != nil {
+	if err := s.waitReady(); err != nil {
 		c.t.Fatal(err)
 	}
-	c.browsers.setTarget(strings.TrimPrefix(s.HTTP, "http://"))
-	c.services.setTarget(strings.TrimPrefix(s.NATS, "nats://"))
+	c.clientProxy.setTarget(strings.TrimPrefix(s.HTTP, "http://"))
+	c.serviceProxy.setTarget(strings.TrimPrefix(s.NATS, "nats://"))
 }
 
-func (c *chaos) startClients(users []string) {
+func (c *chaosRun) startClients(users []string) {
 	var tokens []string
 	for _, user := range users { // who stays longer than a run
-		tokens = append(tokens, c.server.run(c.t, "token", "--user", user, "--ttl", (c.form.time+time.Hour).String()))
+		tokens = append(tokens, c.server.run(c.t, "token", "--user", user, "--ttl", (c.profile.duration+time.Hour).String()))
 	}
 	token := func() string { return tokens[c.random.IntN(len(tokens))] }
-	var ours, unmodified []plannedClient
-	for i := range c.form.ours {
+	var statuswireClients, unmodified []plannedClient
+	for i := range c.profile.statuswireClients {
 		client := c.addClient("@statuswire/client", exactlyOnce)
-		p := plannedClient{Name: client.name, Token: token(), Conversations: map[string][]string{}, Quick: c.form.quick || i%2 == 0}
+		p := plannedClient{Name: client.name, Token: token(), Conversations: map[string][]string{}, Quick: c.profile.quick || i%2 == 0}
 		for range 3 {
-			conversation, categories := c.want(client)
+			conversation, categories := c.addConversation(client)
 			p.Conversations[conversation] = categories
 		}
-		ours = append(ours, p)
+		statuswireClients = append(statuswireClients, p)
 	}
 	for _, library := range []struct {
 		name  string
 		count int
-	}{{"@nats-io/nats-core", c.form.core}, {"nats.ws", c.form.ws}} {
+	}{{"@nats-io/nats-core", c.profile.coreClients}, {"nats.ws", c.profile.wsClients}} {
 		for range library.count {
 			client := c.addClient(library.name, atLeastOnce)
 			p := plannedClient{Name: client.name, Token: token(), Library: library.name, Covered: map[string][]string{}}
 			for range 3 {
-				conversation, categories := c.want(client)
+				conversation, categories := c.addConversation(client)
 				if len(categories) == len(chaosCategories) {
 					for _, category := range categories {
 						all := "status." + conversation + ".*"
@@ -249,18 +249,18 @@ func (c *chaos) startClients(users []string) {
 		}
 	}
 	var readers []*sseClient
-	for range c.form.sse {
+	for range c.profile.sseClients {
 		client := c.addClient("server-sent events", atLeastOnce)
-		r := &sseClient{name: client.name, token: token(), silence: chaosSilence, forgetful: c.form.retention != ""}
+		r := &sseClient{name: client.name, token: token(), idleTimeout: chaosIdleTimeout, expectGaps: c.profile.retention != ""}
 		var categories []string
-		r.conversation, categories = c.want(client)
+		r.conversation, categories = c.addConversation(client)
 		r.subjects = client.subjects
-		r.url = fmt.Sprintf("http://%s/v1/conversations/%s/events?categories=%s", c.browsers.address(), r.conversation, strings.Join(categories, ","))
+		r.url = fmt.Sprintf("http://%s/v1/conversations/%s/events?categories=%s", c.clientProxy.address(), r.conversation, strings.Join(categories, ","))
 		readers = append(readers, r)
 	}
 	c.log = newChaosLog(c.clients)
-	startNodeClients(c.t, c.log, "chaos/ours.mjs", "ws://"+c.browsers.address(), ours)
-	startNodeClients(c.t, c.log, "chaos/unmodified.mjs", "ws://"+c.browsers.address(), unmodified)
+	startNodeClients(c.t, c.log, "chaos/ours.mjs", "ws://"+c.clientProxy.address(), statuswireClients)
+	startNodeClients(c.t, c.log, "chaos/unmodified.mjs", "ws://"+c.clientProxy.address(), unmodified)
 	ctx, stop := context.WithCancel(context.Background())
 	var reading sync.WaitGroup
 	for _, reader := range readers {
@@ -274,25 +274,25 @@ func (c *chaos) startClients(users []string) {
 }
 
 // addClient adds the next client of a kind.
-func (c *chaos) addClient(kind string, promise promise) *chaosClient {
+func (c *chaosRun) addClient(kind string, mode guarantee) *chaosClient {
 	c.kinds[kind]++
-	client := &chaosClient{name: fmt.Sprintf("%s %d", kind, c.kinds[kind]), kind: kind, promise: promise}
+	client := &chaosClient{name: fmt.Sprintf("%s %d", kind, c.kinds[kind]), kind: kind, guarantee: mode}
 	c.clients = append(c.clients, client)
 	return client
 }
 
 // want lets a client have one more conversation: all its categories, or two.
-func (c *chaos) want(client *chaosClient) (conversation string, categories []string) {
+func (c *chaosRun) addConversation(client *chaosClient) (conversation string, categories []string) {
 	for {
-		conversation = fmt.Sprintf("c%d", c.random.IntN(c.form.conversations))
+		conversation = fmt.Sprintf("c%d", c.random.IntN(c.profile.conversations))
 		if !slices.ContainsFunc(client.subjects, func(s string) bool { return strings.HasPrefix(s, "status."+conversation+".") }) {
 			break
 		}
 	}
 	categories = slices.Clone(chaosCategories)
 	if c.random.IntN(2) == 0 {
-		left := c.random.IntN(len(categories))
-		categories = slices.Delete(categories, left, left+1)
+		omitted := c.random.IntN(len(categories))
+		categories = slices.Delete(categories, omitted, omitted+1)
 	}
 	for _, category := range categories {
 		client.subjects = append(client.subjects, "status."+conversation+"."+category)
@@ -301,11 +301,11 @@ func (c *chaos) want(client *chaosClient) (conversation string, categories []str
 }
 
 // waitUntil waits for a condition, and fails the test when it does not come.
-func (c *chaos) waitUntil(what string, bound time.Duration, is func() bool) bool {
+func (c *chaosRun) waitUntil(what string, timeout time.Duration, condition func() bool) bool {
 	c.t.Helper()
-	for deadline := time.Now().Add(bound); !is(); time.Sleep(50 * time.Millisecond) {
+	for deadline := time.Now().Add(timeout); !condition(); time.Sleep(50 * time.Millisecond) {
 		if time.Now().After(deadline) {
-			c.t.Errorf("not within %v: %s", bound, what)
+			c.t.Errorf("not within %v: %s", timeout, what)
 			return false
 		}
 	}
@@ -314,77 +314,83 @@ func (c *chaos) waitUntil(what string, bound time.Duration, is func() bool) bool
 
 // breakEverything publishes while things break, and returns when what broke is
 // whole again and everybody has had time to get everything.
-func (c *chaos) breakEverything() {
-	began := time.Now()
-	faults, stopFaults := context.WithTimeout(c.t.Context(), c.form.time)
+func (c *chaosRun) injectFaults() {
+	start := time.Now()
+	faults, stopFaults := context.WithTimeout(c.t.Context(), c.profile.duration)
 	defer stopFaults()
-	giveUp, stop := context.WithTimeout(c.t.Context(), c.form.time+c.form.settle)
+	abortCtx, stop := context.WithTimeout(c.t.Context(), c.profile.duration+c.profile.settleTimeout)
 	defer stop()
 	published := make(chan error, 1)
-	go func() { published <- c.publisher.run(faults, giveUp) }() // ends with giveUp
+	go func() { published <- c.publisher.run(faults, abortCtx) }() // ends with giveUp
 	var breaking sync.WaitGroup
-	breaking.Go(func() { c.breakLinks(faults, giveUp, c.browsers, "browser", c.form.faultEvery, 1) })
-	breaking.Go(func() { c.breakLinks(faults, giveUp, c.services, "publisher", c.form.publisherEvery, 2) })
+	breaking.Go(func() {
+		c.breakConnections(faults, abortCtx, c.clientProxy, "browser", c.profile.clientFaultInterval, 1)
+	})
+	breaking.Go(func() {
+		c.breakConnections(faults, abortCtx, c.serviceProxy, "publisher", c.profile.publisherFaultInterval, 2)
+	})
 	if c.cluster != nil {
-		c.breakNodes(faults, giveUp)
+		c.breakNodes(faults, abortCtx)
 	} else {
-		c.endServers(faults)
+		c.restartServers(faults)
 	}
 	breaking.Wait()
-	c.browsers.heal()
-	c.services.heal()
+	c.clientProxy.heal()
+	c.serviceProxy.heal()
 
 	healed := time.Now()
 	if err := <-published; err != nil {
-		c.t.Errorf("not everything was acknowledged within %v: %v", c.form.settle, err)
+		c.t.Errorf("not everything was acknowledged within %v: %v", c.profile.settleTimeout, err)
 		return
 	}
-	if c.form.retention != "" {
+	if c.profile.retention != "" {
 		// A gap is told with what comes after it, and nothing may have.
-		c.publishOneOfEach(giveUp)
+		c.publishOneOfEach(abortCtx)
 	}
-	acked := c.publisher.log()
-	caughtUp := func() bool { return len(c.log.behind(acked)) == 0 }
-	if !c.waitUntil("every client has caught up", time.Until(healed.Add(c.form.settle)), caughtUp) {
-		c.t.Logf("behind: %q", c.log.behind(acked))
+	acked := c.publisher.ackedSnapshot()
+	caughtUp := func() bool { return len(c.log.lagging(acked)) == 0 }
+	if !c.waitUntil("every client has caught up", time.Until(healed.Add(c.profile.settleTimeout)), caughtUp) {
+		c.t.Logf("behind: %q", c.log.lagging(acked))
 		return
 	}
-	c.t.Logf("broken for %v; all had everything %v after that", healed.Sub(began).Round(time.Second), time.Since(healed).Round(100*time.Millisecond))
+	c.t.Logf("broken for %v; all had everything %v after that", healed.Sub(start).Round(time.Second), time.Since(healed).Round(100*time.Millisecond))
 	// One more of each: what comes late, and twice, would come before it.
-	c.publishOneOfEach(giveUp)
-	acked = c.publisher.log()
-	c.waitUntil("every client has the last status", c.form.settle, caughtUp)
+	c.publishOneOfEach(abortCtx)
+	acked = c.publisher.ackedSnapshot()
+	c.waitUntil("every client has the last status", c.profile.settleTimeout, caughtUp)
 }
 
-func (c *chaos) publishOneOfEach(giveUp context.Context) {
-	for subject := range c.publisher.log() {
-		c.publisher.next(giveUp, c.random, subject)
+func (c *chaosRun) publishOneOfEach(abortCtx context.Context) {
+	for subject := range c.publisher.ackedSnapshot() {
+		c.publisher.publishNext(abortCtx, c.random, subject)
 	}
 }
 
 // breakLinks breaks one link after the other; each way comes once before any comes
 // again, and once at least, when the time was too short as well.
-func (c *chaos) breakLinks(ctx, giveUp context.Context, n *network, whose string, every time.Duration, stream uint64) {
+func (c *chaosRun) breakConnections(ctx, abortCtx context.Context, n *faultProxy, label string, period time.Duration, stream uint64) {
 	random := rand.New(rand.NewPCG(c.seed, 1<<33+stream))
-	ways := []struct {
+	faultKinds := []struct {
 		name string
-		do   func(*link)
+		do   func(*proxyConn)
 	}{
-		{"reset", (*link).cut},
-		{"cut without FIN", (*link).silence},
-		{"half-open, the server gone", (*link).loseServer},
-		{"half-open, the client gone", (*link).loseClient},
-		{"stalled", func(l *link) { l.stall(time.Second + time.Duration(random.Int64N(int64(c.form.stall-time.Second)))) }},
+		{"reset", (*proxyConn).cut},
+		{"cut without FIN", (*proxyConn).blackhole},
+		{"half-open, the server gone", (*proxyConn).resetServer},
+		{"half-open, the client gone", (*proxyConn).resetClient},
+		{"stalled", func(l *proxyConn) {
+			l.stall(time.Second + time.Duration(random.Int64N(int64(c.profile.maxStall-time.Second))))
+		}},
 	}
-	for _, way := range ways {
-		c.count(whose+" "+way.name, 0)
+	for _, fault := range faultKinds {
+		c.count(label+" "+fault.name, 0)
 	}
 	var order []int
-	for broken := 0; ctx.Err() == nil || broken < len(ways); {
-		pause := time.NewTimer(every/2 + time.Duration(random.Int64N(int64(every))))
+	for broken := 0; ctx.Err() == nil || broken < len(faultKinds); {
+		pause := time.NewTimer(period/2 + time.Duration(random.Int64N(int64(period))))
 		select {
 		case <-pause.C:
-		case <-giveUp.Done():
+		case <-abortCtx.Done():
 			pause.Stop()
 			return
 		}
@@ -393,38 +399,38 @@ func (c *chaos) breakLinks(ctx, giveUp context.Context, n *network, whose string
 			continue
 		}
 		if len(order) == 0 {
-			order = random.Perm(len(ways))
+			order = random.Perm(len(faultKinds))
 		}
-		way := ways[order[0]]
+		fault := faultKinds[order[0]]
 		order = order[1:]
-		way.do(l)
-		if c.cluster != nil && n != c.browsers && n != c.services {
-			c.note("%s: a route is %s", c.cluster.Nodes[slices.Index(c.routes, n)].Name, way.name)
+		fault.do(l)
+		if c.cluster != nil && n != c.clientProxy && n != c.serviceProxy {
+			c.logEvent("%s: a route is %s", c.cluster.Nodes[slices.Index(c.routes, n)].Name, fault.name)
 		}
 		broken++
-		c.count(whose+" "+way.name, 1)
+		c.count(label+" "+fault.name, 1)
 	}
 }
 
 // endServers kills servers and stops them, in turn, and starts the next one; each
 // way once at least, when the time was too short as well.
-func (c *chaos) endServers(ctx context.Context) {
+func (c *chaosRun) restartServers(ctx context.Context) {
 	const killed, ended = "server kill -9", "server SIGTERM"
-	ways := []string{killed, ended}
-	c.random.Shuffle(len(ways), func(i, j int) { ways[i], ways[j] = ways[j], ways[i] })
+	methods := []string{killed, ended}
+	c.random.Shuffle(len(methods), func(i, j int) { methods[i], methods[j] = methods[j], methods[i] })
 	for i := 0; ; i++ {
-		pause := time.NewTimer(c.form.endEvery*3/4 + time.Duration(c.random.Int64N(int64(c.form.endEvery/2))))
+		pause := time.NewTimer(c.profile.restartInterval*3/4 + time.Duration(c.random.Int64N(int64(c.profile.restartInterval/2))))
 		select {
 		case <-pause.C:
 		case <-ctx.Done():
 			pause.Stop()
-			if i >= len(ways) {
+			if i >= len(methods) {
 				return
 			}
 		}
-		way := ways[i%len(ways)]
-		c.count(way, 1)
-		if way == killed {
+		method := methods[i%len(methods)]
+		c.count(method, 1)
+		if method == killed {
 			c.server.Kill()
 		} else if err := c.server.Stop(); err != nil {
 			c.t.Errorf("the server did not end cleanly: %v", err)
@@ -434,41 +440,41 @@ func (c *chaos) endServers(ctx context.Context) {
 }
 
 // count adds to the faults of a kind; each kind must come.
-func (c *chaos) count(fault string, times int) {
+func (c *chaosRun) count(fault string, times int) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	c.faults[fault] += times
 }
 
 // compare judges every client, and prints the totals.
-func (c *chaos) compare() {
-	acked := c.publisher.log()
+func (c *chaosRun) verify() {
+	acked := c.publisher.ackedSnapshot()
 	c.log.mu.Lock()
 	defer c.log.mu.Unlock()
-	sums := map[string]tally{}
+	sums := map[string]deliveryStats{}
 	for _, client := range c.clients {
-		sum, faults := judgeChaos(acked, client)
+		sum, faults := checkDeliveries(acked, client)
 		for _, fault := range faults {
 			c.t.Error(fault)
 		}
 		if len(faults) > 0 {
-			c.t.Logf("%s:\n%s", client.name, c.log.courses[client.name].tell(c.events))
+			c.t.Logf("%s:\n%s", client.name, c.log.timelines[client.name].format(c.events))
 		}
-		if len(client.gaps) > 0 && c.form.retention == "" {
+		if len(client.gaps) > 0 && c.profile.retention == "" {
 			c.t.Errorf("%s: was told of gaps %v, although everything is kept", client.name, client.gaps)
 		}
 		total := sums[client.kind]
 		total.add(sum)
 		sums[client.kind] = total
 	}
-	for _, text := range c.publisher.wrong {
+	for _, text := range c.publisher.faults {
 		c.t.Error(text)
 	}
-	var all tally
+	var all deliveryStats
 	for _, sum := range sums {
 		all.add(sum)
 	}
-	if all.missed == 0 && c.form.retention != "" {
+	if all.missed == 0 && c.profile.retention != "" {
 		c.t.Error("nobody has missed anything: the retention is not little enough")
 	}
 	p := c.publisher
@@ -477,9 +483,9 @@ func (c *chaos) compare() {
 	for _, kind := range slices.Sorted(maps.Keys(sums)) {
 		sum := sums[kind]
 		c.t.Logf("%s: %d clients, %d statuses due, %d arrivals, %d doubles, %d missed and reported",
-			kind, sum.clients, sum.statuses, sum.arrivals, sum.doubles, sum.missed)
+			kind, sum.clients, sum.statuses, sum.arrivals, sum.duplicates, sum.missed)
 	}
-	c.t.Logf("connections of browsers %d, of the publisher %d; reconnects that clients told of %d", c.browsers.opened, c.services.opened, c.log.reconnects)
+	c.t.Logf("connections of browsers %d, of the publisher %d; reconnects that clients told of %d", c.clientProxy.opened, c.serviceProxy.opened, c.log.reconnects)
 	for _, fault := range slices.Sorted(maps.Keys(c.faults)) {
 		c.t.Logf("%4d × %s", c.faults[fault], fault)
 		if c.faults[fault] == 0 {
@@ -489,10 +495,10 @@ func (c *chaos) compare() {
 }
 
 // note remembers what happens to a node.
-func (c *chaos) note(format string, args ...any) {
+func (c *chaosRun) logEvent(format string, args ...any) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	c.events = append(c.events, happened(format, args...))
+	c.events = append(c.events, newChaosEvent(format, args...))
 }
 
 func lastLines(text string, count int) string {

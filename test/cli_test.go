@@ -63,18 +63,18 @@ func (c natsCLI) try(t *testing.T, args ...string) (string, error) {
 	return string(out), err
 }
 
-func wantIn(t *testing.T, what, text string, wants ...string) {
+func wantContains(t *testing.T, label, text string, wants ...string) {
 	t.Helper()
 	for _, want := range wants {
 		if !strings.Contains(text, want) {
-			t.Errorf("%s has no %q:\n%s", what, want, text)
+			t.Errorf("%s has no %q:\n%s", label, want, text)
 		}
 	}
 }
 
 // hears is what `nats sub` prints of one message on the subject. It says that it is
 // subscribing before it does: so the message is made again until it has one.
-func (c natsCLI) hears(t *testing.T, subject string, message func()) string {
+func (c natsCLI) receiveOne(t *testing.T, subject string, publish func()) string {
 	t.Helper()
 	ctx, cancel := context.WithTimeout(t.Context(), testkit.WaitLimit)
 	defer cancel()
@@ -83,62 +83,62 @@ func (c natsCLI) hears(t *testing.T, subject string, message func()) string {
 	if err != nil {
 		t.Fatal(err)
 	}
-	var heard strings.Builder
-	sub.Stdout = &heard
+	var stdout strings.Builder
+	sub.Stdout = &stdout
 	if err := sub.Start(); err != nil {
 		t.Fatal(err)
 	}
 	if line, err := bufio.NewReader(stderr).ReadString('\n'); err != nil || !strings.Contains(line, "Subscribing on "+subject) {
 		t.Fatalf("nats sub says %q, %v", line, err)
 	}
-	ended := make(chan error, 1)
-	go func() { ended <- sub.Wait() }() // ends with the command
+	exited := make(chan error, 1)
+	go func() { exited <- sub.Wait() }() // ends with the command
 	for {
-		message()
+		publish()
 		select {
-		case err := <-ended:
+		case err := <-exited:
 			if err != nil {
 				t.Fatal(err)
 			}
-			return heard.String()
+			return stdout.String()
 		case <-time.After(200 * time.Millisecond):
 		}
 	}
 }
 
-func TestTheNATSCommandLineWorksWithTheContextsInTheDataFolder(t *testing.T) {
+func TestNATSCLIWorksWithGeneratedContexts(t *testing.T) {
 	t.Parallel()
 	s := startStatuswire(t)
 	cli := newNATSCLI(t, s)
 	s.run(t, "conversation", "create", "demo", "--owner", "alice")
 
 	t.Run("the operator hears what a service publishes", func(t *testing.T) {
-		heard := cli.hears(t, "status.>", func() {
+		received := cli.receiveOne(t, "status.>", func() {
 			out := cli.run(t, "--context", "service", "pub", "status.demo.engine", `{"text":"hi from the command line"}`)
-			wantIn(t, "nats pub", out, `Published 35 bytes to "status.demo.engine"`)
+			wantContains(t, "nats pub", out, `Published 35 bytes to "status.demo.engine"`)
 		})
-		wantIn(t, "nats sub", heard, `"status.demo.engine"`, "Nats-Sequence: ", "hi from the command line", `"category":"engine"`, `"timestamp"`)
+		wantContains(t, "nats sub", received, `"status.demo.engine"`, "Nats-Sequence: ", "hi from the command line", `"category":"engine"`, `"timestamp"`)
 	})
 
 	t.Run("a service gets the stream's acknowledgement, or the reason", func(t *testing.T) {
 		out := cli.run(t, "--context", "service", "pub", "--jetstream", "status.demo.tool", `{"text":"hi"}`)
-		wantIn(t, "nats pub --jetstream", out, "STATUS")
+		wantContains(t, "nats pub --jetstream", out, "STATUS")
 		out, err := cli.try(t, "--context", "service", "pub", "--jetstream", "status.demo.nonsense", `{"text":"hi"}`)
 		if err == nil {
 			t.Errorf("an unknown category was stored:\n%s", out)
 		}
-		wantIn(t, "nats pub --jetstream", out, "nonsense")
+		wantContains(t, "nats pub --jetstream", out, "nonsense")
 	})
 
 	t.Run("the operator looks into the stream", func(t *testing.T) {
-		wantIn(t, "nats stream info", cli.run(t, "stream", "info", "STATUS"), "ingest.*.* to status.", "status.*.*", "Direct Get: true")
-		wantIn(t, "nats stream ls", cli.run(t, "stream", "ls"), "STATUS")
-		wantIn(t, "nats stream info", cli.run(t, "stream", "info", "AUDIT"), "audit.*")
-		wantIn(t, "nats sub --stream", cli.run(t, "sub", "--stream", "AUDIT_ADMIN", "audit.>", "--all", "--terminate-at-end", "--raw"), `"conversation":"demo"`)
-		wantIn(t, "nats stream get", cli.run(t, "stream", "get", "STATUS", "1"), "status.demo.engine", "hi from the command line")
-		wantIn(t, "nats stream subjects", cli.run(t, "stream", "subjects", "STATUS"), "status.demo.engine", "status.demo.tool")
-		wantIn(t, "nats stream view", viewStream(t, cli, "STATUS"), "status.demo.engine", "hi from the command line")
-		wantIn(t, "nats kv get", cli.run(t, "kv", "get", "directory", "demo", "--raw"), `"alice"`)
+		wantContains(t, "nats stream info", cli.run(t, "stream", "info", "STATUS"), "ingest.*.* to status.", "status.*.*", "Direct Get: true")
+		wantContains(t, "nats stream ls", cli.run(t, "stream", "ls"), "STATUS")
+		wantContains(t, "nats stream info", cli.run(t, "stream", "info", "AUDIT"), "audit.*")
+		wantContains(t, "nats sub --stream", cli.run(t, "sub", "--stream", "AUDIT_ADMIN", "audit.>", "--all", "--terminate-at-end", "--raw"), `"conversation":"demo"`)
+		wantContains(t, "nats stream get", cli.run(t, "stream", "get", "STATUS", "1"), "status.demo.engine", "hi from the command line")
+		wantContains(t, "nats stream subjects", cli.run(t, "stream", "subjects", "STATUS"), "status.demo.engine", "status.demo.tool")
+		wantContains(t, "nats stream view", viewStream(t, cli, "STATUS"), "status.demo.engine", "hi from the command line")
+		wantContains(t, "nats kv get", cli.run(t, "kv", "get", "directory", "demo", "--raw"), `"alice"`)
 	})
 
 	t.Run("the operator sees the services and asks them", func(t *testing.T) {
@@ -146,10 +146,10 @@ func TestTheNATSCommandLineWorksWithTheContextsInTheDataFolder(t *testing.T) {
 			list := cli.run(t, "micro", "ls")
 			return strings.Contains(list, "edge") && strings.Contains(list, "admin")
 		})
-		wantIn(t, "nats micro info", cli.run(t, "micro", "info", "edge"), "edge.*.join")
-		wantIn(t, "nats micro info", cli.run(t, "micro", "info", "admin"), "admin.conversation.list")
-		wantIn(t, "nats req", cli.run(t, "req", "edge.demo.join", ""), `"conversation":"demo"`, "hi from the command line")
-		wantIn(t, "nats account info", cli.run(t, "account", "info"), "Account: OPS")
+		wantContains(t, "nats micro info", cli.run(t, "micro", "info", "edge"), "edge.*.join")
+		wantContains(t, "nats micro info", cli.run(t, "micro", "info", "admin"), "admin.conversation.list")
+		wantContains(t, "nats req", cli.run(t, "req", "edge.demo.join", ""), `"conversation":"demo"`, "hi from the command line")
+		wantContains(t, "nats account info", cli.run(t, "account", "info"), "Account: OPS")
 	})
 
 	t.Run("a service cannot look inside, an operator cannot destroy", func(t *testing.T) {
@@ -205,7 +205,7 @@ func serverID(t *testing.T, cli natsCLI) string {
 	return reply.Server.ID
 }
 
-func TestTheNATSCommandLineReportsAndKicksBrowsersWithLinksKept(t *testing.T) {
+func TestNATSCLIListsAndKicksClientsWithLinksKeep(t *testing.T) {
 	t.Parallel()
 	config := filepath.Join(t.TempDir(), "statuswire.conf")
 	if err := os.WriteFile(config, []byte("links: keep\n"), 0o600); err != nil {
@@ -215,7 +215,7 @@ func TestTheNATSCommandLineReportsAndKicksBrowsersWithLinksKept(t *testing.T) {
 	cli := newNATSCLI(t, s)
 
 	token := s.run(t, "token", "--user", "alice")
-	b := openBrowser(t, s)
+	b := openRawClient(t, s)
 	b.logIn(t, token, map[string]any{"name": "alices-tab"})
 	host, port, err := net.SplitHostPort(b.conn.LocalAddr().String())
 	if err != nil {
@@ -223,7 +223,7 @@ func TestTheNATSCommandLineReportsAndKicksBrowsersWithLinksKept(t *testing.T) {
 	}
 
 	report := cli.run(t, "--context", "system", "server", "report", "connections")
-	wantIn(t, "nats server report connections", report, "alices-tab", host)
+	wantContains(t, "nats server report connections", report, "alices-tab", host)
 	found := connectionsOf(t, cli, "alice")
 	if len(found) != 1 || found[0].IP != host || found[0].Port != port {
 		t.Fatalf("the server shows %+v for alice, who is at %s:%s", found, host, port)

@@ -38,7 +38,7 @@ func TestClientPackage(t *testing.T) {
 
 // TestTabsShareAConnection runs page/configured/shared.mjs: tabs of Chromium whose
 // clients have one connection together.
-func TestTabsShareAConnection(t *testing.T) {
+func TestTabsShareConnection(t *testing.T) {
 	t.Parallel() // it mostly waits
 	needClient(t)
 	modules := httptest.NewServer(http.FileServer(http.Dir("../client/dist")))

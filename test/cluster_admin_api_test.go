@@ -15,7 +15,7 @@ import (
 )
 
 // askAdmin sends a request such as "GET /overview" to the node's admin API.
-func (n *clusterNode) askAdmin(t *testing.T, token, request, body string) string {
+func (n *clusterNode) adminRequest(t *testing.T, token, request, body string) string {
 	t.Helper()
 	method, path, _ := strings.Cut(request, " ")
 	r, err := http.NewRequestWithContext(t.Context(), method, n.Admin+"/v1/admin"+path, strings.NewReader(body))
@@ -35,7 +35,7 @@ func (n *clusterNode) askAdmin(t *testing.T, token, request, body string) string
 	return string(reply)
 }
 
-func TestTheAdminAPICoversAClusterWithAnEdge(t *testing.T) {
+func TestAdminAPICoversClusterWithEdge(t *testing.T) {
 	t.Parallel()
 	c := startCluster(t, 3)
 	edge, n2 := c.joinEdge(t, "edge"), c.Nodes[1]
@@ -54,13 +54,13 @@ func TestTheAdminAPICoversAClusterWithAnEdge(t *testing.T) {
 			}
 		}()
 		testkit.Eventually(t, n.Name+" answers "+request+" with "+strings.Join(parts, " and "), func() bool {
-			reply = n.askAdmin(t, key.Token, request, body)
+			reply = n.adminRequest(t, key.Token, request, body)
 			return !slices.ContainsFunc(parts, func(part string) bool { return !strings.Contains(reply, part) })
 		})
 		return reply
 	}
 
-	n2.listen(t, "alice", "status.c1.*")
+	n2.subscribe(t, "alice", "status.c1.*")
 	await(edge, "POST /conversations/c1/statuses", `{"category":"tool","text":"hello","id":"1"}`, `"seq":`)
 	for _, n := range []*clusterNode{edge, n2} {
 		await(n, "GET /conversations?q=ALI", "", `"id":"c1"`)

@@ -16,26 +16,26 @@ import (
 
 // TestAChangePostedToOneNodeHoldsOnAll has a team's back end say for how long its answers
 // may be believed, and take one back.
-func TestAChangePostedToOneNodeHoldsOnAll(t *testing.T) {
+func TestDirectoryNotificationReachesAllNodes(t *testing.T) {
 	t.Parallel()
-	var expelled atomic.Bool
-	backEnd := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
-		fmt.Fprintf(w, `{"allowed":%t,"ttl":"10m"}`, !expelled.Load())
+	var removed atomic.Bool
+	backend := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
+		fmt.Fprintf(w, `{"allowed":%t,"ttl":"10m"}`, !removed.Load())
 	}))
-	defer backEnd.Close()
+	defer backend.Close()
 	c := startCluster(t, 3, "--config", writeConfig(t, fmt.Sprintf(`
-directory { kind: http, url: %q, timeout: 10s, secret_file: %q }`, backEnd.URL, writeConfig(t, backEndSecret))))
-	var tabs []*browser
+directory { kind: http, url: %q, timeout: 10s, secret_file: %q }`, backend.URL, writeConfig(t, backendSecret))))
+	var tabs []*rawClient
 	for _, n := range c.Nodes {
-		b := n.tab(t, "alice")
-		if why := b.ask(t, "SUB status.c1.engine 1"); why != "" {
-			t.Fatalf("%s refuses a member: %s", n.Name, why)
+		b := n.logIn(t, "alice")
+		if reason := b.sendOp(t, "SUB status.c1.engine 1"); reason != "" {
+			t.Fatalf("%s refuses a member: %s", n.Name, reason)
 		}
 		tabs = append(tabs, b)
 	}
 
-	expelled.Store(true)
-	secrets, err := webhook.ParseSecrets([]byte(backEndSecret))
+	removed.Store(true)
+	secrets, err := webhook.ParseSecrets([]byte(backendSecret))
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -45,13 +45,13 @@ directory { kind: http, url: %q, timeout: 10s, secret_file: %q }`, backEnd.URL, 
 		t.Fatal(err)
 	}
 	secrets.Sign(post.Header, "change-1", time.Now(), []byte(change))
-	answer, err := http.DefaultClient.Do(post)
+	resp, err := http.DefaultClient.Do(post)
 	if err != nil {
 		t.Fatal(err)
 	}
-	answer.Body.Close()
-	if answer.StatusCode != http.StatusNoContent {
-		t.Fatalf("the change is answered %s", answer.Status)
+	resp.Body.Close()
+	if resp.StatusCode != http.StatusNoContent {
+		t.Fatalf("the change is answered %s", resp.Status)
 	}
 	for i, b := range tabs {
 		if line := b.line(t); !strings.HasPrefix(line, "-ERR 'Permissions Violation for Subscription") {

@@ -42,32 +42,32 @@ func (n *clusterNode) nodes(t testing.TB) (all []string) {
 
 // TestNodesActAsOne shares one cluster among what users, operators and back ends want of
 // all nodes at once.
-func TestNodesActAsOne(t *testing.T) {
+func TestClusterWideOperations(t *testing.T) {
 	t.Parallel()
 	c := startCluster(t, 3, "--config", writeConfig(t, `
 limits { connections_per_user: 20, failed_logins: 20, operations: 100000, subscription_changes: 10000, grant_changes: 10000 }`))
 	testkit.Eventually(t, "each node knows the others", func() bool {
 		return !slices.ContainsFunc(c.Nodes, func(n *clusterNode) bool { return len(n.nodes(t)) != 3 })
 	})
-	for _, part := range []struct {
+	for _, subtest := range []struct {
 		name string
 		test func(*testing.T, *cluster)
 	}{
-		{"sessions are listed and ended wherever they are", testSessionsOfAllNodes},
-		{"a new conversation is known everywhere", testNewConversationsAreKnownEverywhere},
-		{"access ends everywhere", testAccessEndsEverywhere},
+		{"sessions are listed and ended wherever they are", testSessionsAcrossNodes},
+		{"a new conversation is known everywhere", testNewConversationIsVisibleOnAllNodes},
+		{"access ends everywhere", testAccessEndsOnAllNodes},
 		{"the latest feed follows access on every node", testLatestFeedOnEveryNode},
-		{"a node that stands still is named, and then finds out who may see", testStandstill},
-		{"limits hold for all nodes together", testLimitsHoldForAllNodes}, // this address fails from then on
+		{"a node that stands still is named, and then finds out who may see", testStalledNodeReloadsAccess},
+		{"limits hold for all nodes together", testLimitsApplyAcrossNodes}, // this address fails from then on
 	} {
-		t.Run(part.name, func(t *testing.T) { part.test(t, c) })
+		t.Run(subtest.name, func(t *testing.T) { subtest.test(t, c) })
 	}
 }
 
-func testSessionsOfAllNodes(t *testing.T, c *cluster) {
+func testSessionsAcrossNodes(t *testing.T, c *cluster) {
 	c.create(t, "c1")
 	for _, n := range c.Nodes {
-		n.listen(t, "alice", "status.c1.*")
+		n.subscribe(t, "alice", "status.c1.*")
 	}
 	// A node that is busy may be late, and is named in place of its part.
 	for _, n := range c.Nodes {
@@ -95,6 +95,6 @@ func testSessionsOfAllNodes(t *testing.T, c *cluster) {
 		return r.code == 0
 	})
 	for _, n := range c.Nodes {
-		n.noSessions(t, "alice")
+		n.waitForNoSessions(t, "alice")
 	}
 }

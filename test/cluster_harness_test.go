@@ -21,12 +21,12 @@ import (
 type cluster struct {
 	Nodes []*clusterNode
 
-	keysOf string   // the data folder that the keys are copied from
-	routes []string // where the nodes that hold the streams reach each other
-	flags  []string // of each
-	by     []string // starts each, as launchBy has it
+	keysDir string   // the data folder that the keys are copied from
+	routes  []string // where the nodes that hold the streams reach each other
+	flags   []string // of each
+	wrapper []string // starts each, as launchBy has it
 	// ways has the route of a node by where it listens, when these are not the same.
-	ways map[string]string
+	advertised map[string]string
 }
 
 // clusterNode is one node. Each of its processes has the same folder and the same
@@ -34,9 +34,9 @@ type cluster struct {
 type clusterNode struct {
 	*statuswire // the process of now
 
-	Name  string // server_name
-	flags []string
-	by    []string // starts it, as launchBy has it
+	Name    string // server_name
+	flags   []string
+	wrapper []string // starts it, as launchBy has it
 }
 
 // startCluster starts nodes n1, n2, …, and returns when all are ready; more flags of
@@ -47,13 +47,13 @@ func startCluster(t testing.TB, size int, flags ...string) *cluster {
 	if _, err := keys.Load(dir); err != nil {
 		t.Fatal(err)
 	}
-	return startClusterOf(t, dir, size, flags...)
+	return startClusterWithKeys(t, dir, size, flags...)
 }
 
 // startClusterOf is startCluster with the keys of a server's data folder.
-func startClusterOf(t testing.TB, dataDir string, size int, flags ...string) *cluster {
+func startClusterWithKeys(t testing.TB, dataDir string, size int, flags ...string) *cluster {
 	t.Helper()
-	c := &cluster{keysOf: dataDir, flags: flags}
+	c := &cluster{keysDir: dataDir, flags: flags}
 	for range size {
 		c.routes = append(c.routes, freeAddress(t))
 	}
@@ -70,7 +70,7 @@ func (c *cluster) awaitReady(t testing.TB) {
 	var starting sync.WaitGroup
 	failed := make([]error, len(c.Nodes))
 	for i, n := range c.Nodes {
-		starting.Go(func() { failed[i] = n.ready() })
+		starting.Go(func() { failed[i] = n.waitReady() })
 	}
 	starting.Wait()
 	if err := errors.Join(failed...); err != nil {
@@ -101,16 +101,16 @@ func (c *cluster) joinWith(t testing.TB, name, listen, natsConf string) *cluster
 	t.Helper()
 	conf := filepath.Join(t.TempDir(), "nats.conf")
 	advertise := ""
-	if way := c.ways[listen]; way != "" {
-		advertise = fmt.Sprintf("advertise: %q, ", way)
+	if address := c.advertised[listen]; address != "" {
+		advertise = fmt.Sprintf("advertise: %q, ", address)
 	}
 	text := fmt.Appendf([]byte(natsConf), "\nserver_name: %s\ncluster { name: status, listen: %q, %sroutes: [\"nats://%s\"] }\n",
 		name, listen, advertise, strings.Join(c.routes, `", "nats://`))
 	if err := os.WriteFile(conf, text, 0o600); err != nil {
 		t.Fatal(err)
 	}
-	n := &clusterNode{Name: name, by: c.by, statuswire: &statuswire{DataDir: t.TempDir()}}
-	copyKeys(t, c.keysOf, n.DataDir)
+	n := &clusterNode{Name: name, wrapper: c.wrapper, statuswire: &statuswire{DataDir: t.TempDir()}}
+	copyKeys(t, c.keysDir, n.DataDir)
 	n.flags = append([]string{"--nats", conf, "--http", freeAddress(t), "--nats-listen", freeAddress(t)}, c.flags...)
 	c.Nodes = append(c.Nodes, n)
 	n.start(t)
@@ -153,7 +153,7 @@ func copyKeys(t testing.TB, from, to string) {
 // start starts the node's next process, and does not wait for it.
 func (n *clusterNode) start(t testing.TB) {
 	t.Helper()
-	s := launchBy(t, n.by, n.DataDir, n.flags...)
+	s := launchWrapped(t, n.wrapper, n.DataDir, n.flags...)
 	n.statuswire = s
 	t.Cleanup(func() {
 		s.Stop()
@@ -167,12 +167,12 @@ func (n *clusterNode) start(t testing.TB) {
 func (n *clusterNode) restart(t testing.TB) {
 	t.Helper()
 	n.start(t)
-	if err := n.ready(); err != nil {
+	if err := n.waitReady(); err != nil {
 		t.Fatalf("%s: %v", n.Name, err)
 	}
 }
 
 // others are all nodes but this one.
-func (c *cluster) others(but *clusterNode) []*clusterNode {
-	return slices.DeleteFunc(slices.Clone(c.Nodes), func(n *clusterNode) bool { return n == but })
+func (c *cluster) others(except *clusterNode) []*clusterNode {
+	return slices.DeleteFunc(slices.Clone(c.Nodes), func(n *clusterNode) bool { return n == except })
 }

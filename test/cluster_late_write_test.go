@@ -31,42 +31,42 @@ type lateWrite struct {
 
 // lateWrites makes all kinds of lateWrite during one partition.
 type lateWrites struct {
-	t           *testing.T
-	here, there *clusterNode  // of the majority, and cut off
-	worker      httpPublisher // with the built-in key, on here
-	operator    string        // token
-	writes      []lateWrite
+	t                  *testing.T
+	majority, isolated *clusterNode  // of the majority, and cut off
+	worker             httpPublisher // with the built-in key, on here
+	operator           string        // token
+	writes             []lateWrite
 }
 
 // isolate closes all routes of a data node.
-func (c *severable) isolate(node int) {
+func (c *partitionableCluster) isolate(node int) {
 	for other := range c.Nodes {
 		c.cut(node, other)
 	}
 }
 
 // follower returns a node that leads neither the statuses nor the directory.
-func (c *severable) follower(t *testing.T) int {
+func (c *partitionableCluster) follower(t *testing.T) int {
 	t.Helper()
 	leaders := []*clusterNode{c.leader(t, "STATUS"), c.leader(t, "KV_directory")}
 	return slices.IndexFunc(c.Nodes, func(n *clusterNode) bool { return !slices.Contains(leaders, n) })
 }
 
-func TestWritesThroughACutOffNodeDoNotCommitAfterAccessIsLost(t *testing.T) {
+func TestPartitionedNodeRejectsWritesAfterAccessLoss(t *testing.T) {
 	t.Parallel()
-	c := startSeverable(t, 0)
-	away := c.follower(t)
-	w := prepareLateWrites(t, c, away)
+	c := startPartitionableCluster(t, 0)
+	isolated := c.follower(t)
+	w := prepareLateWrites(t, c, isolated)
 	w.addRestore()
-	c.isolate(away)
-	w.run(func() { c.heal(away) })
+	c.isolate(isolated)
+	w.run(func() { c.heal(isolated) })
 }
 
-func prepareLateWrites(t *testing.T, c *severable, away int) *lateWrites {
-	w := &lateWrites{t: t, here: c.Nodes[(away+1)%3], there: c.Nodes[away]}
-	w.worker = newHTTPPublisher(t, w.here.statuswire, "c1")
+func prepareLateWrites(t *testing.T, c *partitionableCluster, isolated int) *lateWrites {
+	w := &lateWrites{t: t, majority: c.Nodes[(isolated+1)%3], isolated: c.Nodes[isolated]}
+	w.worker = newHTTPPublisher(t, w.majority.statuswire, "c1")
 	var err error
-	w.operator, err = keys.ReadToken(keys.Dir(w.here.DataDir), "operator")
+	w.operator, err = keys.ReadToken(keys.Dir(w.majority.DataDir), "operator")
 	testkit.Must(t, err)
 	w.addUsers()
 	w.addHTTPServices()
@@ -98,7 +98,7 @@ func (w *lateWrites) run(heal func()) {
 	decided.Wait()
 
 	// Those who still have access can use the node again.
-	worker := httpPublisher{w.there.statuswire, w.worker.token, "c1"}
+	worker := httpPublisher{w.isolated.statuswire, w.worker.token, "c1"}
 	worker.mustRun(w.t, "PUT", "allowed", "")
 	httpPublisher{worker.s, signedToken(w.t, worker.s, jwt.MapClaims{"sub": "alice"}), "c1"}.mustRun(w.t, "POST", "allowed/cancel", "")
 	testkit.Eventually(w.t, "a status is stored", func() bool { return worker.post(w.t, toolStatus("allowed")).Code == http.StatusOK })
@@ -134,7 +134,7 @@ func (w *lateWrites) admin(request string) (reply string) {
 	code, attempts := 0, 0
 	testkit.Poll(func() bool {
 		attempts++
-		code, reply = w.send(w.here.Admin+"/v1/admin", w.operator, request)
+		code, reply = w.send(w.majority.Admin+"/v1/admin", w.operator, request)
 		return isFinal(code)
 	})
 	if code/100 != 2 && (attempts == 1 || code != http.StatusNotFound) { // an earlier attempt may have deleted it
@@ -143,12 +143,12 @@ func (w *lateWrites) admin(request string) (reply string) {
 	return reply
 }
 
-func (w *lateWrites) shows(path, text string) func() bool {
+func (w *lateWrites) responseContains(path, text string) func() bool {
 	return func() bool { return strings.Contains(w.admin("GET "+path), text) }
 }
 
 func (w *lateWrites) stored(text string) func() bool {
-	return w.shows("/conversations/c1/history?categories=tool&limit=1&q="+text, `"text"`)
+	return w.responseContains("/conversations/c1/history?categories=tool&limit=1&q="+text, `"text"`)
 }
 
 func (w *lateWrites) overHTTP(base, token, request string) func() bool {
@@ -197,8 +197,8 @@ func (w *lateWrites) addUsers() {
 		} {
 			name := loss + "-" + kind // of the user, the token and the run
 			w.admin("PUT /conversations/c1/members/" + name)
-			token := signedToken(w.t, w.here.statuswire, jwt.MapClaims{"sub": name, "jti": name, "iat": time.Now().Add(-time.Minute).Unix()})
-			attempt := w.overHTTP(w.there.HTTP+"/v1/conversations/c1/runs", token, fmt.Sprintf(request, name))
+			token := signedToken(w.t, w.majority.statuswire, jwt.MapClaims{"sub": name, "jti": name, "iat": time.Now().Add(-time.Minute).Unix()})
+			attempt := w.overHTTP(w.isolated.HTTP+"/v1/conversations/c1/runs", token, fmt.Sprintf(request, name))
 			if strings.HasPrefix(kind, "ws") {
 				attempt = w.overNATS(w.join(token), "edge.c1.run", fmt.Sprintf(request, name))
 			}
@@ -209,7 +209,7 @@ func (w *lateWrites) addUsers() {
 
 func (w *lateWrites) join(token string) *nats.Conn {
 	quiet := nats.ErrorHandler(func(*nats.Conn, *nats.Subscription, error) {})
-	nc, err := nats.Connect(w.there.WS, nats.Token(token), nats.NoReconnect(), nats.Timeout(testkit.WaitLimit), quiet)
+	nc, err := nats.Connect(w.isolated.WS, nats.Token(token), nats.NoReconnect(), nats.Timeout(testkit.WaitLimit), quiet)
 	testkit.Must(w.t, err)
 	w.t.Cleanup(nc.Close)
 	_, err = nc.Request("edge.c1.join", nil, testkit.WaitLimit)
@@ -219,7 +219,7 @@ func (w *lateWrites) join(token string) *nats.Conn {
 
 // bearerKey creates a key on the node that will be cut off, so that it knows the key.
 func (w *lateWrites) bearerKey(name, role string) (token string) {
-	_, rest, _ := strings.Cut(w.there.askAdmin(w.t, w.operator, "POST /keys", fmt.Sprintf(`{"name":%q,"role":%q,"bearer":true}`, name, role)), `"token":"`)
+	_, rest, _ := strings.Cut(w.isolated.adminRequest(w.t, w.operator, "POST /keys", fmt.Sprintf(`{"name":%q,"role":%q,"bearer":true}`, name, role)), `"token":"`)
 	if token, _, _ = strings.Cut(rest, `"`); token == "" {
 		w.t.Fatalf("the key %s was not created", name)
 	}
@@ -228,8 +228,8 @@ func (w *lateWrites) bearerKey(name, role string) (token string) {
 
 func (w *lateWrites) addHTTPServices() {
 	const revoke = "POST /keys/web/rotate"
-	token, base := w.bearerKey("web", "service"), w.there.HTTP+"/v1/conversations/c1"
-	stream := httpPublisher{w.there.statuswire, token, "c1"}.stream(w.t)
+	token, base := w.bearerKey("web", "service"), w.isolated.HTTP+"/v1/conversations/c1"
+	stream := httpPublisher{w.isolated.statuswire, token, "c1"}.stream(w.t)
 	testkit.Must(w.t, stream.chunk(toolStatus("first-line")+"\n"))
 	testkit.Eventually(w.t, "the first line is stored", w.stored("first-line"))
 	nextLine := func() bool {
@@ -247,8 +247,8 @@ func (w *lateWrites) addHTTPServices() {
 
 func (w *lateWrites) addNATSServices() {
 	const revoke = "DELETE /keys/agent"
-	w.there.run(w.t, "key", "create", "agent", "--role", "service")
-	nc, _ := connectNamed(w.t, w.there.statuswire, "agent", nats.NoReconnect())
+	w.isolated.run(w.t, "key", "create", "agent", "--role", "service")
+	nc, _ := connectNamed(w.t, w.isolated.statuswire, "agent", nats.NoReconnect())
 	w.openRun("text")
 	publish := func(body string) func() bool {
 		return func() bool { return nc.PublishRequest("status.c1.tool", nc.NewInbox(), []byte(body)) != nil }
@@ -260,20 +260,20 @@ func (w *lateWrites) addNATSServices() {
 }
 
 func (w *lateWrites) addRestore() {
-	restore := w.overHTTP(w.there.Admin+"/v1/admin", w.bearerKey("rita", "operator"), "POST /restore?replace=true "+w.admin("GET /backup"))
-	w.writes = append(w.writes, lateWrite{"HTTP restore", "DELETE /keys/rita", restore, w.shows("/keys", "rita")})
+	restore := w.overHTTP(w.isolated.Admin+"/v1/admin", w.bearerKey("rita", "operator"), "POST /restore?replace=true "+w.admin("GET /backup"))
+	w.writes = append(w.writes, lateWrite{"HTTP restore", "DELETE /keys/rita", restore, w.responseContains("/keys", "rita")})
 }
 
 func (w *lateWrites) addOperators() {
 	const revokeHTTP, revokeNATS = "DELETE /keys/olga", "DELETE /keys/otto"
-	token, base := w.bearerKey("olga", "operator"), w.there.Admin+"/v1/admin"
-	w.there.run(w.t, "key", "create", "otto", "--role", "operator")
-	nc, _ := connectNamed(w.t, w.there.statuswire, "otto", nats.NoReconnect())
+	token, base := w.bearerKey("olga", "operator"), w.isolated.Admin+"/v1/admin"
+	w.isolated.run(w.t, "key", "create", "otto", "--role", "operator")
+	nc, _ := connectNamed(w.t, w.isolated.statuswire, "otto", nats.NoReconnect())
 	w.writes = append(w.writes,
-		lateWrite{"HTTP new member", revokeHTTP, w.overHTTP(base, token, "PUT /conversations/c1/members/late-member"), w.shows("/conversations/c1", "late-member")},
-		lateWrite{"HTTP new key", revokeHTTP, w.overHTTP(base, token, `POST /keys {"name":"late-key","role":"operator","bearer":true}`), w.shows("/keys", "late-key")},
-		lateWrite{"HTTP import", revokeHTTP, w.overHTTP(base, token, `POST /imports {"id":"late-import","owner":"alice"}`), w.shows("/conversations", "late-import")},
+		lateWrite{"HTTP new member", revokeHTTP, w.overHTTP(base, token, "PUT /conversations/c1/members/late-member"), w.responseContains("/conversations/c1", "late-member")},
+		lateWrite{"HTTP new key", revokeHTTP, w.overHTTP(base, token, `POST /keys {"name":"late-key","role":"operator","bearer":true}`), w.responseContains("/keys", "late-key")},
+		lateWrite{"HTTP import", revokeHTTP, w.overHTTP(base, token, `POST /imports {"id":"late-import","owner":"alice"}`), w.responseContains("/conversations", "late-import")},
 		lateWrite{"HTTP operator's status", revokeHTTP, w.overHTTP(base, token, "POST /conversations/c1/statuses "+toolStatus("late-operator")), w.stored("late-operator")},
-		lateWrite{"NATS new conversation", revokeNATS, w.overNATS(nc, "admin.conversation.create.otto", `{"id":"late-create","owner":"alice"}`), w.shows("/conversations", "late-create")},
-		lateWrite{"NATS block", revokeNATS, w.overNATS(nc, "admin.user.block.otto", `{"user":"late-block"}`), w.shows("/users", "late-block")})
+		lateWrite{"NATS new conversation", revokeNATS, w.overNATS(nc, "admin.conversation.create.otto", `{"id":"late-create","owner":"alice"}`), w.responseContains("/conversations", "late-create")},
+		lateWrite{"NATS block", revokeNATS, w.overNATS(nc, "admin.user.block.otto", `{"user":"late-block"}`), w.responseContains("/users", "late-block")})
 }

@@ -13,13 +13,13 @@ import (
 )
 
 // comes connects to the node as a browser does.
-func (n *clusterNode) comes(token string) (*nats.Conn, error) {
+func (n *clusterNode) connectWS(token string) (*nats.Conn, error) {
 	return nats.Connect(n.WS, nats.Token(token), nats.MaxReconnects(0), nats.Timeout(testkit.WaitLimit))
 }
 
 // roundTheNodes tries on one node after the other until all have refused in a row, and
 // returns how often it was let through.
-func (c *cluster) roundTheNodes(t *testing.T, most int, try func(n *clusterNode, i int) bool) (through int) {
+func (c *cluster) countUntilAllReject(t *testing.T, limit int, try func(n *clusterNode, i int) bool) (accepted int) {
 	t.Helper()
 	for i, refused := 0, 0; refused < len(c.Nodes); i++ {
 		if !try(c.Nodes[i%len(c.Nodes)], i) {
@@ -27,20 +27,20 @@ func (c *cluster) roundTheNodes(t *testing.T, most int, try func(n *clusterNode,
 			continue
 		}
 		refused = 0
-		if through++; through > most {
-			t.Fatalf("more than %d", most)
+		if accepted++; accepted > limit {
+			t.Fatalf("more than %d", limit)
 		}
 	}
-	return through
+	return accepted
 }
 
 // testLimitsHoldForAllNodes is of nodes that allow a user 20 connections, and an address 20
 // failed logins. A node hears late of the others when the machine is busy: what is exact
 // stands in the tests of internal/cluster/limitsync.
-func testLimitsHoldForAllNodes(t *testing.T, c *cluster) {
+func testLimitsApplyAcrossNodes(t *testing.T, c *cluster) {
 	token := c.Nodes[0].run(t, "token", "--user", "mallory")
 	for i := range 20 {
-		nc, err := c.Nodes[i%len(c.Nodes)].comes(token)
+		nc, err := c.Nodes[i%len(c.Nodes)].connectWS(token)
 		if err != nil {
 			t.Fatalf("connection %d of 20: %v", i+1, err)
 		}
@@ -48,15 +48,15 @@ func testLimitsHoldForAllNodes(t *testing.T, c *cluster) {
 	}
 	for _, n := range c.Nodes {
 		testkit.Eventually(t, n.Name+" refuses one more connection", func() bool {
-			nc, err := n.comes(token)
+			nc, err := n.connectWS(token)
 			if err == nil {
 				nc.Close()
 			}
 			return err != nil
 		})
 	}
-	failures := c.roundTheNodes(t, 30, func(n *clusterNode, i int) bool {
-		_, err := n.comes(fmt.Sprint("no token ", i))
+	failures := c.countUntilAllReject(t, 30, func(n *clusterNode, i int) bool {
+		_, err := n.connectWS(fmt.Sprint("no token ", i))
 		return err != nil && strings.Contains(err.Error(), "Authorization Violation") // else it has to wait
 	})
 	if failures < 20 {

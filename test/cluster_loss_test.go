@@ -57,9 +57,9 @@ func (n *clusterNode) wantHistory(t testing.TB, want int) {
 }
 
 // holds is how many statuses there are in the node's own copy.
-func (n *clusterNode) holds(t testing.TB) float64 {
+func (n *clusterNode) localMessageCount(t testing.TB) float64 {
 	t.Helper()
-	return figures(t, metricsText(t, n.statuswire))[`statuswire_nats_stream_messages{stream="STATUS"}`]
+	return parseMetrics(t, metricsText(t, n.statuswire))[`statuswire_nats_stream_messages{stream="STATUS"}`]
 }
 
 // publish publishes one status through the node, and tries once.
@@ -72,9 +72,9 @@ func (n *clusterNode) publish(t testing.TB, js jetstream.JetStream, text string)
 // rollOver has an edge come and go, and restarts each node in order, the leader of the
 // stream first, while statuses are published and a browser of the edge hears them. It
 // returns how many were acknowledged.
-func (c *cluster) rollOver(t *testing.T) (acked int) {
+func (c *cluster) rollingRestart(t *testing.T) (acked int) {
 	t.Helper()
-	p := startSteady(t, c)
+	p := newSteadyPublisher(t, c)
 	ctx, stop := context.WithCancel(t.Context())
 	defer stop()
 	var publishing sync.WaitGroup
@@ -83,11 +83,11 @@ func (c *cluster) rollOver(t *testing.T) (acked int) {
 	nodes := c.Nodes
 	edge := c.joinEdge(t, "edge")
 	c.Nodes = nodes
-	if err := edge.ready(); err != nil {
+	if err := edge.waitReady(); err != nil {
 		t.Fatal(err)
 	}
-	browser := hearNumbers(t, append([]*clusterNode{edge}, nodes...), edge.run(t, "token", "--user", "alice"))
-	from := p.sofar() + 1 // one may be on its way
+	browser := startNumberReceiver(t, append([]*clusterNode{edge}, nodes...), edge.run(t, "token", "--user", "alice"))
+	from := p.ackedCount() + 1 // one may be on its way
 	testkit.Eventually(t, "the edge's browser hears what is published", func() bool { return browser.missing(from, from+20) == 0 })
 
 	first := c.leader(t, "STATUS")
@@ -101,25 +101,25 @@ func (c *cluster) rollOver(t *testing.T) (acked int) {
 	publishing.Wait()
 	t.Logf("restarted one by one: %d acknowledged, the slowest after %v, refused %v", p.acked, p.slowest, p.errors)
 	testkit.Eventually(t, "the edge's browser has them all", func() bool { return browser.missing(from, p.acked) == 0 })
-	t.Logf("it was silent for %v, and told %q", browser.silent, browser.wrong)
+	t.Logf("it was silent for %v, and told %q", browser.longestSilence, browser.errors)
 	return p.acked
 }
 
-func TestAClusterLosesItsServersAndNothingElse(t *testing.T) {
+func TestClusterKeepsDataThroughNodeFailures(t *testing.T) {
 	t.Parallel()
 	c := startCluster(t, 3)
-	left := c.Nodes[0]
-	left.run(t, "conversation", "create", "c1", "--owner", "alice")
-	kept := c.rollOver(t)
+	survivor := c.Nodes[0]
+	survivor.run(t, "conversation", "create", "c1", "--owner", "alice")
+	ackedCount := c.rollingRestart(t)
 
 	// The leader dies: a backup that is asked for meanwhile waits for the next one.
 	dead := c.leader(t, "STATUS")
 	dead.Kill()
-	asked := c.others(dead)[0]
+	backupNode := c.others(dead)[0]
 	testkit.Eventually(t, "a backup is taken", func() bool {
-		began := time.Now()
-		r := asked.command(t, "", "backup", filepath.Join(t.TempDir(), "election.backup"))
-		if r.code != 0 && time.Since(began) < readiness.ElectionTime { // split votes can outlast its patience
+		start := time.Now()
+		r := backupNode.command(t, "", "backup", filepath.Join(t.TempDir(), "election.backup"))
+		if r.code != 0 && time.Since(start) < readiness.ElectionTime { // split votes can outlast its patience
 			t.Fatalf("a backup while a leader is elected: %+v", r)
 		}
 		return r.code == 0
@@ -127,52 +127,52 @@ func TestAClusterLosesItsServersAndNothingElse(t *testing.T) {
 	dead.restart(t)
 
 	// One of three is left.
-	js := left.service(t) // not earlier: it may have been the leader
-	for _, n := range c.others(left) {
+	js := survivor.service(t) // not earlier: it may have been the leader
+	for _, n := range c.others(survivor) {
 		n.Kill()
 	}
 	refused := func() bool {
-		err := left.publish(t, js, "lost")
+		err := survivor.publish(t, js, "lost")
 		var api *jetstream.APIError
 		return errors.As(err, &api) && int(api.ErrorCode) == status.ErrUnavailable.ErrCode && strings.Contains(api.Description, "the cluster ")
 	}
-	backup := make(chan result, 1)
-	take := func() result { return left.command(t, "", "backup", filepath.Join(t.TempDir(), "alone.backup")) }
-	go func() { backup <- take() }() // gives up after 20 s
+	backup := make(chan cliResult, 1)
+	takeBackup := func() cliResult { return survivor.command(t, "", "backup", filepath.Join(t.TempDir(), "alone.backup")) }
+	go func() { backup <- takeBackup() }() // gives up after 20 s
 	testkit.Eventually(t, "a status is refused with the code that says so", refused)
 	testkit.Eventually(t, "one more is refused", refused)
-	left.wantHistory(t, kept)
+	survivor.wantHistory(t, ackedCount)
 	testkit.Eventually(t, "/readyz says so", func() bool {
-		code, body := left.get(t, "/readyz", "")
+		code, body := survivor.get(t, "/readyz", "")
 		return code == http.StatusServiceUnavailable && strings.Contains(body, "nothing has been stored for") && strings.Contains(body, "1 of 3 reachable, 2 needed")
 	})
-	if !strings.Contains(metricsText(t, left.statuswire), `statuswire_nats_stream_healthy{stream="STATUS"} 0`) {
+	if !strings.Contains(metricsText(t, survivor.statuswire), `statuswire_nats_stream_healthy{stream="STATUS"} 0`) {
 		t.Error("the metrics do not say so")
 	}
 	r := <-backup
 	testkit.Eventually(t, "there is no backup any more", func() bool {
 		if r.code == 0 { // it led all streams, and goes on for some seconds
-			r = take()
+			r = takeBackup()
 		}
 		return r.code != 0
 	})
 	if strings.Contains(r.err, "no response") { // one that overlaps the loss of quorum may time out instead
-		r = take()
+		r = takeBackup()
 	}
 	if r.code != 1 || !strings.Contains(r.err, "the cluster has no quorum") {
 		t.Errorf("a backup: %+v", r)
 	}
 
 	// None is left, and all come back.
-	left.Kill()
+	survivor.Kill()
 	for _, n := range c.Nodes {
 		n.start(t)
 	}
-	began := time.Now()
+	start := time.Now()
 	c.awaitReady(t)
-	t.Logf("all are ready after %.1f s", time.Since(began).Seconds())
+	t.Logf("all are ready after %.1f s", time.Since(start).Seconds())
 	for _, n := range c.Nodes {
-		n.wantHistory(t, kept)
+		n.wantHistory(t, ackedCount)
 	}
 
 	// One comes back with an empty folder and old settings.
@@ -184,12 +184,12 @@ func TestAClusterLosesItsServersAndNothingElse(t *testing.T) {
 		t.Fatal(err)
 	}
 	replaced.flags = append(replaced.flags, "--config", old)
-	began = time.Now()
+	start = time.Now()
 	replaced.restart(t)
-	t.Logf("one with an empty folder is ready after %.1f s", time.Since(began).Seconds())
+	t.Logf("one with an empty folder is ready after %.1f s", time.Since(start).Seconds())
 	// What was refused may be stored all the same, as it was on its way.
-	if has, all := replaced.holds(t), left.holds(t); has != all || all < float64(kept) {
+	if has, all := replaced.localMessageCount(t), survivor.localMessageCount(t); has != all || all < float64(ackedCount) {
 		t.Errorf("it is ready, and holds %v statuses of %v", has, all)
 	}
-	replaced.wantHistory(t, kept)
+	replaced.wantHistory(t, ackedCount)
 }

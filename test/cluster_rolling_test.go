@@ -21,7 +21,7 @@ import (
 
 // steady is a service that knows all nodes, and publishes one status after the other, each
 // until it is acknowledged.
-type steady struct {
+type steadyPublisher struct {
 	js jetstream.JetStream
 
 	mu      sync.Mutex // guards what follows
@@ -30,7 +30,7 @@ type steady struct {
 	errors  map[string]int // by text
 }
 
-func startSteady(t testing.TB, c *cluster) *steady {
+func newSteadyPublisher(t testing.TB, c *cluster) *steadyPublisher {
 	t.Helper()
 	var addresses []string
 	for _, n := range c.Nodes {
@@ -42,19 +42,19 @@ func startSteady(t testing.TB, c *cluster) *steady {
 	if err != nil {
 		t.Fatal(err)
 	}
-	return &steady{js: js, errors: map[string]int{}}
+	return &steadyPublisher{js: js, errors: map[string]int{}}
 }
 
-func (p *steady) sofar() int {
+func (p *steadyPublisher) ackedCount() int {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	return p.acked
 }
 
 // run publishes until the context ends. A status that is under way then is finished.
-func (p *steady) run(ctx context.Context) {
+func (p *steadyPublisher) run(ctx context.Context) {
 	for n := 0; ctx.Err() == nil; n++ {
-		began := time.Now()
+		start := time.Now()
 		for {
 			_, err := p.js.Publish(context.WithoutCancel(ctx), "status.c1.engine", fmt.Appendf(nil, `{"text":"kept %d"}`, n), jetstream.WithMsgID(fmt.Sprint("kept ", n)))
 			if err == nil || errors.Is(err, nats.ErrConnectionClosed) { // the test has ended
@@ -66,7 +66,7 @@ func (p *steady) run(ctx context.Context) {
 			time.Sleep(20 * time.Millisecond)
 		}
 		p.mu.Lock()
-		p.acked, p.slowest = n+1, max(p.slowest, time.Since(began))
+		p.acked, p.slowest = n+1, max(p.slowest, time.Since(start))
 		p.mu.Unlock()
 		time.Sleep(5 * time.Millisecond)
 	}
@@ -74,17 +74,17 @@ func (p *steady) run(ctx context.Context) {
 
 // numbers are those of the statuses of a steady that a browser has got. It knows all nodes,
 // and goes to the next one when its own ends.
-type numbers struct {
-	mu     sync.Mutex // guards what follows
-	got    map[int]bool
-	last   time.Time
-	silent time.Duration // the longest time without a status
-	wrong  []string
+type numberReceiver struct {
+	mu             sync.Mutex // guards what follows
+	got            map[int]bool
+	last           time.Time
+	longestSilence time.Duration // the longest time without a status
+	errors         []string
 }
 
-func hearNumbers(t *testing.T, nodes []*clusterNode, token string) *numbers {
+func startNumberReceiver(t *testing.T, nodes []*clusterNode, token string) *numberReceiver {
 	t.Helper()
-	h := &numbers{got: map[int]bool{}, last: time.Now()}
+	h := &numberReceiver{got: map[int]bool{}, last: time.Now()}
 	var addresses []string
 	for _, n := range nodes {
 		addresses = append(addresses, n.WS)
@@ -94,13 +94,13 @@ func hearNumbers(t *testing.T, nodes []*clusterNode, token string) *numbers {
 		nats.ErrorHandler(func(_ *nats.Conn, _ *nats.Subscription, err error) {
 			h.mu.Lock()
 			defer h.mu.Unlock()
-			h.wrong = append(h.wrong, err.Error())
+			h.errors = append(h.errors, err.Error())
 		}))
 	if err != nil {
 		t.Fatal(err)
 	}
 	t.Cleanup(nc.Close)
-	if _, err = nc.Subscribe("status.c1.engine", h.hear); err == nil {
+	if _, err = nc.Subscribe("status.c1.engine", h.handle); err == nil {
 		err = nc.Flush()
 	}
 	if err != nil {
@@ -109,7 +109,7 @@ func hearNumbers(t *testing.T, nodes []*clusterNode, token string) *numbers {
 	return h
 }
 
-func (h *numbers) hear(m *nats.Msg) {
+func (h *numberReceiver) handle(m *nats.Msg) {
 	var s struct{ Text string }
 	n := -1
 	if err := json.Unmarshal(m.Data, &s); err == nil {
@@ -118,18 +118,18 @@ func (h *numbers) hear(m *nats.Msg) {
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	h.got[n] = true
-	h.silent, h.last = max(h.silent, time.Since(h.last)), time.Now()
+	h.longestSilence, h.last = max(h.longestSilence, time.Since(h.last)), time.Now()
 }
 
 // isRefused reports whether the server has sent an error.
-func (h *numbers) isRefused() bool {
+func (h *numberReceiver) isRefused() bool {
 	h.mu.Lock()
 	defer h.mu.Unlock()
-	return len(h.wrong) > 0
+	return len(h.errors) > 0
 }
 
 // missing is how many of the numbers it has not got.
-func (h *numbers) missing(from, to int) (missing int) {
+func (h *numberReceiver) missing(from, to int) (missing int) {
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	for n := from; n < to; n++ {

@@ -12,7 +12,7 @@ import (
 )
 
 // A file of one's own needs only the lines that differ.
-func TestAServerThatLeavesOutDefaultsIsAsOneThatNamesThem(t *testing.T) {
+func TestExplicitDefaultsAreNotSettingsMismatch(t *testing.T) {
 	t.Parallel()
 	c := startCluster(t, 3)
 	first := c.Nodes[0]
@@ -23,7 +23,7 @@ func TestAServerThatLeavesOutDefaultsIsAsOneThatNamesThem(t *testing.T) {
 		}
 		c.flags = []string{"--config", conf}
 		n := c.joinEdge(t, name)
-		if err := n.ready(); err != nil {
+		if err := n.waitReady(); err != nil {
 			t.Fatal(err)
 		}
 		testkit.Eventually(t, name+" is heard", func() bool { return strings.Contains(first.Log(), `msg="discovered a node" node=`+name) })

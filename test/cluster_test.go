@@ -41,7 +41,7 @@ func (n *clusterNode) leaderOf(t testing.TB, stream string) (name string, err er
 	if err != nil {
 		return "", err
 	}
-	nc, err := nats.Connect(n.NATS, key, nats.CustomInboxPrefix(inboxOf("operator")), nats.Timeout(time.Second))
+	nc, err := nats.Connect(n.NATS, key, nats.CustomInboxPrefix(inboxPrefix("operator")), nats.Timeout(time.Second))
 	if err != nil {
 		return "", err
 	}
@@ -67,23 +67,23 @@ func (c *cluster) create(t testing.TB, id string) {
 	token := c.Nodes[0].run(t, "token", "--user", "alice")
 	for _, n := range c.Nodes {
 		testkit.Eventually(t, n.Name+" knows "+id, func() bool {
-			ask, err := http.NewRequestWithContext(t.Context(), http.MethodGet, n.HTTP+"/v1/conversations/"+id+"/history", nil)
+			req, err := http.NewRequestWithContext(t.Context(), http.MethodGet, n.HTTP+"/v1/conversations/"+id+"/history", nil)
 			if err != nil {
 				t.Fatal(err)
 			}
-			ask.Header.Set("Authorization", "Bearer "+token)
-			answer, err := http.DefaultClient.Do(ask)
+			req.Header.Set("Authorization", "Bearer "+token)
+			resp, err := http.DefaultClient.Do(req)
 			if err != nil {
 				return false
 			}
-			answer.Body.Close()
-			return answer.StatusCode == http.StatusOK
+			resp.Body.Close()
+			return resp.StatusCode == http.StatusOK
 		})
 	}
 }
 
 // listen subscribes as a browser of the node does.
-func (n *clusterNode) listen(t testing.TB, user, subject string) *nats.Subscription {
+func (n *clusterNode) subscribe(t testing.TB, user, subject string) *nats.Subscription {
 	t.Helper()
 	nc, err := nats.Connect(n.WS, nats.Token(n.run(t, "token", "--user", user)), nats.MaxReconnects(0), nats.Timeout(testkit.WaitLimit))
 	if err != nil {
@@ -101,35 +101,35 @@ func (n *clusterNode) listen(t testing.TB, user, subject string) *nats.Subscript
 }
 
 // wantNext waits until the subscription gets the texts, in order and nothing else.
-func wantNext(t testing.TB, whose string, sub *nats.Subscription, texts ...string) {
+func wantNext(t testing.TB, label string, sub *nats.Subscription, texts ...string) {
 	t.Helper()
 	for _, text := range texts {
 		m, err := sub.NextMsg(testkit.WaitLimit)
 		if err != nil || !strings.Contains(string(m.Data), `"`+text+`"`) {
-			t.Fatalf("%s: got %v, %v in place of %q", whose, m, err, text)
+			t.Fatalf("%s: got %v, %v in place of %q", label, m, err, text)
 		}
 	}
 }
 
 // TestBrowsersOfEveryNodeHearWhatAnyNodeTakes also has one node stand still for a while,
 // and end and come back.
-func TestBrowsersOfEveryNodeHearWhatAnyNodeTakes(t *testing.T) {
+func TestStatusesReachClientsOnAllNodes(t *testing.T) {
 	t.Parallel()
 	c := startCluster(t, 3)
 	c.create(t, "c1")
 	var tabs []*nats.Subscription
 	for _, n := range c.Nodes {
-		tabs = append(tabs, n.listen(t, "alice", "status.c1.*"))
+		tabs = append(tabs, n.subscribe(t, "alice", "status.c1.*"))
 	}
 	var published []string
-	publish := func(on *clusterNode, texts ...string) {
+	publish := func(node *clusterNode, texts ...string) {
 		t.Helper()
-		js, err := jetstream.New(connectAs(t, on.statuswire, "service"))
+		js, err := jetstream.New(connectAs(t, node.statuswire, "service"))
 		if err != nil {
 			t.Fatal(err)
 		}
 		for _, text := range texts {
-			testkit.Eventually(t, text+" is stored", func() bool { return on.publish(t, js, text) == nil })
+			testkit.Eventually(t, text+" is stored", func() bool { return node.publish(t, js, text) == nil })
 		}
 		published = append(published, texts...)
 	}
@@ -142,30 +142,30 @@ func TestBrowsersOfEveryNodeHearWhatAnyNodeTakes(t *testing.T) {
 
 	published = nil
 	leader := c.leader(t, "STATUS")
-	still := c.others(leader)[0]
-	thaw := still.freeze(t)
+	stalled := c.others(leader)[0]
+	thaw := stalled.freeze(t)
 	publish(leader, "three", "four")
 	for i, n := range c.Nodes {
-		if n != still {
+		if n != stalled {
 			wantNext(t, n.Name, tabs[i], published...)
 		}
 	}
 	thaw()
 	for i, n := range c.Nodes {
-		if n == still {
+		if n == stalled {
 			wantNext(t, n.Name+", which stood still,", tabs[i], published...)
 		}
 	}
 
-	still.Kill()
-	still.restart(t)
-	tab := still.listen(t, "alice", "status.c1.*")
+	stalled.Kill()
+	stalled.restart(t)
+	tab := stalled.subscribe(t, "alice", "status.c1.*")
 	publish(leader, "five")
-	wantNext(t, still.Name+", which was killed,", tab, "five")
+	wantNext(t, stalled.Name+", which was killed,", tab, "five")
 }
 
 // stored is how many statuses the stream has taken since it was made.
-func (n *clusterNode) stored(t testing.TB) int {
+func (n *clusterNode) lastSequence(t testing.TB) int {
 	t.Helper()
 	js, err := jetstream.New(connectAs(t, n.statuswire, "operator"))
 	if err != nil {

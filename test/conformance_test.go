@@ -173,7 +173,7 @@ var conformanceCases = []struct {
 		c.expect(all, "is low", "is high", "is ", "is normal", "is urgent")
 	}},
 	{name: "conflation delivers the first and the last status", run: func(c *conformance) {
-		id, sent := c.conversation(), numbered("step", 50)
+		id, sent := c.conversation(), numberedTexts("step", 50)
 		tab := c.subscribed(subscribeOptions{conversation: id, conflateMillis: 1000})
 		c.publish(id, "progress", "", sent...)
 		c.expect(tab, sent[0])

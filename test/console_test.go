@@ -22,7 +22,7 @@ func TestConsoleInChromium(t *testing.T) {
 	wantNoConsole(t, first.statuswire)
 }
 
-func TestNoConsoleWhenTheAdminAPISharesThePublicListener(t *testing.T) {
+func TestConsoleIsDisabledOnSharedListener(t *testing.T) {
 	t.Parallel()
 	s := startStatuswire(t, "--admin-http", "http")
 	wantNoConsole(t, s)

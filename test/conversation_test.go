@@ -20,18 +20,18 @@ import (
 )
 
 // result is what one run of the command line left.
-type result struct {
+type cliResult struct {
 	code     int
 	out, err string
 }
 
 // command runs the binary with the data folder of s.
-func (s *statuswire) command(t *testing.T, stdin string, args ...string) result {
+func (s *statuswire) command(t *testing.T, stdin string, args ...string) cliResult {
 	t.Helper()
-	return commandLine(t, s.Bin, stdin, append(args, "--data", s.DataDir)...)
+	return runCLI(t, s.Bin, stdin, append(args, "--data", s.DataDir)...)
 }
 
-func commandLine(t *testing.T, bin, stdin string, args ...string) result {
+func runCLI(t *testing.T, bin, stdin string, args ...string) cliResult {
 	t.Helper()
 	var out, errs bytes.Buffer
 	cmd := exec.CommandContext(t.Context(), bin, args...)
@@ -40,7 +40,7 @@ func commandLine(t *testing.T, bin, stdin string, args ...string) result {
 	if err := cmd.Run(); err != nil && cmd.ProcessState == nil {
 		t.Fatalf("%v: %v", args, err)
 	}
-	return result{cmd.ProcessState.ExitCode(), out.String(), errs.String()}
+	return cliResult{cmd.ProcessState.ExitCode(), out.String(), errs.String()}
 }
 
 // conversation is what --json prints.
@@ -53,7 +53,7 @@ type conversation struct {
 }
 
 // conversations reads one object a line.
-func conversations(t *testing.T, r result) []conversation {
+func parseConversations(t *testing.T, r cliResult) []conversation {
 	t.Helper()
 	if r.code != 0 || r.err != "" {
 		t.Fatalf("exit code %d, %s", r.code, r.err)
@@ -69,29 +69,29 @@ func conversations(t *testing.T, r result) []conversation {
 	return list
 }
 
-func TestAConversationsLife(t *testing.T) {
+func TestConversationCommandsLifecycle(t *testing.T) {
 	t.Parallel()
 	s := startStatuswire(t)
 	for _, step := range []struct {
 		args []string
-		want result
+		want cliResult
 	}{
-		{[]string{"list"}, result{0, "no conversations\n", ""}},
+		{[]string{"list"}, cliResult{0, "no conversations\n", ""}},
 		{[]string{"create", "c1", "--owner", "alice", "--member", "bob", "--member", "d, e", "--category", "build"},
-			result{0, "created c1: owner alice, members bob, \"d, e\"\n", ""}},
-		{[]string{"create", "c1", "--owner", "mallory"}, result{1, "", `c1`}},
-		{[]string{"add", "c1", "--member", "carol"}, result{0, "changed c1: owner alice, members bob, carol, \"d, e\"\n", ""}},
-		{[]string{"add", "c1", "--member", "carol"}, result{0, "changed c1: owner alice, members bob, carol, \"d, e\"\n", ""}},
-		{[]string{"remove", "c1", "--member", "bob", "--member", "d, e"}, result{0, "changed c1: owner alice, members carol\n", ""}},
-		{[]string{"remove", "c1", "--member", "bob"}, result{0, "changed c1: owner alice, members carol\n", ""}},
-		{[]string{"remove", "c1", "--member", "alice"}, result{1, "", `owner`}},
-		{[]string{"show", "c2"}, result{1, "", "not found"}},
-		{[]string{"add", "c2", "--member", "bob"}, result{1, "", "not found"}},
-		{[]string{"delete", "c2"}, result{1, "", "not found"}},
-		{[]string{"create", "c3", "--owner", "alice", "--category", "engine"}, result{1, "", "default category"}},
-		{[]string{"delete", "c1"}, result{0, "deleted c1 and its statuses (0)\n", ""}},
-		{[]string{"show", "c1"}, result{1, "", "not found"}},
-		{[]string{"list"}, result{0, "no conversations\n", ""}},
+			cliResult{0, "created c1: owner alice, members bob, \"d, e\"\n", ""}},
+		{[]string{"create", "c1", "--owner", "mallory"}, cliResult{1, "", `c1`}},
+		{[]string{"add", "c1", "--member", "carol"}, cliResult{0, "changed c1: owner alice, members bob, carol, \"d, e\"\n", ""}},
+		{[]string{"add", "c1", "--member", "carol"}, cliResult{0, "changed c1: owner alice, members bob, carol, \"d, e\"\n", ""}},
+		{[]string{"remove", "c1", "--member", "bob", "--member", "d, e"}, cliResult{0, "changed c1: owner alice, members carol\n", ""}},
+		{[]string{"remove", "c1", "--member", "bob"}, cliResult{0, "changed c1: owner alice, members carol\n", ""}},
+		{[]string{"remove", "c1", "--member", "alice"}, cliResult{1, "", `owner`}},
+		{[]string{"show", "c2"}, cliResult{1, "", "not found"}},
+		{[]string{"add", "c2", "--member", "bob"}, cliResult{1, "", "not found"}},
+		{[]string{"delete", "c2"}, cliResult{1, "", "not found"}},
+		{[]string{"create", "c3", "--owner", "alice", "--category", "engine"}, cliResult{1, "", "default category"}},
+		{[]string{"delete", "c1"}, cliResult{0, "deleted c1 and its statuses (0)\n", ""}},
+		{[]string{"show", "c1"}, cliResult{1, "", "not found"}},
+		{[]string{"list"}, cliResult{0, "no conversations\n", ""}},
 	} {
 		name := strings.Join(step.args, " ")
 		got := s.command(t, "", append([]string{"conversation"}, step.args...)...)
@@ -107,23 +107,23 @@ func TestAConversationsLife(t *testing.T) {
 	}
 }
 
-func TestConversationsForScripts(t *testing.T) {
+func TestConversationCommandsJSONOutput(t *testing.T) {
 	t.Parallel()
 	s := startStatuswire(t)
-	made := conversations(t, s.command(t, "", "conversation", "create", "c1", "--owner", "alice", "--member", "bob", "--category", "build", "--json"))
-	if len(made) != 1 || made[0].ID != "c1" || made[0].Owner != "alice" || !slices.Equal(made[0].Members, []string{"bob"}) ||
-		!slices.Equal(made[0].Categories, []string{"build"}) || time.Since(made[0].Created).Abs() > time.Minute {
-		t.Errorf("create printed %+v", made)
+	created := parseConversations(t, s.command(t, "", "conversation", "create", "c1", "--owner", "alice", "--member", "bob", "--category", "build", "--json"))
+	if len(created) != 1 || created[0].ID != "c1" || created[0].Owner != "alice" || !slices.Equal(created[0].Members, []string{"bob"}) ||
+		!slices.Equal(created[0].Categories, []string{"build"}) || time.Since(created[0].Created).Abs() > time.Minute {
+		t.Errorf("create printed %+v", created)
 	}
-	shown := conversations(t, s.command(t, "", "conversation", "show", "c1", "--json"))
-	if len(shown) != 1 || !shown[0].Created.Equal(made[0].Created) || shown[0].Owner != "alice" {
+	shown := parseConversations(t, s.command(t, "", "conversation", "show", "c1", "--json"))
+	if len(shown) != 1 || !shown[0].Created.Equal(created[0].Created) || shown[0].Owner != "alice" {
 		t.Errorf("show printed %+v", shown)
 	}
-	added := conversations(t, s.command(t, "", "conversation", "add", "c1", "--member", "carol", "--json"))
+	added := parseConversations(t, s.command(t, "", "conversation", "add", "c1", "--member", "carol", "--json"))
 	if len(added) != 1 || !slices.Equal(added[0].Members, []string{"bob", "carol"}) {
 		t.Errorf("add printed %+v", added)
 	}
-	conversations(t, s.command(t, "", "conversation", "create", "c0", "--owner", "zoe", "--json"))
+	parseConversations(t, s.command(t, "", "conversation", "create", "c0", "--owner", "zoe", "--json"))
 
 	for owner, want := range map[string][]string{"": {"c0", "c1"}, "alice": {"c1"}, "nobody": nil} {
 		args := []string{"conversation", "list", "--json"}
@@ -131,7 +131,7 @@ func TestConversationsForScripts(t *testing.T) {
 			args = append(args, "--owner", owner)
 		}
 		var got []string
-		for _, c := range conversations(t, s.command(t, "", args...)) {
+		for _, c := range parseConversations(t, s.command(t, "", args...)) {
 			got = append(got, c.ID)
 		}
 		if !slices.Equal(got, want) {
@@ -140,11 +140,11 @@ func TestConversationsForScripts(t *testing.T) {
 	}
 }
 
-func TestDeleteTakesTheStatusesAlong(t *testing.T) {
+func TestConversationDeletePurgesStatuses(t *testing.T) {
 	t.Parallel()
 	s := startStatuswire(t)
-	conversations(t, s.command(t, "", "conversation", "create", "c1", "--owner", "alice", "--json"))
-	conversations(t, s.command(t, "", "conversation", "create", "c10", "--owner", "alice", "--json"))
+	parseConversations(t, s.command(t, "", "conversation", "create", "c1", "--owner", "alice", "--json"))
+	parseConversations(t, s.command(t, "", "conversation", "create", "c10", "--owner", "alice", "--json"))
 	js := serviceJetStream(t, s)
 	for _, subject := range []string{"status.c1.engine", "status.c1.tool", "status.c10.engine"} {
 		if _, err := js.Publish(subject, []byte(`{"text":"hi"}`)); err != nil {
@@ -220,24 +220,24 @@ func TestImport(t *testing.T) {
 		if got.code != step.code || got.out != step.out {
 			t.Errorf("%s: got %+v, want exit code %d and %q", step.name, got, step.code, step.out)
 		}
-		told := slices.Collect(strings.Lines(got.err))
-		if len(told) != len(step.err) {
+		stderrLines := slices.Collect(strings.Lines(got.err))
+		if len(stderrLines) != len(step.err) {
 			t.Errorf("%s: stderr is %q", step.name, got.err)
 			continue
 		}
 		for i, want := range step.err {
-			if !strings.HasPrefix(told[i], "statuswire: ") || !strings.Contains(told[i], want) {
-				t.Errorf("%s: stderr line %q, want one with %q", step.name, told[i], want)
+			if !strings.HasPrefix(stderrLines[i], "statuswire: ") || !strings.Contains(stderrLines[i], want) {
+				t.Errorf("%s: stderr line %q, want one with %q", step.name, stderrLines[i], want)
 			}
 		}
 	}
 }
 
-func TestWhatListPrintsImportReads(t *testing.T) {
+func TestImportAcceptsListOutput(t *testing.T) {
 	t.Parallel()
 	from, to := startStatuswire(t), startStatuswire(t)
 	for _, id := range []string{"c1", "c2", "c3"} {
-		conversations(t, from.command(t, "", "conversation", "create", id, "--owner", "alice", "--member", "bob", "--category", "build", "--json"))
+		parseConversations(t, from.command(t, "", "conversation", "create", id, "--owner", "alice", "--member", "bob", "--category", "build", "--json"))
 	}
 	moved := from.command(t, "", "conversation", "list", "--json")
 	got := to.command(t, moved.out, "conversation", "import", "-", "--json")
@@ -249,14 +249,14 @@ func TestWhatListPrintsImportReads(t *testing.T) {
 	}
 }
 
-func TestCommandsThatReachNoServer(t *testing.T) {
+func TestCommandsReportUnreachableServer(t *testing.T) {
 	t.Parallel()
 	s := startStatuswire(t)
-	stranger := startStatuswire(t)
+	otherServer := startStatuswire(t)
 	mixed := t.TempDir() // the address of one server, the keys of another
 	for to, from := range map[string]string{
 		filepath.Join(mixed, "endpoints.json"):      filepath.Join(s.DataDir, "endpoints.json"),
-		filepath.Join(mixed, "keys", "operator.nk"): filepath.Join(stranger.DataDir, "keys", "operator.nk"),
+		filepath.Join(mixed, "keys", "operator.nk"): filepath.Join(otherServer.DataDir, "keys", "operator.nk"),
 	} {
 		data, err := os.ReadFile(from)
 		if err != nil {
@@ -274,14 +274,14 @@ func TestCommandsThatReachNoServer(t *testing.T) {
 		"the key of another server":        {mixed, "uses another data directory"},
 		"a folder in which no server runs": {t.TempDir(), "start `statuswire serve --data "},
 	} {
-		got := commandLine(t, s.Bin, "", "conversation", "list", "--data", c.data)
+		got := runCLI(t, s.Bin, "", "conversation", "list", "--data", c.data)
 		if got.code != 1 || got.out != "" || !strings.HasPrefix(got.err, "statuswire: ") || !strings.Contains(got.err, c.want) {
 			t.Errorf("%s: got %+v, want %q", name, got, c.want)
 		}
 	}
 }
 
-func TestAChangeOfSeveralValuesAppliesWholeOrNotAtAll(t *testing.T) {
+func TestMultiValueChangeIsAtomic(t *testing.T) {
 	t.Parallel()
 	s := startStatuswire(t)
 	s.run(t, "conversation", "create", "c", "--owner", "alice")

@@ -14,7 +14,7 @@ import (
 	"github.com/statuswire/statuswire/internal/testutil/testkit"
 )
 
-func TestDataDirectoryOfANewerFormatIsRefusedUntouched(t *testing.T) {
+func TestNewerDataFormatIsRejectedWithoutChanges(t *testing.T) {
 	t.Parallel()
 	dir := t.TempDir()
 	if err := os.WriteFile(filepath.Join(dir, "format.json"), []byte(`{"format":1000}`), 0o600); err != nil {
@@ -22,7 +22,7 @@ func TestDataDirectoryOfANewerFormatIsRefusedUntouched(t *testing.T) {
 	}
 	s := launch(t, dir)
 	defer s.Stop()
-	if err := s.ready(); err == nil || !strings.Contains(err.Error(), "exit status 1") || !strings.Contains(err.Error(), "says data format 1000") {
+	if err := s.waitReady(); err == nil || !strings.Contains(err.Error(), "exit status 1") || !strings.Contains(err.Error(), "says data format 1000") {
 		t.Errorf("serve: %v", err)
 	}
 	if files, err := os.ReadDir(dir); err != nil || len(files) != 1 {
@@ -32,7 +32,7 @@ func TestDataDirectoryOfANewerFormatIsRefusedUntouched(t *testing.T) {
 
 // A replacement under another name gets no copy until the old name is removed. It reported ready
 // after 20 s all the same, and a rolling restart went on to the next node.
-func TestNodeIsNotReadyWithoutItsCopy(t *testing.T) {
+func TestNodeIsNotReadyWithoutReplica(t *testing.T) {
 	t.Parallel()
 	c := startCluster(t, 3)
 	gone := c.Nodes[2]
@@ -58,7 +58,7 @@ func TestNodeIsNotReadyWithoutItsCopy(t *testing.T) {
 		})
 	}
 	fresh.run(t, "node", "remove", gone.Name)
-	if err := fresh.ready(); err != nil {
+	if err := fresh.waitReady(); err != nil {
 		t.Fatal(err)
 	}
 }

@@ -21,35 +21,35 @@ import (
 )
 
 // launchWithDescriptors is launch of a server that may open so many files.
-func launchWithDescriptors(t *testing.T, n int, flags ...string) *statuswire {
+func launchWithFileLimit(t *testing.T, n int, flags ...string) *statuswire {
 	t.Helper()
-	return launchBy(t, []string{"sh", "-c", fmt.Sprintf(`ulimit -n %d && exec "$@"`, n), "sh"}, t.TempDir(), flags...)
+	return launchWrapped(t, []string{"sh", "-c", fmt.Sprintf(`ulimit -n %d && exec "$@"`, n), "sh"}, t.TempDir(), flags...)
 }
 
 // crowd is what became of browsers that push in.
-type crowd struct {
-	mu      sync.Mutex // guards what follows
-	in      []*browser
-	refused int
-	other   []string
+type clientFlood struct {
+	mu          sync.Mutex // guards what follows
+	accepted    []*rawClient
+	refused     int
+	otherErrors []string
 }
 
 // push has n browsers log in as the user, two hundred at a time: more than the server has
 // descriptors for beside those who are in.
-func (c *crowd) push(t *testing.T, s *statuswire, n int, token string) {
+func (c *clientFlood) connectMany(t *testing.T, s *statuswire, n int, token string) {
 	var all sync.WaitGroup
-	turns := make(chan struct{}, 200)
+	slots := make(chan struct{}, 200)
 	for range n {
-		turns <- struct{}{}
+		slots <- struct{}{}
 		all.Go(func() {
-			defer func() { <-turns }()
-			c.one(t, s, token)
+			defer func() { <-slots }()
+			c.connectOne(t, s, token)
 		})
 	}
 	all.Wait()
 }
 
-func (c *crowd) one(t *testing.T, s *statuswire, token string) {
+func (c *clientFlood) connectOne(t *testing.T, s *statuswire, token string) {
 	var retryAfter string
 	var body []byte
 	dialer := ws.Dialer{
@@ -79,29 +79,29 @@ func (c *crowd) one(t *testing.T, s *statuswire, token string) {
 		if buffered != nil {
 			raw = io.MultiReader(buffered, conn)
 		}
-		b := &browser{conn: conn, lines: bufio.NewReader(&frames{conn: readWriter{raw, conn}})}
-		c.in = append(c.in, b)
+		b := &rawClient{conn: conn, lines: bufio.NewReader(&frameReader{conn: readWriter{raw, conn}})}
+		c.accepted = append(c.accepted, b)
 		b.send(t, fmt.Sprintf("CONNECT {\"auth_token\":%q,\"protocol\":1}\r\nPING\r\n", token))
 	case errors.As(err, &refused) && refused == http.StatusServiceUnavailable && retryAfter == "5" &&
 		strings.Contains(string(body), "this server has all its connection slots in use"):
 		c.refused++
 	default:
-		c.other = append(c.other, fmt.Sprint(err, " Retry-After ", retryAfter, " ", string(body)))
+		c.otherErrors = append(c.otherErrors, fmt.Sprint(err, " Retry-After ", retryAfter, " ", string(body)))
 	}
 }
 
 // TestTwoThousandBrowsersThatPushInCostNobodyAPublishedStatus has 1,024 descriptors
 // for a server that 2,000 browsers want: each gets in or is told to come back, while
 // every status that a service publishes is acknowledged, stored and delivered.
-func TestTwoThousandBrowsersThatPushInCostNobodyAPublishedStatus(t *testing.T) {
-	s := launchWithDescriptors(t, 1024, "--config", writeConfig(t, `
-limits { connections_per_address: 100000, connections_per_user: 100000, upgrades_per_address: 100000, upgrades: 100000 }`)).whenReady(t)
+func TestStressConnectionFloodLosesNoStatuses(t *testing.T) {
+	s := launchWithFileLimit(t, 1024, "--config", writeConfig(t, `
+limits { connections_per_address: 100000, connections_per_user: 100000, upgrades_per_address: 100000, upgrades: 100000 }`)).mustBeReady(t)
 	if !strings.Contains(s.Log(), "limit=768 descriptors=1024") {
 		t.Errorf("the log does not tell the limit:\n%s", s.Log())
 	}
 	s.run(t, "conversation", "create", "c1", "--owner", "alice")
 	token := s.run(t, "token", "--user", "alice")
-	good := openBrowser(t, s)
+	good := openRawClient(t, s)
 	good.logIn(t, token, nil)
 	good.send(t, "SUB status.c1.info 1\r\nPING\r\n")
 	for good.line(t) != "PONG" {
@@ -111,13 +111,13 @@ limits { connections_per_address: 100000, connections_per_user: 100000, upgrades
 
 	// A service publishes as long as they push, one status after the other.
 	texts := []string{"before"}
-	done, pushed := make(chan struct{}), make(chan struct{})
+	done, floodDone := make(chan struct{}), make(chan struct{})
 	var failed error
 	go func() {
 		defer close(done)
 		for i := 0; ; i++ {
 			select {
-			case <-pushed:
+			case <-floodDone:
 				return
 			case <-time.After(2 * time.Millisecond):
 			}
@@ -129,22 +129,22 @@ limits { connections_per_address: 100000, connections_per_user: 100000, upgrades
 			texts = append(texts, text)
 		}
 	}()
-	var c crowd
-	c.push(t, s, 2000, token)
+	var c clientFlood
+	c.connectMany(t, s, 2000, token)
 	for range 2 { // those who were told to, come back
-		c.push(t, s, 1000, token)
+		c.connectMany(t, s, 1000, token)
 	}
-	close(pushed)
+	close(floodDone)
 	<-done
 	if failed != nil {
 		t.Fatal(failed)
 	}
-	t.Logf("%d browsers are in, %d were told to come back, %d statuses were published meanwhile", len(c.in), c.refused, len(texts))
-	if len(c.other) > 0 {
-		t.Fatalf("%d were neither let in nor told to come back: %s", len(c.other), c.other[0])
+	t.Logf("%d browsers are in, %d were told to come back, %d statuses were published meanwhile", len(c.accepted), c.refused, len(texts))
+	if len(c.otherErrors) > 0 {
+		t.Fatalf("%d were neither let in nor told to come back: %s", len(c.otherErrors), c.otherErrors[0])
 	}
 	// 768 may be there, the good one and some that the tests had asked with included.
-	if n := len(c.in); n < 700 || n > 767 {
+	if n := len(c.accepted); n < 700 || n > 767 {
 		t.Errorf("%d are in", n)
 	}
 	p.publish("info", "behind")
@@ -185,13 +185,13 @@ limits { connections_per_address: 100000, connections_per_user: 100000, upgrades
 	}
 
 	// Who goes makes room.
-	for _, b := range c.in {
+	for _, b := range c.accepted {
 		b.conn.Close()
 	}
 	for deadline := time.Now().Add(testkit.WaitLimit); ; time.Sleep(20 * time.Millisecond) {
-		var again crowd
-		again.one(t, s, token)
-		if len(again.in) == 1 {
+		var again clientFlood
+		again.connectOne(t, s, token)
+		if len(again.accepted) == 1 {
 			return
 		}
 		if time.Now().After(deadline) {
@@ -201,10 +201,10 @@ limits { connections_per_address: 100000, connections_per_user: 100000, upgrades
 }
 
 // TestTooFewDescriptorsAreAnErrorThatSaysHowMany starts where nothing could be served.
-func TestTooFewDescriptorsAreAnErrorThatSaysHowMany(t *testing.T) {
+func TestLowFileLimitFailsStartup(t *testing.T) {
 	t.Parallel()
-	s := launchWithDescriptors(t, 64)
-	<-s.ended
+	s := launchWithFileLimit(t, 64)
+	<-s.exited
 	if s.err == nil || !strings.Contains(s.Log(), "the open file limit is 64") || !strings.Contains(s.Log(), "ulimit -n") {
 		t.Errorf("%v\n%s", s.err, s.Log())
 	}

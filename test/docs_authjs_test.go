@@ -4,7 +4,7 @@ package test
 
 import "testing"
 
-func TestAuthJSSnippetSignsATokenForTheUser(t *testing.T) {
+func TestAuthJSSnippetSignsUserToken(t *testing.T) {
 	t.Parallel()
 	runNodeTests(t, "node", nil, "docs/authjs.mjs")
 }

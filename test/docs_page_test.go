@@ -23,17 +23,17 @@ import (
 //
 //	<!-- printed in the background -->   what the last background script prints by then
 type snippet struct {
-	line int // of the fence in the page
-	mark string
-	text string
-	want []string // lines, for what is run
+	line      int // of the fence in the page
+	directive string
+	text      string
+	want      []string // lines, for what is run
 }
 
-func (s snippet) needsElixir() bool { return strings.Contains(s.mark, "needs Elixir") }
+func (s snippet) needsElixir() bool { return strings.Contains(s.directive, "needs Elixir") }
 
 var (
-	markLine  = regexp.MustCompile(`^<!-- (.+) -->$`)
-	fenceLine = regexp.MustCompile("^```([a-z]*)$")
+	directiveLine = regexp.MustCompile(`^<!-- (.+) -->$`)
+	fenceLine     = regexp.MustCompile("^```([a-z]*)$")
 )
 
 // readSnippets returns the marked snippets of a page in their order. All marks
@@ -46,13 +46,13 @@ func readSnippets(t *testing.T, page string) []snippet {
 	}
 	var all []snippet
 	lines := strings.Split(string(text), "\n")
-	mark := ""
+	directive := ""
 	last := "" // mark of the snippet that a text block may belong to
 	for i := 0; i < len(lines); i++ {
-		if m := markLine.FindStringSubmatch(lines[i]); m != nil {
-			mark = m[1]
-			if !strings.HasPrefix(mark, "run") && !strings.HasPrefix(mark, "file: ") && mark != "printed in the background" {
-				t.Errorf("%s:%d: unknown mark %q", page, i+1, mark)
+		if m := directiveLine.FindStringSubmatch(lines[i]); m != nil {
+			directive = m[1]
+			if !strings.HasPrefix(directive, "run") && !strings.HasPrefix(directive, "file: ") && directive != "printed in the background" {
+				t.Errorf("%s:%d: unknown mark %q", page, i+1, directive)
 			}
 			continue
 		}
@@ -68,25 +68,25 @@ func readSnippets(t *testing.T, page string) []snippet {
 		}
 		body := lines[begin+1 : min(i, len(lines))]
 		switch {
-		case mark == "" && fence[1] == "text" && strings.HasPrefix(last, "run"):
+		case directive == "" && fence[1] == "text" && strings.HasPrefix(last, "run"):
 			all[len(all)-1].want = body
 			last = ""
-		case mark == "printed in the background":
-			all = append(all, snippet{line: begin + 1, mark: mark, want: body})
+		case directive == "printed in the background":
+			all = append(all, snippet{line: begin + 1, directive: directive, want: body})
 			last = ""
-		case mark != "":
-			all = append(all, snippet{line: begin + 1, mark: mark, text: strings.Join(body, "\n") + "\n"})
-			last = mark
+		case directive != "":
+			all = append(all, snippet{line: begin + 1, directive: directive, text: strings.Join(body, "\n") + "\n"})
+			last = directive
 		default:
 			last = ""
 		}
-		mark = ""
+		directive = ""
 	}
 	return all
 }
 
 // printed matches output that has the lines in their order.
-func printed(lines []string) *regexp.Regexp {
+func outputPattern(lines []string) *regexp.Regexp {
 	var parts []string
 	for _, line := range lines {
 		part := regexp.QuoteMeta(strings.TrimRight(line, " "))

@@ -28,7 +28,7 @@ const docsTimeout = 5 * time.Minute
 // TestPagesDoWhatTheySay runs the marked snippets of every page against a server
 // of its own, in a folder that looks like the root of the repository after
 // `make run`: bin/statuswire, data/, and the npm packages that the page names.
-func TestPagesDoWhatTheySay(t *testing.T) {
+func TestPageSnippetsProduceDocumentedOutput(t *testing.T) {
 	t.Parallel()
 	found := runPages(t, func(all []snippet) []snippet { return slices.DeleteFunc(all, snippet.needsElixir) })
 	if found < 50 {
@@ -59,7 +59,7 @@ func runPages(t *testing.T, choose func([]snippet) []snippet) int {
 			t.Parallel()
 			run := newPageRun(t, startStatuswire(t, "--demo"))
 			for _, s := range snippets {
-				if !run.do(t, page, s) {
+				if !run.execute(t, page, s) {
 					break // what follows needs it
 				}
 			}
@@ -69,45 +69,45 @@ func runPages(t *testing.T, choose func([]snippet) []snippet) int {
 }
 
 // The page that follows with nats-core alone goes on when the server's data was reset.
-func TestTheFollowPageGoesOnOverAReset(t *testing.T) {
+func TestConnectGuideResumesAfterReset(t *testing.T) {
 	t.Parallel()
 	const page = "../docs/how-to/connect.md"
 	dir := t.TempDir()
 	s := startStatuswireIn(t, dir)
 	s.run(t, "conversation", "create", "c1", "--owner", "alice")
-	network := s.network(t)
+	proxy := s.startProxy(t)
 	run := newPageRun(t, s)
-	run.addresses = strings.NewReplacer("127.0.0.1:8080", network.address(), `"demo"`, `"c1"`)
+	run.addresses = strings.NewReplacer("127.0.0.1:8080", proxy.address(), `"demo"`, `"c1"`)
 	for _, snippet := range readSnippets(t, page) {
-		if strings.HasSuffix(snippet.mark, "follow.mjs") || strings.Contains(snippet.mark+snippet.text, "main.mjs") {
-			run.do(t, page, snippet)
+		if strings.HasSuffix(snippet.directive, "follow.mjs") || strings.Contains(snippet.directive+snippet.text, "main.mjs") {
+			run.execute(t, page, snippet)
 		}
 	}
-	prints := func(what string) {
+	wantOutput := func(what string) {
 		t.Helper()
-		if err := run.backgroundPrints([]string{what}); err != nil {
+		if err := run.waitForBackgroundOutput([]string{what}); err != nil {
 			t.Fatal(err)
 		}
 	}
-	newPublisher(t, s).publish("engine", numbered("old", 5)...)
-	prints("engine old 5")
+	newPublisher(t, s).publish("engine", numberedTexts("old", 5)...)
+	wantOutput("engine old 5")
 
-	network.setTarget("")
+	proxy.setTarget("")
 	if err := s.Stop(); err != nil {
 		t.Fatal(err)
 	}
-	forget(t, dir, "STATUS")
+	deleteStreamFiles(t, dir, "STATUS")
 	s = startStatuswireIn(t, dir)
 	p := newPublisher(t, s)
 	p.publish("engine", "new 1")
-	network.setTarget(s.address())
-	prints("engine new 1")
+	proxy.setTarget(s.address())
+	wantOutput("engine new 1")
 	p.publish("engine", "new 2")
-	prints("engine new 2")
+	wantOutput("engine new 2")
 }
 
 // Nor does it end with the token that it has: a laptop may sleep for longer than that lives.
-func TestTheFollowPageGoesOnWithAFreshToken(t *testing.T) {
+func TestConnectGuideRefreshesToken(t *testing.T) {
 	t.Parallel()
 	const page = "../docs/how-to/connect.md"
 	s := startStatuswire(t)
@@ -122,13 +122,13 @@ func TestTheFollowPageGoesOnWithAFreshToken(t *testing.T) {
 	run.addresses = strings.NewReplacer("127.0.0.1:8080", strings.TrimPrefix(s.HTTP, "http://"), `"demo"`, `"c1"`,
 		"process.env.TOKEN", fmt.Sprintf("(await fetch(%q)).text()", application.URL))
 	for _, snippet := range readSnippets(t, page) {
-		if strings.HasSuffix(snippet.mark, "follow.mjs") || strings.Contains(snippet.mark+snippet.text, "main.mjs") {
-			run.do(t, page, snippet)
+		if strings.HasSuffix(snippet.directive, "follow.mjs") || strings.Contains(snippet.directive+snippet.text, "main.mjs") {
+			run.execute(t, page, snippet)
 		}
 	}
 	s.run(t, "token", "revoke", "--jti", "first")
 	newPublisher(t, s).publish("engine", "meanwhile")
-	if err := run.backgroundPrints([]string{"engine meanwhile"}); err != nil {
+	if err := run.waitForBackgroundOutput([]string{"engine meanwhile"}); err != nil {
 		t.Fatal(err)
 	}
 }
@@ -216,16 +216,16 @@ func goWork(t *testing.T, root, dir string) string {
 }
 
 // do does what the snippet's mark says; false when that failed.
-func (r *pageRun) do(t *testing.T, page string, s snippet) bool {
+func (r *pageRun) execute(t *testing.T, page string, s snippet) bool {
 	t.Helper()
-	name, isFile := strings.CutPrefix(s.mark, "file: ")
+	name, isFile := strings.CutPrefix(s.directive, "file: ")
 	var err error
 	switch {
 	case isFile:
 		err = os.WriteFile(filepath.Join(r.dir, name), []byte(r.addresses.Replace(s.text)), 0o600)
-	case s.mark == "printed in the background":
-		err = r.backgroundPrints(s.want)
-	case s.mark == "run in the background":
+	case s.directive == "printed in the background":
+		err = r.waitForBackgroundOutput(s.want)
+	case s.directive == "run in the background":
 		err = r.start(t, s)
 	default:
 		err = r.run(t, s)
@@ -240,7 +240,7 @@ func (r *pageRun) command(s snippet, out *logtest.Log) *exec.Cmd {
 	cmd := exec.Command("bash", "-euo", "pipefail", "-c", r.addresses.Replace(s.text))
 	cmd.Dir, cmd.Env = r.dir, r.env
 	cmd.Stdout, cmd.Stderr = out, out
-	inGroupOfItsOwn(cmd)
+	setProcessGroup(cmd)
 	return cmd
 }
 
@@ -251,16 +251,16 @@ func (r *pageRun) run(t *testing.T, s snippet) error {
 	if err := cmd.Start(); err != nil {
 		return err
 	}
-	timer := time.AfterFunc(docsTimeout, func() { end(cmd) })
+	timer := time.AfterFunc(docsTimeout, func() { killProcessGroup(cmd) })
 	defer timer.Stop()
 	err := cmd.Wait()
-	switch fails := strings.Contains(s.mark, "fails"); {
+	switch fails := strings.Contains(s.directive, "fails"); {
 	case err != nil && !fails:
 		return fmt.Errorf("%w\n%s", err, out)
 	case err == nil && fails:
 		return fmt.Errorf("the script was to fail\n%s", out)
 	}
-	if want := r.addresses.Replace(strings.Join(s.want, "\n")); !printed(strings.Split(want, "\n")).MatchString(out.String()) {
+	if want := r.addresses.Replace(strings.Join(s.want, "\n")); !outputPattern(strings.Split(want, "\n")).MatchString(out.String()) {
 		return fmt.Errorf("the page promises\n%s\nbut it printed\n%s", want, out)
 	}
 	return nil
@@ -273,17 +273,17 @@ func (r *pageRun) start(t *testing.T, s snippet) error {
 	if err := cmd.Start(); err != nil {
 		return err
 	}
-	t.Cleanup(func() { end(cmd); _ = cmd.Wait() })
-	return r.backgroundPrints(s.want)
+	t.Cleanup(func() { killProcessGroup(cmd); _ = cmd.Wait() })
+	return r.waitForBackgroundOutput(s.want)
 }
 
 // backgroundPrints waits until the background script has printed the lines.
-func (r *pageRun) backgroundPrints(want []string) error {
+func (r *pageRun) waitForBackgroundOutput(want []string) error {
 	if r.background == nil {
 		return fmt.Errorf("nothing runs in the background")
 	}
 	deadline := time.Now().Add(docsTimeout)
-	for pattern := printed(want); !pattern.MatchString(r.background.String()); time.Sleep(20 * time.Millisecond) {
+	for pattern := outputPattern(want); !pattern.MatchString(r.background.String()); time.Sleep(20 * time.Millisecond) {
 		if time.Now().After(deadline) {
 			return fmt.Errorf("the page promises\n%s\nbut in the background was printed\n%s", strings.Join(want, "\n"), r.background)
 		}

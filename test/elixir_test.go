@@ -8,7 +8,7 @@ import (
 )
 
 // A page runs whole, because its Elixir snippets may depend on earlier ones.
-func TestPagesWithElixirDoWhatTheySay(t *testing.T) {
+func TestElixirSnippetsProduceDocumentedOutput(t *testing.T) {
 	t.Parallel()
 	found := runPages(t, func(all []snippet) []snippet {
 		if slices.ContainsFunc(all, snippet.needsElixir) {

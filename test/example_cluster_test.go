@@ -21,7 +21,7 @@ import (
 
 // TestAKeyKillsANodeOfTheExample has examples/cluster kill a node and bring it back, as
 // somebody does who has started it with `make run-cluster`.
-func TestAKeyKillsANodeOfTheExample(t *testing.T) {
+func TestClusterExampleKillsAndRestartsNode(t *testing.T) {
 	t.Parallel() // it mostly waits
 	program := filepath.Join(t.TempDir(), "cluster")
 	if out, err := exec.CommandContext(t.Context(), "go", "build", "-o", program, "../examples/cluster").CombinedOutput(); err != nil {
@@ -81,7 +81,7 @@ func TestAKeyKillsANodeOfTheExample(t *testing.T) {
 	defer press("q")
 
 	await("Press a node's number")
-	answers := func(node int) bool {
+	isReady := func(node int) bool {
 		res, err := http.Get(fmt.Sprintf("http://127.0.0.1:%d/readyz", port+node-1))
 		if err != nil {
 			return false
@@ -91,13 +91,13 @@ func TestAKeyKillsANodeOfTheExample(t *testing.T) {
 	}
 	press("2")
 	await("n2 was killed")
-	if answers(2) {
+	if isReady(2) {
 		t.Error("n2 still answers")
 	}
-	testkit.Eventually(t, "n4 is ready", func() bool { return answers(4) })
+	testkit.Eventually(t, "n4 is ready", func() bool { return isReady(4) })
 	press("2")
 	await("n2 restarted")
-	testkit.Eventually(t, "n2 is ready", func() bool { return answers(2) })
+	testkit.Eventually(t, "n2 is ready", func() bool { return isReady(2) })
 }
 
 // freePorts is the first of so many that are free one after the other.

@@ -19,20 +19,20 @@ import (
 
 // TestExamplesDoWhatTheySay sets up each back end of examples/ by the commands of its
 // README, and has Chromium use its page.
-func TestExamplesDoWhatTheySay(t *testing.T) {
+func TestBackendExamples(t *testing.T) {
 	t.Parallel() // it mostly waits
 	pg := pgtest.Start(t)
 	for _, e := range []example{
 		{name: "go", done: "The report is ready"},
 		{name: "node", done: "It has 5 letters"},
 	} {
-		t.Run(e.name, func(t *testing.T) { e.try(t, pg) })
+		t.Run(e.name, func(t *testing.T) { e.run(t, pg) })
 	}
 }
 
 // TestExamplesOfFrameworks has Chromium use the pages of examples/ that show a timeline,
 // as their development servers serve them.
-func TestExamplesOfFrameworks(t *testing.T) {
+func TestFrameworkExamples(t *testing.T) {
 	t.Parallel() // it mostly waits
 	needClient(t)
 	s := startStatuswire(t, "--demo")
@@ -45,7 +45,7 @@ type example struct {
 	done string // what the page shows when the job has ended
 }
 
-func (e example) try(t *testing.T, pg *pgtest.Server) {
+func (e example) run(t *testing.T, pg *pgtest.Server) {
 	dir, address := t.TempDir(), freeAddress(t)
 	e.copyTo(t, dir, address)
 	commands := e.commands(t)
@@ -60,7 +60,7 @@ func (e example) try(t *testing.T, pg *pgtest.Server) {
 	}
 	shell(strings.Replace(commands[0], "npm ci\n", "", 1)) // `make node-deps` has done that
 
-	s := launchBy(t, append([]string{"env"}, pg.Env()...), filepath.Join(dir, "data"), "--config", filepath.Join(dir, "statuswire.conf")).whenReady(t)
+	s := launchWrapped(t, append([]string{"env"}, pg.Env()...), filepath.Join(dir, "data"), "--config", filepath.Join(dir, "statuswire.conf")).mustBeReady(t)
 	e.start(t, dir, append(env, "LISTEN="+address, "STATUSWIRE_URL="+s.WS, "NATS_URL="+s.NATS))
 	url := "http://" + address
 	testkit.Eventually(t, "the page asks who one is", func() bool {
@@ -135,9 +135,9 @@ func (e example) start(t *testing.T, dir string, env []string) {
 			t.Fatalf("go build: %v\n%s", err, out)
 		}
 	}
-	said := &logtest.Log{}
+	output := &logtest.Log{}
 	cmd := exec.Command(command[0], command[1:]...)
-	cmd.Dir, cmd.Env, cmd.Stdout, cmd.Stderr = dir, slices.Clip(env), said, said
+	cmd.Dir, cmd.Env, cmd.Stdout, cmd.Stderr = dir, slices.Clip(env), output, output
 	if err := cmd.Start(); err != nil {
 		t.Fatal(err)
 	}
@@ -145,7 +145,7 @@ func (e example) start(t *testing.T, dir string, env []string) {
 		_ = cmd.Process.Kill()
 		_ = cmd.Wait()
 		if t.Failed() {
-			t.Logf("the back end said:\n%s", said)
+			t.Logf("the back end said:\n%s", output)
 		}
 	})
 }

@@ -35,7 +35,7 @@ type authorizer struct {
 	lifetime time.Duration
 	silent   bool
 	change   func(*jwt.UserClaims)
-	asked    []string // CONNECT's user of each request
+	requests []string // CONNECT's user of each request
 }
 
 // newAuthorizer writes the configuration that has it decide.
@@ -93,7 +93,7 @@ func (a *authorizer) serve(t *testing.T, s *statuswire) {
 		t.Fatal(err)
 	}
 	t.Cleanup(a.nc.Close)
-	if _, err := a.nc.QueueSubscribe("$SYS.REQ.USER.AUTH", "callouts", a.answer); err != nil {
+	if _, err := a.nc.QueueSubscribe("$SYS.REQ.USER.AUTH", "callouts", a.handle); err != nil {
 		t.Fatal(err)
 	}
 	if err := a.nc.Flush(); err != nil {
@@ -102,14 +102,14 @@ func (a *authorizer) serve(t *testing.T, s *statuswire) {
 }
 
 // answer is all of the service: who, what, and the signatures.
-func (a *authorizer) answer(m *nats.Msg) {
+func (a *authorizer) handle(m *nats.Msg) {
 	req, err := jwt.DecodeAuthorizationRequestClaims(string(m.Data))
 	if err != nil {
 		return
 	}
 	a.mu.Lock()
 	defer a.mu.Unlock()
-	a.asked = append(a.asked, req.ConnectOptions.Username)
+	a.requests = append(a.requests, req.ConnectOptions.Username)
 	if a.silent {
 		return
 	}
@@ -156,7 +156,7 @@ func (a *authorizer) set(change func()) {
 func (a *authorizer) count() int {
 	a.mu.Lock()
 	defer a.mu.Unlock()
-	return len(a.asked)
+	return len(a.requests)
 }
 
 // startExternal starts a server whose logins the authorizer decides.
@@ -172,42 +172,42 @@ func startExternal(t *testing.T, settings string) (*statuswire, *authorizer) {
 }
 
 // denied logs in and returns the close frame's code, and all that was said before.
-func denied(t *testing.T, s *statuswire, connect string) (code int, said string) {
+func expectDenied(t *testing.T, s *statuswire, connect string) (code int, output string) {
 	t.Helper()
-	b := openBrowser(t, s)
+	b := openRawClient(t, s)
 	b.send(t, "CONNECT "+connect+"\r\nPING\r\n")
-	return b.ended(t)
+	return b.readUntilClose(t)
 }
 
 // ended reads to the end.
-func (b *browser) ended(t *testing.T) (code int, said string) {
+func (b *rawClient) readUntilClose(t *testing.T) (code int, output string) {
 	t.Helper()
 	if err := b.conn.SetReadDeadline(time.Now().Add(testkit.WaitLimit)); err != nil {
 		t.Fatal(err)
 	}
 	for {
 		line, err := b.lines.ReadString('\n')
-		said += line
+		output += line
 		var closed wsutil.ClosedError
 		switch {
 		case errors.As(err, &closed):
-			return int(closed.Code), said + closed.Reason
+			return int(closed.Code), output + closed.Reason
 		case errors.Is(err, ws.ErrProtocolStatusCodeUnknown): // 1013, which gobwas/ws does not know
-			return 1013, said
+			return 1013, output
 		}
 		if err != nil {
-			t.Fatalf("no close frame after %q: %v", said, err)
+			t.Fatalf("no close frame after %q: %v", output, err)
 		}
 	}
 }
 
-func TestAServiceOfOnesOwnDecidesLogins(t *testing.T) {
+func TestExternalCalloutDecidesLogins(t *testing.T) {
 	t.Parallel()
 	for _, links := range []string{"close", "keep"} {
 		t.Run("links: "+links, func(t *testing.T) {
 			t.Parallel()
 			s, a := startExternal(t, "links: "+links+"\n")
-			b := openBrowser(t, s)
+			b := openRawClient(t, s)
 			b.logIn(t, "session-of-alice", map[string]any{"user": "c1"})
 			for _, c := range []struct{ subject, want string }{
 				{"status.c1.engine", ""},
@@ -217,7 +217,7 @@ func TestAServiceOfOnesOwnDecidesLogins(t *testing.T) {
 				{"status.c2.engine", ""}, // asked for when it is needed
 				{"status.c1.tool", "2 categories of 2"},
 			} {
-				if got := b.ask(t, "SUB "+c.subject+" "+c.subject); (got == "") != (c.want == "") || !strings.Contains(got, c.want) {
+				if got := b.sendOp(t, "SUB "+c.subject+" "+c.subject); (got == "") != (c.want == "") || !strings.Contains(got, c.want) {
 					t.Errorf("SUB %s: %q, want %q", c.subject, got, c.want)
 				}
 			}
@@ -228,8 +228,8 @@ func TestAServiceOfOnesOwnDecidesLogins(t *testing.T) {
 				}
 			}
 			a.mu.Lock()
-			if first := a.asked[0]; first != "c1" || !slices.Contains(a.asked, "c1,c2") && !slices.Contains(a.asked, "c2,c1") {
-				t.Errorf("it is asked about %q", a.asked)
+			if first := a.requests[0]; first != "c1" || !slices.Contains(a.requests, "c1,c2") && !slices.Contains(a.requests, "c2,c1") {
+				t.Errorf("it is asked about %q", a.requests)
 			}
 			a.mu.Unlock()
 			if x := explain(t, s, "--user", "alice", "--subject", "status.c2.tool"); x.Allowed || !strings.Contains(x.Answer, "2 categories of 2") {
@@ -239,14 +239,14 @@ func TestAServiceOfOnesOwnDecidesLogins(t *testing.T) {
 			if err != nil {
 				t.Fatalf("%v: %s", err, out)
 			}
-			if code, said := b.ended(t); code != 1001 {
-				t.Errorf("kicked, it ends with %d after %q", code, said)
+			if code, output := b.readUntilClose(t); code != 1001 {
+				t.Errorf("kicked, it ends with %d after %q", code, output)
 			}
 		})
 	}
 }
 
-func TestWhatAServiceOfOnesOwnRefusesIsRefused(t *testing.T) {
+func TestExternalCalloutDenialsAreEnforced(t *testing.T) {
 	t.Parallel()
 	s, a := startExternal(t, "limits { failed_logins: 2 }\n")
 	for _, c := range []struct {
@@ -269,20 +269,20 @@ func TestWhatAServiceOfOnesOwnRefusesIsRefused(t *testing.T) {
 				a.change = c.change
 			}
 		})
-		code, said := denied(t, s, c.connect)
-		if code != c.code || !strings.Contains(said, c.want) || strings.Contains(said, "db.internal") {
-			t.Errorf("%s: %d %q, want %d %q", c.name, code, said, c.code, c.want)
+		code, output := expectDenied(t, s, c.connect)
+		if code != c.code || !strings.Contains(output, c.want) || strings.Contains(output, "db.internal") {
+			t.Errorf("%s: %d %q, want %d %q", c.name, code, output, c.code, c.want)
 		}
 	}
 }
 
-func TestAGrantOfAServiceOfOnesOwnRenewsAndEnds(t *testing.T) {
+func TestExternalCalloutGrantRenewsAndExpires(t *testing.T) {
 	t.Parallel()
 	s, a := startExternal(t, "")
 	// One that arrives with 10 s or less is not renewed, and a JWT's end is cut to the second.
 	const lifetime = 16 * time.Second
 	a.set(func() { a.lifetime = lifetime })
-	b := openBrowser(t, s)
+	b := openRawClient(t, s)
 	b.logIn(t, "session-of-alice", map[string]any{"user": "c1"})
 	before := a.count()
 	for deadline := time.Now().Add(lifetime); a.count() == before; time.Sleep(20 * time.Millisecond) {
@@ -290,23 +290,23 @@ func TestAGrantOfAServiceOfOnesOwnRenewsAndEnds(t *testing.T) {
 			t.Fatal("it is not asked again before the end")
 		}
 	}
-	if got := b.ask(t, "SUB status.c1.engine 1"); got != "" {
+	if got := b.sendOp(t, "SUB status.c1.engine 1"); got != "" {
 		t.Errorf("renewed, but %s", got)
 	}
 	a.set(func() { a.lifetime = 5 * time.Second })
-	short := openBrowser(t, s)
+	short := openRawClient(t, s)
 	short.logIn(t, "session-of-alice-2", nil)
-	if code, said := short.ended(t); code != 1000 || !strings.Contains(said, "expired") {
-		t.Errorf("at its end: %d %q", code, said)
+	if code, output := short.readUntilClose(t); code != 1000 || !strings.Contains(output, "expired") {
+		t.Errorf("at its end: %d %q", code, output)
 	}
 	// One that says nothing refuses nobody for good.
 	a.set(func() { a.silent = true })
-	if code, said := denied(t, s, `{"auth_token":"session-of-alice-3"}`); code != 1013 || strings.Contains(said, "-ERR") {
-		t.Errorf("a silent service: %d %q", code, said)
+	if code, output := expectDenied(t, s, `{"auth_token":"session-of-alice-3"}`); code != 1013 || strings.Contains(output, "-ERR") {
+		t.Errorf("a silent service: %d %q", code, output)
 	}
 }
 
-func TestWhatIsMissingForAServiceOfOnesOwnIsTold(t *testing.T) {
+func TestCheckReportsExternalCalloutMisconfiguration(t *testing.T) {
 	t.Parallel()
 	a := newAuthorizer(t, "")
 	check := func() string {
@@ -334,7 +334,7 @@ func TestWhatIsMissingForAServiceOfOnesOwnIsTold(t *testing.T) {
 	}
 }
 
-func TestNamedKeysAreNotToBeHadWithAServiceOfOnesOwn(t *testing.T) {
+func TestExternalCalloutDisablesNamedKeys(t *testing.T) {
 	t.Parallel()
 	s, _ := startExternal(t, "")
 	out, err := exec.Command(s.Bin, "key", "create", "--role", "service", "shop", "--data", s.DataDir).CombinedOutput()

@@ -4,7 +4,7 @@ package test
 
 import "os/exec"
 
-func inGroupOfItsOwn(*exec.Cmd) {}
+func setProcessGroup(*exec.Cmd) {}
 
 // end ends the script. What it has started is left: there are no groups of processes.
-func end(cmd *exec.Cmd) { _ = cmd.Process.Kill() }
+func killProcessGroup(cmd *exec.Cmd) { _ = cmd.Process.Kill() }

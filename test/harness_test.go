@@ -31,14 +31,14 @@ const stopTimeout = 30 * time.Second
 
 func TestMain(m *testing.M) {
 	code := m.Run()
-	if built != "" {
-		os.RemoveAll(filepath.Dir(built))
+	if builtBinary != "" {
+		os.RemoveAll(filepath.Dir(builtBinary))
 	}
 	os.Exit(code)
 }
 
 // built is the binary of this run of the tests, when buildBinary made one.
-var built string
+var builtBinary string
 
 // buildBinary builds the program once.
 var buildBinary = sync.OnceValues(func() (string, error) {
@@ -46,12 +46,12 @@ var buildBinary = sync.OnceValues(func() (string, error) {
 	if err != nil {
 		return "", err
 	}
-	built = filepath.Join(dir, "statuswire")
-	out, err := exec.Command("go", "build", "-o", built, "github.com/statuswire/statuswire/cmd/statuswire").CombinedOutput()
+	builtBinary = filepath.Join(dir, "statuswire")
+	out, err := exec.Command("go", "build", "-o", builtBinary, "github.com/statuswire/statuswire/cmd/statuswire").CombinedOutput()
 	if err != nil {
 		return "", fmt.Errorf("go build: %w\n%s", err, out)
 	}
-	return built, nil
+	return builtBinary, nil
 })
 
 // binary is the program under test: STATUSWIRE_BIN, or one built from the source.
@@ -78,10 +78,10 @@ type statuswire struct {
 	Metrics, Admin string
 	CA             string // the file of the authority of its certificate; "" without TLS
 
-	cmd   *exec.Cmd
-	log   *logtest.Log
-	ended chan struct{} // closed when the process has ended
-	err   error         // how it ended; set before ended is closed
+	cmd    *exec.Cmd
+	log    *logtest.Log
+	exited chan struct{} // closed when the process has ended
+	err    error         // how it ended; set before ended is closed
 }
 
 // startStatuswire starts a server on free ports with an empty data folder; more
@@ -95,12 +95,12 @@ func startStatuswire(t testing.TB, flags ...string) *statuswire {
 // startStatuswireIn is startStatuswire with a data folder of an earlier server.
 func startStatuswireIn(t testing.TB, dataDir string, flags ...string) *statuswire {
 	t.Helper()
-	return launch(t, dataDir, flags...).whenReady(t)
+	return launch(t, dataDir, flags...).mustBeReady(t)
 }
 
 // whenReady waits until the server is ready. It ends with the test, and shows its log
 // when the test has failed.
-func (s *statuswire) whenReady(t testing.TB) *statuswire {
+func (s *statuswire) mustBeReady(t testing.TB) *statuswire {
 	t.Helper()
 	t.Cleanup(func() {
 		s.Stop()
@@ -108,7 +108,7 @@ func (s *statuswire) whenReady(t testing.TB) *statuswire {
 			t.Logf("log of the server:\n%s", s.log)
 		}
 	})
-	if err := s.ready(); err != nil {
+	if err := s.waitReady(); err != nil {
 		t.Fatal(err)
 	}
 	return s
@@ -117,25 +117,25 @@ func (s *statuswire) whenReady(t testing.TB) *statuswire {
 // launch starts the process and does not wait for it.
 func launch(t testing.TB, dataDir string, flags ...string) *statuswire {
 	t.Helper()
-	return launchBy(t, nil, dataDir, flags...)
+	return launchWrapped(t, nil, dataDir, flags...)
 }
 
 // launchBy is launch by a program that in the end becomes the server: its arguments,
 // in front of those of the server.
-func launchBy(t testing.TB, by []string, dataDir string, flags ...string) *statuswire {
+func launchWrapped(t testing.TB, wrapper []string, dataDir string, flags ...string) *statuswire {
 	t.Helper()
 	endpoints := filepath.Join(dataDir, "endpoints.json")
 	if err := os.Remove(endpoints); err != nil && !errors.Is(err, os.ErrNotExist) {
 		t.Fatal(err) // an old file would name the addresses of an earlier server
 	}
-	s := &statuswire{Bin: binary(t), DataDir: dataDir, log: &logtest.Log{}, ended: make(chan struct{})}
+	s := &statuswire{Bin: binary(t), DataDir: dataDir, log: &logtest.Log{}, exited: make(chan struct{})}
 	// A NATS server that is started anew in the process comes back to its address.
-	args := append(slices.Clone(by), s.Bin, "serve", "--data", dataDir, "--http", "127.0.0.1:0", "--nats-listen", freeAddress(t))
+	args := append(slices.Clone(wrapper), s.Bin, "serve", "--data", dataDir, "--http", "127.0.0.1:0", "--nats-listen", freeAddress(t))
 	args = append(args, flags...)
 	s.cmd = exec.Command(args[0], args[1:]...)
 	s.cmd.Dir = t.TempDir() // where no statuswire.conf lies about
 	s.cmd.Stdout, s.cmd.Stderr = s.log, s.log
-	endWithTests(s.cmd)
+	killOnTestExit(s.cmd)
 	started := make(chan error)
 	go func() { // ends with the process
 		// The parent, for the kernel, is a thread: one that has nothing else to do, and
@@ -145,7 +145,7 @@ func launchBy(t testing.TB, by []string, dataDir string, flags ...string) *statu
 		started <- err
 		if err == nil {
 			s.err = s.cmd.Wait()
-			close(s.ended)
+			close(s.exited)
 		}
 	}()
 	if err := <-started; err != nil {
@@ -155,11 +155,11 @@ func launchBy(t testing.TB, by []string, dataDir string, flags ...string) *statu
 }
 
 // ready waits for endpoints.json and /readyz.
-func (s *statuswire) ready() error {
+func (s *statuswire) waitReady() error {
 	deadline := time.Now().Add(testkit.WaitLimit)
 	for time.Now().Before(deadline) {
 		select {
-		case <-s.ended:
+		case <-s.exited:
 			return fmt.Errorf("statuswire serve ended: %v\n%s", s.err, s.log)
 		case <-time.After(20 * time.Millisecond):
 		}
@@ -205,7 +205,7 @@ func (s *statuswire) roots() *x509.CertPool {
 func (s *statuswire) Stop() error {
 	s.cmd.Process.Signal(syscall.SIGTERM) // an error means that it has ended
 	select {
-	case <-s.ended:
+	case <-s.exited:
 		return s.err
 	case <-time.After(stopTimeout):
 		s.Kill()
@@ -216,7 +216,7 @@ func (s *statuswire) Stop() error {
 // Kill ends the server as a crash does.
 func (s *statuswire) Kill() {
 	s.cmd.Process.Kill() // an error means that it has ended
-	<-s.ended
+	<-s.exited
 }
 
 // Log is what the server has printed so far.

@@ -190,13 +190,13 @@ func (p httpPublisher) wantTexts(t *testing.T, want ...string) {
 	}
 }
 
-func (p httpPublisher) awaitSequence(t *testing.T, least uint64) {
+func (p httpPublisher) awaitSequence(t *testing.T, minSeq uint64) {
 	t.Helper()
 	for deadline := time.Now().Add(testkit.WaitLimit); ; time.Sleep(50 * time.Millisecond) {
-		if _, seq, _ := p.texts(t); seq >= least {
+		if _, seq, _ := p.texts(t); seq >= minSeq {
 			return
 		} else if time.Now().After(deadline) {
-			t.Fatalf("the last sequence is %d, want %d", seq, least)
+			t.Fatalf("the last sequence is %d, want %d", seq, minSeq)
 		}
 	}
 }
@@ -371,7 +371,7 @@ func TestHTTPPublish(t *testing.T) {
 }
 
 // The stream is longer than what a subject keeps, so JetStream has forgotten its first ids.
-func TestHTTPStreamRetriedAfterACrashIsStoredOnce(t *testing.T) {
+func TestHTTPStreamRetriedAfterCrashIsStoredOnce(t *testing.T) {
 	t.Parallel()
 	const total, kept, key = 20_000, 100, "Idempotency-Key: job-7"
 	flags := []string{"--config", settingsFile(t, fmt.Sprintf("retention { max_per_subject: %d }\n", kept))}
@@ -427,11 +427,11 @@ func TestHTTPPublishIsExemptFromPerAddressLimits(t *testing.T) {
 	}
 }
 
-func TestHTTPPublishOnAnEdgeNode(t *testing.T) {
+func TestHTTPPublishOnEdgeNode(t *testing.T) {
 	t.Parallel()
 	c := startCluster(t, 3)
 	edge := c.joinEdge(t, "edge")
-	if err := edge.ready(); err != nil {
+	if err := edge.waitReady(); err != nil {
 		t.Fatal(err)
 	}
 	p := newHTTPPublisher(t, c.Nodes[0].statuswire, "c1")

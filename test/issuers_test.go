@@ -27,25 +27,25 @@ import (
 
 // application signs tokens for the browsers of logins.mjs, and keeps the settings and
 // the keys of the server in a folder.
-type application struct {
+type tokenIssuerApp struct {
 	t   *testing.T
 	dir string
 
-	in, refused, lost atomic.Int64
-	up                chan struct{} // closed when those that stay are there
+	accepted, refused, lost atomic.Int64
+	connected               chan struct{} // closed when those that stay are there
 }
 
-func newApplication(t *testing.T, settings string) *application {
+func newTokenIssuerApp(t *testing.T, settings string) *tokenIssuerApp {
 	t.Helper()
-	a := &application{t: t, dir: t.TempDir(), up: make(chan struct{})}
+	a := &tokenIssuerApp{t: t, dir: t.TempDir(), connected: make(chan struct{})}
 	a.write("statuswire.conf", []byte(settings))
 	return a
 }
 
-func (a *application) path(name string) string { return filepath.Join(a.dir, name) }
+func (a *tokenIssuerApp) path(name string) string { return filepath.Join(a.dir, name) }
 
 // write replaces a file in one step.
-func (a *application) write(name string, text []byte) {
+func (a *tokenIssuerApp) write(name string, text []byte) {
 	a.t.Helper()
 	if err := os.WriteFile(a.path(".new"), text, 0o600); err != nil {
 		a.t.Fatal(err)
@@ -56,7 +56,7 @@ func (a *application) write(name string, text []byte) {
 }
 
 // signWith has the browsers' next tokens signed with these keys, in turn.
-func (a *application) signWith(keys ...jwktest.Signer) {
+func (a *tokenIssuerApp) signWith(keys ...jwktest.Signer) {
 	a.t.Helper()
 	var all []map[string]any
 	for _, s := range keys {
@@ -80,16 +80,16 @@ func (a *application) signWith(keys ...jwktest.Signer) {
 }
 
 // browsers starts logins.mjs.
-func (a *application) browsers(s *statuswire, stay, rate int, patient bool) {
+func (a *tokenIssuerApp) startClients(s *statuswire, persistent, rate int, retry bool) {
 	a.t.Helper()
-	spec, err := json.Marshal(map[string]any{"servers": s.WS, "signing": a.path("signing.json"), "stay": stay, "rate": rate, "patient": patient})
+	spec, err := json.Marshal(map[string]any{"servers": s.WS, "signing": a.path("signing.json"), "stay": persistent, "rate": rate, "patient": retry})
 	if err != nil {
 		a.t.Fatal(err)
 	}
 	startNode(a.t, a.read, "logins.mjs", string(spec))
 }
 
-func (a *application) read(from io.Reader) error {
+func (a *tokenIssuerApp) read(from io.Reader) error {
 	for lines := bufio.NewScanner(from); lines.Scan(); {
 		var line struct{ Event, Error string }
 		if err := json.Unmarshal(lines.Bytes(), &line); err != nil {
@@ -97,9 +97,9 @@ func (a *application) read(from io.Reader) error {
 		}
 		switch line.Event {
 		case "up":
-			close(a.up)
+			close(a.connected)
 		case "in":
-			a.in.Add(1)
+			a.accepted.Add(1)
 		case "refused":
 			a.refused.Add(1)
 			a.t.Logf("refused: %s", line.Error)
@@ -112,23 +112,23 @@ func (a *application) read(from io.Reader) error {
 }
 
 // come waits until so many more have logged in.
-func (a *application) come(n int64) {
+func (a *tokenIssuerApp) waitForLogins(n int64) {
 	a.t.Helper()
-	want := a.in.Load() + n
-	testkit.Eventually(a.t, fmt.Sprintf("%d more logins", n), func() bool { return a.in.Load() >= want })
+	want := a.accepted.Load() + n
+	testkit.Eventually(a.t, fmt.Sprintf("%d more logins", n), func() bool { return a.accepted.Load() >= want })
 }
 
 // fresh is a token of one of the signer's users.
-func fresh(t *testing.T, s jwktest.Signer) string {
+func signFreshToken(t *testing.T, s jwktest.Signer) string {
 	t.Helper()
 	return s.Sign(t, fmt.Sprintf(`{"iss":%q,"sub":"alice","exp":%d}`, s.Algorithm, time.Now().Add(time.Hour).Unix()), nil)
 }
 
 // TestSecretsAndKeysChangeWhileBrowsersComeAndStay rotates a secret and a public key
 // while 200 browsers are connected and 20 a second come.
-func TestSecretsAndKeysChangeWhileBrowsersComeAndStay(t *testing.T) {
+func TestTokenKeyRotationUnderLoad(t *testing.T) {
 	t.Parallel()
-	a := newApplication(t, `
+	a := newTokenIssuerApp(t, `
 token {
   issuers: [
     { issuer: "HS256", algorithms: ["HS256"], secret_files: ["new.secret", "old.secret"] }
@@ -145,13 +145,13 @@ limits { connections_per_address: 1000 }
 	a.write("app.pem", oldKey.PEM(t))
 	a.signWith(oldSecret, oldKey)
 	s := startStatuswire(t, "--config", a.path("statuswire.conf"))
-	early := []string{fresh(t, oldSecret), fresh(t, oldKey)}
+	early := []string{signFreshToken(t, oldSecret), signFreshToken(t, oldKey)}
 	for _, token := range early { // they are remembered as good
-		openBrowser(t, s).logIn(t, token, nil)
+		openRawClient(t, s).logIn(t, token, nil)
 	}
-	a.browsers(s, 200, 20, false)
-	<-a.up
-	a.come(20)
+	a.startClients(s, 200, 20, false)
+	<-a.connected
+	a.waitForLogins(20)
 
 	change := func(files map[string][]byte) {
 		t.Helper()
@@ -164,16 +164,16 @@ limits { connections_per_address: 1000 }
 		})
 	}
 	change(map[string][]byte{"new.secret": secret(newSecret), "app.pem": slices.Concat(oldKey.PEM(t), newKey.PEM(t))})
-	a.come(20)
+	a.waitForLogins(20)
 	a.signWith(newSecret, newKey)
-	a.come(40) // none is on its way any more with an old one
+	a.waitForLogins(40) // none is on its way any more with an old one
 	change(map[string][]byte{"old.secret": secret(newSecret), "app.pem": newKey.PEM(t)})
-	a.come(20)
+	a.waitForLogins(20)
 	if a.refused.Load() > 0 || a.lost.Load() > 0 {
-		t.Errorf("%d were refused and %d lost, of %d and 200", a.refused.Load(), a.lost.Load(), a.in.Load())
+		t.Errorf("%d were refused and %d lost, of %d and 200", a.refused.Load(), a.lost.Load(), a.accepted.Load())
 	}
-	for _, token := range append(early, fresh(t, oldSecret), fresh(t, oldKey)) {
-		b := openBrowser(t, s)
+	for _, token := range append(early, signFreshToken(t, oldSecret), signFreshToken(t, oldKey)) {
+		b := openRawClient(t, s)
 		b.send(t, `CONNECT {"auth_token":"`+token+`"}`+"\r\nPING\r\n")
 		if line := b.line(t); !strings.HasPrefix(line, "-ERR 'Authorization Violation: token has a wrong signature") {
 			t.Errorf("with the old one, after its removal: %q", line)
@@ -188,7 +188,7 @@ limits { connections_per_address: 1000 }
 
 // TestAnIssuerThatIsAwayIsWaitedFor starts a server whose issuer does not answer yet, and
 // has it change its key without a word.
-func TestAnIssuerThatIsAwayIsWaitedFor(t *testing.T) {
+func TestLoginsRecoverAfterJWKSOutage(t *testing.T) {
 	t.Parallel()
 	var set atomic.Pointer[[]byte]
 	publish := func(s jwktest.Signer) {
@@ -203,7 +203,7 @@ func TestAnIssuerThatIsAwayIsWaitedFor(t *testing.T) {
 		http.Error(w, "not yet", http.StatusServiceUnavailable)
 	}))
 	defer issuer.Close()
-	a := newApplication(t, fmt.Sprintf(`
+	a := newTokenIssuerApp(t, fmt.Sprintf(`
 token {
   issuers: [
     { issuer: "ES256", algorithms: ["ES256"], jwks_url: "%s/keys", ca_file: "ca.pem", jwks_cooldown: "1s" }
@@ -221,7 +221,7 @@ token {
 		res.Body.Close()
 		return res
 	}
-	if res := stream(fresh(t, key)); res.StatusCode != http.StatusServiceUnavailable || res.Header.Get("Retry-After") == "" {
+	if res := stream(signFreshToken(t, key)); res.StatusCode != http.StatusServiceUnavailable || res.Header.Get("Retry-After") == "" {
 		t.Errorf("over HTTP: %s, Retry-After %q", res.Status, res.Header.Get("Retry-After"))
 	}
 	check := func() (string, error) {
@@ -231,16 +231,16 @@ token {
 	if out, err := check(); err == nil || !strings.Contains(out, `token issuer "ES256", jwks_url: HTTP status 503`) {
 		t.Errorf("check --connect: %v\n%s", err, out)
 	}
-	a.browsers(s, 1, 0, true) // comes again and again
+	a.startClients(s, 1, 0, true) // comes again and again
 	testkit.Eventually(t, "second try", func() bool { return strings.Count(s.Log(), "the token cannot be checked at the moment") > 2 })
 	publish(key)
-	<-a.up
+	<-a.connected
 	if out, err := check(); err != nil || !strings.Contains(out, `1 keys: "first" for [ES256]`) {
 		t.Errorf("check --connect: %v\n%s", err, out)
 	}
 	publish(next)
-	testkit.Eventually(t, "login with the new key", func() bool { return stream(fresh(t, next)).StatusCode == http.StatusNotFound })
-	testkit.Eventually(t, "end of the old key", func() bool { return stream(fresh(t, key)).StatusCode == http.StatusUnauthorized })
+	testkit.Eventually(t, "login with the new key", func() bool { return stream(signFreshToken(t, next)).StatusCode == http.StatusNotFound })
+	testkit.Eventually(t, "end of the old key", func() bool { return stream(signFreshToken(t, key)).StatusCode == http.StatusUnauthorized })
 	if a.lost.Load() > 0 {
 		t.Error("the one that is connected was closed")
 	}

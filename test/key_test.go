@@ -37,10 +37,10 @@ func connectNamed(t testing.TB, s *statuswire, name string, opts ...nats.Option)
 
 // lets tells whether the server lets the connection do it: "pub SUBJECT" or "sub
 // SUBJECT". The server says what it does not let through before it answers a PING.
-func lets(t testing.TB, nc *nats.Conn, what string) bool {
+func isAllowed(t testing.TB, nc *nats.Conn, operation string) bool {
 	t.Helper()
 	before := nc.LastError()
-	verb, subject, _ := strings.Cut(what, " ")
+	verb, subject, _ := strings.Cut(operation, " ")
 	var sub *nats.Subscription
 	var err error
 	switch verb {
@@ -53,7 +53,7 @@ func lets(t testing.TB, nc *nats.Conn, what string) bool {
 		t.Fatal(err)
 	}
 	if err := nc.Flush(); err != nil {
-		t.Fatalf("%s: %v", what, err)
+		t.Fatalf("%s: %v", operation, err)
 	}
 	if sub != nil {
 		defer sub.Unsubscribe()
@@ -63,7 +63,7 @@ func lets(t testing.TB, nc *nats.Conn, what string) bool {
 
 // isDenied checks that the server denies a command. A denied request lasts until its timeout,
 // so that is short, and the command is repeated if the timeout came before the denial.
-func (c natsCLI) isDenied(t *testing.T, key string, args ...string) {
+func (c natsCLI) wantDenied(t *testing.T, key string, args ...string) {
 	t.Helper()
 	testkit.Eventually(t, fmt.Sprintf("nats %v is denied", args), func() bool {
 		out, _ := c.try(t, append([]string{"--context", key, "--timeout", "500ms"}, args...)...)
@@ -73,9 +73,9 @@ func (c natsCLI) isDenied(t *testing.T, key string, args ...string) {
 
 // roles are what each kind of key may do. What is in no list, nobody may.
 var roles = []struct {
-	key  string
-	make []string
-	may  []string
+	key         string
+	createFlags []string
+	allowed     []string
 }{
 	{"boss", []string{"--role", "operator"}, []string{
 		"pub admin.conversation.list.$me", "pub admin.conversation.show.$me", "pub admin.session.list.$me", "pub admin.why.$me", "pub admin.key.list.$me",
@@ -114,10 +114,10 @@ var roles = []struct {
 }
 
 // of is what the key of that name does: $me is its name.
-func of(key, what string) string { return strings.ReplaceAll(what, "$me", key) }
+func expandKeyName(key, operation string) string { return strings.ReplaceAll(operation, "$me", key) }
 
 // nobodyMay is what none of them may do.
-var nobodyMay = []string{
+var alwaysDenied = []string{
 	"pub admin.conversation.create", "pub admin.conversation.list", "pub admin.why", "pub admin.key.create.operator", "pub admin.key.list.other",
 	"pub admin.conversation.delete.$me.operator", "pub admin.why.operator", "pub admin.$me",
 	"pub edge.c1.join.alice.statuswire", "pub ingest.c1.engine", "pub presence.c1", "pub audit.denied", "pub audit.admin.changed", "pub _INBOX.x", "pub _INBOX_key.ci.x",
@@ -128,41 +128,41 @@ var nobodyMay = []string{
 	"sub _INBOX_operator.>", "sub _INBOX_gateway.>", "sub _INBOX_keys.>", "sub _INBOX_key.>", "sub _INBOX_key.*.x", "sub _INBOX_key.other.x", "sub _INBOX.>", "sub _INBOX.x",
 }
 
-func TestEachRoleCanDoWhatItMayAndNothingElse(t *testing.T) {
+func TestRolePermissions(t *testing.T) {
 	t.Parallel()
 	s := startStatuswire(t)
-	everything := append([]string{}, nobodyMay...)
+	everything := append([]string{}, alwaysDenied...)
 	for _, r := range roles {
-		s.run(t, append([]string{"key", "create", r.key}, r.make...)...)
-		everything = append(everything, r.may...)
+		s.run(t, append([]string{"key", "create", r.key}, r.createFlags...)...)
+		everything = append(everything, r.allowed...)
 	}
 	slices.Sort(everything)
 	everything = slices.Compact(everything)
 	for _, r := range roles {
 		t.Run(r.key, func(t *testing.T) {
-			may := map[string]bool{}
-			for _, what := range r.may {
-				may[of(r.key, what)] = true
+			allowed := map[string]bool{}
+			for _, operation := range r.allowed {
+				allowed[expandKeyName(r.key, operation)] = true
 			}
 			nc, _ := connectNamed(t, s, r.key)
-			for _, what := range everything {
-				what = of(r.key, what)
-				if got := lets(t, nc, what); got != may[what] {
-					t.Errorf("%s: allowed is %v, want %v", what, got, may[what])
+			for _, operation := range everything {
+				operation = expandKeyName(r.key, operation)
+				if got := isAllowed(t, nc, operation); got != allowed[operation] {
+					t.Errorf("%s: allowed is %v, want %v", operation, got, allowed[operation])
 				}
 			}
 		})
 	}
 }
 
-func TestAServiceOfOneCategoryPublishesThatOnly(t *testing.T) {
+func TestServiceKeyRestrictedToCategory(t *testing.T) {
 	t.Parallel()
 	s := startStatuswire(t)
 	s.run(t, "conversation", "create", "c1", "--owner", "alice")
 	s.run(t, "key", "create", "engine", "--role", "service", "--category", "engine")
 	s.run(t, "key", "create", "other", "--role", "service")
 	nc, refused := connectNamed(t, s, "engine")
-	js, err := jetstream.New(nc, patientJetStream)
+	js, err := jetstream.New(nc, longJetStreamTimeout)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -185,12 +185,12 @@ func TestAServiceOfOneCategoryPublishesThatOnly(t *testing.T) {
 	if err := <-refused; !strings.Contains(err.Error(), `Permissions Violation for Publish to "submit.statuswire.c1.tool"`) {
 		t.Errorf("another category: %v", err)
 	}
-	if n := s.stored(t); n != 1 {
+	if n := s.storedCount(t); n != 1 {
 		t.Errorf("%d are stored, want the one", n)
 	}
 }
 
-func TestAServiceOfSomeConversationsPublishesToThoseOnly(t *testing.T) {
+func TestServiceKeyRestrictedToConversations(t *testing.T) {
 	t.Parallel()
 	s := startStatuswire(t)
 	cli := newNATSCLI(t, s)
@@ -198,10 +198,10 @@ func TestAServiceOfSomeConversationsPublishesToThoseOnly(t *testing.T) {
 		s.run(t, "conversation", "create", id, "--owner", "alice")
 	}
 	out := s.run(t, "key", "create", "acme", "--role", "service", "--conversation", "acme-")
-	wantIn(t, "key create", out, "created acme: service for conversations acme-…", "nats --context acme rtt")
-	wantIn(t, "key list", s.run(t, "key", "list"), "CONVERSATIONS", "acme-…")
+	wantContains(t, "key create", out, "created acme: service for conversations acme-…", "nats --context acme rtt")
+	wantContains(t, "key list", s.run(t, "key", "list"), "CONVERSATIONS", "acme-…")
 	nc, refused := connectNamed(t, s, "acme")
-	js, err := jetstream.New(nc, patientJetStream)
+	js, err := jetstream.New(nc, longJetStreamTimeout)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -222,14 +222,14 @@ func TestAServiceOfSomeConversationsPublishesToThoseOnly(t *testing.T) {
 		t.Errorf("a lie: %v, %v", m, err)
 	}
 
-	wantIn(t, "nats pub -J", cli.run(t, "--context", "acme", "pub", "-J", "status.acme-1.tool", `{"text":"hi"}`), "Stored in Stream: STATUS Sequence: 2")
-	cli.isDenied(t, "acme", "req", "status.acmecorp-1.tool", `{"text":"hi"}`)
-	if n := s.stored(t); n != 2 {
+	wantContains(t, "nats pub -J", cli.run(t, "--context", "acme", "pub", "-J", "status.acme-1.tool", `{"text":"hi"}`), "Stored in Stream: STATUS Sequence: 2")
+	cli.wantDenied(t, "acme", "req", "status.acmecorp-1.tool", `{"text":"hi"}`)
+	if n := s.storedCount(t); n != 2 {
 		t.Errorf("%d are stored, want the two", n)
 	}
 }
 
-func TestAKeyEndsWhileItsClientIsConnected(t *testing.T) {
+func TestKeyRevocationClosesConnection(t *testing.T) {
 	t.Parallel()
 	s := startStatuswire(t)
 	cli := newNATSCLI(t, s)
@@ -242,20 +242,20 @@ func TestAKeyEndsWhileItsClientIsConnected(t *testing.T) {
 	}
 	closed := make(chan struct{})
 	nc, _ := connectNamed(t, s, "ci", nats.ClosedHandler(func(*nats.Conn) { close(closed) }))
-	stays, _ := connectNamed(t, s, "eye")
+	otherConn, _ := connectNamed(t, s, "eye")
 	if err := nc.Flush(); err != nil {
 		t.Fatal(err)
 	}
 	cli.run(t, "--context", "ci", "rtt")
 
 	out := s.run(t, "key", "revoke", "ci")
-	wantIn(t, "key revoke", out, "revoked ci", file)
+	wantContains(t, "key revoke", out, "revoked ci", file)
 	select {
 	case <-closed:
 	case <-time.After(testkit.WaitLimit):
 		t.Error("its connection stays")
 	}
-	if err := stays.Flush(); err != nil {
+	if err := otherConn.Flush(); err != nil {
 		t.Errorf("another key's connection: %v", err)
 	}
 	if _, err := os.Stat(file); !errors.Is(err, os.ErrNotExist) {
@@ -275,16 +275,16 @@ func TestAKeyEndsWhileItsClientIsConnected(t *testing.T) {
 	if again, err := nats.Connect(s.NATS, option, nats.MaxReconnects(0), nats.Timeout(testkit.WaitLimit)); !errors.Is(err, nats.ErrAuthorization) {
 		t.Errorf("the seed logs in: %v, %v", again, err)
 	}
-	s.wantAct(t, `"reason":"key ended: ci"`)
+	s.wantAdminAudit(t, `"reason":"key ended: ci"`)
 	s.wantAudit(t, `"reason":"this key is unknown, was revoked, or did not sign the server's nonce"`)
 	if strings.Contains(s.Log(), strings.TrimSpace(string(seed))) {
 		t.Error("the log shows the seed")
 	}
-	wantIn(t, "the alias key end", s.run(t, "key", "end", "eye"), "revoked eye")
-	s.wantAct(t, `"reason":"key ended: eye"`)
+	wantContains(t, "the alias key end", s.run(t, "key", "end", "eye"), "revoked eye")
+	s.wantAdminAudit(t, `"reason":"key ended: eye"`)
 }
 
-func TestKeysOutliveARestartOnAnotherPort(t *testing.T) {
+func TestKeysSurviveRestartOnNewPort(t *testing.T) {
 	t.Parallel()
 	dir := t.TempDir()
 	s := startStatuswireIn(t, dir)
@@ -299,33 +299,33 @@ func TestKeysOutliveARestartOnAnotherPort(t *testing.T) {
 		t.Fatal("the port is the same, which proves nothing")
 	}
 	out := newNATSCLI(t, again).run(t, "--context", "eye", "req", "admin.key.list.eye", "{}", "--raw")
-	wantIn(t, "admin.key.list", out, `"name":"eye"`)
+	wantContains(t, "admin.key.list", out, `"name":"eye"`)
 	if strings.Contains(out, "gone") {
 		t.Errorf("the ended key is back: %s", out)
 	}
 }
 
-func TestTheSeedIsMadeOnceAndStays(t *testing.T) {
+func TestKeyCreateNeverOverwritesSeed(t *testing.T) {
 	t.Parallel()
 	s := startStatuswire(t)
-	var made struct{ Name, Role, Public, File, Inbox_prefix string }
-	if err := json.Unmarshal([]byte(s.run(t, "key", "create", "ci", "--role", "service", "--category", "tool", "--json")), &made); err != nil {
+	var created struct{ Name, Role, Public, File, Inbox_prefix string }
+	if err := json.Unmarshal([]byte(s.run(t, "key", "create", "ci", "--role", "service", "--category", "tool", "--json")), &created); err != nil {
 		t.Fatal(err)
 	}
-	for _, file := range []string{made.File, filepath.Join(s.DataDir, "nats", "context", "ci.json")} {
+	for _, file := range []string{created.File, filepath.Join(s.DataDir, "nats", "context", "ci.json")} {
 		info, err := os.Stat(file)
 		if err != nil || info.Mode().Perm() != 0o600 {
 			t.Errorf("%s: %v, %v; want mode 0600", file, info, err)
 		}
 	}
-	if made.Inbox_prefix != "_INBOX_key.ci" || !strings.HasPrefix(made.Public, "U") {
-		t.Errorf("it prints %+v", made)
+	if created.Inbox_prefix != "_INBOX_key.ci" || !strings.HasPrefix(created.Public, "U") {
+		t.Errorf("it prints %+v", created)
 	}
-	seed, err := os.ReadFile(made.File)
+	seed, err := os.ReadFile(created.File)
 	if err != nil {
 		t.Fatal(err)
 	}
-	for what, args := range map[string][]string{
+	for name, args := range map[string][]string{
 		"the name is taken here":         {"key", "create", "ci", "--role", "viewer"},
 		"a category for a viewer":        {"key", "create", "a", "--role", "viewer", "--category", "tool"},
 		"a conversation for a viewer":    {"key", "create", "a", "--role", "viewer", "--conversation", "acme-"},
@@ -339,14 +339,14 @@ func TestTheSeedIsMadeOnceAndStays(t *testing.T) {
 	} {
 		r := s.command(t, "", args...)
 		if r.code == 0 || r.err == "" {
-			t.Errorf("%s: exit code %d, %q", what, r.code, r.err)
+			t.Errorf("%s: exit code %d, %q", name, r.code, r.err)
 		}
 		if strings.Contains(r.err+r.out, strings.TrimSpace(string(seed))) {
-			t.Errorf("%s: it shows the seed", what)
+			t.Errorf("%s: it shows the seed", name)
 		}
 	}
 	// Taken on the server, by a seed that is not here.
-	if err := os.Rename(made.File, made.File+".away"); err != nil {
+	if err := os.Rename(created.File, created.File+".away"); err != nil {
 		t.Fatal(err)
 	}
 	if r := s.command(t, "", "key", "create", "ci", "--role", "service"); r.code == 0 || !strings.Contains(r.err, "exists already") {
@@ -363,20 +363,20 @@ func TestTheSeedIsMadeOnceAndStays(t *testing.T) {
 	if got, want := fmt.Sprint(names), "[ci.nk.away issuer.nk operator.nk operator.token service.nk service.token system.nk token.secret xkey.nk]"; got != want {
 		t.Errorf("in DIR/keys there are %s, want %s", got, want)
 	}
-	after, err := os.ReadFile(made.File + ".away")
+	after, err := os.ReadFile(created.File + ".away")
 	if err != nil || !bytes.Equal(after, seed) {
 		t.Errorf("the seed has changed: %v", err)
 	}
 }
 
-func TestAViewerIsToldAtOnceWhatItMayNotDo(t *testing.T) {
+func TestViewerGetsImmediatePermissionErrors(t *testing.T) {
 	t.Parallel()
 	s := startStatuswire(t)
 	s.run(t, "key", "create", "eye", "--role", "viewer")
 	s.run(t, "conversation", "create", "c1", "--owner", "alice")
-	wantIn(t, "conversation list", s.run(t, "conversation", "list", "--as", "eye"), "c1")
-	wantIn(t, "why", s.run(t, "why", "--user", "alice", "--subject", "status.c1.engine", "--as", "eye"), "allowed")
-	wantIn(t, "key list", s.run(t, "key", "list", "--as", "eye"), "operator", "in DIR/keys", "eye", "viewer")
+	wantContains(t, "conversation list", s.run(t, "conversation", "list", "--as", "eye"), "c1")
+	wantContains(t, "why", s.run(t, "why", "--user", "alice", "--subject", "status.c1.engine", "--as", "eye"), "allowed")
+	wantContains(t, "key list", s.run(t, "key", "list", "--as", "eye"), "operator", "in DIR/keys", "eye", "viewer")
 	for _, args := range [][]string{
 		{"conversation", "create", "c2", "--owner", "alice"},
 		{"conversation", "delete", "c1"},
@@ -384,12 +384,12 @@ func TestAViewerIsToldAtOnceWhatItMayNotDo(t *testing.T) {
 		{"key", "create", "mine", "--role", "operator"},
 		{"key", "end", "eye"},
 	} {
-		begun := time.Now()
+		start := time.Now()
 		r := s.command(t, "", append(args, "--as", "eye")...)
 		if r.code != 1 || !strings.Contains(r.err, "permission denied for key: eye") {
 			t.Errorf("%v: %+v", args, r)
 		}
-		if took := time.Since(begun); took > testkit.WaitLimit {
+		if took := time.Since(start); took > testkit.WaitLimit {
 			t.Errorf("%v: it took %v", args, took)
 		}
 	}
@@ -400,7 +400,7 @@ func TestAViewerIsToldAtOnceWhatItMayNotDo(t *testing.T) {
 
 // Two operators, and each act in the audit with the name of who did it, whatever
 // they write into subject and header.
-func TestTheAuditNamesTheKeyOfWhoAsked(t *testing.T) {
+func TestAuditRecordsCallerKeyName(t *testing.T) {
 	t.Parallel()
 	s := startStatuswire(t)
 	cli := newNATSCLI(t, s)
@@ -408,11 +408,11 @@ func TestTheAuditNamesTheKeyOfWhoAsked(t *testing.T) {
 		s.run(t, "key", "create", name, "--role", "operator")
 		s.run(t, "conversation", "create", "by-cli-"+name, "--owner", "alice", "--as", name)
 		out := cli.run(t, "--context", name, "req", "admin.conversation.create."+name, `{"id":"by-nats-`+name+`","owner":"alice"}`, "--raw")
-		wantIn(t, "nats req", out, `"by-nats-`+name+`"`)
+		wantContains(t, "nats req", out, `"by-nats-`+name+`"`)
 	}
 	s.run(t, "session", "kick", "--user", "alice", "--as", "bob")
 	out := cli.run(t, "req", "admin.conversation.create", `{"id":"by-dir-keys","owner":"alice"}`, "--raw")
-	wantIn(t, "nats req", out, `"by-dir-keys"`)
+	wantContains(t, "nats req", out, `"by-dir-keys"`)
 
 	// Headers as nats.go writes them, and as it does not: a bare line feed, an end of
 	// the header before the end.
@@ -426,20 +426,20 @@ func TestTheAuditNamesTheKeyOfWhoAsked(t *testing.T) {
 	} {
 		body := fmt.Sprintf(`{"id":"forged-%d","owner":"alice"}`, i)
 		fmt.Fprintf(conn, "HPUB admin.conversation.create.bob _INBOX_key.bob.x %d %d\r\n%s%s\r\n", len(header), len(header)+len(body), header, body)
-		rawUntil(t, lines, fmt.Sprintf(`"forged-%d"`, i))
+		readUntil(t, lines, fmt.Sprintf(`"forged-%d"`, i))
 	}
 	for _, subject := range []string{"admin.conversation.create.carol", "admin.conversation.create.operator", "admin.conversation.create"} {
 		fmt.Fprintf(conn, "PUB %s 2\r\n{}\r\n", subject)
-		rawUntil(t, lines, "Permissions Violation for Publish")
+		readUntil(t, lines, "Permissions Violation for Publish")
 	}
 	for conversation, actor := range map[string]string{
 		"by-cli-bob": "bob", "by-nats-bob": "bob", "by-cli-carol": "carol", "by-nats-carol": "carol", "by-dir-keys": "operator",
 		"forged-0": "bob", "forged-1": "bob", "forged-2": "bob", "forged-3": "bob",
 	} {
-		record := s.record(t, "AUDIT_ADMIN", `"conversation":"`+conversation+`"`)
-		wantIn(t, "the record of "+conversation, record, `"actor":"`+actor+`"`)
+		record := s.waitForRecord(t, "AUDIT_ADMIN", `"conversation":"`+conversation+`"`)
+		wantContains(t, "the record of "+conversation, record, `"actor":"`+actor+`"`)
 	}
-	wantIn(t, "the record of the kick", s.record(t, "AUDIT_ADMIN", `"sessions ended`), `"actor":"bob"`)
+	wantContains(t, "the record of the kick", s.waitForRecord(t, "AUDIT_ADMIN", `"sessions ended`), `"actor":"bob"`)
 }
 
 // rawLogin logs in with a named key and leaves the rest to the caller.
@@ -466,23 +466,23 @@ func rawLogin(t *testing.T, s *statuswire, name string) (net.Conn, *bufio.Reader
 		t.Fatal(err)
 	}
 	lines := bufio.NewReader(conn)
-	info := rawUntil(t, lines, "INFO ")
-	var said struct{ Nonce string }
-	if err := json.Unmarshal([]byte(strings.TrimPrefix(info, "INFO ")), &said); err != nil {
+	info := readUntil(t, lines, "INFO ")
+	var serverInfo struct{ Nonce string }
+	if err := json.Unmarshal([]byte(strings.TrimPrefix(info, "INFO ")), &serverInfo); err != nil {
 		t.Fatal(err)
 	}
-	signature, err := kp.Sign([]byte(said.Nonce))
+	signature, err := kp.Sign([]byte(serverInfo.Nonce))
 	if err != nil {
 		t.Fatal(err)
 	}
 	fmt.Fprintf(conn, "CONNECT {\"nkey\":%q,\"sig\":%q,\"headers\":true,\"no_responders\":true,\"verbose\":false,\"protocol\":1}\r\nSUB _INBOX_key.%s.> 1\r\nPING\r\n",
 		public, base64.RawURLEncoding.EncodeToString(signature), name)
-	rawUntil(t, lines, "PONG")
+	readUntil(t, lines, "PONG")
 	return conn, lines
 }
 
 // rawUntil reads to the line that has the text.
-func rawUntil(t *testing.T, lines *bufio.Reader, text string) string {
+func readUntil(t *testing.T, lines *bufio.Reader, text string) string {
 	t.Helper()
 	var all strings.Builder
 	for {
@@ -498,7 +498,7 @@ func rawUntil(t *testing.T, lines *bufio.Reader, text string) string {
 }
 
 // Who only looks has all of the nats command line that looks.
-func TestAViewerLooksInsideWithTheNATSCommandLine(t *testing.T) {
+func TestViewerHasReadOnlyNATSCLIAccess(t *testing.T) {
 	t.Parallel()
 	s := startStatuswire(t)
 	cli := newNATSCLI(t, s)
@@ -526,10 +526,10 @@ func TestAViewerLooksInsideWithTheNATSCommandLine(t *testing.T) {
 		{"req", "admin.conversation.delete.eye", `{"id":"c1"}`},
 		{"req", "admin.conversation.delete.operator", `{"id":"c1"}`},
 	} {
-		cli.isDenied(t, "eye", args...)
+		cli.wantDenied(t, "eye", args...)
 	}
-	wantIn(t, "conversation list", s.run(t, "conversation", "list"), "c1")
-	if n := s.stored(t); n != 1 {
+	wantContains(t, "conversation list", s.run(t, "conversation", "list"), "c1")
+	if n := s.storedCount(t); n != 1 {
 		t.Errorf("%d statuses are stored, want the one", n)
 	}
 }

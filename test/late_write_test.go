@@ -18,15 +18,15 @@ import (
 	"github.com/statuswire/statuswire/internal/testutil/testkit"
 )
 
-func TestWritesAreAuthorizedAtCommitWithAnExternalDirectory(t *testing.T) {
+func TestWritesAreAuthorizedAtCommitWithExternalDirectory(t *testing.T) {
 	t.Parallel()
 	var removed, down atomic.Bool
-	var asked atomic.Int32
+	var requests atomic.Int32
 	slow := make(chan struct{})
-	backEnd := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+	backend := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		question, _ := io.ReadAll(r.Body)
 		if strings.Contains(string(question), "slow") {
-			asked.Add(1)
+			requests.Add(1)
 			<-slow
 		}
 		if down.Load() {
@@ -35,10 +35,10 @@ func TestWritesAreAuthorizedAtCommitWithAnExternalDirectory(t *testing.T) {
 		}
 		fmt.Fprintf(w, `{"allowed":%t,"ttl":"10m"}`, !removed.Load() || !strings.Contains(string(question), "bob"))
 	}))
-	defer backEnd.Close()
-	answer := sync.OnceFunc(func() { close(slow) })
-	defer answer()
-	s := startStatuswire(t, "--config", writeConfig(t, fmt.Sprintf(`directory { kind: http, url: %q, timeout: 10s, secret_file: %q }`, backEnd.URL, writeConfig(t, backEndSecret))))
+	defer backend.Close()
+	release := sync.OnceFunc(func() { close(slow) })
+	defer release()
+	s := startStatuswire(t, "--config", writeConfig(t, fmt.Sprintf(`directory { kind: http, url: %q, timeout: 10s, secret_file: %q }`, backend.URL, writeConfig(t, backendSecret))))
 	token, err := keys.ReadToken(keys.Dir(s.DataDir), "service")
 	testkit.Must(t, err)
 
@@ -46,9 +46,9 @@ func TestWritesAreAuthorizedAtCommitWithAnExternalDirectory(t *testing.T) {
 		s.run(t, "key", "create", "agent", "--role", "service")
 		nc, _ := connectNamed(t, s, "agent")
 		testkit.Must(t, nc.Publish("status.slow.tool", []byte(toolStatus("late"))))
-		testkit.Eventually(t, "the directory is asked", func() bool { return asked.Load() > 0 })
+		testkit.Eventually(t, "the directory is asked", func() bool { return requests.Load() > 0 })
 		s.run(t, "key", "revoke", "agent")
-		answer()
+		release()
 		testkit.Eventually(t, "the next status is stored", func() bool {
 			m, err := connectAs(t, s, "service").Request("status.slow.tool", []byte(toolStatus("next")), testkit.WaitLimit)
 			return err == nil && !strings.Contains(string(m.Data), "error")

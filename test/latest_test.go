@@ -91,14 +91,14 @@ func latestOverNATS(t *testing.T, s *statuswire, user, subject string) latestFee
 	return f
 }
 
-func latestRefused(t *testing.T, s *statuswire, user, query string, code int, texts ...string) {
+func wantLatestRejected(t *testing.T, s *statuswire, user, query string, code int, texts ...string) {
 	t.Helper()
 	res := getLatest(t, s, user, query)
 	if res.StatusCode != code {
 		t.Fatalf("%q: got %s, want %d", query, res.Status, code)
 	}
 	body, _ := io.ReadAll(res.Body)
-	wantIn(t, "the refusal", string(body), texts...)
+	wantContains(t, "the refusal", string(body), texts...)
 }
 
 func (f latestFeed) next() string {
@@ -164,7 +164,7 @@ func TestLatestFeed(t *testing.T) {
 		f := latestOverSSE(t, s, "bob", "")
 		f.expect("empty b1", "ready")
 		nc := connectAs(t, s, "service")
-		began := time.Now()
+		start := time.Now()
 		for i := range 100 {
 			subject, priority := "status.b1.engine", "normal"
 			switch i % 20 {
@@ -187,9 +187,9 @@ func TestLatestFeed(t *testing.T) {
 				immediate++
 			}
 		}
-		most := 1 + int(time.Since(began)/(250*time.Millisecond))
-		if got = got[1:]; immediate != 10 || len(got)-immediate > most || !slices.IsSorted(got) {
-			t.Errorf("got %v, want all 10 errors and urgent statuses and at most %d others, in order", got, most)
+		maxOthers := 1 + int(time.Since(start)/(250*time.Millisecond))
+		if got = got[1:]; immediate != 10 || len(got)-immediate > maxOthers || !slices.IsSorted(got) {
+			t.Errorf("got %v, want all 10 errors and urgent statuses and at most %d others, in order", got, maxOthers)
 		}
 	})
 
@@ -206,31 +206,31 @@ func TestLatestFeed(t *testing.T) {
 	})
 
 	run("refusals", func(t *testing.T) {
-		latestRefused(t, s, "", "", 401, "no_token")
+		wantLatestRejected(t, s, "", "", 401, "no_token")
 		for _, query := range []string{"?categories=No", "?categories=", "?follow=1", "?user=bob"} {
-			latestRefused(t, s, "dave", query, 400, "bad_request")
+			wantLatestRejected(t, s, "dave", query, 400, "bad_request")
 		}
-		b := openBrowser(t, s)
+		b := openRawClient(t, s)
 		b.logIn(t, signedToken(t, s, jwt.MapClaims{"sub": "dave"}), nil)
 		for _, sub := range []string{"latest.bob", "latest.bob.engine", "latest.davey", "latest.*", "latest.>", "latest.dave.*", "latest.dave group"} {
-			wantIn(t, sub, b.ask(t, "SUB "+sub+" 1"), "[not_granted]")
+			wantContains(t, sub, b.sendOp(t, "SUB "+sub+" 1"), "[not_granted]")
 		}
-		wantIn(t, "a bad category", b.ask(t, "SUB latest.dave.No 1"), "[bad_category]")
+		wantContains(t, "a bad category", b.sendOp(t, "SUB latest.dave.No 1"), "[bad_category]")
 		for i := range 16 {
-			if why := b.ask(t, fmt.Sprintf("SUB latest.@%d %d", i, i)); why != "" {
-				t.Fatal(why)
+			if reason := b.sendOp(t, fmt.Sprintf("SUB latest.@%d %d", i, i)); reason != "" {
+				t.Fatal(reason)
 			}
 		}
-		wantIn(t, "one feed too many", b.ask(t, "SUB latest.dave 16"), "[too_many_subscriptions]")
-		if why := b.ask(t, "UNSUB 0\r\nSUB latest.dave 16"); why != "" {
-			t.Errorf("after an UNSUB: %s", why)
+		wantContains(t, "one feed too many", b.sendOp(t, "SUB latest.dave 16"), "[too_many_subscriptions]")
+		if reason := b.sendOp(t, "UNSUB 0\r\nSUB latest.dave 16"); reason != "" {
+			t.Errorf("after an UNSUB: %s", reason)
 		}
 	})
 }
 
 func TestLatestFeedWithPostgres(t *testing.T) {
 	t.Parallel()
-	d := newTeam(t)
+	d := newPostgresFixture(t)
 	d.exec("insert into conversations values ('c1'), ('c2'); insert into members values ('c1', 'alice'), ('c2', 'bob')")
 	publishTexts(t, d.s, "status.c2.info", "earlier")
 	f := latestOverSSE(t, d.s, "alice", "")
@@ -242,7 +242,7 @@ func TestLatestFeedWithPostgres(t *testing.T) {
 
 	without := startStatuswire(t, "--config", writeConfig(t, fmt.Sprintf(
 		`directory { kind: postgres, timeout: 10s, url_file: %q, access: "select 1 from members where conversation = $1 and user_id = $2", conversation: "select 1 from conversations where id = $1" }`, latestURLFile(t, d.url))))
-	latestRefused(t, without, "alice", "", 501, "cannot_list", "directory.conversations_of")
+	wantLatestRejected(t, without, "alice", "", 501, "cannot_list", "directory.conversations_of")
 }
 
 func latestURLFile(t *testing.T, url string) string {
@@ -251,30 +251,30 @@ func latestURLFile(t *testing.T, url string) string {
 	return dir + "/pg.url"
 }
 
-func TestLatestFeedWithADirectoryOverNATS(t *testing.T) {
+func TestLatestFeedWithNATSDirectory(t *testing.T) {
 	t.Parallel()
 	s := startStatuswire(t, "--config", writeConfig(t, "directory { kind: nats, timeout: 3s }"))
-	latestRefused(t, s, "alice", "", 503, "unavailable")
+	wantLatestRejected(t, s, "alice", "", 503, "unavailable")
 	s.run(t, "key", "create", "app", "--role", "responder")
 	nc, _ := connectNamed(t, s, "app")
-	p := &people{t: t, nc: nc, members: map[string][]string{"c1": {"alice"}}}
+	p := &natsDirectory{t: t, nc: nc, members: map[string][]string{"c1": {"alice"}}}
 	respond := func(subject string, answer nats.MsgHandler) {
 		if _, err := nc.Subscribe(subject, answer); err != nil || nc.Flush() != nil {
 			t.Fatal(subject, err)
 		}
 	}
-	respond("directory.check", p.answer)
-	latestRefused(t, s, "alice", "", 501, "cannot_list", "directory.subject")
-	b := openBrowser(t, s)
+	respond("directory.check", p.handle)
+	wantLatestRejected(t, s, "alice", "", 501, "cannot_list", "directory.subject")
+	b := openRawClient(t, s)
 	b.logIn(t, signedToken(t, s, jwt.MapClaims{"sub": "alice"}), nil)
-	wantIn(t, "over NATS", b.ask(t, "SUB latest.alice 1"), "[cannot_list]")
+	wantContains(t, "over NATS", b.sendOp(t, "SUB latest.alice 1"), "[cannot_list]")
 
 	respond("directory.conversations", func(m *nats.Msg) { _ = m.Respond([]byte(`{"conversations":["c1","c2"]}`)) })
 	f := latestOverNATS(t, s, "alice", "latest.alice")
 	f.expect("empty c1", "ready")
-	p.change("c2", "alice")
+	p.setMembers("c2", "alice")
 	f.expect("empty c2")
-	p.change("c1")
+	p.setMembers("c1")
 	f.expect("removed c1")
 }
 

@@ -35,7 +35,7 @@ const (
 
 // lifeApp is a whole app in this process, with those who use it beside the
 // browsers. All runs of a fuzz target share one, because it takes a second to start.
-type lifeApp struct {
+type fuzzApp struct {
 	app      *app.App
 	ws, http string
 	metrics  string
@@ -51,10 +51,10 @@ type lifeApp struct {
 	runs   int // makes names that no run had before
 	dialed int // as well
 	tokens int // issued
-	all    *lifeApps
+	all    *fuzzApps
 }
 
-func startLifeApp(dir string, keepLinks bool) (*lifeApp, error) {
+func startFuzzApp(dir string, keepLinks bool) (*fuzzApp, error) {
 	set, err := keys.Load(dir)
 	if err != nil {
 		return nil, err
@@ -78,7 +78,7 @@ func startLifeApp(dir string, keepLinks bool) (*lifeApp, error) {
 	opts.Gateway.Limits.ConnectionsPerAddress = limit.Rule{Value: 1_000_000}
 	opts.Gateway.Limits.Upgrades = limit.Rule{Value: 1_000_000}
 	opts.Gateway.Limits.FailedLogins = limit.Rule{Value: 1_000, DryRun: true}
-	a := &lifeApp{secret: set.TokenSecret, keepLinks: keepLinks}
+	a := &fuzzApp{secret: set.TokenSecret, keepLinks: keepLinks}
 	if a.app, err = app.New(opts); err != nil {
 		return nil, err
 	}
@@ -111,28 +111,28 @@ func connectWithKey(url, file string, opts ...nats.Option) (*nats.Conn, error) {
 	return nats.Connect(url, append(opts, key, nats.Timeout(testkit.WaitLimit))...)
 }
 
-func (a *lifeApp) stop() error {
+func (a *fuzzApp) stop() error {
 	a.service.Close()
 	a.operator.Close()
 	a.system.Close()
-	ctx, cancel := context.WithTimeout(context.Background(), lifePatience)
+	ctx, cancel := context.WithTimeout(context.Background(), lifecycleTimeout)
 	defer cancel()
 	return a.app.Stop(ctx)
 }
 
 // lifeApps are the apps of this process, each started when it is first wanted.
-type lifeApps struct {
+type fuzzApps struct {
 	dir        string
-	apps       [2]*lifeApp
+	apps       [2]*fuzzApp
 	goroutines int // of the process when nobody was connected; 0 for not yet counted
 }
 
-func newLifeApps(t testing.TB) *lifeApps {
+func newFuzzApps(t testing.TB) *fuzzApps {
 	dir, err := os.MkdirTemp("", "statuswire-life-")
 	if err != nil {
 		t.Fatal(err)
 	}
-	all := &lifeApps{dir: dir}
+	all := &fuzzApps{dir: dir}
 	t.Cleanup(func() {
 		for _, a := range all.apps {
 			if a == nil {
@@ -148,13 +148,13 @@ func newLifeApps(t testing.TB) *lifeApps {
 }
 
 // get returns the app that keeps a link for each browser, or the one that does not.
-func (all *lifeApps) get(t testing.TB, keepLinks bool) *lifeApp {
+func (all *fuzzApps) get(t testing.TB, keepLinks bool) *fuzzApp {
 	i := 0
 	if keepLinks {
 		i = 1
 	}
 	if all.apps[i] == nil {
-		a, err := startLifeApp(filepath.Join(all.dir, strconv.Itoa(i)), keepLinks)
+		a, err := startFuzzApp(filepath.Join(all.dir, strconv.Itoa(i)), keepLinks)
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -164,7 +164,7 @@ func (all *lifeApps) get(t testing.TB, keepLinks bool) *lifeApp {
 	return all.apps[i]
 }
 
-func (a *lifeApp) token(t testing.TB, user status.UserID, ttl time.Duration) string {
+func (a *fuzzApp) token(t testing.TB, user status.UserID, ttl time.Duration) string {
 	a.tokens++
 	token, err := identity.Issue(a.secret, user, ttl, time.Now())
 	if err != nil {
@@ -174,31 +174,31 @@ func (a *lifeApp) token(t testing.TB, user status.UserID, ttl time.Duration) str
 }
 
 // present is who is present in the conversation, by user.
-func (a *lifeApp) present(c status.ConversationID) (map[status.UserID]int, error) {
-	m, err := a.operator.Request("edge."+string(c)+".presence", nil, lifePatience)
+func (a *fuzzApp) presence(c status.ConversationID) (map[status.UserID]int, error) {
+	m, err := a.operator.Request("edge."+string(c)+".presence", nil, lifecycleTimeout)
 	if err != nil {
 		return nil, err
 	}
-	var answer struct {
+	var reply struct {
 		Members []struct {
 			User        status.UserID `json:"user"`
 			Connections int           `json:"connections"`
 		} `json:"members"`
 		Error json.RawMessage `json:"error"`
 	}
-	if err := json.Unmarshal(m.Data, &answer); err != nil || answer.Error != nil {
+	if err := json.Unmarshal(m.Data, &reply); err != nil || reply.Error != nil {
 		return nil, fmt.Errorf("presence of %s: %s (%v)", c, m.Data, err)
 	}
 	all := map[status.UserID]int{}
-	for _, member := range answer.Members {
+	for _, member := range reply.Members {
 		all[member.User] = member.Connections
 	}
 	return all, nil
 }
 
 // kickLink has the NATS server end the connection with the name.
-func (a *lifeApp) kickLink(name string) (found bool, err error) {
-	m, err := a.system.Request("$SYS.REQ.SERVER.PING.CONNZ", []byte(`{"limit":4096}`), lifePatience)
+func (a *fuzzApp) kickCalloutConn(name string) (found bool, err error) {
+	m, err := a.system.Request("$SYS.REQ.SERVER.PING.CONNZ", []byte(`{"limit":4096}`), lifecycleTimeout)
 	if err != nil {
 		return false, err
 	}
@@ -219,7 +219,7 @@ func (a *lifeApp) kickLink(name string) (found bool, err error) {
 			continue
 		}
 		found = true
-		_, err := a.system.Request("$SYS.REQ.SERVER."+report.Server.ID+".KICK", fmt.Appendf(nil, `{"cid":%d}`, c.CID), lifePatience)
+		_, err := a.system.Request("$SYS.REQ.SERVER."+report.Server.ID+".KICK", fmt.Appendf(nil, `{"cid":%d}`, c.CID), lifecycleTimeout)
 		if err != nil {
 			return true, err
 		}
@@ -228,8 +228,8 @@ func (a *lifeApp) kickLink(name string) (found bool, err error) {
 }
 
 // figures are the metrics without labels.
-func (a *lifeApp) figures() (map[string]int, error) {
-	client := http.Client{Transport: &http.Transport{DisableKeepAlives: true}, Timeout: lifePatience}
+func (a *fuzzApp) readMetrics() (map[string]int, error) {
+	client := http.Client{Transport: &http.Transport{DisableKeepAlives: true}, Timeout: lifecycleTimeout}
 	r, err := client.Get(a.metrics)
 	if err != nil {
 		return nil, err

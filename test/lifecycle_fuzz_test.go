@@ -34,35 +34,35 @@ import (
 //   - after the last connection nothing is left
 func FuzzLifecycle(f *testing.F) {
 	if flag.Lookup("test.fuzz").Value.String() != "" {
-		lifePatience = 8 * time.Second // the fuzzing engine takes a run for hung after 10 s
+		lifecycleTimeout = 8 * time.Second // the fuzzing engine takes a run for hung after 10 s
 		grantLag = time.Second
 	}
-	apps := newLifeApps(f)
-	for _, seed := range lifeSeeds() {
+	apps := newFuzzApps(f)
+	for _, seed := range lifecycleSeeds() {
 		f.Add(seed)
 	}
-	f.Fuzz(func(t *testing.T, input []byte) { playLife(t, apps, input) })
+	f.Fuzz(func(t *testing.T, input []byte) { runLifecycle(t, apps, input) })
 }
 
-func playLife(t *testing.T, apps *lifeApps, input []byte) {
-	in := &script{rest: input}
-	l := newLife(t, apps.get(t, in.next()%4 == 3), in)
-	for n := 0; n < maxLifeOps && !in.done(); n++ {
+func runLifecycle(t *testing.T, apps *fuzzApps, input []byte) {
+	in := &fuzzInput{rest: input}
+	l := newLifecycleModel(t, apps.get(t, in.next()%4 == 3), in)
+	for n := 0; n < maxLifecycleOps && !in.done(); n++ {
 		l.step()
 	}
-	l.quiet()
+	l.checkQuiescent()
 	l.finish()
 }
 
 // maxLifeOps bounds a run.
-const maxLifeOps = 64
+const maxLifecycleOps = 64
 
 // script is the input, read byte by byte; behind its end come zeros.
-type script struct{ rest []byte }
+type fuzzInput struct{ rest []byte }
 
-func (s *script) done() bool { return len(s.rest) == 0 }
+func (s *fuzzInput) done() bool { return len(s.rest) == 0 }
 
-func (s *script) next() int {
+func (s *fuzzInput) next() int {
 	if len(s.rest) == 0 {
 		return 0
 	}
@@ -71,11 +71,11 @@ func (s *script) next() int {
 	return int(b)
 }
 
-func newLife(t testing.TB, a *lifeApp, in *script) *life {
+func newLifecycleModel(t testing.TB, a *fuzzApp, in *fuzzInput) *lifecycleModel {
 	a.runs++
-	l := &life{t: t, app: a, in: in, round: 1, tick: 1, texts: map[string]*sent{}, stored: map[string][]*sent{}, shakenQ: map[string]int{}}
+	l := &lifecycleModel{t: t, app: a, in: in, round: 1, tick: 1, texts: map[string]*modelStatus{}, stored: map[string][]*modelStatus{}, unstableQueues: map[string]int{}}
 	for i := range l.users {
-		u := &lifeUser{id: status.UserID(fmt.Sprintf("u%d-%d", i, a.runs))}
+		u := &modelUser{id: status.UserID(fmt.Sprintf("u%d-%d", i, a.runs))}
 		for j := range u.tokens {
 			u.tokens[j] = a.token(t, u.id, time.Hour+time.Duration(j)*time.Minute)
 		}
@@ -83,7 +83,7 @@ func newLife(t testing.TB, a *lifeApp, in *script) *life {
 	}
 	members := [3][3]bool{{true, true, false}, {false, true, true}, {true, false, true}}
 	for i := range l.convs {
-		l.convs[i] = &lifeConv{id: status.ConversationID(fmt.Sprintf("c%d-%d", i, a.runs)), members: members[i]}
+		l.convs[i] = &modelConversation{id: status.ConversationID(fmt.Sprintf("c%d-%d", i, a.runs)), members: members[i]}
 	}
 	l.create(0)
 	l.create(1)
@@ -100,46 +100,46 @@ func newLife(t testing.TB, a *lifeApp, in *script) *life {
 	return l
 }
 
-func (l *life) create(conv int) {
+func (l *lifecycleModel) create(conv int) {
 	l.log("create %d", conv)
-	l.change(conv, func(c *lifeConv) {
+	l.change(conv, func(c *modelConversation) {
 		r := admin.CreateRequest{ID: c.id, Owner: "owner"}
-		for u, is := range c.members {
-			if is {
+		for u, isMember := range c.members {
+			if isMember {
 				r.Members = append(r.Members, l.users[u].id)
 			}
 		}
 		_, err := l.app.admin.Create(context.Background(), r)
 		l.dumpOnError(err)
 		c.exists, c.changed = true, l.round
-		c.forgetOwn(l.round)
+		c.clearCustom(l.round)
 	})
 }
 
-func (l *life) remove(conv int) {
+func (l *lifecycleModel) remove(conv int) {
 	l.log("delete %d", conv)
-	l.change(conv, func(c *lifeConv) {
+	l.change(conv, func(c *modelConversation) {
 		_, err := l.app.admin.Delete(context.Background(), c.id)
 		l.dumpOnError(err)
 		c.exists, c.changed = false, l.round
-		c.forgetOwn(l.round)
+		c.clearCustom(l.round)
 	})
 }
 
 // step does one thing. What stands first came later, and takes little of what the
 // kept inputs mean.
-func (l *life) step() {
-	what := l.in.next()
-	op, rare := what%32, what/32
+func (l *lifecycleModel) step() {
+	choice := l.in.next()
+	op, rare := choice%32, choice/32
 	switch {
 	case op == 0 && rare == 7:
-		l.connectForAMoment(l.slot())
+		l.connectWithShortToken(l.slot())
 	case op == 23 && rare == 7:
-		l.kickLink(l.slot())
+		l.kickCalloutConn(l.slot())
 	case op == 24 && rare == 7:
 		l.toggleCategory()
 	case (op == 25 || op == 26) && rare >= 4:
-		l.acks() // then it is known what has to come before access ends
+		l.awaitAcks() // then it is known what has to come before access ends
 		if op == 25 {
 			l.toggleMember()
 		} else {
@@ -154,9 +154,9 @@ func (l *life) step() {
 	case op < 18:
 		l.publish()
 	case op < 20:
-		l.ask(l.slot())
+		l.request(l.slot())
 	case op < 21:
-		l.freshToken(l.slot())
+		l.renewToken(l.slot())
 	case op < 22:
 		l.disconnect(l.slot())
 	case op < 23:
@@ -171,7 +171,7 @@ func (l *life) step() {
 		l.barrier(l.slot())
 	case op < 30:
 		l.log("quiet")
-		l.quiet()
+		l.checkQuiescent()
 	case op < 31:
 		l.misbehave(l.slot())
 	default:
@@ -179,7 +179,7 @@ func (l *life) step() {
 	}
 }
 
-func (l *life) toggleConversation() {
+func (l *lifecycleModel) toggleConversation() {
 	if c := l.in.next() % len(l.convs); l.convs[c].exists {
 		l.remove(c)
 	} else {
@@ -187,51 +187,51 @@ func (l *life) toggleConversation() {
 	}
 }
 
-func (l *life) slot() int { return l.in.next() % len(l.tabs) }
+func (l *lifecycleModel) slot() int { return l.in.next() % len(l.tabs) }
 
 // put writes to the tab, cut as the input says.
-func (l *life) put(b *lifeTab, lines ...string) {
-	how := l.in.next()
-	b.send(how%4, 1+how/4%24, lines...)
+func (l *lifecycleModel) write(b *modelClient, lines ...string) {
+	choice := l.in.next()
+	b.send(choice%4, 1+choice/4%24, lines...)
 }
 
 // tab is the slot's, connected if it is not.
-func (l *life) tab(slot int) *lifeTab {
+func (l *lifecycleModel) tab(slot int) *modelClient {
 	if l.tabs[slot] == nil {
 		l.open(slot, slot%len(l.users), 0, "", true)
 	}
 	return l.tabs[slot]
 }
 
-func (l *life) connect(slot int) {
-	how := l.in.next()
+func (l *lifecycleModel) connect(slot int) {
+	choice := l.in.next()
 	if l.tabs[slot] != nil {
 		return
 	}
-	user, token := how%3, how/3%2
+	user, token := choice%3, choice/3%2
 	join := ""
-	if how&0x40 != 0 {
-		join = string(l.convs[how/7%3].id)
+	if choice&0x40 != 0 {
+		join = string(l.convs[choice/7%3].id)
 	}
-	l.open(slot, user, token, join, how&0x80 == 0)
+	l.open(slot, user, token, join, choice&0x80 == 0)
 }
 
 // momentary is, in place of a token's number, a new token that ends within a second.
-const momentary = 2
+const shortLivedToken = 2
 
-func (l *life) connectForAMoment(slot int) {
+func (l *lifecycleModel) connectWithShortToken(slot int) {
 	if user := l.in.next() % 3; l.tabs[slot] == nil {
-		l.open(slot, user, momentary, "", true)
+		l.open(slot, user, shortLivedToken, "", true)
 	}
 }
 
-func (l *life) open(slot, user, token int, join string, headers bool) *lifeTab {
-	raw, err := dialTab(l.app.ws)
+func (l *lifecycleModel) open(slot, user, token int, join string, headers bool) *modelClient {
+	raw, err := dialWireClient(l.app.ws)
 	l.dumpOnError(err)
 	l.app.dialed++
-	b := &lifeTab{
-		tab: raw, user: user, token: token, headers: headers, open: true, name: fmt.Sprintf("t%d-%d", slot, l.app.dialed),
-		asked: map[string]*asked{}, pubErrs: map[string]int{}, subErrs: map[string]int{},
+	b := &modelClient{
+		wireClient: raw, user: user, token: token, headers: headers, open: true, name: fmt.Sprintf("t%d-%d", slot, l.app.dialed),
+		requests: map[string]*modelRequest{}, pubErrs: map[string]int{}, subErrs: map[string]int{},
 		inbox: fmt.Sprintf("_INBOX.t%d", slot), join: -1,
 	}
 	l.tabs[slot] = b
@@ -241,93 +241,93 @@ func (l *life) open(slot, user, token int, join string, headers bool) *lifeTab {
 		}
 		b.join = i
 		switch {
-		case c.lostIn[user] == l.round || !c.lost[user].IsZero() && c.shaky(user):
+		case c.lostRound[user] == l.round || !c.lostAt[user].IsZero() && c.recentlyLost(user):
 			b.mayEnd = true
 		case !c.admits(user):
-			b.mustEnd, b.joinEnds = true, true
+			b.mustEnd, b.joinDenied = true, true
 		}
 	}
 	l.log("tab %d: connect user %d token %d join %q headers %v", slot, user, token, join, headers)
 	secret := "not-a-token"
 	switch {
-	case token == momentary:
+	case token == shortLivedToken:
 		secret = l.app.token(l.t, l.users[user].id, time.Second)
-		b.momentary = !b.mustEnd
+		b.tokenExpiring = !b.mustEnd
 		b.mustEnd = true // before the next quiet point is over
 	case token >= 0:
 		secret = l.users[user].tokens[token]
 	default:
 		b.mustEnd = true
 	}
-	l.put(b, connectLine(b.name, secret, join, headers, slot == 4))
-	l.sub(slot, &want{sid: "in", subject: b.inbox + ".>", conv: -1}, true)
+	l.write(b, connectLine(b.name, secret, join, headers, slot == 4))
+	l.sub(slot, &modelSub{sid: "in", subject: b.inbox + ".>", conv: -1}, true)
 	return b
 }
 
 // sub writes a SUB.
-func (l *life) sub(slot int, w *want, served bool) {
+func (l *lifecycleModel) sub(slot int, w *modelSub, served bool) {
 	b := l.tabs[slot]
-	w.got = map[string][]*sent{}
-	w.round, w.first = l.round, len(b.from(0))
-	w.fate = l.forSub(b, w, served)
-	b.wants = append(b.wants, w)
-	if w.counted && w.fate != refused {
-		l.users[b.user].most++
+	w.got = map[string][]*modelStatus{}
+	w.round, w.firstLine = l.round, len(b.linesFrom(0))
+	w.state = l.predictSub(b, w, served)
+	b.subs = append(b.subs, w)
+	if w.counted && w.state != subRejected {
+		l.users[b.user].maxChanges++
 	}
-	l.log("tab %d: SUB %s %s %s: %d", slot, w.subject, w.queue, w.sid, w.fate)
+	l.log("tab %d: SUB %s %s %s: %d", slot, w.subject, w.queue, w.sid, w.state)
 	line := "SUB " + w.subject + " " + w.sid
 	if w.queue != "" {
 		line = "SUB " + w.subject + " " + w.queue + " " + w.sid
 	}
-	l.put(b, line)
+	l.write(b, line)
 }
 
 // category and conv choose some more often than others: then more meet.
-func category(n int) string {
-	often := []int{0, 0, 0, 0, 1, 1, 2, 3, 4, 5}
-	return string(status.DefaultCategories()[often[n%len(often)]])
+func pickCategory(n int) string {
+	weighted := []int{0, 0, 0, 0, 1, 1, 2, 3, 4, 5}
+	return string(status.DefaultCategories()[weighted[n%len(weighted)]])
 }
 
-func conv(n int) int { return []int{0, 0, 0, 1, 1, 2}[n%6] }
+func pickConversation(n int) int { return []int{0, 0, 0, 1, 1, 2}[n%6] }
 
-func (l *life) subscribe(slot int) {
+func (l *lifecycleModel) subscribe(slot int) {
 	b := l.tab(slot)
 	sid := fmt.Sprint(1 + l.in.next()%14)
-	kind, what := l.in.next()%24, l.in.next()
-	if old := b.want(sid); old != nil && (old.dead == 0 || old.fate == maybe) {
+	kind, choice := l.in.next()%24, l.in.next()
+	if old := b.subBySID(sid); old != nil && (old.endLine == 0 || old.state == subUncertain) {
 		return // it may be there: subscribeTwice is for that
 	}
-	conv := conv(what)
+	conv := pickConversation(choice)
 	id := string(l.convs[conv].id)
-	w := &want{sid: sid, conv: conv, counted: true}
+	w := &modelSub{sid: sid, conv: conv, counted: true}
 	served := true
-	if what&0x80 != 0 {
-		w.queue = []string{"g1", "g1", "g1", "g2"}[what/6%4]
+	if choice&0x80 != 0 {
+		w.queue = []string{"g1", "g1", "g1", "g2"}[choice/6%4]
 	}
 	switch {
 	case kind < 11:
-		w.subject = "status." + id + "." + category(what/6)
+		w.subject = "status." + id + "." + pickCategory(choice/6)
 	case kind < 15:
-		w.subject = "status." + id + []string{".*", ".*", ".*", ".>"}[what/3%4]
+		w.subject = "status." + id + []string{".*", ".*", ".*", ".>"}[choice/3%4]
 	case kind < 17:
 		w.subject = "presence." + id
 	case kind < 19:
-		w.subject, w.counted, w.conv, w.queue = fmt.Sprintf("%s.x%d", b.inbox, what), false, -1, ""
+		w.subject, w.counted, w.conv, w.queue = fmt.Sprintf("%s.x%d", b.inbox, choice), false, -1, ""
 	case kind < 20:
 		w.subject = "status." + id + ".unheard_of"
 	case kind < 22:
 		foreign := []string{
-			">", "*.>", "*.*.*", "status.>", "status.*.*", "status.*." + category(what/6), "submit." + id + ".engine",
+			">", "*.>", "*.*.*", "status.>", "status.*.*", "status.*." + pickCategory(choice/6), "submit." + id + ".engine",
 			"ingest." + id + ".*", "$SYS.>", "$JS.API.>", "admin.>", "audit.>", "edge." + id + ".join",
 			"gateway.token", "_INBOX_gateway.>", "_R_.>", "presence.node.*", "presence.*", "directory.>", "$KV.directory.>",
 		}
-		w.subject, w.counted, w.conv, served = foreign[what%len(foreign)], false, -1, false
+		w.subject, w.counted, w.conv, served = foreign[choice%len(foreign)], false, -1, false
 	case kind < 23:
 		malformed := []string{
 			"status." + id + ".", "status." + id + "..x", "status." + id, "." + id, "status." + id + ".a.b",
 			"status." + id + ".a*", "..", "status." + id + ".Odd", "status." + id + ".*.*",
 		}
-		w.subject, w.counted, served = malformed[what%len(malformed)], false, false
+		w.subject, w.counted, served = malformed[choice%len(malformed)], false, false
 		w.conv = -1
 	default:
 		w.subject, w.counted, w.conv, served = "status.nobodys-"+id+".*", false, -1, false
@@ -336,45 +336,45 @@ func (l *life) subscribe(slot int) {
 }
 
 // subscribeTwice sends a SUB with a sid that is taken: the first one stays.
-func (l *life) subscribeTwice(slot int) {
+func (l *lifecycleModel) subscribeTwice(slot int) {
 	b := l.tab(slot)
 	conv := l.in.next() % 3
-	for _, w := range slices.Backward(b.wants) {
-		if !w.live() || w.max > 0 || w.sid == "in" || b.mayEnd || b.mustEnd || w.conv >= 0 && l.convs[w.conv].shaky(b.user) {
+	for _, w := range slices.Backward(b.subs) {
+		if !w.isLive() || w.max > 0 || w.sid == "in" || b.mayEnd || b.mustEnd || w.conv >= 0 && l.convs[w.conv].recentlyLost(b.user) {
 			continue
 		}
 		l.log("tab %d: SUB %s again", slot, w.sid)
-		l.put(b, "SUB status."+string(l.convs[conv].id)+".tool "+w.sid)
+		l.write(b, "SUB status."+string(l.convs[conv].id)+".tool "+w.sid)
 		l.barrier(slot)
 		return
 	}
 }
 
-func (l *life) unsubscribe(slot int) {
+func (l *lifecycleModel) unsubscribe(slot int) {
 	b := l.tabs[slot]
-	how := l.in.next()
+	choice := l.in.next()
 	if b == nil {
 		return
 	}
-	var held []*want
-	for _, w := range b.wants {
-		if (w.fate == accepted || w.fate == maybe) && !w.unsubbed && w.sid != "in" {
+	var held []*modelSub
+	for _, w := range b.subs {
+		if (w.state == subAccepted || w.state == subUncertain) && !w.unsubbed && w.sid != "in" {
 			held = append(held, w)
 		}
 	}
 	if len(held) == 0 {
-		l.put(b, "UNSUB 77")
+		l.write(b, "UNSUB 77")
 		return
 	}
-	w := held[how%len(held)]
-	w.owed = nil
+	w := held[choice%len(held)]
+	w.required = nil
 	if w.counted {
-		l.users[b.user].most++
+		l.users[b.user].maxChanges++
 	}
-	if how&0x40 != 0 {
-		w.max, w.maxTick = 1+how/8%6, 0
+	if choice&0x40 != 0 {
+		w.max, w.maxTick = 1+choice/8%6, 0
 		l.log("tab %d: UNSUB %s %d", slot, w.sid, w.max)
-		l.put(b, fmt.Sprintf("UNSUB %s %d", w.sid, w.max))
+		l.write(b, fmt.Sprintf("UNSUB %s %d", w.sid, w.max))
 		l.barrier(slot)
 		l.tick++
 		w.maxTick = l.tick
@@ -383,29 +383,29 @@ func (l *life) unsubscribe(slot int) {
 	}
 	w.unsubbed = true
 	l.log("tab %d: UNSUB %s", slot, w.sid)
-	l.put(b, "UNSUB "+w.sid)
+	l.write(b, "UNSUB "+w.sid)
 }
 
-func (l *life) publish() {
-	what := l.in.next()
-	conv := conv(what)
+func (l *lifecycleModel) publish() {
+	choice := l.in.next()
+	conv := pickConversation(choice)
 	c := l.convs[conv]
-	subject := "status." + string(c.id) + "." + category(what/6)
-	unknown, moved := what >= 0xfc, false
+	subject := "status." + string(c.id) + "." + pickCategory(choice/6)
+	unknown, moved := choice >= 0xfc, false
 	switch {
 	case unknown:
 		subject = "status." + string(c.id) + ".unheard_of"
-	case what >= 0xf8:
-		own := what % len(c.own)
-		subject = "status." + string(c.id) + "." + ownCategory(own)
-		unknown, moved = !c.own[own].exists, c.own[own].changed == l.round
+	case choice >= 0xf8:
+		own := choice % len(c.custom)
+		subject = "status." + string(c.id) + "." + customCategory(own)
+		unknown, moved = !c.custom[own].exists, c.custom[own].changed == l.round
 	}
 	for n := 1 + l.in.next()%12; n > 0; n-- {
 		l.tick++
 		text := fmt.Sprint("s", len(l.texts))
-		s := &sent{subject: subject, conv: conv, tick: l.tick, round: l.round, at: time.Now(), queues: map[string]int{}, unknown: unknown}
-		s.fails = !moved && (unknown || !c.exists && c.changed != l.round)
-		s.works = !moved && !unknown && c.exists && c.changed != l.round
+		s := &modelStatus{subject: subject, conv: conv, tick: l.tick, round: l.round, at: time.Now(), queues: map[string]int{}, unknown: unknown}
+		s.mustFail = !moved && (unknown || !c.exists && c.changed != l.round)
+		s.mustSucceed = !moved && !unknown && c.exists && c.changed != l.round
 		l.texts[text] = s
 		m := nats.NewMsg(subject)
 		m.Header.Set("Nats-Msg-Id", text)
@@ -424,127 +424,127 @@ func (l *life) publish() {
 }
 
 // ask sends a request.
-func (l *life) ask(slot int) {
+func (l *lifecycleModel) request(slot int) {
 	b := l.tab(slot)
-	what := l.in.next()
-	conv := what % 3
+	choice := l.in.next()
+	conv := choice % 3
 	c := l.convs[conv]
-	verb := []string{"join", "presence"}[what/3%2]
-	a := &asked{subject: "edge." + string(c.id) + "." + verb}
-	if !b.mayEnd && !b.mustEnd && c.lostIn[b.user] != l.round && (c.lost[b.user].IsZero() || !c.shaky(b.user)) {
-		a.works, a.fails = c.admits(b.user), !c.admits(b.user)
+	verb := []string{"join", "presence"}[choice/3%2]
+	a := &modelRequest{subject: "edge." + string(c.id) + "." + verb}
+	if !b.mayEnd && !b.mustEnd && c.lostRound[b.user] != l.round && (c.lostAt[b.user].IsZero() || !c.recentlyLost(b.user)) {
+		a.mustSucceed, a.mustFail = c.admits(b.user), !c.admits(b.user)
 	}
-	reply := b.reply()
-	b.asked[reply] = a
+	reply := b.nextReplySubject()
+	b.requests[reply] = a
 	l.log("tab %d: ask %s", slot, a.subject)
 	body := ""
-	if what&0x40 != 0 {
+	if choice&0x40 != 0 {
 		body = "{}"
 	}
-	l.put(b, fmt.Sprintf("PUB %s %s %d", a.subject, reply, len(body)), body)
+	l.write(b, fmt.Sprintf("PUB %s %s %d", a.subject, reply, len(body)), body)
 }
 
 // freshToken hands in another token.
-func (l *life) freshToken(slot int) {
+func (l *lifecycleModel) renewToken(slot int) {
 	b := l.tab(slot)
-	what := l.in.next()
-	a := &asked{subject: "gateway.token"}
+	choice := l.in.next()
+	a := &modelRequest{subject: "gateway.token"}
 	secret := ""
 	switch {
-	case what%4 == 0:
-		secret, a.fails = "not-a-token", true
-	case what%4 == 1:
-		secret, a.fails = l.users[(b.user+1)%3].tokens[what/4%2], true
+	case choice%4 == 0:
+		secret, a.mustFail = "not-a-token", true
+	case choice%4 == 1:
+		secret, a.mustFail = l.users[(b.user+1)%3].tokens[choice/4%2], true
 	default:
-		b.token = what / 4 % 2
-		secret, a.works = l.users[b.user].tokens[b.token], true
+		b.token = choice / 4 % 2
+		secret, a.mustSucceed = l.users[b.user].tokens[b.token], true
 	}
 	if b.mayEnd || b.mustEnd {
-		a.works, a.fails = false, false
+		a.mustSucceed, a.mustFail = false, false
 	}
-	reply := b.reply()
-	b.asked[reply] = a
-	if b.momentary && what%4 > 1 {
+	reply := b.nextReplySubject()
+	b.requests[reply] = a
+	if b.tokenExpiring && choice%4 > 1 {
 		b.renewal = reply
 	}
-	l.log("tab %d: fresh token %d", slot, what%8)
-	l.put(b, fmt.Sprintf("PUB gateway.token %s %d", reply, len(secret)), secret)
+	l.log("tab %d: fresh token %d", slot, choice%8)
+	l.write(b, fmt.Sprintf("PUB gateway.token %s %d", reply, len(secret)), secret)
 }
 
-func (l *life) disconnect(slot int) {
-	how := l.in.next()
+func (l *lifecycleModel) disconnect(slot int) {
+	choice := l.in.next()
 	b := l.tabs[slot]
 	if b == nil {
 		return
 	}
-	l.log("tab %d: leave %d", slot, how%4)
-	b.left = true
-	if how%4 == 0 {
-		b.raw([]byte{0x82, 0xfe, 0x01}) // half a header
+	l.log("tab %d: leave %d", slot, choice%4)
+	b.closedByClient = true
+	if choice%4 == 0 {
+		b.writeRaw([]byte{0x82, 0xfe, 0x01}) // half a header
 	}
-	if how%4 == 1 {
+	if choice%4 == 1 {
 		b.unsent = append(b.unsent, "PUB edge.x"...)
 		b.send(oneFrame, 0)
 	}
-	b.leave(how%4 == 3)
-	l.ended(b)
+	b.disconnect(choice%4 == 3)
+	l.markClosed(b)
 }
 
 // reconnect leaves and comes back at once with the same subscriptions.
-func (l *life) reconnect(slot int) {
-	how := l.in.next()
+func (l *lifecycleModel) reconnect(slot int) {
+	choice := l.in.next()
 	b := l.tabs[slot]
 	if b == nil || b.mustEnd {
 		return
 	}
 	l.log("tab %d: reconnect", slot)
-	b.left = true
-	b.leave(how%2 == 0)
-	l.ended(b)
+	b.closedByClient = true
+	b.disconnect(choice%2 == 0)
+	l.markClosed(b)
 	l.open(slot, b.user, b.token, "", b.headers)
-	for _, w := range b.wants {
-		if w.live() && w.sid != "in" {
-			l.sub(slot, &want{sid: w.sid, subject: w.subject, queue: w.queue, conv: w.conv, counted: w.counted}, true)
+	for _, w := range b.subs {
+		if w.isLive() && w.sid != "in" {
+			l.sub(slot, &modelSub{sid: w.sid, subject: w.subject, queue: w.queue, conv: w.conv, counted: w.counted}, true)
 		}
 	}
 }
 
 // kick ends the user's connections.
-func (l *life) kick() {
+func (l *lifecycleModel) kick() {
 	user := l.in.next() % 3
 	l.log("kick user %d", user)
 	_, err := l.app.admin.Kick(context.Background(), l.users[user].id, "")
 	l.dumpOnError(err)
 	for _, b := range l.tabs {
 		if b != nil && b.user == user {
-			l.kicked(b, b.confirmed)
+			l.markKicked(b, b.confirmed)
 		}
 	}
 }
 
-func (l *life) kicked(b *lifeTab, sure bool) {
+func (l *lifecycleModel) markKicked(b *modelClient, certain bool) {
 	b.mayEnd = true
-	b.mustEnd = b.mustEnd || sure
-	b.momentary = b.momentary && !sure
-	for _, w := range b.wants {
-		if w.fate == accepted {
-			w.fate = maybe
+	b.mustEnd = b.mustEnd || certain
+	b.tokenExpiring = b.tokenExpiring && !certain
+	for _, w := range b.subs {
+		if w.state == subAccepted {
+			w.state = subUncertain
 		}
-		l.shake(w)
+		l.markQueueUnstable(w)
 	}
-	for _, a := range b.asked {
-		a.works, a.fails = false, false
+	for _, a := range b.requests {
+		a.mustSucceed, a.mustFail = false, false
 	}
 }
 
 // kickLink has the NATS server end the link of one tab, if links are kept.
-func (l *life) kickLink(slot int) {
+func (l *lifecycleModel) kickCalloutConn(slot int) {
 	b := l.tabs[slot]
 	if b == nil || !l.app.keepLinks || b.mustEnd || b.mayEnd {
 		return
 	}
 	for _, c := range l.convs {
-		if c.lostIn[b.user] == l.round || c.gainIn[b.user] == l.round || c.shaky(b.user) {
+		if c.lostRound[b.user] == l.round || c.gainedRound[b.user] == l.round || c.recentlyLost(b.user) {
 			return // a new link may be about to take the place of the old one
 		}
 	}
@@ -552,48 +552,48 @@ func (l *life) kickLink(slot int) {
 	if b.isEnded() {
 		return
 	}
-	found, err := l.app.kickLink(b.name)
+	found, err := l.app.kickCalloutConn(b.name)
 	l.dumpOnError(err)
 	l.log("tab %d: its link is kicked", slot)
 	if !found {
 		l.fatal("tab %d has no link on the server", slot)
 	}
-	l.kicked(b, true)
+	l.markKicked(b, true)
 }
 
 // toggleCategory gives a conversation a category of its own, or takes it.
-func (l *life) toggleCategory() {
-	what := l.in.next()
-	c := l.convs[what%3]
-	own := what / 3 % len(c.own)
+func (l *lifecycleModel) toggleCategory() {
+	choice := l.in.next()
+	c := l.convs[choice%3]
+	own := choice / 3 % len(c.custom)
 	if !c.exists {
 		return
 	}
-	l.log("conversation %d: category %s, %v no more", what%3, ownCategory(own), c.own[own].exists)
+	l.log("conversation %d: category %s, %v no more", choice%3, customCategory(own), c.custom[own].exists)
 	change := l.app.admin.AddCategory
-	if c.own[own].exists {
+	if c.custom[own].exists {
 		change = l.app.admin.RetireCategory
 	}
-	_, err := change(context.Background(), c.id, status.Category(ownCategory(own)))
+	_, err := change(context.Background(), c.id, status.Category(customCategory(own)))
 	l.dumpOnError(err)
-	c.own[own].exists, c.own[own].changed = !c.own[own].exists, l.round
+	c.custom[own].exists, c.custom[own].changed = !c.custom[own].exists, l.round
 	for _, s := range l.unacked {
-		if s.subject == "status."+string(c.id)+"."+ownCategory(own) {
-			s.works, s.fails = false, false
+		if s.subject == "status."+string(c.id)+"."+customCategory(own) {
+			s.mustSucceed, s.mustFail = false, false
 		}
 	}
 }
 
-func ownCategory(n int) string { return fmt.Sprintf("own_%d", n) }
+func customCategory(n int) string { return fmt.Sprintf("own_%d", n) }
 
-func (l *life) toggleMember() {
-	what := l.in.next()
-	conv, user := what%3, what/3%3
+func (l *lifecycleModel) toggleMember() {
+	choice := l.in.next()
+	conv, user := choice%3, choice/3%3
 	if !l.convs[conv].exists {
 		return
 	}
 	l.log("conversation %d: member %d, %v no more", conv, user, l.convs[conv].members[user])
-	l.change(conv, func(c *lifeConv) {
+	l.change(conv, func(c *modelConversation) {
 		var err error
 		if c.members[user] {
 			_, err = l.app.admin.Remove(context.Background(), c.id, l.users[user].id)
@@ -606,14 +606,14 @@ func (l *life) toggleMember() {
 }
 
 // barrier waits until all that one tab has sent took effect.
-func (l *life) barrier(slot int) {
+func (l *lifecycleModel) barrier(slot int) {
 	b := l.tabs[slot]
 	if b == nil || b.mustEnd {
 		return
 	}
 	l.log("tab %d: barrier", slot)
 	b.ping()
-	if !b.ponged() {
+	if !b.awaitPong() {
 		l.fatal("tab %d: no PONG", slot)
 	}
 	if b.isEnded() {
@@ -621,30 +621,30 @@ func (l *life) barrier(slot int) {
 	}
 	b.confirmed = true
 	l.tick++
-	for _, w := range b.wants {
-		if w.live() && w.sure == 0 {
-			w.sure = l.tick
+	for _, w := range b.subs {
+		if w.isLive() && w.confirmedTick == 0 {
+			w.confirmedTick = l.tick
 		}
 	}
 	l.tick++
 }
 
 // misbehave does what ends a connection.
-func (l *life) misbehave(slot int) {
-	what := l.in.next() % 10
-	if what < 3 {
+func (l *lifecycleModel) misbehave(slot int) {
+	choice := l.in.next() % 10
+	if choice < 3 {
 		if l.tabs[slot] == nil {
-			l.open(slot, what, -1, "", true)
+			l.open(slot, choice, -1, "", true)
 		}
 		return
 	}
 	b := l.tab(slot)
-	l.log("tab %d: misbehave %d", slot, what)
-	b.mustEnd, b.momentary = true, false
-	for _, w := range b.wants {
-		l.shake(w)
+	l.log("tab %d: misbehave %d", slot, choice)
+	b.mustEnd, b.tokenExpiring = true, false
+	for _, w := range b.subs {
+		l.markQueueUnstable(w)
 	}
-	switch what {
+	switch choice {
 	case 3:
 		b.send(oneFrame, 0, connectLine("again", l.users[b.user].tokens[0], "", true, false))
 	case 4:
@@ -656,40 +656,40 @@ func (l *life) misbehave(slot int) {
 	case 7:
 		b.send(manyFrames, 1000, "SUB "+string(make([]byte, 5000))+" 1")
 	case 8:
-		b.raw(ws.MustCompileFrame(ws.NewBinaryFrame([]byte("PING\r\n")))) // not masked
+		b.writeRaw(ws.MustCompileFrame(ws.NewBinaryFrame([]byte("PING\r\n")))) // not masked
 	case 9:
-		b.raw([]byte{0x83, 0x80, 1, 2, 3, 4}) // an opcode that is none
+		b.writeRaw([]byte{0x83, 0x80, 1, 2, 3, 4}) // an opcode that is none
 	}
 }
 
 // finish closes everything and holds that nothing is left.
-func (l *life) finish() {
+func (l *lifecycleModel) finish() {
 	for i, b := range l.tabs {
 		if b == nil {
 			continue
 		}
-		b.left = true
-		b.leave(i%2 == 0)
-		l.ended(b)
+		b.closedByClient = true
+		b.disconnect(i%2 == 0)
+		l.markClosed(b)
 	}
 	for _, b := range l.old {
 		if !b.wait(func() bool { return b.ended }) {
 			l.fatal("a connection that was left does not end")
 		}
-		l.judge(b)
+		l.checkReceived(b)
 	}
 	for _, c := range l.convs {
 		if !c.exists {
 			continue
 		}
 		l.awaitOrDump(func() (bool, string) {
-			got, err := l.app.present(c.id)
+			got, err := l.app.presence(c.id)
 			l.dumpOnError(err)
 			return len(got) == 0, fmt.Sprintf("nobody is present: %v", got)
 		})
 	}
 	l.awaitOrDump(func() (bool, string) {
-		got, err := l.app.figures()
+		got, err := l.app.readMetrics()
 		l.dumpOnError(err)
 		for _, name := range []string{
 			"statuswire_connections", "statuswire_links", "statuswire_queued_bytes",

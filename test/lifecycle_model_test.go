@@ -21,41 +21,41 @@ import (
 var grantLag = 10 * time.Second
 
 // fate is what the model knows of a SUB.
-type fate int
+type subState int
 
 const (
-	accepted fate = iota // it holds, or will once the gateway comes to it
-	maybe                // races with something else: the next listing says
-	refused              // there is an -ERR for it, or will be
-	gone                 // it held and does no more
+	subAccepted  subState = iota // it holds, or will once the gateway comes to it
+	subUncertain                 // races with something else: the next listing says
+	subRejected                  // there is an -ERR for it, or will be
+	subEnded                     // it held and does no more
 )
 
 // want is one SUB of a tab.
-type want struct {
+type modelSub struct {
 	sid, subject, queue string
 	conv                int  // -1 for none
 	counted             bool // as a subscription change
 	round               int
-	fate                fate
+	state               subState
 	limited             bool // refused as others of the tab are enough
 	unsubbed            bool
 	max, maxTick        int
-	sure                int // what is published later must come; 0 for nothing
-	first, dead         int // lines of the tab between which messages may come; dead 0: open
+	confirmedTick       int // what is published later must come; 0 for nothing
+	firstLine, endLine  int // lines of the tab between which messages may come; dead 0: open
 	gotN                int
-	got                 map[string][]*sent
-	version             uint64  // of presence
-	errLeast, errMost   int     // -ERR lines for it
-	owed                []*sent // acknowledged before access was lost, so that it comes all the same
+	got                 map[string][]*modelStatus
+	version             uint64         // of presence
+	minErrs, maxErrs    int            // -ERR lines for it
+	required            []*modelStatus // acknowledged before access was lost, so that it comes all the same
 }
 
-func (w *want) matches(subject string) bool { return natsproto.Matches(w.subject, subject) }
-func (w *want) key() string                 { return w.subject + " " + w.queue }
-func (w *want) live() bool                  { return w.fate == accepted && !w.unsubbed }
+func (w *modelSub) matches(subject string) bool { return natsproto.Matches(w.subject, subject) }
+func (w *modelSub) key() string                 { return w.subject + " " + w.queue }
+func (w *modelSub) isLive() bool                { return w.state == subAccepted && !w.unsubbed }
 
 // categories are what the subscription counts: these for sure, and perhaps more
 // that came or went in this round.
-func (l *life) categories(w *want) (sure, perhaps []string) {
+func (l *lifecycleModel) categories(w *modelSub) (certain, possible []string) {
 	tokens := strings.SplitN(w.subject, ".", 3)
 	switch {
 	case !w.counted || tokens[0] != "status":
@@ -65,64 +65,64 @@ func (l *life) categories(w *want) (sure, perhaps []string) {
 		return one, one
 	}
 	for _, c := range status.DefaultCategories() {
-		sure = append(sure, tokens[1]+"."+string(c))
+		certain = append(certain, tokens[1]+"."+string(c))
 	}
-	perhaps = slices.Clone(sure)
-	for i, own := range l.convs[w.conv].own {
-		name := tokens[1] + "." + ownCategory(i)
+	possible = slices.Clone(certain)
+	for i, own := range l.convs[w.conv].custom {
+		name := tokens[1] + "." + customCategory(i)
 		if own.exists || own.changed == l.round {
-			perhaps = append(perhaps, name)
+			possible = append(possible, name)
 		}
 		if own.exists && own.changed != l.round {
-			sure = append(sure, name)
+			certain = append(certain, name)
 		}
 	}
-	return sure, perhaps
+	return certain, possible
 }
 
 // asked is a request of a tab.
-type asked struct {
-	subject  string
-	fails    bool // an error is the only right answer
-	works    bool // an answer without error is
-	answered bool
+type modelRequest struct {
+	subject     string
+	mustFail    bool // an error is the only right answer
+	mustSucceed bool // an answer without error is
+	answered    bool
 }
 
 // lifeTab is a tab and what it should hold.
-type lifeTab struct {
-	*tab
-	name        string
-	user, token int
-	headers     bool
-	mayEnd      bool // the gateway may end it
-	mustEnd     bool
-	momentary   bool   // the end of its token is why it must end
-	renewal     string // the reply subject of its request for another token: that lets it go on
-	left        bool   // by itself
-	confirmed   bool   // logged in for sure
-	join        int    // the conversation that CONNECT names, -1 for none
-	joinEnds    bool   // that is why it must end
-	open        bool
-	wants       []*want
-	judged      int
-	asked       map[string]*asked // by reply
-	pubErrs     map[string]int    // -ERR for requests, by subject
-	subErrs     map[string]int
-	inbox       string
-	replies     int
+type modelClient struct {
+	*wireClient
+	name           string
+	user, token    int
+	headers        bool
+	mayEnd         bool // the gateway may end it
+	mustEnd        bool
+	tokenExpiring  bool   // the end of its token is why it must end
+	renewal        string // the reply subject of its request for another token: that lets it go on
+	closedByClient bool   // by itself
+	confirmed      bool   // logged in for sure
+	join           int    // the conversation that CONNECT names, -1 for none
+	joinDenied     bool   // that is why it must end
+	open           bool
+	subs           []*modelSub
+	checked        int
+	requests       map[string]*modelRequest // by reply
+	pubErrs        map[string]int           // -ERR for requests, by subject
+	subErrs        map[string]int
+	inbox          string
+	replies        int
 }
 
 // isRenewed is true for a tab that has got another token before the momentary one
 // ended; mu is held.
-func (b *lifeTab) isRenewed() bool {
-	return b.momentary && b.renewal != "" && slices.ContainsFunc(b.lines, func(line wireLine) bool {
+func (b *modelClient) isRenewed() bool {
+	return b.tokenExpiring && b.renewal != "" && slices.ContainsFunc(b.lines, func(line wireLine) bool {
 		return line.subject == b.renewal && !bytes.Contains(line.body, []byte(`"error"`))
 	})
 }
 
 // want returns the latest SUB with the sid; nil for none.
-func (b *lifeTab) want(sid string) *want {
-	for _, w := range slices.Backward(b.wants) {
+func (b *modelClient) subBySID(sid string) *modelSub {
+	for _, w := range slices.Backward(b.subs) {
 		if w.sid == sid {
 			return w
 		}
@@ -131,101 +131,103 @@ func (b *lifeTab) want(sid string) *want {
 }
 
 // at returns the SUB that a message on the nth line belongs to.
-func (b *lifeTab) at(sid string, line int) *want {
-	for _, w := range slices.Backward(b.wants) {
-		if w.sid == sid && w.first <= line {
+func (b *modelClient) subAtLine(sid string, line int) *modelSub {
+	for _, w := range slices.Backward(b.subs) {
+		if w.sid == sid && w.firstLine <= line {
 			return w
 		}
 	}
 	return nil
 }
 
-type lifeUser struct {
+type modelUser struct {
 	id     status.UserID
 	tokens [2]string
 	// Upper bound of the subscription changes counted. What a tab changes in a conversation
 	// may all belong to its free first change, or be one change for each SUB and UNSUB.
-	most int
+	maxChanges int
 }
 
-type lifeConv struct {
-	id      status.ConversationID
-	exists  bool
-	members [3]bool
-	ever    [3]bool
-	lost    [3]time.Time // when last, zero for never
-	changed int          // the round in which it was last made or deleted
-	lostIn  [3]int       // rounds
-	gainIn  [3]int
-	own     [2]struct { // categories beside the default ones
+type modelConversation struct {
+	id           status.ConversationID
+	exists       bool
+	members      [3]bool
+	everAdmitted [3]bool
+	lostAt       [3]time.Time // when last, zero for never
+	changed      int          // the round in which it was last made or deleted
+	lostRound    [3]int       // rounds
+	gainedRound  [3]int
+	custom       [2]struct { // categories beside the default ones
 		exists  bool
 		changed int // in which round
 	}
 }
 
 // forgetOwn takes the conversation's own categories: it was made anew, or deleted.
-func (c *lifeConv) forgetOwn(round int) {
-	for i := range c.own {
-		if c.own[i].exists {
-			c.own[i].exists, c.own[i].changed = false, round
+func (c *modelConversation) clearCustom(round int) {
+	for i := range c.custom {
+		if c.custom[i].exists {
+			c.custom[i].exists, c.custom[i].changed = false, round
 		}
 	}
 }
 
-func (c *lifeConv) admits(u int) bool { return c.exists && c.members[u] }
+func (c *modelConversation) admits(u int) bool { return c.exists && c.members[u] }
 
 // shaky is true while a loss that was taken back may still have an effect.
-func (c *lifeConv) shaky(u int) bool { return time.Since(c.lost[u]) < grantLag+grantLag/2 }
+func (c *modelConversation) recentlyLost(u int) bool {
+	return time.Since(c.lostAt[u]) < grantLag+grantLag/2
+}
 
 // sent is a published status.
-type sent struct {
-	subject string
-	conv    int
-	tick    int
-	round   int
-	at      time.Time
-	ack     nats.PubAckFuture
-	unknown bool // its category is
-	fails   bool // must be refused
-	works   bool // must be accepted
-	seq     uint64
-	refused bool
-	place   int // among the statuses of its subject
-	queues  map[string]int
+type modelStatus struct {
+	subject     string
+	conv        int
+	tick        int
+	round       int
+	at          time.Time
+	ack         nats.PubAckFuture
+	unknown     bool // its category is
+	mustFail    bool // must be refused
+	mustSucceed bool // must be accepted
+	seq         uint64
+	refused     bool
+	position    int // among the statuses of its subject
+	queues      map[string]int
 }
 
 // life is one run.
-type life struct {
+type lifecycleModel struct {
 	t     testing.TB
-	app   *lifeApp
-	in    *script
-	users [3]*lifeUser
-	convs [3]*lifeConv
-	tabs  [5]*lifeTab
-	old   []*lifeTab // closed, perhaps not yet ended
+	app   *fuzzApp
+	in    *fuzzInput
+	users [3]*modelUser
+	convs [3]*modelConversation
+	tabs  [5]*modelClient
+	old   []*modelClient // closed, perhaps not yet ended
 	round int
 	tick  int
 
-	texts   map[string]*sent
-	unacked []*sent
-	stored  map[string][]*sent // by subject, in the stream's order
-	shakenQ map[string]int     // the round in which a member's connection last ended, by queue group
-	trace   []string
+	texts          map[string]*modelStatus
+	unacked        []*modelStatus
+	stored         map[string][]*modelStatus // by subject, in the stream's order
+	unstableQueues map[string]int            // the round in which a member's connection last ended, by queue group
+	trace          []string
 }
 
-func (l *life) log(format string, args ...any) {
+func (l *lifecycleModel) log(format string, args ...any) {
 	l.trace = append(l.trace, fmt.Sprintf("%d: ", l.round)+fmt.Sprintf(format, args...))
 }
 
 // fatal ends the run with all that was done.
-func (l *life) fatal(format string, args ...any) {
+func (l *lifecycleModel) fatal(format string, args ...any) {
 	l.t.Helper()
 	var errs []string
 	for i, b := range l.tabs {
 		if b == nil {
 			continue
 		}
-		for _, line := range b.from(0) {
+		for _, line := range b.linesFrom(0) {
 			if line.verb == "-ERR" {
 				errs = append(errs, fmt.Sprintf("tab %d: %s", i, line.text))
 			}
@@ -234,7 +236,7 @@ func (l *life) fatal(format string, args ...any) {
 	l.t.Fatalf("%s\n\nafter\n%s\n\nerrors\n%s", fmt.Sprintf(format, args...), strings.Join(l.trace, "\n"), strings.Join(errs, "\n"))
 }
 
-func (l *life) dumpOnError(err error) {
+func (l *lifecycleModel) dumpOnError(err error) {
 	l.t.Helper()
 	if err != nil {
 		l.fatal("%v", err)
@@ -242,9 +244,9 @@ func (l *life) dumpOnError(err error) {
 }
 
 // awaitOrDump waits for a condition that no single tab shows, and prints the trace on failure.
-func (l *life) awaitOrDump(ok func() (bool, string)) {
+func (l *lifecycleModel) awaitOrDump(ok func() (bool, string)) {
 	l.t.Helper()
-	deadline := time.Now().Add(lifePatience)
+	deadline := time.Now().Add(lifecycleTimeout)
 	var met bool
 	var what string
 	testkit.Poll(func() bool {
@@ -252,92 +254,92 @@ func (l *life) awaitOrDump(ok func() (bool, string)) {
 		return met || time.Now().After(deadline)
 	})
 	if !met {
-		l.fatal("not within %v: %s", lifePatience, what)
+		l.fatal("not within %v: %s", lifecycleTimeout, what)
 	}
 }
 
 // forSub says what becomes of a SUB as far as that is certain.
-func (l *life) forSub(b *lifeTab, w *want, served bool) fate {
+func (l *lifecycleModel) predictSub(b *modelClient, w *modelSub, served bool) subState {
 	if b.mustEnd || b.mayEnd {
-		return maybe
+		return subUncertain
 	}
 	if !served {
-		return refused
+		return subRejected
 	}
-	fates := []fate{accepted}
+	states := []subState{subAccepted}
 	if w.conv >= 0 {
 		c := l.convs[w.conv]
 		switch {
-		case c.lostIn[b.user] == l.round || !c.lost[b.user].IsZero() && c.shaky(b.user):
-			fates = append(fates, maybe)
+		case c.lostRound[b.user] == l.round || !c.lostAt[b.user].IsZero() && c.recentlyLost(b.user):
+			states = append(states, subUncertain)
 		case !c.admits(b.user):
-			return refused
+			return subRejected
 		}
 	}
-	limits := l.forLimits(b, w)
-	w.limited = limits == refused
-	return slices.Max(append(fates, limits))
+	limits := l.predictLimits(b, w)
+	w.limited = limits == subRejected
+	return slices.Max(append(states, limits))
 }
 
-func (l *life) forLimits(b *lifeTab, w *want) fate {
-	least, most := 0, 0
-	sure, perhaps := map[string]bool{}, map[string]bool{}
-	for _, other := range b.wants {
-		if other.fate == gone || other.fate == refused || other.fate == accepted && other.unsubbed {
+func (l *lifecycleModel) predictLimits(b *modelClient, w *modelSub) subState {
+	minSubs, maxSubs := 0, 0
+	certainCategories, possibleCategories := map[string]bool{}, map[string]bool{}
+	for _, other := range b.subs {
+		if other.state == subEnded || other.state == subRejected || other.state == subAccepted && other.unsubbed {
 			continue
 		}
-		most++
-		certain := other.live() && other.max == 0
+		maxSubs++
+		certain := other.isLive() && other.max == 0
 		if certain {
-			least++
+			minSubs++
 		}
-		leastOfIt, mostOfIt := l.categories(other)
-		for _, c := range mostOfIt {
-			perhaps[c] = true
+		minCategories, maxCategories := l.categories(other)
+		for _, c := range maxCategories {
+			possibleCategories[c] = true
 		}
-		for _, c := range leastOfIt {
+		for _, c := range minCategories {
 			if certain {
-				sure[c] = true
+				certainCategories[c] = true
 			}
 		}
 	}
-	out := accepted
+	out := subAccepted
 	switch {
-	case least >= fuzzSubscriptions:
-		return refused
-	case most >= fuzzSubscriptions:
-		out = maybe
+	case minSubs >= fuzzSubscriptions:
+		return subRejected
+	case maxSubs >= fuzzSubscriptions:
+		out = subUncertain
 	}
-	inSure, inPerhaps := true, true
-	nSure, nPerhaps := len(sure), len(perhaps)
-	leastOfIt, mostOfIt := l.categories(w)
-	for _, c := range leastOfIt {
-		if !sure[c] {
-			nSure++
+	allCertain, allPossible := true, true
+	nCertain, nPossible := len(certainCategories), len(possibleCategories)
+	minCategories, maxCategories := l.categories(w)
+	for _, c := range minCategories {
+		if !certainCategories[c] {
+			nCertain++
 		}
-		inPerhaps = inPerhaps && perhaps[c]
+		allPossible = allPossible && possibleCategories[c]
 	}
-	for _, c := range mostOfIt {
-		if !perhaps[c] {
-			nPerhaps++
+	for _, c := range maxCategories {
+		if !possibleCategories[c] {
+			nPossible++
 		}
-		inSure = inSure && sure[c]
+		allCertain = allCertain && certainCategories[c]
 	}
 	switch {
-	case inSure || nPerhaps <= fuzzCategories:
-	case !inPerhaps && nSure > fuzzCategories:
-		return refused
+	case allCertain || nPossible <= fuzzCategories:
+	case !allPossible && nCertain > fuzzCategories:
+		return subRejected
 	default:
-		out = maybe
+		out = subUncertain
 	}
-	if w.counted && l.users[b.user].most >= fuzzChanges {
-		out = maybe
+	if w.counted && l.users[b.user].maxChanges >= fuzzChanges {
+		out = subUncertain
 	}
 	return out
 }
 
 // change runs a change of access and notes whom it concerns.
-func (l *life) change(conv int, do func(c *lifeConv)) {
+func (l *lifecycleModel) change(conv int, do func(c *modelConversation)) {
 	c := l.convs[conv]
 	var before [3]bool
 	for u := range before {
@@ -347,70 +349,70 @@ func (l *life) change(conv int, do func(c *lifeConv)) {
 	do(c)
 	for _, s := range l.unacked {
 		if s.conv == conv && c.exists != existed && !s.unknown {
-			s.works, s.fails = false, false
+			s.mustSucceed, s.mustFail = false, false
 		}
 	}
 	for u := range before {
 		switch after := c.admits(u); {
 		case before[u] && !after:
-			c.lost[u], c.lostIn[u] = time.Now(), l.round
-			l.unsettle(u, conv)
+			c.lostAt[u], c.lostRound[u] = time.Now(), l.round
+			l.markUncertain(u, conv)
 		case !before[u] && after:
-			c.ever[u] = true
-			c.gainIn[u] = l.round
-			l.unsettle(u, conv)
+			c.everAdmitted[u] = true
+			c.gainedRound[u] = l.round
+			l.markUncertain(u, conv)
 		}
 	}
 }
 
 // unsettle makes uncertain what a change of access may touch.
-func (l *life) unsettle(user, conv int) {
+func (l *lifecycleModel) markUncertain(user, conv int) {
 	for _, b := range l.tabs {
 		if b == nil || !b.open || b.user != user {
 			continue
 		}
-		for _, w := range b.wants {
-			if w.limited && w.fate == refused && w.round == l.round { // by one that is refused itself, perhaps
-				l.unsettleSub(b, w)
+		for _, w := range b.subs {
+			if w.limited && w.state == subRejected && w.round == l.round { // by one that is refused itself, perhaps
+				l.markSubUncertain(b, w)
 				continue
 			}
-			if w.conv != conv || w.fate == gone || w.fate == refused && w.round != l.round {
+			if w.conv != conv || w.state == subEnded || w.state == subRejected && w.round != l.round {
 				continue
 			}
-			if w.fate == refused && !strings.HasPrefix(w.subject, "status.") && !strings.HasPrefix(w.subject, "presence.") {
+			if w.state == subRejected && !strings.HasPrefix(w.subject, "status.") && !strings.HasPrefix(w.subject, "presence.") {
 				continue
 			}
-			l.unsettleSub(b, w)
+			l.markSubUncertain(b, w)
 		}
-		if b.join == conv && !b.confirmed && (b.joinEnds || !b.mustEnd) {
-			b.mustEnd, b.joinEnds, b.mayEnd = false, false, true
+		if b.join == conv && !b.confirmed && (b.joinDenied || !b.mustEnd) {
+			b.mustEnd, b.joinDenied, b.mayEnd = false, false, true
 		}
-		for _, a := range b.asked {
+		for _, a := range b.requests {
 			if !a.answered && strings.HasPrefix(a.subject, "edge."+string(l.convs[conv].id)+".") {
-				a.works, a.fails = false, false
+				a.mustSucceed, a.mustFail = false, false
 			}
 		}
 	}
 }
 
-func (l *life) unsettleSub(b *lifeTab, w *want) {
-	if w.fate == refused && w.counted {
-		l.users[b.user].most++
+func (l *lifecycleModel) markSubUncertain(b *modelClient, w *modelSub) {
+	if w.state == subRejected && w.counted {
+		l.users[b.user].maxChanges++
 	}
-	if w.live() && w.sure > 0 && w.queue == "" && w.max == 0 {
-		w.owed = l.due(w)
+	if w.isLive() && w.confirmedTick > 0 && w.queue == "" && w.max == 0 {
+		w.required = l.requiredStatuses(w)
 	}
-	w.fate = maybe
+	w.state = subUncertain
 }
 
 // due are the statuses that are known to be stored and must come for w.
-func (l *life) due(w *want) (all []*sent) {
+func (l *lifecycleModel) requiredStatuses(w *modelSub) (all []*modelStatus) {
 	for subject, stored := range l.stored {
 		if !w.matches(subject) {
 			continue
 		}
 		for _, s := range stored {
-			if s.tick > w.sure {
+			if s.tick > w.confirmedTick {
 				all = append(all, s)
 			}
 		}
@@ -418,44 +420,44 @@ func (l *life) due(w *want) (all []*sent) {
 	return all
 }
 
-func (l *life) shake(w *want) {
+func (l *lifecycleModel) markQueueUnstable(w *modelSub) {
 	if w.queue != "" {
-		l.shakenQ[w.queue] = l.round
+		l.unstableQueues[w.queue] = l.round
 	}
 }
 
 // acks waits for the answers to everything that was published.
-func (l *life) acks() {
+func (l *lifecycleModel) awaitAcks() {
 	for _, s := range l.unacked {
 		select {
 		case ack := <-s.ack.Ok():
 			s.seq = ack.Sequence
 			l.stored[s.subject] = append(l.stored[s.subject], s)
-			if s.fails {
+			if s.mustFail {
 				l.fatal("a status on %s was accepted", s.subject)
 			}
 		case err := <-s.ack.Err():
 			s.refused = true
-			if s.works {
+			if s.mustSucceed {
 				l.fatal("a status on %s was refused: %v", s.subject, err)
 			}
-		case <-time.After(lifePatience):
+		case <-time.After(lifecycleTimeout):
 			l.fatal("a status on %s got no answer", s.subject)
 		}
 	}
 	l.unacked = nil
 	for _, all := range l.stored {
-		slices.SortFunc(all, func(a, b *sent) int { return int(int64(a.seq) - int64(b.seq)) })
+		slices.SortFunc(all, func(a, b *modelStatus) int { return int(int64(a.seq) - int64(b.seq)) })
 		for i, s := range all {
-			s.place = i
+			s.position = i
 		}
 	}
 }
 
 // quiet waits until all that was done took effect, and compares.
-func (l *life) quiet() {
+func (l *lifecycleModel) checkQuiescent() {
 	l.tick++
-	l.acks()
+	l.awaitAcks()
 	for _, b := range l.tabs {
 		switch {
 		case b == nil:
@@ -469,20 +471,20 @@ func (l *life) quiet() {
 		if b == nil || !b.open {
 			continue
 		}
-		if !b.mustEnd && !b.ponged() {
+		if !b.mustEnd && !b.awaitPong() {
 			l.fatal("tab %d: no PONG", i)
 		}
 		if b.mustEnd && !b.wait(func() bool { return b.ended || b.isRenewed() }) {
 			l.fatal("tab %d was not closed", i)
 		}
 		if b.mustEnd && !b.isEnded() { // its token was renewed in time
-			b.mustEnd, b.momentary = false, false
-			if b.ping(); !b.ponged() {
+			b.mustEnd, b.tokenExpiring = false, false
+			if b.ping(); !b.awaitPong() {
 				l.fatal("tab %d: no PONG", i)
 			}
 		}
 		if b.isEnded() {
-			l.ended(b)
+			l.markClosed(b)
 			continue
 		}
 		b.mayEnd, b.confirmed = false, true
@@ -492,7 +494,7 @@ func (l *life) quiet() {
 			l.compare(i, b)
 		}
 	}
-	l.delivered()
+	l.awaitDeliveries()
 	l.compareErrs()
 	l.comparePresence()
 	l.tick++
@@ -500,9 +502,9 @@ func (l *life) quiet() {
 		if b == nil || !b.open {
 			continue
 		}
-		for _, w := range b.wants {
-			if w.live() && w.sure == 0 {
-				w.sure = l.tick
+		for _, w := range b.subs {
+			if w.isLive() && w.confirmedTick == 0 {
+				w.confirmedTick = l.tick
 			}
 		}
 	}
@@ -511,24 +513,24 @@ func (l *life) quiet() {
 }
 
 // ended takes a tab that the gateway has closed, or that has left.
-func (l *life) ended(b *lifeTab) {
+func (l *lifecycleModel) markClosed(b *modelClient) {
 	b.mu.Lock()
-	code, why := b.code, b.why
+	code, reason := b.code, b.closeReason
 	b.mu.Unlock()
-	if !b.mayEnd && !b.mustEnd && !b.left {
-		l.judge(b)
-		l.fatal("a tab of %s was closed: %d %q, after %q", l.users[b.user].id, code, why, last(b.from(0)))
+	if !b.mayEnd && !b.mustEnd && !b.closedByClient {
+		l.checkReceived(b)
+		l.fatal("a tab of %s was closed: %d %q, after %q", l.users[b.user].id, code, reason, lastWireLines(b.linesFrom(0)))
 	}
 	b.open = false
-	for _, a := range b.asked {
-		a.works, a.fails = false, false // perhaps it came too late
+	for _, a := range b.requests {
+		a.mustSucceed, a.mustFail = false, false // perhaps it came too late
 	}
-	for _, w := range b.wants {
-		if w.counted && w.fate == refused && w.round == l.round && b.left {
-			l.users[b.user].most++ // it may yet be handled, after access was given
+	for _, w := range b.subs {
+		if w.counted && w.state == subRejected && w.round == l.round && b.closedByClient {
+			l.users[b.user].maxChanges++ // it may yet be handled, after access was given
 		}
-		if w.fate != gone {
-			l.shake(w)
+		if w.state != subEnded {
+			l.markQueueUnstable(w)
 		}
 	}
 	for i := range l.tabs {
@@ -539,7 +541,7 @@ func (l *life) ended(b *lifeTab) {
 	l.old = append(l.old, b)
 }
 
-func last(lines []wireLine) []string {
+func lastWireLines(lines []wireLine) []string {
 	var out []string
 	for _, l := range lines[max(0, len(lines)-4):] {
 		out = append(out, l.text)
@@ -548,7 +550,7 @@ func last(lines []wireLine) []string {
 }
 
 // listing is the answer to gateway.subscriptions.
-type listing struct {
+type subscriptionList struct {
 	Subscriptions []struct {
 		Subject, Queue, SID string
 		Delivered, Max      int
@@ -557,14 +559,14 @@ type listing struct {
 	line   int // where it stands
 }
 
-func (l *life) list(b *lifeTab) (answer listing) {
-	reply := b.reply()
+func (l *lifecycleModel) list(b *modelClient) (result subscriptionList) {
+	reply := b.nextReplySubject()
 	b.send(oneFrame, 0, "PUB gateway.subscriptions "+reply+" 0", "")
 	from := 0
 	ok := b.wait(func() bool {
 		for i, line := range b.lines[from:] {
 			if line.verb == "MSG" && line.subject == reply {
-				answer.line = from + i
+				result.line = from + i
 				return true
 			}
 		}
@@ -574,31 +576,31 @@ func (l *life) list(b *lifeTab) (answer listing) {
 	if !ok {
 		l.fatal("no answer to gateway.subscriptions")
 	}
-	if answer.line == 0 {
-		l.judge(b)
-		l.fatal("a tab was closed instead of an answer to gateway.subscriptions: %q %d %q", last(b.from(0)), b.code, b.why)
+	if result.line == 0 {
+		l.checkReceived(b)
+		l.fatal("a tab was closed instead of an answer to gateway.subscriptions: %q %d %q", lastWireLines(b.linesFrom(0)), b.code, b.closeReason)
 	}
-	l.dumpOnError(json.Unmarshal(b.from(answer.line)[0].body, &answer))
-	return answer
+	l.dumpOnError(json.Unmarshal(b.linesFrom(result.line)[0].body, &result))
+	return result
 }
 
-func (b *lifeTab) reply() string {
+func (b *modelClient) nextReplySubject() string {
 	b.replies++
 	return fmt.Sprintf("%s.%d", b.inbox, b.replies)
 }
 
 // compare holds the model against what the gateway lists for the tab.
-func (l *life) compare(i int, b *lifeTab) {
-	var got listing
+func (l *lifecycleModel) compare(i int, b *modelClient) {
+	var got subscriptionList
 	l.awaitOrDump(func() (bool, string) {
 		got = l.list(b)
 		for _, s := range got.Subscriptions {
-			w := b.want(s.SID)
+			w := b.subBySID(s.SID)
 			if w == nil {
 				continue
 			}
 			if w.conv >= 0 && !l.convs[w.conv].admits(b.user) {
-				if lost := l.convs[w.conv].lost[b.user]; time.Since(lost) > min(lifePatience/2, 30*time.Second) {
+				if lost := l.convs[w.conv].lostAt[b.user]; time.Since(lost) > min(lifecycleTimeout/2, 30*time.Second) {
 					l.fatal("tab %d: %v after access was lost it has the subscription %+v", i, time.Since(lost), s)
 				}
 				return false, fmt.Sprintf("tab %d loses the subscription %+v", i, s)
@@ -609,40 +611,40 @@ func (l *life) compare(i int, b *lifeTab) {
 		}
 		return true, ""
 	})
-	listed := map[*want]bool{}
+	listed := map[*modelSub]bool{}
 	for _, s := range got.Subscriptions {
-		w := b.want(s.SID)
-		if w == nil || w.subject != s.Subject || w.queue != s.Queue || w.fate == gone || w.fate == refused || w.unsubbed {
+		w := b.subBySID(s.SID)
+		if w == nil || w.subject != s.Subject || w.queue != s.Queue || w.state == subEnded || w.state == subRejected || w.unsubbed {
 			l.fatal("tab %d has the subscription %+v; the model says %+v", i, s, w)
 		}
 		if w.max != s.Max {
 			l.fatal("tab %d has the subscription %+v; the model says max %d", i, s, w.max)
 		}
 		listed[w] = true
-		if w.fate == maybe && (w.conv < 0 || !l.convs[w.conv].shaky(b.user)) {
-			w.fate = accepted
+		if w.state == subUncertain && (w.conv < 0 || !l.convs[w.conv].recentlyLost(b.user)) {
+			w.state = subAccepted
 		}
 	}
-	for _, w := range b.wants {
-		if listed[w] || w.fate == gone {
+	for _, w := range b.subs {
+		if listed[w] || w.state == subEnded {
 			continue
 		}
 		switch {
-		case w.fate == refused:
-			w.errLeast, w.errMost = 1, 1
-		case w.fate == maybe && !w.unsubbed && w.max == 0:
-			w.errLeast, w.errMost = 1, 1
-		case w.fate == maybe:
-			w.errMost = 1
+		case w.state == subRejected:
+			w.minErrs, w.maxErrs = 1, 1
+		case w.state == subUncertain && !w.unsubbed && w.max == 0:
+			w.minErrs, w.maxErrs = 1, 1
+		case w.state == subUncertain:
+			w.maxErrs = 1
 		case w.unsubbed || w.max > 0: // as it should
 		default:
 			l.fatal("tab %d has lost the subscription %+v; it has %+v, errors %v", i, *w, got.Subscriptions, b.subErrs)
 		}
-		if w.dead == 0 {
-			w.dead = got.line
+		if w.endLine == 0 {
+			w.endLine = got.line
 		}
-		if w.fate != refused {
-			w.fate = gone
+		if w.state != subRejected {
+			w.state = subEnded
 		}
 	}
 	if n := got.Limits["subscriptions"].Used; n != len(got.Subscriptions) {
@@ -650,34 +652,34 @@ func (l *life) compare(i int, b *lifeTab) {
 	}
 	l.compareCategories(i, b, got)
 	u := l.users[b.user]
-	if n := got.Limits["subscription_changes"].Used; n > min(u.most, fuzzChanges) {
-		l.fatal("tab %d: %d subscription changes are counted, there were at most %d", i, n, u.most)
+	if n := got.Limits["subscription_changes"].Used; n > min(u.maxChanges, fuzzChanges) {
+		l.fatal("tab %d: %d subscription changes are counted, there were at most %d", i, n, u.maxChanges)
 	}
 }
 
 // compareCategories holds that the categories are counted that the subscriptions
 // cover, and that no more were let in than may be. What a conversation has been given
 // since counts too.
-func (l *life) compareCategories(i int, b *lifeTab, got listing) {
+func (l *lifecycleModel) compareCategories(i int, b *modelClient, got subscriptionList) {
 	l.awaitOrDump(func() (bool, string) {
-		all, notOwn := map[string]bool{}, map[string]bool{}
+		all, defaults := map[string]bool{}, map[string]bool{}
 		for _, s := range got.Subscriptions {
-			w := b.want(s.SID)
+			w := b.subBySID(s.SID)
 			if w == nil {
 				continue
 			}
 			_, covered := l.categories(w)
 			for _, c := range covered {
 				if _, category, _ := strings.Cut(c, "."); !strings.HasPrefix(category, "own_") {
-					notOwn[c] = true
+					defaults[c] = true
 					all[c] = true
-				} else if n := int(category[len(category)-1] - '0'); l.convs[w.conv].own[n].exists {
+				} else if n := int(category[len(category)-1] - '0'); l.convs[w.conv].custom[n].exists {
 					all[c] = true
 				}
 			}
 		}
-		if len(notOwn) > fuzzCategories {
-			l.fatal("tab %d has %d categories, the limit is %d", i, len(notOwn), fuzzCategories)
+		if len(defaults) > fuzzCategories {
+			l.fatal("tab %d has %d categories, the limit is %d", i, len(defaults), fuzzCategories)
 		}
 		n := got.Limits["categories"].Used
 		if n != len(all) {
@@ -688,18 +690,18 @@ func (l *life) compareCategories(i int, b *lifeTab, got listing) {
 }
 
 // delivered waits for all that must come.
-func (l *life) delivered() {
+func (l *lifecycleModel) awaitDeliveries() {
 	for i, b := range l.tabs {
 		if b == nil || !b.open {
 			continue
 		}
 		for {
-			l.judge(b)
+			l.checkReceived(b)
 			missing := l.missing(b)
 			if missing == "" {
 				break
 			}
-			n := b.judged
+			n := b.checked
 			if !b.wait(func() bool { return len(b.lines) > n || b.ended }) {
 				l.fatal("tab %d misses %s", i, missing)
 			}
@@ -708,8 +710,8 @@ func (l *life) delivered() {
 			}
 		}
 	}
-	l.old = slices.DeleteFunc(l.old, func(b *lifeTab) bool {
-		l.judge(b)
+	l.old = slices.DeleteFunc(l.old, func(b *modelClient) bool {
+		l.checkReceived(b)
 		return b.isEnded()
 	})
 	for q, subjects := range l.stableQueues() {
@@ -717,7 +719,7 @@ func (l *life) delivered() {
 			l.awaitOrDump(func() (bool, string) {
 				for _, b := range l.tabs {
 					if b != nil && b.open {
-						l.judge(b)
+						l.checkReceived(b)
 					}
 				}
 				return s.queues[q] == 1, fmt.Sprintf("the group %q gets the status %d on %s", q, s.seq, s.subject)
@@ -727,14 +729,14 @@ func (l *life) delivered() {
 }
 
 // missing names a status, or an answer, that the tab must get and has not.
-func (l *life) missing(b *lifeTab) string {
-	for _, w := range b.wants {
-		for _, s := range w.owed {
+func (l *lifecycleModel) missing(b *modelClient) string {
+	for _, w := range b.subs {
+		for _, s := range w.required {
 			if !slices.Contains(w.got[s.subject], s) {
 				return fmt.Sprintf("the status %d on %s for %s %s, which was acknowledged before access was lost", s.seq, s.subject, w.subject, w.sid)
 			}
 		}
-		if !w.live() || w.sure == 0 || w.queue != "" {
+		if !w.isLive() || w.confirmedTick == 0 || w.queue != "" {
 			continue
 		}
 		need := 0
@@ -743,12 +745,12 @@ func (l *life) missing(b *lifeTab) string {
 				continue
 			}
 			for _, s := range slices.Backward(all) {
-				if s.tick < w.sure {
+				if s.tick < w.confirmedTick {
 					continue
 				}
 				need++
 				if w.max == 0 && !slices.Contains(w.got[subject], s) {
-					return fmt.Sprintf("the status %d on %s for %s %s (from tick %d)", s.seq, subject, w.subject, w.sid, w.sure)
+					return fmt.Sprintf("the status %d on %s for %s %s (from tick %d)", s.seq, subject, w.subject, w.sid, w.confirmedTick)
 				}
 			}
 		}
@@ -757,7 +759,7 @@ func (l *life) missing(b *lifeTab) string {
 		}
 	}
 	unanswered := map[string]int{}
-	for _, a := range b.asked {
+	for _, a := range b.requests {
 		if !a.answered {
 			unanswered[a.subject]++
 		}
@@ -773,22 +775,22 @@ func (l *life) missing(b *lifeTab) string {
 // stableQueues returns, for each queue group of which no connection has ended in
 // this round, the statuses that one of its members must have got: those who come,
 // unsubscribe, reach their maximum or lose their access take nothing along.
-func (l *life) stableQueues() map[string][]*sent {
-	due := map[string][]*sent{}
+func (l *lifecycleModel) stableQueues() map[string][]*modelStatus {
+	due := map[string][]*modelStatus{}
 	for _, b := range l.tabs {
 		if b == nil || !b.open {
 			continue
 		}
-		for _, w := range b.wants {
-			if w.queue == "" || !w.live() || w.max > 0 || w.sure == 0 || l.shakenQ[w.queue] == l.round {
+		for _, w := range b.subs {
+			if w.queue == "" || !w.isLive() || w.max > 0 || w.confirmedTick == 0 || l.unstableQueues[w.queue] == l.round {
 				continue
 			}
-			if w.conv >= 0 && l.convs[w.conv].shaky(b.user) {
+			if w.conv >= 0 && l.convs[w.conv].recentlyLost(b.user) {
 				continue
 			}
 			for subject, all := range l.stored {
 				for _, s := range all {
-					if w.matches(subject) && s.round == l.round && s.tick > w.sure {
+					if w.matches(subject) && s.round == l.round && s.tick > w.confirmedTick {
 						due[w.queue] = append(due[w.queue], s)
 					}
 				}
@@ -799,31 +801,31 @@ func (l *life) stableQueues() map[string][]*sent {
 }
 
 // judge looks at what has come since the last time.
-func (l *life) judge(b *lifeTab) {
+func (l *lifecycleModel) checkReceived(b *modelClient) {
 	b.mu.Lock()
-	broken := b.broken
+	broken := b.protocolErr
 	b.mu.Unlock()
 	if broken != "" {
 		l.fatal("on the wire: %s", broken)
 	}
-	for _, line := range b.from(b.judged) {
+	for _, line := range b.linesFrom(b.checked) {
 		switch line.verb {
 		case "MSG":
-			l.judgeMsg(b, line, b.judged)
+			l.checkMsg(b, line, b.checked)
 		case "-ERR":
-			l.judgeErr(b, line)
+			l.checkErr(b, line)
 		}
-		b.judged++
+		b.checked++
 	}
 }
 
-func (l *life) judgeMsg(b *lifeTab, line wireLine, n int) {
-	w := b.at(line.sid, n)
-	if w == nil || w.fate == refused || w.dead > 0 && n > w.dead || !w.matches(line.subject) {
+func (l *lifecycleModel) checkMsg(b *modelClient, line wireLine, n int) {
+	w := b.subAtLine(line.sid, n)
+	if w == nil || w.state == subRejected || w.endLine > 0 && n > w.endLine || !w.matches(line.subject) {
 		l.fatal("a message where no subscription is: %q; the model says %+v", line.text, w)
 	}
 	if strings.HasPrefix(line.subject, "_INBOX.") {
-		l.judgeAnswer(b, line)
+		l.checkReply(b, line)
 		return
 	}
 	w.gotN++
@@ -850,7 +852,7 @@ func (l *life) judgeMsg(b *lifeTab, line wireLine, n int) {
 		l.fatal("sequence %d on the wire, acknowledged as %d: %q", line.seq, s.seq, line.text)
 	}
 	c := l.convs[s.conv]
-	if lost := c.lost[b.user]; !c.ever[b.user] || !c.admits(b.user) && s.at.After(lost.Add(grantLag)) {
+	if lost := c.lostAt[b.user]; !c.everAdmitted[b.user] || !c.admits(b.user) && s.at.After(lost.Add(grantLag)) {
 		l.fatal("%s got a status of %s, published %v after access was lost: %q", l.users[b.user].id, c.id, s.at.Sub(lost), line.text)
 	}
 	if w.max > 0 && w.gotN > w.max && w.maxTick > 0 && s.tick > w.maxTick {
@@ -866,15 +868,15 @@ func (l *life) judgeMsg(b *lifeTab, line wireLine, n int) {
 		switch p := before[len(before)-1]; {
 		case p.seq >= s.seq:
 			l.fatal("sequence %d after %d on %s for %s", s.seq, p.seq, s.subject, w.sid)
-		case w.queue == "" && p.place+1 != s.place:
-			l.fatal("sequence %d after %d on %s for %s: %d are missing between", s.seq, p.seq, s.subject, w.sid, s.place-p.place-1)
+		case w.queue == "" && p.position+1 != s.position:
+			l.fatal("sequence %d after %d on %s for %s: %d are missing between", s.seq, p.seq, s.subject, w.sid, s.position-p.position-1)
 		}
 	}
 	w.got[s.subject] = append(before, s)
 }
 
-func (l *life) judgeAnswer(b *lifeTab, line wireLine) {
-	a := b.asked[line.subject]
+func (l *lifecycleModel) checkReply(b *modelClient, line wireLine) {
+	a := b.requests[line.subject]
 	if a == nil {
 		return // a listing
 	}
@@ -882,14 +884,14 @@ func (l *life) judgeAnswer(b *lifeTab, line wireLine) {
 		l.fatal("a second answer to %s: %q", a.subject, line.body)
 	}
 	a.answered = true
-	var answer struct{ Error json.RawMessage }
-	l.dumpOnError(json.Unmarshal(line.body, &answer))
-	if failed := answer.Error != nil; failed && a.works || !failed && a.fails {
+	var reply struct{ Error json.RawMessage }
+	l.dumpOnError(json.Unmarshal(line.body, &reply))
+	if failed := reply.Error != nil; failed && a.mustSucceed || !failed && a.mustFail {
 		l.fatal("answer to %s: %.300q", a.subject, line.body)
 	}
 }
 
-func (l *life) judgeErr(b *lifeTab, line wireLine) {
+func (l *lifecycleModel) checkErr(b *modelClient, line wireLine) {
 	text := strings.TrimSuffix(strings.TrimPrefix(line.text, "-ERR '"), "'")
 	if strings.Contains(text, "available") || strings.Contains(text, "cannot be") || strings.Contains(text, "could not be") {
 		l.fatal("a refusal that nothing asked for: %q", text)
@@ -906,8 +908,8 @@ func (l *life) judgeErr(b *lifeTab, line wireLine) {
 	if rest, ok := strings.CutPrefix(text, `Permissions Violation for Publish to "`); ok {
 		subject, _, _ := strings.Cut(rest, `"`)
 		b.pubErrs[subject]++
-		for _, a := range b.asked {
-			if a.subject == subject && a.works && !a.answered {
+		for _, a := range b.requests {
+			if a.subject == subject && a.mustSucceed && !a.answered {
 				l.fatal("a request was refused: %q", text)
 			}
 		}
@@ -919,22 +921,22 @@ func (l *life) judgeErr(b *lifeTab, line wireLine) {
 }
 
 // compareErrs holds that each SUB that was refused or ended has its -ERR.
-func (l *life) compareErrs() {
+func (l *lifecycleModel) compareErrs() {
 	for i, b := range l.tabs {
 		if b == nil || !b.open {
 			continue
 		}
-		least, most := map[string]int{}, map[string]int{}
-		for _, w := range b.wants {
-			least[w.key()] += w.errLeast
-			most[w.key()] += w.errMost
-			if w.fate == maybe {
-				most[w.key()]++
+		minErrs, maxErrs := map[string]int{}, map[string]int{}
+		for _, w := range b.subs {
+			minErrs[w.key()] += w.minErrs
+			maxErrs[w.key()] += w.maxErrs
+			if w.state == subUncertain {
+				maxErrs[w.key()]++
 			}
 		}
 		l.awaitOrDump(func() (bool, string) {
-			l.judge(b)
-			for key, n := range least {
+			l.checkReceived(b)
+			for key, n := range minErrs {
 				if b.subErrs[key] < n {
 					return false, fmt.Sprintf("tab %d: %d errors for %q, not %d", i, b.subErrs[key], key, n)
 				}
@@ -942,15 +944,15 @@ func (l *life) compareErrs() {
 			return true, ""
 		})
 		for key, n := range b.subErrs {
-			if n > most[key] {
-				l.fatal("tab %d: %d errors for %q, at most %d are right", i, n, key, most[key])
+			if n > maxErrs[key] {
+				l.fatal("tab %d: %d errors for %q, at most %d are right", i, n, key, maxErrs[key])
 			}
 		}
 	}
 }
 
 // comparePresence holds that who has a subscription is present, and nobody else.
-func (l *life) comparePresence() {
+func (l *lifecycleModel) comparePresence() {
 	for i, c := range l.convs {
 		if !c.exists {
 			continue
@@ -960,15 +962,15 @@ func (l *life) comparePresence() {
 			if b == nil || !b.open {
 				continue
 			}
-			if slices.ContainsFunc(b.wants, func(w *want) bool { return w.conv == i && w.live() }) {
+			if slices.ContainsFunc(b.subs, func(w *modelSub) bool { return w.conv == i && w.isLive() }) {
 				present[l.users[b.user].id]++
 			}
 		}
 		l.awaitOrDump(func() (bool, string) {
-			got, err := l.app.present(c.id)
+			got, err := l.app.presence(c.id)
 			l.dumpOnError(err)
 			for u, user := range l.users {
-				if got[user.id] != present[user.id] && !c.shaky(u) {
+				if got[user.id] != present[user.id] && !c.recentlyLost(u) {
 					return false, fmt.Sprintf("presence of %s is %v, subscribed are %v", c.id, got, present)
 				}
 			}

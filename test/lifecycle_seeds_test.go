@@ -4,7 +4,7 @@ import "math/rand/v2"
 
 // lifeSeeds are random lives, the same in each run; what fuzzing found stands in
 // testdata/fuzz/FuzzLifecycle.
-func lifeSeeds() [][]byte {
+func lifecycleSeeds() [][]byte {
 	seeds := [][]byte{{0}}
 	for i := range uint64(24) {
 		r := rand.New(rand.NewPCG(i, 4))

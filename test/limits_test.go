@@ -22,7 +22,7 @@ func writeConfig(t testing.TB, text string) string {
 }
 
 // wantFigures compares samples of /metrics; one that is not there is 0.
-func wantFigures(t *testing.T, got, want map[string]float64) {
+func wantMetrics(t *testing.T, got, want map[string]float64) {
 	t.Helper()
 	for name, n := range want {
 		if got[name] != n {
@@ -31,11 +31,11 @@ func wantFigures(t *testing.T, got, want map[string]float64) {
 	}
 }
 
-func refusals(reason, dryRun string) string {
+func refusalMetric(reason, dryRun string) string {
 	return `statuswire_refusals_total{dry_run="` + dryRun + `",reason="` + reason + `"}`
 }
 
-func TestLimitsOnConnectionsThroughUnmodifiedClients(t *testing.T) {
+func TestConnectionLimitsWithUnmodifiedClients(t *testing.T) {
 	t.Parallel()
 	s := startStatuswire(t, "--config", writeConfig(t, `
 trusted_proxies: ["127.0.0.1"]
@@ -48,30 +48,30 @@ limits {
 }`))
 	got := nodeTestsWithLedger(t, s, "configured/connections.mjs")
 	// What each of the two clients did.
-	wantFigures(t, got, map[string]float64{
-		refusals("connections_per_user", "false"):    2 * 2,
-		refusals("connections_per_address", "false"): 2 * 2,
-		refusals("failed_logins", "false"):           2 * 1,
-		refusals("token", "false"):                   2 * 8,
-		refusals("operations", "false"):              2,
-		"statuswire_slow_closes_total":               2,
+	wantMetrics(t, got, map[string]float64{
+		refusalMetric("connections_per_user", "false"):    2 * 2,
+		refusalMetric("connections_per_address", "false"): 2 * 2,
+		refusalMetric("failed_logins", "false"):           2 * 1,
+		refusalMetric("token", "false"):                   2 * 8,
+		refusalMetric("operations", "false"):              2,
+		"statuswire_slow_closes_total":                    2,
 	})
 }
 
 // A user of many conversations made the server decide a login for each request.
-func TestAskingOverManyConversationsCostsNoMoreLoginsThanAllowed(t *testing.T) {
+func TestGrantChangesLimitBoundsLoginDecisions(t *testing.T) {
 	t.Parallel()
 	s := startStatuswire(t, "--config", writeConfig(t, "limits { grant_changes: 10 }"))
 	got := nodeTestsWithLedger(t, s, "configured/grants.mjs")
-	wantFigures(t, got, map[string]float64{
-		refusals("grant_changes", "false"):                     2 * 4,
+	wantMetrics(t, got, map[string]float64{
+		refusalMetric("grant_changes", "false"):                2 * 4,
 		`statuswire_callout_verdicts_total{verdict="granted"}`: 2 * (1 + 10),
 	})
 }
 
 // A SUB beyond what the NATS server allows the fan-out succeeded, and its statuses came
 // half a minute late.
-func TestASubjectBeyondWhatTheServerFollowsIsRefused(t *testing.T) {
+func TestSubscribeBeyondUpstreamLimitIsRejected(t *testing.T) {
 	t.Parallel()
 	shipped := string(statuswireroot.DefaultNATSConfig())
 	const limit = "max_subscriptions: 250000"
@@ -82,8 +82,8 @@ func TestASubjectBeyondWhatTheServerFollowsIsRefused(t *testing.T) {
 	s := startStatuswire(t, "--nats", writeConfig(t, lowered), "--config", writeConfig(t, `
 limits { categories: 1000, subscriptions: 1000, subscription_changes: 10000, operations: 1000 }`))
 	got := nodeTestsWithLedger(t, s, "configured/full.mjs")
-	wantFigures(t, got, map[string]float64{
-		refusals("unavailable", "false"):        2,
+	wantMetrics(t, got, map[string]float64{
+		refusalMetric("unavailable", "false"):   2,
 		"statuswire_fanout_subscriptions_limit": 64,
 	})
 	for text, n := range map[string]int{"upstream subscriptions are close to the limit": 2, "upstream subscription limit reached": 2} {
@@ -93,7 +93,7 @@ limits { categories: 1000, subscriptions: 1000, subscription_changes: 10000, ope
 	}
 }
 
-func TestLimitsInDryRunCountAndLetPass(t *testing.T) {
+func TestDryRunLimitsCountWithoutRejecting(t *testing.T) {
 	t.Parallel()
 	s := startStatuswire(t, "--config", writeConfig(t, `
 limits {
@@ -104,32 +104,32 @@ limits {
   dry_run: ["categories", "subscriptions", "subscription_changes", "connections_per_user"]
 }`))
 	got := nodeTestsWithLedger(t, s, "configured/dryrun.mjs")
-	wantFigures(t, got, map[string]float64{
-		refusals("categories", "true"):            2 * 4,
-		refusals("subscriptions", "true"):         2 * 9,
-		refusals("subscription_changes", "true"):  2 * 2,
-		refusals("connections_per_user", "true"):  2 * 3,
-		refusals("categories", "false"):           0,
-		refusals("subscriptions", "false"):        0,
-		refusals("subscription_changes", "false"): 0,
-		refusals("connections_per_user", "false"): 0,
+	wantMetrics(t, got, map[string]float64{
+		refusalMetric("categories", "true"):            2 * 4,
+		refusalMetric("subscriptions", "true"):         2 * 9,
+		refusalMetric("subscription_changes", "true"):  2 * 2,
+		refusalMetric("connections_per_user", "true"):  2 * 3,
+		refusalMetric("categories", "false"):           0,
+		refusalMetric("subscriptions", "false"):        0,
+		refusalMetric("subscription_changes", "false"): 0,
+		refusalMetric("connections_per_user", "false"): 0,
 	})
 }
 
 // TestRequestsThatWaitAreBounded takes from the edge what lets it answer.
-func TestRequestsThatWaitAreBounded(t *testing.T) {
+func TestPendingRequestsAreLimited(t *testing.T) {
 	t.Parallel()
 	text := string(statuswireroot.DefaultNATSConfig())
 	begin := strings.Index(text, "{ nkey: $EDGE_KEY")
 	if begin < 0 {
 		t.Fatal("nats.conf has no edge")
 	}
-	const answers = `"_INBOX_gateway.>", `
-	muted := text[:begin] + strings.Replace(text[begin:], answers, "", 1)
+	const replyPermission = `"_INBOX_gateway.>", `
+	muted := text[:begin] + strings.Replace(text[begin:], replyPermission, "", 1)
 	if muted == text {
-		t.Fatalf("the edge may not publish %s", answers)
+		t.Fatalf("the edge may not publish %s", replyPermission)
 	}
 	s := startStatuswire(t, "--nats", writeConfig(t, muted))
 	got := nodeTestsWithLedger(t, s, "configured/silent.mjs")
-	wantFigures(t, got, map[string]float64{refusals("requests", "false"): 2})
+	wantMetrics(t, got, map[string]float64{refusalMetric("requests", "false"): 2})
 }

@@ -19,7 +19,7 @@ import (
 )
 
 // people are the members of conversations, for which a service answers over NATS.
-type people struct {
+type natsDirectory struct {
 	t  *testing.T
 	nc *nats.Conn
 
@@ -27,21 +27,21 @@ type people struct {
 	members map[string][]string
 }
 
-func (p *people) answer(m *nats.Msg) {
-	var asked struct{ Conversation, User string }
-	if err := json.Unmarshal(m.Data, &asked); err != nil {
+func (p *natsDirectory) handle(m *nats.Msg) {
+	var request struct{ Conversation, User string }
+	if err := json.Unmarshal(m.Data, &request); err != nil {
 		p.t.Error(err)
 	}
 	p.mu.Lock()
-	users, known := p.members[asked.Conversation]
-	allowed := known && (asked.User == "" || slices.Contains(users, asked.User))
+	users, known := p.members[request.Conversation]
+	allowed := known && (request.User == "" || slices.Contains(users, request.User))
 	p.mu.Unlock()
 	data, _ := json.Marshal(map[string]any{"allowed": allowed})
 	_ = m.Respond(data)
 }
 
 // change has the conversation have these members from now on, and tells of it.
-func (p *people) change(conversation string, users ...string) {
+func (p *natsDirectory) setMembers(conversation string, users ...string) {
 	p.t.Helper()
 	p.mu.Lock()
 	p.members[conversation] = users
@@ -56,7 +56,7 @@ func buildResponder(t *testing.T) string {
 	t.Helper()
 	dir := t.TempDir()
 	source, program := filepath.Join(dir, "main.go"), filepath.Join(dir, "responder.exe")
-	if err := os.WriteFile(source, []byte(shown(t, "how-to/external-directory.md", "package main")), 0o600); err != nil {
+	if err := os.WriteFile(source, []byte(docCodeBlock(t, "how-to/external-directory.md", "package main")), 0o600); err != nil {
 		t.Fatal(err)
 	}
 	if out, err := exec.Command("go", "build", "-o", program, source).CombinedOutput(); err != nil {
@@ -82,40 +82,40 @@ func startResponder(t *testing.T, program string, s *statuswire, key string) (st
 
 // A service of a team's own decides for browsers: what docs/how-to/external-directory.md shows is what is
 // tried here.
-func TestAServiceOverNATSIsTheAccess(t *testing.T) {
+func TestNATSDirectoryControlsAccess(t *testing.T) {
 	t.Parallel()
 	program := buildResponder(t) // first: the visitors answer no ping meanwhile
 	settings := filepath.Join(t.TempDir(), "statuswire.conf")
-	if err := os.WriteFile(settings, []byte(strings.Replace(shown(t, "how-to/external-directory.md", "kind: nats"), "timeout: 1s", "timeout: 10s", 1)), 0o600); err != nil {
+	if err := os.WriteFile(settings, []byte(strings.Replace(docCodeBlock(t, "how-to/external-directory.md", "kind: nats"), "timeout: 1s", "timeout: 10s", 1)), 0o600); err != nil {
 		t.Fatal(err)
 	}
-	d := team{t: t, s: startStatuswire(t, "--config", settings)}
-	visit := func(user string) *visitor {
-		v := &visitor{browser: openBrowser(t, d.s), t: t}
+	d := directoryFixture{t: t, s: startStatuswire(t, "--config", settings)}
+	connect := func(user string) *userClient {
+		v := &userClient{rawClient: openRawClient(t, d.s), t: t}
 		v.logIn(t, signedToken(t, d.s, jwt.MapClaims{"sub": user}), nil)
 		return v
 	}
-	alice, mallory := visit("alice"), visit("mallory")
+	alice, mallory := connect("alice"), connect("mallory")
 
 	d.s.run(t, "key", "create", "app", "--role", "responder")
 	stop := startResponder(t, program, d.s, "app")
-	testkit.Eventually(t, "the page's program decides", func() bool { return alice.sub("status.c1.engine") == "" })
-	d.hears(alice, "status.c1.engine")
-	wantIn(t, "a stranger's", mallory.sub("status.c1.engine"), `"c1" is not found or not yours`)
+	testkit.Eventually(t, "the page's program decides", func() bool { return alice.subscribe("status.c1.engine") == "" })
+	d.wantDelivery(alice, "status.c1.engine")
+	wantContains(t, "a stranger's", mallory.subscribe("status.c1.engine"), `"c1" is not found or not yours`)
 	stop()
-	d.hears(alice, "status.c1.engine") // what is open goes on
+	d.wantDelivery(alice, "status.c1.engine") // what is open goes on
 
 	nc, _ := connectNamed(t, d.s, "app")
-	p := &people{t: t, nc: nc, members: map[string][]string{"c1": {"alice"}, "c2": {"alice"}, "c3": {"bob"}}}
-	if _, err := nc.Subscribe("directory.check", p.answer); err != nil {
+	p := &natsDirectory{t: t, nc: nc, members: map[string][]string{"c1": {"alice"}, "c2": {"alice"}, "c3": {"bob"}}}
+	if _, err := nc.Subscribe("directory.check", p.handle); err != nil {
 		t.Fatal(err)
 	}
-	testkit.Eventually(t, "another one answers", func() bool { return alice.sub("status.c2.engine") == "" })
-	wantIn(t, "a stranger's", alice.sub("status.c3.tool"), `"c3" is not found or not yours`)
-	p.change("c1")
-	alice.told(`Subscription to "status.c1.engine"`, `your access to conversation "c1" has ended`)
-	d.hears(alice, "status.c2.engine") // the socket has stayed
-	p.change("c3", "bob", "alice")
-	testkit.Eventually(t, "who is let in passes", func() bool { return alice.sub("status.c3.tool") == "" })
-	d.hears(alice, "status.c3.tool")
+	testkit.Eventually(t, "another one answers", func() bool { return alice.subscribe("status.c2.engine") == "" })
+	wantContains(t, "a stranger's", alice.subscribe("status.c3.tool"), `"c3" is not found or not yours`)
+	p.setMembers("c1")
+	alice.wantError(`Subscription to "status.c1.engine"`, `your access to conversation "c1" has ended`)
+	d.wantDelivery(alice, "status.c2.engine") // the socket has stayed
+	p.setMembers("c3", "bob", "alice")
+	testkit.Eventually(t, "who is let in passes", func() bool { return alice.subscribe("status.c3.tool") == "" })
+	d.wantDelivery(alice, "status.c3.tool")
 }

@@ -14,7 +14,7 @@ import (
 
 // TestRefusalsFindTheirSubscriptionInNatsGo is about nats.go over WebSocket: the
 // subscription that a refusal names gets it, the others go on.
-func TestRefusalsFindTheirSubscriptionInNatsGo(t *testing.T) {
+func TestNATSGoRoutesErrorsToSubscription(t *testing.T) {
 	t.Parallel()
 	s := startStatuswire(t, "--config", writeConfig(t, "limits { categories: 10 }"))
 	s.run(t, "conversation", "create", "c1", "--owner", "alice", "--category", "build", "--category", "deploy")
@@ -37,7 +37,7 @@ func TestRefusalsFindTheirSubscriptionInNatsGo(t *testing.T) {
 		}
 		return sub
 	}
-	refused := func(sub *nats.Subscription, reason string) {
+	wantRejected := func(sub *nats.Subscription, reason string) {
 		t.Helper()
 		_, err := sub.NextMsg(testkit.WaitLimit)
 		if !errors.Is(err, nats.ErrPermissionViolation) || !strings.Contains(err.Error(), `Subscription to "`+sub.Subject+`"`) || !strings.Contains(err.Error(), reason) {
@@ -47,12 +47,12 @@ func TestRefusalsFindTheirSubscriptionInNatsGo(t *testing.T) {
 	kept := subscribe("status.c1.*", "")
 	inQueue := subscribe("status.c2.engine", "tabs")
 	subscribe("status.c2.tool", "")
-	refused(subscribe("status.c3.engine", ""), `conversation "c3" is not found or not yours`)
-	refused(subscribe("status.c2.info", ""), "this connection has 10 categories of 10: unsubscribe from one first")
-	refused(subscribe("status.c2.*", ""), "it covers 4 more categories, and this connection has 10 of 10")
-	refused(subscribe("status.c1.X", ""), "this is no category")
+	wantRejected(subscribe("status.c3.engine", ""), `conversation "c3" is not found or not yours`)
+	wantRejected(subscribe("status.c2.info", ""), "this connection has 10 categories of 10: unsubscribe from one first")
+	wantRejected(subscribe("status.c2.*", ""), "it covers 4 more categories, and this connection has 10 of 10")
+	wantRejected(subscribe("status.c1.X", ""), "this is no category")
 	s.run(t, "conversation", "remove", "c2", "--member", "alice")
-	refused(inQueue, `your access to conversation "c2" has ended`)
+	wantRejected(inQueue, `your access to conversation "c2" has ended`)
 
 	if _, err := serviceJetStream(t, s).Publish("status.c1.deploy", []byte(`{"text":"still"}`)); err != nil {
 		t.Fatal(err)

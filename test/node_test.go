@@ -45,8 +45,8 @@ func nodeTestsWithLedger(t *testing.T, s *statuswire, files ...string) map[strin
 	l.read(t, file)
 	records := flushedAudit(t, s)
 	l.check(t, records)
-	l.noSecrets(t, s, metrics, records)
-	return figures(t, metrics)
+	l.wantNoSecrets(t, s, metrics, records)
+	return parseMetrics(t, metrics)
 }
 
 // nodeEnv tells the Node tests where the server is.

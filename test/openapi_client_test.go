@@ -18,16 +18,16 @@ func TestGeneratedClient(t *testing.T) {
 	}
 	run := newPageRun(t, startStatuswire(t))
 	for _, step := range []snippet{
-		{mark: "file: client.mts", text: string(source)},
-		{mark: "file: main.mjs", text: `import { run } from "./client.mjs";
+		{directive: "file: client.mts", text: string(source)},
+		{directive: "file: main.mjs", text: `import { run } from "./client.mjs";
 console.log(await run("http://127.0.0.1:8080", "http://127.0.0.1:8081", process.env.TOKEN));`},
-		{mark: "run", text: `node node_modules/openapi-typescript/bin/cli.js http://127.0.0.1:8081/v1/openapi.json -o api.d.ts`},
-		{mark: "run", text: `echo '{"compilerOptions":{"strict":true,"skipLibCheck":true,"module":"nodenext","target":"es2022","types":[]},"files":["client.mts"]}' > tsconfig.json
+		{directive: "run", text: `node node_modules/openapi-typescript/bin/cli.js http://127.0.0.1:8081/v1/openapi.json -o api.d.ts`},
+		{directive: "run", text: `echo '{"compilerOptions":{"strict":true,"skipLibCheck":true,"module":"nodenext","target":"es2022","types":[]},"files":["client.mts"]}' > tsconfig.json
 node node_modules/typescript/bin/tsc`},
-		{mark: "run", text: `TOKEN=$(cat data/keys/operator.token) node main.mjs`,
+		{directive: "run", text: `TOKEN=$(cat data/keys/operator.token) node main.mjs`,
 			want: []string{"created idp|a/b false true 400 one,two,three 401"}},
 	} {
-		if !run.do(t, program, step) {
+		if !run.execute(t, program, step) {
 			break
 		}
 	}

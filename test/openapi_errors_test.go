@@ -27,17 +27,17 @@ func testErrorsAreJSON(t *testing.T, s *statuswire, c contract, callers []routeC
 		method, path, _ := strings.Cut(route, " ")
 		operation := c.routes[route].Operation
 		needsToken := operation.Security != nil && len(*operation.Security) > 0
-		who := allowedCaller(route, callers)
+		caller := allowedCaller(route, callers)
 		for _, tt := range []struct {
 			name, method, path, body string
 			tokens                   []string
 			want                     []int // nil: it may succeed
 		}{
-			{"wrong method", http.MethodPatch, path, "", []string{who.token}, []int{405}},
-			{"mistyped path", method, lastLiteralSegment.ReplaceAllString(path, "${0}x"), "", []string{who.token}, []int{404}},
-			{"broken body", method, path, `{"a":`, []string{who.token}, statusesIf(operation.RequestBody != nil && route != "POST /v1/admin/imports", 400, 401)},
+			{"wrong method", http.MethodPatch, path, "", []string{caller.token}, []int{405}},
+			{"mistyped path", method, lastLiteralSegment.ReplaceAllString(path, "${0}x"), "", []string{caller.token}, []int{404}},
+			{"broken body", method, path, `{"a":`, []string{caller.token}, statusesIf(operation.RequestBody != nil && route != "POST /v1/admin/imports", 400, 401)},
 			{"no token", method, path, "", nil, statusesIf(needsToken, 400, 401, 426)},
-			{"two Authorization headers", method, path, "", []string{who.token, who.token}, statusesIf(needsToken, 400, 401, 426)},
+			{"two Authorization headers", method, path, "", []string{caller.token, caller.token}, statusesIf(needsToken, 400, 401, 426)},
 		} {
 			if tt.path == "/socket/longpoll" && tt.method == method {
 				continue // its one reply is a 404 in plain text, because JSON would stall a Phoenix client
@@ -103,9 +103,9 @@ func samplePathValue(wildcard string) string {
 // allowedCaller returns a caller who may use the route.
 func allowedCaller(route string, callers []routeCaller) routeCaller {
 	for _, row := range routeRows {
-		for _, who := range callers {
-			if row.route == route && slices.Contains(strings.Fields(row.allowed), who.name) {
-				return who
+		for _, caller := range callers {
+			if row.route == route && slices.Contains(strings.Fields(row.allowed), caller.name) {
+				return caller
 			}
 		}
 	}

@@ -201,19 +201,19 @@ func routeCallers(t *testing.T, s *statuswire, c contract) []routeCaller {
 }
 
 // status is what the caller must get.
-func (row routeRow) status(who routeCaller) int {
+func (row routeRow) status(caller routeCaller) int {
 	switch {
-	case row.allowed == forAnybody || slices.Contains(strings.Fields(row.allowed), who.name):
+	case row.allowed == forAnybody || slices.Contains(strings.Fields(row.allowed), caller.name):
 		return row.want
 	case row.want == http.StatusSwitchingProtocols: // as Phoenix refuses a socket
 		return http.StatusForbidden
-	case who.isKey && (row.allowed != forUser || strings.Contains(row.route, runsRoute)):
+	case caller.isKey && (row.allowed != forUser || strings.Contains(row.route, runsRoute)):
 		return http.StatusForbidden
 	}
 	return http.StatusUnauthorized
 }
 
-func (row routeRow) request(t *testing.T, s *statuswire, who routeCaller, body []byte) *http.Request {
+func (row routeRow) request(t *testing.T, s *statuswire, caller routeCaller, body []byte) *http.Request {
 	t.Helper()
 	method, path, _ := strings.Cut(row.route, " ")
 	base := s.HTTP
@@ -222,23 +222,23 @@ func (row routeRow) request(t *testing.T, s *statuswire, who routeCaller, body [
 	}
 	ctx, cancel := context.WithTimeout(t.Context(), testkit.WaitLimit)
 	t.Cleanup(cancel)
-	req, err := http.NewRequestWithContext(ctx, method, base+strings.ReplaceAll(cmp.Or(row.url, path), "WHO", who.name), bytes.NewReader(body))
+	req, err := http.NewRequestWithContext(ctx, method, base+strings.ReplaceAll(cmp.Or(row.url, path), "WHO", caller.name), bytes.NewReader(body))
 	if err != nil {
 		t.Fatal(err)
 	}
 	if len(body) > 0 {
 		req.Header.Set("Content-Type", cmp.Or(row.kind, "application/json"))
 	}
-	if who.token != "" {
-		req.Header.Set("Authorization", "Bearer "+who.token)
+	if caller.token != "" {
+		req.Header.Set("Authorization", "Bearer "+caller.token)
 	}
 	if row.want == http.StatusSwitchingProtocols {
 		req.Header.Set("Connection", "Upgrade")
 		req.Header.Set("Upgrade", "websocket")
 		req.Header.Set("Sec-WebSocket-Version", "13")
 		req.Header.Set("Sec-WebSocket-Key", base64.StdEncoding.EncodeToString(make([]byte, 16)))
-		if row.allowed == forUser && who.token != "" {
-			req.Header.Set("Sec-WebSocket-Protocol", "phoenix, base64url.bearer.phx."+base64.RawStdEncoding.EncodeToString([]byte(who.token)))
+		if row.allowed == forUser && caller.token != "" {
+			req.Header.Set("Sec-WebSocket-Protocol", "phoenix, base64url.bearer.phx."+base64.RawStdEncoding.EncodeToString([]byte(caller.token)))
 		}
 	}
 	return req
@@ -284,7 +284,7 @@ func TestOpenAPI(t *testing.T) {
 		}
 	})
 	t.Run("the document has every route", func(t *testing.T) { testDocumentHasEveryRoute(t, c) })
-	t.Run("every route has a row with its roles", func(t *testing.T) { testEveryRouteHasARow(t, c) })
+	t.Run("every route has a row with its roles", func(t *testing.T) { testEveryRouteHasRow(t, c) })
 	t.Run("directory notifications", func(t *testing.T) { testDirectoryRoute(t, c) })
 	t.Run("errors are JSON on every route", func(t *testing.T) {
 		testErrorsAreJSON(t, s, c, callers, func(route string) bool { return route != directoryRoute })
@@ -292,18 +292,18 @@ func TestOpenAPI(t *testing.T) {
 	t.Run("every caller on every route", func(t *testing.T) {
 		var backup []byte
 		for _, row := range routeRows {
-			for _, who := range callers {
-				body := []byte(strings.ReplaceAll(row.body, "WHO", who.name))
+			for _, caller := range callers {
+				body := []byte(strings.ReplaceAll(row.body, "WHO", caller.name))
 				if row.body == lastBackup {
 					body = backup
 				}
-				req := row.request(t, s, who, body)
+				req := row.request(t, s, caller, body)
 				if !row.invalid {
 					c.validateRequest(t, row.route, req, body)
 				}
 				got, reply := c.exchange(t, s, row.route, req)
-				if want := row.status(who); got != want {
-					t.Errorf("%s %s as %s: status %d, want %d: %.300s", req.Method, req.URL.RequestURI(), who.name, got, want, reply)
+				if want := row.status(caller); got != want {
+					t.Errorf("%s %s as %s: status %d, want %d: %.300s", req.Method, req.URL.RequestURI(), caller.name, got, want, reply)
 				}
 				if row.route == "GET /v1/admin/backup" {
 					backup = reply
@@ -313,7 +313,7 @@ func TestOpenAPI(t *testing.T) {
 	})
 }
 
-func testEveryRouteHasARow(t *testing.T, c contract) {
+func testEveryRouteHasRow(t *testing.T, c contract) {
 	for route, r := range c.routes {
 		i := slices.IndexFunc(routeRows, func(row routeRow) bool { return row.route == route })
 		if i < 0 {
@@ -341,15 +341,15 @@ func testEveryRouteHasARow(t *testing.T, c contract) {
 func testDirectoryRoute(t *testing.T, c contract) {
 	application := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) { _, _ = io.WriteString(w, `{"allowed":false}`) }))
 	t.Cleanup(application.Close)
-	s := startStatuswire(t, "--config", writeConfig(t, fmt.Sprintf("directory { kind: http, url: %q, secret_file: %q }", application.URL, writeConfig(t, backEndSecret))))
-	secrets, err := webhook.ParseSecrets([]byte(backEndSecret))
+	s := startStatuswire(t, "--config", writeConfig(t, fmt.Sprintf("directory { kind: http, url: %q, secret_file: %q }", application.URL, writeConfig(t, backendSecret))))
+	secrets, err := webhook.ParseSecrets([]byte(backendSecret))
 	if err != nil {
 		t.Fatal(err)
 	}
 	row, change := routeRow{route: directoryRoute}, []byte(`{"conversation":"c1"}`)
-	for _, who := range routeCallers(t, s, c) {
-		if got, reply := c.exchange(t, s, row.route, row.request(t, s, who, change)); got != http.StatusUnauthorized {
-			t.Errorf("unsigned, as %s: status %d, want 401: %s", who.name, got, reply)
+	for _, caller := range routeCallers(t, s, c) {
+		if got, reply := c.exchange(t, s, row.route, row.request(t, s, caller, change)); got != http.StatusUnauthorized {
+			t.Errorf("unsigned, as %s: status %d, want 401: %s", caller.name, got, reply)
 		}
 	}
 	testErrorsAreJSON(t, s, c, nil, func(route string) bool { return route == directoryRoute })

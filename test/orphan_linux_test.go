@@ -18,7 +18,7 @@ import (
 
 // endWithTests has the kernel kill the process when the thread that starts it ends,
 // which it does with this process at the latest: a test that times out runs no cleanup.
-func endWithTests(cmd *exec.Cmd) {
+func killOnTestExit(cmd *exec.Cmd) {
 	cmd.SysProcAttr = &syscall.SysProcAttr{Pdeathsig: syscall.SIGKILL}
 }
 
@@ -26,7 +26,7 @@ const orphanParent = "STATUSWIRE_TEST_ORPHAN"
 
 // TestAServerEndsWithATestThatTimesOut runs itself in another process, which starts a
 // server and ends as a time-out does, by a panic.
-func TestAServerEndsWithATestThatTimesOut(t *testing.T) {
+func TestServerIsKilledWhenTestTimesOut(t *testing.T) {
 	if os.Getenv(orphanParent) != "" {
 		s := startStatuswire(t)
 		fmt.Println(s.cmd.Process.Pid, s.HTTP)
@@ -55,8 +55,8 @@ func TestAServerEndsWithATestThatTimesOut(t *testing.T) {
 	var url string
 	_, err = fmt.Fscan(bufio.NewReader(stdout), &pid, &url)
 	stdin.Close()
-	if ended := cmd.Wait(); err != nil || ended == nil {
-		t.Fatalf("the other process has said %d %q (%v) and ended with %v", pid, url, err, ended)
+	if waitErr := cmd.Wait(); err != nil || waitErr == nil {
+		t.Fatalf("the other process has said %d %q (%v) and ended with %v", pid, url, err, waitErr)
 	}
 	for deadline := time.Now().Add(testkit.WaitLimit); ; time.Sleep(20 * time.Millisecond) {
 		res, err := http.Get(url + "/healthz")

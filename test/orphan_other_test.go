@@ -5,4 +5,4 @@ package test
 import "os/exec"
 
 // endWithTests does nothing where the kernel does not do it.
-func endWithTests(*exec.Cmd) {}
+func killOnTestExit(*exec.Cmd) {}

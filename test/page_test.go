@@ -23,7 +23,7 @@ func TestPageInChromium(t *testing.T) {
 
 // TestPageInTrouble runs page/configured/trouble.mjs: what a person sees when the server,
 // the network, a token or a limit is in the way. It leaves pictures too.
-func TestPageInTrouble(t *testing.T) {
+func TestPageErrorStates(t *testing.T) {
 	t.Parallel() // it mostly waits
 	needClient(t)
 	runNodeTests(t, "page", []string{"STATUSWIRE_BIN=" + binary(t)}, "configured/trouble.mjs")

@@ -14,12 +14,12 @@ import (
 	"github.com/statuswire/statuswire/internal/testutil/testkit"
 )
 
-func (v *visitor) mustSub(subject string) {
+func (v *userClient) mustSubscribe(subject string) {
 	v.t.Helper()
-	testkit.Eventually(v.t, "SUB "+subject+" succeeds", func() bool { return v.sub(subject) == "" })
+	testkit.Eventually(v.t, "SUB "+subject+" succeeds", func() bool { return v.subscribe(subject) == "" })
 }
 
-func TestRemovalReachesEverySpellingOfAnID(t *testing.T) {
+func TestRemovalAppliesToEquivalentIDForms(t *testing.T) {
 	t.Parallel()
 	const id = "5b2fd4a6-9f8c-4d0e-8a1b-3c6d7e8f9a0b"
 	pg := pgtest.Start(t)
@@ -32,42 +32,42 @@ func TestRemovalReachesEverySpellingOfAnID(t *testing.T) {
 			writePrivate(t, dir, map[string]string{"statuswire.conf": `directory { kind: postgres, listen: statuswire, timeout: 10s
 				url: "` + pg.Database(t, c.name) + `"
 				access: "select exists(select 1 from members where user_id = $1 and conversation = $2)" }`})
-			function, _, _ := strings.Cut(shown(t, "how-to/external-directory.md", "create trigger"), "create trigger")
+			function, _, _ := strings.Cut(docCodeBlock(t, "how-to/external-directory.md", "create trigger"), "create trigger")
 			pg.Exec(t, c.name, "create extension citext; create table members ("+c.columns+"); insert into members values ("+c.row+");"+function+
 				"create trigger statuswire after update or delete on members for each row execute function statuswire_changed("+c.notify+")")
-			d := team{t: t, s: startStatuswire(t, "--config", filepath.Join(dir, "statuswire.conf"))}
+			d := directoryFixture{t: t, s: startStatuswire(t, "--config", filepath.Join(dir, "statuswire.conf"))}
 			testkit.Eventually(t, "notifications arrive", func() bool { return strings.Contains(metricsText(t, d.s), "\nstatuswire_directory_polling 0\n") })
 			subject := "status." + c.conversation + ".engine"
-			wantIn(t, "another user", d.visitor("mallory").sub(subject), "not found or not yours")
-			member := d.visitor(c.user)
-			member.mustSub(subject)
-			d.hears(member, subject)
+			wantContains(t, "another user", d.connect("mallory").subscribe(subject), "not found or not yours")
+			member := d.connect(c.user)
+			member.mustSubscribe(subject)
+			d.wantDelivery(member, subject)
 			pg.Exec(t, c.name, c.removal)
-			member.told(subject, "has ended")
+			member.wantError(subject, "has ended")
 		})
 	}
 }
 
 func TestPgBouncerInTransactionMode(t *testing.T) {
 	t.Parallel()
-	d := team{t: t, pg: pgtest.Start(t)}
+	d := directoryFixture{t: t, pg: pgtest.Start(t)}
 	d.pg.Database(t, "team")
-	d.exec(teamTables + shown(t, "how-to/external-directory.md", "create trigger"))
+	d.exec(directorySchema + docCodeBlock(t, "how-to/external-directory.md", "create trigger"))
 	d.exec("insert into conversations values ('c1'); insert into members values ('c1', 'alice')")
 	url := d.pg.Pooler(t, "team", "pool_mode = transaction", "default_pool_size = 1")
 	dir := t.TempDir()
 	writePrivate(t, dir, map[string]string{
 		"pg.url":          url + "\r\n",
-		"statuswire.conf": strings.Replace(shown(t, "how-to/external-directory.md", "kind: postgres"), "kind: postgres", "kind: postgres\ntimeout: 10s", 1),
+		"statuswire.conf": strings.Replace(docCodeBlock(t, "how-to/external-directory.md", "kind: postgres"), "kind: postgres", "kind: postgres\ntimeout: 10s", 1),
 	})
 	config := filepath.Join(dir, "statuswire.conf")
 	d.s = startStatuswire(t, "--config", config)
-	if r := commandLine(t, d.s.Bin, "", "check", "--connect", "--config", config); r.code != 1 || !strings.Contains(r.err, "listen_url_file") {
+	if r := runCLI(t, d.s.Bin, "", "check", "--connect", "--config", config); r.code != 1 || !strings.Contains(r.err, "listen_url_file") {
 		t.Errorf("check: %+v", r)
 	}
-	alice := d.visitor("alice")
-	alice.mustSub("status.c1.engine")
-	d.hears(alice, "status.c1.engine")
+	alice := d.connect("alice")
+	alice.mustSubscribe("status.c1.engine")
+	d.wantDelivery(alice, "status.c1.engine")
 
 	app, err := pgx.Connect(t.Context(), url+"&default_query_exec_mode=simple_protocol")
 	if err != nil {
@@ -78,8 +78,8 @@ func TestPgBouncerInTransactionMode(t *testing.T) {
 		t.Fatalf("the application cannot write: %v", err)
 	}
 	removed := time.Now()
-	alice.told(`your access to conversation "c1" has ended`)
+	alice.wantError(`your access to conversation "c1" has ended`)
 	t.Logf("the subscription ended after %v", time.Since(removed))
-	wantIn(t, "metrics", metricsText(t, d.s), "\nstatuswire_directory_polling 1\n")
+	wantContains(t, "metrics", metricsText(t, d.s), "\nstatuswire_directory_polling 1\n")
 	testkit.Eventually(t, "the log names the pooler", func() bool { return strings.Contains(d.s.Log(), "pooler in transaction mode") })
 }

@@ -16,14 +16,14 @@ import (
 )
 
 // teamTables are those that the settings and the trigger of docs/how-to/external-directory.md are for.
-const teamTables = `
+const directorySchema = `
 create table conversations (id text primary key);
 create table members (conversation text not null references conversations on delete cascade, user_id text not null, primary key (conversation, user_id));
 create table categories (conversation text not null references conversations on delete cascade, name text not null);
 `
 
 // shown is the first block of code on the page that has the text in it.
-func shown(t *testing.T, page, text string) string {
+func docCodeBlock(t *testing.T, page, text string) string {
 	t.Helper()
 	all, err := os.ReadFile(filepath.Join("..", "docs", page))
 	if err != nil {
@@ -49,7 +49,7 @@ func writePrivate(t *testing.T, dir string, files map[string]string) {
 }
 
 // team is a database with the page's trigger, and a server that asks there.
-type team struct {
+type directoryFixture struct {
 	t   *testing.T
 	pg  *pgtest.Server
 	url string // of the database
@@ -57,14 +57,14 @@ type team struct {
 }
 
 // The settings are those of the page, with what changes says replaced: old, new, old, new.
-func newTeam(t *testing.T, changes ...string) team {
+func newPostgresFixture(t *testing.T, changes ...string) directoryFixture {
 	t.Helper()
-	d := team{t: t, pg: pgtest.Start(t)}
+	d := directoryFixture{t: t, pg: pgtest.Start(t)}
 	d.url = d.pg.Database(t, "team")
-	d.exec(teamTables)
-	d.exec(shown(t, "how-to/external-directory.md", "create trigger"))
+	d.exec(directorySchema)
+	d.exec(docCodeBlock(t, "how-to/external-directory.md", "create trigger"))
 	settings := t.TempDir()
-	conf := strings.NewReplacer(changes...).Replace(shown(t, "how-to/external-directory.md", "kind: postgres"))
+	conf := strings.NewReplacer(changes...).Replace(docCodeBlock(t, "how-to/external-directory.md", "kind: postgres"))
 	if !strings.Contains(conf, "timeout:") { // on a busy machine, a new connection takes longer than the default
 		conf = strings.Replace(conf, "kind: postgres", "kind: postgres\ntimeout: 10s", 1)
 	}
@@ -79,32 +79,32 @@ func newTeam(t *testing.T, changes ...string) team {
 }
 
 // in is the same for a subtest.
-func (d team) in(t *testing.T) team {
+func (d directoryFixture) withT(t *testing.T) directoryFixture {
 	d.t = t
 	return d
 }
 
-func (d team) exec(sql string, args ...any) {
+func (d directoryFixture) exec(sql string, args ...any) {
 	d.t.Helper()
 	d.pg.Exec(d.t, "team", sql, args...)
 }
 
 // visitor is a browser that has logged in.
-type visitor struct {
-	*browser
+type userClient struct {
+	*rawClient
 	t    *testing.T
 	subs int
 }
 
-func (d team) visitor(user string) *visitor {
+func (d directoryFixture) connect(user string) *userClient {
 	d.t.Helper()
-	v := &visitor{browser: openBrowser(d.t, d.s), t: d.t}
+	v := &userClient{rawClient: openRawClient(d.t, d.s), t: d.t}
 	v.logIn(d.t, signedToken(d.t, d.s, jwt.MapClaims{"sub": user}), nil)
 	return v
 }
 
 // sub subscribes, and returns what it is told.
-func (v *visitor) sub(subject string) (refused string) {
+func (v *userClient) subscribe(subject string) (refused string) {
 	v.t.Helper()
 	v.subs++
 	v.send(v.t, fmt.Sprintf("SUB %s %d\r\nPING\r\n", subject, v.subs))
@@ -118,64 +118,64 @@ func (v *visitor) sub(subject string) (refused string) {
 }
 
 // told is that the next thing it hears is an error that has all of this.
-func (v *visitor) told(wants ...string) {
+func (v *userClient) wantError(wants ...string) {
 	v.t.Helper()
-	wantIn(v.t, "told", v.line(v.t), append(wants, "-ERR")...)
+	wantContains(v.t, "told", v.line(v.t), append(wants, "-ERR")...)
 }
 
 // hears publishes on the subject: it is the next thing that the visitor hears.
-func (d team) hears(v *visitor, subject string) {
+func (d directoryFixture) wantDelivery(v *userClient, subject string) {
 	d.t.Helper()
 	publishTexts(d.t, d.s, subject, "hi")
-	wantIn(d.t, "heard", v.line(d.t), "MSG "+subject+" ")
+	wantContains(d.t, "heard", v.line(d.t), "MSG "+subject+" ")
 	for !strings.Contains(v.line(d.t), `"text":"hi"`) {
 	}
 }
 
 // A team's rows are the access, while browsers are connected: what docs/how-to/external-directory.md shows
 // is what is tried here.
-func TestRowsOfATeamsDatabaseAreTheAccess(t *testing.T) {
+func TestPostgresDirectoryControlsAccess(t *testing.T) {
 	t.Parallel()
-	d := newTeam(t)
+	d := newPostgresFixture(t)
 	d.exec("insert into conversations values ('c1'), ('c2'), ('c3')")
 	d.exec("insert into members values ('c1', 'alice'), ('c2', 'alice'), ('c3', 'bob')")
 	d.exec("insert into categories values ('c1', 'render')")
-	alice := d.visitor("alice")
+	alice := d.connect("alice")
 	for _, subject := range []string{"status.c1.render", "status.c2.engine"} {
-		if refused := alice.sub(subject); refused != "" {
+		if refused := alice.subscribe(subject); refused != "" {
 			t.Fatal(refused)
 		}
 	}
-	d.hears(alice, "status.c1.render")
-	d.hears(alice, "status.c2.engine")
-	wantIn(t, "a stranger's", alice.sub("status.c3.tool"), `Subscription to "status.c3.tool"`, `"c3" is not found or not yours`)
+	d.wantDelivery(alice, "status.c1.render")
+	d.wantDelivery(alice, "status.c2.engine")
+	wantContains(t, "a stranger's", alice.subscribe("status.c3.tool"), `Subscription to "status.c3.tool"`, `"c3" is not found or not yours`)
 
 	d.exec("insert into members values ('c3', 'alice')")
-	testkit.Eventually(t, "a row that comes lets the next SUB pass", func() bool { return alice.sub("status.c3.tool") == "" })
-	d.hears(alice, "status.c3.tool")
+	testkit.Eventually(t, "a row that comes lets the next SUB pass", func() bool { return alice.subscribe("status.c3.tool") == "" })
+	d.wantDelivery(alice, "status.c3.tool")
 	d.exec("delete from members where conversation = 'c1' and user_id = 'alice'")
-	alice.told(`Subscription to "status.c1.render"`, `your access to conversation "c1" has ended`)
-	d.hears(alice, "status.c2.engine") // the socket has stayed
+	alice.wantError(`Subscription to "status.c1.render"`, `your access to conversation "c1" has ended`)
+	d.wantDelivery(alice, "status.c2.engine") // the socket has stayed
 
 	d.pg.Down()
-	d.hears(alice, "status.c2.engine")
-	bob := d.visitor("bob")
+	d.wantDelivery(alice, "status.c2.engine")
+	bob := d.connect("bob")
 	bob.send(t, "SUB status.c1.engine 0\r\n") // waits until it can be asked
-	d.hears(alice, "status.c3.tool")
+	d.wantDelivery(alice, "status.c3.tool")
 	d.pg.Up()
 	d.exec("delete from members where conversation = 'c2' and user_id = 'alice'")
-	alice.told(`Subscription to "status.c2.engine"`, `your access to conversation "c2" has ended`)
+	alice.wantError(`Subscription to "status.c2.engine"`, `your access to conversation "c2" has ended`)
 	d.exec("insert into members values ('c1', 'bob')")
-	testkit.Eventually(t, "the database is asked again", func() bool { return bob.sub("status.c1.engine") == "" })
-	d.hears(alice, "status.c3.tool")
+	testkit.Eventually(t, "the database is asked again", func() bool { return bob.subscribe("status.c1.engine") == "" })
+	d.wantDelivery(alice, "status.c3.tool")
 	if _, err := serviceJetStream(t, d.s).Publish("status.c9.engine", []byte(`{"text":"hi"}`)); err == nil || !strings.Contains(err.Error(), "c9") {
 		t.Errorf("published where no row is: %v", err)
 	}
 }
 
-func TestCommandsSayThatConversationsAreKeptInADatabase(t *testing.T) {
+func TestConversationCommandsWithPostgresDirectory(t *testing.T) {
 	t.Parallel()
-	d := newTeam(t)
+	d := newPostgresFixture(t)
 	d.exec("insert into conversations values ('c1')")
 	d.exec("insert into members values ('c1', 'alice')")
 	for _, args := range [][]string{{"conversation", "create", "c2", "--owner", "bob"}, {"conversation", "add", "c1", "--member", "bob"}} {
@@ -183,8 +183,8 @@ func TestCommandsSayThatConversationsAreKeptInADatabase(t *testing.T) {
 			t.Errorf("%v: %+v", args, r)
 		}
 	}
-	wantIn(t, "list", d.s.run(t, "conversation", "list", "--owner", "alice"), "c1")
-	wantIn(t, "why", d.s.run(t, "why", "--user", "alice", "--subject", "status.c1.engine"), "c1")
+	wantContains(t, "list", d.s.run(t, "conversation", "list", "--owner", "alice"), "c1")
+	wantContains(t, "why", d.s.run(t, "why", "--user", "alice", "--subject", "status.c1.engine"), "c1")
 	if show := d.s.run(t, "conversation", "show", "c1"); strings.Contains(show, "0001-") || !strings.Contains(show, "engine") {
 		t.Errorf("show prints\n%s", show)
 	}
@@ -197,5 +197,5 @@ func TestCommandsSayThatConversationsAreKeptInADatabase(t *testing.T) {
 		t.Errorf("deleted while it is there: %+v", r)
 	}
 	d.exec("delete from conversations where id = 'c1'")
-	wantIn(t, "delete", d.s.run(t, "conversation", "delete", "c1"), "deleted c1 and its statuses (1)")
+	wantContains(t, "delete", d.s.run(t, "conversation", "delete", "c1"), "deleted c1 and its statuses (1)")
 }

@@ -15,7 +15,7 @@ import (
 )
 
 // losingLaterStatuses returns a function that cuts the status stream back to what it has now.
-func losingLaterStatuses(t *testing.T, dataDir string) (cut func()) {
+func prepareTruncation(t *testing.T, dataDir string) (cut func()) {
 	t.Helper()
 	blocks, _ := filepath.Glob(filepath.Join(dataDir, "streams/jetstream/STATUS/streams/STATUS/msgs/*.blk"))
 	if len(blocks) != 1 {
@@ -28,7 +28,7 @@ func losingLaterStatuses(t *testing.T, dataDir string) (cut func()) {
 }
 
 // pretendReboot changes the boot id that a server has left, if any.
-func pretendReboot(t *testing.T, dataDir string) {
+func simulateReboot(t *testing.T, dataDir string) {
 	t.Helper()
 	path := filepath.Join(dataDir, "streams/running.json")
 	info, err := os.Stat(path)
@@ -45,13 +45,13 @@ func syncIntervalFlags(t *testing.T, interval string) []string {
 	return []string{"--nats", settingsFile(t, "jetstream { sync_interval: "+interval+" }\n")}
 }
 
-func TestEveryTransportIsToldOfAPowerCut(t *testing.T) {
+func TestAllTransportsReportResetAfterPowerCut(t *testing.T) {
 	t.Parallel()
 	config := settingsFile(t, "phoenix { enabled: true }\n")
 	s := startStatuswire(t, "--config", config)
 	s.run(t, "conversation", "create", "c1", "--owner", "alice")
-	token, network := s.run(t, "token", "--user", "alice"), s.network(t)
-	named := follow(t, s, "ws://"+network.address(), unmodified[0], tabID, "status.c1.engine")
+	token, proxy := s.run(t, "token", "--user", "alice"), s.startProxy(t)
+	named := startFollower(t, s, "ws://"+proxy.address(), unmodifiedClients[0], tabID, "status.c1.engine")
 	events := startCurl(t, s, "c1/events", token)
 	phoenix := newTransportClient(t, "phoenix", s, token).(*phoenixTransport)
 	subscribe := func() {
@@ -70,15 +70,15 @@ func TestEveryTransportIsToldOfAPowerCut(t *testing.T) {
 
 	var kept []string
 	for round := range 2 {
-		cut := losingLaterStatuses(t, s.DataDir)
-		lost, later := numbered(fmt.Sprint("lost", round), 5), numbered(fmt.Sprint("later", round), 7)
+		cut := prepareTruncation(t, s.DataDir)
+		lost, later := numberedTexts(fmt.Sprint("lost", round), 5), numberedTexts(fmt.Sprint("later", round), 7)
 		last := newPublisher(t, s).publish("engine", lost...)
 		id := events.expect(lost...)
 		expectPhoenix(lost...)
-		named.statuses(lost[4])
-		s.marked(t, "engine", last)
+		named.waitForStatus(lost[4])
+		s.waitForCheckpoint(t, "engine", last)
 
-		network.setTarget("")
+		proxy.setTarget("")
 		s.Kill()
 		phoenix.disconnect()
 		cut()
@@ -86,25 +86,25 @@ func TestEveryTransportIsToldOfAPowerCut(t *testing.T) {
 		newPublisher(t, s).publish("engine", later...)
 		kept = append(kept, later...)
 
-		refusedHTTP(t, s, fmt.Sprintf("c1/history?after=%d&epoch=%s", last, epochOf(id)), token, 409, 20121)
+		wantHTTPError(t, s, fmt.Sprintf("c1/history?after=%d&epoch=%s", last, epochOf(id)), token, 409, 20121)
 		events = startCurl(t, s, "c1/events", token, "-H", "Last-Event-ID: "+id)
 		events.expectReset(kept...)
 		phoenix.server = s
 		subscribe()
 		expectPhoenix(append([]string{"gap"}, kept...)...)
-		network.setTarget(s.address())
-		came := named.statuses(later[6])
-		if came = came[max(len(came)-len(kept), 0):]; !slices.Equal(texts(came), kept) || came[0].Truncated != "1" {
-			t.Fatalf("the NATS client got %+v", came)
+		proxy.setTarget(s.address())
+		received := named.waitForStatus(later[6])
+		if received = received[max(len(received)-len(kept), 0):]; !slices.Equal(eventTexts(received), kept) || received[0].Truncated != "1" {
+			t.Fatalf("the NATS client got %+v", received)
 		}
 		latestOverSSE(t, s, "alice", "?follow=false").expect("status c1 "+later[6], "ready", "end")
 	}
 }
 
-func TestOnlyAPossibleLossChangesTheEpochAndFailsRuns(t *testing.T) {
+func TestOnlyPossibleDataLossChangesEpochAndFailsRuns(t *testing.T) {
 	t.Parallel()
 	type damage func(t *testing.T, dataDir string) (apply func())
-	reboot := func(t *testing.T, dir string) func() { return func() { pretendReboot(t, dir) } }
+	reboot := func(t *testing.T, dir string) func() { return func() { simulateReboot(t, dir) } }
 	for name, c := range map[string]struct {
 		damage             damage
 		always, stop, lost bool
@@ -113,7 +113,7 @@ func TestOnlyAPossibleLossChangesTheEpochAndFailsRuns(t *testing.T) {
 		"stop and reboot":         {damage: reboot, stop: true},
 		"reboot with sync always": {damage: reboot, always: true},
 		"reboot":                  {damage: reboot, lost: true},
-		"block cut":               {damage: losingLaterStatuses, lost: true},
+		"block cut":               {damage: prepareTruncation, lost: true},
 		"unsynced files emptied": {lost: true, damage: func(t *testing.T, dir string) func() {
 			return func() { testkit.Must(t, os.WriteFile(filepath.Join(dir, "streams/running.seq"), nil, 0o600)) }
 		}},

@@ -11,7 +11,7 @@ import (
 	"github.com/statuswire/statuswire/status"
 )
 
-func TestClusterChangesItsEpochWhenAMajorityLosesPower(t *testing.T) {
+func TestClusterEpochChangesWhenMajorityLosesPower(t *testing.T) {
 	t.Parallel()
 	c := startCluster(t, 3)
 	p := newHTTPPublisher(t, c.Nodes[2].statuswire, "c1")
@@ -26,7 +26,7 @@ func TestClusterChangesItsEpochWhenAMajorityLosesPower(t *testing.T) {
 			n.Kill()
 		}
 		for _, n := range c.Nodes[:step.rebooted] {
-			pretendReboot(t, n.DataDir)
+			simulateReboot(t, n.DataDir)
 		}
 		for _, n := range c.Nodes[:step.killed] {
 			n.start(t)
@@ -44,13 +44,13 @@ func TestClusterChangesItsEpochWhenAMajorityLosesPower(t *testing.T) {
 	}
 }
 
-func TestClusterSyncsARemovalOnAMajority(t *testing.T) {
+func TestClusterSyncsAccessRemovalOnMajority(t *testing.T) {
 	t.Parallel()
 	c := startCluster(t, 3)
 	var traces []blockTrace
 	for _, n := range c.Nodes {
 		trace := newBlockTrace(t)
-		traces, n.by = append(traces, trace), trace.launcher()
+		traces, n.wrapper = append(traces, trace), trace.launcher()
 		testkit.Must(t, n.Stop())
 		n.restart(t)
 	}
@@ -77,7 +77,7 @@ func TestClusterSyncsARemovalOnAMajority(t *testing.T) {
 	}
 }
 
-func TestRemovedStatusesAreNotTakenForAPowerCut(t *testing.T) {
+func TestRemovedStatusesDoNotChangeEpoch(t *testing.T) {
 	t.Parallel()
 	config := settingsFile(t, "retention { max_age: \"1m\" }\n")
 	p := newHTTPPublisher(t, startStatuswire(t, "--config", config), "c1")

@@ -20,22 +20,22 @@ import (
 
 // attendant is a browser that follows who is present. It reads all the time, as a
 // tab does.
-type attendant struct {
-	*browser
-	answers chan string
+type presenceWatcher struct {
+	*rawClient
+	replies chan string
 
-	mu      sync.Mutex     // guards what follows
-	members map[string]int // connections by user, as answered first, then from presence.c1; nil before
-	held    []string       // announcements from before the answer
-	left    []string       // users of whom a leave was announced
+	mu       sync.Mutex     // guards what follows
+	members  map[string]int // connections by user, as answered first, then from presence.c1; nil before
+	buffered []string       // announcements from before the answer
+	left     []string       // users of whom a leave was announced
 }
 
-func attend(t *testing.T, s *statuswire, user string) *attendant {
+func watchPresence(t *testing.T, s *statuswire, user string) *presenceWatcher {
 	t.Helper()
-	b := openBrowser(t, s)
+	b := openRawClient(t, s)
 	b.logIn(t, signedToken(t, s, jwt.MapClaims{"sub": user}), nil) // no process: a reload has 5 s
 	b.send(t, "SUB presence.c1 1\r\nSUB status.c1.engine 2\r\nSUB _INBOX.x 3\r\nPING\r\n")
-	a := &attendant{browser: b, answers: make(chan string, 1)}
+	a := &presenceWatcher{rawClient: b, replies: make(chan string, 1)}
 	for line := b.line(t); line != "PONG"; line = b.line(t) { // others come and go meanwhile
 		if !strings.HasPrefix(line, "MSG presence.c1 ") {
 			t.Fatalf("got %q", line)
@@ -50,13 +50,13 @@ func attend(t *testing.T, s *statuswire, user string) *attendant {
 	a.mu.Lock()
 	defer a.mu.Unlock()
 	a.members = list
-	for _, body := range a.held {
+	for _, body := range a.buffered {
 		a.applyLocked(body)
 	}
 	return a
 }
 
-func (a *attendant) read() {
+func (a *presenceWatcher) read() {
 	for {
 		line, err := a.lines.ReadString('\n')
 		if err != nil {
@@ -71,7 +71,7 @@ func (a *attendant) read() {
 			return
 		}
 		if inbox {
-			a.answers <- body
+			a.replies <- body
 			continue
 		}
 		a.apply(body)
@@ -79,18 +79,18 @@ func (a *attendant) read() {
 }
 
 // apply takes an announcement, as docs/reference/protocol.md says.
-func (a *attendant) apply(body string) {
+func (a *presenceWatcher) apply(body string) {
 	a.mu.Lock()
 	defer a.mu.Unlock()
 	if a.members == nil {
-		a.held = append(a.held, body)
+		a.buffered = append(a.buffered, body)
 		return
 	}
 	a.applyLocked(body)
 }
 
-func (a *attendant) applyLocked(body string) {
-	var said struct {
+func (a *presenceWatcher) applyLocked(body string) {
+	var update struct {
 		Reset bool
 		Joins []struct {
 			User        string
@@ -98,16 +98,16 @@ func (a *attendant) applyLocked(body string) {
 		}
 		Leaves []struct{ User string }
 	}
-	if json.Unmarshal([]byte(body), &said) != nil {
+	if json.Unmarshal([]byte(body), &update) != nil {
 		return // the lists will differ
 	}
-	if said.Reset {
+	if update.Reset {
 		clear(a.members)
 	}
-	for _, m := range said.Joins {
+	for _, m := range update.Joins {
 		a.members[m.User] = m.Connections
 	}
-	for _, m := range said.Leaves {
+	for _, m := range update.Leaves {
 		delete(a.members, m.User)
 		a.left = append(a.left, m.User)
 	}
@@ -115,21 +115,21 @@ func (a *attendant) applyLocked(body string) {
 
 // die is the death of the network: nothing is read any more, no ping answered,
 // and no FIN sent.
-func (a *attendant) die(t *testing.T) {
+func (a *presenceWatcher) simulateNetworkLoss(t *testing.T) {
 	t.Helper()
 	if err := a.conn.SetReadDeadline(time.Now()); err != nil {
 		t.Fatal(err)
 	}
 }
 
-func (a *attendant) announced() (members map[string]int, left []string) {
+func (a *presenceWatcher) announced() (members map[string]int, left []string) {
 	a.mu.Lock()
 	defer a.mu.Unlock()
 	return maps.Clone(a.members), slices.Clone(a.left)
 }
 
 // list asks who is present.
-func (a *attendant) list(t *testing.T) map[string]int {
+func (a *presenceWatcher) list(t *testing.T) map[string]int {
 	t.Helper()
 	a.send(t, "PUB edge.c1.presence _INBOX.x 0\r\n\r\n")
 	var list struct {
@@ -139,9 +139,9 @@ func (a *attendant) list(t *testing.T) map[string]int {
 		}
 	}
 	select {
-	case answer := <-a.answers:
-		if err := json.Unmarshal([]byte(answer), &list); err != nil {
-			t.Fatalf("%v: %s", err, answer)
+	case reply := <-a.replies:
+		if err := json.Unmarshal([]byte(reply), &list); err != nil {
+			t.Fatalf("%v: %s", err, reply)
 		}
 	case <-time.After(testkit.WaitLimit):
 		t.Fatal("nobody says who is present")
@@ -155,18 +155,18 @@ func (a *attendant) list(t *testing.T) map[string]int {
 
 // converge waits until the list and what each watcher made of the announcements
 // are as wanted.
-func converge(t *testing.T, what string, want map[string]int, watchers ...*attendant) {
+func wantPresence(t *testing.T, phase string, want map[string]int, watchers ...*presenceWatcher) {
 	t.Helper()
 	deadline := time.Now().Add(testkit.WaitLimit)
 	for _, w := range watchers {
 		for {
 			list := w.list(t)
-			said, _ := w.announced()
-			if maps.Equal(list, want) && maps.Equal(said, want) {
+			announced, _ := w.announced()
+			if maps.Equal(list, want) && maps.Equal(announced, want) {
 				break
 			}
 			if time.Now().After(deadline) {
-				t.Fatalf("%s: the list is %v, the announcements say %v, want %v", what, list, said, want)
+				t.Fatalf("%s: the list is %v, the announcements say %v, want %v", phase, list, announced, want)
 			}
 			time.Sleep(50 * time.Millisecond) // between two questions
 		}
@@ -175,7 +175,7 @@ func converge(t *testing.T, what string, want map[string]int, watchers ...*atten
 
 // TestWhoIsPresent has three browsers of two users come, reload, and leave by a
 // close, by the death of their network and by the death of the server.
-func TestWhoIsPresent(t *testing.T) {
+func TestPresenceJoinsAndLeaves(t *testing.T) {
 	t.Parallel()
 	dir := t.TempDir()
 	conf := filepath.Join(dir, "statuswire.conf")
@@ -185,27 +185,27 @@ func TestWhoIsPresent(t *testing.T) {
 	s := startStatuswireIn(t, dir, "--config", conf)
 	s.run(t, "conversation", "create", "c1", "--owner", "alice", "--member", "bob")
 
-	first, second, bob := attend(t, s, "alice"), attend(t, s, "alice"), attend(t, s, "bob")
-	converge(t, "three have come", map[string]int{"alice": 2, "bob": 1}, first, second, bob)
+	first, second, bob := watchPresence(t, s, "alice"), watchPresence(t, s, "alice"), watchPresence(t, s, "bob")
+	wantPresence(t, "three have come", map[string]int{"alice": 2, "bob": 1}, first, second, bob)
 
 	bob.conn.Close()
-	bob = attend(t, s, "bob")
-	converge(t, "one has reloaded", map[string]int{"alice": 2, "bob": 1}, first, second, bob)
+	bob = watchPresence(t, s, "bob")
+	wantPresence(t, "one has reloaded", map[string]int{"alice": 2, "bob": 1}, first, second, bob)
 
 	second.conn.Close()
-	converge(t, "one has closed", map[string]int{"alice": 1, "bob": 1}, first, bob)
+	wantPresence(t, "one has closed", map[string]int{"alice": 1, "bob": 1}, first, bob)
 	if _, left := first.announced(); len(left) > 0 {
 		t.Fatalf("a leave of %v was announced: a reload flaps", left)
 	}
 
-	bob.die(t)
-	converge(t, "one network has died", map[string]int{"alice": 1}, first)
+	bob.simulateNetworkLoss(t)
+	wantPresence(t, "one network has died", map[string]int{"alice": 1}, first)
 	if _, left := first.announced(); !slices.Equal(left, []string{"bob"}) {
 		t.Fatalf("leaves of %v were announced", left)
 	}
 
 	s.Kill()
 	s = startStatuswireIn(t, dir, "--config", conf)
-	again := attend(t, s, "alice")
-	converge(t, "the server has died and come back", map[string]int{"alice": 1}, again)
+	again := watchPresence(t, s, "alice")
+	wantPresence(t, "the server has died and come back", map[string]int{"alice": 1}, again)
 }

@@ -82,8 +82,8 @@ func TestReadErrorAtStartupChangesNothing(t *testing.T) {
 					t.Fatalf("%s matches %q", file, paths)
 				}
 				for _, calls := range []string{"read,pread64", "openat"} {
-					failing := launchBy(t, failingCalls(t, paths[0], calls, "1"), s.DataDir, c.flags...)
-					err := failing.ready()
+					failing := launchWrapped(t, failingCalls(t, paths[0], calls, "1"), s.DataDir, c.flags...)
+					err := failing.waitReady()
 					failing.Kill()
 					if failing.cmd.ProcessState.ExitCode() != 1 || !strings.Contains(failing.Log(), file+": input/output error") {
 						t.Fatalf("%s of %s failed, but the start was not refused: %v", calls, file, err)

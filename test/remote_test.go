@@ -17,23 +17,23 @@ import (
 )
 
 // remote runs commands that know only the admin URL and a token file.
-type remote struct {
+type remoteCLI struct {
 	bin, url, tokenFile string
 	flags               []string
 }
 
-func (s *statuswire) remote(t *testing.T, flags ...string) remote {
+func (s *statuswire) remote(t *testing.T, flags ...string) remoteCLI {
 	t.Helper()
 	var endpoints struct{ Admin string }
 	text, err := os.ReadFile(filepath.Join(s.DataDir, "endpoints.json"))
 	if err != nil || json.Unmarshal(text, &endpoints) != nil {
 		t.Fatalf("endpoints.json: %s, %v", text, err)
 	}
-	return remote{s.Bin, endpoints.Admin, keys.TokenFile(keys.Dir(s.DataDir), "operator"), flags}
+	return remoteCLI{s.Bin, endpoints.Admin, keys.TokenFile(keys.Dir(s.DataDir), "operator"), flags}
 }
 
 // with saves the token as a Windows editor would.
-func (r remote) with(t *testing.T, token string) remote {
+func (r remoteCLI) withToken(t *testing.T, token string) remoteCLI {
 	t.Helper()
 	r.tokenFile = filepath.Join(t.TempDir(), "key.token")
 	if err := os.WriteFile(r.tokenFile, []byte("\ufeff"+strings.TrimSpace(token)+"\r\n"), 0o600); err != nil {
@@ -42,13 +42,13 @@ func (r remote) with(t *testing.T, token string) remote {
 	return r
 }
 
-func (r remote) command(t *testing.T, stdin, line string) result {
+func (r remoteCLI) command(t *testing.T, stdin, line string) cliResult {
 	t.Helper()
-	return commandLine(t, r.bin, stdin, append(append(strings.Fields(line), "--server", r.url, "--token-file", r.tokenFile), r.flags...)...)
+	return runCLI(t, r.bin, stdin, append(append(strings.Fields(line), "--server", r.url, "--token-file", r.tokenFile), r.flags...)...)
 }
 
 // want checks the exit code and that the output has the text, and returns standard output.
-func (r remote) want(t *testing.T, line string, code int, text string) string {
+func (r remoteCLI) want(t *testing.T, line string, code int, text string) string {
 	t.Helper()
 	got := r.command(t, "", line)
 	if got.code != code || !strings.Contains(got.out+got.err, text) {
@@ -60,7 +60,7 @@ func (r remote) want(t *testing.T, line string, code int, text string) string {
 // grantExpiry matches the part of an explanation that changes every second.
 var grantExpiry = regexp.MustCompile(`until \S+Z`)
 
-func TestCommandsReachARemoteServer(t *testing.T) {
+func TestCommandsWithRemoteServer(t *testing.T) {
 	t.Parallel()
 	dir := t.TempDir()
 	ca := certificatetest.New(t, dir)
@@ -97,12 +97,12 @@ func TestCommandsReachARemoteServer(t *testing.T) {
 	operator.want(t, "conversation show c2", 0, "bob")
 
 	operator.want(t, "key create eye --role viewer", 0, "eye.nk")
-	manager := operator.with(t, operator.want(t, "key create backend --role manager --bearer", 0, "swk_backend_"))
+	manager := operator.withToken(t, operator.want(t, "key create backend --role manager --bearer", 0, "swk_backend_"))
 	manager.want(t, "conversation add c1 --member carol", 0, "carol")
-	s.wantAct(t, `"actor":"backend"`)
+	s.wantAdminAudit(t, `"actor":"backend"`)
 	manager.want(t, "key list", 1, "permission denied for key: backend")
 	manager.want(t, "backup "+file, 1, "permission denied for key: backend")
-	service := operator.with(t, operator.want(t, "key rotate service", 0, "swk_service_"))
+	service := operator.withToken(t, operator.want(t, "key rotate service", 0, "swk_service_"))
 	service.want(t, "conversation list", 1, "permission denied for key: service")
 	operator.want(t, "key rotate operator", 0, "swk_operator_") // its own token
 	operator.want(t, "key revoke backend", 0, "revoked backend")
@@ -120,7 +120,7 @@ func TestCommandsReachARemoteServer(t *testing.T) {
 	operator.want(t, "node list", 0, "ready")
 }
 
-func TestTokensHoldOnEveryNode(t *testing.T) {
+func TestKeyTokenChangesApplyOnAllNodes(t *testing.T) {
 	t.Parallel()
 	c := startCluster(t, 3)
 	first, other := c.Nodes[0].remote(t), c.Nodes[2].remote(t)
@@ -128,10 +128,10 @@ func TestTokensHoldOnEveryNode(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	stale := other.with(t, old)
-	viewer := other.with(t, stale.want(t, "key create eye --role viewer --bearer", 0, "swk_eye_"))
+	stale := other.withToken(t, old)
+	viewer := other.withToken(t, stale.want(t, "key create eye --role viewer --bearer", 0, "swk_eye_"))
 	fresh := first.want(t, "key rotate operator", 0, "swk_operator_")
-	other.with(t, fresh).want(t, "key list", 0, "eye")
+	other.withToken(t, fresh).want(t, "key list", 0, "eye")
 	stale.want(t, "key list", 1, "rejected the token")
 	testkit.Eventually(t, "the other node has rewritten its token file", func() bool { return other.command(t, "", "key list").code == 0 })
 	viewer.want(t, "key list", 0, "eye")

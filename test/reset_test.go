@@ -18,7 +18,7 @@ import (
 )
 
 // forget removes the stream's files; the server must not run.
-func forget(t *testing.T, dataDir, stream string) {
+func deleteStreamFiles(t *testing.T, dataDir, stream string) {
 	t.Helper()
 	var paths []string
 	err := filepath.WalkDir(dataDir, func(path string, _ fs.DirEntry, err error) error {
@@ -35,9 +35,9 @@ func forget(t *testing.T, dataDir, stream string) {
 	}
 }
 
-func numbered(what string, n int) (texts []string) {
+func numberedTexts(prefix string, n int) (texts []string) {
 	for i := range n {
-		texts = append(texts, fmt.Sprintf("%s %d", what, i+1))
+		texts = append(texts, fmt.Sprintf("%s %d", prefix, i+1))
 	}
 	return texts
 }
@@ -53,56 +53,56 @@ func (c *curl) expectReset(texts ...string) (id string) {
 
 // The server's data is lost while everybody is away, and the new stream has more
 // than they had seen when they come back. The stream MARKS stays as it is.
-func TestAStreamThatWasMadeAnewIsNotTakenForTheOldOne(t *testing.T) {
+func TestRecreatedStreamIsReportedAsReset(t *testing.T) {
 	t.Parallel()
 	dir := t.TempDir()
 	s := startStatuswireIn(t, dir)
 	s.run(t, "conversation", "create", "c1", "--owner", "alice")
 	token := s.run(t, "token", "--user", "alice")
-	network := s.network(t)
+	proxy := s.startProxy(t)
 	var followers []*follower
-	for i, client := range unmodified {
+	for i, client := range unmodifiedClients {
 		name := []string{tabID, "another-tab-6d1c1a9c7e21"}[i]
-		followers = append(followers, follow(t, s, "ws://"+network.address(), client, name, "status.c1.engine"))
+		followers = append(followers, startFollower(t, s, "ws://"+proxy.address(), client, name, "status.c1.engine"))
 	}
-	events, some := startCurl(t, s, "c1/events", token), startCurl(t, s, "c1/events?categories=engine,tool&snapshot=true", token)
+	events, filtered := startCurl(t, s, "c1/events", token), startCurl(t, s, "c1/events?categories=engine,tool&snapshot=true", token)
 	p := newPublisher(t, s)
-	p.publish("engine", numbered("old", 5)...)
+	p.publish("engine", numberedTexts("old", 5)...)
 	for _, f := range followers {
-		f.statuses("old 5")
+		f.waitForStatus("old 5")
 	}
-	s.marked(t, "engine", 5)
-	id, idOfSome := events.expect(numbered("old", 5)...), some.expect(numbered("old", 5)...)
+	s.waitForCheckpoint(t, "engine", 5)
+	id, filteredID := events.expect(numberedTexts("old", 5)...), filtered.expect(numberedTexts("old", 5)...)
 
-	network.setTarget("")
+	proxy.setTarget("")
 	if err := s.Stop(); err != nil {
 		t.Fatal(err)
 	}
-	forget(t, dir, "STATUS")
+	deleteStreamFiles(t, dir, "STATUS")
 	s = startStatuswireIn(t, dir)
 	p = newPublisher(t, s)
-	all := numbered("new", 20)
+	all := numberedTexts("new", 20)
 	p.publish("engine", all...)
-	network.setTarget(s.address())
+	proxy.setTarget(s.address())
 
 	startCurl(t, s, "c1/events", token, "-H", "Last-Event-ID: "+id).expectReset(all...)
-	startCurl(t, s, "c1/events?categories=engine,tool&snapshot=true", token, "-H", "Last-Event-ID: "+idOfSome).expectReset(all...)
+	startCurl(t, s, "c1/events?categories=engine,tool&snapshot=true", token, "-H", "Last-Event-ID: "+filteredID).expectReset(all...)
 	for _, f := range followers {
-		came := f.statuses("new 20")
-		came = slices.DeleteFunc(came, func(h heard) bool { return strings.HasPrefix(h.Text, "old") })
-		if got := texts(came); !slices.Equal(got, all) {
+		received := f.waitForStatus("new 20")
+		received = slices.DeleteFunc(received, func(h followerEvent) bool { return strings.HasPrefix(h.Text, "old") })
+		if got := eventTexts(received); !slices.Equal(got, all) {
 			t.Errorf("came %v", got)
 		}
-		if came[0].Truncated != "1" {
-			t.Errorf("the first of the new stream says %+v", came[0])
+		if received[0].Truncated != "1" {
+			t.Errorf("the first of the new stream says %+v", received[0])
 		}
 	}
 	_, epoch, _ := strings.Cut(id, "-")
-	refusedHTTP(t, s, "c1/history?after=5&epoch="+epoch, token, 409, 20121)
+	wantHTTPError(t, s, "c1/history?after=5&epoch="+epoch, token, 409, 20121)
 }
 
 // An operator removes the stream of a server that runs, and makes it again.
-func TestAStreamThatIsMadeAnewUnderARunningServer(t *testing.T) {
+func TestStreamRecreatedWhileServerRuns(t *testing.T) {
 	t.Parallel()
 	const publish = `publish: { allow: ["submit.*.*.*"` // of the service
 	conf := string(shipped.DefaultNATSConfig())

@@ -21,7 +21,7 @@ func connectAs(t testing.TB, s *statuswire, name string, opts ...nats.Option) *n
 	if err != nil {
 		t.Fatal(err)
 	}
-	nc, err := nats.Connect(s.NATS, append([]nats.Option{key, nats.CustomInboxPrefix(inboxOf(name)), nats.MaxReconnects(0), nats.Timeout(testkit.WaitLimit)}, opts...)...)
+	nc, err := nats.Connect(s.NATS, append([]nats.Option{key, nats.CustomInboxPrefix(inboxPrefix(name)), nats.MaxReconnects(0), nats.Timeout(testkit.WaitLimit)}, opts...)...)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -30,10 +30,10 @@ func connectAs(t testing.TB, s *statuswire, name string, opts ...nats.Option) *n
 }
 
 // patientJetStream replaces the client's default timeout of 5 s.
-var patientJetStream = jetstream.WithDefaultTimeout(testkit.WaitLimit)
+var longJetStreamTimeout = jetstream.WithDefaultTimeout(testkit.WaitLimit)
 
 // inboxOf is the prefix of the inboxes that a key may hear.
-func inboxOf(key string) string {
+func inboxPrefix(key string) string {
 	switch key {
 	case "operator":
 		return status.InboxOperator
@@ -43,7 +43,7 @@ func inboxOf(key string) string {
 	return nats.InboxPrefix[:len(nats.InboxPrefix)-1]
 }
 
-func TestWhatWasAcknowledgedOutlivesTheProcess(t *testing.T) {
+func TestAcknowledgedStatusesSurviveRestart(t *testing.T) {
 	t.Parallel()
 	for _, c := range []struct {
 		name string
@@ -57,7 +57,7 @@ func TestWhatWasAcknowledgedOutlivesTheProcess(t *testing.T) {
 			dir := t.TempDir()
 			s := startStatuswireIn(t, dir)
 			s.run(t, "conversation", "create", "c1", "--owner", "alice")
-			js, err := jetstream.New(connectAs(t, s, "service"), patientJetStream)
+			js, err := jetstream.New(connectAs(t, s, "service"), longJetStreamTimeout)
 			if err != nil {
 				t.Fatal(err)
 			}
@@ -72,7 +72,7 @@ func TestWhatWasAcknowledgedOutlivesTheProcess(t *testing.T) {
 			}
 
 			again := startStatuswireIn(t, dir)
-			if js, err = jetstream.New(connectAs(t, again, "operator"), patientJetStream); err != nil {
+			if js, err = jetstream.New(connectAs(t, again, "operator"), longJetStreamTimeout); err != nil {
 				t.Fatal(err)
 			}
 			stream, err := js.Stream(t.Context(), "STATUS")
@@ -85,7 +85,7 @@ func TestWhatWasAcknowledgedOutlivesTheProcess(t *testing.T) {
 			if got := again.run(t, "conversation", "list", "--owner", "alice"); got == "" {
 				t.Error("the conversation is gone")
 			}
-			if js, err = jetstream.New(connectAs(t, again, "service"), patientJetStream); err != nil {
+			if js, err = jetstream.New(connectAs(t, again, "service"), longJetStreamTimeout); err != nil {
 				t.Fatal(err)
 			}
 			ack, err := js.Publish(t.Context(), "status.c1.engine", []byte(`{"text":"on we go"}`))

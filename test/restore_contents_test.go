@@ -34,7 +34,7 @@ func filesContaining(t *testing.T, dir, text string) (paths []string) {
 }
 
 // This is the procedure in docs/reference/data-directory.md.
-func TestRestoreIntoAnEmptyDirectoryErasesDeletedText(t *testing.T) {
+func TestRestoreIntoEmptyDirectoryErasesDeletedText(t *testing.T) {
 	t.Parallel()
 	const deleted, kept = "confidential", "still needed"
 	s := startStatuswire(t)
@@ -63,7 +63,7 @@ func TestRestoreIntoAnEmptyDirectoryErasesDeletedText(t *testing.T) {
 	}
 }
 
-func TestRetryAfterARestoreIsADuplicate(t *testing.T) {
+func TestRetryAfterRestoreIsDuplicate(t *testing.T) {
 	t.Parallel()
 	s := startStatuswire(t)
 	s.run(t, "conversation", "create", "c1", "--owner", "alice")

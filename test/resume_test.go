@@ -22,13 +22,13 @@ import (
 )
 
 // unmodified are the clients of clients.mjs.
-var unmodified = []string{"@nats-io/nats-core", "nats.ws"}
+var unmodifiedClients = []string{"@nats-io/nats-core", "nats.ws"}
 
 // tabID is a unique name, as crypto.randomUUID makes it.
 const tabID = "8f14e45f-ceea-467f-9575-6d1c1a9c7e21"
 
 // heard is one line of follower.mjs.
-type heard struct {
+type followerEvent struct {
 	Event     string
 	Error     string
 	On        string // the subject of the subscription
@@ -43,12 +43,12 @@ type follower struct {
 	t testing.TB
 
 	mu      sync.Mutex // guards what follows
-	lines   []heard
+	lines   []followerEvent
 	changed chan struct{}
 }
 
 // follow starts a follower of subjects as alice, and returns when it listens.
-func follow(t testing.TB, s *statuswire, servers, client, name string, subjects ...string) *follower {
+func startFollower(t testing.TB, s *statuswire, servers, client, name string, subjects ...string) *follower {
 	t.Helper()
 	set, err := keys.Load(s.DataDir)
 	if err != nil {
@@ -66,14 +66,14 @@ func follow(t testing.TB, s *statuswire, servers, client, name string, subjects 
 	}
 	f := &follower{t: t, changed: make(chan struct{})}
 	startNode(t, f.read, "follower.mjs", string(spec))
-	f.until("it listens", func(all []heard) bool { return len(all) > 0 })
+	f.waitFor("it listens", func(all []followerEvent) bool { return len(all) > 0 })
 	return f
 }
 
 func (f *follower) read(from io.Reader) error {
 	lines := bufio.NewScanner(from)
 	for lines.Scan() {
-		var h heard
+		var h followerEvent
 		if err := json.Unmarshal(lines.Bytes(), &h); err != nil {
 			h.Error = fmt.Sprintf("%v: %s", err, lines.Text())
 		}
@@ -87,7 +87,7 @@ func (f *follower) read(from io.Reader) error {
 }
 
 // until returns what was heard once that is enough.
-func (f *follower) until(what string, enough func([]heard) bool) []heard {
+func (f *follower) waitFor(what string, done func([]followerEvent) bool) []followerEvent {
 	f.t.Helper()
 	timeout := time.After(time.Minute)
 	for {
@@ -99,7 +99,7 @@ func (f *follower) until(what string, enough func([]heard) bool) []heard {
 				f.t.Fatalf("heard the error %q", h.Error)
 			}
 		}
-		if enough(all) {
+		if done(all) {
 			return all
 		}
 		select {
@@ -111,32 +111,32 @@ func (f *follower) until(what string, enough func([]heard) bool) []heard {
 }
 
 // reconnected waits until it has come back the nth time.
-func (f *follower) reconnected(n int) {
+func (f *follower) waitForReconnects(n int) {
 	f.t.Helper()
-	f.until(fmt.Sprintf("it is back the time %d", n), func(all []heard) bool {
-		return reconnects(all) >= n
+	f.waitFor(fmt.Sprintf("it is back the time %d", n), func(all []followerEvent) bool {
+		return countReconnects(all) >= n
 	})
 }
 
 // statuses waits until the text was heard, and returns all statuses until then.
-func (f *follower) statuses(last string) []heard {
+func (f *follower) waitForStatus(last string) []followerEvent {
 	f.t.Helper()
-	all := f.until(fmt.Sprintf("the status %q", last), func(all []heard) bool {
-		return slices.ContainsFunc(all, func(h heard) bool { return h.Text == last })
+	all := f.waitFor(fmt.Sprintf("the status %q", last), func(all []followerEvent) bool {
+		return slices.ContainsFunc(all, func(h followerEvent) bool { return h.Text == last })
 	})
-	return slices.DeleteFunc(all, func(h heard) bool { return h.Text == "" })
+	return slices.DeleteFunc(all, func(h followerEvent) bool { return h.Text == "" })
 }
 
-func count(all []heard, what func(heard) bool) (n int) {
+func countEvents(all []followerEvent, match func(followerEvent) bool) (n int) {
 	for _, h := range all {
-		if what(h) {
+		if match(h) {
 			n++
 		}
 	}
 	return n
 }
 
-func texts(all []heard) (list []string) {
+func eventTexts(all []followerEvent) (list []string) {
 	for _, h := range all {
 		list = append(list, h.Text)
 	}
@@ -151,7 +151,7 @@ type publisher struct {
 
 func newPublisher(t testing.TB, s *statuswire) publisher {
 	t.Helper()
-	js, err := jetstream.New(connectAs(t, s, "service"), patientJetStream)
+	js, err := jetstream.New(connectAs(t, s, "service"), longJetStreamTimeout)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -173,11 +173,11 @@ func (p publisher) publish(category string, texts ...string) (seq uint64) {
 
 // marked waits until the stream MARKS says that the tab has everything up to the
 // sequence on the subject's category.
-func (s *statuswire) marked(t testing.TB, category string, seq uint64) {
+func (s *statuswire) waitForCheckpoint(t testing.TB, category string, seq uint64) {
 	t.Helper()
 	ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
 	defer cancel()
-	js, err := jetstream.New(connectAs(t, s, "operator"), patientJetStream)
+	js, err := jetstream.New(connectAs(t, s, "operator"), longJetStreamTimeout)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -213,17 +213,17 @@ func (s *statuswire) marked(t testing.TB, category string, seq uint64) {
 }
 
 // network is one between browsers and the server.
-func (s *statuswire) network(t testing.TB) *network {
+func (s *statuswire) startProxy(t testing.TB) *faultProxy {
 	t.Helper()
-	n := startNetwork(t)
+	n := startProxy(t)
 	n.setTarget(s.address())
 	return n
 }
 
 // each does something to every connection.
-func (n *network) each(do func(*link)) {
+func (n *faultProxy) each(do func(*proxyConn)) {
 	n.mu.Lock()
-	links := slices.Clone(n.links)
+	links := slices.Clone(n.conns)
 	n.mu.Unlock()
 	for _, l := range links {
 		do(l)
@@ -235,7 +235,7 @@ func (s *statuswire) address() string { return strings.TrimPrefix(s.WS, "ws://")
 // eachClient runs the test for each unmodified client, on a server of its own with
 // the conversation c1 of alice.
 func eachClient(t *testing.T, test func(t *testing.T, client string, s *statuswire), flags ...string) {
-	for _, client := range unmodified {
+	for _, client := range unmodifiedClients {
 		t.Run(client, func(t *testing.T) {
 			t.Parallel()
 			s := startStatuswire(t, flags...)
@@ -245,30 +245,30 @@ func eachClient(t *testing.T, test func(t *testing.T, client string, s *statuswi
 	}
 }
 
-func TestAnUnmodifiedClientWithANameGetsWhatItMissed(t *testing.T) {
+func TestNamedClientResumesAfterDisconnect(t *testing.T) {
 	t.Parallel()
 	eachClient(t, func(t *testing.T, client string, s *statuswire) {
-		network := s.network(t)
-		named := follow(t, s, "ws://"+network.address(), client, tabID, "status.c1.engine", "status.c1.tool")
-		plain := follow(t, s, "ws://"+network.address(), client, "my application", "status.c1.engine")
+		proxy := s.startProxy(t)
+		named := startFollower(t, s, "ws://"+proxy.address(), client, tabID, "status.c1.engine", "status.c1.tool")
+		plain := startFollower(t, s, "ws://"+proxy.address(), client, "my application", "status.c1.engine")
 		p := newPublisher(t, s)
 		seq := p.publish("engine", "1", "2", "3")
-		s.marked(t, "engine", seq)
-		plain.statuses("3")
+		s.waitForCheckpoint(t, "engine", seq)
+		plain.waitForStatus("3")
 
-		network.setTarget("")
-		network.each((*link).loseClient)
+		proxy.setTarget("")
+		proxy.each((*proxyConn).resetClient)
 		p.publish("engine", "4", "5")
 		p.publish("tool", "a", "b") // on which there was nothing yet
-		network.setTarget(s.address())
-		named.reconnected(1)
-		plain.reconnected(1)
+		proxy.setTarget(s.address())
+		named.waitForReconnects(1)
+		plain.waitForReconnects(1)
 		p.publish("engine", "6")
 		p.publish("tool", "c")
-		named.statuses("c")
+		named.waitForStatus("c")
 
-		var engine, tool []heard
-		for _, h := range named.statuses("6") {
+		var engine, tool []followerEvent
+		for _, h := range named.waitForStatus("6") {
 			if h.Subject == "status.c1.tool" {
 				tool = append(tool, h)
 			} else {
@@ -276,19 +276,19 @@ func TestAnUnmodifiedClientWithANameGetsWhatItMissed(t *testing.T) {
 			}
 		}
 		// All that was confirmed comes once.
-		if got := texts(engine); !slices.Equal(got, []string{"1", "2", "3", "4", "5", "6"}) {
+		if got := eventTexts(engine); !slices.Equal(got, []string{"1", "2", "3", "4", "5", "6"}) {
 			t.Errorf("engine: %q", got)
 		}
-		if got := texts(tool); !slices.Equal(got, []string{"a", "b", "c"}) {
+		if got := eventTexts(tool); !slices.Equal(got, []string{"a", "b", "c"}) {
 			t.Errorf("tool: %q", got)
 		}
-		if got := texts(plain.statuses("6")); !slices.Equal(got, []string{"1", "2", "3", "6"}) {
+		if got := eventTexts(plain.waitForStatus("6")); !slices.Equal(got, []string{"1", "2", "3", "6"}) {
 			t.Errorf("without a name of its own: %q", got)
 		}
 	})
 }
 
-func TestAnUnmodifiedClientWithANameGoesOnAfterTheServerWasGone(t *testing.T) {
+func TestNamedClientResumesAfterServerRestart(t *testing.T) {
 	t.Parallel()
 	for _, c := range []struct {
 		name string
@@ -304,23 +304,23 @@ func TestAnUnmodifiedClientWithANameGoesOnAfterTheServerWasGone(t *testing.T) {
 		t.Run(c.name, func(t *testing.T) {
 			t.Parallel()
 			eachClient(t, func(t *testing.T, client string, s *statuswire) {
-				network := s.network(t)
-				f := follow(t, s, "ws://"+network.address(), client, tabID, "status.c1.engine")
+				proxy := s.startProxy(t)
+				f := startFollower(t, s, "ws://"+proxy.address(), client, tabID, "status.c1.engine")
 				p := newPublisher(t, s)
-				s.marked(t, "engine", p.publish("engine", "1", "2"))
+				s.waitForCheckpoint(t, "engine", p.publish("engine", "1", "2"))
 				// What is delivered now may be confirmed or not.
 				p.publish("engine", "3")
-				f.statuses("3")
+				f.waitForStatus("3")
 				c.end(t, s)
 
-				network.setTarget("") // the browser is slow to come back
+				proxy.setTarget("") // the browser is slow to come back
 				again := startStatuswireIn(t, s.DataDir)
 				p = newPublisher(t, again)
 				p.publish("engine", "4", "5")
-				network.setTarget(again.address())
-				f.reconnected(1)
+				proxy.setTarget(again.address())
+				f.waitForReconnects(1)
 				p.publish("engine", "6")
-				got := texts(f.statuses("6"))
+				got := eventTexts(f.waitForStatus("6"))
 				if !slices.Equal(got, []string{"1", "2", "3", "4", "5", "6"}) && !slices.Equal(got, []string{"1", "2", "3", "3", "4", "5", "6"}) {
 					t.Errorf("got %q", got)
 				}
@@ -329,22 +329,22 @@ func TestAnUnmodifiedClientWithANameGoesOnAfterTheServerWasGone(t *testing.T) {
 	}
 }
 
-func TestAnUnmodifiedClientIsToldOfWhatRetentionDropped(t *testing.T) {
+func TestResumeReportsRetentionGap(t *testing.T) {
 	t.Parallel()
 	conf := writeConfig(t, "retention { max_per_subject: 3 }\n")
 	eachClient(t, func(t *testing.T, client string, s *statuswire) {
-		network := s.network(t)
-		f := follow(t, s, "ws://"+network.address(), client, tabID, "status.c1.engine")
+		proxy := s.startProxy(t)
+		f := startFollower(t, s, "ws://"+proxy.address(), client, tabID, "status.c1.engine")
 		p := newPublisher(t, s)
-		s.marked(t, "engine", p.publish("engine", "1", "2"))
-		network.setTarget("")
-		network.each((*link).cut)
+		s.waitForCheckpoint(t, "engine", p.publish("engine", "1", "2"))
+		proxy.setTarget("")
+		proxy.each((*proxyConn).cut)
 		seq := p.publish("engine", "3", "4", "5", "6", "7")
-		network.setTarget(s.address())
-		f.reconnected(1)
+		proxy.setTarget(s.address())
+		f.waitForReconnects(1)
 		p.publish("engine", "8")
-		all := f.statuses("8")
-		if got := texts(all); !slices.Equal(got, []string{"1", "2", "5", "6", "7", "8"}) && !slices.Equal(got, []string{"1", "2", "6", "7", "8"}) {
+		all := f.waitForStatus("8")
+		if got := eventTexts(all); !slices.Equal(got, []string{"1", "2", "5", "6", "7", "8"}) && !slices.Equal(got, []string{"1", "2", "6", "7", "8"}) {
 			t.Fatalf("got %q", got)
 		}
 		for i, h := range all {
@@ -362,20 +362,20 @@ func TestAnUnmodifiedClientIsToldOfWhatRetentionDropped(t *testing.T) {
 	}, "--config", conf)
 }
 
-func TestAnUnmodifiedClientLosesNothingOverManyCuts(t *testing.T) {
+func TestResumeLosesNothingOverRepeatedDisconnects(t *testing.T) {
 	t.Parallel()
 	const total, cuts = 240, 8
 	categories := []string{"engine", "tool", "info"}
-	ways := []func(*link){(*link).cut, (*link).loseClient, (*link).silence}
+	faultKinds := []func(*proxyConn){(*proxyConn).cut, (*proxyConn).resetClient, (*proxyConn).blackhole}
 	// A browser that a connection went silent for sees it some time later.
-	giveUp := func(l *link) {
-		if !l.sound() {
-			reset(l.client)
+	resetIfDead := func(l *proxyConn) {
+		if !l.isHealthy() {
+			resetConn(l.client)
 		}
 	}
 	eachClient(t, func(t *testing.T, client string, s *statuswire) {
-		network := s.network(t)
-		f := follow(t, s, "ws://"+network.address(), client, tabID, "status.c1.*", "status.c1.engine")
+		proxy := s.startProxy(t)
+		f := startFollower(t, s, "ws://"+proxy.address(), client, tabID, "status.c1.*", "status.c1.engine")
 		p := newPublisher(t, s)
 		want := map[string]bool{} // by subscription and text
 		for i := range total {
@@ -387,38 +387,38 @@ func TestAnUnmodifiedClientLosesNothingOverManyCuts(t *testing.T) {
 			}
 			switch i % (total / cuts) {
 			case 0:
-				network.each(giveUp)
+				proxy.each(resetIfDead)
 			case total / cuts / 2:
 				if rand.IntN(2) == 0 { // with the browser behind, or not
-					f.statuses(text)
+					f.waitForStatus(text)
 				}
-				network.each(ways[rand.IntN(len(ways))])
+				proxy.each(faultKinds[rand.IntN(len(faultKinds))])
 			}
 		}
-		network.each(giveUp)
-		all := f.until("everything", func(all []heard) bool {
-			return len(missing(all, want)) == 0
+		proxy.each(resetIfDead)
+		all := f.waitFor("everything", func(all []followerEvent) bool {
+			return len(missingStatuses(all, want)) == 0
 		})
 		// Order: of one subject a subscription goes back only when it begins anew. That
 		// a connection was cut before its SUBs were known to have taken effect does not
 		// mean that they had not.
-		connects := count(all, func(h heard) bool { return h.Event == "connect" })
-		if back := goneBack(all); back > connects {
-			t.Errorf("a subscription went back %d times in %d connections: %+v", back, connects, all)
+		connects := countEvents(all, func(h followerEvent) bool { return h.Event == "connect" })
+		if rewinds := maxRewinds(all); rewinds > connects {
+			t.Errorf("a subscription went back %d times in %d connections: %+v", rewinds, connects, all)
 		}
-		statuses := count(all, func(h heard) bool { return h.Text != "" })
+		statuses := countEvents(all, func(h followerEvent) bool { return h.Text != "" })
 		t.Logf("%d more connections: %d statuses for two subscriptions came as %d messages", connects, len(want), statuses)
 	})
 }
 
 // missing are those of the wanted that did not come.
-func missing(all []heard, want map[string]bool) (list []string) {
-	had := map[string]bool{}
+func missingStatuses(all []followerEvent, want map[string]bool) (list []string) {
+	received := map[string]bool{}
 	for _, h := range all {
-		had[h.On+" "+h.Text] = true
+		received[h.On+" "+h.Text] = true
 	}
 	for one := range want {
-		if !had[one] {
+		if !received[one] {
 			list = append(list, one)
 		}
 	}
@@ -427,19 +427,19 @@ func missing(all []heard, want map[string]bool) (list []string) {
 
 // goneBack is how often, at most, a sequence was below the one before it, of the
 // same subscription and subject.
-func goneBack(all []heard) (most int) {
+func maxRewinds(all []followerEvent) (maxCount int) {
 	newest, times := map[string]uint64{}, map[string]int{}
 	for _, h := range all {
 		key := h.On + " " + h.Subject
 		if h.Sequence < newest[key] {
 			times[key]++
-			most = max(most, times[key])
+			maxCount = max(maxCount, times[key])
 		}
 		newest[key] = h.Sequence
 	}
-	return most
+	return maxCount
 }
 
-func reconnects(all []heard) int {
-	return count(all, func(h heard) bool { return h.Event == "reconnect" })
+func countReconnects(all []followerEvent) int {
+	return countEvents(all, func(h followerEvent) bool { return h.Event == "reconnect" })
 }

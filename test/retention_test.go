@@ -16,9 +16,9 @@ import (
 )
 
 // stored is the number of statuses in the stream, as an operator sees it.
-func (s *statuswire) stored(t *testing.T) uint64 {
+func (s *statuswire) storedCount(t *testing.T) uint64 {
 	t.Helper()
-	js, err := jetstream.New(connectAs(t, s, "operator"), patientJetStream)
+	js, err := jetstream.New(connectAs(t, s, "operator"), longJetStreamTimeout)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -29,12 +29,12 @@ func (s *statuswire) stored(t *testing.T) uint64 {
 	return stream.CachedInfo().State.Msgs
 }
 
-func TestALowerRetentionDropsStatusesOnlyWhenToldTo(t *testing.T) {
+func TestLowerRetentionRequiresAllowShrink(t *testing.T) {
 	t.Parallel()
 	dir := t.TempDir()
 	s := startStatuswireIn(t, dir)
 	s.run(t, "conversation", "create", "c1", "--owner", "alice")
-	js, err := jetstream.New(connectAs(t, s, "service"), patientJetStream)
+	js, err := jetstream.New(connectAs(t, s, "service"), longJetStreamTimeout)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -48,7 +48,7 @@ func TestALowerRetentionDropsStatusesOnlyWhenToldTo(t *testing.T) {
 	if err := s.Stop(); err != nil {
 		t.Fatal(err)
 	}
-	keep := func(perSubject int) string {
+	retentionConfig := func(perSubject int) string {
 		conf := filepath.Join(t.TempDir(), "statuswire.conf")
 		if err := os.WriteFile(conf, fmt.Appendf(nil, "retention { max_per_subject: %d }\n", perSubject), 0o600); err != nil {
 			t.Fatal(err)
@@ -56,17 +56,17 @@ func TestALowerRetentionDropsStatusesOnlyWhenToldTo(t *testing.T) {
 		return conf
 	}
 
-	s = startStatuswireIn(t, dir, "--config", keep(30))
-	if n := s.stored(t); n != 60 {
+	s = startStatuswireIn(t, dir, "--config", retentionConfig(30))
+	if n := s.storedCount(t); n != 60 {
 		t.Errorf("with room for exactly what is stored, %d of 60 are left", n)
 	}
 	if err := s.Stop(); err != nil {
 		t.Fatal(err)
 	}
 
-	refused := launch(t, dir, "--config", keep(29))
+	refused := launch(t, dir, "--config", retentionConfig(29))
 	select {
-	case <-refused.ended:
+	case <-refused.exited:
 	case <-time.After(testkit.WaitLimit):
 		refused.Kill()
 		t.Fatal("it started")
@@ -80,8 +80,8 @@ func TestALowerRetentionDropsStatusesOnlyWhenToldTo(t *testing.T) {
 		t.Errorf("it does not say %q:\n%s", want, refused.Log())
 	}
 
-	s = startStatuswireIn(t, dir, "--config", keep(29), "--allow-shrink")
-	if n := s.stored(t); n != 58 {
+	s = startStatuswireIn(t, dir, "--config", retentionConfig(29), "--allow-shrink")
+	if n := s.storedCount(t); n != 58 {
 		t.Errorf("%d statuses are left, want 58", n)
 	}
 	if !strings.Contains(s.Log(), "statuses=2 left=58") {
@@ -90,8 +90,8 @@ func TestALowerRetentionDropsStatusesOnlyWhenToldTo(t *testing.T) {
 	if err := s.Stop(); err != nil {
 		t.Fatal(err)
 	}
-	s = startStatuswireIn(t, dir, "--config", keep(29)) // it is the stream's limit now
-	if n := s.stored(t); n != 58 {
+	s = startStatuswireIn(t, dir, "--config", retentionConfig(29)) // it is the stream's limit now
+	if n := s.storedCount(t); n != 58 {
 		t.Errorf("%d statuses are left, want 58", n)
 	}
 }

@@ -36,38 +36,38 @@ func signedToken(t *testing.T, s *statuswire, claims jwt.MapClaims) string {
 }
 
 // comer is a browser that is told why it is closed.
-type comer struct{ *browser }
+type subscribedClient struct{ *rawClient }
 
 // come connects and subscribes.
-func come(t *testing.T, s *statuswire, token string) comer {
+func connectAndSubscribe(t *testing.T, s *statuswire, token string) subscribedClient {
 	t.Helper()
-	c := comer{openBrowser(t, s)}
+	c := subscribedClient{openRawClient(t, s)}
 	c.logIn(t, token, nil)
 	c.send(t, "SUB status.taken.* 1\r\n")
-	c.isThere(t, "who comes")
+	c.wantConnected(t, "who comes")
 	return c
 }
 
-func (c comer) isGone(t *testing.T, who, want string) {
+func (c subscribedClient) wantClosed(t *testing.T, label, want string) {
 	t.Helper()
 	if line := c.line(t); !strings.HasPrefix(line, "-ERR 'Authorization Violation: "+want+" [") {
-		t.Errorf("%s was told %q, want %q", who, line, want)
+		t.Errorf("%s was told %q, want %q", label, line, want)
 	}
 	if rest, err := io.ReadAll(c.lines); len(rest) > 0 || err == nil {
-		t.Errorf("%s: then came %q, %v", who, rest, err)
+		t.Errorf("%s: then came %q, %v", label, rest, err)
 	}
 }
 
-func (c comer) isThere(t *testing.T, who string) {
+func (c subscribedClient) wantConnected(t *testing.T, label string) {
 	t.Helper()
 	c.send(t, "PING\r\n")
 	if line := c.line(t); line != "PONG" {
-		t.Errorf("%s: %q", who, line)
+		t.Errorf("%s: %q", label, line)
 	}
 }
 
 // request asks for an answer, as clients do.
-func (c comer) request(t *testing.T, subject, body string) string {
+func (c subscribedClient) request(t *testing.T, subject, body string) string {
 	t.Helper()
 	c.send(t, fmt.Sprintf("SUB _INBOX.r 2\r\nPUB %s _INBOX.r %d\r\n%s\r\nUNSUB 2\r\n", subject, len(body), body))
 	if line := c.line(t); !strings.HasPrefix(line, "MSG ") && !strings.HasPrefix(line, "HMSG ") {
@@ -77,7 +77,7 @@ func (c comer) request(t *testing.T, subject, body string) string {
 }
 
 // isRefused is the answer to a login.
-func isRefused(t *testing.T, s *statuswire, token, want string) {
+func wantLoginRejected(t *testing.T, s *statuswire, token, want string) {
 	t.Helper()
 	nc, err := nats.Connect(s.WS, nats.Token(token), nats.NoReconnect(), nats.Timeout(testkit.WaitLimit))
 	if err == nil {
@@ -88,80 +88,80 @@ func isRefused(t *testing.T, s *statuswire, token, want string) {
 	}
 }
 
-func TestABlockedUserIsOutUntilUnblocked(t *testing.T) {
+func TestBlockedUserIsRejectedUntilUnblocked(t *testing.T) {
 	t.Parallel()
 	s := startStatuswire(t)
 	s.run(t, "conversation", "create", "taken", "--owner", "alice", "--member", "bob")
 	alice, bob := s.run(t, "token", "--user", "alice"), s.run(t, "token", "--user", "bob")
-	first, second, other := come(t, s, alice), come(t, s, signedToken(t, s, jwt.MapClaims{"sub": "alice"})), come(t, s, bob)
+	first, second, other := connectAndSubscribe(t, s, alice), connectAndSubscribe(t, s, signedToken(t, s, jwt.MapClaims{"sub": "alice"})), connectAndSubscribe(t, s, bob)
 
-	wantIn(t, "block", s.run(t, "user", "block", "alice", "--reason", "the invoice isn't paid"), "blocked alice")
-	const said = "user blocked: contact the operator of this service (the invoice isn`t paid)"
-	first.isGone(t, "alice", said)
-	second.isGone(t, "alice's other connection", said)
-	isRefused(t, s, alice, said)
-	isRefused(t, s, signedToken(t, s, jwt.MapClaims{"sub": "alice", "jti": "fresh"}), said)
-	other.isThere(t, "bob")
-	refusedHTTP(t, s, "taken/history", alice, 401, 20201)
-	wantIn(t, "why", s.run(t, "why", "--user", "alice", "--subject", "status.taken.engine"), `"alice" is blocked`, "refused: Authorization Violation: user blocked")
+	wantContains(t, "block", s.run(t, "user", "block", "alice", "--reason", "the invoice isn't paid"), "blocked alice")
+	const message = "user blocked: contact the operator of this service (the invoice isn`t paid)"
+	first.wantClosed(t, "alice", message)
+	second.wantClosed(t, "alice's other connection", message)
+	wantLoginRejected(t, s, alice, message)
+	wantLoginRejected(t, s, signedToken(t, s, jwt.MapClaims{"sub": "alice", "jti": "fresh"}), message)
+	other.wantConnected(t, "bob")
+	wantHTTPError(t, s, "taken/history", alice, 401, 20201)
+	wantContains(t, "why", s.run(t, "why", "--user", "alice", "--subject", "status.taken.engine"), `"alice" is blocked`, "refused: Authorization Violation: user blocked")
 	if list := s.run(t, "user", "list", "--json"); !strings.Contains(list, `"user":"alice"`) || !strings.Contains(list, `"by":"operator"`) || strings.Contains(list, "bob") {
 		t.Errorf("listed: %s", list)
 	}
 
 	s.Stop() // and after a restart
 	again := startStatuswireIn(t, s.DataDir)
-	isRefused(t, again, alice, said)
-	wantIn(t, "unblock", again.run(t, "user", "unblock", "alice"), "unblocked alice")
-	wantIn(t, "unblock again", again.run(t, "user", "unblock", "alice"), "alice was not blocked")
-	come(t, again, alice).isThere(t, "alice")
+	wantLoginRejected(t, again, alice, message)
+	wantContains(t, "unblock", again.run(t, "user", "unblock", "alice"), "unblocked alice")
+	wantContains(t, "unblock again", again.run(t, "user", "unblock", "alice"), "alice was not blocked")
+	connectAndSubscribe(t, again, alice).wantConnected(t, "alice")
 	for _, kind := range []string{"user_blocked", "user_unblocked"} {
-		soonAudited(t, again, kind, "alice")
+		waitForAudit(t, again, kind, "alice")
 	}
 }
 
 // soonAudited waits for a record of what was done.
-func soonAudited(t *testing.T, s *statuswire, kind, user string) {
+func waitForAudit(t *testing.T, s *statuswire, kind, user string) {
 	t.Helper()
 	testkit.Eventually(t, "the audit has "+kind, func() bool {
-		return slices.ContainsFunc(auditOf(t, s), func(r auditRecord) bool {
+		return slices.ContainsFunc(readAudit(t, s), func(r auditRecord) bool {
 			return r.Kind == kind && r.User == user && r.Actor == "operator"
 		})
 	})
 }
 
-func TestRevokedTokensAreOutAndOthersStay(t *testing.T) {
+func TestRevocationAffectsOnlySelectedTokens(t *testing.T) {
 	t.Parallel()
 	s := startStatuswire(t)
 	s.run(t, "conversation", "create", "taken", "--owner", "alice", "--member", "bob")
 	hourAgo := time.Now().Add(-time.Hour).Unix()
 	stolen := signedToken(t, s, jwt.MapClaims{"sub": "alice", "jti": "stolen", "iat": hourAgo})
 	old := signedToken(t, s, jwt.MapClaims{"sub": "alice", "jti": "old", "iat": hourAgo})
-	timeless := signedToken(t, s, jwt.MapClaims{"sub": "alice"})
+	withoutIAT := signedToken(t, s, jwt.MapClaims{"sub": "alice"})
 	bobs := signedToken(t, s, jwt.MapClaims{"sub": "bob", "iat": hourAgo})
-	thief, tab, clock, bob := come(t, s, stolen), come(t, s, old), come(t, s, timeless), come(t, s, bobs)
+	thief, tab, noIATClient, bob := connectAndSubscribe(t, s, stolen), connectAndSubscribe(t, s, old), connectAndSubscribe(t, s, withoutIAT), connectAndSubscribe(t, s, bobs)
 
-	const said = "token revoked: get a fresh one"
-	wantIn(t, "revoke", s.run(t, "token", "revoke", "--jti", "stolen"), "revoked the token stolen")
-	thief.isGone(t, "who has the stolen token", said)
-	isRefused(t, s, stolen, said)
-	for who, c := range map[string]comer{"alice": tab, "alice without a time": clock, "bob": bob} {
-		c.isThere(t, who)
+	const message = "token revoked: get a fresh one"
+	wantContains(t, "revoke", s.run(t, "token", "revoke", "--jti", "stolen"), "revoked the token stolen")
+	thief.wantClosed(t, "who has the stolen token", message)
+	wantLoginRejected(t, s, stolen, message)
+	for label, c := range map[string]subscribedClient{"alice": tab, "alice without a time": noIATClient, "bob": bob} {
+		c.wantConnected(t, label)
 	}
 
 	s.run(t, "token", "revoke", "--user", "alice", "--before", time.Now().Add(-30*time.Minute).UTC().Format(time.RFC3339))
-	tab.isGone(t, "alice", said)
-	clock.isGone(t, "alice without a time", said)
-	bob.isThere(t, "bob")
-	isRefused(t, s, old, said)
-	isRefused(t, s, timeless, said)
+	tab.wantClosed(t, "alice", message)
+	noIATClient.wantClosed(t, "alice without a time", message)
+	bob.wantConnected(t, "bob")
+	wantLoginRejected(t, s, old, message)
+	wantLoginRejected(t, s, withoutIAT, message)
 	// A fresh token of hers passes, in a new connection and in one that is there.
-	fresh := come(t, s, signedToken(t, s, jwt.MapClaims{"sub": "alice", "jti": "new", "iat": time.Now().Unix()}))
+	fresh := connectAndSubscribe(t, s, signedToken(t, s, jwt.MapClaims{"sub": "alice", "jti": "new", "iat": time.Now().Unix()}))
 	for token, want := range map[string]string{old: `"description":"token revoked`, signedToken(t, s, jwt.MapClaims{"sub": "alice", "iat": time.Now().Unix()}): `"expires"`} {
-		if answer := fresh.request(t, "gateway.token", token); !strings.Contains(answer, want) {
-			t.Errorf("a fresh token: %s; want %s", answer, want)
+		if reply := fresh.request(t, "gateway.token", token); !strings.Contains(reply, want) {
+			t.Errorf("a fresh token: %s; want %s", reply, want)
 		}
 	}
-	fresh.isThere(t, "alice")
+	fresh.wantConnected(t, "alice")
 
 	var list []struct {
 		User  string    `json:"user"`
@@ -181,16 +181,16 @@ func TestRevokedTokensAreOutAndOthersStay(t *testing.T) {
 	if len(list) != 2 || list[0].JTI != "stolen" || list[1].User != "alice" || time.Until(list[0].Until) < 364*24*time.Hour {
 		t.Errorf("listed %+v", list)
 	}
-	wantIn(t, "restore", s.run(t, "token", "restore", "--jti", "stolen"), "restored")
-	wantIn(t, "restore again", s.run(t, "token", "restore", "--jti", "stolen"), "no matching revocation")
+	wantContains(t, "restore", s.run(t, "token", "restore", "--jti", "stolen"), "restored")
+	wantContains(t, "restore again", s.run(t, "token", "restore", "--jti", "stolen"), "no matching revocation")
 	s.run(t, "token", "restore", "--user", "alice")
-	come(t, s, stolen).isThere(t, "alice")
-	soonAudited(t, s, "token_revoked", "alice")
+	connectAndSubscribe(t, s, stolen).wantConnected(t, "alice")
+	waitForAudit(t, s, "token_revoked", "alice")
 }
 
 // TestNobodyWhoIsTakenBackComesThroughALoginUnderWay: users log in all the time while
 // they are blocked.
-func TestNobodyWhoIsTakenBackComesThroughALoginUnderWay(t *testing.T) {
+func TestBlockAppliesToInFlightLogins(t *testing.T) {
 	t.Parallel()
 	s := startStatuswire(t)
 	s.run(t, "conversation", "create", "taken", "--owner", "alice")

@@ -11,7 +11,7 @@ import (
 )
 
 // Recovering so many runs takes long enough for plain statuses to fill the category first.
-func TestADeltaSurvivesAFloodDuringFailover(t *testing.T) {
+func TestDeltaSurvivesFloodDuringFailover(t *testing.T) {
 	c := startCluster(t, 3)
 	leader := c.leader(t, "STATUS")
 	var conversations []httpPublisher

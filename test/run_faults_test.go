@@ -89,7 +89,7 @@ func (p httpPublisher) wantRunText(t *testing.T, run, want string) {
 	}
 }
 
-func TestRunTextSurvivesAKill(t *testing.T) {
+func TestRunTextSurvivesKill(t *testing.T) {
 	t.Parallel()
 	s := startStatuswire(t)
 	p := newHTTPPublisher(t, s, "c1")
@@ -146,7 +146,7 @@ func TestRunTextSurvivesAKill(t *testing.T) {
 
 		p.s.run(t, "key", "create", "tools", "--role", "service", "--category", "tool")
 		for key, subject := range map[string]string{"agent": "status.c2._run", "tools": "status.c1._run"} {
-			if nc, _ := connectNamed(t, p.s, key); lets(t, nc, "pub "+subject) {
+			if nc, _ := connectNamed(t, p.s, key); isAllowed(t, nc, "pub "+subject) {
 				t.Errorf("%s may publish to %s", key, subject)
 			}
 		}
@@ -183,7 +183,7 @@ func runEvents(t *testing.T, n *clusterNode) map[string][]string {
 
 // contest sends conflicting requests at once, one through each node. It returns a function that
 // waits for them, then reads the winning value, and checks that only its request succeeded.
-func contest(t *testing.T, nodes []httpPublisher, path, body string, values ...string) (judge func(read func() string)) {
+func raceRequests(t *testing.T, nodes []httpPublisher, path, body string, values ...string) (check func(read func() string)) {
 	codes := make([]int, len(values))
 	var requests sync.WaitGroup
 	for i, value := range values {
@@ -203,12 +203,12 @@ func contest(t *testing.T, nodes []httpPublisher, path, body string, values ...s
 	}
 }
 
-func TestRunsSurviveTheLossOfTheLeader(t *testing.T) {
+func TestRunsSurviveLeaderLoss(t *testing.T) {
 	t.Parallel()
 	c := startCluster(t, 3)
 	edge := c.joinEdge(t, "edge")
 	p := newHTTPPublisher(t, c.Nodes[0].statuswire, "c1")
-	if err := edge.ready(); err != nil {
+	if err := edge.waitReady(); err != nil {
 		t.Fatal(err)
 	}
 	token := edge.run(t, "token", "--user", "alice")
@@ -264,9 +264,9 @@ func TestRunsSurviveTheLossOfTheLeader(t *testing.T) {
 	p.mustRun(t, "PUT", "alive", timeout)
 	p.mustRun(t, "PUT", "silent", timeout)
 
-	judgeEnd := contest(t, services, "end/end", `{"state":%q}`, "completed", "failed", "cancelled")
+	checkEnd := raceRequests(t, services, "end/end", `{"state":%q}`, "completed", "failed", "cancelled")
 	leader.Kill()
-	judgeAnswer := contest(t, users, "question/questions/q/answer", `{"value":%q}`, "a", "b", "c")
+	checkAnswer := raceRequests(t, users, "question/questions/q/answer", `{"value":%q}`, "a", "b", "c")
 	testkit.Eventually(t, "the silent run times out", func() bool { return p.mustRun(t, "GET", "silent?wait=5s", "").State == status.RunTimedOut })
 	if got := p.mustRun(t, "GET", "alive?wait=1s", ""); got.State != status.RunRunning {
 		t.Errorf("the run with heartbeats is %s", got.State)
@@ -276,11 +276,11 @@ func TestRunsSurviveTheLossOfTheLeader(t *testing.T) {
 	workers.Wait()
 
 	var ended status.Run
-	judgeEnd(func() string {
+	checkEnd(func() string {
 		ended = p.mustRun(t, "GET", "end", "")
 		return string(ended.State)
 	})
-	judgeAnswer(func() string {
+	checkAnswer(func() string {
 		answered := users[0].mustRun(t, "GET", "question", "").Questions["q"].Answer
 		if answered == nil {
 			t.Fatal("no answer won")

@@ -43,7 +43,7 @@ func startWithSettings(t *testing.T, settings string) *statuswire {
 	return startStatuswire(t, "--config", file)
 }
 
-func TestARestoreEndsOpenRunsAsFailed(t *testing.T) {
+func TestRestoreFailsOpenRuns(t *testing.T) {
 	t.Parallel()
 	s := startStatuswire(t)
 	p, file := newHTTPPublisher(t, s, "c1"), filepath.Join(t.TempDir(), "backup")
@@ -72,7 +72,7 @@ func TestARestoreEndsOpenRunsAsFailed(t *testing.T) {
 	p.wantRunText(t, "r", "Do it.")
 }
 
-func TestAReusedIDIsNotARetry(t *testing.T) {
+func TestReusedIDWithDifferentContentConflicts(t *testing.T) {
 	t.Parallel()
 	s := startStatuswire(t)
 	p := newHTTPPublisher(t, s, "c1")
@@ -113,7 +113,7 @@ func TestAReusedIDIsNotARetry(t *testing.T) {
 	p.wantRunText(t, "r", "éx"+text+text)
 }
 
-func TestACancelEndsAWaitingRunWithoutAWorker(t *testing.T) {
+func TestCancelEndsWaitingRunWithoutWorker(t *testing.T) {
 	t.Parallel()
 	p := newHTTPPublisher(t, startStatuswire(t), "c1")
 	alice := p.asUser(t, "alice")
@@ -130,7 +130,7 @@ func TestACancelEndsAWaitingRunWithoutAWorker(t *testing.T) {
 	testkit.Eventually(t, "the run ends", func() bool { return p.mustRun(t, "GET", id+"?wait=10s&rev=3", "").State.Ended() })
 }
 
-func TestARunCanBeFollowedAfterRetentionDroppedItsEvents(t *testing.T) {
+func TestRunCanBeFollowedAfterRetentionDropsEvents(t *testing.T) {
 	t.Parallel()
 	s := startWithSettings(t, `retention { max_bytes: 1MB }`)
 	p, other := newHTTPPublisher(t, s, "c1"), newHTTPPublisher(t, s, "c2")
@@ -154,7 +154,7 @@ func TestARunCanBeFollowedAfterRetentionDroppedItsEvents(t *testing.T) {
 	}
 }
 
-func TestOneConversationCannotFillTheRunStorage(t *testing.T) {
+func TestOneConversationCannotFillRunStorage(t *testing.T) {
 	t.Parallel()
 	s := startWithSettings(t, `runs { storage: 2MB }`)
 	small, large := newHTTPPublisher(t, s, "c1"), newHTTPPublisher(t, s, "c2")
@@ -179,7 +179,7 @@ func TestOneConversationCannotFillTheRunStorage(t *testing.T) {
 	large.wantPostCode(t, 200, deltaOf("next", "x"))
 }
 
-func TestAKeyUsesOnlyThePartsOfItsCategories(t *testing.T) {
+func TestKeyAccessesOnlyRunPartsInItsCategories(t *testing.T) {
 	t.Parallel()
 	s := startStatuswire(t)
 	p := newHTTPPublisher(t, s, "c1")

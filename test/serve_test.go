@@ -18,7 +18,7 @@ import (
 	"github.com/statuswire/statuswire/internal/testutil/testkit"
 )
 
-func TestServeEndsCleanlyOnASignal(t *testing.T) {
+func TestServeExitsCleanlyOnSignal(t *testing.T) {
 	t.Parallel()
 	for _, signal := range []syscall.Signal{syscall.SIGTERM, syscall.SIGINT} {
 		s := startStatuswire(t)
@@ -26,7 +26,7 @@ func TestServeEndsCleanlyOnASignal(t *testing.T) {
 			t.Fatal(err)
 		}
 		select {
-		case <-s.ended:
+		case <-s.exited:
 		case <-time.After(testkit.WaitLimit):
 			t.Fatalf("%v: it goes on", signal)
 		}
@@ -39,7 +39,7 @@ func TestServeEndsCleanlyOnASignal(t *testing.T) {
 	}
 }
 
-func TestASecondSignalEndsServeAtOnce(t *testing.T) {
+func TestSecondSignalExitsImmediately(t *testing.T) {
 	t.Parallel()
 	conf := filepath.Join(t.TempDir(), "slow.conf")
 	if err := os.WriteFile(conf, []byte("shutdown { drain: \"5m\", close_spread: \"5m\" }\nlimits { connect_timeout: \"5m\" }\n"), 0o600); err != nil {
@@ -47,7 +47,7 @@ func TestASecondSignalEndsServeAtOnce(t *testing.T) {
 	}
 	s := startStatuswire(t, "--config", conf)
 	for range 20 { // their closes are spread over the five minutes
-		openBrowser(t, s)
+		openRawClient(t, s)
 	}
 	if err := s.cmd.Process.Signal(syscall.SIGTERM); err != nil {
 		t.Fatal(err)
@@ -60,7 +60,7 @@ func TestASecondSignalEndsServeAtOnce(t *testing.T) {
 		time.Sleep(10 * time.Millisecond)
 	}
 	select {
-	case <-s.ended:
+	case <-s.exited:
 		t.Fatal("it did not wait for its browsers")
 	case <-time.After(100 * time.Millisecond):
 	}
@@ -68,16 +68,16 @@ func TestASecondSignalEndsServeAtOnce(t *testing.T) {
 		t.Fatal(err)
 	}
 	select {
-	case <-s.ended:
+	case <-s.exited:
 	case <-time.After(testkit.WaitLimit):
 		t.Fatal("the second signal does nothing")
 	}
 }
 
-var moduleIn = regexp.MustCompile(`(?m)^  import (.*\n)(  .*\n)+`)
+var demoSnippetPattern = regexp.MustCompile(`(?m)^  import (.*\n)(  .*\n)+`)
 
 // TestTheDemosSnippetRuns does what `serve --demo` tells its reader to do.
-func TestTheDemosSnippetRuns(t *testing.T) {
+func TestDemoSnippetRuns(t *testing.T) {
 	t.Parallel()
 	s := startStatuswire(t, "--demo")
 	var snippet string // printed when all is ready, which /readyz says before
@@ -85,7 +85,7 @@ func TestTheDemosSnippetRuns(t *testing.T) {
 		if time.Now().After(deadline) {
 			t.Fatalf("no snippet in\n%s", s.Log())
 		}
-		snippet = moduleIn.FindString(s.Log())
+		snippet = demoSnippetPattern.FindString(s.Log())
 	}
 	dir, err := os.MkdirTemp("node", "snippet-") // where nats-core is installed
 	if err != nil {

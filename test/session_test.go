@@ -55,11 +55,11 @@ func TestSessionsAreListedAndKicked(t *testing.T) {
 		t.Fatalf("at first it prints %q", out)
 	}
 	token, bobsToken := s.run(t, "token", "--user", "alice"), s.run(t, "token", "--user", "bob")
-	tab, bob := openBrowser(t, s), openBrowser(t, s)
+	tab, bob := openRawClient(t, s), openRawClient(t, s)
 	tab.logIn(t, token, map[string]any{"name": "first tab", "lang": "nats.ws", "version": "1.30.0"})
 	bob.logIn(t, bobsToken, nil)
-	tab.ask(t, "SUB status.c1.* 1\r\nSUB _INBOX.x 2")
-	bob.ask(t, "SUB status.c1.engine 1")
+	tab.sendOp(t, "SUB status.c1.* 1\r\nSUB _INBOX.x 2")
+	bob.sendOp(t, "SUB status.c1.engine 1")
 
 	list := s.sessions(t)
 	if len(list) != 2 || list[0].User != "alice" || list[1].User != "bob" {
@@ -83,15 +83,15 @@ func TestSessionsAreListedAndKicked(t *testing.T) {
 	if out := s.run(t, "session", "kick", "--user", "alice", "--reason", "please log in again"); out != "closed the connections of alice (1)" {
 		t.Errorf("kick printed %q", out)
 	}
-	if why := tab.closed(t); why.Code != 1001 || why.Reason != "please log in again [kicked]" {
-		t.Errorf("closed with %+v", why)
+	if reason := tab.readCloseFrame(t); reason.Code != 1001 || reason.Reason != "please log in again [kicked]" {
+		t.Errorf("closed with %+v", reason)
 	}
-	if refused := bob.ask(t, "SUB status.c1.tool 2"); refused != "" {
+	if refused := bob.sendOp(t, "SUB status.c1.tool 2"); refused != "" {
 		t.Errorf("bob was refused: %s", refused)
 	}
-	again := openBrowser(t, s)
+	again := openRawClient(t, s)
 	again.logIn(t, token, nil)
-	if refused := again.ask(t, "SUB status.c1.* 1"); refused != "" {
+	if refused := again.sendOp(t, "SUB status.c1.* 1"); refused != "" {
 		t.Errorf("after the kick: %s", refused)
 	}
 	for _, want := range []string{
@@ -99,12 +99,12 @@ func TestSessionsAreListedAndKicked(t *testing.T) {
 		`"kind":"sessions_ended","count":1,"user":"alice","reason":"sessions ended: 1: please log in again","actor":"operator"`,
 		`"kind":"conversation_created","count":1,"user":"alice","conversation":"c1","reason":"conversation created, members: bob","actor":"operator"`,
 	} {
-		s.wantAct(t, want)
+		s.wantAdminAudit(t, want)
 	}
 }
 
 // closed reads to the close frame.
-func (b *browser) closed(t *testing.T) wsutil.ClosedError {
+func (b *rawClient) readCloseFrame(t *testing.T) wsutil.ClosedError {
 	t.Helper()
 	if err := b.conn.SetReadDeadline(time.Now().Add(testkit.WaitLimit)); err != nil {
 		t.Fatal(err)
@@ -122,7 +122,7 @@ func (b *browser) closed(t *testing.T) wsutil.ClosedError {
 }
 
 // wantAct waits for a record in the stream AUDIT_ADMIN that has the text.
-func (s *statuswire) wantAct(t *testing.T, text string) {
+func (s *statuswire) wantAdminAudit(t *testing.T, text string) {
 	t.Helper()
 	s.wantRecord(t, "AUDIT_ADMIN", text)
 }
@@ -135,11 +135,11 @@ func (s *statuswire) wantAudit(t *testing.T, text string) {
 
 func (s *statuswire) wantRecord(t *testing.T, stream, text string) {
 	t.Helper()
-	s.record(t, stream, text)
+	s.waitForRecord(t, stream, text)
 }
 
 // record waits for a record in the stream that has the text.
-func (s *statuswire) record(t *testing.T, stream, text string) string {
+func (s *statuswire) waitForRecord(t *testing.T, stream, text string) string {
 	t.Helper()
 	nc := connectAs(t, s, "operator")
 	var records []string
@@ -157,14 +157,14 @@ func (s *statuswire) record(t *testing.T, stream, text string) string {
 	return ""
 }
 
-func TestACategoryComesAndGoesWhileBrowsersListen(t *testing.T) {
+func TestCategoryChangesWithActiveSubscribers(t *testing.T) {
 	t.Parallel()
 	s := startStatuswire(t)
 	s.run(t, "conversation", "create", "c1", "--owner", "alice")
 	token := s.run(t, "token", "--user", "alice")
-	b := openBrowser(t, s)
+	b := openRawClient(t, s)
 	b.logIn(t, token, nil)
-	b.ask(t, "SUB status.c1.* 1\r\nSUB _INBOX.j 2")
+	b.sendOp(t, "SUB status.c1.* 1\r\nSUB _INBOX.j 2")
 	join := func() string {
 		b.send(t, "PUB edge.c1.join _INBOX.j 0\r\n\r\n")
 		for {
@@ -176,19 +176,19 @@ func TestACategoryComesAndGoesWhileBrowsersListen(t *testing.T) {
 	if out := s.run(t, "conversation", "category", "add", "c1", "--category", "deploy"); out != "changed c1: categories engine, tool, workflow, progress, error, info, deploy" {
 		t.Errorf("add printed %q", out)
 	}
-	if answer := join(); !strings.Contains(answer, `"deploy"`) {
-		t.Errorf("the next join has %s", answer)
+	if reply := join(); !strings.Contains(reply, `"deploy"`) {
+		t.Errorf("the next join has %s", reply)
 	}
 	if table := s.run(t, "conversation", "show", "c1"); !strings.Contains(table, "deploy 1") {
 		t.Errorf("shown:\n%s", table)
 	}
-	kept := conversations(t, s.command(t, "", "conversation", "show", "c1", "--json"))
+	kept := parseConversations(t, s.command(t, "", "conversation", "show", "c1", "--json"))
 	if again := s.command(t, s.run(t, "conversation", "show", "c1", "--json"), "conversation", "import", "-"); again.out != "created 0, updated 0, unchanged 1, failed 0\n" || len(kept) != 1 {
 		t.Errorf("what show prints, import read as %+v", again)
 	}
 	s.run(t, "conversation", "category", "retire", "c1", "--category", "deploy")
-	if answer := join(); strings.Contains(answer, `"deploy"`) {
-		t.Errorf("after it was retired a join has %s", answer)
+	if reply := join(); strings.Contains(reply, `"deploy"`) {
+		t.Errorf("after it was retired a join has %s", reply)
 	}
 	if got := s.command(t, "", "conversation", "category", "retire", "c1", "--category", "engine"); got.code != 1 || !strings.Contains(got.err, "cannot be retired") {
 		t.Errorf("retiring a default category: %+v", got)

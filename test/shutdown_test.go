@@ -19,12 +19,12 @@ import (
 )
 
 // acked is what publishers were promised: the text by its sequence.
-type acked struct {
+type ackedStatuses struct {
 	mu    sync.Mutex
 	texts map[uint64]string
 }
 
-func (a *acked) add(seq uint64, text string) int {
+func (a *ackedStatuses) add(seq uint64, text string) int {
 	a.mu.Lock()
 	defer a.mu.Unlock()
 	a.texts[seq] = text
@@ -33,11 +33,11 @@ func (a *acked) add(seq uint64, text string) int {
 
 // publishUntil publishes up to total statuses, many at a time, until the server is
 // gone, and returns what was acknowledged. enough is called once when 1,000 are.
-func publishUntil(t *testing.T, s *statuswire, total int, enough func()) *acked {
+func publishUntil(t *testing.T, s *statuswire, total int, onThousandAcks func()) *ackedStatuses {
 	t.Helper()
-	a := &acked{texts: map[uint64]string{}}
-	gone := make(chan struct{})
-	nc := connectAs(t, s, "service", nats.NoReconnect(), nats.ClosedHandler(func(*nats.Conn) { close(gone) }))
+	a := &ackedStatuses{texts: map[uint64]string{}}
+	connClosed := make(chan struct{})
+	nc := connectAs(t, s, "service", nats.NoReconnect(), nats.ClosedHandler(func(*nats.Conn) { close(connClosed) }))
 	js, err := jetstream.New(nc, jetstream.WithPublishAsyncMaxPending(64), jetstream.WithDefaultTimeout(testkit.WaitLimit))
 	if err != nil {
 		t.Fatal(err)
@@ -60,10 +60,10 @@ func publishUntil(t *testing.T, s *statuswire, total int, enough func()) *acked 
 			select {
 			case ack := <-future.Ok():
 				if a.add(ack.Sequence, text) == 1000 {
-					once.Do(enough)
+					once.Do(onThousandAcks)
 				}
 			case <-future.Err():
-			case <-gone:
+			case <-connClosed:
 			}
 		})
 	}
@@ -72,11 +72,11 @@ func publishUntil(t *testing.T, s *statuswire, total int, enough func()) *acked 
 }
 
 // checkStored holds that each acknowledged status is in the stream, as it was.
-func checkStored(t *testing.T, s *statuswire, a *acked) {
+func checkStored(t *testing.T, s *statuswire, a *ackedStatuses) {
 	t.Helper()
 	ctx, cancel := context.WithTimeout(t.Context(), 2*time.Minute)
 	defer cancel()
-	js, err := jetstream.New(connectAs(t, s, "operator"), patientJetStream)
+	js, err := jetstream.New(connectAs(t, s, "operator"), longJetStreamTimeout)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -97,7 +97,7 @@ func checkStored(t *testing.T, s *statuswire, a *acked) {
 }
 
 // closeCode reads to the end and returns the code of the close frame, 0 without one.
-func (b *browser) closeCode() int {
+func (b *rawClient) closeCode() int {
 	if err := b.conn.SetReadDeadline(time.Now().Add(testkit.WaitLimit)); err != nil {
 		return 0
 	}
@@ -113,29 +113,29 @@ func (b *browser) closeCode() int {
 	}
 }
 
-func TestAKilledServerHasEveryAcknowledgedStatus(t *testing.T) {
+func TestKillLosesNoAcknowledgedStatus(t *testing.T) {
 	t.Parallel()
 	dir := t.TempDir()
 	s := startStatuswireIn(t, dir)
 	s.run(t, "conversation", "create", "c1", "--owner", "alice")
-	const most = 60_000 // what the stream keeps; it is killed long before
-	a := publishUntil(t, s, most, s.Kill)
-	if n := len(a.texts); n < 1000 || n >= most {
+	const maxStatuses = 60_000 // what the stream keeps; it is killed long before
+	a := publishUntil(t, s, maxStatuses, s.Kill)
+	if n := len(a.texts); n < 1000 || n >= maxStatuses {
 		t.Fatalf("%d acknowledged: the kill did not come in the middle", n)
 	}
 	checkStored(t, startStatuswireIn(t, dir), a)
 }
 
-func TestSIGTERMTellsBrowsersToComeBackAndKeepsWhatWasAcknowledged(t *testing.T) {
+func TestSIGTERMClosesClientsAndKeepsAcknowledgedStatuses(t *testing.T) {
 	t.Parallel()
 	dir := t.TempDir()
 	config := writeConfig(t, "retention { max_per_subject: 1000000 }")
 	s := startStatuswireIn(t, dir, "--config", config)
 	s.run(t, "conversation", "create", "c1", "--owner", "alice")
 	token := s.run(t, "token", "--user", "alice")
-	var browsers []*browser
+	var browsers []*rawClient
 	for range 5 {
-		b := openBrowser(t, s)
+		b := openRawClient(t, s)
 		b.logIn(t, token, nil)
 		b.send(t, "SUB status.c1.engine 1\r\nPING\r\n")
 		b.line(t) // the PONG
@@ -146,12 +146,12 @@ func TestSIGTERMTellsBrowsersToComeBackAndKeepsWhatWasAcknowledged(t *testing.T)
 		go func() { closed <- b.closeCode() }() // ends with the socket
 	}
 	stopped := make(chan error, 1)
-	const most = 1_000_000 // it is stopped long before
-	a := publishUntil(t, s, most, func() { go func() { stopped <- s.Stop() }() })
+	const maxStatuses = 1_000_000 // it is stopped long before
+	a := publishUntil(t, s, maxStatuses, func() { go func() { stopped <- s.Stop() }() })
 	if err := <-stopped; err != nil {
 		t.Fatalf("the shutdown was not clean: %v", err)
 	}
-	if n := len(a.texts); n < 1000 || n >= most {
+	if n := len(a.texts); n < 1000 || n >= maxStatuses {
 		t.Fatalf("%d acknowledged: the stop did not come in the middle", n)
 	}
 	for range browsers {

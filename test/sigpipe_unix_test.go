@@ -20,20 +20,20 @@ import (
 // TestServeOutlivesTheReadersOfItsOutput closes the far end of stdout, of stderr and
 // of both, has the server write to each, and stops it: it must write "stopping" on
 // the way.
-func TestServeOutlivesTheReadersOfItsOutput(t *testing.T) {
+func TestServeSurvivesClosedOutput(t *testing.T) {
 	t.Parallel()
 	for _, closed := range []string{"stdout", "stderr", "both"} {
 		t.Run(closed, func(t *testing.T) {
 			t.Parallel()
-			s := &statuswire{Bin: binary(t), DataDir: t.TempDir(), log: &logtest.Log{}, ended: make(chan struct{})}
+			s := &statuswire{Bin: binary(t), DataDir: t.TempDir(), log: &logtest.Log{}, exited: make(chan struct{})}
 			s.cmd = exec.Command(s.Bin, "serve", "--data", s.DataDir, "--http", "127.0.0.1:0", "--nats-listen", "127.0.0.1:0")
 			s.cmd.Dir = t.TempDir()
 			s.cmd.Stdout, s.cmd.Stderr = s.log, s.log
 			if closed != "stderr" {
-				s.cmd.Stdout = readerless(t)
+				s.cmd.Stdout = brokenPipe(t)
 			}
 			if closed != "stdout" {
-				s.cmd.Stderr = readerless(t)
+				s.cmd.Stderr = brokenPipe(t)
 			}
 			if err := s.cmd.Start(); err != nil {
 				t.Fatal(err)
@@ -41,9 +41,9 @@ func TestServeOutlivesTheReadersOfItsOutput(t *testing.T) {
 			t.Cleanup(func() { s.cmd.Process.Kill() })
 			go func() { // ends with the process
 				s.err = s.cmd.Wait()
-				close(s.ended)
+				close(s.exited)
 			}()
-			if err := s.ready(); err != nil { // it has printed where it listens by then, or does so soon
+			if err := s.waitReady(); err != nil { // it has printed where it listens by then, or does so soon
 				t.Fatal(err)
 			}
 			for i := range 3 { // a foreign origin is a line in the log
@@ -65,7 +65,7 @@ func TestServeOutlivesTheReadersOfItsOutput(t *testing.T) {
 				t.Fatal(err)
 			}
 			select {
-			case <-s.ended:
+			case <-s.exited:
 			case <-time.After(testkit.WaitLimit):
 				t.Fatal("it does not end")
 			}
@@ -83,7 +83,7 @@ func TestServeOutlivesTheReadersOfItsOutput(t *testing.T) {
 }
 
 // readerless is the end to write to of a pipe that nobody reads.
-func readerless(t *testing.T) *os.File {
+func brokenPipe(t *testing.T) *os.File {
 	t.Helper()
 	r, w, err := os.Pipe()
 	if err != nil {
@@ -95,10 +95,10 @@ func readerless(t *testing.T) *os.File {
 }
 
 // The other commands end by a closed pipe, as filters do: `session list | head`.
-func TestAFilterEndsWithItsReader(t *testing.T) {
+func TestCommandExitsOnSIGPIPE(t *testing.T) {
 	t.Parallel()
 	cmd := exec.Command(binary(t), "--version")
-	cmd.Stdout, cmd.Stderr = readerless(t), io.Discard
+	cmd.Stdout, cmd.Stderr = brokenPipe(t), io.Discard
 	err := cmd.Run()
 	if status, ok := cmd.ProcessState.Sys().(syscall.WaitStatus); !ok || !status.Signaled() || status.Signal() != syscall.SIGPIPE {
 		t.Errorf("it ended with %v, want SIGPIPE", err)

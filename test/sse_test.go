@@ -114,7 +114,7 @@ func (c *curl) expectEnd(errCode int, text string) {
 }
 
 // refusedHTTP asks for what is refused, and returns the answer.
-func refusedHTTP(t *testing.T, s *statuswire, path, token string, code, errCode int) *http.Response {
+func wantHTTPError(t *testing.T, s *statuswire, path, token string, code, errCode int) *http.Response {
 	t.Helper()
 	req, err := http.NewRequestWithContext(t.Context(), http.MethodGet, s.HTTP+"/v1/conversations/"+path, nil)
 	if err != nil {
@@ -156,7 +156,7 @@ func publishTexts(t *testing.T, s *statuswire, subject string, texts ...string) 
 	}
 }
 
-func TestCurlFollowsOverRestarts(t *testing.T) {
+func TestSSEResumesAcrossRestarts(t *testing.T) {
 	t.Parallel()
 	s := startStatuswire(t)
 	s.run(t, "conversation", "create", "c1", "--owner", "alice")
@@ -206,7 +206,7 @@ func epochOf(id string) string {
 	return epoch
 }
 
-func TestStreamsAreLimitedKickedListedAndAudited(t *testing.T) {
+func TestSSEStreamsAreLimitedKickedListedAndAudited(t *testing.T) {
 	t.Parallel()
 	s := startStatuswire(t, "--config", writeConfig(t, `
 limits {
@@ -232,8 +232,8 @@ limits {
 		l.expect(r)
 	}
 
-	refusedHTTP(t, s, "c1/events", "", 401, 20201)
-	refusedHTTP(t, s, "c1/events", "no.good.token", 401, 20201)
+	wantHTTPError(t, s, "c1/events", "", 401, 20201)
+	wantHTTPError(t, s, "c1/events", "no.good.token", 401, 20201)
 	set, err := keys.Load(s.DataDir)
 	if err != nil {
 		t.Fatal(err)
@@ -243,12 +243,12 @@ limits {
 		t.Fatal(err)
 	}
 	l.secrets = append(l.secrets, expired)
-	refusedHTTP(t, s, "c1/history", expired, 401, 20201)
-	refusedHTTP(t, s, "c1/events", "another.bad.token", 401, 20201) // the second: none was signed
-	if after := refusedHTTP(t, s, "c1/events", "a.third.one", 429, 20206).Header.Get("Retry-After"); after == "" {
+	wantHTTPError(t, s, "c1/history", expired, 401, 20201)
+	wantHTTPError(t, s, "c1/events", "another.bad.token", 401, 20201) // the second: none was signed
+	if after := wantHTTPError(t, s, "c1/events", "a.third.one", 429, 20206).Header.Get("Retry-After"); after == "" {
 		t.Error("no Retry-After")
 	}
-	refusedHTTP(t, s, "c2/events", alice, 404, 20102) // a good one passes all the same
+	wantHTTPError(t, s, "c2/events", alice, 404, 20102) // a good one passes all the same
 	expect("denied", "", "", "", 4)
 	expect("refused", "alice", "", "status.c2.*", 1)
 	expect("limited", "", "failed_logins", "", 1)
@@ -259,13 +259,13 @@ limits {
   connections_per_user: 2
 }`)
 
-	refusedHTTP(t, s, "c2/events", alice, 404, 20102)
-	refusedHTTP(t, s, "none/events", alice, 404, 20102)
-	refusedHTTP(t, s, "c2/history", alice, 404, 20102)
+	wantHTTPError(t, s, "c2/events", alice, 404, 20102)
+	wantHTTPError(t, s, "none/events", alice, 404, 20102)
+	wantHTTPError(t, s, "c2/history", alice, 404, 20102)
 	expect("refused", "alice", "", "status.c2.*", 1)
 	expect("refused", "alice", "", "status.none.*", 1)
 	expect("refused", "alice", "", "edge.c2.history", 1)
-	refusedHTTP(t, s, "c1/events", alice, 400, 20205) // six categories
+	wantHTTPError(t, s, "c1/events", alice, 400, 20205) // six categories
 	expect("limited", "alice", "categories", "status.c1.*", 1)
 	first := startCurl(t, s, "c1/events?categories=engine,tool,info", alice)
 	dropped := startCurl(t, s, "c1/events?categories=engine,error", alice)
@@ -276,14 +276,14 @@ limits {
 		}
 	}
 	second := startCurl(t, s, "c1/events?categories=engine,progress", alice) // a connection's first change is free
-	refusedHTTP(t, s, "c1/events?categories=engine", alice, 429, 20206)      // the connections come first
-	refusedHTTP(t, s, "c1/history", alice, 429, 20206)
+	wantHTTPError(t, s, "c1/events?categories=engine", alice, 429, 20206)    // the connections come first
+	wantHTTPError(t, s, "c1/history", alice, 429, 20206)
 	expect("limited", "alice", "connections_per_user", "", 2)
 	if list := s.sessions(t, "--user", "alice"); len(list) != 2 || list[0].Lang != "sse" || len(list[0].Subscriptions) != 3 || list[1].Subscriptions[0].Subject != "status.c1.engine" || list[0].SubscriptionChanges != 0 {
 		t.Errorf("listed %+v", list)
 	}
-	if why := s.run(t, "why", "--user", "alice", "--subject", "status.c1.workflow"); !strings.Contains(why, `"alice" has 2`) || !strings.Contains(why, "subscription_changes 0 of 1, grant_changes 4 of 120") {
-		t.Errorf("why says\n%s", why)
+	if explanation := s.run(t, "why", "--user", "alice", "--subject", "status.c1.workflow"); !strings.Contains(explanation, `"alice" has 2`) || !strings.Contains(explanation, "subscription_changes 0 of 1, grant_changes 4 of 120") {
+		t.Errorf("why says\n%s", explanation)
 	}
 
 	bobs := startCurl(t, s, "c1/events?categories=engine", bob)
@@ -306,17 +306,17 @@ limits {
 	var metrics string
 	testkit.Eventually(t, "bob's stream is no longer counted", func() bool {
 		metrics = metricsText(t, s)
-		return figures(t, metrics)["statuswire_connections"] <= 2
+		return parseMetrics(t, metrics)["statuswire_connections"] <= 2
 	})
 	records := flushedAudit(t, s)
 	l.check(t, records)
-	l.noSecrets(t, s, metrics, records)
-	wantFigures(t, figures(t, metrics), map[string]float64{
-		"statuswire_connections":                  2,
-		refusals("categories", "false"):           1,
-		refusals("subscription_changes", "false"): 0,
-		refusals("connections_per_user", "false"): 2,
-		refusals("conversation", "false"):         3,
+	l.wantNoSecrets(t, s, metrics, records)
+	wantMetrics(t, parseMetrics(t, metrics), map[string]float64{
+		"statuswire_connections":                       2,
+		refusalMetric("categories", "false"):           1,
+		refusalMetric("subscription_changes", "false"): 0,
+		refusalMetric("connections_per_user", "false"): 2,
+		refusalMetric("conversation", "false"):         3,
 	})
 }
 
@@ -329,7 +329,7 @@ func restartWithConfig(t *testing.T, s *statuswire, config string) *statuswire {
 	return startStatuswireIn(t, s.DataDir, "--config", writeConfig(t, config))
 }
 
-func TestASlowStreamIsReset(t *testing.T) {
+func TestSlowSSEClientIsReset(t *testing.T) {
 	t.Parallel()
 	s := startStatuswire(t, "--config", writeConfig(t, "limits { queue: 128KB }"))
 	s.run(t, "conversation", "create", "c1", "--owner", "alice")
@@ -342,7 +342,7 @@ func TestASlowStreamIsReset(t *testing.T) {
 	fmt.Fprintf(conn, "GET /v1/conversations/c1/events HTTP/1.1\r\nHost: x\r\nAuthorization: Bearer %s\r\n\r\n", token)
 	quick := startCurl(t, s, "c1/events", token)
 	text := strings.Repeat("x", 60<<10)
-	for sent := 0; figures(t, metricsText(t, s))["statuswire_slow_closes_total"] == 0; sent++ {
+	for sent := 0; parseMetrics(t, metricsText(t, s))["statuswire_slow_closes_total"] == 0; sent++ {
 		if sent == 2000 {
 			t.Fatal("it is not closed")
 		}
@@ -364,19 +364,19 @@ func TestASlowStreamIsReset(t *testing.T) {
 	}
 }
 
-func TestStreamsCountForPresence(t *testing.T) {
+func TestSSEStreamsCountTowardPresence(t *testing.T) {
 	t.Parallel()
 	s := startStatuswire(t)
 	s.run(t, "conversation", "create", "c1", "--owner", "alice", "--member", "bob")
-	bob := attend(t, s, "bob")
+	bob := watchPresence(t, s, "bob")
 	token := s.run(t, "token", "--user", "alice")
 	one := startCurl(t, s, "c1/events?categories=engine", token)
 	startCurl(t, s, "c1/events", token)
-	converge(t, "two streams", map[string]int{"alice": 2, "bob": 1}, bob)
+	wantPresence(t, "two streams", map[string]int{"alice": 2, "bob": 1}, bob)
 	if err := one.cmd.Process.Kill(); err != nil {
 		t.Fatal(err)
 	}
-	converge(t, "one stream", map[string]int{"alice": 1, "bob": 1}, bob)
+	wantPresence(t, "one stream", map[string]int{"alice": 1, "bob": 1}, bob)
 }
 
 // TestEventSourceInChromium runs page/sse: native EventSource with a cookie, from

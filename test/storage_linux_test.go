@@ -33,7 +33,7 @@ import (
 func startOnSmallDisk(t *testing.T, mib int) *statuswire {
 	t.Helper()
 	dir := t.TempDir()
-	return launchBy(t, smallDisk(t, dir, mib), dir).whenReady(t)
+	return launchWrapped(t, smallDisk(t, dir, mib), dir).mustBeReady(t)
 }
 
 // smallDisk is what starts a server with this data folder and its streams on an empty file
@@ -65,14 +65,14 @@ func (s *statuswire) inNamespace(t *testing.T, args ...string) {
 }
 
 // streams is the folder of the streams as the server sees it.
-func (s *statuswire) streams() string {
+func (s *statuswire) streamsDir() string {
 	return filepath.Join("/proc", strconv.Itoa(s.cmd.Process.Pid), "root", s.DataDir, "streams")
 }
 
 // fillDisk leaves no byte free, and returns what makes room again.
 func (s *statuswire) fillDisk(t *testing.T) (free func()) {
 	t.Helper()
-	path := filepath.Join(s.streams(), "filler")
+	path := filepath.Join(s.streamsDir(), "filler")
 	f, err := os.Create(path)
 	if err != nil {
 		t.Fatal(err)
@@ -93,7 +93,7 @@ func (s *statuswire) fillDisk(t *testing.T) (free func()) {
 }
 
 // says waits for what a page of the server says.
-func (s *statuswire) says(t *testing.T, path, want string) {
+func (s *statuswire) waitForBody(t *testing.T, path, want string) {
 	t.Helper()
 	var body string
 	for deadline := time.Now().Add(time.Minute); time.Now().Before(deadline); time.Sleep(20 * time.Millisecond) {
@@ -113,7 +113,7 @@ func (s *statuswire) says(t *testing.T, path, want string) {
 	}
 	_ = s.cmd.Process.Signal(syscall.SIGQUIT) // what it does goes into its log
 	select {
-	case <-s.ended:
+	case <-s.exited:
 	case <-time.After(testkit.WaitLimit):
 	}
 	t.Fatalf("%s says %q, want %q", path, body, want)
@@ -121,7 +121,7 @@ func (s *statuswire) says(t *testing.T, path, want string) {
 
 // longService publishes as a service does that reconnects, and knows what was
 // acknowledged, and what was refused.
-type longService struct {
+type reconnectingService struct {
 	t       *testing.T
 	js      jetstream.JetStream
 	acked   []string
@@ -131,7 +131,7 @@ type longService struct {
 // told is false unless all is there that was acknowledged, in this order. What was
 // refused since the store was in trouble may be there once, as after a lost
 // acknowledgement: who publishes it again with the same Nats-Msg-Id has it once.
-func (p *longService) told(got []string) bool {
+func (p *reconnectingService) matchesAcked(got []string) bool {
 	seen := map[string]bool{}
 	rest := slices.DeleteFunc(slices.Clone(got), func(text string) bool {
 		known := seen[text]
@@ -141,16 +141,16 @@ func (p *longService) told(got []string) bool {
 	return slices.Equal(rest, p.acked)
 }
 
-func newLongService(t *testing.T, s *statuswire) *longService {
+func newReconnectingService(t *testing.T, s *statuswire) *reconnectingService {
 	t.Helper()
 	js, err := jetstream.New(connectAs(t, s, "service", nats.ReconnectWait(50*time.Millisecond), nats.MaxReconnects(-1)))
 	if err != nil {
 		t.Fatal(err)
 	}
-	return &longService{t: t, js: js}
+	return &reconnectingService{t: t, js: js}
 }
 
-func (p *longService) publish(text string, bytes int) error {
+func (p *reconnectingService) publish(text string, bytes int) error {
 	ctx, cancel := context.WithTimeout(p.t.Context(), 30*time.Second)
 	defer cancel()
 	data := fmt.Appendf(nil, `{"text":%q,"metadata":{"filler":"%s"}}`, text, strings.Repeat("x", bytes))
@@ -163,7 +163,7 @@ func (p *longService) publish(text string, bytes int) error {
 	return err
 }
 
-func (p *longService) mustPublish(texts ...string) {
+func (p *reconnectingService) mustPublish(texts ...string) {
 	p.t.Helper()
 	for _, text := range texts {
 		if err := p.publish(text, 0); err != nil {
@@ -175,14 +175,14 @@ func (p *longService) mustPublish(texts ...string) {
 // untilRefused publishes until it is refused, which must be by an answer that says
 // that it may be tried again. A time-out is none. It keeps to the pace of the readers:
 // megabytes ahead of one who gets no processor, the server rightly closes that one.
-func (p *longService) untilRefused(bytes int, readers ...*follower) error {
+func (p *reconnectingService) publishUntilRejected(bytes int, readers ...*follower) error {
 	p.t.Helper()
 	for i := range 10_000 {
 		text := fmt.Sprintf("on the edge %d, %d refused before", i, len(p.refused))
 		err := p.publish(text, bytes)
 		if err == nil {
 			for _, f := range readers {
-				f.statuses(text)
+				f.waitForStatus(text)
 			}
 			continue
 		}
@@ -255,22 +255,22 @@ func (s *statuswire) historyAfter(t *testing.T, after uint64) (texts []string, n
 
 // exactly checks that the follower, which listens from the beginning, has everything
 // that was acknowledged, in order and once, and that its socket has stayed.
-func (f *follower) exactly(service *longService) {
+func (f *follower) wantExactDelivery(service *reconnectingService) {
 	f.t.Helper()
 	acked := service.acked
-	all := f.statuses(acked[len(acked)-1])
-	if got := texts(all); !service.told(got) {
+	all := f.waitForStatus(acked[len(acked)-1])
+	if got := eventTexts(all); !service.matchesAcked(got) {
 		f.t.Errorf("a browser has %d statuses, want %d, in this order: %q, want %q", len(got), len(acked), got, acked)
 	}
 	f.mu.Lock()
 	defer f.mu.Unlock()
-	if n := count(f.lines, func(h heard) bool { return h.Event == "disconnect" }); n > 0 {
+	if n := countEvents(f.lines, func(h followerEvent) bool { return h.Event == "disconnect" }); n > 0 {
 		f.t.Errorf("a browser was disconnected %d times", n)
 	}
 }
 
 // tellsStorage checks what an operator finds afterwards in log and audit.
-func (s *statuswire) tellsStorage(t *testing.T, cause string) {
+func (s *statuswire) wantStorageReport(t *testing.T, cause string) {
 	t.Helper()
 	log := s.Log()
 	if n := strings.Count(log, "a stream is not writable"); n == 0 || n > 8 {
@@ -282,7 +282,7 @@ func (s *statuswire) tellsStorage(t *testing.T, cause string) {
 	var reasons []string
 	for deadline := time.Now().Add(time.Minute); time.Now().Before(deadline); time.Sleep(100 * time.Millisecond) {
 		reasons = nil
-		for _, r := range auditOf(t, s) {
+		for _, r := range readAudit(t, s) {
 			if r.Kind == "storage" {
 				reasons = append(reasons, r.Reason)
 			}
@@ -297,62 +297,62 @@ func (s *statuswire) tellsStorage(t *testing.T, cause string) {
 
 // A file system of 16 MiB is full for a moment: publishers are told at once, and
 // when there is room again all is as it was, without a restart by anybody.
-func TestAfterAFullDiskNothingCouldBePublishedUntilARestart(t *testing.T) {
+func TestPublishingRecoversAfterFullDisk(t *testing.T) {
 	t.Parallel()
 	s := startOnSmallDisk(t, 16)
 	s.run(t, "conversation", "create", "c1", "--owner", "alice")
 	var browsers []*follower
-	for i, client := range unmodified {
-		browsers = append(browsers, follow(t, s, s.WS, client, []string{tabID, "another-tab-6d1c1a9c7e21"}[i], "status.c1.*"))
+	for i, client := range unmodifiedClients {
+		browsers = append(browsers, startFollower(t, s, s.WS, client, []string{tabID, "another-tab-6d1c1a9c7e21"}[i], "status.c1.*"))
 	}
-	service := newLongService(t, s)
-	service.mustPublish(numbered("before", 20)...)
+	service := newReconnectingService(t, s)
+	service.mustPublish(numberedTexts("before", 20)...)
 
 	free := s.fillDisk(t)
-	service.untilRefused(32<<10, browsers...)
-	s.says(t, "/readyz", "not ready: ")
-	s.says(t, "/readyz", "stream STATUS is not writable: no space left on device")
-	s.says(t, "/healthz", "ok")
-	s.says(t, "/metrics", `statuswire_nats_stream_healthy{stream="STATUS"} 0`)
-	if err := service.untilRefused(0); !strings.Contains(err.Error(), "no space left on device") {
+	service.publishUntilRejected(32<<10, browsers...)
+	s.waitForBody(t, "/readyz", "not ready: ")
+	s.waitForBody(t, "/readyz", "stream STATUS is not writable: no space left on device")
+	s.waitForBody(t, "/healthz", "ok")
+	s.waitForBody(t, "/metrics", `statuswire_nats_stream_healthy{stream="STATUS"} 0`)
+	if err := service.publishUntilRejected(0); !strings.Contains(err.Error(), "no space left on device") {
 		t.Errorf("the publisher is told %v", err)
 	}
 	// What is stored can be read meanwhile, and a browser can come.
-	if got := s.history(t); !service.told(got) {
+	if got := s.history(t); !service.matchesAcked(got) {
 		t.Errorf("while the disk is full %d of %d statuses can be read", len(got), len(service.acked))
 	}
 	// An operator's changes go on as long as there is room in the last page, and are
 	// then refused with the reason.
-	var told string
-	for i := 0; !strings.Contains(told, "no space left on device"); i++ {
+	var errText string
+	for i := 0; !strings.Contains(errText, "no space left on device"); i++ {
 		if i == 200 {
-			t.Fatalf("the operator is told %q", told)
+			t.Fatalf("the operator is told %q", errText)
 		}
 		out, err := exec.Command(s.Bin, "conversation", "create", fmt.Sprint("full-", i), "--owner", "alice", "--data", s.DataDir).CombinedOutput()
-		if told = ""; err != nil {
-			told = string(out)
+		if errText = ""; err != nil {
+			errText = string(out)
 		}
 	}
 
 	free()
-	s.says(t, "/readyz", "ready\n")
-	service.mustPublish(numbered("after", 20)...)
+	s.waitForBody(t, "/readyz", "ready\n")
+	service.mustPublish(numberedTexts("after", 20)...)
 	s.run(t, "conversation", "create", "c2", "--owner", "alice")
-	if got := s.history(t); !service.told(got) {
+	if got := s.history(t); !service.matchesAcked(got) {
 		t.Errorf("of %d acknowledged statuses %d are stored", len(service.acked), len(got))
 	}
 	for _, f := range browsers {
-		f.exactly(service)
+		f.wantExactDelivery(service)
 	}
-	s.tellsStorage(t, "no space left on device")
-	if got := figures(t, metricsText(t, s))["statuswire_nats_restarts_total"]; got < 1 {
+	s.wantStorageReport(t, "no space left on device")
+	if got := parseMetrics(t, metricsText(t, s))["statuswire_nats_restarts_total"]; got < 1 {
 		t.Errorf("%v restarts are counted", got)
 	}
 }
 
 // holdDescriptors leaves the server no file descriptor but those that it has, until
 // the returned function is called.
-func (s *statuswire) holdDescriptors(t *testing.T) (free func()) {
+func (s *statuswire) exhaustDescriptors(t *testing.T) (free func()) {
 	t.Helper()
 	pid := strconv.Itoa(s.cmd.Process.Pid)
 	limit := func(soft string) {
@@ -374,58 +374,58 @@ func (s *statuswire) holdDescriptors(t *testing.T) (free func()) {
 
 // The server has no file descriptor left, for whatever reason: publishers are told at
 // once, and when there are some again all is as it was.
-func TestAfterALackOfDescriptorsNothingCouldBePublishedUntilARestart(t *testing.T) {
+func TestPublishingRecoversAfterDescriptorExhaustion(t *testing.T) {
 	t.Parallel()
 	s := startStatuswire(t)
 	s.run(t, "conversation", "create", "c1", "--owner", "alice")
-	browser := follow(t, s, s.WS, unmodified[0], tabID, "status.c1.*")
-	service := newLongService(t, s)
-	service.mustPublish(numbered("before", 20)...)
+	browser := startFollower(t, s, s.WS, unmodifiedClients[0], tabID, "status.c1.*")
+	service := newReconnectingService(t, s)
+	service.mustPublish(numberedTexts("before", 20)...)
 
-	free := s.holdDescriptors(t)
+	free := s.exhaustDescriptors(t)
 	// A stream opens a file when a block is full, at the latest.
-	service.untilRefused(60<<10, browser)
-	if err := service.untilRefused(0); !strings.Contains(err.Error(), "too many open files") {
+	service.publishUntilRejected(60<<10, browser)
+	if err := service.publishUntilRejected(0); !strings.Contains(err.Error(), "too many open files") {
 		t.Errorf("the publisher is told %v", err)
 	}
 
 	free()
-	s.says(t, "/readyz", "ready\n")
-	service.mustPublish(numbered("after", 20)...)
-	browser.exactly(service)
-	if got := s.history(t); !service.told(got) {
+	s.waitForBody(t, "/readyz", "ready\n")
+	service.mustPublish(numberedTexts("after", 20)...)
+	browser.wantExactDelivery(service)
+	if got := s.history(t); !service.matchesAcked(got) {
 		t.Errorf("of %d acknowledged statuses %d are stored", len(service.acked), len(got))
 	}
-	s.tellsStorage(t, "too many open files")
+	s.wantStorageReport(t, "too many open files")
 }
 
 // Somebody removes the folder of the streams while the server runs. The statuses are
 // gone, which everybody is told; the conversations are in memory and are written again.
-func TestAFolderOfStreamsThatIsRemovedIsMadeAnewAndToldAsAReset(t *testing.T) {
+func TestDeletedStreamsDirectoryIsRecreatedAndReported(t *testing.T) {
 	t.Parallel()
 	s := startStatuswire(t)
 	s.run(t, "conversation", "create", "c1", "--owner", "alice", "--member", "bob")
 	token := aliceToken(t, s)
 	events := startCurl(t, s, "c1/events", token)
-	service := newLongService(t, s)
-	service.mustPublish(numbered("old", 20)...)
-	id := events.expect(numbered("old", 20)...)
+	service := newReconnectingService(t, s)
+	service.mustPublish(numberedTexts("old", 20)...)
+	id := events.expect(numberedTexts("old", 20)...)
 
 	if err := os.RemoveAll(filepath.Join(s.DataDir, "streams")); err != nil {
 		t.Fatal(err)
 	}
-	s.says(t, "/readyz", "it no longer exists")
-	s.says(t, "/readyz", "ready\n")
+	s.waitForBody(t, "/readyz", "it no longer exists")
+	s.waitForBody(t, "/readyz", "ready\n")
 	if got := s.run(t, "conversation", "show", "c1"); !strings.Contains(got, "alice") || !strings.Contains(got, "bob") {
 		t.Errorf("the conversation is now %q", got)
 	}
 	service.acked = nil
-	service.mustPublish(numbered("new", 20)...)
-	startCurl(t, s, "c1/events", token, "-H", "Last-Event-ID: "+id).expectReset(numbered("new", 20)...)
+	service.mustPublish(numberedTexts("new", 20)...)
+	startCurl(t, s, "c1/events", token, "-H", "Last-Event-ID: "+id).expectReset(numberedTexts("new", 20)...)
 	if log := s.Log(); !strings.Contains(log, "its stored data is lost") {
 		t.Error("the log does not say that something is gone")
 	}
-	s.tellsStorage(t, "stream STATUS was re-created empty")
+	s.wantStorageReport(t, "stream STATUS was re-created empty")
 
 	// It is on the disk: the next process has all of it.
 	if err := s.Stop(); err != nil {
@@ -435,22 +435,22 @@ func TestAFolderOfStreamsThatIsRemovedIsMadeAnewAndToldAsAReset(t *testing.T) {
 	if got := again.run(t, "conversation", "show", "c1"); !strings.Contains(got, "bob") {
 		t.Errorf("after a restart the conversation is %q", got)
 	}
-	if got := again.history(t); !service.told(got) {
+	if got := again.history(t); !service.matchesAcked(got) {
 		t.Errorf("after a restart %d of %d statuses are stored", len(got), len(service.acked))
 	}
 }
 
 // 270 sockets push in where there are 128 descriptors, browsers' and services' alike:
 // the streams go on.
-func TestSocketsThatTakeAllDescriptorsCouldEndTheStreams(t *testing.T) {
+func TestStreamsSurviveSocketFlood(t *testing.T) {
 	t.Parallel()
 	dir := t.TempDir()
-	s := launchBy(t, []string{"prlimit", "--nofile=128:128"}, dir).whenReady(t)
+	s := launchWrapped(t, []string{"prlimit", "--nofile=128:128"}, dir).mustBeReady(t)
 	s.run(t, "conversation", "create", "c1", "--owner", "alice")
-	service := newLongService(t, s)
-	service.mustPublish(numbered("before", 20)...)
+	service := newReconnectingService(t, s)
+	service.mustPublish(numberedTexts("before", 20)...)
 	var sockets []net.Conn
-	push := func(address string, n int) {
+	openSockets := func(address string, n int) {
 		for range n {
 			// The kernel takes them all; the server takes what it can.
 			conn, err := net.DialTimeout("tcp", address, time.Minute)
@@ -460,8 +460,8 @@ func TestSocketsThatTakeAllDescriptorsCouldEndTheStreams(t *testing.T) {
 			sockets = append(sockets, conn)
 		}
 	}
-	push(strings.TrimPrefix(s.HTTP, "http://"), 70)
-	push(strings.TrimPrefix(s.NATS, "nats://"), 200)
+	openSockets(strings.TrimPrefix(s.HTTP, "http://"), 70)
+	openSockets(strings.TrimPrefix(s.NATS, "nats://"), 200)
 	for i := range 300 { // 18 MB: more than one block
 		reconnects := service.js.Conn().Stats().Reconnects
 		err := service.publish(fmt.Sprint("meanwhile ", i), 60<<10)
@@ -476,10 +476,10 @@ func TestSocketsThatTakeAllDescriptorsCouldEndTheStreams(t *testing.T) {
 	for _, conn := range sockets {
 		_ = conn.Close()
 	}
-	s.says(t, "/readyz", "ready\n")
-	service.mustPublish(numbered("after", 20)...)
+	s.waitForBody(t, "/readyz", "ready\n")
+	service.mustPublish(numberedTexts("after", 20)...)
 	s.run(t, "conversation", "create", "c2", "--owner", "alice")
-	if got := s.history(t); !service.told(got) {
+	if got := s.history(t); !service.matchesAcked(got) {
 		t.Errorf("of %d acknowledged statuses %d are stored", len(service.acked), len(got))
 	}
 	t.Logf("%d of 340 statuses were acknowledged", len(service.acked))
@@ -487,43 +487,43 @@ func TestSocketsThatTakeAllDescriptorsCouldEndTheStreams(t *testing.T) {
 
 // The volume of the streams is unmounted under the server, and mounted again: it is
 // not taken for an empty one.
-func TestAVolumeThatIsNotMountedIsWaitedForAndNotMadeAnew(t *testing.T) {
+func TestServerWaitsForUnmountedVolume(t *testing.T) {
 	t.Parallel()
 	s := startOnSmallDisk(t, 16)
 	s.run(t, "conversation", "create", "c1", "--owner", "alice")
-	browser := follow(t, s, s.WS, unmodified[0], tabID, "status.c1.*")
-	service := newLongService(t, s)
-	service.mustPublish(numbered("before", 20)...)
+	browser := startFollower(t, s, s.WS, unmodifiedClients[0], tabID, "status.c1.*")
+	service := newReconnectingService(t, s)
+	service.mustPublish(numberedTexts("before", 20)...)
 
 	s.inNamespace(t, "umount", "-l", filepath.Join(s.DataDir, "streams"))
-	s.says(t, "/readyz", "it no longer exists")
-	service.untilRefused(0)
+	s.waitForBody(t, "/readyz", "it no longer exists")
+	service.publishUntilRejected(0)
 	if !testkit.Poll(func() bool { return strings.Contains(s.Log(), "on a different volume than at startup") }) {
 		t.Fatal("the log does not say what is waited for")
 	}
-	if left, err := os.ReadDir(s.streams()); err != nil || len(left) > 0 {
+	if left, err := os.ReadDir(s.streamsDir()); err != nil || len(left) > 0 {
 		t.Errorf("where the volume was there is now %v, %v", left, err)
 	}
 
 	s.inNamespace(t, "mount", "--bind", filepath.Join(s.DataDir, "disk"), filepath.Join(s.DataDir, "streams"))
-	s.says(t, "/readyz", "ready\n")
-	service.mustPublish(numbered("after", 20)...)
-	browser.exactly(service)
-	if got := s.history(t); !service.told(got) {
+	s.waitForBody(t, "/readyz", "ready\n")
+	service.mustPublish(numberedTexts("after", 20)...)
+	browser.wantExactDelivery(service)
+	if got := s.history(t); !service.matchesAcked(got) {
 		t.Errorf("of %d acknowledged statuses %d are stored", len(service.acked), len(got))
 	}
 }
 
 // The server took what was free on the disk for the most that its streams may ever hold,
 // and did not start again when others had used some of it.
-func TestAServerStartsOnADiskSmallerThanItsStreamsMayGrow(t *testing.T) {
+func TestServerStartsOnDiskSmallerThanStreamLimits(t *testing.T) {
 	t.Parallel()
 	startOnSmallDisk(t, 64)
 }
 
 // Services that were connected to the server with the full disk were refused for as long as
 // it was full, though the cluster stored.
-func TestAFullDiskOfOneServerRefusesNobodyWhileTheOthersStore(t *testing.T) {
+func TestClusterAcceptsWritesWithOneFullDisk(t *testing.T) {
 	t.Parallel()
 	c := startCluster(t, 3)
 	n := c.Nodes[2]
@@ -531,18 +531,18 @@ func TestAFullDiskOfOneServerRefusesNobodyWhileTheOthersStore(t *testing.T) {
 	if err := n.Stop(); err != nil {
 		t.Fatal(err)
 	}
-	n.by = smallDisk(t, n.DataDir, 32)
+	n.wrapper = smallDisk(t, n.DataDir, 32)
 	n.restart(t)
-	service := newLongService(t, n.statuswire)
+	service := newReconnectingService(t, n.statuswire)
 	service.mustPublish("before")
 	free := n.fillDisk(t)
 	for i := range 5 { // it has no room for these, and one may be refused before that is known
 		_ = service.publish(fmt.Sprint("on the edge ", i), 50_000)
 	}
-	n.says(t, "/readyz", "stream STATUS is not writable")
+	n.waitForBody(t, "/readyz", "stream STATUS is not writable")
 	service.mustPublish("full 1", "full 2")
 	n.run(t, "conversation", "add", "c1", "--member", "bob")
 	free()
-	n.says(t, "/readyz", "ready\n")
+	n.waitForBody(t, "/readyz", "ready\n")
 	service.mustPublish("after")
 }

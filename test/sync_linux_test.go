@@ -49,11 +49,11 @@ func (s *statuswire) wantSyncError(t *testing.T, command string) {
 	}
 }
 
-func TestRemovalsOfAccessAreOnDiskBeforeTheReply(t *testing.T) {
+func TestAccessRemovalsAreSyncedBeforeReply(t *testing.T) {
 	t.Parallel()
 	trace := newBlockTrace(t)
 	// The long interval keeps the periodic sync from making the test pass.
-	s := launchBy(t, trace.launcher(), t.TempDir(), syncIntervalFlags(t, "1h")...).whenReady(t)
+	s := launchWrapped(t, trace.launcher(), t.TempDir(), syncIntervalFlags(t, "1h")...).mustBeReady(t)
 	s.run(t, "conversation", "create", "c1", "--owner", "alice", "--member", "bob", "--category", "extra")
 	publishTexts(t, s, "status.c1.engine", "one")
 	backup := filepath.Join(t.TempDir(), "backup")
@@ -89,14 +89,14 @@ func TestRemovalsOfAccessAreOnDiskBeforeTheReply(t *testing.T) {
 	}
 }
 
-func TestAFailedSyncIsAnErrorAlsoForTheRetry(t *testing.T) {
+func TestSyncFailureAlsoFailsRetry(t *testing.T) {
 	t.Parallel()
 	dir := t.TempDir()
 	failing := []string{"-e", "inject=fsync:error=EIO"}
 	for _, bucket := range []string{"KV_revocations", "KV_directory"} {
 		failing = append(failing, "-P", filepath.Join(dir, "streams/jetstream/STATE/streams", bucket, "msgs/1.blk"))
 	}
-	s := launchBy(t, newBlockTrace(t).launcher(failing...), dir, syncIntervalFlags(t, "1h")...).whenReady(t)
+	s := launchWrapped(t, newBlockTrace(t).launcher(failing...), dir, syncIntervalFlags(t, "1h")...).mustBeReady(t)
 	s.run(t, "conversation", "create", "c1", "--owner", "alice", "--member", "bob")
 	for _, command := range []string{
 		"user block mallory",

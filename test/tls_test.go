@@ -33,7 +33,7 @@ limits { connections_per_user: 1000, connections_per_address: 1000, upgrades_per
 	}
 	s := launch(t, t.TempDir(), "--config", config)
 	s.CA = ca.File
-	return s.whenReady(t)
+	return s.mustBeReady(t)
 }
 
 // TestUnmodifiedBrowserClientsOverTLS runs node/ over wss, with nothing told to the
@@ -56,7 +56,7 @@ func connectOverTLS(s *statuswire, token string) (*nats.Conn, error) {
 }
 
 // serial is the certificate that a handshake gets.
-func serial(t *testing.T, s *statuswire) string {
+func certificateSerial(t *testing.T, s *statuswire) string {
 	t.Helper()
 	conn, err := tls.Dial("tcp", strings.TrimPrefix(s.HTTP, "https://"), &tls.Config{RootCAs: s.roots()})
 	if err != nil {
@@ -68,9 +68,9 @@ func serial(t *testing.T, s *statuswire) string {
 
 // TestTheCertificateChangesWhileBrowsersComeAndStay: 200 are connected, others come all
 // the time, and the pair is replaced again and again, one file after the other.
-func TestTheCertificateChangesWhileBrowsersComeAndStay(t *testing.T) {
+func TestCertificateRotationUnderLoad(t *testing.T) {
 	t.Parallel()
-	const stay = 200
+	const persistent = 200
 	dir := t.TempDir()
 	ca := certificatetest.New(t, dir)
 	s := startWithTLS(t, ca, dir)
@@ -79,7 +79,7 @@ func TestTheCertificateChangesWhileBrowsersComeAndStay(t *testing.T) {
 
 	var got atomic.Int64
 	var browsers []*nats.Conn
-	for range stay {
+	for range persistent {
 		nc, err := connectOverTLS(s, token)
 		if err != nil {
 			t.Fatal(err)
@@ -94,10 +94,10 @@ func TestTheCertificateChangesWhileBrowsersComeAndStay(t *testing.T) {
 		browsers = append(browsers, nc)
 	}
 
-	stop, came := make(chan struct{}), atomic.Int64{}
-	var coming sync.WaitGroup
+	stop, connects := make(chan struct{}), atomic.Int64{}
+	var connecting sync.WaitGroup
 	for range 4 {
-		coming.Go(func() {
+		connecting.Go(func() {
 			for {
 				select {
 				case <-stop:
@@ -106,38 +106,38 @@ func TestTheCertificateChangesWhileBrowsersComeAndStay(t *testing.T) {
 				}
 				nc, err := connectOverTLS(s, token)
 				if err != nil {
-					t.Errorf("refused after %d: %v", came.Load(), err)
+					t.Errorf("refused after %d: %v", connects.Load(), err)
 					return
 				}
 				nc.Close()
-				came.Add(1)
+				connects.Add(1)
 			}
 		})
 	}
 	service := connectAs(t, s, "service")
 	for round := range 3 {
-		before, since := serial(t, s), came.Load()
+		before, connectsBefore := certificateSerial(t, s), connects.Load()
 		ca.Write(t, dir, "127.0.0.1", "localhost")
 		testkit.Eventually(t, "the new certificate is in force, and others have come", func() bool {
-			return serial(t, s) != before && came.Load() > since
+			return certificateSerial(t, s) != before && connects.Load() > connectsBefore
 		})
 		if err := service.Publish("status.tls.engine", fmt.Appendf(nil, `{"text":"round %d"}`, round)); err != nil {
 			t.Fatal(err)
 		}
-		testkit.Eventually(t, "everybody who stayed has the status", func() bool { return got.Load() == int64(stay*(round+1)) })
+		testkit.Eventually(t, "everybody who stayed has the status", func() bool { return got.Load() == int64(persistent*(round+1)) })
 	}
 	close(stop)
-	coming.Wait()
+	connecting.Wait()
 	for i, nc := range browsers {
 		if !nc.IsConnected() {
 			t.Errorf("browser %d was cut off: %v", i, nc.LastError())
 		}
 	}
-	t.Logf("%d came while the certificate changed", came.Load())
+	t.Logf("%d came while the certificate changed", connects.Load())
 }
 
 // A browser that is slow, and one that closes: as in the clear.
-func TestOverTLSASlowReaderIsClosedAndOthersGoOn(t *testing.T) {
+func TestSlowTLSClientIsClosedWithoutAffectingOthers(t *testing.T) {
 	t.Parallel()
 	dir := t.TempDir()
 	ca := certificatetest.New(t, dir)
@@ -153,7 +153,7 @@ func TestOverTLSASlowReaderIsClosedAndOthersGoOn(t *testing.T) {
 	if _, err := good.Subscribe("status.tls.*", func(*nats.Msg) { got.Add(1) }); err != nil {
 		t.Fatal(err)
 	}
-	frozen := &stopReading{}
+	frozen := &pausingDialer{}
 	slow, err := nats.Connect(s.WS, nats.Token(token), nats.RootCAs(s.CA), nats.NoReconnect(), nats.SetCustomDialer(frozen), nats.Timeout(testkit.WaitLimit))
 	if err != nil {
 		t.Fatal(err)
@@ -187,19 +187,19 @@ func TestOverTLSASlowReaderIsClosedAndOthersGoOn(t *testing.T) {
 }
 
 // stopReading dials connections that read nothing once they are told so.
-type stopReading struct{ stop atomic.Bool }
+type pausingDialer struct{ stop atomic.Bool }
 
-func (d *stopReading) Dial(network, address string) (net.Conn, error) {
+func (d *pausingDialer) Dial(network, address string) (net.Conn, error) {
 	conn, err := net.Dial(network, address)
-	return &stopped{conn, d}, err
+	return &pausingConn{conn, d}, err
 }
 
-type stopped struct {
+type pausingConn struct {
 	net.Conn
-	dialer *stopReading
+	dialer *pausingDialer
 }
 
-func (c *stopped) Read(b []byte) (int, error) {
+func (c *pausingConn) Read(b []byte) (int, error) {
 	for c.dialer.stop.Load() {
 		time.Sleep(10 * time.Millisecond)
 	}

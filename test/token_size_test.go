@@ -19,7 +19,7 @@ import (
 )
 
 // tokenOf signs a token of exactly so many bytes.
-func tokenOf(t *testing.T, secret []byte, size int) string {
+func tokenOfSize(t *testing.T, secret []byte, size int) string {
 	t.Helper()
 	part := func(head string, pad int) string {
 		return base64.RawURLEncoding.EncodeToString([]byte(head + `"` + strings.Repeat("x", pad) + `"}`))
@@ -48,7 +48,7 @@ func tokenOf(t *testing.T, secret []byte, size int) string {
 
 // A token of more than 4,051 bytes got "try again" for ever, whatever
 // limits.control_line said: the NATS server inside had a limit of its own.
-func TestATokenMayBeAsLongAsTheControlLineByEveryWay(t *testing.T) {
+func TestTokenSizeLimitFollowsControlLine(t *testing.T) {
 	t.Parallel()
 	for _, size := range []int{4096, 16384, 65536} {
 		t.Run(fmt.Sprint(size), func(t *testing.T) {
@@ -63,23 +63,23 @@ func TestATokenMayBeAsLongAsTheControlLineByEveryWay(t *testing.T) {
 			tooLong := fmt.Sprintf("token too long: at most %d bytes are allowed", size)
 
 			// In CONNECT the line has some 200 bytes beside the token.
-			connect := func(token string) error { return connects(t, s, nats.Token(token)) }
-			wantLogin(t, "CONNECT, below", connect(tokenOf(t, secret, size-400)), "")
-			wantLogin(t, "CONNECT, at", connect(tokenOf(t, secret, size)), fmt.Sprintf("token too long: CONNECT may have at most %d bytes with it", size))
-			wantLogin(t, "CONNECT, above", connect(tokenOf(t, secret, size+1)), fmt.Sprintf("token too long: CONNECT may have at most %d bytes with it", size))
+			connect := func(token string) error { return tryConnect(t, s, nats.Token(token)) }
+			wantLogin(t, "CONNECT, below", connect(tokenOfSize(t, secret, size-400)), "")
+			wantLogin(t, "CONNECT, at", connect(tokenOfSize(t, secret, size)), fmt.Sprintf("token too long: CONNECT may have at most %d bytes with it", size))
+			wantLogin(t, "CONNECT, above", connect(tokenOfSize(t, secret, size+1)), fmt.Sprintf("token too long: CONNECT may have at most %d bytes with it", size))
 
 			byCookie := func(token string) error {
-				return connects(t, s, nats.WebSocketConnectionHeaders(http.Header{"Cookie": {"sw=" + token}}))
+				return tryConnect(t, s, nats.WebSocketConnectionHeaders(http.Header{"Cookie": {"sw=" + token}}))
 			}
-			byHeader := func(token string) error { return asksHistory(t, s, token) }
-			byRequest := func(token string) error { return renews(t, s, tokenOf(t, secret, 300), token) }
+			byHeader := func(token string) error { return tryHistory(t, s, token) }
+			byRequest := func(token string) error { return tryRenew(t, s, tokenOfSize(t, secret, 300), token) }
 			for name, try := range map[string]func(string) error{"cookie": byCookie, "header": byHeader, "gateway.token": byRequest} {
-				wantLogin(t, name+", below", try(tokenOf(t, secret, size-1)), "")
-				wantLogin(t, name+", at", try(tokenOf(t, secret, size)), "")
+				wantLogin(t, name+", below", try(tokenOfSize(t, secret, size-1)), "")
+				wantLogin(t, name+", at", try(tokenOfSize(t, secret, size)), "")
 				if name == "gateway.token" && size == 65536 {
 					continue // as large as any payload may be: the client itself refuses one byte more
 				}
-				wantLogin(t, name+", above", try(tokenOf(t, secret, size+1)), tooLong)
+				wantLogin(t, name+", above", try(tokenOfSize(t, secret, size+1)), tooLong)
 			}
 		})
 	}
@@ -90,11 +90,11 @@ func TestTokenOf16KBFitsByDefault(t *testing.T) {
 	secret := []byte(strings.Repeat("s", 40))
 	s := startStatuswire(t, "--config", writeConfig(t, fmt.Sprintf("cookie: sw\nlinks: keep\ntoken { secret: %s }\n", secret)))
 	s.run(t, "conversation", "create", "c1", "--owner", "alice")
-	token := tokenOf(t, secret, 16<<10)
-	wantLogin(t, "CONNECT", connects(t, s, nats.Token(token)), "")
-	wantLogin(t, "cookie", connects(t, s, nats.WebSocketConnectionHeaders(http.Header{"Cookie": {"sw=" + token}})), "")
-	wantLogin(t, "header", asksHistory(t, s, token), "")
-	wantLogin(t, "gateway.token", renews(t, s, tokenOf(t, secret, 300), token), "")
+	token := tokenOfSize(t, secret, 16<<10)
+	wantLogin(t, "CONNECT", tryConnect(t, s, nats.Token(token)), "")
+	wantLogin(t, "cookie", tryConnect(t, s, nats.WebSocketConnectionHeaders(http.Header{"Cookie": {"sw=" + token}})), "")
+	wantLogin(t, "header", tryHistory(t, s, token), "")
+	wantLogin(t, "gateway.token", tryRenew(t, s, tokenOfSize(t, secret, 300), token), "")
 }
 
 // wantLogin holds that a login went well, or failed for good with the reason.
@@ -106,7 +106,7 @@ func wantLogin(t *testing.T, what string, err error, reason string) {
 }
 
 // connects logs in by WebSocket, and joins.
-func connects(t *testing.T, s *statuswire, option nats.Option) error {
+func tryConnect(t *testing.T, s *statuswire, option nats.Option) error {
 	t.Helper()
 	nc, err := nats.Connect(s.WS, option, nats.MaxReconnects(0), nats.Timeout(20*time.Second))
 	if err != nil {
@@ -118,7 +118,7 @@ func connects(t *testing.T, s *statuswire, option nats.Option) error {
 }
 
 // renews hands in a fresh token.
-func renews(t *testing.T, s *statuswire, token, fresh string) error {
+func tryRenew(t *testing.T, s *statuswire, token, fresh string) error {
 	t.Helper()
 	nc, err := nats.Connect(s.WS, nats.Token(token), nats.MaxReconnects(0), nats.Timeout(20*time.Second))
 	if err != nil {
@@ -129,7 +129,7 @@ func renews(t *testing.T, s *statuswire, token, fresh string) error {
 	if err != nil {
 		return err
 	}
-	return answeredError(m.Data)
+	return replyError(m.Data)
 }
 
 // getHistory asks for the history of c1 over HTTP.
@@ -148,7 +148,7 @@ func getHistory(t *testing.T, s *statuswire, token string) *http.Response {
 }
 
 // asksHistory asks over HTTP with the token in the header.
-func asksHistory(t *testing.T, s *statuswire, token string) error {
+func tryHistory(t *testing.T, s *statuswire, token string) error {
 	t.Helper()
 	res := getHistory(t, s, token)
 	defer res.Body.Close()
@@ -162,25 +162,25 @@ func asksHistory(t *testing.T, s *statuswire, token string) error {
 	if err := json.NewDecoder(res.Body).Decode(&body); err != nil {
 		return err
 	}
-	return answeredError(body)
+	return replyError(body)
 }
 
 // answeredError is the error in an answer; nil for none.
-func answeredError(body []byte) error {
-	var answer struct {
+func replyError(body []byte) error {
+	var reply struct {
 		Error *struct {
 			Code        int
 			Description string
 		}
 	}
-	if err := json.Unmarshal(body, &answer); err != nil {
+	if err := json.Unmarshal(body, &reply); err != nil {
 		return err
 	}
-	if answer.Error == nil {
+	if reply.Error == nil {
 		return nil
 	}
-	if answer.Error.Code != http.StatusUnauthorized {
-		return fmt.Errorf("not final: %d %s", answer.Error.Code, answer.Error.Description)
+	if reply.Error.Code != http.StatusUnauthorized {
+		return fmt.Errorf("not final: %d %s", reply.Error.Code, reply.Error.Description)
 	}
-	return errors.New(answer.Error.Description)
+	return errors.New(reply.Error.Description)
 }

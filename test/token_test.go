@@ -14,7 +14,7 @@ import (
 
 // TestTokensThatAreRefusedSayWhyAndStayOutOfTheLog logs in to the built binary
 // with one good token and each kind of bad one.
-func TestTokensThatAreRefusedSayWhyAndStayOutOfTheLog(t *testing.T) {
+func TestRejectedTokensGetReasonAndAreNotLogged(t *testing.T) {
 	t.Parallel()
 	const secret = "a secret of more than thirty-two bytes, for this test alone"
 	dir := t.TempDir()
@@ -39,7 +39,7 @@ func TestTokensThatAreRefusedSayWhyAndStayOutOfTheLog(t *testing.T) {
 		return token
 	}
 	good := sign(jwt.SigningMethodHS256, []byte(secret), claims(func(jwt.MapClaims) {}))
-	openBrowser(t, s).logIn(t, good, nil)
+	openRawClient(t, s).logIn(t, good, nil)
 
 	seen := []string{secret, good}
 	for _, tt := range []struct {
@@ -57,7 +57,7 @@ func TestTokensThatAreRefusedSayWhyAndStayOutOfTheLog(t *testing.T) {
 		{"no token at all", "not-a-token-but-a-secret-perhaps", "token"},
 	} {
 		t.Run(tt.name, func(t *testing.T) {
-			b := openBrowser(t, s)
+			b := openRawClient(t, s)
 			b.send(t, `CONNECT {"auth_token":"`+tt.token+`"}`+"\r\nPING\r\n")
 			line := b.line(t)
 			if !strings.HasPrefix(line, "-ERR 'Authorization Violation: ") || !strings.Contains(line, tt.why) {

@@ -36,8 +36,8 @@ func spanTree(spans []otlptest.Span, trace, parent string) string {
 			if a["statuswire.duplicate"] != "" {
 				words = append(words, "duplicate")
 			}
-			if below := spanTree(spans, trace, s.ID); below != "" {
-				words = append(words, "("+below+")")
+			if subtree := spanTree(spans, trace, s.ID); subtree != "" {
+				words = append(words, "("+subtree+")")
 			}
 			children = append(children, strings.Join(words, " "))
 		}
@@ -49,18 +49,18 @@ func spanTree(spans []otlptest.Span, trace, parent string) string {
 func TestTraceContinuesAcrossNodes(t *testing.T) {
 	t.Parallel()
 	collector := otlptest.Start(t)
-	c := &cluster{keysOf: t.TempDir(), routes: []string{freeAddress(t), freeAddress(t), freeAddress(t)}}
-	if _, err := keys.Load(c.keysOf); err != nil {
+	c := &cluster{keysDir: t.TempDir(), routes: []string{freeAddress(t), freeAddress(t), freeAddress(t)}}
+	if _, err := keys.Load(c.keysDir); err != nil {
 		t.Fatal(err)
 	}
-	c.by = []string{"env", "OTEL_EXPORTER_OTLP_ENDPOINT=" + collector.HTTP, "OTEL_BSP_SCHEDULE_DELAY=50", "OTEL_EXPORTER_OTLP_TIMEOUT=90000"}
+	c.wrapper = []string{"env", "OTEL_EXPORTER_OTLP_ENDPOINT=" + collector.HTTP, "OTEL_BSP_SCHEDULE_DELAY=50", "OTEL_EXPORTER_OTLP_TIMEOUT=90000"}
 	for i, route := range c.routes {
 		c.join(t, fmt.Sprint("n", i+1), route)
 	}
 	c.awaitReady(t)
 	c.create(t, "c1")
 	n1, n2, n3 := c.Nodes[0], c.Nodes[1], c.Nodes[2]
-	tabs := []*nats.Subscription{n2.listen(t, "alice", "status.c1.engine"), n2.listen(t, "alice", "status.c1.engine"), n3.listen(t, "alice", "status.c1.*")}
+	tabs := []*nats.Subscription{n2.subscribe(t, "alice", "status.c1.engine"), n2.subscribe(t, "alice", "status.c1.engine"), n3.subscribe(t, "alice", "status.c1.*")}
 	service := connectAs(t, n1.statuswire, "service")
 	token, err := keys.ReadToken(keys.Dir(n1.DataDir), "service")
 	if err != nil {
@@ -86,7 +86,7 @@ func TestTraceContinuesAcrossNodes(t *testing.T) {
 		}
 	}
 	// arrives checks that subscribers get the publisher's header unchanged, and returns the trace id.
-	arrives := func(name, traceparent string) (trace string) {
+	wantDelivered := func(name, traceparent string) (trace string) {
 		t.Helper()
 		for _, tab := range tabs {
 			m, err := tab.NextMsg(testkit.WaitLimit)
@@ -105,25 +105,25 @@ func TestTraceContinuesAcrossNodes(t *testing.T) {
 	type expectation struct{ trace, parent, tree string }
 	var expected []expectation
 	const delivered = "validate n1 (store n1 (deliver n2 2, deliver n3 1))"
-	continues := func(trace int, tree string) {
+	expectTrace := func(trace int, tree string) {
 		expected = append(expected, expectation{fmt.Sprintf("%032x", trace), publisherSpan, tree})
 	}
 
 	publish(`{"text":"private","id":"unsampled"}`, nats.Header{"traceparent": {traceparentOf(1, "00")}})
-	if trace := arrives("traceparent", traceparentOf(1, "00")); trace != "" {
+	if trace := wantDelivered("traceparent", traceparentOf(1, "00")); trace != "" {
 		t.Errorf("an unsampled status is in trace %s", trace)
 	}
 	publish(`{"text":"private","id":"nats"}`, nats.Header{"traceparent": {traceparentOf(2, "01")}})
-	arrives("traceparent", traceparentOf(2, "01"))
-	continues(2, delivered)
+	wantDelivered("traceparent", traceparentOf(2, "01"))
+	expectTrace(2, delivered)
 
 	publish(`{"text":"private","id":"nats"}`, nats.Header{"traceparent": {traceparentOf(3, "01")}})
-	continues(3, "validate n1 (store n1 duplicate)")
+	expectTrace(3, "validate n1 (store n1 duplicate)")
 
 	if request("status.c1.engine", `{"text":"private","priority":"private"}`, nats.Header{"traceparent": {traceparentOf(4, "01")}}) == nil {
 		t.Fatal("an invalid status was stored")
 	}
-	continues(4, "validate n1 bad_priority")
+	expectTrace(4, "validate n1 bad_priority")
 
 	var reply publishReply
 	testkit.Eventually(t, "an HTTP publish", func() bool {
@@ -134,32 +134,32 @@ func TestTraceContinuesAcrossNodes(t *testing.T) {
 	if reply.Code != 200 {
 		t.Fatal(reply)
 	}
-	arrives("traceparent", traceparentOf(5, "01"))
-	continues(5, delivered)
+	wantDelivered("traceparent", traceparentOf(5, "01"))
+	expectTrace(5, delivered)
 
 	// No reply subject, and the header name as OpenTelemetry's HeaderCarrier writes it.
 	if err := service.PublishMsg(&nats.Msg{Subject: "status.c1.engine", Header: nats.Header{"Traceparent": {traceparentOf(6, "01")}}, Data: []byte(`{"text":"private"}`)}); err != nil {
 		t.Fatal(err)
 	}
-	arrives("Traceparent", traceparentOf(6, "01"))
-	continues(6, delivered)
+	wantDelivered("Traceparent", traceparentOf(6, "01"))
+	expectTrace(6, delivered)
 
 	publish(`{"text":"private","id":"root"}`, nats.Header{"traceparent": {"malformed"}})
-	expected = append(expected, expectation{arrives("traceparent", "malformed"), "", delivered})
+	expected = append(expected, expectation{wantDelivered("traceparent", "malformed"), "", delivered})
 
 	if refusal := request("status.c1._run", `{"op":"start","run":"r"}`, nil); refusal != nil {
 		t.Fatal(refusal)
 	}
 	publish(`{"text":"private","id":"delta","run":"r","append":"a"}`, nats.Header{"traceparent": {traceparentOf(7, "01")}})
-	arrives("traceparent", traceparentOf(7, "01"))
-	continues(7, delivered)
+	wantDelivered("traceparent", traceparentOf(7, "01"))
+	expectTrace(7, delivered)
 
 	// This key is in another account, whose replies the server routes differently.
 	n1.run(t, "key", "create", "limited", "--role", "service", "--conversation", "c")
 	service = connectAs(t, n1.statuswire, "limited", nats.CustomInboxPrefix("_INBOX_key.limited"))
 	publish(`{"text":"private","id":"limited"}`, nats.Header{"traceparent": {traceparentOf(8, "01")}})
-	arrives("traceparent", traceparentOf(8, "01"))
-	continues(8, delivered)
+	wantDelivered("traceparent", traceparentOf(8, "01"))
+	expectTrace(8, delivered)
 
 	for _, want := range expected {
 		var got string
@@ -182,7 +182,7 @@ func TestTraceContinuesAcrossNodes(t *testing.T) {
 	}
 }
 
-func TestServerWorksWhenTracingDoesNot(t *testing.T) {
+func TestServerWorksWhenTracingFails(t *testing.T) {
 	t.Parallel()
 	stalled := httptest.NewServer(http.HandlerFunc(func(_ http.ResponseWriter, r *http.Request) {
 		io.Copy(io.Discard, r.Body)
@@ -196,9 +196,9 @@ func TestServerWorksWhenTracingDoesNot(t *testing.T) {
 		// With these timeouts, whatever waits for the collector hangs.
 		env := []string{"env", "OTEL_EXPORTER_OTLP_ENDPOINT=" + stalled.URL, "OTEL_EXPORTER_OTLP_HEADERS=" + headers,
 			"OTEL_EXPORTER_OTLP_TIMEOUT=9000000", "OTEL_BSP_EXPORT_TIMEOUT=9000000", "OTEL_BSP_MAX_QUEUE_SIZE=2"}
-		n := &clusterNode{statuswire: launchBy(t, env, t.TempDir()).whenReady(t)}
+		n := &clusterNode{statuswire: launchWrapped(t, env, t.TempDir()).mustBeReady(t)}
 		publisher := newHTTPPublisher(t, n.statuswire, "c1")
-		tab := n.listen(t, "alice", "status.c1.engine")
+		tab := n.subscribe(t, "alice", "status.c1.engine")
 		for i := range 10 {
 			if reply := publisher.post(t, fmt.Sprintf(`{"category":"engine","text":"%d"}`, i), "Content-Type: application/json"); reply.Code != 200 {
 				t.Fatal(reply)

@@ -56,22 +56,22 @@ func explain(t *testing.T, s *statuswire, args ...string) explanation {
 }
 
 // ask sends one operation and returns the text of its -ERR, "" when there is none.
-func (b *browser) ask(t *testing.T, operation string) string {
+func (b *rawClient) sendOp(t *testing.T, operation string) string {
 	t.Helper()
 	b.send(t, operation+"\r\nPING\r\n")
-	answer := ""
+	errText := ""
 	for {
 		switch line := b.line(t); {
 		case line == "PONG":
-			return answer
+			return errText
 		case strings.HasPrefix(line, "-ERR '"):
-			answer = strings.TrimSuffix(strings.TrimPrefix(line, "-ERR '"), "'")
+			errText = strings.TrimSuffix(strings.TrimPrefix(line, "-ERR '"), "'")
 		}
 	}
 }
 
 // noSessions waits until the user has none, so that the next case is by itself.
-func (s *statuswire) noSessions(t *testing.T, user string) {
+func (s *statuswire) waitForNoSessions(t *testing.T, user string) {
 	t.Helper()
 	for deadline := time.Now().Add(testkit.WaitLimit); s.run(t, "session", "list", "--user", user) != "no sessions"; {
 		if time.Now().After(deadline) {
@@ -83,19 +83,19 @@ func (s *statuswire) noSessions(t *testing.T, user string) {
 
 // TestWhyIsRight has each case explained before the browser connects and after it,
 // and compares with what the browser then gets, word for word.
-func TestWhyIsRight(t *testing.T) {
+func TestWhyMatchesActualDecision(t *testing.T) {
 	t.Parallel()
 	s := startStatuswire(t)
 	s.run(t, "conversation", "create", "c1", "--owner", "alice", "--member", "bob", "--category", "deploy")
 	s.run(t, "conversation", "create", "wide", "--owner", "alice", "--category", "a1", "--category", "a2", "--category", "a3", "--category", "a4", "--category", "a5")
 	for _, tt := range []struct {
-		name    string
-		user    string
-		action  string // "" for subscribe
-		subject string
-		queue   string
-		allowed bool
-		because string // in the step of membership, grant or limits
+		name     string
+		user     string
+		action   string // "" for subscribe
+		subject  string
+		queue    string
+		allowed  bool
+		wantText string // in the step of membership, grant or limits
 	}{
 		{"the owner", "alice", "", "status.c1.engine", "", true, `"alice" owns "c1"`},
 		{"a member", "bob", "", "status.c1.deploy", "", true, `"bob" is a member of "c1", which "alice" owns`},
@@ -139,16 +139,16 @@ func TestWhyIsRight(t *testing.T) {
 				operation = "PUB " + tt.subject + " _INBOX.none 0\r\n"
 			}
 			token := s.run(t, "token", "--user", tt.user)
-			b := openBrowser(t, s)
+			b := openRawClient(t, s)
 			b.logIn(t, token, nil)
 			connected := explain(t, s, args...)
-			got := b.ask(t, operation)
+			got := b.sendOp(t, operation)
 			for when, x := range map[string]explanation{"before the login": before, "after it": connected} {
 				if x.Allowed != (got == "") || x.Answer != got {
 					t.Errorf("%s: explained %v %q, the browser got %q", when, x.Allowed, x.Answer, got)
 				}
-				if why := x.step("membership") + x.step("grant") + x.step("limits"); !strings.Contains(why, tt.because) {
-					t.Errorf("%s: explained with %q, want %q in it", when, why, tt.because)
+				if reason := x.step("membership") + x.step("grant") + x.step("limits"); !strings.Contains(reason, tt.wantText) {
+					t.Errorf("%s: explained with %q, want %q in it", when, reason, tt.wantText)
 				}
 			}
 			if (got == "") != tt.allowed {
@@ -158,7 +158,7 @@ func TestWhyIsRight(t *testing.T) {
 				t.Errorf("%d sessions before the login, %d after it", len(before.Sessions), len(connected.Sessions))
 			}
 			b.conn.Close()
-			s.noSessions(t, tt.user)
+			s.waitForNoSessions(t, tt.user)
 		})
 	}
 }
@@ -166,7 +166,7 @@ func TestWhyIsRight(t *testing.T) {
 var secondsToWait = regexp.MustCompile(`\d+ s\b|retry_after=\d+`)
 
 // TestWhyAtALimit has each limit explained right before it is met and right after.
-func TestWhyAtALimit(t *testing.T) {
+func TestWhyAtLimit(t *testing.T) {
 	t.Parallel()
 	dir := t.TempDir()
 	conf := filepath.Join(dir, "statuswire.conf")
@@ -179,7 +179,7 @@ func TestWhyAtALimit(t *testing.T) {
 		conversations int
 		n             int // operations that pass
 		operation     func(i int) (op, subject string)
-		because       string // an expression
+		wantPattern   string // an expression
 	}{
 		{"categories", "carla", 1, 10, func(i int) (string, string) {
 			subject := fmt.Sprintf("status.carla0.x%d", i)
@@ -205,7 +205,7 @@ func TestWhyAtALimit(t *testing.T) {
 				s.run(t, "conversation", "create", fmt.Sprint(tt.user, i), "--owner", tt.user)
 			}
 			token := s.run(t, "token", "--user", tt.user)
-			b := openBrowser(t, s)
+			b := openRawClient(t, s)
 			b.logIn(t, token, nil)
 			for i := range tt.n {
 				op, subject := tt.operation(i)
@@ -214,25 +214,25 @@ func TestWhyAtALimit(t *testing.T) {
 						t.Fatalf("before the last one: %q", x.Answer)
 					}
 				}
-				if got := b.ask(t, op); got != "" {
+				if got := b.sendOp(t, op); got != "" {
 					t.Fatalf("%d: %s", i, got)
 				}
 			}
 			op, subject := tt.operation(tt.n)
 			x := explain(t, s, "--user", tt.user, "--subject", subject)
-			got := b.ask(t, op)
+			got := b.sendOp(t, op)
 			if got == "" || x.Allowed || secondsToWait.ReplaceAllString(x.Answer, "") != secondsToWait.ReplaceAllString(got, "") {
 				t.Errorf("explained %v %q, the browser got %q", x.Allowed, x.Answer, got)
 			}
-			if !regexp.MustCompile(tt.because).MatchString(x.step("limits")) {
-				t.Errorf("the limits are said to be %q, want %q in it", x.step("limits"), tt.because)
+			if !regexp.MustCompile(tt.wantPattern).MatchString(x.step("limits")) {
+				t.Errorf("the limits are said to be %q, want %q in it", x.step("limits"), tt.wantPattern)
 			}
 		})
 	}
 }
 
 // TestWhyForPeople reads what `why` prints without --json.
-func TestWhyForPeople(t *testing.T) {
+func TestWhyTextOutput(t *testing.T) {
 	t.Parallel()
 	s := startStatuswire(t)
 	s.run(t, "conversation", "create", "c1", "--owner", "alice")

@@ -31,8 +31,8 @@ func TestTokensWithDefaultSettings(t *testing.T) {
 
 	t.Run("logins", func(t *testing.T) {
 		for name, token := range map[string]string{"nbf null": good, "line break": good + "\r\n", "iat ahead": sign("iat", time.Now().Unix()+20)} {
-			wantLogin(t, name, connects(t, s, nats.Token(token)), "")
-			wantLogin(t, name+", renewal", renews(t, s, good, token), "")
+			wantLogin(t, name, tryConnect(t, s, nats.Token(token)), "")
+			wantLogin(t, name+", renewal", tryRenew(t, s, good, token), "")
 		}
 	})
 

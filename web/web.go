@@ -29,7 +29,7 @@ const pageDir = "dist"
 // browser asked for is named.
 func contentSecurityPolicy(host string) string {
 	sockets := ""
-	if plainHost.MatchString(host) {
+	if safeHostPattern.MatchString(host) {
 		sockets = " ws://" + host + " wss://" + host
 	}
 	return "default-src 'none'; script-src 'self'; style-src 'self'; " +
@@ -39,7 +39,7 @@ func contentSecurityPolicy(host string) string {
 
 // plainHost is a host, with a port or without, that can stand in the policy and says
 // nothing else there: Host may hold a semicolon.
-var plainHost = regexp.MustCompile(`^([A-Za-z0-9]([A-Za-z0-9._-]*[A-Za-z0-9])?|\[[0-9A-Fa-f:.]+\])(:[0-9]{1,5})?$`)
+var safeHostPattern = regexp.MustCompile(`^([A-Za-z0-9]([A-Za-z0-9._-]*[A-Za-z0-9])?|\[[0-9A-Fa-f:.]+\])(:[0-9]{1,5})?$`)
 
 // fallbackPage obeys the same policy, so it has no style of its own.
 const fallbackPage = `<!doctype html>

@@ -36,7 +36,7 @@ func get(t *testing.T, h http.Handler, method, url string, header http.Header) *
 	return w.Result()
 }
 
-func TestFilesAreServedWithTheirTypeAndLifetime(t *testing.T) {
+func TestContentTypeAndCacheControl(t *testing.T) {
 	h := web.NewHandler(builtPage())
 	for _, tc := range []struct{ url, contentType, cache string }{
 		{"/", "text/html; charset=utf-8", "no-cache"},
@@ -59,7 +59,7 @@ func TestFilesAreServedWithTheirTypeAndLifetime(t *testing.T) {
 	}
 }
 
-func TestEveryAnswerForbidsForeignContent(t *testing.T) {
+func TestAllResponsesHaveStrictCSP(t *testing.T) {
 	h := web.NewHandler(builtPage())
 	for _, url := range []string{"/", "/assets/index-abc123.js", "/missing"} {
 		res := get(t, h, http.MethodGet, url, nil)
@@ -78,7 +78,7 @@ func TestEveryAnswerForbidsForeignContent(t *testing.T) {
 	}
 }
 
-func TestThePageConnectsToItsOwnHostAlone(t *testing.T) {
+func TestCSPAllowsWebSocketOnlyToRequestHost(t *testing.T) {
 	h := web.NewHandler(builtPage())
 	for host, want := range map[string]string{
 		"127.0.0.1:8080":              "connect-src 'self' ws://127.0.0.1:8080 wss://127.0.0.1:8080;",
@@ -104,7 +104,7 @@ func TestThePageConnectsToItsOwnHostAlone(t *testing.T) {
 	}
 }
 
-func TestWhatIsNoFileOfThePageIsRefused(t *testing.T) {
+func TestInvalidPathsAndMethodsAreRejected(t *testing.T) {
 	h := web.NewHandler(builtPage())
 	for _, tc := range []struct {
 		name, method, url string
@@ -124,7 +124,7 @@ func TestWhatIsNoFileOfThePageIsRefused(t *testing.T) {
 	}
 }
 
-func TestAnUnchangedPageIsNotSentAgain(t *testing.T) {
+func TestMatchingETagReturnsNotModified(t *testing.T) {
 	h := web.NewHandler(builtPage())
 	etag := get(t, h, http.MethodGet, "/", nil).Header.Get("ETag")
 	if etag == "" {
@@ -136,7 +136,7 @@ func TestAnUnchangedPageIsNotSentAgain(t *testing.T) {
 	}
 }
 
-func TestTheAnswerIsCompressedForThoseWhoTakeIt(t *testing.T) {
+func TestGzipNegotiation(t *testing.T) {
 	script := strings.Repeat("export const text = 'the same again';\n", 100)
 	h := web.NewHandler(fstest.MapFS{"index.html": {Data: []byte("page")}, "assets/a.js": {Data: []byte(script)}})
 	for _, tc := range []struct {
@@ -160,7 +160,7 @@ func TestTheAnswerIsCompressedForThoseWhoTakeIt(t *testing.T) {
 			if got := res.Header.Get("Vary"); got != "Accept-Encoding" {
 				t.Errorf("Vary %q, want Accept-Encoding", got)
 			}
-			body, err := decoded(res)
+			body, err := decodeBody(res)
 			if err != nil || (tc.byteRange == "" && body != script) {
 				t.Errorf("body of %d bytes (%v), want the script of %d", len(body), err, len(script))
 			}
@@ -168,7 +168,7 @@ func TestTheAnswerIsCompressedForThoseWhoTakeIt(t *testing.T) {
 	}
 }
 
-func decoded(res *http.Response) (string, error) {
+func decodeBody(res *http.Response) (string, error) {
 	body := io.Reader(res.Body)
 	if res.Header.Get("Content-Encoding") == "gzip" {
 		r, err := gzip.NewReader(res.Body)
@@ -181,7 +181,7 @@ func decoded(res *http.Response) (string, error) {
 	return string(text), err
 }
 
-func TestWithoutABuiltPageItSaysHowToBuildOne(t *testing.T) {
+func TestFallbackPageHasBuildInstructions(t *testing.T) {
 	res := get(t, web.NewHandler(nil), http.MethodGet, "/", nil)
 	body := make([]byte, 4096)
 	n, _ := res.Body.Read(body)
@@ -190,7 +190,7 @@ func TestWithoutABuiltPageItSaysHowToBuildOne(t *testing.T) {
 	}
 }
 
-func TestTheEmbeddedPageMatchesBuilt(t *testing.T) {
+func TestBuiltMatchesEmbeddedPage(t *testing.T) {
 	res := get(t, web.Handler(), http.MethodGet, "/favicon.svg", nil)
 	if got := res.StatusCode == http.StatusOK; got != web.Built() {
 		t.Errorf("favicon served: %v, Built: %v", got, web.Built())

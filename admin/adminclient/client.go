@@ -29,12 +29,12 @@ func NewRemote(remote *adminrpc.Remote) *Client { return &Client{adminrpc.Caller
 
 // Create makes a conversation.
 func (c *Client) Create(ctx context.Context, r admin.CreateRequest) (directory.Conversation, error) {
-	return c.one(ctx, "conversation.create", r)
+	return c.callConversation(ctx, "conversation.create", r)
 }
 
 // Show returns a conversation.
 func (c *Client) Show(ctx context.Context, id status.ConversationID) (directory.Conversation, error) {
-	return c.one(ctx, "conversation.show", admin.ShowRequest{ID: id})
+	return c.callConversation(ctx, "conversation.show", admin.ShowRequest{ID: id})
 }
 
 // Subscribers returns a conversation and who listens in it; nil when the node that
@@ -45,19 +45,19 @@ func (c *Client) Subscribers(ctx context.Context, id status.ConversationID) (adm
 
 // Nodes returns all nodes that are known, the silent ones too, by name.
 func (c *Client) Nodes(ctx context.Context) ([]clusteradmin.Member, error) {
-	answer, err := ask[admin.NodesResponse](ctx, c, "node.list", struct{}{})
-	return answer.Nodes, err
+	reply, err := ask[admin.NodesResponse](ctx, c, "node.list", struct{}{})
+	return reply.Nodes, err
 }
 
 // AddCategory gives the conversation a category of its own. Doing it twice is fine.
 func (c *Client) AddCategory(ctx context.Context, id status.ConversationID, name status.Category) (directory.Conversation, error) {
-	return c.one(ctx, "category.add", admin.CategoryRequest{ID: id, Category: name})
+	return c.callConversation(ctx, "category.add", admin.CategoryRequest{ID: id, Category: name})
 }
 
 // RetireCategory takes a category of its own from the conversation. Doing it
 // twice is fine.
 func (c *Client) RetireCategory(ctx context.Context, id status.ConversationID, name status.Category) (directory.Conversation, error) {
-	return c.one(ctx, "category.retire", admin.CategoryRequest{ID: id, Category: name})
+	return c.callConversation(ctx, "category.retire", admin.CategoryRequest{ID: id, Category: name})
 }
 
 // Sessions returns the sessions of the user on all nodes, "" for everybody's, by id; and
@@ -78,8 +78,8 @@ func (c *Client) Why(ctx context.Context, q session.Question) (session.Explanati
 
 // CreateKey makes a named key of a public key. Doing it twice is fine.
 func (c *Client) CreateKey(ctx context.Context, r admin.CreateKeyRequest) (admin.KeyInfo, error) {
-	answer, err := ask[admin.KeyResponse](ctx, c, "key.create", r)
-	return answer.Key, err
+	reply, err := ask[admin.KeyResponse](ctx, c, "key.create", r)
+	return reply.Key, err
 }
 
 // CreateBearerKey creates a named key with a bearer token, which the server does not keep.
@@ -95,8 +95,8 @@ func (c *Client) RotateKey(ctx context.Context, name string) (admin.KeyTokenResp
 
 // EndKey ends a named key: its connections are closed, on all nodes.
 func (c *Client) EndKey(ctx context.Context, name string) (admin.KeyInfo, error) {
-	answer, err := ask[admin.KeyResponse](ctx, c, "key.end", admin.EndKeyRequest{Name: name})
-	return answer.Key, err
+	reply, err := ask[admin.KeyResponse](ctx, c, "key.end", admin.EndKeyRequest{Name: name})
+	return reply.Key, err
 }
 
 // Keys returns all keys, those of DIR/keys first. It asks for as many pages as
@@ -119,18 +119,18 @@ func (c *Client) Keys(ctx context.Context) ([]admin.KeyInfo, error) {
 
 // Add makes the user a member. Doing it twice is fine.
 func (c *Client) Add(ctx context.Context, id status.ConversationID, member status.UserID) (directory.Conversation, error) {
-	return c.one(ctx, "conversation.add", admin.MemberRequest{ID: id, Member: member})
+	return c.callConversation(ctx, "conversation.add", admin.MemberRequest{ID: id, Member: member})
 }
 
 // Remove ends that the user is a member. Doing it twice is fine.
 func (c *Client) Remove(ctx context.Context, id status.ConversationID, member status.UserID) (directory.Conversation, error) {
-	return c.one(ctx, "conversation.remove", admin.MemberRequest{ID: id, Member: member})
+	return c.callConversation(ctx, "conversation.remove", admin.MemberRequest{ID: id, Member: member})
 }
 
 // Delete removes a conversation and its statuses, and returns how many those were.
 func (c *Client) Delete(ctx context.Context, id status.ConversationID) (purged uint64, err error) {
-	answer, err := ask[admin.DeleteResponse](ctx, c, "conversation.delete", admin.DeleteRequest{ID: id})
-	return answer.Purged, err
+	reply, err := ask[admin.DeleteResponse](ctx, c, "conversation.delete", admin.DeleteRequest{ID: id})
+	return reply.Purged, err
 }
 
 // List returns the conversations of owner by id; all of them when owner is
@@ -139,14 +139,14 @@ func (c *Client) List(ctx context.Context, owner status.UserID) ([]directory.Con
 	return c.caller.Conversations(ctx, owner)
 }
 
-func (c *Client) one(ctx context.Context, subject string, request any) (directory.Conversation, error) {
-	answer, err := ask[admin.ConversationResponse](ctx, c, subject, request)
-	return answer.Conversation, err
+func (c *Client) callConversation(ctx context.Context, subject string, request any) (directory.Conversation, error) {
+	reply, err := ask[admin.ConversationResponse](ctx, c, subject, request)
+	return reply.Conversation, err
 }
 
-func ask[A any](ctx context.Context, c *Client, subject string, request any) (answer A, err error) {
-	err = c.caller.Call(ctx, subject, request, &answer)
-	return answer, err
+func ask[A any](ctx context.Context, c *Client, subject string, request any) (reply A, err error) {
+	err = c.caller.Call(ctx, subject, request, &reply)
+	return reply, err
 }
 
 // ErrNoService is what Client returns when nobody answers.

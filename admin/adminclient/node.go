@@ -8,6 +8,6 @@ import (
 
 // RemoveNode has the cluster forget a node that is gone for good.
 func (c *Client) RemoveNode(ctx context.Context, name string) error {
-	var answer admin.NodeRequest
-	return c.caller.Call(ctx, "node.remove", admin.NodeRequest{Name: name}, &answer)
+	var reply admin.NodeRequest
+	return c.caller.Call(ctx, "node.remove", admin.NodeRequest{Name: name}, &reply)
 }

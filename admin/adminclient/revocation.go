@@ -11,27 +11,27 @@ import (
 // Block blocks the user, on all nodes: connections are closed with the reason and logins
 // are refused until Unblock.
 func (c *Client) Block(ctx context.Context, user status.UserID, reason string) (revocation.Entry, error) {
-	answer, err := ask[admin.RevocationResponse](ctx, c, "user.block", admin.BlockRequest{User: user, Reason: reason})
-	return answer.Revocation, err
+	reply, err := ask[admin.RevocationResponse](ctx, c, "user.block", admin.BlockRequest{User: user, Reason: reason})
+	return reply.Revocation, err
 }
 
 // Unblock ends that. It is false for a user who was not blocked.
 func (c *Client) Unblock(ctx context.Context, user status.UserID) (bool, error) {
-	answer, err := ask[admin.GivenBackResponse](ctx, c, "user.unblock", admin.BlockRequest{User: user})
-	return answer.Was, err
+	reply, err := ask[admin.GivenBackResponse](ctx, c, "user.unblock", admin.BlockRequest{User: user})
+	return reply.Was, err
 }
 
 // Revoke has tokens count no more, on all nodes: connections that have logged in with
 // them are closed.
 func (c *Client) Revoke(ctx context.Context, r revocation.Request) (revocation.Entry, error) {
-	answer, err := ask[admin.RevocationResponse](ctx, c, "token.revoke", r)
-	return answer.Revocation, err
+	reply, err := ask[admin.RevocationResponse](ctx, c, "token.revoke", r)
+	return reply.Revocation, err
 }
 
 // Restore undoes that. It is false when there is nothing to undo.
-func (c *Client) Restore(ctx context.Context, which revocation.Tokens) (bool, error) {
-	answer, err := ask[admin.GivenBackResponse](ctx, c, "token.restore", which)
-	return answer.Was, err
+func (c *Client) Restore(ctx context.Context, tokens revocation.Tokens) (bool, error) {
+	reply, err := ask[admin.GivenBackResponse](ctx, c, "token.restore", tokens)
+	return reply.Was, err
 }
 
 // BlockedUsers returns all users who are blocked. It asks for as many pages as there are.

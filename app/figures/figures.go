@@ -48,7 +48,7 @@ func Audit(r *audit.Recorder) metrics.AuditStats {
 	s := r.Stats()
 	return metrics.AuditStats{
 		Recorded: s.Recorded, Lost: s.Lost, Overflowed: s.Overflowed, Records: s.Records, Retries: s.Retries, Open: s.Open,
-		Acts: metrics.ActStats(s.Acts),
+		Acts: metrics.ActionStats(s.Acts),
 	}
 }
 
@@ -62,9 +62,9 @@ func Edge(e *edge.Service) map[string]metrics.EndpointStats {
 }
 
 // Marks has the places of resumable browsers, and who writes them.
-func Marks(m *checkpoint.Store, w *checkpoint.Keeper) metrics.MarkStats {
+func Marks(m *checkpoint.Store, w *checkpoint.Keeper) metrics.CheckpointStats {
 	s, k := m.Stats(), w.Stats()
-	return metrics.MarkStats{
+	return metrics.CheckpointStats{
 		Keys: s.Keys, Away: s.Away, Bytes: s.Bytes, Forgotten: s.Forgotten, Refused: s.Refused,
 		Written: k.Written, WrittenBytes: k.Bytes, WriteFailures: k.Failures,
 	}

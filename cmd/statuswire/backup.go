@@ -20,13 +20,13 @@ func (c *backupCommand) Run(ctx context.Context, std streams) error {
 	if c.File == "" {
 		return &usageError{"the file name is empty"}
 	}
-	ctx, stop := untilSignal(ctx)
+	ctx, stop := signalContext(ctx)
 	defer stop()
 	toStdout := c.File == "-" || isSameFile(c.File, std.out)
 	if toStdout && isTerminalFile(std.out) {
 		return &usageError{"a backup is binary: redirect standard output, or name a file"}
 	}
-	return c.call(func(caller *caller) error {
+	return c.withCaller(func(caller *caller) error {
 		take := func(w io.Writer) error {
 			line := newProgress(std.err)
 			defer line.clear()
@@ -37,13 +37,13 @@ func (c *backupCommand) Run(ctx context.Context, std streams) error {
 			if err != nil {
 				return err
 			}
-			return c.report(std.err, "wrote standard output", m)
+			return c.printManifest(std.err, "wrote standard output", m)
 		}
 		m, err := backup.Save(ctx, c.File, take, c.Data)
 		if err != nil {
 			return err
 		}
-		return c.report(std.out, "wrote "+c.File, m)
+		return c.printManifest(std.out, "wrote "+c.File, m)
 	})
 }
 
@@ -84,16 +84,16 @@ func (c *restoreCommand) Run(ctx context.Context, std streams) error {
 		return err
 	}
 	defer saved.Close()
-	ctx, stop := untilSignal(ctx)
+	ctx, stop := signalContext(ctx)
 	defer stop()
-	return c.call(func(caller *caller) error {
+	return c.withCaller(func(caller *caller) error {
 		line := newProgress(std.err)
 		err := caller.backups().Restore(ctx, saved, saved.Bytes, backup.RestoreOptions{Replace: c.Replace, KeepRunsOpen: c.KeepRunsOpen}, line.restoring(saved.Bytes))
 		line.clear()
 		if err != nil {
 			return err
 		}
-		return c.report(std.out, "restored "+name, saved.Manifest)
+		return c.printManifest(std.out, "restored "+name, saved.Manifest)
 	})
 }
 
@@ -112,6 +112,6 @@ func (c *restoreCommand) load(ctx context.Context, stdin io.Reader) (saved *back
 }
 
 // report says what is in the backup.
-func (a adminFlags) report(w io.Writer, what string, m backup.Manifest) error {
-	return a.printResult(w, m, "%s, taken %s\n", what, m)
+func (a adminFlags) printManifest(w io.Writer, action string, m backup.Manifest) error {
+	return a.printResult(w, m, "%s, taken %s\n", action, m)
 }

@@ -46,7 +46,7 @@ func (c *benchCommand) Run(ctx context.Context, std streams) error {
 		return &usageError{"--server needs --ws, --nats-url, --service-key and --user-tokens"}
 	}
 	signal.Ignore(syscall.SIGPIPE) // Ctrl-C also ends a pipe's reader, and the clean-up must go on
-	ctx, stop := untilSignal(ctx)
+	ctx, stop := signalContext(ctx)
 	defer stop()
 	defer context.AfterFunc(ctx, func() {
 		fmt.Fprint(line.w, "\r")
@@ -60,7 +60,7 @@ func (c *benchCommand) Run(ctx context.Context, std streams) error {
 	if !strings.HasPrefix(strings.ToLower(c.Server), "https:") {
 		flags.CAFile = "" // it is then for --ws and --nats-url only
 	}
-	return flags.call(func(admin *caller) error {
+	return flags.withCaller(func(admin *caller) error {
 		target, err := c.target(ctx, admin.client, opts, abort)
 		if err != nil {
 			return err

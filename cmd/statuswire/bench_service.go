@@ -17,7 +17,7 @@ import (
 
 // connectService logs in with the service key. refused is called if the server later denies
 // a publish, which gets no reply.
-func (c *benchCommand) connectService(url string, options []nats.Option, refused func(error)) (*nats.Conn, error) {
+func (c *benchCommand) connectService(url string, options []nats.Option, onDenied func(error)) (*nats.Conn, error) {
 	file := cmp.Or(c.ServiceKey, keys.ServiceFile(c.Data))
 	login, err := serviceLogin(file)
 	if err != nil {
@@ -34,7 +34,7 @@ func (c *benchCommand) connectService(url string, options []nats.Option, refused
 			nats.Name("statuswire bench"), login, nats.CustomInboxPrefix(inbox), nats.Timeout(dialTimeout), nats.NoReconnect(),
 			nats.ErrorHandler(func(_ *nats.Conn, _ *nats.Subscription, err error) {
 				if chosen.Load() && errors.Is(err, nats.ErrPermissionViolation) {
-					refused(fmt.Errorf("the service key may not publish the category engine to conversations that begin with bench-: %w", err))
+					onDenied(fmt.Errorf("the service key may not publish the category engine to conversations that begin with bench-: %w", err))
 				}
 			}),
 		}, options...)...)

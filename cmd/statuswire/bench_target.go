@@ -92,7 +92,7 @@ func issueUsers(dataDir string, opts loadtest.Options) ([]loadtest.User, error) 
 }
 
 // readUsers reads tokens, and asks the server whose they are. It keeps one per user.
-func readUsers(ctx context.Context, client *adminclient.Client, path string, most int) (users []loadtest.User, err error) {
+func readUsers(ctx context.Context, client *adminclient.Client, path string, limit int) (users []loadtest.User, err error) {
 	f, err := os.Open(path)
 	if err != nil {
 		return nil, fmt.Errorf("--user-tokens cannot be read: %w", keys.PathCause(err))
@@ -101,7 +101,7 @@ func readUsers(ctx context.Context, client *adminclient.Client, path string, mos
 	known := map[status.UserID]bool{}
 	lines := bufio.NewScanner(textenc.NewReader(f))
 	lines.Split(scanAnyLines)
-	for n := 1; len(users) < most && lines.Scan(); n++ {
+	for n := 1; len(users) < limit && lines.Scan(); n++ {
 		if strings.TrimSpace(lines.Text()) == "" {
 			continue
 		}

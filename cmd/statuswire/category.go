@@ -28,7 +28,7 @@ type addCategoryCommand struct {
 
 // Run adds the categories.
 func (c *addCategoryCommand) Run(ctx context.Context, std streams) error {
-	return c.ask(func(client *adminclient.Client) error {
+	return c.withClient(func(client *adminclient.Client) error {
 		return c.changeCategories(ctx, std.out, c.idArg, c.categoryFlag, client.AddCategories)
 	})
 }
@@ -41,7 +41,7 @@ type retireCategoryCommand struct {
 
 // Run retires the categories.
 func (c *retireCategoryCommand) Run(ctx context.Context, std streams) error {
-	return c.ask(func(client *adminclient.Client) error {
+	return c.withClient(func(client *adminclient.Client) error {
 		return c.changeCategories(ctx, std.out, c.idArg, c.categoryFlag, client.RetireCategories)
 	})
 }
@@ -49,9 +49,9 @@ func (c *retireCategoryCommand) Run(ctx context.Context, std streams) error {
 // changeCategories applies the change, whole or not at all, and prints the result.
 func (a adminFlags) changeCategories(ctx context.Context, out io.Writer, id idArg, f categoryFlag,
 	change func(context.Context, status.ConversationID, ...status.Category) (directory.Conversation, error)) error {
-	now, err := change(ctx, status.ConversationID(id.ID), categories(f.Category)...)
+	updated, err := change(ctx, status.ConversationID(id.ID), categories(f.Category)...)
 	if err != nil {
 		return err
 	}
-	return a.printResult(out, now, "changed %s: categories %s\n", now.ID, listed(now.AllCategories()))
+	return a.printResult(out, updated, "changed %s: categories %s\n", updated.ID, formatList(updated.AllCategories()))
 }

@@ -34,7 +34,7 @@ func (c *checkCommand) Run(ctx context.Context, std streams) error {
 	}
 	opts.Report(log)
 	if c.Connect {
-		if err := reach(ctx, opts, log, func(line string) { fmt.Fprintln(std.out, line) }); err != nil {
+		if err := probeDependencies(ctx, opts, log, func(line string) { fmt.Fprintln(std.out, line) }); err != nil {
 			return err
 		}
 	}

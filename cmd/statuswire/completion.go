@@ -32,16 +32,16 @@ func (c *completionCommand) Run(std streams) error {
 // or only ":files" if the shell should complete a path.
 func complete(node *kong.Node, words []string) []string {
 	current := words[len(words)-1]
-	var open *kong.Flag // waits for its value
+	var pending *kong.Flag // waits for its value
 	positional := 0
 	for _, word := range words[:len(words)-1] {
 		child := slices.IndexFunc(node.Children, func(n *kong.Node) bool { return n.Name == word || slices.Contains(n.Aliases, word) })
 		switch {
-		case open != nil && word == "=": // bash splits --flag=value into three words
-		case open != nil:
-			open = nil
+		case pending != nil && word == "=": // bash splits --flag=value into three words
+		case pending != nil:
+			pending = nil
 		case strings.HasPrefix(word, "-") && word != "-":
-			open = valueFlag(node, word)
+			pending = valueFlag(node, word)
 		case child >= 0:
 			node = node.Children[child]
 		default:
@@ -51,8 +51,8 @@ func complete(node *kong.Node, words []string) []string {
 	name, _, assigned := strings.Cut(current, "=")
 	var all []string
 	switch {
-	case open != nil:
-		all, current = valuesOf(open.Value, ""), strings.TrimPrefix(current, "=")
+	case pending != nil:
+		all, current = valuesOf(pending.Value, ""), strings.TrimPrefix(current, "=")
 	case assigned && valueFlag(node, name) != nil:
 		all = valuesOf(valueFlag(node, name).Value, name+"=")
 	case strings.HasPrefix(current, "-"):

@@ -12,7 +12,7 @@ import (
 	"github.com/statuswire/statuswire/internal/testutil/testkit"
 )
 
-func TestShellsComplete(t *testing.T) {
+func TestShellCompletion(t *testing.T) {
 	dir := t.TempDir()
 	testkit.Must(t, os.WriteFile(filepath.Join(dir, "my.conf"), nil, 0o600))
 	for shell, script := range map[string]string{

@@ -55,18 +55,18 @@ func (a adminFlags) dial() (*caller, error) {
 }
 
 // ask connects, has f ask, and disconnects.
-func (a adminFlags) ask(f func(*adminclient.Client) error) error {
-	return a.call(func(c *caller) error { return f(c.client) })
+func (a adminFlags) withClient(f func(*adminclient.Client) error) error {
+	return a.withCaller(func(c *caller) error { return f(c.client) })
 }
 
 // call is ask for who wants to know what an error means before it returns.
-func (a adminFlags) call(f func(*caller) error) error {
+func (a adminFlags) withCaller(f func(*caller) error) error {
 	c, err := a.dial()
 	if err != nil {
 		return err
 	}
 	defer c.close()
-	return c.explained(f(c))
+	return c.explainError(f(c))
 }
 
 // idArg is the conversation that a command is about.
@@ -84,8 +84,8 @@ type createCommand struct {
 
 // Run creates the conversation.
 func (c *createCommand) Run(ctx context.Context, std streams) error {
-	return c.ask(func(client *adminclient.Client) error {
-		made, err := client.Create(ctx, admin.CreateRequest{
+	return c.withClient(func(client *adminclient.Client) error {
+		created, err := client.Create(ctx, admin.CreateRequest{
 			ID:         status.ConversationID(c.ID),
 			Owner:      status.UserID(c.Owner),
 			Members:    users(c.Member),
@@ -94,7 +94,7 @@ func (c *createCommand) Run(ctx context.Context, std streams) error {
 		if err != nil {
 			return err
 		}
-		return c.changed(std.out, "created", made)
+		return c.printChange(std.out, "created", created)
 	})
 }
 
@@ -105,7 +105,7 @@ type deleteCommand struct {
 
 // Run deletes the conversation.
 func (c *deleteCommand) Run(ctx context.Context, std streams) error {
-	return c.ask(func(client *adminclient.Client) error {
+	return c.withClient(func(client *adminclient.Client) error {
 		purged, err := client.Delete(ctx, status.ConversationID(c.ID))
 		if err != nil {
 			return err
@@ -121,7 +121,7 @@ type listCommand struct {
 
 // Run lists the conversations.
 func (c *listCommand) Run(ctx context.Context, std streams) error {
-	return c.ask(func(client *adminclient.Client) error {
+	return c.withClient(func(client *adminclient.Client) error {
 		list, err := client.List(ctx, status.UserID(c.Owner))
 		if err != nil {
 			return err
@@ -139,21 +139,21 @@ type showCommand struct {
 }
 
 // shown is a conversation as show prints it in JSON, which import reads.
-type shown struct {
+type showOutput struct {
 	directory.Conversation
 	Subscribers *session.Use `json:"subscribers,omitempty"`
 }
 
 // Run shows the conversation, and who listens in it.
 func (c *showCommand) Run(ctx context.Context, std streams) error {
-	return c.ask(func(client *adminclient.Client) error {
+	return c.withClient(func(client *adminclient.Client) error {
 		found, err := client.Subscribers(ctx, status.ConversationID(c.ID))
 		if err != nil {
 			return err
 		}
-		warnOfSilent(std.err, found.Silent)
+		warnMissingNodes(std.err, found.Silent)
 		if c.JSON {
-			return printJSON(std.out, shown{found.Conversation, found.Subscribers})
+			return printJSON(std.out, showOutput{found.Conversation, found.Subscribers})
 		}
 		return printConversation(std.out, found.Conversation, found.Subscribers)
 	})
@@ -167,7 +167,7 @@ type addCommand struct {
 
 // Run adds the members.
 func (c *addCommand) Run(ctx context.Context, std streams) error {
-	return c.ask(func(client *adminclient.Client) error {
+	return c.withClient(func(client *adminclient.Client) error {
 		return c.changeMembers(ctx, std.out, c.idArg, users(c.Member), client.AddMembers)
 	})
 }
@@ -180,7 +180,7 @@ type removeCommand struct {
 
 // Run removes the members.
 func (c *removeCommand) Run(ctx context.Context, std streams) error {
-	return c.ask(func(client *adminclient.Client) error {
+	return c.withClient(func(client *adminclient.Client) error {
 		return c.changeMembers(ctx, std.out, c.idArg, users(c.Member), client.RemoveMembers)
 	})
 }
@@ -188,11 +188,11 @@ func (c *removeCommand) Run(ctx context.Context, std streams) error {
 // changeMembers applies the change, whole or not at all, and prints the result.
 func (a adminFlags) changeMembers(ctx context.Context, out io.Writer, id idArg, members []status.UserID,
 	change func(context.Context, status.ConversationID, ...status.UserID) (directory.Conversation, error)) error {
-	now, err := change(ctx, status.ConversationID(id.ID), members...)
+	updated, err := change(ctx, status.ConversationID(id.ID), members...)
 	if err != nil {
 		return err
 	}
-	return a.changed(out, "changed", now)
+	return a.printChange(out, "changed", updated)
 }
 
 type importCommand struct {
@@ -211,7 +211,7 @@ func (c *importCommand) Run(ctx context.Context, std streams) error {
 		defer file.Close()
 		lines = file
 	}
-	return c.ask(func(client *adminclient.Client) error {
+	return c.withClient(func(client *adminclient.Client) error {
 		line := newProgress(std.err)
 		sum, err := client.Import(ctx, lines, func(sum admin.ImportResponse) {
 			line.show("importing: line %d, %d failed", sum.Lines, sum.Failed)
@@ -223,17 +223,17 @@ func (c *importCommand) Run(ctx context.Context, std streams) error {
 		for _, warning := range sum.Warnings {
 			fmt.Fprintf(std.err, "statuswire: warning: %s\n", warning)
 		}
-		errs := []error{c.printSum(std.out, sum)}
+		errs := []error{c.printSummary(std.out, sum)}
 		for _, e := range sum.Errors {
 			errs = append(errs, e)
 		}
-		if told := len(sum.Errors); told < sum.Failed {
-			errs = append(errs, fmt.Errorf("and %d more lines failed", sum.Failed-told))
+		if reported := len(sum.Errors); reported < sum.Failed {
+			errs = append(errs, fmt.Errorf("and %d more lines failed", sum.Failed-reported))
 		}
 		return errors.Join(append(errs, err)...)
 	})
 }
 
-func (c *importCommand) printSum(out io.Writer, sum admin.ImportResponse) error {
+func (c *importCommand) printSummary(out io.Writer, sum admin.ImportResponse) error {
 	return c.printResult(out, sum, "created %d, updated %d, unchanged %d, failed %d\n", sum.Created, sum.Updated, sum.Unchanged, sum.Failed)
 }

@@ -41,7 +41,7 @@ func mount(t *testing.T, volume, version string, files map[string][]byte) {
 	}
 }
 
-func TestServeInAContainer(t *testing.T) {
+func TestServeInContainer(t *testing.T) {
 	dir := t.TempDir()
 	data, volume := filepath.Join(dir, "volume"), filepath.Join(dir, "secret")
 	testkit.Must(t, os.MkdirAll(filepath.Join(data, "lost+found"), 0o700))
@@ -75,7 +75,7 @@ func TestServeInAContainer(t *testing.T) {
 		cmd.Env = []string{"STATUSWIRE_DATA=" + data, "TMPDIR=/nonexistent", "NOTIFY_SOCKET=" + socket, "STATUSWIRE_PORT=tcp://127.0.0.1:80"}
 		return cmd
 	}
-	succeeds := func(line string) {
+	mustRun := func(line string) {
 		t.Helper()
 		if out, err := command(line).CombinedOutput(); err != nil {
 			t.Fatalf("%s: %v: %s", line, err, out)
@@ -91,11 +91,11 @@ func TestServeInAContainer(t *testing.T) {
 	testkit.Must(t, server.Start())
 	expect("READY=1")
 	testkit.Must(t, server.Process.Signal(syscall.SIGHUP)) // which nohup makes harmless
-	succeeds("health")
-	succeeds("health --live")
+	mustRun("health")
+	mustRun("health --live")
 	endpoints, err := readEndpoints(data)
 	testkit.Must(t, err)
-	succeeds("health --http " + strings.Replace(endpoints.HTTP, "https://127.0.0.1", "0.0.0.0", 1))
+	mustRun("health --http " + strings.Replace(endpoints.HTTP, "https://127.0.0.1", "0.0.0.0", 1))
 
 	// A killed server's endpoints.json names a port that another server has taken.
 	stale := t.TempDir()
@@ -119,7 +119,7 @@ func TestServeInAContainer(t *testing.T) {
 
 	files["tls.crt"], files["tls.key"] = ca.Issue(t, time.Now().AddDate(1, 0, 0), "new.example.com")
 	mount(t, volume, "..2", files)
-	succeeds("token --user alice")
+	mustRun("token --user alice")
 	testkit.Must(t, os.WriteFile(filepath.Join(dir, "c.csv"), []byte("id,owner\nc1,alice\n"), 0o600))
 	for _, tt := range [][2]string{{"conversation import c.csv", "\rimporting"}, {"backup b.zip", "\rbacking up"}, {"restore --replace b.zip", "\ruploading"}} {
 		cmd := command(tt[0])

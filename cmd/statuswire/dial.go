@@ -30,12 +30,12 @@ var errNotAllowed = errors.New("permission denied for key")
 
 // caller is a connection of the command line.
 type caller struct {
-	nc      *nats.Conn // or remote
-	remote  *adminrpc.Remote
-	client  *adminclient.Client
-	key     string
-	address string                // of nc
-	refused atomic.Pointer[error] // what the server did not let through
+	nc            *nats.Conn // or remote
+	remote        *adminrpc.Remote
+	client        *adminclient.Client
+	key           string
+	address       string                // of nc
+	permissionErr atomic.Pointer[error] // what the server did not let through
 }
 
 // dial connects to the server that runs with the data folder, with the key of that
@@ -59,7 +59,7 @@ func dial(dataDir, key string) (*caller, error) {
 		nats.Nkey(public, pair.Sign),
 		nats.CustomInboxPrefix(inbox),
 		nats.Timeout(dialTimeout),
-		nats.ErrorHandler(c.failed),
+		nats.ErrorHandler(c.handleAsyncError),
 		nats.NoReconnect())
 	switch {
 	case err == nil:
@@ -100,24 +100,24 @@ func readKey(dataDir, key string) (pair nkeys.KeyPair, inbox string, err error) 
 
 // failed hears of what the server refuses, which it does not answer: without it a
 // request that is not allowed waits in vain.
-func (c *caller) failed(nc *nats.Conn, _ *nats.Subscription, err error) {
+func (c *caller) handleAsyncError(nc *nats.Conn, _ *nats.Subscription, err error) {
 	if errors.Is(err, nats.ErrPermissionViolation) {
-		c.refused.CompareAndSwap(nil, &err)
+		c.permissionErr.CompareAndSwap(nil, &err)
 		nc.Close()
 	}
 }
 
 // explained is err, or what the server refused when that is why.
-func (c *caller) explained(err error) error {
-	refused := c.refused.Load()
+func (c *caller) explainError(err error) error {
+	permissionErr := c.permissionErr.Load()
 	if errors.Is(err, status.ErrNotGranted) {
 		cause := err
-		refused = &cause
+		permissionErr = &cause
 	}
-	if err == nil || refused == nil || errors.Is(err, errNotAllowed) {
+	if err == nil || permissionErr == nil || errors.Is(err, errNotAllowed) {
 		return err
 	}
-	return fmt.Errorf("%w: %s (%w)", errNotAllowed, c.key, *refused)
+	return fmt.Errorf("%w: %s (%w)", errNotAllowed, c.key, *permissionErr)
 }
 
 // readEndpoints says where the server of the data folder listens.

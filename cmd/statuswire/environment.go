@@ -13,11 +13,11 @@ import (
 )
 
 // variable is the value of an environment variable, without the line break of a mounted file.
-func variable(name string) string { return strings.TrimSpace(os.Getenv(name)) }
+func getenv(name string) string { return strings.TrimSpace(os.Getenv(name)) }
 
 // takeOverVariables leaves the flags' env tags to resolveVariable, because kong would let an
 // empty variable replace the default.
-func takeOverVariables(k *kong.Kong) error {
+func detachEnvTags(k *kong.Kong) error {
 	return kong.Visit(k.Model, func(node kong.Visitable, next kong.Next) error {
 		if flag, ok := node.(*kong.Flag); ok && len(flag.Envs) > 0 {
 			flag.Tag.Envs = nil
@@ -29,22 +29,22 @@ func takeOverVariables(k *kong.Kong) error {
 
 // applies is false for the variables of a remote server when the command is for a local one:
 // --data on the command line beats STATUSWIRE_SERVER.
-func applies(ctx *kong.Context, name string) bool {
+func envApplies(ctx *kong.Context, name string) bool {
 	given := func(flag string) bool {
 		return slices.ContainsFunc(ctx.Path, func(p *kong.Path) bool { return p.Flag != nil && !p.Resolved && p.Flag.Name == flag })
 	}
 	switch name {
 	case "STATUSWIRE_SERVER", "STATUSWIRE_TOKEN_FILE", "STATUSWIRE_CA_FILE":
-		return given("server") || variable("STATUSWIRE_SERVER") != "" && !given("data")
+		return given("server") || getenv("STATUSWIRE_SERVER") != "" && !given("data")
 	}
 	return true
 }
 
 // resolveVariable supplies a flag that is not on the command line from its variable.
-func resolveVariable(ctx *kong.Context, _ *kong.Path, flag *kong.Flag) (any, error) {
+func resolveFromEnv(ctx *kong.Context, _ *kong.Path, flag *kong.Flag) (any, error) {
 	for _, name := range flag.Envs {
-		value := variable(name)
-		if value == "" || !applies(ctx, name) {
+		value := getenv(name)
+		if value == "" || !envApplies(ctx, name) {
 			continue
 		}
 		// A trial, so that the error names the variable.

@@ -9,7 +9,7 @@ import (
 	"github.com/alecthomas/kong"
 )
 
-func TestEveryFlagOfServeHasAVariable(t *testing.T) {
+func TestServeFlagsHaveEnvVars(t *testing.T) {
 	injected := regexp.MustCompile(`_PORT(_|$)|_SERVICE_HOST$`) // by Kubernetes, for each Service
 	for _, flag := range kong.Must(&serveCommand{}).Model.Flags {
 		want := "STATUSWIRE_" + strings.ToUpper(strings.ReplaceAll(flag.Name, "-", "_"))

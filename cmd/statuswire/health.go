@@ -74,7 +74,7 @@ func (c *healthCommand) target() (healthTarget, error) {
 		}
 		return healthTarget{address: c.HTTP}, nil
 	}
-	address := variable("STATUSWIRE_HTTP")
+	address := getenv("STATUSWIRE_HTTP")
 	held, err := datalock.Held(c.Data)
 	neverUsed := errors.Is(err, fs.ErrNotExist)
 	if !held && err == nil || neverUsed && c.Data != app.DefaultDataDir && address == "" && c.Config == "" {

@@ -52,7 +52,7 @@ func (c *keyCreateCommand) Run(ctx context.Context, std streams) error {
 	if c.Bearer {
 		return c.createBearer(ctx, std)
 	}
-	return c.call(func(caller *caller) error {
+	return c.withCaller(func(caller *caller) error {
 		pair, err := keys.MakeNamed(c.Data, string(name))
 		if errors.Is(err, os.ErrExist) {
 			return fmt.Errorf("%s already exists: choose another name, or move that file", keys.NamedFile(c.Data, string(name)))
@@ -60,7 +60,7 @@ func (c *keyCreateCommand) Run(ctx context.Context, std streams) error {
 		if err != nil {
 			return err
 		}
-		made, err := c.register(ctx, caller, pair)
+		created, err := c.register(ctx, caller, pair)
 		if err != nil {
 			return err
 		}
@@ -69,7 +69,7 @@ func (c *keyCreateCommand) Run(ctx context.Context, std streams) error {
 				return err
 			}
 		}
-		return c.print(std.out, made)
+		return c.print(std.out, created)
 	})
 }
 
@@ -81,19 +81,19 @@ func (c *keyCreateCommand) register(ctx context.Context, caller *caller, pair nk
 	if err != nil {
 		return admin.KeyInfo{}, errors.Join(err, os.Remove(file))
 	}
-	made, err := caller.client.CreateKey(ctx, c.request(public))
-	err = caller.explained(err)
+	created, err := caller.client.CreateKey(ctx, c.request(public))
+	err = caller.explainError(err)
 	switch {
 	case err == nil:
-		return made, nil
-	case wasRefused(err):
+		return created, nil
+	case wasRejected(err):
 		return admin.KeyInfo{}, errors.Join(err, os.Remove(file))
 	}
 	return admin.KeyInfo{}, fmt.Errorf("%w: the key may have been created (check `statuswire key list`); its seed is in %s", err, file)
 }
 
 // wasRefused is true when the server has said no, or was never asked.
-func wasRefused(err error) bool {
+func wasRejected(err error) bool {
 	for _, refusal := range []error{
 		admin.ErrBadRequest, admin.ErrKeyExists, admin.ErrKeyInvalid, admin.ErrKeyBuiltIn, admin.ErrTooManyKeys, adminclient.ErrNoService, errNotAllowed,
 	} {
@@ -105,27 +105,27 @@ func wasRefused(err error) bool {
 }
 
 // madeKey is what create prints in JSON.
-type madeKey struct {
+type keyCreateOutput struct {
 	admin.KeyInfo
 	File        string `json:"file"` // of the seed
 	InboxPrefix string `json:"inbox_prefix"`
 }
 
-func (c *keyCreateCommand) print(out io.Writer, made admin.KeyInfo) error {
-	file := keys.NamedFile(c.Data, made.Name)
-	prefix := keyring.Name(made.Name).InboxPrefix()
+func (c *keyCreateCommand) print(out io.Writer, created admin.KeyInfo) error {
+	file := keys.NamedFile(c.Data, created.Name)
+	prefix := keyring.Name(created.Name).InboxPrefix()
 	if c.JSON {
-		return printJSON(out, madeKey{made, file, prefix})
+		return printJSON(out, keyCreateOutput{created, file, prefix})
 	}
-	_, err := fmt.Fprintf(out, "created %s: %s\nseed          %s\ninbox prefix  %s\n", made.Name, roleText(made), file, prefix)
+	_, err := fmt.Fprintf(out, "created %s: %s\nseed          %s\ninbox prefix  %s\n", created.Name, roleText(created), file, prefix)
 	if err == nil && c.Server == "" {
-		_, err = fmt.Fprintf(out, "try           XDG_CONFIG_HOME=%s nats --context %s %s\n", shellQuote(c.Data), made.Name, firstTry(made))
+		_, err = fmt.Fprintf(out, "try           XDG_CONFIG_HOME=%s nats --context %s %s\n", shellQuote(c.Data), created.Name, exampleCommand(created))
 	}
 	return err
 }
 
 // firstTry is something that the key may do, for the nats CLI.
-func firstTry(k admin.KeyInfo) string {
+func exampleCommand(k admin.KeyInfo) string {
 	switch {
 	case k.Role == string(keyring.RoleOperator):
 		return "req admin.key.list." + k.Name + " '{}'"
@@ -146,21 +146,21 @@ func firstTry(k admin.KeyInfo) string {
 func roleText(k admin.KeyInfo) string {
 	text := k.Role
 	if len(k.Categories) > 0 {
-		text += " of " + listed(k.Categories)
+		text += " of " + formatList(k.Categories)
 	}
 	if len(k.Conversations) > 0 {
-		text += " for conversations " + beginnings(k.Conversations)
+		text += " for conversations " + formatPrefixes(k.Conversations)
 	}
 	return text
 }
 
 // beginnings shows prefixes as such: "acme-…".
-func beginnings(list []keyring.Prefix) string {
+func formatPrefixes(list []keyring.Prefix) string {
 	var all []string
 	for _, p := range list {
 		all = append(all, string(p)+"…")
 	}
-	return listed(all)
+	return formatList(all)
 }
 
 type keyListCommand struct {
@@ -169,7 +169,7 @@ type keyListCommand struct {
 
 // Run lists the keys.
 func (c *keyListCommand) Run(ctx context.Context, std streams) error {
-	return c.ask(func(client *adminclient.Client) error {
+	return c.withClient(func(client *adminclient.Client) error {
 		list, err := client.Keys(ctx)
 		if err != nil {
 			return err
@@ -184,21 +184,21 @@ func (c *keyListCommand) Run(ctx context.Context, std streams) error {
 			if !k.BuiltIn {
 				created = k.Created.Format(time.RFC3339)
 			}
-			of, in := "all", "all"
+			categoryText, prefixText := "all", "all"
 			if k.Role != string(keyring.RoleService) {
-				of, in = "-", "-" // they publish none
+				categoryText, prefixText = "-", "-" // they publish none
 			}
 			if len(k.Categories) > 0 {
-				of = listed(k.Categories)
+				categoryText = formatList(k.Categories)
 			}
 			if len(k.Conversations) > 0 {
-				in = beginnings(k.Conversations)
+				prefixText = formatPrefixes(k.Conversations)
 			}
-			public := plain(k.Public)
+			public := quoteIfNeeded(k.Public)
 			if k.Bearer {
 				public = "(bearer token)"
 			}
-			fmt.Fprintf(table, "%s\t%s\t%s\t%s\t%s\t%s\n", plain(k.Name), plain(k.Role), of, in, created, public)
+			fmt.Fprintf(table, "%s\t%s\t%s\t%s\t%s\t%s\n", quoteIfNeeded(k.Name), quoteIfNeeded(k.Role), categoryText, prefixText, created, public)
 		}
 		return table.Flush()
 	})
@@ -211,40 +211,40 @@ type keyRevokeCommand struct {
 
 // Run revokes the key and removes its seed and nats CLI context from the data directory.
 func (c *keyRevokeCommand) Run(ctx context.Context, std streams) error {
-	return c.ask(func(client *adminclient.Client) error {
-		ended, err := client.EndKey(ctx, c.Name)
+	return c.withClient(func(client *adminclient.Client) error {
+		revoked, err := client.EndKey(ctx, c.Name)
 		if err != nil {
 			return err
 		}
-		removed, err := c.clear(ended)
+		removed, err := c.removeFiles(revoked)
 		if err != nil {
-			return fmt.Errorf("revoked %s, but cannot remove its file: %w", ended.Name, err)
+			return fmt.Errorf("revoked %s, but cannot remove its file: %w", revoked.Name, err)
 		}
 		if c.JSON {
-			return printJSON(std.out, ended)
+			return printJSON(std.out, revoked)
 		}
 		text := ""
 		if len(removed) > 0 {
 			text = "; removed " + strings.Join(removed, " and ")
 		}
-		_, err = fmt.Fprintf(std.out, "revoked %s%s\n", ended.Name, text)
+		_, err = fmt.Fprintf(std.out, "revoked %s%s\n", revoked.Name, text)
 		return err
 	})
 }
 
 // clear removes the seed, if it is the ended key's, and the context that names it.
-func (c *keyRevokeCommand) clear(ended admin.KeyInfo) (removed []string, err error) {
-	if _, err := keyring.ParseName(ended.Name); err != nil {
+func (c *keyRevokeCommand) removeFiles(revoked admin.KeyInfo) (removed []string, err error) {
+	if _, err := keyring.ParseName(revoked.Name); err != nil {
 		return nil, nil // no name of a file of ours
 	}
-	pair, err := keys.ReadNamed(c.Data, ended.Name)
+	pair, err := keys.ReadNamed(c.Data, revoked.Name)
 	if err != nil {
 		return nil, nil // it is elsewhere, or not a key
 	}
-	if public, err := pair.PublicKey(); err != nil || public != ended.Public {
+	if public, err := pair.PublicKey(); err != nil || public != revoked.Public {
 		return nil, nil
 	}
-	for _, file := range []string{keys.NamedFile(c.Data, ended.Name), natscli.ContextFile(c.Data, ended.Name)} {
+	for _, file := range []string{keys.NamedFile(c.Data, revoked.Name), natscli.ContextFile(c.Data, revoked.Name)} {
 		switch err := os.Remove(file); {
 		case err == nil:
 			removed = append(removed, filepath.Clean(file))

@@ -15,15 +15,15 @@ func (c *keyCreateCommand) createBearer(ctx context.Context, std streams) error 
 	if c.Role == string(keyring.RoleResponder) {
 		return &usageError{"--bearer does not apply to --role responder: a responder connects over NATS"}
 	}
-	return c.ask(func(client *adminclient.Client) error {
-		made, err := client.CreateBearerKey(ctx, c.request(""))
+	return c.withClient(func(client *adminclient.Client) error {
+		created, err := client.CreateBearerKey(ctx, c.request(""))
 		if errors.Is(err, admin.ErrKeyExists) {
 			return fmt.Errorf("%w (`statuswire key rotate %s` replaces a lost token)", err, c.Name)
 		}
 		if err != nil {
 			return err
 		}
-		return printToken(std, c.JSON, made, fmt.Sprintf("created %s: %s", made.Key.Name, roleText(made.Key)))
+		return printToken(std, c.JSON, created, fmt.Sprintf("created %s: %s", created.Key.Name, roleText(created.Key)))
 	})
 }
 
@@ -34,7 +34,7 @@ type keyRotateCommand struct {
 
 // Run replaces the token. The old one stops working at once.
 func (c *keyRotateCommand) Run(ctx context.Context, std streams) error {
-	return c.ask(func(client *adminclient.Client) error {
+	return c.withClient(func(client *adminclient.Client) error {
 		rotated, err := client.RotateKey(ctx, c.Name)
 		if err != nil {
 			return err
@@ -44,18 +44,18 @@ func (c *keyRotateCommand) Run(ctx context.Context, std streams) error {
 }
 
 // printToken keeps standard output to the token, so that it can be redirected to a token file.
-func printToken(std streams, asJSON bool, r admin.KeyTokenResponse, summary string) error {
+func printToken(std streams, asJSON bool, reply admin.KeyTokenResponse, summary string) error {
 	if asJSON {
 		return printJSON(std.out, struct {
 			admin.KeyInfo
 			Token string `json:"token"`
-		}{r.Key, r.Token})
+		}{reply.Key, reply.Token})
 	}
-	if r.Key.BuiltIn {
-		fmt.Fprintf(std.err, "%s; each node updates its DIR/keys/%s.token\n", summary, r.Key.Name)
+	if reply.Key.BuiltIn {
+		fmt.Fprintf(std.err, "%s; each node updates its DIR/keys/%s.token\n", summary, reply.Key.Name)
 	} else {
 		fmt.Fprintf(std.err, "%s; store the token now, because it is not shown again\n", summary)
 	}
-	_, err := fmt.Fprintln(std.out, r.Token)
+	_, err := fmt.Fprintln(std.out, reply.Token)
 	return err
 }

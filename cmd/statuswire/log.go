@@ -58,7 +58,7 @@ func (f logFlags) logger(w io.Writer) *slog.Logger {
 
 // sharesLog reports whether standard output ends up among the log's lines: both streams are one
 // file, or this is a container's main process, whose streams the runtime merges.
-func sharesLog(std streams) bool {
+func stdoutSharesLog(std streams) bool {
 	if os.Getpid() == 1 {
 		return true
 	}
@@ -72,7 +72,7 @@ func sharesLog(std streams) bool {
 
 // logsJSON reports whether args run the server with a JSON log, even if they do not parse.
 func logsJSON(args []string) bool {
-	format := variable("STATUSWIRE_LOG_FORMAT")
+	format := getenv("STATUSWIRE_LOG_FORMAT")
 	for i, arg := range args {
 		if value, ok := strings.CutPrefix(arg, "--log-format="); ok {
 			format = value

@@ -59,34 +59,34 @@ func makeKeys(ts *testscript.TestScript, neg bool, args []string) {
 	ts.Check(err)
 }
 
-func TestServeRunsUntilItIsTold(t *testing.T) {
+func TestServeRunsUntilCanceled(t *testing.T) {
 	defer goleak.VerifyNone(t)
 	t.Chdir(t.TempDir())
 	ctx, cancel := context.WithCancel(t.Context())
 	defer cancel()
 	var out, log bytes.Buffer
-	ended := make(chan int, 1)
+	exited := make(chan int, 1)
 	go func() { // ends with cancel
-		ended <- run(ctx, strings.Fields("serve --http 127.0.0.1:0 --nats-listen 127.0.0.1:0"), streams{strings.NewReader(""), &out, &log})
+		exited <- run(ctx, strings.Fields("serve --http 127.0.0.1:0 --nats-listen 127.0.0.1:0"), streams{strings.NewReader(""), &out, &log})
 	}()
 	waitForFile(t, filepath.Join("data", "endpoints.json"))
 
-	var listed, complaint bytes.Buffer
-	if code := run(t.Context(), []string{"conversation", "list"}, streams{strings.NewReader(""), &listed, &complaint}); code != exitOK {
-		t.Errorf("list: exit code %d, %s", code, complaint.String())
+	var stdout, stderr bytes.Buffer
+	if code := run(t.Context(), []string{"conversation", "list"}, streams{strings.NewReader(""), &stdout, &stderr}); code != exitOK {
+		t.Errorf("list: exit code %d, %s", code, stderr.String())
 	}
-	if listed.String() != "no conversations\n" {
-		t.Errorf("list printed %q", listed.String())
+	if stdout.String() != "no conversations\n" {
+		t.Errorf("list printed %q", stdout.String())
 	}
 
-	complaint.Reset()
-	if code := run(t.Context(), strings.Fields("serve --http 127.0.0.1:0 --nats-listen 127.0.0.1:0"), streams{strings.NewReader(""), &listed, &complaint}); code != exitFailed ||
-		complaint.String() != "statuswire: another server is using the data directory data: stop it, or choose another directory with --data\n" {
-		t.Errorf("a second server in the same folder: exit code %d, %s", code, complaint.String())
+	stderr.Reset()
+	if code := run(t.Context(), strings.Fields("serve --http 127.0.0.1:0 --nats-listen 127.0.0.1:0"), streams{strings.NewReader(""), &stdout, &stderr}); code != exitFailed ||
+		stderr.String() != "statuswire: another server is using the data directory data: stop it, or choose another directory with --data\n" {
+		t.Errorf("a second server in the same folder: exit code %d, %s", code, stderr.String())
 	}
 
 	cancel()
-	if code := <-ended; code != exitOK {
+	if code := <-exited; code != exitOK {
 		t.Errorf("serve: exit code %d\n%s%s", code, out.String(), log.String())
 	}
 	for _, want := range []string{"WebSocket  ws://127.0.0.1:", "NATS       nats://127.0.0.1:", "data       data\n", "ready\n"} {
@@ -99,7 +99,7 @@ func TestServeRunsUntilItIsTold(t *testing.T) {
 	}
 }
 
-func TestAnArgumentThatIsNotUTF8IsRefused(t *testing.T) {
+func TestInvalidUTF8ArgumentIsRejected(t *testing.T) {
 	t.Chdir(t.TempDir())
 	for _, tt := range []struct {
 		args []string
@@ -111,10 +111,10 @@ func TestAnArgumentThatIsNotUTF8IsRefused(t *testing.T) {
 		{[]string{"serve", "--data", "data\xe9"}, `argument 3, "data\xe9": column 5: byte 0xe9 is not UTF-8: write it as UTF-8`},
 		{[]string{"token", "--user", "\ufffd"}, "--user: bad user id \"\ufffd\": it contains the replacement character U+FFFD: encode the id as UTF-8"},
 	} {
-		var out, complaint bytes.Buffer
-		code := run(t.Context(), tt.args, streams{strings.NewReader(""), &out, &complaint})
-		if code != exitUsage || complaint.String() != "statuswire: "+tt.want+"\n" || out.Len() > 0 {
-			t.Errorf("%q: exit code %d, %s%s", tt.args, code, complaint.String(), out.String())
+		var out, stderr bytes.Buffer
+		code := run(t.Context(), tt.args, streams{strings.NewReader(""), &out, &stderr})
+		if code != exitUsage || stderr.String() != "statuswire: "+tt.want+"\n" || out.Len() > 0 {
+			t.Errorf("%q: exit code %d, %s%s", tt.args, code, stderr.String(), out.String())
 		}
 	}
 	if entries, err := os.ReadDir("."); err != nil || len(entries) > 0 {
@@ -122,7 +122,7 @@ func TestAnArgumentThatIsNotUTF8IsRefused(t *testing.T) {
 	}
 }
 
-func TestServeTellsWhoCannotListen(t *testing.T) {
+func TestServeReportsListenError(t *testing.T) {
 	defer goleak.VerifyNone(t)
 	t.Chdir(t.TempDir())
 	var out, log bytes.Buffer

@@ -23,7 +23,7 @@ type nodeListCommand struct {
 
 // Run lists the nodes.
 func (c *nodeListCommand) Run(ctx context.Context, std streams) error {
-	return c.ask(func(client *adminclient.Client) error {
+	return c.withClient(func(client *adminclient.Client) error {
 		list, err := client.Nodes(ctx)
 		if err != nil {
 			return err
@@ -45,7 +45,7 @@ func printNodes(w io.Writer, list []clusteradmin.Member, now time.Time) error {
 		case m.NotReady != "":
 			state = "not ready: " + printable(m.NotReady)
 		}
-		return fmt.Sprintf("%s\t%s\t%s\t%s\t%s\t%s\t%s", plain(m.Name), state, role, browsers, orDash(m.Address), m.Since.Format(time.RFC3339), orDash(m.Version))
+		return fmt.Sprintf("%s\t%s\t%s\t%s\t%s\t%s\t%s", quoteIfNeeded(m.Name), state, role, browsers, orDash(m.Address), m.Since.Format(time.RFC3339), orDash(m.Version))
 	})
 }
 
@@ -56,10 +56,10 @@ type nodeRemoveCommand struct {
 
 // Run removes the node.
 func (c *nodeRemoveCommand) Run(ctx context.Context, std streams) error {
-	return c.ask(func(client *adminclient.Client) error {
+	return c.withClient(func(client *adminclient.Client) error {
 		if err := client.RemoveNode(ctx, c.Name); err != nil {
 			return err
 		}
-		return c.printResult(std.out, admin.NodeRequest{Name: c.Name}, "removed %s: the next node to join takes over its replicas; the name cannot be reused for 5 minutes\n", plain(c.Name))
+		return c.printResult(std.out, admin.NodeRequest{Name: c.Name}, "removed %s: the next node to join takes over its replicas; the name cannot be reused for 5 minutes\n", quoteIfNeeded(c.Name))
 	})
 }

@@ -18,8 +18,8 @@ import (
 )
 
 // changed prints a conversation that a command has just made or changed.
-func (a adminFlags) changed(w io.Writer, what string, c directory.Conversation) error {
-	return a.printResult(w, c, "%s %s: owner %s, members %s\n", what, c.ID, plain(c.Owner), listed(c.Members))
+func (a adminFlags) printChange(w io.Writer, action string, c directory.Conversation) error {
+	return a.printResult(w, c, "%s %s: owner %s, members %s\n", action, c.ID, quoteIfNeeded(c.Owner), formatList(c.Members))
 }
 
 // printResult prints the result of a command: the value with --json, and otherwise the formatted text.
@@ -38,7 +38,7 @@ func printJSON[T any](w io.Writer, values ...T) error {
 		if err != nil {
 			return err
 		}
-		if _, err := fmt.Fprintln(w, escaped(string(line))); err != nil {
+		if _, err := fmt.Fprintln(w, escapeNonPrintable(string(line))); err != nil {
 			return err
 		}
 	}
@@ -48,7 +48,7 @@ func printJSON[T any](w io.Writer, values ...T) error {
 // escaped writes what a terminal would obey, or hide, as JSON may: the encoder leaves what
 // is above ASCII as it is, and U+009B begins an order to the terminal as ESC [ does. A
 // browser chooses the name of its connection.
-func escaped(line string) string {
+func escapeNonPrintable(line string) string {
 	var b strings.Builder
 	for _, r := range line {
 		if unicode.IsPrint(r) {
@@ -64,9 +64,9 @@ func escaped(line string) string {
 
 // printRows prints a table, or none in place of an empty one. A row is without the end
 // of its line, its columns are separated by tabs as those of the header.
-func printRows[T any](w io.Writer, list []T, none, header string, row func(T) string) error {
+func printRows[T any](w io.Writer, list []T, emptyText, header string, row func(T) string) error {
 	if len(list) == 0 {
-		_, err := fmt.Fprintln(w, none)
+		_, err := fmt.Fprintln(w, emptyText)
 		return err
 	}
 	table := tabwriter.NewWriter(w, 0, 0, 2, ' ', 0)
@@ -78,66 +78,66 @@ func printRows[T any](w io.Writer, list []T, none, header string, row func(T) st
 }
 
 func printTable(w io.Writer, list []directory.Conversation) error {
-	if len(list) > 0 && isElsewhere(list[0]) {
+	if len(list) > 0 && isExternal(list[0]) {
 		return printRows(w, list, "", "ID", func(c directory.Conversation) string { return string(c.ID) })
 	}
 	return printRows(w, list, "no conversations", "ID\tOWNER\tMEMBERS\tCREATED", func(c directory.Conversation) string {
-		return fmt.Sprintf("%s\t%s\t%s\t%s", c.ID, plain(c.Owner), listed(c.Members), c.Created.Format(time.RFC3339))
+		return fmt.Sprintf("%s\t%s\t%s\t%s", c.ID, quoteIfNeeded(c.Owner), formatList(c.Members), c.Created.Format(time.RFC3339))
 	})
 }
 
 // isElsewhere tells a conversation of a team's own directory: who is in it and since when
 // it is there, only the team knows.
-func isElsewhere(c directory.Conversation) bool { return c.Created.IsZero() }
+func isExternal(c directory.Conversation) bool { return c.Created.IsZero() }
 
 func printConversation(w io.Writer, c directory.Conversation, use *session.Use) error {
 	table := tabwriter.NewWriter(w, 0, 0, 2, ' ', 0)
 	fmt.Fprintf(table, "id\t%s\n", c.ID)
-	if !isElsewhere(c) {
-		fmt.Fprintf(table, "owner\t%s\n", plain(c.Owner))
-		fmt.Fprintf(table, "members\t%s\n", listed(c.Members))
+	if !isExternal(c) {
+		fmt.Fprintf(table, "owner\t%s\n", quoteIfNeeded(c.Owner))
+		fmt.Fprintf(table, "members\t%s\n", formatList(c.Members))
 	}
-	fmt.Fprintf(table, "categories\t%s\n", listed(c.AllCategories()))
-	if !isElsewhere(c) {
+	fmt.Fprintf(table, "categories\t%s\n", formatList(c.AllCategories()))
+	if !isExternal(c) {
 		fmt.Fprintf(table, "created\t%s\n", c.Created.Format(time.RFC3339))
 	}
 	if use != nil {
-		fmt.Fprintf(table, "subscribers\t%s\n", subscribers(use))
+		fmt.Fprintf(table, "subscribers\t%s\n", formatSubscribers(use))
 	}
 	return table.Flush()
 }
 
 // subscribers says who listens, in the order of the categories' names.
-func subscribers(use *session.Use) string {
+func formatSubscribers(use *session.Use) string {
 	if use.Connections == 0 {
 		return "none"
 	}
 	var each []string
 	for _, name := range slices.Sorted(maps.Keys(use.Categories)) {
-		each = append(each, fmt.Sprintf("%s %d", plain(name), use.Categories[name]))
+		each = append(each, fmt.Sprintf("%s %d", quoteIfNeeded(name), use.Categories[name]))
 	}
 	return fmt.Sprintf("%d connections of %d users: %s", use.Connections, use.Users, strings.Join(each, ", "))
 }
 
 // listed writes at most ten of the list.
-func listed[T ~string](list []T) string {
+func formatList[T ~string](list []T) string {
 	if len(list) == 0 {
 		return "none"
 	}
-	const most = 10
-	words := make([]string, 0, most)
-	for _, s := range list[:min(most, len(list))] {
-		words = append(words, plain(s))
+	const maxItems = 10
+	words := make([]string, 0, maxItems)
+	for _, s := range list[:min(maxItems, len(list))] {
+		words = append(words, quoteIfNeeded(s))
 	}
 	text := strings.Join(words, ", ")
-	if more := len(list) - most; more > 0 {
+	if more := len(list) - maxItems; more > 0 {
 		text += fmt.Sprintf(" and %d more", more)
 	}
 	return text
 }
 
 // plain quotes what would confuse the reader or the terminal.
-func plain[T ~string](s T) string {
+func quoteIfNeeded[T ~string](s T) string {
 	if q := strconv.Quote(string(s)); q != `"`+string(s)+`"` || strings.ContainsAny(string(s), ", ") {
 		return q
 	}

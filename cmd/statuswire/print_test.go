@@ -9,7 +9,7 @@ import (
 
 // A browser whose connection had such a name wrote into the terminal of who typed
 // `session list --json`.
-func TestNothingInJSONGivesOrdersToTheTerminal(t *testing.T) {
+func TestPrintJSONEscapesTerminalControlCodes(t *testing.T) {
 	const name = "\u009b2J\x1b]0;x\a\u202e\x7f\U000e0041 Ünï <世界> 🙂"
 	var out bytes.Buffer
 	if err := printJSON(&out, map[string]string{"name": name}); err != nil {

@@ -12,9 +12,9 @@ import (
 
 // progress is a line that rewrites itself on a terminal. Elsewhere it writes nothing.
 type progress struct {
-	w     io.Writer
-	width int // of the longest text so far
-	shown time.Time
+	w          io.Writer
+	width      int // of the longest text so far
+	lastUpdate time.Time
 }
 
 func newProgress(w io.Writer) *progress {
@@ -26,11 +26,11 @@ func newProgress(w io.Writer) *progress {
 
 // show replaces the line, at most ten times a second.
 func (p *progress) show(format string, args ...any) {
-	if time.Since(p.shown) < 100*time.Millisecond {
+	if time.Since(p.lastUpdate) < 100*time.Millisecond {
 		return
 	}
 	text := fmt.Sprintf(format, args...)
-	p.width, p.shown = max(p.width, len(text)), time.Now()
+	p.width, p.lastUpdate = max(p.width, len(text)), time.Now()
 	fmt.Fprintf(p.w, "\r%-*s", p.width, text)
 }
 

@@ -59,7 +59,7 @@ func (e *usageError) Error() string { return e.text }
 func run(ctx context.Context, args []string, std streams) int {
 	fail := fail
 	if logsJSON(args) {
-		fail = failInJSON
+		fail = failJSON
 	}
 	exited := false
 	parser, err := kong.New(&commands{},
@@ -72,10 +72,10 @@ func run(ctx context.Context, args []string, std streams) int {
 		kong.ConfigureHelp(kong.HelpOptions{Compact: true}),
 		kong.BindTo(ctx, (*context.Context)(nil)),
 		kong.Bind(std),
-		kong.Resolvers(kong.ResolverFunc(resolveVariable)),
+		kong.Resolvers(kong.ResolverFunc(resolveFromEnv)),
 	)
 	if err == nil {
-		err = takeOverVariables(parser)
+		err = detachEnvTags(parser)
 	}
 	if err != nil {
 		return fail(std, exitFailed, err)
@@ -94,7 +94,7 @@ func run(ctx context.Context, args []string, std streams) int {
 		return exitOK
 	}
 	if err != nil {
-		return fail(std, exitUsage, fmt.Errorf("%s (`statuswire --help` shows the commands)", withoutSecrets(err.Error(), args)))
+		return fail(std, exitUsage, fmt.Errorf("%s (`statuswire --help` shows the commands)", redactArgs(err.Error(), args)))
 	}
 	err = command.Run()
 	var usage *usageError
@@ -108,7 +108,7 @@ func run(ctx context.Context, args []string, std streams) int {
 }
 
 // withoutSecrets hides the arguments that may be secrets in a message of the parser.
-func withoutSecrets(message string, args []string) string {
+func redactArgs(message string, args []string) string {
 	for _, arg := range args {
 		if strings.HasPrefix(arg, "--") && strings.Contains(arg, "=") {
 			_, arg, _ = strings.Cut(arg, "=")
@@ -122,8 +122,8 @@ func withoutSecrets(message string, args []string) string {
 // into a file, would have U+FFFD in its place.
 func checkUTF8(args []string) error {
 	for i, arg := range args {
-		if fault := textenc.Check([]byte(arg)); fault != nil && !isRemovedMember(args, i) {
-			return fmt.Errorf("argument %d, %q: %w: write it as UTF-8", i+1, redact.Value(arg), fault)
+		if encodingErr := textenc.Check([]byte(arg)); encodingErr != nil && !isRemovedMember(args, i) {
+			return fmt.Errorf("argument %d, %q: %w: write it as UTF-8", i+1, redact.Value(arg), encodingErr)
 		}
 	}
 	return nil
@@ -137,7 +137,7 @@ func isRemovedMember(args []string, i int) bool {
 }
 
 // failInJSON logs the error as one record.
-func failInJSON(std streams, code int, err error) int {
+func failJSON(std streams, code int, err error) int {
 	logFlags{LogFormat: logJSON}.logger(std.err).Error("exiting", "error", redact.Credentials(err.Error()), "exit_code", code)
 	return code
 }

@@ -42,7 +42,7 @@ func (c *serveCommand) Run(ctx context.Context, std streams) error {
 	// restarts): then a line is lost, as os/signal has it, and not the server. The
 	// other commands end by it, as a filter does.
 	signal.Ignore(syscall.SIGPIPE)
-	if c.LogFormat == logJSON && sharesLog(std) {
+	if c.LogFormat == logJSON && stdoutSharesLog(std) {
 		std.out = io.Discard
 	}
 	opts, err := c.options()
@@ -67,7 +67,7 @@ func (c *serveCommand) Run(ctx context.Context, std streams) error {
 	if err != nil {
 		return err
 	}
-	ctx, stopSignals := untilSignal(ctx)
+	ctx, stopSignals := signalContext(ctx)
 	defer stopSignals()
 	go memory.Pace(ctx)     // ends with the context
 	go memory.GiveBack(ctx) // ends with the context
@@ -77,7 +77,7 @@ func (c *serveCommand) Run(ctx context.Context, std streams) error {
 		fmt.Fprintln(std.out, "stopped before it was ready")
 		return nil
 	case err != nil:
-		return adviseStart(err)
+		return withStartHint(err)
 	}
 	if err := c.announce(std.out, a.Endpoints()); err != nil {
 		opts.Logger.Warn("stdout is closed", "error", err)
@@ -86,22 +86,22 @@ func (c *serveCommand) Run(ctx context.Context, std streams) error {
 		opts.Logger.Info("ready", "http", e.HTTP, "nats", e.NATS, "admin", e.Admin, "version", version().Version)
 	}
 	stopWaiting := notifyWhenReady(ctx, opts.Logger, a.Ready)
-	var dead error
+	var fatalErr error
 	select {
 	case <-ctx.Done():
 	case <-a.Dead():
-		dead = fmt.Errorf("exiting after an unrecoverable failure; restart the server: %w", a.Alive())
-		opts.Logger.Error(dead.Error())
+		fatalErr = fmt.Errorf("exiting after an unrecoverable failure; restart the server: %w", a.Alive())
+		opts.Logger.Error(fatalErr.Error())
 	}
 	stopSignals() // the next signal has its usual effect
 	stopWaiting()
 	notify(opts.Logger, daemon.SdNotifyStopping)
-	return errors.Join(dead, stop(a, opts, std))
+	return errors.Join(fatalErr, stop(a, opts, std))
 }
 
 // adviseStart says what to do about the most common faults. The NATS server
 // reports a used address as text only.
-func adviseStart(err error) error {
+func withStartHint(err error) error {
 	if errors.As(err, new(*natsstreams.ShrinkError)) {
 		return fmt.Errorf("%w: raise the limits, or add --allow-shrink to drop them", err)
 	}
@@ -119,7 +119,7 @@ func (c *serveCommand) options() (app.Options, error) {
 	}
 	for flag, addr := range addresses {
 		if err := config.CheckAddress(addr); addr != "" && err != nil {
-			if name := "STATUSWIRE_" + strings.ToUpper(strings.ReplaceAll(flag[2:], "-", "_")); variable(name) == addr {
+			if name := "STATUSWIRE_" + strings.ToUpper(strings.ReplaceAll(flag[2:], "-", "_")); getenv(name) == addr {
 				flag = name
 			}
 			return app.Options{}, &usageError{fmt.Sprintf("%s: %v", flag, err)}

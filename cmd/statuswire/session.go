@@ -29,12 +29,12 @@ type sessionListCommand struct {
 
 // Run lists the sessions.
 func (c *sessionListCommand) Run(ctx context.Context, std streams) error {
-	return c.ask(func(client *adminclient.Client) error {
+	return c.withClient(func(client *adminclient.Client) error {
 		list, silent, err := client.Sessions(ctx, status.UserID(c.User))
 		if err != nil {
 			return err
 		}
-		warnOfSilent(std.err, silent)
+		warnMissingNodes(std.err, silent)
 		if c.JSON {
 			return printJSON(std.out, list...)
 		}
@@ -45,13 +45,13 @@ func (c *sessionListCommand) Run(ctx context.Context, std streams) error {
 func printSessions(w io.Writer, list []session.Info, now time.Time) error {
 	const header = "ID\tUSER\tADDRESS\tAGE\tCLIENT\tCONVERSATIONS\tSUBSCRIPTIONS\tDELIVERED\tQUEUE\tRTT\tCHANGES"
 	return printRows(w, list, "no sessions", header, func(i session.Info) string {
-		return fmt.Sprintf("%v\t%s\t%s\t%s\t%s\t%s\t%d\t%d\t%d\t%s\t%d", i.ID, plain(i.User), i.Address, age(now, i.ConnectedAt), client(i),
-			listed(i.Conversations), len(i.Subscriptions), i.Delivered, i.QueueBytes, rtt(i), i.SubscriptionChanges)
+		return fmt.Sprintf("%v\t%s\t%s\t%s\t%s\t%s\t%d\t%d\t%d\t%s\t%d", i.ID, quoteIfNeeded(i.User), i.Address, age(now, i.ConnectedAt), formatClient(i),
+			formatList(i.Conversations), len(i.Subscriptions), i.Delivered, i.QueueBytes, rtt(i), i.SubscriptionChanges)
 	})
 }
 
 // warnOfSilent names the nodes that are not in what is printed.
-func warnOfSilent(w io.Writer, nodes []string) {
+func warnMissingNodes(w io.Writer, nodes []string) {
 	if len(nodes) > 0 {
 		fmt.Fprintf(w, "statuswire: results are incomplete: no reply from %s\n", strings.Join(nodes, ", "))
 	}
@@ -65,7 +65,7 @@ func age(now, since time.Time) string {
 }
 
 // client is the language and version of the browser's library, and its name.
-func client(i session.Info) string {
+func formatClient(i session.Info) string {
 	text := ""
 	for _, word := range []string{i.Lang, i.Version, i.Name} {
 		if word == "" {
@@ -74,7 +74,7 @@ func client(i session.Info) string {
 		if text != "" {
 			text += " "
 		}
-		text += plain(word)
+		text += quoteIfNeeded(word)
 	}
 	if text == "" {
 		return "-"
@@ -100,14 +100,14 @@ func (c *kickCommand) Run(ctx context.Context, std streams) error {
 	if len(c.Reason) > admin.MaxReasonBytes {
 		return &usageError{fmt.Sprintf("--reason has %d bytes: at most %d fit into a close frame", len(c.Reason), admin.MaxReasonBytes)}
 	}
-	return c.ask(func(client *adminclient.Client) error {
+	return c.withClient(func(client *adminclient.Client) error {
 		kicked, err := client.Kick(ctx, status.UserID(c.User), c.Reason)
 		if err != nil {
 			return err
 		}
-		err = c.printResult(std.out, kicked, "closed the connections of %s (%d)\n", plain(c.User), kicked.Kicked)
+		err = c.printResult(std.out, kicked, "closed the connections of %s (%d)\n", quoteIfNeeded(c.User), kicked.Kicked)
 		if len(kicked.Silent) > 0 {
-			err = errors.Join(err, fmt.Errorf("no reply from %s: %s may still be connected there; try again", strings.Join(kicked.Silent, ", "), plain(c.User)))
+			err = errors.Join(err, fmt.Errorf("no reply from %s: %s may still be connected there; try again", strings.Join(kicked.Silent, ", "), quoteIfNeeded(c.User)))
 		}
 		return err
 	})

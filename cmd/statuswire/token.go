@@ -69,11 +69,11 @@ func issuerNames(o app.Options) (names []string) {
 	if !o.Token.HasKeys() {
 		return nil
 	}
-	for _, is := range o.Token.Issuers {
-		if is.Name == "" {
+	for _, issuer := range o.Token.Issuers {
+		if issuer.Name == "" {
 			return []string{"the application that has the configured token secret"}
 		}
-		names = append(names, strconv.Quote(is.Name))
+		names = append(names, strconv.Quote(issuer.Name))
 	}
 	return names
 }

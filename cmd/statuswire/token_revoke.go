@@ -11,27 +11,27 @@ import (
 )
 
 // whichTokens are the tokens that a command is about.
-type whichTokens struct {
+type tokenSelector struct {
 	JTI  string `name:"jti" placeholder:"ID" help:"Select the token with this jti claim."`
 	User userID `placeholder:"ID" help:"Select this user's tokens."`
 }
 
-func (w whichTokens) check() error {
+func (w tokenSelector) check() error {
 	if (w.JTI == "") == (w.User == "") {
 		return &usageError{"specify either --jti for one token or --user for a user's tokens"}
 	}
 	return nil
 }
 
-func (w whichTokens) tokens() revocation.Tokens {
+func (w tokenSelector) tokens() revocation.Tokens {
 	return revocation.Tokens{User: status.UserID(w.User), TokenID: w.JTI}
 }
 
 type tokenRevokeCommand struct {
 	adminFlags
-	whichTokens
-	Before moment `placeholder:"TIME" help:"With --user, revoke tokens whose iat claim is missing or before this time, such as 2024-01-19T12:00:00Z. Default: now."`
-	Until  moment `placeholder:"TIME" help:"Keep the revocation until this time, by which the tokens must have expired. Default: one year from now."`
+	tokenSelector
+	Before timeFlag `placeholder:"TIME" help:"With --user, revoke tokens whose iat claim is missing or before this time, such as 2024-01-19T12:00:00Z. Default: now."`
+	Until  timeFlag `placeholder:"TIME" help:"Keep the revocation until this time, by which the tokens must have expired. Default: one year from now."`
 }
 
 // Run revokes.
@@ -42,25 +42,25 @@ func (c *tokenRevokeCommand) Run(ctx context.Context, std streams) error {
 	if c.JTI != "" && !time.Time(c.Before).IsZero() {
 		return &usageError{"--before requires --user and cannot be combined with --jti"}
 	}
-	return c.ask(func(client *adminclient.Client) error {
+	return c.withClient(func(client *adminclient.Client) error {
 		e, err := client.Revoke(ctx, revocation.Request{Tokens: c.tokens(), Before: time.Time(c.Before), Until: time.Time(c.Until)})
 		if err != nil {
 			return err
 		}
-		return c.printResult(std.out, e, "revoked %s, in effect until %s\n", whichOf(e), e.Until.Format(time.RFC3339))
+		return c.printResult(std.out, e, "revoked %s, in effect until %s\n", describeRevocation(e), e.Until.Format(time.RFC3339))
 	})
 }
 
-func whichOf(e revocation.Entry) string {
+func describeRevocation(e revocation.Entry) string {
 	if e.TokenID != "" {
-		return "the token " + plain(e.TokenID)
+		return "the token " + quoteIfNeeded(e.TokenID)
 	}
-	return "the tokens of " + plain(e.User) + " issued before " + e.Before.Format(time.RFC3339)
+	return "the tokens of " + quoteIfNeeded(e.User) + " issued before " + e.Before.Format(time.RFC3339)
 }
 
 type tokenRestoreCommand struct {
 	adminFlags
-	whichTokens
+	tokenSelector
 }
 
 // Run restores.
@@ -68,12 +68,12 @@ func (c *tokenRestoreCommand) Run(ctx context.Context, std streams) error {
 	if err := c.check(); err != nil {
 		return err
 	}
-	return c.ask(func(client *adminclient.Client) error {
-		was, err := client.Restore(ctx, c.tokens())
+	return c.withClient(func(client *adminclient.Client) error {
+		existed, err := client.Restore(ctx, c.tokens())
 		if err != nil {
 			return err
 		}
-		return givenBack(std.out, c.JSON, was, "restored", "no matching revocation")
+		return printUndoResult(std.out, c.JSON, existed, "restored", "no matching revocation")
 	})
 }
 
@@ -81,7 +81,7 @@ type tokenListCommand struct{ adminFlags }
 
 // Run lists what is revoked.
 func (c *tokenListCommand) Run(ctx context.Context, std streams) error {
-	return c.ask(func(client *adminclient.Client) error {
+	return c.withClient(func(client *adminclient.Client) error {
 		list, err := client.RevokedTokens(ctx)
 		switch {
 		case err != nil:

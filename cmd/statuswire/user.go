@@ -30,12 +30,12 @@ func (c *userBlockCommand) Run(ctx context.Context, std streams) error {
 	if len(c.Reason) > revocation.MaxReasonBytes {
 		return &usageError{fmt.Sprintf("--reason has %d bytes: the maximum is %d", len(c.Reason), revocation.MaxReasonBytes)}
 	}
-	return c.ask(func(client *adminclient.Client) error {
+	return c.withClient(func(client *adminclient.Client) error {
 		e, err := client.Block(ctx, status.UserID(c.ID), c.Reason)
 		if err != nil {
 			return err
 		}
-		return c.printResult(std.out, e, "blocked %s\n", plain(c.ID))
+		return c.printResult(std.out, e, "blocked %s\n", quoteIfNeeded(c.ID))
 	})
 }
 
@@ -46,24 +46,24 @@ type userUnblockCommand struct {
 
 // Run unblocks the user.
 func (c *userUnblockCommand) Run(ctx context.Context, std streams) error {
-	return c.ask(func(client *adminclient.Client) error {
-		was, err := client.Unblock(ctx, status.UserID(c.ID))
+	return c.withClient(func(client *adminclient.Client) error {
+		existed, err := client.Unblock(ctx, status.UserID(c.ID))
 		if err != nil {
 			return err
 		}
-		return givenBack(std.out, c.JSON, was, "unblocked "+plain(c.ID), plain(c.ID)+" was not blocked")
+		return printUndoResult(std.out, c.JSON, existed, "unblocked "+quoteIfNeeded(c.ID), quoteIfNeeded(c.ID)+" was not blocked")
 	})
 }
 
 // givenBack prints what became of unblock and restore.
-func givenBack(out io.Writer, json, was bool, done, nothing string) error {
+func printUndoResult(out io.Writer, json, existed bool, message, notFoundMessage string) error {
 	if json {
-		return printJSON(out, admin.GivenBackResponse{Was: was})
+		return printJSON(out, admin.GivenBackResponse{Was: existed})
 	}
-	if !was {
-		done = nothing
+	if !existed {
+		message = notFoundMessage
 	}
-	_, err := fmt.Fprintln(out, done)
+	_, err := fmt.Fprintln(out, message)
 	return err
 }
 
@@ -71,7 +71,7 @@ type userListCommand struct{ adminFlags }
 
 // Run lists the users who are blocked.
 func (c *userListCommand) Run(ctx context.Context, std streams) error {
-	return c.ask(func(client *adminclient.Client) error {
+	return c.withClient(func(client *adminclient.Client) error {
 		list, err := client.BlockedUsers(ctx)
 		switch {
 		case err != nil:
@@ -80,7 +80,7 @@ func (c *userListCommand) Run(ctx context.Context, std streams) error {
 			return printJSON(std.out, list...)
 		}
 		return printRows(std.out, list, "no users are blocked", "USER\tSINCE\tBY\tREASON", func(e revocation.Entry) string {
-			return fmt.Sprintf("%s\t%s\t%s\t%s", plain(e.User), e.Created.Format(time.RFC3339), e.By, orDash(e.Reason))
+			return fmt.Sprintf("%s\t%s\t%s\t%s", quoteIfNeeded(e.User), e.Created.Format(time.RFC3339), e.By, orDash(e.Reason))
 		})
 	})
 }
@@ -89,5 +89,5 @@ func orDash(s string) string {
 	if s == "" {
 		return "-"
 	}
-	return plain(s)
+	return quoteIfNeeded(s)
 }

@@ -72,12 +72,12 @@ func (c *whyCommand) Run(ctx context.Context, std streams) (err error) {
 			return err
 		}
 	}
-	return adminFlags{c.serverFlags, c.KeyTokenFile}.ask(func(client *adminclient.Client) error {
+	return adminFlags{c.serverFlags, c.KeyTokenFile}.withClient(func(client *adminclient.Client) error {
 		x, err := c.explain(ctx, client, token)
 		if err != nil {
 			return err
 		}
-		warnOfSilent(std.err, x.Silent)
+		warnMissingNodes(std.err, x.Silent)
 		if c.JSON {
 			return printJSON(std.out, x)
 		}

@@ -34,12 +34,12 @@ func (c *whyCommand) readToken(stdin io.Reader) (string, error) {
 
 // readPastedToken reads a token as people save it: in any encoding, with quotes or "Bearer".
 func readPastedToken(in io.Reader) (string, error) {
-	const most = 2 * identity.MaxTokenBytes
-	data, err := io.ReadAll(io.LimitReader(textenc.NewReader(in), most+1))
+	const maxBytes = 2 * identity.MaxTokenBytes
+	data, err := io.ReadAll(io.LimitReader(textenc.NewReader(in), maxBytes+1))
 	switch {
 	case err != nil:
 		return "", fmt.Errorf("the token cannot be read: %w", keys.PathCause(err))
-	case len(data) > most:
+	case len(data) > maxBytes:
 		return "", identity.ErrTooLong
 	}
 	token := headerPrefix.ReplaceAllString(strings.Trim(string(data), " \t\r\n\"'"), "")

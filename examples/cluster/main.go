@@ -33,7 +33,7 @@ func main() {
 
 func run(ctx context.Context, binary, dir string, port int) error {
 	var nodes []*node
-	for i := range storing + serving {
+	for i := range dataNodes + edgeNodes {
 		nodes = append(nodes, newNode(i, port, binary, filepath.Join(dir, nameOf(i))))
 	}
 	for _, n := range nodes {
@@ -42,17 +42,17 @@ func run(ctx context.Context, binary, dir string, port int) error {
 		}
 	}
 	defer func() {
-		var ending sync.WaitGroup
+		var stopping sync.WaitGroup
 		for _, n := range nodes {
-			ending.Go(n.stop)
+			stopping.Go(n.stop)
 		}
-		ending.Wait()
+		stopping.Wait()
 	}()
 	// The first one makes the keys; the others need the same before they start.
 	if err := nodes[0].start(); err != nil {
 		return err
 	}
-	if err := nodes[0].until(ctx, "/healthz"); err != nil {
+	if err := nodes[0].waitForOK(ctx, "/healthz"); err != nil {
 		return err
 	}
 	for _, n := range nodes[1:] {
@@ -64,17 +64,17 @@ func run(ctx context.Context, binary, dir string, port int) error {
 		}
 	}
 	for _, n := range nodes {
-		if err := n.until(ctx, "/readyz"); err != nil {
+		if err := n.waitForOK(ctx, "/readyz"); err != nil {
 			return err
 		}
 		fmt.Printf("  %d  %s  %s  %s\n", n.number, n.name, n.url, n.role())
 	}
 	fmt.Print("\nOpen the pages side by side. Press a node's number to kill or restart it, or q to quit.\n\n")
-	return obey(ctx, nodes)
+	return handleKeys(ctx, nodes)
 }
 
 // obey does what the keys say, until q, the last of them or the end of the context.
-func obey(ctx context.Context, nodes []*node) error {
+func handleKeys(ctx context.Context, nodes []*node) error {
 	keys := make(chan byte)
 	restore, err := readKeys(keys)
 	if err != nil {
@@ -101,11 +101,11 @@ func obey(ctx context.Context, nodes []*node) error {
 func readKeys(keys chan<- byte) (restore func(), err error) {
 	restore = func() {}
 	if in := int(os.Stdin.Fd()); term.IsTerminal(in) {
-		before, err := term.MakeRaw(in)
+		oldState, err := term.MakeRaw(in)
 		if err != nil {
 			return nil, err
 		}
-		restore = func() { _ = term.Restore(in, before) }
+		restore = func() { _ = term.Restore(in, oldState) }
 	}
 	go func() { // ends with the process, or behind the last key
 		for b := make([]byte, 1); ; {
@@ -120,6 +120,6 @@ func readKeys(keys chan<- byte) (restore func(), err error) {
 }
 
 // say writes a line; a raw terminal needs the carriage return.
-func say(format string, args ...any) {
+func logf(format string, args ...any) {
 	fmt.Printf("%s  %s\r\n", time.Now().Format(time.TimeOnly), fmt.Sprintf(format, args...))
 }

@@ -13,11 +13,11 @@ import (
 
 // The first nodes store, the others only serve: so many browsers as one likes, and they
 // come and go without anybody taking notice.
-const storing, serving = 3, 2
+const dataNodes, edgeNodes = 3, 2
 
 // A node's ports are so far apart, behind the one of its page: for services, and for the
 // other nodes.
-const natsPort, routePort = 10, 20
+const natsPortOffset, routePortOffset = 10, 20
 
 // node is one Statuswire, on what would be a machine of its own.
 type node struct {
@@ -28,8 +28,8 @@ type node struct {
 	dir    string // of its data, its nats.conf and its log
 	binary string
 
-	cmd   *exec.Cmd     // nil when it does not run
-	ended chan struct{} // closed when it has ended
+	cmd    *exec.Cmd     // nil when it does not run
+	exited chan struct{} // closed when it has ended
 }
 
 func nameOf(i int) string { return fmt.Sprintf("n%d", i+1) }
@@ -38,10 +38,10 @@ func newNode(i, port int, binary, dir string) *node {
 	return &node{number: i + 1, port: port + i, name: nameOf(i), url: fmt.Sprintf("http://127.0.0.1:%d", port+i), dir: dir, binary: binary}
 }
 
-func (n *node) stores() bool { return n.number <= storing }
+func (n *node) isDataNode() bool { return n.number <= dataNodes }
 
 func (n *node) role() string {
-	if n.stores() {
+	if n.isDataNode() {
 		return "data node"
 	}
 	return "edge node"
@@ -54,8 +54,8 @@ func (n *node) configure() error {
 		return err
 	}
 	var routes []string
-	for i := range storing {
-		routes = append(routes, fmt.Sprintf(`"nats://127.0.0.1:%d"`, n.port-n.number+1+i+routePort))
+	for i := range dataNodes {
+		routes = append(routes, fmt.Sprintf(`"nats://127.0.0.1:%d"`, n.port-n.number+1+i+routePortOffset))
 	}
 	text := fmt.Sprintf(`server_name: %s
 cluster {
@@ -63,8 +63,8 @@ cluster {
   listen: "127.0.0.1:%d"
   routes: [%s]
 }
-`, n.name, n.port+routePort, strings.Join(routes, ", "))
-	if !n.stores() {
+`, n.name, n.port+routePortOffset, strings.Join(routes, ", "))
+	if !n.isDataNode() {
 		text += "jetstream: disabled\n"
 	}
 	return os.WriteFile(filepath.Join(n.dir, "nats.conf"), []byte(text), 0o600)
@@ -79,43 +79,43 @@ func (n *node) start() error {
 	defer out.Close() // the process has its own
 	cmd := exec.Command(n.binary, "serve", "--demo", "--data", n.dir, "--nats", filepath.Join(n.dir, "nats.conf"),
 		"--admin-http", "127.0.0.1:0", // its default port is the first node's
-		"--http", strings.TrimPrefix(n.url, "http://"), "--nats-listen", fmt.Sprintf("127.0.0.1:%d", n.port+natsPort))
+		"--http", strings.TrimPrefix(n.url, "http://"), "--nats-listen", fmt.Sprintf("127.0.0.1:%d", n.port+natsPortOffset))
 	cmd.Stdout, cmd.Stderr = out, out
 	if err := cmd.Start(); err != nil {
 		return err
 	}
-	ended := make(chan struct{})
-	n.cmd, n.ended = cmd, ended
+	exited := make(chan struct{})
+	n.cmd, n.exited = cmd, exited
 	go func() { // ends with the process
 		_ = cmd.Wait()
-		close(ended)
+		close(exited)
 	}()
 	return nil
 }
 
 // toggle kills the node, as a crash does, or starts it again and waits until it is ready.
 func (n *node) toggle(ctx context.Context) {
-	if n.runs() {
+	if n.isRunning() {
 		_ = n.cmd.Process.Kill()
-		<-n.ended
-		say("%s was killed; its clients reconnect to another node or wait for it", n.name)
+		<-n.exited
+		logf("%s was killed; its clients reconnect to another node or wait for it", n.name)
 		return
 	}
-	began := time.Now()
+	start := time.Now()
 	err := n.start()
 	if err == nil {
-		err = n.until(ctx, "/readyz")
+		err = n.waitForOK(ctx, "/readyz")
 	}
 	if err != nil {
-		say("%s: %v", n.name, err)
+		logf("%s: %v", n.name, err)
 		return
 	}
-	say("%s restarted, ready after %v", n.name, time.Since(began).Round(100*time.Millisecond))
+	logf("%s restarted, ready after %v", n.name, time.Since(start).Round(100*time.Millisecond))
 }
 
-func (n *node) runs() bool {
+func (n *node) isRunning() bool {
 	select {
-	case <-n.ended:
+	case <-n.exited:
 		return false
 	default:
 		return n.cmd != nil
@@ -123,21 +123,21 @@ func (n *node) runs() bool {
 }
 
 // until waits for a good answer of the node.
-func (n *node) until(ctx context.Context, path string) error {
+func (n *node) waitForOK(ctx context.Context, path string) error {
 	for {
-		ask, err := http.NewRequestWithContext(ctx, http.MethodGet, n.url+path, nil)
+		req, err := http.NewRequestWithContext(ctx, http.MethodGet, n.url+path, nil)
 		if err != nil {
 			return err
 		}
-		if answer, err := http.DefaultClient.Do(ask); err == nil {
-			answer.Body.Close()
-			if answer.StatusCode == http.StatusOK {
+		if resp, err := http.DefaultClient.Do(req); err == nil {
+			resp.Body.Close()
+			if resp.StatusCode == http.StatusOK {
 				return nil
 			}
 		}
 		select {
 		case <-time.After(100 * time.Millisecond):
-		case <-n.ended:
+		case <-n.exited:
 			return fmt.Errorf("%s exited; see %s", n.name, filepath.Join(n.dir, "log"))
 		case <-ctx.Done():
 			return ctx.Err()
@@ -151,7 +151,7 @@ func (n *node) stop() {
 		return
 	}
 	_ = n.cmd.Process.Signal(os.Interrupt) // fails when it has ended
-	<-n.ended
+	<-n.exited
 }
 
 // copyKeys copies DIR/keys of one node to another, as an operator does: the nodes of a

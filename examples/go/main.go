@@ -70,7 +70,7 @@ func run(ctx context.Context) error {
 	return http.ListenAndServe(listen, http.NewCrossOriginProtection().Handler(mux))
 }
 
-func env(name, otherwise string) string { return cmp.Or(os.Getenv(name), otherwise) }
+func env(name, fallback string) string { return cmp.Or(os.Getenv(name), fallback) }
 
 // handler answers a user who has logged in.
 type handler func(w http.ResponseWriter, r *http.Request, user string) error
@@ -150,7 +150,7 @@ func (a *app) start(w http.ResponseWriter, r *http.Request, user string) error {
 func (a *app) report(conversation int64) {
 	steps := []string{"Reading the orders", "Adding them up", "The report is ready"}
 	for i, text := range steps {
-		if err := a.tell(conversation, text, i+1, len(steps)); err != nil {
+		if err := a.publish(conversation, text, i+1, len(steps)); err != nil {
 			log.Print(err) // the report matters more
 		}
 		time.Sleep(300 * time.Millisecond) // the work
@@ -158,7 +158,7 @@ func (a *app) report(conversation int64) {
 }
 
 // tell publishes a status, and returns when it is stored.
-func (a *app) tell(conversation int64, text string, step, steps int) error {
+func (a *app) publish(conversation int64, text string, step, steps int) error {
 	status, err := json.Marshal(map[string]any{"text": text, "metadata": map[string]int{"step": step, "total_steps": steps}})
 	if err != nil {
 		return err

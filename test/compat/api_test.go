@@ -18,7 +18,7 @@ import (
 	"github.com/statuswire/statuswire/internal/testutil/testkit"
 )
 
-func TestGoAPIOfEachReleaseIsKept(t *testing.T) {
+func TestGoAPIIsBackwardCompatible(t *testing.T) {
 	t.Parallel()
 	forEachRelease(t, func(t *testing.T, r *release) {
 		found := incompatibleChanges(loadAPI(t, r.Source(t)), loadAPI(t, repoRoot(t)))
@@ -45,7 +45,7 @@ func incompatibleChanges(released, current *types.Package) map[string]string {
 	found := map[string]string{}
 	for _, c := range apidiff.Changes(released, current).Changes {
 		if !c.Compatible {
-			message := strings.ReplaceAll(c.Message, exportedMark, "")
+			message := strings.ReplaceAll(c.Message, exportedPrefix, "")
 			found[changeDetail.ReplaceAllString(message, "$1")] = message
 		}
 	}

@@ -11,7 +11,7 @@ import (
 const (
 	modulePath = "github.com/statuswire/statuswire"
 	// exportedMark begins the flattened name of a public object, so that it counts as exported.
-	exportedMark = "PUBLIC:"
+	exportedPrefix = "PUBLIC:"
 )
 
 // flatAPI is the Go API of a source tree, copied into a single package.
@@ -53,7 +53,7 @@ func shortPath(p *types.Package) string {
 }
 
 func (f flatAPI) object(obj types.Object) types.Object {
-	name, typ := exportedMark+shortPath(obj.Pkg())+"."+obj.Name(), f.copy(obj.Type())
+	name, typ := exportedPrefix+shortPath(obj.Pkg())+"."+obj.Name(), f.copy(obj.Type())
 	switch obj := obj.(type) {
 	case *types.Const:
 		return types.NewConst(token.NoPos, f.pkg, name, typ, obj.Val())
@@ -104,7 +104,7 @@ func (f flatAPI) named(t *types.Named) types.Type {
 	}
 	name := types.TypeString(t, shortPath)
 	if isPublic(t.Obj().Pkg().Path()) && t.Obj().Exported() {
-		name = exportedMark + name
+		name = exportedPrefix + name
 	}
 	if c, ok := f.copies[name]; ok {
 		return c

@@ -20,7 +20,7 @@ var update = flag.Bool("update", false, "rewrite the listing of the public Go AP
 const apiListingFile = "testdata/api.txt"
 
 // A released export can never be removed, so each addition must show in a review.
-func TestGoAPIMatchesItsListing(t *testing.T) {
+func TestGoAPIMatchesListing(t *testing.T) {
 	t.Parallel()
 	current := listAPI(publicPackages(t, repoRoot(t)))
 	if *update {

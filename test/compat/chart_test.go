@@ -14,7 +14,7 @@ import (
 )
 
 // This needs no helm; helm_test.go renders the values.
-func TestChartValuesOfEachReleaseExist(t *testing.T) {
+func TestReleasedChartValuesStillExist(t *testing.T) {
 	t.Parallel()
 	forEachReleaseSince(t, "db59649", func(t *testing.T, r *release) {
 		released := chartValues(t, r.Source(t))

@@ -23,7 +23,7 @@ func missingFrom(got, want []string) []string {
 }
 
 // leaves returns the scalar values of a JSON document by path, such as ".members.0".
-func leaves(t *testing.T, document string) map[string]any {
+func flattenJSON(t *testing.T, document string) map[string]any {
 	t.Helper()
 	var root any
 	if err := json.Unmarshal([]byte(document), &root); err != nil {

@@ -12,7 +12,7 @@ import (
 	"github.com/statuswire/statuswire/internal/testutil/testkit"
 )
 
-func TestNATSConfOfEachReleaseIsEmbedded(t *testing.T) {
+func TestReleasedNATSConfsAreEmbedded(t *testing.T) {
 	t.Parallel()
 	forEachRelease(t, func(t *testing.T, r *release) {
 		if path := "internal/store/natsconf/released/" + r.Name + ".conf"; readFile(t, repoRoot(t), path) != r.file(t, "nats.conf") {
@@ -23,7 +23,7 @@ func TestNATSConfOfEachReleaseIsEmbedded(t *testing.T) {
 
 // An operator keeps edited copies of the release's two files. They must load, and the
 // edits must stay in effect.
-func TestConfigurationFilesOfEachReleaseLoad(t *testing.T) {
+func TestReleasedConfigFilesStillLoad(t *testing.T) {
 	t.Parallel()
 	forEachRelease(t, func(t *testing.T, r *release) {
 		settings := strings.NewReplacer("max_per_subject: 10000", "max_per_subject: 77", "127.0.0.1:9464", addresstest.Free(t), "127.0.0.1:8081", addresstest.Free(t)).Replace(r.file(t, "statuswire.conf"))

@@ -15,7 +15,7 @@ type bearerKeys map[string]string
 func populateBearerKeys(t *testing.T, n *node) bearerKeys {
 	k := bearerKeys{"operator": n.builtInToken(t, "operator"), "service": n.builtInToken(t, "service")}
 	issue := func(code int, route, body string) string {
-		return fmt.Sprint(leaves(t, n.call(t, code, k["operator"], route, body))[".token"])
+		return fmt.Sprint(flattenJSON(t, n.call(t, code, k["operator"], route, body))[".token"])
 	}
 	for name, fields := range map[string]string{
 		"worker":    `"role":"service","categories":["engine"],"conversations":["c1"]`,
@@ -45,7 +45,7 @@ func (k bearerKeys) check(t *testing.T, n *node) {
 		n.call(t, 401, k[name], publish, engine)
 	}
 	for name, role := range map[string]string{"operator": "operator", "oncall": "operator", "dashboard": "viewer", "backend": "manager"} {
-		if got := leaves(t, n.call(t, 200, k[name], "GET admin/v1/admin/whoami", ""))[".role"]; got != role {
+		if got := flattenJSON(t, n.call(t, 200, k[name], "GET admin/v1/admin/whoami", ""))[".role"]; got != role {
 			t.Errorf("the key %s has the role %v, want %s", name, got, role)
 		}
 		n.call(t, 200, k[name], "GET admin/v1/admin/conversations/c1", "")

@@ -36,7 +36,7 @@ func (w worker) do(method, path, body string) string {
 
 func (w worker) get(run string) map[string]any {
 	w.t.Helper()
-	fields := leaves(w.t, w.do("GET", run, ""))
+	fields := flattenJSON(w.t, w.do("GET", run, ""))
 	delete(fields, ".up_to_seq") // depends on other statuses
 	return fields
 }

@@ -41,7 +41,7 @@ type fixture struct {
 	runs   storedRuns
 }
 
-func TestDataOfEachReleaseOpens(t *testing.T) {
+func TestReleasedDataDirectoriesStillOpen(t *testing.T) {
 	t.Parallel()
 	forEachRelease(t, func(t *testing.T, r *release) {
 		n := newNode(t).start(t, r.Binary(t), "--demo")

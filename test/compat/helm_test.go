@@ -26,9 +26,9 @@ type manifest struct {
 }
 
 // operatorsWord matches the marked values in testdata/helm.
-var operatorsWord = regexp.MustCompile(`\bmy-[a-z-]+`)
+var customValuePattern = regexp.MustCompile(`\bmy-[a-z-]+`)
 
-func TestHelmValuesOfEachReleaseWork(t *testing.T) {
+func TestHelmReleasedValuesStillWork(t *testing.T) {
 	t.Parallel()
 	forEachReleaseSince(t, "db59649", func(t *testing.T, r *release) {
 		for name, values := range map[string]string{
@@ -38,7 +38,7 @@ func TestHelmValuesOfEachReleaseWork(t *testing.T) {
 			t.Run(name, func(t *testing.T) {
 				_, released := renderChart(t, r.Source(t), values)
 				text, current := renderChart(t, repoRoot(t), values)
-				for _, word := range missingFrom(operatorsWord.FindAllString(text, -1), operatorsWord.FindAllString(readFile(t, values), -1)) {
+				for _, word := range missingFrom(customValuePattern.FindAllString(text, -1), customValuePattern.FindAllString(readFile(t, values), -1)) {
 					t.Errorf("the value %s has no effect", word)
 				}
 				checkUpgradable(t, released, current)

@@ -29,7 +29,7 @@ func (n *node) request(t *testing.T, token, route, body string) *http.Request {
 	t.Helper()
 	method, target, _ := strings.Cut(route, " ")
 	listener, path, _ := strings.Cut(target, "/")
-	base, ok := leaves(t, readFile(t, n.dir, "endpoints.json"))["."+cmp.Or(listener, "http")].(string)
+	base, ok := flattenJSON(t, readFile(t, n.dir, "endpoints.json"))["."+cmp.Or(listener, "http")].(string)
 	if !ok {
 		t.Fatalf("%s: endpoints.json lacks the listener", route)
 	}

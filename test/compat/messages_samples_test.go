@@ -67,7 +67,7 @@ func messageSamples(t *testing.T) map[string]messageSample {
 		"stopping": clienterr.UpgradeStopping(), "unavailable": clienterr.UpgradeUnavailable(),
 	}
 	for _, name := range []limit.Name{limit.UpgradesPerAddress, limit.ConnectionsPerAddress, limit.Connections, limit.Handshakes, limit.Upgrades} {
-		upgrades[string(name)] = clienterr.UpgradeLimited(sampleVerdict(name))
+		upgrades[string(name)] = clienterr.UpgradeLimited(sampleLimitResult(name))
 	}
 	classes := map[int]*status.Error{403: status.ErrOriginNotAllowed, 429: status.ErrLimited, 503: status.ErrUnavailable}
 	for name, u := range upgrades {
@@ -76,7 +76,7 @@ func messageSamples(t *testing.T) map[string]messageSample {
 	return all
 }
 
-func sampleVerdict(name limit.Name) limit.Verdict {
+func sampleLimitResult(name limit.Name) limit.Verdict {
 	v := limit.Verdict{Name: name, Limit: 10, Used: 10, Wanted: 1}
 	if name == limit.SubscriptionChanges || name == limit.GrantChanges || name == limit.FailedLogins {
 		v.RetryAfter = 12 * time.Second
@@ -85,7 +85,7 @@ func sampleVerdict(name limit.Name) limit.Verdict {
 }
 
 func refusalSamples(t *testing.T, tokens map[string]string) map[string]clienterr.Refusal {
-	wildcard, copies := sampleVerdict(limit.Categories), sampleVerdict(limit.Subscriptions)
+	wildcard, copies := sampleLimitResult(limit.Categories), sampleLimitResult(limit.Subscriptions)
 	wildcard.Wanted, copies.Copies = 2, true
 	all := map[string]clienterr.Refusal{
 		"not granted":      {Why: metrics.RefusalPermission},
@@ -107,7 +107,7 @@ func refusalSamples(t *testing.T, tokens map[string]string) map[string]clienterr
 		"replay":           {Why: metrics.RefusalUnavailable, Reason: fanoutReason(t, "topic/replay.go")},
 	}
 	for _, name := range []limit.Name{limit.Categories, limit.Subscriptions, limit.SubscriptionChanges, limit.GrantChanges} {
-		all[string(name)] = clienterr.By(sampleVerdict(name))
+		all[string(name)] = clienterr.By(sampleLimitResult(name))
 	}
 	for name, reason := range tokens {
 		all[name] = clienterr.Refusal{Why: metrics.RefusalToken, Reason: reason}
@@ -136,9 +136,9 @@ func closingSamples(tokens map[string]string) map[string]clienterr.Closing {
 		"not UTF-8":       clienterr.CloseNotUTF8(),
 		"operations":      clienterr.CloseOverLimit(limit.Verdict{Name: limit.Operations, Limit: 100}),
 		"frames":          clienterr.CloseOverLimit(limit.Verdict{Name: limit.Frames, Limit: 50}),
-		"failed logins":   clienterr.CloseLimited(clienterr.ReasonLimited(sampleVerdict(limit.FailedLogins)), 12),
-		"grant changes":   clienterr.CloseLimited(clienterr.By(sampleVerdict(limit.GrantChanges)).Reason, 12),
-		"connections":     clienterr.CloseLimited(clienterr.ReasonLimited(sampleVerdict(limit.ConnectionsPerUser)), 5),
+		"failed logins":   clienterr.CloseLimited(clienterr.ReasonLimited(sampleLimitResult(limit.FailedLogins)), 12),
+		"grant changes":   clienterr.CloseLimited(clienterr.By(sampleLimitResult(limit.GrantChanges)).Reason, 12),
+		"connections":     clienterr.CloseLimited(clienterr.ReasonLimited(sampleLimitResult(limit.ConnectionsPerUser)), 5),
 		"CONNECT first":   clienterr.CloseDenied(clienterr.ReasonConnectFirst),
 		"CONNECT twice":   clienterr.CloseDenied(clienterr.ReasonConnectTwice),
 		"not theirs":      clienterr.CloseDenied(status.NotTheirs("c1")),

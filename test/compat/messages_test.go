@@ -56,7 +56,7 @@ func messagePairs(t *testing.T) []messagePair {
 func recordingOf(r *release) string { return "testdata/messages-" + r.Name + ".json" }
 
 // Not parallel, because it may write what the other tests read.
-func TestMessagesOfEachReleaseAreRecorded(t *testing.T) {
+func TestReleasedMessagesAreRecorded(t *testing.T) {
 	for _, r := range releasesSince("3b1b47a") {
 		if r.Name == *recordMessages {
 			var lines []string

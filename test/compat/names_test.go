@@ -15,7 +15,7 @@ import (
 
 // A release's statuswire.conf has every setting, as a test of package config ensures;
 // testdata/settings adds what that file does not show.
-func TestSettingsOfEachReleaseAreAccepted(t *testing.T) {
+func TestReleasedSettingsAreAccepted(t *testing.T) {
 	t.Parallel()
 	forEachRelease(t, func(t *testing.T, r *release) {
 		extra, err := filepath.Abs(filepath.Join("testdata", "settings", r.Name+".conf"))
@@ -35,7 +35,7 @@ var (
 	helpFlag    = regexp.MustCompile(`(?m)^  (?:(-\w), |    )(--[a-z-]+)`)
 )
 
-func TestCommandsAndFlagsOfEachReleaseExist(t *testing.T) {
+func TestReleasedCommandsAndFlagsStillExist(t *testing.T) {
 	t.Parallel()
 	dir := t.TempDir()
 	var pages memo[string]
@@ -87,10 +87,10 @@ func matches(pattern *regexp.Regexp, text string) []string {
 
 // The tables of docs/reference/metrics.md are generated from the registry, and a test of the metrics
 // package fails when they differ. A running server would show only the metrics in use.
-func TestMetricsOfEachReleaseExist(t *testing.T) {
+func TestReleasedMetricsStillExist(t *testing.T) {
 	t.Parallel()
 	forEachRelease(t, func(t *testing.T, r *release) {
-		before, now := metricFacts(t, r.Source(t)), metricFacts(t, repoRoot(t))
+		before, now := documentedMetrics(t, r.Source(t)), documentedMetrics(t, repoRoot(t))
 		if !slices.Contains(before, "gauge statuswire_connections") {
 			t.Fatalf("found only %q", before)
 		}
@@ -110,7 +110,7 @@ var (
 
 // metricFacts lists each metric with its type, each of its labels, and the documented label
 // values.
-func metricFacts(t *testing.T, source string) []string {
+func documentedMetrics(t *testing.T, source string) []string {
 	t.Helper()
 	page, err := os.ReadFile(filepath.Join(source, "docs", "reference", "metrics.md"))
 	if os.IsNotExist(err) { // where eef58af and 3b1b47a have it

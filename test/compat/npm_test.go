@@ -17,7 +17,7 @@ import (
 )
 
 // Pages and servers are deployed separately, so either may be the older one.
-func TestClientsAndServersOfDifferentReleasesWorkTogether(t *testing.T) {
+func TestClientServerVersionSkew(t *testing.T) {
 	t.Parallel()
 	forEachRelease(t, func(t *testing.T, r *release) {
 		t.Run("released client", func(t *testing.T) {
@@ -31,7 +31,7 @@ func TestClientsAndServersOfDifferentReleasesWorkTogether(t *testing.T) {
 	})
 }
 
-func TestNPMExportsOfEachReleaseExist(t *testing.T) {
+func TestReleasedNPMExportsStillExist(t *testing.T) {
 	t.Parallel()
 	current, err := output(".", "node", "exports.mjs", filepath.Join(repoRoot(t), "client"))
 	testkit.Must(t, err)

@@ -13,7 +13,7 @@ import (
 	"github.com/statuswire/statuswire/internal/testutil/testkit"
 )
 
-func TestAPowerCutUnderAReleaseIsNoticed(t *testing.T) {
+func TestUpgradeDetectsEarlierPowerCut(t *testing.T) {
 	t.Parallel()
 	forEachRelease(t, func(t *testing.T, r *release) {
 		for name, lost := range map[string]bool{"kill": false, "deletion and kill": false, "block cut": true, "reboot": true} {
@@ -51,7 +51,7 @@ func TestAPowerCutUnderAReleaseIsNoticed(t *testing.T) {
 	})
 }
 
-func TestEveryClientIsToldOfAPowerCut(t *testing.T) {
+func TestAllClientVersionsDetectPowerCut(t *testing.T) {
 	t.Parallel()
 	check := func(t *testing.T, client string) {
 		cmd := exec.CommandContext(t.Context(), "node", "--test", "--test-reporter=spec", "--test-force-exit", "client/compat-powercut.mjs")

@@ -18,7 +18,7 @@ var againstRelease = flag.Bool("against-release", false, "build each outside pro
 // TestGoProgramOfEachReleaseRuns builds testdata/programs/<release> in another module, which
 // cannot import internal packages, and runs it. A program is never edited to make it
 // pass: it stands for the programs that users have written.
-func TestGoProgramOfEachReleaseRuns(t *testing.T) {
+func TestReleasedGoProgramsStillRun(t *testing.T) {
 	t.Parallel()
 	var all string
 	if !*againstRelease {
@@ -39,7 +39,7 @@ func TestGoProgramOfEachReleaseRuns(t *testing.T) {
 
 // buildPrograms builds the releases' programs against a source tree. To link only once,
 // each becomes a package of one binary, whose second argument names the release.
-func buildPrograms(t *testing.T, library string, of ...*release) string {
+func buildPrograms(t *testing.T, library string, targets ...*release) string {
 	dir := t.TempDir()
 	write := func(name, text string) {
 		path := filepath.Join(dir, name)
@@ -48,7 +48,7 @@ func buildPrograms(t *testing.T, library string, of ...*release) string {
 	}
 	write("main.go", `package main; import "os"; var programs = map[string]func(){}; func main() { programs[os.Args[2]]() }`)
 	asPackage := strings.NewReplacer("package main", "package program", "func main()", "func Main()")
-	for _, r := range of {
+	for _, r := range targets {
 		write(r.Name+".go", fmt.Sprintf(`package main; import "example.com/outside/%s"; func init() { programs[%[1]q] = program.Main }`, r.Name))
 		for _, source := range []string{r.Name, "shared"} {
 			files, err := filepath.Glob(filepath.Join("testdata", "programs", source, "*.go"))

@@ -32,7 +32,7 @@ var storedRecords = map[string][]string{
 
 // Decoding ignores unknown fields, and some fields matter only after a crash. A fixture
 // cannot show that one of those is lost, so this compares the types.
-func TestStoredFieldsOfEachReleaseAreKept(t *testing.T) {
+func TestStoredFieldsAreBackwardCompatible(t *testing.T) {
 	t.Parallel()
 	current := storedFields(t, repoRoot(t))
 	for kind, names := range storedRecords {

@@ -74,7 +74,7 @@ func checkRollingUpgrade(t *testing.T, r *release) {
 
 // A cluster of data format 1 cannot be upgraded in place. This follows the steps in
 // docs/how-to/upgrade.md, up to the backup.
-func TestClusterOfFormat1IsMovedByBackup(t *testing.T) {
+func TestFormat1ClusterMigratesThroughBackup(t *testing.T) {
 	t.Parallel()
 	nodes, flags := startCluster(t, releases[0])
 	nodes[0].cli(t, "conversation", "create", "c1", "--owner", "alice")

@@ -35,7 +35,7 @@ type routeRequest struct {
 }
 
 // The release and the current server get the same requests. A reply may have gained fields.
-func TestHTTPRoutesOfEachReleaseAreServed(t *testing.T) {
+func TestReleasedHTTPRoutesAreServed(t *testing.T) {
 	t.Parallel()
 	forEachReleaseSince(t, "db59649", func(t *testing.T, r *release) {
 		requests := readRouteRequests(t, r)
@@ -125,8 +125,8 @@ func (q routeRequest) checkReply(t *testing.T, before, now reply) {
 	case q.compare == "text" && now.body != before.body:
 		t.Errorf("%s: got %q, was %q", name, now.body, before.body)
 	case q.compare == "fields":
-		if gone := missingFrom(replyFields(t, now), replyFields(t, before)); len(gone) > 0 {
-			t.Errorf("%s: the reply lacks %q: %s", name, gone, now.body)
+		if missing := missingFrom(replyFields(t, now), replyFields(t, before)); len(missing) > 0 {
+			t.Errorf("%s: the reply lacks %q: %s", name, missing, now.body)
 		}
 	}
 }
@@ -137,7 +137,7 @@ var arrayIndex = regexp.MustCompile(`\.\d+\b`)
 func replyFields(t *testing.T, r reply) []string {
 	t.Helper()
 	var fields []string
-	for path, value := range leaves(t, r.body) {
+	for path, value := range flattenJSON(t, r.body) {
 		fields = append(fields, fmt.Sprintf("%s %T", arrayIndex.ReplaceAllString(path, "[]"), value))
 	}
 	return fields

@@ -16,7 +16,7 @@ import (
 
 func TestChartRendersValidConfigurationAndKeys(t *testing.T) {
 	t.Parallel()
-	for _, flags := range [][]string{nil, everything} {
+	for _, flags := range [][]string{nil, allFeatureFlags} {
 		run(t, append([]string{"helm", "lint", "--strict", chart}, flags...)...)
 		objects := render(t, "a", flags...)
 		files := objects["ConfigMap"].Data
@@ -34,18 +34,18 @@ func TestChartRendersValidConfigurationAndKeys(t *testing.T) {
 	}
 }
 
-func TestChartRejectsWrongValues(t *testing.T) {
+func TestChartRejectsInvalidValues(t *testing.T) {
 	t.Parallel()
 	for value, reason := range map[string]string{
 		"data.replicas=2": "replicas", "data.replica=3": "replica", "ingres.enabled=true": "ingres",
 		"edge.replicas=1": "need a cluster", "config=http: x": "must not set http", "config=admin_http: x": "must not set admin_http",
 		"tls=null": "missing property 'tls'", "shutdown.drainSeconds=null": "missing property 'drainSeconds'",
 	} {
-		rejected(t, reason, "helm", "template", "a", chart, "--set", value)
+		wantFailure(t, reason, "helm", "template", "a", chart, "--set", value)
 	}
 }
 
-func TestChartFollowsValues(t *testing.T) {
+func TestChartAppliesValues(t *testing.T) {
 	t.Parallel()
 	before := render(t, "a")["StatefulSet"].Spec.Template
 	objects := render(t, "a", "--set", "shutdown.drainSeconds=30,keys.existingSecret=mine")
@@ -61,7 +61,7 @@ func TestChartFollowsValues(t *testing.T) {
 	}
 }
 
-func TestChartTakesEmptyValuesAndSavedFiles(t *testing.T) {
+func TestChartAcceptsEmptyValuesAndBOM(t *testing.T) {
 	t.Parallel()
 	values := write(t, t.TempDir()+"/values.yaml", `
 image: { tag: "sha256:0123" }

@@ -19,7 +19,7 @@ import (
 
 const chart = "../../deploy/helm"
 
-var everything = []string{"--set", "data.replicas=3,edge.replicas=1,ingress.enabled=true,ingress.tlsSecretName=web,serviceMonitor.enabled=true"}
+var allFeatureFlags = []string{"--set", "data.replicas=3,edge.replicas=1,ingress.enabled=true,ingress.tlsSecretName=web,serviceMonitor.enabled=true"}
 
 // run returns a command's standard output, and fails the test if the command fails.
 func run(t *testing.T, args ...string) string {
@@ -34,7 +34,7 @@ func run(t *testing.T, args ...string) string {
 	return strings.TrimSpace(string(out))
 }
 
-func rejected(t *testing.T, reason string, args ...string) {
+func wantFailure(t *testing.T, reason string, args ...string) {
 	t.Helper()
 	if out, err := exec.Command(args[0], args[1:]...).CombinedOutput(); err == nil || !strings.Contains(string(out), reason) {
 		t.Errorf("%q: want a failure with %q, got %v\n%s", args, reason, err, out)

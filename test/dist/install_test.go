@@ -31,7 +31,7 @@ func artifact(t *testing.T, pattern string) string {
 
 // serves starts the program, loads the page, and receives a status with the packed npm client.
 // data is the program's data directory as this process sees it.
-func serves(t *testing.T, data string, program ...string) {
+func checkServes(t *testing.T, data string, program ...string) {
 	t.Helper()
 	with := func(args ...string) []string { return slices.Concat(program, args) }
 	start(t, with("serve", "--http", "127.0.0.1:0", "--nats-listen", addresstest.Free(t))...)
@@ -73,14 +73,14 @@ func TestArchive(t *testing.T) {
 	t.Parallel()
 	dir := t.TempDir()
 	run(t, "tar", "-xf", artifact(t, "*linux_amd64.tar.gz"), "-C", dir)
-	serves(t, dir+"/data", "env", "-C", dir, "./statuswire")
+	checkServes(t, dir+"/data", "env", "-C", dir, "./statuswire")
 }
 
 func TestUnpackedDeb(t *testing.T) {
 	t.Parallel()
 	dir := t.TempDir()
 	run(t, "dpkg-deb", "-x", artifact(t, "*amd64.deb"), dir)
-	serves(t, dir+"/data", "env", "-C", dir, "usr/bin/statuswire")
+	checkServes(t, dir+"/data", "env", "-C", dir, "usr/bin/statuswire")
 }
 
 func TestImage(t *testing.T) {
@@ -103,7 +103,7 @@ func TestImage(t *testing.T) {
 	}
 	chroot, err := exec.LookPath("chroot")
 	testkit.Must(t, err)
-	serves(t, root+"/var/lib/statuswire", slices.Concat([]string{"env", "-i"}, c.Config.Env, []string{chroot, "--userspec", c.Config.User, root}, c.Config.Entrypoint)...)
+	checkServes(t, root+"/var/lib/statuswire", slices.Concat([]string{"env", "-i"}, c.Config.Env, []string{chroot, "--userspec", c.Config.User, root}, c.Config.Entrypoint)...)
 }
 
 // TestGoInstall installs the last commit, with git redirected to this repository.
@@ -115,7 +115,7 @@ func TestGoInstall(t *testing.T) {
 	run(t, "env", "-C", dir, "GOBIN="+dir, "GOPRIVATE="+module, "CGO_ENABLED=0", "GIT_ALLOW_PROTOCOL=file", "GIT_CONFIG_COUNT=1",
 		"GIT_CONFIG_KEY_0=url.file://"+dir+"/repository.insteadOf", "GIT_CONFIG_VALUE_0=https://"+module,
 		"go", "install", "-trimpath", module+"/cmd/statuswire@"+run(t, "git", "rev-parse", "HEAD"))
-	serves(t, dir+"/data", "env", "-C", dir, "./statuswire")
+	checkServes(t, dir+"/data", "env", "-C", dir, "./statuswire")
 }
 
 // TestPackagesKeepDataAndConfiguration installs into a scratch root that has only the

@@ -45,7 +45,7 @@ func TestChartOnAPIServer(t *testing.T) {
 	keys := func() string { return kubectl("get", "secret", "a-statuswire-keys", "-o", "jsonpath={.data}") }
 	before := keys()
 	run(t, "helm", config, "upgrade", "a", chart, values, "--set=config=links: keep")
-	rejected(t, "cannot be changed", "helm", config, "upgrade", "a", chart, "--set=data.replicas=1")
+	wantFailure(t, "cannot be changed", "helm", config, "upgrade", "a", chart, "--set=data.replicas=1")
 	run(t, "helm", config, "uninstall", "a")
 	run(t, "helm", config, "install", "a", chart, values)
 	if after := keys(); after != before || !strings.Contains(after, "issuer.nk") {
@@ -54,9 +54,9 @@ func TestChartOnAPIServer(t *testing.T) {
 }
 
 // TestRenderedClusterForms replaces only the addresses in the rendered files.
-func TestRenderedClusterForms(t *testing.T) {
+func TestRenderedConfigFormsCluster(t *testing.T) {
 	t.Parallel()
-	objects := render(t, "statuswire", append([]string{"-n", "test"}, everything...)...)
+	objects := render(t, "statuswire", append([]string{"-n", "test"}, allFeatureFlags...)...)
 	files, keys := objects["ConfigMap"].Data, mountKeys(t, objects["Secret"])
 	routes := []string{addresstest.Free(t), addresstest.Free(t), addresstest.Free(t), addresstest.Free(t)}
 	var data []string

@@ -39,13 +39,13 @@ type ruleFile struct {
 
 var selectedMetric = regexp.MustCompile(`\b(up|statuswire_\w+?)(?:_bucket)?\b(\{[^}]*\})?`)
 
-func TestAlertsPassTheirUnitTests(t *testing.T) {
+func TestAlertUnitTests(t *testing.T) {
 	t.Parallel()
 	run(t, "promtool", "check", "rules", alertsFile)
 	run(t, "promtool", "test", "rules", alertTestsFile)
 }
 
-func TestEveryAlertHasATestARunbookEntryAndKnownMetrics(t *testing.T) {
+func TestAlertsHaveTestsRunbookEntriesAndKnownMetrics(t *testing.T) {
 	t.Parallel()
 	var alerts ruleFile
 	testkit.Must(t, yaml.Unmarshal([]byte(read(t, alertsFile)), &alerts))
@@ -71,14 +71,14 @@ func TestEveryAlertHasATestARunbookEntryAndKnownMetrics(t *testing.T) {
 	}
 }
 
-func TestChartOffersAlertsAndDashboard(t *testing.T) {
+func TestChartRendersAlertsAndDashboard(t *testing.T) {
 	t.Parallel()
 	const enabled = "--set=serviceMonitor.enabled=true,prometheusRule.enabled=true,prometheusRule.labels.team=ops,grafanaDashboard.enabled=true"
 	template := func(name string) []byte {
 		return []byte(run(t, "helm", "template", "a", chart, "--namespace", "n", enabled, "--show-only", "templates/"+name))
 	}
 	run(t, "helm", "lint", "--strict", chart, enabled)
-	rejected(t, "needs serviceMonitor.enabled", "helm", "template", "a", chart, "--set=prometheusRule.enabled=true")
+	wantFailure(t, "needs serviceMonitor.enabled", "helm", "template", "a", chart, "--set=prometheusRule.enabled=true")
 
 	var source ruleFile
 	var rendered struct{ Spec ruleFile }
@@ -105,7 +105,7 @@ func TestChartOffersAlertsAndDashboard(t *testing.T) {
 	}
 }
 
-func TestEveryDashboardQueryReturnsDataFromTheDemo(t *testing.T) {
+func TestDashboardQueriesReturnData(t *testing.T) {
 	t.Parallel()
 	data := t.TempDir()
 	start(t, binary(), "serve", "--demo", "--data", data, "--http", "127.0.0.1:0", "--nats-listen", addresstest.Free(t))
@@ -130,7 +130,7 @@ func TestEveryDashboardQueryReturnsDataFromTheDemo(t *testing.T) {
 			t.Fatalf("no data for:\n%s", strings.Join(missing, "\n"))
 		}
 		// Quantiles need a login and a delivery between two scrapes.
-		if err := visit(service, at.WS, run(t, binary(), "token", "--user", "alice", "--data", data)); err != nil {
+		if err := loginAndReceive(service, at.WS, run(t, binary(), "token", "--user", "alice", "--data", data)); err != nil {
 			t.Log(err)
 		}
 		missing = slices.DeleteFunc(missing, func(query string) bool { return hasData(t, prometheus, query) })
@@ -175,7 +175,7 @@ func dashboardQueries(t *testing.T) (queries []string) {
 }
 
 // visit logs in as a browser and receives a status.
-func visit(service *nats.Conn, address, token string) error {
+func loginAndReceive(service *nats.Conn, address, token string) error {
 	browser, err := nats.Connect(address, nats.Token(token), nats.Timeout(testkit.WaitLimit))
 	if err != nil {
 		return err

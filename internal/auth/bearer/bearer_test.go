@@ -34,7 +34,7 @@ type store struct {
 func newStore(t *testing.T) store {
 	set, err := keys.Create(t.TempDir() + "/keys")
 	testkit.Must(t, err)
-	return store{enginetest.Start(t, enginetest.In(t, t.TempDir())), set}
+	return store{enginetest.Start(t, enginetest.OptionsIn(t, t.TempDir())), set}
 }
 
 type node struct {

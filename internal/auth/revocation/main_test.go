@@ -20,7 +20,7 @@ func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }
 // startEngine runs the server in the folder.
 func startEngine(t testing.TB, dir string) *engine.Engine {
 	t.Helper()
-	return enginetest.Start(t, enginetest.In(t, dir))
+	return enginetest.Start(t, enginetest.OptionsIn(t, dir))
 }
 
 func stop(t testing.TB, stop func(context.Context) error) {

@@ -21,13 +21,13 @@ import (
 )
 
 // shelf keeps records, or refuses them.
-type shelf struct {
+type memorySink struct {
 	mu      sync.Mutex
 	records []audit.Record
 	err     error
 }
 
-func (s *shelf) write(r audit.Record) error {
+func (s *memorySink) write(r audit.Record) error {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	if s.err != nil {
@@ -37,14 +37,14 @@ func (s *shelf) write(r audit.Record) error {
 	return nil
 }
 
-func (s *shelf) fail(err error) {
+func (s *memorySink) fail(err error) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	s.err = err
 }
 
 // take returns the records since the last call.
-func (s *shelf) take() []audit.Record {
+func (s *memorySink) take() []audit.Record {
 	synctest.Wait()
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -53,10 +53,10 @@ func (s *shelf) take() []audit.Record {
 }
 
 // inBubble runs do with a started Recorder on a clock of its own.
-func inBubble(t *testing.T, opts audit.Options, do func(*testing.T, *audit.Recorder, *shelf)) {
+func withFakeClock(t *testing.T, opts audit.Options, do func(*testing.T, *audit.Recorder, *memorySink)) {
 	synctest.Test(t, func(t *testing.T) {
-		s := &shelf{}
-		r := audit.NewWith(s.write, opts)
+		s := &memorySink{}
+		r := audit.NewWithWriter(s.write, opts)
 		if err := r.Start(t.Context()); err != nil {
 			t.Fatal(err)
 		}
@@ -65,16 +65,16 @@ func inBubble(t *testing.T, opts audit.Options, do func(*testing.T, *audit.Recor
 	})
 }
 
-var refusal = audit.Event{
+var refusalEvent = audit.Event{
 	Kind: audit.KindRefused, User: "alice", Address: "192.0.2.7", Conversation: "c1",
 	Subject: "status.c1.engine", Reason: `conversation "c1" is not found or not yours`, Session: 7,
 }
 
-func TestEqualEventsWithinTheWindowAreOneRecord(t *testing.T) {
-	inBubble(t, audit.Options{}, func(t *testing.T, r *audit.Recorder, s *shelf) {
+func TestEqualEventsAreAggregatedWithinWindow(t *testing.T) {
+	withFakeClock(t, audit.Options{}, func(t *testing.T, r *audit.Recorder, s *memorySink) {
 		begin := time.Now()
 		for range 5 {
-			r.Record(refusal)
+			r.Record(refusalEvent)
 			time.Sleep(100 * time.Millisecond)
 		}
 		if got := s.take(); len(got) != 0 {
@@ -88,7 +88,7 @@ func TestEqualEventsWithinTheWindowAreOneRecord(t *testing.T) {
 		want := audit.Record{
 			Time: begin, Until: begin.Add(400 * time.Millisecond), Kind: audit.KindRefused, Count: 5,
 			User: "alice", Address: "192.0.2.7", Conversation: "c1", Subject: "status.c1.engine",
-			Reason: refusal.Reason, Session: 7,
+			Reason: refusalEvent.Reason, Session: 7,
 		}
 		if !got[0].Time.Equal(want.Time) || !got[0].Until.Equal(want.Until) {
 			t.Errorf("from %v until %v, not from %v until %v", got[0].Time, got[0].Until, want.Time, want.Until)
@@ -100,9 +100,9 @@ func TestEqualEventsWithinTheWindowAreOneRecord(t *testing.T) {
 	})
 }
 
-func TestASingleEventIsOneRecordAfterTheWindow(t *testing.T) {
-	inBubble(t, audit.Options{}, func(t *testing.T, r *audit.Recorder, s *shelf) {
-		r.Record(refusal)
+func TestSingleEventIsWrittenAfterWindow(t *testing.T) {
+	withFakeClock(t, audit.Options{}, func(t *testing.T, r *audit.Recorder, s *memorySink) {
+		r.Record(refusalEvent)
 		time.Sleep(time.Second)
 		got := s.take()
 		if len(got) != 1 || got[0].Count != 1 || !got[0].Until.IsZero() {
@@ -115,7 +115,7 @@ func TestASingleEventIsOneRecordAfterTheWindow(t *testing.T) {
 	})
 }
 
-func TestWhatMakesEventsDifferent(t *testing.T) {
+func TestAggregationKeyFields(t *testing.T) {
 	cases := []struct {
 		name    string
 		change  func(*audit.Event)
@@ -139,13 +139,13 @@ func TestWhatMakesEventsDifferent(t *testing.T) {
 	}
 	for _, c := range cases {
 		t.Run(c.name, func(t *testing.T) {
-			inBubble(t, audit.Options{}, func(t *testing.T, r *audit.Recorder, s *shelf) {
-				other := refusal
+			withFakeClock(t, audit.Options{}, func(t *testing.T, r *audit.Recorder, s *memorySink) {
+				other := refusalEvent
 				c.change(&other)
-				r.Record(refusal)
+				r.Record(refusalEvent)
 				r.Record(other)
 				time.Sleep(time.Second)
-				if got := s.take(); len(got) != c.records || countOf(got) != 2 {
+				if got := s.take(); len(got) != c.records || totalCount(got) != 2 {
 					t.Errorf("%d records, not %d: %+v", len(got), c.records, got)
 				}
 			})
@@ -153,10 +153,10 @@ func TestWhatMakesEventsDifferent(t *testing.T) {
 	}
 }
 
-func TestTheSecondsToWaitDoNotMakeALimitDifferent(t *testing.T) {
-	inBubble(t, audit.Options{}, func(t *testing.T, r *audit.Recorder, s *shelf) {
+func TestLimitEventsAggregateRegardlessOfReason(t *testing.T) {
+	withFakeClock(t, audit.Options{}, func(t *testing.T, r *audit.Recorder, s *memorySink) {
 		for wait := range 3 {
-			e := refusal
+			e := refusalEvent
 			e.Kind, e.Limit, e.Reason = audit.KindLimited, "subscription_changes", fmt.Sprintf("wait %d seconds", 9-wait)
 			r.Record(e)
 		}
@@ -167,11 +167,11 @@ func TestTheSecondsToWaitDoNotMakeALimitDifferent(t *testing.T) {
 	})
 }
 
-func TestARecordOfSeveralSessionsNamesNone(t *testing.T) {
-	inBubble(t, audit.Options{}, func(t *testing.T, r *audit.Recorder, s *shelf) {
-		other := refusal
+func TestAggregatedRecordOmitsMixedSessions(t *testing.T) {
+	withFakeClock(t, audit.Options{}, func(t *testing.T, r *audit.Recorder, s *memorySink) {
+		other := refusalEvent
 		other.Session = 8
-		r.Record(refusal)
+		r.Record(refusalEvent)
 		r.Record(other)
 		time.Sleep(time.Second)
 		if got := s.take(); len(got) != 1 || got[0].Session != 0 {
@@ -181,11 +181,11 @@ func TestARecordOfSeveralSessionsNamesNone(t *testing.T) {
 }
 
 // A second's events make a record, then two seconds' … up to a minute's.
-func TestWhatGoesOnIsWrittenMoreAndMoreSeldom(t *testing.T) {
-	inBubble(t, audit.Options{}, func(t *testing.T, r *audit.Recorder, s *shelf) {
+func TestWindowGrowsWhileEventsContinue(t *testing.T) {
+	withFakeClock(t, audit.Options{}, func(t *testing.T, r *audit.Recorder, s *memorySink) {
 		const events = 10 * 60 * 10
 		for range events {
-			r.Record(refusal)
+			r.Record(refusalEvent)
 			time.Sleep(100 * time.Millisecond)
 		}
 		time.Sleep(time.Minute)
@@ -193,7 +193,7 @@ func TestWhatGoesOnIsWrittenMoreAndMoreSeldom(t *testing.T) {
 		if len(got) < 12 || len(got) > 16 { // 1+2+4+8+16+32 s, then 9 minutes
 			t.Errorf("%d records", len(got))
 		}
-		if n := countOf(got); n != events {
+		if n := totalCount(got); n != events {
 			t.Errorf("the records count %d events, not %d", n, events)
 		}
 		for i := 1; i < len(got); i++ {
@@ -204,30 +204,30 @@ func TestWhatGoesOnIsWrittenMoreAndMoreSeldom(t *testing.T) {
 	})
 }
 
-func TestADayOfRefusalsIsSome1450Records(t *testing.T) {
-	inBubble(t, audit.Options{}, func(t *testing.T, r *audit.Recorder, s *shelf) {
+func TestContinuousEventsWriteOneRecordPerMinute(t *testing.T) {
+	withFakeClock(t, audit.Options{}, func(t *testing.T, r *audit.Recorder, s *memorySink) {
 		const events = 24 * 60 * 60
 		for range events {
-			r.Record(refusal)
+			r.Record(refusalEvent)
 			time.Sleep(time.Second)
 		}
 		time.Sleep(time.Minute)
 		got := s.take()
-		if len(got) < 1440 || len(got) > 1460 || countOf(got) != events {
-			t.Errorf("%d records of %d events", len(got), countOf(got))
+		if len(got) < 1440 || len(got) > 1460 || totalCount(got) != events {
+			t.Errorf("%d records of %d events", len(got), totalCount(got))
 		}
 	})
 }
 
-func TestAfterAQuietTimeTheWindowIsShortAgain(t *testing.T) {
-	inBubble(t, audit.Options{}, func(t *testing.T, r *audit.Recorder, s *shelf) {
+func TestWindowResetsAfterIdlePeriod(t *testing.T) {
+	withFakeClock(t, audit.Options{}, func(t *testing.T, r *audit.Recorder, s *memorySink) {
 		for range 100 {
-			r.Record(refusal)
+			r.Record(refusalEvent)
 			time.Sleep(100 * time.Millisecond)
 		}
 		time.Sleep(3 * time.Minute)
 		s.take()
-		r.Record(refusal)
+		r.Record(refusalEvent)
 		time.Sleep(time.Second)
 		if got := s.take(); len(got) != 1 {
 			t.Errorf("%d records within a second", len(got))
@@ -236,7 +236,7 @@ func TestAfterAQuietTimeTheWindowIsShortAgain(t *testing.T) {
 }
 
 // One who tries everything has so many records, and then one that counts.
-func TestWhoTriesEverythingIsCounted(t *testing.T) {
+func TestEventsOverQuotaGoToOverflowRecord(t *testing.T) {
 	for _, tt := range []struct {
 		name      string
 		user      status.UserID
@@ -249,32 +249,32 @@ func TestWhoTriesEverythingIsCounted(t *testing.T) {
 		{"a stranger with all addresses of its network", "", func(i int) string { return fmt.Sprintf("2001:db8::%x", i) }, audit.MaxAddresses},
 	} {
 		t.Run(tt.name, func(t *testing.T) {
-			inBubble(t, audit.Options{Share: audit.Share{Records: 4, Every: time.Minute}}, func(t *testing.T, r *audit.Recorder, s *shelf) {
+			withFakeClock(t, audit.Options{Quota: audit.Quota{Records: 4, Every: time.Minute}}, func(t *testing.T, r *audit.Recorder, s *memorySink) {
 				kinds := []audit.Kind{audit.KindRefused, audit.KindDenied}
 				for i := range 100 {
-					e := refusal
+					e := refusalEvent
 					e.Kind, e.User, e.Address, e.Subject = kinds[i%2], tt.user, tt.address(i), fmt.Sprintf("status.c%d.engine", i)
 					r.Record(e)
 				}
-				others := refusal
+				others := refusalEvent
 				others.User, others.Address = "", "198.51.100.7"
 				r.Record(others)
 				time.Sleep(time.Second)
 				got := s.take()
-				if len(got) != 6 || countOf(got) != 101 {
-					t.Fatalf("%d records of %d events: %+v", len(got), countOf(got), got)
+				if len(got) != 6 || totalCount(got) != 101 {
+					t.Fatalf("%d records of %d events: %+v", len(got), totalCount(got), got)
 				}
-				sums := sumsIn(got)
-				if len(sums) != 1 {
-					t.Fatalf("sums: %+v", sums)
+				overflows := overflowRecords(got)
+				if len(overflows) != 1 {
+					t.Fatalf("sums: %+v", overflows)
 				}
-				sum := sums[0]
+				sum := overflows[0]
 				if sum.Count != 96 || sum.User != tt.user || sum.Address != tt.address(4) || sum.Addresses != tt.addresses ||
 					sum.Subject != "" || sum.Limit != "" || !maps.Equal(sum.Of, map[audit.Kind]int{"refused": 48, "denied": 48}) {
 					t.Errorf("summed up: %+v", sum)
 				}
 				time.Sleep(2 * time.Minute)
-				r.Record(refusal)
+				r.Record(refusalEvent)
 				time.Sleep(time.Second)
 				if got := s.take(); len(got) != 1 || got[0].Kind != audit.KindRefused {
 					t.Errorf("later: %+v", got)
@@ -284,18 +284,18 @@ func TestWhoTriesEverythingIsCounted(t *testing.T) {
 	}
 }
 
-func sumsIn(records []audit.Record) (sums []audit.Record) {
+func overflowRecords(records []audit.Record) (overflows []audit.Record) {
 	for _, r := range records {
 		if r.Kind == audit.KindOverflow {
-			sums = append(sums, r)
+			overflows = append(overflows, r)
 		}
 	}
-	return sums
+	return overflows
 }
 
 // The 6,000 addresses of somebody who has a /64 are one.
-func TestEventsOfOneNetworkAreOneRecord(t *testing.T) {
-	inBubble(t, audit.Options{}, func(t *testing.T, r *audit.Recorder, s *shelf) {
+func TestEventsAreAggregatedPerNetwork(t *testing.T) {
+	withFakeClock(t, audit.Options{}, func(t *testing.T, r *audit.Recorder, s *memorySink) {
 		for i := range 6000 {
 			r.Record(audit.Event{
 				Kind: audit.KindDenied, Address: fmt.Sprintf("2001:db8::%x", i+1), Session: uint64(i),
@@ -307,8 +307,8 @@ func TestEventsOfOneNetworkAreOneRecord(t *testing.T) {
 		r.Record(audit.Event{Kind: audit.KindDenied, Address: "192.0.2.7", Reason: "this origin is not allowed", Code: 403})
 		time.Sleep(time.Second)
 		got := s.take()
-		if len(got) != 3 || countOf(got) != 6003 {
-			t.Fatalf("%d records of %d events: %+v", len(got), countOf(got), got)
+		if len(got) != 3 || totalCount(got) != 6003 {
+			t.Fatalf("%d records of %d events: %+v", len(got), totalCount(got), got)
 		}
 		first := got[slices.IndexFunc(got, func(r audit.Record) bool { return r.Count == 6000 })]
 		if first.Address != "2001:db8::1" || first.Addresses != audit.MaxAddresses || first.Origin != "https://0.evil.example" || first.Session != 0 {
@@ -317,8 +317,8 @@ func TestEventsOfOneNetworkAreOneRecord(t *testing.T) {
 	})
 }
 
-func TestARecordCountsAddressesThatAreFew(t *testing.T) {
-	inBubble(t, audit.Options{}, func(t *testing.T, r *audit.Recorder, s *shelf) {
+func TestRecordCountsDistinctAddresses(t *testing.T) {
+	withFakeClock(t, audit.Options{}, func(t *testing.T, r *audit.Recorder, s *memorySink) {
 		for range 2 {
 			for _, address := range []string{"2001:db8::1", "2001:db8::2", "2001:db8::1", "2001:db8::3"} {
 				r.Record(audit.Event{Kind: audit.KindDenied, Address: address})
@@ -331,25 +331,25 @@ func TestARecordCountsAddressesThatAreFew(t *testing.T) {
 	})
 }
 
-func TestWhatFindsNoRoomIsCountedInARecord(t *testing.T) {
-	inBubble(t, audit.Options{MaxOpen: 10}, func(t *testing.T, r *audit.Recorder, s *shelf) {
+func TestFullTableCountsEventsAsOverflow(t *testing.T) {
+	withFakeClock(t, audit.Options{MaxOpen: 10}, func(t *testing.T, r *audit.Recorder, s *memorySink) {
 		for i := range 1000 {
-			r.Record(audit.Event{Kind: audit.KindDenied, Address: elsewhere(i), Reason: "token expired"})
+			r.Record(audit.Event{Kind: audit.KindDenied, Address: addressInNetwork(i), Reason: "token expired"})
 		}
 		if st := r.Stats(); st.Recorded != 1000 || st.Overflowed != 990 || st.Open != 10 {
 			t.Errorf("stats %+v", st)
 		}
 		time.Sleep(time.Second)
 		got := s.take()
-		if len(got) != 11 || countOf(got) != 1000 {
-			t.Fatalf("%d records of %d events", len(got), countOf(got))
+		if len(got) != 11 || totalCount(got) != 1000 {
+			t.Fatalf("%d records of %d events", len(got), totalCount(got))
 		}
-		if sums := sumsIn(got); len(sums) != 1 || sums[0].Count != 990 || sums[0].Of["denied"] != 990 || sums[0].Limit != "records_of_strangers" ||
-			sums[0].User != "" || sums[0].Address != "" || sums[0].Reason == "" {
-			t.Errorf("overflow: %+v", sums)
+		if overflows := overflowRecords(got); len(overflows) != 1 || overflows[0].Count != 990 || overflows[0].Of["denied"] != 990 || overflows[0].Limit != "records_of_strangers" ||
+			overflows[0].User != "" || overflows[0].Address != "" || overflows[0].Reason == "" {
+			t.Errorf("overflow: %+v", overflows)
 		}
 		time.Sleep(time.Minute)
-		r.Record(refusal)
+		r.Record(refusalEvent)
 		time.Sleep(time.Second)
 		if got := s.take(); len(got) != 1 || got[0].Kind != audit.KindRefused {
 			t.Errorf("when there is room again: %+v", got)
@@ -359,12 +359,12 @@ func TestWhatFindsNoRoomIsCountedInARecord(t *testing.T) {
 
 // What is written of strangers is bounded in bytes, and so is what is written of users;
 // neither touches the other, and all is counted.
-func TestStrangersAndUsersHaveABudgetEach(t *testing.T) {
-	stranger := func(i int) audit.Event {
-		return audit.Event{Kind: audit.KindDenied, Address: elsewhere(i), Reason: "token expired"}
+func TestAnonymousAndUserBudgetsAreSeparate(t *testing.T) {
+	anonymous := func(i int) audit.Event {
+		return audit.Event{Kind: audit.KindDenied, Address: addressInNetwork(i), Reason: "token expired"}
 	}
 	user := func(i int) audit.Event {
-		e := refusal
+		e := refusalEvent
 		e.User = status.UserID(fmt.Sprint("user", i))
 		return e
 	}
@@ -372,28 +372,28 @@ func TestStrangersAndUsersHaveABudgetEach(t *testing.T) {
 		limit        string
 		noisy, quiet func(i int) audit.Event
 	}{
-		{"records_of_strangers", stranger, user},
-		{"records_of_users", user, stranger},
+		{"records_of_strangers", anonymous, user},
+		{"records_of_users", user, anonymous},
 	} {
 		t.Run(tt.limit, func(t *testing.T) {
 			budget := audit.Budget{Burst: 64 << 10, PerSecond: 40}
-			inBubble(t, audit.Options{Strangers: budget, Users: budget}, func(t *testing.T, r *audit.Recorder, s *shelf) {
-				const hours, few = 2, 20
+			withFakeClock(t, audit.Options{Anonymous: budget, Users: budget}, func(t *testing.T, r *audit.Recorder, s *memorySink) {
+				const hours, quietEvents = 2, 20
 				noise := 0
 				for second := range hours * 3600 {
 					for range 10 { // of a network or a user each
 						noise++
 						r.Record(tt.noisy(noise))
 					}
-					if second%300 == 299 && second/300 < few {
+					if second%300 == 299 && second/300 < quietEvents {
 						r.Record(tt.quiet(second))
 					}
 					time.Sleep(time.Second)
 				}
 				time.Sleep(time.Minute)
 				records := s.take()
-				sums := sumsIn(records)
-				written, told := 0, 0
+				overflows := overflowRecords(records)
+				written, quietRecords := 0, 0
 				for _, rec := range records {
 					text, err := json.Marshal(rec)
 					if err != nil {
@@ -403,19 +403,19 @@ func TestStrangersAndUsersHaveABudgetEach(t *testing.T) {
 					case tt.noisy(0).Kind:
 						written += len(text)
 					case tt.quiet(0).Kind:
-						told++
+						quietRecords++
 					}
 				}
-				if n := countOf(records); n != noise+few || told != few {
-					t.Errorf("the records count %d events of %d, %d of %d of the quiet", n, noise+few, told, few)
+				if n := totalCount(records); n != noise+quietEvents || quietRecords != quietEvents {
+					t.Errorf("the records count %d events of %d, %d of %d of the quiet", n, noise+quietEvents, quietRecords, quietEvents)
 				}
-				if most := budget.Burst + hours*3600*40; written > most || written < most/4 {
-					t.Errorf("%d bytes of the noisy, at most %d", written, most)
+				if maxBytes := budget.Burst + hours*3600*40; written > maxBytes || written < maxBytes/4 {
+					t.Errorf("%d bytes of the noisy, at most %d", written, maxBytes)
 				}
-				if len(sums) > hours*60+10 {
-					t.Errorf("%d sums in %d hours", len(sums), hours)
+				if len(overflows) > hours*60+10 {
+					t.Errorf("%d sums in %d hours", len(overflows), hours)
 				}
-				for _, sum := range sums {
+				for _, sum := range overflows {
 					if sum.Limit != tt.limit || sum.Of[tt.noisy(0).Kind] != sum.Count || sum.User != "" || sum.Address != "" {
 						t.Errorf("a sum: %+v", sum)
 					}
@@ -425,11 +425,11 @@ func TestStrangersAndUsersHaveABudgetEach(t *testing.T) {
 	}
 }
 
-func TestWhileTheStreamIsAwayEventsFoldAndNoneIsLost(t *testing.T) {
-	inBubble(t, audit.Options{}, func(t *testing.T, r *audit.Recorder, s *shelf) {
+func TestEventsAggregateDuringStreamOutage(t *testing.T) {
+	withFakeClock(t, audit.Options{}, func(t *testing.T, r *audit.Recorder, s *memorySink) {
 		s.fail(errors.New("no answer"))
 		for range 600 {
-			r.Record(refusal)
+			r.Record(refusalEvent)
 			time.Sleep(100 * time.Millisecond)
 		}
 		if st := r.Stats(); st.Retries == 0 || st.Written != 0 {
@@ -438,16 +438,16 @@ func TestWhileTheStreamIsAwayEventsFoldAndNoneIsLost(t *testing.T) {
 		s.fail(nil)
 		time.Sleep(time.Minute)
 		got := s.take()
-		if len(got) != 2 || countOf(got) != 600 {
-			t.Errorf("%d records of %d events: %+v", len(got), countOf(got), got)
+		if len(got) != 2 || totalCount(got) != 600 {
+			t.Errorf("%d records of %d events: %+v", len(got), totalCount(got), got)
 		}
 	})
 }
 
-func TestStopWritesWhatWaits(t *testing.T) {
-	inBubble(t, audit.Options{}, func(t *testing.T, r *audit.Recorder, s *shelf) {
+func TestStopWritesPendingRecords(t *testing.T) {
+	withFakeClock(t, audit.Options{}, func(t *testing.T, r *audit.Recorder, s *memorySink) {
 		begin := time.Now()
-		r.Record(refusal)
+		r.Record(refusalEvent)
 		r.Record(audit.Event{Kind: audit.KindClosed, User: "bob"})
 		if err := r.Stop(t.Context()); err != nil {
 			t.Fatal(err)
@@ -458,7 +458,7 @@ func TestStopWritesWhatWaits(t *testing.T) {
 		if got := s.take(); len(got) != 2 {
 			t.Errorf("got %+v", got)
 		}
-		r.Record(refusal)
+		r.Record(refusalEvent)
 		if st := r.Stats(); st.Recorded != 3 || st.Written != 2 || st.Lost != 1 || st.Open != 0 {
 			t.Errorf("stats %+v", st)
 		}
@@ -468,14 +468,14 @@ func TestStopWritesWhatWaits(t *testing.T) {
 	})
 }
 
-func TestStopGivesUpInTimeAndSaysHowManyAreLost(t *testing.T) {
+func TestStopTimesOutAndReportsLostEvents(t *testing.T) {
 	var log bytes.Buffer
 	logger := slog.New(slog.NewTextHandler(&log, nil))
-	inBubble(t, audit.Options{FlushTimeout: 3 * time.Second, Logger: logger}, func(t *testing.T, r *audit.Recorder, s *shelf) {
+	withFakeClock(t, audit.Options{FlushTimeout: 3 * time.Second, Logger: logger}, func(t *testing.T, r *audit.Recorder, s *memorySink) {
 		s.fail(errors.New("no answer"))
-		r.Record(refusal)
+		r.Record(refusalEvent)
 		time.Sleep(10 * time.Second) // it is being written
-		r.Record(refusal)
+		r.Record(refusalEvent)
 		r.Record(audit.Event{Kind: audit.KindClosed, User: "bob"})
 		begin := time.Now()
 		err := r.Stop(t.Context())
@@ -496,8 +496,8 @@ func TestStopGivesUpInTimeAndSaysHowManyAreLost(t *testing.T) {
 
 func TestLifecycle(t *testing.T) {
 	t.Run("stopped without a start, it says what is lost", func(t *testing.T) {
-		r := audit.NewWith((&shelf{}).write, audit.Options{})
-		r.Record(refusal)
+		r := audit.NewWithWriter((&memorySink{}).write, audit.Options{})
+		r.Record(refusalEvent)
 		if err := r.Stop(t.Context()); err == nil {
 			t.Error("no error")
 		}
@@ -506,7 +506,7 @@ func TestLifecycle(t *testing.T) {
 		}
 	})
 	t.Run("stopped without a start and an event, all is well", func(t *testing.T) {
-		r := audit.NewWith((&shelf{}).write, audit.Options{})
+		r := audit.NewWithWriter((&memorySink{}).write, audit.Options{})
 		for range 2 {
 			if err := r.Stop(t.Context()); err != nil {
 				t.Error(err)
@@ -515,13 +515,13 @@ func TestLifecycle(t *testing.T) {
 	})
 	t.Run("none at all takes events", func(*testing.T) {
 		var r *audit.Recorder
-		r.Record(refusal)
+		r.Record(refusalEvent)
 	})
 	t.Run("what was recorded before the start is written", func(t *testing.T) {
 		synctest.Test(t, func(t *testing.T) {
-			s := &shelf{}
-			r := audit.NewWith(s.write, audit.Options{})
-			r.Record(refusal)
+			s := &memorySink{}
+			r := audit.NewWithWriter(s.write, audit.Options{})
+			r.Record(refusalEvent)
 			time.Sleep(time.Minute)
 			if err := r.Start(t.Context()); err != nil {
 				t.Fatal(err)
@@ -536,12 +536,12 @@ func TestLifecycle(t *testing.T) {
 	})
 }
 
-func TestOptionsThatCannotBeUsed(t *testing.T) {
+func TestOptionsValidate(t *testing.T) {
 	t.Parallel()
 	for _, o := range []audit.Options{
 		{Window: time.Millisecond}, {Window: -1}, {Window: time.Second, MaxWindow: time.Millisecond},
-		{MaxOpen: -1}, {MaxActBytes: -1}, {Share: audit.Share{Records: -1}}, {Share: audit.Share{Every: -1}},
-		{Strangers: audit.Budget{Burst: -1}}, {Users: audit.Budget{PerSecond: -0.5}}, {WriteTimeout: -1}, {RetryWait: -1}, {FlushTimeout: -1},
+		{MaxOpen: -1}, {MaxActionBytes: -1}, {Quota: audit.Quota{Records: -1}}, {Quota: audit.Quota{Every: -1}},
+		{Anonymous: audit.Budget{Burst: -1}}, {Users: audit.Budget{PerSecond: -0.5}}, {WriteTimeout: -1}, {RetryWait: -1}, {FlushTimeout: -1},
 	} {
 		if err := o.Validate(); err == nil {
 			t.Errorf("%+v is taken", o)
@@ -555,9 +555,9 @@ func TestOptionsThatCannotBeUsed(t *testing.T) {
 }
 
 // elsewhere is an address of a network of its own.
-func elsewhere(i int) string { return fmt.Sprintf("2001:db8:%x:%x::1", i>>16, i&0xffff) }
+func addressInNetwork(i int) string { return fmt.Sprintf("2001:db8:%x:%x::1", i>>16, i&0xffff) }
 
-func countOf(records []audit.Record) (n int) {
+func totalCount(records []audit.Record) (n int) {
 	for _, r := range records {
 		n += r.Count
 	}

@@ -14,21 +14,21 @@ import (
 
 // mostWritten is what may be written to AUDIT in a time, whatever strangers and users
 // do; with what is left out told, once each MaxWindow for both, or without that.
-func mostWritten(o audit.Options, d time.Duration, sums bool) (bytes float64) {
-	for _, b := range []audit.Budget{o.Strangers, o.Users} {
+func maxBytesWritten(o audit.Options, d time.Duration, overflows bool) (bytes float64) {
+	for _, b := range []audit.Budget{o.Anonymous, o.Users} {
 		bytes += float64(b.Burst) + b.PerSecond*d.Seconds()
-		if sums {
-			bytes += float64(audit.CostOfSum()) * d.Seconds() / o.MaxWindow.Seconds()
+		if overflows {
+			bytes += float64(audit.OverflowRecordCost()) * d.Seconds() / o.MaxWindow.Seconds()
 		}
 	}
 	return bytes
 }
 
 // The arithmetic of docs/reference/audit.md.
-func TestNinetyDaysOfTheAuditCannotBeWashedOut(t *testing.T) {
+func TestBudgetsPreserveNinetyDaysOfRecords(t *testing.T) {
 	t.Parallel()
 	o := audit.DefaultOptions()
-	all, hour := mostWritten(o, engine.AuditMaxAge, true), mostWritten(o, time.Hour, true)
+	all, hour := maxBytesWritten(o, engine.AuditMaxAge, true), maxBytesWritten(o, time.Hour, true)
 	t.Logf("at most %.1f MB in 90 days, of %.1f MB; %.1f MB in an hour, which is %.1f %%",
 		all/1e6, engine.AuditMaxBytes/1e6, hour/1e6, 100*hour/engine.AuditMaxBytes)
 	if all > engine.AuditMaxBytes {
@@ -40,7 +40,7 @@ func TestNinetyDaysOfTheAuditCannotBeWashedOut(t *testing.T) {
 }
 
 // TestThePageHasTheNumbers holds what docs/reference/audit.md says of bounds.
-func TestThePageHasTheNumbers(t *testing.T) {
+func TestReferenceMatchesDefaultLimits(t *testing.T) {
 	t.Parallel()
 	page, err := os.ReadFile("../../../docs/reference/audit.md")
 	if err != nil {
@@ -48,15 +48,15 @@ func TestThePageHasTheNumbers(t *testing.T) {
 	}
 	o := audit.DefaultOptions()
 	for _, want := range []string{
-		fmt.Sprintf("| %d records | one per minute |", o.Share.Records),
+		fmt.Sprintf("| %d records | one per minute |", o.Quota.Records),
 		fmt.Sprintf("| All users | %d MiB | %.0f B/s |", o.Users.Burst>>20, o.Users.PerSecond),
-		fmt.Sprintf("| All unauthenticated clients | %d MiB | %.0f B/s |", o.Strangers.Burst>>20, o.Strangers.PerSecond),
-		fmt.Sprintf("%d MiB + %d MiB + %.0f B × 7,776,000 = %.0f MB", o.Users.Burst>>20, o.Strangers.Burst>>20,
-			o.Users.PerSecond+o.Strangers.PerSecond, mostWritten(o, engine.AuditMaxAge, false)/1e6),
-		fmt.Sprintf("%.0f MB with overflow records, below the 1,074 MB", mostWritten(o, engine.AuditMaxAge, true)/1e6),
-		fmt.Sprintf("One hour adds at most %.0f MB, %.0f%% of the stream", mostWritten(o, time.Hour, true)/1e6, 100*mostWritten(o, time.Hour, true)/engine.AuditMaxBytes),
+		fmt.Sprintf("| All unauthenticated clients | %d MiB | %.0f B/s |", o.Anonymous.Burst>>20, o.Anonymous.PerSecond),
+		fmt.Sprintf("%d MiB + %d MiB + %.0f B × 7,776,000 = %.0f MB", o.Users.Burst>>20, o.Anonymous.Burst>>20,
+			o.Users.PerSecond+o.Anonymous.PerSecond, maxBytesWritten(o, engine.AuditMaxAge, false)/1e6),
+		fmt.Sprintf("%.0f MB with overflow records, below the 1,074 MB", maxBytesWritten(o, engine.AuditMaxAge, true)/1e6),
+		fmt.Sprintf("One hour adds at most %.0f MB, %.0f%% of the stream", maxBytesWritten(o, time.Hour, true)/1e6, 100*maxBytesWritten(o, time.Hour, true)/engine.AuditMaxBytes),
 		fmt.Sprintf("At most %d,%03d records are open for users, and as many for unauthenticated clients", o.MaxOpen/1000, o.MaxOpen%1000),
-		fmt.Sprintf("up to %d MiB of actions queue in memory", o.MaxActBytes>>20),
+		fmt.Sprintf("up to %d MiB of actions queue in memory", o.MaxActionBytes>>20),
 		fmt.Sprintf("Shutdown waits up to %.0f s", o.FlushTimeout.Seconds()),
 		fmt.Sprintf("%d means %d or more", audit.MaxAddresses, audit.MaxAddresses),
 		fmt.Sprintf("%d bytes for `subject` and `reason` and %d for other fields", audit.MaxTextBytes, audit.MaxNameBytes),
@@ -66,29 +66,29 @@ func TestThePageHasTheNumbers(t *testing.T) {
 			t.Errorf("the page does not say %q", want)
 		}
 	}
-	if o.Share.Every != time.Minute || o.MaxWindow != time.Minute || o.Window != time.Second || engine.AuditMaxAge != 7_776_000*time.Second {
+	if o.Quota.Every != time.Minute || o.MaxWindow != time.Minute || o.Window != time.Second || engine.AuditMaxAge != 7_776_000*time.Second {
 		t.Errorf("the page says a second and a minute: %+v", o)
 	}
 }
 
 // What the budgets reckon is at least what the stream counts.
-func TestARecordTakesNoMoreOfTheStreamThanIsReckoned(t *testing.T) {
+func TestCostEstimateCoversStoredSize(t *testing.T) {
 	t.Parallel()
-	s := newSite(t)
+	s := newFixture(t)
 	const node = "a-node"
 	r := s.recorder(t, audit.Options{Node: node})
 	long := strings.Repeat(`"x\`, 300)
-	reckoned, records := 0, 0
+	estimated, records := 0, 0
 	at := time.Date(2024, 1, 19, 12, 0, 0, 123456789, time.UTC)
 	for i := range 40 {
-		e := audit.Event{Time: at, Kind: audit.Kinds()[i%5], Address: elsewhere(i)}
+		e := audit.Event{Time: at, Kind: audit.Kinds()[i%5], Address: addressInNetwork(i)}
 		if i%2 == 0 {
 			e.Reason, e.Subject, e.Origin, e.Conversation, e.Limit = long, long, long, "c1", "subscription_changes"
 		}
 		if i%3 == 0 {
 			e.User, e.Code, e.Session, e.DryRun, e.Actor = status.UserID(fmt.Sprint("user", i)), 1008, 1<<40, true, "operator"
 		}
-		reckoned += audit.Cost(e, node)
+		estimated += audit.Cost(e, node)
 		records++
 		r.Record(e)
 		if i%4 == 0 { // more of the same, which costs nothing more
@@ -101,8 +101,8 @@ func TestARecordTakesNoMoreOfTheStreamThanIsReckoned(t *testing.T) {
 		t.Fatal(err)
 	}
 	state := s.wantRecordsIn(t, engine.StreamAudit, records)
-	t.Logf("%d records take %d bytes, %d are reckoned", records, state.Bytes, reckoned)
-	if state.Bytes > uint64(reckoned) {
-		t.Errorf("%d records take %d bytes, only %d are reckoned", records, state.Bytes, reckoned)
+	t.Logf("%d records take %d bytes, %d are reckoned", records, state.Bytes, estimated)
+	if state.Bytes > uint64(estimated) {
+		t.Errorf("%d records take %d bytes, only %d are reckoned", records, state.Bytes, estimated)
 	}
 }

@@ -15,22 +15,22 @@ import (
 // refusals that is what the one open record holds: the events of the last second at
 // first, and later those of the last minute, never more. What comes once is there
 // after a second.
-func TestACrashLosesASecondOrAMinuteOfWhatGoesOn(t *testing.T) {
-	inBubble(t, audit.Options{}, func(t *testing.T, r *audit.Recorder, s *shelf) {
+func TestCrashLosesAtMostOneWindow(t *testing.T) {
+	withFakeClock(t, audit.Options{}, func(t *testing.T, r *audit.Recorder, s *memorySink) {
 		const step = 100 * time.Millisecond
 		window, longest := time.Second, time.Duration(0)
 		var open []time.Time // events of alice's that a crash would lose now
 		for i := range 10 * 60 * 10 {
-			r.Record(refusal)
+			r.Record(refusalEvent)
 			open = append(open, time.Now())
-			once := refusal
+			once := refusalEvent
 			once.User = status.UserID(fmt.Sprint("user", i))
 			if i%100 == 0 {
 				r.Record(once)
 			}
 			time.Sleep(step)
 			for _, record := range s.take() {
-				if record.User == refusal.User {
+				if record.User == refusalEvent.User {
 					open = open[record.Count:]
 					window = min(2*window, time.Minute)
 				} else if late := time.Since(record.Time); late > time.Second {
@@ -52,25 +52,25 @@ func TestACrashLosesASecondOrAMinuteOfWhatGoesOn(t *testing.T) {
 }
 
 // Each start of a process has the budgets anew, and so has each server beside it.
-func TestEachStartAndEachServerHasBudgetsOfItsOwn(t *testing.T) {
+func TestBudgetsArePerNodeAndResetOnRestart(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		s := &shelf{}
+		s := &memorySink{}
 		small := audit.Budget{Burst: 16 << 10, PerSecond: 1}
 		start := func(node string) *audit.Recorder {
-			r := audit.NewWith(s.write, audit.Options{Strangers: small, Users: small, Node: node})
+			r := audit.NewWithWriter(s.write, audit.Options{Anonymous: small, Users: small, Node: node})
 			if err := r.Start(t.Context()); err != nil {
 				t.Fatal(err)
 			}
 			return r
 		}
 		// written is how many of so many different events have a record of their own.
-		written := func(r *audit.Recorder, node string) (strangers, users int) {
+		written := func(r *audit.Recorder, node string) (anonymous, users int) {
 			t.Helper()
 			for i := range 1000 {
-				r.Record(audit.Event{Kind: audit.KindDenied, Address: elsewhere(i), Reason: "token expired"})
-				of := refusal
-				of.User = status.UserID(fmt.Sprint("user", i))
-				r.Record(of)
+				r.Record(audit.Event{Kind: audit.KindDenied, Address: addressInNetwork(i), Reason: "token expired"})
+				userEvent := refusalEvent
+				userEvent.User = status.UserID(fmt.Sprint("user", i))
+				r.Record(userEvent)
 			}
 			time.Sleep(time.Minute)
 			for _, record := range s.take() {
@@ -78,32 +78,32 @@ func TestEachStartAndEachServerHasBudgetsOfItsOwn(t *testing.T) {
 				case record.Node != node:
 					t.Errorf("a record of node %q, not %q", record.Node, node)
 				case record.Kind == audit.KindDenied:
-					strangers++
+					anonymous++
 				case record.Kind == audit.KindRefused:
 					users++
 				}
 			}
-			return strangers, users
+			return anonymous, users
 		}
 
 		first, second := start("n1"), start("n2")
-		strangers, users := written(first, "n1")
-		if strangers < 20 || users < 20 || strangers > 100 || users > 100 {
-			t.Fatalf("%d of strangers and %d of users are written out of 16 KiB each", strangers, users)
+		anonymous, users := written(first, "n1")
+		if anonymous < 20 || users < 20 || anonymous > 100 || users > 100 {
+			t.Fatalf("%d of strangers and %d of users are written out of 16 KiB each", anonymous, users)
 		}
-		if again, ofUsers := written(first, "n1"); again > 1 || ofUsers > 1 {
-			t.Errorf("with the budgets spent, %d and %d more are written", again, ofUsers)
+		if again, gotUsers := written(first, "n1"); again > 1 || gotUsers > 1 {
+			t.Errorf("with the budgets spent, %d and %d more are written", again, gotUsers)
 		}
-		if beside, ofUsers := written(second, "n2"); beside != strangers || ofUsers != users {
-			t.Errorf("the server beside it writes %d and %d, not %d and %d", beside, ofUsers, strangers, users)
+		if otherNode, gotUsers := written(second, "n2"); otherNode != anonymous || gotUsers != users {
+			t.Errorf("the server beside it writes %d and %d, not %d and %d", otherNode, gotUsers, anonymous, users)
 		}
 		if err := first.Stop(context.Background()); err != nil {
 			t.Error(err)
 		}
 		s.take()
 		first = start("n1")
-		if anew, ofUsers := written(first, "n1"); anew != strangers || ofUsers != users {
-			t.Errorf("after another start %d and %d are written, not %d and %d", anew, ofUsers, strangers, users)
+		if afterRestart, gotUsers := written(first, "n1"); afterRestart != anonymous || gotUsers != users {
+			t.Errorf("after another start %d and %d are written, not %d and %d", afterRestart, gotUsers, anonymous, users)
 		}
 		for _, r := range []*audit.Recorder{first, second} {
 			if err := r.Stop(context.Background()); err != nil {

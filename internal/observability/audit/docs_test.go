@@ -12,7 +12,7 @@ import (
 )
 
 // TestThePageHasEveryKindAndField holds the tables of docs/reference/audit.md.
-func TestThePageHasEveryKindAndField(t *testing.T) {
+func TestReferenceListsEveryKindAndField(t *testing.T) {
 	t.Parallel()
 	page, err := os.ReadFile("../../../docs/reference/audit.md")
 	if err != nil {

@@ -70,7 +70,7 @@ func AdminKinds() []Kind {
 }
 
 // known says whether the kind is one, and whether it is an act.
-func (k Kind) known() (is, act bool) {
+func (k Kind) classify() (known, isAction bool) {
 	switch k {
 	case KindDenied, KindRefused, KindLimited, KindSlow, KindClosed, KindOverflow, KindOther:
 		return true, false
@@ -85,14 +85,14 @@ func (k Kind) known() (is, act bool) {
 }
 
 // isAct is true for what has a stream of its own.
-func (k Kind) isAct() bool {
-	_, act := k.known()
-	return act
+func (k Kind) isAction() bool {
+	_, isAction := k.classify()
+	return isAction
 }
 
 // subject is where records of the kind go.
 func (k Kind) subject() string {
-	if k.isAct() {
+	if k.isAction() {
 		return "audit.admin." + string(k)
 	}
 	return "audit." + string(k)
@@ -125,8 +125,8 @@ const (
 )
 
 // clean is the event with everything in bounds and no credential in it.
-func (e Event) clean(now time.Time) Event {
-	if is, _ := e.Kind.known(); !is {
+func (e Event) sanitize(now time.Time) Event {
+	if known, _ := e.Kind.classify(); !known {
 		e.Kind = KindOther
 	}
 	if e.Time.IsZero() {

@@ -14,7 +14,7 @@ const (
 
 // NewWith makes a Recorder whose records go to write, for clocks that the network
 // does not know.
-func NewWith(write func(Record) error, opts Options) *Recorder {
+func NewWithWriter(write func(Record) error, opts Options) *Recorder {
 	return newRecorder(testWriter(write), opts)
 }
 
@@ -34,18 +34,18 @@ func testWriter(write func(Record) error) writer {
 // Cost is what the table reckons for the record of the event.
 func Cost(e Event, node string) int {
 	t := newTable("", Budget{}, Options{Node: node})
-	return t.cost(recordOf(e.clean(e.Time)))
+	return t.cost(recordOf(e.sanitize(e.Time)))
 }
 
 // CostOfSum is what one record of what is left out takes at most.
-func CostOfSum() int {
+func OverflowRecordCost() int {
 	t := newTable("records_of_strangers", Budget{}, Options{})
-	return t.cost(Record{Kind: KindOverflow, Limit: t.name, Reason: reasonCounted})
+	return t.cost(Record{Kind: KindOverflow, Limit: t.name, Reason: reasonOverflow})
 }
 
 // Encoded is the record of the event as it goes to the stream.
 func Encoded(e Event) []byte {
-	text, err := recordOf(e.clean(e.Time)).encode()
+	text, err := recordOf(e.sanitize(e.Time)).encode()
 	if err != nil {
 		panic(err)
 	}

@@ -14,13 +14,13 @@ const MaxAddresses = 32
 type openRecord struct {
 	record    Record
 	addresses []netip.Addr // different ones; empty while there is only the record's
-	width     time.Duration
+	window    time.Duration
 	due       time.Time
 }
 
 // isRunning is true while it has events that are not written yet: one more of them
 // costs nothing.
-func (o *openRecord) isRunning() bool { return o != nil && o.record.Count > 0 }
+func (o *openRecord) hasPending() bool { return o != nil && o.record.Count > 0 }
 
 func (o *openRecord) add(e Event) {
 	r := &o.record
@@ -49,7 +49,7 @@ func (o *openRecord) add(e Event) {
 }
 
 // count adds an event of which only kind and number are told, and whose it is.
-func (o *openRecord) count(e Event, limit string) {
+func (o *openRecord) addOverflow(e Event, limit string) {
 	of := o.record.Of
 	if of == nil {
 		of = map[Kind]int{}
@@ -57,12 +57,12 @@ func (o *openRecord) count(e Event, limit string) {
 	of[e.Kind] += e.Count
 	o.add(Event{
 		Time: e.Time, Kind: KindOverflow, Count: e.Count, User: e.User, Address: e.Address,
-		Limit: limit, Reason: reasonCounted,
+		Limit: limit, Reason: reasonOverflow,
 	})
 	o.record.Of = of
 }
 
-const reasonCounted = "too many distinct events: these are only counted"
+const reasonOverflow = "too many distinct events: these are only counted"
 
 // addAddress counts an address that is not the first one.
 func (o *openRecord) addAddress(address string) {
@@ -78,10 +78,10 @@ func (o *openRecord) addAddress(address string) {
 }
 
 // written makes it an empty one that waits twice as long, and returns what it held.
-func (o *openRecord) written(now time.Time, maxWindow time.Duration) Record {
+func (o *openRecord) reset(now time.Time, maxWindow time.Duration) Record {
 	r := o.record
 	o.record = Record{}
-	o.width = min(2*o.width, maxWindow)
-	o.due = now.Add(o.width)
+	o.window = min(2*o.window, maxWindow)
+	o.due = now.Add(o.window)
 	return r
 }

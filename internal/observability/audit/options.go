@@ -24,14 +24,14 @@ type Options struct {
 	MaxOpen int
 	// Share is what one user, or one network of strangers, may have written; what is
 	// more is counted in one record. Default 16 records, and one more a minute.
-	Share Share
+	Quota Quota
 	// Strangers and Users bound what is written of all of them together, in bytes of
 	// the stream. Default 4 MiB and 40 B a second, 16 MiB and 70 B a second: with the
 	// records of what was left out that is less in 90 days than AUDIT holds.
-	Strangers, Users Budget
+	Anonymous, Users Budget
 	// MaxActBytes bounds the acts of administrators that wait for the stream; one
 	// more is only logged. Default 16 MiB.
-	MaxActBytes int
+	MaxActionBytes int
 	// WriteTimeout bounds the wait for one acknowledgement, after which the
 	// record is sent again. Default 2 s.
 	WriteTimeout time.Duration
@@ -49,7 +49,7 @@ type Options struct {
 }
 
 // Share is so many records at once, and then one each time that Every has passed.
-type Share struct {
+type Quota struct {
 	Records int
 	Every   time.Duration
 }
@@ -63,17 +63,17 @@ type Budget struct {
 // DefaultOptions are the options with every default filled in.
 func DefaultOptions() Options {
 	return Options{
-		Window:       time.Second,
-		MaxWindow:    time.Minute,
-		MaxOpen:      4096,
-		Share:        Share{Records: 16, Every: time.Minute},
-		Strangers:    Budget{Burst: 4 << 20, PerSecond: 40},
-		Users:        Budget{Burst: 16 << 20, PerSecond: 70},
-		MaxActBytes:  16 << 20,
-		WriteTimeout: 2 * time.Second,
-		RetryWait:    250 * time.Millisecond,
-		FlushTimeout: 5 * time.Second,
-		Logger:       slog.New(slog.DiscardHandler),
+		Window:         time.Second,
+		MaxWindow:      time.Minute,
+		MaxOpen:        4096,
+		Quota:          Quota{Records: 16, Every: time.Minute},
+		Anonymous:      Budget{Burst: 4 << 20, PerSecond: 40},
+		Users:          Budget{Burst: 16 << 20, PerSecond: 70},
+		MaxActionBytes: 16 << 20,
+		WriteTimeout:   2 * time.Second,
+		RetryWait:      250 * time.Millisecond,
+		FlushTimeout:   5 * time.Second,
+		Logger:         slog.New(slog.DiscardHandler),
 	}
 }
 
@@ -90,13 +90,13 @@ func (o Options) Validate() error {
 	}
 	errs = append(errs,
 		options.NotNegative("audit: max open records", o.MaxOpen),
-		options.NotNegative("audit: records per user or network", o.Share.Records),
-		options.NotNegative("audit: max queued action bytes", o.MaxActBytes),
-		options.NotNegative("audit: burst for unauthenticated clients", o.Strangers.Burst),
+		options.NotNegative("audit: records per user or network", o.Quota.Records),
+		options.NotNegative("audit: max queued action bytes", o.MaxActionBytes),
+		options.NotNegative("audit: burst for unauthenticated clients", o.Anonymous.Burst),
 		options.NotNegative("audit: burst for users", o.Users.Burst),
-		options.NotNegative("audit: bytes per second for unauthenticated clients", int(math.Floor(o.Strangers.PerSecond))),
+		options.NotNegative("audit: bytes per second for unauthenticated clients", int(math.Floor(o.Anonymous.PerSecond))),
 		options.NotNegative("audit: bytes per second for users", int(math.Floor(o.Users.PerSecond))),
-		options.NotNegative("audit: record interval per user or network", o.Share.Every),
+		options.NotNegative("audit: record interval per user or network", o.Quota.Every),
 		options.NotNegative("audit: write timeout", o.WriteTimeout),
 		options.NotNegative("audit: retry wait", o.RetryWait),
 		options.NotNegative("audit: flush timeout", o.FlushTimeout),

@@ -24,8 +24,8 @@ type Reads struct {
 }
 
 type read struct {
-	actor, what  string
-	conversation status.ConversationID
+	actor, content string
+	conversation   status.ConversationID
 }
 
 // NewReads returns a Reads that passes its events to record.
@@ -34,8 +34,8 @@ func NewReads(record func(Event)) *Reads {
 }
 
 // Note reports that the key actor has read what, such as "history", of a conversation.
-func (r *Reads) Note(actor string, c status.ConversationID, what string) {
-	key, now := read{actor, what, c}, time.Now()
+func (r *Reads) Record(actor string, c status.ConversationID, content string) {
+	key, now := read{actor, content, c}, time.Now()
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	if at, ok := r.recorded[key]; ok && now.Sub(at) < readInterval {
@@ -45,5 +45,5 @@ func (r *Reads) Note(actor string, c status.ConversationID, what string) {
 		clear(r.recorded)
 	}
 	r.recorded[key] = now
-	r.record(Event{Kind: KindConversationRead, Actor: actor, Conversation: c, Reason: "read " + what})
+	r.record(Event{Kind: KindConversationRead, Actor: actor, Conversation: c, Reason: "read " + content})
 }

@@ -44,7 +44,7 @@ func recordOf(e Event) Record {
 		Limit: e.Limit, Origin: e.Origin, Reason: e.Reason, Code: e.Code, Session: e.Session,
 		Actor: e.Actor, DryRun: e.DryRun,
 	}
-	if e.Count > 1 && !e.Kind.isAct() {
+	if e.Count > 1 && !e.Kind.isAction() {
 		r.Until = e.Time
 	}
 	return r

@@ -12,7 +12,7 @@ import (
 	"github.com/statuswire/statuswire/status"
 )
 
-var looksSecret = regexp.MustCompile(`eyJ[A-Za-z0-9_-]{8,}|S[ACNOUX][A-Z2-7]{40,}`)
+var secretPattern = regexp.MustCompile(`eyJ[A-Za-z0-9_-]{8,}|S[ACNOUX][A-Z2-7]{40,}`)
 
 // Whatever strangers put into their subjects, origins and reasons, a record is one
 // JSON object in one line, bounded, printable, and without a credential.
@@ -33,17 +33,17 @@ func FuzzRecord(f *testing.F) {
 		if strings.ContainsFunc(string(text), func(r rune) bool { return !unicode.IsPrint(r) && r != utf8.RuneError }) || !utf8.Valid(text) {
 			t.Errorf("it cannot be printed: %q", text)
 		}
-		if looksSecret.Match(text) {
+		if secretPattern.Match(text) {
 			t.Errorf("a credential: %q", text)
 		}
-		const grown = 3 // a byte that is no letter becomes a letter of three
+		const maxExpansion = 3 // a byte that is no letter becomes a letter of three
 		for _, s := range []string{r.Subject, r.Reason} {
-			if len(s) > grown*512+3 {
+			if len(s) > maxExpansion*512+3 {
 				t.Errorf("%d bytes", len(s))
 			}
 		}
 		for _, s := range []string{r.Origin, string(r.User), r.Address, string(r.Conversation), r.Limit, r.Actor} {
-			if len(s) > grown*256+3 {
+			if len(s) > maxExpansion*256+3 {
 				t.Errorf("%d bytes", len(s))
 			}
 		}

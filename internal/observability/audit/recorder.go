@@ -25,18 +25,18 @@ type Stats struct {
 	Retries    uint64 // times that a record had to be sent again
 	Open       int    // records that wait now, for more of their kind or to be written
 
-	Acts ActStats // of administrators, which are counted nowhere above
+	Acts ActionStats // of administrators, which are counted nowhere above
 }
 
 // Recorder takes events and writes records. Safe for concurrent use; a nil
 // Recorder drops what it gets, for parts that run without one.
 type Recorder struct {
-	opts  Options
-	write writer
-	acts  *acts
+	opts    Options
+	write   writer
+	actions *actionQueue
 
 	mu               sync.Mutex // guards what follows
-	strangers, users *table
+	anonymous, users *table
 	next             time.Time // when the goroutine looks again; zero: when it is woken
 	outgoing         int       // records taken from the table and not written yet
 	stats            Stats
@@ -61,8 +61,8 @@ func New(nc *nats.Conn, opts Options) (*Recorder, error) {
 func newRecorder(write writer, opts Options) *Recorder {
 	opts = opts.withDefaults()
 	return &Recorder{
-		opts: opts, write: write, acts: newActs(write, opts),
-		strangers: newTable("records_of_strangers", opts.Strangers, opts), users: newTable("records_of_users", opts.Users, opts),
+		opts: opts, write: write, actions: newActionQueue(write, opts),
+		anonymous: newTable("records_of_strangers", opts.Anonymous, opts), users: newTable("records_of_users", opts.Users, opts),
 		wake: make(chan struct{}, 1),
 	}
 }
@@ -74,9 +74,9 @@ func (r *Recorder) Record(e Event) {
 		return
 	}
 	now := time.Now()
-	e = e.clean(now)
-	if e.Kind.isAct() {
-		r.acts.record(e)
+	e = e.sanitize(now)
+	if e.Kind.isAction() {
+		r.actions.record(e)
 		return
 	}
 	r.mu.Lock()
@@ -87,12 +87,12 @@ func (r *Recorder) Record(e Event) {
 		r.opts.Logger.Warn("security event received after the audit recorder stopped", "kind", string(e.Kind), "reason", e.Reason)
 		return
 	}
-	of := r.strangers
+	tbl := r.anonymous
 	if e.User != "" {
-		of = r.users
+		tbl = r.users
 	}
-	due, kept := of.add(now, e)
-	if !kept {
+	due, detailed := tbl.add(now, e)
+	if !detailed {
 		r.stats.Overflowed += uint64(e.Count)
 	}
 	if r.next.IsZero() || due.Before(r.next) {
@@ -106,8 +106,8 @@ func (r *Recorder) Stats() Stats {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	s := r.stats
-	s.Open = len(r.strangers.open) + len(r.users.open) + r.outgoing
-	s.Acts = r.acts.stat()
+	s.Open = len(r.anonymous.open) + len(r.users.open) + r.outgoing
+	s.Acts = r.actions.snapshot()
 	return s
 }
 
@@ -119,7 +119,7 @@ func (r *Recorder) Start(context.Context) error {
 		return ErrStarted
 	}
 	r.tasks.Go(r.run)
-	r.tasks.Go(func() { r.acts.run(r.tasks.Context()) })
+	r.tasks.Go(func() { r.actions.run(r.tasks.Context()) })
 	return nil
 }
 
@@ -130,10 +130,10 @@ func (r *Recorder) Stop(ctx context.Context) error {
 	neverStarted := r.tasks.Start()
 	first := r.tasks.Close()
 	r.mu.Unlock()
-	r.acts.stop()
+	r.actions.stop()
 	if neverStarted {
-		r.giveUp(r.takeAll())
-		r.acts.giveUp()
+		r.drop(r.takeAll())
+		r.actions.dropAll()
 	}
 	ctx, cancel := context.WithTimeout(ctx, r.opts.FlushTimeout)
 	defer cancel()
@@ -162,13 +162,13 @@ func (r *Recorder) run() {
 }
 
 // idle is how long the goroutine sleeps when nothing is open.
-const idle = time.Hour
+const idleWait = time.Hour
 
 func (r *Recorder) untilNext() time.Duration {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	if r.next.IsZero() {
-		return idle
+		return idleWait
 	}
 	return max(0, time.Until(r.next))
 }
@@ -180,9 +180,9 @@ func (r *Recorder) take(all bool) []Record {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	now := time.Now()
-	records, next := r.strangers.take(now, all, nil, time.Time{})
+	records, next := r.anonymous.take(now, all, nil, time.Time{})
 	records, next = r.users.take(now, all, records, next)
-	byTime(records)
+	sortByTime(records)
 	r.next = next
 	r.outgoing = len(records)
 	return records
@@ -194,7 +194,7 @@ func (r *Recorder) writeAll(records []Record) {
 	for i, record := range records {
 		record.Node = r.opts.Node
 		if err := r.writeOne(record); err != nil {
-			r.giveUp(records[i:])
+			r.drop(records[i:])
 			return
 		}
 		r.mu.Lock()
@@ -206,7 +206,7 @@ func (r *Recorder) writeAll(records []Record) {
 }
 
 // giveUp counts what will not be written, and leaves it in the log.
-func (r *Recorder) giveUp(records []Record) {
+func (r *Recorder) drop(records []Record) {
 	for _, record := range records {
 		r.mu.Lock()
 		r.stats.Lost += uint64(record.Count)

@@ -23,12 +23,12 @@ import (
 
 // site is a real server, and the operator who reads the stream over TCP, as the
 // nats CLI does.
-type site struct {
+type fixture struct {
 	engine   *engine.Engine
 	operator jetstream.JetStream
 }
 
-func newSite(t testing.TB) site {
+func newFixture(t testing.TB) fixture {
 	t.Helper()
 	dir := t.TempDir()
 	set, err := keys.Load(dir)
@@ -43,10 +43,10 @@ func newSite(t testing.TB) site {
 		t.Fatal(err)
 	}
 	t.Cleanup(func() { _ = e.Stop(context.Background()) })
-	return site{engine: e, operator: operator(t, e, set.Operator)}
+	return fixture{engine: e, operator: operatorJetStream(t, e, set.Operator)}
 }
 
-func operator(t testing.TB, e *engine.Engine, kp nkeys.KeyPair) jetstream.JetStream {
+func operatorJetStream(t testing.TB, e *engine.Engine, kp nkeys.KeyPair) jetstream.JetStream {
 	t.Helper()
 	public, err := kp.PublicKey()
 	if err != nil {
@@ -64,17 +64,17 @@ func operator(t testing.TB, e *engine.Engine, kp nkeys.KeyPair) jetstream.JetStr
 	return js
 }
 
-func (s site) recorder(t testing.TB, opts audit.Options) *audit.Recorder {
+func (s fixture) recorder(t testing.TB, opts audit.Options) *audit.Recorder {
 	t.Helper()
 	nc, err := s.engine.Connect(natsconf.PartAudit)
 	if err != nil {
 		t.Fatal(err)
 	}
-	return recorderOn(t, nc, opts)
+	return startRecorderWithConn(t, nc, opts)
 }
 
 // recorderOn starts one that has time to write what waits, however busy the machine is.
-func recorderOn(t testing.TB, nc *nats.Conn, opts audit.Options) *audit.Recorder {
+func startRecorderWithConn(t testing.TB, nc *nats.Conn, opts audit.Options) *audit.Recorder {
 	t.Helper()
 	opts.FlushTimeout = cmp.Or(opts.FlushTimeout, testkit.WaitLimit)
 	r, err := audit.New(nc, opts)
@@ -89,12 +89,12 @@ func recorderOn(t testing.TB, nc *nats.Conn, opts audit.Options) *audit.Recorder
 }
 
 // stored reads the stream from the beginning.
-func (s site) stored(t testing.TB, n int) (subjects, texts []string) {
+func (s fixture) stored(t testing.TB, n int) (subjects, texts []string) {
 	t.Helper()
 	return s.storedIn(t, engine.StreamAudit, n)
 }
 
-func (s site) storedIn(t testing.TB, name string, n int) (subjects, texts []string) {
+func (s fixture) storedIn(t testing.TB, name string, n int) (subjects, texts []string) {
 	t.Helper()
 	ctx, cancel := context.WithTimeout(t.Context(), testkit.WaitLimit)
 	defer cancel()
@@ -115,7 +115,7 @@ func (s site) storedIn(t testing.TB, name string, n int) (subjects, texts []stri
 	return subjects, texts
 }
 
-func (s site) wantRecordsIn(t testing.TB, name string, n int) jetstream.StreamState {
+func (s fixture) wantRecordsIn(t testing.TB, name string, n int) jetstream.StreamState {
 	t.Helper()
 	stream, err := s.operator.Stream(t.Context(), name)
 	if err != nil {
@@ -128,9 +128,9 @@ func (s site) wantRecordsIn(t testing.TB, name string, n int) jetstream.StreamSt
 	return state
 }
 
-func TestAnOperatorReadsTheRecordsInTheStream(t *testing.T) {
+func TestOperatorCanReadRecords(t *testing.T) {
 	t.Parallel()
-	s := newSite(t)
+	s := newFixture(t)
 	r := s.recorder(t, audit.Options{Window: 10 * time.Millisecond, Node: "n1"})
 	r.Record(audit.Event{
 		Time: time.Date(2024, 1, 19, 12, 0, 0, 0, time.FixedZone("", 3600)), Kind: audit.KindRefused,
@@ -145,13 +145,13 @@ func TestAnOperatorReadsTheRecordsInTheStream(t *testing.T) {
 	}
 }
 
-func TestEveryKindHasItsSubjectAndItsStream(t *testing.T) {
+func TestKindSelectsSubjectAndStream(t *testing.T) {
 	t.Parallel()
-	s := newSite(t)
+	s := newFixture(t)
 	r := s.recorder(t, audit.Options{})
 	kinds := append(audit.Kinds(), "no such kind", "a.b.*", "admin", "admin.x")
-	acts := audit.AdminKinds()
-	for _, k := range append(kinds, acts...) {
+	actions := audit.AdminKinds()
+	for _, k := range append(kinds, actions...) {
 		r.Record(audit.Event{Kind: k, Reason: string(k)})
 	}
 	if err := r.Stop(t.Context()); err != nil {
@@ -160,7 +160,7 @@ func TestEveryKindHasItsSubjectAndItsStream(t *testing.T) {
 	for _, stream := range []struct {
 		name, prefix string
 		kinds        []audit.Kind
-	}{{engine.StreamAudit, "audit.", kinds}, {engine.StreamAuditAdmin, "audit.admin.", acts}} {
+	}{{engine.StreamAudit, "audit.", kinds}, {engine.StreamAuditAdmin, "audit.admin.", actions}} {
 		subjects, texts := s.storedIn(t, stream.name, len(stream.kinds))
 		for i, text := range texts {
 			var rec audit.Record
@@ -178,13 +178,13 @@ func TestEveryKindHasItsSubjectAndItsStream(t *testing.T) {
 	}
 }
 
-func TestStopFlushesToTheStream(t *testing.T) {
+func TestStopFlushesToStream(t *testing.T) {
 	t.Parallel()
-	s := newSite(t)
+	s := newFixture(t)
 	r := s.recorder(t, audit.Options{WriteTimeout: time.Minute}) // so that nothing is written twice on a busy machine
 	const events = 3000
 	for i := range events {
-		r.Record(audit.Event{Kind: audit.KindDenied, Address: elsewhere(i), Reason: "token expired"})
+		r.Record(audit.Event{Kind: audit.KindDenied, Address: addressInNetwork(i), Reason: "token expired"})
 	}
 	if err := r.Stop(t.Context()); err != nil {
 		t.Fatal(err)
@@ -197,19 +197,19 @@ func TestStopFlushesToTheStream(t *testing.T) {
 
 // Acts that come while the server is replaced are written afterwards, once each and in
 // their order.
-func TestActsOutliveTheirServer(t *testing.T) {
+func TestActionsSurviveServerRestart(t *testing.T) {
 	t.Parallel()
-	s := newSite(t)
+	s := newFixture(t)
 	r := s.recorder(t, audit.Options{WriteTimeout: 200 * time.Millisecond, RetryWait: 10 * time.Millisecond})
 	replaced := make(chan error, 1)
 	go func() { // ends with the restart
 		_, err := s.engine.Restart(context.Background())
 		replaced <- err
 	}()
-	acts := 0
-	for done := false; !done || acts < 100; acts++ {
-		e := removal
-		e.Session = uint64(acts)
+	actions := 0
+	for done := false; !done || actions < 100; actions++ {
+		e := removalEvent
+		e.Session = uint64(actions)
 		r.Record(e)
 		select {
 		case err := <-replaced:
@@ -220,28 +220,28 @@ func TestActsOutliveTheirServer(t *testing.T) {
 		case <-time.After(time.Millisecond):
 		}
 	}
-	_, texts := s.storedIn(t, engine.StreamAuditAdmin, acts)
+	_, texts := s.storedIn(t, engine.StreamAuditAdmin, actions)
 	for i, text := range texts {
 		if i > 0 && !strings.Contains(text, fmt.Sprintf(`"session":%d,`, i)) {
-			t.Fatalf("record %d of %d is %s", i, acts, text)
+			t.Fatalf("record %d of %d is %s", i, actions, text)
 		}
 	}
 }
 
 // A kick of the connection, or of anything between, loses no record and stores
 // none twice.
-func TestRecordsSurviveTheConnection(t *testing.T) {
+func TestRecordsSurviveReconnect(t *testing.T) {
 	t.Parallel()
-	s := newSite(t)
+	s := newFixture(t)
 	nc, err := s.engine.Connect(natsconf.PartAudit)
 	if err != nil {
 		t.Fatal(err)
 	}
-	r := recorderOn(t, nc, audit.Options{Window: 10 * time.Millisecond, WriteTimeout: 200 * time.Millisecond, RetryWait: 10 * time.Millisecond})
+	r := startRecorderWithConn(t, nc, audit.Options{Window: 10 * time.Millisecond, WriteTimeout: 200 * time.Millisecond, RetryWait: 10 * time.Millisecond})
 	const events = 500
 	for i := range events {
-		r.Record(audit.Event{Kind: audit.KindDenied, Address: elsewhere(i), Reason: "token expired"})
-		r.Record(removal)
+		r.Record(audit.Event{Kind: audit.KindDenied, Address: addressInNetwork(i), Reason: "token expired"})
+		r.Record(removalEvent)
 		if i%100 == 50 {
 			if err := nc.ForceReconnect(); err != nil {
 				t.Fatal(err)
@@ -267,13 +267,13 @@ func TestRecordsSurviveTheConnection(t *testing.T) {
 	s.wantRecordsIn(t, engine.StreamAuditAdmin, events)
 }
 
-func TestNoCredentialAndNoLongTextReachesARecord(t *testing.T) {
+func TestRecordsAreRedactedAndTruncated(t *testing.T) {
 	t.Parallel()
 	const (
 		token = "eyJhbGciOiJIUzI1NiIsInR5cCI6IkpXVCJ9.eyJzdWIiOiJhbGljZSIsImV4cCI6MTd9.c2lnbmF0dXJlLW9mLXRoZS10b2tlbg"
 		seed  = "SUACSSL3UAHUDXKFSNVUZRF5UHPMWZ6BFDTJ7M6USDXIEDNPPQYYYCU3VY"
 	)
-	s := newSite(t)
+	s := newFixture(t)
 	r := s.recorder(t, audit.Options{})
 	for _, secret := range []string{token, seed, token[:60]} {
 		r.Record(audit.Event{
@@ -296,10 +296,10 @@ func TestNoCredentialAndNoLongTextReachesARecord(t *testing.T) {
 	}
 }
 
-func TestRecordingTakesNoMemory(t *testing.T) {
-	for _, c := range recordings {
+func TestRecordDoesNotAllocate(t *testing.T) {
+	for _, c := range recordCases {
 		t.Run(c.name, func(t *testing.T) {
-			r := audit.NewWith(func(audit.Record) error { return nil }, audit.Options{MaxOpen: 100})
+			r := audit.NewWithWriter(func(audit.Record) error { return nil }, audit.Options{MaxOpen: 100})
 			i := 0
 			record := func() { i++; r.Record(c.event(i)) }
 			for range 1000 {
@@ -312,11 +312,11 @@ func TestRecordingTakesNoMemory(t *testing.T) {
 	}
 }
 
-var recordings = []struct {
+var recordCases = []struct {
 	name  string
 	event func(i int) audit.Event
 }{
-	{"equal events", func(int) audit.Event { return refusal }},
+	{"equal events", func(int) audit.Event { return refusalEvent }},
 	{"the table is full", func(i int) audit.Event {
 		return audit.Event{Kind: audit.KindDenied, Address: addresses[i%len(addresses)]}
 	}},
@@ -324,9 +324,9 @@ var recordings = []struct {
 
 // Recording costs the caller this much.
 func BenchmarkRecord(b *testing.B) {
-	for _, c := range recordings {
+	for _, c := range recordCases {
 		b.Run(c.name, func(b *testing.B) {
-			r := audit.NewWith(func(audit.Record) error { return nil }, audit.Options{MaxOpen: 100})
+			r := audit.NewWithWriter(func(audit.Record) error { return nil }, audit.Options{MaxOpen: 100})
 			b.ReportAllocs()
 			for i := 0; b.Loop(); i++ {
 				r.Record(c.event(i))
@@ -337,14 +337,14 @@ func BenchmarkRecord(b *testing.B) {
 
 var addresses = func() (a [1000]string) {
 	for i := range a {
-		a[i] = elsewhere(i)
+		a[i] = addressInNetwork(i)
 	}
 	return a
 }()
 
 // Writing costs this much: the stream's acknowledgement is waited for.
 func BenchmarkWrite(b *testing.B) {
-	s := newSite(b)
+	s := newFixture(b)
 	r := s.recorder(b, audit.Options{Window: 10 * time.Millisecond, FlushTimeout: time.Hour})
 	n := 0
 	for b.Loop() {

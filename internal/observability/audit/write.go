@@ -27,8 +27,8 @@ func streamWriter(js jetstream.JetStream) writer {
 func deliver(ctx context.Context, write writer, o Options, subject string, data []byte, retry func(attempt int, err error)) error {
 	id, backoff := nuid.Next(), pause.Backoff{First: o.RetryWait, Max: 16 * o.RetryWait}
 	for attempt := 1; ; attempt++ {
-		try, cancel := context.WithTimeout(ctx, o.WriteTimeout)
-		err := write(try, subject, id, data)
+		attemptCtx, cancel := context.WithTimeout(ctx, o.WriteTimeout)
+		err := write(attemptCtx, subject, id, data)
 		cancel()
 		if err == nil {
 			return nil

@@ -12,23 +12,23 @@ import (
 // Handler hands records on, with bounded values and at a bounded rate. What is
 // left out it counts, and sums up in lines of its own. Safe for concurrent use.
 type Handler struct {
-	next   slog.Handler
-	lines  *lines     // shared by all that come from one New
-	from   netip.Addr // an address that With has set
-	always bool
+	next      slog.Handler
+	limiter   *lineLimiter // shared by all that come from one New
+	from      netip.Addr   // an address that With has set
+	unlimited bool
 }
 
 // New returns a Handler in front of next. Close ends it.
 func New(next slog.Handler, opts Options) *Handler {
-	return &Handler{next: next, lines: newLines(next, options.FillNonPositive(opts, DefaultOptions()))}
+	return &Handler{next: next, limiter: newLineLimiter(next, options.FillNonPositive(opts, DefaultOptions()))}
 }
 
 // Close writes the sums that wait. Lines that come later are handed on as before,
 // but what is left out of them is not told any more.
-func (h *Handler) Close() { h.lines.close() }
+func (h *Handler) Close() { h.limiter.close() }
 
 // Omitted is how many lines were left out since New.
-func (h *Handler) Omitted() uint64 { return h.lines.total() }
+func (h *Handler) Omitted() uint64 { return h.limiter.total() }
 
 // Always returns a logger whose lines are never left out, for what operators do and
 // for what happens once. Their values are cut all the same.
@@ -37,9 +37,9 @@ func Always(l *slog.Logger) *slog.Logger {
 	if !ok {
 		return l
 	}
-	always := *h
-	always.always = true
-	return slog.New(&always)
+	unlimited := *h
+	unlimited.unlimited = true
+	return slog.New(&unlimited)
 }
 
 // Enabled asks the next handler.
@@ -49,22 +49,22 @@ func (h *Handler) Enabled(ctx context.Context, level slog.Level) bool {
 
 // Handle hands the record on, or counts it.
 func (h *Handler) Handle(ctx context.Context, r slog.Record) error {
-	if !h.always && !h.lines.admit(h.about(ctx, r)) {
+	if !h.unlimited && !h.limiter.allow(h.classify(ctx, r)) {
 		return nil
 	}
-	bounded := slog.NewRecord(r.Time, r.Level, short(r.Message, h.lines.opts.MaxTextBytes), r.PC)
+	bounded := slog.NewRecord(r.Time, r.Level, truncate(r.Message, h.limiter.opts.MaxTextBytes), r.PC)
 	r.Attrs(func(a slog.Attr) bool {
-		bounded.AddAttrs(h.bound(a))
+		bounded.AddAttrs(h.truncateAttr(a))
 		return true
 	})
 	return h.next.Handle(ctx, bounded)
 }
 
 // about says which lines the record is like, and whose it is, if that is known.
-func (h *Handler) about(ctx context.Context, r slog.Record) (kind, netip.Addr) {
-	k, from := kind{r.Level, r.Message}, h.from
+func (h *Handler) classify(ctx context.Context, r slog.Record) (group, netip.Addr) {
+	k, from := group{r.Level, r.Message}, h.from
 	if s, ok := ctx.Value(sourceKey{}).(source); ok {
-		k.text, from = s.kind, s.from
+		k.text, from = s.group, s.from
 	}
 	r.Attrs(func(a slog.Attr) bool {
 		if addr, ok := addressOf(a.Value); ok {
@@ -90,23 +90,23 @@ func addressOf(v slog.Value) (netip.Addr, bool) {
 
 // WithAttrs implements slog.Handler.
 func (h *Handler) WithAttrs(attrs []slog.Attr) slog.Handler {
-	with := *h
+	clone := *h
 	bounded := make([]slog.Attr, len(attrs))
 	for i, a := range attrs {
 		if addr, ok := addressOf(a.Value); ok {
-			with.from = addr
+			clone.from = addr
 		}
-		bounded[i] = h.bound(a)
+		bounded[i] = h.truncateAttr(a)
 	}
-	with.next = h.next.WithAttrs(bounded)
-	return &with
+	clone.next = h.next.WithAttrs(bounded)
+	return &clone
 }
 
 // WithGroup implements slog.Handler.
 func (h *Handler) WithGroup(name string) slog.Handler {
-	with := *h
-	with.next = h.next.WithGroup(name)
-	return &with
+	clone := *h
+	clone.next = h.next.WithGroup(name)
+	return &clone
 }
 
 // stackKey is the key of a value that needs more room.
@@ -114,23 +114,23 @@ const stackKey = "stack"
 
 // bound is the attribute with every text in bounds. What is written as it is, a
 // number or a time, stays.
-func (h *Handler) bound(a slog.Attr) slog.Attr {
-	most := h.lines.opts.MaxValueBytes
+func (h *Handler) truncateAttr(a slog.Attr) slog.Attr {
+	maxBytes := h.limiter.opts.MaxValueBytes
 	if a.Key == stackKey {
-		most = h.lines.opts.MaxStackBytes
+		maxBytes = h.limiter.opts.MaxStackBytes
 	}
 	switch v := a.Value.Resolve(); v.Kind() {
 	case slog.KindString:
-		a.Value = slog.StringValue(short(v.String(), most))
+		a.Value = slog.StringValue(truncate(v.String(), maxBytes))
 	case slog.KindAny:
 		if v.Any() != nil { // an error that is nil
-			a.Value = slog.StringValue(short(fmt.Sprintf("%+v", v.Any()), most))
+			a.Value = slog.StringValue(truncate(fmt.Sprintf("%+v", v.Any()), maxBytes))
 		}
 	case slog.KindGroup:
 		members := v.Group()
 		bounded := make([]slog.Attr, len(members))
 		for i, m := range members {
-			bounded[i] = h.bound(m)
+			bounded[i] = h.truncateAttr(m)
 		}
 		a.Value = slog.GroupValue(bounded...)
 	default:

@@ -14,70 +14,70 @@ import (
 	"github.com/statuswire/statuswire/internal/platform/limit"
 )
 
-func TestALineThatComesAThousandTimesASecondIsWrittenOnceASecondAndSummedUp(t *testing.T) {
+func TestRepeatedLinesAreLimitedAndSummarized(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		log, h, paper := newLog(loglimit.Options{})
+		log, h, buf := newLog(loglimit.Options{})
 		const seconds = 60
 		for range seconds * 1000 {
 			log.Warn("request refused", "origin", "https://evil.example")
 			time.Sleep(time.Millisecond)
 		}
 		h.Close()
-		written, sums := paper.lines(`msg="request refused"`), paper.lines("suppressed repeated")
+		written, summaries := buf.lines(`msg="request refused"`), buf.lines("suppressed repeated")
 		if n := len(written); n < seconds || n > seconds+10 {
 			t.Errorf("%d lines are written", n)
 		}
-		if n := len(sums); n < seconds/10-1 || n > seconds/10+1 {
+		if n := len(summaries); n < seconds/10-1 || n > seconds/10+1 {
 			t.Errorf("%d sums are written", n)
 		}
-		told := 0
-		for _, line := range sums {
+		reported := 0
+		for _, line := range summaries {
 			var n int
 			_, rest, _ := strings.Cut(line, "count=")
 			if _, err := fmt.Sscanf(rest, `%d like="request refused"`, &n); err != nil || !strings.Contains(line, "level=WARN") {
 				t.Errorf("%s: %v", line, err)
 			}
-			told += n
+			reported += n
 		}
-		if told+len(written) != seconds*1000 || int(h.Omitted()) != told {
-			t.Errorf("%d written and %d told as left out of %d; Omitted is %d", len(written), told, seconds*1000, h.Omitted())
+		if reported+len(written) != seconds*1000 || int(h.Omitted()) != reported {
+			t.Errorf("%d written and %d told as left out of %d; Omitted is %d", len(written), reported, seconds*1000, h.Omitted())
 		}
 	})
 }
 
-func TestWhatIsLeftOutIsToldAlthoughNoLineFollows(t *testing.T) {
+func TestSummaryIsLoggedWithoutFurtherLines(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		log, _, paper := newLog(loglimit.Options{})
+		log, _, buf := newLog(loglimit.Options{})
 		for range 100 {
 			log.Warn("refused")
 		}
 		time.Sleep(time.Minute)
-		if got := paper.lines("suppressed repeated"); len(got) != 1 || !strings.Contains(got[0], "count=90 like=refused") {
+		if got := buf.lines("suppressed repeated"); len(got) != 1 || !strings.Contains(got[0], "count=90 like=refused") {
 			t.Errorf("got %q", got)
 		}
 	})
 }
 
-func TestOneKindDoesNotHideAnother(t *testing.T) {
+func TestGroupsAreLimitedIndependently(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		log, _, paper := newLog(loglimit.Options{})
+		log, _, buf := newLog(loglimit.Options{})
 		for range 10_000 {
 			log.Warn("refused")
 		}
 		log.Warn("the disk is full")
 		log.Error("refused") // of another weight
 		for _, want := range []string{"the disk is full", "level=ERROR"} {
-			if got := paper.lines(want); len(got) != 1 {
+			if got := buf.lines(want); len(got) != 1 {
 				t.Errorf("%s: %q", want, got)
 			}
 		}
 	})
 }
 
-func TestOneNetworkDoesNotHideAnother(t *testing.T) {
-	for _, with := range []struct {
-		name string
-		say  func(*slog.Logger, netip.AddrPort)
+func TestNetworksAreLimitedIndependently(t *testing.T) {
+	for _, tc := range []struct {
+		name    string
+		logLine func(*slog.Logger, netip.AddrPort)
 	}{
 		{"in the line", func(l *slog.Logger, from netip.AddrPort) { l.Warn("refused", "remote", from) }},
 		{"in the line, without a port", func(l *slog.Logger, from netip.AddrPort) { l.Warn("refused", "sender", from.Addr()) }},
@@ -86,18 +86,18 @@ func TestOneNetworkDoesNotHideAnother(t *testing.T) {
 			l.Log(loglimit.Context("refused", from.Addr()), slog.LevelWarn, "refused "+from.String())
 		}},
 	} {
-		t.Run(with.name, func(t *testing.T) {
+		t.Run(tc.name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
-				log, h, paper := newLog(loglimit.Options{Network: limit.Network})
+				log, h, buf := newLog(loglimit.Options{Network: limit.Network})
 				for i := range 10_000 { // addresses of one /64
-					with.say(log, netip.MustParseAddrPort(fmt.Sprintf("[2001:db8::%x]:5", i)))
+					tc.logLine(log, netip.MustParseAddrPort(fmt.Sprintf("[2001:db8::%x]:5", i)))
 				}
-				with.say(log, netip.MustParseAddrPort("192.0.2.7:5"))
+				tc.logLine(log, netip.MustParseAddrPort("192.0.2.7:5"))
 				h.Close()
-				if got := paper.lines("2001:db8::"); len(got) != 3 {
+				if got := buf.lines("2001:db8::"); len(got) != 3 {
 					t.Errorf("of the flood are written %q", got)
 				}
-				if got := paper.lines("192.0.2.7"); len(got) != 1 {
+				if got := buf.lines("192.0.2.7"); len(got) != 1 {
 					t.Errorf("of the other network: %q", got)
 				}
 			})
@@ -105,55 +105,55 @@ func TestOneNetworkDoesNotHideAnother(t *testing.T) {
 	}
 }
 
-func TestManyNetworksTogetherAreBoundedToo(t *testing.T) {
+func TestGroupLimitAppliesAcrossNetworks(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		log, h, paper := newLog(loglimit.Options{Network: limit.Network, MaxNetworks: 100})
+		log, h, buf := newLog(loglimit.Options{Network: limit.Network, MaxNetworks: 100})
 		for i := range 100_000 {
 			log.Warn("refused", "remote", netip.AddrPortFrom(netip.AddrFrom4([4]byte{10, byte(i >> 16), byte(i >> 8), byte(i)}), 5))
 		}
 		h.Close()
-		if got := len(paper.lines("")); got != 11 {
+		if got := len(buf.lines("")); got != 11 {
 			t.Errorf("%d lines", got)
 		}
 	})
 }
 
 // Texts are constant. Should one not be, it must not open a door.
-func TestTextsThatVaryShareOneTurnWhenThereIsNoRoomForMore(t *testing.T) {
+func TestExcessGroupsShareOneLimit(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		log, h, paper := newLog(loglimit.Options{MaxKinds: 20})
+		log, h, buf := newLog(loglimit.Options{MaxGroups: 20})
 		for i := range 10_000 {
 			log.Warn(fmt.Sprint("text ", i))
 		}
 		h.Close()
-		if got := len(paper.lines("msg=\"text")); got != 20+10 {
+		if got := len(buf.lines("msg=\"text")); got != 20+10 {
 			t.Errorf("%d lines", got)
 		}
 		time.Sleep(time.Minute)
 		log.Warn("later")
-		if len(paper.lines("later")) != 1 {
+		if len(buf.lines("later")) != 1 {
 			t.Error("kinds that are quiet keep their place")
 		}
 	})
 }
 
-func TestWhatOperatorsDoIsAlwaysWritten(t *testing.T) {
+func TestAlwaysBypassesRateLimit(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		log, _, paper := newLog(loglimit.Options{})
-		acts := loglimit.Always(log)
+		log, _, buf := newLog(loglimit.Options{})
+		unlimited := loglimit.Always(log)
 		for range 1000 {
 			log.Info("member added")
-			acts.Info("member added", "conversation", "c1")
-			acts.With("by", "ops").Info("member added")
+			unlimited.Info("member added", "conversation", "c1")
+			unlimited.With("by", "ops").Info("member added")
 		}
-		if n := len(paper.lines("conversation=c1")); n != 1000 {
+		if n := len(buf.lines("conversation=c1")); n != 1000 {
 			t.Errorf("%d of 1000 acts are written", n)
 		}
-		if n := len(paper.lines("by=ops")); n != 1000 {
+		if n := len(buf.lines("by=ops")); n != 1000 {
 			t.Errorf("with an attribute: %d of 1000", n)
 		}
-		acts.Info("reason", "text", strings.Repeat("x", 1<<20))
-		if line := paper.lines("msg=reason")[0]; len(line) > 400 {
+		unlimited.Info("reason", "text", strings.Repeat("x", 1<<20))
+		if line := buf.lines("msg=reason")[0]; len(line) > 400 {
 			t.Errorf("its values are not cut: %d bytes", len(line))
 		}
 	})
@@ -165,7 +165,7 @@ func TestWhatOperatorsDoIsAlwaysWritten(t *testing.T) {
 	})
 }
 
-func TestValuesAreCutAndQuotedWhateverTheyAre(t *testing.T) {
+func TestValuesAreTruncatedAndQuoted(t *testing.T) {
 	const token = "eyJhbGciOiJIUzI1NiIsInR5cCI6IkpXVCJ9.eyJzdWIiOiJhbGljZSJ9.c2lnbmF0dXJl"
 	long := strings.Repeat("x", 1<<20)
 	for _, tt := range []struct {
@@ -189,11 +189,11 @@ func TestValuesAreCutAndQuotedWhateverTheyAre(t *testing.T) {
 		{"something else", struct{ A string }{long}, "v={A:" + strings.Repeat("x", 253) + "…"},
 	} {
 		t.Run(tt.name, func(t *testing.T) {
-			log, _, paper := newLog(loglimit.Options{})
+			log, _, buf := newLog(loglimit.Options{})
 			log.Warn("said", "v", tt.value)
 			log.With("v", tt.value).Warn("had")
 			log.WithGroup("g").Warn("in a group", "v", tt.value)
-			lines := paper.lines("")
+			lines := buf.lines("")
 			if len(lines) != 3 {
 				t.Fatalf("got %q", lines)
 			}
@@ -205,17 +205,17 @@ func TestValuesAreCutAndQuotedWhateverTheyAre(t *testing.T) {
 		})
 	}
 	t.Run("a text, and the stack of a panic", func(t *testing.T) {
-		log, _, paper := newLog(loglimit.Options{})
+		log, _, buf := newLog(loglimit.Options{})
 		log.Error(long, "stack", long)
-		if n := len(paper.lines("")[0]); n < 4096+512 || n > 4096+512+100 {
+		if n := len(buf.lines("")[0]); n < 4096+512 || n > 4096+512+100 {
 			t.Errorf("%d bytes", n)
 		}
 	})
 }
 
-func TestLinesOfALibrary(t *testing.T) {
+func TestLinesGroupsLibraryOutput(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		log, h, paper := newLog(loglimit.Options{Network: limit.Network})
+		log, h, buf := newLog(loglimit.Options{Network: limit.Network})
 		lines := loglimit.Lines(log, slog.LevelWarn)
 		for i := range 5000 {
 			lines.Printf("http: TLS handshake error from [2001:db8::%x]:%d: EOF", i, i)
@@ -224,18 +224,18 @@ func TestLinesOfALibrary(t *testing.T) {
 		lines.Printf("http: panic serving 192.0.2.7:5: boom\n\ngoroutine 7 [running]:\nmain.main()\n")
 		lines.Printf("http: Accept error: too many open files; retrying in 5ms")
 		h.Close()
-		if n := len(paper.lines(`msg="http: TLS`)); n != 10 {
+		if n := len(buf.lines(`msg="http: TLS`)); n != 10 {
 			t.Errorf("%d lines about handshakes", n)
 		}
-		if n := len(paper.lines("suppressed repeated")); n != 1 {
+		if n := len(buf.lines("suppressed repeated")); n != 1 {
 			t.Errorf("%d sums", n)
 		}
 		for _, want := range []string{
 			`msg="http: panic serving 192.0.2.7:5: boom" stack="goroutine 7 [running]:\nmain.main()"`,
 			`msg="http: Accept error: too many open files; retrying in 5ms"`,
 		} {
-			if len(paper.lines(want)) != 1 {
-				t.Errorf("not written: %s\n%s", want, strings.Join(paper.lines("panic"), "\n"))
+			if len(buf.lines(want)) != 1 {
+				t.Errorf("not written: %s\n%s", want, strings.Join(buf.lines("panic"), "\n"))
 			}
 		}
 	})
@@ -243,7 +243,7 @@ func TestLinesOfALibrary(t *testing.T) {
 
 // What is left out costs the part that says it this much.
 func BenchmarkOmittedLine(b *testing.B) {
-	log, h, _ := newLog(loglimit.Options{Network: limit.Network, SumEvery: time.Hour})
+	log, h, _ := newLog(loglimit.Options{Network: limit.Network, SummaryInterval: time.Hour})
 	defer h.Close()
 	from := netip.MustParseAddrPort("192.0.2.7:5")
 	b.ReportAllocs()

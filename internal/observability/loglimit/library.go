@@ -12,14 +12,14 @@ type sourceKey struct{}
 
 // source is what a context says of a line.
 type source struct {
-	kind string
-	from netip.Addr
+	group string
+	from  netip.Addr
 }
 
 // Context says of a line whose text varies which lines it is like, and whose it is:
 // the zero Addr when that is not known. For Logger.Log.
-func Context(kind string, from netip.Addr) context.Context {
-	return context.WithValue(context.Background(), sourceKey{}, source{kind, from})
+func Context(groupText string, from netip.Addr) context.Context {
+	return context.WithValue(context.Background(), sourceKey{}, source{groupText, from})
 }
 
 // Lines is for a library that writes lines, as net/http does into its ErrorLog.
@@ -36,9 +36,9 @@ type lineWriter struct {
 
 func (w lineWriter) Write(p []byte) (int, error) {
 	text, stack, _ := strings.Cut(strings.TrimSuffix(string(p), "\n"), "\n")
-	kind, from := text, netip.Addr{}
+	groupText, from := text, netip.Addr{}
 	if i := strings.IndexAny(text, "[0123456789"); i >= 0 {
-		kind = text[:i]
+		groupText = text[:i]
 		word, _, _ := strings.Cut(text[i:], " ")
 		if a, err := netip.ParseAddrPort(strings.TrimSuffix(word, ":")); err == nil {
 			from = a.Addr()
@@ -48,6 +48,6 @@ func (w lineWriter) Write(p []byte) (int, error) {
 	if stack = strings.TrimSpace(stack); stack != "" {
 		attrs = append(attrs, slog.String(stackKey, stack))
 	}
-	w.logger.LogAttrs(Context(strings.TrimSpace(kind), from), w.level, text, attrs...)
+	w.logger.LogAttrs(Context(strings.TrimSpace(groupText), from), w.level, text, attrs...)
 	return len(p), nil
 }

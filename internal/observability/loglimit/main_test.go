@@ -14,10 +14,10 @@ import (
 func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }
 
 // paper is what a process's log is written on.
-type paper struct{ logtest.Log }
+type logBuffer struct{ logtest.Log }
 
 // lines returns those with the text in them, all with "".
-func (p *paper) lines(text string) (found []string) {
+func (p *logBuffer) lines(text string) (found []string) {
 	for line := range strings.Lines(p.String()) {
 		if strings.Contains(line, text) {
 			found = append(found, strings.TrimSuffix(line, "\n"))
@@ -26,8 +26,8 @@ func (p *paper) lines(text string) (found []string) {
 	return found
 }
 
-func newLog(opts loglimit.Options) (*slog.Logger, *loglimit.Handler, *paper) {
-	p := &paper{}
+func newLog(opts loglimit.Options) (*slog.Logger, *loglimit.Handler, *logBuffer) {
+	p := &logBuffer{}
 	h := loglimit.New(slog.NewTextHandler(p, nil), opts)
 	return slog.New(h), h, p
 }

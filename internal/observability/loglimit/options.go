@@ -17,11 +17,11 @@ type Options struct {
 	NetworkBurst     int
 	// SumEvery is how long what was left out is counted before a line tells how
 	// many there were. Default 10 s.
-	SumEvery time.Duration
+	SummaryInterval time.Duration
 	// MaxKinds bounds the kinds that are told apart, and MaxNetworks the networks
 	// over all kinds. What is more shares one kind, or counts for the kind alone.
 	// Default 256 and 4096.
-	MaxKinds, MaxNetworks int
+	MaxGroups, MaxNetworks int
 	// MaxValueBytes bounds each value, MaxTextBytes a line's text, and
 	// MaxStackBytes the value "stack" of a panic. Default 256, 512 and 4096.
 	MaxValueBytes, MaxTextBytes, MaxStackBytes int
@@ -33,8 +33,8 @@ type Options struct {
 func DefaultOptions() Options {
 	return Options{
 		PerSecond: 1, Burst: 10, NetworkPerSecond: 0.1, NetworkBurst: 3,
-		SumEvery: 10 * time.Second,
-		MaxKinds: 256, MaxNetworks: 4096,
+		SummaryInterval: 10 * time.Second,
+		MaxGroups:       256, MaxNetworks: 4096,
 		MaxValueBytes: 256, MaxTextBytes: 512, MaxStackBytes: 4096,
 		Network: func(a netip.Addr) netip.Prefix { return netip.PrefixFrom(a, a.BitLen()) },
 	}

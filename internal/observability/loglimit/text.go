@@ -12,14 +12,14 @@ import (
 // Text is s as a record may hold it: in one line, valid UTF-8, without a credential,
 // and with at most maxBytes of s.
 func Text(s string, maxBytes int) string {
-	if len(s) <= maxBytes && isPlain(s) && !mayHoldCredential(s) {
+	if len(s) <= maxBytes && isPrintableASCII(s) && !mayHoldCredential(s) {
 		return s
 	}
-	return strings.Map(printable, short(s, maxBytes))
+	return strings.Map(printable, truncate(s, maxBytes))
 }
 
 // isPlain is true for printable ASCII, which most texts are.
-func isPlain(s string) bool {
+func isPrintableASCII(s string) bool {
 	for i := range len(s) {
 		if s[i] < ' ' || s[i] > '~' {
 			return false
@@ -37,16 +37,16 @@ func printable(r rune) rune {
 }
 
 // short is s with at most maxBytes of it and without a credential.
-func short(s string, maxBytes int) string {
+func truncate(s string, maxBytes int) string {
 	// What is looked through for credentials is bounded as well. A credential that
 	// is cut here is found by its beginning.
-	tail := ""
-	if most := 4 * maxBytes; len(s) > most {
-		s, tail = s[:most], ellipsis
+	suffix := ""
+	if maxScan := 4 * maxBytes; len(s) > maxScan {
+		s, suffix = s[:maxScan], ellipsis
 	}
 	s = strings.ToValidUTF8(redact(s), string(utf8.RuneError))
 	if len(s) <= maxBytes {
-		return s + tail
+		return s + suffix
 	}
 	cut := maxBytes
 	for cut > maxBytes-utf8.UTFMax && !utf8.RuneStart(s[cut]) {
@@ -59,9 +59,9 @@ const ellipsis = "…"
 
 // credential finds keys' tokens and JWTs, whole or cut, and nkey seeds, which begin in the second group:
 // the first is what stands before and may belong to a public key.
-var credential = regexp.MustCompile(`swk_[A-Za-z0-9_-]{24,}|eyJ[A-Za-z0-9_-]{8,}(?:\.[A-Za-z0-9_-]*)*|([A-Z2-7]*?)(S[ACNOUX][A-Z2-7]{40,})`)
+var credentialPattern = regexp.MustCompile(`swk_[A-Za-z0-9_-]{24,}|eyJ[A-Za-z0-9_-]{8,}(?:\.[A-Za-z0-9_-]*)*|([A-Z2-7]*?)(S[ACNOUX][A-Z2-7]{40,})`)
 
-const credentialMark = "[credential]"
+const credentialPlaceholder = "[credential]"
 
 // redact takes out what looks like a JWT or an nkey seed: a browser can name a
 // subject, or its origin, so. A public key in which a seed seems to begin stays.
@@ -71,7 +71,7 @@ func redact(s string) string {
 	}
 	var out strings.Builder
 	at := 0
-	for _, m := range credential.FindAllStringSubmatchIndex(s, -1) {
+	for _, m := range credentialPattern.FindAllStringSubmatchIndex(s, -1) {
 		if nkeys.IsValidPublicKey(s[m[0]:m[1]]) {
 			continue
 		}
@@ -80,7 +80,7 @@ func redact(s string) string {
 			from = m[4]
 		}
 		out.WriteString(s[at:from])
-		out.WriteString(credentialMark)
+		out.WriteString(credentialPlaceholder)
 		at = m[1]
 	}
 	out.WriteString(s[at:])

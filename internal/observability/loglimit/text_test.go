@@ -44,23 +44,23 @@ func TestText(t *testing.T) {
 	}
 }
 
-var looksSecret = regexp.MustCompile(`eyJ[A-Za-z0-9_-]{8,}|S[ACNOUX][A-Z2-7]{40,}`)
+var secretPattern = regexp.MustCompile(`eyJ[A-Za-z0-9_-]{8,}|S[ACNOUX][A-Z2-7]{40,}`)
 
 func FuzzText(f *testing.F) {
 	for _, s := range []string{"", "a\nb", token, strings.Repeat("x", 60) + token, strings.Repeat("ü", 5000), seed + seed, "\xff\xc3", "eyJ" + token} {
 		f.Add(s, 64)
 	}
-	f.Fuzz(func(t *testing.T, s string, most int) {
-		most = 16 + most&0x3ff
-		got := loglimit.Text(s, most)
+	f.Fuzz(func(t *testing.T, s string, maxBytes int) {
+		maxBytes = 16 + maxBytes&0x3ff
+		got := loglimit.Text(s, maxBytes)
 		switch {
-		case len(got) > 3*most+2*len("…"): // a byte that is no letter becomes three
-			t.Errorf("%d bytes of %d", len(got), most)
+		case len(got) > 3*maxBytes+2*len("…"): // a byte that is no letter becomes three
+			t.Errorf("%d bytes of %d", len(got), maxBytes)
 		case !utf8.ValidString(got):
 			t.Errorf("no UTF-8: %q", got)
 		case strings.ContainsFunc(got, func(r rune) bool { return !unicode.IsPrint(r) && r != utf8.RuneError }):
 			t.Errorf("it cannot be printed: %q", got)
-		case looksSecret.MatchString(got):
+		case secretPattern.MatchString(got):
 			t.Errorf("a credential: %q", got)
 		}
 	})

@@ -6,25 +6,25 @@ import "github.com/prometheus/client_golang/prometheus"
 type collector struct{ sources Sources }
 
 // emit sends metrics to Prometheus.
-type emit chan<- prometheus.Metric
+type emitter chan<- prometheus.Metric
 
 // figure is one metric whose value is taken from a source.
-type figure struct {
-	to   emit
+type descriptor struct {
+	to   emitter
 	desc *prometheus.Desc
 	kind prometheus.ValueType
 }
 
-func (to emit) counter(name, help string, labels ...string) figure {
-	return figure{to, prometheus.NewDesc(name, help, labels, nil), prometheus.CounterValue}
+func (to emitter) counter(name, help string, labels ...string) descriptor {
+	return descriptor{to, prometheus.NewDesc(name, help, labels, nil), prometheus.CounterValue}
 }
 
-func (to emit) gauge(name, help string, labels ...string) figure {
-	return figure{to, prometheus.NewDesc(name, help, labels, nil), prometheus.GaugeValue}
+func (to emitter) gauge(name, help string, labels ...string) descriptor {
+	return descriptor{to, prometheus.NewDesc(name, help, labels, nil), prometheus.GaugeValue}
 }
 
 // set sends one sample with these label values.
-func (f figure) set(value float64, labels ...string) {
+func (f descriptor) set(value float64, labels ...string) {
 	f.to <- prometheus.MustNewConstMetric(f.desc, f.kind, value, labels...)
 }
 
@@ -34,7 +34,7 @@ func (c *collector) Describe(chan<- *prometheus.Desc) {}
 
 // Collect asks every source that is there.
 func (c *collector) Collect(ch chan<- prometheus.Metric) {
-	to, s := emit(ch), c.sources
+	to, s := emitter(ch), c.sources
 	if s.Gateway != nil {
 		to.gateway(s.Gateway())
 	}
@@ -53,8 +53,8 @@ func (c *collector) Collect(ch chan<- prometheus.Metric) {
 	if s.Audit != nil {
 		to.audit(s.Audit())
 	}
-	if s.Marks != nil {
-		to.marks(s.Marks())
+	if s.Checkpoints != nil {
+		to.marks(s.Checkpoints())
 	}
 	if s.Runs != nil {
 		to.runs(s.Runs())
@@ -65,8 +65,8 @@ func (c *collector) Collect(ch chan<- prometheus.Metric) {
 	if s.Storage != nil {
 		to.storage(s.Storage())
 	}
-	if s.CertificateEnd != nil {
-		if end := s.CertificateEnd(); !end.IsZero() {
+	if s.CertificateExpiry != nil {
+		if end := s.CertificateExpiry(); !end.IsZero() {
 			to.gauge("statuswire_certificate_end_timestamp_seconds", "Expiry of the HTTP listener's certificate, in Unix seconds; absent without TLS.").set(float64(end.Unix()))
 		}
 	}
@@ -74,28 +74,28 @@ func (c *collector) Collect(ch chan<- prometheus.Metric) {
 		to.nodes(s.Nodes())
 	}
 	if s.Directory != nil {
-		if directory, asked := s.Directory(); asked {
+		if directory, ok := s.Directory(); ok {
 			to.directory(directory)
 		}
 	}
 	if s.Polling != nil {
 		if polling, ok := s.Polling(); ok {
-			to.gauge("statuswire_directory_polling", "1 while access is polled because PostgreSQL notifications fail or queries use a replica, else 0; absent without directory.listen.").set(one(polling))
+			to.gauge("statuswire_directory_polling", "1 while access is polled because PostgreSQL notifications fail or queries use a replica, else 0; absent without directory.listen.").set(boolToFloat(polling))
 		}
 	}
 	if s.Server == nil {
 		return
 	}
 	server, err := s.Server()
-	to.gauge("statuswire_nats_up", "1 if the NATS server responded to the scrape, else 0.").set(one(err == nil))
+	to.gauge("statuswire_nats_up", "1 if the NATS server responded to the scrape, else 0.").set(boolToFloat(err == nil))
 	if err == nil {
 		to.server(server)
 	}
 }
 
 // one is 1 for what is so.
-func one(is bool) float64 {
-	if is {
+func boolToFloat(b bool) float64 {
+	if b {
 		return 1
 	}
 	return 0

@@ -5,11 +5,11 @@ import "time"
 // Connection follows one browser's connection. The zero value follows nothing.
 // Not safe for concurrent use: it belongs to whoever reads the socket.
 type Connection struct {
-	metrics *Metrics // nil: not open any more
-	opened  time.Time
-	changes int
-	minute  int // of the connection's life, in which the last change was
-	recent  int // changes in that minute
+	metrics       *Metrics // nil: not open any more
+	opened        time.Time
+	changes       int
+	minute        int // of the connection's life, in which the last change was
+	minuteChanges int // changes in that minute
 }
 
 // Connect counts a connection in. Close counts it out.
@@ -31,7 +31,7 @@ func (c *Connection) Changed(now time.Time) {
 		c.minute = minute
 	}
 	c.changes++
-	c.recent++
+	c.minuteChanges++
 }
 
 // Close counts the connection out, the first time that it is called.
@@ -48,8 +48,8 @@ func (c *Connection) Close(now time.Time) {
 }
 
 func (c *Connection) observeMinute() {
-	if c.recent > 0 {
-		c.metrics.changesPerMinute.Observe(float64(c.recent))
-		c.recent = 0
+	if c.minuteChanges > 0 {
+		c.metrics.changesPerMinute.Observe(float64(c.minuteChanges))
+		c.minuteChanges = 0
 	}
 }

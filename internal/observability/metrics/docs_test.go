@@ -17,15 +17,15 @@ import (
 var update = flag.Bool("update", false, "rewrite the tables of docs/reference/metrics.md")
 
 const (
-	page        = "../../../docs/reference/metrics.md"
-	tableBegins = "| Name | Type | Labels | Description |\n|---|---|---|---|\n"
-	namesBegin  = "| Reason | Meaning |\n|---|---|\n"
+	page               = "../../../docs/reference/metrics.md"
+	metricsTableHeader = "| Name | Type | Labels | Description |\n|---|---|---|---|\n"
+	reasonsTableHeader = "| Reason | Meaning |\n|---|---|\n"
 )
 
 // TestThePageIsTheRegistry holds docs/reference/metrics.md: each figure with its type, its
 // labels and its help, in the order of the names, and nothing else.
-func TestThePageIsTheRegistry(t *testing.T) {
-	m := fresh(metrics.Options{Sources: allSources()})
+func TestReferenceMatchesRegistry(t *testing.T) {
+	m := newUncached(metrics.Options{Sources: allSources()})
 	all := families(t, m)
 	var rows strings.Builder
 	for _, name := range slices.Sorted(maps.Keys(all)) {
@@ -42,12 +42,12 @@ func TestThePageIsTheRegistry(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	head, rest, ok := strings.Cut(string(b), tableBegins)
+	head, rest, ok := strings.Cut(string(b), metricsTableHeader)
 	if !ok {
 		t.Fatalf("%s has no table of figures", page)
 	}
 	tail := rest[strings.Index(rest, "\n\n")+1:]
-	wanted := head + tableBegins + rows.String() + tail
+	wanted := head + metricsTableHeader + rows.String() + tail
 	if *update {
 		if err := os.WriteFile(page, []byte(wanted), 0o644); err != nil {
 			t.Fatal(err)
@@ -60,12 +60,12 @@ func TestThePageIsTheRegistry(t *testing.T) {
 }
 
 // TestThePageHasEveryReason holds the table of reasons.
-func TestThePageHasEveryReason(t *testing.T) {
+func TestReferenceListsEveryRefusalReason(t *testing.T) {
 	b, err := os.ReadFile(page)
 	if err != nil {
 		t.Fatal(err)
 	}
-	_, table, ok := strings.Cut(string(b), namesBegin)
+	_, table, ok := strings.Cut(string(b), reasonsTableHeader)
 	if !ok {
 		t.Fatalf("%s has no table of reasons", page)
 	}
@@ -94,9 +94,9 @@ func labelsOf(f *dto.MetricFamily) string {
 }
 
 // No label may have as many values as there are users, conversations or addresses.
-func TestLabelsAreAFixedSet(t *testing.T) {
+func TestLabelNamesAreAllowlisted(t *testing.T) {
 	allowed := []string{"category", "from", "reason", "dry_run", "verdict", "result", "endpoint", "direction", "stream", "state", "version", "revision", "goversion", "node", "self"}
-	for name, f := range families(t, fresh(metrics.Options{Sources: allSources()})) {
+	for name, f := range families(t, newUncached(metrics.Options{Sources: allSources()})) {
 		if !strings.HasPrefix(name, "statuswire_") {
 			continue
 		}

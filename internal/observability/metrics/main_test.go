@@ -42,11 +42,11 @@ func allSources() metrics.Sources {
 		Audit: func() metrics.AuditStats {
 			return metrics.AuditStats{
 				Recorded: 24, Lost: 26, Overflowed: 27, Records: 28, Retries: 29, Open: 30,
-				Acts: metrics.ActStats{Recorded: 58, Written: 59, Lost: 60, Retries: 61, Waiting: 62},
+				Acts: metrics.ActionStats{Recorded: 58, Written: 59, Lost: 60, Retries: 61, Waiting: 62},
 			}
 		},
-		Marks: func() metrics.MarkStats {
-			return metrics.MarkStats{Keys: 50, Away: 1, Bytes: 51, Forgotten: 52, Refused: 53, Written: 54, WrittenBytes: 55, WriteFailures: 56}
+		Checkpoints: func() metrics.CheckpointStats {
+			return metrics.CheckpointStats{Keys: 50, Away: 1, Bytes: 51, Forgotten: 52, Refused: 53, Written: 54, WrittenBytes: 55, WriteFailures: 56}
 		},
 		Runs: func() metrics.RunStats {
 			return metrics.RunStats{Open: 71, Bytes: 72, Limit: 75, Refused: 76, Evicted: 77, Started: 74, Ended: map[status.RunState]uint64{"failed": 73}}
@@ -60,7 +60,7 @@ func allSources() metrics.Sources {
 		Nodes: func() metrics.NodeStats {
 			return metrics.NodeStats{Self: "n1", Others: map[string]bool{"n2": true, "n3": false}}
 		},
-		CertificateEnd: func() time.Time { return time.Unix(1800000063, 0) },
+		CertificateExpiry: func() time.Time { return time.Unix(1800000063, 0) },
 		Server: func() (metrics.ServerStats, error) {
 			return metrics.ServerStats{
 				Connections: 31, TotalConnections: 32, Subscriptions: 33, InMsgs: 34, OutMsgs: 35, InBytes: 36, OutBytes: 37,
@@ -72,7 +72,7 @@ func allSources() metrics.Sources {
 }
 
 // fresh makes figures that are gathered for each scrape.
-func fresh(o metrics.Options) *metrics.Metrics {
+func newUncached(o metrics.Options) *metrics.Metrics {
 	o.Interval = time.Nanosecond
 	return metrics.New(o)
 }
@@ -113,7 +113,7 @@ func lines(t testing.TB, m *metrics.Metrics, names ...string) []string {
 }
 
 // want fails unless the scrape has each of the lines.
-func want(t testing.TB, m *metrics.Metrics, expected ...string) {
+func wantLines(t testing.TB, m *metrics.Metrics, expected ...string) {
 	t.Helper()
 	text := "\n" + scrape(t, m)
 	for _, line := range expected {

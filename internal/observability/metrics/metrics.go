@@ -33,12 +33,12 @@ type Options struct {
 // are not counted, for parts that run without.
 type Metrics struct {
 	registry *prometheus.Registry
-	shared   *shared
+	gatherer *cachingGatherer
 	logger   *slog.Logger
 
-	deliveries map[string]prometheus.Counter // by category; never changes
-	otherwise  prometheus.Counter            // deliveries of all other categories
-	refusals   map[Refusal]refusalCounters   // never changes
+	deliveries      map[string]prometheus.Counter // by category; never changes
+	otherDeliveries prometheus.Counter            // deliveries of all other categories
+	refusals        map[Refusal]refusalCounters   // never changes
 
 	connections      prometheus.Gauge
 	duration         prometheus.Histogram
@@ -54,8 +54,8 @@ func New(opts Options) *Metrics {
 		opts.Logger = slog.New(slog.DiscardHandler)
 	}
 	m := &Metrics{registry: prometheus.NewRegistry(), logger: opts.Logger}
-	m.shared = &shared{from: m.registry, interval: cmp.Or(opts.Interval, time.Second)}
-	m.makePushed()
+	m.gatherer = &cachingGatherer{source: m.registry, interval: cmp.Or(opts.Interval, time.Second)}
+	m.registerPushed()
 	m.registry.MustRegister(
 		&collector{opts.Sources},
 		buildInfo(opts),
@@ -73,7 +73,7 @@ const (
 // Handler answers GET with the figures in Prometheus' text format, gathered at most
 // once in Options.Interval.
 func (m *Metrics) Handler() http.Handler {
-	return promhttp.HandlerFor(m.shared, promhttp.HandlerOpts{
+	return promhttp.HandlerFor(m.gatherer, promhttp.HandlerOpts{
 		ErrorLog:            loglimit.Lines(m.logger, slog.LevelWarn),
 		ErrorHandling:       promhttp.ContinueOnError,
 		MaxRequestsInFlight: maxScrapes,

@@ -17,8 +17,8 @@ import (
 	"github.com/statuswire/statuswire/internal/platform/limit"
 )
 
-func TestNamesTypesAndHelpPassTheLint(t *testing.T) {
-	m := fresh(metrics.Options{Sources: allSources()})
+func TestMetricsPassPromlint(t *testing.T) {
+	m := newUncached(metrics.Options{Sources: allSources()})
 	problems, err := promlint.New(strings.NewReader(scrape(t, m))).Lint()
 	if err != nil {
 		t.Fatal(err)
@@ -29,7 +29,7 @@ func TestNamesTypesAndHelpPassTheLint(t *testing.T) {
 }
 
 func TestDeliveriesAreCountedByCategory(t *testing.T) {
-	m := fresh(metrics.Options{})
+	m := newUncached(metrics.Options{})
 	m.Delivered("engine", 3)
 	m.Delivered("engine", 1000)
 	m.Delivered("deploy", 2)
@@ -37,7 +37,7 @@ func TestDeliveriesAreCountedByCategory(t *testing.T) {
 	m.Delivered("other", 1)
 	m.Delivered("tool", 0)
 	m.Delivered("tool", -1)
-	want(t, m,
+	wantLines(t, m,
 		`statuswire_deliveries_total{category="engine"} 1003`,
 		`statuswire_deliveries_total{category="other"} 4`,
 		`statuswire_deliveries_total{category="tool"} 0`,
@@ -47,15 +47,15 @@ func TestDeliveriesAreCountedByCategory(t *testing.T) {
 	}
 }
 
-func TestRefusalsHaveAFixedSetOfReasons(t *testing.T) {
-	m := fresh(metrics.Options{})
+func TestRefusalReasonsAreBounded(t *testing.T) {
+	m := newUncached(metrics.Options{})
 	before := len(lines(t, m, "statuswire_refusals_total"))
 	m.Refused(metrics.Refusal(limit.Categories), false)
 	m.Refused(metrics.Refusal(limit.Categories), true)
 	m.Refused(metrics.Refusal(limit.Categories), true)
 	m.Refused(metrics.RefusalToken, false)
 	m.Refused(`status.c1.engine" is not`, false)
-	want(t, m,
+	wantLines(t, m,
 		`statuswire_refusals_total{dry_run="false",reason="categories"} 1`,
 		`statuswire_refusals_total{dry_run="true",reason="categories"} 2`,
 		`statuswire_refusals_total{dry_run="false",reason="token"} 1`,
@@ -65,8 +65,8 @@ func TestRefusalsHaveAFixedSetOfReasons(t *testing.T) {
 	}
 }
 
-func TestAConnectionFromBeginningToEnd(t *testing.T) {
-	m := fresh(metrics.Options{})
+func TestConnectionLifecycleMetrics(t *testing.T) {
+	m := newUncached(metrics.Options{})
 	begin := time.Date(2024, 1, 19, 12, 0, 50, 0, time.UTC)
 	at := func(d time.Duration) time.Time { return begin.Add(d) }
 
@@ -79,7 +79,7 @@ func TestAConnectionFromBeginningToEnd(t *testing.T) {
 	for range 40 {
 		c.Changed(at(10*time.Minute + time.Second))
 	}
-	want(t, m,
+	wantLines(t, m,
 		`statuswire_connections 2`,
 		`statuswire_connection_duration_seconds_count 0`,
 		`statuswire_connection_subscription_changes_per_minute_count 2`)
@@ -87,7 +87,7 @@ func TestAConnectionFromBeginningToEnd(t *testing.T) {
 	c.Close(at(20 * time.Minute))
 	c.Close(at(30 * time.Minute))
 	c.Changed(at(30 * time.Minute))
-	want(t, m,
+	wantLines(t, m,
 		`statuswire_connections 1`,
 		`statuswire_connection_duration_seconds_count 1`,
 		`statuswire_connection_duration_seconds_sum 1200`,
@@ -100,22 +100,22 @@ func TestAConnectionFromBeginningToEnd(t *testing.T) {
 		`statuswire_connection_subscription_changes_per_minute_bucket{le="40"} 3`)
 
 	other.Close(begin)
-	want(t, m, `statuswire_connections 0`, `statuswire_connection_subscription_changes_bucket{le="0"} 1`)
+	wantLines(t, m, `statuswire_connections 0`, `statuswire_connection_subscription_changes_bucket{le="0"} 1`)
 }
 
 func TestLoginDecisionsAreObserved(t *testing.T) {
-	m := fresh(metrics.Options{})
+	m := newUncached(metrics.Options{})
 	m.CalloutTook(2 * time.Millisecond)
 	m.CalloutTook(750 * time.Millisecond)
-	want(t, m,
+	wantLines(t, m,
 		`statuswire_callout_duration_seconds_count 2`,
 		`statuswire_callout_duration_seconds_sum 0.752`,
 		`statuswire_callout_duration_seconds_bucket{le="0.0025"} 1`)
 }
 
-func TestEverySourceIsAskedAtEachScrape(t *testing.T) {
-	m := fresh(metrics.Options{Sources: allSources()})
-	want(t, m,
+func TestScrapeReadsEverySource(t *testing.T) {
+	m := newUncached(metrics.Options{Sources: allSources()})
+	wantLines(t, m,
 		`statuswire_credentials 1`, `statuswire_idle_grants 49`, `statuswire_idle_grant_bytes 50`, `statuswire_links_opened_total 2`, `statuswire_links 3`,
 		`statuswire_slow_closes_total 4`, `statuswire_shed_total 6`, `statuswire_queued_bytes 5`, `statuswire_resumed_subscriptions_total 48`,
 		`statuswire_marks{state="open"} 49`, `statuswire_marks{state="ended"} 1`, `statuswire_marks_bytes 51`,
@@ -160,31 +160,31 @@ func TestEverySourceIsAskedAtEachScrape(t *testing.T) {
 	}
 }
 
-func TestAServerThatDoesNotAnswerIsSaidToBeDown(t *testing.T) {
+func TestServerErrorSetsNATSUpToZero(t *testing.T) {
 	s := allSources()
 	s.Server = func() (metrics.ServerStats, error) { return metrics.ServerStats{}, errors.New("not running") }
-	m := fresh(metrics.Options{Sources: s})
-	want(t, m, `statuswire_nats_up 0`, `statuswire_fanout_topics 6`)
+	m := newUncached(metrics.Options{Sources: s})
+	wantLines(t, m, `statuswire_nats_up 0`, `statuswire_fanout_topics 6`)
 	if got := lines(t, m, "statuswire_nats_connections"); len(got) > 0 {
 		t.Errorf("figures all the same: %q", got)
 	}
 }
 
-func TestSourcesThatAreNotThereAreLeftOut(t *testing.T) {
-	m := fresh(metrics.Options{})
+func TestNilSourcesAreOmitted(t *testing.T) {
+	m := newUncached(metrics.Options{})
 	if got := lines(t, m, "statuswire_nats_up", "statuswire_fanout_topics", "statuswire_callout_verdicts_total"); len(got) > 0 {
 		t.Errorf("got %q", got)
 	}
-	want(t, m, `statuswire_connections 0`)
+	wantLines(t, m, `statuswire_connections 0`)
 }
 
-func TestTheBuildIsNamed(t *testing.T) {
-	m := fresh(metrics.Options{Version: "v1.2.3", Revision: "abc"})
-	want(t, m, `statuswire_build_info{goversion="`+runtime.Version()+`",revision="abc",version="v1.2.3"} 1`)
+func TestBuildInfo(t *testing.T) {
+	m := newUncached(metrics.Options{Version: "v1.2.3", Revision: "abc"})
+	wantLines(t, m, `statuswire_build_info{goversion="`+runtime.Version()+`",revision="abc",version="v1.2.3"} 1`)
 }
 
-func TestGoAndTheProcessAreThere(t *testing.T) {
-	m := fresh(metrics.Options{})
+func TestGoAndProcessCollectorsAreRegistered(t *testing.T) {
+	m := newUncached(metrics.Options{})
 	for _, name := range []string{"go_goroutines", "process_resident_memory_bytes", "process_open_fds"} {
 		if len(lines(t, m, name)) != 1 {
 			t.Errorf("no %s", name)
@@ -192,7 +192,7 @@ func TestGoAndTheProcessAreThere(t *testing.T) {
 	}
 }
 
-func TestNoneAtAllTakesEverything(*testing.T) {
+func TestNilMetricsIsNoOp(*testing.T) {
 	var m *metrics.Metrics
 	m.Delivered("engine", 1)
 	m.Refused(metrics.RefusalToken, false)
@@ -203,15 +203,15 @@ func TestNoneAtAllTakesEverything(*testing.T) {
 }
 
 // Two servers in one process do not share figures.
-func TestTwoInstancesAreApart(t *testing.T) {
-	a, b := fresh(metrics.Options{}), fresh(metrics.Options{})
+func TestInstancesAreIndependent(t *testing.T) {
+	a, b := newUncached(metrics.Options{}), newUncached(metrics.Options{})
 	a.Delivered("engine", 1)
-	want(t, a, `statuswire_deliveries_total{category="engine"} 1`)
-	want(t, b, `statuswire_deliveries_total{category="engine"} 0`)
+	wantLines(t, a, `statuswire_deliveries_total{category="engine"} 1`)
+	wantLines(t, b, `statuswire_deliveries_total{category="engine"} 0`)
 }
 
-func TestNothingIsMiscountedWhenAllPushAtOnce(t *testing.T) {
-	m := fresh(metrics.Options{Sources: allSources()})
+func TestConcurrentUpdatesAreCounted(t *testing.T) {
+	m := newUncached(metrics.Options{Sources: allSources()})
 	const workers, times = 8, 1000
 	var wg sync.WaitGroup
 	for range workers {
@@ -229,17 +229,17 @@ func TestNothingIsMiscountedWhenAllPushAtOnce(t *testing.T) {
 		scrape(t, m)
 	}
 	wg.Wait()
-	want(t, m,
+	wantLines(t, m,
 		`statuswire_deliveries_total{category="engine"} 24000`,
 		`statuswire_refusals_total{dry_run="false",reason="permission"} 8000`,
 		`statuswire_connections 0`,
 		`statuswire_connection_duration_seconds_count 8000`)
 }
 
-func TestManyScrapesAtOnceAreTurnedAway(t *testing.T) {
+func TestConcurrentScrapesAreLimited(t *testing.T) {
 	s := allSources()
-	asked, answer := make(chan struct{}, 100), make(chan struct{})
-	s.Fanout = func() metrics.FanoutStats { asked <- struct{}{}; <-answer; return metrics.FanoutStats{} }
+	called, release := make(chan struct{}, 100), make(chan struct{})
+	s.Fanout = func() metrics.FanoutStats { called <- struct{}{}; <-release; return metrics.FanoutStats{} }
 	h := metrics.New(metrics.Options{Sources: s}).Handler()
 	codes := make(chan int)
 	for range 5 {
@@ -252,35 +252,35 @@ func TestManyScrapesAtOnceAreTurnedAway(t *testing.T) {
 	if code := <-codes; code != http.StatusServiceUnavailable { // the others wait
 		t.Errorf("the first answer is %d", code)
 	}
-	close(answer)
+	close(release)
 	for range 4 {
 		if code := <-codes; code != http.StatusOK {
 			t.Errorf("status %d", code)
 		}
 	}
-	if len(asked) != 1 {
-		t.Errorf("the four that passed have gathered %d times", len(asked))
+	if len(called) != 1 {
+		t.Errorf("the four that passed have gathered %d times", len(called))
 	}
 }
 
-func TestScrapesWithinASecondShareWhatWasGathered(t *testing.T) {
+func TestScrapesAreCachedForInterval(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		gathered := 0
 		m := metrics.New(metrics.Options{Sources: metrics.Sources{
 			Fanout: func() metrics.FanoutStats { gathered++; return metrics.FanoutStats{Topics: gathered} },
 		}})
 		for range 10 {
-			want(t, m, `statuswire_fanout_topics 1`)
+			wantLines(t, m, `statuswire_fanout_topics 1`)
 			time.Sleep(100 * time.Millisecond)
 		}
-		want(t, m, `statuswire_fanout_topics 2`)
+		wantLines(t, m, `statuswire_fanout_topics 2`)
 		time.Sleep(time.Hour)
-		want(t, m, `statuswire_fanout_topics 3`)
+		wantLines(t, m, `statuswire_fanout_topics 3`)
 	})
 }
 
-func TestPushingAllocatesNothing(t *testing.T) {
-	m := fresh(metrics.Options{})
+func TestUpdatesDoNotAllocate(t *testing.T) {
+	m := newUncached(metrics.Options{})
 	c := m.Connect(time.Now())
 	now := time.Now()
 	for name, push := range map[string]func(){
@@ -298,7 +298,7 @@ func TestPushingAllocatesNothing(t *testing.T) {
 
 // The one call that a status makes on its way, whatever the number of receivers.
 func BenchmarkDelivered(b *testing.B) {
-	m := fresh(metrics.Options{})
+	m := newUncached(metrics.Options{})
 	for _, category := range []string{"engine", "info", "deploy"} {
 		b.Run(category, func(b *testing.B) {
 			b.ReportAllocs()
@@ -318,7 +318,7 @@ func BenchmarkDelivered(b *testing.B) {
 }
 
 func BenchmarkScrape(b *testing.B) {
-	m := fresh(metrics.Options{Sources: allSources()})
+	m := newUncached(metrics.Options{Sources: allSources()})
 	b.ReportAllocs()
 	for b.Loop() {
 		scrape(b, m)

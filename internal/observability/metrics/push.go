@@ -20,7 +20,7 @@ func (m *Metrics) Delivered(category string, n int) {
 	}
 	c := m.deliveries[category]
 	if c == nil {
-		c = m.otherwise
+		c = m.otherDeliveries
 	}
 	c.Add(float64(n))
 }
@@ -38,7 +38,7 @@ func (m *Metrics) Refused(reason Refusal, dryRun bool) {
 	if dryRun {
 		c.dryRun.Inc()
 	} else {
-		c.real.Inc()
+		c.enforced.Inc()
 	}
 }
 
@@ -52,9 +52,9 @@ func (m *Metrics) CalloutTook(d time.Duration) {
 }
 
 // refusalCounters are one reason's.
-type refusalCounters struct{ real, dryRun prometheus.Counter }
+type refusalCounters struct{ enforced, dryRun prometheus.Counter }
 
-func (m *Metrics) makePushed() {
+func (m *Metrics) registerPushed() {
 	deliveries := prometheus.NewCounterVec(prometheus.CounterOpts{
 		Name: "statuswire_deliveries_total",
 		Help: "Statuses delivered, counted per client, including those later shed.",
@@ -63,7 +63,7 @@ func (m *Metrics) makePushed() {
 	for _, c := range status.DefaultCategories() {
 		m.deliveries[string(c)] = deliveries.WithLabelValues(string(c))
 	}
-	m.otherwise = deliveries.WithLabelValues(otherCategory)
+	m.otherDeliveries = deliveries.WithLabelValues(otherCategory)
 
 	refusals := prometheus.NewCounterVec(prometheus.CounterOpts{
 		Name: "statuswire_refusals_total",
@@ -72,8 +72,8 @@ func (m *Metrics) makePushed() {
 	m.refusals = map[Refusal]refusalCounters{}
 	for _, r := range Refusals() {
 		m.refusals[r] = refusalCounters{
-			real:   refusals.WithLabelValues(string(r), strconv.FormatBool(false)),
-			dryRun: refusals.WithLabelValues(string(r), strconv.FormatBool(true)),
+			enforced: refusals.WithLabelValues(string(r), strconv.FormatBool(false)),
+			dryRun:   refusals.WithLabelValues(string(r), strconv.FormatBool(true)),
 		}
 	}
 

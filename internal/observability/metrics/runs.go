@@ -12,7 +12,7 @@ type RunStats struct {
 	Ended            map[status.RunState]uint64
 }
 
-func (to emit) runs(s RunStats) {
+func (to emitter) runs(s RunStats) {
 	to.gauge("statuswire_runs_open", "Runs that are running or waiting; 0 except on the leader of STATUS.").set(float64(s.Open))
 	to.gauge("statuswire_runs_bytes", "Size of all runs, at most runs.storage; 0 except on the leader of STATUS.").set(float64(s.Bytes))
 	to.gauge("statuswire_runs_bytes_limit", "The setting runs.storage.").set(float64(s.Limit))

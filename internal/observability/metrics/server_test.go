@@ -40,7 +40,7 @@ func serverStats(srv *server.Server) (metrics.ServerStats, error) {
 	return s, nil
 }
 
-func TestARealServerTellsItsFigures(t *testing.T) {
+func TestServerMetricsFromRealServer(t *testing.T) {
 	srv, err := server.NewServer(&server.Options{JetStream: true, StoreDir: t.TempDir(), DontListen: true, NoSigs: true, NoLog: true})
 	if err != nil {
 		t.Fatal(err)
@@ -67,10 +67,10 @@ func TestARealServerTellsItsFigures(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
-	m := fresh(metrics.Options{Sources: metrics.Sources{
+	m := newUncached(metrics.Options{Sources: metrics.Sources{
 		Server: func() (metrics.ServerStats, error) { return serverStats(srv) },
 	}})
-	want(t, m,
+	wantLines(t, m,
 		`statuswire_nats_up 1`,
 		`statuswire_nats_connections 1`,
 		`statuswire_nats_connections_opened_total 1`,

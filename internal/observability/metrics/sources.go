@@ -12,14 +12,14 @@ type Sources struct {
 	Broadcaster func() BroadcasterStats
 	Edge        func() map[string]EndpointStats // by the endpoint's name
 	Audit       func() AuditStats
-	Marks       func() MarkStats
+	Checkpoints func() CheckpointStats
 	Runs        func() RunStats
 	// LogOmitted is how many log lines were left out.
 	LogOmitted func() uint64
 	Storage    func() StorageStats
 	// CertificateEnd is when the certificate in force ends; zero for none.
-	CertificateEnd func() time.Time
-	Nodes          func() NodeStats
+	CertificateExpiry func() time.Time
+	Nodes             func() NodeStats
 	// Directory is false unless a team's back end is asked over HTTP.
 	Directory func() (DirectoryStats, bool)
 	// Polling reports whether a PostgreSQL directory is polled; ok is false unless one
@@ -93,17 +93,17 @@ type AuditStats struct {
 	Recorded, Lost, Overflowed, Records, Retries uint64
 	Open                                         int
 
-	Acts ActStats // of administrators
+	Acts ActionStats // of administrators
 }
 
 // ActStats are those of audit.ActStats.
-type ActStats struct {
+type ActionStats struct {
 	Recorded, Written, Lost, Retries uint64
 	Waiting                          int
 }
 
 // MarkStats are those of mark.Stats and mark.KeeperStats.
-type MarkStats struct {
+type CheckpointStats struct {
 	Keys, Away, Bytes                    int // now
 	Forgotten, Refused                   uint64
 	Written, WrittenBytes, WriteFailures uint64

@@ -32,12 +32,12 @@ type Totals struct {
 
 // Totals reads the counters without a scrape.
 func (m *Metrics) Totals() Totals {
-	t := Totals{Deliveries: count(m.otherwise), Refusals: map[string]uint64{}}
+	t := Totals{Deliveries: count(m.otherDeliveries), Refusals: map[string]uint64{}}
 	for _, c := range m.deliveries {
 		t.Deliveries += count(c)
 	}
 	for reason, c := range m.refusals {
-		if n := count(c.real); n > 0 {
+		if n := count(c.enforced); n > 0 {
 			t.Refusals[string(reason)] = n
 		}
 	}

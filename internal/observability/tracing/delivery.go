@@ -27,7 +27,7 @@ type deliveries struct {
 	mu   sync.Mutex // guards what follows and the fields of each delivery
 	open map[trace.SpanID]*delivery
 	// Recently ended, so that a late receiver does not start a second span.
-	ended, endedEarlier map[trace.SpanID]struct{}
+	ended, prevEnded map[trace.SpanID]struct{}
 }
 
 type delivery struct {
@@ -39,7 +39,7 @@ type delivery struct {
 
 // Delivered adds receivers to this node's span for a sampled status. The span lasts from the
 // time that the status was stored, which may be zero, to the last receiver.
-func (t *Tracer) Delivered(p span.Parent, what span.Outcome, stored time.Time, receivers int) {
+func (t *Tracer) Delivered(p span.Parent, outcome span.Outcome, stored time.Time, receivers int) {
 	parent, now := parseTraceparent(p.Traceparent), time.Now()
 	if !parent.valid() {
 		return
@@ -52,8 +52,8 @@ func (t *Tracer) Delivered(p span.Parent, what span.Outcome, stored time.Time, r
 		return
 	}
 	_, ended := all.ended[id]
-	_, endedEarlier := all.endedEarlier[id]
-	if ended || endedEarlier || len(all.open) >= maxDeliveries {
+	_, prevEnded := all.prevEnded[id]
+	if ended || prevEnded || len(all.open) >= maxDeliveries {
 		return
 	}
 	if stored.IsZero() || stored.After(now) { // by another node's clock
@@ -64,7 +64,7 @@ func (t *Tracer) Delivered(p span.Parent, what span.Outcome, stored time.Time, r
 	}
 	all.open[id] = &delivery{
 		span: t.start("statuswire.deliver", parent, p.Tracestate,
-			trace.WithSpanKind(trace.SpanKindConsumer), trace.WithTimestamp(stored), trace.WithAttributes(attributes(what)...)),
+			trace.WithSpanKind(trace.SpanKindConsumer), trace.WithTimestamp(stored), trace.WithAttributes(attributes(outcome)...)),
 		receivers: receivers,
 		last:      now,
 		timer:     time.AfterFunc(all.window, func() { t.endDelivery(id) }),
@@ -81,7 +81,7 @@ func (t *Tracer) endDelivery(id trace.SpanID) {
 	}
 	delete(all.open, id)
 	if all.ended == nil || len(all.ended) >= maxDeliveries {
-		all.ended, all.endedEarlier = map[trace.SpanID]struct{}{}, all.ended
+		all.ended, all.prevEnded = map[trace.SpanID]struct{}{}, all.ended
 	}
 	all.ended[id] = struct{}{}
 	d.timer.Stop()

@@ -73,10 +73,10 @@ func (e *exporter) ExportSpans(ctx context.Context, spans []sdktrace.ReadOnlySpa
 
 // redact hides the configured secrets, which a collector may quote in its response.
 func (s *Settings) redact(err error) string {
-	const shortest = 4 // hiding a value such as "1" would garble the message
+	const minSecretLen = 4 // hiding a value such as "1" would garble the message
 	text := err.Error()
 	for _, secret := range s.secrets {
-		if len(secret) >= shortest {
+		if len(secret) >= minSecretLen {
 			text = strings.ReplaceAll(text, secret, redact.Hidden)
 		}
 	}

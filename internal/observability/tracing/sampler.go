@@ -12,7 +12,7 @@ import (
 // for every status, which would cost more than the sampled statuses themselves.
 type sampler struct {
 	parentBased bool
-	bound       uint64 // samples the 63-bit numbers below it
+	threshold   uint64 // samples the 63-bit numbers below it
 }
 
 func newSampler(parentBased bool, ratio float64) sampler {
@@ -22,11 +22,11 @@ func newSampler(parentBased bool, ratio float64) sampler {
 func (s sampler) samples(parent traceparent) bool {
 	switch {
 	case !parent.valid():
-		return rand.Uint64()>>1 < s.bound
+		return rand.Uint64()>>1 < s.threshold
 	case s.parentBased:
 		return parent.flags.IsSampled()
 	}
-	return binary.BigEndian.Uint64(parent.trace[8:])>>1 < s.bound
+	return binary.BigEndian.Uint64(parent.trace[8:])>>1 < s.threshold
 }
 
 // traceparent is the W3C header of that name.

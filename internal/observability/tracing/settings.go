@@ -71,29 +71,29 @@ func FromEnvironment() (*Settings, error) {
 // ignoreCertificatesWithoutTLS lets the scheme decide. Given a certificate and an http:// endpoint,
 // the SDK would use TLS for gRPC, and fail for HTTP.
 func (s *Settings) ignoreCertificatesWithoutTLS() {
-	if !strings.HasPrefix(cmp.Or(keyword(otlpTracesPrefix+"ENDPOINT"), keyword(otlpPrefix+"ENDPOINT")), "http://") {
+	if !strings.HasPrefix(cmp.Or(getenvLower(otlpTracesPrefix+"ENDPOINT"), getenvLower(otlpPrefix+"ENDPOINT")), "http://") {
 		return
 	}
 	for _, prefix := range []string{otlpPrefix, otlpTracesPrefix} {
 		for _, name := range []string{prefix + "CERTIFICATE", prefix + "CLIENT_CERTIFICATE", prefix + "CLIENT_KEY"} {
-			if variable(name) != "" {
+			if getenv(name) != "" {
 				s.rewritten[name], s.ignored = "", append(s.ignored, name)
 			}
 		}
 	}
 }
 
-func variable(name string) string { return strings.TrimSpace(os.Getenv(name)) }
+func getenv(name string) string { return strings.TrimSpace(os.Getenv(name)) }
 
 // keyword is variable for values that match in any letter case.
-func keyword(name string) string { return strings.ToLower(variable(name)) }
+func getenvLower(name string) string { return strings.ToLower(getenv(name)) }
 
 func enabled() (bool, error) {
-	exporters := strings.Fields(strings.ReplaceAll(keyword("OTEL_TRACES_EXPORTER"), ",", " "))
+	exporters := strings.Fields(strings.ReplaceAll(getenvLower("OTEL_TRACES_EXPORTER"), ",", " "))
 	switch {
-	case keyword("OTEL_SDK_DISABLED") == "true", slices.Contains(exporters, "none"):
+	case getenvLower("OTEL_SDK_DISABLED") == "true", slices.Contains(exporters, "none"):
 		return false, nil
-	case len(exporters) == 0 && variable(otlpPrefix+"ENDPOINT") == "" && variable(otlpTracesPrefix+"ENDPOINT") == "":
+	case len(exporters) == 0 && getenv(otlpPrefix+"ENDPOINT") == "" && getenv(otlpTracesPrefix+"ENDPOINT") == "":
 		return false, nil
 	case len(exporters) > 0 && !slices.Contains(exporters, "otlp"):
 		return false, errors.New("OTEL_TRACES_EXPORTER must be otlp or none")
@@ -104,10 +104,10 @@ func enabled() (bool, error) {
 
 func (s *Settings) readProtocol() error {
 	name := otlpTracesPrefix + "PROTOCOL"
-	if variable(name) == "" {
+	if getenv(name) == "" {
 		name = otlpPrefix + "PROTOCOL"
 	}
-	if keyword(name) == protocolGRPC {
+	if getenvLower(name) == protocolGRPC {
 		s.protocol = protocolGRPC
 	}
 	return checkChoice(name, protocolHTTP, protocolGRPC)
@@ -115,16 +115,16 @@ func (s *Settings) readProtocol() error {
 
 func (s *Settings) readSampler() error {
 	const name, argument = "OTEL_TRACES_SAMPLER", "OTEL_TRACES_SAMPLER_ARG"
-	kind, parentBased := strings.CutPrefix(keyword(name), "parentbased_")
+	kind, parentBased := strings.CutPrefix(getenvLower(name), "parentbased_")
 	ratio := 1.0
 	switch {
 	case kind == "":
 		parentBased = true
 	case kind == "always_off":
 		ratio = 0
-	case kind == "traceidratio" && variable(argument) != "":
+	case kind == "traceidratio" && getenv(argument) != "":
 		var err error
-		if ratio, err = strconv.ParseFloat(variable(argument), 64); err != nil || !(ratio >= 0 && ratio <= 1) {
+		if ratio, err = strconv.ParseFloat(getenv(argument), 64); err != nil || !(ratio >= 0 && ratio <= 1) {
 			return fmt.Errorf("%s must be a number from 0 to 1, such as 0.01", argument)
 		}
 	}
@@ -133,13 +133,13 @@ func (s *Settings) readSampler() error {
 }
 
 func (s *Settings) readEndpoint(name string) error {
-	endpoint := variable(name)
+	endpoint := getenv(name)
 	if endpoint == "" {
 		return nil
 	}
 	if _, _, err := net.SplitHostPort(endpoint); err == nil && s.protocol == protocolGRPC && !strings.Contains(endpoint, "/") {
 		scheme := "https://"
-		if cmp.Or(keyword(otlpTracesPrefix+"INSECURE"), keyword(otlpPrefix+"INSECURE")) == "true" {
+		if cmp.Or(getenvLower(otlpTracesPrefix+"INSECURE"), getenvLower(otlpPrefix+"INSECURE")) == "true" {
 			scheme = "http://"
 		}
 		endpoint = scheme + endpoint
@@ -177,8 +177,8 @@ type pair struct{ key, value string }
 // readPairs reads a list of the form key=value,key=value. It skips empty entries, which are left
 // by a script that appends to an unset variable.
 func (s *Settings) readPairs(name string) ([]pair, error) {
-	entries := slices.DeleteFunc(strings.Split(variable(name), ","), func(entry string) bool { return strings.TrimSpace(entry) == "" })
-	if list := strings.Join(entries, ","); list != variable(name) {
+	entries := slices.DeleteFunc(strings.Split(getenv(name), ","), func(entry string) bool { return strings.TrimSpace(entry) == "" })
+	if list := strings.Join(entries, ","); list != getenv(name) {
 		s.rewritten[name] = list
 	}
 	var all []pair
@@ -194,12 +194,12 @@ func (s *Settings) readPairs(name string) ([]pair, error) {
 }
 
 func checkCertificates(prefix string) error {
-	if file := variable(prefix + "CERTIFICATE"); file != "" {
+	if file := getenv(prefix + "CERTIFICATE"); file != "" {
 		if text, err := os.ReadFile(file); err != nil || !x509.NewCertPool().AppendCertsFromPEM(text) {
 			return fmt.Errorf("%sCERTIFICATE must name a readable file with PEM certificates", prefix)
 		}
 	}
-	if cert, key := variable(prefix+"CLIENT_CERTIFICATE"), variable(prefix+"CLIENT_KEY"); cert != "" || key != "" {
+	if cert, key := getenv(prefix+"CLIENT_CERTIFICATE"), getenv(prefix+"CLIENT_KEY"); cert != "" || key != "" {
 		if _, err := tls.LoadX509KeyPair(cert, key); err != nil {
 			return fmt.Errorf("%sCLIENT_CERTIFICATE and %sCLIENT_KEY must name readable PEM files with a certificate and its key", prefix, prefix)
 		}
@@ -208,7 +208,7 @@ func checkCertificates(prefix string) error {
 }
 
 func checkChoice(name string, choices ...string) error {
-	if value := keyword(name); value != "" && !slices.Contains(choices, value) {
+	if value := getenvLower(name); value != "" && !slices.Contains(choices, value) {
 		return fmt.Errorf("%s must be one of %s", name, strings.Join(choices, ", "))
 	}
 	return nil
@@ -216,7 +216,7 @@ func checkChoice(name string, choices ...string) error {
 
 // checkCompression accepts only lower case, as the SDK does.
 func checkCompression(name string) error {
-	if !slices.Contains([]string{"", "gzip", "none"}, variable(name)) {
+	if !slices.Contains([]string{"", "gzip", "none"}, getenv(name)) {
 		return fmt.Errorf("%s must be gzip or none", name)
 	}
 	return nil
@@ -224,24 +224,24 @@ func checkCompression(name string) error {
 
 // trim removes the spaces around a number, which the SDK would not accept.
 func (s *Settings) trim(name string) {
-	if variable(name) != os.Getenv(name) {
-		s.rewritten[name] = variable(name)
+	if getenv(name) != os.Getenv(name) {
+		s.rewritten[name] = getenv(name)
 	}
 }
 
 func (s *Settings) checkLimit(name string) error {
 	s.trim(name)
-	if _, err := strconv.Atoi(variable(name)); variable(name) != "" && err != nil {
+	if _, err := strconv.Atoi(getenv(name)); getenv(name) != "" && err != nil {
 		return fmt.Errorf("%s must be a whole number, or -1 for no limit", name)
 	}
 	return nil
 }
 
-func (s *Settings) checkNumber(name string, least int) error {
+func (s *Settings) checkNumber(name string, minValue int) error {
 	s.trim(name)
-	const most = 10_000_000 // the SDK allocates its queue at once
-	if n, err := strconv.Atoi(variable(name)); variable(name) != "" && (err != nil || n < least || n > most) {
-		return fmt.Errorf("%s must be a whole number from %d to %d, without a unit; times are in milliseconds", name, least, most)
+	const maxValue = 10_000_000 // the SDK allocates its queue at once
+	if n, err := strconv.Atoi(getenv(name)); getenv(name) != "" && (err != nil || n < minValue || n > maxValue) {
+		return fmt.Errorf("%s must be a whole number from %d to %d, without a unit; times are in milliseconds", name, minValue, maxValue)
 	}
 	return nil
 }

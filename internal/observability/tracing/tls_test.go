@@ -31,7 +31,7 @@ func exportSpan(t *testing.T, variables ...string) string {
 	return log.String()
 }
 
-func TestEndpointSchemeDecidesOnTLS(t *testing.T) {
+func TestEndpointSchemeSelectsTLS(t *testing.T) {
 	config, ca := serverTLS(t)
 	for _, c := range []struct {
 		variables         string

@@ -41,7 +41,7 @@ func Start(ctx context.Context, s *Settings, node string, log *slog.Logger) (*Tr
 			return nil, err
 		}
 	}
-	described, err := resource.New(ctx, resource.WithTelemetrySDK(), resource.WithAttributes(
+	res, err := resource.New(ctx, resource.WithTelemetrySDK(), resource.WithAttributes(
 		attribute.String("service.name", "statuswire"),
 		attribute.String("service.version", buildinfo.Read().Semantic()),
 		attribute.String("service.instance.id", node),
@@ -54,7 +54,7 @@ func Start(ctx context.Context, s *Settings, node string, log *slog.Logger) (*Tr
 		return nil, errors.New(s.redact(err))
 	}
 	t.provider = sdktrace.NewTracerProvider(
-		sdktrace.WithResource(described),
+		sdktrace.WithResource(res),
 		sdktrace.WithSampler(sdktrace.AlwaysSample()), // t.sampler has decided
 		sdktrace.WithBatcher(t.exporter),
 	)

@@ -66,7 +66,7 @@ func flush(t *testing.T, tracer *Tracer) {
 	}
 }
 
-func TestVariablesSwitchTracingOnAndOff(t *testing.T) {
+func TestEnvVarsEnableTracing(t *testing.T) {
 	for entries, want := range map[string]bool{
 		"":                       false,
 		endpoint:                 false,
@@ -86,7 +86,7 @@ func TestVariablesSwitchTracingOnAndOff(t *testing.T) {
 	}
 }
 
-func TestInvalidVariablesAreNamedAndNotQuoted(t *testing.T) {
+func TestInvalidEnvVarErrorsOmitValue(t *testing.T) {
 	for _, entry := range []string{
 		"OTEL_SDK_DISABLED=hunter2", "OTEL_TRACES_EXPORTER=hunter2", "OTEL_TRACES_SAMPLER=hunter2",
 		"OTEL_TRACES_SAMPLER_ARG=1%", "OTEL_TRACES_SAMPLER_ARG=NaN", "OTEL_TRACES_SAMPLER_ARG=10",
@@ -106,7 +106,7 @@ func TestInvalidVariablesAreNamedAndNotQuoted(t *testing.T) {
 	}
 }
 
-func TestSamplersDecideAsTheSDKDoes(t *testing.T) {
+func TestSamplersMatchSDK(t *testing.T) {
 	for name, want := range map[string]sdktrace.Sampler{
 		"":                         sdktrace.ParentBased(sdktrace.AlwaysSample()),
 		"always_on":                sdktrace.AlwaysSample(),
@@ -194,7 +194,7 @@ func TestBothProtocolsCarryHeadersAndResource(t *testing.T) {
 	}
 }
 
-func TestStrayCommasAndBareGRPCAddressDoNotTurnTracingOff(t *testing.T) {
+func TestStrayCommasAndBareGRPCAddressAreAccepted(t *testing.T) {
 	c := otlptest.Start(t)
 	tracer, _ := start(t, endpoint+strings.TrimPrefix(c.GRPC, "http://"), "OTEL_EXPORTER_OTLP_PROTOCOL=grpc", "OTEL_EXPORTER_OTLP_INSECURE=true",
 		"OTEL_EXPORTER_OTLP_HEADERS=authorization=hunter2,", "OTEL_RESOURCE_ATTRIBUTES=,zone=a, ,rack=b", "OTEL_BSP_EXPORT_TIMEOUT=0")
@@ -246,7 +246,7 @@ func TestRejectedExportsAreLoggedOnceWithoutSecrets(t *testing.T) {
 }
 
 // The timeouts are over two hours, so the test hangs if anything waits for the collector.
-func TestStalledCollectorBlocksNeitherSpansNorStop(t *testing.T) {
+func TestStalledCollectorDoesNotBlockSpansOrStop(t *testing.T) {
 	stalled := make(chan struct{})
 	var once sync.Once
 	collector := httptest.NewServer(http.HandlerFunc(func(_ http.ResponseWriter, r *http.Request) {

@@ -85,7 +85,7 @@ func readHistory(c *call) error {
 	if err != nil {
 		return err
 	}
-	c.api.reads.Note(c.key(), h.query.Conversation, "history")
+	c.api.reads.Record(c.key(), h.query.Conversation, "history")
 	return c.r.Reply(http.StatusOK, h.page)
 }
 

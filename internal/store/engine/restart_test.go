@@ -78,7 +78,7 @@ func TestAFolderWithoutItsStreamCountsAsAMissingStream(t *testing.T) {
 }
 
 func TestAFailedWriteShowsAndOnlyARestartEndsIt(t *testing.T) {
-	if !storagetest.Alone(t) {
+	if !storagetest.InSubprocess(t) {
 		return
 	}
 	e := enginetest.Start(t, enginetest.Options(t))
@@ -333,7 +333,7 @@ var _ watchdog.Engine = (*engine.Engine)(nil)
 
 // A start on a full disk said "starting or stopping" for half a minute.
 func TestAStartOnAFullDiskSaysWhatItWaitsFor(t *testing.T) {
-	if !storagetest.Alone(t) {
+	if !storagetest.InSubprocess(t) {
 		return
 	}
 	opts := enginetest.Options(t)

@@ -22,24 +22,24 @@ const (
 )
 
 // held is the block of this process, which all of its tests share.
-var held struct {
-	mu    sync.Mutex // guards what follows
-	guard []net.Listener
-	next  int // port
-	end   int
+var reserved struct {
+	mu        sync.Mutex // guards what follows
+	listeners []net.Listener
+	next      int // port
+	end       int
 }
 
 // Free returns host:port on the loopback interface, which no other call returns.
 func Free(t testing.TB) string {
 	t.Helper()
-	held.mu.Lock()
-	defer held.mu.Unlock()
+	reserved.mu.Lock()
+	defer reserved.mu.Unlock()
 	for {
-		if held.next == held.end {
-			holdLocked(t)
+		if reserved.next == reserved.end {
+			reserveBlockLocked(t)
 		}
-		address := fmt.Sprintf("127.0.0.1:%d", held.next)
-		held.next++
+		address := fmt.Sprintf("127.0.0.1:%d", reserved.next)
+		reserved.next++
 		if l, err := net.Listen("tcp", address); err == nil {
 			l.Close()
 			return address
@@ -48,14 +48,14 @@ func Free(t testing.TB) string {
 }
 
 // holdLocked takes the next block that nobody has.
-func holdLocked(t testing.TB) {
+func reserveBlockLocked(t testing.TB) {
 	t.Helper()
 	const blocks = (lastPort - firstPort) / blockSize
 	for _, i := range rand.Perm(blocks) {
 		first := firstPort + i*blockSize
 		if l, err := net.Listen("tcp", fmt.Sprintf("127.0.0.1:%d", first)); err == nil {
-			held.guard = append(held.guard, l)
-			held.next, held.end = first+1, first+blockSize
+			reserved.listeners = append(reserved.listeners, l)
+			reserved.next, reserved.end = first+1, first+blockSize
 			return
 		}
 	}

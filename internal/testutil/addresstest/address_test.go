@@ -7,16 +7,16 @@ import (
 	"github.com/statuswire/statuswire/internal/testutil/addresstest"
 )
 
-func TestNoAddressIsGivenTwice(t *testing.T) {
-	given := map[string]bool{}
+func TestFreeReturnsUniqueAddresses(t *testing.T) {
+	seen := map[string]bool{}
 	for range 250 { // more than one block
 		address := addresstest.Free(t)
-		if given[address] {
+		if seen[address] {
 			t.Fatalf("%s is given twice", address)
 		}
-		given[address] = true
+		seen[address] = true
 	}
-	for address := range given {
+	for address := range seen {
 		l, err := net.Listen("tcp", address)
 		if err != nil {
 			t.Fatal(err)

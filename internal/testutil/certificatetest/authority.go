@@ -19,16 +19,16 @@ import (
 
 // Authority issues certificates. Its root is in File, in PEM.
 type Authority struct {
-	File string
-	cert *x509.Certificate
-	key  *ecdsa.PrivateKey
-	last int64
+	File       string
+	cert       *x509.Certificate
+	key        *ecdsa.PrivateKey
+	lastSerial int64
 }
 
 // New makes an authority whose root is in the folder.
 func New(t testing.TB, dir string) *Authority {
 	t.Helper()
-	a := &Authority{File: filepath.Join(dir, "ca.pem"), last: 1}
+	a := &Authority{File: filepath.Join(dir, "ca.pem"), lastSerial: 1}
 	template := &x509.Certificate{
 		SerialNumber: big.NewInt(1), Subject: pkix.Name{CommonName: "an authority of the tests"},
 		NotBefore: time.Now().Add(-time.Hour), NotAfter: time.Now().Add(24 * time.Hour),
@@ -47,11 +47,11 @@ func New(t testing.TB, dir string) *Authority {
 }
 
 // Issue returns a certificate for the names until then, and its key, in PEM.
-func (a *Authority) Issue(t testing.TB, until time.Time, names ...string) (cert, key []byte) {
+func (a *Authority) Issue(t testing.TB, notAfter time.Time, names ...string) (cert, key []byte) {
 	t.Helper()
-	a.last++
+	a.lastSerial++
 	template := &x509.Certificate{
-		SerialNumber: big.NewInt(a.last), NotBefore: time.Now().Add(-time.Hour), NotAfter: until,
+		SerialNumber: big.NewInt(a.lastSerial), NotBefore: time.Now().Add(-time.Hour), NotAfter: notAfter,
 		KeyUsage: x509.KeyUsageDigitalSignature, ExtKeyUsage: []x509.ExtKeyUsage{x509.ExtKeyUsageServerAuth, x509.ExtKeyUsageClientAuth},
 	}
 	for _, name := range names {
@@ -61,12 +61,12 @@ func (a *Authority) Issue(t testing.TB, until time.Time, names ...string) (cert,
 			template.DNSNames = append(template.DNSNames, name)
 		}
 	}
-	own := newKey(t)
-	der, err := x509.CreateCertificate(rand.Reader, template, a.cert, &own.PublicKey, a.key)
+	leafKey := newKey(t)
+	der, err := x509.CreateCertificate(rand.Reader, template, a.cert, &leafKey.PublicKey, a.key)
 	if err != nil {
 		t.Fatal(err)
 	}
-	encoded, err := x509.MarshalPKCS8PrivateKey(own)
+	encoded, err := x509.MarshalPKCS8PrivateKey(leafKey)
 	if err != nil {
 		t.Fatal(err)
 	}

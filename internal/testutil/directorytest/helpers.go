@@ -30,7 +30,7 @@ func longUser(i int) status.UserID {
 	return status.UserID(id)
 }
 
-func started(t *testing.T, open func(*testing.T) Directory) Directory {
+func openStarted(t *testing.T, open func(*testing.T) Directory) Directory {
 	t.Helper()
 	d := open(t)
 	start(t, d)

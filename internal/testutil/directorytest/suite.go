@@ -40,7 +40,7 @@ type Directory interface {
 // Within a second a write to one must be seen by the other.
 func Run(t *testing.T, open func(t *testing.T) Directory) {
 	t.Run("a conversation that was created is there when Create returns", func(t *testing.T) {
-		d := started(t, open)
+		d := openStarted(t, open)
 		for i := range 50 {
 			c := conversation(i)
 			testkit.Must(t, d.Create(t.Context(), c))
@@ -55,13 +55,13 @@ func Run(t *testing.T, open func(t *testing.T) Directory) {
 		}
 	})
 	t.Run("a conversation is created once", func(t *testing.T) {
-		d := started(t, open)
+		d := openStarted(t, open)
 		testkit.Must(t, d.Create(t.Context(), directory.Conversation{ID: "c1", Owner: "alice"}))
 		wantErr(t, d.Create(t.Context(), directory.Conversation{ID: "c1", Owner: "mallory"}), directory.ErrExists)
 		wantOwner(t, d, "c1", "alice")
 	})
 	t.Run("an invalid conversation is refused", func(t *testing.T) {
-		d := started(t, open)
+		d := openStarted(t, open)
 		wantErr(t, d.Create(t.Context(), directory.Conversation{ID: "c1"}), directory.ErrInvalid)
 		wantErr(t, d.Create(t.Context(), directory.Conversation{ID: "c.1", Owner: "alice"}), directory.ErrInvalid)
 		testkit.Must(t, d.Create(t.Context(), directory.Conversation{ID: "c1", Owner: "alice"}))
@@ -71,7 +71,7 @@ func Run(t *testing.T, open func(t *testing.T) Directory) {
 		wantErr(t, err, directory.ErrInvalid)
 	})
 	t.Run("what is unknown is not found", func(t *testing.T) {
-		d := started(t, open)
+		d := openStarted(t, open)
 		_, err := d.Conversation(t.Context(), "nope")
 		wantErr(t, err, directory.ErrNotFound)
 		_, err = d.AddMember(t.Context(), "nope", "bob")
@@ -79,12 +79,12 @@ func Run(t *testing.T, open func(t *testing.T) Directory) {
 		_, err = d.RemoveMember(t.Context(), "nope", "bob")
 		wantErr(t, err, directory.ErrNotFound)
 		wantErr(t, d.Delete(t.Context(), "nope"), directory.ErrNotFound)
-		if gone, err := d.WasDeleted(t.Context(), "nope"); gone || err != nil {
-			t.Errorf("was deleted: %v, %v", gone, err)
+		if deleted, err := d.WasDeleted(t.Context(), "nope"); deleted || err != nil {
+			t.Errorf("was deleted: %v, %v", deleted, err)
 		}
 	})
 	t.Run("members come and go, twice is once", func(t *testing.T) {
-		d := started(t, open)
+		d := openStarted(t, open)
 		testkit.Must(t, d.Create(t.Context(), directory.Conversation{ID: "c1", Owner: "alice"}))
 		for range 2 {
 			c, err := d.AddMember(t.Context(), "c1", "bob")
@@ -105,7 +105,7 @@ func Run(t *testing.T, open func(t *testing.T) Directory) {
 		wantOwner(t, d, "c1", "alice")
 	})
 	t.Run("categories come and go, twice is once, the default ones stay", func(t *testing.T) {
-		d := started(t, open)
+		d := openStarted(t, open)
 		testkit.Must(t, d.Create(t.Context(), directory.Conversation{ID: "c1", Owner: "alice", Categories: []status.Category{"render"}}))
 		wantCategories := func(c directory.Conversation, err error, want ...status.Category) {
 			t.Helper()
@@ -142,7 +142,7 @@ func Run(t *testing.T, open func(t *testing.T) Directory) {
 		wantErr(t, err, directory.ErrInvalid)
 	})
 	t.Run("the 1,001st member is refused", func(t *testing.T) {
-		d := started(t, open)
+		d := openStarted(t, open)
 		c := directory.Conversation{ID: "c1", Owner: "alice"}
 		for i := range directory.MaxMembers {
 			c.Members = append(c.Members, longUser(i))
@@ -157,7 +157,7 @@ func Run(t *testing.T, open func(t *testing.T) Directory) {
 		}
 	})
 	t.Run("what was deleted is gone and can be created again", func(t *testing.T) {
-		d := started(t, open)
+		d := openStarted(t, open)
 		for i := range 3 {
 			owner := status.UserID(fmt.Sprintf("owner%d", i))
 			testkit.Must(t, d.Create(t.Context(), directory.Conversation{ID: "c1", Owner: owner, Members: []status.UserID{"bob"}}))
@@ -167,14 +167,14 @@ func Run(t *testing.T, open func(t *testing.T) Directory) {
 			wantErr(t, err, directory.ErrNotFound)
 			wantOfUser(t, d, owner)
 			wantOfUser(t, d, "bob")
-			if gone, err := d.WasDeleted(t.Context(), "c1"); !gone || err != nil {
-				t.Errorf("was deleted: %v, %v", gone, err)
+			if deleted, err := d.WasDeleted(t.Context(), "c1"); !deleted || err != nil {
+				t.Errorf("was deleted: %v, %v", deleted, err)
 			}
 			wantErr(t, d.Delete(t.Context(), "c1"), directory.ErrNotFound)
 		}
 	})
 	t.Run("lists are sorted and by owner, of a user by owner and member", func(t *testing.T) {
-		d := started(t, open)
+		d := openStarted(t, open)
 		for _, id := range []status.ConversationID{"b", "a", "C", "d_1", "c"} {
 			testkit.Must(t, d.Create(t.Context(), directory.Conversation{ID: id, Owner: "alice"}))
 		}
@@ -208,7 +208,7 @@ func Run(t *testing.T, open func(t *testing.T) Directory) {
 		}
 	})
 	t.Run("an import creates, updates, leaves alone and says which", func(t *testing.T) {
-		d := started(t, open)
+		d := openStarted(t, open)
 		created := time.Date(2024, 1, 19, 12, 0, 0, 0, time.UTC)
 		testkit.Must(t, d.Create(t.Context(), directory.Conversation{ID: "same", Owner: "alice", Members: []status.UserID{"bob", "carol"}, Created: created}))
 		testkit.Must(t, d.Create(t.Context(), directory.Conversation{ID: "other", Owner: "alice", Created: created}))
@@ -285,13 +285,13 @@ func Run(t *testing.T, open func(t *testing.T) Directory) {
 		start(t, d)
 		testkit.Must(t, d.Create(t.Context(), directory.Conversation{ID: "before", Owner: "alice"}))
 		var mu sync.Mutex
-		var told []status.ConversationID
+		var reported []status.ConversationID
 		seen := map[status.ConversationID]bool{}
 		e.OnChange(func(c directory.Change) {
 			_, err := e.Conversation(context.Background(), c.Conversation)
 			mu.Lock()
 			defer mu.Unlock()
-			told = append(told, c.Conversation)
+			reported = append(reported, c.Conversation)
 			seen[c.Conversation] = err == nil
 		})
 		start(t, e)
@@ -306,12 +306,12 @@ func Run(t *testing.T, open func(t *testing.T) Directory) {
 		testkit.Eventually(t, "the last change is reported", func() bool {
 			mu.Lock()
 			defer mu.Unlock()
-			return len(told) > 0 && told[len(told)-1] == "last"
+			return len(reported) > 0 && reported[len(reported)-1] == "last"
 		})
 		mu.Lock()
 		defer mu.Unlock()
-		if want := []status.ConversationID{"c1", "c2", "c1", "c2", "last"}; !slices.Equal(told, want) {
-			t.Errorf("told %v, want %v", told, want)
+		if want := []status.ConversationID{"c1", "c2", "c1", "c2", "last"}; !slices.Equal(reported, want) {
+			t.Errorf("told %v, want %v", reported, want)
 		}
 		if !seen["c1"] || seen["c2"] || !seen["last"] {
 			t.Errorf("what the directory showed when told: %v", seen)
@@ -330,14 +330,14 @@ func Run(t *testing.T, open func(t *testing.T) Directory) {
 		testkit.Must(t, <-done)
 	})
 	t.Run("what was written is there after a restart", func(t *testing.T) {
-		d := started(t, open)
+		d := openStarted(t, open)
 		testkit.Must(t, d.Create(t.Context(), directory.Conversation{ID: "c1", Owner: "alice", Members: []status.UserID{"Zoë <z@x>"}, Categories: []status.Category{"render"}}))
 		testkit.Must(t, d.Create(t.Context(), directory.Conversation{ID: "c2", Owner: "alice"}))
 		testkit.Must(t, d.Delete(t.Context(), "c2"))
 		before, err := d.Conversation(t.Context(), "c1")
 		testkit.Must(t, err)
 		testkit.Must(t, d.Stop(t.Context()))
-		e := started(t, open)
+		e := openStarted(t, open)
 		after, err := e.Conversation(t.Context(), "c1")
 		testkit.Must(t, err)
 		if !after.Equal(before) || !after.Created.Equal(before.Created) {
@@ -346,16 +346,16 @@ func Run(t *testing.T, open func(t *testing.T) Directory) {
 		wantList(t, e, "", "c1")
 	})
 	t.Run("stopping twice, or without a start, is fine; writing then is not", func(t *testing.T) {
-		never := open(t)
-		testkit.Must(t, never.Stop(t.Context()))
-		wantErr(t, never.Create(t.Context(), directory.Conversation{ID: "c1", Owner: "alice"}), directory.ErrUnavailable)
-		d := started(t, open)
+		unstarted := open(t)
+		testkit.Must(t, unstarted.Stop(t.Context()))
+		wantErr(t, unstarted.Create(t.Context(), directory.Conversation{ID: "c1", Owner: "alice"}), directory.ErrUnavailable)
+		d := openStarted(t, open)
 		testkit.Must(t, d.Stop(t.Context()))
 		testkit.Must(t, d.Stop(t.Context()))
 		wantErr(t, d.Create(t.Context(), directory.Conversation{ID: "c1", Owner: "alice"}), directory.ErrUnavailable)
 	})
 	t.Run("a write whose context has ended fails", func(t *testing.T) {
-		d := started(t, open)
+		d := openStarted(t, open)
 		ctx, cancel := context.WithCancel(t.Context())
 		cancel()
 		wantErr(t, d.Create(ctx, directory.Conversation{ID: "c1", Owner: "alice"}), context.Canceled)

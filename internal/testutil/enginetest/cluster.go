@@ -12,7 +12,7 @@ import (
 )
 
 // stored is how many servers of a cluster store.
-const stored = 3
+const dataNodes = 3
 
 // Cluster is the options of three servers that store, n0 to n2, and of edges behind
 // them, each in a folder of its own. They share the keys, as copies of DIR/keys.
@@ -22,15 +22,15 @@ func Cluster(t testing.TB, edges int) []engine.Options {
 	if err != nil {
 		t.Fatal(err)
 	}
-	listen := make([]string, stored+edges)
+	listen := make([]string, dataNodes+edges)
 	for i := range listen {
 		listen[i] = addresstest.Free(t)
 	}
 	options := make([]engine.Options, len(listen))
 	for i := range options {
 		conf := fmt.Sprintf("\nserver_name: n%d\ncluster { name: c, listen: %q, routes: [\"nats://%s\"] }\n",
-			i, listen[i], strings.Join(listen[:stored], `", "nats://`))
-		if i >= stored {
+			i, listen[i], strings.Join(listen[:dataNodes], `", "nats://`))
+		if i >= dataNodes {
 			conf += "jetstream: disabled\n"
 		}
 		options[i] = engine.Options{Config: append(statuswire.DefaultNATSConfig(), conf...), Listen: "127.0.0.1:0", StoreDir: t.TempDir(), Keys: set}

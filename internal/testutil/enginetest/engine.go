@@ -17,11 +17,11 @@ import (
 // Options for an engine of its own in a temporary folder, on a free port.
 func Options(t testing.TB) engine.Options {
 	t.Helper()
-	return In(t, t.TempDir())
+	return OptionsIn(t, t.TempDir())
 }
 
 // In is Options with the folder, which may be that of an earlier one.
-func In(t testing.TB, dir string) engine.Options {
+func OptionsIn(t testing.TB, dir string) engine.Options {
 	t.Helper()
 	set, err := keys.Load(dir)
 	if err != nil {

@@ -104,14 +104,14 @@ func reportSuites(out io.Writer, suites []*suite) error {
 	fmt.Fprintln(table, "\npackage\ttests\tpassed runs\tresult")
 	total, unfinished := 0, 0
 	for _, s := range suites {
-		result, left := passed, s.unfinished()
+		result, remaining := passed, s.unfinished()
 		if s.failure != "" {
 			result = failed + " " + strings.Join(failedTests(s.failure), ", ")
-		} else if len(left) > 0 {
-			result = fmt.Sprintf("%d unfinished, such as %s", len(left), left[0])
+		} else if len(remaining) > 0 {
+			result = fmt.Sprintf("%d unfinished, such as %s", len(remaining), remaining[0])
 		}
 		fmt.Fprintf(table, "%s\t%d\t%d\t%s\n", s.dir, len(s.tests), s.passes, result)
-		total, unfinished = total+len(s.tests), unfinished+len(left)
+		total, unfinished = total+len(s.tests), unfinished+len(remaining)
 	}
 	if unfinished == total {
 		err = errors.New("no test finished within the time limit")

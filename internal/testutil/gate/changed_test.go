@@ -61,7 +61,7 @@ var table = "old"
 	}
 }
 
-func TestOneFailedRunFailsAChangedTest(t *testing.T) {
+func TestChangedFailsOnAnyFailedRun(t *testing.T) {
 	enterRepository(t, files{"good/old_test.go": `package good; import "testing"; func TestUnchanged(t *testing.T) { t.Fail() }`})
 	write(t, files{
 		"good/new_test.go": `package good; import "testing"; func TestGood(*testing.T) {}`,
@@ -76,7 +76,7 @@ func TestOneFailedRunFailsAChangedTest(t *testing.T) {
 	expectLines(t, out, "flaky failed in run 2", "the reason", "undefined: missing", `^flaky +1 +1 +FAILED TestFlaky$`, `^broken +1 +0 +FAILED`, `^good +1 +3 +passed$`)
 }
 
-func TestTestsThatWereCutShortAreReported(t *testing.T) {
+func TestChangedReportsUnfinishedTests(t *testing.T) {
 	enterRepository(t, nil)
 	write(t, files{"a/a_test.go": `package a; import ("os"; "testing"; "time")
 		func TestQuick(*testing.T) {}
@@ -97,7 +97,7 @@ func TestTestsThatWereCutShortAreReported(t *testing.T) {
 	}
 }
 
-func TestChangedNeedsAKnownCommit(t *testing.T) {
+func TestChangedRequiresKnownCommit(t *testing.T) {
 	enterRepository(t, nil)
 	out, err := gate(t, "changed")
 	testkit.Must(t, err)

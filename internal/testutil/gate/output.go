@@ -15,7 +15,7 @@ var (
 	goTestTimedOut  = regexp.MustCompile(`^\t\t((?:Test|Fuzz)\S*) \([0-9hms.]+\)$`)
 	goPackageFailed = regexp.MustCompile(`^FAIL\t(\S+)( \[.*\])?`)
 	nodeTestFailed  = regexp.MustCompile(`^\s*(?:✖ (.+) \([0-9.]+ms\)|not ok \d+ - (.+))$`)
-	noFailure       = regexp.MustCompile(`^(ok  \t|\?   \t|=== |\s*(--- PASS|✔ ))`)
+	nonFailureLine  = regexp.MustCompile(`^(ok  \t|\?   \t|=== |\s*(--- PASS|✔ ))`)
 )
 
 // failedTests lists the failures in the output of test runners. Go tests follow the name of
@@ -54,7 +54,7 @@ const excerptLines = 100
 
 // excerpt shortens output so that one test's long log does not hide the other failures.
 func excerpt(output string) string {
-	lines := slices.DeleteFunc(strings.Split(strings.TrimRight(output, "\n"), "\n"), noFailure.MatchString)
+	lines := slices.DeleteFunc(strings.Split(strings.TrimRight(output, "\n"), "\n"), nonFailureLine.MatchString)
 	var text strings.Builder
 	showUntil, omitted := excerptLines, 0
 	for i, line := range lines {

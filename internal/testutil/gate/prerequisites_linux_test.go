@@ -33,7 +33,7 @@ const (
 	fakeSudo   = `exec "$@"`
 )
 
-func TestAllMissingPrerequisitesAreReportedBeforeAnyIsInstalled(t *testing.T) {
+func TestMissingPrerequisitesAreReportedBeforeInstall(t *testing.T) {
 	out, err := require(t, files{"node": "echo v20.9.0", "git": "echo true", "apt-get": fakeAptGet, "sudo": fakeSudo},
 		"package-a", "go", "node", "history", "namespaces")
 	if err == nil || strings.Contains(out, "ran apt-get") {

@@ -114,9 +114,9 @@ func (s *selection) goSuites(dir string, tests []declaration, skip *regexp.Regex
 
 // builds reports whether the file's build constraints hold on this platform with the tags.
 func builds(file string, tags ...string) bool {
-	with := build.Default
-	with.BuildTags = tags
-	ok, err := with.MatchFile(path.Split(file))
+	buildCtx := build.Default
+	buildCtx.BuildTags = tags
+	ok, err := buildCtx.MatchFile(path.Split(file))
 	return ok && err == nil
 }
 

@@ -10,7 +10,7 @@ import (
 	"github.com/statuswire/statuswire/internal/testutil/testkit"
 )
 
-func TestStagesContinueAfterAFailure(t *testing.T) {
+func TestStagesContinueAfterFailure(t *testing.T) {
 	enterRepository(t, files{
 		"Makefile":         "unit:\n\tgo test -vet=off ./...; s=$$?; touch ended; exit $$s\nlater:\n\ttest -f ended\n\t@echo chatter\n",
 		"a/a_test.go":      `package a; import "testing"; func TestA(t *testing.T) { t.Run("sub", func(t *testing.T) { t.Error("the reason") }) }`,
@@ -30,7 +30,7 @@ func TestStagesContinueAfterAFailure(t *testing.T) {
 	expectLines(t, out, `^total +passed`)
 }
 
-func TestAnInterruptEndsTheStagesAndFails(t *testing.T) {
+func TestInterruptStopsStagesAndFails(t *testing.T) {
 	enterRepository(t, files{"Makefile": "hang:\n\t(trap 'touch ended; exit' TERM; touch started; while :; do sleep 0.1; done) & wait\nlater:\n"})
 	ctx, interrupt := context.WithCancel(t.Context())
 	go func() {
@@ -61,7 +61,7 @@ func TestFailedTestsAreFoundInOutput(t *testing.T) {
 	}
 }
 
-func TestALongLogDoesNotHideALaterFailure(t *testing.T) {
+func TestExcerptKeepsFailureAfterLongLog(t *testing.T) {
 	log := strings.Repeat("server log\n", 5000)
 	got := excerpt("--- FAIL: TestA\nfirst reason\n" + log + "--- FAIL: TestB\nsecond reason\n" + log + "the end\n")
 	expectLines(t, got, "first reason", "second reason", "the end", "lines omitted")

@@ -53,13 +53,13 @@ func New(t testing.TB, a jwk.Algorithm, id string) Signer {
 }
 
 // Sign signs claims as they are written, under the header's alg and kid and more of it.
-func (s Signer) Sign(t testing.TB, claims string, more map[string]any) string {
+func (s Signer) Sign(t testing.TB, claims string, extraHeader map[string]any) string {
 	t.Helper()
 	header := map[string]any{"alg": s.Algorithm}
 	if s.ID != "" {
 		header["kid"] = s.ID
 	}
-	for name, value := range more {
+	for name, value := range extraHeader {
 		header[name] = value
 	}
 	text, err := json.Marshal(header)

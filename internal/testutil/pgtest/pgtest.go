@@ -41,7 +41,7 @@ type Server struct {
 // fails, and says how to install it.
 func Start(tb testing.TB) *Server {
 	tb.Helper()
-	s := &Server{tb: tb, bin: folder(tb), user: nobody(tb)}
+	s := &Server{tb: tb, bin: binDir(tb), user: unprivilegedUser(tb)}
 	data, err := os.MkdirTemp("", "pgtest")
 	testkit.Must(s.tb, err)
 	s.data = data
@@ -64,7 +64,7 @@ func Start(tb testing.TB) *Server {
 	return s
 }
 
-func folder(tb testing.TB) string {
+func binDir(tb testing.TB) string {
 	tb.Helper()
 	found, err := filepath.Glob("/usr/lib/postgresql/*/bin/initdb") // Debian's place
 	if err != nil || len(found) == 0 {
@@ -79,7 +79,7 @@ func folder(tb testing.TB) string {
 }
 
 // nobody is whom a server of root's runs as: it refuses root.
-func nobody(tb testing.TB) *user.User {
+func unprivilegedUser(tb testing.TB) *user.User {
 	tb.Helper()
 	if os.Getuid() != 0 {
 		return nil

@@ -12,14 +12,14 @@ import (
 
 // Alone runs the test once more in a process of its own, and is true there: a limit on
 // the size of files holds for the whole process, the go command's log of the test in it.
-func Alone(t *testing.T) bool {
+func InSubprocess(t *testing.T) bool {
 	t.Helper()
-	const variable = "STATUSWIRE_TEST_ALONE"
-	if os.Getenv(variable) != "" {
+	const envVar = "STATUSWIRE_TEST_ALONE"
+	if os.Getenv(envVar) != "" {
 		return true
 	}
 	cmd := exec.CommandContext(t.Context(), os.Args[0], "-test.run=^"+t.Name()+"$", "-test.v", "-test.timeout=5m")
-	cmd.Env = append(os.Environ(), variable+"=1")
+	cmd.Env = append(os.Environ(), envVar+"=1")
 	if out, err := cmd.CombinedOutput(); err != nil {
 		t.Errorf("%v\n%s", err, out)
 	}

@@ -19,7 +19,7 @@ type recorder struct {
 func (r *recorder) Fatal(args ...any)                 { r.failure = fmt.Sprint(args...) }
 func (r *recorder) Fatalf(format string, args ...any) { r.failure = fmt.Sprintf(format, args...) }
 
-func TestMustFailsOnlyOnAnError(t *testing.T) {
+func TestMustFailsOnlyOnError(t *testing.T) {
 	r := &recorder{TB: t}
 	if testkit.Must(r, nil); r.failure != "" {
 		t.Errorf("failed without an error: %s", r.failure)
@@ -29,7 +29,7 @@ func TestMustFailsOnlyOnAnError(t *testing.T) {
 	}
 }
 
-func TestEventuallyWaitsUpToTheLimit(t *testing.T) {
+func TestEventuallyWaitsUpToWaitLimit(t *testing.T) {
 	for after, want := range map[time.Duration]string{
 		0:                               "",
 		testkit.WaitLimit:               "",
@@ -45,7 +45,7 @@ func TestEventuallyWaitsUpToTheLimit(t *testing.T) {
 	}
 }
 
-func TestPollTriesAgainAfterAStall(t *testing.T) {
+func TestPollRetriesAfterStall(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		calls := 0
 		if !testkit.Poll(func() bool {

@@ -1,5 +1,5 @@
 // The stream of statuses is removed and made again while the server runs and
-// everybody listens. Run by TestAStreamThatIsMadeAnewUnderARunningServer.
+// everybody listens. Run by TestStreamRecreatedWhileServerRuns.
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import WebSocket from "ws";

@@ -14,7 +14,7 @@ import (
 
 func TestATeamsBackEndIsADirectory(t *testing.T) {
 	t.Parallel()
-	directorytest.RunTeam(t, directorytest.Answered, func(t *testing.T) directorytest.Team {
+	directorytest.RunExternal(t, directorytest.Acknowledged, func(t *testing.T) directorytest.Backend {
 		b := newTeam(t)
 		clear(b.rows)
 		return b
@@ -33,7 +33,7 @@ func (b *team) change(id status.ConversationID, change func()) {
 	down := false
 	b.set(func() { change(); down = b.answer != nil })
 	if !down {
-		testkit.Must(b.t, b.Tell(`{"conversation":"`+string(id)+`"}`))
+		testkit.Must(b.t, b.Notify(`{"conversation":"`+string(id)+`"}`))
 	}
 }
 
@@ -43,17 +43,17 @@ func (b *team) Put(id status.ConversationID, categories ...string) {
 
 func (b *team) Delete(id status.ConversationID) { b.change(id, func() { delete(b.rows, id) }) }
 
-func (b *team) Admit(id status.ConversationID, user status.UserID) {
+func (b *team) Grant(id status.ConversationID, user status.UserID) {
 	b.change(id, func() { b.rows[id].members = append(b.rows[id].members, user) })
 }
 
-func (b *team) Expel(id status.ConversationID, user status.UserID) {
+func (b *team) Revoke(id status.ConversationID, user status.UserID) {
 	b.change(id, func() {
 		b.rows[id].members = slices.DeleteFunc(b.rows[id].members, func(u status.UserID) bool { return u == user })
 	})
 }
 
-func (b *team) Tell(text string) error {
+func (b *team) Notify(text string) error {
 	var to *httpsource.Source
 	b.set(func() { to = b.tells })
 	if to == nil {

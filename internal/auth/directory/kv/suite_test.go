@@ -25,7 +25,7 @@ func TestSuite(t *testing.T) {
 
 func TestTheServersOwnAnswersAsATeamsDoes(t *testing.T) {
 	t.Parallel()
-	directorytest.RunAnswers(t, func(t *testing.T) (directorytest.Answers, directorytest.Content) {
+	directorytest.RunReader(t, func(t *testing.T) (directorytest.Reader, directorytest.Content) {
 		d := startDirectory(t, startEngine(t), kv.Options{})
 		return d, content{d, t}
 	})
@@ -49,12 +49,12 @@ func (c content) Delete(id status.ConversationID) {
 	testkit.Must(c.t, c.Directory.Delete(c.t.Context(), id))
 }
 
-func (c content) Admit(id status.ConversationID, user status.UserID) {
+func (c content) Grant(id status.ConversationID, user status.UserID) {
 	_, err := c.AddMember(c.t.Context(), id, user)
 	testkit.Must(c.t, err)
 }
 
-func (c content) Expel(id status.ConversationID, user status.UserID) {
+func (c content) Revoke(id status.ConversationID, user status.UserID) {
 	_, err := c.RemoveMember(c.t.Context(), id, user)
 	testkit.Must(c.t, err)
 }

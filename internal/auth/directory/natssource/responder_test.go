@@ -181,24 +181,24 @@ func (s *service) Put(id status.ConversationID, categories ...string) {
 
 func (s *service) Delete(id status.ConversationID) { s.change(id, func() { delete(s.rows, id) }) }
 
-func (s *service) Admit(id status.ConversationID, user status.UserID) {
+func (s *service) Grant(id status.ConversationID, user status.UserID) {
 	s.change(id, func() { s.rows[id].members = append(s.rows[id].members, user) })
 }
 
-func (s *service) Expel(id status.ConversationID, user status.UserID) {
+func (s *service) Revoke(id status.ConversationID, user status.UserID) {
 	s.change(id, func() {
 		s.rows[id].members = slices.DeleteFunc(s.rows[id].members, func(u status.UserID) bool { return u == user })
 	})
 }
 
-func (s *service) Tell(text string) error {
+func (s *service) Notify(text string) error {
 	testkit.Must(s.t, s.theirs.Publish("directory.changed", []byte(text)))
 	return nil
 }
 
 func TestATeamsServiceIsADirectory(t *testing.T) {
 	t.Parallel()
-	directorytest.RunTeam(t, directorytest.Unanswered, func(t *testing.T) directorytest.Team { return newService(t) })
+	directorytest.RunExternal(t, directorytest.Unacknowledged, func(t *testing.T) directorytest.Backend { return newService(t) })
 }
 
 // answering has the service say the same to every question.
@@ -249,7 +249,7 @@ func TestAServiceThatStartsAnewIsWaitedForAMoment(t *testing.T) {
 	t.Parallel()
 	s := newService(t)
 	s.Put("c1")
-	s.Admit("c1", "alice")
+	s.Grant("c1", "alice")
 	source := s.Source(t)
 	defer func() { testkit.Must(t, source.Stop(t.Context())) }()
 	s.Down()

@@ -22,7 +22,7 @@ type tables struct {
 func TestATeamsDatabaseIsADirectory(t *testing.T) {
 	server := pgtest.Start(t)
 	n := 0
-	directorytest.RunTeam(t, directorytest.Unanswered, func(t *testing.T) directorytest.Team {
+	directorytest.RunExternal(t, directorytest.Unacknowledged, func(t *testing.T) directorytest.Backend {
 		n++
 		team := tables{t: t, server: server, name: fmt.Sprint("team", n)}
 		team.url = server.Database(t, team.name)
@@ -54,15 +54,15 @@ func (d tables) Delete(id status.ConversationID) {
 	d.exec("delete from conversations where id = $1", string(id))
 }
 
-func (d tables) Admit(id status.ConversationID, user status.UserID) {
+func (d tables) Grant(id status.ConversationID, user status.UserID) {
 	d.exec("insert into members values ($1, $2)", string(id), string(user))
 }
 
-func (d tables) Expel(id status.ConversationID, user status.UserID) {
+func (d tables) Revoke(id status.ConversationID, user status.UserID) {
 	d.exec("delete from members where conversation = $1 and user_id = $2", string(id), string(user))
 }
 
-func (d tables) Tell(text string) error {
+func (d tables) Notify(text string) error {
 	d.exec("select pg_notify('statuswire', $1)", text)
 	return nil
 }

@@ -22,23 +22,23 @@ func list[T any](key, example string, read func(string) (T, error), put func(*ap
 			items = []any{v}
 		}
 		all := make([]T, 0, len(items))
-		var wrong problems
+		var errs problems
 		for _, item := range items {
-			v := unwrap(item, v.place)
+			v := unwrap(item, v.position)
 			s, ok := v.data.(string)
 			if !ok {
-				wrong.add(v.place, "%s contains %v: each entry must be a string like %q", key, v, example)
+				errs.add(v.position, "%s contains %v: each entry must be a string like %q", key, v, example)
 				continue
 			}
 			one, err := read(s)
 			if err != nil {
-				wrong.add(v.place, "%v", err)
+				errs.add(v.position, "%v", err)
 				continue
 			}
 			all = append(all, one)
 		}
 		put(o, all)
-		return wrong.err()
+		return errs.err()
 	}}
 }
 
@@ -70,7 +70,7 @@ func networks(key string, to field[[]netip.Prefix]) kind {
 }
 
 // limitNames are the limits that only count.
-func limitNames(key string, of func(*app.Options) *limit.Options) kind {
+func dryRunLimits(key string, of func(*app.Options) *limit.Options) kind {
 	var known []string
 	for _, s := range limit.Settings() {
 		known = append(known, string(s.Name))
@@ -95,7 +95,7 @@ func listenerAddress(to ...field[string]) kind {
 	return scalar(`host:port, http or none`, func(v any) (string, error) {
 		s, ok := v.(string)
 		if !ok || s != app.MetricsOnHTTP && s != app.MetricsNone && CheckAddress(s) != nil {
-			return "", errWant
+			return "", errInvalidValue
 		}
 		return s, nil
 	}, to...)
@@ -105,18 +105,18 @@ func cookieName(to ...field[string]) kind {
 	return scalar("a cookie name: letters, digits, - and _", func(v any) (string, error) {
 		s, err := readText(v)
 		if err == nil && s != "" && (&http.Cookie{Name: s}).Valid() != nil {
-			err = errWant
+			err = errInvalidValue
 		}
 		return s, err
 	}, to...)
 }
 
-func tooOpen(err error, what string) error {
-	return fmt.Errorf("%w (in Kubernetes: defaultMode: 0440), and replace the %s if others may have seen it", err, what)
+func permissionsError(err error, secretKind string) error {
+	return fmt.Errorf("%w (in Kubernetes: defaultMode: 0440), and replace the %s if others may have seen it", err, secretKind)
 }
 
 // beside is the path of a file that a configuration file names.
-func beside(config, name string) string {
+func resolvePath(config, name string) string {
 	if filepath.IsAbs(name) {
 		return name
 	}
@@ -128,7 +128,7 @@ func path(to field[string]) kind {
 	return kind{want: "the path of a file", set: func(o *app.Options, v value) error {
 		name, err := readText(v.data)
 		if err == nil && name != "" {
-			*to(o) = beside(v.file, name)
+			*to(o) = resolvePath(v.file, name)
 		}
 		return err
 	}}

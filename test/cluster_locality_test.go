@@ -21,16 +21,16 @@ import (
 // TestEachNodeTakesWhatComesToIt: what is published through a node and asked of it goes
 // no other way, so one service's statuses do not overtake each other, and a node that
 // stands still holds up nobody else's.
-func TestEachNodeTakesWhatComesToIt(t *testing.T) {
+func TestNodesHandleTheirOwnPublishesAndRequests(t *testing.T) {
 	t.Parallel()
 	c := startCluster(t, 3)
 	c.Nodes[0].run(t, "conversation", "create", "c1", "--owner", "alice")
 	for _, n := range c.Nodes {
 		n.awaitConversation(t, "c1")
 	}
-	t.Run("statuses stay in order", func(t *testing.T) { staysInOrder(t, c) })
-	t.Run("requests are answered there", func(t *testing.T) { answersItsOwn(t, c) })
-	t.Run("a frozen node holds up no publish elsewhere", func(t *testing.T) { publishesBesideAFrozenNode(t, c) })
+	t.Run("statuses stay in order", func(t *testing.T) { testPublishOrder(t, c) })
+	t.Run("requests are answered there", func(t *testing.T) { testRequestsStayLocal(t, c) })
+	t.Run("a frozen node holds up no publish elsewhere", func(t *testing.T) { publishWithFrozenNode(t, c) })
 }
 
 // awaitConversation returns when services can publish through the node to c.
@@ -59,20 +59,20 @@ func (n *clusterNode) service(t *testing.T) jetstream.JetStream {
 
 // staysInOrder has a service publish 2,000 statuses a second through a node that does
 // not lead the stream.
-func staysInOrder(t *testing.T, c *cluster) {
-	const all, together = 10_000, 20 // every 10 ms
+func testPublishOrder(t *testing.T, c *cluster) {
+	const all, batchSize = 10_000, 20 // every 10 ms
 	leader := c.leader(t, "STATUS")
-	through := c.others(leader)[0]
-	heard := leader.listen(t, "alice", "status.c1.engine")
-	js, err := jetstream.New(connectAs(t, through.statuswire, "service"), jetstream.WithPublishAsyncTimeout(time.Minute))
+	follower := c.others(leader)[0]
+	sub := leader.subscribe(t, "alice", "status.c1.engine")
+	js, err := jetstream.New(connectAs(t, follower.statuswire, "service"), jetstream.WithPublishAsyncTimeout(time.Minute))
 	if err != nil {
 		t.Fatal(err)
 	}
 	var acks []jetstream.PubAckFuture
-	tick := time.NewTicker(together * time.Second / 2000)
+	tick := time.NewTicker(batchSize * time.Second / 2000)
 	defer tick.Stop()
 	for n := range all {
-		if n%together == 0 {
+		if n%batchSize == 0 {
 			<-tick.C
 		}
 		ack, err := js.PublishAsync("status.c1.engine", fmt.Appendf(nil, `{"text":"%d"}`, n), jetstream.WithStallWait(time.Minute))
@@ -92,7 +92,7 @@ func staysInOrder(t *testing.T, c *cluster) {
 			continue
 		}
 		for ; next <= n; next++ {
-			m, err := heard.NextMsg(testkit.WaitLimit)
+			m, err := sub.NextMsg(testkit.WaitLimit)
 			if err != nil {
 				t.Fatalf("status %d: %v", n, err)
 			}
@@ -114,7 +114,7 @@ func staysInOrder(t *testing.T, c *cluster) {
 
 // answersItsOwn has a browser of each node ask, and then each edge say how many it has
 // answered.
-func answersItsOwn(t *testing.T, c *cluster) {
+func testRequestsStayLocal(t *testing.T, c *cluster) {
 	const each = 50
 	for _, n := range c.Nodes {
 		nc, err := nats.Connect(n.WS, nats.Token(n.run(t, "token", "--user", "alice")), nats.Timeout(testkit.WaitLimit))
@@ -131,7 +131,7 @@ func answersItsOwn(t *testing.T, c *cluster) {
 	}
 	var counts map[string]int
 	testkit.Eventually(t, "all joins are counted", func() bool { // a count may follow its reply
-		counts = joinsAnswered(t, c)
+		counts = joinCounts(t, c)
 		return counts["n1"]+counts["n2"]+counts["n3"] >= 3*each
 	})
 	for node, answered := range counts {
@@ -142,11 +142,11 @@ func answersItsOwn(t *testing.T, c *cluster) {
 }
 
 // joinsAnswered is how many joins of browsers each node has answered.
-func joinsAnswered(t *testing.T, c *cluster) map[string]int {
+func joinCounts(t *testing.T, c *cluster) map[string]int {
 	t.Helper()
 	operator := connectAs(t, c.Nodes[0].statuswire, "operator")
 	inbox := operator.NewInbox()
-	answers, err := operator.SubscribeSync(inbox)
+	replies, err := operator.SubscribeSync(inbox)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -155,7 +155,7 @@ func joinsAnswered(t *testing.T, c *cluster) map[string]int {
 	}
 	all := map[string]int{}
 	for range c.Nodes {
-		m, err := answers.NextMsg(testkit.WaitLimit)
+		m, err := replies.NextMsg(testkit.WaitLimit)
 		if err != nil {
 			t.Fatalf("the edge of some node does not say what it has done: %v", err)
 		}
@@ -182,19 +182,21 @@ func joinsAnswered(t *testing.T, c *cluster) map[string]int {
 
 // publishesBesideAFrozenNode: with a queue group over all nodes one publish of three
 // waited for the frozen one. It returns the median time of a publish.
-func publishesBesideAFrozenNode(t *testing.T, c *cluster) time.Duration {
+func publishWithFrozenNode(t *testing.T, c *cluster) time.Duration {
 	leader := c.leader(t, "STATUS")
 	frozen := c.others(leader)[0]
-	through := slices.DeleteFunc(c.others(leader), func(n *clusterNode) bool { return n == frozen })[0]
-	js := through.service(t)
-	submissions := func() float64 { return figures(t, metricsText(t, through.statuswire))["statuswire_submissions_total"] }
+	activeNode := slices.DeleteFunc(c.others(leader), func(n *clusterNode) bool { return n == frozen })[0]
+	js := activeNode.service(t)
+	submissions := func() float64 {
+		return parseMetrics(t, metricsText(t, activeNode.statuswire))["statuswire_submissions_total"]
+	}
 	want := submissions()
 	frozen.freeze(t)
 	var took []time.Duration
 	tick := time.NewTicker(5 * time.Millisecond)
 	defer tick.Stop()
 	for end := time.Now().Add(6 * time.Second); time.Now().Before(end) || len(took) < 100; <-tick.C {
-		begun := time.Now()
+		start := time.Now()
 		testkit.Eventually(t, "a status is stored", func() bool { // a busy machine may cause an election
 			_, err := js.Publish(t.Context(), "status.c1.engine", []byte(`{"text":"hi"}`), jetstream.WithRetryAttempts(0))
 			if !errors.Is(err, jetstream.ErrNoStreamResponse) {
@@ -202,9 +204,9 @@ func publishesBesideAFrozenNode(t *testing.T, c *cluster) time.Duration {
 			}
 			return err == nil
 		})
-		took = append(took, time.Since(begun))
+		took = append(took, time.Since(start))
 	}
-	testkit.Eventually(t, through.Name+" has taken every attempt itself", func() bool { return submissions() >= want })
+	testkit.Eventually(t, activeNode.Name+" has taken every attempt itself", func() bool { return submissions() >= want })
 	slices.Sort(took)
 	median := took[len(took)/2]
 	t.Logf("%d publishes: p50 %v, p99 %v, longest %v", len(took), median, took[len(took)*99/100], took[len(took)-1])
@@ -217,7 +219,7 @@ func TestStressFrozenNodeDoesNotSlowPublishing(t *testing.T) {
 	for _, n := range c.Nodes {
 		n.awaitConversation(t, "c1")
 	}
-	if median := publishesBesideAFrozenNode(t, c); median > time.Second {
+	if median := publishWithFrozenNode(t, c); median > time.Second {
 		t.Errorf("half of the publishes took %v or more", median)
 	}
 }

@@ -12,36 +12,36 @@ import (
 // TestStressPostgresLatency measures the delays that clients see with a PostgreSQL directory.
 func TestStressPostgresLatency(t *testing.T) {
 	const slowQuery = 3 * time.Second
-	d := newTeam(t,
+	d := newPostgresFixture(t,
 		"directory {", "directory {\n  timeout: \"5s\"",
 		"conversation = $2", fmt.Sprintf("conversation = $2 and (user_id <> 'slow' or pg_sleep(%g) is not null)", slowQuery.Seconds()))
 
 	t.Run("a row that is deleted or updated ends its subscription within a second", func(t *testing.T) {
-		d := d.in(t)
+		d := d.withT(t)
 		const users, rounds = 20, 10
 		d.exec(fmt.Sprintf("insert into conversations select 'c' || i from generate_series(0, %d) i", users*rounds-1))
 		d.exec(fmt.Sprintf("insert into members select 'c' || i, 'user' || i %% %d from generate_series(0, %d) i", users, users*rounds-1))
-		browsers := make([]*visitor, users)
+		browsers := make([]*userClient, users)
 		for u := range browsers {
-			browsers[u] = d.visitor(fmt.Sprintf("user%d", u))
+			browsers[u] = d.connect(fmt.Sprintf("user%d", u))
 		}
 		conn := d.pg.Connect(t, "team")
 		var took []time.Duration
 		for i := range users * rounds {
 			v, c := browsers[i%users], fmt.Sprintf("c%d", i)
-			if refused := v.sub("status." + c + ".engine"); refused != "" {
+			if refused := v.subscribe("status." + c + ".engine"); refused != "" {
 				t.Fatal(refused)
 			}
 			sql := "delete from members where conversation = $1"
 			if i%2 == 1 {
 				sql = "update members set user_id = 'another' where conversation = $1"
 			}
-			began := time.Now()
+			start := time.Now()
 			if _, err := conn.Exec(t.Context(), sql, c); err != nil {
 				t.Fatal(err)
 			}
-			v.told(`Subscription to "status.`+c+`.engine"`, "has ended")
-			took = append(took, time.Since(began))
+			v.wantError(`Subscription to "status.`+c+`.engine"`, "has ended")
+			took = append(took, time.Since(start))
 		}
 		slices.Sort(took)
 		p99 := took[len(took)*99/100-1]
@@ -52,54 +52,54 @@ func TestStressPostgresLatency(t *testing.T) {
 	})
 
 	t.Run("a query that takes long holds up nobody else", func(t *testing.T) {
-		d := d.in(t)
+		d := d.withT(t)
 		d.exec("insert into conversations values ('all'), ('more')")
 		d.exec("insert into members select c, u from unnest(array['all', 'more']) c, unnest(array['slow', 'alice', 'bob', 'carol']) u")
-		slow, alice, bob, carol := d.visitor("slow"), d.visitor("alice"), d.visitor("bob"), d.visitor("carol")
-		if refused := alice.sub("status.all.engine"); refused != "" {
+		slow, alice, bob, carol := d.connect("slow"), d.connect("alice"), d.connect("bob"), d.connect("carol")
+		if refused := alice.subscribe("status.all.engine"); refused != "" {
 			t.Fatal(refused)
 		}
-		began := time.Now()
+		start := time.Now()
 		slow.send(t, "SUB status.all.engine 1\r\nPING\r\n")
-		for _, v := range []*visitor{bob, carol, alice} {
-			if refused := v.sub("status.more.engine"); refused != "" {
+		for _, v := range []*userClient{bob, carol, alice} {
+			if refused := v.subscribe("status.more.engine"); refused != "" {
 				t.Error(refused)
 			}
 		}
-		d.hears(alice, "status.all.engine")
-		others := time.Since(began)
+		d.wantDelivery(alice, "status.all.engine")
+		others := time.Since(start)
 		if line := slow.line(t); line != "PONG" {
 			t.Errorf("who waited was told %q", line)
 		}
-		if all := time.Since(began); all < slowQuery || others > slowQuery {
+		if all := time.Since(start); all < slowQuery || others > slowQuery {
 			t.Errorf("the slow one took %v, all the others %v", all, others)
 		}
-		d.hears(slow, "status.all.engine")
+		d.wantDelivery(slow, "status.all.engine")
 	})
 }
 
-func TestPublishingCostsNoPostgresQuery(t *testing.T) {
+func TestPublishingCachesPostgresLookup(t *testing.T) {
 	t.Parallel()
 	// Each query about "busy" takes a new advisory lock, which outlives the rollback.
-	d := newTeam(t, "select 1 from conversations where", "select id <> 'busy' or pg_try_advisory_lock((random() * 1e18)::bigint) from conversations where")
+	d := newPostgresFixture(t, "select 1 from conversations where", "select id <> 'busy' or pg_try_advisory_lock((random() * 1e18)::bigint) from conversations where")
 	d.exec("insert into conversations values ('busy')")
 	// The insert's notification invalidates the cache, so it must arrive before the first
 	// publish. Notifications arrive in commit order: wait for the effect of a later one.
 	d.exec("insert into conversations values ('later')")
 	d.exec("insert into members values ('later', 'dave')")
-	dave := d.visitor("dave")
-	if refused := dave.sub("status.later.engine"); refused != "" {
+	dave := d.connect("dave")
+	if refused := dave.subscribe("status.later.engine"); refused != "" {
 		t.Fatal(refused)
 	}
 	d.exec("delete from members where conversation = 'later'")
-	dave.told(`Subscription to "status.later.engine"`, "has ended")
+	dave.wantError(`Subscription to "status.later.engine"`, "has ended")
 
-	publishTexts(t, d.s, "status.busy.engine", numbered("status", 200)...)
-	var asked int
-	if err := d.pg.Connect(t, "team").QueryRow(t.Context(), "select count(*) from pg_locks where locktype = 'advisory'").Scan(&asked); err != nil {
+	publishTexts(t, d.s, "status.busy.engine", numberedTexts("status", 200)...)
+	var queries int
+	if err := d.pg.Connect(t, "team").QueryRow(t.Context(), "select count(*) from pg_locks where locktype = 'advisory'").Scan(&queries); err != nil {
 		t.Fatal(err)
 	}
-	if asked != 1 {
-		t.Errorf("for 200 statuses of one conversation the database was asked %d times about it, want once", asked)
+	if queries != 1 {
+		t.Errorf("for 200 statuses of one conversation the database was asked %d times about it, want once", queries)
 	}
 }

@@ -19,7 +19,7 @@ type (
 	storedUserID   status.UserID
 	category       status.Category
 	keyName        keyring.Name
-	moment         time.Time
+	timeFlag       time.Time
 	idPrefix       keyring.Prefix
 )
 
@@ -29,7 +29,7 @@ var (
 	_ encoding.TextUnmarshaler = (*storedUserID)(nil)
 	_ encoding.TextUnmarshaler = (*category)(nil)
 	_ encoding.TextUnmarshaler = (*keyName)(nil)
-	_ encoding.TextUnmarshaler = (*moment)(nil)
+	_ encoding.TextUnmarshaler = (*timeFlag)(nil)
 	_ encoding.TextUnmarshaler = (*idPrefix)(nil)
 )
 
@@ -74,12 +74,12 @@ func (k *keyName) UnmarshalText(text []byte) error {
 }
 
 // UnmarshalText implements encoding.TextUnmarshaler.
-func (m *moment) UnmarshalText(text []byte) error {
+func (m *timeFlag) UnmarshalText(text []byte) error {
 	at, err := time.Parse(time.RFC3339, string(text))
 	if err != nil {
 		return fmt.Errorf("%s is not a valid time: use the format 2024-01-19T12:00:00Z", status.Quote(string(text)))
 	}
-	*m = moment(at)
+	*m = timeFlag(at)
 	return nil
 }
 

@@ -10,7 +10,7 @@ import (
 )
 
 // ActStats counts the acts of administrators, each of them a record.
-type ActStats struct {
+type ActionStats struct {
 	Recorded uint64 // acts that came
 	Written  uint64 // acknowledged
 	Lost     uint64 // that found no room, that Stop could not write in time, or that came after it
@@ -19,37 +19,37 @@ type ActStats struct {
 }
 
 // act is a record on its way to the stream.
-type act struct {
+type action struct {
 	kind Kind
 	data []byte
 }
 
 // acts writes each act for itself, in their order, as soon as it comes. While the
 // stream does not acknowledge they wait, in bounded memory.
-type acts struct {
+type actionQueue struct {
 	opts  Options
 	write writer
 	log   *slog.Logger // whatever else is said, this is
 
 	mu      sync.Mutex // guards what follows
-	waiting []act
+	pending []action
 	bytes   int
 	stopped bool
-	stats   ActStats
+	stats   ActionStats
 
 	wake  chan struct{} // there is one more
 	flush chan struct{} // closed by stop
 }
 
-func newActs(write writer, opts Options) *acts {
-	return &acts{
+func newActionQueue(write writer, opts Options) *actionQueue {
+	return &actionQueue{
 		opts: opts, write: write, log: loglimit.Always(opts.Logger),
 		wake: make(chan struct{}, 1), flush: make(chan struct{}),
 	}
 }
 
 // record takes an act and returns at once.
-func (a *acts) record(e Event) {
+func (a *actionQueue) record(e Event) {
 	r := recordOf(e)
 	r.Node = a.opts.Node
 	data, err := r.encode()
@@ -58,66 +58,66 @@ func (a *acts) record(e Event) {
 	a.stats.Recorded++
 	switch {
 	case err != nil:
-		a.loseLocked("cannot encode it as JSON: "+err.Error(), act{e.Kind, nil})
+		a.dropLocked("cannot encode it as JSON: "+err.Error(), action{e.Kind, nil})
 	case a.stopped:
-		a.loseLocked("the audit recorder has stopped", act{e.Kind, data})
-	case a.bytes+len(data) > a.opts.MaxActBytes:
-		a.loseLocked("the queue for the stream AUDIT_ADMIN is full", act{e.Kind, data})
+		a.dropLocked("the audit recorder has stopped", action{e.Kind, data})
+	case a.bytes+len(data) > a.opts.MaxActionBytes:
+		a.dropLocked("the queue for the stream AUDIT_ADMIN is full", action{e.Kind, data})
 	default:
-		a.waiting, a.bytes = append(a.waiting, act{e.Kind, data}), a.bytes+len(data)
+		a.pending, a.bytes = append(a.pending, action{e.Kind, data}), a.bytes+len(data)
 		pause.Wake(a.wake)
 	}
 }
 
 // loseLocked leaves in the log what is written nowhere else.
-func (a *acts) loseLocked(why string, lost act) {
+func (a *actionQueue) dropLocked(reason string, lost action) {
 	a.stats.Lost++
-	a.log.Error("failed to record an administrative action", "why", why, "record", string(lost.data))
+	a.log.Error("failed to record an administrative action", "why", reason, "record", string(lost.data))
 }
 
 // first returns the oldest act that waits.
-func (a *acts) first() (act, bool) {
+func (a *actionQueue) peek() (action, bool) {
 	a.mu.Lock()
 	defer a.mu.Unlock()
-	if len(a.waiting) == 0 {
-		return act{}, false
+	if len(a.pending) == 0 {
+		return action{}, false
 	}
-	return a.waiting[0], true
+	return a.pending[0], true
 }
 
 // done takes the oldest one away.
-func (a *acts) done() {
+func (a *actionQueue) pop() {
 	a.mu.Lock()
 	defer a.mu.Unlock()
-	a.bytes -= len(a.waiting[0].data)
-	a.waiting[0] = act{}
-	a.waiting = a.waiting[1:]
+	a.bytes -= len(a.pending[0].data)
+	a.pending[0] = action{}
+	a.pending = a.pending[1:]
 	a.stats.Written++
 }
 
 // run writes what comes until stop, and then the rest, until ctx ends.
-func (a *acts) run(ctx context.Context) {
+func (a *actionQueue) run(ctx context.Context) {
 	for {
-		next, ok := a.first()
+		next, ok := a.peek()
 		if ok {
 			if err := a.deliver(ctx, next); err != nil {
-				a.giveUp()
+				a.dropAll()
 				return
 			}
-			a.done()
+			a.pop()
 			continue
 		}
 		select {
 		case <-a.wake:
 		case <-a.flush:
-			if _, more := a.first(); !more {
+			if _, more := a.peek(); !more {
 				return
 			}
 		}
 	}
 }
 
-func (a *acts) deliver(ctx context.Context, next act) error {
+func (a *actionQueue) deliver(ctx context.Context, next action) error {
 	return deliver(ctx, a.write, a.opts, next.kind.subject(), next.data, func(attempt int, err error) {
 		if attempt == 1 {
 			a.log.Error("the stream AUDIT_ADMIN does not acknowledge writes; queuing administrative actions", "error", err)
@@ -129,17 +129,17 @@ func (a *acts) deliver(ctx context.Context, next act) error {
 }
 
 // giveUp counts what will not be written, and leaves it in the log.
-func (a *acts) giveUp() {
+func (a *actionQueue) dropAll() {
 	a.mu.Lock()
 	defer a.mu.Unlock()
-	for _, lost := range a.waiting {
-		a.loseLocked("the stream AUDIT_ADMIN did not acknowledge in time", lost)
+	for _, lost := range a.pending {
+		a.dropLocked("the stream AUDIT_ADMIN did not acknowledge in time", lost)
 	}
-	a.waiting, a.bytes = nil, 0
+	a.pending, a.bytes = nil, 0
 }
 
 // stop takes no more; run ends when the rest is written.
-func (a *acts) stop() {
+func (a *actionQueue) stop() {
 	a.mu.Lock()
 	defer a.mu.Unlock()
 	if !a.stopped {
@@ -148,10 +148,10 @@ func (a *acts) stop() {
 	}
 }
 
-func (a *acts) stat() ActStats {
+func (a *actionQueue) snapshot() ActionStats {
 	a.mu.Lock()
 	defer a.mu.Unlock()
 	s := a.stats
-	s.Waiting = len(a.waiting)
+	s.Waiting = len(a.pending)
 	return s
 }

@@ -13,7 +13,7 @@ import (
 
 // TestTheFiguresAgreeWithAScriptedSession compares /metrics and the audit with
 // what a few browsers and a service did, exactly.
-func TestTheFiguresAgreeWithAScriptedSession(t *testing.T) {
+func TestMetricsAndAuditMatchScriptedSession(t *testing.T) {
 	t.Parallel()
 	s := startStatuswire(t, "--config", writeConfig(t, "limits { categories: 10 }"))
 	l := newLedger()
@@ -25,13 +25,13 @@ func TestTheFiguresAgreeWithAScriptedSession(t *testing.T) {
 		return text
 	}
 	alice, bob := token("alice"), token("bob")
-	logIn := func(token string) *browser {
-		b := openBrowser(t, s)
+	logIn := func(token string) *rawClient {
+		b := openRawClient(t, s)
 		b.logIn(t, token, nil)
 		return b
 	}
 	// ask sends lines and reads up to the PONG: the -ERRs in between.
-	ask := func(b *browser, lines ...string) (refused []string) {
+	send := func(b *rawClient, lines ...string) (refused []string) {
 		b.send(t, strings.Join(append(lines, "PING", ""), "\r\n"))
 		for line := b.line(t); line != "PONG"; line = b.line(t) {
 			if strings.HasPrefix(line, "-ERR") {
@@ -41,9 +41,9 @@ func TestTheFiguresAgreeWithAScriptedSession(t *testing.T) {
 		return refused
 	}
 	first, second, third := logIn(alice), logIn(alice), logIn(bob)
-	ask(first, "SUB status.c1.engine 1", "SUB status.c1.* 2")
-	ask(second, "SUB status.c1.build 1")
-	ask(third, "SUB status.c1.* 1", "SUB status.c2.tool 2")
+	send(first, "SUB status.c1.engine 1", "SUB status.c1.* 2")
+	send(second, "SUB status.c1.build 1")
+	send(third, "SUB status.c1.* 1", "SUB status.c2.tool 2")
 
 	js := serviceJetStream(t, s)
 	for subject, n := range map[string]int{"status.c1.engine": 7, "status.c1.build": 3, "status.c2.tool": 2, "status.c2.info": 4} {
@@ -66,14 +66,14 @@ func TestTheFiguresAgreeWithAScriptedSession(t *testing.T) {
 		{"SUB submit.> 13", "submit.>", "refused", ""},
 		{"PUB status.c1.engine 2\r\n{}", "status.c1.engine", "refused", ""},
 	} {
-		if got := ask(second, r.line); len(got) != 1 || !strings.Contains(got[0], `"`+r.subject+`"`) {
+		if got := send(second, r.line); len(got) != 1 || !strings.Contains(got[0], `"`+r.subject+`"`) {
 			t.Fatalf("%s: got %q", r.line, got)
 		}
 		l.expect(auditRecord{Kind: r.kind, Limit: r.limit, User: "alice", Subject: r.subject})
 	}
 	s.run(t, "conversation", "create", "c4", "--owner", "bob")
 	for range 3 { // bob has seven categories of c1 and one of c2
-		if got := ask(third, "SUB status.c4.* 21"); len(got) != 1 || !strings.Contains(got[0], "it covers 6 more categories, and this connection has 8 of 10") {
+		if got := send(third, "SUB status.c4.* 21"); len(got) != 1 || !strings.Contains(got[0], "it covers 6 more categories, and this connection has 8 of 10") {
 			t.Fatalf("got %q", got)
 		}
 		l.expect(auditRecord{Kind: "limited", Limit: "categories", User: "bob", Subject: "status.c4.*"})
@@ -94,7 +94,7 @@ func TestTheFiguresAgreeWithAScriptedSession(t *testing.T) {
 		}
 		l.expect(auditRecord{Kind: kind, Limit: limit, User: user})
 	}
-	b := openBrowser(t, s)
+	b := openRawClient(t, s)
 	forged := alice[:len(alice)-6] + "AAAAAA"
 	l.secrets = append(l.secrets, forged)
 	b.send(t, `CONNECT {"auth_token":"`+forged+`"}`+"\r\n")
@@ -108,13 +108,13 @@ func TestTheFiguresAgreeWithAScriptedSession(t *testing.T) {
 		`statuswire_deliveries_total{category="other"}`:             3 * 3, // build: first by its wildcard, second, third
 		`statuswire_deliveries_total{category="tool"}`:              2,
 		`statuswire_deliveries_total{category="info"}`:              0,
-		refusals("conversation", "false"):                           2,
-		refusals("permission", "false"):                             2,
-		refusals("categories", "false"):                             3,
-		refusals("protocol", "false"):                               1,
-		refusals("payload", "false"):                                1,
-		refusals("token", "false"):                                  1,
-		refusals("categories", "true"):                              0,
+		refusalMetric("conversation", "false"):                      2,
+		refusalMetric("permission", "false"):                        2,
+		refusalMetric("categories", "false"):                        3,
+		refusalMetric("protocol", "false"):                          1,
+		refusalMetric("payload", "false"):                           1,
+		refusalMetric("token", "false"):                             1,
+		refusalMetric("categories", "true"):                         0,
 		"statuswire_connections":                                    3,
 		"statuswire_connection_duration_seconds_count":              3, // garbler, loader, the forged token
 		"statuswire_slow_closes_total":                              0,
@@ -128,9 +128,9 @@ func TestTheFiguresAgreeWithAScriptedSession(t *testing.T) {
 	}
 	var text string
 	var got map[string]float64
-	agrees := func() bool {
+	matches := func() bool {
 		text = metricsText(t, s)
-		got = figures(t, text)
+		got = parseMetrics(t, text)
 		for name, n := range want {
 			if got[name] != n {
 				return false
@@ -138,20 +138,20 @@ func TestTheFiguresAgreeWithAScriptedSession(t *testing.T) {
 		}
 		return true
 	}
-	for end := time.Now().Add(testkit.WaitLimit); !agrees() && time.Now().Before(end); {
+	for end := time.Now().Add(testkit.WaitLimit); !matches() && time.Now().Before(end); {
 		time.Sleep(50 * time.Millisecond) // those who were closed are about to be counted out
 	}
-	wantFigures(t, got, want)
+	wantMetrics(t, got, want)
 
 	first.conn.Close()
 	second.conn.Close()
 	third.conn.Close()
 	want["statuswire_connections"], want["statuswire_connection_duration_seconds_count"] = 0, 6
 	want["statuswire_fanout_topics_kept"] = 4 // for who comes back
-	for end := time.Now().Add(testkit.WaitLimit); !agrees() && time.Now().Before(end); {
+	for end := time.Now().Add(testkit.WaitLimit); !matches() && time.Now().Before(end); {
 		time.Sleep(50 * time.Millisecond)
 	}
-	wantFigures(t, got, want)
+	wantMetrics(t, got, want)
 	// The two SUBs of the first are of one conversation: one change, unless time passed between.
 	// The first change in a conversation is not counted.
 	if n := got["statuswire_connection_subscription_changes_sum"]; n > 1 {
@@ -160,5 +160,5 @@ func TestTheFiguresAgreeWithAScriptedSession(t *testing.T) {
 
 	records := flushedAudit(t, s)
 	l.check(t, records)
-	l.noSecrets(t, s, text, records)
+	l.wantNoSecrets(t, s, text, records)
 }

@@ -21,34 +21,34 @@ import (
 
 // roamer is a tab behind a balancer: its address stays, and leads to the node that the
 // balancer has chosen.
-type roamer struct {
+type roamingClient struct {
 	client *chaosClient
-	way    *network
-	at     *clusterNode
+	proxy  *faultProxy
+	node   *clusterNode
 }
 
 // moves has its next connection be to the node.
-func (r *roamer) moves(to *clusterNode) {
-	r.at = to
-	r.way.setTarget(strings.TrimPrefix(to.HTTP, "http://"))
+func (r *roamingClient) moveTo(to *clusterNode) {
+	r.node = to
+	r.proxy.setTarget(strings.TrimPrefix(to.HTTP, "http://"))
 }
 
 // cut ends the connection that it has.
-func (r *roamer) cut() { r.way.each((*link).cut) }
+func (r *roamingClient) cut() { r.proxy.each((*proxyConn).cut) }
 
 // roamers are two tabs each of nats.go, nats-core and our own client, that follow all of
 // the conversations, on node after node.
-func startRoamers(t *testing.T, c *cluster, user string, conversations ...string) ([]*roamer, *chaosLog) {
+func startRoamingClients(t *testing.T, c *cluster, user string, conversations ...string) ([]*roamingClient, *chaosLog) {
 	t.Helper()
 	token := c.Nodes[0].run(t, "token", "--user", user)
-	var all []*roamer
+	var all []*roamingClient
 	var clients []*chaosClient
-	var ours, core, goTabs []plannedClient
-	add := func(kind string, promise promise, to *[]plannedClient) {
+	var statuswireClients, core, goTabs []plannedClient
+	add := func(kind string, mode guarantee, to *[]plannedClient) {
 		for i := range 2 {
-			r := &roamer{client: &chaosClient{name: fmt.Sprintf("%s %d", kind, i+1), kind: kind, promise: promise}, way: startNetwork(t)}
-			r.moves(c.Nodes[len(all)%len(c.Nodes)])
-			p := plannedClient{Name: r.client.name, Token: token, URL: "ws://" + r.way.address(), Quick: true, Library: kind, Conversations: map[string][]string{}}
+			r := &roamingClient{client: &chaosClient{name: fmt.Sprintf("%s %d", kind, i+1), kind: kind, guarantee: mode}, proxy: startProxy(t)}
+			r.moveTo(c.Nodes[len(all)%len(c.Nodes)])
+			p := plannedClient{Name: r.client.name, Token: token, URL: "ws://" + r.proxy.address(), Quick: true, Library: kind, Conversations: map[string][]string{}}
 			for _, id := range conversations {
 				subject := "status." + id + ".engine"
 				r.client.subjects = append(r.client.subjects, subject)
@@ -59,22 +59,22 @@ func startRoamers(t *testing.T, c *cluster, user string, conversations ...string
 			all, clients = append(all, r), append(clients, r.client)
 		}
 	}
-	add("@statuswire/client", exactlyOnce, &ours)
+	add("@statuswire/client", exactlyOnce, &statuswireClients)
 	add("@nats-io/nats-core", atLeastOnce, &core)
 	add("nats.go", atLeastOnce, &goTabs)
 	log := newChaosLog(clients)
-	startNodeClients(t, log, "chaos/ours.mjs", "", ours)
+	startNodeClients(t, log, "chaos/ours.mjs", "", statuswireClients)
 	startNodeClients(t, log, "chaos/unmodified.mjs", "", core)
 	for _, p := range goTabs {
-		startGoTab(t, log, p)
+		startGoClient(t, log, p)
 	}
 	return all, log
 }
 
 // startGoTab is a resumable tab in Go, until the test ends.
-func startGoTab(t *testing.T, log *chaosLog, p plannedClient) {
+func startGoClient(t *testing.T, log *chaosLog, p plannedClient) {
 	t.Helper()
-	say := func(s said) {
+	report := func(s clientReport) {
 		s.Client = p.Name
 		if err := log.add(s); err != nil {
 			panic(err)
@@ -83,10 +83,10 @@ func startGoTab(t *testing.T, log *chaosLog, p plannedClient) {
 	nc, err := nats.Connect(p.URL, nats.Token(p.Token), nats.Name(nuid.Next()),
 		nats.MaxReconnects(-1), nats.ReconnectWait(200*time.Millisecond), nats.ReconnectJitter(0, 0), nats.Timeout(10*time.Second),
 		nats.PingInterval(2*time.Second), nats.MaxPingsOutstanding(2),
-		nats.ReconnectHandler(func(*nats.Conn) { say(said{Reconnected: true}) }),
+		nats.ReconnectHandler(func(*nats.Conn) { report(clientReport{Reconnected: true}) }),
 		nats.ErrorHandler(func(_ *nats.Conn, sub *nats.Subscription, err error) {
 			if sub != nil {
-				say(said{Wrong: fmt.Sprintf("%s: %v", sub.Subject, err)})
+				report(clientReport{Violation: fmt.Sprintf("%s: %v", sub.Subject, err)})
 			}
 		}))
 	if err != nil {
@@ -94,34 +94,34 @@ func startGoTab(t *testing.T, log *chaosLog, p plannedClient) {
 	}
 	t.Cleanup(nc.Close)
 	for _, subject := range p.Subjects {
-		if _, err := nc.Subscribe(subject, func(m *nats.Msg) { say(arrived(m)) }); err != nil {
+		if _, err := nc.Subscribe(subject, func(m *nats.Msg) { report(reportFromMsg(m)) }); err != nil {
 			t.Fatal(err)
 		}
 	}
 	if err := nc.Flush(); err != nil {
 		t.Fatal(err)
 	}
-	say(said{Ready: true})
+	report(clientReport{Ready: true})
 }
 
 // arrived is what a status of the chaos test's publisher tells.
-func arrived(m *nats.Msg) said {
+func reportFromMsg(m *nats.Msg) clientReport {
 	var published struct{ Metadata struct{ N uint64 } }
 	if err := json.Unmarshal(m.Data, &published); err != nil {
-		return said{Wrong: err.Error()}
+		return clientReport{Violation: err.Error()}
 	}
 	seq, err := strconv.ParseUint(m.Header.Get(status.HeaderSequence), 10, 64)
 	if err != nil {
-		return said{Wrong: err.Error()}
+		return clientReport{Violation: err.Error()}
 	}
-	return said{Subject: m.Subject, N: published.Metadata.N, Seq: seq}
+	return clientReport{Subject: m.Subject, N: published.Metadata.N, Seq: seq}
 }
 
 // roaming is a run of tabs that move while statuses are published and nodes fail.
-type roaming struct {
+type roamingRun struct {
 	t         *testing.T
 	cluster   *cluster
-	tabs      []*roamer
+	tabs      []*roamingClient
 	log       *chaosLog
 	publisher *chaosPublisher
 	next      int // of the tabs, to move
@@ -130,41 +130,41 @@ type roaming struct {
 }
 
 // publishedASecond is what each tab gets a second: of four conversations, 50 each.
-const publishedASecond = 200
+const statusesPerSecond = 200
 
 // TestTabsMissNothingWhereverTheyAreWhileNodesFail has tabs go from node to node while the
 // leader of the stream is killed, nodes stand still, and are restarted. With -chaos.full the
 // leader is killed ten times, and each node restarted.
-func TestTabsMissNothingWhereverTheyAreWhileNodesFail(t *testing.T) {
+func TestRoamingClientsLoseNothingDuringNodeFailures(t *testing.T) {
 	t.Parallel()
 	r := startRoaming(t)
 	stop, published := r.publish()
-	r.during("tabs go round", r.goRound)
-	kills, still, restarts := 1, 5*time.Second, r.cluster.Nodes[:1]
+	r.runPhase("tabs go round", r.rotateClients)
+	kills, stallTime, restarts := 1, 5*time.Second, r.cluster.Nodes[:1]
 	if *chaosFull {
-		kills, still, restarts = 10, 20*time.Second, r.cluster.Nodes
+		kills, stallTime, restarts = 10, 20*time.Second, r.cluster.Nodes
 	}
 	for range kills {
-		if doubles := r.during("the leader is killed", r.killLeader); *chaosFull && doubles > doubledSeconds*publishedASecond {
-			t.Errorf("a tab got %d doubles, which is more than %d seconds of them", doubles, doubledSeconds)
+		if duplicates := r.runPhase("the leader is killed", r.killLeader); *chaosFull && duplicates > maxDuplicateSeconds*statusesPerSecond {
+			t.Errorf("a tab got %d doubles, which is more than %d seconds of them", duplicates, maxDuplicateSeconds)
 		}
 	}
 	if *chaosFull {
-		r.during("a follower stands still", func() { r.standStill(r.follower(), still) })
+		r.runPhase("a follower stands still", func() { r.stallNode(r.follower(), stallTime) })
 	}
-	r.during("the leader stands still", func() { r.standStill(r.cluster.leader(t, "STATUS"), still) })
+	r.runPhase("the leader stands still", func() { r.stallNode(r.cluster.leader(t, "STATUS"), stallTime) })
 	for _, node := range restarts {
-		r.during(node.Name+" is restarted", func() { r.restart(node) })
+		r.runPhase(node.Name+" is restarted", func() { r.restart(node) })
 	}
 	stop()
 	if err := <-published; err != nil {
 		t.Fatalf("not everything was acknowledged: %v", err)
 	}
-	r.compare()
+	r.verify()
 }
 
 // goRound has each tab be on each node, twice.
-func (r *roaming) goRound() {
+func (r *roamingRun) rotateClients() {
 	for range 2 * len(r.cluster.Nodes) {
 		for _, tab := range r.tabs {
 			r.move(tab, r.cluster.Nodes)
@@ -173,17 +173,17 @@ func (r *roaming) goRound() {
 	}
 }
 
-func (r *roaming) killLeader() {
+func (r *roamingRun) killLeader() {
 	leader := r.cluster.leader(r.t, "STATUS")
 	leader.Kill()
-	r.leave(leader)
+	r.removeFromBalancer(leader)
 	r.roam(7*time.Second, r.cluster.others(leader)) // nobody leads for 4 to 9
 	leader.restart(r.t)
 }
 
 // follower is a node that does not lead the stream, and to which the publisher is not
 // connected.
-func (r *roaming) follower() *clusterNode {
+func (r *roamingRun) follower() *clusterNode {
 	all := r.cluster.others(r.cluster.leader(r.t, "STATUS"))
 	if all[0].NATS == r.publisher.js.Conn().ConnectedUrl() {
 		return all[1]
@@ -191,25 +191,25 @@ func (r *roaming) follower() *clusterNode {
 	return all[0]
 }
 
-func (r *roaming) standStill(node *clusterNode, d time.Duration) {
+func (r *roamingRun) stallNode(node *clusterNode, d time.Duration) {
 	thaw := node.freeze(r.t)
-	r.leave(node)
+	r.removeFromBalancer(node)
 	r.roam(d, r.cluster.others(node))
 	thaw()
 	r.roam(2*time.Second, r.cluster.Nodes)
 }
 
-func (r *roaming) restart(node *clusterNode) {
-	r.leave(node)
+func (r *roamingRun) restart(node *clusterNode) {
+	r.removeFromBalancer(node)
 	node.stopDuringElections(r.t)
 	node.restart(r.t)
 	r.roam(2*time.Second, r.cluster.Nodes)
 }
 
-func startRoaming(t *testing.T) *roaming {
+func startRoaming(t *testing.T) *roamingRun {
 	t.Helper()
 	c := startCluster(t, 3)
-	r := &roaming{t: t, cluster: c}
+	r := &roamingRun{t: t, cluster: c}
 	subjects, ids := map[string][]string{}, []string(nil)
 	for i := range 4 {
 		id := fmt.Sprintf("c%d", i)
@@ -221,14 +221,14 @@ func startRoaming(t *testing.T) *roaming {
 		services = append(services, n.NATS)
 	}
 	r.publisher = newChaosPublisher(t, c.Nodes[0].statuswire, strings.Join(services, ","), subjects)
-	r.publisher.rate = publishedASecond / float64(len(ids))
-	r.tabs, r.log = startRoamers(t, c, "alice", ids...)
+	r.publisher.rate = statusesPerSecond / float64(len(ids))
+	r.tabs, r.log = startRoamingClients(t, c, "alice", ids...)
 	r.wait("every tab is subscribed", testkit.WaitLimit, r.log.allReady)
 	return r
 }
 
 // publish publishes until stop, and then what is left.
-func (r *roaming) publish() (stop func(), published chan error) {
+func (r *roamingRun) publish() (stop func(), published chan error) {
 	ctx, stop := context.WithCancel(r.t.Context())
 	r.t.Cleanup(stop)
 	published = make(chan error, 1)
@@ -236,42 +236,42 @@ func (r *roaming) publish() (stop func(), published chan error) {
 	return stop, published
 }
 
-func (r *roaming) wait(what string, bound time.Duration, is func() bool) {
+func (r *roamingRun) wait(what string, timeout time.Duration, condition func() bool) {
 	r.t.Helper()
-	for deadline := time.Now().Add(bound); !is(); time.Sleep(50 * time.Millisecond) {
+	for deadline := time.Now().Add(timeout); !condition(); time.Sleep(50 * time.Millisecond) {
 		if time.Now().After(deadline) {
-			r.t.Fatalf("not within %v: %s; behind: %q, and told: %q", bound, what, r.behind, r.log.wrong())
+			r.t.Fatalf("not within %v: %s; behind: %q, and told: %q", timeout, what, r.behind, r.log.clientErrors())
 		}
 	}
 }
 
 // hasAll is true when every tab has what was acknowledged.
-func (r *roaming) hasAll(acked map[string][]uint64) bool {
-	r.behind = r.log.behind(acked)
+func (r *roamingRun) hasAll(acked map[string][]uint64) bool {
+	r.behind = r.log.lagging(acked)
 	return len(r.behind) == 0
 }
 
 // move takes the tab to the next of the nodes.
-func (r *roaming) move(tab *roamer, nodes []*clusterNode) {
-	i := slices.Index(nodes, tab.at)
-	tab.moves(nodes[(i+1)%len(nodes)])
+func (r *roamingRun) move(tab *roamingClient, nodes []*clusterNode) {
+	i := slices.Index(nodes, tab.node)
+	tab.moveTo(nodes[(i+1)%len(nodes)])
 	tab.cut()
 	r.moves++
 }
 
 // leave has the balancer send nobody to the node. The tabs that are there notice by
 // themselves.
-func (r *roaming) leave(node *clusterNode) {
+func (r *roamingRun) removeFromBalancer(node *clusterNode) {
 	others := r.cluster.others(node)
 	for i, tab := range r.tabs {
-		if tab.at == node {
-			tab.moves(others[i%len(others)])
+		if tab.node == node {
+			tab.moveTo(others[i%len(others)])
 		}
 	}
 }
 
 // roam has one tab after the other move, for so long.
-func (r *roaming) roam(d time.Duration, nodes []*clusterNode) {
+func (r *roamingRun) roam(d time.Duration, nodes []*clusterNode) {
 	for end := time.Now().Add(d); time.Now().Before(end); time.Sleep(700 * time.Millisecond) {
 		r.next++
 		r.move(r.tabs[r.next%len(r.tabs)], nodes)
@@ -281,23 +281,23 @@ func (r *roaming) roam(d time.Duration, nodes []*clusterNode) {
 // during does something, and returns when every tab has what was acknowledged until then,
 // and what came in the seconds after it: what is newer than that may come twice, however
 // much it is. doubles are those of the tab that got most.
-func (r *roaming) during(what string, do func()) (doubles int) {
+func (r *roamingRun) runPhase(phase string, do func()) (duplicates int) {
 	r.t.Helper()
-	r.log.restart()
-	r.publisher.forgetTimes()
-	before := r.doubles()
+	r.log.resetSilence()
+	r.publisher.resetAckTimes()
+	before := r.duplicateCounts()
 	do()
-	acked := r.publisher.log()
-	r.wait("after "+what+" every tab has caught up", catchUpTimeout, func() bool { return r.hasAll(acked) })
-	usual, slowest := r.publisher.times()
+	acked := r.publisher.ackedSnapshot()
+	r.wait("after "+phase+" every tab has caught up", catchUpTimeout, func() bool { return r.hasAll(acked) })
+	p99, slowest := r.publisher.ackLatency()
 	silence := r.log.longestSilence()
-	for tab, now := range r.doubles() {
-		doubles = max(doubles, now-before[tab])
+	for tab, now := range r.duplicateCounts() {
+		duplicates = max(duplicates, now-before[tab])
 	}
 	r.t.Logf("while %s: 99 of 100 acknowledgements within %v, the slowest %v, the longest silence of a tab %v, %d doubles of a tab at most; %d moves so far",
-		what, usual, slowest, silence.Round(time.Millisecond), doubles, r.moves)
-	r.goOn(what)
-	return doubles
+		phase, p99, slowest, silence.Round(time.Millisecond), duplicates, r.moves)
+	r.waitForSteadyState(phase)
+	return duplicates
 }
 
 // catchUpTimeout bounds making up for an outage, which takes a slow machine longer than the outage.
@@ -306,44 +306,44 @@ const catchUpTimeout = 3 * time.Minute
 // goOn returns when what an outage has held up is published, everybody has it, and the
 // publisher has been at its usual pace for a while: in the full form, which limits
 // doubles, for as long as they may reach back.
-func (r *roaming) goOn(after string) {
+func (r *roamingRun) waitForSteadyState(after string) {
 	r.t.Helper()
 	steady := time.Second
 	if *chaosFull {
-		steady = doubledSeconds * time.Second
+		steady = maxDuplicateSeconds * time.Second
 	}
-	began, had := time.Now(), sum(r.publisher.log())
+	start, baseline := time.Now(), totalAcked(r.publisher.ackedSnapshot())
 	r.wait("after "+after+" the publisher is at its usual pace", catchUpTimeout, func() bool {
-		now, took := sum(r.publisher.log()), time.Since(began)
-		if now-had > publishedASecond*(int(took.Seconds())+1)*6/5 { // it makes up for an outage still
-			began, had = time.Now(), now
+		now, took := totalAcked(r.publisher.ackedSnapshot()), time.Since(start)
+		if now-baseline > statusesPerSecond*(int(took.Seconds())+1)*6/5 { // it makes up for an outage still
+			start, baseline = time.Now(), now
 			return false
 		}
-		return took > steady && now > had
+		return took > steady && now > baseline
 	})
-	acked := r.publisher.log() // fixed: tabs that lag a little never have the very latest
+	acked := r.publisher.ackedSnapshot() // fixed: tabs that lag a little never have the very latest
 	r.wait("after "+after+" every tab gets what is new", catchUpTimeout, func() bool { return r.hasAll(acked) })
 }
 
 // doubledSeconds is what may come again to a client that does not know of resuming, when a
 // node is killed (docs/reference/protocol.md).
-const doubledSeconds = 5
+const maxDuplicateSeconds = 5
 
 // doubles are those that each tab has had.
-func (r *roaming) doubles() map[*roamer]int {
-	acked := r.publisher.log()
+func (r *roamingRun) duplicateCounts() map[*roamingClient]int {
+	acked := r.publisher.ackedSnapshot()
 	r.log.mu.Lock()
 	defer r.log.mu.Unlock()
-	all := map[*roamer]int{}
+	all := map[*roamingClient]int{}
 	for _, tab := range r.tabs {
-		t, _ := judgeChaos(acked, tab.client)
-		all[tab] = t.doubles
+		t, _ := checkDeliveries(acked, tab.client)
+		all[tab] = t.duplicates
 	}
 	return all
 }
 
 // sum is how many statuses there are.
-func sum(acked map[string][]uint64) (n int) {
+func totalAcked(acked map[string][]uint64) (n int) {
 	for _, list := range acked {
 		n += len(list)
 	}
@@ -351,26 +351,26 @@ func sum(acked map[string][]uint64) (n int) {
 }
 
 // compare judges what each tab got, and what is stored.
-func (r *roaming) compare() {
-	acked := r.publisher.log()
+func (r *roamingRun) verify() {
+	acked := r.publisher.ackedSnapshot()
 	r.wait("every tab has everything", catchUpTimeout, func() bool { return r.hasAll(acked) })
-	total := sum(acked)
-	if stored := r.cluster.Nodes[0].stored(r.t); stored != total {
+	total := totalAcked(acked)
+	if stored := r.cluster.Nodes[0].lastSequence(r.t); stored != total {
 		r.t.Errorf("%d are acknowledged and %d stored", total, stored)
 	}
-	for _, text := range r.publisher.wrong { // it has ended
+	for _, text := range r.publisher.faults { // it has ended
 		r.t.Error(text)
 	}
 	r.log.mu.Lock()
 	defer r.log.mu.Unlock()
 	for _, tab := range r.tabs {
-		had, faults := judgeChaos(acked, tab.client)
+		stats, faults := checkDeliveries(acked, tab.client)
 		for _, fault := range faults {
 			r.t.Error(fault)
 		}
 		if len(tab.client.gaps) > 0 {
 			r.t.Errorf("%s was told of gaps %v", tab.client.name, tab.client.gaps)
 		}
-		r.t.Logf("%s: %d of %d statuses, %d doubles", tab.client.name, had.arrivals-had.doubles, had.statuses, had.doubles)
+		r.t.Logf("%s: %d of %d statuses, %d doubles", tab.client.name, stats.arrivals-stats.duplicates, stats.statuses, stats.duplicates)
 	}
 }

@@ -19,45 +19,45 @@ import (
 
 // TestRowsChangeUnderLoad is the storm of TestAccessChangesUnderLoad with a team's rows as
 // the access.
-func TestRowsChangeUnderLoad(t *testing.T) {
-	d := newTeam(t, "directory {", "limits { subscription_changes: 10000, categories: 100, connections_per_address: 1000, upgrades_per_address: 1000 }\ndirectory {")
+func TestStressPostgresAccessChanges(t *testing.T) {
+	d := newPostgresFixture(t, "directory {", "limits { subscription_changes: 10000, categories: 100, connections_per_address: 1000, upgrades_per_address: 1000 }\ndirectory {")
 	db, err := pgxpool.New(t.Context(), d.url)
 	if err != nil {
 		t.Fatal(err)
 	}
 	t.Cleanup(db.Close)
-	accessStormOn(t, d.s, rowWriter{db, adminclient.New(connectAs(t, d.s, "operator"), admin.OperatorName)})
+	runAccessChurnOn(t, d.s, postgresAccessWriter{db, adminclient.New(connectAs(t, d.s, "operator"), admin.OperatorName)})
 }
 
 // rowWriter changes access as a team's application does.
-type rowWriter struct {
+type postgresAccessWriter struct {
 	db     *pgxpool.Pool
 	server *adminclient.Client
 }
 
-func (w rowWriter) exec(ctx context.Context, sql string, args ...any) (directory.Conversation, error) {
+func (w postgresAccessWriter) exec(ctx context.Context, sql string, args ...any) (directory.Conversation, error) {
 	_, err := w.db.Exec(ctx, sql, args...)
 	return directory.Conversation{}, err
 }
 
-func (w rowWriter) Create(ctx context.Context, r admin.CreateRequest) (directory.Conversation, error) {
+func (w postgresAccessWriter) Create(ctx context.Context, r admin.CreateRequest) (directory.Conversation, error) {
 	return w.exec(ctx, "insert into conversations values ($1)", string(r.ID))
 }
 
-func (w rowWriter) Remove(ctx context.Context, id status.ConversationID, user status.UserID) (directory.Conversation, error) {
+func (w postgresAccessWriter) Remove(ctx context.Context, id status.ConversationID, user status.UserID) (directory.Conversation, error) {
 	return w.exec(ctx, "delete from members where conversation = $1 and user_id = $2", string(id), string(user))
 }
 
 // Add returns when the server has heard of the row: a SUB that is faster than the
 // notification gets the no of before.
-func (w rowWriter) Add(ctx context.Context, id status.ConversationID, user status.UserID) (directory.Conversation, error) {
+func (w postgresAccessWriter) Add(ctx context.Context, id status.ConversationID, user status.UserID) (directory.Conversation, error) {
 	added, err := w.exec(ctx, "insert into members values ($1, $2)", string(id), string(user))
 	if err != nil {
 		return added, err
 	}
 	for ctx.Err() == nil {
-		said, err := w.server.Why(ctx, session.Question{User: user, Subject: "status." + string(id) + ".engine"})
-		if err != nil || said.Allowed {
+		explanation, err := w.server.Why(ctx, session.Question{User: user, Subject: "status." + string(id) + ".engine"})
+		if err != nil || explanation.Allowed {
 			return added, err
 		}
 		time.Sleep(5 * time.Millisecond)

@@ -21,17 +21,17 @@ type Source interface {
 
 // Team has a directory of its own: what is in it, and what answers for it. Whatever
 // changes in it is told, unless it is down.
-type Team interface {
+type Backend interface {
 	// Source returns a source that asks the team. It is not started.
 	Source(t *testing.T) Source
 	Content
 	// Tell tells of a change in these words, and returns the answer if it is an error. Where
 	// tellers get no answer there is none.
-	Tell(text string) error
+	Notify(text string) error
 	// Down has nothing answer and nothing be told. Up brings it back. What meanwhile
 	// changes is there then, and may not have been told.
 	Down()
-	Up(meanwhile func())
+	Up(whileDown func())
 	// HoldSlow blocks the access checks for Slow until release is called.
 	HoldSlow() (release func())
 }
@@ -41,31 +41,31 @@ const Slow status.ConversationID = "slow"
 
 // Tellers says what becomes of a change that cannot be read. It is the one thing in which
 // directories of a team's own differ.
-type Tellers string
+type NotifyMode string
 
 const (
 	// Unanswered are those who never learn what became of a change. It may have been about
 	// anything, so everything is looked at again.
-	Unanswered Tellers = "unanswered"
+	Unacknowledged NotifyMode = "unanswered"
 	// Answered are those who are told what is wrong with a change, and can mend it. It
 	// changes nothing: a slip that is made each time would have everything looked at each time.
-	Answered Tellers = "answered"
+	Acknowledged NotifyMode = "answered"
 )
 
 // RunTeam runs the suite of directories that are a team's own, RunAnswers with it. open returns a team with
 // nothing in it; what it returns for one t is gone after it.
-func RunTeam(t *testing.T, tellers Tellers, open func(t *testing.T) Team) {
-	RunAnswers(t, func(t *testing.T) (Answers, Content) {
-		team := open(t)
-		r := begin(t, team, cache.Options{})
-		r.heard()
-		return r, team
+func RunExternal(t *testing.T, mode NotifyMode, open func(t *testing.T) Backend) {
+	RunReader(t, func(t *testing.T) (Reader, Content) {
+		backend := open(t)
+		r := startFixture(t, backend, cache.Options{})
+		r.waitForResync()
+		return r, backend
 	})
 	t.Run("a slow answer holds up nobody else", func(t *testing.T) {
-		r := ask(t, open(t), cache.Options{})
-		r.team.Put(Slow)
-		r.team.Admit(Slow, "alice")
-		release := sync.OnceFunc(r.team.HoldSlow())
+		r := startFilled(t, open(t), cache.Options{})
+		r.backend.Put(Slow)
+		r.backend.Grant(Slow, "alice")
+		release := sync.OnceFunc(r.backend.HoldSlow())
 		defer release()
 		slow := make(chan error, 1)
 		go func() {
@@ -85,100 +85,100 @@ func RunTeam(t *testing.T, tellers Tellers, open func(t *testing.T) Team) {
 		testkit.Must(t, <-slow)
 	})
 	t.Run("away it lets in nobody new, and nothing is missed when it is back", func(t *testing.T) {
-		r := ask(t, open(t), cache.Options{})
+		r := startFilled(t, open(t), cache.Options{})
 		r.wantAdmits("c1", "bob", true)
 		if _, err := r.Categories(t.Context(), "c1"); err != nil {
 			t.Fatal(err)
 		}
-		r.team.Down()
+		r.backend.Down()
 		testkit.Eventually(r.t, "a new request gets a temporary error", r.unavailable("c2", "alice"))
 		if _, err := r.Categories(t.Context(), "c1"); err != nil {
 			t.Errorf("a service cannot publish any more to what was there a moment ago: %v", err)
 		}
-		r.team.Up(func() { r.team.Expel("c1", "bob") })
+		r.backend.Up(func() { r.backend.Revoke("c1", "bob") })
 		testkit.Eventually(r.t, "the change of meanwhile is in force", r.admits("c1", "bob", false))
 		testkit.Eventually(r.t, "it answers again", r.admits("c2", "alice", true))
-		r.team.Admit("c2", "bob")
+		r.backend.Grant("c2", "bob")
 		testkit.Eventually(r.t, "and tells of changes again", r.admits("c2", "bob", true))
 	})
 	t.Run("away from the start it is waited for", func(t *testing.T) {
-		team := open(t)
-		team.Down()
-		r := begin(t, team, cache.Options{})
+		backend := open(t)
+		backend.Down()
+		r := startFixture(t, backend, cache.Options{})
 		testkit.Eventually(r.t, "a request gets a temporary error", r.unavailable("c1", "bob"))
-		team.Up(func() { fill(team) })
-		r.heard()
+		backend.Up(func() { fill(backend) })
+		r.waitForResync()
 		testkit.Eventually(r.t, "it answers", r.admits("c1", "bob", true))
 	})
 	t.Run("who could see it lately still can while it is away, if the settings say so", func(t *testing.T) {
-		r := ask(t, open(t), cache.Options{LastGood: time.Hour, Heard: time.Nanosecond, Unheard: time.Nanosecond})
+		r := startFilled(t, open(t), cache.Options{LastGood: time.Hour, Heard: time.Nanosecond, Unheard: time.Nanosecond})
 		r.wantAdmits("c1", "bob", true)
-		r.team.Down()
+		r.backend.Down()
 		testkit.Eventually(r.t, "a new request gets a temporary error", r.unavailable("c2", "alice"))
 		r.wantAdmits("c1", "bob", true)
-		r.team.Up(func() {})
+		r.backend.Up(func() {})
 	})
 	t.Run("categories that cannot be read are no answer", func(t *testing.T) {
-		r := ask(t, open(t), cache.Options{})
-		r.team.Put("bad", "No Category!")
+		r := startFilled(t, open(t), cache.Options{})
+		r.backend.Put("bad", "No Category!")
 		_, err := r.Categories(t.Context(), "bad")
 		wantErr(t, err, directory.ErrUnavailable)
 		r.wantAdmits("c1", "bob", true)
 	})
-	t.Run("a change that cannot be read lets nobody in, and is not lost: tellers are "+string(tellers), func(t *testing.T) {
-		r := ask(t, open(t), cache.Options{})
+	t.Run("a change that cannot be read lets nobody in, and is not lost: tellers are "+string(mode), func(t *testing.T) {
+		r := startFilled(t, open(t), cache.Options{})
 		for _, text := range []string{"c1", `{"conversation":"a.b"}`, `{"other":1}`} {
 			r.drain()
-			err := r.team.Tell(text)
-			if (err != nil) != (tellers == Answered) {
+			err := r.backend.Notify(text)
+			if (err != nil) != (mode == Acknowledged) {
 				t.Errorf("who tells %s gets the answer %v", text, err)
 			}
-			if tellers == Unanswered {
-				r.heard()
+			if mode == Unacknowledged {
+				r.waitForResync()
 				continue
 			}
-			testkit.Must(t, r.team.Tell(`{"user":"nobody"}`)) // changes are told in order
+			testkit.Must(t, r.backend.Notify(`{"user":"nobody"}`)) // changes are told in order
 			if c := r.next(); c.User != "nobody" {
 				t.Errorf("%s is refused, and changes %+v", text, c)
 			}
 		}
-		testkit.Must(t, r.team.Tell(`{}`))
-		r.heard()
+		testkit.Must(t, r.backend.Notify(`{}`))
+		r.waitForResync()
 		r.wantAdmits("c1", "bob", true)
 		r.wantAdmits("c2", "bob", false)
 	})
 	t.Run("stopping twice, or without a start, is fine", func(t *testing.T) {
-		team := open(t)
-		never := team.Source(t)
-		testkit.Must(t, never.Stop(t.Context()))
-		testkit.Must(t, never.Stop(t.Context()))
+		backend := open(t)
+		unstarted := backend.Source(t)
+		testkit.Must(t, unstarted.Stop(t.Context()))
+		testkit.Must(t, unstarted.Stop(t.Context()))
 	})
 }
 
 // asked is a team's directory as the rest of the server sees it. A no is believed for an
 // hour, and a yes for minutes: what differs sooner a change has told.
-type asked struct {
-	answers
-	team    Team
+type fixture struct {
+	readerChecker
+	backend Backend
 	changes chan directory.Change
 }
 
 // ask fills the team and returns when its changes are heard.
-func ask(t *testing.T, team Team, opts cache.Options) *asked {
+func startFilled(t *testing.T, backend Backend, opts cache.Options) *fixture {
 	t.Helper()
-	fill(team)
-	r := begin(t, team, opts)
-	r.heard()
+	fill(backend)
+	r := startFixture(t, backend, opts)
+	r.waitForResync()
 	return r
 }
 
-func begin(t *testing.T, team Team, opts cache.Options) *asked {
+func startFixture(t *testing.T, backend Backend, opts cache.Options) *fixture {
 	t.Helper()
 	opts.Negative, opts.Timeout = time.Hour, 20*time.Second
-	source := team.Source(t)
+	source := backend.Source(t)
 	d, err := cache.New(source, opts)
 	testkit.Must(t, err)
-	r := &asked{answers: answers{d, t}, team: team, changes: make(chan directory.Change, 10_000)}
+	r := &fixture{readerChecker: readerChecker{d, t}, backend: backend, changes: make(chan directory.Change, 10_000)}
 	d.OnChange(func(c directory.Change) { r.changes <- c })
 	testkit.Must(t, source.Start(t.Context(), d))
 	t.Cleanup(func() {
@@ -190,14 +190,14 @@ func begin(t *testing.T, team Team, opts cache.Options) *asked {
 }
 
 // heard waits for a change of everything.
-func (r *asked) heard() {
+func (r *fixture) waitForResync() {
 	r.t.Helper()
 	for !r.next().Everything() {
 	}
 }
 
 // next is the next change that is told.
-func (r *asked) next() directory.Change {
+func (r *fixture) next() directory.Change {
 	r.t.Helper()
 	select {
 	case c := <-r.changes:
@@ -209,7 +209,7 @@ func (r *asked) next() directory.Change {
 }
 
 // drain forgets the changes that were told.
-func (r *asked) drain() {
+func (r *fixture) drain() {
 	for len(r.changes) > 0 {
 		<-r.changes
 	}

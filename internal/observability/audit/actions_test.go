@@ -19,21 +19,21 @@ import (
 )
 
 // removal is an act. Two of them are equal, and two records all the same.
-var removal = audit.Event{
+var removalEvent = audit.Event{
 	Kind: audit.KindMemberRemoved, Conversation: "c1", User: "bob", Actor: "operator", Reason: "member removed",
 }
 
-func TestEachActIsARecordOfItsOwnWrittenAtOnce(t *testing.T) {
+func TestActionsAreWrittenImmediatelyWithoutAggregation(t *testing.T) {
 	t.Parallel()
-	s := newSite(t)
+	s := newFixture(t)
 	r := s.recorder(t, audit.Options{Window: time.Hour, MaxWindow: time.Hour, Node: "n1"})
-	const acts = 100
-	for i := range acts {
-		e := removal
+	const actions = 100
+	for i := range actions {
+		e := removalEvent
 		e.Session = uint64(i / 2) // each twice
 		r.Record(e)
 	}
-	subjects, texts := s.storedIn(t, engine.StreamAuditAdmin, acts) // without an end of any window
+	subjects, texts := s.storedIn(t, engine.StreamAuditAdmin, actions) // without an end of any window
 	for i, text := range texts {
 		var rec audit.Record
 		if err := json.Unmarshal([]byte(text), &rec); err != nil {
@@ -43,25 +43,25 @@ func TestEachActIsARecordOfItsOwnWrittenAtOnce(t *testing.T) {
 			t.Errorf("record %d is %s on %s", i, text, subjects[i])
 		}
 	}
-	if st := r.Stats(); st.Acts != (audit.ActStats{Recorded: acts, Written: acts}) || st.Recorded != 0 {
+	if st := r.Stats(); st.Acts != (audit.ActionStats{Recorded: actions, Written: actions}) || st.Recorded != 0 {
 		t.Errorf("stats %+v", st)
 	}
 	s.wantRecordsIn(t, engine.StreamAudit, 0)
 }
 
-func TestNoNoiseOfStrangersTouchesWhatAdministratorsDo(t *testing.T) {
+func TestAnonymousFloodDoesNotAffectActions(t *testing.T) {
 	t.Parallel()
-	s := newSite(t)
-	r := s.recorder(t, audit.Options{MaxOpen: 100, Strangers: audit.Budget{Burst: 8 << 10, PerSecond: 40}})
-	const acts, noisePerAct = 40, 500
+	s := newFixture(t)
+	r := s.recorder(t, audit.Options{MaxOpen: 100, Anonymous: audit.Budget{Burst: 8 << 10, PerSecond: 40}})
+	const actions, noisePerAct = 40, 500
 	var flood sync.WaitGroup
-	for i := range acts {
+	for i := range actions {
 		flood.Go(func() {
 			for k := range noisePerAct {
-				r.Record(audit.Event{Kind: audit.KindDenied, Address: elsewhere(i*noisePerAct + k), Reason: "token expired"})
+				r.Record(audit.Event{Kind: audit.KindDenied, Address: addressInNetwork(i*noisePerAct + k), Reason: "token expired"})
 			}
 		})
-		e := removal
+		e := removalEvent
 		e.User = status.UserID(fmt.Sprint("user", i))
 		r.Record(e)
 	}
@@ -69,39 +69,39 @@ func TestNoNoiseOfStrangersTouchesWhatAdministratorsDo(t *testing.T) {
 	if err := r.Stop(t.Context()); err != nil {
 		t.Fatal(err)
 	}
-	_, texts := s.storedIn(t, engine.StreamAuditAdmin, acts)
+	_, texts := s.storedIn(t, engine.StreamAuditAdmin, actions)
 	for i, text := range texts {
 		if !strings.Contains(text, fmt.Sprintf(`"count":1,"user":"user%d"`, i)) {
 			t.Errorf("record %d is %s", i, text)
 		}
 	}
 	st := r.Stats()
-	if st.Records > 40 || st.Written != acts*noisePerAct || st.Lost != 0 {
+	if st.Records > 40 || st.Written != actions*noisePerAct || st.Lost != 0 {
 		t.Errorf("of the noise: %+v", st)
 	}
 	s.wantRecordsIn(t, engine.StreamAudit, int(st.Records))
 }
 
-func TestActsWaitWhileTheStreamIsAwayAndAreWrittenInTheirOrder(t *testing.T) {
+func TestActionsQueueInOrderDuringStreamOutage(t *testing.T) {
 	var log bytes.Buffer
 	logger := slog.New(slog.NewTextHandler(&log, nil))
-	inBubble(t, audit.Options{Logger: logger}, func(t *testing.T, r *audit.Recorder, s *shelf) {
+	withFakeClock(t, audit.Options{Logger: logger}, func(t *testing.T, r *audit.Recorder, s *memorySink) {
 		s.fail(errors.New("no space left on device"))
-		const acts = 1000
-		for i := range acts {
-			e := removal
+		const actions = 1000
+		for i := range actions {
+			e := removalEvent
 			e.Session = uint64(i)
 			r.Record(e)
 			time.Sleep(time.Second)
 		}
-		if st := r.Stats().Acts; st.Waiting != acts || st.Retries == 0 || st.Written != 0 {
+		if st := r.Stats().Acts; st.Waiting != actions || st.Retries == 0 || st.Written != 0 {
 			t.Errorf("stats %+v", st)
 		}
 		s.fail(nil)
 		time.Sleep(time.Minute)
 		got := s.take()
-		if len(got) != acts {
-			t.Fatalf("%d records of %d acts", len(got), acts)
+		if len(got) != actions {
+			t.Fatalf("%d records of %d acts", len(got), actions)
 		}
 		for i, rec := range got {
 			if rec.Session != uint64(i) {
@@ -111,7 +111,7 @@ func TestActsWaitWhileTheStreamIsAwayAndAreWrittenInTheirOrder(t *testing.T) {
 		if gap := got[1].Time.Sub(got[0].Time); gap != time.Second {
 			t.Errorf("they tell when they were written: %v", gap)
 		}
-		if st := r.Stats().Acts; st.Waiting != 0 || st.Written != acts || st.Lost != 0 {
+		if st := r.Stats().Acts; st.Waiting != 0 || st.Written != actions || st.Lost != 0 {
 			t.Errorf("stats %+v", st)
 		}
 	})
@@ -121,10 +121,10 @@ func TestActsWaitWhileTheStreamIsAwayAndAreWrittenInTheirOrder(t *testing.T) {
 }
 
 // An import is as many acts as it has lines, all at once.
-func TestAnImportOf10000LinesIsAsManyRecords(t *testing.T) {
+func TestLargeImportWritesOneRecordPerLine(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		s := &shelf{}
-		r := audit.NewWith(func(rec audit.Record) error {
+		s := &memorySink{}
+		r := audit.NewWithWriter(func(rec audit.Record) error {
 			time.Sleep(time.Millisecond) // far slower than the stream
 			return s.write(rec)
 		}, audit.Options{})
@@ -148,33 +148,33 @@ func TestAnImportOf10000LinesIsAsManyRecords(t *testing.T) {
 	})
 }
 
-func TestActsThatFindNoRoomAreInTheLogAndCounted(t *testing.T) {
+func TestDroppedActionsAreLoggedAndCounted(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		var log bytes.Buffer
 		handler := loglimit.New(slog.NewTextHandler(&log, nil), loglimit.Options{})
-		s := &shelf{err: errors.New("no space left on device")}
-		r := audit.NewWith(s.write, audit.Options{Logger: slog.New(handler), MaxActBytes: 1000, FlushTimeout: time.Second})
+		s := &memorySink{err: errors.New("no space left on device")}
+		r := audit.NewWithWriter(s.write, audit.Options{Logger: slog.New(handler), MaxActionBytes: 1000, FlushTimeout: time.Second})
 		if err := r.Start(t.Context()); err != nil {
 			t.Fatal(err)
 		}
-		const acts = 100
-		for i := range acts {
-			e := removal
+		const actions = 100
+		for i := range actions {
+			e := removalEvent
 			e.Session = uint64(1000 + i)
 			r.Record(e)
 		}
 		waiting := r.Stats().Acts.Waiting
-		if st := r.Stats().Acts; waiting < 2 || waiting > 8 || int(st.Lost) != acts-waiting {
+		if st := r.Stats().Acts; waiting < 2 || waiting > 8 || int(st.Lost) != actions-waiting {
 			t.Errorf("stats %+v", st)
 		}
 		err := r.Stop(t.Context())
 		if err == nil || err.Error() != "audit: 0 events and 100 administrative actions could not be written" {
 			t.Errorf("stop: %v", err)
 		}
-		r.Record(removal)
+		r.Record(removalEvent)
 		handler.Close()
-		if n := strings.Count(log.String(), "failed to record an administrative action"); n != acts+1 {
-			t.Errorf("%d of %d are in the log", n, acts+1)
+		if n := strings.Count(log.String(), "failed to record an administrative action"); n != actions+1 {
+			t.Errorf("%d of %d are in the log", n, actions+1)
 		}
 		for _, want := range []string{
 			`why="the queue for the stream AUDIT_ADMIN is full"`, `why="the stream AUDIT_ADMIN did not acknowledge in time"`,
@@ -188,12 +188,12 @@ func TestActsThatFindNoRoomAreInTheLogAndCounted(t *testing.T) {
 }
 
 // While acts wait for their stream, other events wait for theirs: neither holds up the other.
-func TestActsAndOtherEventsDoNotWaitForEachOther(t *testing.T) {
+func TestActionsAndEventsDoNotBlockEachOther(t *testing.T) {
 	for _, stuck := range []audit.Kind{audit.KindRefused, audit.KindMemberRemoved} {
 		t.Run(string(stuck), func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
-				s := &shelf{}
-				r := audit.NewWith(func(rec audit.Record) error {
+				s := &memorySink{}
+				r := audit.NewWithWriter(func(rec audit.Record) error {
 					if rec.Kind == stuck {
 						return errors.New("no answer")
 					}
@@ -202,8 +202,8 @@ func TestActsAndOtherEventsDoNotWaitForEachOther(t *testing.T) {
 				if err := r.Start(t.Context()); err != nil {
 					t.Fatal(err)
 				}
-				r.Record(refusal)
-				r.Record(removal)
+				r.Record(refusalEvent)
+				r.Record(removalEvent)
 				time.Sleep(10 * time.Second)
 				if got := s.take(); len(got) != 1 || got[0].Kind == stuck {
 					t.Errorf("written: %+v", got)

@@ -16,33 +16,33 @@ import (
 // What was published meanwhile reaches a server that stood still at once, and what the others
 // have taken from somebody seconds later. It leads the bucket of the conversations: so it is the
 // last to know that others have changed them.
-func TestWhoLosesAccessWhileANodeStandsStillGetsNothingMore(t *testing.T) {
+func TestStalledNodeDeliversNothingAfterAccessLoss(t *testing.T) {
 	t.Parallel()
 	c := startCluster(t, 3)
 	c.create(t, "c1")
-	there := c.leader(t, "KV_directory")
-	here := c.others(there)[0]
-	here.run(t, "conversation", "add", "c1", "--member", "bob", "--member", "carl")
-	tabs := map[string]*numbers{}
+	farNode := c.leader(t, "KV_directory")
+	nearNode := c.others(farNode)[0]
+	nearNode.run(t, "conversation", "add", "c1", "--member", "bob", "--member", "carl")
+	tabs := map[string]*numberReceiver{}
 	for _, user := range []string{"alice", "bob", "carl"} {
-		tabs[user] = hearNumbers(t, []*clusterNode{there}, here.run(t, "token", "--user", user))
+		tabs[user] = startNumberReceiver(t, []*clusterNode{farNode}, nearNode.run(t, "token", "--user", user))
 	}
-	js, err := jetstream.New(connectAs(t, here.statuswire, "service"))
+	js, err := jetstream.New(connectAs(t, nearNode.statuswire, "service"))
 	if err != nil {
 		t.Fatal(err)
 	}
 	publish := func(n int) {
-		testkit.Eventually(t, fmt.Sprint(n, " is stored"), func() bool { return here.publish(t, js, fmt.Sprint("kept ", n)) == nil })
+		testkit.Eventually(t, fmt.Sprint(n, " is stored"), func() bool { return nearNode.publish(t, js, fmt.Sprint("kept ", n)) == nil })
 	}
 	publish(0)
 	for user, tab := range tabs {
 		testkit.Eventually(t, user+" hears", func() bool { return tab.missing(0, 1) == 0 })
 	}
 
-	thaw, began := there.freeze(t), time.Now()
-	testkit.Eventually(t, "it is no mere pause", func() bool { return time.Since(began) > 4*time.Second })
+	thaw, start := farNode.freeze(t), time.Now()
+	testkit.Eventually(t, "it is no mere pause", func() bool { return time.Since(start) > 4*time.Second })
 	for _, args := range [][]string{{"conversation", "remove", "c1", "--member", "bob"}, {"user", "block", "carl"}} {
-		testkit.Eventually(t, strings.Join(args, " "), func() bool { return here.command(t, "", args...).code == 0 })
+		testkit.Eventually(t, strings.Join(args, " "), func() bool { return nearNode.command(t, "", args...).code == 0 })
 	}
 	const all = 50
 	for n := 1; n < all; n++ {

@@ -13,7 +13,7 @@ import (
 
 // TestGoodBrowsersGoOnBesideAHostileNetwork is the short form of bench/cmd/siege: what
 // must hold however slow the machine is. How fast is for the benchmark to say.
-func TestGoodBrowsersGoOnBesideAHostileNetwork(t *testing.T) {
+func TestStressClientsAreServedUnderHostileLoad(t *testing.T) {
 	opts := bench.DefaultSiege()
 	opts.Statuswire = binary(t)
 	opts.Browsers, opts.Changes = 30, 6
@@ -32,12 +32,12 @@ func TestGoodBrowsersGoOnBesideAHostileNetwork(t *testing.T) {
 	}
 	t.Logf("%s", &table)
 
-	siege := report.Siege
-	if siege.Missing != 0 || siege.Disconnects != 0 || siege.Deliveries == 0 {
-		t.Errorf("of %d deliveries %d are missing, and %d good browsers were disconnected", siege.Deliveries, siege.Missing, siege.Disconnects)
+	stats := report.Siege
+	if stats.Missing != 0 || stats.Disconnects != 0 || stats.Deliveries == 0 {
+		t.Errorf("of %d deliveries %d are missing, and %d good browsers were disconnected", stats.Deliveries, stats.Missing, stats.Disconnects)
 	}
-	if len(siege.Refused) != 0 || siege.Logins == 0 {
-		t.Errorf("%d good logins came through, these did not: %q", siege.Logins, siege.Refused)
+	if len(stats.Refused) != 0 || stats.Logins == 0 {
+		t.Errorf("%d good logins came through, these did not: %q", stats.Logins, stats.Refused)
 	}
 	if report.Recorded != opts.Changes {
 		t.Errorf("%d of %d changes of access have a record of their own", report.Recorded, opts.Changes)

@@ -14,32 +14,32 @@ import (
 )
 
 // outside is something elsewhere that the settings name.
-type outside struct {
+type probe struct {
 	name string
-	try  func(context.Context) (found string, err error)
+	run  func(context.Context) (found string, err error)
 }
 
 // reach tries what the settings name outside of this machine's files, without a server.
 // What was found goes to say, a line each, and warnings to log; the error has all that was not reached.
-func reach(ctx context.Context, o app.Options, log *slog.Logger, say func(line string)) error {
-	var wrong []error
-	for _, r := range append(keySets(o.Token), teams(o.Directory, log)...) {
-		found, err := r.try(ctx)
+func probeDependencies(ctx context.Context, o app.Options, log *slog.Logger, report func(line string)) error {
+	var errs []error
+	for _, r := range append(jwksProbes(o.Token), directoryProbes(o.Directory, log)...) {
+		found, err := r.run(ctx)
 		if err != nil {
-			wrong = append(wrong, fmt.Errorf("%s: %w", r.name, err))
+			errs = append(errs, fmt.Errorf("%s: %w", r.name, err))
 			continue
 		}
-		say(r.name + ": " + found)
+		report(r.name + ": " + found)
 	}
-	return errors.Join(wrong...)
+	return errors.Join(errs...)
 }
 
 // teams is a directory that is a team's own, if there is one.
-func teams(o external.Options, log *slog.Logger) []outside {
+func directoryProbes(o external.Options, log *slog.Logger) []probe {
 	if !o.Elsewhere() {
 		return nil
 	}
-	return []outside{{"directory", func(ctx context.Context) (string, error) {
+	return []probe{{"directory", func(ctx context.Context) (string, error) {
 		if o.Kind == external.NATS {
 			return "not tested, because the responder connects to this server: start both and run `statuswire why`", nil
 		}
@@ -52,23 +52,23 @@ func teams(o external.Options, log *slog.Logger) []outside {
 }
 
 // keySets are those of the issuers of tokens.
-func keySets(o identity.Options) (all []outside) {
-	for _, is := range o.Issuers {
-		if !is.JWKS.IsSet() {
+func jwksProbes(o identity.Options) (all []probe) {
+	for _, issuer := range o.Issuers {
+		if !issuer.JWKS.IsSet() {
 			continue
 		}
 		setting := "jwks_url"
-		if is.JWKS.Discovery {
+		if issuer.JWKS.Discovery {
 			setting = "discovery"
 		}
-		all = append(all, outside{fmt.Sprintf("token issuer %q, %s", is.Name, setting), func(ctx context.Context) (string, error) {
-			keys, left, err := identity.Fetch(ctx, is)
+		all = append(all, probe{fmt.Sprintf("token issuer %q, %s", issuer.Name, setting), func(ctx context.Context) (string, error) {
+			keys, skipped, err := identity.Fetch(ctx, issuer)
 			if err != nil {
 				return "", err
 			}
-			found := describe(keys)
-			for _, why := range left {
-				found += "; not used: " + why.Error()
+			found := describeKeys(keys)
+			for _, reason := range skipped {
+				found += "; not used: " + reason.Error()
 			}
 			return found, nil
 		}})
@@ -77,7 +77,7 @@ func keySets(o identity.Options) (all []outside) {
 }
 
 // describe names keys by what they are for, and their ids as far as one can read them.
-func describe(keys []*jwk.Key) string {
+func describeKeys(keys []*jwk.Key) string {
 	names := make([]string, len(keys))
 	for i, k := range keys {
 		names[i] = fmt.Sprintf("%q for %v", k.ID(), k.Algorithms())

@@ -27,33 +27,33 @@ import (
 
 // The storm: so many changes of access a second, under so many browsers.
 const (
-	stormUsers         = 67
-	stormBrowsers      = 201 // three of each user
-	stormConversations = 20
-	stormMemberships   = 4 // conversations that each user may be a member of
-	stormChanges       = 50
-	stormTotal         = 1000 // changes, however long they take
-	stormRate          = 5    // statuses of each conversation a second
+	churnUsers              = 67
+	churnClients            = 201 // three of each user
+	churnConversations      = 20
+	churnMembershipsPerUser = 4 // conversations that each user may be a member of
+	churnChangesPerSecond   = 50
+	churnTotalChanges       = 1000 // changes, however long they take
+	churnStatusesPerSecond  = 5    // statuses of each conversation a second
 
 	// accessDelay is how old the access may be that a delivery goes by. To it comes what
 	// the machine makes everybody wait at that moment: a change is stored, heard and
 	// decided anew, each of which is about the way of a status. Nothing excuses more than
 	// accessMost.
-	accessDelay = time.Second
-	accessWays  = 3
-	accessMost  = 10 * time.Second
+	maxAccessLag          = time.Second
+	accessHops            = 3
+	maxAccessLagUnderLoad = 10 * time.Second
 	// accessRest is between a change of a membership that has had its effect and the
 	// next one: something is delivered meanwhile.
-	accessRest = time.Second
+	accessCooldown = time.Second
 	// accessHang is how long an end waits for what was acknowledged before it, when the
 	// delivery hangs: docs/reference/protocol.md.
-	accessHang = 250 * time.Millisecond
+	accessDrainTimeout = 250 * time.Millisecond
 )
 
 // span is a time from before something began to after it had ended; 0: not yet.
-type span struct{ from, to int64 }
+type interval struct{ from, to int64 }
 
-func (s span) String() string {
+func (s interval) String() string {
 	return fmt.Sprintf("%v to %v", time.Duration(s.from), time.Duration(s.to))
 }
 
@@ -65,40 +65,40 @@ type membership struct {
 	mu      sync.Mutex // guards what follows
 	member  bool
 	changed time.Time
-	subs    []*stormSub // of all browsers
-	access  []span      // from before the add was asked for, to after the removal was answered
-	steady  []span      // from after the add was answered, to before the removal was asked for
+	subs    []*churnSub // of all browsers
+	access  []interval  // from before the add was asked for, to after the removal was answered
+	steady  []interval  // from after the add was answered, to before the removal was asked for
 }
 
 // stormSub is one subscription of one browser, from its SUB to its end.
-type stormSub struct {
-	of      *membership
-	asked   int64        // when the SUB was sent
-	ready   int64        // when it was known to have its effect
-	ended   atomic.Int64 // when its error arrived; 0: never
-	refused atomic.Int64 // when it was told to try again, as the server had no time; 0: never
-	heard   []int        // numbers of the statuses; nats.go's goroutine of the subscription alone, as
-	at      []int64      // when each arrived
-	revoked chan struct{}
+type churnSub struct {
+	membership *membership
+	sentAt     int64        // when the SUB was sent
+	ready      int64        // when it was known to have its effect
+	ended      atomic.Int64 // when its error arrived; 0: never
+	refused    atomic.Int64 // when it was told to try again, as the server had no time; 0: never
+	received   []int        // numbers of the statuses; nats.go's goroutine of the subscription alone, as
+	receivedAt []int64      // when each arrived
+	revoked    chan struct{}
 }
 
 // stormStatus is one status of a conversation.
-type stormStatus struct{ began, acked int64 }
+type churnStatus struct{ sent, acked int64 }
 
 func TestAccessChangesUnderLoad(t *testing.T) {
 	for _, links := range []string{"close", "keep"} {
 		t.Run("links: "+links, func(t *testing.T) {
 			t.Parallel() // with each other, and with no other test
-			accessStorm(t, links)
+			runAccessChurn(t, links)
 		})
 	}
 }
 
-func accessStorm(t *testing.T, links string) {
+func runAccessChurn(t *testing.T, links string) {
 	s := startStatuswire(t, "--config", writeConfig(t, `
 links: `+links+`
 limits { subscription_changes: 10000, categories: 100, connections_per_address: 1000, upgrades_per_address: 1000 }`))
-	accessStormOn(t, s, adminclient.New(connectAs(t, s, "operator"), admin.OperatorName))
+	runAccessChurnOn(t, s, adminclient.New(connectAs(t, s, "operator"), admin.OperatorName))
 }
 
 // accessWriter is where the storm changes who may see what. Add returns when the access
@@ -109,13 +109,13 @@ type accessWriter interface {
 	Remove(context.Context, status.ConversationID, status.UserID) (directory.Conversation, error)
 }
 
-func accessStormOn(t *testing.T, s *statuswire, client accessWriter) {
+func runAccessChurnOn(t *testing.T, s *statuswire, client accessWriter) {
 	ctx, cancel := context.WithTimeout(t.Context(), 2*time.Minute)
 	defer cancel()
-	began := time.Now()
-	now := func() int64 { return int64(time.Since(began)) }
+	start := time.Now()
+	now := func() int64 { return int64(time.Since(start)) }
 
-	conversations := make([]status.ConversationID, stormConversations)
+	conversations := make([]status.ConversationID, churnConversations)
 	for i := range conversations {
 		conversations[i] = status.ConversationID(fmt.Sprintf("storm%d", i))
 		if _, err := client.Create(ctx, admin.CreateRequest{ID: conversations[i], Owner: "owner"}); err != nil {
@@ -123,43 +123,43 @@ func accessStormOn(t *testing.T, s *statuswire, client accessWriter) {
 		}
 	}
 	var all []*membership
-	ofUser := map[int][]*membership{}
-	for u := range stormUsers {
-		for i := range stormMemberships {
-			m := &membership{user: status.UserID(fmt.Sprintf("user%d", u)), conversation: conversations[(u*3+i*7)%stormConversations], member: true}
+	byUser := map[int][]*membership{}
+	for u := range churnUsers {
+		for i := range churnMembershipsPerUser {
+			m := &membership{user: status.UserID(fmt.Sprintf("user%d", u)), conversation: conversations[(u*3+i*7)%churnConversations], member: true}
 			from := now()
 			if _, err := client.Add(ctx, m.conversation, m.user); err != nil {
 				t.Fatal(err)
 			}
-			m.access, m.steady = []span{{from: from}}, []span{{from: now()}}
-			all, ofUser[u] = append(all, m), append(ofUser[u], m)
+			m.access, m.steady = []interval{{from: from}}, []interval{{from: now()}}
+			all, byUser[u] = append(all, m), append(byUser[u], m)
 		}
 	}
 
 	// Browsers: nats.go over WebSocket. What ends is subscribed to again once
 	// the membership is back.
 	var (
-		subsMu    sync.Mutex
-		subs      []*stormSub
-		surprises atomic.Int64
-		arrived   atomic.Int64 // statuses, at all browsers
-		ending    atomic.Bool  // the server is being stopped
+		subsMu           sync.Mutex
+		subs             []*churnSub
+		unexpectedErrors atomic.Int64
+		arrived          atomic.Int64 // statuses, at all browsers
+		stopping         atomic.Bool  // the server is being stopped
 	)
-	returned := sync.NewCond(&sync.Mutex{}) // a membership has come back
+	membershipChanged := sync.NewCond(&sync.Mutex{}) // a membership has come back
 	stopped := false
-	var browsers sync.WaitGroup
-	tokens := make([]string, stormUsers)
+	var clients sync.WaitGroup
+	tokens := make([]string, churnUsers)
 	for u := range tokens {
 		tokens[u] = s.run(t, "token", "--user", fmt.Sprintf("user%d", u))
 	}
-	for b := range stormBrowsers {
-		token := tokens[b%stormUsers]
+	for b := range churnClients {
+		token := tokens[b%churnUsers]
 		// nats.go hands an error that names a subscription to NextMsg alone, and to
 		// the handler without its subscription; a browser here has one of a subject.
 		var bySubject sync.Map // subject → *stormSub
 		nc, err := nats.Connect(s.WS, nats.Token(token), nats.MaxReconnects(0), nats.Timeout(testkit.WaitLimit),
 			nats.DisconnectErrHandler(func(_ *nats.Conn, err error) {
-				if err != nil && !ending.Load() {
+				if err != nil && !stopping.Load() {
 					t.Errorf("a browser was disconnected: %v", err)
 				}
 			}),
@@ -167,7 +167,7 @@ func accessStormOn(t *testing.T, s *statuswire, client accessWriter) {
 				_, subject, _ := strings.Cut(err.Error(), `Subscription to "`)
 				subject, _, _ = strings.Cut(subject, `"`)
 				if sub, ok := bySubject.Load(subject); ok && errors.Is(err, nats.ErrPermissionViolation) {
-					sub := sub.(*stormSub)
+					sub := sub.(*churnSub)
 					switch {
 					case strings.Contains(err.Error(), "has ended") && sub.ended.CompareAndSwap(0, now()),
 						strings.Contains(err.Error(), "try again") && sub.refused.CompareAndSwap(0, now()):
@@ -175,7 +175,7 @@ func accessStormOn(t *testing.T, s *statuswire, client accessWriter) {
 						return
 					}
 				}
-				if surprises.Add(1) < 10 {
+				if unexpectedErrors.Add(1) < 10 {
 					t.Errorf("an error of no subscription that was lost: %v", err)
 				}
 			}))
@@ -183,13 +183,13 @@ func accessStormOn(t *testing.T, s *statuswire, client accessWriter) {
 			t.Fatal(err)
 		}
 		t.Cleanup(nc.Close)
-		for i, m := range ofUser[b%stormUsers] {
+		for i, m := range byUser[b%churnUsers] {
 			subject := "status." + string(m.conversation) + ".engine"
 			if i%2 == 1 {
 				subject = "status." + string(m.conversation) + ".*"
 			}
-			subscribe := func() (*stormSub, *nats.Subscription, error) {
-				sub := &stormSub{of: m, asked: now(), revoked: make(chan struct{})}
+			subscribe := func() (*churnSub, *nats.Subscription, error) {
+				sub := &churnSub{membership: m, sentAt: now(), revoked: make(chan struct{})}
 				bySubject.Store(subject, sub)
 				handle, err := nc.Subscribe(subject, func(msg *nats.Msg) {
 					var st struct {
@@ -199,7 +199,7 @@ func accessStormOn(t *testing.T, s *statuswire, client accessWriter) {
 						t.Error(err)
 					}
 					arrived.Add(1)
-					sub.heard, sub.at = append(sub.heard, st.Metadata.N), append(sub.at, now())
+					sub.received, sub.receivedAt = append(sub.received, st.Metadata.N), append(sub.receivedAt, now())
 				})
 				if err != nil {
 					return nil, nil, err
@@ -220,7 +220,7 @@ func accessStormOn(t *testing.T, s *statuswire, client accessWriter) {
 			if err != nil {
 				t.Fatal(err)
 			}
-			browsers.Go(func() {
+			clients.Go(func() {
 				for {
 					select {
 					case <-sub.revoked:
@@ -230,12 +230,12 @@ func accessStormOn(t *testing.T, s *statuswire, client accessWriter) {
 					case <-ctx.Done():
 						return
 					}
-					returned.L.Lock()
+					membershipChanged.L.Lock()
 					for !stopped && !m.isMember() {
-						returned.Wait()
+						membershipChanged.Wait()
 					}
 					done := stopped
-					returned.L.Unlock()
+					membershipChanged.L.Unlock()
 					if done {
 						return
 					}
@@ -249,24 +249,24 @@ func accessStormOn(t *testing.T, s *statuswire, client accessWriter) {
 	}
 
 	// Statuses, numbered by conversation.
-	log := map[status.ConversationID][]stormStatus{}
+	log := map[status.ConversationID][]churnStatus{}
 	traffic, endTraffic := context.WithCancel(ctx)
 	var publishers sync.WaitGroup
 	var logMu sync.Mutex
 	js := serviceJetStream(t, s)
 	for _, c := range conversations {
 		publishers.Go(func() {
-			tick := time.NewTicker(time.Second / stormRate)
+			tick := time.NewTicker(time.Second / churnStatusesPerSecond)
 			defer tick.Stop()
 			for n := 0; ; n++ {
-				one := stormStatus{began: now()}
+				published := churnStatus{sent: now()}
 				if _, err := js.Publish("status."+string(c)+".engine", fmt.Appendf(nil, `{"text":"storm","metadata":{"n":%d}}`, n)); err != nil {
 					t.Error(err)
 					return
 				}
-				one.acked = now()
+				published.acked = now()
 				logMu.Lock()
-				log[c] = append(log[c], one)
+				log[c] = append(log[c], published)
 				logMu.Unlock()
 				select {
 				case <-tick.C:
@@ -279,7 +279,7 @@ func accessStormOn(t *testing.T, s *statuswire, client accessWriter) {
 
 	// The changes.
 	rng := rand.New(rand.NewPCG(1, 2))
-	storm := time.Now()
+	churnStart := time.Now()
 	changes := make(chan *membership)
 	var changers sync.WaitGroup
 	for range 32 { // each waits for the effect
@@ -288,78 +288,78 @@ func accessStormOn(t *testing.T, s *statuswire, client accessWriter) {
 				if err := m.toggle(ctx, client, now); err != nil {
 					t.Error(err)
 				}
-				returned.L.Lock()
-				returned.Broadcast()
-				returned.L.Unlock()
-				m.settle(ctx)
+				membershipChanged.L.Lock()
+				membershipChanged.Broadcast()
+				membershipChanged.L.Unlock()
+				m.waitSettled(ctx)
 			}
 		})
 	}
-	made := 0
-	for tick := time.NewTicker(time.Second / stormChanges); made < stormTotal && ctx.Err() == nil; <-tick.C {
+	changeCount := 0
+	for tick := time.NewTicker(time.Second / churnChangesPerSecond); changeCount < churnTotalChanges && ctx.Err() == nil; <-tick.C {
 		m := all[rng.IntN(len(all))]
-		for tries := 0; !m.take() && tries < 1000; tries++ {
+		for tries := 0; !m.tryClaim() && tries < 1000; tries++ {
 			m = all[rng.IntN(len(all))]
 		}
 		changes <- m
-		made++
+		changeCount++
 	}
 	close(changes)
 	changers.Wait()
-	took := time.Since(storm)
-	time.Sleep(accessDelay) // what comes after an end would show
+	took := time.Since(churnStart)
+	time.Sleep(maxAccessLag) // what comes after an end would show
 	endTraffic()
 	publishers.Wait()
-	returned.L.Lock()
+	membershipChanged.L.Lock()
 	stopped = true
-	returned.Broadcast()
-	returned.L.Unlock()
+	membershipChanged.Broadcast()
+	membershipChanged.L.Unlock()
 	for last := int64(-1); last != arrived.Load(); time.Sleep(time.Second) { // what is on its way
 		last = arrived.Load()
 	}
 	cancel()
-	browsers.Wait()
+	clients.Wait()
 	subsMu.Lock()
 	defer subsMu.Unlock()
-	ending.Store(true)
+	stopping.Store(true)
 	s.Stop() // and with it every connection: heard is still
-	judge(t, subs, log, made, took)
+	checkChurn(t, subs, log, changeCount, took)
 }
 
 // judge looks at each delivery, and at each status that should have been one: what
 // was acknowledged before a removal of access was asked for is delivered before the
 // subscription ends.
-func judge(t *testing.T, subs []*stormSub, log map[status.ConversationID][]stormStatus, made int, took time.Duration) {
-	delivered, due, ends, outside, lost, excused, twice, refused := 0, 0, 0, 0, 0, 0, 0, 0
+func checkChurn(t *testing.T, subs []*churnSub, log map[status.ConversationID][]churnStatus, changeCount int, took time.Duration) {
+	delivered, due, ends, outside, lost, excused, misordered, refused := 0, 0, 0, 0, 0, 0, 0, 0
 	var slowest, early int64
-	waits := waitsOf(subs, log)
+	waits := findSlowDeliveries(subs, log)
 	for _, sub := range subs {
-		m, ended := sub.of, sub.ended.Load()
+		m, ended := sub.membership, sub.ended.Load()
 		statuses := log[m.conversation]
-		delivered += len(sub.heard)
-		if !slices.IsSorted(sub.heard) || len(slices.Compact(slices.Clone(sub.heard))) != len(sub.heard) {
-			twice++
+		delivered += len(sub.received)
+		if !slices.IsSorted(sub.received) || len(slices.Compact(slices.Clone(sub.received))) != len(sub.received) {
+			misordered++
 		}
-		for i, n := range sub.heard {
-			st, at := statuses[n], sub.at[i]
+		for i, n := range sub.received {
+			st, at := statuses[n], sub.receivedAt[i]
 			// The second is for both ends: what is on its way to others when access begins
 			// may come, and is not old.
-			within := slices.IndexFunc(m.access, func(a span) bool {
-				return a.from <= at && waits.excuse(st.acked, a.from) && (a.to == 0 || waits.excuse(a.to, at))
+			within := slices.IndexFunc(m.access, func(a interval) bool {
+				return a.from <= at && waits.allowsLag(st.acked, a.from) && (a.to == 0 || waits.allowsLag(a.to, at))
 			})
 			if within >= 0 {
 				early = max(early, m.access[within].from-st.acked)
 			} else {
 				outside++
 				t.Logf("outside: %s got status %d of %s, sent at %v and acknowledged %v later, at %v; access was %v, the SUB done at %v", m.user, n, m.conversation,
-					time.Duration(st.began), time.Duration(st.acked-st.began), time.Duration(at), m.access, time.Duration(sub.ready))
+					time.Duration(st.sent), time.Duration(st.acked-st.sent), time.Duration(at), m.access, time.Duration(sub.ready))
 			}
 		}
 		if at := sub.refused.Load(); at != 0 {
 			refused++
-			if hung := waits.longest(sub.asked, at); hung < int64(accessDelay) || len(sub.heard) > 0 {
+			if delay := waits.longest(sub.sentAt, at); delay < int64(maxAccessLag) || len(sub.received) > 0 {
 				t.Errorf("%s was to try again with %s, after %v, while deliveries took %v, and got %d statuses", m.user, m.conversation,
-					time.Duration(at-sub.asked), time.Duration(hung), len(sub.heard))
+					time.Duration(at-sub.sentAt), time.Duration(delay), len(sub.received))
 			}
 			continue
 		}
@@ -372,15 +372,15 @@ func judge(t *testing.T, subs []*stormSub, log map[status.ConversationID][]storm
 				t.Errorf("%s lost %s while a member", m.user, m.conversation)
 			}
 			for n, st := range statuses {
-				if st.began <= sub.ready || a.to != 0 && st.acked >= a.to {
+				if st.sent <= sub.ready || a.to != 0 && st.acked >= a.to {
 					continue
 				}
 				due++
-				if slices.Contains(sub.heard, n) {
+				if slices.Contains(sub.received, n) {
 					continue
 				}
 				// The end does not wait for longer than accessHang.
-				if hung := waits.longest(st.began, ended); a.to != 0 && hung > int64(accessHang) && st.acked+hung >= a.to {
+				if delay := waits.longest(st.sent, ended); a.to != 0 && delay > int64(accessDrainTimeout) && st.acked+delay >= a.to {
 					excused++
 					continue
 				}
@@ -394,37 +394,37 @@ func judge(t *testing.T, subs []*stormSub, log map[status.ConversationID][]storm
 			if a.to != 0 && ended != 0 {
 				ends++
 				slowest = max(slowest, ended-a.to)
-				if !waits.excuse(a.to, ended) {
+				if !waits.allowsLag(a.to, ended) {
 					t.Errorf("an end took %v, while deliveries took %v", time.Duration(ended-a.to), time.Duration(waits.longest(a.to, ended)))
 				}
 			}
 		}
 	}
 	t.Logf("%d changes in %v (%.0f a second), %d subscriptions, %d of them to try again, %d ended, the slowest %v after the removal was asked for, %d deliveries, %d due, %d of these missing as deliveries hung, the longest for %v, the earliest acknowledged %v before access was asked for",
-		made, took.Round(time.Millisecond), float64(made)/took.Seconds(), len(subs), refused, ends, time.Duration(slowest).Round(time.Millisecond), delivered, due, excused,
+		changeCount, took.Round(time.Millisecond), float64(changeCount)/took.Seconds(), len(subs), refused, ends, time.Duration(slowest).Round(time.Millisecond), delivered, due, excused,
 		time.Duration(waits.longest(0, math.MaxInt64)).Round(time.Millisecond), time.Duration(early).Round(100*time.Microsecond))
-	if outside > 0 || lost > 0 || twice > 0 {
-		t.Errorf("%d deliveries outside the access of a moment before, %d lost inside it, %d subscriptions out of order or with doubles", outside, lost, twice)
+	if outside > 0 || lost > 0 || misordered > 0 {
+		t.Errorf("%d deliveries outside the access of a moment before, %d lost inside it, %d subscriptions out of order or with doubles", outside, lost, misordered)
 	}
 	if refused > len(subs)/20 {
 		t.Errorf("%d subscriptions of %d were to try again", refused, len(subs))
 	}
-	if made < stormTotal {
-		t.Errorf("only %d changes: the storm is none", made)
+	if changeCount < churnTotalChanges {
+		t.Errorf("only %d changes: the storm is none", changeCount)
 	}
 }
 
 // waits are the deliveries that took long, to those who had access all the while: what the
 // machine made everybody wait, and when.
-type waits []span
+type slowDeliveries []interval
 
-func waitsOf(subs []*stormSub, log map[status.ConversationID][]stormStatus) (w waits) {
+func findSlowDeliveries(subs []*churnSub, log map[status.ConversationID][]churnStatus) (w slowDeliveries) {
 	for _, sub := range subs {
-		for i, n := range sub.heard {
-			way := span{log[sub.of.conversation][n].began, sub.at[i]}
-			if way.to-way.from > int64(accessHang)/2 &&
-				slices.ContainsFunc(sub.of.steady, func(a span) bool { return a.from <= way.from && (a.to == 0 || way.to < a.to) }) {
-				w = append(w, way)
+		for i, n := range sub.received {
+			delivery := interval{log[sub.membership.conversation][n].sent, sub.receivedAt[i]}
+			if delivery.to-delivery.from > int64(accessDrainTimeout)/2 &&
+				slices.ContainsFunc(sub.membership.steady, func(a interval) bool { return a.from <= delivery.from && (a.to == 0 || delivery.to < a.to) }) {
+				w = append(w, delivery)
 			}
 		}
 	}
@@ -432,10 +432,10 @@ func waitsOf(subs []*stormSub, log map[status.ConversationID][]stormStatus) (w w
 }
 
 // longest is how long a status was on its way at most that was so between the two times.
-func (w waits) longest(from, to int64) (longest int64) {
-	for _, way := range w {
-		if way.from < to && way.to > from {
-			longest = max(longest, way.to-way.from)
+func (w slowDeliveries) longest(from, to int64) (longest int64) {
+	for _, delivery := range w {
+		if delivery.from < to && delivery.to > from {
+			longest = max(longest, delivery.to-delivery.from)
 		}
 	}
 	return longest
@@ -443,9 +443,9 @@ func (w waits) longest(from, to int64) (longest int64) {
 
 // excuse is true when what was so at the first time may have its effect as late as at the
 // second.
-func (w waits) excuse(from, to int64) bool {
-	late := to - from
-	return late <= int64(accessDelay) || late <= min(int64(accessMost), int64(accessDelay)+accessWays*w.longest(from, to))
+func (w slowDeliveries) allowsLag(from, to int64) bool {
+	lag := to - from
+	return lag <= int64(maxAccessLag) || lag <= min(int64(maxAccessLagUnderLoad), int64(maxAccessLag)+accessHops*w.longest(from, to))
 }
 
 func (m *membership) isMember() bool {
@@ -455,10 +455,10 @@ func (m *membership) isMember() bool {
 }
 
 // take is true when the membership may be changed now; then it rests.
-func (m *membership) take() bool {
+func (m *membership) tryClaim() bool {
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	if time.Since(m.changed) < accessRest {
+	if time.Since(m.changed) < accessCooldown {
 		return false
 	}
 	m.changed = time.Now().Add(time.Hour) // until it has settled
@@ -481,8 +481,8 @@ func (m *membership) toggle(ctx context.Context, client accessWriter, now func()
 		_, err = client.Add(ctx, m.conversation, m.user)
 		m.mu.Lock()
 		m.member = true
-		m.access = append(m.access, span{from: before})
-		m.steady = append(m.steady, span{from: now()})
+		m.access = append(m.access, interval{from: before})
+		m.steady = append(m.steady, interval{from: now()})
 	}
 	m.mu.Unlock()
 	return err
@@ -490,7 +490,7 @@ func (m *membership) toggle(ctx context.Context, client accessWriter, now func()
 
 // settle returns when each browser of the user has noticed the change: a subscription
 // that should end and has not yet would go on when access is back.
-func (m *membership) settle(ctx context.Context) {
+func (m *membership) waitSettled(ctx context.Context) {
 	for ctx.Err() == nil && !m.isSettled() {
 		time.Sleep(5 * time.Millisecond)
 	}
@@ -502,9 +502,9 @@ func (m *membership) settle(ctx context.Context) {
 func (m *membership) isSettled() bool {
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	m.subs = slices.DeleteFunc(m.subs, func(sub *stormSub) bool { return sub.ended.Load() != 0 || sub.refused.Load() != 0 })
+	m.subs = slices.DeleteFunc(m.subs, func(sub *churnSub) bool { return sub.ended.Load() != 0 || sub.refused.Load() != 0 })
 	if m.member {
-		return len(m.subs) == stormBrowsers/stormUsers
+		return len(m.subs) == churnClients/churnUsers
 	}
 	return len(m.subs) == 0
 }

@@ -20,7 +20,7 @@ import (
 )
 
 // lifePatience bounds every wait of the life-cycle tests. FuzzLifecycle lowers it while fuzzing.
-var lifePatience = testkit.WaitLimit
+var lifecycleTimeout = testkit.WaitLimit
 
 // wireLine is one operation from the gateway.
 type wireLine struct {
@@ -35,24 +35,24 @@ type wireLine struct {
 
 // tab is a raw browser connection: what is written is cut into frames at will, and
 // everything that comes is kept.
-type tab struct {
+type wireClient struct {
 	conn net.Conn
 
-	mu      sync.Mutex // guards what follows
-	lines   []wireLine
-	pongs   int
-	ended   bool // nothing more comes
-	code    ws.StatusCode
-	why     string
-	broken  string // what came was no whole operation
-	changed chan struct{}
+	mu          sync.Mutex // guards what follows
+	lines       []wireLine
+	pongs       int
+	ended       bool // nothing more comes
+	code        ws.StatusCode
+	closeReason string
+	protocolErr string // what came was no whole operation
+	changed     chan struct{}
 
 	unsent []byte // the test's alone, as what follows
 	pings  int
 }
 
-func dialTab(url string) (*tab, error) {
-	ctx, cancel := context.WithTimeout(context.Background(), lifePatience)
+func dialWireClient(url string) (*wireClient, error) {
+	ctx, cancel := context.WithTimeout(context.Background(), lifecycleTimeout)
 	defer cancel()
 	conn, in, _, err := ws.Dialer{}.Dial(ctx, url)
 	if err != nil {
@@ -61,13 +61,13 @@ func dialTab(url string) (*tab, error) {
 	if in == nil {
 		in = bufio.NewReader(conn)
 	}
-	b := &tab{conn: conn, changed: make(chan struct{})}
+	b := &wireClient{conn: conn, changed: make(chan struct{})}
 	go b.read(in) // ends with the connection
 	return b, nil
 }
 
-func (b *tab) read(in io.Reader) {
-	for over := false; !over; {
+func (b *wireClient) read(in io.Reader) {
+	for closed := false; !closed; {
 		h, err := ws.ReadHeader(in)
 		if err != nil {
 			break
@@ -78,14 +78,14 @@ func (b *tab) read(in io.Reader) {
 		}
 		switch h.OpCode {
 		case ws.OpClose:
-			over = true
+			closed = true
 			b.mu.Lock()
-			b.code, b.why = ws.ParseCloseFrameData(body)
+			b.code, b.closeReason = ws.ParseCloseFrameData(body)
 			b.mu.Unlock()
 		case ws.OpPing:
 			_ = ws.WriteFrame(b.conn, ws.MaskFrame(ws.NewPongFrame(body)))
 		case ws.OpBinary:
-			b.take(body)
+			b.parseFrame(body)
 		}
 	}
 	b.mu.Lock()
@@ -97,13 +97,13 @@ func (b *tab) read(in io.Reader) {
 }
 
 // take cuts a frame into operations: it has whole ones only.
-func (b *tab) take(frame []byte) {
+func (b *wireClient) parseFrame(frame []byte) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	for len(frame) > 0 {
-		l, n, err := cutLine(frame)
+		l, n, err := parseWireLine(frame)
 		if err != nil {
-			b.broken = fmt.Sprintf("%v: %.300q", err, frame)
+			b.protocolErr = fmt.Sprintf("%v: %.300q", err, frame)
 			return
 		}
 		frame = frame[n:]
@@ -116,7 +116,7 @@ func (b *tab) take(frame []byte) {
 	b.changed = make(chan struct{})
 }
 
-func cutLine(b []byte) (l wireLine, n int, err error) {
+func parseWireLine(b []byte) (l wireLine, n int, err error) {
 	end := bytes.Index(b, []byte("\r\n"))
 	if end < 0 {
 		return l, 0, fmt.Errorf("half an operation in a frame")
@@ -153,8 +153,8 @@ func cutLine(b []byte) (l wireLine, n int, err error) {
 }
 
 // wait returns when ok is true, which is asked with mu held; false when time is up.
-func (b *tab) wait(ok func() bool) bool {
-	timeout := time.After(lifePatience)
+func (b *wireClient) wait(ok func() bool) bool {
+	timeout := time.After(lifecycleTimeout)
 	for {
 		b.mu.Lock()
 		met, changed := ok(), b.changed
@@ -171,14 +171,14 @@ func (b *tab) wait(ok func() bool) bool {
 }
 
 // isEnded is true when nothing more comes.
-func (b *tab) isEnded() bool {
+func (b *wireClient) isEnded() bool {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	return b.ended
 }
 
 // from returns the lines from the nth on.
-func (b *tab) from(n int) []wireLine {
+func (b *wireClient) linesFrom(n int) []wireLine {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	return b.lines[n:len(b.lines):len(b.lines)]
@@ -194,25 +194,25 @@ const (
 
 // send writes lines, cut into pieces of size bytes. Errors do not count: what the
 // gateway closed says so to the reader.
-func (b *tab) send(how, size int, lines ...string) {
+func (b *wireClient) send(mode, size int, lines ...string) {
 	for _, l := range lines {
 		b.unsent = append(b.unsent, l+"\r\n"...)
 	}
-	if how == keepUnsent || len(b.unsent) == 0 {
+	if mode == keepUnsent || len(b.unsent) == 0 {
 		return
 	}
 	all := b.unsent
 	b.unsent = nil
-	if how == oneFrame {
+	if mode == oneFrame {
 		size = len(all)
 	}
-	_ = b.conn.SetWriteDeadline(time.Now().Add(lifePatience))
+	_ = b.conn.SetWriteDeadline(time.Now().Add(lifecycleTimeout))
 	var out bytes.Buffer
 	for first := true; len(all) > 0; first = false {
 		n := min(size, len(all))
 		f := ws.NewBinaryFrame(append([]byte(nil), all[:n]...))
 		all = all[n:]
-		if how == oneFragmented {
+		if mode == oneFragmented {
 			f.Header.Fin = len(all) == 0
 			if !first {
 				f.Header.OpCode = ws.OpContinuation
@@ -224,22 +224,24 @@ func (b *tab) send(how, size int, lines ...string) {
 }
 
 // raw writes bytes that are no frame of ours.
-func (b *tab) raw(p []byte) {
+func (b *wireClient) writeRaw(p []byte) {
 	b.send(oneFrame, 0)
 	_, _ = b.conn.Write(p)
 }
 
 // ping sends everything and a PING.
-func (b *tab) ping() {
+func (b *wireClient) ping() {
 	b.pings++
 	b.send(oneFrame, 0, "PING")
 }
 
 // ponged waits until all before the last ping took effect, or the end.
-func (b *tab) ponged() bool { return b.wait(func() bool { return b.ended || b.pongs >= b.pings }) }
+func (b *wireClient) awaitPong() bool {
+	return b.wait(func() bool { return b.ended || b.pongs >= b.pings })
+}
 
 // leave ends the connection: with a close frame, or by a reset.
-func (b *tab) leave(clean bool) {
+func (b *wireClient) disconnect(clean bool) {
 	if clean {
 		b.send(oneFrame, 0)
 		_ = ws.WriteFrame(b.conn, ws.MaskFrame(ws.NewCloseFrame(ws.NewCloseFrameBody(ws.StatusNormalClosure, ""))))

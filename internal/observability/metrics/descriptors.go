@@ -6,25 +6,25 @@ import (
 	"github.com/statuswire/statuswire/status"
 )
 
-func (to emit) nodes(s NodeStats) {
+func (to emitter) nodes(s NodeStats) {
 	if s.Self == "" {
 		return
 	}
 	nodeUp := to.gauge("statuswire_node_up", "1 if the node was seen in the last seconds, else 0; absent without a cluster.", "node", "self")
 	nodeUp.set(1, s.Self, "true")
 	for name, up := range s.Others {
-		nodeUp.set(one(up), name, "false")
+		nodeUp.set(boolToFloat(up), name, "false")
 	}
 }
 
-func (to emit) directory(s DirectoryStats) {
-	to.gauge("statuswire_directory_up", "1 if the directory backend responds, else 0; absent unless directory.kind is http.").set(one(!s.Down))
+func (to emitter) directory(s DirectoryStats) {
+	to.gauge("statuswire_directory_up", "1 if the directory backend responds, else 0; absent unless directory.kind is http.").set(boolToFloat(!s.Down))
 	directoryQuestions := to.counter("statuswire_directory_questions_total", "Directory backend requests, by result: answered or failed.", "result")
 	directoryQuestions.set(float64(s.Answered), "answered")
 	directoryQuestions.set(float64(s.Failed), "failed")
 }
 
-func (to emit) gateway(s GatewayStats) {
+func (to emitter) gateway(s GatewayStats) {
 	to.gauge("statuswire_credentials", "Tokens with a cached grant.").set(float64(s.Credentials))
 	to.gauge("statuswire_idle_grants", "Grants cached for reconnecting clients.").set(float64(s.IdleGrants))
 	to.gauge("statuswire_idle_grant_bytes", "Memory used by idle grants.").set(float64(s.IdleBytes))
@@ -39,7 +39,7 @@ func (to emit) gateway(s GatewayStats) {
 	to.counter("statuswire_http_waits_total", "HTTP connections and requests delayed because their address exceeded five times limits.upgrades_per_address.").set(float64(s.HTTPWaits))
 }
 
-func (to emit) fanout(s FanoutStats) {
+func (to emitter) fanout(s FanoutStats) {
 	to.gauge("statuswire_fanout_topics", "Upstream subscriptions, one per subject in current or recent use.").set(float64(s.Topics))
 	to.gauge("statuswire_fanout_subscriptions", "NATS subscriptions of the fan-out connection.").set(float64(s.Upstream))
 	to.gauge("statuswire_fanout_subscriptions_limit", "Limit on fan-out subscriptions (max_subscriptions in nats.conf); 0 means unlimited.").set(float64(s.Limit))
@@ -57,7 +57,7 @@ func (to emit) fanout(s FanoutStats) {
 	to.counter("statuswire_tail_replayed_total", "Statuses replayed from the replay cache.").set(float64(s.Recalled))
 }
 
-func (to emit) callout(s CalloutStats) {
+func (to emitter) callout(s CalloutStats) {
 	verdicts := to.counter("statuswire_callout_verdicts_total", "Login decisions, by verdict.", "verdict")
 	verdicts.set(float64(s.Granted), "granted")
 	for cause, n := range s.Denied {
@@ -69,7 +69,7 @@ func (to emit) callout(s CalloutStats) {
 
 // broadcaster tells every result, also of those that have not been yet: a rate
 // needs the zero before the one.
-func (to emit) broadcaster(s BroadcasterStats) {
+func (to emitter) broadcaster(s BroadcasterStats) {
 	to.counter("statuswire_submissions_total", "Statuses published by services, accepted or not.").set(float64(s.Received))
 	publishes := to.counter("statuswire_publishes_total", "Statuses published by services, by result.", "result")
 	publishes.set(float64(s.Forwarded), "forwarded")
@@ -83,7 +83,7 @@ func (to emit) broadcaster(s BroadcasterStats) {
 	to.counter("statuswire_publishes_unanswered_total", "Rejected statuses that had no reply subject.").set(float64(s.Unanswered))
 }
 
-func (to emit) edge(endpoints map[string]EndpointStats) {
+func (to emitter) edge(endpoints map[string]EndpointStats) {
 	duration := prometheus.NewDesc("statuswire_request_duration_seconds", "Time from request to reply, by endpoint.", []string{"endpoint"}, nil)
 	requests := to.counter("statuswire_requests_total", "Client and operator requests, by endpoint and result.", "endpoint", "result")
 	for name, s := range endpoints {
@@ -93,7 +93,7 @@ func (to emit) edge(endpoints map[string]EndpointStats) {
 	}
 }
 
-func (to emit) audit(s AuditStats) {
+func (to emitter) audit(s AuditStats) {
 	to.counter("statuswire_audit_events_total", "Security events received, excluding administrative actions.").set(float64(s.Recorded))
 	to.counter("statuswire_audit_events_lost_total", "Security events not written before shutdown.").set(float64(s.Lost))
 	to.counter("statuswire_audit_events_overflowed_total", "Security events only counted in overflow records.").set(float64(s.Overflowed))
@@ -107,7 +107,7 @@ func (to emit) audit(s AuditStats) {
 	to.gauge("statuswire_audit_admin_waiting", "Records queued for AUDIT_ADMIN.").set(float64(s.Acts.Waiting))
 }
 
-func (to emit) marks(s MarkStats) {
+func (to emitter) marks(s CheckpointStats) {
 	marksKept := to.gauge("statuswire_marks", "Resumable connections with checkpoints, open or recently closed.", "state")
 	marksKept.set(float64(s.Keys-s.Away), "open")
 	marksKept.set(float64(s.Away), "ended")
@@ -119,14 +119,14 @@ func (to emit) marks(s MarkStats) {
 	to.counter("statuswire_marks_write_failures_total", "Unacknowledged writes to MARKS; their records are retried.").set(float64(s.WriteFailures))
 }
 
-func (to emit) storage(s StorageStats) {
+func (to emitter) storage(s StorageStats) {
 	for name, healthy := range s.Healthy {
-		to.gauge("statuswire_nats_stream_healthy", "1 if the stream accepts writes, else 0.", "stream").set(one(healthy), name)
+		to.gauge("statuswire_nats_stream_healthy", "1 if the stream accepts writes, else 0.", "stream").set(boolToFloat(healthy), name)
 	}
 	to.counter("statuswire_nats_restarts_total", "Attempted restarts of the embedded NATS server after storage failures.").set(float64(s.Restarts))
 }
 
-func (to emit) server(s ServerStats) {
+func (to emitter) server(s ServerStats) {
 	to.gauge("statuswire_nats_connections", "Open NATS connections, including internal ones; clients have one only with links: keep, or during an external auth callout.").set(float64(s.Connections))
 	to.counter("statuswire_nats_connections_opened_total", "NATS connections opened.").set(float64(s.TotalConnections))
 	to.gauge("statuswire_nats_subscriptions", "Subscriptions in the NATS server.").set(float64(s.Subscriptions))

@@ -19,13 +19,13 @@ import (
 
 // browser speaks the NATS protocol over a raw WebSocket, for what no client
 // library lets through.
-type browser struct {
+type rawClient struct {
 	conn  net.Conn
 	lines *bufio.Reader
 }
 
 // openBrowser connects and reads INFO. CONNECT is the caller's to send.
-func openBrowser(t testing.TB, s *statuswire) *browser {
+func openRawClient(t testing.TB, s *statuswire) *rawClient {
 	t.Helper()
 	conn, buffered, _, err := ws.Dial(t.Context(), s.WS)
 	if err != nil {
@@ -36,7 +36,7 @@ func openBrowser(t testing.TB, s *statuswire) *browser {
 	if buffered != nil { // frames that came with the handshake
 		raw = io.MultiReader(buffered, conn)
 	}
-	b := &browser{conn: conn, lines: bufio.NewReader(&frames{conn: readWriter{raw, conn}})}
+	b := &rawClient{conn: conn, lines: bufio.NewReader(&frameReader{conn: readWriter{raw, conn}})}
 	if line := b.line(t); !strings.HasPrefix(line, "INFO {") {
 		t.Fatalf("first line %q, want INFO", line)
 	}
@@ -44,7 +44,7 @@ func openBrowser(t testing.TB, s *statuswire) *browser {
 }
 
 // logIn sends CONNECT with the token, and options beside it, and waits for the PONG.
-func (b *browser) logIn(t testing.TB, token string, options map[string]any) {
+func (b *rawClient) logIn(t testing.TB, token string, options map[string]any) {
 	t.Helper()
 	connect := map[string]any{"auth_token": token, "verbose": false, "protocol": 1, "headers": true, "no_responders": true}
 	for name, value := range options {
@@ -66,7 +66,7 @@ func (b *browser) logIn(t testing.TB, token string, options map[string]any) {
 }
 
 // send writes one frame.
-func (b *browser) send(t testing.TB, text string) {
+func (b *rawClient) send(t testing.TB, text string) {
 	t.Helper()
 	if err := wsutil.WriteClientBinary(b.conn, []byte(text)); err != nil {
 		t.Fatal(err)
@@ -74,7 +74,7 @@ func (b *browser) send(t testing.TB, text string) {
 }
 
 // line reads the next line of the protocol, without its end.
-func (b *browser) line(t testing.TB) string {
+func (b *rawClient) line(t testing.TB) string {
 	t.Helper()
 	if err := b.conn.SetReadDeadline(time.Now().Add(testkit.WaitLimit)); err != nil {
 		t.Fatal(err)
@@ -87,12 +87,12 @@ func (b *browser) line(t testing.TB) string {
 }
 
 // frames is what the server sends as one stream of bytes; pings are answered.
-type frames struct {
+type frameReader struct {
 	conn io.ReadWriter
 	rest []byte
 }
 
-func (f *frames) Read(p []byte) (int, error) {
+func (f *frameReader) Read(p []byte) (int, error) {
 	for len(f.rest) == 0 {
 		data, _, err := wsutil.ReadServerData(f.conn)
 		if err != nil {
