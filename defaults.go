@@ -10,10 +10,8 @@ var natsConfig string
 //go:embed statuswire.conf
 var config string
 
-// DefaultNATSConfig is the text of the shipped nats.conf. The caller may change
-// the slice.
+// DefaultNATSConfig returns the default nats.conf. The caller may modify the slice.
 func DefaultNATSConfig() []byte { return []byte(natsConfig) }
 
-// DefaultConfig is the text of the shipped statuswire.conf. The caller may change
-// the slice.
+// DefaultConfig returns the default statuswire.conf. The caller may modify the slice.
 func DefaultConfig() []byte { return []byte(config) }

@@ -53,18 +53,19 @@ var layers = map[string]int{
 	"":                  0, // the built-in configuration files
 }
 
-// beside are the packages that are not part of the product. They may import all of it.
+// nonProductDirs lists the directories that are not part of the product. They may import any
+// package.
 var nonProductDirs = []string{"bench", "test", "docs", "examples"}
 
-// forbidden are dependencies that a package, or all but one, must not have.
+// forbidden lists dependencies that certain packages must not have.
 var forbidden = []struct {
 	dependency string
 	appliesTo  func(pkg string) bool
 }{
-	// To be copied as they are.
+	// Examples must compile when copied out of this module.
 	{module, func(pkg string) bool { return strings.HasPrefix(pkg, "examples/") }},
 	{"github.com/nats-io/nats-server/v2", func(pkg string) bool { return pkg == "status" || pkg == "broadcaster" }},
-	// Publishers import the broadcaster, and need no SDK for that.
+	// Publishers import the broadcaster and must not pull in the OpenTelemetry SDK.
 	{"go.opentelemetry.io/otel", func(pkg string) bool {
 		_, internal := areaOf(pkg)
 		return !internal && !isNonProduct(pkg) && layers[pkg] < layers["app"]
@@ -83,7 +84,8 @@ type goPackage struct {
 	Dir        string
 }
 
-// packages asks the go command, so that what is held here is what is built.
+// listPackages runs go list, so that the rules are checked against the files that are actually
+// built.
 func listPackages(t *testing.T) []goPackage {
 	t.Helper()
 	out, err := exec.Command("go", "list", "-json=ImportPath,Doc,Imports,Deps,GoFiles,Dir", "./...").Output()
@@ -104,7 +106,7 @@ func listPackages(t *testing.T) []goPackage {
 	}
 }
 
-// relative returns a package's path within this module; false for other modules.
+// relative returns a package's path within this module, or false if it is in another module.
 func relative(importPath string) (string, bool) {
 	if importPath == module {
 		return "", true
@@ -125,10 +127,10 @@ func TestStructure(t *testing.T) {
 	}{
 		{"imports follow the tables", testImportRules},
 		{"the tables match the tree", testTablesMatchPackages},
-		{"every package says what it is for", testPackageComments},
-		{"nobody has a forbidden dependency", testForbiddenDependencies},
+		{"every package has a doc comment", testPackageComments},
+		{"no package has a forbidden dependency", testForbiddenDependencies},
 		{"there is no init function", testNoInit},
-		{"lines of the log have constant texts", testLogTextsAreConstant},
+		{"log messages are constant", testLogTextsAreConstant},
 	} {
 		t.Run(rule.name, func(t *testing.T) { rule.check(t, all) })
 	}
@@ -254,14 +256,16 @@ func testNoInit(t *testing.T, all []goPackage) {
 	}
 }
 
-// variableLogTexts are the files that may write a line whose text varies: the start, the
-// end or an operator causes it, or internal/observability/loglimit is told what it is like.
+// variableLogTexts lists the files that may log a non-constant message. Their messages are
+// either triggered only by startup, shutdown or an operator, or carry a grouping key for
+// internal/observability/loglimit.
 var variableLogTexts = []string{
 	"admin/session.go", "app/connections.go", "cmd/statuswire/serve.go", "internal/store/engine/log.go", "internal/store/natsconf/fault.go",
 }
 
-// testLogTextsAreConstant holds what internal/observability/loglimit relies on: lines are alike when
-// their texts are. A stranger that had a hand in a text would write as many as it likes.
+// testLogTextsAreConstant checks an assumption of internal/observability/loglimit, which groups
+// log lines by message. An unauthenticated client that could influence a message would bypass
+// the rate limit.
 func testLogTextsAreConstant(t *testing.T, all []goPackage) {
 	for _, p := range all {
 		name, _ := relative(p.ImportPath)
@@ -280,7 +284,7 @@ func testLogTextsAreConstant(t *testing.T, all []goPackage) {
 			ast.Inspect(parsed, func(n ast.Node) bool {
 				if call, ok := n.(*ast.CallExpr); ok && isLogCall(call) {
 					if text, ok := call.Args[0].(*ast.BasicLit); !ok || text.Kind != token.STRING {
-						t.Errorf("%s: the text of a line of the log is not constant: put what varies into an attribute", files.Position(call.Pos()))
+						t.Errorf("%s: log message is not constant: move the variable part to an attribute", files.Position(call.Pos()))
 					}
 				}
 				return true
@@ -289,7 +293,7 @@ func testLogTextsAreConstant(t *testing.T, all []goPackage) {
 	}
 }
 
-// writesLog is true for a call like s.opts.Logger.Warn(text, …).
+// isLogCall reports whether call has the form s.opts.Logger.Warn(text, …).
 func isLogCall(call *ast.CallExpr) bool {
 	method, ok := call.Fun.(*ast.SelectorExpr)
 	if !ok || len(call.Args) == 0 || !slices.Contains([]string{"Debug", "Info", "Warn", "Error"}, method.Sel.Name) {

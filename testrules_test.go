@@ -16,8 +16,8 @@ import (
 	"github.com/statuswire/statuswire/internal/testutil/testkit"
 )
 
-// minRealTimeBound is the least that a test may allow for something that must happen.
-// A busy machine misses shorter bounds.
+// minRealTimeBound is the shortest timeout that a test may use for an expected event. Shorter
+// timeouts are flaky on a busy machine.
 const minRealTimeBound = 10 * time.Second
 
 const (

@@ -7,17 +7,18 @@ import (
 	"github.com/statuswire/statuswire/internal/auth/keyring"
 )
 
-// OperatorName is who asks with the operator's key of DIR/keys.
+// OperatorName is the actor name of the built-in operator key in DIR/keys.
 const OperatorName = "operator"
 
-// Who asks is the last token of the subject, and nats.conf lets each key publish its
-// own name only. A header would not do: nats-server adds Nats-Request-Info to what
-// comes from another account, behind what the client has put there, and a client's
-// header may end before it (2.15.2).
+// actorKey is the context key for the caller's key name. The name is the last token of the
+// subject, and nats.conf lets each key publish only under its own name. A header would not be
+// safe: nats-server appends Nats-Request-Info to the client's own headers on a request from
+// another account, and a client can end the header block before it (2.15.2).
 
 type actorKey struct{}
 
-// withActor notes who asks on the subject. It is false for nobody.
+// withActor adds the key name from the subject to the context. It returns false if the name is
+// invalid.
 func withActor(ctx context.Context, subject string) (context.Context, bool) {
 	name := subject[strings.LastIndexByte(subject, '.')+1:]
 	if name != OperatorName {
@@ -28,7 +29,7 @@ func withActor(ctx context.Context, subject string) (context.Context, bool) {
 	return context.WithValue(ctx, actorKey{}, name), true
 }
 
-// actorOf is who does what the request of this context asks for.
+// actorOf returns the key name that withActor stored in the context.
 func actorOf(ctx context.Context) string {
 	name, _ := ctx.Value(actorKey{}).(string)
 	return name

@@ -12,8 +12,8 @@ import (
 	"github.com/statuswire/statuswire/internal/testutil/testkit"
 )
 
-// The operator's own key is not every operator: it asks in its own name only,
-// whatever it writes into the subject or the header.
+// The built-in operator key can act only under its own name, regardless of the subject or
+// headers it sends.
 func TestActorCannotBeSpoofed(t *testing.T) {
 	t.Parallel()
 	recorded := &auditRecorder{}
@@ -38,6 +38,6 @@ func TestActorCannotBeSpoofed(t *testing.T) {
 	_, err := h.nc.RequestMsg(forged, testkit.WaitLimit)
 	testkit.Must(t, err)
 	if got := strings.Join(recorded.reasons(), "|"); got != "conversation_created by operator: c2 alice conversation created" {
-		t.Errorf("recorded %q, want it by operator", got)
+		t.Errorf("recorded %q, want actor operator", got)
 	}
 }

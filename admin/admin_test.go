@@ -65,10 +65,10 @@ func TestConversationLifecycle(t *testing.T) {
 	purged, err := h.client.Delete(ctx, "c1")
 	testkit.Must(t, err)
 	if purged != 7 || h.stored(t, "c1") != 0 || h.stored(t, "c2") != 3 {
-		t.Errorf("purged %d; left of c1 %d, of c2 %d", purged, h.stored(t, "c1"), h.stored(t, "c2"))
+		t.Errorf("purged %d; remaining in c1 %d, in c2 %d", purged, h.stored(t, "c1"), h.stored(t, "c2"))
 	}
 	if _, err := h.client.Show(ctx, "c1"); !errors.Is(err, admin.ErrNotFound) {
-		t.Errorf("shown after delete: %v", err)
+		t.Errorf("Show after delete: %v", err)
 	}
 }
 
@@ -87,21 +87,21 @@ func TestErrorCodesAndDescriptions(t *testing.T) {
 		{"two objects", "show", `{"id":"c1"}{}`, admin.ErrBadRequest, "unexpected data after the JSON object"},
 		{"a list", "show", `["c1"]`, admin.ErrBadRequest, "not a JSON object"},
 		{"an unknown field", "create", `{"id":"c2","owner":"a","member":"b"}`, admin.ErrBadRequest, `unknown field "member"`},
-		{"a field of the wrong kind", "create", `{"id":"c2","owner":7}`, admin.ErrBadRequest, `field "owner" cannot be a JSON number`},
-		{"nothing at all", "show", ``, admin.ErrInvalid, "bad conversation id: it is empty"},
+		{"field of the wrong type", "create", `{"id":"c2","owner":7}`, admin.ErrBadRequest, `field "owner" cannot be a JSON number`},
+		{"empty request", "show", ``, admin.ErrInvalid, "bad conversation id: it is empty"},
 		{"an id with a dot", "show", `{"id":"a.b"}`, admin.ErrInvalid, `"a.b"`},
-		{"a wildcard to delete", "delete", `{"id":"*"}`, admin.ErrInvalid, `"*"`},
+		{"delete with a wildcard", "delete", `{"id":"*"}`, admin.ErrInvalid, `"*"`},
 		{"no owner", "create", `{"id":"c2"}`, admin.ErrInvalid, `"c2" has no owner`},
 		{"a default category", "create", `{"id":"c2","owner":"a","categories":["engine"]}`, admin.ErrInvalid, "leave it out"},
-		{"an id that is taken", "create", `{"id":"c1","owner":"bob"}`, admin.ErrExists, `exists already: "c1"`},
-		{"unknown to show", "show", `{"id":"nope"}`, admin.ErrNotFound, `not found: "nope"`},
-		{"unknown to add", "add", `{"id":"nope","member":"bob"}`, admin.ErrNotFound, `"nope"`},
-		{"unknown to delete", "delete", `{"id":"nope"}`, admin.ErrNotFound, `"nope"`},
+		{"duplicate id", "create", `{"id":"c1","owner":"bob"}`, admin.ErrExists, `exists already: "c1"`},
+		{"show unknown id", "show", `{"id":"nope"}`, admin.ErrNotFound, `not found: "nope"`},
+		{"add to unknown id", "add", `{"id":"nope","member":"bob"}`, admin.ErrNotFound, `"nope"`},
+		{"delete unknown id", "delete", `{"id":"nope"}`, admin.ErrNotFound, `"nope"`},
 		{"no member", "add", `{"id":"c1"}`, admin.ErrInvalid, "bad user id"},
 		{"a member with a line break", "add", `{"id":"c1","member":"a\r\nb: c"}`, admin.ErrInvalid, `"a\r\nb: c"`},
-		{"the owner to remove", "remove", `{"id":"c1","member":"alice"}`, admin.ErrOwner, `"alice" owns "c1"`},
-		{"a limit beyond the greatest", "list", `{"limit":1001}`, admin.ErrBadRequest, "use 1 to 1000"},
-		{"a field name without end", "show", `{"` + strings.Repeat("x", 100_000) + `":1}`, admin.ErrBadRequest, "xxx…"},
+		{"remove the owner", "remove", `{"id":"c1","member":"alice"}`, admin.ErrOwner, `"alice" owns "c1"`},
+		{"limit above the maximum", "list", `{"limit":1001}`, admin.ErrBadRequest, "use 1 to 1000"},
+		{"very long field name", "show", `{"` + strings.Repeat("x", 100_000) + `":1}`, admin.ErrBadRequest, "xxx…"},
 	}
 	for _, tt := range tests {
 		t.Run(tt.name, func(t *testing.T) {
@@ -122,18 +122,18 @@ func TestErrorCodesAndDescriptions(t *testing.T) {
 		})
 	}
 	if list, err := h.client.List(t.Context(), ""); err != nil || len(list) != 1 {
-		t.Errorf("the refused left something: %+v, %v", list, err)
+		t.Errorf("rejected requests changed the directory: %+v, %v", list, err)
 	}
 }
 
 func TestDeletePurgesInFlightStatuses(t *testing.T) {
 	t.Parallel()
-	h := start(t, admin.Options{Settle: 2 * time.Second, Timeout: time.Minute}) // the way is long on a busy machine
+	h := start(t, admin.Options{Settle: 2 * time.Second, Timeout: time.Minute}) // statuses stay in flight longer on a busy machine
 	_, err := h.client.Create(t.Context(), admin.CreateRequest{ID: "c1", Owner: "alice"})
 	testkit.Must(t, err)
 	js, err := jetstream.New(h.connectAs(t, natsconf.PartBroadcaster), jetstream.WithDefaultTimeout(testkit.WaitLimit))
 	testkit.Must(t, err)
-	// Publishers that look up and then store, with a delay in between.
+	// Each publisher looks up the conversation, pauses, and then stores a status.
 	var stored atomic.Int64
 	var publishers sync.WaitGroup
 	ctx, cancel := context.WithCancel(t.Context())
@@ -181,7 +181,7 @@ func TestReusedIDHasNoOldStatuses(t *testing.T) {
 		testkit.Must(t, err)
 		_, err = h.client.Delete(t.Context(), "c1")
 		testkit.Must(t, err)
-		h.store(t, "c1", 3) // far too late
+		h.store(t, "c1", 3) // stored after the last purge
 		testkit.Must(t, recreate("c1"))
 		if left := h.stored(t, "c1"); left != 0 {
 			t.Errorf("bob sees %d statuses of alice", left)
@@ -197,7 +197,7 @@ func TestIncompleteDeleteCanBeRetried(t *testing.T) {
 	_, err := h.client.Create(t.Context(), admin.CreateRequest{ID: "c1", Owner: "alice"})
 	testkit.Must(t, err)
 	h.store(t, "c1", 3)
-	testkit.Must(t, h.dir.Delete(t.Context(), "c1")) // as if the purge had failed
+	testkit.Must(t, h.dir.Delete(t.Context(), "c1")) // simulates a failed purge
 	purged, err := h.client.Delete(t.Context(), "c1")
 	if err != nil || purged != 3 {
 		t.Errorf("purged %d, %v", purged, err)
@@ -251,7 +251,7 @@ func TestImportReportsResultPerLine(t *testing.T) {
 
 func TestImportNumbersLinesAcrossRequests(t *testing.T) {
 	t.Parallel()
-	h := start(t, admin.Options{Timeout: time.Minute}) // a request has some 2,000 lines
+	h := start(t, admin.Options{Timeout: time.Minute}) // each request has about 2,000 lines
 	var file strings.Builder
 	const n = 12_000
 	for i := 1; i <= n; i++ {
@@ -274,7 +274,7 @@ func TestImportNumbersLinesAcrossRequests(t *testing.T) {
 	list, err := h.client.List(t.Context(), "")
 	testkit.Must(t, err)
 	if len(list) != n-2 || !slices.IsSortedFunc(list, func(a, b directory.Conversation) int { return strings.Compare(string(a.ID), string(b.ID)) }) {
-		t.Errorf("the list has %d", len(list))
+		t.Errorf("listed %d conversations", len(list))
 	}
 	mine, err := h.client.List(t.Context(), "user7")
 	testkit.Must(t, err)
@@ -284,7 +284,7 @@ func TestImportNumbersLinesAcrossRequests(t *testing.T) {
 	sum, err = h.client.Import(t.Context(), strings.NewReader(file.String()), nil)
 	testkit.Must(t, err)
 	if sum.Unchanged != n-2 || sum.Created != 0 {
-		t.Errorf("the second time: %+v", sum)
+		t.Errorf("second import: %+v", sum)
 	}
 }
 
@@ -302,7 +302,7 @@ func TestListMaxSizeConversations(t *testing.T) {
 	list, err := h.client.List(t.Context(), "")
 	testkit.Must(t, err)
 	if len(list) != 4 || len(list[3].Members) != directory.MaxMembers {
-		t.Errorf("the list has %d", len(list))
+		t.Errorf("listed %d conversations", len(list))
 	}
 }
 
@@ -338,7 +338,7 @@ func TestMicroServiceDiscovery(t *testing.T) {
 	for _, e := range info.Endpoints {
 		subjects = append(subjects, e.Subject)
 		if e.Metadata["request"] == "" || e.Metadata["response"] == "" {
-			t.Errorf("%s does not say what it takes and gives", e.Subject)
+			t.Errorf("%s has no request or response metadata", e.Subject)
 		}
 	}
 	slices.Sort(subjects)
@@ -362,7 +362,7 @@ func TestServiceKeyCannotCallAdmin(t *testing.T) {
 		t.Errorf("created %+v", c)
 	}
 	if _, err := h.client.Show(t.Context(), "c1"); !errors.Is(err, admin.ErrNotFound) {
-		t.Errorf("it is there: %v", err)
+		t.Errorf("conversation was created: %v", err)
 	}
 }
 
@@ -410,13 +410,13 @@ func TestStopWaitsForInFlightRequest(t *testing.T) {
 	testkit.Must(t, h.service.Stop(t.Context()))
 	testkit.Must(t, h.service.Stop(t.Context()))
 	if r := <-done; r.err != nil || r.purged != 2 {
-		t.Errorf("the delete under way: %+v", r)
+		t.Errorf("in-flight delete: %+v", r)
 	}
 	if _, err := h.client.Show(t.Context(), "c1"); !errors.Is(err, adminclient.ErrNoService) && !errors.Is(err, admin.ErrUnavailable) {
 		t.Errorf("after Stop: %v", err)
 	}
 	if err := h.service.Start(t.Context()); err == nil {
-		t.Error("it started again")
+		t.Error("Start succeeded after Stop")
 	}
 }
 

@@ -11,7 +11,8 @@ import (
 	"github.com/statuswire/statuswire/internal/protocol/credential"
 )
 
-// stores reports whether the endpoint changes stored data. The others work without a quorum.
+// isWrite reports whether the endpoint changes stored data. The other endpoints work without a
+// quorum.
 func (e endpoint) isWrite() bool {
 	switch e.verb {
 	case "", "show", "list", "overview", "presence", "kick":

@@ -10,7 +10,7 @@ import (
 	"github.com/statuswire/statuswire/internal/testutil/testkit"
 )
 
-// A file of 100,000 lines through the client, and the whole list back.
+// BenchmarkImportAndList imports 100,000 lines through the client and lists them.
 func BenchmarkImportAndList(b *testing.B) {
 	const many = 100_000
 	var file strings.Builder

@@ -16,7 +16,7 @@ import (
 	"github.com/statuswire/statuswire/status"
 )
 
-// find returns an error unless id names a conversation.
+// checkExists returns an error unless id names a conversation.
 func (s *Service) checkExists(ctx context.Context, id status.ConversationID) error {
 	if _, err := status.ParseConversationID(string(id)); err != nil {
 		return ErrInvalid.Withf("%s", err)

@@ -11,8 +11,7 @@ import (
 	"github.com/statuswire/statuswire/status"
 )
 
-// maxPage is the greatest and the default number of conversations or sessions of
-// one page.
+// maxPageSize is the maximum and default number of items per page.
 const maxPageSize = 1000
 
 func (s *Service) create(ctx context.Context, r CreateRequest) (any, error) {
@@ -30,13 +29,12 @@ func (s *Service) create(ctx context.Context, r CreateRequest) (any, error) {
 	return s.conversation(ctx, r.ID)
 }
 
-// withMembers is how a record goes on that tells who may see a conversation, beside
-// its owner.
+// membersSuffix formats the member list for the end of an audit record.
 func membersSuffix(members []status.UserID) string {
 	text := ""
 	for _, m := range members {
 		if len(text) > maxAuditReasonBytes {
-			break // a record holds no more
+			break // the rest would be truncated
 		}
 		text += " " + string(m)
 	}
@@ -48,7 +46,7 @@ func membersSuffix(members []status.UserID) string {
 
 type showRequest struct {
 	ShowRequest
-	Brief bool `json:"brief"` // without subscribers, so that no other node is asked
+	Brief bool `json:"brief"` // omit subscribers, so that no other node is queried
 }
 
 func (s *Service) show(ctx context.Context, r showRequest) (any, error) {
@@ -102,8 +100,8 @@ func (s *Service) changeMembers(ctx context.Context, data []byte, kind audit.Kin
 	return ConversationResponse{Conversation: c}, nil
 }
 
-// oneOrMany joins the singular and the plural field of a request. With neither, the result
-// is one empty value, which the directory refuses.
+// oneOrMany merges the singular and plural fields of a request. If neither is set, the result
+// is one empty value, which the directory rejects.
 func oneOrMany[T ~string](one T, many []T) ([]T, error) {
 	if len(many) > directory.MaxMembers {
 		return nil, ErrBadRequest.Withf("the request lists %d values: send at most %d", len(many), directory.MaxMembers)
@@ -144,7 +142,7 @@ func (s *Service) changeCategories(ctx context.Context, data []byte, kind audit.
 	return ConversationResponse{Conversation: c}, nil
 }
 
-// rawPage is a ListResponse whose conversations are JSON already.
+// rawPage is a ListResponse with pre-encoded conversations.
 type rawPage struct {
 	Conversations []json.RawMessage `json:"conversations"`
 	More          bool              `json:"more,omitempty"`
@@ -170,11 +168,11 @@ func pageLimit(requested int) (int, error) {
 	return cmp.Or(requested, maxPageSize), nil
 }
 
-// room is how much of a message a page may fill.
+// maxPageBytes returns the size limit for the encoded items of a page.
 func (s *Service) maxPageBytes() int { return int(s.nc.MaxPayload() / 2) }
 
-// page writes the first limit of the list as JSON: at least one, else as many as
-// there is room for. more is true when some are left.
+// encodePage encodes up to limit items as JSON. It stops before exceeding maxBytes, but always
+// includes the first item. more reports whether items remain.
 func encodePage[T any](list []T, limit, maxBytes int) (bodies []json.RawMessage, more bool, err error) {
 	bodies = []json.RawMessage{}
 	for i, v := range list {

@@ -8,9 +8,9 @@ import (
 	"github.com/statuswire/statuswire/internal/ops/clusteradmin"
 )
 
-// sessionCursor is the field "after" of a request to admin.session.list. Besides the object
-// with a number for each node, it accepts what programs for a single node send: the last
-// session's number, or its id.
+// sessionCursor is the "after" field of an admin.session.list request: an object with a session
+// number for each node. It also accepts the single-node forms, which are the last session's
+// number or ID.
 type sessionCursor struct {
 	byNode map[string]uint64
 	number uint64
@@ -29,7 +29,7 @@ func (c *sessionCursor) UnmarshalJSON(data []byte) error {
 	return nil
 }
 
-// perNode returns the number of the last listed session of each node.
+// perNode returns, for each node, the number of the last session listed.
 func (c sessionCursor) perNode(f *clusteradmin.Fleet) map[string]uint64 {
 	if c.number == 0 {
 		return c.byNode

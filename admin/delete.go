@@ -13,7 +13,7 @@ import (
 	"github.com/statuswire/statuswire/status"
 )
 
-// maxPurges bounds how often delete purges while statuses still come in.
+// maxPurges limits how many times delete repeats the purge while statuses keep arriving.
 const maxPurges = 10
 
 func (s *Service) delete(ctx context.Context, r DeleteRequest) (any, error) {
@@ -34,7 +34,8 @@ func (s *Service) delete(ctx context.Context, r DeleteRequest) (any, error) {
 	return DeleteResponse{ID: r.ID, Purged: purged}, nil
 }
 
-// goOn tells whether a delete that finds nothing is one that was not finished.
+// isDeleteRetry reports whether err is a not-found error for a previously deleted conversation,
+// whose purge may be incomplete.
 func (s *Service) isDeleteRetry(ctx context.Context, id status.ConversationID, err error) bool {
 	if !errors.Is(err, directory.ErrNotFound) {
 		return false
@@ -43,7 +44,7 @@ func (s *Service) isDeleteRetry(ctx context.Context, id status.ConversationID, e
 	return err == nil && wasDeleted
 }
 
-// clear purges what an earlier conversation of that id may have left.
+// purgeLeftovers purges any data left by a deleted conversation with the same id.
 func (s *Service) purgeLeftovers(ctx context.Context, id status.ConversationID) error {
 	wasDeleted, err := s.dir.WasDeleted(ctx, id)
 	if err != nil || !wasDeleted {
@@ -60,7 +61,7 @@ func (s *Service) purgeLeftovers(ctx context.Context, id status.ConversationID) 
 	return nil
 }
 
-// purgeAll purges until nothing more comes in and returns how many went.
+// purgeAll repeats the purge until no more statuses arrive, and returns the total purged.
 func (s *Service) purgeAll(ctx context.Context, id status.ConversationID) (sum uint64, err error) {
 	for i := range maxPurges {
 		n, err := s.purge(ctx, id)
@@ -87,11 +88,11 @@ func (s *Service) syncPurges(ctx context.Context) error {
 	return s.opts.SyncPurges(ctx)
 }
 
-// purge removes the statuses of one conversation from the stream and returns how
-// many there were, which nats.go's own Purge does not tell.
+// purge removes a conversation's statuses from the stream and returns their count, which Purge
+// in nats.go does not report.
 func (s *Service) purge(ctx context.Context, id status.ConversationID) (uint64, error) {
 	if _, err := status.ParseConversationID(string(id)); err != nil {
-		return 0, err // an id like "*" would purge far more
+		return 0, err // an id such as "*" would purge other conversations
 	}
 	if s.opts.DeleteRuns != nil {
 		if err := s.opts.DeleteRuns(ctx, id); err != nil {

@@ -12,7 +12,7 @@ import (
 	"github.com/statuswire/statuswire/status"
 )
 
-// ErrNoService is what Client returns when the admin service does not reply.
+// ErrNoService is returned by Client when the admin service does not reply.
 //
 // Deprecated: Use adminclient.ErrNoService, which is the same error.
 var ErrNoService = adminrpc.ErrNoService
@@ -96,7 +96,7 @@ func (c *Client) Kick(ctx context.Context, user status.UserID, reason string) (i
 	return reply.Kicked, err
 }
 
-// Why explains what would be decided now.
+// Why explains the current access decision for q.
 func (c *Client) Why(ctx context.Context, q session.Question) (session.Explanation, error) {
 	return call[session.Explanation](ctx, c, "why", q)
 }

@@ -55,7 +55,7 @@ func TestSessionListAcceptsEveryFormOfAfter(t *testing.T) {
 	}
 }
 
-// The calls that need no session are also made by the outside program in test/compat.
+// The external program in test/compat covers the calls that need no session.
 func TestDeprecatedClientWithDefaultInboxPrefix(t *testing.T) {
 	gw := threeSessions()
 	h := start(t, admin.Options{Fleet: singleNodeFleet(t, gw)})

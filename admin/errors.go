@@ -10,8 +10,8 @@ import (
 	"github.com/statuswire/statuswire/status"
 )
 
-// What the admin service answers when it refuses. errors.Is compares the code,
-// so that what adminclient returns is its sentinel.
+// Errors returned by the admin service. errors.Is compares error codes, so these also match the
+// errors that adminclient returns.
 var (
 	ErrBadRequest  = status.ErrBadRequest
 	ErrInvalid     = status.ErrConversationInvalid
@@ -30,9 +30,9 @@ var (
 	ErrTooManyKeys = status.ErrTooManyKeys
 )
 
-// told says what of an error crosses the wire. What the caller can mend is told
-// as it is; for the rest the text is fixed and hidden is true: the cause belongs
-// into the log.
+// toReplyError converts err to the error that is sent to the caller. Errors that the caller can
+// fix keep their text. Other errors get a generic text, and hidden is true to indicate that the
+// cause should be logged.
 func toReplyError(err error) (replyErr *status.Error, hidden bool) {
 	var statusErr *status.Error
 	if errors.As(err, &statusErr) {
@@ -65,7 +65,7 @@ func toReplyError(err error) (replyErr *status.Error, hidden bool) {
 	return ErrInternal, true
 }
 
-// maxDescriptionBytes keeps answers small that quote what the caller sent.
+// maxDescriptionBytes limits the size of error descriptions, which may quote the request.
 const maxDescriptionBytes = 1000
 
 func truncate(s string) string {

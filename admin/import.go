@@ -14,14 +14,14 @@ import (
 )
 
 const (
-	// maxLines bounds what one request of an import may hold.
+	// maxLines is the maximum number of lines in an import request.
 	maxLines = 10_000
-	// maxLineErrors bounds what one answer tells.
+	// maxLineErrors is the maximum number of errors listed in an import reply.
 	maxLineErrors = 100
 )
 
-// importLine is a conversation, also as conversation show prints it: who listens
-// is no part of it.
+// importLine is one conversation in an import. It also accepts the output of "conversation
+// show", and ignores the subscribers.
 type importLine struct {
 	ID          importfile.ID     `json:"id"`
 	Owner       importfile.ID     `json:"owner"`
@@ -31,18 +31,17 @@ type importLine struct {
 	Subscribers json.RawMessage   `json:"subscribers"`
 }
 
-// conversation is what the line says.
 func (l importLine) conversation() directory.Conversation {
 	c := directory.Conversation{ID: status.ConversationID(l.ID), Owner: status.UserID(l.Owner), Categories: l.Categories, Created: l.Created.Time}
 	for _, member := range l.Members {
-		if member != "" { // null, as an outer join gives for a conversation without members
+		if member != "" { // null, from an outer join on a conversation without members
 			c.Members = append(c.Members, status.UserID(member))
 		}
 	}
 	return c
 }
 
-// moment is a time as people write it, see status.ParseTime.
+// importTime is a time in any format that status.ParseTime accepts.
 type importTime struct{ time.Time }
 
 // UnmarshalJSON implements json.Unmarshaler.
@@ -67,7 +66,7 @@ func (s *Service) importLines(ctx context.Context, data []byte) (any, error) {
 	}
 	reply := ImportResponse{Lines: len(lines)}
 	var list []directory.Conversation
-	var numbers []int // line of each
+	var numbers []int // line number of each entry in list
 	failures := map[int]error{}
 	for i, line := range lines {
 		if len(bytes.TrimSpace(line)) == 0 {
@@ -106,7 +105,7 @@ func (s *Service) importLines(ctx context.Context, data []byte) (any, error) {
 	return reply, nil
 }
 
-// lineErrors are the first failures in the order of the lines.
+// lineErrors returns the first maxLineErrors failures, ordered by line.
 func (s *Service) lineErrors(failures map[int]error, lines int) []LineError {
 	var list []LineError
 	for line := 1; line <= lines && len(list) < maxLineErrors; line++ {

@@ -24,7 +24,7 @@ func TestImportReportsOversizedLineAndContinues(t *testing.T) {
 		`nonsense`,
 		strings.Repeat(long, 3),
 		`{"id":"c6","owner":"alice"}`,
-		long + "x", // without an end
+		long + "x", // no trailing newline
 	}, "\n")
 	sum, err := h.client.Import(t.Context(), strings.NewReader(file), nil)
 	testkit.Must(t, err)
@@ -48,7 +48,7 @@ func TestImportReportsOversizedLineAndContinues(t *testing.T) {
 	}
 }
 
-// Two users, caf\xe9 and caf\xe8 in Latin-1, were both made into caf\ufffd.
+// Without the check, the Latin-1 user ids caf\xe9 and caf\xe8 would both become caf\ufffd.
 func TestImportReportsColumnOfInvalidUTF8(t *testing.T) {
 	t.Parallel()
 	h := start(t, admin.Options{})
@@ -122,6 +122,6 @@ func TestImportRequiresRFC3339Times(t *testing.T) {
 		}
 	}
 	if i := slices.IndexFunc(list, func(c directory.Conversation) bool { return c.ID == "c3" }); i < 0 || time.Since(list[i].Created) > time.Hour {
-		t.Errorf("without a time it is not of now: %+v", list)
+		t.Errorf("missing time did not default to now: %+v", list)
 	}
 }

@@ -13,7 +13,7 @@ import (
 	"github.com/statuswire/statuswire/status"
 )
 
-// Keyring is what the service needs of the named keys.
+// Keyring stores the named keys. Its End method revokes a key.
 type Keyring interface {
 	Create(context.Context, keyring.Key) (keyring.Key, error)
 	End(context.Context, keyring.Name) (keyring.Key, error)
@@ -25,28 +25,28 @@ type KeyTokens interface {
 	Rotate(context.Context, keyring.Name) (keyring.Key, string, error)
 }
 
-// BuiltInKey is a key of DIR/keys that nats.conf names.
+// BuiltInKey is a key in DIR/keys that nats.conf refers to.
 type BuiltInKey struct {
-	Name   string // operator, service, system: also its file's, without .nk
-	Role   string // as Name
+	Name   string // operator, service or system; also the file name without .nk
+	Role   string // same values as Name
 	Public string
 }
 
-// KeyInfo is one key as list shows it.
+// KeyInfo describes a key in replies.
 type KeyInfo struct {
 	Name string `json:"name"`
 	Role string `json:"role"`
-	// Categories are those of a service that may not publish to all.
+	// Categories restricts a service key to these categories. Empty means all.
 	Categories []status.Category `json:"categories,omitempty"`
-	// Conversations are how the ids begin of those that a service may publish to, when
-	// these are not all.
+	// Conversations restricts a service key to conversation ids with these prefixes. Empty
+	// means all.
 	Conversations []keyring.Prefix `json:"conversations,omitempty"`
 	Public        string           `json:"public"`
 	// Bearer is true for a named key that has a bearer token instead of a public key.
 	Bearer bool `json:"bearer,omitempty"`
-	// Created is zero for a key of DIR/keys.
+	// Created is zero for a built-in key.
 	Created time.Time `json:"created,omitzero"`
-	// BuiltIn is true for a key of DIR/keys.
+	// BuiltIn is true for a key in DIR/keys.
 	BuiltIn bool `json:"built_in,omitempty"`
 }
 
@@ -61,12 +61,12 @@ func infoOf(k keyring.Key) KeyInfo {
 	}
 }
 
-// CreateKeyRequest asks for a new key. The seed stays with whoever asks.
+// CreateKeyRequest is the request of key.create. The caller keeps the seed.
 type CreateKeyRequest struct {
 	Name          string            `json:"name"`
 	Role          string            `json:"role"`
 	Categories    []status.Category `json:"categories,omitempty"`
-	Conversations []keyring.Prefix  `json:"conversations,omitempty"` // how their ids begin
+	Conversations []keyring.Prefix  `json:"conversations,omitempty"` // id prefixes
 	Public        string            `json:"public"`
 	// Bearer asks for a bearer token instead; Public must then be empty.
 	Bearer bool `json:"bearer,omitempty"`
@@ -77,30 +77,31 @@ type RotateKeyRequest struct {
 	Name string `json:"name"`
 }
 
-// EndKeyRequest ends a key.
+// EndKeyRequest revokes a key.
 type EndKeyRequest struct {
 	Name string `json:"name"`
 }
 
-// KeyResponse answers create and end.
+// KeyResponse is the reply of key.create and key.end.
 type KeyResponse struct {
 	Key KeyInfo `json:"key"`
 }
 
-// KeyTokenResponse answers rotate, and create for a bearer key. The token of a named key
-// cannot be read again.
+// KeyTokenResponse is the reply of key.rotate, and of key.create for a bearer key. The token of
+// a named key cannot be retrieved later.
 type KeyTokenResponse struct {
 	Key   KeyInfo `json:"key"`
 	Token string  `json:"token"`
 }
 
-// KeysRequest asks for one page of keys: those of DIR/keys first, then by name.
+// KeysRequest requests one page of keys. Built-in keys come first, then named keys ordered by
+// name.
 type KeysRequest struct {
-	After string `json:"after,omitempty"` // the last name of the page before
+	After string `json:"after,omitempty"` // last name on the previous page
 	Limit int    `json:"limit,omitempty"` // at most 1,000, which is the default
 }
 
-// KeysResponse is one page; it may be shorter than the limit although there is more.
+// KeysResponse is one page of keys. It may be shorter than the limit even if More is true.
 type KeysResponse struct {
 	Keys []KeyInfo `json:"keys"`
 	More bool      `json:"more,omitempty"`
@@ -167,7 +168,7 @@ func (s *Service) revokeKey(ctx context.Context, r EndKeyRequest) (any, error) {
 		}
 	}
 	k, err := s.opts.Keyring.End(ctx, keyring.Name(r.Name))
-	if errors.Is(err, keyring.ErrNotFound) { // it may be the retry of a revocation
+	if errors.Is(err, keyring.ErrNotFound) { // this may be a retried revocation
 		s.enforce(ctx, keyring.Name(r.Name))
 	}
 	if err != nil {
@@ -178,7 +179,7 @@ func (s *Service) revokeKey(ctx context.Context, r EndKeyRequest) (any, error) {
 	return KeyResponse{infoOf(k)}, nil
 }
 
-// rawKeys is a KeysResponse whose keys are JSON already.
+// rawKeys is a KeysResponse with pre-encoded keys.
 type rawKeys struct {
 	Keys []json.RawMessage `json:"keys"`
 	More bool              `json:"more,omitempty"`
@@ -193,8 +194,7 @@ func (s *Service) listKeys(_ context.Context, r KeysRequest) (any, error) {
 	return rawKeys{Keys: bodies, More: more}, err
 }
 
-// keysAfter lists the built-in keys and then the named ones; no named key has the
-// name of a built-in one.
+// keysAfter lists the built-in keys and then the named keys. The two sets never share a name.
 func (s *Service) keysAfter(after string, limit int) []KeyInfo {
 	var list []KeyInfo
 	builtIn := s.opts.BuiltInKeys

@@ -16,7 +16,7 @@ import (
 	"github.com/statuswire/statuswire/status"
 )
 
-// withKeys gives the house a keyring and the key of DIR/keys.
+// withKeys adds a keyring and the built-in keys to the fixture.
 func withKeys(t testing.TB) func(*fixture, *admin.Options) {
 	return func(h *fixture, opts *admin.Options) {
 		ring := keyring.New(h.connectAs(t, natsconf.PartKeys), keyring.Options{})
@@ -50,7 +50,7 @@ func TestKeyCreateListRevoke(t *testing.T) {
 		t.Errorf("made %+v", created)
 	}
 	if again, err := h.client.CreateKey(ctx, ci); err != nil || !again.Created.Equal(created.Created) {
-		t.Errorf("asked again: %+v, %v; want the same", again, err)
+		t.Errorf("repeated create: %+v, %v; want the same key", again, err)
 	}
 	list, err := h.client.Keys(ctx)
 	testkit.Must(t, err)
@@ -65,7 +65,7 @@ func TestKeyCreateListRevoke(t *testing.T) {
 	list, err = h.client.Keys(ctx)
 	testkit.Must(t, err)
 	if len(list) != 2 {
-		t.Errorf("after the end there are %+v", list)
+		t.Errorf("keys after revocation: %+v", list)
 	}
 	want := "key_created by operator:   key created: ci, service of engine, tool|key_created by operator:   key created: ci, service of engine, tool|key_ended by operator:   key ended: ci"
 	if got := strings.Join(recorded.reasons(), "|"); got != want {
@@ -126,16 +126,16 @@ func TestInvalidKeyRequestsAreRejected(t *testing.T) {
 		text    string
 	}{
 		{"no name", admin.CreateKeyRequest{Role: "viewer", Public: newPublicKey(t)}, admin.ErrKeyInvalid, "a letter first"},
-		{"a wildcard for a name", admin.CreateKeyRequest{Name: "*", Role: "viewer", Public: newPublicKey(t)}, admin.ErrKeyInvalid, `"*"`},
-		{"a key of DIR/keys by name", admin.CreateKeyRequest{Name: "operator", Role: "viewer", Public: newPublicKey(t)}, admin.ErrKeyInvalid, "reserved for a built-in key"},
-		{"a key of DIR/keys by its public key", admin.CreateKeyRequest{Name: "me", Role: "viewer", Public: operator}, admin.ErrKeyExists, "operator"},
-		{"a role that is none", admin.CreateKeyRequest{Name: "a", Role: "root", Public: newPublicKey(t)}, admin.ErrKeyInvalid, `"root"`},
-		{"a role that nats.conf does not have", admin.CreateKeyRequest{Name: "a", Role: "operator", Public: newPublicKey(t)}, admin.ErrKeyInvalid, "no such user"},
+		{"wildcard name", admin.CreateKeyRequest{Name: "*", Role: "viewer", Public: newPublicKey(t)}, admin.ErrKeyInvalid, `"*"`},
+		{"name of a built-in key", admin.CreateKeyRequest{Name: "operator", Role: "viewer", Public: newPublicKey(t)}, admin.ErrKeyInvalid, "reserved for a built-in key"},
+		{"public key of a built-in key", admin.CreateKeyRequest{Name: "me", Role: "viewer", Public: operator}, admin.ErrKeyExists, "operator"},
+		{"unknown role", admin.CreateKeyRequest{Name: "a", Role: "root", Public: newPublicKey(t)}, admin.ErrKeyInvalid, `"root"`},
+		{"role missing from nats.conf", admin.CreateKeyRequest{Name: "a", Role: "operator", Public: newPublicKey(t)}, admin.ErrKeyInvalid, "no such user"},
 		{"no public key", admin.CreateKeyRequest{Name: "a", Role: "viewer"}, admin.ErrKeyInvalid, "public key"},
-		{"a seed for a public key", admin.CreateKeyRequest{Name: "a", Role: "viewer", Public: string(seed)}, admin.ErrKeyInvalid, "public key"},
+		{"seed instead of a public key", admin.CreateKeyRequest{Name: "a", Role: "viewer", Public: string(seed)}, admin.ErrKeyInvalid, "public key"},
 		{"a viewer with categories", admin.CreateKeyRequest{Name: "a", Role: "viewer", Categories: []status.Category{"engine"}, Public: newPublicKey(t)}, admin.ErrKeyInvalid, "only service keys"},
-		{"a category that is none", admin.CreateKeyRequest{Name: "a", Role: "service", Categories: []status.Category{"*"}, Public: newPublicKey(t)}, admin.ErrKeyInvalid, `"*"`},
-		{"a name that is taken", admin.CreateKeyRequest{Name: "taken", Role: "viewer", Public: newPublicKey(t)}, admin.ErrKeyExists, `"taken"`},
+		{"invalid category", admin.CreateKeyRequest{Name: "a", Role: "service", Categories: []status.Category{"*"}, Public: newPublicKey(t)}, admin.ErrKeyInvalid, `"*"`},
+		{"duplicate name", admin.CreateKeyRequest{Name: "taken", Role: "viewer", Public: newPublicKey(t)}, admin.ErrKeyExists, `"taken"`},
 	} {
 		_, err := h.client.CreateKey(t.Context(), c.request)
 		if !errors.Is(err, c.want) || !strings.Contains(fmt.Sprint(err), c.text) {
@@ -151,6 +151,6 @@ func TestInvalidKeyRequestsAreRejected(t *testing.T) {
 		}
 	}
 	if got := recorded.reasons(); len(got) != 1 {
-		t.Errorf("recorded %q, want the one that was made", got)
+		t.Errorf("recorded %q, want only the successful create", got)
 	}
 }

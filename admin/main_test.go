@@ -23,17 +23,18 @@ import (
 
 func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }
 
-// house is a server with a directory and the admin service.
+// fixture is a server with a directory and the admin service.
 type fixture struct {
 	engine  *engine.Engine
 	keys    *keys.Set
 	dir     *kv.Directory
 	service *admin.Service
 	client  *adminclient.Client // with the operator's key, over TCP
-	nc      *nats.Conn          // the client's
+	nc      *nats.Conn          // connection used by client
 }
 
-// start runs the house; prepare may add to the options what needs its server.
+// start starts a fixture. The prepare functions can set options that depend on the running
+// server.
 func start(t testing.TB, opts admin.Options, prepare ...func(*fixture, *admin.Options)) *fixture {
 	t.Helper()
 	dataDir := t.TempDir()
@@ -96,7 +97,7 @@ func (h *fixture) store(t testing.TB, id status.ConversationID, n int) {
 	}
 }
 
-// stored is the number of statuses of the conversation in the stream.
+// stored returns the number of the conversation's statuses in the stream.
 func (h *fixture) stored(t testing.TB, id status.ConversationID) (n uint64) {
 	t.Helper()
 	js, err := jetstream.New(h.nc, jetstream.WithDefaultTimeout(testkit.WaitLimit))

@@ -21,7 +21,7 @@ type CreateRequest struct {
 	ID         status.ConversationID `json:"id"`
 	Owner      status.UserID         `json:"owner"`
 	Members    []status.UserID       `json:"members,omitempty"`
-	Categories []status.Category     `json:"categories,omitempty"` // beside the default ones
+	Categories []status.Category     `json:"categories,omitempty"` // in addition to the default categories
 }
 
 // ShowRequest asks for one conversation.
@@ -41,32 +41,32 @@ type CategoryRequest struct {
 	Category status.Category       `json:"category"`
 }
 
-// ConversationResponse answers create, show, add, remove and what changes
-// categories.
+// ConversationResponse is the reply to requests that create, show or change a conversation.
 type ConversationResponse struct {
 	Conversation directory.Conversation `json:"conversation"`
-	// Subscribers, of show only, are who listens.
+	// Subscribers summarizes the current subscribers. Only conversation.show sets it.
 	Subscribers *session.Use `json:"subscribers,omitempty"`
-	// Silent are the nodes that did not answer: whoever listens there is left out.
+	// Silent lists the nodes that did not reply. Their subscribers are not counted.
 	Silent []string `json:"silent,omitempty"`
 }
 
 // SessionsRequest asks for one page of sessions.
 type SessionsRequest struct {
-	User status.UserID `json:"user,omitempty"` // empty: everybody's
-	// After has for each node the greatest number that the pages before have told.
+	User status.UserID `json:"user,omitempty"` // empty means all users
+	// After maps each node to its highest session number on the previous pages.
 	After map[string]uint64 `json:"after,omitempty"`
 	Limit int               `json:"limit,omitempty"` // at most 1,000, which is the default
 }
 
-// SessionsResponse is one page; it may be shorter than the limit although there is more.
+// SessionsResponse is one page of sessions. It may be shorter than the limit even if More is
+// true.
 type SessionsResponse struct {
-	Sessions []session.Info `json:"sessions"` // by node and number
+	Sessions []session.Info `json:"sessions"` // ordered by node and number
 	More     bool           `json:"more,omitempty"`
-	Silent   []string       `json:"silent,omitempty"` // nodes that did not answer
+	Silent   []string       `json:"silent,omitempty"` // nodes that did not reply
 }
 
-// NodesResponse lists all nodes that are known.
+// NodesResponse lists all known nodes.
 type NodesResponse struct {
 	Nodes []clusteradmin.Member `json:"nodes"`
 }
@@ -74,16 +74,16 @@ type NodesResponse struct {
 // KickRequest ends the sessions of a user.
 type KickRequest struct {
 	User status.UserID `json:"user"`
-	// Reason is what the browsers are told, in the close frame: at most
-	// MaxReasonBytes. Empty: "connection ended by an operator: reconnect".
+	// Reason is sent to the clients in the close frame, and is limited to MaxReasonBytes. The
+	// default is "connection ended by an operator: reconnect".
 	Reason string `json:"reason,omitempty"`
 }
 
-// KickResponse says how many sessions were ended.
+// KickResponse reports how many sessions were closed.
 type KickResponse struct {
 	User   status.UserID `json:"user"`
 	Kicked int           `json:"kicked"`
-	// Silent are the nodes that did not answer: what the user has there may go on.
+	// Silent lists the nodes that did not reply. The user's sessions on them may still be open.
 	Silent []string `json:"silent,omitempty"`
 }
 
@@ -92,29 +92,29 @@ type DeleteRequest struct {
 	ID status.ConversationID `json:"id"`
 }
 
-// DeleteResponse says how many statuses went with the conversation.
+// DeleteResponse reports how many statuses were purged with the conversation.
 type DeleteResponse struct {
 	ID     status.ConversationID `json:"id"`
 	Purged uint64                `json:"purged"`
 }
 
-// ListRequest asks for one page of conversations, by id.
+// ListRequest requests one page of conversations, ordered by id.
 type ListRequest struct {
-	Owner status.UserID         `json:"owner,omitempty"` // empty: of all
-	After status.ConversationID `json:"after,omitempty"` // the last id of the page before
+	Owner status.UserID         `json:"owner,omitempty"` // empty means all owners
+	After status.ConversationID `json:"after,omitempty"` // last id on the previous page
 	Limit int                   `json:"limit,omitempty"` // at most 1,000, which is the default
 }
 
-// ListResponse is one page; it may be shorter than the limit although there is more.
+// ListResponse is one page of conversations. It may be shorter than the limit even if More is
+// true.
 type ListResponse struct {
 	Conversations []directory.Conversation `json:"conversations"`
 	More          bool                     `json:"more,omitempty"`
 }
 
-// ImportResponse is what became of the lines of an import. Empty lines count
-// only as line numbers.
+// ImportResponse summarizes an import. Empty lines are skipped, but count toward line numbers.
 type ImportResponse struct {
-	Lines     int         `json:"lines"` // all, empty ones included
+	Lines     int         `json:"lines"` // including empty lines
 	Created   int         `json:"created"`
 	Updated   int         `json:"updated"`
 	Unchanged int         `json:"unchanged"`
@@ -124,27 +124,27 @@ type ImportResponse struct {
 	Warnings []string `json:"warnings,omitempty"`
 }
 
-// LineError is why one failed to import line.
+// LineError is the import error for one line.
 type LineError struct {
-	Line int           `json:"line"` // from 1
+	Line int           `json:"line"` // 1-based
 	Err  *status.Error `json:"error"`
 }
 
 // Error implements error.
 func (e LineError) Error() string { return fmt.Sprintf("line %d: %s", e.Line, e.Err.Description) }
 
-// Unwrap gives the error without the line.
+// Unwrap returns the underlying error.
 func (e LineError) Unwrap() error { return e.Err }
 
-// parse reads one JSON object into v. The error is an ErrBadRequest. No data at
-// all is an empty object.
+// parse decodes one JSON object into v. Empty data is treated as an empty object. Errors match
+// ErrBadRequest.
 func parse(data []byte, v any) error {
 	data = bytes.TrimPrefix(data, []byte(textenc.BOM))
 	if len(bytes.TrimSpace(data)) == 0 {
 		return nil
 	}
 	if encodingErr := textenc.Check(data); encodingErr != nil {
-		// encoding/json would read it as U+FFFD.
+		// encoding/json would silently replace invalid UTF-8 with U+FFFD.
 		at := ""
 		if encodingErr.Line > 1 {
 			at = fmt.Sprintf("line %d, ", encodingErr.Line)
@@ -165,7 +165,7 @@ func parse(data []byte, v any) error {
 // embeddedType matches the name of an embedded struct, which encoding/json puts in a field's path.
 var embeddedType = regexp.MustCompile(`\b[A-Z]\w*\.`)
 
-// jsonFault words an error of encoding/json for who wrote the JSON.
+// describeJSONError rewords an encoding/json error for the author of the JSON.
 func describeJSONError(err error) string {
 	var typeErr *json.UnmarshalTypeError
 	switch {

@@ -8,9 +8,9 @@ import (
 	"github.com/statuswire/statuswire/internal/store/engine"
 )
 
-// Members are the nodes that store for the cluster.
+// Members manages the storage nodes of the cluster.
 type Members interface {
-	// RemoveMember has the cluster forget a node that is gone for good.
+	// RemoveMember removes a permanently lost node from the cluster.
 	RemoveMember(ctx context.Context, name string) error
 }
 
@@ -28,7 +28,7 @@ func (s *Service) removeNode(ctx context.Context, r NodeRequest) (any, error) {
 	return r, nil
 }
 
-// NodeRequest is the request of node.remove, and its answer.
+// NodeRequest is both the request and the reply of node.remove.
 type NodeRequest struct {
 	Name string `json:"name"` // server_name in its nats.conf
 }

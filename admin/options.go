@@ -19,55 +19,55 @@ import (
 
 // Options are the settings of a Service. Zero means the default.
 type Options struct {
-	// DeleteRuns removes the runs of a conversation whose statuses are purged. Default: nothing.
+	// DeleteRuns removes a conversation's runs when its statuses are purged. Optional.
 	DeleteRuns func(context.Context, status.ConversationID) error
-	// SyncPurges returns when purged statuses and runs cannot return after a power cut. Default:
-	// nothing.
+	// SyncPurges blocks until purges of statuses and runs would survive a power failure.
+	// Optional.
 	SyncPurges func(context.Context) error
 	// Timeout bounds each request. Default 10s.
 	Timeout time.Duration
-	// Settle is how long delete waits for statuses that are on the way before it
-	// purges again; see the package comment. Default 100ms.
+	// Settle is how long delete waits for in-flight statuses before it purges again; see the
+	// package comment. Default 100ms.
 	Settle time.Duration
-	// Stream is the stream of the statuses. Default "STATUS".
+	// Stream is the name of the status stream. Default "STATUS".
 	Stream string
-	// Version is what `nats micro info admin` shows. Default "0.0.0".
+	// Version is shown by `nats micro info admin`. Default "0.0.0".
 	Version string
-	// Fleet is all nodes and their browsers: what session, node, why and the subscribers
-	// of conversation.show are about. Default: there are no such endpoints.
+	// Fleet gives access to all nodes and their sessions. If nil, the session, node and why
+	// endpoints are disabled, and conversation.show omits subscribers.
 	Fleet *clusteradmin.Fleet
-	// Keyring are the named keys. Default: there are no such endpoints.
+	// Keyring stores the named keys. If nil, the key endpoints are disabled.
 	Keyring Keyring
-	// KeyTokens rotates bearer tokens. Default: there is no such endpoint.
+	// KeyTokens rotates bearer tokens. If nil, key.rotate is disabled.
 	KeyTokens KeyTokens
-	// KeyGuard stops the requests of a key that is revoked while they wait. Default: they proceed.
+	// KeyGuard rejects queued requests whose key has been revoked. If nil, they proceed.
 	KeyGuard *keyguard.Guard
-	// Revocations are the users who are blocked and the tokens that count no more.
-	// Default: there are no such endpoints.
+	// Revocations stores blocked users and revoked tokens. If nil, the user and token endpoints
+	// are disabled.
 	Revocations Revocations
-	// TokensAreOurs is true when tokens are verified here, so that they can be revoked.
-	// Users can be blocked in any case.
+	// TokensAreOurs is true if this server verifies tokens itself, which token revocation
+	// requires. Blocking users works either way.
 	TokensAreOurs bool
-	// Tokens explains tokens for why. Default: such a request is rejected.
+	// Tokens explains tokens for the why endpoint. If nil, such requests are rejected.
 	Tokens TokenExplainer
-	// BuiltInKeys are those of DIR/keys, for key.list.
+	// BuiltInKeys lists the keys in DIR/keys, for key.list.
 	BuiltInKeys []BuiltInKey
-	// KeyAvailable is an error when nats.conf does not say what such a key may do.
-	// Default: every key is available.
+	// KeyAvailable returns an error if nats.conf defines no permissions for such a key. If nil,
+	// every key is available.
 	KeyAvailable func(keyring.Key) error
-	// Members are the nodes of the cluster. Default: there is no such endpoint.
+	// Members manages the cluster's nodes. If nil, node.remove is disabled.
 	Members Members
-	// Presence returns who is present in a conversation, on all nodes. It needs Fleet.
-	// Default: there is no such endpoint.
+	// Presence returns the users present in a conversation, across all nodes. It requires
+	// Fleet. If nil, session.presence is disabled.
 	Presence func(status.ConversationID) []presence.Member
-	// ReadRuns executes a status.RunRequest that only reads. Default: there are no such endpoints.
+	// ReadRuns executes a read-only status.RunRequest. If nil, the run endpoints are disabled.
 	ReadRuns func(ctx context.Context, id status.ConversationID, request []byte) ([]byte, error)
-	// Statuses validates and stores operators' statuses. Default: there is no such endpoint.
+	// Statuses validates and stores statuses published by operators. If nil, status.publish is
+	// disabled.
 	Statuses ingest.Sink
-	// Audit takes each change. Default: nobody hears.
+	// Audit records each change. Default: discard.
 	Audit Recorder
-	// Logger takes each change, and the causes that callers are not told.
-	// Default: discard.
+	// Logger logs each change, and error causes that are hidden from callers. Default: discard.
 	Logger *slog.Logger
 }
 
@@ -82,7 +82,7 @@ func DefaultOptions() Options {
 	}
 }
 
-// Validate says what is wrong with the options.
+// Validate returns an error if the options are invalid.
 func (o Options) Validate() error {
 	o = o.withDefaults()
 	switch {
@@ -100,7 +100,7 @@ func (o Options) withDefaults() Options {
 	return options.Fill(o, d)
 }
 
-// nobody hears events.
+// nopRecorder discards audit events.
 type nopRecorder struct{}
 
 func (nopRecorder) Record(audit.Event) {}

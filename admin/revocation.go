@@ -11,39 +11,42 @@ import (
 	"github.com/statuswire/statuswire/status"
 )
 
-// Revocations is what the service needs of what is taken back.
+// Revocations stores user blocks and token revocations. Take adds an entry and GiveBack removes
+// one.
 type Revocations interface {
 	Take(context.Context, revocation.Entry) (revocation.Entry, error)
 	GiveBack(context.Context, revocation.Entry) (bool, error)
-	// Users are those who are blocked, Revocations the rest, after an entry of the same.
+	// Users lists blocked users and Revocations lists token revocations. Each page starts after
+	// the given entry.
 	Users(after revocation.Entry, limit int) []revocation.Entry
 	Revocations(after revocation.Entry, limit int) []revocation.Entry
 }
 
-// BlockRequest blocks a user, or ends that.
+// BlockRequest blocks or unblocks a user.
 type BlockRequest struct {
 	User   status.UserID `json:"user"`
-	Reason string        `json:"reason,omitempty"` // told to the user's browsers; not to unblock
+	Reason string        `json:"reason,omitempty"` // sent to the user's clients; unused for unblock
 }
 
-// RevocationResponse answers block and revoke.
+// RevocationResponse is the reply of user.block and token.revoke.
 type RevocationResponse struct {
 	Revocation revocation.Entry `json:"revocation"`
 }
 
-// GivenBackResponse answers unblock and restore: whether there was something to undo.
+// GivenBackResponse is the reply of user.unblock and token.restore. Was reports whether the
+// block or revocation existed.
 type GivenBackResponse struct {
 	Was bool `json:"was"`
 }
 
-// RevocationsRequest asks for one page.
+// RevocationsRequest requests one page of blocks or revocations.
 type RevocationsRequest struct {
-	After revocation.Entry `json:"after,omitzero"` // the last of the page before
+	After revocation.Entry `json:"after,omitzero"` // last entry on the previous page
 	Limit int              `json:"limit,omitempty"`
 }
 
-// RevocationsResponse is one page; it may be shorter than the limit although there is
-// more.
+// RevocationsResponse is one page of entries. It may be shorter than the limit even if More is
+// true.
 type RevocationsResponse struct {
 	Revocations []revocation.Entry `json:"revocations"`
 	More        bool               `json:"more,omitempty"`
@@ -121,7 +124,7 @@ func (s *Service) revocations(r RevocationsRequest, pageAfter func(revocation.En
 	return rawRevocations{bodies, more}, err
 }
 
-// rawRevocations is a RevocationsResponse whose entries are JSON already.
+// rawRevocations is a RevocationsResponse with pre-encoded entries.
 type rawRevocations struct {
 	Revocations []json.RawMessage `json:"revocations"`
 	More        bool              `json:"more,omitempty"`

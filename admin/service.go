@@ -20,13 +20,14 @@ import (
 	"github.com/statuswire/statuswire/status"
 )
 
-// What waits at most for one endpoint; more is dropped and the caller times out.
+// Limits on the queued requests of one endpoint. Excess requests are dropped, and their callers
+// time out.
 const (
 	maxPendingRequests = 256
 	maxPendingBytes    = 32 << 20
 )
 
-// Directory is what the service needs of a directory.
+// Directory is the conversation store that the service manages.
 type Directory interface {
 	Conversation(context.Context, status.ConversationID) (directory.Conversation, error)
 	Page(ctx context.Context, owner status.UserID, after status.ConversationID, limit int) ([]directory.Conversation, error)
@@ -40,10 +41,10 @@ type Directory interface {
 	Import(context.Context, []directory.Conversation) []directory.Outcome
 }
 
-// Recorder takes security events. It does not wait.
+// Recorder records audit events. Record must not block.
 type Recorder interface{ Record(audit.Event) }
 
-// Service answers admin.>.
+// Service handles requests on admin.>.
 type Service struct {
 	nc    *nats.Conn
 	dir   Directory
@@ -56,9 +57,9 @@ type Service struct {
 	micro micro.Service
 }
 
-// New returns the service on a connection that may subscribe to admin.> and
-// $SRV.>, answer, and purge the stream. It starts nothing. The connection and
-// the directory stay the caller's.
+// New creates the service without starting it. The connection must be allowed to subscribe to
+// admin.> and $SRV.>, send replies, and purge the stream. The caller still owns the connection
+// and the directory.
 func New(nc *nats.Conn, dir Directory, opts Options) (*Service, error) {
 	if err := opts.Validate(); err != nil {
 		return nil, fmt.Errorf("admin options: %w", err)
@@ -67,7 +68,7 @@ func New(nc *nats.Conn, dir Directory, opts Options) (*Service, error) {
 	return &Service{nc: nc, dir: dir, opts: opts, reads: audit.NewReads(opts.Audit.Record)}, nil
 }
 
-// endpoint is admin.<noun>.<verb>.
+// endpoint describes the handler of admin.<noun>.<verb>.
 type endpoint struct {
 	noun, verb string // verb is "" for admin.why
 	handle     func(context.Context, []byte) (any, error)
@@ -86,8 +87,8 @@ func withRequest[R any](handle func(context.Context, R) (any, error)) func(conte
 	}
 }
 
-// name is what micro calls the endpoint; those of conversations are the oldest
-// and have their verb alone.
+// name returns the endpoint's name in micro. Conversation endpoints are named by their verb
+// alone, for compatibility.
 func (e endpoint) name() string {
 	switch {
 	case e.verb == "":
@@ -98,7 +99,7 @@ func (e endpoint) name() string {
 	return e.noun + "-" + e.verb
 }
 
-// subject is the subject below admin, without who asks.
+// subject returns the subject without the "admin." prefix and the trailing key name.
 func (e endpoint) subject() string { return strings.TrimSuffix(e.noun+"."+e.verb, ".") }
 
 func (s *Service) endpoints() []endpoint {
@@ -164,7 +165,8 @@ func (s *Service) endpoints() []endpoint {
 	return list
 }
 
-// Start subscribes, and returns when the server knows. A service is started once.
+// Start subscribes to the endpoints and returns once the server has registered them. It may be
+// called only once.
 func (s *Service) Start(ctx context.Context) error {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -177,7 +179,7 @@ func (s *Service) Start(ctx context.Context) error {
 		Description:  "manages conversations, sessions, keys, revocations and nodes, and explains access decisions",
 		ErrorHandler: s.logError,
 
-		QueueGroupDisabled: true, // see isAsked
+		QueueGroupDisabled: true, // see isLocalRequest
 	})
 	if err != nil {
 		return fmt.Errorf("admin: %w", err)
@@ -185,7 +187,7 @@ func (s *Service) Start(ctx context.Context) error {
 	group := service.AddGroup("admin")
 	for _, e := range s.endpoints() {
 		err := group.AddEndpoint(e.name(), s.handler(e),
-			micro.WithEndpointSubject(e.subject()+".*"), // the last token is who asks
+			micro.WithEndpointSubject(e.subject()+".*"), // the last token is the caller's key name
 			micro.WithEndpointMetadata(map[string]string{"request": e.request, "response": e.response}),
 			micro.WithEndpointPendingLimits(maxPendingRequests, maxPendingBytes))
 		if err != nil {
@@ -199,8 +201,8 @@ func (s *Service) Start(ctx context.Context) error {
 	return nil
 }
 
-// Stop takes no more requests and waits for those under way; when ctx ends they
-// are broken off. Stopping twice or without Start is fine.
+// Stop stops accepting requests and waits for those in progress, canceling them when ctx is
+// done. It is safe to call twice or without Start.
 func (s *Service) Stop(ctx context.Context) error {
 	s.tasks.Close()
 	s.mu.Lock()
@@ -219,7 +221,8 @@ func (s *Service) Stop(ctx context.Context) error {
 
 func (s *Service) handler(e endpoint) micro.Handler {
 	return micro.HandlerFunc(func(r micro.Request) {
-		// Who asks is in another account, so the server has made the reply subject.
+		// Callers are in another account, so a valid reply subject is always generated by the
+		// server.
 		if r.Reply() != "" && !status.CanReply(r.Reply(), status.ReplyImport) {
 			s.opts.Logger.Warn("admin: ignoring request whose reply subject is not an inbox", "request", e.subject(), "reply", status.Quote(r.Reply()))
 			return
@@ -263,7 +266,8 @@ func (s *Service) handler(e endpoint) micro.Handler {
 	})
 }
 
-// encoded is a reply that is JSON already. Unlike a json.RawMessage, it does not grow by escaping.
+// encoded is a reply that is already encoded as JSON. Unlike a json.RawMessage, it is sent
+// without further escaping, which would make it larger.
 type encoded []byte
 
 func encode(reply any) ([]byte, error) {
@@ -273,23 +277,23 @@ func encode(reply any) ([]byte, error) {
 	return json.Marshal(reply)
 }
 
-// isAsked is true on the node that the operator is connected to. Each node hears every
-// request: in a queue group the server might give it to one that stands still, as it
-// prefers none of a cluster (nats-server 2.15.2).
+// isLocalRequest reports whether the caller is connected to this node. Every node receives
+// every request and only the caller's node replies. A queue group could route the request to a
+// stalled node, because nats-server (2.15.2) does not prefer local members.
 func (s *Service) isLocalRequest(r micro.Request) bool {
 	info := r.Headers().Values(headerRequestInfo)
 	if len(info) == 0 {
-		return true // nats.conf does not share it, which natsconf allows a node alone
+		return true // nats.conf does not share request info, which natsconf allows only on a single node
 	}
 	var from struct {
 		Server string `json:"server"`
 	}
-	err := json.Unmarshal([]byte(info[len(info)-1]), &from) // the server's comes last
+	err := json.Unmarshal([]byte(info[len(info)-1]), &from) // the server's value is last
 	return err == nil && (from.Server == "" || from.Server == s.nc.ConnectedServerName())
 }
 
-// requestInfo is the header in which nats-server says where a request of another account
-// comes from.
+// headerRequestInfo is the header in which nats-server reports the origin of a cross-account
+// request.
 const headerRequestInfo = "Nats-Request-Info"
 
 func (s *Service) replyError(r micro.Request, e endpoint, err error) {
@@ -306,7 +310,7 @@ func (s *Service) logError(_ micro.Service, err *micro.NATSError) {
 	s.opts.Logger.Warn("admin: service error", "subject", err.Subject, "error", err.Description)
 }
 
-// oneLine makes s fit for a header.
+// oneLine replaces control characters with spaces, so that s is a valid header value.
 func oneLine(s string) string {
 	return strings.Map(func(r rune) rune {
 		if unicode.IsControl(r) {

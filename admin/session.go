@@ -14,16 +14,16 @@ import (
 )
 
 const (
-	// MaxReasonBytes bounds the reason of a kick: a close frame holds no more
+	// MaxReasonBytes is the maximum length of a kick reason, which must fit in a close frame
 	// (RFC 6455, section 5.5).
 	MaxReasonBytes = 123
-	// maxReasonBytes bounds what a record says of a change.
+	// maxAuditReasonBytes is the maximum length of the reason in an audit record.
 	maxAuditReasonBytes = 512
-	// maxSubjectBytes bounds a subject or a queue group that is asked about.
+	// maxSubjectBytes is the maximum length of a subject or queue group in a why request.
 	maxSubjectBytes = 4096
 )
 
-// changed writes a change into the log and the audit.
+// recordChange writes a change to the log and the audit log.
 func (s *Service) recordChange(ctx context.Context, kind audit.Kind, id status.ConversationID, user status.UserID, detail string) {
 	attrs := []any{"actor", actorOf(ctx)}
 	if id != "" {
@@ -36,7 +36,7 @@ func (s *Service) recordChange(ctx context.Context, kind audit.Kind, id status.C
 	s.opts.Audit.Record(audit.Event{Kind: kind, Actor: actorOf(ctx), Conversation: id, User: user, Reason: detail})
 }
 
-// rawSessions is a SessionsResponse whose sessions are JSON already.
+// rawSessions is a SessionsResponse with pre-encoded sessions.
 type rawSessions struct {
 	clusteradmin.Sessions
 	Silent []string `json:"silent,omitempty"`
@@ -123,7 +123,7 @@ func (s *Service) why(ctx context.Context, r whyRequest) (any, error) {
 	return x, err
 }
 
-// onTheWire refuses what no SUB or PUB can hold.
+// validateProtocolArg rejects a value that could not appear in a SUB or PUB operation.
 func validateProtocolArg(field, value string) error {
 	switch {
 	case value == "":

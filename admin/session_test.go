@@ -20,7 +20,7 @@ import (
 	"github.com/statuswire/statuswire/status"
 )
 
-// sessions stands for the gateway.
+// fakeGateway serves a fixed list of sessions and records kicks.
 type fakeGateway struct {
 	list []session.Info
 
@@ -61,7 +61,7 @@ func (s *fakeGateway) Explain(_ context.Context, q session.Question) (session.Ex
 	return session.Explanation{Question: q, Allowed: true, Steps: []session.Step{{Name: "verdict", Found: "allowed", From: "a test"}}}, nil
 }
 
-// alone is the fleet of one node.
+// singleNodeFleet returns a fleet that contains only n.
 func singleNodeFleet(t *testing.T, n clusteradmin.Node) *clusteradmin.Fleet {
 	t.Helper()
 	p, err := peers.New(nil, peers.Node{Name: "n1"}, peers.Options{})
@@ -69,7 +69,7 @@ func singleNodeFleet(t *testing.T, n clusteradmin.Node) *clusteradmin.Fleet {
 	return clusteradmin.New(p, n)
 }
 
-// events takes what is recorded.
+// auditRecorder collects audit events.
 type auditRecorder struct {
 	mu  sync.Mutex
 	all []audit.Event
@@ -107,20 +107,20 @@ func TestSessionListPagination(t *testing.T) {
 		got, _, err := h.client.Sessions(t.Context(), user)
 		testkit.Must(t, err)
 		if len(got) != want || !slices.IsSortedFunc(got, func(a, b session.Info) int { return int(a.ID.Number) - int(b.ID.Number) }) {
-			t.Errorf("of %q there are %d sessions, want %d by id", user, len(got), want)
+			t.Errorf("user %q has %d sessions, want %d ordered by id", user, len(got), want)
 		}
 	}
 	got, _, err := h.client.Sessions(t.Context(), "bob")
 	testkit.Must(t, err)
 	if first := got[0]; first.ID.String() != "n1/2" || first.Address != "192.0.2.7" || first.Subscriptions[0].Delivered != 1 || !first.ConnectedAt.Equal(gw.list[1].ConnectedAt) {
-		t.Errorf("the first is %+v", first)
+		t.Errorf("first session is %+v", first)
 	}
 	m, err := h.nc.Request("admin.session.list", []byte(`{"limit":1}`), testkit.WaitLimit)
 	testkit.Must(t, err)
 	var page map[string]any
 	testkit.Must(t, json.Unmarshal(m.Data, &page))
 	if page["more"] != true || len(page["sessions"].([]any)) != 1 {
-		t.Errorf("a page of one is %s", m.Data)
+		t.Errorf("page with limit 1: %s", m.Data)
 	}
 }
 
@@ -138,12 +138,12 @@ func TestChangesAndKicksAreAudited(t *testing.T) {
 	c, err := h.client.AddCategory(ctx, "c1", "deploy")
 	testkit.Must(t, err)
 	if !slices.Equal(c.Categories, []status.Category{"deploy"}) {
-		t.Errorf("with a category more it is %+v", c)
+		t.Errorf("after AddCategory: %+v", c)
 	}
 	c, err = h.client.RetireCategory(ctx, "c1", "deploy")
 	testkit.Must(t, err)
 	if len(c.Categories) != 0 {
-		t.Errorf("with the category retired it is %+v", c)
+		t.Errorf("after RetireCategory: %+v", c)
 	}
 	if _, err := h.client.RetireCategory(ctx, "c1", "engine"); !errors.Is(err, admin.ErrInvalid) {
 		t.Errorf("retiring a default category: %v", err)
@@ -206,14 +206,14 @@ func TestWhyAndSessionEndpointsRejectInvalidRequests(t *testing.T) {
 		{"no subject", "why", `{"user":"alice"}`, admin.ErrBadRequest, "subject is missing"},
 		{"a subject with a space", "why", `{"user":"alice","subject":"status.c1.engine 7"}`, admin.ErrBadRequest, "contains whitespace"},
 		{"a queue with a line break", "why", `{"user":"alice","subject":"a","queue":"a\r\nPUB"}`, admin.ErrBadRequest, "contains whitespace"},
-		{"a subject that fits into no line", "why", `{"user":"alice","subject":"` + strings.Repeat("a", 5000) + `"}`, admin.ErrBadRequest, "5000 bytes"},
+		{"subject too long", "why", `{"user":"alice","subject":"` + strings.Repeat("a", 5000) + `"}`, admin.ErrBadRequest, "5000 bytes"},
 		{"an unknown action", "why", `{"user":"alice","subject":"a","action":"read"}`, admin.ErrBadRequest, "use subscribe or publish"},
 		{"a token together with a user", "why", `{"user":"alice","subject":"a","token":"x"}`, admin.ErrBadRequest, "token cannot be combined with user"},
-		{"a directory that is away", "why", `{"user":"nobody-knows","subject":"a"}`, admin.ErrUnavailable, "cannot be checked"},
-		{"a kick of nobody", "session.kick", `{}`, admin.ErrBadRequest, "bad user id"},
+		{"directory unavailable", "why", `{"user":"nobody-knows","subject":"a"}`, admin.ErrUnavailable, "cannot be checked"},
+		{"kick without a user", "session.kick", `{}`, admin.ErrBadRequest, "bad user id"},
 		{"a kick with a long reason", "session.kick", `{"user":"alice","reason":"` + strings.Repeat("a", 124) + `"}`, admin.ErrBadRequest, "at most 123"},
-		{"a list beyond the greatest page", "session.list", `{"limit":1001}`, admin.ErrBadRequest, "use 1 to 1000"},
-		{"a category that is none", "category.add", `{"id":"c1","category":"Deploy"}`, admin.ErrInvalid, "bad category"},
+		{"list limit above the maximum", "session.list", `{"limit":1001}`, admin.ErrBadRequest, "use 1 to 1000"},
+		{"invalid category", "category.add", `{"id":"c1","category":"Deploy"}`, admin.ErrInvalid, "bad category"},
 	} {
 		t.Run(tt.name, func(t *testing.T) {
 			m, err := h.nc.Request("admin."+tt.subject, []byte(tt.request), testkit.WaitLimit)

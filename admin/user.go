@@ -8,7 +8,7 @@ import (
 	"github.com/statuswire/statuswire/status"
 )
 
-// userLookup is a Revocations that can be asked about one user.
+// userLookup is implemented by a Revocations that supports lookups by user.
 type userLookup interface {
 	Blocked(status.UserID) (revocation.Entry, bool)
 	TokensSince(status.UserID) time.Time

@@ -6,12 +6,12 @@ import (
 	"github.com/statuswire/statuswire/internal/auth/session"
 )
 
-// TokenExplainer says why a login with a token would be accepted or refused.
+// TokenExplainer explains why a login with a token would be accepted or rejected.
 type TokenExplainer interface {
 	ExplainToken(ctx context.Context, token string) (session.Explanation, error)
 }
 
-// whyRequest asks about a user and a subject, or about a token.
+// whyRequest requests an explanation for a user and subject, or for a token.
 type whyRequest struct {
 	session.Question
 	Token string `json:"token"`

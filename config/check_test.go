@@ -12,8 +12,8 @@ import (
 	"github.com/statuswire/statuswire/config"
 )
 
-// Each file says what to replace in the shipped nats.conf, with what, and what
-// the check then says.
+// Each archive holds a text to replace in the default nats.conf, its replacement, and the
+// expected error.
 func TestBadNATSConf(t *testing.T) {
 	files, err := filepath.Glob("testdata/bad-nats/*.txtar")
 	if err != nil || len(files) == 0 {
@@ -52,7 +52,7 @@ func TestBadNATSConf(t *testing.T) {
 	}
 }
 
-// trim takes the line break off that ends every part of a txtar file.
+// trim removes the trailing newline of a txtar section.
 func trim(part []byte) string { return strings.TrimSuffix(string(part), "\n") }
 
 func TestDefaultFilesAreValid(t *testing.T) {

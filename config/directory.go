@@ -14,11 +14,11 @@ import (
 	"github.com/statuswire/statuswire/internal/platform/httpclient"
 )
 
-// directoryKind is a kind of directory and the settings that are for it. Those that no
-// kind names are for all.
+// directoryKind lists the settings that are specific to one kind of directory. Settings that no
+// kind lists apply to all kinds.
 type directoryKind struct {
 	kind external.Kind
-	// required must be set, optional may be. Names are without "directory.".
+	// Setting names, without the "directory." prefix.
 	required, optional []string
 }
 
@@ -35,7 +35,7 @@ func (k directoryKind) accepts(name string) bool {
 	return slices.Contains(k.required, name) || slices.Contains(k.optional, name)
 }
 
-// directorySettings are where the conversations are kept.
+// directorySettings returns the settings of the directory block.
 func directorySettings() []setting {
 	type o = app.Options
 	return []setting{
@@ -76,15 +76,15 @@ func directorySettings() []setting {
 	}
 }
 
-// directoryURL is that of a back end or, after databaseTogether, of a database. It is never
-// shown, because it may hold a password.
+// directoryURL parses directory.url as the HTTP backend's URL; validatePostgres moves it for
+// the kind postgres. Errors never show the value, because it may contain a password.
 func directoryURL() kind {
 	k := text(func(o *app.Options) *string { return &o.Directory.HTTP.URL })
 	k.show = func(value) string { return "set" }
 	return k
 }
 
-// databaseTogether checks the URL settings of the kind postgres.
+// validatePostgres checks the URL settings of a PostgreSQL directory.
 func (p *parser) validatePostgres() {
 	d := &p.options.Directory
 	d.Postgres.URL, d.HTTP.URL = d.HTTP.URL, ""
@@ -104,8 +104,8 @@ func (p *parser) validatePostgres() {
 	}
 }
 
-// followed names a file that is read while the server runs, and now, to say what is wrong
-// with it.
+// checkedFile is the path of a file that the server reads at run time. The file is also read
+// during parsing, to report errors early.
 func checkedFile(read func(path string) error, to field[string]) kind {
 	return kind{want: "the path of a file", set: func(o *app.Options, v value) error {
 		name, err := readText(v.data)
@@ -132,11 +132,11 @@ func directoryKindSetting(to field[external.Kind]) kind {
 	}, to)
 }
 
-// directoryTogether checks that the settings of the directory are those of its kind.
+// validateDirectory checks that the directory settings match directory.kind.
 func (p *parser) validateDirectory() {
 	given := p.seen["directory.kind"]
 	if isSet(given) && p.options.Directory.Kind == "" {
-		return // it is none that is known, and that is said
+		return // an unknown kind is already reported
 	}
 	kinds := directoryKinds()
 	chosen := kinds[slices.IndexFunc(kinds, func(k directoryKind) bool {

@@ -11,8 +11,8 @@ import (
 	"github.com/statuswire/statuswire/config"
 )
 
-// bothFiles tries a text as statuswire.conf and behind nats.conf, each in the folder
-// where it looks for what it includes; check gets the error, without the folder.
+// testBothFiles loads text once as statuswire.conf and once appended to nats.conf, in a
+// directory that contains the other files. It passes each error to check.
 func testBothFiles(t *testing.T, text string, others map[string]string, check func(t *testing.T, file string, err error)) {
 	for _, file := range []string{"statuswire.conf", "nats.conf"} {
 		t.Run(file, func(t *testing.T) {
@@ -35,7 +35,7 @@ func testBothFiles(t *testing.T, text string, others map[string]string, check fu
 	}
 }
 
-// says is a check that the error is one line with all of that.
+// wantErrorContaining returns a check that the error is a single line containing all the words.
 func wantErrorContaining(words ...string) func(*testing.T, string, error) {
 	return func(t *testing.T, file string, err error) {
 		t.Helper()
@@ -47,15 +47,15 @@ func wantErrorContaining(words ...string) func(*testing.T, string, error) {
 		}
 		for _, word := range words {
 			if word = strings.ReplaceAll(word, "FILE", file); !strings.Contains(err.Error(), word) {
-				t.Errorf("it does not say %q: %v", word, err)
+				t.Errorf("error does not contain %q: %v", word, err)
 			}
 		}
 	}
 }
 
-// It ended in a stack overflow with a gigabyte of memory.
+// An undetected include cycle would overflow the stack.
 func TestIncludeCycleIsRejected(t *testing.T) {
-	t.Run("by its name", func(t *testing.T) {
+	t.Run("directly", func(t *testing.T) {
 		for _, file := range []string{"statuswire.conf", "nats.conf"} {
 			t.Chdir(t.TempDir())
 			write(t, file, "# round and round\ninclude ./"+file+"\n")
@@ -71,7 +71,7 @@ func TestIncludeCycleIsRejected(t *testing.T) {
 		testBothFiles(t, "include a.conf", map[string]string{"a.conf": "x {\n include 'sub/b.conf'\n}\n", "sub/b.conf": "\n\nInclude \"../sub/c.conf\"", "sub/c.conf": "{ include ../a.conf }"},
 			wantErrorContaining(`sub/c.conf:1: included file "../a.conf" includes itself: FILE:`, ` → a.conf:2 → sub/b.conf:3 → sub/c.conf:1`))
 	})
-	t.Run("by another name", func(t *testing.T) {
+	t.Run("through another path", func(t *testing.T) {
 		testBothFiles(t, "include a.conf", map[string]string{"a.conf": "include sub/../a.conf", "sub/b.conf": ""}, wantErrorContaining("a.conf:1: ", "includes itself"))
 	})
 }
@@ -85,7 +85,7 @@ func TestIncludeDepthLimit(t *testing.T) {
 	testBothFiles(t, "include f0.conf", others, wantErrorContaining(`f15.conf:1: included file "f16.conf" is nested too deeply: the limit is 16 levels`))
 }
 
-// Each includes the next one many times: few files are very many.
+// Each file includes the next one ten times, so the total grows exponentially.
 func TestIncludeCountLimit(t *testing.T) {
 	others := map[string]string{"f9.conf": ""}
 	for i := range 9 {

@@ -10,7 +10,7 @@ import (
 	"github.com/statuswire/statuswire/config"
 )
 
-// Reading it would wait for somebody who writes into it, for ever.
+// Reading a pipe would block forever.
 func TestIncludeRejectsNonRegularFile(t *testing.T) {
 	t.Chdir(t.TempDir())
 	if err := syscall.Mkfifo("pipe.conf", 0o600); err != nil {

@@ -10,8 +10,8 @@ import (
 	"github.com/statuswire/statuswire/internal/platform/httpclient"
 )
 
-// issuerSettings are the keys of one block of token.issuers. They set the first of the
-// options' issuers.
+// issuerSettings returns the settings of one token.issuers block. They write to
+// Token.Issuers[0].
 func issuerSettings() []setting {
 	const block = "token.issuers."
 	type o = app.Options
@@ -39,8 +39,8 @@ func issuerSettings() []setting {
 	}
 }
 
-// audience is one text or a list. An empty text is not checked; an empty list is an
-// error, because it reads as if no audience were accepted.
+// audience accepts a string or a list. An empty string disables the audience check. An empty
+// list is an error, because it suggests that no audience is accepted.
 func audience(key string, of func(*app.Options) *identity.Issuer) kind {
 	several := list(key, "statuswire", func(s string) (string, error) {
 		if s == "" {
@@ -69,7 +69,7 @@ func readPath(s string) (string, error) {
 	return s, nil
 }
 
-// issuers is a list of blocks.
+// issuers parses the list of issuer blocks.
 func issuers() kind {
 	return kind{want: `a list of blocks like [{ issuer: "https://id.example.com", algorithms: ["RS256"], jwks_url: "https://…" }]`, set: func(o *app.Options, v value) error {
 		items, ok := v.data.([]any)
@@ -90,7 +90,7 @@ func issuers() kind {
 	}}
 }
 
-// issuer reads one block, and the files that it names.
+// issuer parses one issuer block and checks the files it refers to.
 func issuer(v value) (identity.Issuer, problems) {
 	m, ok := v.data.(map[string]any)
 	if !ok {
@@ -117,7 +117,7 @@ func issuer(v value) (identity.Issuer, problems) {
 	return *iss, p.errs
 }
 
-// issuerFiles reads the files that the block names, to say what is wrong with them.
+// checkIssuerFiles resolves and reads the issuer's files, to report errors early.
 func (p *parser) checkIssuerFiles(iss *identity.Issuer) {
 	try := func(key string, path *string, read func(path string) error) {
 		if *path == "" {

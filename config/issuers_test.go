@@ -14,7 +14,7 @@ import (
 	"github.com/statuswire/statuswire/internal/testutil/jwktest"
 )
 
-// keyFiles is a folder with the files that the issuers below name.
+// keyFiles returns a directory with the key files that the test issuers refer to.
 func keyFiles(t *testing.T) (dir string) {
 	t.Helper()
 	dir = t.TempDir()

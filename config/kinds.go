@@ -15,24 +15,26 @@ import (
 	"github.com/statuswire/statuswire/internal/platform/redact"
 )
 
-// kind reads one sort of value into its place in the options.
+// kind describes how to parse one type of setting and store it in the options.
 type kind struct {
-	// want completes "it must be …".
+	// want describes the valid values. It completes the sentence "it must be …".
 	want string
-	// set puts the value in its place. It returns errWant when want says enough
-	// about what is wrong, an *Error when the fault is at another line than the
-	// setting, any other error to say more.
+	// set parses and stores the value. It returns errInvalidValue if want explains the problem,
+	// an *Error if the problem is on a different line than the setting, or any other error for
+	// a more specific message.
 	set func(*app.Options, value) error
-	// show writes the value in error messages. Default: as it is in the file.
+	// show formats the value for error messages. If nil, the value is shown as written in the
+	// file.
 	show func(value) string
 }
 
 var errInvalidValue = errors.New("invalid value")
 
-// field finds the place of a setting in the options.
+// field returns a pointer to the option that a setting writes.
 type field[T any] func(*app.Options) *T
 
-// scalar is a kind whose value read takes from conf's types.
+// scalar returns a kind that converts a single parsed value with read and stores it in each
+// field.
 func scalar[T any](want string, read func(any) (T, error), to ...field[T]) kind {
 	return kind{want: want, set: func(o *app.Options, v value) error {
 		t, err := read(v.data)
@@ -79,8 +81,8 @@ func checkRange(ok bool, n, minValue, maxValue int64) error {
 
 var sizePattern = regexp.MustCompile(`^(\d+)\s*(?:([kmgt])(i?b?))?$`)
 
-// readSize reads a number of bytes: an integer, or a string like "64KB" with the
-// units that the syntax has outside of quotes: K is 1000, KB, Ki and KiB are 1024.
+// readSize parses a byte count: an integer, or a string like "64KB". Units are the same as for
+// unquoted values: K is 1000; KB, Ki and KiB are 1024.
 func readSize(v any) (int64, bool) {
 	if n, ok := v.(int64); ok {
 		return n, true
@@ -106,7 +108,7 @@ func readSize(v any) (int64, bool) {
 	return n, err == nil
 }
 
-// sizeText writes a size as one would write it in the file.
+// sizeText formats a size in configuration syntax.
 func sizeText(n int64) string {
 	for i, unit := range []string{"TB", "GB", "MB", "KB"} {
 		if u := int64(1) << (40 - 10*i); n >= u && n%u == 0 {
@@ -129,11 +131,11 @@ func duration(minValue, maxValue time.Duration, to ...field[time.Duration]) kind
 
 var errNotDuration = errors.New(`write a duration like "90s", "5m" or "24h"`)
 
-// readDuration reads "1h30m" or, as nats.conf has it, a whole number of seconds.
+// readDuration parses "1h30m" or, as in nats.conf, a whole number of seconds.
 func readDuration(v any) (time.Duration, error) {
 	switch v := v.(type) {
 	case int64:
-		if v != 0 && v%1e6 == 0 { // 5m outside of quotes is five million in this syntax
+		if v != 0 && v%1e6 == 0 { // an unquoted 5m parses as five million
 			return 0, fmt.Errorf(`without quotes, m means million: put minutes in quotes: "%dm"`, v/1e6)
 		}
 		if v < 0 || v > math.MaxInt64/int64(time.Second) {
@@ -150,7 +152,7 @@ func readDuration(v any) (time.Duration, error) {
 	return 0, errNotDuration
 }
 
-// durationText writes a duration without the zeroes of its smaller units.
+// durationText formats a duration without trailing zero units.
 func durationText(d time.Duration) string {
 	s := d.String()
 	if strings.HasSuffix(s, "m0s") {
@@ -167,7 +169,7 @@ var errNotText = errors.New("it must be text: put it in quotes")
 func text(to ...field[string]) kind {
 	return scalar("text", func(v any) (string, error) {
 		s, err := readText(v)
-		if err == nil && !utf8.ValidString(s) { // by \x in quotes, or from the environment
+		if err == nil && !utf8.ValidString(s) { // possible through a \x escape or the environment
 			err = errors.New("it must be UTF-8")
 		}
 		return s, err
@@ -192,7 +194,7 @@ func boolean(to ...field[bool]) kind {
 	}, to...)
 }
 
-// choice is one of two words; yes is the one that makes the field true.
+// choice accepts one of two words. The word yes sets the field to true.
 func choice(no, yes string, to ...field[bool]) kind {
 	return scalar(no+" or "+yes, func(v any) (bool, error) {
 		if v != no && v != yes {
@@ -212,8 +214,8 @@ func address(to ...field[string]) kind {
 	}, to...)
 }
 
-// CheckAddress says what is wrong with a listening address. It must be
-// host:port; the host may be empty (every interface), the port 0 (a free one).
+// CheckAddress validates a listen address of the form host:port. An empty host means all
+// interfaces, and port 0 picks a free port.
 func CheckAddress(s string) error {
 	host, port, err := net.SplitHostPort(s)
 	if err != nil || strings.ContainsAny(host, " /@") {

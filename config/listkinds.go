@@ -13,8 +13,8 @@ import (
 	"github.com/statuswire/statuswire/internal/platform/limit"
 )
 
-// list is a list of texts, or a single one without brackets; key is what errors
-// call it by. An error of read stands for itself: it names the text.
+// list accepts a list of strings, or a single string without brackets. key names the setting in
+// errors. Errors from read are reported unchanged, so they must identify the bad entry.
 func list[T any](key, example string, read func(string) (T, error), put func(*app.Options, []T)) kind {
 	return kind{want: fmt.Sprintf("a list like [%q]", example), set: func(o *app.Options, v value) error {
 		items, ok := v.data.([]any)
@@ -44,12 +44,12 @@ func list[T any](key, example string, read func(string) (T, error), put func(*ap
 
 func origins(key string, to field[[]string]) kind {
 	return list(key, "https://app.example.com", func(s string) (string, error) {
-		// The gateway knows what an origin pattern is.
+		// The gateway validates origin patterns.
 		return s, (gateway.Options{AllowedOrigins: []string{s}}).Validate()
 	}, func(o *app.Options, all []string) { *to(o) = all })
 }
 
-// networks are prefixes; a single address stands for itself.
+// networks accepts CIDR prefixes and single addresses.
 func networks(key string, to field[[]netip.Prefix]) kind {
 	return list(key, "10.0.0.0/8", func(s string) (netip.Prefix, error) {
 		if a, err := netip.ParseAddr(s); err == nil && a.Zone() == "" {
@@ -69,7 +69,7 @@ func networks(key string, to field[[]netip.Prefix]) kind {
 	}, func(o *app.Options, all []netip.Prefix) { *to(o) = all })
 }
 
-// limitNames are the limits that only count.
+// dryRunLimits accepts a list of limit names and puts those limits in dry-run mode.
 func dryRunLimits(key string, of func(*app.Options) *limit.Options) kind {
 	var known []string
 	for _, s := range limit.Settings() {
@@ -115,7 +115,7 @@ func permissionsError(err error, secretKind string) error {
 	return fmt.Errorf("%w (in Kubernetes: defaultMode: 0440), and replace the %s if others may have seen it", err, secretKind)
 }
 
-// beside is the path of a file that a configuration file names.
+// resolvePath resolves name relative to the configuration file.
 func resolvePath(config, name string) string {
 	if filepath.IsAbs(name) {
 		return name
@@ -123,7 +123,7 @@ func resolvePath(config, name string) string {
 	return filepath.Join(filepath.Dir(config), name)
 }
 
-// path names a file; relative names are relative to the configuration file.
+// path accepts a file path, resolved relative to the configuration file.
 func path(to field[string]) kind {
 	return kind{want: "the path of a file", set: func(o *app.Options, v value) error {
 		name, err := readText(v.data)

@@ -23,20 +23,20 @@ const (
 	DefaultNATSFile = "nats.conf"
 )
 
-// Files names the configuration files. An empty name is the default file in the
-// working directory if it exists, else what is built in.
+// Files names the configuration files. An empty name selects the default file in the working
+// directory if it exists, and otherwise the built-in one.
 type Files struct {
 	Statuswire string
 	NATS       string
 }
 
-// Load reads and checks both files. The error holds every problem of either,
-// each an *Error. It needs no data folder and writes nothing. What is legal
-// but probably unintended goes to warnings; nil discards it.
+// Load reads and validates both files. The returned error joins an *Error for every problem in
+// either file. Load needs no data directory and writes nothing. Valid but suspicious settings
+// are logged to warnings, which may be nil.
 func Load(f Files, warnings *slog.Logger) (app.Options, error) {
 	o, err := loadStatuswire(f.Statuswire, warnings)
 	nats := o.Engine
-	nats.NativeWebSocket = o.Engine.NativeWebSocket || err != nil // not known behind an error
+	nats.NativeWebSocket = o.Engine.NativeWebSocket || err != nil // the setting is unknown after an error
 	nats.ExternalCallout = o.ExternalCallout
 	var natsErr error
 	nats.ConfigName, nats.Config, natsErr = read(f.NATS, DefaultNATSFile, statuswire.DefaultNATSConfig)
@@ -50,8 +50,8 @@ func Load(f Files, warnings *slog.Logger) (app.Options, error) {
 	return o, nil
 }
 
-// LoadStatuswire reads and checks statuswire.conf alone. An empty name is the file in the
-// working directory if it exists, else what is built in.
+// LoadStatuswire reads and validates only statuswire.conf. An empty name selects the file in
+// the working directory if it exists, and otherwise the built-in one.
 func LoadStatuswire(name string) (app.Options, error) { return loadStatuswire(name, nil) }
 
 func loadStatuswire(name string, warnings *slog.Logger) (app.Options, error) {
@@ -62,7 +62,7 @@ func loadStatuswire(name string, warnings *slog.Logger) (app.Options, error) {
 	return parse(name, data, warnings)
 }
 
-// read returns the text of a configuration file and the name to call it by.
+// read returns a configuration file's display name and contents.
 func read(name, fallback string, builtIn func() []byte) (string, []byte, error) {
 	given := name != ""
 	if !given {
@@ -78,9 +78,9 @@ func read(name, fallback string, builtIn func() []byte) (string, []byte, error) 
 	return "", nil, &Error{File: name, Text: fmt.Sprintf("the configuration file cannot be read: %v", keys.PathCause(err))}
 }
 
-// Parse reads the text of a statuswire.conf; name is what errors call it and
-// what the files that it includes or names are relative to. The fields that the
-// text does not set stay zero, which every part takes for its default.
+// Parse parses the contents of a statuswire.conf. name is used in errors and to resolve
+// relative paths. Fields that the file does not set stay zero, which every component treats as
+// its default.
 func Parse(name string, data []byte) (app.Options, error) { return parse(name, data, nil) }
 
 func parse(name string, data []byte, warnings *slog.Logger) (app.Options, error) {
@@ -99,13 +99,13 @@ func parse(name string, data []byte, warnings *slog.Logger) (app.Options, error)
 	return o, nil
 }
 
-// isText is true when the file is there and has this text.
+// fileHasContent reports whether the file exists and contains exactly data.
 func fileHasContent(name string, data []byte) bool {
 	onDisk, err := os.ReadFile(name)
 	return err == nil && bytes.Equal(onDisk, data)
 }
 
-// parseTree reads the text of a statuswire.conf, with its keys in lower case.
+// parseTree parses a statuswire.conf into a tree with lower-case keys.
 func parseTree(name string, data []byte, warnings *slog.Logger) (*conffile.Node, error) {
 	dir := "."
 	if fileHasContent(name, data) {

@@ -16,14 +16,14 @@ import (
 	"github.com/statuswire/statuswire/internal/store/engine"
 )
 
-// checkNATS has the engine read nats.conf, with keys of the moment. Its errors
-// get advice and, where the parser knows no line, the line.
+// checkNATS validates nats.conf by creating an engine with temporary keys. It adds advice to
+// the errors, and line numbers where the parser has none.
 func checkNATS(o engine.Options, warnings *slog.Logger) error {
 	var err error
 	if o.Keys, err = temporaryKeys(); err != nil {
 		return err
 	}
-	o.StoreDir = "." // only named here, never opened
+	o.StoreDir = "." // never opened
 	o.Logger = warnings
 	e, err := engine.New(o)
 	if err == nil && warnings != nil {
@@ -37,7 +37,7 @@ func checkNATS(o engine.Options, warnings *slog.Logger) error {
 	return fileErrors(err, adviseNATS)
 }
 
-// fileErrors turns the faults that conffile or natsconf report into values of type *Error.
+// fileErrors converts errors from conffile or natsconf to *Error values.
 func fileErrors(err error, reword func(string) string) error {
 	var errs problems
 	for _, e := range flatten(err) {
@@ -50,7 +50,7 @@ func fileErrors(err error, reword func(string) string) error {
 	return errs.err()
 }
 
-// passingKeys stand in for those of DIR/keys, which a check does not touch.
+// temporaryKeys generates substitutes for the keys in DIR/keys, which a check does not access.
 func temporaryKeys() (*keys.Set, error) {
 	set := &keys.Set{}
 	for _, k := range []struct {
@@ -71,7 +71,7 @@ func temporaryKeys() (*keys.Set, error) {
 	return set, nil
 }
 
-// flatten takes joined errors apart.
+// flatten splits a joined error.
 func flatten(err error) []error {
 	if joined, ok := err.(interface{ Unwrap() []error }); ok {
 		return joined.Unwrap()
@@ -82,7 +82,7 @@ func flatten(err error) []error {
 	return []error{err}
 }
 
-// natsAdvice is what to write instead, by the text of nats-server 2.15.2.
+// natsAdvice maps error texts of nats-server 2.15.2 to suggested fixes.
 var natsAdvice = []struct {
 	text   *regexp.Regexp
 	advice string
@@ -103,7 +103,7 @@ var natsAdvice = []struct {
 
 var unknownField = regexp.MustCompile(`^unknown field "([^"]*)"$`)
 
-// adviseNATS adds to the server's text what to write instead.
+// adviseNATS adds a suggested fix to a nats-server error text.
 func adviseNATS(text string) string {
 	if m := unknownField.FindStringSubmatch(text); m != nil {
 		return text + ": " + adviseNATSKey(m[1])
@@ -118,7 +118,7 @@ func adviseNATS(text string) string {
 
 var keyInNATSConf = regexp.MustCompile(`(?m)^[ #]*\{? *([a-z_]+)(?::| \{)`)
 
-// adviseNATSKey says what to write in place of a key that nats-server does not know.
+// adviseNATSKey suggests a fix for a key that nats-server does not recognize.
 func adviseNATSKey(key string) string {
 	for _, s := range settings() {
 		if top, _, _ := strings.Cut(s.key, "."); top == strings.ToLower(key) {

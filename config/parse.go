@@ -18,22 +18,22 @@ import (
 	"github.com/statuswire/statuswire/internal/platform/redact"
 )
 
-// place is where something stands in a configuration file.
+// position is a location in a configuration file.
 type position struct {
 	file string
 	line int
 }
 
-// value is a value of NATS configuration syntax and its place. Its data is a
-// string, int64, float64, bool, time.Time, map[string]any or []any; what the
-// last two hold is to be unwrapped again.
+// value is a parsed configuration value and its position. data is a string, int64, float64,
+// bool, time.Time, map[string]any or []any. The elements of a map or slice must be passed to
+// unwrap.
 type value struct {
 	position
 	data any
 	env  string // the environment variable that it came from, if any
 }
 
-// String writes the value as one would write it in the file, shortened and without secrets.
+// String formats the value in configuration syntax, truncated and with secrets masked.
 func (v value) String() string {
 	if _, isText := v.data.(string); isText && v.env != "" {
 		return "$" + v.env
@@ -52,7 +52,7 @@ func (v value) String() string {
 	return fmt.Sprint(v.data)
 }
 
-// unwrap takes a parsed node apart. Anything else stands at outer.
+// unwrap converts a parsed node to a value. Any other input gets the position outer.
 func unwrap(v any, outer position) value {
 	switch t := v.(type) {
 	case value:
@@ -82,12 +82,12 @@ func entriesOf(block conffile.Block) map[string]any {
 	return entries
 }
 
-// parser reads statuswire.conf by the table of settings.
+// parser applies statuswire.conf to the options, using the settings table.
 type parser struct {
 	options  *app.Options
 	settings map[string]setting
 	known    []string
-	seen     map[string]value // the settings that the file has
+	seen     map[string]value // settings present in the file
 	errs     problems
 }
 
@@ -102,7 +102,8 @@ func newParserFor(o *app.Options, all []setting) *parser {
 	return p
 }
 
-// block reads the settings of one block; prefix is "" or the block's name and a dot.
+// block parses the settings of one block. prefix is empty, or the block's name followed by a
+// dot.
 func (p *parser) block(prefix string, m map[string]any, at position) {
 	for name, raw := range m {
 		key, v := prefix+strings.ToLower(name), unwrap(raw, at)
@@ -115,7 +116,7 @@ func (p *parser) block(prefix string, m map[string]any, at position) {
 			p.block(key+".", inner, v.position)
 		case p.isBlock(key):
 			p.errs.add(v.position, "%s is %v: it must be a block: %s { … }", key, v, key)
-		case isVariable(raw): // defined here only to be used as $name elsewhere
+		case isVariable(raw): // defined only for use as $name
 		default:
 			p.errs.add(v.position, "unknown key %q: %s", key, adviseUnknown(key, p.known))
 		}
@@ -153,8 +154,8 @@ func (p *parser) set(s setting, v value) {
 	}
 }
 
-// namesNoFile reports whether a setting that takes file names has a value that may be a
-// secret instead.
+// mayBeSecret reports whether the value of a file setting looks like a secret instead of a
+// path.
 func mayBeSecret(key string, v value) bool {
 	if !strings.HasSuffix(key, "_file") && !strings.HasSuffix(key, "_files") {
 		return false
@@ -170,7 +171,7 @@ func mayBeSecret(key string, v value) bool {
 	return false
 }
 
-// asProblems is true for an error that problems.err made.
+// asProblems unpacks an error created by problems.err.
 func asProblems(err error) (problems, bool) {
 	joined, ok := err.(interface{ Unwrap() []error })
 	if !ok {
@@ -186,7 +187,7 @@ func asProblems(err error) (problems, bool) {
 	return list, len(list) > 0
 }
 
-// together checks what the settings must be to one another.
+// validateCombinations checks the constraints between settings.
 func (p *parser) validateCombinations() {
 	p.validateDirectory()
 	p.inheritCategoryLimit()
@@ -237,7 +238,7 @@ func (p *parser) validateCombinations() {
 	}
 }
 
-// certificate checks the pair of the block tls or admin_tls.
+// validateCertificate checks the certificate and key of the tls or admin_tls block.
 func (p *parser) validateCertificate(block string, files certificate.Files, maxAge time.Duration) {
 	cert, key, hsts := p.seen[block+".cert_file"], p.seen[block+".key_file"], p.seen["tls.hsts"]
 	switch {

@@ -30,7 +30,7 @@ func TestBadStatuswireConf(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	for _, file := range secrets { // a checkout does not keep these modes
+	for _, file := range secrets { // git does not preserve these modes
 		mode := os.FileMode(0o600)
 		if strings.Contains(file, "for-everybody") {
 			mode = 0o644
@@ -46,7 +46,7 @@ func TestBadStatuswireConf(t *testing.T) {
 				t.Fatal("no error")
 			}
 			if strings.Contains(err.Error(), "short-secret") || strings.Contains(err.Error(), "a-secret-that-everybody-can-read") {
-				t.Errorf("the error tells the secret: %v", err)
+				t.Errorf("error leaks the secret: %v", err)
 			}
 			golden(t, file+".golden", strings.ReplaceAll(err.Error(), "testdata/bad/", "")+"\n")
 		})
@@ -75,7 +75,7 @@ func TestLoadValidSettings(t *testing.T) {
 	dir := t.TempDir()
 	secret := strings.Repeat("s", 40)
 	write(t, filepath.Join(dir, "token.secret"), secret+"\n")
-	if err := os.Chmod(filepath.Join(dir, "token.secret"), 0o640); err != nil { // for the group, as Kubernetes has it
+	if err := os.Chmod(filepath.Join(dir, "token.secret"), 0o640); err != nil { // group-readable, as in Kubernetes
 		t.Fatal(err)
 	}
 	write(t, filepath.Join(dir, "limits.conf"), "subscriptions: 7\n")
@@ -144,7 +144,7 @@ shutdown { drain: "1m", close_spread: "0.5s" }
 		"shutdown.close_spread": o.Gateway.CloseSpread == 500*time.Millisecond,
 	} {
 		if !same {
-			t.Errorf("%s did not arrive: %+v", name, o)
+			t.Errorf("%s was not applied: %+v", name, o)
 		}
 	}
 }
@@ -206,12 +206,12 @@ func FuzzParse(f *testing.F) {
 		o, err := config.Parse("fuzz.conf", data)
 		if err != nil {
 			if !strings.HasPrefix(err.Error(), "fuzz.conf:") {
-				t.Errorf("an error without the file: %v", err)
+				t.Errorf("error has no file name: %v", err)
 			}
 			return
 		}
 		if err := o.Gateway.Validate(); err != nil {
-			t.Errorf("what the parser accepts, the gateway does not: %v", err)
+			t.Errorf("gateway rejects options that the parser accepted: %v", err)
 		}
 	})
 }
@@ -228,7 +228,7 @@ func TestExternalCallout(t *testing.T) {
 	if err != nil || !o.ExternalCallout {
 		t.Errorf("%v, %v", o.ExternalCallout, err)
 	}
-	// The shipped nats.conf names none.
+	// The default nats.conf has no user for an external callout.
 	file := filepath.Join(t.TempDir(), "my.conf")
 	write(t, file, "callout { external: true }\n")
 	_, err = config.Load(config.Files{Statuswire: file}, nil)

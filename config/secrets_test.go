@@ -17,7 +17,7 @@ import (
 	"github.com/statuswire/statuswire/internal/testutil/jwktest"
 )
 
-// Each of these holds "hunter", which no message may.
+// misplacedSecrets all contain "hunter", which must not appear in any message.
 var misplacedSecrets = []string{
 	"postgres://app:hunter2@127.0.0.1/app",
 	"postgres://app:x/y#z@hunter 2@127.0.0.1/app",
@@ -98,7 +98,7 @@ func utf16Of(order binary.AppendByteOrder, s string) string {
 	return string(b)
 }
 
-// savedForms are a text file as editors and shells save it.
+// fileEncodings returns text in the encodings and line endings that editors and shells produce.
 func fileEncodings(text string) map[string]string {
 	crlf := strings.ReplaceAll(text+"\n", "\n", "\r\n")
 	return map[string]string{
@@ -158,7 +158,7 @@ func TestBinarySecretIsNotDecoded(t *testing.T) {
 	for _, start := range []string{"", "\xff\xfe", "\xfe\xff", "\xef\xbb\xbf", "a\x00b\x00", "\n ", "\xff\xfe\x00\x00"} {
 		mustAccept(t, "token { secret_file: key }", start+random, signedWith(t, start+random))
 	}
-	withBOM := "\ufeff" + strings.Repeat("s", 32) // the application read the same file as bytes
+	withBOM := "\ufeff" + strings.Repeat("s", 32) // the application reads the file as raw bytes
 	mustAccept(t, "token { secret_file: key }", withBOM+"\r\n", signedWith(t, withBOM))
 }
 

@@ -12,12 +12,12 @@ import (
 
 // setting is one key of statuswire.conf.
 type setting struct {
-	key  string // "limits.subscriptions": block and name
+	key  string // block and name, such as "limits.subscriptions"
 	kind kind
 }
 
-// settings is the table of statuswire.conf: every key, its range and the option
-// that it sets. statuswire.conf in the root explains each to its reader.
+// settings lists every key of statuswire.conf with its range and the option that it sets. The
+// default statuswire.conf in the repository root documents them.
 func settings() []setting {
 	const kb, mb, gb = 1 << 10, 1 << 20, 1 << 30
 	type o = app.Options
@@ -89,8 +89,8 @@ func settings() []setting {
 	}, directorySettings())
 }
 
-// limitSettings are the limits that internal/platform/limit decides, by their names. Those
-// that a grant carries go to the service that writes the grants as well.
+// limitSettings returns a setting for each limit in internal/platform/limit. Limits that are
+// encoded in grants also set the auth callout's options.
 func limitSettings() []setting {
 	type o = app.Options
 	granted := map[limit.Name]field[int]{
@@ -110,8 +110,9 @@ func limitSettings() []setting {
 	return all
 }
 
-// inheritCategoryLimit keeps a file without limits.categories_per_conversation from rejecting
-// what its limits.categories allows, by value or by dry run.
+// inheritCategoryLimit derives limits.categories_per_conversation from limits.categories if the
+// file does not set it, so that the default never rejects what the value or dry-run mode of
+// limits.categories allows.
 func (p *parser) inheritCategoryLimit() {
 	if _, set := p.seen["limits."+string(limit.CategoriesPerConversation)]; set {
 		return

@@ -44,7 +44,7 @@ func TestDefaultFileMatchesDefaultOptions(t *testing.T) {
 	compareNonZero(t, "Options", reflect.ValueOf(o), reflect.ValueOf(defaults))
 }
 
-// sameWhereSet compares what is not zero in got, since zero means the default.
+// compareNonZero compares only the non-zero fields of got, because zero means the default.
 func compareNonZero(t *testing.T, path string, got, want reflect.Value) {
 	t.Helper()
 	if got.Kind() == reflect.Struct {
@@ -55,7 +55,7 @@ func compareNonZero(t *testing.T, path string, got, want reflect.Value) {
 	}
 	empty := got.IsZero() || got.Kind() == reflect.Slice && got.Len() == 0
 	if !empty && !reflect.DeepEqual(got.Interface(), want.Interface()) {
-		t.Errorf("%s is %v by the file, %v without it", path, got, want)
+		t.Errorf("%s is %v in the default file, but %v in the default options", path, got, want)
 	}
 }
 

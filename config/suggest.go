@@ -12,7 +12,7 @@ const natsKeys = " accounts authorization cluster debug gateway host include jet
 	"lame_duck_duration logfile max_connections max_control_line max_payload max_pending monitor_port mqtt " +
 	"no_auth_user ping_max port server_name store_dir sync_interval system_account tls trace trusted_keys websocket write_deadline "
 
-// adviseUnknown says what to write in place of an unknown key.
+// adviseUnknown suggests a fix for an unknown key.
 func adviseUnknown(key string, known []string) string {
 	block, name, _ := cutLast(key)
 	siblings := namesIn(block, known)
@@ -30,7 +30,8 @@ func adviseUnknown(key string, known []string) string {
 	return "expected one of " + strings.Join(siblings, ", ")
 }
 
-// namesIn lists the keys and blocks of a block, "" for the top, in the table's order.
+// namesIn lists the keys and sub-blocks of a block in table order. The empty name is the top
+// level.
 func namesIn(block string, known []string) []string {
 	var names []string
 	for _, k := range known {
@@ -45,7 +46,7 @@ func namesIn(block string, known []string) []string {
 	return names
 }
 
-// nearest finds the name that was most likely meant, or "".
+// nearest returns the most similar of names, or "" if none is close.
 func nearest(name string, names []string) string {
 	best, bestDistance := "", len(name)/3+1
 	for _, n := range names {

@@ -12,7 +12,8 @@ import (
 	utf "github.com/statuswire/statuswire/internal/platform/textenc"
 )
 
-// sole is the one issuer that the block token itself describes, by its secret.
+// implicitIssuer returns the single HS256 issuer that is configured directly in the token
+// block, creating it if necessary.
 func implicitIssuer(o *app.Options) *identity.Issuer {
 	if len(o.Token.Issuers) == 0 {
 		o.Token.Issuers = []identity.Issuer{{Algorithms: []jwk.Algorithm{jwk.HS256}}}
@@ -34,8 +35,7 @@ func implicitIssuerText(to func(*identity.Issuer) *string) kind {
 	return k
 }
 
-// secret is a secret in the file itself, or in the environment, from where it gets
-// into the file by $NAME.
+// secret accepts a token secret written in the file or supplied through a $NAME variable.
 func secret() kind {
 	return kind{want: "text of at least 32 bytes", show: func(value) string { return "not usable" }, set: func(o *app.Options, v value) error {
 		s, err := readText(v.data)
@@ -50,15 +50,15 @@ func secret() kind {
 	}}
 }
 
-// hidden refuses a configuration file in which every user of the machine can read
-// the secret.
+// checkSecretNotReadable returns an error if the configuration file contains the secret and is
+// world-readable.
 func checkSecretNotReadable(file, secret string) error {
 	text, err := os.ReadFile(file)
 	if err == nil {
 		text, err = utf.Decode(text)
 	}
 	if err != nil || !strings.Contains(string(text), secret) {
-		return nil // the text is not of a file, or the secret is of the environment
+		return nil // not parsed from a file, or the secret came from the environment
 	}
 	if err := keys.CheckSecretFile(file); err != nil {
 		return fmt.Errorf("%w, and replace the secret if others may have seen it; or move it to a separate file and set secret_file", err)
@@ -66,8 +66,8 @@ func checkSecretNotReadable(file, secret string) error {
 	return nil
 }
 
-// secretFile names a file with the secret; relative names are relative to the
-// configuration file. White space at the end of the file is not part of it.
+// secretFile accepts the path of a secret file, resolved relative to the configuration file.
+// Trailing whitespace is not part of the secret.
 func secretFile() kind {
 	return kind{want: "the path of a file", set: func(o *app.Options, v value) error {
 		name, err := readText(v.data)

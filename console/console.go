@@ -40,7 +40,7 @@ var site = sync.OnceValue(func() staticfiles.Site {
 	return s
 })
 
-// Handles reports whether a URL path is for Serve.
+// Handles reports whether Serve handles the URL path.
 func Handles(path string) bool {
 	return path == "/" || path == Prefix || strings.HasPrefix(path, Prefix+"/")
 }

@@ -50,7 +50,8 @@ func (db *recipeDatabase) run(sql string) {
 	}
 }
 
-// notifies runs the SQL. A session gets its own notifications before the statement returns.
+// wantNotification runs the SQL and checks that it sends the notification. A session receives
+// its own notifications before the statement returns.
 func (db *recipeDatabase) wantNotification(sql, want string) {
 	db.t.Helper()
 	db.payloads = nil

@@ -14,7 +14,7 @@ import (
 
 var settingsBlock = regexp.MustCompile("(?s)\n```\n(token \\{.*?)```")
 
-// TestTheSettingsOnTheIdentityPageAreGood has the program read what one is to copy.
+// TestTokenGuideSettingsParse parses every configuration example in the token guide.
 func TestTokenGuideSettingsParse(t *testing.T) {
 	page, err := os.ReadFile("how-to/configure-tokens.md")
 	if err != nil {

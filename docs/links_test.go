@@ -13,12 +13,12 @@ var (
 	link    = regexp.MustCompile(`\]\(([^)\s]+)\)`)
 	heading = regexp.MustCompile(`^#{1,6} (.+)$`)
 	code    = regexp.MustCompile("`[^`]*`")
-	// What GitHub leaves out of a heading's anchor.
+	// Characters that GitHub omits from a heading's anchor.
 	notInAnchor = regexp.MustCompile(`[^\p{L}\p{N}\- _]`)
 )
 
-// TestEveryRelativeLinkLeadsSomewhere holds for every Markdown file of the
-// repository: the file that a link names is there, and so is its heading.
+// TestRelativeLinksResolve checks that the target file and heading of each relative link exist,
+// in every Markdown file of the repository.
 func TestRelativeLinksResolve(t *testing.T) {
 	links := 0
 	for _, page := range pages(t) {
@@ -39,7 +39,7 @@ func TestRelativeLinksResolve(t *testing.T) {
 	}
 }
 
-// pages are the Markdown files that git knows, or would if they were added.
+// pages returns the Markdown files that are tracked or not ignored by git.
 func pages(t *testing.T) []string {
 	t.Helper()
 	cmd := exec.Command("git", "ls-files", "--cached", "--others", "--exclude-standard", "*.md")
@@ -55,7 +55,7 @@ func pages(t *testing.T) []string {
 	return list
 }
 
-// prose is a page's lines; those of fenced blocks are empty.
+// proseLines returns a page's lines, with those in fenced code blocks blanked.
 func proseLines(t *testing.T, page string) []string {
 	t.Helper()
 	text, err := os.ReadFile(page)
@@ -74,7 +74,7 @@ func proseLines(t *testing.T, page string) []string {
 	return lines
 }
 
-// follow says what is wrong with the link, or nothing.
+// checkLink describes the problem with a link, or returns "" if the link is valid.
 func checkLink(t *testing.T, page, to string) string {
 	t.Helper()
 	file, anchor, _ := strings.Cut(to, "#")
@@ -103,8 +103,7 @@ func anchorOf(title string) string {
 
 var path = regexp.MustCompile("`([a-z][a-zA-Z0-9_./-]*/[a-zA-Z0-9_.-]+\\.(?:go|conf|md|ts|mjs))`")
 
-// TestEveryFileThatIsNamedExists holds for what stands in backquotes and looks
-// like a path of the repository.
+// TestReferencedFilesExist checks every backquoted text that looks like a repository path.
 func TestReferencedFilesExist(t *testing.T) {
 	named := 0
 	for _, page := range pages(t) {

@@ -14,8 +14,7 @@ var (
 	definedTest = regexp.MustCompile(`(?m)^func ((?:Test|Fuzz)[A-Z]\w*)\(`)
 )
 
-// TestEveryTestThatIsNamedExists holds for what a page has in backquotes and looks like
-// the name of a test.
+// TestReferencedTestsExist checks every backquoted text that looks like a test name.
 func TestReferencedTestsExist(t *testing.T) {
 	defined := definedTests(t)
 	names := 0
@@ -55,8 +54,8 @@ func definedTests(t *testing.T) map[string]bool {
 	return defined
 }
 
-// TestEachClaimHasItsTest holds that no threat of the page on security and no claim of
-// the one on the audit is without a test.
+// TestSecurityClaimsCiteTests checks that every threat in the security model and every claim in
+// the audit reference names a test.
 func TestSecurityClaimsCiteTests(t *testing.T) {
 	for _, table := range []struct {
 		page, from, to string
@@ -84,7 +83,7 @@ func TestSecurityClaimsCiteTests(t *testing.T) {
 			}
 		}
 		if rows < table.rows {
-			t.Errorf("%s: %d rows were found: is the page still what it was?", table.page, rows)
+			t.Errorf("%s: found only %d rows: has the page layout changed?", table.page, rows)
 		}
 	}
 }

@@ -14,9 +14,9 @@ import (
 	"github.com/statuswire/statuswire/config"
 )
 
-// row is one line of the table of settings in configuration.md:
+// row matches one line of the settings table in configuration.md:
 //
-//	| `limits.subscriptions` | `64` | 1 to 100000 | what it does |
+//	| `limits.subscriptions` | `64` | 1 to 100000 | description |
 var row = regexp.MustCompile("(?m)^\\| `([a-z_.]+)` \\| `([^`]*)` \\| ([^|]+) \\| ([^|]+) \\|$")
 
 // TestConfigurationReferenceHasEverySetting compares the tables with statuswire.conf, which
@@ -47,7 +47,7 @@ func TestConfigurationReferenceHasEverySetting(t *testing.T) {
 
 type shippedSettings struct {
 	keys  []string
-	byKey map[string]string // the value as the file has it
+	byKey map[string]string // values as written in the file
 }
 
 var (
@@ -55,7 +55,7 @@ var (
 	value      = regexp.MustCompile(`^ *([a-z_]+): (.+)$`)
 )
 
-// settings reads the shipped file line by line: its order is the table's.
+// settings reads the default file line by line, to preserve the order of its keys.
 func settings(t *testing.T) shippedSettings {
 	t.Helper()
 	if _, err := conf.Parse(string(statuswire.DefaultConfig())); err != nil {
@@ -79,7 +79,8 @@ func settings(t *testing.T) shippedSettings {
 
 var mustBe = regexp.MustCompile(`it must be (\S+ to \S+|true or false|close or keep)$`)
 
-// allowedBy is what the program says a setting must be, "" when it says no range.
+// allowedRange returns the valid range that the parser reports for a setting, or "" if it
+// reports none.
 func allowedRange(key string) string {
 	text := fmt.Sprintf("%s: -1", key)
 	if block, name, ok := strings.Cut(key, "."); ok {

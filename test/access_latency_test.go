@@ -19,7 +19,7 @@ import (
 	"github.com/statuswire/statuswire/status"
 )
 
-// The time runs from the request that removes a member until the member's WebSocket
+// Measures the time from the request that removes a member until the member's WebSocket
 // subscription and SSE streams have all ended.
 func TestStressAccessRemovalTakesUnderOneSecond(t *testing.T) {
 	const rounds = 10
@@ -50,8 +50,8 @@ func TestStressAccessRemovalTakesUnderOneSecond(t *testing.T) {
 	}
 }
 
-// TestStressLifecycle plays the seeds and the corpus of FuzzLifecycle, and allows lost access
-// only a second. It changes grantLag, so it must not run in parallel.
+// TestStressLifecycle runs the seeds and corpus of FuzzLifecycle, and requires access removal
+// to take effect within a second. It changes grantLag, so it must not run in parallel.
 func TestStressLifecycle(t *testing.T) {
 	defer func(lag time.Duration) { grantLag = lag }(grantLag)
 	grantLag = time.Second

@@ -25,32 +25,32 @@ import (
 	"github.com/statuswire/statuswire/status"
 )
 
-// The storm: so many changes of access a second, under so many browsers.
+// Parameters of the access churn test, which changes memberships while clients receive
+// statuses.
 const (
 	churnUsers              = 67
-	churnClients            = 201 // three of each user
+	churnClients            = 201 // three per user
 	churnConversations      = 20
-	churnMembershipsPerUser = 4 // conversations that each user may be a member of
+	churnMembershipsPerUser = 4 // conversations that each user joins and leaves
 	churnChangesPerSecond   = 50
-	churnTotalChanges       = 1000 // changes, however long they take
-	churnStatusesPerSecond  = 5    // statuses of each conversation a second
+	churnTotalChanges       = 1000 // regardless of how long they take
+	churnStatusesPerSecond  = 5    // per conversation
 
-	// accessDelay is how old the access may be that a delivery goes by. To it comes what
-	// the machine makes everybody wait at that moment: a change is stored, heard and
-	// decided anew, each of which is about the way of a status. Nothing excuses more than
-	// accessMost.
+	// maxAccessLag is how stale the access data behind a delivery may be. On a slow machine,
+	// accessHops times the current delivery latency is added, because a change must be stored,
+	// propagated and re-evaluated. The total is capped at maxAccessLagUnderLoad.
 	maxAccessLag          = time.Second
 	accessHops            = 3
 	maxAccessLagUnderLoad = 10 * time.Second
-	// accessRest is between a change of a membership that has had its effect and the
-	// next one: something is delivered meanwhile.
+	// accessCooldown is the pause after a membership change has taken effect, so that statuses
+	// are delivered before the next change.
 	accessCooldown = time.Second
-	// accessHang is how long an end waits for what was acknowledged before it, when the
-	// delivery hangs: docs/reference/protocol.md.
+	// accessDrainTimeout is how long the end of a subscription waits for earlier acknowledged
+	// statuses when delivery is slow; see docs/reference/protocol.md.
 	accessDrainTimeout = 250 * time.Millisecond
 )
 
-// span is a time from before something began to after it had ended; 0: not yet.
+// interval is a time range, in nanoseconds since the test began. to is 0 while it is open.
 type interval struct{ from, to int64 }
 
 func (s interval) String() string {
@@ -62,33 +62,33 @@ type membership struct {
 	user         status.UserID
 	conversation status.ConversationID
 
-	mu      sync.Mutex // guards what follows
+	mu      sync.Mutex // guards the fields below
 	member  bool
 	changed time.Time
-	subs    []*churnSub // of all browsers
-	access  []interval  // from before the add was asked for, to after the removal was answered
-	steady  []interval  // from after the add was answered, to before the removal was asked for
+	subs    []*churnSub // across all of the user's clients
+	access  []interval  // possible access: from the add request to the removal reply
+	steady  []interval  // certain access: from the add reply to the removal request
 }
 
-// stormSub is one subscription of one browser, from its SUB to its end.
+// churnSub records one subscription of one client, from its SUB to its end.
 type churnSub struct {
 	membership *membership
 	sentAt     int64        // when the SUB was sent
-	ready      int64        // when it was known to have its effect
+	ready      int64        // when the SUB was confirmed
 	ended      atomic.Int64 // when its error arrived; 0: never
-	refused    atomic.Int64 // when it was told to try again, as the server had no time; 0: never
-	received   []int        // numbers of the statuses; nats.go's goroutine of the subscription alone, as
-	receivedAt []int64      // when each arrived
+	refused    atomic.Int64 // when the overloaded server replied "try again"; 0: never
+	received   []int        // status numbers; written only by the subscription's goroutine
+	receivedAt []int64      // arrival time of each; same goroutine
 	revoked    chan struct{}
 }
 
-// stormStatus is one status of a conversation.
+// churnStatus records when a status was published and acknowledged.
 type churnStatus struct{ sent, acked int64 }
 
 func TestAccessChangesUnderLoad(t *testing.T) {
 	for _, links := range []string{"close", "keep"} {
 		t.Run("links: "+links, func(t *testing.T) {
-			t.Parallel() // with each other, and with no other test
+			t.Parallel() // only with the other subtest
 			runAccessChurn(t, links)
 		})
 	}
@@ -101,8 +101,7 @@ limits { subscription_changes: 10000, categories: 100, connections_per_address: 
 	runAccessChurnOn(t, s, adminclient.New(connectAs(t, s, "operator"), admin.OperatorName))
 }
 
-// accessWriter is where the storm changes who may see what. Add returns when the access
-// can be used.
+// accessWriter changes memberships for the churn test. Add returns once the access is usable.
 type accessWriter interface {
 	Create(context.Context, admin.CreateRequest) (directory.Conversation, error)
 	Add(context.Context, status.ConversationID, status.UserID) (directory.Conversation, error)
@@ -136,16 +135,15 @@ func runAccessChurnOn(t *testing.T, s *statuswire, client accessWriter) {
 		}
 	}
 
-	// Browsers: nats.go over WebSocket. What ends is subscribed to again once
-	// the membership is back.
+	// The clients use nats.go over WebSocket. They resubscribe when a membership is restored.
 	var (
 		subsMu           sync.Mutex
 		subs             []*churnSub
 		unexpectedErrors atomic.Int64
-		arrived          atomic.Int64 // statuses, at all browsers
+		arrived          atomic.Int64 // statuses received by all clients
 		stopping         atomic.Bool  // the server is being stopped
 	)
-	membershipChanged := sync.NewCond(&sync.Mutex{}) // a membership has come back
+	membershipChanged := sync.NewCond(&sync.Mutex{}) // signaled after each membership change
 	stopped := false
 	var clients sync.WaitGroup
 	tokens := make([]string, churnUsers)
@@ -154,8 +152,8 @@ func runAccessChurnOn(t *testing.T, s *statuswire, client accessWriter) {
 	}
 	for b := range churnClients {
 		token := tokens[b%churnUsers]
-		// nats.go hands an error that names a subscription to NextMsg alone, and to
-		// the handler without its subscription; a browser here has one of a subject.
+		// nats.go passes a subscription error to the error handler without the subscription, so
+		// look it up by subject. Each client has one subscription per subject.
 		var bySubject sync.Map // subject → *stormSub
 		nc, err := nats.Connect(s.WS, nats.Token(token), nats.MaxReconnects(0), nats.Timeout(testkit.WaitLimit),
 			nats.DisconnectErrHandler(func(_ *nats.Conn, err error) {
@@ -176,7 +174,7 @@ func runAccessChurnOn(t *testing.T, s *statuswire, client accessWriter) {
 					}
 				}
 				if unexpectedErrors.Add(1) < 10 {
-					t.Errorf("an error of no subscription that was lost: %v", err)
+					t.Errorf("unexpected error: %v", err)
 				}
 			}))
 		if err != nil {
@@ -224,8 +222,8 @@ func runAccessChurnOn(t *testing.T, s *statuswire, client accessWriter) {
 				for {
 					select {
 					case <-sub.revoked:
-						// nats.go keeps what the server has ended; what came before the
-						// end is still handed over.
+						// nats.go keeps a subscription that the server has ended. Drain
+						// delivers the earlier messages and removes it.
 						_ = handle.Drain()
 					case <-ctx.Done():
 						return
@@ -248,7 +246,7 @@ func runAccessChurnOn(t *testing.T, s *statuswire, client accessWriter) {
 		}
 	}
 
-	// Statuses, numbered by conversation.
+	// Publish statuses, numbered per conversation.
 	log := map[status.ConversationID][]churnStatus{}
 	traffic, endTraffic := context.WithCancel(ctx)
 	var publishers sync.WaitGroup
@@ -277,12 +275,12 @@ func runAccessChurnOn(t *testing.T, s *statuswire, client accessWriter) {
 		})
 	}
 
-	// The changes.
+	// Change the memberships.
 	rng := rand.New(rand.NewPCG(1, 2))
 	churnStart := time.Now()
 	changes := make(chan *membership)
 	var changers sync.WaitGroup
-	for range 32 { // each waits for the effect
+	for range 32 { // each worker waits for its change to take effect
 		changers.Go(func() {
 			for m := range changes {
 				if err := m.toggle(ctx, client, now); err != nil {
@@ -307,14 +305,14 @@ func runAccessChurnOn(t *testing.T, s *statuswire, client accessWriter) {
 	close(changes)
 	changers.Wait()
 	took := time.Since(churnStart)
-	time.Sleep(maxAccessLag) // what comes after an end would show
+	time.Sleep(maxAccessLag) // leaves time for any late delivery
 	endTraffic()
 	publishers.Wait()
 	membershipChanged.L.Lock()
 	stopped = true
 	membershipChanged.Broadcast()
 	membershipChanged.L.Unlock()
-	for last := int64(-1); last != arrived.Load(); time.Sleep(time.Second) { // what is on its way
+	for last := int64(-1); last != arrived.Load(); time.Sleep(time.Second) { // wait for in-flight statuses
 		last = arrived.Load()
 	}
 	cancel()
@@ -322,13 +320,12 @@ func runAccessChurnOn(t *testing.T, s *statuswire, client accessWriter) {
 	subsMu.Lock()
 	defer subsMu.Unlock()
 	stopping.Store(true)
-	s.Stop() // and with it every connection: heard is still
+	s.Stop() // closes all connections, so received no longer changes
 	checkChurn(t, subs, log, changeCount, took)
 }
 
-// judge looks at each delivery, and at each status that should have been one: what
-// was acknowledged before a removal of access was asked for is delivered before the
-// subscription ends.
+// checkChurn checks that every delivery was allowed and that none is missing. A status that was
+// acknowledged before a removal was requested must arrive before the subscription ends.
 func checkChurn(t *testing.T, subs []*churnSub, log map[status.ConversationID][]churnStatus, changeCount int, took time.Duration) {
 	delivered, due, ends, outside, lost, excused, misordered, refused := 0, 0, 0, 0, 0, 0, 0, 0
 	var slowest, early int64
@@ -342,8 +339,8 @@ func checkChurn(t *testing.T, subs []*churnSub, log map[status.ConversationID][]
 		}
 		for i, n := range sub.received {
 			st, at := statuses[n], sub.receivedAt[i]
-			// The second is for both ends: what is on its way to others when access begins
-			// may come, and is not old.
+			// The allowed lag applies at both ends: a status that is in flight when access
+			// begins may be delivered too.
 			within := slices.IndexFunc(m.access, func(a interval) bool {
 				return a.from <= at && waits.allowsLag(st.acked, a.from) && (a.to == 0 || waits.allowsLag(a.to, at))
 			})
@@ -351,19 +348,19 @@ func checkChurn(t *testing.T, subs []*churnSub, log map[status.ConversationID][]
 				early = max(early, m.access[within].from-st.acked)
 			} else {
 				outside++
-				t.Logf("outside: %s got status %d of %s, sent at %v and acknowledged %v later, at %v; access was %v, the SUB done at %v", m.user, n, m.conversation,
+				t.Logf("outside access: %s got status %d of %s, sent at %v, acknowledged %v later, received at %v; access was %v, SUB confirmed at %v", m.user, n, m.conversation,
 					time.Duration(st.sent), time.Duration(st.acked-st.sent), time.Duration(at), m.access, time.Duration(sub.ready))
 			}
 		}
 		if at := sub.refused.Load(); at != 0 {
 			refused++
 			if delay := waits.longest(sub.sentAt, at); delay < int64(maxAccessLag) || len(sub.received) > 0 {
-				t.Errorf("%s was to try again with %s, after %v, while deliveries took %v, and got %d statuses", m.user, m.conversation,
+				t.Errorf("%s got 'try again' for %s after %v, while deliveries took %v, and received %d statuses", m.user, m.conversation,
 					time.Duration(at-sub.sentAt), time.Duration(delay), len(sub.received))
 			}
 			continue
 		}
-		// The steady access in which the SUB took effect is the one that counts.
+		// Check only the period of certain access in which the SUB took effect.
 		for _, a := range m.steady {
 			if sub.ready < a.from || a.to != 0 && sub.ready >= a.to {
 				continue
@@ -379,7 +376,7 @@ func checkChurn(t *testing.T, subs []*churnSub, log map[status.ConversationID][]
 				if slices.Contains(sub.received, n) {
 					continue
 				}
-				// The end does not wait for longer than accessHang.
+				// The server waits at most accessDrainTimeout before it ends the subscription.
 				if delay := waits.longest(st.sent, ended); a.to != 0 && delay > int64(accessDrainTimeout) && st.acked+delay >= a.to {
 					excused++
 					continue
@@ -389,33 +386,33 @@ func checkChurn(t *testing.T, subs []*churnSub, log map[status.ConversationID][]
 					time.Duration(st.acked-sub.ready), time.Duration(max(0, a.to-st.acked)))
 			}
 			if a.to != 0 && ended == 0 {
-				t.Errorf("%s was not told of the end of %s", m.user, m.conversation)
+				t.Errorf("%s was not notified that access to %s ended", m.user, m.conversation)
 			}
 			if a.to != 0 && ended != 0 {
 				ends++
 				slowest = max(slowest, ended-a.to)
 				if !waits.allowsLag(a.to, ended) {
-					t.Errorf("an end took %v, while deliveries took %v", time.Duration(ended-a.to), time.Duration(waits.longest(a.to, ended)))
+					t.Errorf("ending a subscription took %v, while deliveries took %v", time.Duration(ended-a.to), time.Duration(waits.longest(a.to, ended)))
 				}
 			}
 		}
 	}
-	t.Logf("%d changes in %v (%.0f a second), %d subscriptions, %d of them to try again, %d ended, the slowest %v after the removal was asked for, %d deliveries, %d due, %d of these missing as deliveries hung, the longest for %v, the earliest acknowledged %v before access was asked for",
+	t.Logf("%d changes in %v (%.0f/s); %d subscriptions, %d told to retry, %d ended, slowest end %v after the removal request; %d deliveries, %d required, %d excused by slow delivery (longest %v); earliest acknowledged %v before the add request",
 		changeCount, took.Round(time.Millisecond), float64(changeCount)/took.Seconds(), len(subs), refused, ends, time.Duration(slowest).Round(time.Millisecond), delivered, due, excused,
 		time.Duration(waits.longest(0, math.MaxInt64)).Round(time.Millisecond), time.Duration(early).Round(100*time.Microsecond))
 	if outside > 0 || lost > 0 || misordered > 0 {
-		t.Errorf("%d deliveries outside the access of a moment before, %d lost inside it, %d subscriptions out of order or with doubles", outside, lost, misordered)
+		t.Errorf("%d deliveries without recent access, %d lost during access, %d subscriptions with reordering or duplicates", outside, lost, misordered)
 	}
 	if refused > len(subs)/20 {
-		t.Errorf("%d subscriptions of %d were to try again", refused, len(subs))
+		t.Errorf("%d of %d subscriptions were told to retry", refused, len(subs))
 	}
 	if changeCount < churnTotalChanges {
-		t.Errorf("only %d changes: the storm is none", changeCount)
+		t.Errorf("only %d changes were made", changeCount)
 	}
 }
 
-// waits are the deliveries that took long, to those who had access all the while: what the
-// machine made everybody wait, and when.
+// slowDeliveries are the slow deliveries to clients that had access throughout. They show when
+// the machine was overloaded.
 type slowDeliveries []interval
 
 func findSlowDeliveries(subs []*churnSub, log map[status.ConversationID][]churnStatus) (w slowDeliveries) {
@@ -431,7 +428,7 @@ func findSlowDeliveries(subs []*churnSub, log map[status.ConversationID][]churnS
 	return w
 }
 
-// longest is how long a status was on its way at most that was so between the two times.
+// longest returns the longest delivery that overlaps the time range.
 func (w slowDeliveries) longest(from, to int64) (longest int64) {
 	for _, delivery := range w {
 		if delivery.from < to && delivery.to > from {
@@ -441,8 +438,7 @@ func (w slowDeliveries) longest(from, to int64) (longest int64) {
 	return longest
 }
 
-// excuse is true when what was so at the first time may have its effect as late as at the
-// second.
+// allowsLag reports whether a change at time from may take effect as late as time to.
 func (w slowDeliveries) allowsLag(from, to int64) bool {
 	lag := to - from
 	return lag <= int64(maxAccessLag) || lag <= min(int64(maxAccessLagUnderLoad), int64(maxAccessLag)+accessHops*w.longest(from, to))
@@ -454,18 +450,18 @@ func (m *membership) isMember() bool {
 	return m.member
 }
 
-// take is true when the membership may be changed now; then it rests.
+// tryClaim reserves the membership for a change, unless it is still in its cooldown.
 func (m *membership) tryClaim() bool {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	if time.Since(m.changed) < accessCooldown {
 		return false
 	}
-	m.changed = time.Now().Add(time.Hour) // until it has settled
+	m.changed = time.Now().Add(time.Hour) // until waitSettled resets it
 	return true
 }
 
-// toggle gives the access or takes it, and notes when.
+// toggle grants or removes the access, and records the times.
 func (m *membership) toggle(ctx context.Context, client accessWriter, now func() int64) error {
 	before := now()
 	var err error
@@ -488,8 +484,8 @@ func (m *membership) toggle(ctx context.Context, client accessWriter, now func()
 	return err
 }
 
-// settle returns when each browser of the user has noticed the change: a subscription
-// that should end and has not yet would go on when access is back.
+// waitSettled waits until each of the user's clients has seen the change. Otherwise a
+// subscription that has not ended yet could continue when access is restored.
 func (m *membership) waitSettled(ctx context.Context) {
 	for ctx.Err() == nil && !m.isSettled() {
 		time.Sleep(5 * time.Millisecond)

@@ -11,7 +11,7 @@ import (
 	"testing"
 )
 
-// refuseOrigin has a page of another origin turned away.
+// requestFromForeignOrigin sends a request from a disallowed origin and expects 403.
 func requestFromForeignOrigin(t *testing.T, s *statuswire, origin string) {
 	t.Helper()
 	req, err := http.NewRequestWithContext(t.Context(), http.MethodGet, s.HTTP+"/v1/conversations/c1/history", nil)
@@ -29,7 +29,7 @@ func requestFromForeignOrigin(t *testing.T, s *statuswire, origin string) {
 	}
 }
 
-// rawRecords reads a stream by the command that docs/reference/audit.md names.
+// rawRecords reads a stream with the command from docs/reference/audit.md.
 func rawRecords(t *testing.T, cli natsCLI, stream, subjects string) (records []auditRecord) {
 	t.Helper()
 	for line := range strings.Lines(cli.run(t, "sub", "--stream", stream, subjects, "--all", "--terminate-at-end", "--raw")) {
@@ -69,20 +69,20 @@ func TestAuditIsReadableWithNATSCLI(t *testing.T) {
 		}
 	}
 	if want := []string{"conversation_created", "member_added", "member_added", "member_removed"}; !slices.Equal(kinds, want) {
-		t.Errorf("the acts are %v, want %v", kinds, want)
+		t.Errorf("got actions %v, want %v", kinds, want)
 	}
 	denials := rawRecords(t, cli, "AUDIT", "audit.*")
 	if len(denials) == 0 || denials[0].Kind != "denied" {
 		t.Errorf("denials: %+v", denials)
 	}
 	if removed := rawRecords(t, cli, "AUDIT_ADMIN", "audit.admin.member_removed"); len(removed) != 1 || removed[0].User != "bob" {
-		t.Errorf("of one kind: %+v", removed)
+		t.Errorf("filtered by kind: %+v", removed)
 	}
 	wantContains(t, "nats stream view", viewStream(t, cli, "AUDIT_ADMIN"), "audit.admin.conversation_created", `"user":"bob"`)
 	wantContains(t, "nats stream info", cli.run(t, "stream", "info", "AUDIT_ADMIN"), "audit.admin.*")
 	wantContains(t, "nats stream get", cli.run(t, "stream", "get", "AUDIT_ADMIN", "1"), `"kind":"conversation_created"`)
 
-	t.Run("and nobody takes a record away", func(t *testing.T) {
+	t.Run("records cannot be deleted", func(t *testing.T) {
 		var attempts sync.WaitGroup // each mostly waits for its timeout
 		for _, stream := range []string{"AUDIT", "AUDIT_ADMIN"} {
 			for _, as := range []string{"operator", "service", "system"} {
@@ -101,19 +101,19 @@ func TestAuditIsReadableWithNATSCLI(t *testing.T) {
 		}
 		attempts.Wait()
 		if again := rawRecords(t, cli, "AUDIT_ADMIN", "audit.admin.*"); !slices.Equal(again, actions) {
-			t.Errorf("the acts are %+v now, they were %+v", again, actions)
+			t.Errorf("got actions %+v, want %+v", again, actions)
 		}
 		again := rawRecords(t, cli, "AUDIT", "audit.*")
 		if len(again) < len(denials) || !slices.Equal(again[:len(denials)], denials) {
-			t.Errorf("the denials are %+v now, they were %+v", again, denials)
+			t.Errorf("got denials %+v, want %+v", again, denials)
 		}
 		s.run(t, "conversation", "delete", "c1")
-		s.wantAdminAudit(t, `"kind":"conversation_deleted"`) // they take more
+		s.wantAdminAudit(t, `"kind":"conversation_deleted"`) // the stream still accepts records
 	})
 }
 
-// After a crash each record that was written is there, what waited is not, and the
-// counts are a lower bound.
+// A crash keeps all written records and loses the pending ones, so the counts are a lower
+// bound.
 func TestWrittenAuditRecordsSurviveCrash(t *testing.T) {
 	t.Parallel()
 	dir := t.TempDir()
@@ -143,11 +143,11 @@ func TestWrittenAuditRecordsSurviveCrash(t *testing.T) {
 	after := readAudit(t, s)
 	for _, r := range before {
 		if !slices.Contains(after, r) {
-			t.Errorf("the crash has taken %s", r.text)
+			t.Errorf("record lost in the crash: %s", r.text)
 		}
 	}
 	if n := count(after); n < count(before) || n > 1+2*each {
-		t.Errorf("the counts add up to %d, they were %d of %d before the last %d", n, count(before), 1+each, each)
+		t.Errorf("counts total %d; they were %d of %d before the last %d events", n, count(before), 1+each, each)
 	}
 	refuse("https://after.example")
 	s.wantAudit(t, `"origin":"https://after.example"`)

@@ -40,7 +40,7 @@ type auditRecord struct {
 	text string
 }
 
-// auditOf reads the streams AUDIT and AUDIT_ADMIN with the operator's key.
+// readAudit reads the streams AUDIT and AUDIT_ADMIN with the operator's key.
 func readAudit(t *testing.T, s *statuswire) []auditRecord {
 	t.Helper()
 	js, err := jetstream.New(connectAs(t, s, "operator"), jetstream.WithDefaultTimeout(testkit.WaitLimit))
@@ -50,7 +50,8 @@ func readAudit(t *testing.T, s *statuswire) []auditRecord {
 	return append(readAuditStream(t, js, "AUDIT", "audit."), readAuditStream(t, js, "AUDIT_ADMIN", "audit.admin.")...)
 }
 
-// recordsIn reads one of them, whose subjects are the prefix and the kind.
+// readAuditStream reads one audit stream and checks that each subject is prefix plus the
+// record's kind.
 func readAuditStream(t *testing.T, js jetstream.JetStream, name, prefix string) []auditRecord {
 	t.Helper()
 	stream, err := js.Stream(t.Context(), name)
@@ -76,8 +77,8 @@ func readAuditStream(t *testing.T, js jetstream.JetStream, name, prefix string) 
 	return records
 }
 
-// flushedAudit stops the server, which writes what waits, and reads the audit
-// through a new one on the same data folder.
+// flushedAudit stops the server to flush pending records, and reads the audit streams through a
+// new server on the same data directory.
 func flushedAudit(t *testing.T, s *statuswire) []auditRecord {
 	t.Helper()
 	if err := s.Stop(); err != nil {
@@ -86,13 +87,13 @@ func flushedAudit(t *testing.T, s *statuswire) []auditRecord {
 	return readAudit(t, startStatuswireIn(t, s.DataDir))
 }
 
-// ledger is what tests have provoked, and what the audit must hold because of it.
+// ledger lists the events that a test has caused, for comparison with the audit log.
 type ledger struct {
 	want    map[auditKey]int
 	secrets []string
 }
 
-// auditKey is what makes events one: who, and what.
+// auditKey identifies equal events by source and content.
 type auditKey struct {
 	source, kind, limit, subject string
 	dry                          bool
@@ -106,7 +107,8 @@ func (k auditKey) String() string {
 	return fmt.Sprintf("%s: %s %s %.80s%s", k.source, k.kind, k.limit, k.subject, dry)
 }
 
-// maxSubject is how much of a subject is compared: a record may cut a long one.
+// maxSubject is the length of the subject prefix that is compared, because records truncate
+// long subjects.
 const maxSubject = 400
 
 func auditKeyOf(r auditRecord) auditKey {
@@ -115,13 +117,14 @@ func auditKeyOf(r auditRecord) auditKey {
 
 func newLedger() *ledger { return &ledger{want: map[auditKey]int{}} }
 
-// expect notes one event.
+// expect adds an expected event.
 func (l *ledger) expect(r auditRecord) { l.want[auditKeyOf(r)] += max(1, r.Count) }
 
-// ledgerFile is where the Node tests note what they provoke: test/node/ledger.mjs.
+// ledgerFile returns a path for the Node.js tests to log their expected events; see
+// test/node/ledger.mjs.
 func ledgerFile(t *testing.T) string { return filepath.Join(t.TempDir(), "ledger") }
 
-// read takes what Node tests have noted.
+// read loads the expected events that the Node.js tests have logged.
 func (l *ledger) read(t *testing.T, file string) {
 	t.Helper()
 	text, err := os.ReadFile(file)
@@ -144,8 +147,8 @@ func (l *ledger) read(t *testing.T, file string) {
 	}
 }
 
-// check compares: of everybody in the ledger the audit holds each event, once or
-// in the count of a folded record, and no other.
+// check verifies that the audit log has exactly the expected events for every user and address
+// in the ledger. Aggregated records count by their Count.
 func (l *ledger) check(t *testing.T, records []auditRecord) {
 	t.Helper()
 	known := map[string]bool{}
@@ -156,19 +159,19 @@ func (l *ledger) check(t *testing.T, records []auditRecord) {
 	for _, r := range records {
 		k := auditKeyOf(r)
 		if !known[k.source] || r.Actor != "" && r.Kind != "kicked" {
-			continue // what administrators did to them
+			continue // other sources, and operator actions on these users
 		}
 		if subjects := strings.Fields(r.Subject); r.Kind == "revoked" && len(subjects) == r.Count {
-			for _, k.subject = range subjects { // all that a connection has lost of a conversation
+			for _, k.subject = range subjects { // one record lists all subjects lost in a conversation
 				got[k]++
 			}
 		} else {
 			got[k] += r.Count
 		}
 		if r.Address != "127.0.0.1" && !strings.HasPrefix(r.Address, "192.0.2.") {
-			t.Errorf("no address where it came from: %s", r.text)
+			t.Errorf("missing or wrong address: %s", r.text)
 		}
-		if r.Reason == "" && r.Kind != "refused" && !r.DryRun { // a subject outside of all has no reason
+		if r.Reason == "" && r.Kind != "refused" && !r.DryRun { // an unsupported subject has no reason
 			t.Errorf("no reason: %s", r.text)
 		}
 	}
@@ -184,7 +187,7 @@ func (l *ledger) check(t *testing.T, records []auditRecord) {
 	t.Logf("%d events of %d users and addresses in the audit, %d records in all", events, len(known), len(records))
 }
 
-// noSecretIn looks for tokens, seeds and the token secret, or pieces of them.
+// wantNoSecretIn checks that text contains no part of a token, a seed or the token secret.
 func (l *ledger) wantNoSecretIn(t *testing.T, s *statuswire, where, text string) {
 	t.Helper()
 	secrets := slices.Clone(l.secrets)
@@ -210,11 +213,11 @@ func (l *ledger) wantNoSecretIn(t *testing.T, s *statuswire, where, text string)
 	}
 }
 
-// noSecrets looks into the audit, the log and, while it runs, the metrics.
+// wantNoSecrets checks the audit records, the log and the metrics for secrets.
 func (l *ledger) wantNoSecrets(t *testing.T, s *statuswire, metrics string, records []auditRecord) {
 	t.Helper()
 	if len(l.secrets) == 0 {
-		t.Error("no token was noted")
+		t.Error("the ledger has no secrets to look for")
 	}
 	for _, r := range records {
 		l.wantNoSecretIn(t, s, "a record", r.text)
@@ -223,7 +226,7 @@ func (l *ledger) wantNoSecrets(t *testing.T, s *statuswire, metrics string, reco
 	l.wantNoSecretIn(t, s, "/metrics", metrics)
 }
 
-// metricsText is what /metrics says.
+// metricsText returns the body of /metrics.
 func metricsText(t testing.TB, s *statuswire) string {
 	t.Helper()
 	res, err := http.Get(s.Metrics)
@@ -238,7 +241,7 @@ func metricsText(t testing.TB, s *statuswire) string {
 	return string(text)
 }
 
-// figures reads the samples of a text by their names with labels, as written.
+// parseMetrics maps each sample's name, including its labels, to its value.
 func parseMetrics(t testing.TB, text string) map[string]float64 {
 	t.Helper()
 	all := map[string]float64{}

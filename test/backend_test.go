@@ -23,7 +23,7 @@ import (
 
 const backendSecret = "whsec_+/8Aa/v/AGv7/wBr+/8Aa/v/AGv7/wBr+/8Aa/v/AGs="
 
-// goImports are those of the Go that docs/how-to/external-directory.md shows.
+// goImports is the preamble for the Go snippet in docs/how-to/external-directory.md.
 const goImports = `package main
 
 import (
@@ -42,7 +42,8 @@ import (
 
 `
 
-// backEnd is a team's, in one of the languages of docs/how-to/external-directory.md.
+// exampleBackend is an HTTP directory backend built from a snippet in
+// docs/how-to/external-directory.md.
 type exampleBackend struct {
 	t       *testing.T
 	s       *statuswire
@@ -52,7 +53,7 @@ type exampleBackend struct {
 	process *exec.Cmd
 }
 
-// up starts it with these members.
+// start starts the backend with the given members.
 func (b *exampleBackend) start(members string) {
 	b.t.Helper()
 	log := &logtest.Log{}
@@ -71,11 +72,11 @@ func (b *exampleBackend) start(members string) {
 }
 
 func (b *exampleBackend) stop() {
-	_ = b.process.Process.Kill() // again does nothing
+	_ = b.process.Process.Kill() // safe to call twice
 	_ = b.process.Wait()
 }
 
-// member has the back end let a user in, by PUT, or out, by DELETE, and tell of it.
+// changeMember makes the backend add (PUT) or remove (DELETE) a member and notify the server.
 func (b *exampleBackend) changeMember(method, member string) {
 	b.t.Helper()
 	req, err := http.NewRequestWithContext(b.t.Context(), method, "http://"+b.listen+"/members/"+member, nil)
@@ -92,7 +93,7 @@ func (b *exampleBackend) changeMember(method, member string) {
 	}
 }
 
-// What docs/how-to/external-directory.md shows in Go and in Node is what answers here, and tells.
+// Uses the Go and Node.js backends from docs/how-to/external-directory.md.
 func TestHTTPDirectoryControlsAccess(t *testing.T) {
 	t.Parallel()
 	for _, language := range []string{"go", "js"} {
@@ -100,7 +101,7 @@ func TestHTTPDirectoryControlsAccess(t *testing.T) {
 	}
 }
 
-// newBackEnd builds one from the page's snippet in that language. It is not started.
+// newExampleBackend builds the backend for the language without starting it.
 func newExampleBackend(t *testing.T, language string) *exampleBackend {
 	b := &exampleBackend{t: t, listen: freeAddress(t), secret: backendSecret}
 	dir := t.TempDir()
@@ -177,39 +178,40 @@ func testExampleBackend(t *testing.T, language string) {
 	put := func(name, text string) { writePrivate(t, dir, map[string]string{name: text}) }
 	put("directory.secret", backendSecret+"\n")
 	put("statuswire.conf", strings.NewReplacer("https://app.example.com", "http://"+b.listen,
-		"kind: http", "kind: http\n  timeout: 10s").Replace(docCodeBlock(t, "how-to/external-directory.md", "kind: http"))) // a busy machine takes its time
+		"kind: http", "kind: http\n  timeout: 10s").Replace(docCodeBlock(t, "how-to/external-directory.md", "kind: http"))) // allow for a busy machine
 	config := filepath.Join(dir, "statuswire.conf")
-	b.s = startStatuswire(t, "--config", config) // nobody is there yet
+	b.s = startStatuswire(t, "--config", config) // the backend is not running yet
 	b.start("c1/alice c2/alice c3/bob")
-	testkit.Eventually(t, "the check is content", func() bool { return runCLI(t, b.s.Bin, "", "check", "--connect", "--config", config).code == 0 })
+	testkit.Eventually(t, "check --connect succeeds", func() bool { return runCLI(t, b.s.Bin, "", "check", "--connect", "--config", config).code == 0 })
 
 	d := directoryFixture{t: t, s: b.s}
 	alice := d.connect("alice")
 	for _, subject := range []string{"status.c1.engine", "status.c2.engine"} {
-		testkit.Eventually(t, "she is let in", func() bool { return alice.subscribe(subject) == "" })
+		testkit.Eventually(t, "alice can subscribe", func() bool { return alice.subscribe(subject) == "" })
 		d.wantDelivery(alice, subject)
 	}
 	wantContains(t, "a stranger's", alice.subscribe("status.c3.tool"), `"c3" is not found or not yours`)
 	b.changeMember("PUT", "c3/alice")
 	if refused := alice.subscribe("status.c3.tool"); refused != "" {
-		t.Errorf("let in, and told: %s", refused)
+		t.Errorf("rejected after being added: %s", refused)
 	}
-	// The back end's answers are cached for ten minutes, so only its notification can end this.
+	// The backend's replies are cached for ten minutes, so only its change notification can end
+	// this subscription.
 	b.changeMember("PUT", "c2/alice") // changes nothing
 	d.wantDelivery(alice, "status.c2.engine")
 	b.changeMember("DELETE", "c1/alice")
 	alice.wantError(`Subscription to "status.c1.engine"`, `your access to conversation "c1" has ended`)
-	d.wantDelivery(alice, "status.c2.engine") // the socket has stayed
+	d.wantDelivery(alice, "status.c2.engine") // the connection is still open
 
 	b.stop()
 	bob := d.connect("bob")
-	bob.send(t, "SUB status.c3.tool 0\r\n") // waits until it can be asked
+	bob.send(t, "SUB status.c3.tool 0\r\n") // blocks until the backend is back
 	d.wantDelivery(alice, "status.c2.engine")
-	// One that is back before the server has asked was not away, as far as anybody can tell.
-	testkit.Eventually(t, "it is seen to be away", func() bool { return strings.Contains(metricsText(t, b.s), "\nstatuswire_directory_up 0\n") })
-	b.start("c2/alice c3/bob") // nobody tells that alice is out of c3
+	// The server notices the outage only if it queries the backend before the restart.
+	testkit.Eventually(t, "the directory is reported as down", func() bool { return strings.Contains(metricsText(t, b.s), "\nstatuswire_directory_up 0\n") })
+	b.start("c2/alice c3/bob") // alice leaves c3 without a notification
 	alice.wantError(`Subscription to "status.c3.tool"`, `your access to conversation "c3" has ended`)
-	testkit.Eventually(t, "it is asked again", func() bool { return bob.subscribe("status.c3.tool") == "" })
+	testkit.Eventually(t, "the backend is queried again", func() bool { return bob.subscribe("status.c3.tool") == "" })
 	d.wantDelivery(alice, "status.c2.engine")
 	if log := b.s.Log(); strings.Contains(log, backendSecret) {
 		t.Error("the log has the secret")
@@ -217,7 +219,7 @@ func testExampleBackend(t *testing.T, language string) {
 	wantContains(t, "who is not the team", postEmpty(t, b.s.HTTP+"/v1/directory/changed"), "401", "signature is missing or invalid")
 }
 
-// post is the answer to an empty request.
+// postEmpty posts an empty JSON object and returns the response's status and body.
 func postEmpty(t *testing.T, url string) string {
 	t.Helper()
 	resp, err := http.Post(url, "application/json", strings.NewReader("{}"))

@@ -18,11 +18,11 @@ import (
 	"github.com/statuswire/statuswire/internal/testutil/testkit"
 )
 
-// load publishes numbered statuses, and remembers which were acknowledged.
+// backgroundLoad publishes numbered statuses and records which were acknowledged.
 type backgroundLoad struct {
 	stop  context.CancelFunc
 	done  sync.WaitGroup
-	texts []string // of those, in order; to be read behind end
+	texts []string // acknowledged, in order; read only after finish
 }
 
 func startLoad(t *testing.T, s *statuswire, label string) *backgroundLoad {
@@ -52,9 +52,9 @@ func (l *backgroundLoad) finish() []string {
 	return l.texts
 }
 
-// take takes a backup while statuses are published, and returns its file. tab has heard of
-// them: it returns the id of its last event that is in the backup, for sure, and that of the
-// last one that it has seen, which the backup has not.
+// backupUnderLoad takes a backup while statuses are published to tab. It returns the backup
+// file, the id of an event that is certainly in the backup (seen), and the id of the last event
+// that tab received, which is not (ahead).
 func backupUnderLoad(t *testing.T, s *statuswire, tab *curl, label string) (file, seen, ahead string) {
 	t.Helper()
 	l := startLoad(t, s, label)
@@ -82,8 +82,8 @@ func backupUnderLoad(t *testing.T, s *statuswire, tab *curl, label string) (file
 	return file, seen, ahead
 }
 
-// TestAnInstallationMovesToThreeNodesAndBack by backups that are taken under load. Who comes
-// back goes on where it was.
+// TestMigrateToClusterAndBack moves the data with backups taken under load. Reconnecting
+// clients resume where they left off.
 func TestMigrateToClusterAndBack(t *testing.T) {
 	t.Parallel()
 	one := startStatuswire(t)
@@ -121,8 +121,8 @@ func TestMigrateToClusterAndBack(t *testing.T) {
 	again.appendToRun(t, token, "c", "abc")
 }
 
-// resumes has two tabs come back: one that has seen a part of what the backup has, and one
-// that has seen more than that. Both get what is new, and the first one what it missed.
+// checkResumeAfterRestore reconnects one client that is behind the backup and one that is ahead
+// of it. Both must get new statuses, and the first also those that it missed.
 func checkResumeAfterRestore(t *testing.T, s *statuswire, token, seen, ahead string) {
 	t.Helper()
 	s.waitForConversation(t, token)
@@ -132,24 +132,25 @@ func checkResumeAfterRestore(t *testing.T, s *statuswire, token, seen, ahead str
 	publishTexts(t, s, "status.c1.tool", text)
 	e := before.next()
 	for e["event"] == "status" && strings.HasPrefix(e.text(), "new ") && e.text() != text {
-		e = before.next() // of an earlier call
+		e = before.next() // from an earlier call
 	}
 	if e.text() != text {
-		t.Errorf("who has seen more than the backup has got %v", e)
+		t.Errorf("client ahead of the backup got %v", e)
 	}
 	missed := 0
 	for e = behind.next(); e.text() != text; e = behind.next() {
 		if e["event"] != "status" || epochOf(e["id"]) != epochOf(seen) {
-			t.Fatalf("who has seen a part of it got %v", e)
+			t.Fatalf("client behind the backup got %v", e)
 		}
 		missed++
 	}
 	if missed == 0 {
-		t.Error("who has seen a part of it missed nothing")
+		t.Error("client behind the backup got no missed statuses")
 	}
 }
 
-// knows waits until the server has heard of the conversation: another node was told.
+// waitForConversation waits until this node knows c1, which may have been created on another
+// node.
 func (s *statuswire) waitForConversation(t *testing.T, token string) {
 	t.Helper()
 	for deadline := time.Now().Add(testkit.WaitLimit); time.Now().Before(deadline); time.Sleep(20 * time.Millisecond) {
@@ -170,18 +171,18 @@ func (s *statuswire) waitForConversation(t *testing.T, token string) {
 	t.Fatal("the conversation is not known")
 }
 
-// replace has a node go for good, and an empty one with another name take its place.
+// replace permanently removes a node and adds an empty one with a different name.
 func (c *cluster) replace(t *testing.T, old *clusterNode) {
 	t.Helper()
 	peer := c.others(old)[0]
 	remove := func() cliResult { return peer.command(t, "", "node", "remove", old.Name) }
 	if r := remove(); r.code != 1 || !strings.Contains(r.err, old.Name+": the node is still running: shut it down") {
-		t.Errorf("while it runs: %+v", r)
+		t.Errorf("removing a running node: %+v", r)
 	}
 	old.Kill()
-	for r := remove(); r.code != 0; r = remove() { // it is missed in a moment
+	for r := remove(); r.code != 0; r = remove() { // the cluster takes a moment to notice
 		if !strings.Contains(r.err, "is still running") {
-			t.Fatalf("when it is gone: %+v", r)
+			t.Fatalf("removing a stopped node: %+v", r)
 		}
 	}
 	i := slices.Index(c.Nodes, old)

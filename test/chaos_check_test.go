@@ -7,38 +7,38 @@ import (
 	"testing"
 )
 
-// promise is what a client of the chaos test has been promised.
+// guarantee is the delivery guarantee that a chaos test client expects.
 type guarantee int
 
 const (
-	atLeastOnce guarantee = iota // every status in order, the last ones perhaps again
+	atLeastOnce guarantee = iota // every status in order; recent ones may repeat
 	exactlyOnce                  // every status once, in order
 )
 
-// arrival is one status at a client: the number that the publisher gave it, from 1
-// for each subject, and the sequence that the server gave it.
+// arrival is a status received by a client. n is the publisher's number, starting at 1 for each
+// subject, and seq is the stream sequence.
 type arrival struct{ n, seq uint64 }
 
-// chaosClient is what one client was told, as it came.
+// chaosClient records what one client received, in order.
 type chaosClient struct {
 	name      string
 	kind      string
 	guarantee guarantee
-	subjects  []string // literal: what a wildcard covers
+	subjects  []string // with wildcards expanded
 	got       map[string][]arrival
-	// gaps holds, by subject, the highest first available sequence that was
-	// reported: what is older may be missing.
+	// gaps holds the highest reported first available sequence for each subject. Older statuses
+	// may be missing.
 	gaps   map[string]uint64
-	errors []string // what the client itself found wrong
+	errors []string // reported by the client itself
 }
 
-// tally is the sum of what was judged.
+// deliveryStats sums up the checked deliveries.
 type deliveryStats struct {
 	clients    int
-	statuses   int // that had to come: each subject of each client
+	statuses   int // expected, over all subjects and clients
 	arrivals   int
 	duplicates int
-	missed     int // and reported
+	missed     int // missed within a reported gap
 }
 
 func (t *deliveryStats) add(u deliveryStats) {
@@ -49,11 +49,11 @@ func (t *deliveryStats) add(u deliveryStats) {
 	t.missed += u.missed
 }
 
-// maxFaults is how many faults of one client are told; one cause makes thousands.
+// maxFaults limits the faults reported per client, because one cause can produce thousands.
 const maxFaults = 5
 
-// judgeChaos compares what a client got with what was acknowledged: the sequences
-// of each subject, in the order of their numbers. Each fault is a sentence.
+// checkDeliveries compares a client's statuses with acked, which lists each subject's
+// acknowledged sequences by status number. It returns a description of each fault.
 func checkDeliveries(acked map[string][]uint64, c *chaosClient) (t deliveryStats, faults []string) {
 	faults = slices.Clone(c.errors)
 	for subject, list := range c.got {
@@ -81,7 +81,7 @@ func checkDeliveries(acked map[string][]uint64, c *chaosClient) (t deliveryStats
 func checkSubject(acked []uint64, got []arrival, gap uint64, mode guarantee) (t deliveryStats, faults []string) {
 	t = deliveryStats{statuses: len(acked), arrivals: len(got)}
 	fail := func(format string, args ...any) { faults = append(faults, fmt.Sprintf(format, args...)) }
-	// missed says whether first to last may be missing.
+	// missed checks that the statuses from first to last are covered by a reported gap.
 	missed := func(first, last uint64) {
 		for n := first; n <= last; n++ {
 			if acked[n-1] >= gap {
@@ -116,7 +116,7 @@ func checkSubject(acked []uint64, got []arrival, gap uint64, mode guarantee) (t 
 	return t, faults
 }
 
-// The judge must find what the chaos test is there to find.
+// The chaos test is only as good as its checker.
 func TestCheckDeliveriesDetectsFaults(t *testing.T) {
 	t.Parallel()
 	const subject, other = "status.c1.engine", "status.c1.tool"
@@ -127,19 +127,19 @@ func TestCheckDeliveriesDetectsFaults(t *testing.T) {
 		name       string
 		got        []arrival
 		gap        uint64
-		strict     string // how the first fault begins; "" when all is well
+		strict     string // prefix of the first fault; "" for none
 		lax        string
 		duplicates int
 		missed     int
 	}{
-		{name: "every status once is as promised", got: []arrival{one, two, three, four, five}},
-		{name: "nothing at all is a loss", strict: "1 to 5 are lost", lax: "1 to 5 are lost"},
+		{name: "every status exactly once", got: []arrival{one, two, three, four, five}},
+		{name: "nothing received", strict: "1 to 5 are lost", lax: "1 to 5 are lost"},
 		{name: "one lost at the start", got: []arrival{two, three, four, five}, strict: "1 to 1 are lost", lax: "1 to 1 are lost"},
 		{name: "two lost in the middle", got: []arrival{one, four, five}, strict: "2 to 3 are lost", lax: "2 to 3 are lost"},
 		{name: "one lost at the end", got: []arrival{one, two, three, four}, strict: "5 to 5 are lost", lax: "5 to 5 are lost"},
 		{name: "the last one twice", got: []arrival{one, two, three, four, five, five}, strict: "5 came twice", duplicates: 1},
-		{name: "a replay of what was known", got: []arrival{one, two, three, two, three, four, five}, strict: "2 came twice", duplicates: 2},
-		{name: "an old one alone, later", got: []arrival{one, two, three, four, one, five}, strict: "1 came twice", duplicates: 1},
+		{name: "replay of received statuses", got: []arrival{one, two, three, two, three, four, five}, strict: "2 came twice", duplicates: 2},
+		{name: "late duplicate of an old status", got: []arrival{one, two, three, four, one, five}, strict: "1 came twice", duplicates: 1},
 		{name: "two in the wrong order", got: []arrival{one, three, two, four, five}, strict: "2 to 2 are lost", lax: "2 to 2 are lost"},
 		{name: "stored twice", got: []arrival{one, two, three, four, five, {5, 13}}, strict: "5 came as sequence 13 and was acknowledged as 12", lax: "5 came as sequence 13"},
 		{name: "never published", got: []arrival{one, two, three, four, five, {6, 13}}, strict: "6, of which nothing is known", lax: "6, of which nothing is known"},
@@ -167,13 +167,13 @@ func TestCheckDeliveriesDetectsFaults(t *testing.T) {
 			t.Errorf("%q", faults)
 		}
 	})
-	t.Run("what was not asked for", func(t *testing.T) {
+	t.Run("subject without a subscription", func(t *testing.T) {
 		client := &chaosClient{name: "tab", subjects: []string{other}, got: map[string][]arrival{subject: {one}, other: {{1, 4}}}}
 		if _, faults := checkDeliveries(acked, client); len(faults) != 1 || faults[0] != "tab: 1 statuses of status.c1.engine, which it has not subscribed to" {
 			t.Errorf("%q", faults)
 		}
 	})
-	t.Run("what the client found itself, and no flood", func(t *testing.T) {
+	t.Run("client errors are reported and capped", func(t *testing.T) {
 		client := &chaosClient{name: "tab", subjects: []string{subject}, got: map[string][]arrival{subject: {one, two, three, four, five}},
 			errors: []string{"1", "2", "3", "4", "5", "6", "7"}}
 		if _, faults := checkDeliveries(acked, client); len(faults) != maxFaults+1 || faults[maxFaults] != "tab: and 2 more" {

@@ -14,17 +14,17 @@ import (
 	"time"
 )
 
-// chaosLog is what all clients of the chaos test have been told so far.
+// chaosLog collects the reports of all clients in the chaos test.
 type chaosLog struct {
-	mu         sync.Mutex // guards what follows
+	mu         sync.Mutex // guards the fields below
 	clients    map[string]*chaosClient
-	newest     map[string]map[string]uint64 // client → subject → the highest number
+	newest     map[string]map[string]uint64 // client → subject → highest status number
 	ready      map[string]bool
 	reconnects int
 
 	timelines map[string]*timeline
-	latest    map[string]time.Time // client → its last status
-	silence   time.Duration        // the longest of any client between two
+	latest    map[string]time.Time // client → time of its last status
+	silence   time.Duration        // longest interval between two statuses, over all clients
 }
 
 func newChaosLog(clients []*chaosClient) *chaosLog {
@@ -36,13 +36,14 @@ func newChaosLog(clients []*chaosClient) *chaosLog {
 	return l
 }
 
-// said is one thing that a client tells: a status, a gap, or one of the rest.
+// clientReport is one event reported by a client: a status, a gap, readiness, a reconnect or an
+// error.
 type clientReport struct {
 	Client      string `json:"client"`
 	Subject     string `json:"subject"`
 	N           uint64 `json:"n"`
 	Seq         uint64 `json:"seq"`
-	First       uint64 `json:"first"` // of a gap: the first sequence that can be had
+	First       uint64 `json:"first"` // for a gap, the first available sequence
 	Ready       bool   `json:"ready"`
 	Reconnected bool   `json:"reconnected"`
 	Violation   string `json:"wrong"`
@@ -79,7 +80,7 @@ func (l *chaosLog) add(s clientReport) error {
 	return nil
 }
 
-// restart begins to measure silence anew.
+// resetSilence restarts the measurement of the longest silence.
 func (l *chaosLog) resetSilence() {
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -98,8 +99,8 @@ func (l *chaosLog) allReady() bool {
 	return len(l.ready) == len(l.clients)
 }
 
-// behind are the clients that have neither got the last status of each of their subjects
-// nor been told that it is gone, each with such a subject.
+// lagging describes each client that has neither received the last status of one of its
+// subjects nor been told about a gap that covers it.
 func (l *chaosLog) lagging(acked map[string][]uint64) (all []string) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -115,7 +116,7 @@ func (l *chaosLog) lagging(acked map[string][]uint64) (all []string) {
 	return all
 }
 
-// wrong is what the clients have been told, of refusals for instance.
+// clientErrors returns the errors that the clients have reported.
 func (l *chaosLog) clientErrors() (all []string) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -127,20 +128,20 @@ func (l *chaosLog) clientErrors() (all []string) {
 	return all
 }
 
-// plannedClient is a client as a Node program is told of it.
+// plannedClient is the configuration of one client of a Node.js test program.
 type plannedClient struct {
 	Name          string              `json:"name"`
 	Token         string              `json:"token"`
-	URL           string              `json:"url,omitempty"`           // in place of the plan's
-	Library       string              `json:"library,omitempty"`       // of an unmodified one
-	Subjects      []string            `json:"subjects,omitempty"`      // of an unmodified one
-	Covered       map[string][]string `json:"covered"`                 // by a wildcard of Subjects
-	Conversations map[string][]string `json:"conversations,omitempty"` // of ours, with their categories
-	Quick         bool                `json:"quick,omitempty"`         // ours: tries sooner than by default
+	URL           string              `json:"url,omitempty"`           // overrides the plan's URL
+	Library       string              `json:"library,omitempty"`       // for a plain NATS client
+	Subjects      []string            `json:"subjects,omitempty"`      // for a plain NATS client
+	Covered       map[string][]string `json:"covered"`                 // subjects matched by each wildcard in Subjects
+	Conversations map[string][]string `json:"conversations,omitempty"` // for @statuswire/client, with their categories
+	Quick         bool                `json:"quick,omitempty"`         // for @statuswire/client: reconnect faster than the default
 }
 
-// startNodeClients runs a program of test/node with its clients, until the test
-// ends. What it prints is the log's.
+// startNodeClients runs a program from test/node with the given clients until the test ends,
+// and adds its reports to log.
 func startNodeClients(t *testing.T, log *chaosLog, program, url string, clients []plannedClient) {
 	t.Helper()
 	plan, err := json.Marshal(map[string]any{"url": url, "clients": clients})

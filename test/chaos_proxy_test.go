@@ -13,35 +13,34 @@ import (
 	"time"
 )
 
-// network is what lies between clients and server: a TCP listener that takes each
-// connection on to the server, wherever that is just now, or to one of several, and can
-// be broken in the ways that networks break.
+// faultProxy is a TCP proxy between clients and servers that can inject network faults. Its
+// targets can change while it runs.
 type faultProxy struct {
 	listener *net.TCPListener
 
-	mu      sync.Mutex   // guards what follows
-	targets []string     // of the servers; none while there are none
-	conns   []*proxyConn // in the order of their connections
+	mu      sync.Mutex   // guards the fields below
+	targets []string     // server addresses; empty while no server is up
+	conns   []*proxyConn // oldest first
 	closed  bool
 	opened  int // connections so far
 	group   sync.WaitGroup
 }
 
-// link is one connection through the network.
+// proxyConn is one connection through the proxy.
 type proxyConn struct {
 	client, server *net.TCPConn
 	gate           flowGate
 	closeOnce      sync.Once
 }
 
-// gate holds what flows. A gate that is shut for good loses everything, the ends
-// of connections included: that is how a network dies without a FIN.
+// flowGate stalls or drops a connection's traffic. A black-holed gate also drops the close,
+// which simulates a network that fails without a FIN.
 type flowGate struct {
-	mu           sync.Mutex // guards what follows
+	mu           sync.Mutex // guards the fields below
 	cond         *sync.Cond
-	stalledUntil time.Time // until then
-	blackholed   bool      // for good
-	closed       bool      // nobody needs it any more
+	stalledUntil time.Time // traffic is held until this time
+	blackholed   bool      // permanent
+	closed       bool      // the connection has ended
 }
 
 func startProxy(t testing.TB) *faultProxy {
@@ -63,8 +62,8 @@ func startProxyAt(t testing.TB, address *net.TCPAddr, targets ...string) *faultP
 
 func (n *faultProxy) address() string { return n.listener.Addr().String() }
 
-// setTarget says where the server is. With several addresses each connection goes to one
-// that chance picks; with none it is refused.
+// setTarget sets the server addresses. Each new connection goes to a random one, or is reset if
+// there is none.
 func (n *faultProxy) setTarget(addresses ...string) {
 	n.mu.Lock()
 	defer n.mu.Unlock()
@@ -125,7 +124,7 @@ func (n *faultProxy) remove(l *proxyConn) {
 	n.conns = slices.DeleteFunc(n.conns, func(other *proxyConn) bool { return other == l })
 }
 
-// flow takes what comes from one side to the other, its end included.
+// copy forwards data in one direction, including the close.
 func (l *proxyConn) copy(to, from *net.TCPConn) {
 	buf := make([]byte, 16<<10)
 	for {
@@ -148,7 +147,7 @@ func (l *proxyConn) copy(to, from *net.TCPConn) {
 	}
 }
 
-// pass waits until the gate is open. It is false when the link has ended.
+// wait blocks until the gate is open. It returns false if the connection has ended.
 func (g *flowGate) wait() bool {
 	g.mu.Lock()
 	defer g.mu.Unlock()
@@ -158,24 +157,22 @@ func (g *flowGate) wait() bool {
 	return !g.closed
 }
 
-// The ways to break a link.
-
-// cut ends it on both sides at once, as a proxy that crashes does.
+// cut resets both sides at once, like a crashed proxy.
 func (l *proxyConn) cut() { l.finish(func() { resetConn(l.client); resetConn(l.server) }) }
 
-// silence loses everything from now on, and tells neither side.
+// blackhole drops all further traffic without notifying either side.
 func (l *proxyConn) blackhole() {
 	l.gate.mu.Lock()
 	defer l.gate.mu.Unlock()
 	l.gate.blackholed = true
 }
 
-// loseServer ends the server's side; the client is left with a connection that
-// nobody answers on. loseClient is the other half.
+// resetServer resets the server's side and leaves the client with a half-open connection.
+// resetClient does the opposite.
 func (l *proxyConn) resetServer() { l.blackhole(); resetConn(l.server) }
 func (l *proxyConn) resetClient() { l.blackhole(); resetConn(l.client) }
 
-// stall holds everything back for a while.
+// stall holds all traffic for d.
 func (l *proxyConn) stall(d time.Duration) {
 	l.gate.mu.Lock()
 	defer l.gate.mu.Unlock()
@@ -194,11 +191,11 @@ func (l *proxyConn) finish(end func()) {
 }
 
 func resetConn(c *net.TCPConn) {
-	c.SetLinger(0) // an error means that it has ended
+	c.SetLinger(0) // fails only if already closed
 	c.Close()
 }
 
-// pick returns a link that still carries something; nil when there is none.
+// pick returns a random healthy connection, or nil if there is none.
 func (n *faultProxy) pick(random *rand.Rand) *proxyConn {
 	n.mu.Lock()
 	defer n.mu.Unlock()
@@ -215,7 +212,7 @@ func (l *proxyConn) isHealthy() bool {
 	return !l.gate.blackholed && !l.gate.closed && !time.Now().Before(l.gate.stalledUntil)
 }
 
-// heal ends every stall; what is dead stays dead.
+// heal ends all stalls. Black-holed connections stay that way.
 func (n *faultProxy) heal() {
 	n.mu.Lock()
 	defer n.mu.Unlock()

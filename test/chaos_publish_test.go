@@ -22,29 +22,29 @@ import (
 	"github.com/statuswire/statuswire/status"
 )
 
-// chaosPublisher is the service of the chaos test. It numbers the statuses of each
-// subject from 1, publishes the next one only when the last is acknowledged, and
-// tries with the same Nats-Msg-Id until then.
+// chaosPublisher is the service in the chaos test. It numbers each subject's statuses from 1,
+// and retries a status with the same Nats-Msg-Id until it is acknowledged before it publishes
+// the next.
 type chaosPublisher struct {
 	js          jetstream.JetStream
 	subjects    map[string][]string // by conversation
-	rate        float64             // statuses a second of each conversation
-	repeatRatio float64             // share that is published twice on purpose
+	rate        float64             // statuses per second, per conversation
+	repeatRatio float64             // fraction of statuses deliberately published twice
 	seed        uint64
-	padding     int // bytes that a status has besides
+	padding     int // extra bytes per status
 
 	published  atomic.Int64 // acknowledged statuses
-	retries    atomic.Int64 // publishes again because nothing came back
-	repeats    atomic.Int64 // publishes again on purpose
-	duplicates atomic.Int64 // acknowledgements that said so
+	retries    atomic.Int64 // retries after a missing acknowledgement
+	repeats    atomic.Int64 // deliberate duplicates
+	duplicates atomic.Int64 // acknowledgements marked as duplicate
 
-	mu       sync.Mutex          // guards what follows
-	acked    map[string][]uint64 // the sequences of each subject, in the order of their numbers
+	mu       sync.Mutex          // guards the fields below
+	acked    map[string][]uint64 // each subject's sequences, by status number
 	faults   []string
-	ackTimes []time.Duration // until an acknowledgement came, retries included
+	ackTimes []time.Duration // time to acknowledgement, including retries
 }
 
-// ackPatience is how long a publish waits for its acknowledgement.
+// ackTimeout is how long a publish waits for its acknowledgement.
 const ackTimeout = time.Second
 
 func newChaosPublisher(t *testing.T, s *statuswire, url string, subjects map[string][]string) *chaosPublisher {
@@ -55,7 +55,7 @@ func newChaosPublisher(t *testing.T, s *statuswire, url string, subjects map[str
 	}
 	nc, err := nats.Connect(url, key, nats.MaxReconnects(-1), nats.ReconnectWait(100*time.Millisecond),
 		nats.IgnoreDiscoveredServers(), nats.PingInterval(time.Second), nats.MaxPingsOutstanding(2), nats.Timeout(2*time.Second),
-		nats.ErrorHandler(func(*nats.Conn, *nats.Subscription, error) {})) // every other publish meets one
+		nats.ErrorHandler(func(*nats.Conn, *nats.Subscription, error) {})) // errors are expected in this test
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -67,9 +67,8 @@ func newChaosPublisher(t *testing.T, s *statuswire, url string, subjects map[str
 	return &chaosPublisher{js: js, subjects: subjects, acked: map[string][]uint64{}}
 }
 
-// run publishes at the rate until ctx ends, makes up for what an outage has held
-// up, and returns when everything is acknowledged; or when giveUp ends, with an
-// error.
+// run publishes at the configured rate until ctx is done, catching up after outages. It returns
+// when all statuses are acknowledged, or with an error when abortCtx is done.
 func (p *chaosPublisher) run(ctx, abortCtx context.Context) error {
 	var all sync.WaitGroup
 	for i, conversation := range slices.Sorted(maps.Keys(p.subjects)) {
@@ -80,7 +79,7 @@ func (p *chaosPublisher) run(ctx, abortCtx context.Context) error {
 	return abortCtx.Err()
 }
 
-// publish is the publisher of one conversation.
+// publish is the publishing loop of one conversation.
 func (p *chaosPublisher) publish(ctx, abortCtx context.Context, random *rand.Rand, subjects []string) {
 	tick := time.NewTicker(time.Duration(float64(time.Second) / p.rate))
 	defer tick.Stop()
@@ -99,8 +98,8 @@ func (p *chaosPublisher) publish(ctx, abortCtx context.Context, random *rand.Ran
 	}
 }
 
-// next publishes one status of the subject until it is acknowledged. Some are
-// published twice: as if the first acknowledgement were lost, or by mistake.
+// publishNext publishes the subject's next status until it is acknowledged. Some statuses are
+// sent twice, to simulate a lost acknowledgement or a mistaken retry.
 func (p *chaosPublisher) publishNext(abortCtx context.Context, random *rand.Rand, subject string) bool {
 	p.mu.Lock()
 	n := len(p.acked[subject]) + 1
@@ -109,7 +108,7 @@ func (p *chaosPublisher) publishNext(abortCtx context.Context, random *rand.Rand
 	if twice {
 		p.repeats.Add(1)
 		if ackLost {
-			_ = p.js.Conn().PublishMsg(p.message(subject, n)) // the next attempt tells
+			_ = p.js.Conn().PublishMsg(p.message(subject, n)) // the next attempt reports any error
 		}
 	}
 	start := time.Now()
@@ -136,7 +135,7 @@ func (p *chaosPublisher) publishNext(abortCtx context.Context, random *rand.Rand
 	return true
 }
 
-// numbered is status n of a subject, with n as its Nats-Msg-Id.
+// message returns status n of a subject, with n as its Nats-Msg-Id.
 func (p *chaosPublisher) message(subject string, n int) *nats.Msg {
 	m := nats.NewMsg(subject)
 	m.Header.Set(nats.MsgIdHdr, fmt.Sprint(n))
@@ -150,8 +149,8 @@ func (p *chaosPublisher) fault(format string, args ...any) {
 	p.faults = append(p.faults, fmt.Sprintf(format, args...))
 }
 
-// once publishes and is nil when no acknowledgement came. A refusal is wrong:
-// nothing that the publisher sends deserves one.
+// tryPublish makes one attempt and returns nil if it is not acknowledged. A permanent rejection
+// is a fault, because every status is valid.
 func (p *chaosPublisher) tryPublish(abortCtx context.Context, subject string, n int) *jetstream.PubAck {
 	ctx, cancel := context.WithTimeout(abortCtx, ackTimeout)
 	defer cancel()
@@ -166,7 +165,7 @@ func (p *chaosPublisher) tryPublish(abortCtx context.Context, subject string, n 
 	if errors.As(err, &refused) && !(&status.Error{Code: refused.Code, ErrCode: int(refused.ErrorCode)}).Retryable() {
 		p.fault("%s %d was refused: %v", subject, n, err)
 	}
-	if !errors.Is(err, context.DeadlineExceeded) { // said at once: no server, no responders
+	if !errors.Is(err, context.DeadlineExceeded) { // failed immediately: no server or no responders
 		pause := time.NewTimer(50 * time.Millisecond)
 		defer pause.Stop()
 		select {
@@ -177,14 +176,14 @@ func (p *chaosPublisher) tryPublish(abortCtx context.Context, subject string, n 
 	return nil
 }
 
-// forgetTimes begins anew what times tells.
+// resetAckTimes clears the samples for ackLatency.
 func (p *chaosPublisher) resetAckTimes() {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	p.ackTimes = nil
 }
 
-// times is within which time 99 of 100 statuses were acknowledged, and all.
+// ackLatency returns the 99th percentile and the maximum time to acknowledgement.
 func (p *chaosPublisher) ackLatency() (p99, slowest time.Duration) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
@@ -195,7 +194,7 @@ func (p *chaosPublisher) ackLatency() (p99, slowest time.Duration) {
 	return p.ackTimes[len(p.ackTimes)*99/100].Round(time.Millisecond), p.ackTimes[len(p.ackTimes)-1].Round(time.Millisecond)
 }
 
-// log is a copy of what has been acknowledged so far.
+// ackedSnapshot returns a copy of the sequences acknowledged so far.
 func (p *chaosPublisher) ackedSnapshot() map[string][]uint64 {
 	p.mu.Lock()
 	defer p.mu.Unlock()

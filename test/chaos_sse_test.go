@@ -14,27 +14,27 @@ import (
 	"time"
 )
 
-// sseClient reads the events of one conversation and comes back with the last id
-// that it has seen, as an EventSource does.
+// sseClient reads one conversation's events and reconnects with the last event id, like an
+// EventSource.
 type sseClient struct {
 	name         string
-	url          string // of the events
+	url          string // of the SSE endpoint
 	token        string
 	conversation string
-	idleTimeout  time.Duration // without a byte the connection is given up
+	idleTimeout  time.Duration // reconnect after this long without data
 	log          *chaosLog
 	subjects     []string
-	expectGaps   bool // the server does not keep everything
+	expectGaps   bool // retention may drop statuses
 
 	lastID string
 }
 
-// sseRetry is the time from the end of one connection to the next.
+// sseRetry is the delay before reconnecting.
 const sseRetry = 200 * time.Millisecond
 
-// run ends with ctx.
+// run reads events and reconnects until ctx is done.
 func (c *sseClient) run(ctx context.Context) {
-	c.lastID = "0" // from the beginning: the first connection may be cut before its first event
+	c.lastID = "0" // start at the beginning, in case the first connection is cut before any event
 	for first := true; ; first = false {
 		if !first {
 			c.report(clientReport{Reconnected: true})
@@ -50,7 +50,7 @@ func (c *sseClient) run(ctx context.Context) {
 	}
 }
 
-// connect reads one connection to its end.
+// connect opens one connection and reads it until it ends.
 func (c *sseClient) connect(ctx context.Context) {
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
@@ -67,7 +67,7 @@ func (c *sseClient) connect(ctx context.Context) {
 	defer transport.CloseIdleConnections()
 	res, err := transport.RoundTrip(req)
 	if err != nil {
-		return // broken on the way
+		return // injected network fault
 	}
 	defer res.Body.Close()
 	if res.StatusCode != http.StatusOK {
@@ -138,5 +138,5 @@ func (c *sseClient) reportError(format string, args ...any) {
 
 func (c *sseClient) report(s clientReport) {
 	s.Client = c.name
-	c.log.add(s) // the name is the log's own
+	c.log.add(s) // cannot fail: the log knows this client
 }

@@ -25,21 +25,21 @@ var (
 	chaosKeep = flag.Bool("chaos.keep", false, "with links: keep, so that the NATS server decides each login; the forgetful form does anyway")
 )
 
-// chaosForm is how much of it there is.
+// chaosProfile sets the size and fault rates of a chaos test.
 type chaosProfile struct {
-	duration                                                     time.Duration // of the faults
+	duration                                                     time.Duration // how long faults are injected
 	conversations                                                int
-	rate                                                         float64 // statuses a second, of all conversations together
-	statuswireClients, coreClients, wsClients, sseClients        int     // clients of each kind
+	rate                                                         float64 // statuses per second, over all conversations
+	statuswireClients, coreClients, wsClients, sseClients        int     // number of clients of each kind
 	clientFaultInterval, publisherFaultInterval, restartInterval time.Duration
-	maxStall                                                     time.Duration // the longest
-	settleTimeout                                                time.Duration // until all must have everything
-	quick                                                        bool          // all our clients try sooner than by default; else every second one
-	padding                                                      int           // bytes that each status has besides
-	retention                                                    string        // the block of the configuration; "" keeps everything
+	maxStall                                                     time.Duration // longest network stall
+	settleTimeout                                                time.Duration // time for all clients to catch up
+	quick                                                        bool          // fast reconnects for every @statuswire/client, not only every second one
+	padding                                                      int           // extra bytes per status
+	retention                                                    string        // retention block of the configuration; "" keeps everything
 	keepLinks                                                    bool          // links: keep
-	resume                                                       string        // the same; "" is the default
-	nodes                                                        int           // of a cluster; 0 for one server alone
+	resume                                                       string        // resume block of the configuration; "" is the default
+	nodes                                                        int           // cluster size; 0 for a single server
 }
 
 var (
@@ -48,8 +48,8 @@ var (
 		clientFaultInterval: 500 * time.Millisecond, publisherFaultInterval: 2 * time.Second, restartInterval: 6 * time.Second,
 		maxStall: 5 * time.Second, settleTimeout: 2 * time.Minute,
 	}
-	// chaosForgetful keeps some four seconds of what is published, less than many a
-	// client is away.
+	// chaosLowRetention keeps about four seconds of statuses, which is shorter than many client
+	// outages.
 	chaosLowRetention = chaosProfile{
 		duration: 20 * time.Second, conversations: 6, rate: 60, statuswireClients: 8, coreClients: 4, wsClients: 4, sseClients: 3, quick: true,
 		clientFaultInterval: 500 * time.Millisecond, publisherFaultInterval: 2 * time.Second, restartInterval: 8 * time.Second,
@@ -70,7 +70,7 @@ func (f chaosProfile) links() string {
 	return ""
 }
 
-// chaosCategories are those that are published.
+// chaosCategories are the categories that the test publishes to.
 var chaosCategories = []string{"engine", "tool", "progress"}
 
 const chaosConfig = `
@@ -86,13 +86,12 @@ keepalive { ping_interval: 5s, pong_timeout: 5s }
 shutdown { drain: 15s, close_spread: 1s }
 `
 
-// chaosSilence is how long a reader of events waits for a byte: two of the
-// keepalive's intervals and a little.
+// chaosIdleTimeout is how long an SSE client waits for data: a little over two keepalive
+// intervals.
 const chaosIdleTimeout = 12 * time.Second
 
-// TestChaos breaks everything that can break between publishers and browsers, and
-// then compares what each browser got with what was acknowledged. `make test-chaos`
-// runs the long form.
+// TestChaos injects faults between publishers and clients, and then compares what each client
+// received with what was acknowledged. `make test-chaos` runs the long profile.
 func TestChaos(t *testing.T) {
 	profile := chaosShort
 	if *chaosFull {
@@ -101,12 +100,12 @@ func TestChaos(t *testing.T) {
 	runChaos(t, profile)
 }
 
-// TestChaosWithLittleRetention drops statuses while clients are away: what they do
-// not get, they must have been told of.
+// TestChaosWithLittleRetention drops statuses while clients are disconnected. Every missed
+// status must be covered by a reported gap.
 func TestChaosWithLittleRetention(t *testing.T) { runChaos(t, chaosLowRetention) }
 
-// TestChaosWithLittleMemory serves who comes back from memory now and then: of each
-// subject one or two statuses are in it at a time, or what all have fits for a moment.
+// TestChaosWithSmallReplayCache uses a cache so small that reconnecting clients are served from
+// it only some of the time.
 func TestChaosWithSmallReplayCache(t *testing.T) {
 	t.Parallel()
 	for _, cacheSize := range []string{"1KB", "24KB"} {
@@ -125,35 +124,35 @@ func runChaos(t *testing.T, profile chaosProfile) {
 	for seed == 0 {
 		seed = rand.Uint64()
 	}
-	t.Logf("seed %d; the same again: -chaos.seed %d", seed, seed)
+	t.Logf("seed %d; reproduce with -chaos.seed %d", seed, seed)
 	c := newChaos(t, profile, seed)
 	c.waitUntil("every client is subscribed", testkit.WaitLimit, c.log.allReady)
 	c.injectFaults()
 	c.verify()
 }
 
-// chaos is one run.
+// chaosRun holds the state of one chaos test.
 type chaosRun struct {
 	t       *testing.T
 	profile chaosProfile
 	seed    uint64
-	random  *rand.Rand // the test's own goroutine alone
+	random  *rand.Rand // used only by the test's goroutine
 
 	config, dataDir string
-	server          *statuswire   // the one that runs; of a cluster the first one that ran
-	servers         int           // so far
-	cluster         *cluster      // nil for one server alone
-	routes          []*faultProxy // one in front of each of its nodes
+	server          *statuswire   // the current server; in a cluster, the first one started
+	servers         int           // started so far
+	cluster         *cluster      // nil for a single server
+	routes          []*faultProxy // one proxy in front of each cluster node
 	clientProxy     *faultProxy
 	serviceProxy    *faultProxy
 	publisher       *chaosPublisher
 	clients         []*chaosClient
-	kinds           map[string]int // of clients: how many
+	kinds           map[string]int // number of clients by kind
 	log             *chaosLog
 
-	mu     sync.Mutex     // guards what follows
+	mu     sync.Mutex     // guards the fields below
 	faults map[string]int // by kind
-	events []chaosEvent   // what happened to the nodes of a cluster
+	events []chaosEvent   // faults injected into cluster nodes
 }
 
 func newChaos(t *testing.T, profile chaosProfile, seed uint64) *chaosRun {
@@ -190,7 +189,7 @@ func newChaos(t *testing.T, profile chaosProfile, seed uint64) *chaosRun {
 	return c
 }
 
-// startServer starts the first server, or the next one.
+// startServer starts or restarts the server.
 func (c *chaosRun) startServer() {
 	s := launch(c.t, c.dataDir, "--config", c.config)
 	c.servers++
@@ -211,7 +210,7 @@ func (c *chaosRun) startServer() {
 
 func (c *chaosRun) startClients(users []string) {
 	var tokens []string
-	for _, user := range users { // who stays longer than a run
+	for _, user := range users { // the tokens must outlast the test
 		tokens = append(tokens, c.server.run(c.t, "token", "--user", user, "--ttl", (c.profile.duration+time.Hour).String()))
 	}
 	token := func() string { return tokens[c.random.IntN(len(tokens))] }
@@ -281,7 +280,8 @@ func (c *chaosRun) addClient(kind string, mode guarantee) *chaosClient {
 	return client
 }
 
-// want lets a client have one more conversation: all its categories, or two.
+// addConversation subscribes a client to one more conversation, with all categories or two of
+// them.
 func (c *chaosRun) addConversation(client *chaosClient) (conversation string, categories []string) {
 	for {
 		conversation = fmt.Sprintf("c%d", c.random.IntN(c.profile.conversations))
@@ -300,7 +300,7 @@ func (c *chaosRun) addConversation(client *chaosClient) (conversation string, ca
 	return conversation, categories
 }
 
-// waitUntil waits for a condition, and fails the test when it does not come.
+// waitUntil polls the condition and fails the test after the timeout.
 func (c *chaosRun) waitUntil(what string, timeout time.Duration, condition func() bool) bool {
 	c.t.Helper()
 	for deadline := time.Now().Add(timeout); !condition(); time.Sleep(50 * time.Millisecond) {
@@ -312,8 +312,8 @@ func (c *chaosRun) waitUntil(what string, timeout time.Duration, condition func(
 	return true
 }
 
-// breakEverything publishes while things break, and returns when what broke is
-// whole again and everybody has had time to get everything.
+// injectFaults publishes while it injects faults. It returns when the faults have healed and
+// all clients have had time to catch up.
 func (c *chaosRun) injectFaults() {
 	start := time.Now()
 	faults, stopFaults := context.WithTimeout(c.t.Context(), c.profile.duration)
@@ -321,7 +321,7 @@ func (c *chaosRun) injectFaults() {
 	abortCtx, stop := context.WithTimeout(c.t.Context(), c.profile.duration+c.profile.settleTimeout)
 	defer stop()
 	published := make(chan error, 1)
-	go func() { published <- c.publisher.run(faults, abortCtx) }() // ends with giveUp
+	go func() { published <- c.publisher.run(faults, abortCtx) }() // exits when abortCtx is done
 	var breaking sync.WaitGroup
 	breaking.Go(func() {
 		c.breakConnections(faults, abortCtx, c.clientProxy, "browser", c.profile.clientFaultInterval, 1)
@@ -344,7 +344,7 @@ func (c *chaosRun) injectFaults() {
 		return
 	}
 	if c.profile.retention != "" {
-		// A gap is told with what comes after it, and nothing may have.
+		// A gap is reported with the next status, so make sure that there is one.
 		c.publishOneOfEach(abortCtx)
 	}
 	acked := c.publisher.ackedSnapshot()
@@ -353,8 +353,8 @@ func (c *chaosRun) injectFaults() {
 		c.t.Logf("behind: %q", c.log.lagging(acked))
 		return
 	}
-	c.t.Logf("broken for %v; all had everything %v after that", healed.Sub(start).Round(time.Second), time.Since(healed).Round(100*time.Millisecond))
-	// One more of each: what comes late, and twice, would come before it.
+	c.t.Logf("injected faults for %v; all clients caught up %v later", healed.Sub(start).Round(time.Second), time.Since(healed).Round(100*time.Millisecond))
+	// Publish one more status per subject. Any late duplicate would arrive before it.
 	c.publishOneOfEach(abortCtx)
 	acked = c.publisher.ackedSnapshot()
 	c.waitUntil("every client has the last status", c.profile.settleTimeout, caughtUp)
@@ -366,8 +366,8 @@ func (c *chaosRun) publishOneOfEach(abortCtx context.Context) {
 	}
 }
 
-// breakLinks breaks one link after the other; each way comes once before any comes
-// again, and once at least, when the time was too short as well.
+// breakConnections breaks random connections one at a time. Each kind of fault occurs once
+// before any repeats, and at least once even if ctx is done early.
 func (c *chaosRun) breakConnections(ctx, abortCtx context.Context, n *faultProxy, label string, period time.Duration, stream uint64) {
 	random := rand.New(rand.NewPCG(c.seed, 1<<33+stream))
 	faultKinds := []struct {
@@ -412,8 +412,8 @@ func (c *chaosRun) breakConnections(ctx, abortCtx context.Context, n *faultProxy
 	}
 }
 
-// endServers kills servers and stops them, in turn, and starts the next one; each
-// way once at least, when the time was too short as well.
+// restartServers alternately kills and stops the server, and then restarts it. Each method is
+// used at least once, even if ctx is done early.
 func (c *chaosRun) restartServers(ctx context.Context) {
 	const killed, ended = "server kill -9", "server SIGTERM"
 	methods := []string{killed, ended}
@@ -439,14 +439,14 @@ func (c *chaosRun) restartServers(ctx context.Context) {
 	}
 }
 
-// count adds to the faults of a kind; each kind must come.
+// count adds to the counter of a fault kind. verify requires every kind to have occurred.
 func (c *chaosRun) count(fault string, times int) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	c.faults[fault] += times
 }
 
-// compare judges every client, and prints the totals.
+// verify checks every client's deliveries and logs the totals.
 func (c *chaosRun) verify() {
 	acked := c.publisher.ackedSnapshot()
 	c.log.mu.Lock()
@@ -461,7 +461,7 @@ func (c *chaosRun) verify() {
 			c.t.Logf("%s:\n%s", client.name, c.log.timelines[client.name].format(c.events))
 		}
 		if len(client.gaps) > 0 && c.profile.retention == "" {
-			c.t.Errorf("%s: was told of gaps %v, although everything is kept", client.name, client.gaps)
+			c.t.Errorf("%s: got gaps %v although nothing is dropped", client.name, client.gaps)
 		}
 		total := sums[client.kind]
 		total.add(sum)
@@ -475,26 +475,26 @@ func (c *chaosRun) verify() {
 		all.add(sum)
 	}
 	if all.missed == 0 && c.profile.retention != "" {
-		c.t.Error("nobody has missed anything: the retention is not little enough")
+		c.t.Error("no client missed a status: the retention limit is too high")
 	}
 	p := c.publisher
-	c.t.Logf("published %d, tried again %d times, published twice on purpose %d, answered as duplicates %d",
+	c.t.Logf("published %d, retried %d, deliberately repeated %d, acknowledged as duplicates %d",
 		p.published.Load(), p.retries.Load(), p.repeats.Load(), p.duplicates.Load())
 	for _, kind := range slices.Sorted(maps.Keys(sums)) {
 		sum := sums[kind]
-		c.t.Logf("%s: %d clients, %d statuses due, %d arrivals, %d doubles, %d missed and reported",
+		c.t.Logf("%s: %d clients, %d statuses expected, %d received, %d duplicates, %d missed in reported gaps",
 			kind, sum.clients, sum.statuses, sum.arrivals, sum.duplicates, sum.missed)
 	}
-	c.t.Logf("connections of browsers %d, of the publisher %d; reconnects that clients told of %d", c.clientProxy.opened, c.serviceProxy.opened, c.log.reconnects)
+	c.t.Logf("client connections %d, publisher connections %d, reported reconnects %d", c.clientProxy.opened, c.serviceProxy.opened, c.log.reconnects)
 	for _, fault := range slices.Sorted(maps.Keys(c.faults)) {
 		c.t.Logf("%4d × %s", c.faults[fault], fault)
 		if c.faults[fault] == 0 {
-			c.t.Errorf("nothing was broken by %s", fault)
+			c.t.Errorf("fault %s never occurred", fault)
 		}
 	}
 }
 
-// note remembers what happens to a node.
+// logEvent records a node event for failure diagnosis.
 func (c *chaosRun) logEvent(format string, args ...any) {
 	c.mu.Lock()
 	defer c.mu.Unlock()

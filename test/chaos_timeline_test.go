@@ -9,7 +9,7 @@ import (
 	"time"
 )
 
-// event is something that happened in a chaos test, for who looks for the cause of a fault.
+// chaosEvent is a timestamped note for diagnosing a failed chaos test.
 type chaosEvent struct {
 	at   time.Time
 	text string
@@ -19,7 +19,7 @@ func newChaosEvent(format string, args ...any) chaosEvent {
 	return chaosEvent{time.Now(), fmt.Sprintf(format, args...)}
 }
 
-// course is when a client came back, and when it left something out.
+// timeline records when a client reconnected and when it skipped statuses.
 type timeline struct {
 	reconnects []chaosEvent
 	skips      []chaosEvent
@@ -33,10 +33,10 @@ func (c *timeline) addSkip(subject string, from, to uint64) {
 	}
 }
 
-// beforeLeaps is how long before a status is left out that may have had its cause.
+// skipLookback is how far before a skip to look for its cause.
 const skipLookback = time.Minute
 
-// tell is what happened around each time that the client left something out.
+// format lists the events around each skip.
 func (c *timeline) format(faults []chaosEvent) string {
 	var text strings.Builder
 	for _, skip := range c.skips {

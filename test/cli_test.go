@@ -17,14 +17,14 @@ import (
 	"github.com/statuswire/statuswire/internal/testutil/testkit"
 )
 
-// natsCLI is the nats command line with the contexts in a server's data folder.
+// natsCLI runs the nats CLI with the contexts in a server's data directory.
 type natsCLI struct {
 	bin     string
 	dataDir string
 }
 
-// newNATSCLI finds the nats command line: NATS_CLI, .tools/bin, or the PATH. Without
-// one the test fails: a suite that skips itself proves nothing.
+// newNATSCLI looks for the nats CLI in NATS_CLI, .tools/bin and the PATH. If it is missing, the
+// test fails instead of being skipped silently.
 func newNATSCLI(t *testing.T, s *statuswire) natsCLI {
 	t.Helper()
 	bin := os.Getenv("NATS_CLI")
@@ -45,7 +45,7 @@ func (c natsCLI) command(ctx context.Context, args ...string) *exec.Cmd {
 	return cmd
 }
 
-// run returns everything that the command printed; it must succeed.
+// run runs a command that must succeed, and returns its combined output.
 func (c natsCLI) run(t *testing.T, args ...string) string {
 	t.Helper()
 	out, err := c.try(t, args...)
@@ -67,13 +67,13 @@ func wantContains(t *testing.T, label, text string, wants ...string) {
 	t.Helper()
 	for _, want := range wants {
 		if !strings.Contains(text, want) {
-			t.Errorf("%s has no %q:\n%s", label, want, text)
+			t.Errorf("%s does not contain %q:\n%s", label, want, text)
 		}
 	}
 }
 
-// hears is what `nats sub` prints of one message on the subject. It says that it is
-// subscribing before it does: so the message is made again until it has one.
+// receiveOne returns the output of `nats sub` for one message on the subject. The CLI announces
+// its subscription before it is active, so publish is repeated until a message arrives.
 func (c natsCLI) receiveOne(t *testing.T, subject string, publish func()) string {
 	t.Helper()
 	ctx, cancel := context.WithTimeout(t.Context(), testkit.WaitLimit)
@@ -92,7 +92,7 @@ func (c natsCLI) receiveOne(t *testing.T, subject string, publish func()) string
 		t.Fatalf("nats sub says %q, %v", line, err)
 	}
 	exited := make(chan error, 1)
-	go func() { exited <- sub.Wait() }() // ends with the command
+	go func() { exited <- sub.Wait() }() // exits with the command
 	for {
 		publish()
 		select {
@@ -112,7 +112,7 @@ func TestNATSCLIWorksWithGeneratedContexts(t *testing.T) {
 	cli := newNATSCLI(t, s)
 	s.run(t, "conversation", "create", "demo", "--owner", "alice")
 
-	t.Run("the operator hears what a service publishes", func(t *testing.T) {
+	t.Run("operator receives a service's status", func(t *testing.T) {
 		received := cli.receiveOne(t, "status.>", func() {
 			out := cli.run(t, "--context", "service", "pub", "status.demo.engine", `{"text":"hi from the command line"}`)
 			wantContains(t, "nats pub", out, `Published 35 bytes to "status.demo.engine"`)
@@ -120,7 +120,7 @@ func TestNATSCLIWorksWithGeneratedContexts(t *testing.T) {
 		wantContains(t, "nats sub", received, `"status.demo.engine"`, "Nats-Sequence: ", "hi from the command line", `"category":"engine"`, `"timestamp"`)
 	})
 
-	t.Run("a service gets the stream's acknowledgement, or the reason", func(t *testing.T) {
+	t.Run("service gets an acknowledgement or an error", func(t *testing.T) {
 		out := cli.run(t, "--context", "service", "pub", "--jetstream", "status.demo.tool", `{"text":"hi"}`)
 		wantContains(t, "nats pub --jetstream", out, "STATUS")
 		out, err := cli.try(t, "--context", "service", "pub", "--jetstream", "status.demo.nonsense", `{"text":"hi"}`)
@@ -130,7 +130,7 @@ func TestNATSCLIWorksWithGeneratedContexts(t *testing.T) {
 		wantContains(t, "nats pub --jetstream", out, "nonsense")
 	})
 
-	t.Run("the operator looks into the stream", func(t *testing.T) {
+	t.Run("operator inspects the stream", func(t *testing.T) {
 		wantContains(t, "nats stream info", cli.run(t, "stream", "info", "STATUS"), "ingest.*.* to status.", "status.*.*", "Direct Get: true")
 		wantContains(t, "nats stream ls", cli.run(t, "stream", "ls"), "STATUS")
 		wantContains(t, "nats stream info", cli.run(t, "stream", "info", "AUDIT"), "audit.*")
@@ -141,8 +141,8 @@ func TestNATSCLIWorksWithGeneratedContexts(t *testing.T) {
 		wantContains(t, "nats kv get", cli.run(t, "kv", "get", "directory", "demo", "--raw"), `"alice"`)
 	})
 
-	t.Run("the operator sees the services and asks them", func(t *testing.T) {
-		testkit.Eventually(t, "nats micro ls lists both services", func() bool { // it leaves out one that replies late
+	t.Run("operator lists and calls the services", func(t *testing.T) {
+		testkit.Eventually(t, "nats micro ls lists both services", func() bool { // it omits a service that replies late
 			list := cli.run(t, "micro", "ls")
 			return strings.Contains(list, "edge") && strings.Contains(list, "admin")
 		})
@@ -152,7 +152,7 @@ func TestNATSCLIWorksWithGeneratedContexts(t *testing.T) {
 		wantContains(t, "nats account info", cli.run(t, "account", "info"), "Account: OPS")
 	})
 
-	t.Run("a service cannot look inside, an operator cannot destroy", func(t *testing.T) {
+	t.Run("service cannot inspect and operator cannot delete", func(t *testing.T) {
 		for _, args := range [][]string{
 			{"--context", "service", "sub", "--count=1", "--wait=1s", "submit.>"},
 			{"--context", "service", "stream", "ls"},
@@ -161,8 +161,8 @@ func TestNATSCLIWorksWithGeneratedContexts(t *testing.T) {
 			{"--context", "operator", "pub", "ingest.demo.engine", "forged"},
 			{"--context", "system", "server", "config", "reload", "--force", serverID(t, cli)},
 		} {
-			// Some commands succeed after they have shown the violation, and wait for their
-			// timeout. A slow machine may not even connect within it.
+			// Some commands print the violation, wait for their timeout and then exit with 0. A
+			// slow machine may not even connect within the timeout.
 			testkit.Eventually(t, "nats "+strings.Join(args, " ")+" reports a permissions violation", func() bool {
 				out, _ := cli.try(t, append(args, "--timeout=1s")...)
 				t.Log(out)
@@ -172,7 +172,7 @@ func TestNATSCLIWorksWithGeneratedContexts(t *testing.T) {
 	})
 }
 
-// viewStream runs `nats stream view` under a terminal, which it insists on.
+// viewStream runs `nats stream view`, which requires a terminal.
 func viewStream(t *testing.T, cli natsCLI, stream string) string {
 	t.Helper()
 	if _, err := exec.LookPath("script"); err != nil {
@@ -190,7 +190,7 @@ func viewStream(t *testing.T, cli natsCLI, stream string) string {
 	return string(out)
 }
 
-// serverID asks the server for its id as an operator does.
+// serverID requests the server's id through the system account.
 func serverID(t *testing.T, cli natsCLI) string {
 	t.Helper()
 	out := cli.run(t, "--context", "system", "req", "--raw", "$SYS.REQ.SERVER.PING", "")

@@ -11,10 +11,10 @@ import (
 	"testing"
 )
 
-// TestClient runs node/client: the npm package as it was built, against servers
-// that the tests start, kill and cut off by themselves.
+// TestClient runs node/client, which tests the built npm package. The Node.js tests start, kill
+// and partition their own servers.
 func TestClient(t *testing.T) {
-	t.Parallel() // it mostly waits
+	t.Parallel() // mostly idle
 	needClient(t)
 	// One subtest per file, so that no long test is left running alone at the end.
 	for _, file := range []string{
@@ -28,18 +28,18 @@ func TestClient(t *testing.T) {
 	}
 }
 
-// TestClientPackage runs node/client/package.mjs: the package as npm would publish
-// it, installed into an empty project, type-checked, bundled, and run in Chromium.
+// TestClientPackage runs node/client/package.mjs, which installs the packed npm package into an
+// empty project, type-checks and bundles it, and runs it in Chromium.
 func TestClientPackage(t *testing.T) {
-	t.Parallel() // it mostly waits
+	t.Parallel() // mostly idle
 	needClient(t)
 	runNodeTests(t, "node", []string{"STATUSWIRE_BIN=" + binary(t)}, "client/package.mjs")
 }
 
-// TestTabsShareAConnection runs page/configured/shared.mjs: tabs of Chromium whose
-// clients have one connection together.
+// TestTabsShareConnection runs page/configured/shared.mjs, in which several Chromium tabs share
+// one connection.
 func TestTabsShareConnection(t *testing.T) {
-	t.Parallel() // it mostly waits
+	t.Parallel() // mostly idle
 	needClient(t)
 	modules := httptest.NewServer(http.FileServer(http.Dir("../client/dist")))
 	defer modules.Close()
@@ -50,7 +50,7 @@ func TestTabsShareConnection(t *testing.T) {
 // TestHooks runs page/configured/hooks.mjs: React, Vue and Svelte in Chromium, with the
 // client's in-memory server.
 func TestHooks(t *testing.T) {
-	t.Parallel() // it mostly waits
+	t.Parallel() // mostly idle
 	needClient(t)
 	runNodeTests(t, "page", nil, "configured/hooks.mjs")
 }

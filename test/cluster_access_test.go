@@ -14,16 +14,17 @@ import (
 	"github.com/statuswire/statuswire/internal/testutil/testkit"
 )
 
-// tab is a browser of the user on the node.
+// logIn connects a raw client for the user to this node.
 func (n *clusterNode) logIn(t *testing.T, user string) *rawClient {
 	t.Helper()
-	token := n.run(t, "token", "--user", user) // first: the server allows only a few seconds for CONNECT
+	token := n.run(t, "token", "--user", user) // before connecting, because the server allows only a few seconds for CONNECT
 	b := openRawClient(t, n.statuswire)
 	b.logIn(t, token, nil)
 	return b
 }
 
-// askUntilDecided is ask, repeated while the node cannot reach a busy leader.
+// sendUntilDecided repeats the operation while the node replies "try again" because the leader
+// is busy.
 func (b *rawClient) sendUntilDecided(t *testing.T, operation string) (reason string) {
 	t.Helper()
 	testkit.Eventually(t, operation+" is decided", func() bool {
@@ -33,8 +34,8 @@ func (b *rawClient) sendUntilDecided(t *testing.T, operation string) (reason str
 	return reason
 }
 
-// testNewConversationsAreKnownEverywhere has a conversation made on one node, and
-// subscribed to on another one as soon as that is said to be done.
+// testNewConversationIsVisibleOnAllNodes creates conversations on one node and subscribes on
+// another as soon as each create is acknowledged.
 func testNewConversationIsVisibleOnAllNodes(t *testing.T, c *cluster) {
 	const conversations = 200
 	var tabs []*rawClient
@@ -48,18 +49,18 @@ func testNewConversationIsVisibleOnAllNodes(t *testing.T, c *cluster) {
 		id, nearNode, farNode := fmt.Sprint("new-", i), i%len(tabs), (i+1)%len(tabs)
 		m, err := operators[nearNode].Request("admin.conversation.create", fmt.Appendf(nil, `{"id":%q,"owner":"alice"}`, id), testkit.WaitLimit)
 		if err != nil || m.Header.Get("Nats-Service-Error") != "" {
-			t.Fatalf("%s is not made: %v, %v", id, err, m)
+			t.Fatalf("creating %s failed: %v, %v", id, err, m)
 		}
 		if reason := tabs[farNode].sendUntilDecided(t, "SUB status."+id+".engine 1"); reason != "" {
 			refused++
-			t.Errorf("%s, made on %s, is refused on %s: %s", id, c.Nodes[nearNode].Name, c.Nodes[farNode].Name, reason)
+			t.Errorf("%s, created on %s, is rejected on %s: %s", id, c.Nodes[nearNode].Name, c.Nodes[farNode].Name, reason)
 		}
 		tabs[farNode].sendOp(t, "UNSUB 1")
 	}
 	t.Logf("%d of %d were refused", refused, conversations)
 }
 
-// testAccessEndsEverywhere has a member removed on one node, and then the user blocked.
+// testAccessEndsOnAllNodes removes a member on one node and then blocks the user.
 func testAccessEndsOnAllNodes(t *testing.T, c *cluster) {
 	c.Nodes[0].run(t, "conversation", "create", "c2", "--owner", "alice", "--member", "bob")
 	var tabs []*rawClient
@@ -74,7 +75,7 @@ func testAccessEndsOnAllNodes(t *testing.T, c *cluster) {
 	start := time.Now()
 	for i, b := range tabs {
 		if line := b.line(t); !strings.HasPrefix(line, "-ERR 'Permissions Violation for Subscription") {
-			t.Errorf("%s tells who is removed %q", c.Nodes[i].Name, line)
+			t.Errorf("%s sent the removed member %q", c.Nodes[i].Name, line)
 		}
 	}
 	t.Logf("removed everywhere %v after the command", time.Since(start))
@@ -82,17 +83,17 @@ func testAccessEndsOnAllNodes(t *testing.T, c *cluster) {
 	start = time.Now()
 	for i, b := range tabs {
 		if code, output := b.readUntilClose(t); code != 1008 {
-			t.Errorf("%s closes with %d %q who is blocked", c.Nodes[i].Name, code, output)
+			t.Errorf("%s closed the blocked user's connection with %d %q", c.Nodes[i].Name, code, output)
 		}
 	}
 	t.Logf("blocked everywhere %v after the command", time.Since(start))
 }
 
-// testStandstill has a node stand still, and a member removed meanwhile: for so long that the
-// node must find out what it has missed.
+// testStalledNodeReloadsAccess removes a member while a node is stalled for long enough that it
+// must reload its access data.
 func testStalledNodeReloadsAccess(t *testing.T, c *cluster) {
 	c.Nodes[0].run(t, "conversation", "create", "c3", "--owner", "alice", "--member", "carol")
-	leader := c.leader(t, "KV_directory") // goes on: nobody has to be elected to remove a member
+	leader := c.leader(t, "KV_directory") // keeps running, so the removal needs no election
 	stalled := c.others(leader)[0]
 	carol, alice := stalled.logIn(t, "carol"), stalled.logIn(t, "alice")
 	silent := func() (names []string) {
@@ -106,7 +107,7 @@ func testStalledNodeReloadsAccess(t *testing.T, c *cluster) {
 
 	thaw := stalled.freeze(t)
 	wake := time.Now().Add(3500 * time.Millisecond)
-	testkit.Eventually(t, "it is named, and nobody else", func() bool {
+	testkit.Eventually(t, "only the stalled node is unreachable", func() bool {
 		start := time.Now()
 		names := silent()
 		t.Logf("silent are %v, after %v", names, time.Since(start))
@@ -118,8 +119,8 @@ func testStalledNodeReloadsAccess(t *testing.T, c *cluster) {
 	time.Sleep(time.Until(wake))
 	thaw()
 	if reason := carol.sendOp(t, "SUB status.c3.engine 1"); reason == "" {
-		t.Error("who was removed meanwhile is let in")
+		t.Error("a member removed during the stall can still subscribe")
 	}
-	testkit.Eventually(t, "it lets in who may see", func() bool { return alice.sendOp(t, "SUB status.c3.engine 1") == "" })
-	testkit.Eventually(t, "it is named no more", func() bool { return len(silent()) == 0 })
+	testkit.Eventually(t, "the owner can subscribe again", func() bool { return alice.sendOp(t, "SUB status.c3.engine 1") == "" })
+	testkit.Eventually(t, "the node is reachable again", func() bool { return len(silent()) == 0 })
 }

@@ -14,7 +14,7 @@ import (
 	"github.com/statuswire/statuswire/internal/testutil/testkit"
 )
 
-// askAdmin sends a request such as "GET /overview" to the node's admin API.
+// adminRequest sends a request such as "GET /overview" to the node's admin API.
 func (n *clusterNode) adminRequest(t *testing.T, token, request, body string) string {
 	t.Helper()
 	method, path, _ := strings.Cut(request, " ")
@@ -45,7 +45,7 @@ func TestAdminAPICoversClusterWithEdge(t *testing.T) {
 	if err := json.Unmarshal([]byte(edge.run(t, "key", "create", "olga", "--role", "operator", "--bearer", "--json")), &key); err != nil {
 		t.Fatal(err)
 	}
-	// A busy node may answer late, so every reply is awaited.
+	// A busy node may reply late, so poll for every expected reply.
 	await := func(n *clusterNode, request, body string, parts ...string) (reply string) {
 		t.Helper()
 		defer func() {

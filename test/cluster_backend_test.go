@@ -14,8 +14,8 @@ import (
 	"github.com/statuswire/statuswire/internal/protocol/webhook"
 )
 
-// TestAChangePostedToOneNodeHoldsOnAll has a team's back end say for how long its answers
-// may be believed, and take one back.
+// TestDirectoryNotificationReachesAllNodes checks that a change posted to one node invalidates
+// the cached backend replies on all nodes.
 func TestDirectoryNotificationReachesAllNodes(t *testing.T) {
 	t.Parallel()
 	var removed atomic.Bool
@@ -51,11 +51,11 @@ directory { kind: http, url: %q, timeout: 10s, secret_file: %q }`, backend.URL, 
 	}
 	resp.Body.Close()
 	if resp.StatusCode != http.StatusNoContent {
-		t.Fatalf("the change is answered %s", resp.Status)
+		t.Fatalf("the notification got status %s", resp.Status)
 	}
 	for i, b := range tabs {
 		if line := b.line(t); !strings.HasPrefix(line, "-ERR 'Permissions Violation for Subscription") {
-			t.Errorf("%s tells who is expelled %q", c.Nodes[i].Name, line)
+			t.Errorf("%s sent the removed member %q", c.Nodes[i].Name, line)
 		}
 	}
 }

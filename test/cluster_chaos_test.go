@@ -14,7 +14,7 @@ import (
 )
 
 var (
-	// clusterChaosShort has each way to break a node once.
+	// clusterChaosShort injects each kind of node fault once.
 	clusterChaosShort = chaosProfile{
 		duration: 20 * time.Second, conversations: 6, rate: 60, statuswireClients: 8, coreClients: 4, wsClients: 4, sseClients: 3, quick: true,
 		clientFaultInterval: time.Second, publisherFaultInterval: 3 * time.Second, restartInterval: 3 * time.Second,
@@ -27,9 +27,8 @@ var (
 	}
 )
 
-// TestClusterChaos breaks what can break among three nodes that store and one that only
-// serves, while browsers and publishers come to whichever node chance picks. `make
-// test-chaos-cluster` runs the long form.
+// TestClusterChaos injects faults into three data nodes and one edge node, while clients and
+// publishers connect to random nodes. `make test-chaos-cluster` runs the long profile.
 func TestClusterChaos(t *testing.T) {
 	profile := clusterChaosShort
 	if *chaosFull {
@@ -38,8 +37,7 @@ func TestClusterChaos(t *testing.T) {
 	runChaos(t, profile)
 }
 
-// startNodes starts the cluster, with a network in front of each node that stores: by
-// that the others reach it.
+// startNodes starts the cluster. Routes to each data node go through a proxy.
 func (c *chaosRun) startNodes() {
 	if _, err := keys.Load(c.dataDir); err != nil {
 		c.t.Fatal(err)
@@ -65,8 +63,7 @@ func (c *chaosRun) startNodes() {
 	c.routeTo(cl.Nodes)
 }
 
-// sendTo has new connections go to these nodes, as a load balancer does that looks at
-// /readyz.
+// routeTo sends new connections to the given nodes, like a load balancer that checks /readyz.
 func (c *chaosRun) routeTo(nodes []*clusterNode) {
 	var clientAddrs, services []string
 	for _, n := range nodes {
@@ -77,9 +74,9 @@ func (c *chaosRun) routeTo(nodes []*clusterNode) {
 	c.serviceProxy.setTarget(services...)
 }
 
-// breakNodes breaks one node after the other, and the routes between them; each way
-// comes once at least, when the time was too short as well. One is whole again before the
-// next one breaks: of three no more than one may be missing.
+// breakNodes injects faults into the nodes and their routes. Each kind occurs at least once,
+// even if ctx is done early. A node recovers before the next one fails, because three nodes
+// tolerate only one failure.
 func (c *chaosRun) breakNodes(ctx, abortCtx context.Context) {
 	var breaking sync.WaitGroup
 	for i, fault := range c.routes {
@@ -117,7 +114,7 @@ func (c *chaosRun) breakNodes(ctx, abortCtx context.Context) {
 		select {
 		case <-n.exited:
 			n.start(c.t)
-		default: // it stood still
+		default: // it was only stalled
 		}
 		if err := n.waitReady(); err != nil {
 			c.t.Errorf("%s: %v", n.Name, err)

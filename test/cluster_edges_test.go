@@ -26,7 +26,7 @@ func TestEdgesReconnectAfterPartition(t *testing.T) {
 	kick := func() cliResult { return e1.command(t, "", "session", "kick", "--user", "bob") }
 
 	const warning = "no route to a running node"
-	for cuts := 1; cuts <= 2; cuts++ { // in the first, they have never met
+	for cuts := 1; cuts <= 2; cuts++ { // in the first round, the edges have never been connected
 		e2.logIn(t, "bob")
 		if r := kick(); r.code == 0 || !strings.Contains(r.err, "no reply from e2") {
 			t.Fatalf("cut %d: the kick does not report that it missed e2: %+v", cuts, r)

@@ -13,7 +13,7 @@ import (
 	"github.com/statuswire/statuswire/internal/testutil/testkit"
 )
 
-// nodes is what `node list` says, asked on the node: name, role, and how it is.
+// nodes runs `node list` on this node and returns each node's name, role and state.
 func (n *clusterNode) nodes(t testing.TB) (all []string) {
 	t.Helper()
 	for line := range strings.Lines(n.run(t, "node", "list", "--json")) {
@@ -40,8 +40,7 @@ func (n *clusterNode) nodes(t testing.TB) (all []string) {
 	return all
 }
 
-// TestNodesActAsOne shares one cluster among what users, operators and back ends want of
-// all nodes at once.
+// TestClusterWideOperations runs the tests of cluster-wide behavior on one shared cluster.
 func TestClusterWideOperations(t *testing.T) {
 	t.Parallel()
 	c := startCluster(t, 3, "--config", writeConfig(t, `
@@ -53,12 +52,12 @@ limits { connections_per_user: 20, failed_logins: 20, operations: 100000, subscr
 		name string
 		test func(*testing.T, *cluster)
 	}{
-		{"sessions are listed and ended wherever they are", testSessionsAcrossNodes},
+		{"sessions are listed and kicked across nodes", testSessionsAcrossNodes},
 		{"a new conversation is known everywhere", testNewConversationIsVisibleOnAllNodes},
 		{"access ends everywhere", testAccessEndsOnAllNodes},
 		{"the latest feed follows access on every node", testLatestFeedOnEveryNode},
-		{"a node that stands still is named, and then finds out who may see", testStalledNodeReloadsAccess},
-		{"limits hold for all nodes together", testLimitsApplyAcrossNodes}, // this address fails from then on
+		{"stalled node is reported and reloads access", testStalledNodeReloadsAccess},
+		{"limits apply across nodes", testLimitsApplyAcrossNodes}, // must be last: it exhausts this address's failed logins
 	} {
 		t.Run(subtest.name, func(t *testing.T) { subtest.test(t, c) })
 	}
@@ -69,7 +68,7 @@ func testSessionsAcrossNodes(t *testing.T, c *cluster) {
 	for _, n := range c.Nodes {
 		n.subscribe(t, "alice", "status.c1.*")
 	}
-	// A node that is busy may be late, and is named in place of its part.
+	// A busy node may reply too late and be left out of the result, so poll.
 	for _, n := range c.Nodes {
 		testkit.Eventually(t, n.Name+" lists the sessions of all", func() bool {
 			var where []string

@@ -4,7 +4,7 @@ package test
 
 import "testing"
 
-// freeze needs the signals of Unix.
+// freeze requires Unix signals.
 func (n *clusterNode) freeze(t testing.TB) (thaw func()) {
 	t.Fatal("this test pauses a process with SIGSTOP: run it on a Unix system")
 	return nil

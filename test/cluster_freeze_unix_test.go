@@ -7,15 +7,15 @@ import (
 	"testing"
 )
 
-// freeze has the process stand still, as a machine does that swaps or is moved; the
-// connections stay. What it returns has it go on, and so does the end of the test.
+// freeze pauses the process, like a machine that is swapping or being migrated. Its connections
+// stay open. It resumes when thaw is called or the test ends.
 func (n *clusterNode) freeze(t testing.TB) (thaw func()) {
 	t.Helper()
 	process := n.cmd.Process
 	if err := process.Signal(syscall.SIGSTOP); err != nil {
 		t.Fatal(err)
 	}
-	thaw = func() { _ = process.Signal(syscall.SIGCONT) } // fails when it has ended
+	thaw = func() { _ = process.Signal(syscall.SIGCONT) } // fails if the process has exited
 	t.Cleanup(thaw)
 	return thaw
 }

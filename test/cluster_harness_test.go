@@ -17,30 +17,29 @@ import (
 	"github.com/statuswire/statuswire/internal/platform/keys"
 )
 
-// cluster is some nodes on loopback that share the keys, as an operator copies them.
+// cluster is a set of nodes on loopback that share the same keys.
 type cluster struct {
 	Nodes []*clusterNode
 
-	keysDir string   // the data folder that the keys are copied from
-	routes  []string // where the nodes that hold the streams reach each other
-	flags   []string // of each
-	wrapper []string // starts each, as launchBy has it
-	// ways has the route of a node by where it listens, when these are not the same.
+	keysDir string   // data directory that the keys are copied from
+	routes  []string // route addresses of the data nodes
+	flags   []string // passed to every node
+	wrapper []string // wrapper command for every node; see launchWrapped
+	// advertised maps a node's route listen address to its advertised address, if they differ.
 	advertised map[string]string
 }
 
-// clusterNode is one node. Each of its processes has the same folder and the same
-// addresses.
+// clusterNode is one node. It keeps its data directory and addresses across restarts.
 type clusterNode struct {
-	*statuswire // the process of now
+	*statuswire // the current process
 
 	Name    string // server_name
 	flags   []string
-	wrapper []string // starts it, as launchBy has it
+	wrapper []string // wrapper command; see launchWrapped
 }
 
-// startCluster starts nodes n1, n2, …, and returns when all are ready; more flags of
-// `serve` may follow. They end with the test, and show their logs when it has failed.
+// startCluster starts nodes n1, n2, … with the given extra `serve` flags, and waits until all
+// are ready. They are stopped when the test ends, and their logs are shown if it failed.
 func startCluster(t testing.TB, size int, flags ...string) *cluster {
 	t.Helper()
 	dir := t.TempDir()
@@ -50,7 +49,7 @@ func startCluster(t testing.TB, size int, flags ...string) *cluster {
 	return startClusterWithKeys(t, dir, size, flags...)
 }
 
-// startClusterOf is startCluster with the keys of a server's data folder.
+// startClusterWithKeys is like startCluster, but uses the keys in dataDir.
 func startClusterWithKeys(t testing.TB, dataDir string, size int, flags ...string) *cluster {
 	t.Helper()
 	c := &cluster{keysDir: dataDir, flags: flags}
@@ -64,7 +63,7 @@ func startClusterWithKeys(t testing.TB, dataDir string, size int, flags ...strin
 	return c
 }
 
-// awaitReady returns when all nodes are, each of which may wait for the others.
+// awaitReady waits for all nodes concurrently, because they depend on each other.
 func (c *cluster) awaitReady(t testing.TB) {
 	t.Helper()
 	var starting sync.WaitGroup
@@ -78,14 +77,14 @@ func (c *cluster) awaitReady(t testing.TB) {
 	}
 }
 
-// join starts one more node, with an empty folder and the keys of the others, and does
-// not wait for it.
+// join starts another node with an empty data directory and the cluster's keys. It does not
+// wait for the node.
 func (c *cluster) join(t testing.TB, name, listen string) *clusterNode {
 	t.Helper()
 	return c.joinWith(t, name, listen, string(root.DefaultNATSConfig()))
 }
 
-// joinEdge is join for a node that stores nothing.
+// joinEdge is like join, for a node that stores no data.
 func (c *cluster) joinEdge(t testing.TB, name string) *clusterNode {
 	t.Helper()
 	return c.joinWith(t, name, freeAddress(t), edgeConfig())
@@ -129,7 +128,7 @@ func (n *clusterNode) stopDuringElections(t testing.TB) {
 	}
 }
 
-// copyKeys copies DIR/keys, whose files nobody else may read.
+// copyKeys copies DIR/keys with owner-only permissions.
 func copyKeys(t testing.TB, from, to string) {
 	t.Helper()
 	if err := os.Mkdir(filepath.Join(to, "keys"), 0o700); err != nil {
@@ -150,7 +149,7 @@ func copyKeys(t testing.TB, from, to string) {
 	}
 }
 
-// start starts the node's next process, and does not wait for it.
+// start starts a new process for the node and does not wait for it.
 func (n *clusterNode) start(t testing.TB) {
 	t.Helper()
 	s := launchWrapped(t, n.wrapper, n.DataDir, n.flags...)
@@ -163,7 +162,7 @@ func (n *clusterNode) start(t testing.TB) {
 	})
 }
 
-// restart starts the node's next process when there is none, and waits until it is ready.
+// restart starts a stopped node and waits until it is ready.
 func (n *clusterNode) restart(t testing.TB) {
 	t.Helper()
 	n.start(t)
@@ -172,7 +171,7 @@ func (n *clusterNode) restart(t testing.TB) {
 	}
 }
 
-// others are all nodes but this one.
+// others returns all nodes except the given one.
 func (c *cluster) others(except *clusterNode) []*clusterNode {
 	return slices.DeleteFunc(slices.Clone(c.Nodes), func(n *clusterNode) bool { return n == except })
 }

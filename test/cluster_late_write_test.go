@@ -21,20 +21,20 @@ import (
 	"github.com/statuswire/statuswire/status"
 )
 
-// lateWrite is a write through a node that is cut off, by a sender who has just lost access.
+// lateWrite is a write through a partitioned node by a sender who has just lost access.
 type lateWrite struct {
 	name      string
 	revoke    string                // "METHOD path [body]", for the admin API of the majority
-	attempt   func() (decided bool) // is repeated until it is accepted or finally refused
+	attempt   func() (decided bool) // repeated until it is accepted or permanently rejected
 	committed func() bool
 }
 
-// lateWrites makes all kinds of lateWrite during one partition.
+// lateWrites runs all kinds of lateWrite during one partition.
 type lateWrites struct {
 	t                  *testing.T
-	majority, isolated *clusterNode  // of the majority, and cut off
-	worker             httpPublisher // with the built-in key, on here
-	operator           string        // token
+	majority, isolated *clusterNode  // one node on each side of the partition
+	worker             httpPublisher // uses the built-in key, on the majority side
+	operator           string        // operator token
 	writes             []lateWrite
 }
 
@@ -89,7 +89,7 @@ func (w *lateWrites) run(heal func()) {
 			revoke()
 			revoked.Done()
 			if !testkit.Poll(write.attempt) {
-				w.t.Errorf("%s: never refused for good", write.name)
+				w.t.Errorf("%s: never permanently rejected", write.name)
 			}
 		})
 	}
@@ -97,7 +97,7 @@ func (w *lateWrites) run(heal func()) {
 	heal()
 	decided.Wait()
 
-	// Those who still have access can use the node again.
+	// Senders that still have access can use the node again.
 	worker := httpPublisher{w.isolated.statuswire, w.worker.token, "c1"}
 	worker.mustRun(w.t, "PUT", "allowed", "")
 	httpPublisher{worker.s, signedToken(w.t, worker.s, jwt.MapClaims{"sub": "alice"}), "c1"}.mustRun(w.t, "POST", "allowed/cancel", "")
@@ -129,7 +129,7 @@ func (w *lateWrites) send(base, token, request string) (code int, reply string) 
 
 func isFinal(code int) bool { return code != 0 && code < http.StatusInternalServerError }
 
-// admin repeats a request to the majority until it is carried out.
+// admin sends a request to the majority side, retrying until it succeeds.
 func (w *lateWrites) admin(request string) (reply string) {
 	code, attempts := 0, 0
 	testkit.Poll(func() bool {
@@ -195,7 +195,7 @@ func (w *lateWrites) addUsers() {
 			"ws-answer":   `{"op":"answer","run":%q,"question":"q","value":"yes"}`,
 			"ws-cancel":   `{"op":"cancel","run":%q}`,
 		} {
-			name := loss + "-" + kind // of the user, the token and the run
+			name := loss + "-" + kind // names the user, the token and the run
 			w.admin("PUT /conversations/c1/members/" + name)
 			token := signedToken(w.t, w.majority.statuswire, jwt.MapClaims{"sub": name, "jti": name, "iat": time.Now().Add(-time.Minute).Unix()})
 			attempt := w.overHTTP(w.isolated.HTTP+"/v1/conversations/c1/runs", token, fmt.Sprintf(request, name))
@@ -217,7 +217,7 @@ func (w *lateWrites) join(token string) *nats.Conn {
 	return nc
 }
 
-// bearerKey creates a key on the node that will be cut off, so that it knows the key.
+// bearerKey creates a key on the node that will be partitioned, so that the node knows the key.
 func (w *lateWrites) bearerKey(name, role string) (token string) {
 	_, rest, _ := strings.Cut(w.isolated.adminRequest(w.t, w.operator, "POST /keys", fmt.Sprintf(`{"name":%q,"role":%q,"bearer":true}`, name, role)), `"token":"`)
 	if token, _, _ = strings.Cut(rest, `"`); token == "" {

@@ -12,13 +12,13 @@ import (
 	"github.com/statuswire/statuswire/internal/testutil/testkit"
 )
 
-// comes connects to the node as a browser does.
+// connectWS connects to the node over WebSocket.
 func (n *clusterNode) connectWS(token string) (*nats.Conn, error) {
 	return nats.Connect(n.WS, nats.Token(token), nats.MaxReconnects(0), nats.Timeout(testkit.WaitLimit))
 }
 
-// roundTheNodes tries on one node after the other until all have refused in a row, and
-// returns how often it was let through.
+// countUntilAllReject calls try on each node in turn until all reject in a row, and returns the
+// number of accepted attempts.
 func (c *cluster) countUntilAllReject(t *testing.T, limit int, try func(n *clusterNode, i int) bool) (accepted int) {
 	t.Helper()
 	for i, refused := 0, 0; refused < len(c.Nodes); i++ {
@@ -34,9 +34,9 @@ func (c *cluster) countUntilAllReject(t *testing.T, limit int, try func(n *clust
 	return accepted
 }
 
-// testLimitsHoldForAllNodes is of nodes that allow a user 20 connections, and an address 20
-// failed logins. A node hears late of the others when the machine is busy: what is exact
-// stands in the tests of internal/cluster/limitsync.
+// testLimitsApplyAcrossNodes expects limits of 20 connections per user and 20 failed logins per
+// address. Nodes synchronize late on a busy machine, so the exact checks are in
+// internal/cluster/limitsync.
 func testLimitsApplyAcrossNodes(t *testing.T, c *cluster) {
 	token := c.Nodes[0].run(t, "token", "--user", "mallory")
 	for i := range 20 {
@@ -57,7 +57,7 @@ func testLimitsApplyAcrossNodes(t *testing.T, c *cluster) {
 	}
 	failures := c.countUntilAllReject(t, 30, func(n *clusterNode, i int) bool {
 		_, err := n.connectWS(fmt.Sprint("no token ", i))
-		return err != nil && strings.Contains(err.Error(), "Authorization Violation") // else it has to wait
+		return err != nil && strings.Contains(err.Error(), "Authorization Violation") // any other error is the rate limit
 	})
 	if failures < 20 {
 		t.Errorf("%d failed logins, 20 are allowed", failures)

@@ -18,9 +18,9 @@ import (
 	"github.com/statuswire/statuswire/status"
 )
 
-// TestEachNodeTakesWhatComesToIt: what is published through a node and asked of it goes
-// no other way, so one service's statuses do not overtake each other, and a node that
-// stands still holds up nobody else's.
+// TestNodesHandleTheirOwnPublishesAndRequests checks that publishes and requests stay on the
+// node that receives them. That keeps a service's statuses in order, and a stalled node does
+// not delay the others.
 func TestNodesHandleTheirOwnPublishesAndRequests(t *testing.T) {
 	t.Parallel()
 	c := startCluster(t, 3)
@@ -29,11 +29,11 @@ func TestNodesHandleTheirOwnPublishesAndRequests(t *testing.T) {
 		n.awaitConversation(t, "c1")
 	}
 	t.Run("statuses stay in order", func(t *testing.T) { testPublishOrder(t, c) })
-	t.Run("requests are answered there", func(t *testing.T) { testRequestsStayLocal(t, c) })
-	t.Run("a frozen node holds up no publish elsewhere", func(t *testing.T) { publishWithFrozenNode(t, c) })
+	t.Run("requests are handled locally", func(t *testing.T) { testRequestsStayLocal(t, c) })
+	t.Run("frozen node does not delay other nodes", func(t *testing.T) { publishWithFrozenNode(t, c) })
 }
 
-// awaitConversation returns when services can publish through the node to c.
+// awaitConversation waits until services can publish to c through the node.
 func (n *clusterNode) awaitConversation(t *testing.T, c string) {
 	t.Helper()
 	js := n.service(t)
@@ -57,10 +57,10 @@ func (n *clusterNode) service(t *testing.T) jetstream.JetStream {
 	return js
 }
 
-// staysInOrder has a service publish 2,000 statuses a second through a node that does
-// not lead the stream.
+// testPublishOrder publishes 2,000 statuses per second through a node that does not lead the
+// stream.
 func testPublishOrder(t *testing.T, c *cluster) {
-	const all, batchSize = 10_000, 20 // every 10 ms
+	const all, batchSize = 10_000, 20 // one batch every 10 ms
 	leader := c.leader(t, "STATUS")
 	follower := c.others(leader)[0]
 	sub := leader.subscribe(t, "alice", "status.c1.engine")
@@ -81,14 +81,14 @@ func testPublishOrder(t *testing.T, c *cluster) {
 		}
 		acks = append(acks, ack)
 	}
-	<-js.PublishAsyncComplete() // each has its time-out
+	<-js.PublishAsyncComplete() // each publish has its own timeout
 	acked := 0
 	for n, next := 0, 0; n < all; n++ {
 		select {
 		case <-acks[n].Ok():
 			acked++
 		case err := <-acks[n].Err():
-			t.Logf("%d is not acknowledged: %v", n, err) // an election: it may be stored or not
+			t.Logf("%d is not acknowledged: %v", n, err) // during an election, it may or may not be stored
 			continue
 		}
 		for ; next <= n; next++ {
@@ -112,8 +112,8 @@ func testPublishOrder(t *testing.T, c *cluster) {
 	}
 }
 
-// answersItsOwn has a browser of each node ask, and then each edge say how many it has
-// answered.
+// testRequestsStayLocal sends joins through each node, and checks how many each edge service
+// handled.
 func testRequestsStayLocal(t *testing.T, c *cluster) {
 	const each = 50
 	for _, n := range c.Nodes {
@@ -141,7 +141,7 @@ func testRequestsStayLocal(t *testing.T, c *cluster) {
 	}
 }
 
-// joinsAnswered is how many joins of browsers each node has answered.
+// joinCounts returns the number of client joins that each node has handled.
 func joinCounts(t *testing.T, c *cluster) map[string]int {
 	t.Helper()
 	operator := connectAs(t, c.Nodes[0].statuswire, "operator")
@@ -157,7 +157,7 @@ func joinCounts(t *testing.T, c *cluster) map[string]int {
 	for range c.Nodes {
 		m, err := replies.NextMsg(testkit.WaitLimit)
 		if err != nil {
-			t.Fatalf("the edge of some node does not say what it has done: %v", err)
+			t.Fatalf("a node did not report its edge statistics: %v", err)
 		}
 		var stats micro.Stats
 		if err := json.Unmarshal(m.Data, &stats); err != nil {
@@ -175,13 +175,13 @@ func joinCounts(t *testing.T, c *cluster) map[string]int {
 		}
 	}
 	if len(all) != len(c.Nodes) {
-		t.Fatalf("these edges answer: %v", all)
+		t.Fatalf("only these nodes replied: %v", all)
 	}
 	return all
 }
 
-// publishesBesideAFrozenNode: with a queue group over all nodes one publish of three
-// waited for the frozen one. It returns the median time of a publish.
+// publishWithFrozenNode returns the median publish latency while another node is frozen. With a
+// queue group across all nodes, one publish in three would wait for the frozen node.
 func publishWithFrozenNode(t *testing.T, c *cluster) time.Duration {
 	leader := c.leader(t, "STATUS")
 	frozen := c.others(leader)[0]

@@ -22,7 +22,7 @@ import (
 	"github.com/statuswire/statuswire/status"
 )
 
-// get returns what the server answers, "" when it does not.
+// get returns the response's status and body, or 0 and the error text if the request fails.
 func (n *clusterNode) get(t testing.TB, path, token string) (code int, body string) {
 	t.Helper()
 	req, err := http.NewRequestWithContext(t.Context(), http.MethodGet, n.HTTP+path, nil)
@@ -46,7 +46,7 @@ func (n *clusterNode) get(t testing.TB, path, token string) (code int, body stri
 	return res.StatusCode, string(text)
 }
 
-// wantHistory waits until a browser of the node reads so many statuses.
+// wantHistory waits until the node's history of c1 has the given number of statuses.
 func (n *clusterNode) wantHistory(t testing.TB, want int) {
 	t.Helper()
 	token := n.run(t, "token", "--user", "alice")
@@ -56,22 +56,22 @@ func (n *clusterNode) wantHistory(t testing.TB, want int) {
 	})
 }
 
-// holds is how many statuses there are in the node's own copy.
+// localMessageCount returns the number of statuses in the node's replica.
 func (n *clusterNode) localMessageCount(t testing.TB) float64 {
 	t.Helper()
 	return parseMetrics(t, metricsText(t, n.statuswire))[`statuswire_nats_stream_messages{stream="STATUS"}`]
 }
 
-// publish publishes one status through the node, and tries once.
+// publish makes one attempt to publish a status through the node.
 func (n *clusterNode) publish(t testing.TB, js jetstream.JetStream, text string) error {
 	t.Helper()
 	_, err := js.Publish(t.Context(), "status.c1.engine", fmt.Appendf(nil, `{"text":%q}`, text), jetstream.WithMsgID(text))
 	return err
 }
 
-// rollOver has an edge come and go, and restarts each node in order, the leader of the
-// stream first, while statuses are published and a browser of the edge hears them. It
-// returns how many were acknowledged.
+// rollingRestart adds an edge node and stops it, and then restarts each data node, the stream
+// leader first. Meanwhile statuses are published and received by a client that starts on the
+// edge. It returns the number of acknowledged statuses.
 func (c *cluster) rollingRestart(t *testing.T) (acked int) {
 	t.Helper()
 	p := newSteadyPublisher(t, c)
@@ -87,8 +87,8 @@ func (c *cluster) rollingRestart(t *testing.T) (acked int) {
 		t.Fatal(err)
 	}
 	browser := startNumberReceiver(t, append([]*clusterNode{edge}, nodes...), edge.run(t, "token", "--user", "alice"))
-	from := p.ackedCount() + 1 // one may be on its way
-	testkit.Eventually(t, "the edge's browser hears what is published", func() bool { return browser.missing(from, from+20) == 0 })
+	from := p.ackedCount() + 1 // one may be in flight
+	testkit.Eventually(t, "the edge's client receives statuses", func() bool { return browser.missing(from, from+20) == 0 })
 
 	first := c.leader(t, "STATUS")
 	for _, n := range append([]*clusterNode{edge, first}, c.others(first)...) {
@@ -101,7 +101,7 @@ func (c *cluster) rollingRestart(t *testing.T) (acked int) {
 	publishing.Wait()
 	t.Logf("restarted one by one: %d acknowledged, the slowest after %v, refused %v", p.acked, p.slowest, p.errors)
 	testkit.Eventually(t, "the edge's browser has them all", func() bool { return browser.missing(from, p.acked) == 0 })
-	t.Logf("it was silent for %v, and told %q", browser.longestSilence, browser.errors)
+	t.Logf("longest silence %v, errors %q", browser.longestSilence, browser.errors)
 	return p.acked
 }
 
@@ -112,22 +112,22 @@ func TestClusterKeepsDataThroughNodeFailures(t *testing.T) {
 	survivor.run(t, "conversation", "create", "c1", "--owner", "alice")
 	ackedCount := c.rollingRestart(t)
 
-	// The leader dies: a backup that is asked for meanwhile waits for the next one.
+	// Kill the leader. A backup requested during the election waits for the new leader.
 	dead := c.leader(t, "STATUS")
 	dead.Kill()
 	backupNode := c.others(dead)[0]
 	testkit.Eventually(t, "a backup is taken", func() bool {
 		start := time.Now()
 		r := backupNode.command(t, "", "backup", filepath.Join(t.TempDir(), "election.backup"))
-		if r.code != 0 && time.Since(start) < readiness.ElectionTime { // split votes can outlast its patience
+		if r.code != 0 && time.Since(start) < readiness.ElectionTime { // split votes can outlast the backup's timeout
 			t.Fatalf("a backup while a leader is elected: %+v", r)
 		}
 		return r.code == 0
 	})
 	dead.restart(t)
 
-	// One of three is left.
-	js := survivor.service(t) // not earlier: it may have been the leader
+	// Kill two of the three nodes.
+	js := survivor.service(t) // connect only now, because this node may have been the killed leader
 	for _, n := range c.others(survivor) {
 		n.Kill()
 	}
@@ -139,19 +139,19 @@ func TestClusterKeepsDataThroughNodeFailures(t *testing.T) {
 	backup := make(chan cliResult, 1)
 	takeBackup := func() cliResult { return survivor.command(t, "", "backup", filepath.Join(t.TempDir(), "alone.backup")) }
 	go func() { backup <- takeBackup() }() // gives up after 20 s
-	testkit.Eventually(t, "a status is refused with the code that says so", refused)
+	testkit.Eventually(t, "a status is rejected as unavailable", refused)
 	testkit.Eventually(t, "one more is refused", refused)
 	survivor.wantHistory(t, ackedCount)
-	testkit.Eventually(t, "/readyz says so", func() bool {
+	testkit.Eventually(t, "/readyz reports the lost quorum", func() bool {
 		code, body := survivor.get(t, "/readyz", "")
 		return code == http.StatusServiceUnavailable && strings.Contains(body, "nothing has been stored for") && strings.Contains(body, "1 of 3 reachable, 2 needed")
 	})
 	if !strings.Contains(metricsText(t, survivor.statuswire), `statuswire_nats_stream_healthy{stream="STATUS"} 0`) {
-		t.Error("the metrics do not say so")
+		t.Error("the metrics do not report the stream as unhealthy")
 	}
 	r := <-backup
-	testkit.Eventually(t, "there is no backup any more", func() bool {
-		if r.code == 0 { // it led all streams, and goes on for some seconds
+	testkit.Eventually(t, "backups fail", func() bool {
+		if r.code == 0 { // a node that led all streams keeps leading for a few seconds
 			r = takeBackup()
 		}
 		return r.code != 0
@@ -163,7 +163,7 @@ func TestClusterKeepsDataThroughNodeFailures(t *testing.T) {
 		t.Errorf("a backup: %+v", r)
 	}
 
-	// None is left, and all come back.
+	// Kill the last node, and restart all of them.
 	survivor.Kill()
 	for _, n := range c.Nodes {
 		n.start(t)
@@ -175,7 +175,7 @@ func TestClusterKeepsDataThroughNodeFailures(t *testing.T) {
 		n.wantHistory(t, ackedCount)
 	}
 
-	// One comes back with an empty folder and old settings.
+	// Restart one node with no stream data and outdated settings.
 	replaced := c.Nodes[2]
 	replaced.stopDuringElections(t)
 	old := filepath.Join(t.TempDir(), "statuswire.conf")
@@ -186,8 +186,8 @@ func TestClusterKeepsDataThroughNodeFailures(t *testing.T) {
 	replaced.flags = append(replaced.flags, "--config", old)
 	start = time.Now()
 	replaced.restart(t)
-	t.Logf("one with an empty folder is ready after %.1f s", time.Since(start).Seconds())
-	// What was refused may be stored all the same, as it was on its way.
+	t.Logf("a node without stream data is ready after %.1f s", time.Since(start).Seconds())
+	// A rejected status may still have been stored if it was in flight.
 	if has, all := replaced.localMessageCount(t), survivor.localMessageCount(t); has != all || all < float64(ackedCount) {
 		t.Errorf("it is ready, and holds %v statuses of %v", has, all)
 	}

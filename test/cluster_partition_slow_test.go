@@ -13,7 +13,7 @@ import (
 	"github.com/statuswire/statuswire/status"
 )
 
-// eachWay calls f for the proxies of all the node's routes.
+// eachProxy calls f for the proxies of all the node's routes.
 func (c *partitionableCluster) eachProxy(node int, f func(*faultProxy)) {
 	for pair, proxy := range c.proxies {
 		if pair[0] == node || pair[1] == node {
@@ -40,7 +40,7 @@ func TestWritesAfterAccessLossFailInAnyPartition(t *testing.T) {
 		c.isolate(node)
 		return func() { c.heal(node) }
 	}
-	// Too short for any node to notice, and for the routes to close.
+	// The stall is too short for any node to notice or for the routes to close.
 	delayed := func(c *partitionableCluster, node int) func() {
 		c.eachProxy(node, func(proxy *faultProxy) { proxy.each(func(l *proxyConn) { l.stall(1800 * time.Millisecond) }) })
 		return func() {}
@@ -73,7 +73,7 @@ func TestWritesAfterAccessLossFailInAnyPartition(t *testing.T) {
 	}
 }
 
-// One of the three leads the keys, and one serves the edge's watch of them.
+// One of the three data nodes leads the keys bucket, and one serves the edge's watcher on it.
 func TestWritesAfterAccessLossFailOnPartlyConnectedEdge(t *testing.T) {
 	t.Parallel()
 	for lost, name := range []string{"n1", "n2", "n3"} {
@@ -87,7 +87,7 @@ func TestWritesAfterAccessLossFailOnPartlyConnectedEdge(t *testing.T) {
 	}
 }
 
-// A load balancer sends a worker to a node for as long as that is ready.
+// A load balancer keeps sending a worker to a node for as long as the node is ready.
 func TestRunSurvivesUntilPartitionedNodeIsUnready(t *testing.T) {
 	t.Parallel()
 	for _, fault := range []string{"follower", "black-holed follower", "owner", "edge"} {

@@ -16,11 +16,12 @@ import (
 	"github.com/statuswire/statuswire/status"
 )
 
-// severable is a cluster of three, and perhaps edges, whose routes can be cut one by one.
+// partitionableCluster has three data nodes and optional edge nodes, with routes that can be
+// cut individually.
 type partitionableCluster struct {
 	*cluster
 	listen  []string
-	proxies map[[2]int]*faultProxy // from one node to another
+	proxies map[[2]int]*faultProxy // by source and destination node
 }
 
 func startPartitionableCluster(t *testing.T, edges int) *partitionableCluster {
@@ -33,7 +34,7 @@ func startPartitionableCluster(t *testing.T, edges int) *partitionableCluster {
 	for range 3 + edges {
 		address := freeAddress(t)
 		c.listen = append(c.listen, address)
-		c.cluster.advertised[address] = "127.0.0.1:1" // the others find it by their own way alone
+		c.cluster.advertised[address] = "127.0.0.1:1" // unreachable, so that peers connect only through their proxies
 	}
 	for from, address := range c.listen {
 		c.routes = slices.Clone(c.listen[:3])
@@ -55,17 +56,17 @@ func startPartitionableCluster(t *testing.T, edges int) *partitionableCluster {
 	return c
 }
 
-// cut ends the routes between two nodes, and has no new one come about.
+// cut closes the routes between two nodes and blocks new ones.
 func (c *partitionableCluster) cut(a, b int) {
 	for _, proxy := range []*faultProxy{c.proxies[[2]int{a, b}], c.proxies[[2]int{b, a}]} {
-		if proxy != nil { // nobody calls an edge
+		if proxy != nil { // edge nodes are never dialed
 			proxy.setTarget()
 			proxy.each((*proxyConn).cut)
 		}
 	}
 }
 
-// heal has the node reach and be reached again.
+// heal restores all routes to and from the node.
 func (c *partitionableCluster) heal(node int) {
 	for pair, proxy := range c.proxies {
 		if pair[0] == node || pair[1] == node {
@@ -74,8 +75,8 @@ func (c *partitionableCluster) heal(node int) {
 	}
 }
 
-// insist gives a command until it is carried out. One whose time has run out in an election may
-// have been all the same, and the next is refused with done.
+// runWithRetry repeats a command until it succeeds. An attempt that times out during an
+// election may still take effect, so a retry that fails with alreadyDone counts as success.
 func (n *clusterNode) runWithRetry(t *testing.T, alreadyDone *status.Error, args ...string) {
 	t.Helper()
 	tries := 0
@@ -86,8 +87,8 @@ func (n *clusterNode) runWithRetry(t *testing.T, alreadyDone *status.Error, args
 	})
 }
 
-// What is ordered to be deleted reaches a server that is cut off from the one that orders it
-// neither then nor later.
+// A node that is partitioned from the deleting node never receives the deletion notice, not
+// even after the partition heals.
 func TestPartitionedNodeDropsDeletedStatusesFromCache(t *testing.T) {
 	t.Parallel()
 	c := startPartitionableCluster(t, 0)
@@ -99,7 +100,7 @@ func TestPartitionedNodeDropsDeletedStatusesFromCache(t *testing.T) {
 	token := nearNode.run(t, "token", "--user", "alice")
 	tab := startNumberReceiver(t, []*clusterNode{farNode}, token)
 	js := nearNode.service(t)
-	testkit.Eventually(t, "another conversation has something older", func() bool {
+	testkit.Eventually(t, "another conversation has an older status", func() bool {
 		_, err := js.Publish(t.Context(), "status.c0.engine", []byte(`{"text":"other"}`), jetstream.WithMsgID("other"))
 		return err == nil
 	})
@@ -109,29 +110,29 @@ func TestPartitionedNodeDropsDeletedStatusesFromCache(t *testing.T) {
 	for n := range 5 {
 		publish(n)
 	}
-	testkit.Eventually(t, "all are heard", func() bool { return tab.missing(0, 5) == 0 })
+	testkit.Eventually(t, "all statuses are received", func() bool { return tab.missing(0, 5) == 0 })
 	c.cut(isolated, other)
 	nearNode.runWithRetry(t, status.ErrConversationNotFound, "conversation", "delete", "c1")
 	nearNode.runWithRetry(t, status.ErrConversationExists, "conversation", "create", "c1", "--owner", "alice")
 	c.heal(isolated)
-	// A tab that comes before the node has learned of the deletion loses its subscription.
+	// A client that subscribes before the node has learned of the deletion loses its
+	// subscription.
 	fresh := 0
-	testkit.Eventually(t, "a new tab hears a new status", func() bool {
+	testkit.Eventually(t, "a new client receives a new status", func() bool {
 		tab, n := startNumberReceiver(t, []*clusterNode{farNode}, token), 5+fresh
 		publish(n)
 		fresh++
 		testkit.Eventually(t, fmt.Sprint(n, " is heard or refused"), func() bool { return tab.missing(n, n+1) == 0 || tab.isRefused() })
 		return tab.missing(n, n+1) == 0
 	})
-	testkit.Eventually(t, "its copy has what is left", func() bool { return farNode.localMessageCount(t) == float64(1+fresh) })
+	testkit.Eventually(t, "the node's replica has only the remaining statuses", func() bool { return farNode.localMessageCount(t) == float64(1+fresh) })
 	testkit.Eventually(t, "nothing else is served", func() bool {
 		code, body := farNode.get(t, "/v1/conversations/c1/history?categories=engine&after=2", token)
 		return code == http.StatusOK && strings.Count(body, `"text"`) == fresh
 	})
 }
 
-// What was published meanwhile reaches a server that was cut off before the others are heard
-// again, and tell it who has lost access.
+// After a partition, new statuses reach the node before the access changes do.
 func TestPartitionedNodeHidesNewStatusesFromRemovedMember(t *testing.T) {
 	t.Parallel()
 	c := startPartitionableCluster(t, 0)
@@ -152,23 +153,24 @@ func TestPartitionedNodeHidesNewStatusesFromRemovedMember(t *testing.T) {
 
 	c.cut(2, 0)
 	c.cut(2, 1)
-	testkit.Eventually(t, "it misses the others", func() bool { return strings.Count(farNode.run(t, "node", "list"), "unreachable") == 2 })
+	testkit.Eventually(t, "the node reports the others as unreachable", func() bool { return strings.Count(farNode.run(t, "node", "list"), "unreachable") == 2 })
 	testkit.Eventually(t, "bob is removed", func() bool {
 		return nearNode.command(t, "", "conversation", "remove", "c1", "--member", "bob").code == 0
 	})
 	publish("kept after")
-	testkit.Eventually(t, "alone it serves what it has", canReadOld)
+	testkit.Eventually(t, "the isolated node serves its existing statuses", canReadOld)
 	c.heal(2)
 	testkit.Eventually(t, "bob is refused", func() bool {
 		code, body := getHistoryAsBob()
 		if strings.Contains(body, `"kept after"`) {
-			t.Fatalf("bob has read what was published when he was removed: %s", body)
+			t.Fatalf("bob read a status published after his removal: %s", body)
 		}
 		return code == http.StatusForbidden || code == http.StatusNotFound
 	})
 }
 
-// Routes come back one by one, and the first brings all that was published meanwhile.
+// Routes are restored one at a time, and the first one carries all statuses published during
+// the partition.
 func TestPartlyReconnectedEdgeWithholdsNewStatuses(t *testing.T) {
 	t.Parallel()
 	c := startPartitionableCluster(t, 1)
@@ -190,18 +192,18 @@ func TestPartlyReconnectedEdgeWithholdsNewStatuses(t *testing.T) {
 	for server := range 3 {
 		c.cut(3, server)
 	}
-	testkit.Eventually(t, "it misses the others", hasUnreachable(3))
+	testkit.Eventually(t, "the edge reports all data nodes as unreachable", hasUnreachable(3))
 	testkit.Eventually(t, "bob is removed", func() bool {
 		return nearNode.command(t, "", "conversation", "remove", "c1", "--member", "bob").code == 0
 	})
 	testkit.Eventually(t, "the second is stored", func() bool { return nearNode.publish(t, js, "kept after") == nil })
 	c.heal(0)
-	testkit.Eventually(t, "it hears one of them", hasUnreachable(2))
+	testkit.Eventually(t, "the edge reaches one data node", hasUnreachable(2))
 	if code, body := edge.get(t, "/v1/conversations/c1/history", bob); code == http.StatusOK {
 		t.Fatalf("bob, who was removed, reads %s", body)
 	}
 	if code, body := edge.get(t, "/v1/conversations/c1/history", alice); code != http.StatusServiceUnavailable {
-		t.Errorf("it cannot know whether alice may, and answers %d %s", code, body)
+		t.Errorf("got %d %s, want 503 while alice's access is unknown", code, body)
 	}
 	c.heal(3)
 	testkit.Eventually(t, "alice reads it", func() bool { return canRead(alice, "kept after") })

@@ -19,25 +19,25 @@ import (
 	"github.com/statuswire/statuswire/status"
 )
 
-// roamer is a tab behind a balancer: its address stays, and leads to the node that the
-// balancer has chosen.
+// roamingClient is a client behind a load balancer. Its address is fixed, and the proxy decides
+// which node it reaches.
 type roamingClient struct {
 	client *chaosClient
 	proxy  *faultProxy
 	node   *clusterNode
 }
 
-// moves has its next connection be to the node.
+// moveTo sends the client's next connection to the node.
 func (r *roamingClient) moveTo(to *clusterNode) {
 	r.node = to
 	r.proxy.setTarget(strings.TrimPrefix(to.HTTP, "http://"))
 }
 
-// cut ends the connection that it has.
+// cut resets the client's current connection.
 func (r *roamingClient) cut() { r.proxy.each((*proxyConn).cut) }
 
-// roamers are two tabs each of nats.go, nats-core and our own client, that follow all of
-// the conversations, on node after node.
+// startRoamingClients starts two clients each of nats.go, nats-core and @statuswire/client,
+// spread over the nodes and subscribed to all the conversations.
 func startRoamingClients(t *testing.T, c *cluster, user string, conversations ...string) ([]*roamingClient, *chaosLog) {
 	t.Helper()
 	token := c.Nodes[0].run(t, "token", "--user", user)
@@ -71,7 +71,7 @@ func startRoamingClients(t *testing.T, c *cluster, user string, conversations ..
 	return all, log
 }
 
-// startGoTab is a resumable tab in Go, until the test ends.
+// startGoClient runs a resumable nats.go client until the test ends.
 func startGoClient(t *testing.T, log *chaosLog, p plannedClient) {
 	t.Helper()
 	report := func(s clientReport) {
@@ -104,7 +104,7 @@ func startGoClient(t *testing.T, log *chaosLog, p plannedClient) {
 	report(clientReport{Ready: true})
 }
 
-// arrived is what a status of the chaos test's publisher tells.
+// reportFromMsg converts a status from chaosPublisher to a report.
 func reportFromMsg(m *nats.Msg) clientReport {
 	var published struct{ Metadata struct{ N uint64 } }
 	if err := json.Unmarshal(m.Data, &published); err != nil {
@@ -117,24 +117,25 @@ func reportFromMsg(m *nats.Msg) clientReport {
 	return clientReport{Subject: m.Subject, N: published.Metadata.N, Seq: seq}
 }
 
-// roaming is a run of tabs that move while statuses are published and nodes fail.
+// roamingRun is a test in which clients move between nodes while statuses are published and
+// nodes fail.
 type roamingRun struct {
 	t         *testing.T
 	cluster   *cluster
 	tabs      []*roamingClient
 	log       *chaosLog
 	publisher *chaosPublisher
-	next      int // of the tabs, to move
+	next      int // index of the next client to move
 	moves     int
-	behind    []string // when it was last asked, who has not got all
+	behind    []string // clients that were lagging at the last check
 }
 
-// publishedASecond is what each tab gets a second: of four conversations, 50 each.
+// statusesPerSecond is the rate that each client receives: 50 from each of four conversations.
 const statusesPerSecond = 200
 
-// TestTabsMissNothingWhereverTheyAreWhileNodesFail has tabs go from node to node while the
-// leader of the stream is killed, nodes stand still, and are restarted. With -chaos.full the
-// leader is killed ten times, and each node restarted.
+// TestRoamingClientsLoseNothingDuringNodeFailures moves clients between nodes while the stream
+// leader is killed and nodes are stalled and restarted. With -chaos.full, the leader is killed
+// ten times and every node is restarted.
 func TestRoamingClientsLoseNothingDuringNodeFailures(t *testing.T) {
 	t.Parallel()
 	r := startRoaming(t)
@@ -146,7 +147,7 @@ func TestRoamingClientsLoseNothingDuringNodeFailures(t *testing.T) {
 	}
 	for range kills {
 		if duplicates := r.runPhase("the leader is killed", r.killLeader); *chaosFull && duplicates > maxDuplicateSeconds*statusesPerSecond {
-			t.Errorf("a tab got %d doubles, which is more than %d seconds of them", duplicates, maxDuplicateSeconds)
+			t.Errorf("a client got %d duplicates, more than %d seconds' worth", duplicates, maxDuplicateSeconds)
 		}
 	}
 	if *chaosFull {
@@ -163,7 +164,7 @@ func TestRoamingClientsLoseNothingDuringNodeFailures(t *testing.T) {
 	r.verify()
 }
 
-// goRound has each tab be on each node, twice.
+// rotateClients moves each client through every node twice.
 func (r *roamingRun) rotateClients() {
 	for range 2 * len(r.cluster.Nodes) {
 		for _, tab := range r.tabs {
@@ -177,12 +178,11 @@ func (r *roamingRun) killLeader() {
 	leader := r.cluster.leader(r.t, "STATUS")
 	leader.Kill()
 	r.removeFromBalancer(leader)
-	r.roam(7*time.Second, r.cluster.others(leader)) // nobody leads for 4 to 9
+	r.roam(7*time.Second, r.cluster.others(leader)) // an election takes 4 to 9 s
 	leader.restart(r.t)
 }
 
-// follower is a node that does not lead the stream, and to which the publisher is not
-// connected.
+// follower returns a node that neither leads the stream nor has the publisher's connection.
 func (r *roamingRun) follower() *clusterNode {
 	all := r.cluster.others(r.cluster.leader(r.t, "STATUS"))
 	if all[0].NATS == r.publisher.js.Conn().ConnectedUrl() {
@@ -227,12 +227,13 @@ func startRoaming(t *testing.T) *roamingRun {
 	return r
 }
 
-// publish publishes until stop, and then what is left.
+// publish starts the publisher. After stop, published yields a result once the pending statuses
+// are acknowledged.
 func (r *roamingRun) publish() (stop func(), published chan error) {
 	ctx, stop := context.WithCancel(r.t.Context())
 	r.t.Cleanup(stop)
 	published = make(chan error, 1)
-	go func() { published <- r.publisher.run(ctx, r.t.Context()) }() // ends with the test
+	go func() { published <- r.publisher.run(ctx, r.t.Context()) }() // exits with the test
 	return stop, published
 }
 
@@ -240,18 +241,18 @@ func (r *roamingRun) wait(what string, timeout time.Duration, condition func() b
 	r.t.Helper()
 	for deadline := time.Now().Add(timeout); !condition(); time.Sleep(50 * time.Millisecond) {
 		if time.Now().After(deadline) {
-			r.t.Fatalf("not within %v: %s; behind: %q, and told: %q", timeout, what, r.behind, r.log.clientErrors())
+			r.t.Fatalf("not within %v: %s; lagging: %q, errors: %q", timeout, what, r.behind, r.log.clientErrors())
 		}
 	}
 }
 
-// hasAll is true when every tab has what was acknowledged.
+// hasAll reports whether every client has received all statuses in acked.
 func (r *roamingRun) hasAll(acked map[string][]uint64) bool {
 	r.behind = r.log.lagging(acked)
 	return len(r.behind) == 0
 }
 
-// move takes the tab to the next of the nodes.
+// move reconnects the client to the next of the nodes.
 func (r *roamingRun) move(tab *roamingClient, nodes []*clusterNode) {
 	i := slices.Index(nodes, tab.node)
 	tab.moveTo(nodes[(i+1)%len(nodes)])
@@ -259,8 +260,8 @@ func (r *roamingRun) move(tab *roamingClient, nodes []*clusterNode) {
 	r.moves++
 }
 
-// leave has the balancer send nobody to the node. The tabs that are there notice by
-// themselves.
+// removeFromBalancer sends no new connections to the node. Clients that are connected to it
+// must notice its failure themselves.
 func (r *roamingRun) removeFromBalancer(node *clusterNode) {
 	others := r.cluster.others(node)
 	for i, tab := range r.tabs {
@@ -270,7 +271,7 @@ func (r *roamingRun) removeFromBalancer(node *clusterNode) {
 	}
 }
 
-// roam has one tab after the other move, for so long.
+// roam moves one client after another for d.
 func (r *roamingRun) roam(d time.Duration, nodes []*clusterNode) {
 	for end := time.Now().Add(d); time.Now().Before(end); time.Sleep(700 * time.Millisecond) {
 		r.next++
@@ -278,9 +279,9 @@ func (r *roamingRun) roam(d time.Duration, nodes []*clusterNode) {
 	}
 }
 
-// during does something, and returns when every tab has what was acknowledged until then,
-// and what came in the seconds after it: what is newer than that may come twice, however
-// much it is. doubles are those of the tab that got most.
+// runPhase runs do, and waits until every client has caught up and delivery is steady again.
+// The wait matters because any number of recent statuses may be redelivered. It returns the
+// highest duplicate count of any client.
 func (r *roamingRun) runPhase(phase string, do func()) (duplicates int) {
 	r.t.Helper()
 	r.log.resetSilence()
@@ -294,18 +295,19 @@ func (r *roamingRun) runPhase(phase string, do func()) (duplicates int) {
 	for tab, now := range r.duplicateCounts() {
 		duplicates = max(duplicates, now-before[tab])
 	}
-	r.t.Logf("while %s: 99 of 100 acknowledgements within %v, the slowest %v, the longest silence of a tab %v, %d doubles of a tab at most; %d moves so far",
+	r.t.Logf("while %s: acknowledgement p99 %v, max %v; longest client silence %v; at most %d duplicates per client; %d moves so far",
 		phase, p99, slowest, silence.Round(time.Millisecond), duplicates, r.moves)
 	r.waitForSteadyState(phase)
 	return duplicates
 }
 
-// catchUpTimeout bounds making up for an outage, which takes a slow machine longer than the outage.
+// catchUpTimeout limits the catch-up after an outage, which can take longer than the outage on
+// a slow machine.
 const catchUpTimeout = 3 * time.Minute
 
-// goOn returns when what an outage has held up is published, everybody has it, and the
-// publisher has been at its usual pace for a while: in the full form, which limits
-// doubles, for as long as they may reach back.
+// waitForSteadyState waits until the publisher's backlog is delivered and its rate has been
+// normal for a while. With -chaos.full, which limits duplicates, that period is
+// maxDuplicateSeconds.
 func (r *roamingRun) waitForSteadyState(after string) {
 	r.t.Helper()
 	steady := time.Second
@@ -315,21 +317,21 @@ func (r *roamingRun) waitForSteadyState(after string) {
 	start, baseline := time.Now(), totalAcked(r.publisher.ackedSnapshot())
 	r.wait("after "+after+" the publisher is at its usual pace", catchUpTimeout, func() bool {
 		now, took := totalAcked(r.publisher.ackedSnapshot()), time.Since(start)
-		if now-baseline > statusesPerSecond*(int(took.Seconds())+1)*6/5 { // it makes up for an outage still
+		if now-baseline > statusesPerSecond*(int(took.Seconds())+1)*6/5 { // still catching up
 			start, baseline = time.Now(), now
 			return false
 		}
 		return took > steady && now > baseline
 	})
-	acked := r.publisher.ackedSnapshot() // fixed: tabs that lag a little never have the very latest
+	acked := r.publisher.ackedSnapshot() // a snapshot, because clients always lag slightly behind the newest status
 	r.wait("after "+after+" every tab gets what is new", catchUpTimeout, func() bool { return r.hasAll(acked) })
 }
 
-// doubledSeconds is what may come again to a client that does not know of resuming, when a
-// node is killed (docs/reference/protocol.md).
+// maxDuplicateSeconds is how many seconds of statuses may be redelivered to a plain NATS client
+// when a node is killed (docs/reference/protocol.md).
 const maxDuplicateSeconds = 5
 
-// doubles are those that each tab has had.
+// duplicateCounts returns the number of duplicates that each client has received.
 func (r *roamingRun) duplicateCounts() map[*roamingClient]int {
 	acked := r.publisher.ackedSnapshot()
 	r.log.mu.Lock()
@@ -342,7 +344,7 @@ func (r *roamingRun) duplicateCounts() map[*roamingClient]int {
 	return all
 }
 
-// sum is how many statuses there are.
+// totalAcked returns the number of acknowledged statuses.
 func totalAcked(acked map[string][]uint64) (n int) {
 	for _, list := range acked {
 		n += len(list)
@@ -350,7 +352,7 @@ func totalAcked(acked map[string][]uint64) (n int) {
 	return n
 }
 
-// compare judges what each tab got, and what is stored.
+// verify checks each client's deliveries and the number of stored statuses.
 func (r *roamingRun) verify() {
 	acked := r.publisher.ackedSnapshot()
 	r.wait("every tab has everything", catchUpTimeout, func() bool { return r.hasAll(acked) })
@@ -358,7 +360,7 @@ func (r *roamingRun) verify() {
 	if stored := r.cluster.Nodes[0].lastSequence(r.t); stored != total {
 		r.t.Errorf("%d are acknowledged and %d stored", total, stored)
 	}
-	for _, text := range r.publisher.faults { // it has ended
+	for _, text := range r.publisher.faults { // no lock needed: the publisher has stopped
 		r.t.Error(text)
 	}
 	r.log.mu.Lock()

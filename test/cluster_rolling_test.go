@@ -19,13 +19,13 @@ import (
 	"github.com/statuswire/statuswire/internal/testutil/testkit"
 )
 
-// steady is a service that knows all nodes, and publishes one status after the other, each
-// until it is acknowledged.
+// steadyPublisher is a service that can connect to any node. It publishes statuses
+// sequentially, retrying each until it is acknowledged.
 type steadyPublisher struct {
 	js jetstream.JetStream
 
-	mu      sync.Mutex // guards what follows
-	acked   int        // so many are stored
+	mu      sync.Mutex // guards the fields below
+	acked   int        // number of stored statuses
 	slowest time.Duration
 	errors  map[string]int // by text
 }
@@ -51,7 +51,7 @@ func (p *steadyPublisher) ackedCount() int {
 	return p.acked
 }
 
-// run publishes until the context ends. A status that is under way then is finished.
+// run publishes until ctx is done, and finishes the status in progress.
 func (p *steadyPublisher) run(ctx context.Context) {
 	for n := 0; ctx.Err() == nil; n++ {
 		start := time.Now()
@@ -72,10 +72,10 @@ func (p *steadyPublisher) run(ctx context.Context) {
 	}
 }
 
-// numbers are those of the statuses of a steady that a browser has got. It knows all nodes,
-// and goes to the next one when its own ends.
+// numberReceiver is a client that records which numbered statuses it has received. It
+// reconnects to the next node when its node stops.
 type numberReceiver struct {
-	mu             sync.Mutex // guards what follows
+	mu             sync.Mutex // guards the fields below
 	got            map[int]bool
 	last           time.Time
 	longestSilence time.Duration // the longest time without a status
@@ -113,7 +113,7 @@ func (h *numberReceiver) handle(m *nats.Msg) {
 	var s struct{ Text string }
 	n := -1
 	if err := json.Unmarshal(m.Data, &s); err == nil {
-		_, _ = fmt.Sscanf(s.Text, "kept %d", &n) // what is none is no number
+		_, _ = fmt.Sscanf(s.Text, "kept %d", &n) // n stays -1 for other texts
 	}
 	h.mu.Lock()
 	defer h.mu.Unlock()
@@ -128,7 +128,7 @@ func (h *numberReceiver) isRefused() bool {
 	return len(h.errors) > 0
 }
 
-// missing is how many of the numbers it has not got.
+// missing returns how many numbers in [from, to) have not been received.
 func (h *numberReceiver) missing(from, to int) (missing int) {
 	h.mu.Lock()
 	defer h.mu.Unlock()

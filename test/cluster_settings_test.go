@@ -11,7 +11,7 @@ import (
 	"github.com/statuswire/statuswire/internal/testutil/testkit"
 )
 
-// A file of one's own needs only the lines that differ.
+// A custom configuration file needs only the settings that differ from the defaults.
 func TestExplicitDefaultsAreNotSettingsMismatch(t *testing.T) {
 	t.Parallel()
 	c := startCluster(t, 3)
@@ -30,10 +30,10 @@ func TestExplicitDefaultsAreNotSettingsMismatch(t *testing.T) {
 	}
 	join("same", "keepalive { ping_interval: \"20s\" }\n")
 	if strings.Contains(first.Log(), "another node has a different version or settings") {
-		t.Error("it is said to have other settings")
+		t.Error("an explicit default was reported as a mismatch")
 	}
 	join("other", "grant_lifetime: \"2h\"\n")
 	if !strings.Contains(first.Log(), "node=other differ=grant_lifetime") {
-		t.Error("nothing is said of other settings")
+		t.Error("a different setting was not reported")
 	}
 }

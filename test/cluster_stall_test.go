@@ -13,9 +13,9 @@ import (
 	"github.com/statuswire/statuswire/internal/testutil/testkit"
 )
 
-// What was published meanwhile reaches a server that stood still at once, and what the others
-// have taken from somebody seconds later. It leads the bucket of the conversations: so it is the
-// last to know that others have changed them.
+// After a stall, a node receives new statuses at once, but access changes only seconds later.
+// Here it also leads the directory bucket, so it is the last to learn of changes made by the
+// others.
 func TestStalledNodeDeliversNothingAfterAccessLoss(t *testing.T) {
 	t.Parallel()
 	c := startCluster(t, 3)
@@ -40,7 +40,7 @@ func TestStalledNodeDeliversNothingAfterAccessLoss(t *testing.T) {
 	}
 
 	thaw, start := farNode.freeze(t), time.Now()
-	testkit.Eventually(t, "it is no mere pause", func() bool { return time.Since(start) > 4*time.Second })
+	testkit.Eventually(t, "the stall is long enough to be detected", func() bool { return time.Since(start) > 4*time.Second })
 	for _, args := range [][]string{{"conversation", "remove", "c1", "--member", "bob"}, {"user", "block", "carl"}} {
 		testkit.Eventually(t, strings.Join(args, " "), func() bool { return nearNode.command(t, "", args...).code == 0 })
 	}

@@ -15,14 +15,14 @@ import (
 	"github.com/statuswire/statuswire/internal/testutil/testkit"
 )
 
-// leader is the node that leads a stream of account STATUS.
+// leader returns the node that leads the stream.
 func (c *cluster) leader(t testing.TB, stream string) *clusterNode {
 	t.Helper()
 	for deadline := time.Now().Add(testkit.WaitLimit); time.Now().Before(deadline); time.Sleep(100 * time.Millisecond) {
 		for _, n := range c.Nodes {
 			name, err := n.leaderOf(t, stream)
 			if err != nil {
-				continue // it has ended, or does not know
+				continue // the node is down or knows no leader
 			}
 			for _, other := range c.Nodes {
 				if other.Name == name {
@@ -31,11 +31,11 @@ func (c *cluster) leader(t testing.TB, stream string) *clusterNode {
 			}
 		}
 	}
-	t.Fatalf("nobody leads the stream %s", stream)
+	t.Fatalf("stream %s has no leader", stream)
 	return nil
 }
 
-// leaderOf is who leads the stream, as this node says.
+// leaderOf returns the name of the stream's leader according to this node.
 func (n *clusterNode) leaderOf(t testing.TB, stream string) (name string, err error) {
 	key, err := nats.NkeyOptionFromSeed(n.DataDir + "/keys/operator.nk")
 	if err != nil {
@@ -60,7 +60,7 @@ func (n *clusterNode) leaderOf(t testing.TB, stream string) (name string, err er
 	return s.CachedInfo().Cluster.Leader, nil
 }
 
-// create makes a conversation of alice, and returns when every node lets her in.
+// create creates a conversation owned by alice, and waits until every node grants her access.
 func (c *cluster) create(t testing.TB, id string) {
 	t.Helper()
 	c.Nodes[0].run(t, "conversation", "create", id, "--owner", "alice")
@@ -82,7 +82,7 @@ func (c *cluster) create(t testing.TB, id string) {
 	}
 }
 
-// listen subscribes as a browser of the node does.
+// subscribe connects to the node over WebSocket as the user, and subscribes.
 func (n *clusterNode) subscribe(t testing.TB, user, subject string) *nats.Subscription {
 	t.Helper()
 	nc, err := nats.Connect(n.WS, nats.Token(n.run(t, "token", "--user", user)), nats.MaxReconnects(0), nats.Timeout(testkit.WaitLimit))
@@ -100,19 +100,18 @@ func (n *clusterNode) subscribe(t testing.TB, user, subject string) *nats.Subscr
 	return sub
 }
 
-// wantNext waits until the subscription gets the texts, in order and nothing else.
+// wantNext checks that the subscription's next messages are exactly the texts, in order.
 func wantNext(t testing.TB, label string, sub *nats.Subscription, texts ...string) {
 	t.Helper()
 	for _, text := range texts {
 		m, err := sub.NextMsg(testkit.WaitLimit)
 		if err != nil || !strings.Contains(string(m.Data), `"`+text+`"`) {
-			t.Fatalf("%s: got %v, %v in place of %q", label, m, err, text)
+			t.Fatalf("%s: got %v, %v; want %q", label, m, err, text)
 		}
 	}
 }
 
-// TestBrowsersOfEveryNodeHearWhatAnyNodeTakes also has one node stand still for a while,
-// and end and come back.
+// TestStatusesReachClientsOnAllNodes also stalls one node, and then kills and restarts it.
 func TestStatusesReachClientsOnAllNodes(t *testing.T) {
 	t.Parallel()
 	c := startCluster(t, 3)
@@ -164,7 +163,7 @@ func TestStatusesReachClientsOnAllNodes(t *testing.T) {
 	wantNext(t, stalled.Name+", which was killed,", tab, "five")
 }
 
-// stored is how many statuses the stream has taken since it was made.
+// lastSequence returns the number of statuses ever stored in the stream.
 func (n *clusterNode) lastSequence(t testing.TB) int {
 	t.Helper()
 	js, err := jetstream.New(connectAs(t, n.statuswire, "operator"))

@@ -31,8 +31,8 @@ import (
 
 // transportClient is one browser tab on one transport.
 type transportClient interface {
-	// subscribe connects if necessary, and returns the error code of a refusal, or "".
-	// After disconnect it resumes, in the way of its transport.
+	// subscribe connects if necessary, and returns the error code of a rejection, or "". After
+	// disconnect, it resumes using the transport's own mechanism.
 	subscribe(subscribeOptions) (code string)
 	// disconnect closes the connections without unsubscribing.
 	disconnect()
@@ -42,7 +42,7 @@ type transportClient interface {
 
 type subscribeOptions struct {
 	conversation   string
-	categories     []string // none: all
+	categories     []string // empty means all
 	minPriority    string
 	conflateMillis int
 }
@@ -59,10 +59,10 @@ func (o subscribeOptions) filter() map[string]any {
 	return params
 }
 
-// clientEvent has one of text and code.
+// clientEvent is a status or an error. Exactly one of text and code is set.
 type clientEvent struct {
 	conversation string
-	text         string // of a status
+	text         string // status text
 	code         string // why a subscription or connection ended, or the name of an unexpected event
 	eventID      string // the resume position, where the client keeps it
 }
@@ -85,7 +85,7 @@ type clientBase struct {
 	events  chan clientEvent
 	lastIDs map[string]string // by conversation
 
-	ctx     context.Context // of the current connections
+	ctx     context.Context // context of the current connections
 	cancel  context.CancelFunc
 	readers sync.WaitGroup
 }
@@ -162,7 +162,7 @@ type clientSocket struct {
 	conn net.Conn
 	in   io.Reader
 	ctx  context.Context
-	rest []byte // of the message that Read is returning
+	rest []byte // unread part of the current message
 }
 
 // message returns the next message. wsutil would reject the close code 1013.
@@ -252,7 +252,7 @@ func (c *natsTransport) subscribe(o subscribeOptions) (code string) {
 		c.readers.Go(func() { c.read(socket, replies) })
 		fmt.Fprintf(&ops, "CONNECT {\"auth_token\":%q,\"name\":%q,\"headers\":true}\r\nSUB _INBOX.r 0\r\n", c.token, c.name)
 	}
-	if filter := o.filter(); len(filter) > 0 || c.sid > 0 && ops.Len() > 0 { // a resume would keep the old options
+	if filter := o.filter(); len(filter) > 0 || c.sid > 0 && ops.Len() > 0 { // resuming would keep the old options
 		body, _ := json.Marshal(filter)
 		fmt.Fprintf(&ops, "PUB gateway.options _INBOX.r %d\r\n%s\r\n", len(body), body)
 	}

@@ -306,7 +306,8 @@ func (c *conformance) expect(tab transportClient, texts ...string) {
 	c.expectResumed(tab, nil, texts...)
 }
 
-// expectResumed is expect, but statuses already seen may come first: delivery is at least once.
+// expectResumed is like expect but first skips statuses that were already seen, since delivery
+// is at least once.
 func (c *conformance) expectResumed(tab transportClient, seen []string, texts ...string) {
 	c.t.Helper()
 	for i, want := range texts {

@@ -8,8 +8,9 @@ import (
 	"testing"
 )
 
-// TestConsoleInChromium uses the console of one node of three. With STATUSWIRE_SHOTS=DIR it
-// checks every view in every colour scheme and size, and saves screenshots there.
+// TestConsoleInChromium tests the console of one node in a three-node cluster. With
+// STATUSWIRE_SHOTS=DIR it checks every view in every colour scheme and size, and saves
+// screenshots there.
 func TestConsoleInChromium(t *testing.T) {
 	t.Parallel()
 	c := startCluster(t, 3, "--admin-http", "127.0.0.1:0")

@@ -19,13 +19,13 @@ import (
 	"github.com/statuswire/statuswire/internal/testutil/testkit"
 )
 
-// result is what one run of the command line left.
+// cliResult is the exit code and output of one CLI invocation.
 type cliResult struct {
 	code     int
 	out, err string
 }
 
-// command runs the binary with the data folder of s.
+// command runs the CLI with the data directory of s.
 func (s *statuswire) command(t *testing.T, stdin string, args ...string) cliResult {
 	t.Helper()
 	return runCLI(t, s.Bin, stdin, append(args, "--data", s.DataDir)...)
@@ -43,7 +43,7 @@ func runCLI(t *testing.T, bin, stdin string, args ...string) cliResult {
 	return cliResult{cmd.ProcessState.ExitCode(), out.String(), errs.String()}
 }
 
-// conversation is what --json prints.
+// conversation is the JSON output of the conversation commands.
 type conversation struct {
 	ID         string    `json:"id"`
 	Owner      string    `json:"owner"`
@@ -52,7 +52,7 @@ type conversation struct {
 	Created    time.Time `json:"created"`
 }
 
-// conversations reads one object a line.
+// parseConversations decodes one conversation per line from a successful command.
 func parseConversations(t *testing.T, r cliResult) []conversation {
 	t.Helper()
 	if r.code != 0 || r.err != "" {
@@ -197,7 +197,7 @@ func TestImport(t *testing.T) {
 		args        []string
 		code        int
 		out         string
-		err         []string // what each line holds
+		err         []string // expected substring of each stderr line
 	}{
 		{name: "a file", args: []string{file}, out: "created 3, updated 0, unchanged 0, failed 0\n"},
 		{name: "the same again", args: []string{file}, out: "created 0, updated 0, unchanged 3, failed 0\n"},
@@ -270,9 +270,9 @@ func TestCommandsReportUnreachableServer(t *testing.T) {
 		}
 	}
 	for name, c := range map[string]struct{ data, want string }{
-		"a folder that is not there":       {filepath.Join(mixed, "none"), "no server is running with data directory"},
-		"the key of another server":        {mixed, "uses another data directory"},
-		"a folder in which no server runs": {t.TempDir(), "start `statuswire serve --data "},
+		"missing data directory":                  {filepath.Join(mixed, "none"), "no server is running with data directory"},
+		"the key of another server":               {mixed, "uses another data directory"},
+		"data directory without a running server": {t.TempDir(), "start `statuswire serve --data "},
 	} {
 		got := runCLI(t, s.Bin, "", "conversation", "list", "--data", c.data)
 		if got.code != 1 || got.out != "" || !strings.HasPrefix(got.err, "statuswire: ") || !strings.Contains(got.err, c.want) {

@@ -30,8 +30,8 @@ func TestNewerDataFormatIsRejectedWithoutChanges(t *testing.T) {
 	}
 }
 
-// A replacement under another name gets no copy until the old name is removed. It reported ready
-// after 20 s all the same, and a rolling restart went on to the next node.
+// A replacement node with a new name gets no replica until the old name is removed. If it
+// reported ready anyway, a rolling restart would proceed to the next node.
 func TestNodeIsNotReadyWithoutReplica(t *testing.T) {
 	t.Parallel()
 	c := startCluster(t, 3)

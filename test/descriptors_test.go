@@ -20,22 +20,22 @@ import (
 	"github.com/statuswire/statuswire/internal/testutil/testkit"
 )
 
-// launchWithDescriptors is launch of a server that may open so many files.
+// launchWithFileLimit launches a server that may open n files.
 func launchWithFileLimit(t *testing.T, n int, flags ...string) *statuswire {
 	t.Helper()
 	return launchWrapped(t, []string{"sh", "-c", fmt.Sprintf(`ulimit -n %d && exec "$@"`, n), "sh"}, t.TempDir(), flags...)
 }
 
-// crowd is what became of browsers that push in.
+// clientFlood records the outcomes of many connection attempts.
 type clientFlood struct {
-	mu          sync.Mutex // guards what follows
+	mu          sync.Mutex // guards the fields below
 	accepted    []*rawClient
 	refused     int
 	otherErrors []string
 }
 
-// push has n browsers log in as the user, two hundred at a time: more than the server has
-// descriptors for beside those who are in.
+// connectMany makes n login attempts, 200 at a time, which is more than the server has spare
+// descriptors for.
 func (c *clientFlood) connectMany(t *testing.T, s *statuswire, n int, token string) {
 	var all sync.WaitGroup
 	slots := make(chan struct{}, 200)
@@ -90,14 +90,14 @@ func (c *clientFlood) connectOne(t *testing.T, s *statuswire, token string) {
 	}
 }
 
-// TestTwoThousandBrowsersThatPushInCostNobodyAPublishedStatus has 1,024 descriptors
-// for a server that 2,000 browsers want: each gets in or is told to come back, while
-// every status that a service publishes is acknowledged, stored and delivered.
+// TestStressConnectionFloodLosesNoStatuses connects 2,000 clients to a server with 1,024
+// descriptors. Each client is accepted or told to retry, and every published status is
+// acknowledged, stored and delivered.
 func TestStressConnectionFloodLosesNoStatuses(t *testing.T) {
 	s := launchWithFileLimit(t, 1024, "--config", writeConfig(t, `
 limits { connections_per_address: 100000, connections_per_user: 100000, upgrades_per_address: 100000, upgrades: 100000 }`)).mustBeReady(t)
 	if !strings.Contains(s.Log(), "limit=768 descriptors=1024") {
-		t.Errorf("the log does not tell the limit:\n%s", s.Log())
+		t.Errorf("the log does not report the limit:\n%s", s.Log())
 	}
 	s.run(t, "conversation", "create", "c1", "--owner", "alice")
 	token := s.run(t, "token", "--user", "alice")
@@ -109,7 +109,7 @@ limits { connections_per_address: 100000, connections_per_user: 100000, upgrades
 	p := newPublisher(t, s)
 	p.publish("info", "before")
 
-	// A service publishes as long as they push, one status after the other.
+	// A service publishes sequentially throughout the flood.
 	texts := []string{"before"}
 	done, floodDone := make(chan struct{}), make(chan struct{})
 	var failed error
@@ -131,7 +131,7 @@ limits { connections_per_address: 100000, connections_per_user: 100000, upgrades
 	}()
 	var c clientFlood
 	c.connectMany(t, s, 2000, token)
-	for range 2 { // those who were told to, come back
+	for range 2 { // rejected clients retry
 		c.connectMany(t, s, 1000, token)
 	}
 	close(floodDone)
@@ -139,18 +139,18 @@ limits { connections_per_address: 100000, connections_per_user: 100000, upgrades
 	if failed != nil {
 		t.Fatal(failed)
 	}
-	t.Logf("%d browsers are in, %d were told to come back, %d statuses were published meanwhile", len(c.accepted), c.refused, len(texts))
+	t.Logf("%d clients accepted, %d told to retry, %d statuses published meanwhile", len(c.accepted), c.refused, len(texts))
 	if len(c.otherErrors) > 0 {
-		t.Fatalf("%d were neither let in nor told to come back: %s", len(c.otherErrors), c.otherErrors[0])
+		t.Fatalf("%d clients were neither accepted nor told to retry: %s", len(c.otherErrors), c.otherErrors[0])
 	}
-	// 768 may be there, the good one and some that the tests had asked with included.
+	// The limit of 768 includes the subscribed client and the test's own HTTP connections.
 	if n := len(c.accepted); n < 700 || n > 767 {
-		t.Errorf("%d are in", n)
+		t.Errorf("%d clients were accepted", n)
 	}
 	p.publish("info", "behind")
 	texts = append(texts, "behind")
 
-	for _, want := range texts { // delivered
+	for _, want := range texts { // check delivery
 		for {
 			line := good.line(t)
 			if strings.HasPrefix(line, "{") {
@@ -184,7 +184,7 @@ limits { connections_per_address: 100000, connections_per_user: 100000, upgrades
 		t.Error(res.Status)
 	}
 
-	// Who goes makes room.
+	// Closing connections frees their slots.
 	for _, b := range c.accepted {
 		b.conn.Close()
 	}
@@ -195,12 +195,12 @@ limits { connections_per_address: 100000, connections_per_user: 100000, upgrades
 			return
 		}
 		if time.Now().After(deadline) {
-			t.Fatal("there is no room though all have gone")
+			t.Fatal("no slot is free after all clients closed")
 		}
 	}
 }
 
-// TestTooFewDescriptorsAreAnErrorThatSaysHowMany starts where nothing could be served.
+// TestLowFileLimitFailsStartup checks that the error reports the limit and how to raise it.
 func TestLowFileLimitFailsStartup(t *testing.T) {
 	t.Parallel()
 	s := launchWithFileLimit(t, 64)

@@ -1,7 +1,6 @@
-// Package test runs the built program as its users do: the binary, the public
-// clients, the nats command line, the page in a browser. Ports and addresses come from
-// DIR/endpoints.json.
+// Package test holds the end-to-end tests. They use the built binary, the public clients, the
+// nats CLI and the page in a browser, and read the server's addresses from DIR/endpoints.json.
 //
-// FuzzLifecycle alone runs the app in its own process and needs Go alone: it plays
-// lives of many connections and compares what comes with a model.
+// FuzzLifecycle is the exception: it runs the app in process and needs only Go. It drives many
+// connections and compares the results with a model.
 package test

@@ -9,24 +9,23 @@ import (
 	"testing"
 )
 
-// snippet is a fenced block of a page that has a mark, an HTML comment on the
-// line before it:
+// snippet is a fenced code block in the manual that is preceded by a directive in an HTML
+// comment:
 //
-//	<!-- file: watch.mjs -->         its text goes into a file of that name
-//	<!-- run -->                     it is a shell script that succeeds
-//	<!-- run, fails -->              … that fails; other words may follow as well
-//	<!-- run, needs Elixir -->       … that only `make test-slow` runs
-//	<!-- run in the background -->   … that goes on while the page does
+//	<!-- file: watch.mjs -->            the block is written to that file
+//	<!-- run -->                        a shell script that must succeed
+//	<!-- run, fails -->                 a script that must fail; other words may follow
+//	<!-- run, needs Elixir -->          a script that only `make test-slow` runs
+//	<!-- run in the background -->      a script that keeps running until the page ends
+//	<!-- printed in the background -->  expected output of the last background script
 //
-// A block marked ```text that follows is what the script prints: each of its lines
-// in that order, among others perhaps; … stands for anything.
-//
-//	<!-- printed in the background -->   what the last background script prints by then
+// A ```text block after a script is its expected output. The lines must appear in that order,
+// possibly among others, and … matches any text.
 type snippet struct {
-	line      int // of the fence in the page
+	line      int // line number of the opening fence
 	directive string
 	text      string
-	want      []string // lines, for what is run
+	want      []string // expected output lines
 }
 
 func (s snippet) needsElixir() bool { return strings.Contains(s.directive, "needs Elixir") }
@@ -36,8 +35,8 @@ var (
 	fenceLine     = regexp.MustCompile("^```([a-z]*)$")
 )
 
-// readSnippets returns the marked snippets of a page in their order. All marks
-// must be known, so that a slip of the pen does not leave a snippet untested.
+// readSnippets returns a page's snippets in order. An unknown directive is an error, so that a
+// typo does not leave a snippet untested.
 func readSnippets(t *testing.T, page string) []snippet {
 	t.Helper()
 	text, err := os.ReadFile(page)
@@ -47,7 +46,7 @@ func readSnippets(t *testing.T, page string) []snippet {
 	var all []snippet
 	lines := strings.Split(string(text), "\n")
 	directive := ""
-	last := "" // mark of the snippet that a text block may belong to
+	last := "" // directive of the snippet that a following text block belongs to
 	for i := 0; i < len(lines); i++ {
 		if m := directiveLine.FindStringSubmatch(lines[i]); m != nil {
 			directive = m[1]
@@ -85,7 +84,7 @@ func readSnippets(t *testing.T, page string) []snippet {
 	return all
 }
 
-// printed matches output that has the lines in their order.
+// outputPattern returns a regexp that matches output containing the lines in order.
 func outputPattern(lines []string) *regexp.Regexp {
 	var parts []string
 	for _, line := range lines {

@@ -22,17 +22,17 @@ import (
 	"github.com/statuswire/statuswire/internal/testutil/logtest"
 )
 
-// docsTimeout bounds one script of a page, which may have to compile a program.
+// docsTimeout limits each script, which may have to compile a program.
 const docsTimeout = 5 * time.Minute
 
-// TestPagesDoWhatTheySay runs the marked snippets of every page against a server
-// of its own, in a folder that looks like the root of the repository after
-// `make run`: bin/statuswire, data/, and the npm packages that the page names.
+// TestPageSnippetsProduceDocumentedOutput runs the snippets of each manual page against its own
+// server. The working directory resembles the repository root after `make run`, with
+// bin/statuswire, data/ and the npm packages.
 func TestPageSnippetsProduceDocumentedOutput(t *testing.T) {
 	t.Parallel()
 	found := runPages(t, func(all []snippet) []snippet { return slices.DeleteFunc(all, snippet.needsElixir) })
 	if found < 50 {
-		t.Errorf("only %d marked snippets were found: have pages moved or lost their marks?", found)
+		t.Errorf("found only %d snippets: have pages moved or lost their directives?", found)
 	}
 }
 
@@ -60,7 +60,7 @@ func runPages(t *testing.T, choose func([]snippet) []snippet) int {
 			run := newPageRun(t, startStatuswire(t, "--demo"))
 			for _, s := range snippets {
 				if !run.execute(t, page, s) {
-					break // what follows needs it
+					break // later snippets depend on it
 				}
 			}
 		})
@@ -68,7 +68,7 @@ func runPages(t *testing.T, choose func([]snippet) []snippet) int {
 	return found
 }
 
-// The page that follows with nats-core alone goes on when the server's data was reset.
+// The guide's nats-core example keeps receiving statuses after the server's data is reset.
 func TestConnectGuideResumesAfterReset(t *testing.T) {
 	t.Parallel()
 	const page = "../docs/how-to/connect.md"
@@ -106,7 +106,8 @@ func TestConnectGuideResumesAfterReset(t *testing.T) {
 	wantOutput("engine new 2")
 }
 
-// Nor does it end with the token that it has: a laptop may sleep for longer than that lives.
+// The guide's example must outlive its token, because a laptop may sleep past the token's
+// expiry.
 func TestConnectGuideRefreshesToken(t *testing.T) {
 	t.Parallel()
 	const page = "../docs/how-to/connect.md"
@@ -133,11 +134,11 @@ func TestConnectGuideRefreshesToken(t *testing.T) {
 	}
 }
 
-// pageRun is one page on its way.
+// pageRun is the environment in which one page's snippets run.
 type pageRun struct {
 	dir        string
 	env        []string
-	addresses  *strings.Replacer // of the page, to those of the server
+	addresses  *strings.Replacer // maps the page's addresses to the test server's
 	background *logtest.Log
 }
 
@@ -176,8 +177,8 @@ func newPageRun(t *testing.T, s *statuswire) *pageRun {
 	}
 }
 
-// npmPackages are the links to the packages that a page may import: those of
-// test/node, and the client as it was built.
+// npmPackages returns symlinks for the packages that a page may import: those of test/node, and
+// the built client.
 func npmPackages(t *testing.T, root string) map[string]string {
 	t.Helper()
 	client := filepath.Join(root, "client")
@@ -215,7 +216,7 @@ func goWork(t *testing.T, root, dir string) string {
 	return file
 }
 
-// do does what the snippet's mark says; false when that failed.
+// execute carries out the snippet's directive and reports whether it succeeded.
 func (r *pageRun) execute(t *testing.T, page string, s snippet) bool {
 	t.Helper()
 	name, isFile := strings.CutPrefix(s.directive, "file: ")
@@ -277,7 +278,7 @@ func (r *pageRun) start(t *testing.T, s snippet) error {
 	return r.waitForBackgroundOutput(s.want)
 }
 
-// backgroundPrints waits until the background script has printed the lines.
+// waitForBackgroundOutput waits until the background script has printed the lines.
 func (r *pageRun) waitForBackgroundOutput(want []string) error {
 	if r.background == nil {
 		return fmt.Errorf("nothing runs in the background")

@@ -7,7 +7,7 @@ import (
 	"testing"
 )
 
-// A page runs whole, because its Elixir snippets may depend on earlier ones.
+// Each page runs in full, because its Elixir snippets may depend on earlier snippets.
 func TestElixirSnippetsProduceDocumentedOutput(t *testing.T) {
 	t.Parallel()
 	found := runPages(t, func(all []snippet) []snippet {

@@ -19,10 +19,10 @@ import (
 	"github.com/statuswire/statuswire/internal/testutil/testkit"
 )
 
-// TestAKeyKillsANodeOfTheExample has examples/cluster kill a node and bring it back, as
-// somebody does who has started it with `make run-cluster`.
+// TestClusterExampleKillsAndRestartsNode sends key presses to examples/cluster, the program
+// behind `make run-cluster`.
 func TestClusterExampleKillsAndRestartsNode(t *testing.T) {
-	t.Parallel() // it mostly waits
+	t.Parallel() // mostly idle
 	program := filepath.Join(t.TempDir(), "cluster")
 	if out, err := exec.CommandContext(t.Context(), "go", "build", "-o", program, "../examples/cluster").CombinedOutput(); err != nil {
 		t.Fatalf("%v\n%s", err, out)
@@ -42,7 +42,7 @@ func TestClusterExampleKillsAndRestartsNode(t *testing.T) {
 		t.Fatal(err)
 	}
 	lines := make(chan string, 100)
-	go func() { // ends with the process
+	go func() { // exits with the process
 		defer close(lines)
 		for s := bufio.NewScanner(out); s.Scan(); {
 			lines <- strings.TrimSpace(s.Text())
@@ -55,7 +55,7 @@ func TestClusterExampleKillsAndRestartsNode(t *testing.T) {
 			select {
 			case line, more := <-lines:
 				if !more {
-					t.Fatalf("it has ended, and has not said %q", want)
+					t.Fatalf("the program exited without printing %q", want)
 				}
 				t.Log(line)
 				if strings.Contains(line, want) {
@@ -63,7 +63,7 @@ func TestClusterExampleKillsAndRestartsNode(t *testing.T) {
 				}
 			case <-deadline:
 				cmd.Process.Signal(syscall.SIGTERM)
-				t.Fatalf("it does not say %q", want)
+				t.Fatalf("the program did not print %q", want)
 			}
 		}
 	}
@@ -100,10 +100,10 @@ func TestClusterExampleKillsAndRestartsNode(t *testing.T) {
 	testkit.Eventually(t, "n2 is ready", func() bool { return isReady(2) })
 }
 
-// freePorts is the first of so many that are free one after the other.
+// freePorts returns the first of count consecutive free ports.
 func freePorts(t *testing.T, count int) int {
 	t.Helper()
-	const from, to = 6700, 9000 // nobody else's in these tests, and none that browsers refuse
+	const from, to = 6700, 9000 // unused by other tests, and not blocked by browsers
 next:
 	for range 100 {
 		first := from + rand.IntN(to-from)

@@ -17,10 +17,10 @@ import (
 	"github.com/statuswire/statuswire/internal/testutil/testkit"
 )
 
-// TestExamplesDoWhatTheySay sets up each back end of examples/ by the commands of its
-// README, and has Chromium use its page.
+// TestBackendExamples sets up each backend in examples/ with the commands from its README, and
+// drives its page in Chromium.
 func TestBackendExamples(t *testing.T) {
-	t.Parallel() // it mostly waits
+	t.Parallel() // mostly idle
 	pg := pgtest.Start(t)
 	for _, e := range []example{
 		{name: "go", done: "The report is ready"},
@@ -30,19 +30,19 @@ func TestBackendExamples(t *testing.T) {
 	}
 }
 
-// TestExamplesOfFrameworks has Chromium use the pages of examples/ that show a timeline,
-// as their development servers serve them.
+// TestFrameworkExamples drives the timeline pages in examples/ in Chromium, through their
+// development servers.
 func TestFrameworkExamples(t *testing.T) {
-	t.Parallel() // it mostly waits
+	t.Parallel() // mostly idle
 	needClient(t)
 	s := startStatuswire(t, "--demo")
 	runNodeTests(t, "page", append(nodeEnv(t, s), "STATUSWIRE_METRICS="+s.Metrics), "configured/frameworks.mjs")
 }
 
-// example is a folder of examples/.
+// example is a directory in examples/.
 type example struct {
 	name string
-	done string // what the page shows when the job has ended
+	done string // text that the page shows when the job has finished
 }
 
 func (e example) run(t *testing.T, pg *pgtest.Server) {
@@ -58,12 +58,12 @@ func (e example) run(t *testing.T, pg *pgtest.Server) {
 			t.Fatalf("%s\n%v\n%s", script, err, out)
 		}
 	}
-	shell(strings.Replace(commands[0], "npm ci\n", "", 1)) // `make node-deps` has done that
+	shell(strings.Replace(commands[0], "npm ci\n", "", 1)) // already done by `make node-deps`
 
 	s := launchWrapped(t, append([]string{"env"}, pg.Env()...), filepath.Join(dir, "data"), "--config", filepath.Join(dir, "statuswire.conf")).mustBeReady(t)
 	e.start(t, dir, append(env, "LISTEN="+address, "STATUSWIRE_URL="+s.WS, "NATS_URL="+s.NATS))
 	url := "http://" + address
-	testkit.Eventually(t, "the page asks who one is", func() bool {
+	testkit.Eventually(t, "the page requires a login", func() bool {
 		res, err := http.Get(url + "/statuswire")
 		if err != nil {
 			return false
@@ -74,7 +74,7 @@ func (e example) run(t *testing.T, pg *pgtest.Server) {
 	runNodeTests(t, "page", append(env, "STATUSWIRE_HTTP="+url, "EXAMPLE_DONE="+e.done, "EXAMPLE_TAKE="+commands[3]), "configured/example.mjs")
 }
 
-// copyTo copies what belongs to the example, for a page at this address.
+// copyTo copies the example's files to dir, replacing the page's address.
 func (e example) copyTo(t *testing.T, dir, address string) {
 	t.Helper()
 	from, err := filepath.Abs(filepath.Join("..", "examples", e.name))
@@ -91,7 +91,7 @@ func (e example) copyTo(t *testing.T, dir, address string) {
 	for _, name := range []string{"package.json", "page.js", "server.js", "public/index.html", "schema.sql", "statuswire.conf"} {
 		text, err := os.ReadFile(filepath.Join(from, name))
 		if os.IsNotExist(err) {
-			continue // the one in Go has no server.js
+			continue // the Go example has no server.js
 		}
 		if err != nil {
 			t.Fatal(err)
@@ -106,8 +106,7 @@ func (e example) copyTo(t *testing.T, dir, address string) {
 	}
 }
 
-// commands are those of the README: what sets all up, the server, the back end, and what
-// takes access away.
+// commands returns the README's four scripts: setup, server, backend and access removal.
 func (e example) commands(t *testing.T) []string {
 	t.Helper()
 	page, err := os.ReadFile(filepath.Join("..", "examples", e.name, "README.md"))
@@ -125,7 +124,7 @@ func (e example) commands(t *testing.T) []string {
 	return all
 }
 
-// start runs the back end until the test ends.
+// start runs the example backend until the test ends.
 func (e example) start(t *testing.T, dir string, env []string) {
 	t.Helper()
 	command := []string{"node", "server.js"}
@@ -145,13 +144,13 @@ func (e example) start(t *testing.T, dir string, env []string) {
 		_ = cmd.Process.Kill()
 		_ = cmd.Wait()
 		if t.Failed() {
-			t.Logf("the back end said:\n%s", output)
+			t.Logf("backend output:\n%s", output)
 		}
 	})
 }
 
-// freeAddress is one at which nobody else listens: the server must know the page's origin
-// before there is a page, and a node of a cluster comes back to its own.
+// freeAddress reserves an address in advance. The server must know a page's origin before the
+// page exists, and a cluster node must restart on the same address.
 func freeAddress(t testing.TB) string {
 	t.Helper()
 	return addresstest.Free(t)

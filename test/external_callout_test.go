@@ -23,22 +23,22 @@ import (
 	"github.com/statuswire/statuswire/internal/testutil/testkit"
 )
 
-// authorizer is an authorization service of a team's own, as docs/how-to/external-auth-callout.md
-// tells: it knows nothing of Statuswire but nats-server's auth callout. Its tokens are
-// names of sessions, its rule is its own.
+// authorizer is an external auth callout service, as described in
+// docs/how-to/external-auth-callout.md. It relies only on nats-server's auth callout protocol.
+// Its tokens are session names, and it applies its own access rule.
 type authorizer struct {
 	nc             *nats.Conn
-	user, issuer   nkeys.KeyPair // its connection's, and what it signs with
-	natsConf, conf string        // the files that name it
+	user, issuer   nkeys.KeyPair // connection key and signing key
+	natsConf, conf string        // paths of the configuration files
 
-	mu       sync.Mutex // guards what follows
+	mu       sync.Mutex // guards the fields below
 	lifetime time.Duration
 	silent   bool
 	change   func(*jwt.UserClaims)
-	requests []string // CONNECT's user of each request
+	requests []string // the CONNECT user field of each request
 }
 
-// newAuthorizer writes the configuration that has it decide.
+// newAuthorizer creates an authorizer and the configuration files that delegate logins to it.
 func newAuthorizer(t *testing.T, settings string) *authorizer {
 	t.Helper()
 	a := &authorizer{lifetime: time.Hour, change: func(*jwt.UserClaims) {}}
@@ -85,7 +85,7 @@ func publicKey(t *testing.T, kp nkeys.KeyPair) string {
 	return public
 }
 
-// serve connects it as a service of another process would.
+// serve connects the authorizer to the server over TCP and handles requests.
 func (a *authorizer) serve(t *testing.T, s *statuswire) {
 	t.Helper()
 	var err error
@@ -101,7 +101,7 @@ func (a *authorizer) serve(t *testing.T, s *statuswire) {
 	}
 }
 
-// answer is all of the service: who, what, and the signatures.
+// handle authenticates one login request and sends the signed response.
 func (a *authorizer) handle(m *nats.Msg) {
 	req, err := jwt.DecodeAuthorizationRequestClaims(string(m.Data))
 	if err != nil {
@@ -137,7 +137,7 @@ func (a *authorizer) grant(req *jwt.AuthorizationRequestClaims, user string) (st
 	c.Sub.Allow = jwt.StringList{"_INBOX.>"}
 	c.Pub.Allow = jwt.StringList{"gateway.subscriptions", "gateway.token"}
 	for id := range strings.SplitSeq(req.ConnectOptions.Username, ",") {
-		if id == "" || strings.HasPrefix(id, "secret") { // the rule
+		if id == "" || strings.HasPrefix(id, "secret") { // the access rule
 			continue
 		}
 		c.Sub.Allow.Add("status."+id+".*", "presence."+id)
@@ -171,7 +171,7 @@ func startExternal(t *testing.T, settings string) (*statuswire, *authorizer) {
 	return s, a
 }
 
-// denied logs in and returns the close frame's code, and all that was said before.
+// expectDenied attempts a login and returns the close code and all output received.
 func expectDenied(t *testing.T, s *statuswire, connect string) (code int, output string) {
 	t.Helper()
 	b := openRawClient(t, s)
@@ -179,7 +179,7 @@ func expectDenied(t *testing.T, s *statuswire, connect string) (code int, output
 	return b.readUntilClose(t)
 }
 
-// ended reads to the end.
+// readUntilClose returns the close code, and all output followed by the close reason.
 func (b *rawClient) readUntilClose(t *testing.T) (code int, output string) {
 	t.Helper()
 	if err := b.conn.SetReadDeadline(time.Now().Add(testkit.WaitLimit)); err != nil {
@@ -214,7 +214,7 @@ func TestExternalCalloutDecidesLogins(t *testing.T) {
 				{"status.secret1.engine", `conversation "secret1" is not found or not yours`},
 				{"status.c3.engine", `conversation "c3" is not found or not yours`},
 				{"status.*.engine", "Permissions Violation"},
-				{"status.c2.engine", ""}, // asked for when it is needed
+				{"status.c2.engine", ""}, // the grant is widened on demand
 				{"status.c1.tool", "2 categories of 2"},
 			} {
 				if got := b.sendOp(t, "SUB "+c.subject+" "+c.subject); (got == "") != (c.want == "") || !strings.Contains(got, c.want) {
@@ -229,7 +229,7 @@ func TestExternalCalloutDecidesLogins(t *testing.T) {
 			}
 			a.mu.Lock()
 			if first := a.requests[0]; first != "c1" || !slices.Contains(a.requests, "c1,c2") && !slices.Contains(a.requests, "c2,c1") {
-				t.Errorf("it is asked about %q", a.requests)
+				t.Errorf("the authorizer got requests for %q", a.requests)
 			}
 			a.mu.Unlock()
 			if x := explain(t, s, "--user", "alice", "--subject", "status.c2.tool"); x.Allowed || !strings.Contains(x.Answer, "2 categories of 2") {
@@ -240,7 +240,7 @@ func TestExternalCalloutDecidesLogins(t *testing.T) {
 				t.Fatalf("%v: %s", err, out)
 			}
 			if code, output := b.readUntilClose(t); code != 1001 {
-				t.Errorf("kicked, it ends with %d after %q", code, output)
+				t.Errorf("after the kick: close code %d, output %q", code, output)
 			}
 		})
 	}
@@ -255,13 +255,13 @@ func TestExternalCalloutDenialsAreEnforced(t *testing.T) {
 		code          int
 		want          string
 	}{
-		{"a conversation that it leaves out", `{"auth_token":"session-of-alice","user":"secret1"}`, nil, 1008, `conversation "secret1" is not found or not yours`},
-		{"a grant for the NATS port as well", `{"auth_token":"session-of-alice"}`, func(c *jwt.UserClaims) { c.AllowedConnectionTypes.Add("STANDARD") }, 1013, ""},
+		{"conversation omitted from the grant", `{"auth_token":"session-of-alice","user":"secret1"}`, nil, 1008, `conversation "secret1" is not found or not yours`},
+		{"grant that also allows the NATS port", `{"auth_token":"session-of-alice"}`, func(c *jwt.UserClaims) { c.AllowedConnectionTypes.Add("STANDARD") }, 1013, ""},
 		{"a grant in another account", `{"auth_token":"session-of-alice"}`, func(c *jwt.UserClaims) { c.Audience = "OPS" }, 1013, ""},
 		{"a grant of another connection", `{"auth_token":"session-of-alice"}`, func(c *jwt.UserClaims) { c.Subject = publicKey(t, a.user) }, 1013, ""},
-		{"a session that it does not know", `{"auth_token":"letmein"}`, nil, 1008, "Authorization Violation: the authorization service refused this login"},
-		{"and another one", `{"auth_token":"letmein2"}`, nil, 1008, "refused this login"},
-		{"the address has to wait then", `{"auth_token":"session-of-alice"}`, nil, 1013, ""},
+		{"unknown session", `{"auth_token":"letmein"}`, nil, 1008, "Authorization Violation: the authorization service refused this login"},
+		{"second unknown session", `{"auth_token":"letmein2"}`, nil, 1008, "refused this login"},
+		{"address is then rate-limited", `{"auth_token":"session-of-alice"}`, nil, 1013, ""},
 	} {
 		a.set(func() {
 			a.change = func(*jwt.UserClaims) {}
@@ -279,7 +279,8 @@ func TestExternalCalloutDenialsAreEnforced(t *testing.T) {
 func TestExternalCalloutGrantRenewsAndExpires(t *testing.T) {
 	t.Parallel()
 	s, a := startExternal(t, "")
-	// One that arrives with 10 s or less is not renewed, and a JWT's end is cut to the second.
+	// A grant with 10 s or less remaining is not renewed, and a JWT's expiry is rounded down to
+	// the second.
 	const lifetime = 16 * time.Second
 	a.set(func() { a.lifetime = lifetime })
 	b := openRawClient(t, s)
@@ -287,7 +288,7 @@ func TestExternalCalloutGrantRenewsAndExpires(t *testing.T) {
 	before := a.count()
 	for deadline := time.Now().Add(lifetime); a.count() == before; time.Sleep(20 * time.Millisecond) {
 		if time.Now().After(deadline) {
-			t.Fatal("it is not asked again before the end")
+			t.Fatal("the grant was not renewed before it expired")
 		}
 	}
 	if got := b.sendOp(t, "SUB status.c1.engine 1"); got != "" {
@@ -297,9 +298,9 @@ func TestExternalCalloutGrantRenewsAndExpires(t *testing.T) {
 	short := openRawClient(t, s)
 	short.logIn(t, "session-of-alice-2", nil)
 	if code, output := short.readUntilClose(t); code != 1000 || !strings.Contains(output, "expired") {
-		t.Errorf("at its end: %d %q", code, output)
+		t.Errorf("at expiry: %d %q", code, output)
 	}
-	// One that says nothing refuses nobody for good.
+	// An unresponsive authorizer causes a retryable error, not a denial.
 	a.set(func() { a.silent = true })
 	if code, output := expectDenied(t, s, `{"auth_token":"session-of-alice-3"}`); code != 1013 || strings.Contains(output, "-ERR") {
 		t.Errorf("a silent service: %d %q", code, output)
@@ -314,16 +315,16 @@ func TestCheckReportsExternalCalloutMisconfiguration(t *testing.T) {
 		return string(out)
 	}
 	if got := check(); strings.Contains(got, "nats.conf:") {
-		t.Fatalf("as it should be: %s", got)
+		t.Fatalf("valid configuration: %s", got)
 	}
 	good, err := os.ReadFile(a.natsConf)
 	if err != nil {
 		t.Fatal(err)
 	}
 	for _, c := range []struct{ name, from, to, want string }{
-		{"answers that we do not hear", `, "$SYS._INBOX.>"`, "", `must be allowed to subscribe to "$SYS._INBOX.>"`},
-		{"answers that we cannot read", "account: AUTH\n", "account: AUTH, xkey: $SEAL_KEY\n", "must not be encrypted"},
-		{"nobody who answers", "{ nkey: " + publicKey(t, a.user) + ", permissions: {\n          subscribe: { allow: [\"$SYS.REQ.USER.AUTH\"] }\n          allow_responses: { max: 1, expires: \"1m\" } } }", "", "needs a user for the auth callout service"},
+		{"cannot subscribe to responses", `, "$SYS._INBOX.>"`, "", `must be allowed to subscribe to "$SYS._INBOX.>"`},
+		{"encrypted responses", "account: AUTH\n", "account: AUTH, xkey: $SEAL_KEY\n", "must not be encrypted"},
+		{"no callout user", "{ nkey: " + publicKey(t, a.user) + ", permissions: {\n          subscribe: { allow: [\"$SYS.REQ.USER.AUTH\"] }\n          allow_responses: { max: 1, expires: \"1m\" } } }", "", "needs a user for the auth callout service"},
 	} {
 		if err := os.WriteFile(a.natsConf, []byte(strings.Replace(string(good), c.from, c.to, 1)), 0o600); err != nil {
 			t.Fatal(err)

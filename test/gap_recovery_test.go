@@ -12,11 +12,11 @@ import (
 	"github.com/statuswire/statuswire/app"
 )
 
-// TestLostStatusesReachUnmodifiedClients runs node/configured/lost.mjs: the stream
-// stops to republish for a moment, while unmodified clients are watching.
+// TestLostStatusesReachUnmodifiedClients runs node/configured/lost.mjs, which briefly disables
+// the stream's republishing while unmodified clients are subscribed.
 func TestLostStatusesReachUnmodifiedClients(t *testing.T) {
 	t.Parallel()
-	const publish = `publish: { allow: ["submit.*.*.*"` // of the service
+	const publish = `publish: { allow: ["submit.*.*.*"` // the service's permissions
 	conf := string(shipped.DefaultNATSConfig())
 	if strings.Count(conf, publish) != 1 {
 		t.Fatalf("nats.conf does not have %s once", publish)
@@ -41,6 +41,6 @@ func TestLostStatusesReachUnmodifiedClients(t *testing.T) {
 	s := &statuswire{Bin: binary(t), DataDir: opts.DataDir, HTTP: e.HTTP, WS: e.WS, NATS: e.NATS, Metrics: e.Metrics}
 	runNodeTests(t, "node", append(nodeEnv(t, s), "STATUSWIRE_LEDGER="+ledgerFile(t)), "configured/lost.mjs")
 	if got := parseMetrics(t, metricsText(t, s)); got["statuswire_fanout_mended_total"] == 0 {
-		t.Errorf("nothing was lost: %v", got)
+		t.Errorf("no gap was recovered: %v", got)
 	}
 }

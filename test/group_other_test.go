@@ -6,5 +6,5 @@ import "os/exec"
 
 func setProcessGroup(*exec.Cmd) {}
 
-// end ends the script. What it has started is left: there are no groups of processes.
+// killProcessGroup kills only the script, because this platform has no process groups.
 func killProcessGroup(cmd *exec.Cmd) { _ = cmd.Process.Kill() }

@@ -7,10 +7,10 @@ import (
 	"syscall"
 )
 
-// inGroupOfItsOwn has a script, and what it starts, end by end alone.
+// setProcessGroup runs cmd in a new process group, for killProcessGroup.
 func setProcessGroup(cmd *exec.Cmd) { cmd.SysProcAttr = &syscall.SysProcAttr{Setpgid: true} }
 
-// end ends the script and what it has started.
+// killProcessGroup kills the script and its child processes.
 func killProcessGroup(cmd *exec.Cmd) {
-	_ = syscall.Kill(-cmd.Process.Pid, syscall.SIGKILL) // fails when all has ended
+	_ = syscall.Kill(-cmd.Process.Pid, syscall.SIGKILL) // fails if all have exited
 }

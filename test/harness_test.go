@@ -37,7 +37,7 @@ func TestMain(m *testing.M) {
 	os.Exit(code)
 }
 
-// built is the binary of this run of the tests, when buildBinary made one.
+// builtBinary is the path of the binary that buildBinary built, if any.
 var builtBinary string
 
 // buildBinary builds the program once.
@@ -54,7 +54,7 @@ var buildBinary = sync.OnceValues(func() (string, error) {
 	return builtBinary, nil
 })
 
-// binary is the program under test: STATUSWIRE_BIN, or one built from the source.
+// binary returns the path of the program under test: STATUSWIRE_BIN, or a fresh build.
 func binary(t testing.TB) string {
 	t.Helper()
 	if bin := os.Getenv("STATUSWIRE_BIN"); bin != "" {
@@ -76,30 +76,30 @@ type statuswire struct {
 	Bin, DataDir   string
 	HTTP, WS, NATS string // as in endpoints.json
 	Metrics, Admin string
-	CA             string // the file of the authority of its certificate; "" without TLS
+	CA             string // path of the CA certificate; "" without TLS
 
 	cmd    *exec.Cmd
 	log    *logtest.Log
-	exited chan struct{} // closed when the process has ended
-	err    error         // how it ended; set before ended is closed
+	exited chan struct{} // closed when the process exits
+	err    error         // result of Wait; set before exited is closed
 }
 
-// startStatuswire starts a server on free ports with an empty data folder; more
-// flags of `serve` may follow. It ends with the test, and shows its log when the
-// test has failed.
+// startStatuswire starts a server on free ports with an empty data directory and the given
+// extra `serve` flags. It is stopped when the test ends, and its log is shown if the test
+// failed.
 func startStatuswire(t testing.TB, flags ...string) *statuswire {
 	t.Helper()
 	return startStatuswireIn(t, t.TempDir(), flags...)
 }
 
-// startStatuswireIn is startStatuswire with a data folder of an earlier server.
+// startStatuswireIn is like startStatuswire, but uses an existing data directory.
 func startStatuswireIn(t testing.TB, dataDir string, flags ...string) *statuswire {
 	t.Helper()
 	return launch(t, dataDir, flags...).mustBeReady(t)
 }
 
-// whenReady waits until the server is ready. It ends with the test, and shows its log
-// when the test has failed.
+// mustBeReady waits until the server is ready. It also arranges to stop the server when the
+// test ends, and to show its log if the test failed.
 func (s *statuswire) mustBeReady(t testing.TB) *statuswire {
 	t.Helper()
 	t.Cleanup(func() {
@@ -120,8 +120,8 @@ func launch(t testing.TB, dataDir string, flags ...string) *statuswire {
 	return launchWrapped(t, nil, dataDir, flags...)
 }
 
-// launchBy is launch by a program that in the end becomes the server: its arguments,
-// in front of those of the server.
+// launchWrapped is like launch, but prefixes the command line with a wrapper that execs the
+// server.
 func launchWrapped(t testing.TB, wrapper []string, dataDir string, flags ...string) *statuswire {
 	t.Helper()
 	endpoints := filepath.Join(dataDir, "endpoints.json")
@@ -129,17 +129,17 @@ func launchWrapped(t testing.TB, wrapper []string, dataDir string, flags ...stri
 		t.Fatal(err) // an old file would name the addresses of an earlier server
 	}
 	s := &statuswire{Bin: binary(t), DataDir: dataDir, log: &logtest.Log{}, exited: make(chan struct{})}
-	// A NATS server that is started anew in the process comes back to its address.
+	// Use a fixed NATS address, so that it stays the same if the embedded server restarts.
 	args := append(slices.Clone(wrapper), s.Bin, "serve", "--data", dataDir, "--http", "127.0.0.1:0", "--nats-listen", freeAddress(t))
 	args = append(args, flags...)
 	s.cmd = exec.Command(args[0], args[1:]...)
-	s.cmd.Dir = t.TempDir() // where no statuswire.conf lies about
+	s.cmd.Dir = t.TempDir() // so that no statuswire.conf is picked up
 	s.cmd.Stdout, s.cmd.Stderr = s.log, s.log
 	killOnTestExit(s.cmd)
 	started := make(chan error)
-	go func() { // ends with the process
-		// The parent, for the kernel, is a thread: one that has nothing else to do, and
-		// ends with this goroutine.
+	go func() { // exits with the process
+		// The parent-death signal is tied to the starting thread, so keep that thread until the
+		// process exits.
 		runtime.LockOSThread()
 		err := s.cmd.Start()
 		started <- err
@@ -154,7 +154,7 @@ func launchWrapped(t testing.TB, wrapper []string, dataDir string, flags ...stri
 	return s
 }
 
-// ready waits for endpoints.json and /readyz.
+// waitReady waits for endpoints.json and /readyz.
 func (s *statuswire) waitReady() error {
 	deadline := time.Now().Add(testkit.WaitLimit)
 	for time.Now().Before(deadline) {
@@ -182,28 +182,28 @@ func (s *statuswire) waitReady() error {
 	return fmt.Errorf("statuswire serve was not ready after %v\n%s", testkit.WaitLimit, s.log)
 }
 
-// client asks the server by HTTP, and believes its certificate. Each has connections of
-// its own, and keeps none.
+// client returns a new HTTP client that trusts the server's certificate and keeps no
+// connections open.
 func (s *statuswire) client() *http.Client {
 	return &http.Client{Transport: &http.Transport{DisableKeepAlives: true, TLSClientConfig: &tls.Config{RootCAs: s.roots()}}}
 }
 
-// roots are those that it is to be believed by; nil for the machine's.
+// roots returns the CA pool for the server's certificate, or nil for the system's.
 func (s *statuswire) roots() *x509.CertPool {
 	if s.CA == "" {
 		return nil
 	}
 	pool := x509.NewCertPool()
-	if text, err := os.ReadFile(s.CA); err == nil { // without it nothing is believed
+	if text, err := os.ReadFile(s.CA); err == nil { // otherwise the empty pool trusts nothing
 		pool.AppendCertsFromPEM(text)
 	}
 	return pool
 }
 
-// Stop ends the server as a service manager does, and by force when that takes too
-// long, which it returns as an error. Calling it again returns the same.
+// Stop sends SIGTERM and waits for the exit. After stopTimeout it kills the server and returns
+// an error. It may be called more than once.
 func (s *statuswire) Stop() error {
-	s.cmd.Process.Signal(syscall.SIGTERM) // an error means that it has ended
+	s.cmd.Process.Signal(syscall.SIGTERM) // fails if it has already exited
 	select {
 	case <-s.exited:
 		return s.err
@@ -213,17 +213,17 @@ func (s *statuswire) Stop() error {
 	}
 }
 
-// Kill ends the server as a crash does.
+// Kill kills the server, to simulate a crash.
 func (s *statuswire) Kill() {
-	s.cmd.Process.Kill() // an error means that it has ended
+	s.cmd.Process.Kill() // fails if it has already exited
 	<-s.exited
 }
 
-// Log is what the server has printed so far.
+// Log returns the server's output so far.
 func (s *statuswire) Log() string { return s.log.String() }
 
-// run runs a subcommand of the command line on the server's data folder and
-// returns what it printed, without white space at the end.
+// run runs a CLI command that must succeed, with the server's data directory, and returns its
+// trimmed standard output.
 func (s *statuswire) run(t testing.TB, args ...string) string {
 	t.Helper()
 	var stdout, stderr bytes.Buffer

@@ -11,8 +11,8 @@ import (
 	"github.com/statuswire/statuswire/bench"
 )
 
-// TestGoodBrowsersGoOnBesideAHostileNetwork is the short form of bench/cmd/siege: what
-// must hold however slow the machine is. How fast is for the benchmark to say.
+// TestStressClientsAreServedUnderHostileLoad is a short version of the hostile-load benchmark.
+// It checks only properties that do not depend on the machine's speed.
 func TestStressClientsAreServedUnderHostileLoad(t *testing.T) {
 	opts := bench.DefaultSiege()
 	opts.Statuswire = binary(t)
@@ -37,7 +37,7 @@ func TestStressClientsAreServedUnderHostileLoad(t *testing.T) {
 		t.Errorf("of %d deliveries %d are missing, and %d good browsers were disconnected", stats.Deliveries, stats.Missing, stats.Disconnects)
 	}
 	if len(stats.Refused) != 0 || stats.Logins == 0 {
-		t.Errorf("%d good logins came through, these did not: %q", stats.Logins, stats.Refused)
+		t.Errorf("%d valid logins succeeded; these failed: %q", stats.Logins, stats.Refused)
 	}
 	if report.Recorded != opts.Changes {
 		t.Errorf("%d of %d changes of access have a record of their own", report.Recorded, opts.Changes)
@@ -63,14 +63,14 @@ func TestStressClientsAreServedUnderHostileLoad(t *testing.T) {
 		}
 	}
 	if report.Attempts["pinging socket: closed by the server"] == 0 {
-		t.Errorf("nobody who pings without a pause was closed: %v", report.Attempts)
+		t.Errorf("no ping flooder was closed: %v", report.Attempts)
 	}
 	if perAddress := 200; held == 0 || held > perAddress {
-		t.Errorf("the network held %d connections with nothing in them, want some and %d at most", held, perAddress)
+		t.Errorf("the attacker held %d idle connections, want 1 to %d", held, perAddress)
 	}
 }
 
-// testLog shows what is going on when the test has failed.
+// testLog is an io.Writer that writes to the test log.
 type testLog struct{ t *testing.T }
 
 func (l testLog) Write(p []byte) (int, error) {

@@ -87,7 +87,7 @@ func (p httpPublisher) withKey(t *testing.T, name string, flags ...string) httpP
 	return p
 }
 
-// publishConn is a raw connection, on which a test decides when it writes and when it reads.
+// publishConn is a raw connection, so that a test controls when it writes and reads.
 type publishConn struct {
 	net.Conn
 	p httpPublisher
@@ -370,7 +370,8 @@ func TestHTTPPublish(t *testing.T) {
 	})
 }
 
-// The stream is longer than what a subject keeps, so JetStream has forgotten its first ids.
+// The request has more statuses than a subject retains, so JetStream no longer knows the first
+// message ids.
 func TestHTTPStreamRetriedAfterCrashIsStoredOnce(t *testing.T) {
 	t.Parallel()
 	const total, kept, key = 20_000, 100, "Idempotency-Key: job-7"
@@ -401,7 +402,7 @@ func TestHTTPPublishIsExemptFromPerAddressLimits(t *testing.T) {
 	s := startStatuswire(t, "--config", settingsFile(t, "limits { connections_per_address: 2, upgrades_per_address: 5 }\n"))
 	p := newHTTPPublisher(t, s, "c1")
 	var conns []publishConn
-	for range 400 { // at five turns a second, the first connection would time out
+	for range 400 { // if limited to five per second, the first connection would time out
 		c := p.dial(t)
 		c.post(t, toolStatus("a")).want(t, "200 stored 0 duplicates 0 false")
 		conns = append(conns, c)
@@ -409,7 +410,8 @@ func TestHTTPPublishIsExemptFromPerAddressLimits(t *testing.T) {
 	for _, c := range conns { // none was evicted
 		c.post(t, toolStatus("b")).want(t, "200 stored 0 duplicates 0 false")
 	}
-	// Without the token they count again: the third evicts an idle one.
+	// Requests without the token count toward the limit, so the third one evicts an idle
+	// connection.
 	for _, c := range conns[:3] {
 		io.WriteString(c, "GET /healthz HTTP/1.1\r\nHost: localhost\r\n\r\n")
 		resp, err := http.ReadResponse(c.r, nil)

@@ -25,14 +25,14 @@ import (
 	"github.com/statuswire/statuswire/internal/testutil/testkit"
 )
 
-// application signs tokens for the browsers of logins.mjs, and keeps the settings and
-// the keys of the server in a folder.
+// tokenIssuerApp signs tokens for the clients of logins.mjs, and keeps the server's settings
+// and keys in a directory.
 type tokenIssuerApp struct {
 	t   *testing.T
 	dir string
 
 	accepted, refused, lost atomic.Int64
-	connected               chan struct{} // closed when those that stay are there
+	connected               chan struct{} // closed when the persistent clients are connected
 }
 
 func newTokenIssuerApp(t *testing.T, settings string) *tokenIssuerApp {
@@ -44,7 +44,7 @@ func newTokenIssuerApp(t *testing.T, settings string) *tokenIssuerApp {
 
 func (a *tokenIssuerApp) path(name string) string { return filepath.Join(a.dir, name) }
 
-// write replaces a file in one step.
+// write replaces a file atomically.
 func (a *tokenIssuerApp) write(name string, text []byte) {
 	a.t.Helper()
 	if err := os.WriteFile(a.path(".new"), text, 0o600); err != nil {
@@ -55,7 +55,7 @@ func (a *tokenIssuerApp) write(name string, text []byte) {
 	}
 }
 
-// signWith has the browsers' next tokens signed with these keys, in turn.
+// signWith makes the clients sign their next tokens with these keys, in rotation.
 func (a *tokenIssuerApp) signWith(keys ...jwktest.Signer) {
 	a.t.Helper()
 	var all []map[string]any
@@ -79,7 +79,7 @@ func (a *tokenIssuerApp) signWith(keys ...jwktest.Signer) {
 	a.write("signing.json", text)
 }
 
-// browsers starts logins.mjs.
+// startClients starts logins.mjs.
 func (a *tokenIssuerApp) startClients(s *statuswire, persistent, rate int, retry bool) {
 	a.t.Helper()
 	spec, err := json.Marshal(map[string]any{"servers": s.WS, "signing": a.path("signing.json"), "stay": persistent, "rate": rate, "patient": retry})
@@ -111,21 +111,21 @@ func (a *tokenIssuerApp) read(from io.Reader) error {
 	return nil
 }
 
-// come waits until so many more have logged in.
+// waitForLogins waits for n more successful logins.
 func (a *tokenIssuerApp) waitForLogins(n int64) {
 	a.t.Helper()
 	want := a.accepted.Load() + n
 	testkit.Eventually(a.t, fmt.Sprintf("%d more logins", n), func() bool { return a.accepted.Load() >= want })
 }
 
-// fresh is a token of one of the signer's users.
+// signFreshToken returns a token for alice that is valid for an hour.
 func signFreshToken(t *testing.T, s jwktest.Signer) string {
 	t.Helper()
 	return s.Sign(t, fmt.Sprintf(`{"iss":%q,"sub":"alice","exp":%d}`, s.Algorithm, time.Now().Add(time.Hour).Unix()), nil)
 }
 
-// TestSecretsAndKeysChangeWhileBrowsersComeAndStay rotates a secret and a public key
-// while 200 browsers are connected and 20 a second come.
+// TestTokenKeyRotationUnderLoad rotates a secret and a public key while 200 clients are
+// connected and 20 more log in per second.
 func TestTokenKeyRotationUnderLoad(t *testing.T) {
 	t.Parallel()
 	a := newTokenIssuerApp(t, `
@@ -146,7 +146,7 @@ limits { connections_per_address: 1000 }
 	a.signWith(oldSecret, oldKey)
 	s := startStatuswire(t, "--config", a.path("statuswire.conf"))
 	early := []string{signFreshToken(t, oldSecret), signFreshToken(t, oldKey)}
-	for _, token := range early { // they are remembered as good
+	for _, token := range early { // the server caches them as valid
 		openRawClient(t, s).logIn(t, token, nil)
 	}
 	a.startClients(s, 200, 20, false)
@@ -159,24 +159,24 @@ limits { connections_per_address: 1000 }
 		for name, text := range files {
 			a.write(name, text)
 		}
-		testkit.Eventually(t, "line in the log about the change", func() bool {
+		testkit.Eventually(t, "the reload is logged", func() bool {
 			return strings.Count(s.Log(), "reloaded a token key file") == want
 		})
 	}
 	change(map[string][]byte{"new.secret": secret(newSecret), "app.pem": slices.Concat(oldKey.PEM(t), newKey.PEM(t))})
 	a.waitForLogins(20)
 	a.signWith(newSecret, newKey)
-	a.waitForLogins(40) // none is on its way any more with an old one
+	a.waitForLogins(40) // no login with an old key is still in flight
 	change(map[string][]byte{"old.secret": secret(newSecret), "app.pem": newKey.PEM(t)})
 	a.waitForLogins(20)
 	if a.refused.Load() > 0 || a.lost.Load() > 0 {
-		t.Errorf("%d were refused and %d lost, of %d and 200", a.refused.Load(), a.lost.Load(), a.accepted.Load())
+		t.Errorf("%d logins rejected and %d connections lost, of %d logins and 200 connections", a.refused.Load(), a.lost.Load(), a.accepted.Load())
 	}
 	for _, token := range append(early, signFreshToken(t, oldSecret), signFreshToken(t, oldKey)) {
 		b := openRawClient(t, s)
 		b.send(t, `CONNECT {"auth_token":"`+token+`"}`+"\r\nPING\r\n")
 		if line := b.line(t); !strings.HasPrefix(line, "-ERR 'Authorization Violation: token has a wrong signature") {
-			t.Errorf("with the old one, after its removal: %q", line)
+			t.Errorf("token of a removed key: %q", line)
 		}
 	}
 	for _, text := range []string{string(secret(oldSecret)), string(secret(newSecret)), early[0]} {
@@ -186,8 +186,8 @@ limits { connections_per_address: 1000 }
 	}
 }
 
-// TestAnIssuerThatIsAwayIsWaitedFor starts a server whose issuer does not answer yet, and
-// has it change its key without a word.
+// TestLoginsRecoverAfterJWKSOutage starts a server while its issuer is down, and later changes
+// the issuer's key without notice.
 func TestLoginsRecoverAfterJWKSOutage(t *testing.T) {
 	t.Parallel()
 	var set atomic.Pointer[[]byte]
@@ -231,7 +231,7 @@ token {
 	if out, err := check(); err == nil || !strings.Contains(out, `token issuer "ES256", jwks_url: HTTP status 503`) {
 		t.Errorf("check --connect: %v\n%s", err, out)
 	}
-	a.startClients(s, 1, 0, true) // comes again and again
+	a.startClients(s, 1, 0, true) // keeps retrying
 	testkit.Eventually(t, "second try", func() bool { return strings.Count(s.Log(), "the token cannot be checked at the moment") > 2 })
 	publish(key)
 	<-a.connected
@@ -240,8 +240,8 @@ token {
 	}
 	publish(next)
 	testkit.Eventually(t, "login with the new key", func() bool { return stream(signFreshToken(t, next)).StatusCode == http.StatusNotFound })
-	testkit.Eventually(t, "end of the old key", func() bool { return stream(signFreshToken(t, key)).StatusCode == http.StatusUnauthorized })
+	testkit.Eventually(t, "the old key is rejected", func() bool { return stream(signFreshToken(t, key)).StatusCode == http.StatusUnauthorized })
 	if a.lost.Load() > 0 {
-		t.Error("the one that is connected was closed")
+		t.Error("the connected client was closed")
 	}
 }

@@ -24,8 +24,8 @@ import (
 	"github.com/statuswire/statuswire/internal/testutil/testkit"
 )
 
-// connectNamed connects as the named key's client does: with its inbox prefix.
-// Violations of its permissions come on the channel.
+// connectNamed connects with a named key and its inbox prefix. Permission violations are sent
+// on the returned channel.
 func connectNamed(t testing.TB, s *statuswire, name string, opts ...nats.Option) (*nats.Conn, chan error) {
 	t.Helper()
 	refused := make(chan error, 64)
@@ -35,8 +35,8 @@ func connectNamed(t testing.TB, s *statuswire, name string, opts ...nats.Option)
 	}, opts...)...), refused
 }
 
-// lets tells whether the server lets the connection do it: "pub SUBJECT" or "sub
-// SUBJECT". The server says what it does not let through before it answers a PING.
+// isAllowed reports whether the server permits an operation, "pub SUBJECT" or "sub SUBJECT".
+// The server reports a denial before it answers the next PING.
 func isAllowed(t testing.TB, nc *nats.Conn, operation string) bool {
 	t.Helper()
 	before := nc.LastError()
@@ -58,11 +58,12 @@ func isAllowed(t testing.TB, nc *nats.Conn, operation string) bool {
 	if sub != nil {
 		defer sub.Unsubscribe()
 	}
-	return nc.LastError() == before // each refusal is an error of its own
+	return nc.LastError() == before // each denial sets a new error value
 }
 
-// isDenied checks that the server denies a command. A denied request lasts until its timeout,
-// so that is short, and the command is repeated if the timeout came before the denial.
+// wantDenied checks that the server denies a command. A denied request blocks until its
+// timeout, so the timeout is short, and the command is repeated if it timed out before the
+// denial.
 func (c natsCLI) wantDenied(t *testing.T, key string, args ...string) {
 	t.Helper()
 	testkit.Eventually(t, fmt.Sprintf("nats %v is denied", args), func() bool {
@@ -71,7 +72,7 @@ func (c natsCLI) wantDenied(t *testing.T, key string, args ...string) {
 	})
 }
 
-// roles are what each kind of key may do. What is in no list, nobody may.
+// roles lists the operations that each kind of key may perform. All others must be denied.
 var roles = []struct {
 	key         string
 	createFlags []string
@@ -113,10 +114,10 @@ var roles = []struct {
 	}},
 }
 
-// of is what the key of that name does: $me is its name.
+// expandKeyName replaces $me in an operation with the key's name.
 func expandKeyName(key, operation string) string { return strings.ReplaceAll(operation, "$me", key) }
 
-// nobodyMay is what none of them may do.
+// alwaysDenied lists operations that no named key may perform.
 var alwaysDenied = []string{
 	"pub admin.conversation.create", "pub admin.conversation.list", "pub admin.why", "pub admin.key.create.operator", "pub admin.key.list.other",
 	"pub admin.conversation.delete.$me.operator", "pub admin.why.operator", "pub admin.$me",
@@ -174,7 +175,7 @@ func TestServiceKeyRestrictedToCategory(t *testing.T) {
 		t.Errorf("its category: %+v, %v", ack, err)
 	}
 	if _, err := js.Publish(t.Context(), "status.nowhere.engine", []byte(`{"text":"hi"}`)); err == nil || !strings.Contains(err.Error(), "nowhere") {
-		t.Errorf("a conversation that is none: %v, want the reason in the answer", err)
+		t.Errorf("unknown conversation: %v, want an error that names it", err)
 	}
 	if m, err := statuses.NextMsg(testkit.WaitLimit); err != nil || m.Subject != "status.c1.engine" {
 		t.Errorf("it hears %v, %v", m, err)
@@ -186,7 +187,7 @@ func TestServiceKeyRestrictedToCategory(t *testing.T) {
 		t.Errorf("another category: %v", err)
 	}
 	if n := s.storedCount(t); n != 1 {
-		t.Errorf("%d are stored, want the one", n)
+		t.Errorf("%d statuses are stored, want 1", n)
 	}
 }
 
@@ -209,7 +210,7 @@ func TestServiceKeyRestrictedToConversations(t *testing.T) {
 		t.Errorf("its conversation: %+v, %v", ack, err)
 	}
 	if _, err := js.Publish(t.Context(), "status.acme-2.engine", []byte(`{"text":"hi"}`)); err == nil || !strings.Contains(err.Error(), `unknown conversation "acme-2"`) {
-		t.Errorf("a conversation that is none: %v, want the reason in the answer", err)
+		t.Errorf("unknown conversation: %v, want an error that names it", err)
 	}
 	if err := nc.Publish("status.acmecorp-1.engine", []byte(`{"text":"hi"}`)); err != nil {
 		t.Fatal(err)
@@ -217,7 +218,8 @@ func TestServiceKeyRestrictedToConversations(t *testing.T) {
 	if err := <-refused; !strings.Contains(err.Error(), `Permissions Violation for Publish to "submit.statuswire.acmecorp-1.engine.a.c.m.e.c`) {
 		t.Errorf("another conversation: %v", err)
 	}
-	// Spelled as one of its own, the other one passes the server, and no further.
+	// A subject that spells out an allowed prefix for another conversation passes nats-server,
+	// but the broadcaster rejects it.
 	if m, err := nc.Request("submit.statuswire.acmecorp-1.engine.a.c.m.e.-.1", []byte(`{"text":"hi"}`), testkit.WaitLimit); err != nil || !strings.Contains(string(m.Data), `"err_code":20001`) {
 		t.Errorf("a lie: %v, %v", m, err)
 	}
@@ -225,7 +227,7 @@ func TestServiceKeyRestrictedToConversations(t *testing.T) {
 	wantContains(t, "nats pub -J", cli.run(t, "--context", "acme", "pub", "-J", "status.acme-1.tool", `{"text":"hi"}`), "Stored in Stream: STATUS Sequence: 2")
 	cli.wantDenied(t, "acme", "req", "status.acmecorp-1.tool", `{"text":"hi"}`)
 	if n := s.storedCount(t); n != 2 {
-		t.Errorf("%d are stored, want the two", n)
+		t.Errorf("%d statuses are stored, want 2", n)
 	}
 }
 
@@ -253,18 +255,18 @@ func TestKeyRevocationClosesConnection(t *testing.T) {
 	select {
 	case <-closed:
 	case <-time.After(testkit.WaitLimit):
-		t.Error("its connection stays")
+		t.Error("the revoked key's connection is still open")
 	}
 	if err := otherConn.Flush(); err != nil {
 		t.Errorf("another key's connection: %v", err)
 	}
 	if _, err := os.Stat(file); !errors.Is(err, os.ErrNotExist) {
-		t.Errorf("the seed of no use is still there: %v", err)
+		t.Errorf("the revoked seed file still exists: %v", err)
 	}
 	if out, err := cli.try(t, "--context", "ci", "rtt"); err == nil {
 		t.Errorf("the context is still there:\n%s", out)
 	}
-	// Whoever kept the seed does not get in.
+	// A saved copy of the seed must not work.
 	if err := os.WriteFile(file, seed, 0o600); err != nil {
 		t.Fatal(err)
 	}
@@ -296,12 +298,12 @@ func TestKeysSurviveRestartOnNewPort(t *testing.T) {
 	}
 	again := startStatuswireIn(t, dir)
 	if again.NATS == s.NATS {
-		t.Fatal("the port is the same, which proves nothing")
+		t.Fatal("the server restarted on the same port, so the test proves nothing")
 	}
 	out := newNATSCLI(t, again).run(t, "--context", "eye", "req", "admin.key.list.eye", "{}", "--raw")
 	wantContains(t, "admin.key.list", out, `"name":"eye"`)
 	if strings.Contains(out, "gone") {
-		t.Errorf("the ended key is back: %s", out)
+		t.Errorf("the revoked key is listed again: %s", out)
 	}
 }
 
@@ -326,16 +328,16 @@ func TestKeyCreateNeverOverwritesSeed(t *testing.T) {
 		t.Fatal(err)
 	}
 	for name, args := range map[string][]string{
-		"the name is taken here":         {"key", "create", "ci", "--role", "viewer"},
-		"a category for a viewer":        {"key", "create", "a", "--role", "viewer", "--category", "tool"},
-		"a conversation for a viewer":    {"key", "create", "a", "--role", "viewer", "--conversation", "acme-"},
-		"a prefix that no id has":        {"key", "create", "a", "--role", "service", "--conversation", "acme-*"},
-		"the name of a key of DIR/keys":  {"key", "create", "service", "--role", "viewer"},
-		"a path for a name":              {"key", "create", "../a", "--role", "viewer"},
-		"no role":                        {"key", "create", "a"},
-		"an end of a key of DIR/keys":    {"key", "end", "operator"},
-		"an end of nobody":               {"key", "end", "nobody"},
-		"a key to use that is not there": {"key", "list", "--as", "nobody"},
+		"seed file already exists":         {"key", "create", "ci", "--role", "viewer"},
+		"a category for a viewer":          {"key", "create", "a", "--role", "viewer", "--category", "tool"},
+		"a conversation for a viewer":      {"key", "create", "a", "--role", "viewer", "--conversation", "acme-"},
+		"invalid prefix":                   {"key", "create", "a", "--role", "service", "--conversation", "acme-*"},
+		"name of a built-in key":           {"key", "create", "service", "--role", "viewer"},
+		"path as a name":                   {"key", "create", "../a", "--role", "viewer"},
+		"no role":                          {"key", "create", "a"},
+		"revoke a built-in key":            {"key", "end", "operator"},
+		"revoke an unknown key":            {"key", "end", "nobody"},
+		"authenticate with an unknown key": {"key", "list", "--as", "nobody"},
 	} {
 		r := s.command(t, "", args...)
 		if r.code == 0 || r.err == "" {
@@ -345,12 +347,12 @@ func TestKeyCreateNeverOverwritesSeed(t *testing.T) {
 			t.Errorf("%s: it shows the seed", name)
 		}
 	}
-	// Taken on the server, by a seed that is not here.
+	// The name exists on the server, but its seed file is missing locally.
 	if err := os.Rename(created.File, created.File+".away"); err != nil {
 		t.Fatal(err)
 	}
 	if r := s.command(t, "", "key", "create", "ci", "--role", "service"); r.code == 0 || !strings.Contains(r.err, "exists already") {
-		t.Errorf("a name that is taken there: %+v", r)
+		t.Errorf("name that exists on the server: %+v", r)
 	}
 	entries, err := os.ReadDir(filepath.Join(s.DataDir, "keys"))
 	if err != nil {
@@ -398,8 +400,8 @@ func TestViewerGetsImmediatePermissionErrors(t *testing.T) {
 	}
 }
 
-// Two operators, and each act in the audit with the name of who did it, whatever
-// they write into subject and header.
+// The audit log attributes each action to the operator's key, regardless of the subject and
+// headers sent.
 func TestAuditRecordsCallerKeyName(t *testing.T) {
 	t.Parallel()
 	s := startStatuswire(t)
@@ -414,8 +416,8 @@ func TestAuditRecordsCallerKeyName(t *testing.T) {
 	out := cli.run(t, "req", "admin.conversation.create", `{"id":"by-dir-keys","owner":"alice"}`, "--raw")
 	wantContains(t, "nats req", out, `"by-dir-keys"`)
 
-	// Headers as nats.go writes them, and as it does not: a bare line feed, an end of
-	// the header before the end.
+	// Send both well-formed and malformed headers: a bare line feed, and an early end of the
+	// header block.
 	conn, lines := rawLogin(t, s, "bob")
 	const claim = `Nats-Request-Info: {"acc":"STATUS","user":"carol"}`
 	for i, header := range []string{
@@ -442,7 +444,7 @@ func TestAuditRecordsCallerKeyName(t *testing.T) {
 	wantContains(t, "the record of the kick", s.waitForRecord(t, "AUDIT_ADMIN", `"sessions ended`), `"actor":"bob"`)
 }
 
-// rawLogin logs in with a named key and leaves the rest to the caller.
+// rawLogin logs in over raw TCP with a named key.
 func rawLogin(t *testing.T, s *statuswire, name string) (net.Conn, *bufio.Reader) {
 	t.Helper()
 	seed, err := os.ReadFile(filepath.Join(s.DataDir, "keys", name+".nk"))
@@ -481,7 +483,7 @@ func rawLogin(t *testing.T, s *statuswire, name string) (net.Conn, *bufio.Reader
 	return conn, lines
 }
 
-// rawUntil reads to the line that has the text.
+// readUntil reads lines until one contains the text, and returns it.
 func readUntil(t *testing.T, lines *bufio.Reader, text string) string {
 	t.Helper()
 	var all strings.Builder
@@ -497,7 +499,7 @@ func readUntil(t *testing.T, lines *bufio.Reader, text string) string {
 	}
 }
 
-// Who only looks has all of the nats command line that looks.
+// A viewer can use all read-only nats CLI commands, and no others.
 func TestViewerHasReadOnlyNATSCLIAccess(t *testing.T) {
 	t.Parallel()
 	s := startStatuswire(t)
@@ -530,6 +532,6 @@ func TestViewerHasReadOnlyNATSCLIAccess(t *testing.T) {
 	}
 	wantContains(t, "conversation list", s.run(t, "conversation", "list"), "c1")
 	if n := s.storedCount(t); n != 1 {
-		t.Errorf("%d statuses are stored, want the one", n)
+		t.Errorf("%d statuses are stored, want 1", n)
 	}
 }

@@ -69,7 +69,7 @@ func TestWritesAreAuthorizedAtCommitWithExternalDirectory(t *testing.T) {
 				t.Errorf("got %d %s, want %d", code, reply, want)
 			}
 		}
-		down.Store(true) // workers do not depend on it
+		down.Store(true) // workers do not depend on the directory
 		if worker.mustRun(t, "POST", "second/end", `{"state":"completed"}`).CancelRequested {
 			t.Error("the run was cancelled")
 		}

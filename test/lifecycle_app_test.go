@@ -25,7 +25,7 @@ import (
 	"github.com/statuswire/statuswire/status"
 )
 
-// Limits that the fuzzed connections meet, and the short grace of presence.
+// Low limits that the fuzzed connections can reach, and a short presence grace period.
 const (
 	fuzzCategories    = 8
 	fuzzSubscriptions = 12
@@ -33,8 +33,8 @@ const (
 	fuzzGrace         = 5 * time.Millisecond
 )
 
-// lifeApp is a whole app in this process, with those who use it beside the
-// browsers. All runs of a fuzz target share one, because it takes a second to start.
+// fuzzApp is an in-process app with its service, operator and system connections. All runs of a
+// fuzz target share one, because it takes a second to start.
 type fuzzApp struct {
 	app      *app.App
 	ws, http string
@@ -48,9 +48,9 @@ type fuzzApp struct {
 
 	keepLinks bool
 
-	runs   int // makes names that no run had before
-	dialed int // as well
-	tokens int // issued
+	runs   int // counter for unique user and conversation names
+	dialed int // counter for unique connection names
+	tokens int // number of tokens issued
 	all    *fuzzApps
 }
 
@@ -69,9 +69,9 @@ func startFuzzApp(dir string, keepLinks bool) (*fuzzApp, error) {
 	opts.Presence.Spacing = time.Millisecond
 	opts.Gateway.KeepLinks = keepLinks
 	opts.Gateway.CloseSpread = time.Millisecond
-	opts.Gateway.SettleTimeout = grantLag // never the reason, however slow the machine is
+	opts.Gateway.SettleTimeout = grantLag // must not expire, even on a slow machine
 	opts.Gateway.Limits.Operations = limit.Rule{Value: 100_000}
-	opts.Gateway.Limits.Frames = limit.Rule{Value: 100_000} // frames are cut anywhere
+	opts.Gateway.Limits.Frames = limit.Rule{Value: 100_000} // operations are split into many frames
 	opts.Gateway.Limits.UpgradesPerAddress = limit.Rule{Value: 1_000_000}
 	opts.Gateway.Limits.GrantChanges = limit.Rule{Value: 10_000}
 	opts.Gateway.Limits.ConnectionsPerUser = limit.Rule{Value: 100_000}
@@ -120,11 +120,11 @@ func (a *fuzzApp) stop() error {
 	return a.app.Stop(ctx)
 }
 
-// lifeApps are the apps of this process, each started when it is first wanted.
+// fuzzApps holds this process's apps, which start on first use.
 type fuzzApps struct {
 	dir        string
 	apps       [2]*fuzzApp
-	goroutines int // of the process when nobody was connected; 0 for not yet counted
+	goroutines int // baseline without clients; 0 until measured
 }
 
 func newFuzzApps(t testing.TB) *fuzzApps {
@@ -147,7 +147,7 @@ func newFuzzApps(t testing.TB) *fuzzApps {
 	return all
 }
 
-// get returns the app that keeps a link for each browser, or the one that does not.
+// get returns the app with the given "links" setting.
 func (all *fuzzApps) get(t testing.TB, keepLinks bool) *fuzzApp {
 	i := 0
 	if keepLinks {
@@ -173,7 +173,7 @@ func (a *fuzzApp) token(t testing.TB, user status.UserID, ttl time.Duration) str
 	return token
 }
 
-// present is who is present in the conversation, by user.
+// presence returns the number of connections of each user present in the conversation.
 func (a *fuzzApp) presence(c status.ConversationID) (map[status.UserID]int, error) {
 	m, err := a.operator.Request("edge."+string(c)+".presence", nil, lifecycleTimeout)
 	if err != nil {
@@ -196,7 +196,7 @@ func (a *fuzzApp) presence(c status.ConversationID) (map[status.UserID]int, erro
 	return all, nil
 }
 
-// kickLink has the NATS server end the connection with the name.
+// kickCalloutConn makes the NATS server close the callout connection with the given name.
 func (a *fuzzApp) kickCalloutConn(name string) (found bool, err error) {
 	m, err := a.system.Request("$SYS.REQ.SERVER.PING.CONNZ", []byte(`{"limit":4096}`), lifecycleTimeout)
 	if err != nil {
@@ -227,7 +227,7 @@ func (a *fuzzApp) kickCalloutConn(name string) (found bool, err error) {
 	return found, nil
 }
 
-// figures are the metrics without labels.
+// readMetrics returns the app's metrics by name.
 func (a *fuzzApp) readMetrics() (map[string]int, error) {
 	client := http.Client{Transport: &http.Transport{DisableKeepAlives: true}, Timeout: lifecycleTimeout}
 	r, err := client.Get(a.metrics)

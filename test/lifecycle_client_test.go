@@ -19,12 +19,13 @@ import (
 	"github.com/statuswire/statuswire/internal/testutil/testkit"
 )
 
-// lifePatience bounds every wait of the life-cycle tests. FuzzLifecycle lowers it while fuzzing.
+// lifecycleTimeout limits every wait in the lifecycle tests. FuzzLifecycle lowers it while
+// fuzzing.
 var lifecycleTimeout = testkit.WaitLimit
 
 // wireLine is one operation from the gateway.
 type wireLine struct {
-	verb    string // MSG (HMSG as well), -ERR, PONG, INFO, ...
+	verb    string // MSG (also for HMSG), -ERR, PONG, INFO, ...
 	subject string
 	sid     string
 	seq     uint64 // Nats-Sequence, 0 for none
@@ -33,21 +34,21 @@ type wireLine struct {
 	text    string // the whole line
 }
 
-// tab is a raw browser connection: what is written is cut into frames at will, and
-// everything that comes is kept.
+// wireClient is a raw WebSocket connection that can split its writes into arbitrary frames, and
+// records everything it receives.
 type wireClient struct {
 	conn net.Conn
 
-	mu          sync.Mutex // guards what follows
+	mu          sync.Mutex // guards the fields below
 	lines       []wireLine
 	pongs       int
-	ended       bool // nothing more comes
+	ended       bool // the reader has exited
 	code        ws.StatusCode
 	closeReason string
-	protocolErr string // what came was no whole operation
+	protocolErr string // set if a frame held an incomplete operation
 	changed     chan struct{}
 
-	unsent []byte // the test's alone, as what follows
+	unsent []byte // this and pings are used only by the test's goroutine
 	pings  int
 }
 
@@ -62,7 +63,7 @@ func dialWireClient(url string) (*wireClient, error) {
 		in = bufio.NewReader(conn)
 	}
 	b := &wireClient{conn: conn, changed: make(chan struct{})}
-	go b.read(in) // ends with the connection
+	go b.read(in) // exits with the connection
 	return b, nil
 }
 
@@ -96,7 +97,7 @@ func (b *wireClient) read(in io.Reader) {
 	_ = b.conn.Close()
 }
 
-// take cuts a frame into operations: it has whole ones only.
+// parseFrame splits a frame into operations, which must all be complete.
 func (b *wireClient) parseFrame(frame []byte) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
@@ -152,7 +153,8 @@ func parseWireLine(b []byte) (l wireLine, n int, err error) {
 	return l, end + 4 + size, nil
 }
 
-// wait returns when ok is true, which is asked with mu held; false when time is up.
+// wait blocks until ok, which is called with mu held, returns true. It returns false on
+// timeout.
 func (b *wireClient) wait(ok func() bool) bool {
 	timeout := time.After(lifecycleTimeout)
 	for {
@@ -170,30 +172,30 @@ func (b *wireClient) wait(ok func() bool) bool {
 	}
 }
 
-// isEnded is true when nothing more comes.
+// isEnded reports whether the reader has exited.
 func (b *wireClient) isEnded() bool {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	return b.ended
 }
 
-// from returns the lines from the nth on.
+// linesFrom returns the received lines, starting at index n.
 func (b *wireClient) linesFrom(n int) []wireLine {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	return b.lines[n:len(b.lines):len(b.lines)]
 }
 
-// Ways to send.
+// Framing modes for send.
 const (
-	keepUnsent    = iota // together with what comes next
-	oneFrame             // all that is unsent in one frame
-	manyFrames           // cut into frames
+	keepUnsent    = iota // buffer until the next send
+	oneFrame             // send the buffer in one frame
+	manyFrames           // split into several frames
 	oneFragmented        // one message in fragments (RFC 6455, section 5.4)
 )
 
-// send writes lines, cut into pieces of size bytes. Errors do not count: what the
-// gateway closed says so to the reader.
+// send writes lines in pieces of size bytes. It ignores write errors, because the reader
+// detects a closed connection.
 func (b *wireClient) send(mode, size int, lines ...string) {
 	for _, l := range lines {
 		b.unsent = append(b.unsent, l+"\r\n"...)
@@ -223,24 +225,25 @@ func (b *wireClient) send(mode, size int, lines ...string) {
 	_, _ = b.conn.Write(out.Bytes())
 }
 
-// raw writes bytes that are no frame of ours.
+// writeRaw flushes the buffer and then writes p without framing.
 func (b *wireClient) writeRaw(p []byte) {
 	b.send(oneFrame, 0)
 	_, _ = b.conn.Write(p)
 }
 
-// ping sends everything and a PING.
+// ping flushes the buffer and sends a PING.
 func (b *wireClient) ping() {
 	b.pings++
 	b.send(oneFrame, 0, "PING")
 }
 
-// ponged waits until all before the last ping took effect, or the end.
+// awaitPong waits for the reply to the last ping, or for the connection to end.
 func (b *wireClient) awaitPong() bool {
 	return b.wait(func() bool { return b.ended || b.pongs >= b.pings })
 }
 
-// leave ends the connection: with a close frame, or by a reset.
+// disconnect ends the connection with a close frame if clean is true, and otherwise with a
+// reset.
 func (b *wireClient) disconnect(clean bool) {
 	if clean {
 		b.send(oneFrame, 0)

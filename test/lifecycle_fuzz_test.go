@@ -18,23 +18,23 @@ import (
 	"github.com/statuswire/statuswire/status"
 )
 
-// FuzzLifecycle plays whole lives of browser connections against the whole app:
-// the input says who connects, subscribes, asks, leaves, is kicked, gains and loses
-// access, and what is published meanwhile, all of it cut into frames anywhere. At
-// each quiet point, and at the end, everything is compared with a model:
+// FuzzLifecycle drives client connections against the whole app. The input chooses connects,
+// subscriptions, requests, disconnects, kicks, access changes and publishes, and how the
+// operations are split into frames. At each quiescent point and at the end, the results are
+// compared with a model:
 //
-//   - what comes is in order on each subject, without doubles and without holes
-//   - nothing comes that the user may not see, but for grantLag after a change
-//   - who stays subscribed gets everything
-//   - who loses access gets what was acknowledged before
-//   - who is in a queue group lets nothing get lost to it
-//   - who is listed as present has a subscription, and the other way round
-//   - what the gateway counts is what it holds
-//   - each SUB that is refused or ended is told so, once
-//   - after the last connection nothing is left
+//   - Each subject's statuses arrive in order, without duplicates or gaps.
+//   - A user receives nothing without access, except within grantLag of a change.
+//   - A client that stays subscribed receives every status.
+//   - A client that loses access receives the statuses acknowledged before.
+//   - A queue group loses no status.
+//   - A user is present exactly when they have a subscription.
+//   - The gateway's counters match its subscriptions.
+//   - Each rejected or ended SUB gets exactly one error.
+//   - Nothing is leaked after the last connection closes.
 func FuzzLifecycle(f *testing.F) {
 	if flag.Lookup("test.fuzz").Value.String() != "" {
-		lifecycleTimeout = 8 * time.Second // the fuzzing engine takes a run for hung after 10 s
+		lifecycleTimeout = 8 * time.Second // the fuzzing engine treats a run as hung after 10 s
 		grantLag = time.Second
 	}
 	apps := newFuzzApps(f)
@@ -54,10 +54,10 @@ func runLifecycle(t *testing.T, apps *fuzzApps, input []byte) {
 	l.finish()
 }
 
-// maxLifeOps bounds a run.
+// maxLifecycleOps is the maximum number of operations per run.
 const maxLifecycleOps = 64
 
-// script is the input, read byte by byte; behind its end come zeros.
+// fuzzInput yields the input byte by byte, and zeros after its end.
 type fuzzInput struct{ rest []byte }
 
 func (s *fuzzInput) done() bool { return len(s.rest) == 0 }
@@ -126,8 +126,8 @@ func (l *lifecycleModel) remove(conv int) {
 	})
 }
 
-// step does one thing. What stands first came later, and takes little of what the
-// kept inputs mean.
+// step performs one operation. The first cases use only a few byte values, so that the saved
+// corpus keeps its meaning.
 func (l *lifecycleModel) step() {
 	choice := l.in.next()
 	op, rare := choice%32, choice/32
@@ -139,7 +139,7 @@ func (l *lifecycleModel) step() {
 	case op == 24 && rare == 7:
 		l.toggleCategory()
 	case (op == 25 || op == 26) && rare >= 4:
-		l.awaitAcks() // then it is known what has to come before access ends
+		l.awaitAcks() // determines which statuses must arrive before access ends
 		if op == 25 {
 			l.toggleMember()
 		} else {
@@ -189,13 +189,13 @@ func (l *lifecycleModel) toggleConversation() {
 
 func (l *lifecycleModel) slot() int { return l.in.next() % len(l.tabs) }
 
-// put writes to the tab, cut as the input says.
+// write sends lines to the gateway, framed as the input chooses.
 func (l *lifecycleModel) write(b *modelClient, lines ...string) {
 	choice := l.in.next()
 	b.send(choice%4, 1+choice/4%24, lines...)
 }
 
-// tab is the slot's, connected if it is not.
+// tab returns the slot's client, connecting it if necessary.
 func (l *lifecycleModel) tab(slot int) *modelClient {
 	if l.tabs[slot] == nil {
 		l.open(slot, slot%len(l.users), 0, "", true)
@@ -216,7 +216,7 @@ func (l *lifecycleModel) connect(slot int) {
 	l.open(slot, user, token, join, choice&0x80 == 0)
 }
 
-// momentary is, in place of a token's number, a new token that ends within a second.
+// shortLivedToken is a token index that selects a new token expiring within a second.
 const shortLivedToken = 2
 
 func (l *lifecycleModel) connectWithShortToken(slot int) {
@@ -253,7 +253,7 @@ func (l *lifecycleModel) open(slot, user, token int, join string, headers bool) 
 	case token == shortLivedToken:
 		secret = l.app.token(l.t, l.users[user].id, time.Second)
 		b.tokenExpiring = !b.mustEnd
-		b.mustEnd = true // before the next quiet point is over
+		b.mustEnd = true // before the next quiescent point ends
 	case token >= 0:
 		secret = l.users[user].tokens[token]
 	default:
@@ -282,7 +282,7 @@ func (l *lifecycleModel) sub(slot int, w *modelSub, served bool) {
 	l.write(b, line)
 }
 
-// category and conv choose some more often than others: then more meet.
+// pickCategory and pickConversation are biased, so that operations collide more often.
 func pickCategory(n int) string {
 	weighted := []int{0, 0, 0, 0, 1, 1, 2, 3, 4, 5}
 	return string(status.DefaultCategories()[weighted[n%len(weighted)]])
@@ -295,7 +295,7 @@ func (l *lifecycleModel) subscribe(slot int) {
 	sid := fmt.Sprint(1 + l.in.next()%14)
 	kind, choice := l.in.next()%24, l.in.next()
 	if old := b.subBySID(sid); old != nil && (old.endLine == 0 || old.state == subUncertain) {
-		return // it may be there: subscribeTwice is for that
+		return // the sid may be in use, which subscribeTwice covers
 	}
 	conv := pickConversation(choice)
 	id := string(l.convs[conv].id)
@@ -335,7 +335,7 @@ func (l *lifecycleModel) subscribe(slot int) {
 	l.sub(slot, w, served)
 }
 
-// subscribeTwice sends a SUB with a sid that is taken: the first one stays.
+// subscribeTwice sends a SUB with a sid that is in use. The first subscription must remain.
 func (l *lifecycleModel) subscribeTwice(slot int) {
 	b := l.tab(slot)
 	conv := l.in.next() % 3
@@ -423,7 +423,7 @@ func (l *lifecycleModel) publish() {
 	l.log("publish on %s to s%d", subject, len(l.texts)-1)
 }
 
-// ask sends a request.
+// request sends a join or presence request.
 func (l *lifecycleModel) request(slot int) {
 	b := l.tab(slot)
 	choice := l.in.next()
@@ -444,7 +444,7 @@ func (l *lifecycleModel) request(slot int) {
 	l.write(b, fmt.Sprintf("PUB %s %s %d", a.subject, reply, len(body)), body)
 }
 
-// freshToken hands in another token.
+// renewToken sends a new token, which may be invalid.
 func (l *lifecycleModel) renewToken(slot int) {
 	b := l.tab(slot)
 	choice := l.in.next()
@@ -490,7 +490,7 @@ func (l *lifecycleModel) disconnect(slot int) {
 	l.markClosed(b)
 }
 
-// reconnect leaves and comes back at once with the same subscriptions.
+// reconnect disconnects and immediately reconnects with the same subscriptions.
 func (l *lifecycleModel) reconnect(slot int) {
 	choice := l.in.next()
 	b := l.tabs[slot]
@@ -509,7 +509,7 @@ func (l *lifecycleModel) reconnect(slot int) {
 	}
 }
 
-// kick ends the user's connections.
+// kick closes a user's connections through the admin service.
 func (l *lifecycleModel) kick() {
 	user := l.in.next() % 3
 	l.log("kick user %d", user)
@@ -537,7 +537,8 @@ func (l *lifecycleModel) markKicked(b *modelClient, certain bool) {
 	}
 }
 
-// kickLink has the NATS server end the link of one tab, if links are kept.
+// kickCalloutConn makes the NATS server close one client's callout connection, with "links:
+// keep".
 func (l *lifecycleModel) kickCalloutConn(slot int) {
 	b := l.tabs[slot]
 	if b == nil || !l.app.keepLinks || b.mustEnd || b.mayEnd {
@@ -545,7 +546,7 @@ func (l *lifecycleModel) kickCalloutConn(slot int) {
 	}
 	for _, c := range l.convs {
 		if c.lostRound[b.user] == l.round || c.gainedRound[b.user] == l.round || c.recentlyLost(b.user) {
-			return // a new link may be about to take the place of the old one
+			return // the callout connection may be about to be replaced
 		}
 	}
 	l.barrier(slot)
@@ -561,7 +562,7 @@ func (l *lifecycleModel) kickCalloutConn(slot int) {
 	l.markKicked(b, true)
 }
 
-// toggleCategory gives a conversation a category of its own, or takes it.
+// toggleCategory adds or retires a custom category.
 func (l *lifecycleModel) toggleCategory() {
 	choice := l.in.next()
 	c := l.convs[choice%3]
@@ -605,7 +606,7 @@ func (l *lifecycleModel) toggleMember() {
 	})
 }
 
-// barrier waits until all that one tab has sent took effect.
+// barrier waits until everything that the client has sent has taken effect.
 func (l *lifecycleModel) barrier(slot int) {
 	b := l.tabs[slot]
 	if b == nil || b.mustEnd {
@@ -617,7 +618,7 @@ func (l *lifecycleModel) barrier(slot int) {
 		l.fatal("tab %d: no PONG", slot)
 	}
 	if b.isEnded() {
-		return // the next quiet point judges that
+		return // checked at the next quiescent point
 	}
 	b.confirmed = true
 	l.tick++
@@ -629,7 +630,7 @@ func (l *lifecycleModel) barrier(slot int) {
 	l.tick++
 }
 
-// misbehave does what ends a connection.
+// misbehave sends input that makes the gateway close the connection.
 func (l *lifecycleModel) misbehave(slot int) {
 	choice := l.in.next() % 10
 	if choice < 3 {
@@ -658,11 +659,11 @@ func (l *lifecycleModel) misbehave(slot int) {
 	case 8:
 		b.writeRaw(ws.MustCompileFrame(ws.NewBinaryFrame([]byte("PING\r\n")))) // not masked
 	case 9:
-		b.writeRaw([]byte{0x83, 0x80, 1, 2, 3, 4}) // an opcode that is none
+		b.writeRaw([]byte{0x83, 0x80, 1, 2, 3, 4}) // reserved opcode
 	}
 }
 
-// finish closes everything and holds that nothing is left.
+// finish closes all connections and checks that nothing is leaked.
 func (l *lifecycleModel) finish() {
 	for i, b := range l.tabs {
 		if b == nil {
@@ -714,7 +715,8 @@ func (l *lifecycleModel) finish() {
 		if all.goroutines == 0 {
 			all.goroutines = n
 		}
-		// A connection gets one when it first asks for something; a leak has no bound.
+		// Allow some slack: a connection starts a goroutine on its first request, whereas a
+		// leak grows without bound.
 		if n <= all.goroutines+24 {
 			return true, ""
 		}

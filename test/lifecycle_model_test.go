@@ -16,45 +16,45 @@ import (
 	"github.com/statuswire/statuswire/status"
 )
 
-// grantLag is how long an access that was lost may go on. Fuzzing and TestStressLifecycle
-// lower it to the promised second.
+// grantLag is how long access may persist after it is removed. Fuzzing and TestStressLifecycle
+// lower it to the documented one second.
 var grantLag = 10 * time.Second
 
-// fate is what the model knows of a SUB.
+// subState is the model's knowledge of a SUB's outcome.
 type subState int
 
 const (
-	subAccepted  subState = iota // it holds, or will once the gateway comes to it
-	subUncertain                 // races with something else: the next listing says
-	subRejected                  // there is an -ERR for it, or will be
-	subEnded                     // it held and does no more
+	subAccepted  subState = iota // active, or will be once the gateway processes it
+	subUncertain                 // racing with another operation; the next listing decides
+	subRejected                  // has received or will receive an -ERR
+	subEnded                     // was active and has ended
 )
 
-// want is one SUB of a tab.
+// modelSub is the model of one SUB.
 type modelSub struct {
 	sid, subject, queue string
 	conv                int  // -1 for none
-	counted             bool // as a subscription change
+	counted             bool // counts as a subscription change
 	round               int
 	state               subState
-	limited             bool // refused as others of the tab are enough
+	limited             bool // rejected because of a per-connection limit
 	unsubbed            bool
 	max, maxTick        int
-	confirmedTick       int // what is published later must come; 0 for nothing
-	firstLine, endLine  int // lines of the tab between which messages may come; dead 0: open
+	confirmedTick       int // statuses published after this tick must arrive; 0 if unconfirmed
+	firstLine, endLine  int // range of received lines that may hold its messages; endLine 0 means open
 	gotN                int
 	got                 map[string][]*modelStatus
-	version             uint64         // of presence
-	minErrs, maxErrs    int            // -ERR lines for it
-	required            []*modelStatus // acknowledged before access was lost, so that it comes all the same
+	version             uint64         // last presence version
+	minErrs, maxErrs    int            // expected number of -ERR lines
+	required            []*modelStatus // acknowledged before access was lost, so they must still arrive
 }
 
 func (w *modelSub) matches(subject string) bool { return natsproto.Matches(w.subject, subject) }
 func (w *modelSub) key() string                 { return w.subject + " " + w.queue }
 func (w *modelSub) isLive() bool                { return w.state == subAccepted && !w.unsubbed }
 
-// categories are what the subscription counts: these for sure, and perhaps more
-// that came or went in this round.
+// categories returns the categories that the subscription certainly counts, and those that it
+// possibly counts because they changed in this round.
 func (l *lifecycleModel) categories(w *modelSub) (certain, possible []string) {
 	tokens := strings.SplitN(w.subject, ".", 3)
 	switch {
@@ -80,47 +80,47 @@ func (l *lifecycleModel) categories(w *modelSub) (certain, possible []string) {
 	return certain, possible
 }
 
-// asked is a request of a tab.
+// modelRequest is the model of a client's request.
 type modelRequest struct {
 	subject     string
-	mustFail    bool // an error is the only right answer
-	mustSucceed bool // an answer without error is
+	mustFail    bool // the reply must be an error
+	mustSucceed bool // the reply must not be an error
 	answered    bool
 }
 
-// lifeTab is a tab and what it should hold.
+// modelClient is a connection and its expected state.
 type modelClient struct {
 	*wireClient
 	name           string
 	user, token    int
 	headers        bool
-	mayEnd         bool // the gateway may end it
+	mayEnd         bool // the gateway may close it
 	mustEnd        bool
-	tokenExpiring  bool   // the end of its token is why it must end
-	renewal        string // the reply subject of its request for another token: that lets it go on
-	closedByClient bool   // by itself
-	confirmed      bool   // logged in for sure
+	tokenExpiring  bool   // it must end because its token expires
+	renewal        string // reply subject of a token renewal, which keeps it open
+	closedByClient bool   // not by the gateway
+	confirmed      bool   // the login is known to have succeeded
 	join           int    // the conversation that CONNECT names, -1 for none
-	joinDenied     bool   // that is why it must end
+	joinDenied     bool   // it must end because it may not join
 	open           bool
 	subs           []*modelSub
 	checked        int
-	requests       map[string]*modelRequest // by reply
+	requests       map[string]*modelRequest // by reply subject
 	pubErrs        map[string]int           // -ERR for requests, by subject
 	subErrs        map[string]int
 	inbox          string
 	replies        int
 }
 
-// isRenewed is true for a tab that has got another token before the momentary one
-// ended; mu is held.
+// isRenewed reports whether the short-lived token was replaced before it expired. The caller
+// must hold mu.
 func (b *modelClient) isRenewed() bool {
 	return b.tokenExpiring && b.renewal != "" && slices.ContainsFunc(b.lines, func(line wireLine) bool {
 		return line.subject == b.renewal && !bytes.Contains(line.body, []byte(`"error"`))
 	})
 }
 
-// want returns the latest SUB with the sid; nil for none.
+// subBySID returns the latest SUB with the sid, or nil.
 func (b *modelClient) subBySID(sid string) *modelSub {
 	for _, w := range slices.Backward(b.subs) {
 		if w.sid == sid {
@@ -130,7 +130,7 @@ func (b *modelClient) subBySID(sid string) *modelSub {
 	return nil
 }
 
-// at returns the SUB that a message on the nth line belongs to.
+// subAtLine returns the SUB that a message on the given line belongs to.
 func (b *modelClient) subAtLine(sid string, line int) *modelSub {
 	for _, w := range slices.Backward(b.subs) {
 		if w.sid == sid && w.firstLine <= line {
@@ -143,8 +143,8 @@ func (b *modelClient) subAtLine(sid string, line int) *modelSub {
 type modelUser struct {
 	id     status.UserID
 	tokens [2]string
-	// Upper bound of the subscription changes counted. What a tab changes in a conversation
-	// may all belong to its free first change, or be one change for each SUB and UNSUB.
+	// Upper bound on the counted subscription changes. A client's changes in a conversation may
+	// all be part of its free first change, or count once per SUB and UNSUB.
 	maxChanges int
 }
 
@@ -153,17 +153,17 @@ type modelConversation struct {
 	exists       bool
 	members      [3]bool
 	everAdmitted [3]bool
-	lostAt       [3]time.Time // when last, zero for never
-	changed      int          // the round in which it was last made or deleted
-	lostRound    [3]int       // rounds
+	lostAt       [3]time.Time // when each user last lost access; zero for never
+	changed      int          // round of the last create or delete
+	lostRound    [3]int       // round in which each user last lost access
 	gainedRound  [3]int
-	custom       [2]struct { // categories beside the default ones
+	custom       [2]struct { // custom categories
 		exists  bool
-		changed int // in which round
+		changed int // round of the last change
 	}
 }
 
-// forgetOwn takes the conversation's own categories: it was made anew, or deleted.
+// clearCustom removes the custom categories after the conversation is created or deleted.
 func (c *modelConversation) clearCustom(round int) {
 	for i := range c.custom {
 		if c.custom[i].exists {
@@ -174,12 +174,13 @@ func (c *modelConversation) clearCustom(round int) {
 
 func (c *modelConversation) admits(u int) bool { return c.exists && c.members[u] }
 
-// shaky is true while a loss that was taken back may still have an effect.
+// recentlyLost reports whether a loss of access may still take effect, even if access was
+// restored since.
 func (c *modelConversation) recentlyLost(u int) bool {
 	return time.Since(c.lostAt[u]) < grantLag+grantLag/2
 }
 
-// sent is a published status.
+// modelStatus is a published status.
 type modelStatus struct {
 	subject     string
 	conv        int
@@ -187,16 +188,16 @@ type modelStatus struct {
 	round       int
 	at          time.Time
 	ack         nats.PubAckFuture
-	unknown     bool // its category is
-	mustFail    bool // must be refused
-	mustSucceed bool // must be accepted
+	unknown     bool // its category is unknown
+	mustFail    bool // the server must reject it
+	mustSucceed bool // the server must accept it
 	seq         uint64
 	refused     bool
-	position    int // among the statuses of its subject
+	position    int // index among its subject's statuses
 	queues      map[string]int
 }
 
-// life is one run.
+// lifecycleModel is the state of one fuzz run.
 type lifecycleModel struct {
 	t     testing.TB
 	app   *fuzzApp
@@ -204,14 +205,14 @@ type lifecycleModel struct {
 	users [3]*modelUser
 	convs [3]*modelConversation
 	tabs  [5]*modelClient
-	old   []*modelClient // closed, perhaps not yet ended
+	old   []*modelClient // closed by the test, but possibly still being read
 	round int
 	tick  int
 
 	texts          map[string]*modelStatus
 	unacked        []*modelStatus
 	stored         map[string][]*modelStatus // by subject, in the stream's order
-	unstableQueues map[string]int            // the round in which a member's connection last ended, by queue group
+	unstableQueues map[string]int            // by queue group, the last round in which a member's connection ended
 	trace          []string
 }
 
@@ -219,7 +220,7 @@ func (l *lifecycleModel) log(format string, args ...any) {
 	l.trace = append(l.trace, fmt.Sprintf("%d: ", l.round)+fmt.Sprintf(format, args...))
 }
 
-// fatal ends the run with all that was done.
+// fatal fails the test with a trace of all operations.
 func (l *lifecycleModel) fatal(format string, args ...any) {
 	l.t.Helper()
 	var errs []string
@@ -243,7 +244,7 @@ func (l *lifecycleModel) dumpOnError(err error) {
 	}
 }
 
-// awaitOrDump waits for a condition that no single tab shows, and prints the trace on failure.
+// awaitOrDump polls a condition, and fails with the trace if it is not met in time.
 func (l *lifecycleModel) awaitOrDump(ok func() (bool, string)) {
 	l.t.Helper()
 	deadline := time.Now().Add(lifecycleTimeout)
@@ -258,7 +259,7 @@ func (l *lifecycleModel) awaitOrDump(ok func() (bool, string)) {
 	}
 }
 
-// forSub says what becomes of a SUB as far as that is certain.
+// predictSub returns the expected outcome of a SUB.
 func (l *lifecycleModel) predictSub(b *modelClient, w *modelSub, served bool) subState {
 	if b.mustEnd || b.mayEnd {
 		return subUncertain
@@ -338,7 +339,7 @@ func (l *lifecycleModel) predictLimits(b *modelClient, w *modelSub) subState {
 	return out
 }
 
-// change runs a change of access and notes whom it concerns.
+// change applies an access change and updates the model for the affected users.
 func (l *lifecycleModel) change(conv int, do func(c *modelConversation)) {
 	c := l.convs[conv]
 	var before [3]bool
@@ -365,14 +366,14 @@ func (l *lifecycleModel) change(conv int, do func(c *modelConversation)) {
 	}
 }
 
-// unsettle makes uncertain what a change of access may touch.
+// markUncertain relaxes the expectations that an access change may affect.
 func (l *lifecycleModel) markUncertain(user, conv int) {
 	for _, b := range l.tabs {
 		if b == nil || !b.open || b.user != user {
 			continue
 		}
 		for _, w := range b.subs {
-			if w.limited && w.state == subRejected && w.round == l.round { // by one that is refused itself, perhaps
+			if w.limited && w.state == subRejected && w.round == l.round { // the SUB that used up the limit may itself be rejected
 				l.markSubUncertain(b, w)
 				continue
 			}
@@ -405,7 +406,7 @@ func (l *lifecycleModel) markSubUncertain(b *modelClient, w *modelSub) {
 	w.state = subUncertain
 }
 
-// due are the statuses that are known to be stored and must come for w.
+// requiredStatuses returns the stored statuses that w must receive.
 func (l *lifecycleModel) requiredStatuses(w *modelSub) (all []*modelStatus) {
 	for subject, stored := range l.stored {
 		if !w.matches(subject) {
@@ -426,7 +427,7 @@ func (l *lifecycleModel) markQueueUnstable(w *modelSub) {
 	}
 }
 
-// acks waits for the answers to everything that was published.
+// awaitAcks waits for the replies to all published statuses.
 func (l *lifecycleModel) awaitAcks() {
 	for _, s := range l.unacked {
 		select {
@@ -454,7 +455,8 @@ func (l *lifecycleModel) awaitAcks() {
 	}
 }
 
-// quiet waits until all that was done took effect, and compares.
+// checkQuiescent waits until all operations have taken effect, and compares the app with the
+// model.
 func (l *lifecycleModel) checkQuiescent() {
 	l.tick++
 	l.awaitAcks()
@@ -512,7 +514,7 @@ func (l *lifecycleModel) checkQuiescent() {
 	l.round++
 }
 
-// ended takes a tab that the gateway has closed, or that has left.
+// markClosed updates the model after the gateway or the client has closed the connection.
 func (l *lifecycleModel) markClosed(b *modelClient) {
 	b.mu.Lock()
 	code, reason := b.code, b.closeReason
@@ -523,11 +525,11 @@ func (l *lifecycleModel) markClosed(b *modelClient) {
 	}
 	b.open = false
 	for _, a := range b.requests {
-		a.mustSucceed, a.mustFail = false, false // perhaps it came too late
+		a.mustSucceed, a.mustFail = false, false // the request may have arrived too late
 	}
 	for _, w := range b.subs {
 		if w.counted && w.state == subRejected && w.round == l.round && b.closedByClient {
-			l.users[b.user].maxChanges++ // it may yet be handled, after access was given
+			l.users[b.user].maxChanges++ // it may still be processed, after access is granted
 		}
 		if w.state != subEnded {
 			l.markQueueUnstable(w)
@@ -549,14 +551,14 @@ func lastWireLines(lines []wireLine) []string {
 	return out
 }
 
-// listing is the answer to gateway.subscriptions.
+// subscriptionList is the reply to gateway.subscriptions.
 type subscriptionList struct {
 	Subscriptions []struct {
 		Subject, Queue, SID string
 		Delivered, Max      int
 	}
 	Limits map[string]struct{ Limit, Used, Left int }
-	line   int // where it stands
+	line   int // index of the reply among the received lines
 }
 
 func (l *lifecycleModel) list(b *modelClient) (result subscriptionList) {
@@ -589,7 +591,7 @@ func (b *modelClient) nextReplySubject() string {
 	return fmt.Sprintf("%s.%d", b.inbox, b.replies)
 }
 
-// compare holds the model against what the gateway lists for the tab.
+// compare checks the gateway's subscription list for the client against the model.
 func (l *lifecycleModel) compare(i int, b *modelClient) {
 	var got subscriptionList
 	l.awaitOrDump(func() (bool, string) {
@@ -636,7 +638,7 @@ func (l *lifecycleModel) compare(i int, b *modelClient) {
 			w.minErrs, w.maxErrs = 1, 1
 		case w.state == subUncertain:
 			w.maxErrs = 1
-		case w.unsubbed || w.max > 0: // as it should
+		case w.unsubbed || w.max > 0: // ended as expected
 		default:
 			l.fatal("tab %d has lost the subscription %+v; it has %+v, errors %v", i, *w, got.Subscriptions, b.subErrs)
 		}
@@ -657,9 +659,8 @@ func (l *lifecycleModel) compare(i int, b *modelClient) {
 	}
 }
 
-// compareCategories holds that the categories are counted that the subscriptions
-// cover, and that no more were let in than may be. What a conversation has been given
-// since counts too.
+// compareCategories checks that the gateway counts exactly the categories that the
+// subscriptions cover, including those added later, and that it enforced the limit.
 func (l *lifecycleModel) compareCategories(i int, b *modelClient, got subscriptionList) {
 	l.awaitOrDump(func() (bool, string) {
 		all, defaults := map[string]bool{}, map[string]bool{}
@@ -689,7 +690,7 @@ func (l *lifecycleModel) compareCategories(i int, b *modelClient, got subscripti
 	})
 }
 
-// delivered waits for all that must come.
+// awaitDeliveries waits for all required statuses and replies.
 func (l *lifecycleModel) awaitDeliveries() {
 	for i, b := range l.tabs {
 		if b == nil || !b.open {
@@ -728,7 +729,7 @@ func (l *lifecycleModel) awaitDeliveries() {
 	}
 }
 
-// missing names a status, or an answer, that the tab must get and has not.
+// missing describes a required status or reply that the client has not received, or returns "".
 func (l *lifecycleModel) missing(b *modelClient) string {
 	for _, w := range b.subs {
 		for _, s := range w.required {
@@ -772,9 +773,9 @@ func (l *lifecycleModel) missing(b *modelClient) string {
 	return ""
 }
 
-// stableQueues returns, for each queue group of which no connection has ended in
-// this round, the statuses that one of its members must have got: those who come,
-// unsubscribe, reach their maximum or lose their access take nothing along.
+// stableQueues returns the statuses that each queue group must have received, for groups in
+// which no connection ended this round. Members that join, unsubscribe, reach their maximum or
+// lose access must not cause a loss.
 func (l *lifecycleModel) stableQueues() map[string][]*modelStatus {
 	due := map[string][]*modelStatus{}
 	for _, b := range l.tabs {
@@ -800,7 +801,7 @@ func (l *lifecycleModel) stableQueues() map[string][]*modelStatus {
 	return due
 }
 
-// judge looks at what has come since the last time.
+// checkReceived validates the lines received since the last call.
 func (l *lifecycleModel) checkReceived(b *modelClient) {
 	b.mu.Lock()
 	broken := b.protocolErr
@@ -878,7 +879,7 @@ func (l *lifecycleModel) checkMsg(b *modelClient, line wireLine, n int) {
 func (l *lifecycleModel) checkReply(b *modelClient, line wireLine) {
 	a := b.requests[line.subject]
 	if a == nil {
-		return // a listing
+		return // a reply to gateway.subscriptions
 	}
 	if a.answered {
 		l.fatal("a second answer to %s: %q", a.subject, line.body)
@@ -920,7 +921,7 @@ func (l *lifecycleModel) checkErr(b *modelClient, line wireLine) {
 	}
 }
 
-// compareErrs holds that each SUB that was refused or ended has its -ERR.
+// compareErrs checks that each rejected or ended SUB got its -ERR.
 func (l *lifecycleModel) compareErrs() {
 	for i, b := range l.tabs {
 		if b == nil || !b.open {
@@ -951,7 +952,7 @@ func (l *lifecycleModel) compareErrs() {
 	}
 }
 
-// comparePresence holds that who has a subscription is present, and nobody else.
+// comparePresence checks that exactly the users with a subscription are present.
 func (l *lifecycleModel) comparePresence() {
 	for i, c := range l.convs {
 		if !c.exists {

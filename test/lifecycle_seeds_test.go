@@ -2,7 +2,7 @@ package test
 
 import "math/rand/v2"
 
-// lifeSeeds are random lives, the same in each run; what fuzzing found stands in
+// lifecycleSeeds returns deterministic pseudo-random inputs. Inputs found by fuzzing are in
 // testdata/fuzz/FuzzLifecycle.
 func lifecycleSeeds() [][]byte {
 	seeds := [][]byte{{0}}

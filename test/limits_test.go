@@ -21,7 +21,7 @@ func writeConfig(t testing.TB, text string) string {
 	return name
 }
 
-// wantFigures compares samples of /metrics; one that is not there is 0.
+// wantMetrics compares metric samples. A missing sample counts as 0.
 func wantMetrics(t *testing.T, got, want map[string]float64) {
 	t.Helper()
 	for name, n := range want {
@@ -47,7 +47,7 @@ limits {
   queue: 128KB
 }`))
 	got := nodeTestsWithLedger(t, s, "configured/connections.mjs")
-	// What each of the two clients did.
+	// Each count is doubled, because the script runs with two clients.
 	wantMetrics(t, got, map[string]float64{
 		refusalMetric("connections_per_user", "false"):    2 * 2,
 		refusalMetric("connections_per_address", "false"): 2 * 2,
@@ -58,7 +58,7 @@ limits {
 	})
 }
 
-// A user of many conversations made the server decide a login for each request.
+// Without the limit, a user with many conversations could force a login decision per request.
 func TestGrantChangesLimitBoundsLoginDecisions(t *testing.T) {
 	t.Parallel()
 	s := startStatuswire(t, "--config", writeConfig(t, "limits { grant_changes: 10 }"))
@@ -69,8 +69,8 @@ func TestGrantChangesLimitBoundsLoginDecisions(t *testing.T) {
 	})
 }
 
-// A SUB beyond what the NATS server allows the fan-out succeeded, and its statuses came
-// half a minute late.
+// A SUB beyond the fan-out's NATS subscription limit must fail. If it succeeded, its statuses
+// would arrive half a minute late.
 func TestSubscribeBeyondUpstreamLimitIsRejected(t *testing.T) {
 	t.Parallel()
 	shipped := string(statuswireroot.DefaultNATSConfig())
@@ -87,7 +87,7 @@ limits { categories: 1000, subscriptions: 1000, subscription_changes: 10000, ope
 		"statuswire_fanout_subscriptions_limit": 64,
 	})
 	for text, n := range map[string]int{"upstream subscriptions are close to the limit": 2, "upstream subscription limit reached": 2} {
-		if got := strings.Count(s.Log(), text); got != n { // once for each of the two clients, who come one after the other
+		if got := strings.Count(s.Log(), text); got != n { // once for each of the two clients, which run sequentially
 			t.Errorf("%d lines of the log say %q, want %d", got, text, n)
 		}
 	}
@@ -116,7 +116,8 @@ limits {
 	})
 }
 
-// TestRequestsThatWaitAreBounded takes from the edge what lets it answer.
+// TestPendingRequestsAreLimited removes the edge's permission to reply, so that requests stay
+// pending.
 func TestPendingRequestsAreLimited(t *testing.T) {
 	t.Parallel()
 	text := string(statuswireroot.DefaultNATSConfig())

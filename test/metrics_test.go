@@ -11,8 +11,8 @@ import (
 	"github.com/statuswire/statuswire/internal/testutil/testkit"
 )
 
-// TestTheFiguresAgreeWithAScriptedSession compares /metrics and the audit with
-// what a few browsers and a service did, exactly.
+// TestMetricsAndAuditMatchScriptedSession checks the exact metrics and audit records for a few
+// clients and a service.
 func TestMetricsAndAuditMatchScriptedSession(t *testing.T) {
 	t.Parallel()
 	s := startStatuswire(t, "--config", writeConfig(t, "limits { categories: 10 }"))
@@ -30,7 +30,7 @@ func TestMetricsAndAuditMatchScriptedSession(t *testing.T) {
 		b.logIn(t, token, nil)
 		return b
 	}
-	// ask sends lines and reads up to the PONG: the -ERRs in between.
+	// send writes the lines and a PING, and returns the -ERR lines that precede the PONG.
 	send := func(b *rawClient, lines ...string) (refused []string) {
 		b.send(t, strings.Join(append(lines, "PING", ""), "\r\n"))
 		for line := b.line(t); line != "PONG"; line = b.line(t) {
@@ -55,11 +55,12 @@ func TestMetricsAndAuditMatchScriptedSession(t *testing.T) {
 	}
 	for _, bad := range []string{"status.c1.nonsense", "status.nowhere.engine"} {
 		if _, err := js.Publish(bad, []byte(`{"text":"x"}`)); err == nil {
-			t.Fatalf("%s was taken", bad)
+			t.Fatalf("%s was accepted", bad)
 		}
 	}
 
-	// Refused: two strangers' conversations, one subject, one publish, three categories.
+	// Rejections: two inaccessible conversations, one subject, one publish and three category
+	// limits.
 	for _, r := range []struct{ line, subject, kind, limit string }{
 		{"SUB status.c2.engine 11", "status.c2.engine", "refused", ""},
 		{"SUB status.c3.* 12", "status.c3.*", "refused", ""},
@@ -78,7 +79,7 @@ func TestMetricsAndAuditMatchScriptedSession(t *testing.T) {
 		}
 		l.expect(auditRecord{Kind: "limited", Limit: "categories", User: "bob", Subject: "status.c4.*"})
 	}
-	// Closed: an operation that is none, a payload that is too large, a bad token.
+	// Closed connections: an unknown operation, an oversized payload and a bad token.
 	for user, line := range map[string]string{"garbler": "NONSENSE\r\n", "loader": "PUB gateway.subscriptions 65537\r\n"} {
 		b := logIn(token(user))
 		b.send(t, line)
@@ -105,7 +106,7 @@ func TestMetricsAndAuditMatchScriptedSession(t *testing.T) {
 
 	want := map[string]float64{
 		`statuswire_deliveries_total{category="engine"}`:            7 * 3,
-		`statuswire_deliveries_total{category="other"}`:             3 * 3, // build: first by its wildcard, second, third
+		`statuswire_deliveries_total{category="other"}`:             3 * 3, // category build: received by all three clients
 		`statuswire_deliveries_total{category="tool"}`:              2,
 		`statuswire_deliveries_total{category="info"}`:              0,
 		refusalMetric("conversation", "false"):                      2,
@@ -139,7 +140,7 @@ func TestMetricsAndAuditMatchScriptedSession(t *testing.T) {
 		return true
 	}
 	for end := time.Now().Add(testkit.WaitLimit); !matches() && time.Now().Before(end); {
-		time.Sleep(50 * time.Millisecond) // those who were closed are about to be counted out
+		time.Sleep(50 * time.Millisecond) // closed connections are uncounted asynchronously
 	}
 	wantMetrics(t, got, want)
 
@@ -147,13 +148,13 @@ func TestMetricsAndAuditMatchScriptedSession(t *testing.T) {
 	second.conn.Close()
 	third.conn.Close()
 	want["statuswire_connections"], want["statuswire_connection_duration_seconds_count"] = 0, 6
-	want["statuswire_fanout_topics_kept"] = 4 // for who comes back
+	want["statuswire_fanout_topics_kept"] = 4 // kept for reconnecting clients
 	for end := time.Now().Add(testkit.WaitLimit); !matches() && time.Now().Before(end); {
 		time.Sleep(50 * time.Millisecond)
 	}
 	wantMetrics(t, got, want)
-	// The two SUBs of the first are of one conversation: one change, unless time passed between.
-	// The first change in a conversation is not counted.
+	// The first client's two SUBs are in one conversation, so they are one change unless time
+	// passed between them. The first change in a conversation is free.
 	if n := got["statuswire_connection_subscription_changes_sum"]; n > 1 {
 		t.Errorf("%v subscription changes", n)
 	}

@@ -18,7 +18,7 @@ import (
 	"github.com/statuswire/statuswire/internal/testutil/testkit"
 )
 
-// people are the members of conversations, for which a service answers over NATS.
+// natsDirectory is an external directory that replies over NATS.
 type natsDirectory struct {
 	t  *testing.T
 	nc *nats.Conn
@@ -40,7 +40,7 @@ func (p *natsDirectory) handle(m *nats.Msg) {
 	_ = m.Respond(data)
 }
 
-// change has the conversation have these members from now on, and tells of it.
+// setMembers replaces the conversation's members and publishes a change notification.
 func (p *natsDirectory) setMembers(conversation string, users ...string) {
 	p.t.Helper()
 	p.mu.Lock()
@@ -51,7 +51,7 @@ func (p *natsDirectory) setMembers(conversation string, users ...string) {
 	}
 }
 
-// buildResponder compiles the program that docs/how-to/external-directory.md shows.
+// buildResponder compiles the example program in docs/how-to/external-directory.md.
 func buildResponder(t *testing.T) string {
 	t.Helper()
 	dir := t.TempDir()
@@ -80,11 +80,10 @@ func startResponder(t *testing.T, program string, s *statuswire, key string) (st
 	return stop
 }
 
-// A service of a team's own decides for browsers: what docs/how-to/external-directory.md shows is what is
-// tried here.
+// Uses the responder and the settings from docs/how-to/external-directory.md.
 func TestNATSDirectoryControlsAccess(t *testing.T) {
 	t.Parallel()
-	program := buildResponder(t) // first: the visitors answer no ping meanwhile
+	program := buildResponder(t) // build first, because raw clients do not answer pings while the test is blocked
 	settings := filepath.Join(t.TempDir(), "statuswire.conf")
 	if err := os.WriteFile(settings, []byte(strings.Replace(docCodeBlock(t, "how-to/external-directory.md", "kind: nats"), "timeout: 1s", "timeout: 10s", 1)), 0o600); err != nil {
 		t.Fatal(err)
@@ -99,23 +98,23 @@ func TestNATSDirectoryControlsAccess(t *testing.T) {
 
 	d.s.run(t, "key", "create", "app", "--role", "responder")
 	stop := startResponder(t, program, d.s, "app")
-	testkit.Eventually(t, "the page's program decides", func() bool { return alice.subscribe("status.c1.engine") == "" })
+	testkit.Eventually(t, "the example responder grants access", func() bool { return alice.subscribe("status.c1.engine") == "" })
 	d.wantDelivery(alice, "status.c1.engine")
 	wantContains(t, "a stranger's", mallory.subscribe("status.c1.engine"), `"c1" is not found or not yours`)
 	stop()
-	d.wantDelivery(alice, "status.c1.engine") // what is open goes on
+	d.wantDelivery(alice, "status.c1.engine") // existing subscriptions continue
 
 	nc, _ := connectNamed(t, d.s, "app")
 	p := &natsDirectory{t: t, nc: nc, members: map[string][]string{"c1": {"alice"}, "c2": {"alice"}, "c3": {"bob"}}}
 	if _, err := nc.Subscribe("directory.check", p.handle); err != nil {
 		t.Fatal(err)
 	}
-	testkit.Eventually(t, "another one answers", func() bool { return alice.subscribe("status.c2.engine") == "" })
+	testkit.Eventually(t, "the second responder replies", func() bool { return alice.subscribe("status.c2.engine") == "" })
 	wantContains(t, "a stranger's", alice.subscribe("status.c3.tool"), `"c3" is not found or not yours`)
 	p.setMembers("c1")
 	alice.wantError(`Subscription to "status.c1.engine"`, `your access to conversation "c1" has ended`)
-	d.wantDelivery(alice, "status.c2.engine") // the socket has stayed
+	d.wantDelivery(alice, "status.c2.engine") // the connection is still open
 	p.setMembers("c3", "bob", "alice")
-	testkit.Eventually(t, "who is let in passes", func() bool { return alice.subscribe("status.c3.tool") == "" })
+	testkit.Eventually(t, "the added member can subscribe", func() bool { return alice.subscribe("status.c3.tool") == "" })
 	d.wantDelivery(alice, "status.c3.tool")
 }

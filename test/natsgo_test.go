@@ -12,8 +12,8 @@ import (
 	"github.com/statuswire/statuswire/internal/testutil/testkit"
 )
 
-// TestRefusalsFindTheirSubscriptionInNatsGo is about nats.go over WebSocket: the
-// subscription that a refusal names gets it, the others go on.
+// TestNATSGoRoutesErrorsToSubscription checks that nats.go, over WebSocket, delivers a
+// rejection to the subscription that it names, and that the other subscriptions continue.
 func TestNATSGoRoutesErrorsToSubscription(t *testing.T) {
 	t.Parallel()
 	s := startStatuswire(t, "--config", writeConfig(t, "limits { categories: 10 }"))
@@ -58,7 +58,7 @@ func TestNATSGoRoutesErrorsToSubscription(t *testing.T) {
 		t.Fatal(err)
 	}
 	if m, err := kept.NextMsg(testkit.WaitLimit); err != nil || !strings.Contains(string(m.Data), "still") {
-		t.Errorf("what goes on got %v, %v", m, err)
+		t.Errorf("the remaining subscription got %v, %v", m, err)
 	}
 	if !nc.IsConnected() {
 		t.Error("the connection is gone")

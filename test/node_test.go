@@ -13,8 +13,8 @@ import (
 	"github.com/statuswire/statuswire/internal/testutil/logtest"
 )
 
-// TestUnmodifiedBrowserClients runs node/: nats-core and nats.ws as they are
-// published, with nothing but `servers` and `token`.
+// TestUnmodifiedBrowserClients runs node/, which tests the published nats-core and nats.ws with
+// only the `servers` and `token` options.
 func TestUnmodifiedBrowserClients(t *testing.T) {
 	t.Parallel()
 	nodeTestsWithLedger(t, startStatuswire(t), fileNames(t, "node/*.test.mjs")...)
@@ -34,8 +34,8 @@ func fileNames(t *testing.T, pattern string) []string {
 	return files
 }
 
-// nodeTestsWithLedger runs the tests of node/, and compares what they provoked
-// with the audit. It answers the metrics as they were at the end.
+// nodeTestsWithLedger runs tests from node/ and compares the events that they caused with the
+// audit log. It returns the final metrics.
 func nodeTestsWithLedger(t *testing.T, s *statuswire, files ...string) map[string]float64 {
 	t.Helper()
 	file := ledgerFile(t)
@@ -49,7 +49,7 @@ func nodeTestsWithLedger(t *testing.T, s *statuswire, files ...string) map[strin
 	return parseMetrics(t, metrics)
 }
 
-// nodeEnv tells the Node tests where the server is.
+// nodeEnv returns the environment variables that point the Node.js tests at the server.
 func nodeEnv(t *testing.T, s *statuswire) []string {
 	t.Helper()
 	return []string{
@@ -61,15 +61,14 @@ func nodeEnv(t *testing.T, s *statuswire) []string {
 	}
 }
 
-// runNodeTests runs tests of a folder by Node's own runner: the files named, or
-// every *.test.mjs. Missing dependencies fail the test: a suite that skips itself
-// proves nothing.
+// runNodeTests runs the named files in dir, or every *.test.mjs, with the Node.js test runner.
+// Missing dependencies fail the test instead of skipping it silently.
 func runNodeTests(t *testing.T, dir string, env []string, files ...string) {
 	t.Helper()
 	needNodeModules(t, "node", dir)
-	// Node 20 can hang for ever in its own clean-up (Environment::CleanupHandles) when
-	// all tests of a file have ended and nothing is open any more: have it exit. Its
-	// timeout is for a whole file as well, and the longest takes 5 minutes on busy cores.
+	// Node 20 can hang in its own cleanup (Environment::CleanupHandles) after a file's tests
+	// have ended, so force it to exit. The timeout also applies to each whole file, and the
+	// longest takes 5 minutes on a busy machine.
 	args := append([]string{"--test", "--test-force-exit", "--test-concurrency=1", "--test-timeout=900000", "--test-reporter=spec"}, files...)
 	cmd := exec.CommandContext(t.Context(), "node", args...)
 	cmd.Dir = dir
@@ -92,9 +91,9 @@ func needNodeModules(t testing.TB, dirs ...string) {
 	}
 }
 
-// startNode runs a program of test/node until the test ends, which ends its standard
-// input. What it prints goes to read, in a goroutine of its own; what it says on
-// stderr is shown when the test has failed.
+// startNode runs a program from test/node until the test ends, and then closes its standard
+// input. read consumes its standard output in a separate goroutine. Its standard error is shown
+// if the test fails.
 func startNode(t testing.TB, read func(io.Reader) error, program string, args ...string) {
 	t.Helper()
 	needNodeModules(t, "node")
@@ -114,7 +113,7 @@ func startNode(t testing.TB, read func(io.Reader) error, program string, args ..
 		t.Fatal(err)
 	}
 	done := make(chan error, 1)
-	go func() { done <- read(stdout) }() // ends with the process
+	go func() { done <- read(stdout) }() // exits with the process
 	t.Cleanup(func() {
 		stdin.Close()
 		if err := <-done; err != nil {

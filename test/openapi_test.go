@@ -25,7 +25,8 @@ import (
 	"github.com/statuswire/statuswire/internal/testutil/testkit"
 )
 
-// Who may call a route: names of callers, which are the roles, "user", "revoked" and "nobody".
+// The callers allowed on a route, as space-separated names. A name is a key role, "user",
+// "revoked" or "nobody".
 const (
 	forOperator = "operator"
 	forViewers  = "viewer operator"
@@ -45,7 +46,7 @@ type routeRow struct {
 	want    int    // the status for an allowed caller
 	url     string // default: the route's path
 	body    string
-	kind    string // of the body; default JSON
+	kind    string // content type of the body; default JSON
 	invalid bool   // the request violates the document on purpose
 }
 
@@ -167,13 +168,14 @@ var routeRows = []routeRow{
 // directoryRoute needs a server with an external directory, and a signature instead of a token.
 const directoryRoute = "POST /v1/directory/changed"
 
-// routeCaller is somebody with a token, or without.
+// routeCaller is a caller with an optional token.
 type routeCaller struct {
 	name, token string
-	isKey       bool // a valid one
+	isKey       bool // the token belongs to a valid key
 }
 
-// routeCallers ends with the operator, whose restore must be the last request.
+// routeCallers returns all callers. The operator is last, because its restore must be the final
+// request.
 func routeCallers(t *testing.T, s *statuswire, c contract) []routeCaller {
 	t.Helper()
 	token, err := os.ReadFile(filepath.Join(s.DataDir, "keys", "operator.token"))
@@ -200,12 +202,12 @@ func routeCallers(t *testing.T, s *statuswire, c contract) []routeCaller {
 	return append(callers, operator)
 }
 
-// status is what the caller must get.
+// status returns the HTTP status that the caller must get.
 func (row routeRow) status(caller routeCaller) int {
 	switch {
 	case row.allowed == forAnybody || slices.Contains(strings.Fields(row.allowed), caller.name):
 		return row.want
-	case row.want == http.StatusSwitchingProtocols: // as Phoenix refuses a socket
+	case row.want == http.StatusSwitchingProtocols: // Phoenix rejects a socket with 403
 		return http.StatusForbidden
 	case caller.isKey && (row.allowed != forUser || strings.Contains(row.route, runsRoute)):
 		return http.StatusForbidden

@@ -16,16 +16,16 @@ import (
 	"github.com/statuswire/statuswire/internal/testutil/testkit"
 )
 
-// endWithTests has the kernel kill the process when the thread that starts it ends,
-// which it does with this process at the latest: a test that times out runs no cleanup.
+// killOnTestExit makes the kernel kill the process when the thread that started it exits, at
+// the latest with the test binary. A test that times out runs no cleanup.
 func killOnTestExit(cmd *exec.Cmd) {
 	cmd.SysProcAttr = &syscall.SysProcAttr{Pdeathsig: syscall.SIGKILL}
 }
 
 const orphanParent = "STATUSWIRE_TEST_ORPHAN"
 
-// TestAServerEndsWithATestThatTimesOut runs itself in another process, which starts a
-// server and ends as a time-out does, by a panic.
+// TestServerIsKilledWhenTestTimesOut reruns itself in a subprocess, which starts a server and
+// then panics, as a test timeout does.
 func TestServerIsKilledWhenTestTimesOut(t *testing.T) {
 	if os.Getenv(orphanParent) != "" {
 		s := startStatuswire(t)
@@ -56,7 +56,7 @@ func TestServerIsKilledWhenTestTimesOut(t *testing.T) {
 	_, err = fmt.Fscan(bufio.NewReader(stdout), &pid, &url)
 	stdin.Close()
 	if waitErr := cmd.Wait(); err != nil || waitErr == nil {
-		t.Fatalf("the other process has said %d %q (%v) and ended with %v", pid, url, err, waitErr)
+		t.Fatalf("the subprocess printed %d %q (%v) and exited with %v", pid, url, err, waitErr)
 	}
 	for deadline := time.Now().Add(testkit.WaitLimit); ; time.Sleep(20 * time.Millisecond) {
 		res, err := http.Get(url + "/healthz")
@@ -66,7 +66,7 @@ func TestServerIsKilledWhenTestTimesOut(t *testing.T) {
 		res.Body.Close()
 		if time.Now().After(deadline) {
 			_ = syscall.Kill(pid, syscall.SIGKILL)
-			t.Fatal("the server runs on")
+			t.Fatal("the server is still running")
 		}
 	}
 }

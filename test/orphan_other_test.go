@@ -4,5 +4,5 @@ package test
 
 import "os/exec"
 
-// endWithTests does nothing where the kernel does not do it.
+// killOnTestExit is a no-op on platforms without a parent-death signal.
 func killOnTestExit(*exec.Cmd) {}

@@ -8,11 +8,11 @@ import (
 	"testing"
 )
 
-// TestPageInChromium runs page/: the embedded page in a real browser. With
-// STATUSWIRE_SHOTS=FOLDER it leaves pictures of the page there. All of it is one
-// user's within a minute, who has more changes to make than people do.
+// TestPageInChromium runs page/, which tests the embedded page in a real browser. With
+// STATUSWIRE_SHOTS=DIR it saves screenshots there. All tests run as one user within a minute,
+// so the subscription change limit is raised.
 func TestPageInChromium(t *testing.T) {
-	t.Parallel() // it mostly waits
+	t.Parallel() // mostly idle
 	config := filepath.Join(t.TempDir(), "statuswire.conf")
 	if err := os.WriteFile(config, []byte("limits { subscription_changes: 10000 }\n"), 0o600); err != nil {
 		t.Fatal(err)
@@ -21,10 +21,10 @@ func TestPageInChromium(t *testing.T) {
 	runNodeTests(t, "page", nodeEnv(t, s), fileNames(t, "page/*.test.mjs")...)
 }
 
-// TestPageInTrouble runs page/configured/trouble.mjs: what a person sees when the server,
-// the network, a token or a limit is in the way. It leaves pictures too.
+// TestPageErrorStates runs page/configured/trouble.mjs, which checks what the page shows for
+// server, network, token and limit errors. It also saves screenshots.
 func TestPageErrorStates(t *testing.T) {
-	t.Parallel() // it mostly waits
+	t.Parallel() // mostly idle
 	needClient(t)
 	runNodeTests(t, "page", []string{"STATUSWIRE_BIN=" + binary(t)}, "configured/trouble.mjs")
 }

@@ -4,10 +4,10 @@ package test
 
 import "testing"
 
-// TestClientsSeeWhatRowsOfATeamSay runs node/configured/team.mjs: nats-core, nats.ws and our
-// client, none of them modified, in front of a team's database.
+// TestClientsWithPostgresDirectory runs node/configured/team.mjs, which tests nats-core,
+// nats.ws and @statuswire/client with a PostgreSQL directory.
 func TestClientsWithPostgresDirectory(t *testing.T) {
-	t.Parallel() // it mostly waits
+	t.Parallel() // mostly idle
 	needClient(t)
 	d := newPostgresFixture(t, "directory {", "limits { subscription_changes: 10000 }\ndirectory {")
 	runNodeTests(t, "node", append(nodeEnv(t, d.s), d.pg.Env()...), "configured/team.mjs")

@@ -45,13 +45,13 @@ func TestStressPostgresLatency(t *testing.T) {
 		}
 		slices.Sort(took)
 		p99 := took[len(took)*99/100-1]
-		t.Logf("from before the statement until the browser is told, %d times: p50 %v, p99 %v, max %v", len(took), took[len(took)/2], p99, took[len(took)-1])
+		t.Logf("from statement to client error, %d samples: p50 %v, p99 %v, max %v", len(took), took[len(took)/2], p99, took[len(took)-1])
 		if p99 >= time.Second {
 			t.Errorf("the p99 is %v", p99)
 		}
 	})
 
-	t.Run("a query that takes long holds up nobody else", func(t *testing.T) {
+	t.Run("a slow query does not block other clients", func(t *testing.T) {
 		d := d.withT(t)
 		d.exec("insert into conversations values ('all'), ('more')")
 		d.exec("insert into members select c, u from unnest(array['all', 'more']) c, unnest(array['slow', 'alice', 'bob', 'carol']) u")
@@ -69,7 +69,7 @@ func TestStressPostgresLatency(t *testing.T) {
 		d.wantDelivery(alice, "status.all.engine")
 		others := time.Since(start)
 		if line := slow.line(t); line != "PONG" {
-			t.Errorf("who waited was told %q", line)
+			t.Errorf("the slow client got %q", line)
 		}
 		if all := time.Since(start); all < slowQuery || others > slowQuery {
 			t.Errorf("the slow one took %v, all the others %v", all, others)
@@ -100,6 +100,6 @@ func TestPublishingCachesPostgresLookup(t *testing.T) {
 		t.Fatal(err)
 	}
 	if queries != 1 {
-		t.Errorf("for 200 statuses of one conversation the database was asked %d times about it, want once", queries)
+		t.Errorf("200 statuses in one conversation caused %d queries, want 1", queries)
 	}
 }

@@ -17,8 +17,7 @@ import (
 	"github.com/statuswire/statuswire/status"
 )
 
-// TestRowsChangeUnderLoad is the storm of TestAccessChangesUnderLoad with a team's rows as
-// the access.
+// TestStressPostgresAccessChanges is TestAccessChangesUnderLoad with a PostgreSQL directory.
 func TestStressPostgresAccessChanges(t *testing.T) {
 	d := newPostgresFixture(t, "directory {", "limits { subscription_changes: 10000, categories: 100, connections_per_address: 1000, upgrades_per_address: 1000 }\ndirectory {")
 	db, err := pgxpool.New(t.Context(), d.url)
@@ -29,7 +28,7 @@ func TestStressPostgresAccessChanges(t *testing.T) {
 	runAccessChurnOn(t, d.s, postgresAccessWriter{db, adminclient.New(connectAs(t, d.s, "operator"), admin.OperatorName)})
 }
 
-// rowWriter changes access as a team's application does.
+// postgresAccessWriter changes access by writing rows, as an application does.
 type postgresAccessWriter struct {
 	db     *pgxpool.Pool
 	server *adminclient.Client
@@ -48,8 +47,8 @@ func (w postgresAccessWriter) Remove(ctx context.Context, id status.Conversation
 	return w.exec(ctx, "delete from members where conversation = $1 and user_id = $2", string(id), string(user))
 }
 
-// Add returns when the server has heard of the row: a SUB that is faster than the
-// notification gets the no of before.
+// Add waits until the server has seen the new row. A SUB that arrives before the notification
+// would get the cached denial.
 func (w postgresAccessWriter) Add(ctx context.Context, id status.ConversationID, user status.UserID) (directory.Conversation, error) {
 	added, err := w.exec(ctx, "insert into members values ($1, $2)", string(id), string(user))
 	if err != nil {

@@ -15,14 +15,15 @@ import (
 	"github.com/statuswire/statuswire/internal/testutil/testkit"
 )
 
-// teamTables are those that the settings and the trigger of docs/how-to/external-directory.md are for.
+// directorySchema creates the tables that the settings and triggers in
+// docs/how-to/external-directory.md expect.
 const directorySchema = `
 create table conversations (id text primary key);
 create table members (conversation text not null references conversations on delete cascade, user_id text not null, primary key (conversation, user_id));
 create table categories (conversation text not null references conversations on delete cascade, name text not null);
 `
 
-// shown is the first block of code on the page that has the text in it.
+// docCodeBlock returns the first code block on the manual page that contains the text.
 func docCodeBlock(t *testing.T, page, text string) string {
 	t.Helper()
 	all, err := os.ReadFile(filepath.Join("..", "docs", page))
@@ -34,7 +35,7 @@ func docCodeBlock(t *testing.T, page, text string) string {
 			return code
 		}
 	}
-	t.Fatalf("%s shows no %q", page, text)
+	t.Fatalf("%s has no code block with %q", page, text)
 	return ""
 }
 
@@ -48,7 +49,8 @@ func writePrivate(t *testing.T, dir string, files map[string]string) {
 	}
 }
 
-// team is a database with the page's trigger, and a server that asks there.
+// directoryFixture is a server with an external directory. The database fields are set only for
+// PostgreSQL.
 type directoryFixture struct {
 	t   *testing.T
 	pg  *pgtest.Server
@@ -56,7 +58,8 @@ type directoryFixture struct {
 	s   *statuswire
 }
 
-// The settings are those of the page, with what changes says replaced: old, new, old, new.
+// newPostgresFixture uses the triggers and settings from the manual. changes lists old, new
+// pairs to replace in the settings.
 func newPostgresFixture(t *testing.T, changes ...string) directoryFixture {
 	t.Helper()
 	d := directoryFixture{t: t, pg: pgtest.Start(t)}
@@ -78,7 +81,7 @@ func newPostgresFixture(t *testing.T, changes ...string) directoryFixture {
 	return d
 }
 
-// in is the same for a subtest.
+// withT returns a copy of the fixture for a subtest.
 func (d directoryFixture) withT(t *testing.T) directoryFixture {
 	d.t = t
 	return d
@@ -89,7 +92,7 @@ func (d directoryFixture) exec(sql string, args ...any) {
 	d.pg.Exec(d.t, "team", sql, args...)
 }
 
-// visitor is a browser that has logged in.
+// userClient is a raw client that has logged in.
 type userClient struct {
 	*rawClient
 	t    *testing.T
@@ -103,7 +106,7 @@ func (d directoryFixture) connect(user string) *userClient {
 	return v
 }
 
-// sub subscribes, and returns what it is told.
+// subscribe sends a SUB and returns the server's error, or "".
 func (v *userClient) subscribe(subject string) (refused string) {
 	v.t.Helper()
 	v.subs++
@@ -117,13 +120,14 @@ func (v *userClient) subscribe(subject string) (refused string) {
 	return refused
 }
 
-// told is that the next thing it hears is an error that has all of this.
+// wantError checks that the next line is an -ERR that contains all the given texts.
 func (v *userClient) wantError(wants ...string) {
 	v.t.Helper()
 	wantContains(v.t, "told", v.line(v.t), append(wants, "-ERR")...)
 }
 
-// hears publishes on the subject: it is the next thing that the visitor hears.
+// wantDelivery publishes on the subject and checks that the status is the client's next
+// message.
 func (d directoryFixture) wantDelivery(v *userClient, subject string) {
 	d.t.Helper()
 	publishTexts(d.t, d.s, subject, "hi")
@@ -132,8 +136,8 @@ func (d directoryFixture) wantDelivery(v *userClient, subject string) {
 	}
 }
 
-// A team's rows are the access, while browsers are connected: what docs/how-to/external-directory.md shows
-// is what is tried here.
+// Changes rows while clients are connected, using the setup from
+// docs/how-to/external-directory.md.
 func TestPostgresDirectoryControlsAccess(t *testing.T) {
 	t.Parallel()
 	d := newPostgresFixture(t)
@@ -151,25 +155,25 @@ func TestPostgresDirectoryControlsAccess(t *testing.T) {
 	wantContains(t, "a stranger's", alice.subscribe("status.c3.tool"), `Subscription to "status.c3.tool"`, `"c3" is not found or not yours`)
 
 	d.exec("insert into members values ('c3', 'alice')")
-	testkit.Eventually(t, "a row that comes lets the next SUB pass", func() bool { return alice.subscribe("status.c3.tool") == "" })
+	testkit.Eventually(t, "an inserted row grants access", func() bool { return alice.subscribe("status.c3.tool") == "" })
 	d.wantDelivery(alice, "status.c3.tool")
 	d.exec("delete from members where conversation = 'c1' and user_id = 'alice'")
 	alice.wantError(`Subscription to "status.c1.render"`, `your access to conversation "c1" has ended`)
-	d.wantDelivery(alice, "status.c2.engine") // the socket has stayed
+	d.wantDelivery(alice, "status.c2.engine") // the connection is still open
 
 	d.pg.Down()
 	d.wantDelivery(alice, "status.c2.engine")
 	bob := d.connect("bob")
-	bob.send(t, "SUB status.c1.engine 0\r\n") // waits until it can be asked
+	bob.send(t, "SUB status.c1.engine 0\r\n") // blocks until the database is back
 	d.wantDelivery(alice, "status.c3.tool")
 	d.pg.Up()
 	d.exec("delete from members where conversation = 'c2' and user_id = 'alice'")
 	alice.wantError(`Subscription to "status.c2.engine"`, `your access to conversation "c2" has ended`)
 	d.exec("insert into members values ('c1', 'bob')")
-	testkit.Eventually(t, "the database is asked again", func() bool { return bob.subscribe("status.c1.engine") == "" })
+	testkit.Eventually(t, "the database is queried again", func() bool { return bob.subscribe("status.c1.engine") == "" })
 	d.wantDelivery(alice, "status.c3.tool")
 	if _, err := serviceJetStream(t, d.s).Publish("status.c9.engine", []byte(`{"text":"hi"}`)); err == nil || !strings.Contains(err.Error(), "c9") {
-		t.Errorf("published where no row is: %v", err)
+		t.Errorf("publish to an unknown conversation: %v", err)
 	}
 }
 
@@ -189,12 +193,12 @@ func TestConversationCommandsWithPostgresDirectory(t *testing.T) {
 		t.Errorf("show prints\n%s", show)
 	}
 	if text := strings.TrimSpace(d.s.run(t, "conversation", "show", "c1", "--json")); !strings.HasPrefix(text, `{"id":"c1","subscribers":`) {
-		t.Errorf("show --json prints what nobody knows: %s", text)
+		t.Errorf("show --json prints fields that the directory does not provide: %s", text)
 	}
 
 	publishTexts(t, d.s, "status.c1.engine", "hi")
 	if r := d.s.command(t, "", "conversation", "delete", "c1"); r.code == 0 || !strings.Contains(r.err, "still exists") {
-		t.Errorf("deleted while it is there: %+v", r)
+		t.Errorf("delete while the row exists: %+v", r)
 	}
 	d.exec("delete from conversations where id = 'c1'")
 	wantContains(t, "delete", d.s.run(t, "conversation", "delete", "c1"), "deleted c1 and its statuses (1)")

@@ -14,7 +14,7 @@ import (
 	"github.com/statuswire/statuswire/status"
 )
 
-// losingLaterStatuses returns a function that cuts the status stream back to what it has now.
+// prepareTruncation returns a function that truncates the status stream to its current size.
 func prepareTruncation(t *testing.T, dataDir string) (cut func()) {
 	t.Helper()
 	blocks, _ := filepath.Glob(filepath.Join(dataDir, "streams/jetstream/STATUS/streams/STATUS/msgs/*.blk"))
@@ -27,7 +27,7 @@ func prepareTruncation(t *testing.T, dataDir string) (cut func()) {
 	return func() { testkit.Must(t, os.Truncate(block, info.Size())) }
 }
 
-// pretendReboot changes the boot id that a server has left, if any.
+// simulateReboot changes the boot id that a server has recorded, if any.
 func simulateReboot(t *testing.T, dataDir string) {
 	t.Helper()
 	path := filepath.Join(dataDir, "streams/running.json")

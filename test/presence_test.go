@@ -18,25 +18,24 @@ import (
 	"github.com/statuswire/statuswire/internal/testutil/testkit"
 )
 
-// attendant is a browser that follows who is present. It reads all the time, as a
-// tab does.
+// presenceWatcher is a client that tracks presence. It reads continuously, like a browser tab.
 type presenceWatcher struct {
 	*rawClient
 	replies chan string
 
-	mu       sync.Mutex     // guards what follows
-	members  map[string]int // connections by user, as answered first, then from presence.c1; nil before
-	buffered []string       // announcements from before the answer
-	left     []string       // users of whom a leave was announced
+	mu       sync.Mutex     // guards the fields below
+	members  map[string]int // connections by user; nil until the first reply, then updated from presence.c1
+	buffered []string       // announcements received before the first reply
+	left     []string       // users whose leave was announced
 }
 
 func watchPresence(t *testing.T, s *statuswire, user string) *presenceWatcher {
 	t.Helper()
 	b := openRawClient(t, s)
-	b.logIn(t, signedToken(t, s, jwt.MapClaims{"sub": user}), nil) // no process: a reload has 5 s
+	b.logIn(t, signedToken(t, s, jwt.MapClaims{"sub": user}), nil) // faster than the CLI: a reload must finish within 5 s
 	b.send(t, "SUB presence.c1 1\r\nSUB status.c1.engine 2\r\nSUB _INBOX.x 3\r\nPING\r\n")
 	a := &presenceWatcher{rawClient: b, replies: make(chan string, 1)}
-	for line := b.line(t); line != "PONG"; line = b.line(t) { // others come and go meanwhile
+	for line := b.line(t); line != "PONG"; line = b.line(t) { // announcements may arrive before the PONG
 		if !strings.HasPrefix(line, "MSG presence.c1 ") {
 			t.Fatalf("got %q", line)
 		}
@@ -45,7 +44,7 @@ func watchPresence(t *testing.T, s *statuswire, user string) *presenceWatcher {
 	if err := b.conn.SetReadDeadline(time.Time{}); err != nil {
 		t.Fatal(err)
 	}
-	go a.read() // ends with the socket, or by die
+	go a.read() // exits with the socket, or after simulateNetworkLoss
 	list := a.list(t)
 	a.mu.Lock()
 	defer a.mu.Unlock()
@@ -78,7 +77,7 @@ func (a *presenceWatcher) read() {
 	}
 }
 
-// apply takes an announcement, as docs/reference/protocol.md says.
+// apply applies an announcement, as specified in docs/reference/protocol.md.
 func (a *presenceWatcher) apply(body string) {
 	a.mu.Lock()
 	defer a.mu.Unlock()
@@ -99,7 +98,7 @@ func (a *presenceWatcher) applyLocked(body string) {
 		Leaves []struct{ User string }
 	}
 	if json.Unmarshal([]byte(body), &update) != nil {
-		return // the lists will differ
+		return // shows up as a mismatch in wantPresence
 	}
 	if update.Reset {
 		clear(a.members)
@@ -113,8 +112,7 @@ func (a *presenceWatcher) applyLocked(body string) {
 	}
 }
 
-// die is the death of the network: nothing is read any more, no ping answered,
-// and no FIN sent.
+// simulateNetworkLoss stops reading and answering pings, without sending a FIN.
 func (a *presenceWatcher) simulateNetworkLoss(t *testing.T) {
 	t.Helper()
 	if err := a.conn.SetReadDeadline(time.Now()); err != nil {
@@ -128,7 +126,7 @@ func (a *presenceWatcher) announced() (members map[string]int, left []string) {
 	return maps.Clone(a.members), slices.Clone(a.left)
 }
 
-// list asks who is present.
+// list requests the current presence list.
 func (a *presenceWatcher) list(t *testing.T) map[string]int {
 	t.Helper()
 	a.send(t, "PUB edge.c1.presence _INBOX.x 0\r\n\r\n")
@@ -144,7 +142,7 @@ func (a *presenceWatcher) list(t *testing.T) map[string]int {
 			t.Fatalf("%v: %s", err, reply)
 		}
 	case <-time.After(testkit.WaitLimit):
-		t.Fatal("nobody says who is present")
+		t.Fatal("no reply to the presence request")
 	}
 	found := map[string]int{}
 	for _, m := range list.Members {
@@ -153,8 +151,8 @@ func (a *presenceWatcher) list(t *testing.T) map[string]int {
 	return found
 }
 
-// converge waits until the list and what each watcher made of the announcements
-// are as wanted.
+// wantPresence waits until both the presence list and each watcher's view from the
+// announcements equal want.
 func wantPresence(t *testing.T, phase string, want map[string]int, watchers ...*presenceWatcher) {
 	t.Helper()
 	deadline := time.Now().Add(testkit.WaitLimit)
@@ -168,13 +166,13 @@ func wantPresence(t *testing.T, phase string, want map[string]int, watchers ...*
 			if time.Now().After(deadline) {
 				t.Fatalf("%s: the list is %v, the announcements say %v, want %v", phase, list, announced, want)
 			}
-			time.Sleep(50 * time.Millisecond) // between two questions
+			time.Sleep(50 * time.Millisecond) // polling interval
 		}
 	}
 }
 
-// TestWhoIsPresent has three browsers of two users come, reload, and leave by a
-// close, by the death of their network and by the death of the server.
+// TestPresenceJoinsAndLeaves connects three clients of two users. They reload, and then leave
+// by closing, by network loss and by a server crash.
 func TestPresenceJoinsAndLeaves(t *testing.T) {
 	t.Parallel()
 	dir := t.TempDir()
@@ -195,7 +193,7 @@ func TestPresenceJoinsAndLeaves(t *testing.T) {
 	second.conn.Close()
 	wantPresence(t, "one has closed", map[string]int{"alice": 1, "bob": 1}, first, bob)
 	if _, left := first.announced(); len(left) > 0 {
-		t.Fatalf("a leave of %v was announced: a reload flaps", left)
+		t.Fatalf("a reload caused a leave announcement for %v", left)
 	}
 
 	bob.simulateNetworkLoss(t)

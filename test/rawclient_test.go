@@ -17,14 +17,14 @@ import (
 	"github.com/statuswire/statuswire/internal/testutil/testkit"
 )
 
-// browser speaks the NATS protocol over a raw WebSocket, for what no client
-// library lets through.
+// rawClient speaks the NATS protocol over a raw WebSocket, so it can send input that client
+// libraries reject.
 type rawClient struct {
 	conn  net.Conn
 	lines *bufio.Reader
 }
 
-// openBrowser connects and reads INFO. CONNECT is the caller's to send.
+// openRawClient connects and reads INFO. The caller sends CONNECT.
 func openRawClient(t testing.TB, s *statuswire) *rawClient {
 	t.Helper()
 	conn, buffered, _, err := ws.Dial(t.Context(), s.WS)
@@ -43,7 +43,7 @@ func openRawClient(t testing.TB, s *statuswire) *rawClient {
 	return b
 }
 
-// logIn sends CONNECT with the token, and options beside it, and waits for the PONG.
+// logIn sends CONNECT with the token and any extra options, and waits for the PONG.
 func (b *rawClient) logIn(t testing.TB, token string, options map[string]any) {
 	t.Helper()
 	connect := map[string]any{"auth_token": token, "verbose": false, "protocol": 1, "headers": true, "no_responders": true}
@@ -73,7 +73,7 @@ func (b *rawClient) send(t testing.TB, text string) {
 	}
 }
 
-// line reads the next line of the protocol, without its end.
+// line reads the next protocol line, without the line ending.
 func (b *rawClient) line(t testing.TB) string {
 	t.Helper()
 	if err := b.conn.SetReadDeadline(time.Now().Add(testkit.WaitLimit)); err != nil {
@@ -86,7 +86,7 @@ func (b *rawClient) line(t testing.TB) string {
 	return strings.TrimRight(line, "\r\n")
 }
 
-// frames is what the server sends as one stream of bytes; pings are answered.
+// frameReader presents the server's frames as one byte stream, and answers pings.
 type frameReader struct {
 	conn io.ReadWriter
 	rest []byte
@@ -105,7 +105,7 @@ func (f *frameReader) Read(p []byte) (int, error) {
 	return n, nil
 }
 
-// readWriter puts the two halves together.
+// readWriter combines a separate reader and writer.
 type readWriter struct {
 	io.Reader
 	io.Writer

@@ -14,8 +14,8 @@ import (
 	"github.com/statuswire/statuswire/internal/testutil/testkit"
 )
 
-// failingCalls is an argument for launchBy that fails system calls on one file with EIO. strace
-// counts the calls for when, such as "1" or "2+", in each thread.
+// failingCalls returns a wrapper for launchWrapped that fails system calls on one file with
+// EIO. when selects the calls, such as "1" or "2+", which strace counts per thread.
 func failingCalls(t *testing.T, path, calls, when string) []string {
 	return []string{"strace", "-D", "-f", "-o", filepath.Join(t.TempDir(), "trace"), "-P", path,
 		"-e", "trace=" + calls, "-e", "inject=" + calls + ":error=EIO:when=" + when}
@@ -41,7 +41,8 @@ func encryptionFlags(t *testing.T, settings string) []string {
 	return []string{"--nats", conf}
 }
 
-// fillStreams writes to the streams, and returns a check that a later server has it all.
+// fillStreams writes to the streams, and returns a check that a restarted server has all the
+// data.
 func fillStreams(t *testing.T, s *statuswire) (check func(*testing.T, *statuswire)) {
 	s.run(t, "conversation", "create", "c1", "--owner", "alice")
 	s.run(t, "user", "block", "mallory")

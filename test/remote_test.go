@@ -16,7 +16,7 @@ import (
 	"github.com/statuswire/statuswire/internal/testutil/testkit"
 )
 
-// remote runs commands that know only the admin URL and a token file.
+// remoteCLI runs commands with only the admin URL and a token file.
 type remoteCLI struct {
 	bin, url, tokenFile string
 	flags               []string
@@ -32,7 +32,8 @@ func (s *statuswire) remote(t *testing.T, flags ...string) remoteCLI {
 	return remoteCLI{s.Bin, endpoints.Admin, keys.TokenFile(keys.Dir(s.DataDir), "operator"), flags}
 }
 
-// with saves the token as a Windows editor would.
+// withToken returns a copy that uses the token, saved with a BOM and CRLF as a Windows editor
+// would.
 func (r remoteCLI) withToken(t *testing.T, token string) remoteCLI {
 	t.Helper()
 	r.tokenFile = filepath.Join(t.TempDir(), "key.token")

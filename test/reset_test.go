@@ -17,7 +17,7 @@ import (
 	"github.com/statuswire/statuswire/app"
 )
 
-// forget removes the stream's files; the server must not run.
+// deleteStreamFiles removes the stream's files. The server must be stopped.
 func deleteStreamFiles(t *testing.T, dataDir, stream string) {
 	t.Helper()
 	var paths []string
@@ -42,17 +42,17 @@ func numberedTexts(prefix string, n int) (texts []string) {
 	return texts
 }
 
-// expectReset reads that there was a reset, and then all of the texts.
+// expectReset reads a reset event, followed by statuses with the texts.
 func (c *curl) expectReset(texts ...string) (id string) {
 	c.t.Helper()
 	if e := c.next(); e["event"] != "truncated" || e["data"] != `{"first_seq":1}` {
-		c.t.Fatalf("got %v, want to be told of the reset", e)
+		c.t.Fatalf("got %v, want a reset event", e)
 	}
 	return c.expect(texts...)
 }
 
-// The server's data is lost while everybody is away, and the new stream has more
-// than they had seen when they come back. The stream MARKS stays as it is.
+// The status stream is lost while all clients are disconnected, and the new stream grows past
+// their positions before they reconnect. The stream MARKS is unchanged.
 func TestRecreatedStreamIsReportedAsReset(t *testing.T) {
 	t.Parallel()
 	dir := t.TempDir()
@@ -94,17 +94,17 @@ func TestRecreatedStreamIsReportedAsReset(t *testing.T) {
 			t.Errorf("came %v", got)
 		}
 		if received[0].Truncated != "1" {
-			t.Errorf("the first of the new stream says %+v", received[0])
+			t.Errorf("first status of the new stream is %+v", received[0])
 		}
 	}
 	_, epoch, _ := strings.Cut(id, "-")
 	wantHTTPError(t, s, "c1/history?after=5&epoch="+epoch, token, 409, 20121)
 }
 
-// An operator removes the stream of a server that runs, and makes it again.
+// An operator deletes and re-creates the stream while the server is running.
 func TestStreamRecreatedWhileServerRuns(t *testing.T) {
 	t.Parallel()
-	const publish = `publish: { allow: ["submit.*.*.*"` // of the service
+	const publish = `publish: { allow: ["submit.*.*.*"` // the service's permissions
 	conf := string(shipped.DefaultNATSConfig())
 	if strings.Count(conf, publish) != 1 {
 		t.Fatalf("nats.conf does not have %s once", publish)

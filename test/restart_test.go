@@ -13,8 +13,8 @@ import (
 	"github.com/statuswire/statuswire/status"
 )
 
-// connectAs connects over TCP with a key of the data folder, as a service
-// ("service") or an operator ("operator") does.
+// connectAs connects over TCP with a key from the data directory, such as "service" or
+// "operator".
 func connectAs(t testing.TB, s *statuswire, name string, opts ...nats.Option) *nats.Conn {
 	t.Helper()
 	key, err := nats.NkeyOptionFromSeed(filepath.Join(s.DataDir, "keys", name+".nk"))
@@ -29,10 +29,10 @@ func connectAs(t testing.TB, s *statuswire, name string, opts ...nats.Option) *n
 	return nc
 }
 
-// patientJetStream replaces the client's default timeout of 5 s.
+// longJetStreamTimeout replaces the client's default timeout of 5 s.
 var longJetStreamTimeout = jetstream.WithDefaultTimeout(testkit.WaitLimit)
 
-// inboxOf is the prefix of the inboxes that a key may hear.
+// inboxPrefix returns the inbox prefix that a built-in key may subscribe to.
 func inboxPrefix(key string) string {
 	switch key {
 	case "operator":

@@ -21,13 +21,13 @@ import (
 	"github.com/statuswire/statuswire/internal/platform/keys"
 )
 
-// unmodified are the clients of clients.mjs.
+// unmodifiedClients lists the NATS client libraries in clients.mjs.
 var unmodifiedClients = []string{"@nats-io/nats-core", "nats.ws"}
 
-// tabID is a unique name, as crypto.randomUUID makes it.
+// tabID is a unique connection name, in the format of crypto.randomUUID.
 const tabID = "8f14e45f-ceea-467f-9575-6d1c1a9c7e21"
 
-// heard is one line of follower.mjs.
+// followerEvent is one line of output from follower.mjs.
 type followerEvent struct {
 	Event     string
 	Error     string
@@ -38,16 +38,16 @@ type followerEvent struct {
 	Truncated string
 }
 
-// follower is a browser: the process of follower.mjs, and what it has heard.
+// follower is a client process that runs follower.mjs, and the events it has reported.
 type follower struct {
 	t testing.TB
 
-	mu      sync.Mutex // guards what follows
+	mu      sync.Mutex // guards the fields below
 	lines   []followerEvent
 	changed chan struct{}
 }
 
-// follow starts a follower of subjects as alice, and returns when it listens.
+// startFollower starts a follower as alice and waits until it has subscribed to the subjects.
 func startFollower(t testing.TB, s *statuswire, servers, client, name string, subjects ...string) *follower {
 	t.Helper()
 	set, err := keys.Load(s.DataDir)
@@ -86,7 +86,7 @@ func (f *follower) read(from io.Reader) error {
 	return lines.Err()
 }
 
-// until returns what was heard once that is enough.
+// waitFor waits until done accepts the events so far, and returns them.
 func (f *follower) waitFor(what string, done func([]followerEvent) bool) []followerEvent {
 	f.t.Helper()
 	timeout := time.After(time.Minute)
@@ -96,7 +96,7 @@ func (f *follower) waitFor(what string, done func([]followerEvent) bool) []follo
 		f.mu.Unlock()
 		for _, h := range all {
 			if h.Error != "" {
-				f.t.Fatalf("heard the error %q", h.Error)
+				f.t.Fatalf("the follower reported the error %q", h.Error)
 			}
 		}
 		if done(all) {
@@ -105,12 +105,12 @@ func (f *follower) waitFor(what string, done func([]followerEvent) bool) []follo
 		select {
 		case <-changed:
 		case <-timeout:
-			f.t.Fatalf("not within a minute: %s; heard %+v", what, all)
+			f.t.Fatalf("not within a minute: %s; events: %+v", what, all)
 		}
 	}
 }
 
-// reconnected waits until it has come back the nth time.
+// waitForReconnects waits until the follower has reconnected n times.
 func (f *follower) waitForReconnects(n int) {
 	f.t.Helper()
 	f.waitFor(fmt.Sprintf("it is back the time %d", n), func(all []followerEvent) bool {
@@ -118,7 +118,7 @@ func (f *follower) waitForReconnects(n int) {
 	})
 }
 
-// statuses waits until the text was heard, and returns all statuses until then.
+// waitForStatus waits for a status with the text, and returns all statuses received so far.
 func (f *follower) waitForStatus(last string) []followerEvent {
 	f.t.Helper()
 	all := f.waitFor(fmt.Sprintf("the status %q", last), func(all []followerEvent) bool {
@@ -143,7 +143,7 @@ func eventTexts(all []followerEvent) (list []string) {
 	return list
 }
 
-// publisher publishes as a service does.
+// publisher publishes to c1 with the service key.
 type publisher struct {
 	t  testing.TB
 	js jetstream.JetStream
@@ -171,8 +171,8 @@ func (p publisher) publish(category string, texts ...string) (seq uint64) {
 	return seq
 }
 
-// marked waits until the stream MARKS says that the tab has everything up to the
-// sequence on the subject's category.
+// waitForCheckpoint waits until the stream MARKS has a checkpoint for tabID at or past seq in
+// the category.
 func (s *statuswire) waitForCheckpoint(t testing.TB, category string, seq uint64) {
 	t.Helper()
 	ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
@@ -207,12 +207,12 @@ func (s *statuswire) waitForCheckpoint(t testing.TB, category string, seq uint64
 		select {
 		case <-time.After(20 * time.Millisecond):
 		case <-ctx.Done():
-			t.Fatalf("no mark of %s at %d", category, seq)
+			t.Fatalf("no checkpoint for %s at %d", category, seq)
 		}
 	}
 }
 
-// network is one between browsers and the server.
+// startProxy starts a fault proxy in front of the server's client port.
 func (s *statuswire) startProxy(t testing.TB) *faultProxy {
 	t.Helper()
 	n := startProxy(t)
@@ -220,7 +220,7 @@ func (s *statuswire) startProxy(t testing.TB) *faultProxy {
 	return n
 }
 
-// each does something to every connection.
+// each calls do for every open connection.
 func (n *faultProxy) each(do func(*proxyConn)) {
 	n.mu.Lock()
 	links := slices.Clone(n.conns)
@@ -232,8 +232,7 @@ func (n *faultProxy) each(do func(*proxyConn)) {
 
 func (s *statuswire) address() string { return strings.TrimPrefix(s.WS, "ws://") }
 
-// eachClient runs the test for each unmodified client, on a server of its own with
-// the conversation c1 of alice.
+// eachClient runs the test for each unmodified client, on a new server where alice owns c1.
 func eachClient(t *testing.T, test func(t *testing.T, client string, s *statuswire), flags ...string) {
 	for _, client := range unmodifiedClients {
 		t.Run(client, func(t *testing.T) {
@@ -259,7 +258,7 @@ func TestNamedClientResumesAfterDisconnect(t *testing.T) {
 		proxy.setTarget("")
 		proxy.each((*proxyConn).resetClient)
 		p.publish("engine", "4", "5")
-		p.publish("tool", "a", "b") // on which there was nothing yet
+		p.publish("tool", "a", "b") // a category without earlier statuses
 		proxy.setTarget(s.address())
 		named.waitForReconnects(1)
 		plain.waitForReconnects(1)
@@ -275,7 +274,7 @@ func TestNamedClientResumesAfterDisconnect(t *testing.T) {
 				engine = append(engine, h)
 			}
 		}
-		// All that was confirmed comes once.
+		// Confirmed statuses are not redelivered.
 		if got := eventTexts(engine); !slices.Equal(got, []string{"1", "2", "3", "4", "5", "6"}) {
 			t.Errorf("engine: %q", got)
 		}
@@ -283,7 +282,7 @@ func TestNamedClientResumesAfterDisconnect(t *testing.T) {
 			t.Errorf("tool: %q", got)
 		}
 		if got := eventTexts(plain.waitForStatus("6")); !slices.Equal(got, []string{"1", "2", "3", "6"}) {
-			t.Errorf("without a name of its own: %q", got)
+			t.Errorf("client without a unique name got %q", got)
 		}
 	})
 }
@@ -308,12 +307,12 @@ func TestNamedClientResumesAfterServerRestart(t *testing.T) {
 				f := startFollower(t, s, "ws://"+proxy.address(), client, tabID, "status.c1.engine")
 				p := newPublisher(t, s)
 				s.waitForCheckpoint(t, "engine", p.publish("engine", "1", "2"))
-				// What is delivered now may be confirmed or not.
+				// This status may or may not be confirmed before the server stops.
 				p.publish("engine", "3")
 				f.waitForStatus("3")
 				c.end(t, s)
 
-				proxy.setTarget("") // the browser is slow to come back
+				proxy.setTarget("") // the client reconnects late
 				again := startStatuswireIn(t, s.DataDir)
 				p = newPublisher(t, again)
 				p.publish("engine", "4", "5")
@@ -353,11 +352,11 @@ func TestResumeReportsRetentionGap(t *testing.T) {
 				want = fmt.Sprint(h.Sequence)
 			}
 			if h.Truncated != want {
-				t.Errorf("%q (%d) says that it was truncated before %q, want %q", h.Text, h.Sequence, h.Truncated, want)
+				t.Errorf("status %q (%d) has the truncation header %q, want %q", h.Text, h.Sequence, h.Truncated, want)
 			}
 		}
 		if all[2].Sequence < seq-2 {
-			t.Errorf("the first one is %d", all[2].Sequence)
+			t.Errorf("first status after the gap has sequence %d", all[2].Sequence)
 		}
 	}, "--config", conf)
 }
@@ -367,7 +366,7 @@ func TestResumeLosesNothingOverRepeatedDisconnects(t *testing.T) {
 	const total, cuts = 240, 8
 	categories := []string{"engine", "tool", "info"}
 	faultKinds := []func(*proxyConn){(*proxyConn).cut, (*proxyConn).resetClient, (*proxyConn).blackhole}
-	// A browser that a connection went silent for sees it some time later.
+	// A client eventually notices that its connection is dead.
 	resetIfDead := func(l *proxyConn) {
 		if !l.isHealthy() {
 			resetConn(l.client)
@@ -389,7 +388,7 @@ func TestResumeLosesNothingOverRepeatedDisconnects(t *testing.T) {
 			case 0:
 				proxy.each(resetIfDead)
 			case total / cuts / 2:
-				if rand.IntN(2) == 0 { // with the browser behind, or not
+				if rand.IntN(2) == 0 { // sometimes let the client catch up first
 					f.waitForStatus(text)
 				}
 				proxy.each(faultKinds[rand.IntN(len(faultKinds))])
@@ -399,9 +398,8 @@ func TestResumeLosesNothingOverRepeatedDisconnects(t *testing.T) {
 		all := f.waitFor("everything", func(all []followerEvent) bool {
 			return len(missingStatuses(all, want)) == 0
 		})
-		// Order: of one subject a subscription goes back only when it begins anew. That
-		// a connection was cut before its SUBs were known to have taken effect does not
-		// mean that they had not.
+		// Within a subject, a subscription may rewind only when it resumes. A SUB may have
+		// taken effect even if its connection was cut before the confirmation.
 		connects := countEvents(all, func(h followerEvent) bool { return h.Event == "connect" })
 		if rewinds := maxRewinds(all); rewinds > connects {
 			t.Errorf("a subscription went back %d times in %d connections: %+v", rewinds, connects, all)
@@ -411,7 +409,7 @@ func TestResumeLosesNothingOverRepeatedDisconnects(t *testing.T) {
 	})
 }
 
-// missing are those of the wanted that did not come.
+// missingStatuses returns the wanted statuses that were not received.
 func missingStatuses(all []followerEvent, want map[string]bool) (list []string) {
 	received := map[string]bool{}
 	for _, h := range all {
@@ -425,8 +423,8 @@ func missingStatuses(all []followerEvent, want map[string]bool) (list []string) 
 	return list
 }
 
-// goneBack is how often, at most, a sequence was below the one before it, of the
-// same subscription and subject.
+// maxRewinds returns the highest number of times that the sequence decreased within one
+// subscription and subject.
 func maxRewinds(all []followerEvent) (maxCount int) {
 	newest, times := map[string]uint64{}, map[string]int{}
 	for _, h := range all {

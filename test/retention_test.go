@@ -15,7 +15,7 @@ import (
 	"github.com/statuswire/statuswire/internal/testutil/testkit"
 )
 
-// stored is the number of statuses in the stream, as an operator sees it.
+// storedCount returns the number of statuses in the stream.
 func (s *statuswire) storedCount(t *testing.T) uint64 {
 	t.Helper()
 	js, err := jetstream.New(connectAs(t, s, "operator"), longJetStreamTimeout)
@@ -58,7 +58,7 @@ func TestLowerRetentionRequiresAllowShrink(t *testing.T) {
 
 	s = startStatuswireIn(t, dir, "--config", retentionConfig(30))
 	if n := s.storedCount(t); n != 60 {
-		t.Errorf("with room for exactly what is stored, %d of 60 are left", n)
+		t.Errorf("with a limit equal to the stored count, %d of 60 are left", n)
 	}
 	if err := s.Stop(); err != nil {
 		t.Fatal(err)
@@ -85,12 +85,12 @@ func TestLowerRetentionRequiresAllowShrink(t *testing.T) {
 		t.Errorf("%d statuses are left, want 58", n)
 	}
 	if !strings.Contains(s.Log(), "statuses=2 left=58") {
-		t.Errorf("the log does not say how much went:\n%s", s.Log())
+		t.Errorf("the log does not report the dropped statuses:\n%s", s.Log())
 	}
 	if err := s.Stop(); err != nil {
 		t.Fatal(err)
 	}
-	s = startStatuswireIn(t, dir, "--config", retentionConfig(29)) // it is the stream's limit now
+	s = startStatuswireIn(t, dir, "--config", retentionConfig(29)) // no flag needed: the stream already has this limit
 	if n := s.storedCount(t); n != 58 {
 		t.Errorf("%d statuses are left, want 58", n)
 	}

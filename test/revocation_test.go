@@ -20,7 +20,7 @@ import (
 	"github.com/statuswire/statuswire/internal/testutil/testkit"
 )
 
-// signedToken is a token as an application would sign it.
+// signedToken signs the claims with the server's token secret, adding an expiry in one hour.
 func signedToken(t *testing.T, s *statuswire, claims jwt.MapClaims) string {
 	t.Helper()
 	secret, err := os.ReadFile(filepath.Join(s.DataDir, "keys", "token.secret"))
@@ -35,10 +35,10 @@ func signedToken(t *testing.T, s *statuswire, claims jwt.MapClaims) string {
 	return token
 }
 
-// comer is a browser that is told why it is closed.
+// subscribedClient is a raw client with assertions for revocation tests.
 type subscribedClient struct{ *rawClient }
 
-// come connects and subscribes.
+// connectAndSubscribe logs in and subscribes to the conversation "taken".
 func connectAndSubscribe(t *testing.T, s *statuswire, token string) subscribedClient {
 	t.Helper()
 	c := subscribedClient{openRawClient(t, s)}
@@ -51,7 +51,7 @@ func connectAndSubscribe(t *testing.T, s *statuswire, token string) subscribedCl
 func (c subscribedClient) wantClosed(t *testing.T, label, want string) {
 	t.Helper()
 	if line := c.line(t); !strings.HasPrefix(line, "-ERR 'Authorization Violation: "+want+" [") {
-		t.Errorf("%s was told %q, want %q", label, line, want)
+		t.Errorf("%s got %q, want %q", label, line, want)
 	}
 	if rest, err := io.ReadAll(c.lines); len(rest) > 0 || err == nil {
 		t.Errorf("%s: then came %q, %v", label, rest, err)
@@ -66,7 +66,7 @@ func (c subscribedClient) wantConnected(t *testing.T, label string) {
 	}
 }
 
-// request asks for an answer, as clients do.
+// request sends a NATS request and returns the reply.
 func (c subscribedClient) request(t *testing.T, subject, body string) string {
 	t.Helper()
 	c.send(t, fmt.Sprintf("SUB _INBOX.r 2\r\nPUB %s _INBOX.r %d\r\n%s\r\nUNSUB 2\r\n", subject, len(body), body))
@@ -76,7 +76,7 @@ func (c subscribedClient) request(t *testing.T, subject, body string) string {
 	return c.line(t)
 }
 
-// isRefused is the answer to a login.
+// wantLoginRejected checks that a login with the token fails with the given text.
 func wantLoginRejected(t *testing.T, s *statuswire, token, want string) {
 	t.Helper()
 	nc, err := nats.Connect(s.WS, nats.Token(token), nats.NoReconnect(), nats.Timeout(testkit.WaitLimit))
@@ -108,7 +108,7 @@ func TestBlockedUserIsRejectedUntilUnblocked(t *testing.T) {
 		t.Errorf("listed: %s", list)
 	}
 
-	s.Stop() // and after a restart
+	s.Stop() // the block must survive a restart
 	again := startStatuswireIn(t, s.DataDir)
 	wantLoginRejected(t, again, alice, message)
 	wantContains(t, "unblock", again.run(t, "user", "unblock", "alice"), "unblocked alice")
@@ -119,7 +119,7 @@ func TestBlockedUserIsRejectedUntilUnblocked(t *testing.T) {
 	}
 }
 
-// soonAudited waits for a record of what was done.
+// waitForAudit waits for the audit record of an operator action.
 func waitForAudit(t *testing.T, s *statuswire, kind, user string) {
 	t.Helper()
 	testkit.Eventually(t, "the audit has "+kind, func() bool {
@@ -154,7 +154,7 @@ func TestRevocationAffectsOnlySelectedTokens(t *testing.T) {
 	bob.wantConnected(t, "bob")
 	wantLoginRejected(t, s, old, message)
 	wantLoginRejected(t, s, withoutIAT, message)
-	// A fresh token of hers passes, in a new connection and in one that is there.
+	// A newly issued token works, both for a new connection and for a renewal.
 	fresh := connectAndSubscribe(t, s, signedToken(t, s, jwt.MapClaims{"sub": "alice", "jti": "new", "iat": time.Now().Unix()}))
 	for token, want := range map[string]string{old: `"description":"token revoked`, signedToken(t, s, jwt.MapClaims{"sub": "alice", "iat": time.Now().Unix()}): `"expires"`} {
 		if reply := fresh.request(t, "gateway.token", token); !strings.Contains(reply, want) {
@@ -188,8 +188,7 @@ func TestRevocationAffectsOnlySelectedTokens(t *testing.T) {
 	waitForAudit(t, s, "token_revoked", "alice")
 }
 
-// TestNobodyWhoIsTakenBackComesThroughALoginUnderWay: users log in all the time while
-// they are blocked.
+// TestBlockAppliesToInFlightLogins blocks users while they are logging in continuously.
 func TestBlockAppliesToInFlightLogins(t *testing.T) {
 	t.Parallel()
 	s := startStatuswire(t)
@@ -204,13 +203,13 @@ func TestBlockAppliesToInFlightLogins(t *testing.T) {
 		logIn := func() (*nats.Conn, error) {
 			return nats.Connect(s.WS, nats.Token(token), nats.NoReconnect(), nats.Timeout(testkit.WaitLimit))
 		}
-		go func() { // ends when the logins are refused
+		go func() { // exits once the user is blocked
 			defer close(done)
 			for {
 				nc, err := logIn()
 				if errors.Is(err, io.EOF) {
-					// The grant was taken back between the verdict and the browser's taking it.
-					// That says "try again later", and the next login says why not.
+					// The grant was revoked between the login decision and its use. The server
+					// closes with "try again later", and the next login gets the reason.
 					if nc, err = logIn(); err == nil {
 						t.Error("a login was closed without a reason, and the next one passed")
 					}
@@ -224,7 +223,7 @@ func TestBlockAppliesToInFlightLogins(t *testing.T) {
 				select {
 				case <-blocked:
 					return
-				case <-time.After(5 * time.Millisecond): // within the limits on upgrades
+				case <-time.After(5 * time.Millisecond): // stay within the upgrade limits
 				}
 				if err != nil && !strings.Contains(err.Error(), "blocked") && !strings.Contains(err.Error(), "uthorization") {
 					t.Errorf("before it was blocked: %v", err)
@@ -232,13 +231,13 @@ func TestBlockAppliesToInFlightLogins(t *testing.T) {
 				}
 			}
 		}()
-		time.Sleep(time.Duration(round) * 7 * time.Millisecond) // somewhere in the middle of logins
+		time.Sleep(time.Duration(round) * 7 * time.Millisecond) // vary the timing relative to the logins
 		s.run(t, "user", "block", user)
 		close(blocked)
 		<-done
 		close(open)
 		for nc := range open {
-			testkit.Eventually(t, "who came while the user was blocked is gone", nc.IsClosed)
+			testkit.Eventually(t, "the blocked user's connection is closed", nc.IsClosed)
 		}
 	}
 }

@@ -10,7 +10,7 @@ import (
 	"github.com/statuswire/statuswire/internal/testutil/testkit"
 )
 
-// Recovering so many runs takes long enough for plain statuses to fill the category first.
+// With this many runs, recovery is slow enough for plain statuses to fill the category first.
 func TestDeltaSurvivesFloodDuringFailover(t *testing.T) {
 	c := startCluster(t, 3)
 	leader := c.leader(t, "STATUS")

@@ -40,8 +40,8 @@ func (p httpPublisher) runCall(ctx context.Context, method, path, body string) (
 	return resp.StatusCode, reply
 }
 
-// runRetried is runCall until the reply is final. retried means that an earlier attempt may have
-// taken effect.
+// runRetried repeats runCall until the reply is not retryable. retried means that an earlier
+// attempt may have taken effect.
 func (p httpPublisher) runRetried(ctx context.Context, method, path, body string) (code int, reply []byte, retried bool) {
 	ctx, cancel := context.WithTimeout(ctx, testkit.WaitLimit)
 	defer cancel()
@@ -181,8 +181,8 @@ func runEvents(t *testing.T, n *clusterNode) map[string][]string {
 	return events
 }
 
-// contest sends conflicting requests at once, one through each node. It returns a function that
-// waits for them, then reads the winning value, and checks that only its request succeeded.
+// raceRequests sends conflicting requests concurrently, one through each node. The returned
+// function waits for them, reads the winning value, and checks that only its request succeeded.
 func raceRequests(t *testing.T, nodes []httpPublisher, path, body string, values ...string) (check func(read func() string)) {
 	codes := make([]int, len(values))
 	var requests sync.WaitGroup

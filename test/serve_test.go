@@ -28,7 +28,7 @@ func TestServeExitsCleanlyOnSignal(t *testing.T) {
 		select {
 		case <-s.exited:
 		case <-time.After(testkit.WaitLimit):
-			t.Fatalf("%v: it goes on", signal)
+			t.Fatalf("%v: the server is still running", signal)
 		}
 		if s.err != nil {
 			t.Errorf("%v: %v", signal, s.err)
@@ -46,7 +46,7 @@ func TestSecondSignalExitsImmediately(t *testing.T) {
 		t.Fatal(err)
 	}
 	s := startStatuswire(t, "--config", conf)
-	for range 20 { // their closes are spread over the five minutes
+	for range 20 { // closing them is spread over five minutes
 		openRawClient(t, s)
 	}
 	if err := s.cmd.Process.Signal(syscall.SIGTERM); err != nil {
@@ -61,7 +61,7 @@ func TestSecondSignalExitsImmediately(t *testing.T) {
 	}
 	select {
 	case <-s.exited:
-		t.Fatal("it did not wait for its browsers")
+		t.Fatal("the server exited without waiting for its clients")
 	case <-time.After(100 * time.Millisecond):
 	}
 	if err := s.cmd.Process.Signal(syscall.SIGTERM); err != nil {
@@ -76,11 +76,11 @@ func TestSecondSignalExitsImmediately(t *testing.T) {
 
 var demoSnippetPattern = regexp.MustCompile(`(?m)^  import (.*\n)(  .*\n)+`)
 
-// TestTheDemosSnippetRuns does what `serve --demo` tells its reader to do.
+// TestDemoSnippetRuns runs the script that `serve --demo` prints.
 func TestDemoSnippetRuns(t *testing.T) {
 	t.Parallel()
 	s := startStatuswire(t, "--demo")
-	var snippet string // printed when all is ready, which /readyz says before
+	var snippet string // may be printed after /readyz succeeds
 	for deadline := time.Now().Add(testkit.WaitLimit); snippet == ""; time.Sleep(20 * time.Millisecond) {
 		if time.Now().After(deadline) {
 			t.Fatalf("no snippet in\n%s", s.Log())
@@ -110,7 +110,7 @@ func TestDemoSnippetRuns(t *testing.T) {
 		cmd.Wait()
 	})
 	lines := make(chan string, 1)
-	go func() { // ends with the first line, or with the process
+	go func() { // exits after the first line, or with the process
 		line, _ := bufio.NewReader(out).ReadString('\n')
 		lines <- line
 	}()

@@ -15,7 +15,7 @@ import (
 	"github.com/statuswire/statuswire/internal/testutil/testkit"
 )
 
-// sessionInfo is what `session list --json` prints.
+// sessionInfo is the output of `session list --json`.
 type sessionInfo struct {
 	ID            string    `json:"id"`
 	User          string    `json:"user"`
@@ -52,7 +52,7 @@ func TestSessionsAreListedAndKicked(t *testing.T) {
 	s := startStatuswire(t)
 	s.run(t, "conversation", "create", "c1", "--owner", "alice", "--member", "bob")
 	if out := s.run(t, "session", "list"); out != "no sessions" {
-		t.Fatalf("at first it prints %q", out)
+		t.Fatalf("initial output is %q", out)
 	}
 	token, bobsToken := s.run(t, "token", "--user", "alice"), s.run(t, "token", "--user", "bob")
 	tab, bob := openRawClient(t, s), openRawClient(t, s)
@@ -103,7 +103,7 @@ func TestSessionsAreListedAndKicked(t *testing.T) {
 	}
 }
 
-// closed reads to the close frame.
+// readCloseFrame discards messages until the close frame, and returns it.
 func (b *rawClient) readCloseFrame(t *testing.T) wsutil.ClosedError {
 	t.Helper()
 	if err := b.conn.SetReadDeadline(time.Now().Add(testkit.WaitLimit)); err != nil {
@@ -121,7 +121,7 @@ func (b *rawClient) readCloseFrame(t *testing.T) wsutil.ClosedError {
 	}
 }
 
-// wantAct waits for a record in the stream AUDIT_ADMIN that has the text.
+// wantAdminAudit waits for a record in the stream AUDIT_ADMIN that contains the text.
 func (s *statuswire) wantAdminAudit(t *testing.T, text string) {
 	t.Helper()
 	s.wantRecord(t, "AUDIT_ADMIN", text)
@@ -138,7 +138,7 @@ func (s *statuswire) wantRecord(t *testing.T, stream, text string) {
 	s.waitForRecord(t, stream, text)
 }
 
-// record waits for a record in the stream that has the text.
+// waitForRecord waits for a record in the stream that contains the text, and returns it.
 func (s *statuswire) waitForRecord(t *testing.T, stream, text string) string {
 	t.Helper()
 	nc := connectAs(t, s, "operator")
@@ -146,7 +146,7 @@ func (s *statuswire) waitForRecord(t *testing.T, stream, text string) string {
 	for deadline := time.Now().Add(testkit.WaitLimit); time.Now().Before(deadline); {
 		m, err := nc.Request("$JS.API.DIRECT.GET."+stream, fmt.Appendf(nil, `{"seq":%d}`, len(records)+1), time.Second)
 		if err != nil || m.Header.Get("Status") != "" {
-			time.Sleep(50 * time.Millisecond) // it is on its way, or waits for more of its kind
+			time.Sleep(50 * time.Millisecond) // the record is in flight or still aggregating
 			continue
 		}
 		if records = append(records, string(m.Data)); strings.Contains(string(m.Data), text) {
@@ -184,7 +184,7 @@ func TestCategoryChangesWithActiveSubscribers(t *testing.T) {
 	}
 	kept := parseConversations(t, s.command(t, "", "conversation", "show", "c1", "--json"))
 	if again := s.command(t, s.run(t, "conversation", "show", "c1", "--json"), "conversation", "import", "-"); again.out != "created 0, updated 0, unchanged 1, failed 0\n" || len(kept) != 1 {
-		t.Errorf("what show prints, import read as %+v", again)
+		t.Errorf("importing the output of show: %+v", again)
 	}
 	s.run(t, "conversation", "category", "retire", "c1", "--category", "deploy")
 	if reply := join(); strings.Contains(reply, `"deploy"`) {

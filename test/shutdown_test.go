@@ -18,7 +18,7 @@ import (
 	"github.com/statuswire/statuswire/internal/testutil/testkit"
 )
 
-// acked is what publishers were promised: the text by its sequence.
+// ackedStatuses maps each acknowledged sequence to its status text.
 type ackedStatuses struct {
 	mu    sync.Mutex
 	texts map[uint64]string
@@ -31,8 +31,8 @@ func (a *ackedStatuses) add(seq uint64, text string) int {
 	return len(a.texts)
 }
 
-// publishUntil publishes up to total statuses, many at a time, until the server is
-// gone, and returns what was acknowledged. enough is called once when 1,000 are.
+// publishUntil publishes up to total statuses asynchronously until the connection closes, and
+// returns the acknowledged ones. It calls onThousandAcks once, after 1,000 acknowledgements.
 func publishUntil(t *testing.T, s *statuswire, total int, onThousandAcks func()) *ackedStatuses {
 	t.Helper()
 	a := &ackedStatuses{texts: map[uint64]string{}}
@@ -47,10 +47,10 @@ func publishUntil(t *testing.T, s *statuswire, total int, onThousandAcks func())
 	var settled sync.WaitGroup
 	for i := range total {
 		text := fmt.Sprintf("status %d", i)
-		// Spread, because the stream keeps 10,000 statuses of a subject.
+		// Use several subjects, because the stream keeps only 10,000 statuses per subject.
 		subject, payload := "status.c1."+categories[i%len(categories)], fmt.Appendf(nil, `{"text":%q}`, text)
 		future, err := js.PublishAsync(subject, payload)
-		for errors.Is(err, jetstream.ErrTooManyStalledMsgs) && !nc.IsClosed() { // 200 ms without an answer
+		for errors.Is(err, jetstream.ErrTooManyStalledMsgs) && !nc.IsClosed() { // returned after 200 ms without an acknowledgement
 			future, err = js.PublishAsync(subject, payload)
 		}
 		if err != nil {
@@ -71,7 +71,7 @@ func publishUntil(t *testing.T, s *statuswire, total int, onThousandAcks func())
 	return a
 }
 
-// checkStored holds that each acknowledged status is in the stream, as it was.
+// checkStored checks that each acknowledged status is in the stream, unchanged.
 func checkStored(t *testing.T, s *statuswire, a *ackedStatuses) {
 	t.Helper()
 	ctx, cancel := context.WithTimeout(t.Context(), 2*time.Minute)
@@ -118,7 +118,7 @@ func TestKillLosesNoAcknowledgedStatus(t *testing.T) {
 	dir := t.TempDir()
 	s := startStatuswireIn(t, dir)
 	s.run(t, "conversation", "create", "c1", "--owner", "alice")
-	const maxStatuses = 60_000 // what the stream keeps; it is killed long before
+	const maxStatuses = 60_000 // the stream's capacity; the kill comes much earlier
 	a := publishUntil(t, s, maxStatuses, s.Kill)
 	if n := len(a.texts); n < 1000 || n >= maxStatuses {
 		t.Fatalf("%d acknowledged: the kill did not come in the middle", n)
@@ -143,10 +143,10 @@ func TestSIGTERMClosesClientsAndKeepsAcknowledgedStatuses(t *testing.T) {
 	}
 	closed := make(chan int, len(browsers))
 	for _, b := range browsers {
-		go func() { closed <- b.closeCode() }() // ends with the socket
+		go func() { closed <- b.closeCode() }() // exits with the socket
 	}
 	stopped := make(chan error, 1)
-	const maxStatuses = 1_000_000 // it is stopped long before
+	const maxStatuses = 1_000_000 // the stop comes much earlier
 	a := publishUntil(t, s, maxStatuses, func() { go func() { stopped <- s.Stop() }() })
 	if err := <-stopped; err != nil {
 		t.Fatalf("the shutdown was not clean: %v", err)

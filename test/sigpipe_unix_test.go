@@ -17,9 +17,8 @@ import (
 	"github.com/statuswire/statuswire/internal/testutil/testkit"
 )
 
-// TestServeOutlivesTheReadersOfItsOutput closes the far end of stdout, of stderr and
-// of both, has the server write to each, and stops it: it must write "stopping" on
-// the way.
+// TestServeSurvivesClosedOutput closes the read end of stdout, stderr or both. The server must
+// survive writing to each, including the "stopping" line during shutdown.
 func TestServeSurvivesClosedOutput(t *testing.T) {
 	t.Parallel()
 	for _, closed := range []string{"stdout", "stderr", "both"} {
@@ -39,14 +38,14 @@ func TestServeSurvivesClosedOutput(t *testing.T) {
 				t.Fatal(err)
 			}
 			t.Cleanup(func() { s.cmd.Process.Kill() })
-			go func() { // ends with the process
+			go func() { // exits with the process
 				s.err = s.cmd.Wait()
 				close(s.exited)
 			}()
-			if err := s.waitReady(); err != nil { // it has printed where it listens by then, or does so soon
+			if err := s.waitReady(); err != nil { // it prints its addresses at about this time
 				t.Fatal(err)
 			}
-			for i := range 3 { // a foreign origin is a line in the log
+			for i := range 3 { // each foreign origin causes a log line
 				req, err := http.NewRequest(http.MethodGet, s.HTTP+"/v1/conversations/c1/events", nil)
 				if err != nil {
 					t.Fatal(err)
@@ -67,7 +66,7 @@ func TestServeSurvivesClosedOutput(t *testing.T) {
 			select {
 			case <-s.exited:
 			case <-time.After(testkit.WaitLimit):
-				t.Fatal("it does not end")
+				t.Fatal("the server did not exit")
 			}
 			if s.err != nil {
 				t.Errorf("the shutdown was not clean: %v", s.err)
@@ -76,13 +75,13 @@ func TestServeSurvivesClosedOutput(t *testing.T) {
 				t.Errorf("endpoints.json of a stopped server: %v", err)
 			}
 			if closed != "both" && !strings.Contains(s.Log(), map[string]string{"stdout": "origin not allowed", "stderr": "stopping"}[closed]) {
-				t.Errorf("the other one misses lines:\n%s", s.Log())
+				t.Errorf("the open stream is missing lines:\n%s", s.Log())
 			}
 		})
 	}
 }
 
-// readerless is the end to write to of a pipe that nobody reads.
+// brokenPipe returns the write end of a pipe whose read end is closed.
 func brokenPipe(t *testing.T) *os.File {
 	t.Helper()
 	r, w, err := os.Pipe()
@@ -94,7 +93,7 @@ func brokenPipe(t *testing.T) *os.File {
 	return w
 }
 
-// The other commands end by a closed pipe, as filters do: `session list | head`.
+// Commands other than serve exit on a closed pipe, like any filter: `session list | head`.
 func TestCommandExitsOnSIGPIPE(t *testing.T) {
 	t.Parallel()
 	cmd := exec.Command(binary(t), "--version")

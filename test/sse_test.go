@@ -23,7 +23,7 @@ import (
 	"github.com/statuswire/statuswire/internal/testutil/testkit"
 )
 
-// curl is a curl that reads a stream of events.
+// curl is a curl process that reads an SSE stream.
 type curl struct {
 	t      *testing.T
 	cmd    *exec.Cmd
@@ -31,16 +31,16 @@ type curl struct {
 	stderr bytes.Buffer
 }
 
-// curlEvent is one event, field by field.
+// curlEvent holds the fields of one SSE event.
 type curlEvent map[string]string
 
 func (e curlEvent) text() string {
 	var m struct{ Text string }
-	_ = json.Unmarshal([]byte(e["data"]), &m) // then it is none
+	_ = json.Unmarshal([]byte(e["data"]), &m) // invalid JSON yields ""
 	return m.Text
 }
 
-// startCurl opens a stream of events, which has to begin.
+// startCurl opens an SSE stream and checks its opening event.
 func startCurl(t *testing.T, s *statuswire, path, token string, args ...string) *curl {
 	t.Helper()
 	args = append(args, "-sSN", "-H", "Authorization: Bearer "+token, s.HTTP+"/v1/conversations/"+path)
@@ -54,7 +54,7 @@ func startCurl(t *testing.T, s *statuswire, path, token string, args ...string) 
 		t.Fatal(err)
 	}
 	t.Cleanup(func() { _ = c.cmd.Process.Kill() })
-	go func() { // ends with the output
+	go func() { // exits at the end of the output
 		defer close(c.events)
 		e := curlEvent{}
 		for lines := bufio.NewScanner(out); lines.Scan(); {
@@ -73,7 +73,7 @@ func startCurl(t *testing.T, s *statuswire, path, token string, args ...string) 
 	return c
 }
 
-// next is the next event; nil at the end of the stream.
+// next returns the next event, or nil at the end of the stream.
 func (c *curl) next() curlEvent {
 	c.t.Helper()
 	select {
@@ -98,7 +98,7 @@ func (c *curl) expect(texts ...string) (id string) {
 	return id
 }
 
-// expectEnd reads the last event, and waits for the end of curl.
+// expectEnd reads the final error event and waits for curl to exit.
 func (c *curl) expectEnd(errCode int, text string) {
 	c.t.Helper()
 	e := c.next()
@@ -106,14 +106,15 @@ func (c *curl) expectEnd(errCode int, text string) {
 		c.t.Fatalf("the last event is %v, want %d %q", e, errCode, text)
 	}
 	if more := c.next(); more != nil {
-		c.t.Fatalf("behind the end came %v", more)
+		c.t.Fatalf("got %v after the final event", more)
 	}
 	if err := c.cmd.Wait(); err != nil {
 		c.t.Fatalf("curl: %v %s", err, &c.stderr)
 	}
 }
 
-// refusedHTTP asks for what is refused, and returns the answer.
+// wantHTTPError sends a GET request that must fail with the given codes, and returns the
+// response.
 func wantHTTPError(t *testing.T, s *statuswire, path, token string, code, errCode int) *http.Response {
 	t.Helper()
 	req, err := http.NewRequestWithContext(t.Context(), http.MethodGet, s.HTTP+"/v1/conversations/"+path, nil)
@@ -165,7 +166,7 @@ func TestSSEResumesAcrossRestarts(t *testing.T) {
 	publishTexts(t, s, "status.c1.engine", "1", "2")
 	publishTexts(t, s, "status.c1.tool", "3")
 	c.expect("1", "2")
-	if err := c.cmd.Process.Kill(); err != nil { // cut: "3" may be on its way
+	if err := c.cmd.Process.Kill(); err != nil { // "3" may be in flight
 		t.Fatal(err)
 	}
 	c = startCurl(t, s, "c1/events?last_event_id=2", token)
@@ -182,7 +183,7 @@ func TestSSEResumesAcrossRestarts(t *testing.T) {
 	id = c.expect("4", "5")
 
 	s.Kill()
-	for c.next() != nil { // whatever curl makes of it
+	for c.next() != nil { // discard any remaining output
 	}
 	s = startStatuswireIn(t, s.DataDir)
 	publishTexts(t, s, "status.c1.tool", "6")
@@ -199,7 +200,7 @@ func TestSSEResumesAcrossRestarts(t *testing.T) {
 	}
 }
 
-// epochOf is the stream that an event's id is of.
+// epochOf returns the stream epoch in an event id.
 func epochOf(id string) string {
 	_, rest, _ := strings.Cut(id, "-")
 	epoch, _, _ := strings.Cut(rest, "-")
@@ -244,11 +245,11 @@ limits {
 	}
 	l.secrets = append(l.secrets, expired)
 	wantHTTPError(t, s, "c1/history", expired, 401, 20201)
-	wantHTTPError(t, s, "c1/events", "another.bad.token", 401, 20201) // the second: none was signed
+	wantHTTPError(t, s, "c1/events", "another.bad.token", 401, 20201) // the second counted failure; a missing or expired token does not count
 	if after := wantHTTPError(t, s, "c1/events", "a.third.one", 429, 20206).Header.Get("Retry-After"); after == "" {
 		t.Error("no Retry-After")
 	}
-	wantHTTPError(t, s, "c2/events", alice, 404, 20102) // a good one passes all the same
+	wantHTTPError(t, s, "c2/events", alice, 404, 20102) // a valid token still logs in
 	expect("denied", "", "", "", 4)
 	expect("refused", "alice", "", "status.c2.*", 1)
 	expect("limited", "", "failed_logins", "", 1)
@@ -276,7 +277,7 @@ limits {
 		}
 	}
 	second := startCurl(t, s, "c1/events?categories=engine,progress", alice) // a connection's first change is free
-	wantHTTPError(t, s, "c1/events?categories=engine", alice, 429, 20206)    // the connections come first
+	wantHTTPError(t, s, "c1/events?categories=engine", alice, 429, 20206)    // the connection limit is checked first
 	wantHTTPError(t, s, "c1/history", alice, 429, 20206)
 	expect("limited", "alice", "connections_per_user", "", 2)
 	if list := s.sessions(t, "--user", "alice"); len(list) != 2 || list[0].Lang != "sse" || len(list[0].Subscriptions) != 3 || list[1].Subscriptions[0].Subject != "status.c1.engine" || list[0].SubscriptionChanges != 0 {
@@ -320,7 +321,7 @@ limits {
 	})
 }
 
-// restartWithConfig starts the server anew with another configuration.
+// restartWithConfig restarts the server with a different configuration.
 func restartWithConfig(t *testing.T, s *statuswire, config string) *statuswire {
 	t.Helper()
 	if err := s.Stop(); err != nil {
@@ -344,14 +345,14 @@ func TestSlowSSEClientIsReset(t *testing.T) {
 	text := strings.Repeat("x", 60<<10)
 	for sent := 0; parseMetrics(t, metricsText(t, s))["statuswire_slow_closes_total"] == 0; sent++ {
 		if sent == 2000 {
-			t.Fatal("it is not closed")
+			t.Fatal("the slow client was not closed")
 		}
 		publishTexts(t, s, "status.c1.engine", text)
-		quick.expect(text) // at once: far ahead of it, it would be slow too
+		quick.expect(text) // read in step, or this client would be slow too
 	}
 	testkit.Eventually(t, "only the quick one is listed", func() bool { return len(s.sessions(t)) == 1 })
 	if _, err := io.Copy(io.Discard, conn); err == nil {
-		t.Error("the slow one ended as if all were well")
+		t.Error("the slow connection ended cleanly, want a reset")
 	}
 	slow := 0
 	for _, r := range flushedAudit(t, s) {
@@ -379,10 +380,10 @@ func TestSSEStreamsCountTowardPresence(t *testing.T) {
 	wantPresence(t, "one stream", map[string]int{"alice": 1, "bob": 1}, bob)
 }
 
-// TestEventSourceInChromium runs page/sse: native EventSource with a cookie, from
-// the server's own origin, an allowed one and a foreign one.
+// TestEventSourceInChromium runs page/sse, which tests the native EventSource with a cookie,
+// from the server's origin, an allowed origin and a foreign origin.
 func TestEventSourceInChromium(t *testing.T) {
-	t.Parallel() // it mostly waits
+	t.Parallel() // mostly idle
 	page := http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
 		w.Header().Set("Content-Type", "text/html")
 		_, _ = io.WriteString(w, "<!doctype html><title>an application</title>")

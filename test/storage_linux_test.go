@@ -29,16 +29,15 @@ import (
 	"github.com/statuswire/statuswire/status"
 )
 
-// startOnSmallDisk starts a server whose streams are on a file system of so many MiB.
+// startOnSmallDisk starts a server whose streams are on a file system of mib MiB.
 func startOnSmallDisk(t *testing.T, mib int) *statuswire {
 	t.Helper()
 	dir := t.TempDir()
 	return launchWrapped(t, smallDisk(t, dir, mib), dir).mustBeReady(t)
 }
 
-// smallDisk is what starts a server with this data folder and its streams on an empty file
-// system of so many MiB, for launchBy. It is mounted in a namespace of the server's own,
-// which needs no root.
+// smallDisk returns a wrapper for launchWrapped that mounts an empty file system of mib MiB on
+// the streams directory. The mount is in a private namespace, so it needs no root.
 func smallDisk(t *testing.T, dir string, mib int) []string {
 	t.Helper()
 	if out, err := exec.Command("unshare", "-Urm", "mount", "-t", "tmpfs", "none", "/mnt").CombinedOutput(); err != nil {
@@ -55,7 +54,7 @@ func smallDisk(t *testing.T, dir string, mib int) []string {
 	return []string{"unshare", "-Urm", "sh", "-c", mount, dir}
 }
 
-// inNamespace runs a command where the server's file systems are.
+// inNamespace runs a command in the server's mount namespace.
 func (s *statuswire) inNamespace(t *testing.T, args ...string) {
 	t.Helper()
 	in := []string{"-t", strconv.Itoa(s.cmd.Process.Pid), "-U", "-m", "--preserve-credentials"}
@@ -64,12 +63,12 @@ func (s *statuswire) inNamespace(t *testing.T, args ...string) {
 	}
 }
 
-// streams is the folder of the streams as the server sees it.
+// streamsDir returns the path of the streams directory in the server's mount namespace.
 func (s *statuswire) streamsDir() string {
 	return filepath.Join("/proc", strconv.Itoa(s.cmd.Process.Pid), "root", s.DataDir, "streams")
 }
 
-// fillDisk leaves no byte free, and returns what makes room again.
+// fillDisk fills the disk completely, and returns a function that frees the space.
 func (s *statuswire) fillDisk(t *testing.T) (free func()) {
 	t.Helper()
 	path := filepath.Join(s.streamsDir(), "filler")
@@ -92,7 +91,7 @@ func (s *statuswire) fillDisk(t *testing.T) (free func()) {
 	}
 }
 
-// says waits for what a page of the server says.
+// waitForBody polls path until the response contains want.
 func (s *statuswire) waitForBody(t *testing.T, path, want string) {
 	t.Helper()
 	var body string
@@ -103,7 +102,7 @@ func (s *statuswire) waitForBody(t *testing.T, path, want string) {
 		}
 		res, err := http.Get(url)
 		if err != nil {
-			continue // it has no descriptor for us
+			continue // the server may be out of descriptors
 		}
 		text, err := io.ReadAll(res.Body)
 		res.Body.Close()
@@ -111,7 +110,7 @@ func (s *statuswire) waitForBody(t *testing.T, path, want string) {
 			return
 		}
 	}
-	_ = s.cmd.Process.Signal(syscall.SIGQUIT) // what it does goes into its log
+	_ = s.cmd.Process.Signal(syscall.SIGQUIT) // dumps its goroutines to the log
 	select {
 	case <-s.exited:
 	case <-time.After(testkit.WaitLimit):
@@ -119,8 +118,8 @@ func (s *statuswire) waitForBody(t *testing.T, path, want string) {
 	t.Fatalf("%s says %q, want %q", path, body, want)
 }
 
-// longService publishes as a service does that reconnects, and knows what was
-// acknowledged, and what was refused.
+// reconnectingService is a publisher that reconnects, and records which statuses were
+// acknowledged and which were rejected.
 type reconnectingService struct {
 	t       *testing.T
 	js      jetstream.JetStream
@@ -128,9 +127,9 @@ type reconnectingService struct {
 	refused []string
 }
 
-// told is false unless all is there that was acknowledged, in this order. What was
-// refused since the store was in trouble may be there once, as after a lost
-// acknowledgement: who publishes it again with the same Nats-Msg-Id has it once.
+// matchesAcked reports whether got contains all acknowledged statuses in order. A status that
+// was rejected during the storage failure may also appear once, as after a lost
+// acknowledgement; a retry with the same Nats-Msg-Id would not duplicate it.
 func (p *reconnectingService) matchesAcked(got []string) bool {
 	seen := map[string]bool{}
 	rest := slices.DeleteFunc(slices.Clone(got), func(text string) bool {
@@ -172,9 +171,9 @@ func (p *reconnectingService) mustPublish(texts ...string) {
 	}
 }
 
-// untilRefused publishes until it is refused, which must be by an answer that says
-// that it may be tried again. A time-out is none. It keeps to the pace of the readers:
-// megabytes ahead of one who gets no processor, the server rightly closes that one.
+// publishUntilRejected publishes until it gets a retryable error; a timeout fails the test. It
+// waits for the readers after each status, because the server would close a reader that falls
+// megabytes behind.
 func (p *reconnectingService) publishUntilRejected(bytes int, readers ...*follower) error {
 	p.t.Helper()
 	for i := range 10_000 {
@@ -192,11 +191,11 @@ func (p *reconnectingService) publishUntilRejected(bytes int, readers ...*follow
 		}
 		return err
 	}
-	p.t.Fatal("the disk does not get full")
+	p.t.Fatal("the disk did not fill up")
 	return nil
 }
 
-// aliceToken is alice's, made without the server: it may be busy.
+// aliceToken signs a token for alice without involving the server, which may be busy.
 func aliceToken(t *testing.T, s *statuswire) string {
 	t.Helper()
 	set, err := keys.Load(s.DataDir)
@@ -210,7 +209,7 @@ func aliceToken(t *testing.T, s *statuswire) string {
 	return token
 }
 
-// history is what is stored of c1, by HTTP.
+// history fetches the stored texts of c1 over HTTP.
 func (s *statuswire) history(t *testing.T) (texts []string) {
 	t.Helper()
 	for after := uint64(0); ; {
@@ -253,8 +252,8 @@ func (s *statuswire) historyAfter(t *testing.T, after uint64) (texts []string, n
 	}
 }
 
-// exactly checks that the follower, which listens from the beginning, has everything
-// that was acknowledged, in order and once, and that its socket has stayed.
+// wantExactDelivery checks that the follower, subscribed from the start, received every
+// acknowledged status once and in order, and was never disconnected.
 func (f *follower) wantExactDelivery(service *reconnectingService) {
 	f.t.Helper()
 	acked := service.acked
@@ -269,7 +268,8 @@ func (f *follower) wantExactDelivery(service *reconnectingService) {
 	}
 }
 
-// tellsStorage checks what an operator finds afterwards in log and audit.
+// wantStorageReport checks that the log and the audit log report the storage failure and the
+// recovery.
 func (s *statuswire) wantStorageReport(t *testing.T, cause string) {
 	t.Helper()
 	log := s.Log()
@@ -277,7 +277,7 @@ func (s *statuswire) wantStorageReport(t *testing.T, cause string) {
 		t.Errorf("the log says %d times that a stream is not writable", n)
 	}
 	if n := strings.Count(log, `msg="all streams are writable again"`); n != 1 {
-		t.Errorf("the log says %d times that all is well again", n)
+		t.Errorf("the log reports recovery %d times, want 1", n)
 	}
 	var reasons []string
 	for deadline := time.Now().Add(time.Minute); time.Now().Before(deadline); time.Sleep(100 * time.Millisecond) {
@@ -295,8 +295,8 @@ func (s *statuswire) wantStorageReport(t *testing.T, cause string) {
 	t.Errorf("the audit says %q", reasons)
 }
 
-// A file system of 16 MiB is full for a moment: publishers are told at once, and
-// when there is room again all is as it was, without a restart by anybody.
+// While the 16 MiB disk is full, publishers get an immediate error. Once space is freed, the
+// server recovers without a manual restart.
 func TestPublishingRecoversAfterFullDisk(t *testing.T) {
 	t.Parallel()
 	s := startOnSmallDisk(t, 16)
@@ -315,18 +315,18 @@ func TestPublishingRecoversAfterFullDisk(t *testing.T) {
 	s.waitForBody(t, "/healthz", "ok")
 	s.waitForBody(t, "/metrics", `statuswire_nats_stream_healthy{stream="STATUS"} 0`)
 	if err := service.publishUntilRejected(0); !strings.Contains(err.Error(), "no space left on device") {
-		t.Errorf("the publisher is told %v", err)
+		t.Errorf("the publisher got %v", err)
 	}
-	// What is stored can be read meanwhile, and a browser can come.
+	// New clients can still read the stored statuses.
 	if got := s.history(t); !service.matchesAcked(got) {
 		t.Errorf("while the disk is full %d of %d statuses can be read", len(got), len(service.acked))
 	}
-	// An operator's changes go on as long as there is room in the last page, and are
-	// then refused with the reason.
+	// Operator changes succeed until the last allocated page is full, and then fail with the
+	// cause.
 	var errText string
 	for i := 0; !strings.Contains(errText, "no space left on device"); i++ {
 		if i == 200 {
-			t.Fatalf("the operator is told %q", errText)
+			t.Fatalf("the operator got %q", errText)
 		}
 		out, err := exec.Command(s.Bin, "conversation", "create", fmt.Sprint("full-", i), "--owner", "alice", "--data", s.DataDir).CombinedOutput()
 		if errText = ""; err != nil {
@@ -350,8 +350,8 @@ func TestPublishingRecoversAfterFullDisk(t *testing.T) {
 	}
 }
 
-// holdDescriptors leaves the server no file descriptor but those that it has, until
-// the returned function is called.
+// exhaustDescriptors prevents the server from opening more files until the returned function is
+// called.
 func (s *statuswire) exhaustDescriptors(t *testing.T) (free func()) {
 	t.Helper()
 	pid := strconv.Itoa(s.cmd.Process.Pid)
@@ -372,8 +372,8 @@ func (s *statuswire) exhaustDescriptors(t *testing.T) (free func()) {
 	return func() { limit(strings.TrimSpace(string(limits))) }
 }
 
-// The server has no file descriptor left, for whatever reason: publishers are told at
-// once, and when there are some again all is as it was.
+// While the server is out of file descriptors, publishers get an immediate error. It recovers
+// when descriptors are available again.
 func TestPublishingRecoversAfterDescriptorExhaustion(t *testing.T) {
 	t.Parallel()
 	s := startStatuswire(t)
@@ -383,10 +383,10 @@ func TestPublishingRecoversAfterDescriptorExhaustion(t *testing.T) {
 	service.mustPublish(numberedTexts("before", 20)...)
 
 	free := s.exhaustDescriptors(t)
-	// A stream opens a file when a block is full, at the latest.
+	// A stream opens a new file no later than when its current block is full.
 	service.publishUntilRejected(60<<10, browser)
 	if err := service.publishUntilRejected(0); !strings.Contains(err.Error(), "too many open files") {
-		t.Errorf("the publisher is told %v", err)
+		t.Errorf("the publisher got %v", err)
 	}
 
 	free()
@@ -399,8 +399,8 @@ func TestPublishingRecoversAfterDescriptorExhaustion(t *testing.T) {
 	s.wantStorageReport(t, "too many open files")
 }
 
-// Somebody removes the folder of the streams while the server runs. The statuses are
-// gone, which everybody is told; the conversations are in memory and are written again.
+// The streams directory is deleted while the server runs. The statuses are lost, which clients
+// see as a reset. The conversations are restored from memory.
 func TestDeletedStreamsDirectoryIsRecreatedAndReported(t *testing.T) {
 	t.Parallel()
 	s := startStatuswire(t)
@@ -423,11 +423,11 @@ func TestDeletedStreamsDirectoryIsRecreatedAndReported(t *testing.T) {
 	service.mustPublish(numberedTexts("new", 20)...)
 	startCurl(t, s, "c1/events", token, "-H", "Last-Event-ID: "+id).expectReset(numberedTexts("new", 20)...)
 	if log := s.Log(); !strings.Contains(log, "its stored data is lost") {
-		t.Error("the log does not say that something is gone")
+		t.Error("the log does not report the data loss")
 	}
 	s.wantStorageReport(t, "stream STATUS was re-created empty")
 
-	// It is on the disk: the next process has all of it.
+	// The re-created data must be on disk, so restart and check it.
 	if err := s.Stop(); err != nil {
 		t.Errorf("the end: %v", err)
 	}
@@ -440,8 +440,7 @@ func TestDeletedStreamsDirectoryIsRecreatedAndReported(t *testing.T) {
 	}
 }
 
-// 270 sockets push in where there are 128 descriptors, browsers' and services' alike:
-// the streams go on.
+// The streams keep working while 270 client and service sockets compete for 128 descriptors.
 func TestStreamsSurviveSocketFlood(t *testing.T) {
 	t.Parallel()
 	dir := t.TempDir()
@@ -452,7 +451,7 @@ func TestStreamsSurviveSocketFlood(t *testing.T) {
 	var sockets []net.Conn
 	openSockets := func(address string, n int) {
 		for range n {
-			// The kernel takes them all; the server takes what it can.
+			// The kernel accepts all connections, even if the server cannot.
 			conn, err := net.DialTimeout("tcp", address, time.Minute)
 			if err != nil {
 				t.Fatal(err)
@@ -466,11 +465,11 @@ func TestStreamsSurviveSocketFlood(t *testing.T) {
 		reconnects := service.js.Conn().Stats().Reconnects
 		err := service.publish(fmt.Sprint("meanwhile ", i), 60<<10)
 		if errors.Is(err, context.DeadlineExceeded) && service.js.Conn().Stats().Reconnects > reconnects {
-			continue // silent sockets are closed after 5 s, and this one was on its way as the streams began anew
+			continue // idle sockets are closed after 5 s, and this publish was in flight while the streams restarted
 		}
 		var api *jetstream.APIError
 		if err != nil && (!errors.As(err, &api) || api.Code != 503) {
-			t.Fatalf("a publisher is told %v", err)
+			t.Fatalf("the publisher got %v", err)
 		}
 	}
 	for _, conn := range sockets {
@@ -485,8 +484,8 @@ func TestStreamsSurviveSocketFlood(t *testing.T) {
 	t.Logf("%d of 340 statuses were acknowledged", len(service.acked))
 }
 
-// The volume of the streams is unmounted under the server, and mounted again: it is
-// not taken for an empty one.
+// The streams volume is unmounted and remounted while the server runs. The server must not
+// mistake the mount point for an empty volume.
 func TestServerWaitsForUnmountedVolume(t *testing.T) {
 	t.Parallel()
 	s := startOnSmallDisk(t, 16)
@@ -499,10 +498,10 @@ func TestServerWaitsForUnmountedVolume(t *testing.T) {
 	s.waitForBody(t, "/readyz", "it no longer exists")
 	service.publishUntilRejected(0)
 	if !testkit.Poll(func() bool { return strings.Contains(s.Log(), "on a different volume than at startup") }) {
-		t.Fatal("the log does not say what is waited for")
+		t.Fatal("the log does not report the missing volume")
 	}
 	if left, err := os.ReadDir(s.streamsDir()); err != nil || len(left) > 0 {
-		t.Errorf("where the volume was there is now %v, %v", left, err)
+		t.Errorf("the mount point contains %v, %v", left, err)
 	}
 
 	s.inNamespace(t, "mount", "--bind", filepath.Join(s.DataDir, "disk"), filepath.Join(s.DataDir, "streams"))
@@ -514,15 +513,15 @@ func TestServerWaitsForUnmountedVolume(t *testing.T) {
 	}
 }
 
-// The server took what was free on the disk for the most that its streams may ever hold,
-// and did not start again when others had used some of it.
+// Startup must not require free space for the streams' maximum size, or the server would fail
+// to restart after other programs use the disk.
 func TestServerStartsOnDiskSmallerThanStreamLimits(t *testing.T) {
 	t.Parallel()
 	startOnSmallDisk(t, 64)
 }
 
-// Services that were connected to the server with the full disk were refused for as long as
-// it was full, though the cluster stored.
+// Services connected to the node with the full disk can still publish, because the other nodes
+// store the statuses.
 func TestClusterAcceptsWritesWithOneFullDisk(t *testing.T) {
 	t.Parallel()
 	c := startCluster(t, 3)
@@ -536,7 +535,7 @@ func TestClusterAcceptsWritesWithOneFullDisk(t *testing.T) {
 	service := newReconnectingService(t, n.statuswire)
 	service.mustPublish("before")
 	free := n.fillDisk(t)
-	for i := range 5 { // it has no room for these, and one may be refused before that is known
+	for i := range 5 { // these do not fit, and one may be rejected before the node notices
 		_ = service.publish(fmt.Sprint("on the edge ", i), 50_000)
 	}
 	n.waitForBody(t, "/readyz", "stream STATUS is not writable")

@@ -18,7 +18,7 @@ type blockTrace string
 
 func newBlockTrace(t *testing.T) blockTrace { return blockTrace(filepath.Join(t.TempDir(), "trace")) }
 
-// launcher is an argument for launchBy.
+// launcher returns a wrapper for launchWrapped.
 func (b blockTrace) launcher(more ...string) []string {
 	return append([]string{"strace", "-D", "-f", "--seccomp-bpf", "-y", "-z", "-s", "400", "-o", string(b), "-e", "trace=pwrite64,fsync"}, more...)
 }

@@ -25,7 +25,7 @@ func startWithTLS(t *testing.T, ca *certificatetest.Authority, dir string) *stat
 	t.Helper()
 	ca.Write(t, dir, "127.0.0.1", "localhost")
 	config := filepath.Join(dir, "statuswire.conf")
-	// The crowd of this file comes from one address, for one user.
+	// The clients in this file all share one address and one user.
 	if err := os.WriteFile(config, []byte(`tls { cert_file: "cert.pem", key_file: "key.pem", hsts: "1h" }
 limits { connections_per_user: 1000, connections_per_address: 1000, upgrades_per_address: 1000, grant_changes: 1000, subscription_changes: 1000 }
 `), 0o600); err != nil {
@@ -36,8 +36,7 @@ limits { connections_per_user: 1000, connections_per_address: 1000, upgrades_per
 	return s.mustBeReady(t)
 }
 
-// TestUnmodifiedBrowserClientsOverTLS runs node/ over wss, with nothing told to the
-// clients but the address.
+// TestUnmodifiedBrowserClientsOverTLS runs node/ over wss. Only the clients' URL changes.
 func TestUnmodifiedBrowserClientsOverTLS(t *testing.T) {
 	t.Parallel()
 	dir := t.TempDir()
@@ -50,12 +49,12 @@ func TestUnmodifiedBrowserClientsOverTLS(t *testing.T) {
 	runNodeTests(t, "node", env, "login.test.mjs", "subscribe.test.mjs", "access.test.mjs", "request.test.mjs", "history.test.mjs", "queue.test.mjs")
 }
 
-// connectOverTLS is a browser that takes certificates of the authority alone.
+// connectOverTLS connects a WebSocket client that trusts only the server's CA.
 func connectOverTLS(s *statuswire, token string) (*nats.Conn, error) {
 	return nats.Connect(s.WS, nats.Token(token), nats.RootCAs(s.CA), nats.NoReconnect(), nats.Timeout(testkit.WaitLimit))
 }
 
-// serial is the certificate that a handshake gets.
+// certificateSerial returns the serial number of the certificate that the server presents.
 func certificateSerial(t *testing.T, s *statuswire) string {
 	t.Helper()
 	conn, err := tls.Dial("tcp", strings.TrimPrefix(s.HTTP, "https://"), &tls.Config{RootCAs: s.roots()})
@@ -66,8 +65,8 @@ func certificateSerial(t *testing.T, s *statuswire) string {
 	return conn.ConnectionState().PeerCertificates[0].SerialNumber.String()
 }
 
-// TestTheCertificateChangesWhileBrowsersComeAndStay: 200 are connected, others come all
-// the time, and the pair is replaced again and again, one file after the other.
+// TestCertificateRotationUnderLoad repeatedly replaces the certificate and key, one file at a
+// time, while 200 clients stay connected and others keep connecting.
 func TestCertificateRotationUnderLoad(t *testing.T) {
 	t.Parallel()
 	const persistent = 200
@@ -102,7 +101,7 @@ func TestCertificateRotationUnderLoad(t *testing.T) {
 				select {
 				case <-stop:
 					return
-				case <-time.After(100 * time.Millisecond): // some 40 a second
+				case <-time.After(100 * time.Millisecond): // about 40 connections per second in total
 				}
 				nc, err := connectOverTLS(s, token)
 				if err != nil {
@@ -118,13 +117,13 @@ func TestCertificateRotationUnderLoad(t *testing.T) {
 	for round := range 3 {
 		before, connectsBefore := certificateSerial(t, s), connects.Load()
 		ca.Write(t, dir, "127.0.0.1", "localhost")
-		testkit.Eventually(t, "the new certificate is in force, and others have come", func() bool {
+		testkit.Eventually(t, "the new certificate is served and more clients have connected", func() bool {
 			return certificateSerial(t, s) != before && connects.Load() > connectsBefore
 		})
 		if err := service.Publish("status.tls.engine", fmt.Appendf(nil, `{"text":"round %d"}`, round)); err != nil {
 			t.Fatal(err)
 		}
-		testkit.Eventually(t, "everybody who stayed has the status", func() bool { return got.Load() == int64(persistent*(round+1)) })
+		testkit.Eventually(t, "all persistent clients have the status", func() bool { return got.Load() == int64(persistent*(round+1)) })
 	}
 	close(stop)
 	connecting.Wait()
@@ -133,10 +132,10 @@ func TestCertificateRotationUnderLoad(t *testing.T) {
 			t.Errorf("browser %d was cut off: %v", i, nc.LastError())
 		}
 	}
-	t.Logf("%d came while the certificate changed", connects.Load())
+	t.Logf("%d clients connected during the rotations", connects.Load())
 }
 
-// A browser that is slow, and one that closes: as in the clear.
+// Slow clients are handled the same way with TLS as without.
 func TestSlowTLSClientIsClosedWithoutAffectingOthers(t *testing.T) {
 	t.Parallel()
 	dir := t.TempDir()
@@ -178,15 +177,15 @@ func TestSlowTLSClientIsClosedWithoutAffectingOthers(t *testing.T) {
 		if _, err := js.Publish("status.tls.engine", []byte(`{"text":"`+text+`"}`)); err != nil {
 			t.Fatal(err)
 		}
-		// At once: far ahead of who reads, that one would be slow too.
-		testkit.Eventually(t, "who reads has everything", func() bool { return got.Load() == sent+1 })
+		// Stay in step with the good client, or it would become slow too.
+		testkit.Eventually(t, "the good client has all statuses", func() bool { return got.Load() == sent+1 })
 	}
 	if sent == 2000 {
-		t.Error("who does not read was never closed")
+		t.Error("the slow client was never closed")
 	}
 }
 
-// stopReading dials connections that read nothing once they are told so.
+// pausingDialer dials connections that stop reading while stop is set.
 type pausingDialer struct{ stop atomic.Bool }
 
 func (d *pausingDialer) Dial(network, address string) (net.Conn, error) {

@@ -18,14 +18,14 @@ import (
 	"github.com/nats-io/nats.go"
 )
 
-// tokenOf signs a token of exactly so many bytes.
+// tokenOfSize signs a token of exactly size bytes.
 func tokenOfSize(t *testing.T, secret []byte, size int) string {
 	t.Helper()
 	part := func(head string, pad int) string {
 		return base64.RawURLEncoding.EncodeToString([]byte(head + `"` + strings.Repeat("x", pad) + `"}`))
 	}
 	claims := fmt.Sprintf(`{"sub":"alice","exp":%d,"pad":`, time.Now().Add(time.Hour).Unix())
-	for headPad := range 4 { // base64 has no text of 4n+1 letters
+	for headPad := range 4 { // base64 cannot have a length of 4n+1
 		for pad := max(0, size*3/4-300); ; pad++ {
 			signed := part(`{"alg":"HS256","pad":`, headPad) + "." + part(claims, pad)
 			token := signed + "." + strings.Repeat("s", 43)
@@ -46,8 +46,8 @@ func tokenOfSize(t *testing.T, secret []byte, size int) string {
 	return ""
 }
 
-// A token of more than 4,051 bytes got "try again" for ever, whatever
-// limits.control_line said: the NATS server inside had a limit of its own.
+// The embedded NATS server has its own control line limit, which must not reject tokens over
+// 4,051 bytes that limits.control_line allows.
 func TestTokenSizeLimitFollowsControlLine(t *testing.T) {
 	t.Parallel()
 	for _, size := range []int{4096, 16384, 65536} {
@@ -62,7 +62,7 @@ func TestTokenSizeLimitFollowsControlLine(t *testing.T) {
 			secret = []byte(strings.TrimSpace(string(secret)))
 			tooLong := fmt.Sprintf("token too long: at most %d bytes are allowed", size)
 
-			// In CONNECT the line has some 200 bytes beside the token.
+			// The CONNECT line has about 200 bytes in addition to the token.
 			connect := func(token string) error { return tryConnect(t, s, nats.Token(token)) }
 			wantLogin(t, "CONNECT, below", connect(tokenOfSize(t, secret, size-400)), "")
 			wantLogin(t, "CONNECT, at", connect(tokenOfSize(t, secret, size)), fmt.Sprintf("token too long: CONNECT may have at most %d bytes with it", size))
@@ -77,7 +77,7 @@ func TestTokenSizeLimitFollowsControlLine(t *testing.T) {
 				wantLogin(t, name+", below", try(tokenOfSize(t, secret, size-1)), "")
 				wantLogin(t, name+", at", try(tokenOfSize(t, secret, size)), "")
 				if name == "gateway.token" && size == 65536 {
-					continue // as large as any payload may be: the client itself refuses one byte more
+					continue // the maximum payload, so the client itself rejects one more byte
 				}
 				wantLogin(t, name+", above", try(tokenOfSize(t, secret, size+1)), tooLong)
 			}
@@ -97,7 +97,8 @@ func TestTokenOf16KBFitsByDefault(t *testing.T) {
 	wantLogin(t, "gateway.token", tryRenew(t, s, tokenOfSize(t, secret, 300), token), "")
 }
 
-// wantLogin holds that a login went well, or failed for good with the reason.
+// wantLogin checks that a login succeeded if reason is empty, and otherwise failed with that
+// reason.
 func wantLogin(t *testing.T, what string, err error, reason string) {
 	t.Helper()
 	if reason == "" && err != nil || reason != "" && (err == nil || !strings.Contains(strings.ToLower(err.Error()), strings.ToLower(reason))) {
@@ -105,7 +106,7 @@ func wantLogin(t *testing.T, what string, err error, reason string) {
 	}
 }
 
-// connects logs in by WebSocket, and joins.
+// tryConnect logs in over WebSocket and joins c1.
 func tryConnect(t *testing.T, s *statuswire, option nats.Option) error {
 	t.Helper()
 	nc, err := nats.Connect(s.WS, option, nats.MaxReconnects(0), nats.Timeout(20*time.Second))
@@ -117,7 +118,7 @@ func tryConnect(t *testing.T, s *statuswire, option nats.Option) error {
 	return err
 }
 
-// renews hands in a fresh token.
+// tryRenew logs in with token and renews it with fresh.
 func tryRenew(t *testing.T, s *statuswire, token, fresh string) error {
 	t.Helper()
 	nc, err := nats.Connect(s.WS, nats.Token(token), nats.MaxReconnects(0), nats.Timeout(20*time.Second))
@@ -132,7 +133,7 @@ func tryRenew(t *testing.T, s *statuswire, token, fresh string) error {
 	return replyError(m.Data)
 }
 
-// getHistory asks for the history of c1 over HTTP.
+// getHistory requests the history of c1 over HTTP.
 func getHistory(t *testing.T, s *statuswire, token string) *http.Response {
 	t.Helper()
 	req, err := http.NewRequestWithContext(t.Context(), http.MethodGet, s.HTTP+"/v1/conversations/c1/history", nil)
@@ -147,7 +148,7 @@ func getHistory(t *testing.T, s *statuswire, token string) *http.Response {
 	return res
 }
 
-// asksHistory asks over HTTP with the token in the header.
+// tryHistory requests the history over HTTP and returns the error, if any.
 func tryHistory(t *testing.T, s *statuswire, token string) error {
 	t.Helper()
 	res := getHistory(t, s, token)
@@ -165,7 +166,7 @@ func tryHistory(t *testing.T, s *statuswire, token string) error {
 	return replyError(body)
 }
 
-// answeredError is the error in an answer; nil for none.
+// replyError returns the error in a reply, or nil.
 func replyError(body []byte) error {
 	var reply struct {
 		Error *struct {

@@ -12,8 +12,8 @@ import (
 	"github.com/golang-jwt/jwt/v5"
 )
 
-// TestTokensThatAreRefusedSayWhyAndStayOutOfTheLog logs in to the built binary
-// with one good token and each kind of bad one.
+// TestRejectedTokensGetReasonAndAreNotLogged logs in with one valid token and each kind of
+// invalid one.
 func TestRejectedTokensGetReasonAndAreNotLogged(t *testing.T) {
 	t.Parallel()
 	const secret = "a secret of more than thirty-two bytes, for this test alone"

@@ -85,7 +85,8 @@ func TestTraceContinuesAcrossNodes(t *testing.T) {
 			t.Fatal(refusal)
 		}
 	}
-	// arrives checks that subscribers get the publisher's header unchanged, and returns the trace id.
+	// wantDelivered checks that subscribers get the publisher's header unchanged, and returns
+	// the trace id.
 	wantDelivered := func(name, traceparent string) (trace string) {
 		t.Helper()
 		for _, tab := range tabs {
@@ -193,7 +194,7 @@ func TestServerWorksWhenTracingFails(t *testing.T) {
 		"authorization=hunter2":  "failed to export traces",
 		"authorization: hunter2": "tracing is off: OTEL_EXPORTER_OTLP_HEADERS",
 	} {
-		// With these timeouts, whatever waits for the collector hangs.
+		// With these timeouts, the test hangs if anything waits for the collector.
 		env := []string{"env", "OTEL_EXPORTER_OTLP_ENDPOINT=" + stalled.URL, "OTEL_EXPORTER_OTLP_HEADERS=" + headers,
 			"OTEL_EXPORTER_OTLP_TIMEOUT=9000000", "OTEL_BSP_EXPORT_TIMEOUT=9000000", "OTEL_BSP_MAX_QUEUE_SIZE=2"}
 		n := &clusterNode{statuswire: launchWrapped(t, env, t.TempDir()).mustBeReady(t)}

@@ -16,7 +16,7 @@ import (
 	"github.com/statuswire/statuswire/internal/testutil/testkit"
 )
 
-// explanation is what `why --json` prints.
+// explanation is the output of `why --json`.
 type explanation struct {
 	User    string `json:"user"`
 	Subject string `json:"subject"`
@@ -35,7 +35,7 @@ type explanation struct {
 	} `json:"sessions"`
 }
 
-// step is what the step found.
+// step returns the finding of the named step.
 func (x explanation) step(name string) string {
 	for _, s := range x.Steps {
 		if s.Step == name {
@@ -55,7 +55,7 @@ func explain(t *testing.T, s *statuswire, args ...string) explanation {
 	return x
 }
 
-// ask sends one operation and returns the text of its -ERR, "" when there is none.
+// sendOp sends one operation and returns the text of its -ERR, or "" if it is accepted.
 func (b *rawClient) sendOp(t *testing.T, operation string) string {
 	t.Helper()
 	b.send(t, operation+"\r\nPING\r\n")
@@ -70,7 +70,7 @@ func (b *rawClient) sendOp(t *testing.T, operation string) string {
 	}
 }
 
-// noSessions waits until the user has none, so that the next case is by itself.
+// waitForNoSessions waits until the user has no sessions, so that test cases stay independent.
 func (s *statuswire) waitForNoSessions(t *testing.T, user string) {
 	t.Helper()
 	for deadline := time.Now().Add(testkit.WaitLimit); s.run(t, "session", "list", "--user", user) != "no sessions"; {
@@ -81,8 +81,8 @@ func (s *statuswire) waitForNoSessions(t *testing.T, user string) {
 	}
 }
 
-// TestWhyIsRight has each case explained before the browser connects and after it,
-// and compares with what the browser then gets, word for word.
+// TestWhyMatchesActualDecision runs `why` before and after the client connects, and compares
+// the result with the exact reply that the client gets.
 func TestWhyMatchesActualDecision(t *testing.T) {
 	t.Parallel()
 	s := startStatuswire(t)
@@ -95,7 +95,7 @@ func TestWhyMatchesActualDecision(t *testing.T) {
 		subject  string
 		queue    string
 		allowed  bool
-		wantText string // in the step of membership, grant or limits
+		wantText string // expected in the membership, grant or limits step
 	}{
 		{"the owner", "alice", "", "status.c1.engine", "", true, `"alice" owns "c1"`},
 		{"a member", "bob", "", "status.c1.deploy", "", true, `"bob" is a member of "c1", which "alice" owns`},
@@ -110,19 +110,19 @@ func TestWhyMatchesActualDecision(t *testing.T) {
 		{"a wildcard over all that follows", "alice", "", "status.c1.>", "", true, "owns"},
 		{"more tokens than a status has", "alice", "", "status.c1.engine.x", "", false, "does not allow"},
 		{"presence as a member", "bob", "", "presence.c1", "", true, "is a member"},
-		{"presence as a stranger", "mallory", "", "presence.c1", "", false, "is not a member of"},
+		{"presence as a non-member", "mallory", "", "presence.c1", "", false, "is not a member of"},
 		{"an inbox", "mallory", "", "_INBOX.abc.*", "", true, "does not name a single conversation"},
-		{"another part's inbox", "alice", "", "_INBOX_gateway.>", "", false, "does not allow"},
+		{"an internal component's inbox", "alice", "", "_INBOX_gateway.>", "", false, "does not allow"},
 		{"the server's own subjects", "alice", "", "$SYS.>", "", false, "does not allow"},
-		{"the stream's interface", "alice", "publish", "$JS.API.STREAM.PURGE.STATUS", "", false, "does not allow"},
-		{"the queue group that is the server's", "alice", "", "status.c1.engine", "_sys_", false, ""},
+		{"the JetStream API", "alice", "publish", "$JS.API.STREAM.PURGE.STATUS", "", false, "does not allow"},
+		{"the server's reserved queue group", "alice", "", "status.c1.engine", "_sys_", false, ""},
 		{"a join as the owner", "alice", "", "edge.c1.join", "", true, "allows publish"},
-		{"a join as a stranger", "mallory", "", "edge.c1.join", "", false, "is not a member of"},
+		{"a join as a non-member", "mallory", "", "edge.c1.join", "", false, "is not a member of"},
 		{"a join in another's name", "bob", "", "edge.c1.join.alice", "", false, "does not allow"},
 		{"publishing a status", "alice", "publish", "status.c1.engine", "", false, "does not allow publish"},
 		{"listening to requests", "alice", "subscribe", "edge.c1.join", "", false, "does not allow"},
-		{"the own subscriptions", "bob", "", "gateway.subscriptions", "", true, "allows publish"},
-		{"the operators' service", "alice", "publish", "admin.why", "", false, "does not allow"},
+		{"listing own subscriptions", "bob", "", "gateway.subscriptions", "", true, "allows publish"},
+		{"the admin service", "alice", "publish", "admin.why", "", false, "does not allow"},
 	} {
 		t.Run(tt.name, func(t *testing.T) {
 			args := []string{"--user", tt.user, "--subject", tt.subject}
@@ -165,7 +165,7 @@ func TestWhyMatchesActualDecision(t *testing.T) {
 
 var secondsToWait = regexp.MustCompile(`\d+ s\b|retry_after=\d+`)
 
-// TestWhyAtALimit has each limit explained right before it is met and right after.
+// TestWhyAtLimit runs `why` just before and just after each limit is reached.
 func TestWhyAtLimit(t *testing.T) {
 	t.Parallel()
 	dir := t.TempDir()
@@ -177,9 +177,9 @@ func TestWhyAtLimit(t *testing.T) {
 	for _, tt := range []struct {
 		name, user    string
 		conversations int
-		n             int // operations that pass
+		n             int // number of operations that succeed
 		operation     func(i int) (op, subject string)
-		wantPattern   string // an expression
+		wantPattern   string // regular expression
 	}{
 		{"categories", "carla", 1, 10, func(i int) (string, string) {
 			subject := fmt.Sprintf("status.carla0.x%d", i)
@@ -191,7 +191,7 @@ func TestWhyAtLimit(t *testing.T) {
 		}, "subscriptions 12 of 12"},
 		{"changes", "chang", 6, 11, func(i int) (string, string) {
 			subject := fmt.Sprintf("presence.chang%d", i)
-			if i == 6 { // the first change in each conversation was free, with all that came with it
+			if i == 6 { // let the free first change in each conversation expire
 				time.Sleep(limit.TogetherPeriod)
 			}
 			if i >= 6 {
@@ -225,13 +225,13 @@ func TestWhyAtLimit(t *testing.T) {
 				t.Errorf("explained %v %q, the browser got %q", x.Allowed, x.Answer, got)
 			}
 			if !regexp.MustCompile(tt.wantPattern).MatchString(x.step("limits")) {
-				t.Errorf("the limits are said to be %q, want %q in it", x.step("limits"), tt.wantPattern)
+				t.Errorf("the limits step is %q, want a match for %q", x.step("limits"), tt.wantPattern)
 			}
 		})
 	}
 }
 
-// TestWhyForPeople reads what `why` prints without --json.
+// TestWhyTextOutput checks the output of `why` without --json.
 func TestWhyTextOutput(t *testing.T) {
 	t.Parallel()
 	s := startStatuswire(t)

@@ -5,5 +5,5 @@ import (
 	"net/http"
 )
 
-// NewHandler serves another page than the embedded one; nil is a missing page.
+// NewHandler serves the given page instead of the embedded one. nil simulates a missing page.
 func NewHandler(page fs.FS) http.Handler { return newHandler(page) }

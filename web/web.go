@@ -20,13 +20,12 @@ import (
 //go:embed all:dist
 var dist embed.FS
 
-// pageDir is where Vite builds to; until then it holds nothing to serve.
+// pageDir is Vite's output directory. It has no page until one is built.
 const pageDir = "dist"
 
-// contentSecurityPolicy lets the page load its own files and open a WebSocket of its
-// own host, and nothing else: no inline script or style, no frame, no form target.
-// 'self' is that WebSocket in newer browsers alone (CSP level 3), so the host that the
-// browser asked for is named.
+// contentSecurityPolicy allows only the page's own files and a WebSocket to its own host: no
+// inline scripts or styles, frames or form targets. 'self' covers WebSockets only in newer
+// browsers (CSP level 3), so the request's host is listed explicitly.
 func contentSecurityPolicy(host string) string {
 	sockets := ""
 	if safeHostPattern.MatchString(host) {
@@ -37,11 +36,11 @@ func contentSecurityPolicy(host string) string {
 		"frame-ancestors 'none'"
 }
 
-// plainHost is a host, with a port or without, that can stand in the policy and says
-// nothing else there: Host may hold a semicolon.
+// safeHostPattern matches a host with an optional port that is safe to insert into the policy.
+// The Host header could otherwise inject a directive with a semicolon.
 var safeHostPattern = regexp.MustCompile(`^([A-Za-z0-9]([A-Za-z0-9._-]*[A-Za-z0-9])?|\[[0-9A-Fa-f:.]+\])(:[0-9]{1,5})?$`)
 
-// fallbackPage obeys the same policy, so it has no style of its own.
+// fallbackPage is served under the same policy, so it has no inline style.
 const fallbackPage = `<!doctype html>
 <html lang="en">
 <head><meta charset="utf-8"><meta name="viewport" content="width=device-width, initial-scale=1">
@@ -62,9 +61,9 @@ func Built() bool {
 	return err == nil
 }
 
-// Handler serves the page at / and its files below. Files under /assets/ carry
-// a hash in their name and are cached for a year; all else is asked for again
-// each time. It answers only GET and HEAD and is safe for concurrent use.
+// Handler serves the page at / and its files. Files under /assets/ have a hash in their name
+// and are cached for a year; all others are revalidated on each request. It accepts only GET
+// and HEAD, and is safe for concurrent use.
 func Handler() http.Handler {
 	if !Built() {
 		return newHandler(nil)
@@ -76,12 +75,12 @@ func Handler() http.Handler {
 	return newHandler(page)
 }
 
-// newHandler reads the whole page into memory; nil stands for none.
+// newHandler reads the whole page into memory. If page is nil, it serves the fallback page.
 func newHandler(page fs.FS) http.Handler {
 	site := staticfiles.Site{}
 	site.Add("index.html", []byte(fallbackPage))
 	if page != nil {
-		if err := site.AddAll(page); err != nil { // An embedded folder is always readable.
+		if err := site.AddAll(page); err != nil { // An embedded directory is always readable.
 			panic(err)
 		}
 	}

@@ -112,9 +112,9 @@ func TestInvalidPathsAndMethodsAreRejected(t *testing.T) {
 	}{
 		{"an unknown path is not found", http.MethodGet, "/nothing", http.StatusNotFound},
 		{"a hidden file is not served", http.MethodGet, "/.gitkeep", http.StatusNotFound},
-		{"a folder is not listed", http.MethodGet, "/assets/", http.StatusNotFound},
-		{"a path cannot climb", http.MethodGet, "/assets/../../web.go", http.StatusNotFound},
-		{"nothing can be posted", http.MethodPost, "/", http.StatusMethodNotAllowed},
+		{"a directory is not listed", http.MethodGet, "/assets/", http.StatusNotFound},
+		{"path traversal is rejected", http.MethodGet, "/assets/../../web.go", http.StatusNotFound},
+		{"POST is not allowed", http.MethodPost, "/", http.StatusMethodNotAllowed},
 	} {
 		t.Run(tc.name, func(t *testing.T) {
 			if got := get(t, h, tc.method, tc.url, nil).StatusCode; got != tc.want {
@@ -143,10 +143,10 @@ func TestGzipNegotiation(t *testing.T) {
 		name, accept, byteRange, want string
 	}{
 		{"a browser gets gzip", "gzip, deflate, br, zstd", "", "gzip"},
-		{"who names nothing gets the plain file", "", "", ""},
-		{"who forbids gzip gets the plain file", "gzip;q=0, br", "", ""},
-		{"a weight other than nought is a yes", "br;q=1.0, gzip;q=0.8", "", "gzip"},
-		{"a range is of the plain file", "gzip", "bytes=0-9", ""},
+		{"no Accept-Encoding gets the plain file", "", "", ""},
+		{"gzip with q=0 gets the plain file", "gzip;q=0, br", "", ""},
+		{"a non-zero weight accepts gzip", "br;q=1.0, gzip;q=0.8", "", "gzip"},
+		{"a range request gets the plain file", "gzip", "bytes=0-9", ""},
 	} {
 		t.Run(tc.name, func(t *testing.T) {
 			header := http.Header{"Accept-Encoding": {tc.accept}}

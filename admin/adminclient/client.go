@@ -13,13 +13,13 @@ import (
 	"github.com/statuswire/statuswire/status"
 )
 
-// Client asks the admin service. Safe for concurrent use. What the service
-// refuses is a *status.Error: compare with errors.Is and the variables of package
-// admin. Nobody there is ErrNoService.
+// Client calls the admin service. It is safe for concurrent use. An error reply is a
+// *status.Error: compare it with errors.Is and the variables of package admin. If no service
+// replies, the error is ErrNoService.
 type Client struct{ caller adminrpc.Caller }
 
-// New returns a client on a connection with the key of that name: a named one,
-// or admin.OperatorName for the operator's of DIR/keys. The connection stays the caller's.
+// New returns a client for a connection that is authenticated with the given key name: a named
+// key, or admin.OperatorName for the built-in operator key. The caller closes the connection.
 func New(nc *nats.Conn, name string) *Client {
 	return &Client{adminrpc.Caller{Conn: nc, Name: name}}
 }
@@ -27,7 +27,7 @@ func New(nc *nats.Conn, name string) *Client {
 // NewRemote returns a client that uses the admin HTTP API, for the statuswire command.
 func NewRemote(remote *adminrpc.Remote) *Client { return &Client{adminrpc.Caller{Remote: remote}} }
 
-// Create makes a conversation.
+// Create creates a conversation.
 func (c *Client) Create(ctx context.Context, r admin.CreateRequest) (directory.Conversation, error) {
 	return c.callConversation(ctx, "conversation.create", r)
 }
@@ -37,46 +37,45 @@ func (c *Client) Show(ctx context.Context, id status.ConversationID) (directory.
 	return c.callConversation(ctx, "conversation.show", admin.ShowRequest{ID: id})
 }
 
-// Subscribers returns a conversation and who listens in it; nil when the node that
-// answers has no gateway.
+// Subscribers returns a conversation and its subscribers. The subscribers are nil if the
+// replying node has no gateway.
 func (c *Client) Subscribers(ctx context.Context, id status.ConversationID) (admin.ConversationResponse, error) {
 	return ask[admin.ConversationResponse](ctx, c, "conversation.show", admin.ShowRequest{ID: id})
 }
 
-// Nodes returns all nodes that are known, the silent ones too, by name.
+// Nodes returns all known nodes, including unreachable ones, ordered by name.
 func (c *Client) Nodes(ctx context.Context) ([]clusteradmin.Member, error) {
 	reply, err := ask[admin.NodesResponse](ctx, c, "node.list", struct{}{})
 	return reply.Nodes, err
 }
 
-// AddCategory gives the conversation a category of its own. Doing it twice is fine.
+// AddCategory adds a custom category. It is idempotent.
 func (c *Client) AddCategory(ctx context.Context, id status.ConversationID, name status.Category) (directory.Conversation, error) {
 	return c.callConversation(ctx, "category.add", admin.CategoryRequest{ID: id, Category: name})
 }
 
-// RetireCategory takes a category of its own from the conversation. Doing it
-// twice is fine.
+// RetireCategory removes a custom category. It is idempotent.
 func (c *Client) RetireCategory(ctx context.Context, id status.ConversationID, name status.Category) (directory.Conversation, error) {
 	return c.callConversation(ctx, "category.retire", admin.CategoryRequest{ID: id, Category: name})
 }
 
-// Sessions returns the sessions of the user on all nodes, "" for everybody's, by id; and
-// the nodes that did not answer. It asks for as many pages as there are.
+// Sessions returns the user's sessions on all nodes, ordered by id, and the nodes that did not
+// reply. An empty user selects all sessions. It fetches all pages.
 func (c *Client) Sessions(ctx context.Context, user status.UserID) (list []session.Info, silent []string, err error) {
 	return c.caller.Sessions(ctx, user)
 }
 
-// Kick ends the sessions of the user on all nodes that answer.
+// Kick closes the user's sessions on all nodes that reply.
 func (c *Client) Kick(ctx context.Context, user status.UserID, reason string) (admin.KickResponse, error) {
 	return ask[admin.KickResponse](ctx, c, "session.kick", admin.KickRequest{User: user, Reason: reason})
 }
 
-// Why explains what would be decided now.
+// Why explains the current access decision for q.
 func (c *Client) Why(ctx context.Context, q session.Question) (session.Explanation, error) {
 	return ask[session.Explanation](ctx, c, "why", q)
 }
 
-// CreateKey makes a named key of a public key. Doing it twice is fine.
+// CreateKey registers a public key as a named key. It is idempotent.
 func (c *Client) CreateKey(ctx context.Context, r admin.CreateKeyRequest) (admin.KeyInfo, error) {
 	reply, err := ask[admin.KeyResponse](ctx, c, "key.create", r)
 	return reply.Key, err
@@ -93,14 +92,13 @@ func (c *Client) RotateKey(ctx context.Context, name string) (admin.KeyTokenResp
 	return ask[admin.KeyTokenResponse](ctx, c, "key.rotate", admin.RotateKeyRequest{Name: name})
 }
 
-// EndKey ends a named key: its connections are closed, on all nodes.
+// EndKey revokes a named key and closes its connections on all nodes.
 func (c *Client) EndKey(ctx context.Context, name string) (admin.KeyInfo, error) {
 	reply, err := ask[admin.KeyResponse](ctx, c, "key.end", admin.EndKeyRequest{Name: name})
 	return reply.Key, err
 }
 
-// Keys returns all keys, those of DIR/keys first. It asks for as many pages as
-// there are.
+// Keys returns all keys, built-in keys first. It fetches all pages.
 func (c *Client) Keys(ctx context.Context) ([]admin.KeyInfo, error) {
 	list := []admin.KeyInfo{}
 	r := admin.KeysRequest{}
@@ -117,24 +115,24 @@ func (c *Client) Keys(ctx context.Context) ([]admin.KeyInfo, error) {
 	}
 }
 
-// Add makes the user a member. Doing it twice is fine.
+// Add makes the user a member. It is idempotent.
 func (c *Client) Add(ctx context.Context, id status.ConversationID, member status.UserID) (directory.Conversation, error) {
 	return c.callConversation(ctx, "conversation.add", admin.MemberRequest{ID: id, Member: member})
 }
 
-// Remove ends that the user is a member. Doing it twice is fine.
+// Remove removes a member. It is idempotent.
 func (c *Client) Remove(ctx context.Context, id status.ConversationID, member status.UserID) (directory.Conversation, error) {
 	return c.callConversation(ctx, "conversation.remove", admin.MemberRequest{ID: id, Member: member})
 }
 
-// Delete removes a conversation and its statuses, and returns how many those were.
+// Delete removes a conversation and its statuses, and returns the number of purged statuses.
 func (c *Client) Delete(ctx context.Context, id status.ConversationID) (purged uint64, err error) {
 	reply, err := ask[admin.DeleteResponse](ctx, c, "conversation.delete", admin.DeleteRequest{ID: id})
 	return reply.Purged, err
 }
 
-// List returns the conversations of owner by id; all of them when owner is
-// empty. It asks for as many pages as there are.
+// List returns the conversations of owner, or all if owner is empty, ordered by id. It fetches
+// all pages.
 func (c *Client) List(ctx context.Context, owner status.UserID) ([]directory.Conversation, error) {
 	return c.caller.Conversations(ctx, owner)
 }
@@ -149,5 +147,5 @@ func ask[A any](ctx context.Context, c *Client, subject string, request any) (re
 	return reply, err
 }
 
-// ErrNoService is what Client returns when nobody answers.
+// ErrNoService is returned by Client when the admin service does not reply.
 var ErrNoService = adminrpc.ErrNoService

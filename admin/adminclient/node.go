@@ -6,7 +6,7 @@ import (
 	"github.com/statuswire/statuswire/admin"
 )
 
-// RemoveNode has the cluster forget a node that is gone for good.
+// RemoveNode removes a permanently lost node from the cluster.
 func (c *Client) RemoveNode(ctx context.Context, name string) error {
 	var reply admin.NodeRequest
 	return c.caller.Call(ctx, "node.remove", admin.NodeRequest{Name: name}, &reply)

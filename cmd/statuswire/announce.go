@@ -10,7 +10,7 @@ import (
 	"github.com/statuswire/statuswire/status"
 )
 
-// announcement is what `serve` prints when it is ready.
+// announcement is the banner that `serve` prints when it is ready.
 var announcement = template.Must(template.New("announcement").Parse(
 	`WebSocket  {{.WS}}
 page       {{.HTTP}}/
@@ -44,7 +44,7 @@ endpoint, and its origin must be listed in allowed_origins:
 ready
 `))
 
-// announce prints where the server listens and, for the demo, what to try first.
+// announce prints the server's addresses and, in demo mode, example commands.
 func (c *serveCommand) announce(w io.Writer, e app.Endpoints) error {
 	return announcement.Execute(w, struct {
 		app.Endpoints
@@ -54,7 +54,7 @@ func (c *serveCommand) announce(w io.Writer, e app.Endpoints) error {
 	}{e, c.Data, shellQuote(c.Data), c.Demo, demo.Conversation})
 }
 
-// shellQuote quotes a word for a POSIX shell if it needs to be.
+// shellQuote quotes a word for a POSIX shell if necessary.
 func shellQuote(s string) string {
 	if s != "" && !strings.ContainsFunc(s, func(r rune) bool {
 		return !strings.ContainsRune("abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789-_./+:,@%", r)

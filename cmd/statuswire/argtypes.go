@@ -11,8 +11,8 @@ import (
 	"github.com/statuswire/statuswire/status"
 )
 
-// What is read of the command line by its own rules: a bad one is refused before a
-// server is asked, as a fault of the command line.
+// Argument types that validate themselves during parsing, so that a bad value is a usage error
+// and never reaches the server.
 type (
 	conversationID status.ConversationID
 	userID         status.UserID
@@ -53,7 +53,7 @@ func (u *storedUserID) UnmarshalText(text []byte) error {
 	id := string([]rune(string(text)))
 	*u = storedUserID(id)
 	if strings.ContainsRune(id, utf8.RuneError) {
-		return nil // the server knows whether there is such a user
+		return nil // the server checks whether the user exists
 	}
 	_, err := status.ParseUserID(id)
 	return err

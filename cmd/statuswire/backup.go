@@ -76,9 +76,10 @@ type restoreCommand struct {
 	KeepRunsOpen bool   `help:"Keep open runs open instead of ending them as failed. Only for a planned move, with the workers stopped before the backup."`
 }
 
-// Run restores one.
+// Run restores a backup.
 func (c *restoreCommand) Run(ctx context.Context, std streams) error {
-	// Before signals are caught, so that one ends the wait for a silent pipe.
+	// Load before installing the signal handler, so that a signal can interrupt a read from an
+	// idle pipe.
 	saved, name, err := c.load(ctx, std.in)
 	if err != nil {
 		return err
@@ -97,7 +98,7 @@ func (c *restoreCommand) Run(ctx context.Context, std streams) error {
 	})
 }
 
-// load opens and verifies the backup, and returns what to call it.
+// load opens and verifies the backup. It also returns a name for use in messages.
 func (c *restoreCommand) load(ctx context.Context, stdin io.Reader) (saved *backup.Saved, name string, err error) {
 	if c.File != "-" {
 		saved, err = backup.Load(ctx, c.File, c.Data)
@@ -111,7 +112,7 @@ func (c *restoreCommand) load(ctx context.Context, stdin io.Reader) (saved *back
 	return saved, name, err
 }
 
-// report says what is in the backup.
+// printManifest prints a summary of the backup.
 func (a adminFlags) printManifest(w io.Writer, action string, m backup.Manifest) error {
 	return a.printResult(w, m, "%s, taken %s\n", action, m)
 }

@@ -26,7 +26,7 @@ type benchCommand struct {
 	UserTokens string `placeholder:"FILE" help:"User tokens, one per line. Default: tokens signed with the data directory's development secret."`
 }
 
-// Run loads the server and prints the report. It fails if a status was refused or lost.
+// Run runs the load test and prints the report. It fails if a status was rejected or lost.
 func (c *benchCommand) Run(ctx context.Context, std streams) error {
 	line := newProgress(std.err)
 	opts := loadtest.Options{
@@ -45,7 +45,7 @@ func (c *benchCommand) Run(ctx context.Context, std streams) error {
 	if c.Server != "" && (c.WS == "" || c.NATSURL == "" || c.ServiceKey == "" || c.UserTokens == "") {
 		return &usageError{"--server needs --ws, --nats-url, --service-key and --user-tokens"}
 	}
-	signal.Ignore(syscall.SIGPIPE) // Ctrl-C also ends a pipe's reader, and the clean-up must go on
+	signal.Ignore(syscall.SIGPIPE) // Ctrl-C also kills a pipe's reader, and cleanup must continue
 	ctx, stop := signalContext(ctx)
 	defer stop()
 	defer context.AfterFunc(ctx, func() {
@@ -58,7 +58,7 @@ func (c *benchCommand) Run(ctx context.Context, std streams) error {
 
 	flags := c.adminFlags
 	if !strings.HasPrefix(strings.ToLower(c.Server), "https:") {
-		flags.CAFile = "" // it is then for --ws and --nats-url only
+		flags.CAFile = "" // it then applies only to --ws and --nats-url
 	}
 	return flags.withCaller(func(admin *caller) error {
 		target, err := c.target(ctx, admin.client, opts, abort)

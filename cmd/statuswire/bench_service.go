@@ -15,15 +15,16 @@ import (
 	"github.com/statuswire/statuswire/internal/platform/keys"
 )
 
-// connectService logs in with the service key. refused is called if the server later denies
-// a publish, which gets no reply.
+// connectService logs in with the service key. onDenied is called if the server later denies a
+// publish, because a denied publish gets no reply.
 func (c *benchCommand) connectService(url string, options []nats.Option, onDenied func(error)) (*nats.Conn, error) {
 	file := cmp.Or(c.ServiceKey, keys.ServiceFile(c.Data))
 	login, err := serviceLogin(file)
 	if err != nil {
 		return nil, err
 	}
-	// A seed does not say whether its key is the built-in one or named, and their inboxes differ.
+	// The seed does not reveal whether the key is built-in or named, so try both inbox
+	// prefixes.
 	inboxes := []string{strings.TrimSuffix(nats.InboxPrefix, ".")}
 	if name, err := keyring.ParseName(strings.TrimSuffix(filepath.Base(file), ".nk")); err == nil {
 		inboxes = append(inboxes, name.InboxPrefix())

@@ -75,7 +75,7 @@ func (c *benchCommand) target(ctx context.Context, client *adminclient.Client, o
 	return t, err
 }
 
-// issueUsers makes users with tokens of the development secret.
+// issueUsers creates users with tokens signed by the development secret.
 func issueUsers(dataDir string, opts loadtest.Options) ([]loadtest.User, error) {
 	secret, err := keys.ReadTokenSecret(dataDir)
 	if err != nil {
@@ -91,7 +91,8 @@ func issueUsers(dataDir string, opts loadtest.Options) ([]loadtest.User, error) 
 	return users, nil
 }
 
-// readUsers reads tokens, and asks the server whose they are. It keeps one per user.
+// readUsers reads tokens from a file and asks the server for each token's user. It keeps one
+// token per user.
 func readUsers(ctx context.Context, client *adminclient.Client, path string, limit int) (users []loadtest.User, err error) {
 	f, err := os.Open(path)
 	if err != nil {

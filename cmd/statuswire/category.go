@@ -9,13 +9,13 @@ import (
 	"github.com/statuswire/statuswire/status"
 )
 
-// categoryCommand holds the commands about a conversation's own categories.
+// categoryCommand groups the commands for custom categories.
 type categoryCommand struct {
 	Add    addCategoryCommand    `cmd:"" help:"Add custom categories to a conversation."`
 	Retire retireCategoryCommand `cmd:"" help:"Retire custom categories. They accept no new statuses."`
 }
 
-// categoryFlag is what add and retire are about.
+// categoryFlag is the flag shared by add and retire.
 type categoryFlag struct {
 	Category []category `required:"" sep:"none" placeholder:"NAME" help:"Category name. May be repeated."`
 }
@@ -46,7 +46,7 @@ func (c *retireCategoryCommand) Run(ctx context.Context, std streams) error {
 	})
 }
 
-// changeCategories applies the change, whole or not at all, and prints the result.
+// changeCategories applies the change atomically and prints the result.
 func (a adminFlags) changeCategories(ctx context.Context, out io.Writer, id idArg, f categoryFlag,
 	change func(context.Context, status.ConversationID, ...status.Category) (directory.Conversation, error)) error {
 	updated, err := change(ctx, status.ConversationID(id.ID), categories(f.Category)...)

@@ -24,8 +24,8 @@ type checkCommand struct {
 	Connect bool `help:"Also fetch the token issuers' key sets and test the external directory, including its queries."`
 }
 
-// Run prints "ok", or returns everything that is wrong. Warnings, and what follows
-// from the settings on this machine, go to stderr.
+// Run prints "ok" or returns all configuration errors. Warnings and machine-dependent derived
+// values go to stderr.
 func (c *checkCommand) Run(ctx context.Context, std streams) error {
 	log := slog.New(slog.NewTextHandler(std.err, nil))
 	opts, err := config.Load(c.files(), log)

@@ -32,7 +32,7 @@ func (c *completionCommand) Run(std streams) error {
 // or only ":files" if the shell should complete a path.
 func complete(node *kong.Node, words []string) []string {
 	current := words[len(words)-1]
-	var pending *kong.Flag // waits for its value
+	var pending *kong.Flag // flag that still needs its value
 	positional := 0
 	for _, word := range words[:len(words)-1] {
 		child := slices.IndexFunc(node.Children, func(n *kong.Node) bool { return n.Name == word || slices.Contains(n.Aliases, word) })
@@ -78,7 +78,7 @@ func flagsOf(node *kong.Node) []*kong.Flag {
 	return slices.Concat(node.AllFlags(true)...)
 }
 
-// valueFlag is the flag that word names, if it takes a value.
+// valueFlag returns the flag that word names, if it takes a value.
 func valueFlag(node *kong.Node, word string) *kong.Flag {
 	for _, flag := range flagsOf(node) {
 		if word == "--"+flag.Name && !flag.IsBool() {

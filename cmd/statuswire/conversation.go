@@ -15,8 +15,7 @@ import (
 	"github.com/statuswire/statuswire/status"
 )
 
-// conversationCommand holds the commands that ask the admin service of a
-// running server.
+// conversationCommand groups the commands that manage conversations on a running server.
 type conversationCommand struct {
 	Create   createCommand   `cmd:"" help:"Create a conversation."`
 	Delete   deleteCommand   `cmd:"" help:"Delete a conversation and its stored statuses."`
@@ -28,7 +27,7 @@ type conversationCommand struct {
 	Import   importCommand   `cmd:"" help:"Create or update conversations from CSV, JSON lines or a JSON array with the fields id, owner, members and categories."`
 }
 
-// adminFlags are what these commands share.
+// adminFlags are the flags shared by commands that call the admin service.
 type adminFlags struct {
 	serverFlags
 	TokenFile string `env:"STATUSWIRE_TOKEN_FILE" placeholder:"FILE" help:"File with the bearer token of a key, for --server."`
@@ -38,7 +37,7 @@ type adminFlags struct {
 type serverFlags struct {
 	dataFlag
 	JSON bool `name:"json" help:"Print JSON, one object per line."`
-	// As is a name of the operator's own or of a named key.
+	// As is "operator" or the name of a named key.
 	As     string `default:"operator" env:"STATUSWIRE_KEY" placeholder:"KEY" help:"Key in DIR/keys to authenticate with. The audit log records its name. Default: ${default}."`
 	Server string `env:"STATUSWIRE_SERVER" placeholder:"URL" help:"Use the admin HTTP API at this URL instead of the server of the data directory."`
 	CAFile string `name:"ca-file" env:"STATUSWIRE_CA_FILE" placeholder:"FILE" help:"PEM certificates to trust for an https --server, instead of the system's."`
@@ -54,12 +53,12 @@ func (a adminFlags) dial() (*caller, error) {
 	return dial(a.Data, a.As)
 }
 
-// ask connects, has f ask, and disconnects.
+// withClient connects, calls f with the admin client, and disconnects.
 func (a adminFlags) withClient(f func(*adminclient.Client) error) error {
 	return a.withCaller(func(c *caller) error { return f(c.client) })
 }
 
-// call is ask for who wants to know what an error means before it returns.
+// withCaller is like withClient, but passes the caller, which f can use to interpret errors.
 func (a adminFlags) withCaller(f func(*caller) error) error {
 	c, err := a.dial()
 	if err != nil {
@@ -69,7 +68,7 @@ func (a adminFlags) withCaller(f func(*caller) error) error {
 	return c.explainError(f(c))
 }
 
-// idArg is the conversation that a command is about.
+// idArg is the conversation id argument.
 type idArg struct {
 	ID conversationID `arg:"" help:"Conversation id."`
 }
@@ -138,13 +137,13 @@ type showCommand struct {
 	idArg
 }
 
-// shown is a conversation as show prints it in JSON, which import reads.
+// showOutput is the JSON output of show, which import also accepts.
 type showOutput struct {
 	directory.Conversation
 	Subscribers *session.Use `json:"subscribers,omitempty"`
 }
 
-// Run shows the conversation, and who listens in it.
+// Run shows the conversation and its subscribers.
 func (c *showCommand) Run(ctx context.Context, std streams) error {
 	return c.withClient(func(client *adminclient.Client) error {
 		found, err := client.Subscribers(ctx, status.ConversationID(c.ID))
@@ -185,7 +184,7 @@ func (c *removeCommand) Run(ctx context.Context, std streams) error {
 	})
 }
 
-// changeMembers applies the change, whole or not at all, and prints the result.
+// changeMembers applies the change atomically and prints the result.
 func (a adminFlags) changeMembers(ctx context.Context, out io.Writer, id idArg, members []status.UserID,
 	change func(context.Context, status.ConversationID, ...status.UserID) (directory.Conversation, error)) error {
 	updated, err := change(ctx, status.ConversationID(id.ID), members...)
@@ -200,7 +199,7 @@ type importCommand struct {
 	File string `arg:"" placeholder:"FILE" help:"File to import, or - for standard input."`
 }
 
-// Run imports the lines. Lines that fail are told, and the others imported.
+// Run imports the file. Failed lines are reported and do not stop the import.
 func (c *importCommand) Run(ctx context.Context, std streams) error {
 	lines := std.in
 	if c.File != "-" {

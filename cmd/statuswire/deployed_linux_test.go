@@ -90,7 +90,7 @@ func TestServeInContainer(t *testing.T) {
 	server.Path, server.Args = nohup, append([]string{"nohup", server.Path}, server.Args[1:]...)
 	testkit.Must(t, server.Start())
 	expect("READY=1")
-	testkit.Must(t, server.Process.Signal(syscall.SIGHUP)) // which nohup makes harmless
+	testkit.Must(t, server.Process.Signal(syscall.SIGHUP)) // ignored under nohup
 	mustRun("health")
 	mustRun("health --live")
 	endpoints, err := readEndpoints(data)

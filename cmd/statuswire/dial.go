@@ -22,24 +22,24 @@ import (
 	"github.com/statuswire/statuswire/status"
 )
 
-// dialTimeout is how long the server may take to greet.
+// dialTimeout is the timeout for the NATS handshake.
 const dialTimeout = 5 * time.Second
 
-// errNotAllowed is a request that the server has not let through.
+// errNotAllowed reports that the key lacks permission for a request.
 var errNotAllowed = errors.New("permission denied for key")
 
-// caller is a connection of the command line.
+// caller is the CLI's connection to the admin service.
 type caller struct {
-	nc            *nats.Conn // or remote
+	nc            *nats.Conn // nil if remote is set
 	remote        *adminrpc.Remote
 	client        *adminclient.Client
 	key           string
-	address       string                // of nc
-	permissionErr atomic.Pointer[error] // what the server did not let through
+	address       string                // URL of nc
+	permissionErr atomic.Pointer[error] // first permission violation from the server
 }
 
-// dial connects to the server that runs with the data folder, with the key of that
-// name in it. The caller closes the connection.
+// dial connects to the server that uses the data directory, with the named key stored there.
+// The caller closes the connection.
 func dial(dataDir, key string) (*caller, error) {
 	endpoints, err := readEndpoints(dataDir)
 	if err != nil {
@@ -81,7 +81,7 @@ func (c *caller) close() {
 	c.nc.Close()
 }
 
-// readKey returns the key and the prefix of its inboxes.
+// readKey returns the key pair and its inbox prefix.
 func readKey(dataDir, key string) (pair nkeys.KeyPair, inbox string, err error) {
 	if key == admin.OperatorName {
 		pair, err = keys.ReadOperator(dataDir)
@@ -98,8 +98,8 @@ func readKey(dataDir, key string) (pair nkeys.KeyPair, inbox string, err error) 
 	return pair, name.InboxPrefix(), err
 }
 
-// failed hears of what the server refuses, which it does not answer: without it a
-// request that is not allowed waits in vain.
+// handleAsyncError records a permission violation and closes the connection. A denied request
+// gets no reply, so it would otherwise wait until it times out.
 func (c *caller) handleAsyncError(nc *nats.Conn, _ *nats.Subscription, err error) {
 	if errors.Is(err, nats.ErrPermissionViolation) {
 		c.permissionErr.CompareAndSwap(nil, &err)
@@ -107,7 +107,7 @@ func (c *caller) handleAsyncError(nc *nats.Conn, _ *nats.Subscription, err error
 	}
 }
 
-// explained is err, or what the server refused when that is why.
+// explainError replaces err with a permission error if a denial caused it.
 func (c *caller) explainError(err error) error {
 	permissionErr := c.permissionErr.Load()
 	if errors.Is(err, status.ErrNotGranted) {
@@ -120,7 +120,7 @@ func (c *caller) explainError(err error) error {
 	return fmt.Errorf("%w: %s (%w)", errNotAllowed, c.key, *permissionErr)
 }
 
-// readEndpoints says where the server of the data folder listens.
+// readEndpoints returns the addresses of the server that uses the data directory.
 func readEndpoints(dataDir string) (app.Endpoints, error) {
 	var e app.Endpoints
 	file := filepath.Join(dataDir, app.EndpointsFile)

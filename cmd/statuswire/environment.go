@@ -12,11 +12,12 @@ import (
 	"github.com/alecthomas/kong"
 )
 
-// variable is the value of an environment variable, without the line break of a mounted file.
+// getenv returns an environment variable without surrounding whitespace, such as the newline
+// from a mounted file.
 func getenv(name string) string { return strings.TrimSpace(os.Getenv(name)) }
 
-// takeOverVariables leaves the flags' env tags to resolveVariable, because kong would let an
-// empty variable replace the default.
+// detachEnvTags stops kong from reading the flags' env tags, so that resolveFromEnv handles
+// them. kong would let an empty variable replace the default.
 func detachEnvTags(k *kong.Kong) error {
 	return kong.Visit(k.Model, func(node kong.Visitable, next kong.Next) error {
 		if flag, ok := node.(*kong.Flag); ok && len(flag.Envs) > 0 {
@@ -27,8 +28,8 @@ func detachEnvTags(k *kong.Kong) error {
 	})
 }
 
-// applies is false for the variables of a remote server when the command is for a local one:
-// --data on the command line beats STATUSWIRE_SERVER.
+// envApplies reports whether the variable applies to this command. The remote server variables
+// are ignored for a local command: --data on the command line overrides STATUSWIRE_SERVER.
 func envApplies(ctx *kong.Context, name string) bool {
 	given := func(flag string) bool {
 		return slices.ContainsFunc(ctx.Path, func(p *kong.Path) bool { return p.Flag != nil && !p.Resolved && p.Flag.Name == flag })
@@ -40,14 +41,14 @@ func envApplies(ctx *kong.Context, name string) bool {
 	return true
 }
 
-// resolveVariable supplies a flag that is not on the command line from its variable.
+// resolveFromEnv sets a flag from its environment variable if it is not on the command line.
 func resolveFromEnv(ctx *kong.Context, _ *kong.Path, flag *kong.Flag) (any, error) {
 	for _, name := range flag.Envs {
 		value := getenv(name)
 		if value == "" || !envApplies(ctx, name) {
 			continue
 		}
-		// A trial, so that the error names the variable.
+		// Decode the value here first, so that the error names the variable.
 		scan := kong.Scan().PushTyped(value, kong.FlagValueToken)
 		err := flag.Mapper.Decode(&kong.DecodeContext{Value: flag.Value, Scan: scan}, reflect.New(flag.Target.Type()).Elem())
 		if !utf8.ValidString(value) {

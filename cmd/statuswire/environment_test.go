@@ -10,7 +10,7 @@ import (
 )
 
 func TestServeFlagsHaveEnvVars(t *testing.T) {
-	injected := regexp.MustCompile(`_PORT(_|$)|_SERVICE_HOST$`) // by Kubernetes, for each Service
+	injected := regexp.MustCompile(`_PORT(_|$)|_SERVICE_HOST$`) // set by Kubernetes for each Service
 	for _, flag := range kong.Must(&serveCommand{}).Model.Flags {
 		want := "STATUSWIRE_" + strings.ToUpper(strings.ReplaceAll(flag.Name, "-", "_"))
 		if flag.Name != "help" && !slices.Equal(flag.Envs, []string{want}) {

@@ -32,7 +32,7 @@ type healthTarget struct {
 	tls, proxy bool
 }
 
-// Run succeeds if the server is ready, or with --live alive.
+// Run succeeds if the server is ready or, with --live, alive.
 func (c *healthCommand) Run(ctx context.Context, std streams) error {
 	ctx, cancel := context.WithTimeout(ctx, c.Timeout)
 	defer cancel()
@@ -94,7 +94,7 @@ func (c *healthCommand) target() (healthTarget, error) {
 	return healthTarget{address: cmp.Or(address, opts.HTTP, app.DefaultHTTP), tls: opts.TLS.Enabled()}, nil
 }
 
-// get requests path. The dialer takes a wildcard address for this machine.
+// get requests path. The dialer treats a wildcard address as the local machine.
 func (t healthTarget) get(ctx context.Context, path string) (code int, body string, err error) {
 	transport := &http.Transport{
 		DisableKeepAlives: true,
@@ -103,7 +103,7 @@ func (t healthTarget) get(ctx context.Context, path string) (code int, body stri
 		DialContext: func(ctx context.Context, network, _ string) (net.Conn, error) {
 			conn, err := new(net.Dialer).DialContext(ctx, network, t.address)
 			if err == nil && t.proxy {
-				_, _ = io.WriteString(conn, "PROXY UNKNOWN\r\n") // if it fails, so does the request
+				_, _ = io.WriteString(conn, "PROXY UNKNOWN\r\n") // a failure also fails the request
 			}
 			return conn, err
 		},

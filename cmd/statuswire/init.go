@@ -70,7 +70,8 @@ func (c *initCommand) create() (dir string, set *keys.Set, err error) {
 	return keys.Location(c.Data), set, err
 }
 
-// secret is the manifest. Names are quoted because YAML would read 123 as a number.
+// secret returns the Kubernetes Secret manifest. Names are quoted because YAML would read 123
+// as a number.
 func (c *initCommand) secret(dir string) (string, error) {
 	files, err := keys.Export(dir)
 	if err != nil {

@@ -20,7 +20,7 @@ import (
 	"github.com/statuswire/statuswire/internal/platform/keys"
 )
 
-// keyCommand holds the commands about keys.
+// keyCommand groups the commands that manage keys.
 type keyCommand struct {
 	Create keyCreateCommand `cmd:"" help:"Create a named key with the role operator, viewer, manager, service or responder."`
 	List   keyListCommand   `cmd:"" help:"List keys."`
@@ -43,7 +43,7 @@ func (c *keyCreateCommand) request(public string) admin.CreateKeyRequest {
 	}
 }
 
-// Run makes the seed, writes it, and tells the server the public key.
+// Run generates and saves a seed, and registers the public key with the server.
 func (c *keyCreateCommand) Run(ctx context.Context, std streams) error {
 	name := keyring.Name(c.Name)
 	if len(c.Category)+len(c.Conversation) > 0 && c.Role != string(keyring.RoleService) {
@@ -73,8 +73,8 @@ func (c *keyCreateCommand) Run(ctx context.Context, std streams) error {
 	})
 }
 
-// register tells the server the public key. The seed is taken away again when the
-// server has refused it, and kept when it may have taken it.
+// register sends the public key to the server. It removes the seed file if the server rejected
+// the key, and keeps it if the outcome is unknown.
 func (c *keyCreateCommand) register(ctx context.Context, caller *caller, pair nkeys.KeyPair) (admin.KeyInfo, error) {
 	file := keys.NamedFile(c.Data, string(c.Name))
 	public, err := pair.PublicKey()
@@ -92,7 +92,8 @@ func (c *keyCreateCommand) register(ctx context.Context, caller *caller, pair nk
 	return admin.KeyInfo{}, fmt.Errorf("%w: the key may have been created (check `statuswire key list`); its seed is in %s", err, file)
 }
 
-// wasRefused is true when the server has said no, or was never asked.
+// wasRejected reports whether the request definitely had no effect: the server rejected it or
+// never received it.
 func wasRejected(err error) bool {
 	for _, refusal := range []error{
 		admin.ErrBadRequest, admin.ErrKeyExists, admin.ErrKeyInvalid, admin.ErrKeyBuiltIn, admin.ErrTooManyKeys, adminclient.ErrNoService, errNotAllowed,
@@ -104,10 +105,10 @@ func wasRejected(err error) bool {
 	return false
 }
 
-// madeKey is what create prints in JSON.
+// keyCreateOutput is the JSON output of key create.
 type keyCreateOutput struct {
 	admin.KeyInfo
-	File        string `json:"file"` // of the seed
+	File        string `json:"file"` // path of the seed file
 	InboxPrefix string `json:"inbox_prefix"`
 }
 
@@ -124,7 +125,7 @@ func (c *keyCreateCommand) print(out io.Writer, created admin.KeyInfo) error {
 	return err
 }
 
-// firstTry is something that the key may do, for the nats CLI.
+// exampleCommand returns a nats CLI command that the key is allowed to run.
 func exampleCommand(k admin.KeyInfo) string {
 	switch {
 	case k.Role == string(keyring.RoleOperator):
@@ -134,7 +135,7 @@ func exampleCommand(k admin.KeyInfo) string {
 	case k.Role == string(keyring.RoleManager):
 		return "req admin.conversation.list." + k.Name + " '{}'"
 	case k.Role == string(keyring.RoleResponder):
-		return "sub directory.check" // and sees what is asked
+		return "sub directory.check" // shows the incoming requests
 	case len(k.Conversations) > 0:
 		return "rtt"
 	case len(k.Categories) > 0:
@@ -154,7 +155,7 @@ func roleText(k admin.KeyInfo) string {
 	return text
 }
 
-// beginnings shows prefixes as such: "acme-…".
+// formatPrefixes formats id prefixes with an ellipsis, as in "acme-…".
 func formatPrefixes(list []keyring.Prefix) string {
 	var all []string
 	for _, p := range list {
@@ -186,7 +187,7 @@ func (c *keyListCommand) Run(ctx context.Context, std streams) error {
 			}
 			categoryText, prefixText := "all", "all"
 			if k.Role != string(keyring.RoleService) {
-				categoryText, prefixText = "-", "-" // they publish none
+				categoryText, prefixText = "-", "-" // these roles do not publish
 			}
 			if len(k.Categories) > 0 {
 				categoryText = formatList(k.Categories)
@@ -232,14 +233,15 @@ func (c *keyRevokeCommand) Run(ctx context.Context, std streams) error {
 	})
 }
 
-// clear removes the seed, if it is the ended key's, and the context that names it.
+// removeFiles removes the seed file and its nats CLI context, if the seed belongs to the
+// revoked key.
 func (c *keyRevokeCommand) removeFiles(revoked admin.KeyInfo) (removed []string, err error) {
 	if _, err := keyring.ParseName(revoked.Name); err != nil {
-		return nil, nil // no name of a file of ours
+		return nil, nil // not a valid key file name
 	}
 	pair, err := keys.ReadNamed(c.Data, revoked.Name)
 	if err != nil {
-		return nil, nil // it is elsewhere, or not a key
+		return nil, nil // missing or not a key
 	}
 	if public, err := pair.PublicKey(); err != nil || public != revoked.Public {
 		return nil, nil

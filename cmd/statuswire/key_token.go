@@ -10,7 +10,7 @@ import (
 	"github.com/statuswire/statuswire/internal/auth/keyring"
 )
 
-// createBearer is key create --bearer. It writes no file.
+// createBearer implements key create --bearer. It writes no file.
 func (c *keyCreateCommand) createBearer(ctx context.Context, std streams) error {
 	if c.Role == string(keyring.RoleResponder) {
 		return &usageError{"--bearer does not apply to --role responder: a responder connects over NATS"}
@@ -43,7 +43,8 @@ func (c *keyRotateCommand) Run(ctx context.Context, std streams) error {
 	})
 }
 
-// printToken keeps standard output to the token, so that it can be redirected to a token file.
+// printToken writes only the token to standard output, so that it can be redirected to a token
+// file.
 func printToken(std streams, asJSON bool, reply admin.KeyTokenResponse, summary string) error {
 	if asJSON {
 		return printJSON(std.out, struct {

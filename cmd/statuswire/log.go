@@ -46,7 +46,7 @@ func (f logFlags) logger(w io.Writer) *slog.Logger {
 	if f.LogFormat != logJSON {
 		return slog.New(slog.NewTextHandler(w, opts))
 	}
-	// Durations, addresses and values that mask a secret read as they do in the text format.
+	// Format Stringers (durations, addresses, masked secrets) the same way as the text handler.
 	opts.ReplaceAttr = func(_ []string, a slog.Attr) slog.Attr {
 		if s, ok := a.Value.Any().(fmt.Stringer); ok && a.Value.Kind() != slog.KindTime {
 			return slog.String(a.Key, fmt.Sprint(s))
@@ -56,8 +56,8 @@ func (f logFlags) logger(w io.Writer) *slog.Logger {
 	return slog.New(slog.NewJSONHandler(w, opts))
 }
 
-// sharesLog reports whether standard output ends up among the log's lines: both streams are one
-// file, or this is a container's main process, whose streams the runtime merges.
+// stdoutSharesLog reports whether standard output is interleaved with the log: both streams are
+// the same file, or this is a container's main process, whose streams the runtime merges.
 func stdoutSharesLog(std streams) bool {
 	if os.Getpid() == 1 {
 		return true

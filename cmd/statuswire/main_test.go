@@ -24,7 +24,7 @@ func TestMain(m *testing.M) {
 	testscript.Main(m, map[string]func(){"statuswire": main})
 }
 
-// The scripts need no server; those that do are in test/.
+// TestScripts runs the scripts that need no server. The others are in test/.
 func TestScripts(t *testing.T) {
 	testscript.Run(t, testscript.Params{
 		Dir:                 "testdata/script",
@@ -37,7 +37,7 @@ func TestScripts(t *testing.T) {
 	})
 }
 
-// exitStatus runs a command that must end with the status: status 2 statuswire nonsense.
+// exitStatus runs a command and checks its exit code, as in "status 2 statuswire nonsense".
 func exitStatus(ts *testscript.TestScript, neg bool, args []string) {
 	if neg || len(args) < 2 {
 		ts.Fatalf("usage: status code command...")
@@ -53,7 +53,7 @@ func exitStatus(ts *testscript.TestScript, neg bool, args []string) {
 	}
 }
 
-// makeKeys makes the keys of a data folder, as the first start does.
+// makeKeys creates the keys in a data directory, as the first start does.
 func makeKeys(ts *testscript.TestScript, neg bool, args []string) {
 	_, err := keys.Load(ts.MkAbs(args[0]))
 	ts.Check(err)
@@ -66,7 +66,7 @@ func TestServeRunsUntilCanceled(t *testing.T) {
 	defer cancel()
 	var out, log bytes.Buffer
 	exited := make(chan int, 1)
-	go func() { // ends with cancel
+	go func() { // exits on cancel
 		exited <- run(ctx, strings.Fields("serve --http 127.0.0.1:0 --nats-listen 127.0.0.1:0"), streams{strings.NewReader(""), &out, &log})
 	}()
 	waitForFile(t, filepath.Join("data", "endpoints.json"))
@@ -82,7 +82,7 @@ func TestServeRunsUntilCanceled(t *testing.T) {
 	stderr.Reset()
 	if code := run(t.Context(), strings.Fields("serve --http 127.0.0.1:0 --nats-listen 127.0.0.1:0"), streams{strings.NewReader(""), &stdout, &stderr}); code != exitFailed ||
 		stderr.String() != "statuswire: another server is using the data directory data: stop it, or choose another directory with --data\n" {
-		t.Errorf("a second server in the same folder: exit code %d, %s", code, stderr.String())
+		t.Errorf("second server in the same data directory: exit code %d, %s", code, stderr.String())
 	}
 
 	cancel()
@@ -95,7 +95,7 @@ func TestServeRunsUntilCanceled(t *testing.T) {
 		}
 	}
 	if strings.Contains(out.String(), "demo") {
-		t.Errorf("without --demo it speaks of the demo:\n%s", out.String())
+		t.Errorf("output mentions the demo without --demo:\n%s", out.String())
 	}
 }
 
@@ -118,7 +118,7 @@ func TestInvalidUTF8ArgumentIsRejected(t *testing.T) {
 		}
 	}
 	if entries, err := os.ReadDir("."); err != nil || len(entries) > 0 {
-		t.Errorf("something was made: %v, %v", entries, err)
+		t.Errorf("files were created: %v, %v", entries, err)
 	}
 }
 

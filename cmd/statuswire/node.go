@@ -11,7 +11,7 @@ import (
 	"github.com/statuswire/statuswire/internal/ops/clusteradmin"
 )
 
-// nodeCommand holds the commands about the nodes of a cluster.
+// nodeCommand groups the commands that manage cluster nodes.
 type nodeCommand struct {
 	List   nodeListCommand   `cmd:"" help:"List cluster nodes, including unreachable ones."`
 	Remove nodeRemoveCommand `cmd:"" help:"Remove a permanently lost node from the cluster."`

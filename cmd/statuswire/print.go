@@ -17,7 +17,7 @@ import (
 	"github.com/statuswire/statuswire/internal/protocol/strictjson"
 )
 
-// changed prints a conversation that a command has just made or changed.
+// printChange prints a conversation that a command has created or changed.
 func (a adminFlags) printChange(w io.Writer, action string, c directory.Conversation) error {
 	return a.printResult(w, c, "%s %s: owner %s, members %s\n", action, c.ID, quoteIfNeeded(c.Owner), formatList(c.Members))
 }
@@ -31,7 +31,7 @@ func (s serverFlags) printResult(w io.Writer, value any, format string, args ...
 	return err
 }
 
-// printJSON prints each value on a line of its own: what list prints, import reads.
+// printJSON prints one value per line, so that import can read the output of list.
 func printJSON[T any](w io.Writer, values ...T) error {
 	for _, v := range values {
 		line, err := strictjson.Encode(v)
@@ -45,9 +45,9 @@ func printJSON[T any](w io.Writer, values ...T) error {
 	return nil
 }
 
-// escaped writes what a terminal would obey, or hide, as JSON may: the encoder leaves what
-// is above ASCII as it is, and U+009B begins an order to the terminal as ESC [ does. A
-// browser chooses the name of its connection.
+// escapeNonPrintable replaces non-printable characters with JSON escapes. The encoder leaves
+// non-ASCII characters unescaped, but U+009B starts a terminal control sequence just as ESC [
+// does, and clients choose their own connection names.
 func escapeNonPrintable(line string) string {
 	var b strings.Builder
 	for _, r := range line {
@@ -62,8 +62,8 @@ func escapeNonPrintable(line string) string {
 	return b.String()
 }
 
-// printRows prints a table, or none in place of an empty one. A row is without the end
-// of its line, its columns are separated by tabs as those of the header.
+// printRows prints a table, or emptyText if list is empty. The header and each row are
+// tab-separated, without a trailing newline.
 func printRows[T any](w io.Writer, list []T, emptyText, header string, row func(T) string) error {
 	if len(list) == 0 {
 		_, err := fmt.Fprintln(w, emptyText)
@@ -86,8 +86,8 @@ func printTable(w io.Writer, list []directory.Conversation) error {
 	})
 }
 
-// isElsewhere tells a conversation of a team's own directory: who is in it and since when
-// it is there, only the team knows.
+// isExternal reports whether the conversation comes from an external directory, which does not
+// provide its owner, members or creation time.
 func isExternal(c directory.Conversation) bool { return c.Created.IsZero() }
 
 func printConversation(w io.Writer, c directory.Conversation, use *session.Use) error {
@@ -107,7 +107,7 @@ func printConversation(w io.Writer, c directory.Conversation, use *session.Use) 
 	return table.Flush()
 }
 
-// subscribers says who listens, in the order of the categories' names.
+// formatSubscribers summarizes the subscribers, ordered by category name.
 func formatSubscribers(use *session.Use) string {
 	if use.Connections == 0 {
 		return "none"
@@ -119,7 +119,7 @@ func formatSubscribers(use *session.Use) string {
 	return fmt.Sprintf("%d connections of %d users: %s", use.Connections, use.Users, strings.Join(each, ", "))
 }
 
-// listed writes at most ten of the list.
+// formatList joins up to ten items of the list.
 func formatList[T ~string](list []T) string {
 	if len(list) == 0 {
 		return "none"
@@ -136,7 +136,7 @@ func formatList[T ~string](list []T) string {
 	return text
 }
 
-// plain quotes what would confuse the reader or the terminal.
+// quoteIfNeeded quotes s if it contains separators or characters that need escaping.
 func quoteIfNeeded[T ~string](s T) string {
 	if q := strconv.Quote(string(s)); q != `"`+string(s)+`"` || strings.ContainsAny(string(s), ", ") {
 		return q
@@ -144,7 +144,7 @@ func quoteIfNeeded[T ~string](s T) string {
 	return string(s)
 }
 
-// printable is a text of one line with what would confuse the terminal escaped.
+// printable escapes control characters, so that text prints safely on one line.
 func printable(text string) string {
 	q := strconv.Quote(text)
 	return strings.ReplaceAll(q[1:len(q)-1], `\"`, `"`)

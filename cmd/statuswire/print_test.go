@@ -7,8 +7,8 @@ import (
 	"testing"
 )
 
-// A browser whose connection had such a name wrote into the terminal of who typed
-// `session list --json`.
+// A client must not be able to inject control sequences into the output of `session list
+// --json` through its connection name.
 func TestPrintJSONEscapesTerminalControlCodes(t *testing.T) {
 	const name = "\u009b2J\x1b]0;x\a\u202e\x7f\U000e0041 Ünï <世界> 🙂"
 	var out bytes.Buffer

@@ -13,14 +13,14 @@ import (
 	"github.com/statuswire/statuswire/internal/auth/jwk"
 )
 
-// outside is something elsewhere that the settings name.
+// probe checks one external dependency from the configuration.
 type probe struct {
 	name string
 	run  func(context.Context) (found string, err error)
 }
 
-// reach tries what the settings name outside of this machine's files, without a server.
-// What was found goes to say, a line each, and warnings to log; the error has all that was not reached.
+// probeDependencies checks the configured external dependencies without starting a server. It
+// passes one line per success to report, logs warnings, and returns all failures joined.
 func probeDependencies(ctx context.Context, o app.Options, log *slog.Logger, report func(line string)) error {
 	var errs []error
 	for _, r := range append(jwksProbes(o.Token), directoryProbes(o.Directory, log)...) {
@@ -34,7 +34,7 @@ func probeDependencies(ctx context.Context, o app.Options, log *slog.Logger, rep
 	return errors.Join(errs...)
 }
 
-// teams is a directory that is a team's own, if there is one.
+// directoryProbes returns a probe for the external directory, if one is configured.
 func directoryProbes(o external.Options, log *slog.Logger) []probe {
 	if !o.Elsewhere() {
 		return nil
@@ -51,7 +51,7 @@ func directoryProbes(o external.Options, log *slog.Logger) []probe {
 	}}}
 }
 
-// keySets are those of the issuers of tokens.
+// jwksProbes returns a probe for each token issuer that has a key set.
 func jwksProbes(o identity.Options) (all []probe) {
 	for _, issuer := range o.Issuers {
 		if !issuer.JWKS.IsSet() {
@@ -76,7 +76,7 @@ func jwksProbes(o identity.Options) (all []probe) {
 	return all
 }
 
-// describe names keys by what they are for, and their ids as far as one can read them.
+// describeKeys lists the keys' ids and algorithms.
 func describeKeys(keys []*jwk.Key) string {
 	names := make([]string, len(keys))
 	for i, k := range keys {

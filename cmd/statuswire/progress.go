@@ -10,10 +10,11 @@ import (
 	"github.com/statuswire/statuswire/internal/ops/backup"
 )
 
-// progress is a line that rewrites itself on a terminal. Elsewhere it writes nothing.
+// progress is a status line that is updated in place. It writes nothing unless the output is a
+// terminal.
 type progress struct {
 	w          io.Writer
-	width      int // of the longest text so far
+	width      int // length of the longest text so far
 	lastUpdate time.Time
 }
 
@@ -34,7 +35,7 @@ func (p *progress) show(format string, args ...any) {
 	fmt.Fprintf(p.w, "\r%-*s", p.width, text)
 }
 
-// clear erases the line, to make way for the result.
+// clear erases the line before the result is printed.
 func (p *progress) clear() {
 	if p.width > 0 {
 		fmt.Fprintf(p.w, "\r%s\r", strings.Repeat(" ", p.width))

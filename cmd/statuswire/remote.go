@@ -77,7 +77,7 @@ func readKeyToken(path string) (token, name string, err error) {
 	return token, printable(name), nil
 }
 
-// backups takes and restores backups.
+// backups creates and restores backups.
 type backups interface {
 	Take(ctx context.Context, w io.Writer, say backup.Progress) error
 	Restore(ctx context.Context, r io.Reader, bytes int64, opts backup.RestoreOptions, say backup.Progress) error

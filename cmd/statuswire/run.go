@@ -13,7 +13,7 @@ import (
 	"github.com/statuswire/statuswire/internal/platform/textenc"
 )
 
-// Exit codes: scripts rely on them.
+// Exit codes. Scripts rely on these values.
 const (
 	exitOK     = 0
 	exitFailed = 1
@@ -26,7 +26,7 @@ type streams struct {
 	out, err io.Writer
 }
 
-// commands is the command line. Its help texts are what a user sees first.
+// commands defines the command line for kong.
 type commands struct {
 	Serve        serveCommand        `cmd:"" help:"Run the server."`
 	Token        tokenCommand        `cmd:"" help:"Issue development tokens, and revoke tokens on the running server."`
@@ -49,13 +49,13 @@ type commands struct {
 	Version kong.VersionFlag `help:"Print the version."`
 }
 
-// usageError is a fault of the command line that the parser cannot see.
+// usageError is a command-line error that the parser cannot detect.
 type usageError struct{ text string }
 
 func (e *usageError) Error() string { return e.text }
 
-// run is the whole program, but for the process around it: it parses args, runs
-// the command until it is done or ctx is cancelled, and returns the exit code.
+// run parses args, runs the command until it is done or ctx is canceled, and returns the exit
+// code.
 func run(ctx context.Context, args []string, std streams) int {
 	fail := fail
 	if logsJSON(args) {
@@ -107,7 +107,7 @@ func run(ctx context.Context, args []string, std streams) int {
 	return fail(std, exitFailed, err)
 }
 
-// withoutSecrets hides the arguments that may be secrets in a message of the parser.
+// redactArgs masks arguments that may be secrets in a parser error message.
 func redactArgs(message string, args []string) string {
 	for _, arg := range args {
 		if strings.HasPrefix(arg, "--") && strings.Contains(arg, "=") {
@@ -118,8 +118,8 @@ func redactArgs(message string, args []string) string {
 	return redact.Message(message)
 }
 
-// checkUTF8 finds the argument that is none: what is sent to the server, or written
-// into a file, would have U+FFFD in its place.
+// checkUTF8 rejects arguments that are not valid UTF-8. Their invalid bytes would become U+FFFD
+// when sent to the server or written to a file.
 func checkUTF8(args []string) error {
 	for i, arg := range args {
 		if encodingErr := textenc.Check([]byte(arg)); encodingErr != nil && !isRemovedMember(args, i) {
@@ -142,7 +142,7 @@ func failJSON(std streams, code int, err error) int {
 	return code
 }
 
-// fail prints the error, each line of it as one of its own.
+// fail prints each line of the error with the "statuswire: " prefix, and returns code.
 func fail(std streams, code int, err error) int {
 	for line := range strings.Lines(redact.Credentials(err.Error())) {
 		fmt.Fprintf(std.err, "statuswire: %s\n", strings.TrimRight(line, "\n"))

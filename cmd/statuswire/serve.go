@@ -38,9 +38,9 @@ type serveCommand struct {
 // Run serves until SIGINT, SIGTERM or SIGHUP, then closes everything in order. A second
 // signal ends the process at once.
 func (c *serveCommand) Run(ctx context.Context, std streams) error {
-	// Whoever reads stdout or stderr may go (`serve | head`, a log collector that
-	// restarts): then a line is lost, as os/signal has it, and not the server. The
-	// other commands end by it, as a filter does.
+	// The reader of stdout or stderr may exit (`serve | head`, a restarting log collector).
+	// Ignoring SIGPIPE loses the output instead of killing the server. Other commands keep the
+	// default behavior, like any filter.
 	signal.Ignore(syscall.SIGPIPE)
 	if c.LogFormat == logJSON && stdoutSharesLog(std) {
 		std.out = io.Discard
@@ -69,8 +69,8 @@ func (c *serveCommand) Run(ctx context.Context, std streams) error {
 	}
 	ctx, stopSignals := signalContext(ctx)
 	defer stopSignals()
-	go memory.Pace(ctx)     // ends with the context
-	go memory.GiveBack(ctx) // ends with the context
+	go memory.Pace(ctx)     // exits when ctx is done
+	go memory.GiveBack(ctx) // exits when ctx is done
 	switch err := a.Start(ctx); {
 	case errors.Is(err, app.ErrStopped):
 		notify(opts.Logger, daemon.SdNotifyStopping)
@@ -82,7 +82,7 @@ func (c *serveCommand) Run(ctx context.Context, std streams) error {
 	if err := c.announce(std.out, a.Endpoints()); err != nil {
 		opts.Logger.Warn("stdout is closed", "error", err)
 	}
-	if e := a.Endpoints(); c.LogFormat == logJSON { // stdout may be unread or silent
+	if e := a.Endpoints(); c.LogFormat == logJSON { // stdout may be unread or discarded
 		opts.Logger.Info("ready", "http", e.HTTP, "nats", e.NATS, "admin", e.Admin, "version", version().Version)
 	}
 	stopWaiting := notifyWhenReady(ctx, opts.Logger, a.Ready)
@@ -99,8 +99,8 @@ func (c *serveCommand) Run(ctx context.Context, std streams) error {
 	return errors.Join(fatalErr, stop(a, opts, std))
 }
 
-// adviseStart says what to do about the most common faults. The NATS server
-// reports a used address as text only.
+// withStartHint adds advice to the most common startup errors. nats-server reports an address
+// in use only as text.
 func withStartHint(err error) error {
 	if errors.As(err, new(*natsstreams.ShrinkError)) {
 		return fmt.Errorf("%w: raise the limits, or add --allow-shrink to drop them", err)
@@ -111,7 +111,7 @@ func withStartHint(err error) error {
 	return err
 }
 
-// options are those of the files, and what the command line says instead.
+// options loads the configuration files and applies the command-line overrides.
 func (c *serveCommand) options() (app.Options, error) {
 	addresses := map[string]string{"--http": c.HTTP, "--nats-listen": c.NATSListen}
 	if c.AdminHTTP != app.AdminOnHTTP && c.AdminHTTP != app.AdminNone {
@@ -125,7 +125,7 @@ func (c *serveCommand) options() (app.Options, error) {
 			return app.Options{}, &usageError{fmt.Sprintf("%s: %v", flag, err)}
 		}
 	}
-	opts, err := config.Load(c.files(), nil) // the warnings come with the start
+	opts, err := config.Load(c.files(), nil) // Start logs the warnings
 	if err != nil {
 		return app.Options{}, err
 	}
@@ -142,7 +142,8 @@ func (c *serveCommand) options() (app.Options, error) {
 	return opts, c.checkDemo(opts)
 }
 
-// checkDemo refuses a demo that would be open to others or could not log in.
+// checkDemo rejects a demo that would be reachable from other hosts, or whose users could not
+// log in.
 func (c *serveCommand) checkDemo(opts app.Options) error {
 	switch {
 	case !c.Demo:
@@ -157,8 +158,9 @@ func (c *serveCommand) checkDemo(opts app.Options) error {
 	return nil
 }
 
-// stop bounds the whole shutdown: two steps may use up their time, the others
-// are quick. By default that is 22 s, within the 30 s of Kubernetes.
+// stop shuts the server down within a deadline. Two steps may each use the full drain timeout,
+// and the rest are quick. The default total is 22 s, within the 30 s grace period of
+// Kubernetes.
 func stop(a *app.App, opts app.Options, std streams) error {
 	fmt.Fprintln(std.out, "stopping; send the signal again to exit immediately")
 	drain := opts.DrainTimeout

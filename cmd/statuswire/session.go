@@ -15,8 +15,7 @@ import (
 	"github.com/statuswire/statuswire/status"
 )
 
-// sessionCommand holds the commands about browsers' connections to a running
-// server.
+// sessionCommand groups the commands that manage client connections.
 type sessionCommand struct {
 	List sessionListCommand `cmd:"" help:"List client connections."`
 	Kick kickCommand        `cmd:"" help:"Close a user's connections. The user can log in again."`
@@ -50,7 +49,7 @@ func printSessions(w io.Writer, list []session.Info, now time.Time) error {
 	})
 }
 
-// warnOfSilent names the nodes that are not in what is printed.
+// warnMissingNodes lists the nodes that did not reply and are missing from the output.
 func warnMissingNodes(w io.Writer, nodes []string) {
 	if len(nodes) > 0 {
 		fmt.Fprintf(w, "statuswire: results are incomplete: no reply from %s\n", strings.Join(nodes, ", "))
@@ -64,7 +63,7 @@ func age(now, since time.Time) string {
 	return max(0, now.Sub(since)).Round(time.Second).String()
 }
 
-// client is the language and version of the browser's library, and its name.
+// formatClient returns the client library's language and version, and the connection name.
 func formatClient(i session.Info) string {
 	text := ""
 	for _, word := range []string{i.Lang, i.Version, i.Name} {

@@ -7,8 +7,8 @@ import (
 	"syscall"
 )
 
-// untilSignal returns a context that ends with SIGINT, SIGTERM or SIGHUP. A SIGHUP that is
-// ignored, as under nohup, stays ignored.
+// signalContext returns a context that is canceled by SIGINT, SIGTERM or SIGHUP. If SIGHUP is
+// ignored, as under nohup, it stays ignored.
 func signalContext(ctx context.Context) (context.Context, context.CancelFunc) {
 	signals := []os.Signal{syscall.SIGINT, syscall.SIGTERM}
 	if !signal.Ignored(syscall.SIGHUP) {

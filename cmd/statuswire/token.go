@@ -13,12 +13,12 @@ import (
 	"github.com/statuswire/statuswire/status"
 )
 
-// dataFlag names the data folder.
+// dataFlag selects the data directory.
 type dataFlag struct {
 	Data string `default:"data" env:"STATUSWIRE_DATA" placeholder:"DIR" help:"Data directory of the server. Default: ${default}."`
 }
 
-// tokenCommand holds the commands about tokens; without the name of one it issues.
+// tokenCommand groups the token commands. The default subcommand is issue.
 type tokenCommand struct {
 	Issue   tokenIssueCommand   `cmd:"" default:"withargs" help:"Print a token for a user, signed with the development secret."`
 	Revoke  tokenRevokeCommand  `cmd:"" help:"Revoke tokens and close the connections that use them."`
@@ -33,7 +33,7 @@ type tokenIssueCommand struct {
 	Config string        `env:"STATUSWIRE_CONFIG" placeholder:"FILE" help:"Statuswire configuration file, checked for token issuers. Default: ./statuswire.conf if it exists."`
 }
 
-// maxTokenTTL keeps a token from outliving every reason for it.
+// maxTokenTTL is the maximum lifetime of a development token.
 const maxTokenTTL = 365 * 24 * time.Hour
 
 // Run prints the token.
@@ -64,7 +64,7 @@ func (c *tokenIssueCommand) Run(std streams) error {
 	return err
 }
 
-// issuerNames are those whose tokens are accepted in place of the development tokens.
+// issuerNames returns the configured issuers, whose tokens replace development tokens.
 func issuerNames(o app.Options) (names []string) {
 	if !o.Token.HasKeys() {
 		return nil

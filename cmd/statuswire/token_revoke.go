@@ -10,7 +10,7 @@ import (
 	"github.com/statuswire/statuswire/status"
 )
 
-// whichTokens are the tokens that a command is about.
+// tokenSelector selects tokens by id or by user.
 type tokenSelector struct {
 	JTI  string `name:"jti" placeholder:"ID" help:"Select the token with this jti claim."`
 	User userID `placeholder:"ID" help:"Select this user's tokens."`
@@ -34,7 +34,7 @@ type tokenRevokeCommand struct {
 	Until  timeFlag `placeholder:"TIME" help:"Keep the revocation until this time, by which the tokens must have expired. Default: one year from now."`
 }
 
-// Run revokes.
+// Run revokes the selected tokens.
 func (c *tokenRevokeCommand) Run(ctx context.Context, std streams) error {
 	if err := c.check(); err != nil {
 		return err
@@ -63,7 +63,7 @@ type tokenRestoreCommand struct {
 	tokenSelector
 }
 
-// Run restores.
+// Run undoes the revocation of the selected tokens.
 func (c *tokenRestoreCommand) Run(ctx context.Context, std streams) error {
 	if err := c.check(); err != nil {
 		return err
@@ -79,7 +79,7 @@ func (c *tokenRestoreCommand) Run(ctx context.Context, std streams) error {
 
 type tokenListCommand struct{ adminFlags }
 
-// Run lists what is revoked.
+// Run lists the token revocations.
 func (c *tokenListCommand) Run(ctx context.Context, std streams) error {
 	return c.withClient(func(client *adminclient.Client) error {
 		list, err := client.RevokedTokens(ctx)

@@ -12,7 +12,7 @@ import (
 	"github.com/statuswire/statuswire/status"
 )
 
-// userCommand holds the commands about users on a running server.
+// userCommand groups the commands that block and unblock users.
 type userCommand struct {
 	Block   userBlockCommand   `cmd:"" help:"Block a user: close their connections and reject their logins."`
 	Unblock userUnblockCommand `cmd:"" help:"Unblock a user."`
@@ -55,7 +55,7 @@ func (c *userUnblockCommand) Run(ctx context.Context, std streams) error {
 	})
 }
 
-// givenBack prints what became of unblock and restore.
+// printUndoResult prints the result of unblock or restore.
 func printUndoResult(out io.Writer, json, existed bool, message, notFoundMessage string) error {
 	if json {
 		return printJSON(out, admin.GivenBackResponse{Was: existed})
@@ -69,7 +69,7 @@ func printUndoResult(out io.Writer, json, existed bool, message, notFoundMessage
 
 type userListCommand struct{ adminFlags }
 
-// Run lists the users who are blocked.
+// Run lists the blocked users.
 func (c *userListCommand) Run(ctx context.Context, std streams) error {
 	return c.withClient(func(client *adminclient.Client) error {
 		list, err := client.BlockedUsers(ctx)

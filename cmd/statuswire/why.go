@@ -39,7 +39,7 @@ func (c *whyCommand) checkFlags() error {
 	return nil
 }
 
-// explain asks about the token if there is one, then about the subject.
+// explain requests an explanation for the token, if there is one, and then for the subject.
 func (c *whyCommand) explain(ctx context.Context, client *adminclient.Client, token string) (session.Explanation, error) {
 	q := session.Question{User: status.UserID(c.User), Subject: c.Subject, Queue: c.Queue, Action: c.Action}
 	if token == "" {
@@ -55,7 +55,7 @@ func (c *whyCommand) explain(ctx context.Context, client *adminclient.Client, to
 	return x, err
 }
 
-// Run explains what the server would decide now.
+// Run explains the server's current access decision.
 func (c *whyCommand) Run(ctx context.Context, std streams) (err error) {
 	if c.Server != "" && c.TokenFile != "" && (c.User != "" || c.Token != "") {
 		c.KeyTokenFile, c.TokenFile = c.TokenFile, ""

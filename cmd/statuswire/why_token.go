@@ -12,7 +12,7 @@ import (
 	"github.com/statuswire/statuswire/internal/platform/textenc"
 )
 
-// headerPrefix is what a token has in front when it is copied from a request.
+// headerPrefix matches the prefix of a token copied from an Authorization header.
 var headerPrefix = regexp.MustCompile(`(?i)^(authorization:\s*)?bearer\s+`)
 
 // readToken returns the token of --token or --token-file. No error quotes either value.
@@ -32,7 +32,8 @@ func (c *whyCommand) readToken(stdin io.Reader) (string, error) {
 	return readPastedToken(in)
 }
 
-// readPastedToken reads a token as people save it: in any encoding, with quotes or "Bearer".
+// readPastedToken reads a token, tolerating other text encodings, surrounding quotes and a
+// "Bearer" prefix.
 func readPastedToken(in io.Reader) (string, error) {
 	const maxBytes = 2 * identity.MaxTokenBytes
 	data, err := io.ReadAll(io.LimitReader(textenc.NewReader(in), maxBytes+1))

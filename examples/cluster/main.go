@@ -48,7 +48,7 @@ func run(ctx context.Context, binary, dir string, port int) error {
 		}
 		stopping.Wait()
 	}()
-	// The first one makes the keys; the others need the same before they start.
+	// The first node creates the keys. The others need a copy before they start.
 	if err := nodes[0].start(); err != nil {
 		return err
 	}
@@ -73,7 +73,7 @@ func run(ctx context.Context, binary, dir string, port int) error {
 	return handleKeys(ctx, nodes)
 }
 
-// obey does what the keys say, until q, the last of them or the end of the context.
+// handleKeys handles key presses until q, the end of input, or ctx is done.
 func handleKeys(ctx context.Context, nodes []*node) error {
 	keys := make(chan byte)
 	restore, err := readKeys(keys)
@@ -84,7 +84,7 @@ func handleKeys(ctx context.Context, nodes []*node) error {
 	for {
 		select {
 		case key, more := <-keys:
-			if !more || key == 'q' || key == 3 { // ^C comes as a byte from a terminal that is raw
+			if !more || key == 'q' || key == 3 { // a raw terminal delivers Ctrl-C as a byte
 				return nil
 			}
 			if i := int(key) - '1'; i >= 0 && i < len(nodes) {
@@ -96,8 +96,8 @@ func handleKeys(ctx context.Context, nodes []*node) error {
 	}
 }
 
-// readKeys sends each key as it is pressed; lines that come from no terminal are read
-// byte by byte as well.
+// readKeys sends each key as it is pressed. Input that is not a terminal is also read byte by
+// byte.
 func readKeys(keys chan<- byte) (restore func(), err error) {
 	restore = func() {}
 	if in := int(os.Stdin.Fd()); term.IsTerminal(in) {
@@ -107,7 +107,7 @@ func readKeys(keys chan<- byte) (restore func(), err error) {
 		}
 		restore = func() { _ = term.Restore(in, oldState) }
 	}
-	go func() { // ends with the process, or behind the last key
+	go func() { // exits with the process or at the end of input
 		for b := make([]byte, 1); ; {
 			if _, err := os.Stdin.Read(b); err != nil {
 				close(keys)
@@ -119,7 +119,7 @@ func readKeys(keys chan<- byte) (restore func(), err error) {
 	return restore, nil
 }
 
-// say writes a line; a raw terminal needs the carriage return.
+// logf prints a line. A raw terminal needs the carriage return.
 func logf(format string, args ...any) {
 	fmt.Printf("%s  %s\r\n", time.Now().Format(time.TimeOnly), fmt.Sprintf(format, args...))
 }

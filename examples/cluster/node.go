@@ -11,25 +11,24 @@ import (
 	"time"
 )
 
-// The first nodes store, the others only serve: so many browsers as one likes, and they
-// come and go without anybody taking notice.
+// The first nodes store data. The rest are edge nodes, which only serve clients and can be
+// added or removed freely.
 const dataNodes, edgeNodes = 3, 2
 
-// A node's ports are so far apart, behind the one of its page: for services, and for the
-// other nodes.
+// Offsets of a node's NATS port and route port from its HTTP port.
 const natsPortOffset, routePortOffset = 10, 20
 
-// node is one Statuswire, on what would be a machine of its own.
+// node is one Statuswire process. In production it would have its own machine.
 type node struct {
 	number int
-	port   int // of its page
+	port   int // HTTP port
 	name   string
 	url    string
-	dir    string // of its data, its nats.conf and its log
+	dir    string // holds the data, nats.conf and log
 	binary string
 
-	cmd    *exec.Cmd     // nil when it does not run
-	exited chan struct{} // closed when it has ended
+	cmd    *exec.Cmd     // nil until started
+	exited chan struct{} // closed when the process exits
 }
 
 func nameOf(i int) string { return fmt.Sprintf("n%d", i+1) }
@@ -47,8 +46,8 @@ func (n *node) role() string {
 	return "edge node"
 }
 
-// configure writes the node's nats.conf, which adds the cluster to the built-in
-// settings. On machines of their own all would have the same file, with $HOSTNAME.
+// configure writes the node's nats.conf, which adds the cluster to the built-in settings. On
+// separate machines, all nodes could share one file that uses $HOSTNAME.
 func (n *node) configure() error {
 	if err := os.MkdirAll(n.dir, 0o700); err != nil {
 		return err
@@ -76,9 +75,9 @@ func (n *node) start() error {
 	if err != nil {
 		return err
 	}
-	defer out.Close() // the process has its own
+	defer out.Close() // the child process has its own descriptor
 	cmd := exec.Command(n.binary, "serve", "--demo", "--data", n.dir, "--nats", filepath.Join(n.dir, "nats.conf"),
-		"--admin-http", "127.0.0.1:0", // its default port is the first node's
+		"--admin-http", "127.0.0.1:0", // the default port collides with the first node's HTTP port
 		"--http", strings.TrimPrefix(n.url, "http://"), "--nats-listen", fmt.Sprintf("127.0.0.1:%d", n.port+natsPortOffset))
 	cmd.Stdout, cmd.Stderr = out, out
 	if err := cmd.Start(); err != nil {
@@ -86,14 +85,15 @@ func (n *node) start() error {
 	}
 	exited := make(chan struct{})
 	n.cmd, n.exited = cmd, exited
-	go func() { // ends with the process
+	go func() { // exits with the process
 		_ = cmd.Wait()
 		close(exited)
 	}()
 	return nil
 }
 
-// toggle kills the node, as a crash does, or starts it again and waits until it is ready.
+// toggle kills a running node to simulate a crash, or restarts a stopped one and waits until it
+// is ready.
 func (n *node) toggle(ctx context.Context) {
 	if n.isRunning() {
 		_ = n.cmd.Process.Kill()
@@ -122,7 +122,7 @@ func (n *node) isRunning() bool {
 	}
 }
 
-// until waits for a good answer of the node.
+// waitForOK polls path until the node responds with 200.
 func (n *node) waitForOK(ctx context.Context, path string) error {
 	for {
 		req, err := http.NewRequestWithContext(ctx, http.MethodGet, n.url+path, nil)
@@ -145,17 +145,17 @@ func (n *node) waitForOK(ctx context.Context, path string) error {
 	}
 }
 
-// stop asks the process to end, and returns when it has.
+// stop interrupts the process and waits for it to exit.
 func (n *node) stop() {
 	if n.cmd == nil {
 		return
 	}
-	_ = n.cmd.Process.Signal(os.Interrupt) // fails when it has ended
+	_ = n.cmd.Process.Signal(os.Interrupt) // fails if it has already exited
 	<-n.exited
 }
 
-// copyKeys copies DIR/keys of one node to another, as an operator does: the nodes of a
-// cluster know each other by them.
+// copyKeys copies DIR/keys from one node to another, as an operator would. Cluster nodes
+// authenticate each other with these keys.
 func copyKeys(from, to *node) error {
 	source, target := filepath.Join(from.dir, "keys"), filepath.Join(to.dir, "keys")
 	files, err := os.ReadDir(source)

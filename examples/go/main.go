@@ -22,12 +22,12 @@ import (
 	"github.com/nats-io/nats.go/jetstream"
 )
 
-// app is what the handlers share.
+// app holds the state shared by the handlers.
 type app struct {
 	db         *pgxpool.Pool
 	signing    *ecdsa.PrivateKey
 	statuses   jetstream.JetStream
-	statuswire string // where browsers reach it
+	statuswire string // WebSocket URL for browsers
 }
 
 func main() {
@@ -35,7 +35,7 @@ func main() {
 }
 
 func run(ctx context.Context) error {
-	db, err := pgxpool.New(ctx, "dbname=reports") // where PGHOST, PGUSER and so on say
+	db, err := pgxpool.New(ctx, "dbname=reports") // the rest comes from PGHOST, PGUSER and so on
 	if err != nil {
 		return err
 	}
@@ -72,10 +72,10 @@ func run(ctx context.Context) error {
 
 func env(name, fallback string) string { return cmp.Or(os.Getenv(name), fallback) }
 
-// handler answers a user who has logged in.
+// handler serves a request from a logged-in user.
 type handler func(w http.ResponseWriter, r *http.Request, user string) error
 
-// signedIn stands for the login that you have: here the browser asks for name and password.
+// signedIn is a placeholder for your own login. It uses HTTP basic authentication.
 func (a *app) signedIn(next handler) http.HandlerFunc {
 	return func(w http.ResponseWriter, r *http.Request) {
 		name, password, _ := r.BasicAuth()
@@ -101,7 +101,7 @@ func page(w http.ResponseWriter, r *http.Request, _ string) error {
 	return nil
 }
 
-// access tells the page where Statuswire is, and gives it a token for the user.
+// access returns the Statuswire URL and a token for the user.
 func (a *app) access(w http.ResponseWriter, _ *http.Request, user string) error {
 	claims := jwt.MapClaims{"iss": "reports", "sub": user, "exp": time.Now().Add(15 * time.Minute).Unix()}
 	token, err := jwt.NewWithClaims(jwt.SigningMethodES256, claims).SignedString(a.signing)
@@ -116,7 +116,8 @@ type conversation struct {
 	Title string `json:"title"`
 }
 
-// conversations are the user's newest ones: as many as a page may have categories.
+// conversations returns the user's ten newest conversations, which matches the default category
+// limit of a connection.
 func (a *app) conversations(w http.ResponseWriter, r *http.Request, user string) error {
 	rows, err := a.db.Query(r.Context(), `select id, title from conversations join members on conversation = id
 		where user_id = $1 order by id desc limit 10`, user)
@@ -130,7 +131,7 @@ func (a *app) conversations(w http.ResponseWriter, r *http.Request, user string)
 	return json.NewEncoder(w).Encode(list)
 }
 
-// start begins a report in a conversation of the user's, and does not wait for it.
+// start starts a report in one of the user's conversations and returns without waiting.
 func (a *app) start(w http.ResponseWriter, r *http.Request, user string) error {
 	var id int64
 	err := a.db.QueryRow(r.Context(), "select conversation from members where user_id = $1 and conversation::text = $2", user, r.PathValue("id")).Scan(&id)
@@ -146,18 +147,18 @@ func (a *app) start(w http.ResponseWriter, r *http.Request, user string) error {
 	return nil
 }
 
-// report is the job. Whoever watches the conversation sees where it is.
+// report runs the job and publishes its progress to the conversation.
 func (a *app) report(conversation int64) {
 	steps := []string{"Reading the orders", "Adding them up", "The report is ready"}
 	for i, text := range steps {
 		if err := a.publish(conversation, text, i+1, len(steps)); err != nil {
-			log.Print(err) // the report matters more
+			log.Print(err) // a lost status must not fail the report
 		}
-		time.Sleep(300 * time.Millisecond) // the work
+		time.Sleep(300 * time.Millisecond) // simulated work
 	}
 }
 
-// tell publishes a status, and returns when it is stored.
+// publish publishes a status and waits until it is stored.
 func (a *app) publish(conversation int64, text string, step, steps int) error {
 	status, err := json.Marshal(map[string]any{"text": text, "metadata": map[string]int{"step": step, "total_steps": steps}})
 	if err != nil {

@@ -36,11 +36,12 @@ func TestGoAPIIsBackwardCompatible(t *testing.T) {
 	})
 }
 
-// changeDetail is the end of a message that names current types, which may move.
+// changeDetail matches the end of an apidiff message, which names current types and changes
+// when they move.
 var changeDetail = regexp.MustCompile(`(: changed|: value changed|: no longer implements) .*`)
 
-// incompatibleChanges returns the messages of apidiff by their stable part, in which types
-// have the names that they had in the release.
+// incompatibleChanges returns apidiff's messages, keyed by their stable part, which uses the
+// release's type names.
 func incompatibleChanges(released, current *types.Package) map[string]string {
 	found := map[string]string{}
 	for _, c := range apidiff.Changes(released, current).Changes {

@@ -10,7 +10,8 @@ import (
 
 const (
 	modulePath = "github.com/statuswire/statuswire"
-	// exportedMark begins the flattened name of a public object, so that it counts as exported.
+	// exportedPrefix is added to the flattened name of a public object, so that it counts as
+	// exported.
 	exportedPrefix = "PUBLIC:"
 )
 

@@ -15,9 +15,9 @@ import (
 // age share the cache.
 const cacheVersion = "v1"
 
-// cacheRoot returns the directory for what is built from the releases. It is outside the
-// clone, so that a fresh clone finds it, and so that the Go build cache, whose keys include
-// source paths, applies to the releases too.
+// cacheRoot returns the cache directory for release builds. It is outside the clone, so that a
+// fresh clone can reuse it, and so that the Go build cache, whose keys include source paths,
+// also applies to the releases.
 func cacheRoot(t testing.TB) string {
 	t.Helper()
 	dir, err := os.UserCacheDir()
@@ -50,7 +50,7 @@ func (r *release) cached(t testing.TB, name string, build func(path string) erro
 		t.Fatalf("release %s: cannot build %s: %v", r.Name, name, err)
 	}
 	if err := os.Rename(filepath.Join(tmp, name), path); err != nil {
-		if _, missing := os.Stat(path); missing != nil { // otherwise another run was faster
+		if _, missing := os.Stat(path); missing != nil { // otherwise a concurrent run has created it
 			t.Fatal(err)
 		}
 	}

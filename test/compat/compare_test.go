@@ -22,7 +22,7 @@ func missingFrom(got, want []string) []string {
 	return slices.Sorted(maps.Keys(missing))
 }
 
-// leaves returns the scalar values of a JSON document by path, such as ".members.0".
+// flattenJSON returns the scalar values of a JSON document by path, such as ".members.0".
 func flattenJSON(t *testing.T, document string) map[string]any {
 	t.Helper()
 	var root any

@@ -7,7 +7,7 @@ import (
 	"testing"
 )
 
-// bearerKeys has the bearer tokens of a fixture by key name.
+// bearerKeys maps key names to a fixture's bearer tokens.
 type bearerKeys map[string]string
 
 // populateBearerKeys creates a key of each role, rotates a named and a built-in one, and
@@ -34,7 +34,7 @@ func populateBearerKeys(t *testing.T, n *node) bearerKeys {
 	return k
 }
 
-// check uses each token within its permissions and beyond them.
+// check verifies that each token allows and denies the expected requests.
 func (k bearerKeys) check(t *testing.T, n *node) {
 	const publish, engine = "POST /v1/conversations/c1/statuses", `{"category":"engine","text":"with a bearer key"}`
 	n.call(t, 200, k["service"], publish, engine)

@@ -19,7 +19,7 @@ const (
 	chatText = "\x1e" + `{"type":"start"}` + "\n\x1e" + `{"type":"text-start","id":"0"}` + "\n\x1e" + `{"type":"text-delta","id":"0","delta":""}` + "\nHello"
 )
 
-// storedRuns has the runs of a fixture by id, each as the leaves of its JSON.
+// storedRuns maps the id of each run in a fixture to its flattened JSON.
 type storedRuns map[string]map[string]any
 
 // worker reports runs in the conversation jobs over HTTP.
@@ -101,9 +101,9 @@ func (runs storedRuns) check(t *testing.T, w worker) {
 	}
 }
 
-// checkAndContinue checks the runs and works on them. It returns what the node must have
-// afterwards, so that a rollback also reads the records that the current code has rewritten.
-// There are open questions for two calls.
+// checkAndContinue checks the runs and then modifies them. It returns the new expected state,
+// so that a rollback also reads records that the current code has rewritten. The fixture has
+// enough open questions for two calls.
 func (runs storedRuns) checkAndContinue(t *testing.T, n *node, service string, users map[string]string) storedRuns {
 	w := worker{t, n, service}
 	runs.check(t, w)
@@ -140,7 +140,8 @@ func (runs storedRuns) checkAndContinue(t *testing.T, n *node, service string, u
 	return next
 }
 
-// checkPartCategories reads text with limited keys. The chunks of db59649 name no categories.
+// checkPartCategories reads run text with category-restricted keys. Chunks stored by db59649
+// have no categories.
 func checkPartCategories(t *testing.T, n *node) {
 	for category, reads := range map[string]bool{"engine": true, "tool": false} {
 		var key struct{ Token string }

@@ -26,7 +26,7 @@ const (
 	tabName = "6f9619ff-8b86-4a5b-b42d-00cf4fc964ff"
 )
 
-// fixture is what a release has stored, as that release reported it.
+// fixture describes the data that a release has stored, as reported by that release.
 type fixture struct {
 	release  *release
 	tokens   map[string]string // by user
@@ -142,7 +142,8 @@ func populate(t *testing.T, r *release, n *node) *fixture {
 	return f
 }
 
-// checkContents compares what the node has with the fixture, and checks that it is in effect.
+// checkContents compares the node's data with the fixture, and checks that keys, blocks and
+// revocations still apply.
 func (f *fixture) checkContents(t *testing.T, n *node) {
 	for name, want := range f.lists {
 		checkSameRecords(t, name, n.cli(t, name, "list", "--json"), want)
@@ -254,7 +255,7 @@ func checkLatin1Member(t *testing.T, n *node) {
 	}
 }
 
-// checkDemo does what the page does: it takes a token from demo.json and subscribes.
+// checkDemo acts like the demo page: it takes a token from demo.json and subscribes.
 func checkDemo(t *testing.T, n *node) {
 	res, err := http.Get("http://" + n.httpAddr + "/demo.json")
 	testkit.Must(t, err)
@@ -268,7 +269,7 @@ func checkDemo(t *testing.T, n *node) {
 	awaitText(t, sub, "hello")
 }
 
-// auditRecords returns the audit of a server that has the given data format.
+// auditRecords returns the audit records of a server with the given data format.
 func auditRecords(t *testing.T, operator jetstream.JetStream, format int) []string {
 	t.Helper()
 	messages := storedMessages(t, operator, "AUDIT")
@@ -282,7 +283,7 @@ func auditRecords(t *testing.T, operator jetstream.JetStream, format int) []stri
 	return records
 }
 
-// epochOf returns the epoch that a member of c1 is told when joining.
+// epochOf returns the epoch from the reply to a join of c1.
 func epochOf(t *testing.T, n *node, token string) string {
 	t.Helper()
 	nc, err := n.dial(token)

@@ -17,7 +17,7 @@ import (
 	"github.com/statuswire/statuswire/internal/testutil/testkit"
 )
 
-// manifest is what the test reads of a Kubernetes object.
+// manifest holds the fields of a Kubernetes object that the test reads.
 type manifest struct {
 	Kind     string
 	Metadata struct{ Name string }
@@ -25,7 +25,7 @@ type manifest struct {
 	Spec     map[string]any
 }
 
-// operatorsWord matches the marked values in testdata/helm.
+// customValuePattern matches the "my-…" values in testdata/helm.
 var customValuePattern = regexp.MustCompile(`\bmy-[a-z-]+`)
 
 func TestHelmReleasedValuesStillWork(t *testing.T) {
@@ -88,7 +88,7 @@ func checkUpgradable(t *testing.T, released, current map[string]manifest) {
 	}
 }
 
-// checkRenderedConfig has the current server load the configuration files of each role.
+// checkRenderedConfig validates each role's configuration files with the current binary.
 func checkRenderedConfig(t *testing.T, manifests map[string]manifest) {
 	files := manifests["ConfigMap/statuswire"].Data
 	if files["statuswire.conf"] == "" || files["nats-data.conf"] == "" {

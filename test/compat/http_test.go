@@ -76,7 +76,7 @@ func (n *node) call(t *testing.T, code int, token, route, body string) string {
 	return r.body
 }
 
-// builtInToken returns the bearer token of the key service or operator.
+// builtInToken returns the bearer token of the built-in key "service" or "operator".
 func (n *node) builtInToken(t *testing.T, key string) string {
 	t.Helper()
 	return strings.TrimSpace(readFile(t, n.dir, "keys", key+".token"))

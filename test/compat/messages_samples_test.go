@@ -22,7 +22,7 @@ import (
 	"github.com/statuswire/statuswire/status"
 )
 
-// wireMessage is one refusal or close as a client receives it.
+// wireMessage is an error or close message as a client receives it.
 type wireMessage struct {
 	Line      string `json:"line,omitempty"` // the text of an -ERR
 	CloseCode int    `json:"closeCode,omitempty"`
@@ -31,7 +31,7 @@ type wireMessage struct {
 	Upgrade   bool   `json:"upgrade,omitempty"` // the JSON explains a failed upgrade
 }
 
-// messageSample is a message without its code, and as it is sent.
+// messageSample holds a message without its error code (plain) and with it (sent).
 type messageSample struct{ plain, sent wireMessage }
 
 // messageSamples returns every message of the gateway by name, built by the server's code.
@@ -150,8 +150,8 @@ func closingSamples(tokens map[string]string) map[string]clienterr.Closing {
 	return all
 }
 
-// tokenReasons returns why a token can be refused. Those of the verifier are read from
-// its source, so that a new one is covered at once.
+// tokenReasons returns all reasons for rejecting a token. The verifier's reasons are read from
+// its source, so that new ones are covered automatically.
 func tokenReasons(t *testing.T) map[string]string {
 	reasons := map[string]string{
 		"no token": clienterr.ReasonNoToken, "no bearer": clienterr.ReasonNoBearer, "token bytes": clienterr.ReasonTokenBytes,
@@ -174,7 +174,7 @@ func tokenReasons(t *testing.T) map[string]string {
 	return reasons
 }
 
-// fanoutReason reads from a file of the fan-out why it ends a subscription.
+// fanoutReason extracts the reason for ending a subscription from a source file of the fan-out.
 func fanoutReason(t *testing.T, file string) string {
 	source, err := os.ReadFile("../../internal/delivery/fanout/" + file)
 	testkit.Must(t, err)
@@ -185,7 +185,7 @@ func fanoutReason(t *testing.T, file string) string {
 	return fmt.Sprintf(string(found[1]), "status.c1.tool")
 }
 
-// errText is text as it arrives between the quotes of an -ERR.
+// errText returns text as it appears between the quotes of an -ERR.
 func errText(text string) string {
 	return strings.TrimSuffix(strings.TrimPrefix(string(natsproto.AppendErr(nil, text)), "-ERR '"), "'\r\n")
 }

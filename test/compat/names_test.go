@@ -13,8 +13,8 @@ import (
 	"github.com/statuswire/statuswire/internal/testutil/testkit"
 )
 
-// A release's statuswire.conf has every setting, as a test of package config ensures;
-// testdata/settings adds what that file does not show.
+// A release's statuswire.conf contains every setting, which a test in package config enforces.
+// testdata/settings covers the forms that this file does not use.
 func TestReleasedSettingsAreAccepted(t *testing.T) {
 	t.Parallel()
 	forEachRelease(t, func(t *testing.T, r *release) {
@@ -108,12 +108,12 @@ var (
 	quotedName = regexp.MustCompile("`(\\w+)`")
 )
 
-// metricFacts lists each metric with its type, each of its labels, and the documented label
-// values.
+// documentedMetrics lists each metric with its type, each of its labels, and the documented
+// label values.
 func documentedMetrics(t *testing.T, source string) []string {
 	t.Helper()
 	page, err := os.ReadFile(filepath.Join(source, "docs", "reference", "metrics.md"))
-	if os.IsNotExist(err) { // where eef58af and 3b1b47a have it
+	if os.IsNotExist(err) { // its path in eef58af and 3b1b47a
 		page, err = os.ReadFile(filepath.Join(source, "docs", "metrics.md"))
 	}
 	testkit.Must(t, err)

@@ -15,9 +15,9 @@ import (
 
 var againstRelease = flag.Bool("against-release", false, "build each outside program against its own release, to check a new program")
 
-// TestGoProgramOfEachReleaseRuns builds testdata/programs/<release> in another module, which
-// cannot import internal packages, and runs it. A program is never edited to make it
-// pass: it stands for the programs that users have written.
+// TestReleasedGoProgramsStillRun builds testdata/programs/<release> in a separate module, which
+// cannot import internal packages, and runs it. Never edit a program to make it pass: it
+// represents programs that users have written.
 func TestReleasedGoProgramsStillRun(t *testing.T) {
 	t.Parallel()
 	var all string
@@ -58,7 +58,7 @@ func buildPrograms(t *testing.T, library string, targets ...*release) string {
 			}
 		}
 	}
-	// With the library's own requirements nothing is downloaded or compiled again.
+	// Reusing the library's requirements avoids downloading or recompiling dependencies.
 	for _, name := range []string{"go.mod", "go.sum"} {
 		write(name, readFile(t, library, name))
 	}

@@ -17,8 +17,8 @@ import (
 	"github.com/statuswire/statuswire/internal/testutil/testkit"
 )
 
-// storedRecords has the Go type of each record that is stored as JSON. When a type moves or
-// is renamed, add its new name and keep the old one, under which the releases have it.
+// storedRecords lists the Go type of each record that is stored as JSON. When a type moves or
+// is renamed, add its new name and keep the old one, which the releases use.
 var storedRecords = map[string][]string{
 	"run":             {"internal/store/runs.record"},
 	"run text":        {"internal/store/runs.chunk"},
@@ -30,8 +30,8 @@ var storedRecords = map[string][]string{
 	"backup manifest": {"internal/ops/backup.Manifest"},
 }
 
-// Decoding ignores unknown fields, and some fields matter only after a crash. A fixture
-// cannot show that one of those is lost, so this compares the types.
+// Decoding ignores unknown fields, and some fields matter only after a crash. A fixture cannot
+// detect the loss of such a field, so this test compares the types.
 func TestStoredFieldsAreBackwardCompatible(t *testing.T) {
 	t.Parallel()
 	current := storedFields(t, repoRoot(t))

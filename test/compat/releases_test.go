@@ -25,7 +25,7 @@ var releases = []*release{
 
 // release is a released commit.
 type release struct {
-	Name   string // as the docs name it
+	Name   string // short hash, as used in the docs
 	Commit string // the full hash
 	Format int    // the data format that it writes
 }

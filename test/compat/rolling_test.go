@@ -87,7 +87,7 @@ func TestFormat1ClusterMigratesThroughBackup(t *testing.T) {
 	}
 	epoch := epochOf(t, nodes[0], token)
 	for _, n := range nodes {
-		n.terminate(t) // exits with 1 if the node that held the audit has stopped first
+		n.terminate(t) // exits with 1 if the node that held the audit stream has already stopped
 	}
 
 	nodes[0].launch(t, currentBinary(t), flags[0]...)
@@ -202,7 +202,7 @@ func startPublisher(t *testing.T, nodes []*node) *publisher {
 		defer pace.Stop()
 		for i, pending := 0, false; pending || ctx.Err() == nil; <-pace.C {
 			attempt, cancel := context.WithTimeout(t.Context(), time.Second)
-			own := []string{"", `,"run":"own","append":"data"`}[i%2] // names no started run
+			own := []string{"", `,"run":"own","append":"data"`}[i%2] // refers to a run that was never started
 			ack, err := js.Publish(attempt, rollingSubject, fmt.Appendf(nil, `{"text":"%d"%s}`, i, own), jetstream.WithMsgID(strconv.Itoa(i)))
 			cancel()
 			if errors.Is(err, context.Canceled) { // the test has ended
@@ -231,7 +231,7 @@ func (p *publisher) awaitProgress(t *testing.T) {
 	testkit.Eventually(t, "statuses to be acknowledged", func() bool { return p.count() >= target })
 }
 
-// stop finishes the status in flight and returns the sequences of all.
+// stop waits for the status in flight and returns all acknowledged sequences.
 func (p *publisher) stop() []uint64 {
 	p.cancel()
 	p.done.Wait()

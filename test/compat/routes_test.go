@@ -20,15 +20,16 @@ import (
 	"github.com/statuswire/statuswire/internal/testutil/testkit"
 )
 
-// directoryRoute exists only with an external directory, so TestOptionalHTTPRoutesAreServed has it.
+// directoryRoute exists only with an external directory, so TestOptionalHTTPRoutesAreServed
+// covers it.
 const directoryRoute = "POST /v1/directory/changed"
 
 // routeRequest is a line of testdata/routes/<release>.txt.
 type routeRequest struct {
 	caller string // nobody, user, service or operator
 	code   int
-	// compare is what must be as in the release's reply: only the media "type", for a body
-	// that depends on timing, or also the JSON "fields", or the whole "text".
+	// compare selects what must match the release's reply: "type" (the media type only, for a
+	// body that depends on timing), "fields" (also the JSON fields) or "text" (the whole body).
 	compare        string
 	method, target string // as for node.request
 	body           string // PREVIOUS stands for the previous reply
@@ -66,7 +67,7 @@ func TestReleasedHTTPRoutesAreServed(t *testing.T) {
 	})
 }
 
-// These routes of db59649 need settings that rule out some of the others.
+// These routes of db59649 need settings that conflict with some of the other routes.
 func TestOptionalHTTPRoutesAreServed(t *testing.T) {
 	t.Parallel()
 	backEnd := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) { fmt.Fprint(w, `{"allowed":false}`) }))
@@ -102,7 +103,7 @@ func readRouteRequests(t *testing.T, r *release) []routeRequest {
 	return requests
 }
 
-// requestedRoutes returns those of the routes that the requests match.
+// requestedRoutes returns the routes that the requests match.
 func requestedRoutes(routes []string, requests []routeRequest) []string {
 	mux := http.NewServeMux()
 	for _, route := range routes {

@@ -26,7 +26,7 @@ import (
 	"github.com/statuswire/statuswire/status"
 )
 
-// node is a data directory and its addresses, served by one binary at a time.
+// node is a data directory with fixed addresses, served by one binary at a time.
 type node struct {
 	dir, httpAddr, natsAddr string
 
@@ -65,7 +65,7 @@ func (n *node) launch(t *testing.T, bin string, flags ...string) {
 	cmd.Dir, cmd.Stdout, cmd.Stderr = t.TempDir(), log, log
 	testkit.Must(t, cmd.Start())
 	go func() {
-		_ = cmd.Wait() // stop looks at the exit code
+		_ = cmd.Wait() // stop checks the exit code
 		close(exited)
 	}()
 	n.bin, n.cmd, n.log, n.exited = bin, cmd, log, exited
@@ -108,7 +108,7 @@ func (n *node) awaitReady(t *testing.T) {
 	})
 }
 
-// stop is terminate for a shutdown that must be clean.
+// stop terminates the process and requires a clean exit.
 func (n *node) stop(t *testing.T) {
 	t.Helper()
 	n.terminate(t)

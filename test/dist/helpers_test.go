@@ -72,7 +72,8 @@ type object struct {
 	}
 }
 
-// render returns the chart's objects by kind; of several, the last.
+// render returns the chart's objects by kind. If a kind occurs more than once, the last object
+// wins.
 func render(t *testing.T, release string, flags ...string) map[string]object {
 	t.Helper()
 	objects := map[string]object{}

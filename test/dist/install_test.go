@@ -29,8 +29,8 @@ func artifact(t *testing.T, pattern string) string {
 	return found[0]
 }
 
-// serves starts the program, loads the page, and receives a status with the packed npm client.
-// data is the program's data directory as this process sees it.
+// checkServes starts the program, loads the page, and receives a status with the packed npm
+// client. data is the program's data directory as this process sees it.
 func checkServes(t *testing.T, data string, program ...string) {
 	t.Helper()
 	with := func(args ...string) []string { return slices.Concat(program, args) }

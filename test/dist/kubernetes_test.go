@@ -53,7 +53,8 @@ func TestChartOnAPIServer(t *testing.T) {
 	}
 }
 
-// TestRenderedClusterForms replaces only the addresses in the rendered files.
+// TestRenderedConfigFormsCluster starts a cluster from the chart's configuration files,
+// replacing only the addresses.
 func TestRenderedConfigFormsCluster(t *testing.T) {
 	t.Parallel()
 	objects := render(t, "statuswire", append([]string{"-n", "test"}, allFeatureFlags...)...)

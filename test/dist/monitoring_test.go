@@ -50,7 +50,7 @@ func TestAlertsHaveTestsRunbookEntriesAndKnownMetrics(t *testing.T) {
 	var alerts ruleFile
 	testkit.Must(t, yaml.Unmarshal([]byte(read(t, alertsFile)), &alerts))
 	const page = "docs/how-to/troubleshoot.md"
-	// A test of package metrics keeps the reference equal to what is served.
+	// A test in package metrics keeps the reference in sync with the served metrics.
 	runbook, reference, tests := read(t, "../../"+page), read(t, "../../docs/reference/metrics.md"), read(t, alertTestsFile)
 	rules := alerts.Groups[0].Rules
 	if entries := strings.Count(runbook, "\n### Statuswire"); entries != len(rules) || entries == 0 {
@@ -174,7 +174,7 @@ func dashboardQueries(t *testing.T) (queries []string) {
 	return queries
 }
 
-// visit logs in as a browser and receives a status.
+// loginAndReceive logs in over WebSocket and receives a status.
 func loginAndReceive(service *nats.Conn, address, token string) error {
 	browser, err := nats.Connect(address, nats.Token(token), nats.Timeout(testkit.WaitLimit))
 	if err != nil {

@@ -9,35 +9,35 @@ import (
 	"github.com/statuswire/statuswire/internal/platform/pause"
 )
 
-// ActStats counts the acts of administrators, each of them a record.
+// ActionStats counts administrative actions. Each action is one record.
 type ActionStats struct {
-	Recorded uint64 // acts that came
-	Written  uint64 // acknowledged
-	Lost     uint64 // that found no room, that Stop could not write in time, or that came after it
-	Retries  uint64 // times that one had to be sent again
-	Waiting  int    // now, for the stream
+	Recorded uint64 // actions received
+	Written  uint64 // acknowledged by the stream
+	Lost     uint64 // dropped: queue full, not written before Stop timed out, or received after Stop
+	Retries  uint64 // repeated writes
+	Waiting  int    // currently queued
 }
 
-// act is a record on its way to the stream.
+// action is an encoded record that is queued for the stream.
 type action struct {
 	kind Kind
 	data []byte
 }
 
-// acts writes each act for itself, in their order, as soon as it comes. While the
-// stream does not acknowledge they wait, in bounded memory.
+// actionQueue writes administrative actions one at a time, in order, without delay. While the
+// stream does not acknowledge writes, actions are queued up to a size limit.
 type actionQueue struct {
 	opts  Options
 	write writer
-	log   *slog.Logger // whatever else is said, this is
+	log   *slog.Logger // not rate-limited
 
-	mu      sync.Mutex // guards what follows
+	mu      sync.Mutex // guards the fields below
 	pending []action
 	bytes   int
 	stopped bool
 	stats   ActionStats
 
-	wake  chan struct{} // there is one more
+	wake  chan struct{} // signals a new action
 	flush chan struct{} // closed by stop
 }
 
@@ -48,7 +48,7 @@ func newActionQueue(write writer, opts Options) *actionQueue {
 	}
 }
 
-// record takes an act and returns at once.
+// record queues an action without blocking.
 func (a *actionQueue) record(e Event) {
 	r := recordOf(e)
 	r.Node = a.opts.Node
@@ -69,13 +69,13 @@ func (a *actionQueue) record(e Event) {
 	}
 }
 
-// loseLocked leaves in the log what is written nowhere else.
+// dropLocked counts a lost action and logs it, so that a trace of it remains.
 func (a *actionQueue) dropLocked(reason string, lost action) {
 	a.stats.Lost++
 	a.log.Error("failed to record an administrative action", "why", reason, "record", string(lost.data))
 }
 
-// first returns the oldest act that waits.
+// peek returns the oldest queued action.
 func (a *actionQueue) peek() (action, bool) {
 	a.mu.Lock()
 	defer a.mu.Unlock()
@@ -85,7 +85,7 @@ func (a *actionQueue) peek() (action, bool) {
 	return a.pending[0], true
 }
 
-// done takes the oldest one away.
+// pop removes the oldest action and counts it as written.
 func (a *actionQueue) pop() {
 	a.mu.Lock()
 	defer a.mu.Unlock()
@@ -95,7 +95,7 @@ func (a *actionQueue) pop() {
 	a.stats.Written++
 }
 
-// run writes what comes until stop, and then the rest, until ctx ends.
+// run writes queued actions. After stop, it drains the queue until it is empty or ctx is done.
 func (a *actionQueue) run(ctx context.Context) {
 	for {
 		next, ok := a.peek()
@@ -128,7 +128,7 @@ func (a *actionQueue) deliver(ctx context.Context, next action) error {
 	})
 }
 
-// giveUp counts what will not be written, and leaves it in the log.
+// dropAll counts and logs all queued actions as lost.
 func (a *actionQueue) dropAll() {
 	a.mu.Lock()
 	defer a.mu.Unlock()
@@ -138,7 +138,7 @@ func (a *actionQueue) dropAll() {
 	a.pending, a.bytes = nil, 0
 }
 
-// stop takes no more; run ends when the rest is written.
+// stop rejects further actions. run returns once the queue is drained.
 func (a *actionQueue) stop() {
 	a.mu.Lock()
 	defer a.mu.Unlock()

@@ -18,7 +18,7 @@ import (
 	"github.com/statuswire/statuswire/status"
 )
 
-// removal is an act. Two of them are equal, and two records all the same.
+// removalEvent is an administrative action, so duplicates are not aggregated.
 var removalEvent = audit.Event{
 	Kind: audit.KindMemberRemoved, Conversation: "c1", User: "bob", Actor: "operator", Reason: "member removed",
 }
@@ -30,10 +30,10 @@ func TestActionsAreWrittenImmediatelyWithoutAggregation(t *testing.T) {
 	const actions = 100
 	for i := range actions {
 		e := removalEvent
-		e.Session = uint64(i / 2) // each twice
+		e.Session = uint64(i / 2) // each event occurs twice
 		r.Record(e)
 	}
-	subjects, texts := s.storedIn(t, engine.StreamAuditAdmin, actions) // without an end of any window
+	subjects, texts := s.storedIn(t, engine.StreamAuditAdmin, actions) // written before any window ends
 	for i, text := range texts {
 		var rec audit.Record
 		if err := json.Unmarshal([]byte(text), &rec); err != nil {
@@ -77,7 +77,7 @@ func TestAnonymousFloodDoesNotAffectActions(t *testing.T) {
 	}
 	st := r.Stats()
 	if st.Records > 40 || st.Written != actions*noisePerAct || st.Lost != 0 {
-		t.Errorf("of the noise: %+v", st)
+		t.Errorf("flood stats: %+v", st)
 	}
 	s.wantRecordsIn(t, engine.StreamAudit, int(st.Records))
 }
@@ -101,15 +101,15 @@ func TestActionsQueueInOrderDuringStreamOutage(t *testing.T) {
 		time.Sleep(time.Minute)
 		got := s.take()
 		if len(got) != actions {
-			t.Fatalf("%d records of %d acts", len(got), actions)
+			t.Fatalf("got %d records for %d actions", len(got), actions)
 		}
 		for i, rec := range got {
 			if rec.Session != uint64(i) {
-				t.Fatalf("record %d is of act %d", i, rec.Session)
+				t.Fatalf("record %d holds action %d", i, rec.Session)
 			}
 		}
 		if gap := got[1].Time.Sub(got[0].Time); gap != time.Second {
-			t.Errorf("they tell when they were written: %v", gap)
+			t.Errorf("gap between record times is %v, want 1s", gap)
 		}
 		if st := r.Stats().Acts; st.Waiting != 0 || st.Written != actions || st.Lost != 0 {
 			t.Errorf("stats %+v", st)
@@ -120,7 +120,7 @@ func TestActionsQueueInOrderDuringStreamOutage(t *testing.T) {
 	}
 }
 
-// An import is as many acts as it has lines, all at once.
+// An import records one action per line, in a single burst.
 func TestLargeImportWritesOneRecordPerLine(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		s := &memorySink{}
@@ -174,7 +174,7 @@ func TestDroppedActionsAreLoggedAndCounted(t *testing.T) {
 		r.Record(removalEvent)
 		handler.Close()
 		if n := strings.Count(log.String(), "failed to record an administrative action"); n != actions+1 {
-			t.Errorf("%d of %d are in the log", n, actions+1)
+			t.Errorf("logged %d lost actions, want %d", n, actions+1)
 		}
 		for _, want := range []string{
 			`why="the queue for the stream AUDIT_ADMIN is full"`, `why="the stream AUDIT_ADMIN did not acknowledge in time"`,
@@ -187,7 +187,7 @@ func TestDroppedActionsAreLoggedAndCounted(t *testing.T) {
 	})
 }
 
-// While acts wait for their stream, other events wait for theirs: neither holds up the other.
+// A blocked AUDIT_ADMIN stream does not delay writes to AUDIT, and vice versa.
 func TestActionsAndEventsDoNotBlockEachOther(t *testing.T) {
 	for _, stuck := range []audit.Kind{audit.KindRefused, audit.KindMemberRemoved} {
 		t.Run(string(stuck), func(t *testing.T) {

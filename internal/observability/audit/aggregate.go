@@ -7,9 +7,9 @@ import (
 	"github.com/statuswire/statuswire/status"
 )
 
-// foldKey is what makes events equal. Of a limit that was hit the reason does not
-// count: it says the seconds to wait. Neither does the origin, of which a stranger
-// has as many as it likes.
+// aggregateKey identifies events that are aggregated into one record. It omits the reason of a
+// limit event, which contains the varying retry delay, and the origin, which an unauthenticated
+// client can choose freely.
 type aggregateKey struct {
 	kind Kind
 	source
@@ -22,14 +22,14 @@ type aggregateKey struct {
 	dryRun       bool
 }
 
-// source is whose events they are: the user's, from one network.
+// source identifies the user and network that caused an event.
 type source struct {
 	user status.UserID
 	clientNetwork
 }
 
-// place is a network as limits count them: an IPv4 address, or the /64 of an IPv6
-// address. What is no address stands for itself.
+// clientNetwork groups addresses the same way as the limits do: an IPv4 address, or the /64 of
+// an IPv6 address. A value that is not an IP address is kept as text.
 type clientNetwork struct {
 	network netip.Prefix
 	text    string
@@ -55,8 +55,8 @@ func keyOf(e Event) aggregateKey {
 	return k
 }
 
-// payer is whose share a record is of: a user has one, wherever its connections come
-// from, and so has the network of those who are not known.
+// quotaOwner returns the source whose quota a record is charged to: the user regardless of
+// network, or the network for unauthenticated clients.
 func (k aggregateKey) quotaOwner() source {
 	if k.user != "" {
 		return source{user: k.user}
@@ -64,7 +64,7 @@ func (k aggregateKey) quotaOwner() source {
 	return k.source
 }
 
-// summed is the key of the record that counts what a payer's share has no room for.
+// overflowKey returns the key of the record that counts the owner's events over quota.
 func (k aggregateKey) overflowKey() aggregateKey {
 	return aggregateKey{kind: KindOverflow, source: k.quotaOwner()}
 }

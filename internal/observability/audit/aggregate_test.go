@@ -20,7 +20,7 @@ import (
 	"github.com/statuswire/statuswire/status"
 )
 
-// shelf keeps records, or refuses them.
+// memorySink collects records, or fails writes with err.
 type memorySink struct {
 	mu      sync.Mutex
 	records []audit.Record
@@ -52,7 +52,7 @@ func (s *memorySink) take() []audit.Record {
 	return s.records
 }
 
-// inBubble runs do with a started Recorder on a clock of its own.
+// withFakeClock runs do with a started Recorder in a synctest bubble.
 func withFakeClock(t *testing.T, opts audit.Options, do func(*testing.T, *audit.Recorder, *memorySink)) {
 	synctest.Test(t, func(t *testing.T) {
 		s := &memorySink{}
@@ -83,7 +83,7 @@ func TestEqualEventsAreAggregatedWithinWindow(t *testing.T) {
 		time.Sleep(time.Second)
 		got := s.take()
 		if len(got) != 1 {
-			t.Fatalf("%d records, not 1: %+v", len(got), got)
+			t.Fatalf("got %d records, want 1: %+v", len(got), got)
 		}
 		want := audit.Record{
 			Time: begin, Until: begin.Add(400 * time.Millisecond), Kind: audit.KindRefused, Count: 5,
@@ -91,7 +91,7 @@ func TestEqualEventsAreAggregatedWithinWindow(t *testing.T) {
 			Reason: refusalEvent.Reason, Session: 7,
 		}
 		if !got[0].Time.Equal(want.Time) || !got[0].Until.Equal(want.Until) {
-			t.Errorf("from %v until %v, not from %v until %v", got[0].Time, got[0].Until, want.Time, want.Until)
+			t.Errorf("got %v to %v, want %v to %v", got[0].Time, got[0].Until, want.Time, want.Until)
 		}
 		want.Time, want.Until = got[0].Time, got[0].Until
 		if !reflect.DeepEqual(got[0], want) {
@@ -127,7 +127,7 @@ func TestAggregationKeyFields(t *testing.T) {
 		{"the kind", func(e *audit.Event) { e.Kind = audit.KindDenied }, 2},
 		{"the user", func(e *audit.Event) { e.User = "bob" }, 2},
 		{"the address", func(e *audit.Event) { e.Address = "192.0.2.8" }, 2},
-		{"another way to write the address", func(e *audit.Event) { e.Address = "::ffff:192.0.2.7" }, 1},
+		{"IPv4-mapped form of the address", func(e *audit.Event) { e.Address = "::ffff:192.0.2.7" }, 1},
 		{"the origin", func(e *audit.Event) { e.Origin = "https://evil.example" }, 1},
 		{"the conversation", func(e *audit.Event) { e.Conversation = "c2" }, 2},
 		{"the subject", func(e *audit.Event) { e.Subject = "status.c1.tool" }, 2},
@@ -135,7 +135,7 @@ func TestAggregationKeyFields(t *testing.T) {
 		{"the code", func(e *audit.Event) { e.Code = 1008 }, 2},
 		{"the actor", func(e *audit.Event) { e.Actor = "operator" }, 2},
 		{"the limit", func(e *audit.Event) { e.Limit = "categories" }, 2},
-		{"whether it was a dry run", func(e *audit.Event) { e.DryRun = true }, 2},
+		{"dry run", func(e *audit.Event) { e.DryRun = true }, 2},
 	}
 	for _, c := range cases {
 		t.Run(c.name, func(t *testing.T) {
@@ -146,7 +146,7 @@ func TestAggregationKeyFields(t *testing.T) {
 				r.Record(other)
 				time.Sleep(time.Second)
 				if got := s.take(); len(got) != c.records || totalCount(got) != 2 {
-					t.Errorf("%d records, not %d: %+v", len(got), c.records, got)
+					t.Errorf("got %d records, want %d: %+v", len(got), c.records, got)
 				}
 			})
 		})
@@ -180,7 +180,7 @@ func TestAggregatedRecordOmitsMixedSessions(t *testing.T) {
 	})
 }
 
-// A second's events make a record, then two seconds' … up to a minute's.
+// The window doubles from one second up to one minute.
 func TestWindowGrowsWhileEventsContinue(t *testing.T) {
 	withFakeClock(t, audit.Options{}, func(t *testing.T, r *audit.Recorder, s *memorySink) {
 		const events = 10 * 60 * 10
@@ -194,11 +194,11 @@ func TestWindowGrowsWhileEventsContinue(t *testing.T) {
 			t.Errorf("%d records", len(got))
 		}
 		if n := totalCount(got); n != events {
-			t.Errorf("the records count %d events, not %d", n, events)
+			t.Errorf("records count %d events, want %d", n, events)
 		}
 		for i := 1; i < len(got); i++ {
 			if got[i].Time.Before(got[i-1].Until) {
-				t.Errorf("record %d begins before the one before it ends", i)
+				t.Errorf("record %d overlaps the previous record", i)
 			}
 		}
 	})
@@ -235,7 +235,7 @@ func TestWindowResetsAfterIdlePeriod(t *testing.T) {
 	})
 }
 
-// One who tries everything has so many records, and then one that counts.
+// A source of many distinct events gets its quota of records and then one overflow record.
 func TestEventsOverQuotaGoToOverflowRecord(t *testing.T) {
 	for _, tt := range []struct {
 		name      string
@@ -244,9 +244,9 @@ func TestEventsOverQuotaGoToOverflowRecord(t *testing.T) {
 		addresses int
 	}{
 		{"a user from one address", "alice", func(int) string { return "192.0.2.7" }, 0},
-		{"a user from everywhere", "alice", func(i int) string { return fmt.Sprintf("2001:db8:0:%x::1", i) }, audit.MaxAddresses},
-		{"a stranger from one address", "", func(int) string { return "192.0.2.7" }, 0},
-		{"a stranger with all addresses of its network", "", func(i int) string { return fmt.Sprintf("2001:db8::%x", i) }, audit.MaxAddresses},
+		{"a user from many networks", "alice", func(i int) string { return fmt.Sprintf("2001:db8:0:%x::1", i) }, audit.MaxAddresses},
+		{"an unauthenticated client from one address", "", func(int) string { return "192.0.2.7" }, 0},
+		{"an unauthenticated client from many addresses in one network", "", func(i int) string { return fmt.Sprintf("2001:db8::%x", i) }, audit.MaxAddresses},
 	} {
 		t.Run(tt.name, func(t *testing.T) {
 			withFakeClock(t, audit.Options{Quota: audit.Quota{Records: 4, Every: time.Minute}}, func(t *testing.T, r *audit.Recorder, s *memorySink) {
@@ -293,7 +293,7 @@ func overflowRecords(records []audit.Record) (overflows []audit.Record) {
 	return overflows
 }
 
-// The 6,000 addresses of somebody who has a /64 are one.
+// 6,000 addresses in the same /64 count as one source.
 func TestEventsAreAggregatedPerNetwork(t *testing.T) {
 	withFakeClock(t, audit.Options{}, func(t *testing.T, r *audit.Recorder, s *memorySink) {
 		for i := range 6000 {
@@ -352,13 +352,13 @@ func TestFullTableCountsEventsAsOverflow(t *testing.T) {
 		r.Record(refusalEvent)
 		time.Sleep(time.Second)
 		if got := s.take(); len(got) != 1 || got[0].Kind != audit.KindRefused {
-			t.Errorf("when there is room again: %+v", got)
+			t.Errorf("after the table has emptied: %+v", got)
 		}
 	})
 }
 
-// What is written of strangers is bounded in bytes, and so is what is written of users;
-// neither touches the other, and all is counted.
+// Unauthenticated clients and users have separate byte budgets. Exhausting one does not affect
+// the other, and every event is still counted.
 func TestAnonymousAndUserBudgetsAreSeparate(t *testing.T) {
 	anonymous := func(i int) audit.Event {
 		return audit.Event{Kind: audit.KindDenied, Address: addressInNetwork(i), Reason: "token expired"}
@@ -381,7 +381,7 @@ func TestAnonymousAndUserBudgetsAreSeparate(t *testing.T) {
 				const hours, quietEvents = 2, 20
 				noise := 0
 				for second := range hours * 3600 {
-					for range 10 { // of a network or a user each
+					for range 10 { // each from a different network or user
 						noise++
 						r.Record(tt.noisy(noise))
 					}
@@ -407,13 +407,13 @@ func TestAnonymousAndUserBudgetsAreSeparate(t *testing.T) {
 					}
 				}
 				if n := totalCount(records); n != noise+quietEvents || quietRecords != quietEvents {
-					t.Errorf("the records count %d events of %d, %d of %d of the quiet", n, noise+quietEvents, quietRecords, quietEvents)
+					t.Errorf("records count %d events, want %d; got %d quiet records, want %d", n, noise+quietEvents, quietRecords, quietEvents)
 				}
 				if maxBytes := budget.Burst + hours*3600*40; written > maxBytes || written < maxBytes/4 {
-					t.Errorf("%d bytes of the noisy, at most %d", written, maxBytes)
+					t.Errorf("flood wrote %d bytes, limit %d", written, maxBytes)
 				}
 				if len(overflows) > hours*60+10 {
-					t.Errorf("%d sums in %d hours", len(overflows), hours)
+					t.Errorf("%d overflow records in %d hours", len(overflows), hours)
 				}
 				for _, sum := range overflows {
 					if sum.Limit != tt.limit || sum.Of[tt.noisy(0).Kind] != sum.Count || sum.User != "" || sum.Address != "" {
@@ -463,7 +463,7 @@ func TestStopWritesPendingRecords(t *testing.T) {
 			t.Errorf("stats %+v", st)
 		}
 		if err := r.Stop(t.Context()); err != nil {
-			t.Errorf("the second time: %v", err)
+			t.Errorf("second Stop: %v", err)
 		}
 	})
 }
@@ -474,7 +474,7 @@ func TestStopTimesOutAndReportsLostEvents(t *testing.T) {
 	withFakeClock(t, audit.Options{FlushTimeout: 3 * time.Second, Logger: logger}, func(t *testing.T, r *audit.Recorder, s *memorySink) {
 		s.fail(errors.New("no answer"))
 		r.Record(refusalEvent)
-		time.Sleep(10 * time.Second) // it is being written
+		time.Sleep(10 * time.Second) // the write is now being retried
 		r.Record(refusalEvent)
 		r.Record(audit.Event{Kind: audit.KindClosed, User: "bob"})
 		begin := time.Now()
@@ -490,12 +490,12 @@ func TestStopTimesOutAndReportsLostEvents(t *testing.T) {
 		}
 	})
 	if n := strings.Count(log.String(), "a security event could not be written"); n != 3 || !strings.Contains(log.String(), "subject=status.c1.engine") {
-		t.Errorf("the log has %d of 3:\n%s", n, log.String())
+		t.Errorf("logged %d lost events, want 3:\n%s", n, log.String())
 	}
 }
 
 func TestLifecycle(t *testing.T) {
-	t.Run("stopped without a start, it says what is lost", func(t *testing.T) {
+	t.Run("Stop without Start reports lost events", func(t *testing.T) {
 		r := audit.NewWithWriter((&memorySink{}).write, audit.Options{})
 		r.Record(refusalEvent)
 		if err := r.Stop(t.Context()); err == nil {
@@ -505,7 +505,7 @@ func TestLifecycle(t *testing.T) {
 			t.Errorf("start after stop: %v", err)
 		}
 	})
-	t.Run("stopped without a start and an event, all is well", func(t *testing.T) {
+	t.Run("Stop without Start or events succeeds", func(t *testing.T) {
 		r := audit.NewWithWriter((&memorySink{}).write, audit.Options{})
 		for range 2 {
 			if err := r.Stop(t.Context()); err != nil {
@@ -513,11 +513,11 @@ func TestLifecycle(t *testing.T) {
 			}
 		}
 	})
-	t.Run("none at all takes events", func(*testing.T) {
+	t.Run("nil Recorder accepts events", func(*testing.T) {
 		var r *audit.Recorder
 		r.Record(refusalEvent)
 	})
-	t.Run("what was recorded before the start is written", func(t *testing.T) {
+	t.Run("events recorded before Start are written", func(t *testing.T) {
 		synctest.Test(t, func(t *testing.T) {
 			s := &memorySink{}
 			r := audit.NewWithWriter(s.write, audit.Options{})
@@ -544,7 +544,7 @@ func TestOptionsValidate(t *testing.T) {
 		{Anonymous: audit.Budget{Burst: -1}}, {Users: audit.Budget{PerSecond: -0.5}}, {WriteTimeout: -1}, {RetryWait: -1}, {FlushTimeout: -1},
 	} {
 		if err := o.Validate(); err == nil {
-			t.Errorf("%+v is taken", o)
+			t.Errorf("Validate accepted %+v", o)
 		}
 	}
 	for _, o := range []audit.Options{{}, audit.DefaultOptions(), {Window: time.Hour}} {
@@ -554,7 +554,7 @@ func TestOptionsValidate(t *testing.T) {
 	}
 }
 
-// elsewhere is an address of a network of its own.
+// addressInNetwork returns an address in a distinct /64 for each i.
 func addressInNetwork(i int) string { return fmt.Sprintf("2001:db8:%x:%x::1", i>>16, i&0xffff) }
 
 func totalCount(records []audit.Record) (n int) {

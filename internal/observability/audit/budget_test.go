@@ -12,8 +12,8 @@ import (
 	"github.com/statuswire/statuswire/status"
 )
 
-// mostWritten is what may be written to AUDIT in a time, whatever strangers and users
-// do; with what is left out told, once each MaxWindow for both, or without that.
+// maxBytesWritten returns the most bytes that clients can cause to be written to AUDIT within
+// d. If overflows is true, it includes one overflow record per table and MaxWindow.
 func maxBytesWritten(o audit.Options, d time.Duration, overflows bool) (bytes float64) {
 	for _, b := range []audit.Budget{o.Anonymous, o.Users} {
 		bytes += float64(b.Burst) + b.PerSecond*d.Seconds()
@@ -24,7 +24,7 @@ func maxBytesWritten(o audit.Options, d time.Duration, overflows bool) (bytes fl
 	return bytes
 }
 
-// The arithmetic of docs/reference/audit.md.
+// Verifies the calculation in docs/reference/audit.md.
 func TestBudgetsPreserveNinetyDaysOfRecords(t *testing.T) {
 	t.Parallel()
 	o := audit.DefaultOptions()
@@ -32,14 +32,14 @@ func TestBudgetsPreserveNinetyDaysOfRecords(t *testing.T) {
 	t.Logf("at most %.1f MB in 90 days, of %.1f MB; %.1f MB in an hour, which is %.1f %%",
 		all/1e6, engine.AuditMaxBytes/1e6, hour/1e6, 100*hour/engine.AuditMaxBytes)
 	if all > engine.AuditMaxBytes {
-		t.Errorf("in %v there may be %.0f bytes, more than the stream holds", engine.AuditMaxAge, all)
+		t.Errorf("worst case for %v is %.0f bytes, more than the stream holds", engine.AuditMaxAge, all)
 	}
 	if hour > engine.AuditMaxBytes/40 {
-		t.Errorf("in an hour there may be %.0f bytes", hour)
+		t.Errorf("worst case for one hour is %.0f bytes", hour)
 	}
 }
 
-// TestThePageHasTheNumbers holds what docs/reference/audit.md says of bounds.
+// TestReferenceMatchesDefaultLimits checks the numbers in docs/reference/audit.md.
 func TestReferenceMatchesDefaultLimits(t *testing.T) {
 	t.Parallel()
 	page, err := os.ReadFile("../../../docs/reference/audit.md")
@@ -63,15 +63,15 @@ func TestReferenceMatchesDefaultLimits(t *testing.T) {
 		"`AUDIT` keeps records for 90 days and `AUDIT_ADMIN` for a year, each up to 1 GiB",
 	} {
 		if !strings.Contains(string(page), want) {
-			t.Errorf("the page does not say %q", want)
+			t.Errorf("audit.md does not contain %q", want)
 		}
 	}
 	if o.Quota.Every != time.Minute || o.MaxWindow != time.Minute || o.Window != time.Second || engine.AuditMaxAge != 7_776_000*time.Second {
-		t.Errorf("the page says a second and a minute: %+v", o)
+		t.Errorf("audit.md documents one second and one minute, but the defaults are %+v", o)
 	}
 }
 
-// What the budgets reckon is at least what the stream counts.
+// The size charged to the budget is at least the size that the stream reports.
 func TestCostEstimateCoversStoredSize(t *testing.T) {
 	t.Parallel()
 	s := newFixture(t)
@@ -91,7 +91,7 @@ func TestCostEstimateCoversStoredSize(t *testing.T) {
 		estimated += audit.Cost(e, node)
 		records++
 		r.Record(e)
-		if i%4 == 0 { // more of the same, which costs nothing more
+		if i%4 == 0 { // an aggregated duplicate, which is not charged
 			e.Address = strings.Replace(e.Address, "::1", "::dead:beef", 1)
 			e.Time, e.Count = at.Add(987654321), 123456789
 			r.Record(e)
@@ -101,8 +101,8 @@ func TestCostEstimateCoversStoredSize(t *testing.T) {
 		t.Fatal(err)
 	}
 	state := s.wantRecordsIn(t, engine.StreamAudit, records)
-	t.Logf("%d records take %d bytes, %d are reckoned", records, state.Bytes, estimated)
+	t.Logf("%d records use %d bytes, estimated %d", records, state.Bytes, estimated)
 	if state.Bytes > uint64(estimated) {
-		t.Errorf("%d records take %d bytes, only %d are reckoned", records, state.Bytes, estimated)
+		t.Errorf("%d records use %d bytes, more than the estimated %d", records, state.Bytes, estimated)
 	}
 }

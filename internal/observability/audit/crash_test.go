@@ -11,15 +11,14 @@ import (
 	"github.com/statuswire/statuswire/status"
 )
 
-// A crash takes what is not in the stream by then. At any moment of ten minutes of
-// refusals that is what the one open record holds: the events of the last second at
-// first, and later those of the last minute, never more. What comes once is there
-// after a second.
+// A crash loses the events in open records. During ten minutes of continuous events, that is at
+// most the last second at first, and at most the last minute later. A one-off event is written
+// within a second.
 func TestCrashLosesAtMostOneWindow(t *testing.T) {
 	withFakeClock(t, audit.Options{}, func(t *testing.T, r *audit.Recorder, s *memorySink) {
 		const step = 100 * time.Millisecond
 		window, longest := time.Second, time.Duration(0)
-		var open []time.Time // events of alice's that a crash would lose now
+		var open []time.Time // alice's unwritten events
 		for i := range 10 * 60 * 10 {
 			r.Record(refusalEvent)
 			open = append(open, time.Now())
@@ -34,7 +33,7 @@ func TestCrashLosesAtMostOneWindow(t *testing.T) {
 					open = open[record.Count:]
 					window = min(2*window, time.Minute)
 				} else if late := time.Since(record.Time); late > time.Second {
-					t.Errorf("what came once is written after %v", late)
+					t.Errorf("one-off event was written after %v", late)
 				}
 			}
 			if len(open) == 0 {
@@ -42,16 +41,16 @@ func TestCrashLosesAtMostOneWindow(t *testing.T) {
 			}
 			loss := time.Since(open[0])
 			if longest = max(longest, loss); loss > window {
-				t.Fatalf("after %v a crash loses the events of %v, not of %v", time.Duration(i)*step, loss, window)
+				t.Fatalf("after %v a crash would lose %v of events, want at most %v", time.Duration(i)*step, loss, window)
 			}
 		}
 		if longest < 59*time.Second {
-			t.Errorf("the most that a crash loses is %v: the page says a minute", longest)
+			t.Errorf("largest loss is %v, but audit.md says one minute", longest)
 		}
 	})
 }
 
-// Each start of a process has the budgets anew, and so has each server beside it.
+// Budgets are kept in memory, per process.
 func TestBudgetsArePerNodeAndResetOnRestart(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		s := &memorySink{}
@@ -63,7 +62,7 @@ func TestBudgetsArePerNodeAndResetOnRestart(t *testing.T) {
 			}
 			return r
 		}
-		// written is how many of so many different events have a record of their own.
+		// written records many distinct events and returns how many got their own record.
 		written := func(r *audit.Recorder, node string) (anonymous, users int) {
 			t.Helper()
 			for i := range 1000 {
@@ -76,7 +75,7 @@ func TestBudgetsArePerNodeAndResetOnRestart(t *testing.T) {
 			for _, record := range s.take() {
 				switch {
 				case record.Node != node:
-					t.Errorf("a record of node %q, not %q", record.Node, node)
+					t.Errorf("got a record from node %q, want %q", record.Node, node)
 				case record.Kind == audit.KindDenied:
 					anonymous++
 				case record.Kind == audit.KindRefused:
@@ -89,13 +88,13 @@ func TestBudgetsArePerNodeAndResetOnRestart(t *testing.T) {
 		first, second := start("n1"), start("n2")
 		anonymous, users := written(first, "n1")
 		if anonymous < 20 || users < 20 || anonymous > 100 || users > 100 {
-			t.Fatalf("%d of strangers and %d of users are written out of 16 KiB each", anonymous, users)
+			t.Fatalf("16 KiB budgets allowed %d anonymous and %d user records", anonymous, users)
 		}
 		if again, gotUsers := written(first, "n1"); again > 1 || gotUsers > 1 {
 			t.Errorf("with the budgets spent, %d and %d more are written", again, gotUsers)
 		}
 		if otherNode, gotUsers := written(second, "n2"); otherNode != anonymous || gotUsers != users {
-			t.Errorf("the server beside it writes %d and %d, not %d and %d", otherNode, gotUsers, anonymous, users)
+			t.Errorf("second node wrote %d and %d, want %d and %d", otherNode, gotUsers, anonymous, users)
 		}
 		if err := first.Stop(context.Background()); err != nil {
 			t.Error(err)
@@ -103,7 +102,7 @@ func TestBudgetsArePerNodeAndResetOnRestart(t *testing.T) {
 		s.take()
 		first = start("n1")
 		if afterRestart, gotUsers := written(first, "n1"); afterRestart != anonymous || gotUsers != users {
-			t.Errorf("after another start %d and %d are written, not %d and %d", afterRestart, gotUsers, anonymous, users)
+			t.Errorf("after restart wrote %d and %d, want %d and %d", afterRestart, gotUsers, anonymous, users)
 		}
 		for _, r := range []*audit.Recorder{first, second} {
 			if err := r.Stop(context.Background()); err != nil {

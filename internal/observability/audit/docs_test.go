@@ -11,7 +11,7 @@ import (
 	"github.com/statuswire/statuswire/internal/observability/audit"
 )
 
-// TestThePageHasEveryKindAndField holds the tables of docs/reference/audit.md.
+// TestReferenceListsEveryKindAndField checks the tables in docs/reference/audit.md.
 func TestReferenceListsEveryKindAndField(t *testing.T) {
 	t.Parallel()
 	page, err := os.ReadFile("../../../docs/reference/audit.md")

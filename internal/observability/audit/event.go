@@ -8,57 +8,57 @@ import (
 	"github.com/statuswire/statuswire/status"
 )
 
-// Kind is what happened. It is the last token of the subject, audit.<kind> or
+// Kind is the type of an event. It is the last token of the subject, audit.<kind> or
 // audit.admin.<kind>. Its values are stable.
 type Kind string
 
 // The kinds of the stream AUDIT.
 const (
 	KindDenied   Kind = "denied"   // a login was denied
-	KindRefused  Kind = "refused"  // a subscription, a publish or a request outside of the grant
+	KindRefused  Kind = "refused"  // a subscription, publish or request outside the grant
 	KindLimited  Kind = "limited"  // a limit was hit
 	KindSlow     Kind = "slow"     // a connection was closed because it read too slowly
-	KindClosed   Kind = "closed"   // a connection was closed because it broke a protocol
-	KindOverflow Kind = "overflow" // events that are told only by their number; made by the Recorder
-	KindOther    Kind = "other"    // a kind that is none of these
+	KindClosed   Kind = "closed"   // a connection was closed for a protocol violation
+	KindOverflow Kind = "overflow" // events that are only counted; created by the Recorder
+	KindOther    Kind = "other"    // any unknown kind
 )
 
-// The kinds of the stream AUDIT_ADMIN: acts of administrators, what follows from them,
-// and what becomes of the disk. Each is a record of its own.
+// The kinds of the stream AUDIT_ADMIN: administrative actions, their effects, and storage
+// failures. These events are never aggregated.
 const (
 	KindConversationCreated Kind = "conversation_created"
-	KindConversationChanged Kind = "conversation_changed" // by an import
+	KindConversationChanged Kind = "conversation_changed" // changed by an import
 	KindConversationDeleted Kind = "conversation_deleted"
 	KindMemberAdded         Kind = "member_added"
 	KindMemberRemoved       Kind = "member_removed"
 	KindCategoryAdded       Kind = "category_added"
 	KindCategoryRetired     Kind = "category_retired"
-	KindSessionsEnded       Kind = "sessions_ended" // all of a user
+	KindSessionsEnded       Kind = "sessions_ended" // all sessions of a user
 	KindKeyCreated          Kind = "key_created"
 	KindKeyRotated          Kind = "key_rotated"
 	KindKeyEnded            Kind = "key_ended"
 	KindUserBlocked         Kind = "user_blocked"
 	KindUserUnblocked       Kind = "user_unblocked"
-	KindTokenRevoked        Kind = "token_revoked" // one, or those of a user
+	KindTokenRevoked        Kind = "token_revoked" // one token, or a user's tokens
 	KindTokenRestored       Kind = "token_restored"
-	KindNodeRemoved         Kind = "node_removed" // from the cluster
-	KindKicked              Kind = "kicked"       // one of them
-	KindRevoked             Kind = "revoked"      // access was lost, subscriptions of a connection ended
+	KindNodeRemoved         Kind = "node_removed" // a node was removed from the cluster
+	KindKicked              Kind = "kicked"       // a single session was kicked
+	KindRevoked             Kind = "revoked"      // a connection lost access, and its subscriptions ended
 	KindBackupTaken         Kind = "backup_taken"
-	KindRestored            Kind = "restored" // a backup
+	KindRestored            Kind = "restored" // a backup was restored
 	KindRunCancelled        Kind = "run_cancel_requested"
 	KindRunAnswered         Kind = "run_answered"
-	KindConversationRead    Kind = "conversation_read" // its history or runs
+	KindConversationRead    Kind = "conversation_read" // history or runs were read
 	KindStatusPublished     Kind = "status_published"  // by an operator
-	KindStorage             Kind = "storage"           // a stream failed, or is well again
+	KindStorage             Kind = "storage"           // a stream failed or recovered
 )
 
-// Kinds lists those of the stream AUDIT.
+// Kinds lists the kinds of the stream AUDIT.
 func Kinds() []Kind {
 	return []Kind{KindDenied, KindRefused, KindLimited, KindSlow, KindClosed, KindOverflow, KindOther}
 }
 
-// AdminKinds lists those of the stream AUDIT_ADMIN.
+// AdminKinds lists the kinds of the stream AUDIT_ADMIN.
 func AdminKinds() []Kind {
 	return []Kind{
 		KindConversationCreated, KindConversationChanged, KindConversationDeleted,
@@ -69,7 +69,7 @@ func AdminKinds() []Kind {
 	}
 }
 
-// known says whether the kind is one, and whether it is an act.
+// classify reports whether k is a known kind, and whether it is an administrative action.
 func (k Kind) classify() (known, isAction bool) {
 	switch k {
 	case KindDenied, KindRefused, KindLimited, KindSlow, KindClosed, KindOverflow, KindOther:
@@ -84,13 +84,13 @@ func (k Kind) classify() (known, isAction bool) {
 	return false, false
 }
 
-// isAct is true for what has a stream of its own.
+// isAction reports whether the kind belongs to the stream AUDIT_ADMIN.
 func (k Kind) isAction() bool {
 	_, isAction := k.classify()
 	return isAction
 }
 
-// subject is where records of the kind go.
+// subject returns the subject for records of this kind.
 func (k Kind) subject() string {
 	if k.isAction() {
 		return "audit.admin." + string(k)
@@ -98,33 +98,33 @@ func (k Kind) subject() string {
 	return "audit." + string(k)
 }
 
-// Event is one thing that happened. What does not apply stays empty. There is no
-// field for a token and none may be put into another; what looks like a JWT or an
-// nkey seed all the same, a browser can name its subject so, is taken out.
+// Event is a single audit event. Fields that do not apply stay empty. Callers must not put a
+// token in any field. Text that looks like a JWT or an nkey seed is redacted anyway, because a
+// client can put one in a subject.
 type Event struct {
-	Time         time.Time // zero: now
+	Time         time.Time // zero means now
 	Kind         Kind
-	User         status.UserID // who has logged in, or has shown a good token; never who only says so
-	Address      string        // the browser's, without the port
+	User         status.UserID // authenticated user; never an unverified claim
+	Address      string        // client address, without the port
 	Conversation status.ConversationID
-	Subject      string // of the subscription, the publish or the request
+	Subject      string // subject of the subscription, publish or request
 	Limit        string // name of the limit that was hit
-	Origin       string // of the page that asked, where it was refused for that
-	Reason       string // what the other side was told, or what the operator did
+	Origin       string // the requesting page's origin, if that caused the rejection
+	Reason       string // the error sent to the client, or what the operator did
 	Code         int    // close code, err_code or HTTP status
-	Session      uint64 // the gateway's number of the connection
-	Actor        string // who did it, if not the user: "operator"
-	DryRun       bool   // the limit only counted, and let it pass
-	Count        int    // how many events this is; zero: one
+	Session      uint64 // the gateway's connection number
+	Actor        string // who acted, if not the user, such as "operator"
+	DryRun       bool   // the limit was in dry-run mode and not enforced
+	Count        int    // number of events represented; zero means one
 }
 
-// Bounds of what a record keeps of its strings, in bytes.
+// Maximum lengths of a record's strings, in bytes.
 const (
 	maxNameBytes = status.MaxUserIDBytes // user, address, conversation, limit, actor, origin
 	maxTextBytes = 512                   // subject, reason
 )
 
-// clean is the event with everything in bounds and no credential in it.
+// sanitize returns the event with defaults applied, strings truncated and credentials redacted.
 func (e Event) sanitize(now time.Time) Event {
 	if known, _ := e.Kind.classify(); !known {
 		e.Kind = KindOther
@@ -144,7 +144,7 @@ func (e Event) sanitize(now time.Time) Event {
 	return e
 }
 
-// AddressOf is the address as an Event has it; "" if it is not known.
+// AddressOf formats an address for Event.Address. It returns "" for an invalid address.
 func AddressOf(from netip.AddrPort) string {
 	if !from.IsValid() {
 		return ""

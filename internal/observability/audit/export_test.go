@@ -6,14 +6,14 @@ import (
 	"fmt"
 )
 
-// Bounds of what a record keeps of its strings.
+// Maximum lengths of a record's strings.
 const (
 	MaxNameBytes = maxNameBytes
 	MaxTextBytes = maxTextBytes
 )
 
-// NewWith makes a Recorder whose records go to write, for clocks that the network
-// does not know.
+// NewWithWriter creates a Recorder that passes records to write, so that tests can use a fake
+// clock without a network.
 func NewWithWriter(write func(Record) error, opts Options) *Recorder {
 	return newRecorder(testWriter(write), opts)
 }
@@ -31,19 +31,19 @@ func testWriter(write func(Record) error) writer {
 	}
 }
 
-// Cost is what the table reckons for the record of the event.
+// Cost returns the bytes charged to the budget for the event's record.
 func Cost(e Event, node string) int {
 	t := newTable("", Budget{}, Options{Node: node})
 	return t.cost(recordOf(e.sanitize(e.Time)))
 }
 
-// CostOfSum is what one record of what is left out takes at most.
+// OverflowRecordCost returns the maximum size of a table's overflow record.
 func OverflowRecordCost() int {
 	t := newTable("records_of_strangers", Budget{}, Options{})
 	return t.cost(Record{Kind: KindOverflow, Limit: t.name, Reason: reasonOverflow})
 }
 
-// Encoded is the record of the event as it goes to the stream.
+// Encoded returns the event's record as it is written to the stream.
 func Encoded(e Event) []byte {
 	text, err := recordOf(e.sanitize(e.Time)).encode()
 	if err != nil {

@@ -10,7 +10,8 @@ import (
 // LegacySubject is where the first release published all administrative records.
 const LegacySubject = "audit.admin"
 
-// legacyCopySubject is what nats.conf imports as LegacySubject. No stream stores it.
+// legacyCopySubject is the subject that nats.conf imports as LegacySubject. No stream stores
+// it.
 const legacyCopySubject = "deprecated." + LegacySubject
 
 // withLegacyCopies also sends each stored administrative record to LegacySubject, but only

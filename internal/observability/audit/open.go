@@ -6,20 +6,20 @@ import (
 	"time"
 )
 
-// MaxAddresses is how many addresses of a record are told apart.
+// MaxAddresses is the maximum number of distinct addresses counted per record.
 const MaxAddresses = 32
 
-// openRecord gathers events until due. With a count of 0 it has been written, and
-// stays to fold what follows.
+// openRecord aggregates events until it is due. After it is written its count is 0, and it
+// stays open to aggregate later events.
 type openRecord struct {
 	record    Record
-	addresses []netip.Addr // different ones; empty while there is only the record's
+	addresses []netip.Addr // distinct addresses other than the record's own
 	window    time.Duration
 	due       time.Time
 }
 
-// isRunning is true while it has events that are not written yet: one more of them
-// costs nothing.
+// hasPending reports whether the record has unwritten events. Adding another event to it uses
+// no quota.
 func (o *openRecord) hasPending() bool { return o != nil && o.record.Count > 0 }
 
 func (o *openRecord) add(e Event) {
@@ -33,7 +33,7 @@ func (o *openRecord) add(e Event) {
 	if r.Until.IsZero() {
 		r.Until = r.Time
 	}
-	// Events come from many goroutines: the later one may come first.
+	// Events come from many goroutines, so they may arrive out of order.
 	if e.Time.Before(r.Time) {
 		r.Time = e.Time
 	}
@@ -48,7 +48,7 @@ func (o *openRecord) add(e Event) {
 	}
 }
 
-// count adds an event of which only kind and number are told, and whose it is.
+// addOverflow counts an event by kind, keeping only its user and address.
 func (o *openRecord) addOverflow(e Event, limit string) {
 	of := o.record.Of
 	if of == nil {
@@ -64,7 +64,7 @@ func (o *openRecord) addOverflow(e Event, limit string) {
 
 const reasonOverflow = "too many distinct events: these are only counted"
 
-// addAddress counts an address that is not the first one.
+// addAddress counts an address that differs from the first.
 func (o *openRecord) addAddress(address string) {
 	if o.record.Addresses == MaxAddresses {
 		return
@@ -77,7 +77,7 @@ func (o *openRecord) addAddress(address string) {
 	o.record.Addresses = 1 + len(o.addresses)
 }
 
-// written makes it an empty one that waits twice as long, and returns what it held.
+// reset empties the record, doubles its window, and returns its previous contents.
 func (o *openRecord) reset(now time.Time, maxWindow time.Duration) Record {
 	r := o.record
 	o.record = Record{}

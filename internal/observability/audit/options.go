@@ -10,57 +10,56 @@ import (
 	"github.com/statuswire/statuswire/internal/platform/options"
 )
 
-// Options of a Recorder. Zero means the default everywhere.
+// Options configures a Recorder. A zero field selects the default.
 type Options struct {
-	// Window is how long a new record waits for more of its kind before it is
-	// written. Default 1 s, at least 10 ms.
+	// Window is how long a new record aggregates equal events before it is written. Default 1
+	// s, at least 10 ms.
 	Window time.Duration
-	// MaxWindow is how long a record waits at most that goes on for long: the
-	// time doubles with each writing. Default 1 min, at least Window.
+	// MaxWindow caps the window, which doubles after each write while the events continue.
+	// Default 1 min, at least Window.
 	MaxWindow time.Duration
-	// MaxOpen bounds the records of strangers that wait, and those of users; what
-	// finds no room is counted in a record of kind overflow. Default 4096, some
-	// 1 KiB each.
+	// MaxOpen limits the open records, separately for unauthenticated clients and for users.
+	// Excess events are counted in an overflow record. Default 4096, at about 1 KiB each.
 	MaxOpen int
-	// Share is what one user, or one network of strangers, may have written; what is
-	// more is counted in one record. Default 16 records, and one more a minute.
+	// Quota limits the records per user, or per network for unauthenticated clients. Excess
+	// events are counted in one overflow record. Default: a burst of 16, then one per minute.
 	Quota Quota
-	// Strangers and Users bound what is written of all of them together, in bytes of
-	// the stream. Default 4 MiB and 40 B a second, 16 MiB and 70 B a second: with the
-	// records of what was left out that is less in 90 days than AUDIT holds.
+	// Anonymous and Users limit the stream bytes written for all unauthenticated clients and
+	// for all users. The defaults are 4 MiB plus 40 B/s and 16 MiB plus 70 B/s. Including
+	// overflow records, 90 days at these rates fit in AUDIT.
 	Anonymous, Users Budget
-	// MaxActBytes bounds the acts of administrators that wait for the stream; one
-	// more is only logged. Default 16 MiB.
+	// MaxActionBytes limits the queue of administrative actions. Actions that do not fit are
+	// only logged. Default 16 MiB.
 	MaxActionBytes int
 	// WriteTimeout bounds the wait for one acknowledgement, after which the
 	// record is sent again. Default 2 s.
 	WriteTimeout time.Duration
-	// RetryWait is the pause before the first repetition; it doubles up to 16
-	// times this. Default 250 ms.
+	// RetryWait is the delay before the first retry. It doubles up to 16 times this value.
+	// Default 250 ms.
 	RetryWait time.Duration
-	// FlushTimeout bounds what Stop takes, beside its context. Default 5 s.
+	// FlushTimeout limits how long Stop takes, in addition to its context. Default 5 s.
 	FlushTimeout time.Duration
-	// Node names this process in each record. Default: it is left out.
+	// Node identifies this node in each record. Default: omitted.
 	Node string
 	// LegacySubscribed reports whether a client subscribes to LegacySubject. Default: never.
 	LegacySubscribed func() bool
-	// Logger hears of what cannot be written. Default: discard.
+	// Logger receives write failures. Default: discard.
 	Logger *slog.Logger
 }
 
-// Share is so many records at once, and then one each time that Every has passed.
+// Quota allows a burst of Records, and then one record per interval Every.
 type Quota struct {
 	Records int
 	Every   time.Duration
 }
 
-// Budget is so many bytes at once, and PerSecond more of them.
+// Budget allows Burst bytes at once, refilled at PerSecond bytes per second.
 type Budget struct {
 	Burst     int
 	PerSecond float64
 }
 
-// DefaultOptions are the options with every default filled in.
+// DefaultOptions returns the default options.
 func DefaultOptions() Options {
 	return Options{
 		Window:         time.Second,
@@ -79,7 +78,7 @@ func DefaultOptions() Options {
 
 const minWindow = 10 * time.Millisecond
 
-// Validate reports every value that cannot be used.
+// Validate reports all invalid values.
 func (o Options) Validate() error {
 	var errs []error
 	if o.Window != 0 && o.Window < minWindow {

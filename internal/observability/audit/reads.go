@@ -8,14 +8,15 @@ import (
 )
 
 const (
-	// readInterval is how long one record covers further reads of the same content.
+	// readInterval is the period in which repeated reads of the same content produce no new
+	// record.
 	readInterval = 5 * time.Minute
-	// maxReads bounds the reads that are remembered. Beyond it, a read may be recorded again.
+	// maxReads limits the number of remembered reads. Beyond it, a read may be recorded again.
 	maxReads = 10_000
 )
 
-// Reads records that keys read the contents of conversations. A key that polls gets one record
-// every five minutes. Safe for concurrent use.
+// Reads audits reads of conversation contents by keys. A key that polls produces one record
+// every five minutes. It is safe for concurrent use.
 type Reads struct {
 	record func(Event)
 
@@ -33,7 +34,7 @@ func NewReads(record func(Event)) *Reads {
 	return &Reads{record: record, recorded: map[read]time.Time{}}
 }
 
-// Note reports that the key actor has read what, such as "history", of a conversation.
+// Record notes that the key named actor has read content, such as "history", of a conversation.
 func (r *Reads) Record(actor string, c status.ConversationID, content string) {
 	key, now := read{actor, content, c}, time.Now()
 	r.mu.Lock()

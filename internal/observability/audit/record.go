@@ -8,17 +8,17 @@ import (
 	"github.com/statuswire/statuswire/status"
 )
 
-// Record is what stands in the stream: one event, or several folded into one.
+// Record is a message in an audit stream: one event, or several aggregated events.
 type Record struct {
-	Time  time.Time `json:"time"`           // of the first event, UTC
-	Until time.Time `json:"until,omitzero"` // of the last one, if there were several
+	Time  time.Time `json:"time"`           // time of the first event, in UTC
+	Until time.Time `json:"until,omitzero"` // time of the last event, if there were several
 	Kind  Kind      `json:"kind"`
-	Count int       `json:"count"` // how many events, at least 1
+	Count int       `json:"count"` // number of events, at least 1
 
 	User    status.UserID `json:"user,omitempty"`
 	Address string        `json:"address,omitempty"` // of the first event
-	// Addresses is how many there were, if there were several: of one IPv6 network,
-	// or of a user. It goes up to MaxAddresses, which stands for more too.
+	// Addresses is the number of distinct addresses, if there were several within one IPv6
+	// network or for one user. It is capped at MaxAddresses.
 	Addresses    int                   `json:"addresses,omitempty"`
 	Conversation status.ConversationID `json:"conversation,omitempty"`
 	Subject      string                `json:"subject,omitempty"`
@@ -26,17 +26,17 @@ type Record struct {
 	Origin       string                `json:"origin,omitempty"` // of the first event
 	Reason       string                `json:"reason,omitempty"` // of the first event
 	Code         int                   `json:"code,omitempty"`
-	Session      uint64                `json:"session,omitempty"` // left out if they were several sessions'
+	Session      uint64                `json:"session,omitempty"` // omitted if the events came from several sessions
 	Actor        string                `json:"actor,omitempty"`
 	DryRun       bool                  `json:"dry_run,omitempty"`
 
-	// Of says how many events of each kind an overflow stands for.
+	// Of breaks down the count of an overflow record by kind.
 	Of map[Kind]int `json:"of,omitempty"`
-	// Node is who recorded it, in a cluster.
+	// Node is the cluster node that wrote the record.
 	Node string `json:"node,omitempty"`
 }
 
-// recordOf is the record of one event, or of as many as it counts.
+// recordOf creates a record from an event.
 func recordOf(e Event) Record {
 	r := Record{
 		Time: e.Time, Kind: e.Kind, Count: e.Count,
@@ -50,8 +50,8 @@ func recordOf(e Event) Record {
 	return r
 }
 
-// encode writes the record for people to read: `&` stays `&`, times are UTC with
-// milliseconds at most.
+// encode returns readable JSON: `&` is not escaped, and times are in UTC with millisecond
+// precision.
 func (r Record) encode() ([]byte, error) {
 	r.Time = r.Time.UTC().Truncate(time.Millisecond)
 	if !r.Until.IsZero() {

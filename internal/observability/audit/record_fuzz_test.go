@@ -14,8 +14,8 @@ import (
 
 var secretPattern = regexp.MustCompile(`eyJ[A-Za-z0-9_-]{8,}|S[ACNOUX][A-Z2-7]{40,}`)
 
-// Whatever strangers put into their subjects, origins and reasons, a record is one
-// JSON object in one line, bounded, printable, and without a credential.
+// For any client-supplied text, a record is a single line of printable JSON with a bounded size
+// and no credentials.
 func FuzzRecord(f *testing.F) {
 	f.Add("status.c1.engine", "https://evil.example", "no", uint8(0))
 	f.Add("a\nb\x00\xff\u202e", "\x1b[2J", `{"kind":"admin"}`, uint8(1))
@@ -31,12 +31,12 @@ func FuzzRecord(f *testing.F) {
 			t.Fatalf("%v: %q", err, text)
 		}
 		if strings.ContainsFunc(string(text), func(r rune) bool { return !unicode.IsPrint(r) && r != utf8.RuneError }) || !utf8.Valid(text) {
-			t.Errorf("it cannot be printed: %q", text)
+			t.Errorf("record is not printable: %q", text)
 		}
 		if secretPattern.Match(text) {
 			t.Errorf("a credential: %q", text)
 		}
-		const maxExpansion = 3 // a byte that is no letter becomes a letter of three
+		const maxExpansion = 3 // a non-printable byte becomes the 3-byte U+FFFD
 		for _, s := range []string{r.Subject, r.Reason} {
 			if len(s) > maxExpansion*512+3 {
 				t.Errorf("%d bytes", len(s))

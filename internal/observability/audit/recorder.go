@@ -14,39 +14,39 @@ import (
 	"github.com/statuswire/statuswire/internal/platform/pause"
 )
 
-// Stats counts events unless it says records: Recorded is at any time what was
-// Written, what was Lost, and what is in open records.
+// Stats holds a Recorder's counters. Recorded always equals Written plus Lost plus the events
+// in open records.
 type Stats struct {
-	Recorded   uint64 // events that came
+	Recorded   uint64 // events received
 	Written    uint64 // events in acknowledged records
-	Lost       uint64 // events that Stop could not write in time, or that came after it
-	Overflowed uint64 // of the recorded, those of which kind and number are told, or the number alone
+	Lost       uint64 // events not written before Stop timed out, or received after Stop
+	Overflowed uint64 // recorded events that were only counted in overflow records
 	Records    uint64 // acknowledged records
-	Retries    uint64 // times that a record had to be sent again
-	Open       int    // records that wait now, for more of their kind or to be written
+	Retries    uint64 // repeated writes
+	Open       int    // records that are aggregating or waiting to be written
 
-	Acts ActionStats // of administrators, which are counted nowhere above
+	Acts ActionStats // administrative actions, not included in the fields above
 }
 
-// Recorder takes events and writes records. Safe for concurrent use; a nil
-// Recorder drops what it gets, for parts that run without one.
+// Recorder aggregates events and writes them as records. It is safe for concurrent use. A nil
+// Recorder discards all events.
 type Recorder struct {
 	opts    Options
 	write   writer
 	actions *actionQueue
 
-	mu               sync.Mutex // guards what follows
+	mu               sync.Mutex // guards the fields below
 	anonymous, users *table
-	next             time.Time // when the goroutine looks again; zero: when it is woken
+	next             time.Time // when run next checks for due records; zero means only on wake
 	outgoing         int       // records taken from the table and not written yet
 	stats            Stats
 
-	wake  chan struct{}   // a record is due before next
+	wake  chan struct{}   // signals that a record is due earlier than run expects
 	tasks lifecycle.Group // closed under mu; canceling it abandons the writes in progress
 }
 
-// New makes a Recorder that writes on nc, a connection of the engine's PartAudit.
-// It starts nothing, but events may be recorded from now on.
+// New creates a Recorder that writes to nc, the engine's audit connection. Events may be
+// recorded before Start.
 func New(nc *nats.Conn, opts Options) (*Recorder, error) {
 	if err := opts.Validate(); err != nil {
 		return nil, err
@@ -67,8 +67,8 @@ func newRecorder(write writer, opts Options) *Recorder {
 	}
 }
 
-// Record takes an event and returns at once. What is wrong in it, an unknown kind
-// or a text too long, is made to fit.
+// Record records an event without blocking. An unknown kind becomes KindOther, and long strings
+// are truncated.
 func (r *Recorder) Record(e Event) {
 	if r == nil {
 		return
@@ -111,7 +111,7 @@ func (r *Recorder) Stats() Stats {
 	return s
 }
 
-// Start begins to write. It does not wait for the stream.
+// Start starts the writer goroutines. It does not wait for the stream.
 func (r *Recorder) Start(context.Context) error {
 	r.mu.Lock()
 	defer r.mu.Unlock()
@@ -123,8 +123,8 @@ func (r *Recorder) Start(context.Context) error {
 	return nil
 }
 
-// Stop writes what waits, for as long as the context and Options.FlushTimeout
-// allow, and ends. What could not be written is counted in the error, and logged.
+// Stop writes the pending records until ctx is done or Options.FlushTimeout expires. Records
+// that could not be written are logged and counted in the error.
 func (r *Recorder) Stop(ctx context.Context) error {
 	r.mu.Lock()
 	neverStarted := r.tasks.Start()
@@ -144,7 +144,7 @@ func (r *Recorder) Stop(ctx context.Context) error {
 	return nil
 }
 
-// run writes what is due until Stop, then all the rest.
+// run writes records as they become due. On Stop, it writes all remaining records.
 func (r *Recorder) run() {
 	for {
 		timer := time.NewTimer(r.untilNext())
@@ -161,7 +161,7 @@ func (r *Recorder) run() {
 	}
 }
 
-// idle is how long the goroutine sleeps when nothing is open.
+// idleWait is how long run sleeps when no record is open.
 const idleWait = time.Hour
 
 func (r *Recorder) untilNext() time.Duration {
@@ -188,8 +188,8 @@ func (r *Recorder) take(all bool) []Record {
 	return records
 }
 
-// writeAll writes the records one after the other. What follows meanwhile folds
-// in the table, so a slow stream gets fewer records, not later ones.
+// writeAll writes the records sequentially. New events keep aggregating in the table, so a slow
+// stream causes fewer records instead of a growing backlog.
 func (r *Recorder) writeAll(records []Record) {
 	for i, record := range records {
 		record.Node = r.opts.Node
@@ -205,7 +205,7 @@ func (r *Recorder) writeAll(records []Record) {
 	}
 }
 
-// giveUp counts what will not be written, and leaves it in the log.
+// drop counts the records as lost and logs them.
 func (r *Recorder) drop(records []Record) {
 	for _, record := range records {
 		r.mu.Lock()

@@ -21,7 +21,7 @@ import (
 	"github.com/statuswire/statuswire/status"
 )
 
-// site is a real server, and the operator who reads the stream over TCP, as the
+// fixture is a real server and an operator connection that reads the streams over TCP, as the
 // nats CLI does.
 type fixture struct {
 	engine   *engine.Engine
@@ -73,7 +73,7 @@ func (s fixture) recorder(t testing.TB, opts audit.Options) *audit.Recorder {
 	return startRecorderWithConn(t, nc, opts)
 }
 
-// recorderOn starts one that has time to write what waits, however busy the machine is.
+// recorderOn starts a Recorder whose flush timeout is long enough for a busy machine.
 func startRecorderWithConn(t testing.TB, nc *nats.Conn, opts audit.Options) *audit.Recorder {
 	t.Helper()
 	opts.FlushTimeout = cmp.Or(opts.FlushTimeout, testkit.WaitLimit)
@@ -123,7 +123,7 @@ func (s fixture) wantRecordsIn(t testing.TB, name string, n int) jetstream.Strea
 	}
 	state := stream.CachedInfo().State
 	if state.Msgs != uint64(n) {
-		t.Errorf("the stream %s has %d records, not %d", name, state.Msgs, n)
+		t.Errorf("stream %s has %d records, want %d", name, state.Msgs, n)
 	}
 	return state
 }
@@ -181,7 +181,7 @@ func TestKindSelectsSubjectAndStream(t *testing.T) {
 func TestStopFlushesToStream(t *testing.T) {
 	t.Parallel()
 	s := newFixture(t)
-	r := s.recorder(t, audit.Options{WriteTimeout: time.Minute}) // so that nothing is written twice on a busy machine
+	r := s.recorder(t, audit.Options{WriteTimeout: time.Minute}) // avoids retries on a busy machine
 	const events = 3000
 	for i := range events {
 		r.Record(audit.Event{Kind: audit.KindDenied, Address: addressInNetwork(i), Reason: "token expired"})
@@ -195,14 +195,13 @@ func TestStopFlushesToStream(t *testing.T) {
 	}
 }
 
-// Acts that come while the server is replaced are written afterwards, once each and in
-// their order.
+// Actions recorded during a server restart are written afterwards, in order and exactly once.
 func TestActionsSurviveServerRestart(t *testing.T) {
 	t.Parallel()
 	s := newFixture(t)
 	r := s.recorder(t, audit.Options{WriteTimeout: 200 * time.Millisecond, RetryWait: 10 * time.Millisecond})
 	replaced := make(chan error, 1)
-	go func() { // ends with the restart
+	go func() { // exits when the restart is done
 		_, err := s.engine.Restart(context.Background())
 		replaced <- err
 	}()
@@ -228,8 +227,7 @@ func TestActionsSurviveServerRestart(t *testing.T) {
 	}
 }
 
-// A kick of the connection, or of anything between, loses no record and stores
-// none twice.
+// A dropped connection neither loses nor duplicates records.
 func TestRecordsSurviveReconnect(t *testing.T) {
 	t.Parallel()
 	s := newFixture(t)
@@ -262,7 +260,7 @@ func TestRecordsSurviveReconnect(t *testing.T) {
 		seen[rec.Address] = true
 	}
 	if len(seen) != events {
-		t.Errorf("%d addresses, not %d", len(seen), events)
+		t.Errorf("got %d addresses, want %d", len(seen), events)
 	}
 	s.wantRecordsIn(t, engine.StreamAuditAdmin, events)
 }
@@ -285,7 +283,7 @@ func TestRecordsAreRedactedAndTruncated(t *testing.T) {
 	if err := r.Stop(t.Context()); err != nil {
 		t.Fatal(err)
 	}
-	_, texts := s.stored(t, 3) // both tokens look alike now
+	_, texts := s.stored(t, 3) // the two tokens are equal after redaction
 	for _, text := range texts {
 		if strings.Contains(text, "eyJ") || strings.Contains(text, seed[:20]) || strings.Contains(text, "c2lnbmF0dXJl") {
 			t.Errorf("a credential: %s", text)
@@ -322,7 +320,7 @@ var recordCases = []struct {
 	}},
 }
 
-// Recording costs the caller this much.
+// BenchmarkRecord measures the cost of Record to the caller.
 func BenchmarkRecord(b *testing.B) {
 	for _, c := range recordCases {
 		b.Run(c.name, func(b *testing.B) {
@@ -342,7 +340,7 @@ var addresses = func() (a [1000]string) {
 	return a
 }()
 
-// Writing costs this much: the stream's acknowledgement is waited for.
+// BenchmarkWrite measures write throughput, including the stream's acknowledgement.
 func BenchmarkWrite(b *testing.B) {
 	s := newFixture(b)
 	r := s.recorder(b, audit.Options{Window: 10 * time.Millisecond, FlushTimeout: time.Hour})

@@ -8,20 +8,20 @@ import (
 	"golang.org/x/time/rate"
 )
 
-// table holds the open records of strangers, or those of users, and what it may
-// cost to write them. It has no lock and no clock of its own.
+// table holds the open records, quotas and budget of either unauthenticated clients or users.
+// The caller provides locking and the current time.
 type table struct {
-	name              string // of its limit, in the record of what it has left out
+	name              string // limit name in the table's overflow record
 	window, maxWindow time.Duration
 	maxOpen           int
 	quota             Quota
 	node              string
 
 	open      map[aggregateKey]*openRecord
-	quotas    map[source]*rate.Limiter // of those who have used some of theirs
-	lastSweep time.Time                // when shares were last looked through
-	budget    *rate.Limiter            // for all together
-	overflow  openRecord               // what is told only by its number
+	quotas    map[source]*rate.Limiter // only for sources that have used part of their quota
+	lastSweep time.Time                // when idle quotas were last removed
+	budget    *rate.Limiter            // byte budget for the whole table
+	overflow  openRecord               // counts events that exceed the budget or the table's capacity
 }
 
 func newTable(name string, budget Budget, o Options) *table {
@@ -32,9 +32,8 @@ func newTable(name string, budget Budget, o Options) *table {
 	}
 }
 
-// add takes one event in. It returns when the record is due that it went into, and
-// whether the event was told from others: else only its kind and number are, and
-// whose it is, or nothing but the number.
+// add adds an event and returns when its record is due. detailed is false if the event was only
+// counted in an overflow record, either its owner's or the table's.
 func (t *table) add(now time.Time, e Event) (due time.Time, detailed bool) {
 	key := keyOf(e)
 	if o := t.open[key]; o.hasPending() {
@@ -65,8 +64,8 @@ func (t *table) add(now time.Time, e Event) (due time.Time, detailed bool) {
 	return o.due, false
 }
 
-// hasShare is true when the payer may have one record more. Who has used nothing of
-// its share is not in the table.
+// hasQuota reports whether the owner may open another record. An owner that is absent from
+// quotas has its full quota.
 func (t *table) hasQuota(now time.Time, owner source) bool {
 	if limiter := t.quotas[owner]; limiter != nil {
 		return limiter.TokensAt(now) >= 1
@@ -88,10 +87,11 @@ func (t *table) useQuota(now time.Time, owner source) {
 	limiter.AllowN(now, 1)
 }
 
-// sharesPerRecord is how many shares are remembered for each record that may be open.
+// quotasPerRecord is the number of quotas tracked per open record allowed.
 const quotasPerRecord = 4
 
-// afford is an open record for the key that is paid for, or nil.
+// reserve charges r to the budget and returns the open record for key. It returns nil if the
+// table is full or the budget is exhausted.
 func (t *table) reserve(now time.Time, key aggregateKey, r Record) *openRecord {
 	o := t.open[key]
 	if o == nil && len(t.open) >= t.maxOpen {
@@ -107,22 +107,22 @@ func (t *table) reserve(now time.Time, key aggregateKey, r Record) *openRecord {
 	return o
 }
 
-// extraCost is what a record takes in the stream beside its text: its frame in the
-// file, its subject and id (filestore.go of nats-server 2.15.2), and what folding
-// adds to the text.
+// recordOverheadBytes is the stream space that a record needs beyond its initial JSON: its file
+// framing, subject and id (filestore.go in nats-server 2.15.2), and the fields that aggregation
+// adds.
 const recordOverheadBytes = 320
 
-// cost is at least what the record will take in the stream.
+// cost returns an upper bound on the record's size in the stream.
 func (t *table) cost(r Record) int {
 	r.Node = t.node
 	text, err := r.encode()
-	if err != nil { // it never is
+	if err != nil { // cannot happen
 		return t.budget.Burst()
 	}
 	return len(text) + recordOverheadBytes
 }
 
-// leaveOut counts an event of which nothing else is told, not even whose it is.
+// addOverflow counts an event in the table's overflow record, which keeps only its kind.
 func (t *table) addOverflow(now time.Time, e Event) (due time.Time) {
 	o := &t.overflow
 	if o.window == 0 {
@@ -132,8 +132,8 @@ func (t *table) addOverflow(now time.Time, e Event) (due time.Time) {
 	return o.due
 }
 
-// take adds the records that are due to list, all of them with all set; next is when
-// the next one is due, or as it was.
+// take appends the due records to list, or all records if all is true. It also returns the
+// earlier of next and the table's next due time.
 func (t *table) take(now time.Time, all bool, list []Record, next time.Time) ([]Record, time.Time) {
 	collect := func(o *openRecord) (expired bool) {
 		if !all && now.Before(o.due) {
@@ -161,7 +161,7 @@ func earlier(a, b time.Time) time.Time {
 	return a
 }
 
-// byTime puts the oldest record first.
+// sortByTime sorts records oldest first.
 func sortByTime(records []Record) {
 	slices.SortFunc(records, func(a, b Record) int { return a.Time.Compare(b.Time) })
 }

@@ -10,7 +10,7 @@ import (
 	"github.com/statuswire/statuswire/internal/platform/pause"
 )
 
-// writer puts one record where it is kept. The same id twice is one record.
+// writer stores one record. Writes with the same id are deduplicated.
 type writer func(ctx context.Context, subject, id string, data []byte) error
 
 func streamWriter(js jetstream.JetStream) writer {
@@ -21,9 +21,9 @@ func streamWriter(js jetstream.JetStream) writer {
 	}
 }
 
-// deliver sends the record until it is acknowledged. It fails only when ctx ends. An
-// acknowledgement may get lost: the id keeps the record from being stored twice, for
-// as long as the stream remembers ids. retry hears of each attempt that failed.
+// deliver retries the write until it is acknowledged, and fails only when ctx is done. If an
+// acknowledgement is lost, the message id prevents a duplicate within the stream's duplicate
+// window. retry is called after each failed attempt.
 func deliver(ctx context.Context, write writer, o Options, subject string, data []byte, retry func(attempt int, err error)) error {
 	id, backoff := nuid.Next(), pause.Backoff{First: o.RetryWait, Max: 16 * o.RetryWait}
 	for attempt := 1; ; attempt++ {
@@ -43,7 +43,7 @@ func deliver(ctx context.Context, write writer, o Options, subject string, data 
 	}
 }
 
-// writeOne sends a record of the table.
+// writeOne writes an aggregated record.
 func (r *Recorder) writeOne(record Record) error {
 	data, err := record.encode()
 	if err != nil {

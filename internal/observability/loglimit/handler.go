@@ -9,29 +9,29 @@ import (
 	"github.com/statuswire/statuswire/internal/platform/options"
 )
 
-// Handler hands records on, with bounded values and at a bounded rate. What is
-// left out it counts, and sums up in lines of its own. Safe for concurrent use.
+// Handler is a slog.Handler that rate-limits records and truncates their values. It counts
+// suppressed records and logs periodic summaries. It is safe for concurrent use.
 type Handler struct {
 	next      slog.Handler
-	limiter   *lineLimiter // shared by all that come from one New
-	from      netip.Addr   // an address that With has set
+	limiter   *lineLimiter // shared by all handlers derived from one New
+	from      netip.Addr   // client address set through WithAttrs
 	unlimited bool
 }
 
-// New returns a Handler in front of next. Close ends it.
+// New returns a Handler that wraps next. Call Close when done.
 func New(next slog.Handler, opts Options) *Handler {
 	return &Handler{next: next, limiter: newLineLimiter(next, options.FillNonPositive(opts, DefaultOptions()))}
 }
 
-// Close writes the sums that wait. Lines that come later are handed on as before,
-// but what is left out of them is not told any more.
+// Close logs the pending summaries. Later records are still rate-limited, but no longer
+// summarized.
 func (h *Handler) Close() { h.limiter.close() }
 
-// Omitted is how many lines were left out since New.
+// Omitted returns the number of lines suppressed since New.
 func (h *Handler) Omitted() uint64 { return h.limiter.total() }
 
-// Always returns a logger whose lines are never left out, for what operators do and
-// for what happens once. Their values are cut all the same.
+// Always returns a logger that is not rate-limited, for operator actions and one-time events.
+// Values are still truncated.
 func Always(l *slog.Logger) *slog.Logger {
 	h, ok := l.Handler().(*Handler)
 	if !ok {
@@ -42,12 +42,12 @@ func Always(l *slog.Logger) *slog.Logger {
 	return slog.New(&unlimited)
 }
 
-// Enabled asks the next handler.
+// Enabled implements slog.Handler.
 func (h *Handler) Enabled(ctx context.Context, level slog.Level) bool {
 	return h.next.Enabled(ctx, level)
 }
 
-// Handle hands the record on, or counts it.
+// Handle passes the record to the next handler, or counts it as suppressed.
 func (h *Handler) Handle(ctx context.Context, r slog.Record) error {
 	if !h.unlimited && !h.limiter.allow(h.classify(ctx, r)) {
 		return nil
@@ -60,7 +60,7 @@ func (h *Handler) Handle(ctx context.Context, r slog.Record) error {
 	return h.next.Handle(ctx, bounded)
 }
 
-// about says which lines the record is like, and whose it is, if that is known.
+// classify returns the record's group and, if known, the client address that caused it.
 func (h *Handler) classify(ctx context.Context, r slog.Record) (group, netip.Addr) {
 	k, from := group{r.Level, r.Message}, h.from
 	if s, ok := ctx.Value(sourceKey{}).(source); ok {
@@ -109,11 +109,10 @@ func (h *Handler) WithGroup(name string) slog.Handler {
 	return &clone
 }
 
-// stackKey is the key of a value that needs more room.
+// stackKey is the attribute key for stack traces, which have a higher size limit.
 const stackKey = "stack"
 
-// bound is the attribute with every text in bounds. What is written as it is, a
-// number or a time, stays.
+// truncateAttr truncates the text in an attribute. Numbers and times are unchanged.
 func (h *Handler) truncateAttr(a slog.Attr) slog.Attr {
 	maxBytes := h.limiter.opts.MaxValueBytes
 	if a.Key == stackKey {
@@ -123,7 +122,7 @@ func (h *Handler) truncateAttr(a slog.Attr) slog.Attr {
 	case slog.KindString:
 		a.Value = slog.StringValue(truncate(v.String(), maxBytes))
 	case slog.KindAny:
-		if v.Any() != nil { // an error that is nil
+		if v.Any() != nil { // keep a nil error as nil
 			a.Value = slog.StringValue(truncate(fmt.Sprintf("%+v", v.Any()), maxBytes))
 		}
 	case slog.KindGroup:

@@ -28,7 +28,7 @@ func TestRepeatedLinesAreLimitedAndSummarized(t *testing.T) {
 			t.Errorf("%d lines are written", n)
 		}
 		if n := len(summaries); n < seconds/10-1 || n > seconds/10+1 {
-			t.Errorf("%d sums are written", n)
+			t.Errorf("%d summaries are written", n)
 		}
 		reported := 0
 		for _, line := range summaries {
@@ -40,7 +40,7 @@ func TestRepeatedLinesAreLimitedAndSummarized(t *testing.T) {
 			reported += n
 		}
 		if reported+len(written) != seconds*1000 || int(h.Omitted()) != reported {
-			t.Errorf("%d written and %d told as left out of %d; Omitted is %d", len(written), reported, seconds*1000, h.Omitted())
+			t.Errorf("%d written and %d reported as suppressed, of %d; Omitted is %d", len(written), reported, seconds*1000, h.Omitted())
 		}
 	})
 }
@@ -65,7 +65,7 @@ func TestGroupsAreLimitedIndependently(t *testing.T) {
 			log.Warn("refused")
 		}
 		log.Warn("the disk is full")
-		log.Error("refused") // of another weight
+		log.Error("refused") // a different level is a different group
 		for _, want := range []string{"the disk is full", "level=ERROR"} {
 			if got := buf.lines(want); len(got) != 1 {
 				t.Errorf("%s: %q", want, got)
@@ -79,10 +79,10 @@ func TestNetworksAreLimitedIndependently(t *testing.T) {
 		name    string
 		logLine func(*slog.Logger, netip.AddrPort)
 	}{
-		{"in the line", func(l *slog.Logger, from netip.AddrPort) { l.Warn("refused", "remote", from) }},
-		{"in the line, without a port", func(l *slog.Logger, from netip.AddrPort) { l.Warn("refused", "sender", from.Addr()) }},
-		{"of the logger", func(l *slog.Logger, from netip.AddrPort) { l.With("remote", from).Warn("refused") }},
-		{"of the context", func(l *slog.Logger, from netip.AddrPort) {
+		{"address in an attribute", func(l *slog.Logger, from netip.AddrPort) { l.Warn("refused", "remote", from) }},
+		{"address without a port in an attribute", func(l *slog.Logger, from netip.AddrPort) { l.Warn("refused", "sender", from.Addr()) }},
+		{"address from With", func(l *slog.Logger, from netip.AddrPort) { l.With("remote", from).Warn("refused") }},
+		{"address from Context", func(l *slog.Logger, from netip.AddrPort) {
 			l.Log(loglimit.Context("refused", from.Addr()), slog.LevelWarn, "refused "+from.String())
 		}},
 	} {
@@ -95,10 +95,10 @@ func TestNetworksAreLimitedIndependently(t *testing.T) {
 				tc.logLine(log, netip.MustParseAddrPort("192.0.2.7:5"))
 				h.Close()
 				if got := buf.lines("2001:db8::"); len(got) != 3 {
-					t.Errorf("of the flood are written %q", got)
+					t.Errorf("lines from the flooding network: %q", got)
 				}
 				if got := buf.lines("192.0.2.7"); len(got) != 1 {
-					t.Errorf("of the other network: %q", got)
+					t.Errorf("lines from the other network: %q", got)
 				}
 			})
 		})
@@ -118,7 +118,7 @@ func TestGroupLimitAppliesAcrossNetworks(t *testing.T) {
 	})
 }
 
-// Texts are constant. Should one not be, it must not open a door.
+// Messages should be constant, but a variable one must not bypass the limit.
 func TestExcessGroupsShareOneLimit(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		log, h, buf := newLog(loglimit.Options{MaxGroups: 20})
@@ -132,7 +132,7 @@ func TestExcessGroupsShareOneLimit(t *testing.T) {
 		time.Sleep(time.Minute)
 		log.Warn("later")
 		if len(buf.lines("later")) != 1 {
-			t.Error("kinds that are quiet keep their place")
+			t.Error("idle groups were not evicted")
 		}
 	})
 }
@@ -147,20 +147,20 @@ func TestAlwaysBypassesRateLimit(t *testing.T) {
 			unlimited.With("by", "ops").Info("member added")
 		}
 		if n := len(buf.lines("conversation=c1")); n != 1000 {
-			t.Errorf("%d of 1000 acts are written", n)
+			t.Errorf("got %d lines, want 1000", n)
 		}
 		if n := len(buf.lines("by=ops")); n != 1000 {
-			t.Errorf("with an attribute: %d of 1000", n)
+			t.Errorf("with an attribute: got %d lines, want 1000", n)
 		}
 		unlimited.Info("reason", "text", strings.Repeat("x", 1<<20))
 		if line := buf.lines("msg=reason")[0]; len(line) > 400 {
-			t.Errorf("its values are not cut: %d bytes", len(line))
+			t.Errorf("value was not truncated: %d bytes", len(line))
 		}
 	})
-	t.Run("of a logger that bounds nothing too", func(t *testing.T) {
+	t.Run("other loggers are returned unchanged", func(t *testing.T) {
 		plain := slog.New(slog.DiscardHandler)
 		if loglimit.Always(plain) != plain {
-			t.Error("it is another one")
+			t.Error("Always returned a different logger")
 		}
 	})
 }
@@ -173,16 +173,16 @@ func TestValuesAreTruncatedAndQuoted(t *testing.T) {
 		value any
 		want  string
 	}{
-		{"a short one", "https://app.example", "v=https://app.example"},
-		{"a long one", long, "v=" + strings.Repeat("x", 256) + "…"},
+		{"short string", "https://app.example", "v=https://app.example"},
+		{"long string", long, "v=" + strings.Repeat("x", 256) + "…"},
 		{"an error", errors.New("no: " + long), `v="no: ` + strings.Repeat("x", 252) + `…"`},
 		{"no error", error(nil), "v=<nil>"},
 		{"a group", slog.GroupValue(slog.String("a", long)), "v.a=" + strings.Repeat("x", 256) + "…"},
-		{"lines of its own", "a\nlevel=ERROR msg=forged", `v="a\nlevel=ERROR msg=forged"`},
-		{"what moves a cursor", "a\x1b[2Jb\u202e", `v="a\x1b[2Jb\u202e"`},
+		{"line injection", "a\nlevel=ERROR msg=forged", `v="a\nlevel=ERROR msg=forged"`},
+		{"terminal control codes", "a\x1b[2Jb\u202e", `v="a\x1b[2Jb\u202e"`},
 		{"no UTF-8", "a\xff", "v=\"a�\""},
 		{"a token", "Bearer " + token, `v="Bearer [credential]"`},
-		{"a token that is cut", long[:250] + token, "v=" + long[:250] + "[crede…"},
+		{"truncated token", long[:250] + token, "v=" + long[:250] + "[crede…"},
 		{"a number", 7, "v=7"},
 		{"a duration", time.Second, "v=1s"},
 		{"an address", netip.MustParseAddrPort("192.0.2.7:5"), "v=192.0.2.7:5"},
@@ -204,7 +204,7 @@ func TestValuesAreTruncatedAndQuoted(t *testing.T) {
 			}
 		})
 	}
-	t.Run("a text, and the stack of a panic", func(t *testing.T) {
+	t.Run("message and stack", func(t *testing.T) {
 		log, _, buf := newLog(loglimit.Options{})
 		log.Error(long, "stack", long)
 		if n := len(buf.lines("")[0]); n < 4096+512 || n > 4096+512+100 {
@@ -241,7 +241,7 @@ func TestLinesGroupsLibraryOutput(t *testing.T) {
 	})
 }
 
-// What is left out costs the part that says it this much.
+// BenchmarkOmittedLine measures the caller's cost of a suppressed line.
 func BenchmarkOmittedLine(b *testing.B) {
 	log, h, _ := newLog(loglimit.Options{Network: limit.Network, SummaryInterval: time.Hour})
 	defer h.Close()

@@ -10,21 +10,21 @@ import (
 
 type sourceKey struct{}
 
-// source is what a context says of a line.
+// source is the grouping information that Context attaches.
 type source struct {
 	group string
 	from  netip.Addr
 }
 
-// Context says of a line whose text varies which lines it is like, and whose it is:
-// the zero Addr when that is not known. For Logger.Log.
+// Context returns a context for Logger.Log that sets the group and client address of a line
+// with a variable message. Pass the zero Addr if the address is unknown.
 func Context(groupText string, from netip.Addr) context.Context {
 	return context.WithValue(context.Background(), sourceKey{}, source{groupText, from})
 }
 
-// Lines is for a library that writes lines, as net/http does into its ErrorLog.
-// Lines are alike up to the first digit or bracket: an address begins so. What
-// follows the first line of a text is its stack.
+// Lines returns a log.Logger for libraries, such as the ErrorLog of net/http. Messages are
+// grouped by their text before the first digit or bracket, where an address would start. Any
+// lines after the first are logged as the stack.
 func Lines(l *slog.Logger, level slog.Level) *log.Logger {
 	return log.New(lineWriter{l, level}, "", 0)
 }

@@ -11,40 +11,40 @@ import (
 	"golang.org/x/time/rate"
 )
 
-// kind is what makes lines alike.
+// group identifies lines that share a rate limit.
 type group struct {
 	level slog.Level
 	text  string
 }
 
-// maxKindBytes bounds the text of a kind.
+// maxGroupBytes is the length of the message prefix that identifies a group.
 const maxGroupBytes = 64
 
-// other stands for the kinds that find no room.
+// overflowGroup is the group for all messages beyond Options.MaxGroups.
 const overflowGroup = "lines of other kinds"
 
-// share is what one network has of a kind.
+// networkKey identifies one network's rate limit within a group.
 type networkKey struct {
 	group   group
 	network netip.Prefix
 }
 
-// turn is when a kind has its next line, and how many it had to leave out.
+// groupState is a group's rate limiter and its count of suppressed lines.
 type groupState struct {
 	limiter *rate.Limiter
 	omitted int
 }
 
-// lines decides which lines are written.
+// lineLimiter decides which lines are written.
 type lineLimiter struct {
 	next slog.Handler
 	opts Options
 
-	mu        sync.Mutex // guards what follows
+	mu        sync.Mutex // guards the fields below
 	groups    map[group]*groupState
 	networks  map[networkKey]*rate.Limiter
-	lastSweep time.Time // when shares were last looked through
-	omitted   uint64    // since the beginning
+	lastSweep time.Time // when idle network limiters were last removed
+	omitted   uint64    // total since New
 	timer     *time.Timer
 	closed    bool
 }
@@ -53,7 +53,7 @@ func newLineLimiter(next slog.Handler, opts Options) *lineLimiter {
 	return &lineLimiter{next: next, opts: opts, groups: map[group]*groupState{}, networks: map[networkKey]*rate.Limiter{}}
 }
 
-// admit is true for a line that is to be written. The others are counted.
+// allow reports whether a line may be written, and counts it otherwise.
 func (l *lineLimiter) allow(k group, from netip.Addr) bool {
 	if len(k.text) > maxGroupBytes {
 		k.text = k.text[:maxGroupBytes]
@@ -68,12 +68,12 @@ func (l *lineLimiter) allow(k group, from netip.Addr) bool {
 	t.omitted++
 	l.omitted++
 	if l.timer == nil && !l.closed {
-		l.timer = time.AfterFunc(l.opts.SummaryInterval, l.logSummary) // ends with close
+		l.timer = time.AfterFunc(l.opts.SummaryInterval, l.logSummary) // stopped by close
 	}
 	return false
 }
 
-// turnLocked finds the kind's turn, in the table or in that of all others.
+// groupLocked returns the state of group k, or that of overflowGroup if the table is full.
 func (l *lineLimiter) groupLocked(now time.Time, k group) (*groupState, group) {
 	if t := l.groups[k]; t != nil {
 		return t, k
@@ -92,7 +92,8 @@ func (l *lineLimiter) groupLocked(now time.Time, k group) (*groupState, group) {
 	return t, k
 }
 
-// shareLocked finds the network's share; nobody's is a fresh one.
+// networkLimiterLocked returns the limiter for the address's network. An unknown address gets a
+// new limiter, so only the group limit applies.
 func (l *lineLimiter) networkLimiterLocked(now time.Time, k group, from netip.Addr) *rate.Limiter {
 	fresh := rate.NewLimiter(rate.Limit(l.opts.NetworkPerSecond), l.opts.NetworkBurst)
 	if !from.IsValid() {
@@ -114,7 +115,7 @@ func (l *lineLimiter) networkLimiterLocked(now time.Time, k group, from netip.Ad
 
 func isFull(r *rate.Limiter, now time.Time) bool { return r.TokensAt(now) >= float64(r.Burst()) }
 
-// sum tells how many lines of each kind were left out.
+// logSummary logs the number of suppressed lines in each group.
 func (l *lineLimiter) logSummary() {
 	l.mu.Lock()
 	l.timer = nil
@@ -128,7 +129,7 @@ func (l *lineLimiter) logSummary() {
 	for k, n := range counts {
 		r := slog.NewRecord(time.Now(), k.level, "suppressed repeated log lines", 0)
 		r.AddAttrs(slog.Int("count", n), slog.String("like", truncate(k.text, maxGroupBytes)))
-		_ = l.next.Handle(context.Background(), r) // nobody is left to tell
+		_ = l.next.Handle(context.Background(), r) // there is nowhere to report a failure
 	}
 }
 

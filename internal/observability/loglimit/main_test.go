@@ -13,10 +13,10 @@ import (
 
 func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }
 
-// paper is what a process's log is written on.
+// logBuffer collects log output.
 type logBuffer struct{ logtest.Log }
 
-// lines returns those with the text in them, all with "".
+// lines returns the lines that contain text.
 func (p *logBuffer) lines(text string) (found []string) {
 	for line := range strings.Lines(p.String()) {
 		if strings.Contains(line, text) {

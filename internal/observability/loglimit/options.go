@@ -5,31 +5,31 @@ import (
 	"time"
 )
 
-// Options of a Handler. Zero means the default everywhere.
+// Options configures a Handler. A zero field selects the default.
 type Options struct {
-	// PerSecond and Burst bound the lines of a kind: so many a second, and so many
-	// at once after a quiet time. Default 1 and 10.
+	// PerSecond and Burst are the rate limit for each group of lines. Default 1 and 10.
 	PerSecond float64
 	Burst     int
-	// NetworkPerSecond and NetworkBurst are what one network has of that, so that
-	// it does not use up what is for all. Default 0.1 and 3.
+	// NetworkPerSecond and NetworkBurst limit each network within a group, so that one network
+	// cannot use up the group's limit. Default 0.1 and 3.
 	NetworkPerSecond float64
 	NetworkBurst     int
-	// SumEvery is how long what was left out is counted before a line tells how
-	// many there were. Default 10 s.
+	// SummaryInterval is how long suppressed lines are counted before a summary is logged.
+	// Default 10 s.
 	SummaryInterval time.Duration
-	// MaxKinds bounds the kinds that are told apart, and MaxNetworks the networks
-	// over all kinds. What is more shares one kind, or counts for the kind alone.
-	// Default 256 and 4096.
+	// MaxGroups limits the tracked groups, and MaxNetworks the tracked networks across all
+	// groups. Excess groups share one limit, and excess networks are subject only to the group
+	// limit. Default 256 and 4096.
 	MaxGroups, MaxNetworks int
-	// MaxValueBytes bounds each value, MaxTextBytes a line's text, and
-	// MaxStackBytes the value "stack" of a panic. Default 256, 512 and 4096.
+	// MaxValueBytes limits each value, MaxTextBytes the message, and MaxStackBytes the "stack"
+	// attribute of a panic. Default 256, 512 and 4096.
 	MaxValueBytes, MaxTextBytes, MaxStackBytes int
-	// Network is what counts as one address. Default: an address for itself.
+	// Network maps an address to the network that it is limited as. Default: each address
+	// separately.
 	Network func(netip.Addr) netip.Prefix
 }
 
-// DefaultOptions are the options with every default filled in.
+// DefaultOptions returns the default options.
 func DefaultOptions() Options {
 	return Options{
 		PerSecond: 1, Burst: 10, NetworkPerSecond: 0.1, NetworkBurst: 3,

@@ -9,8 +9,8 @@ import (
 	"github.com/nats-io/nkeys"
 )
 
-// Text is s as a record may hold it: in one line, valid UTF-8, without a credential,
-// and with at most maxBytes of s.
+// Text sanitizes untrusted text for logging. The result is one line of valid UTF-8 with
+// credentials redacted, and contains at most maxBytes of s.
 func Text(s string, maxBytes int) string {
 	if len(s) <= maxBytes && isPrintableASCII(s) && !mayHoldCredential(s) {
 		return s
@@ -18,7 +18,7 @@ func Text(s string, maxBytes int) string {
 	return strings.Map(printable, truncate(s, maxBytes))
 }
 
-// isPlain is true for printable ASCII, which most texts are.
+// isPrintableASCII is the fast check that most strings pass.
 func isPrintableASCII(s string) bool {
 	for i := range len(s) {
 		if s[i] < ' ' || s[i] > '~' {
@@ -28,7 +28,7 @@ func isPrintableASCII(s string) bool {
 	return true
 }
 
-// printable replaces what moves a cursor, or hides or turns around other text.
+// printable replaces characters that could move the cursor, or hide or reverse other text.
 func printable(r rune) rune {
 	if unicode.IsPrint(r) {
 		return r
@@ -36,10 +36,10 @@ func printable(r rune) rune {
 	return utf8.RuneError
 }
 
-// short is s with at most maxBytes of it and without a credential.
+// truncate redacts credentials in s and shortens it to maxBytes, plus an ellipsis.
 func truncate(s string, maxBytes int) string {
-	// What is looked through for credentials is bounded as well. A credential that
-	// is cut here is found by its beginning.
+	// Limit the text that is scanned for credentials. A credential that is cut off here still
+	// matches by its prefix.
 	suffix := ""
 	if maxScan := 4 * maxBytes; len(s) > maxScan {
 		s, suffix = s[:maxScan], ellipsis
@@ -57,14 +57,16 @@ func truncate(s string, maxBytes int) string {
 
 const ellipsis = "…"
 
-// credential finds keys' tokens and JWTs, whole or cut, and nkey seeds, which begin in the second group:
-// the first is what stands before and may belong to a public key.
+// credentialPattern matches bearer tokens and JWTs, complete or truncated, and nkey seeds. A
+// seed is in the second group. The first group holds the preceding characters, which may make
+// the match a public key.
 var credentialPattern = regexp.MustCompile(`swk_[A-Za-z0-9_-]{24,}|eyJ[A-Za-z0-9_-]{8,}(?:\.[A-Za-z0-9_-]*)*|([A-Z2-7]*?)(S[ACNOUX][A-Z2-7]{40,})`)
 
 const credentialPlaceholder = "[credential]"
 
-// redact takes out what looks like a JWT or an nkey seed: a browser can name a
-// subject, or its origin, so. A public key in which a seed seems to begin stays.
+// redact replaces anything that looks like a token or an nkey seed, because a client can put
+// one in a subject or an origin. A valid public key is kept even if part of it looks like a
+// seed.
 func redact(s string) string {
 	if !mayHoldCredential(s) {
 		return s
@@ -87,7 +89,7 @@ func redact(s string) string {
 	return out.String()
 }
 
-// mayHoldCredential looks for what each of them has, which is quicker.
+// mayHoldCredential is a fast check that avoids the regular expression for most strings.
 func mayHoldCredential(s string) bool {
 	return len(s) > 10 && (strings.Contains(s, "eyJ") || strings.Contains(s, "swk_")) || len(s) > 40 && strings.ContainsRune(s, 'S')
 }

@@ -13,7 +13,7 @@ import (
 const (
 	token = "eyJhbGciOiJIUzI1NiIsInR5cCI6IkpXVCJ9.eyJzdWIiOiJhbGljZSIsImV4cCI6MTd9.c2lnbmF0dXJlLW9mLXRoZS10b2tlbg"
 	seed  = "SUACSSL3UAHUDXKFSNVUZRF5UHPMWZ6BFDTJ7M6USDXIEDNPPQYYYCU3VY"
-	// publicKey has what looks like the beginning of a seed.
+	// publicKey contains a substring that looks like a seed.
 	publicKey = "UCNJ2NUUPMLSSXNT666LNEPA2EJTN4EMDXA5JNPNP32MU5A2CTNGPSCM"
 )
 
@@ -21,20 +21,20 @@ func TestText(t *testing.T) {
 	for _, tt := range []struct {
 		name, text, want string
 	}{
-		{"what is fine stays", "status.c1.engine", "status.c1.engine"},
-		{"other alphabets too", "grüße 世界 🙂", "grüße 世界 🙂"},
-		{"a long one is cut", strings.Repeat("x", 100), strings.Repeat("x", 64) + "…"},
-		{"not in the middle of a letter", strings.Repeat("ü", 50), strings.Repeat("ü", 32) + "…"},
-		{"lines become one", "a\nb\tc", "a�b�c"},
-		{"nothing moves the cursor", "\x1b[2J\x07\u009b", "�[2J��"},
-		{"nothing turns a text around", "abc\u202edef\u200b", "abc�def�"},
+		{"plain text is unchanged", "status.c1.engine", "status.c1.engine"},
+		{"non-ASCII text is unchanged", "grüße 世界 🙂", "grüße 世界 🙂"},
+		{"long text is truncated", strings.Repeat("x", 100), strings.Repeat("x", 64) + "…"},
+		{"truncated at a rune boundary", strings.Repeat("ü", 50), strings.Repeat("ü", 32) + "…"},
+		{"line breaks are replaced", "a\nb\tc", "a�b�c"},
+		{"terminal control codes are replaced", "\x1b[2J\x07\u009b", "�[2J��"},
+		{"bidirectional and zero-width characters are replaced", "abc\u202edef\u200b", "abc�def�"},
 		{"no UTF-8", "a\xff\xfeb", "a�b"},
 		{"a token", "no: " + token, "no: [credential]"},
 		{"a seed", seed + " is it", "[credential] is it"},
-		{"a seed behind other letters", "AB" + seed, "AB[credential]"},
+		{"seed after other letters", "AB" + seed, "AB[credential]"},
 		{"two seeds", seed + " " + seed, "[credential] [credential]"},
-		{"a public key in which one seems to begin", publicKey + " is whose", publicKey + " is whos…"},
-		{"a public key that is none", "B" + publicKey[1:], "BCNJ2NUUPMLS[credential]"},
+		{"public key with a seed-like substring", publicKey + " is whose", publicKey + " is whos…"},
+		{"invalid public key", "B" + publicKey[1:], "BCNJ2NUUPMLS[credential]"},
 	} {
 		t.Run(tt.name, func(t *testing.T) {
 			if got := loglimit.Text(tt.text, 64); got != tt.want {
@@ -54,12 +54,12 @@ func FuzzText(f *testing.F) {
 		maxBytes = 16 + maxBytes&0x3ff
 		got := loglimit.Text(s, maxBytes)
 		switch {
-		case len(got) > 3*maxBytes+2*len("…"): // a byte that is no letter becomes three
-			t.Errorf("%d bytes of %d", len(got), maxBytes)
+		case len(got) > 3*maxBytes+2*len("…"): // a non-printable byte becomes the 3-byte U+FFFD
+			t.Errorf("got %d bytes for a limit of %d", len(got), maxBytes)
 		case !utf8.ValidString(got):
 			t.Errorf("no UTF-8: %q", got)
 		case strings.ContainsFunc(got, func(r rune) bool { return !unicode.IsPrint(r) && r != utf8.RuneError }):
-			t.Errorf("it cannot be printed: %q", got)
+			t.Errorf("not printable: %q", got)
 		case secretPattern.MatchString(got):
 			t.Errorf("a credential: %q", got)
 		}

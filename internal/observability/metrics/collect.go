@@ -2,13 +2,13 @@ package metrics
 
 import "github.com/prometheus/client_golang/prometheus"
 
-// collector asks the sources at each scrape.
+// collector reads the sources at each scrape.
 type collector struct{ sources Sources }
 
 // emit sends metrics to Prometheus.
 type emitter chan<- prometheus.Metric
 
-// figure is one metric whose value is taken from a source.
+// descriptor describes a metric whose value is read from a source.
 type descriptor struct {
 	to   emitter
 	desc *prometheus.Desc
@@ -32,7 +32,7 @@ func (f descriptor) set(value float64, labels ...string) {
 // checks them at each scrape instead.
 func (c *collector) Describe(chan<- *prometheus.Desc) {}
 
-// Collect asks every source that is there.
+// Collect implements prometheus.Collector. It reads every non-nil source.
 func (c *collector) Collect(ch chan<- prometheus.Metric) {
 	to, s := emitter(ch), c.sources
 	if s.Gateway != nil {
@@ -93,7 +93,6 @@ func (c *collector) Collect(ch chan<- prometheus.Metric) {
 	}
 }
 
-// one is 1 for what is so.
 func boolToFloat(b bool) float64 {
 	if b {
 		return 1

@@ -2,17 +2,17 @@ package metrics
 
 import "time"
 
-// Connection follows one browser's connection. The zero value follows nothing.
-// Not safe for concurrent use: it belongs to whoever reads the socket.
+// Connection tracks the metrics of one client connection. The zero value is a no-op. It is not
+// safe for concurrent use; only the goroutine that reads the socket may use it.
 type Connection struct {
-	metrics       *Metrics // nil: not open any more
+	metrics       *Metrics // nil after Close
 	opened        time.Time
 	changes       int
-	minute        int // of the connection's life, in which the last change was
+	minute        int // minute of the last change, counted from opened
 	minuteChanges int // changes in that minute
 }
 
-// Connect counts a connection in. Close counts it out.
+// Connect records a new connection. The caller must Close the result.
 func (m *Metrics) Connect(now time.Time) Connection {
 	if m == nil {
 		return Connection{}
@@ -21,7 +21,8 @@ func (m *Metrics) Connect(now time.Time) Connection {
 	return Connection{metrics: m, opened: now}
 }
 
-// Changed counts a subscription change, as the limit on them does. It allocates nothing.
+// Changed counts a subscription change, as defined by limits.subscription_changes. It does not
+// allocate.
 func (c *Connection) Changed(now time.Time) {
 	if c.metrics == nil {
 		return
@@ -34,7 +35,7 @@ func (c *Connection) Changed(now time.Time) {
 	c.minuteChanges++
 }
 
-// Close counts the connection out, the first time that it is called.
+// Close records the end of the connection. Later calls do nothing.
 func (c *Connection) Close(now time.Time) {
 	m := c.metrics
 	if m == nil {

@@ -67,8 +67,8 @@ func (to emitter) callout(s CalloutStats) {
 	to.gauge("statuswire_callout_queued", "Login requests waiting for a worker.").set(float64(s.Queued))
 }
 
-// broadcaster tells every result, also of those that have not been yet: a rate
-// needs the zero before the one.
+// broadcaster also emits results that have not occurred yet, because rate() needs an initial
+// zero to see the first increment.
 func (to emitter) broadcaster(s BroadcasterStats) {
 	to.counter("statuswire_submissions_total", "Statuses published by services, accepted or not.").set(float64(s.Received))
 	publishes := to.counter("statuswire_publishes_total", "Statuses published by services, by result.", "result")

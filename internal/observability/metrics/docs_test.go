@@ -22,8 +22,8 @@ const (
 	reasonsTableHeader = "| Reason | Meaning |\n|---|---|\n"
 )
 
-// TestThePageIsTheRegistry holds docs/reference/metrics.md: each figure with its type, its
-// labels and its help, in the order of the names, and nothing else.
+// TestReferenceMatchesRegistry checks that docs/reference/metrics.md lists exactly the
+// registered metrics, sorted by name, with their types, labels and help texts.
 func TestReferenceMatchesRegistry(t *testing.T) {
 	m := newUncached(metrics.Options{Sources: allSources()})
 	all := families(t, m)
@@ -35,7 +35,7 @@ func TestReferenceMatchesRegistry(t *testing.T) {
 			fmt.Fprintf(&rows, "| `%s` | %s | %s | %s |\n", name, strings.ToLower(f.GetType().String()), labelsOf(f), f.GetHelp())
 		case strings.HasPrefix(name, "go_"), strings.HasPrefix(name, "process_"):
 		default:
-			t.Errorf("%s is not ours, nor Go's, nor the process's", name)
+			t.Errorf("%s has no statuswire_, go_ or process_ prefix", name)
 		}
 	}
 	b, err := os.ReadFile(page)
@@ -44,7 +44,7 @@ func TestReferenceMatchesRegistry(t *testing.T) {
 	}
 	head, rest, ok := strings.Cut(string(b), metricsTableHeader)
 	if !ok {
-		t.Fatalf("%s has no table of figures", page)
+		t.Fatalf("%s has no metrics table", page)
 	}
 	tail := rest[strings.Index(rest, "\n\n")+1:]
 	wanted := head + metricsTableHeader + rows.String() + tail
@@ -55,11 +55,10 @@ func TestReferenceMatchesRegistry(t *testing.T) {
 		return
 	}
 	if wanted != string(b) {
-		t.Errorf("the table of %s is not that of the registry: go test ./internal/observability/metrics -update", page)
+		t.Errorf("the table in %s does not match the registry: go test ./internal/observability/metrics -update", page)
 	}
 }
 
-// TestThePageHasEveryReason holds the table of reasons.
 func TestReferenceListsEveryRefusalReason(t *testing.T) {
 	b, err := os.ReadFile(page)
 	if err != nil {
@@ -93,7 +92,7 @@ func labelsOf(f *dto.MetricFamily) string {
 	return strings.Join(slices.Sorted(maps.Keys(names)), " ")
 }
 
-// No label may have as many values as there are users, conversations or addresses.
+// A label's cardinality must not grow with the number of users, conversations or addresses.
 func TestLabelNamesAreAllowlisted(t *testing.T) {
 	allowed := []string{"category", "from", "reason", "dry_run", "verdict", "result", "endpoint", "direction", "stream", "state", "version", "revision", "goversion", "node", "self"}
 	for name, f := range families(t, newUncached(metrics.Options{Sources: allSources()})) {

@@ -9,14 +9,14 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 )
 
-// shared gathers at most once in an interval, however many ask: a scrape asks every
-// part, and the NATS server about its streams. Who asks in between gets the figures
-// of the last time, which are not changed any more.
+// cachingGatherer gathers at most once per interval, because a scrape queries every component
+// and the NATS server's streams. Callers within the interval share the last result, which is
+// never modified.
 type cachingGatherer struct {
 	source   prometheus.Gatherer
 	interval time.Duration
 
-	mu         sync.Mutex // guards what follows; held while gathering, so that others wait for it
+	mu         sync.Mutex // guards the fields below; held while gathering, so other callers wait
 	lastGather time.Time
 	families   []*dto.MetricFamily
 	err        error

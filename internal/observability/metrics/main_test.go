@@ -18,7 +18,7 @@ import (
 
 func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }
 
-// allSources answers with a different number for each figure.
+// allSources returns sources that report a different value for each metric.
 func allSources() metrics.Sources {
 	return metrics.Sources{
 		Gateway: func() metrics.GatewayStats {
@@ -71,13 +71,13 @@ func allSources() metrics.Sources {
 	}
 }
 
-// fresh makes figures that are gathered for each scrape.
+// newUncached returns Metrics that gather on every scrape.
 func newUncached(o metrics.Options) *metrics.Metrics {
 	o.Interval = time.Nanosecond
 	return metrics.New(o)
 }
 
-// scrape asks the handler, as Prometheus does.
+// scrape requests the metrics through the HTTP handler.
 func scrape(t testing.TB, m *metrics.Metrics) string {
 	t.Helper()
 	w := httptest.NewRecorder()
@@ -98,7 +98,7 @@ func families(t testing.TB, m *metrics.Metrics) map[string]*dto.MetricFamily {
 	return all
 }
 
-// lines are those of the scrape that begin with one of the names.
+// lines returns the scraped lines that begin with one of the names.
 func lines(t testing.TB, m *metrics.Metrics, names ...string) []string {
 	t.Helper()
 	var found []string
@@ -112,7 +112,7 @@ func lines(t testing.TB, m *metrics.Metrics, names ...string) []string {
 	return found
 }
 
-// want fails unless the scrape has each of the lines.
+// wantLines fails the test unless a scrape contains each of the lines.
 func wantLines(t testing.TB, m *metrics.Metrics, expected ...string) {
 	t.Helper()
 	text := "\n" + scrape(t, m)

@@ -15,30 +15,29 @@ import (
 	"github.com/statuswire/statuswire/internal/observability/loglimit"
 )
 
-// Options of the Metrics. Zero means the default everywhere.
+// Options configures Metrics. A zero field selects the default.
 type Options struct {
-	// Version and Revision name the build. Default: what the go command has
-	// written into the binary, else "unknown".
+	// Version and Revision identify the build. Default: the binary's build information, or
+	// "unknown".
 	Version, Revision string
-	// Sources are asked at each scrape. Default: their figures are left out.
+	// Sources are read at each scrape. The metrics of nil sources are omitted.
 	Sources Sources
-	// Interval is how long figures that were gathered for one scrape serve others.
-	// Default 1 s.
+	// Interval is how long the result of a scrape is cached. Default 1 s.
 	Interval time.Duration
-	// Logger hears of a scrape that failed. Default: discard.
+	// Logger receives scrape errors. Default: discard.
 	Logger *slog.Logger
 }
 
-// Metrics are the figures of one process. Safe for concurrent use; those of nil
-// are not counted, for parts that run without.
+// Metrics holds the metrics of one process. It is safe for concurrent use. On a nil Metrics,
+// the methods that record values do nothing.
 type Metrics struct {
 	registry *prometheus.Registry
 	gatherer *cachingGatherer
 	logger   *slog.Logger
 
-	deliveries      map[string]prometheus.Counter // by category; never changes
-	otherDeliveries prometheus.Counter            // deliveries of all other categories
-	refusals        map[Refusal]refusalCounters   // never changes
+	deliveries      map[string]prometheus.Counter // by category; read-only after New
+	otherDeliveries prometheus.Counter            // deliveries in custom categories
+	refusals        map[Refusal]refusalCounters   // read-only after New
 
 	connections      prometheus.Gauge
 	duration         prometheus.Histogram
@@ -48,7 +47,7 @@ type Metrics struct {
 	latency          prometheus.Histogram
 }
 
-// New makes the figures, all at zero.
+// New creates and registers all metrics.
 func New(opts Options) *Metrics {
 	if opts.Logger == nil {
 		opts.Logger = slog.New(slog.DiscardHandler)
@@ -66,12 +65,12 @@ func New(opts Options) *Metrics {
 }
 
 const (
-	maxScrapes    = 4 // at once: one more is told 503
+	maxScrapes    = 4 // concurrent scrapes; further ones get 503
 	scrapeTimeout = 10 * time.Second
 )
 
-// Handler answers GET with the figures in Prometheus' text format, gathered at most
-// once in Options.Interval.
+// Handler serves the metrics in the Prometheus text format, gathered at most once per
+// Options.Interval.
 func (m *Metrics) Handler() http.Handler {
 	return promhttp.HandlerFor(m.gatherer, promhttp.HandlerOpts{
 		ErrorLog:            loglimit.Lines(m.logger, slog.LevelWarn),

@@ -43,7 +43,7 @@ func TestDeliveriesAreCountedByCategory(t *testing.T) {
 		`statuswire_deliveries_total{category="tool"} 0`,
 		`statuswire_deliveries_total{category="workflow"} 0`)
 	if n := len(lines(t, m, "statuswire_deliveries_total")); n != 7 {
-		t.Errorf("%d categories, not the six and other", n)
+		t.Errorf("got %d categories, want the six defaults and other", n)
 	}
 }
 
@@ -73,7 +73,7 @@ func TestConnectionLifecycleMetrics(t *testing.T) {
 	other := m.Connect(begin)
 	c := m.Connect(begin)
 	for range 3 {
-		c.Changed(at(59 * time.Second)) // the first minute of its life, though not of the clock
+		c.Changed(at(59 * time.Second)) // the connection's first minute, across a clock minute
 	}
 	c.Changed(at(time.Minute))
 	for range 40 {
@@ -156,7 +156,7 @@ func TestScrapeReadsEverySource(t *testing.T) {
 		`statuswire_nats_stream_messages{stream="STATUS"} 44`, `statuswire_nats_stream_bytes{stream="STATUS"} 45`,
 		`statuswire_nats_stream_subjects{stream="STATUS"} 46`, `statuswire_nats_stream_stored_total{stream="STATUS"} 47`)
 	if text := scrape(t, m); strings.Contains(text, "no such name") {
-		t.Error("a result that the table of errors does not have is a label")
+		t.Error("an unknown error name became a label value")
 	}
 }
 
@@ -166,7 +166,7 @@ func TestServerErrorSetsNATSUpToZero(t *testing.T) {
 	m := newUncached(metrics.Options{Sources: s})
 	wantLines(t, m, `statuswire_nats_up 0`, `statuswire_fanout_topics 6`)
 	if got := lines(t, m, "statuswire_nats_connections"); len(got) > 0 {
-		t.Errorf("figures all the same: %q", got)
+		t.Errorf("got server metrics despite the error: %q", got)
 	}
 }
 
@@ -202,7 +202,7 @@ func TestNilMetricsIsNoOp(*testing.T) {
 	c.Close(time.Now())
 }
 
-// Two servers in one process do not share figures.
+// Two servers in one process do not share metrics.
 func TestInstancesAreIndependent(t *testing.T) {
 	a, b := newUncached(metrics.Options{}), newUncached(metrics.Options{})
 	a.Delivered("engine", 1)
@@ -249,8 +249,8 @@ func TestConcurrentScrapesAreLimited(t *testing.T) {
 			codes <- w.Code
 		}()
 	}
-	if code := <-codes; code != http.StatusServiceUnavailable { // the others wait
-		t.Errorf("the first answer is %d", code)
+	if code := <-codes; code != http.StatusServiceUnavailable { // the other four are blocked
+		t.Errorf("first response has status %d, want 503", code)
 	}
 	close(release)
 	for range 4 {
@@ -259,7 +259,7 @@ func TestConcurrentScrapesAreLimited(t *testing.T) {
 		}
 	}
 	if len(called) != 1 {
-		t.Errorf("the four that passed have gathered %d times", len(called))
+		t.Errorf("four accepted scrapes gathered %d times, want 1", len(called))
 	}
 }
 
@@ -296,7 +296,7 @@ func TestUpdatesDoNotAllocate(t *testing.T) {
 	}
 }
 
-// The one call that a status makes on its way, whatever the number of receivers.
+// Delivered is the only metrics call per status, regardless of the number of receivers.
 func BenchmarkDelivered(b *testing.B) {
 	m := newUncached(metrics.Options{})
 	for _, category := range []string{"engine", "info", "deploy"} {
@@ -307,7 +307,7 @@ func BenchmarkDelivered(b *testing.B) {
 			}
 		})
 	}
-	b.Run("on all processors", func(b *testing.B) {
+	b.Run("parallel", func(b *testing.B) {
 		b.ReportAllocs()
 		b.RunParallel(func(pb *testing.PB) {
 			for pb.Next() {

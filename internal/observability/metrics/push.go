@@ -9,11 +9,11 @@ import (
 	"github.com/statuswire/statuswire/status"
 )
 
-// otherCategory stands for every category that a conversation has of its own.
+// otherCategory is the label value for all custom categories.
 const otherCategory = "other"
 
-// Delivered counts a status that went to n browsers at once. Any category that is
-// not one of the default ones counts as "other". It allocates nothing.
+// Delivered counts a status that was delivered to n clients. Custom categories are counted as
+// "other". It does not allocate.
 func (m *Metrics) Delivered(category string, n int) {
 	if m == nil || n <= 0 {
 		return
@@ -25,8 +25,8 @@ func (m *Metrics) Delivered(category string, n int) {
 	c.Add(float64(n))
 }
 
-// Refused counts a refusal; with dryRun what would have been one. A reason that
-// is not in Refusals counts as "other". It allocates nothing.
+// Refused counts a rejected operation or, with dryRun, one that would have been rejected. A
+// reason that is not in Refusals is counted as "other". It does not allocate.
 func (m *Metrics) Refused(reason Refusal, dryRun bool) {
 	if m == nil {
 		return
@@ -42,8 +42,7 @@ func (m *Metrics) Refused(reason Refusal, dryRun bool) {
 	}
 }
 
-// CalloutTook observes a login decision, from the arrival of the server's request
-// to the answer.
+// CalloutTook records the duration of a login decision, from the server's request to the reply.
 func (m *Metrics) CalloutTook(d time.Duration) {
 	if m == nil {
 		return
@@ -51,7 +50,7 @@ func (m *Metrics) CalloutTook(d time.Duration) {
 	m.callout.Observe(d.Seconds())
 }
 
-// refusalCounters are one reason's.
+// refusalCounters are the counters for one reason.
 type refusalCounters struct{ enforced, dryRun prometheus.Counter }
 
 func (m *Metrics) registerPushed() {

@@ -2,24 +2,24 @@ package metrics
 
 import "github.com/statuswire/statuswire/internal/platform/limit"
 
-// Refusal is why a browser was refused something. Its values are stable, and
-// those of a limit are the limit's name: Refusal(limit.Categories).
+// Refusal is the reason why a client operation was rejected. Its values are stable. The reason
+// for a limit is the limit's name, as in Refusal(limit.Categories).
 type Refusal string
 
-// The reasons beside the limits of internal/platform/limit.
+// Reasons other than the limits of internal/platform/limit.
 const (
-	RefusalControlLine    Refusal = "control_line"    // a line of the protocol was too long
+	RefusalControlLine    Refusal = "control_line"    // a protocol line was too long
 	RefusalPayload        Refusal = "payload"         // a payload was too large
-	RefusalRequests       Refusal = "requests"        // too many requests waited for their answer
+	RefusalRequests       Refusal = "requests"        // too many pending requests
 	RefusalConversations  Refusal = "conversations"   // a login had subscriptions in too many conversations
-	RefusalOrigin         Refusal = "origin"          // a page of another origin
-	RefusalToken          Refusal = "token"           // a login without a good token
-	RefusalSignature      Refusal = "signature"       // a change of access that a team's back end has not signed
-	RefusalConversation   Refusal = "conversation"    // a conversation that is unknown or a stranger's
-	RefusalPermission     Refusal = "permission"      // a subject that is not served, or outside of the grant
-	RefusalProtocol       Refusal = "protocol"        // bytes that are not NATS, or not WebSocket
+	RefusalOrigin         Refusal = "origin"          // the origin is not allowed
+	RefusalToken          Refusal = "token"           // missing or invalid token
+	RefusalSignature      Refusal = "signature"       // an access change without a valid signature from the directory backend
+	RefusalConversation   Refusal = "conversation"    // unknown conversation, or the user has no access
+	RefusalPermission     Refusal = "permission"      // unsupported subject, or outside the grant
+	RefusalProtocol       Refusal = "protocol"        // NATS or WebSocket protocol violation
 	RefusalConnectTimeout Refusal = "connect_timeout" // no CONNECT in time
-	RefusalUnavailable    Refusal = "unavailable"     // a part behind did not answer
+	RefusalUnavailable    Refusal = "unavailable"     // an internal component did not reply
 	RefusalStopping       Refusal = "stopping"        // the server is stopping
 	RefusalOther          Refusal = "other"
 )

@@ -2,7 +2,7 @@ package metrics
 
 import "github.com/statuswire/statuswire/status"
 
-// RunStats are those of runs.Stats.
+// RunStats mirrors runs.Stats.
 type RunStats struct {
 	Open             int
 	Bytes            int64

@@ -13,7 +13,7 @@ import (
 	"github.com/statuswire/statuswire/internal/testutil/testkit"
 )
 
-// serverStats asks a real server for what ServerStats holds.
+// serverStats reads ServerStats from a real server.
 func serverStats(srv *server.Server) (metrics.ServerStats, error) {
 	v, err := srv.Varz(nil)
 	if err != nil {

@@ -2,146 +2,145 @@ package metrics
 
 import "time"
 
-// Sources are asked at each scrape, from several goroutines. One that is nil is
-// left out, and so are its figures. The types are declared here because metrics
-// stands below the parts, or beside them.
+// Sources are called at each scrape, possibly from several goroutines. The metrics of a nil
+// source are omitted. The stats types are declared here because this package must not import
+// the components.
 type Sources struct {
 	Gateway     func() GatewayStats
 	Fanout      func() FanoutStats
 	Callout     func() CalloutStats
 	Broadcaster func() BroadcasterStats
-	Edge        func() map[string]EndpointStats // by the endpoint's name
+	Edge        func() map[string]EndpointStats // by endpoint name
 	Audit       func() AuditStats
 	Checkpoints func() CheckpointStats
 	Runs        func() RunStats
-	// LogOmitted is how many log lines were left out.
+	// LogOmitted returns the number of suppressed log lines.
 	LogOmitted func() uint64
 	Storage    func() StorageStats
-	// CertificateEnd is when the certificate in force ends; zero for none.
+	// CertificateExpiry returns when the current certificate expires, or zero if there is none.
 	CertificateExpiry func() time.Time
 	Nodes             func() NodeStats
-	// Directory is false unless a team's back end is asked over HTTP.
+	// Directory returns false unless an external HTTP directory is configured.
 	Directory func() (DirectoryStats, bool)
-	// Polling reports whether a PostgreSQL directory is polled; ok is false unless one
-	// should send notifications.
+	// Polling reports whether a PostgreSQL directory is being polled. ok is false unless
+	// notifications are configured.
 	Polling func() (polling, ok bool)
-	// Server is the embedded NATS server. With an error the figure nats_up is 0
-	// and the server's others are left out.
+	// Server returns the statistics of the embedded NATS server. On error, statuswire_nats_up
+	// is 0 and the other server metrics are omitted.
 	Server func() (ServerStats, error)
 }
 
-// GatewayStats are those of gateway.Stats that nobody pushes.
+// GatewayStats holds the values of gateway.Stats that are read at scrape time.
 type GatewayStats struct {
-	Credentials int    // tokens whose grant is held
-	IdleGrants  int    // of them, those without a connection
-	IdleBytes   int    // that these take
-	Links       uint64 // links opened for a verdict
-	LinksKept   int64  // links open now
+	Credentials int    // tokens with a cached grant
+	IdleGrants  int    // cached grants without a connection
+	IdleBytes   int    // memory used by idle grants
+	Links       uint64 // callout connections opened for login decisions
+	LinksKept   int64  // currently open callout connections
 	SlowCloses  uint64 // sockets closed because they read too slowly
-	Shed        uint64 // statuses of low priority left out because a browser was slow
-	Sheltered   int    // bytes that wait for slow browsers
-	Resumed     uint64 // subscriptions that went on where an earlier connection was
+	Shed        uint64 // low-priority statuses dropped for slow clients
+	Sheltered   int    // bytes queued for slow clients
+	Resumed     uint64 // subscriptions resumed from an earlier connection's position
 
-	HTTPConnections, HTTPConnectionsLimit int    // now, sockets included; how many there may be
-	HTTPWaits                             uint64 // connections and requests that waited for their turn
+	HTTPConnections, HTTPConnectionsLimit int    // current and maximum, including WebSockets
+	HTTPWaits                             uint64 // connections and requests delayed by the rate limit
 }
 
-// FanoutStats are those of fanout.Stats that nobody pushes.
+// FanoutStats holds the values of fanout.Stats that are read at scrape time.
 type FanoutStats struct {
-	Topics   int    // subjects with an upstream subscription now
-	Upstream int    // subscriptions of the fan-out's connection now
-	Limit    int    // how many it may have; 0: no bound
-	Doubles  uint64 // statuses dropped because they came before
-	Mended   uint64 // statuses fetched to mend a hole
-	Replayed uint64 // statuses fetched for one subscription
-	Failed   uint64 // holes and replays that were given up
+	Topics   int    // subjects with an upstream subscription
+	Upstream int    // subscriptions on the fan-out connection
+	Limit    int    // maximum for Upstream; 0 means unlimited
+	Doubles  uint64 // duplicate statuses dropped
+	Mended   uint64 // statuses fetched to fill sequence gaps
+	Replayed uint64 // statuses replayed from the stream to one subscription
+	Failed   uint64 // failed gap recoveries and replays
 
-	CatchingUp int // subscriptions that are still sent what they missed
+	CatchingUp int // subscriptions that are replaying missed statuses
 
-	Kept         int    // subjects that nobody is subscribed to, kept for those who come back
-	TailStatuses int    // newest statuses that are in memory
-	TailBytes    int    // their memory
-	Hits, Misses uint64 // subscriptions of those who came back, served from memory or from the stream
-	Recalled     uint64 // statuses sent from memory
+	Kept         int    // subjects without subscribers, kept for reconnecting clients
+	TailStatuses int    // statuses in the replay cache
+	TailBytes    int    // memory used by the replay cache
+	Hits, Misses uint64 // resumed subscriptions served from the cache and from the stream
+	Recalled     uint64 // statuses replayed from the cache
 }
 
-// CalloutStats are those of authcallout.Stats.
+// CalloutStats mirrors authcallout.Stats.
 type CalloutStats struct {
 	Granted uint64
-	Denied  map[string]uint64 // by cause; the causes with a bounded number of names
-	Foreign uint64            // requests of other servers, passed over
-	Queued  int               // requests that wait for a worker now
+	Denied  map[string]uint64 // by cause; the set of causes is bounded
+	Foreign uint64            // ignored requests from other nodes
+	Queued  int               // requests waiting for a worker
 }
 
-// BroadcasterStats are those of broadcaster.Stats.
+// BroadcasterStats mirrors broadcaster.Stats.
 type BroadcasterStats struct {
 	Received   uint64
 	Forwarded  uint64
-	Refused    map[string]uint64 // by the name of the error in the status table
+	Refused    map[string]uint64 // by error name, as in status.Errors
 	Unanswered uint64
 	Dropped    uint64
 }
 
-// EndpointStats are those of edge.EndpointStats.
+// EndpointStats mirrors edge.EndpointStats.
 type EndpointStats struct {
 	Answered, Refused uint64
 	DurationTotal     time.Duration
 }
 
-// AuditStats are those of audit.Stats.
+// AuditStats mirrors audit.Stats.
 type AuditStats struct {
 	Recorded, Lost, Overflowed, Records, Retries uint64
 	Open                                         int
 
-	Acts ActionStats // of administrators
+	Acts ActionStats // administrative actions
 }
 
-// ActStats are those of audit.ActStats.
+// ActionStats mirrors audit.ActionStats.
 type ActionStats struct {
 	Recorded, Written, Lost, Retries uint64
 	Waiting                          int
 }
 
-// MarkStats are those of mark.Stats and mark.KeeperStats.
+// CheckpointStats combines the statistics of the checkpoint store and its writer.
 type CheckpointStats struct {
-	Keys, Away, Bytes                    int // now
+	Keys, Away, Bytes                    int // current totals; Away counts the keys of closed connections
 	Forgotten, Refused                   uint64
 	Written, WrittenBytes, WriteFailures uint64
 }
 
-// StorageStats are those of storage.Watch.
+// StorageStats holds the statistics of the storage watchdog.
 type StorageStats struct {
-	Healthy  map[string]bool // whether it can store, by stream
-	Restarts uint64          // of the NATS server, because a stream could not
+	Healthy  map[string]bool // whether each stream accepts writes
+	Restarts uint64          // NATS server restarts after storage failures
 }
 
-// NodeStats are those of peers.Stats.
+// NodeStats mirrors peers.Stats.
 type NodeStats struct {
 	Self   string          // "" without a cluster
-	Others map[string]bool // whether each was heard lately, by name
+	Others map[string]bool // whether each node was seen recently, by name
 }
 
-// DirectoryStats are those of callback.Stats.
+// DirectoryStats holds the statistics of an external HTTP directory.
 type DirectoryStats struct {
 	Answered, Failed uint64
 	Down             bool
 }
 
-// ServerStats is what the embedded NATS server says about itself: Varz, and for
-// the streams Jsz.
+// ServerStats holds the embedded NATS server's statistics, from Varz and Jsz.
 type ServerStats struct {
-	Connections      int    // open now, our own parts' included
-	TotalConnections uint64 // since the start
+	Connections      int    // currently open, including internal ones
+	TotalConnections uint64 // connections since startup
 	Subscriptions    int
 	InMsgs, OutMsgs  int64
 	InBytes          int64
 	OutBytes         int64
 	SlowConsumers    int64
-	MemoryBytes      int64 // of the process
+	MemoryBytes      int64 // process memory
 
 	StoreBytes       uint64 // JetStream, on disk
 	StoreMemoryBytes uint64 // JetStream, in memory
-	APIRequests      uint64 // to JetStream
+	APIRequests      uint64 // JetStream API requests
 	APIErrors        uint64
 
 	Streams []StreamStats
@@ -152,7 +151,7 @@ type StreamStats struct {
 	Name         string
 	Messages     uint64
 	Bytes        uint64
-	Subjects     int // that have at least one message
+	Subjects     int // subjects with at least one message
 	LastSequence uint64
 	MaxBytes     int64         // 0: no limit
 	MaxAge       time.Duration // 0: no limit

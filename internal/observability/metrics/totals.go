@@ -12,8 +12,8 @@ func LatencyBounds() []float64 {
 	return []float64{.0005, .001, .0025, .005, .01, .025, .05, .1, .25, .5, 1, 2.5, 5}
 }
 
-// DeliveryTook observes the time from storing a status to handing it to clients' connections.
-// A negative time, from clocks that differ, counts as zero.
+// DeliveryTook records the time from storing a status to handing it to client connections. A
+// negative duration, caused by clock skew, counts as zero.
 func (m *Metrics) DeliveryTook(d time.Duration) {
 	if m != nil {
 		m.latency.Observe(max(d, 0).Seconds())
@@ -27,7 +27,7 @@ type Totals struct {
 	// Latency counts observations per bucket of LatencyBounds, not cumulatively. The extra
 	// last element counts those above all bounds.
 	Latency        []uint64 `json:"latency"`
-	LatencySeconds float64  `json:"latency_seconds"` // their sum
+	LatencySeconds float64  `json:"latency_seconds"` // sum of all observations
 }
 
 // Totals reads the counters without a scrape.

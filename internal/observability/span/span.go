@@ -1,5 +1,5 @@
-// Package span is what the components know of tracing. It imports nothing of OpenTelemetry;
-// package tracing implements it.
+// Package span defines the tracing interfaces that components use. It does not import
+// OpenTelemetry; package tracing implements the interfaces.
 package span
 
 import (
@@ -51,7 +51,7 @@ type Span interface {
 	End(Outcome)
 }
 
-// Outcome is what a span records.
+// Outcome holds the attributes that a span records.
 type Outcome struct {
 	Conversation status.ConversationID
 	Category     status.Category

@@ -24,7 +24,7 @@ const (
 type deliveries struct {
 	window time.Duration
 
-	mu   sync.Mutex // guards what follows and the fields of each delivery
+	mu   sync.Mutex // guards the fields below and the fields of each delivery
 	open map[trace.SpanID]*delivery
 	// Recently ended, so that a late receiver does not start a second span.
 	ended, prevEnded map[trace.SpanID]struct{}
@@ -56,7 +56,7 @@ func (t *Tracer) Delivered(p span.Parent, outcome span.Outcome, stored time.Time
 	if ended || prevEnded || len(all.open) >= maxDeliveries {
 		return
 	}
-	if stored.IsZero() || stored.After(now) { // by another node's clock
+	if stored.IsZero() || stored.After(now) { // clock skew between nodes
 		stored = now
 	}
 	if all.open == nil {

@@ -8,11 +8,11 @@ import (
 	"go.opentelemetry.io/otel/trace"
 )
 
-// sampler decides as the SDK's samplers of the same name do. Those need a context and a span
-// for every status, which would cost more than the sampled statuses themselves.
+// sampler makes the same decisions as the SDK's samplers. Those need a context and a span for
+// every status, which would cost more than tracing the sampled statuses.
 type sampler struct {
 	parentBased bool
-	threshold   uint64 // samples the 63-bit numbers below it
+	threshold   uint64 // 63-bit values below this are sampled
 }
 
 func newSampler(parentBased bool, ratio float64) sampler {

@@ -30,15 +30,16 @@ type Settings struct {
 	collector string // scheme and host, for the log
 	sampler   sampler
 	secrets   []string // to remove from errors
-	// rewritten has the variables whose value the SDK cannot read, in a form that it can.
+	// rewritten holds normalized values for the variables that the SDK cannot parse as given.
 	rewritten map[string]string
 	// ignored names the certificate variables that an http:// endpoint overrides.
 	ignored []string
 }
 
-// FromEnvironment returns nil if tracing is off, and also with an error, which has a line for each
-// invalid variable. It never quotes a value. The SDK would log such a value, secret or not, and
-// go on with a default.
+// FromEnvironment reads the tracing settings from the environment. It returns nil settings if
+// tracing is off or a variable is invalid. The error has one line per invalid variable and
+// never quotes a value. The SDK, by contrast, would log an invalid value, even a secret one,
+// and continue with a default.
 func FromEnvironment() (*Settings, error) {
 	if on, err := enabled(); !on {
 		return nil, err
@@ -68,8 +69,8 @@ func FromEnvironment() (*Settings, error) {
 	return s, nil
 }
 
-// ignoreCertificatesWithoutTLS lets the scheme decide. Given a certificate and an http:// endpoint,
-// the SDK would use TLS for gRPC, and fail for HTTP.
+// ignoreCertificatesWithoutTLS ignores the certificate variables if the endpoint's scheme is
+// http. Given both, the SDK would use TLS for gRPC and fail for HTTP.
 func (s *Settings) ignoreCertificatesWithoutTLS() {
 	if !strings.HasPrefix(cmp.Or(getenvLower(otlpTracesPrefix+"ENDPOINT"), getenvLower(otlpPrefix+"ENDPOINT")), "http://") {
 		return
@@ -85,7 +86,7 @@ func (s *Settings) ignoreCertificatesWithoutTLS() {
 
 func getenv(name string) string { return strings.TrimSpace(os.Getenv(name)) }
 
-// keyword is variable for values that match in any letter case.
+// getenvLower is like getenv, for case-insensitive values.
 func getenvLower(name string) string { return strings.ToLower(getenv(name)) }
 
 func enabled() (bool, error) {

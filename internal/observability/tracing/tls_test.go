@@ -64,7 +64,7 @@ func TestEndpointSchemeSelectsTLS(t *testing.T) {
 				variables := strings.NewReplacer("$plain", strings.TrimPrefix(plainURL, "http://"),
 					"$tls", strings.TrimPrefix(secureURL, "https://"), "$path", path, "$ca", ca).Replace(c.variables)
 				if !c.arrives {
-					variables += " TIMEOUT=300" // gRPC retries until then
+					variables += " TIMEOUT=300" // gRPC retries until the timeout
 				}
 				log := exportSpan(t, append(strings.Fields(variables), "PROTOCOL="+protocol)...)
 				if n := len(plain.Spans()) + len(secure.Spans()); (n > 0) != c.arrives {

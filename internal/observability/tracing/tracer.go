@@ -55,7 +55,7 @@ func Start(ctx context.Context, s *Settings, node string, log *slog.Logger) (*Tr
 	}
 	t.provider = sdktrace.NewTracerProvider(
 		sdktrace.WithResource(res),
-		sdktrace.WithSampler(sdktrace.AlwaysSample()), // t.sampler has decided
+		sdktrace.WithSampler(sdktrace.AlwaysSample()), // t.sampler makes the decision
 		sdktrace.WithBatcher(t.exporter),
 	)
 	t.spans = t.provider.Tracer("github.com/statuswire/statuswire")
@@ -137,7 +137,7 @@ func attributes(o span.Outcome) []attribute.KeyValue {
 	return all
 }
 
-// errorType is the error's name, or its number if it is one of JetStream's.
+// errorType returns the error's name, or the numeric code of a JetStream error.
 func errorType(err *status.Error) string {
 	for _, known := range status.Errors() {
 		if known.Error.Is(err) {

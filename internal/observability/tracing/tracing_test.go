@@ -33,7 +33,7 @@ const (
 func setEnvironment(t *testing.T, entries ...string) {
 	for _, entry := range os.Environ() {
 		if name, _, _ := strings.Cut(entry, "="); strings.HasPrefix(name, "OTEL_") {
-			t.Setenv(name, "") // restores it afterwards
+			t.Setenv(name, "") // restores the variable after the test
 			os.Unsetenv(name)
 		}
 	}
@@ -222,7 +222,7 @@ func TestNodeHasOneDeliverySpanForAllReceivers(t *testing.T) {
 	deliver(2)
 	deliver(1)
 	tracer.endDeliveries()
-	deliver(10) // late
+	deliver(10) // arrives after the span has ended
 	tracer.endDeliveries()
 	flush(t, tracer)
 	if spans := c.Spans(); len(spans) != 1 || spans[0].Attributes["statuswire.receivers"] != "3" {

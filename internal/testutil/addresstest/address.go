@@ -14,22 +14,22 @@ import (
 	"testing"
 )
 
-// The tests in Node take their blocks of the same range: test/node/client/port.mjs.
+// The Node.js tests reserve blocks from the same range; see test/node/client/port.mjs.
 const (
 	firstPort = 10_100 // browsers refuse 10080 (the Fetch standard's bad ports)
-	lastPort  = 32_000 // Linux picks from 32768 on, others from 49152
+	lastPort  = 32_000 // ephemeral ports start at 32768 on Linux, 49152 elsewhere
 	blockSize = 100
 )
 
-// held is the block of this process, which all of its tests share.
+// reserved is this process's block of ports, shared by all of its tests.
 var reserved struct {
-	mu        sync.Mutex // guards what follows
+	mu        sync.Mutex // guards the fields below
 	listeners []net.Listener
-	next      int // port
+	next      int // next port to try
 	end       int
 }
 
-// Free returns host:port on the loopback interface, which no other call returns.
+// Free returns an unused loopback host:port. No two calls return the same address.
 func Free(t testing.TB) string {
 	t.Helper()
 	reserved.mu.Lock()
@@ -47,7 +47,7 @@ func Free(t testing.TB) string {
 	}
 }
 
-// holdLocked takes the next block that nobody has.
+// reserveBlockLocked reserves a random block that no other process holds.
 func reserveBlockLocked(t testing.TB) {
 	t.Helper()
 	const blocks = (lastPort - firstPort) / blockSize

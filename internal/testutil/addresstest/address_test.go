@@ -12,7 +12,7 @@ func TestFreeReturnsUniqueAddresses(t *testing.T) {
 	for range 250 { // more than one block
 		address := addresstest.Free(t)
 		if seen[address] {
-			t.Fatalf("%s is given twice", address)
+			t.Fatalf("%s was returned twice", address)
 		}
 		seen[address] = true
 	}

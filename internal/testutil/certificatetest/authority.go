@@ -17,7 +17,7 @@ import (
 	"time"
 )
 
-// Authority issues certificates. Its root is in File, in PEM.
+// Authority issues certificates. File is the path of its root certificate, in PEM.
 type Authority struct {
 	File       string
 	cert       *x509.Certificate
@@ -25,7 +25,7 @@ type Authority struct {
 	lastSerial int64
 }
 
-// New makes an authority whose root is in the folder.
+// New creates an authority and writes its root certificate to dir.
 func New(t testing.TB, dir string) *Authority {
 	t.Helper()
 	a := &Authority{File: filepath.Join(dir, "ca.pem"), lastSerial: 1}
@@ -46,7 +46,7 @@ func New(t testing.TB, dir string) *Authority {
 	return a
 }
 
-// Issue returns a certificate for the names until then, and its key, in PEM.
+// Issue returns a PEM certificate and key for the names, valid until notAfter.
 func (a *Authority) Issue(t testing.TB, notAfter time.Time, names ...string) (cert, key []byte) {
 	t.Helper()
 	a.lastSerial++
@@ -73,8 +73,7 @@ func (a *Authority) Issue(t testing.TB, notAfter time.Time, names ...string) (ce
 	return pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE", Bytes: der}), pem.EncodeToMemory(&pem.Block{Type: "PRIVATE KEY", Bytes: encoded})
 }
 
-// Write puts a pair for the names, good for a day, into the folder: cert.pem and
-// key.pem.
+// Write writes cert.pem and key.pem for the names to dir. They are valid for a day.
 func (a *Authority) Write(t testing.TB, dir string, names ...string) (certFile, keyFile string) {
 	t.Helper()
 	certFile, keyFile = filepath.Join(dir, "cert.pem"), filepath.Join(dir, "key.pem")
@@ -84,7 +83,7 @@ func (a *Authority) Write(t testing.TB, dir string, names ...string) (certFile, 
 	return certFile, keyFile
 }
 
-// Client trusts the authority and no other.
+// Client returns a TLS configuration that trusts only this authority.
 func (a *Authority) Client() *tls.Config {
 	roots := x509.NewCertPool()
 	roots.AddCert(a.cert)

@@ -12,48 +12,48 @@ import (
 	"github.com/statuswire/statuswire/status"
 )
 
-// Source is a team's own directory as the server asks it.
+// Source is the server's client for an external directory.
 type Source interface {
 	cache.Source
 	Start(context.Context, directory.Heard) error
 	Stop(context.Context) error
 }
 
-// Team has a directory of its own: what is in it, and what answers for it. Whatever
-// changes in it is told, unless it is down.
+// Backend is an external directory under the test's control. It sends a notification for every
+// change, unless it is down.
 type Backend interface {
-	// Source returns a source that asks the team. It is not started.
+	// Source returns a new, unstarted source for this backend.
 	Source(t *testing.T) Source
 	Content
-	// Tell tells of a change in these words, and returns the answer if it is an error. Where
-	// tellers get no answer there is none.
+	// Notify sends text as a change notification and returns the server's error, if any. In
+	// Unacknowledged mode it always returns nil.
 	Notify(text string) error
-	// Down has nothing answer and nothing be told. Up brings it back. What meanwhile
-	// changes is there then, and may not have been told.
+	// Down stops replies and notifications, and Up resumes them. Changes made by whileDown are
+	// visible afterwards, but may not be notified.
 	Down()
 	Up(whileDown func())
 	// HoldSlow blocks the access checks for Slow until release is called.
 	HoldSlow() (release func())
 }
 
-// Slow is the conversation whose access checks Team.HoldSlow blocks.
+// Slow is the conversation whose access checks Backend.HoldSlow blocks.
 const Slow status.ConversationID = "slow"
 
-// Tellers says what becomes of a change that cannot be read. It is the one thing in which
-// directories of a team's own differ.
+// NotifyMode determines how a malformed change notification is handled. It is the only behavior
+// that differs between external directories.
 type NotifyMode string
 
 const (
-	// Unanswered are those who never learn what became of a change. It may have been about
-	// anything, so everything is looked at again.
+	// Unacknowledged means that the sender gets no reply. A malformed notification could refer
+	// to anything, so all access is checked again.
 	Unacknowledged NotifyMode = "unanswered"
-	// Answered are those who are told what is wrong with a change, and can mend it. It
-	// changes nothing: a slip that is made each time would have everything looked at each time.
+	// Acknowledged means that the sender gets an error and can fix it. A malformed notification
+	// is ignored, because a recurring mistake would otherwise recheck all access each time.
 	Acknowledged NotifyMode = "answered"
 )
 
-// RunTeam runs the suite of directories that are a team's own, RunAnswers with it. open returns a team with
-// nothing in it; what it returns for one t is gone after it.
+// RunExternal runs the suite for external directories, including RunReader. open returns an
+// empty backend that is cleaned up with t.
 func RunExternal(t *testing.T, mode NotifyMode, open func(t *testing.T) Backend) {
 	RunReader(t, func(t *testing.T) (Reader, Content) {
 		backend := open(t)
@@ -61,7 +61,7 @@ func RunExternal(t *testing.T, mode NotifyMode, open func(t *testing.T) Backend)
 		r.waitForResync()
 		return r, backend
 	})
-	t.Run("a slow answer holds up nobody else", func(t *testing.T) {
+	t.Run("slow query does not block others", func(t *testing.T) {
 		r := startFilled(t, open(t), cache.Options{})
 		r.backend.Put(Slow)
 		r.backend.Grant(Slow, "alice")
@@ -78,13 +78,13 @@ func RunExternal(t *testing.T, mode NotifyMode, open func(t *testing.T) Backend)
 		r.wantAdmits("c1", "bob", true)
 		select {
 		case err := <-slow:
-			t.Fatalf("the slow one was there first: %v", err)
+			t.Fatalf("the slow query finished first: %v", err)
 		default:
 		}
 		release()
 		testkit.Must(t, <-slow)
 	})
-	t.Run("away it lets in nobody new, and nothing is missed when it is back", func(t *testing.T) {
+	t.Run("outage denies new access and loses no changes", func(t *testing.T) {
 		r := startFilled(t, open(t), cache.Options{})
 		r.wantAdmits("c1", "bob", true)
 		if _, err := r.Categories(t.Context(), "c1"); err != nil {
@@ -93,15 +93,15 @@ func RunExternal(t *testing.T, mode NotifyMode, open func(t *testing.T) Backend)
 		r.backend.Down()
 		testkit.Eventually(r.t, "a new request gets a temporary error", r.unavailable("c2", "alice"))
 		if _, err := r.Categories(t.Context(), "c1"); err != nil {
-			t.Errorf("a service cannot publish any more to what was there a moment ago: %v", err)
+			t.Errorf("cached categories are unavailable during the outage: %v", err)
 		}
 		r.backend.Up(func() { r.backend.Revoke("c1", "bob") })
-		testkit.Eventually(r.t, "the change of meanwhile is in force", r.admits("c1", "bob", false))
-		testkit.Eventually(r.t, "it answers again", r.admits("c2", "alice", true))
+		testkit.Eventually(r.t, "the change made during the outage applies", r.admits("c1", "bob", false))
+		testkit.Eventually(r.t, "queries succeed again", r.admits("c2", "alice", true))
 		r.backend.Grant("c2", "bob")
-		testkit.Eventually(r.t, "and tells of changes again", r.admits("c2", "bob", true))
+		testkit.Eventually(r.t, "notifications arrive again", r.admits("c2", "bob", true))
 	})
-	t.Run("away from the start it is waited for", func(t *testing.T) {
+	t.Run("recovers from an outage at startup", func(t *testing.T) {
 		backend := open(t)
 		backend.Down()
 		r := startFixture(t, backend, cache.Options{})
@@ -110,7 +110,7 @@ func RunExternal(t *testing.T, mode NotifyMode, open func(t *testing.T) Backend)
 		r.waitForResync()
 		testkit.Eventually(r.t, "it answers", r.admits("c1", "bob", true))
 	})
-	t.Run("who could see it lately still can while it is away, if the settings say so", func(t *testing.T) {
+	t.Run("LastGood keeps recent access during an outage", func(t *testing.T) {
 		r := startFilled(t, open(t), cache.Options{LastGood: time.Hour, Heard: time.Nanosecond, Unheard: time.Nanosecond})
 		r.wantAdmits("c1", "bob", true)
 		r.backend.Down()
@@ -118,7 +118,7 @@ func RunExternal(t *testing.T, mode NotifyMode, open func(t *testing.T) Backend)
 		r.wantAdmits("c1", "bob", true)
 		r.backend.Up(func() {})
 	})
-	t.Run("categories that cannot be read are no answer", func(t *testing.T) {
+	t.Run("invalid categories are an error", func(t *testing.T) {
 		r := startFilled(t, open(t), cache.Options{})
 		r.backend.Put("bad", "No Category!")
 		_, err := r.Categories(t.Context(), "bad")
@@ -131,15 +131,15 @@ func RunExternal(t *testing.T, mode NotifyMode, open func(t *testing.T) Backend)
 			r.drain()
 			err := r.backend.Notify(text)
 			if (err != nil) != (mode == Acknowledged) {
-				t.Errorf("who tells %s gets the answer %v", text, err)
+				t.Errorf("Notify(%s) = %v", text, err)
 			}
 			if mode == Unacknowledged {
 				r.waitForResync()
 				continue
 			}
-			testkit.Must(t, r.backend.Notify(`{"user":"nobody"}`)) // changes are told in order
+			testkit.Must(t, r.backend.Notify(`{"user":"nobody"}`)) // notifications are delivered in order
 			if c := r.next(); c.User != "nobody" {
-				t.Errorf("%s is refused, and changes %+v", text, c)
+				t.Errorf("%s was rejected but caused the change %+v", text, c)
 			}
 		}
 		testkit.Must(t, r.backend.Notify(`{}`))
@@ -147,7 +147,7 @@ func RunExternal(t *testing.T, mode NotifyMode, open func(t *testing.T) Backend)
 		r.wantAdmits("c1", "bob", true)
 		r.wantAdmits("c2", "bob", false)
 	})
-	t.Run("stopping twice, or without a start, is fine", func(t *testing.T) {
+	t.Run("Stop is safe twice and without Start", func(t *testing.T) {
 		backend := open(t)
 		unstarted := backend.Source(t)
 		testkit.Must(t, unstarted.Stop(t.Context()))
@@ -155,15 +155,15 @@ func RunExternal(t *testing.T, mode NotifyMode, open func(t *testing.T) Backend)
 	})
 }
 
-// asked is a team's directory as the rest of the server sees it. A no is believed for an
-// hour, and a yes for minutes: what differs sooner a change has told.
+// fixture is an external directory behind the server's cache. Denials are cached for an hour
+// and grants for minutes, so any earlier change must come from a notification.
 type fixture struct {
 	readerChecker
 	backend Backend
 	changes chan directory.Change
 }
 
-// ask fills the team and returns when its changes are heard.
+// startFilled fills the backend, starts a fixture, and waits until notifications work.
 func startFilled(t *testing.T, backend Backend, opts cache.Options) *fixture {
 	t.Helper()
 	fill(backend)
@@ -189,26 +189,26 @@ func startFixture(t *testing.T, backend Backend, opts cache.Options) *fixture {
 	return r
 }
 
-// heard waits for a change of everything.
+// waitForResync waits for a change that invalidates everything.
 func (r *fixture) waitForResync() {
 	r.t.Helper()
 	for !r.next().Everything() {
 	}
 }
 
-// next is the next change that is told.
+// next waits for the next reported change.
 func (r *fixture) next() directory.Change {
 	r.t.Helper()
 	select {
 	case c := <-r.changes:
 		return c
 	case <-time.After(time.Minute):
-		r.t.Fatal("no change is told within a minute")
+		r.t.Fatal("no change was reported within a minute")
 		return directory.Change{}
 	}
 }
 
-// drain forgets the changes that were told.
+// drain discards the changes reported so far.
 func (r *fixture) drain() {
 	for len(r.changes) > 0 {
 		<-r.changes

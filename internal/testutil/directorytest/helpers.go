@@ -21,7 +21,7 @@ func conversation(i int) directory.Conversation {
 	}
 }
 
-// longUser is of the greatest length, of bytes that need escaping in JSON.
+// longUser returns a user id of maximum length that needs escaping in JSON.
 func longUser(i int) status.UserID {
 	id := []byte(fmt.Sprintf("%04d", i))
 	for len(id) < status.MaxUserIDBytes {

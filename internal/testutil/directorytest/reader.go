@@ -11,28 +11,27 @@ import (
 	"github.com/statuswire/statuswire/status"
 )
 
-// Answers is what the server asks of a directory, wherever that is.
+// Reader is the read-only interface that the server needs from any directory.
 type Reader interface {
 	Admits(context.Context, status.ConversationID, status.UserID) (bool, error)
 	Categories(context.Context, status.ConversationID) ([]status.Category, error)
 	OfUser(context.Context, status.UserID, int) ([]status.ConversationID, error)
 }
 
-// Content is what a directory has, changed in the way of its kind.
+// Content modifies a directory's data, in the way that its implementation requires.
 type Content interface {
-	// Put adds a conversation with these categories, Delete takes one away.
+	// Put adds a conversation with the given categories. Delete removes one.
 	Put(id status.ConversationID, categories ...string)
 	Delete(id status.ConversationID)
-	// Admit lets the user see a conversation that is there, Expel no longer.
+	// Grant gives the user access to an existing conversation. Revoke removes the access.
 	Grant(id status.ConversationID, user status.UserID)
 	Revoke(id status.ConversationID, user status.UserID)
 }
 
-// RunAnswers runs the suite of every directory, the server's own and a team's: the same
-// questions have the same answers, also when the content changes. open returns a directory
-// that has been started, with nothing in it.
+// RunReader runs the suite that every directory must pass, built-in or external. It checks
+// query results before and after the content changes. open returns a started, empty directory.
 func RunReader(t *testing.T, open func(t *testing.T) (Reader, Content)) {
-	t.Run("it says who may see what, and what there is", func(t *testing.T) {
+	t.Run("access, categories and conversations of a user", func(t *testing.T) {
 		d, content := open(t)
 		fill(content)
 		r := readerChecker{d, t}
@@ -44,7 +43,7 @@ func RunReader(t *testing.T, open func(t *testing.T) (Reader, Content)) {
 			r.wantAdmits("c1", unusual, false)
 		}
 		content.Grant("c1", "Zoë <z@x>")
-		testkit.Eventually(r.t, "a user with an odd name is let in", r.admits("c1", "Zoë <z@x>", true))
+		testkit.Eventually(r.t, "a user with an unusual name has access", r.admits("c1", "Zoë <z@x>", true))
 		all, err := r.Categories(t.Context(), "c1")
 		if want := append(status.DefaultCategories(), "render"); err != nil || !slices.Equal(all, want) {
 			t.Errorf("categories are %v, %v, want %v", all, err, want)
@@ -56,10 +55,10 @@ func RunReader(t *testing.T, open func(t *testing.T) (Reader, Content)) {
 			t.Errorf("alice has %v, %v", ids, err)
 		}
 		if ids, err := r.OfUser(t.Context(), "alice", 1); err != nil || len(ids) != 1 {
-			t.Errorf("the first one of alice is %v, %v", ids, err)
+			t.Errorf("alice's conversations with limit 1: %v, %v", ids, err)
 		}
 	})
-	t.Run("a change that ends access and one that begins it are felt", func(t *testing.T) {
+	t.Run("granting and revoking access take effect", func(t *testing.T) {
 		d, content := open(t)
 		fill(content)
 		r := readerChecker{d, t}
@@ -67,9 +66,9 @@ func RunReader(t *testing.T, open func(t *testing.T) (Reader, Content)) {
 			r.wantAdmits("c1", "bob", true)
 			r.wantAdmits("c1", "carol", false)
 			content.Revoke("c1", "bob")
-			testkit.Eventually(r.t, "who is taken out is out", r.admits("c1", "bob", false))
+			testkit.Eventually(r.t, "the removed user has no access", r.admits("c1", "bob", false))
 			content.Grant("c1", "carol")
-			testkit.Eventually(r.t, "who is let in is in", r.admits("c1", "carol", true))
+			testkit.Eventually(r.t, "the added user has access", r.admits("c1", "carol", true))
 			content.Revoke("c1", "carol")
 			content.Grant("c1", "bob")
 			testkit.Eventually(r.t, "and back", func() bool { return r.admits("c1", "bob", true)() && r.admits("c1", "carol", false)() })
@@ -85,7 +84,7 @@ func RunReader(t *testing.T, open func(t *testing.T) (Reader, Content)) {
 	})
 }
 
-// fill puts in what the suites ask for: alice is in c1 and c2, bob in c1.
+// fill adds the suites' test data: alice is in c1 and c2, and bob is in c1.
 func fill(content Content) {
 	content.Put("c1", "render", "engine")
 	content.Put("c2")
@@ -94,7 +93,7 @@ func fill(content Content) {
 	content.Grant("c2", "alice")
 }
 
-// answers are those of a directory, and what t wants of them.
+// readerChecker adds test assertions to a Reader.
 type readerChecker struct {
 	Reader
 	t *testing.T

@@ -1,5 +1,5 @@
-// Package directorytest holds the conformance suites for directory implementations: RunAnswers
-// for all, Run for writable directories and RunTeam for external ones.
+// Package directorytest holds the conformance suites for directory implementations: RunReader
+// for all, Run for writable directories and RunExternal for external ones.
 package directorytest
 
 import (
@@ -16,7 +16,7 @@ import (
 	"github.com/statuswire/statuswire/status"
 )
 
-// Directory is what the suite runs against: a directory that can be written.
+// Directory is the writable directory that Run tests.
 type Directory interface {
 	Start(context.Context) error
 	Stop(context.Context) error
@@ -35,11 +35,11 @@ type Directory interface {
 	Import(context.Context, []directory.Conversation) []directory.Outcome
 }
 
-// Run runs the suite. open returns a directory, not yet started, on the store
-// that belongs to t: asked twice with the same t it opens the same store twice.
-// Within a second a write to one must be seen by the other.
+// Run runs the suite for writable directories. open returns a directory that is not started.
+// Calls with the same t must share one store, and a write through one instance must be visible
+// to the other within a second.
 func Run(t *testing.T, open func(t *testing.T) Directory) {
-	t.Run("a conversation that was created is there when Create returns", func(t *testing.T) {
+	t.Run("conversation is readable when Create returns", func(t *testing.T) {
 		d := openStarted(t, open)
 		for i := range 50 {
 			c := conversation(i)
@@ -54,7 +54,7 @@ func Run(t *testing.T, open func(t *testing.T) Directory) {
 			}
 		}
 	})
-	t.Run("a conversation is created once", func(t *testing.T) {
+	t.Run("duplicate create fails", func(t *testing.T) {
 		d := openStarted(t, open)
 		testkit.Must(t, d.Create(t.Context(), directory.Conversation{ID: "c1", Owner: "alice"}))
 		wantErr(t, d.Create(t.Context(), directory.Conversation{ID: "c1", Owner: "mallory"}), directory.ErrExists)
@@ -70,7 +70,7 @@ func Run(t *testing.T, open func(t *testing.T) Directory) {
 		_, err = d.AddMember(t.Context(), "c.*", "bob")
 		wantErr(t, err, directory.ErrInvalid)
 	})
-	t.Run("what is unknown is not found", func(t *testing.T) {
+	t.Run("unknown conversation is not found", func(t *testing.T) {
 		d := openStarted(t, open)
 		_, err := d.Conversation(t.Context(), "nope")
 		wantErr(t, err, directory.ErrNotFound)
@@ -83,7 +83,7 @@ func Run(t *testing.T, open func(t *testing.T) Directory) {
 			t.Errorf("was deleted: %v, %v", deleted, err)
 		}
 	})
-	t.Run("members come and go, twice is once", func(t *testing.T) {
+	t.Run("adding and removing members is idempotent", func(t *testing.T) {
 		d := openStarted(t, open)
 		testkit.Must(t, d.Create(t.Context(), directory.Conversation{ID: "c1", Owner: "alice"}))
 		for range 2 {
@@ -104,7 +104,7 @@ func Run(t *testing.T, open func(t *testing.T) Directory) {
 		wantErr(t, err, directory.ErrOwner)
 		wantOwner(t, d, "c1", "alice")
 	})
-	t.Run("categories come and go, twice is once, the default ones stay", func(t *testing.T) {
+	t.Run("category changes are idempotent and keep the defaults", func(t *testing.T) {
 		d := openStarted(t, open)
 		testkit.Must(t, d.Create(t.Context(), directory.Conversation{ID: "c1", Owner: "alice", Categories: []status.Category{"render"}}))
 		wantCategories := func(c directory.Conversation, err error, want ...status.Category) {
@@ -156,7 +156,7 @@ func Run(t *testing.T, open func(t *testing.T) Directory) {
 			t.Errorf("%d members", len(got.Members))
 		}
 	})
-	t.Run("what was deleted is gone and can be created again", func(t *testing.T) {
+	t.Run("deleted conversation can be created again", func(t *testing.T) {
 		d := openStarted(t, open)
 		for i := range 3 {
 			owner := status.UserID(fmt.Sprintf("owner%d", i))
@@ -173,7 +173,7 @@ func Run(t *testing.T, open func(t *testing.T) Directory) {
 			wantErr(t, d.Delete(t.Context(), "c1"), directory.ErrNotFound)
 		}
 	})
-	t.Run("lists are sorted and by owner, of a user by owner and member", func(t *testing.T) {
+	t.Run("lists are sorted and filtered by owner or member", func(t *testing.T) {
 		d := openStarted(t, open)
 		for _, id := range []status.ConversationID{"b", "a", "C", "d_1", "c"} {
 			testkit.Must(t, d.Create(t.Context(), directory.Conversation{ID: id, Owner: "alice"}))
@@ -207,7 +207,7 @@ func Run(t *testing.T, open func(t *testing.T) Directory) {
 			t.Errorf("by pages: %v", paged)
 		}
 	})
-	t.Run("an import creates, updates, leaves alone and says which", func(t *testing.T) {
+	t.Run("import reports created, updated and unchanged", func(t *testing.T) {
 		d := openStarted(t, open)
 		created := time.Date(2024, 1, 19, 12, 0, 0, 0, time.UTC)
 		testkit.Must(t, d.Create(t.Context(), directory.Conversation{ID: "same", Owner: "alice", Members: []status.UserID{"bob", "carol"}, Created: created}))
@@ -240,7 +240,7 @@ func Run(t *testing.T, open func(t *testing.T) Directory) {
 		wantOfUser(t, d, "alice", "same")
 		wantList(t, d, "", "new", "other", "same", "was")
 	})
-	t.Run("writers of one conversation do not lose each other's work", func(t *testing.T) {
+	t.Run("concurrent writers lose no updates", func(t *testing.T) {
 		d, e := open(t), open(t)
 		start(t, d)
 		start(t, e)
@@ -263,7 +263,7 @@ func Run(t *testing.T, open func(t *testing.T) Directory) {
 			return len(a.Members) == 40 && a.Equal(b)
 		})
 	})
-	t.Run("of two that create the same conversation one wins", func(t *testing.T) {
+	t.Run("only one concurrent create succeeds", func(t *testing.T) {
 		d, e := open(t), open(t)
 		start(t, d)
 		start(t, e)
@@ -280,7 +280,7 @@ func Run(t *testing.T, open func(t *testing.T) Directory) {
 			wantErr(t, errors.Join(one, two), directory.ErrExists)
 		}
 	})
-	t.Run("changes are told in order, and the directory shows them already", func(t *testing.T) {
+	t.Run("changes are reported in order, after they are visible", func(t *testing.T) {
 		d, e := open(t), open(t)
 		start(t, d)
 		testkit.Must(t, d.Create(t.Context(), directory.Conversation{ID: "before", Owner: "alice"}))
@@ -314,7 +314,7 @@ func Run(t *testing.T, open func(t *testing.T) Directory) {
 			t.Errorf("told %v, want %v", reported, want)
 		}
 		if !seen["c1"] || seen["c2"] || !seen["last"] {
-			t.Errorf("what the directory showed when told: %v", seen)
+			t.Errorf("visibility when reported: %v", seen)
 		}
 	})
 	t.Run("a listener may write", func(t *testing.T) {
@@ -329,7 +329,7 @@ func Run(t *testing.T, open func(t *testing.T) Directory) {
 		testkit.Must(t, d.Create(t.Context(), directory.Conversation{ID: "c1", Owner: "alice"}))
 		testkit.Must(t, <-done)
 	})
-	t.Run("what was written is there after a restart", func(t *testing.T) {
+	t.Run("data survives a restart", func(t *testing.T) {
 		d := openStarted(t, open)
 		testkit.Must(t, d.Create(t.Context(), directory.Conversation{ID: "c1", Owner: "alice", Members: []status.UserID{"Zoë <z@x>"}, Categories: []status.Category{"render"}}))
 		testkit.Must(t, d.Create(t.Context(), directory.Conversation{ID: "c2", Owner: "alice"}))
@@ -345,7 +345,7 @@ func Run(t *testing.T, open func(t *testing.T) Directory) {
 		}
 		wantList(t, e, "", "c1")
 	})
-	t.Run("stopping twice, or without a start, is fine; writing then is not", func(t *testing.T) {
+	t.Run("Stop is idempotent and later writes fail", func(t *testing.T) {
 		unstarted := open(t)
 		testkit.Must(t, unstarted.Stop(t.Context()))
 		wantErr(t, unstarted.Create(t.Context(), directory.Conversation{ID: "c1", Owner: "alice"}), directory.ErrUnavailable)
@@ -354,7 +354,7 @@ func Run(t *testing.T, open func(t *testing.T) Directory) {
 		testkit.Must(t, d.Stop(t.Context()))
 		wantErr(t, d.Create(t.Context(), directory.Conversation{ID: "c1", Owner: "alice"}), directory.ErrUnavailable)
 	})
-	t.Run("a write whose context has ended fails", func(t *testing.T) {
+	t.Run("write with a canceled context fails", func(t *testing.T) {
 		d := openStarted(t, open)
 		ctx, cancel := context.WithCancel(t.Context())
 		cancel()

@@ -11,11 +11,11 @@ import (
 	"github.com/statuswire/statuswire/internal/testutil/addresstest"
 )
 
-// stored is how many servers of a cluster store.
+// dataNodes is the number of servers in a cluster that store data.
 const dataNodes = 3
 
-// Cluster is the options of three servers that store, n0 to n2, and of edges behind
-// them, each in a folder of its own. They share the keys, as copies of DIR/keys.
+// Cluster returns the options for three data nodes, n0 to n2, followed by the edge nodes. Each
+// node has its own directory, and all share the same keys.
 func Cluster(t testing.TB, edges int) []engine.Options {
 	t.Helper()
 	set, err := keys.Load(t.TempDir())
@@ -38,8 +38,8 @@ func Cluster(t testing.TB, edges int) []engine.Options {
 	return options
 }
 
-// StartAll starts servers at the same time, as those of a cluster wait for each other,
-// and returns when all run. They are stopped when the test ends.
+// StartAll starts the servers concurrently, because cluster nodes wait for each other, and
+// returns when all are running. They are stopped when the test ends.
 func StartAll(t testing.TB, options []engine.Options) []*engine.Engine {
 	t.Helper()
 	engines := make([]*engine.Engine, len(options))
@@ -51,7 +51,7 @@ func StartAll(t testing.TB, options []engine.Options) []*engine.Engine {
 		}
 		t.Cleanup(func() { Stop(t, e) })
 		engines[i] = e
-		go func() { started <- e.Start(t.Context()) }() // ends with the answer
+		go func() { started <- e.Start(t.Context()) }() // exits when Start returns
 	}
 	for range engines {
 		if err := <-started; err != nil {
@@ -64,8 +64,8 @@ func StartAll(t testing.TB, options []engine.Options) []*engine.Engine {
 	return engines
 }
 
-// StartCluster is StartAll of a Cluster without edges. It also returns the options, to
-// start each again.
+// StartCluster starts a cluster without edge nodes. It also returns the options, for restarting
+// the nodes.
 func StartCluster(t testing.TB) ([]*engine.Engine, []engine.Options) {
 	t.Helper()
 	options := Cluster(t, 0)

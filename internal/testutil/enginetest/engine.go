@@ -14,13 +14,13 @@ import (
 	"github.com/statuswire/statuswire/internal/testutil/testkit"
 )
 
-// Options for an engine of its own in a temporary folder, on a free port.
+// Options returns the options for a standalone engine in a temporary directory, on a free port.
 func Options(t testing.TB) engine.Options {
 	t.Helper()
 	return OptionsIn(t, t.TempDir())
 }
 
-// In is Options with the folder, which may be that of an earlier one.
+// OptionsIn is like Options, but uses dir, which may hold an earlier engine's data.
 func OptionsIn(t testing.TB, dir string) engine.Options {
 	t.Helper()
 	set, err := keys.Load(dir)
@@ -30,7 +30,7 @@ func OptionsIn(t testing.TB, dir string) engine.Options {
 	return engine.Options{Listen: "127.0.0.1:0", StoreDir: dir, Keys: set}
 }
 
-// Start returns a server that runs; it is stopped when the test ends.
+// Start starts a server that is stopped when the test ends.
 func Start(t testing.TB, opts engine.Options) *engine.Engine {
 	t.Helper()
 	e, err := engine.New(opts)
@@ -44,7 +44,7 @@ func Start(t testing.TB, opts engine.Options) *engine.Engine {
 	return e
 }
 
-// Stop stops it, as the end of the test would.
+// Stop stops the server before the test ends.
 func Stop(t testing.TB, e *engine.Engine) {
 	t.Helper()
 	ctx, cancel := context.WithTimeout(context.Background(), testkit.WaitLimit)
@@ -54,7 +54,7 @@ func Stop(t testing.TB, e *engine.Engine) {
 	}
 }
 
-// Connect connects one of our own parts until the test ends.
+// Connect opens an internal component's connection, which is closed when the test ends.
 func Connect(t testing.TB, e *engine.Engine, part natsconf.Part, opts ...nats.Option) *nats.Conn {
 	t.Helper()
 	nc, err := e.Connect(part, opts...)
@@ -65,8 +65,8 @@ func Connect(t testing.TB, e *engine.Engine, part natsconf.Part, opts ...nats.Op
 	return nc
 }
 
-// Dial connects over TCP with one of the keys in DIR, as a service does, until the test
-// ends.
+// Dial connects over TCP with the given key, as a service does. The connection is closed when
+// the test ends.
 func Dial(t testing.TB, e *engine.Engine, kp nkeys.KeyPair, opts ...nats.Option) *nats.Conn {
 	t.Helper()
 	public, err := kp.PublicKey()

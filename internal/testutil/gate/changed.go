@@ -16,7 +16,7 @@ import (
 	"time"
 )
 
-// runChanged repeats the changed tests on busy cores. A test that fails once has failed.
+// runChanged repeats the changed tests under CPU load. A single failed run fails the test.
 func runChanged(ctx context.Context, args []string, out io.Writer) error {
 	flags := flag.NewFlagSet("changed", flag.ContinueOnError)
 	since := flags.String("since", "HEAD", "commit to compare the work tree with")
@@ -74,7 +74,7 @@ func repeat(ctx context.Context, suites []*suite, runs int, deadline time.Time, 
 	return nil
 }
 
-// keepBusy spins on so many cores until stop is called.
+// keepBusy runs a busy loop on the given number of cores until stop is called.
 func keepBusy(cores int) (stop func()) {
 	var stopped atomic.Bool
 	var loops sync.WaitGroup

@@ -21,7 +21,7 @@ type declaration struct {
 	isTest      bool
 	tokens      string // the source without layout and comments
 	identifiers []string
-	literals    []string // its strings
+	literals    []string // string literals
 }
 
 // parseDeclarations returns the declarations of a Go file, without the imports.
@@ -69,7 +69,7 @@ func (d *declaration) scan(source []byte) {
 		case token.IDENT:
 			d.identifiers = append(d.identifiers, text)
 		case token.STRING:
-			value, _ := strconv.Unquote(text) // the file has parsed
+			value, _ := strconv.Unquote(text) // cannot fail: the file was parsed
 			d.literals = append(d.literals, value)
 		}
 		tokens.WriteString(kind.String() + text + " ")
@@ -77,8 +77,8 @@ func (d *declaration) scan(source []byte) {
 	d.tokens = tokens.String()
 }
 
-// mentions reports whether the declaration names a file that is not Go code: by the end of
-// its path, by a pattern, or by its directory in testdata.
+// mentions reports whether the declaration refers to a non-Go file, by a path suffix, a glob
+// pattern, or its directory in testdata.
 func (d *declaration) mentions(file string) bool {
 	if d.isTest && path.Dir(file) == path.Join(path.Dir(d.file), "testdata/fuzz", d.names[0]) {
 		return true
@@ -87,7 +87,7 @@ func (d *declaration) mentions(file string) bool {
 		if strings.HasPrefix(literal, "testdata") && strings.HasPrefix(file, path.Join(path.Dir(d.file), literal)+"/") {
 			return true
 		}
-		if path.Ext(literal) != path.Ext(file) { // such as a subject with a wildcard
+		if path.Ext(literal) != path.Ext(file) { // for example, a wildcard subject
 			return false
 		}
 		parts := strings.Split(file, "/")

@@ -13,7 +13,7 @@ import (
 
 type files = map[string]string
 
-// enterRepository makes a new repository with one commit the working directory.
+// enterRepository creates a repository with one commit and changes into it.
 func enterRepository(t *testing.T, committed files) {
 	t.Helper()
 	t.Chdir(t.TempDir())

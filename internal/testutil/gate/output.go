@@ -18,10 +18,10 @@ var (
 	nonFailureLine  = regexp.MustCompile(`^(ok  \t|\?   \t|=== |\s*(--- PASS|✔ ))`)
 )
 
-// failedTests lists the failures in the output of test runners. Go tests follow the name of
-// their package, which stands alone if it failed outside a test.
+// failedTests lists the failures in the output of test runners. Go tests are prefixed with
+// their package. A package that failed outside any test is listed alone.
 func failedTests(output string) []string {
-	var all, pending []string // pending are those whose package is not known yet
+	var all, pending []string // pending tests have no known package yet
 	add := func(name string) {
 		pending = append(slices.DeleteFunc(pending, func(other string) bool {
 			return other == name || strings.HasPrefix(name, other+"/") // a subtest replaces its parent
@@ -48,8 +48,8 @@ func failedTests(output string) []string {
 	return append(all, pending...)
 }
 
-// excerptLines is how many lines an excerpt has of the start of the output, of each failure,
-// and of the end.
+// excerptLines is the number of lines that an excerpt keeps at the start of the output, after
+// each failure, and at the end.
 const excerptLines = 100
 
 // excerpt shortens output so that one test's long log does not hide the other failures.

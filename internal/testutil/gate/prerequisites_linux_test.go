@@ -10,7 +10,7 @@ import (
 	"github.com/statuswire/statuswire/internal/testutil/testkit"
 )
 
-// require runs test/prerequisites.sh on a PATH that has little more than these shell scripts.
+// require runs test/prerequisites.sh with a minimal PATH plus the given fake programs.
 func require(t *testing.T, programs files, names ...string) (string, error) {
 	t.Helper()
 	bin := t.TempDir()

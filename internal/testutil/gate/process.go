@@ -10,7 +10,7 @@ import (
 // killDelay is the time that a cancelled command has to exit.
 const killDelay = 3 * time.Second
 
-// command returns a command that ends with ctx, and so do the processes that it starts.
+// command returns a command that is killed, with its child processes, when ctx is done.
 func command(ctx context.Context, args ...string) *exec.Cmd {
 	cmd := exec.CommandContext(ctx, args[0], args[1:]...)
 	cmd.WaitDelay = killDelay

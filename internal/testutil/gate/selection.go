@@ -12,7 +12,7 @@ import (
 	"strings"
 )
 
-// buildTags are those of the tests that `make test-changed` has the prerequisites for.
+// buildTags are the tags whose prerequisites `make test-changed` installs.
 var buildTags = []string{"e2e", "compat"}
 
 var (
@@ -22,9 +22,9 @@ var (
 	testInput = regexp.MustCompile(`^test/.*\.m?[jt]s$|(^|/)testdata/`)
 )
 
-// selection is what has changed since a commit, uncommitted work included.
+// selection holds the tests that changed since a commit, including uncommitted work.
 type selection struct {
-	suites  []*suite // those with edited tests first
+	suites  []*suite // suites with directly edited tests come first
 	omitted []string // changed, but not repeated; each with the reason
 }
 

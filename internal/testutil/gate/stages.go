@@ -67,7 +67,7 @@ func runStages(ctx context.Context, args []string, out io.Writer) error {
 	return summarize(out, all, time.Since(start))
 }
 
-// run runs the stage. If it fails, the result is what to show of its output.
+// run runs the stage. On failure it returns an excerpt of the output.
 func (s *stage) run(ctx context.Context, logPath string) string {
 	s.result = failed
 	log, err := os.Create(logPath)

@@ -16,16 +16,16 @@ const npmTestName = "npm test"
 
 var goTestEnded = regexp.MustCompile(`(?m)^--- (?:PASS|SKIP): (\S+)`)
 
-// suite is tests of one package that one process runs.
+// suite is a set of tests from one package that run in one process.
 type suite struct {
 	dir       string
 	tests     []string
 	npm, race bool
 
-	binary   string        // of Go tests, once compiled
+	binary   string        // compiled Go test binary
 	passes   int           // runs in which every test passed
 	finished []string      // tests that passed in a run that was cut short
-	longest  time.Duration // of the runs
+	longest  time.Duration // duration of the longest run
 	failure  string        // output of the run that failed
 }
 

@@ -27,7 +27,7 @@ type Signer struct {
 	Private   any    // the secret, or a crypto.Signer
 }
 
-// New makes a key for the algorithm.
+// New generates a key for the algorithm.
 func New(t testing.TB, a jwk.Algorithm, id string) Signer {
 	t.Helper()
 	s := Signer{Algorithm: a, ID: id}
@@ -52,7 +52,7 @@ func New(t testing.TB, a jwk.Algorithm, id string) Signer {
 	return s
 }
 
-// Sign signs claims as they are written, under the header's alg and kid and more of it.
+// Sign signs the claims verbatim. The header has alg, kid and the entries of extraHeader.
 func (s Signer) Sign(t testing.TB, claims string, extraHeader map[string]any) string {
 	t.Helper()
 	header := map[string]any{"alg": s.Algorithm}
@@ -69,7 +69,7 @@ func (s Signer) Sign(t testing.TB, claims string, extraHeader map[string]any) st
 	return s.SignRaw(t, string(text), claims)
 }
 
-// SignRaw signs header and claims as they are written.
+// SignRaw signs the header and claims verbatim.
 func (s Signer) SignRaw(t testing.TB, header, claims string) string {
 	t.Helper()
 	signed := segment([]byte(header)) + "." + segment([]byte(claims))
@@ -80,10 +80,10 @@ func (s Signer) SignRaw(t testing.TB, header, claims string) string {
 	return signed + "." + segment(signature)
 }
 
-// Public is the public key.
+// Public returns the public key.
 func (s Signer) Public() crypto.PublicKey { return s.Private.(crypto.Signer).Public() }
 
-// PEM is the public key as a block PUBLIC KEY.
+// PEM returns the public key as a PUBLIC KEY block.
 func (s Signer) PEM(t testing.TB) []byte {
 	t.Helper()
 	der, err := x509.MarshalPKIXPublicKey(s.Public())
@@ -93,7 +93,8 @@ func (s Signer) PEM(t testing.TB) []byte {
 	return pem.EncodeToMemory(&pem.Block{Type: "PUBLIC KEY", Bytes: der})
 }
 
-// JWK is the public key as an issuer publishes it, or the secret as it must not.
+// JWK returns the public key as a JWK. For an HMAC signer it returns the secret, which a real
+// issuer must never publish.
 func (s Signer) JWK(t testing.TB) map[string]any {
 	t.Helper()
 	k := map[string]any{"alg": string(s.Algorithm), "use": "sig"}
@@ -120,7 +121,7 @@ func (s Signer) JWK(t testing.TB) map[string]any {
 	return k
 }
 
-// Set is the key set of the keys.
+// Set encodes the keys as a JWK set.
 func Set(t testing.TB, keys ...map[string]any) []byte {
 	t.Helper()
 	text, err := json.Marshal(map[string]any{"keys": keys})

@@ -7,8 +7,8 @@ import (
 	"sync"
 )
 
-// Log is what a log, or a process, writes on. The zero value is an empty one. Safe for
-// concurrent use.
+// Log is an io.Writer that collects log or process output. The zero value is ready to use. It
+// is safe for concurrent use.
 type Log struct {
 	mu  sync.Mutex // guards buf
 	buf bytes.Buffer
@@ -21,12 +21,12 @@ func (l *Log) Write(p []byte) (int, error) {
 	return l.buf.Write(p)
 }
 
-// String is all that was written until now.
+// String returns everything written so far.
 func (l *Log) String() string {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	return l.buf.String()
 }
 
-// Count is how often the text was written until now.
+// Count returns the number of occurrences of text so far.
 func (l *Log) Count(text string) int { return strings.Count(l.String(), text) }

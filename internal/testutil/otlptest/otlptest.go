@@ -79,13 +79,13 @@ func StartTLS(t testing.TB, config *tls.Config) *Collector {
 	}
 	server := grpc.NewServer(grpc.Creds(security))
 	collect.RegisterTraceServiceServer(server, service{collector: c})
-	go server.Serve(listener) // ends with Stop
+	go server.Serve(listener) // exits on Stop
 	t.Cleanup(server.Stop)
 	c.HTTP, c.GRPC = web.URL, scheme+listener.Addr().String()
 	return c
 }
 
-// Spans returns what has arrived so far.
+// Spans returns the spans received so far.
 func (c *Collector) Spans() []Span {
 	c.mu.Lock()
 	defer c.mu.Unlock()

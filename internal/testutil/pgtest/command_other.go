@@ -7,7 +7,7 @@ import (
 	"path/filepath"
 )
 
-// command is one of PostgreSQL's programs.
+// command returns a command for one of PostgreSQL's programs.
 func (s *Server) command(name string, args ...string) *exec.Cmd {
 	return exec.Command(filepath.Join(s.bin, name), args...)
 }

@@ -8,7 +8,7 @@ import (
 	"syscall"
 )
 
-// command is one of PostgreSQL's programs, run as the server's user.
+// command returns a command for one of PostgreSQL's programs that runs as the server's user.
 func (s *Server) command(name string, args ...string) *exec.Cmd {
 	cmd := exec.Command(filepath.Join(s.bin, name), args...)
 	cmd.Dir = "/"

@@ -23,7 +23,7 @@ import (
 	"github.com/statuswire/statuswire/internal/testutil/testkit"
 )
 
-// Password is that of the server's only user. It must turn up in no log.
+// Password is the password of the server's only user. It must never appear in a log.
 const Password = "correct-horse-battery"
 
 // Server is a running PostgreSQL.
@@ -32,13 +32,13 @@ type Server struct {
 	bin  string
 	data string
 	port int
-	user *user.User // as whom it runs; nil: as the test does
+	user *user.User // OS user of the server; nil means the current user
 	cmd  *exec.Cmd
 	out  bytes.Buffer
 }
 
-// Start starts a server that ends with the test. Where there is no PostgreSQL the test
-// fails, and says how to install it.
+// Start starts a server that is stopped when the test ends. If PostgreSQL is not installed, the
+// test fails with installation instructions.
 func Start(tb testing.TB) *Server {
 	tb.Helper()
 	s := &Server{tb: tb, bin: binDir(tb), user: unprivilegedUser(tb)}
@@ -66,7 +66,7 @@ func Start(tb testing.TB) *Server {
 
 func binDir(tb testing.TB) string {
 	tb.Helper()
-	found, err := filepath.Glob("/usr/lib/postgresql/*/bin/initdb") // Debian's place
+	found, err := filepath.Glob("/usr/lib/postgresql/*/bin/initdb") // Debian's location
 	if err != nil || len(found) == 0 {
 		path, err := exec.LookPath("initdb")
 		if err != nil {
@@ -78,7 +78,8 @@ func binDir(tb testing.TB) string {
 	return filepath.Dir(found[len(found)-1])
 }
 
-// nobody is whom a server of root's runs as: it refuses root.
+// unprivilegedUser returns the user to run PostgreSQL as when the test runs as root, which
+// PostgreSQL refuses. Otherwise it returns nil.
 func unprivilegedUser(tb testing.TB) *user.User {
 	tb.Helper()
 	if os.Getuid() != 0 {
@@ -114,7 +115,7 @@ func freePort(tb testing.TB) int {
 	return address.Port
 }
 
-// Up starts the server and returns when it answers.
+// Up starts the server and waits until it accepts connections.
 func (s *Server) Up() {
 	s.tb.Helper()
 	s.cmd = s.command("postgres", "-D", s.data, "-p", strconv.Itoa(s.port), "-c", "listen_addresses=127.0.0.1",
@@ -134,7 +135,7 @@ func (s *Server) Up() {
 	}
 }
 
-// Down stops the server at once, and returns when it has ended.
+// Down stops the server and waits for it to exit.
 func (s *Server) Down() {
 	if s.cmd == nil {
 		return
@@ -156,26 +157,26 @@ func (s *Server) url(database string) string {
 	return u.String()
 }
 
-// Database makes a database of its own for the test, and returns its URL.
+// Database creates a database for the test and returns its URL.
 func (s *Server) Database(tb testing.TB, name string) string {
 	tb.Helper()
 	s.exec(tb, "postgres", "create database "+pgx.Identifier{name}.Sanitize())
 	return s.url(name)
 }
 
-// Env has psql, and whatever else reads these variables, reach the server.
+// Env returns the PG* environment variables that connect psql and other clients to the server.
 func (s *Server) Env() []string {
 	return []string{"PGHOST=127.0.0.1", fmt.Sprintf("PGPORT=%d", s.port), "PGUSER=statuswire", "PGPASSWORD=" + Password, "PGSSLMODE=disable"}
 }
 
-// Connect returns a connection to a database, which ends with the test.
+// Connect returns a connection to a database. It is closed when the test ends.
 func (s *Server) Connect(tb testing.TB, database string) *pgx.Conn {
 	tb.Helper()
 	conn, err := s.dial(database)
 	if err != nil {
 		tb.Fatal(err)
 	}
-	tb.Cleanup(func() { _ = conn.Close(context.Background()) }) // the server may have gone
+	tb.Cleanup(func() { _ = conn.Close(context.Background()) }) // the server may already be stopped
 	return conn
 }
 

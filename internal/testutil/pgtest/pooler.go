@@ -13,8 +13,8 @@ import (
 	"github.com/jackc/pgx/v5"
 )
 
-// Pooler starts a PgBouncer in front of a database, and returns its URL. It ends with the
-// test. settings are lines of pgbouncer.ini, such as "pool_mode = transaction".
+// Pooler starts PgBouncer in front of a database and returns its URL. It is stopped when the
+// test ends. settings are lines of pgbouncer.ini, such as "pool_mode = transaction".
 func (s *Server) Pooler(tb testing.TB, database string, settings ...string) string {
 	tb.Helper()
 	program, err := exec.LookPath("pgbouncer")
@@ -42,7 +42,7 @@ func (s *Server) Pooler(tb testing.TB, database string, settings ...string) stri
 		tb.Fatal(err)
 	}
 	stop := func() {
-		_ = cmd.Process.Kill() // a second time does nothing
+		_ = cmd.Process.Kill() // safe to call twice
 		_ = cmd.Wait()
 	}
 	tb.Cleanup(stop)
@@ -52,7 +52,7 @@ func (s *Server) Pooler(tb testing.TB, database string, settings ...string) stri
 	for ; ; time.Sleep(20 * time.Millisecond) {
 		conn, err := pgx.Connect(ctx, url)
 		if err == nil {
-			_ = conn.Close(ctx) // it has answered
+			_ = conn.Close(ctx) // only a readiness check
 			return url
 		}
 		if ctx.Err() != nil {
@@ -62,7 +62,7 @@ func (s *Server) Pooler(tb testing.TB, database string, settings ...string) stri
 	}
 }
 
-// Replica starts a streaming replica of the server, which ends with the test.
+// Replica starts a streaming replica of the server. It is stopped when the test ends.
 func (s *Server) Replica(tb testing.TB) *Server {
 	tb.Helper()
 	r := &Server{tb: tb, bin: s.bin, user: s.user, port: freePort(tb)}
@@ -75,5 +75,5 @@ func (s *Server) Replica(tb testing.TB) *Server {
 	return r
 }
 
-// URL returns that of a database which exists.
+// URL returns the URL of an existing database.
 func (s *Server) URL(database string) string { return s.url(database) }

@@ -10,8 +10,8 @@ import (
 	"testing"
 )
 
-// Alone runs the test once more in a process of its own, and is true there: a limit on
-// the size of files holds for the whole process, the go command's log of the test in it.
+// InSubprocess reruns the test in a subprocess, and returns true only in that subprocess. A
+// file size limit applies to the whole process, including the go command's test log.
 func InSubprocess(t *testing.T) bool {
 	t.Helper()
 	const envVar = "STATUSWIRE_TEST_ALONE"
@@ -26,8 +26,8 @@ func InSubprocess(t *testing.T) bool {
 	return false
 }
 
-// FullDisk lets no file of this process grow beyond some bytes, which is to the
-// server what a full disk is, until the test calls the returned function.
+// FullDisk simulates a full disk by limiting the size of this process's files, until the
+// returned function is called.
 func FullDisk(t *testing.T, bytes uint64) (free func()) {
 	t.Helper()
 	signal.Ignore(syscall.SIGXFSZ) // the write then fails with EFBIG
@@ -49,5 +49,5 @@ func FullDisk(t *testing.T, bytes uint64) (free func()) {
 	return free
 }
 
-// setLimit sets what is signed on some systems (FreeBSD).
+// setLimit sets an Rlimit field, which is signed on some systems (FreeBSD).
 func setLimit[N int64 | uint64](to *N, bytes uint64) { *to = N(bytes) }

@@ -9,12 +9,12 @@ import (
 	"github.com/statuswire/statuswire/internal/platform/pause"
 )
 
-// WaitLimit bounds every wait for something that must happen. It only decides how soon a
+// WaitLimit is the timeout for any event that a test expects. It only determines how soon a
 // broken test fails, so it is long enough for a leader election on an overloaded machine.
 const WaitLimit = 2 * time.Minute
 
-// Polling slows down from minPoll to maxPoll: most conditions hold almost at once, and
-// the others should not take CPU time from what they wait for.
+// The polling interval grows from minPoll to maxPoll. Most conditions hold almost at once, and
+// polling the others should not compete for CPU with the code under test.
 const (
 	minPoll = time.Millisecond
 	maxPoll = 20 * time.Millisecond

@@ -8,7 +8,7 @@ import (
 	"github.com/gobwas/ws"
 )
 
-// maxPayloadBytes is more than any test expects in one frame.
+// maxPayloadBytes is larger than any frame that a test expects.
 const maxPayloadBytes = 16 << 20
 
 // ReadFrame reads one whole frame.
