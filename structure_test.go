@@ -260,7 +260,7 @@ func testNoInit(t *testing.T, all []goPackage) {
 // either triggered only by startup, shutdown or an operator, or carry a grouping key for
 // internal/observability/loglimit.
 var variableLogTexts = []string{
-	"admin/session.go", "app/connections.go", "cmd/statuswire/serve.go", "internal/store/engine/log.go", "internal/store/natsconf/fault.go",
+	"admin/session.go", "app/connections.go", "cmd/statuswire/serve.go", "internal/store/engine/log.go", "internal/store/natsconf/field_errors.go",
 }
 
 // testLogTextsAreConstant checks an assumption of internal/observability/loglimit, which groups

@@ -131,7 +131,7 @@ func TestDeletePurgesInFlightStatuses(t *testing.T) {
 	h := start(t, admin.Options{Settle: 2 * time.Second, Timeout: time.Minute}) // statuses stay in flight longer on a busy machine
 	_, err := h.client.Create(t.Context(), admin.CreateRequest{ID: "c1", Owner: "alice"})
 	testkit.Must(t, err)
-	js, err := jetstream.New(h.connectAs(t, natsconf.PartBroadcaster), jetstream.WithDefaultTimeout(testkit.WaitLimit))
+	js, err := jetstream.New(h.connectAs(t, natsconf.ComponentBroadcaster), jetstream.WithDefaultTimeout(testkit.WaitLimit))
 	testkit.Must(t, err)
 	// Each publisher looks up the conversation, pauses, and then stores a status.
 	var stored atomic.Int64

@@ -103,7 +103,7 @@ func (s *Service) purge(ctx context.Context, id status.ConversationID) (uint64, 
 	if err != nil {
 		return 0, err
 	}
-	reply, err := leader.Order(ctx, s.nc, "$JS.API.STREAM.PURGE."+s.opts.Stream, request)
+	reply, err := leader.Request(ctx, s.nc, "$JS.API.STREAM.PURGE."+s.opts.Stream, request)
 	if err != nil {
 		return 0, fmt.Errorf("purge %s: %w", s.opts.Stream, err)
 	}

@@ -19,7 +19,7 @@ import (
 // withKeys adds a keyring and the built-in keys to the fixture.
 func withKeys(t testing.TB) func(*fixture, *admin.Options) {
 	return func(h *fixture, opts *admin.Options) {
-		ring := keyring.New(h.connectAs(t, natsconf.PartKeys), keyring.Options{})
+		ring := keyring.New(h.connectAs(t, natsconf.ComponentKeys), keyring.Options{})
 		testkit.Must(t, ring.Start(t.Context()))
 		t.Cleanup(func() { stop(t, ring.Stop) })
 		public, err := h.keys.Operator.PublicKey()

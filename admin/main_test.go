@@ -45,13 +45,13 @@ func start(t testing.TB, opts admin.Options, prepare ...func(*fixture, *admin.Op
 	testkit.Must(t, e.Start(t.Context()))
 	t.Cleanup(func() { stop(t, e.Stop) })
 	h := &fixture{engine: e, keys: set}
-	h.dir = kv.New(h.connectAs(t, natsconf.PartDirectory), kv.Options{WriteTimeout: opts.Timeout})
+	h.dir = kv.New(h.connectAs(t, natsconf.ComponentDirectory), kv.Options{WriteTimeout: opts.Timeout})
 	testkit.Must(t, h.dir.Start(t.Context()))
 	t.Cleanup(func() { stop(t, h.dir.Stop) })
 	for _, p := range prepare {
 		p(h, &opts)
 	}
-	h.service, err = admin.New(h.connectAs(t, natsconf.PartAdmin), h.dir, opts)
+	h.service, err = admin.New(h.connectAs(t, natsconf.ComponentAdmin), h.dir, opts)
 	testkit.Must(t, err)
 	testkit.Must(t, h.service.Start(t.Context()))
 	t.Cleanup(func() { stop(t, h.service.Stop) })
@@ -68,7 +68,7 @@ func stop(t testing.TB, f func(context.Context) error) {
 	}
 }
 
-func (h *fixture) connectAs(t testing.TB, part natsconf.Part) *nats.Conn {
+func (h *fixture) connectAs(t testing.TB, part natsconf.Component) *nats.Conn {
 	t.Helper()
 	nc, err := h.engine.Connect(part)
 	testkit.Must(t, err)
@@ -89,7 +89,7 @@ func (h *fixture) dial(t testing.TB, key nkeys.KeyPair, opts ...nats.Option) *na
 // store puts n statuses of the conversation into the stream, as the broadcaster does.
 func (h *fixture) store(t testing.TB, id status.ConversationID, n int) {
 	t.Helper()
-	js, err := jetstream.New(h.connectAs(t, natsconf.PartBroadcaster), jetstream.WithDefaultTimeout(testkit.WaitLimit))
+	js, err := jetstream.New(h.connectAs(t, natsconf.ComponentBroadcaster), jetstream.WithDefaultTimeout(testkit.WaitLimit))
 	testkit.Must(t, err)
 	for i := range n {
 		_, err := js.Publish(t.Context(), status.IngestSubject(id, "engine"), fmt.Appendf(nil, `{"text":"%d"}`, i))

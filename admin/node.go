@@ -16,7 +16,7 @@ type Members interface {
 
 func (s *Service) removeNode(ctx context.Context, r NodeRequest) (any, error) {
 	err := s.opts.Members.RemoveMember(ctx, r.Name)
-	for _, callerErr := range []error{engine.ErrNoMembers, engine.ErrNoMember, engine.ErrMemberRuns, engine.ErrNoQuorum} {
+	for _, callerErr := range []error{engine.ErrNotDataNode, engine.ErrUnknownMember, engine.ErrMemberRunning, engine.ErrNoQuorum} {
 		if errors.Is(err, callerErr) {
 			return nil, ErrBadRequest.Withf("%s", truncate(err.Error()))
 		}

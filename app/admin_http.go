@@ -35,7 +35,7 @@ func (a *App) startAdminHTTP(ctx context.Context) error {
 	if a.opts.AdminHTTP == AdminNone {
 		return nil
 	}
-	nc, err := a.connect(natsconf.PartAdminHTTP)
+	nc, err := a.connect(natsconf.ComponentAdminHTTP)
 	if err != nil {
 		return err
 	}

@@ -86,9 +86,9 @@ type App struct {
 
 	engine        *engine.Engine
 	readiness     *readiness.Readiness
-	storage       *watchdog.Watch
+	storage       *watchdog.Watchdog
 	peers         *peers.Peers
-	quorum        *quorum.Watch // nil without a cluster
+	quorum        *quorum.Watcher // nil without a cluster
 	directory     keeper
 	conversations *kv.Directory       // the directory, when it is in the server; else nil
 	elsewhere     *external.Directory // the directory, when it is a team's own; else nil
@@ -273,7 +273,7 @@ func (a *App) startEngine(ctx context.Context) error {
 }
 
 // connect opens a part's connection and closes it when the part has stopped.
-func (a *App) connect(part natsconf.Part, opts ...nats.Option) (*nats.Conn, error) {
+func (a *App) connect(part natsconf.Component, opts ...nats.Option) (*nats.Conn, error) {
 	nc, err := a.engine.Connect(part, opts...)
 	if err != nil {
 		return nil, err
@@ -286,19 +286,19 @@ func (a *App) connect(part natsconf.Part, opts ...nats.Option) (*nats.Conn, erro
 }
 
 func (a *App) startFanout(ctx context.Context) error {
-	live, err := a.connect(natsconf.PartFanout)
+	live, err := a.connect(natsconf.ComponentFanout)
 	if err != nil {
 		return err
 	}
 	// The server answers a read in the read loop of the connection that asks:
 	// on one of its own it holds up no live status.
-	reads, err := a.connect(natsconf.PartFanout)
+	reads, err := a.connect(natsconf.ComponentFanout)
 	if err != nil {
 		return err
 	}
 	var replays [replayConns]*nats.Conn
 	for i := range replays {
-		if replays[i], err = a.connect(natsconf.PartFanout); err != nil {
+		if replays[i], err = a.connect(natsconf.ComponentFanout); err != nil {
 			return err
 		}
 	}
@@ -318,7 +318,7 @@ func (a *App) startFanout(ctx context.Context) error {
 }
 
 func (a *App) startBroadcaster(ctx context.Context) error {
-	nc, err := a.connect(natsconf.PartBroadcaster)
+	nc, err := a.connect(natsconf.ComponentBroadcaster)
 	if err != nil {
 		return err
 	}
@@ -337,7 +337,7 @@ func (a *App) startBroadcaster(ctx context.Context) error {
 }
 
 func (a *App) startAdmin(ctx context.Context) error {
-	nc, err := a.connect(natsconf.PartAdmin)
+	nc, err := a.connect(natsconf.ComponentAdmin)
 	if err != nil {
 		return err
 	}
@@ -366,7 +366,7 @@ func (a *App) startAdmin(ctx context.Context) error {
 }
 
 func (a *App) startGateway(ctx context.Context) error {
-	nc, err := a.connect(natsconf.PartGateway)
+	nc, err := a.connect(natsconf.ComponentGateway)
 	if err != nil {
 		return err
 	}
@@ -406,9 +406,9 @@ func (a *App) startGateway(ctx context.Context) error {
 // announce makes the process known: readiness, endpoints.json, the demo.
 func (a *App) announce(ctx context.Context) error {
 	a.peers.ListensAt(advertisedAddr(a.httpAddr))
-	a.readiness.Serving(true)
+	a.readiness.SetServing(true)
 	a.steps.add("not ready", func(context.Context) error {
-		a.readiness.Serving(false)
+		a.readiness.SetServing(false)
 		return removeEndpoints(a.opts.DataDir)
 	})
 	if a.demo != nil {

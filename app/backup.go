@@ -22,12 +22,12 @@ func (a *App) restoreDir() string { return filepath.Join(a.opts.DataDir, "restor
 
 // startBackup lets operators take backups and restore them.
 func (a *App) startBackup(ctx context.Context) error {
-	deps := backup.Deps{Issuer: a.keys.Issuer, Permit: a.keyGuard.PermitNamed, Audit: a.audit, Replacing: a.storage.Replacing, OpenRuns: a.runs.OpenRecords, UnloadRuns: a.runs.Reload, Restored: a.restored, Sync: a.durable.Sync}
+	deps := backup.Deps{Issuer: a.keys.Issuer, Authorize: a.keyGuard.PermitNamed, Audit: a.audit, OnReplacing: a.storage.SetReplacing, OpenRuns: a.runs.OpenRecords, UnloadRuns: a.runs.Reload, OnRestored: a.restored, Sync: a.durable.Sync}
 	var err error
-	if deps.Status, err = a.connect(natsconf.PartBackup); err != nil {
+	if deps.Status, err = a.connect(natsconf.ComponentBackup); err != nil {
 		return err
 	}
-	if deps.State, err = a.connect(natsconf.PartStateBackup); err != nil {
+	if deps.State, err = a.connect(natsconf.ComponentStateBackup); err != nil {
 		return err
 	}
 	service, err := backup.New(deps, backup.Options{

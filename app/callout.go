@@ -21,7 +21,7 @@ func (a *App) startCallout(ctx context.Context) error {
 	a.verifier = verifier
 	verifier.Start()
 	a.steps.add("stop refreshing token keys", verifier.Stop)
-	nc, err := a.connect(natsconf.PartCallout)
+	nc, err := a.connect(natsconf.ComponentCallout)
 	if err != nil {
 		return err
 	}
@@ -50,12 +50,12 @@ func (a *App) startCallout(ctx context.Context) error {
 
 // startWitness has the verdicts of somebody else's callout heard.
 func (a *App) startWitness(ctx context.Context) error {
-	nc, err := a.connect(natsconf.PartCallout)
+	nc, err := a.connect(natsconf.ComponentCallout)
 	if err != nil {
 		return err
 	}
 	a.witness = authcallout.NewWitness(nc, authcallout.WitnessDeps{
-		ServerID: a.engine.ServerID, Issuer: a.engine.CalloutIssuer(), Answers: natsconf.CalloutAnswers,
+		ServerID: a.engine.ServerID, Issuer: a.engine.CalloutIssuer(), Answers: natsconf.CalloutReplySubjects,
 		Sessions: a.sessions, OnVerdict: a.onVerdict,
 	})
 	return a.steps.start(ctx, a.witness, "stop observing the external callout")

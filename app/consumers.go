@@ -12,12 +12,12 @@ import (
 // stream's account.
 func (a *App) startConsumers(ctx context.Context) error {
 	for _, s := range []struct {
-		part   natsconf.Part
+		part   natsconf.Component
 		stream string
 	}{
-		{natsconf.PartConsumers, engine.StreamStatus},
-		{natsconf.PartStateConsumers, engine.StreamAudit},
-		{natsconf.PartStateConsumers, engine.StreamAuditAdmin},
+		{natsconf.ComponentConsumers, engine.StreamStatus},
+		{natsconf.ComponentStateConsumers, engine.StreamAudit},
+		{natsconf.ComponentStateConsumers, engine.StreamAuditAdmin},
 	} {
 		nc, err := a.connect(s.part)
 		if err != nil {

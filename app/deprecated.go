@@ -8,5 +8,5 @@ import "github.com/statuswire/statuswire/internal/ops/demo"
 const (
 	DemoConversation = demo.Conversation
 	DemoOwner        = demo.Owner
-	DemoStranger     = demo.Stranger
+	DemoStranger     = demo.NonMember
 )

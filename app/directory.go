@@ -34,22 +34,22 @@ type keeper interface {
 
 func (a *App) startDirectory(ctx context.Context) error {
 	if a.opts.Directory.Elsewhere() {
-		a.opts.Directory.Connect = func() (*nats.Conn, error) { return a.connect(natsconf.PartAsker) }
+		a.opts.Directory.Connect = func() (*nats.Conn, error) { return a.connect(natsconf.ComponentDirectoryClient) }
 		var err error
 		if a.elsewhere, err = external.New(a.opts.Directory, a.log); err != nil {
 			return err
 		}
 		return a.keep(ctx, a.elsewhere)
 	}
-	nc, err := a.connect(natsconf.PartDirectory)
+	nc, err := a.connect(natsconf.ComponentDirectory)
 	if err != nil {
 		return err
 	}
 	a.conversations = kv.New(nc, kv.Options{
-		Storable: a.storable(engine.BucketStream(engine.BucketDirectory)),
-		Sync:     a.durable.Sync,
-		Others:   clusteradmin.Writers(a.peers, engine.BucketDirectory),
-		Logger:   a.log,
+		CheckWritable: a.storable(engine.BucketStream(engine.BucketDirectory)),
+		Sync:          a.durable.Sync,
+		Peers:         clusteradmin.PeerWriters(a.peers, engine.BucketDirectory),
+		Logger:        a.log,
 	})
 	return a.keep(ctx, a.conversations)
 }
@@ -68,9 +68,9 @@ func (a *App) hearChanges() func(http.Header, []byte) error {
 	if hear == nil {
 		return nil
 	}
-	others := clusteradmin.NewChanges(a.peers, a.elsewhere.Changed)
+	others := clusteradmin.NewChangeNotifier(a.peers, a.elsewhere.Changed)
 	a.steps.add("stop forwarding directory changes", others.Stop)
-	return others.Posted(hear)
+	return others.WrapWebhook(hear)
 }
 
 // directoryReady is nil while the directory in the server follows its bucket. One that is

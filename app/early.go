@@ -80,10 +80,10 @@ func (a *App) refuseStatuses() {
 	if !a.engine.Clustered() {
 		return
 	}
-	nc, err := a.engine.Connect(natsconf.PartBroadcaster)
+	nc, err := a.engine.Connect(natsconf.ComponentBroadcaster)
 	if err == nil {
 		a.early.publishers = nc
-		err = broadcaster.RefuseAll(nc, a.engine.Node(), func() string { return "this server is " + a.readiness.Starting() })
+		err = broadcaster.RefuseAll(nc, a.engine.Node(), func() string { return "this server is " + a.readiness.NotServingReason() })
 	}
 	if err != nil {
 		a.log.Warn("cannot reject statuses during startup; publishers get no reply until the server is ready", "error", err)

@@ -12,7 +12,7 @@ import (
 )
 
 func (a *App) startEdge(ctx context.Context) error {
-	nc, err := a.connect(natsconf.PartEdge)
+	nc, err := a.connect(natsconf.ComponentEdge)
 	if err != nil {
 		return err
 	}
@@ -20,7 +20,7 @@ func (a *App) startEdge(ctx context.Context) error {
 	// batches of a history are read at a time, and none holds up an answer.
 	reads := make([]*nats.Conn, 2)
 	for i := range reads {
-		if reads[i], err = a.connect(natsconf.PartEdge); err != nil {
+		if reads[i], err = a.connect(natsconf.ComponentEdge); err != nil {
 			return err
 		}
 	}
@@ -37,7 +37,7 @@ func (a *App) startEdge(ctx context.Context) error {
 	reader := history.NewReader(reads...)
 	reader.UseRecent(historyadapter.Recent(a.fanout))
 	reader.OnSequence(a.engine.SawSequence)
-	reader.UseHeard(a.fanout.Newest)
+	reader.UseSeenSequence(a.fanout.Newest)
 	if a.edge, err = edge.New(nc, a.engine.Node(), edge.Deps{Directory: a.directory, History: reader, Presence: a.presence, Known: a.known, Runs: a.askRuns}, opts); err != nil {
 		return err
 	}

@@ -34,7 +34,7 @@ func (a *App) storable(stream string) func() error {
 		if a.quorum == nil {
 			return a.storage.Fault(stream)
 		}
-		err := cmp.Or(a.storage.Replaced(stream), a.quorum.FaultOf(stream))
+		err := cmp.Or(a.storage.ReplacingErr(stream), a.quorum.StreamErr(stream))
 		if err == nil && stream == engine.StreamStatus {
 			return a.keyGuard.Fault()
 		}
@@ -48,7 +48,7 @@ func (a *App) storageChanged(c watchdog.Change) {
 	for _, f := range c.Failed {
 		if f.Stream == engine.StreamStatus {
 			// At the last look it did store, but that took a moment.
-			a.broadcaster.StreamFailed(c.Good.Add(-a.storage.LookTime()))
+			a.broadcaster.StreamFailed(c.Good.Add(-a.storage.DetectionDelay()))
 		}
 		a.audit.Record(audit.Event{Kind: audit.KindStorage, Subject: f.Stream, Reason: f.Error()})
 	}
@@ -58,7 +58,7 @@ func (a *App) storageChanged(c watchdog.Change) {
 	if slices.Contains(c.Anew, engine.StreamStatus) {
 		// Nothing is stored before this has returned: nobody takes a status of the new
 		// stream for one of the old. What was read of its epoch must be too old first.
-		time.Sleep(history.EpochFresh)
+		time.Sleep(history.EpochCacheTTL)
 		a.fanout.CheckEpoch()
 	}
 	a.runs.Reload()
@@ -97,7 +97,7 @@ func (a *App) Ready() error { return a.readiness.Err() }
 
 func (a *App) makeReadiness() {
 	a.readiness = readiness.New(readiness.Sources{
-		Waits: a.engine.Waits,
+		WaitingFor: a.engine.Waits,
 		Storage: func() error {
 			var faults []string
 			for _, f := range a.storage.Faults() {
@@ -108,10 +108,10 @@ func (a *App) makeReadiness() {
 			}
 			return errors.New(strings.Join(faults, "; "))
 		},
-		Lost:      func() (time.Duration, error) { return a.quorum.LostFor(), a.quorum.Fault() },
-		Copies:    a.engine.Copies,
-		Views:     a.viewsReady,
-		Clustered: a.engine.Clustered(),
+		QuorumLoss: func() (time.Duration, error) { return a.quorum.LostFor(), a.quorum.Err() },
+		Replicas:   a.engine.Copies,
+		Caches:     a.viewsReady,
+		Clustered:  a.engine.Clustered(),
 	})
 }
 
@@ -144,7 +144,7 @@ func (a *App) readyz(w http.ResponseWriter, _ *http.Request) {
 func (a *App) storageStats() metrics.StorageStats {
 	s := metrics.StorageStats{Restarts: a.storage.Restarts(), Healthy: map[string]bool{}}
 	for _, name := range a.engine.Streams() {
-		s.Healthy[name] = a.storage.Fault(name) == nil && a.quorum.Fault() == nil
+		s.Healthy[name] = a.storage.Fault(name) == nil && a.quorum.Err() == nil
 	}
 	return s
 }

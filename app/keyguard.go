@@ -38,7 +38,7 @@ func (a *App) newKeyGuard() *keyguard.Guard {
 
 // startKeyGuard needs a started keyring.
 func (a *App) startKeyGuard() {
-	peers.Answer(a.peers, kindKeyRevoked, func(ctx context.Context, name keyring.Name) (struct{}, error) {
+	peers.Handle(a.peers, kindKeyRevoked, func(ctx context.Context, name keyring.Name) (struct{}, error) {
 		return struct{}{}, a.keyGuard.Apply(ctx, name)
 	})
 	if a.engine.Clustered() {
@@ -50,7 +50,7 @@ func (a *App) startKeyGuard() {
 // awaitKeys implements publishapi.Options.AwaitKeys.
 func (a *App) awaitKeys(ctx context.Context) *status.Error {
 	if err := a.keyGuard.Await(ctx); err != nil {
-		return status.ErrUnavailable.Withf("%v: publish again with the same id", cmp.Or(a.quorum.Fault(), err))
+		return status.ErrUnavailable.Withf("%v: publish again with the same id", cmp.Or(a.quorum.Err(), err))
 	}
 	return nil
 }

@@ -16,13 +16,13 @@ import (
 
 // startKeyring loads the named keys.
 func (a *App) startKeyring(ctx context.Context) error {
-	nc, err := a.connect(natsconf.PartKeys)
+	nc, err := a.connect(natsconf.ComponentKeys)
 	if err != nil {
 		return err
 	}
 	a.keyring = keyring.New(nc, keyring.Options{
-		Sync:     a.durable.Sync,
-		Storable: a.storable(engine.BucketStream(engine.BucketKeys)), Others: clusteradmin.Writers(a.peers, engine.BucketKeys), Logger: a.log,
+		Sync:          a.durable.Sync,
+		CheckWritable: a.storable(engine.BucketStream(engine.BucketKeys)), Peers: clusteradmin.PeerWriters(a.peers, engine.BucketKeys), Logger: a.log,
 	})
 	a.bearer = a.newBearer()
 	a.keyGuard = a.newKeyGuard()

@@ -25,7 +25,7 @@ func (a *App) startLatest(live *nats.Conn, reads []*nats.Conn, await func(contex
 		deps.Directory, deps.Key = externalLister{a.elsewhere, a.opts.Directory.Kind}, directory.SpellingKey
 	}
 	a.latest = latest.New(deps)
-	reader.UseHeard(a.latest.Heard)
+	reader.UseSeenSequence(a.latest.Heard)
 	a.steps.add("stop the latest feeds", a.latest.Stop)
 }
 

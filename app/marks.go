@@ -11,7 +11,7 @@ import (
 // startMarks reads back how far the browsers of an earlier process were. The last
 // marks are written when the browsers have been closed.
 func (a *App) startMarks(ctx context.Context) error {
-	nc, err := a.connect(natsconf.PartMarks)
+	nc, err := a.connect(natsconf.ComponentCheckpoints)
 	if err != nil {
 		return err
 	}
@@ -20,7 +20,7 @@ func (a *App) startMarks(ctx context.Context) error {
 	if a.marks, err = checkpoint.New(opts); err != nil {
 		return err
 	}
-	if a.markKeeper, err = checkpoint.NewKeeper(nc, engine.StreamMarks, a.engine.Node(), a.marks); err != nil {
+	if a.markKeeper, err = checkpoint.NewKeeper(nc, engine.StreamCheckpoints, a.engine.Node(), a.marks); err != nil {
 		return err
 	}
 	if err := a.steps.start(ctx, a.markKeeper, "write checkpoints"); err != nil {

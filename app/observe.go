@@ -18,7 +18,7 @@ import (
 
 // startAudit makes the recorder. It stops behind all that have something to record.
 func (a *App) startAudit(ctx context.Context) error {
-	nc, err := a.connect(natsconf.PartAudit)
+	nc, err := a.connect(natsconf.ComponentAudit)
 	if err != nil {
 		return err
 	}
@@ -33,7 +33,7 @@ func (a *App) startAudit(ctx context.Context) error {
 }
 
 func (a *App) startPresence(ctx context.Context) error {
-	nc, err := a.connect(natsconf.PartPresence, nats.NoEcho()) // it need not hear itself
+	nc, err := a.connect(natsconf.ComponentPresence, nats.NoEcho()) // it need not hear itself
 	if err != nil {
 		return err
 	}

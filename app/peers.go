@@ -22,13 +22,13 @@ import (
 func (a *App) startPeers(ctx context.Context) (err error) {
 	var nc *nats.Conn
 	if a.engine.Clustered() {
-		if nc, err = a.connect(natsconf.PartPeers, nats.NoEcho()); err != nil {
+		if nc, err = a.connect(natsconf.ComponentPeers, nats.NoEcho()); err != nil {
 			return err
 		}
 	}
 	self := peers.Node{Name: a.engine.Node(), Version: serviceVersion(), Stores: a.engine.Stores(), Durable: true, Since: time.Now().UTC(), Settings: a.shared()}
 	self.Route = a.engine.RouteAddress()
-	if a.peers, err = peers.New(nc, self, peers.Options{Linked: a.engine.Linked, Logger: a.log}); err != nil {
+	if a.peers, err = peers.New(nc, self, peers.Options{Connected: a.engine.Linked, Logger: a.log}); err != nil {
 		return err
 	}
 	a.durable = durable.NewStreams(a.engine, a.peers)

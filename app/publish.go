@@ -18,12 +18,12 @@ import (
 
 // newPublishAPI returns the handler for publishing over HTTP.
 func (a *App) newPublishAPI() (*publishapi.API, error) {
-	reads, err := a.connect(natsconf.PartEdge)
+	reads, err := a.connect(natsconf.ComponentEdge)
 	if err != nil {
 		return nil, err
 	}
 	reader := history.NewReader(reads)
-	reader.UseHeard(a.fanout.Newest)
+	reader.UseSeenSequence(a.fanout.Newest)
 	return publishapi.New(a.bearer, a.broadcaster.Local(), publishHistory{reader}, publishapi.Options{
 		OnSequence:     a.engine.SawSequence,
 		Permits:        a.publishPermissions(),

@@ -28,7 +28,7 @@ func (a *App) startQuorum(context.Context) error {
 	if a.quorum == nil {
 		return nil
 	}
-	nc, err := a.connect(natsconf.PartFanout)
+	nc, err := a.connect(natsconf.ComponentFanout)
 	if err != nil {
 		return err
 	}
@@ -48,11 +48,11 @@ func (a *App) guard(opts *fanout.Options) {
 	if a.conversations != nil {
 		views = append(views, a.conversations)
 	}
-	g := fence.Start(fence.Deps{Views: views, Others: a.peers.Reach, OnDoubt: a.keyGuard.Doubt, Logger: a.log, LookAgain: func(since time.Time) {
+	g := fence.Start(fence.Deps{Views: views, Contact: a.peers.Reach, OnFence: a.keyGuard.Doubt, Logger: a.log, RecheckClients: func(since time.Time) {
 		if a.gatewayUp.Load() { // before it, nobody has logged in
 			a.gateway.LookAgain(since, a.conversations != nil)
 		}
 	}})
 	a.steps.add("stop fencing", g.Stop)
-	opts.Await, a.known = g.Wait, g.Known
+	opts.Await, a.known = g.Wait, g.WaitGeneration
 }

@@ -14,13 +14,13 @@ import (
 
 // startRevocations loads what has been taken back.
 func (a *App) startRevocations(ctx context.Context) error {
-	nc, err := a.connect(natsconf.PartRevocations)
+	nc, err := a.connect(natsconf.ComponentRevocations)
 	if err != nil {
 		return err
 	}
 	a.revocations = revocation.New(nc, revocation.Options{
-		Sync:     a.durable.Sync,
-		Storable: a.storable(engine.BucketStream(engine.BucketRevoked)), Others: clusteradmin.Writers(a.peers, engine.BucketRevoked), Logger: a.log,
+		Sync:          a.durable.Sync,
+		CheckWritable: a.storable(engine.BucketStream(engine.BucketRevoked)), Peers: clusteradmin.PeerWriters(a.peers, engine.BucketRevoked), Logger: a.log,
 	})
 	a.revocations.OnChange(func(user status.UserID) {
 		if a.gatewayUp.Load() { // before it, nobody has logged in

@@ -19,18 +19,18 @@ import (
 func (a *App) startRuns(ctx context.Context, ingest *nats.Conn) (err error) {
 	storable := a.storable(engine.StreamStatus)
 	deps := runs.Deps{
-		Ingest: ingest, Clustered: a.engine.Clustered(), Leads: a.engine.LeadsStatus, Disturbed: a.disturbed(),
-		Storable:   func() error { return cmp.Or(storable(), a.storage.Replaced(engine.StreamRuns)) },
-		MayPublish: a.mayPublish(), ReaderOf: a.readerOf,
+		Ingest: ingest, Clustered: a.engine.Clustered(), IsLeader: a.engine.LeadsStatus, Disruption: a.disturbed(),
+		CheckWritable: func() error { return cmp.Or(storable(), a.storage.ReplacingErr(engine.StreamRuns)) },
+		MayPublish:    a.mayPublish(), ReaderOf: a.readerOf,
 		OnSequence: a.engine.SawSequence,
 		HasOwner:   func() bool { return a.engine.HasSubscriber(runs.StatusSubject) },
 		Publishers: a.keyGuard.Publishers,
 		Authorize:  a.authorizeRun, Audit: a.audit.Record, Logger: a.log,
 	}
-	if deps.Reads, err = a.connect(natsconf.PartBroadcaster); err != nil {
+	if deps.Reads, err = a.connect(natsconf.ComponentBroadcaster); err != nil {
 		return err
 	}
-	if deps.State, err = a.connect(natsconf.PartRuns, nats.NoEcho()); err != nil {
+	if deps.State, err = a.connect(natsconf.ComponentRuns, nats.NoEcho()); err != nil {
 		return err
 	}
 	a.runs = runs.New(deps, a.opts.Runs)
@@ -45,7 +45,7 @@ const (
 	nodeLate = 1500 * time.Millisecond
 	// Workers may still be sent to it until nodeAbandoned: it stays ready for ElectionTime, and
 	// then a load balancer must notice, and requests in progress must time out.
-	nodeAbandoned = readiness.ElectionTime + 10*time.Second
+	nodeAbandoned = readiness.ElectionGracePeriod + 10*time.Second
 )
 
 // disturbed returns a check for times in which a worker's heartbeats may not arrive: the server

@@ -42,7 +42,7 @@ func TestInAClusterEachCalloutAnswersItsOwnServer(t *testing.T) {
 		if !n.engine.SealsCallouts() {
 			t.Error("requests leave the process and are not encrypted")
 		}
-		nc, err := n.engine.Connect(natsconf.PartCallout)
+		nc, err := n.engine.Connect(natsconf.ComponentCallout)
 		if err != nil {
 			t.Fatal(err)
 		}

@@ -157,7 +157,7 @@ func TestAServiceTakesThePlaceOfOneThatHasStopped(t *testing.T) {
 	t.Parallel()
 	r := start(t, setup{})
 	stop(t, r.service.Stop)
-	nc, err := r.engine.Connect(natsconf.PartCallout)
+	nc, err := r.engine.Connect(natsconf.ComponentCallout)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -299,7 +299,7 @@ func BenchmarkCallout(b *testing.B) {
 func BenchmarkConnectFloor(b *testing.B) {
 	e, set := startEngine(b, setup{})
 	r := &rig{engine: e, keys: set, sessions: session.NewRegistry()}
-	nc, err := e.Connect(natsconf.PartCallout)
+	nc, err := e.Connect(natsconf.ComponentCallout)
 	if err != nil {
 		b.Fatal(err)
 	}

@@ -88,7 +88,7 @@ func start(tb testing.TB, s setup) *rig {
 	tb.Helper()
 	r := &rig{sessions: session.NewRegistry()}
 	r.engine, r.keys = startEngine(tb, s)
-	nc, err := r.engine.Connect(natsconf.PartCallout)
+	nc, err := r.engine.Connect(natsconf.ComponentCallout)
 	if err != nil {
 		tb.Fatal(err)
 	}

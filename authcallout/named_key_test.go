@@ -41,7 +41,7 @@ func startWithKeys(t testing.TB, s setup) *keyRig {
 func withKeys(t testing.TB, of *rig, s setup) *keyRig {
 	t.Helper()
 	r := &keyRig{rig: of, heard: &verdicts{}}
-	nc, err := r.engine.Connect(natsconf.PartKeys)
+	nc, err := r.engine.Connect(natsconf.ComponentKeys)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -66,7 +66,7 @@ func withKeys(t testing.TB, of *rig, s setup) *keyRig {
 		s.named.Patterns[name] = authcallout.Pattern{Account: account, Permissions: permissions}
 	}
 	s.opts.OnVerdict = r.heard.add
-	callout, err := r.engine.Connect(natsconf.PartCallout)
+	callout, err := r.engine.Connect(natsconf.ComponentCallout)
 	if err != nil {
 		t.Fatal(err)
 	}

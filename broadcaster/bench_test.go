@@ -22,7 +22,7 @@ const benchPayload = `{"text":"Processing query… step 3 of 12","metadata":{"st
 func BenchmarkBroadcaster(b *testing.B) {
 	b.Run("floor", func(b *testing.B) {
 		h := open(b)
-		nc, err := h.engine.Connect(natsconf.PartBroadcaster)
+		nc, err := h.engine.Connect(natsconf.ComponentBroadcaster)
 		testkit.Must(b, err)
 		b.Cleanup(nc.Close)
 		pump(b, nc, "ingest")

@@ -23,7 +23,7 @@ func TestAServicesStatusesAreStoredInOrderByItsOwnNode(t *testing.T) {
 	dir := &memory{conversations: map[status.ConversationID]directory.Conversation{"c1": {ID: "c1", Owner: "ann"}}}
 	var broadcasters []*broadcaster.Broadcaster
 	for _, e := range engines {
-		b, err := broadcaster.New(enginetest.Connect(t, e, natsconf.PartBroadcaster), e.Node(), dir, broadcaster.Options{})
+		b, err := broadcaster.New(enginetest.Connect(t, e, natsconf.ComponentBroadcaster), e.Node(), dir, broadcaster.Options{})
 		testkit.Must(t, err)
 		testkit.Must(t, b.Start(waitContext(t)))
 		t.Cleanup(func() { testkit.Must(t, b.Stop(waitContext(t))) })

@@ -81,7 +81,7 @@ func (h *house) count(t testing.TB) uint64 {
 func TestStopAndStartInAnyOrder(t *testing.T) {
 	t.Parallel()
 	h := open(t)
-	nc, err := h.engine.Connect(natsconf.PartBroadcaster)
+	nc, err := h.engine.Connect(natsconf.ComponentBroadcaster)
 	testkit.Must(t, err)
 	t.Cleanup(nc.Close)
 	t.Run("stop without start", func(t *testing.T) {
@@ -104,7 +104,7 @@ func TestStopAndStartInAnyOrder(t *testing.T) {
 		testkit.Must(t, b.Stop(waitContext(t)))
 	})
 	t.Run("stop when the connection is closed", func(t *testing.T) {
-		nc, err := h.engine.Connect(natsconf.PartBroadcaster)
+		nc, err := h.engine.Connect(natsconf.ComponentBroadcaster)
 		testkit.Must(t, err)
 		b, err := broadcaster.New(nc, h.engine.Node(), h.dir, broadcaster.Options{})
 		testkit.Must(t, err)
@@ -115,7 +115,7 @@ func TestStopAndStartInAnyOrder(t *testing.T) {
 		}
 	})
 	t.Run("start with a closed connection", func(t *testing.T) {
-		nc, err := h.engine.Connect(natsconf.PartBroadcaster)
+		nc, err := h.engine.Connect(natsconf.ComponentBroadcaster)
 		testkit.Must(t, err)
 		nc.Close()
 		b, err := broadcaster.New(nc, h.engine.Node(), h.dir, broadcaster.Options{})
@@ -177,7 +177,7 @@ func TestOptionsRefuseWhatCannotBeUsed(t *testing.T) {
 func TestPublishersSurviveRestartsOfTheBroadcaster(t *testing.T) {
 	t.Parallel()
 	h := open(t)
-	nc, err := h.engine.Connect(natsconf.PartBroadcaster)
+	nc, err := h.engine.Connect(natsconf.ComponentBroadcaster)
 	testkit.Must(t, err)
 	t.Cleanup(nc.Close)
 	p, err := broadcaster.NewPublisher(h.service(t), broadcaster.PublisherOptions{AttemptTimeout: 300 * time.Millisecond, RetryWait: 5 * time.Millisecond})

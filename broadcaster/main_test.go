@@ -111,7 +111,7 @@ func openConfigured(t testing.TB, opts broadcaster.Options, config []byte) *hous
 	testkit.Must(t, err)
 	testkit.Must(t, h.engine.Start(t.Context()))
 	t.Cleanup(func() { testkit.Must(t, h.engine.Stop(waitContext(t))) })
-	nc, err := h.engine.Connect(natsconf.PartBroadcaster)
+	nc, err := h.engine.Connect(natsconf.ComponentBroadcaster)
 	testkit.Must(t, err)
 	t.Cleanup(nc.Close)
 	h.nc = nc

@@ -33,7 +33,7 @@ func TestEveryPathStoresTheSameInOrder(t *testing.T) {
 	t.Parallel()
 	h := open(t)
 	testkit.Must(t, h.broadcaster.Stop(waitContext(t)))
-	untapped, err := h.engine.Connect(natsconf.PartBroadcaster, func(o *nats.Options) error {
+	untapped, err := h.engine.Connect(natsconf.ComponentBroadcaster, func(o *nats.Options) error {
 		o.InProcessServer = struct{ nats.InProcessConnProvider }{o.InProcessServer}
 		return nil
 	})

@@ -257,7 +257,7 @@ func (a *answering) next(ctx context.Context, replay *history.Replay) (history.B
 
 // readError translates an error of a replay for the client. It is nil for nil.
 func readError(err error) error {
-	if errors.Is(err, history.ErrOtherEpoch) {
+	if errors.Is(err, history.ErrEpochMismatch) {
 		return status.ErrAheadOfStream.Withf("the position is from another epoch, so the server's data was reset: discard all positions and start over")
 	}
 	if errors.Is(err, history.ErrAheadOfStream) {

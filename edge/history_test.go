@@ -417,7 +417,7 @@ func TestHistoryTellsWhatRetentionHasDropped(t *testing.T) {
 	t.Parallel()
 	r := start(t, setup{})
 	r.fill(t, 10, `{"text":"x"}`)
-	m, err := connect(t, r.engine, natsconf.PartAdmin).Request("$JS.API.STREAM.PURGE.STATUS", []byte(`{"seq":6}`), testkit.WaitLimit)
+	m, err := connect(t, r.engine, natsconf.ComponentAdmin).Request("$JS.API.STREAM.PURGE.STATUS", []byte(`{"seq":6}`), testkit.WaitLimit)
 	if err != nil || !strings.Contains(string(m.Data), `"purged":5`) {
 		t.Fatalf("purge: %s, %v", m.Data, err)
 	}
@@ -448,7 +448,7 @@ func TestTheFirstStatusBehindAGapSaysSoHoweverFarItIs(t *testing.T) {
 	r := start(t, setup{})
 	r.fill(t, 600, `{"text":"not wanted"}`) // more than one batch
 	want := []uint64{r.ingest(t, "c1", "tool", `{"text":"x"}`), r.ingest(t, "c1", "info", `{"text":"x"}`)}
-	m, err := connect(t, r.engine, natsconf.PartAdmin).Request("$JS.API.STREAM.PURGE.STATUS", []byte(`{"seq":6}`), testkit.WaitLimit)
+	m, err := connect(t, r.engine, natsconf.ComponentAdmin).Request("$JS.API.STREAM.PURGE.STATUS", []byte(`{"seq":6}`), testkit.WaitLimit)
 	if err != nil || !strings.Contains(string(m.Data), `"purged":5`) {
 		t.Fatalf("purge: %s, %v", m.Data, err)
 	}

@@ -60,7 +60,7 @@ func start(tb testing.TB, s setup) *rig {
 	tb.Cleanup(func() { stop(tb, e.Stop) })
 	r := &rig{engine: e, keys: set}
 	r.startDirectory(tb)
-	r.store, r.gateway = connect(tb, e, natsconf.PartBroadcaster), connect(tb, e, natsconf.PartGateway)
+	r.store, r.gateway = connect(tb, e, natsconf.ComponentBroadcaster), connect(tb, e, natsconf.ComponentGateway)
 	r.operator = r.dialOperator(tb)
 	r.startEdge(tb, s)
 	return r
@@ -69,7 +69,7 @@ func start(tb testing.TB, s setup) *rig {
 // startDirectory makes c1 of alice with member bob, and the empty c2 of carol.
 func (r *rig) startDirectory(tb testing.TB) {
 	tb.Helper()
-	r.directory = kv.New(connect(tb, r.engine, natsconf.PartDirectory), kv.Options{})
+	r.directory = kv.New(connect(tb, r.engine, natsconf.ComponentDirectory), kv.Options{})
 	if err := r.directory.Start(tb.Context()); err != nil {
 		tb.Fatal(err)
 	}
@@ -86,7 +86,7 @@ func (r *rig) startDirectory(tb testing.TB) {
 
 func (r *rig) startEdge(tb testing.TB, s setup) {
 	tb.Helper()
-	nc := connect(tb, r.engine, natsconf.PartEdge)
+	nc := connect(tb, r.engine, natsconf.ComponentEdge)
 	deps := edge.Deps{Directory: s.directory, History: s.history, Presence: s.presence, Known: s.known}
 	if deps.Directory == nil {
 		deps.Directory = r.directory
@@ -110,7 +110,7 @@ func (r *rig) startEdge(tb testing.TB, s setup) {
 	tb.Cleanup(func() { stop(tb, r.service.Stop) })
 }
 
-func connect(tb testing.TB, e *engine.Engine, part natsconf.Part) *nats.Conn {
+func connect(tb testing.TB, e *engine.Engine, part natsconf.Component) *nats.Conn {
 	tb.Helper()
 	nc, err := e.Connect(part)
 	if err != nil {

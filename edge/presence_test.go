@@ -115,7 +115,7 @@ func TestACrowdIsCutAndSaysSo(t *testing.T) {
 func TestPresenceComesFromTheTracker(t *testing.T) {
 	t.Parallel()
 	r := start(t, setup{}) // the tracker may be on another server than the edge
-	tracker, err := presence.New(connect(t, r.engine, natsconf.PartPresence), presence.Options{Node: r.engine.Node()})
+	tracker, err := presence.New(connect(t, r.engine, natsconf.ComponentPresence), presence.Options{Node: r.engine.Node()})
 	if err != nil {
 		t.Fatal(err)
 	}

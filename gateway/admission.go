@@ -30,7 +30,7 @@ type admission struct {
 	upgrades   *limit.Rate
 	users      *limit.Counters[status.UserID]
 
-	tally *limitsync.Tally // tells the other nodes of failures and users
+	tally *limitsync.Syncer // tells the other nodes of failures and users
 
 	// onHit hears of each limit that is hit, in dry-run or not. It must not block.
 	onHit func(v limit.Verdict, s *slot, user status.UserID)
@@ -141,7 +141,7 @@ func (s *slot) MayFail() limit.Verdict {
 func (s *slot) Failed() {
 	if s != nil {
 		s.admission.failures.Add(time.Now(), s.network)
-		s.admission.tally.Failed(s.network)
+		s.admission.tally.LoginFailed(s.network)
 	}
 }
 
@@ -157,7 +157,7 @@ func (s *slot) LoggedIn(u status.UserID) limit.Verdict {
 	}
 	if !v.Refused() {
 		s.user = u
-		s.admission.tally.Connections(u)
+		s.admission.tally.ConnectionsChanged(u)
 	}
 	return v
 }
@@ -167,7 +167,7 @@ func (s *slot) LoggedIn(u status.UserID) limit.Verdict {
 func (s *slot) LogOut() {
 	if s != nil && s.user != "" {
 		s.admission.users.Release(s.user)
-		s.admission.tally.Connections(s.user)
+		s.admission.tally.ConnectionsChanged(s.user)
 		s.user = ""
 	}
 }

@@ -128,10 +128,10 @@ func New(deps Deps, opts Options) (*Gateway, error) {
 	g.browsers = clientconn.NewHub(clientconn.Deps{
 		Access: g.access, Fanout: deps.Fanout, Relay: g.relay, Marks: deps.Marks, Latest: deps.Latest,
 		Presence: deps.Presence, Audit: deps.Audit, Metrics: deps.Metrics,
-		Changed: func(u status.UserID) { g.admission.tally.Changed(u) },
+		Changed: func(u status.UserID) { g.admission.tally.SubscriptionChanged(u) },
 	}, g.opts.browsers())
 	g.admission.tally = limitsync.New(deps.Peers, limitsync.Limits{
-		Connections: g.admission.users, Failures: g.admission.failures, Changed: g.browsers.ChangedElsewhere,
+		Connections: g.admission.users, Failures: g.admission.failures, AddChanges: g.browsers.ChangedElsewhere,
 	})
 	g.streams = sse.New(g.browsers, deps.Fanout, g.opts.streams())
 	var err error

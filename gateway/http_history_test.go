@@ -29,7 +29,7 @@ import (
 // newRigWithEdge has the real edge behind the gateway.
 func newRigWithEdge(t *testing.T, opts gateway.Options, bounds edge.HistoryOptions) *rig {
 	r := newRig(t, opts)
-	nc, err := r.engine.Connect(natsconf.PartEdge)
+	nc, err := r.engine.Connect(natsconf.ComponentEdge)
 	testkit.Must(t, err)
 	t.Cleanup(nc.Close)
 	bounds.MaxAge = 10 * time.Minute // on a busy machine a long answer is cut by the default

@@ -85,16 +85,16 @@ func newRig(t testing.TB, opts gateway.Options, change ...func(*gateway.Deps)) *
 	testkit.Must(t, err)
 	testkit.Must(t, e.Start(t.Context()))
 	t.Cleanup(func() { _ = e.Stop(context.Background()) })
-	connect := func(p natsconf.Part) *nats.Conn {
+	connect := func(p natsconf.Component) *nats.Conn {
 		nc, err := e.Connect(p)
 		testkit.Must(t, err)
 		return nc
 	}
-	r := &rig{t: t, engine: e, log: &logtest.Log{}, ingest: connect(natsconf.PartBroadcaster), edge: connect(natsconf.PartEdge)}
+	r := &rig{t: t, engine: e, log: &logtest.Log{}, ingest: connect(natsconf.ComponentBroadcaster), edge: connect(natsconf.ComponentEdge)}
 	r.members = &members{of: map[status.ConversationID]map[status.UserID]bool{}}
 	r.attendance = &attendance{}
 	r.keys = set
-	r.audit, err = audit.New(connect(natsconf.PartAudit), audit.Options{Window: 10 * time.Millisecond, FlushTimeout: testkit.WaitLimit})
+	r.audit, err = audit.New(connect(natsconf.ComponentAudit), audit.Options{Window: 10 * time.Millisecond, FlushTimeout: testkit.WaitLimit})
 	testkit.Must(t, err)
 	testkit.Must(t, r.audit.Start(t.Context()))
 	t.Cleanup(func() { _ = r.audit.Stop(context.Background()) })
@@ -103,9 +103,9 @@ func newRig(t testing.TB, opts gateway.Options, change ...func(*gateway.Deps)) *
 	issuer, err := set.Issuer.PublicKey()
 	testkit.Must(t, err)
 	r.links = calloutconn.New(e, registry, calloutconn.Options{From: session.Authority{Issuer: issuer, Account: natsconf.AccountStatus}})
-	r.callout = newCallout(t, connect(natsconf.PartCallout), set, registry, r.members)
-	r.upstream = connect(natsconf.PartFanout)
-	reader := history.NewReader(connect(natsconf.PartFanout))
+	r.callout = newCallout(t, connect(natsconf.ComponentCallout), set, registry, r.members)
+	r.upstream = connect(natsconf.ComponentFanout)
+	reader := history.NewReader(connect(natsconf.ComponentFanout))
 	r.reads = &repair{Repair: historyadapter.Repair{Reader: reader, Replays: reader}}
 	// The default Patience would take long, and a periodic check would hide a lost delivery.
 	r.fanout = fanout.New(r.upstream, r.reads, fanout.Options{Patience: time.Second, CheckEvery: time.Hour})
@@ -128,7 +128,7 @@ func newRig(t testing.TB, opts gateway.Options, change ...func(*gateway.Deps)) *
 	r.marks, err = checkpoint.New(checkpoint.Options{})
 	testkit.Must(t, err)
 	deps := gateway.Deps{
-		Verdicts: r.callout, Links: r.links, Directory: r.members, Fanout: r.fanout, Requests: connect(natsconf.PartGateway), Node: r.engine.Node(),
+		Verdicts: r.callout, Links: r.links, Directory: r.members, Fanout: r.fanout, Requests: connect(natsconf.ComponentGateway), Node: r.engine.Node(),
 		Presence: r.attendance, Audit: r.audit, Marks: r.marks,
 	}
 	for _, f := range change {
@@ -173,7 +173,7 @@ func (r *rig) store(conversation, category, text string) {
 // storeUnheard stores a status that the stream does not republish, as it may happen.
 func (r *rig) storeUnheard(conversation, category, text string) {
 	r.t.Helper()
-	nc, err := r.engine.Connect(natsconf.PartStreams)
+	nc, err := r.engine.Connect(natsconf.ComponentStreams)
 	testkit.Must(r.t, err)
 	defer nc.Close()
 	js, err := jetstream.New(nc, jetstream.WithDefaultTimeout(testkit.WaitLimit))

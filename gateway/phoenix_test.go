@@ -429,7 +429,7 @@ func TestPhoenixPresenceFollowsAnnouncements(t *testing.T) {
 	mu.Lock()
 	members = []presence.Member{members[0], {User: "bob", Connections: 1, Since: since}}
 	mu.Unlock()
-	announcer, err := r.engine.Connect(natsconf.PartPresence)
+	announcer, err := r.engine.Connect(natsconf.ComponentPresence)
 	testkit.Must(t, err)
 	defer announcer.Close()
 	testkit.Must(t, announcer.Publish("presence.c1", []byte("{}")))

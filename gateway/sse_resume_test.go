@@ -77,7 +77,7 @@ func TestNothingIsLostOverManyCuts(t *testing.T) {
 // purge drops what is before the sequence, as retention does.
 func (r *rig) purge(before uint64) {
 	r.t.Helper()
-	nc, err := r.engine.Connect(natsconf.PartAdmin)
+	nc, err := r.engine.Connect(natsconf.ComponentAdmin)
 	testkit.Must(r.t, err)
 	defer nc.Close()
 	m, err := nc.Request("$JS.API.STREAM.PURGE.STATUS", fmt.Appendf(nil, `{"seq":%d}`, before), testkit.WaitLimit)

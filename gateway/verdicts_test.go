@@ -88,7 +88,7 @@ func (s screening) Screen(ctx context.Context, token string) (session.Proof, *se
 
 func (c *court) serve(opts authcallout.Options) {
 	c.t.Helper()
-	nc, err := c.engine.Connect(natsconf.PartCallout)
+	nc, err := c.engine.Connect(natsconf.ComponentCallout)
 	testkit.Must(c.t, err)
 	verifier, err := identity.New(identity.SharedSecret(courtSecret))
 	testkit.Must(c.t, err)

@@ -119,7 +119,7 @@ func TestClusterKeepsDataThroughNodeFailures(t *testing.T) {
 	testkit.Eventually(t, "a backup is taken", func() bool {
 		start := time.Now()
 		r := backupNode.command(t, "", "backup", filepath.Join(t.TempDir(), "election.backup"))
-		if r.code != 0 && time.Since(start) < readiness.ElectionTime { // split votes can outlast the backup's timeout
+		if r.code != 0 && time.Since(start) < readiness.ElectionGracePeriod { // split votes can outlast the backup's timeout
 			t.Fatalf("a backup while a leader is elected: %+v", r)
 		}
 		return r.code == 0

@@ -99,7 +99,7 @@ func (c *restoreCommand) Run(ctx context.Context, std streams) error {
 }
 
 // load opens and verifies the backup. It also returns a name for use in messages.
-func (c *restoreCommand) load(ctx context.Context, stdin io.Reader) (saved *backup.Saved, name string, err error) {
+func (c *restoreCommand) load(ctx context.Context, stdin io.Reader) (saved *backup.LocalFile, name string, err error) {
 	if c.File != "-" {
 		saved, err = backup.Load(ctx, c.File, c.Data)
 		return saved, c.File, err

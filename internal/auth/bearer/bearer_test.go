@@ -45,7 +45,7 @@ type node struct {
 
 func (s store) node(t *testing.T, dir, readOnlyDir string) node {
 	t.Helper()
-	ring := keyring.New(enginetest.Connect(t, s.engine, natsconf.PartKeys), keyring.Options{})
+	ring := keyring.New(enginetest.Connect(t, s.engine, natsconf.ComponentKeys), keyring.Options{})
 	a := bearer.New(ring, bearer.Options{Keys: s.keys, Dir: dir, ReadOnlyDir: readOnlyDir})
 	testkit.Must(t, ring.Start(t.Context()))
 	t.Cleanup(func() { testkit.Must(t, ring.Stop(context.Background())) })

@@ -34,7 +34,7 @@ func stop(t testing.TB, stop func(context.Context) error) {
 
 func connect(t testing.TB, e *engine.Engine) *nats.Conn {
 	t.Helper()
-	return enginetest.Connect(t, e, natsconf.PartKeys)
+	return enginetest.Connect(t, e, natsconf.ComponentKeys)
 }
 
 // startRing starts a ring on a connection of its own, as each node has one.

@@ -61,8 +61,8 @@ func (b byPublic) Drop(name string, k Key) {
 // New returns the keys in the bucket "keys", which nc may read and write. It starts
 // nothing. The connection stays the caller's.
 func New(nc *nats.Conn, opts Options) *Ring {
-	values := kvcache.Values[Key]{
-		Key: func(key string) error {
+	values := kvcache.Codec[Key]{
+		ValidateKey: func(key string) error {
 			if HasBuiltInToken(Name(key)) {
 				return nil
 			}
@@ -101,10 +101,10 @@ func (r *Ring) Ready() error {
 }
 
 // Doubt says that something may have been missed: Current waits until all is loaded anew.
-func (r *Ring) Doubt() { r.bucket.Doubt() }
+func (r *Ring) MarkStale() { r.bucket.MarkStale() }
 
 // Trust takes Doubt back.
-func (r *Ring) Trust() { r.bucket.Trust() }
+func (r *Ring) ClearStale() { r.bucket.ClearStale() }
 
 // Current returns when the look-ups are not older than a moment: at once, unless the
 // process stood still.

@@ -26,7 +26,7 @@ func named(e *entry) (Key, bool) {
 // Refresh asks the bucket's leader for an entry that another node may have just written.
 // The error wraps ErrUnavailable.
 func (r *Ring) Refresh(ctx context.Context, name Name) error {
-	if _, err := r.bucket.Look(ctx, string(name)); err != nil {
+	if _, err := r.bucket.Lookup(ctx, string(name)); err != nil {
 		return fmt.Errorf("%w: %w", ErrUnavailable, err)
 	}
 	return nil

@@ -52,7 +52,7 @@ func (c *count) Drop(string, Entry) { c.n-- }
 // New returns the entries in the bucket "revocations", which nc may read and write. It
 // starts nothing. The connection stays the caller's.
 func New(nc *nats.Conn, opts Options) *List {
-	values := kvcache.Values[Entry]{Key: checkKey, Decode: decode, Encode: encode, Equal: Entry.equal}
+	values := kvcache.Codec[Entry]{ValidateKey: checkKey, Decode: decode, Encode: encode, Equal: Entry.equal}
 	return &List{bucket: kvcache.New(nc, bucketName, values, func() kvcache.Index[Entry] { return &count{} }, opts)}
 }
 
@@ -94,10 +94,10 @@ func (l *List) Ready() error {
 }
 
 // Doubt says that something may have been missed: Current waits until all is loaded anew.
-func (l *List) Doubt() { l.bucket.Doubt() }
+func (l *List) MarkStale() { l.bucket.MarkStale() }
 
 // Trust takes Doubt back.
-func (l *List) Trust() { l.bucket.Trust() }
+func (l *List) ClearStale() { l.bucket.ClearStale() }
 
 // Current returns when the look-ups are not older than a moment: at once, unless the
 // process stood still. The error wraps ErrUnavailable.

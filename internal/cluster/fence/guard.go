@@ -22,20 +22,20 @@ import (
 
 const (
 	// beat is how often a Guard looks.
-	beat = 250 * time.Millisecond
+	checkInterval = 250 * time.Millisecond
 	// soon is how often it looks while it does not hear them. Whoever asks it then has it look
 	// as well.
-	soon = 50 * time.Millisecond
+	noContactCheckInterval = 50 * time.Millisecond
 	// againAfter is the pause when a view cannot be loaded.
-	againAfter = 100 * time.Millisecond
+	reloadRetryDelay = 100 * time.Millisecond
 )
 
 // View is a part of what this server knows of who may see what.
 type View interface {
 	// Doubt says that it may be old: Current waits until it is loaded anew.
-	Doubt()
+	MarkStale()
 	// Trust takes that back: there is nobody to load it from, nor to have changed anything.
-	Trust()
+	ClearStale()
 	// Current returns when it is not older than a moment, or with an error after some time.
 	Current(ctx context.Context) error
 }
@@ -45,40 +45,40 @@ type Deps struct {
 	Views []View
 	// Others says whether most of the other servers are heard, or connected anew, and whether
 	// what most agree on can come here at all. It must not wait.
-	Others func() (heard, linked bool)
+	Contact func() (inContact, connected bool)
 	// LookAgain returns when nobody who is here is given more than the views allow. All was
 	// known until since.
-	LookAgain func(since time.Time)
+	RecheckClients func(since time.Time)
 	// OnDoubt is called after a stall, and when contact with the majority is lost or restored. It
 	// must not block, and may be nil.
-	OnDoubt func(inContact bool)
+	OnFence func(inContact bool)
 	Logger  *slog.Logger
 }
 
 // Guard knows whether this server may have missed something. Safe for concurrent use.
 type Guard struct {
-	deps    Deps
-	born    time.Time
-	stalls  *StallDetector
-	next    atomic.Int64 // when to look, since born
-	doubted atomic.Bool  // known is not nil
+	deps      Deps
+	start     time.Time
+	stalls    *StallDetector
+	nextCheck atomic.Int64 // when to look, since born
+	fenced    atomic.Bool  // known is not nil
 
-	mu       sync.Mutex // guards what follows
-	heard    bool       // most of the others are
-	alone    bool       // they are gone, and nothing of them is on its way
-	stood    bool       // the process did, since all was known
-	clearing bool
-	known    chan struct{} // closed when there is news for who waits; nil when all is known
-	since    time.Time     // when all was known last, if it is not
-	doubts   uint64        // so far
+	mu          sync.Mutex // guards what follows
+	inContact   bool       // most of the others are
+	isolated    bool       // they are gone, and nothing of them is on its way
+	stalled     bool       // the process did, since all was known
+	reloading   bool
+	changed     chan struct{} // closed when there is news for who waits; nil when all is known
+	lastCurrent time.Time     // when all was known last, if it is not
+	generation  uint64        // so far
 
 	tasks lifecycle.Group
 }
 
 // Start returns a guard that looks until Stop. The views are loaded by now.
 func Start(deps Deps) *Guard {
-	g := &Guard{deps: deps, born: time.Now(), stalls: NewStallDetector(0), heard: true}
-	g.tasks.Every(soon, g.look)
+	g := &Guard{deps: deps, start: time.Now(), stalls: NewStallDetector(0), inContact: true}
+	g.tasks.Every(noContactCheckInterval, g.check)
 	return g
 }
 
@@ -95,28 +95,28 @@ func (g *Guard) Stop(context.Context) error {
 // for the seconds after it stood still or was cut off. It is an error when ctx ends before, or
 // Stop is called.
 func (g *Guard) Wait(ctx context.Context) error {
-	g.look()
-	if !g.doubted.Load() {
+	g.check()
+	if !g.fenced.Load() {
 		return nil
 	}
-	_, err := g.Known(ctx)
+	_, err := g.WaitGeneration(ctx)
 	return err
 }
 
 // Known is Wait, and counts how often something may have been missed until then. Who finds
 // that as it was before somebody was let in has read nothing that is newer than what was known
 // then.
-func (g *Guard) Known(ctx context.Context) (doubts uint64, err error) {
+func (g *Guard) WaitGeneration(ctx context.Context) (generation uint64, err error) {
 	for {
-		g.look()
+		g.check()
 		g.mu.Lock()
-		known, alone, doubts := g.known, g.alone && !g.clearing, g.doubts
+		changed, isolated, generation := g.changed, g.isolated && !g.reloading, g.generation
 		g.mu.Unlock()
-		if known == nil || alone {
-			return doubts, nil
+		if changed == nil || isolated {
+			return generation, nil
 		}
 		select {
-		case <-known:
+		case <-changed:
 		case <-g.tasks.Done():
 			return 0, g.tasks.Context().Err()
 		case <-ctx.Done():
@@ -127,110 +127,110 @@ func (g *Guard) Known(ctx context.Context) (doubts uint64, err error) {
 
 // look finds out whether something may have been missed. What comes after a standstill, or
 // from others who are back, may be here before the next beat, so whoever asks looks as well.
-func (g *Guard) look() {
-	if int64(time.Since(g.born)) < g.next.Load() {
+func (g *Guard) check() {
+	if int64(time.Since(g.start)) < g.nextCheck.Load() {
 		return
 	}
 	g.mu.Lock()
 	defer g.mu.Unlock()
-	now := time.Since(g.born)
-	previous, stood := g.stalls.Check()
-	heard, linked := g.deps.Others()
-	if stood || heard != g.heard {
-		g.doubtLocked(previous, stood)
-		if g.deps.OnDoubt != nil && g.tasks.Context().Err() == nil {
-			g.deps.OnDoubt(heard)
+	now := time.Since(g.start)
+	previous, stalled := g.stalls.Check()
+	inContact, connected := g.deps.Contact()
+	if stalled || inContact != g.inContact {
+		g.fenceLocked(previous, stalled)
+		if g.deps.OnFence != nil && g.tasks.Context().Err() == nil {
+			g.deps.OnFence(inContact)
 		}
 	}
-	g.heard = heard
-	if heard {
-		g.alone = false
-		g.clearUpLocked()
-		g.next.Store(int64(now + beat)) // last: who finds it new finds the doubt
+	g.inContact = inContact
+	if inContact {
+		g.isolated = false
+		g.startReloadLocked()
+		g.nextCheck.Store(int64(now + checkInterval)) // last: who finds it new finds the doubt
 		return
 	}
-	g.next.Store(0)
-	was := g.alone
-	if g.alone = !linked && !g.stood; g.alone && !was {
-		g.tellLocked()
+	g.nextCheck.Store(0)
+	wasIsolated := g.isolated
+	if g.isolated = !connected && !g.stalled; g.isolated && !wasIsolated {
+		g.wakeWaitersLocked()
 	}
 }
 
-func (g *Guard) doubtLocked(since time.Time, stood bool) {
-	g.doubts++
-	g.stood = g.stood || stood
-	if g.known == nil {
-		g.known = make(chan struct{})
-		g.since = since
-		g.doubted.Store(true)
+func (g *Guard) fenceLocked(since time.Time, stalled bool) {
+	g.generation++
+	g.stalled = g.stalled || stalled
+	if g.changed == nil {
+		g.changed = make(chan struct{})
+		g.lastCurrent = since
+		g.fenced.Store(true)
 	}
 }
 
 // tellLocked has those look again who wait.
-func (g *Guard) tellLocked() {
-	if g.known != nil {
-		close(g.known)
-		g.known = make(chan struct{})
+func (g *Guard) wakeWaitersLocked() {
+	if g.changed != nil {
+		close(g.changed)
+		g.changed = make(chan struct{})
 	}
 }
 
-func (g *Guard) clearUpLocked() {
-	if g.known != nil && !g.clearing {
-		g.clearing = g.tasks.Go(g.clearUp) // ends when all is known, the others are gone again, or with Stop
+func (g *Guard) startReloadLocked() {
+	if g.changed != nil && !g.reloading {
+		g.reloading = g.tasks.Go(g.reload) // ends when all is known, the others are gone again, or with Stop
 	}
 }
 
 // clearUp has the views loaded anew, and everybody looked at.
-func (g *Guard) clearUp() {
+func (g *Guard) reload() {
 	g.deps.Logger.Warn("node was stalled or partitioned; pausing delivery until access data is reloaded")
-	began := time.Now()
+	start := time.Now()
 	for {
 		g.mu.Lock()
-		doubts, since := g.doubts, g.since
+		generation, since := g.generation, g.lastCurrent
 		g.mu.Unlock()
 		for _, v := range g.deps.Views {
-			v.Doubt()
+			v.MarkStale()
 		}
 		for _, v := range g.deps.Views {
 			for v.Current(g.tasks.Context()) != nil {
-				if g.givesUp() || !pause.For(g.tasks.Done(), againAfter) {
+				if g.abortIfIsolated() || !pause.For(g.tasks.Done(), reloadRetryDelay) {
 					return
 				}
 			}
 		}
-		g.deps.LookAgain(since)
-		if g.clearedUp(doubts) {
-			g.deps.Logger.Info("access data reloaded; resuming delivery", "after", time.Since(began).Round(time.Millisecond))
+		g.deps.RecheckClients(since)
+		if g.finishReload(generation) {
+			g.deps.Logger.Info("access data reloaded; resuming delivery", "after", time.Since(start).Round(time.Millisecond))
 			return
 		}
 	}
 }
 
 // givesUp is true when the others are gone again. Until they are back, what is known will do.
-func (g *Guard) givesUp() bool {
-	g.look()
+func (g *Guard) abortIfIsolated() bool {
+	g.check()
 	g.mu.Lock()
 	defer g.mu.Unlock()
-	if !g.alone {
+	if !g.isolated {
 		return false
 	}
 	for _, v := range g.deps.Views {
-		v.Trust()
+		v.ClearStale()
 	}
-	g.clearing = false
-	g.tellLocked()
+	g.reloading = false
+	g.wakeWaitersLocked()
 	return true
 }
 
 // clearedUp lets go who waits, unless there is a doubt that came later.
-func (g *Guard) clearedUp(doubts uint64) bool {
+func (g *Guard) finishReload(generation uint64) bool {
 	g.mu.Lock()
 	defer g.mu.Unlock()
-	if g.doubts != doubts {
+	if g.generation != generation {
 		return false
 	}
-	close(g.known)
-	g.known, g.clearing, g.stood = nil, false, false
-	g.doubted.Store(false)
+	close(g.changed)
+	g.changed, g.reloading, g.stalled = nil, false, false
+	g.fenced.Store(false)
 	return true
 }

@@ -18,7 +18,7 @@ import (
 )
 
 // again is the pause behind an answer that nobody leads just now.
-const again = 50 * time.Millisecond
+const retryDelay = 50 * time.Millisecond
 
 // Policy says how Retry repeats a request.
 type Policy struct {
@@ -41,25 +41,25 @@ func Retry[T any](ctx context.Context, p Policy, attempt func(context.Context) (
 }
 
 // Outlast is Retry for the errors that an election causes.
-func Outlast[T any](ctx context.Context, each time.Duration, attempt func(context.Context) (T, error)) (T, error) {
-	return Retry(ctx, Policy{Timeout: each, Delay: again, Retryable: Passing}, attempt)
+func RetryDuringElection[T any](ctx context.Context, attemptTimeout time.Duration, attempt func(context.Context) (T, error)) (T, error) {
+	return Retry(ctx, Policy{Timeout: attemptTimeout, Delay: retryDelay, Retryable: IsTransient}, attempt)
 }
 
 // Passing tells whether the same may work in a moment: nobody leads the stream, or who led
 // it has just gone.
-func Passing(err error) bool {
+func IsTransient(err error) bool {
 	var api *jetstream.APIError
-	var told *status.Error
-	return Silent(err) ||
+	var statusErr *status.Error
+	return IsNoReply(err) ||
 		errors.As(err, &api) && api.Code == http.StatusServiceUnavailable ||
-		errors.As(err, &told) && told.Code == http.StatusServiceUnavailable
+		errors.As(err, &statusErr) && statusErr.Code == http.StatusServiceUnavailable
 }
 
 // Silent tells whether there was no answer.
-func Silent(err error) bool {
-	return slices.ContainsFunc(silences(), func(e error) bool { return errors.Is(err, e) })
+func IsNoReply(err error) bool {
+	return slices.ContainsFunc(noReplyErrors(), func(e error) bool { return errors.Is(err, e) })
 }
 
-func silences() []error {
+func noReplyErrors() []error {
 	return []error{context.DeadlineExceeded, nats.ErrTimeout, nats.ErrNoResponders, jetstream.ErrNoStreamResponse, jetstream.ErrAsyncPublishTimeout}
 }

@@ -37,7 +37,7 @@ func connect(t *testing.T) *nats.Conn {
 }
 
 // answers has each order answered by the next text, "" by none; the last one holds on.
-func answers(t *testing.T, nc *nats.Conn, texts ...string) {
+func startResponder(t *testing.T, nc *nats.Conn, texts ...string) {
 	t.Helper()
 	sub, err := nc.Subscribe("order", func(m *nats.Msg) {
 		if texts[0] != "" {
@@ -53,55 +53,55 @@ func answers(t *testing.T, nc *nats.Conn, texts ...string) {
 	t.Cleanup(func() { _ = sub.Unsubscribe() })
 }
 
-const nobodyLeads = `{"error":{"code":503,"err_code":10008,"description":"JetStream system temporarily unavailable"}}`
+const noLeaderReply = `{"error":{"code":503,"err_code":10008,"description":"JetStream system temporarily unavailable"}}`
 
-func TestAnOrderOutlastsAnElection(t *testing.T) {
+func TestRequestRetriesDuringElection(t *testing.T) {
 	t.Parallel()
 	nc := connect(t)
-	answers(t, nc, "", nobodyLeads, nobodyLeads, `{"purged":7}`, `{"purged":0}`)
-	answer, err := leader.Order(t.Context(), nc, "order", nil)
-	if err != nil || string(answer) != `{"purged":7}` {
-		t.Errorf("%s, %v", answer, err)
+	startResponder(t, nc, "", noLeaderReply, noLeaderReply, `{"purged":7}`, `{"purged":0}`)
+	reply, err := leader.Request(t.Context(), nc, "order", nil)
+	if err != nil || string(reply) != `{"purged":7}` {
+		t.Errorf("%s, %v", reply, err)
 	}
 }
 
-func TestAnOrderEndsWhenItIsRefusedOrNobodyWaits(t *testing.T) {
+func TestRequestStopsOnPermanentErrorOrTimeout(t *testing.T) {
 	t.Parallel()
 	nc := connect(t)
 	ctx, cancel := context.WithTimeout(t.Context(), 200*time.Millisecond)
 	defer cancel()
-	if _, err := leader.Order(ctx, nc, "order", nil); !leader.Passing(err) {
+	if _, err := leader.Request(ctx, nc, "order", nil); !leader.IsTransient(err) {
 		t.Errorf("without anybody there: %v", err)
 	}
-	answers(t, nc, `{"error":{"code":404,"err_code":10059,"description":"stream not found"}}`)
-	var told *status.Error
-	if _, err := leader.Order(t.Context(), nc, "order", nil); !errors.As(err, &told) || told.ErrCode != 10059 || leader.Passing(err) {
+	startResponder(t, nc, `{"error":{"code":404,"err_code":10059,"description":"stream not found"}}`)
+	var statusErr *status.Error
+	if _, err := leader.Request(t.Context(), nc, "order", nil); !errors.As(err, &statusErr) || statusErr.ErrCode != 10059 || leader.IsTransient(err) {
 		t.Errorf("refused: %v", err)
 	}
 }
 
-func TestAQuestionIsAskedUntilSomebodyLeads(t *testing.T) {
+func TestRetryDuringElectionRetriesTransientErrors(t *testing.T) {
 	t.Parallel()
-	for name, passing := range map[string]error{
+	for name, transientErr := range map[string]error{
 		"a refusal":    &status.Error{Code: 503},
 		"no responder": nats.ErrNoResponders,
 		"a time-out":   nil,
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
-			asked := 0
-			got, err := leader.Outlast(t.Context(), 50*time.Millisecond, func(ctx context.Context) (int, error) {
-				if asked++; asked == 3 {
+			attempts := 0
+			got, err := leader.RetryDuringElection(t.Context(), 50*time.Millisecond, func(ctx context.Context) (int, error) {
+				if attempts++; attempts == 3 {
 					return 42, nil
 				}
-				if passing == nil {
+				if transientErr == nil {
 					<-ctx.Done()
 					return 0, ctx.Err()
 				}
-				return 0, passing
+				return 0, transientErr
 			})
-			if got != 42 || err != nil || asked != 3 {
-				t.Errorf("%d, %v after %d questions", got, err, asked)
+			if got != 42 || err != nil || attempts != 3 {
+				t.Errorf("%d, %v after %d questions", got, err, attempts)
 			}
 		})
 	}

@@ -9,15 +9,15 @@ import (
 
 // Kinds of what nodes tell.
 const (
-	kindTally  = "tally"
-	kindMissed = "tally-missed"
+	kindUpdate = "tally"
+	kindResync = "tally-missed"
 )
 
 // told is one message.
-type told struct {
-	Began  int64  `json:"began"`         // of its process; another one starts anew
-	Number uint64 `json:"number"`        // 1, 2, …
-	All    bool   `json:"all,omitempty"` // what was told of connections before does not hold any more
+type update struct {
+	ProcessStart int64  `json:"began"`         // of its process; another one starts anew
+	Number       uint64 `json:"number"`        // 1, 2, …
+	All          bool   `json:"all,omitempty"` // what was told of connections before does not hold any more
 
 	Connections map[status.UserID]int `json:"connections,omitempty"` // that the user has there now
 	Failures    map[netip.Prefix]int  `json:"failures,omitempty"`    // since the last message
@@ -25,32 +25,32 @@ type told struct {
 }
 
 // other is another node, as far as it was heard.
-type other struct {
-	began       int64
-	number      uint64
-	whole       bool // connections are all that it has
-	heard       time.Time
-	connections map[status.UserID]int
+type remoteNode struct {
+	processStart int64
+	number       uint64
+	complete     bool // connections are all that it has
+	lastSeen     time.Time
+	connections  map[status.UserID]int
 }
 
 // hear takes in what a node tells.
-func (t *Tally) hear(node string, m told) {
+func (t *Syncer) handleUpdate(node string, m update) {
 	now := time.Now()
 	t.mu.Lock()
 	o := t.others[node]
-	if o == nil || o.began != m.Began {
-		t.leaveLocked(node)
-		o = &other{began: m.Began, whole: m.Number == 1, connections: map[status.UserID]int{}}
+	if o == nil || o.processStart != m.ProcessStart {
+		t.removeNodeLocked(node)
+		o = &remoteNode{processStart: m.ProcessStart, complete: m.Number == 1, connections: map[status.UserID]int{}}
 		t.others[node] = o
 	} else if m.Number != o.number+1 {
-		o.whole = false
+		o.complete = false
 	}
-	o.number, o.heard = m.Number, now
+	o.number, o.lastSeen = m.Number, now
 	if m.All {
 		before := o.connections
-		o.connections, o.whole = map[status.UserID]int{}, true
+		o.connections, o.complete = map[status.UserID]int{}, true
 		for u := range before {
-			t.sumLocked(u)
+			t.updateRemoteCountLocked(u)
 		}
 	}
 	for u, n := range m.Connections {
@@ -60,7 +60,7 @@ func (t *Tally) hear(node string, m told) {
 		case len(o.connections) < maxUsers:
 			o.connections[u] = n
 		}
-		t.sumLocked(u)
+		t.updateRemoteCountLocked(u)
 	}
 	t.mu.Unlock()
 
@@ -68,12 +68,12 @@ func (t *Tally) hear(node string, m told) {
 		t.limits.Failures.AddMany(now, network, n)
 	}
 	for u, n := range m.Changes {
-		t.limits.Changed(u, n)
+		t.limits.AddChanges(u, n)
 	}
 }
 
 // sumLocked has the limits count the user's connections on all other nodes; mu is held.
-func (t *Tally) sumLocked(u status.UserID) {
+func (t *Syncer) updateRemoteCountLocked(u status.UserID) {
 	n := 0
 	for _, o := range t.others {
 		n += o.connections[u]
@@ -82,40 +82,40 @@ func (t *Tally) sumLocked(u status.UserID) {
 }
 
 // leaveLocked forgets a node and its connections; mu is held.
-func (t *Tally) leaveLocked(node string) {
+func (t *Syncer) removeNodeLocked(node string) {
 	o := t.others[node]
 	delete(t.others, node)
 	if o != nil {
 		for u := range o.connections {
-			t.sumLocked(u)
+			t.updateRemoteCountLocked(u)
 		}
 	}
 }
 
 // review forgets the nodes that are silent, and asks those again of whom something was
 // missed.
-func (t *Tally) review() {
+func (t *Syncer) checkNodes() {
 	t.mu.Lock()
-	var missed []string
+	var incomplete []string
 	for node, o := range t.others {
 		switch {
-		case time.Since(o.heard) > t.silence:
-			t.leaveLocked(node)
-		case !o.whole:
-			missed = append(missed, node)
+		case time.Since(o.lastSeen) > t.nodeTimeout:
+			t.removeNodeLocked(node)
+		case !o.complete:
+			incomplete = append(incomplete, node)
 		}
 	}
 	t.mu.Unlock()
-	for _, node := range missed {
-		t.peers.Tell(kindMissed, node)
+	for _, node := range incomplete {
+		t.peers.Tell(kindResync, node)
 	}
 }
 
 // again hears that somebody has missed something of a node.
-func (t *Tally) again(_, of string) {
-	if of == t.peers.Self().Name {
+func (t *Syncer) handleResync(_, target string) {
+	if target == t.peers.Self().Name {
 		t.mu.Lock()
 		defer t.mu.Unlock()
-		t.missed = true
+		t.resyncRequested = true
 	}
 }

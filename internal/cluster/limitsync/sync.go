@@ -14,9 +14,9 @@ import (
 
 const (
 	// period is how often a node says how things stand, if only that nothing has changed.
-	period = time.Second
+	publishInterval = time.Second
 	// pause is between two messages at least.
-	pause = time.Millisecond
+	minPublishDelay = time.Millisecond
 	// maxEntries bounds what one message tells: user ids have up to 256 bytes.
 	maxEntries = 500
 	// maxPending bounds the addresses, and the users with changes, that wait to be told of.
@@ -31,99 +31,99 @@ type Limits struct {
 	Connections *limit.Counters[status.UserID]
 	Failures    *limit.Windows[netip.Prefix]
 	// Changed counts subscription changes that a user has made elsewhere.
-	Changed func(status.UserID, int)
+	AddChanges func(status.UserID, int)
 }
 
 // Tally tells the other nodes what counts on this one, and the other way round. A nil
 // Tally, and one of a node alone, does nothing. Safe for concurrent use.
-type Tally struct {
-	peers  *peers.Peers
-	limits Limits
-	began  int64 // tells a process from the one before it
+type Syncer struct {
+	peers        *peers.Peers
+	limits       Limits
+	processStart int64 // tells a process from the one before it
 
-	silence time.Duration // after which the connections of a node do not count any more
+	nodeTimeout time.Duration // after which the connections of a node do not count any more
 
 	wake  chan struct{}
 	tasks lifecycle.Group
 
 	number uint64 // of the last message; the teller's own
 
-	mu       sync.Mutex // guards what follows
-	moved    map[status.UserID]struct{}
-	failures map[netip.Prefix]int
-	changes  map[status.UserID]int
-	missed   bool // somebody has missed something: tell all connections
-	others   map[string]*other
+	mu              sync.Mutex // guards what follows
+	dirtyUsers      map[status.UserID]struct{}
+	failures        map[netip.Prefix]int
+	changes         map[status.UserID]int
+	resyncRequested bool // somebody has missed something: tell all connections
+	others          map[string]*remoteNode
 }
 
 // New returns the Tally of the limits. It is nil without peers.
-func New(p *peers.Peers, limits Limits) *Tally {
+func New(p *peers.Peers, limits Limits) *Syncer {
 	if p == nil || p.Alone() {
 		return nil
 	}
-	return &Tally{
-		peers: p, limits: limits, began: time.Now().UnixNano(), silence: 3 * period, wake: make(chan struct{}, 1),
-		moved: map[status.UserID]struct{}{}, failures: map[netip.Prefix]int{}, changes: map[status.UserID]int{},
-		others: map[string]*other{},
+	return &Syncer{
+		peers: p, limits: limits, processStart: time.Now().UnixNano(), nodeTimeout: 3 * publishInterval, wake: make(chan struct{}, 1),
+		dirtyUsers: map[status.UserID]struct{}{}, failures: map[netip.Prefix]int{}, changes: map[status.UserID]int{},
+		others: map[string]*remoteNode{},
 	}
 }
 
 // Start begins to tell and to hear.
-func (t *Tally) Start() {
+func (t *Syncer) Start() {
 	if t == nil {
 		return
 	}
-	peers.Hear(t.peers, kindTally, t.hear)
-	peers.Hear(t.peers, kindMissed, t.again)
+	peers.Subscribe(t.peers, kindUpdate, t.handleUpdate)
+	peers.Subscribe(t.peers, kindResync, t.handleResync)
 	t.tasks.Go(t.run) // ends with Stop
 }
 
 // Stop ends it. Stopping twice, or without Start, is fine.
-func (t *Tally) Stop() {
+func (t *Syncer) Stop() {
 	if t != nil {
 		t.tasks.Stop()
 	}
 }
 
 // Connections says that the user has more connections here, or fewer.
-func (t *Tally) Connections(u status.UserID) {
+func (t *Syncer) ConnectionsChanged(u status.UserID) {
 	if t == nil {
 		return
 	}
 	t.mu.Lock()
-	t.moved[u] = struct{}{} // one for each login at most, until it is told
+	t.dirtyUsers[u] = struct{}{} // one for each login at most, until it is told
 	t.mu.Unlock()
-	t.soon()
+	t.wakePublisher()
 }
 
 // Failed says that a login from the address has failed.
-func (t *Tally) Failed(from netip.Prefix) {
+func (t *Syncer) LoginFailed(from netip.Prefix) {
 	if t == nil {
 		return
 	}
 	t.mu.Lock()
-	count(t.failures, from)
+	increment(t.failures, from)
 	t.mu.Unlock()
-	t.soon()
+	t.wakePublisher()
 }
 
 // Changed says that the user has made a subscription change.
-func (t *Tally) Changed(u status.UserID) {
+func (t *Syncer) SubscriptionChanged(u status.UserID) {
 	if t == nil {
 		return
 	}
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	count(t.changes, u)
+	increment(t.changes, u)
 }
 
-func count[K comparable](counts map[K]int, key K) {
+func increment[K comparable](counts map[K]int, key K) {
 	if _, known := counts[key]; known || len(counts) < maxPending {
 		counts[key]++
 	}
 }
 
-func (t *Tally) soon() {
+func (t *Syncer) wakePublisher() {
 	select {
 	case t.wake <- struct{}{}:
 	default: // it is awake
@@ -131,24 +131,24 @@ func (t *Tally) soon() {
 }
 
 // run tells until Stop.
-func (t *Tally) run() {
-	every := time.NewTicker(period)
-	defer every.Stop()
-	rest := time.NewTimer(0)
-	defer rest.Stop()
+func (t *Syncer) run() {
+	ticker := time.NewTicker(publishInterval)
+	defer ticker.Stop()
+	delay := time.NewTimer(0)
+	defer delay.Stop()
 	for {
 		select {
 		case <-t.wake:
-			t.tell(false)
-			rest.Reset(pause)
+			t.publish(false)
+			delay.Reset(minPublishDelay)
 			select {
-			case <-rest.C:
+			case <-delay.C:
 			case <-t.tasks.Done():
 				return
 			}
-		case <-every.C:
-			t.tell(true)
-			t.review()
+		case <-ticker.C:
+			t.publish(true)
+			t.checkNodes()
 		case <-t.tasks.Done():
 			return
 		}
@@ -156,15 +156,15 @@ func (t *Tally) run() {
 }
 
 // tell tells what has changed, and in full what is told once a second.
-func (t *Tally) tell(full bool) {
+func (t *Syncer) publish(periodic bool) {
 	t.mu.Lock()
-	moved, failures := t.moved, t.failures
-	t.moved, t.failures = map[status.UserID]struct{}{}, map[netip.Prefix]int{}
+	dirtyUsers, failures := t.dirtyUsers, t.failures
+	t.dirtyUsers, t.failures = map[status.UserID]struct{}{}, map[netip.Prefix]int{}
 	var changes map[status.UserID]int
 	all := false
-	if full {
+	if periodic {
 		changes, t.changes = t.changes, map[status.UserID]int{}
-		all, t.missed = t.missed, false
+		all, t.resyncRequested = t.resyncRequested, false
 	}
 	t.mu.Unlock()
 
@@ -174,20 +174,20 @@ func (t *Tally) tell(full bool) {
 	if all {
 		connections = t.limits.Connections.AllHere()
 	}
-	for u := range moved {
+	for u := range dirtyUsers {
 		connections[u] = t.limits.Connections.Here(u)
 	}
 	for first := true; first || len(connections)+len(failures)+len(changes) > 0; first = false {
 		t.number++
-		t.peers.Tell(kindTally, told{
-			Began: t.began, Number: t.number, All: all && first,
-			Connections: some(connections), Failures: some(failures), Changes: some(changes),
+		t.peers.Tell(kindUpdate, update{
+			ProcessStart: t.processStart, Number: t.number, All: all && first,
+			Connections: takeBatch(connections), Failures: takeBatch(failures), Changes: takeBatch(changes),
 		})
 	}
 }
 
 // some takes as much out of the counts as one message tells.
-func some[K comparable](counts map[K]int) map[K]int {
+func takeBatch[K comparable](counts map[K]int) map[K]int {
 	if len(counts) <= maxEntries {
 		taken := maps.Clone(counts)
 		clear(counts)

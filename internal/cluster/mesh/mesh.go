@@ -23,13 +23,13 @@ const (
 	interval      = time.Second
 
 	// These count the consecutive rounds in which a route was missing.
-	dialFrom     = 2 // before that, nats-server may be dialing
-	warnAt       = 5
-	refreshEvery = 10 // the node's address
+	dialAfterRounds      = 2 // before that, nats-server may be dialing
+	warnAfterRounds      = 5
+	addressRefreshRounds = 10 // the node's address
 )
 
 // Link is the route to another node, which consists of several connections.
-type Link struct {
+type Route struct {
 	IP       string // of the other node
 	Complete bool   // no connection is missing
 }
@@ -37,7 +37,7 @@ type Link struct {
 // Server is this node's NATS server.
 type Server interface {
 	// Links returns the routes by node name.
-	Links() map[string]Link
+	Links() map[string]Route
 	// AddRoute makes the server connect to the node, if that answers at the address.
 	AddRoute(ctx context.Context, node, address string) error
 }
@@ -61,7 +61,7 @@ type outage struct {
 // Start returns a Mesh that works until Stop.
 func Start(p *peers.Peers, server Server, logger *slog.Logger) *Mesh {
 	m := &Mesh{peers: p, server: server, logger: logger}
-	peers.Answer(p, kindAddresses, m.addresses)
+	peers.Handle(p, kindAddresses, m.addresses)
 	m.tasks.Every(interval, func() { m.repair(m.tasks.Context()) })
 	return m
 }
@@ -74,15 +74,15 @@ func (m *Mesh) Stop(context.Context) error {
 
 // addresses returns the addresses that this node would gossip for the named nodes.
 func (m *Mesh) addresses(_ context.Context, nodes []string) (map[string]string, error) {
-	found, links := map[string]string{}, m.server.Links()
+	found, routes := map[string]string{}, m.server.Links()
 	for _, k := range m.peers.Others() {
-		link, linked := links[k.Name]
+		route, connected := routes[k.Name]
 		host, port, err := net.SplitHostPort(k.Route)
-		if err != nil || !linked || !slices.Contains(nodes, k.Name) {
+		if err != nil || !connected || !slices.Contains(nodes, k.Name) {
 			continue
 		}
 		if host == "" {
-			host = link.IP
+			host = route.IP
 		}
 		found[k.Name] = net.JoinHostPort(host, port)
 	}
@@ -94,7 +94,7 @@ func (m *Mesh) repair(ctx context.Context) {
 	m.findAddresses(ctx)
 	var dials sync.WaitGroup
 	for node, o := range m.missing {
-		if o.rounds == warnAt {
+		if o.rounds == warnAfterRounds {
 			m.logger.Warn("no route to a running node; retrying until there is one", "node", node, "address", o.address, "error", o.err)
 		}
 		if o.address != "" {
@@ -105,17 +105,17 @@ func (m *Mesh) repair(ctx context.Context) {
 }
 
 func (m *Mesh) findMissing() {
-	missing, links := map[string]*outage{}, m.server.Links()
+	missing, routes := map[string]*outage{}, m.server.Links()
 	for _, node := range m.peers.Reported() {
 		o := m.missing[node]
 		switch {
-		case !links[node].Complete:
+		case !routes[node].Complete:
 			if o == nil {
 				o = &outage{}
 			}
 			o.rounds++
 			missing[node] = o
-		case o != nil && o.rounds >= warnAt:
+		case o != nil && o.rounds >= warnAfterRounds:
 			m.logger.Info("the route to a node is restored", "node", node)
 		}
 	}
@@ -125,23 +125,23 @@ func (m *Mesh) findMissing() {
 func (m *Mesh) findAddresses(ctx context.Context) {
 	var nodes []string
 	for node, o := range m.missing {
-		if o.rounds%refreshEvery == dialFrom {
+		if o.rounds%addressRefreshRounds == dialAfterRounds {
 			nodes = append(nodes, node)
 		}
 	}
 	if len(nodes) == 0 {
 		return
 	}
-	replies, _ := peers.Ask[map[string]string](ctx, m.peers, kindAddresses, nodes)
+	replies, _ := peers.Request[map[string]string](ctx, m.peers, kindAddresses, nodes)
 	for _, node := range nodes {
 		var known []string
 		for _, reply := range replies {
-			if address := reply.Says[node]; address != "" {
+			if address := reply.Value[node]; address != "" {
 				known = append(known, address)
 			}
 		}
 		if o := m.missing[node]; len(known) > 0 { // nodes may see it at different addresses
-			o.address = known[o.rounds/refreshEvery%len(known)]
+			o.address = known[o.rounds/addressRefreshRounds%len(known)]
 		}
 	}
 }

@@ -18,10 +18,10 @@ func (p *Peers) Barrier(ctx context.Context, kind string, request any) (pending 
 	done := map[string]bool{}
 	for {
 		pending = nil
-		waiting, linked := map[string]bool{}, p.opts.Linked()
+		waiting, connected := map[string]bool{}, p.opts.Connected()
 		for _, k := range p.Others() {
-			cutOff := time.Since(k.Heard) > p.opts.missed()+p.opts.Hello && linked[k.Name].IsZero()
-			if !done[k.Name] && !cutOff {
+			partitioned := time.Since(k.Heard) > p.opts.silenceTimeout()+p.opts.HelloInterval && connected[k.Name].IsZero()
+			if !done[k.Name] && !partitioned {
 				pending, waiting[k.Name] = append(pending, k.Name), true
 			}
 		}
@@ -29,9 +29,9 @@ func (p *Peers) Barrier(ctx context.Context, kind string, request any) (pending 
 			return pending
 		}
 		failed := maps.Clone(waiting)
-		attempt, cancel := context.WithTimeout(ctx, p.opts.Patience)
+		attempt, cancel := context.WithTimeout(ctx, p.opts.RequestTimeout)
 		_ = p.collect(attempt, kind, request, func(node string, m *nats.Msg) bool { // an error is like silence
-			if m.Header.Get(noAnswer) != answerFailed {
+			if m.Header.Get(noResultHeader) != handlerFailed {
 				done[node] = true
 				delete(failed, node)
 			}
@@ -40,7 +40,7 @@ func (p *Peers) Barrier(ctx context.Context, kind string, request any) (pending 
 		})
 		cancel()
 		if len(failed) > 0 {
-			pause.For(ctx.Done(), p.opts.Hello/10)
+			pause.For(ctx.Done(), p.opts.HelloInterval/10)
 		}
 	}
 }

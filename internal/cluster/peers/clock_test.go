@@ -6,55 +6,55 @@ import (
 	"time"
 )
 
-func TestAClockThatDiffersIsToldOfOnce(t *testing.T) {
+func TestClockSkewIsReportedOnce(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		const ahead = -3 * time.Second
-		var c clock
-		told := 0
+		var c skewDetector
+		reports := 0
 		for range 60 {
-			if by, news := c.hears(time.Now(), time.Now().Add(ahead)); news {
-				if told++; by != ahead {
+			if by, newlySkewed := c.observe(time.Now(), time.Now().Add(ahead)); newlySkewed {
+				if reports++; by != ahead {
 					t.Errorf("it is %v ahead, want %v", by, ahead)
 				}
 			}
 			time.Sleep(time.Second)
 		}
-		if told != 1 {
-			t.Errorf("told %d times", told)
+		if reports != 1 {
+			t.Errorf("told %d times", reports)
 		}
 		for range 20 { // it is set
-			c.hears(time.Now(), time.Now())
+			c.observe(time.Now(), time.Now())
 			time.Sleep(time.Second)
 		}
 		for range 20 {
-			if _, news := c.hears(time.Now(), time.Now().Add(ahead)); news {
-				told++
+			if _, newlySkewed := c.observe(time.Now(), time.Now().Add(ahead)); newlySkewed {
+				reports++
 			}
 			time.Sleep(time.Second)
 		}
-		if told != 2 {
-			t.Errorf("it differs again, and told %d times", told)
+		if reports != 2 {
+			t.Errorf("it differs again, and told %d times", reports)
 		}
 	})
 }
 
 // What comes behind a standstill has been under way for long.
-func TestAStandstillIsNoClockThatDiffers(t *testing.T) {
+func TestStallIsNotReportedAsClockSkew(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		var c clock
-		hear := func(late time.Duration) {
-			if by, news := c.hears(time.Now(), time.Now().Add(-late)); news {
+		var c skewDetector
+		observe := func(late time.Duration) {
+			if by, newlySkewed := c.observe(time.Now(), time.Now().Add(-late)); newlySkewed {
 				t.Errorf("it is %v ahead", by)
 			}
 		}
 		for range 5 {
 			for range 7 {
-				hear(time.Millisecond)
+				observe(time.Millisecond)
 				time.Sleep(time.Second)
 			}
 			time.Sleep(25 * time.Second)
 			for late := 25 * time.Second; late >= 0; late -= time.Second {
-				hear(late)
+				observe(late)
 			}
 		}
 	})

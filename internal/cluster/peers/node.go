@@ -42,7 +42,7 @@ func Digests(values map[string]any) map[string]string {
 }
 
 // Known is a node and when it was heard last.
-type Known struct {
+type NodeState struct {
 	Node
 	Heard time.Time
 	// Silent: it was not heard for so long that nobody waits for it.
@@ -52,23 +52,23 @@ type Known struct {
 // member is another node, as this one knows it.
 type member struct {
 	Node
-	heard  time.Time
-	apart  time.Time // when its last hello came, if that said Apart
-	before time.Time // Since of the process that it is taken for the next one of
-	twins  bool      // there are two of this name
-	clock  clock
-	hears  []string // from its last hello
+	lastSeen      time.Time
+	isolatedAt    time.Time // when its last hello came, if that said Apart
+	previousStart time.Time // Since of the process that it is taken for the next one of
+	duplicateName bool      // there are two of this name
+	clock         skewDetector
+	contacts      []string // from its last hello
 }
 
 // follows makes it the next sign of life of m, which may be nil. One process after another is
 // a restart; the earlier one again, and both live.
-func (m *member) follows(last *member) {
+func (m *member) inheritFrom(last *member) {
 	switch {
 	case last == nil:
 	case last.Since.Equal(m.Since):
-		m.before, m.twins, m.clock = last.before, last.twins, last.clock
+		m.previousStart, m.duplicateName, m.clock = last.previousStart, last.duplicateName, last.clock
 	default:
-		m.before, m.twins = last.Since, last.twins || m.Since.Equal(last.before)
+		m.previousStart, m.duplicateName = last.Since, last.duplicateName || m.Since.Equal(last.previousStart)
 	}
 }
 
@@ -85,9 +85,9 @@ func (n Node) differences(other Node) []string {
 	}
 	maps.Copy(names, other.Settings)
 	for _, name := range slices.Sorted(maps.Keys(names)) {
-		here, known := n.Settings[name]
-		there, told := other.Settings[name]
-		if known && told && here != there { // else a version of which the other knows nothing
+		local, hasLocal := n.Settings[name]
+		remote, hasRemote := other.Settings[name]
+		if hasLocal && hasRemote && local != remote { // else a version of which the other knows nothing
 			all = append(all, name)
 		}
 	}
@@ -95,15 +95,15 @@ func (n Node) differences(other Node) []string {
 }
 
 // Others are the nodes that are known beside this one, by name: the silent ones too.
-func (p *Peers) Others() []Known {
+func (p *Peers) Others() []NodeState {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	now := time.Now()
-	list := make([]Known, 0, len(p.others))
+	list := make([]NodeState, 0, len(p.others))
 	for _, m := range p.others {
-		list = append(list, Known{Node: m.Node, Heard: m.heard, Silent: p.silentLocked(m, now)})
+		list = append(list, NodeState{Node: m.Node, Heard: m.lastSeen, Silent: p.silentLocked(m, now)})
 	}
-	slices.SortFunc(list, func(a, b Known) int { return strings.Compare(a.Name, b.Name) })
+	slices.SortFunc(list, func(a, b NodeState) int { return strings.Compare(a.Name, b.Name) })
 	return list
 }
 
@@ -126,7 +126,7 @@ func (p *Peers) Stats() Stats {
 }
 
 func (p *Peers) silentLocked(m *member, now time.Time) bool {
-	return now.Sub(m.heard) > p.opts.missed()
+	return now.Sub(m.lastSeen) > p.opts.silenceTimeout()
 }
 
 // Self is what this node says of itself.
@@ -141,7 +141,7 @@ func (p *Peers) ListensAt(address string) {
 	p.mu.Lock()
 	p.self.Address = address
 	p.mu.Unlock()
-	p.hello()
+	p.sendHello()
 }
 
 // Met has f called for each node that is heard for the first time, or again after it was
@@ -149,11 +149,11 @@ func (p *Peers) ListensAt(address string) {
 func (p *Peers) Met(f func(node string)) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	p.met = append(p.met, f)
+	p.onDiscover = append(p.onDiscover, f)
 }
 
 // greeted takes in what another node says of itself.
-func (p *Peers) greeted(g greeting) {
+func (p *Peers) handleHello(g helloMessage) {
 	n, now := g.Node, time.Now()
 	p.mu.Lock()
 	m := p.others[n.Name]
@@ -163,26 +163,26 @@ func (p *Peers) greeted(g greeting) {
 	}
 	isNew := m == nil || !m.Since.Equal(n.Since) || p.silentLocked(m, now)
 	warn := m == nil || !slices.Equal(p.self.differences(m.Node), p.self.differences(n))
-	next := &member{Node: n, heard: now, hears: g.Hears}
-	if g.Apart {
-		next.apart = now
+	next := &member{Node: n, lastSeen: now, contacts: g.Contacts}
+	if g.Isolated {
+		next.isolatedAt = now
 	}
-	next.follows(m)
-	ahead, clocks := next.clock.hears(now, g.Now)
-	twins := next.twins && !m.twins
+	next.inheritFrom(m)
+	ahead, skewed := next.clock.observe(now, g.Now)
+	duplicateName := next.duplicateName && !m.duplicateName
 	p.others[n.Name] = next
-	self, met := p.self, p.met
+	self, callbacks := p.self, p.onDiscover
 	p.mu.Unlock()
 
 	if differ := self.differences(n); warn && len(differ) > 0 {
 		p.opts.Logger.Warn("another node has a different version or settings; the nodes work together, but their decisions may differ",
 			"node", n.Name, "differ", strings.Join(differ, ", "), "version", n.Version, "version here", self.Version)
 	}
-	if clocks {
+	if skewed {
 		p.opts.Logger.Warn("clock skew with another node: tokens, statuses and revocations expire at different times; synchronize both clocks with NTP",
 			"node", n.Name, "ahead", ahead.Round(100*time.Millisecond))
 	}
-	if twins {
+	if duplicateName {
 		p.opts.Logger.Error("two nodes have the same name, so their client data gets mixed up; give each a unique server_name",
 			"node", n.Name, "address", n.Address, "other", m.Address)
 	}
@@ -190,23 +190,23 @@ func (p *Peers) greeted(g greeting) {
 		return
 	}
 	p.opts.Logger.Info("discovered a node", "node", n.Name, "address", n.Address)
-	p.hello() // it may not know this one
-	for _, f := range met {
+	p.sendHello() // it may not know this one
+	for _, f := range callbacks {
 		f(n.Name)
 	}
 }
 
 // heard notes a sign of life.
-func (p *Peers) heard(node string) {
+func (p *Peers) markSeen(node string) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	if m := p.others[node]; m != nil && !p.silentLocked(m, time.Now()) { // one that was silent is greeted first
-		m.heard = time.Now()
+		m.lastSeen = time.Now()
 	}
 }
 
 // left forgets a node that has said bye.
-func (p *Peers) left(node string) {
+func (p *Peers) handleBye(node string) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	delete(p.others, node)
@@ -215,14 +215,16 @@ func (p *Peers) left(node string) {
 
 // forget drops those that have been silent for long, unless they are known to be running. An
 // isolated node cannot tell, and keeps them all.
-func (p *Peers) forget() {
+func (p *Peers) pruneSilent() {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	now := time.Now()
-	maps.DeleteFunc(p.departed, func(_ string, at time.Time) bool { return now.Sub(at) > p.opts.missed() })
+	maps.DeleteFunc(p.departed, func(_ string, at time.Time) bool { return now.Sub(at) > p.opts.silenceTimeout() })
 	if p.isolatedLocked(now) {
 		return
 	}
 	reported := p.reportedLocked(now)
-	maps.DeleteFunc(p.others, func(name string, m *member) bool { return !reported[name] && now.Sub(m.heard) > p.opts.Remember })
+	maps.DeleteFunc(p.others, func(name string, m *member) bool {
+		return !reported[name] && now.Sub(m.lastSeen) > p.opts.SilentRetention
+	})
 }

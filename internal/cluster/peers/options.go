@@ -10,16 +10,16 @@ import (
 type Options struct {
 	// Hello is how often a node says that it is there. After three and a half that are
 	// missing nobody waits for it. All nodes should have the same. Default 1 s.
-	Hello time.Duration
+	HelloInterval time.Duration
 	// Patience is how long Ask waits for an answer. Default 900 ms: who asks hears within a second.
-	Patience time.Duration
+	RequestTimeout time.Duration
 	// Remember is how long a silent node is named. Default 1 h.
-	Remember time.Duration
+	SilentRetention time.Duration
 	// MaxNodes bounds the other nodes that are known. Default 256.
 	MaxNodes int
 	// Linked returns the nodes that this one is connected to, with since when. It must not
 	// wait. Default: none.
-	Linked func() map[string]time.Time
+	Connected func() map[string]time.Time
 	// Logger takes what an operator should know. Default: discard.
 	Logger *slog.Logger
 }
@@ -27,19 +27,19 @@ type Options struct {
 // DefaultOptions returns the defaults.
 func DefaultOptions() Options {
 	return Options{
-		Hello: time.Second, Patience: 900 * time.Millisecond, Remember: time.Hour, MaxNodes: 256,
-		Linked: func() map[string]time.Time { return nil },
-		Logger: slog.New(slog.DiscardHandler),
+		HelloInterval: time.Second, RequestTimeout: 900 * time.Millisecond, SilentRetention: time.Hour, MaxNodes: 256,
+		Connected: func() map[string]time.Time { return nil },
+		Logger:    slog.New(slog.DiscardHandler),
 	}
 }
 
 // Validate says what is wrong with the options.
 func (o Options) Validate() error {
-	if o.Hello < 0 || o.Patience < 0 || o.Remember < 0 || o.MaxNodes < 0 {
+	if o.HelloInterval < 0 || o.RequestTimeout < 0 || o.SilentRetention < 0 || o.MaxNodes < 0 {
 		return errors.New("peers: durations and counts must not be negative")
 	}
 	return nil
 }
 
 // missed is the silence after which nobody waits for a node.
-func (o Options) missed() time.Duration { return 3*o.Hello + o.Hello/2 }
+func (o Options) silenceTimeout() time.Duration { return 3*o.HelloInterval + o.HelloInterval/2 }

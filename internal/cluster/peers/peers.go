@@ -20,9 +20,9 @@ import (
 // Subjects, each followed by the kind and the node that speaks. nats.conf allows them to
 // $PEERS_KEY.
 const (
-	tellRoot = "peers.tell."
-	askRoot  = "peers.ask."
-	anyKind  = "*.*"
+	broadcastPrefix = "peers.tell."
+	requestPrefix   = "peers.ask."
+	anyKind         = "*.*"
 )
 
 // Kinds that are told by the package itself.
@@ -42,14 +42,14 @@ type Peers struct {
 
 	tasks lifecycle.Group // hellos, and answers under way
 
-	mu        sync.Mutex // guards what follows
-	self      Node
-	others    map[string]*member
-	departed  map[string]time.Time // nodes that have just said bye, which others may still report
-	met       []func(string)
-	hearers   map[string][]func(node string, data []byte)
-	answerers map[string]func(context.Context, []byte) (any, error)
-	subs      []*nats.Subscription
+	mu          sync.Mutex // guards what follows
+	self        Node
+	others      map[string]*member
+	departed    map[string]time.Time // nodes that have just said bye, which others may still report
+	onDiscover  []func(string)
+	subscribers map[string][]func(node string, data []byte)
+	handlers    map[string]func(context.Context, []byte) (any, error)
+	subs        []*nats.Subscription
 }
 
 // New returns the Peers of this node. nc is a connection of PartPeers that does not echo;
@@ -63,9 +63,9 @@ func New(nc *nats.Conn, self Node, opts Options) (*Peers, error) {
 	}
 	return &Peers{
 		nc: nc, opts: options.Fill(opts, DefaultOptions()), self: self, others: map[string]*member{},
-		departed:  map[string]time.Time{},
-		hearers:   map[string][]func(string, []byte){},
-		answerers: map[string]func(context.Context, []byte) (any, error){},
+		departed:    map[string]time.Time{},
+		subscribers: map[string][]func(string, []byte){},
+		handlers:    map[string]func(context.Context, []byte) (any, error){},
 	}, nil
 }
 
@@ -86,7 +86,7 @@ func (p *Peers) Start(ctx context.Context) error {
 	for _, in := range []struct {
 		root string
 		take nats.MsgHandler
-	}{{tellRoot, p.told}, {askRoot, p.asked}} {
+	}{{broadcastPrefix, p.handleBroadcast}, {requestPrefix, p.handleRequest}} {
 		sub, err := p.nc.Subscribe(in.root+anyKind, in.take)
 		if err != nil {
 			return fmt.Errorf("peers: %w", err)
@@ -98,7 +98,7 @@ func (p *Peers) Start(ctx context.Context) error {
 	if err := p.nc.FlushWithContext(ctx); err != nil {
 		return fmt.Errorf("peers: %w", err)
 	}
-	p.tasks.Go(p.greet) // ends with Stop
+	p.tasks.Go(p.helloLoop) // ends with Stop
 	return nil
 }
 
@@ -126,38 +126,38 @@ func (p *Peers) Stop(ctx context.Context) error {
 }
 
 // greet says hello until Stop.
-func (p *Peers) greet() {
-	p.hello()
-	for range pause.Ticks(p.tasks.Done(), p.opts.Hello) {
-		p.forget()
-		p.hello()
+func (p *Peers) helloLoop() {
+	p.sendHello()
+	for range pause.Ticks(p.tasks.Done(), p.opts.HelloInterval) {
+		p.pruneSilent()
+		p.sendHello()
 	}
 }
 
 // greeting is a hello.
-type greeting struct {
+type helloMessage struct {
 	Node
 	Now time.Time `json:"now"` // by the clock of who says it
 	// Apart: it is not connected to most of those that store.
-	Apart bool `json:"apart,omitempty"`
+	Isolated bool `json:"apart,omitempty"`
 	// Hears are the nodes that a data node hears.
-	Hears []string `json:"hears,omitempty"`
+	Contacts []string `json:"hears,omitempty"`
 }
 
-func (p *Peers) hello() {
-	c := p.count()
-	p.Tell(kindHello, greeting{Node: p.Self(), Now: time.Now(), Apart: !c.most(c.linked), Hears: p.hears()})
+func (p *Peers) sendHello() {
+	c := p.countDataNodes()
+	p.Tell(kindHello, helloMessage{Node: p.Self(), Now: time.Now(), Isolated: !c.isMajority(c.connected), Contacts: p.contacts()})
 }
 
 // Tell says something to all other nodes. Who does not hear it just now never will. It does
 // not wait.
-func (p *Peers) Tell(kind string, what any) {
+func (p *Peers) Tell(kind string, payload any) {
 	if p.nc == nil {
 		return
 	}
-	data, err := json.Marshal(what)
+	data, err := json.Marshal(payload)
 	if err == nil {
-		err = p.nc.Publish(tellRoot+kind+"."+p.self.Name, data)
+		err = p.nc.Publish(broadcastPrefix+kind+"."+p.self.Name, data)
 	}
 	if err != nil && !errors.Is(err, nats.ErrConnectionClosed) {
 		p.opts.Logger.Warn("failed to publish to the other nodes", "kind", kind, "error", err)
@@ -166,47 +166,47 @@ func (p *Peers) Tell(kind string, what any) {
 
 // Hear has f called for what other nodes tell of the kind, one after the other. f must not
 // wait: it holds up all that is told.
-func Hear[T any](p *Peers, kind string, f func(node string, said T)) {
+func Subscribe[T any](p *Peers, kind string, f func(node string, received T)) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	p.hearers[kind] = append(p.hearers[kind], func(node string, data []byte) {
-		var said T
-		if err := json.Unmarshal(data, &said); err != nil {
+	p.subscribers[kind] = append(p.subscribers[kind], func(node string, data []byte) {
+		var received T
+		if err := json.Unmarshal(data, &received); err != nil {
 			p.opts.Logger.Warn("cannot decode a message from another node", "node", node, "kind", kind, "error", err)
 			return
 		}
-		f(node, said)
+		f(node, received)
 	})
 }
 
 // told takes in what a node tells.
-func (p *Peers) told(m *nats.Msg) {
-	kind, node, ok := p.from(m, tellRoot)
+func (p *Peers) handleBroadcast(m *nats.Msg) {
+	kind, node, ok := p.parseSubject(m, broadcastPrefix)
 	if !ok {
 		return
 	}
 	switch kind {
 	case kindHello:
-		var g greeting
+		var g helloMessage
 		if err := json.Unmarshal(m.Data, &g); err == nil && g.Name == node {
-			p.greeted(g)
+			p.handleHello(g)
 		}
 		return
 	case kindBye:
-		p.left(node)
+		p.handleBye(node)
 		return
 	}
-	p.heard(node)
+	p.markSeen(node)
 	p.mu.Lock()
-	hearers := p.hearers[kind]
+	subscribers := p.subscribers[kind]
 	p.mu.Unlock()
-	for _, f := range hearers {
+	for _, f := range subscribers {
 		f(node, m.Data)
 	}
 }
 
 // from says of which kind a message is, and of which node; false for one of this node's name.
-func (p *Peers) from(m *nats.Msg, root string) (kind, node string, ok bool) {
+func (p *Peers) parseSubject(m *nats.Msg, root string) (kind, node string, ok bool) {
 	kind, node, ok = strings.Cut(strings.TrimPrefix(m.Subject, root), ".")
 	return kind, node, ok && node != p.self.Name
 }

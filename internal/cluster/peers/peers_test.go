@@ -23,9 +23,9 @@ import (
 func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }
 
 // node starts one node's Peers. They share a server, which to them is as a cluster.
-func node(t *testing.T, e *engine.Engine, self peers.Node, opts peers.Options, prepare func(*peers.Peers)) *peers.Peers {
+func startNode(t *testing.T, e *engine.Engine, self peers.Node, opts peers.Options, prepare func(*peers.Peers)) *peers.Peers {
 	t.Helper()
-	p, err := peers.New(enginetest.Connect(t, e, natsconf.PartPeers, nats.NoEcho()), self, opts)
+	p, err := peers.New(enginetest.Connect(t, e, natsconf.ComponentPeers, nats.NoEcho()), self, opts)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -59,7 +59,7 @@ func names(p *peers.Peers) (all []string) {
 	return all
 }
 
-func knows(t *testing.T, p *peers.Peers, want ...string) {
+func waitForNodes(t *testing.T, p *peers.Peers, want ...string) {
 	t.Helper()
 	testkit.Eventually(t, strings.Join(want, ", ")+" are known", func() bool { return slices.Equal(names(p), want) })
 }
@@ -69,9 +69,9 @@ type number struct {
 }
 
 // answerWith has a node answer how long a text is, times something.
-func answerWith(times int) func(*peers.Peers) {
+func lengthHandler(times int) func(*peers.Peers) {
 	return func(p *peers.Peers) {
-		peers.Answer(p, "length", func(_ context.Context, text string) (number, error) {
+		peers.Handle(p, "length", func(_ context.Context, text string) (number, error) {
 			if text == "" {
 				return number{}, errors.New("there is no text")
 			}
@@ -80,87 +80,87 @@ func answerWith(times int) func(*peers.Peers) {
 	}
 }
 
-func TestNodesKnowEachOtherAndAnswer(t *testing.T) {
+func TestNodesDiscoverEachOtherAndReply(t *testing.T) {
 	e := enginetest.Start(t, enginetest.Options(t))
-	n1 := node(t, e, peers.Node{Name: "n1", Address: "a:1"}, peers.Options{Patience: testkit.WaitLimit}, nil)
-	n2 := node(t, e, peers.Node{Name: "n2"}, peers.Options{}, answerWith(2))
-	n3 := node(t, e, peers.Node{Name: "n3"}, peers.Options{}, answerWith(3))
-	knows(t, n1, "n2", "n3")
-	knows(t, n2, "n1", "n3")
-	knows(t, n3, "n1", "n2")
+	n1 := startNode(t, e, peers.Node{Name: "n1", Address: "a:1"}, peers.Options{RequestTimeout: testkit.WaitLimit}, nil)
+	n2 := startNode(t, e, peers.Node{Name: "n2"}, peers.Options{}, lengthHandler(2))
+	n3 := startNode(t, e, peers.Node{Name: "n3"}, peers.Options{}, lengthHandler(3))
+	waitForNodes(t, n1, "n2", "n3")
+	waitForNodes(t, n2, "n1", "n3")
+	waitForNodes(t, n3, "n1", "n2")
 	if got := n3.Others()[0].Address; got != "a:1" {
 		t.Errorf("n1 listens at %q", got)
 	}
 
-	replies, silent := peers.Ask[number](t.Context(), n1, "length", "abc")
+	replies, silent := peers.Request[number](t.Context(), n1, "length", "abc")
 	if want := []peers.Reply[number]{{"n2", number{6}}, {"n3", number{9}}}; !slices.Equal(replies, want) || len(silent) != 0 {
 		t.Errorf("answers %v, silent %v", replies, silent)
 	}
 	// Who cannot answer, or does not know the question, does not keep anybody waiting.
-	began := time.Now()
-	if replies, silent := peers.Ask[number](t.Context(), n1, "length", ""); len(replies) != 0 || !slices.Equal(silent, []string{"n2", "n3"}) {
+	start := time.Now()
+	if replies, silent := peers.Request[number](t.Context(), n1, "length", ""); len(replies) != 0 || !slices.Equal(silent, []string{"n2", "n3"}) {
 		t.Errorf("answers %v, silent %v", replies, silent)
 	}
-	if replies, silent := peers.Ask[number](t.Context(), n1, "width", "abc"); len(replies) != 0 || !slices.Equal(silent, []string{"n2", "n3"}) {
+	if replies, silent := peers.Request[number](t.Context(), n1, "width", "abc"); len(replies) != 0 || !slices.Equal(silent, []string{"n2", "n3"}) {
 		t.Errorf("answers %v, silent %v", replies, silent)
 	}
-	if took := time.Since(began); took >= testkit.WaitLimit {
+	if took := time.Since(start); took >= testkit.WaitLimit {
 		t.Errorf("it took %v to hear that there is no answer", took)
 	}
 
 	stop(t, n2)
-	knows(t, n1, "n3")
+	waitForNodes(t, n1, "n3")
 }
 
-func TestAFrozenNodeIsNamedAndNobodyWaitsForItAgain(t *testing.T) {
+func TestRequestListsSilentNodeWithoutWaitingAgain(t *testing.T) {
 	t.Parallel()
 	e := enginetest.Start(t, enginetest.Options(t))
 	const askTimeout = 10 * time.Second // waited out once for n3; n2 must reply within it
-	opts := peers.Options{Patience: askTimeout}
-	n1 := node(t, e, peers.Node{Name: "n1"}, opts, nil)
-	node(t, e, peers.Node{Name: "n2"}, opts, answerWith(1))
-	frozen := enginetest.Connect(t, e, natsconf.PartPeers)
+	opts := peers.Options{RequestTimeout: askTimeout}
+	n1 := startNode(t, e, peers.Node{Name: "n1"}, opts, nil)
+	startNode(t, e, peers.Node{Name: "n2"}, opts, lengthHandler(1))
+	frozen := enginetest.Connect(t, e, natsconf.ComponentPeers)
 	if err := frozen.Publish("peers.tell.hello.n3", []byte(`{"node":"n3","since":"2024-01-19T12:00:00Z"}`)); err != nil {
 		t.Fatal(err)
 	}
 	testkit.Eventually(t, "n3 is known", func() bool { return len(n1.Others()) == 2 })
 
-	replies, silent := peers.Ask[number](t.Context(), n1, "length", "abc")
+	replies, silent := peers.Request[number](t.Context(), n1, "length", "abc")
 	if len(replies) != 1 || !slices.Equal(silent, []string{"n3"}) {
 		t.Errorf("answers %v, silent %v", replies, silent)
 	}
-	knows(t, n1, "n2", "n3 (silent)")
-	began := time.Now()
-	replies, silent = peers.Ask[number](t.Context(), n1, "length", "abc")
+	waitForNodes(t, n1, "n2", "n3 (silent)")
+	start := time.Now()
+	replies, silent = peers.Request[number](t.Context(), n1, "length", "abc")
 	if len(replies) != 1 || !slices.Equal(silent, []string{"n3"}) {
 		t.Errorf("answers %v, silent %v", replies, silent)
 	}
-	if took := time.Since(began); took >= askTimeout {
+	if took := time.Since(start); took >= askTimeout {
 		t.Errorf("it took %v to ask the others", took)
 	}
 }
 
-func TestANodeHearsWhatOthersTell(t *testing.T) {
+func TestSubscribeReceivesBroadcastsFromOtherNodes(t *testing.T) {
 	e := enginetest.Start(t, enginetest.Options(t))
-	heard := make(chan string, 10)
-	hear := func(p *peers.Peers) {
-		peers.Hear(p, "news", func(node string, n number) { heard <- node + strings.Repeat("!", n.Value) })
+	received := make(chan string, 10)
+	subscribe := func(p *peers.Peers) {
+		peers.Subscribe(p, "news", func(node string, n number) { received <- node + strings.Repeat("!", n.Value) })
 	}
-	n1 := node(t, e, peers.Node{Name: "n1"}, peers.Options{}, hear)
-	node(t, e, peers.Node{Name: "n2"}, peers.Options{}, hear)
+	n1 := startNode(t, e, peers.Node{Name: "n1"}, peers.Options{}, subscribe)
+	startNode(t, e, peers.Node{Name: "n2"}, peers.Options{}, subscribe)
 	// Of a later version: with a field and a kind that this one does not know.
 	n1.Tell("weather", number{9})
 	n1.Tell("news", map[string]any{"value": 2, "colour": "red"})
-	if got := <-heard; got != "n1!!" {
+	if got := <-received; got != "n1!!" {
 		t.Errorf("heard %s", got)
 	}
 	n1.Tell("news", number{1})
-	if got := <-heard; got != "n1!" {
+	if got := <-received; got != "n1!" {
 		t.Errorf("heard %s, perhaps from itself", got)
 	}
 }
 
-func TestANodeAloneNeedsNobody(t *testing.T) {
+func TestStandalonePeersIsNoOp(t *testing.T) {
 	p, err := peers.New(nil, peers.Node{Name: "n1"}, peers.Options{})
 	if err != nil {
 		t.Fatal(err)
@@ -169,23 +169,23 @@ func TestANodeAloneNeedsNobody(t *testing.T) {
 		t.Fatal(err)
 	}
 	p.Tell("news", 1)
-	if replies, silent := peers.Ask[number](t.Context(), p, "length", "abc"); replies != nil || silent != nil {
+	if replies, silent := peers.Request[number](t.Context(), p, "length", "abc"); replies != nil || silent != nil {
 		t.Errorf("answers %v, silent %v", replies, silent)
 	}
 	stop(t, p)
 	stop(t, p)
 }
 
-func TestANodeOfOtherSettingsIsWarnedOfOnce(t *testing.T) {
+func TestSettingsMismatchIsLoggedOnce(t *testing.T) {
 	e := enginetest.Start(t, enginetest.Options(t))
 	log := &logtest.Log{}
-	met := make(chan string, 10)
-	node(t, e, peers.Node{Name: "n1", Version: "1.0", Settings: map[string]string{"limits": "a", "token": "b", "old": "x"}},
+	discovered := make(chan string, 10)
+	startNode(t, e, peers.Node{Name: "n1", Version: "1.0", Settings: map[string]string{"limits": "a", "token": "b", "old": "x"}},
 		peers.Options{Logger: slog.New(slog.NewTextHandler(log, nil))},
-		func(p *peers.Peers) { p.Met(func(node string) { met <- node }) })
+		func(p *peers.Peers) { p.Met(func(node string) { discovered <- node }) })
 	second := peers.Node{Name: "n2", Version: "1.1", Settings: map[string]string{"limits": "c", "token": "b", "new": "y"}, Since: time.Unix(1, 0)}
-	old := node(t, e, second, peers.Options{Hello: time.Hour}, nil)
-	if got := <-met; got != "n2" {
+	old := startNode(t, e, second, peers.Options{HelloInterval: time.Hour}, nil)
+	if got := <-discovered; got != "n2" {
 		t.Errorf("met %s", got)
 	}
 	testkit.Eventually(t, "it is warned of", func() bool { return log.Count(`differ="version, limits"`) > 0 })
@@ -194,7 +194,7 @@ func TestANodeOfOtherSettingsIsWarnedOfOnce(t *testing.T) {
 	}
 	second.Since = time.Unix(2, 0)
 	old.Tell("hello", second) // it has begun anew
-	if got := <-met; got != "n2" {
+	if got := <-discovered; got != "n2" {
 		t.Errorf("met %s", got)
 	}
 	if n := log.Count("differ="); n != 1 {
@@ -202,12 +202,12 @@ func TestANodeOfOtherSettingsIsWarnedOfOnce(t *testing.T) {
 	}
 }
 
-func TestANodeWhoseClockDiffersIsWarnedOf(t *testing.T) {
+func TestClockSkewIsLogged(t *testing.T) {
 	t.Parallel() // it takes ten seconds to tell it from one that is slow
 	e := enginetest.Start(t, enginetest.Options(t))
 	log := &logtest.Log{}
-	node(t, e, peers.Node{Name: "n1"}, peers.Options{Logger: slog.New(slog.NewTextHandler(log, nil))}, nil)
-	slow, err := peers.New(enginetest.Connect(t, e, natsconf.PartPeers), peers.Node{Name: "n2"}, peers.Options{})
+	startNode(t, e, peers.Node{Name: "n1"}, peers.Options{Logger: slog.New(slog.NewTextHandler(log, nil))}, nil)
+	slow, err := peers.New(enginetest.Connect(t, e, natsconf.ComponentPeers), peers.Node{Name: "n2"}, peers.Options{})
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -221,29 +221,29 @@ func TestANodeWhoseClockDiffersIsWarnedOf(t *testing.T) {
 }
 
 // Two edges with the same server_name were ready, and each was taken for the other.
-func TestTwoNodesOfOneNameAreToldAndARestartIsNot(t *testing.T) {
+func TestDuplicateNodeNameIsLoggedButRestartIsNot(t *testing.T) {
 	e := enginetest.Start(t, enginetest.Options(t))
 	log := &logtest.Log{}
-	n1 := node(t, e, peers.Node{Name: "n1"}, peers.Options{Logger: slog.New(slog.NewTextHandler(log, nil))}, nil)
+	n1 := startNode(t, e, peers.Node{Name: "n1"}, peers.Options{Logger: slog.New(slog.NewTextHandler(log, nil))}, nil)
 	first := peers.Node{Name: "edge", Address: "a:1", Since: time.Unix(1, 0)}
 	second := peers.Node{Name: "edge", Address: "b:1", Since: time.Unix(2, 0)}
-	edge, err := peers.New(enginetest.Connect(t, e, natsconf.PartPeers), first, peers.Options{}) // not started: it would greet back
+	edge, err := peers.New(enginetest.Connect(t, e, natsconf.ComponentPeers), first, peers.Options{}) // not started: it would greet back
 	if err != nil {
 		t.Fatal(err)
 	}
-	says := func(n peers.Node) {
+	sendHello := func(n peers.Node) {
 		t.Helper()
 		edge.Tell("hello", n)
 		testkit.Eventually(t, n.Address+" is known", func() bool { all := n1.Others(); return len(all) == 1 && all[0].Address == n.Address })
 	}
-	says(first)
-	says(second)
+	sendHello(first)
+	sendHello(second)
 	if log.Count("the same name") != 0 {
 		t.Errorf("a restart is taken for two:\n%s", log)
 	}
 	for range 3 {
-		says(first)
-		says(second)
+		sendHello(first)
+		sendHello(second)
 	}
 	if n := log.Count("the same name"); n != 1 {
 		t.Errorf("it is told %d times:\n%s", n, log)

@@ -8,13 +8,13 @@ import (
 
 // hears returns the names for greeting.Hears. Only data nodes report them: every node has a
 // configured route to those.
-func (p *Peers) hears() (names []string) {
+func (p *Peers) contacts() (names []string) {
 	if !p.Self().Stores {
 		return nil
 	}
-	linked := p.opts.Linked()
+	connected := p.opts.Connected()
 	for _, k := range p.Others() {
-		if !k.Silent && !linked[k.Name].IsZero() {
+		if !k.Silent && !connected[k.Name].IsZero() {
 			names = append(names, k.Name)
 		}
 	}
@@ -35,7 +35,7 @@ func (p *Peers) reportedLocked(now time.Time) map[string]bool {
 		if p.silentLocked(m, now) {
 			continue
 		}
-		for _, name := range m.hears {
+		for _, name := range m.contacts {
 			if _, left := p.departed[name]; !left && name != p.self.Name {
 				names[name] = true
 			}

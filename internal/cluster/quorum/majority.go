@@ -9,7 +9,7 @@ import (
 )
 
 // never is the silence of a follower that the leader has had no contact with.
-const never = time.Duration(math.MaxInt64)
+const neverContacted = time.Duration(math.MaxInt64)
 
 // Majority returns how many of n servers form a quorum.
 func Majority(n int) int { return n/2 + 1 }
@@ -20,7 +20,7 @@ func SinceContact(followers []*jetstream.PeerInfo) time.Duration {
 	silent := []time.Duration{0} // the leader
 	for _, f := range followers {
 		if f.Active == 0 && !f.Current { // no contact since the election (nats-server 2.15.2)
-			silent = append(silent, never)
+			silent = append(silent, neverContacted)
 		} else {
 			silent = append(silent, f.Active)
 		}

@@ -16,21 +16,21 @@ import (
 )
 
 // watched is a Watch, and what it tells.
-type watched struct {
-	*quorum.Watch
+type testWatcher struct {
+	*quorum.Watcher
 	lost    chan time.Time
 	elected chan struct{}
 }
 
-func watch(t *testing.T, e *engine.Engine) watched {
+func startWatcher(t *testing.T, e *engine.Engine) testWatcher {
 	t.Helper()
-	w := watched{lost: make(chan time.Time, 8), elected: make(chan struct{}, 64)}
-	w.Watch = quorum.New(engine.StreamStatus, quorum.Options{
+	w := testWatcher{lost: make(chan time.Time, 8), elected: make(chan struct{}, 64)}
+	w.Watcher = quorum.New(engine.StreamStatus, quorum.Options{
 		OnLost:    func(until time.Time) { w.lost <- until },
 		OnElected: func() { w.elected <- struct{}{} },
 		Missing:   e.Missing,
 	})
-	if err := w.Start(enginetest.Connect(t, e, natsconf.PartFanout)); err != nil {
+	if err := w.Start(enginetest.Connect(t, e, natsconf.ComponentFanout)); err != nil {
 		t.Fatal(err)
 	}
 	t.Cleanup(func() { w.Stop(t.Context()) })
@@ -38,22 +38,22 @@ func watch(t *testing.T, e *engine.Engine) watched {
 }
 
 // wantFault waits until the fault holds the words; "" is for none.
-func (w watched) wantFault(t *testing.T, whose, words string) {
+func (w testWatcher) waitForErr(t *testing.T, label, text string) {
 	t.Helper()
 	for deadline := time.Now().Add(testkit.WaitLimit); ; time.Sleep(20 * time.Millisecond) {
-		err := w.Fault()
-		if words == "" && err == nil || words != "" && strings.Contains(fmt.Sprint(err), words) {
+		err := w.Err()
+		if text == "" && err == nil || text != "" && strings.Contains(fmt.Sprint(err), text) {
 			return
 		}
 		if time.Now().After(deadline) {
-			t.Fatalf("%s: %v, want %q", whose, err, words)
+			t.Fatalf("%s: %v, want %q", label, err, text)
 		}
 	}
 }
 
-func leader(t *testing.T, e *engine.Engine) (i int) {
+func leaderIndex(t *testing.T, e *engine.Engine) (i int) {
 	t.Helper()
-	js, err := jetstream.New(enginetest.Connect(t, e, natsconf.PartStreams), jetstream.WithDefaultTimeout(testkit.WaitLimit))
+	js, err := jetstream.New(enginetest.Connect(t, e, natsconf.ComponentStreams), jetstream.WithDefaultTimeout(testkit.WaitLimit))
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -67,12 +67,12 @@ func leader(t *testing.T, e *engine.Engine) (i int) {
 	return i
 }
 
-func TestANodeHearsThatNothingIsStoredAndThatItIsAgain(t *testing.T) {
+func TestWatcherReportsQuorumLossAndRecovery(t *testing.T) {
 	options := enginetest.Cluster(t, 1)
 	engines := enginetest.StartAll(t, options)
-	first := leader(t, engines[3])
+	first := leaderIndex(t, engines[3])
 	left, second := (first+1)%3, (first+2)%3
-	watches := map[string]watched{"a server that stores": watch(t, engines[left]), "an edge": watch(t, engines[3])}
+	watches := map[string]testWatcher{"a server that stores": startWatcher(t, engines[left]), "an edge": startWatcher(t, engines[3])}
 
 	enginetest.Stop(t, engines[first])
 	for name, w := range watches {
@@ -81,18 +81,18 @@ func TestANodeHearsThatNothingIsStoredAndThatItIsAgain(t *testing.T) {
 		case <-time.After(testkit.WaitLimit):
 			t.Fatalf("%s does not hear of the new leader", name)
 		}
-		if err := w.FaultOf("KV_directory"); err != nil {
+		if err := w.StreamErr("KV_directory"); err != nil {
 			t.Errorf("%s does not wait for an election: %v", name, err)
 		}
 	}
 
 	enginetest.Stop(t, engines[second])
 	for name, w := range watches {
-		w.wantFault(t, name, "(connection refused); 1 of 3 reachable, 2 needed")
+		w.waitForErr(t, name, "(connection refused); 1 of 3 reachable, 2 needed")
 		if w.LostFor() <= 0 {
 			t.Errorf("%s: lost for %v", name, w.LostFor())
 		}
-		if w.FaultOf("KV_directory") == nil {
+		if w.StreamErr("KV_directory") == nil {
 			t.Errorf("%s has somebody wait who changes something", name)
 		}
 		select {
@@ -107,13 +107,13 @@ func TestANodeHearsThatNothingIsStoredAndThatItIsAgain(t *testing.T) {
 
 	enginetest.Start(t, options[first])
 	for name, w := range watches {
-		w.wantFault(t, name, "")
+		w.waitForErr(t, name, "")
 	}
 }
 
-func TestNoWatchHasNoFault(t *testing.T) {
-	var w *quorum.Watch
-	if w.Fault() != nil || w.LostFor() != 0 {
-		t.Errorf("fault %v, lost for %v", w.Fault(), w.LostFor())
+func TestNilWatcherReportsNoLoss(t *testing.T) {
+	var w *quorum.Watcher
+	if w.Err() != nil || w.LostFor() != 0 {
+		t.Errorf("fault %v, lost for %v", w.Err(), w.LostFor())
 	}
 }

@@ -22,7 +22,7 @@ const gossipDisabled = 1
 
 // routeInfo is the INFO that servers send each other, about themselves or a third one.
 type routeInfo struct {
-	info
+	serverInfo
 	Headers      bool   `json:"headers"`
 	Host         string `json:"host,omitempty"`
 	Port         int    `json:"port,omitempty"`
@@ -35,8 +35,8 @@ type routeInfo struct {
 
 // NameAt returns the name of the server that accepts routes at the address. The answer is not
 // authenticated, and no password is sent: nats-server does both when it makes the route.
-func (c Caller) NameAt(ctx context.Context, address string) (name string, err error) {
-	err = c.talk(ctx, address, nil, func(_ net.Conn, _ *bufio.Reader, other info) error {
+func (c Prober) NameAt(ctx context.Context, address string) (name string, err error) {
+	err = c.withConn(ctx, address, nil, func(_ net.Conn, _ *bufio.Reader, other serverInfo) error {
 		name = other.Name
 		return nil
 	})
@@ -47,12 +47,12 @@ func (c Caller) NameAt(ctx context.Context, address string) (name string, err er
 // the server at the address. nats-server has no call for that, so Gossip briefly joins it as a
 // peer and announces the address. pinned are the accounts that have a route of their own; there
 // are none only if routes are not pooled. The server drops connections that it has already.
-func (c Caller) Gossip(ctx context.Context, own *url.URL, pinned []string, address string) error {
+func (c Prober) Gossip(ctx context.Context, own *url.URL, pinned []string, address string) error {
 	script, err := c.gossipScript(own.User, pinned, address)
 	if err != nil {
 		return err
 	}
-	return c.talk(ctx, own.Host, c.verifyOwn, func(conn net.Conn, lines *bufio.Reader, other info) error {
+	return c.withConn(ctx, own.Host, c.verifyOwn, func(conn net.Conn, lines *bufio.Reader, other serverInfo) error {
 		if other.ID != c.ID {
 			return fmt.Errorf("another server listens at %s", own.Host)
 		}
@@ -65,15 +65,15 @@ func (c Caller) Gossip(ctx context.Context, own *url.URL, pinned []string, addre
 			case err != nil, strings.HasPrefix(line, "PONG"):
 				return err
 			case strings.HasPrefix(line, "-ERR"):
-				return refusal(strings.TrimSpace(line))
+				return rejection(strings.TrimSpace(line))
 			}
 		}
 	})
 }
 
-func (c Caller) gossipScript(as *url.Userinfo, pinned []string, address string) ([]byte, error) {
+func (c Prober) gossipScript(user *url.Userinfo, pinned []string, address string) ([]byte, error) {
 	// With a new id, the server also dials a peer to which it has only some of its connections.
-	target := routeInfo{info: info{ID: nuid.Next()}, URL: "nats-route://" + address + "/", AuthRequired: true, GossipMode: gossipDisabled}
+	target := routeInfo{serverInfo: serverInfo{ID: nuid.Next()}, URL: "nats-route://" + address + "/", AuthRequired: true, GossipMode: gossipDisabled}
 	host, port, err := net.SplitHostPort(address)
 	if err != nil {
 		return nil, err
@@ -82,7 +82,7 @@ func (c Caller) gossipScript(as *url.Userinfo, pinned []string, address string) 
 	if target.Port, err = strconv.Atoi(port); err != nil {
 		return nil, err
 	}
-	self := routeInfo{info: info{ID: nuid.Next(), Name: GossipName, Cluster: c.Cluster}, Headers: true, GossipMode: gossipDisabled}
+	self := routeInfo{serverInfo: serverInfo{ID: nuid.Next(), Name: GossipName, Cluster: c.Cluster}, Headers: true, GossipMode: gossipDisabled}
 	if len(pinned) > 0 { // such a route does not count as a member of the cluster
 		self.PoolSize, self.Account = 1, pinned[len(pinned)-1]
 	}
@@ -91,8 +91,8 @@ func (c Caller) gossipScript(as *url.Userinfo, pinned []string, address string) 
 		data, _ := json.Marshal(argument) // only strings, numbers and booleans
 		script = fmt.Appendf(script, "%s %s\r\n", verb, data)
 	}
-	password, _ := as.Password()
-	add("CONNECT", map[string]any{"user": as.Username(), "pass": password, "cluster": c.Cluster, "name": self.ID, "verbose": false})
+	password, _ := user.Password()
+	add("CONNECT", map[string]any{"user": user.Username(), "pass": password, "cluster": c.Cluster, "name": self.ID, "verbose": false})
 	add("INFO", self)
 	for _, target.Account = range append([]string{""}, pinned...) {
 		add("INFO", target)
@@ -104,7 +104,7 @@ func (c Caller) gossipScript(as *url.Userinfo, pinned []string, address string) 
 const GossipName = "statuswire/gossip"
 
 // verifyOwn accepts only the caller's own certificate, which need not name the local address.
-func (c Caller) verifyOwn(s tls.ConnectionState) error {
+func (c Prober) verifyOwn(s tls.ConnectionState) error {
 	if !slices.ContainsFunc(c.TLS.Certificates, func(own tls.Certificate) bool { return bytes.Equal(own.Certificate[0], s.PeerCertificates[0].Raw) }) {
 		return errors.New("the certificate is not this node's")
 	}
@@ -113,8 +113,8 @@ func (c Caller) verifyOwn(s tls.ConnectionState) error {
 
 // talk connects to a route listener and calls f after its INFO. verify replaces the usual check
 // of the certificate.
-func (c Caller) talk(ctx context.Context, address string, verify func(tls.ConnectionState) error, f func(net.Conn, *bufio.Reader, info) error) error {
-	ctx, cancel := context.WithTimeout(ctx, 2*answerTimeout)
+func (c Prober) withConn(ctx context.Context, address string, verify func(tls.ConnectionState) error, f func(net.Conn, *bufio.Reader, serverInfo) error) error {
+	ctx, cancel := context.WithTimeout(ctx, 2*probeTimeout)
 	defer cancel()
 	raw, err := new(net.Dialer).DialContext(ctx, "tcp", address)
 	if err != nil {
@@ -137,14 +137,14 @@ func (c Caller) talk(ctx context.Context, address string, verify func(tls.Connec
 }
 
 // readInfo reads a server's first line, which must fit the reader's buffer.
-func readInfo(lines *bufio.Reader) (other info, err error) {
+func readInfo(lines *bufio.Reader) (other serverInfo, err error) {
 	line, err := lines.ReadSlice('\n')
 	if err != nil {
 		return other, err
 	}
 	text, isInfo := bytes.CutPrefix(line, []byte("INFO "))
 	if !isInfo || json.Unmarshal(text, &other) != nil {
-		return other, refusal("not a NATS route port")
+		return other, rejection("not a NATS route port")
 	}
 	return other, nil
 }

@@ -13,7 +13,7 @@ import (
 )
 
 // This test fails if nats-server changes how it gossips routes.
-func TestGossipMakesTheServerDialAnother(t *testing.T) {
+func TestGossipMakesServerDialPeer(t *testing.T) {
 	authority := certificatetest.New(t, t.TempDir())
 	pair, err := tls.LoadX509KeyPair(authority.Write(t, t.TempDir(), "127.0.0.1"))
 	testkit.Must(t, err)
@@ -32,17 +32,17 @@ func TestGossipMakesTheServerDialAnother(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			a, b := startWith(t, "a", tc.cluster), startWith(t, "b", tc.cluster)
-			caller, address := routeprobe.Caller{ID: a.ID(), Cluster: "c", TLS: tc.cluster.TLSConfig}, b.ClusterAddr().String()
-			if name, err := caller.NameAt(t.Context(), address); err != nil || name != "b" {
+			prober, address := routeprobe.Prober{ID: a.ID(), Cluster: "c", TLS: tc.cluster.TLSConfig}, b.ClusterAddr().String()
+			if name, err := prober.NameAt(t.Context(), address); err != nil || name != "b" {
 				t.Fatalf("got the name %q, %v", name, err)
 			}
 			own := &url.URL{Host: a.ClusterAddr().String(), User: url.UserPassword("u", "right")}
 			for range 2 { // the second time changes nothing
-				testkit.Must(t, caller.Gossip(t.Context(), own, tc.pinned, address))
+				testkit.Must(t, prober.Gossip(t.Context(), own, tc.pinned, address))
 				testkit.Eventually(t, "the route is complete", func() bool { return a.NumRoutes() == tc.connections && b.NumRoutes() == tc.connections })
 			}
 			own.Host = address
-			if caller.Gossip(t.Context(), own, tc.pinned, address) == nil {
+			if prober.Gossip(t.Context(), own, tc.pinned, address) == nil {
 				t.Error("another server was taken for the caller's own")
 			}
 		})

@@ -18,13 +18,13 @@ import (
 )
 
 // answerTimeout bounds one call.
-const answerTimeout = time.Second
+const probeTimeout = time.Second
 
 // maxInfoBytes bounds the first line that is read.
 const maxInfoBytes = 64 << 10
 
 // Caller is who asks.
-type Caller struct {
+type Prober struct {
 	ID      string // server_id; "" before it has one
 	Name    string // server_name
 	Cluster string
@@ -32,31 +32,31 @@ type Caller struct {
 }
 
 // Answer is what one server says.
-type Answer struct {
+type Result struct {
 	Host string // as the route names it; with the port where others are on the same host
 	Self bool   // it is who asks
 	// Namesake: it is another server of the cluster, and has the name of who asks.
-	Namesake bool
+	DuplicateName bool
 	// Trouble is why it is not in the cluster with who asks; "" when it may be.
-	Trouble string
+	Problem string
 }
 
 // Call asks all at a time and returns their answers in the order of the routes, within
 // some two seconds. The routes hold user and password.
-func (c Caller) Call(ctx context.Context, routes []*url.URL) []Answer {
-	answers := make([]Answer, len(routes))
-	var asking sync.WaitGroup
+func (c Prober) Probe(ctx context.Context, routes []*url.URL) []Result {
+	results := make([]Result, len(routes))
+	var wg sync.WaitGroup
 	for i, r := range routes {
-		asking.Go(func() { // ends with the answer or its time-out
-			self, err := c.ask(ctx, r)
-			answers[i] = Answer{Host: hostIn(routes, r), Self: self, Namesake: err == c.namesake(), Trouble: trouble(err)}
+		wg.Go(func() { // ends with the answer or its time-out
+			self, err := c.probeOne(ctx, r)
+			results[i] = Result{Host: displayHost(routes, r), Self: self, DuplicateName: err == c.duplicateNameError(), Problem: describeError(err)}
 		})
 	}
-	asking.Wait()
-	return answers
+	wg.Wait()
+	return results
 }
 
-func hostIn(routes []*url.URL, r *url.URL) string {
+func displayHost(routes []*url.URL, r *url.URL) string {
 	if slices.ContainsFunc(routes, func(o *url.URL) bool { return o != r && o.Hostname() == r.Hostname() }) {
 		return r.Host
 	}
@@ -64,19 +64,19 @@ func hostIn(routes []*url.URL, r *url.URL) string {
 }
 
 // refusal is what a server that answers has against this one.
-type refusal string
+type rejection string
 
-func (r refusal) Error() string { return string(r) }
+func (r rejection) Error() string { return string(r) }
 
 // trouble is short, and tells an operator what to look at.
-func trouble(err error) string {
-	var said refusal
+func describeError(err error) string {
+	var rejected rejection
 	var dns *net.DNSError
 	switch {
 	case err == nil:
 		return ""
-	case errors.As(err, &said):
-		return said.Error()
+	case errors.As(err, &rejected):
+		return rejected.Error()
 	case errors.Is(err, syscall.ECONNREFUSED):
 		return "connection refused"
 	case errors.As(err, &dns) && dns.IsNotFound:
@@ -85,8 +85,8 @@ func trouble(err error) string {
 	return "no answer"
 }
 
-func (c Caller) ask(ctx context.Context, route *url.URL) (self bool, err error) {
-	ctx, cancel := context.WithTimeout(ctx, answerTimeout)
+func (c Prober) probeOne(ctx context.Context, route *url.URL) (self bool, err error) {
+	ctx, cancel := context.WithTimeout(ctx, probeTimeout)
 	defer cancel()
 	conn, err := new(net.Dialer).DialContext(ctx, "tcp", route.Host)
 	if err != nil {
@@ -101,26 +101,26 @@ func (c Caller) ask(ctx context.Context, route *url.URL) (self bool, err error) 
 		}
 		secure := tls.Client(conn, config)
 		if err := secure.HandshakeContext(ctx); err != nil {
-			return false, refusal("TLS handshake failed: " + err.Error())
+			return false, rejection("TLS handshake failed: " + err.Error())
 		}
 		conn = secure
 	}
-	return c.introduce(conn, route.User)
+	return c.handshake(conn, route.User)
 }
 
 // info is what a server says of itself.
-type info struct {
+type serverInfo struct {
 	ID      string `json:"server_id"`
 	Name    string `json:"server_name"`
 	Cluster string `json:"cluster"`
 }
 
 // namesake is what is wrong with another server of the caller's name.
-func (c Caller) namesake() error {
-	return refusal(fmt.Sprintf("it is also named %q: each node needs a unique server_name", c.Name))
+func (c Prober) duplicateNameError() error {
+	return rejection(fmt.Sprintf("it is also named %q: each node needs a unique server_name", c.Name))
 }
 
-func (c Caller) introduce(conn net.Conn, as *url.Userinfo) (self bool, err error) {
+func (c Prober) handshake(conn net.Conn, user *url.Userinfo) (self bool, err error) {
 	lines := bufio.NewReaderSize(io.LimitReader(conn, maxInfoBytes), maxInfoBytes)
 	other, err := readInfo(lines)
 	if err != nil {
@@ -130,12 +130,12 @@ func (c Caller) introduce(conn net.Conn, as *url.Userinfo) (self bool, err error
 	case other.ID == c.ID:
 		return true, nil
 	case other.Cluster != c.Cluster:
-		return false, refusal(fmt.Sprintf("it belongs to cluster %q, not %q", other.Cluster, c.Cluster))
+		return false, rejection(fmt.Sprintf("it belongs to cluster %q, not %q", other.Cluster, c.Cluster))
 	case other.Name == c.Name:
-		return false, c.namesake()
+		return false, c.duplicateNameError()
 	}
-	password, _ := as.Password()
-	connect, err := json.Marshal(map[string]any{"user": as.Username(), "pass": password, "cluster": c.Cluster, "name": c.ID, "verbose": false})
+	password, _ := user.Password()
+	connect, err := json.Marshal(map[string]any{"user": user.Username(), "pass": password, "cluster": c.Cluster, "name": c.ID, "verbose": false})
 	if err != nil {
 		return false, err
 	}
@@ -150,7 +150,7 @@ func (c Caller) introduce(conn net.Conn, as *url.Userinfo) (self bool, err error
 		case strings.HasPrefix(line, "PONG"):
 			return false, nil
 		case strings.HasPrefix(line, "-ERR"):
-			return false, refusal("it rejects this node's keys: copy its DIR/keys to this node")
+			return false, rejection("it rejects this node's keys: copy its DIR/keys to this node")
 		}
 	}
 }

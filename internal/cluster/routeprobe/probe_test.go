@@ -34,32 +34,32 @@ func startWith(t *testing.T, name string, cluster server.ClusterOpts) *server.Se
 	return s
 }
 
-func TestEachServerSaysWhatItHasAgainstTheCaller(t *testing.T) {
+func TestProbeReportsWhyRouteFails(t *testing.T) {
 	b, address := start(t)
 	silent, err := net.Listen("tcp", "127.0.0.1:0") // takes connections and says nothing
 	if err != nil {
 		t.Fatal(err)
 	}
 	defer silent.Close()
-	good := routeprobe.Caller{ID: "A", Name: "a", Cluster: "c"}
+	good := routeprobe.Prober{ID: "A", Name: "a", Cluster: "c"}
 	for _, c := range []struct {
 		name     string
-		caller   routeprobe.Caller
+		caller   routeprobe.Prober
 		route    string
 		password string
 		want     string
 	}{
 		{"nothing", good, address, "right", ""},
 		{"other keys", good, address, "wrong", "rejects this node's keys"},
-		{"another cluster", routeprobe.Caller{ID: "A", Name: "a", Cluster: "d"}, address, "right", `belongs to cluster "c", not "d"`},
-		{"its own name", routeprobe.Caller{ID: "A", Name: "b", Cluster: "c"}, address, "right", `also named "b"`},
-		{"it is the caller", routeprobe.Caller{ID: b.ID(), Name: "b", Cluster: "c"}, address, "right", ""},
+		{"another cluster", routeprobe.Prober{ID: "A", Name: "a", Cluster: "d"}, address, "right", `belongs to cluster "c", not "d"`},
+		{"its own name", routeprobe.Prober{ID: "A", Name: "b", Cluster: "c"}, address, "right", `also named "b"`},
+		{"it is the caller", routeprobe.Prober{ID: b.ID(), Name: "b", Cluster: "c"}, address, "right", ""},
 		{"it is not there", good, "127.0.0.1:1", "right", "connection refused"},
 		{"it does not answer", good, silent.Addr().String(), "right", "no answer"},
 		{"it has no such name", good, "no-such-host.invalid:1", "right", "no "}, // host, or answer of the resolver
 	} {
-		got := c.caller.Call(t.Context(), []*url.URL{{Host: c.route, User: url.UserPassword("u", c.password)}})
-		if len(got) != 1 || c.want == "" && got[0].Trouble != "" || !strings.Contains(got[0].Trouble, c.want) {
+		got := c.caller.Probe(t.Context(), []*url.URL{{Host: c.route, User: url.UserPassword("u", c.password)}})
+		if len(got) != 1 || c.want == "" && got[0].Problem != "" || !strings.Contains(got[0].Problem, c.want) {
 			t.Errorf("%s: %+v, want %q", c.name, got, c.want)
 		}
 		if got[0].Self != (c.caller.ID == b.ID()) {
@@ -68,21 +68,21 @@ func TestEachServerSaysWhatItHasAgainstTheCaller(t *testing.T) {
 	}
 }
 
-func TestWordsSayWhoIsMissingAndHowManyAreNeeded(t *testing.T) {
-	a, b, c := routeprobe.Answer{Host: "a", Self: true}, routeprobe.Answer{Host: "b", Trouble: "connection refused"}, routeprobe.Answer{Host: "c", Trouble: "no answer"}
+func TestSummarizeListsUnreachableNodesAndQuorum(t *testing.T) {
+	a, b, c := routeprobe.Result{Host: "a", Self: true}, routeprobe.Result{Host: "b", Problem: "connection refused"}, routeprobe.Result{Host: "c", Problem: "no answer"}
 	for _, w := range []struct {
-		answers       []routeprobe.Answer
+		answers       []routeprobe.Result
 		stores, first bool
 		want          string
 		enough        bool
 	}{
-		{[]routeprobe.Answer{a, b, c}, true, true, "b (connection refused), c (no answer); 1 of 3 reachable, 2 needed; the first start needs all 3", false},
-		{[]routeprobe.Answer{a, b, c}, true, false, "b (connection refused), c (no answer); 1 of 3 reachable, 2 needed", false},
-		{[]routeprobe.Answer{a, a, c}, true, false, "c (no answer); 2 of 3 reachable, 2 needed", true},
-		{[]routeprobe.Answer{a, c}, false, true, "c (no answer); 1 of 2 reachable, 2 needed", false},
-		{[]routeprobe.Answer{a}, true, true, "", true},
+		{[]routeprobe.Result{a, b, c}, true, true, "b (connection refused), c (no answer); 1 of 3 reachable, 2 needed; the first start needs all 3", false},
+		{[]routeprobe.Result{a, b, c}, true, false, "b (connection refused), c (no answer); 1 of 3 reachable, 2 needed", false},
+		{[]routeprobe.Result{a, a, c}, true, false, "c (no answer); 2 of 3 reachable, 2 needed", true},
+		{[]routeprobe.Result{a, c}, false, true, "c (no answer); 1 of 2 reachable, 2 needed", false},
+		{[]routeprobe.Result{a}, true, true, "", true},
 	} {
-		if got, enough := routeprobe.Words(w.answers, w.stores, w.first); got != w.want || enough != w.enough {
+		if got, enough := routeprobe.Summarize(w.answers, w.stores, w.first); got != w.want || enough != w.enough {
 			t.Errorf("%q, enough %v, want %q", got, enough, w.want)
 		}
 	}

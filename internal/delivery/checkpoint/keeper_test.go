@@ -53,7 +53,7 @@ func (s *server) stop() { _ = s.engine.Stop(context.Background()) }
 
 func (s *server) connect() *nats.Conn {
 	s.t.Helper()
-	nc, err := s.engine.Connect(natsconf.PartMarks)
+	nc, err := s.engine.Connect(natsconf.ComponentCheckpoints)
 	if err != nil {
 		s.t.Fatal(err)
 	}
@@ -71,7 +71,7 @@ func (s *server) process(opts checkpoint.Options) (*checkpoint.Store, *checkpoin
 		opts.WriteEvery = time.Hour // only when it ends
 	}
 	store := newStore(s.t, opts)
-	k, err := checkpoint.NewKeeper(s.connect(), engine.StreamMarks, "n1", store)
+	k, err := checkpoint.NewKeeper(s.connect(), engine.StreamCheckpoints, "n1", store)
 	if err != nil {
 		s.t.Fatal(err)
 	}
@@ -235,7 +235,7 @@ var categories = []string{"engine", "tool", "workflow", "progress", "error", "in
 // operator reaches the stream as an operator does.
 func operator(t testing.TB, s *server) jetstream.JetStream {
 	t.Helper()
-	nc, err := s.engine.Connect(natsconf.PartStateStreams)
+	nc, err := s.engine.Connect(natsconf.ComponentStateStreams)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -249,7 +249,7 @@ func operator(t testing.TB, s *server) jetstream.JetStream {
 
 func streamOf(t testing.TB, s *server) jetstream.Stream {
 	t.Helper()
-	stream, err := operator(t, s).Stream(t.Context(), engine.StreamMarks)
+	stream, err := operator(t, s).Stream(t.Context(), engine.StreamCheckpoints)
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -37,7 +37,7 @@ func plainServer(t *testing.T, dir string, stores bool) (*natsserver.Server, *na
 func startKeeper(t *testing.T, nc *nats.Conn) (*checkpoint.Store, <-chan error) {
 	t.Helper()
 	store := newStore(t, checkpoint.Options{Timeout: 2 * time.Second})
-	k, err := checkpoint.NewKeeper(nc, engine.StreamMarks, "n1", store)
+	k, err := checkpoint.NewKeeper(nc, engine.StreamCheckpoints, "n1", store)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -57,7 +57,7 @@ func TestMarksAreReadBackAsSoonAsTheStreamAnswers(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	if _, err := js.CreateStream(t.Context(), jetstream.StreamConfig{Name: engine.StreamMarks, Subjects: []string{"marks.*"}, AllowDirect: true}); err != nil {
+	if _, err := js.CreateStream(t.Context(), jetstream.StreamConfig{Name: engine.StreamCheckpoints, Subjects: []string{"marks.*"}, AllowDirect: true}); err != nil {
 		t.Fatal(err)
 	}
 	store, started := startKeeper(t, nc)
@@ -67,7 +67,7 @@ func TestMarksAreReadBackAsSoonAsTheStreamAnswers(t *testing.T) {
 	h := open(t, store, key("alice", "1"))
 	set(h, engineOf(1), 9)
 	written := func() bool {
-		stream, err := js.Stream(t.Context(), engine.StreamMarks)
+		stream, err := js.Stream(t.Context(), engine.StreamCheckpoints)
 		return err == nil && stream.CachedInfo().State.Msgs > 0
 	}
 	testkit.Eventually(t, "the mark is written", written)
@@ -75,7 +75,7 @@ func TestMarksAreReadBackAsSoonAsTheStreamAnswers(t *testing.T) {
 	first.Shutdown()
 
 	second, nc := plainServer(t, dir, false)
-	questions, err := nc.SubscribeSync("$JS.API.STREAM.INFO." + engine.StreamMarks)
+	questions, err := nc.SubscribeSync("$JS.API.STREAM.INFO." + engine.StreamCheckpoints)
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -70,7 +70,7 @@ func newRigOn(t testing.TB, opts fanout.Options, pieces ...string) *rig {
 		t.Fatal(err)
 	}
 	t.Cleanup(func() { _ = e.Stop(context.Background()) })
-	connect := func(p natsconf.Part) *nats.Conn {
+	connect := func(p natsconf.Component) *nats.Conn {
 		nc, err := e.Connect(p)
 		if err != nil {
 			t.Fatal(err)
@@ -89,8 +89,8 @@ func newRigOn(t testing.TB, opts fanout.Options, pieces ...string) *rig {
 		t.Cleanup(nc.Close)
 		return nc
 	}
-	r := &rig{t: t, operator: operator, reads: func() *nats.Conn { return connect(natsconf.PartFanout) }, ingest: connect(natsconf.PartBroadcaster), live: connect(natsconf.PartFanout), admin: connect(natsconf.PartAdmin)}
-	r.repair = &stream{reader: history.NewReader(connect(natsconf.PartFanout)), piece: replayPiece, asked: map[string]int{}}
+	r := &rig{t: t, operator: operator, reads: func() *nats.Conn { return connect(natsconf.ComponentFanout) }, ingest: connect(natsconf.ComponentBroadcaster), live: connect(natsconf.ComponentFanout), admin: connect(natsconf.ComponentAdmin)}
+	r.repair = &stream{reader: history.NewReader(connect(natsconf.ComponentFanout)), piece: replayPiece, asked: map[string]int{}}
 	if opts.Interest == nil {
 		opts.Interest = func(clientID uint64) (all []fanout.Interest, err error) {
 			subs, err := e.SubscriptionsOf(clientID)

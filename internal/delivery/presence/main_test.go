@@ -27,7 +27,7 @@ func startEngine(t *testing.T) (*engine.Engine, *keys.Set) {
 	return enginetest.Start(t, opts), opts.Keys
 }
 
-func connect(t *testing.T, e *engine.Engine, part natsconf.Part) *nats.Conn {
+func connect(t *testing.T, e *engine.Engine, part natsconf.Component) *nats.Conn {
 	t.Helper()
 	return enginetest.Connect(t, e, part, nats.ErrorHandler(func(_ *nats.Conn, _ *nats.Subscription, err error) {
 		t.Errorf("the connection of %s: %v", part, err)

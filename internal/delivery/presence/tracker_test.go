@@ -244,13 +244,13 @@ func TestTwoNodesOnOneServer(t *testing.T) {
 	e, _ := startEngine(t)
 	opts := presence.Options{Settle: 50 * time.Millisecond, Grace: 300 * time.Millisecond}
 	opts.Node = "n1"
-	p := startTracker(t, connect(t, e, natsconf.PartPresence), opts)
+	p := startTracker(t, connect(t, e, natsconf.ComponentPresence), opts)
 	opts.Node = "n2"
-	q := startTracker(t, connect(t, e, natsconf.PartPresence), opts)
+	q := startTracker(t, connect(t, e, natsconf.ComponentPresence), opts)
 	testkit.Eventually(t, "both are ready", func() bool {
 		return p.Stats().Ready && q.Stats().Ready && p.Stats().Nodes == 2 && q.Stats().Nodes == 2
 	})
-	fan := connect(t, e, natsconf.PartFanout)
+	fan := connect(t, e, natsconf.ComponentFanout)
 	watches := map[status.ConversationID]*watcher{}
 	subs := map[status.ConversationID]*nats.Subscription{}
 	for i := range 10 {
@@ -317,14 +317,14 @@ func TestARestartedNodeReplacesItsOldMembersAtOnce(t *testing.T) {
 	e, _ := startEngine(t)
 	opts := presence.Options{Settle: 50 * time.Millisecond, Grace: time.Hour}
 	opts.Node = "n1"
-	p := startTracker(t, connect(t, e, natsconf.PartPresence), opts)
+	p := startTracker(t, connect(t, e, natsconf.ComponentPresence), opts)
 	opts.Node = "n2"
-	nc := connect(t, e, natsconf.PartPresence)
+	nc := connect(t, e, natsconf.ComponentPresence)
 	q := startTracker(t, nc, opts)
 	q.Join("c1", "alice", 1)
 	testkit.Eventually(t, "alice is seen", func() bool { return len(p.List("c1")) == 1 })
 	nc.Close() // as if the process had been killed
-	startTracker(t, connect(t, e, natsconf.PartPresence), opts)
+	startTracker(t, connect(t, e, natsconf.ComponentPresence), opts)
 	testkit.Eventually(t, "alice is not seen any more", func() bool { return len(p.List("c1")) == 0 })
 	ctx, cancel := context.WithTimeout(t.Context(), testkit.WaitLimit)
 	defer cancel()
@@ -337,8 +337,8 @@ func TestNonsenseOnTheWireIsCountedAndLeftAlone(t *testing.T) {
 	t.Parallel()
 	e, _ := startEngine(t)
 	opts := presence.Options{Node: "n1", Settle: 10 * time.Millisecond, MaxNodes: 3}
-	p := startTracker(t, connect(t, e, natsconf.PartPresence), opts)
-	other := connect(t, e, natsconf.PartPresence)
+	p := startTracker(t, connect(t, e, natsconf.ComponentPresence), opts)
+	other := connect(t, e, natsconf.ComponentPresence)
 	publish := func(verb, data string) {
 		if err := other.Publish("presence.node."+verb, []byte(data)); err != nil {
 			t.Fatal(err)
@@ -378,7 +378,7 @@ func TestServicesHearAnnouncementsButNotTheNodes(t *testing.T) {
 	if err := service.Flush(); err != nil {
 		t.Fatal(err)
 	}
-	p := startTracker(t, connect(t, e, natsconf.PartPresence), presence.Options{Node: "n1", Settle: time.Millisecond})
+	p := startTracker(t, connect(t, e, natsconf.ComponentPresence), presence.Options{Node: "n1", Settle: time.Millisecond})
 	p.Join("node", "alice", 1) // a conversation like any other
 	m, err := sub.NextMsg(testkit.WaitLimit)
 	if err != nil {
@@ -393,7 +393,7 @@ func TestServicesHearAnnouncementsButNotTheNodes(t *testing.T) {
 func TestItHasOneLife(t *testing.T) {
 	t.Parallel()
 	e, _ := startEngine(t)
-	nc := connect(t, e, natsconf.PartPresence)
+	nc := connect(t, e, natsconf.ComponentPresence)
 	p, err := presence.New(nc, presence.Options{Node: "n1"})
 	if err != nil {
 		t.Fatal(err)

@@ -66,7 +66,7 @@ func operatorJetStream(t testing.TB, e *engine.Engine, kp nkeys.KeyPair) jetstre
 
 func (s fixture) recorder(t testing.TB, opts audit.Options) *audit.Recorder {
 	t.Helper()
-	nc, err := s.engine.Connect(natsconf.PartAudit)
+	nc, err := s.engine.Connect(natsconf.ComponentAudit)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -231,7 +231,7 @@ func TestActionsSurviveServerRestart(t *testing.T) {
 func TestRecordsSurviveReconnect(t *testing.T) {
 	t.Parallel()
 	s := newFixture(t)
-	nc, err := s.engine.Connect(natsconf.PartAudit)
+	nc, err := s.engine.Connect(natsconf.ComponentAudit)
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -109,7 +109,7 @@ func (c *call) serve() (err error) {
 	if err := c.authenticate(); err != nil {
 		return err
 	}
-	if err := c.permit(c.operation); err != nil {
+	if err := c.authorize(c.operation); err != nil {
 		return err
 	}
 	if c.query, err = httpapi.ParseQuery(c.r.URL.RawQuery, c.route.query...); err != nil {
@@ -122,7 +122,7 @@ func (c *call) serve() (err error) {
 // permit returns an audited 403 unless the key could make the same request over NATS. An
 // operation is an admin subject without its first and last token, or a subject of the
 // JetStream API. The empty one needs only an administrative role.
-func (c *call) permit(operation string) error {
+func (c *call) authorize(operation string) error {
 	role := c.identity.Key.Role
 	if role != keyring.RoleOperator && role != keyring.RoleViewer && role != keyring.RoleManager {
 		return c.forbid("use the admin API")

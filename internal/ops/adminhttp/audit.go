@@ -21,7 +21,7 @@ type storedRecord struct {
 
 // recordOf decodes a record. It is false, without that cost, if one of the needed texts cannot
 // be in it.
-func recordOf(m message, needed ...string) (storedRecord, bool) {
+func decodeRecord(m message, needed ...string) (storedRecord, bool) {
 	for _, text := range needed {
 		if escaped := strings.ContainsAny(text, "\"\\\u2028\u2029"); !escaped && !bytes.Contains(m.data, []byte(text)) {
 			return storedRecord{}, false
@@ -34,7 +34,7 @@ func recordOf(m message, needed ...string) (storedRecord, bool) {
 
 func readAudit(c *call) error {
 	stream, subject, invalid := auditSource(c.query["stream"], audit.Kind(c.query["kind"]))
-	if err := c.permit(directGet + stream); err != nil {
+	if err := c.authorize(directGet + stream); err != nil {
 		return err
 	}
 	if invalid != nil {
@@ -52,7 +52,7 @@ func readAudit(c *call) error {
 	records, highest := []storedRecord{}, uint64(0)
 	visit := func(m message) bool {
 		highest = max(highest, m.seq)
-		r, ok := recordOf(m, c.query["user"], c.query["conversation"], c.query["actor"])
+		r, ok := decodeRecord(m, c.query["user"], c.query["conversation"], c.query["actor"])
 		if !ok || !is("user", string(r.User)) || !is("conversation", string(r.Conversation)) || !is("actor", r.Actor) {
 			return true
 		}

@@ -21,7 +21,7 @@ func listRuns(c *call) (err error) {
 		return err
 	}
 	var page json.RawMessage
-	if err := c.ask(c.operation, request, &page); err != nil {
+	if err := c.request(c.operation, request, &page); err != nil {
 		return err
 	}
 	if page, err = httpapi.WithNextCursor(page); err != nil {
@@ -38,7 +38,7 @@ func showRun(c *call) (err error) {
 	}
 	fetch := func() ([]byte, error) {
 		var page json.RawMessage
-		err := c.ask(c.operation, request, &page)
+		err := c.request(c.operation, request, &page)
 		return page, err
 	}
 	run, err := fetch()

@@ -18,11 +18,11 @@ import (
 
 // Bounds of a diagnosis.
 const (
-	diagnosisSessions = 100
-	diagnosisRefusals = 20
-	diagnosisScanned  = 20_000
-	diagnosisPeriod   = 24 * time.Hour
-	diagnosisAuditFor = 10 * time.Second
+	diagnosisSessions     = 100
+	diagnosisRefusals     = 20
+	diagnosisMaxScanned   = 20_000
+	diagnosisPeriod       = 24 * time.Hour
+	diagnosisAuditTimeout = 10 * time.Second
 )
 
 // slowBacklogBytes separates a slow reader from a write that is in progress.
@@ -55,7 +55,7 @@ type diagnosedSession struct {
 // diagnose combines operations, each of which the key must be allowed to call.
 func diagnose(c *call) error {
 	for _, operation := range []string{"user.show", "session.list", directGet + "AUDIT", directGet + "AUDIT_ADMIN"} {
-		if err := c.permit(operation); err != nil {
+		if err := c.authorize(operation); err != nil {
 			return err
 		}
 	}
@@ -64,13 +64,13 @@ func diagnose(c *call) error {
 		return err
 	}
 	d := diagnosis{User: status.UserID(c.query["user"]), Conversation: id, Limits: []session.Step{}}
-	if err := c.ask("user.show", fields{"user": d.User}, &d); err != nil {
+	if err := c.request("user.show", fields{"user": d.User}, &d); err != nil {
 		return err
 	}
-	if err := c.ask("why", fields{"user": d.User, "subject": subject}, &d.Access); err != nil {
+	if err := c.request("why", fields{"user": d.User, "subject": subject}, &d.Access); err != nil {
 		return err
 	}
-	if err := c.ask("session.list", fields{"user": d.User, "limit": diagnosisSessions}, &d); err != nil {
+	if err := c.request("session.list", fields{"user": d.User, "limit": diagnosisSessions}, &d); err != nil {
 		return err
 	}
 	d.Silent = slices.Compact(slices.Sorted(slices.Values(append(d.Silent, d.Access.Silent...))))
@@ -110,7 +110,7 @@ func (c *call) diagnosedSubject() (status.ConversationID, string, error) {
 // findRefusals searches the audit log. The rest of a diagnosis is still useful while the log is
 // unavailable, so a failure only marks the list as partial.
 func (c *call) findRefusals(d *diagnosis) {
-	ctx, cancel := context.WithTimeout(c.r.Context(), diagnosisAuditFor)
+	ctx, cancel := context.WithTimeout(c.r.Context(), diagnosisAuditTimeout)
 	defer cancel()
 	d.Refusals = []storedRecord{}
 	recent := period{since: time.Now().Add(-diagnosisPeriod)}
@@ -120,8 +120,8 @@ func (c *call) findRefusals(d *diagnosis) {
 		{"AUDIT_ADMIN", "audit.admin." + string(audit.KindRevoked)},
 	} {
 		found := 0
-		next, err := scan{c.api.deps.Conn, source[0], source[1], recent, diagnosisScanned}.backward(ctx, 0, func(m message) bool {
-			if r, ok := recordOf(m, string(d.User)); ok && r.User == d.User && cmp.Or(r.Conversation, d.Conversation) == d.Conversation {
+		next, err := scan{c.api.deps.Conn, source[0], source[1], recent, diagnosisMaxScanned}.backward(ctx, 0, func(m message) bool {
+			if r, ok := decodeRecord(m, string(d.User)); ok && r.User == d.User && cmp.Or(r.Conversation, d.Conversation) == d.Conversation {
 				d.Refusals = append(d.Refusals, r)
 				found++
 			}

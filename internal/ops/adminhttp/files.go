@@ -107,9 +107,9 @@ const uploadStepBytes = 128 << 10
 
 // upload reads a body that may take any time while the client keeps sending.
 type upload struct {
-	call  *call
-	ended bool
-	due   int // bytes that must arrive before the deadline is extended
+	call      *call
+	ended     bool
+	remaining int // bytes that must arrive before the deadline is extended
 }
 
 func (u *upload) Read(p []byte) (int, error) {
@@ -117,12 +117,12 @@ func (u *upload) Read(p []byte) (int, error) {
 	if u.ended {
 		return 0, io.EOF
 	}
-	if u.due <= 0 {
-		u.due = uploadStepBytes
+	if u.remaining <= 0 {
+		u.remaining = uploadStepBytes
 		c.r.SetReadTimeout(c.r.Timeout)
 	}
 	n, err := c.r.Read(p)
-	u.due -= n
+	u.remaining -= n
 	if u.ended = errors.Is(err, io.EOF); err != nil && !u.ended {
 		return 0, err
 	}

@@ -48,7 +48,7 @@ func (c *call) send(operation string, request []byte, reply any) error {
 	return err
 }
 
-func (c *call) ask(operation string, request fields, reply any) error {
+func (c *call) request(operation string, request fields, reply any) error {
 	data, err := json.Marshal(request)
 	if err != nil {
 		return err
@@ -59,7 +59,7 @@ func (c *call) ask(operation string, request fields, reply any) error {
 // relay calls the route's operation and passes on its reply.
 func (c *call) relay(code int, request fields) error {
 	var reply json.RawMessage
-	if err := c.ask(c.operation, request, &reply); err != nil {
+	if err := c.request(c.operation, request, &reply); err != nil {
 		return err
 	}
 	return c.r.ReplyRaw(code, reply)
@@ -159,7 +159,7 @@ func putConversation(c *call) error {
 		Conversation json.RawMessage `json:"conversation"`
 		Result       string          `json:"result"`
 	}
-	if err := c.ask(c.operation, f, &reply); err != nil {
+	if err := c.request(c.operation, f, &reply); err != nil {
 		return err
 	}
 	if reply.Result == "created" {
@@ -175,7 +175,7 @@ func changeMember(c *call) error {
 // conversation returns the one that the path names.
 func (c *call) conversation() (directory.Conversation, error) {
 	var reply struct{ Conversation directory.Conversation }
-	err := c.ask("conversation.show", fields{"id": c.r.PathValue("id"), "brief": true}, &reply)
+	err := c.request("conversation.show", fields{"id": c.r.PathValue("id"), "brief": true}, &reply)
 	return reply.Conversation, err
 }
 
@@ -225,7 +225,7 @@ func rpc(c *call) error {
 	if !operationPattern.MatchString(c.operation) {
 		return unknown
 	}
-	if err := c.permit(c.operation); err != nil {
+	if err := c.authorize(c.operation); err != nil {
 		return err
 	}
 	request, err := c.body(c.api.deps.Conn.MaxPayload())

@@ -116,12 +116,12 @@ func (c *call) historyRead() (*historyRead, error) {
 
 // take adds a status to the page if the filters select it. It is false if the page is complete
 // without that status.
-func (h *historyRead) take(m message) bool {
+func (h *historyRead) add(m message) bool {
 	if h.scannedBytes += len(m.data); h.scannedBytes > maxScannedBytes {
 		return false
 	}
 	_, category, err := status.ParseSubject(m.subject)
-	if err != nil || !h.selects(category, m) {
+	if err != nil || !h.matches(category, m) {
 		return true
 	}
 	if len(h.page.Statuses) == h.limit || h.pageBytes > maxPageBytes {
@@ -132,7 +132,7 @@ func (h *historyRead) take(m message) bool {
 	return true
 }
 
-func (h *historyRead) selects(category status.Category, m message) bool {
+func (h *historyRead) matches(category status.Category, m message) bool {
 	switch q := h.query; {
 	case len(q.Categories) > 0 && !slices.Contains(q.Categories, category):
 		return false
@@ -166,7 +166,7 @@ func (h *historyRead) oldestFirst(ctx context.Context, a *API, from historyPosit
 			if h.endsBefore(m.Time) {
 				return 0, nil
 			}
-			if scanned++; scanned > maxScanned || !h.take(message{m.Sequence, m.Time, m.Subject, m.Header, m.Data}) {
+			if scanned++; scanned > maxScanned || !h.add(message{m.Sequence, m.Time, m.Subject, m.Header, m.Data}) {
 				return upTo, nil
 			}
 			upTo = m.Sequence
@@ -195,6 +195,6 @@ func (h *historyRead) newestFirst(ctx context.Context, a *API, from historyPosit
 	}
 	return scan{a.deps.Conn, "STATUS", subject, h.period, maxScanned}.backward(ctx, from.Seq, func(m message) bool {
 		highest = max(highest, m.seq)
-		return h.take(m)
+		return h.add(m)
 	})
 }

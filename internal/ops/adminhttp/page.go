@@ -32,7 +32,7 @@ func paged(field string, next nextAfter) func(*call) error {
 			request["after"] = after
 		}
 		var page map[string]json.RawMessage
-		if err := c.ask(c.operation, request, &page); err != nil {
+		if err := c.request(c.operation, request, &page); err != nil {
 			return err
 		}
 		items := []json.RawMessage{}

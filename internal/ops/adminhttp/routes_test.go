@@ -40,7 +40,7 @@ func TestOnlyThreeRoutesHaveNoFixedOperation(t *testing.T) {
 	}
 }
 
-func FuzzThePathOverridesTheBody(f *testing.F) {
+func FuzzPathOverridesBody(f *testing.F) {
 	for _, seed := range []string{``, `{"user":"alice"}`, `{"uſer":"bob"}`, `{"USER":null}`, `{"user":"bob","user":"alice"}`, `[`} {
 		f.Add([]byte(seed))
 	}

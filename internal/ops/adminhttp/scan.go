@@ -37,7 +37,7 @@ type scan struct {
 	conn            *nats.Conn
 	stream, subject string
 	period
-	most int // messages to examine
+	maxMessages int // messages to examine
 }
 
 // period selects by the time of storage. Both ends are included; zero means open.
@@ -62,7 +62,7 @@ func (s scan) forward(ctx context.Context, after uint64, visit func(message) boo
 			if s.endsBefore(m.time) {
 				return after, false, nil
 			}
-			if scanned++; scanned > s.most || !s.startsAfter(m.time) && !visit(m) {
+			if scanned++; scanned > s.maxMessages || !s.startsAfter(m.time) && !visit(m) {
 				return after, true, nil
 			}
 			after = m.seq
@@ -100,7 +100,7 @@ func (s scan) backward(ctx context.Context, before uint64, visit func(message) b
 			if s.startsAfter(m.time) {
 				return 0, nil
 			}
-			if scanned++; scanned > s.most || !s.endsBefore(m.time) && !visit(m) {
+			if scanned++; scanned > s.maxMessages || !s.endsBefore(m.time) && !visit(m) {
 				return m.seq + 1, nil
 			}
 		}
@@ -134,7 +134,7 @@ func (s scan) batch(from uint64) directget.Request {
 
 // fetch makes one direct get. pending is true if it returns messages and more follow them.
 func (s scan) fetch(ctx context.Context, q directget.Request) (batch []message, pending bool, err error) {
-	end, err := leader.Outlast(ctx, fetchTimeout, func(ctx context.Context) (directget.End, error) {
+	end, err := leader.RetryDuringElection(ctx, fetchTimeout, func(ctx context.Context) (directget.End, error) {
 		batch = nil
 		return directget.Get(ctx, s.conn, s.stream, q, func(m directget.Message) {
 			batch = append(batch, message{m.Sequence, m.Time, m.Subject, m.Header, m.Data})

@@ -45,35 +45,35 @@ func (c Caller) maxPayload() int64 {
 
 // Call sends request as JSON to admin.<subject> and decodes the reply into answer. An error
 // reply is returned as a *status.Error.
-func (c Caller) Call(ctx context.Context, subject string, request, answer any) error {
+func (c Caller) Call(ctx context.Context, subject string, request, response any) error {
 	body, err := json.Marshal(request)
 	if err != nil {
 		return err
 	}
-	return c.send(ctx, subject, body, answer)
+	return c.send(ctx, subject, body, response)
 }
 
 // send asks admin.<subject>.<name>.
-func (c Caller) send(ctx context.Context, subject string, body []byte, answer any) error {
-	if _, limited := ctx.Deadline(); !limited {
+func (c Caller) send(ctx context.Context, subject string, body []byte, response any) error {
+	if _, hasDeadline := ctx.Deadline(); !hasDeadline {
 		var cancel context.CancelFunc
 		ctx, cancel = context.WithTimeout(ctx, clientTimeout)
 		defer cancel()
 	}
 	reply, err := c.exchange(ctx, subject, body)
-	if refused := (*status.Error)(nil); errors.As(err, &refused) {
-		return refused
+	if statusErr := (*status.Error)(nil); errors.As(err, &statusErr) {
+		return statusErr
 	}
 	if errors.Is(err, nats.ErrNoResponders) {
 		return ErrNoService
 	}
 	if errors.Is(err, context.DeadlineExceeded) {
-		return unanswered(subject, err)
+		return timeoutError(subject, err)
 	}
 	if err != nil {
 		return fmt.Errorf("admin.%s: %w", subject, err)
 	}
-	if err := json.Unmarshal(reply, answer); err != nil {
+	if err := json.Unmarshal(reply, response); err != nil {
 		return fmt.Errorf("admin.%s: invalid reply: %w", subject, err)
 	}
 	return nil
@@ -88,14 +88,14 @@ func (c Caller) exchange(ctx context.Context, subject string, body []byte) ([]by
 		return nil, err
 	}
 	if code := m.Header.Get(micro.ErrorCodeHeader); code != "" {
-		return nil, refusal(code, m)
+		return nil, replyError(code, m)
 	}
 	return m.Data, nil
 }
 
 // headerOf identifies the bearer token that ctx carries, if any, so that the admin service notices
 // when it is revoked while the request waits.
-func headerOf(ctx context.Context) nats.Header {
+func tokenHeader(ctx context.Context) nats.Header {
 	if key := credential.From[credential.Key](ctx); key != nil {
 		return nats.Header{credential.HeaderTokenHash: {key.TokenHash}}
 	}
@@ -104,7 +104,7 @@ func headerOf(ctx context.Context) nats.Header {
 
 func (c Caller) request(ctx context.Context, subject string, body []byte) (*nats.Msg, error) {
 	if c.InboxPrefix == "" {
-		return c.Conn.RequestMsgWithContext(ctx, &nats.Msg{Subject: subject, Header: headerOf(ctx), Data: body})
+		return c.Conn.RequestMsgWithContext(ctx, &nats.Msg{Subject: subject, Header: tokenHeader(ctx), Data: body})
 	}
 	inbox, err := c.Conn.SubscribeSync(c.InboxPrefix + "." + nuid.Next())
 	if err != nil {
@@ -119,7 +119,7 @@ func (c Caller) request(ctx context.Context, subject string, body []byte) (*nats
 
 // unanswered says what to do when the time for an answer is over. A verb that is not known
 // to read only counts as a change.
-func unanswered(subject string, err error) error {
+func timeoutError(subject string, err error) error {
 	switch subject[strings.LastIndex(subject, ".")+1:] {
 	case "list", "show", "why", "overview", "presence":
 		return fmt.Errorf("admin.%s: request timed out: try again (%w)", subject, err)
@@ -131,7 +131,7 @@ func unanswered(subject string, err error) error {
 var ErrNoService = errors.New("the admin service does not respond: check that the server is running and that this is its operator key")
 
 // refusal is the error of an answer; the headers must do when there is no body.
-func refusal(code string, m *nats.Msg) *status.Error {
+func replyError(code string, m *nats.Msg) *status.Error {
 	var body struct {
 		Error *status.Error `json:"error"`
 	}

@@ -20,7 +20,7 @@ import (
 const (
 	apiPath = "/v1/admin"
 	// greetTimeout bounds the first request, which includes connecting.
-	greetTimeout = 10 * time.Second
+	connectTimeout = 10 * time.Second
 	// maxReplyBytes is the highest max_payload that NATS recommends.
 	maxReplyBytes = 64 << 20
 )
@@ -50,7 +50,7 @@ func ParseServer(address string) (*url.URL, error) {
 // the system's. The caller closes the Remote.
 func Connect(ctx context.Context, server *url.URL, token string, roots *x509.CertPool) (*Remote, error) {
 	r := &Remote{base: server.String() + apiPath, token: token, client: httpclient.NewClient(roots, 1)}
-	ctx, cancel := context.WithTimeout(ctx, greetTimeout)
+	ctx, cancel := context.WithTimeout(ctx, connectTimeout)
 	defer cancel()
 	var me struct {
 		MaxPayload int64 `json:"max_payload"`

@@ -21,9 +21,9 @@ import (
 // messages are all that a stream of the installation stores.
 func (i installation) messages(t *testing.T, stream string) []snapshot.Message {
 	t.Helper()
-	part := natsconf.PartStateBackup
+	part := natsconf.ComponentStateBackup
 	if stream == engine.StreamStatus {
-		part = natsconf.PartBackup
+		part = natsconf.ComponentBackup
 	}
 	var taken bytes.Buffer
 	if _, err := snapshot.Take(t.Context(), enginetest.Connect(t, i.Engine, part), stream, &taken); err != nil {
@@ -58,13 +58,13 @@ func texts(all []snapshot.Message) (list []string) {
 	return list
 }
 
-func (i installation) record(t *testing.T, subject, text string) {
+func (i installation) addAuditRecord(t *testing.T, subject, text string) {
 	t.Helper()
-	i.store(t, natsconf.PartAudit, &nats.Msg{Subject: subject, Data: []byte(text)})
+	i.store(t, natsconf.ComponentAudit, &nats.Msg{Subject: subject, Data: []byte(text)})
 }
 
 // entry writes to a bucket; "" deletes.
-func (i installation) entry(t *testing.T, part natsconf.Part, key, text string) {
+func (i installation) putEntry(t *testing.T, part natsconf.Component, key, text string) {
 	t.Helper()
 	m := &nats.Msg{Subject: "$KV." + key, Header: nats.Header{}, Data: []byte(text)}
 	if text == "" {
@@ -86,77 +86,77 @@ func (i installation) entries(t *testing.T, bucket string) map[string]string {
 	return all
 }
 
-func TestAnInstallationComesBackElsewhere(t *testing.T) {
+func TestRestoreIntoNewInstallation(t *testing.T) {
 	t.Parallel()
 	set := makeKeys(t)
 	old := install(t, set)
 	old.publish(t, 5000)
-	old.entry(t, natsconf.PartDirectory, "directory.c1", "alice's")
-	old.entry(t, natsconf.PartDirectory, "directory.gone", "")
-	old.entry(t, natsconf.PartKeys, "keys.ci", "service")
-	old.entry(t, natsconf.PartKeys, "keys.wall", "viewer")
-	old.entry(t, natsconf.PartRevocations, "revocations.u", "blocked")
-	old.record(t, "audit.denied", "first")
-	old.record(t, "audit.admin.kicked", "act")
+	old.putEntry(t, natsconf.ComponentDirectory, "directory.c1", "alice's")
+	old.putEntry(t, natsconf.ComponentDirectory, "directory.gone", "")
+	old.putEntry(t, natsconf.ComponentKeys, "keys.ci", "service")
+	old.putEntry(t, natsconf.ComponentKeys, "keys.wall", "viewer")
+	old.putEntry(t, natsconf.ComponentRevocations, "revocations.u", "blocked")
+	old.addAuditRecord(t, "audit.denied", "first")
+	old.addAuditRecord(t, "audit.admin.kicked", "act")
 	statuses, epoch := old.messages(t, engine.StreamStatus), old.state(t).Epoch
-	file := old.take(t)
+	file := old.takeBackup(t)
 
-	now := install(t, set)
-	now.record(t, "audit.denied", "second")
-	if err := now.restore(t, file, false); err != nil {
+	current := install(t, set)
+	current.addAuditRecord(t, "audit.denied", "second")
+	if err := current.restore(t, file, false); err != nil {
 		t.Fatal(err)
 	}
-	if got := now.messages(t, engine.StreamStatus); !reflect.DeepEqual(got, statuses) {
+	if got := current.messages(t, engine.StreamStatus); !reflect.DeepEqual(got, statuses) {
 		t.Errorf("%d statuses came back, not as the %d were", len(got), len(statuses))
 	}
-	state := now.state(t)
+	state := current.state(t)
 	if state.Epoch != epoch || state.First != 1 || state.Last <= 5000 {
 		t.Errorf("the epoch was %s, and it goes on behind 5000: %+v", epoch, state)
 	}
-	now.publish(t, 1)
-	if all := now.messages(t, engine.StreamStatus); all[len(all)-1].Sequence != state.Last+1 {
+	current.publish(t, 1)
+	if all := current.messages(t, engine.StreamStatus); all[len(all)-1].Sequence != state.Last+1 {
 		t.Errorf("the next status is %d, the last was %d", all[len(all)-1].Sequence, state.Last)
 	}
 	for bucket, want := range map[string]map[string]string{
 		engine.BucketDirectory: {"c1": "alice's"}, engine.BucketKeys: {"ci": "service", "wall": "viewer"}, engine.BucketRevoked: {"u": "blocked"},
 	} {
-		if got := now.entries(t, bucket); !reflect.DeepEqual(got, want) {
+		if got := current.entries(t, bucket); !reflect.DeepEqual(got, want) {
 			t.Errorf("the bucket %s has %v, want %v", bucket, got, want)
 		}
 	}
-	if got := texts(now.messages(t, engine.StreamAudit)); !reflect.DeepEqual(got, []string{"first", "second"}) {
+	if got := texts(current.messages(t, engine.StreamAudit)); !reflect.DeepEqual(got, []string{"first", "second"}) {
 		t.Errorf("the audit has %q", got)
 	}
-	if err := now.Health(); err != nil {
+	if err := current.Health(); err != nil {
 		t.Error(err)
 	}
 	if e := old.audit.all(); len(e) != 1 || e[0].Kind != audit.KindBackupTaken || e[0].Actor != "operator" {
 		t.Errorf("of the backup the audit has %+v", e)
 	}
-	if e := now.audit.all(); len(e) != 1 || e[0].Kind != audit.KindRestored || e[0].Actor != "operator" {
+	if e := current.audit.all(); len(e) != 1 || e[0].Kind != audit.KindRestored || e[0].Actor != "operator" {
 		t.Errorf("of the restore the audit has %+v", e)
 	}
 }
 
-func TestWhatIsThereIsReplacedOnlyWhenThatIsSaid(t *testing.T) {
+func TestRestoreOverwritesDataOnlyWithReplace(t *testing.T) {
 	t.Parallel()
 	i := install(t, makeKeys(t))
 	i.publish(t, 100)
-	i.entry(t, natsconf.PartDirectory, "directory.c1", "alice's")
-	i.entry(t, natsconf.PartDirectory, "directory.c2", "bob's")
-	file := i.take(t)
+	i.putEntry(t, natsconf.ComponentDirectory, "directory.c1", "alice's")
+	i.putEntry(t, natsconf.ComponentDirectory, "directory.c2", "bob's")
+	file := i.takeBackup(t)
 	i.publish(t, 50)
-	i.entry(t, natsconf.PartDirectory, "directory.c1", "mallory's")
-	i.entry(t, natsconf.PartDirectory, "directory.c2", "")
-	i.entry(t, natsconf.PartDirectory, "directory.c3", "carol's")
+	i.putEntry(t, natsconf.ComponentDirectory, "directory.c1", "mallory's")
+	i.putEntry(t, natsconf.ComponentDirectory, "directory.c2", "")
+	i.putEntry(t, natsconf.ComponentDirectory, "directory.c3", "carol's")
 	before := i.state(t)
 
 	err := i.restore(t, file, false)
 	if err == nil || !strings.Contains(err.Error(), "would replace 150 statuses and 2 conversations on this server") {
 		t.Fatalf("without a word: %v", err)
 	}
-	if now := i.state(t); now != before {
-		t.Errorf("refused, but the stream was %+v and is %+v", before, now)
+	if current := i.state(t); current != before {
+		t.Errorf("refused, but the stream was %+v and is %+v", before, current)
 	}
 	if err := i.restore(t, file, true); err != nil {
 		t.Fatal(err)
@@ -164,15 +164,15 @@ func TestWhatIsThereIsReplacedOnlyWhenThatIsSaid(t *testing.T) {
 	if n := len(i.messages(t, engine.StreamStatus)); n != 100 {
 		t.Errorf("%d statuses, want the 100 of the backup", n)
 	}
-	if now := i.state(t); now.Epoch != before.Epoch || now.Last < before.Last {
-		t.Errorf("browsers have seen up to %+v, and it goes on behind %+v", before, now)
+	if current := i.state(t); current.Epoch != before.Epoch || current.Last < before.Last {
+		t.Errorf("browsers have seen up to %+v, and it goes on behind %+v", before, current)
 	}
 	if got := i.entries(t, engine.BucketDirectory); !reflect.DeepEqual(got, map[string]string{"c1": "alice's", "c2": "bob's"}) {
 		t.Errorf("the directory has %v", got)
 	}
 }
 
-func TestTheEpochStaysWhenTheServerStartsAnew(t *testing.T) {
+func TestRestoredEpochSurvivesRestart(t *testing.T) {
 	t.Parallel()
 	set := makeKeys(t)
 	old := install(t, set)
@@ -180,11 +180,11 @@ func TestTheEpochStaysWhenTheServerStartsAnew(t *testing.T) {
 	opts := enginetest.Options(t)
 	opts.Keys = set
 	e := enginetest.Start(t, opts)
-	now := serve(t, e, set)
-	if err := now.restore(t, old.take(t), false); err != nil {
+	current := serve(t, e, set)
+	if err := current.restore(t, old.takeBackup(t), false); err != nil {
 		t.Fatal(err)
 	}
-	before := now.state(t)
+	before := current.state(t)
 	enginetest.Stop(t, e)
 	if again := serve(t, enginetest.Start(t, opts), set).state(t); again != before || again.Epoch != old.state(t).Epoch {
 		t.Errorf("%+v before, %+v after", before, again)
@@ -192,18 +192,18 @@ func TestTheEpochStaysWhenTheServerStartsAnew(t *testing.T) {
 }
 
 // Who may restore must not be able to undo what others, or the audit, know of him.
-func TestABackupBringsBackNoEndedKeyAndWashesOutNoRecord(t *testing.T) {
+func TestRestoreKeepsRevocationsAndAuditRecords(t *testing.T) {
 	t.Parallel()
 	i := install(t, makeKeys(t))
-	i.entry(t, natsconf.PartKeys, "keys.mallory", "operator")
-	i.entry(t, natsconf.PartRevocations, "revocations.old", "blocked")
-	i.record(t, "audit.admin.key_created", "mallory's key")
-	file := i.take(t)
-	i.record(t, "audit.admin.conversation_deleted", "by mallory")
-	i.record(t, "audit.denied", "mallory")
-	i.entry(t, natsconf.PartKeys, "keys.mallory", "")
-	i.entry(t, natsconf.PartRevocations, "revocations.mallory", "blocked")
-	i.entry(t, natsconf.PartRevocations, "revocations.old", "")
+	i.putEntry(t, natsconf.ComponentKeys, "keys.mallory", "operator")
+	i.putEntry(t, natsconf.ComponentRevocations, "revocations.old", "blocked")
+	i.addAuditRecord(t, "audit.admin.key_created", "mallory's key")
+	file := i.takeBackup(t)
+	i.addAuditRecord(t, "audit.admin.conversation_deleted", "by mallory")
+	i.addAuditRecord(t, "audit.denied", "mallory")
+	i.putEntry(t, natsconf.ComponentKeys, "keys.mallory", "")
+	i.putEntry(t, natsconf.ComponentRevocations, "revocations.mallory", "blocked")
+	i.putEntry(t, natsconf.ComponentRevocations, "revocations.old", "")
 
 	for range 2 {
 		if err := i.restore(t, file, true); err != nil {
@@ -226,12 +226,12 @@ func TestABackupBringsBackNoEndedKeyAndWashesOutNoRecord(t *testing.T) {
 
 // While a stream is replaced, who publishes has no acknowledgement, and so nothing that was
 // acknowledged is lost.
-func TestNothingIsAcknowledgedThatIsNotThereAfterwards(t *testing.T) {
+func TestRestoreLosesNoAcknowledgedAuditRecord(t *testing.T) {
 	t.Parallel()
 	i := install(t, makeKeys(t))
-	i.record(t, "audit.denied", "before")
-	file := i.take(t)
-	js, err := jetstream.New(enginetest.Connect(t, i.Engine, natsconf.PartAudit))
+	i.addAuditRecord(t, "audit.denied", "before")
+	file := i.takeBackup(t)
+	js, err := jetstream.New(enginetest.Connect(t, i.Engine, natsconf.ComponentAudit))
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -15,12 +15,12 @@ import (
 	"github.com/statuswire/statuswire/internal/testutil/testkit"
 )
 
-func TestABackupIncludesEntriesThatChangeMeanwhile(t *testing.T) {
+func TestBackupIncludesConcurrentlyUpdatedEntries(t *testing.T) {
 	t.Parallel()
 	const entries = 1000
 	set := makeKeys(t)
 	from, to := install(t, set), install(t, set)
-	js, err := jetstream.New(enginetest.Connect(t, from.Engine, natsconf.PartDirectory), jetstream.WithDefaultTimeout(testkit.WaitLimit))
+	js, err := jetstream.New(enginetest.Connect(t, from.Engine, natsconf.ComponentDirectory), jetstream.WithDefaultTimeout(testkit.WaitLimit))
 	testkit.Must(t, err)
 	value := []byte(strings.Repeat("x", 8000))
 	write := func(ctx context.Context, i int) error {
@@ -37,7 +37,7 @@ func TestABackupIncludesEntriesThatChangeMeanwhile(t *testing.T) {
 			continue
 		}
 	})
-	file := from.take(t)
+	file := from.takeBackup(t)
 	stop()
 	writer.Wait()
 	testkit.Must(t, to.restore(t, file, false))

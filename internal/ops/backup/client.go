@@ -14,99 +14,99 @@ import (
 
 // answerTimeout is how long an answer may take: while a cluster elects, nobody reads a
 // stream.
-const answerTimeout = 30 * time.Second
+const replyTimeout = 30 * time.Second
 
 // leaveTimeout is how long who gives up waits for the server to have noticed.
-const leaveTimeout = 2 * time.Second
+const abortTimeout = 2 * time.Second
 
 // ErrNoService is what a Client returns when nobody answers.
 var ErrNoService = errors.New("no response: the server has stopped or has cancelled the operation")
 
 // What became of a restore whose caller has given up.
 var (
-	ErrNotBegun = errors.New("interrupted before the upload finished: nothing has changed on the server")
-	ErrGoesOn   = errors.New("interrupted, but the server continues the restore: an audit record of the kind restored marks its completion")
+	ErrRestoreNotStarted = errors.New("interrupted before the upload finished: nothing has changed on the server")
+	ErrRestoreContinues  = errors.New("interrupted, but the server continues the restore: an audit record of the kind restored marks its completion")
 )
 
 // Client asks a Service. What that refuses is a *status.Error. Safe for concurrent use.
 type Client struct {
-	nc  *nats.Conn
-	who string
+	nc      *nats.Conn
+	keyName string
 }
 
 // NewClient returns a client on a connection with the key of that name, as
 // admin.NewClient has it. The connection stays the caller's.
-func NewClient(nc *nats.Conn, who string) *Client { return &Client{nc, who} }
+func NewClient(nc *nats.Conn, keyName string) *Client { return &Client{nc, keyName} }
 
 // Take writes a whole backup to w.
-func (c *Client) Take(ctx context.Context, w io.Writer, say Progress) error {
+func (c *Client) Take(ctx context.Context, w io.Writer, report Progress) error {
 	job, err := c.begin(ctx, beginRequest{})
 	if err != nil {
 		return err
 	}
-	if err := c.download(ctx, job, w, say); err != nil {
-		c.leave(job)
+	if err := c.download(ctx, job, w, report); err != nil {
+		c.abort(job)
 		return err
 	}
 	return nil
 }
 
 // download fetches the file, piece by piece.
-func (c *Client) download(ctx context.Context, job string, w io.Writer, say Progress) error {
+func (c *Client) download(ctx context.Context, job string, w io.Writer, report Progress) error {
 	bytes := int64(0)
 	for number := 1; ; number++ {
-		piece, err := c.ask(ctx, job, number, nil)
-		if err != nil || len(piece.Data) == 0 {
+		chunk, err := c.request(ctx, job, number, nil)
+		if err != nil || len(chunk.Data) == 0 {
 			return err
 		}
-		if _, err := w.Write(piece.Data); err != nil {
+		if _, err := w.Write(chunk.Data); err != nil {
 			return err
 		}
-		bytes += int64(len(piece.Data))
-		say(piece.Header.Get(streamHeader), bytes)
+		bytes += int64(len(chunk.Data))
+		report(chunk.Header.Get(streamHeader), bytes)
 	}
 }
 
 // Restore has the server put back what the file of that many bytes holds.
 // When ctx ends the error is ErrNotBegun, or ErrGoesOn.
-func (c *Client) Restore(ctx context.Context, r io.Reader, bytes int64, opts RestoreOptions, say Progress) error {
+func (c *Client) Restore(ctx context.Context, r io.Reader, bytes int64, opts RestoreOptions, report Progress) error {
 	job, err := c.begin(ctx, beginRequest{Restore: true, RestoreOptions: opts, Bytes: bytes})
 	if err != nil {
 		return err
 	}
-	err = c.upload(ctx, job, r, say)
+	err = c.upload(ctx, job, r, report)
 	if ctx.Err() != nil {
-		err = ErrNotBegun
+		err = ErrRestoreNotStarted
 	}
 	if err != nil {
-		c.leave(job)
+		c.abort(job)
 		return err
 	}
-	err = c.awaitRestored(ctx, job, bytes, say)
+	err = c.awaitRestored(ctx, job, bytes, report)
 	if err != nil && ctx.Err() != nil {
-		return ErrGoesOn
+		return ErrRestoreContinues
 	}
 	return err
 }
 
 // leave has the server end the job, so that the next one need not wait until it notices.
-func (c *Client) leave(job string) {
-	m := &nats.Msg{Subject: subjectRoot + job + "." + c.who, Header: nats.Header{pieceHeader: {noPiece}}, Data: []byte(noPiece)}
-	_, _ = c.nc.RequestMsg(m, leaveTimeout) // if it has not heard, it ends the job when nobody asks any more
+func (c *Client) abort(job string) {
+	m := &nats.Msg{Subject: subjectRoot + job + "." + c.keyName, Header: nats.Header{chunkHeader: {invalidChunk}}, Data: []byte(invalidChunk)}
+	_, _ = c.nc.RequestMsg(m, abortTimeout) // if it has not heard, it ends the job when nobody asks any more
 }
 
 // upload sends the file, piece by piece.
-func (c *Client) upload(ctx context.Context, job string, r io.Reader, say Progress) error {
-	piece := make([]byte, pieceBytes)
+func (c *Client) upload(ctx context.Context, job string, r io.Reader, report Progress) error {
+	chunk := make([]byte, chunkBytes)
 	sent := int64(0)
 	for number := 1; ; number++ {
-		n, err := io.ReadFull(r, piece)
+		n, err := io.ReadFull(r, chunk)
 		if n > 0 {
-			if _, err := c.ask(ctx, job, number, piece[:n]); err != nil {
+			if _, err := c.request(ctx, job, number, chunk[:n]); err != nil {
 				return err
 			}
 			sent += int64(n)
-			say("", sent)
+			report("", sent)
 		}
 		if errors.Is(err, io.EOF) || errors.Is(err, io.ErrUnexpectedEOF) {
 			return nil
@@ -118,20 +118,20 @@ func (c *Client) upload(ctx context.Context, job string, r io.Reader, say Progre
 }
 
 // awaitRestored returns when the server has put back what it was sent.
-func (c *Client) awaitRestored(ctx context.Context, job string, sent int64, say Progress) error {
+func (c *Client) awaitRestored(ctx context.Context, job string, sent int64, report Progress) error {
 	for {
-		answer, err := c.ask(ctx, job, 0, nil)
+		reply, err := c.request(ctx, job, 0, nil)
 		if err != nil {
 			return err
 		}
 		var p progress
-		if err := json.Unmarshal(answer.Data, &p); err != nil {
+		if err := json.Unmarshal(reply.Data, &p); err != nil {
 			return err
 		}
 		if p.Done {
 			return nil
 		}
-		say(p.Stream, sent)
+		report(p.Stream, sent)
 	}
 }
 
@@ -140,34 +140,34 @@ func (c *Client) begin(ctx context.Context, r beginRequest) (job string, err err
 	if err != nil {
 		return "", err
 	}
-	answer, err := c.ask(ctx, beginVerb, 0, body)
+	reply, err := c.request(ctx, beginVerb, 0, body)
 	if err != nil {
 		return "", err
 	}
 	var b beginResponse
-	err = json.Unmarshal(answer.Data, &b)
+	err = json.Unmarshal(reply.Data, &b)
 	return b.Job, err
 }
 
 // ask sends one message; a number that is not 0 is a piece's. An answer that does not come
 // is asked for once more.
-func (c *Client) ask(ctx context.Context, to string, number int, data []byte) (*nats.Msg, error) {
-	m := &nats.Msg{Subject: subjectRoot + to + "." + c.who, Header: nats.Header{}, Data: data}
+func (c *Client) request(ctx context.Context, to string, number int, data []byte) (*nats.Msg, error) {
+	m := &nats.Msg{Subject: subjectRoot + to + "." + c.keyName, Header: nats.Header{}, Data: data}
 	if number > 0 {
-		m.Header.Set(pieceHeader, strconv.Itoa(number))
+		m.Header.Set(chunkHeader, strconv.Itoa(number))
 	}
-	for again := number > 0; ; again = false {
-		once, cancel := context.WithTimeout(ctx, answerTimeout)
-		answer, err := c.nc.RequestMsgWithContext(once, m)
+	for retry := number > 0; ; retry = false {
+		attemptCtx, cancel := context.WithTimeout(ctx, replyTimeout)
+		reply, err := c.nc.RequestMsgWithContext(attemptCtx, m)
 		cancel()
 		switch {
 		case err == nil:
-			return answer, refusedBy(answer)
+			return reply, replyError(reply)
 		case ctx.Err() != nil:
 			return nil, ctx.Err()
 		case errors.Is(err, nats.ErrNoResponders):
 			return nil, ErrNoService
-		case again && errors.Is(err, context.DeadlineExceeded):
+		case retry && errors.Is(err, context.DeadlineExceeded):
 		default:
 			return nil, fmt.Errorf("%w (%w)", ErrNoService, err)
 		}

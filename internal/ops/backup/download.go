@@ -23,22 +23,22 @@ import (
 // download is the work of a backup. The file exists nowhere here: it is made as it is
 // fetched.
 type download struct {
-	job    *job
-	out    *io.PipeReader
-	stream atomic.Pointer[string] // that is being read
-	wrote  chan struct{}          // closed when nothing is written any more
+	job        *job
+	out        *io.PipeReader
+	stream     atomic.Pointer[string] // that is being read
+	writerDone chan struct{}          // closed when nothing is written any more
 
 	// Of the requests, which come one after the other:
-	number int       // of the last piece
-	last   *nats.Msg // it, should its answer have been lost
+	lastChunk int       // of the last piece
+	lastReply *nats.Msg // it, should its answer have been lost
 }
 
 func newDownload(j *job) *download {
 	out, in := io.Pipe()
-	d := &download{job: j, out: out, wrote: make(chan struct{})}
+	d := &download{job: j, out: out, writerDone: make(chan struct{})}
 	go func() { // ends with the pipe, which end closes
-		defer close(d.wrote)
-		buffered := bufio.NewWriterSize(in, pieceBytes)
+		defer close(d.writerDone)
+		buffered := bufio.NewWriterSize(in, chunkBytes)
 		err := d.write(j.ctx, buffered)
 		if err == nil {
 			err = buffered.Flush()
@@ -48,33 +48,33 @@ func newDownload(j *job) *download {
 	return d
 }
 
-func (d *download) answer(m *nats.Msg) (*nats.Msg, bool) {
-	number, err := strconv.Atoi(m.Header.Get(pieceHeader))
+func (d *download) handle(m *nats.Msg) (*nats.Msg, bool) {
+	number, err := strconv.Atoi(m.Header.Get(chunkHeader))
 	switch {
-	case err == nil && number == d.number && d.last != nil:
-		return d.last, len(d.last.Data) == 0
-	case err != nil || number != d.number+1:
-		return refusalOf(status.ErrBadRequest.Withf("chunk %s is out of order", status.Quote(m.Header.Get(pieceHeader)))), true
+	case err == nil && number == d.lastChunk && d.lastReply != nil:
+		return d.lastReply, len(d.lastReply.Data) == 0
+	case err != nil || number != d.lastChunk+1:
+		return errorReply(status.ErrBadRequest.Withf("chunk %s is out of order", status.Quote(m.Header.Get(chunkHeader)))), true
 	}
-	piece := make([]byte, pieceBytes)
-	n, err := io.ReadFull(d.out, piece)
+	chunk := make([]byte, chunkBytes)
+	n, err := io.ReadFull(d.out, chunk)
 	if err != nil && !errors.Is(err, io.EOF) && !errors.Is(err, io.ErrUnexpectedEOF) {
-		return refusalOf(d.job.service.told(err)), true
+		return errorReply(d.job.service.toStatusError(err)), true
 	}
-	d.number++
-	d.last = &nats.Msg{Data: piece[:n], Header: nats.Header{}}
+	d.lastChunk++
+	d.lastReply = &nats.Msg{Data: chunk[:n], Header: nats.Header{}}
 	if name := d.stream.Load(); name != nil {
-		d.last.Header.Set(streamHeader, *name)
+		d.lastReply.Header.Set(streamHeader, *name)
 	}
 	if n == 0 {
-		d.job.service.deps.Audit.Record(audit.Event{Kind: audit.KindBackupTaken, Actor: d.job.who})
+		d.job.service.deps.Audit.Record(audit.Event{Kind: audit.KindBackupTaken, Actor: d.job.keyName})
 	}
-	return d.last, n == 0
+	return d.lastReply, n == 0
 }
 
-func (d *download) end() {
+func (d *download) cleanup() {
 	d.out.CloseWithError(context.Cause(d.job.ctx))
-	<-d.wrote
+	<-d.writerDone
 }
 
 // write writes the whole file.
@@ -87,9 +87,9 @@ func (d *download) write(ctx context.Context, to io.Writer) error {
 	w := newWriter(to, Manifest{Version: s.opts.Version, Installation: installation, Node: s.opts.Node, Time: time.Now().UTC()})
 	// What is needed to read the others comes last: a status that is in the backup is of a
 	// conversation that is as well.
-	for _, k := range slices.Backward(all()) {
+	for _, k := range slices.Backward(backupStreams()) {
 		d.stream.Store(&k.name)
-		if err := d.add(ctx, w, k.name); err != nil {
+		if err := d.addStream(ctx, w, k.name); err != nil {
 			return err
 		}
 	}
@@ -97,8 +97,8 @@ func (d *download) write(ctx context.Context, to io.Writer) error {
 }
 
 // add reads one stream.
-func (d *download) add(ctx context.Context, w *writer, name string) error {
-	nc := d.job.service.conns().of(name)
+func (d *download) addStream(ctx context.Context, w *writer, name string) error {
+	nc := d.job.service.conns().forStream(name)
 	if name == engine.StreamRuns {
 		if found, err := d.job.service.conns().hasRuns(ctx); !found {
 			return err
@@ -106,17 +106,17 @@ func (d *download) add(ctx context.Context, w *writer, name string) error {
 	}
 	entry := Stream{Name: name}
 	if name == engine.StreamStatus {
-		info, err := snapshot.Look(ctx, nc, name)
+		info, err := snapshot.StreamInfo(ctx, nc, name)
 		if err != nil {
 			return err
 		}
 		entry.Epoch = history.EpochOf(info.Created, info.Config.Metadata)
 	}
-	return w.stream(entry, func(to io.Writer) (snapshot.State, error) { return d.take(ctx, nc, name, to) })
+	return w.addStream(entry, func(to io.Writer) (snapshot.State, error) { return d.takeSnapshot(ctx, nc, name, to) })
 }
 
 // take writes a snapshot that includes the records which change meanwhile.
-func (d *download) take(ctx context.Context, nc *nats.Conn, name string, to io.Writer) (snapshot.State, error) {
+func (d *download) takeSnapshot(ctx context.Context, nc *nats.Conn, name string, to io.Writer) (snapshot.State, error) {
 	switch openRuns := d.job.service.deps.OpenRuns; {
 	case strings.HasPrefix(name, engine.BucketStream("")):
 		return snapshot.TakeBucket(ctx, nc, name, to)

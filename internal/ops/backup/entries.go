@@ -21,7 +21,7 @@ import (
 
 const (
 	// writing is how many writes are under way at once.
-	writing = 512
+	maxPendingWrites = 512
 	// writeTimeout is how long one may take.
 	writeTimeout = 10 * time.Second
 
@@ -31,12 +31,12 @@ const (
 
 // bucket writes entries into one.
 type bucket struct {
-	nc     *nats.Conn
-	js     jetstream.JetStream
-	stream string
-	now    map[string]entry // what it has, by subject
-	flying []jetstream.PubAckFuture
-	wrote  int
+	nc      *nats.Conn
+	js      jetstream.JetStream
+	stream  string
+	current map[string]entry // what it has, by subject
+	pending []jetstream.PubAckFuture
+	written int
 }
 
 // entry is the last message of a key: a value, or the mark of its deletion. It is as large
@@ -49,13 +49,13 @@ type entry struct {
 
 func (e entry) deleted() bool { return bytes.Contains(e.header, []byte(operationHeader)) }
 
-func (e entry) same(o entry) bool {
+func (e entry) equal(o entry) bool {
 	return e.deleted() == o.deleted() && bytes.Equal(e.value, o.value)
 }
 
 // openBucket reads what the bucket has.
 func openBucket(ctx context.Context, nc *nats.Conn, stream string) (*bucket, error) {
-	js, err := jetstream.New(nc, jetstream.WithPublishAsyncMaxPending(2*writing), jetstream.WithPublishAsyncTimeout(writeTimeout))
+	js, err := jetstream.New(nc, jetstream.WithPublishAsyncMaxPending(2*maxPendingWrites), jetstream.WithPublishAsyncTimeout(writeTimeout))
 	if err != nil {
 		return nil, err
 	}
@@ -65,19 +65,19 @@ func openBucket(ctx context.Context, nc *nats.Conn, stream string) (*bucket, err
 		in.CloseWithError(err)
 	}()
 	defer out.Close()
-	now := map[string]entry{}
+	current := map[string]entry{}
 	reader, err := snapshot.NewReader(out)
 	if err == nil {
-		err = reader.Each(intoEntries(now))
+		err = reader.Each(collectEntries(current))
 	}
 	if err != nil {
 		return nil, fmt.Errorf("read the bucket %s: %w", stream, err)
 	}
-	return &bucket{nc: nc, js: js, stream: stream, now: now}, nil
+	return &bucket{nc: nc, js: js, stream: stream, current: current}, nil
 }
 
 // intoEntries returns what puts messages of a bucket into the map: the last one of each key.
-func intoEntries(all map[string]entry) func(snapshot.Message) error {
+func collectEntries(all map[string]entry) func(snapshot.Message) error {
 	return func(m snapshot.Message) error {
 		all[m.Subject] = entry{m.Time, m.Header, m.Data}
 		return nil
@@ -85,8 +85,8 @@ func intoEntries(all map[string]entry) func(snapshot.Message) error {
 }
 
 // live is how many keys have a value.
-func (b *bucket) live() (n int) {
-	for _, e := range b.now {
+func (b *bucket) countLive() (n int) {
+	for _, e := range b.current {
 		if !e.deleted() {
 			n++
 		}
@@ -96,42 +96,42 @@ func (b *bucket) live() (n int) {
 
 // add writes what the bucket does not have, or has from before. What was written or deleted
 // since stays as it is: a key that was ended must not open a door again.
-func (b *bucket) add(ctx context.Context, saved map[string]entry) error {
+func (b *bucket) merge(ctx context.Context, saved map[string]entry) error {
 	for subject, e := range saved {
-		if now, ok := b.now[subject]; ok && !now.at.Before(e.at) {
+		if current, ok := b.current[subject]; ok && !current.at.Before(e.at) {
 			continue
 		}
 		if err := b.write(ctx, subject, e); err != nil {
 			return err
 		}
 	}
-	return b.land(ctx, 0)
+	return b.waitPending(ctx, 0)
 }
 
 // become writes and deletes until the bucket has what was saved, and nothing else.
-func (b *bucket) become(ctx context.Context, saved map[string]entry) error {
+func (b *bucket) overwrite(ctx context.Context, saved map[string]entry) error {
 	for subject, e := range saved {
-		if now, ok := b.now[subject]; ok && now.same(e) {
+		if current, ok := b.current[subject]; ok && current.equal(e) {
 			continue
 		}
 		if err := b.write(ctx, subject, e); err != nil {
 			return err
 		}
 	}
-	for subject, now := range b.now {
-		if _, ok := saved[subject]; ok || now.deleted() {
+	for subject, current := range b.current {
+		if _, ok := saved[subject]; ok || current.deleted() {
 			continue
 		}
 		if err := b.write(ctx, subject, entry{header: []byte(operationHeader)}); err != nil {
 			return err
 		}
 	}
-	return b.land(ctx, 0)
+	return b.waitPending(ctx, 0)
 }
 
 func (b *bucket) write(ctx context.Context, subject string, e entry) error {
 	if !strings.HasPrefix(subject, "$KV."+strings.TrimPrefix(b.stream, "KV_")+".") {
-		return fmt.Errorf("%w: %.80q is not a valid key for the bucket %s", ErrDamaged, subject, b.stream)
+		return fmt.Errorf("%w: %.80q is not a valid key for the bucket %s", ErrCorrupt, subject, b.stream)
 	}
 	m := nats.NewMsg(subject)
 	m.Data = e.value
@@ -139,30 +139,30 @@ func (b *bucket) write(ctx context.Context, subject string, e entry) error {
 	if e.deleted() {
 		m.Header.Set(operationHeader, deleteOperation)
 	}
-	if err := b.land(ctx, writing-1); err != nil {
+	if err := b.waitPending(ctx, maxPendingWrites-1); err != nil {
 		return err
 	}
 	ack, err := b.js.PublishMsgAsync(m)
 	if err != nil {
 		return fmt.Errorf("write to the bucket %s: %w", b.stream, err)
 	}
-	b.flying, b.wrote = append(b.flying, ack), b.wrote+1
+	b.pending, b.written = append(b.pending, ack), b.written+1
 	return nil
 }
 
 // land waits until at most that many writes are under way.
-func (b *bucket) land(ctx context.Context, most int) error {
+func (b *bucket) waitPending(ctx context.Context, maxPending int) error {
 	var errs []error
-	for len(b.flying) > most {
+	for len(b.pending) > maxPending {
 		select {
-		case <-b.flying[0].Ok():
-		case err := <-b.flying[0].Err():
+		case <-b.pending[0].Ok():
+		case err := <-b.pending[0].Err():
 			errs = append(errs, fmt.Errorf("write to the bucket %s: %w", b.stream, err))
-			most = 0 // nothing is under way behind an error
+			maxPending = 0 // nothing is under way behind an error
 		case <-ctx.Done():
 			return ctx.Err()
 		}
-		b.flying = b.flying[1:]
+		b.pending = b.pending[1:]
 	}
 	return errors.Join(errs...)
 }

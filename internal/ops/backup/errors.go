@@ -5,11 +5,11 @@ import "errors"
 // Why a file cannot be restored. Nothing has been touched then.
 var (
 	// ErrDamaged: it is no backup, or a part of it is missing or has changed.
-	ErrDamaged = errors.New("the backup is truncated or corrupt")
+	ErrCorrupt = errors.New("the backup is truncated or corrupt")
 	// ErrNewer: it was written by a later version.
-	ErrNewer = errors.New("this backup was written by a later version: restore it with that one")
+	ErrNewerVersion = errors.New("this backup was written by a later version: restore it with that one")
 	// ErrForeign: it was not written by a server with these keys.
-	ErrForeign = errors.New("this backup was made by a server with different keys: copy that server's keys directory into the data directory and restart")
+	ErrWrongIssuer = errors.New("this backup was made by a server with different keys: copy that server's keys directory into the data directory and restart")
 )
 
 // What a Service returns when it is not in the right part of its life.

@@ -1,7 +1,7 @@
 package backup
 
 // GoOn is after which sequence a stream goes on.
-var GoOn = goOn
+var LastSequenceAfterRestore = lastSequenceAfterRestore
 
 // Swap and its functions, for tests that interrupt the replacement of a stream.
 type Swap = swap

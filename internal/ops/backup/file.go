@@ -21,7 +21,7 @@ import (
 const (
 	manifestName  = "manifest.json"
 	signatureName = "manifest.sig"
-	streamsFolder = "streams/"
+	streamsDir    = "streams/"
 )
 
 // maxManifestBytes is far above what a manifest has.
@@ -39,14 +39,14 @@ func newWriter(w io.Writer, m Manifest) *writer {
 }
 
 // stream adds one: write writes its snapshot, and s is what else is known of it.
-func (w *writer) stream(s Stream, write func(io.Writer) (snapshot.State, error)) error {
+func (w *writer) addStream(s Stream, write func(io.Writer) (snapshot.State, error)) error {
 	// Snapshots are pressed already.
-	to, err := w.zip.CreateHeader(&zip.FileHeader{Name: streamsFolder + s.Name, Method: zip.Store, Modified: w.manifest.Time})
+	to, err := w.zip.CreateHeader(&zip.FileHeader{Name: streamsDir + s.Name, Method: zip.Store, Modified: w.manifest.Time})
 	if err != nil {
 		return err
 	}
 	sum := sha256.New()
-	counted := &counter{to: io.MultiWriter(to, sum)}
+	counted := &countingWriter{to: io.MultiWriter(to, sum)}
 	state, err := write(counted)
 	if err != nil {
 		return err
@@ -59,7 +59,7 @@ func (w *writer) stream(s Stream, write func(io.Writer) (snapshot.State, error))
 
 // close writes the manifest, signed, and the end of the file.
 func (w *writer) close(issuer nkeys.KeyPair) error {
-	text, signature, err := w.manifest.seal(issuer)
+	text, signature, err := w.manifest.sign(issuer)
 	if err != nil {
 		return err
 	}
@@ -79,12 +79,12 @@ func (w *writer) close(issuer nkeys.KeyPair) error {
 }
 
 // counter counts what passes.
-type counter struct {
+type countingWriter struct {
 	to    io.Writer
 	bytes int64
 }
 
-func (c *counter) Write(p []byte) (int, error) {
+func (c *countingWriter) Write(p []byte) (int, error) {
 	n, err := c.to.Write(p)
 	c.bytes += int64(n)
 	return n, err
@@ -92,10 +92,10 @@ func (c *counter) Write(p []byte) (int, error) {
 
 // File is a backup that is read. It may be read by several at once.
 type File struct {
-	Manifest  Manifest
-	text      []byte // of the manifest
-	signature []byte
-	zip       *zip.Reader
+	Manifest     Manifest
+	manifestJSON []byte // of the manifest
+	signature    []byte
+	zip          *zip.Reader
 }
 
 // Open reads the manifest of a backup of that many bytes. A file that was cut has none.
@@ -103,38 +103,38 @@ type File struct {
 func Open(r io.ReaderAt, size int64) (*File, error) {
 	z, err := zip.NewReader(r, size)
 	if err != nil {
-		return nil, damaged(err)
+		return nil, corruptError(err)
 	}
 	f := &File{zip: z}
-	if f.text, err = f.small(manifestName); err != nil {
+	if f.manifestJSON, err = f.readEntry(manifestName); err != nil {
 		return nil, err
 	}
-	if f.signature, err = f.small(signatureName); err != nil {
+	if f.signature, err = f.readEntry(signatureName); err != nil {
 		return nil, err
 	}
-	f.Manifest, err = readManifest(f.text)
+	f.Manifest, err = readManifest(f.manifestJSON)
 	return f, err
 }
 
 // small reads an entry that is no stream.
-func (f *File) small(name string) ([]byte, error) {
+func (f *File) readEntry(name string) ([]byte, error) {
 	r, err := f.zip.Open(name)
 	if err != nil {
-		return nil, damaged(err)
+		return nil, corruptError(err)
 	}
 	defer r.Close()
 	text, err := io.ReadAll(io.LimitReader(r, maxManifestBytes))
 	if err != nil {
-		return nil, damaged(err)
+		return nil, corruptError(err)
 	}
 	return text, nil
 }
 
 // Stream reads the snapshot of a stream that Manifest names.
 func (f *File) Stream(name string) (io.ReadCloser, error) {
-	r, err := f.zip.Open(streamsFolder + name)
+	r, err := f.zip.Open(streamsDir + name)
 	if err != nil {
-		return nil, damaged(err)
+		return nil, corruptError(err)
 	}
 	return r, nil
 }
@@ -142,7 +142,7 @@ func (f *File) Stream(name string) (io.ReadCloser, error) {
 // Verify is nil when the installation with that issuer has written the file, and all of it
 // is there. Without it whoever may restore could write the audit.
 func (f *File) Verify(ctx context.Context, issuer nkeys.KeyPair) error {
-	if err := f.Manifest.verify(issuer, f.text, f.signature); err != nil {
+	if err := f.Manifest.verify(issuer, f.manifestJSON, f.signature); err != nil {
 		return err
 	}
 	return f.Check(ctx)
@@ -151,12 +151,12 @@ func (f *File) Verify(ctx context.Context, issuer nkeys.KeyPair) error {
 // Check reads all of it, and is ErrDamaged when anything differs from the manifest. Who has
 // written it is not looked at.
 func (f *File) Check(ctx context.Context) error {
-	if err := f.known(); err != nil {
+	if err := f.checkStreams(); err != nil {
 		return err
 	}
 	for i, s := range f.Manifest.Streams {
 		if slices.ContainsFunc(f.Manifest.Streams[:i], func(other Stream) bool { return other.Name == s.Name }) {
-			return damaged(fmt.Errorf("the stream %.40q is listed twice", s.Name))
+			return corruptError(fmt.Errorf("the stream %.40q is listed twice", s.Name))
 		}
 		if err := f.check(ctx, s); err != nil {
 			return err
@@ -172,34 +172,34 @@ func (f *File) check(ctx context.Context, s Stream) error {
 	}
 	defer r.Close()
 	sum := sha256.New()
-	n, err := io.Copy(sum, io.LimitReader(until{ctx, r}, s.Bytes+1))
+	n, err := io.Copy(sum, io.LimitReader(contextReader{ctx, r}, s.Bytes+1))
 	switch {
 	case ctx.Err() != nil:
 		return ctx.Err()
 	case err != nil:
-		return damaged(err)
+		return corruptError(err)
 	case n != s.Bytes || hex.EncodeToString(sum.Sum(nil)) != s.SHA256:
-		return damaged(fmt.Errorf("the stream %.40q does not match the manifest", s.Name))
+		return corruptError(fmt.Errorf("the stream %.40q does not match the manifest", s.Name))
 	}
 	return nil
 }
 
 // until reads as long as the context has not ended.
-type until struct {
+type contextReader struct {
 	ctx context.Context
 	r   io.Reader
 }
 
-func (u until) Read(p []byte) (int, error) {
+func (u contextReader) Read(p []byte) (int, error) {
 	if err := u.ctx.Err(); err != nil {
 		return 0, err
 	}
 	return u.r.Read(p)
 }
 
-func damaged(err error) error {
-	if errors.Is(err, ErrDamaged) {
+func corruptError(err error) error {
+	if errors.Is(err, ErrCorrupt) {
 		return err
 	}
-	return fmt.Errorf("%w (%w)", ErrDamaged, err)
+	return fmt.Errorf("%w (%w)", ErrCorrupt, err)
 }

@@ -24,7 +24,7 @@ import (
 )
 
 // parts are the entries of a backup, by name.
-func parts(t testing.TB, file []byte) map[string][]byte {
+func unzip(t testing.TB, file []byte) map[string][]byte {
 	t.Helper()
 	z, err := zip.NewReader(bytes.NewReader(file), int64(len(file)))
 	if err != nil {
@@ -43,7 +43,7 @@ func parts(t testing.TB, file []byte) map[string][]byte {
 	return all
 }
 
-func join(t testing.TB, all map[string][]byte) []byte {
+func zipEntries(t testing.TB, all map[string][]byte) []byte {
 	t.Helper()
 	var file bytes.Buffer
 	z := zip.NewWriter(&file)
@@ -65,7 +65,7 @@ func join(t testing.TB, all map[string][]byte) []byte {
 // forge changes the streams of a backup, and signs it as the installation with the keys would.
 func forge(t testing.TB, set *keys.Set, file []byte, change func(*backup.Manifest, map[string][]byte)) []byte {
 	t.Helper()
-	all := parts(t, file)
+	all := unzip(t, file)
 	var m backup.Manifest
 	if err := json.Unmarshal(all["manifest.json"], &m); err != nil {
 		t.Fatal(err)
@@ -82,16 +82,16 @@ func forge(t testing.TB, set *keys.Set, file []byte, change func(*backup.Manifes
 	if all["manifest.sig"], err = set.Issuer.Sign(append([]byte("statuswire backup\n"), all["manifest.json"]...)); err != nil {
 		t.Fatal(err)
 	}
-	return join(t, all)
+	return zipEntries(t, all)
 }
 
-func TestAFileThatIsNoGoodBackupIsRefusedAndNothingTouched(t *testing.T) {
+func TestRestoreRejectsInvalidFileWithoutChanges(t *testing.T) {
 	t.Parallel()
 	set := makeKeys(t)
 	i := install(t, set)
 	i.publish(t, 3000)
-	i.record(t, "audit.denied", "kept")
-	file := i.take(t)
+	i.addAuditRecord(t, "audit.denied", "kept")
+	file := i.takeBackup(t)
 	other := makeKeys(t)
 	changed := bytes.Clone(file)
 	changed[len(file)/3] ^= 1
@@ -100,39 +100,39 @@ func TestAFileThatIsNoGoodBackupIsRefusedAndNothingTouched(t *testing.T) {
 		file []byte
 		want error
 	}{
-		"no backup":          {[]byte("hello"), backup.ErrDamaged},
-		"cut":                {file[:len(file)-10], backup.ErrDamaged},
-		"half":               {file[:len(file)/2], backup.ErrDamaged},
-		"a byte has changed": {changed, backup.ErrDamaged},
+		"no backup":          {[]byte("hello"), backup.ErrCorrupt},
+		"cut":                {file[:len(file)-10], backup.ErrCorrupt},
+		"half":               {file[:len(file)/2], backup.ErrCorrupt},
+		"a byte has changed": {changed, backup.ErrCorrupt},
 		"a stream is missing": {forge(t, set, file, func(m *backup.Manifest, _ map[string][]byte) {
 			m.Streams = m.Streams[1:]
-		}), backup.ErrDamaged},
+		}), backup.ErrCorrupt},
 		"a stream is there twice": {forge(t, set, file, func(m *backup.Manifest, _ map[string][]byte) {
 			m.Streams[1] = m.Streams[0]
-		}), backup.ErrDamaged},
+		}), backup.ErrCorrupt},
 		"of a later version": {forge(t, set, file, func(m *backup.Manifest, _ map[string][]byte) {
 			m.Format++
-		}), backup.ErrNewer},
+		}), backup.ErrNewerVersion},
 		"of a later data format": {forge(t, set, file, func(m *backup.Manifest, _ map[string][]byte) {
 			m.DataFormat++
-		}), backup.ErrNewer},
+		}), backup.ErrNewerVersion},
 		"of another installation": {forge(t, other, file, func(m *backup.Manifest, _ map[string][]byte) {
 			m.Installation, _ = other.Issuer.PublicKey()
-		}), backup.ErrForeign},
-		"signed by another": {forge(t, other, file, func(*backup.Manifest, map[string][]byte) {}), backup.ErrDamaged},
+		}), backup.ErrWrongIssuer},
+		"signed by another": {forge(t, other, file, func(*backup.Manifest, map[string][]byte) {}), backup.ErrCorrupt},
 		"a record is made up": {func() []byte {
-			all := parts(t, file)
+			all := unzip(t, file)
 			all["streams/AUDIT"] = all["streams/AUDIT_ADMIN"]
-			return join(t, all)
-		}(), backup.ErrDamaged},
+			return zipEntries(t, all)
+		}(), backup.ErrCorrupt},
 	} {
 		t.Run(name, func(t *testing.T) {
 			err := i.restore(t, c.file, true)
 			if !errors.Is(err, status.ErrBadRequest) || !strings.Contains(err.Error(), c.want.Error()) {
 				t.Errorf("%v, want %v", err, c.want)
 			}
-			if now := i.state(t); now != before {
-				t.Errorf("the stream was %+v and is %+v", before, now)
+			if current := i.state(t); current != before {
+				t.Errorf("the stream was %+v and is %+v", before, current)
 			}
 		})
 	}
@@ -140,13 +140,13 @@ func TestAFileThatIsNoGoodBackupIsRefusedAndNothingTouched(t *testing.T) {
 
 // It can only fail by a disk or a server that gives up; a snapshot that ends in the middle
 // stands in for both.
-func TestWhatWasThereIsBackWhenAStreamCannotBeRestored(t *testing.T) {
+func TestFailedRestoreRollsBackStream(t *testing.T) {
 	t.Parallel()
 	set := makeKeys(t)
 	i := install(t, set)
 	i.publish(t, 20000)
-	i.entry(t, natsconf.PartDirectory, "directory.c1", "alice's")
-	file := forge(t, set, i.take(t), func(_ *backup.Manifest, all map[string][]byte) {
+	i.putEntry(t, natsconf.ComponentDirectory, "directory.c1", "alice's")
+	file := forge(t, set, i.takeBackup(t), func(_ *backup.Manifest, all map[string][]byte) {
 		all["streams/STATUS"] = all["streams/STATUS"][:len(all["streams/STATUS"])/2]
 	})
 	i.publish(t, 10)
@@ -155,10 +155,10 @@ func TestWhatWasThereIsBackWhenAStreamCannotBeRestored(t *testing.T) {
 	if err == nil || !strings.Contains(err.Error(), "AUDIT_ADMIN restored, STATUS and later streams are unchanged") {
 		t.Errorf("%v", err)
 	}
-	if now := i.state(t); now != before {
-		t.Errorf("the stream was %+v and is %+v", before, now)
+	if current := i.state(t); current != before {
+		t.Errorf("the stream was %+v and is %+v", before, current)
 	}
-	i.store(t, natsconf.PartBroadcaster, &nats.Msg{Subject: "ingest.c1.engine"})
+	i.store(t, natsconf.ComponentBroadcaster, &nats.Msg{Subject: "ingest.c1.engine"})
 	if n := len(i.messages(t, engine.StreamStatus)); n != 20011 {
 		t.Errorf("%d statuses", n)
 	}
@@ -167,17 +167,17 @@ func TestWhatWasThereIsBackWhenAStreamCannotBeRestored(t *testing.T) {
 	}
 }
 
-func TestAFileIsThereWhenItIsWholeAndNotBefore(t *testing.T) {
+func TestSaveCreatesFileOnlyWhenComplete(t *testing.T) {
 	t.Parallel()
 	i := install(t, makeKeys(t))
-	whole := i.take(t)
+	whole := i.takeBackup(t)
 	path := filepath.Join(t.TempDir(), "today.backup")
 	broken := errors.New("broken off")
 	for name, write := range map[string]func(io.Writer) error{
 		"the server ends": func(w io.Writer) error { _, err := w.Write(whole[:100]); return errors.Join(err, broken) },
 		"a part is lost":  func(w io.Writer) error { _, err := w.Write(whole[100:]); return err },
 	} {
-		if _, err := backup.Save(t.Context(), path, write); !errors.Is(err, broken) && !errors.Is(err, backup.ErrDamaged) {
+		if _, err := backup.Save(t.Context(), path, write); !errors.Is(err, broken) && !errors.Is(err, backup.ErrCorrupt) {
 			t.Errorf("%s: %v", name, err)
 		}
 		if left, err := os.ReadDir(filepath.Dir(path)); err != nil || len(left) > 0 {
@@ -214,12 +214,12 @@ func FuzzOpen(f *testing.F) {
 		f.Fatal(err)
 	}
 	all := map[string][]byte{"streams/STATUS": []byte("x"), "manifest.json": []byte(`{"format":1,"streams":[{"name":"STATUS","bytes":1}]}`), "manifest.sig": []byte("s")}
-	f.Add(join(f, all))
+	f.Add(zipEntries(f, all))
 	f.Add([]byte("PK\x05\x06"))
 	f.Fuzz(func(t *testing.T, data []byte) {
 		file, err := backup.Open(bytes.NewReader(data), int64(len(data)))
 		if err != nil {
-			if !errors.Is(err, backup.ErrDamaged) && !errors.Is(err, backup.ErrNewer) {
+			if !errors.Is(err, backup.ErrCorrupt) && !errors.Is(err, backup.ErrNewerVersion) {
 				t.Errorf("%v", err)
 			}
 			return
@@ -230,17 +230,17 @@ func FuzzOpen(f *testing.F) {
 	})
 }
 
-func TestBackupNamesItsDataFormatAndOneWithoutIsFormat2(t *testing.T) {
+func TestManifestDataFormatDefaultsTo2(t *testing.T) {
 	t.Parallel()
 	set := makeKeys(t)
-	file := install(t, set).take(t)
-	all := parts(t, file)
+	file := install(t, set).takeBackup(t)
+	all := unzip(t, file)
 	marked := all["manifest.json"]
 	all["manifest.json"] = regexp.MustCompile(`"data_format": \d+,`).ReplaceAll(marked, nil)
 	if bytes.Equal(marked, all["manifest.json"]) {
 		t.Fatalf("no data format in %s", marked)
 	}
-	unmarked := join(t, all)
+	unmarked := zipEntries(t, all)
 	f, err := backup.Open(bytes.NewReader(unmarked), int64(len(unmarked)))
 	if err != nil || f.Manifest.DataFormat != 2 {
 		t.Errorf("%+v: %v", f, err)

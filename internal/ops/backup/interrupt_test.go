@@ -14,43 +14,43 @@ import (
 	"github.com/statuswire/statuswire/internal/testutil/testkit"
 )
 
-func silent(string, int64) {}
+func noProgress(string, int64) {}
 
 // interrupted reads a file, and somebody presses Ctrl-C.
-type interrupted struct {
+type interruptingReader struct {
 	io.Reader
-	press context.CancelFunc
+	cancel context.CancelFunc
 }
 
-func (i interrupted) Read(p []byte) (int, error) {
-	i.press()
+func (i interruptingReader) Read(p []byte) (int, error) {
+	i.cancel()
 	return i.Reader.Read(p)
 }
 
 // Who gives up is told what the server does, which "context canceled" does not say.
-func TestWhoInterruptsARestoreIsToldWhatBecomesOfIt(t *testing.T) {
+func TestInterruptedRestoreReportsWhetherItContinues(t *testing.T) {
 	t.Parallel()
 	set := makeKeys(t)
 	from := install(t, set)
 	from.publish(t, 100)
-	file := from.take(t)
+	file := from.takeBackup(t)
 
 	to := install(t, set)
-	ctx, press := context.WithCancel(t.Context())
-	err := to.client.Restore(ctx, interrupted{bytes.NewReader(file), press}, int64(len(file)), backup.RestoreOptions{}, silent)
-	if !errors.Is(err, backup.ErrNotBegun) {
+	ctx, cancel := context.WithCancel(t.Context())
+	err := to.client.Restore(ctx, interruptingReader{bytes.NewReader(file), cancel}, int64(len(file)), backup.RestoreOptions{}, noProgress)
+	if !errors.Is(err, backup.ErrRestoreNotStarted) {
 		t.Errorf("while the file was sent: %v", err)
 	}
 	if all := to.messages(t, engine.StreamStatus); len(all) != 0 {
 		t.Errorf("%d statuses were put back", len(all))
 	}
 
-	ctx, press = context.WithCancel(t.Context())
+	ctx, cancel = context.WithCancel(t.Context())
 	go func() { // ends with the restore
 		<-to.replacing
-		press()
+		cancel()
 	}()
-	if err := to.client.Restore(ctx, bytes.NewReader(file), int64(len(file)), backup.RestoreOptions{}, silent); err != nil && !errors.Is(err, backup.ErrGoesOn) {
+	if err := to.client.Restore(ctx, bytes.NewReader(file), int64(len(file)), backup.RestoreOptions{}, noProgress); err != nil && !errors.Is(err, backup.ErrRestoreContinues) {
 		t.Errorf("while it was put back: %v", err)
 	}
 	if !testkit.Poll(func() bool { return len(to.audit.all()) != 0 }) {
@@ -61,12 +61,12 @@ func TestWhoInterruptsARestoreIsToldWhatBecomesOfIt(t *testing.T) {
 	}
 }
 
-func TestWhoInterruptsABackupHasNone(t *testing.T) {
+func TestInterruptedBackupLeavesNoFile(t *testing.T) {
 	t.Parallel()
-	ctx, press := context.WithCancel(t.Context())
+	ctx, cancel := context.WithCancel(t.Context())
 	path := filepath.Join(t.TempDir(), "backup")
 	_, err := backup.Save(ctx, path, func(io.Writer) error {
-		press()
+		cancel()
 		return ctx.Err()
 	})
 	if !errors.Is(err, backup.ErrNotWritten) {

@@ -27,18 +27,18 @@ import (
 func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }
 
 // acts are what the audit has heard.
-type acts struct {
+type auditRecorder struct {
 	mu     sync.Mutex
 	events []audit.Event
 }
 
-func (a *acts) Record(e audit.Event) {
+func (a *auditRecorder) Record(e audit.Event) {
 	a.mu.Lock()
 	defer a.mu.Unlock()
 	a.events = append(a.events, e)
 }
 
-func (a *acts) all() []audit.Event {
+func (a *auditRecorder) all() []audit.Event {
 	a.mu.Lock()
 	defer a.mu.Unlock()
 	return append([]audit.Event(nil), a.events...)
@@ -48,7 +48,7 @@ func (a *acts) all() []audit.Event {
 type installation struct {
 	*engine.Engine
 	client *backup.Client
-	audit  *acts
+	audit  *auditRecorder
 	// replacing holds the name of a stream that has been replaced, or is being.
 	replacing chan string
 }
@@ -64,11 +64,11 @@ func install(t *testing.T, set *keys.Set) installation {
 // serve adds the service to a server.
 func serve(t *testing.T, e *engine.Engine, set *keys.Set) installation {
 	t.Helper()
-	i := installation{Engine: e, audit: &acts{}, replacing: make(chan string, 1)}
+	i := installation{Engine: e, audit: &auditRecorder{}, replacing: make(chan string, 1)}
 	s, err := backup.New(backup.Deps{
-		Status: enginetest.Connect(t, e, natsconf.PartBackup), State: enginetest.Connect(t, e, natsconf.PartStateBackup),
-		Issuer: set.Issuer, Audit: i.audit, Restored: func(context.Context) {},
-		Replacing: func(stream string) {
+		Status: enginetest.Connect(t, e, natsconf.ComponentBackup), State: enginetest.Connect(t, e, natsconf.ComponentStateBackup),
+		Issuer: set.Issuer, Audit: i.audit, OnRestored: func(context.Context) {},
+		OnReplacing: func(stream string) {
 			select {
 			case i.replacing <- stream:
 			default:
@@ -102,7 +102,7 @@ func makeKeys(t *testing.T) *keys.Set {
 }
 
 // store has the part publish, and returns when it is stored.
-func (i installation) store(t *testing.T, part natsconf.Part, m *nats.Msg) {
+func (i installation) store(t *testing.T, part natsconf.Component, m *nats.Msg) {
 	t.Helper()
 	js, err := jetstream.New(enginetest.Connect(t, i.Engine, part), jetstream.WithDefaultTimeout(testkit.WaitLimit))
 	if err != nil {
@@ -116,7 +116,7 @@ func (i installation) store(t *testing.T, part natsconf.Part, m *nats.Msg) {
 // publish stores statuses, so many.
 func (i installation) publish(t *testing.T, n int) {
 	t.Helper()
-	js, err := jetstream.New(enginetest.Connect(t, i.Engine, natsconf.PartBroadcaster), jetstream.WithDefaultTimeout(testkit.WaitLimit))
+	js, err := jetstream.New(enginetest.Connect(t, i.Engine, natsconf.ComponentBroadcaster), jetstream.WithDefaultTimeout(testkit.WaitLimit))
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -132,7 +132,7 @@ func (i installation) publish(t *testing.T, n int) {
 }
 
 // take returns a backup.
-func (i installation) take(t *testing.T) []byte {
+func (i installation) takeBackup(t *testing.T) []byte {
 	t.Helper()
 	var file bytes.Buffer
 	if err := i.client.Take(t.Context(), &file, func(string, int64) {}); err != nil {
@@ -149,7 +149,7 @@ func (i installation) restore(t *testing.T, file []byte, replace bool) error {
 // reader reads the statuses.
 func (i installation) state(t *testing.T) history.State {
 	t.Helper()
-	s, err := history.NewReader(enginetest.Connect(t, i.Engine, natsconf.PartEdge)).State(t.Context())
+	s, err := history.NewReader(enginetest.Connect(t, i.Engine, natsconf.ComponentEdge)).State(t.Context())
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -18,11 +18,11 @@ import (
 const format = 1
 
 // unmarkedDataFormat is the data format of a backup that names none. Format 1 had no backups.
-const unmarkedDataFormat = 2
+const defaultDataFormat = 2
 
 // signed stands before what is signed, so that it can never pass for anything else that
 // the issuer signs.
-const signed = "statuswire backup\n"
+const signaturePrefix = "statuswire backup\n"
 
 // Manifest says what a backup holds.
 type Manifest struct {
@@ -59,11 +59,11 @@ func (m Manifest) String() string {
 }
 
 // seal returns the manifest's text and its signature.
-func (m Manifest) seal(issuer nkeys.KeyPair) (text, signature []byte, err error) {
+func (m Manifest) sign(issuer nkeys.KeyPair) (text, signature []byte, err error) {
 	if text, err = json.MarshalIndent(m, "", "  "); err != nil {
 		return nil, nil, err
 	}
-	signature, err = issuer.Sign(append([]byte(signed), text...))
+	signature, err = issuer.Sign(append([]byte(signaturePrefix), text...))
 	return text, signature, err
 }
 
@@ -76,15 +76,15 @@ func readManifest(text []byte) (m Manifest, err error) {
 		Version    string `json:"version"`
 	}
 	if err := json.Unmarshal(text, &first); err != nil || first.Format < 1 {
-		return m, ErrDamaged
+		return m, ErrCorrupt
 	}
 	if first.Format > format || first.DataFormat > datadir.Format {
-		return m, fmt.Errorf("%w (%.40q)", ErrNewer, first.Version)
+		return m, fmt.Errorf("%w (%.40q)", ErrNewerVersion, first.Version)
 	}
 	if err := json.Unmarshal(text, &m); err != nil {
-		return m, ErrDamaged
+		return m, ErrCorrupt
 	}
-	m.DataFormat = cmp.Or(m.DataFormat, unmarkedDataFormat)
+	m.DataFormat = cmp.Or(m.DataFormat, defaultDataFormat)
 	return m, nil
 }
 
@@ -95,16 +95,16 @@ func (m Manifest) verify(issuer nkeys.KeyPair, text, signature []byte) error {
 		return err
 	}
 	if m.Installation != public {
-		return ErrForeign
+		return ErrWrongIssuer
 	}
-	if issuer.Verify(append([]byte(signed), text...), signature) != nil {
-		return ErrDamaged
+	if issuer.Verify(append([]byte(signaturePrefix), text...), signature) != nil {
+		return ErrCorrupt
 	}
 	return nil
 }
 
 // stored is how many bytes the streams take on a disk.
-func (m Manifest) stored() (n int64) {
+func (m Manifest) storedBytes() (n int64) {
 	for _, s := range m.Streams {
 		n += int64(s.Stored)
 	}

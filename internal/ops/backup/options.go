@@ -18,7 +18,7 @@ import (
 type Deps struct {
 	// Permit is called with the name of the key that begins a restore. The check that it returns
 	// must pass before the first stream is replaced. It may be nil.
-	Permit func(key string) func(context.Context) error
+	Authorize func(key string) func(context.Context) error
 	// Status and State are connections of the engine's PartBackup and PartStateBackup.
 	Status, State *nats.Conn
 	// Issuer signs what is written and tells whether this installation has written what is
@@ -27,14 +27,14 @@ type Deps struct {
 	// Audit hears who has taken a backup, and who has restored one.
 	Audit Recorder
 	// Replacing is told of a stream that nothing can be stored in until it is told "".
-	Replacing func(stream string)
+	OnReplacing func(stream string)
 	// OpenRuns returns the messages of RUNS that may be replaced during a backup. It may be nil.
 	OpenRuns func(context.Context) ([]snapshot.Message, error)
 	// UnloadRuns makes the owner of the runs discard its memory. It may be nil.
 	UnloadRuns func()
 	// Restored is called when streams were put back, whether all were or not: what is kept
 	// in memory of them may be of before.
-	Restored func(context.Context)
+	OnRestored func(context.Context)
 	// Sync returns when the acknowledged writes to a stream are on disk. It may be nil.
 	Sync func(ctx context.Context, stream string) error
 }
@@ -50,14 +50,14 @@ type Options struct {
 	// Version and Node are written into the backup.
 	Version, Node string
 	// Idle is how long the other side may be silent. Default 30 s.
-	Idle time.Duration
+	IdleTimeout time.Duration
 	// Logger hears of failures. Default: discard.
 	Logger *slog.Logger
 }
 
 // DefaultOptions are the options with every default filled in; Dir has none.
 func DefaultOptions() Options {
-	return Options{Idle: 30 * time.Second, Logger: slog.New(slog.DiscardHandler)}
+	return Options{IdleTimeout: 30 * time.Second, Logger: slog.New(slog.DiscardHandler)}
 }
 
 // Validate reports every value that cannot be used.
@@ -66,6 +66,6 @@ func (o Options) Validate() error {
 	if o.Dir == "" {
 		errs = append(errs, errors.New("backup: the working directory is not set"))
 	}
-	errs = append(errs, options.NotNegative("backup: idle time", o.Idle))
+	errs = append(errs, options.NotNegative("backup: idle time", o.IdleTimeout))
 	return errors.Join(errs...)
 }

@@ -15,10 +15,10 @@ var ErrNotWritten = errors.New("interrupted: no backup was written")
 // Save has write write a backup into the file of that path. It is there when it is whole and
 // was read again, and not before; one that was there is replaced then. Only its owner may
 // read it. A pipe is written as SaveStream does.
-func Save(ctx context.Context, path string, write func(io.Writer) error, spare ...string) (m Manifest, err error) {
+func Save(ctx context.Context, path string, write func(io.Writer) error, fallbackDirs ...string) (m Manifest, err error) {
 	info, err := os.Stat(path)
 	if err == nil && info.Mode()&os.ModeNamedPipe != 0 {
-		return saveToPipe(ctx, path, write, spare)
+		return saveToPipe(ctx, path, write, fallbackDirs)
 	}
 	if path == "-" || err == nil && !info.Mode().IsRegular() {
 		return m, fmt.Errorf("%q is not a file: name a file or a pipe to write the backup to", path)
@@ -40,7 +40,7 @@ func Save(ctx context.Context, path string, write func(io.Writer) error, spare .
 		err = file.Sync()
 	}
 	if err == nil {
-		m, err = checked(ctx, file)
+		m, err = verifyFile(ctx, file)
 	}
 	if err = errors.Join(err, file.Close()); err != nil {
 		return m, err
@@ -48,7 +48,7 @@ func Save(ctx context.Context, path string, write func(io.Writer) error, spare .
 	return m, os.Rename(file.Name(), path)
 }
 
-func checked(ctx context.Context, file *os.File) (m Manifest, err error) {
+func verifyFile(ctx context.Context, file *os.File) (m Manifest, err error) {
 	info, err := file.Stat()
 	if err != nil {
 		return m, err
@@ -61,7 +61,7 @@ func checked(ctx context.Context, file *os.File) (m Manifest, err error) {
 }
 
 // Saved is a backup in a file.
-type Saved struct {
+type LocalFile struct {
 	*os.File
 	Bytes    int64
 	Manifest Manifest
@@ -70,7 +70,7 @@ type Saved struct {
 }
 
 // Close closes the file, and removes it if it is a temporary copy.
-func (s *Saved) Close() error {
+func (s *LocalFile) Close() error {
 	err := s.File.Close()
 	if s.temporary {
 		err = errors.Join(err, os.Remove(s.Name()))
@@ -79,20 +79,20 @@ func (s *Saved) Close() error {
 }
 
 // Load opens the backup at path, which may be a pipe, and verifies it. The caller closes it.
-func Load(ctx context.Context, path string, spare ...string) (*Saved, error) {
+func Load(ctx context.Context, path string, fallbackDirs ...string) (*LocalFile, error) {
 	file, err := os.Open(path)
 	if err != nil {
 		return nil, fmt.Errorf("cannot read the backup: %w", err)
 	}
-	s := &Saved{File: file}
+	s := &LocalFile{File: file}
 	info, err := file.Stat()
 	if err == nil && !info.Mode().IsRegular() {
 		defer file.Close()
-		return LoadStream(ctx, path, file, spare...)
+		return LoadStream(ctx, path, file, fallbackDirs...)
 	}
 	if err == nil {
 		s.Bytes = info.Size()
-		s.Manifest, err = checked(ctx, file)
+		s.Manifest, err = verifyFile(ctx, file)
 	}
 	if err != nil {
 		return nil, errors.Join(fmt.Errorf("%s: %w", path, err), file.Close())

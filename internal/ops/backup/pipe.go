@@ -10,10 +10,10 @@ import (
 
 // SaveStream has write produce a backup, verifies it, and only then copies it to out. The temporary
 // file is in TMPDIR or, if that is not writable, in the first writable one of spare.
-func SaveStream(ctx context.Context, out io.Writer, write func(io.Writer) error, spare ...string) (Manifest, error) {
-	s, err := spool(ctx, spare, write)
+func SaveStream(ctx context.Context, out io.Writer, write func(io.Writer) error, fallbackDirs ...string) (Manifest, error) {
+	s, err := spool(ctx, fallbackDirs, write)
 	if err == nil {
-		_, err = io.Copy(out, until{ctx, s})
+		_, err = io.Copy(out, contextReader{ctx, s})
 		err = errors.Join(err, s.Close())
 	}
 	switch {
@@ -25,19 +25,19 @@ func SaveStream(ctx context.Context, out io.Writer, write func(io.Writer) error,
 	return Manifest{}, err
 }
 
-func saveToPipe(ctx context.Context, path string, write func(io.Writer) error, spare []string) (Manifest, error) {
+func saveToPipe(ctx context.Context, path string, write func(io.Writer) error, fallbackDirs []string) (Manifest, error) {
 	pipe, err := os.OpenFile(path, os.O_WRONLY, 0)
 	if err != nil {
 		return Manifest{}, fmt.Errorf("cannot write the backup: %w", err)
 	}
-	m, err := SaveStream(ctx, pipe, write, spare...)
+	m, err := SaveStream(ctx, pipe, write, fallbackDirs...)
 	return m, errors.Join(err, pipe.Close())
 }
 
 // LoadStream is Load for a backup that can be read only once. Errors begin with name.
-func LoadStream(ctx context.Context, name string, in io.Reader, spare ...string) (*Saved, error) {
-	s, err := spool(ctx, spare, func(w io.Writer) error {
-		n, err := io.Copy(w, until{ctx, in})
+func LoadStream(ctx context.Context, name string, in io.Reader, fallbackDirs ...string) (*LocalFile, error) {
+	s, err := spool(ctx, fallbackDirs, func(w io.Writer) error {
+		n, err := io.Copy(w, contextReader{ctx, in})
 		if err == nil && n == 0 {
 			return errors.New("it is empty: check the command that writes to the pipe")
 		}
@@ -51,18 +51,18 @@ func LoadStream(ctx context.Context, name string, in io.Reader, spare ...string)
 
 // spool writes a backup to a temporary file, verifies it and rewinds it. A backup is a
 // zip archive, which cannot be verified without seeking.
-func spool(ctx context.Context, spare []string, write func(io.Writer) error) (*Saved, error) {
+func spool(ctx context.Context, fallbackDirs []string, write func(io.Writer) error) (*LocalFile, error) {
 	file, err := os.CreateTemp("", "statuswire-backup-*") // mode 0600
-	for i := 0; err != nil && i < len(spare); i++ {
-		file, err = os.CreateTemp(spare[i], ".statuswire-backup-*")
+	for i := 0; err != nil && i < len(fallbackDirs); i++ {
+		file, err = os.CreateTemp(fallbackDirs[i], ".statuswire-backup-*")
 	}
 	if err != nil {
 		return nil, fmt.Errorf("a piped backup needs a temporary file; set TMPDIR to a writable directory: %w", err)
 	}
 	// Where an open file can be removed, not even a killed process leaves private data behind.
-	s := &Saved{File: file, temporary: os.Remove(file.Name()) != nil}
+	s := &LocalFile{File: file, temporary: os.Remove(file.Name()) != nil}
 	if err = write(file); err == nil {
-		s.Manifest, err = checked(ctx, file)
+		s.Manifest, err = verifyFile(ctx, file)
 	}
 	if err == nil {
 		s.Bytes, err = file.Seek(0, io.SeekEnd)

@@ -18,21 +18,21 @@ import (
 type RemoteClient struct{ Remote *adminrpc.Remote }
 
 // Take writes a whole backup to w.
-func (c RemoteClient) Take(ctx context.Context, w io.Writer, say Progress) error {
+func (c RemoteClient) Take(ctx context.Context, w io.Writer, report Progress) error {
 	file, err := c.Remote.Do(ctx, http.MethodGet, "/backup", "", nil, 0)
 	if err != nil {
 		return err
 	}
 	defer file.Close()
-	if _, err := io.Copy(w, &counted{r: file, say: say}); err != nil {
+	if _, err := io.Copy(w, &progressReader{r: file, report: report}); err != nil {
 		return fmt.Errorf("the download did not finish: %w", err)
 	}
 	return nil
 }
 
 // Restore is Client.Restore.
-func (c RemoteClient) Restore(ctx context.Context, r io.Reader, bytes int64, opts RestoreOptions, say Progress) error {
-	file := &counted{r: r, say: say}
+func (c RemoteClient) Restore(ctx context.Context, r io.Reader, bytes int64, opts RestoreOptions, report Progress) error {
+	file := &progressReader{r: r, report: report}
 	path := "/restore?replace=" + strconv.FormatBool(opts.Replace)
 	if opts.KeepRunsOpen { // older servers reject the parameter
 		path += "&keep_runs_open=true"
@@ -45,9 +45,9 @@ func (c RemoteClient) Restore(ctx context.Context, r io.Reader, bytes int64, opt
 	case ctx.Err() == nil:
 		return reword(err, replaceParameter, replaceFlag)
 	case sent < bytes:
-		return ErrNotBegun
+		return ErrRestoreNotStarted
 	}
-	return ErrGoesOn
+	return ErrRestoreContinues
 }
 
 // How a caller of the CLI and one of the HTTP API ask to overwrite.
@@ -64,16 +64,16 @@ func reword(err error, from, to string) error {
 }
 
 // counted reports how much has been read.
-type counted struct {
-	r   io.Reader
-	say Progress
+type progressReader struct {
+	r      io.Reader
+	report Progress
 
 	mu      sync.Mutex // net/http may still read a request's body after the reply
 	bytes   int64
 	stopped bool
 }
 
-func (c *counted) Read(p []byte) (int, error) {
+func (c *progressReader) Read(p []byte) (int, error) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	if c.stopped {
@@ -81,12 +81,12 @@ func (c *counted) Read(p []byte) (int, error) {
 	}
 	n, err := c.r.Read(p)
 	c.bytes += int64(n)
-	c.say("", c.bytes)
+	c.report("", c.bytes)
 	return n, err
 }
 
 // stop fails further reads and returns the total.
-func (c *counted) stop() int64 {
+func (c *progressReader) stop() int64 {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	c.stopped = true

@@ -17,7 +17,7 @@ import (
 )
 
 // kept is a stream that backups have. Only RUNS may be missing; its Stream is then zero.
-type kept struct {
+type streamSpec struct {
 	name    string
 	restore func(*restorer, context.Context, Stream) error
 }
@@ -25,27 +25,27 @@ type kept struct {
 // all are the streams in the order in which they are put back: who may do what before what
 // they do. MARKS is not among them: a mark counts for two minutes after its browser has
 // gone, which a backup is not in time for.
-func all() []kept {
-	return []kept{
-		{engine.BucketStream(engine.BucketRevoked), (*restorer).added},
-		{engine.BucketStream(engine.BucketKeys), (*restorer).added},
-		{engine.BucketStream(engine.BucketDirectory), (*restorer).rewritten},
-		{engine.StreamAudit, (*restorer).continued},
-		{engine.StreamAuditAdmin, (*restorer).continued},
-		{engine.StreamStatus, (*restorer).statuses},
+func backupStreams() []streamSpec {
+	return []streamSpec{
+		{engine.BucketStream(engine.BucketRevoked), (*restorer).mergeBucket},
+		{engine.BucketStream(engine.BucketKeys), (*restorer).mergeBucket},
+		{engine.BucketStream(engine.BucketDirectory), (*restorer).overwriteBucket},
+		{engine.StreamAudit, (*restorer).restoreAudit},
+		{engine.StreamAuditAdmin, (*restorer).restoreAudit},
+		{engine.StreamStatus, (*restorer).restoreStatuses},
 		// After STATUS, from which open runs are completed: the present one has later deltas.
-		{engine.StreamRuns, (*restorer).runs},
+		{engine.StreamRuns, (*restorer).restoreRuns},
 	}
 }
 
 // restorer puts back what a file has.
 type restorer struct {
-	conns conns
-	dir   string // for copies of what is replaced
-	file  *File
-	say   func(stream string)
+	conns  conns
+	dir    string // for copies of what is replaced
+	file   *File
+	report func(stream string)
 	// replacing is Deps.Replacing.
-	replacing func(stream string)
+	onReplacing func(stream string)
 
 	unloadRuns   func() // Deps.UnloadRuns
 	keepRunsOpen bool
@@ -55,7 +55,7 @@ type restorer struct {
 // conns are the connections into the accounts that have the streams.
 type conns struct{ status, state *nats.Conn }
 
-func (c conns) of(stream string) *nats.Conn {
+func (c conns) forStream(stream string) *nats.Conn {
 	if stream == engine.StreamStatus {
 		return c.status
 	}
@@ -63,17 +63,17 @@ func (c conns) of(stream string) *nats.Conn {
 }
 
 // known refuses a file that has what this version does not know, or not all that it needs.
-func (f *File) known() error {
-	most := len(all())
+func (f *File) checkStreams() error {
+	maxStreams := len(backupStreams())
 	if f.entry(engine.StreamRuns).Name == "" {
-		most--
+		maxStreams--
 	}
-	if len(f.Manifest.Streams) > most {
-		return ErrNewer
+	if len(f.Manifest.Streams) > maxStreams {
+		return ErrNewerVersion
 	}
-	for _, k := range all() {
+	for _, k := range backupStreams() {
 		if k.name != engine.StreamRuns && f.entry(k.name).Name == "" {
-			return damaged(fmt.Errorf("the stream %s is missing", k.name))
+			return corruptError(fmt.Errorf("the stream %s is missing", k.name))
 		}
 	}
 	return nil
@@ -91,8 +91,8 @@ func (f *File) entry(name string) Stream {
 // says which is which.
 func (r *restorer) run(ctx context.Context) error {
 	var done []string
-	for _, k := range all() {
-		r.say(k.name)
+	for _, k := range backupStreams() {
+		r.report(k.name)
 		err := k.restore(r, ctx, r.file.entry(k.name))
 		if err == nil {
 			done = append(done, k.name)
@@ -111,8 +111,8 @@ func (r *restorer) run(ctx context.Context) error {
 }
 
 // there says what would be overwritten; "" is nothing.
-func (c conns) there(ctx context.Context) (string, error) {
-	info, err := snapshot.Look(ctx, c.status, engine.StreamStatus)
+func (c conns) describeExisting(ctx context.Context) (string, error) {
+	info, err := snapshot.StreamInfo(ctx, c.status, engine.StreamStatus)
 	if err != nil {
 		return "", err
 	}
@@ -120,7 +120,7 @@ func (c conns) there(ctx context.Context) (string, error) {
 	if err != nil {
 		return "", err
 	}
-	statuses, conversations := info.State.Msgs, b.live()
+	statuses, conversations := info.State.Msgs, b.countLive()
 	if statuses == 0 && conversations == 0 { // with an external directory, runs may still be there
 		if found, err := c.hasRuns(ctx); !found {
 			return "", err
@@ -131,10 +131,10 @@ func (c conns) there(ctx context.Context) (string, error) {
 }
 
 // refuseOccupied is an error when something would be overwritten.
-func (c conns) refuseOccupied(ctx context.Context) error {
-	there, err := c.there(ctx)
-	if err == nil && there != "" {
-		err = status.ErrBadRequest.Withf("the backup would replace %s on this server: use --replace to overwrite them", there)
+func (c conns) checkEmpty(ctx context.Context) error {
+	existing, err := c.describeExisting(ctx)
+	if err == nil && existing != "" {
+		err = status.ErrBadRequest.Withf("the backup would replace %s on this server: use --replace to overwrite them", existing)
 	}
 	return err
 }
@@ -156,18 +156,18 @@ func (r *restorer) stateOf(stream string) (state snapshot.State, err error) {
 }
 
 // rewritten has the bucket become what it was.
-func (r *restorer) rewritten(ctx context.Context, s Stream) error {
-	return r.written(ctx, s, (*bucket).become)
+func (r *restorer) overwriteBucket(ctx context.Context, s Stream) error {
+	return r.restoreBucket(ctx, s, (*bucket).overwrite)
 }
 
 // added has the bucket get what it does not have.
-func (r *restorer) added(ctx context.Context, s Stream) error {
-	return r.written(ctx, s, (*bucket).add)
+func (r *restorer) mergeBucket(ctx context.Context, s Stream) error {
+	return r.restoreBucket(ctx, s, (*bucket).merge)
 }
 
-func (r *restorer) written(ctx context.Context, s Stream, write func(*bucket, context.Context, map[string]entry) error) error {
+func (r *restorer) restoreBucket(ctx context.Context, s Stream, write func(*bucket, context.Context, map[string]entry) error) error {
 	saved := map[string]entry{}
-	if err := r.each(s.Name, intoEntries(saved)); err != nil {
+	if err := r.each(s.Name, collectEntries(saved)); err != nil {
 		return err
 	}
 	b, err := openBucket(ctx, r.conns.state, s.Name)
@@ -179,14 +179,14 @@ func (r *restorer) written(ctx context.Context, s Stream, write func(*bucket, co
 
 // swapped has put put another stream in the place of the one that there is; it is given
 // the state of the one in the file.
-func (r *restorer) swapped(ctx context.Context, name string, put func(*swap, snapshot.State) error) error {
+func (r *restorer) withSwap(ctx context.Context, name string, put func(*swap, snapshot.State) error) error {
 	state, err := r.stateOf(name)
 	if err != nil {
 		return err
 	}
-	r.replacing(name)
-	defer r.replacing("")
-	sw, err := beginSwap(ctx, r.conns.of(name), name, r.dir)
+	r.onReplacing(name)
+	defer r.onReplacing("")
+	sw, err := beginSwap(ctx, r.conns.forStream(name), name, r.dir)
 	if err != nil {
 		return err
 	}
@@ -194,14 +194,14 @@ func (r *restorer) swapped(ctx context.Context, name string, put func(*swap, sna
 }
 
 // replaced puts the stream of statuses in the place of the one that there is.
-func (r *restorer) replaced(ctx context.Context, s Stream) error {
-	return r.swapped(ctx, s.Name, func(sw *swap, state snapshot.State) error {
+func (r *restorer) replaceStatusStream(ctx context.Context, s Stream) error {
+	return r.withSwap(ctx, s.Name, func(sw *swap, state snapshot.State) error {
 		epoch, live := s.Epoch, uint64(0)
 		if epoch == sw.Epoch() {
 			live = sw.State.Last
 		}
-		last, keeps := goOn(state, live, time.Since(r.file.Manifest.Time))
-		if !keeps {
+		last, keepEpoch := lastSequenceAfterRestore(state, live, time.Since(r.file.Manifest.Time))
+		if !keepEpoch {
 			epoch = ""
 		}
 		if state.Last = last; state.Messages == 0 {
@@ -213,8 +213,8 @@ func (r *restorer) replaced(ctx context.Context, s Stream) error {
 
 // continued puts the records of the file before those that were written since: nobody can
 // wash out the audit with a backup.
-func (r *restorer) continued(ctx context.Context, s Stream) error {
-	return r.swapped(ctx, s.Name, func(sw *swap, state snapshot.State) error {
+func (r *restorer) restoreAudit(ctx context.Context, s Stream) error {
+	return r.withSwap(ctx, s.Name, func(sw *swap, state snapshot.State) error {
 		return sw.PutBefore(ctx, state.LastTime, state, func(w *snapshot.Writer) error { return r.each(s.Name, w.Write) })
 	})
 }

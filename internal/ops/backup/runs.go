@@ -14,7 +14,7 @@ import (
 // hasRuns reports whether RUNS holds anything. A backup omits the stream otherwise, so that
 // releases without runs can restore it.
 func (c conns) hasRuns(ctx context.Context) (bool, error) {
-	info, err := snapshot.Look(ctx, c.state, engine.StreamRuns)
+	info, err := snapshot.StreamInfo(ctx, c.state, engine.StreamRuns)
 	if errors.Is(err, jetstream.ErrStreamNotFound) { // the nodes that store data are older
 		return false, nil
 	}
@@ -23,35 +23,35 @@ func (c conns) hasRuns(ctx context.Context) (bool, error) {
 
 // statuses replaces STATUS while RUNS is closed, which it stays until runs has replaced it too.
 // Runs have no owner meanwhile, so nothing that an owner remembers gets into the restored streams.
-func (r *restorer) statuses(ctx context.Context, s Stream) error {
+func (r *restorer) restoreStatuses(ctx context.Context, s Stream) error {
 	stale, err := r.conns.hasRuns(ctx)
 	if err != nil {
 		return err
 	}
 	if !stale && r.file.entry(engine.StreamRuns).Name == "" {
-		return r.replaced(ctx, s)
+		return r.replaceStatusStream(ctx, s)
 	}
-	r.replacing(engine.StreamRuns)
-	defer r.replacing("")
+	r.onReplacing(engine.StreamRuns)
+	defer r.onReplacing("")
 	if r.closedRuns, err = beginSwap(ctx, r.conns.state, engine.StreamRuns, r.dir); err != nil {
 		return err
 	}
 	if r.unloadRuns != nil {
 		r.unloadRuns()
 	}
-	if err := r.replaced(ctx, s); err != nil {
+	if err := r.replaceStatusStream(ctx, s); err != nil {
 		return errors.Join(err, r.closedRuns.reopen(ctx), r.closedRuns.End())
 	}
 	return nil
 }
 
 // runs replaces RUNS with the file's, or empties it if the file has none.
-func (r *restorer) runs(ctx context.Context, s Stream) error {
+func (r *restorer) restoreRuns(ctx context.Context, s Stream) error {
 	if r.closedRuns == nil {
 		return nil
 	}
-	r.replacing(engine.StreamRuns)
-	defer r.replacing("")
+	r.onReplacing(engine.StreamRuns)
+	defer r.onReplacing("")
 	return errors.Join(r.putRuns(ctx, r.closedRuns, s), r.closedRuns.End())
 }
 

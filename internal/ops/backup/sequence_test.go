@@ -9,11 +9,11 @@ import (
 )
 
 // A sequence that a browser has seen must never belong to another status.
-func TestAStreamGoesOnBehindWhatWasGivenOut(t *testing.T) {
+func TestRestoredStreamSkipsAssignedSequences(t *testing.T) {
 	t.Parallel()
-	begun := time.Unix(1_000_000, 0)
+	start := time.Unix(1_000_000, 0)
 	// Ten statuses a second for an hour.
-	steady := snapshot.State{Messages: 36_000, First: 1, FirstTime: begun, Last: 36_000, LastTime: begun.Add(time.Hour)}
+	steady := snapshot.State{Messages: 36_000, First: 1, FirstTime: start, Last: 36_000, LastTime: start.Add(time.Hour)}
 	for _, c := range []struct {
 		name  string
 		state snapshot.State
@@ -31,11 +31,11 @@ func TestAStreamGoesOnBehindWhatWasGivenOut(t *testing.T) {
 		{"it is gone for a month", steady, 0, 30 * 24 * time.Hour, 36_000, false},
 		{"the clock was put back", steady, 0, -time.Hour, 136_000, true},
 		{"it was empty", snapshot.State{First: 1}, 0, 24 * time.Hour, 100_000, true},
-		{"a few at once are no rate", snapshot.State{Messages: 100, First: 1, FirstTime: begun, Last: 100, LastTime: begun}, 0, time.Hour, 100_100, true},
+		{"a few at once are no rate", snapshot.State{Messages: 100, First: 1, FirstTime: start, Last: 100, LastTime: start}, 0, time.Hour, 100_100, true},
 	} {
-		last, keeps := backup.GoOn(c.state, c.live, c.since)
-		if last != c.last || keeps != c.keeps {
-			t.Errorf("%s: after %d, keeps its epoch: %v; want %d, %v", c.name, last, keeps, c.last, c.keeps)
+		last, keepEpoch := backup.LastSequenceAfterRestore(c.state, c.live, c.since)
+		if last != c.last || keepEpoch != c.keeps {
+			t.Errorf("%s: after %d, keeps its epoch: %v; want %d, %v", c.name, last, keepEpoch, c.last, c.keeps)
 		}
 	}
 }

@@ -58,12 +58,12 @@ func (s *Service) Start(ctx context.Context) error {
 	if err := os.MkdirAll(s.opts.Dir, 0o700); err != nil {
 		return fmt.Errorf("backup: %w", err)
 	}
-	sub, err := s.deps.Status.QueueSubscribe(subjectRoot+beginVerb+".*", queueGroup, s.begin)
+	sub, err := s.deps.Status.QueueSubscribe(subjectRoot+beginVerb+".*", queueGroup, s.handleBegin)
 	if err != nil {
 		return fmt.Errorf("backup: %w", err)
 	}
 	s.sub = sub
-	ctx, cancel := context.WithTimeout(ctx, s.opts.Idle)
+	ctx, cancel := context.WithTimeout(ctx, s.opts.IdleTimeout)
 	defer cancel()
 	if err = errors.Join(sub.SetPendingLimits(pendingRequests, pendingBytes), s.deps.Status.FlushWithContext(ctx)); err != nil {
 		return errors.Join(fmt.Errorf("backup: %w", err), sub.Unsubscribe())
@@ -92,38 +92,38 @@ func (s *Service) Stop(ctx context.Context) error {
 }
 
 // begin answers who wants a job.
-func (s *Service) begin(m *nats.Msg) {
+func (s *Service) handleBegin(m *nats.Msg) {
 	// Who asks is in another account, so the server has made the reply subject.
 	if !status.CanReply(m.Reply, status.ReplyImport) {
 		return
 	}
-	who := m.Subject[strings.LastIndexByte(m.Subject, '.')+1:]
+	keyName := m.Subject[strings.LastIndexByte(m.Subject, '.')+1:]
 	var r beginRequest
-	answer := &nats.Msg{}
+	reply := &nats.Msg{}
 	if err := json.Unmarshal(m.Data, &r); err != nil {
-		answer = refusalOf(status.ErrBadRequest.Withf("the request is not valid JSON: %v", err))
-	} else if id, err := s.take(who, r); err != nil {
-		answer = refusalOf(s.told(err))
+		reply = errorReply(status.ErrBadRequest.Withf("the request is not valid JSON: %v", err))
+	} else if id, err := s.startJob(keyName, r); err != nil {
+		reply = errorReply(s.toStatusError(err))
 	} else {
-		answer = answerOf(beginResponse{id})
+		reply = jsonReply(beginResponse{id})
 	}
-	s.answer(m, answer)
+	s.respond(m, reply)
 }
 
-func (s *Service) answer(m, answer *nats.Msg) {
-	answer.Subject = m.Reply
-	if err := s.deps.Status.PublishMsg(answer); err != nil {
+func (s *Service) respond(m, reply *nats.Msg) {
+	reply.Subject = m.Reply
+	if err := s.deps.Status.PublishMsg(reply); err != nil {
 		s.opts.Logger.Warn("backup: cannot send the reply", "error", err)
 	}
 }
 
 // told is what an operator hears: what is wrong, whatever it is. Nobody else is let in here.
-func (s *Service) told(err error) *status.Error {
-	var ours *status.Error
+func (s *Service) toStatusError(err error) *status.Error {
+	var statusErr *status.Error
 	switch {
-	case errors.As(err, &ours) && err == error(ours):
-		return ours
-	case errors.Is(err, ErrDamaged), errors.Is(err, ErrForeign), errors.Is(err, ErrNewer):
+	case errors.As(err, &statusErr) && err == error(statusErr):
+		return statusErr
+	case errors.Is(err, ErrCorrupt), errors.Is(err, ErrWrongIssuer), errors.Is(err, ErrNewerVersion):
 		return status.ErrBadRequest.Withf("%v", err)
 	}
 	s.opts.Logger.Error("backup or restore failed", "error", err)
@@ -131,11 +131,11 @@ func (s *Service) told(err error) *status.Error {
 }
 
 // take makes the job that is asked for.
-func (s *Service) take(who string, r beginRequest) (id string, err error) {
+func (s *Service) startJob(keyName string, r beginRequest) (id string, err error) {
 	if r.Restore && !r.Replace {
-		ctx, cancel := context.WithTimeout(s.tasks.Context(), s.opts.Idle)
+		ctx, cancel := context.WithTimeout(s.tasks.Context(), s.opts.IdleTimeout)
 		defer cancel()
-		if err := s.conns().refuseOccupied(ctx); err != nil { // before anything is sent
+		if err := s.conns().checkEmpty(ctx); err != nil { // before anything is sent
 			return "", err
 		}
 	}
@@ -149,14 +149,14 @@ func (s *Service) take(who string, r beginRequest) (id string, err error) {
 		restoring = restoring || restores
 	}
 	if len(s.jobs) >= maxJobs || restoring {
-		return "", status.ErrOverloaded.Withf("another backup or restore is in progress: retry when it has finished; an abandoned one expires after %v", s.opts.Idle)
+		return "", status.ErrOverloaded.Withf("another backup or restore is in progress: retry when it has finished; an abandoned one expires after %v", s.opts.IdleTimeout)
 	}
-	j := &job{service: s, id: nuid.Next(), who: who, final: make(chan [2]*nats.Msg, 1)}
+	j := &job{service: s, id: nuid.Next(), keyName: keyName, final: make(chan [2]*nats.Msg, 1)}
 	j.ctx, j.cancel = context.WithCancel(s.tasks.Context())
 	if r.Restore {
-		j.work, err = newUpload(j, r)
+		j.transfer, err = newUpload(j, r)
 	} else {
-		j.work = newDownload(j)
+		j.transfer = newDownload(j)
 	}
 	if err == nil {
 		err = j.listen()
@@ -171,7 +171,7 @@ func (s *Service) take(who string, r beginRequest) (id string, err error) {
 
 func (s *Service) conns() conns { return conns{s.deps.Status, s.deps.State} }
 
-func (s *Service) forget(j *job) {
+func (s *Service) removeJob(j *job) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	delete(s.jobs, j)

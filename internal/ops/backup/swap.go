@@ -23,10 +23,10 @@ import (
 const closedSubject = "backup.closed."
 
 const (
-	putAttempts  = 20
-	sendAttempts = 3 // of all that the stream is to have
-	putAgain     = 250 * time.Millisecond
-	lookAgain    = 10 * time.Millisecond
+	putAttempts   = 20
+	sendAttempts  = 3 // of all that the stream is to have
+	putRetryDelay = 250 * time.Millisecond
+	pollInterval  = 10 * time.Millisecond
 )
 
 // swap replaces a JetStream stream with another of the same name. beginSwap closes the old
@@ -35,11 +35,11 @@ const (
 type swap struct {
 	State snapshot.State // of what was there
 
-	nc     *nats.Conn
-	js     jetstream.JetStream
-	config jetstream.StreamConfig // as it was, and goes on to be
-	before *os.File               // snapshot of what was there
-	lost   bool                   // it is neither there nor replaced
+	nc             *nats.Conn
+	js             jetstream.JetStream
+	config         jetstream.StreamConfig // as it was, and goes on to be
+	oldCopy        *os.File               // snapshot of what was there
+	rollbackFailed bool                   // it is neither there nor replaced
 }
 
 // beginSwap takes the stream's copy, into the folder. From then on nothing is stored in it: who publishes gets
@@ -49,7 +49,7 @@ func beginSwap(ctx context.Context, nc *nats.Conn, name, dir string) (*swap, err
 	if err != nil {
 		return nil, err
 	}
-	info, err := snapshot.Look(ctx, nc, name)
+	info, err := snapshot.StreamInfo(ctx, nc, name)
 	if err != nil {
 		return nil, err
 	}
@@ -64,7 +64,7 @@ func beginSwap(ctx context.Context, nc *nats.Conn, name, dir string) (*swap, err
 	// been when what comes behind it is.
 	_, err = js.Publish(ctx, closedSubject+name, nil)
 	if err == nil {
-		err = s.copy(ctx, dir)
+		err = s.saveCopy(ctx, dir)
 	}
 	if err != nil {
 		return nil, errors.Join(err, s.reopen(ctx), s.End())
@@ -72,17 +72,17 @@ func beginSwap(ctx context.Context, nc *nats.Conn, name, dir string) (*swap, err
 	return s, nil
 }
 
-func (s *swap) copy(ctx context.Context, dir string) (err error) {
-	if s.before, err = os.CreateTemp(dir, s.config.Name+"-*"); err != nil {
+func (s *swap) saveCopy(ctx context.Context, dir string) (err error) {
+	if s.oldCopy, err = os.CreateTemp(dir, s.config.Name+"-*"); err != nil {
 		return err
 	}
-	s.State, err = snapshot.Take(ctx, s.nc, s.config.Name, s.before)
+	s.State, err = snapshot.Take(ctx, s.nc, s.config.Name, s.oldCopy)
 	return err
 }
 
 // old calls f with every message that was there.
-func (s *swap) old(f func(snapshot.Message) error) error {
-	r, err := snapshot.NewReader(io.NewSectionReader(s.before, 0, math.MaxInt64))
+func (s *swap) eachOld(f func(snapshot.Message) error) error {
+	r, err := snapshot.NewReader(io.NewSectionReader(s.oldCopy, 0, math.MaxInt64))
 	if err != nil {
 		return err
 	}
@@ -90,9 +90,9 @@ func (s *swap) old(f func(snapshot.Message) error) error {
 }
 
 // newer is old for what was stored after that time.
-func (s *swap) newer(than time.Time, f func(snapshot.Message) error) error {
-	return s.old(func(m snapshot.Message) error {
-		if !m.Time.After(than) || m.Subject == closedSubject+s.config.Name {
+func (s *swap) eachOldAfter(after time.Time, f func(snapshot.Message) error) error {
+	return s.eachOld(func(m snapshot.Message) error {
+		if !m.Time.After(after) || m.Subject == closedSubject+s.config.Name {
 			return nil
 		}
 		return f(m)
@@ -118,7 +118,7 @@ func withEpoch(metadata map[string]string, epoch string) map[string]string {
 // Put makes the new stream. When that fails the old one is there again, unless the error
 // is errRollbackFailed.
 func (s *swap) Put(ctx context.Context, epoch string, state snapshot.State, write func(*snapshot.Writer) error) error {
-	if err := s.note(); err != nil {
+	if err := s.writeJournal(); err != nil {
 		return errors.Join(err, s.reopen(ctx))
 	}
 	return s.put(ctx, epoch, state, write)
@@ -126,7 +126,7 @@ func (s *swap) Put(ctx context.Context, epoch string, state snapshot.State, writ
 
 // PutBefore is Put with what was stored in the old stream after that time behind all else.
 func (s *swap) PutBefore(ctx context.Context, since time.Time, state snapshot.State, write func(*snapshot.Writer) error) error {
-	state, write, err := s.continued(since, state, write)
+	state, write, err := s.appendNewer(since, state, write)
 	if err != nil {
 		return errors.Join(err, s.reopen(ctx))
 	}
@@ -134,9 +134,9 @@ func (s *swap) PutBefore(ctx context.Context, since time.Time, state snapshot.St
 }
 
 // continued adds what was stored in the old stream after that time.
-func (s *swap) continued(since time.Time, state snapshot.State, write func(*snapshot.Writer) error) (snapshot.State, func(*snapshot.Writer) error, error) {
+func (s *swap) appendNewer(since time.Time, state snapshot.State, write func(*snapshot.Writer) error) (snapshot.State, func(*snapshot.Writer) error, error) {
 	next := state.Last
-	err := s.newer(since, func(m snapshot.Message) error {
+	err := s.eachOldAfter(since, func(m snapshot.Message) error {
 		if state.Messages == 0 {
 			state.First, state.FirstTime = state.Last+1, m.Time
 		}
@@ -148,7 +148,7 @@ func (s *swap) continued(since time.Time, state snapshot.State, write func(*snap
 			return err
 		}
 		to := next
-		return s.newer(since, func(m snapshot.Message) error {
+		return s.eachOldAfter(since, func(m snapshot.Message) error {
 			to++
 			m.Sequence = to
 			return w.Write(m)
@@ -164,18 +164,18 @@ func (s *swap) put(ctx context.Context, epoch string, state snapshot.State, writ
 		return nil
 	}
 	// Whoever has asked may have gone; what was there has to come back all the same.
-	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), undoTimeout)
+	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), rollbackTimeout)
 	defer cancel()
-	undo := s.replace(ctx, s.config, s.State, func(w *snapshot.Writer) error { return s.old(w.Write) })
+	undo := s.replace(ctx, s.config, s.State, func(w *snapshot.Writer) error { return s.eachOld(w.Write) })
 	if undo != nil {
-		s.lost = true
+		s.rollbackFailed = true
 		return fmt.Errorf("%w; %w: %w", err, errRollbackFailed, undo)
 	}
 	return err
 }
 
 // undoTimeout bounds how long what was there may take to come back.
-const undoTimeout = 10 * time.Minute
+const rollbackTimeout = 10 * time.Minute
 
 // errRollbackFailed: the stream is neither what it was nor what it was to be. resumeSwaps puts back what
 // it was.
@@ -189,12 +189,12 @@ func (s *swap) replace(ctx context.Context, config jetstream.StreamConfig, state
 		if err := s.js.DeleteStream(ctx, config.Name); err != nil && !errors.Is(err, jetstream.ErrStreamNotFound) {
 			return fmt.Errorf("delete the stream %s: %w", config.Name, err)
 		}
-		err := s.stream(ctx, config, state, write)
+		err := s.sendSnapshot(ctx, config, state, write)
 		if err == nil {
-			return s.settle(ctx, config)
+			return s.finalize(ctx, config)
 		}
-		again := errors.Is(err, snapshot.ErrExists) && attempt < putAttempts || errors.Is(err, snapshot.ErrNotMade) && attempt < sendAttempts
-		if !again || !pause.For(ctx.Done(), putAgain) {
+		retry := errors.Is(err, snapshot.ErrExists) && attempt < putAttempts || errors.Is(err, snapshot.ErrNotCreated) && attempt < sendAttempts
+		if !retry || !pause.For(ctx.Done(), putRetryDelay) {
 			return err
 		}
 	}
@@ -203,7 +203,7 @@ func (s *swap) replace(ctx context.Context, config jetstream.StreamConfig, state
 // settle updates the stream that was made. A cluster keeps of it that it is being restored
 // until it is updated, and a server that joins with an empty folder panics at that
 // (nats-server 2.15.2, monitorStream).
-func (s *swap) settle(ctx context.Context, config jetstream.StreamConfig) error {
+func (s *swap) finalize(ctx context.Context, config jetstream.StreamConfig) error {
 	err := s.awaitGroup(ctx, config)
 	if err == nil {
 		_, err = s.js.UpdateStream(ctx, config)
@@ -222,18 +222,18 @@ func (s *swap) awaitGroup(ctx context.Context, config jetstream.StreamConfig) er
 		return nil
 	}
 	for {
-		info, err := snapshot.Look(ctx, s.nc, config.Name)
+		info, err := snapshot.StreamInfo(ctx, s.nc, config.Name)
 		if err != nil || info.Cluster != nil && info.Cluster.RaftGroup != "" {
 			return err
 		}
-		if !pause.For(ctx.Done(), lookAgain) {
+		if !pause.For(ctx.Done(), pollInterval) {
 			return ctx.Err()
 		}
 	}
 }
 
 // stream has write write into the server.
-func (s *swap) stream(ctx context.Context, config jetstream.StreamConfig, state snapshot.State, write func(*snapshot.Writer) error) error {
+func (s *swap) sendSnapshot(ctx context.Context, config jetstream.StreamConfig, state snapshot.State, write func(*snapshot.Writer) error) error {
 	out, in := io.Pipe()
 	go func() { // ends with the pipe
 		w, err := snapshot.NewWriter(in, state)
@@ -254,7 +254,7 @@ func (s *swap) stream(ctx context.Context, config jetstream.StreamConfig, state 
 
 // reopen has the old stream store again.
 func (s *swap) reopen(ctx context.Context) error {
-	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), undoTimeout)
+	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), rollbackTimeout)
 	defer cancel()
 	_, err := s.js.UpdateStream(ctx, s.config)
 	return err
@@ -262,12 +262,12 @@ func (s *swap) reopen(ctx context.Context) error {
 
 // End forgets what was there, unless it is missing.
 func (s *swap) End() error {
-	if s.before == nil {
+	if s.oldCopy == nil {
 		return nil
 	}
-	err := s.before.Close()
-	if s.lost {
+	err := s.oldCopy.Close()
+	if s.rollbackFailed {
 		return err
 	}
-	return errors.Join(err, forget(s.before.Name()))
+	return errors.Join(err, removeCopy(s.oldCopy.Name()))
 }

@@ -12,11 +12,11 @@ import (
 )
 
 // A server that replaced one of a cluster after a restore panicked at its first start.
-func TestAServerWithAnEmptyFolderJoinsAfterARestore(t *testing.T) {
+func TestNodeWithEmptyDataDirJoinsAfterRestore(t *testing.T) {
 	t.Parallel()
 	engines, options := enginetest.StartCluster(t)
 	publish(t, engines[0], "a", "b", "c")
-	s, err := backup.BeginSwap(t.Context(), enginetest.Connect(t, engines[0], natsconf.PartBackup), engine.StreamStatus, t.TempDir())
+	s, err := backup.BeginSwap(t.Context(), enginetest.Connect(t, engines[0], natsconf.ComponentBackup), engine.StreamStatus, t.TempDir())
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -37,7 +37,7 @@ func TestAServerWithAnEmptyFolderJoinsAfterARestore(t *testing.T) {
 		}
 		engines[i] = enginetest.Start(t, options[i])
 	}
-	if now := statuses(t, engines[2]); len(now) != 1 || now[0] != "d" {
-		t.Errorf("there are %q", now)
+	if current := statuses(t, engines[2]); len(current) != 1 || current[0] != "d" {
+		t.Errorf("there are %q", current)
 	}
 }

@@ -18,54 +18,54 @@ import (
 )
 
 // noteSuffix is that of the note beside a copy.
-const noteSuffix = ".note"
+const journalSuffix = ".note"
 
 // note says that a stream is being replaced, of which there is a copy.
-type note struct {
+type journal struct {
 	Stream string    `json:"stream"`
 	Epoch  string    `json:"epoch"`
 	Time   time.Time `json:"time"` // what is stored later is nobody's copy
 }
 
 // note has copy and note on the disk before anything is deleted.
-func (s *swap) note() error {
-	text, err := json.Marshal(note{s.config.Name, s.Epoch(), time.Now()})
+func (s *swap) writeJournal() error {
+	text, err := json.Marshal(journal{s.config.Name, s.Epoch(), time.Now()})
 	if err != nil {
 		return err
 	}
-	file, err := os.OpenFile(s.before.Name()+noteSuffix, os.O_CREATE|os.O_EXCL|os.O_WRONLY, 0o600)
+	file, err := os.OpenFile(s.oldCopy.Name()+journalSuffix, os.O_CREATE|os.O_EXCL|os.O_WRONLY, 0o600)
 	if err != nil {
 		return err
 	}
 	_, err = file.Write(text)
-	return errors.Join(err, s.before.Sync(), file.Sync(), file.Close())
+	return errors.Join(err, s.oldCopy.Sync(), file.Sync(), file.Close())
 }
 
 // forget removes a copy, and before it its note.
-func forget(copied string) error {
-	err := os.Remove(copied + noteSuffix)
+func removeCopy(copyPath string) error {
+	err := os.Remove(copyPath + journalSuffix)
 	if errors.Is(err, fs.ErrNotExist) {
 		err = nil
 	}
-	return errors.Join(err, os.Remove(copied))
+	return errors.Join(err, os.Remove(copyPath))
 }
 
 // resumeSwaps puts back every stream that was being replaced when the process ended, and calls
 // said for each. conn has the connection that may do it. What was stored since, as on other
 // servers of a cluster, comes behind. Then it empties the folder, but for the copies of
 // streams that could not be put back.
-func resumeSwaps(ctx context.Context, dir string, conn func(stream string) *nats.Conn, said func(stream string, err error)) error {
+func resumeSwaps(ctx context.Context, dir string, conn func(stream string) *nats.Conn, report func(stream string, err error)) error {
 	files, err := os.ReadDir(dir)
 	if err != nil && !errors.Is(err, fs.ErrNotExist) {
 		return err
 	}
 	kept := map[string]bool{}
 	for _, file := range files {
-		copied, isNote := strings.CutSuffix(file.Name(), noteSuffix)
-		if !isNote {
+		copyPath, isJournal := strings.CutSuffix(file.Name(), journalSuffix)
+		if !isJournal {
 			continue
 		}
-		var n note
+		var n journal
 		text, err := os.ReadFile(filepath.Join(dir, file.Name()))
 		if err != nil {
 			return err
@@ -73,9 +73,9 @@ func resumeSwaps(ctx context.Context, dir string, conn func(stream string) *nats
 		if json.Unmarshal(text, &n) != nil {
 			continue // nothing had been deleted yet
 		}
-		err = n.undo(ctx, conn(n.Stream), filepath.Join(dir, copied))
-		kept[copied], kept[file.Name()] = err != nil, err != nil
-		said(n.Stream, err)
+		err = n.rollBack(ctx, conn(n.Stream), filepath.Join(dir, copyPath))
+		kept[copyPath], kept[file.Name()] = err != nil, err != nil
+		report(n.Stream, err)
 	}
 	var errs []error
 	for _, file := range files {
@@ -88,25 +88,25 @@ func resumeSwaps(ctx context.Context, dir string, conn func(stream string) *nats
 
 // undo puts the copy in the place of what there is of the stream. The note stays until that
 // is done.
-func (n note) undo(ctx context.Context, nc *nats.Conn, copied string) (err error) {
-	open := func() (io.ReadCloser, error) { return os.Open(copied) }
-	var there snapshot.State
-	if err := snapshot.Read(open, func(in *snapshot.Reader) error { there = in.State; return nil }); err != nil {
+func (n journal) rollBack(ctx context.Context, nc *nats.Conn, copyPath string) (err error) {
+	open := func() (io.ReadCloser, error) { return os.Open(copyPath) }
+	var original snapshot.State
+	if err := snapshot.Read(open, func(in *snapshot.Reader) error { original = in.State; return nil }); err != nil {
 		return err
 	}
-	s, err := beginSwap(ctx, nc, n.Stream, filepath.Dir(copied))
+	s, err := beginSwap(ctx, nc, n.Stream, filepath.Dir(copyPath))
 	if err != nil {
 		return err
 	}
 	defer func() { err = errors.Join(err, s.End()) }()
-	state, write, err := s.continued(n.Time, there, func(w *snapshot.Writer) error {
+	state, write, err := s.appendNewer(n.Time, original, func(w *snapshot.Writer) error {
 		return snapshot.Read(open, func(in *snapshot.Reader) error { return in.Each(w.Write) }) // a second attempt begins anew
 	})
 	if err != nil {
 		return errors.Join(err, s.reopen(ctx))
 	}
 	epoch := n.Epoch
-	if state.Last > there.Last {
+	if state.Last > original.Last {
 		epoch = "" // its sequences were others
 	}
 	if err := s.put(ctx, epoch, state, write); err != nil {

@@ -25,7 +25,7 @@ import (
 
 func publish(t *testing.T, e *engine.Engine, texts ...string) {
 	t.Helper()
-	js, err := jetstream.New(enginetest.Connect(t, e, natsconf.PartBroadcaster), jetstream.WithDefaultTimeout(testkit.WaitLimit))
+	js, err := jetstream.New(enginetest.Connect(t, e, natsconf.ComponentBroadcaster), jetstream.WithDefaultTimeout(testkit.WaitLimit))
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -41,7 +41,7 @@ func statuses(t *testing.T, e *engine.Engine) (texts []string) {
 	t.Helper()
 	out, in := io.Pipe()
 	go func() { // ends with the pipe
-		_, err := snapshot.Take(t.Context(), enginetest.Connect(t, e, natsconf.PartBackup), engine.StreamStatus, in)
+		_, err := snapshot.Take(t.Context(), enginetest.Connect(t, e, natsconf.ComponentBackup), engine.StreamStatus, in)
 		in.CloseWithError(err)
 	}()
 	r, err := snapshot.NewReader(out)
@@ -62,7 +62,7 @@ func statuses(t *testing.T, e *engine.Engine) (texts []string) {
 
 func epoch(t *testing.T, e *engine.Engine) string {
 	t.Helper()
-	s, err := history.NewReader(enginetest.Connect(t, e, natsconf.PartEdge)).State(t.Context())
+	s, err := history.NewReader(enginetest.Connect(t, e, natsconf.ComponentEdge)).State(t.Context())
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -72,7 +72,7 @@ func epoch(t *testing.T, e *engine.Engine) string {
 // putAndDie ends the server while it is given the new stream: the old one is deleted, the new
 // one not there yet. It has taken a part by then: a server that is ended in the moment in
 // which a restore begins never does (nats-server 2.15.2, processStreamRestore).
-func putAndDie(t *testing.T, s *backup.Swap, e *engine.Engine) error {
+func putAndCrash(t *testing.T, s *backup.Swap, e *engine.Engine) error {
 	t.Helper()
 	const messageBytes = 64 << 10
 	n := uint64(runtime.GOMAXPROCS(0)+2) * (2 << 20) / messageBytes // more than is pressed at a time
@@ -90,7 +90,7 @@ func putAndDie(t *testing.T, s *backup.Swap, e *engine.Engine) error {
 }
 
 // A server that was killed during a restore had neither what was there nor what was to be.
-func TestWhatWasThereIsBackAfterACrashInTheMiddleOfARestore(t *testing.T) {
+func TestResumeRollsBackAfterCrashDuringRestore(t *testing.T) {
 	for _, c := range []struct {
 		name        string
 		since, want []string
@@ -103,20 +103,20 @@ func TestWhatWasThereIsBackAfterACrashInTheMiddleOfARestore(t *testing.T) {
 			e := enginetest.Start(t, opts)
 			publish(t, e, "a", "b", "c")
 			before := epoch(t, e)
-			s, err := backup.BeginSwap(t.Context(), enginetest.Connect(t, e, natsconf.PartBackup), engine.StreamStatus, dir)
+			s, err := backup.BeginSwap(t.Context(), enginetest.Connect(t, e, natsconf.ComponentBackup), engine.StreamStatus, dir)
 			if err != nil {
 				t.Fatal(err)
 			}
-			if err := putAndDie(t, s, e); !errors.Is(err, backup.ErrRollbackFailed) {
+			if err := putAndCrash(t, s, e); !errors.Is(err, backup.ErrRollbackFailed) {
 				t.Fatal(err)
 			}
 
 			e = enginetest.Start(t, opts)
-			if now := statuses(t, e); len(now) != 0 {
-				t.Fatalf("there are %q", now)
+			if current := statuses(t, e); len(current) != 0 {
+				t.Fatalf("there are %q", current)
 			}
 			publish(t, e, c.since...)
-			state := enginetest.Connect(t, e, natsconf.PartBackup)
+			state := enginetest.Connect(t, e, natsconf.ComponentBackup)
 			err = backup.ResumeSwaps(t.Context(), dir, func(string) *nats.Conn { return state }, func(stream string, err error) {
 				if stream != engine.StreamStatus || err != nil {
 					t.Errorf("%s: %v", stream, err)
@@ -125,11 +125,11 @@ func TestWhatWasThereIsBackAfterACrashInTheMiddleOfARestore(t *testing.T) {
 			if err != nil {
 				t.Fatal(err)
 			}
-			if now := statuses(t, e); !reflect.DeepEqual(now, c.want) {
-				t.Errorf("there are %q, want %q", now, c.want)
+			if current := statuses(t, e); !reflect.DeepEqual(current, c.want) {
+				t.Errorf("there are %q, want %q", current, c.want)
 			}
-			if now := epoch(t, e); (now == before) != (len(c.since) == 0) {
-				t.Errorf("the epoch was %s and is %s", before, now)
+			if current := epoch(t, e); (current == before) != (len(c.since) == 0) {
+				t.Errorf("the epoch was %s and is %s", before, current)
 			}
 			publish(t, e, "next")
 			if left, err := os.ReadDir(dir); err != nil || len(left) > 0 {
@@ -140,16 +140,16 @@ func TestWhatWasThereIsBackAfterACrashInTheMiddleOfARestore(t *testing.T) {
 }
 
 // What cannot be put back now, as on a full disk, is not thrown away.
-func TestACopyStaysUntilItIsBack(t *testing.T) {
+func TestResumeKeepsCopyWhenRollbackFails(t *testing.T) {
 	opts, dir := enginetest.Options(t), t.TempDir()
 	e := enginetest.Start(t, opts)
 	publish(t, e, "a")
-	nc := enginetest.Connect(t, e, natsconf.PartBackup)
+	nc := enginetest.Connect(t, e, natsconf.ComponentBackup)
 	s, err := backup.BeginSwap(t.Context(), nc, engine.StreamStatus, dir)
 	if err != nil {
 		t.Fatal(err)
 	}
-	_ = putAndDie(t, s, e)
+	_ = putAndCrash(t, s, e)
 	ended, end := context.WithCancel(t.Context())
 	end()
 	var failed error

@@ -14,16 +14,16 @@ import (
 )
 
 // What is put back is the file as it was, or nothing.
-func TestAPieceThatDoesNotComeNextEndsARestore(t *testing.T) {
+func TestOutOfOrderChunkAbortsRestore(t *testing.T) {
 	t.Parallel()
 	set := makeKeys(t)
 	i := install(t, set)
 	nc := enginetest.Dial(t, i.Engine, set.Operator, nats.CustomInboxPrefix(status.InboxOperator))
-	ask := func(to, piece, data string) (answer []byte, refused bool) {
+	request := func(to, chunk, data string) (reply []byte, refused bool) {
 		t.Helper()
 		m := &nats.Msg{Subject: "admin.backup." + to + ".operator", Header: nats.Header{}, Data: []byte(data)}
-		if piece != "" {
-			m.Header.Set("Backup-Piece", piece)
+		if chunk != "" {
+			m.Header.Set("Backup-Piece", chunk)
 		}
 		got, err := nc.RequestMsg(m, 20*time.Second)
 		if err != nil {
@@ -31,26 +31,26 @@ func TestAPieceThatDoesNotComeNextEndsARestore(t *testing.T) {
 		}
 		return got.Data, got.Header.Get(micro.ErrorHeader) != ""
 	}
-	for name, pieces := range map[string][]string{
+	for name, chunks := range map[string][]string{
 		"one is left out":       {"1 abc", "1 abc", "3 def"}, // the answer to the first one was lost
 		"one without a number":  {"1 abc", "x def"},
 		"more than was said":    {"1 abc", "2 defghijk"},
 		"one of before":         {"1 abc", "2 def", "1 abc"},
 		"the first one is none": {"2 abc"},
 	} {
-		answer, refused := ask("begin", "", `{"restore":true,"bytes":10}`)
+		reply, refused := request("begin", "", `{"restore":true,"bytes":10}`)
 		var job struct{ Job string }
-		if err := json.Unmarshal(answer, &job); err != nil || refused {
-			t.Fatalf("%s: %s", name, answer)
+		if err := json.Unmarshal(reply, &job); err != nil || refused {
+			t.Fatalf("%s: %s", name, reply)
 		}
-		for k, piece := range pieces {
-			number, data, _ := strings.Cut(piece, " ")
-			if answer, refused := ask(job.Job, number, data); refused != (k == len(pieces)-1) {
-				t.Errorf("%s: piece %s is refused: %v, %s", name, number, refused, answer)
+		for k, chunk := range chunks {
+			number, data, _ := strings.Cut(chunk, " ")
+			if reply, refused := request(job.Job, number, data); refused != (k == len(chunks)-1) {
+				t.Errorf("%s: piece %s is refused: %v, %s", name, number, refused, reply)
 			}
 		}
 	}
-	if answer, refused := ask("begin", "", `{"restore":true}`); !refused {
-		t.Errorf("a file of no bytes: %s", answer)
+	if reply, refused := request("begin", "", `{"restore":true}`); !refused {
+		t.Errorf("a file of no bytes: %s", reply)
 	}
 }

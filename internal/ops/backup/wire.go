@@ -18,7 +18,7 @@ const (
 )
 
 // pieceBytes is how much one message brings, far below any max_payload.
-const pieceBytes = 128 << 10
+const chunkBytes = 128 << 10
 
 // RestoreOptions are an operator's choices for one restore.
 type RestoreOptions struct {
@@ -49,9 +49,9 @@ type beginResponse struct {
 //
 // Of both: a piece that does not come next ends the job, and noPiece never does.
 const (
-	pieceHeader  = "Backup-Piece"
+	chunkHeader  = "Backup-Piece"
 	streamHeader = "Backup-Stream"
-	noPiece      = "0"
+	invalidChunk = "0"
 )
 
 // progress is how far a restore is.
@@ -61,7 +61,7 @@ type progress struct {
 }
 
 // answerOf is a JSON answer.
-func answerOf(v any) *nats.Msg {
+func jsonReply(v any) *nats.Msg {
 	body, err := json.Marshal(v)
 	if err != nil { // strings and booleans always marshal
 		panic("backup: " + err.Error())
@@ -70,12 +70,12 @@ func answerOf(v any) *nats.Msg {
 }
 
 // refusalOf is what a NATS micro service answers.
-func refusalOf(err *status.Error) *nats.Msg {
+func errorReply(err *status.Error) *nats.Msg {
 	return &nats.Msg{Header: nats.Header{micro.ErrorHeader: {"refused"}}, Data: err.Response()}
 }
 
 // refusedBy is the error that the answer is, if it is one.
-func refusedBy(m *nats.Msg) error {
+func replyError(m *nats.Msg) error {
 	if m.Header.Get(micro.ErrorHeader) == "" {
 		return nil
 	}

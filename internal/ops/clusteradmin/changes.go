@@ -21,30 +21,30 @@ const (
 )
 
 // againAfter is the pause before those are told again that have not answered.
-const againAfter = time.Second
+const retryInterval = time.Second
 
 // Changes has all nodes hear a change of access that one was told of: a back end posts it
 // once, to whichever node it reaches. Safe for concurrent use.
-type Changes struct {
+type ChangeNotifier struct {
 	peers *peers.Peers
 
 	tasks lifecycle.Group
 
-	mu      sync.Mutex          // guards what follows
-	missed  map[string]struct{} // nodes that were silent when there was a change
-	telling bool                // tellAgain runs
+	mu       sync.Mutex          // guards what follows
+	missed   map[string]struct{} // nodes that were silent when there was a change
+	retrying bool                // tellAgain runs
 }
 
 // NewChanges has take called for what other nodes are told. It must not wait.
-func NewChanges(p *peers.Peers, take func(directory.Change)) *Changes {
-	c := &Changes{peers: p, missed: map[string]struct{}{}}
-	peers.Answer(p, kindChanged, func(_ context.Context, change directory.Change) (struct{}, error) {
-		take(change)
+func NewChangeNotifier(p *peers.Peers, onChange func(directory.Change)) *ChangeNotifier {
+	c := &ChangeNotifier{peers: p, missed: map[string]struct{}{}}
+	peers.Handle(p, kindChanged, func(_ context.Context, change directory.Change) (struct{}, error) {
+		onChange(change)
 		return struct{}{}, nil
 	})
-	peers.Answer(p, kindChangedMissed, func(_ context.Context, nodes []string) (struct{}, error) {
+	peers.Handle(p, kindChangedMissed, func(_ context.Context, nodes []string) (struct{}, error) {
 		if slices.Contains(nodes, p.Self().Name) {
-			take(directory.Change{}) // whatever it was
+			onChange(directory.Change{}) // whatever it was
 		}
 		return struct{}{}, nil
 	})
@@ -53,45 +53,45 @@ func NewChanges(p *peers.Peers, take func(directory.Change)) *Changes {
 
 // Tell returns when all other nodes have heard the change, or after a second. One that is
 // silent looks at everything again when it is back.
-func (c *Changes) Tell(change directory.Change) {
-	_, silent := peers.Ask[struct{}](c.tasks.Context(), c.peers, kindChanged, change)
+func (c *ChangeNotifier) Broadcast(change directory.Change) {
+	_, silent := peers.Request[struct{}](c.tasks.Context(), c.peers, kindChanged, change)
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	for _, node := range silent {
 		c.missed[node] = struct{}{}
 	}
-	if len(silent) > 0 && !c.telling {
-		c.telling = c.tasks.Go(c.tellAgain) // ends with Stop, or when nobody has missed anything
+	if len(silent) > 0 && !c.retrying {
+		c.retrying = c.tasks.Go(c.retryMissed) // ends with Stop, or when nobody has missed anything
 	}
 }
 
 // Posted takes in a change that was posted as hear does, and has all nodes hear it.
-func (c *Changes) Posted(hear func(http.Header, []byte) error) func(http.Header, []byte) error {
+func (c *ChangeNotifier) WrapWebhook(handle func(http.Header, []byte) error) func(http.Header, []byte) error {
 	return func(h http.Header, body []byte) error {
-		if err := hear(h, body); err != nil {
+		if err := handle(h, body); err != nil {
 			return err
 		}
 		change, err := wire.ParseChange(body) // as it was believed
-		c.Tell(change)
+		c.Broadcast(change)
 		return err
 	}
 }
 
-func (c *Changes) tellAgain() {
-	for pause.For(c.tasks.Done(), againAfter) {
+func (c *ChangeNotifier) retryMissed() {
+	for pause.For(c.tasks.Done(), retryInterval) {
 		c.mu.Lock()
-		asked := slices.Collect(maps.Keys(c.missed))
+		targets := slices.Collect(maps.Keys(c.missed))
 		clear(c.missed) // who misses a change from now on is told of it once more
 		c.mu.Unlock()
-		_, silent := peers.Ask[struct{}](c.tasks.Context(), c.peers, kindChangedMissed, asked)
+		_, silent := peers.Request[struct{}](c.tasks.Context(), c.peers, kindChangedMissed, targets)
 		c.mu.Lock()
 		for _, node := range silent { // those that are known still
-			if slices.Contains(asked, node) {
+			if slices.Contains(targets, node) {
 				c.missed[node] = struct{}{}
 			}
 		}
 		if len(c.missed) == 0 {
-			c.telling = false
+			c.retrying = false
 			c.mu.Unlock()
 			return
 		}
@@ -100,7 +100,7 @@ func (c *Changes) tellAgain() {
 }
 
 // Stop ends it. Stopping twice is fine.
-func (c *Changes) Stop(context.Context) error {
+func (c *ChangeNotifier) Stop(context.Context) error {
 	c.tasks.Stop()
 	return nil
 }

@@ -16,17 +16,17 @@ import (
 	"github.com/statuswire/statuswire/internal/testutil/testkit"
 )
 
-func TestAChangeThatOneNodeIsToldReachesAll(t *testing.T) {
+func TestAccessChangeReachesAllNodes(t *testing.T) {
 	t.Parallel()
 	e := enginetest.Start(t, enginetest.Options(t))
 	changes := make(chan directory.Change, 10)
-	take := func(c directory.Change) { changes <- c }
-	_, p1 := join(t, e, &gateway{node: "n1"})
-	_, p2 := join(t, e, &gateway{node: "n2"})
-	mine := clusteradmin.NewChanges(p1, func(directory.Change) { t.Error("the change comes back") })
-	theirs := clusteradmin.NewChanges(p2, take)
+	onChange := func(c directory.Change) { changes <- c }
+	_, p1 := join(t, e, &fakeNode{node: "n1"})
+	_, p2 := join(t, e, &fakeNode{node: "n2"})
+	sender := clusteradmin.NewChangeNotifier(p1, func(directory.Change) { t.Error("the change comes back") })
+	receiver := clusteradmin.NewChangeNotifier(p2, onChange)
 	defer func() {
-		for _, c := range []*clusteradmin.Changes{mine, theirs} {
+		for _, c := range []*clusteradmin.ChangeNotifier{sender, receiver} {
 			if err := c.Stop(context.Background()); err != nil {
 				t.Error(err)
 			}
@@ -34,11 +34,11 @@ func TestAChangeThatOneNodeIsToldReachesAll(t *testing.T) {
 	}()
 	testkit.Eventually(t, "n1 knows n2", func() bool { return len(p1.Others()) == 1 })
 	want := directory.Change{Conversation: "c1", User: "alice"}
-	post := mine.Posted(func(http.Header, []byte) error { return nil })
+	post := sender.WrapWebhook(func(http.Header, []byte) error { return nil })
 	if err := post(nil, []byte(`{"conversation":"c1","user":"alice"}`)); err != nil {
 		t.Fatal(err)
 	}
-	refuse := mine.Posted(func(http.Header, []byte) error { return webhook.ErrForged })
+	refuse := sender.WrapWebhook(func(http.Header, []byte) error { return webhook.ErrForged })
 	if err := refuse(nil, []byte(`{"conversation":"c2"}`)); !errors.Is(err, webhook.ErrForged) {
 		t.Errorf("what is refused: %v", err)
 	}
@@ -52,8 +52,8 @@ func TestAChangeThatOneNodeIsToldReachesAll(t *testing.T) {
 	}
 
 	// One that stands still when there is a change looks at everything when it is back.
-	n3 := enginetest.Connect(t, e, natsconf.PartPeers)
-	asked, err := n3.SubscribeSync("peers.ask.*.n1")
+	n3 := enginetest.Connect(t, e, natsconf.ComponentPeers)
+	requests, err := n3.SubscribeSync("peers.ask.*.n1")
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -65,10 +65,10 @@ func TestAChangeThatOneNodeIsToldReachesAll(t *testing.T) {
 	}
 	hello()
 	testkit.Eventually(t, "n1 knows n3, which is silent", func() bool { return len(p1.Others()) == 2 && p1.Others()[1].Silent })
-	mine.Tell(want)
+	sender.Broadcast(want)
 	hello()
 	for {
-		m, err := asked.NextMsg(testkit.WaitLimit)
+		m, err := requests.NextMsg(testkit.WaitLimit)
 		if err != nil {
 			t.Fatalf("n3 is not told that it missed something: %v", err)
 		}

@@ -30,7 +30,7 @@ type Node interface {
 // Fleet asks this node and all others. Safe for concurrent use.
 type Fleet struct {
 	peers *peers.Peers
-	here  Node
+	local Node
 }
 
 // Kinds of questions.
@@ -44,18 +44,18 @@ const (
 )
 
 // New has the node answer the others, and returns what asks all of them.
-func New(p *peers.Peers, here Node) *Fleet {
-	f := &Fleet{p, here}
+func New(p *peers.Peers, local Node) *Fleet {
+	f := &Fleet{p, local}
 	for _, kind := range []string{kindSessions, kindSearch} {
-		peers.Answer(p, kind, func(_ context.Context, q Page) (Sessions, error) { return f.sessions(q) })
+		peers.Handle(p, kind, func(_ context.Context, q Page) (Sessions, error) { return f.sessions(q) })
 	}
-	peers.Answer(p, kindKick, func(_ context.Context, k kick) (int, error) { return here.Kick(k.User, k.Reason, k.By), nil })
-	peers.Answer(p, kindUse, func(_ context.Context, id status.ConversationID) (use, error) {
-		return newUse(here.ConversationUse(id)), nil
+	peers.Handle(p, kindKick, func(_ context.Context, k kickRequest) (int, error) { return local.Kick(k.User, k.Reason, k.By), nil })
+	peers.Handle(p, kindUse, func(_ context.Context, id status.ConversationID) (usageReply, error) {
+		return newUsageReply(local.ConversationUse(id)), nil
 	})
-	peers.Answer(p, kindReport, func(context.Context, struct{}) (Report, error) { return f.report(), nil })
-	peers.Answer(p, kindWhy, f.whyIfConnected)
-	peers.Answer(p, kindState, func(context.Context, struct{}) (State, error) { return here.State(), nil })
+	peers.Handle(p, kindReport, func(context.Context, struct{}) (Report, error) { return f.report(), nil })
+	peers.Handle(p, kindWhy, f.explainIfConnected)
+	peers.Handle(p, kindState, func(context.Context, struct{}) (State, error) { return local.State(), nil })
 	return f
 }
 
@@ -85,17 +85,17 @@ func (f *Fleet) Sessions(ctx context.Context, q Page) (page Sessions, silent []s
 	if q.Text != "" || q.Conversation != "" {
 		kind = kindSearch
 	}
-	replies, silent := peers.Ask[Sessions](ctx, f.peers, kind, share)
+	replies, silent := peers.Request[Sessions](ctx, f.peers, kind, share)
 	own, err := f.sessions(share)
 	if err != nil {
 		return page, nil, err
 	}
-	replies = append(replies, peers.Reply[Sessions]{Node: f.peers.Self().Name, Says: own})
+	replies = append(replies, peers.Reply[Sessions]{Node: f.peers.Self().Name, Value: own})
 	slices.SortFunc(replies, func(a, b peers.Reply[Sessions]) int { return strings.Compare(a.Node, b.Node) })
 	page.Sessions = []json.RawMessage{} // none is a list as well
 	for _, r := range replies {
-		page.Sessions = append(page.Sessions, r.Says.Sessions...)
-		page.More = page.More || r.Says.More
+		page.Sessions = append(page.Sessions, r.Value.Sessions...)
+		page.More = page.More || r.Value.More
 	}
 	if len(page.Sessions) > q.Limit {
 		page.Sessions, page.More = page.Sessions[:q.Limit], true
@@ -106,7 +106,7 @@ func (f *Fleet) Sessions(ctx context.Context, q Page) (page Sessions, silent []s
 // sessions is this node's share.
 func (f *Fleet) sessions(q Page) (page Sessions, err error) {
 	page.Sessions = []json.RawMessage{}
-	for _, info := range f.here.Sessions(session.Filter{User: q.User, Text: q.Text, Conversation: q.Conversation, After: q.After[f.peers.Self().Name], Limit: q.Limit + 1}) {
+	for _, info := range f.local.Sessions(session.Filter{User: q.User, Text: q.Text, Conversation: q.Conversation, After: q.After[f.peers.Self().Name], Limit: q.Limit + 1}) {
 		data, err := json.Marshal(info)
 		if err != nil {
 			return page, err
@@ -122,7 +122,7 @@ func (f *Fleet) sessions(q Page) (page Sessions, err error) {
 }
 
 // kick ends a user's sessions.
-type kick struct {
+type kickRequest struct {
 	User   status.UserID `json:"user"`
 	Reason string        `json:"reason,omitempty"`
 	By     string        `json:"by"`
@@ -130,47 +130,47 @@ type kick struct {
 
 // Kick closes the connections of the user on all nodes. One that is silent has them still.
 func (f *Fleet) Kick(ctx context.Context, user status.UserID, reason, by string) (closed int, silent []string) {
-	closed = f.here.Kick(user, reason, by)
-	replies, silent := peers.Ask[int](ctx, f.peers, kindKick, kick{user, reason, by})
+	closed = f.local.Kick(user, reason, by)
+	replies, silent := peers.Request[int](ctx, f.peers, kindKick, kickRequest{user, reason, by})
 	for _, r := range replies {
-		closed += r.Says
+		closed += r.Value
 	}
 	return closed, silent
 }
 
 // use is session.Use on its way.
-type use struct {
+type usageReply struct {
 	session.Use
-	Who []status.UserID `json:"who,omitempty"`
+	UserIDs []status.UserID `json:"who,omitempty"`
 }
 
 // maxNamed bounds the users who are named in a use. Beyond it one who is on two nodes
 // counts twice.
-const maxNamed = 10_000
+const maxUserIDs = 10_000
 
-func newUse(u session.Use) use {
-	if len(u.Who) > maxNamed {
-		return use{Use: u}
+func newUsageReply(u session.Use) usageReply {
+	if len(u.Who) > maxUserIDs {
+		return usageReply{Use: u}
 	}
-	return use{u, slices.Collect(maps.Keys(u.Who))}
+	return usageReply{u, slices.Collect(maps.Keys(u.Who))}
 }
 
 // ConversationUse returns who listens in the conversation on all nodes.
 func (f *Fleet) ConversationUse(ctx context.Context, id status.ConversationID) (sum session.Use, silent []string) {
-	replies, silent := peers.Ask[use](ctx, f.peers, kindUse, id)
+	replies, silent := peers.Request[usageReply](ctx, f.peers, kindUse, id)
 	sum.Categories = map[status.Category]int{}
-	replies = append(replies, peers.Reply[use]{Says: newUse(f.here.ConversationUse(id))})
-	who := map[status.UserID]struct{}{}
+	replies = append(replies, peers.Reply[usageReply]{Value: newUsageReply(f.local.ConversationUse(id))})
+	users := map[status.UserID]struct{}{}
 	for _, r := range replies {
-		sum.Connections += r.Says.Connections
-		for name, n := range r.Says.Categories {
+		sum.Connections += r.Value.Connections
+		for name, n := range r.Value.Categories {
 			sum.Categories[name] += n
 		}
-		for _, u := range r.Says.Who {
-			who[u] = struct{}{}
+		for _, u := range r.Value.UserIDs {
+			users[u] = struct{}{}
 		}
-		sum.Users += r.Says.Users - len(r.Says.Who)
+		sum.Users += r.Value.Users - len(r.Value.UserIDs)
 	}
-	sum.Users += len(who)
+	sum.Users += len(users)
 	return sum, silent
 }

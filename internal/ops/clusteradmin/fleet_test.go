@@ -24,15 +24,15 @@ import (
 func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }
 
 // gateway stands for one node's: the users who are connected there, in order.
-type gateway struct {
+type fakeNode struct {
 	node     string
 	users    []status.UserID
 	kicked   int
 	notReady string
-	refuses  bool
+	denies   bool
 }
 
-func (g *gateway) Sessions(f session.Filter) (list []session.Info) {
+func (g *fakeNode) Sessions(f session.Filter) (list []session.Info) {
 	for i, u := range g.users {
 		if n := uint64(i + 1); n > f.After && (f.User == "" || f.User == u) && (f.Limit == 0 || len(list) < f.Limit) {
 			list = append(list, session.Info{ID: session.ID{Node: g.node, Number: n}, User: u})
@@ -41,12 +41,12 @@ func (g *gateway) Sessions(f session.Filter) (list []session.Info) {
 	return list
 }
 
-func (g *gateway) Kick(u status.UserID, _, _ string) int {
+func (g *fakeNode) Kick(u status.UserID, _, _ string) int {
 	g.kicked = len(g.Sessions(session.Filter{User: u}))
 	return g.kicked
 }
 
-func (g *gateway) ConversationUse(status.ConversationID) session.Use {
+func (g *fakeNode) ConversationUse(status.ConversationID) session.Use {
 	use := session.Use{Connections: len(g.users), Categories: map[status.Category]int{"engine": len(g.users)}, Who: map[status.UserID]struct{}{}}
 	for _, u := range g.users {
 		use.Who[u] = struct{}{}
@@ -55,22 +55,22 @@ func (g *gateway) ConversationUse(status.ConversationID) session.Use {
 	return use
 }
 
-func (g *gateway) Explain(_ context.Context, q session.Question) (session.Explanation, error) {
-	x := session.Explanation{Question: q, Allowed: !g.refuses, Steps: []session.Step{{Name: "user", Found: "on " + g.node}}}
-	if g.refuses {
+func (g *fakeNode) Explain(_ context.Context, q session.Question) (session.Explanation, error) {
+	x := session.Explanation{Question: q, Allowed: !g.denies, Steps: []session.Step{{Name: "user", Found: "on " + g.node}}}
+	if g.denies {
 		x.Answer = "no"
 	}
 	return x, nil
 }
 
-func (g *gateway) State() clusteradmin.State {
+func (g *fakeNode) State() clusteradmin.State {
 	return clusteradmin.State{Role: clusteradmin.RoleStream, Browsers: len(g.users), NotReady: g.notReady}
 }
 
 // join makes the gateway's node one of those that share the server.
-func join(t *testing.T, e *engine.Engine, g *gateway) (*clusteradmin.Fleet, *peers.Peers) {
+func join(t *testing.T, e *engine.Engine, g *fakeNode) (*clusteradmin.Fleet, *peers.Peers) {
 	t.Helper()
-	p, err := peers.New(enginetest.Connect(t, e, natsconf.PartPeers, nats.NoEcho()), peers.Node{Name: g.node, Version: "1.0"}, peers.Options{Patience: testkit.WaitLimit})
+	p, err := peers.New(enginetest.Connect(t, e, natsconf.ComponentPeers, nats.NoEcho()), peers.Node{Name: g.node, Version: "1.0"}, peers.Options{RequestTimeout: testkit.WaitLimit})
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -89,14 +89,14 @@ func join(t *testing.T, e *engine.Engine, g *gateway) (*clusteradmin.Fleet, *pee
 }
 
 // start is a fleet of three, asked on the first; a fourth node has said hello and is frozen.
-func start(t *testing.T, all ...*gateway) *clusteradmin.Fleet {
+func start(t *testing.T, all ...*fakeNode) *clusteradmin.Fleet {
 	t.Helper()
 	e := enginetest.Start(t, enginetest.Options(t))
 	f, p := join(t, e, all[0])
 	for _, g := range all[1:] {
 		join(t, e, g)
 	}
-	frozen := enginetest.Connect(t, e, natsconf.PartPeers)
+	frozen := enginetest.Connect(t, e, natsconf.ComponentPeers)
 	if err := frozen.Publish("peers.tell.hello.n4", []byte(`{"node":"n4","address":"d:8080","since":"2024-01-19T12:00:00Z"}`)); err != nil {
 		t.Fatal(err)
 	}
@@ -107,25 +107,25 @@ func start(t *testing.T, all ...*gateway) *clusteradmin.Fleet {
 	return f
 }
 
-var silent = []string{"n4"}
+var wantSilent = []string{"n4"}
 
-func TestAnyNodeSpeaksForAll(t *testing.T) {
+func TestFleetAggregatesResultsFromAllNodes(t *testing.T) {
 	t.Parallel()
-	n1 := &gateway{node: "n1", users: []status.UserID{"alice", "bob"}}
-	n2 := &gateway{node: "n2", users: []status.UserID{"alice"}, refuses: true}
-	n3 := &gateway{node: "n3", users: []status.UserID{"carol"}, notReady: "starting"}
+	n1 := &fakeNode{node: "n1", users: []status.UserID{"alice", "bob"}}
+	n2 := &fakeNode{node: "n2", users: []status.UserID{"alice"}, denies: true}
+	n3 := &fakeNode{node: "n3", users: []status.UserID{"carol"}, notReady: "starting"}
 	f, ctx := start(t, n1, n2, n3), t.Context()
 
-	use, without := f.ConversationUse(ctx, "c1")
-	if use.Connections != 4 || use.Users != 3 || use.Categories["engine"] != 4 || !slices.Equal(without, silent) {
-		t.Errorf("in the conversation are %+v, without %v", use, without)
+	use, unreachable := f.ConversationUse(ctx, "c1")
+	if use.Connections != 4 || use.Users != 3 || use.Categories["engine"] != 4 || !slices.Equal(unreachable, wantSilent) {
+		t.Errorf("in the conversation are %+v, without %v", use, unreachable)
 	}
 	x, err := f.Explain(ctx, session.Question{User: "alice"})
 	var found []string
 	for _, s := range x.Steps {
 		found = append(found, s.Node+": "+s.Found)
 	}
-	if want := []string{"n1: on n1", "n2: on n2", ": refused on n2: no"}; err != nil || x.Allowed || !slices.Equal(found, want) || !slices.Equal(x.Silent, silent) {
+	if want := []string{"n1: on n1", "n2: on n2", ": refused on n2: no"}; err != nil || x.Allowed || !slices.Equal(found, want) || !slices.Equal(x.Silent, wantSilent) {
 		t.Errorf("alice: %+v, %v", x, err)
 	}
 	if x, err := f.Explain(ctx, session.Question{User: "carol"}); err != nil || !x.Allowed || len(x.Steps) != 1 || x.Steps[0].Found != "on n3" {
@@ -134,9 +134,9 @@ func TestAnyNodeSpeaksForAll(t *testing.T) {
 	if x, err := f.Explain(ctx, session.Question{User: "dave"}); err != nil || len(x.Steps) != 1 || x.Steps[0].Found != "on n1" {
 		t.Errorf("dave, who is nowhere: %+v, %v", x, err)
 	}
-	closed, without := f.Kick(ctx, "alice", "go home", "operator")
-	if closed != 2 || n1.kicked != 1 || n2.kicked != 1 || n3.kicked != 0 || !slices.Equal(without, silent) {
-		t.Errorf("kicked %d, without %v", closed, without)
+	closed, unreachable := f.Kick(ctx, "alice", "go home", "operator")
+	if closed != 2 || n1.kicked != 1 || n2.kicked != 1 || n3.kicked != 0 || !slices.Equal(unreachable, wantSilent) {
+		t.Errorf("kicked %d, without %v", closed, unreachable)
 	}
 	var rows []string
 	for _, m := range f.Nodes(ctx) {
@@ -147,9 +147,9 @@ func TestAnyNodeSpeaksForAll(t *testing.T) {
 	}
 }
 
-func TestPagesHaveEverySessionOfEveryNodeOnce(t *testing.T) {
+func TestSessionPagesListEachSessionOnce(t *testing.T) {
 	t.Parallel()
-	n1, n2, n3 := &gateway{node: "n1"}, &gateway{node: "n2"}, &gateway{node: "n3"}
+	n1, n2, n3 := &fakeNode{node: "n1"}, &fakeNode{node: "n2"}, &fakeNode{node: "n3"}
 	for range 25 {
 		n1.users = append(n1.users, "alice")
 	}
@@ -159,9 +159,9 @@ func TestPagesHaveEverySessionOfEveryNodeOnce(t *testing.T) {
 		seen := map[string]int{}
 		q.After = map[string]uint64{}
 		for more, pages := true, 0; more; pages++ {
-			page, without, err := f.Sessions(t.Context(), q)
-			if err != nil || !slices.Equal(without, silent) || len(page.Sessions) > q.Limit || pages > 40 {
-				t.Fatalf("page %d has %d, without %v, %v", pages, len(page.Sessions), without, err)
+			page, unreachable, err := f.Sessions(t.Context(), q)
+			if err != nil || !slices.Equal(unreachable, wantSilent) || len(page.Sessions) > q.Limit || pages > 40 {
+				t.Fatalf("page %d has %d, without %v, %v", pages, len(page.Sessions), unreachable, err)
 			}
 			for _, raw := range page.Sessions {
 				var info session.Info

@@ -37,10 +37,10 @@ type Member struct {
 
 // Nodes returns this node and all that are known, by name: those that are silent too.
 func (f *Fleet) Nodes(ctx context.Context) []Member {
-	states := map[string]State{f.peers.Self().Name: f.here.State()}
-	replies, _ := peers.Ask[State](ctx, f.peers, kindState, struct{}{})
+	states := map[string]State{f.peers.Self().Name: f.local.State()}
+	replies, _ := peers.Request[State](ctx, f.peers, kindState, struct{}{})
 	for _, r := range replies {
-		states[r.Node] = r.Says
+		states[r.Node] = r.Value
 	}
 	return f.members(states)
 }

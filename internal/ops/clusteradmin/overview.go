@@ -49,27 +49,27 @@ type NodeLoad struct {
 }
 
 func (f *Fleet) report() Report {
-	if r, ok := f.here.(Reporter); ok {
+	if r, ok := f.local.(Reporter); ok {
 		return r.Report()
 	}
-	return Report{State: f.here.State()}
+	return Report{State: f.local.State()}
 }
 
 // Overview asks all nodes for their state, counters and streams.
 func (f *Fleet) Overview(ctx context.Context) Overview {
 	o := Overview{Time: time.Now().UTC(), Node: f.peers.Self().Name, Ready: true, LatencyBounds: metrics.LatencyBounds()}
-	own := peers.Reply[Report]{Node: o.Node, Says: f.report()} // before waiting, so that it matches Time
-	others, silent := peers.Ask[Report](ctx, f.peers, kindReport, struct{}{})
+	own := peers.Reply[Report]{Node: o.Node, Value: f.report()} // before waiting, so that it matches Time
+	others, silent := peers.Request[Report](ctx, f.peers, kindReport, struct{}{})
 	reports := append(others, own)
 	states, counters := map[string]State{}, map[string]*Counters{}
 	if len(silent) > len(f.Silent()) { // older versions report only their state
-		replies, _ := peers.Ask[State](ctx, f.peers, kindState, struct{}{})
+		replies, _ := peers.Request[State](ctx, f.peers, kindState, struct{}{})
 		for _, r := range replies {
-			states[r.Node] = r.Says
+			states[r.Node] = r.Value
 		}
 	}
 	for _, r := range reports {
-		states[r.Node], counters[r.Node] = r.Says.State, &r.Says.Counters
+		states[r.Node], counters[r.Node] = r.Value.State, &r.Value.Counters
 	}
 	for _, m := range f.members(states) {
 		o.Nodes = append(o.Nodes, NodeLoad{m, counters[m.Name]})
@@ -87,10 +87,10 @@ func (f *Fleet) Overview(ctx context.Context) Overview {
 func mergeUsage(reports []peers.Reply[Report]) (all engine.Usage) {
 	streams := map[string]engine.StreamUsage{}
 	for _, r := range reports {
-		if leader := r.Says.Usage.MetaLeader; all.MetaLeader == "" || leader == r.Node {
+		if leader := r.Value.Usage.MetaLeader; all.MetaLeader == "" || leader == r.Node {
 			all.MetaLeader = leader
 		}
-		for _, s := range r.Says.Usage.Streams {
+		for _, s := range r.Value.Usage.Streams {
 			if streams[s.Name].Leader == "" || s.Leader == r.Node {
 				streams[s.Name] = s
 			}

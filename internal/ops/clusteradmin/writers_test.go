@@ -10,22 +10,22 @@ import (
 	"github.com/statuswire/statuswire/internal/testutil/testkit"
 )
 
-func TestNodesTellEachOtherWhatTheyWrite(t *testing.T) {
+func TestBucketWritesAreAnnouncedToOtherNodes(t *testing.T) {
 	t.Parallel()
 	e := enginetest.Start(t, enginetest.Options(t))
-	_, p1 := join(t, e, &gateway{node: "n1"})
-	_, p2 := join(t, e, &gateway{node: "n2"})
-	heard := make(chan uint64, 10)
-	clusteradmin.Writers(p2, "keys")(func(string, uint64) { t.Error("of another bucket") })
-	clusteradmin.Writers(p2, "directory")(func(key string, revision uint64) {
+	_, p1 := join(t, e, &fakeNode{node: "n1"})
+	_, p2 := join(t, e, &fakeNode{node: "n2"})
+	received := make(chan uint64, 10)
+	clusteradmin.PeerWriters(p2, "keys")(func(string, uint64) { t.Error("of another bucket") })
+	clusteradmin.PeerWriters(p2, "directory")(func(key string, revision uint64) {
 		if key != "c1" {
 			t.Errorf("heard of %q", key)
 		}
-		heard <- revision
+		received <- revision
 	})
-	clusteradmin.Writers(p1, "directory")(func(string, uint64) { t.Error("it comes back") })("c1", 7)
+	clusteradmin.PeerWriters(p1, "directory")(func(string, uint64) { t.Error("it comes back") })("c1", 7)
 	select {
-	case revision := <-heard:
+	case revision := <-received:
 		if revision != 7 {
 			t.Errorf("revision %d", revision)
 		}
@@ -33,7 +33,7 @@ func TestNodesTellEachOtherWhatTheyWrite(t *testing.T) {
 		t.Error("nothing is heard")
 	}
 	alone, err := peers.New(nil, peers.Node{Name: "n1"}, peers.Options{})
-	if err != nil || clusteradmin.Writers(alone, "directory") != nil {
+	if err != nil || clusteradmin.PeerWriters(alone, "directory") != nil {
 		t.Errorf("a node alone has others, %v", err)
 	}
 }

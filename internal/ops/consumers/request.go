@@ -82,7 +82,7 @@ var validName = regexp.MustCompile(`^[^\x00-\x20.*>/\\]{1,255}$`)
 
 // named returns the tail of the subject, <consumer>[.<filter>]. If the client's subject had no
 // name, the consumer gets the one in the request, or a random one.
-func (r *request) named(tail string) (string, error) {
+func (r *request) resolveName(tail string) (string, error) {
 	if tail != noName {
 		return tail, nil
 	}

@@ -22,13 +22,13 @@ import (
 // connectViewer logs in to the viewers' account, answering for the callout.
 func connectViewer(t *testing.T, e *engine.Engine, opts engine.Options) *nats.Conn {
 	t.Helper()
-	callout := enginetest.Connect(t, e, natsconf.PartCallout)
+	callout := enginetest.Connect(t, e, natsconf.ComponentCallout)
 	_, err := callout.Subscribe("$SYS.REQ.USER.AUTH", func(m *nats.Msg) {
 		request, _ := jwt.DecodeAuthorizationRequestClaims(string(m.Data))
-		user, answer := jwt.NewUserClaims(request.UserNkey), jwt.NewAuthorizationResponseClaims(request.UserNkey)
-		user.Audience, answer.Audience = natsconf.AccountViewers, request.Server.ID
-		answer.Jwt, _ = user.Encode(opts.Keys.Issuer)
-		text, _ := answer.Encode(opts.Keys.Issuer)
+		user, reply := jwt.NewUserClaims(request.UserNkey), jwt.NewAuthorizationResponseClaims(request.UserNkey)
+		user.Audience, reply.Audience = natsconf.AccountViewers, request.Server.ID
+		reply.Jwt, _ = user.Encode(opts.Keys.Issuer)
+		text, _ := reply.Encode(opts.Keys.Issuer)
 		_ = m.Respond([]byte(text)) // any failure here fails the login
 	})
 	testkit.Must(t, err)
@@ -39,16 +39,16 @@ func connectViewer(t *testing.T, e *engine.Engine, opts engine.Options) *nats.Co
 	return nc
 }
 
-func TestOperatorsAcknowledgeAndViewersChangeOnlyTheirOwnConsumers(t *testing.T) {
+func TestOperatorsCanAckAndViewersChangeOnlyViewerConsumers(t *testing.T) {
 	t.Parallel()
 	ctx, opts := t.Context(), enginetest.Options(t)
 	e := enginetest.Start(t, opts)
-	s, err := consumers.New(enginetest.Connect(t, e, natsconf.PartStateConsumers), engine.StreamAuditAdmin, consumers.Options{Timeout: 20 * time.Second})
+	s, err := consumers.New(enginetest.Connect(t, e, natsconf.ComponentStateConsumers), engine.StreamAuditAdmin, consumers.Options{Timeout: 20 * time.Second})
 	testkit.Must(t, err)
 	testkit.Must(t, s.Start(ctx))
 	t.Cleanup(func() { stop(t, s.Stop) })
 	operator := enginetest.Dial(t, e, opts.Keys.Operator, nats.CustomInboxPrefix(status.InboxOperator))
-	audit := enginetest.Connect(t, e, natsconf.PartAudit)
+	audit := enginetest.Connect(t, e, natsconf.ComponentAudit)
 	for i := range 3 {
 		_, err := audit.Request("audit.admin.member_added", fmt.Append(nil, i), 20*time.Second)
 		testkit.Must(t, err)
@@ -103,7 +103,7 @@ func TestOperatorsAcknowledgeAndViewersChangeOnlyTheirOwnConsumers(t *testing.T)
 		for config, valid := range map[string]bool{`"ack_wait":0,"idle_heartbeat":0`: true, `"idle_heartbeat":1000000000`: false, `"name":"a b"`: false} {
 			m, err := nc.Request("$JS.API.CONSUMER.CREATE.AUDIT_ADMIN", []byte(`{"stream_name":"AUDIT_ADMIN","config":{`+config+`}}`), 20*time.Second)
 			testkit.Must(t, err)
-			var a made
+			var a createReply
 			testkit.Must(t, json.Unmarshal(m.Data, &a))
 			if valid && (a.Name == "" || a.Config["inactive_threshold"] == nil) || !valid && (a.Error == nil || a.Error.ErrCode != status.ErrBadRequest.ErrCode) {
 				t.Errorf("%s, %s: %s", role, config, m.Data)

@@ -53,7 +53,7 @@ func (s *Service) Start(ctx context.Context) error {
 	if !s.tasks.Start() {
 		return ErrStarted
 	}
-	sub, err := s.nc.QueueSubscribe("consumer.*."+s.stream+".>", queueGroup, s.answer)
+	sub, err := s.nc.QueueSubscribe("consumer.*."+s.stream+".>", queueGroup, s.handleMessage)
 	if err != nil {
 		return fmt.Errorf("consumers: %w", err)
 	}
@@ -93,7 +93,7 @@ func (s *Service) Stop(ctx context.Context) error {
 	return nil
 }
 
-func (s *Service) answer(m *nats.Msg) {
+func (s *Service) handleMessage(m *nats.Msg) {
 	// The requester is in another account, so the server has made the reply subject. Only
 	// an acknowledgement needs none.
 	isAck := strings.HasPrefix(m.Subject, viewerRoot+s.stream+".ack.")
@@ -102,23 +102,23 @@ func (s *Service) answer(m *nats.Msg) {
 	}
 	ctx, cancel := context.WithTimeout(s.tasks.Context(), s.opts.Timeout)
 	defer cancel()
-	answer, err := s.handle(ctx, m)
+	reply, err := s.handle(ctx, m)
 	if err != nil {
-		answer = s.refusal(err).Response()
+		reply = s.toStatusError(err).Response()
 	}
 	if m.Reply == "" {
 		return
 	}
-	if err := s.nc.Publish(m.Reply, answer); err != nil {
+	if err := s.nc.Publish(m.Reply, reply); err != nil {
 		s.opts.Logger.Warn("consumers: cannot send the reply", "stream", s.stream, "error", err)
 	}
 }
 
 func (s *Service) handle(ctx context.Context, m *nats.Msg) ([]byte, error) {
 	if request, ok := strings.CutPrefix(m.Subject, viewerRoot+s.stream+"."); ok {
-		return s.forViewer(ctx, request, m)
+		return s.handleViewer(ctx, request, m)
 	}
-	r, tail, err := s.read(strings.TrimPrefix(m.Subject, subjectRoot+s.stream+"."), m.Data)
+	r, tail, err := s.parseCreate(strings.TrimPrefix(m.Subject, subjectRoot+s.stream+"."), m.Data)
 	if err != nil {
 		return nil, err
 	}
@@ -126,10 +126,10 @@ func (s *Service) handle(ctx context.Context, m *nats.Msg) ([]byte, error) {
 }
 
 // read parses a request to create a consumer, and returns the tail of the subject to send it to.
-func (s *Service) read(tail string, data []byte) (request, string, error) {
+func (s *Service) parseCreate(tail string, data []byte) (request, string, error) {
 	r, err := parse(s.stream, data)
 	if err == nil {
-		tail, err = r.named(tail)
+		tail, err = r.resolveName(tail)
 	}
 	if err != nil {
 		return r, "", status.ErrBadRequest.Withf("%v", err)
@@ -138,10 +138,10 @@ func (s *Service) read(tail string, data []byte) (request, string, error) {
 }
 
 // refusal is what the other side is told; what it cannot mend goes into the log.
-func (s *Service) refusal(err error) *status.Error {
-	var told *status.Error
-	if errors.As(err, &told) {
-		return told
+func (s *Service) toStatusError(err error) *status.Error {
+	var statusErr *status.Error
+	if errors.As(err, &statusErr) {
+		return statusErr
 	}
 	s.opts.Logger.Warn("consumers: cannot create a consumer", "stream", s.stream, "error", err)
 	return status.ErrUnavailable.Withf("cannot create a consumer of %s at the moment: try again", s.stream)
@@ -151,7 +151,7 @@ func (s *Service) refusal(err error) *status.Error {
 // is <consumer>[.<filter>].
 func (s *Service) create(ctx context.Context, tail string, r request, exists bool) ([]byte, error) {
 	if !exists {
-		if err := s.checkRoom(ctx, tail); err != nil {
+		if err := s.checkLimit(ctx, tail); err != nil {
 			return nil, err
 		}
 	}
@@ -159,11 +159,11 @@ func (s *Service) create(ctx context.Context, tail string, r request, exists boo
 	if err != nil {
 		return nil, err
 	}
-	return s.ask(ctx, apiRoot+"CREATE."+s.stream+"."+tail, body)
+	return s.callAPI(ctx, apiRoot+"CREATE."+s.stream+"."+tail, body)
 }
 
 // checkRoom refuses a new consumer if the stream has MaxConsumers.
-func (s *Service) checkRoom(ctx context.Context, tail string) error {
+func (s *Service) checkLimit(ctx context.Context, tail string) error {
 	n, err := s.count(ctx)
 	if err != nil || n < s.opts.MaxConsumers {
 		return err
@@ -180,7 +180,7 @@ const consumerNotFound = 10014
 // lookUp returns the configuration of the consumer that the tail starts with; nil if there is none.
 func (s *Service) lookUp(ctx context.Context, tail string) (*config, error) {
 	name, _, _ := strings.Cut(tail, ".")
-	data, err := s.ask(ctx, apiRoot+"INFO."+s.stream+"."+name, nil)
+	data, err := s.callAPI(ctx, apiRoot+"INFO."+s.stream+"."+name, nil)
 	if err != nil {
 		return nil, err
 	}
@@ -199,7 +199,7 @@ func (s *Service) lookUp(ctx context.Context, tail string) (*config, error) {
 	return nil, fmt.Errorf("get consumer info: %s", info.Error.Error())
 }
 
-func (s *Service) ask(ctx context.Context, subject string, body []byte) ([]byte, error) {
+func (s *Service) callAPI(ctx context.Context, subject string, body []byte) ([]byte, error) {
 	m, err := s.nc.RequestWithContext(ctx, subject, body)
 	if err != nil {
 		return nil, err

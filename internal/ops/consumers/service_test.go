@@ -27,7 +27,7 @@ func serve(t *testing.T, opts consumers.Options) *nats.Conn {
 	t.Helper()
 	server := enginetest.Options(t)
 	e := enginetest.Start(t, server)
-	nc := enginetest.Connect(t, e, natsconf.PartStateConsumers)
+	nc := enginetest.Connect(t, e, natsconf.ComponentStateConsumers)
 	s, err := consumers.New(nc, engine.StreamAudit, opts)
 	if err != nil {
 		t.Fatal(err)
@@ -49,26 +49,26 @@ func stop(t *testing.T, f func(context.Context) error) {
 }
 
 // made is JetStream's answer.
-type made struct {
+type createReply struct {
 	Error  *status.Error
 	Name   string
 	Config map[string]any
 }
 
-func create(t *testing.T, nc *nats.Conn, tail, body string) made {
+func create(t *testing.T, nc *nats.Conn, tail, body string) createReply {
 	t.Helper()
 	m, err := nc.Request("$JS.API.CONSUMER.CREATE.AUDIT."+tail, []byte(body), 10*time.Second)
 	if err != nil {
 		t.Fatal(err)
 	}
-	var a made
+	var a createReply
 	if err := json.Unmarshal(m.Data, &a); err != nil {
 		t.Fatalf("%s: %v", m.Data, err)
 	}
 	return a
 }
 
-func TestADurableConsumerIsCreatedAsAsked(t *testing.T) {
+func TestDurableConsumerKeepsRequestedConfig(t *testing.T) {
 	t.Parallel()
 	js, err := jetstream.New(serve(t, consumers.Options{}), jetstream.WithDefaultTimeout(testkit.WaitLimit))
 	testkit.Must(t, err)
@@ -80,7 +80,7 @@ func TestADurableConsumerIsCreatedAsAsked(t *testing.T) {
 }
 
 // A consumer that pushes sends a stream's messages to any subject of the account.
-func TestAConsumerThatPushesIsRefused(t *testing.T) {
+func TestPushConsumerIsRejected(t *testing.T) {
 	t.Parallel()
 	operator := serve(t, consumers.Options{})
 	for name, config := range map[string]string{
@@ -113,7 +113,7 @@ func TestAConsumerThatPushesIsRefused(t *testing.T) {
 	}
 }
 
-func TestOperatorsConsumersAreBounded(t *testing.T) {
+func TestMaxConsumersIsEnforced(t *testing.T) {
 	t.Parallel()
 	operator := serve(t, consumers.Options{MaxConsumers: 3})
 	body := `{"stream_name":"AUDIT","config":{"name":"c%d","inactive_threshold":60000000000,"deliver_policy":"all","ack_policy":"none","replay_policy":"instant"}}`
@@ -127,7 +127,7 @@ func TestOperatorsConsumersAreBounded(t *testing.T) {
 	}
 }
 
-func TestAServiceHasOneLife(t *testing.T) {
+func TestServiceRejectsInvalidOptionsAndStartAfterStop(t *testing.T) {
 	t.Parallel()
 	for name, opts := range map[string]consumers.Options{"consumers": {MaxConsumers: -1}, "timeout": {Timeout: -1}} {
 		if _, err := consumers.New(nil, "AUDIT", opts); err == nil {
@@ -144,7 +144,7 @@ func TestAServiceHasOneLife(t *testing.T) {
 	}
 }
 
-func FuzzARequestThatIsTakenMakesAConsumerThatPulls(f *testing.F) {
+func FuzzAcceptedRequestCreatesPullConsumer(f *testing.F) {
 	f.Add([]byte(`{"stream_name":"AUDIT","config":{"name":"x","deliver_subject":"y"}}`))
 	f.Add([]byte(`{"stream_name":"AUDIT","config":{"name":"x","filter_subject":"audit.>"}}`))
 	f.Fuzz(func(t *testing.T, data []byte) {
@@ -152,11 +152,11 @@ func FuzzARequestThatIsTakenMakesAConsumerThatPulls(f *testing.F) {
 		if err != nil {
 			return
 		}
-		for _, no := range []string{"deliver_subject", "deliver_group"} {
-			var asked struct {
+		for _, field := range []string{"deliver_subject", "deliver_group"} {
+			var forwarded struct {
 				Config map[string]any `json:"config"`
 			}
-			if err := json.Unmarshal(body, &asked); err != nil || asked.Config[no] != nil {
+			if err := json.Unmarshal(body, &forwarded); err != nil || forwarded.Config[field] != nil {
 				t.Errorf("%s: %v", body, err)
 			}
 		}

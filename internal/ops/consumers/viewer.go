@@ -11,7 +11,7 @@ import (
 )
 
 // viewerMark is the metadata key of the consumers that viewers created.
-const viewerMark = "statuswire.viewer"
+const viewerMetadataKey = "statuswire.viewer"
 
 // maxViewerIdle is how long a viewer's consumer may stay unused: the value that
 // `nats stream view` asks for.
@@ -19,7 +19,7 @@ const maxViewerIdle = time.Hour
 
 // forViewer handles consumer.viewer.<stream>.<operation>.<consumer>[.…]. Viewers may change
 // only the consumers that viewers created. A nil answer means that none is due.
-func (s *Service) forViewer(ctx context.Context, request string, m *nats.Msg) ([]byte, error) {
+func (s *Service) handleViewer(ctx context.Context, request string, m *nats.Msg) ([]byte, error) {
 	operation, tail, _ := strings.Cut(request, ".")
 	if operation == "create" {
 		return s.createForViewer(ctx, tail, m.Data)
@@ -29,7 +29,7 @@ func (s *Service) forViewer(ctx context.Context, request string, m *nats.Msg) ([
 	case err != nil:
 		return nil, err
 	case operation == "delete":
-		return s.ask(ctx, apiRoot+"DELETE."+s.stream+"."+tail, nil)
+		return s.callAPI(ctx, apiRoot+"DELETE."+s.stream+"."+tail, nil)
 	case operation != "ack" || existing == nil:
 		return nil, status.ErrBadRequest.Withf("no such consumer or operation")
 	case strings.HasPrefix(string(m.Data), "+NXT"): // messages cannot be relayed
@@ -37,21 +37,21 @@ func (s *Service) forViewer(ctx context.Context, request string, m *nats.Msg) ([
 	case m.Reply == "":
 		return nil, s.nc.Publish("$JS.ACK."+s.stream+"."+tail, m.Data)
 	}
-	_, err = s.ask(ctx, "$JS.ACK."+s.stream+"."+tail, m.Data)
+	_, err = s.callAPI(ctx, "$JS.ACK."+s.stream+"."+tail, m.Data)
 	return []byte{}, err
 }
 
 // lookUpForViewer is lookUp, with an error for an operator's consumer.
 func (s *Service) lookUpForViewer(ctx context.Context, tail string) (*config, error) {
 	existing, err := s.lookUp(ctx, tail)
-	if existing != nil && existing.Metadata[viewerMark] == "" {
+	if existing != nil && existing.Metadata[viewerMetadataKey] == "" {
 		return nil, status.ErrBadRequest.Withf("consumer %s belongs to an operator: a viewer cannot change it", status.Quote(existing.Name))
 	}
 	return existing, err
 }
 
 func (s *Service) createForViewer(ctx context.Context, tail string, data []byte) ([]byte, error) {
-	r, tail, err := s.read(tail, data)
+	r, tail, err := s.parseCreate(tail, data)
 	if err != nil {
 		return nil, err
 	}
@@ -66,7 +66,7 @@ func (s *Service) createForViewer(ctx context.Context, tail string, data []byte)
 	if r.Config.Metadata == nil {
 		r.Config.Metadata = map[string]string{}
 	}
-	r.Config.Metadata[viewerMark] = "true"
+	r.Config.Metadata[viewerMetadataKey] = "true"
 	if !exists && r.Action != "update" {
 		r.Action = "create" // never an update of one that an operator creates meanwhile
 	}

@@ -11,33 +11,33 @@ import (
 )
 
 // TestNodesThatPlayTheSameRunSayTheSame has a second node begin in the middle of a run.
-func TestNodesThatPlayTheSameRunSayTheSame(t *testing.T) {
+func TestNodesPublishIdenticalRuns(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		ctx, stop := context.WithTimeout(t.Context(), time.Minute)
 		defer stop()
-		type said struct {
+		type published struct {
 			at   time.Time
 			text string
 		}
-		play := func(heard map[string]said) {
+		play := func(byID map[string]published) {
 			demo.Run(ctx, func(_ context.Context, m status.Message) {
-				if _, twice := heard[m.ID]; twice {
+				if _, duplicate := byID[m.ID]; duplicate {
 					t.Errorf("%q is said twice", m.ID)
 				}
-				heard[m.ID] = said{time.Now(), m.Text}
+				byID[m.ID] = published{time.Now(), m.Text}
 			})
 		}
-		first, second := map[string]said{}, map[string]said{}
+		first, second := map[string]published{}, map[string]published{}
 		go play(first)
 		time.Sleep(13 * time.Second)
-		began := time.Now()
+		start := time.Now()
 		play(second)
 		synctest.Wait()
 		if len(second) < 50 || len(first) <= len(second) {
 			t.Fatalf("%d and %d statuses in a minute", len(first), len(second))
 		}
 		for id, s := range second {
-			if f := first[id]; f.text != s.text || f.at != s.at && s.at != began {
+			if f := first[id]; f.text != s.text || f.at != s.at && s.at != start {
 				t.Errorf("%s: one says %v, the other %v", id, first[id], s)
 			}
 		}

@@ -17,7 +17,7 @@ import (
 const (
 	Conversation status.ConversationID = "demo"
 	Owner        status.UserID         = "alice"
-	Stranger     status.UserID         = "mallory"
+	NonMember    status.UserID         = "mallory"
 )
 
 // tokenLifetime is how long a token of demo.json holds.
@@ -42,7 +42,7 @@ func Tokens(secret []byte, dataDir string) http.HandlerFunc {
 		}
 		for _, u := range []user{
 			{User: Owner, Conversations: []status.ConversationID{Conversation}},
-			{User: Stranger, Conversations: []status.ConversationID{}},
+			{User: NonMember, Conversations: []status.ConversationID{}},
 		} {
 			token, err := identity.Issue(secret, u.User, tokenLifetime, time.Now())
 			if err != nil {

@@ -19,7 +19,7 @@ const (
 	headBytes = 64 << 10
 	// maxWholeBytes bounds the formats that are read into memory before the first
 	// conversation is known: tables and JSON arrays. JSON lines have no bound.
-	maxWholeBytes = 256 << 20
+	maxBufferedBytes = 256 << 20
 )
 
 // ErrFormat is wrapped by the error for a file that cannot be imported at all.
@@ -64,25 +64,25 @@ func (r *reader) read(in *bufio.Reader) error {
 	}
 	start := bytes.TrimSpace(head)
 	if isJSONDocument(start) {
-		return r.readWhole(in, r.readDocument)
+		return r.readBuffered(in, r.readDocument)
 	}
 	if len(start) == 0 || start[0] == '{' || hasObjectLine(start) {
 		return r.readLines(in)
 	}
 	if h, found := findHeader(withNewlines(head)); found {
-		return r.readWhole(in, func(data []byte) error { return r.readTable(data, h) })
+		return r.readBuffered(in, func(data []byte) error { return r.readTable(data, h) })
 	}
 	return unknownFormat(head)
 }
 
 // readWhole reads the rest of the file into memory and has parse take it from there.
-func (r *reader) readWhole(in io.Reader, parse func([]byte) error) error {
-	data, err := io.ReadAll(io.LimitReader(in, maxWholeBytes+1))
+func (r *reader) readBuffered(in io.Reader, parse func([]byte) error) error {
+	data, err := io.ReadAll(io.LimitReader(in, maxBufferedBytes+1))
 	if err != nil {
 		return err
 	}
-	if len(data) > maxWholeBytes {
-		return fmt.Errorf("%w: the file is larger than %d MiB: split it, or use JSON lines, which have no limit", ErrFormat, maxWholeBytes>>20)
+	if len(data) > maxBufferedBytes {
+		return fmt.Errorf("%w: the file is larger than %d MiB: split it, or use JSON lines, which have no limit", ErrFormat, maxBufferedBytes>>20)
 	}
 	data = withNewlines(data)
 	if fault := textenc.Check(data); fault != nil {

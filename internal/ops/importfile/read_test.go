@@ -33,7 +33,7 @@ const (
 	table  = "id,owner,members,categories\nc1,alice,\"bob, auth0|Ann Lee\",build;deploy\n007,zoe,,\n"
 )
 
-func TestEveryFormatGivesTheSameConversations(t *testing.T) {
+func TestAllFormatsYieldSameConversations(t *testing.T) {
 	for name, file := range map[string]string{
 		"JSON lines":          first + "\n" + second,
 		"JSON lines, Windows": "\ufeff" + first + "\r\n\r\n\ufeff" + second + "\r\n",
@@ -64,7 +64,7 @@ func TestEveryFormatGivesTheSameConversations(t *testing.T) {
 	}
 }
 
-func TestRecordsAndWarningsNameTheirLines(t *testing.T) {
+func TestRecordsAndWarningsHaveLineNumbers(t *testing.T) {
 	for name, tt := range map[string]struct {
 		file              string
 		records, warnings []string // prefixes
@@ -113,7 +113,7 @@ func TestRecordsAndWarningsNameTheirLines(t *testing.T) {
 	}
 }
 
-func TestAnUnreadableFileGetsOneError(t *testing.T) {
+func TestUnreadableFileReturnsSingleError(t *testing.T) {
 	for file, want := range map[string]string{
 		strings.Repeat("- id: c1\n  owner: alice\n", 100): "unknown file format",
 		"c1,alice\nc2,bob\n":                              "a header row",

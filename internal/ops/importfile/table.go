@@ -48,7 +48,7 @@ func (r *reader) readTable(data []byte, h header) error {
 		}
 		line, _ := rows.FieldPos(0)
 		line += h.line - 1
-		if cells = trimmed(cells); !h.isData(cells) {
+		if cells = trimCells(cells); !h.isData(cells) {
 			continue
 		}
 		id := h.id(cells)
@@ -92,7 +92,7 @@ func (r *reader) checkColumns(h header) error {
 }
 
 // trimmed removes the padding of the cells, COPY's marker for NULL, and empty cells at the end.
-func trimmed(cells []string) []string {
+func trimCells(cells []string) []string {
 	for i, cell := range cells {
 		if cells[i] = strings.TrimSpace(cell); cells[i] == `\N` {
 			cells[i] = ""
@@ -115,7 +115,7 @@ func (h header) isData(cells []string) bool {
 	case len(cells) == 1:
 		return !decoration.MatchString(cells[0])
 	}
-	return !slices.EqualFunc(cells, trimmed(slices.Clone(h.names)), strings.EqualFold)
+	return !slices.EqualFunc(cells, trimCells(slices.Clone(h.names)), strings.EqualFold)
 }
 
 func (h header) id(cells []string) string {

@@ -81,14 +81,14 @@ func writeContext(dir, name string, c any) error {
 
 // refreshContexts gives the url to the other contexts whose key is in DIR/keys: the
 // server may listen elsewhere than when they were written.
-func refreshContexts(dir, url string, but map[string]cliContext) error {
+func refreshContexts(dir, url string, skip map[string]cliContext) error {
 	files, err := filepath.Glob(ContextFile(dir, "*"))
 	if err != nil {
 		return fmt.Errorf("cannot look for contexts of the nats CLI: %w", err)
 	}
 	for _, file := range files {
 		name := strings.TrimSuffix(filepath.Base(file), ".json")
-		if _, there := but[name]; there {
+		if _, skipped := skip[name]; skipped {
 			continue
 		}
 		var c map[string]any

@@ -15,7 +15,7 @@ import (
 )
 
 // The CLI itself runs in test/cli_test.go; this is what it would read.
-func TestContextsOfTheNATSCommandLineConnect(t *testing.T) {
+func TestWrittenContextsCanConnect(t *testing.T) {
 	opts := enginetest.Options(t)
 	e := enginetest.Start(t, opts)
 	for range 2 { // again, as at the next start
@@ -63,21 +63,21 @@ func TestContextsOfTheNATSCommandLineConnect(t *testing.T) {
 }
 
 // A key's context is written once; the server may listen elsewhere at its next start.
-func TestContextsOfNamedKeysFollowTheServer(t *testing.T) {
+func TestNamedKeyContextsGetNewServerURL(t *testing.T) {
 	dir := t.TempDir()
 	if err := natscli.WriteNamedContext(dir, "nats://127.0.0.1:1", "ci", "a service", "_INBOX_key.ci"); err != nil {
 		t.Fatal(err)
 	}
-	mine, theirs := natscli.ContextFile(dir, "ci"), natscli.ContextFile(dir, "theirs")
-	edited, err := os.ReadFile(mine)
+	ownFile, foreignFile := natscli.ContextFile(dir, "ci"), natscli.ContextFile(dir, "theirs")
+	edited, err := os.ReadFile(ownFile)
 	if err != nil {
 		t.Fatal(err)
 	}
-	if err := os.WriteFile(mine, []byte(strings.Replace(string(edited), "{", `{"color_scheme": "yellow",`, 1)), 0o600); err != nil {
+	if err := os.WriteFile(ownFile, []byte(strings.Replace(string(edited), "{", `{"color_scheme": "yellow",`, 1)), 0o600); err != nil {
 		t.Fatal(err)
 	}
 	foreign := []byte(`{"url": "nats://elsewhere:4222", "nkey": "/etc/their.nk"}`)
-	if err := os.WriteFile(theirs, foreign, 0o600); err != nil {
+	if err := os.WriteFile(foreignFile, foreign, 0o600); err != nil {
 		t.Fatal(err)
 	}
 	if err := os.WriteFile(natscli.ContextFile(dir, "broken"), []byte(`{`), 0o600); err != nil {
@@ -86,7 +86,7 @@ func TestContextsOfNamedKeysFollowTheServer(t *testing.T) {
 	if err := natscli.WriteContexts(dir, "nats://127.0.0.1:2"); err != nil {
 		t.Fatal(err)
 	}
-	text, err := os.ReadFile(mine)
+	text, err := os.ReadFile(ownFile)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -97,7 +97,7 @@ func TestContextsOfNamedKeysFollowTheServer(t *testing.T) {
 	if c["url"] != "nats://127.0.0.1:2" || c["inbox_prefix"] != "_INBOX_key.ci" || c["color_scheme"] != "yellow" || filepath.Base(c["nkey"]) != "ci.nk" {
 		t.Errorf("the context is %v", c)
 	}
-	if after, err := os.ReadFile(theirs); err != nil || string(after) != string(foreign) {
+	if after, err := os.ReadFile(foreignFile); err != nil || string(after) != string(foreign) {
 		t.Errorf("somebody else's context is now %s, %v", after, err)
 	}
 }

@@ -10,19 +10,19 @@ import (
 	"github.com/statuswire/statuswire/internal/ops/readiness"
 )
 
-func TestAnElectionChangesNothingAndWhatLastsLongerDoes(t *testing.T) {
+func TestReadinessToleratesElectionButNotLongerOutage(t *testing.T) {
 	for _, clustered := range []bool{true, false} {
 		synctest.Test(t, func(t *testing.T) {
-			var waits string
-			var storage, why, copies, views error
+			var waitingFor string
+			var storage, cause, replicasErr, cachesErr error
 			var lostAt time.Time
 			r := readiness.New(readiness.Sources{
-				Waits:     func() string { return waits },
-				Storage:   func() error { return storage },
-				Lost:      func() (time.Duration, error) { return time.Since(lostAt), why },
-				Copies:    func() error { return copies },
-				Views:     func() error { return views },
-				Clustered: clustered,
+				WaitingFor: func() string { return waitingFor },
+				Storage:    func() error { return storage },
+				QuorumLoss: func() (time.Duration, error) { return time.Since(lostAt), cause },
+				Replicas:   func() error { return replicasErr },
+				Caches:     func() error { return cachesErr },
+				Clustered:  clustered,
 			})
 			want := func(text string) {
 				t.Helper()
@@ -31,39 +31,39 @@ func TestAnElectionChangesNothingAndWhatLastsLongerDoes(t *testing.T) {
 				}
 			}
 			want("starting or stopping")
-			waits = "b"
+			waitingFor = "b"
 			want("waiting for b")
-			r.Serving(true)
+			r.SetServing(true)
 			want("<nil>")
 
-			lostAt, why = time.Now(), errors.New("b is missing")
+			lostAt, cause = time.Now(), errors.New("b is missing")
 			time.Sleep(14 * time.Second)
 			want("<nil>")
 			time.Sleep(2 * time.Second)
 			want("nothing has been stored for 16s: b is missing")
-			why = nil
+			cause = nil
 			want("<nil>")
 
-			copies = errors.New("a copy is missing")
+			replicasErr = errors.New("a copy is missing")
 			want("a copy is missing")
-			copies = nil
+			replicasErr = nil
 
-			views = errors.New("the directory is not up to date")
+			cachesErr = errors.New("the directory is not up to date")
 			if clustered {
 				want("<nil>")
 				time.Sleep(14 * time.Second)
 				want("<nil>")
-				views = nil
+				cachesErr = nil
 				want("<nil>")
-				views = errors.New("the directory is not up to date")
+				cachesErr = errors.New("the directory is not up to date")
 				want("<nil>")
 				time.Sleep(15 * time.Second)
 			}
 			want("the directory is not up to date")
 			storage = errors.New("the disk is full")
 			want("the disk is full")
-			r.Serving(false)
-			waits = ""
+			r.SetServing(false)
+			waitingFor = ""
 			want("starting or stopping")
 		})
 	}

@@ -87,7 +87,7 @@ func LastStore(dir string) (string, error) {
 }
 
 // Mark records in the data directory that it has the current format and uses that store directory.
-func Mark(dir, store string) error {
+func WriteMarker(dir, store string) error {
 	dir, err := filepath.Abs(dir)
 	if err != nil {
 		return err

@@ -10,7 +10,7 @@ import (
 	"github.com/statuswire/statuswire/internal/store/datadir"
 )
 
-func TestCheckRefusesNewerAndDamagedMarkers(t *testing.T) {
+func TestCheckRejectsNewerAndCorruptMarkers(t *testing.T) {
 	for _, file := range []string{datadir.DirFile, filepath.Join("streams", datadir.StoreFile)} {
 		for text, want := range map[string]string{
 			`{"format":1}`:                                 "",
@@ -39,12 +39,12 @@ func TestCheckRefusesNewerAndDamagedMarkers(t *testing.T) {
 	}
 }
 
-func TestMarkerSurvivesMovingTheDataDirectory(t *testing.T) {
+func TestMarkerSurvivesDataDirectoryMove(t *testing.T) {
 	root := t.TempDir()
 	for i, store := range []struct{ before, after string }{{"a/inside", "b/inside"}, {"outside", "outside"}} {
 		root := filepath.Join(root, strings.Repeat("x", i+1))
 		from, to := filepath.Join(root, "a"), filepath.Join(root, "b")
-		if err := errors.Join(datadir.Mark(from, filepath.Join(root, store.before)), os.Rename(from, to)); err != nil {
+		if err := errors.Join(datadir.WriteMarker(from, filepath.Join(root, store.before)), os.Rename(from, to)); err != nil {
 			t.Fatal(err)
 		}
 		if got, err := datadir.LastStore(to); err != nil || got != filepath.Join(root, store.after) {

@@ -45,7 +45,7 @@ type Streams struct {
 
 // NewStreams also answers the requests of other nodes. Call it before p starts.
 func NewStreams(node Node, p *peers.Peers) *Streams {
-	peers.Answer(p, syncKind, func(_ context.Context, stream string) (Replica, error) { return node.SyncReplica(stream) })
+	peers.Handle(p, syncKind, func(_ context.Context, stream string) (Replica, error) { return node.SyncReplica(stream) })
 	return &Streams{node, p}
 }
 
@@ -55,7 +55,7 @@ func NewStreams(node Node, p *peers.Peers) *Streams {
 func (s *Streams) Sync(ctx context.Context, stream string) error {
 	ctx, cancel := context.WithTimeout(ctx, syncTimeout)
 	defer cancel()
-	var count tally
+	var count syncVotes
 	backoff := pause.Backoff{First: firstRetry, Max: maxRetry}
 	for {
 		own, err := s.syncLocal(ctx, stream)
@@ -65,7 +65,7 @@ func (s *Streams) Sync(ctx context.Context, stream string) error {
 		done := err == nil && count.add("", own)
 		pending, mixed := s.others()
 		if !done {
-			peers.AskEach(ctx, s.peers, syncKind, stream, func(node string, r Replica) bool {
+			peers.RequestEach(ctx, s.peers, syncKind, stream, func(node string, r Replica) bool {
 				pending = slices.DeleteFunc(pending, func(name string) bool { return name == node })
 				done = count.add(node, r)
 				return !done
@@ -98,28 +98,28 @@ func (s *Streams) syncLocal(ctx context.Context, stream string) (Replica, error)
 }
 
 // others lists the running nodes that store data and can sync it. mixed is true if another cannot.
-func (s *Streams) others() (able []string, mixed bool) {
+func (s *Streams) others() (capable []string, mixed bool) {
 	for _, other := range s.peers.Others() {
 		switch {
 		case other.Silent || !other.Stores:
 		case other.Durable:
-			able = append(able, other.Name)
+			capable = append(capable, other.Name)
 		default:
 			mixed = true
 		}
 	}
-	return able, mixed
+	return capable, mixed
 }
 
 // tally collects the replies to one Sync.
-type tally struct {
+type syncVotes struct {
 	leader Replica // the first reply of the newest leader, so the target does not move under load
 	synced map[string]Replica
 }
 
 // add reports whether a majority has synced all that the leader had committed. Logs that end in
 // the same term are prefixes of one another, and a deposed leader finds no majority in its term.
-func (t *tally) add(node string, r Replica) bool {
+func (t *syncVotes) add(node string, r Replica) bool {
 	if t.synced == nil {
 		t.synced = map[string]Replica{}
 	}

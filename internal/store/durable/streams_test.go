@@ -5,7 +5,7 @@ import (
 	"testing"
 )
 
-func TestOnlyLogsThatHaveTheWriteCountTowardsTheMajority(t *testing.T) {
+func TestMajorityCountsOnlyUpToDateLogs(t *testing.T) {
 	leader := Replica{Leader: true, Quorum: 2, Term: 3, Committed: 10, LastTerm: 3, LastIndex: 11}
 	current := Replica{Term: 3, LastTerm: 3, LastIndex: 10}
 	for name, c := range map[string]struct {
@@ -21,7 +21,7 @@ func TestOnlyLogsThatHaveTheWriteCountTowardsTheMajority(t *testing.T) {
 		"follower diverged": {[]Replica{leader, {Term: 3, LastTerm: 2, LastIndex: 20}}, false},
 		"leader deposed":    {[]Replica{leader, {Term: 4, LastTerm: 4, LastIndex: 20}}, false},
 	} {
-		var count tally
+		var count syncVotes
 		var got bool
 		for i, r := range c.replies {
 			got = count.add(strconv.Itoa(i), r)

@@ -10,7 +10,7 @@ import (
 	"github.com/statuswire/statuswire/internal/testutil/enginetest"
 )
 
-func TestThreeServersShareTheStreamsAndSealTheirCallouts(t *testing.T) {
+func TestClusterReplicatesStreamsAndEncryptsCallouts(t *testing.T) {
 	t.Parallel()
 	engines, options := enginetest.StartCluster(t)
 	for i, e := range engines {
@@ -25,8 +25,8 @@ func TestThreeServersShareTheStreamsAndSealTheirCallouts(t *testing.T) {
 	if info.Config.Replicas != 3 || info.Cluster == nil || len(info.Cluster.Replicas) != 2 {
 		t.Errorf("STATUS: replicas %d, cluster %+v", info.Config.Replicas, info.Cluster)
 	}
-	live := subscribe(t, enginetest.Connect(t, engines[2], natsconf.PartFanout), "status.*.*")
-	broadcaster := enginetest.Connect(t, engines[0], natsconf.PartBroadcaster)
+	live := subscribe(t, enginetest.Connect(t, engines[2], natsconf.ComponentFanout), "status.*.*")
+	broadcaster := enginetest.Connect(t, engines[0], natsconf.ComponentBroadcaster)
 	for { // what is published before the interest is known everywhere is not live
 		sequence := publish(t, broadcaster, "ingest.c1.engine", "{}").Sequence
 		if m, err := live.NextMsg(500 * time.Millisecond); err == nil {
@@ -45,17 +45,17 @@ func TestThreeServersShareTheStreamsAndSealTheirCallouts(t *testing.T) {
 	lower := options[2]
 	lower.Retention.MaxPerSubject = 4
 	enginetest.Stop(t, enginetest.Start(t, lower)) // with an old file, say
-	if n := stored(t, engines[0]).Subjects["status.c2.engine"]; n != 5 {
+	if n := statusState(t, engines[0]).Subjects["status.c2.engine"]; n != 5 {
 		t.Errorf("a lower limit of one server has left %d", n)
 	}
 	lower.AllowShrink = true
 	enginetest.Start(t, lower)
-	if n := stored(t, engines[0]).Subjects["status.c2.engine"]; n != 4 {
+	if n := statusState(t, engines[0]).Subjects["status.c2.engine"]; n != 4 {
 		t.Errorf("with the flag %d are left", n)
 	}
 }
 
-func TestTheFanOutHearsOfANewLeader(t *testing.T) {
+func TestFanoutReceivesLeaderElectedAdvisory(t *testing.T) {
 	t.Parallel()
 	engines, _ := enginetest.StartCluster(t)
 	info, err := statusStream(t, engines[0]).Info(t.Context())
@@ -66,7 +66,7 @@ func TestTheFanOutHearsOfANewLeader(t *testing.T) {
 	if _, err := fmt.Sscanf(info.Cluster.Leader, "n%d", &leader); err != nil {
 		t.Fatal(err)
 	}
-	elected := subscribe(t, enginetest.Connect(t, engines[(leader+1)%3], natsconf.PartFanout), "$JS.EVENT.ADVISORY.STREAM.LEADER_ELECTED.STATUS")
+	elected := subscribe(t, enginetest.Connect(t, engines[(leader+1)%3], natsconf.ComponentFanout), "$JS.EVENT.ADVISORY.STREAM.LEADER_ELECTED.STATUS")
 	enginetest.Stop(t, engines[leader])
 	m, err := elected.NextMsg(90 * time.Second)
 	if err != nil {

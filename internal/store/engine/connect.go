@@ -21,30 +21,30 @@ const HandshakeTimeout = 10 * time.Second
 // It reconnects for ever, after a kick too, and to the next server when there is
 // another; Stop closes it if the caller has not.
 // Later options win over ours. A part may hold several connections.
-func (e *Engine) Connect(part natsconf.Part, opts ...nats.Option) (*nats.Conn, error) {
-	if _, err := e.dialable(); err != nil {
-		return nil, fmt.Errorf("cannot connect component %s: %w", part, err)
+func (e *Engine) Connect(component natsconf.Component, opts ...nats.Option) (*nats.Conn, error) {
+	if _, err := e.dialableServer(); err != nil {
+		return nil, fmt.Errorf("cannot connect component %s: %w", component, err)
 	}
-	if !slices.Contains(natsconf.Parts(), part) {
-		return nil, fmt.Errorf("cannot connect: unknown component %q", part)
+	if !slices.Contains(natsconf.Components(), component) {
+		return nil, fmt.Errorf("cannot connect: unknown component %q", component)
 	}
-	kp := e.vars.Key(part.Variable())
+	kp := e.vars.Key(component.Variable())
 	public, err := kp.PublicKey()
 	if err != nil {
-		return nil, fmt.Errorf("cannot connect component %s: %w", part, err)
+		return nil, fmt.Errorf("cannot connect component %s: %w", component, err)
 	}
-	var pipes nats.InProcessConnProvider = current{e}
-	if part == natsconf.PartBroadcaster {
-		pipes = ingestPipes{current{e}}
+	var pipes nats.InProcessConnProvider = currentServer{e}
+	if component == natsconf.ComponentBroadcaster {
+		pipes = ingestPipes{currentServer{e}}
 	}
-	if part == natsconf.PartBroadcaster || part == natsconf.PartFanout { // every status passes these
+	if component == natsconf.ComponentBroadcaster || component == natsconf.ComponentFanout { // every status passes these
 		pipes = inproc.NewTap(pipes)
 	}
 	all := append([]nats.Option{
-		nats.Name("statuswire " + string(part)),
+		nats.Name("statuswire " + string(component)),
 		nats.InProcessServer(pipes),
 		nats.Nkey(public, kp.Sign),
-		nats.CustomInboxPrefix("_INBOX_" + string(part)),
+		nats.CustomInboxPrefix("_INBOX_" + string(component)),
 		nats.Timeout(HandshakeTimeout),
 		nats.MaxReconnects(-1),
 		nats.IgnoreAuthErrorAbort(), // the key is known to each server that there will be
@@ -54,23 +54,23 @@ func (e *Engine) Connect(part natsconf.Part, opts ...nats.Option) (*nats.Conn, e
 			if sub != nil {
 				subject = sub.Subject
 			}
-			e.logger.Warn("error on an internal NATS connection", "part", string(part), "subject", subject, "error", err)
+			e.logger.Warn("error on an internal NATS connection", "part", string(component), "subject", subject, "error", err)
 		}),
 	}, opts...)
 	nc, err := nats.Connect("", all...)
 	if err != nil {
-		return nil, fmt.Errorf("cannot connect component %s: %w", part, err)
+		return nil, fmt.Errorf("cannot connect component %s: %w", component, err)
 	}
-	if !e.keep(nc) {
+	if !e.trackConn(nc) {
 		nc.Close()
-		return nil, fmt.Errorf("cannot connect component %s: %w", part, ErrNotRunning)
+		return nil, fmt.Errorf("cannot connect component %s: %w", component, ErrNotRunning)
 	}
 	return nc, nil
 }
 
 // as has something done on a connection of the part that ends with it.
-func (e *Engine) as(part natsconf.Part, do func(*nats.Conn) error) error {
-	nc, err := e.Connect(part)
+func (e *Engine) withConn(component natsconf.Component, do func(*nats.Conn) error) error {
+	nc, err := e.Connect(component)
 	if err != nil {
 		return err
 	}
@@ -79,30 +79,30 @@ func (e *Engine) as(part natsconf.Part, do func(*nats.Conn) error) error {
 }
 
 // keep remembers the connection for Stop. It is false when Stop was faster.
-func (e *Engine) keep(nc *nats.Conn) bool {
+func (e *Engine) trackConn(nc *nats.Conn) bool {
 	e.mu.Lock()
-	ended := slices.Clone(e.conns)
+	closed := slices.Clone(e.conns)
 	e.mu.Unlock()
 	// Not with mu held: a connection that comes back holds its own lock, and asks for the
 	// server.
-	ended = slices.DeleteFunc(ended, func(old *nats.Conn) bool { return !old.IsClosed() })
+	closed = slices.DeleteFunc(closed, func(old *nats.Conn) bool { return !old.IsClosed() })
 
 	e.mu.Lock()
 	defer e.mu.Unlock()
 	if e.state == stateStopped {
 		return false
 	}
-	e.conns = append(slices.DeleteFunc(e.conns, func(old *nats.Conn) bool { return slices.Contains(ended, old) }), nc)
+	e.conns = append(slices.DeleteFunc(e.conns, func(old *nats.Conn) bool { return slices.Contains(closed, old) }), nc)
 	return true
 }
 
 // current is the way of the parts' connections to the server that there is: they
 // come back to the next one by themselves.
-type current struct{ engine *Engine }
+type currentServer struct{ engine *Engine }
 
 // InProcessConn fills nats.InProcessConnProvider.
-func (c current) InProcessConn() (net.Conn, error) {
-	srv, err := c.engine.dialable()
+func (c currentServer) InProcessConn() (net.Conn, error) {
+	srv, err := c.engine.dialableServer()
 	if err != nil {
 		return nil, err
 	}

@@ -14,41 +14,41 @@ import (
 )
 
 // door is the way to the server. Who comes back by it waits in it until it opens.
-type door struct {
+type blockingDialer struct {
 	engine  *engine.Engine
-	came    atomic.Int32
-	entered chan struct{} // closed by the one who waits
-	opens   chan struct{}
+	dials   atomic.Int32
+	blocked chan struct{} // closed by the one who waits
+	release chan struct{}
 }
 
 // InProcessConn implements nats.InProcessConnProvider.
-func (d *door) InProcessConn() (net.Conn, error) {
-	if d.came.Add(1) == 2 {
-		close(d.entered)
-		<-d.opens
+func (d *blockingDialer) InProcessConn() (net.Conn, error) {
+	if d.dials.Add(1) == 2 {
+		close(d.blocked)
+		<-d.release
 	}
 	return d.engine.Server().InProcessConn()
 }
 
 // After a restart of the server all parts stood still for ever, now and then: one
 // connection was made while another one came back.
-func TestTheEngineAnswersWhileAConnectionComesBack(t *testing.T) {
+func TestConnectDoesNotDeadlockDuringReconnect(t *testing.T) {
 	t.Parallel()
 	e := enginetest.Start(t, enginetest.Options(t))
-	d := &door{engine: e, entered: make(chan struct{}), opens: make(chan struct{})}
-	back, err := e.Connect(natsconf.PartEdge, nats.InProcessServer(d))
+	d := &blockingDialer{engine: e, blocked: make(chan struct{}), release: make(chan struct{})}
+	reconnecting, err := e.Connect(natsconf.ComponentEdge, nats.InProcessServer(d))
 	if err != nil {
 		t.Fatal(err)
 	}
-	if err := back.ForceReconnect(); err != nil {
+	if err := reconnecting.ForceReconnect(); err != nil {
 		t.Fatal(err)
 	}
-	<-d.entered
+	<-d.blocked
 
-	connected, made := make(chan struct{}), make(chan error, 1)
+	connected, connectErr := make(chan struct{}), make(chan error, 1)
 	go func() {
-		_, err := e.Connect(natsconf.PartEdge, nats.ConnectHandler(func(*nats.Conn) { close(connected) }))
-		made <- err
+		_, err := e.Connect(natsconf.ComponentEdge, nats.ConnectHandler(func(*nats.Conn) { close(connected) }))
+		connectErr <- err
 	}()
 	<-connected
 	answered := make(chan struct{})
@@ -64,42 +64,42 @@ func TestTheEngineAnswersWhileAConnectionComesBack(t *testing.T) {
 	case <-time.After(20 * time.Second):
 		t.Error("the engine does not answer")
 	}
-	close(d.opens)
-	if err := <-made; err != nil {
+	close(d.release)
+	if err := <-connectErr; err != nil {
 		t.Error(err)
 	}
 }
 
 // lateDoor is the way to a server that gets no processor for a while.
-type lateDoor struct {
+type slowDialer struct {
 	engine *engine.Engine
-	by     time.Duration
+	delay  time.Duration
 }
 
 // InProcessConn implements nats.InProcessConnProvider.
-func (d lateDoor) InProcessConn() (net.Conn, error) {
+func (d slowDialer) InProcessConn() (net.Conn, error) {
 	conn, err := d.engine.Server().InProcessConn()
-	return lateConn{conn, time.Now().Add(d.by)}, err
+	return slowConn{conn, time.Now().Add(d.delay)}, err
 }
 
 // lateConn has nothing to read before a time.
-type lateConn struct {
+type slowConn struct {
 	net.Conn
-	from time.Time
+	readyAt time.Time
 }
 
-func (c lateConn) Read(p []byte) (int, error) {
-	time.Sleep(time.Until(c.from))
+func (c slowConn) Read(p []byte) (int, error) {
+	time.Sleep(time.Until(c.readyAt))
 	return c.Conn.Read(p)
 }
 
 // On a machine with no processor to spare, serve ended at its start: "cannot connect
 // streams: read pipe: i/o timeout".
-func TestAPartWaitsForAServerThatGreetsLate(t *testing.T) {
+func TestConnectToleratesSlowHandshake(t *testing.T) {
 	t.Parallel()
 	e := enginetest.Start(t, enginetest.Options(t))
-	late := lateDoor{engine: e, by: nats.DefaultTimeout + time.Second/2}
-	if _, err := e.Connect(natsconf.PartEdge, nats.InProcessServer(late)); err != nil {
+	late := slowDialer{engine: e, delay: nats.DefaultTimeout + time.Second/2}
+	if _, err := e.Connect(natsconf.ComponentEdge, nats.InProcessServer(late)); err != nil {
 		t.Fatal(err)
 	}
 }

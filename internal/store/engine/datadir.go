@@ -7,7 +7,7 @@ import (
 	"github.com/statuswire/statuswire/internal/store/natsconf"
 )
 
-func (e *Engine) folder() storeDir {
+func (e *Engine) storeDir() storeDir {
 	o := e.conf.Server
 	f := storeDir{
 		Dir: o.StoreDir, DataDir: e.opts.DataDir,
@@ -22,25 +22,25 @@ func (e *Engine) folder() storeDir {
 
 // readyFolder makes sure that a server may start on what is stored, and migrates it. first is
 // true when it does not come from a cluster.
-func (e *Engine) readyFolder(ctx context.Context) (first bool, err error) {
-	folder := e.folder()
-	if first, err = folder.Admit(); err != nil {
+func (e *Engine) prepareStoreDir(ctx context.Context) (firstStart bool, err error) {
+	store := e.storeDir()
+	if firstStart, err = store.Validate(); err != nil {
 		return false, err
 	}
-	from, err := folder.Migrate(ctx, e.refused)
+	from, err := store.Migrate(ctx, e.reportStoreError)
 	if err != nil {
 		return false, err
 	}
 	if from < datadir.Format {
 		e.logger.Warn("migrated the stored data; the version that wrote it can no longer use it", "from_format", from, "to_format", datadir.Format)
 	}
-	return first, folder.Disown()
+	return firstStart, store.RemoveStaleMarker()
 }
 
 // markFolder records the data format and the node's identity. A failure, as on a full disk, is no
 // reason not to serve: a directory without markers is recognised too.
-func (e *Engine) markFolder() {
-	if err := e.folder().Record(); err != nil {
+func (e *Engine) writeMarkers() {
+	if err := e.storeDir().WriteMarkers(); err != nil {
 		e.logger.Warn("cannot record the data format and the identity of this node; retrying at the next start", "error", err)
 	}
 }

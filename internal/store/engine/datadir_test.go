@@ -15,11 +15,11 @@ import (
 
 // A restore in a cluster failed now and then with "error creating store for stream": the
 // folder of the account went with the old stream, while the new one was being made in it.
-func TestTheFolderOfAnAccountOutlastsItsLastStream(t *testing.T) {
+func TestAccountDirectorySurvivesDeletingLastStream(t *testing.T) {
 	t.Parallel()
 	options := enginetest.Cluster(t, 1)
 	engines := enginetest.StartAll(t, options)
-	js, err := jetstream.New(enginetest.Connect(t, engines[0], natsconf.PartBackup), jetstream.WithDefaultTimeout(testkit.WaitLimit))
+	js, err := jetstream.New(enginetest.Connect(t, engines[0], natsconf.ComponentBackup), jetstream.WithDefaultTimeout(testkit.WaitLimit))
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -15,45 +15,45 @@ import (
 
 // A leader that had been alone for a moment was not ready for minutes after it: it dropped
 // what the others had not taken over, one entry a second.
-func TestALeaderThatWasAloneCatchesUp(t *testing.T) {
+func TestDivergedFormerLeaderCatchesUp(t *testing.T) {
 	t.Parallel()
 	const (
-		alone = 300 // entries that nobody takes over
+		divergedEntries = 300 // entries that nobody takes over
 		// More than that, and of more bytes than a leader sends at once to catch somebody up.
 		kept, keptBytes = 400, 8 << 10
 	)
 	engines, options := enginetest.StartCluster(t)
 	fill(t, engines[0], 1, "c1.engine")
 	old := leaderOfStatus(t, engines)
-	nc := enginetest.Connect(t, engines[old], natsconf.PartBroadcaster)
+	nc := enginetest.Connect(t, engines[old], natsconf.ComponentBroadcaster)
 	for _, e := range slices.Delete(slices.Clone(engines), old, old+1) {
 		enginetest.Stop(t, e)
 	}
-	for untaken(engines[old]) < alone && leadsStatus(engines[old]) {
+	for uncommittedEntries(engines[old]) < divergedEntries && leadsStatus(engines[old]) {
 		if err := nc.Publish("ingest.c2.engine", []byte("lost")); err != nil {
 			t.Fatal(err)
 		}
 		time.Sleep(time.Millisecond) // what comes together is one entry
 	}
-	t.Logf("%d entries that nobody has taken over", untaken(engines[old]))
+	t.Logf("%d entries that nobody has taken over", uncommittedEntries(engines[old]))
 	enginetest.Stop(t, engines[old])
 
 	others := enginetest.StartAll(t, slices.Delete(slices.Clone(options), old, old+1))
-	nc = enginetest.Connect(t, others[leaderOfStatus(t, others)], natsconf.PartBroadcaster)
+	nc = enginetest.Connect(t, others[leaderOfStatus(t, others)], natsconf.ComponentBroadcaster)
 	for range kept {
 		publish(t, nc, "ingest.c3.engine", strings.Repeat("k", keptBytes))
 	}
-	back, started := begin(t, options[old])
+	rejoined, started := startAsync(t, options[old])
 	select {
 	case err := <-started:
 		if err != nil {
 			t.Fatal(err)
 		}
 	case <-time.After(2 * time.Minute): // it took over three
-		t.Fatalf("it waits for %s, with %d entries to drop", back.Waits(), untaken(back))
+		t.Fatalf("it waits for %s, with %d entries to drop", rejoined.Waits(), uncommittedEntries(rejoined))
 	}
-	if has, want := ownCopy(t, back), ownCopy(t, others[leaderOfStatus(t, others)]); has.Msgs != want.Msgs || has.Bytes != want.Bytes || has.LastSeq != want.LastSeq {
-		t.Errorf("it has %+v, and the leader %+v", has, want)
+	if got, want := localStreamState(t, rejoined), localStreamState(t, others[leaderOfStatus(t, others)]); got.Msgs != want.Msgs || got.Bytes != want.Bytes || got.LastSeq != want.LastSeq {
+		t.Errorf("it has %+v, and the leader %+v", got, want)
 	}
 }
 
@@ -74,7 +74,7 @@ func leaderOfStatus(t *testing.T, engines []*engine.Engine) int {
 }
 
 // untaken is how many entries the server has of the statuses' account that are not committed.
-func untaken(e *engine.Engine) (entries uint64) {
+func uncommittedEntries(e *engine.Engine) (entries uint64) {
 	for name, group := range (*e.Server().Raftz(&server.RaftzOptions{AccountFilter: natsconf.AccountStatus}))[natsconf.AccountStatus] {
 		if strings.HasPrefix(name, "S-") { // a stream's
 			entries += group.PIndex - group.Committed
@@ -84,7 +84,7 @@ func untaken(e *engine.Engine) (entries uint64) {
 }
 
 // ownCopy is what the server itself has of the statuses.
-func ownCopy(t *testing.T, e *engine.Engine) server.StreamState {
+func localStreamState(t *testing.T, e *engine.Engine) server.StreamState {
 	t.Helper()
 	account, err := e.Server().JszAccount(&server.JSzOptions{Account: natsconf.AccountStatus, Streams: true})
 	if err != nil {

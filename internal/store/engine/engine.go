@@ -37,23 +37,23 @@ type Engine struct {
 
 	confUsed atomic.Bool // a server has been created from conf
 
-	mu          sync.Mutex // guards the fields down to conns
-	state       state
-	srv         *server.Server // of now; nil before Start, and while another takes its place
-	log         *serverLog     // of srv
-	booted      chan struct{}  // closed when the server's own Start has returned
-	stopMending func()         // of repairDiverged for srv
-	ending      chan struct{}  // closed when the server before has ended; nil: there was none
-	ports       ports          // where the server before has listened
-	made        []stream       // what makeStreams has made
-	conns       []*nats.Conn   // given out by Connect, closed by Stop
+	mu            sync.Mutex // guards the fields down to conns
+	state         state
+	srv           *server.Server // of now; nil before Start, and while another takes its place
+	log           *serverLog     // of srv
+	booted        chan struct{}  // closed when the server's own Start has returned
+	stopRepair    func()         // of repairDiverged for srv
+	serverStopped chan struct{}  // closed when the server before has ended; nil: there was none
+	ports         ports          // where the server before has listened
+	knownStreams  []stream       // what makeStreams has made
+	conns         []*nats.Conn   // given out by Connect, closed by Stop
 
-	waits  atomic.Pointer[string]       // for what, as Waits says
-	copies atomic.Pointer[replicaWatch] // nil unless this server stores for a cluster
-	tasks  lifecycle.Group              // canceled when Stop begins
+	waitingFor atomic.Pointer[string]       // for what, as Waits says
+	replicas   atomic.Pointer[replicaWatch] // nil unless this server stores for a cluster
+	tasks      lifecycle.Group              // canceled when Stop begins
 
-	troubled chan struct{} // signalled when the server has logged an error
-	ended    chan struct{} // closed when Stop has ended everything
+	errorLogged chan struct{} // signalled when the server has logged an error
+	stopped     chan struct{} // closed when Stop has ended everything
 }
 
 type state int
@@ -86,7 +86,7 @@ func New(opts Options) (*Engine, error) {
 	}
 	e := &Engine{
 		opts: opts, logger: opts.Logger, conf: conf, vars: vars,
-		troubled: make(chan struct{}, 1), ended: make(chan struct{}),
+		errorLogged: make(chan struct{}, 1), stopped: make(chan struct{}),
 	}
 	e.power, e.files = e.newPowerGuard(), newStreamFiles()
 	return e, nil
@@ -96,7 +96,7 @@ func New(opts Options) (*Engine, error) {
 // before Start, and while another server takes the place of one that has ended. Each
 // has its own.
 func (e *Engine) ServerID() string {
-	srv, err := e.dialable()
+	srv, err := e.dialableServer()
 	if err != nil {
 		return ""
 	}
@@ -116,7 +116,7 @@ func (e *Engine) Stores() bool { return e.conf.Server.JetStream }
 
 // CheckPlace is what Start refuses on this machine and may be right on another: a server
 // that stores and is none of its cluster's routes.
-func (e *Engine) CheckPlace(ctx context.Context) error { return e.conf.CheckPlace(ctx) }
+func (e *Engine) CheckPlace(ctx context.Context) error { return e.conf.CheckOwnRoute(ctx) }
 
 // CheckServer is what the NATS server refuses only when it is made. The Engine cannot be
 // started afterwards.
@@ -190,7 +190,7 @@ func (e *Engine) runningWithLog() (*server.Server, *serverLog) {
 
 // dialable returns the server once it takes connections: Start itself connects to
 // make the streams.
-func (e *Engine) dialable() (*server.Server, error) {
+func (e *Engine) dialableServer() (*server.Server, error) {
 	e.mu.Lock()
 	defer e.mu.Unlock()
 	if e.srv == nil || e.state == stateStopped {

@@ -17,12 +17,12 @@ func dialOperator(t testing.TB, e *engine.Engine) *nats.Conn {
 	return enginetest.Dial(t, e, e.KeyOf("OPERATOR_KEY"), nats.CustomInboxPrefix(status.InboxOperator))
 }
 
-func TestEveryPartConnectsAlthoughTheCalloutIsOn(t *testing.T) {
+func TestAllComponentsConnectWithCalloutEnabled(t *testing.T) {
 	t.Parallel()
 	e := enginetest.Start(t, enginetest.Options(t))
-	for _, part := range natsconf.Parts() {
-		if err := enginetest.Connect(t, e, part).Flush(); err != nil {
-			t.Errorf("%s: %v", part, err)
+	for _, component := range natsconf.Components() {
+		if err := enginetest.Connect(t, e, component).Flush(); err != nil {
+			t.Errorf("%s: %v", component, err)
 		}
 	}
 }

@@ -10,7 +10,7 @@ import (
 // Users are the users of nats.conf by the name of their variable, "SERVICE_KEY".
 func (e *Engine) Users() map[string]*server.NkeyUser {
 	names := []string{"SERVICE_KEY", "OPERATOR_KEY", "SYSTEM_KEY", "VIEWER_KEY", "MANAGER_KEY", "LIMITED_KEY", "RESPONDER_KEY"}
-	for _, p := range natsconf.Parts() {
+	for _, p := range natsconf.Components() {
 		names = append(names, p.Variable())
 	}
 	users := map[string]*server.NkeyUser{}

@@ -74,7 +74,7 @@ func wantMigrated(t *testing.T, opts engine.Options) {
 	t.Helper()
 	e := enginetest.Start(t, opts)
 	defer enginetest.Stop(t, e)
-	js, err := jetstream.New(enginetest.Connect(t, e, natsconf.PartStateStreams), jetstream.WithDefaultTimeout(testkit.WaitLimit))
+	js, err := jetstream.New(enginetest.Connect(t, e, natsconf.ComponentStateStreams), jetstream.WithDefaultTimeout(testkit.WaitLimit))
 	testkit.Must(t, err)
 	for name, want := range map[string]uint64{"AUDIT": 1, "MARKS": 1, "KV_directory": 1, "AUDIT_ADMIN": 0} {
 		s, err := js.Stream(t.Context(), name)
@@ -83,10 +83,10 @@ func wantMigrated(t *testing.T, opts engine.Options) {
 			t.Errorf("%s has %d messages and %d consumers", name, state.Msgs, state.Consumers)
 		}
 	}
-	if n := stored(t, e).Msgs; n != 1 {
+	if n := statusState(t, e).Msgs; n != 1 {
 		t.Errorf("STATUS has %d messages", n)
 	}
-	if ack := publish(t, enginetest.Connect(t, e, natsconf.PartAudit), "audit.admin.kicked", "{}"); ack.Stream != engine.StreamAuditAdmin {
+	if ack := publish(t, enginetest.Connect(t, e, natsconf.ComponentAudit), "audit.admin.kicked", "{}"); ack.Stream != engine.StreamAuditAdmin {
 		t.Errorf("a new record went to %s", ack.Stream)
 	}
 	if marker, err := datadir.ReadStore(opts.StoreDir); err != nil || marker != (datadir.Store{Format: datadir.Format}) {
@@ -117,10 +117,10 @@ func contents(t *testing.T, dir string) map[string]string {
 }
 
 // wantRefused checks that a start fails with all the words, and changes no file.
-func wantRefused(t *testing.T, opts engine.Options, words ...string) {
+func wantStartRejected(t *testing.T, opts engine.Options, substrings ...string) {
 	t.Helper()
 	before := contents(t, opts.StoreDir)
-	e, started := begin(t, opts)
+	e, started := startAsync(t, opts)
 	var err error
 	testkit.Eventually(t, "the start is refused", func() bool {
 		select {
@@ -131,7 +131,7 @@ func wantRefused(t *testing.T, opts engine.Options, words ...string) {
 		}
 	})
 	enginetest.Stop(t, e)
-	for _, word := range words {
+	for _, word := range substrings {
 		if !strings.Contains(fmt.Sprint(err), word) {
 			t.Errorf("got %v, want %q in it", err, word)
 		}
@@ -143,7 +143,7 @@ func wantRefused(t *testing.T, opts engine.Options, words ...string) {
 
 // The streams were created concurrently, so that AUDIT_ADMIN could meet the old subjects of AUDIT,
 // and each new stream the old reservation of STATUS.
-func TestEveryFirstStartOnFormat1Succeeds(t *testing.T) {
+func TestFormat1MigrationSucceedsOnFirstStart(t *testing.T) {
 	t.Parallel()
 	old := writeFormat1(t, &server.Options{}, 10<<30-1<<20)
 	opts := enginetest.Options(t)
@@ -153,7 +153,7 @@ func TestEveryFirstStartOnFormat1Succeeds(t *testing.T) {
 	}
 }
 
-func TestMigrationContinuesAfterAKillAtEachStep(t *testing.T) {
+func TestMigrationResumesAfterCrashAtEachStep(t *testing.T) {
 	t.Parallel()
 	const key = "the key of the streams"
 	for settings, o := range map[string]*server.Options{
@@ -179,7 +179,7 @@ func TestMigrationContinuesAfterAKillAtEachStep(t *testing.T) {
 			// A directory in place of its temporary file stops the migration at the last key file.
 			obstacle := filepath.Join(streams("STATE"), "AUDIT", ".meta.key.new")
 			testkit.Must(t, os.Mkdir(obstacle, 0o700))
-			if err := doesNotStart(t, opts); !strings.Contains(err.Error(), "cannot migrate") {
+			if err := wantStartError(t, opts); !strings.Contains(err.Error(), "cannot migrate") {
 				t.Error(err)
 			}
 			testkit.Must(t, os.Remove(obstacle))
@@ -188,39 +188,39 @@ func TestMigrationContinuesAfterAKillAtEachStep(t *testing.T) {
 	}
 }
 
-func TestEncryptedFormat1IsMigratedWhileItsKeyIsReplaced(t *testing.T) {
+func TestEncryptedFormat1MigratesDuringKeyRotation(t *testing.T) {
 	t.Parallel()
 	opts := enginetest.Options(t)
 	opts.StoreDir = writeFormat1(t, &server.Options{JetStreamKey: "the old key"}, 1<<30)
 	opts.Config = withJetStream(`key: "a wrong key"`)
-	if err := doesNotStart(t, opts); !strings.Contains(err.Error(), "a key that nats.conf does not have") {
+	if err := wantStartError(t, opts); !strings.Contains(err.Error(), "a key that nats.conf does not have") {
 		t.Error(err)
 	}
 	opts.Config = withJetStream(`key: "the new key", prev_encryption_key: "the old key"`)
 	wantMigrated(t, opts)
 }
 
-func TestStreamsOfANewerFormatAreRefusedUntouched(t *testing.T) {
+func TestNewerDataFormatIsRejectedWithoutChanges(t *testing.T) {
 	t.Parallel()
-	opts := filled(t)
+	opts := populatedStore(t)
 	testkit.Must(t, datadir.WriteStore(opts.StoreDir, datadir.Store{Format: datadir.Format + 1}))
-	wantRefused(t, opts, datadir.ErrNewer.Error())
+	wantStartRejected(t, opts, datadir.ErrNewer.Error())
 }
 
 func TestStandaloneServerMayChangeItsNameAndDomain(t *testing.T) {
 	t.Parallel()
-	opts := filled(t)
+	opts := populatedStore(t)
 	for i, name := range []string{"a", "b"} {
 		opts.Config = append(withJetStream("domain: "+name), "\nserver_name: "+name...)
 		e := enginetest.Start(t, opts)
-		if ack := publish(t, enginetest.Connect(t, e, natsconf.PartAudit), "audit.denied", "{}"); ack.Sequence != uint64(3+i) {
+		if ack := publish(t, enginetest.Connect(t, e, natsconf.ComponentAudit), "audit.denied", "{}"); ack.Sequence != uint64(3+i) {
 			t.Errorf("as %s the next record is %d", name, ack.Sequence)
 		}
 		enginetest.Stop(t, e)
 	}
 }
 
-func TestChangedStoreDirIsRefusedUntilTheStreamsAreMoved(t *testing.T) {
+func TestChangedStoreDirIsRejectedUntilStreamsAreMoved(t *testing.T) {
 	t.Parallel()
 	opts := enginetest.Options(t)
 	opts.DataDir = t.TempDir()
@@ -232,10 +232,10 @@ func TestChangedStoreDirIsRefusedUntilTheStreamsAreMoved(t *testing.T) {
 	for range 2 { // first without the markers, then with them
 		last := opts.StoreDir
 		opts.StoreDir = t.TempDir()
-		wantRefused(t, opts, "are in "+last, "store_dir")
+		wantStartRejected(t, opts, "are in "+last, "store_dir")
 		testkit.Must(t, os.Rename(filepath.Join(last, "jetstream"), filepath.Join(opts.StoreDir, "jetstream")))
 		e := enginetest.Start(t, opts)
-		if n := stored(t, e).Msgs; n != 2 {
+		if n := statusState(t, e).Msgs; n != 2 {
 			t.Errorf("%d statuses are left of 2", n)
 		}
 		enginetest.Stop(t, e)

@@ -14,7 +14,7 @@ import (
 )
 
 // edited is opts with one text of nats.conf replaced.
-func edited(t *testing.T, opts engine.Options, old, text string) engine.Options {
+func withConfigEdit(t *testing.T, opts engine.Options, old, text string) engine.Options {
 	t.Helper()
 	if !bytes.Contains(opts.Config, []byte(old)) {
 		t.Fatalf("nats.conf has no %q", old)
@@ -24,11 +24,11 @@ func edited(t *testing.T, opts engine.Options, old, text string) engine.Options 
 }
 
 // Three nodes that started under other names deleted every stream.
-func TestNodeWithAnotherIdentityIsRefusedAndLosesNothing(t *testing.T) {
+func TestChangedNodeIdentityIsRejectedWithoutDataLoss(t *testing.T) {
 	t.Parallel()
 	options := enginetest.Cluster(t, 0)
 	for i := range options {
-		options[i] = edited(t, options[i], "sync_interval: 1s", "sync_interval: 1s, domain: hub")
+		options[i] = withConfigEdit(t, options[i], "sync_interval: 1s", "sync_interval: 1s, domain: hub")
 	}
 	engines := enginetest.StartAll(t, options)
 	fill(t, engines[0], 3, "c1.engine")
@@ -36,28 +36,28 @@ func TestNodeWithAnotherIdentityIsRefusedAndLosesNothing(t *testing.T) {
 		enginetest.Stop(t, e)
 	}
 	n0 := options[0]
-	renamed, otherCluster := edited(t, n0, "server_name: n0", "server_name: pod-7"), edited(t, n0, "name: c,", "name: d,")
-	edge := edited(t, n0, "server_name: n0", "jetstream: disabled\nserver_name: n0")
+	renamed, otherCluster := withConfigEdit(t, n0, "server_name: n0", "server_name: pod-7"), withConfigEdit(t, n0, "name: c,", "name: d,")
+	edge := withConfigEdit(t, n0, "server_name: n0", "jetstream: disabled\nserver_name: n0")
 	swapped := n0
 	swapped.StoreDir = options[1].StoreDir
 
-	wantRefused(t, renamed, `belong to the node "n0"`, `"pod-7"`, "Set server_name back")
-	wantRefused(t, swapped, `belong to the node "n1"`)
-	wantRefused(t, otherCluster, `belong to the cluster "c", not "d"`)
-	wantRefused(t, edited(t, n0, "domain: hub", "domain: spoke"), `domain "hub", not "spoke"`)
-	wantRefused(t, edge, "JetStream is disabled")
+	wantStartRejected(t, renamed, `belong to the node "n0"`, `"pod-7"`, "Set server_name back")
+	wantStartRejected(t, swapped, `belong to the node "n1"`)
+	wantStartRejected(t, otherCluster, `belong to the cluster "c", not "d"`)
+	wantStartRejected(t, withConfigEdit(t, n0, "domain: hub", "domain: spoke"), `domain "hub", not "spoke"`)
+	wantStartRejected(t, edge, "JetStream is disabled")
 
 	// The releases wrote no marker.
 	marker := filepath.Join(n0.StoreDir, datadir.StoreFile)
 	testkit.Must(t, os.Remove(marker))
-	wantRefused(t, renamed, "belong to one of the nodes", `"pod-7"`)
-	wantRefused(t, otherCluster, `belong to the cluster "c", not "d"`)
-	wantRefused(t, edge, "JetStream is disabled")
+	wantStartRejected(t, renamed, "belong to one of the nodes", `"pod-7"`)
+	wantStartRejected(t, otherCluster, `belong to the cluster "c", not "d"`)
+	wantStartRejected(t, edge, "JetStream is disabled")
 
 	// Without a marker the name of another member passes, but a failed start does not record it.
-	failing := edited(t, n0, "server_name: n0", "server_name: n1")
+	failing := withConfigEdit(t, n0, "server_name: n0", "server_name: n1")
 	failing.Listen = strings.TrimPrefix(enginetest.Start(t, enginetest.Options(t)).ClientURL(), "nats://")
-	if err := doesNotStart(t, failing); !strings.Contains(err.Error(), "address already in use") {
+	if err := wantStartError(t, failing); !strings.Contains(err.Error(), "address already in use") {
 		t.Error(err)
 	}
 	if _, err := os.Stat(marker); !os.IsNotExist(err) {
@@ -66,7 +66,7 @@ func TestNodeWithAnotherIdentityIsRefusedAndLosesNothing(t *testing.T) {
 
 	// A marker that names no member is outdated: a release has refilled the directory since.
 	testkit.Must(t, datadir.WriteStore(options[1].StoreDir, datadir.Store{Format: datadir.Format, Identity: datadir.Identity{ServerName: "gone", Cluster: "c"}}))
-	if n := stored(t, enginetest.StartAll(t, options)[0]).Msgs; n != 3 {
+	if n := statusState(t, enginetest.StartAll(t, options)[0]).Msgs; n != 3 {
 		t.Errorf("%d statuses are left of 3", n)
 	}
 	for i, name := range []string{"n0", "n1"} {

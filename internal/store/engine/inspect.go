@@ -22,27 +22,29 @@ type stream struct {
 }
 
 // is true for the same stream, in whichever life.
-func (s stream) is(other stream) bool { return s.account == other.account && s.name == other.name }
+func (s stream) sameName(other stream) bool {
+	return s.account == other.account && s.name == other.name
+}
 
 // note keeps what was made.
-func (e *Engine) note(s stream) {
+func (e *Engine) recordStream(s stream) {
 	e.mu.Lock()
 	defer e.mu.Unlock()
-	made := append([]stream(nil), e.made...) // Restart holds the old ones
-	for i := range made {
-		if made[i].is(s) {
-			made[i] = s
-			e.made = made
+	streams := append([]stream(nil), e.knownStreams...) // Restart holds the old ones
+	for i := range streams {
+		if streams[i].sameName(s) {
+			streams[i] = s
+			e.knownStreams = streams
 			return
 		}
 	}
-	e.made = append(made, s)
+	e.knownStreams = append(streams, s)
 }
 
 func (e *Engine) streams() []stream {
 	e.mu.Lock()
 	defer e.mu.Unlock()
-	return e.made
+	return e.knownStreams
 }
 
 // Streams are the names of all that the engine has made, in the order of making.
@@ -58,7 +60,7 @@ func (e *Engine) StoreDir() string { return e.conf.Server.StoreDir }
 
 // Troubled is signalled when the server has logged an error, which may be of a
 // stream.
-func (e *Engine) Troubled() <-chan struct{} { return e.troubled }
+func (e *Engine) Troubled() <-chan struct{} { return e.errorLogged }
 
 // Inspect says of each stream that cannot store why. It reads the folder, which
 // takes some 0.1 ms, or as long as the disk hangs.
@@ -66,16 +68,16 @@ func (e *Engine) Inspect() (faults []watchdog.Fault) {
 	srv, log := e.runningWithLog()
 	for _, s := range e.streams() {
 		fault := watchdog.Fault{Cause: "the NATS server is not running", Stays: true}
-		if srv != nil && !e.conf.Stores() {
+		if srv != nil && !e.conf.IsDataNode() {
 			continue // others do
 		}
 		if srv != nil {
 			fault = inspect(srv, s)
-			if said := log.lastWriteError(); fault.Cause == shutDown && said != "" {
-				fault.Cause, fault.Detail = watchdog.Cause(said), said
+			if logged := log.lastWriteError(); fault.Cause == causeShutDown && logged != "" {
+				fault.Cause, fault.Detail = watchdog.Cause(logged), logged
 			}
-			if said := log.writeError(s.name); said != "" && !fault.Stays {
-				fault = watchdog.Fault{Cause: watchdog.Cause(said), Detail: said, Stays: true}
+			if logged := log.writeError(s.name); logged != "" && !fault.Stays {
+				fault = watchdog.Fault{Cause: watchdog.Cause(logged), Detail: logged, Stays: true}
 			}
 			if err := log.load.err(); err != nil && !fault.Stays {
 				fault = watchdog.Fault{Cause: "stored data could not be read", Detail: err.Error(), Stays: true}
@@ -94,13 +96,13 @@ func (e *Engine) Inspect() (faults []watchdog.Fault) {
 }
 
 // shutDown is the cause where the server has ended JetStream and does not say why.
-const shutDown = "JetStream has shut down"
+const causeShutDown = "JetStream has shut down"
 
 // inspect finds what is wrong with one stream; no Cause is nothing.
 func inspect(srv *server.Server, s stream) watchdog.Fault {
 	config := srv.JetStreamConfig()
 	if config == nil || !srv.JetStreamEnabled() { // as after a write that the system has not permitted
-		return watchdog.Fault{Cause: shutDown, Stays: true}
+		return watchdog.Fault{Cause: causeShutDown, Stays: true}
 	}
 	health := streamHealth(srv, s.account, s.name, false)
 	if srv.JetStreamIsClustered() {
@@ -114,12 +116,12 @@ func inspect(srv *server.Server, s stream) watchdog.Fault {
 }
 
 // faultOf is what health and a look at the stream's folder say together.
-func faultOf(health *server.HealthStatus, folder string) watchdog.Fault {
+func faultOf(health *server.HealthStatus, dir string) watchdog.Fault {
 	// Health lists the folder, and takes one that it cannot list for one that is not
 	// there (nats-server 2.15.3). This look needs no file descriptor.
-	switch _, err := os.Stat(folder); {
+	switch _, err := os.Stat(dir); {
 	case errors.Is(err, fs.ErrNotExist) && health.Status != "ok":
-		return watchdog.Fault{Cause: "it no longer exists", Detail: "missing: " + folder, Stays: true, Gone: true}
+		return watchdog.Fault{Cause: "it no longer exists", Detail: "missing: " + dir, Stays: true, Gone: true}
 	case errors.Is(err, fs.ErrNotExist):
 		return watchdog.Fault{} // removed between the two looks: the next one tells
 	case err != nil:
@@ -135,7 +137,7 @@ func faultOf(health *server.HealthStatus, folder string) watchdog.Fault {
 		gone := strings.Contains(health.Error, "could not be recovered")
 		return watchdog.Fault{Cause: "the NATS server reports it as unhealthy", Detail: health.Error, Stays: true, Gone: gone}
 	}
-	if _, err := os.ReadDir(filepath.Dir(folder)); err != nil {
+	if _, err := os.ReadDir(filepath.Dir(dir)); err != nil {
 		return watchdog.Fault{Cause: watchdog.Cause(err.Error()), Detail: err.Error()}
 	}
 	return watchdog.Fault{} // it was listed meanwhile: the next look tells

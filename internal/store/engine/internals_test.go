@@ -15,7 +15,7 @@ import (
 )
 
 // A failed sync shows only in the log at first, and in the stream's health after the next publish.
-func TestNATSReportsAWriteErrorInItsLogAndHealth(t *testing.T) {
+func TestNATSReportsWriteErrorInLogAndHealth(t *testing.T) {
 	t.Parallel()
 	opts := enginetest.Options(t)
 	e := enginetest.Start(t, opts)
@@ -25,14 +25,14 @@ func TestNATSReportsAWriteErrorInItsLogAndHealth(t *testing.T) {
 		faults := e.Inspect()
 		return len(faults) == 1 && faults[0].Stream == engine.StreamStatus && faults[0].Stays && faults[0].Cause == "write error"
 	})
-	testkit.Must(t, enginetest.Connect(t, e, natsconf.PartBroadcaster).Publish("ingest.c1.engine", nil))
+	testkit.Must(t, enginetest.Connect(t, e, natsconf.ComponentBroadcaster).Publish("ingest.c1.engine", nil))
 	testkit.Eventually(t, "the health text is recognized", func() bool {
 		fault := engine.FaultOf(engine.StreamHealth(e.Server(), natsconf.AccountStatus, engine.StreamStatus, false), dir)
 		return fault.Stays && fault.Cause == "write error"
 	})
 }
 
-func TestNATSLogsAFailedRaftWrite(t *testing.T) {
+func TestNATSLogsFailedRaftWrite(t *testing.T) {
 	t.Parallel()
 	var log logtest.Log
 	options := enginetest.Cluster(t, 0)
@@ -43,7 +43,7 @@ func TestNATSLogsAFailedRaftWrite(t *testing.T) {
 	leader := leaderOfStatus(t, engines)
 	follower := (leader + 1) % len(engines) // only a follower logs the line about the WAL
 	logs, _ := filepath.Glob(filepath.Join(options[follower].StoreDir, "jetstream", natsconf.AccountSystem, "_js_", "S-*", "msgs"))
-	nc := enginetest.Connect(t, engines[leader], natsconf.PartBroadcaster)
+	nc := enginetest.Connect(t, engines[leader], natsconf.ComponentBroadcaster)
 	testkit.Eventually(t, "the node reports the failed write", func() bool {
 		for _, dir := range logs { // each time, because a snapshot replaces the directory
 			if index := filepath.Join(dir, "index.db"); os.Mkdir(index, 0o700) != nil {
@@ -74,12 +74,12 @@ func TestNATSFileLayout(t *testing.T) {
 }
 
 // A kill can fall between the writes of a stream's configuration files.
-func TestNATSAdoptsAStreamWithoutItsConfiguration(t *testing.T) {
+func TestNATSRecoversStreamWithMissingConfigFiles(t *testing.T) {
 	t.Parallel()
 	for _, name := range []string{"meta.inf", "meta.sum"} {
-		opts := filled(t)
+		opts := populatedStore(t)
 		testkit.Must(t, os.Remove(filepath.Join(opts.StoreDir, "jetstream/STATE/streams/KV_directory", name)))
-		if n := conversations(t, opts); n != 1 {
+		if n := countConversations(t, opts); n != 1 {
 			t.Errorf("without %s, %d of 1 conversations are left", name, n)
 		}
 	}

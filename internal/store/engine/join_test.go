@@ -20,7 +20,7 @@ import (
 )
 
 // begin starts a server that will have to wait; the channel has the end of that.
-func begin(t *testing.T, opts engine.Options) (*engine.Engine, <-chan error) {
+func startAsync(t *testing.T, opts engine.Options) (*engine.Engine, <-chan error) {
 	t.Helper()
 	e, err := engine.New(opts)
 	if err != nil {
@@ -33,12 +33,12 @@ func begin(t *testing.T, opts engine.Options) (*engine.Engine, <-chan error) {
 }
 
 // wantWaits waits until the server says that it waits for what holds all words.
-func wantWaits(t *testing.T, e *engine.Engine, words ...string) {
+func wantWaitingFor(t *testing.T, e *engine.Engine, substrings ...string) {
 	t.Helper()
 	for deadline := time.Now().Add(90 * time.Second); ; time.Sleep(50 * time.Millisecond) {
-		said, missing := e.Waits(), ""
-		for _, w := range words {
-			if !strings.Contains(said, w) {
+		waitingFor, missing := e.Waits(), ""
+		for _, w := range substrings {
+			if !strings.Contains(waitingFor, w) {
 				missing = w
 			}
 		}
@@ -46,13 +46,13 @@ func wantWaits(t *testing.T, e *engine.Engine, words ...string) {
 			return
 		}
 		if time.Now().After(deadline) {
-			t.Fatalf("it waits for %q, want %q in that", said, missing)
+			t.Fatalf("it waits for %q, want %q in that", waitingFor, missing)
 		}
 	}
 }
 
 // replicas is on how many servers a stream is, as e sees it.
-func replicas(t *testing.T, e *engine.Engine) int {
+func replicaCount(t *testing.T, e *engine.Engine) int {
 	t.Helper()
 	info, err := statusStream(t, e).Info(t.Context())
 	if err != nil {
@@ -61,35 +61,35 @@ func replicas(t *testing.T, e *engine.Engine) int {
 	return info.Config.Replicas
 }
 
-func TestServersOfAClusterComeAndGo(t *testing.T) {
+func TestClusterNodesJoinAndLeave(t *testing.T) {
 	t.Parallel()
 	options := enginetest.Cluster(t, 1)
 	var engines []*engine.Engine
 	var started []<-chan error
 	add := func(opts engine.Options) *engine.Engine {
-		e, done := begin(t, opts)
+		e, done := startAsync(t, opts)
 		engines, started = append(engines, e), append(started, done)
 		return e
 	}
 
-	wantWaits(t, add(options[0]), "(connection refused)", "1 of 3 reachable, 2 needed; the first start needs all 3")
+	wantWaitingFor(t, add(options[0]), "(connection refused)", "1 of 3 reachable, 2 needed; the first start needs all 3")
 	edge := add(options[3])
-	wantWaits(t, edge, "(connection refused)", "1 of 3 reachable, 2 needed")
+	wantWaitingFor(t, edge, "(connection refused)", "1 of 3 reachable, 2 needed")
 	add(options[1])
 	add(options[2])
 	for i, done := range started {
 		if err := <-done; err != nil {
 			t.Fatal(err)
 		}
-		if said := engines[i].Waits(); said != "" {
-			t.Errorf("it has started, and waits for %s", said)
+		if waitingFor := engines[i].Waits(); waitingFor != "" {
+			t.Errorf("it has started, and waits for %s", waitingFor)
 		}
 	}
 	n0, n1, n2 := engines[0], engines[2], engines[3]
 
 	t.Run("an edge has the streams of the others", func(t *testing.T) {
-		publish(t, enginetest.Connect(t, edge, natsconf.PartBroadcaster), "ingest.c1.engine", "{}")
-		if got := stored(t, edge).Msgs; got != 1 {
+		publish(t, enginetest.Connect(t, edge, natsconf.ComponentBroadcaster), "ingest.c1.engine", "{}")
+		if got := statusState(t, edge).Msgs; got != 1 {
 			t.Errorf("%d statuses are stored", got)
 		}
 		if err := edge.Health(); err != nil {
@@ -104,15 +104,15 @@ func TestServersOfAClusterComeAndGo(t *testing.T) {
 	})
 
 	t.Run("a server with other keys does not come in", func(t *testing.T) {
-		stranger := options[3]
-		stranger.Config = []byte(strings.Replace(string(stranger.Config), "server_name: n3", "server_name: n4", 1))
+		foreign := options[3]
+		foreign.Config = []byte(strings.Replace(string(foreign.Config), "server_name: n3", "server_name: n4", 1))
 		var err error
-		if stranger.Keys, err = keys.Load(t.TempDir()); err != nil {
+		if foreign.Keys, err = keys.Load(t.TempDir()); err != nil {
 			t.Fatal(err)
 		}
 		enginetest.Stop(t, edge) // whose address it has
-		e, done := begin(t, stranger)
-		wantWaits(t, e, "rejects this node's keys")
+		e, done := startAsync(t, foreign)
+		wantWaitingFor(t, e, "rejects this node's keys")
 		enginetest.Stop(t, e)
 		if err := <-done; err == nil {
 			t.Error("it has started")
@@ -120,17 +120,17 @@ func TestServersOfAClusterComeAndGo(t *testing.T) {
 	})
 
 	t.Run("nor one with the name of another", func(t *testing.T) {
-		twin := options[3]
-		twin.Config = []byte(strings.Replace(string(twin.Config), "server_name: n3", "server_name: n1", 1))
-		e, done := begin(t, twin)
-		wantWaits(t, e, `it is also named "n1"`)
+		duplicate := options[3]
+		duplicate.Config = []byte(strings.Replace(string(duplicate.Config), "server_name: n3", "server_name: n1", 1))
+		e, done := startAsync(t, duplicate)
+		wantWaitingFor(t, e, `it is also named "n1"`)
 		enginetest.Stop(t, e)
 		<-done
 	})
 
-	whole := t // the server goes on behind the part
+	parent := t // the server goes on behind the part
 	t.Run("one that has lost consumers with its memory has started all the same", func(t *testing.T) {
-		js, err := jetstream.New(enginetest.Connect(t, n0, natsconf.PartConsumers), jetstream.WithDefaultTimeout(testkit.WaitLimit))
+		js, err := jetstream.New(enginetest.Connect(t, n0, natsconf.ComponentConsumers), jetstream.WithDefaultTimeout(testkit.WaitLimit))
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -142,7 +142,7 @@ func TestServersOfAClusterComeAndGo(t *testing.T) {
 			on = c.CachedInfo().Cluster.Leader
 		}
 		enginetest.Stop(t, n2)
-		e, done := begin(whole, options[2])
+		e, done := startAsync(parent, options[2])
 		select {
 		case err := <-done:
 			if err != nil {
@@ -174,7 +174,7 @@ func TestServersOfAClusterComeAndGo(t *testing.T) {
 	})
 
 	t.Run("a stream on too few servers is on all once they are there", func(t *testing.T) {
-		js, err := jetstream.New(enginetest.Connect(t, n0, natsconf.PartStreams), jetstream.WithDefaultTimeout(testkit.WaitLimit))
+		js, err := jetstream.New(enginetest.Connect(t, n0, natsconf.ComponentStreams), jetstream.WithDefaultTimeout(testkit.WaitLimit))
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -185,8 +185,8 @@ func TestServersOfAClusterComeAndGo(t *testing.T) {
 		}
 		enginetest.Stop(t, n1)
 		n1 = enginetest.Start(t, options[1])
-		if !testkit.Poll(func() bool { return replicas(t, n1) == 3 }) {
-			t.Fatalf("it is on %d", replicas(t, n1))
+		if !testkit.Poll(func() bool { return replicaCount(t, n1) == 3 }) {
+			t.Fatalf("it is on %d", replicaCount(t, n1))
 		}
 	})
 
@@ -201,9 +201,9 @@ func TestServersOfAClusterComeAndGo(t *testing.T) {
 		}
 		done := make(chan error, 1)
 		go func() { done <- e.Start(ctx) }() // ends with the context
-		wantWaits(t, e, "1 of 3 reachable, 2 needed")
-		if said := e.Waits(); strings.Contains(said, "first start") {
-			t.Errorf("it was in the cluster, and waits for %s", said)
+		wantWaitingFor(t, e, "1 of 3 reachable, 2 needed")
+		if waitingFor := e.Waits(); strings.Contains(waitingFor, "first start") {
+			t.Errorf("it was in the cluster, and waits for %s", waitingFor)
 		}
 		stop()
 		if err := <-done; err == nil {
@@ -214,15 +214,15 @@ func TestServersOfAClusterComeAndGo(t *testing.T) {
 
 // With a copied nats.conf two servers were one to the cluster: both were ready, and the third
 // one counted on a majority that was not there.
-func TestAServerWaitsWhileAnotherHasItsName(t *testing.T) {
+func TestStartWaitsWhileNodeNameIsInUse(t *testing.T) {
 	t.Parallel()
 	engines, options := enginetest.StartCluster(t)
 	enginetest.Stop(t, engines[2])
-	twin := options[2]
-	testkit.Must(t, os.Remove(filepath.Join(twin.StoreDir, datadir.StoreFile))) // with the marker it is refused at once
-	twin.Config = bytes.Replace(twin.Config, []byte("server_name: n2"), []byte("server_name: n1"), 1)
-	e, started := begin(t, twin)
-	wantWaits(t, e, `it is also named "n1"`)
+	duplicate := options[2]
+	testkit.Must(t, os.Remove(filepath.Join(duplicate.StoreDir, datadir.StoreFile))) // with the marker it is refused at once
+	duplicate.Config = bytes.Replace(duplicate.Config, []byte("server_name: n2"), []byte("server_name: n1"), 1)
+	e, started := startAsync(t, duplicate)
+	wantWaitingFor(t, e, `it is also named "n1"`)
 	enginetest.Stop(t, engines[1])
 	if err := <-started; err != nil {
 		t.Fatal(err)

@@ -19,7 +19,7 @@ import (
 
 // layOutAsBefore moves the streams of a stopped server's account STATE to STATUS,
 // where they were once.
-func layOutAsBefore(t *testing.T, opts engine.Options) (status, state string) {
+func convertToFormat1Layout(t *testing.T, opts engine.Options) (status, state string) {
 	t.Helper()
 	status, state = filepath.Join(opts.StoreDir, "jetstream", "STATUS", "streams"), filepath.Join(opts.StoreDir, "jetstream", "STATE", "streams")
 	streams, err := os.ReadDir(state)
@@ -39,21 +39,21 @@ func layOutAsBefore(t *testing.T, opts engine.Options) (status, state string) {
 
 // filled is the options of a server that has stopped, with a conversation and two
 // records of the audit.
-func filled(t *testing.T) engine.Options {
+func populatedStore(t *testing.T) engine.Options {
 	t.Helper()
 	opts := enginetest.Options(t)
 	e := enginetest.Start(t, opts)
-	publish(t, enginetest.Connect(t, e, natsconf.PartDirectory), "$KV.directory.c1", `{"id":"c1"}`)
+	publish(t, enginetest.Connect(t, e, natsconf.ComponentDirectory), "$KV.directory.c1", `{"id":"c1"}`)
 	for range 2 {
-		publish(t, enginetest.Connect(t, e, natsconf.PartAudit), "audit.denied", "{}")
+		publish(t, enginetest.Connect(t, e, natsconf.ComponentAudit), "audit.denied", "{}")
 	}
-	publish(t, enginetest.Connect(t, e, natsconf.PartAudit), "audit.admin.kicked", "{}")
-	publish(t, enginetest.Connect(t, e, natsconf.PartMarks), "marks.node", "{}")
+	publish(t, enginetest.Connect(t, e, natsconf.ComponentAudit), "audit.admin.kicked", "{}")
+	publish(t, enginetest.Connect(t, e, natsconf.ComponentCheckpoints), "marks.node", "{}")
 	enginetest.Stop(t, e)
 	return opts
 }
 
-func doesNotStart(t *testing.T, opts engine.Options) error {
+func wantStartError(t *testing.T, opts engine.Options) error {
 	t.Helper()
 	e, err := engine.New(opts)
 	if err != nil {
@@ -66,14 +66,14 @@ func doesNotStart(t *testing.T, opts engine.Options) error {
 	return err
 }
 
-func TestAnOldDataFolderLosesNothingToTheNewAccounts(t *testing.T) {
+func TestMigrationToStateAccountKeepsData(t *testing.T) {
 	t.Parallel()
-	opts := filled(t)
-	layOutAsBefore(t, opts)
+	opts := populatedStore(t)
+	convertToFormat1Layout(t, opts)
 	var log bytes.Buffer
 	opts.Logger = slog.New(slog.NewTextHandler(&log, nil))
 	e := enginetest.Start(t, opts)
-	js, err := jetstream.New(enginetest.Connect(t, e, natsconf.PartStateStreams), jetstream.WithDefaultTimeout(testkit.WaitLimit))
+	js, err := jetstream.New(enginetest.Connect(t, e, natsconf.ComponentStateStreams), jetstream.WithDefaultTimeout(testkit.WaitLimit))
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -86,7 +86,7 @@ func TestAnOldDataFolderLosesNothingToTheNewAccounts(t *testing.T) {
 			t.Errorf("%s has %d messages, want %d", name, n, want)
 		}
 	}
-	if ack := publish(t, enginetest.Connect(t, e, natsconf.PartAudit), "audit.denied", "{}"); ack.Sequence != 3 {
+	if ack := publish(t, enginetest.Connect(t, e, natsconf.ComponentAudit), "audit.denied", "{}"); ack.Sequence != 3 {
 		t.Errorf("the next record is %d, want 3", ack.Sequence)
 	}
 	if err := e.Health(); err != nil {
@@ -103,14 +103,14 @@ func TestAnOldDataFolderLosesNothingToTheNewAccounts(t *testing.T) {
 	}
 }
 
-func TestAStreamInBothAccountsIsRefusedAndNotTouched(t *testing.T) {
+func TestMigrationRejectsStreamInBothAccounts(t *testing.T) {
 	t.Parallel()
-	opts := filled(t)
-	status, state := layOutAsBefore(t, opts)
+	opts := populatedStore(t)
+	status, state := convertToFormat1Layout(t, opts)
 	if err := os.MkdirAll(filepath.Join(state, "MARKS"), 0o700); err != nil {
 		t.Fatal(err)
 	}
-	if err := doesNotStart(t, opts); !strings.Contains(err.Error(), "stream MARKS exists in both") {
+	if err := wantStartError(t, opts); !strings.Contains(err.Error(), "stream MARKS exists in both") {
 		t.Error(err)
 	}
 	for _, stream := range []string{"MARKS", "AUDIT", "KV_directory"} {
@@ -120,16 +120,16 @@ func TestAStreamInBothAccountsIsRefusedAndNotTouched(t *testing.T) {
 	}
 }
 
-func TestAClusterRefusesAnOldDataFolder(t *testing.T) {
+func TestClusterRejectsFormat1DataDirectory(t *testing.T) {
 	t.Parallel()
-	opts := filled(t)
-	status, _ := layOutAsBefore(t, opts)
+	opts := populatedStore(t)
+	status, _ := convertToFormat1Layout(t, opts)
 	meta := filepath.Join(opts.StoreDir, "jetstream", "SYS", "_js_", "_meta_")
 	if err := os.MkdirAll(meta, 0o700); err != nil { // it was in a cluster then
 		t.Fatal(err)
 	}
-	opts.Config = clustered()
-	if err := doesNotStart(t, opts); !strings.Contains(err.Error(), "a cluster cannot be migrated in place") {
+	opts.Config = clusteredConfig()
+	if err := wantStartError(t, opts); !strings.Contains(err.Error(), "a cluster cannot be migrated in place") {
 		t.Error(err)
 	}
 	if _, err := os.Stat(filepath.Join(status, "AUDIT", "meta.inf")); err != nil {
@@ -138,34 +138,34 @@ func TestAClusterRefusesAnOldDataFolder(t *testing.T) {
 }
 
 // cluster is one whose other servers are not there.
-const cluster = `
+const clusterConfig = `
 server_name: n1
 cluster { name: c, listen: "127.0.0.1:-1", routes: ["nats://127.0.0.1:1", "nats://127.0.0.1:2", "nats://127.0.0.1:3"] }
 `
 
-func clustered() []byte {
-	return append(engine.DefaultOptions().Config, cluster...)
+func clusteredConfig() []byte {
+	return append(engine.DefaultOptions().Config, clusterConfig...)
 }
 
 // With a block `cluster` more in nats.conf everything stored was gone, without a word.
-func TestAClusterDoesNotBeginOnWhatAServerHasStoredAlone(t *testing.T) {
+func TestClusterNodeRejectsStandaloneData(t *testing.T) {
 	t.Parallel()
-	opts := filled(t)
-	alone := opts.Config
-	opts.Config = clustered()
-	if err := doesNotStart(t, opts); !strings.Contains(err.Error(), "belong to a standalone server") || !strings.Contains(err.Error(), opts.StoreDir) {
+	opts := populatedStore(t)
+	standalone := opts.Config
+	opts.Config = clusteredConfig()
+	if err := wantStartError(t, opts); !strings.Contains(err.Error(), "belong to a standalone server") || !strings.Contains(err.Error(), opts.StoreDir) {
 		t.Error(err)
 	}
-	opts.Config = alone
+	opts.Config = standalone
 	e := enginetest.Start(t, opts)
-	if ack := publish(t, enginetest.Connect(t, e, natsconf.PartAudit), "audit.denied", "{}"); ack.Sequence != 3 {
+	if ack := publish(t, enginetest.Connect(t, e, natsconf.ComponentAudit), "audit.denied", "{}"); ack.Sequence != 3 {
 		t.Errorf("the next record is %d, want 3", ack.Sequence)
 	}
 }
 
 // Started without its nats.conf, from another folder say, a server of a cluster was ready
 // alone, and what it acknowledged was gone when it was back among the others.
-func TestAServerOfAClusterDoesNotStartAloneOnItsStreams(t *testing.T) {
+func TestStandaloneServerRejectsClusterData(t *testing.T) {
 	t.Parallel()
 	engines, options := enginetest.StartCluster(t)
 	fill(t, engines[0], 3, "c1.engine")
@@ -179,10 +179,10 @@ func TestAServerOfAClusterDoesNotStartAloneOnItsStreams(t *testing.T) {
 	for _, e := range engines {
 		enginetest.Stop(t, e)
 	}
-	alone := options[0]
-	alone.Config = nil
-	err := doesNotStart(t, alone)
-	groups := filepath.Join(alone.StoreDir, "jetstream", "SYS", "_js_")
+	standalone := options[0]
+	standalone.Config = nil
+	err := wantStartError(t, standalone)
+	groups := filepath.Join(standalone.StoreDir, "jetstream", "SYS", "_js_")
 	if !strings.Contains(err.Error(), "belong to a cluster") || !strings.Contains(err.Error(), groups) {
 		t.Error(err)
 	}
@@ -194,7 +194,7 @@ func TestAServerOfAClusterDoesNotStartAloneOnItsStreams(t *testing.T) {
 	if err := os.Rename(filepath.Join(last.StoreDir, "jetstream", "SYS", "_js_"), filepath.Join(t.TempDir(), "away")); err != nil {
 		t.Fatal(err)
 	}
-	if n := stored(t, enginetest.Start(t, last)).Subjects["status.c1.engine"]; n != 3 {
+	if n := statusState(t, enginetest.Start(t, last)).Subjects["status.c1.engine"]; n != 3 {
 		t.Errorf("alone it has %d statuses, want 3", n)
 	}
 }

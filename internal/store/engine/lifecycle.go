@@ -36,40 +36,40 @@ func (e *Engine) Start(ctx context.Context) error {
 	e.state = stateStarting
 	e.mu.Unlock()
 
-	err := e.begin(ctx)
-	if err == nil && !e.enter(stateRunning) {
+	err := e.start(ctx)
+	if err == nil && !e.setState(stateRunning) {
 		err = ErrNotRunning // stopped while starting
 	}
 	if err != nil {
 		stopErr := e.Stop(context.WithoutCancel(ctx))
 		return errors.Join(err, stopErr)
 	}
-	e.warnOfOpenListener()
+	e.warnIfListenerExposed()
 	if e.Stores() {
-		dir := e.folder().stream(natsconf.AccountStatus, StreamStatus)
+		dir := e.storeDir().streamDir(natsconf.AccountStatus, StreamStatus)
 		e.tasks.Go(func() { writeback.Run(e.tasks.Context(), dir) })
 	}
 	return nil
 }
 
-func (e *Engine) begin(ctx context.Context) error {
+func (e *Engine) start(ctx context.Context) error {
 	if !e.conf.Clustered() {
 		var cancel context.CancelFunc
 		ctx, cancel = context.WithTimeout(ctx, e.opts.ReadyTimeout)
 		defer cancel()
 	}
-	if err := e.conf.CheckPlace(ctx); err != nil {
+	if err := e.conf.CheckOwnRoute(ctx); err != nil {
 		return err
 	}
 	var inspectErr error
 	if e.Stores() { // before a migration changes the evidence
 		inspectErr = e.power.Inspect()
 	}
-	first, err := e.readyFolder(ctx)
+	firstStart, err := e.prepareStoreDir(ctx)
 	if err := cmp.Or(err, inspectErr); err != nil {
 		return err
 	}
-	if err := e.awaitName(ctx); err != nil {
+	if err := e.awaitUniqueName(ctx); err != nil {
 		return err
 	}
 	srv, err := e.boot(ctx)
@@ -77,24 +77,24 @@ func (e *Engine) begin(ctx context.Context) error {
 		return err
 	}
 	e.opts.OnBoot()
-	if err := e.whileLoading(ctx, func(ctx context.Context) error { return e.join(ctx, srv, first) }); err != nil {
+	if err := e.whileLoading(ctx, func(ctx context.Context) error { return e.join(ctx, srv, firstStart) }); err != nil {
 		return err
 	}
-	e.markFolder()
+	e.writeMarkers()
 	return nil
 }
 
 // boot starts a server and returns it when it takes connections.
 func (e *Engine) boot(ctx context.Context) (*server.Server, error) {
-	if err := e.folder().CheckFiles(ctx, e.refused); err != nil {
+	if err := e.storeDir().CheckFiles(ctx, e.reportStoreError); err != nil {
 		return nil, err
 	}
-	load, err := e.folder().watchLoad()
+	load, err := e.storeDir().watchLoad()
 	if err != nil {
 		return nil, err
 	}
-	log := newServerLog(e.logger, e.troubled, load)
-	options, err := e.next()
+	log := newServerLog(e.logger, e.errorLogged, load)
+	options, err := e.nextServerOptions()
 	if err != nil {
 		return nil, err
 	}
@@ -111,15 +111,15 @@ func (e *Engine) boot(ctx context.Context) (*server.Server, error) {
 	if !ok {
 		return nil, ErrNotRunning
 	}
-	if err := e.ready(ctx, srv, booted, log); err != nil {
+	if err := e.waitReady(ctx, srv, booted, log); err != nil {
 		return nil, err
 	}
 	if err := load.check(); err != nil {
 		return nil, err
 	}
-	e.settle(srv)
-	return srv, e.as(natsconf.PartPrimer, func(nc *nats.Conn) error {
-		return warmup.Accounts(nc, natsconf.Primed()...)
+	e.recordPorts(srv)
+	return srv, e.withConn(natsconf.ComponentWarmup, func(nc *nats.Conn) error {
+		return warmup.Accounts(nc, natsconf.WarmupAccounts()...)
 	})
 }
 
@@ -133,9 +133,9 @@ func (e *Engine) launch(srv *server.Server, log *serverLog) (booted chan struct{
 		return nil, false
 	}
 	booted = make(chan struct{})
-	e.srv, e.log, e.booted, e.stopMending = srv, log, booted, func() {}
+	e.srv, e.log, e.booted, e.stopRepair = srv, log, booted, func() {}
 	if e.conf.Clustered() && e.Stores() {
-		e.stopMending = repairDiverged(srv, e.logger, natsconf.AccountStatus, natsconf.AccountState)
+		e.stopRepair = repairDiverged(srv, e.logger, natsconf.AccountStatus, natsconf.AccountState)
 	}
 	go func() { // ends when the server has read its streams back; Stop waits for it
 		defer close(booted)
@@ -146,7 +146,7 @@ func (e *Engine) launch(srv *server.Server, log *serverLog) (booted chan struct{
 
 // ready waits until the server takes connections, has said why it cannot, or the
 // context ends.
-func (e *Engine) ready(ctx context.Context, srv *server.Server, booted <-chan struct{}, log *serverLog) error {
+func (e *Engine) waitReady(ctx context.Context, srv *server.Server, booted <-chan struct{}, log *serverLog) error {
 	if err := wait(ctx, booted); err != nil {
 		return fmt.Errorf("not ready in time: %w", err)
 	}
@@ -164,7 +164,7 @@ func (e *Engine) ready(ctx context.Context, srv *server.Server, booted <-chan st
 }
 
 // enter moves on unless Stop was called in between.
-func (e *Engine) enter(next state) bool {
+func (e *Engine) setState(next state) bool {
 	e.mu.Lock()
 	defer e.mu.Unlock()
 	if e.state == stateStopped {
@@ -188,18 +188,18 @@ func (e *Engine) Stop(ctx context.Context) error {
 	if first {
 		e.tasks.Cancel()
 		go func() { // ends with the server
-			defer close(e.ended)
+			defer close(e.stopped)
 			defer e.power.Close(wasRunning)
 			defer e.tasks.Stop()
 			for _, nc := range conns {
 				nc.Close()
 			}
-			if ending := e.retire(); ending != nil {
-				<-ending
+			if serverStopped := e.shutdownServer(); serverStopped != nil {
+				<-serverStopped
 			}
 		}()
 	}
-	if err := wait(ctx, e.ended); err != nil {
+	if err := wait(ctx, e.stopped); err != nil {
 		return fmt.Errorf("the NATS server has not stopped yet: %w", err)
 	}
 	return nil
@@ -207,17 +207,17 @@ func (e *Engine) Stop(ctx context.Context) error {
 
 // retire begins to end the server that there is. The channel is closed when it, or
 // the one before, has ended; nil when there was none.
-func (e *Engine) retire() (ending <-chan struct{}) {
+func (e *Engine) shutdownServer() (serverStopped <-chan struct{}) {
 	e.mu.Lock()
 	defer e.mu.Unlock()
 	if e.srv == nil {
-		return e.ending
+		return e.serverStopped
 	}
-	srv, load, booted, stopMending, ended := e.srv, e.log.load, e.booted, e.stopMending, make(chan struct{})
-	e.srv, e.log, e.booted, e.stopMending, e.ending = nil, nil, nil, nil, ended
+	srv, load, booted, stopRepair, ended := e.srv, e.log.load, e.booted, e.stopRepair, make(chan struct{})
+	e.srv, e.log, e.booted, e.stopRepair, e.serverStopped = nil, nil, nil, nil, ended
 	go func() { // ends with the server
 		defer close(ended)
-		stopMending()
+		stopRepair()
 		<-booted
 		srv.Shutdown()
 		srv.WaitForShutdown()
@@ -229,7 +229,7 @@ func (e *Engine) retire() (ending <-chan struct{}) {
 // warnOfOpenListener says what an operator may not expect: PROXY headers are
 // believed from everybody who reaches the listener (nats-server 2.15.2 has no list
 // of trusted senders).
-func (e *Engine) warnOfOpenListener() {
+func (e *Engine) warnIfListenerExposed() {
 	addr, ok := e.srv.Addr().(*net.TCPAddr)
 	if ok && !addr.IP.IsLoopback() {
 		e.logger.Warn("the NATS listener is not on loopback; keep it private, because anyone who can reach it can spoof a client address", "listen", addr.String())

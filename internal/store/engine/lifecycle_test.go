@@ -21,14 +21,14 @@ import (
 	"github.com/statuswire/statuswire/internal/testutil/testkit"
 )
 
-func TestStopTwiceIsFine(t *testing.T) {
+func TestStopIsIdempotent(t *testing.T) {
 	t.Parallel()
 	e := enginetest.Start(t, enginetest.Options(t))
 	enginetest.Stop(t, e)
 	enginetest.Stop(t, e)
 }
 
-func TestStopWithoutStartIsFine(t *testing.T) {
+func TestStopWithoutStart(t *testing.T) {
 	t.Parallel()
 	e, err := engine.New(enginetest.Options(t))
 	if err != nil {
@@ -40,13 +40,13 @@ func TestStopWithoutStartIsFine(t *testing.T) {
 	}
 }
 
-func TestAnEngineHasOneLife(t *testing.T) {
+func TestEngineStartsOnlyOnce(t *testing.T) {
 	t.Parallel()
 	e := enginetest.Start(t, enginetest.Options(t))
 	if err := e.Start(t.Context()); !errors.Is(err, engine.ErrStarted) {
 		t.Errorf("second Start: %v", err)
 	}
-	if err := enginetest.Connect(t, e, natsconf.PartFanout).Flush(); err != nil {
+	if err := enginetest.Connect(t, e, natsconf.ComponentFanout).Flush(); err != nil {
 		t.Errorf("the second Start did harm: %v", err)
 	}
 	enginetest.Stop(t, e)
@@ -55,7 +55,7 @@ func TestAnEngineHasOneLife(t *testing.T) {
 	}
 }
 
-func TestOutsideOfItsLifeAnEngineAnswersPlainly(t *testing.T) {
+func TestMethodsReturnErrNotRunningBeforeStartAndAfterStop(t *testing.T) {
 	t.Parallel()
 	e, err := engine.New(enginetest.Options(t))
 	if err != nil {
@@ -63,10 +63,10 @@ func TestOutsideOfItsLifeAnEngineAnswersPlainly(t *testing.T) {
 	}
 	check := func(when string) {
 		t.Helper()
-		if _, err := e.Connect(natsconf.PartEdge); !errors.Is(err, engine.ErrNotRunning) {
+		if _, err := e.Connect(natsconf.ComponentEdge); !errors.Is(err, engine.ErrNotRunning) {
 			t.Errorf("%s: Connect: %v", when, err)
 		}
-		if _, _, err := e.DialLink(browser); !errors.Is(err, engine.ErrNotRunning) {
+		if _, _, err := e.DialLink(clientAddr); !errors.Is(err, engine.ErrNotRunning) {
 			t.Errorf("%s: DialLink: %v", when, err)
 		}
 		if err := e.Health(); !errors.Is(err, engine.ErrNotRunning) {
@@ -90,29 +90,29 @@ func TestOutsideOfItsLifeAnEngineAnswersPlainly(t *testing.T) {
 	check("after Stop")
 }
 
-func TestTwoEnginesRunAtOnce(t *testing.T) {
+func TestTwoEnginesRunConcurrently(t *testing.T) {
 	t.Parallel()
 	a, b := enginetest.Start(t, enginetest.Options(t)), enginetest.Start(t, enginetest.Options(t))
 	if a.ServerID() == b.ServerID() || a.ClientURL() == b.ClientURL() {
 		t.Errorf("both are %s at %s", a.ServerID(), a.ClientURL())
 	}
 	enginetest.Stop(t, a)
-	if err := enginetest.Connect(t, b, natsconf.PartFanout).Flush(); err != nil {
+	if err := enginetest.Connect(t, b, natsconf.ComponentFanout).Flush(); err != nil {
 		t.Errorf("stopping one hurt the other: %v", err)
 	}
 }
 
-func TestStopClosesTheConnectionsOfTheParts(t *testing.T) {
+func TestStopClosesComponentConnections(t *testing.T) {
 	t.Parallel()
 	e := enginetest.Start(t, enginetest.Options(t))
-	nc := enginetest.Connect(t, e, natsconf.PartFanout)
+	nc := enginetest.Connect(t, e, natsconf.ComponentFanout)
 	enginetest.Stop(t, e)
 	if !nc.IsClosed() {
 		t.Error("a connection is open")
 	}
 }
 
-func TestStartThatCannotListenSaysWhyAndLeavesNothing(t *testing.T) {
+func TestStartReportsListenErrorAndCleansUp(t *testing.T) {
 	t.Parallel()
 	l, err := net.Listen("tcp", "127.0.0.1:0")
 	if err != nil {
@@ -132,7 +132,7 @@ func TestStartThatCannotListenSaysWhyAndLeavesNothing(t *testing.T) {
 	enginetest.Stop(t, e)
 }
 
-func TestStartEndsWithItsContext(t *testing.T) {
+func TestStartReturnsWhenContextIsCanceled(t *testing.T) {
 	t.Parallel()
 	e, err := engine.New(enginetest.Options(t))
 	if err != nil {
@@ -146,7 +146,7 @@ func TestStartEndsWithItsContext(t *testing.T) {
 	enginetest.Stop(t, e)
 }
 
-func TestStopWhileStartingEndsBoth(t *testing.T) {
+func TestStopInterruptsStart(t *testing.T) {
 	t.Parallel()
 	e, err := engine.New(enginetest.Options(t))
 	if err != nil {
@@ -161,11 +161,11 @@ func TestStopWhileStartingEndsBoth(t *testing.T) {
 	}
 }
 
-func TestARestartKeepsTheMessages(t *testing.T) {
+func TestMessagesSurviveStopAndStart(t *testing.T) {
 	t.Parallel()
 	opts := enginetest.Options(t)
 	e := enginetest.Start(t, opts)
-	ack := publish(t, enginetest.Connect(t, e, natsconf.PartBroadcaster), "ingest.c1.engine", `{"text":"hi"}`)
+	ack := publish(t, enginetest.Connect(t, e, natsconf.ComponentBroadcaster), "ingest.c1.engine", `{"text":"hi"}`)
 	enginetest.Stop(t, e)
 
 	again := enginetest.Start(t, opts)
@@ -179,7 +179,7 @@ func TestARestartKeepsTheMessages(t *testing.T) {
 	}
 }
 
-func TestARestartBringsTheSettingsUpToDate(t *testing.T) {
+func TestStartUpdatesStreamSettings(t *testing.T) {
 	t.Parallel()
 	opts := enginetest.Options(t)
 	e := enginetest.Start(t, opts)
@@ -194,7 +194,7 @@ func TestARestartBringsTheSettingsUpToDate(t *testing.T) {
 	}
 }
 
-func TestServerLinesGoToTheLoggerWithoutNotices(t *testing.T) {
+func TestLogHasWarningsButNoServerNotices(t *testing.T) {
 	t.Parallel()
 	var out logtest.Log
 	opts := enginetest.Options(t)
@@ -214,13 +214,13 @@ func TestServerLinesGoToTheLoggerWithoutNotices(t *testing.T) {
 	}
 }
 
-func TestTheLogHasNoTokenAndNoLineForADeniedLogin(t *testing.T) {
+func TestLogOmitsTokensAndDeniedLogins(t *testing.T) {
 	t.Parallel()
 	var out logtest.Log
 	opts := enginetest.Options(t)
 	opts.Logger = slog.New(slog.NewTextHandler(&out, nil))
 	e := enginetest.Start(t, opts)
-	callout := enginetest.Connect(t, e, natsconf.PartCallout)
+	callout := enginetest.Connect(t, e, natsconf.ComponentCallout)
 	if _, err := callout.Subscribe("$SYS.REQ.USER.AUTH", func(m *nats.Msg) { m.Respond(nil) }); err != nil {
 		t.Fatal(err)
 	}
@@ -237,7 +237,7 @@ func TestTheLogHasNoTokenAndNoLineForADeniedLogin(t *testing.T) {
 		t.Errorf("denied logins fill the log:\n%s", text)
 	}
 	for _, garbage := range []string{"CONNCT ", "", "PUB "} {
-		conn, _, err := e.DialLink(browser)
+		conn, _, err := e.DialLink(clientAddr)
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -245,7 +245,7 @@ func TestTheLogHasNoTokenAndNoLineForADeniedLogin(t *testing.T) {
 		io.ReadAll(conn)
 		conn.Close()
 	}
-	nc := enginetest.Connect(t, e, natsconf.PartEdge)
+	nc := enginetest.Connect(t, e, natsconf.ComponentEdge)
 	nc.Publish("edge.forbidden", nil)
 	nc.Flush()
 	enginetest.Stop(t, e)

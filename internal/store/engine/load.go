@@ -25,7 +25,7 @@ var (
 	readFailure = regexp.MustCompile(`\b(open|read|readdirent|stat) .*jetstream[/\\]|storage directory not readable`)
 	// After these, creating the stream adopts its blocks: a crash tore its configuration, there was
 	// no space for it, or it is a replica that now runs standalone.
-	adoptable = regexp.MustCompile(`Missing stream (metafile|checksum)|checksums do not match|insufficient storage|replicas > 1 not supported|` + syscall.ENOSPC.Error())
+	recoverableLoadError = regexp.MustCompile(`Missing stream (metafile|checksum)|checksums do not match|insufficient storage|replicas > 1 not supported|` + syscall.ENOSPC.Error())
 )
 
 const clusterStartLine = "Starting JetStream cluster"
@@ -41,7 +41,7 @@ type loadWatch struct {
 	failed context.Context // its cause is the first failure
 	fail   context.CancelCauseFunc
 
-	rescuing sync.Mutex // serializes changes to key files
+	rescueMu sync.Mutex // serializes changes to key files
 
 	mu       sync.Mutex // guards what follows
 	checked  bool
@@ -52,11 +52,11 @@ type loadWatch struct {
 func (f storeDir) watchLoad() (*loadWatch, error) {
 	stores, err := f.fileStores()
 	if err != nil {
-		return nil, unreadable(f.Dir, err)
+		return nil, accessError(f.Dir, err)
 	}
 	for _, s := range stores {
 		if err := s.releaseHeldBlocks(); err != nil {
-			return nil, unreadable(f.Dir, err)
+			return nil, accessError(f.Dir, err)
 		}
 	}
 	if err := f.ApplyKey(stores); err != nil {
@@ -66,7 +66,7 @@ func (f storeDir) watchLoad() (*loadWatch, error) {
 	for _, s := range stores {
 		keys, err := s.readBlockKeys()
 		if err != nil {
-			return nil, unreadable(f.Dir, err)
+			return nil, accessError(f.Dir, err)
 		}
 		w.keys = append(w.keys, keys...)
 		if s.account == f.Status && s.name == StreamStatus || s.account == f.State && slices.Contains(f.StateStreams, s.name) {
@@ -84,7 +84,7 @@ func (w *loadWatch) failWith(reason string) {
 }
 
 // notice is called with each notice, in the goroutine that logs it.
-func (w *loadWatch) notice(text string) {
+func (w *loadWatch) onNotice(text string) {
 	// A node that joins without a stream creates it again, and deletes its Raft log if that fails.
 	// Server.Start cannot be interrupted, so end its goroutine, which holds no lock here.
 	if text == clusterStartLine && w.check() != nil {
@@ -93,14 +93,14 @@ func (w *loadWatch) notice(text string) {
 }
 
 // warning is called with each warning and error, in the goroutine that logs it.
-func (w *loadWatch) warning(text string) {
-	ofStore, ofReplica := strings.HasPrefix(text, "Filestore ["), strings.HasPrefix(text, "Stream create failed for ")
-	if !ofStore && !ofReplica && !strings.HasPrefix(text, "  ") {
+func (w *loadWatch) onWarning(text string) {
+	isFilestore, isReplica := strings.HasPrefix(text, "Filestore ["), strings.HasPrefix(text, "Stream create failed for ")
+	if !isFilestore && !isReplica && !strings.HasPrefix(text, "  ") {
 		return
 	}
 	w.mu.Lock()
 	loading := !w.checked
-	if loading && !ofStore {
+	if loading && !isFilestore {
 		w.warnings = append(w.warnings, text)
 	}
 	w.mu.Unlock()
@@ -113,14 +113,14 @@ func (w *loadWatch) warning(text string) {
 	case strings.Contains(text, "] indexCacheBuf corrupt"):
 		w.rescueKeys(true, func(b blockKey) bool { return strings.Contains(text, b.block+".blk") })
 	case strings.Contains(text, syscall.ENOENT.Error()), strings.Contains(text, syscall.ENOSPC.Error()):
-	case (loading || ofReplica) && readFailure.MatchString(text):
+	case (loading || isReplica) && readFailure.MatchString(text):
 		w.failWith(text)
 	}
 }
 
 func (w *loadWatch) rescueKeys(hide bool, selected func(blockKey) bool) {
-	w.rescuing.Lock()
-	defer w.rescuing.Unlock()
+	w.rescueMu.Lock()
+	defer w.rescueMu.Unlock()
 	for _, b := range w.keys {
 		if !selected(b) {
 			continue
@@ -131,7 +131,7 @@ func (w *loadWatch) rescueKeys(hide bool, selected func(blockKey) bool) {
 	}
 }
 
-func everyKey(blockKey) bool { return true }
+func allKeys(blockKey) bool { return true }
 
 // check returns an error if anything failed to load. Call it when the server has read its streams,
 // and before any is created.
@@ -143,7 +143,7 @@ func (w *loadWatch) check() error {
 	if checked {
 		return w.err()
 	}
-	w.rescueKeys(true, everyKey)
+	w.rescueKeys(true, allKeys)
 	for _, s := range w.expected {
 		if w.hasLoaded(s) {
 			continue
@@ -152,7 +152,7 @@ func (w *loadWatch) check() error {
 		if i := slices.IndexFunc(warnings, s.namedIn); i >= 0 {
 			reason = strings.TrimSpace(warnings[i])
 		}
-		if !adoptable.MatchString(reason) {
+		if !recoverableLoadError.MatchString(reason) {
 			w.failWith(s.dir + ": " + reason)
 		}
 	}
@@ -188,7 +188,7 @@ func (e *Engine) whileLoading(ctx context.Context, step func(context.Context) er
 
 // finish is called when the server has ended.
 func (w *loadWatch) finish() {
-	w.rescueKeys(true, everyKey)
+	w.rescueKeys(true, allKeys)
 	if w.err() == nil {
 		return
 	}

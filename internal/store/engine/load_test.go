@@ -26,8 +26,8 @@ const statusDir = "jetstream/STATUS/streams/STATUS"
 type lateFault struct {
 	t *testing.T
 
-	mu         sync.Mutex // guards what follows
-	path, away string
+	mu              sync.Mutex // guards what follows
+	path, savedPath string
 }
 
 func newLateFault(t *testing.T, opts *engine.Options) *lateFault {
@@ -39,7 +39,7 @@ func newLateFault(t *testing.T, opts *engine.Options) *lateFault {
 func (f *lateFault) arm(path string) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
-	f.path, f.away = path, filepath.Join(f.t.TempDir(), "away")
+	f.path, f.savedPath = path, filepath.Join(f.t.TempDir(), "away")
 }
 
 func (f *lateFault) Write(line []byte) (int, error) {
@@ -55,12 +55,12 @@ func (f *lateFault) inject() {
 	if f.path == "" {
 		return
 	}
-	if err := os.Rename(f.path, f.away); err != nil {
+	if err := os.Rename(f.path, f.savedPath); err != nil {
 		f.t.Error(err)
 	}
 	target := f.path
 	if filepath.Ext(f.path) == ".key" {
-		target = filepath.Dir(f.away) // as with a bad sector, stat succeeds and read fails
+		target = filepath.Dir(f.savedPath) // as with a bad sector, stat succeeds and read fails
 	}
 	if err := os.Symlink(target, f.path); err != nil {
 		f.t.Error(err)
@@ -73,7 +73,7 @@ func (f *lateFault) heal() {
 	defer f.mu.Unlock()
 	if _, err := os.Readlink(f.path); err == nil {
 		testkit.Must(f.t, os.Remove(f.path))
-		testkit.Must(f.t, os.Rename(f.away, f.path))
+		testkit.Must(f.t, os.Rename(f.savedPath, f.path))
 	}
 	f.path = ""
 }
@@ -81,7 +81,7 @@ func (f *lateFault) heal() {
 // storeStatuses stores statuses of 60 kB. 150 fill more than one block.
 func storeStatuses(t *testing.T, e *engine.Engine, n int) {
 	t.Helper()
-	nc := enginetest.Connect(t, e, natsconf.PartBroadcaster)
+	nc := enginetest.Connect(t, e, natsconf.ComponentBroadcaster)
 	for range n {
 		testkit.Must(t, ingest(t, nc, testkit.WaitLimit, strings.Repeat("x", 60_000)))
 	}
@@ -94,7 +94,7 @@ func wantLoadError(t *testing.T, err error) {
 	}
 }
 
-func TestReadErrorInsideNATSServerRefusesTheStart(t *testing.T) {
+func TestReadErrorInsideNATSServerFailsStart(t *testing.T) {
 	t.Parallel()
 	for settings, files := range map[string][]string{
 		"":          {"msgs/1.blk", "msgs", "meta.inf", "meta.sum"},
@@ -118,7 +118,7 @@ func TestReadErrorInsideNATSServerRefusesTheStart(t *testing.T) {
 					}
 					before, fault := contents(t, dir), newLateFault(t, &opts)
 					fault.arm(filepath.Join(dir, file))
-					wantLoadError(t, doesNotStart(t, opts))
+					wantLoadError(t, wantStartError(t, opts))
 					fault.heal()
 					after := contents(t, dir)
 					for path, content := range before {
@@ -136,7 +136,7 @@ func TestReadErrorInsideNATSServerRefusesTheStart(t *testing.T) {
 	}
 }
 
-func TestReadErrorFailsARestartUntilItEnds(t *testing.T) {
+func TestRestartFailsUntilReadErrorClears(t *testing.T) {
 	t.Parallel()
 	opts := enginetest.Options(t)
 	fault := newLateFault(t, &opts)
@@ -146,22 +146,22 @@ func TestReadErrorFailsARestartUntilItEnds(t *testing.T) {
 	_, err := e.Restart(t.Context())
 	wantLoadError(t, err)
 	fault.heal()
-	if recreated, err := e.Restart(t.Context()); err != nil || len(recreated) > 0 || stored(t, e).Msgs != 2 {
+	if recreated, err := e.Restart(t.Context()); err != nil || len(recreated) > 0 || statusState(t, e).Msgs != 2 {
 		t.Errorf("the next restart re-created %v, or lost statuses: %v", recreated, err)
 	}
 }
 
-func TestClusterNodeWithAReadErrorDoesNotJoin(t *testing.T) {
+func TestClusterNodeWithReadErrorDoesNotJoin(t *testing.T) {
 	t.Parallel()
 	engines, options := enginetest.StartCluster(t)
 	storeStatuses(t, engines[0], 2)
-	testkit.Eventually(t, "the statuses are replicated", func() bool { return ownCopy(t, engines[2]).Msgs == 2 })
+	testkit.Eventually(t, "the statuses are replicated", func() bool { return localStreamState(t, engines[2]).Msgs == 2 })
 	enginetest.Stop(t, engines[2])
 	opts := options[2]
 	raft := filepath.Join(opts.StoreDir, "jetstream", natsconf.AccountSystem, "_js_")
 	before, fault := contents(t, raft), newLateFault(t, &opts)
 	fault.arm(filepath.Join(opts.StoreDir, statusDir, "msgs/1.blk"))
-	wantLoadError(t, doesNotStart(t, opts))
+	wantLoadError(t, wantStartError(t, opts))
 	fault.heal()
 	if !maps.Equal(before, contents(t, raft)) {
 		t.Error("the Raft logs have changed")
@@ -169,9 +169,9 @@ func TestClusterNodeWithAReadErrorDoesNotJoin(t *testing.T) {
 
 	logs, _ := filepath.Glob(filepath.Join(raft, "S-*", "msgs", "*.blk"))
 	fault.arm(logs[0])
-	wantLoadError(t, doesNotStart(t, opts))
+	wantLoadError(t, wantStartError(t, opts))
 	fault.heal()
-	if n := ownCopy(t, enginetest.Start(t, opts)).Msgs; n != 2 {
+	if n := localStreamState(t, enginetest.Start(t, opts)).Msgs; n != 2 {
 		t.Errorf("%d of 2 statuses are left", n)
 	}
 }
@@ -196,7 +196,7 @@ func TestEncryptionCanBeEnabledAndChanged(t *testing.T) {
 				now[s.Name] = fmt.Sprint(s.Created, s.State.Msgs, s.State.LastSeq, s.State.Consumers)
 			}
 		}
-		delete(now, engine.StreamMarks) // its message may expire
+		delete(now, engine.StreamCheckpoints) // its message may expire
 		if first == nil {
 			first = now
 		} else if !maps.Equal(now, first) {
@@ -223,9 +223,9 @@ func TestInterruptedKeyRotationNeedsBothKeys(t *testing.T) {
 	const key = statusDir + "/msgs/1.key"
 	testkit.Must(t, os.Rename(filepath.Join(rotated.StoreDir, key), filepath.Join(opts.StoreDir, key)))
 
-	wantRefused(t, with(`key: "k1"`), "1.key", "prev_encryption_key")
-	wantRefused(t, with(`key: "k2"`), "prev_encryption_key")
-	if n := stored(t, enginetest.Start(t, with(both))).Msgs; n != 1 {
+	wantStartRejected(t, with(`key: "k1"`), "1.key", "prev_encryption_key")
+	wantStartRejected(t, with(`key: "k2"`), "prev_encryption_key")
+	if n := statusState(t, enginetest.Start(t, with(both))).Msgs; n != 1 {
 		t.Errorf("%d of 1 statuses are left", n)
 	}
 }
@@ -234,13 +234,13 @@ func TestClusterNodeRotatesItsEncryptionKey(t *testing.T) {
 	t.Parallel()
 	const setting = "sync_interval: 1s"
 	options := enginetest.Cluster(t, 0)
-	options[2] = edited(t, options[2], setting, setting+`, key: "k1"`)
+	options[2] = withConfigEdit(t, options[2], setting, setting+`, key: "k1"`)
 	e := enginetest.StartAll(t, options)[2]
 	storeStatuses(t, e, 2)
 	for _, keys := range []string{`key: "k2", prev_encryption_key: "k1"`, `key: "k2"`} {
 		enginetest.Stop(t, e)
-		e = enginetest.Start(t, edited(t, options[2], `key: "k1"`, keys))
-		if n := ownCopy(t, e).Msgs; n != 2 {
+		e = enginetest.Start(t, withConfigEdit(t, options[2], `key: "k1"`, keys))
+		if n := localStreamState(t, e).Msgs; n != 2 {
 			t.Errorf("with %s, %d of 2 statuses are left", keys, n)
 		}
 	}

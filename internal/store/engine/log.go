@@ -16,25 +16,25 @@ import (
 // server says so and returns, where its own program would exit. An error that is not
 // one client's may be of a stream: who watches the streams is told.
 type serverLog struct {
-	logger   *slog.Logger
-	troubled chan<- struct{}
-	load     *loadWatch
+	logger      *slog.Logger
+	errorLogged chan<- struct{}
+	load        *loadWatch
 
-	mu     sync.Mutex // guards what follows
-	first  error
-	writes map[string]string // streams that store nothing any more, and what their stores have said
-	write  string            // what a store has said last, or what the servers agree on by
+	mu              sync.Mutex // guards what follows
+	firstFatal      error
+	streamWriteErrs map[string]string // streams that store nothing any more, and what their stores have said
+	lastWriteErr    string            // what a store has said last, or what the servers agree on by
 }
 
-func newServerLog(logger *slog.Logger, troubled chan<- struct{}, load *loadWatch) *serverLog {
-	return &serverLog{logger: logger.With("from", "nats-server"), troubled: troubled, load: load, writes: map[string]string{}}
+func newServerLog(logger *slog.Logger, errorLogged chan<- struct{}, load *loadWatch) *serverLog {
+	return &serverLog{logger: logger.With("from", "nats-server"), errorLogged: errorLogged, load: load, streamWriteErrs: map[string]string{}}
 }
 
 // fatal returns the first line that would have ended nats-server's own program.
 func (l *serverLog) fatal() error {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	return l.first
+	return l.firstFatal
 }
 
 // writeError is what the stream's store has said when it failed to write, "" if it has
@@ -43,7 +43,7 @@ func (l *serverLog) fatal() error {
 func (l *serverLog) writeError(stream string) string {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	return l.writes[stream]
+	return l.streamWriteErrs[stream]
 }
 
 // lastWriteError is what has failed last of all writes; in a cluster one of them ends
@@ -51,88 +51,88 @@ func (l *serverLog) writeError(stream string) string {
 func (l *serverLog) lastWriteError() string {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	return l.write
+	return l.lastWriteErr
 }
 
-func (l *serverLog) noteWriteError(text string) {
-	for _, mark := range []string{"] Critical write error: ", "] Error storing entry to WAL: "} {
-		if _, said, failed := strings.Cut(text, mark); failed {
+func (l *serverLog) recordWriteError(text string) {
+	for _, marker := range []string{"] Critical write error: ", "] Error storing entry to WAL: "} {
+		if _, cause, failed := strings.Cut(text, marker); failed {
 			l.mu.Lock()
-			l.write = said
+			l.lastWriteErr = cause
 			l.mu.Unlock()
 		}
 	}
 	rest, isStore := strings.CutPrefix(text, "Filestore [")
-	stream, said, failed := strings.Cut(rest, "] Critical write error: ")
+	stream, cause, failed := strings.Cut(rest, "] Critical write error: ")
 	if !isStore || !failed {
 		return
 	}
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	l.writes[stream] = said
+	l.streamWriteErrs[stream] = cause
 }
 
 func (l *serverLog) Fatalf(format string, args ...any) {
 	text := fmt.Sprintf(format, args...)
 	l.mu.Lock()
-	if l.first == nil {
-		l.first = errors.New(text)
+	if l.firstFatal == nil {
+		l.firstFatal = errors.New(text)
 	}
 	l.mu.Unlock()
 	l.logger.Error(text)
 }
 
 func (l *serverLog) Errorf(format string, args ...any) {
-	l.say(slog.LevelError, format, args)
+	l.log(slog.LevelError, format, args)
 }
 
 func (l *serverLog) Warnf(format string, args ...any) {
-	l.say(slog.LevelWarn, format, args)
+	l.log(slog.LevelWarn, format, args)
 }
 
 func (l *serverLog) Noticef(format string, args ...any) {
-	l.load.notice(format)
-	l.say(slog.LevelDebug, format, args)
+	l.load.onNotice(format)
+	l.log(slog.LevelDebug, format, args)
 }
 
 func (l *serverLog) Debugf(format string, args ...any) {
-	l.say(slog.LevelDebug, format, args)
+	l.log(slog.LevelDebug, format, args)
 }
 
 // Tracef drops the line: a trace shows what clients send, tokens among it.
 func (l *serverLog) Tracef(string, ...any) {}
 
-func (l *serverLog) say(level slog.Level, format string, args []any) {
-	level, text := tame(level, fmt.Sprintf(format, args...))
-	l.noteWriteError(text)
+func (l *serverLog) log(level slog.Level, format string, args []any) {
+	level, text := sanitizeLine(level, fmt.Sprintf(format, args...))
+	l.recordWriteError(text)
 	if level >= slog.LevelWarn {
-		l.load.warning(text)
+		l.load.onWarning(text)
 	}
 	if level >= slog.LevelError || level >= slog.LevelWarn && l.load.err() != nil {
-		pause.Wake(l.troubled)
+		pause.Wake(l.errorLogged)
 	}
-	l.logger.Log(loglimit.Context(likeOf(format, text)), level, text)
+	l.logger.Log(loglimit.Context(classifyLine(format, text)), level, text)
 }
 
 // likeOf tells noise which lines are like this one, and whose it is. The server puts
 // a connection's address, number and name into its formats (client.go of nats-server
 // 2.15.3, String and format): those lines are all of a kind. Other formats are
 // constant.
-func likeOf(format, text string) (kind string, from netip.Addr) {
-	who, _, found := strings.Cut(text, " - ")
+func classifyLine(format, text string) (kind string, from netip.Addr) {
+	prefix, _, found := strings.Cut(text, " - ")
 	if !found {
 		return format, netip.Addr{}
 	}
-	if ap, err := netip.ParseAddrPort(who); err == nil {
-		return ofConnection, ap.Addr()
+	if ap, err := netip.ParseAddrPort(prefix); err == nil {
+		return kindConnection, ap.Addr()
 	}
 	if strings.Contains(text, "id:") { // cid, rid, gid, lid: it came by a pipe
-		return ofConnection, netip.Addr{}
+		return kindConnection, netip.Addr{}
 	}
 	return format, netip.Addr{}
 }
 
-const ofConnection = "NATS server connection"
+const kindConnection = "NATS server connection"
 
 // tame gives a line of the server the weight that it has here, and takes out what a
 // client sent. The texts are those of nats-server 2.15.3.
@@ -140,13 +140,13 @@ const ofConnection = "NATS server connection"
 //   - A denied login makes two lines. It is everyday, and the audit has it: Debug.
 //   - Other faults of one client are its own: at most Warn.
 //   - A parser error quotes the bytes that it stumbled over, which may be a token.
-func tame(level slog.Level, text string) (slog.Level, string) {
+func sanitizeLine(level slog.Level, text string) (slog.Level, string) {
 	text, _, _ = strings.Cut(text, ": proto=")
-	ofClient := strings.Contains(text, " - cid:")
+	isClient := strings.Contains(text, " - cid:")
 	switch {
-	case ofClient && strings.Contains(text, " - authentication error"), strings.HasPrefix(text, "Auth callout "):
+	case isClient && strings.Contains(text, " - authentication error"), strings.HasPrefix(text, "Auth callout "):
 		level = min(level, slog.LevelDebug)
-	case ofClient:
+	case isClient:
 		level = min(level, slog.LevelWarn)
 	}
 	return level, text

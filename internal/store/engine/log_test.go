@@ -19,7 +19,7 @@ import (
 
 // Whoever reaches the listener can have nats-server write a line for each
 // connection, with a name of their own in it.
-func TestAFloodOfBadConnectionsWritesFewLinesAndHidesNoOther(t *testing.T) {
+func TestLogLimitsBadConnectionFloodButKeepsOtherLines(t *testing.T) {
 	t.Parallel()
 	var out logtest.Log
 	h := loglimit.New(slog.NewTextHandler(&out, nil), loglimit.Options{Network: limit.Network})
@@ -41,7 +41,7 @@ func TestAFloodOfBadConnectionsWritesFewLinesAndHidesNoOther(t *testing.T) {
 	}
 	// Another one of the same kind of line, from elsewhere: a browser, whose link the
 	// server logs as a pipe.
-	conn, _, err := e.DialLink(browser)
+	conn, _, err := e.DialLink(clientAddr)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -49,7 +49,7 @@ func TestAFloodOfBadConnectionsWritesFewLinesAndHidesNoOther(t *testing.T) {
 	_, _ = io.ReadAll(conn)
 	_ = conn.Close()
 	// And one of our own parts.
-	nc := enginetest.Connect(t, e, natsconf.PartEdge, nats.NoReconnect())
+	nc := enginetest.Connect(t, e, natsconf.ComponentEdge, nats.NoReconnect())
 	if err := nc.Publish("edge.forbidden", nil); err != nil {
 		t.Fatal(err)
 	}

@@ -18,11 +18,11 @@ import (
 // Why a member cannot be removed.
 var (
 	// ErrNoMembers: this server is alone, or stores nothing.
-	ErrNoMembers = errors.New("this server is not a storage node of a cluster")
+	ErrNotDataNode = errors.New("this server is not a storage node of a cluster")
 	// ErrNoMember: the cluster has nobody of that name.
-	ErrNoMember = errors.New("the cluster has no such node")
+	ErrUnknownMember = errors.New("the cluster has no such node")
 	// ErrMemberRuns: it would go on, and serve without storing anything.
-	ErrMemberRuns = errors.New("the node is still running: shut it down permanently first")
+	ErrMemberRunning = errors.New("the node is still running: shut it down permanently first")
 	// ErrNoQuorum: too few are left to agree on anything.
 	ErrNoQuorum = errors.New("the cluster has no quorum: start another node first")
 )
@@ -49,9 +49,9 @@ func (e *Engine) members(known string) (m Members, err error) {
 		return m, err
 	}
 	if info.Meta == nil {
-		return m, ErrNoMembers
+		return m, ErrNotDataNode
 	}
-	linked := e.Linked()
+	connected := e.Linked()
 	m = Members{Running: []string{srv.Name()}, Quorum: quorum.Majority(info.Meta.Size)}
 	for _, other := range info.Meta.Replicas {
 		if other.Peer == peerID(known) {
@@ -59,7 +59,7 @@ func (e *Engine) members(known string) (m Members, err error) {
 		}
 		switch {
 		case other.Name == srv.Name(): // it is among them when a member was removed (2.15.2)
-		case other.Offline, linked[status.SafeToken(other.Name)].IsZero(): // Offline comes minutes late when one was killed
+		case other.Offline, connected[status.SafeToken(other.Name)].IsZero(): // Offline comes minutes late when one was killed
 			m.Gone = append(m.Gone, other.Name)
 		default:
 			m.Running = append(m.Running, other.Name)
@@ -79,13 +79,13 @@ func (e *Engine) RemoveMember(ctx context.Context, name string) error {
 	case err != nil:
 		return err
 	case slices.Contains(m.Running, name):
-		return fmt.Errorf("%s: %w", name, ErrMemberRuns)
+		return fmt.Errorf("%s: %w", name, ErrMemberRunning)
 	case !slices.Contains(m.Gone, name):
-		return fmt.Errorf("%s: %w; its nodes are %s", status.Quote(name), ErrNoMember, strings.Join(append(m.Running, m.Gone...), ", "))
+		return fmt.Errorf("%s: %w; its nodes are %s", status.Quote(name), ErrUnknownMember, strings.Join(append(m.Running, m.Gone...), ", "))
 	case len(m.Running) < m.Quorum:
 		return fmt.Errorf("%w (%d of %d running, %d needed)", ErrNoQuorum, len(m.Running), len(m.Running)+len(m.Gone), m.Quorum)
 	}
-	return e.as(natsconf.PartMembers, func(nc *nats.Conn) error { return removePeer(ctx, nc, name) })
+	return e.withConn(natsconf.ComponentMembers, func(nc *nats.Conn) error { return removePeer(ctx, nc, name) })
 }
 
 // ForgetPast has a server that joins the cluster take the streams as they are now, in place
@@ -95,5 +95,5 @@ func (e *Engine) ForgetPast(ctx context.Context) error {
 	if !e.conf.Clustered() {
 		return nil
 	}
-	return e.as(natsconf.PartMembers, func(nc *nats.Conn) error { return compactMetaLog(ctx, nc) })
+	return e.withConn(natsconf.ComponentMembers, func(nc *nats.Conn) error { return compactMetaLog(ctx, nc) })
 }

@@ -14,25 +14,25 @@ import (
 	"github.com/statuswire/statuswire/status"
 )
 
-func TestANodeThatIsGoneIsForgottenAndOneThatRunsIsNot(t *testing.T) {
+func TestRemoveMemberAcceptsOnlyStoppedNodes(t *testing.T) {
 	t.Parallel()
 	engines, options := enginetest.StartCluster(t)
-	refused := func(by int, name string, want error) {
+	wantErr := func(by int, name string, want error) {
 		t.Helper()
 		if err := engines[by].RemoveMember(t.Context(), name); !errors.Is(err, want) {
 			t.Errorf("node %d removes %s: %v, want: %v", by, name, err, want)
 		}
 	}
-	refused(0, "n1", engine.ErrMemberRuns)
-	refused(0, "n0", engine.ErrMemberRuns)
-	refused(0, "n7", engine.ErrNoMember)
+	wantErr(0, "n1", engine.ErrMemberRunning)
+	wantErr(0, "n0", engine.ErrMemberRunning)
+	wantErr(0, "n7", engine.ErrUnknownMember)
 
 	enginetest.Stop(t, engines[1])
 	awaitGone(t, engines[2], "n1")
 	if err := engines[2].RemoveMember(t.Context(), "n1"); err != nil {
 		t.Fatal(err)
 	}
-	refused(2, "n1", engine.ErrNoMember)
+	wantErr(2, "n1", engine.ErrUnknownMember)
 
 	// An operator has another node lead the statuses, before work on the one that does.
 	operator := enginetest.Dial(t, engines[0], options[0].Keys.Operator, nats.CustomInboxPrefix(status.InboxOperator))
@@ -48,13 +48,13 @@ func TestANodeThatIsGoneIsForgottenAndOneThatRunsIsNot(t *testing.T) {
 
 	enginetest.Stop(t, engines[0])
 	awaitGone(t, engines[2], "n0")
-	refused(2, "n0", engine.ErrNoQuorum)
+	wantErr(2, "n0", engine.ErrNoQuorum)
 }
 
-func TestAServerAloneHasNoMembers(t *testing.T) {
+func TestRemoveMemberFailsOnStandaloneServer(t *testing.T) {
 	t.Parallel()
 	e := enginetest.Start(t, enginetest.Options(t))
-	if err := e.RemoveMember(t.Context(), "n1"); !errors.Is(err, engine.ErrNoMembers) {
+	if err := e.RemoveMember(t.Context(), "n1"); !errors.Is(err, engine.ErrNotDataNode) {
 		t.Error(err)
 	}
 }

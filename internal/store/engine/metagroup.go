@@ -29,8 +29,8 @@ func removePeer(ctx context.Context, nc *nats.Conn, name string) error {
 	if err != nil {
 		return err
 	}
-	err = metaRequest(ctx, nc, server.JSApiRemoveServer, request, func(refused error, again bool) bool {
-		return again && server.IsNatsErr(refused, server.JSClusterServerNotMemberErr) // the first answer was lost
+	err = metaRequest(ctx, nc, server.JSApiRemoveServer, request, func(apiErr error, retried bool) bool {
+		return retried && server.IsNatsErr(apiErr, server.JSClusterServerNotMemberErr) // the first answer was lost
 	})
 	if err != nil {
 		return fmt.Errorf("remove %s from the cluster: %w", name, err)
@@ -51,7 +51,7 @@ func compactMetaLog(ctx context.Context, nc *nats.Conn) error {
 
 // metaRequest retries until the leader replies; nobody does during an election. done reports
 // whether an error reply means success, and its again whether the request was sent before.
-func metaRequest(ctx context.Context, nc *nats.Conn, subject string, request []byte, done func(refused error, again bool) bool) error {
+func metaRequest(ctx context.Context, nc *nats.Conn, subject string, request []byte, isSuccess func(apiErr error, retried bool) bool) error {
 	ctx, cancel := context.WithTimeout(ctx, metaTimeout)
 	defer cancel()
 	attempts := 0
@@ -67,8 +67,8 @@ func metaRequest(ctx context.Context, nc *nats.Conn, subject string, request []b
 	if err != nil {
 		return err
 	}
-	if refused := reply.ToError(); refused != nil && !done(refused, attempts > 1) {
-		return refused
+	if apiErr := reply.ToError(); apiErr != nil && !isSuccess(apiErr, attempts > 1) {
+		return apiErr
 	}
 	return nil
 }

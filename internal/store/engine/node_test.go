@@ -8,7 +8,7 @@ import (
 	"github.com/statuswire/statuswire/internal/testutil/enginetest"
 )
 
-func TestANodeIsNamedAsItsServerIs(t *testing.T) {
+func TestNodeNameDerivesFromServerName(t *testing.T) {
 	for text, want := range map[string]string{
 		"":                              "statuswire",
 		"server_name: n1":               "n1",

@@ -91,7 +91,7 @@ func (o Options) withDefaults() Options {
 func (o Options) conf() natsconf.Options {
 	return natsconf.Options{
 		Text: o.Config, Name: o.ConfigName, Listen: o.Listen, MaxClients: o.MaxClients, StoreDir: o.StoreDir,
-		NativeWebSocket: o.NativeWebSocket, ExternalCallout: o.ExternalCallout, LineBytes: o.LineBytes, StreamBytes: streamBytes(o.Retention), Logger: o.Logger,
+		NativeWebSocket: o.NativeWebSocket, ExternalCallout: o.ExternalCallout, MaxLineBytes: o.LineBytes, StreamBytes: totalStreamBytes(o.Retention), Logger: o.Logger,
 	}
 }
 

@@ -9,7 +9,7 @@ import (
 	"github.com/statuswire/statuswire/internal/testutil/enginetest"
 )
 
-func TestCalloutsAreSealedOnlyWhenTheyCanLeaveTheProcess(t *testing.T) {
+func TestCalloutsAreEncryptedOnlyIfTheyCanLeaveProcess(t *testing.T) {
 	t.Parallel()
 	shipped := string(statuswire.DefaultNATSConfig())
 	for _, c := range []struct {
@@ -18,7 +18,7 @@ func TestCalloutsAreSealedOnlyWhenTheyCanLeaveTheProcess(t *testing.T) {
 	}{
 		{"as shipped", shipped, false},
 		{"with an xkey", strings.Replace(shipped, "account: AUTH", "account: AUTH\nxkey: $SEAL_KEY", 1), true},
-		{"in a cluster", shipped + cluster, true},
+		{"in a cluster", shipped + clusterConfig, true},
 		{"with leaf nodes", shipped + "\nleafnodes { listen: 127.0.0.1:-1 }\n", true},
 	} {
 		t.Run(c.name, func(t *testing.T) {
@@ -35,7 +35,7 @@ func TestCalloutsAreSealedOnlyWhenTheyCanLeaveTheProcess(t *testing.T) {
 	}
 }
 
-func TestTheNativeWebSocketIsThereWhenAskedFor(t *testing.T) {
+func TestNativeWebSocketCanBeEnabled(t *testing.T) {
 	t.Parallel()
 	opts := enginetest.Options(t)
 	opts.Config = append(statuswire.DefaultNATSConfig(), "\nwebsocket { listen: 127.0.0.1:-1, no_tls: true }\n"...)
@@ -49,7 +49,7 @@ func TestTheNativeWebSocketIsThereWhenAskedFor(t *testing.T) {
 	}
 }
 
-func TestOptionsThatCannotBeUsedAreRefused(t *testing.T) {
+func TestNewRejectsInvalidOptions(t *testing.T) {
 	t.Parallel()
 	for _, c := range []struct {
 		name string

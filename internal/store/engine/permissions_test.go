@@ -24,18 +24,18 @@ import (
 
 // witnessed is an engine with one unrestricted user in each account, who sees what
 // the others publish and publishes what they shall hear.
-type witnessed struct {
+type observedEngine struct {
 	*engine.Engine
-	witness map[string]*nats.Conn // by account
+	observers map[string]*nats.Conn // by account
 }
 
-func startWitnessed(t *testing.T) witnessed {
+func startObserved(t *testing.T) observedEngine {
 	t.Helper()
 	opts := enginetest.Options(t)
 	opts.Config = []byte("authorization { timeout: 3600 }\n") // only the callout's reply ends a login
-	w := witnessed{Engine: enginetest.Start(t, opts), witness: map[string]*nats.Conn{}}
-	callout := enginetest.Connect(t, w.Engine, natsconf.PartCallout)
-	sub, err := callout.Subscribe("$SYS.REQ.USER.AUTH", func(m *nats.Msg) { admitWitness(t, opts.Keys.Issuer, m) })
+	w := observedEngine{Engine: enginetest.Start(t, opts), observers: map[string]*nats.Conn{}}
+	callout := enginetest.Connect(t, w.Engine, natsconf.ComponentCallout)
+	sub, err := callout.Subscribe("$SYS.REQ.USER.AUTH", func(m *nats.Msg) { authorizeObserver(t, opts.Keys.Issuer, m) })
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -48,7 +48,7 @@ func startWitnessed(t *testing.T) witnessed {
 			t.Fatalf("a witness in %s: %v", account.Name, err)
 		}
 		t.Cleanup(nc.Close)
-		w.witness[account.Name] = nc
+		w.observers[account.Name] = nc
 	}
 	if err := errors.Join(sub.Unsubscribe(), callout.Flush()); err != nil { // before another one answers
 		t.Fatal(err)
@@ -58,7 +58,7 @@ func startWitnessed(t *testing.T) witnessed {
 
 // admitWitness answers as the callout and lets the login in, unrestricted, into the
 // account that it calls its user: nats.conf has no such users, and may not have them.
-func admitWitness(t *testing.T, issuer nkeys.KeyPair, m *nats.Msg) {
+func authorizeObserver(t *testing.T, issuer nkeys.KeyPair, m *nats.Msg) {
 	request, err := jwt.DecodeAuthorizationRequestClaims(string(m.Data))
 	if err != nil {
 		t.Error(err)
@@ -66,13 +66,13 @@ func admitWitness(t *testing.T, issuer nkeys.KeyPair, m *nats.Msg) {
 	}
 	user := jwt.NewUserClaims(request.UserNkey)
 	user.Audience = request.ConnectOptions.Username
-	answer := jwt.NewAuthorizationResponseClaims(request.UserNkey)
-	answer.Audience = request.Server.ID
-	if answer.Jwt, err = user.Encode(issuer); err != nil {
+	response := jwt.NewAuthorizationResponseClaims(request.UserNkey)
+	response.Audience = request.Server.ID
+	if response.Jwt, err = user.Encode(issuer); err != nil {
 		t.Error(err)
 		return
 	}
-	text, err := answer.Encode(issuer)
+	text, err := response.Encode(issuer)
 	if err != nil {
 		t.Error(err)
 		return
@@ -84,11 +84,11 @@ func admitWitness(t *testing.T, issuer nkeys.KeyPair, m *nats.Msg) {
 
 // beyond is the account, and the subject there, that something in the account comes
 // to or from: itself, unless it is imported.
-func beyond(account, subject string) (there, seen string) {
+func resolveImport(account, subject string) (targetAccount, targetSubject string) {
 	if c, category, err := status.ParseSubject(subject); err == nil && account == natsconf.AccountLimited {
 		return natsconf.AccountStatus, "submit.statuswire." + string(c) + "." + string(category) + "." + status.Letters(string(c))
 	}
-	subject = seenAs(subject)
+	subject = mappedSubject(subject)
 	if account != natsconf.AccountOperators {
 		return account, subject
 	}
@@ -110,7 +110,7 @@ func beyond(account, subject string) (there, seen string) {
 }
 
 // as connects over TCP as the user of the variable; violations come on the channel.
-func (w witnessed) as(t *testing.T, variable string) (*nats.Conn, chan error) {
+func (w observedEngine) connectAs(t *testing.T, variable string) (*nats.Conn, chan error) {
 	t.Helper()
 	violations := make(chan error, 16)
 	nc := enginetest.Dial(t, w.Engine, w.KeyOf(variable), nats.ErrorHandler(func(_ *nats.Conn, _ *nats.Subscription, err error) {
@@ -119,35 +119,35 @@ func (w witnessed) as(t *testing.T, variable string) (*nats.Conn, chan error) {
 	return nc, violations
 }
 
-func TestEveryAllowLineOfNATSConfIsUsable(t *testing.T) {
+func TestEveryNATSConfAllowRuleWorks(t *testing.T) {
 	t.Parallel()
-	w := startWitnessed(t)
+	w := startObserved(t)
 	users := w.Users()
-	for _, name := range slices.Sorted(maps.Keys(uses)) {
+	for _, name := range slices.Sorted(maps.Keys(permissionCases)) {
 		if users[name] == nil {
 			t.Errorf("$%s is not in nats.conf", name)
 		}
 	}
 	for _, name := range slices.Sorted(maps.Keys(users)) {
 		t.Run(name, func(t *testing.T) {
-			u, want := users[name], uses[name]
-			sameLines(t, "publish", u.Permissions.Publish.Allow, want.publish)
-			sameLines(t, "subscribe", u.Permissions.Subscribe.Allow, want.subscribe)
-			nc, violations := w.as(t, name)
+			u, want := users[name], permissionCases[name]
+			wantSameLines(t, "publish", u.Permissions.Publish.Allow, want.publish)
+			wantSameLines(t, "subscribe", u.Permissions.Subscribe.Allow, want.subscribe)
+			nc, violations := w.connectAs(t, name)
 			for _, p := range want.publish {
-				there, seen := beyond(u.Account.Name, p.subject)
-				if err := carries(w.witness[there], seen, nc, p.subject); err != nil {
-					t.Errorf("publish on %s for the line %q: %v%s", p.subject, p.line, err, pending(violations))
+				targetAccount, targetSubject := resolveImport(u.Account.Name, p.subject)
+				if err := checkDelivery(w.observers[targetAccount], targetSubject, nc, p.subject); err != nil {
+					t.Errorf("publish on %s for the line %q: %v%s", p.subject, p.line, err, pendingViolation(violations))
 				}
 			}
 			for _, s := range want.subscribe {
-				if s.subject == login {
-					w.hearLogin(t, nc, s.line)
+				if s.subject == loginPlaceholder {
+					w.checkCalloutRequest(t, nc, s.line)
 					continue
 				}
-				there, _ := beyond(u.Account.Name, s.subject)
-				if err := carries(nc, s.line, w.witness[there], s.subject); err != nil {
-					t.Errorf("subscribe to %s, publish on %s: %v%s", s.line, s.subject, err, pending(violations))
+				targetAccount, _ := resolveImport(u.Account.Name, s.subject)
+				if err := checkDelivery(nc, s.line, w.observers[targetAccount], s.subject); err != nil {
+					t.Errorf("subscribe to %s, publish on %s: %v%s", s.line, s.subject, err, pendingViolation(violations))
 				}
 			}
 		})
@@ -155,7 +155,7 @@ func TestEveryAllowLineOfNATSConfIsUsable(t *testing.T) {
 }
 
 // seenAs is where a published subject arrives: after the mapping.
-func seenAs(subject string) string {
+func mappedSubject(subject string) string {
 	if rest, ok := strings.CutPrefix(subject, "status."); ok {
 		return "submit.statuswire." + rest
 	}
@@ -165,7 +165,7 @@ func seenAs(subject string) string {
 	return subject
 }
 
-func sameLines(t *testing.T, what string, conf []string, tested []use) {
+func wantSameLines(t *testing.T, what string, conf []string, tested []permissionCase) {
 	t.Helper()
 	var lines []string
 	for _, u := range tested {
@@ -185,20 +185,20 @@ func sameLines(t *testing.T, what string, conf []string, tested []use) {
 
 // carries subscribes with one connection, publishes with the other, and waits for
 // the message.
-func carries(hearer *nats.Conn, pattern string, speaker *nats.Conn, subject string) error {
-	sub, err := hearer.SubscribeSync(pattern)
+func checkDelivery(subscriber *nats.Conn, pattern string, publisher *nats.Conn, subject string) error {
+	sub, err := subscriber.SubscribeSync(pattern)
 	if err != nil {
 		return err
 	}
 	defer sub.Unsubscribe()
-	if err := hearer.Flush(); err != nil {
+	if err := subscriber.Flush(); err != nil {
 		return err
 	}
 	text := nats.NewInbox()
-	if err := speaker.Publish(subject, []byte(text)); err != nil {
+	if err := publisher.Publish(subject, []byte(text)); err != nil {
 		return err
 	}
-	if err := speaker.Flush(); err != nil {
+	if err := publisher.Flush(); err != nil {
 		return err
 	}
 	deadline := time.Now().Add(testkit.WaitLimit)
@@ -215,11 +215,11 @@ func carries(hearer *nats.Conn, pattern string, speaker *nats.Conn, subject stri
 
 // hearLogin makes the server ask on the subject, and sees that the answer reaches
 // the server: a denial ends the login well before the server's own timeout.
-func (w witnessed) hearLogin(t *testing.T, nc *nats.Conn, subject string) {
+func (w observedEngine) checkCalloutRequest(t *testing.T, nc *nats.Conn, subject string) {
 	t.Helper()
-	asked := make(chan struct{}, 1)
+	requested := make(chan struct{}, 1)
 	sub, err := nc.Subscribe(subject, func(m *nats.Msg) {
-		asked <- struct{}{}
+		requested <- struct{}{}
 		m.Respond(nil) // an empty answer is a denial
 	})
 	if err != nil {
@@ -240,13 +240,13 @@ func (w witnessed) hearLogin(t *testing.T, nc *nats.Conn, subject string) {
 		t.Errorf("login with a token: %q, %v, want an authorization violation", got, err)
 	}
 	select {
-	case <-asked:
+	case <-requested:
 	default:
 		t.Error("the callout was not asked")
 	}
 }
 
-func pending(violations chan error) string {
+func pendingViolation(violations chan error) string {
 	select {
 	case err := <-violations:
 		return fmt.Sprintf(" (%v)", err)
@@ -255,9 +255,9 @@ func pending(violations chan error) string {
 	}
 }
 
-func TestNATSConfDeniesEachUserWhatIsOthers(t *testing.T) {
+func TestNATSConfDeniesSubjectsOfOtherUsers(t *testing.T) {
 	t.Parallel()
-	w := startWitnessed(t)
+	w := startObserved(t)
 	for variable, denied := range map[string]struct{ publish, subscribe []string }{
 		"SERVICE_KEY": {
 			publish: []string{
@@ -423,7 +423,7 @@ func TestNATSConfDeniesEachUserWhatIsOthers(t *testing.T) {
 		},
 	} {
 		t.Run(variable, func(t *testing.T) {
-			nc, violations := w.as(t, variable)
+			nc, violations := w.connectAs(t, variable)
 			for _, subject := range denied.publish {
 				if err := nc.Publish(subject, nil); err != nil {
 					t.Fatal(err)
@@ -441,7 +441,7 @@ func TestNATSConfDeniesEachUserWhatIsOthers(t *testing.T) {
 		})
 	}
 	for name := range w.Users() {
-		if uses[name].subscribe == nil {
+		if permissionCases[name].subscribe == nil {
 			t.Errorf("no test of what $%s is denied", name)
 		}
 	}
@@ -449,11 +449,11 @@ func TestNATSConfDeniesEachUserWhatIsOthers(t *testing.T) {
 
 // A queue group of browsers is theirs alone: nobody else may be a member of it, and with
 // any other name, or none, who may hear statuses hears all of them.
-func TestNobodyButTheFanOutIsInAQueueGroupOfBrowsers(t *testing.T) {
+func TestOnlyFanoutMayJoinClientQueueGroups(t *testing.T) {
 	t.Parallel()
-	w := startWitnessed(t)
+	w := startObserved(t)
 	for variable := range w.Users() {
-		nc, violations := w.as(t, variable)
+		nc, violations := w.connectAs(t, variable)
 		for _, subject := range []string{"status.c1.engine", "status.c1.*", "status.*.*", "presence.c1", "presence.*"} {
 			sub, err := nc.QueueSubscribeSync(subject, "browsers.indexer")
 			if err != nil {
@@ -462,13 +462,13 @@ func TestNobodyButTheFanOutIsInAQueueGroupOfBrowsers(t *testing.T) {
 			if variable != "FANOUT_KEY" {
 				wantViolation(t, nc, violations, variable+" in a group of browsers: Subscription", subject)
 			} else if err := nc.Flush(); err != nil || len(violations) > 0 {
-				t.Errorf("the fan-out on %s: %v%s", subject, err, pending(violations))
+				t.Errorf("the fan-out on %s: %v%s", subject, err, pendingViolation(violations))
 			}
 			sub.Unsubscribe()
 		}
 	}
 	for _, variable := range []string{"SERVICE_KEY", "OPERATOR_KEY", "VIEWER_KEY"} {
-		nc, violations := w.as(t, variable)
+		nc, violations := w.connectAs(t, variable)
 		plain := subscribe(t, nc, "status.*.*")
 		group, err := nc.QueueSubscribeSync("status.*.*", "indexer-"+variable)
 		if err != nil {
@@ -481,13 +481,13 @@ func TestNobodyButTheFanOutIsInAQueueGroupOfBrowsers(t *testing.T) {
 		if err := nc.Flush(); err != nil {
 			t.Fatal(err)
 		}
-		broadcaster, _ := w.as(t, "BROADCASTER_KEY")
+		broadcaster, _ := w.connectAs(t, "BROADCASTER_KEY")
 		if err := broadcaster.Publish("ingest.c1.engine", []byte(`{"text":"x"}`)); err != nil {
 			t.Fatal(err)
 		}
 		for what, sub := range map[string]*nats.Subscription{"alone": plain, "in a group": group, "in a group, a literal": literal} {
 			if _, err := sub.NextMsg(testkit.WaitLimit); err != nil {
-				t.Errorf("%s hears nothing %s: %v%s", variable, what, err, pending(violations))
+				t.Errorf("%s hears nothing %s: %v%s", variable, what, err, pendingViolation(violations))
 			}
 		}
 	}
@@ -508,12 +508,12 @@ func wantViolation(t *testing.T, nc *nats.Conn, violations chan error, what, sub
 	}
 }
 
-func TestNobodyButTheServerReloads(t *testing.T) {
+func TestConfigReloadRequestFails(t *testing.T) {
 	t.Parallel()
-	w := startWitnessed(t)
+	w := startObserved(t)
 	// The table above denies it to each user. Even to one without limits in SYS the
 	// server answers that it has no file to reload.
-	m, err := w.witness["SYS"].Request("$SYS.REQ.SERVER."+w.ServerID()+".RELOAD", nil, testkit.WaitLimit)
+	m, err := w.observers["SYS"].Request("$SYS.REQ.SERVER."+w.ServerID()+".RELOAD", nil, testkit.WaitLimit)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -524,19 +524,19 @@ func TestNobodyButTheServerReloads(t *testing.T) {
 
 // What an operator asks is answered with as many messages as the answer has; a
 // service's inbox is reached without allow_responses.
-func TestAnswersOfSeveralMessagesReachWhoAsks(t *testing.T) {
+func TestMultiMessageRepliesReachRequester(t *testing.T) {
 	t.Parallel()
-	w := startWitnessed(t)
+	w := startObserved(t)
 	for _, c := range []struct {
 		part, listen string
-		asker        *nats.Conn
+		requester    *nats.Conn
 		request      string
 	}{
 		{"EDGE_KEY", "edge.*.*", dialOperator(t, w.Engine), "edge.c1.history"},
 		{"BROADCASTER_KEY", "submit.*.*.*", enginetest.Dial(t, w.Engine, w.KeyOf("SERVICE_KEY")), "status.c1.engine"},
 	} {
 		t.Run(c.part, func(t *testing.T) {
-			nc, violations := w.as(t, c.part)
+			nc, violations := w.connectAs(t, c.part)
 			_, err := nc.Subscribe(c.listen, func(m *nats.Msg) {
 				for i := range 3 {
 					m.Respond(fmt.Append(nil, i))
@@ -548,14 +548,14 @@ func TestAnswersOfSeveralMessagesReachWhoAsks(t *testing.T) {
 			if err := nc.Flush(); err != nil {
 				t.Fatal(err)
 			}
-			inbox := c.asker.NewInbox()
-			sub := subscribe(t, c.asker, inbox)
-			if err := c.asker.PublishRequest(c.request, inbox, nil); err != nil {
+			inbox := c.requester.NewInbox()
+			sub := subscribe(t, c.requester, inbox)
+			if err := c.requester.PublishRequest(c.request, inbox, nil); err != nil {
 				t.Fatal(err)
 			}
 			for i := range 3 {
 				if m := next(t, sub); string(m.Data) != fmt.Sprint(i) {
-					t.Errorf("answer %d is %s%s", i, m.Data, pending(violations))
+					t.Errorf("answer %d is %s%s", i, m.Data, pendingViolation(violations))
 				}
 			}
 		})
@@ -564,14 +564,14 @@ func TestAnswersOfSeveralMessagesReachWhoAsks(t *testing.T) {
 
 // No part may answer anywhere but into an inbox: nothing in nats.conf lets an answer
 // go where the asker has it sent, but the callout's, whom only the server asks.
-func TestOnlyTheCalloutMayAnswerWhereverItIsAsked(t *testing.T) {
+func TestOnlyCalloutHasAllowResponses(t *testing.T) {
 	t.Parallel()
 	e, err := engine.New(enginetest.Options(t))
 	if err != nil {
 		t.Fatal(err)
 	}
 	for name, u := range e.Users() {
-		if may := u.Permissions.Response != nil; may != (name == "CALLOUT_KEY") {
+		if allowed := u.Permissions.Response != nil; allowed != (name == "CALLOUT_KEY") {
 			t.Errorf("$%s: allow_responses is %v", name, u.Permissions.Response)
 		}
 	}

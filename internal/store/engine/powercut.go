@@ -17,15 +17,15 @@ import (
 )
 
 func (e *Engine) newPowerGuard() *powercut.Guard {
-	f := e.folder()
+	f := e.storeDir()
 	return powercut.New(powercut.Options{
-		Stream: guardedStream{e}, DataDir: cmp.Or(f.DataDir, f.Dir), StoreDir: f.Dir, StreamDir: f.stream(f.Status, StreamStatus),
+		Stream: guardedStream{e}, DataDir: cmp.Or(f.DataDir, f.Dir), StoreDir: f.Dir, StreamDir: f.streamDir(f.Status, StreamStatus),
 		Node: e.Node(), Clustered: e.Clustered(), SyncAlways: e.conf.Server.SyncAlways, Logger: e.logger,
 	})
 }
 
 // AnswerPowerCut answers the CheckPowerCut of other nodes. Call it before p starts.
-func (e *Engine) AnswerPowerCut(p *peers.Peers) { e.power.Answer(p) }
+func (e *Engine) AnswerPowerCut(p *peers.Peers) { e.power.HandleRequests(p) }
 
 // CheckPowerCut gives the status stream a new epoch if acknowledged writes may have been lost
 // since the previous run. Call it once, after Start and before anything uses the stream.
@@ -49,7 +49,7 @@ func (e *Engine) CheckPowerCut(ctx context.Context, p *peers.Peers) error {
 func (e *Engine) ChangedEpoch() bool { return e.power.ChangedEpoch() }
 
 // SawSequence records a sequence of the status stream that a client is about to learn.
-func (e *Engine) SawSequence(sequence uint64) { e.power.Saw(sequence) }
+func (e *Engine) SawSequence(sequence uint64) { e.power.Observe(sequence) }
 
 // guardedStream implements powercut.Stream.
 type guardedStream struct{ e *Engine }
@@ -95,7 +95,7 @@ func (g guardedStream) Annotate(ctx context.Context, epoch string, metadata map[
 }
 
 func (g guardedStream) manage(do func(jetstream.JetStream) error) error {
-	return g.e.as(natsconf.PartStreams, func(nc *nats.Conn) error {
+	return g.e.withConn(natsconf.ComponentStreams, func(nc *nats.Conn) error {
 		js, err := jetstream.New(nc)
 		if err != nil {
 			return err
@@ -105,10 +105,10 @@ func (g guardedStream) manage(do func(jetstream.JetStream) error) error {
 }
 
 // ingestPipes are the broadcaster's connections, whose writes are reported to the guard.
-type ingestPipes struct{ current }
+type ingestPipes struct{ currentServer }
 
 func (p ingestPipes) InProcessConn() (net.Conn, error) {
-	pipe, err := p.current.InProcessConn()
+	pipe, err := p.currentServer.InProcessConn()
 	if err != nil {
 		return nil, err
 	}
@@ -121,6 +121,6 @@ type ingestPipe struct {
 }
 
 func (p ingestPipe) Write(data []byte) (int, error) {
-	defer p.guard.Writing()
+	defer p.guard.NotifyWrite()
 	return p.Conn.Write(data)
 }

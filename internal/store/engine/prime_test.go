@@ -14,7 +14,7 @@ import (
 // Of forty commands that were the first to ask a new server, one waited in vain for its
 // answer. That happens to one server in some hundred, so the test looks for the cause: once
 // the engine has started, the subscription that was missing is there.
-func TestAnswersHaveTheirWayBackBeforeAnybodyAsks(t *testing.T) {
+func TestImportReplySubscriptionsExistAfterStart(t *testing.T) {
 	t.Parallel()
 	e := enginetest.Start(t, enginetest.Options(t))
 	check := func(when string) {

@@ -22,34 +22,34 @@ const catchUpPoll = 100 * time.Millisecond
 // Two things are waited for no longer than patience, and then named in without: a stream that
 // the cluster does not assign to this server, and a healthy copy that makes no progress, as its
 // stream may have been restored to less since last was read. A replicaWatch tells how they go on.
-func awaitReplicas(ctx context.Context, srv *server.Server, all []stream, patience time.Duration, waits func(names []string)) (without []string, err error) {
-	began := time.Now()
-	had, moved := make([]uint64, len(all)), slices.Repeat([]time.Time{began}, len(all))
+func awaitReplicas(ctx context.Context, srv *server.Server, all []stream, timeout time.Duration, onWait func(names []string)) (unavailable []string, err error) {
+	startedAt := time.Now()
+	lastSeq, lastProgress := make([]uint64, len(all)), slices.Repeat([]time.Time{startedAt}, len(all))
 	for {
-		var behind, without []string
+		var behind, unavailable []string
 		for i, s := range all {
 			switch health := streamHealth(srv, s.account, s.name, true); {
-			case !slices.ContainsFunc(health.Errors, isOfStream):
-				if own, _ := detailOf(srv, s); own.State.LastSeq != had[i] {
-					had[i], moved[i] = own.State.LastSeq, time.Now()
+			case !slices.ContainsFunc(health.Errors, isStreamError):
+				if own, _ := detailOf(srv, s); own.State.LastSeq != lastSeq[i] {
+					lastSeq[i], lastProgress[i] = own.State.LastSeq, time.Now()
 				}
 				switch {
-				case had[i] >= s.last:
-				case time.Since(moved[i]) < patience:
+				case lastSeq[i] >= s.last:
+				case time.Since(lastProgress[i]) < timeout:
 					behind = append(behind, s.name)
 				default:
-					without = append(without, s.name)
+					unavailable = append(unavailable, s.name)
 				}
 			case health.StatusCode == http.StatusNotFound:
-				without = append(without, s.name)
+				unavailable = append(unavailable, s.name)
 			default:
-				behind, moved[i] = append(behind, s.name), time.Now()
+				behind, lastProgress[i] = append(behind, s.name), time.Now()
 			}
 		}
-		if len(behind) == 0 && (len(without) == 0 || time.Since(began) > patience) {
-			return without, nil
+		if len(behind) == 0 && (len(unavailable) == 0 || time.Since(startedAt) > timeout) {
+			return unavailable, nil
 		}
-		waits(append(behind, without...))
+		onWait(append(behind, unavailable...))
 		if !pause.For(ctx.Done(), catchUpPoll) {
 			return nil, fmt.Errorf("the stream replicas have not caught up: %w", ctx.Err())
 		}
@@ -58,4 +58,4 @@ func awaitReplicas(ctx context.Context, srv *server.Server, all []stream, patien
 
 // isOfStream is false for what is wrong with a consumer: one of another server counts as
 // missing on this (nats-server 2.15.2), and each view of a bucket has one somewhere.
-func isOfStream(e server.HealthzError) bool { return e.Type != server.HealthzErrorConsumer }
+func isStreamError(e server.HealthzError) bool { return e.Type != server.HealthzErrorConsumer }

@@ -34,36 +34,36 @@ func startBareServer(t *testing.T) (srv *server.Server, store func()) {
 	}
 }
 
-func upTo(name string, last uint64) stream {
+func streamUpTo(name string, last uint64) stream {
 	return stream{account: server.DEFAULT_GLOBAL_ACCOUNT, name: name, last: last}
 }
 
 // A server that had lost its folder was ready with 290 of 1,001 statuses.
-func TestAHealthyCopyIsWaitedForUntilItHasEverything(t *testing.T) {
+func TestAwaitReplicasWaitsForLastSequence(t *testing.T) {
 	t.Parallel()
 	srv, store := startBareServer(t)
 	ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
 	defer cancel()
 	stored := 0
-	without, err := awaitReplicas(ctx, srv, []stream{upTo("S", 3)}, time.Hour, func([]string) {
+	unavailable, err := awaitReplicas(ctx, srv, []stream{streamUpTo("S", 3)}, time.Hour, func([]string) {
 		if stored < 3 {
 			store()
 			stored++
 		}
 	})
-	if err != nil || len(without) != 0 || stored != 3 {
-		t.Errorf("caught up with %d of 3, without %v: %v", stored, without, err)
+	if err != nil || len(unavailable) != 0 || stored != 3 {
+		t.Errorf("caught up with %d of 3, without %v: %v", stored, unavailable, err)
 	}
 }
 
-func TestWhatDoesNotComeIsNotWaitedForWithoutEnd(t *testing.T) {
+func TestAwaitReplicasTimesOutOnStalledOrMissingStream(t *testing.T) {
 	t.Parallel()
 	srv, _ := startBareServer(t)
-	all := []stream{upTo("S", 3), upTo("elsewhere", 3)}
+	all := []stream{streamUpTo("S", 3), streamUpTo("elsewhere", 3)}
 	ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
 	defer cancel()
-	if without, err := awaitReplicas(ctx, srv, all, time.Millisecond, func([]string) {}); err != nil || !slices.Equal(without, []string{"S", "elsewhere"}) {
-		t.Errorf("without %v: %v", without, err)
+	if unavailable, err := awaitReplicas(ctx, srv, all, time.Millisecond, func([]string) {}); err != nil || !slices.Equal(unavailable, []string{"S", "elsewhere"}) {
+		t.Errorf("without %v: %v", unavailable, err)
 	}
 	if _, err := awaitReplicas(ctx, srv, all, time.Hour, func([]string) { cancel() }); !errors.Is(err, context.Canceled) {
 		t.Errorf("got %v", err)

@@ -19,13 +19,13 @@ import (
 
 const (
 	// divergedEvery is how often a leader looks how far its followers are.
-	divergedEvery = time.Second
+	divergenceCheckInterval = time.Second
 	// A snapshot is refused while a follower is being caught up. With over 2 MiB of log that
 	// is always, but for some ms in every two seconds: so it is tried every snapshotEvery, for
 	// snapshotFor. A try locks the stream, which is left alone restPerTry times as long.
-	snapshotEvery = 2 * time.Millisecond
-	snapshotFor   = 5 * time.Second
-	restPerTry    = 10
+	snapshotRetryDelay    = 2 * time.Millisecond
+	snapshotTimeout       = 5 * time.Second
+	snapshotBackoffFactor = 10
 )
 
 // repairDiverged has the server take a snapshot of each stream of the accounts that it leads and
@@ -43,9 +43,9 @@ func repairDiverged(srv *server.Server, log *slog.Logger, accounts ...string) (s
 
 func repairLoop(ctx context.Context, srv *server.Server, log *slog.Logger, accounts []string) {
 	var before map[follower]uint64
-	for pause.For(ctx.Done(), divergedEvery) {
+	for pause.For(ctx.Done(), divergenceCheckInterval) {
 		now := followers(srv, accounts)
-		for _, f := range goneBack(before, now) {
+		for _, f := range truncatedFollowers(before, now) {
 			stream := streamOf(srv, f.account, f.group)
 			if stream == "" {
 				continue // a consumer's group: nats-server has no call for a snapshot of one
@@ -87,13 +87,13 @@ func followers(srv *server.Server, accounts []string) map[follower]uint64 {
 
 // goneBack are those whose log is shorter than it was. One that has none, as its folder is
 // lost, has nothing to drop.
-func goneBack(before, now map[follower]uint64) (back []follower) {
+func truncatedFollowers(before, now map[follower]uint64) (truncated []follower) {
 	for f, index := range now {
 		if 0 < index && index < before[f] {
-			back = append(back, f)
+			truncated = append(truncated, f)
 		}
 	}
-	return back
+	return truncated
 }
 
 // streamOf names the stream that has the RAFT group; "" for none.
@@ -112,12 +112,12 @@ func streamOf(srv *server.Server, account, group string) string {
 
 // forceSnapshot returns when one is taken, or with the last refusal.
 func forceSnapshot(ctx context.Context, srv *server.Server, account, stream string) error {
-	ctx, cancel := context.WithTimeout(ctx, snapshotFor)
+	ctx, cancel := context.WithTimeout(ctx, snapshotTimeout)
 	defer cancel()
 	for srv.JetStreamIsStreamLeader(account, stream) {
-		began := time.Now()
+		startedAt := time.Now()
 		err := srv.JetStreamSnapshotStream(account, stream)
-		if err == nil || !pause.For(ctx.Done(), max(snapshotEvery, restPerTry*time.Since(began))) {
+		if err == nil || !pause.For(ctx.Done(), max(snapshotRetryDelay, snapshotBackoffFactor*time.Since(startedAt))) {
 			return err
 		}
 	}

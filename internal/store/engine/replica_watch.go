@@ -19,9 +19,9 @@ const (
 
 // replicaSample is one comparison of a node's copy with the leader's.
 type replicaSample struct {
-	Answered bool   // the leader has answered
-	Leader   uint64 // its last sequence
-	Own      uint64 // the copy's last sequence, read after the leader's
+	LeaderReplied bool   // the leader has answered
+	LeaderSeq     uint64 // its last sequence
+	LocalSeq      uint64 // the copy's last sequence, read after the leader's
 	// Fault says why there is no usable copy; "" if there is one.
 	Fault string
 	// Surplus is true if the node need not hold a copy, because enough others do.
@@ -34,17 +34,17 @@ type replicaWatch struct {
 	streams []stream
 	sample  func(context.Context, stream) replicaSample
 
-	mu     sync.Mutex        // guards copies
-	copies []replicaProgress // by index of streams; replaced by Reset
+	mu       sync.Mutex        // guards copies
+	replicas []replicaProgress // by index of streams; replaced by Reset
 }
 
 // replicaProgress is the state of one copy.
 type replicaProgress struct {
-	problem string    // why it is not current; "" if it is
-	current time.Time // when the leader had what the copy is known to have
-	target  uint64    // the sequence that it has yet to reach
-	since   time.Time // when the leader had target; zero if there is none
-	misses  int       // samples in a row that did not reach target
+	problem   string    // why it is not current; "" if it is
+	currentAt time.Time // when the leader had what the copy is known to have
+	target    uint64    // the sequence that it has yet to reach
+	targetAt  time.Time // when the leader had target; zero if there is none
+	misses    int       // samples in a row that did not reach target
 }
 
 // newReplicaWatch returns a watch for which no copy is current until Look has seen it.
@@ -58,16 +58,16 @@ func newReplicaWatch(streams []stream, sample func(context.Context, stream) repl
 func (w *replicaWatch) Reset() {
 	w.mu.Lock()
 	defer w.mu.Unlock()
-	w.copies = make([]replicaProgress, len(w.streams))
-	for i := range w.copies {
-		w.copies[i].problem = "has not been compared with the leader's yet"
+	w.replicas = make([]replicaProgress, len(w.streams))
+	for i := range w.replicas {
+		w.replicas[i].problem = "has not been compared with the leader's yet"
 	}
 }
 
 // Look samples every stream once. Calls must not overlap.
-func (w *replicaWatch) Look(ctx context.Context) {
+func (w *replicaWatch) Check(ctx context.Context) {
 	w.mu.Lock()
-	copies := w.copies // a sample from before a Reset must not count after it
+	replicas := w.replicas // a sample from before a Reset must not count after it
 	w.mu.Unlock()
 	var sampling sync.WaitGroup
 	for i, s := range w.streams {
@@ -75,7 +75,7 @@ func (w *replicaWatch) Look(ctx context.Context) {
 			sample := w.sample(ctx, s)
 			w.mu.Lock()
 			defer w.mu.Unlock()
-			copies[i].add(sample, time.Now())
+			replicas[i].add(sample, time.Now())
 		})
 	}
 	sampling.Wait()
@@ -87,7 +87,7 @@ func (w *replicaWatch) Err() error {
 	defer w.mu.Unlock()
 	var problems []string
 	names := map[string][]string{}
-	for i, c := range w.copies {
+	for i, c := range w.replicas {
 		if c.problem == "" {
 			continue
 		}
@@ -106,23 +106,23 @@ func (w *replicaWatch) Err() error {
 }
 
 func (p *replicaProgress) add(s replicaSample, now time.Time) {
-	if !s.Answered { // an election says nothing about the copy; internal/cluster/quorum reports a long one
+	if !s.LeaderReplied { // an election says nothing about the copy; internal/cluster/quorum reports a long one
 		return
 	}
-	if s.Surplus || s.Fault == "" && s.Own >= s.Leader {
-		*p = replicaProgress{current: now}
+	if s.Surplus || s.Fault == "" && s.LocalSeq >= s.LeaderSeq {
+		*p = replicaProgress{currentAt: now}
 		return
 	}
 	problem := s.Fault
 	if problem == "" {
-		problem = fmt.Sprintf("is behind: it has sequence %d of %d", s.Own, s.Leader)
+		problem = fmt.Sprintf("is behind: it has sequence %d of %d", s.LocalSeq, s.LeaderSeq)
 	}
 	switch {
-	case p.since.IsZero():
-		p.target, p.since = s.Leader, now
-	case s.Fault == "" && s.Own >= p.target:
-		recent := p.misses == 0 || now.Sub(p.since) <= currentLag
-		p.current, p.target, p.since, p.misses = p.since, s.Leader, now, 0
+	case p.targetAt.IsZero():
+		p.target, p.targetAt = s.LeaderSeq, now
+	case s.Fault == "" && s.LocalSeq >= p.target:
+		recent := p.misses == 0 || now.Sub(p.targetAt) <= currentLag
+		p.currentAt, p.target, p.targetAt, p.misses = p.targetAt, s.LeaderSeq, now, 0
 		if recent {
 			p.problem = ""
 			return
@@ -130,7 +130,7 @@ func (p *replicaProgress) add(s replicaSample, now time.Time) {
 	default:
 		p.misses++
 	}
-	if p.problem != "" || p.misses > 0 && now.Sub(p.current) > lagTolerance {
+	if p.problem != "" || p.misses > 0 && now.Sub(p.currentAt) > lagTolerance {
 		p.problem = problem
 	}
 }

@@ -21,11 +21,11 @@ import (
 const (
 	// endTimeout bounds the end of a server that is to be replaced: it writes what
 	// it has to a disk that may hang.
-	endTimeout = 30 * time.Second
+	shutdownTimeout = 30 * time.Second
 	// backTimeout bounds the wait for the parts' connections, which come back by
 	// themselves.
-	backTimeout = 5 * time.Second
-	backEvery   = 10 * time.Millisecond
+	reconnectTimeout      = 5 * time.Second
+	reconnectPollInterval = 10 * time.Millisecond
 )
 
 // Restart ends the server and starts another one in its place, on the same folder
@@ -37,20 +37,20 @@ const (
 // It returns the streams that began anew because there was nothing of them in the
 // folder; in a cluster the others have them, and it does not wait for those. An error that wraps watchdog.ErrStuck says that the server before has not
 // ended, another that there is no server now: in both cases it may be called again.
-func (e *Engine) Restart(ctx context.Context) (anew []string, err error) {
-	before, err := e.goDown()
+func (e *Engine) Restart(ctx context.Context) (recreated []string, err error) {
+	before, err := e.beginRestart()
 	if err != nil {
 		return nil, err
 	}
-	if err := e.awaitEnd(ctx); err != nil {
+	if err := e.awaitShutdown(ctx); err != nil {
 		return nil, err
 	}
-	if watch := e.copies.Load(); watch != nil {
+	if watch := e.replicas.Load(); watch != nil {
 		watch.Reset()
 	}
 	_, err = e.boot(ctx)
 	if err == nil && !e.conf.Clustered() {
-		err = e.makeStreams(ctx)
+		err = e.createStreams(ctx)
 	}
 	if err == nil && !e.conf.Clustered() {
 		err = e.power.Recheck(ctx)
@@ -58,59 +58,59 @@ func (e *Engine) Restart(ctx context.Context) (anew []string, err error) {
 	if e.tasks.Context().Err() != nil {
 		return nil, ErrNotRunning // Stop interrupted the restart, and ends the server
 	} else if err != nil {
-		e.retire()
+		e.shutdownServer()
 		return nil, fmt.Errorf("cannot restart the NATS server: %w", err)
 	}
-	e.markFolder() // the directory may have been emptied
-	e.bringBack(ctx)
-	if !e.enter(stateRunning) {
+	e.writeMarkers() // the directory may have been emptied
+	e.awaitReconnects(ctx)
+	if !e.setState(stateRunning) {
 		return nil, ErrNotRunning // stopped meanwhile
 	}
-	return e.begunSince(before), nil
+	return e.recreatedSince(before), nil
 }
 
 // goDown ends the server, and returns the streams that it had.
-func (e *Engine) goDown() ([]stream, error) {
+func (e *Engine) beginRestart() ([]stream, error) {
 	e.mu.Lock()
 	if e.state != stateRunning && e.state != stateDown {
 		e.mu.Unlock()
 		return nil, ErrNotRunning
 	}
 	e.state = stateDown
-	before := e.made
+	before := e.knownStreams
 	e.mu.Unlock()
-	e.retire()
+	e.shutdownServer()
 	return before, nil
 }
 
 // awaitEnd waits for the server before: two must never have one folder.
-func (e *Engine) awaitEnd(ctx context.Context) error {
+func (e *Engine) awaitShutdown(ctx context.Context) error {
 	e.mu.Lock()
-	ending := e.ending
+	serverStopped := e.serverStopped
 	e.mu.Unlock()
-	if ending == nil {
+	if serverStopped == nil {
 		return nil
 	}
-	ctx, cancel := context.WithTimeout(ctx, endTimeout)
+	ctx, cancel := context.WithTimeout(ctx, shutdownTimeout)
 	defer cancel()
-	if err := wait(ctx, ending); err != nil {
+	if err := wait(ctx, serverStopped); err != nil {
 		return errors.Join(watchdog.ErrStuck, err)
 	}
 	return nil
 }
 
 // bringBack waits for the parts' connections, so that services find all of them.
-func (e *Engine) bringBack(ctx context.Context) {
-	ctx, cancel := context.WithTimeout(ctx, backTimeout)
+func (e *Engine) awaitReconnects(ctx context.Context) {
+	ctx, cancel := context.WithTimeout(ctx, reconnectTimeout)
 	defer cancel()
-	srv, err := e.dialable()
+	srv, err := e.dialableServer()
 	if err != nil {
 		return
 	}
 	e.mu.Lock()
 	conns := slices.Clone(e.conns)
 	e.mu.Unlock()
-	tick := time.NewTicker(backEvery)
+	tick := time.NewTicker(reconnectPollInterval)
 	defer tick.Stop()
 	for {
 		conns = slices.DeleteFunc(conns, func(nc *nats.Conn) bool {
@@ -151,22 +151,22 @@ func (e *Engine) HangUp() {
 
 // begunSince are the streams of now that were begun after those before. A name that
 // was not there before is no news.
-func (e *Engine) begunSince(before []stream) (anew []string) {
+func (e *Engine) recreatedSince(before []stream) (recreated []string) {
 	e.mu.Lock()
 	defer e.mu.Unlock()
-	for _, s := range e.made {
-		if slices.ContainsFunc(before, func(b stream) bool { return b.is(s) && !b.created.Equal(s.created) }) {
-			anew = append(anew, s.name)
+	for _, s := range e.knownStreams {
+		if slices.ContainsFunc(before, func(b stream) bool { return b.sameName(s) && !b.created.Equal(s.created) }) {
+			recreated = append(recreated, s.name)
 		}
 	}
-	return anew
+	return recreated
 }
 
 // ports are those of a server's listeners; zero is not known.
 type ports struct{ client, cluster, webSocket int }
 
 // settle remembers where the server listens: a free port is picked only once.
-func (e *Engine) settle(srv *server.Server) {
+func (e *Engine) recordPorts(srv *server.Server) {
 	var p ports
 	if addr, ok := srv.Addr().(*net.TCPAddr); ok {
 		p.client = addr.Port
@@ -184,7 +184,7 @@ func (e *Engine) settle(srv *server.Server) {
 
 // next returns the options of the next server. A natsconf.Config serves only one, so a restart
 // parses the configuration again.
-func (e *Engine) next() (*server.Options, error) {
+func (e *Engine) nextServerOptions() (*server.Options, error) {
 	if !e.confUsed.Swap(true) {
 		return e.conf.Server.Clone(), nil // the server changes its options
 	}

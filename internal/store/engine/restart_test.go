@@ -43,7 +43,7 @@ func ingest(t *testing.T, nc *nats.Conn, timeout time.Duration, data string) err
 
 // On a busy machine nats-server's look ends before it has begun, and it says that it
 // takes no connections. That cost a working server, and everybody's connection.
-func TestAServerThatHadNoTimeToLookIsNotTakenForOneThatFails(t *testing.T) {
+func TestSkippedHealthCheckIsNotFault(t *testing.T) {
 	t.Parallel()
 	srv, err := server.NewServer(&server.Options{DontListen: true, NoSigs: true, NoLog: true})
 	if err != nil {
@@ -53,36 +53,36 @@ func TestAServerThatHadNoTimeToLookIsNotTakenForOneThatFails(t *testing.T) {
 	if h.StatusCode != http.StatusInternalServerError {
 		t.Fatalf("health is %+v", h)
 	}
-	folder := t.TempDir()
-	if fault := engine.FaultOf(h, folder); fault.Cause != "" {
+	dir := t.TempDir()
+	if fault := engine.FaultOf(h, dir); fault.Cause != "" {
 		t.Errorf("it has the fault %v", fault)
 	}
 	h.StatusCode = http.StatusServiceUnavailable // it has looked
-	if fault := engine.FaultOf(h, folder); !fault.Stays {
+	if fault := engine.FaultOf(h, dir); !fault.Stays {
 		t.Errorf("a stream that is not served has the fault %v", fault)
 	}
 }
 
 // The watchdog restarts the server for a missing stream only if a later check confirms it.
-func TestAFolderWithoutItsStreamCountsAsAMissingStream(t *testing.T) {
+func TestDirectoryWithoutStreamIsReportedMissing(t *testing.T) {
 	t.Parallel()
 	e := enginetest.Start(t, enginetest.Options(t))
-	folder := filepath.Join(e.Server().JetStreamConfig().StoreDir, natsconf.AccountStatus, "streams", "CREATING")
-	if err := os.Mkdir(folder, 0o700); err != nil {
+	dir := filepath.Join(e.Server().JetStreamConfig().StoreDir, natsconf.AccountStatus, "streams", "CREATING")
+	if err := os.Mkdir(dir, 0o700); err != nil {
 		t.Fatal(err)
 	}
 	h := engine.StreamHealth(e.Server(), natsconf.AccountStatus, "CREATING", false)
-	if fault := engine.FaultOf(h, folder); !fault.Stays || !fault.Gone {
+	if fault := engine.FaultOf(h, dir); !fault.Stays || !fault.Gone {
 		t.Errorf("health %+v gives the fault %+v", h, fault)
 	}
 }
 
-func TestAFailedWriteShowsAndOnlyARestartEndsIt(t *testing.T) {
+func TestWriteErrorPersistsUntilRestart(t *testing.T) {
 	if !storagetest.InSubprocess(t) {
 		return
 	}
 	e := enginetest.Start(t, enginetest.Options(t))
-	nc := enginetest.Connect(t, e, natsconf.PartBroadcaster)
+	nc := enginetest.Connect(t, e, natsconf.ComponentBroadcaster)
 	for i := range 100 {
 		if err := ingest(t, nc, testkit.WaitLimit, fmt.Sprintf(`{"text":"%d"}`, i)); err != nil {
 			t.Fatal(err)
@@ -117,9 +117,9 @@ func TestAFailedWriteShowsAndOnlyARestartEndsIt(t *testing.T) {
 	}
 
 	id, url := e.ServerID(), e.ClientURL()
-	anew, err := e.Restart(t.Context())
-	if err != nil || len(anew) != 0 {
-		t.Fatalf("began anew: %v, %v", anew, err)
+	recreated, err := e.Restart(t.Context())
+	if err != nil || len(recreated) != 0 {
+		t.Fatalf("began anew: %v, %v", recreated, err)
 	}
 	if faults := e.Inspect(); len(faults) != 0 {
 		t.Errorf("after the restart: %v", faults)
@@ -130,7 +130,7 @@ func TestAFailedWriteShowsAndOnlyARestartEndsIt(t *testing.T) {
 	if !nc.IsConnected() || nc.ConnectedServerId() != e.ServerID() {
 		t.Error("the connection of a part was not back when the restart was done")
 	}
-	if got := stored(t, e).Msgs; got != 100 {
+	if got := statusState(t, e).Msgs; got != 100 {
 		t.Errorf("%d of 100 acknowledged statuses are left", got)
 	}
 	if err := ingest(t, nc, testkit.WaitLimit, `{}`); err != nil {
@@ -140,7 +140,7 @@ func TestAFailedWriteShowsAndOnlyARestartEndsIt(t *testing.T) {
 
 // A store that fails to write its index fails for good, and nats-server tells its health
 // only when a status is to be stored: the server said that it was ready, and refused it.
-func TestAStoreThatHasFailedBesidesIsNotTakenForAGoodOne(t *testing.T) {
+func TestInspectReportsLoggedWriteError(t *testing.T) {
 	t.Parallel()
 	e := enginetest.Start(t, enginetest.Options(t))
 	e.Server().Errorf("Filestore [%s] Critical write error: %v", engine.StreamStatus, syscall.EMFILE)
@@ -156,12 +156,12 @@ func TestAStoreThatHasFailedBesidesIsNotTakenForAGoodOne(t *testing.T) {
 	}
 }
 
-func TestStreamsWhoseFolderHasGoneBeginAnew(t *testing.T) {
+func TestRestartRecreatesStreamsAfterDirectoryRemoval(t *testing.T) {
 	t.Parallel()
 	opts := enginetest.Options(t)
 	opts.StoreDir = filepath.Join(opts.StoreDir, "streams")
 	e := enginetest.Start(t, opts)
-	nc := enginetest.Connect(t, e, natsconf.PartBroadcaster)
+	nc := enginetest.Connect(t, e, natsconf.ComponentBroadcaster)
 	if err := ingest(t, nc, testkit.WaitLimit, `{}`); err != nil {
 		t.Fatal(err)
 	}
@@ -177,56 +177,56 @@ func TestStreamsWhoseFolderHasGoneBeginAnew(t *testing.T) {
 			t.Errorf("got %+v", f)
 		}
 	}
-	anew, err := e.Restart(t.Context())
-	if err != nil || len(anew) != len(e.Streams()) {
-		t.Fatalf("began anew: %v, %v", anew, err)
+	recreated, err := e.Restart(t.Context())
+	if err != nil || len(recreated) != len(e.Streams()) {
+		t.Fatalf("began anew: %v, %v", recreated, err)
 	}
-	if err := ingest(t, nc, testkit.WaitLimit, `{}`); err != nil || stored(t, e).Msgs != 1 {
-		t.Errorf("publishing after the restart: %v, %d are stored", err, stored(t, e).Msgs)
+	if err := ingest(t, nc, testkit.WaitLimit, `{}`); err != nil || statusState(t, e).Msgs != 1 {
+		t.Errorf("publishing after the restart: %v, %d are stored", err, statusState(t, e).Msgs)
 	}
 }
 
-func TestAStreamThatWasDeletedIsMissedAndMadeAnew(t *testing.T) {
+func TestDeletedStreamIsDetectedAndRecreated(t *testing.T) {
 	t.Parallel()
 	opts := enginetest.Options(t)
-	const may = `"$JS.API.STREAM.UPDATE.*"`
-	opts.Config = bytes.ReplaceAll(engine.DefaultOptions().Config, []byte(may), []byte(may+`, "$JS.API.STREAM.DELETE.*"`))
+	const permission = `"$JS.API.STREAM.UPDATE.*"`
+	opts.Config = bytes.ReplaceAll(engine.DefaultOptions().Config, []byte(permission), []byte(permission+`, "$JS.API.STREAM.DELETE.*"`))
 	e := enginetest.Start(t, opts)
-	js, err := jetstream.New(enginetest.Connect(t, e, natsconf.PartStateStreams), jetstream.WithDefaultTimeout(testkit.WaitLimit))
+	js, err := jetstream.New(enginetest.Connect(t, e, natsconf.ComponentStateStreams), jetstream.WithDefaultTimeout(testkit.WaitLimit))
 	if err != nil {
 		t.Fatal(err)
 	}
-	if err := js.DeleteStream(t.Context(), engine.StreamMarks); err != nil {
+	if err := js.DeleteStream(t.Context(), engine.StreamCheckpoints); err != nil {
 		t.Fatal(err)
 	}
 	faults := e.Inspect()
-	if len(faults) != 1 || faults[0].Stream != engine.StreamMarks || !faults[0].Stays || !faults[0].Gone {
+	if len(faults) != 1 || faults[0].Stream != engine.StreamCheckpoints || !faults[0].Stays || !faults[0].Gone {
 		t.Fatalf("got %+v", faults)
 	}
-	if anew, err := e.Restart(t.Context()); err != nil || !slices.Equal(anew, []string{engine.StreamMarks}) {
-		t.Errorf("began anew: %v, %v", anew, err)
+	if recreated, err := e.Restart(t.Context()); err != nil || !slices.Equal(recreated, []string{engine.StreamCheckpoints}) {
+		t.Errorf("began anew: %v, %v", recreated, err)
 	}
 	if err := e.Health(); err != nil {
 		t.Error(err)
 	}
 }
 
-func TestAJetStreamThatHasShutDownShowsAndComesBack(t *testing.T) {
+func TestJetStreamShutdownIsDetectedAndRecovered(t *testing.T) {
 	t.Parallel()
 	e := enginetest.Start(t, enginetest.Options(t))
 	if err := e.Server().ShutdownJetStream(); err != nil { // as it does when a write is not permitted
 		t.Fatal(err)
 	}
 	testkit.Eventually(t, "every stream is missed", func() bool { return len(e.Inspect()) == len(e.Streams()) })
-	if anew, err := e.Restart(t.Context()); err != nil || len(anew) != 0 {
-		t.Fatalf("began anew: %v, %v", anew, err)
+	if recreated, err := e.Restart(t.Context()); err != nil || len(recreated) != 0 {
+		t.Fatalf("began anew: %v, %v", recreated, err)
 	}
 	if err := e.Health(); err != nil {
 		t.Error(err)
 	}
 }
 
-func TestServicesComeBackToARestartedEngine(t *testing.T) {
+func TestServicesReconnectAfterRestart(t *testing.T) {
 	t.Parallel()
 	opts := enginetest.Options(t)
 	e := enginetest.Start(t, opts)
@@ -242,52 +242,52 @@ func TestServicesComeBackToARestartedEngine(t *testing.T) {
 	if err := service.Flush(); err != nil {
 		t.Fatal(err)
 	}
-	if err := ingest(t, enginetest.Connect(t, e, natsconf.PartBroadcaster), testkit.WaitLimit, `{}`); err != nil {
+	if err := ingest(t, enginetest.Connect(t, e, natsconf.ComponentBroadcaster), testkit.WaitLimit, `{}`); err != nil {
 		t.Fatal(err)
 	}
 	if _, err := sub.NextMsg(10 * time.Second); err != nil {
 		t.Errorf("what is stored after the restart does not come: %v", err)
 	}
 	// The mapping of the account holds as before, and the permissions behind it.
-	broadcaster := enginetest.Connect(t, e, natsconf.PartBroadcaster)
-	way, err := broadcaster.SubscribeSync("submit.statuswire.c1.engine")
+	broadcaster := enginetest.Connect(t, e, natsconf.ComponentBroadcaster)
+	submitted, err := broadcaster.SubscribeSync("submit.statuswire.c1.engine")
 	if err != nil {
 		t.Fatal(err)
 	}
 	if err := errors.Join(broadcaster.Flush(), service.Publish("status.c1.engine", []byte(`{}`))); err != nil {
 		t.Fatal(err)
 	}
-	if _, err := way.NextMsg(10 * time.Second); err != nil {
+	if _, err := submitted.NextMsg(10 * time.Second); err != nil {
 		t.Errorf("what a service publishes after the restart does not come to the broadcaster: %v", err)
 	}
 }
 
-func TestARestartThatCannotBeIsTriedAgain(t *testing.T) {
+func TestFailedRestartCanBeRetried(t *testing.T) {
 	t.Parallel()
 	opts := enginetest.Options(t)
 	opts.StoreDir = filepath.Join(opts.StoreDir, "streams")
 	e := enginetest.Start(t, opts)
-	nc := enginetest.Connect(t, e, natsconf.PartBroadcaster)
+	nc := enginetest.Connect(t, e, natsconf.ComponentBroadcaster)
 	if err := ingest(t, nc, testkit.WaitLimit, `{}`); err != nil {
 		t.Fatal(err)
 	}
-	short, cancel := context.WithCancel(t.Context())
+	canceled, cancel := context.WithCancel(t.Context())
 	cancel()
-	if _, err := e.Restart(short); err == nil {
+	if _, err := e.Restart(canceled); err == nil {
 		t.Fatal("a restart whose time is over succeeded")
 	}
 	if faults := e.Inspect(); len(faults) != len(e.Streams()) {
 		t.Errorf("without a server: %v", faults)
 	}
-	if anew, err := e.Restart(t.Context()); err != nil || len(anew) != 0 {
-		t.Fatalf("began anew: %v, %v", anew, err)
+	if recreated, err := e.Restart(t.Context()); err != nil || len(recreated) != 0 {
+		t.Fatalf("began anew: %v, %v", recreated, err)
 	}
-	if got := stored(t, e).Msgs; got != 1 {
+	if got := statusState(t, e).Msgs; got != 1 {
 		t.Errorf("%d statuses are left of 1", got)
 	}
 }
 
-func TestARestartOutsideOfItsLifeIsRefused(t *testing.T) {
+func TestRestartFailsBeforeStartAndAfterStop(t *testing.T) {
 	t.Parallel()
 	e, err := engine.New(enginetest.Options(t))
 	if err != nil {
@@ -305,7 +305,7 @@ func TestARestartOutsideOfItsLifeIsRefused(t *testing.T) {
 	}
 }
 
-func TestStopDuringARestartEndsEverything(t *testing.T) {
+func TestStopInterruptsRestart(t *testing.T) {
 	t.Parallel()
 	// The delays make Stop arrive in different phases of the restart. goleak checks that
 	// no goroutine is left.
@@ -332,20 +332,20 @@ func TestStopDuringARestartEndsEverything(t *testing.T) {
 var _ watchdog.Engine = (*engine.Engine)(nil)
 
 // A start on a full disk said "starting or stopping" for half a minute.
-func TestAStartOnAFullDiskSaysWhatItWaitsFor(t *testing.T) {
+func TestStartReportsWaitingOnFullDisk(t *testing.T) {
 	if !storagetest.InSubprocess(t) {
 		return
 	}
 	opts := enginetest.Options(t)
 	enginetest.Stop(t, enginetest.Start(t, opts))
 	free := storagetest.FullDisk(t, 1)
-	e, started := begin(t, opts)
-	wantWaits(t, e, "to become writable: file too large")
+	e, started := startAsync(t, opts)
+	wantWaitingFor(t, e, "to become writable: file too large")
 	free()
 	if err := <-started; err != nil {
 		t.Fatal(err)
 	}
-	if said := e.Waits(); said != "" {
-		t.Errorf("it has started, and waits for %s", said)
+	if waitingFor := e.Waits(); waitingFor != "" {
+		t.Errorf("it has started, and waits for %s", waitingFor)
 	}
 }

@@ -21,7 +21,7 @@ import (
 // fill stores statuses of the same size: count on each subject, in turn.
 func fill(t *testing.T, e *engine.Engine, count int, subjects ...string) {
 	t.Helper()
-	nc := enginetest.Connect(t, e, natsconf.PartBroadcaster)
+	nc := enginetest.Connect(t, e, natsconf.ComponentBroadcaster)
 	for i := range count {
 		for _, subject := range subjects {
 			publish(t, nc, "ingest."+subject, fmt.Sprintf("%03d", i))
@@ -29,7 +29,7 @@ func fill(t *testing.T, e *engine.Engine, count int, subjects ...string) {
 	}
 }
 
-func stored(t *testing.T, e *engine.Engine) jetstream.StreamState {
+func statusState(t *testing.T, e *engine.Engine) jetstream.StreamState {
 	t.Helper()
 	info, err := statusStream(t, e).Info(t.Context(), jetstream.WithSubjectFilter(">"))
 	if err != nil {
@@ -39,7 +39,7 @@ func stored(t *testing.T, e *engine.Engine) jetstream.StreamState {
 }
 
 // refused starts an engine that must refuse, and returns why.
-func refused(t *testing.T, opts engine.Options) *streams.ShrinkError {
+func wantShrinkError(t *testing.T, opts engine.Options) *streams.ShrinkError {
 	t.Helper()
 	e, err := engine.New(opts)
 	if err != nil {
@@ -54,12 +54,12 @@ func refused(t *testing.T, opts engine.Options) *streams.ShrinkError {
 	return shrink
 }
 
-func TestALowerLimitThatDropsNothingNeedsNoFlag(t *testing.T) {
+func TestLowerLimitWithoutLossNeedsNoAllowShrink(t *testing.T) {
 	t.Parallel()
 	opts := enginetest.Options(t)
 	e := enginetest.Start(t, opts)
 	fill(t, e, 7, "c1.engine", "c1.tool", "c2.engine")
-	before := stored(t, e)
+	before := statusState(t, e)
 	enginetest.Stop(t, e)
 	for _, r := range []streams.Retention{
 		{MaxPerSubject: 7},       // exactly what is stored
@@ -69,14 +69,14 @@ func TestALowerLimitThatDropsNothingNeedsNoFlag(t *testing.T) {
 	} {
 		opts.Retention = r
 		e = enginetest.Start(t, opts)
-		if after := stored(t, e); after.Msgs != before.Msgs || after.FirstSeq != before.FirstSeq {
+		if after := statusState(t, e); after.Msgs != before.Msgs || after.FirstSeq != before.FirstSeq {
 			t.Errorf("%+v dropped statuses: %d of %d are left", r, after.Msgs, before.Msgs)
 		}
 		enginetest.Stop(t, e)
 	}
 }
 
-func TestALimitPerSubjectOneTooLowIsRefusedAndThenDropsTheOldestOfEach(t *testing.T) {
+func TestLoweringPerSubjectLimitRequiresAllowShrink(t *testing.T) {
 	t.Parallel()
 	opts := enginetest.Options(t)
 	e := enginetest.Start(t, opts)
@@ -84,14 +84,14 @@ func TestALimitPerSubjectOneTooLowIsRefusedAndThenDropsTheOldestOfEach(t *testin
 	fill(t, e, 6, "c2.engine")
 	enginetest.Stop(t, e)
 	opts.Retention.MaxPerSubject = 6
-	err := refused(t, opts)
+	err := wantShrinkError(t, opts)
 	if want := "max_per_subject 6: 2 of 20 stored statuses would be deleted from 2 subjects, the largest of which has 7"; len(err.Losses) != 1 || err.Losses[0] != want {
 		t.Errorf("refused with %q", err.Losses)
 	}
 
 	opts.Retention.MaxPerSubject = 0 // as before: nothing is gone
 	e = enginetest.Start(t, opts)
-	if got := stored(t, e).Msgs; got != 20 {
+	if got := statusState(t, e).Msgs; got != 20 {
 		t.Errorf("after the refusal %d are left", got)
 	}
 	enginetest.Stop(t, e)
@@ -100,7 +100,7 @@ func TestALimitPerSubjectOneTooLowIsRefusedAndThenDropsTheOldestOfEach(t *testin
 	var log logtest.Log
 	opts.Logger = slog.New(slog.NewTextHandler(&log, nil))
 	e = enginetest.Start(t, opts)
-	got := stored(t, e)
+	got := statusState(t, e)
 	for _, subject := range []string{"status.c1.engine", "status.c1.tool", "status.c2.engine"} {
 		if got.Subjects[subject] != 6 {
 			t.Errorf("%s has %d", subject, got.Subjects[subject])
@@ -114,26 +114,26 @@ func TestALimitPerSubjectOneTooLowIsRefusedAndThenDropsTheOldestOfEach(t *testin
 	}
 }
 
-func TestABytesLimitOneTooLowIsRefusedAndThenDropsTheOldest(t *testing.T) {
+func TestLoweringByteLimitRequiresAllowShrink(t *testing.T) {
 	t.Parallel()
 	opts := enginetest.Options(t)
 	e := enginetest.Start(t, opts)
-	nc := enginetest.Connect(t, e, natsconf.PartBroadcaster)
+	nc := enginetest.Connect(t, e, natsconf.ComponentBroadcaster)
 	for range 40 {
 		publish(t, nc, "ingest.c1.engine", strings.Repeat("x", 60<<10))
 	}
-	before := stored(t, e)
+	before := statusState(t, e)
 	enginetest.Stop(t, e)
 
 	opts.Retention.MaxBytes = int64(before.Bytes)
 	e = enginetest.Start(t, opts)
-	if got := stored(t, e).Msgs; got != 40 {
+	if got := statusState(t, e).Msgs; got != 40 {
 		t.Errorf("exactly as much as is stored: %d are left", got)
 	}
 	enginetest.Stop(t, e)
 
 	opts.Retention.MaxBytes--
-	err := refused(t, opts)
+	err := wantShrinkError(t, opts)
 	want := fmt.Sprintf("max_bytes %d: %d bytes are stored, and the oldest 1 would be deleted", before.Bytes-1, before.Bytes)
 	if len(err.Losses) != 1 || err.Losses[0] != want {
 		t.Errorf("refused with %q", err.Losses)
@@ -141,26 +141,26 @@ func TestABytesLimitOneTooLowIsRefusedAndThenDropsTheOldest(t *testing.T) {
 
 	opts.AllowShrink = true
 	e = enginetest.Start(t, opts)
-	if got := stored(t, e); got.Msgs != 39 || got.FirstSeq != 2 {
+	if got := statusState(t, e); got.Msgs != 39 || got.FirstSeq != 2 {
 		t.Errorf("%d are left, the first is %d", got.Msgs, got.FirstSeq)
 	}
 }
 
-func TestAnAgeLimitThatDropsTheOldestIsRefused(t *testing.T) {
+func TestLoweringAgeLimitRequiresAllowShrink(t *testing.T) {
 	t.Parallel() // it waits for statuses to become old
 	opts := enginetest.Options(t)
 	e := enginetest.Start(t, opts)
 	fill(t, e, 3, "c1.engine", "c2.engine")
 	fill(t, e, 1, "c1.tool")
-	old := stored(t, e)
+	old := statusState(t, e)
 	<-time.After(2 * time.Second)
 	fill(t, e, 2, "c1.engine")
-	all := stored(t, e)
+	all := statusState(t, e)
 	enginetest.Stop(t, e)
 
 	for range 5 { // until a start was quick enough for the newer ones to be new
 		opts.Retention.MaxAge = time.Since(old.LastTime) - time.Millisecond
-		err := refused(t, opts)
+		err := wantShrinkError(t, opts)
 		if time.Since(all.LastTime) > opts.Retention.MaxAge {
 			continue
 		}
@@ -172,12 +172,12 @@ func TestAnAgeLimitThatDropsTheOldestIsRefused(t *testing.T) {
 		break
 	}
 	opts.Retention.MaxAge = 0
-	if got := stored(t, enginetest.Start(t, opts)); got.Msgs != all.Msgs {
+	if got := statusState(t, enginetest.Start(t, opts)); got.Msgs != all.Msgs {
 		t.Errorf("after the refusal %d of %d are left", got.Msgs, all.Msgs)
 	}
 }
 
-func TestALowerAgeLimitHoldsAtOnceAndForWhatComesLater(t *testing.T) {
+func TestLowerAgeLimitAppliesToOldAndNewStatuses(t *testing.T) {
 	t.Parallel() // it waits for statuses to become old
 	opts := enginetest.Options(t)
 	var log logtest.Log
@@ -185,36 +185,36 @@ func TestALowerAgeLimitHoldsAtOnceAndForWhatComesLater(t *testing.T) {
 	e := enginetest.Start(t, opts)
 	fill(t, e, 5, "c1.engine")
 	// The server's clock for ages may be a tick behind.
-	<-time.After(time.Until(stored(t, e).LastTime.Add(time.Second + 2*ats.TickInterval)))
+	<-time.After(time.Until(statusState(t, e).LastTime.Add(time.Second + 2*ats.TickInterval)))
 	enginetest.Stop(t, e)
 
 	opts.Retention.MaxAge, opts.AllowShrink = time.Second, true
 	e = enginetest.Start(t, opts)
-	if got := stored(t, e); got.Msgs != 0 || got.LastSeq != 5 {
+	if got := statusState(t, e); got.Msgs != 0 || got.LastSeq != 5 {
 		t.Errorf("%d are left, the last is %d", got.Msgs, got.LastSeq)
 	}
 	if !strings.Contains(log.String(), "statuses=5 left=0") {
 		t.Errorf("logged %q", log.String())
 	}
 	fill(t, e, 1, "c1.engine")
-	for deadline := time.Now().Add(20 * time.Second); stored(t, e).Msgs != 0; {
+	for deadline := time.Now().Add(20 * time.Second); statusState(t, e).Msgs != 0; {
 		if time.Now().After(deadline) {
 			t.Fatal("a new status outlives the limit")
 		}
 	}
 }
 
-func TestEveryLimitThatDropsSomethingIsNamedAtOnce(t *testing.T) {
+func TestShrinkErrorListsEveryExceededLimit(t *testing.T) {
 	t.Parallel()
 	opts := enginetest.Options(t)
 	e := enginetest.Start(t, opts)
-	nc := enginetest.Connect(t, e, natsconf.PartBroadcaster)
+	nc := enginetest.Connect(t, e, natsconf.ComponentBroadcaster)
 	for range 20 {
 		publish(t, nc, "ingest.c1.engine", strings.Repeat("x", 60<<10))
 	}
 	enginetest.Stop(t, e)
 	opts.Retention = streams.Retention{MaxBytes: 1 << 20, MaxPerSubject: 3}
-	err := refused(t, opts)
+	err := wantShrinkError(t, opts)
 	if len(err.Losses) != 2 || !strings.Contains(err.Error(), "max_bytes 1048576: ") || !strings.Contains(err.Error(), "max_per_subject 3: 17 of 20 ") {
 		t.Errorf("refused with %q", err)
 	}

@@ -20,9 +20,9 @@ func (e *Engine) Routes() (ids []uint64) {
 }
 
 // Linked are the nodes that the server is connected to, with when that came about last.
-func (e *Engine) Linked() map[string]time.Time { return linkedTo(e.running()) }
+func (e *Engine) Linked() map[string]time.Time { return connectedNodes(e.running()) }
 
-func linkedTo(srv *server.Server) map[string]time.Time {
+func connectedNodes(srv *server.Server) map[string]time.Time {
 	nodes := map[string]time.Time{}
 	for _, r := range routesOf(srv) {
 		if node := status.SafeToken(r.RemoteName); r.Start.After(nodes[node]) {

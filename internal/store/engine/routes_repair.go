@@ -47,15 +47,15 @@ func (e *Engine) routePool() (shared int, pinned []string) {
 }
 
 // Links implements mesh.Server.
-func (e *Engine) Links() map[string]mesh.Link {
+func (e *Engine) Links() map[string]mesh.Route {
 	shared, pinned := e.routePool()
-	links, connections := map[string]mesh.Link{}, map[string]int{}
+	routes, connections := map[string]mesh.Route{}, map[string]int{}
 	for _, r := range routesOf(e.running()) {
 		node := status.SafeToken(r.RemoteName)
 		connections[node]++
-		links[node] = mesh.Link{IP: r.IP, Complete: connections[node] >= shared+len(pinned)}
+		routes[node] = mesh.Route{IP: r.IP, Complete: connections[node] >= shared+len(pinned)}
 	}
-	return links
+	return routes
 }
 
 // AddRoute implements mesh.Server. It tries the address first, because nats-server logs an error
@@ -66,8 +66,8 @@ func (e *Engine) AddRoute(ctx context.Context, node, address string) error {
 		return ErrNotRunning
 	}
 	cluster := e.conf.Server.Cluster
-	caller := routeprobe.Caller{ID: srv.ID(), Cluster: srv.ClusterName(), TLS: cluster.TLSConfig}
-	name, err := caller.NameAt(ctx, address)
+	prober := routeprobe.Prober{ID: srv.ID(), Cluster: srv.ClusterName(), TLS: cluster.TLSConfig}
+	name, err := prober.NameAt(ctx, address)
 	if err != nil {
 		return err
 	}
@@ -83,5 +83,5 @@ func (e *Engine) AddRoute(ctx context.Context, node, address string) error {
 		own.Host = net.JoinHostPort("127.0.0.1", strconv.Itoa(listener.Port))
 	}
 	_, pinned := e.routePool()
-	return caller.Gossip(ctx, own, pinned, address)
+	return prober.Gossip(ctx, own, pinned, address)
 }

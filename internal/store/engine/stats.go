@@ -40,7 +40,7 @@ type StreamStats struct {
 
 // Stats asks the server; it takes some 0.1 ms.
 func (e *Engine) Stats() (Stats, error) {
-	srv, err := e.dialable()
+	srv, err := e.dialableServer()
 	if err != nil {
 		return Stats{}, err
 	}

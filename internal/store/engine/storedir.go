@@ -30,18 +30,20 @@ type storeDir struct {
 	Cipher           server.StoreCipher
 }
 
-func (f storeDir) stream(account, name string) string { return filepath.Join(f.streams(account), name) }
+func (f storeDir) streamDir(account, name string) string {
+	return filepath.Join(f.streamsDir(account), name)
+}
 
-func (f storeDir) streams(account string) string {
+func (f storeDir) streamsDir(account string) string {
 	return filepath.Join(f.Dir, server.JetStreamStoreDir, account, "streams")
 }
 
 // hasStreams reports whether any of our streams is stored here.
 func (f storeDir) hasStreams() (bool, error) {
 	for _, account := range []string{f.Status, f.State} {
-		entries, err := os.ReadDir(f.streams(account))
+		entries, err := os.ReadDir(f.streamsDir(account))
 		if err != nil && !errors.Is(err, fs.ErrNotExist) {
-			return false, unreadable(f.Dir, err)
+			return false, accessError(f.Dir, err)
 		}
 		for _, entry := range entries {
 			if entry.Name()[0] != '.' { // a deleted stream, or a placeholder of an earlier release

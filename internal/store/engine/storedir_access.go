@@ -18,13 +18,13 @@ import (
 // and Raft logs. It must run before the server, which treats some unreadable files as missing and
 // overwrites them (nats-server 2.15.3). On a full disk it calls full every second, and waits for
 // space until the context ends.
-func (f storeDir) CheckFiles(ctx context.Context, full func(error)) error {
+func (f storeDir) CheckFiles(ctx context.Context, onDiskFull func(error)) error {
 	for {
 		err := f.checkFiles()
 		if !errors.Is(err, syscall.ENOSPC) {
 			return err
 		}
-		full(err)
+		onDiskFull(err)
 		if !pause.For(ctx.Done(), time.Second) {
 			return err
 		}
@@ -32,16 +32,16 @@ func (f storeDir) CheckFiles(ctx context.Context, full func(error)) error {
 }
 
 func (f storeDir) checkFiles() error {
-	for _, dir := range []string{f.streams(f.Status), f.streams(f.State), f.groups()} {
+	for _, dir := range []string{f.streamsDir(f.Status), f.streamsDir(f.State), f.raftDir()} {
 		if err := filepath.WalkDir(dir, checkEntry); err != nil {
-			return unreadable(f.Dir, err)
+			return accessError(f.Dir, err)
 		}
 	}
 	return nil
 }
 
 // unreadable explains an error of the file system below dir.
-func unreadable(dir string, err error) error {
+func accessError(dir string, err error) error {
 	if errors.Is(err, fs.ErrPermission) {
 		return fmt.Errorf("this process may not access the stored data: nothing was touched. "+
 			"Make the server's user the owner of everything in %s (chown -R): %w", dir, err)
@@ -91,8 +91,8 @@ func probeFile(file *os.File) error {
 }
 
 // probeDir makes a file in the folder as the server itself does, which takes it for nothing.
-func probeDir(folder string) error {
-	file, err := os.CreateTemp(folder, "_test_")
+func probeDir(dir string) error {
+	file, err := os.CreateTemp(dir, "_test_")
 	if err != nil {
 		return err
 	}

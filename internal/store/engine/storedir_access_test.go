@@ -9,7 +9,7 @@ import (
 
 // A server that ends leaves it to the background to remove the files of a stream that was
 // deleted, and the next one may begin meanwhile.
-func TestAStreamThatVanishesMeanwhileIsNoFault(t *testing.T) {
+func TestCheckFilesIgnoresConcurrentlyRemovedStream(t *testing.T) {
 	t.Parallel()
 	f := storeDir{Dir: t.TempDir(), Status: "STATUS", State: "STATE"}
 	streams := filepath.Join(f.Dir, "jetstream", f.State, "streams")

@@ -13,7 +13,7 @@ import (
 
 // Admit returns an error, which says how to proceed, if the configured server must not start on
 // what is stored. It only reads. first is true when the directory does not come from a cluster.
-func (f storeDir) Admit() (first bool, err error) {
+func (f storeDir) Validate() (firstStart bool, err error) {
 	marker, err := datadir.ReadStore(f.Dir)
 	if err != nil {
 		return false, err
@@ -27,14 +27,14 @@ func (f storeDir) Admit() (first bool, err error) {
 			return false, err
 		}
 	}
-	joined, err := exists(filepath.Join(f.groups(), metaGroup))
+	joined, err := exists(filepath.Join(f.raftDir(), metaGroup))
 	switch {
 	case err != nil:
-		return false, unreadable(f.Dir, err)
+		return false, accessError(f.Dir, err)
 	case joined && !f.Clustered: // what it acknowledged would be gone once it is back in the cluster
 		return false, fmt.Errorf("the streams in %s belong to a cluster, but nats.conf configures none: nothing was touched. "+
 			"Pass the file with the `cluster` block to --nats, or start with an empty data directory and restore a backup. "+
-			"If the other nodes are permanently lost and there is no backup, move %s away to run this node standalone with the data it has", f.Dir, f.groups())
+			"If the other nodes are permanently lost and there is no backup, move %s away to run this node standalone with the data it has", f.Dir, f.raftDir())
 	case !joined && f.Clustered && stored: // a cluster deletes the streams that were not created in it
 		return false, fmt.Errorf("the streams in %s belong to a standalone server, and a cluster cannot adopt them: nothing was touched. "+
 			"Start without `cluster` and take a `statuswire backup`, then start the cluster with empty data directories and `statuswire restore` it", f.Dir)
@@ -72,31 +72,31 @@ func (f storeDir) edgeError() error {
 // checkIdentity refuses a node that is not the one that stored the streams. nats-server deletes
 // every stream whose peers do not include the hash of its own name, and places new replicas only
 // on nodes with the stream's cluster name and with its own domain.
-func (f storeDir) checkIdentity(was datadir.Identity) error {
+func (f storeDir) checkIdentity(stored datadir.Identity) error {
 	if f.Edge {
 		return f.edgeError()
 	}
-	now, peers := f.Identity, f.peers()
+	configured, peers := f.Identity, f.peers()
 	// A version that writes no marker may have refilled the directory under another name.
-	outdated := len(peers) > 0 && !slices.Contains(peers, peerID(was.ServerName))
-	if was.ServerName == "" || outdated && was.ServerName != now.ServerName {
-		return f.checkUnmarked(peers)
+	outdated := len(peers) > 0 && !slices.Contains(peers, peerID(stored.ServerName))
+	if stored.ServerName == "" || outdated && stored.ServerName != configured.ServerName {
+		return f.checkRaftIdentity(peers)
 	}
 	switch {
-	case was.ServerName != now.ServerName:
-		return f.nameError(fmt.Sprintf("the node %q", was.ServerName))
-	case was.Cluster != now.Cluster:
-		return f.clusterError([]string{was.Cluster})
-	case was.Domain != now.Domain && was.Domain != "" && now.Domain != "": // nats-server matches no domain with any
+	case stored.ServerName != configured.ServerName:
+		return f.nameError(fmt.Sprintf("the node %q", stored.ServerName))
+	case stored.Cluster != configured.Cluster:
+		return f.clusterError([]string{stored.Cluster})
+	case stored.Domain != configured.Domain && stored.Domain != "" && configured.Domain != "": // nats-server matches no domain with any
 		return fmt.Errorf("the streams in %s belong to the JetStream domain %q, not %q, and nodes of different domains ignore each other: nothing was touched. "+
-			"Set the domain back. To change it, stop all nodes, and delete %s on each", f.Dir, was.Domain, now.Domain, filepath.Join(f.Dir, datadir.StoreFile))
+			"Set the domain back. To change it, stop all nodes, and delete %s on each", f.Dir, stored.Domain, configured.Domain, filepath.Join(f.Dir, datadir.StoreFile))
 	}
 	return nil
 }
 
 // checkUnmarked goes by the RAFT state, which lists the members of the cluster but does not say
 // which of them this is.
-func (f storeDir) checkUnmarked(peers []string) error {
+func (f storeDir) checkRaftIdentity(peers []string) error {
 	assignments := f.assignments()
 	if len(peers) > 0 && !slices.Contains(peers, peerID(f.Identity.ServerName)) {
 		members := slices.Clone(peers)
@@ -131,7 +131,7 @@ func (f storeDir) clusterError(names []string) error {
 
 // Disown removes the marker of a store directory whose streams are gone, before a server fills it
 // again: if that start is killed, the marker must not name the previous node.
-func (f storeDir) Disown() error {
+func (f storeDir) RemoveStaleMarker() error {
 	if stored, err := f.hasStreams(); err != nil || stored {
 		return err
 	}
@@ -144,7 +144,7 @@ func (f storeDir) Disown() error {
 
 // Record writes the markers. Call it only after a server has started on the streams, so that a
 // failed start leaves no wrong identity.
-func (f storeDir) Record() error {
+func (f storeDir) WriteMarkers() error {
 	if !f.Edge {
 		if err := datadir.WriteStore(f.Dir, datadir.Store{Format: datadir.Format, Identity: f.Identity}); err != nil {
 			return err
@@ -153,5 +153,5 @@ func (f storeDir) Record() error {
 	if f.DataDir == "" {
 		return nil
 	}
-	return datadir.Mark(f.DataDir, f.Dir)
+	return datadir.WriteMarker(f.DataDir, f.Dir)
 }

@@ -38,9 +38,9 @@ func (f storeDir) fileStores() (all []fileStore, err error) {
 		return nil, err
 	}
 	for _, account := range accounts {
-		parent := f.streams(account)
+		parent := f.streamsDir(account)
 		if account == f.System {
-			parent = f.groups()
+			parent = f.raftDir()
 		}
 		names, err := subdirectories(parent)
 		if err != nil {
@@ -96,18 +96,18 @@ func readHead(path string) ([]byte, error) {
 
 // keyFile is a key file as described in storedir_rekey.go.
 type keyFile struct {
-	path    string
-	size    int  // 0 if it is missing
-	opens   bool // with the current or the previous key
-	cipher  server.StoreCipher
-	rotated []byte // its content under the current key; nil unless the previous key opens it
+	path        string
+	size        int  // 0 if it is missing
+	decryptable bool // with the current or the previous key
+	cipher      server.StoreCipher
+	rotated     []byte // its content under the current key; nil unless the previous key opens it
 }
 
 // readKey reads the key file of a store (part ""), of a block (":1") or of a consumer (".name").
-func (f storeDir) readKey(s fileStore, path, part string) (keyFile, error) {
-	context := s.account + s.name + part
+func (f storeDir) readKey(s fileStore, path, suffix string) (keyFile, error) {
+	context := s.account + s.name + suffix
 	if s.raft {
-		context = s.name + s.name + part
+		context = s.name + s.name + suffix
 	}
 	text, err := os.ReadFile(path)
 	k := keyFile{path: path, size: len(text)}
@@ -115,11 +115,11 @@ func (f storeDir) readKey(s fileStore, path, part string) (keyFile, error) {
 		return k, ignoreMissing(err)
 	}
 	if same, kind := reseal(text, deriveKey(f.Key, context), deriveKey(f.Key, context)); same != nil {
-		k.opens, k.cipher = true, kind
+		k.decryptable, k.cipher = true, kind
 		return k, nil
 	}
 	k.rotated, k.cipher = reseal(text, deriveKey(f.PreviousKey, context), deriveKey(f.Key, context))
-	k.opens = k.rotated != nil
+	k.decryptable = k.rotated != nil
 	return k, nil
 }
 
@@ -142,9 +142,9 @@ func reseal(text, fromKey, toKey []byte) ([]byte, server.StoreCipher) {
 
 // keyChanges is what ApplyKey has to do.
 type keyChanges struct {
-	keys        []keyFile
-	emptyBlocks []string
-	locked      string // the key file of a block that no configured key opens
+	keys          []keyFile
+	emptyBlocks   []string
+	undecryptable string // the key file of a block that no configured key opens
 }
 
 // ApplyKey prepares the files for a new encryption key or cipher. It must run before the server.
@@ -159,11 +159,11 @@ func (f storeDir) ApplyKey(stores []fileStore) error {
 	var changes keyChanges
 	for _, s := range stores {
 		if err := f.planKeyChanges(s, &changes); err != nil {
-			return unreadable(f.Dir, err)
+			return accessError(f.Dir, err)
 		}
 	}
-	if changes.locked != "" { // nats-server would delete the block
-		return fmt.Errorf("%s is damaged, or %w", changes.locked, errWrongKey)
+	if changes.undecryptable != "" { // nats-server would delete the block
+		return fmt.Errorf("%s is damaged, or %w", changes.undecryptable, errWrongKey)
 	}
 	for _, path := range changes.emptyBlocks {
 		if err := os.Remove(path); err != nil {
@@ -183,7 +183,7 @@ func (f storeDir) ApplyKey(stores []fileStore) error {
 
 func (f storeDir) planKeyChanges(s fileStore, changes *keyChanges) error {
 	meta, err := f.readKey(s, filepath.Join(s.dir, server.JetStreamMetaFileKey), "")
-	if err != nil || meta.size > 0 && !meta.opens {
+	if err != nil || meta.size > 0 && !meta.decryptable {
 		return err // nats-server reports such a store and leaves it alone
 	}
 	blocks, err := s.blocks(".blk")
@@ -196,10 +196,10 @@ func (f storeDir) planKeyChanges(s fileStore, changes *keyChanges) error {
 		switch err := errors.Join(errKey, errHead); {
 		case err != nil:
 			return err
-		case len(head) == 0 && (!k.opens || k.cipher != f.Cipher):
+		case len(head) == 0 && (!k.decryptable || k.cipher != f.Cipher):
 			changes.emptyBlocks = append(changes.emptyBlocks, block+".blk")
-		case !k.opens && k.size >= minKeyFileBytes:
-			changes.locked = k.path
+		case !k.decryptable && k.size >= minKeyFileBytes:
+			changes.undecryptable = k.path
 		}
 		changes.keys = append(changes.keys, k)
 	}

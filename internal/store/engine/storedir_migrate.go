@@ -29,18 +29,18 @@ var migrations [datadir.Format - 1]migration = [...]migration{
 // Migrate brings the files to the current data format, and returns the format that they had. It
 // must run after Admit and before the server. The settings of the streams are updated later, by
 // the running server. full is as for CheckFiles.
-func (f storeDir) Migrate(ctx context.Context, full func(error)) (from int, err error) {
+func (f storeDir) Migrate(ctx context.Context, onDiskFull func(error)) (from int, err error) {
 	from = datadir.Format
 	for i, m := range migrations {
 		format := i + 1
 		needed, err := m.needed(f)
 		if err != nil {
-			return 0, unreadable(f.Dir, err)
+			return 0, accessError(f.Dir, err)
 		}
 		if !needed {
 			continue
 		}
-		if err := f.CheckFiles(ctx, full); err != nil {
+		if err := f.CheckFiles(ctx, onDiskFull); err != nil {
 			return 0, err
 		}
 		if err := m.run(f); err != nil {
@@ -55,7 +55,7 @@ func (f storeDir) Migrate(ctx context.Context, full func(error)) (from int, err 
 // encrypted for it.
 func (f storeDir) hasFormat1() (bool, error) {
 	for _, stream := range f.StateStreams {
-		if old, err := exists(f.stream(f.Status, stream)); err != nil || old {
+		if old, err := exists(f.streamDir(f.Status, stream)); err != nil || old {
 			return old, err
 		}
 		if old, err := f.encryptedForStatus(stream); err != nil || old {
@@ -68,7 +68,7 @@ func (f storeDir) hasFormat1() (bool, error) {
 // inFormat1Cluster recognises a node that holds none of those streams itself: in format 1 each
 // stream had one replica by default. Format 2 creates the directory of STATE on every node.
 func (f storeDir) inFormat1Cluster() bool {
-	if newer, err := exists(f.streams(f.State)); err != nil || newer {
+	if newer, err := exists(f.streamsDir(f.State)); err != nil || newer {
 		return false
 	}
 	audit := regexp.MustCompile(`"subjects":\["audit\.(>|\\u003e)"\]`)
@@ -80,16 +80,16 @@ func (f storeDir) inFormat1Cluster() bool {
 func (f storeDir) moveToState() error {
 	var move []string
 	for _, stream := range f.StateStreams {
-		from, to := f.stream(f.Status, stream), f.stream(f.State, stream)
+		from, to := f.streamDir(f.Status, stream), f.streamDir(f.State, stream)
 		old, err := exists(from)
 		if err != nil {
 			return err
 		}
-		now, err := exists(to)
+		migrated, err := exists(to)
 		switch {
 		case err != nil:
 			return err
-		case old && now:
+		case old && migrated:
 			return fmt.Errorf("stream %s exists in both %s and %s, which can happen after a downgrade: nothing was touched. "+
 				"Move away the one that you do not want to keep", stream, from, to)
 		case old:
@@ -99,14 +99,14 @@ func (f storeDir) moveToState() error {
 	if f.Clustered { // its RAFT log assigns the streams by account
 		return fmt.Errorf("a cluster cannot be migrated in place: nothing was touched. Stop all nodes and work on a copy of this data directory: "+
 			"add to %s the streams that only other nodes have, remove %s, start it without `cluster`, and take a `statuswire backup`. "+
-			"Then start the cluster with empty directories, and `statuswire restore` it", f.streams(f.Status), f.groups())
+			"Then start the cluster with empty directories, and `statuswire restore` it", f.streamsDir(f.Status), f.raftDir())
 	}
 	for _, stream := range move {
-		to := f.stream(f.State, stream)
+		to := f.streamDir(f.State, stream)
 		if err := os.MkdirAll(filepath.Dir(to), 0o700); err != nil {
 			return err
 		}
-		if err := datadir.Rename(f.stream(f.Status, stream), to); err != nil {
+		if err := datadir.Rename(f.streamDir(f.Status, stream), to); err != nil {
 			return err
 		}
 	}

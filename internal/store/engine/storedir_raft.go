@@ -31,7 +31,7 @@ var (
 	serverField  = regexp.MustCompile(`"server":("(?:[^"\\]|\\.)+")`)
 )
 
-func (f storeDir) groups() string {
+func (f storeDir) raftDir() string {
 	return filepath.Join(f.Dir, server.JetStreamStoreDir, f.System, raftGroups)
 }
 
@@ -49,9 +49,9 @@ func peerID(name string) string {
 // peers are the ids of the members of all RAFT groups here, this node among them. The files are
 // never encrypted.
 func (f storeDir) peers() (ids []string) {
-	groups, _ := os.ReadDir(f.groups())
+	groups, _ := os.ReadDir(f.raftDir())
 	for _, group := range groups {
-		text, _ := os.ReadFile(filepath.Join(f.groups(), group.Name(), "peers.idx"))
+		text, _ := os.ReadFile(filepath.Join(f.raftDir(), group.Name(), "peers.idx"))
 		ids = append(ids, decodePeers(text)...)
 	}
 	slices.Sort(ids)
@@ -77,7 +77,7 @@ func decodePeers(text []byte) (ids []string) {
 // matches a field.
 func (f storeDir) assignments() (texts [][]byte) {
 	for dir, decode := range map[string]func([]byte) []byte{"snapshots": decodeSnapshot, "msgs": slices.Clip[[]byte]} {
-		dir = filepath.Join(f.groups(), metaGroup, dir)
+		dir = filepath.Join(f.raftDir(), metaGroup, dir)
 		files, _ := os.ReadDir(dir)
 		for _, file := range files {
 			text, _ := os.ReadFile(filepath.Join(dir, file.Name()))

@@ -23,14 +23,14 @@ import (
 
 // encryptedForStatus reports whether a stream in account STATE still has the key of STATUS.
 func (f storeDir) encryptedForStatus(stream string) (bool, error) {
-	text, err := os.ReadFile(filepath.Join(f.stream(f.State, stream), server.JetStreamMetaFileKey))
-	return err == nil && f.resealed(text, stream) != nil, ignoreMissing(err)
+	text, err := os.ReadFile(filepath.Join(f.streamDir(f.State, stream), server.JetStreamMetaFileKey))
+	return err == nil && f.resealForState(text, stream) != nil, ignoreMissing(err)
 }
 
 // rekey seals the key files of a stream for account STATE. That of the stream itself comes last,
 // as encryptedForStatus goes by it.
 func (f storeDir) rekey(stream string) error {
-	dir := f.stream(f.State, stream)
+	dir := f.streamDir(f.State, stream)
 	for _, kind := range []struct {
 		dir     string
 		keyFile func(entry string) (path, context string) // "" for an entry that has none
@@ -69,7 +69,7 @@ func (f storeDir) rekeyFile(path, context string) error {
 	if err != nil {
 		return err
 	}
-	if text = f.resealed(text, context); text == nil {
+	if text = f.resealForState(text, context); text == nil {
 		return nil
 	}
 	return datadir.ReplaceFile(path, text)
@@ -77,7 +77,7 @@ func (f storeDir) rekeyFile(path, context string) error {
 
 // resealed is the key file for account STATE, sealed with the current key; nil if it is not one
 // of account STATUS.
-func (f storeDir) resealed(text []byte, context string) []byte {
+func (f storeDir) resealForState(text []byte, context string) []byte {
 	if f.Key == "" {
 		return nil
 	}

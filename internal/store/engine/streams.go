@@ -10,14 +10,14 @@ import (
 
 // Names of what the engine makes: the first in account STATUS, the others in STATE.
 const (
-	StreamStatus     = "STATUS"      // every status, stored and republished on status.<c>.<cat>
-	StreamAudit      = "AUDIT"       // security events, never deleted by hand
-	StreamAuditAdmin = "AUDIT_ADMIN" // what administrators do, which nobody else can wash out
-	StreamMarks      = "MARKS"       // how far resumable connections have everything, for a few minutes
-	StreamRuns       = "RUNS"        // state and text of runs
-	BucketDirectory  = "directory"   // the conversations
-	BucketKeys       = "keys"        // the named keys
-	BucketRevoked    = "revocations" // users who are blocked, tokens that count no more
+	StreamStatus      = "STATUS"      // every status, stored and republished on status.<c>.<cat>
+	StreamAudit       = "AUDIT"       // security events, never deleted by hand
+	StreamAuditAdmin  = "AUDIT_ADMIN" // what administrators do, which nobody else can wash out
+	StreamCheckpoints = "MARKS"       // how far resumable connections have everything, for a few minutes
+	StreamRuns        = "RUNS"        // state and text of runs
+	BucketDirectory   = "directory"   // the conversations
+	BucketKeys        = "keys"        // the named keys
+	BucketRevoked     = "revocations" // users who are blocked, tokens that count no more
 )
 
 const (
@@ -34,7 +34,7 @@ const (
 	auditAdminMaxAge   = 365 * 24 * time.Hour
 	auditAdminMaxBytes = 1 << 30
 	// An act is sent again until it is acknowledged, for as long as that takes.
-	auditAdminDuplicates = time.Hour
+	auditAdminDuplicateWindow = time.Hour
 
 	directoryMaxBytes = 256 << 20
 	keysMaxBytes      = 32 << 20
@@ -43,8 +43,8 @@ const (
 
 	// A mark counts for two minutes after its connection has ended, and what stays
 	// as it is is written once a minute.
-	marksMaxAge   = 3*time.Minute + 15*time.Second
-	marksMaxBytes = 128 << 20
+	checkpointsMaxAge   = 3*time.Minute + 15*time.Second
+	checkpointsMaxBytes = 128 << 20
 )
 
 // statusStream has no limits: those are Options.Retention.
@@ -88,23 +88,23 @@ func auditAdminStream() jetstream.StreamConfig {
 		Discard:     jetstream.DiscardOld,
 		MaxAge:      auditAdminMaxAge,
 		MaxBytes:    auditAdminMaxBytes,
-		Duplicates:  auditAdminDuplicates,
+		Duplicates:  auditAdminDuplicateWindow,
 		DenyDelete:  true,
 		DenyPurge:   true,
 		AllowDirect: true,
 	}
 }
 
-func marksStream() jetstream.StreamConfig {
+func checkpointsStream() jetstream.StreamConfig {
 	return jetstream.StreamConfig{
-		Name:        StreamMarks,
+		Name:        StreamCheckpoints,
 		Description: "how far resumable connections have everything",
 		Subjects:    []string{"marks.*"},
 		Storage:     jetstream.FileStorage,
 		Compression: jetstream.S2Compression,
 		Discard:     jetstream.DiscardOld,
-		MaxAge:      marksMaxAge,
-		MaxBytes:    marksMaxBytes,
+		MaxAge:      checkpointsMaxAge,
+		MaxBytes:    checkpointsMaxBytes,
 		AllowDirect: true,
 	}
 }
@@ -152,8 +152,8 @@ func revocationsBucket() jetstream.KeyValueConfig {
 }
 
 // streamBytes is what all streams may hold at most.
-func streamBytes(r streams.Retention) int64 {
-	return r.MaxBytes + AuditMaxBytes + auditAdminMaxBytes + marksMaxBytes + directoryMaxBytes + keysMaxBytes + revocationsMaxBytes
+func totalStreamBytes(r streams.Retention) int64 {
+	return r.MaxBytes + AuditMaxBytes + auditAdminMaxBytes + checkpointsMaxBytes + directoryMaxBytes + keysMaxBytes + revocationsMaxBytes
 }
 
 // BucketStream is the name of the stream that a key-value bucket is.
@@ -161,5 +161,5 @@ func BucketStream(bucket string) string { return "KV_" + bucket }
 
 // stateStreams are the names of the streams in account STATE.
 func stateStreams() []string {
-	return []string{StreamAudit, StreamAuditAdmin, StreamMarks, StreamRuns, BucketStream(BucketDirectory), BucketStream(BucketKeys), BucketStream(BucketRevoked)}
+	return []string{StreamAudit, StreamAuditAdmin, StreamCheckpoints, StreamRuns, BucketStream(BucketDirectory), BucketStream(BucketKeys), BucketStream(BucketRevoked)}
 }

@@ -50,11 +50,11 @@ func next(t *testing.T, sub *nats.Subscription) *nats.Msg {
 }
 
 // The way of a status, with a broadcaster that only forwards.
-func TestAStatusIsMappedStoredAcknowledgedAndRepublished(t *testing.T) {
+func TestStatusIsMappedStoredAcknowledgedAndRepublished(t *testing.T) {
 	t.Parallel()
 	e := enginetest.Start(t, enginetest.Options(t))
-	live := subscribe(t, enginetest.Connect(t, e, natsconf.PartFanout), "status.*.*")
-	broadcaster := enginetest.Connect(t, e, natsconf.PartBroadcaster)
+	live := subscribe(t, enginetest.Connect(t, e, natsconf.ComponentFanout), "status.*.*")
+	broadcaster := enginetest.Connect(t, e, natsconf.ComponentBroadcaster)
 	submitted := make(chan string, 1)
 	_, err := broadcaster.Subscribe("submit.statuswire.*.*", func(m *nats.Msg) {
 		submitted <- m.Subject
@@ -92,7 +92,7 @@ func TestAStatusIsMappedStoredAcknowledgedAndRepublished(t *testing.T) {
 	}
 }
 
-func TestTheStreamsAreAsDesigned(t *testing.T) {
+func TestStreamConfigurations(t *testing.T) {
 	t.Parallel()
 	opts := enginetest.Options(t)
 	opts.Retention = streams.Retention{MaxAge: time.Hour, MaxBytes: 1 << 22, MaxPerSubject: 7}
@@ -130,13 +130,13 @@ func TestTheStreamsAreAsDesigned(t *testing.T) {
 			t.Errorf("%s remembers ids for %v", name, c.Duplicates)
 		}
 	}
-	marks, err := js.Stream(t.Context(), engine.StreamMarks)
+	checkpoints, err := js.Stream(t.Context(), engine.StreamCheckpoints)
 	if err != nil {
 		t.Fatal(err)
 	}
 	// Two minutes after the end of a connection, whose mark was written up to a
 	// minute before it.
-	if c := marks.CachedInfo().Config; c.MaxAge < 3*time.Minute || c.MaxBytes <= 0 || c.Compression != jetstream.S2Compression || !c.AllowDirect {
+	if c := checkpoints.CachedInfo().Config; c.MaxAge < 3*time.Minute || c.MaxBytes <= 0 || c.Compression != jetstream.S2Compression || !c.AllowDirect {
 		t.Errorf("MARKS: %+v", c)
 	}
 	if _, err := js.KeyValue(t.Context(), engine.BucketDirectory); err != nil {
@@ -148,16 +148,16 @@ func TestAuditEventsAreStored(t *testing.T) {
 	t.Parallel()
 	e := enginetest.Start(t, enginetest.Options(t))
 	for subject, want := range map[string]string{"audit.denied": engine.StreamAudit, "audit.admin.kicked": engine.StreamAuditAdmin} {
-		if ack := publish(t, enginetest.Connect(t, e, natsconf.PartAudit), subject, "{}"); ack.Stream != want {
+		if ack := publish(t, enginetest.Connect(t, e, natsconf.ComponentAudit), subject, "{}"); ack.Stream != want {
 			t.Errorf("%s: ack %+v", subject, ack)
 		}
 	}
 }
 
-func TestTheDirectoryPartReadsWritesAndWatches(t *testing.T) {
+func TestDirectoryComponentCanReadWriteAndWatch(t *testing.T) {
 	t.Parallel()
 	e := enginetest.Start(t, enginetest.Options(t))
-	js, err := jetstream.New(enginetest.Connect(t, e, natsconf.PartDirectory), jetstream.WithDefaultTimeout(testkit.WaitLimit))
+	js, err := jetstream.New(enginetest.Connect(t, e, natsconf.ComponentDirectory), jetstream.WithDefaultTimeout(testkit.WaitLimit))
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -173,7 +173,7 @@ func TestTheDirectoryPartReadsWritesAndWatches(t *testing.T) {
 	if first := <-watch.Updates(); first != nil {
 		t.Fatalf("an empty bucket has %v", first)
 	}
-	watched := func(want string) {
+	wantUpdate := func(want string) {
 		t.Helper()
 		select {
 		case got := <-watch.Updates():
@@ -188,31 +188,31 @@ func TestTheDirectoryPartReadsWritesAndWatches(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	watched("a")
+	wantUpdate("a")
 	if _, err := kv.Update(t.Context(), "c1", []byte("b"), revision); err != nil {
 		t.Fatal(err)
 	}
-	watched("b")
+	wantUpdate("b")
 	if err := kv.Delete(t.Context(), "c1"); err != nil {
 		t.Fatal(err)
 	}
-	watched("")
+	wantUpdate("")
 }
 
-func TestTheAdminPartPurgesOneConversation(t *testing.T) {
+func TestAdminComponentCanPurgeOneConversation(t *testing.T) {
 	t.Parallel()
 	e := enginetest.Start(t, enginetest.Options(t))
-	broadcaster := enginetest.Connect(t, e, natsconf.PartBroadcaster)
+	broadcaster := enginetest.Connect(t, e, natsconf.ComponentBroadcaster)
 	publish(t, broadcaster, "ingest.c1.engine", "{}")
 	publish(t, broadcaster, "ingest.c2.engine", "{}")
-	answer, err := enginetest.Connect(t, e, natsconf.PartAdmin).Request("$JS.API.STREAM.PURGE.STATUS", []byte(`{"filter":"status.c1.*"}`), testkit.WaitLimit)
+	answer, err := enginetest.Connect(t, e, natsconf.ComponentAdmin).Request("$JS.API.STREAM.PURGE.STATUS", []byte(`{"filter":"status.c1.*"}`), testkit.WaitLimit)
 	if err != nil {
 		t.Fatal(err)
 	}
 	if !strings.Contains(string(answer.Data), `"purged":1`) {
 		t.Errorf("answered %s", answer.Data)
 	}
-	js, err := jetstream.New(enginetest.Connect(t, e, natsconf.PartStreams), jetstream.WithDefaultTimeout(testkit.WaitLimit))
+	js, err := jetstream.New(enginetest.Connect(t, e, natsconf.ComponentStreams), jetstream.WithDefaultTimeout(testkit.WaitLimit))
 	if err != nil {
 		t.Fatal(err)
 	}

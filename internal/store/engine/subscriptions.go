@@ -18,7 +18,7 @@ func (e *Engine) MaxSubscriptions() int { return e.conf.MaxSubscriptions }
 
 // SubscriptionsOf returns what the server has for the connection with the client id.
 func (e *Engine) SubscriptionsOf(clientID uint64) ([]Subscription, error) {
-	srv, err := e.dialable()
+	srv, err := e.dialableServer()
 	if err != nil {
 		return nil, err
 	}
@@ -40,7 +40,7 @@ func (e *Engine) SubscriptionsOf(clientID uint64) ([]Subscription, error) {
 // nats-server 2.15.2 reports other nodes' subscriptions only as interest, so one on another
 // node is missed while any wildcard subscription also matches the subject.
 func (e *Engine) OperatorsSubscribe(subject string) bool {
-	srv, err := e.dialable()
+	srv, err := e.dialableServer()
 	if err != nil {
 		return false
 	}

@@ -55,17 +55,17 @@ func (e *Engine) SyncReplica(name string) (r durable.Replica, err error) {
 				Term: group.Term, Committed: group.Committed, LastTerm: group.PTerm, LastIndex: group.PIndex,
 			}
 			// The log comes first: an entry leaves it only after it was written to a block.
-			if err := files.log.Sync(filepath.Join(e.folder().groups(), own.RaftGroup)); err != nil {
+			if err := files.log.Sync(filepath.Join(e.storeDir().raftDir(), own.RaftGroup)); err != nil {
 				return durable.Replica{}, err
 			}
 		}
 	}
-	return r, files.blocks.Sync(e.folder().stream(files.account, name))
+	return r, files.blocks.Sync(e.storeDir().streamDir(files.account, name))
 }
 
 // syncStore syncs all streams. nats-server never syncs their configuration, nor their blocks when
 // it stops, nor the blocks that a killed process left.
 func (e *Engine) syncStore() error {
 	files := durable.Files{Since: time.Now().Add(-writebackAge)}
-	return files.Sync(filepath.Join(e.folder().Dir, server.JetStreamStoreDir))
+	return files.Sync(filepath.Join(e.storeDir().Dir, server.JetStreamStoreDir))
 }

@@ -16,11 +16,11 @@ type coalescer[Query, Answer any] struct {
 	inFlight chan struct{} // holds a value during a request
 
 	mu   sync.Mutex // guards open and its queries
-	open *round[Query, Answer]
+	open *sharedRequest[Query, Answer]
 }
 
 // round is one shared request. Its first caller sends it.
-type round[Query, Answer any] struct {
+type sharedRequest[Query, Answer any] struct {
 	queries []Query
 	done    chan struct{} // closed when the fields below are set
 	answer  Answer
@@ -34,11 +34,11 @@ func newCoalescer[Query, Answer any](read func(context.Context, []Query) (Answer
 // ask returns an answer that covers q and perhaps other queries; the caller must not change it.
 // If a shared request fails, each caller repeats its own query, because the cause may be
 // another caller's.
-func (c *coalescer[Query, Answer]) ask(ctx context.Context, q Query) (answer Answer, err error) {
+func (c *coalescer[Query, Answer]) do(ctx context.Context, q Query) (answer Answer, err error) {
 	c.mu.Lock()
 	first := c.open == nil || len(c.open.queries) == maxCoalesced
 	if first {
-		c.open = &round[Query, Answer]{done: make(chan struct{})}
+		c.open = &sharedRequest[Query, Answer]{done: make(chan struct{})}
 	}
 	r := c.open
 	r.queries = append(r.queries, q)
@@ -59,7 +59,7 @@ func (c *coalescer[Query, Answer]) ask(ctx context.Context, q Query) (answer Ans
 	return c.read(ctx, []Query{q})
 }
 
-func (c *coalescer[Query, Answer]) send(ctx context.Context, r *round[Query, Answer]) (err error) {
+func (c *coalescer[Query, Answer]) send(ctx context.Context, r *sharedRequest[Query, Answer]) (err error) {
 	defer close(r.done)
 	select {
 	case c.inFlight <- struct{}{}:
@@ -80,12 +80,12 @@ func (c *coalescer[Query, Answer]) send(ctx context.Context, r *round[Query, Ans
 }
 
 // newsQuery asks for the last message of each subject that has one from a sequence on.
-type newsQuery struct {
+type updatesQuery struct {
 	subjects []string
 	from     uint64
 }
 
-func (r *Reader) readNews(ctx context.Context, queries []newsQuery) (Snapshot, error) {
+func (r *Reader) readUpdates(ctx context.Context, queries []updatesQuery) (Snapshot, error) {
 	var subjects []string
 	from := queries[0].from
 	for _, q := range queries {
@@ -96,11 +96,11 @@ func (r *Reader) readNews(ctx context.Context, queries []newsQuery) (Snapshot, e
 
 // news is newest for a replay. Replays that continue from a position share requests. Others
 // do not, because their answers may be large and slow to read.
-func (r *Reader) news(ctx context.Context, subjects []string, from uint64) (Snapshot, error) {
+func (r *Reader) updates(ctx context.Context, subjects []string, from uint64) (Snapshot, error) {
 	if from <= 1 {
 		return r.newest(ctx, subjects, from)
 	}
-	all, err := r.sharedNews.ask(ctx, newsQuery{subjects, from})
+	all, err := r.sharedUpdates.do(ctx, updatesQuery{subjects, from})
 	own := Snapshot{UpToSequence: all.UpToSequence}
 	for _, m := range all.Messages {
 		if m.Sequence >= from && matches(subjects, m.Subject) {
@@ -112,13 +112,13 @@ func (r *Reader) news(ctx context.Context, subjects []string, from uint64) (Snap
 
 // retainedAfter returns what the stream holds after a read. Counts per subject need a request of
 // their own, so they are left out if too few messages follow the position to fill a subject.
-func (p *Replay) retainedAfter(ctx context.Context, read portion) (retained, error) {
-	if read.done && p.lowest() > 0 {
-		kept, err := p.r.sharedState.ask(ctx, struct{}{})
-		following := uint64(len(read.messages)) + max(kept.last, p.pass.upTo) - p.pass.upTo
-		if err != nil || kept.maxPerSubject <= 0 || following < uint64(kept.maxPerSubject) {
-			return kept, err
+func (p *Replay) stateAfter(ctx context.Context, read readResult) (streamState, error) {
+	if read.reachedTarget && p.lowestPosition() > 0 {
+		state, err := p.r.sharedState.do(ctx, struct{}{})
+		following := uint64(len(read.messages)) + max(state.last, p.pass.upTo) - p.pass.upTo
+		if err != nil || state.maxPerSubject <= 0 || following < uint64(state.maxPerSubject) {
+			return state, err
 		}
 	}
-	return p.r.retained(ctx, p.filter.all)
+	return p.r.streamState(ctx, p.filter.coveringSubject)
 }

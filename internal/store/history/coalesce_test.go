@@ -9,7 +9,7 @@ import (
 	"testing/synctest"
 )
 
-func TestQueriesThatArriveDuringARequestShareTheNext(t *testing.T) {
+func TestCoalescerBatchesQueriesDuringRequest(t *testing.T) {
 	errBad := errors.New("bad query")
 	for _, c := range []struct {
 		name     string
@@ -36,7 +36,7 @@ func TestQueriesThatArriveDuringARequestShareTheNext(t *testing.T) {
 				var callers sync.WaitGroup
 				for q := range 6 {
 					callers.Go(func() {
-						answer, err := shared.ask(t.Context(), q)
+						answer, err := shared.do(t.Context(), q)
 						if (q == c.bad) != errors.Is(err, errBad) || err == nil && !slices.Contains(answer, q) {
 							t.Errorf("query %d: %v, %v", q, answer, err)
 						}
@@ -53,20 +53,20 @@ func TestQueriesThatArriveDuringARequestShareTheNext(t *testing.T) {
 	}
 }
 
-func TestACallerThatGivesUpDoesNotFailTheOthers(t *testing.T) {
+func TestCoalescerIsolatesCanceledCaller(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		release := make(chan struct{})
 		shared := newCoalescer(func(_ context.Context, queries []int) ([]int, error) {
 			<-release
 			return queries, nil
 		})
-		impatient, giveUp := context.WithCancel(t.Context())
+		cancelable, cancel := context.WithCancel(t.Context())
 		errs := make([]error, 3)
-		for q, ctx := range []context.Context{t.Context(), impatient, t.Context()} {
-			go func() { _, errs[q] = shared.ask(ctx, q) }()
+		for q, ctx := range []context.Context{t.Context(), cancelable, t.Context()} {
+			go func() { _, errs[q] = shared.do(ctx, q) }()
 			synctest.Wait()
 		}
-		giveUp()
+		cancel()
 		synctest.Wait()
 		close(release)
 		synctest.Wait()

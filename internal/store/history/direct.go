@@ -30,20 +30,20 @@ type page struct {
 // get asks once and reads until the server says that it is done.
 func (r *Reader) get(ctx context.Context, req request) (page, error) {
 	req.MaxBytes = cmp.Or(req.MaxBytes, maxBatchBytes)
-	from := r.batches
+	conns := r.batches
 	if len(req.MultiLast) > 0 {
-		from = r.questions
+		conns = r.smallReads
 	}
-	p, err := r.read(ctx, from, req)
+	p, err := r.read(ctx, conns, req)
 	if n := len(p.messages); n > 0 {
-		r.saw(max(p.upTo, p.messages[n-1].Sequence))
+		r.onSequence(max(p.upTo, p.messages[n-1].Sequence))
 	}
 	return p, err
 }
 
 // one asks for a single message; false when there is none.
-func (r *Reader) one(ctx context.Context, req request) (m Message, found bool, err error) {
-	p, err := r.read(ctx, r.questions, req)
+func (r *Reader) getOne(ctx context.Context, req request) (m Message, found bool, err error) {
+	p, err := r.read(ctx, r.smallReads, req)
 	if err != nil || len(p.messages) == 0 {
 		return Message{}, false, err
 	}
@@ -52,19 +52,19 @@ func (r *Reader) one(ctx context.Context, req request) (m Message, found bool, e
 
 // read makes one direct get, and translates its errors to those of this package.
 func (r *Reader) read(ctx context.Context, from pool, req request) (page, error) {
-	p, err := ask(ctx, r, from, func(ctx context.Context, nc *nats.Conn) (p page, err error) {
-		begun := time.Now()
+	p, err := roundTrip(ctx, r, from, func(ctx context.Context, nc *nats.Conn) (p page, err error) {
+		start := time.Now()
 		end, err := directget.Get(ctx, nc, "STATUS", req, func(m directget.Message) { p.messages = append(p.messages, Message(m)) })
-		p.pending, p.upTo, p.took = end.Pending, end.UpTo, time.Since(begun)
+		p.pending, p.upTo, p.took = end.Pending, end.UpTo, time.Since(start)
 		return p, err
 	})
 	if err == nil {
 		return p, nil
 	}
-	if refused, ok := errors.AsType[*RefusedError](err); ok {
+	if refused, ok := errors.AsType[*RejectedError](err); ok {
 		switch refused.Code {
 		case 404:
-			err = ErrNotRead
+			err = ErrReadFailed
 		case 413:
 			err = ErrTooManySubjects
 		}
@@ -73,15 +73,15 @@ func (r *Reader) read(ctx context.Context, from pool, req request) (page, error)
 }
 
 // ask calls send with a connection from the pool and a timeout, and again if no reply arrives.
-func ask[T any](ctx context.Context, r *Reader, from pool, send func(context.Context, *nats.Conn) (T, error)) (answer T, err error) {
-	nc, err := from.take(ctx)
+func roundTrip[T any](ctx context.Context, r *Reader, conns pool, send func(context.Context, *nats.Conn) (T, error)) (answer T, err error) {
+	nc, err := conns.acquire(ctx)
 	if err != nil {
 		return answer, err
 	}
-	defer from.give(nc)
+	defer conns.release(nc)
 	ctx, cancel := context.WithTimeout(ctx, DefaultTimeout)
 	defer cancel()
-	answer, err = again(ctx, &r.pace, nc, func(ctx context.Context) (T, error) { return send(ctx, nc) })
+	answer, err = hedge(ctx, &r.latency, nc, func(ctx context.Context) (T, error) { return send(ctx, nc) })
 	if errors.Is(err, nats.ErrNoResponders) {
 		err = ErrUnavailable
 	}

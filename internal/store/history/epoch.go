@@ -27,20 +27,20 @@ func EpochOf(created time.Time, metadata map[string]string) string {
 }
 
 // EpochFresh is for how long an epoch that was read is taken for the one of now.
-const EpochFresh = time.Second
+const EpochCacheTTL = time.Second
 
 // knownEpoch is the epoch that was last read. Safe for concurrent use.
-type knownEpoch struct {
-	read   atomic.Pointer[readEpoch]
-	asking atomic.Bool
+type epochCache struct {
+	latest     atomic.Pointer[cachedEpoch]
+	refreshing atomic.Bool
 }
 
-type readEpoch struct {
+type cachedEpoch struct {
 	epoch string
 	at    time.Time
 }
 
-func (k *knownEpoch) set(epoch string) { k.read.Store(&readEpoch{epoch, time.Now()}) }
+func (k *epochCache) set(epoch string) { k.latest.Store(&cachedEpoch{epoch, time.Now()}) }
 
 // Epoch is an epoch that the stream had before now, and as a rule still has. Who
 // reads afterwards can say that what it has read is of this one: if it is of a
@@ -48,19 +48,19 @@ func (k *knownEpoch) set(epoch string) { k.read.Store(&readEpoch{epoch, time.Now
 // place of the old stream would be taken for one of the new. So the last one that was read
 // will do while the stream has no leader, who could say it.
 func (r *Reader) Epoch(ctx context.Context) (string, error) {
-	known := r.epoch.read.Load()
-	if known != nil {
-		if time.Since(known.at) < EpochFresh || !r.epoch.asking.CompareAndSwap(false, true) {
-			return known.epoch, nil // somebody else asks already
+	cached := r.epoch.latest.Load()
+	if cached != nil {
+		if time.Since(cached.at) < EpochCacheTTL || !r.epoch.refreshing.CompareAndSwap(false, true) {
+			return cached.epoch, nil // somebody else asks already
 		}
-		defer r.epoch.asking.Store(false)
+		defer r.epoch.refreshing.Store(false)
 		var cancel context.CancelFunc
-		ctx, cancel = context.WithTimeout(ctx, leastSilence)
+		ctx, cancel = context.WithTimeout(ctx, minHedgeDelay)
 		defer cancel()
 	}
-	now, err := r.retained(ctx, "")
-	if err != nil && known != nil {
-		return known.epoch, nil
+	state, err := r.streamState(ctx, "")
+	if err != nil && cached != nil {
+		return cached.epoch, nil
 	}
-	return now.epoch, err
+	return state.epoch, err
 }

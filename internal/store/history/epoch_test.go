@@ -16,7 +16,7 @@ import (
 )
 
 // anew deletes the stream and makes it again.
-func anew(t *testing.T, nc *nats.Conn) {
+func recreateStream(t *testing.T, nc *nats.Conn) {
 	t.Helper()
 	js, err := jetstream.New(nc, jetstream.WithDefaultTimeout(testkit.WaitLimit))
 	if err != nil {
@@ -44,7 +44,7 @@ func anew(t *testing.T, nc *nats.Conn) {
 }
 
 // batch reads the first batch behind the place.
-func batch(t *testing.T, r *history.Reader, at streampos.Position) history.Batch {
+func firstBatch(t *testing.T, r *history.Reader, at streampos.Position) history.Batch {
 	t.Helper()
 	b, err := r.Replay(history.Query{Conversation: "c1", Place: at}).Next(t.Context(), 100)
 	if err != nil {
@@ -54,44 +54,44 @@ func batch(t *testing.T, r *history.Reader, at streampos.Position) history.Batch
 }
 
 // The new stream has more than the old one had: no sequence tells.
-func TestAPlaceInAStreamThatWasMadeAnew(t *testing.T) {
+func TestReplayRejectsPositionFromRecreatedStream(t *testing.T) {
 	t.Parallel()
 	nc, _ := startStream(t)
 	r := history.NewReader(nc)
 	last := store(t, nc, "status.c1.engine", "status.c1.engine", "status.c1.tool")
-	known := batch(t, r, streampos.Position{})
+	known := firstBatch(t, r, streampos.Position{})
 	if known.Epoch == "" || known.UpTo != last {
 		t.Fatalf("first %+v", known)
 	}
 	at := streampos.Position{Epoch: known.Epoch, After: known.UpTo}
 	store(t, nc, "status.c1.info")
-	if b := batch(t, r, at); !slices.Equal(sequences(b.Messages), []uint64{4}) || b.Epoch != known.Epoch {
+	if b := firstBatch(t, r, at); !slices.Equal(sequences(b.Messages), []uint64{4}) || b.Epoch != known.Epoch {
 		t.Fatalf("the same stream: %+v", b)
 	}
-	underway := r.Replay(history.Query{Conversation: "c1"})
-	if _, err := underway.Next(t.Context(), 1); err != nil {
+	inProgress := r.Replay(history.Query{Conversation: "c1"})
+	if _, err := inProgress.Next(t.Context(), 1); err != nil {
 		t.Fatal(err)
 	}
 
-	anew(t, nc)
+	recreateStream(t, nc)
 	for range 6 {
 		store(t, nc, "status.c1.engine")
 	}
 	for name, p := range map[string]*history.Replay{
 		"behind the old place":    r.Replay(history.Query{Conversation: "c1", Place: at}),
 		"with nothing but epoch":  r.Replay(history.Query{Conversation: "c1", Place: streampos.Position{Epoch: known.Epoch}}),
-		"that had begun, in c1":   underway,
+		"that had begun, in c1":   inProgress,
 		"of what is not new, old": r.Replay(history.Query{Conversation: "c2", Place: at}),
 	} {
 		for range 2 { // and not the second time either
 			b, err := p.Next(t.Context(), 100)
-			if !errors.Is(err, history.ErrOtherEpoch) || !errors.Is(err, history.ErrAheadOfStream) {
+			if !errors.Is(err, history.ErrEpochMismatch) || !errors.Is(err, history.ErrAheadOfStream) {
 				t.Errorf("%s: %+v, %v", name, b, err)
 			}
 		}
 	}
 	// Who names no epoch gets what is there, and its epoch.
-	b := batch(t, r, streampos.Position{After: 4})
+	b := firstBatch(t, r, streampos.Position{After: 4})
 	if !slices.Equal(sequences(b.Messages), []uint64{5, 6}) || b.Epoch == "" || b.Epoch == known.Epoch {
 		t.Errorf("without an epoch %+v, the old one was %s", b, known.Epoch)
 	}
@@ -103,7 +103,7 @@ func TestAPlaceInAStreamThatWasMadeAnew(t *testing.T) {
 
 // A snapshot that says a later epoch than it is of would hide the new stream's
 // beginning; the other way round it is only read twice.
-func TestASnapshotIsNeverOfAnOlderEpochThanItSays(t *testing.T) {
+func TestSnapshotEpochIsNeverNewerThanItsData(t *testing.T) {
 	t.Parallel()
 	nc, _ := startStream(t)
 	r := history.NewReader(nc)
@@ -112,15 +112,15 @@ func TestASnapshotIsNeverOfAnOlderEpochThanItSays(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	anew(t, nc)
+	recreateStream(t, nc)
 	store(t, nc, "status.c1.tool", "status.c1.tool")
 	s, err := r.Snapshot(t.Context(), "c1")
 	if err != nil || s.UpToSequence != 2 {
 		t.Fatalf("%+v, %v", s, err)
 	}
 	if s.Epoch != old.Epoch {
-		batch(t, r, streampos.Position{Epoch: s.Epoch, After: s.UpToSequence})
-	} else if _, err := r.Replay(history.Query{Conversation: "c1", Place: streampos.Position{Epoch: s.Epoch, After: 2}}).Next(t.Context(), 10); !errors.Is(err, history.ErrOtherEpoch) {
+		firstBatch(t, r, streampos.Position{Epoch: s.Epoch, After: s.UpToSequence})
+	} else if _, err := r.Replay(history.Query{Conversation: "c1", Place: streampos.Position{Epoch: s.Epoch, After: 2}}).Next(t.Context(), 10); !errors.Is(err, history.ErrEpochMismatch) {
 		t.Errorf("the next question is answered with %v", err)
 	}
 	deadline := time.Now().Add(10 * time.Second)
@@ -134,7 +134,7 @@ func TestASnapshotIsNeverOfAnOlderEpochThanItSays(t *testing.T) {
 	}
 }
 
-func TestTheEpochOutlivesTheServerAndItsConfiguration(t *testing.T) {
+func TestEpochSurvivesRestartAndConfigChange(t *testing.T) {
 	t.Parallel()
 	dir := t.TempDir()
 	run := func(use func(nc *nats.Conn, js jetstream.JetStream)) {
@@ -161,17 +161,17 @@ func TestTheEpochOutlivesTheServerAndItsConfiguration(t *testing.T) {
 		if _, err := js.CreateStream(t.Context(), config); err != nil {
 			t.Fatal(err)
 		}
-		was = batch(t, history.NewReader(nc), streampos.Position{}).Epoch
+		was = firstBatch(t, history.NewReader(nc), streampos.Position{}).Epoch
 		config.MaxMsgs = 7
 		if _, err := js.UpdateStream(t.Context(), config); err != nil {
 			t.Fatal(err)
 		}
-		if now := batch(t, history.NewReader(nc), streampos.Position{}).Epoch; now != was || now == "" {
+		if now := firstBatch(t, history.NewReader(nc), streampos.Position{}).Epoch; now != was || now == "" {
 			t.Errorf("another configuration: epoch %q, it was %q", now, was)
 		}
 	})
 	run(func(nc *nats.Conn, _ jetstream.JetStream) {
-		if now := batch(t, history.NewReader(nc), streampos.Position{}).Epoch; now != was {
+		if now := firstBatch(t, history.NewReader(nc), streampos.Position{}).Epoch; now != was {
 			t.Errorf("another run: epoch %q, it was %q", now, was)
 		}
 	})

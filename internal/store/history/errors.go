@@ -15,27 +15,27 @@ var (
 	ErrTooManySubjects = errors.New("more than 1024 subjects match: request fewer")
 	// ErrNotRead: the server found a message and could not load it, for
 	// instance because retention dropped it at that moment. Try again.
-	ErrNotRead = errors.New("a stored status could not be read: try again")
+	ErrReadFailed = errors.New("a stored status could not be read: try again")
 	// ErrAheadOfStream: the place is above the stream's last sequence, or, then it
 	// is ErrOtherEpoch too, of another epoch. The stream was made anew, or the place
 	// never was true: begin from nothing.
 	ErrAheadOfStream = errors.New("the position is beyond the stream's last sequence: start again without a position")
 	// ErrOtherEpoch is an ErrAheadOfStream: the stream was made anew, whatever the
 	// sequences say.
-	ErrOtherEpoch error = otherEpoch{}
+	ErrEpochMismatch error = epochMismatchError{}
 	// ErrBadAnswer: the answer is not what ADR-31 describes.
-	ErrBadAnswer = directget.ErrBadReply
+	ErrInvalidReply = directget.ErrBadReply
 )
 
 // otherEpoch is ErrOtherEpoch.
-type otherEpoch struct{}
+type epochMismatchError struct{}
 
-func (otherEpoch) Error() string {
+func (epochMismatchError) Error() string {
 	return "the position belongs to another stream epoch: start again without a position"
 }
 
-func (otherEpoch) Is(target error) bool { return target == ErrAheadOfStream }
+func (epochMismatchError) Is(target error) bool { return target == ErrAheadOfStream }
 
 // RefusedError is the server's own refusal of a direct get, for example 408 Bad
 // Request.
-type RefusedError = directget.StatusError
+type RejectedError = directget.StatusError

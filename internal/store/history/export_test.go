@@ -6,14 +6,14 @@ import (
 )
 
 // ReadAlone has every replay read with a filter.
-func (r *Reader) ReadAlone() { r.segments.limit = 0 }
+func (r *Reader) DisableSharing() { r.segments.limit = 0 }
 
 // ShareAtOnce has every replay read segments, however few there are.
-func (r *Reader) ShareAtOnce() { r.segments.price = 0 }
+func (r *Reader) ForceSharing() { r.segments.breakEven = 0 }
 
 // KeepSegments says how many bytes are kept, and for how long.
-func (r *Reader) KeepSegments(bytes int, life time.Duration) {
-	r.segments.limit, r.segments.life = bytes, life
+func (r *Reader) SetSegmentLimits(bytes int, life time.Duration) {
+	r.segments.limit, r.segments.ttl = bytes, life
 }
 
 // SegmentBytes is what the segments take, as they count it, and the sum of their
@@ -23,7 +23,7 @@ func (r *Reader) SegmentBytes() (counted, held int) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	for _, g := range s.byIndex {
-		for _, p := range g.pieces {
+		for _, p := range g.chunks {
 			held += p.bytes
 		}
 	}
@@ -31,7 +31,7 @@ func (r *Reader) SegmentBytes() (counted, held int) {
 }
 
 // Known is up to where what is stored on a subject was brought or reported.
-func (p *Replay) Known(subject string) uint64 { return p.known(subject) }
+func (p *Replay) PositionOf(subject string) uint64 { return p.positionOf(subject) }
 
 // Batch asks the stream once for up to n messages of subject behind a sequence.
 func (r *Reader) Batch(ctx context.Context, subject string, after uint64, n int) ([]Message, error) {

@@ -8,31 +8,31 @@ import (
 
 // filter says which messages a replay is about.
 type filter struct {
-	conversation status.ConversationID
-	categories   map[string]bool // the subjects of the wanted categories; nil for all
-	subjects     []string        // the same as a list; a wildcard for all
-	all          string          // one subject that covers them
-	since        time.Time
-	priority     status.Priority
+	conversation    status.ConversationID
+	categories      map[string]bool // the subjects of the wanted categories; nil for all
+	subjects        []string        // the same as a list; a wildcard for all
+	coveringSubject string          // one subject that covers them
+	since           time.Time
+	priority        status.Priority
 }
 
 // The times that nats-server can look for, in seconds since 1970: it counts
 // nanoseconds in 64 bits (nats-server 2.15.2).
 const (
-	earliest = 0
-	latest   = 7_258_118_400 // 2200
+	minUnixTime = 0
+	maxUnixTime = 7_258_118_400 // 2200
 )
 
 func newFilter(q Query) filter {
-	f := filter{conversation: q.Conversation, all: status.ConversationSubjects(q.Conversation), priority: q.MinPriority}
+	f := filter{conversation: q.Conversation, coveringSubject: status.ConversationSubjects(q.Conversation), priority: q.MinPriority}
 	switch since := q.Since.Unix(); {
-	case since > latest:
-		f.since = time.Unix(latest, 0)
-	case since > earliest:
+	case since > maxUnixTime:
+		f.since = time.Unix(maxUnixTime, 0)
+	case since > minUnixTime:
 		f.since = q.Since
 	}
 	if len(q.Categories) == 0 {
-		f.subjects = []string{f.all}
+		f.subjects = []string{f.coveringSubject}
 		return f
 	}
 	f.categories = map[string]bool{}
@@ -44,13 +44,13 @@ func newFilter(q Query) filter {
 		}
 	}
 	if len(f.subjects) == 1 {
-		f.all = f.subjects[0]
+		f.coveringSubject = f.subjects[0]
 	}
 	return f
 }
 
 // wants decides on a message of the conversation, whatever its position.
-func (f filter) wants(m Message) bool {
+func (f filter) matches(m Message) bool {
 	if f.categories != nil && !f.categories[m.Subject] || m.Time.Before(f.since) {
 		return false
 	}

@@ -16,19 +16,19 @@ import (
 
 const (
 	// leastSilence is after how long at the earliest a read is repeated.
-	leastSilence = 700 * time.Millisecond
+	minHedgeDelay = 700 * time.Millisecond
 	// unusual is how many times as long as of late an answer takes that is not to come.
-	unusual = 8
+	hedgeLatencyFactor = 8
 	// mostRepeats bounds how often one read is repeated. How many reads there are at a
 	// time the pool bounds.
-	mostRepeats = 4
+	maxHedges = 4
 )
 
 // pace is how long answers take of late. Safe for concurrent use.
-type pace struct{ nanoseconds atomic.Int64 }
+type latencyAverage struct{ nanoseconds atomic.Int64 }
 
 // note takes an answer into account, as an eighth.
-func (p *pace) note(took time.Duration) {
+func (p *latencyAverage) observe(took time.Duration) {
 	for { // until no other answer is noted at the same time
 		was := p.nanoseconds.Load()
 		if p.nanoseconds.CompareAndSwap(was, was+(int64(took)-was)/8) {
@@ -38,8 +38,8 @@ func (p *pace) note(took time.Duration) {
 }
 
 // silence is after how long no answer is to be expected any more.
-func (p *pace) silence() time.Duration {
-	return max(leastSilence, unusual*time.Duration(p.nanoseconds.Load()))
+func (p *latencyAverage) hedgeDelay() time.Duration {
+	return max(minHedgeDelay, hedgeLatencyFactor*time.Duration(p.nanoseconds.Load()))
 }
 
 // result is what a read has brought.
@@ -51,29 +51,29 @@ type result[T any] struct {
 
 // again reads by ask, which asks a server of nc's cluster, and repeats it beside when nothing
 // comes. The first answer counts. A server alone is asked once: nobody else could answer.
-func again[T any](ctx context.Context, p *pace, nc *nats.Conn, ask func(context.Context) (T, error)) (T, error) {
+func hedge[T any](ctx context.Context, p *latencyAverage, nc *nats.Conn, read func(context.Context) (T, error)) (T, error) {
 	if nc.ConnectedClusterName() == "" {
-		return ask(ctx)
+		return read(ctx)
 	}
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel() // those that are not needed end
-	answers := make(chan result[T], 1+mostRepeats)
-	begin := func() {
-		begun := time.Now()
-		value, err := ask(ctx)
-		answers <- result[T]{value, err, time.Since(begun)}
+	replies := make(chan result[T], 1+maxHedges)
+	attempt := func() {
+		start := time.Now()
+		value, err := read(ctx)
+		replies <- result[T]{value, err, time.Since(start)}
 	}
-	go begin()
-	repeat := time.NewTicker(p.silence())
+	go attempt()
+	repeat := time.NewTicker(p.hedgeDelay())
 	defer repeat.Stop()
 	for repeats := 0; ; {
 		select {
-		case r := <-answers:
-			p.note(r.took)
+		case r := <-replies:
+			p.observe(r.took)
 			return r.value, r.err
 		case <-repeat.C:
-			if repeats++; repeats <= mostRepeats {
-				go begin()
+			if repeats++; repeats <= maxHedges {
+				go attempt()
 			}
 		}
 	}

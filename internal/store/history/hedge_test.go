@@ -13,16 +13,16 @@ import (
 
 // servers answer reads in the place of a cluster's, each after as long as wait says of the
 // nth request, from 1; 0: never.
-type servers struct {
-	asked atomic.Int32
-	wait  func(n int32) time.Duration
+type fakeCluster struct {
+	requests atomic.Int32
+	delay    func(n int32) time.Duration
 }
 
-func (s *servers) serve(t *testing.T, nc *nats.Conn) {
+func (s *fakeCluster) serve(t *testing.T, nc *nats.Conn) {
 	t.Helper()
 	for _, subject := range []string{"$JS.API.DIRECT.GET.STATUS", "$JS.API.STREAM.INFO.STATUS"} {
 		sub, err := nc.Subscribe(subject, func(m *nats.Msg) {
-			wait := s.wait(s.asked.Add(1))
+			wait := s.delay(s.requests.Add(1))
 			if wait == 0 {
 				return
 			}
@@ -41,7 +41,7 @@ func (s *servers) serve(t *testing.T, nc *nats.Conn) {
 	}
 }
 
-func TestAReadThatADyingServerLeavesUnansweredIsAskedAgain(t *testing.T) {
+func TestUnansweredReadIsHedged(t *testing.T) {
 	t.Parallel()
 	for name, read := range map[string]func(*history.Reader) error{
 		"a batch":   func(r *history.Reader) error { _, err := r.Range(t.Context(), 1); return err },
@@ -49,34 +49,34 @@ func TestAReadThatADyingServerLeavesUnansweredIsAskedAgain(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
-			nc, _ := startServerOf(t, false, "c")
-			s := &servers{wait: func(n int32) time.Duration {
+			nc, _ := startServerInCluster(t, false, "c")
+			s := &fakeCluster{delay: func(n int32) time.Duration {
 				if n == 1 {
 					return 0
 				}
 				return time.Millisecond
 			}}
 			s.serve(t, nc)
-			begun := time.Now()
+			start := time.Now()
 			if err := read(history.NewReader(nc)); err != nil {
-				t.Fatalf("after %v: %v", time.Since(begun), err)
+				t.Fatalf("after %v: %v", time.Since(start), err)
 			}
 			// Without a second request, the read fails at history.DefaultTimeout.
-			if n := s.asked.Load(); n < 2 {
+			if n := s.requests.Load(); n < 2 {
 				t.Errorf("sent %d requests, want at least 2", n)
 			}
 		})
 	}
 }
 
-func TestAnAnswerThatIsMerelySlowIsNotAskedForTwice(t *testing.T) {
+func TestSlowReadIsNotHedged(t *testing.T) {
 	t.Parallel()
 	const busy = 16 // answers that took long as well
 	for _, c := range []struct{ name, cluster string }{{"on a busy machine", "c"}, {"of a server alone", ""}} {
 		t.Run(c.name, func(t *testing.T) {
 			t.Parallel()
-			nc, _ := startServerOf(t, false, c.cluster)
-			s := &servers{wait: func(n int32) time.Duration {
+			nc, _ := startServerInCluster(t, false, c.cluster)
+			s := &fakeCluster{delay: func(n int32) time.Duration {
 				if n <= busy {
 					return 450 * time.Millisecond
 				}
@@ -93,11 +93,11 @@ func TestAnAnswerThatIsMerelySlowIsNotAskedForTwice(t *testing.T) {
 				})
 			}
 			reads.Wait()
-			before := s.asked.Load() // more than busy if it was slower than that
+			before := s.requests.Load() // more than busy if it was slower than that
 			if _, err := r.State(t.Context()); err != nil {
 				t.Error(err)
 			}
-			if n := s.asked.Load() - before; n != 1 {
+			if n := s.requests.Load() - before; n != 1 {
 				t.Errorf("asked %d times", n)
 			}
 		})

@@ -41,15 +41,15 @@ func (p *Replay) Seek(ctx context.Context) (done bool, err error) {
 // beginSearch plans the pass. The search only moves its start, so statuses that are stored
 // meanwhile are not part of the answer.
 func (p *Replay) beginSearch(ctx context.Context) error {
-	kept, err := p.r.retained(ctx, "")
+	state, err := p.r.streamState(ctx, "")
 	if err != nil {
 		return err
 	}
-	if p.fixed && p.epoch != kept.epoch {
-		return ErrOtherEpoch
+	if p.epochFixed && p.epoch != state.epoch {
+		return ErrEpochMismatch
 	}
-	p.epoch, p.fixed = kept.epoch, true // the start that is found is of this epoch only
-	if err := p.begin(ctx); err != nil {
+	p.epoch, p.epochFixed = state.epoch, true // the start that is found is of this epoch only
+	if err := p.beginPass(ctx); err != nil {
 		return err
 	}
 	p.search.end, p.search.width = p.pass.target, p.pass.target
@@ -78,7 +78,7 @@ func (p *Replay) searchWindow(ctx context.Context) error {
 			break
 		}
 		s.counted++
-		if m.Sequence > p.known(m.Subject) && p.filter.wants(m) {
+		if m.Sequence > p.positionOf(m.Subject) && p.filter.matches(m) {
 			s.found = append(s.found, m.Sequence)
 		}
 	}

@@ -13,7 +13,7 @@ import (
 	"github.com/statuswire/statuswire/status"
 )
 
-func TestLastIsTheEndOfTheWholeReplay(t *testing.T) {
+func TestLastReturnsSuffixOfFullReplay(t *testing.T) {
 	t.Parallel()
 	nc, _ := startStream(t)
 	random := rand.New(rand.NewPCG(1, 2))
@@ -67,7 +67,7 @@ func TestLastIsTheEndOfTheWholeReplay(t *testing.T) {
 	}
 }
 
-func TestLastDoesNotRereadLargeStatuses(t *testing.T) {
+func TestSeekDoesNotRereadLargeStatuses(t *testing.T) {
 	t.Parallel()
 	nc, _ := startStream(t)
 	const statuses, size = 40, 50 << 10

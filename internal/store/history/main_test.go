@@ -26,11 +26,11 @@ func startServer(tb testing.TB) *nats.Conn {
 
 func startServerWith(tb testing.TB, jetStream bool) (*nats.Conn, *server.Server) {
 	tb.Helper()
-	return startServerOf(tb, jetStream, "")
+	return startServerInCluster(tb, jetStream, "")
 }
 
 // startServerOf starts one that says that it is of the cluster.
-func startServerOf(tb testing.TB, jetStream bool, cluster string) (*nats.Conn, *server.Server) {
+func startServerInCluster(tb testing.TB, jetStream bool, cluster string) (*nats.Conn, *server.Server) {
 	tb.Helper()
 	s, err := server.NewServer(&server.Options{
 		JetStream: jetStream, StoreDir: tb.TempDir(), DontListen: true, NoSigs: true,

@@ -8,7 +8,7 @@ import (
 
 // questionsPerConn is how many small reads a connection has under way beside
 // its one batch.
-const questionsPerConn = 4
+const smallReadsPerConn = 4
 
 // pool gives out connections. The server runs a read in the read loop of the
 // connection that asks (nats-server 2.15.2), so a second batch on the same one
@@ -27,7 +27,7 @@ func newPool(each int, conns []*nats.Conn) pool {
 
 // take waits for a free connection. Who waits longest gets the next one, which
 // is the one that has been free the longest.
-func (p pool) take(ctx context.Context) (*nats.Conn, error) {
+func (p pool) acquire(ctx context.Context) (*nats.Conn, error) {
 	if err := ctx.Err(); err != nil {
 		return nil, err
 	}
@@ -39,4 +39,4 @@ func (p pool) take(ctx context.Context) (*nats.Conn, error) {
 	}
 }
 
-func (p pool) give(nc *nats.Conn) { p <- nc }
+func (p pool) release(nc *nats.Conn) { p <- nc }

@@ -13,17 +13,17 @@ import (
 )
 
 // held answers nothing until it is told to, and counts what waits there.
-type held struct {
-	nc     *nats.Conn
-	server *server.Server
-	asks   chan *nats.Msg
+type stalledStream struct {
+	nc       *nats.Conn
+	server   *server.Server
+	requests chan *nats.Msg
 }
 
-func hold(t *testing.T) held {
+func startStalledStream(t *testing.T) stalledStream {
 	t.Helper()
-	h := held{asks: make(chan *nats.Msg, 1000)}
+	h := stalledStream{requests: make(chan *nats.Msg, 1000)}
 	h.nc, h.server = startServerWith(t, false)
-	sub, err := h.nc.ChanSubscribe("$JS.API.DIRECT.GET.STATUS", h.asks)
+	sub, err := h.nc.ChanSubscribe("$JS.API.DIRECT.GET.STATUS", h.requests)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -34,16 +34,16 @@ func hold(t *testing.T) held {
 	return h
 }
 
-func nothing(t *testing.T, m *nats.Msg) {
+func replyEmpty(t *testing.T, m *nats.Msg) {
 	t.Helper()
 	if err := m.RespondMsg(&nats.Msg{Header: nats.Header{"Status": {"404"}, "Description": {"No Results"}}}); err != nil {
 		t.Fatal(err)
 	}
 }
 
-func TestBatchesAtOnceAreBoundedByTheConnections(t *testing.T) {
+func TestConcurrentBatchesAreLimitedToOnePerConnection(t *testing.T) {
 	t.Parallel()
-	h := hold(t)
+	h := startStalledStream(t)
 	second := connectTo(t, h.server)
 	r := history.NewReader(h.nc, second)
 	const readers = 10
@@ -54,10 +54,10 @@ func TestBatchesAtOnceAreBoundedByTheConnections(t *testing.T) {
 			ended <- err
 		}()
 	}
-	asked := func() *nats.Msg {
+	nextRequest := func() *nats.Msg {
 		for {
 			select {
-			case m := <-h.asks:
+			case m := <-h.requests:
 				return m
 			case err := <-ended:
 				if left--; err != nil {
@@ -67,14 +67,14 @@ func TestBatchesAtOnceAreBoundedByTheConnections(t *testing.T) {
 		}
 	}
 	for range readers / 2 {
-		one, two := asked(), asked()
+		one, two := nextRequest(), nextRequest()
 		select {
-		case <-h.asks:
+		case <-h.requests:
 			t.Fatal("three batches at once over two connections")
 		case <-time.After(5 * time.Millisecond): // nothing is to come
 		}
-		nothing(t, one)
-		nothing(t, two)
+		replyEmpty(t, one)
+		replyEmpty(t, two)
 	}
 	for range left {
 		if err := <-ended; err != nil {
@@ -85,47 +85,47 @@ func TestBatchesAtOnceAreBoundedByTheConnections(t *testing.T) {
 
 func TestSmallReadsDoNotWaitForBatches(t *testing.T) {
 	t.Parallel()
-	h := hold(t)
+	h := startStalledStream(t)
 	r := history.NewReader(h.nc)
 	batch := make(chan error, 1)
 	go func() { // ends with its answer, below
 		_, err := r.Batch(t.Context(), "status.c1.*", 0, 9)
 		batch <- err
 	}()
-	first := <-h.asks
+	first := <-h.requests
 	ctx, cancel := context.WithCancel(t.Context())
 	small := make(chan error, 1)
 	go func() { // ends with the context
 		_, _, err := r.LastSequences(ctx, "status.c1.*")
 		small <- err
 	}()
-	<-h.asks
+	<-h.requests
 	cancel()
 	if err := <-small; !errors.Is(err, context.Canceled) {
 		t.Error(err)
 	}
-	nothing(t, first)
+	replyEmpty(t, first)
 	if err := <-batch; err != nil {
 		t.Error(err)
 	}
 }
 
-func TestWhoWaitsForAConnectionGivesUpWithItsContext(t *testing.T) {
+func TestPoolWaitRespectsContext(t *testing.T) {
 	t.Parallel()
-	h := hold(t)
+	h := startStalledStream(t)
 	r := history.NewReader(h.nc)
 	batch := make(chan error, 1)
 	go func() { // ends with its answer, below
 		_, err := r.Batch(t.Context(), "status.c1.*", 0, 9)
 		batch <- err
 	}()
-	first := <-h.asks
+	first := <-h.requests
 	ctx, cancel := context.WithTimeout(t.Context(), 10*time.Millisecond)
 	defer cancel()
 	if _, err := r.Batch(ctx, "status.c1.*", 0, 9); !errors.Is(err, context.DeadlineExceeded) {
 		t.Errorf("err = %v, want the context's", err)
 	}
-	nothing(t, first)
+	replyEmpty(t, first)
 	if err := <-batch; err != nil {
 		t.Error(err)
 	}

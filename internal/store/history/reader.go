@@ -25,17 +25,17 @@ const (
 // uses in turn: one batch and a few small reads at a time on each. Others wait,
 // first come, first served. Safe for concurrent use.
 type Reader struct {
-	batches   pool
-	questions pool // multi_last, STREAM.INFO, single messages
-	pace      pace
-	epoch     knownEpoch
-	segments  *segments
-	recent    Recent        // nil for none
-	heard     func() uint64 // nil: of nothing
-	saw       func(uint64)
+	batches      pool
+	smallReads   pool // multi_last, STREAM.INFO, single messages
+	latency      latencyAverage
+	epoch        epochCache
+	segments     *segments
+	recent       RecentFunc    // nil for none
+	seenSequence func() uint64 // nil: of nothing
+	onSequence   func(uint64)
 
-	sharedNews  *coalescer[newsQuery, Snapshot]
-	sharedState *coalescer[struct{}, retained]
+	sharedUpdates *coalescer[updatesQuery, Snapshot]
+	sharedState   *coalescer[struct{}, streamState]
 
 	wideRange, sparseGap uint64 // the constants, except in tests
 }
@@ -44,18 +44,18 @@ type Reader struct {
 // conversation, in order and perhaps with more, from memory: if that has all of it up to
 // the newest sequence of each subject, and nothing of what was wanted is gone. It is false
 // otherwise, and for a place of another epoch than the stream's of now.
-type Recent func(subject string, place streampos.Position, newest map[string]uint64) ([]Message, bool)
+type RecentFunc func(subject string, position streampos.Position, newest map[string]uint64) ([]Message, bool)
 
 // UseRecent has replays take from memory what it has. Before the first read.
-func (r *Reader) UseRecent(recent Recent) { r.recent = recent }
+func (r *Reader) UseRecent(recent RecentFunc) { r.recent = recent }
 
 // UseHeard says of which sequence of the stream this node has heard otherwise, such as by
 // statuses that came live: who has had those must not be told less. Before the first read.
-func (r *Reader) UseHeard(newest func() uint64) { r.heard = newest }
+func (r *Reader) UseSeenSequence(newest func() uint64) { r.seenSequence = newest }
 
 // OnSequence passes the highest sequence of each answer to saw before the read returns. Call it
 // before the first read.
-func (r *Reader) OnSequence(saw func(uint64)) { r.saw = saw }
+func (r *Reader) OnSequence(f func(uint64)) { r.onSequence = f }
 
 // NewReader returns a reader over one connection or more. Each must be allowed
 // to publish $JS.API.DIRECT.GET.STATUS and $JS.API.STREAM.INFO.STATUS and to
@@ -63,11 +63,11 @@ func (r *Reader) OnSequence(saw func(uint64)) { r.saw = saw }
 // connection, so they should carry nothing that must not wait. NewReader starts
 // nothing and has nothing to stop.
 func NewReader(conns ...*nats.Conn) *Reader {
-	r := &Reader{batches: newPool(1, conns), questions: newPool(questionsPerConn, conns), saw: func(uint64) {}}
+	r := &Reader{batches: newPool(1, conns), smallReads: newPool(smallReadsPerConn, conns), onSequence: func(uint64) {}}
 	r.segments = newSegments(r)
 	r.wideRange, r.sparseGap = wideRange, sparseGap
-	r.sharedNews = newCoalescer(r.readNews)
-	r.sharedState = newCoalescer(func(ctx context.Context, _ []struct{}) (retained, error) { return r.retained(ctx, "") })
+	r.sharedUpdates = newCoalescer(r.readUpdates)
+	r.sharedState = newCoalescer(func(ctx context.Context, _ []struct{}) (streamState, error) { return r.streamState(ctx, "") })
 	return r
 }
 
@@ -132,7 +132,7 @@ func (r *Reader) lastOfEach(ctx context.Context, subjects []string, from uint64)
 			return Snapshot{}, err
 		}
 		if uint64(len(p.messages))+p.pending < left {
-			return Snapshot{}, ErrNotRead // dropped meanwhile, or by a replica that lags behind the first
+			return Snapshot{}, ErrReadFailed // dropped meanwhile, or by a replica that lags behind the first
 		}
 		left = p.pending
 		if s.UpToSequence == 0 {
@@ -150,24 +150,24 @@ func (r *Reader) lastOfEach(ctx context.Context, subjects []string, from uint64)
 // newest is whole, up to where this node has heard of the stream: a replica that lags
 // behind answers as well.
 func (r *Reader) newest(ctx context.Context, subjects []string, from uint64) (Snapshot, error) {
-	if r.heard == nil {
-		return r.whole(ctx, subjects, from)
+	if r.seenSequence == nil {
+		return r.lastOfEachWithSequence(ctx, subjects, from)
 	}
-	heard := r.heard()
+	seen := r.seenSequence()
 	for try := 1; ; try++ {
-		s, err := r.whole(ctx, subjects, from)
-		if err != nil || s.UpToSequence >= heard {
+		s, err := r.lastOfEachWithSequence(ctx, subjects, from)
+		if err != nil || s.UpToSequence >= seen {
 			return s, err
 		}
 		// A stream that was made anew, or restored, has less.
-		kept, err := r.retained(ctx, "")
+		state, err := r.streamState(ctx, "")
 		switch {
 		case err != nil:
 			return Snapshot{}, err
-		case s.UpToSequence >= kept.last && !kept.leaderless:
+		case s.UpToSequence >= state.last && !state.leaderless:
 			return s, nil
-		case try == lagTries:
-			return Snapshot{}, ErrNotRead
+		case try == lagAttempts:
+			return Snapshot{}, ErrReadFailed
 		}
 		pause.For(ctx.Done(), time.Duration(try)*lagWait)
 	}
@@ -176,8 +176,8 @@ func (r *Reader) newest(ctx context.Context, subjects []string, from uint64) (Sn
 // A replica is a few milliseconds behind as a rule, and seconds if it stood still: then
 // another one answers.
 const (
-	lagTries = 8
-	lagWait  = 5 * time.Millisecond
+	lagAttempts = 8
+	lagWait     = 5 * time.Millisecond
 )
 
 // whole is lastOfEach with an UpToSequence in any case.
@@ -186,27 +186,27 @@ const (
 // something stored on the subjects, and any other way to ask would be a second
 // request, perhaps to another server that has stored more. So, when it finds
 // nothing, the same is asked with a witness: the subject of some stored message.
-func (r *Reader) whole(ctx context.Context, subjects []string, from uint64) (Snapshot, error) {
+func (r *Reader) lastOfEachWithSequence(ctx context.Context, subjects []string, from uint64) (Snapshot, error) {
 	s, err := r.lastOfEach(ctx, subjects, from)
 	if err != nil || s.UpToSequence > 0 {
 		return s, err
 	}
-	for range newestTries {
-		witness, found, err := r.anyMessage(ctx)
+	for range probeAttempts {
+		probe, found, err := r.anyMessage(ctx)
 		if err != nil {
 			return Snapshot{}, err
 		}
 		if !found {
-			kept, err := r.retained(ctx, subjects[0])
+			state, err := r.streamState(ctx, subjects[0])
 			if err != nil {
 				return Snapshot{}, err
 			}
-			if kept.messages == 0 { // nothing up to the last one can be had any more
-				return Snapshot{UpToSequence: kept.last}, nil
+			if state.messages == 0 { // nothing up to the last one can be had any more
+				return Snapshot{UpToSequence: state.last}, nil
 			}
 			continue // it was stored, or dropped, in between
 		}
-		s, err := r.lastOfEach(ctx, append(slices.Clone(subjects), witness.Subject), from)
+		s, err := r.lastOfEach(ctx, append(slices.Clone(subjects), probe.Subject), from)
 		if err != nil {
 			return Snapshot{}, err
 		}
@@ -215,20 +215,20 @@ func (r *Reader) whole(ctx context.Context, subjects []string, from uint64) (Sna
 			return s, nil
 		}
 	}
-	return Snapshot{}, ErrNotRead
+	return Snapshot{}, ErrReadFailed
 }
 
 // newestTries is how often newest looks for a witness: each one may be dropped
 // before it is asked with.
-const newestTries = 3
+const probeAttempts = 3
 
 // anyMessage returns the newest message of the stream, or, if that one was
 // deleted, the oldest.
 func (r *Reader) anyMessage(ctx context.Context) (m Message, found bool, err error) {
-	if m, found, err = r.one(ctx, request{LastFor: ">"}); found || err != nil {
+	if m, found, err = r.getOne(ctx, request{LastFor: ">"}); found || err != nil {
 		return m, found, err
 	}
-	return r.one(ctx, request{Seq: 1, NextFor: ">"})
+	return r.getOne(ctx, request{Seq: 1, NextFor: ">"})
 }
 
 func matches(patterns []string, subject string) bool {

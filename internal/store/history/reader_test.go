@@ -25,7 +25,7 @@ func sequences(messages []history.Message) []uint64 {
 	return s
 }
 
-func TestSnapshotIsTheLastStatusOfEachCategoryInOrder(t *testing.T) {
+func TestSnapshotReturnsLastStatusPerCategoryInOrder(t *testing.T) {
 	nc, _ := startStream(t)
 	store(t, nc, "status.c1.tool", "status.c1.engine", "status.c2.engine", "status.c1.info", "status.c1.tool", "status.c2.tool")
 
@@ -48,7 +48,7 @@ func TestSnapshotIsTheLastStatusOfEachCategoryInOrder(t *testing.T) {
 	}
 }
 
-func TestSnapshotOfAnEmptyConversationIsTrueUpToTheStreamsLast(t *testing.T) {
+func TestEmptySnapshotHasLastStreamSequence(t *testing.T) {
 	t.Parallel()
 	nc, st := startStream(t)
 	want := func(when string, upTo uint64) {
@@ -71,7 +71,7 @@ func TestSnapshotOfAnEmptyConversationIsTrueUpToTheStreamsLast(t *testing.T) {
 	want("all are gone", 3)
 }
 
-func TestSnapshotLargerThanOneAnswerIsTrueAtOneSequence(t *testing.T) {
+func TestMultiPageSnapshotIsConsistent(t *testing.T) {
 	t.Parallel()
 	nc, _ := startStream(t)
 	const categories = 60 // of 64 KiB: four answers of 1 MiB
@@ -117,7 +117,7 @@ func TestSnapshotLargerThanOneAnswerIsTrueAtOneSequence(t *testing.T) {
 	}
 }
 
-func TestHeadersOfThePublisherStayAndForgedOnesAreNotBelieved(t *testing.T) {
+func TestReadKeepsPublisherHeadersAndIgnoresForgedOnes(t *testing.T) {
 	t.Parallel()
 	nc, _ := startStream(t)
 	m := nats.NewMsg("status.c1.engine")
@@ -142,7 +142,7 @@ func TestHeadersOfThePublisherStayAndForgedOnesAreNotBelieved(t *testing.T) {
 }
 
 // It was taken for the server's last word, and ended what was read.
-func TestAPublishersOwnStatusHeaderEndsNothing(t *testing.T) {
+func TestPublisherStatusHeaderDoesNotEndBatch(t *testing.T) {
 	t.Parallel()
 	nc, _ := startStream(t)
 	for i, code := range []string{"204", "404", "503"} {
@@ -177,7 +177,7 @@ func TestLastSequences(t *testing.T) {
 	}
 }
 
-func TestTooManySubjectsIsAnErrorOfItsOwn(t *testing.T) {
+func TestLastSequencesReturnsErrTooManySubjects(t *testing.T) {
 	t.Parallel()
 	nc, _ := startStream(t)
 	for i := range 1025 {
@@ -189,7 +189,7 @@ func TestTooManySubjectsIsAnErrorOfItsOwn(t *testing.T) {
 	}
 }
 
-func TestWithoutTheStreamItIsUnavailable(t *testing.T) {
+func TestMissingStreamReturnsErrUnavailable(t *testing.T) {
 	t.Parallel()
 	r := history.NewReader(startServer(t))
 	if _, err := r.Snapshot(t.Context(), "c1"); !errors.Is(err, history.ErrUnavailable) {
@@ -200,7 +200,7 @@ func TestWithoutTheStreamItIsUnavailable(t *testing.T) {
 	}
 }
 
-func TestARefusalKeepsTheServersWords(t *testing.T) {
+func TestRejectedErrorKeepsServerDescription(t *testing.T) {
 	t.Parallel()
 	nc := startServer(t)
 	sub, err := nc.Subscribe("$JS.API.DIRECT.GET.STATUS", func(m *nats.Msg) {
@@ -211,13 +211,13 @@ func TestARefusalKeepsTheServersWords(t *testing.T) {
 	}
 	defer sub.Unsubscribe()
 	_, err = history.NewReader(nc).Batch(t.Context(), "status.c1.*", 0, 9)
-	var refused *history.RefusedError
+	var refused *history.RejectedError
 	if !errors.As(err, &refused) || refused.Code != 408 || refused.Description != "Bad Request" {
 		t.Errorf("err = %v, want RefusedError 408 Bad Request", err)
 	}
 }
 
-func TestAReaderGivesUpWithItsContext(t *testing.T) {
+func TestReadRespectsContextDeadline(t *testing.T) {
 	t.Parallel()
 	nc := startServer(t)
 	sub, err := nc.SubscribeSync("$JS.API.DIRECT.GET.STATUS") // hears and never answers
@@ -251,7 +251,7 @@ func BenchmarkSnapshot(b *testing.B) {
 }
 
 // BenchmarkOneMissed is what the repair of a hole and a short reconnect read.
-func BenchmarkOneMissed(b *testing.B) {
+func BenchmarkReplayOneMissedStatus(b *testing.B) {
 	nc, _ := startStream(b)
 	var seq uint64
 	for range 100 {

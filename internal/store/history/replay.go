@@ -53,8 +53,8 @@ type Replay struct {
 	r      *Reader
 	filter filter
 
-	epoch string // of all that was returned, and of the place; "" while it is not known
-	fixed bool   // the caller knows it, by its query or a batch
+	epoch      string // of all that was returned, and of the place; "" while it is not known
+	epochFixed bool   // the caller knows it, by its query or a batch
 
 	after uint64            // everything wanted up to it was returned
 	seen  map[string]uint64 // as Place.Seen
@@ -62,9 +62,9 @@ type Replay struct {
 
 	search *search // nil: the start is known
 
-	size    int   // of the next batch, at most
-	pass    *pass // nil: ask what is new
-	nothing int   // batches in a row that brought nothing although something was there
+	batchSize  int   // of the next batch, at most
+	pass       *pass // nil: ask what is new
+	emptyReads int   // batches in a row that brought nothing although something was there
 }
 
 // pass is one way through the stream, up to where it ended when the pass began.
@@ -73,7 +73,7 @@ type pass struct {
 	next    uint64
 	target  uint64            // the last message that is wanted
 	upTo    uint64            // the stream's last
-	news    map[string]uint64 // the last message of each subject that has news
+	updated map[string]uint64 // the last message of each subject that has news
 	dense   bool              // the remaining messages are close together
 }
 
@@ -84,19 +84,19 @@ const maxReplayBytes = 128 << 10
 // A batch holds the stream's lock for as long as it is read, and that is as long as
 // the way between its messages: where they are sparse, a batch has fewer.
 const (
-	firstSize = 100
-	leastSize = 20
-	shortRead = time.Millisecond     // below it the next batch may be larger
-	longRead  = 3 * time.Millisecond // above it the next batch is smaller
+	initialBatchSize = 100
+	minBatchSize     = 20
+	fastRead         = time.Millisecond     // below it the next batch may be larger
+	slowRead         = 3 * time.Millisecond // above it the next batch is smaller
 )
 
 // maxNothing is how many batches in a row may bring nothing although the stream
 // has said that there is something: a replica that lags, or retention.
-const maxNothing = 3
+const maxEmptyReads = 3
 
 // Replay begins a replay. It asks nothing yet.
 func (r *Reader) Replay(q Query) *Replay {
-	p := &Replay{r: r, filter: newFilter(q), epoch: q.Place.Epoch, fixed: q.Place.Epoch != "", after: q.Place.After, seen: maps.Clone(q.Place.Seen), size: firstSize}
+	p := &Replay{r: r, filter: newFilter(q), epoch: q.Place.Epoch, epochFixed: q.Place.Epoch != "", after: q.Place.After, seen: maps.Clone(q.Place.Seen), batchSize: initialBatchSize}
 	if p.seen == nil {
 		p.seen = map[string]uint64{}
 	}
@@ -109,49 +109,49 @@ func (r *Reader) Replay(q Query) *Replay {
 // Next returns the next batch, of at most `most` messages and never more than
 // MaxBatch. It is ErrAheadOfStream when the place is above the stream's last
 // sequence or of another epoch. After an error the same batch can be asked for again.
-func (p *Replay) Next(ctx context.Context, most int) (Batch, error) {
+func (p *Replay) Next(ctx context.Context, limit int) (Batch, error) {
 	for p.search != nil {
 		if _, err := p.Seek(ctx); err != nil {
 			return Batch{}, err
 		}
 	}
 	for {
-		b, err := p.next(ctx, most)
-		if !errors.Is(err, ErrOtherEpoch) || p.fixed {
+		b, err := p.next(ctx, limit)
+		if !errors.Is(err, ErrEpochMismatch) || p.epochFixed {
 			return b, err
 		}
 		// What was read may be of either one, and was not given away.
 	}
 }
 
-func (p *Replay) next(ctx context.Context, most int) (Batch, error) {
+func (p *Replay) next(ctx context.Context, limit int) (Batch, error) {
 	if p.pass == nil {
-		if err := p.begin(ctx); err != nil {
+		if err := p.beginPass(ctx); err != nil {
 			return Batch{}, err
 		}
-		if b, ok := p.recalled(most); ok {
+		if b, ok := p.readRecent(limit); ok {
 			return b, nil
 		}
 	}
-	read, kept, err := p.read(ctx, most)
+	read, state, err := p.read(ctx, limit)
 	if err != nil {
 		return Batch{}, err
 	}
-	lost, err := p.lost(ctx, &read, kept)
+	truncated, err := p.detectTruncation(ctx, &read, state)
 	if err != nil {
 		return Batch{}, err
 	}
-	p.skip(lost)
-	p.fixed = true
-	b := Batch{Epoch: p.epoch, Truncated: lost.first(), Done: read.done}
+	p.skip(truncated)
+	p.epochFixed = true
+	b := Batch{Epoch: p.epoch, Truncated: truncated.first(), Done: read.reachedTarget}
 	for _, m := range read.messages {
-		if m.Sequence > p.known(m.Subject) && p.filter.wants(m) {
+		if m.Sequence > p.positionOf(m.Subject) && p.filter.matches(m) {
 			b.Messages = append(b.Messages, m)
 		}
 	}
 	p.after = max(p.after, read.upTo)
 	b.UpTo = p.after
-	if p.pass.next = p.after + 1; read.over {
+	if p.pass.next = p.after + 1; read.passEnded {
 		p.pass = nil
 	}
 	return b, nil
@@ -159,7 +159,7 @@ func (p *Replay) next(ctx context.Context, most int) (Batch, error) {
 
 // begin asks what is new and plans the way to it. When nothing is, the pass has
 // no way to go.
-func (p *Replay) begin(ctx context.Context) error {
+func (p *Replay) beginPass(ctx context.Context) error {
 	if p.epoch == "" {
 		epoch, err := p.r.Epoch(ctx)
 		if err != nil {
@@ -167,28 +167,28 @@ func (p *Replay) begin(ctx context.Context) error {
 		}
 		p.epoch = epoch
 	}
-	s, err := p.r.news(ctx, p.filter.subjects, p.lowest()+1)
+	s, err := p.r.updates(ctx, p.filter.subjects, p.lowestPosition()+1)
 	if err != nil {
 		return err
 	}
-	ps := &pass{subject: p.filter.all, upTo: s.UpToSequence, news: map[string]uint64{}}
+	ps := &pass{subject: p.filter.coveringSubject, upTo: s.UpToSequence, updated: map[string]uint64{}}
 	for _, m := range s.Messages {
-		known := p.known(m.Subject)
+		known := p.positionOf(m.Subject)
 		if m.Sequence <= known || m.Time.Before(p.filter.since) {
 			continue
 		}
-		if len(ps.news) == 0 || known+1 < ps.next {
+		if len(ps.updated) == 0 || known+1 < ps.next {
 			ps.next = known + 1
 		}
-		ps.news[m.Subject] = m.Sequence
+		ps.updated[m.Subject] = m.Sequence
 		ps.target = max(ps.target, m.Sequence)
 	}
-	if len(ps.news) == 1 {
-		for subject := range ps.news {
+	if len(ps.updated) == 1 {
+		for subject := range ps.updated {
 			ps.subject = subject
 		}
 	}
-	if len(ps.news) > 0 {
+	if len(ps.updated) > 0 {
 		if err := p.findFloor(ctx); err != nil {
 			return err
 		}
@@ -203,7 +203,7 @@ func (p *Replay) findFloor(ctx context.Context) error {
 	if p.filter.since.IsZero() || p.floor > 0 {
 		return nil
 	}
-	first, found, err := p.r.one(ctx, request{StartTime: p.filter.since, NextFor: ">"})
+	first, found, err := p.r.getOne(ctx, request{StartTime: p.filter.since, NextFor: ">"})
 	if err != nil {
 		return err
 	}
@@ -215,90 +215,90 @@ func (p *Replay) findFloor(ctx context.Context) error {
 
 // read takes the next messages of the pass, and what the stream holds afterwards:
 // asked after the batch, nothing can be dropped unnoticed in between.
-func (p *Replay) read(ctx context.Context, most int) (portion, retained, error) {
+func (p *Replay) read(ctx context.Context, limit int) (readResult, streamState, error) {
 	if p.pass.ended() {
-		read := portion{upTo: p.pass.upTo, over: true, done: true}
-		kept, err := p.retainedAfter(ctx, read)
-		return read, kept, err
+		read := readResult{upTo: p.pass.upTo, passEnded: true, reachedTarget: true}
+		state, err := p.stateAfter(ctx, read)
+		return read, state, err
 	}
-	read, ok, err := p.shared(ctx, min(most, MaxBatch))
+	read, ok, err := p.readShared(ctx, min(limit, MaxBatch))
 	if err != nil {
-		return portion{}, retained{}, err
+		return readResult{}, streamState{}, err
 	}
 	if ok {
-		kept, err := p.retainedAfter(ctx, read)
-		if err != nil || kept.epoch == read.epoch && kept.last >= read.ends() {
-			p.nothing = 0 // it has come further
-			return read, kept, err
+		state, err := p.stateAfter(ctx, read)
+		if err != nil || state.epoch == read.epoch && state.last >= read.lastSequence() {
+			p.emptyReads = 0 // it has come further
+			return read, state, err
 		}
-		p.r.segments.forget() // the stream was made anew, or restored
+		p.r.segments.clear() // the stream was made anew, or restored
 	}
-	if read, err = p.alone(ctx, min(most, p.size)); err != nil {
-		return portion{}, retained{}, err
+	if read, err = p.readFiltered(ctx, min(limit, p.batchSize)); err != nil {
+		return readResult{}, streamState{}, err
 	}
-	kept, err := p.retainedAfter(ctx, read)
-	return read, kept, err
+	state, err := p.stateAfter(ctx, read)
+	return read, state, err
 }
 
 // ended is true when there is nothing to read.
-func (ps *pass) ended() bool { return ps.next > ps.target || len(ps.news) == 0 }
+func (ps *pass) ended() bool { return ps.next > ps.target || len(ps.updated) == 0 }
 
 // alone reads the next messages of the pass with a filter.
-func (p *Replay) alone(ctx context.Context, most int) (portion, error) {
+func (p *Replay) readFiltered(ctx context.Context, limit int) (readResult, error) {
 	ps := p.pass
-	if gap := ps.target - ps.next + 1; gap < uint64(most) {
-		most = int(gap)
+	if gap := ps.target - ps.next + 1; gap < uint64(limit) {
+		limit = int(gap)
 	}
-	pg, err := p.readFrom(ctx, ps.next, most)
+	pg, err := p.readFrom(ctx, ps.next, limit)
 	if err != nil {
-		return portion{}, err
+		return readResult{}, err
 	}
 	switch {
-	case pg.took > longRead:
-		p.size = max(p.size/2, leastSize)
-	case pg.took < shortRead:
-		p.size = min(p.size*2, MaxBatch)
+	case pg.took > slowRead:
+		p.batchSize = max(p.batchSize/2, minBatchSize)
+	case pg.took < fastRead:
+		p.batchSize = min(p.batchSize*2, MaxBatch)
 	}
-	read := portion{messages: pg.messages, upTo: p.after}
+	read := readResult{messages: pg.messages, upTo: p.after}
 	for i, m := range pg.messages {
 		if m.Sequence > ps.upTo {
-			read.messages, read.done = pg.messages[:i], true
+			read.messages, read.reachedTarget = pg.messages[:i], true
 			break
 		}
 		read.upTo = m.Sequence
-		read.done = m.Sequence >= ps.target
+		read.reachedTarget = m.Sequence >= ps.target
 	}
 	switch {
-	case read.done:
-		read.over, read.upTo = true, ps.upTo
+	case read.reachedTarget:
+		read.passEnded, read.upTo = true, ps.upTo
 	case pg.pending == 0:
-		read.over = true // the target is gone, or this replica does not have it yet
+		read.passEnded = true // the target is gone, or this replica does not have it yet
 	}
 	if len(read.messages) > 0 && !pg.merged {
 		read.oldest = &read.messages[0]
 	}
 	if len(pg.messages) > 0 {
-		p.nothing = 0
+		p.emptyReads = 0
 		return read, nil
 	}
-	if p.nothing++; p.nothing >= maxNothing {
-		p.nothing, p.pass = 0, nil
-		return portion{}, ErrNotRead
+	if p.emptyReads++; p.emptyReads >= maxEmptyReads {
+		p.emptyReads, p.pass = 0, nil
+		return readResult{}, ErrReadFailed
 	}
 	return read, nil
 }
 
 // known is up to where the subject's messages are known.
-func (p *Replay) known(subject string) uint64 { return max(p.after, p.seen[subject]) }
+func (p *Replay) positionOf(subject string) uint64 { return max(p.after, p.seen[subject]) }
 
 // lowest is the lowest position of what is wanted.
-func (p *Replay) lowest() uint64 {
+func (p *Replay) lowestPosition() uint64 {
 	if p.filter.categories == nil {
 		return p.after // a subject that is not in seen counts from there
 	}
-	lowest := p.known(p.filter.subjects[0])
+	lowest := p.positionOf(p.filter.subjects[0])
 	for _, subject := range p.filter.subjects[1:] {
-		lowest = min(lowest, p.known(subject))
+		lowest = min(lowest, p.positionOf(subject))
 	}
 	return lowest
 }

@@ -18,26 +18,26 @@ import (
 )
 
 // drained is all that a replay brings up to Done.
-type drained struct {
+type replayResult struct {
 	sequences []uint64
 	truncated []uint64 // one for each report
 	upTo      uint64
 	batches   int
 }
 
-func drain(t *testing.T, p *history.Replay, most int) drained {
+func drain(t *testing.T, p *history.Replay, limit int) replayResult {
 	t.Helper()
-	var d drained
+	var d replayResult
 	for {
-		b, err := p.Next(t.Context(), most)
+		b, err := p.Next(t.Context(), limit)
 		if err != nil {
 			t.Fatal(err)
 		}
 		if d.batches++; d.batches > 10_000 {
 			t.Fatal("the replay does not end")
 		}
-		if len(b.Messages) > min(most, history.MaxBatch) {
-			t.Fatalf("a batch of %d messages, at most %d were asked for", len(b.Messages), most)
+		if len(b.Messages) > min(limit, history.MaxBatch) {
+			t.Fatalf("a batch of %d messages, at most %d were asked for", len(b.Messages), limit)
 		}
 		for _, m := range b.Messages {
 			if m.Sequence > b.UpTo {
@@ -58,7 +58,7 @@ func drain(t *testing.T, p *history.Replay, most int) drained {
 }
 
 // place is a place in c1; seen are categories with their positions.
-func place(after uint64, seen ...any) streampos.Position {
+func position(after uint64, seen ...any) streampos.Position {
 	p := streampos.Position{After: after, Seen: map[string]uint64{}}
 	for i := 0; i < len(seen); i += 2 {
 		p.Seen["status.c1."+seen[i].(string)] = uint64(seen[i+1].(int))
@@ -66,7 +66,7 @@ func place(after uint64, seen ...any) streampos.Position {
 	return p
 }
 
-func TestReplayBringsWhatIsWanted(t *testing.T) {
+func TestReplayAppliesQueryFilters(t *testing.T) {
 	t.Parallel()
 	nc, _ := startStream(t)
 	for _, m := range []struct {
@@ -93,20 +93,20 @@ func TestReplayBringsWhatIsWanted(t *testing.T) {
 		want  []uint64
 	}{
 		{"everything", history.Query{}, []uint64{1, 3, 4, 5, 6, 7}},
-		{"after a sequence", history.Query{Place: place(4)}, []uint64{5, 6, 7}},
-		{"after another's sequence", history.Query{Place: place(2)}, []uint64{3, 4, 5, 6, 7}},
-		{"nothing new", history.Query{Place: place(7)}, nil},
-		{"nothing new at the very end", history.Query{Place: place(8)}, nil},
+		{"after a sequence", history.Query{Place: position(4)}, []uint64{5, 6, 7}},
+		{"after another's sequence", history.Query{Place: position(2)}, []uint64{3, 4, 5, 6, 7}},
+		{"nothing new", history.Query{Place: position(7)}, nil},
+		{"nothing new at the very end", history.Query{Place: position(8)}, nil},
 		{"one category", history.Query{Categories: []status.Category{"tool"}}, []uint64{3, 7}},
 		{"one category twice", history.Query{Categories: []status.Category{"tool", "tool"}}, []uint64{3, 7}},
 		{"two categories", history.Query{Categories: []status.Category{"tool", "info"}}, []uint64{3, 5, 7}},
 		{"a category without statuses", history.Query{Categories: []status.Category{"workflow"}}, nil},
 		{"one with and one without", history.Query{Categories: []status.Category{"workflow", "info"}}, []uint64{5}},
-		{"a category that is seen further", history.Query{Place: place(0, "engine", 4)}, []uint64{3, 5, 6, 7}},
-		{"a category that is seen less far counts from after", history.Query{Place: place(5, "engine", 1)}, []uint64{6, 7}},
-		{"one unknown in seen counts from after", history.Query{Place: place(3, "engine", 6)}, []uint64{5, 7}},
-		{"all seen to the end", history.Query{Place: place(0, "engine", 6, "tool", 7, "info", 5)}, nil},
-		{"seen of a category that is not wanted", history.Query{Categories: []status.Category{"tool"}, Place: place(0, "engine", 6)}, []uint64{3, 7}},
+		{"a category that is seen further", history.Query{Place: position(0, "engine", 4)}, []uint64{3, 5, 6, 7}},
+		{"a category that is seen less far counts from after", history.Query{Place: position(5, "engine", 1)}, []uint64{6, 7}},
+		{"one unknown in seen counts from after", history.Query{Place: position(3, "engine", 6)}, []uint64{5, 7}},
+		{"all seen to the end", history.Query{Place: position(0, "engine", 6, "tool", 7, "info", 5)}, nil},
+		{"seen of a category that is not wanted", history.Query{Categories: []status.Category{"tool"}, Place: position(0, "engine", 6)}, []uint64{3, 7}},
 		{"from low on", history.Query{MinPriority: status.PriorityLow}, []uint64{1, 3, 4, 5, 6, 7}},
 		{"from normal on, which is the one without", history.Query{MinPriority: status.PriorityNormal}, []uint64{1, 4, 5, 7}},
 		{"from high on", history.Query{MinPriority: status.PriorityHigh}, []uint64{4, 7}},
@@ -119,13 +119,13 @@ func TestReplayBringsWhatIsWanted(t *testing.T) {
 			if c.query.Conversation == "" {
 				c.query.Conversation = "c1"
 			}
-			for _, most := range []int{1, 2, 3, 200} {
+			for _, limit := range []int{1, 2, 3, 200} {
 				p := history.NewReader(nc).Replay(c.query)
-				got := drain(t, p, most)
+				got := drain(t, p, limit)
 				if !slices.Equal(got.sequences, c.want) || len(got.truncated) > 0 || got.upTo != 8 {
-					t.Errorf("%d at a time: %v, up to %d, truncated %v; want %v up to 8", most, got.sequences, got.upTo, got.truncated, c.want)
+					t.Errorf("%d at a time: %v, up to %d, truncated %v; want %v up to 8", limit, got.sequences, got.upTo, got.truncated, c.want)
 				}
-				if again := drain(t, p, most); len(again.sequences) > 0 || again.upTo != 8 || again.batches != 1 {
+				if again := drain(t, p, limit); len(again.sequences) > 0 || again.upTo != 8 || again.batches != 1 {
 					t.Errorf("the second time: %+v", again)
 				}
 			}
@@ -133,11 +133,11 @@ func TestReplayBringsWhatIsWanted(t *testing.T) {
 	}
 }
 
-func TestReplayGoesOnWithWhatHasCome(t *testing.T) {
+func TestReplayContinuesWithNewMessages(t *testing.T) {
 	t.Parallel()
 	nc, _ := startStream(t)
 	store(t, nc, "status.c1.engine", "status.c1.tool")
-	p := history.NewReader(nc).Replay(history.Query{Conversation: "c1", Place: place(0, "tool", 2)})
+	p := history.NewReader(nc).Replay(history.Query{Conversation: "c1", Place: position(0, "tool", 2)})
 	if got := drain(t, p, 200); !slices.Equal(got.sequences, []uint64{1}) || got.upTo != 2 {
 		t.Errorf("first: %+v", got)
 	}
@@ -147,7 +147,7 @@ func TestReplayGoesOnWithWhatHasCome(t *testing.T) {
 	}
 }
 
-func TestReplayReadsFromWhereTheLeastIsKnown(t *testing.T) {
+func TestReplayStartsAtLowestSubjectPosition(t *testing.T) {
 	t.Parallel()
 	for _, c := range []struct {
 		name string
@@ -159,7 +159,7 @@ func TestReplayReadsFromWhereTheLeastIsKnown(t *testing.T) {
 		t.Run(c.name, func(t *testing.T) {
 			nc, _ := startStream(t)
 			store(t, nc, append([]string{"status.c1.tool", "status.c1.engine"}, c.then...)...)
-			p := history.NewReader(nc).Replay(history.Query{Conversation: "c1", Place: place(0, "engine", 2)})
+			p := history.NewReader(nc).Replay(history.Query{Conversation: "c1", Place: position(0, "engine", 2)})
 			if got := drain(t, p, 200); !slices.Equal(got.sequences, []uint64{1, 3, 4}) {
 				t.Errorf("got %+v", got)
 			}
@@ -167,12 +167,12 @@ func TestReplayReadsFromWhereTheLeastIsKnown(t *testing.T) {
 	}
 }
 
-func TestReplayDoesNotChangeTheCallersPlace(t *testing.T) {
+func TestReplayDoesNotModifyQueryPosition(t *testing.T) {
 	t.Parallel()
 	nc, st := startStream(t)
 	store(t, nc, "status.c1.engine", "status.c1.tool")
 	purgeUpTo(t, st, 2)
-	at := place(0, "engine", 1)
+	at := position(0, "engine", 1)
 	before := maps.Clone(at.Seen)
 	drain(t, history.NewReader(nc).Replay(history.Query{Conversation: "c1", Place: at}), 200)
 	if !maps.Equal(at.Seen, before) {
@@ -208,7 +208,7 @@ func TestReplaySince(t *testing.T) {
 		{"after the last", times[5].Add(1), 0, nil},
 		{"in a future that the server cannot count", time.Date(9000, 1, 1, 0, 0, 0, 0, time.UTC), 0, nil},
 	} {
-		got := drain(t, history.NewReader(nc).Replay(history.Query{Conversation: "c1", Since: c.since, Place: place(c.after)}), 200)
+		got := drain(t, history.NewReader(nc).Replay(history.Query{Conversation: "c1", Since: c.since, Place: position(c.after)}), 200)
 		if !slices.Equal(got.sequences, c.want) || got.upTo != 6 {
 			t.Errorf("%s: %v up to %d, want %v", c.name, got.sequences, got.upTo, c.want)
 		}
@@ -216,7 +216,7 @@ func TestReplaySince(t *testing.T) {
 }
 
 // A category that was quiet for long must not make the replay read everything.
-func TestAQuietCategoryDoesNotMakeItReadEverything(t *testing.T) {
+func TestIdleCategoryDoesNotForceFullScan(t *testing.T) {
 	t.Parallel()
 	nc, _ := startStream(t)
 	store(t, nc, "status.c1.info")
@@ -224,13 +224,13 @@ func TestAQuietCategoryDoesNotMakeItReadEverything(t *testing.T) {
 		nc.Publish("status.c1.engine", []byte("{}"))
 	}
 	last := store(t, nc, "status.c1.engine")
-	p := history.NewReader(nc).Replay(history.Query{Conversation: "c1", Place: place(1, "engine", int(last)-1)})
+	p := history.NewReader(nc).Replay(history.Query{Conversation: "c1", Place: position(1, "engine", int(last)-1)})
 	if got := drain(t, p, 200); !slices.Equal(got.sequences, []uint64{last}) || got.batches != 1 {
 		t.Errorf("%v in %d batches, want the one new status in one", got.sequences, got.batches)
 	}
 }
 
-func TestReplayInPagesBringsEachOnce(t *testing.T) {
+func TestPagedReplayReturnsEachStatusOnce(t *testing.T) {
 	t.Parallel()
 	nc, _ := startStream(t)
 	var want []uint64
@@ -243,10 +243,10 @@ func TestReplayInPagesBringsEachOnce(t *testing.T) {
 	}
 	nc.Flush()
 	store(t, nc, "status.c9.end")
-	for _, most := range []int{7, 200, 1000} {
-		got := drain(t, history.NewReader(nc).Replay(history.Query{Conversation: "c1"}), most)
+	for _, limit := range []int{7, 200, 1000} {
+		got := drain(t, history.NewReader(nc).Replay(history.Query{Conversation: "c1"}), limit)
 		if !slices.Equal(got.sequences, want) {
-			t.Errorf("%d at a time: %d statuses, want %d", most, len(got.sequences), len(want))
+			t.Errorf("%d at a time: %d statuses, want %d", limit, len(got.sequences), len(want))
 		}
 	}
 	// From any place in between, with a new replay each time.
@@ -266,7 +266,7 @@ func TestReplayInPagesBringsEachOnce(t *testing.T) {
 
 // A batch goes to a browser's queue as a whole, so it is bounded in bytes too. A
 // deleted message is passed over.
-func TestReplayOfLargeStatusesComesInSmallBatches(t *testing.T) {
+func TestReplayLimitsBatchBytes(t *testing.T) {
 	t.Parallel()
 	nc, st := startStream(t)
 	text := bytes.Repeat([]byte("x"), 16<<10)
@@ -282,7 +282,7 @@ func TestReplayOfLargeStatusesComesInSmallBatches(t *testing.T) {
 		t.Fatal(err)
 	}
 	r := history.NewReader(nc)
-	r.ReadAlone()
+	r.DisableSharing()
 	p := r.Replay(history.Query{Conversation: "c1"})
 	var got []uint64
 	for done := false; !done; {
@@ -294,8 +294,8 @@ func TestReplayOfLargeStatusesComesInSmallBatches(t *testing.T) {
 		for _, m := range b.Messages {
 			size += len(m.Data)
 		}
-		if limit := 128<<10 + len(text); size > limit || len(b.Messages) > history.MaxBatch {
-			t.Fatalf("a batch has %d messages of %d bytes, more than %d", len(b.Messages), size, limit)
+		if maxBytes := 128<<10 + len(text); size > maxBytes || len(b.Messages) > history.MaxBatch {
+			t.Fatalf("a batch has %d messages of %d bytes, more than %d", len(b.Messages), size, maxBytes)
 		}
 		got, done = append(got, sequences(b.Messages)...), b.Done
 	}
@@ -304,7 +304,7 @@ func TestReplayOfLargeStatusesComesInSmallBatches(t *testing.T) {
 	}
 }
 
-func TestAPlaceAheadOfTheStream(t *testing.T) {
+func TestReplayRejectsPositionAheadOfStream(t *testing.T) {
 	t.Parallel()
 	nc, _ := startStream(t)
 	r := history.NewReader(nc)
@@ -312,18 +312,18 @@ func TestAPlaceAheadOfTheStream(t *testing.T) {
 		for range stored {
 			store(t, nc, "status.c1.engine")
 		}
-		for _, at := range []streampos.Position{place(4), place(0, "engine", 5), place(1<<63, "engine", 1)} {
+		for _, at := range []streampos.Position{position(4), position(0, "engine", 5), position(1<<63, "engine", 1)} {
 			if b, err := r.Replay(history.Query{Conversation: "c1", Place: at}).Next(t.Context(), 10); !errors.Is(err, history.ErrAheadOfStream) {
 				t.Errorf("%d stored, place %v: %+v, %v", stored, at, b, err)
 			}
 		}
 	}
-	if _, err := r.Replay(history.Query{Conversation: "c1", Place: place(3)}).Next(t.Context(), 10); err != nil {
+	if _, err := r.Replay(history.Query{Conversation: "c1", Place: position(3)}).Next(t.Context(), 10); err != nil {
 		t.Errorf("the very last one: %v", err)
 	}
 }
 
-func TestReplayWithoutTheStreamIsUnavailable(t *testing.T) {
+func TestReplayOfMissingStreamReturnsErrUnavailable(t *testing.T) {
 	t.Parallel()
 	r := history.NewReader(startServer(t))
 	if _, err := r.Replay(history.Query{Conversation: "c1"}).Next(t.Context(), 10); !errors.Is(err, history.ErrUnavailable) {

@@ -15,30 +15,30 @@ import (
 
 // replica answers reads in the stream's place: of c1.engine it holds the messages
 // 1 to holds, and says that the last one is says.
-type replica struct {
-	holds, says uint64
-	slow        time.Duration // how long a batch takes
-	sizes       []int         // of the batches that were asked for
-	text        string
-	held        chan *nats.Msg // not nil: gets the batches without a filter, which are not answered
-	whole       int            // batches without a filter that were answered
-	lags        int            // how many more times it says 5
-	lastSays    uint64         // what the leader says in its place; 0: the same
+type fakeReplica struct {
+	storedSeq, reportedSeq uint64
+	batchDelay             time.Duration // how long a batch takes
+	sizes                  []int         // of the batches that were asked for
+	text                   string
+	blocked                chan *nats.Msg // not nil: gets the batches without a filter, which are not answered
+	unfilteredReads        int            // batches without a filter that were answered
+	staleReplies           int            // how many more times it says 5
+	leaderSeq              uint64         // what the leader says in its place; 0: the same
 }
 
-type ask struct {
+type roundTrip struct {
 	Seq       uint64   `json:"seq"`
 	NextFor   string   `json:"next_by_subj"`
 	MultiLast []string `json:"multi_last"`
 	Batch     int      `json:"batch"`
 }
 
-func (r *replica) serve(t *testing.T, nc *nats.Conn) {
+func (r *fakeReplica) serve(t *testing.T, nc *nats.Conn) {
 	t.Helper()
 	for subject, answer := range map[string]func(*nats.Msg){
 		"$JS.API.DIRECT.GET.STATUS": r.read,
 		"$JS.API.STREAM.INFO.STATUS": func(m *nats.Msg) {
-			m.Respond(fmt.Appendf(nil, `{"config":{},"state":{"messages":%d,"first_seq":1,"last_seq":%d}}`, r.says, cmp.Or(r.lastSays, r.says)))
+			m.Respond(fmt.Appendf(nil, `{"config":{},"state":{"messages":%d,"first_seq":1,"last_seq":%d}}`, r.reportedSeq, cmp.Or(r.leaderSeq, r.reportedSeq)))
 		},
 	} {
 		sub, err := nc.Subscribe(subject, answer)
@@ -49,56 +49,56 @@ func (r *replica) serve(t *testing.T, nc *nats.Conn) {
 	}
 }
 
-func (r *replica) read(m *nats.Msg) {
-	var a ask
+func (r *fakeReplica) read(m *nats.Msg) {
+	var a roundTrip
 	if err := json.Unmarshal(m.Data, &a); err != nil {
 		return
 	}
 	end := nats.Header{"Status": {"204"}, "Description": {"EOB"}, "Nats-Num-Pending": {"0"}}
 	if len(a.MultiLast) > 0 {
-		says := r.says
-		if r.lags > 0 {
-			r.lags, says = r.lags-1, 5
+		reported := r.reportedSeq
+		if r.staleReplies > 0 {
+			r.staleReplies, reported = r.staleReplies-1, 5
 		}
-		end.Set("Nats-UpTo-Sequence", fmt.Sprint(says))
-		if says >= a.Seq {
-			r.send(m, says)
+		end.Set("Nats-UpTo-Sequence", fmt.Sprint(reported))
+		if reported >= a.Seq {
+			r.send(m, reported)
 		}
 		m.RespondMsg(&nats.Msg{Header: end})
 		return
 	}
 	if a.NextFor == "" {
-		if r.held != nil {
-			r.held <- m
+		if r.blocked != nil {
+			r.blocked <- m
 			return
 		}
-		r.whole++
+		r.unfilteredReads++
 	}
-	r.answer(m)
+	r.sendBatch(m)
 }
 
-func (r *replica) answer(m *nats.Msg) {
-	var a ask
+func (r *fakeReplica) sendBatch(m *nats.Msg) {
+	var a roundTrip
 	if err := json.Unmarshal(m.Data, &a); err != nil {
 		return
 	}
 	end := nats.Header{"Status": {"204"}, "Description": {"EOB"}, "Nats-Num-Pending": {"0"}}
 	r.sizes = append(r.sizes, a.Batch)
-	time.Sleep(r.slow)
+	time.Sleep(r.batchDelay)
 	sent := 0
-	for seq := a.Seq; seq <= r.holds && sent < a.Batch; seq++ {
+	for seq := a.Seq; seq <= r.storedSeq && sent < a.Batch; seq++ {
 		r.send(m, seq)
 		sent++
 	}
 	if sent == 0 {
 		end = nats.Header{"Status": {"404"}, "Description": {"Message Not Found"}}
-	} else if left := r.holds + 1 - a.Seq - uint64(sent); left > 0 {
+	} else if left := r.storedSeq + 1 - a.Seq - uint64(sent); left > 0 {
 		end.Set("Nats-Num-Pending", fmt.Sprint(left))
 	}
 	m.RespondMsg(&nats.Msg{Header: end})
 }
 
-func (r *replica) send(m *nats.Msg, seq uint64) {
+func (r *fakeReplica) send(m *nats.Msg, seq uint64) {
 	m.RespondMsg(&nats.Msg{Data: []byte("{" + r.text + "}"), Header: nats.Header{
 		"Nats-Subject": {"status.c1.engine"}, "Nats-Sequence": {fmt.Sprint(seq)}, "Nats-Time-Stamp": {"2026-01-19T12:00:00Z"},
 	}})
@@ -106,22 +106,22 @@ func (r *replica) send(m *nats.Msg, seq uint64) {
 
 // A batch may be answered by another server than the one that said what is new,
 // and that server may not have all of it yet: then it is not the end.
-func TestAReplicaThatLagsIsNotTakenForTheEnd(t *testing.T) {
+func TestLaggingReplicaDoesNotEndReplay(t *testing.T) {
 	t.Parallel()
 	for _, shared := range []bool{false, true} {
-		t.Run(fmt.Sprintf("shared %v", shared), func(t *testing.T) { testAReplicaThatLags(t, shared) })
+		t.Run(fmt.Sprintf("shared %v", shared), func(t *testing.T) { testLaggingReplica(t, shared) })
 	}
 }
 
-func testAReplicaThatLags(t *testing.T, shared bool) {
+func testLaggingReplica(t *testing.T, shared bool) {
 	nc, _ := startServerWith(t, false)
-	r := &replica{holds: 5, says: 9}
+	r := &fakeReplica{storedSeq: 5, reportedSeq: 9}
 	r.serve(t, nc)
 	reader := history.NewReader(nc)
-	reader.ReadAlone()
+	reader.DisableSharing()
 	if shared {
 		reader = history.NewReader(nc)
-		reader.ShareAtOnce()
+		reader.ForceSharing()
 	}
 	p := reader.Replay(history.Query{Conversation: "c1"})
 	b, err := p.Next(t.Context(), 200)
@@ -133,23 +133,23 @@ func testAReplicaThatLags(t *testing.T, shared bool) {
 			break
 		}
 	}
-	if !errors.Is(err, history.ErrNotRead) {
+	if !errors.Is(err, history.ErrReadFailed) {
 		t.Fatalf("it lags for long: %+v, %v, want ErrNotRead", b, err)
 	}
-	r.holds = 9 // it has caught up
+	r.storedSeq = 9 // it has caught up
 	if b, err = p.Next(t.Context(), 200); err != nil || len(b.Messages) != 4 || b.Messages[0].Sequence != 6 || b.UpTo != 9 || !b.Done {
 		t.Errorf("then %+v, %v", b, err)
 	}
-	if (r.whole > 0) != shared {
-		t.Errorf("%d reads of all", r.whole)
+	if (r.unfilteredReads > 0) != shared {
+		t.Errorf("%d reads of all", r.unfilteredReads)
 	}
 }
 
 // Which status is the first one since then is asked of any replica too.
-func TestAReplicaThatKnowsOfNothingSinceThenHidesNothing(t *testing.T) {
+func TestSinceLookupOnLaggingReplicaSkipsNothing(t *testing.T) {
 	t.Parallel()
 	nc, _ := startServerWith(t, false)
-	r := &replica{holds: 9, says: 9} // single messages it never has
+	r := &fakeReplica{storedSeq: 9, reportedSeq: 9} // single messages it never has
 	r.serve(t, nc)
 	since := time.Date(2026, 1, 19, 11, 0, 0, 0, time.UTC)
 	b, err := history.NewReader(nc).Replay(history.Query{Conversation: "c1", Since: since}).Next(t.Context(), 200)
@@ -158,25 +158,25 @@ func TestAReplicaThatKnowsOfNothingSinceThenHidesNothing(t *testing.T) {
 	}
 }
 
-func TestNobodyIsToldLessThanTheNodeHasHeardOf(t *testing.T) {
+func TestSnapshotIsNeverOlderThanSeenSequence(t *testing.T) {
 	t.Parallel()
 	nc, _ := startServerWith(t, false)
 	for _, c := range []struct {
-		name          string
-		lags          int // answers of a replica that has less
-		heard, leader uint64
-		want          uint64
-		err           error
+		name         string
+		staleReplies int // answers of a replica that has less
+		seen, leader uint64
+		want         uint64
+		err          error
 	}{
 		{"a replica that lags is asked again", 3, 9, 9, 9, nil},
-		{"one that lags for long is not believed", 1000, 9, 9, 0, history.ErrNotRead},
+		{"one that lags for long is not believed", 1000, 9, 9, 0, history.ErrReadFailed},
 		{"a stream that was restored has less", 1000, 9, 5, 5, nil},
 	} {
 		t.Run(c.name, func(t *testing.T) {
-			r := &replica{holds: 9, says: 9, lags: c.lags, lastSays: c.leader}
+			r := &fakeReplica{storedSeq: 9, reportedSeq: 9, staleReplies: c.staleReplies, leaderSeq: c.leader}
 			r.serve(t, nc)
 			reader := history.NewReader(nc)
-			reader.UseHeard(func() uint64 { return c.heard })
+			reader.UseSeenSequence(func() uint64 { return c.seen })
 			s, err := reader.Snapshot(t.Context(), "c1")
 			if s.UpToSequence != c.want || !errors.Is(err, c.err) {
 				t.Errorf("%+v, %v", s, err)
@@ -187,16 +187,16 @@ func TestNobodyIsToldLessThanTheNodeHasHeardOf(t *testing.T) {
 
 // A stream that is restored from a backup is still the one that was created then,
 // and what was stored after the backup is not in it.
-func TestSegmentsDoNotSurviveARestore(t *testing.T) {
+func TestSegmentsAreDroppedAfterRestore(t *testing.T) {
 	t.Parallel()
 	nc, _ := startServerWith(t, false)
-	r := &replica{holds: 90, says: 90, text: "old"}
+	r := &fakeReplica{storedSeq: 90, reportedSeq: 90, text: "old"}
 	r.serve(t, nc)
 	reader := history.NewReader(nc)
-	reader.ShareAtOnce()
+	reader.ForceSharing()
 	for range 2 {
 		b, err := reader.Replay(history.Query{Conversation: "c1"}).Next(t.Context(), 200)
-		if err != nil || uint64(len(b.Messages)) != r.says {
+		if err != nil || uint64(len(b.Messages)) != r.reportedSeq {
 			t.Fatalf("%+v, %v", b, err)
 		}
 		for _, m := range b.Messages {
@@ -204,33 +204,33 @@ func TestSegmentsDoNotSurviveARestore(t *testing.T) {
 				t.Fatalf("message %d is %s, not %s", m.Sequence, m.Data, r.text)
 			}
 		}
-		r.holds, r.says, r.text = 80, 80, "new"
+		r.storedSeq, r.reportedSeq, r.text = 80, 80, "new"
 	}
 }
 
-func TestARangeIsSharedOnlySoFar(t *testing.T) {
+func TestRangeBeyondMaxSegmentsIsNotShared(t *testing.T) {
 	t.Parallel()
 	nc, _ := startServerWith(t, false)
-	r := &replica{holds: 60_100, says: 60_100}
+	r := &fakeReplica{storedSeq: 60_100, reportedSeq: 60_100}
 	r.serve(t, nc)
 	reader := history.NewReader(nc)
-	reader.ShareAtOnce()
+	reader.ForceSharing()
 	for _, c := range []struct {
 		after uint64
 		whole int
 	}{{0, 0}, {200, 1}} {
-		b, err := reader.Replay(history.Query{Conversation: "c1", Place: place(c.after)}).Next(t.Context(), 10)
-		if err != nil || len(b.Messages) != 10 || b.Done || r.whole != c.whole {
-			t.Errorf("after %d: %+v, %v, %d reads of all, want %d", c.after, b, err, r.whole, c.whole)
+		b, err := reader.Replay(history.Query{Conversation: "c1", Place: position(c.after)}).Next(t.Context(), 10)
+		if err != nil || len(b.Messages) != 10 || b.Done || r.unfilteredReads != c.whole {
+			t.Errorf("after %d: %+v, %v, %d reads of all, want %d", c.after, b, err, r.unfilteredReads, c.whole)
 		}
 	}
 }
 
 // A batch holds the stream's lock: one that takes long is followed by smaller ones.
-func TestAfterASlowBatchTheNextIsSmaller(t *testing.T) {
+func TestBatchSizeShrinksAfterSlowRead(t *testing.T) {
 	t.Parallel()
 	nc, _ := startServerWith(t, false)
-	r := &replica{holds: 500, says: 500, slow: 5 * time.Millisecond}
+	r := &fakeReplica{storedSeq: 500, reportedSeq: 500, batchDelay: 5 * time.Millisecond}
 	r.serve(t, nc)
 	got := drain(t, history.NewReader(nc).Replay(history.Query{Conversation: "c1"}), 200)
 	if len(got.sequences) != 500 || got.batches < 15 {

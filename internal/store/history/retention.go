@@ -10,10 +10,10 @@ import (
 )
 
 // streamInfo is the subject on which the stream STATUS tells about itself.
-const streamInfo = "$JS.API.STREAM.INFO.STATUS"
+const streamInfoSubject = "$JS.API.STREAM.INFO.STATUS"
 
 // retained is what the stream holds at one moment.
-type retained struct {
+type streamState struct {
 	epoch         string
 	messages      uint64
 	bytes         uint64
@@ -32,7 +32,7 @@ type infoRequest struct {
 }
 
 // infoAnswer is what is read of a STREAM.INFO answer.
-type infoAnswer struct {
+type infoReply struct {
 	Error *struct {
 		Description string `json:"description"`
 	} `json:"error"`
@@ -68,33 +68,33 @@ type State struct {
 
 // State asks for the stream's state.
 func (r *Reader) State(ctx context.Context) (State, error) {
-	kept, err := r.retained(ctx, "")
-	return State{Epoch: kept.epoch, First: kept.first, Last: kept.last, PerSubject: int(kept.maxPerSubject)}, err
+	state, err := r.streamState(ctx, "")
+	return State{Epoch: state.epoch, First: state.first, Last: state.last, PerSubject: int(state.maxPerSubject)}, err
 }
 
 // retained asks what is stored, with the counts of the subjects that match; of
 // none for "".
-func (r *Reader) retained(ctx context.Context, subjects string) (retained, error) {
+func (r *Reader) streamState(ctx context.Context, subjects string) (streamState, error) {
 	body, err := json.Marshal(infoRequest{subjects})
 	if err != nil {
-		return retained{}, fmt.Errorf("read the stream's state: %w", err)
+		return streamState{}, fmt.Errorf("read the stream's state: %w", err)
 	}
-	m, err := ask(ctx, r, r.questions, func(ctx context.Context, nc *nats.Conn) (*nats.Msg, error) {
-		return nc.RequestWithContext(ctx, streamInfo, body)
+	m, err := roundTrip(ctx, r, r.smallReads, func(ctx context.Context, nc *nats.Conn) (*nats.Msg, error) {
+		return nc.RequestWithContext(ctx, streamInfoSubject, body)
 	})
 	if err != nil {
-		return retained{}, fmt.Errorf("read the stream's state: %w", err)
+		return streamState{}, fmt.Errorf("read the stream's state: %w", err)
 	}
-	var a infoAnswer
+	var a infoReply
 	if err := json.Unmarshal(m.Data, &a); err != nil {
-		return retained{}, fmt.Errorf("read the stream's state: %w: %v", ErrBadAnswer, err)
+		return streamState{}, fmt.Errorf("read the stream's state: %w: %v", ErrInvalidReply, err)
 	}
 	if a.Error != nil {
-		return retained{}, fmt.Errorf("read the stream's state: %w: %s", ErrUnavailable, a.Error.Description)
+		return streamState{}, fmt.Errorf("read the stream's state: %w: %s", ErrUnavailable, a.Error.Description)
 	}
 	epoch := EpochOf(a.Created, a.Config.Metadata)
 	r.epoch.set(epoch)
-	kept := retained{
+	state := streamState{
 		epoch:    epoch,
 		messages: a.State.Messages, bytes: a.State.Bytes,
 		first: max(a.State.FirstSeq, 1), firstTime: a.State.FirstTime,
@@ -103,14 +103,14 @@ func (r *Reader) retained(ctx context.Context, subjects string) (retained, error
 		counts:        a.State.Subjects,
 		leaderless:    a.Cluster != nil && a.Cluster.Leader == "",
 	}
-	r.segments.note(kept)
-	r.saw(kept.last)
-	return kept, nil
+	r.segments.observeState(state)
+	r.onSequence(state.last)
+	return state, nil
 }
 
 // droppedBefore is up to when what was dropped from the stream's beginning was
 // stored, at the latest.
-func (s retained) droppedBefore() time.Time {
+func (s streamState) droppedBefore() time.Time {
 	if s.messages == 0 {
 		return s.lastTime
 	}
@@ -119,6 +119,6 @@ func (s retained) droppedBefore() time.Time {
 
 // full is true when the subject holds as many messages as it may: the oldest
 // make room for new ones.
-func (s retained) full(subject string) bool {
+func (s streamState) full(subject string) bool {
 	return s.maxPerSubject > 0 && s.counts[subject] >= uint64(s.maxPerSubject)
 }

@@ -20,12 +20,12 @@ const (
 )
 
 // readFrom returns the next messages of the pass from a sequence on, in order and without holes.
-func (p *Replay) readFrom(ctx context.Context, from uint64, most int) (pg page, err error) {
+func (p *Replay) readFrom(ctx context.Context, from uint64, limit int) (pg page, err error) {
 	ps := p.pass
-	if len(ps.news) > 1 && !ps.dense && from+p.r.wideRange <= ps.target {
-		pg, err = p.readBySubject(ctx, from, most)
+	if len(ps.updated) > 1 && !ps.dense && from+p.r.wideRange <= ps.target {
+		pg, err = p.readBySubject(ctx, from, limit)
 	} else {
-		pg, err = p.r.get(ctx, request{Seq: from, NextFor: ps.subject, Batch: most, MaxBytes: maxReplayBytes})
+		pg, err = p.r.get(ctx, request{Seq: from, NextFor: ps.subject, Batch: limit, MaxBytes: maxReplayBytes})
 	}
 	if n := len(pg.messages); n > 0 {
 		last := min(pg.messages[n-1].Sequence, ps.target)
@@ -35,12 +35,12 @@ func (p *Replay) readFrom(ctx context.Context, from uint64, most int) (pg page, 
 }
 
 // readBySubject reads each subject that has news and merges the results.
-func (p *Replay) readBySubject(ctx context.Context, from uint64, most int) (all page, err error) {
+func (p *Replay) readBySubject(ctx context.Context, from uint64, limit int) (all page, err error) {
 	ps := p.pass
-	each := request{Seq: from, Batch: min(most, max(most/len(ps.news), leastSize)), MaxBytes: maxReplayBytes / len(ps.news)}
+	each := request{Seq: from, Batch: min(limit, max(limit/len(ps.updated), minBatchSize)), MaxBytes: maxReplayBytes / len(ps.updated)}
 	complete := uint64(math.MaxUint64) // up to here, no subject has unread messages
 	missing := false
-	for subject, newest := range ps.news {
+	for subject, newest := range ps.updated {
 		if newest < from {
 			continue
 		}
@@ -61,7 +61,7 @@ func (p *Replay) readBySubject(ctx context.Context, from uint64, most int) (all 
 	}
 	slices.SortFunc(all.messages, func(a, b Message) int { return cmp.Compare(a.Sequence, b.Sequence) })
 	n, bytes := 0, 0
-	for ; n < min(len(all.messages), most) && all.messages[n].Sequence <= complete && bytes < maxReplayBytes; n++ {
+	for ; n < min(len(all.messages), limit) && all.messages[n].Sequence <= complete && bytes < maxReplayBytes; n++ {
 		m := all.messages[n]
 		bytes += len(m.Subject) + len(m.Data) + headerBytes(m.Header)
 	}

@@ -3,18 +3,18 @@ package history
 import "context"
 
 // lost is what retention has dropped of what a replay wants.
-type lost struct {
+type truncation struct {
 	// begin is not 0 when the stream begins too late for one of the subjects:
 	// its first sequence.
-	begin uint64
+	streamFirst uint64
 	// subjects holds the oldest message of each subject that the limit per
 	// subject has cut.
 	subjects map[string]uint64
 }
 
 // first is the first sequence that could still be had; 0 when nothing is lost.
-func (l lost) first() uint64 {
-	first := l.begin
+func (l truncation) first() uint64 {
+	first := l.streamFirst
 	for _, oldest := range l.subjects {
 		if first == 0 || oldest < first {
 			first = oldest
@@ -24,9 +24,9 @@ func (l lost) first() uint64 {
 }
 
 // skip moves the place behind what is lost, so that it is reported once.
-func (p *Replay) skip(l lost) {
-	if l.begin > 0 {
-		p.after = max(p.after, l.begin-1)
+func (p *Replay) skip(l truncation) {
+	if l.streamFirst > 0 {
+		p.after = max(p.after, l.streamFirst-1)
 	}
 	for subject, oldest := range l.subjects {
 		p.seen[subject] = max(p.seen[subject], oldest-1)
@@ -36,41 +36,41 @@ func (p *Replay) skip(l lost) {
 // lost compares the place with what the stream holds after read was read. What
 // is in read was there then, even if it is dropped by now. It cuts read where it
 // would hide that something was dropped while it was read.
-func (p *Replay) lost(ctx context.Context, read *portion, kept retained) (lost, error) {
-	if kept.epoch != p.epoch {
-		if p.pass = nil; !p.fixed {
-			p.epoch = kept.epoch
+func (p *Replay) detectTruncation(ctx context.Context, read *readResult, state streamState) (truncation, error) {
+	if state.epoch != p.epoch {
+		if p.pass = nil; !p.epochFixed {
+			p.epoch = state.epoch
 		}
-		return lost{}, ErrOtherEpoch
+		return truncation{}, ErrEpochMismatch
 	}
 	// The answers may come from two servers, each with its own last message.
-	if p.highest() > max(kept.last, p.pass.upTo) {
-		if kept.leaderless {
-			return lost{}, ErrUnavailable
+	if p.highestPosition() > max(state.last, p.pass.upTo) {
+		if state.leaderless {
+			return truncation{}, ErrUnavailable
 		}
-		return lost{}, ErrAheadOfStream
+		return truncation{}, ErrAheadOfStream
 	}
-	cut, err := p.cutSubjects(ctx, kept)
+	oldestStored, err := p.oldestOfFullSubjects(ctx, state)
 	if err != nil {
-		return lost{}, err
+		return truncation{}, err
 	}
-	first, dropped := kept.first, kept.droppedBefore()
+	first, dropped := state.first, state.droppedBefore()
 	if m := read.oldest; m != nil && m.Sequence < first {
-		read.cut(m.Sequence, first)
+		read.trimAtGap(m.Sequence, first)
 		first, dropped = m.Sequence, m.Time
 	}
-	held := oldestOfEach(cut, read.messages)
-	for subject, was := range held {
-		read.cut(was.Sequence, cut[subject].Sequence)
+	oldestRead := oldestOfEach(oldestStored, read.messages)
+	for subject, was := range oldestRead {
+		read.trimAtGap(was.Sequence, oldestStored[subject].Sequence)
 	}
-	var l lost
+	var l truncation
 	// What was dropped before Since was not wanted.
-	if p.lowest()+1 < first && !p.filter.since.After(dropped) {
-		l.begin = first
+	if p.lowestPosition()+1 < first && !p.filter.since.After(dropped) {
+		l.streamFirst = first
 	}
-	for subject, m := range cut {
-		m = older(m, held[subject])
-		if m.Sequence > max(p.known(subject)+1, l.begin) && !p.filter.since.After(m.Time) {
+	for subject, m := range oldestStored {
+		m = older(m, oldestRead[subject])
+		if m.Sequence > max(p.positionOf(subject)+1, l.streamFirst) && !p.filter.since.After(m.Time) {
 			if l.subjects == nil {
 				l.subjects = map[string]uint64{}
 			}
@@ -90,32 +90,32 @@ func older(a, b Message) Message {
 
 // cutSubjects returns what is now the oldest message of each subject that has news
 // and is full; a zero one when it has none any more.
-func (p *Replay) cutSubjects(ctx context.Context, kept retained) (map[string]Message, error) {
-	var cut map[string]Message
-	for subject, newest := range p.pass.news {
-		if newest <= p.known(subject) || !kept.full(subject) {
+func (p *Replay) oldestOfFullSubjects(ctx context.Context, state streamState) (map[string]Message, error) {
+	var oldest map[string]Message
+	for subject, newest := range p.pass.updated {
+		if newest <= p.positionOf(subject) || !state.full(subject) {
 			continue
 		}
-		m, _, err := p.r.one(ctx, request{Seq: 1, NextFor: subject})
+		m, _, err := p.r.getOne(ctx, request{Seq: 1, NextFor: subject})
 		if err != nil {
 			return nil, err
 		}
-		if cut == nil {
-			cut = map[string]Message{}
+		if oldest == nil {
+			oldest = map[string]Message{}
 		}
-		cut[subject] = m
+		oldest[subject] = m
 	}
-	return cut, nil
+	return oldest, nil
 }
 
 // oldestOfEach returns the first message of each subject that is in of.
-func oldestOfEach(of map[string]Message, messages []Message) map[string]Message {
-	if len(of) == 0 {
+func oldestOfEach(subjects map[string]Message, messages []Message) map[string]Message {
+	if len(subjects) == 0 {
 		return nil
 	}
 	oldest := map[string]Message{}
 	for _, m := range messages {
-		if _, ok := of[m.Subject]; !ok {
+		if _, ok := subjects[m.Subject]; !ok {
 			continue
 		}
 		if _, ok := oldest[m.Subject]; !ok {
@@ -126,7 +126,7 @@ func oldestOfEach(of map[string]Message, messages []Message) map[string]Message 
 }
 
 // highest is the highest position of the place.
-func (p *Replay) highest() uint64 {
+func (p *Replay) highestPosition() uint64 {
 	highest := p.after
 	for _, position := range p.seen {
 		highest = max(highest, position)

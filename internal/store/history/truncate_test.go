@@ -12,7 +12,7 @@ import (
 	"github.com/statuswire/statuswire/status"
 )
 
-func TestTruncatedAtTheBeginningOfTheStream(t *testing.T) {
+func TestTruncatedAtStreamStart(t *testing.T) {
 	t.Parallel()
 	nc, st := startStream(t)
 	store(t, nc, "status.c1.engine", "status.c2.engine", "status.c1.tool", "status.c2.tool", "status.c1.engine") // 1 to 5
@@ -26,16 +26,16 @@ func TestTruncatedAtTheBeginningOfTheStream(t *testing.T) {
 		truncated []uint64
 	}{
 		{"from nothing", history.Query{}, []uint64{8, 9}, []uint64{6}},
-		{"the next one is there", history.Query{Place: place(5)}, []uint64{8, 9}, nil},
-		{"one is missing", history.Query{Place: place(4)}, []uint64{8, 9}, []uint64{6}},
-		{"beyond", history.Query{Place: place(7)}, []uint64{8, 9}, nil},
-		{"at the end", history.Query{Place: place(9)}, nil, nil},
-		{"nothing new, and something may be gone", history.Query{Conversation: "c3", Place: place(3)}, nil, []uint64{6}},
-		{"nothing new", history.Query{Conversation: "c3", Place: place(5)}, nil, nil},
-		{"seen, but not of all", history.Query{Place: place(4, "engine", 5, "tool", 5)}, []uint64{8, 9}, []uint64{6}},
-		{"seen of all that are wanted", history.Query{Categories: []status.Category{"engine", "tool"}, Place: place(0, "engine", 5, "tool", 5)}, []uint64{8}, nil},
-		{"seen of one of them", history.Query{Categories: []status.Category{"engine", "tool"}, Place: place(0, "engine", 5)}, []uint64{8}, []uint64{6}},
-		{"a quiet one that is wanted", history.Query{Categories: []status.Category{"tool", "workflow"}, Place: place(4, "tool", 8)}, nil, []uint64{6}},
+		{"the next one is there", history.Query{Place: position(5)}, []uint64{8, 9}, nil},
+		{"one is missing", history.Query{Place: position(4)}, []uint64{8, 9}, []uint64{6}},
+		{"beyond", history.Query{Place: position(7)}, []uint64{8, 9}, nil},
+		{"at the end", history.Query{Place: position(9)}, nil, nil},
+		{"nothing new, and something may be gone", history.Query{Conversation: "c3", Place: position(3)}, nil, []uint64{6}},
+		{"nothing new", history.Query{Conversation: "c3", Place: position(5)}, nil, nil},
+		{"seen, but not of all", history.Query{Place: position(4, "engine", 5, "tool", 5)}, []uint64{8, 9}, []uint64{6}},
+		{"seen of all that are wanted", history.Query{Categories: []status.Category{"engine", "tool"}, Place: position(0, "engine", 5, "tool", 5)}, []uint64{8}, nil},
+		{"seen of one of them", history.Query{Categories: []status.Category{"engine", "tool"}, Place: position(0, "engine", 5)}, []uint64{8}, []uint64{6}},
+		{"a quiet one that is wanted", history.Query{Categories: []status.Category{"tool", "workflow"}, Place: position(4, "tool", 8)}, nil, []uint64{6}},
 		{"since then", history.Query{Since: sixth.Add(1)}, []uint64{8, 9}, nil},
 		{"since the first that is left", history.Query{Since: sixth}, []uint64{8, 9}, []uint64{6}},
 		{"since long before", history.Query{Since: fifth}, []uint64{8, 9}, []uint64{6}},
@@ -45,13 +45,13 @@ func TestTruncatedAtTheBeginningOfTheStream(t *testing.T) {
 			if c.query.Conversation == "" {
 				c.query.Conversation = "c1"
 			}
-			for _, most := range []int{1, 200} {
+			for _, limit := range []int{1, 200} {
 				p := history.NewReader(nc).Replay(c.query)
-				got := drain(t, p, most)
+				got := drain(t, p, limit)
 				if !slices.Equal(got.sequences, c.want) || !slices.Equal(got.truncated, c.truncated) {
-					t.Errorf("%d at a time: %v, truncated %v; want %v, %v", most, got.sequences, got.truncated, c.want, c.truncated)
+					t.Errorf("%d at a time: %v, truncated %v; want %v, %v", limit, got.sequences, got.truncated, c.want, c.truncated)
 				}
-				if again := drain(t, p, most); len(again.truncated) > 0 {
+				if again := drain(t, p, limit); len(again.truncated) > 0 {
 					t.Errorf("it is reported again: %v", again.truncated)
 				}
 			}
@@ -59,7 +59,7 @@ func TestTruncatedAtTheBeginningOfTheStream(t *testing.T) {
 	}
 }
 
-func TestTruncatedWhenNothingIsLeft(t *testing.T) {
+func TestTruncatedWhenStreamIsEmpty(t *testing.T) {
 	t.Parallel()
 	nc, st := startStream(t)
 	store(t, nc, "status.c1.engine", "status.c1.engine", "status.c2.engine")
@@ -73,8 +73,8 @@ func TestTruncatedWhenNothingIsLeft(t *testing.T) {
 		truncated []uint64
 	}{
 		{"from nothing", history.Query{}, []uint64{4}},
-		{"one is missing", history.Query{Place: place(2)}, []uint64{4}},
-		{"none is missing", history.Query{Place: place(3)}, nil},
+		{"one is missing", history.Query{Place: position(2)}, []uint64{4}},
+		{"none is missing", history.Query{Place: position(3)}, nil},
 		{"since then", history.Query{Since: last.Add(1)}, nil},
 	} {
 		c.query.Conversation = "c1"
@@ -85,7 +85,7 @@ func TestTruncatedWhenNothingIsLeft(t *testing.T) {
 	}
 }
 
-func TestTruncatedByTheLimitPerSubject(t *testing.T) {
+func TestTruncatedByPerSubjectLimit(t *testing.T) {
 	t.Parallel()
 	nc, st := startStream(t)
 	cfg := st.CachedInfo().Config
@@ -110,13 +110,13 @@ func TestTruncatedByTheLimitPerSubject(t *testing.T) {
 		truncated []uint64
 	}{
 		{"all, from nothing", history.Query{}, []uint64{1, 4, 5, 7, 8, 9, 10, 11, 12, 13, 14}, []uint64{4}},
-		{"the next one is there", history.Query{Categories: []status.Category{"engine"}, Place: place(3)}, []uint64{4, 5, 7}, nil},
-		{"one is missing", history.Query{Categories: []status.Category{"engine"}, Place: place(2)}, []uint64{4, 5, 7}, []uint64{4}},
-		{"the oldest is known", history.Query{Categories: []status.Category{"engine"}, Place: place(4)}, []uint64{5, 7}, nil},
-		{"another category's is missing", history.Query{Categories: []status.Category{"engine", "tool"}, Place: place(5)}, []uint64{7, 8, 9, 10}, []uint64{8}},
-		{"seen makes up for it", history.Query{Categories: []status.Category{"engine", "tool"}, Place: place(5, "tool", 8)}, []uint64{7, 9, 10}, nil},
+		{"the next one is there", history.Query{Categories: []status.Category{"engine"}, Place: position(3)}, []uint64{4, 5, 7}, nil},
+		{"one is missing", history.Query{Categories: []status.Category{"engine"}, Place: position(2)}, []uint64{4, 5, 7}, []uint64{4}},
+		{"the oldest is known", history.Query{Categories: []status.Category{"engine"}, Place: position(4)}, []uint64{5, 7}, nil},
+		{"another category's is missing", history.Query{Categories: []status.Category{"engine", "tool"}, Place: position(5)}, []uint64{7, 8, 9, 10}, []uint64{8}},
+		{"seen makes up for it", history.Query{Categories: []status.Category{"engine", "tool"}, Place: position(5, "tool", 8)}, []uint64{7, 9, 10}, nil},
 		{"not full", history.Query{Categories: []status.Category{"info"}}, []uint64{1, 11}, nil},
-		{"full, and all is known", history.Query{Categories: []status.Category{"engine"}, Place: place(7)}, nil, nil},
+		{"full, and all is known", history.Query{Categories: []status.Category{"engine"}, Place: position(7)}, nil, nil},
 		{"since the oldest that is left", history.Query{Categories: []status.Category{"engine"}, Since: fourth}, []uint64{4, 5, 7}, []uint64{4}},
 		{"since one that is left", history.Query{Categories: []status.Category{"engine"}, Since: fifth}, []uint64{5, 7}, nil},
 	} {
@@ -136,7 +136,7 @@ func TestTruncatedByTheLimitPerSubject(t *testing.T) {
 
 // Retention goes on while a replay is under way: what it overtakes is reported,
 // what it only follows is not.
-func TestTruncatedInTheMiddle(t *testing.T) {
+func TestTruncatedDuringReplay(t *testing.T) {
 	t.Parallel()
 	nc, st := startStream(t)
 	for range 10 {
@@ -204,7 +204,7 @@ func TestTruncatedByAgeAndBySize(t *testing.T) {
 					t.Fatal("retention drops nothing")
 				}
 			}
-			p := history.NewReader(nc).Replay(history.Query{Conversation: "c1", Place: place(2)})
+			p := history.NewReader(nc).Replay(history.Query{Conversation: "c1", Place: position(2)})
 			got := drain(t, p, 200)
 			// Age goes on while it is read, and may overtake it again.
 			if len(got.truncated) == 0 || got.truncated[0] < first || !slices.IsSorted(got.truncated) || c.name == "size" && len(got.truncated) > 1 {
@@ -230,7 +230,7 @@ func storedAt(t *testing.T, st jetstream.Stream, seq uint64) time.Time {
 
 // What was read was there while it was read, also if it has been dropped since: which of
 // the two is older is a matter of moments.
-func TestTheOlderMessageIsTheOneThatCameFirst(t *testing.T) {
+func TestOlderReturnsLowerNonzeroSequence(t *testing.T) {
 	t.Parallel()
 	for _, c := range []struct{ a, b, want uint64 }{{0, 0, 0}, {0, 4, 4}, {4, 0, 4}, {3, 4, 3}, {4, 3, 3}, {4, 4, 4}} {
 		if got := history.Older(history.Message{Sequence: c.a}, history.Message{Sequence: c.b}); got.Sequence != c.want {

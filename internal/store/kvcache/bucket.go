@@ -17,52 +17,52 @@ import (
 
 // Bucket is a key-value bucket in memory. Safe for concurrent use.
 type Bucket[T any] struct {
-	nc     *nats.Conn
-	name   string
-	values Values[T]
-	opts   Options
-	stream string // of the bucket
-	prefix string // of the subjects of its keys
-	js     jetstream.JetStream
-	leader *leaderReader // nil when nobody else writes to the bucket
-	tell   Written       // the others
-	view   *view[T]
-	notify *notifier
-	locks  stripes
-	stalls *fence.StallDetector
-	tasks  lifecycle.Group
+	nc          *nats.Conn
+	name        string
+	codec       Codec[T]
+	opts        Options
+	stream      string // of the bucket
+	prefix      string // of the subjects of its keys
+	js          jetstream.JetStream
+	leader      *leaderReader // nil when nobody else writes to the bucket
+	notifyPeers WriteFunc     // the others
+	view        *view[T]
+	notify      *notifier
+	locks       stripedLock
+	stalls      *fence.StallDetector
+	tasks       lifecycle.Group
 
-	mu      sync.Mutex              // guards the fields below
-	running bool                    // Start has succeeded
-	resync  context.CancelCauseFunc // breaks the watch that is being followed
-	missed  error                   // why a watch is to be broken that is not followed yet
-	broken  error                   // why the watch is broken, nil when it is not
-	since   time.Time               // since when
-	loaded  uint64                  // reconnects that the connection had had when the view was loaded
+	mu               sync.Mutex              // guards the fields below
+	running          bool                    // Start has succeeded
+	resync           context.CancelCauseFunc // breaks the watch that is being followed
+	pendingResync    error                   // why a watch is to be broken that is not followed yet
+	watchErr         error                   // why the watch is broken, nil when it is not
+	brokenSince      time.Time               // since when
+	loadedReconnects uint64                  // reconnects that the connection had had when the view was loaded
 
-	standstills int           // of the process, so far
-	current     chan struct{} // closed when the view is loaded again after one; nil: it is current
+	stallCount int           // of the process, so far
+	reloaded   chan struct{} // closed when the view is loaded again after one; nil: it is current
 }
 
 // New returns the bucket of that name, which must exist and which nc may read and
 // write. It starts nothing. The connection stays the caller's. newIndex makes what
 // is kept beside the entries; nil: nothing is.
-func New[T any](nc *nats.Conn, name string, values Values[T], newIndex func() Index[T], opts Options) *Bucket[T] {
+func New[T any](nc *nats.Conn, name string, codec Codec[T], newIndex func() Index[T], opts Options) *Bucket[T] {
 	opts = options.Fill(opts, DefaultOptions())
 	b := &Bucket[T]{
-		nc: nc, name: name, values: values, opts: opts,
-		stream: "KV_" + name,
-		prefix: "$KV." + name + ".",
-		view:   newView(values, newIndex),
-		notify: newNotifier(),
-		locks:  newStripes(),
-		broken: errors.New("not started"),
-		since:  time.Now(),
-		stalls: fence.NewStallDetector(beat),
+		nc: nc, name: name, codec: codec, opts: opts,
+		stream:      "KV_" + name,
+		prefix:      "$KV." + name + ".",
+		view:        newView(codec, newIndex),
+		notify:      newNotifier(),
+		locks:       newStripedLock(),
+		watchErr:    errors.New("not started"),
+		brokenSince: time.Now(),
+		stalls:      fence.NewStallDetector(stallCheckInterval),
 	}
-	if opts.Others != nil {
+	if opts.Peers != nil {
 		b.leader = newLeaderReader(nc, b.stream)
-		b.tell = opts.Others(b.heard)
+		b.notifyPeers = opts.Peers(b.onPeerWrite)
 	}
 	return b
 }
@@ -100,7 +100,7 @@ func (b *Bucket[T]) Start(ctx context.Context) error {
 	b.tasks.Go(func() { b.notify.run(running) })
 	if b.leader != nil {
 		b.stalls.Reset(time.Now())
-		b.tasks.Go(func() { b.beatUntil(running) })
+		b.tasks.Go(func() { b.watchStalls(running) })
 	}
 	b.mu.Lock()
 	defer b.mu.Unlock()
@@ -132,13 +132,13 @@ var errStopped = errors.New("stopped")
 func (b *Bucket[T]) setBroken(reason error) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
-	if errors.Is(b.broken, errStopped) {
+	if errors.Is(b.watchErr, errStopped) {
 		return
 	}
-	if b.broken == nil {
-		b.since = time.Now()
+	if b.watchErr == nil {
+		b.brokenSince = time.Now()
 	}
-	b.broken = reason
+	b.watchErr = reason
 }
 
 // setLoaded says that the view has what the watch has begun with.
@@ -146,10 +146,10 @@ func (b *Bucket[T]) setLoaded(w *watch) {
 	b.setBroken(nil)
 	b.mu.Lock()
 	defer b.mu.Unlock()
-	b.loaded = w.reconnects
-	if b.current != nil && b.standstills == w.standstills {
-		close(b.current)
-		b.current = nil
+	b.loadedReconnects = w.reconnects
+	if b.reloaded != nil && b.stallCount == w.stallCount {
+		close(b.reloaded)
+		b.reloaded = nil
 	}
 }
 
@@ -159,11 +159,11 @@ func (b *Bucket[T]) Ready() error {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	switch {
-	case b.broken != nil:
-		return fmt.Errorf("bucket %s has been out of date since %s: %w", b.name, b.since.UTC().Format(time.RFC3339), b.broken)
+	case b.watchErr != nil:
+		return fmt.Errorf("bucket %s has been out of date since %s: %w", b.name, b.brokenSince.UTC().Format(time.RFC3339), b.watchErr)
 	case !b.nc.IsConnected():
 		return fmt.Errorf("bucket %s is out of date: its connection is lost", b.name)
-	case b.nc.Stats().Reconnects != b.loaded:
+	case b.nc.Stats().Reconnects != b.loadedReconnects:
 		return fmt.Errorf("bucket %s is out of date: it has not been reloaded since reconnecting", b.name)
 	}
 	return nil

@@ -20,20 +20,20 @@ func (b *Bucket[T]) Confirm(ctx context.Context, keys ...string) error {
 	if err := b.Current(ctx); err != nil {
 		return err
 	}
-	revision, err := b.committed(ctx)
+	revision, err := b.committedRevision(ctx)
 	if err != nil {
 		return unavailable(fmt.Errorf("read from the leader of bucket %s: %w", b.name, err))
 	}
-	soon, cancel := context.WithTimeout(ctx, late)
+	shortCtx, cancel := context.WithTimeout(ctx, watchLagTimeout)
 	defer cancel()
-	if b.view.await(soon, revision) == nil {
+	if b.view.await(shortCtx, revision) == nil {
 		return nil
 	}
 	if len(keys) == 0 {
 		return unavailable(errBehind)
 	}
 	for _, key := range keys { // the watch may be on a node that was lost
-		if b.values.Key(key) != nil {
+		if b.codec.ValidateKey(key) != nil {
 			continue
 		}
 		if _, err := b.latest(ctx, key); err != nil {
@@ -45,35 +45,35 @@ func (b *Bucket[T]) Confirm(ctx context.Context, keys ...string) error {
 
 // committed returns the bucket's last revision. A leader that was cut off answers for up to 20 s
 // more, so only one counts that has heard a quorum too recently to have a successor.
-func (b *Bucket[T]) committed(ctx context.Context) (uint64, error) {
-	came := time.Now()
-	q := b.leader.enter(b.stream)
-	defer b.leader.leave(b.stream, q)
+func (b *Bucket[T]) committedRevision(ctx context.Context) (uint64, error) {
+	arrived := time.Now()
+	q := b.leader.joinGroup(b.stream)
+	defer b.leader.leaveGroup(b.stream, q)
 	select {
-	case q.turn <- struct{}{}:
-		defer func() { <-q.turn }()
+	case q.lock <- struct{}{}:
+		defer func() { <-q.lock }()
 	case <-ctx.Done():
 		return 0, ctx.Err()
 	}
-	if q.asked.After(came) {
-		return q.answer.Sequence, nil
+	if q.sentAt.After(arrived) {
+		return q.result.Sequence, nil
 	}
 	var noQuorum error
-	policy := leader.Policy{Timeout: lookTimeout, Delay: firstRetry, Retryable: func(err error) bool {
-		noQuorum = b.storable()
-		return noQuorum == nil && (errors.Is(err, errAlone) || leader.Passing(err))
+	policy := leader.Policy{Timeout: lookupTimeout, Delay: initialRetryDelay, Retryable: func(err error) bool {
+		noQuorum = b.checkStorage()
+		return noQuorum == nil && (errors.Is(err, errNoQuorumContact) || leader.IsTransient(err))
 	}}
 	revision, err := leader.Retry(ctx, policy, func(ctx context.Context) (uint64, error) {
-		asked := time.Now()
+		sentAt := time.Now()
 		stream, err := b.js.Stream(ctx, b.stream)
 		if err != nil {
 			return 0, err
 		}
 		info := stream.CachedInfo()
-		if c := info.Cluster; c != nil && (c.Leader == "" || !leads(c)) {
-			return 0, errAlone
+		if c := info.Cluster; c != nil && (c.Leader == "" || !hasQuorumContact(c)) {
+			return 0, errNoQuorumContact
 		}
-		q.asked, q.answer = asked, stored{Sequence: info.State.LastSeq}
+		q.sentAt, q.result = sentAt, storedMessage{Sequence: info.State.LastSeq}
 		return info.State.LastSeq, nil
 	})
 	if noQuorum != nil {

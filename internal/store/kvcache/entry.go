@@ -37,9 +37,9 @@ type Entry[T any] struct {
 }
 
 // Values says what the values of a bucket are. All are required.
-type Values[T any] struct {
+type Codec[T any] struct {
 	// Key is an error for what is no key of the bucket: it is logged and passed over.
-	Key func(key string) error
+	ValidateKey func(key string) error
 	// Decode reads a value. The error is for the log: it must not quote the value.
 	Decode func(key string, data []byte) (T, error)
 	// Encode writes one.
@@ -50,8 +50,8 @@ type Values[T any] struct {
 
 // entry reads one message of the bucket's stream: nil when the key is none. The
 // error is for the log.
-func (v Values[T]) entry(key string, header nats.Header, data []byte, revision uint64) (*Entry[T], error) {
-	if err := v.Key(key); err != nil {
+func (v Codec[T]) decodeEntry(key string, header nats.Header, data []byte, revision uint64) (*Entry[T], error) {
+	if err := v.ValidateKey(key); err != nil {
 		return nil, err
 	}
 	if header.Get(operationHeader) != "" || header.Get(jetstream.MarkerReasonHeader) != "" {
@@ -64,6 +64,6 @@ func (v Values[T]) entry(key string, header nats.Header, data []byte, revision u
 	return &Entry[T]{State: Live, Revision: revision, Value: value, unknown: strictjson.Unknown[T](data)}, nil
 }
 
-func (v Values[T]) same(e, f *Entry[T]) bool {
+func (v Codec[T]) equalEntries(e, f *Entry[T]) bool {
 	return e.State == f.State && e.Revision == f.Revision && v.Equal(e.Value, f.Value)
 }

@@ -7,4 +7,4 @@ import (
 )
 
 // StandStill has the bucket find out that the process has not run for a while.
-func (b *Bucket[T]) StandStill() { b.stalls.Reset(time.Now().Add(-fence.StallThreshold)) }
+func (b *Bucket[T]) SimulateStall() { b.stalls.Reset(time.Now().Add(-fence.StallThreshold)) }

@@ -12,7 +12,7 @@ import (
 // editMany is EditMany without the sync. It returns when the view shows all writes.
 func (b *Bucket[T]) editMany(ctx context.Context, keys []string, decide func(i int, e *Entry[T]) (Decision[T], error)) []error {
 	errs := make([]error, len(keys))
-	if err := b.writable(); err != nil {
+	if err := b.checkWritable(); err != nil {
 		for i := range errs {
 			errs[i] = err
 		}
@@ -35,69 +35,69 @@ func (b *Bucket[T]) editMany(ctx context.Context, keys []string, decide func(i i
 // firstOfEachKey takes the first of each key out of todo: what is decided on the
 // view must not be overtaken by a write of the same wave.
 func firstOfEachKey(keys []string, todo []int) (wave, rest []int) {
-	there := make(map[string]bool, len(todo))
+	inWave := make(map[string]bool, len(todo))
 	for _, i := range todo {
-		if there[keys[i]] {
+		if inWave[keys[i]] {
 			rest = append(rest, i)
 			continue
 		}
-		there[keys[i]] = true
+		inWave[keys[i]] = true
 		wave = append(wave, i)
 	}
 	return wave, rest
 }
 
 // flight is a write of which the acknowledgement is still to come.
-type flight struct {
+type pendingWrite struct {
 	index int
 	ack   jetstream.PubAckFuture
 }
 
 func (b *Bucket[T]) editWave(ctx context.Context, keys []string, wave []int, decide func(int, *Entry[T]) (Decision[T], error), errs []error) {
-	var flying []flight
-	var again []int
+	var pending []pendingWrite
+	var retry []int
 	var revision uint64
-	land := func(f flight) {
-		sequence, err := landed(ctx, f.ack)
+	collect := func(f pendingWrite) {
+		sequence, err := awaitAck(ctx, f.ack)
 		switch {
 		case err == nil:
 			revision = max(revision, sequence)
-		case conflict(err) || passing(err) && ctx.Err() == nil:
-			again = append(again, f.index)
+		case isConflict(err) || isTransient(err) && ctx.Err() == nil:
+			retry = append(retry, f.index)
 		default:
 			errs[f.index] = unavailable(err)
 		}
 	}
 	isCurrent := b.isCurrent(ctx)
 	for _, i := range wave {
-		if len(flying) >= b.opts.Window {
-			land(flying[0])
-			flying = flying[1:]
+		if len(pending) >= b.opts.Window {
+			collect(pending[0])
+			pending = pending[1:]
 		}
 		e := b.view.get(keys[i])
-		what, err := decide(i, e)
-		if err != nil || !what.Write {
+		decision, err := decide(i, e)
+		if err != nil || !decision.Write {
 			if errs[i] = err; !isCurrent {
-				again = append(again, i)
+				retry = append(retry, i)
 			}
 			continue
 		}
-		ack, err := b.send(ctx, keys[i], e, what)
+		ack, err := b.send(ctx, keys[i], e, decision)
 		if err != nil {
 			errs[i] = unavailable(err)
 			continue
 		}
-		flying = append(flying, flight{i, ack})
+		pending = append(pending, pendingWrite{i, ack})
 	}
-	for _, f := range flying {
-		land(f)
+	for _, f := range pending {
+		collect(f)
 	}
 	// The view may be behind what it was decided on, or the stream had no leader:
 	// one by one, with retries.
-	for _, i := range again {
+	for _, i := range retry {
 		_, errs[i] = b.edit(ctx, keys[i], func(e *Entry[T]) (Decision[T], error) { return decide(i, e) })
 	}
-	if err := b.shown(ctx, revision); err != nil {
+	if err := b.awaitVisible(ctx, revision); err != nil {
 		for _, i := range wave {
 			if errs[i] == nil {
 				errs[i] = err
@@ -106,11 +106,11 @@ func (b *Bucket[T]) editWave(ctx context.Context, keys []string, wave []int, dec
 	}
 }
 
-func (b *Bucket[T]) send(ctx context.Context, key string, e *Entry[T], what Decision[T]) (jetstream.PubAckFuture, error) {
-	if err := b.values.Key(key); err != nil {
+func (b *Bucket[T]) send(ctx context.Context, key string, e *Entry[T], decision Decision[T]) (jetstream.PubAckFuture, error) {
+	if err := b.codec.ValidateKey(key); err != nil {
 		return nil, err
 	}
-	msg, err := b.message(key, e, what, e.Revision)
+	msg, err := b.message(key, e, decision, e.Revision)
 	if err != nil {
 		return nil, err
 	}
@@ -120,7 +120,7 @@ func (b *Bucket[T]) send(ctx context.Context, key string, e *Entry[T], what Deci
 	return b.js.PublishMsgAsync(msg)
 }
 
-func landed(ctx context.Context, ack jetstream.PubAckFuture) (uint64, error) {
+func awaitAck(ctx context.Context, ack jetstream.PubAckFuture) (uint64, error) {
 	select {
 	case a := <-ack.Ok():
 		return a.Sequence, nil

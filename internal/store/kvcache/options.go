@@ -25,11 +25,11 @@ type Options struct {
 	Heartbeat time.Duration
 	// Others are the other servers that write to the bucket. With them Look asks its
 	// leader, and Current knows of times in which the process stood still. Default: none.
-	Others Others
+	Peers PeerNotifier
 	// Storable says whether the bucket can store. It is asked before every attempt
 	// of a write, so it answers from memory; its error is told to who writes.
 	// Default: it can.
-	Storable func() error
+	CheckWritable func() error
 	// Sync returns when the acknowledged writes to a stream are on disk. Default: no sync.
 	Sync func(ctx context.Context, stream string) error
 	// Logger takes broken entries and broken watches. Default: discard.
@@ -38,20 +38,20 @@ type Options struct {
 
 // Others carries what is written to the bucket to the other servers. It has heard called,
 // which does not wait, for what they write, and returns what tells them.
-type Others func(heard Written) (tell Written)
+type PeerNotifier func(onPeerWrite WriteFunc) (notifyPeers WriteFunc)
 
 // Written says that the key has been written at the revision.
-type Written func(key string, revision uint64)
+type WriteFunc func(key string, revision uint64)
 
 // DefaultOptions returns the defaults.
 func DefaultOptions() Options {
 	return Options{
-		LoadTimeout:  30 * time.Second,
-		WriteTimeout: 10 * time.Second,
-		Window:       512,
-		Heartbeat:    time.Second,
-		Storable:     func() error { return nil },
-		Logger:       slog.New(slog.DiscardHandler),
+		LoadTimeout:   30 * time.Second,
+		WriteTimeout:  10 * time.Second,
+		Window:        512,
+		Heartbeat:     time.Second,
+		CheckWritable: func() error { return nil },
+		Logger:        slog.New(slog.DiscardHandler),
 	}
 }
 

@@ -7,7 +7,7 @@ import (
 	"github.com/statuswire/statuswire/internal/store/kvcache"
 )
 
-func TestBadOptionsAreRefused(t *testing.T) {
+func TestValidateRejectsInvalidOptions(t *testing.T) {
 	t.Parallel()
 	for name, opts := range map[string]kvcache.Options{
 		"a negative timeout":        {WriteTimeout: -1},

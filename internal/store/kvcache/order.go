@@ -16,14 +16,14 @@ const (
 
 // order keeps a table's live keys sorted while somebody lists them. Writers hold the view's
 // write lock; readers hold its read lock and mu.
-type order struct {
+type sortedKeys struct {
 	mu    sync.Mutex
 	keys  []string // nil until they are needed
 	edits int
 }
 
 // set adds or removes a key.
-func (o *order) set(key string, live bool) {
+func (o *sortedKeys) set(key string, live bool) {
 	if o.edits++; o.keys == nil || o.edits > maxOrderEdits {
 		o.keys = nil
 		return
@@ -38,7 +38,7 @@ func (o *order) set(key string, live bool) {
 
 // keysAfter returns the live keys above after, valid while the view's read lock is held.
 func (t *table[T]) keysAfter(after string) []string {
-	o := &t.order
+	o := &t.sorted
 	o.mu.Lock()
 	defer o.mu.Unlock()
 	if o.edits = 0; o.keys == nil {

@@ -9,8 +9,8 @@ import (
 	"testing"
 )
 
-func TestFindFollowsChanges(t *testing.T) {
-	v, live, revision := newView(Values[string]{}, nil), map[string]bool{}, uint64(0)
+func TestFindReflectsChanges(t *testing.T) {
+	v, live, revision := newView(Codec[string]{}, nil), map[string]bool{}, uint64(0)
 	random := rand.New(rand.NewPCG(1, 2))
 	anyKey := func() string { return fmt.Sprint(random.IntN(4 * scanChunk)) }
 	for _, changes := range []int{0, 5, 8 * scanChunk, 1, 300, 0, 4 * maxOrderEdits, 20} {

@@ -12,10 +12,10 @@ import (
 
 // loadOrRescue is loadUntil, but what the view has goes into a bucket that is new.
 func (b *Bucket[T]) loadOrRescue(ctx context.Context) (*watch, *table[T], error) {
-	backoff := pause.Backoff{First: firstRetry, Max: longestRetry}
+	backoff := pause.Backoff{First: initialRetryDelay, Max: maxRetryDelay}
 	for {
 		w, t, err := b.loadUntil(ctx)
-		if err != nil || !b.isNew(w) {
+		if err != nil || !b.isRecreated(w) {
 			return w, t, err
 		}
 		b.closeWatch(w)
@@ -33,8 +33,8 @@ func (b *Bucket[T]) loadOrRescue(ctx context.Context) (*watch, *table[T], error)
 
 // isNew is true for a bucket that nothing was ever written to, although the view has
 // something of it: its sequences outlive deletions and purges.
-func (b *Bucket[T]) isNew(w *watch) bool {
-	return w.stored == 0 && b.view.live() > 0 && b.storable() != nil
+func (b *Bucket[T]) isRecreated(w *watch) bool {
+	return w.lastRevision == 0 && b.view.live() > 0 && b.checkStorage() != nil
 }
 
 // rescue writes the live entries of the view. One that another server has written
@@ -44,29 +44,29 @@ func (b *Bucket[T]) rescue(ctx context.Context) error {
 	defer cancel()
 	entries := b.view.all()
 	b.opts.Logger.Error("bucket: re-created empty; restoring its entries from memory", "bucket", b.name, "entries", len(entries))
-	var flying []flight
-	land := func(f flight) error {
-		_, err := landed(ctx, f.ack)
-		if err != nil && !conflict(err) {
+	var pending []pendingWrite
+	collect := func(f pendingWrite) error {
+		_, err := awaitAck(ctx, f.ack)
+		if err != nil && !isConflict(err) {
 			return err
 		}
 		return nil
 	}
 	for key, e := range entries {
-		if len(flying) >= b.opts.Window {
-			if err := land(flying[0]); err != nil {
+		if len(pending) >= b.opts.Window {
+			if err := collect(pending[0]); err != nil {
 				return err
 			}
-			flying = flying[1:]
+			pending = pending[1:]
 		}
 		ack, err := b.send(ctx, key, &Entry[T]{unknown: e.unknown}, Decision[T]{Write: true, Next: e.Value})
 		if err != nil {
 			return err
 		}
-		flying = append(flying, flight{ack: ack})
+		pending = append(pending, pendingWrite{ack: ack})
 	}
-	for _, f := range flying {
-		if err := land(f); err != nil {
+	for _, f := range pending {
+		if err := collect(f); err != nil {
 			return err
 		}
 	}

@@ -21,11 +21,11 @@ import (
 	"github.com/statuswire/statuswire/internal/testutil/testkit"
 )
 
-var texts = kvcache.Values[string]{
-	Key:    func(string) error { return nil },
-	Decode: func(_ string, data []byte) (string, error) { return string(data), nil },
-	Encode: func(text string) ([]byte, error) { return []byte(text), nil },
-	Equal:  func(a, b string) bool { return a == b },
+var stringCodec = kvcache.Codec[string]{
+	ValidateKey: func(string) error { return nil },
+	Decode:      func(_ string, data []byte) (string, error) { return string(data), nil },
+	Encode:      func(text string) ([]byte, error) { return []byte(text), nil },
+	Equal:       func(a, b string) bool { return a == b },
 }
 
 // start starts a server on which the part that makes the buckets may do everything: to stop
@@ -43,13 +43,13 @@ func start(t *testing.T) *engine.Engine {
 }
 
 // silent are others who never say what they write.
-func silent(kvcache.Written) kvcache.Written { return func(string, uint64) {} }
+func silentPeers(kvcache.WriteFunc) kvcache.WriteFunc { return func(string, uint64) {} }
 
 // open is one server's bucket of those that share one.
-func open(t *testing.T, e *engine.Engine, others kvcache.Others) (*kvcache.Bucket[string], *nats.Conn) {
+func open(t *testing.T, e *engine.Engine, others kvcache.PeerNotifier) (*kvcache.Bucket[string], *nats.Conn) {
 	t.Helper()
-	nc := enginetest.Connect(t, e, natsconf.PartDirectory)
-	b := kvcache.New(nc, "directory", texts, nil, kvcache.Options{Others: others})
+	nc := enginetest.Connect(t, e, natsconf.ComponentDirectory)
+	b := kvcache.New(nc, "directory", stringCodec, nil, kvcache.Options{Peers: others})
 	if err := b.Start(t.Context()); err != nil {
 		t.Fatal(err)
 	}
@@ -72,13 +72,13 @@ func put(t *testing.T, b *kvcache.Bucket[string], key, text string) {
 }
 
 // stopWatches has the server send nothing more to those that watch now, who do not notice.
-func stopWatches(t *testing.T, e *engine.Engine) {
+func pauseWatches(t *testing.T, e *engine.Engine) {
 	t.Helper()
-	admin := enginetest.Connect(t, e, natsconf.PartStateStreams) // of start
+	admin := enginetest.Connect(t, e, natsconf.ComponentStateStreams) // of start
 	var list struct{ Consumers []string }
-	answer, err := admin.Request("$JS.API.CONSUMER.NAMES.KV_directory", nil, testkit.WaitLimit)
+	reply, err := admin.Request("$JS.API.CONSUMER.NAMES.KV_directory", nil, testkit.WaitLimit)
 	if err == nil {
-		err = json.Unmarshal(answer.Data, &list)
+		err = json.Unmarshal(reply.Data, &list)
 	}
 	if err != nil || len(list.Consumers) == 0 {
 		t.Fatalf("consumers %v, %v", list.Consumers, err)
@@ -91,44 +91,44 @@ func stopWatches(t *testing.T, e *engine.Engine) {
 	}
 }
 
-func TestWhatAnotherServerHasWrittenIsFoundBeforeItIsSeen(t *testing.T) {
+func TestLookupFindsRemoteWritesAheadOfWatch(t *testing.T) {
 	t.Parallel()
 	e := start(t)
-	here, _ := open(t, e, silent)
-	put(t, here, "old", "one")
-	stopWatches(t, e)
-	there, _ := open(t, e, silent)
-	put(t, there, "old", "two")
-	put(t, there, "new", "one")
+	local, _ := open(t, e, silentPeers)
+	put(t, local, "old", "one")
+	pauseWatches(t, e)
+	remote, _ := open(t, e, silentPeers)
+	put(t, remote, "old", "two")
+	put(t, remote, "new", "one")
 
-	if here.Get("new").State != kvcache.Absent || here.Get("old").Value != "one" {
+	if local.Get("new").State != kvcache.Absent || local.Get("old").Value != "one" {
 		t.Fatal("the watch goes on")
 	}
 	for key, want := range map[string]string{"old": "two", "new": "one"} {
-		if got, err := here.Look(t.Context(), key); err != nil || got.Value != want || here.Get(key).Value != want {
+		if got, err := local.Lookup(t.Context(), key); err != nil || got.Value != want || local.Get(key).Value != want {
 			t.Errorf("%s is %+v, %v", key, got, err)
 		}
 	}
-	put(t, there, "new", "")
-	if got, err := here.Look(t.Context(), "new"); err != nil || got.State != kvcache.Absent || got.Revision == 0 {
+	put(t, remote, "new", "")
+	if got, err := local.Lookup(t.Context(), "new"); err != nil || got.State != kvcache.Absent || got.Revision == 0 {
 		t.Errorf("what is deleted is %+v, %v", got, err)
 	}
-	if got, err := here.Look(t.Context(), "never"); err != nil || got.State != kvcache.Absent || got.Revision != 0 {
+	if got, err := local.Lookup(t.Context(), "never"); err != nil || got.State != kvcache.Absent || got.Revision != 0 {
 		t.Errorf("what was never there is %+v, %v", got, err)
 	}
 }
 
-func TestStrangersCannotKeepTheLeaderBusy(t *testing.T) {
+func TestUnknownKeyLookupsAreRateLimited(t *testing.T) {
 	e := start(t)
-	b, nc := open(t, e, silent)
-	asked := nc.Stats().OutMsgs
-	began := time.Now()
+	b, nc := open(t, e, silentPeers)
+	sentBefore := nc.Stats().OutMsgs
+	startedAt := time.Now()
 	var refused atomic.Int64
-	var strangers sync.WaitGroup
-	for who := range 16 {
-		strangers.Go(func() {
+	var wg sync.WaitGroup
+	for client := range 16 {
+		wg.Go(func() {
 			for i := range 500 {
-				_, err := b.Look(t.Context(), fmt.Sprintf("no-such-%d-%d", who, i))
+				_, err := b.Lookup(t.Context(), fmt.Sprintf("no-such-%d-%d", client, i))
 				if errors.Is(err, kvcache.ErrUnavailable) {
 					refused.Add(1)
 				} else if err != nil {
@@ -137,44 +137,44 @@ func TestStrangersCannotKeepTheLeaderBusy(t *testing.T) {
 			}
 		})
 	}
-	strangers.Wait()
-	most := 1000*uint64(2+time.Since(began)/time.Second) + 100 // with what the watch says
-	if got := nc.Stats().OutMsgs - asked; got > most {
+	wg.Wait()
+	maxRequests := 1000*uint64(2+time.Since(startedAt)/time.Second) + 100 // with what the watch says
+	if got := nc.Stats().OutMsgs - sentBefore; got > maxRequests {
 		t.Errorf("the leader was asked %d times, %d times it was refused", got, refused.Load())
 	}
 }
 
-func TestWhoStoodStillLoadsAnewBeforeItAnswers(t *testing.T) {
+func TestBucketReloadsAfterStall(t *testing.T) {
 	t.Parallel()
 	e := start(t)
-	here, _ := open(t, e, silent)
-	put(t, here, "access", "yes")
-	stopWatches(t, e)
-	there, _ := open(t, e, silent)
-	put(t, there, "access", "no")
-	if err := here.Current(t.Context()); err != nil || here.Get("access").Value != "yes" {
-		t.Fatalf("before: %v, %+v", err, here.Get("access"))
+	local, _ := open(t, e, silentPeers)
+	put(t, local, "access", "yes")
+	pauseWatches(t, e)
+	remote, _ := open(t, e, silentPeers)
+	put(t, remote, "access", "no")
+	if err := local.Current(t.Context()); err != nil || local.Get("access").Value != "yes" {
+		t.Fatalf("before: %v, %+v", err, local.Get("access"))
 	}
-	here.StandStill()
-	if err := here.Current(t.Context()); err != nil || here.Get("access").Value != "no" {
-		t.Errorf("after: %v, %+v", err, here.Get("access"))
+	local.SimulateStall()
+	if err := local.Current(t.Context()); err != nil || local.Get("access").Value != "no" {
+		t.Errorf("after: %v, %+v", err, local.Get("access"))
 	}
 }
 
-func TestAReloadAnnouncesAChangeThatWasOnlyLookedUp(t *testing.T) {
+func TestReloadAnnouncesChangeSeenOnlyByLookup(t *testing.T) {
 	t.Parallel()
 	e := start(t)
-	here, _ := open(t, e, silent)
-	stopWatches(t, e)
+	local, _ := open(t, e, silentPeers)
+	pauseWatches(t, e)
 	announced := make(chan string, 16)
-	here.OnChange(func(key string) { announced <- key })
-	there, _ := open(t, e, silent)
-	put(t, there, "looked-up", "no")
-	put(t, there, "other", "no")
-	if got, err := here.Look(t.Context(), "looked-up"); err != nil || got.Value != "no" {
+	local.OnChange(func(key string) { announced <- key })
+	remote, _ := open(t, e, silentPeers)
+	put(t, remote, "looked-up", "no")
+	put(t, remote, "other", "no")
+	if got, err := local.Lookup(t.Context(), "looked-up"); err != nil || got.Value != "no" {
 		t.Fatalf("%+v, %v", got, err)
 	}
-	here.Doubt()
+	local.MarkStale()
 	select {
 	case key := <-announced:
 		if key != "looked-up" {
@@ -185,19 +185,19 @@ func TestAReloadAnnouncesAChangeThatWasOnlyLookedUp(t *testing.T) {
 	}
 }
 
-func TestAChangeHoldsWhereTheWatchIsBroken(t *testing.T) {
+func TestAnnouncedWriteAppliesDespiteBrokenWatch(t *testing.T) {
 	t.Parallel()
 	e := start(t)
-	var tell kvcache.Written
-	here, _ := open(t, e, func(heard kvcache.Written) kvcache.Written {
-		tell = heard
+	var announce kvcache.WriteFunc
+	local, _ := open(t, e, func(onPeerWrite kvcache.WriteFunc) kvcache.WriteFunc {
+		announce = onPeerWrite
 		return func(string, uint64) {}
 	})
-	put(t, here, "access", "yes")
-	stopWatches(t, e)
-	there, _ := open(t, e, func(kvcache.Written) kvcache.Written { return tell })
-	put(t, there, "access", "no")
-	for deadline := time.Now().Add(20 * time.Second); here.Get("access").Value != "no"; time.Sleep(time.Millisecond) {
+	put(t, local, "access", "yes")
+	pauseWatches(t, e)
+	remote, _ := open(t, e, func(kvcache.WriteFunc) kvcache.WriteFunc { return announce })
+	put(t, remote, "access", "no")
+	for deadline := time.Now().Add(20 * time.Second); local.Get("access").Value != "no"; time.Sleep(time.Millisecond) {
 		if time.Now().After(deadline) {
 			t.Fatal("the change is not seen")
 		}
@@ -205,65 +205,65 @@ func TestAChangeHoldsWhereTheWatchIsBroken(t *testing.T) {
 }
 
 // A member who had just been added on another server was not removed, and nobody was told.
-func TestAChangeIsOfWhatAnotherServerHasJustWritten(t *testing.T) {
+func TestEditSeesRecentRemoteWrite(t *testing.T) {
 	t.Parallel()
 	e := start(t)
-	here, _ := open(t, e, silent)
-	put(t, here, "members", "alice")
-	stopWatches(t, e)
-	there, _ := open(t, e, silent)
+	local, _ := open(t, e, silentPeers)
+	put(t, local, "members", "alice")
+	pauseWatches(t, e)
+	remote, _ := open(t, e, silentPeers)
 
-	without := func(member string) func(*kvcache.Entry[string]) (kvcache.Decision[string], error) {
+	removeMember := func(member string) func(*kvcache.Entry[string]) (kvcache.Decision[string], error) {
 		return func(e *kvcache.Entry[string]) (kvcache.Decision[string], error) {
 			next := strings.ReplaceAll(e.Value, " "+member, "")
 			return kvcache.Decision[string]{Write: next != e.Value, Next: next}, nil
 		}
 	}
-	put(t, there, "members", "alice bob")
-	_, err := here.Edit(t.Context(), "members", without("bob"))
-	if got, lost := there.Look(t.Context(), "members"); err != nil || lost != nil || got.Value != "alice" {
-		t.Errorf("%q are left, %v, %v", got.Value, err, lost)
+	put(t, remote, "members", "alice bob")
+	_, err := local.Edit(t.Context(), "members", removeMember("bob"))
+	if got, lookupErr := remote.Lookup(t.Context(), "members"); err != nil || lookupErr != nil || got.Value != "alice" {
+		t.Errorf("%q are left, %v, %v", got.Value, err, lookupErr)
 	}
-	put(t, there, "members", "alice bob carol")
-	errs := here.EditMany(t.Context(), []string{"members"}, func(_ int, e *kvcache.Entry[string]) (kvcache.Decision[string], error) {
-		return without("carol")(e)
+	put(t, remote, "members", "alice bob carol")
+	errs := local.EditMany(t.Context(), []string{"members"}, func(_ int, e *kvcache.Entry[string]) (kvcache.Decision[string], error) {
+		return removeMember("carol")(e)
 	})
-	if got, err := there.Look(t.Context(), "members"); errs[0] != nil || err != nil || got.Value != "alice bob" {
+	if got, err := remote.Lookup(t.Context(), "members"); errs[0] != nil || err != nil || got.Value != "alice bob" {
 		t.Errorf("%q are left, %v, %v", got.Value, errs, err)
 	}
 }
 
-func TestAWriteGoesOnWhereTheWatchIsBroken(t *testing.T) {
+func TestWriteSucceedsDespiteBrokenWatch(t *testing.T) {
 	t.Parallel()
 	e := start(t)
-	here, _ := open(t, e, silent)
-	put(t, here, "members", "alice")
-	stopWatches(t, e)
-	there, _ := open(t, e, silent)
-	put(t, there, "members", "alice bob")
-	if put(t, here, "members", "alice bob carol"); here.Get("members").Value != "alice bob carol" {
-		t.Errorf("it shows %q", here.Get("members").Value)
+	local, _ := open(t, e, silentPeers)
+	put(t, local, "members", "alice")
+	pauseWatches(t, e)
+	remote, _ := open(t, e, silentPeers)
+	put(t, remote, "members", "alice bob")
+	if put(t, local, "members", "alice bob carol"); local.Get("members").Value != "alice bob carol" {
+		t.Errorf("it shows %q", local.Get("members").Value)
 	}
 }
 
-func TestManyWhoAskForTheSameShareAnAnswer(t *testing.T) {
+func TestConcurrentLookupsOfSameKeyAreCoalesced(t *testing.T) {
 	t.Parallel()
 	e := start(t)
-	b, nc := open(t, e, silent)
-	asked := nc.Stats().OutMsgs
-	together := make(chan struct{})
-	var asking sync.WaitGroup
+	b, nc := open(t, e, silentPeers)
+	sentBefore := nc.Stats().OutMsgs
+	release := make(chan struct{})
+	var wg sync.WaitGroup
 	for range 300 {
-		asking.Go(func() {
-			<-together
-			if _, err := b.Look(t.Context(), "no-such"); err != nil {
+		wg.Go(func() {
+			<-release
+			if _, err := b.Lookup(t.Context(), "no-such"); err != nil {
 				t.Error(err)
 			}
 		})
 	}
-	close(together)
-	asking.Wait()
-	if got := nc.Stats().OutMsgs - asked; got > 150 { // they do not all come at the same moment
+	close(release)
+	wg.Wait()
+	if got := nc.Stats().OutMsgs - sentBefore; got > 150 { // they do not all come at the same moment
 		t.Errorf("the leader was asked %d times", got)
 	}
 }

@@ -19,58 +19,58 @@ import (
 //	follows ──▶ no beat for 3 s ──▶ Current waits ──▶ loaded, as the leader has it ──▶ follows
 
 const (
-	beat = 500 * time.Millisecond
+	stallCheckInterval = 500 * time.Millisecond
 	// currentTimeout is how long Current waits, beside its context.
-	currentTimeout = 5 * time.Second
+	reloadWaitTimeout = 5 * time.Second
 )
 
 var (
-	errStoodStill = errors.New("this node was stalled or partitioned and has not reloaded its data yet")
-	errAlone      = errors.New("the bucket leader has no recent contact with a quorum")
+	errStalled         = errors.New("this node was stalled or partitioned and has not reloaded its data yet")
+	errNoQuorumContact = errors.New("the bucket leader has no recent contact with a quorum")
 )
 
 // beatUntil notices that the process stood still, until ctx ends.
-func (b *Bucket[T]) beatUntil(ctx context.Context) {
-	for range pause.Ticks(ctx.Done(), beat) {
-		b.awake()
+func (b *Bucket[T]) watchStalls(ctx context.Context) {
+	for range pause.Ticks(ctx.Done(), stallCheckInterval) {
+		b.checkStall()
 	}
 }
 
 // awake starts a reload if the process has stalled. Reads call it too: one can arrive before the
 // next beat.
-func (b *Bucket[T]) awake() {
+func (b *Bucket[T]) checkStall() {
 	if _, stalled := b.stalls.Check(); stalled {
-		b.stoodStill()
+		b.forceReload()
 	}
 }
 
 // Doubt says that this server may have missed something in another way: what Current tells
 // then is loaded anew. A server alone misses nothing.
-func (b *Bucket[T]) Doubt() {
+func (b *Bucket[T]) MarkStale() {
 	if b.leader != nil {
-		b.stoodStill()
+		b.forceReload()
 	}
 }
 
 // Trust takes Doubt back, when there is nobody who could tell, nor have changed anything:
 // Current then tells what the view has.
-func (b *Bucket[T]) Trust() {
+func (b *Bucket[T]) ClearStale() {
 	b.mu.Lock()
 	defer b.mu.Unlock()
-	if b.current != nil {
-		close(b.current)
-		b.current = nil
+	if b.reloaded != nil {
+		close(b.reloaded)
+		b.reloaded = nil
 	}
 }
 
-func (b *Bucket[T]) stoodStill() {
+func (b *Bucket[T]) forceReload() {
 	b.mu.Lock()
-	b.standstills++
-	if b.current == nil {
-		b.current = make(chan struct{})
+	b.stallCount++
+	if b.reloaded == nil {
+		b.reloaded = make(chan struct{})
 	}
 	b.mu.Unlock()
-	b.breakWatch(errStoodStill)
+	b.breakWatch(errStalled)
 }
 
 // Current returns when the view is not older than a moment: at once, unless the process
@@ -79,41 +79,41 @@ func (b *Bucket[T]) Current(ctx context.Context) error {
 	if b.leader == nil {
 		return nil
 	}
-	b.awake()
+	b.checkStall()
 	b.mu.Lock()
-	current := b.current
+	reloaded := b.reloaded
 	b.mu.Unlock()
-	if current == nil {
+	if reloaded == nil {
 		return nil
 	}
-	ctx, cancel := context.WithTimeout(ctx, currentTimeout)
+	ctx, cancel := context.WithTimeout(ctx, reloadWaitTimeout)
 	defer cancel()
 	select {
-	case <-current:
+	case <-reloaded:
 		return nil
 	case <-ctx.Done():
-		return unavailable(errStoodStill)
+		return unavailable(errStalled)
 	}
 }
 
 // newest returns the revision that a view must show to be whole, as the leader says: the
 // server that a watch is on may be behind. After a standstill it is asked for one whom a
 // majority has heard: who stood still itself believes for a while that it leads.
-func (b *Bucket[T]) newest(ctx context.Context, stream *jetstream.StreamInfo) (revision uint64, standstills int, err error) {
+func (b *Bucket[T]) leaderRevision(ctx context.Context, stream *jetstream.StreamInfo) (revision uint64, stallCount int, err error) {
 	if b.leader == nil {
 		return 0, 0, nil
 	}
 	b.mu.Lock()
-	standstills, waits := b.standstills, b.current != nil
+	stallCount, afterStall := b.stallCount, b.reloaded != nil
 	b.mu.Unlock()
-	if waits && !leads(stream.Cluster) {
-		return 0, standstills, errAlone
+	if afterStall && !hasQuorumContact(stream.Cluster) {
+		return 0, stallCount, errNoQuorumContact
 	}
 	m, err := b.leader.last(ctx, b.prefix+">")
-	return m.Sequence, standstills, err
+	return m.Sequence, stallCount, err
 }
 
 // leads reports whether the stream's leader has had contact with a quorum since any stall ended.
-func leads(c *jetstream.ClusterInfo) bool {
-	return c == nil || quorum.SinceContact(c.Replicas) < fence.StallThreshold-beat // nil: a standalone server
+func hasQuorumContact(c *jetstream.ClusterInfo) bool {
+	return c == nil || quorum.SinceContact(c.Replicas) < fence.StallThreshold-stallCheckInterval // nil: a standalone server
 }

@@ -15,10 +15,10 @@ import (
 func (b *Bucket[T]) Edit(ctx context.Context, key string, decide func(*Entry[T]) (Decision[T], error)) (T, error) {
 	needed := false
 	next, err := b.edit(ctx, key, func(e *Entry[T]) (Decision[T], error) {
-		what, err := decide(e)
+		decision, err := decide(e)
 		// "Not found" is the answer to a repeated deletion.
-		needed = !what.SkipSync && (err == nil || e.State == Absent && e.Revision > 0)
-		return what, err
+		needed = !decision.SkipSync && (err == nil || e.State == Absent && e.Revision > 0)
+		return decision, err
 	})
 	if needed && !errors.Is(err, ErrUnavailable) && !errors.Is(err, ErrConflict) {
 		if err := b.sync(ctx); err != nil {
@@ -35,9 +35,9 @@ func (b *Bucket[T]) Edit(ctx context.Context, key string, decide func(*Entry[T])
 func (b *Bucket[T]) EditMany(ctx context.Context, keys []string, decide func(i int, e *Entry[T]) (Decision[T], error)) []error {
 	skip := make([]bool, len(keys))
 	errs := b.editMany(ctx, keys, func(i int, e *Entry[T]) (Decision[T], error) {
-		what, err := decide(i, e)
-		skip[i] = what.SkipSync
-		return what, err
+		decision, err := decide(i, e)
+		skip[i] = decision.SkipSync
+		return decision, err
 	})
 	synced := sync.OnceValue(func() error { return b.sync(ctx) })
 	for i := range errs {

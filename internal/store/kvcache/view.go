@@ -15,7 +15,7 @@ type Index[T any] interface {
 
 // view is the bucket in memory. Safe for concurrent use.
 type view[T any] struct {
-	values   Values[T]
+	codec    Codec[T]
 	newIndex func() Index[T]
 
 	mu      sync.RWMutex // guards everything below
@@ -33,18 +33,18 @@ type waiter struct {
 type table[T any] struct {
 	entries  map[string]*Entry[T] // deletions and broken ones too
 	index    Index[T]             // of live entries
-	order    order
+	sorted   sortedKeys
 	live     int    // number of live entries
 	revision uint64 // everything up to it is in
 
 	unannounced map[string]bool // keys that were read from the leader, ahead of the watch
 }
 
-func newView[T any](values Values[T], newIndex func() Index[T]) *view[T] {
+func newView[T any](codec Codec[T], newIndex func() Index[T]) *view[T] {
 	if newIndex == nil {
-		newIndex = func() Index[T] { return nothing[T]{} }
+		newIndex = func() Index[T] { return noIndex[T]{} }
 	}
-	v := &view[T]{values: values, newIndex: newIndex, waiters: map[*waiter]struct{}{}}
+	v := &view[T]{codec: codec, newIndex: newIndex, waiters: map[*waiter]struct{}{}}
 	v.table = v.newTable()
 	return v
 }
@@ -67,16 +67,16 @@ func (t *table[T]) put(key string, e *Entry[T]) {
 	if old != nil && old.Revision > e.Revision {
 		return // the leader was asked for it meanwhile
 	}
-	was, is := old != nil && old.State == Live, e.State == Live
-	if was != is {
-		t.order.set(key, is)
+	wasLive, isLive := old != nil && old.State == Live, e.State == Live
+	if wasLive != isLive {
+		t.sorted.set(key, isLive)
 	}
-	if was {
+	if wasLive {
 		t.live--
 		t.index.Drop(key, old.Value)
 	}
 	t.entries[key] = e
-	if is {
+	if isLive {
 		t.live++
 		t.index.Put(key, e.Value)
 	}
@@ -123,7 +123,7 @@ func (v *view[T]) set(key string, e *Entry[T]) {
 }
 
 // learn takes in an entry before the watch has come to it.
-func (v *view[T]) learn(key string, e *Entry[T]) {
+func (v *view[T]) setAhead(key string, e *Entry[T]) {
 	v.mu.Lock()
 	defer v.mu.Unlock()
 	v.table.put(key, e)
@@ -150,7 +150,7 @@ func (v *view[T]) replace(t *table[T]) []string {
 	var changed, vanished []string
 	for key, e := range t.entries {
 		before := old.entries[key]
-		if before == nil && e.State == Absent || before != nil && v.values.same(before, e) && !old.unannounced[key] {
+		if before == nil && e.State == Absent || before != nil && v.codec.equalEntries(before, e) && !old.unannounced[key] {
 			continue
 		}
 		changed = append(changed, key)
@@ -198,7 +198,7 @@ func (v *view[T]) await(ctx context.Context, revision uint64) error {
 }
 
 // nothing is the index of who needs none.
-type nothing[T any] struct{}
+type noIndex[T any] struct{}
 
-func (nothing[T]) Put(string, T)  {}
-func (nothing[T]) Drop(string, T) {}
+func (noIndex[T]) Put(string, T)  {}
+func (noIndex[T]) Drop(string, T) {}

@@ -15,15 +15,15 @@ import (
 )
 
 const (
-	firstRetry     = 50 * time.Millisecond
-	longestRetry   = 2 * time.Second
-	longestAwaited = 200 * time.Millisecond
-	pullMessages   = 1024
-	pullExpiry     = 30 * time.Second
-	consumerLinger = time.Minute // the server forgets a consumer that nobody reads
-	openTimeout    = 2 * time.Second
-	deleteTimeout  = time.Second
-	loadPatience   = 5 * time.Second // for the next message while the bucket is loaded
+	initialRetryDelay    = 50 * time.Millisecond
+	maxRetryDelay        = 2 * time.Second
+	maxAwaitedRetryDelay = 200 * time.Millisecond
+	pullMessages         = 1024
+	pullExpiry           = 30 * time.Second
+	consumerLinger       = time.Minute // the server forgets a consumer that nobody reads
+	openTimeout          = 2 * time.Second
+	deleteTimeout        = time.Second
+	loadIdleTimeout      = 5 * time.Second // for the next message while the bucket is loaded
 )
 
 // Why a watch counts as broken.
@@ -31,26 +31,26 @@ var (
 	errReconnected = errors.New("the connection was lost and re-established")
 	errGap         = errors.New("the consumer skipped a message")
 	errBehind      = errors.New("a stored write did not reach the watch")
-	errSilent      = errors.New("timed out waiting for pending updates")
+	errLoadTimeout = errors.New("timed out waiting for pending updates")
 )
 
 // watch is one consumer on the bucket's stream. It is read by one goroutine.
 type watch struct {
-	consumer jetstream.Consumer
-	messages jetstream.MessagesContext
-	read     uint64 // consumer sequence of the last message
-	pending  uint64 // messages that were still to come after it
-	stored   uint64 // last revision of the stream before the consumer was made
-	newest   uint64 // likewise, and it must be read; 0: what the consumer has is enough
+	consumer       jetstream.Consumer
+	messages       jetstream.MessagesContext
+	consumerSeq    uint64 // consumer sequence of the last message
+	pending        uint64 // messages that were still to come after it
+	lastRevision   uint64 // last revision of the stream before the consumer was made
+	leaderRevision uint64 // likewise, and it must be read; 0: what the consumer has is enough
 
-	reconnects  uint64 // that the connection had had before
-	standstills int    // of the process, before
+	reconnects uint64 // that the connection had had before
+	stallCount int    // of the process, before
 }
 
 // openWatch makes a consumer that starts with the last message of each key.
 func (b *Bucket[T]) openWatch(ctx context.Context) (*watch, error) {
 	b.mu.Lock()
-	b.missed = nil
+	b.pendingResync = nil
 	b.mu.Unlock()
 	reconnects := b.nc.Stats().Reconnects
 	// While a cluster elects, requests are not answered at all: give up soon.
@@ -61,7 +61,7 @@ func (b *Bucket[T]) openWatch(ctx context.Context) (*watch, error) {
 	if err != nil {
 		return nil, fmt.Errorf("look up bucket %q: %w", b.name, err)
 	}
-	newest, standstills, err := b.newest(ctx, stream.CachedInfo())
+	newest, stallCount, err := b.leaderRevision(ctx, stream.CachedInfo())
 	if err != nil {
 		return nil, fmt.Errorf("look up bucket %q: %w", b.name, err)
 	}
@@ -88,10 +88,10 @@ func (b *Bucket[T]) openWatch(ctx context.Context) (*watch, error) {
 	}
 	return &watch{
 		consumer: consumer, messages: messages,
-		pending: consumer.CachedInfo().NumPending,
-		stored:  stream.CachedInfo().State.LastSeq,
+		pending:      consumer.CachedInfo().NumPending,
+		lastRevision: stream.CachedInfo().State.LastSeq,
 
-		newest: newest, reconnects: reconnects, standstills: standstills,
+		leaderRevision: newest, reconnects: reconnects, stallCount: stallCount,
 	}, nil
 }
 
@@ -115,13 +115,13 @@ func (b *Bucket[T]) next(ctx context.Context, w *watch) (key string, e *Entry[T]
 	if err != nil {
 		return "", nil, 0, err
 	}
-	if meta.Sequence.Consumer != w.read+1 {
+	if meta.Sequence.Consumer != w.consumerSeq+1 {
 		return "", nil, 0, errGap
 	}
-	w.read, w.pending = meta.Sequence.Consumer, meta.NumPending
+	w.consumerSeq, w.pending = meta.Sequence.Consumer, meta.NumPending
 	revision = meta.Sequence.Stream
 	key = strings.TrimPrefix(m.Subject(), b.prefix)
-	e, err = b.values.entry(key, m.Headers(), m.Data(), revision)
+	e, err = b.codec.decodeEntry(key, m.Headers(), m.Data(), revision)
 	if err != nil {
 		b.opts.Logger.Error("bucket: cannot decode an entry; treating it as unknown",
 			"bucket", b.name, "key", status.Quote(key), "revision", revision, "error", err)
@@ -133,11 +133,11 @@ func (b *Bucket[T]) next(ctx context.Context, w *watch) (key string, e *Entry[T]
 // to revision is. What is still to come does not tell it alone: nats-server 2.15.2
 // counts an entry that is replaced while it is being read twice, and the last message
 // then promises one more.
-func (w *watch) whole(revision uint64) bool {
-	if revision < w.newest {
+func (w *watch) isComplete(revision uint64) bool {
+	if revision < w.leaderRevision {
 		return false // the server that the consumer is on may be behind
 	}
-	return w.pending == 0 || revision >= w.stored
+	return w.pending == 0 || revision >= w.lastRevision
 }
 
 // load opens a watch and reads the whole bucket into a new table.
@@ -148,10 +148,10 @@ func (b *Bucket[T]) load(ctx context.Context) (*watch, *table[T], error) {
 	}
 	reading, cancel := context.WithCancelCause(ctx)
 	defer cancel(nil)
-	patience := time.AfterFunc(loadPatience, func() { cancel(errSilent) })
-	defer patience.Stop()
+	idleTimer := time.AfterFunc(loadIdleTimeout, func() { cancel(errLoadTimeout) })
+	defer idleTimer.Stop()
 	t := b.view.newTable()
-	for !w.whole(t.revision) {
+	for !w.isComplete(t.revision) {
 		key, e, revision, err := b.next(reading, w)
 		if err != nil {
 			b.closeWatch(w)
@@ -160,29 +160,29 @@ func (b *Bucket[T]) load(ctx context.Context) (*watch, *table[T], error) {
 			}
 			return nil, nil, fmt.Errorf("load bucket %q: %w", b.name, err)
 		}
-		patience.Reset(loadPatience)
+		idleTimer.Reset(loadIdleTimeout)
 		if e != nil {
 			t.set(key, e)
 		}
 		t.revision = max(t.revision, revision)
 	}
-	t.revision = max(t.revision, w.stored)
+	t.revision = max(t.revision, w.lastRevision)
 	return w, t, nil
 }
 
 // longestPause is between two attempts to load: a short one while somebody waits for it.
-func (b *Bucket[T]) longestPause() time.Duration {
+func (b *Bucket[T]) retryDelayLimit() time.Duration {
 	b.mu.Lock()
 	defer b.mu.Unlock()
-	if b.current != nil {
-		return longestAwaited
+	if b.reloaded != nil {
+		return maxAwaitedRetryDelay
 	}
-	return longestRetry
+	return maxRetryDelay
 }
 
 // loadUntil tries to load until it works, ctx ends, or trying is no use.
 func (b *Bucket[T]) loadUntil(ctx context.Context) (*watch, *table[T], error) {
-	for backoff := (pause.Backoff{First: firstRetry}); ; backoff.Max = b.longestPause() {
+	for backoff := (pause.Backoff{First: initialRetryDelay}); ; backoff.Max = b.retryDelayLimit() {
 		w, t, err := b.load(ctx)
 		if err == nil || ctx.Err() != nil || b.nc.IsClosed() {
 			return w, t, err
@@ -241,11 +241,11 @@ func (b *Bucket[T]) follow(parent context.Context, w *watch) error {
 
 // setResync sets what breaks the watch, and returns the reason when it was to be
 // broken since it was opened.
-func (b *Bucket[T]) setResync(cancel context.CancelCauseFunc) (missed error) {
+func (b *Bucket[T]) setResync(cancel context.CancelCauseFunc) (pending error) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	b.resync = cancel
-	return b.missed
+	return b.pendingResync
 }
 
 // breakWatch makes follow give up, so that the bucket is loaded again.
@@ -256,7 +256,7 @@ func (b *Bucket[T]) breakWatch(reason error) {
 		b.resync(reason)
 		return
 	}
-	b.missed = reason
+	b.pendingResync = reason
 }
 
 // watchConnection breaks the watch when the connection was lost: messages that

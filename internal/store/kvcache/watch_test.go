@@ -12,23 +12,23 @@ import (
 
 // A load that was under way when the server stood still, or lost its connection, does not
 // count. That may happen to several in a row, and then no other reason need ever come.
-func TestEachLoadThatIsOvertakenIsFollowedByAnother(t *testing.T) {
+func TestEveryInvalidatedLoadIsRetried(t *testing.T) {
 	t.Parallel()
-	const overtaken = 3
+	const invalidated = 3
 	e := start(t)
-	there, _ := open(t, e, silent)
-	put(t, there, "key", "one")
+	remote, _ := open(t, e, silentPeers)
+	put(t, remote, "key", "one")
 
 	var b *kvcache.Bucket[string]
 	var loads atomic.Int64
-	values := texts
+	values := stringCodec
 	values.Decode = func(key string, data []byte) (string, error) { // once in each load
-		if loads.Add(1) <= overtaken {
-			b.Doubt()
+		if loads.Add(1) <= invalidated {
+			b.MarkStale()
 		}
-		return texts.Decode(key, data)
+		return stringCodec.Decode(key, data)
 	}
-	b = kvcache.New(enginetest.Connect(t, e, natsconf.PartDirectory), "directory", values, nil, kvcache.Options{Others: silent})
+	b = kvcache.New(enginetest.Connect(t, e, natsconf.ComponentDirectory), "directory", values, nil, kvcache.Options{Peers: silentPeers})
 	if err := b.Start(t.Context()); err != nil {
 		t.Fatal(err)
 	}
@@ -41,7 +41,7 @@ func TestEachLoadThatIsOvertakenIsFollowedByAnother(t *testing.T) {
 	for tries := 0; err != nil && tries < 5; tries++ { // each gives up after seconds
 		err = b.Current(t.Context())
 	}
-	if err != nil || loads.Load() <= overtaken {
+	if err != nil || loads.Load() <= invalidated {
 		t.Errorf("after %d loads: %v", loads.Load(), err)
 	}
 }

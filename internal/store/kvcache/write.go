@@ -22,15 +22,15 @@ import (
 const (
 	// catchUp is how long after a conflict the view may take to show what was
 	// in the way; then the write is tried again all the same.
-	catchUp = 200 * time.Millisecond
+	conflictCatchUpTimeout = 200 * time.Millisecond
 	// ackTimeout is how long one attempt waits for the bucket's acknowledgement.
 	ackTimeout = 2 * time.Second
 	// duplicateInFlight is what a clustered stream answers while the first
 	// message of an id is not yet stored (JSStreamDuplicateMessageConflict).
-	duplicateInFlight = 10158
+	errCodeDuplicateInFlight = 10158
 	// seen is how long the view may take to show our own write before the watch
 	// counts as broken.
-	seen = 2 * time.Second
+	visibilityTimeout = 2 * time.Second
 )
 
 // Decision is what a write makes of what it found.
@@ -48,10 +48,10 @@ type Decision[T any] struct {
 // before each attempt.
 func (b *Bucket[T]) edit(ctx context.Context, key string, decide func(*Entry[T]) (Decision[T], error)) (T, error) {
 	var none T
-	if err := b.values.Key(key); err != nil { // a wildcard must never become part of a subject
+	if err := b.codec.ValidateKey(key); err != nil { // a wildcard must never become part of a subject
 		return none, err
 	}
-	if err := b.writable(); err != nil {
+	if err := b.checkWritable(); err != nil {
 		return none, err
 	}
 	ctx, cancel := context.WithTimeout(ctx, b.opts.WriteTimeout)
@@ -65,28 +65,28 @@ func (b *Bucket[T]) edit(ctx context.Context, key string, decide func(*Entry[T])
 	// many writes as wait there.
 	for attempt := 0; ; attempt++ {
 		e := b.view.get(key)
-		what, err := decide(e)
-		if err != nil || !what.Write {
+		decision, err := decide(e)
+		if err != nil || !decision.Write {
 			if e, err = b.latest(ctx, key); err != nil {
 				return none, err
 			}
-			what, err = decide(e)
+			decision, err = decide(e)
 		}
 		if err != nil {
 			return none, err
 		}
-		if !what.Write {
-			return what.Next, nil
+		if !decision.Write {
+			return decision.Next, nil
 		}
-		msg, err := b.message(key, e, what, expected(e, attempt))
+		msg, err := b.message(key, e, decision, expectedRevision(e, attempt))
 		if err != nil {
 			return none, err
 		}
 		revision, err := b.store(ctx, msg)
 		switch {
 		case err == nil:
-			return what.Next, b.written(ctx, key, revision)
-		case conflict(err):
+			return decision.Next, b.afterWrite(ctx, key, revision)
+		case isConflict(err):
 			b.catchUp(ctx, key, e)
 		default:
 			return none, unavailable(err)
@@ -118,14 +118,14 @@ func (b *Bucket[T]) store(ctx context.Context, msg *nats.Msg) (revision uint64, 
 		if err == nil {
 			return ack.Sequence, nil
 		}
-		if ctx.Err() != nil || !passing(err) {
+		if ctx.Err() != nil || !isTransient(err) {
 			return 0, err
 		}
-		if err := b.storable(); err != nil {
+		if err := b.checkStorage(); err != nil {
 			return 0, err
 		}
 		select {
-		case <-time.After(firstRetry):
+		case <-time.After(initialRetryDelay):
 		case <-ctx.Done():
 			return 0, err
 		}
@@ -137,7 +137,7 @@ func (b *Bucket[T]) revisionOf(ctx context.Context, msg *nats.Msg) uint64 {
 	if b.leader == nil {
 		return 0
 	}
-	ctx, cancel := context.WithTimeout(ctx, lookTimeout)
+	ctx, cancel := context.WithTimeout(ctx, lookupTimeout)
 	defer cancel()
 	m, err := b.leader.last(ctx, msg.Subject)
 	if err != nil || !bytes.Contains(m.Header, []byte(msg.Header.Get(jetstream.MsgIDHeader))) {
@@ -148,15 +148,15 @@ func (b *Bucket[T]) revisionOf(ctx context.Context, msg *nats.Msg) uint64 {
 
 // passing tells whether a write may work in a moment: the stream has no leader,
 // the leader has just gone, or the first attempt is still on its way.
-func passing(err error) bool {
+func isTransient(err error) bool {
 	var api *jetstream.APIError
-	return leader.Passing(err) || errors.As(err, &api) && api.ErrorCode == duplicateInFlight
+	return leader.IsTransient(err) || errors.As(err, &api) && api.ErrorCode == errCodeDuplicateInFlight
 }
 
 // expected is the revision that a write is decided on. The marker of a deletion
 // may have been cleared away, which no watch shows: every second attempt then
 // takes the key as never written.
-func expected[T any](e *Entry[T], attempt int) uint64 {
+func expectedRevision[T any](e *Entry[T], attempt int) uint64 {
 	if e.State == Absent && attempt%2 == 1 {
 		return 0
 	}
@@ -164,14 +164,14 @@ func expected[T any](e *Entry[T], attempt int) uint64 {
 }
 
 // message returns the write that replaces the entry e.
-func (b *Bucket[T]) message(key string, e *Entry[T], what Decision[T], revision uint64) (*nats.Msg, error) {
+func (b *Bucket[T]) message(key string, e *Entry[T], decision Decision[T], revision uint64) (*nats.Msg, error) {
 	msg := &nats.Msg{Subject: b.prefix + key, Header: nats.Header{}}
 	msg.Header.Set(jetstream.ExpectedLastSubjSeqHeader, strconv.FormatUint(revision, 10))
-	if what.Delete {
+	if decision.Delete {
 		msg.Header.Set(operationHeader, deleteOperation)
 		return msg, nil
 	}
-	data, err := b.values.Encode(what.Next)
+	data, err := b.codec.Encode(decision.Next)
 	if err != nil {
 		return nil, err
 	}
@@ -182,10 +182,10 @@ func (b *Bucket[T]) message(key string, e *Entry[T], what Decision[T], revision 
 // catchUp waits for the view to show another revision than e's, for a moment. Where the
 // watch is broken the leader says what was in the way.
 func (b *Bucket[T]) catchUp(ctx context.Context, key string, e *Entry[T]) {
-	soon, cancel := context.WithTimeout(ctx, catchUp)
+	shortCtx, cancel := context.WithTimeout(ctx, conflictCatchUpTimeout)
 	defer cancel()
 	for b.view.get(key).Revision == e.Revision {
-		if b.view.await(soon, b.view.revision()+1) != nil {
+		if b.view.await(shortCtx, b.view.revision()+1) != nil {
 			_, _ = b.latest(ctx, key) // who cannot tell finds out by the write
 			return
 		}
@@ -199,10 +199,10 @@ func (b *Bucket[T]) catchUp(ctx context.Context, key string, e *Entry[T]) {
 
 // shown waits until the view shows a write that is stored. When that takes too
 // long the watch must be broken in a way that it did not notice.
-func (b *Bucket[T]) shown(ctx context.Context, revision uint64) error {
-	soon, cancel := context.WithTimeout(ctx, seen)
+func (b *Bucket[T]) awaitVisible(ctx context.Context, revision uint64) error {
+	shortCtx, cancel := context.WithTimeout(ctx, visibilityTimeout)
 	defer cancel()
-	if b.view.await(soon, revision) == nil {
+	if b.view.await(shortCtx, revision) == nil {
 		return nil
 	}
 	if ctx.Err() == nil {
@@ -214,13 +214,13 @@ func (b *Bucket[T]) shown(ctx context.Context, revision uint64) error {
 	return nil
 }
 
-func (b *Bucket[T]) writable() error {
+func (b *Bucket[T]) checkWritable() error {
 	b.mu.Lock()
 	defer b.mu.Unlock()
-	if !b.running || errors.Is(b.broken, errStopped) {
+	if !b.running || errors.Is(b.watchErr, errStopped) {
 		return fmt.Errorf("%w: it is not running", ErrUnavailable)
 	}
-	if err := b.storable(); err != nil {
+	if err := b.checkStorage(); err != nil {
 		return unavailable(err)
 	}
 	return nil
@@ -228,15 +228,15 @@ func (b *Bucket[T]) writable() error {
 
 // storable is what who writes is told while the bucket cannot store: nothing would
 // come of the write but a time-out.
-func (b *Bucket[T]) storable() error {
-	if err := b.opts.Storable(); err != nil {
+func (b *Bucket[T]) checkStorage() error {
+	if err := b.opts.CheckWritable(); err != nil {
 		return status.ErrUnavailable.Withf("changes cannot be saved at the moment: %v: try again", err)
 	}
 	return nil
 }
 
 // conflict: a clustered stream answers with a code of its own.
-func conflict(err error) bool {
+func isConflict(err error) bool {
 	var api *jetstream.APIError
 	return errors.As(err, &api) &&
 		(api.ErrorCode == jetstream.JSErrCodeStreamWrongLastSequence || api.ErrorCode == jetstream.JSErrCodeStreamWrongLastSequenceConstant)

@@ -14,11 +14,11 @@ import (
 )
 
 // alone is the bucket of a server that shares it with nobody.
-func alone(t *testing.T, opts kvcache.Options) (*kvcache.Bucket[string], *logtest.Log) {
+func openStandalone(t *testing.T, opts kvcache.Options) (*kvcache.Bucket[string], *logtest.Log) {
 	t.Helper()
 	log := &logtest.Log{}
 	opts.Logger = slog.New(slog.NewTextHandler(log, nil))
-	b := kvcache.New(enginetest.Connect(t, start(t), natsconf.PartDirectory), "directory", texts, nil, opts)
+	b := kvcache.New(enginetest.Connect(t, start(t), natsconf.ComponentDirectory), "directory", stringCodec, nil, opts)
 	if err := b.Start(t.Context()); err != nil {
 		t.Fatal(err)
 	}
@@ -31,9 +31,9 @@ func alone(t *testing.T, opts kvcache.Options) (*kvcache.Bucket[string], *logtes
 }
 
 // Otherwise each write would take seconds, and have the bucket read anew.
-func TestAWriteIsDoneWhenTheViewShowsIt(t *testing.T) {
+func TestEditReturnsOnceWriteIsVisible(t *testing.T) {
 	t.Parallel()
-	b, log := alone(t, kvcache.Options{})
+	b, log := openStandalone(t, kvcache.Options{})
 	for i := range 50 {
 		text := fmt.Sprint(i)
 		put(t, b, "key", text)
@@ -50,9 +50,9 @@ func TestAWriteIsDoneWhenTheViewShowsIt(t *testing.T) {
 	}
 }
 
-func TestOfManyWritesEachHasItsOwnEnd(t *testing.T) {
+func TestEditManyReportsResultPerKey(t *testing.T) {
 	t.Parallel()
-	b, log := alone(t, kvcache.Options{Window: 2})
+	b, log := openStandalone(t, kvcache.Options{Window: 2})
 	put(t, b, "kept", "old")
 	refused := errors.New("no")
 	keys := []string{"a", "b", "refused", "kept", "a", "c", "d"}
@@ -81,16 +81,16 @@ func TestOfManyWritesEachHasItsOwnEnd(t *testing.T) {
 }
 
 // Of thirty members that three servers added at once, one was refused.
-func TestAWriteIsNotGivenUpWhileAnotherServerIsQuicker(t *testing.T) {
+func TestEditRetriesThroughRepeatedConflicts(t *testing.T) {
 	t.Parallel()
 	e := start(t)
-	here, _ := open(t, e, silent)
-	there, _ := open(t, e, silent)
-	lost := 0
-	got, err := here.Edit(t.Context(), "key", func(found *kvcache.Entry[string]) (kvcache.Decision[string], error) {
-		if lost < 20 {
-			lost++
-			put(t, there, "key", fmt.Sprint(lost))
+	local, _ := open(t, e, silentPeers)
+	remote, _ := open(t, e, silentPeers)
+	conflicts := 0
+	got, err := local.Edit(t.Context(), "key", func(found *kvcache.Entry[string]) (kvcache.Decision[string], error) {
+		if conflicts < 20 {
+			conflicts++
+			put(t, remote, "key", fmt.Sprint(conflicts))
 		}
 		return kvcache.Decision[string]{Write: true, Next: found.Value + " and mine"}, nil
 	})

@@ -13,7 +13,7 @@ import (
 
 // maxMaxPending is the server's own default of max_pending, which is the most that
 // one slow reader may hold in memory.
-const maxMaxPending = server.MAX_PENDING_SIZE
+const maxPendingLimit = server.MAX_PENDING_SIZE
 
 // checker collects what the house relies on and nats.conf does not say.
 type checker struct {
@@ -21,7 +21,7 @@ type checker struct {
 	server *server.Options
 	raw    *conffile.Node
 	vars   map[string]string
-	faults []*Error
+	errs   []*Error
 }
 
 // checkConfig verifies that nats.conf says what our parts rely on. A file that
@@ -31,53 +31,53 @@ func checkConfig(o *server.Options, raw *conffile.Node, opts Options, vars map[s
 	c := &checker{opts: opts, server: o, raw: raw, vars: vars}
 	c.checkServer()
 	c.checkCertificates()
-	c.checkOwnNeeds()
-	c.checkRoom()
+	c.checkInternalLimits()
+	c.checkFileStore()
 	c.checkNode()
 	c.checkCluster()
 	c.checkWebSocket()
 	c.checkAccounts()
 	c.checkCallout()
-	for _, p := range Parts() {
-		c.checkPart(p)
+	for _, p := range Components() {
+		c.checkComponent(p)
 	}
-	c.checkPatterns()
-	c.warnOfDelegatedUsers()
-	c.warnOfSharedGroups()
-	c.warnOfOpenUsers()
-	c.warnOfOpenKeyFiles()
-	c.warnOfOpenPort()
-	c.warnOfLogs()
-	return conffile.Join(c.faults)
+	c.checkRoleTemplates()
+	c.warnAboutUnlistedUsers()
+	c.warnAboutClientGroups()
+	c.warnAboutPasswordlessUsers()
+	c.warnAboutReadableKeyFiles()
+	c.warnAboutPlaintextPort()
+	c.warnAboutLogSettings()
+	return conffile.Join(c.errs)
 }
 
 // fault records one, at the line of the deepest key of the path that is there.
-func (c *checker) fault(path []string, format string, args ...any) {
+func (c *checker) errorf(path []string, format string, args ...any) {
 	_, place := lookUp(c.raw, path...)
-	c.faults = append(c.faults, place.Errorf(format, args...))
+	c.errs = append(c.errs, place.Errorf(format, args...))
 }
 
-func at(path ...string) []string { return path }
+func keyPath(path ...string) []string { return path }
 
 func (c *checker) checkServer() {
 	if !c.server.ProxyProtocol {
-		c.fault(at("proxy_protocol"), "proxy_protocol must be true: it passes client addresses to the NATS server")
+		c.errorf(keyPath("proxy_protocol"), "proxy_protocol must be true: it passes client addresses to the NATS server")
 	}
 	if !c.server.NoFastProducerStall {
-		c.fault(at("no_fast_producer_stall"), "no_fast_producer_stall must be true: otherwise a slow subscriber slows down publishers")
+		c.errorf(keyPath("no_fast_producer_stall"), "no_fast_producer_stall must be true: otherwise a slow subscriber slows down publishers")
 	}
-	if p := c.server.MaxPending; p <= 0 || p > maxMaxPending {
-		c.fault(at("max_pending"), "max_pending must be between 1 byte and 64MB (8MB is recommended): it limits the memory used for one slow subscriber")
+	if p := c.server.MaxPending; p <= 0 || p > maxPendingLimit {
+		c.errorf(keyPath("max_pending"), "max_pending must be between 1 byte and 64MB (8MB is recommended): it limits the memory used for one slow subscriber")
 	}
 	if c.server.SystemAccount != AccountSystem {
-		c.fault(at("system_account"), "system_account must be %s", AccountSystem)
+		c.errorf(keyPath("system_account"), "system_account must be %s", AccountSystem)
 	}
 }
 
 // checkWebSocket refuses a listener for browsers that nobody asked for.
 func (c *checker) checkWebSocket() {
 	if block, _ := lookUp(c.raw, "websocket"); block != nil && !c.opts.NativeWebSocket {
-		c.fault(at("websocket"), "websocket opens nats-server's own listener, which enforces max_subscriptions but none of the limits in statuswire.conf, "+
+		c.errorf(keyPath("websocket"), "websocket opens nats-server's own listener, which enforces max_subscriptions but none of the limits in statuswire.conf, "+
 			"gives no reason when it rejects a client, and replays nothing after a reconnect; "+
 			"remove the block, or set native_websocket: true in statuswire.conf to allow it")
 	}
@@ -86,18 +86,18 @@ func (c *checker) checkWebSocket() {
 func (c *checker) checkAccounts() {
 	for _, name := range []string{AccountStatus, AccountState, AccountOperators, AccountAuth, AccountSystem} {
 		if !c.hasAccount(name) {
-			c.fault(at("accounts"), "account %s is missing: restore it, or keep only your own lines in this file", name)
+			c.errorf(keyPath("accounts"), "account %s is missing: restore it, or keep only your own lines in this file", name)
 		}
 	}
 	for _, name := range []string{AccountStatus, AccountState} {
 		if enabled, _ := lookUp(c.raw, "accounts", name, "jetstream"); enabled == nil && c.hasAccount(name) {
-			c.fault(at("accounts", name), "account %s needs jetstream: enabled", name)
+			c.errorf(keyPath("accounts", name), "account %s needs jetstream: enabled", name)
 		}
 	}
 	c.checkOperators()
-	c.checkWhoAnswers()
-	c.checkPrimed()
-	c.checkWayIn()
+	c.checkAdminImportShared()
+	c.checkWarmupImports()
+	c.checkIngestion()
 	c.checkRequests()
 }
 
@@ -105,33 +105,33 @@ func (c *checker) checkAccounts() {
 // can be aimed, and nobody but our own parts where it could.
 func (c *checker) checkOperators() {
 	if enabled, _ := lookUp(c.raw, "accounts", AccountOperators, "jetstream"); enabled != nil {
-		c.fault(at("accounts", AccountOperators, "jetstream"), "account %s must not have JetStream: it would send replies to any subject that a requester names in that account", AccountOperators)
+		c.errorf(keyPath("accounts", AccountOperators, "jetstream"), "account %s must not have JetStream: it would send replies to any subject that a requester names in that account", AccountOperators)
 	}
-	people := []string{"OPERATOR_KEY", viewerVariable, managerVariable, "SYSTEM_KEY"}
-	for _, name := range people {
+	humanKeys := []string{"OPERATOR_KEY", viewerVariable, managerVariable, "SYSTEM_KEY"}
+	for _, name := range humanKeys {
 		if u := c.user(name); u != nil && u.Account != nil && u.Account.Name != AccountOperators {
-			c.fault(at("accounts", u.Account.Name, "users"), "the user $%s must be in account %s, which reaches the other accounts through imports", name, AccountOperators)
+			c.errorf(keyPath("accounts", u.Account.Name, "users"), "the user $%s must be in account %s, which reaches the other accounts through imports", name, AccountOperators)
 		}
 	}
-	ours := map[string]bool{}
-	for _, p := range Parts() {
-		ours[c.vars[p.Variable()]] = true
+	builtInKeys := map[string]bool{}
+	for _, p := range Components() {
+		builtInKeys[c.vars[p.Variable()]] = true
 	}
-	for _, name := range people {
-		ours[c.vars[name]] = true
+	for _, name := range humanKeys {
+		builtInKeys[c.vars[name]] = true
 	}
-	foreign := func(name string, a *server.Account) {
+	checkUser := func(name string, a *server.Account) {
 		if a != nil && (a.Name == AccountState || a.Name == AccountSystem) {
-			c.fault(at("accounts", a.Name, "users"), "the user %s must not be in account %s, which holds internal data that clients must not access: move it to %s or %s",
+			c.errorf(keyPath("accounts", a.Name, "users"), "the user %s must not be in account %s, which holds internal data that clients must not access: move it to %s or %s",
 				name, a.Name, AccountStatus, AccountOperators)
 		}
 	}
 	for _, u := range c.server.Users {
-		foreign(u.Username, u.Account)
+		checkUser(u.Username, u.Account)
 	}
 	for _, u := range c.server.Nkeys {
-		if !ours[u.Nkey] {
-			foreign(u.Nkey, u.Account)
+		if !builtInKeys[u.Nkey] {
+			checkUser(u.Nkey, u.Account)
 		}
 	}
 }
@@ -143,21 +143,21 @@ func (c *checker) hasAccount(name string) bool {
 func (c *checker) checkCallout() {
 	ac := c.server.AuthCallout
 	if ac == nil {
-		c.fault(at("authorization"), "authorization { auth_callout { issuer: $ISSUER_KEY, account: %s, auth_users: […] } } is missing: it is required to authorize clients", AccountAuth)
+		c.errorf(keyPath("authorization"), "authorization { auth_callout { issuer: $ISSUER_KEY, account: %s, auth_users: […] } } is missing: it is required to authorize clients", AccountAuth)
 		return
 	}
-	path := func(key string) []string { return at("authorization", "auth_callout", key) }
+	path := func(key string) []string { return keyPath("authorization", "auth_callout", key) }
 	if ac.Issuer != c.vars["ISSUER_KEY"] && !c.opts.ExternalCallout {
-		c.fault(path("issuer"), "the issuer must be $ISSUER_KEY")
+		c.errorf(path("issuer"), "the issuer must be $ISSUER_KEY")
 	}
 	if ac.Account != AccountAuth {
-		c.fault(path("account"), "the account of auth_callout must be %s", AccountAuth)
+		c.errorf(path("account"), "the account of auth_callout must be %s", AccountAuth)
 	}
 	if c.opts.ExternalCallout {
 		c.checkExternalCallout()
 	}
 	if ac.XKey != "" && ac.XKey != c.vars["SEAL_KEY"] {
-		c.fault(path("xkey"), "the xkey must be $SEAL_KEY, or absent")
+		c.errorf(path("xkey"), "the xkey must be $SEAL_KEY, or absent")
 	}
 	if c.user("SYSTEM_KEY") != nil {
 		c.checkAuthUser("SYSTEM_KEY")
@@ -167,23 +167,23 @@ func (c *checker) checkCallout() {
 // checkExternalCallout wants a service that answers, and that we hear the answers.
 func (c *checker) checkExternalCallout() {
 	if c.server.AuthCallout.XKey != "" {
-		c.fault(at("authorization", "auth_callout", "xkey"), "with callout { external: true } the service's replies must not be encrypted, because Statuswire reads the user JWTs in them: remove the xkey")
+		c.errorf(keyPath("authorization", "auth_callout", "xkey"), "with callout { external: true } the service's replies must not be encrypted, because Statuswire reads the user JWTs in them: remove the xkey")
 	}
-	users := at("accounts", AccountAuth, "users")
-	if u := c.user(PartCallout.Variable()); u != nil && restricted(u.Permissions) && !slices.Contains(u.Permissions.Subscribe.Allow, CalloutAnswers) {
-		c.fault(users, "with callout { external: true } the user $%s must be allowed to subscribe to %q: Statuswire reads the user JWTs in the service's replies",
-			PartCallout.Variable(), CalloutAnswers)
+	users := keyPath("accounts", AccountAuth, "users")
+	if u := c.user(ComponentCallout.Variable()); u != nil && hasAllowLists(u.Permissions) && !slices.Contains(u.Permissions.Subscribe.Allow, CalloutReplySubjects) {
+		c.errorf(users, "with callout { external: true } the user $%s must be allowed to subscribe to %q: Statuswire reads the user JWTs in the service's replies",
+			ComponentCallout.Variable(), CalloutReplySubjects)
 	}
 	if !slices.ContainsFunc(c.server.Nkeys, c.isExternalCallout) && !slices.ContainsFunc(c.server.Users, func(u *server.User) bool { return inAuth(u.Account) }) {
-		c.fault(users, "with callout { external: true } account %s needs a user for the auth callout service, and auth_users must list it", AccountAuth)
+		c.errorf(users, "with callout { external: true } account %s needs a user for the auth callout service, and auth_users must list it", AccountAuth)
 	}
 }
 
 // CalloutAnswers is where the server hears what a callout answers (nats-server 2.15.2).
-const CalloutAnswers = "$SYS._INBOX.>"
+const CalloutReplySubjects = "$SYS._INBOX.>"
 
 func (c *checker) isExternalCallout(u *server.NkeyUser) bool {
-	return inAuth(u.Account) && u.Nkey != c.vars[PartCallout.Variable()]
+	return inAuth(u.Account) && u.Nkey != c.vars[ComponentCallout.Variable()]
 }
 
 func inAuth(a *server.Account) bool { return a != nil && a.Name == AccountAuth }
@@ -191,31 +191,31 @@ func inAuth(a *server.Account) bool { return a != nil && a.Name == AccountAuth }
 // checkAuthUser wants the variable among auth_users.
 func (c *checker) checkAuthUser(name string) {
 	if ac := c.server.AuthCallout; ac != nil && !slices.Contains(ac.AuthUsers, c.vars[name]) {
-		c.fault(at("authorization", "auth_callout", "auth_users"), "auth_users must list $%s: otherwise its login goes to the auth callout, which denies it", name)
+		c.errorf(keyPath("authorization", "auth_callout", "auth_users"), "auth_users must list $%s: otherwise its login goes to the auth callout, which denies it", name)
 	}
 }
 
-func (c *checker) checkPart(p Part) {
+func (c *checker) checkComponent(p Component) {
 	account := p.account()
 	if !c.hasAccount(account) {
 		return // that is the fault
 	}
-	users := at("accounts", account, "users")
+	users := keyPath("accounts", account, "users")
 	u := c.user(p.Variable())
 	if u == nil {
-		c.fault(users, "the user { nkey: $%s } is missing: restore it, or keep only your own lines in this file", p.Variable())
+		c.errorf(users, "the user { nkey: $%s } is missing: restore it, or keep only your own lines in this file", p.Variable())
 		return
 	}
 	if u.Account == nil || u.Account.Name != account {
-		c.fault(users, "the user $%s must be in account %s", p.Variable(), account)
+		c.errorf(users, "the user $%s must be in account %s", p.Variable(), account)
 	}
-	if !restricted(u.Permissions) {
-		c.fault(users, "the user $%s needs an allow list for publish and for subscribe: without one it has unrestricted access", p.Variable())
+	if !hasAllowLists(u.Permissions) {
+		c.errorf(users, "the user $%s needs an allow list for publish and for subscribe: without one it has unrestricted access", p.Variable())
 	}
 	c.checkAuthUser(p.Variable())
 }
 
-func restricted(p *server.Permissions) bool {
+func hasAllowLists(p *server.Permissions) bool {
 	return p != nil && p.Publish != nil && p.Publish.Allow != nil && p.Subscribe != nil && p.Subscribe.Allow != nil
 }
 
@@ -230,7 +230,7 @@ func (c *checker) user(variable string) *server.NkeyUser {
 
 // warnOfDelegatedUsers names the users that somebody added to the accounts but not
 // to auth_users. That is only right with a callout that knows them.
-func (c *checker) warnOfDelegatedUsers() {
+func (c *checker) warnAboutUnlistedUsers() {
 	if c.server.AuthCallout == nil {
 		return
 	}
@@ -256,36 +256,36 @@ func (c *checker) warnOfDelegatedUsers() {
 
 // browsersGroup is the deny line that keeps a queue group of browsers theirs, below the
 // root of what browsers hear.
-func browsersGroup(root string) string { return root + ".> browsers.>" }
+func clientGroupDenyRule(root string) string { return root + ".> browsers.>" }
 
 // warnOfSharedGroups names the users who may hear statuses or presence and take a part
 // of what a queue group of browsers is to get.
-func (c *checker) warnOfSharedGroups() {
-	own := []string{c.vars[PartFanout.Variable()], c.vars[PartPresence.Variable()]}
+func (c *checker) warnAboutClientGroups() {
+	own := []string{c.vars[ComponentFanout.Variable()], c.vars[ComponentPresence.Variable()]}
 	for _, u := range c.server.Nkeys {
 		if !slices.Contains(own, u.Nkey) {
-			c.warnOfSharedGroup(u.Nkey, u.Permissions)
+			c.warnAboutClientGroup(u.Nkey, u.Permissions)
 		}
 	}
 	for _, u := range c.server.Users {
 		if u.Account != nil && (u.Account.Name == AccountStatus || u.Account.Name == AccountOperators) {
-			c.warnOfSharedGroup(u.Username, u.Permissions)
+			c.warnAboutClientGroup(u.Username, u.Permissions)
 		}
 	}
 }
 
-func (c *checker) warnOfSharedGroup(user string, permissions *server.Permissions) {
-	var may server.SubjectPermission
+func (c *checker) warnAboutClientGroup(user string, permissions *server.Permissions) {
+	var subscribe server.SubjectPermission
 	if permissions != nil && permissions.Subscribe != nil {
-		may = *permissions.Subscribe
+		subscribe = *permissions.Subscribe
 	}
 	var missing []string
 	for _, root := range []string{"status", "presence"} {
-		hears := func(subject string) bool {
+		coversRoot := func(subject string) bool {
 			first, _, _ := strings.Cut(subject, ".")
 			return first == root || first == "*" || first == ">"
 		}
-		if line := browsersGroup(root); (may.Allow == nil || slices.ContainsFunc(may.Allow, hears)) && !slices.Contains(may.Deny, line) {
+		if line := clientGroupDenyRule(root); (subscribe.Allow == nil || slices.ContainsFunc(subscribe.Allow, coversRoot)) && !slices.Contains(subscribe.Deny, line) {
 			missing = append(missing, "'"+line+"'")
 		}
 	}
@@ -296,7 +296,7 @@ func (c *checker) warnOfSharedGroup(user string, permissions *server.Permissions
 }
 
 // warnOfOpenUsers names the users who can log in with their name alone.
-func (c *checker) warnOfOpenUsers() {
+func (c *checker) warnAboutPasswordlessUsers() {
 	if c.server.TLSMap || c.server.AuthCallout == nil {
 		return
 	}
@@ -320,7 +320,7 @@ func lookUp(n *conffile.Node, path ...string) (any, conffile.Place) {
 }
 
 // warnOfOpenPort: over the NATS port go the statuses of all, in the clear.
-func (c *checker) warnOfOpenPort() {
+func (c *checker) warnAboutPlaintextPort() {
 	host := c.server.Host
 	if ip := net.ParseIP(host); c.server.TLSConfig != nil || host == "localhost" || ip != nil && ip.IsLoopback() {
 		return
@@ -330,7 +330,7 @@ func (c *checker) warnOfOpenPort() {
 }
 
 // warnOfLogs: whoever names a log here, and has it rotated, would wait for it in vain.
-func (c *checker) warnOfLogs() {
+func (c *checker) warnAboutLogSettings() {
 	if c.server.LogFile != "" || c.server.Syslog || c.server.RemoteSyslog != "" {
 		c.opts.Logger.Warn("the log settings in nats.conf are ignored; all logs go to stderr, so collect and rotate them with your process supervisor")
 	}

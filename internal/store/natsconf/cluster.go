@@ -26,14 +26,14 @@ const routeUser = "statuswire"
 
 // Stores reports whether the server keeps streams. One of a cluster that does not, an
 // edge, serves from what the others keep.
-func (c *Config) Stores() bool { return c.Server.JetStream }
+func (c *Config) IsDataNode() bool { return c.Server.JetStream }
 
 // Replicas is on how many servers each stream is kept: on all that store, which are
 // those that the routes name; 1 without a cluster.
 func (c *Config) Replicas() int { return max(1, len(c.Server.Routes)) }
 
 // fillCluster sets what the block cluster leaves open.
-func fillCluster(o *server.Options, vars *Variables) error {
+func setClusterDefaults(o *server.Options, vars *Variables) error {
 	if o.Cluster.Port == 0 {
 		return nil
 	}
@@ -73,15 +73,15 @@ func (v *Variables) routePassword() (string, error) {
 func (c *checker) checkCluster() {
 	o := c.server
 	if o.Cluster.Port == 0 {
-		if said, _ := lookUp(c.raw, "cluster"); said != nil {
-			c.fault(at("cluster"), `the cluster block needs an address for the other nodes to connect to: add listen: "0.0.0.0:6222"`)
+		if block, _ := lookUp(c.raw, "cluster"); block != nil {
+			c.errorf(keyPath("cluster"), `the cluster block needs an address for the other nodes to connect to: add listen: "0.0.0.0:6222"`)
 		} else if !o.JetStream {
-			c.fault(at("jetstream"), "jetstream is not enabled: only a node of a cluster can run without it")
+			c.errorf(keyPath("jetstream"), "jetstream is not enabled: only a node of a cluster can run without it")
 		}
 		return
 	}
 	if o.Cluster.Name == "" {
-		c.fault(at("cluster"), "the cluster needs a name that is the same on every node: add name: status")
+		c.errorf(keyPath("cluster"), "the cluster needs a name that is the same on every node: add name: status")
 	}
 	c.checkRoutes()
 	if ip := net.ParseIP(o.Cluster.Host); o.Cluster.TLSConfig == nil && o.Cluster.Host != "localhost" && !(ip != nil && ip.IsLoopback()) {
@@ -94,12 +94,12 @@ func (c *checker) checkCluster() {
 // what a majority is counted by, so it is odd: of two servers, or four, no more may fail
 // than of one, or three.
 func (c *checker) checkRoutes() {
-	routes := at("cluster", "routes")
+	routes := keyPath("cluster", "routes")
 	switch n := len(c.server.Routes); n {
 	case 3, 5:
 	case 2, 4:
-		c.fault(routes, "%d routes: list three or five storage nodes, including this one, and use the same list on every node; %d nodes tolerate no more failures than %d", n, n, n-1)
+		c.errorf(routes, "%d routes: list three or five storage nodes, including this one, and use the same list on every node; %d nodes tolerate no more failures than %d", n, n, n-1)
 	default:
-		c.fault(routes, `%d routes: list three or five storage nodes, and use the same list on every node: routes: ["nats://a:6222", "nats://b:6222", "nats://c:6222"]`, n)
+		c.errorf(routes, `%d routes: list three or five storage nodes, and use the same list on every node: routes: ["nats://a:6222", "nats://b:6222", "nats://c:6222"]`, n)
 	}
 }

@@ -31,10 +31,10 @@ func parse(t *testing.T, text []byte) *natsconf.Config {
 	return c
 }
 
-func TestAClusterIsGivenWhatItsBlockLeavesOpen(t *testing.T) {
+func TestClusterBlockDefaults(t *testing.T) {
 	c := parse(t, withCluster("name: c, listen: 127.0.0.1:6222, "+threeRoutes))
 	o := c.Server.Cluster
-	if !c.Clustered() || !c.Stores() || c.Replicas() != 3 || o.PingInterval != time.Second || o.MaxPingsOut != 2 {
+	if !c.Clustered() || !c.IsDataNode() || c.Replicas() != 3 || o.PingInterval != time.Second || o.MaxPingsOut != 2 {
 		t.Errorf("replicas %d, %+v", c.Replicas(), o)
 	}
 	for _, r := range c.Server.Routes {
@@ -50,24 +50,24 @@ func TestAClusterIsGivenWhatItsBlockLeavesOpen(t *testing.T) {
 	if o := own.Server.Cluster; o.PingInterval != 5*time.Second || o.MaxPingsOut != 7 || o.Username != "u" || own.Server.Routes[0].User.String() != "u:p" {
 		t.Errorf("what the file says does not hold: %+v", o)
 	}
-	if alone := parse(t, statuswire.DefaultNATSConfig()); alone.Clustered() || alone.Replicas() != 1 {
-		t.Errorf("a server alone: clustered %v, %d replicas", alone.Clustered(), alone.Replicas())
+	if standalone := parse(t, statuswire.DefaultNATSConfig()); standalone.Clustered() || standalone.Replicas() != 1 {
+		t.Errorf("a server alone: clustered %v, %d replicas", standalone.Clustered(), standalone.Replicas())
 	}
 }
 
-func TestAnEdgeIsAServerOfAClusterWithoutJetStream(t *testing.T) {
+func TestClusterNodeWithoutJetStreamIsEdge(t *testing.T) {
 	block := "name: c, listen: 127.0.0.1:6222, " + threeRoutes
 	for _, text := range [][]byte{
 		append(withCluster(block), "jetstream: disabled\n"...),
 		bytes.Replace(withCluster(block), []byte("sync_interval: 1s"), []byte("enabled: false"), 1),
 	} {
-		if c := parse(t, text); c.Stores() || !c.Clustered() {
-			t.Errorf("stores %v, clustered %v", c.Stores(), c.Clustered())
+		if c := parse(t, text); c.IsDataNode() || !c.Clustered() {
+			t.Errorf("stores %v, clustered %v", c.IsDataNode(), c.Clustered())
 		}
 	}
 }
 
-func TestAClusterThatCannotWorkIsRefused(t *testing.T) {
+func TestInvalidClusterBlockIsRejected(t *testing.T) {
 	route := func(names ...string) string { return `routes: ["nats://` + strings.Join(names, `", "nats://`) + `"]` }
 	for _, c := range []struct{ name, block, want string }{
 		{"without a name", "listen: 127.0.0.1:6222, " + threeRoutes, "the cluster needs a name"},
@@ -79,18 +79,18 @@ func TestAClusterThatCannotWorkIsRefused(t *testing.T) {
 			opts, vars := defaults(t)
 			opts.Text = withCluster(c.block)
 			_, err := natsconf.Parse(opts, vars)
-			var fault *natsconf.Error
-			if !errors.As(err, &fault) || !strings.Contains(err.Error(), c.want) {
+			var confErr *natsconf.Error
+			if !errors.As(err, &confErr) || !strings.Contains(err.Error(), c.want) {
 				t.Fatalf("error %v, want %q", err, c.want)
 			}
-			if want := lineOf(t, string(opts.Text), "cluster { "); fault.Line != want {
-				t.Errorf("line %d, want %d: %v", fault.Line, want, err)
+			if want := lineOf(t, string(opts.Text), "cluster { "); confErr.Line != want {
+				t.Errorf("line %d, want %d: %v", confErr.Line, want, err)
 			}
 		})
 	}
 }
 
-func TestOthersWhoCanReachTheRoutesAreWarnedOf(t *testing.T) {
+func TestUnencryptedClusterListenerLogsWarning(t *testing.T) {
 	for listen, want := range map[string]bool{"127.0.0.1:6222": false, "localhost:6222": false, "0.0.0.0:6222": true, "10.0.0.1:6222": true} {
 		var log bytes.Buffer
 		opts, vars := defaults(t)
@@ -104,7 +104,7 @@ func TestOthersWhoCanReachTheRoutesAreWarnedOf(t *testing.T) {
 	}
 }
 
-func TestAServerThatStoresIsAmongItsRoutes(t *testing.T) {
+func TestDataNodeMustAppearInRoutes(t *testing.T) {
 	conf := func(name, more string, routes ...string) []byte {
 		return append(statuswire.DefaultNATSConfig(), fmt.Sprintf("\nserver_name: %s\ncluster { name: c, listen: 127.0.0.1:6222, %s routes: [\"nats://%s\"] }\n",
 			name, more, strings.Join(routes, `", "nats://`))...)
@@ -123,7 +123,7 @@ func TestAServerThatStoresIsAmongItsRoutes(t *testing.T) {
 		{"or is refused", conf("b", "", others...), `this node, "b", is not among the routes 198.51.100.1:6222, 198.51.100.2:6222, 198.51.100.3:6222`},
 		{"unless it is an edge", append(conf("b", "", others...), "jetstream: disabled\n"...), ""},
 	} {
-		err := parse(t, c.text).CheckPlace(t.Context())
+		err := parse(t, c.text).CheckOwnRoute(t.Context())
 		if c.want == "" && err != nil || c.want != "" && (err == nil || !strings.Contains(err.Error(), c.want)) {
 			t.Errorf("%s: %v, want %q", c.name, err, c.want)
 		}

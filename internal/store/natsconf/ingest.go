@@ -11,7 +11,7 @@ import (
 )
 
 // published is what the accounts of services have a mapping of.
-const published = "status.*.*"
+const publishedSubjects = "status.*.*"
 
 // Variables of nats.conf for what the mappings make of a status: it goes to the
 // broadcaster of the server that the service is connected to, so that a service's
@@ -25,19 +25,19 @@ const (
 )
 
 // waysIn are their values on a node.
-func waysIn(node string) map[string]string {
+func submitMappings(node string) map[string]string {
 	submitted := "submit." + node + ".$1.$2"
 	return map[string]string{submitVariable: submitted, submitLettersVariable: submitted + ".{{slicefromleft(1,1)}}"}
 }
 
 // checkWayIn follows a status to the broadcaster.
-func (c *checker) checkWayIn() {
+func (c *checker) checkIngestion() {
 	c.checkMapping(AccountStatus, submitVariable)
 	c.checkMapping(AccountLimited, submitLettersVariable)
 	if u := c.user(limitedVariable); u != nil && u.Account != nil && u.Account.Name != AccountLimited {
-		c.fault(at("accounts", u.Account.Name, "users"), "the user $%s must be in account %s, whose mapping enforces the conversation id prefix", limitedVariable, AccountLimited)
+		c.errorf(keyPath("accounts", u.Account.Name, "users"), "the user $%s must be in account %s, whose mapping enforces the conversation id prefix", limitedVariable, AccountLimited)
 	}
-	c.checkHears(PartBroadcaster, status.AllSubmitSubjects, "it receives published statuses there")
+	c.checkCanSubscribe(ComponentBroadcaster, status.AllSubmitSubjects, "it receives published statuses there")
 	for _, u := range c.server.Nkeys {
 		c.checkSubmissions(c.nameOf(u.Nkey), u.Account, u.Permissions)
 	}
@@ -49,15 +49,15 @@ func (c *checker) checkWayIn() {
 // checkRequests follows a browser's request to the edge.
 func (c *checker) checkRequests() {
 	const requests = "edge.*.*.*.*"
-	if u := c.user(PartGateway.Variable()); u != nil && restricted(u.Permissions) && !slices.Contains(u.Permissions.Publish.Allow, requests) {
-		c.fault(at("accounts", AccountStatus, "users"), "the user $%s must be allowed to publish %q: it forwards client requests there", PartGateway.Variable(), requests)
+	if u := c.user(ComponentGateway.Variable()); u != nil && hasAllowLists(u.Permissions) && !slices.Contains(u.Permissions.Publish.Allow, requests) {
+		c.errorf(keyPath("accounts", AccountStatus, "users"), "the user $%s must be allowed to publish %q: it forwards client requests there", ComponentGateway.Variable(), requests)
 	}
-	c.checkHears(PartEdge, requests, "it receives client requests there")
+	c.checkCanSubscribe(ComponentEdge, requests, "it receives client requests there")
 }
 
-func (c *checker) checkHears(p Part, subjects, why string) {
-	if u := c.user(p.Variable()); u != nil && restricted(u.Permissions) && !slices.Contains(u.Permissions.Subscribe.Allow, subjects) {
-		c.fault(at("accounts", p.account(), "users"), "the user $%s must be allowed to subscribe to %q: %s", p.Variable(), subjects, why)
+func (c *checker) checkCanSubscribe(p Component, subjects, why string) {
+	if u := c.user(p.Variable()); u != nil && hasAllowLists(u.Permissions) && !slices.Contains(u.Permissions.Subscribe.Allow, subjects) {
+		c.errorf(keyPath("accounts", p.account(), "users"), "the user $%s must be allowed to subscribe to %q: %s", p.Variable(), subjects, why)
 	}
 }
 
@@ -65,16 +65,16 @@ func (c *checker) checkMapping(account, variable string) {
 	if !c.hasAccount(account) {
 		return
 	}
-	path := at("accounts", account, "mappings", published)
+	path := keyPath("accounts", account, "mappings", publishedSubjects)
 	if mapped, _ := lookUp(c.raw, path...); mapped != c.vars[variable] {
-		c.fault(path, "account %s needs mappings: { %q: $%s }, which routes statuses to this node's broadcaster", account, published, variable)
+		c.errorf(path, "account %s needs mappings: { %q: $%s }, which routes statuses to this node's broadcaster", account, publishedSubjects, variable)
 	}
 }
 
 // checkSubmissions finds permissions to publish statuses from the time when these did
 // not name the server: nothing would be allowed by them.
-func (c *checker) checkSubmissions(user string, in *server.Account, p *server.Permissions) {
-	if in == nil || p == nil || p.Publish == nil {
+func (c *checker) checkSubmissions(user string, account *server.Account, p *server.Permissions) {
+	if account == nil || p == nil || p.Publish == nil {
 		return
 	}
 	for _, subject := range p.Publish.Allow {
@@ -82,7 +82,7 @@ func (c *checker) checkSubmissions(user string, in *server.Account, p *server.Pe
 		if tokens[0] != "submit" || len(tokens) != 3 && !(len(tokens) == 4 && tokens[3] == ">") || tokens[1] == ">" || tokens[2] == ">" {
 			continue
 		}
-		c.fault(at("accounts", in.Name, "users"), "the user %s may publish %q, which lacks the token for the receiving node: use %q", user, subject,
+		c.errorf(keyPath("accounts", account.Name, "users"), "the user %s may publish %q, which lacks the token for the receiving node: use %q", user, subject,
 			fmt.Sprintf("submit.*.%s", strings.Join(tokens[1:], ".")))
 	}
 }

@@ -11,15 +11,15 @@ import (
 
 // nodeAlone names a server that no other one is connected with, when nats.conf does
 // not: nats-server itself would take another name at each start.
-const nodeAlone = "statuswire"
+const standaloneNodeName = "statuswire"
 
 // maxNodeBytes bounds the token of a node.
 const maxNodeBytes = 128
 
 // node is a server's name as a subject token.
-func node(serverName string) string {
+func nodeToken(serverName string) string {
 	if serverName == "" {
-		return nodeAlone
+		return standaloneNodeName
 	}
 	return status.SafeToken(serverName)
 }
@@ -46,9 +46,9 @@ func clustered(o *server.Options) bool { return o.Cluster.Port != 0 || o.Gateway
 // checkNode wants a name by which the others know this server, also after a restart.
 func (c *checker) checkNode() {
 	if clustered(c.server) && c.server.ServerName == "" {
-		c.fault(at("cluster"), "a cluster node needs a unique name that stays the same for as long as it keeps its data: add server_name: a")
+		c.errorf(keyPath("cluster"), "a cluster node needs a unique name that stays the same for as long as it keeps its data: add server_name: a")
 	}
-	if n := len(node(c.server.ServerName)); n > maxNodeBytes {
-		c.fault(at("server_name"), "server_name is too long: at most %d bytes, where each byte other than a letter, digit, _ or - counts as three", maxNodeBytes)
+	if n := len(nodeToken(c.server.ServerName)); n > maxNodeBytes {
+		c.errorf(keyPath("server_name"), "server_name is too long: at most %d bytes, where each byte other than a letter, digit, _ or - counts as three", maxNodeBytes)
 	}
 }

@@ -25,14 +25,14 @@ var aliases = map[string]map[string]string{
 // normalize gives each setting one spelling and one form, so that a file's setting meets
 // the built-in one. Values of a wrong type stay as they are, for nats-server to report.
 func normalize(root *conffile.Node) {
-	spell(root, "server")
-	spell(root.Get("jetstream"), "jetstream")
+	normalizeKeys(root, "server")
+	normalizeKeys(root.Get("jetstream"), "jetstream")
 	for _, key := range []string{"cluster", "websocket", "leafnodes", "tls"} {
-		spell(root.Get(key), key)
-		spell(root.Get(key, "tls"), "tls")
+		normalizeKeys(root.Get(key), key)
+		normalizeKeys(root.Get(key, "tls"), "tls")
 	}
-	spell(root.Get("authorization"), "authorization")
-	spell(root.Get("authorization", "auth_callout"), "auth_callout")
+	normalizeKeys(root.Get("authorization"), "authorization")
+	normalizeKeys(root.Get("authorization", "auth_callout"), "auth_callout")
 	normalizeUsers(root.Get("authorization"))
 
 	accounts := root.Get("accounts")
@@ -52,35 +52,35 @@ func normalize(root *conffile.Node) {
 }
 
 func normalizeAccount(account *conffile.Node) {
-	spell(account, "account")
-	spell(account.Get("limits"), "limits")
+	normalizeKeys(account, "account")
+	normalizeKeys(account.Get("limits"), "limits")
 	normalizePermissions(account.Get("default_permissions"))
 	normalizeUsers(account)
 	for _, export := range account.Get("exports").List() {
-		spell(export, "export")
+		normalizeKeys(export, "export")
 	}
 	for _, imported := range account.Get("imports").List() {
-		spell(imported, "import")
-		spell(sourceOf(imported), "source")
+		normalizeKeys(imported, "import")
+		normalizeKeys(sourceOf(imported), "source")
 	}
 }
 
 func normalizeUsers(holder *conffile.Node) {
 	for _, user := range holder.Get("users").List() {
-		spell(user, "user")
+		normalizeKeys(user, "user")
 		normalizePermissions(user.Get("permissions"))
 	}
 }
 
 // normalizePermissions expands publish: "a" to publish: { allow: ["a"] }.
 func normalizePermissions(permissions *conffile.Node) {
-	spell(permissions, "permissions")
+	normalizeKeys(permissions, "permissions")
 	for _, action := range actions {
 		rule := permissions.Get(action)
 		if rule.Text() != "" || rule.List() != nil {
 			rule.Data = conffile.Block{"allow": rule.With(rule.Data)}
 		}
-		spell(rule, "rule")
+		normalizeKeys(rule, "rule")
 		for _, subjects := range rule.Block() {
 			if subjects.Text() != "" {
 				subjects.Data = conffile.List{subjects.With(subjects.Data)}
@@ -93,7 +93,7 @@ func normalizePermissions(permissions *conffile.Node) {
 var actions = []string{"publish", "subscribe"}
 
 // spell lower-cases the keys of a block and replaces aliases.
-func spell(n *conffile.Node, kind string) {
+func normalizeKeys(n *conffile.Node, kind string) {
 	block := n.Block()
 	n.Rename(func(key string) string {
 		if block[key].Referenced { // a variable such as $PORT

@@ -32,7 +32,7 @@ type Options struct {
 	ExternalCallout bool
 	// LineBytes is the longest line that a client may send; a larger max_control_line
 	// in Text holds. Default: what Text says.
-	LineBytes int
+	MaxLineBytes int
 	// Logger gets what is allowed and may not be meant. Required.
 	Logger *slog.Logger
 }
@@ -44,8 +44,8 @@ func (o Options) Validate() error {
 		_, _, err := splitAddress(o.Listen)
 		errs = append(errs, err)
 	}
-	if o.LineBytes < 0 || o.LineBytes > 1<<20 {
-		errs = append(errs, fmt.Errorf("line bytes %d is out of range: use 0 to 1048576", o.LineBytes))
+	if o.MaxLineBytes < 0 || o.MaxLineBytes > 1<<20 {
+		errs = append(errs, fmt.Errorf("line bytes %d is out of range: use 0 to 1048576", o.MaxLineBytes))
 	}
 	return errors.Join(errs...)
 }

@@ -85,11 +85,11 @@ func apply(opts Options) (*conffile.Node, error) {
 	if on := file.Get("jetstream"); on.Value() == true || strings.HasPrefix(strings.ToLower(on.Text()), "enable") {
 		on.Data = conffile.Block{}
 	}
-	warnOfSimilarAccounts(opts, base, file)
+	warnAboutSimilarAccounts(opts, base, file)
 	if !isCopy(file) {
 		splitListen(base, file)
 		merged := merge("", base, nil, file)
-		admitUsers(merged, file)
+		addToAuthUsers(merged, file)
 		return merged, nil
 	}
 
@@ -110,26 +110,26 @@ func apply(opts Options) (*conffile.Node, error) {
 
 // checkUserLists reports what nats-server would report without a line.
 func checkUserLists(file *conffile.Node) error {
-	var faults []*Error
+	var errs []*Error
 	for _, account := range file.Get("accounts").Block() {
 		if users := account.Get("users"); users != nil && users.List() == nil {
-			faults = append(faults, users.Errorf("users must be a list: write users: [ { … } ]"))
+			errs = append(errs, users.Errorf("users must be a list: write users: [ { … } ]"))
 		}
 	}
-	return conffile.Join(faults)
+	return conffile.Join(errs)
 }
 
 // isCopy reports whether the file is a full configuration. Each release required a user for
 // each of its components, at least 11; an overlay has no reason to name more than a few.
 func isCopy(file *conffile.Node) bool {
-	const many = 8
+	const minComponentUsers = 8
 	n := 0
-	for _, p := range Parts() {
+	for _, p := range Components() {
 		if _, user := findUser(file, p.Variable()); user != nil {
 			n++
 		}
 	}
-	return n >= many
+	return n >= minComponentUsers
 }
 
 // findUser returns the user whose key is the variable, and its account's name.
@@ -146,15 +146,15 @@ func findUser(root *conffile.Node, variable string) (string, *conffile.Node) {
 
 // nearestOriginal returns the one that differs from the copy in the fewest values.
 func nearestOriginal(file *conffile.Node) original {
-	has := map[string]bool{}
-	flatten(file, "", has)
+	fileValues := map[string]bool{}
+	flatten(file, "", fileValues)
 	nearest, fewest := originals[0], -1
 	for _, o := range originals {
-		had := map[string]bool{}
-		flatten(o.tree(), "", had)
-		differences := len(has) + len(had)
-		for value := range had {
-			if has[value] {
+		originalValues := map[string]bool{}
+		flatten(o.tree(), "", originalValues)
+		differences := len(fileValues) + len(originalValues)
+		for value := range originalValues {
+			if fileValues[value] {
 				differences -= 2
 			}
 		}
@@ -206,9 +206,9 @@ func splitListen(base, file *conffile.Node) {
 
 // admitUsers adds the users of an overlay to auth_users, so that the callout is not asked
 // about them.
-func admitUsers(merged, file *conffile.Node) {
-	admitted := merged.Get("authorization", "auth_callout", "auth_users")
-	if admitted.List() == nil {
+func addToAuthUsers(merged, file *conffile.Node) {
+	authUsers := merged.Get("authorization", "auth_callout", "auth_users")
+	if authUsers.List() == nil {
 		return
 	}
 	users := slices.Clone(file.Get("authorization", "users").List())
@@ -217,14 +217,14 @@ func admitUsers(merged, file *conffile.Node) {
 		users = append(users, accounts[name].Get("users").List()...)
 	}
 	for _, user := range users {
-		if name := userName(user); name != nil && !slices.ContainsFunc(admitted.List(), name.Equal) {
-			admitted.Data = append(admitted.List(), name)
+		if name := userName(user); name != nil && !slices.ContainsFunc(authUsers.List(), name.Equal) {
+			authUsers.Data = append(authUsers.List(), name)
 		}
 	}
 }
 
 // warnOfSimilarAccounts names accounts that differ from a built-in one only in letter case.
-func warnOfSimilarAccounts(opts Options, base, file *conffile.Node) {
+func warnAboutSimilarAccounts(opts Options, base, file *conffile.Node) {
 	for name, account := range file.Get("accounts").Block() {
 		if upper := strings.ToUpper(name); upper != name && base.Get("accounts", upper) != nil {
 			opts.Logger.Warn("account names are case-sensitive: this is a separate account, not the built-in one",

@@ -12,7 +12,7 @@ import (
 	"github.com/statuswire/statuswire/internal/store/natsconf"
 )
 
-func TestAnOverlayAddsToTheBuiltInFile(t *testing.T) {
+func TestOverlayExtendsBuiltInConfig(t *testing.T) {
 	if o := parse(t, nil).Server; !o.JetStream || o.Port != 4222 {
 		t.Errorf("an empty file: JetStream %v, port %d", o.JetStream, o.Port)
 	}
@@ -32,7 +32,7 @@ accounts {
 	}
 }
 
-func TestACopyOfAReleasedFileKeepsOnlyTheOperatorsChanges(t *testing.T) {
+func TestCopiedReleaseFileKeepsOnlyOperatorChanges(t *testing.T) {
 	for release, edits := range map[string][]string{
 		"eef58af": {`publish: { allow: ["submit.*.*"] }`, `publish: { allow: ["submit.*.engine"] }`, `"admin.>", "edge`, `"admin.why", "$JS.API.STREAM.PURGE.STATUS", "edge`},
 		"3b1b47a": {`allow: ["submit.*.*.*"]`, `allow: ["submit.*.*.engine"]`, `"admin.key.*.operator", "admin.why.operator"`, `"admin.why.operator", "$JS.API.STREAM.PURGE.STATUS"`},
@@ -73,7 +73,7 @@ func TestACopyOfAReleasedFileKeepsOnlyTheOperatorsChanges(t *testing.T) {
 	}
 }
 
-func TestMistakesInAnOverlayAreExplained(t *testing.T) {
+func TestOverlayMistakesAreExplained(t *testing.T) {
 	opts, vars := defaults(t)
 	for text, want := range map[string]string{
 		`accounts { STATUS { users: { user: bob, password: x } } }`:                               "nats.conf:2: users must be a list",

@@ -45,14 +45,14 @@ func Parse(opts Options, vars *Variables) (*Config, error) {
 	if err := applyOptions(o, opts, public); err != nil {
 		return nil, err
 	}
-	fillRoom(o)
-	if err := fillCluster(o, vars); err != nil {
+	setFileStoreDefault(o)
+	if err := setClusterDefaults(o, vars); err != nil {
 		return nil, err
 	}
 	if err := checkConfig(o, raw, opts, public); err != nil {
 		return nil, err
 	}
-	return &Config{Server: o, MaxSubscriptions: maxSubscriptions(o, raw), Node: node(o.ServerName), raw: raw, public: public}, nil
+	return &Config{Server: o, MaxSubscriptions: maxSubscriptions(o, raw), Node: nodeToken(o.ServerName), raw: raw, public: public}, nil
 }
 
 // applyOptions sets what is the program's to say, not the file's.
@@ -73,13 +73,13 @@ func applyOptions(o *server.Options, opts Options, vars map[string]string) error
 	if o.StoreDir == "" {
 		return errors.New("the stream directory is not set")
 	}
-	if o.AuthCallout != nil && o.AuthCallout.XKey == "" && leavesProcess(o) {
+	if o.AuthCallout != nil && o.AuthCallout.XKey == "" && connectsToOtherServers(o) {
 		o.AuthCallout.XKey = vars["SEAL_KEY"]
 	}
 	if o.MaxControlLine == 0 {
 		o.MaxControlLine = server.MAX_CONTROL_LINE_SIZE
 	}
-	o.MaxControlLine = max(o.MaxControlLine, int32(opts.LineBytes))
+	o.MaxControlLine = max(o.MaxControlLine, int32(opts.MaxLineBytes))
 	if n := opts.MaxClients; n > 0 && (o.MaxConn <= 0 || o.MaxConn > n) {
 		o.MaxConn = n
 	}
@@ -88,6 +88,6 @@ func applyOptions(o *server.Options, opts Options, vars map[string]string) error
 	return nil
 }
 
-func leavesProcess(o *server.Options) bool {
+func connectsToOtherServers(o *server.Options) bool {
 	return o.Cluster.Port != 0 || o.LeafNode.Port != 0 || len(o.LeafNode.Remotes) > 0 || o.Gateway.Name != ""
 }

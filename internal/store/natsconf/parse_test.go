@@ -46,7 +46,7 @@ func lineOf(t *testing.T, config, text string) int {
 	return 0
 }
 
-func TestFaultsInNATSConfAreNamedByFileAndLine(t *testing.T) {
+func TestConfigErrorsHaveFileAndLine(t *testing.T) {
 	shipped := string(statuswire.DefaultNATSConfig())
 	for _, c := range []struct {
 		name string
@@ -84,7 +84,7 @@ func TestFaultsInNATSConfAreNamedByFileAndLine(t *testing.T) {
 		{"a mapping that does not say how ids begin", "$SUBMIT_LETTERS }", "$SUBMIT }", "", `account LIMITED needs mappings`},
 		{"limited services among the others", "nkey: $SERVICE_KEY", "nkey: $LIMITED_KEY", "", "the user $LIMITED_KEY must be in account LIMITED"},
 		{"an account without JetStream", "jetstream: enabled", "", "\n  STATUS {", "needs jetstream: enabled"},
-		{"a part without a user", "nkey: $FANOUT_KEY", "nkey: " + strangerKey(t), "", "the user { nkey: $FANOUT_KEY } is missing"},
+		{"a part without a user", "nkey: $FANOUT_KEY", "nkey: " + randomUserKey(t), "", "the user { nkey: $FANOUT_KEY } is missing"},
 		{"a part that may publish everything", `publish: { allow: ["edge.*.*.*.*"] }`, "", "", "$GATEWAY_KEY needs an allow list"},
 		{"a part that may hear everything", `subscribe: { allow: ["_INBOX_audit.>"] }`, "", "", "$AUDIT_KEY needs an allow list"},
 		{"a part that the callout would be asked for", "$STATE_BACKUP_KEY, $CALLOUT_KEY", "$STATE_BACKUP_KEY", "auth_users: [", "auth_users must list $CALLOUT_KEY"},
@@ -94,7 +94,7 @@ func TestFaultsInNATSConfAreNamedByFileAndLine(t *testing.T) {
 		{"operators among the services", "nkey: $SERVICE_KEY", "nkey: $OPERATOR_KEY", "", "the user $OPERATOR_KEY must be in account OPS"},
 		{"the key of reports among the services", "nkey: $SERVICE_KEY", "nkey: $SYSTEM_KEY", "", "the user $SYSTEM_KEY must be in account OPS"},
 		{"a part in another account", "nkey: $PRESENCE_KEY", "nkey: $MARKS_KEY", "", "the user $MARKS_KEY must be in account STATE"},
-		{"a client among what the server keeps for itself", "      { nkey: $DIRECTORY_KEY", "      { nkey: " + strangerKey(t) + " }\n      { nkey: $DIRECTORY_KEY", "", "must not be in account STATE"},
+		{"a client among what the server keeps for itself", "      { nkey: $DIRECTORY_KEY", "      { nkey: " + randomUserKey(t) + " }\n      { nkey: $DIRECTORY_KEY", "", "must not be in account STATE"},
 		{"a client in the system account", "  SYS {\n    users: [\n", "  SYS {\n    users: [\n { user: ops, password: secret }\n", "", "the user ops must not be in account SYS"},
 		{"an operator who may ask in anybody's name", `"admin.key.*.operator", "admin.why.operator"` + "\n", `"admin.>"` + "\n", "", "could impersonate any key"},
 		{"an account that is not asked first", `{ service: { account: STATE, subject: "prime.STATE" } }`, "", "", `account OPS needs the import { service: { account: STATE, subject: "prime.STATE" } }`},
@@ -110,17 +110,17 @@ func TestFaultsInNATSConfAreNamedByFileAndLine(t *testing.T) {
 			faulty := strings.Replace(shipped, c.old, c.new, 1)
 			for _, moved := range []string{"$OPERATOR_KEY", "$SYSTEM_KEY", "$MARKS_KEY", "$LIMITED_KEY"} { // it cannot be there twice
 				if at := strings.LastIndex(faulty, "nkey: "+moved); strings.Count(faulty, "nkey: "+moved) == 2 {
-					faulty = faulty[:at] + "nkey: " + strangerKey(t) + faulty[at+len("nkey: "+moved):]
+					faulty = faulty[:at] + "nkey: " + randomUserKey(t) + faulty[at+len("nkey: "+moved):]
 				}
 			}
 			opts, vars := defaults(t)
 			opts.Text, opts.Name = []byte(faulty), "etc/my.conf"
 			_, err := natsconf.Parse(opts, vars)
-			var fault *natsconf.Error
-			if !errors.As(err, &fault) {
+			var confErr *natsconf.Error
+			if !errors.As(err, &confErr) {
 				t.Fatalf("error %v is none of the file", err)
 			}
-			if fault.File != "etc/my.conf" || !strings.HasPrefix(err.Error(), "etc/my.conf:") {
+			if confErr.File != "etc/my.conf" || !strings.HasPrefix(err.Error(), "etc/my.conf:") {
 				t.Errorf("error %q does not begin with the file", err)
 			}
 			if !strings.Contains(err.Error(), c.want) {
@@ -128,15 +128,15 @@ func TestFaultsInNATSConfAreNamedByFileAndLine(t *testing.T) {
 			}
 			if c.at != "" {
 				text := strings.TrimPrefix(c.at, "\n")
-				if want := lineOf(t, faulty, text); fault.Line != want {
-					t.Errorf("error %q on line %d, want %d", err, fault.Line, want)
+				if want := lineOf(t, faulty, text); confErr.Line != want {
+					t.Errorf("error %q on line %d, want %d", err, confErr.Line, want)
 				}
 			}
 		})
 	}
 }
 
-func strangerKey(t *testing.T) string {
+func randomUserKey(t *testing.T) string {
 	t.Helper()
 	set, err := keys.Load(t.TempDir())
 	if err != nil {
@@ -149,7 +149,7 @@ func strangerKey(t *testing.T) string {
 	return public
 }
 
-func TestEveryFaultIsReportedInTheOrderOfTheLines(t *testing.T) {
+func TestAllErrorsAreReportedInLineOrder(t *testing.T) {
 	text := strings.NewReplacer("proxy_protocol: true", "proxy_protocl: true", "timeout: 2", "timeot: 2").Replace(string(statuswire.DefaultNATSConfig()))
 	opts, vars := defaults(t)
 	opts.Text = []byte(text)
@@ -163,7 +163,7 @@ func TestEveryFaultIsReportedInTheOrderOfTheLines(t *testing.T) {
 	}
 }
 
-func TestAFaultInAnIncludedFileNamesThatFile(t *testing.T) {
+func TestErrorInIncludedFileNamesThatFile(t *testing.T) {
 	dir := t.TempDir()
 	t.Chdir(dir)
 	if err := os.WriteFile(filepath.Join(dir, "extra.conf"), []byte("\n\nmax_pendng: 8MB\n"), 0o600); err != nil {
@@ -177,7 +177,7 @@ func TestAFaultInAnIncludedFileNamesThatFile(t *testing.T) {
 	}
 }
 
-func TestAByteOrderMarkAndUnusedVariablesDoNoHarm(t *testing.T) {
+func TestByteOrderMarkAndUnusedVariablesAreAccepted(t *testing.T) {
 	text := strings.Replace("\ufeff"+string(statuswire.DefaultNATSConfig()), "$SERVICE_KEY, $OPERATOR_KEY, $VIEWER_KEY", "$OPERATOR_KEY, $VIEWER_KEY", 1)
 	head, tail, _ := strings.Cut(text, "{ nkey: $SERVICE_KEY")
 	_, tail, _ = strings.Cut(tail, "\n\n") // to the end of this user
@@ -188,7 +188,7 @@ func TestAByteOrderMarkAndUnusedVariablesDoNoHarm(t *testing.T) {
 	}
 }
 
-func TestTheProgramHandlesSignalsAndLogsItself(t *testing.T) {
+func TestServerSignalHandlingAndLoggingAreDisabled(t *testing.T) {
 	opts, vars := defaults(t)
 	opts.Text = append(statuswire.DefaultNATSConfig(), "\ntrace: true\n"...)
 	c, err := natsconf.Parse(opts, vars)
@@ -200,7 +200,7 @@ func TestTheProgramHandlesSignalsAndLogsItself(t *testing.T) {
 	}
 }
 
-func TestNoErrorShowsASeed(t *testing.T) {
+func TestErrorsDoNotLeakSeeds(t *testing.T) {
 	opts, vars := defaults(t)
 	for _, text := range []string{"x", "accounts { STATUS { users: [ $SERVICE_KEY ] } }", "authorization { token: $ISSUER_KEY }"} {
 		opts.Text = []byte(text)
@@ -214,12 +214,12 @@ func TestNoErrorShowsASeed(t *testing.T) {
 			}
 		}
 	}
-	if !slices.Contains(natsconf.Parts(), natsconf.PartCallout) {
+	if !slices.Contains(natsconf.Components(), natsconf.ComponentCallout) {
 		t.Error("the callout is no part")
 	}
 }
 
-func TestWhoHearsNoPresenceNeedsNotBeDeniedItsGroups(t *testing.T) {
+func TestQueueGroupWarningCoversOnlyAllowedSubjects(t *testing.T) {
 	user, err := nkeys.CreateUser()
 	if err != nil {
 		t.Fatal(err)
@@ -255,7 +255,7 @@ func TestWhoHearsNoPresenceNeedsNotBeDeniedItsGroups(t *testing.T) {
 	}
 }
 
-func TestAUserWhoMayTakeFromAGroupOfBrowsersIsNamed(t *testing.T) {
+func TestMissingQueueGroupDenyRuleLogsUser(t *testing.T) {
 	const line = `deny: ["status.> browsers.>", "presence.> browsers.>"]`
 	for i, text := range []string{
 		string(statuswire.DefaultNATSConfig()),
@@ -277,11 +277,11 @@ func TestAUserWhoMayTakeFromAGroupOfBrowsersIsNamed(t *testing.T) {
 	}
 }
 
-func TestNodesOfAClusterMustKnowWhichOneIsAsked(t *testing.T) {
+func TestClusterRequiresSharedAdminImport(t *testing.T) {
 	const shares = `subject: "admin.>" }, share: true }`
-	alone := strings.Replace(string(statuswire.DefaultNATSConfig()), shares, `subject: "admin.>" } }`, 1)
+	unshared := strings.Replace(string(statuswire.DefaultNATSConfig()), shares, `subject: "admin.>" } }`, 1)
 	clustered := "server_name: n1\ncluster { name: c, listen: 127.0.0.1:-1, " + threeRoutes + " }\n"
-	for text, want := range map[string]string{alone: "", clustered + string(statuswire.DefaultNATSConfig()): "", clustered + alone: "needs share: true"} {
+	for text, want := range map[string]string{unshared: "", clustered + string(statuswire.DefaultNATSConfig()): "", clustered + unshared: "needs share: true"} {
 		opts, vars := defaults(t)
 		opts.Text = []byte(text)
 		_, err := natsconf.Parse(opts, vars)

@@ -12,7 +12,7 @@ import (
 // role, and the services that are limited to some conversations. Those of operator and
 // service are the keys of DIR/keys as well; the others are new at each start and
 // never leave the memory: nobody has them.
-func patterns() map[string]string {
+func roleTemplates() map[string]string {
 	return map[string]string{"operator": "OPERATOR_KEY", "service": "SERVICE_KEY", "viewer": viewerVariable, "limited": limitedVariable, "responder": responderVariable, "manager": managerVariable}
 }
 
@@ -27,7 +27,7 @@ const (
 // operator, viewer, manager, service, responder or limited.
 func (c *Config) Pattern(name string) (account string, p jwt.Permissions, err error) {
 	for _, u := range c.Server.Nkeys {
-		if u.Nkey != c.public[patterns()[name]] || u.Account == nil {
+		if u.Nkey != c.public[roleTemplates()[name]] || u.Account == nil {
 			continue
 		}
 		if name == "viewer" {
@@ -51,19 +51,19 @@ func permissionsOf(p *server.Permissions) jwt.Permissions {
 
 // checkPatterns looks at the users that named keys are made of. One may be missing:
 // then there are no such keys.
-func (c *checker) checkPatterns() {
-	for role, variable := range patterns() {
+func (c *checker) checkRoleTemplates() {
+	for role, variable := range roleTemplates() {
 		u := c.user(variable)
 		if u == nil {
 			continue
 		}
-		if !restricted(u.Permissions) {
-			c.fault(at("accounts"), "the user $%s needs an allow list for publish and for subscribe: without one it has unrestricted access, as do the named keys based on it", variable)
+		if !hasAllowLists(u.Permissions) {
+			c.errorf(keyPath("accounts"), "the user $%s needs an allow list for publish and for subscribe: without one it has unrestricted access, as do the named keys based on it", variable)
 			continue
 		}
 		for _, subject := range u.Permissions.Publish.Allow {
 			if subject == ">" || strings.HasPrefix(subject, "admin.") && !strings.HasSuffix(subject, "."+role) {
-				c.fault(at("accounts"), "the user $%s may publish %q and could impersonate any key: end the subject with the caller, as in admin.conversation.*.%s", variable, subject, role)
+				c.errorf(keyPath("accounts"), "the user $%s may publish %q and could impersonate any key: end the subject with the caller, as in admin.conversation.*.%s", variable, subject, role)
 			}
 		}
 		c.checkAuthUser(variable)

@@ -10,7 +10,7 @@ import (
 // warnOfOpenKeyFiles names the private keys of TLS that every user of the machine
 // may read. The server reads them itself; Kubernetes mounts them like that unless it
 // is told otherwise, so it is said and not refused.
-func (c *checker) warnOfOpenKeyFiles() {
+func (c *checker) warnAboutReadableKeyFiles() {
 	for _, path := range keyFiles(c.raw) {
 		var open *keys.OpenError
 		if err := keys.CheckSecretFile(path); errors.As(err, &open) {

@@ -48,8 +48,8 @@ func certificate(t *testing.T, mode os.FileMode) (cert, key string) {
 	return cert, key
 }
 
-func TestAKeyOfTLSThatEverybodyMayReadIsTold(t *testing.T) {
-	for mode, told := range map[os.FileMode]bool{0o640: false, 0o644: true} {
+func TestWorldReadableTLSKeyLogsWarning(t *testing.T) {
+	for mode, wantWarning := range map[os.FileMode]bool{0o640: false, 0o644: true} {
 		cert, key := certificate(t, mode)
 		opts, vars := defaults(t)
 		var log bytes.Buffer
@@ -58,8 +58,8 @@ func TestAKeyOfTLSThatEverybodyMayReadIsTold(t *testing.T) {
 		if _, err := natsconf.Parse(opts, vars); err != nil {
 			t.Fatal(err)
 		}
-		if got := strings.Contains(log.String(), "chmod 600 "+key); got != told {
-			t.Errorf("mode %04o: told is %v, want %v: %s", mode, got, told, log.String())
+		if got := strings.Contains(log.String(), "chmod 600 "+key); got != wantWarning {
+			t.Errorf("mode %04o: told is %v, want %v: %s", mode, got, wantWarning, log.String())
 		}
 	}
 }

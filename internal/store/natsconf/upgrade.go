@@ -26,8 +26,8 @@ func upgrade(from original, copied, file *conffile.Node, opts Options) error {
 		return err
 	}
 	released := withoutPlaces(from.tree())
-	from.upgrade(&upgrader{root: copied, original: released, node: node(name), log: slog.New(slog.DiscardHandler)})
-	from.upgrade(&upgrader{root: file, original: released, node: node(name), log: opts.Logger})
+	from.upgrade(&upgrader{root: copied, original: released, node: nodeToken(name), log: slog.New(slog.DiscardHandler)})
+	from.upgrade(&upgrader{root: file, original: released, node: nodeToken(name), log: opts.Logger})
 	return nil
 }
 
@@ -38,7 +38,7 @@ func (u *upgrader) fromEEF58AF() {
 	u.restrictRoles()
 	for _, name := range accounts.Keys() {
 		u.addServerToSubjects(accounts[name])
-		u.followAudit(name, accounts[name])
+		u.moveAuditImports(name, accounts[name])
 	}
 	for _, name := range []string{AccountStatus, AccountSystem} {
 		for _, user := range slices.Clone(accounts[name].Get("users").List()) {
@@ -50,12 +50,12 @@ func (u *upgrader) fromEEF58AF() {
 	for _, user := range accounts[AccountOperators].Get("users").List() {
 		rewriteSubjects(user.Get("permissions", "publish"), asOperator)
 	}
-	for _, p := range Parts() {
-		if _, user := findUser(u.root, p.Variable()); p != PartCallout {
+	for _, p := range Components() {
+		if _, user := findUser(u.root, p.Variable()); p != ComponentCallout {
 			delete(user.Get("permissions").Block(), "allow_responses") // it lets the requester choose the subject
 		}
 	}
-	u.shareAddedRights()
+	u.exportAddedPermissions()
 }
 
 // restrictRoles gives the released allow lists back to a role that lacks them: they are now
@@ -96,7 +96,7 @@ func (u *upgrader) addServerToSubjects(account *conffile.Node) {
 	}
 	for _, destination := range account.Get("mappings").Block() {
 		rewrite(destination, u.node)
-		if destination.Text() == waysIn(u.node)[submitVariable] {
+		if destination.Text() == submitMappings(u.node)[submitVariable] {
 			destination.Data = conffile.Variable(submitVariable)
 		}
 	}
@@ -111,7 +111,7 @@ func withServer(subject, server string) string {
 }
 
 // followAudit moves exports and imports of audit records from STATUS to STATE.
-func (u *upgrader) followAudit(name string, account *conffile.Node) {
+func (u *upgrader) moveAuditImports(name string, account *conffile.Node) {
 	for _, export := range slices.Clone(account.Get("exports").List()) {
 		if name == AccountStatus && strings.HasPrefix(export.Get("stream").Text(), "audit.") {
 			u.move("exports", export, name, AccountState)
@@ -128,8 +128,8 @@ func (u *upgrader) followAudit(name string, account *conffile.Node) {
 // newAccount returns the account in which a user of STATUS or SYS belongs now.
 func (u *upgrader) newAccount(account string, user *conffile.Node) string {
 	if variable, ok := user.Get("nkey").Value().(conffile.Variable); ok {
-		if now, found := findUser(builtIn(), string(variable)); found != nil {
-			return now
+		if current, found := findUser(builtIn(), string(variable)); found != nil {
+			return current
 		}
 	}
 	if account == AccountSystem {
@@ -180,17 +180,17 @@ func asOperator(subject string) []string {
 
 // shareAddedRights keeps the subjects that were added to $OPERATOR_KEY working, by
 // exporting them from STATUS, where the key was, to OPS.
-func (u *upgrader) shareAddedRights() {
+func (u *upgrader) exportAddedPermissions() {
 	_, user := findUser(u.root, "OPERATOR_KEY")
 	_, released := findUser(u.original, "OPERATOR_KEY")
 	for action, kind := range map[string]string{"publish": "service", "subscribe": "stream"} {
 		for _, entry := range user.Get("permissions", action, "allow").List() {
 			subject := entry.Text()
-			had := func(filter string) bool { return covers(withServer(filter, "*"), subject) }
-			if slices.ContainsFunc(allowed(released, action), had) || strings.HasPrefix(subject, "_INBOX") {
+			coversSubject := func(filter string) bool { return covers(withServer(filter, "*"), subject) }
+			if slices.ContainsFunc(allowed(released, action), coversSubject) || strings.HasPrefix(subject, "_INBOX") {
 				continue
 			}
-			if !u.canShare(kind, subject) {
+			if !u.canExport(kind, subject) {
 				u.warn(entry, "$OPERATOR_KEY is now in account OPS, where this permission covers only what OPS imports")
 				continue
 			}
@@ -206,7 +206,7 @@ func (u *upgrader) shareAddedRights() {
 
 // canShare is false for a subject that overlaps an import of OPS, or with which an operator
 // could publish statuses, create push consumers or write to a stream.
-func (u *upgrader) canShare(kind, subject string) bool {
+func (u *upgrader) canExport(kind, subject string) bool {
 	taken := []string{"submit.>", "ingest.>", "marks.>", "audit.>", "$KV.>", "$SYS.>", "$JS.API.CONSUMER.>", "$JS.API.STREAM.CREATE.>", "$JS.API.STREAM.UPDATE.>"}
 	for _, root := range []*conffile.Node{builtIn(), u.root} {
 		for _, imported := range root.Get("accounts", AccountOperators, "imports").List() {

@@ -56,7 +56,7 @@ func MakeVariables(set *keys.Set) (*Variables, error) {
 // temporaryKeys names the keys that are new at each start.
 func temporaryKeys() []string {
 	names := []string{viewerVariable, managerVariable, limitedVariable, responderVariable}
-	for _, p := range Parts() {
+	for _, p := range Components() {
 		names = append(names, p.Variable())
 	}
 	return names
@@ -87,7 +87,7 @@ func (v *Variables) resolve(root *conffile.Node) (*conffile.Node, map[string]str
 		return nil, nil, err
 	}
 	all := maps.Clone(v.public)
-	maps.Copy(all, waysIn(node(name)))
+	maps.Copy(all, submitMappings(nodeToken(name)))
 	return root.Map(func(n *conffile.Node) {
 		if variable, ok := n.Data.(conffile.Variable); ok {
 			n.Data = all[string(variable)]

@@ -13,25 +13,25 @@ import (
 const (
 	intactKind = "intact"
 	// peerTimeout is how long a node that may have lost writes waits for the other replicas.
-	peerTimeout = 10 * time.Second
-	askEvery    = 250 * time.Millisecond
+	peerTimeout   = 10 * time.Second
+	queryInterval = 250 * time.Millisecond
 )
 
 // Answer tells other nodes whether this one has kept its writes. Call it before p starts.
-func (g *Guard) Answer(p *peers.Peers) {
-	peers.Answer(p, intactKind, func(context.Context, struct{}) (bool, error) { return !g.suspect.Load(), nil })
+func (g *Guard) HandleRequests(p *peers.Peers) {
+	peers.Handle(p, intactKind, func(context.Context, struct{}) (bool, error) { return !g.suspect.Load(), nil })
 }
 
 // clusterLoss returns why the cluster as a whole may have lost writes, or "". An acknowledged write
 // reached a majority of the replicas, so it survives unless a majority may have lost writes.
-func (g *Guard) clusterLoss(ctx context.Context, p *peers.Peers) (reason string, s State, err error) {
-	if s, ok := g.opts.Stream.Local(); ok && g.doubt == "" && !g.seen.beyond(s) {
+func (g *Guard) clusterLossReason(ctx context.Context, p *peers.Peers) (reason string, s State, err error) {
+	if s, ok := g.opts.Stream.Local(); ok && g.suspicion == "" && !g.lastSeen.isAheadOf(s) {
 		return "", s, nil
 	}
 	intact, wasShort := map[string]bool{}, false
 	for end := time.Now().Add(peerTimeout); ; {
-		if g.doubt != "" {
-			intact = askIntact(ctx, p)
+		if g.suspicion != "" {
+			intact = queryIntact(ctx, p)
 			intact[g.opts.Node] = false
 		}
 		// After the answers: a node calls itself intact once it has changed the epoch.
@@ -40,30 +40,30 @@ func (g *Guard) clusterLoss(ctx context.Context, p *peers.Peers) (reason string,
 		}
 		lost, unknown := countReplicas(s.Replicas, intact)
 		majority := len(s.Replicas)/2 + 1
-		switch short := g.seen.beyond(s); {
+		switch short := g.lastSeen.isAheadOf(s); {
 		case short && wasShort:
-			return reasonShort, s, nil
+			return reasonStreamTruncated, s, nil
 		case short: // a follower may answer in the moment of an election
 			wasShort = true
-		case g.doubt == "" || history.WritesLostAt(s.Metadata).After(g.handled) || lost+unknown < majority:
+		case g.suspicion == "" || history.WritesLostAt(s.Metadata).After(g.handledLossAt) || lost+unknown < majority:
 			return "", s, nil
 		case lost >= majority || time.Now().After(end):
-			return g.doubt + ", and too few other replicas are known to be complete", s, nil
+			return g.suspicion + ", and too few other replicas are known to be complete", s, nil
 		}
-		if !pause.For(ctx.Done(), askEvery) {
+		if !pause.For(ctx.Done(), queryInterval) {
 			return "", s, ctx.Err()
 		}
 	}
 }
 
 // askIntact returns the answers by node. A running node of a version that cannot answer is intact.
-func askIntact(ctx context.Context, p *peers.Peers) map[string]bool {
+func queryIntact(ctx context.Context, p *peers.Peers) map[string]bool {
 	intact := map[string]bool{}
-	replies, _ := peers.Ask[bool](ctx, p, intactKind, struct{}{})
+	replies, _ := peers.Request[bool](ctx, p, intactKind, struct{}{})
 	for _, reply := range replies {
-		intact[reply.Node] = reply.Says
+		intact[reply.Node] = reply.Value
 	}
-	for _, old := range slices.DeleteFunc(p.Others(), func(n peers.Known) bool { return n.Silent || n.Durable || !n.Stores }) {
+	for _, old := range slices.DeleteFunc(p.Others(), func(n peers.NodeState) bool { return n.Silent || n.Durable || !n.Stores }) {
 		intact[old.Name] = true
 	}
 	return intact

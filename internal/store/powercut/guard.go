@@ -18,8 +18,8 @@ import (
 )
 
 const (
-	doubtReboot = "the machine stopped while the server was running"
-	reasonShort = "the stream ends before a status that was stored"
+	reasonReboot          = "the machine stopped while the server was running"
+	reasonStreamTruncated = "the stream ends before a status that was stored"
 )
 
 // State describes the status stream.
@@ -57,21 +57,21 @@ type Options struct {
 // Guard covers one run of the server: Inspect before nats-server opens the streams, Check before
 // anything is served, Run while serving, and Close after nats-server has stopped.
 type Guard struct {
-	opts    Options
-	witness witness
-	writing chan struct{}
-	suspect atomic.Bool // doubt is set and Check has not finished
+	opts      Options
+	watermark watermark
+	writing   chan struct{}
+	suspect   atomic.Bool // doubt is set and Check has not finished
 
 	mu sync.Mutex // guards the fields below
 	// What Inspect found:
-	doubt  string // why this node may have lost writes
-	seen   position
-	blocks blockTimes
+	suspicion string // why this node may have lost writes
+	lastSeen  position
+	blocks    blockTimes
 
-	handled time.Time // see marker.Handled
-	checked bool      // no loss is waiting to be recorded
-	marked  bool      // the marker is up to date
-	change  epochChange
+	handledLossAt time.Time // see marker.Handled
+	checked       bool      // no loss is waiting to be recorded
+	markerCurrent bool      // the marker is up to date
+	change        epochChange
 }
 
 // epochChange is a change of epoch that this process made.
@@ -85,29 +85,29 @@ func New(opts Options) *Guard { return &Guard{opts: opts, writing: make(chan str
 
 func (g *Guard) path(name string) string { return filepath.Join(g.opts.StoreDir, name) }
 
-func (g *Guard) leftover() string { return filepath.Join(g.opts.DataDir, leftoverFile) }
+func (g *Guard) leftoverPath() string { return filepath.Join(g.opts.DataDir, leftoverFile) }
 
 // Inspect reads how the previous run ended. It writes nothing.
 func (g *Guard) Inspect() error {
 	g.mu.Lock()
 	defer g.mu.Unlock()
-	m, doubt, err := readMarker(g.path(markerFile))
+	m, suspicion, err := readMarker(g.path(markerFile))
 	if m != nil {
-		g.handled = m.Handled
-		if g.seen, err = readWitness(g.path(witnessFile)); doubt == "" && !m.SyncAlways && g.seen == (position{}) {
-			doubt = "unsynced files are missing"
+		g.handledLossAt = m.Handled
+		if g.lastSeen, err = readWatermark(g.path(watermarkFile)); suspicion == "" && !m.SyncAlways && g.lastSeen == (position{}) {
+			suspicion = "unsynced files are missing"
 		}
 	} else {
 		g.blocks = readBlockTimes(g.opts.StreamDir)
-		if at := modified(g.leftover()); !at.IsZero() && !g.opts.SyncAlways {
-			g.handled, doubt = at, doubtReboot
+		if at := modTime(g.leftoverPath()); !at.IsZero() && !g.opts.SyncAlways {
+			g.handledLossAt, suspicion = at, reasonReboot
 		}
 	}
 	if err != nil {
 		return fmt.Errorf("cannot tell whether the server stopped cleanly: %w", err)
 	}
-	g.doubt = doubt
-	g.suspect.Store(doubt != "")
+	g.suspicion = suspicion
+	g.suspect.Store(suspicion != "")
 	return nil
 }
 
@@ -117,17 +117,17 @@ func (g *Guard) Check(ctx context.Context, p *peers.Peers) error {
 	g.mu.Lock()
 	defer g.mu.Unlock()
 	g.checked = false
-	reason, s, err := g.loss(ctx, p)
+	reason, s, err := g.lossReason(ctx, p)
 	if err == nil && reason != "" {
 		s, err = g.changeEpoch(ctx, s, reason)
 	}
 	if err != nil {
 		return err
 	}
-	g.doubt, g.blocks, g.handled, g.checked = "", blockTimes{}, history.WritesLostAt(s.Metadata), true
+	g.suspicion, g.blocks, g.handledLossAt, g.checked = "", blockTimes{}, history.WritesLostAt(s.Metadata), true
 	g.suspect.Store(false)
-	g.witness.follow(s)
-	if err := g.mark(); err != nil { // a full disk is no reason not to serve
+	g.watermark.advanceTo(s)
+	if err := g.writeMarker(); err != nil { // a full disk is no reason not to serve
 		g.opts.Logger.Warn("cannot record that the server is running; a power cut may go unnoticed until this succeeds", "error", err)
 	}
 	return nil
@@ -135,12 +135,12 @@ func (g *Guard) Check(ctx context.Context, p *peers.Peers) error {
 
 // Recheck is Check for a standalone server whose nats-server was restarted within the process.
 func (g *Guard) Recheck(ctx context.Context) error {
-	seen := g.witness.position()
+	seen := g.watermark.position()
 	if seen.epochHash == 0 { // Check has not run
 		return nil
 	}
 	g.mu.Lock()
-	g.seen = seen
+	g.lastSeen = seen
 	g.mu.Unlock()
 	return g.Check(ctx, nil)
 }
@@ -153,18 +153,18 @@ func (g *Guard) ChangedEpoch() bool {
 }
 
 // loss returns why writes may have been lost, or "".
-func (g *Guard) loss(ctx context.Context, p *peers.Peers) (reason string, s State, err error) {
+func (g *Guard) lossReason(ctx context.Context, p *peers.Peers) (reason string, s State, err error) {
 	if g.opts.Clustered {
-		return g.clusterLoss(ctx, p)
+		return g.clusterLossReason(ctx, p)
 	}
 	s, ok := g.opts.Stream.Local()
 	if !ok {
 		s, err = g.opts.Stream.Current(ctx)
 	}
-	if g.seen.beyond(s) || g.blocks.beyond(s) {
-		return reasonShort, s, err
+	if g.lastSeen.isAheadOf(s) || g.blocks.isAheadOf(s) {
+		return reasonStreamTruncated, s, err
 	}
-	return g.doubt, s, err
+	return g.suspicion, s, err
 }
 
 func (g *Guard) changeEpoch(ctx context.Context, s State, reason string) (State, error) {
@@ -188,16 +188,16 @@ func (g *Guard) changeEpoch(ctx context.Context, s State, reason string) (State,
 }
 
 // mark syncs what earlier runs have left and writes the files of this one.
-func (g *Guard) mark() error {
-	g.marked = false
-	if err := errors.Join(g.opts.Stream.SyncStore(), g.witness.open(g.path(witnessFile))); err != nil {
+func (g *Guard) writeMarker() error {
+	g.markerCurrent = false
+	if err := errors.Join(g.opts.Stream.SyncStore(), g.watermark.open(g.path(watermarkFile))); err != nil {
 		return err
 	}
-	if err := (marker{Boot: bootID(), SyncAlways: g.opts.SyncAlways, Handled: g.handled}).write(g.path(markerFile)); err != nil {
+	if err := (marker{Boot: bootID(), SyncAlways: g.opts.SyncAlways, Handled: g.handledLossAt}).write(g.path(markerFile)); err != nil {
 		return err
 	}
-	g.marked = true
-	_ = os.Remove(g.leftover()) // there seldom is one
+	g.markerCurrent = true
+	_ = os.Remove(g.leftoverPath()) // there seldom is one
 	return nil
 }
 
@@ -205,7 +205,7 @@ func (g *Guard) mark() error {
 func (g *Guard) Close(stopped bool) {
 	g.mu.Lock()
 	defer g.mu.Unlock()
-	g.witness.close()
+	g.watermark.close()
 	if !g.checked || !stopped {
 		return
 	}
@@ -216,7 +216,7 @@ func (g *Guard) Close(stopped bool) {
 		err = os.Remove(g.path(markerFile))
 	}
 	if err == nil {
-		err = errors.Join(durable.SyncPath(g.opts.StoreDir), os.Remove(g.path(witnessFile)))
+		err = errors.Join(durable.SyncPath(g.opts.StoreDir), os.Remove(g.path(watermarkFile)))
 	}
 	if err != nil && !errors.Is(err, fs.ErrNotExist) {
 		g.opts.Logger.Warn("cannot record a clean stop; the next start may begin a new epoch", "error", err)

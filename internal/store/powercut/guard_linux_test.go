@@ -37,11 +37,11 @@ func newStore(t *testing.T) (*fakeStream, func() (*Guard, error)) {
 	}
 }
 
-func TestAFailedStartKeepsTheEvidence(t *testing.T) {
+func TestLossIsDetectedAgainAfterFailedStart(t *testing.T) {
 	stream, start := newStore(t)
 	g, err := start()
 	testkit.Must(t, err)
-	g.Saw(6)
+	g.Observe(6)
 	stream.syncErr = errors.New("disk failure")
 	if g, err = start(); err == nil {
 		t.Fatal("started with an epoch that is not on disk")
@@ -53,12 +53,12 @@ func TestAFailedStartKeepsTheEvidence(t *testing.T) {
 	}
 }
 
-func TestAnEpochThatWasWrittenBackIsChangedAgain(t *testing.T) {
+func TestRevertedEpochIsReapplied(t *testing.T) {
 	stream, start := newStore(t)
 	g, err := start()
 	testkit.Must(t, err)
 	old := stream.state.epoch()
-	g.Saw(6)
+	g.Observe(6)
 	testkit.Must(t, g.Recheck(t.Context()))
 	want := stream.state.epoch()
 	stream.state.Metadata = nil
@@ -68,17 +68,17 @@ func TestAnEpochThatWasWrittenBackIsChangedAgain(t *testing.T) {
 	}
 }
 
-func TestATruncatedWitnessDoesNotCrashTheServer(t *testing.T) {
+func TestTruncatedWatermarkFileDoesNotCrash(t *testing.T) {
 	_, start := newStore(t)
 	g, err := start()
 	testkit.Must(t, err)
-	testkit.Must(t, os.Truncate(g.path(witnessFile), 0))
-	g.Saw(6)
-	g.Saw(7)
+	testkit.Must(t, os.Truncate(g.path(watermarkFile), 0))
+	g.Observe(6)
+	g.Observe(7)
 }
 
-func BenchmarkSaw(b *testing.B) {
-	var w witness
+func BenchmarkWatermarkRaise(b *testing.B) {
+	var w watermark
 	testkit.Must(b, w.open(b.TempDir()+"/witness"))
 	defer w.close()
 	for sequence := uint64(1); b.Loop(); sequence++ {

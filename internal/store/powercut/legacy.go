@@ -25,14 +25,14 @@ const (
 // RemoveEndpoints removes the endpoints file that a server leaves when it does not stop cleanly.
 // One from before the machine booted is set aside for the Guard.
 func RemoveEndpoints(path string) {
-	if at := modified(path); !at.IsZero() && at.Before(bootTime()) {
+	if at := modTime(path); !at.IsZero() && at.Before(bootTime()) {
 		_ = datadir.Rename(path, filepath.Join(filepath.Dir(path), leftoverFile))
 	}
 	_ = os.Remove(path)
 }
 
 // modified is zero if the file does not exist.
-func modified(path string) time.Time {
+func modTime(path string) time.Time {
 	info, err := os.Stat(path)
 	if err != nil {
 		return time.Time{}
@@ -57,21 +57,21 @@ func readBlockTimes(streamDir string) blockTimes {
 			last = max(last, n)
 		}
 	}
-	of := func(name string) time.Time { return modified(filepath.Join(streamDir, name)) }
+	modTimeOf := func(name string) time.Time { return modTime(filepath.Join(streamDir, name)) }
 	block := fmt.Sprintf("msgs/%d.blk", last)
-	at, encrypted := of(block), !of("meta.key").IsZero()
-	if encrypted || !at.After(of("msgs/index.db")) || at.Sub(of("meta.inf")) < writeDelay {
+	at, encrypted := modTimeOf(block), !modTimeOf("meta.key").IsZero()
+	if encrypted || !at.After(modTimeOf("msgs/index.db")) || at.Sub(modTimeOf("meta.inf")) < writeDelay {
 		return blockTimes{}
 	}
 	data, err := os.ReadFile(filepath.Join(streamDir, block))
 	if err != nil || len(data) >= tombstoneBytes && binary.LittleEndian.Uint32(data[len(data)-tombstoneBytes:]) == tombstoneBytes {
 		return blockTimes{}
 	}
-	return blockTimes{at, of("obs")}
+	return blockTimes{at, modTimeOf("obs")}
 }
 
 // beyond reports whether the last block was written to after the last status that it still has.
-func (b blockTimes) beyond(s State) bool {
+func (b blockTimes) isAheadOf(s State) bool {
 	known := !s.LastTime.IsZero() || s.Last == 0
 	return known && b.consumers.Sub(s.Created).Abs() < writeDelay && b.lastBlock.Sub(s.LastTime) > writeDelay
 }

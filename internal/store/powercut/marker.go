@@ -26,7 +26,7 @@ type marker struct {
 }
 
 // readMarker returns nil if there is no marker. doubt is why writes may have been lost, or "".
-func readMarker(path string) (m *marker, doubt string, err error) {
+func readMarker(path string) (m *marker, suspicion string, err error) {
 	info, err := os.Stat(path)
 	if errors.Is(err, fs.ErrNotExist) {
 		return nil, "", nil
@@ -42,7 +42,7 @@ func readMarker(path string) (m *marker, doubt string, err error) {
 	case json.Unmarshal(text, m) != nil:
 		return &marker{Handled: info.ModTime()}, markerFile + " is damaged", nil
 	case !m.SyncAlways && (m.Boot == "" || m.Boot != bootID()):
-		return m, doubtReboot, nil
+		return m, reasonReboot, nil
 	case m.File != fileID(path) || !m.Modified.Equal(info.ModTime()):
 		return m, "the data is a copy from a server that had not stopped cleanly", nil
 	}

@@ -17,7 +17,7 @@ const (
 	// ackTimeout is how long a status may wait while STATUS makes no progress towards it.
 	ackTimeout = 5 * time.Second
 	// probeEvery is how often the progress of STATUS is read while it sends no acknowledgements.
-	probeEvery = ackTimeout / 5
+	probeInterval = ackTimeout / 5
 )
 
 var errNoAck = errors.New("the stream STATUS does not acknowledge")
@@ -31,12 +31,12 @@ type backlog struct {
 }
 
 // checkFlight ends the term if the flight's acknowledgement will not come. mu is held.
-func (o *owner) checkFlight(f *flight, now time.Time) {
+func (o *owner) checkAckTimeout(f *pendingStatus, now time.Time) {
 	waited, silence := now.Sub(f.sent), now.Sub(o.storedAt)
 	switch {
 	case waited > ackTimeout && now.Sub(o.stalledAt) > time.Second && (o.stored > f.token || silence > ackTimeout):
 		o.fail(errNoAck)
-	case min(waited, silence) > probeEvery && !o.probing && f.token > o.probed:
+	case min(waited, silence) > probeInterval && !o.probing && f.token > o.probed:
 		o.probing, o.probed = true, o.token
 		go func() {
 			if err := o.probe(); err != nil {
@@ -72,7 +72,7 @@ func (o *owner) probe() error {
 		}
 		previous = info.State.LastSeq
 		// A barrier can be lost too, so each round sends one.
-		if err := o.deps.Ingest.PublishMsg(m); err != nil || !pause.For(o.ctx.Done(), probeEvery) {
+		if err := o.deps.Ingest.PublishMsg(m); err != nil || !pause.For(o.ctx.Done(), probeInterval) {
 			return err
 		}
 		if reply, err := replies.NextMsg(0); err == nil {

@@ -50,7 +50,7 @@ func (s *server) expectReply(replies *nats.Subscription, want *status.Error) {
 	s.check("the delta", status.ErrorOf(m.Data), want)
 }
 
-func TestABacklogDoesNotMakeRunsUnavailable(t *testing.T) {
+func TestBacklogDoesNotMakeRunsUnavailable(t *testing.T) {
 	s := newServer(t, streams.Retention{}, runs.Options{})
 	replies, release := s.sendUnacknowledged()
 	sent := time.Now()
@@ -59,7 +59,7 @@ func TestABacklogDoesNotMakeRunsUnavailable(t *testing.T) {
 	s.expectReply(replies, nil)
 }
 
-func TestOtherStatusesDoNotHideALostAcknowledgement(t *testing.T) {
+func TestLostAckIsDetectedDespiteOtherTraffic(t *testing.T) {
 	s := newServer(t, streams.Retention{}, runs.Options{})
 	replies, release := s.sendUnacknowledged()
 	s.LoseAcknowledgements()
@@ -74,7 +74,7 @@ func TestOtherStatusesDoNotHideALostAcknowledgement(t *testing.T) {
 	}
 }
 
-func TestAStreamWithoutProgressFailsWaitingDeltas(t *testing.T) {
+func TestStalledStreamFailsPendingDeltas(t *testing.T) {
 	s := newServer(t, streams.Retention{}, runs.Options{})
 	replies, _ := s.sendUnacknowledged()
 	s.expectReply(replies, status.ErrUnavailable)

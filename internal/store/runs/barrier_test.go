@@ -11,11 +11,11 @@ import (
 )
 
 // nats-server checks the precondition in different places for a replicated stream and a single one.
-func TestNATSNamesTheLastSequenceInARejection(t *testing.T) {
+func TestNATSRejectionIncludesLastSequence(t *testing.T) {
 	t.Parallel()
 	const subject = "ingest.c1.engine"
 	for _, options := range [][]engine.Options{{enginetest.Options(t)}, enginetest.Cluster(t, 0)} {
-		nc := enginetest.Connect(t, enginetest.StartAll(t, options)[0], natsconf.PartBroadcaster)
+		nc := enginetest.Connect(t, enginetest.StartAll(t, options)[0], natsconf.ComponentBroadcaster)
 		ctx, cancel := context.WithTimeout(t.Context(), testkit.WaitLimit)
 		defer cancel()
 		for want := uint64(0); want <= 20; want += 10 {

@@ -60,7 +60,7 @@ func (o *owner) findCategories(ctx context.Context, r *run, p parts) error {
 }
 
 // checkPart rejects a delta for a part that its key may not extend. mu is held.
-func (o *owner) checkPart(r *run, f *flight, key string) *status.Error {
+func (o *owner) checkPart(r *run, f *pendingStatus, key string) *status.Error {
 	for _, cat := range r.parts[f.part] {
 		if cat != f.category && !o.deps.MayPublish(key, r.c, f.category, cat) {
 			return status.ErrNotGranted.Withf("part %q has text of another category: keep each part in one category", f.part)

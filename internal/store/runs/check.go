@@ -13,18 +13,18 @@ import (
 func (s *Service) Check(ctx context.Context, c status.ConversationID, cat status.Category, payload []byte) *status.Error {
 	fields := status.RunFieldsOf(payload)
 	for _, run := range fields.Impersonates(cat) {
-		if bad := s.ifStarted(ctx, c, run, errReserved); bad != nil {
-			return bad
+		if statusErr := s.errIfStarted(ctx, c, run, errReserved); statusErr != nil {
+			return statusErr
 		}
 	}
-	if _, _, bad := fields.Delta(); bad != nil && fields.Run != "" {
-		return s.ifStarted(ctx, c, fields.Run, bad)
+	if _, _, statusErr := fields.Delta(); statusErr != nil && fields.Run != "" {
+		return s.errIfStarted(ctx, c, fields.Run, statusErr)
 	}
 	return nil
 }
 
 // ifStarted returns bad if the run has started. Otherwise a status's run fields are ordinary ones.
-func (s *Service) ifStarted(ctx context.Context, c status.ConversationID, run string, bad *status.Error) *status.Error {
+func (s *Service) errIfStarted(ctx context.Context, c status.ConversationID, run string, statusErr *status.Error) *status.Error {
 	ctx, cancel := context.WithTimeout(ctx, requestTimeout)
 	defer cancel()
 	m, err := fetch(ctx, s.deps.State, streamRuns, query{Last: runSubject(c, run, kindState)})
@@ -34,5 +34,5 @@ func (s *Service) ifStarted(ctx context.Context, c status.ConversationID, run st
 	case err != nil:
 		return errUnavailable
 	}
-	return bad
+	return statusErr
 }

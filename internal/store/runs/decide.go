@@ -44,7 +44,7 @@ func decideEnd(rec record, req status.RunRequest) (*event, error) {
 	case req.State == rec.State && sameJSON(req.Error, rec.Error) && sameJSON(req.Result, rec.Result):
 		return nil, nil
 	case rec.State.Ended():
-		return nil, hasEnded(rec.ID)
+		return nil, runEndedError(rec.ID)
 	}
 	return &event{Kind: eventEnded, State: req.State, Error: req.Error, Result: req.Result}, nil
 }
@@ -54,7 +54,7 @@ func decideAsk(rec record, req status.RunRequest, maxQuestions int) (*event, err
 	case asked && q.Text == req.Text && slices.Equal(q.Options, req.Options) && sameJSON(q.Metadata, req.Metadata):
 		return nil, nil
 	case rec.State.Ended():
-		return nil, hasEnded(rec.ID)
+		return nil, runEndedError(rec.ID)
 	case asked:
 		return nil, status.ErrQuestionExists.Withf("run %q has another question %q: use a new id", rec.ID, req.Question)
 	}
@@ -74,7 +74,7 @@ func decideCancel(rec record, user status.UserID) (*event, error) {
 	case rec.CancelRequested && rec.CancelledBy == user:
 		return nil, nil
 	case rec.State.Ended():
-		return nil, hasEnded(rec.ID)
+		return nil, runEndedError(rec.ID)
 	case !rec.Cancelable:
 		return nil, status.ErrRunNotCancelable.Withf("run %q cannot be cancelled", rec.ID)
 	case rec.CancelRequested:

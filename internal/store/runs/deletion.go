@@ -8,10 +8,10 @@ import (
 )
 
 // sweeps is the state of expiry and eviction. It is guarded by owner.mu.
-type sweeps struct {
-	sweeping                      bool
-	nextEviction                  time.Time // after a search that found nothing to evict
-	refusalLogged, evictionLogged time.Time
+type sweepState struct {
+	sweeping                            bool
+	nextEviction                        time.Time // after a search that found nothing to evict
+	rejectionLoggedAt, evictionLoggedAt time.Time
 }
 
 // startSweep deletes the runs that are due, in the background. mu is held.
@@ -19,11 +19,11 @@ func (o *owner) startSweep(now time.Time) {
 	if o.sweeping {
 		return
 	}
-	if o.limit > o.opts.StorageBytes && o.bytes < o.opts.StorageBytes*evictAbove/100 {
+	if o.limit > o.opts.StorageBytes && o.bytes < o.opts.StorageBytes*evictAbovePercent/100 {
 		o.limit = o.opts.StorageBytes
 	}
-	due, evicting := o.expired(now), false
-	if due == nil && o.bytes > o.percent(evictAbove) && now.After(o.nextEviction) {
+	due, evicting := o.takeExpired(now), false
+	if due == nil && o.bytes > o.percent(evictAbovePercent) && now.After(o.nextEviction) {
 		if due, evicting = o.victims(), true; due == nil {
 			o.nextEviction = now.Add(time.Second)
 		}
@@ -31,8 +31,8 @@ func (o *owner) startSweep(now time.Time) {
 	if due == nil {
 		return
 	}
-	if evicting && now.Sub(o.evictionLogged) > logEvery {
-		o.evictionLogged = now
+	if evicting && now.Sub(o.evictionLoggedAt) > logInterval {
+		o.evictionLoggedAt = now
 		o.deps.Logger.Warn("run storage is nearly full; deleting ended runs before retention.max_age: raise runs.storage to keep them",
 			"conversation", string(due[0].c), "bytes", o.bytes, "limit", o.limit)
 	}
@@ -51,7 +51,7 @@ func (o *owner) startSweep(now time.Time) {
 }
 
 // expired takes the runs that ended more than retention.max_age ago. mu is held.
-func (o *owner) expired(now time.Time) (due []*entry) {
+func (o *owner) takeExpired(now time.Time) (due []*entry) {
 	for len(o.ended) > 0 && o.ended[0].age(now) > o.maxAge {
 		due = append(due, o.ended[0])
 		o.ended[0], o.ended = nil, o.ended[1:]
@@ -61,18 +61,18 @@ func (o *owner) expired(now time.Time) (due []*entry) {
 
 // sweep deletes an ended run. Within retryWindow, an eviction deletes only its text.
 func (o *owner) sweep(e *entry, evicting bool) error {
-	o.deleting.Lock()
-	defer o.deleting.Unlock()
+	o.deleteMu.Lock()
+	defer o.deleteMu.Unlock()
 	o.mu.Lock()
-	was := *e
+	before := *e
 	o.mu.Unlock()
-	if !o.active() || was.gone {
+	if !o.active() || before.deleted {
 		return o.ctx.Err()
 	}
-	if evicting && !was.evicted {
+	if evicting && !before.evicted {
 		o.counts.evicted.Add(1)
 	}
-	if evicting && !was.old {
+	if evicting && !before.pastRetryWindow {
 		return o.evictText(e)
 	}
 	return o.delete([]*entry{e}, runSubject(e.c, e.id, "*"))
@@ -85,8 +85,8 @@ func (o *owner) evictText(e *entry) error {
 	if err != nil {
 		return err
 	}
-	r.turn.Lock()
-	defer r.turn.Unlock()
+	r.writeMu.Lock()
+	defer r.writeMu.Unlock()
 	o.mu.Lock()
 	r.rec.Evicted, e.evicted, r.chunkBytes = true, true, 0
 	o.resizeText(e, -int(e.textSize))
@@ -99,7 +99,7 @@ func (o *owner) evictText(e *entry) error {
 }
 
 func (o *owner) deleteAll(c status.ConversationID) error {
-	o.deleting.Lock()
+	o.deleteMu.Lock()
 	var all []*entry
 	o.mu.Lock()
 	if in := o.conversations[c]; in != nil {
@@ -108,7 +108,7 @@ func (o *owner) deleteAll(c status.ConversationID) error {
 	inJournal := slices.ContainsFunc(all, func(e *entry) bool { return e.run != nil })
 	o.mu.Unlock()
 	err := o.delete(all, runSubject(c, "*", "*"))
-	o.deleting.Unlock()
+	o.deleteMu.Unlock()
 	if err == nil && inJournal {
 		err = o.checkpoint()
 	}
@@ -121,8 +121,8 @@ func (o *owner) delete(entries []*entry, subjects string) error {
 		o.mu.Lock()
 		if r := e.run; r != nil { // wait for its writes
 			o.mu.Unlock()
-			r.turn.Lock()
-			defer r.turn.Unlock()
+			r.writeMu.Lock()
+			defer r.writeMu.Unlock()
 			o.mu.Lock()
 		}
 		o.remove(e)

@@ -13,7 +13,7 @@ import (
 
 // commit stores an event and publishes it. Once it is stored commit succeeds, because the next
 // owner publishes what this one could not. turn is held.
-func (o *owner) commit(r *run, e event, may permit) error {
+func (o *owner) commit(r *run, e event, authorize permit) error {
 	e.At, e.Rev = time.Now().UTC(), max(e.Rev, r.rec.Rev+1)
 	next := r.rec.apply(e)
 	if next.State != r.rec.State {
@@ -26,8 +26,8 @@ func (o *owner) commit(r *run, e event, may permit) error {
 	if _, err := o.save(r); err != nil { // it may wait for an election, so it comes before the check
 		return err
 	}
-	if bad := may.check(); bad != nil {
-		return bad
+	if statusErr := authorize.check(); statusErr != nil {
+		return statusErr
 	}
 	if e.Kind == eventEnded {
 		o.mu.Lock()
@@ -37,12 +37,12 @@ func (o *owner) commit(r *run, e event, may permit) error {
 			return err
 		}
 	}
-	if err := o.writeRecord(r, &next, may); err != nil {
+	if err := o.writeRecord(r, &next, authorize); err != nil {
 		return err
 	}
 	o.audit(r, e)
 	o.counts.count(e)
-	if err := o.announce(r, next); err != nil {
+	if err := o.publishPending(r, next); err != nil {
 		o.fail(err)
 	}
 	return nil
@@ -65,7 +65,7 @@ func (r *run) message(e event) (*nats.Msg, error) {
 		Run       string    `json:"run"`
 		Timestamp time.Time `json:"timestamp"`
 		Metadata  event     `json:"metadata"`
-	}{"workflow", e.sentence(), r.id, e.At, e})
+	}{"workflow", e.statusText(), r.id, e.At, e})
 	if err == nil && len(data) > status.MaxMessageBytes {
 		err = status.ErrTooLarge.Withf("the status that reports this would have %d bytes, at most %d are allowed: shorten it", len(data), status.MaxMessageBytes)
 	}
@@ -76,7 +76,7 @@ func (r *run) message(e event) (*nats.Msg, error) {
 }
 
 // writeRecord saves the run's text, then stores the record. turn is held.
-func (o *owner) writeRecord(r *run, rec *record, may permit) (err error) {
+func (o *owner) writeRecord(r *run, rec *record, authorize permit) (err error) {
 	if rec.Seq, err = o.save(r); err != nil {
 		return err
 	}
@@ -84,7 +84,7 @@ func (o *owner) writeRecord(r *run, rec *record, may permit) (err error) {
 	rec.ChunkBytes, rec.Progress = r.chunkBytes, r.progress
 	o.mu.Unlock()
 	var size int
-	if r.stateSeq, size, err = o.write(runSubject(r.c, r.id, kindState), r.stateSeq, rec, may); err != nil {
+	if r.stateSeq, size, err = o.write(runSubject(r.c, r.id, kindState), r.stateSeq, rec, authorize); err != nil {
 		return err
 	}
 	o.mu.Lock()
@@ -96,7 +96,7 @@ func (o *owner) writeRecord(r *run, rec *record, may permit) (err error) {
 
 // announce makes the record current and publishes its pending event in one step, so that no
 // reply is older than a delivered event. It then stores the record without the event.
-func (o *owner) announce(r *run, rec record) (err error) {
+func (o *owner) publishPending(r *run, rec record) (err error) {
 	var m *nats.Msg
 	if rec.Pending != nil {
 		if m, err = r.message(*rec.Pending); err != nil {
@@ -104,9 +104,9 @@ func (o *owner) announce(r *run, rec record) (err error) {
 		}
 	}
 	rec.Pending = nil
-	f := &flight{sent: time.Now()}
+	f := &pendingStatus{sent: time.Now()}
 	o.mu.Lock()
-	o.replace(r, rec)
+	o.setRecord(r, rec)
 	if m != nil && o.ctx.Err() == nil {
 		o.send(r, f, m)
 	}
@@ -117,20 +117,20 @@ func (o *owner) announce(r *run, rec record) (err error) {
 	o.mu.Lock()
 	response := f.response
 	o.mu.Unlock()
-	if bad := parseAck(response).Error; m != nil && bad != nil {
-		return bad
+	if statusErr := parseAck(response).Error; m != nil && statusErr != nil {
+		return statusErr
 	}
 	return o.writeRecord(r, &rec, nil)
 }
 
 // replace changes the run's record in memory. turn and mu are held.
-func (o *owner) replace(r *run, rec record) {
+func (o *owner) setRecord(r *run, rec record) {
 	before := r.state
 	close(r.changed)
 	r.rec, r.changed = rec, make(chan struct{})
 	o.update(r.entry, func() { r.state = rec.State })
-	if r.state != before && o.ticked.Load() != 0 { // after recovery, every run has a grace period
-		o.hear(r, time.Now())
+	if r.state != before && o.lastTick.Load() != 0 { // after recovery, every run has a grace period
+		o.recordActivity(r, time.Now())
 	}
 	if left, e := o.remaining(r); e != nil {
 		o.nextScan = min(o.nextScan, o.elapsed+left)
@@ -138,13 +138,13 @@ func (o *owner) replace(r *run, rec record) {
 	if !r.state.Ended() || before.Ended() {
 		return
 	}
-	for _, f := range r.held {
+	for _, f := range r.deferred {
 		if seq, _ := r.ids.retryOf(f); seq != 0 {
 			o.finish(f, duplicateAck(seq))
 		} else {
-			o.finish(f, hasEnded(r.id).Response())
+			o.finish(f, runEndedError(r.id).Response())
 		}
 	}
-	r.held = nil
+	r.deferred = nil
 	o.retire(r)
 }

@@ -44,8 +44,8 @@ func (s *Service) Checkpoint() error { return s.owner.Load().checkpoint() }
 // HoldJournal delays writes to the journal until resume is called.
 func (s *Service) HoldJournal() (resume func()) {
 	j := &s.owner.Load().journal
-	j.writing.Lock()
-	return j.writing.Unlock
+	j.writeMu.Lock()
+	return j.writeMu.Unlock
 }
 
 // Victims counts the runs that an eviction would take now.
@@ -65,8 +65,8 @@ func (s *Service) HoldWrites(c status.ConversationID, run string) (resume func()
 	o.mu.Lock()
 	r := o.lookup(c, run).run
 	o.mu.Unlock()
-	r.turn.Lock()
-	return r.turn.Unlock
+	r.writeMu.Lock()
+	return r.writeMu.Unlock
 }
 
 // InMemory counts the runs whose records are in memory.
@@ -112,5 +112,5 @@ func (s *Service) LoseAcknowledgements() {
 	o := s.owner.Load()
 	o.mu.Lock()
 	defer o.mu.Unlock()
-	clear(o.flights)
+	clear(o.pending)
 }

@@ -10,7 +10,7 @@ import (
 )
 
 // keptIDs is the least number of recent message ids that a run remembers.
-const keptIDs = 1 << 16
+const minRecentIDs = 1 << 16
 
 var errIDReused = status.ErrRunIDReused.Withf("the run has another status with this id: use a new id for new content")
 
@@ -22,33 +22,33 @@ type usedID struct {
 
 // recentIDs maps the hashes of message ids to their statuses, in two generations.
 type recentIDs struct {
-	now, before map[uint64]usedID
-	forgotten   uint64 // highest sequence whose id is no longer known
+	current, previous map[uint64]usedID
+	forgotten         uint64 // highest sequence whose id is no longer known
 }
 
 func (r *recentIDs) add(id uint64, used usedID) {
 	if id == 0 {
 		return
 	}
-	if r.now == nil || len(r.now) >= keptIDs {
-		for _, old := range r.before {
+	if r.current == nil || len(r.current) >= minRecentIDs {
+		for _, old := range r.previous {
 			r.forgotten = max(r.forgotten, old.seq)
 		}
-		r.now, r.before = map[uint64]usedID{}, r.now
+		r.current, r.previous = map[uint64]usedID{}, r.current
 	}
-	r.now[id] = used
+	r.current[id] = used
 }
 
 func (r *recentIDs) get(id uint64) usedID {
-	if used, ok := r.now[id]; ok {
+	if used, ok := r.current[id]; ok {
 		return used
 	}
-	return r.before[id]
+	return r.previous[id]
 }
 
 // retryOf returns the sequence of the stored status that f repeats, or 0. It fails if the id
 // belongs to other content.
-func (r *recentIDs) retryOf(f *flight) (uint64, *status.Error) {
+func (r *recentIDs) retryOf(f *pendingStatus) (uint64, *status.Error) {
 	used := r.get(f.id)
 	if used.sum != 0 && used.sum != f.sum {
 		return 0, errIDReused
@@ -59,8 +59,8 @@ func (r *recentIDs) retryOf(f *flight) (uint64, *status.Error) {
 // release frees the id of a status that was not stored.
 func (r *recentIDs) release(id uint64) {
 	if r.get(id).seq == 0 {
-		delete(r.now, id)
-		delete(r.before, id)
+		delete(r.current, id)
+		delete(r.previous, id)
 	}
 }
 
@@ -78,7 +78,7 @@ func (r *recentIDs) load(pairs, sums []byte) {
 // identify sets the hashes of the message id and of the content. That is the part and text of a
 // delta, and the text and metadata of another status. A retry may differ in its timestamp, the
 // order of its fields and its escapes.
-func (f *flight) identify(id string, payload []byte) {
+func (f *pendingStatus) identify(id string, payload []byte) {
 	if id == "" {
 		return
 	}

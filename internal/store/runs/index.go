@@ -22,16 +22,16 @@ const (
 
 // entry is all that stays in memory of a run that ended a while ago.
 type entry struct {
-	c              status.ConversationID
-	id             string
-	state          status.RunState // empty until it has started
-	started, ended int64           // Unix nanoseconds
-	size           int64           // in RUNS, plus runOverhead
-	textSize       int64           // the part of size that is text, including what is not saved yet
-	run            *run            // nil once archived
-	gone           bool            // deleted
-	evicted        bool            // see record.Evicted
-	old            bool            // it ended more than retryWindow ago
+	c               status.ConversationID
+	id              string
+	state           status.RunState // empty until it has started
+	started, ended  int64           // Unix nanoseconds
+	size            int64           // in RUNS, plus runOverhead
+	textSize        int64           // the part of size that is text, including what is not saved yet
+	run             *run            // nil once archived
+	deleted         bool            // deleted
+	evicted         bool            // see record.Evicted
+	pastRetryWindow bool            // it ended more than retryWindow ago
 }
 
 // age is the time since the run ended.
@@ -50,7 +50,7 @@ type index struct {
 	open          map[*run]struct{}
 	ended         []*entry // by end
 	recent        []*entry // the ended runs that are not archived
-	young         []*entry // the ended runs that are not old
+	inRetryWindow []*entry // the ended runs that are not old
 	lastStart     int64
 	usage
 	limit int64
@@ -86,7 +86,7 @@ func (x *index) add(e *entry) {
 	x.usage.add(e.usage(), 1)
 	in.add(e.usage(), 1)
 	if e.state.Ended() {
-		x.ended, x.young = append(x.ended, e), append(x.young, e)
+		x.ended, x.inRetryWindow = append(x.ended, e), append(x.inRetryWindow, e)
 		return
 	}
 	x.open[e.run] = struct{}{}
@@ -98,7 +98,7 @@ func (x *index) retire(r *run) {
 	delete(x.open, r)
 	x.conversations[r.c].open--
 	r.ended, r.parts = r.rec.EndedAt.UnixNano(), nil
-	x.ended, x.young, x.recent = append(x.ended, r.entry), append(x.young, r.entry), append(x.recent, r.entry)
+	x.ended, x.inRetryWindow, x.recent = append(x.ended, r.entry), append(x.inRetryWindow, r.entry), append(x.recent, r.entry)
 }
 
 func (x *index) archive(now time.Time) {
@@ -106,9 +106,9 @@ func (x *index) archive(now time.Time) {
 		x.recent[0].run = nil
 		x.recent[0], x.recent = nil, x.recent[1:]
 	}
-	for len(x.young) > 0 && x.young[0].age(now) > retryWindow {
-		x.update(x.young[0], func() { x.young[0].old = true })
-		x.young[0], x.young = nil, x.young[1:]
+	for len(x.inRetryWindow) > 0 && x.inRetryWindow[0].age(now) > retryWindow {
+		x.update(x.inRetryWindow[0], func() { x.inRetryWindow[0].pastRetryWindow = true })
+		x.inRetryWindow[0], x.inRetryWindow = nil, x.inRetryWindow[1:]
 	}
 }
 
@@ -120,7 +120,7 @@ func (in *conversation) before(started int64) []*entry {
 
 // remove forgets a run. mu is held.
 func (o *owner) remove(e *entry) {
-	o.update(e, func() { e.gone = true })
+	o.update(e, func() { e.deleted = true })
 	in := o.conversations[e.c]
 	if r := e.run; r != nil {
 		o.abandon(r, status.ErrRunEnded.Withf("run %q was deleted", e.id))
@@ -156,7 +156,7 @@ func (o *owner) load(ctx context.Context, e *entry) (*run, error) {
 	}
 	var rec record
 	if json.Unmarshal(m.Data, &rec) != nil || rec.StartedAt.UnixNano() != e.started || !rec.State.Ended() { // deleted meanwhile
-		return nil, notFound(e.id)
+		return nil, runNotFoundError(e.id)
 	}
 	r = newRun(e, rec)
 	r.stateSeq, r.recordBytes = m.Seq, len(m.Data)

@@ -20,7 +20,7 @@ const (
 
 // lostRevs is added to the rev of an interrupted run, and exceeds the number of events that a run
 // can have. Workers ignore a rev that they have seen, and viewers reload a run whose rev jumps.
-const lostRevs = 1 << 20
+const interruptRevGap = 1 << 20
 
 // interrupt makes the run fail at its next turn. mu is held.
 func (r *run) interrupt(reason string) { r.interruption = cmp.Or(r.interruption, reason) }
@@ -38,5 +38,5 @@ func (o *owner) failIfInterrupted(r *run) error {
 	if err != nil {
 		return err
 	}
-	return o.commit(r, event{Kind: eventEnded, Rev: r.rec.Rev + lostRevs, State: status.RunFailed, Error: text}, nil)
+	return o.commit(r, event{Kind: eventEnded, Rev: r.rec.Rev + interruptRevGap, State: status.RunFailed, Error: text}, nil)
 }

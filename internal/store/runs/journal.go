@@ -29,7 +29,7 @@ const (
 	batchingRuns = 16
 	batchWindow  = time.Millisecond
 
-	checkpointEvery = 2 * time.Second
+	checkpointInterval = 2 * time.Second
 	// maxInFlight is how many statuses of a run may wait for storage before the next one waits.
 	maxInFlight = 8000
 )
@@ -55,24 +55,24 @@ type journal struct {
 	wake    chan struct{}
 	running sync.WaitGroup
 
-	writing sync.Mutex // held during a write or a purge, and guards last; taken before owner.mu
+	writeMu sync.Mutex // held during a write or a purge, and guards last; taken before owner.mu
 	last    uint64     // sequence in RUNS; 0 if the journal is empty
 
 	// Guarded by owner.mu.
-	waiting        []*flight // deltas, and the replies that must not overtake them
-	dirty          bool      // it was written after the latest checkpoint began
+	waiting        []*pendingStatus // deltas, and the replies that must not overtake them
+	dirty          bool             // it was written after the latest checkpoint began
 	checkpointing  bool
 	checkpointedAt time.Time
 }
 
 // answer replies once RUNS has the run's text so far. mu is held.
-func (o *owner) answer(r *run, f *flight, response []byte) {
-	if f.appendedAt == 0 && r.unanswered == 0 {
+func (o *owner) replyAfterJournal(r *run, f *pendingStatus, response []byte) {
+	if f.appendedAt == 0 && r.awaitingJournal == 0 {
 		o.finish(f, response)
 		return
 	}
 	f.run, f.response = r, response
-	r.unanswered++
+	r.awaitingJournal++
 	o.journal.waiting = append(o.journal.waiting, f)
 	pause.Wake(o.journal.wake)
 }
@@ -80,12 +80,12 @@ func (o *owner) answer(r *run, f *flight, response []byte) {
 // writeJournal works until the term ends.
 func (o *owner) writeJournal() {
 	for o.ctx.Err() == nil {
-		began := time.Now()
-		switch left, streaming := o.writeBatch(); {
-		case left:
+		startedAt := time.Now()
+		switch more, streaming := o.writeBatch(); {
+		case more:
 			continue
 		case streaming >= batchingRuns:
-			time.Sleep(batchWindow - time.Since(began))
+			time.Sleep(batchWindow - time.Since(startedAt))
 		}
 		select {
 		case <-o.journal.wake:
@@ -96,11 +96,11 @@ func (o *owner) writeJournal() {
 
 // writeBatch stores waiting deltas and replies to their publishers. It reports whether some did
 // not fit, and how many runs are streaming.
-func (o *owner) writeBatch() (left bool, streaming int) {
+func (o *owner) writeBatch() (more bool, streaming int) {
 	j := &o.journal
-	j.writing.Lock()
-	defer j.writing.Unlock()
-	batch, entries, left := o.nextBatch()
+	j.writeMu.Lock()
+	defer j.writeMu.Unlock()
+	batch, entries, more := o.nextBatch()
 	if len(entries) > 0 {
 		j.last, _, _ = o.write(journalSubject, j.last, entries, nil) // a failure ends the term
 	}
@@ -109,15 +109,15 @@ func (o *owner) writeBatch() (left bool, streaming int) {
 	defer o.mu.Unlock()
 	j.dirty = j.dirty || len(entries) > 0
 	for _, f := range batch {
-		if f.run.unanswered--; !active {
+		if f.run.awaitingJournal--; !active {
 			f.response = errUnavailable.Response()
 		}
 		o.finish(f, f.response)
 	}
-	return left, len(o.busy)
+	return more, len(o.busy)
 }
 
-func (o *owner) nextBatch() (batch []*flight, entries []journalEntry, left bool) {
+func (o *owner) nextBatch() (batch []*pendingStatus, entries []journalEntry, more bool) {
 	o.mu.Lock()
 	defer o.mu.Unlock()
 	batch, o.journal.waiting = o.journal.waiting, nil
@@ -127,7 +127,7 @@ func (o *owner) nextBatch() (batch []*flight, entries []journalEntry, left bool)
 			o.journal.waiting = batch[i:]
 			return batch[:i], entries, true
 		}
-		if r := f.run; f.appendedAt != 0 && !r.gone {
+		if r := f.run; f.appendedAt != 0 && !r.deleted {
 			entries = append(entries, journalEntry{r.c, r.id, r.started, f.offset, f.category, f.part, f.text, f.appendedAt, f.id, f.sum})
 			size += f.size + entryOverhead
 		}
@@ -137,10 +137,10 @@ func (o *owner) nextBatch() (batch []*flight, entries []journalEntry, left bool)
 
 // pace waits while storage is far behind a run, as it gets with a publisher that does not wait for
 // acknowledgements. mu is held, and released meanwhile.
-func (o *owner) pace(c status.ConversationID, id string) {
+func (o *owner) waitForStorage(c status.ConversationID, id string) {
 	for o.ctx.Err() == nil {
 		e := o.lookup(c, id)
-		if e == nil || e.run == nil || len(e.run.queue)+e.run.unanswered < maxInFlight {
+		if e == nil || e.run == nil || len(e.run.queue)+e.run.awaitingJournal < maxInFlight {
 			return
 		}
 		o.mu.Unlock()
@@ -152,7 +152,7 @@ func (o *owner) pace(c status.ConversationID, id string) {
 // startCheckpoint begins one in the background if it is due. mu is held.
 func (o *owner) startCheckpoint(now time.Time) {
 	j := &o.journal
-	if !j.dirty || j.checkpointing || now.Sub(j.checkpointedAt) < checkpointEvery {
+	if !j.dirty || j.checkpointing || now.Sub(j.checkpointedAt) < checkpointInterval {
 		return
 	}
 	j.dirty, j.checkpointing = false, true
@@ -167,9 +167,9 @@ func (o *owner) startCheckpoint(now time.Time) {
 // checkpoint saves the text of all runs, and purges the journal up to where it ended before.
 func (o *owner) checkpoint() error {
 	j := &o.journal
-	j.writing.Lock()
+	j.writeMu.Lock()
 	upTo := j.last
-	j.writing.Unlock()
+	j.writeMu.Unlock()
 	o.mu.Lock()
 	busy := slices.Collect(maps.Keys(o.busy))
 	o.mu.Unlock()
@@ -177,15 +177,15 @@ func (o *owner) checkpoint() error {
 	saves.SetLimit(workers)
 	for _, r := range busy {
 		saves.Go(func() error {
-			r.turn.Lock()
-			defer r.turn.Unlock()
+			r.writeMu.Lock()
+			defer r.writeMu.Unlock()
 			_, _ = o.save(r) // a failure ends the term, unless the run was deleted
 			return nil
 		})
 	}
 	_ = saves.Wait()
-	j.writing.Lock()
-	defer j.writing.Unlock()
+	j.writeMu.Lock()
+	defer j.writeMu.Unlock()
 	if !o.active() || upTo == 0 {
 		return o.ctx.Err()
 	}
@@ -227,7 +227,7 @@ func (o *owner) applyJournal(r *run, entries []journalEntry) (length int) {
 	for _, e := range entries {
 		if length = e.Offset + len(e.Text); e.Offset == r.length {
 			// The size as JSON is not known here. An escape takes at most six bytes.
-			f := &flight{category: e.Category, part: e.Part, text: e.Text, id: e.ID, sum: e.Sum, size: 6*len(e.Text) + entryOverhead}
+			f := &pendingStatus{category: e.Category, part: e.Part, text: e.Text, id: e.ID, sum: e.Sum, size: 6*len(e.Text) + entryOverhead}
 			o.reserve(r, f)
 			r.append(f, e.Seq)
 		}

@@ -16,7 +16,7 @@ import (
 
 // dropHistory empties STATUS, as retention.max_age does.
 func (s *server) dropHistory() {
-	nc := s.connect(natsconf.PartAdmin)
+	nc := s.connect(natsconf.ComponentAdmin)
 	defer nc.Close()
 	m, err := nc.Request("$JS.API.STREAM.PURGE.STATUS", nil, testkit.WaitLimit)
 	testkit.Must(s.t, err)
@@ -39,7 +39,7 @@ func (s *server) wantFailed(id, text, reason string) {
 	}
 }
 
-func TestAnAcknowledgedDeltaOutlivesRetentionDuringAnOutage(t *testing.T) {
+func TestAcknowledgedDeltaSurvivesRetentionDuringOutage(t *testing.T) {
 	for name, displace := range map[string]func(*server){
 		"max_age": (*server).dropHistory,
 		"max_per_subject": func(s *server) {
@@ -70,7 +70,7 @@ func TestAnAcknowledgedDeltaOutlivesRetentionDuringAnOutage(t *testing.T) {
 	}
 }
 
-func TestCheckpointsEmptyTheJournal(t *testing.T) {
+func TestCheckpointEmptiesJournal(t *testing.T) {
 	s := newServer(t, streams.Retention{}, runs.Options{})
 	s.do("", nil, `{"op":"start","run":"r"}`)
 	for chunks := range 2 {
@@ -114,7 +114,7 @@ func TestDeltasOfManyRunsAreJournaledInBoundedMessages(t *testing.T) {
 	}
 }
 
-func TestARunWithAGapFails(t *testing.T) {
+func TestRunWithTextGapFails(t *testing.T) {
 	start := func(t *testing.T) *server {
 		s := newServer(t, streams.Retention{MaxPerSubject: 2}, runs.Options{TextBytes: 20})
 		s.PostponeCheckpoints()

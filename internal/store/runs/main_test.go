@@ -36,7 +36,7 @@ type server struct {
 	engine        *engine.Engine
 	deps          runs.Deps
 	client, state *nats.Conn
-	disturbed     atomic.Bool
+	disrupted     atomic.Bool
 	contact       atomic.Value
 	removed       sync.Map // users without access; "" is the service
 	audited       atomic.Pointer[func(audit.Event)]
@@ -53,14 +53,14 @@ func newServer(t *testing.T, retention streams.Retention, opts runs.Options) *se
 	s.engine, err = engine.New(engine.Options{Config: config, Listen: "127.0.0.1:0", StoreDir: dir, Keys: set, Retention: retention})
 	testkit.Must(s.t, err)
 	testkit.Must(s.t, s.engine.Start(t.Context()))
-	s.client, s.state = s.connect(natsconf.PartBroadcaster), s.connect(natsconf.PartRuns)
+	s.client, s.state = s.connect(natsconf.ComponentBroadcaster), s.connect(natsconf.ComponentRuns)
 	var log logtest.Log
 	s.deps = runs.Deps{
-		Ingest: s.connect(natsconf.PartBroadcaster), Reads: s.client, State: s.state,
-		Leads: func() bool { return true }, Storable: func() error { return nil },
-		Disturbed: func() (bool, time.Time) {
+		Ingest: s.connect(natsconf.ComponentBroadcaster), Reads: s.client, State: s.state,
+		IsLeader: func() bool { return true }, CheckWritable: func() error { return nil },
+		Disruption: func() (bool, time.Time) {
 			contact, _ := s.contact.Load().(time.Time)
-			return s.disturbed.Load(), contact
+			return s.disrupted.Load(), contact
 		},
 		MayPublish: func(string, status.ConversationID, status.Category, status.Category) bool { return true },
 		Authorize: func(_ context.Context, _ status.ConversationID, sender runs.Sender) *status.Error {
@@ -90,7 +90,7 @@ func newServer(t *testing.T, retention streams.Retention, opts runs.Options) *se
 	return s
 }
 
-func (s *server) connect(part natsconf.Part) *nats.Conn {
+func (s *server) connect(part natsconf.Component) *nats.Conn {
 	nc, err := s.engine.Connect(part)
 	testkit.Must(s.t, err)
 	return nc
@@ -125,8 +125,8 @@ func (s *server) check(what string, got, want *status.Error) {
 func (s *server) do(user status.UserID, want *status.Error, format string, args ...any) (run status.Run) {
 	s.t.Helper()
 	body := fmt.Sprintf(format, args...)
-	data, bad := s.try(user, body)
-	if s.check(body, bad, want); bad == nil {
+	data, statusErr := s.try(user, body)
+	if s.check(body, statusErr, want); statusErr == nil {
 		testkit.Must(s.t, json.Unmarshal(data, &run))
 	}
 	return run
@@ -152,11 +152,11 @@ func (s *server) submit(cat status.Category, payload, reply string) *status.Erro
 	header, err := status.NormalizeHeader(nil, n, s.c, cat)
 	testkit.Must(s.t, err)
 	m := &nats.Msg{Subject: status.IngestSubject(s.c, cat), Reply: reply, Header: header, Data: n.Data}
-	taken, bad := s.Submit(s.c, cat, m)
-	if !taken && bad == nil {
+	taken, statusErr := s.Submit(s.c, cat, m)
+	if !taken && statusErr == nil {
 		testkit.Must(s.t, s.deps.Ingest.PublishMsg(m))
 	}
-	return bad
+	return statusErr
 }
 
 func (s *server) inbox() *nats.Subscription {
@@ -169,8 +169,8 @@ func (s *server) inbox() *nats.Subscription {
 func (s *server) publish(cat status.Category, payload string) *status.Error {
 	sub := s.inbox()
 	defer sub.Unsubscribe()
-	if bad := s.submit(cat, payload, sub.Subject); bad != nil {
-		return bad
+	if statusErr := s.submit(cat, payload, sub.Subject); statusErr != nil {
+		return statusErr
 	}
 	m, err := sub.NextMsg(testkit.WaitLimit)
 	testkit.Must(s.t, err)
@@ -209,7 +209,7 @@ func (s *server) stored(run string) (all []storedStatus) {
 }
 
 // inRuns counts the messages of the stream RUNS.
-func (s *server) inRuns() int { return s.count("run.>") }
+func (s *server) countRunsMessages() int { return s.count("run.>") }
 
 func (s *server) count(filter string) (n int) {
 	testkit.Must(s.t, runs.Scan(s.t.Context(), s.state, "RUNS", filter, func(uint64, nats.Header, []byte) bool { n++; return true }))

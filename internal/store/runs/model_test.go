@@ -17,15 +17,15 @@ import (
 
 // modelRun is what a run must be. The zero value has not started.
 type modelRun struct {
-	id        string
-	impatient bool // times out when the test lets time pass
-	state     status.RunState
-	cancelled status.UserID
-	parts     map[string]string
-	ids       map[string]modelDelta
-	rev       uint64
-	restored  bool                     // a restore has ended it
-	questions map[string]status.UserID // who answered; empty while open
+	id           string
+	shortTimeout bool // times out when the test lets time pass
+	state        status.RunState
+	cancelled    status.UserID
+	parts        map[string]string
+	ids          map[string]modelDelta
+	rev          uint64
+	restored     bool                     // a restore has ended it
+	questions    map[string]status.UserID // who answered; empty while open
 
 	// What STATUS has.
 	retained map[string]string
@@ -46,7 +46,7 @@ func (m *modelRun) event(kind string, state status.RunState) {
 }
 
 // refusal is the error for an operation that needs an open run.
-func (m *modelRun) refusal() *status.Error {
+func (m *modelRun) openRunError() *status.Error {
 	switch {
 	case m.state == "":
 		return status.ErrRunNotFound
@@ -57,7 +57,7 @@ func (m *modelRun) refusal() *status.Error {
 }
 
 // trial applies random operations to a server and to the model.
-type trial struct {
+type modelTest struct {
 	*server
 	random   *rand.Rand
 	runs     []*modelRun
@@ -69,7 +69,7 @@ type trial struct {
 
 // interrupted sometimes crashes the service while the operation is in progress, and then retries
 // it as a client would.
-func (x *trial) interrupted(op func() *status.Error) *status.Error {
+func (x *modelTest) interrupted(op func() *status.Error) *status.Error {
 	if x.random.IntN(5) > 0 {
 		return op()
 	}
@@ -78,34 +78,34 @@ func (x *trial) interrupted(op func() *status.Error) *status.Error {
 		service.Crash()
 		close(crashed)
 	})
-	bad := op()
+	statusErr := op()
 	<-crashed
 	x.restart()
-	if bad != nil && bad.Retryable() {
+	if statusErr != nil && statusErr.Retryable() {
 		return op()
 	}
-	return bad
+	return statusErr
 }
 
-func (x *trial) request(user status.UserID, want *status.Error, format string, args ...any) {
+func (x *modelTest) request(user status.UserID, want *status.Error, format string, args ...any) {
 	x.t.Helper()
 	body := fmt.Sprintf(format, args...)
-	bad := x.interrupted(func() *status.Error {
-		_, bad := x.try(user, body)
-		return bad
+	statusErr := x.interrupted(func() *status.Error {
+		_, statusErr := x.try(user, body)
+		return statusErr
 	})
-	x.check(body, bad, want)
+	x.check(body, statusErr, want)
 }
 
-func (x *trial) step() {
+func (x *modelTest) step() {
 	m := x.runs[x.random.IntN(len(x.runs))]
 	user := status.UserID("user" + strconv.Itoa(x.random.IntN(3)))
 	q := "q" + strconv.Itoa(x.random.IntN(3))
 	winner, asked := m.questions[q]
-	want := m.refusal()
+	want := m.openRunError()
 	switch n := x.random.IntN(108); {
 	case n < 12:
-		x.request("", nil, `{"op":"start","run":%q,"timeout":%q}`, m.id, map[bool]string{true: "30m", false: "168h"}[m.impatient])
+		x.request("", nil, `{"op":"start","run":%q,"timeout":%q}`, m.id, map[bool]string{true: "30m", false: "168h"}[m.shortTimeout])
 		if m.state == "" {
 			m.event("started", status.RunRunning)
 		}
@@ -155,7 +155,7 @@ func (x *trial) step() {
 			want = nil
 		}
 		x.request("", want, `{"op":"end","run":%q,"state":%q}`, m.id, state)
-		if m.refusal() == nil {
+		if m.openRunError() == nil {
 			m.event("ended", state)
 		}
 	case n < 90:
@@ -176,14 +176,14 @@ func (x *trial) step() {
 }
 
 // permitted is the outcome of a user's request that changes a run unless it fails with want.
-func (x *trial) permitted(user status.UserID, want *status.Error) *status.Error {
+func (x *modelTest) permitted(user status.UserID, want *status.Error) *status.Error {
 	if _, removed := x.removed.Load(user); removed && want == nil {
 		return status.ErrNotTheirs
 	}
 	return want
 }
 
-func (x *trial) appendTo(m *modelRun) {
+func (x *modelTest) appendTo(m *modelRun) {
 	d := modelDelta{"p" + strconv.Itoa(x.random.IntN(2)), []string{" ", "\n", "é😀", `"<\`, "word"}[x.random.IntN(5)]}
 	id := strconv.Itoa(x.random.IntN(20))
 	earlier, used := m.ids[id]
@@ -194,23 +194,23 @@ func (x *trial) appendTo(m *modelRun) {
 		id = m.id + id // the publisher's own data
 	}
 	publish := func() *status.Error { return x.publish("engine", delta(m.id, d.part, id, d.text)) }
-	var bad *status.Error
+	var statusErr *status.Error
 	if m.behind { // a crash now would fail the run, as in TestARunWithAGapFails
-		bad = publish()
+		statusErr = publish()
 	} else {
-		bad = x.interrupted(publish)
+		statusErr = x.interrupted(publish)
 	}
 	switch {
 	case m.state.Ended() && d != earlier:
-		x.check("a delta after the end", bad, status.ErrRunEnded)
-	case m.state.Ended() && x.archived && bad != nil:
-		x.check("a late retry", bad, status.ErrRunEnded)
+		x.check("a delta after the end", statusErr, status.ErrRunEnded)
+	case m.state.Ended() && x.archived && statusErr != nil:
+		x.check("a late retry", statusErr, status.ErrRunEnded)
 	case used && d != earlier:
-		x.check("a reused id", bad, status.ErrRunIDReused)
+		x.check("a reused id", statusErr, status.ErrRunIDReused)
 	default:
-		x.check("a delta", bad, nil)
+		x.check("a delta", statusErr, nil)
 	}
-	if m.refusal() == nil && !used {
+	if m.openRunError() == nil && !used {
 		m.ids[id], m.behind = d, false
 		m.parts[d.part] += d.text
 		m.retained[d.part] += d.text
@@ -218,7 +218,7 @@ func (x *trial) appendTo(m *modelRun) {
 }
 
 // outage lasts longer than retention keeps statuses.
-func (x *trial) outage() {
+func (x *modelTest) outage() {
 	x.Crash()
 	x.dropHistory()
 	x.restart()
@@ -228,11 +228,11 @@ func (x *trial) outage() {
 }
 
 // backUpOrRestore takes a backup, or restores the one that it took before.
-func (x *trial) backUpOrRestore() {
+func (x *modelTest) backUpOrRestore() {
 	if x.file != nil {
 		x.backups.restore(x.file, false)
 		for i, m := range x.saved {
-			if m.refusal() != nil {
+			if m.openRunError() != nil {
 				continue
 			}
 			m.event("ended", status.RunFailed)
@@ -255,11 +255,11 @@ func (x *trial) backUpOrRestore() {
 	}
 }
 
-func (x *trial) elapse() {
+func (x *modelTest) elapse() {
 	x.Elapse(time.Hour)
 	x.archived = true
 	for _, m := range x.runs {
-		if m.impatient && m.state == status.RunRunning {
+		if m.shortTimeout && m.state == status.RunRunning {
 			testkit.Eventually(x.t, m.id+" ends", func() bool {
 				if x.do("", nil, `{"op":"get","run":%q,"wait":"3s","rev":%d}`, m.id, m.rev).State.Ended() {
 					return true
@@ -272,7 +272,7 @@ func (x *trial) elapse() {
 	}
 }
 
-func (x *trial) compare(m *modelRun) {
+func (x *modelTest) compare(m *modelRun) {
 	x.t.Helper()
 	if m.state == "" {
 		x.do("", status.ErrRunNotFound, `{"op":"get","run":%q}`, m.id)
@@ -307,15 +307,15 @@ func (x *trial) compare(m *modelRun) {
 	}
 }
 
-func TestRandomOperationsMatchAModel(t *testing.T) {
+func TestRandomOperationsMatchModel(t *testing.T) {
 	s := newServer(t, streams.Retention{}, runs.Options{})
 	backups := s.startBackups()
 	for seed := range uint64(8) {
 		s.c = status.ConversationID(fmt.Sprint("seed", seed))
-		x := &trial{server: s, backups: backups, random: rand.New(rand.NewPCG(seed, 0))}
+		x := &modelTest{server: s, backups: backups, random: rand.New(rand.NewPCG(seed, 0))}
 		for i := range 4 {
 			x.runs = append(x.runs, &modelRun{
-				id: fmt.Sprint("r", i), impatient: i%2 == 0,
+				id: fmt.Sprint("r", i), shortTimeout: i%2 == 0,
 				parts: map[string]string{}, retained: map[string]string{}, ids: map[string]modelDelta{}, questions: map[string]status.UserID{},
 			})
 		}
@@ -327,7 +327,7 @@ func TestRandomOperationsMatchAModel(t *testing.T) {
 		}
 		testkit.Must(s.t, s.Delete(t.Context(), s.c))
 	}
-	if n := s.inRuns(); n != 0 {
+	if n := s.countRunsMessages(); n != 0 {
 		t.Errorf("%d messages are left of deleted runs", n)
 	}
 }

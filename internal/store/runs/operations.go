@@ -10,8 +10,10 @@ import (
 
 const defaultTimeout = 5 * time.Minute
 
-func notFound(id string) *status.Error { return status.ErrRunNotFound.Withf("run %q is not found", id) }
-func hasEnded(id string) *status.Error { return status.ErrRunEnded.Withf("run %q has ended", id) }
+func runNotFoundError(id string) *status.Error {
+	return status.ErrRunNotFound.Withf("run %q is not found", id)
+}
+func runEndedError(id string) *status.Error { return status.ErrRunEnded.Withf("run %q has ended", id) }
 
 func (o *owner) execute(ctx context.Context, c call) (any, error) {
 	switch {
@@ -35,8 +37,8 @@ func (o *owner) execute(ctx context.Context, c call) (any, error) {
 		}
 		return v, err
 	}
-	r.turn.Lock()
-	defer r.turn.Unlock()
+	r.writeMu.Lock()
+	defer r.writeMu.Unlock()
 	if o.ctx.Err() != nil { // the record in memory may be outdated
 		return nil, errUnavailable
 	}
@@ -46,10 +48,10 @@ func (o *owner) execute(ctx context.Context, c call) (any, error) {
 	e, err := decide(r.rec, c, o.opts.Questions)
 	if e != nil && e.Kind == eventAsked {
 		o.mu.Lock()
-		bad := o.admit(r.c, len(e.Text)+len(e.Metadata))
+		statusErr := o.admit(r.c, len(e.Text)+len(e.Metadata))
 		o.mu.Unlock()
-		if bad != nil {
-			return nil, bad
+		if statusErr != nil {
+			return nil, statusErr
 		}
 	}
 	if e != nil {
@@ -65,40 +67,40 @@ func (o *owner) find(ctx context.Context, c call) (*run, error) {
 	e := o.lookup(c.Conversation, c.Request.Run)
 	if e == nil || e.state == "" {
 		o.mu.Unlock()
-		return nil, notFound(c.Request.Run)
+		return nil, runNotFoundError(c.Request.Run)
 	}
 	if e.run != nil && c.Role == RoleService && !c.has(runop.Reads) {
-		o.hear(e.run, time.Now())
+		o.recordActivity(e.run, time.Now())
 	}
 	o.mu.Unlock()
 	return o.load(ctx, e)
 }
 
 func (o *owner) start(ctx context.Context, c call) (any, error) {
-	o.deleting.RLock()
-	defer o.deleting.RUnlock()
-	e, bad := o.findOrAdd(c)
-	if bad != nil {
-		return nil, bad
+	o.deleteMu.RLock()
+	defer o.deleteMu.RUnlock()
+	e, statusErr := o.findOrAdd(c)
+	if statusErr != nil {
+		return nil, statusErr
 	}
 	r, err := o.load(ctx, e)
 	if err != nil {
 		return nil, err
 	}
-	r.turn.Lock()
-	defer r.turn.Unlock()
+	r.writeMu.Lock()
+	defer r.writeMu.Unlock()
 	if rec := r.rec; rec.Rev == 0 {
 		err = o.commit(r, event{Kind: eventStarted, Title: rec.Title, Cancelable: &rec.Cancelable}, o.permitFor(ctx, c))
 	}
 	o.mu.Lock()
 	defer o.mu.Unlock()
 	switch {
-	case r.gone: // a concurrent start was denied
+	case r.deleted: // a concurrent start was denied
 		return nil, errUnavailable
 	case r.rec.Rev == 0:
 		o.remove(r.entry)
 	}
-	o.hear(r, time.Now())
+	o.recordActivity(r, time.Now())
 	return r.rec.viewFor(c), err
 }
 
@@ -112,8 +114,8 @@ func (o *owner) findOrAdd(c call) (*entry, *status.Error) {
 	if in := o.conversations[c.Conversation]; in != nil && in.open >= o.opts.Open {
 		return nil, status.ErrRunLimit.Withf("conversation %q has %d open runs, which is the limit (runs.open): end one", c.Conversation, in.open)
 	}
-	if bad := o.admit(c.Conversation, runOverhead); bad != nil {
-		return nil, bad
+	if statusErr := o.admit(c.Conversation, runOverhead); statusErr != nil {
+		return nil, statusErr
 	}
 	rec := record{Seq: o.lastSeq, Run: status.Run{
 		ID: req.Run, Conversation: c.Conversation, Title: req.Title, Timeout: durationOr(req.Timeout, defaultTimeout).String(),

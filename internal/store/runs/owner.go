@@ -23,19 +23,19 @@ type owner struct {
 	// writesLostAt is when a start last found that unsynced writes were lost.
 	writesLostAt time.Time
 	// ticked is when the loop last ran, in nanoseconds since Service.began; 0 during recovery.
-	ticked  atomic.Int64
-	bursts  failedBursts
-	journal journal
+	lastTick atomic.Int64
+	bursts   failedBursts
+	journal  journal
 
-	deleting sync.RWMutex // held for writing while runs are deleted, for reading by start
+	deleteMu sync.RWMutex // held for writing while runs are deleted, for reading by start
 
 	mu sync.Mutex // guards what follows, and the fields of every entry and run
 	index
 	clock
 	retention
 	backlog
-	sweeps
-	flights    map[uint64]*flight
+	sweepState
+	pending    map[uint64]*pendingStatus
 	token      uint64            // of the last flight
 	lastSeq    uint64            // highest known sequence of STATUS
 	busy       map[*run]struct{} // may have statuses in flight, or unsaved text
@@ -45,7 +45,7 @@ type owner struct {
 // run is an open or recently ended run, or a temporary copy of an older one.
 type run struct {
 	*entry
-	turn sync.Mutex // held during writes to RUNS and snapshots; taken before owner.mu
+	writeMu sync.Mutex // held during writes to RUNS and snapshots; taken before owner.mu
 
 	rec               record // Rev is 0 until it has started; changed under turn and owner.mu
 	timeout           time.Duration
@@ -53,20 +53,20 @@ type run struct {
 	stateSeq, textSeq uint64 // last sequences in RUNS; guarded by turn
 	recordBytes       int
 	seq               uint64        // last sequence in STATUS
-	heard             time.Duration // on owner.clock
+	lastActivity      time.Duration // on owner.clock
 	changed           chan struct{} // closed by the next event
-	attended          bool          // attend is waiting for its turn
+	maintenanceQueued bool          // attend is waiting for its turn
 	interruption      string        // why it must end as failed, if so
 
 	text
-	queue   []*flight // sent to STATUS, in order
-	closing bool      // an end is being written
-	held    []*flight // arrived while closing
+	queue    []*pendingStatus // sent to STATUS, in order
+	closing  bool             // an end is being written
+	deferred []*pendingStatus // arrived while closing
 }
 
 func newOwner(s *Service) *owner {
 	o := &owner{
-		Service: s, inbox: s.deps.Ingest.NewInbox() + ".", flights: map[uint64]*flight{}, busy: map[*run]struct{}{},
+		Service: s, inbox: s.deps.Ingest.NewInbox() + ".", pending: map[uint64]*pendingStatus{}, busy: map[*run]struct{}{},
 		index: index{conversations: map[status.ConversationID]*conversation{}, open: map[*run]struct{}{}, limit: s.opts.StorageBytes},
 	}
 	o.journal.wake = make(chan struct{}, 1)
@@ -75,17 +75,17 @@ func newOwner(s *Service) *owner {
 }
 
 // leads is false if another node may have been elected.
-func (o *owner) leads() bool {
+func (o *owner) isLeader() bool {
 	if !o.deps.Clustered {
 		return true
 	}
-	ticked := time.Duration(o.ticked.Load())
-	return (ticked == 0 || time.Since(o.began)-ticked <= maxStall) && o.deps.Leads()
+	ticked := time.Duration(o.lastTick.Load())
+	return (ticked == 0 || time.Since(o.startedAt)-ticked <= maxStall) && o.deps.IsLeader()
 }
 
 // active reports whether the term goes on.
 func (o *owner) active() bool {
-	if !o.leads() {
+	if !o.isLeader() {
 		o.resign()
 	}
 	return o.ctx.Err() == nil
@@ -117,12 +117,12 @@ func (o *owner) close() {
 }
 
 // abandon rejects the run's statuses that have no reply yet. mu is held.
-func (o *owner) abandon(r *run, why *status.Error) {
-	for _, f := range slices.Concat(r.queue, r.held) {
-		delete(o.flights, f.token)
-		o.finish(f, why.Response())
+func (o *owner) abandon(r *run, reason *status.Error) {
+	for _, f := range slices.Concat(r.queue, r.deferred) {
+		delete(o.pending, f.token)
+		o.finish(f, reason.Response())
 	}
-	r.queue, r.held = nil, nil
+	r.queue, r.deferred = nil, nil
 }
 
 // subscribe uses no queue group, because a frozen predecessor would get a share of the messages.
@@ -136,17 +136,17 @@ func (o *owner) subscribe(nc *nats.Conn, subject string, h nats.MsgHandler) erro
 
 // tick starts the work that is due. The goroutines end with the term at the latest.
 func (o *owner) tick() {
-	disturbed, contact := o.deps.Disturbed()
+	disrupted, contact := o.deps.Disruption()
 	o.mu.Lock()
 	defer o.mu.Unlock()
 	now := time.Now()
-	o.advance(now, disturbed)
+	o.advance(now, disrupted)
 	for r := range o.busy {
 		if len(r.queue) > 0 {
-			o.checkFlight(r.queue[0], now)
+			o.checkAckTimeout(r.queue[0], now)
 		}
-		if len(r.queue) == 0 && len(r.unsaved) == 0 && r.turn.TryLock() { // no write is in progress
-			r.turn.Unlock()
+		if len(r.queue) == 0 && len(r.unsaved) == 0 && r.writeMu.TryLock() { // no write is in progress
+			r.writeMu.Unlock()
 			delete(o.busy, r)
 		}
 	}
@@ -161,16 +161,16 @@ func (o *owner) tick() {
 }
 
 // attend saves the run's text and applies its interruption and timeouts in the background. mu is held.
-func (o *owner) attend(r *run) {
-	if r.attended {
+func (o *owner) scheduleMaintenance(r *run) {
+	if r.maintenanceQueued {
 		return
 	}
-	r.attended = true
+	r.maintenanceQueued = true
 	go func() {
-		r.turn.Lock()
-		defer r.turn.Unlock()
+		r.writeMu.Lock()
+		defer r.writeMu.Unlock()
 		o.mu.Lock()
-		r.attended = false
+		r.maintenanceQueued = false
 		o.mu.Unlock()
 		_, err := o.save(r)
 		if err == nil {

@@ -13,14 +13,14 @@ import (
 
 // Shares of the limit, in percent.
 const (
-	refuseAbove = 80
-	evictAbove  = 90
-	evictDownTo = 89
+	rejectAbovePercent = 80
+	evictAbovePercent  = 90
+	evictTargetPercent = 89
 	// Above lagAbove, eviction is not keeping up.
-	lagAbove = 95
+	evictionLagPercent = 95
 	// If eviction can free less than worthEvicting, the shortage is caused by open runs, and
 	// small conversations keep their ended ones.
-	worthEvicting = 20
+	minEvictablePercent = 20
 )
 
 const (
@@ -29,7 +29,7 @@ const (
 	// retryWindow is how long eviction leaves the record of an ended run, so that a retried
 	// request neither fails nor starts the run again.
 	retryWindow = 10 * time.Minute
-	logEvery    = time.Minute
+	logInterval = time.Minute
 )
 
 // usage is the storage that some runs take.
@@ -44,11 +44,11 @@ func (u *usage) add(other usage, sign int64) {
 
 func (e *entry) usage() usage {
 	switch {
-	case e.gone:
+	case e.deleted:
 		return usage{}
-	case !e.state.Ended(), !e.old && e.textSize < runOverhead:
+	case !e.state.Ended(), !e.pastRetryWindow && e.textSize < runOverhead:
 		return usage{e.size, e.size}
-	case !e.old:
+	case !e.pastRetryWindow:
 		return usage{e.size, e.size - e.textSize}
 	}
 	return usage{e.size, 0}
@@ -87,42 +87,42 @@ func (x *index) share(used int64) int64 {
 
 // admit returns an error unless the conversation may store so many more bytes. mu is held.
 func (o *owner) admit(c status.ConversationID, bytes int) *status.Error {
-	used, holds := o.bytes+int64(bytes), int64(0)
-	if used <= o.percent(refuseAbove) {
+	used, held := o.bytes+int64(bytes), int64(0)
+	if used <= o.percent(rejectAbovePercent) {
 		return nil
 	}
 	if in := o.conversations[c]; in != nil {
-		if holds = in.pinned; used > o.percent(lagAbove) && in.bytes >= o.mean() {
-			holds = in.bytes
+		if held = in.pinned; used > o.percent(evictionLagPercent) && in.bytes >= o.mean() {
+			held = in.bytes
 		}
 	}
-	if used <= o.limit && holds+int64(bytes) <= o.share(used) {
+	if used <= o.limit && held+int64(bytes) <= o.share(used) {
 		return nil
 	}
 	o.counts.refused.Add(1)
-	if time.Since(o.refusalLogged) > logEvery {
-		o.refusalLogged = time.Now()
+	if time.Since(o.rejectionLoggedAt) > logInterval {
+		o.rejectionLoggedAt = time.Now()
 		o.deps.Logger.Warn("run storage is nearly full; refusing writes of the conversations that hold the most: end runs, or raise runs.storage",
-			"conversation", string(c), "conversation_bytes", holds, "bytes", o.bytes, "limit", o.limit)
+			"conversation", string(c), "conversation_bytes", held, "bytes", o.bytes, "limit", o.limit)
 	}
-	return status.ErrUnavailable.Withf("the storage for runs is full (runs.storage), and conversation %q holds %d bytes: end its runs, or retry later with the same id", c, holds)
+	return status.ErrUnavailable.Withf("the storage for runs is full (runs.storage), and conversation %q holds %d bytes: end its runs, or retry later with the same id", c, held)
 }
 
 // holder is a conversation while an eviction is planned.
-type holder struct {
+type evictionCandidate struct {
 	bytes int64
 	runs  []*entry // those not considered yet, by start
 }
 
 // holders is a heap with the largest first.
-type holders []holder
+type candidateHeap []evictionCandidate
 
-func (h holders) Len() int           { return len(h) }
-func (h holders) Less(i, j int) bool { return h[i].bytes > h[j].bytes }
-func (h holders) Swap(i, j int)      { h[i], h[j] = h[j], h[i] }
-func (h *holders) Push(v any)        { *h = append(*h, v.(holder)) }
+func (h candidateHeap) Len() int           { return len(h) }
+func (h candidateHeap) Less(i, j int) bool { return h[i].bytes > h[j].bytes }
+func (h candidateHeap) Swap(i, j int)      { h[i], h[j] = h[j], h[i] }
+func (h *candidateHeap) Push(v any)        { *h = append(*h, v.(evictionCandidate)) }
 
-func (h *holders) Pop() any {
+func (h *candidateHeap) Pop() any {
 	last := (*h)[len(*h)-1]
 	*h = (*h)[:len(*h)-1]
 	return last
@@ -132,15 +132,15 @@ func (h *holders) Pop() any {
 // most at that point. Users may still be reading a run that has just ended, so it comes after all
 // older ones, unless its conversation exceeds its share.
 func (x *index) victims() []*entry {
-	excess := x.bytes - x.percent(evictDownTo)
-	var spared int64 // conversations below this size
-	if x.bytes-x.pinned < x.percent(worthEvicting) && x.limit-x.bytes > minShare {
-		spared = x.mean()
+	excess := x.bytes - x.percent(evictTargetPercent)
+	var spareBelow int64 // conversations below this size
+	if x.bytes-x.pinned < x.percent(minEvictablePercent) && x.limit-x.bytes > minShare {
+		spareBelow = x.mean()
 	}
-	var h holders
+	var h candidateHeap
 	for _, in := range x.conversations {
-		if in.bytes > in.pinned && in.bytes >= spared {
-			h = append(h, holder{in.bytes, in.order})
+		if in.bytes > in.pinned && in.bytes >= spareBelow {
+			h = append(h, evictionCandidate{in.bytes, in.order})
 		}
 	}
 	heap.Init(&h)
@@ -159,7 +159,7 @@ func (x *index) victims() []*entry {
 		h[0].runs = h[0].runs[1:]
 		switch u := e.usage(); {
 		case u.bytes == u.pinned:
-		case e.old || h[0].bytes > x.share(x.percent(evictAbove)):
+		case e.pastRetryWindow || h[0].bytes > x.share(x.percent(evictAbovePercent)):
 			h[0].bytes -= choose(e)
 			heap.Fix(&h, 0)
 		default:
@@ -169,6 +169,6 @@ func (x *index) victims() []*entry {
 	for ; len(recent) > 0 && excess > 0; recent = recent[1:] {
 		choose(recent[0])
 	}
-	x.ended = slices.DeleteFunc(x.ended, func(e *entry) bool { return e.gone }) // by earlier evictions
+	x.ended = slices.DeleteFunc(x.ended, func(e *entry) bool { return e.deleted }) // by earlier evictions
 	return chosen
 }

@@ -14,7 +14,7 @@ import (
 	"github.com/statuswire/statuswire/status"
 )
 
-func TestLargeConversationsLeaveRoomForSmallOnes(t *testing.T) {
+func TestLargeConversationsCannotStarveSmallOnes(t *testing.T) {
 	for _, large := range []int{1, 3, 20} {
 		t.Run(fmt.Sprint(large, " large"), func(t *testing.T) {
 			s := newServer(t, streams.Retention{}, runs.Options{StorageBytes: 2 << 20})
@@ -24,11 +24,11 @@ func TestLargeConversationsLeaveRoomForSmallOnes(t *testing.T) {
 			for c := range large {
 				s.c = status.ConversationID(fmt.Sprint("large", c))
 				s.do("", nil, `{"op":"start","run":"r"}`)
-				var bad *status.Error
-				for i := 0; bad == nil; i++ {
-					bad = s.publish("engine", delta("r", "a", strconv.Itoa(i), text))
+				var statusErr *status.Error
+				for i := 0; statusErr == nil; i++ {
+					statusErr = s.publish("engine", delta("r", "a", strconv.Itoa(i), text))
 				}
-				s.check("the last delta", bad, status.ErrUnavailable)
+				s.check("the last delta", statusErr, status.ErrUnavailable)
 			}
 			s.c = "c"
 			for range 2 {
@@ -43,7 +43,7 @@ func TestLargeConversationsLeaveRoomForSmallOnes(t *testing.T) {
 	}
 }
 
-func TestEvictionBeginsWithTheLargestConversation(t *testing.T) {
+func TestEvictionStartsWithLargestConversation(t *testing.T) {
 	s := newServer(t, streams.Retention{}, runs.Options{StorageBytes: 400_000})
 	text := strings.Repeat("x", 18_000)
 	s.complete("oldest", text)
@@ -68,7 +68,7 @@ func TestEvictionBeginsWithTheLargestConversation(t *testing.T) {
 	}
 }
 
-func TestAnEvictedRunStillAnswersRetries(t *testing.T) {
+func TestEvictedRunStillHandlesRetries(t *testing.T) {
 	s := newServer(t, streams.Retention{}, runs.Options{StorageBytes: 400_000})
 	s.do("", nil, `{"op":"start","run":"r"}`)
 	text := strings.Repeat("x", 25_000)

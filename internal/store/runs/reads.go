@@ -42,10 +42,10 @@ func (r record) viewFor(c call) status.Run {
 func (o *owner) await(ctx context.Context, r *run, req status.RunRequest) {
 	wait, _ := parseWait(req.Wait)
 	o.mu.Lock()
-	over := r.state.Ended() || req.Rev == nil && r.rec.CancelRequested || req.Rev != nil && r.rec.Rev != *req.Rev
+	done := r.state.Ended() || req.Rev == nil && r.rec.CancelRequested || req.Rev != nil && r.rec.Rev != *req.Rev
 	changed := r.changed
 	o.mu.Unlock()
-	if wait == 0 || over {
+	if wait == 0 || done {
 		return
 	}
 	select {
@@ -82,8 +82,8 @@ func (o *owner) get(ctx context.Context, r *run, c call) (status.Run, error) {
 
 // snapshot returns the run and its last chunk, as of the same sequence of STATUS.
 func (o *owner) snapshot(ctx context.Context, r *run, c call, withText bool) (v status.Run, lastChunk uint64, err error) {
-	r.turn.Lock()
-	defer r.turn.Unlock()
+	r.writeMu.Lock()
+	defer r.writeMu.Unlock()
 	if withText && r.rec.Evicted {
 		return v, 0, status.ErrRunNotFound.Withf("run %q was deleted to free storage (runs.storage)", r.id)
 	}
@@ -98,10 +98,10 @@ func (o *owner) snapshot(ctx context.Context, r *run, c call, withText bool) (v 
 		seq, err = o.save(r)
 	}
 	if err == nil && withText && r.textSeq == 0 && r.rec.ChunkBytes > 0 { // it is archived
-		var m stored
+		var m storedMessage
 		m, err = fetch(ctx, o.deps.State, streamRuns, query{Last: runSubject(r.c, r.id, kindText)})
 		if r.textSeq = m.Seq; err == nil && m.Seq == 0 { // evicted meanwhile
-			err = notFound(r.id)
+			err = runNotFoundError(r.id)
 		}
 	}
 	o.mu.Lock()

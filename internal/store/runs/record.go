@@ -108,7 +108,7 @@ func (r record) apply(e event) record {
 }
 
 // sentence is the text of the event's status.
-func (e event) sentence() string {
+func (e event) statusText() string {
 	switch e.Kind {
 	case eventStarted:
 		return "Run started"

@@ -43,7 +43,7 @@ func (o *owner) readRetention() (info jetstream.StreamInfo, err error) {
 }
 
 // settle returns the state of STATUS once it has stored all that earlier owners have sent.
-func (o *owner) settle(first bool) (jetstream.StreamInfo, error) {
+func (o *owner) awaitEarlierWrites(first bool) (jetstream.StreamInfo, error) {
 	if first && !o.deps.Clustered {
 		return o.readRetention()
 	}
@@ -62,14 +62,14 @@ func (o *owner) settle(first bool) (jetstream.StreamInfo, error) {
 		if info, err := o.readRetention(); err != nil || info.State.LastSeq >= want {
 			return info, err
 		}
-		pause.For(ctx.Done(), tickEvery/10)
+		pause.For(ctx.Done(), tickInterval/10)
 	}
 }
 
 // recover loads the records, and completes the open runs from STATUS. first is true for the
 // first term of the process.
 func (o *owner) recover(first bool) error {
-	acks, err := inproc.Subscribe(o.deps.Ingest, o.inbox+"*", "", inproc.Handler{Message: o.acknowledged})
+	acks, err := inproc.Subscribe(o.deps.Ingest, o.inbox+"*", "", inproc.Handler{Message: o.handleAck})
 	if err != nil {
 		return err
 	}
@@ -80,13 +80,13 @@ func (o *owner) recover(first bool) error {
 			_ = m.Respond(nil)
 		}
 		err := errors.Join(o.deps.State.Publish(electedSubject, nil),
-			o.subscribe(o.deps.State, resetSubject, reset), o.subscribe(o.deps.Ingest, StatusSubject, o.routed))
+			o.subscribe(o.deps.State, resetSubject, reset), o.subscribe(o.deps.Ingest, StatusSubject, o.handleForwarded))
 		if err != nil {
 			return err
 		}
 		pause.For(o.ctx.Done(), settleTime)
 	}
-	info, err := o.settle(first)
+	info, err := o.awaitEarlierWrites(first)
 	if err != nil {
 		return err
 	}
@@ -117,11 +117,11 @@ func (o *owner) recover(first bool) error {
 	byEnd := func(a, b *entry) int { return cmp.Compare(a.ended, b.ended) }
 	slices.SortFunc(o.ended, byEnd)
 	slices.SortFunc(o.recent, byEnd)
-	slices.SortFunc(o.young, byEnd)
+	slices.SortFunc(o.inRetryWindow, byEnd)
 	o.journal.checkpointedAt = time.Now()
 	if o.bytes > o.limit && len(o.ended) > 0 { // a changed setting deletes nothing
 		o.deps.Logger.Warn("stored runs exceed runs.storage, which applies once enough of them have expired", "bytes", o.bytes)
-		o.limit = o.bytes * 100 / refuseAbove
+		o.limit = o.bytes * 100 / rejectAbovePercent
 	}
 	o.advance(time.Now(), true)
 	return o.ctx.Err()

@@ -19,12 +19,12 @@ type replay struct {
 	changed bool   // the record has to be written again
 	after   uint64 // sequence of STATUS up to which the record and the chunks are complete
 	missing int    // bytes of acknowledged text that were not found so far
-	found   []replayed
+	found   []replayedStatus
 }
 
 // replayed is a stored status of a run.
-type replayed struct {
-	*flight
+type replayedStatus struct {
+	*pendingStatus
 	seq   uint64
 	event *event // nil for a publisher's status
 }
@@ -75,13 +75,13 @@ func (p *replay) add(fields status.RunFields, seq uint64, h nats.Header, data []
 	if h.Get(status.HeaderRun) == status.RunHeaderEvent {
 		var m struct{ Metadata *event }
 		if json.Unmarshal(data, &m) == nil {
-			p.found = append(p.found, replayed{&flight{}, seq, m.Metadata})
+			p.found = append(p.found, replayedStatus{&pendingStatus{}, seq, m.Metadata})
 		}
 		return
 	}
 	cat, _ := status.CategoryOf(data)
-	if f, _ := newFlight(cat, fields, h.Get(status.HeaderMsgID), data); f.part == "" || seq > p.seq { // else the journal had it
-		p.found, p.missing = append(p.found, replayed{f, seq, nil}), p.missing-len(f.text)
+	if f, _ := newPendingStatus(cat, fields, h.Get(status.HeaderMsgID), data); f.part == "" || seq > p.seq { // else the journal had it
+		p.found, p.missing = append(p.found, replayedStatus{f, seq, nil}), p.missing-len(f.text)
 	}
 }
 
@@ -107,7 +107,7 @@ func (o *owner) finishReplay(p *replay) error {
 	}
 	o.mu.Unlock()
 	if _, err = o.save(p.run); err == nil && p.changed {
-		err = o.announce(p.run, p.record)
+		err = o.publishPending(p.run, p.record)
 	}
 	if err != nil {
 		return err
@@ -116,7 +116,7 @@ func (o *owner) finishReplay(p *replay) error {
 }
 
 // applyReplayed applies a status, unless it would continue the run after a gap. mu is held.
-func (o *owner) applyReplayed(p *replay, m replayed, gap bool) {
+func (o *owner) applyReplayed(p *replay, m replayedStatus, gap bool) {
 	switch e := m.event; {
 	case e != nil && e.Rev == p.record.Rev:
 		p.record.Pending = nil
@@ -126,8 +126,8 @@ func (o *owner) applyReplayed(p *replay, m replayed, gap bool) {
 		p.record.Pending = nil
 		p.record, p.changed = p.record.apply(*e), true
 	}
-	o.reserve(p.run, m.flight)
-	p.append(m.flight, m.seq)
+	o.reserve(p.run, m.pendingStatus)
+	p.append(m.pendingStatus, m.seq)
 }
 
 // mayHaveGap reports whether STATUS continues the run, but retention has removed statuses between

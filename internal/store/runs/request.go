@@ -30,7 +30,7 @@ var fieldTypes = map[string]string{
 	"rev": "the rev of an earlier reply", "limit": "a number from 1 to 100",
 }
 
-func parseRequest(body []byte, role Role) (r status.RunRequest, bad *status.Error) {
+func parseRequest(body []byte, role Role) (r status.RunRequest, statusErr *status.Error) {
 	if len(body) > status.MaxMessageBytes {
 		return r, status.ErrTooLarge.Withf("request has %d bytes, at most %d are allowed", len(body), status.MaxMessageBytes)
 	}
@@ -85,8 +85,8 @@ func checkValues(r status.RunRequest, optionBytes int) *status.Error {
 		metadataBytes = 1 << 10
 	}
 	for _, l := range []struct {
-		what     string
-		is, most int
+		what            string
+		value, maxValue int
 	}{
 		{"bytes of title", len(r.Title), 512}, {"controllers", len(r.Controllers), 100},
 		{"bytes of metadata and options", len(r.Metadata) + optionBytes, metadataBytes},
@@ -94,8 +94,8 @@ func checkValues(r status.RunRequest, optionBytes int) *status.Error {
 		{"bytes of text", len(r.Text), 4 << 10}, {"options", len(r.Options), 32},
 		{"bytes of value", len(r.Value), maxAnswerBytes}, {"as its limit", r.Limit, 100},
 	} {
-		if l.is < 0 || l.is > l.most {
-			return status.ErrBadRequest.Withf("request has %d %s: 0 to %d are allowed", l.is, l.what, l.most)
+		if l.value < 0 || l.value > l.maxValue {
+			return status.ErrBadRequest.Withf("request has %d %s: 0 to %d are allowed", l.value, l.what, l.maxValue)
 		}
 	}
 	for _, u := range r.Controllers {

@@ -17,8 +17,8 @@ func FuzzRequest(f *testing.F) {
 		f.Add([]byte(seed))
 	}
 	f.Fuzz(func(t *testing.T, body []byte) {
-		request, bad := parseRequest(body, RoleService)
-		if bad != nil || request.Op != "ask" && request.Op != "end" {
+		request, statusErr := parseRequest(body, RoleService)
+		if statusErr != nil || request.Op != "ask" && request.Op != "end" {
 			return
 		}
 		rec := record{Run: status.Run{ID: request.Run, Conversation: "c", State: status.RunRunning}}

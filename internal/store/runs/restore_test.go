@@ -32,10 +32,10 @@ func (s *server) startBackups() *backups {
 	t := s.t
 	b := &backups{s: s}
 	service, err := backup.New(backup.Deps{
-		Status: enginetest.Connect(t, s.engine, natsconf.PartBackup), State: enginetest.Connect(t, s.engine, natsconf.PartStateBackup),
-		Issuer: s.keys.Issuer, Audit: b, Replacing: func(string) {}, UnloadRuns: func() { s.Reload() },
+		Status: enginetest.Connect(t, s.engine, natsconf.ComponentBackup), State: enginetest.Connect(t, s.engine, natsconf.ComponentStateBackup),
+		Issuer: s.keys.Issuer, Audit: b, OnReplacing: func(string) {}, UnloadRuns: func() { s.Reload() },
 		OpenRuns: func(ctx context.Context) ([]snapshot.Message, error) { return s.OpenRecords(ctx) },
-		Restored: func(context.Context) {
+		OnRestored: func(context.Context) {
 			if b.replaced != nil {
 				b.replaced()
 			}
@@ -61,7 +61,7 @@ func (b *backups) restore(file []byte, keepOpen bool) {
 	testkit.Eventually(t, "the runs are recovered", b.s.Recovered)
 }
 
-func TestAWorkerCannotCompleteARunDuringARestore(t *testing.T) {
+func TestWorkerCannotCompleteRunDuringRestore(t *testing.T) {
 	s := newServer(t, streams.Retention{}, runs.Options{})
 	b := s.startBackups()
 	s.do("", nil, `{"op":"start","run":"r"}`)
@@ -71,7 +71,7 @@ func TestAWorkerCannotCompleteARunDuringARestore(t *testing.T) {
 	s.append(nil, "r", "a", "2", "NOT ")
 	testkit.Must(t, s.Checkpoint())
 	b.replaced = func() {
-		if _, bad := s.try("", `{"op":"end","run":"r","state":"completed"}`); bad == nil {
+		if _, statusErr := s.try("", `{"op":"end","run":"r","state":"completed"}`); statusErr == nil {
 			t.Error("the run was completed")
 		}
 	}
@@ -79,7 +79,7 @@ func TestAWorkerCannotCompleteARunDuringARestore(t *testing.T) {
 	s.wantFailed("r", "Do ", "restore")
 }
 
-func TestARestoreLeavesOutTextWithoutARecord(t *testing.T) {
+func TestRestoreDropsTextWithoutRecord(t *testing.T) {
 	s := newServer(t, streams.Retention{}, runs.Options{})
 	b := s.startBackups()
 	s.complete("r", "old")

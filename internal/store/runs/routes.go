@@ -38,7 +38,7 @@ type routes struct {
 }
 
 // follow reports whether the conversation's statuses go to the owner. start makes them.
-func (r *routes) follow(c status.ConversationID, start bool) bool {
+func (r *routes) forwardsToOwner(c status.ConversationID, start bool) bool {
 	if !start && !r.used.Load() {
 		return false
 	}
@@ -84,7 +84,7 @@ func (s *submission) namesRun() bool { return s.fields.Run != "" || s.claims != 
 // status without a run.
 func (s *Service) Wants(c status.ConversationID, cat status.Category, payload []byte) bool {
 	fields := status.RunFieldsOf(payload)
-	return fields.Run != "" || fields.Impersonates(cat) != nil || s.routes.follow(c, false)
+	return fields.Run != "" || fields.Impersonates(cat) != nil || s.routes.forwardsToOwner(c, false)
 }
 
 // Submit takes a validated status for ingest.<c>.<cat>. If it returns false and no error, the
@@ -93,19 +93,19 @@ func (s *Service) Wants(c status.ConversationID, cat status.Category, payload []
 // It waits while storage is far behind the run.
 func (s *Service) Submit(c status.ConversationID, cat status.Category, m *nats.Msg) (bool, *status.Error) {
 	sub := newSubmission(c, cat, m)
-	if !sub.namesRun() && !s.routes.follow(c, false) {
+	if !sub.namesRun() && !s.routes.forwardsToOwner(c, false) {
 		return false, nil
 	}
-	if err := s.deps.Storable(); err != nil {
+	if err := s.deps.CheckWritable(); err != nil {
 		return false, status.ErrUnavailable.Withf("%v: publish again with the same id", err)
 	}
 	if o := s.owner.Load(); o != nil && o.active() {
 		return o.submit(&sub)
 	}
 	if !s.deps.Clustered || !s.deps.HasOwner() {
-		return false, s.withoutOwner(&sub)
+		return false, s.checkWithoutOwner(&sub)
 	}
-	s.routes.follow(c, sub.namesRun())
+	s.routes.forwardsToOwner(c, sub.namesRun())
 	header := nats.Header{headerSubject: {status.Subject(c, cat)}, headerReply: {m.Reply}}
 	if sub.key != "" { // not in a header of its own, which an owner of db59649 would store
 		header.Add(headerSubject, sub.key)
@@ -119,11 +119,11 @@ func (s *Service) Submit(c status.ConversationID, cat status.Category, m *nats.M
 
 // withoutOwner lets a status pass unless it may name a started run. It holds up the statuses
 // behind it, so after a lookup has failed there is none for a while.
-func (s *Service) withoutOwner(sub *submission) *status.Error {
+func (s *Service) checkWithoutOwner(sub *submission) *status.Error {
 	if !sub.namesRun() {
 		return nil
 	}
-	if len(sub.claims) > 1 || time.Since(s.began) < time.Duration(s.noLookup.Load()) {
+	if len(sub.claims) > 1 || time.Since(s.startedAt) < time.Duration(s.skipLookupsUntil.Load()) {
 		return errUnavailable
 	}
 	run := sub.fields.Run
@@ -138,15 +138,15 @@ func (s *Service) withoutOwner(sub *submission) *status.Error {
 		return nil
 	}
 	if err != nil {
-		s.noLookup.Store(int64(time.Since(s.began) + lookupTimeout))
+		s.skipLookupsUntil.Store(int64(time.Since(s.startedAt) + lookupTimeout))
 	}
 	return errUnavailable
 }
 
 // routed takes a status from another node.
-func (o *owner) routed(m *nats.Msg) {
+func (o *owner) handleForwarded(m *nats.Msg) {
 	c, cat, err := status.ParseSubject(m.Header.Get(headerSubject))
-	if err != nil || !o.leads() { // a successor gets it too
+	if err != nil || !o.isLeader() { // a successor gets it too
 		return
 	}
 	reply := m.Header.Get(headerReply)
@@ -154,18 +154,18 @@ func (o *owner) routed(m *nats.Msg) {
 	m.Header[ingest.HeaderKey] = m.Header[headerSubject][1:]
 	delete(m.Header, headerSubject)
 	delete(m.Header, headerReply)
-	sub, taken, bad := newSubmission(c, cat, out), false, o.bursts.failure(reply)
+	sub, taken, statusErr := newSubmission(c, cat, out), false, o.bursts.failure(reply)
 	switch {
-	case bad != nil:
+	case statusErr != nil:
 	case o.owner.Load() == o && o.ctx.Err() == nil:
-		taken, bad = o.submit(&sub)
+		taken, statusErr = o.submit(&sub)
 	default:
-		bad = o.withoutOwner(&sub)
+		statusErr = o.checkWithoutOwner(&sub)
 	}
 	switch {
-	case bad != nil:
-		o.bursts.fail(reply, bad)
-		o.finish(&flight{reply: reply}, bad.Response())
+	case statusErr != nil:
+		o.bursts.fail(reply, statusErr)
+		o.finish(&pendingStatus{reply: reply}, statusErr.Response())
 	case !taken:
 		if reply != "" {
 			out.Reply = o.inbox + relayToken + status.SafeToken(reply)
@@ -205,14 +205,14 @@ func (b *failedBursts) failure(reply string) *status.Error {
 	return b.failures[burstOf(reply)]
 }
 
-func (b *failedBursts) fail(reply string, why *status.Error) {
-	const most = 1 << 12
+func (b *failedBursts) fail(reply string, reason *status.Error) {
+	const maxEntries = 1 << 12
 	burst := burstOf(reply)
 	if burst == "" {
 		return
 	}
-	if b.failures == nil || len(b.failures) >= most {
+	if b.failures == nil || len(b.failures) >= maxEntries {
 		b.failures = map[string]*status.Error{}
 	}
-	b.failures[burst], b.last = why, time.Now()
+	b.failures[burst], b.last = reason, time.Now()
 }

@@ -18,7 +18,7 @@ import (
 	"github.com/statuswire/statuswire/status"
 )
 
-func TestACrashBetweenTheWritesPublishesTheEventOnce(t *testing.T) {
+func TestEventIsPublishedOnceAfterCrashBetweenWrites(t *testing.T) {
 	s := newServer(t, streams.Retention{}, runs.Options{})
 	s.do("", nil, `{"op":"start","run":"r"}`)
 	s.do("", nil, `{"op":"ask","run":"r","question":"q","text":"Go?"}`)
@@ -39,7 +39,7 @@ func TestACrashBetweenTheWritesPublishesTheEventOnce(t *testing.T) {
 	}
 }
 
-func TestAReloadWaitsForStatusesInFlight(t *testing.T) {
+func TestReloadWaitsForStatusesInFlight(t *testing.T) {
 	s := newServer(t, streams.Retention{}, runs.Options{})
 	s.do("", nil, `{"op":"start","run":"r"}`)
 	for i := range 3000 {
@@ -58,7 +58,7 @@ func TestAReloadWaitsForStatusesInFlight(t *testing.T) {
 	}
 }
 
-func TestARequestWaitsForAReload(t *testing.T) {
+func TestRequestWaitsForReload(t *testing.T) {
 	s := newServer(t, streams.Retention{}, runs.Options{})
 	s.do("", nil, `{"op":"start","run":"r"}`)
 	s.append(nil, "r", "a", "1", "kept")
@@ -68,7 +68,7 @@ func TestARequestWaitsForAReload(t *testing.T) {
 	}
 }
 
-func TestARetryAppendsWhatADeposedOwnerStoredLate(t *testing.T) {
+func TestRetryAppendsDeltaStoredLateByDeposedOwner(t *testing.T) {
 	s := newServer(t, streams.Retention{}, runs.Options{})
 	s.do("", nil, `{"op":"start","run":"r"}`)
 	_, err := s.client.RequestMsg(&nats.Msg{Subject: "ingest.c.engine", Data: []byte(delta("r", "a", "1", "late")), Header: nats.Header{
@@ -102,7 +102,7 @@ func TestShortRetentionLosesNoAcknowledgedDelta(t *testing.T) {
 }
 
 // The largest record and the largest page together exceed the max_payload of NATS.
-func TestALargeRecordAndTextAreNotSentInOneMessage(t *testing.T) {
+func TestLargeRecordAndTextAreSentInSeparatePages(t *testing.T) {
 	s := newServer(t, streams.Retention{}, runs.Options{})
 	s.do("", nil, `{"op":"start","run":"r"}`)
 	text := strings.Repeat("\x01", 10_000)
@@ -116,7 +116,7 @@ func TestALargeRecordAndTextAreNotSentInOneMessage(t *testing.T) {
 	}
 }
 
-func TestSnapshotsOfAStreamingRunAreExact(t *testing.T) {
+func TestStreamingRunSnapshotsMatchUpToSeq(t *testing.T) {
 	s := newServer(t, streams.Retention{}, runs.Options{})
 	s.do("", nil, `{"op":"start","run":"r"}`)
 	var snapshots []status.Run
@@ -148,7 +148,7 @@ func TestSnapshotsOfAStreamingRunAreExact(t *testing.T) {
 	}
 }
 
-func TestStatusesOfRuns(t *testing.T) {
+func TestRunFieldValidationAndProgressStatuses(t *testing.T) {
 	s := newServer(t, streams.Retention{}, runs.Options{})
 	s.do("", nil, `{"op":"start","run":"r"}`)
 	s.do("", nil, `{"op":"start","run":"over"}`)
@@ -170,14 +170,14 @@ func TestStatusesOfRuns(t *testing.T) {
 	} {
 		s.check(fields, s.publish("workflow", `{"text":"x",`+fields+`}`), want)
 	}
-	before := s.inRuns()
+	before := s.countRunsMessages()
 	for i := range 5 {
 		s.check("progress", s.publish("progress", fmt.Sprintf(`{"text":"step %d","id":"%[1]d","run":"r"}`, i)), nil)
 		s.get("r")
 	}
 	s.restart()
-	if got := s.get("r"); len(got.Parts) != 0 || !strings.Contains(string(got.Progress), "step 4") || s.inRuns() != before {
-		t.Errorf("parts %q, progress %s, %d more messages in RUNS", got.Parts, got.Progress, s.inRuns()-before)
+	if got := s.get("r"); len(got.Parts) != 0 || !strings.Contains(string(got.Progress), "step 4") || s.countRunsMessages() != before {
+		t.Errorf("parts %q, progress %s, %d more messages in RUNS", got.Parts, got.Progress, s.countRunsMessages()-before)
 	}
 }
 
@@ -203,14 +203,14 @@ func TestLimits(t *testing.T) {
 	s.do("", nil, `{"op":"start","run":"second"}`)
 }
 
-func TestAWrongTypeIsExplained(t *testing.T) {
-	_, bad := runs.New(runs.Deps{}, runs.Options{}).Do(t.Context(), "c", runs.Sender{Role: runs.RoleService}, []byte(`{"op":"start","run":"r","timeout":30}`))
-	if want := `timeout has the wrong type: use a duration such as "30s"`; bad == nil || bad.Description != want {
-		t.Errorf("got %v, want %s", bad, want)
+func TestWrongFieldTypeErrorNamesExpectedType(t *testing.T) {
+	_, statusErr := runs.New(runs.Deps{}, runs.Options{}).Do(t.Context(), "c", runs.Sender{Role: runs.RoleService}, []byte(`{"op":"start","run":"r","timeout":30}`))
+	if want := `timeout has the wrong type: use a duration such as "30s"`; statusErr == nil || statusErr.Description != want {
+		t.Errorf("got %v, want %s", statusErr, want)
 	}
 }
 
-func TestTheSameEndInOtherJSONIsARepetition(t *testing.T) {
+func TestEndWithEquivalentJSONIsIdempotent(t *testing.T) {
 	s := newServer(t, streams.Retention{}, runs.Options{})
 	const end = `{"op":"end","run":"r","state":"completed","result":%s}`
 	s.do("", nil, `{"op":"start","run":"r"}`)
@@ -220,9 +220,9 @@ func TestTheSameEndInOtherJSONIsARepetition(t *testing.T) {
 	s.do("", status.ErrRunEnded, end, `null`)
 }
 
-func TestADisturbanceIsNotSilence(t *testing.T) {
+func TestRunDoesNotTimeOutDuringDisruption(t *testing.T) {
 	s := newServer(t, streams.Retention{}, runs.Options{})
-	s.disturbed.Store(true)
+	s.disrupted.Store(true)
 	s.do("", nil, `{"op":"start","run":"r","timeout":"1h"}`)
 	s.do("", nil, `{"op":"start","run":"asking","timeout":"1h"}`)
 	s.do("", nil, `{"op":"ask","run":"asking","question":"q","text":"Go?"}`)
@@ -230,7 +230,7 @@ func TestADisturbanceIsNotSilence(t *testing.T) {
 	if got := s.do("", nil, `{"op":"get","run":"r","wait":"300ms"}`); got.State != status.RunRunning {
 		t.Fatalf("the run is %s", got.State)
 	}
-	s.disturbed.Store(false)
+	s.disrupted.Store(false)
 	testkit.Eventually(s.t, "the run times out", func() bool {
 		s.Elapse(time.Hour)
 		return s.get("r").State == status.RunTimedOut
@@ -245,8 +245,8 @@ func TestADisturbanceIsNotSilence(t *testing.T) {
 func (s *server) list(fields string) (ids []string) {
 	s.t.Helper()
 	for cursor := ""; ; {
-		data, bad := s.try("alice", `{"op":"list","limit":2,"cursor":"`+cursor+`"`+fields+`}`)
-		s.check("list", bad, nil)
+		data, statusErr := s.try("alice", `{"op":"list","limit":2,"cursor":"`+cursor+`"`+fields+`}`)
+		s.check("list", statusErr, nil)
 		var page struct {
 			Runs []status.Run
 			Next string
@@ -267,7 +267,7 @@ func (s *server) complete(id, text string) {
 	s.do("", nil, `{"op":"end","run":%q,"state":"completed","result":1}`, id)
 }
 
-func TestEndedRunsLeaveMemoryAndStayReadable(t *testing.T) {
+func TestArchivedRunsStayReadable(t *testing.T) {
 	s := newServer(t, streams.Retention{}, runs.Options{})
 	s.complete("a", "text")
 	s.do("", nil, `{"op":"start","run":"open","timeout":"168h"}`)
@@ -296,7 +296,7 @@ func TestEndedRunsExpireWithRetention(t *testing.T) {
 	s.do("", nil, `{"op":"start","run":"open"}`)
 	s.append(nil, "open", "a", "1", "kept")
 	s.complete("r", "old")
-	testkit.Eventually(s.t, "the run expires", func() bool { return s.inRuns() == 2 })
+	testkit.Eventually(s.t, "the run expires", func() bool { return s.countRunsMessages() == 2 })
 	s.do("", status.ErrRunNotFound, `{"op":"get","run":"r"}`)
 	s.do("", nil, `{"op":"start","run":"r"}`)
 	s.append(nil, "r", "a", "1", "new")
@@ -306,14 +306,14 @@ func TestEndedRunsExpireWithRetention(t *testing.T) {
 	}
 }
 
-func TestAccessIsCheckedAfterARequestHasWaited(t *testing.T) {
+func TestAccessIsRecheckedAfterRequestWaits(t *testing.T) {
 	s := newServer(t, streams.Retention{}, runs.Options{})
 	s.do("", nil, `{"op":"start","run":"r"}`)
 	s.do("", nil, `{"op":"ask","run":"r","question":"q","text":"Go?"}`)
 	resume, result := s.HoldWrites("c", "r"), make(chan *status.Error)
 	go func() {
-		_, bad := s.try("bob", `{"op":"answer","run":"r","question":"q","value":true}`)
-		result <- bad
+		_, statusErr := s.try("bob", `{"op":"answer","run":"r","question":"q","value":true}`)
+		result <- statusErr
 	}()
 	s.removed.Store(status.UserID("bob"), true)
 	resume()
@@ -328,7 +328,7 @@ func TestAccessIsCheckedAfterARequestHasWaited(t *testing.T) {
 	}
 }
 
-func TestATimeoutWaitsUntilAllNodesWereHeardAfterIt(t *testing.T) {
+func TestTimeoutRequiresLaterContactWithAllNodes(t *testing.T) {
 	s := newServer(t, streams.Retention{}, runs.Options{})
 	s.contact.Store(time.Now())
 	s.do("", nil, `{"op":"start","run":"r","timeout":"100ms"}`)

@@ -48,13 +48,13 @@ func (c call) has(effect runop.Effect) bool {
 
 // remoteAgain forwards a request that has waited for an owner. A write is authorized here too,
 // because an owner of db59649 does not do that.
-func (s *Service) remoteAgain(ctx context.Context, c call) ([]byte, *status.Error) {
+func (s *Service) retryRemote(ctx context.Context, c call) ([]byte, *status.Error) {
 	if c.has(runop.Writes) {
 		if !s.deps.HasOwner() {
 			return nil, errNotOwner
 		}
-		if bad := s.deps.Authorize(ctx, c.Conversation, c.Sender); bad != nil {
-			return nil, bad
+		if statusErr := s.deps.Authorize(ctx, c.Conversation, c.Sender); statusErr != nil {
+			return nil, statusErr
 		}
 	}
 	return s.remote(ctx, c)

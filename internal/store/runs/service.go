@@ -39,7 +39,7 @@ const (
 )
 
 const (
-	tickEvery = 100 * time.Millisecond
+	tickInterval = 100 * time.Millisecond
 	// maxStall is shorter than any election, so a node that resumes sooner still leads.
 	maxStall = 3 * time.Second
 	// requestTimeout bounds a request, apart from its long poll.
@@ -69,14 +69,14 @@ type Deps struct {
 	Clustered            bool
 	// Leads reports whether this node leads STATUS, and HasOwner whether any node subscribes
 	// to StatusSubject.
-	Leads, HasOwner func() bool
+	IsLeader, HasOwner func() bool
 	// OnSequence, if set, is called with the sequence of a status before it is acknowledged.
 	OnSequence func(uint64)
 	// Storable returns why STATUS cannot store, if so. It must not block.
-	Storable func() error
+	CheckWritable func() error
 	// Disturbed reports whether heartbeats may be failing for reasons of the server's own, and
 	// when all other nodes were last known to be connected. That is zero without other nodes.
-	Disturbed func() (disturbed bool, contact time.Time)
+	Disruption func() (disrupted bool, contact time.Time)
 	// MayPublish reports whether a key that has published to the category used may also publish
 	// to other. Without a name, that must hold for every such key. It must not block.
 	MayPublish func(key string, c status.ConversationID, used, other status.Category) bool
@@ -96,15 +96,15 @@ type Service struct {
 	deps Deps
 	opts Options
 
-	tasks    lifecycle.Group
-	owner    atomic.Pointer[owner] // nil unless this node owns the runs and has recovered them
-	latest   atomic.Pointer[owner] // also during recovery
-	noLookup atomic.Int64          // until when withoutOwner does not read RUNS, in nanoseconds since began
-	hadOwner atomic.Bool           // on any node
-	counts   counts
-	began    time.Time
-	slots    chan struct{} // one value per request in progress
-	routes   routes
+	tasks            lifecycle.Group
+	owner            atomic.Pointer[owner] // nil unless this node owns the runs and has recovered them
+	latest           atomic.Pointer[owner] // also during recovery
+	skipLookupsUntil atomic.Int64          // until when withoutOwner does not read RUNS, in nanoseconds since began
+	hadOwner         atomic.Bool           // on any node
+	counts           counts
+	startedAt        time.Time
+	slots            chan struct{} // one value per request in progress
+	routes           routes
 
 	mu      sync.Mutex // guards what follows
 	term    context.Context
@@ -113,7 +113,7 @@ type Service struct {
 
 // New creates a Service without starting it.
 func New(deps Deps, o Options) *Service {
-	s := &Service{deps: deps, began: time.Now(), slots: make(chan struct{}, maxRequests), opts: options.Fill(o, DefaultOptions())}
+	s := &Service{deps: deps, startedAt: time.Now(), slots: make(chan struct{}, maxRequests), opts: options.Fill(o, DefaultOptions())}
 	s.counts.ended = map[status.RunState]uint64{}
 	s.term, s.endTerm = context.WithCancel(s.tasks.Context())
 	return s
@@ -122,7 +122,7 @@ func New(deps Deps, o Options) *Service {
 // Start begins to serve. A single node first recovers its runs. The subscriptions end with the
 // connections.
 func (s *Service) Start(context.Context) error {
-	if _, err := s.deps.State.Subscribe(electedSubject, s.elected); err != nil {
+	if _, err := s.deps.State.Subscribe(electedSubject, s.handleElected); err != nil {
 		return err
 	}
 	if !s.deps.Clustered {
@@ -153,7 +153,7 @@ func (s *Service) Reload() {
 	}
 }
 
-func (s *Service) elected(*nats.Msg) {
+func (s *Service) handleElected(*nats.Msg) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	s.endTerm()
@@ -161,13 +161,13 @@ func (s *Service) elected(*nats.Msg) {
 }
 
 func (s *Service) loop() {
-	for pause.For(s.tasks.Done(), tickEvery) {
+	for pause.For(s.tasks.Done(), tickInterval) {
 		o := s.owner.Load()
 		if o == nil {
 			if s.deps.Clustered && !s.hadOwner.Load() && s.deps.HasOwner() {
 				s.hadOwner.Store(true)
 			}
-			if s.deps.Leads() {
+			if s.deps.IsLeader() {
 				s.takeOver()
 			}
 			continue
@@ -177,7 +177,7 @@ func (s *Service) loop() {
 			o.close()
 			continue
 		}
-		o.ticked.Store(int64(time.Since(s.began)))
+		o.lastTick.Store(int64(time.Since(s.startedAt)))
 		o.tick()
 	}
 	if o := s.owner.Swap(nil); o != nil {
@@ -189,7 +189,7 @@ func (s *Service) takeOver() {
 	o := newOwner(s)
 	err := o.recover(s.latest.Swap(o) == nil)
 	if err == nil {
-		o.ticked.Store(int64(time.Since(s.began)))
+		o.lastTick.Store(int64(time.Since(s.startedAt)))
 		s.owner.Store(o)
 		s.hadOwner.Store(true)
 		if s.deps.Clustered {
@@ -202,7 +202,7 @@ func (s *Service) takeOver() {
 	s.owner.Store(nil)
 	o.fail(err)
 	o.close()
-	pause.For(s.tasks.Done(), 5*tickEvery)
+	pause.For(s.tasks.Done(), 5*tickInterval)
 }
 
 var (
@@ -213,9 +213,9 @@ var (
 
 // Do executes a status.RunRequest. The caller has checked access to the conversation.
 func (s *Service) Do(ctx context.Context, c status.ConversationID, sender Sender, body []byte) ([]byte, *status.Error) {
-	request, bad := parseRequest(body, sender.Role)
-	if bad != nil {
-		return nil, bad
+	request, statusErr := parseRequest(body, sender.Role)
+	if statusErr != nil {
+		return nil, statusErr
 	}
 	return s.do(ctx, call{c, sender, request})
 }
@@ -243,9 +243,9 @@ func (s *Service) spawn(reply func([]byte), work func() ([]byte, *status.Error))
 	}
 	go func() { // ends with the request's timeout, or with the service
 		defer func() { <-s.slots }()
-		data, bad := work()
-		if bad != nil {
-			data = bad.Response()
+		data, statusErr := work()
+		if statusErr != nil {
+			data = statusErr.Response()
 		}
 		reply(data)
 	}()
@@ -259,8 +259,8 @@ func (s *Service) Delete(ctx context.Context, c status.ConversationID) error {
 			return err
 		}
 	}
-	if _, bad := s.do(ctx, call{Conversation: c, Sender: Sender{Role: roleAdmin}}); bad != nil {
-		return bad
+	if _, statusErr := s.do(ctx, call{Conversation: c, Sender: Sender{Role: roleAdmin}}); statusErr != nil {
+		return statusErr
 	}
 	return nil
 }
@@ -269,13 +269,13 @@ func (s *Service) do(ctx context.Context, c call) ([]byte, *status.Error) {
 	wait, _ := parseWait(c.Request.Wait)
 	ctx, cancel := context.WithTimeout(ctx, requestTimeout+wait)
 	defer cancel()
-	for forward := s.remote; ; forward = s.remoteAgain {
-		data, bad := s.local(ctx, c)
-		if bad == errNotOwner && s.deps.Clustered {
-			data, bad = forward(ctx, c)
+	for forward := s.remote; ; forward = s.retryRemote {
+		data, statusErr := s.local(ctx, c)
+		if statusErr == errNotOwner && s.deps.Clustered {
+			data, statusErr = forward(ctx, c)
 		}
-		if bad != errNotOwner || s.tasks.Context().Err() != nil || !pause.For(ctx.Done(), tickEvery/2) {
-			return data, bad
+		if statusErr != errNotOwner || s.tasks.Context().Err() != nil || !pause.For(ctx.Done(), tickInterval/2) {
+			return data, statusErr
 		}
 	}
 }
@@ -290,14 +290,14 @@ func (s *Service) local(ctx context.Context, c call) ([]byte, *status.Error) {
 	if err == nil {
 		data, err = strictjson.Encode(reply)
 	}
-	var bad *status.Error
-	if err != nil && (!errors.As(err, &bad) || bad.ErrCode < 20000) { // lower codes are JetStream's
-		bad = errUnavailable
+	var statusErr *status.Error
+	if err != nil && (!errors.As(err, &statusErr) || statusErr.ErrCode < 20000) { // lower codes are JetStream's
+		statusErr = errUnavailable
 	}
-	if bad == errUnavailable && o.ctx.Err() != nil && c.has(runop.Reads) && c.Request.Wait == "" {
-		bad = errNotOwner // the next owner can repeat it
+	if statusErr == errUnavailable && o.ctx.Err() != nil && c.has(runop.Reads) && c.Request.Wait == "" {
+		statusErr = errNotOwner // the next owner can repeat it
 	}
-	return data, bad
+	return data, statusErr
 }
 
 func (s *Service) remote(ctx context.Context, c call) ([]byte, *status.Error) {
@@ -318,16 +318,16 @@ func (s *Service) remote(ctx context.Context, c call) ([]byte, *status.Error) {
 	if err != nil {
 		return nil, errUnavailable
 	}
-	bad := status.ErrorOf(m.Data)
-	if bad != nil && *bad == *errNotOwner {
-		bad = errNotOwner
+	statusErr := status.ErrorOf(m.Data)
+	if statusErr != nil && *statusErr == *errNotOwner {
+		statusErr = errNotOwner
 	}
-	return m.Data, bad
+	return m.Data, statusErr
 }
 
 // serve executes another node's request.
 func (o *owner) serve(m *nats.Msg) {
-	if !o.leads() { // a successor gets it too, or aborts it when it is elected
+	if !o.isLeader() { // a successor gets it too, or aborts it when it is elected
 		return
 	}
 	o.spawn(func(data []byte) { _ = m.Respond(data) }, func() ([]byte, *status.Error) {

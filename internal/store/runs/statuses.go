@@ -25,7 +25,7 @@ var (
 var errReserved = status.ErrRunReserved.Withf("metadata.state and metadata.run_event are reserved in a run's workflow statuses: use other names")
 
 // flight is a status of a run that awaits its acknowledgement.
-type flight struct {
+type pendingStatus struct {
 	run        *run
 	token      uint64
 	category   status.Category
@@ -42,21 +42,21 @@ type flight struct {
 	settled    chan struct{} // closed when it leaves the queue; nil if nobody waits
 }
 
-func newFlight(cat status.Category, fields status.RunFields, id string, data []byte) (f *flight, bad *status.Error) {
-	f = &flight{category: cat, size: len(data)}
-	f.part, f.text, bad = fields.Delta()
+func newPendingStatus(cat status.Category, fields status.RunFields, id string, data []byte) (f *pendingStatus, statusErr *status.Error) {
+	f = &pendingStatus{category: cat, size: len(data)}
+	f.part, f.text, statusErr = fields.Delta()
 	f.identify(id, data)
 	if cat == "progress" && f.part == "" && len(data) <= maxProgressBytes {
 		f.progress = bytes.Clone(data)
 	}
-	return f, bad
+	return f, statusErr
 }
 
 // submit is Service.Submit on the owner.
 func (o *owner) submit(s *submission) (bool, *status.Error) {
 	o.mu.Lock()
 	defer o.mu.Unlock()
-	o.pace(s.c, s.fields.Run)
+	o.waitForStorage(s.c, s.fields.Run)
 	e := o.lookup(s.c, s.fields.Run)
 	if e == nil || !e.state.Ended() {
 		for _, id := range s.claims {
@@ -71,7 +71,7 @@ func (o *owner) submit(s *submission) (bool, *status.Error) {
 	case e.state == "" || o.ctx.Err() != nil:
 		return false, errUnavailable
 	case e.run == nil:
-		return false, hasEnded(e.id)
+		return false, runEndedError(e.id)
 	}
 	r, m := e.run, s.m
 	id := m.Header.Get(status.HeaderMsgID)
@@ -79,32 +79,32 @@ func (o *owner) submit(s *submission) (bool, *status.Error) {
 		prefix := len(s.c) + 1 + len(s.cat)
 		id = id[:prefix] + r.scope + id[prefix:]
 	}
-	f, bad := newFlight(s.cat, s.fields, id, m.Data)
+	f, statusErr := newPendingStatus(s.cat, s.fields, id, m.Data)
 	f.reply, f.sent = m.Reply, time.Now()
-	o.hear(r, f.sent)
+	o.recordActivity(r, f.sent)
 	switch seq, reused := r.ids.retryOf(f); {
 	case seq != 0:
-		o.answer(r, f, duplicateAck(seq))
+		o.replyAfterJournal(r, f, duplicateAck(seq))
 		return true, nil
 	case e.state.Ended(), r.interruption != "":
-		return false, hasEnded(e.id)
-	case bad != nil:
-		return false, bad
+		return false, runEndedError(e.id)
+	case statusErr != nil:
+		return false, statusErr
 	case reused != nil:
 		return false, reused
 	case r.closing:
-		r.held = append(r.held, f)
+		r.deferred = append(r.deferred, f)
 		return true, nil
 	}
-	if bad = o.checkPart(r, f, s.key); bad != nil {
-		return false, bad
+	if statusErr = o.checkPart(r, f, s.key); statusErr != nil {
+		return false, statusErr
 	}
-	if bad = o.checkLimits(r, f); bad != nil {
+	if statusErr = o.checkLimits(r, f); statusErr != nil {
 		if f.reply == "" { // the worker cannot know, and would continue after the gap
-			r.interrupt(reasonRejected + bad.Description)
-			o.attend(r)
+			r.interrupt(reasonRejected + statusErr.Description)
+			o.scheduleMaintenance(r)
 		}
-		return false, bad
+		return false, statusErr
 	}
 	if m.Header == nil {
 		m.Header = nats.Header{}
@@ -121,7 +121,7 @@ func (o *owner) submit(s *submission) (bool, *status.Error) {
 	return true, nil
 }
 
-func (o *owner) checkLimits(r *run, f *flight) *status.Error {
+func (o *owner) checkLimits(r *run, f *pendingStatus) *status.Error {
 	switch _, known := r.parts[f.part]; {
 	case f.part == "":
 		return nil
@@ -138,13 +138,13 @@ func duplicateAck(seq uint64) []byte {
 }
 
 // send publishes to STATUS. mu is held, so the queue has the order of the stream.
-func (o *owner) send(r *run, f *flight, m *nats.Msg) {
+func (o *owner) send(r *run, f *pendingStatus, m *nats.Msg) {
 	o.token++
 	f.run, f.token = r, o.token
-	if len(r.queue) == 0 && !r.gone {
+	if len(r.queue) == 0 && !r.deleted {
 		o.busy[r] = struct{}{}
 	}
-	o.flights[f.token], r.queue = f, append(r.queue, f)
+	o.pending[f.token], r.queue = f, append(r.queue, f)
 	m.Reply = o.inbox + strconv.FormatUint(f.token, 10)
 	if err := o.deps.Ingest.PublishMsg(m); err != nil {
 		o.fail(err)
@@ -153,14 +153,14 @@ func (o *owner) send(r *run, f *flight, m *nats.Msg) {
 
 // acknowledged applies the statuses at the head of a run's queue, and replies to their publishers.
 // It runs in the read loop of Deps.Ingest, so nothing may wait for a reply while it holds mu.
-func (o *owner) acknowledged(m *inproc.Msg) {
+func (o *owner) handleAck(m *inproc.Msg) {
 	name, response := string(m.Subject[len(o.inbox):]), bytes.Clone(m.Data)
 	if len(response) == 0 { // no responders
 		response = errUnavailable.Response()
 	}
 	if encoded, ok := strings.CutPrefix(name, relayToken); ok {
 		if reply, err := status.UserIDFromToken(encoded); err == nil {
-			o.finish(&flight{reply: string(reply)}, response)
+			o.finish(&pendingStatus{reply: string(reply)}, response)
 		}
 		return
 	}
@@ -168,11 +168,11 @@ func (o *owner) acknowledged(m *inproc.Msg) {
 	active := o.active()
 	o.mu.Lock()
 	defer o.mu.Unlock()
-	f := o.flights[token]
+	f := o.pending[token]
 	if f == nil || !active || o.ctx.Err() != nil { // a deposed owner must not acknowledge
 		return
 	}
-	delete(o.flights, token)
+	delete(o.pending, token)
 	f.response = response
 	for r := f.run; len(r.queue) > 0 && r.queue[0].response != nil; {
 		f, a := r.queue[0], parseAck(r.queue[0].response)
@@ -194,21 +194,21 @@ func (o *owner) acknowledged(m *inproc.Msg) {
 			o.release(r, f)
 		}
 		if len(r.unsaved) > 1 { // a chunk is complete
-			o.attend(r)
+			o.scheduleMaintenance(r)
 		}
 		f.settle()
-		o.answer(r, f, f.response)
+		o.replyAfterJournal(r, f, f.response)
 	}
 }
 
-func (f *flight) settle() {
+func (f *pendingStatus) settle() {
 	if f.settled != nil {
 		close(f.settled)
 		f.settled = nil
 	}
 }
 
-func (o *owner) finish(f *flight, response []byte) {
+func (o *owner) finish(f *pendingStatus, response []byte) {
 	f.response = response
 	f.settle()
 	if f.reply != "" {
@@ -227,7 +227,7 @@ func (o *owner) drain(r *run) error {
 	r.queue[len(r.queue)-1].settled = settled
 	o.mu.Unlock()
 	var timeout <-chan time.Time
-	if o.ticked.Load() == 0 { // after recovery, tick watches the queue
+	if o.lastTick.Load() == 0 { // after recovery, tick watches the queue
 		timeout = time.After(requestTimeout)
 	}
 	select {

@@ -38,7 +38,7 @@ func api(ctx context.Context, nc *nats.Conn, subject string, request, reply any)
 	}
 	ctx, cancel := context.WithTimeout(ctx, requestTimeout)
 	defer cancel()
-	data, err := leader.Order(ctx, nc, "$JS.API.STREAM."+subject, body)
+	data, err := leader.Request(ctx, nc, "$JS.API.STREAM."+subject, body)
 	if err != nil || reply == nil {
 		return err
 	}
@@ -59,7 +59,7 @@ func purge(ctx context.Context, nc *nats.Conn, filter string) error {
 }
 
 // stored is a message of a stream.
-type stored struct {
+type storedMessage struct {
 	Seq    uint64 `json:"seq"`
 	Data   []byte `json:"data"`
 	Header []byte `json:"hdrs"`
@@ -72,8 +72,8 @@ type query struct {
 }
 
 // fetch asks the leader for one message. Its Seq is 0 if there is none.
-func fetch(ctx context.Context, nc *nats.Conn, stream string, q query) (stored, error) {
-	var reply struct{ Message stored }
+func fetch(ctx context.Context, nc *nats.Conn, stream string, q query) (storedMessage, error) {
+	var reply struct{ Message storedMessage }
 	err := api(ctx, nc, "MSG.GET."+stream, q, &reply)
 	if hasCode(err, jetstream.JSErrCodeMessageNotFound) {
 		err = nil
@@ -82,11 +82,11 @@ func fetch(ctx context.Context, nc *nats.Conn, stream string, q query) (stored, 
 }
 
 // visit takes a message, and returns false to end the scan.
-type visit func(seq uint64, header nats.Header, data []byte) bool
+type visitFunc func(seq uint64, header nats.Header, data []byte) bool
 
 // scan visits the messages after a sequence, in order. Any replica may serve a batch, and one
 // that lags returns too few, so only the leader can end the scan.
-func scan(ctx context.Context, nc *nats.Conn, stream, filter string, after uint64, f visit) error {
+func scan(ctx context.Context, nc *nats.Conn, stream, filter string, after uint64, f visitFunc) error {
 	for {
 		m, err := fetch(ctx, nc, stream, query{Seq: after + 1, Next: filter})
 		if err != nil || m.Seq == 0 {
@@ -111,7 +111,7 @@ func scan(ctx context.Context, nc *nats.Conn, stream, filter string, after uint6
 
 // batch returns the messages of a direct get that arrive promptly.
 func batch(ctx context.Context, nc *nats.Conn, stream, filter string, after uint64) (all []directget.Message) {
-	ctx, cancel := context.WithTimeout(ctx, 5*tickEvery)
+	ctx, cancel := context.WithTimeout(ctx, 5*tickInterval)
 	defer cancel()
 	req := directget.Request{Seq: after + 1, NextFor: filter, Batch: 200, MaxBytes: 256 << 10}
 	// After an error, scan continues with the leader.
@@ -122,7 +122,7 @@ func batch(ctx context.Context, nc *nats.Conn, stream, filter string, after uint
 // barrier returns the last sequence that a stream has accepted, after all that was sent to it
 // before. It publishes a message that fails a precondition, and the rejection names the sequence.
 func barrier(ctx context.Context, nc *nats.Conn, subject string) (uint64, error) {
-	return leader.Outlast(ctx, maxStall, func(ctx context.Context) (uint64, error) {
+	return leader.RetryDuringElection(ctx, maxStall, func(ctx context.Context) (uint64, error) {
 		reply, err := nc.RequestMsgWithContext(ctx, barrierMessage(subject))
 		if err != nil {
 			return 0, err
@@ -136,16 +136,16 @@ func barrierMessage(subject string) *nats.Msg {
 }
 
 func parseBarrier(reply []byte) (seq uint64, err error) {
-	bad := cmp.Or(parseAck(reply).Error, status.ErrInternal)
-	if _, err := fmt.Sscanf(bad.Description, "wrong last sequence: %d", &seq); err != nil {
-		return 0, bad
+	statusErr := cmp.Or(parseAck(reply).Error, status.ErrInternal)
+	if _, err := fmt.Sscanf(statusErr.Description, "wrong last sequence: %d", &seq); err != nil {
+		return 0, statusErr
 	}
 	return seq, nil
 }
 
 // write stores a value in RUNS if the subject's last sequence is still last. After an error the
 // outcome is unknown, so the owner resigns.
-func (o *owner) write(subject string, last uint64, value any, may permit) (seq uint64, size int, err error) {
+func (o *owner) write(subject string, last uint64, value any, authorize permit) (seq uint64, size int, err error) {
 	data, err := strictjson.Encode(value)
 	if err != nil {
 		o.fail(err)
@@ -161,10 +161,10 @@ func (o *owner) write(subject string, last uint64, value any, may permit) (seq u
 	ctx, cancel := context.WithTimeout(o.ctx, 2*requestTimeout)
 	defer cancel()
 	retry := false
-	a, err := leader.Outlast(ctx, maxStall, func(ctx context.Context) (a ack, err error) {
+	a, err := leader.RetryDuringElection(ctx, maxStall, func(ctx context.Context) (a ack, err error) {
 		if retry {
-			if bad := may.check(); bad != nil {
-				return a, bad
+			if statusErr := authorize.check(); statusErr != nil {
+				return a, statusErr
 			}
 		}
 		retry = true

@@ -30,12 +30,12 @@ type text struct {
 	newProgress bool // no chunk has it yet
 	ids         recentIDs
 
-	unsaved    []*draft
-	unanswered int // statuses that wait for the journal
+	unsaved         []*unsavedChunk
+	awaitingJournal int // statuses that wait for the journal
 }
 
 // draft is a chunk that is not stored yet.
-type draft struct {
+type unsavedChunk struct {
 	parts      map[string][]byte
 	categories parts
 	ids, sums  []byte
@@ -44,7 +44,7 @@ type draft struct {
 }
 
 // reserve counts a delta towards the limits. mu is held.
-func (o *owner) reserve(r *run, f *flight) {
+func (o *owner) reserve(r *run, f *pendingStatus) {
 	if f.part != "" {
 		r.parts.add(f.part, f.category)
 		r.textBytes += len(f.text)
@@ -53,14 +53,14 @@ func (o *owner) reserve(r *run, f *flight) {
 }
 
 // release undoes reserve for a status that was not stored. mu is held.
-func (o *owner) release(r *run, f *flight) {
+func (o *owner) release(r *run, f *pendingStatus) {
 	r.ids.release(f.id)
 	r.textBytes -= len(f.text)
 	o.resizeText(r.entry, -len(f.text))
 }
 
 // append applies a status that STATUS has stored. mu is held.
-func (r *run) append(f *flight, seq uint64) {
+func (r *run) append(f *pendingStatus, seq uint64) {
 	r.seq = max(r.seq, seq)
 	if f.progress != nil {
 		r.progress, r.newProgress = f.progress, true
@@ -70,7 +70,7 @@ func (r *run) append(f *flight, seq uint64) {
 		return
 	}
 	if n := len(r.unsaved); n == 0 || r.unsaved[n-1].size >= chunkBytes {
-		r.unsaved = append(r.unsaved, &draft{parts: map[string][]byte{}, categories: parts{}})
+		r.unsaved = append(r.unsaved, &unsavedChunk{parts: map[string][]byte{}, categories: parts{}})
 	}
 	d := r.unsaved[len(r.unsaved)-1]
 	f.appendedAt, f.offset, r.length = seq, r.length, r.length+len(f.text)
@@ -88,14 +88,14 @@ func (r *run) append(f *flight, seq uint64) {
 func (o *owner) save(r *run) (seq uint64, err error) {
 	var progress json.RawMessage
 	o.mu.Lock()
-	drafts, seq, gone := r.unsaved, r.seq, r.gone
+	drafts, seq, gone := r.unsaved, r.seq, r.deleted
 	r.unsaved = nil
 	if len(drafts) > 0 && r.newProgress {
 		progress, r.newProgress = r.progress, false
 	}
 	o.mu.Unlock()
 	if gone {
-		return 0, notFound(r.id)
+		return 0, runNotFoundError(r.id)
 	}
 	size, reserved := 0, 0
 	for _, d := range drafts {
@@ -122,19 +122,19 @@ func (o *owner) save(r *run) (seq uint64, err error) {
 // chunks visits the run's chunks after a sequence of RUNS. It skips those that are unreadable,
 // and then returns status.ErrInternal.
 func (o *owner) chunks(ctx context.Context, r *run, after uint64, f func(seq uint64, c chunk, size int) bool) error {
-	var damaged error
+	var corruptErr error
 	err := scan(ctx, o.deps.State, streamRuns, runSubject(r.c, r.id, kindText), after, func(seq uint64, _ nats.Header, data []byte) bool {
 		var c chunk
 		if err := json.Unmarshal(data, &c); err != nil {
 			o.deps.Logger.Error("a run's stored text is unreadable", "conversation", string(r.c), "run", r.id, "sequence", seq)
-			c, damaged = chunk{}, status.ErrInternal
+			c, corruptErr = chunk{}, status.ErrInternal
 		}
 		return f(seq, c, len(data))
 	})
 	if err != nil {
 		return err
 	}
-	return damaged
+	return corruptErr
 }
 
 // loadText restores what a run keeps in memory about its chunks. Nobody else uses the run yet.
@@ -169,9 +169,9 @@ func (o *owner) loadText(r *run) error {
 
 // page reads text from the chunks in (after, upTo], until it has filled so many bytes of room. The
 // cursor is empty on the last page.
-func (o *owner) page(ctx context.Context, r *run, after, upTo uint64, room int) (parts map[string]string, cursor string, err error) {
+func (o *owner) page(ctx context.Context, r *run, after, upTo uint64, maxBytes int) (parts map[string]string, cursor string, err error) {
 	texts, total := map[string][]byte{}, 0
-	if after < upTo && room > 0 {
+	if after < upTo && maxBytes > 0 {
 		err = o.chunks(ctx, r, after, func(seq uint64, c chunk, size int) bool {
 			if seq > upTo {
 				return false
@@ -180,11 +180,11 @@ func (o *owner) page(ctx context.Context, r *run, after, upTo uint64, room int) 
 				texts[part] = append(texts[part], text...)
 			}
 			after, total = seq, total+size-len(c.IDs)-len(c.Sums)-len(c.Progress)
-			return total < room && seq < upTo
+			return total < maxBytes && seq < upTo
 		})
 	}
-	if err == nil && after < upTo && total < room { // deleted meanwhile
-		err = notFound(r.id)
+	if err == nil && after < upTo && total < maxBytes { // deleted meanwhile
+		err = runNotFoundError(r.id)
 	}
 	if after < upTo {
 		cursor = strconv.FormatUint(after, 10) + "-" + strconv.FormatUint(upTo, 10)

@@ -10,9 +10,9 @@ const (
 	// reconnectGrace is added to timeouts after a disturbance, for workers to reconnect.
 	reconnectGrace = 3 * time.Second
 	// maxStep is the most that a clock advances from one tick to the next.
-	maxStep = 2 * tickEvery
+	maxStep = 2 * tickInterval
 	// scanEvery is the longest time between two checks of all open runs.
-	scanEvery = time.Second
+	scanInterval = time.Second
 )
 
 // clock measures silence. It stands still while the process does, because heartbeats wait in
@@ -33,12 +33,12 @@ func (c *clock) at(now time.Time) time.Duration {
 	return c.elapsed + min(now.Sub(c.tickedAt), maxStep)
 }
 
-func (c *clock) advance(now time.Time, disturbed bool) {
+func (c *clock) advance(now time.Time, disrupted bool) {
 	if now.Sub(c.tickedAt) > time.Second {
-		c.stalledAt, disturbed = now, true
+		c.stalledAt, disrupted = now, true
 	}
 	c.elapsed, c.tickedAt = c.at(now), now
-	if disturbed {
+	if disrupted {
 		c.resumed, c.resumedAt = c.elapsed, now
 	}
 }
@@ -49,10 +49,10 @@ func (c *clock) remaining(r *run) (left time.Duration, e *event) {
 	grace := c.resumed + reconnectGrace - c.elapsed
 	switch r.rec.State {
 	case status.RunRunning:
-		if r.heard <= c.resumed {
+		if r.lastActivity <= c.resumed {
 			return grace + r.timeout, &timedOut
 		}
-		return r.heard + r.timeout - c.elapsed, &timedOut
+		return r.lastActivity + r.timeout - c.elapsed, &timedOut
 	case status.RunWaiting:
 		for id, q := range r.rec.Questions {
 			if q.State != status.QuestionOpen {
@@ -81,9 +81,9 @@ func (c *clock) due(r *run) *event {
 }
 
 // hear notes a sign of life.
-func (c *clock) hear(r *run, now time.Time) {
-	r.heard = c.at(now) + 1 // after a disturbance that ended at this reading
-	c.nextScan = min(c.nextScan, r.heard+r.timeout)
+func (c *clock) recordActivity(r *run, now time.Time) {
+	r.lastActivity = c.at(now) + 1 // after a disturbance that ended at this reading
+	c.nextScan = min(c.nextScan, r.lastActivity+r.timeout)
 }
 
 // checkTimeouts has the timeouts that have passed applied. mu is held.
@@ -94,12 +94,12 @@ func (o *owner) checkTimeouts(contact time.Time) {
 	if o.elapsed < o.nextScan {
 		return
 	}
-	next := scanEvery
+	next := scanInterval
 	for r := range o.open {
 		switch left, e := o.remaining(r); {
 		case e == nil:
 		case left+o.lag < 0:
-			o.attend(r)
+			o.scheduleMaintenance(r)
 		default:
 			next = min(next, left)
 		}

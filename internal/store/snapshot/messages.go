@@ -23,7 +23,7 @@ const (
 )
 
 // ErrDamaged is what a Reader returns for what is no snapshot, or only a part of one.
-var ErrDamaged = errors.New("incomplete or damaged stream snapshot")
+var ErrCorrupt = errors.New("incomplete or damaged stream snapshot")
 
 // State is what a stream stores. A stream that has had messages and has none now has
 // First above Last.
@@ -71,17 +71,17 @@ func NewReader(r io.Reader) (*Reader, error) {
 	in := archive.NewReader(s2.NewReader(r))
 	h, err := in.Next()
 	if err != nil {
-		return nil, damaged(err)
+		return nil, corruptError(err)
 	}
 	if h.Name != stateEntry || h.PayloadSize > maxStateBytes {
-		return nil, damaged(errors.New("it does not begin with the stream's state"))
+		return nil, corruptError(errors.New("it does not begin with the stream's state"))
 	}
 	reader := &Reader{in: in}
 	if err := json.NewDecoder(in).Decode(&reader.State); err != nil {
-		return nil, damaged(err)
+		return nil, corruptError(err)
 	}
 	if reader.State.Consumers != 0 {
-		return nil, damaged(errors.New("it contains consumers"))
+		return nil, corruptError(errors.New("it contains consumers"))
 	}
 	return reader, nil
 }
@@ -91,20 +91,20 @@ func NewReader(r io.Reader) (*Reader, error) {
 func (r *Reader) Next() (Message, error) {
 	h, err := r.in.Next()
 	if err != nil {
-		return Message{}, damaged(err)
+		return Message{}, corruptError(err)
 	}
 	if *h == (archive.Header{}) {
 		return Message{}, io.EOF
 	}
 	if h.Sequence == 0 || h.HeaderSize > MaxMessageBytes || h.PayloadSize > MaxMessageBytes {
-		return Message{}, damaged(errors.New("an entry is not a message"))
+		return Message{}, corruptError(errors.New("an entry is not a message"))
 	}
 	body, err := io.ReadAll(r.in) // grows with what is there, not with what is promised
 	if err == nil && int64(len(body)) != h.HeaderSize+h.PayloadSize {
 		err = io.ErrUnexpectedEOF
 	}
 	if err != nil {
-		return Message{}, damaged(err)
+		return Message{}, corruptError(err)
 	}
 	m := Message{Subject: h.Name, Sequence: h.Sequence, Time: time.Unix(0, h.Timestamp), Data: body[h.HeaderSize:]}
 	if h.HeaderSize > 0 {
@@ -129,19 +129,19 @@ func (r *Reader) Each(f func(Message) error) error {
 	}
 }
 
-func damaged(err error) error { return fmt.Errorf("%w: %w", ErrDamaged, err) }
+func corruptError(err error) error { return fmt.Errorf("%w: %w", ErrCorrupt, err) }
 
 // Writer writes a snapshot. Not safe for concurrent use.
 type Writer struct {
-	pressed *s2.Writer
-	out     *archive.Writer
+	compressor *s2.Writer
+	out        *archive.Writer
 }
 
 // NewWriter begins with the state that the stream is to have: its sequences go on after
 // state.Last, and no message may be outside of First and Last.
 func NewWriter(w io.Writer, state State) (*Writer, error) {
-	pressed := s2.NewWriter(w)
-	writer := &Writer{pressed, archive.NewWriter(pressed)}
+	compressor := s2.NewWriter(w)
+	writer := &Writer{compressor, archive.NewWriter(compressor)}
 	state.Consumers = 0
 	text, err := json.Marshal(state)
 	if err != nil {
@@ -173,5 +173,5 @@ func (w *Writer) entry(h archive.Header, parts ...[]byte) error {
 
 // Close writes the mark of the end. What is below stays open.
 func (w *Writer) Close() error {
-	return errors.Join(w.entry(archive.Header{}), w.pressed.Close())
+	return errors.Join(w.entry(archive.Header{}), w.compressor.Close())
 }

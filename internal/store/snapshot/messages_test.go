@@ -50,7 +50,7 @@ func read(data []byte) (state snapshot.State, all []snapshot.Message, err error)
 	}
 }
 
-func TestMessagesAreReadAsTheyWereWritten(t *testing.T) {
+func TestWriterReaderRoundTrip(t *testing.T) {
 	at := time.Unix(1_700_000_000, 17)
 	state := snapshot.State{Messages: 3, Bytes: 100, First: 5, FirstTime: at.UTC(), Last: 1000, LastTime: at.UTC()}
 	all := []snapshot.Message{
@@ -64,7 +64,7 @@ func TestMessagesAreReadAsTheyWereWritten(t *testing.T) {
 		t.Errorf("%v\n%+v\n%+v\nwant\n%+v\n%+v", err, gotState, got, state, all)
 	}
 	for cut := range data {
-		if _, _, err := read(data[:cut]); !errors.Is(err, snapshot.ErrDamaged) {
+		if _, _, err := read(data[:cut]); !errors.Is(err, snapshot.ErrCorrupt) {
 			t.Fatalf("cut after %d of %d bytes: %v", cut, len(data), err)
 		}
 	}
@@ -74,19 +74,19 @@ func FuzzReader(f *testing.F) {
 	f.Add(write(f, snapshot.State{Messages: 1, First: 1, Last: 1}, snapshot.Message{Subject: "a", Sequence: 1, Data: []byte("b")}))
 	f.Add([]byte("NATSARC1"))
 	f.Fuzz(func(t *testing.T, data []byte) {
-		if _, _, err := read(data); err != nil && !errors.Is(err, snapshot.ErrDamaged) {
+		if _, _, err := read(data); err != nil && !errors.Is(err, snapshot.ErrCorrupt) {
 			t.Errorf("%v", err)
 		}
 		// Pressed here: a fuzzer makes no good checksums.
-		var pressed bytes.Buffer
-		w := s2.NewWriter(&pressed)
+		var compressed bytes.Buffer
+		w := s2.NewWriter(&compressed)
 		if _, err := w.Write(data); err != nil {
 			t.Fatal(err)
 		}
 		if err := w.Close(); err != nil {
 			t.Fatal(err)
 		}
-		if _, _, err := read(pressed.Bytes()); err != nil && !errors.Is(err, snapshot.ErrDamaged) {
+		if _, _, err := read(compressed.Bytes()); err != nil && !errors.Is(err, snapshot.ErrCorrupt) {
 			t.Errorf("%v", err)
 		}
 	})

@@ -25,11 +25,11 @@ var ErrExists = &status.Error{Code: 400, ErrCode: 10130, Description: "a stream 
 
 // ErrNotMade is what Put returns when all was sent and there is no stream all the same, as
 // when the folder of the account goes with the last stream in it.
-var ErrNotMade = &status.Error{Code: 500, ErrCode: 10062, Description: "the stream could not be created"}
+var ErrNotCreated = &status.Error{Code: 500, ErrCode: 10062, Description: "the stream could not be created"}
 
 // knownWithin is how long it may take until all servers of a cluster know that one of them
 // listens.
-const knownWithin = 3 * time.Second
+const interestTimeout = 3 * time.Second
 
 // Put makes a stream that has what the snapshot holds; there must be none of its name.
 // Nothing is stored in it by others, nor read, before it is whole. What its limits do not
@@ -46,30 +46,30 @@ func Put(ctx context.Context, nc *nats.Conn, config jetstream.StreamConfig, stat
 }
 
 func put(ctx context.Context, nc *nats.Conn, config jetstream.StreamConfig, state State, r io.Reader) error {
-	begun, err := ask(ctx, nc, "$JS.API.STREAM.RESTORE."+config.Name, putRequest{config, state})
+	response, err := apiRequest(ctx, nc, "$JS.API.STREAM.RESTORE."+config.Name, putRequest{config, state})
 	if err != nil {
 		return err
 	}
 	var to struct {
 		Subject string `json:"deliver_subject"`
 	}
-	if err := json.Unmarshal(begun.Data, &to); err != nil {
+	if err := json.Unmarshal(response.Data, &to); err != nil {
 		return err
 	}
-	piece := make([]byte, chunkBytes)
+	chunk := make([]byte, chunkBytes)
 	for {
-		n, err := io.ReadFull(r, piece)
+		n, err := io.ReadFull(r, chunk)
 		if n > 0 {
-			if err := give(ctx, nc, to.Subject, piece[:n]); err != nil {
+			if err := sendChunk(ctx, nc, to.Subject, chunk[:n]); err != nil {
 				return err
 			}
 		}
 		switch {
 		case errors.Is(err, io.EOF) || errors.Is(err, io.ErrUnexpectedEOF):
-			return give(ctx, nc, to.Subject, nil) // it is whole; the answer comes when all is stored
+			return sendChunk(ctx, nc, to.Subject, nil) // it is whole; the answer comes when all is stored
 		case err != nil:
 			// The end, though it is none, or the server would wait for more. It refuses that.
-			_ = give(context.WithoutCancel(ctx), nc, to.Subject, nil)
+			_ = sendChunk(context.WithoutCancel(ctx), nc, to.Subject, nil)
 			return err
 		}
 	}
@@ -77,15 +77,15 @@ func put(ctx context.Context, nc *nats.Conn, config jetstream.StreamConfig, stat
 
 // give hands on one piece, and returns when it is taken. In a cluster the server that
 // takes it may not be known here yet when it has said that it does.
-func give(ctx context.Context, nc *nats.Conn, subject string, piece []byte) error {
-	ctx, cancel := context.WithTimeout(ctx, pieceTimeout)
+func sendChunk(ctx context.Context, nc *nats.Conn, subject string, chunk []byte) error {
+	ctx, cancel := context.WithTimeout(ctx, chunkTimeout)
 	defer cancel()
-	for known := time.Now().Add(knownWithin); ; {
-		answer, err := nc.RequestWithContext(ctx, subject, piece)
+	for deadline := time.Now().Add(interestTimeout); ; {
+		reply, err := nc.RequestWithContext(ctx, subject, chunk)
 		switch {
 		case err == nil:
-			return refusal(answer.Data)
-		case !errors.Is(err, nats.ErrNoResponders), time.Now().After(known), !pause.For(ctx.Done(), 20*time.Millisecond):
+			return apiError(reply.Data)
+		case !errors.Is(err, nats.ErrNoResponders), time.Now().After(deadline), !pause.For(ctx.Done(), 20*time.Millisecond):
 			return err
 		}
 	}

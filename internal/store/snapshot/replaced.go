@@ -48,10 +48,10 @@ func TakeBucket(ctx context.Context, nc *nats.Conn, stream string, w io.Writer) 
 
 // readAfter returns the messages after a sequence, until the stream has no more.
 func readAfter(ctx context.Context, nc *nats.Conn, stream string, after uint64) (all []Message, err error) {
-	const most = 1 << 20
-	for range most {
-		soon, cancel := context.WithTimeout(ctx, ledWithin)
-		data, err := leader.Order(soon, nc, "$JS.API.STREAM.MSG.GET."+stream, fmt.Appendf(nil, `{"seq":%d,"next_by_subj":">"}`, after+1))
+	const maxMessages = 1 << 20
+	for range maxMessages {
+		limited, cancel := context.WithTimeout(ctx, leaderWaitTimeout)
+		data, err := leader.Request(limited, nc, "$JS.API.STREAM.MSG.GET."+stream, fmt.Appendf(nil, `{"seq":%d,"next_by_subj":">"}`, after+1))
 		cancel()
 		if e, ok := errors.AsType[*status.Error](err); ok && e.ErrCode == int(jetstream.JSErrCodeMessageNotFound) {
 			return all, nil

@@ -21,7 +21,7 @@ const (
 	windowBytes = 2 << 20
 	// pieceTimeout is how long the next one may take: the server that makes the snapshot may
 	// be gone.
-	pieceTimeout = 20 * time.Second
+	chunkTimeout = 20 * time.Second
 	// beginTimeout is how long a server may take to begin, which needs a look at its disk.
 	beginTimeout = 5 * time.Second
 )
@@ -48,34 +48,34 @@ func Take(ctx context.Context, nc *nats.Conn, stream string, w io.Writer) (State
 }
 
 func take(ctx context.Context, nc *nats.Conn, stream string, w io.Writer) (state State, err error) {
-	soon, cancel := context.WithTimeout(ctx, ledWithin)
+	limited, cancel := context.WithTimeout(ctx, leaderWaitTimeout)
 	defer cancel()
-	pieces, err := leader.Outlast(soon, beginTimeout, func(ctx context.Context) (pieces *nats.Subscription, err error) {
-		pieces, state, err = begin(ctx, nc, stream)
-		return pieces, err
+	chunks, err := leader.RetryDuringElection(limited, beginTimeout, func(ctx context.Context) (chunks *nats.Subscription, err error) {
+		chunks, state, err = requestSnapshot(ctx, nc, stream)
+		return chunks, err
 	})
 	if err != nil {
-		return State{}, silent(ctx, err)
+		return State{}, mapNoLeader(ctx, err)
 	}
-	defer pieces.Unsubscribe()
-	acks := newAcks(nc)
+	defer chunks.Unsubscribe()
+	acks := newAcker(nc)
 	defer acks.stop()
 	for {
-		m, err := pieces.NextMsg(pieceTimeout)
+		m, err := chunks.NextMsg(chunkTimeout)
 		if err == nil {
 			err = ctx.Err()
 		}
 		if err != nil {
-			return state, silent(ctx, err)
+			return state, mapNoLeader(ctx, err)
 		}
 		if len(m.Data) == 0 {
-			return state, ended(m)
+			return state, endStatus(m)
 		}
-		acks.got(m.Reply)
+		acks.received(m.Reply)
 		if _, err := w.Write(m.Data); err != nil {
 			return state, err
 		}
-		if err := acks.taken(); err != nil {
+		if err := acks.consumed(); err != nil {
 			return state, err
 		}
 	}
@@ -83,27 +83,27 @@ func take(ctx context.Context, nc *nats.Conn, stream string, w io.Writer) (state
 
 // begin orders a snapshot, and returns where its pieces come. One that was ordered in vain
 // has an inbox of its own, and the server ends it as nobody listens there.
-func begin(ctx context.Context, nc *nats.Conn, stream string) (pieces *nats.Subscription, state State, err error) {
+func requestSnapshot(ctx context.Context, nc *nats.Conn, stream string) (chunks *nats.Subscription, state State, err error) {
 	inbox := nc.NewInbox()
-	if pieces, err = nc.SubscribeSync(inbox); err != nil {
+	if chunks, err = nc.SubscribeSync(inbox); err != nil {
 		return nil, state, err
 	}
 	request := takeRequest{Deliver: inbox, NoConsumers: true, Chunk: chunkBytes, Window: windowBytes}
-	begun, err := ask(ctx, nc, "$JS.API.STREAM.SNAPSHOT."+stream, request)
-	var answer struct {
+	response, err := apiRequest(ctx, nc, "$JS.API.STREAM.SNAPSHOT."+stream, request)
+	var reply struct {
 		State State `json:"state"`
 	}
 	if err == nil {
-		err = json.Unmarshal(begun.Data, &answer)
+		err = json.Unmarshal(response.Data, &reply)
 	}
 	if err != nil {
-		return nil, state, errors.Join(err, pieces.Unsubscribe())
+		return nil, state, errors.Join(err, chunks.Unsubscribe())
 	}
-	return pieces, answer.State, nil
+	return chunks, reply.State, nil
 }
 
 // ended reads the message behind the last piece.
-func ended(m *nats.Msg) error {
+func endStatus(m *nats.Msg) error {
 	switch code := m.Header.Get("Status"); code {
 	case "", "204":
 		return nil
@@ -115,29 +115,29 @@ func ended(m *nats.Msg) error {
 }
 
 // ask asks JetStream. What it refuses is a *status.Error.
-func ask(ctx context.Context, nc *nats.Conn, subject string, request any) (*nats.Msg, error) {
+func apiRequest(ctx context.Context, nc *nats.Conn, subject string, request any) (*nats.Msg, error) {
 	body, err := json.Marshal(request)
 	if err != nil {
 		return nil, err
 	}
-	ctx, cancel := context.WithTimeout(ctx, pieceTimeout)
+	ctx, cancel := context.WithTimeout(ctx, chunkTimeout)
 	defer cancel()
 	m, err := nc.RequestWithContext(ctx, subject, body)
 	if err != nil {
 		return nil, err
 	}
-	return m, refusal(m.Data)
+	return m, apiError(m.Data)
 }
 
 // refusal is the error in an answer of JetStream's, if there is one.
-func refusal(answer []byte) error {
-	if len(answer) == 0 {
+func apiError(reply []byte) error {
+	if len(reply) == 0 {
 		return nil
 	}
 	var a struct {
 		Error *status.Error `json:"error"`
 	}
-	if err := json.Unmarshal(answer, &a); err != nil {
+	if err := json.Unmarshal(reply, &a); err != nil {
 		return err
 	}
 	if a.Error != nil {

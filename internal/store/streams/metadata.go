@@ -11,7 +11,7 @@ import (
 func Current(ctx context.Context, js jetstream.JetStream, name string) (info *jetstream.StreamInfo, err error) {
 	err = retry(ctx, func(ctx context.Context) (err error) {
 		if info, err = awaitInfo(ctx, js, name); err == nil && info.Cluster != nil && info.Cluster.Leader == "" {
-			return errNotHereYet
+			return errStreamNotKnownYet
 		}
 		return err
 	})

@@ -37,53 +37,53 @@ type loss struct {
 // What becomes too old between the look and the update is not counted, nor, in a
 // cluster, what is stored through another server: the new limits would drop it a
 // moment later anyway. Alone, a server stores nothing before its streams are made.
-func (m *Maker) Status(ctx context.Context, js jetstream.JetStream, reads *nats.Conn, config jetstream.StreamConfig, next Retention) (Made, error) {
-	there, err := find(ctx, js, config.Name)
+func (m *Provisioner) EnsureStatusStream(ctx context.Context, js jetstream.JetStream, reads *nats.Conn, config jetstream.StreamConfig, next Retention) (Result, error) {
+	existing, err := find(ctx, js, config.Name)
 	if err != nil {
-		return Made{}, fmt.Errorf("cannot get info for stream %s: %w", config.Name, err)
+		return Result{}, fmt.Errorf("cannot get info for stream %s: %w", config.Name, err)
 	}
 	var lost loss
-	if there != nil {
-		if m.Shared && !m.AllowShrink {
-			next = m.neverLower(config.Name, limitsOf(there.Config), next)
+	if existing != nil {
+		if m.Clustered && !m.AllowShrink {
+			next = m.keepHigherLimits(config.Name, limitsOf(existing.Config), next)
 		}
-		if lost, err = m.losses(ctx, js, reads, there, next); err != nil {
-			return Made{}, fmt.Errorf("stream %s: %w", config.Name, err)
+		if lost, err = m.losses(ctx, js, reads, existing, next); err != nil {
+			return Result{}, fmt.Errorf("stream %s: %w", config.Name, err)
 		}
 	}
 	config.MaxAge, config.MaxBytes, config.MaxMsgsPerSubject = next.MaxAge, next.MaxBytes, next.MaxPerSubject
 	if next.MaxAge > 0 {
 		config.Duplicates = min(config.Duplicates, next.MaxAge)
 	}
-	made, err := m.ensure(ctx, js, config.Name, func(ctx context.Context, replicas int) error {
+	result, err := m.ensure(ctx, js, config.Name, func(ctx context.Context, replicas int) error {
 		// The metadata has the epoch, which another node may change between two attempts.
-		now, err := find(ctx, js, config.Name)
+		current, err := find(ctx, js, config.Name)
 		if err != nil {
 			return err
 		}
-		if config.Replicas = replicas; now != nil {
-			config.Metadata = now.Config.Metadata
+		if config.Replicas = replicas; current != nil {
+			config.Metadata = current.Config.Metadata
 		}
 		_, err = js.CreateOrUpdateStream(ctx, config)
 		return err
 	})
 	if err != nil {
-		return made, err
+		return result, err
 	}
-	return made, m.logDropped(ctx, js, config.Name, lost)
+	return result, m.logDropped(ctx, js, config.Name, lost)
 }
 
 // neverLower keeps the stream's value where that of this server is lower: its file may be
 // the oldest of the cluster's.
-func (m *Maker) neverLower(stream string, old, next Retention) Retention {
+func (m *Provisioner) keepHigherLimits(stream string, old, next Retention) Retention {
 	kept := next
-	if lower(next.MaxAge, old.MaxAge) {
+	if isLower(next.MaxAge, old.MaxAge) {
 		kept.MaxAge = old.MaxAge
 	}
-	if lower(next.MaxBytes, old.MaxBytes) {
+	if isLower(next.MaxBytes, old.MaxBytes) {
 		kept.MaxBytes = old.MaxBytes
 	}
-	if lower(next.MaxPerSubject, old.MaxPerSubject) {
+	if isLower(next.MaxPerSubject, old.MaxPerSubject) {
 		kept.MaxPerSubject = old.MaxPerSubject
 	}
 	if kept != next {
@@ -94,15 +94,15 @@ func (m *Maker) neverLower(stream string, old, next Retention) Retention {
 }
 
 // losses compares the wanted limits with the stream's, and with what it holds.
-func (m *Maker) losses(ctx context.Context, js jetstream.JetStream, reads *nats.Conn, there *jetstream.StreamInfo, next Retention) (loss, error) {
-	old := limitsOf(there.Config)
-	lost := loss{before: there.State}
-	if lower(next.MaxBytes, old.MaxBytes) {
-		lost.add(lossOfBytes(there.State, next.MaxBytes))
+func (m *Provisioner) losses(ctx context.Context, js jetstream.JetStream, reads *nats.Conn, existing *jetstream.StreamInfo, next Retention) (loss, error) {
+	old := limitsOf(existing.Config)
+	lost := loss{before: existing.State}
+	if isLower(next.MaxBytes, old.MaxBytes) {
+		lost.add(lossOfBytes(existing.State, next.MaxBytes))
 	}
-	if lower(next.MaxPerSubject, old.MaxPerSubject) {
+	if isLower(next.MaxPerSubject, old.MaxPerSubject) {
 		var all *jetstream.StreamInfo
-		stream, err := js.Stream(ctx, there.Config.Name)
+		stream, err := js.Stream(ctx, existing.Config.Name)
 		if err == nil {
 			all, err = stream.Info(ctx, jetstream.WithSubjectFilter(">")) // a million subjects take seconds
 		}
@@ -111,16 +111,16 @@ func (m *Maker) losses(ctx context.Context, js jetstream.JetStream, reads *nats.
 		}
 		lost.add(lossPerSubject(all.State, next.MaxPerSubject))
 	}
-	if cutoff := time.Now().Add(-next.MaxAge); lower(next.MaxAge, old.MaxAge) && tooOld(there.State, cutoff) {
+	if cutoff := time.Now().Add(-next.MaxAge); isLower(next.MaxAge, old.MaxAge) && tooOld(existing.State, cutoff) {
 		var kept uint64
 		err := retry(ctx, func(ctx context.Context) (err error) {
-			kept, err = countSince(ctx, reads, there.Config.Name, cutoff)
+			kept, err = countSince(ctx, reads, existing.Config.Name, cutoff)
 			return err
 		})
 		if err != nil {
 			return loss{}, err
 		}
-		lost.add(lossOfAge(there.State, next.MaxAge, kept))
+		lost.add(lossOfAge(existing.State, next.MaxAge, kept))
 	}
 	if len(lost.byLimit) > 0 && !m.AllowShrink {
 		return loss{}, &ShrinkError{Losses: lost.byLimit}
@@ -139,7 +139,7 @@ func limitsOf(c jetstream.StreamConfig) Retention {
 }
 
 // lower compares limits: what is not above zero is none at all.
-func lower[N time.Duration | int64](next, old N) bool {
+func isLower[N time.Duration | int64](next, old N) bool {
 	return next > 0 && (old <= 0 || next < old)
 }
 
@@ -151,19 +151,19 @@ func lossOfBytes(s jetstream.StreamState, limit int64) string {
 }
 
 func lossPerSubject(s jetstream.StreamState, limit int64) string {
-	var gone, subjects, most uint64
+	var dropped, subjects, largest uint64
 	for _, stored := range s.Subjects {
 		if stored > uint64(limit) {
-			gone += stored - uint64(limit)
+			dropped += stored - uint64(limit)
 			subjects++
-			most = max(most, stored)
+			largest = max(largest, stored)
 		}
 	}
-	if gone == 0 {
+	if dropped == 0 {
 		return ""
 	}
 	return fmt.Sprintf("max_per_subject %d: %d of %d stored statuses would be deleted from %d subjects, the largest of which has %d",
-		limit, gone, s.Msgs, subjects, most)
+		limit, dropped, s.Msgs, subjects, largest)
 }
 
 // tooOld reports whether the oldest is dropped: like the server's own limit, at
@@ -190,7 +190,7 @@ func countSince(ctx context.Context, reads *nats.Conn, stream string, cutoff tim
 // logDropped says how much went; the update has dropped it before it is answered,
 // but for what became too old within the last 100 ms, by which the server's clock
 // for ages may be behind (nats-server 2.15.2, server/ats): that goes a moment later.
-func (m *Maker) logDropped(ctx context.Context, js jetstream.JetStream, name string, lost loss) error {
+func (m *Provisioner) logDropped(ctx context.Context, js jetstream.JetStream, name string, lost loss) error {
 	if len(lost.byLimit) == 0 {
 		return nil
 	}

@@ -10,7 +10,7 @@ import (
 )
 
 // The edge to the nanosecond, where a test with real statuses cannot hit it.
-func TestAStatusAtTheCutoffIsTooOldAndOneAfterItIsNot(t *testing.T) {
+func TestAgeCutoffIsInclusive(t *testing.T) {
 	cutoff := time.Unix(1_000_000, 0)
 	for _, c := range []struct {
 		name   string

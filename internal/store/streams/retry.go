@@ -13,23 +13,23 @@ import (
 const (
 	// While a cluster has no leader nobody answers, not even with an error: ask
 	// again after tryTimeout, and after retryWait when it was refused.
-	tryTimeout = 2 * time.Second
-	retryWait  = 250 * time.Millisecond
+	attemptTimeout = 2 * time.Second
+	retryDelay     = 250 * time.Millisecond
 
 	// What JetStream answers while the cluster still finds itself (errors.json of
 	// nats-server 2.15.2): no other servers known yet.
-	errNoSuitablePeers = 10005
+	errCodeNoSuitablePeers = 10005
 	// And to settings that cannot be, also with the code 500: the second one is of a stream
 	// that may grow beyond what the server may store.
-	errInvalidConfig   = 10052
-	errStorageExceeded = 10047
+	errCodeInvalidConfig   = 10052
+	errCodeStorageExceeded = 10047
 )
 
 // retry calls do until it succeeds, fails for good, or the context ends.
 func retry(ctx context.Context, do func(context.Context) error) error {
-	policy := leader.Policy{Timeout: tryTimeout, Delay: retryWait, Retryable: passing}
+	policy := leader.Policy{Timeout: attemptTimeout, Delay: retryDelay, Retryable: isTransient}
 	_, err := leader.Retry(ctx, policy, func(ctx context.Context) (struct{}, error) { return struct{}{}, do(ctx) })
-	if passing(err) { // so ctx has ended
+	if isTransient(err) { // so ctx has ended
 		return errors.Join(err, ctx.Err())
 	}
 	return err
@@ -37,11 +37,11 @@ func retry(ctx context.Context, do func(context.Context) error) error {
 
 // errNotHereYet is a stream that was made, and of which the server that was asked
 // has not heard yet: in a cluster another one may have made it.
-var errNotHereYet = errors.New("the stream is not yet known on this node")
+var errStreamNotKnownYet = errors.New("the stream is not yet known on this node")
 
 // passing reports whether the error is of a cluster that has not found itself yet.
-func passing(err error) bool {
-	if errors.Is(err, errNotHereYet) || leader.Silent(err) {
+func isTransient(err error) bool {
+	if errors.Is(err, errStreamNotKnownYet) || leader.IsNoReply(err) {
 		return true
 	}
 	var api *jetstream.APIError
@@ -49,9 +49,9 @@ func passing(err error) bool {
 		return false
 	}
 	switch api.ErrorCode {
-	case errNoSuitablePeers, jetstream.JSErrCodeStreamNameInUse:
+	case errCodeNoSuitablePeers, jetstream.JSErrCodeStreamNameInUse:
 		return true
-	case errInvalidConfig, errStorageExceeded, jetstream.JSErrCodeJetStreamNotEnabled, jetstream.JSErrCodeJetStreamNotEnabledForAccount:
+	case errCodeInvalidConfig, errCodeStorageExceeded, jetstream.JSErrCodeJetStreamNotEnabled, jetstream.JSErrCodeJetStreamNotEnabledForAccount:
 		return false
 	}
 	return api.Code >= 500

@@ -32,7 +32,7 @@ func probe(dir string, bytes int64, files int) (err error) {
 	if err := f.Sync(); err != nil {
 		return err
 	}
-	return openAtOnce(path, files-1)
+	return openConcurrently(path, files-1)
 }
 
 // fill writes bytes that no file system leaves out as a hole.
@@ -51,7 +51,7 @@ func fill(f *os.File, bytes int64) error {
 	return nil
 }
 
-func openAtOnce(path string, files int) error {
+func openConcurrently(path string, files int) error {
 	var open []*os.File
 	defer func() {
 		for _, f := range open {

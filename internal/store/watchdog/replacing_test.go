@@ -8,23 +8,23 @@ import (
 	"github.com/statuswire/statuswire/internal/store/watchdog"
 )
 
-func TestAStreamThatIsReplacedIsNoFaultAndTakesNothing(t *testing.T) {
+func TestStreamBeingReplacedRejectsWritesWithoutRestart(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		d := newDisk(t)
-		w, heard := watch(t, d, watchdog.Options{})
+		d := newFakeEngine(t)
+		w, changes := startWatchdog(t, d, watchdog.Options{})
 		defer stop(t, w)
-		w.Replacing("STATUS")
-		d.set(func() { d.faults = []watchdog.Fault{full} })
+		w.SetReplacing("STATUS")
+		d.set(func() { d.faults = []watchdog.Fault{diskFullFault} })
 		time.Sleep(time.Minute)
 		if w.Fault("STATUS") == nil || w.Fault("AUDIT") != nil {
 			t.Errorf("STATUS: %v, AUDIT: %v", w.Fault("STATUS"), w.Fault("AUDIT"))
 		}
-		if len(w.Faults()) != 0 || heard.String() != "" || len(d.times()) != 0 {
-			t.Errorf("faults %v, told %q, restarts %v", w.Faults(), heard, d.times())
+		if len(w.Faults()) != 0 || changes.String() != "" || len(d.restartTimes()) != 0 {
+			t.Errorf("faults %v, told %q, restarts %v", w.Faults(), changes, d.restartTimes())
 		}
-		w.Replacing("")
+		w.SetReplacing("")
 		time.Sleep(time.Minute)
-		if heard.String() == "" || len(d.times()) == 0 {
+		if changes.String() == "" || len(d.restartTimes()) == 0 {
 			t.Error("nobody sees the fault any more")
 		}
 	})

@@ -19,8 +19,8 @@ const (
 	// minBytes is the least that is worth a hint.
 	minBytes = 256 << 10
 	// The stream is checked every busyEvery until it has needed no hint for quietEvery.
-	busyEvery  = 50 * time.Millisecond
-	quietEvery = time.Second
+	busyInterval = 50 * time.Millisecond
+	idleInterval = time.Second
 )
 
 // Run follows the stream in the directory until ctx ends. The directory need not exist. On
@@ -31,11 +31,11 @@ func Run(ctx context.Context, streamDir string) {
 	}
 	f := follower{dir: filepath.Join(streamDir, "msgs"), hint: startWriting}
 	var hinted time.Time
-	for wait := quietEvery; pause.For(ctx.Done(), wait); {
+	for wait := idleInterval; pause.For(ctx.Done(), wait); {
 		if f.step() {
-			hinted, wait = time.Now(), busyEvery
-		} else if time.Since(hinted) > quietEvery {
-			wait = quietEvery
+			hinted, wait = time.Now(), busyInterval
+		} else if time.Since(hinted) > idleInterval {
+			wait = idleInterval
 		}
 	}
 }
@@ -45,16 +45,16 @@ type follower struct {
 	dir  string
 	hint func(path string, offset, bytes int64)
 
-	block int   // 0 if not known
-	done  int64 // bytes of it that need no hint any more
+	block       int   // 0 if not known
+	hintedBytes int64 // bytes of it that need no hint any more
 }
 
 // step gives hints for what was appended, and reports whether there were any.
 func (f *follower) step() (hinted bool) {
 	size, exists := f.size(f.block)
-	if !exists || size < f.done { // purged, compacted, restored or not known yet
+	if !exists || size < f.hintedBytes { // purged, compacted, restored or not known yet
 		f.block = f.newest()
-		f.done, _ = f.size(f.block)
+		f.hintedBytes, _ = f.size(f.block)
 		return false
 	}
 	for {
@@ -62,13 +62,13 @@ func (f *follower) step() (hinted bool) {
 		if !full {
 			break
 		}
-		f.hint(f.path(f.block), f.done, 0)
-		f.block, f.done, size, hinted = f.block+1, 0, nextSize, true
+		f.hint(f.path(f.block), f.hintedBytes, 0)
+		f.block, f.hintedBytes, size, hinted = f.block+1, 0, nextSize, true
 	}
 	// Not the last page: an append may have to wait for a page that is being written.
-	if end := size - size%int64(os.Getpagesize()); end-f.done >= minBytes {
-		f.hint(f.path(f.block), f.done, end-f.done)
-		f.done, hinted = end, true
+	if end := size - size%int64(os.Getpagesize()); end-f.hintedBytes >= minBytes {
+		f.hint(f.path(f.block), f.hintedBytes, end-f.hintedBytes)
+		f.hintedBytes, hinted = end, true
 	}
 	return hinted
 }

@@ -8,7 +8,7 @@ import (
 	"testing"
 )
 
-func TestHintsFollowTheNewestBlock(t *testing.T) {
+func TestHintsFollowNewestBlock(t *testing.T) {
 	var hints []string
 	f := follower{dir: t.TempDir(), hint: func(path string, offset, bytes int64) {
 		startWriting(path, offset, bytes)

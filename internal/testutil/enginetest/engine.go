@@ -55,7 +55,7 @@ func Stop(t testing.TB, e *engine.Engine) {
 }
 
 // Connect opens an internal component's connection, which is closed when the test ends.
-func Connect(t testing.TB, e *engine.Engine, part natsconf.Part, opts ...nats.Option) *nats.Conn {
+func Connect(t testing.TB, e *engine.Engine, part natsconf.Component, opts ...nats.Option) *nats.Conn {
 	t.Helper()
 	nc, err := e.Connect(part, opts...)
 	if err != nil {

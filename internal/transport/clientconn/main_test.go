@@ -78,8 +78,8 @@ func newRig(t testing.TB, change ...func(*clientconn.Options, *clientconn.Deps))
 	r := &rig{t: t, log: &logtest.Log{}, members: map[string]bool{}, categories: status.DefaultCategories()}
 	server := enginetest.Options(t)
 	r.operator, r.engine = server.Keys.Operator, enginetest.Start(t, server)
-	connect := func(p natsconf.Part) *nats.Conn { return enginetest.Connect(t, r.engine, p) }
-	r.ingest = connect(natsconf.PartBroadcaster)
+	connect := func(p natsconf.Component) *nats.Conn { return enginetest.Connect(t, r.engine, p) }
+	r.ingest = connect(natsconf.ComponentBroadcaster)
 	logger := slog.New(slog.NewTextHandler(r.log, nil))
 
 	r.access = access.New(access.Deps{Verdicts: r, Directory: r}, access.Options{
@@ -88,18 +88,18 @@ func newRig(t testing.TB, change ...func(*clientconn.Options, *clientconn.Deps))
 	})
 	r.access.Start()
 	t.Cleanup(func() { r.access.Stop(context.Background()) })
-	reader := history.NewReader(connect(natsconf.PartFanout))
-	f := fanout.New(connect(natsconf.PartFanout), repair{historyadapter.Repair{Reader: reader, Replays: reader}, r}, fanout.Options{CheckEvery: time.Hour})
+	reader := history.NewReader(connect(natsconf.ComponentFanout))
+	f := fanout.New(connect(natsconf.ComponentFanout), repair{historyadapter.Repair{Reader: reader, Replays: reader}, r}, fanout.Options{CheckEvery: time.Hour})
 	testkit.Must(t, f.Start(t.Context()))
 	t.Cleanup(func() { testkit.Must(t, f.Stop(context.Background())) })
-	requests := relay.New(connect(natsconf.PartGateway), r.engine.Node(), testkit.WaitLimit, logger)
+	requests := relay.New(connect(natsconf.ComponentGateway), r.engine.Node(), testkit.WaitLimit, logger)
 	testkit.Must(t, requests.Start())
 	t.Cleanup(func() { testkit.Must(t, requests.Stop()) })
 	var err error
 	r.marks, err = checkpoint.New(checkpoint.Options{})
 	testkit.Must(t, err)
 
-	r.audit, err = audit.New(connect(natsconf.PartAudit), audit.Options{Window: 10 * time.Millisecond, FlushTimeout: testkit.WaitLimit})
+	r.audit, err = audit.New(connect(natsconf.ComponentAudit), audit.Options{Window: 10 * time.Millisecond, FlushTimeout: testkit.WaitLimit})
 	testkit.Must(t, err)
 	testkit.Must(t, r.audit.Start(t.Context()))
 	t.Cleanup(func() { _ = r.audit.Stop(context.Background()) })

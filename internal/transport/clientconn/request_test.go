@@ -22,7 +22,7 @@ func TestARequestGoesOutInTheUsersNameAndItsAnswerComesBack(t *testing.T) {
 	r := newRig(t)
 	r.member("alice", "c1")
 	asked := make(chan *nats.Msg, 2)
-	edge := enginetest.Connect(t, r.engine, natsconf.PartEdge)
+	edge := enginetest.Connect(t, r.engine, natsconf.ComponentEdge)
 	_, err := edge.Subscribe("edge.*.*.*.*", func(m *nats.Msg) { asked <- m })
 	testkit.Must(t, err)
 	testkit.Must(t, edge.Flush())

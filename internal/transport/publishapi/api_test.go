@@ -100,7 +100,7 @@ func TestAPI(t *testing.T) {
 	dir := t.TempDir()
 	set, err := keys.Create(dir + "/keys")
 	testkit.Must(t, err)
-	ring := keyring.New(enginetest.Connect(t, enginetest.Start(t, enginetest.OptionsIn(t, t.TempDir())), natsconf.PartKeys), keyring.Options{})
+	ring := keyring.New(enginetest.Connect(t, enginetest.Start(t, enginetest.OptionsIn(t, t.TempDir())), natsconf.ComponentKeys), keyring.Options{})
 	auth := bearer.New(ring, bearer.Options{Keys: set, Dir: dir})
 	testkit.Must(t, ring.Start(t.Context()))
 	t.Cleanup(func() { testkit.Must(t, ring.Stop(context.Background())) })

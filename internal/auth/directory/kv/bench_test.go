@@ -52,7 +52,7 @@ func BenchmarkImportAndLoad(b *testing.B) {
 		begin = time.Now()
 		imported(b, d, list, directory.Unchanged)
 		b.ReportMetric(float64(time.Since(begin).Milliseconds()), "ms/again")
-		other := kv.New(connect(b, e, natsconf.PartDirectory), kv.Options{})
+		other := kv.New(connect(b, e, natsconf.ComponentDirectory), kv.Options{})
 		before := heap()
 		begin = time.Now()
 		if err := other.Start(b.Context()); err != nil {

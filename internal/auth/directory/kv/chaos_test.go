@@ -77,7 +77,7 @@ func TestNothingIsMissedWhileWatchesAreTornAway(t *testing.T) {
 	var conns []*nats.Conn
 	var followers []*follower
 	for range 2 {
-		nc := connect(t, e, natsconf.PartDirectory)
+		nc := connect(t, e, natsconf.ComponentDirectory)
 		d := kv.New(nc, kv.Options{Heartbeat: 500 * time.Millisecond})
 		followers = append(followers, follow(d))
 		if err := d.Start(t.Context()); err != nil {

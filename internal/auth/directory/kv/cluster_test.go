@@ -88,7 +88,7 @@ func TestInAClusterNothingIsLostWhenAnyNodeGoes(t *testing.T) {
 			servers := startCluster(t)
 			var nodes []*kv.Directory
 			for _, s := range servers {
-				d := kv.New(inProcess(t, s), kv.Options{Others: silent})
+				d := kv.New(inProcess(t, s), kv.Options{Peers: silent})
 				if err := d.Start(t.Context()); err != nil {
 					t.Fatal(err)
 				}
@@ -125,7 +125,7 @@ func TestInAClusterNothingIsLostWhenAnyNodeGoes(t *testing.T) {
 }
 
 // silent are others who never say what they write.
-func silent(kvcache.Written) kvcache.Written { return func(string, uint64) {} }
+func silent(kvcache.WriteFunc) kvcache.WriteFunc { return func(string, uint64) {} }
 
 // holdsEverywhereAtOnce changes conversations on one node, and asks another one as soon as
 // that is done.

@@ -25,7 +25,7 @@ type Directory struct {
 // New returns a directory on the bucket "directory", which nc may read and write.
 // It starts nothing. The connection stays the caller's.
 func New(nc *nats.Conn, opts Options) *Directory {
-	return &Directory{kvcache.New(nc, bucketName, values(), newUsers, opts), opts.Others == nil}
+	return &Directory{kvcache.New(nc, bucketName, values(), newUsers, opts), opts.Peers == nil}
 }
 
 // Start loads the bucket and returns when the view is whole. It tries for as
@@ -77,10 +77,10 @@ func (d *Directory) Conversation(ctx context.Context, id status.ConversationID) 
 }
 
 // Doubt says that something may have been missed: Current waits until all is loaded anew.
-func (d *Directory) Doubt() { d.bucket.Doubt() }
+func (d *Directory) MarkStale() { d.bucket.MarkStale() }
 
 // Trust takes Doubt back.
-func (d *Directory) Trust() { d.bucket.Trust() }
+func (d *Directory) ClearStale() { d.bucket.ClearStale() }
 
 // Current returns when what is known is not older than a moment. The error wraps
 // kvcache.ErrUnavailable.
@@ -110,7 +110,7 @@ func (d *Directory) find(ctx context.Context, id status.ConversationID, willDo f
 	if e.State == kvcache.Live && willDo(e.Value) {
 		return e, nil
 	}
-	newer, err := d.bucket.Look(ctx, string(id))
+	newer, err := d.bucket.Lookup(ctx, string(id))
 	switch {
 	case err == nil:
 		return newer, nil

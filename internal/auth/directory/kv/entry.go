@@ -14,9 +14,9 @@ import (
 type entry = kvcache.Entry[directory.Conversation]
 
 // values are the conversations in the bucket.
-func values() kvcache.Values[directory.Conversation] {
-	return kvcache.Values[directory.Conversation]{
-		Key: func(key string) error {
+func values() kvcache.Codec[directory.Conversation] {
+	return kvcache.Codec[directory.Conversation]{
+		ValidateKey: func(key string) error {
 			_, err := status.ParseConversationID(key)
 			return err
 		},

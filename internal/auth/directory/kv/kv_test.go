@@ -60,7 +60,7 @@ func TestBrokenValuesAreUnknownAndLoggedByKeyOnly(t *testing.T) {
 		"a=b":        `{"id":"a=b","owner":"secret-text"}`,
 	}
 	e := startEngine(t)
-	nc := connect(t, e, natsconf.PartDirectory)
+	nc := connect(t, e, natsconf.ComponentDirectory)
 	check := func(t *testing.T, log *logtest.Log, d *kv.Directory) {
 		for key := range values {
 			if knows(d, status.ConversationID(key)) || knows(d, "other") {
@@ -97,7 +97,7 @@ func TestABrokenEntryIsMendedByDeletingIt(t *testing.T) {
 	e := startEngine(t)
 	d := startDirectory(t, e, kv.Options{})
 	create(t, d, "c1")
-	put(t, connect(t, e, natsconf.PartDirectory), "c1", `{"id":"c1","owner":""}`)
+	put(t, connect(t, e, natsconf.ComponentDirectory), "c1", `{"id":"c1","owner":""}`)
 	testkit.Eventually(t, "a broken value takes the conversation away", func() bool { return !knows(d, "c1") })
 	if ids, _ := d.OfUser(t.Context(), "alice", 10); len(ids) != 0 {
 		t.Errorf("alice still has %v", ids)
@@ -173,7 +173,7 @@ func TestAWatchWhoseConsumerIsDeletedComesBackWithNothingMissed(t *testing.T) {
 	t.Parallel()
 	e := startEngine(t)
 	var log logtest.Log
-	d := kv.New(connect(t, e, natsconf.PartDirectory), kv.Options{Logger: slog.New(slog.NewTextHandler(&log, nil)), Heartbeat: 500 * time.Millisecond})
+	d := kv.New(connect(t, e, natsconf.ComponentDirectory), kv.Options{Logger: slog.New(slog.NewTextHandler(&log, nil)), Heartbeat: 500 * time.Millisecond})
 	var mu sync.Mutex
 	told := map[status.ConversationID]int{}
 	d.OnChange(func(c directory.Change) {
@@ -253,7 +253,7 @@ func TestABucketThatBeganAnewIsWrittenFromMemory(t *testing.T) {
 	t.Parallel()
 	e := startEngine(t)
 	var failing atomic.Bool
-	d := startDirectory(t, e, kv.Options{Storable: func() error {
+	d := startDirectory(t, e, kv.Options{CheckWritable: func() error {
 		if failing.Load() {
 			return errors.New("stream KV_directory cannot store: it is not there any more")
 		}
@@ -285,7 +285,7 @@ func TestABucketThatBeganAnewIsWrittenFromMemory(t *testing.T) {
 func TestAChangeIsRefusedAtOnceWhileNothingCanBeStored(t *testing.T) {
 	t.Parallel()
 	e := startEngine(t)
-	d := startDirectory(t, e, kv.Options{Storable: func() error { return errors.New("stream KV_directory cannot store: no space left on device") }})
+	d := startDirectory(t, e, kv.Options{CheckWritable: func() error { return errors.New("stream KV_directory cannot store: no space left on device") }})
 	err := d.Create(t.Context(), directory.Conversation{ID: "c1", Owner: "alice"})
 	var told *status.Error
 	if !errors.Is(err, directory.ErrUnavailable) || !errors.As(err, &told) || told.ErrCode != status.ErrUnavailable.ErrCode || !strings.Contains(told.Description, "no space left on device") {
@@ -299,7 +299,7 @@ func TestAChangeIsRefusedAtOnceWhileNothingCanBeStored(t *testing.T) {
 func TestAConnectionThatWasLostIsFollowedByAWholeLoad(t *testing.T) {
 	t.Parallel()
 	e := startEngine(t)
-	nc := connect(t, e, natsconf.PartDirectory)
+	nc := connect(t, e, natsconf.ComponentDirectory)
 	d := kv.New(nc, kv.Options{})
 	if err := d.Start(t.Context()); err != nil {
 		t.Fatal(err)
@@ -325,7 +325,7 @@ func TestStartFailsWithItsContextWhenThereIsNoBucket(t *testing.T) {
 	t.Parallel()
 	e := startEngine(t)
 	api(t, e, "STREAM.DELETE.KV_directory", nil)
-	d := kv.New(connect(t, e, natsconf.PartDirectory), kv.Options{})
+	d := kv.New(connect(t, e, natsconf.ComponentDirectory), kv.Options{})
 	ctx, cancel := context.WithTimeout(t.Context(), 300*time.Millisecond)
 	defer cancel()
 	err := d.Start(ctx)

@@ -58,10 +58,10 @@ func withSuperuser(t testing.TB) []byte {
 
 func superuser(t testing.TB, e *engine.Engine) *nats.Conn {
 	t.Helper()
-	return connect(t, e, natsconf.PartMarks)
+	return connect(t, e, natsconf.ComponentCheckpoints)
 }
 
-func connect(t testing.TB, e *engine.Engine, part natsconf.Part) *nats.Conn {
+func connect(t testing.TB, e *engine.Engine, part natsconf.Component) *nats.Conn {
 	t.Helper()
 	nc, err := e.Connect(part)
 	if err != nil {
@@ -73,7 +73,7 @@ func connect(t testing.TB, e *engine.Engine, part natsconf.Part) *nats.Conn {
 
 func startDirectory(t testing.TB, e *engine.Engine, opts kv.Options) *kv.Directory {
 	t.Helper()
-	d := kv.New(connect(t, e, natsconf.PartDirectory), opts)
+	d := kv.New(connect(t, e, natsconf.ComponentDirectory), opts)
 	if err := d.Start(t.Context()); err != nil {
 		t.Fatal(err)
 	}

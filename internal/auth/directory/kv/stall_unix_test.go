@@ -22,7 +22,7 @@ import (
 // seconds, until another one led the bucket.
 func TestWhoPublishesNeedNotWaitUntilAServerThatStoodStillIsCurrent(t *testing.T) {
 	srv := startServer(t)
-	d := kv.New(inProcess(t, srv), kv.Options{Others: func(kvcache.Written) kvcache.Written { return func(string, uint64) {} }})
+	d := kv.New(inProcess(t, srv), kv.Options{Peers: func(kvcache.WriteFunc) kvcache.WriteFunc { return func(string, uint64) {} }})
 	if err := d.Start(t.Context()); err != nil {
 		t.Fatal(err)
 	}

@@ -24,7 +24,7 @@ func TestEntriesOfOtherVersionsStayUsable(t *testing.T) {
 		created = `"created":"2024-01-19T12:00:00Z"`
 	)
 	e := startEngine(t)
-	nc := connect(t, e, natsconf.PartDirectory)
+	nc := connect(t, e, natsconf.ComponentDirectory)
 	var crowd []string
 	for i := range directory.MaxMembers + 2 {
 		crowd = append(crowd, fmt.Sprintf(`"u%d"`, i))

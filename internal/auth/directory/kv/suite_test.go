@@ -19,7 +19,7 @@ func TestSuite(t *testing.T) {
 		if engines[t] == nil {
 			engines[t] = startEngine(t)
 		}
-		return kv.New(connect(t, engines[t], natsconf.PartDirectory), kv.Options{})
+		return kv.New(connect(t, engines[t], natsconf.ComponentDirectory), kv.Options{})
 	})
 }
 

@@ -7,7 +7,7 @@ import (
 )
 
 // Recent has histories read from what the fan-out remembers, as far as it goes.
-func Recent(f *fanout.Fanout) history.Recent {
+func Recent(f *fanout.Fanout) history.RecentFunc {
 	return func(subject string, place streampos.Position, newest map[string]uint64) ([]history.Message, bool) {
 		stored, ok := f.Recall(subject, place, newest)
 		all := make([]history.Message, len(stored))

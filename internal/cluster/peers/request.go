@@ -13,23 +13,23 @@ import (
 )
 
 // noAnswer is the header of who cannot answer: the log there says why.
-const noAnswer = "Peers-No-Answer"
+const noResultHeader = "Peers-No-Answer"
 
 // answerFailed is the value of noAnswer from a node that knows the kind of request.
-const answerFailed = "failed"
+const handlerFailed = "failed"
 
 // Reply is what one node answers.
 type Reply[A any] struct {
-	Node string
-	Says A
+	Node  string
+	Value A
 }
 
 // Ask asks all other nodes, and returns their answers, by node, when there are all, or those
 // that have come after Options.Patience. The others are silent, by name: who has an answer
 // that cannot be read, too, and who does not know the question.
-func Ask[A any](ctx context.Context, p *Peers, kind string, question any) (replies []Reply[A], silent []string) {
-	said, silent := p.ask(ctx, kind, question)
-	for node, data := range said {
+func Request[A any](ctx context.Context, p *Peers, kind string, request any) (replies []Reply[A], silent []string) {
+	received, silent := p.request(ctx, kind, request)
+	for node, data := range received {
 		var a A
 		if err := json.Unmarshal(data, &a); err != nil {
 			p.opts.Logger.Warn("cannot decode the reply from another node", "node", node, "kind", kind, "error", err)
@@ -44,7 +44,7 @@ func Ask[A any](ctx context.Context, p *Peers, kind string, question any) (repli
 }
 
 // ask returns the answers as they are.
-func (p *Peers) ask(ctx context.Context, kind string, question any) (said map[string][]byte, silent []string) {
+func (p *Peers) request(ctx context.Context, kind string, request any) (received map[string][]byte, silent []string) {
 	others := p.Others()
 	if p.nc == nil || len(others) == 0 {
 		return nil, nil
@@ -61,25 +61,25 @@ func (p *Peers) ask(ctx context.Context, kind string, question any) (said map[st
 			silent = append(silent, node)
 		}
 	}
-	said = map[string][]byte{}
-	ctx, cancel := context.WithTimeout(ctx, p.opts.Patience)
+	received = map[string][]byte{}
+	ctx, cancel := context.WithTimeout(ctx, p.opts.RequestTimeout)
 	defer cancel()
-	err := p.collect(ctx, kind, question, func(node string, m *nats.Msg) (more bool) {
+	err := p.collect(ctx, kind, request, func(node string, m *nats.Msg) (more bool) {
 		delete(waiting, node)
-		if m.Header.Get(noAnswer) == "" {
-			said[node] = m.Data
+		if m.Header.Get(noResultHeader) == "" {
+			received[node] = m.Data
 		}
 		return len(waiting) > 0
 	})
 	if err != nil {
 		p.opts.Logger.Warn("failed to send a request to the other nodes", "kind", kind, "error", err)
 	}
-	return said, slices.DeleteFunc(silent, func(node string) bool { _, ok := said[node]; return ok })
+	return received, slices.DeleteFunc(silent, func(node string) bool { _, ok := received[node]; return ok })
 }
 
 // collect hands answers to take until that wants no more, or ctx ends.
-func (p *Peers) collect(ctx context.Context, kind string, question any, take func(node string, m *nats.Msg) bool) error {
-	data, err := json.Marshal(question)
+func (p *Peers) collect(ctx context.Context, kind string, request any, onReply func(node string, m *nats.Msg) bool) error {
+	data, err := json.Marshal(request)
 	if err != nil {
 		return err
 	}
@@ -89,7 +89,7 @@ func (p *Peers) collect(ctx context.Context, kind string, question any, take fun
 		return err
 	}
 	defer func() { _ = sub.Unsubscribe() }() // it ends with the connection in any case
-	if err := p.nc.PublishRequest(askRoot+kind+"."+p.self.Name, inbox, data); err != nil {
+	if err := p.nc.PublishRequest(requestPrefix+kind+"."+p.self.Name, inbox, data); err != nil {
 		return err
 	}
 	for {
@@ -100,7 +100,7 @@ func (p *Peers) collect(ctx context.Context, kind string, question any, take fun
 		if err != nil {
 			return err
 		}
-		if !take(strings.TrimPrefix(m.Subject, inbox+"."), m) {
+		if !onReply(strings.TrimPrefix(m.Subject, inbox+"."), m) {
 			return nil
 		}
 	}
@@ -108,10 +108,10 @@ func (p *Peers) collect(ctx context.Context, kind string, question any, take fun
 
 // Answer has f answer what other nodes ask of the kind, several at a time. Its context ends
 // when nobody waits any more.
-func Answer[Q, A any](p *Peers, kind string, f func(context.Context, Q) (A, error)) {
+func Handle[Q, A any](p *Peers, kind string, f func(context.Context, Q) (A, error)) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	p.answerers[kind] = func(ctx context.Context, data []byte) (any, error) {
+	p.handlers[kind] = func(ctx context.Context, data []byte) (any, error) {
 		var q Q
 		if err := json.Unmarshal(data, &q); err != nil {
 			return nil, fmt.Errorf("cannot decode the request: %w", err)
@@ -121,39 +121,39 @@ func Answer[Q, A any](p *Peers, kind string, f func(context.Context, Q) (A, erro
 }
 
 // asked answers a node.
-func (p *Peers) asked(m *nats.Msg) {
-	kind, node, ok := p.from(m, askRoot)
+func (p *Peers) handleRequest(m *nats.Msg) {
+	kind, node, ok := p.parseSubject(m, requestPrefix)
 	if !ok || m.Reply == "" {
 		return
 	}
-	p.heard(node)
+	p.markSeen(node)
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	f := p.answerers[kind]
-	p.tasks.Go(func() { p.answer(m, kind, f) }) // ends with the answer, soon after Stop
+	f := p.handlers[kind]
+	p.tasks.Go(func() { p.respond(m, kind, f) }) // ends with the answer, soon after Stop
 }
 
-func (p *Peers) answer(m *nats.Msg, kind string, f func(context.Context, []byte) (any, error)) {
-	ctx, cancel := context.WithTimeout(p.tasks.Context(), p.opts.Patience)
+func (p *Peers) respond(m *nats.Msg, kind string, f func(context.Context, []byte) (any, error)) {
+	ctx, cancel := context.WithTimeout(p.tasks.Context(), p.opts.RequestTimeout)
 	defer cancel()
-	began := time.Now()
+	start := time.Now()
 	out := &nats.Msg{Subject: m.Reply + "." + p.self.Name, Header: nats.Header{}}
 	var err error
 	if f == nil { // a newer node's, or its part does not run yet
-		out.Header.Set(noAnswer, "unknown")
+		out.Header.Set(noResultHeader, "unknown")
 	} else {
-		var answer any
-		if answer, err = f(ctx, m.Data); err == nil {
-			out.Data, err = json.Marshal(answer)
+		var reply any
+		if reply, err = f(ctx, m.Data); err == nil {
+			out.Data, err = json.Marshal(reply)
 		}
 		if n := int64(len(out.Data)); err == nil && n > p.nc.MaxPayload() {
 			err = fmt.Errorf("the reply is %d bytes, which exceeds the server's max_payload of %d", n, p.nc.MaxPayload())
 		}
 	}
 	if err != nil {
-		p.opts.Logger.Warn("failed to reply to another node", "kind", kind, "took", time.Since(began), "error", err)
+		p.opts.Logger.Warn("failed to reply to another node", "kind", kind, "took", time.Since(start), "error", err)
 		out.Data = nil
-		out.Header.Set(noAnswer, answerFailed)
+		out.Header.Set(noResultHeader, handlerFailed)
 	}
 	if err := p.nc.PublishMsg(out); err != nil && !errors.Is(err, nats.ErrConnectionClosed) {
 		p.opts.Logger.Warn("failed to reply to another node", "kind", kind, "error", err)

@@ -11,7 +11,7 @@ import (
 )
 
 // A leader that still answers may have nobody left who stores with it.
-func TestALeaderStoresWithAMajorityAlone(t *testing.T) {
+func TestSinceContactRequiresMajority(t *testing.T) {
 	const never = time.Duration(math.MaxInt64)
 	for _, c := range []struct {
 		name   string
@@ -36,12 +36,12 @@ func TestALeaderStoresWithAMajorityAlone(t *testing.T) {
 			}
 		}
 		info := fmt.Sprintf(`{"cluster":{"leader":"n1","replicas":[%s]}}`, strings.Join(replicas, ","))
-		if got, err := quorum.Alone([]byte(info)); err != nil || got != c.want {
+		if got, err := quorum.ParseStreamInfo([]byte(info)); err != nil || got != c.want {
 			t.Errorf("%s: alone for %v (%v), want %v", c.name, got, err, c.want)
 		}
 	}
 	for _, none := range []string{"", `{}`, `{"error":{"description":"no"}}`, `{"cluster":{"replicas":[]}}`} {
-		if got, err := quorum.Alone([]byte(none)); err == nil {
+		if got, err := quorum.ParseStreamInfo([]byte(none)); err == nil {
 			t.Errorf("%q says that it is alone for %v", none, got)
 		}
 	}

@@ -21,9 +21,9 @@ import (
 	"github.com/statuswire/statuswire/internal/testutil/testkit"
 )
 
-var browser = netip.MustParseAddrPort("203.0.113.9:51000")
+var clientAddr = netip.MustParseAddrPort("203.0.113.9:51000")
 
-func TestALinkShowsTheBrowsersAddress(t *testing.T) {
+func TestCalloutConnectionShowsClientAddress(t *testing.T) {
 	t.Parallel()
 	for _, c := range []struct {
 		name, from string
@@ -104,11 +104,11 @@ func logIn(t *testing.T, e *engine.Engine, from netip.AddrPort) uint64 {
 	return info.ClientID
 }
 
-func TestTheCalloutSeesTheBrowsersAddressAndItsAnswerComesBack(t *testing.T) {
+func TestCalloutReceivesClientAddressAndReturnsReply(t *testing.T) {
 	t.Parallel()
 	e := enginetest.Start(t, enginetest.Options(t))
 	requests := make(chan *nats.Msg, 1)
-	callout := enginetest.Connect(t, e, natsconf.PartCallout)
+	callout := enginetest.Connect(t, e, natsconf.ComponentCallout)
 	_, err := callout.Subscribe("$SYS.REQ.USER.AUTH", func(m *nats.Msg) {
 		requests <- m
 		m.Respond(nil)
@@ -119,7 +119,7 @@ func TestTheCalloutSeesTheBrowsersAddressAndItsAnswerComesBack(t *testing.T) {
 	if err := callout.Flush(); err != nil {
 		t.Fatal(err)
 	}
-	conn, preamble, err := e.DialLink(browser)
+	conn, preamble, err := e.DialLink(clientAddr)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -157,13 +157,13 @@ func decodePayload(t *testing.T, token []byte) string {
 	return string(text)
 }
 
-func TestManyLinksAtOnce(t *testing.T) {
+func TestConcurrentCalloutConnections(t *testing.T) {
 	t.Parallel()
 	e := enginetest.Start(t, enginetest.Options(t))
 	errs := make(chan error, 100)
 	for range cap(errs) {
 		go func() { // ends with its error
-			conn, _, err := e.DialLink(browser)
+			conn, _, err := e.DialLink(clientAddr)
 			if err == nil {
 				err = conn.Close()
 			}
@@ -177,10 +177,10 @@ func TestManyLinksAtOnce(t *testing.T) {
 	}
 }
 
-func TestALinkEndsWithTheServer(t *testing.T) {
+func TestStopClosesCalloutConnections(t *testing.T) {
 	t.Parallel()
 	e := enginetest.Start(t, enginetest.Options(t))
-	conn, _, err := e.DialLink(browser)
+	conn, _, err := e.DialLink(clientAddr)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -198,7 +198,7 @@ func TestALinkEndsWithTheServer(t *testing.T) {
 	}
 }
 
-func TestTheProxyHeaderIsByteForByte(t *testing.T) {
+func TestProxyHeaderEncoding(t *testing.T) {
 	t.Parallel()
 	const signature = "\r\n\r\n\x00\r\nQUIT\n"
 	for _, c := range []struct{ name, from, want string }{
@@ -214,11 +214,11 @@ func TestTheProxyHeaderIsByteForByte(t *testing.T) {
 	}
 }
 
-func BenchmarkDialLink(b *testing.B) {
+func BenchmarkDialCalloutConnection(b *testing.B) {
 	e := enginetest.Start(b, enginetest.Options(b))
 	b.ReportAllocs()
 	for b.Loop() {
-		conn, _, err := e.DialLink(browser)
+		conn, _, err := e.DialLink(clientAddr)
 		if err != nil {
 			b.Fatal(err)
 		}

@@ -1,11 +1,11 @@
 package engine_test
 
 // A use is one allow line of nats.conf and a subject that it must let through.
-type use struct{ line, subject string }
+type permissionCase struct{ line, subject string }
 
 // readsInside are what operators and viewers may both ask.
-func readsInside() []use {
-	return []use{
+func sharedReadCases() []permissionCase {
+	return []permissionCase{
 		{"$SYS.REQ.USER.INFO", "$SYS.REQ.USER.INFO"},
 		{"$JS.API.INFO", "$JS.API.INFO"},
 		{"$JS.API.STREAM.NAMES", "$JS.API.STREAM.NAMES"},
@@ -46,21 +46,21 @@ func readsInside() []use {
 
 // uses has every allow line of every user. A line of nats.conf that is not here
 // fails the test, and so does one here that is not in nats.conf.
-var uses = map[string]struct{ publish, subscribe []use }{
+var permissionCases = map[string]struct{ publish, subscribe []permissionCase }{
 	"SERVICE_KEY": {
-		publish: []use{{"submit.*.*.*", "status.c1.engine"}}, // by the mapping
-		subscribe: []use{
+		publish: []permissionCase{{"submit.*.*.*", "status.c1.engine"}}, // by the mapping
+		subscribe: []permissionCase{
 			{"status.*.*", "ingest.c1.engine"}, // stored and republished
 			{"presence.*", "presence.c1"},
 			{"_INBOX.>", "_INBOX.abc.1"},
 		},
 	},
 	"LIMITED_KEY": {
-		publish:   []use{{"submit.*.*.*.>", "status.c1.engine"}}, // by the mapping, in STATUS
-		subscribe: []use{{"_INBOX_limited.>", "_INBOX_limited.abc.1"}},
+		publish:   []permissionCase{{"submit.*.*.*.>", "status.c1.engine"}}, // by the mapping, in STATUS
+		subscribe: []permissionCase{{"_INBOX_limited.>", "_INBOX_limited.abc.1"}},
 	},
 	"OPERATOR_KEY": {
-		publish: append([]use{
+		publish: append([]permissionCase{
 			{"admin.conversation.*.operator", "admin.conversation.list"}, // by the mapping, as what follows
 			{"admin.category.*.operator", "admin.category.add"},
 			{"admin.session.*.operator", "admin.session.list"},
@@ -77,8 +77,8 @@ var uses = map[string]struct{ publish, subscribe []use }{
 			{"$JS.API.CONSUMER.PAUSE.*.*", "$JS.API.CONSUMER.PAUSE.STATUS.d"},
 			{"edge.*.*", "edge.c1.join"},
 			{"$SRV.>", "$SRV.PING.edge"},
-		}, readsInside()...),
-		subscribe: []use{
+		}, sharedReadCases()...),
+		subscribe: []permissionCase{
 			{"status.>", "ingest.c1.engine"},
 			{"presence.>", "presence.c1"},
 			{"audit.>", "audit.denied"},
@@ -87,7 +87,7 @@ var uses = map[string]struct{ publish, subscribe []use }{
 		},
 	},
 	"VIEWER_KEY": {
-		publish: append([]use{
+		publish: append([]permissionCase{
 			{"admin.conversation.show.viewer", "admin.conversation.show.viewer"},
 			{"admin.conversation.list.viewer", "admin.conversation.list.viewer"},
 			{"admin.session.list.viewer", "admin.session.list.viewer"},
@@ -108,8 +108,8 @@ var uses = map[string]struct{ publish, subscribe []use }{
 			{"$SRV.INFO.>", "$SRV.INFO.edge"},
 			{"$SRV.STATS", "$SRV.STATS"},
 			{"$SRV.STATS.>", "$SRV.STATS.edge"},
-		}, readsInside()...),
-		subscribe: []use{
+		}, sharedReadCases()...),
+		subscribe: []permissionCase{
 			{"status.>", "ingest.c1.engine"},
 			{"presence.>", "presence.c1"},
 			{"audit.>", "audit.denied"},
@@ -118,7 +118,7 @@ var uses = map[string]struct{ publish, subscribe []use }{
 		},
 	},
 	"KEYS_KEY": {
-		publish: []use{
+		publish: []permissionCase{
 			{"$KV.keys.>", "$KV.keys.ci"},
 			{"$JS.API.STREAM.INFO.KV_keys", "$JS.API.STREAM.INFO.KV_keys"},
 			{"$JS.API.STREAM.MSG.GET.KV_keys", "$JS.API.STREAM.MSG.GET.KV_keys"},
@@ -126,10 +126,10 @@ var uses = map[string]struct{ publish, subscribe []use }{
 			{"$JS.API.CONSUMER.MSG.NEXT.KV_keys.*", "$JS.API.CONSUMER.MSG.NEXT.KV_keys.w"},
 			{"$JS.API.CONSUMER.DELETE.KV_keys.*", "$JS.API.CONSUMER.DELETE.KV_keys.w"},
 		},
-		subscribe: []use{{"_INBOX_keys.>", "_INBOX_keys.abc.1"}},
+		subscribe: []permissionCase{{"_INBOX_keys.>", "_INBOX_keys.abc.1"}},
 	},
 	"REVOCATIONS_KEY": {
-		publish: []use{
+		publish: []permissionCase{
 			{"$KV.revocations.>", "$KV.revocations.block.alice"},
 			{"$JS.API.STREAM.INFO.KV_revocations", "$JS.API.STREAM.INFO.KV_revocations"},
 			{"$JS.API.STREAM.MSG.GET.KV_revocations", "$JS.API.STREAM.MSG.GET.KV_revocations"},
@@ -137,19 +137,19 @@ var uses = map[string]struct{ publish, subscribe []use }{
 			{"$JS.API.CONSUMER.MSG.NEXT.KV_revocations.*", "$JS.API.CONSUMER.MSG.NEXT.KV_revocations.w"},
 			{"$JS.API.CONSUMER.DELETE.KV_revocations.*", "$JS.API.CONSUMER.DELETE.KV_revocations.w"},
 		},
-		subscribe: []use{{"_INBOX_revocations.>", "_INBOX_revocations.abc.1"}},
+		subscribe: []permissionCase{{"_INBOX_revocations.>", "_INBOX_revocations.abc.1"}},
 	},
 	"GATEWAY_KEY": {
-		publish:   []use{{"edge.*.*.*.*", "edge.c1.join.alice.statuswire"}},
-		subscribe: []use{{"_INBOX_gateway.>", "_INBOX_gateway.abc.1"}},
+		publish:   []permissionCase{{"edge.*.*.*.*", "edge.c1.join.alice.statuswire"}},
+		subscribe: []permissionCase{{"_INBOX_gateway.>", "_INBOX_gateway.abc.1"}},
 	},
 	"FANOUT_KEY": {
-		publish: []use{
+		publish: []permissionCase{
 			{"$JS.API.DIRECT.GET.STATUS", "$JS.API.DIRECT.GET.STATUS"},
 			{"$JS.API.DIRECT.GET.STATUS.>", "$JS.API.DIRECT.GET.STATUS.status.c1.engine"},
 			{"$JS.API.STREAM.INFO.STATUS", "$JS.API.STREAM.INFO.STATUS"},
 		},
-		subscribe: []use{
+		subscribe: []permissionCase{
 			{"status.*.*", "ingest.c1.engine"}, // stored and republished
 			{"presence.*", "presence.c1"},
 			{"_INBOX_fanout.>", "_INBOX_fanout.abc.1"},
@@ -159,7 +159,7 @@ var uses = map[string]struct{ publish, subscribe []use }{
 		},
 	},
 	"BROADCASTER_KEY": {
-		publish: []use{
+		publish: []permissionCase{
 			{"ingest.*.*", "ingest.c1.engine"},
 			{"_INBOX.>", "_INBOX.abc.1"},
 			{"_INBOX_key.>", "_INBOX_key.indexer.1"},
@@ -170,14 +170,14 @@ var uses = map[string]struct{ publish, subscribe []use }{
 			{"$JS.API.STREAM.MSG.GET.STATUS", "$JS.API.STREAM.MSG.GET.STATUS"},
 			{"$JS.API.DIRECT.GET.STATUS", "$JS.API.DIRECT.GET.STATUS"},
 		},
-		subscribe: []use{
+		subscribe: []permissionCase{
 			{"submit.>", "status.c1.engine"}, // by the mapping
 			{"runs.status", "runs.status"},
 			{"_INBOX_broadcaster.>", "_INBOX_broadcaster.abc.1"},
 		},
 	},
 	"EDGE_KEY": {
-		publish: []use{
+		publish: []permissionCase{
 			{"$JS.API.DIRECT.GET.STATUS", "$JS.API.DIRECT.GET.STATUS"},
 			{"$JS.API.DIRECT.GET.STATUS.>", "$JS.API.DIRECT.GET.STATUS.status.c1.engine"},
 			{"$JS.API.STREAM.INFO.STATUS", "$JS.API.STREAM.INFO.STATUS"},
@@ -185,7 +185,7 @@ var uses = map[string]struct{ publish, subscribe []use }{
 			{"_INBOX_user.>", "_INBOX_user.alice.1"},
 			{"_R_.>", "_R_.abc.1"},
 		},
-		subscribe: []use{
+		subscribe: []permissionCase{
 			{"edge.*.*", "edge.c1.join"},
 			{"edge.*.*.*.*", "edge.c1.join.alice.statuswire"},
 			{"$SRV.>", "$SRV.INFO.edge"},
@@ -193,18 +193,18 @@ var uses = map[string]struct{ publish, subscribe []use }{
 		},
 	},
 	"ADMIN_KEY": {
-		publish: []use{
+		publish: []permissionCase{
 			{"$JS.API.STREAM.PURGE.STATUS", "$JS.API.STREAM.PURGE.STATUS"},
 			{"_R_.>", "_R_.abc.1"},
 		},
-		subscribe: []use{
+		subscribe: []permissionCase{
 			{"admin.>", "admin.conversation.create.operator"},
 			{"$SRV.>", "$SRV.PING"},
 			{"_INBOX_admin.>", "_INBOX_admin.abc.1"},
 		},
 	},
 	"DIRECTORY_KEY": {
-		publish: []use{
+		publish: []permissionCase{
 			{"$KV.directory.>", "$KV.directory.c1"},
 			{"$JS.API.STREAM.INFO.KV_directory", "$JS.API.STREAM.INFO.KV_directory"},
 			{"$JS.API.STREAM.MSG.GET.KV_directory", "$JS.API.STREAM.MSG.GET.KV_directory"},
@@ -212,30 +212,30 @@ var uses = map[string]struct{ publish, subscribe []use }{
 			{"$JS.API.CONSUMER.MSG.NEXT.KV_directory.*", "$JS.API.CONSUMER.MSG.NEXT.KV_directory.w"},
 			{"$JS.API.CONSUMER.DELETE.KV_directory.*", "$JS.API.CONSUMER.DELETE.KV_directory.w"},
 		},
-		subscribe: []use{{"_INBOX_directory.>", "_INBOX_directory.abc.1"}},
+		subscribe: []permissionCase{{"_INBOX_directory.>", "_INBOX_directory.abc.1"}},
 	},
 	"PRESENCE_KEY": {
-		publish: []use{
+		publish: []permissionCase{
 			{"presence.*", "presence.c1"},
 			{"presence.node.*", "presence.node.snapshot"},
 		},
-		subscribe: []use{{"presence.node.*", "presence.node.snapshot"}},
+		subscribe: []permissionCase{{"presence.node.*", "presence.node.snapshot"}},
 	},
 	"AUDIT_KEY": {
-		publish:   []use{{"audit.*", "audit.denied"}, {"audit.admin.*", "audit.admin.kicked"}, {"deprecated.audit.admin", "deprecated.audit.admin"}},
-		subscribe: []use{{"_INBOX_audit.>", "_INBOX_audit.abc.1"}},
+		publish:   []permissionCase{{"audit.*", "audit.denied"}, {"audit.admin.*", "audit.admin.kicked"}, {"deprecated.audit.admin", "deprecated.audit.admin"}},
+		subscribe: []permissionCase{{"_INBOX_audit.>", "_INBOX_audit.abc.1"}},
 	},
 	"MARKS_KEY": {
-		publish: []use{
+		publish: []permissionCase{
 			{"marks.*", "marks.node"},
 			{"marks.*.now", "marks.node.now"},
 			{"$JS.API.STREAM.INFO.MARKS", "$JS.API.STREAM.INFO.MARKS"},
 			{"$JS.API.DIRECT.GET.MARKS", "$JS.API.DIRECT.GET.MARKS"},
 		},
-		subscribe: []use{{"marks.*", "marks.node"}, {"marks.*.now", "marks.node.now"}, {"_INBOX_marks.>", "_INBOX_marks.abc.1"}},
+		subscribe: []permissionCase{{"marks.*", "marks.node"}, {"marks.*.now", "marks.node.now"}, {"_INBOX_marks.>", "_INBOX_marks.abc.1"}},
 	},
 	"RUNS_KEY": {
-		publish: []use{
+		publish: []permissionCase{
 			{"run.*.*.*", "run.c1.r1.text"},
 			{"runs.*", "runs.request"},
 			{"_INBOX_runs.>", "_INBOX_runs.abc.1"},
@@ -243,14 +243,14 @@ var uses = map[string]struct{ publish, subscribe []use }{
 			{"$JS.API.STREAM.PURGE.RUNS", "$JS.API.STREAM.PURGE.RUNS"},
 			{"$JS.API.DIRECT.GET.RUNS", "$JS.API.DIRECT.GET.RUNS"},
 		},
-		subscribe: []use{{"runs.*", "runs.request"}, {"_INBOX_runs.>", "_INBOX_runs.abc.1"}},
+		subscribe: []permissionCase{{"runs.*", "runs.request"}, {"_INBOX_runs.>", "_INBOX_runs.abc.1"}},
 	},
 	"PEERS_KEY": {
-		publish:   []use{{"peers.*.*.*", "peers.tell.hello.n1"}, {"_INBOX_peers.>", "_INBOX_peers.abc.n1"}},
-		subscribe: []use{{"peers.*.*.*", "peers.ask.sessions.n1"}, {"_INBOX_peers.>", "_INBOX_peers.abc.n1"}},
+		publish:   []permissionCase{{"peers.*.*.*", "peers.tell.hello.n1"}, {"_INBOX_peers.>", "_INBOX_peers.abc.n1"}},
+		subscribe: []permissionCase{{"peers.*.*.*", "peers.ask.sessions.n1"}, {"_INBOX_peers.>", "_INBOX_peers.abc.n1"}},
 	},
 	"CONSUMERS_KEY": {
-		publish: []use{
+		publish: []permissionCase{
 			{"$JS.API.STREAM.INFO.STATUS", "$JS.API.STREAM.INFO.STATUS"},
 			{"$JS.API.CONSUMER.INFO.STATUS.*", "$JS.API.CONSUMER.INFO.STATUS.view"},
 			{"$JS.API.CONSUMER.DELETE.STATUS.*", "$JS.API.CONSUMER.DELETE.STATUS.view"},
@@ -258,13 +258,13 @@ var uses = map[string]struct{ publish, subscribe []use }{
 			{"$JS.API.CONSUMER.CREATE.STATUS.>", "$JS.API.CONSUMER.CREATE.STATUS.view"},
 			{"_R_.>", "_R_.abc.1"},
 		},
-		subscribe: []use{
+		subscribe: []permissionCase{
 			{"consumer.*.STATUS.>", "consumer.create.STATUS.view"},
 			{"_INBOX_consumers.>", "_INBOX_consumers.abc.1"},
 		},
 	},
 	"STATE_CONSUMERS_KEY": {
-		publish: []use{
+		publish: []permissionCase{
 			{"$JS.API.STREAM.INFO.AUDIT", "$JS.API.STREAM.INFO.AUDIT"},
 			{"$JS.API.CONSUMER.INFO.AUDIT.*", "$JS.API.CONSUMER.INFO.AUDIT.view"},
 			{"$JS.API.CONSUMER.DELETE.AUDIT.*", "$JS.API.CONSUMER.DELETE.AUDIT.view"},
@@ -277,48 +277,48 @@ var uses = map[string]struct{ publish, subscribe []use }{
 			{"$JS.API.CONSUMER.CREATE.AUDIT_ADMIN.>", "$JS.API.CONSUMER.CREATE.AUDIT_ADMIN.view"},
 			{"_R_.>", "_R_.abc.1"},
 		},
-		subscribe: []use{
+		subscribe: []permissionCase{
 			{"consumer.*.AUDIT.>", "consumer.create.AUDIT.view"},
 			{"consumer.*.AUDIT_ADMIN.>", "consumer.create.AUDIT_ADMIN.view"},
 			{"_INBOX_state_consumers.>", "_INBOX_state_consumers.abc.1"},
 		},
 	},
 	"MANAGER_KEY": {
-		publish:   []use{{"admin.conversation.*.manager", "admin.conversation.put.manager"}, {"admin.category.*.manager", "admin.category.add.manager"}},
-		subscribe: []use{{"_INBOX_manager.>", "_INBOX_manager.abc.1"}},
+		publish:   []permissionCase{{"admin.conversation.*.manager", "admin.conversation.put.manager"}, {"admin.category.*.manager", "admin.category.add.manager"}},
+		subscribe: []permissionCase{{"_INBOX_manager.>", "_INBOX_manager.abc.1"}},
 	},
 	"ASKER_KEY": {
-		publish:   []use{{"directory.check", "directory.check"}, {"directory.conversations", "directory.conversations"}},
-		subscribe: []use{{"directory.changed", "directory.changed"}, {"_INBOX_asker.>", "_INBOX_asker.abc.1"}},
+		publish:   []permissionCase{{"directory.check", "directory.check"}, {"directory.conversations", "directory.conversations"}},
+		subscribe: []permissionCase{{"directory.changed", "directory.changed"}, {"_INBOX_asker.>", "_INBOX_asker.abc.1"}},
 	},
 	"RESPONDER_KEY": {
-		publish: []use{{"directory.changed", "directory.changed"}, {"_INBOX_asker.>", "_INBOX_asker.abc.1"}},
-		subscribe: []use{
+		publish: []permissionCase{{"directory.changed", "directory.changed"}, {"_INBOX_asker.>", "_INBOX_asker.abc.1"}},
+		subscribe: []permissionCase{
 			{"directory.check", "directory.check"},
 			{"directory.conversations", "directory.conversations"},
 			{"_INBOX_responder.>", "_INBOX_responder.abc.1"},
 		},
 	},
 	"STREAMS_KEY": {
-		publish: []use{
+		publish: []permissionCase{
 			{"$JS.API.INFO", "$JS.API.INFO"},
 			{"$JS.API.STREAM.INFO.*", "$JS.API.STREAM.INFO.STATUS"},
 			{"$JS.API.STREAM.CREATE.*", "$JS.API.STREAM.CREATE.STATUS"},
 			{"$JS.API.STREAM.UPDATE.*", "$JS.API.STREAM.UPDATE.STATUS"},
 		},
-		subscribe: []use{{"_INBOX_streams.>", "_INBOX_streams.abc.1"}},
+		subscribe: []permissionCase{{"_INBOX_streams.>", "_INBOX_streams.abc.1"}},
 	},
 	"STATE_STREAMS_KEY": {
-		publish: []use{
+		publish: []permissionCase{
 			{"$JS.API.INFO", "$JS.API.INFO"},
 			{"$JS.API.STREAM.INFO.*", "$JS.API.STREAM.INFO.AUDIT"},
 			{"$JS.API.STREAM.CREATE.*", "$JS.API.STREAM.CREATE.AUDIT"},
 			{"$JS.API.STREAM.UPDATE.*", "$JS.API.STREAM.UPDATE.AUDIT"},
 		},
-		subscribe: []use{{"_INBOX_state_streams.>", "_INBOX_state_streams.abc.1"}},
+		subscribe: []permissionCase{{"_INBOX_state_streams.>", "_INBOX_state_streams.abc.1"}},
 	},
 	"BACKUP_KEY": {
-		publish: []use{
+		publish: []permissionCase{
 			{"$JS.API.STREAM.INFO.STATUS", "$JS.API.STREAM.INFO.STATUS"},
 			{"$JS.API.STREAM.SNAPSHOT.STATUS", "$JS.API.STREAM.SNAPSHOT.STATUS"},
 			{"$JS.SNAPSHOT.ACK.STATUS.>", "$JS.SNAPSHOT.ACK.STATUS.abc.1"},
@@ -329,13 +329,13 @@ var uses = map[string]struct{ publish, subscribe []use }{
 			{"backup.closed.STATUS", "backup.closed.STATUS"},
 			{"_R_.>", "_R_.abc.1"},
 		},
-		subscribe: []use{
+		subscribe: []permissionCase{
 			{"admin.backup.*.*", "admin.backup.begin.operator"},
 			{"_INBOX_backup.>", "_INBOX_backup.abc.1"},
 		},
 	},
 	"STATE_BACKUP_KEY": {
-		publish: []use{
+		publish: []permissionCase{
 			{"backup.closed.AUDIT", "backup.closed.AUDIT"},
 			{"backup.closed.AUDIT_ADMIN", "backup.closed.AUDIT_ADMIN"},
 			{"$JS.API.STREAM.SNAPSHOT.KV_directory", "$JS.API.STREAM.SNAPSHOT.KV_directory"},
@@ -368,36 +368,36 @@ var uses = map[string]struct{ publish, subscribe []use }{
 			{"$KV.keys.>", "$KV.keys.abc.1"},
 			{"$KV.revocations.>", "$KV.revocations.abc.1"},
 		},
-		subscribe: []use{
+		subscribe: []permissionCase{
 			{"_INBOX_state_backup.>", "_INBOX_state_backup.abc.1"},
 		},
 	},
 	"ADMIN_HTTP_KEY": {
-		publish: []use{
+		publish: []permissionCase{
 			{"admin.>", "admin.conversation.put.manager"},
 			{"$JS.API.STREAM.INFO.STATUS", "$JS.API.STREAM.INFO.STATUS"},
 			{"$JS.API.DIRECT.GET.STATUS", "$JS.API.DIRECT.GET.STATUS"},
 			{"$JS.API.DIRECT.GET.AUDIT", "$JS.API.DIRECT.GET.AUDIT"},
 			{"$JS.API.DIRECT.GET.AUDIT_ADMIN", "$JS.API.DIRECT.GET.AUDIT_ADMIN"},
 		},
-		subscribe: []use{{"_INBOX_admin_http.>", "_INBOX_admin_http.abc.1"}},
+		subscribe: []permissionCase{{"_INBOX_admin_http.>", "_INBOX_admin_http.abc.1"}},
 	},
 	"PRIMER_KEY": {
-		publish:   []use{{"prime.*", "prime.STATUS"}, {"prime.*", "prime.STATE"}, {"prime.*", "prime.SYS"}},
-		subscribe: []use{{"_INBOX_primer.>", "_INBOX_primer.abc.1"}},
+		publish:   []permissionCase{{"prime.*", "prime.STATUS"}, {"prime.*", "prime.STATE"}, {"prime.*", "prime.SYS"}},
+		subscribe: []permissionCase{{"_INBOX_primer.>", "_INBOX_primer.abc.1"}},
 	},
 	"MEMBERS_KEY": {
-		publish: []use{
+		publish: []permissionCase{
 			{"$JS.API.SERVER.REMOVE", "$JS.API.SERVER.REMOVE"},
 			{"$JS.API.META.LEADER.STEPDOWN", "$JS.API.META.LEADER.STEPDOWN"},
 		},
-		subscribe: []use{{"_INBOX_members.>", "_INBOX_members.abc.1"}},
+		subscribe: []permissionCase{{"_INBOX_members.>", "_INBOX_members.abc.1"}},
 	},
 	"CALLOUT_KEY": {
-		subscribe: []use{{"$SYS.REQ.USER.AUTH", login}},
+		subscribe: []permissionCase{{"$SYS.REQ.USER.AUTH", loginPlaceholder}},
 	},
 	"SYSTEM_KEY": {
-		publish: []use{
+		publish: []permissionCase{
 			{"$SYS.REQ.USER.INFO", "$SYS.REQ.USER.INFO"},
 			{"$SYS.REQ.SERVER.PING", "$SYS.REQ.SERVER.PING"},
 			{"$SYS.REQ.SERVER.PING.*", "$SYS.REQ.SERVER.PING.CONNZ"},
@@ -415,7 +415,7 @@ var uses = map[string]struct{ publish, subscribe []use }{
 			{"$SYS.REQ.SERVER.*.KICK", "$SYS.REQ.SERVER.N1.KICK"},
 			{"$SYS.REQ.ACCOUNT.*.*", "$SYS.REQ.ACCOUNT.STATUS.CONNZ"},
 		},
-		subscribe: []use{
+		subscribe: []permissionCase{
 			{"$SYS.ACCOUNT.>", "$SYS.ACCOUNT.STATUS.CONNECT"},
 			{"$SYS.SERVER.>", "$SYS.SERVER.N1.STATSZ"},
 			{"_INBOX_system.>", "_INBOX_system.abc.1"},
@@ -425,4 +425,4 @@ var uses = map[string]struct{ publish, subscribe []use }{
 
 // login stands for a connection that only the callout can decide: nobody else may
 // publish its subject.
-const login = "a login"
+const loginPlaceholder = "a login"

@@ -14,14 +14,14 @@ import (
 const (
 	// compareEvery is how often a node compares its copies with the leaders', and how long it
 	// waits for a leader's answer. While Start waits for the result it does so every compareSoon.
-	compareEvery = 2 * time.Second
-	compareSoon  = 100 * time.Millisecond
+	replicaCheckInterval        = 2 * time.Second
+	replicaStartupCheckInterval = 100 * time.Millisecond
 )
 
 // Copies returns an error while a copy of a stream that this node should hold is missing or
 // behind. It answers from memory, and is nil for a standalone server and for an edge.
 func (e *Engine) Copies() error {
-	if watch := e.copies.Load(); watch != nil {
+	if watch := e.replicas.Load(); watch != nil {
 		return watch.Err()
 	}
 	return nil
@@ -29,28 +29,28 @@ func (e *Engine) Copies() error {
 
 // watchCopies keeps Copies up to date until Stop. It returns once all copies are current, or
 // after patience.
-func (e *Engine) watchCopies(ctx context.Context, all []stream, patience time.Duration) error {
-	c, hangUp, err := e.clients()
+func (e *Engine) watchReplicas(ctx context.Context, all []stream, timeout time.Duration) error {
+	c, closeConns, err := e.clients()
 	if err != nil {
 		return err
 	}
 	c.reads.Conn().Close() // not needed here
 	watch := newReplicaWatch(all, func(ctx context.Context, s stream) replicaSample {
 		if s.account == natsconf.AccountStatus {
-			return e.compare(ctx, c.status, s)
+			return e.sampleReplica(ctx, c.status, s)
 		}
-		return e.compare(ctx, c.state, s)
+		return e.sampleReplica(ctx, c.state, s)
 	})
-	e.copies.Store(watch)
-	for end := time.Now().Add(patience); ; {
-		watch.Look(ctx)
-		if watch.Err() == nil || time.Now().After(end) || e.tasks.Context().Err() != nil || !pause.For(ctx.Done(), compareSoon) {
+	e.replicas.Store(watch)
+	for end := time.Now().Add(timeout); ; {
+		watch.Check(ctx)
+		if watch.Err() == nil || time.Now().After(end) || e.tasks.Context().Err() != nil || !pause.For(ctx.Done(), replicaStartupCheckInterval) {
 			break
 		}
 	}
 	e.tasks.Go(func() { // Stop closes the connections too
-		defer hangUp()
-		for failed := false; ; watch.Look(e.tasks.Context()) {
+		defer closeConns()
+		for failed := false; ; watch.Check(e.tasks.Context()) {
 			err := watch.Err()
 			switch {
 			case err != nil && !failed:
@@ -59,7 +59,7 @@ func (e *Engine) watchCopies(ctx context.Context, all []stream, patience time.Du
 				e.logger.Info("all stream replicas on this node are up to date")
 			}
 			failed = err != nil
-			if !pause.For(e.tasks.Done(), compareEvery) {
+			if !pause.For(e.tasks.Done(), replicaCheckInterval) {
 				return
 			}
 		}
@@ -68,12 +68,12 @@ func (e *Engine) watchCopies(ctx context.Context, all []stream, patience time.Du
 }
 
 // compare asks the leader of a stream first, then looks at this node's copy.
-func (e *Engine) compare(ctx context.Context, js jetstream.JetStream, s stream) replicaSample {
-	srv, err := e.dialable()
+func (e *Engine) sampleReplica(ctx context.Context, js jetstream.JetStream, s stream) replicaSample {
+	srv, err := e.dialableServer()
 	if err != nil {
 		return replicaSample{}
 	}
-	ctx, cancel := context.WithTimeout(ctx, compareEvery)
+	ctx, cancel := context.WithTimeout(ctx, replicaCheckInterval)
 	defer cancel()
 	stream, err := js.Stream(ctx, s.name)
 	if err != nil {
@@ -83,12 +83,12 @@ func (e *Engine) compare(ctx context.Context, js jetstream.JetStream, s stream) 
 	if info.Cluster == nil || info.Cluster.Leader == "" { // without a leader a follower may answer
 		return replicaSample{}
 	}
-	sample := replicaSample{Answered: true, Leader: info.State.LastSeq}
-	sample.Own, sample.Fault = localReplica(srv, s)
+	sample := replicaSample{LeaderReplied: true, LeaderSeq: info.State.LastSeq}
+	sample.LocalSeq, sample.Fault = localReplica(srv, s)
 	if sample.Fault == replicaUnassigned {
-		linked, holders := linkedTo(srv), 1
+		connected, holders := connectedNodes(srv), 1
 		for _, peer := range info.Cluster.Replicas {
-			if _, up := linked[status.SafeToken(peer.Name)]; up && peer.Current {
+			if _, up := connected[status.SafeToken(peer.Name)]; up && peer.Current {
 				holders++
 			}
 		}

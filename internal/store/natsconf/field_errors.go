@@ -15,17 +15,17 @@ var position = regexp.MustCompile(`^:(\d+):-?\d+: `)
 // that its lines came from. Warnings are logged.
 func fieldErrors(opts Options, places []conffile.Place, err error) error {
 	locate := func(err error) *Error {
-		text, at := err.Error(), conffile.Place{File: opts.Name}
+		text, place := err.Error(), conffile.Place{File: opts.Name}
 		if m := position.FindStringSubmatch(text); m != nil {
 			text = text[len(m[0]):]
 			if line, err := strconv.Atoi(m[1]); err == nil && line >= 1 && line <= len(places) {
-				at = places[line-1]
+				place = places[line-1]
 			}
 		}
 		if strings.HasSuffix(text, "import not authorized") {
 			text += ": add an export that covers this subject to the account that it is imported from, and list the importing account in its accounts"
 		}
-		return at.Errorf("%s", text)
+		return place.Errorf("%s", text)
 	}
 	all, ok := err.(interface{ Errors() []error })
 	if !ok {
@@ -36,9 +36,9 @@ func fieldErrors(opts Options, places []conffile.Place, err error) error {
 			opts.Logger.Warn(locate(warning).Error())
 		}
 	}
-	var faults []*Error
-	for _, fault := range all.Errors() {
-		faults = append(faults, locate(fault))
+	var errs []*Error
+	for _, fieldErr := range all.Errors() {
+		errs = append(errs, locate(fieldErr))
 	}
-	return conffile.Join(faults)
+	return conffile.Join(errs)
 }

@@ -18,8 +18,8 @@ const lookupTimeout = 2 * time.Second
 // name: the cluster would have one more than a majority is counted by. It asks for the
 // addresses of the names, so it holds for this machine only. A name that nobody knows
 // yet may be this server's.
-func (c *Config) CheckPlace(ctx context.Context) error {
-	if !c.Clustered() || !c.Stores() {
+func (c *Config) CheckOwnRoute(ctx context.Context) error {
+	if !c.Clustered() || !c.IsDataNode() {
 		return nil
 	}
 	ctx, cancel := context.WithTimeout(ctx, lookupTimeout)

@@ -13,14 +13,14 @@ import (
 // connection of the user, or else on this one for the next connection. The error is this
 // node's.
 func (f *Fleet) Explain(ctx context.Context, q session.Question) (session.Explanation, error) {
-	replies, silent := peers.Ask[*session.Explanation](ctx, f.peers, kindWhy, q)
-	own, err := f.whyIfConnected(ctx, q)
+	replies, silent := peers.Request[*session.Explanation](ctx, f.peers, kindWhy, q)
+	own, err := f.explainIfConnected(ctx, q)
 	if err != nil {
 		return session.Explanation{}, err
 	}
 	var all []peers.Reply[*session.Explanation]
-	for _, r := range append(replies, peers.Reply[*session.Explanation]{Node: f.peers.Self().Name, Says: own}) {
-		if r.Says != nil {
+	for _, r := range append(replies, peers.Reply[*session.Explanation]{Node: f.peers.Self().Name, Value: own}) {
+		if r.Value != nil {
 			all = append(all, r)
 		}
 	}
@@ -28,11 +28,11 @@ func (f *Fleet) Explain(ctx context.Context, q session.Question) (session.Explan
 	var x session.Explanation
 	switch len(all) {
 	case 0:
-		x, err = f.here.Explain(ctx, q)
+		x, err = f.local.Explain(ctx, q)
 	case 1:
-		x = *all[0].Says
+		x = *all[0].Value
 	default:
-		x = together(all)
+		x = mergeExplanations(all)
 	}
 	x.Silent = silent
 	return x, err
@@ -40,34 +40,34 @@ func (f *Fleet) Explain(ctx context.Context, q session.Question) (session.Explan
 
 // whyIfConnected explains for the connections of the user on this node; nil when there is
 // none.
-func (f *Fleet) whyIfConnected(ctx context.Context, q session.Question) (*session.Explanation, error) {
-	if len(f.here.Sessions(session.Filter{User: q.User, Limit: 1})) == 0 {
+func (f *Fleet) explainIfConnected(ctx context.Context, q session.Question) (*session.Explanation, error) {
+	if len(f.local.Sessions(session.Filter{User: q.User, Limit: 1})) == 0 {
 		return nil, nil
 	}
-	x, err := f.here.Explain(ctx, q)
+	x, err := f.local.Explain(ctx, q)
 	return &x, err
 }
 
 // together has the steps of each node, and allows what all of them allow.
-func together(all []peers.Reply[*session.Explanation]) session.Explanation {
-	x := session.Explanation{Question: all[0].Says.Question, Allowed: true}
+func mergeExplanations(all []peers.Reply[*session.Explanation]) session.Explanation {
+	x := session.Explanation{Question: all[0].Value.Question, Allowed: true}
 	var refused []string
 	for _, r := range all {
-		for _, step := range r.Says.Steps {
+		for _, step := range r.Value.Steps {
 			step.Node = r.Node
 			x.Steps = append(x.Steps, step)
 		}
-		x.Sessions = append(x.Sessions, r.Says.Sessions...)
-		if !r.Says.Allowed {
+		x.Sessions = append(x.Sessions, r.Value.Sessions...)
+		if !r.Value.Allowed {
 			x.Allowed = false
-			x.Answer = r.Says.Answer
+			x.Answer = r.Value.Answer
 			refused = append(refused, r.Node)
 		}
 	}
-	verdict := session.Step{Name: "verdict", Found: "allowed on all nodes that have a connection of the user", From: "the steps above"}
+	decision := session.Step{Name: "verdict", Found: "allowed on all nodes that have a connection of the user", From: "the steps above"}
 	if !x.Allowed {
-		verdict.Found = "refused on " + strings.Join(refused, ", ") + ": " + x.Answer
+		decision.Found = "refused on " + strings.Join(refused, ", ") + ": " + x.Answer
 	}
-	x.Steps = append(x.Steps, verdict)
+	x.Steps = append(x.Steps, decision)
 	return x
 }

@@ -14,20 +14,20 @@ import (
 	"github.com/statuswire/statuswire/internal/testutil/testkit"
 )
 
-func TestACluster(t *testing.T) {
+func TestEnsureStreamInCluster(t *testing.T) {
 	engines, _ := enginetest.StartCluster(t)
-	js, err := jetstream.New(enginetest.Connect(t, engines[0], natsconf.PartStreams), jetstream.WithDefaultTimeout(testkit.WaitLimit))
+	js, err := jetstream.New(enginetest.Connect(t, engines[0], natsconf.ComponentStreams), jetstream.WithDefaultTimeout(testkit.WaitLimit))
 	if err != nil {
 		t.Fatal(err)
 	}
 	config := jetstream.StreamConfig{Name: "S", Subjects: []string{"s"}, MaxMsgSize: 7}
 	var log bytes.Buffer
-	maker := streams.Maker{Shared: true, Replicas: 3, Refused: func(error) {}, Logger: slog.New(slog.NewTextHandler(&log, nil))}
-	ensure := func(replicas int) (streams.Made, *jetstream.StreamInfo) {
+	provisioner := streams.Provisioner{Clustered: true, Replicas: 3, OnRetry: func(error) {}, Logger: slog.New(slog.NewTextHandler(&log, nil))}
+	ensure := func(replicas int) (streams.Result, *jetstream.StreamInfo) {
 		t.Helper()
 		log.Reset()
-		maker.Replicas = replicas
-		made, err := maker.Stream(t.Context(), js, config)
+		provisioner.Replicas = replicas
+		result, err := provisioner.EnsureStream(t.Context(), js, config)
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -35,22 +35,22 @@ func TestACluster(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		return made, s.CachedInfo()
+		return result, s.CachedInfo()
 	}
-	if made, info := ensure(3); made.Again || info.Config.Replicas != 3 || !made.Created.Equal(info.Created) {
-		t.Errorf("made %+v, with %d replicas", made, info.Config.Replicas)
+	if result, info := ensure(3); result.NeedsRetry || info.Config.Replicas != 3 || !result.Created.Equal(info.Created) {
+		t.Errorf("made %+v, with %d replicas", result, info.Config.Replicas)
 	}
 
 	t.Run("lowers no replicas for a server that knows of fewer", func(t *testing.T) {
-		if made, info := ensure(1); made.Again || info.Config.Replicas != 3 {
-			t.Errorf("made %+v, with %d replicas", made, info.Config.Replicas)
+		if result, info := ensure(1); result.NeedsRetry || info.Config.Replicas != 3 {
+			t.Errorf("made %+v, with %d replicas", result, info.Config.Replicas)
 		}
 	})
 	t.Run("goes on where it has not enough servers yet", func(t *testing.T) {
 		config.MaxMsgSize = 8
-		made, info := ensure(5)
-		if !made.Again || info.Config.Replicas != 3 || info.Config.MaxMsgSize != 8 {
-			t.Errorf("made %+v, is %+v", made, info.Config)
+		result, info := ensure(5)
+		if !result.NeedsRetry || info.Config.Replicas != 3 || info.Config.MaxMsgSize != 8 {
+			t.Errorf("made %+v, is %+v", result, info.Config)
 		}
 		if !strings.Contains(log.String(), "fewer replicas than configured") {
 			t.Errorf("logged %q", log.String())
@@ -59,8 +59,8 @@ func TestACluster(t *testing.T) {
 	t.Run("goes on where a server wants what cannot be", func(t *testing.T) {
 		config.Retention = jetstream.WorkQueuePolicy
 		config.Storage = jetstream.MemoryStorage // may not change
-		if made, info := ensure(3); made.Created.IsZero() || info.Config.Storage != jetstream.FileStorage {
-			t.Errorf("made %+v, is %+v", made, info.Config)
+		if result, info := ensure(3); result.Created.IsZero() || info.Config.Storage != jetstream.FileStorage {
+			t.Errorf("made %+v, is %+v", result, info.Config)
 		}
 		if !strings.Contains(log.String(), "leaving it unchanged") {
 			t.Errorf("logged %q", log.String())

@@ -17,13 +17,13 @@ import (
 	"github.com/statuswire/statuswire/status"
 )
 
-var crowdCategories = []status.Category{"engine", "tool", "info", "quiet"}
+var testCategories = []status.Category{"engine", "tool", "info", "quiet"}
 
 // randomQuery is about a random conversation of so many, from a random place on.
 func randomQuery(rng *rand.Rand, conversations int, last uint64) history.Query {
 	q := history.Query{Conversation: status.ConversationID(fmt.Sprint("c", rng.IntN(conversations)))}
 	q.Place = streampos.Position{After: rng.Uint64N(last + 1), Seen: map[string]uint64{}}
-	for _, c := range crowdCategories {
+	for _, c := range testCategories {
 		if rng.IntN(3) == 0 {
 			q.Categories = append(q.Categories, c)
 		}
@@ -38,7 +38,7 @@ func randomQuery(rng *rand.Rand, conversations int, last uint64) history.Query {
 }
 
 func randomStatus(rng *rand.Rand, conversations int) *nats.Msg {
-	m := nats.NewMsg(fmt.Sprintf("status.c%d.%s", rng.IntN(conversations), crowdCategories[rng.IntN(len(crowdCategories))]))
+	m := nats.NewMsg(fmt.Sprintf("status.c%d.%s", rng.IntN(conversations), testCategories[rng.IntN(len(testCategories))]))
 	m.Data = make([]byte, rng.IntN(300))
 	if rng.IntN(3) == 0 {
 		m.Header.Set(status.HeaderPriority, string(status.PriorityUrgent))
@@ -47,29 +47,29 @@ func randomStatus(rng *rand.Rand, conversations int) *nats.Msg {
 }
 
 // Many replays at once bring exactly what each brings alone.
-func TestACrowdGetsWhatEachGetsAlone(t *testing.T) {
+func TestSharedReplaysMatchUnsharedReplays(t *testing.T) {
 	t.Parallel()
 	for _, c := range []struct {
 		name       string
 		perSubject int64
-		most       int64
+		maxMsgs    int64
 	}{
 		{"no limits", 0, 0},
 		{"a limit per subject", 20, 0},
 		{"a limit of the stream", 0, 1500},
 		{"both", 60, 1500},
 	} {
-		t.Run(c.name, func(t *testing.T) { testACrowd(t, c.perSubject, c.most) })
+		t.Run(c.name, func(t *testing.T) { testConcurrentReplays(t, c.perSubject, c.maxMsgs) })
 	}
 }
 
-func testACrowd(t *testing.T, perSubject, most int64) {
+func testConcurrentReplays(t *testing.T, perSubject, maxMsgs int64) {
 	seed := rand.Uint64()
 	t.Logf("seed %d", seed)
 	rng := rand.New(rand.NewPCG(seed, 1))
 	nc, server := startServerWith(t, true)
 	st := addStream(t, nc)
-	limit(t, nc, st, perSubject, most)
+	setLimits(t, nc, st, perSubject, maxMsgs)
 	const conversations, n = 12, 2500
 	for range n {
 		if err := nc.PublishMsg(randomStatus(rng, conversations)); err != nil {
@@ -87,19 +87,19 @@ func testACrowd(t *testing.T, perSubject, most int64) {
 	if err := st.Purge(t.Context(), jetstream.WithPurgeSubject("status.c6.tool"), jetstream.WithPurgeSequence(last/2)); err != nil {
 		t.Fatal(err)
 	}
-	alone := history.NewReader(connectTo(t, server))
-	alone.ReadAlone()
-	crowd := history.NewReader(connectTo(t, server), connectTo(t, server))
-	crowd.ShareAtOnce()
-	asItIs := history.NewReader(connectTo(t, server), connectTo(t, server))
+	unshared := history.NewReader(connectTo(t, server))
+	unshared.DisableSharing()
+	shared := history.NewReader(connectTo(t, server), connectTo(t, server))
+	shared.ForceSharing()
+	adaptive := history.NewReader(connectTo(t, server), connectTo(t, server))
 	bySubject := history.NewReader(connectTo(t, server))
 	bySubject.ReadBySubject()
 	var done sync.WaitGroup
 	for range 60 {
 		q, size := randomQuery(rng, conversations, last), 1+rng.IntN(200)
 		done.Go(func() {
-			want := drain(t, alone.Replay(q), size)
-			for _, r := range []*history.Reader{crowd, asItIs, bySubject} {
+			want := drain(t, unshared.Replay(q), size)
+			for _, r := range []*history.Reader{shared, adaptive, bySubject} {
 				got := drain(t, r.Replay(q), size)
 				if !slices.Equal(got.sequences, want.sequences) || !slices.Equal(got.truncated, want.truncated) || got.upTo != want.upTo {
 					t.Errorf("%+v, %d at a time:\n got %+v\nwant %+v", q, size, got, want)
@@ -110,14 +110,14 @@ func testACrowd(t *testing.T, perSubject, most int64) {
 	done.Wait()
 }
 
-func limit(t *testing.T, nc *nats.Conn, st jetstream.Stream, perSubject, most int64) {
+func setLimits(t *testing.T, nc *nats.Conn, st jetstream.Stream, perSubject, maxMsgs int64) {
 	t.Helper()
 	js, err := jetstream.New(nc, jetstream.WithDefaultTimeout(testkit.WaitLimit))
 	if err != nil {
 		t.Fatal(err)
 	}
 	cfg := st.CachedInfo().Config
-	cfg.MaxMsgsPerSubject, cfg.MaxMsgs, cfg.Discard = perSubject, most, jetstream.DiscardOld
+	cfg.MaxMsgsPerSubject, cfg.MaxMsgs, cfg.Discard = perSubject, maxMsgs, jetstream.DiscardOld
 	if _, err := js.UpdateStream(t.Context(), cfg); err != nil {
 		t.Fatal(err)
 	}
@@ -125,12 +125,12 @@ func limit(t *testing.T, nc *nats.Conn, st jetstream.Stream, perSubject, most in
 
 // While statuses come and retention drops others, whatever was stored is brought
 // or reported, and in order.
-func TestACrowdOnAStreamThatMoves(t *testing.T) {
+func TestSharedReplaysMissNothingDuringWritesAndRetention(t *testing.T) {
 	t.Parallel()
 	for _, c := range []struct {
 		name       string
 		perSubject int64
-		most       int64
+		maxMsgs    int64
 		age        time.Duration
 	}{
 		{"it grows", 0, 0, 0},
@@ -153,14 +153,14 @@ func TestACrowdOnAStreamThatMoves(t *testing.T) {
 					t.Fatal(err)
 				}
 			} else {
-				limit(t, nc, st, c.perSubject, c.most)
+				setLimits(t, nc, st, c.perSubject, c.maxMsgs)
 			}
-			testACrowdThatMoves(t, nc, connectTo(t, server), connectTo(t, server))
+			testConcurrentReplaysDuringWrites(t, nc, connectTo(t, server), connectTo(t, server))
 		})
 	}
 }
 
-func testACrowdThatMoves(t *testing.T, nc *nats.Conn, conns ...*nats.Conn) {
+func testConcurrentReplaysDuringWrites(t *testing.T, nc *nats.Conn, conns ...*nats.Conn) {
 	seed := rand.Uint64()
 	t.Logf("seed %d", seed)
 	rng := rand.New(rand.NewPCG(seed, 2))
@@ -182,8 +182,8 @@ func testACrowdThatMoves(t *testing.T, nc *nats.Conn, conns ...*nats.Conn) {
 	}
 	storeMsg(t, nc, next()) // and all before it
 	r := history.NewReader(conns...)
-	r.ShareAtOnce()
-	r.KeepSegments(32<<20, 300*time.Millisecond)
+	r.ForceSharing()
+	r.SetSegmentLimits(32<<20, 300*time.Millisecond)
 	stop := make(chan struct{})
 	var live, done sync.WaitGroup
 	live.Go(func() {
@@ -203,7 +203,7 @@ func testACrowdThatMoves(t *testing.T, nc *nats.Conn, conns ...*nats.Conn) {
 				// Of one category, as what is reported is the least of all categories'.
 				q := history.Query{
 					Conversation: status.ConversationID(fmt.Sprint("c", rng.IntN(conversations))),
-					Categories:   crowdCategories[rng.IntN(len(crowdCategories)):][:1],
+					Categories:   testCategories[rng.IntN(len(testCategories)):][:1],
 				}
 				mu.Lock()
 				q.Place.After = uint64(len(stored)) - 1 - rng.Uint64N(1200)
@@ -211,14 +211,14 @@ func testACrowdThatMoves(t *testing.T, nc *nats.Conn, conns ...*nats.Conn) {
 				subject := status.Subject(q.Conversation, q.Categories[0])
 				p, size := r.Replay(q), 1+rng.IntN(60)
 				for {
-					at := p.Known(subject)
+					at := p.PositionOf(subject)
 					b, err := p.Next(t.Context(), size)
 					if err != nil {
 						t.Error(err)
 						return
 					}
 					mu.Lock()
-					missing := unreported(stored, subject, at, b)
+					missing := firstUnreported(stored, subject, at, b)
 					mu.Unlock()
 					if missing != 0 {
 						t.Errorf("after %d: status %d is not in %v up to %d, and not reported, truncated %d", at, missing, sequences(b.Messages), b.UpTo, b.Truncated)
@@ -239,7 +239,7 @@ func testACrowdThatMoves(t *testing.T, nc *nats.Conn, conns ...*nats.Conn) {
 // unreported returns the first status of the subject after at that should be in the
 // batch and is not; 0 if there is none. What is missing before its messages may
 // be reported.
-func unreported(stored []string, subject string, at uint64, b history.Batch) uint64 {
+func firstUnreported(stored []string, subject string, at uint64, b history.Batch) uint64 {
 	messages := b.Messages
 	for seq := at + 1; seq <= b.UpTo && seq <= uint64(len(stored)); seq++ {
 		for len(messages) > 0 && messages[0].Sequence < seq {

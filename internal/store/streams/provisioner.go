@@ -16,33 +16,33 @@ const updateTimeout = 5 * time.Second
 
 // Maker makes the streams of one server, or of the cluster that it is in. Safe for
 // concurrent use.
-type Maker struct {
+type Provisioner struct {
 	// Shared is true in a cluster.
-	Shared bool
+	Clustered bool
 	// Replicas is on how many servers a stream is to be kept: 1 without a cluster.
 	Replicas int
 	// AllowShrink lets lower limits drop what is stored.
 	AllowShrink bool
 	// Refused hears why a stream could not be made just now, each time that it is tried again.
 	// Required.
-	Refused func(error)
+	OnRetry func(error)
 	// Logger says what is not as the settings have it. Required.
 	Logger *slog.Logger
 }
 
 // Made is a stream that is there.
-type Made struct {
+type Result struct {
 	Name    string
 	Created time.Time // tells one life of it from the next
-	Last    uint64    // its last sequence
+	LastSeq uint64    // its last sequence
 	// Again: some of the settings do not hold yet, as when there are not enough servers for
 	// all replicas. Make it again later.
-	Again bool
+	NeedsRetry bool
 }
 
 // Stream makes one stream, or brings its settings up to date. While a cluster has no
 // leader it asks again, until the context ends.
-func (m *Maker) Stream(ctx context.Context, js jetstream.JetStream, config jetstream.StreamConfig) (Made, error) {
+func (m *Provisioner) EnsureStream(ctx context.Context, js jetstream.JetStream, config jetstream.StreamConfig) (Result, error) {
 	return m.ensure(ctx, js, config.Name, func(ctx context.Context, replicas int) error {
 		config.Replicas = replicas
 		_, err := js.CreateOrUpdateStream(ctx, config)
@@ -51,7 +51,7 @@ func (m *Maker) Stream(ctx context.Context, js jetstream.JetStream, config jetst
 }
 
 // Bucket is Stream for a key-value bucket, which is the stream of that name.
-func (m *Maker) Bucket(ctx context.Context, js jetstream.JetStream, stream string, config jetstream.KeyValueConfig) (Made, error) {
+func (m *Provisioner) EnsureBucket(ctx context.Context, js jetstream.JetStream, stream string, config jetstream.KeyValueConfig) (Result, error) {
 	return m.ensure(ctx, js, stream, func(ctx context.Context, replicas int) error {
 		config.Replicas = replicas
 		_, err := js.CreateOrUpdateKeyValue(ctx, config)
@@ -60,57 +60,57 @@ func (m *Maker) Bucket(ctx context.Context, js jetstream.JetStream, stream strin
 }
 
 // Await returns when others have made the stream, and changes nothing.
-func Await(ctx context.Context, js jetstream.JetStream, name string) (Made, error) {
+func Await(ctx context.Context, js jetstream.JetStream, name string) (Result, error) {
 	info, err := awaitInfo(ctx, js, name)
 	if err != nil {
-		return Made{}, fmt.Errorf("cannot get info for stream %s: %w", name, err)
+		return Result{}, fmt.Errorf("cannot get info for stream %s: %w", name, err)
 	}
-	return Made{Name: name, Created: info.Created, Last: info.State.LastSeq}, nil
+	return Result{Name: name, Created: info.Created, LastSeq: info.State.LastSeq}, nil
 }
 
 // ensure has put make the stream, or update it, with so many replicas.
-func (m *Maker) ensure(ctx context.Context, js jetstream.JetStream, name string, put func(context.Context, int) error) (Made, error) {
-	if m.Shared {
-		there, err := find(ctx, js, name)
+func (m *Provisioner) ensure(ctx context.Context, js jetstream.JetStream, name string, put func(context.Context, int) error) (Result, error) {
+	if m.Clustered {
+		existing, err := find(ctx, js, name)
 		if err != nil {
-			return Made{}, fmt.Errorf("cannot get info for stream %s: %w", name, err)
+			return Result{}, fmt.Errorf("cannot get info for stream %s: %w", name, err)
 		}
-		if there != nil {
-			return Made{Name: name, Created: there.Created, Last: there.State.LastSeq, Again: m.update(ctx, there.Config, put)}, nil
+		if existing != nil {
+			return Result{Name: name, Created: existing.Created, LastSeq: existing.State.LastSeq, NeedsRetry: m.update(ctx, existing.Config, put)}, nil
 		}
 	}
 	err := retry(ctx, func(ctx context.Context) error {
 		err := put(ctx, m.Replicas)
-		if api := (*jetstream.APIError)(nil); errors.As(err, &api) && passing(err) {
-			m.Refused(err)
+		if api := (*jetstream.APIError)(nil); errors.As(err, &api) && isTransient(err) {
+			m.OnRetry(err)
 		}
 		return err
 	})
 	if err != nil {
-		return Made{}, fmt.Errorf("cannot create or update stream %s: %w", name, err)
+		return Result{}, fmt.Errorf("cannot create or update stream %s: %w", name, err)
 	}
 	return Await(ctx, js, name)
 }
 
 // update gives a stream of a cluster the settings of this server, but no fewer replicas.
 // What does not work keeps nobody from serving; again is true when it may work later.
-func (m *Maker) update(ctx context.Context, there jetstream.StreamConfig, put func(context.Context, int) error) (again bool) {
+func (m *Provisioner) update(ctx context.Context, existing jetstream.StreamConfig, put func(context.Context, int) error) (needsRetry bool) {
 	try := func(replicas int) error {
 		ctx, cancel := context.WithTimeout(ctx, updateTimeout)
 		defer cancel()
 		return retry(ctx, func(ctx context.Context) error { return put(ctx, replicas) })
 	}
-	err := try(max(there.Replicas, m.Replicas))
-	if err != nil && there.Replicas < m.Replicas {
+	err := try(max(existing.Replicas, m.Replicas))
+	if err != nil && existing.Replicas < m.Replicas {
 		m.Logger.Warn("a stream has fewer replicas than configured; retrying until enough nodes are available",
-			"stream", there.Name, "servers", there.Replicas, "wanted", m.Replicas, "error", err)
-		again, err = true, try(there.Replicas)
+			"stream", existing.Name, "servers", existing.Replicas, "wanted", m.Replicas, "error", err)
+		needsRetry, err = true, try(existing.Replicas)
 	}
 	if err != nil {
 		// As when a newer version has made it, of which this one knows less.
-		m.Logger.Warn("cannot apply this node's settings to a cluster stream; leaving it unchanged", "stream", there.Name, "error", err)
+		m.Logger.Warn("cannot apply this node's settings to a cluster stream; leaving it unchanged", "stream", existing.Name, "error", err)
 	}
-	return again || passing(err)
+	return needsRetry || isTransient(err)
 }
 
 // find is nil when there is no such stream.
@@ -132,7 +132,7 @@ func awaitInfo(ctx context.Context, js jetstream.JetStream, name string) (info *
 	err = retry(ctx, func(ctx context.Context) error {
 		s, err := js.Stream(ctx, name)
 		if errors.Is(err, jetstream.ErrStreamNotFound) {
-			return errors.Join(errNotHereYet, err)
+			return errors.Join(errStreamNotKnownYet, err)
 		}
 		if err == nil {
 			info = s.CachedInfo()

@@ -11,7 +11,7 @@ import (
 
 // linkTimeout bounds the server's part of DialLink: it writes INFO and reads the
 // header at once, so this is only for a server that is ending.
-const linkTimeout = 5 * time.Second
+const calloutDialTimeout = 5 * time.Second
 
 // maxInfoBytes bounds the server's first INFO; it has some 500 bytes.
 const maxInfoBytes = 32 << 10
@@ -21,15 +21,15 @@ const maxInfoBytes = 32 << 10
 // none. preamble is what the server has said so far, its INFO line with the CRLF;
 // go on with CONNECT. The pipe is synchronous: read while you write. The caller
 // closes it.
-func (e *Engine) DialLink(browser netip.AddrPort) (conn net.Conn, preamble []byte, err error) {
-	srv, err := e.dialable()
+func (e *Engine) DialLink(client netip.AddrPort) (conn net.Conn, preamble []byte, err error) {
+	srv, err := e.dialableServer()
 	if err != nil {
 		return nil, nil, fmt.Errorf("cannot open an in-process auth callout connection: %w", err)
 	}
 	if conn, err = srv.InProcessConn(); err != nil {
 		return nil, nil, fmt.Errorf("cannot open an in-process auth callout connection: %w", err)
 	}
-	if preamble, err = greet(conn, browser); err != nil {
+	if preamble, err = proxyHandshake(conn, client); err != nil {
 		conn.Close()
 		return nil, nil, fmt.Errorf("cannot open an in-process auth callout connection: %w", err)
 	}
@@ -38,8 +38,8 @@ func (e *Engine) DialLink(browser netip.AddrPort) (conn net.Conn, preamble []byt
 
 // greet reads the server's INFO, which comes before the server reads the header
 // (nats-server 2.15.2), and writes the header.
-func greet(conn net.Conn, browser netip.AddrPort) ([]byte, error) {
-	if err := conn.SetDeadline(time.Now().Add(linkTimeout)); err != nil {
+func proxyHandshake(conn net.Conn, client netip.AddrPort) ([]byte, error) {
+	if err := conn.SetDeadline(time.Now().Add(calloutDialTimeout)); err != nil {
 		return nil, err
 	}
 	info, err := readLine(conn)
@@ -49,7 +49,7 @@ func greet(conn net.Conn, browser netip.AddrPort) ([]byte, error) {
 	if !bytes.HasPrefix(info, []byte("INFO ")) {
 		return nil, fmt.Errorf("expected INFO from the server, got %q", bytes.TrimSpace(info))
 	}
-	if _, err := conn.Write(proxyHeader(browser)); err != nil {
+	if _, err := conn.Write(proxyHeader(client)); err != nil {
 		return nil, fmt.Errorf("cannot send the client address to the server: %w", err)
 	}
 	return info, conn.SetDeadline(time.Time{})

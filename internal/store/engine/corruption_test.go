@@ -17,11 +17,11 @@ import (
 )
 
 // conversations is how many there are in the bucket of a server with the options.
-func conversations(t *testing.T, opts engine.Options) uint64 {
+func countConversations(t *testing.T, opts engine.Options) uint64 {
 	t.Helper()
 	e := enginetest.Start(t, opts)
 	defer enginetest.Stop(t, e)
-	js, err := jetstream.New(enginetest.Connect(t, e, natsconf.PartStateStreams), jetstream.WithDefaultTimeout(testkit.WaitLimit))
+	js, err := jetstream.New(enginetest.Connect(t, e, natsconf.ComponentStateStreams), jetstream.WithDefaultTimeout(testkit.WaitLimit))
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -34,29 +34,29 @@ func conversations(t *testing.T, opts engine.Options) uint64 {
 
 // The usual cause is a start with sudo, after which a file belongs to root. Tests may run as
 // root, who can open everything but a link to itself.
-func TestABlockThatCannotBeOpenedDoesNotCostTheConversations(t *testing.T) {
+func TestUnreadableBlockFailsStartWithoutDataLoss(t *testing.T) {
 	t.Parallel()
-	opts := filled(t)
+	opts := populatedStore(t)
 	block := filepath.Join(opts.StoreDir, "jetstream", "STATE", "streams", "KV_directory", "msgs", "1.blk")
-	away := filepath.Join(t.TempDir(), "1.blk")
-	if err := os.Rename(block, away); err != nil {
+	savedPath := filepath.Join(t.TempDir(), "1.blk")
+	if err := os.Rename(block, savedPath); err != nil {
 		t.Fatal(err)
 	}
 	if err := os.Symlink(block, block); err != nil {
 		t.Fatal(err)
 	}
-	if err := doesNotStart(t, opts); !strings.Contains(err.Error(), "nothing was touched") || !strings.Contains(err.Error(), block) {
+	if err := wantStartError(t, opts); !strings.Contains(err.Error(), "nothing was touched") || !strings.Contains(err.Error(), block) {
 		t.Errorf("it says %v", err)
 	}
-	if err := os.Rename(away, block); err != nil {
+	if err := os.Rename(savedPath, block); err != nil {
 		t.Fatal(err)
 	}
-	if n := conversations(t, opts); n != 1 {
+	if n := countConversations(t, opts); n != 1 {
 		t.Errorf("%d conversations are left of one", n)
 	}
 }
 
-func TestAStartWithoutTheKeyOfTheStreamsDoesNotCostTheConversations(t *testing.T) {
+func TestWrongEncryptionKeyFailsStartWithoutDataLoss(t *testing.T) {
 	t.Parallel()
 	opts := enginetest.Options(t)
 	with := func(settings string) engine.Options {
@@ -66,33 +66,33 @@ func TestAStartWithoutTheKeyOfTheStreamsDoesNotCostTheConversations(t *testing.T
 	}
 	const key = `key: "the first key of the streams"`
 	e := enginetest.Start(t, with(key))
-	publish(t, enginetest.Connect(t, e, natsconf.PartDirectory), "$KV.directory.c1", `{"id":"c1"}`)
+	publish(t, enginetest.Connect(t, e, natsconf.ComponentDirectory), "$KV.directory.c1", `{"id":"c1"}`)
 	enginetest.Stop(t, e)
 	for _, wrong := range []string{"", `key: "another key"`} {
-		if err := doesNotStart(t, with(wrong)); !strings.Contains(err.Error(), "nothing was touched") {
+		if err := wantStartError(t, with(wrong)); !strings.Contains(err.Error(), "nothing was touched") {
 			t.Errorf("with %q it says %v", wrong, err)
 		}
 	}
 	for _, right := range []string{key, "key: \"the second key\"\nprev_encryption_key: \"the first key of the streams\""} {
-		if n := conversations(t, with(right)); n != 1 {
+		if n := countConversations(t, with(right)); n != 1 {
 			t.Errorf("with %q %d conversations are left of one", right, n)
 		}
 	}
 }
 
 // The server makes the stream anew on its files then, and takes them over.
-func TestAStreamWhoseDescriptionIsDamagedIsTakenOver(t *testing.T) {
+func TestStreamWithCorruptMetadataIsRecovered(t *testing.T) {
 	t.Parallel()
 	for _, key := range []string{"", "\nkey: \"the key of the streams\""} {
 		opts := enginetest.Options(t)
 		opts.Config = bytes.Replace(statuswire.DefaultNATSConfig(), []byte("sync_interval: 1s"), []byte("sync_interval: 1s"+key), 1)
 		e := enginetest.Start(t, opts)
-		publish(t, enginetest.Connect(t, e, natsconf.PartDirectory), "$KV.directory.c1", `{"id":"c1"}`)
+		publish(t, enginetest.Connect(t, e, natsconf.ComponentDirectory), "$KV.directory.c1", `{"id":"c1"}`)
 		enginetest.Stop(t, e)
 		if err := os.Truncate(filepath.Join(opts.StoreDir, "jetstream", "STATE", "streams", "KV_directory", "meta.inf"), 0); err != nil {
 			t.Fatal(err)
 		}
-		if n := conversations(t, opts); n != 1 {
+		if n := countConversations(t, opts); n != 1 {
 			t.Errorf("with %q %d conversations are left of one", key, n)
 		}
 	}

@@ -13,8 +13,8 @@ import (
 )
 
 const (
-	witnessFile  = "running.seq"
-	witnessBytes = 16
+	watermarkFile  = "running.seq"
+	watermarkBytes = 16
 )
 
 // position is the content of the witness file.
@@ -27,17 +27,17 @@ func hashEpoch(epoch string) uint64 {
 }
 
 // beyond reports whether the stream has lost the position.
-func (p position) beyond(s State) bool {
+func (p position) isAheadOf(s State) bool {
 	return p.epochHash == hashEpoch(s.epoch()) && p.sequence > s.Last
 }
 
 // readWitness returns the zero position if the file or its content is gone.
-func readWitness(path string) (position, error) {
+func readWatermark(path string) (position, error) {
 	data, err := os.ReadFile(path)
 	if err != nil && !errors.Is(err, fs.ErrNotExist) {
 		return position{}, err
 	}
-	if len(data) < witnessBytes {
+	if len(data) < watermarkBytes {
 		return position{}, nil
 	}
 	return position{binary.NativeEndian.Uint64(data), binary.NativeEndian.Uint64(data[8:])}, nil
@@ -45,14 +45,14 @@ func readWitness(path string) (position, error) {
 
 // witness keeps the highest known sequence in a memory-mapped file, where it costs no system call
 // and survives a kill. Where the file cannot be mapped, it keeps its first content.
-type witness struct {
+type watermark struct {
 	mu     sync.Mutex // guards the fields below
 	at     position
 	mapped []byte
 }
 
 // open writes the current position to the file and maps it.
-func (w *witness) open(path string) error {
+func (w *watermark) open(path string) error {
 	w.close()
 	w.mu.Lock()
 	defer w.mu.Unlock()
@@ -64,11 +64,11 @@ func (w *witness) open(path string) error {
 	if err := binary.Write(file, binary.NativeEndian, [2]uint64{w.at.epochHash, w.at.sequence}); err != nil {
 		return err
 	}
-	w.mapped = mapFile(file, witnessBytes)
+	w.mapped = mapFile(file, watermarkBytes)
 	return nil
 }
 
-func (w *witness) close() {
+func (w *watermark) close() {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	if w.mapped != nil {
@@ -77,14 +77,14 @@ func (w *witness) close() {
 	}
 }
 
-func (w *witness) position() position {
+func (w *watermark) position() position {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	return w.at
 }
 
 // raise records a sequence of the current epoch.
-func (w *witness) raise(sequence uint64) {
+func (w *watermark) raise(sequence uint64) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	if sequence > w.at.sequence {
@@ -93,7 +93,7 @@ func (w *witness) raise(sequence uint64) {
 }
 
 // follow records the end of the stream, and starts over in a new epoch.
-func (w *witness) follow(s State) {
+func (w *watermark) advanceTo(s State) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	if epoch := hashEpoch(s.epoch()); epoch != w.at.epochHash || s.Last > w.at.sequence {
@@ -101,7 +101,7 @@ func (w *witness) follow(s State) {
 	}
 }
 
-func (w *witness) storeLocked(p position) {
+func (w *watermark) storeLocked(p position) {
 	w.at = p
 	if w.mapped == nil {
 		return

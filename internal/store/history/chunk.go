@@ -13,7 +13,7 @@ import (
 
 // piece is what one request without a filter has brought: all that was stored
 // from from to through at one moment. It does not change.
-type piece struct {
+type chunk struct {
 	from, through uint64
 	epoch         string // the life of the stream that it is of, or was until then
 	bytes         int
@@ -24,26 +24,26 @@ type piece struct {
 
 // newPiece takes what was read from from on, as far as last. There must be a
 // message: nothing else says how far the read has come.
-func newPiece(epoch string, from, last uint64, read []Message) *piece {
-	p := &piece{from: from, through: min(last, read[len(read)-1].Sequence), epoch: epoch, first: map[string]int{}}
+func newChunk(epoch string, from, last uint64, read []Message) *chunk {
+	p := &chunk{from: from, through: min(last, read[len(read)-1].Sequence), epoch: epoch, first: map[string]int{}}
 	n := len(read)
 	for n > 0 && read[n-1].Sequence > last {
 		n--
 	}
 	p.messages, p.next = slices.Clone(read[:n]), make([]int, n)
 	for i, m := range slices.Backward(p.messages) {
-		c := conversationPart(m.Subject)
+		c := conversationPrefix(m.Subject)
 		p.next[i] = p.first[c] // the first of all follows none
 		p.first[c] = i
-		p.bytes += messageBytes + len(m.Subject) + len(m.Data) + headerBytes(m.Header)
-		p.messages[i].Header = trimmed(m.Header)
+		p.bytes += messageOverheadBytes + len(m.Subject) + len(m.Data) + headerBytes(m.Header)
+		p.messages[i].Header = compactHeader(m.Header)
 	}
 	return p
 }
 
 // trimmed returns a copy without the room that direct get's headers have left, and
 // with values that nobody can add to in place.
-func trimmed(h nats.Header) nats.Header {
+func compactHeader(h nats.Header) nats.Header {
 	if h == nil {
 		return nil
 	}
@@ -55,7 +55,7 @@ func trimmed(h nats.Header) nats.Header {
 }
 
 // conversationPart is status.<c>. of status.<c>.<cat>.
-func conversationPart(subject string) string {
+func conversationPrefix(subject string) string {
 	return subject[:strings.LastIndexByte(subject, '.')+1]
 }
 
@@ -74,12 +74,12 @@ func headerBytes(h nats.Header) int {
 	return n
 }
 
-func (p *piece) holds(seq uint64) bool { return p.from <= seq && seq <= p.through }
+func (p *chunk) contains(seq uint64) bool { return p.from <= seq && seq <= p.through }
 
 // find returns the piece that holds the sequence, or nil.
-func find(pieces []*piece, seq uint64) *piece {
-	for _, p := range pieces {
-		if p.holds(seq) {
+func findChunk(chunks []*chunk, seq uint64) *chunk {
+	for _, p := range chunks {
+		if p.contains(seq) {
 			return p
 		}
 	}
@@ -88,7 +88,7 @@ func find(pieces []*piece, seq uint64) *piece {
 
 // since returns the first message of any conversation that is not below from; nil
 // for none.
-func (p *piece) since(from uint64) *Message {
+func (p *chunk) firstFrom(from uint64) *Message {
 	i, _ := slices.BinarySearchFunc(p.messages, from, bySequence)
 	if i == len(p.messages) {
 		return nil
@@ -102,7 +102,7 @@ func bySequence(m Message, seq uint64) int { return cmp.Compare(m.Sequence, seq)
 // missing that was there when what stands before was read: the beginning of the
 // piece, which was read at another time than the one before, or where a sequence is
 // missing, as age goes on while the server reads (2.15.2). It is 0 for none.
-func (p *piece) gap(after, before uint64) uint64 {
+func (p *chunk) firstGap(after, before uint64) uint64 {
 	at := p.from
 	if at > after && at < before {
 		return at
@@ -121,9 +121,9 @@ func (p *piece) gap(after, before uint64) uint64 {
 
 // of returns the messages of a conversation that are not below from. They are not
 // the caller's: see own.
-func (p *piece) of(c status.ConversationID, from uint64) func(yield func(*Message) bool) {
+func (p *chunk) messagesOf(c status.ConversationID, from uint64) func(yield func(*Message) bool) {
 	return func(yield func(*Message) bool) {
-		i, ok := p.first[conversationPart(status.ConversationSubjects(c))]
+		i, ok := p.first[conversationPrefix(status.ConversationSubjects(c))]
 		for ok {
 			if m := &p.messages[i]; m.Sequence >= from && !yield(m) {
 				return
@@ -136,7 +136,7 @@ func (p *piece) of(c status.ConversationID, from uint64) func(yield func(*Messag
 
 // own returns the message for one receiver, who may change its header. The data
 // is shared, and nobody changes it.
-func (m *Message) own() Message {
+func (m *Message) shallowCopy() Message {
 	c := *m
 	c.Header = maps.Clone(m.Header)
 	return c

@@ -18,28 +18,28 @@ import (
 
 // disk is an engine whose streams fail and come back as the test says. A stream that
 // has failed stays so until a restart at which the disk is well.
-type disk struct {
-	dir      string
-	troubled chan struct{}
+type fakeEngine struct {
+	dir         string
+	errorLogged chan struct{}
 
-	mu       sync.Mutex // guards what follows
-	faults   []watchdog.Fault
-	well     bool          // a restart helps
-	restarts []time.Time   // when they began
-	errs     error         // what a restart returns; nil: it works
-	anew     []string      // what begins anew with a restart
-	hang     chan struct{} // not nil: Inspect waits for it
+	mu           sync.Mutex // guards what follows
+	faults       []watchdog.Fault
+	restartHelps bool          // a restart helps
+	restarts     []time.Time   // when they began
+	restartErr   error         // what a restart returns; nil: it works
+	recreated    []string      // what begins anew with a restart
+	hang         chan struct{} // not nil: Inspect waits for it
 }
 
-func newDisk(t *testing.T) *disk {
-	return &disk{dir: t.TempDir(), troubled: make(chan struct{}, 1), well: true}
+func newFakeEngine(t *testing.T) *fakeEngine {
+	return &fakeEngine{dir: t.TempDir(), errorLogged: make(chan struct{}, 1), restartHelps: true}
 }
 
-func (d *disk) Streams() []string         { return []string{"STATUS", "AUDIT"} }
-func (d *disk) StoreDir() string          { return d.dir }
-func (d *disk) Troubled() <-chan struct{} { return d.troubled }
+func (d *fakeEngine) Streams() []string         { return []string{"STATUS", "AUDIT"} }
+func (d *fakeEngine) StoreDir() string          { return d.dir }
+func (d *fakeEngine) Troubled() <-chan struct{} { return d.errorLogged }
 
-func (d *disk) Inspect() []watchdog.Fault {
+func (d *fakeEngine) Inspect() []watchdog.Fault {
 	d.mu.Lock()
 	hang := d.hang
 	d.mu.Unlock()
@@ -51,46 +51,46 @@ func (d *disk) Inspect() []watchdog.Fault {
 	return slices.Clone(d.faults)
 }
 
-func (d *disk) Restart(context.Context) ([]string, error) {
+func (d *fakeEngine) Restart(context.Context) ([]string, error) {
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	d.restarts = append(d.restarts, time.Now())
-	if d.errs != nil {
-		return nil, d.errs
+	if d.restartErr != nil {
+		return nil, d.restartErr
 	}
-	if d.well {
+	if d.restartHelps {
 		d.faults = nil
 	}
-	return d.anew, nil
+	return d.recreated, nil
 }
 
-func (d *disk) set(f func()) {
+func (d *fakeEngine) set(f func()) {
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	f()
 }
 
-func (d *disk) times() []time.Time {
+func (d *fakeEngine) restartTimes() []time.Time {
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	return slices.Clone(d.restarts)
 }
 
-var full = watchdog.Fault{Stream: "STATUS", Cause: "no space left on device", Detail: "write /x/1.blk: no space left on device", Stays: true}
+var diskFullFault = watchdog.Fault{Stream: "STATUS", Cause: "no space left on device", Detail: "write /x/1.blk: no space left on device", Stays: true}
 
 // told is what a watch has said.
-type told struct {
+type changeRecorder struct {
 	mu  sync.Mutex // guards all
 	all []watchdog.Change
 }
 
-func (o *told) hear(c watchdog.Change) {
+func (o *changeRecorder) record(c watchdog.Change) {
 	o.mu.Lock()
 	defer o.mu.Unlock()
 	o.all = append(o.all, c)
 }
 
-func (o *told) String() string {
+func (o *changeRecorder) String() string {
 	o.mu.Lock()
 	defer o.mu.Unlock()
 	var all []string
@@ -105,10 +105,10 @@ func (o *told) String() string {
 	return strings.Join(all, "; ")
 }
 
-func watch(t *testing.T, d *disk, opts watchdog.Options) (*watchdog.Watch, *told) {
+func startWatchdog(t *testing.T, d *fakeEngine, opts watchdog.Options) (*watchdog.Watchdog, *changeRecorder) {
 	t.Helper()
-	heard := &told{}
-	opts.OnChange = heard.hear
+	changes := &changeRecorder{}
+	opts.OnChange = changes.record
 	w, err := watchdog.New(d, opts)
 	if err != nil {
 		t.Fatal(err)
@@ -116,27 +116,27 @@ func watch(t *testing.T, d *disk, opts watchdog.Options) (*watchdog.Watch, *told
 	if err := w.Start(t.Context()); err != nil {
 		t.Fatal(err)
 	}
-	return w, heard
+	return w, changes
 }
 
-func stop(t *testing.T, w *watchdog.Watch) {
+func stop(t *testing.T, w *watchdog.Watchdog) {
 	t.Helper()
 	if err := w.Stop(context.Background()); err != nil {
 		t.Error(err)
 	}
 }
 
-func TestAStreamThatFailsIsToldAndBroughtBack(t *testing.T) {
+func TestFailedStreamIsReportedAndRecovered(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		d := newDisk(t)
-		w, heard := watch(t, d, watchdog.Options{})
+		d := newFakeEngine(t)
+		w, changes := startWatchdog(t, d, watchdog.Options{})
 		defer stop(t, w)
 		time.Sleep(3500 * time.Millisecond)
-		if w.Fault("STATUS") != nil || w.Alive() != nil || heard.String() != "" {
-			t.Fatalf("all is well, and it says %v", heard)
+		if w.Fault("STATUS") != nil || w.Alive() != nil || changes.String() != "" {
+			t.Fatalf("all is well, and it says %v", changes)
 		}
-		d.set(func() { d.faults = []watchdog.Fault{full} })
-		d.troubled <- struct{}{}
+		d.set(func() { d.faults = []watchdog.Fault{diskFullFault} })
+		d.errorLogged <- struct{}{}
 		synctest.Wait()
 		if w.Fault("STATUS") == nil {
 			t.Error("it was not looked at when the server had logged an error")
@@ -145,29 +145,29 @@ func TestAStreamThatFailsIsToldAndBroughtBack(t *testing.T) {
 			t.Error("a stream that is well counts as failing")
 		}
 		time.Sleep(2 * time.Second)
-		if len(d.times()) != 1 || w.Restarts() != 1 || w.Fault("STATUS") != nil || w.Faults() != nil {
-			t.Errorf("restarts %v, faults %v", d.times(), w.Faults())
+		if len(d.restartTimes()) != 1 || w.Restarts() != 1 || w.Fault("STATUS") != nil || w.Faults() != nil {
+			t.Errorf("restarts %v, faults %v", d.restartTimes(), w.Faults())
 		}
 		const want = "stream STATUS is not writable: no space left on device; recovered after 500ms anew []"
-		if heard.String() != want {
-			t.Errorf("heard %q, want %q", heard, want)
+		if changes.String() != want {
+			t.Errorf("heard %q, want %q", changes, want)
 		}
 	})
 }
 
-func TestADiskThatStaysFullCausesNoRestart(t *testing.T) {
+func TestNoRestartWhileDiskIsFull(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		d := newDisk(t)
+		d := newFakeEngine(t)
 		// A folder in the place of the probe's file cannot be written to.
 		blocked := filepath.Join(d.dir, "probe.tmp")
 		if err := os.Mkdir(blocked, 0o700); err != nil {
 			t.Fatal(err)
 		}
-		w, _ := watch(t, d, watchdog.Options{})
+		w, _ := startWatchdog(t, d, watchdog.Options{})
 		defer stop(t, w)
-		d.set(func() { d.faults = []watchdog.Fault{full} })
+		d.set(func() { d.faults = []watchdog.Fault{diskFullFault} })
 		time.Sleep(time.Hour)
-		if n := len(d.times()); n != 0 {
+		if n := len(d.restartTimes()); n != 0 {
 			t.Errorf("%d restarts while nothing can be written", n)
 		}
 		if w.Alive() != nil {
@@ -177,8 +177,8 @@ func TestADiskThatStaysFullCausesNoRestart(t *testing.T) {
 			t.Fatal(err)
 		}
 		time.Sleep(10 * time.Second)
-		if len(d.times()) != 1 || w.Faults() != nil {
-			t.Errorf("10 s after the cause has gone: restarts %v, faults %v", d.times(), w.Faults())
+		if len(d.restartTimes()) != 1 || w.Faults() != nil {
+			t.Errorf("10 s after the cause has gone: restarts %v, faults %v", d.restartTimes(), w.Faults())
 		}
 		if left, _ := os.ReadDir(d.dir); len(left) != 0 {
 			t.Errorf("the probe has left %v", left)
@@ -186,14 +186,14 @@ func TestADiskThatStaysFullCausesNoRestart(t *testing.T) {
 	})
 }
 
-func TestACauseThatComesBackIsMetMoreAndMoreSlowly(t *testing.T) {
+func TestRestartsBackOffWhenFaultRecurs(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		d := newDisk(t)
-		w, _ := watch(t, d, watchdog.Options{})
+		d := newFakeEngine(t)
+		w, _ := startWatchdog(t, d, watchdog.Options{})
 		defer stop(t, w)
-		d.set(func() { d.well = false; d.faults = []watchdog.Fault{full} })
+		d.set(func() { d.restartHelps = false; d.faults = []watchdog.Fault{diskFullFault} })
 		time.Sleep(30 * time.Minute)
-		times := d.times()
+		times := d.restartTimes()
 		if n := len(times); n < 20 || n > 40 {
 			t.Errorf("%d restarts in half an hour of a disk that fails at once", n)
 		}
@@ -206,23 +206,26 @@ func TestACauseThatComesBackIsMetMoreAndMoreSlowly(t *testing.T) {
 			last = wait
 		}
 		// After a quiet time the next failure is met at once again.
-		d.set(func() { d.well = true })
+		d.set(func() { d.restartHelps = true })
 		time.Sleep(20 * time.Minute)
-		before := len(d.times())
-		d.set(func() { d.faults = []watchdog.Fault{full} })
+		before := len(d.restartTimes())
+		d.set(func() { d.faults = []watchdog.Fault{diskFullFault} })
 		time.Sleep(3 * time.Second)
-		if n := len(d.times()); n != before+1 {
+		if n := len(d.restartTimes()); n != before+1 {
 			t.Errorf("%d restarts after a quiet time, want 1", n-before)
 		}
 	})
 }
 
-func TestRestartsThatGoOnFailingEndInGivingUp(t *testing.T) {
+func TestWatchdogGivesUpAfterRepeatedRestartFailures(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		d := newDisk(t)
-		w, _ := watch(t, d, watchdog.Options{})
+		d := newFakeEngine(t)
+		w, _ := startWatchdog(t, d, watchdog.Options{})
 		defer stop(t, w)
-		d.set(func() { d.errs = errors.New("address already in use"); d.faults = []watchdog.Fault{full} })
+		d.set(func() {
+			d.restartErr = errors.New("address already in use")
+			d.faults = []watchdog.Fault{diskFullFault}
+		})
 		time.Sleep(4 * time.Minute)
 		if w.Alive() != nil {
 			t.Fatalf("given up too early: %v", w.Alive())
@@ -238,12 +241,15 @@ func TestRestartsThatGoOnFailingEndInGivingUp(t *testing.T) {
 	})
 }
 
-func TestAServerThatDoesNotEndIsGivenUpAtOnce(t *testing.T) {
+func TestWatchdogGivesUpImmediatelyOnStuckServer(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		d := newDisk(t)
-		w, _ := watch(t, d, watchdog.Options{})
+		d := newFakeEngine(t)
+		w, _ := startWatchdog(t, d, watchdog.Options{})
 		defer stop(t, w)
-		d.set(func() { d.errs = fmt.Errorf("%w: after 30s", watchdog.ErrStuck); d.faults = []watchdog.Fault{full} })
+		d.set(func() {
+			d.restartErr = fmt.Errorf("%w: after 30s", watchdog.ErrStuck)
+			d.faults = []watchdog.Fault{diskFullFault}
+		})
 		select {
 		case <-w.Dead():
 		case <-time.After(5 * time.Second):
@@ -255,10 +261,10 @@ func TestAServerThatDoesNotEndIsGivenUpAtOnce(t *testing.T) {
 	})
 }
 
-func TestADiskThatHangsCountsAsFailingAndInTheEndAsDead(t *testing.T) {
+func TestHangingDiskCausesFaultThenLivenessFailure(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		d := newDisk(t)
-		w, heard := watch(t, d, watchdog.Options{})
+		d := newFakeEngine(t)
+		w, changes := startWatchdog(t, d, watchdog.Options{})
 		defer stop(t, w)
 		hang := make(chan struct{})
 		d.set(func() { d.hang = hang })
@@ -276,90 +282,90 @@ func TestADiskThatHangsCountsAsFailingAndInTheEndAsDead(t *testing.T) {
 		d.set(func() { d.hang = nil })
 		close(hang)
 		time.Sleep(3 * time.Second)
-		if w.Faults() != nil || w.Alive() != nil || !strings.HasSuffix(heard.String(), "anew []") {
-			t.Errorf("when it answers again: faults %v, alive %v, heard %s", w.Faults(), w.Alive(), heard)
+		if w.Faults() != nil || w.Alive() != nil || !strings.HasSuffix(changes.String(), "anew []") {
+			t.Errorf("when it answers again: faults %v, alive %v, heard %s", w.Faults(), w.Alive(), changes)
 		}
-		if n := len(d.times()); n != 0 {
+		if n := len(d.restartTimes()); n != 0 {
 			t.Errorf("%d restarts for a disk that only was slow", n)
 		}
 	})
 }
 
-func TestAStreamThatIsAwayForAMomentIsNotMadeAnew(t *testing.T) {
+func TestBrieflyMissingStreamCausesNoRestart(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		d := newDisk(t)
-		w, heard := watch(t, d, watchdog.Options{})
+		d := newFakeEngine(t)
+		w, changes := startWatchdog(t, d, watchdog.Options{})
 		defer stop(t, w)
 		time.Sleep(500 * time.Millisecond)
-		gone := watchdog.Fault{Stream: "STATUS", Cause: "it no longer exists", Stays: true, Gone: true}
-		d.set(func() { d.faults = []watchdog.Fault{gone} })
+		missing := watchdog.Fault{Stream: "STATUS", Cause: "it no longer exists", Stays: true, Gone: true}
+		d.set(func() { d.faults = []watchdog.Fault{missing} })
 		time.Sleep(time.Second) // one look
 		d.set(func() { d.faults = nil })
 		time.Sleep(10 * time.Second)
-		if n := len(d.times()); n != 0 {
+		if n := len(d.restartTimes()); n != 0 {
 			t.Errorf("%d restarts although somebody has made it anew by hand", n)
 		}
-		d.set(func() { d.faults = []watchdog.Fault{gone}; d.anew = []string{"STATUS"} })
+		d.set(func() { d.faults = []watchdog.Fault{missing}; d.recreated = []string{"STATUS"} })
 		time.Sleep(5 * time.Second)
-		if n := len(d.times()); n != 1 {
+		if n := len(d.restartTimes()); n != 1 {
 			t.Errorf("%d restarts for a stream that stays away", n)
 		}
-		if !strings.HasSuffix(heard.String(), "anew [STATUS]") {
-			t.Errorf("nobody was told what is gone: %s", heard)
+		if !strings.HasSuffix(changes.String(), "anew [STATUS]") {
+			t.Errorf("nobody was told what is gone: %s", changes)
 		}
 	})
 }
 
-func TestWhatPassesByItselfNeedsNoRestart(t *testing.T) {
+func TestTransientFaultCausesNoRestart(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		d := newDisk(t)
-		w, heard := watch(t, d, watchdog.Options{})
+		d := newFakeEngine(t)
+		w, changes := startWatchdog(t, d, watchdog.Options{})
 		defer stop(t, w)
 		d.set(func() { d.faults = []watchdog.Fault{{Stream: "AUDIT", Cause: "too many open files"}} })
 		time.Sleep(time.Minute)
-		if w.Fault("AUDIT") == nil || len(d.times()) != 0 {
-			t.Errorf("fault %v, restarts %v", w.Fault("AUDIT"), d.times())
+		if w.Fault("AUDIT") == nil || len(d.restartTimes()) != 0 {
+			t.Errorf("fault %v, restarts %v", w.Fault("AUDIT"), d.restartTimes())
 		}
 		d.set(func() { d.faults = nil })
 		time.Sleep(2 * time.Second)
-		if w.Faults() != nil || !strings.Contains(heard.String(), "recovered") {
-			t.Errorf("faults %v, heard %s", w.Faults(), heard)
+		if w.Faults() != nil || !strings.Contains(changes.String(), "recovered") {
+			t.Errorf("faults %v, heard %s", w.Faults(), changes)
 		}
 	})
 }
 
-func TestAWatchHasOneLife(t *testing.T) {
-	d := newDisk(t)
-	w, _ := watch(t, d, watchdog.Options{})
+func TestWatchdogStartsOnlyOnce(t *testing.T) {
+	d := newFakeEngine(t)
+	w, _ := startWatchdog(t, d, watchdog.Options{})
 	if err := w.Start(t.Context()); !errors.Is(err, watchdog.ErrStarted) {
 		t.Errorf("second Start: %v", err)
 	}
 	stop(t, w)
 	stop(t, w)
-	never, err := watchdog.New(d, watchdog.Options{})
+	unstarted, err := watchdog.New(d, watchdog.Options{})
 	if err != nil {
 		t.Fatal(err)
 	}
-	stop(t, never)
-	if err := never.Start(t.Context()); !errors.Is(err, watchdog.ErrStarted) {
+	stop(t, unstarted)
+	if err := unstarted.Start(t.Context()); !errors.Is(err, watchdog.ErrStarted) {
 		t.Errorf("Start after Stop: %v", err)
 	}
 }
 
-func TestBadOptionsAreRefused(t *testing.T) {
+func TestNewRejectsInvalidOptions(t *testing.T) {
 	for name, o := range map[string]watchdog.Options{
 		"every":        {Every: -1},
 		"probe bytes":  {ProbeBytes: -1},
 		"probe files":  {ProbeFiles: -1},
 		"longest wait": {LongestWait: -time.Second},
 	} {
-		if _, err := watchdog.New(newDisk(t), o); err == nil || !strings.Contains(err.Error(), name) {
+		if _, err := watchdog.New(newFakeEngine(t), o); err == nil || !strings.Contains(err.Error(), name) {
 			t.Errorf("%s: %v", name, err)
 		}
 	}
 }
 
-func TestACauseNamesNoPath(t *testing.T) {
+func TestCauseOmitsPaths(t *testing.T) {
 	for text, want := range map[string]string{
 		"JetStream stream 'STATUS > STATUS' write error: write /data/streams/1.blk: no space left on device": "no space left on device",
 		"open /data/x: too many open files":  "too many open files",

@@ -9,7 +9,7 @@ import (
 )
 
 // read returns SinceContact for the leader that sent this stream info reply.
-func read(data []byte) (alone time.Duration, err error) {
+func parseStreamInfo(data []byte) (sinceContact time.Duration, err error) {
 	var a struct {
 		Error   *struct{ Description string } `json:"error"`
 		Cluster *jetstream.ClusterInfo        `json:"cluster"`

@@ -14,34 +14,34 @@ import (
 
 const (
 	// ledWithin is how long it may take until somebody who leads the stream answers.
-	ledWithin = 20 * time.Second
+	leaderWaitTimeout = 20 * time.Second
 	// lookTimeout is for one question.
-	lookTimeout = 2 * time.Second
+	infoTimeout = 2 * time.Second
 )
 
 // ErrSilent is what Look and Take return when nobody answers who leads the stream.
-var ErrSilent = errors.New("the stream leader is not responding, possibly because the cluster has no quorum: check /readyz and try again")
+var ErrNoLeader = errors.New("the stream leader is not responding, possibly because the cluster has no quorum: check /readyz and try again")
 
 // Look returns what the stream is and has. The connection may publish
 // $JS.API.STREAM.INFO.<stream>.
-func Look(ctx context.Context, nc *nats.Conn, stream string) (*jetstream.StreamInfo, error) {
+func StreamInfo(ctx context.Context, nc *nats.Conn, stream string) (*jetstream.StreamInfo, error) {
 	js, err := jetstream.New(nc)
 	if err != nil {
 		return nil, err
 	}
-	soon, cancel := context.WithTimeout(ctx, ledWithin)
+	limited, cancel := context.WithTimeout(ctx, leaderWaitTimeout)
 	defer cancel()
-	s, err := leader.Outlast(soon, lookTimeout, func(ctx context.Context) (jetstream.Stream, error) { return js.Stream(ctx, stream) })
+	s, err := leader.RetryDuringElection(limited, infoTimeout, func(ctx context.Context) (jetstream.Stream, error) { return js.Stream(ctx, stream) })
 	if err != nil {
-		return nil, fmt.Errorf("get info for stream %s: %w", stream, silent(ctx, err))
+		return nil, fmt.Errorf("get info for stream %s: %w", stream, mapNoLeader(ctx, err))
 	}
 	return s.CachedInfo(), nil
 }
 
 // silent names what nobody has answered who leads the stream, while ctx has still time.
-func silent(ctx context.Context, err error) error {
-	if leader.Passing(err) && ctx.Err() == nil {
-		return ErrSilent
+func mapNoLeader(ctx context.Context, err error) error {
+	if leader.IsTransient(err) && ctx.Err() == nil {
+		return ErrNoLeader
 	}
 	return err
 }

@@ -11,7 +11,7 @@ import (
 const (
 	// The stream is sampled every sampleEvery, and storeDelay after each of the first
 	// samplesPerTick writes in between.
-	sampleEvery    = time.Second
+	sampleInterval = time.Second
 	storeDelay     = time.Millisecond
 	samplesPerTick = 16
 
@@ -19,17 +19,17 @@ const (
 )
 
 // Saw records a sequence of the stream. Call it before a client learns of the sequence.
-func (g *Guard) Saw(sequence uint64) { g.witness.raise(sequence) }
+func (g *Guard) Observe(sequence uint64) { g.watermark.raise(sequence) }
 
 // Writing says that statuses were sent to the stream. nats-server acknowledges them directly to
 // a NATS publisher, so nobody may call Saw for them. It does not block.
-func (g *Guard) Writing() {
+func (g *Guard) NotifyWrite() {
 	pause.Wake(g.writing)
 }
 
 // Run keeps the files up to date until ctx ends.
 func (g *Guard) Run(ctx context.Context) {
-	tick := time.NewTicker(sampleEvery)
+	tick := time.NewTicker(sampleInterval)
 	defer tick.Stop()
 	for writing, samples := g.writing, 0; ; {
 		select {
@@ -54,7 +54,7 @@ func (g *Guard) sample(ctx context.Context) {
 	if !ok || !g.checked {
 		return
 	}
-	g.witness.follow(s)
+	g.watermark.advanceTo(s)
 	// Stream updates are not conditional, so a node that was starting at the same time may have
 	// written the old metadata back. A restore of the old epoch has another creation time.
 	if old := g.change.from; s.Created.Equal(old.Created) && s.epoch() == old.epoch() {
@@ -62,10 +62,10 @@ func (g *Guard) sample(ctx context.Context) {
 		defer cancel()
 		_ = g.opts.Stream.Annotate(ctx, old.epoch(), g.change.metadata) // retried with the next sample
 	}
-	if at := history.WritesLostAt(s.Metadata); at.After(g.handled) {
-		g.handled, g.marked = at, false
+	if at := history.WritesLostAt(s.Metadata); at.After(g.handledLossAt) {
+		g.handledLossAt, g.markerCurrent = at, false
 	}
-	if !g.marked {
-		_ = g.mark() // retried with the next sample
+	if !g.markerCurrent {
+		_ = g.writeMarker() // retried with the next sample
 	}
 }

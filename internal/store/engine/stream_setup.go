@@ -1,0 +1,189 @@
+package engine
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"log/slog"
+	"sync"
+	"time"
+
+	"github.com/nats-io/nats.go/jetstream"
+
+	"github.com/statuswire/statuswire/internal/platform/pause"
+	"github.com/statuswire/statuswire/internal/store/natsconf"
+	"github.com/statuswire/statuswire/internal/store/streams"
+	"github.com/statuswire/statuswire/internal/store/watchdog"
+)
+
+// againEvery is how often a stream is tried to be given the settings that it would not take.
+const settingsRetryInterval = 5 * time.Second
+
+// makeStreams makes the streams and the buckets, or brings their settings up to date; an
+// edge waits for the others to do it. In a cluster it asks again until there is a leader.
+func (e *Engine) createStreams(ctx context.Context) error {
+	retry, err := e.ensureStreams(ctx, e.logger)
+	if !e.conf.Clustered() {
+		e.setWaitingFor("") // as refused may have said
+	}
+	if err != nil || !retry {
+		return err
+	}
+	e.tasks.Go(e.retryStreamSettings)
+	return nil
+}
+
+// makeAgain goes on until each stream is as it is to be: on so many servers.
+func (e *Engine) retryStreamSettings() {
+	for pause.For(e.tasks.Done(), settingsRetryInterval) {
+		retry, err := e.ensureStreams(e.tasks.Context(), slog.New(slog.DiscardHandler)) // it was said once
+		if err == nil && !retry {
+			e.logger.Info("all streams have the configured replicas", "servers", e.conf.Replicas())
+			return
+		}
+	}
+}
+
+// clients are connections that may make streams, each in its account, and one that may
+// read statuses.
+type clients struct{ status, state, reads jetstream.JetStream }
+
+// ensureStreams creates or updates every stream. again is true when some of their settings
+// do not apply yet.
+func (e *Engine) ensureStreams(ctx context.Context, logger *slog.Logger) (retry bool, err error) {
+	c, closeConns, err := e.clients()
+	if err != nil {
+		return false, err
+	}
+	defer closeConns()
+	all := e.streamSetups(c, &streams.Provisioner{
+		Clustered: e.conf.Clustered(), Replicas: e.conf.Replicas(), AllowShrink: e.opts.AllowShrink, OnRetry: e.reportStoreError, Logger: logger,
+	})
+	run := runSequentially
+	if e.conf.Clustered() {
+		run = runConcurrently
+	}
+	results, err := run(ctx, all)
+	if err != nil {
+		return false, err
+	}
+	for i, m := range results {
+		e.recordStream(stream{all[i].account, m.Name, m.Created, m.LastSeq})
+		retry = retry || m.NeedsRetry
+	}
+	return retry, nil
+}
+
+// inOrder runs the recipes one after the other, because a new stream may need what an earlier
+// one gives up. In data format 1, AUDIT has the subjects of AUDIT_ADMIN, and STATUS may have
+// reserved the storage that the new streams need.
+func runSequentially(ctx context.Context, all []streamSetup) (results []streams.Result, err error) {
+	results = make([]streams.Result, len(all))
+	for i, r := range all {
+		if results[i], err = r.run(ctx); err != nil {
+			return nil, err
+		}
+	}
+	return results, nil
+}
+
+// together runs the recipes concurrently: in a cluster each stream waits for a leader of its
+// own. A cluster never starts on data format 1.
+func runConcurrently(ctx context.Context, all []streamSetup) ([]streams.Result, error) {
+	ctx, cancel := context.WithCancel(ctx)
+	defer cancel()
+	results, errs := make([]streams.Result, len(all)), make([]error, len(all))
+	var running sync.WaitGroup
+	for i, r := range all {
+		running.Go(func() {
+			if results[i], errs[i] = r.run(ctx); errs[i] != nil {
+				cancel() // the others may wait for a leader without end
+			}
+		})
+	}
+	running.Wait()
+	return results, firstCause(errs)
+}
+
+// refused says what keeps a server alone from making its streams, which is its disk.
+func (e *Engine) reportStoreError(err error) {
+	if !e.conf.Clustered() {
+		e.setWaitingFor(fmt.Sprintf("the stream directory to become writable: %s", watchdog.Cause(err.Error())))
+	}
+}
+
+// firstCause leaves out who has only given up because of another.
+func firstCause(errs []error) error {
+	for _, err := range errs {
+		if err != nil && !errors.Is(err, context.Canceled) {
+			return err
+		}
+	}
+	return errors.Join(errs...)
+}
+
+// recipe makes one stream.
+type streamSetup struct {
+	account string
+	run     func(context.Context) (streams.Result, error)
+}
+
+// recipes are in the order that inOrder needs.
+func (e *Engine) streamSetups(c clients, m *streams.Provisioner) (all []streamSetup) {
+	if !e.conf.IsDataNode() {
+		return awaitAll(c)
+	}
+	all = append(all, streamSetup{natsconf.AccountStatus, func(ctx context.Context) (streams.Result, error) {
+		return m.EnsureStatusStream(ctx, c.status, c.reads.Conn(), statusStream(), e.opts.Retention)
+	}})
+	for _, config := range []jetstream.StreamConfig{auditStream(), auditAdminStream(), checkpointsStream(), runsStream()} {
+		all = append(all, streamSetup{natsconf.AccountState, func(ctx context.Context) (streams.Result, error) {
+			return m.EnsureStream(ctx, c.state, config)
+		}})
+	}
+	for _, config := range []jetstream.KeyValueConfig{directoryBucket(), keysBucket(), revocationsBucket()} {
+		all = append(all, streamSetup{natsconf.AccountState, func(ctx context.Context) (streams.Result, error) {
+			return m.EnsureBucket(ctx, c.state, BucketStream(config.Bucket), config)
+		}})
+	}
+	return all
+}
+
+func awaitAll(c clients) []streamSetup {
+	all := []streamSetup{{natsconf.AccountStatus, func(ctx context.Context) (streams.Result, error) {
+		return streams.Await(ctx, c.status, StreamStatus)
+	}}}
+	for _, name := range stateStreams() {
+		if name == StreamRuns { // the nodes that store data may be of a version without it
+			continue
+		}
+		all = append(all, streamSetup{natsconf.AccountState, func(ctx context.Context) (streams.Result, error) {
+			return streams.Await(ctx, c.state, name)
+		}})
+	}
+	return all
+}
+
+func (e *Engine) clients() (c clients, closeConns func(), err error) {
+	var open []jetstream.JetStream
+	closeConns = func() {
+		for _, js := range open {
+			js.Conn().Close()
+		}
+	}
+	for _, component := range []natsconf.Component{natsconf.ComponentStreams, natsconf.ComponentStateStreams, natsconf.ComponentEdge} {
+		nc, err := e.Connect(component)
+		if err != nil {
+			closeConns()
+			return c, nil, err
+		}
+		js, err := jetstream.New(nc)
+		if err != nil {
+			nc.Close()
+			closeConns()
+			return c, nil, err
+		}
+		open = append(open, js)
+	}
+	return clients{open[0], open[1], open[2]}, closeConns, nil
+}

@@ -1,0 +1,72 @@
+package natsconf
+
+import "strings"
+
+// Part is one of our own parts with a connection of its own. Its user in
+// nats.conf is $NAME_KEY in capitals, its inbox is _INBOX_<name>.>, which services
+// cannot hear.
+type Component string
+
+// The parts, by account.
+const (
+	// In STATUS.
+	ComponentGateway         Component = "gateway"
+	ComponentFanout          Component = "fanout"
+	ComponentBroadcaster     Component = "broadcaster"
+	ComponentEdge            Component = "edge"
+	ComponentAdmin           Component = "admin"
+	ComponentPresence        Component = "presence"
+	ComponentConsumers       Component = "consumers"
+	ComponentStreams         Component = "streams"
+	ComponentDirectoryClient Component = "asker"
+	ComponentBackup          Component = "backup"
+
+	// In STATE.
+	ComponentDirectory      Component = "directory"
+	ComponentKeys           Component = "keys"
+	ComponentRevocations    Component = "revocations"
+	ComponentAudit          Component = "audit"
+	ComponentCheckpoints    Component = "marks"
+	ComponentRuns           Component = "runs"
+	ComponentPeers          Component = "peers"
+	ComponentStateConsumers Component = "state_consumers"
+	ComponentStateStreams   Component = "state_streams"
+	ComponentStateBackup    Component = "state_backup"
+
+	// In OPS.
+	ComponentWarmup    Component = "primer"
+	ComponentAdminHTTP Component = "admin_http"
+
+	// In AUTH.
+	ComponentCallout Component = "callout"
+
+	// In SYS.
+	ComponentMembers Component = "members"
+)
+
+// Parts lists every part.
+func Components() []Component {
+	return []Component{
+		ComponentGateway, ComponentFanout, ComponentBroadcaster, ComponentEdge, ComponentAdmin, ComponentPresence, ComponentConsumers, ComponentStreams, ComponentDirectoryClient, ComponentBackup,
+		ComponentDirectory, ComponentKeys, ComponentRevocations, ComponentAudit, ComponentCheckpoints, ComponentRuns, ComponentPeers, ComponentStateConsumers, ComponentStateStreams, ComponentStateBackup,
+		ComponentWarmup, ComponentAdminHTTP, ComponentCallout, ComponentMembers,
+	}
+}
+
+// account is the one that the part's user is in.
+func (p Component) account() string {
+	switch p {
+	case ComponentDirectory, ComponentKeys, ComponentRevocations, ComponentAudit, ComponentCheckpoints, ComponentRuns, ComponentPeers, ComponentStateConsumers, ComponentStateStreams, ComponentStateBackup:
+		return AccountState
+	case ComponentWarmup, ComponentAdminHTTP:
+		return AccountOperators
+	case ComponentCallout:
+		return AccountAuth
+	case ComponentMembers:
+		return AccountSystem
+	}
+	return AccountStatus
+}
+
+// Variable is the name of the part's public key in nats.conf, without the $.
+func (p Component) Variable() string { return strings.ToUpper(string(p)) + "_KEY" }
